@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/storage"
 	"github.com/ember-cluster/ember/transport"
 )
@@ -93,7 +94,7 @@ func (c *Cluster) newExpectation() *expectation {
 // data. Without a quorum the shard must continue as configured, so no member may be missing or have
 // restarted.
 func (c *Cluster) canServe(e *expectation, shard topology.Shard) bool {
-	if !slices.ContainsFunc(c.Config.Nodes, func(n NodeConfig) bool { return n.Unhealed }) {
+	if !c.partlyHealed && !slices.ContainsFunc(c.Config.Nodes, func(n NodeConfig) bool { return n.Unhealed }) {
 		return true
 	}
 	missing := func(id topology.NodeID) bool {
@@ -153,6 +154,7 @@ func (c *Cluster) heal() {
 	}
 	if len(core) == len(c.World.Hosts()) {
 		c.World.Heal()
+		c.partlyHealed = c.replicated() && c.hasFault(sim.FaultWipe)
 		return
 	}
 	c.World.HealAmong(core...)

@@ -27,12 +27,15 @@ type Cluster struct {
 	nodes        []*driver       // the latest boot of each node
 	// startErrors has the reason why each node's latest start failed, or nil.
 	startErrors []error
-	// partlyHealed is set after the heal if some nodes stay unhealed.
+	// partlyHealed is set after the heal if some nodes stay unhealed, or if a member of a
+	// replicated cluster has lost its disk.
 	partlyHealed bool
 	// stable is set once all nodes have the same, final configuration and no slot is migrating.
 	stable bool
 	// reading is set once the final reads have begun.
 	reading bool
+	// backups has the latest copy of a node's directory, by node index.
+	backups map[int]*backup
 	// aims are the operators' inputs that wait for a mark.
 	aims []aim
 	// expected caches the result of expect.
@@ -190,6 +193,7 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 	}
 	c.damagedAt, c.hostsMove = c.firstDamage(), !config.Unchecked && c.hasFault(sim.FaultMove)
 	c.suspends = c.hasFault(sim.FaultSuspend)
+	c.backups = map[int]*backup{}
 	c.crashChecks = make([]crashCheck, len(config.Nodes))
 	for i, host := range c.hosts {
 		if config.Rehearse && !config.Unchecked {

@@ -128,17 +128,26 @@ func (c *Cluster) inject(args []string, delay time.Duration) {
 			f.Peers = append(f.Peers, host.Name())
 		}
 	}
+	c.injectFault(f)
+}
+
+// injectFault schedules a fault if it is within the fault model, and reports whether it did.
+func (c *Cluster) injectFault(f sim.Fault) bool {
 	if len(f.Hosts) == 0 || f.At >= c.Config.Chaos || !c.Config.Tolerates(f) {
-		return
+		return false
 	}
 	c.addFault(f)
 	c.load(sim.Plan{Faults: betweenSteps([]sim.Fault{f})})
+	return true
 }
 
 // addFault tells the checks about a fault that was not in the plan.
 func (c *Cluster) addFault(f sim.Fault) {
 	c.plan.Faults = append(slices.Clip(c.plan.Faults), f)
-	c.damagedAt, c.suspends = c.firstDamage(), c.hasFault(sim.FaultSuspend)
+	c.suspends = c.hasFault(sim.FaultSuspend)
+	for i, at := range c.firstDamage() {
+		c.damagedAt[i] = min(c.damagedAt[i], at)
+	}
 }
 
 // load schedules a plan that the run has made itself, and that is therefore valid.

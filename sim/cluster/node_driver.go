@@ -137,6 +137,7 @@ type driver struct {
 func (c *Cluster) bootNode(index int) sim.Program {
 	return program{func(h *sim.Host) sim.Process {
 		c.abandonSyncs(index)
+		c.restoreDirectory(index)
 		d := &driver{cluster: c, index: index, host: h, began: c.World.Now(), asleep: true, wakes: h.Moments("wakes")}
 		d.clients, d.bus = h.Listen(ClientPort), h.Listen(BusPort)
 		if c.Config.Sealed {

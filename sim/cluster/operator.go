@@ -99,6 +99,10 @@ func validateOperatorInput(args []string) error {
 	if !isNodeName(args[0]) || len(args) < 2 {
 		return fmt.Errorf("an operator's input must name a node and a command")
 	}
+	if isDirectoryInput(args) {
+		_, err := parseDirectoryInput(args)
+		return err
+	}
 	if args[1] == moveKeysCommand {
 		return validateMoveKeys(args[1:])
 	}
@@ -116,6 +120,8 @@ func (o *operator) Handle(e sim.Event) {
 			o.cluster.inject(e.Args, 0)
 		case e.Args[1] == recoverCommand:
 			o.cluster.recoverFrom(e.Args[0])
+		case isDirectoryInput(e.Args):
+			o.cluster.changeDirectory(e.Args)
 		default:
 			o.queue = append(o.queue, &operatorCommand{host: e.Args[0], args: e.Args[1:]})
 		}
@@ -209,7 +215,7 @@ func (o *operator) work() {
 // the cluster needs them to include every node and serve every slot.
 func (o *operatorCommand) isOptional() bool {
 	needed := func(arg string) bool {
-		return slices.Contains([]string{"MEET", "ADDSLOTS", "ADDSLOTSRANGE", "STABLE", "CONFIG"}, strings.ToUpper(arg))
+		return slices.Contains([]string{"MEET", "ADDSLOTS", "ADDSLOTSRANGE", "STABLE", "FORGET", "CONFIG"}, strings.ToUpper(arg))
 	}
 	return o.attempts == 0 && !slices.ContainsFunc(o.args, needed)
 }
@@ -387,7 +393,7 @@ func (c *Cluster) isFutile(o *operatorCommand, tried bool) bool {
 	if o.attempts > 3 && slices.ContainsFunc(c.nodes, func(d *driver) bool { return d != nil && c.logFailed(d.index) }) {
 		return true // a replacement voter's log has failed, and no other node knows it
 	}
-	return slices.ContainsFunc(o.args, func(arg string) bool {
+	return !slices.Contains(o.args, "FORGET") && slices.ContainsFunc(o.args, func(arg string) bool {
 		i := c.indexOf(strings.TrimLeft(arg, "@#"))
 		return i >= 0 && (c.gone(i) || c.logFailed(i))
 	})

@@ -12,7 +12,7 @@ import (
 // isNodeName reports whether name has one of the forms that indexOf accepts.
 func isNodeName(name string) bool {
 	kind, number := cutNumber(name)
-	return name == "leader" || kind == "owner" && number < slots.Count ||
+	return name == "leader" || name == "observer" || kind == "owner" && number < slots.Count ||
 		slices.Contains([]string{"node", "primary", "replica", "partner"}, kind)
 }
 
@@ -24,14 +24,19 @@ func isNodeName(name string) bool {
 //	replica-3   node-3 if it is a replica, or else its first replica
 //	partner-3   the primary of a shard with which node-3's shard is migrating slots
 //	leader      the raft leader
+//	observer    the first member that takes no part in raft
 func (c *Cluster) indexOf(name string) int {
 	kind, number := cutNumber(name)
 	switch {
 	case kind == "node":
 		return slices.IndexFunc(c.hosts, func(h *sim.Host) bool { return h.Name() == name })
-	case name == "leader":
+	case name == "leader" || name == "observer":
+		role := consensus.Leader
+		if name == "observer" {
+			role = consensus.Observer
+		}
 		return slices.IndexFunc(c.nodes, func(d *driver) bool {
-			return d != nil && d.node != nil && d.host.Up() && !c.leaving[d.index] && d.node.Consensus().Role() == consensus.Leader
+			return d != nil && d.node != nil && d.host.Up() && !c.leaving[d.index] && d.node.Consensus().Role() == role
 		})
 	case !isNodeName(name) || c.reference() == nil:
 		return -1

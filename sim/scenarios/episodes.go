@@ -18,6 +18,9 @@ func (s *builder) drawEpisodes() {
 	if s.replicated() {
 		s.drawMinimum()
 	}
+	if source := random.Derive(s.options.Seed, "wipe"); s.removesNodes() && source.Chance(400_000) {
+		(&episode{builder: s, source: source, operator: s.newOperator()}).wipe()
+	}
 	for _, kind := range []struct {
 		name  string
 		share int // of the runs, in parts per million
@@ -29,6 +32,8 @@ func (s *builder) drawEpisodes() {
 		{"failover", 600_000, 8 * time.Second, true, (*episode).failOver},
 		{"replicate", 300_000, 15 * time.Second, true, (*episode).replicate},
 		{"removal", onlyIf(s.removesNodes(), random.Million), 30 * time.Second, true, (*episode).remove},
+		{"takeover", 120_000, 20 * time.Second, true, (*episode).takeOver},
+		{"restore", onlyIf(keepsLog(s.config.AppendFsync) && s.config.MinInSync == 0, 300_000), 20 * time.Second, false, (*episode).restore},
 		{"setting", 500_000, 4 * time.Second, false, (*episode).changeSetting},
 		{"shutdown", onlyIf(s.config.MinInSync == 0, 200_000), 15 * time.Second, false, (*episode).shutDown},
 		{"power loss", 250_000, 20 * time.Second, false, (*episode).losePower},
@@ -59,7 +64,7 @@ func onlyIf(condition bool, share int) int {
 // removesNodes reports whether operators remove initial members in this run. They then send no
 // MEET or ADDSLOTS, which would begin a second cluster if it reached a removed node.
 func (s *builder) removesNodes() bool {
-	return s.withOperators && s.replicated() && random.Derive(s.options.Seed, "removals").Chance(150_000)
+	return s.withOperators && s.replicated() && random.Derive(s.options.Seed, "removals").Chance(200_000)
 }
 
 // drawMinimum makes an operator change min-in-sync in some runs. It sets it to 1 at the heal,
@@ -138,6 +143,49 @@ func (e *episode) remove() {
 	}
 }
 
+// takeOver forces a failover, often to a replica that has missed writes, or makes a restarted
+// primary stop waiting for its replica.
+func (e *episode) takeOver() {
+	node := 1 + e.source.IntN(len(e.config.Nodes))
+	primary, replica := fmt.Sprintf("primary-%d", node), fmt.Sprintf("replica-%d", node)
+	switch e.source.IntN(3) {
+	case 0:
+		e.inject(replica, sim.FaultPartition, 4*time.Second)
+		e.wait(4 * time.Second)
+		e.inject(primary, oneOf(e.source, sim.FaultCrash, sim.FaultPartition), 10*time.Second)
+	case 1:
+		e.inject(replica, sim.FaultCrash, 15*time.Second)
+		e.inject(primary, sim.FaultCrash, time.Second)
+		replica = primary
+	}
+	e.wait(3 * time.Second)
+	e.send(replica, "CLUSTER", "FAILOVER", "TAKEOVER")
+}
+
+// restore puts an older copy of a node's directory back.
+func (e *episode) restore() {
+	if e.source.Chance(500_000) {
+		e.send("observer", "BACKUP")
+	} else { // the node detects such a copy only if it has restarted since
+		e.send("observer", "COPY")
+		e.wait(2 * time.Second)
+		e.inject("observer", sim.FaultKill, time.Second)
+		e.at += e.scale(2 * time.Second)
+	}
+	e.wait(10 * time.Second)
+	e.send("observer", "RESTORE", e.scale(e.source.Duration(100*time.Millisecond, 3*time.Second)).Round(time.Millisecond).String())
+}
+
+// wipe restarts a node on an empty disk, and makes the cluster forget its old identity. It happens
+// at most once in a run, so that a majority of the voters remains.
+func (e *episode) wipe() {
+	e.at = e.source.Duration(0, e.options.Duration*3/4)
+	node := fmt.Sprintf("node-%d", 2+e.source.IntN(len(e.config.Nodes)-1))
+	e.inject(node, sim.FaultWipe, 4*time.Second)
+	e.wait(15 * time.Second)
+	e.send("node-1", "CLUSTER", "FORGET", "#"+node)
+}
+
 // changeSetting changes a setting of one node until it restarts, or makes it rewrite its log.
 func (e *episode) changeSetting() {
 	choices := [][]string{
@@ -148,6 +196,9 @@ func (e *episode) changeSetting() {
 		choices = append(choices,
 			[]string{"min-replicas-to-write", "0", "0", "1"},
 			[]string{"replica-priority", "0", "1", "100", "200"}, []string{"cluster-migration-barrier", "0", "1"})
+		if e.config.Async {
+			choices = append(choices, []string{"replication-ack", "in-sync", "async"})
+		}
 	}
 	if keepsLog(e.config.AppendFsync) {
 		policies := []string{"appendfsync", cluster.FsyncAlways, cluster.FsyncEverySecond, cluster.FsyncNever}

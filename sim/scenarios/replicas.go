@@ -78,11 +78,12 @@ func (s *builder) primaryName(node int) string {
 	return fmt.Sprintf("node-%d", node)
 }
 
-// drawReplicationSettings draws how reads are confirmed, and gives the members of a shard
+// drawReplicationSettings draws what reads and writes wait for, and gives the members of a shard
 // different fsync policies in some runs.
 func (s *builder) drawReplicationSettings() {
 	source := random.Derive(s.options.Seed, "replication settings")
 	s.config.QuorumReads = source.Chance(200_000)
+	s.config.Async = random.Derive(s.options.Seed, "async").Chance(150_000)
 	if source.Chance(300_000) {
 		for i := range s.config.Nodes {
 			s.config.Nodes[i].AppendFsync = oneOf(source, cluster.FsyncAlways, cluster.FsyncEverySecond, cluster.FsyncNever, cluster.FsyncOff)
