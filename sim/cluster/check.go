@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -84,9 +85,9 @@ func (c *Cluster) afterStep(d *driver) {
 	}
 }
 
-// refuses reports whether any effect carries an error.
+// refuses reports whether the node refuses its data.
 func refuses(effects []core.Effect) bool {
-	return slices.ContainsFunc(effects, func(e core.Effect) bool { return e.Err != nil })
+	return slices.ContainsFunc(effects, func(e core.Effect) bool { return e.Err != nil && !errors.Is(e.Err, core.ErrBootReused) })
 }
 
 // inspect checks the result of a step before its effects are carried out.

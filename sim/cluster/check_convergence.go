@@ -138,6 +138,12 @@ func (c *Cluster) gone(index int) bool {
 	return (refused || reborn) && c.diskDamaged(index)
 }
 
+// isGone is gone for a node's ID.
+func (c *Cluster) isGone(id topology.NodeID) bool {
+	index := slices.Index(c.ids, id)
+	return index >= 0 && c.gone(index)
+}
+
 func isDamage(refusal error) bool {
 	var damage *storage.DamageError
 	var data badDataError

@@ -174,6 +174,12 @@ func (c *Cluster) staleKeys(d *driver) string {
 	state := d.node.State()
 	own, _ := state.ShardOf(d.node.ID()) // a replica has the keys of its primary
 	foreign := d.node.Space().Occupied().Subtract(state.SlotsOf(own.ID))
+	for _, migration := range state.Migrations() {
+		if source, _ := state.Shard(migration.Source); migration.Target == own.ID && c.isGone(source.Primary) {
+			// the target cannot tell that the source will not resume
+			foreign = foreign.Subtract(migration.Slots)
+		}
+	}
 	for slot, ok := foreign.Next(0); ok; slot, ok = foreign.Next(slot + 1) {
 		_, isOpen := state.OpenSlotOf(slot)
 		if owner, assigned := state.Owner(slot); assigned && !isOpen {

@@ -13,10 +13,11 @@ import (
 
 // Invariant: a node's reply to CLUSTER SLOTS matches the configuration by which it redirects.
 
-// checkSlotMap compares a client's newly loaded slot map with that of the node at source. It does
+// checkSlotMap compares a client's newly loaded slot map with that of the node at conn. It does
 // so only if the node has had a single slot map in this boot, because the reply may be outdated
 // otherwise.
-func (c *Cluster) checkSlotMap(cache *slotCache, source transport.Address, kind resp.Kind) {
+func (c *Cluster) checkSlotMap(cache *slotCache, conn *connection, kind resp.Kind) {
+	source := conn.address
 	index := slices.Index(c.addresses, source)
 	if kind == resp.KindError || index < 0 || index >= len(c.nodes) || c.nodes[index] == nil || c.nodes[index].configurations != 1 {
 		return
@@ -25,6 +26,9 @@ func (c *Cluster) checkSlotMap(cache *slotCache, source transport.Address, kind 
 		return // the node has moved and not started yet, so another node may have answered
 	}
 	node := c.nodes[index]
+	if conn.log.by != node {
+		return // an earlier boot has answered
+	}
 	if slot, differ := cache.difference(node.slots); differ {
 		believed, _ := cache.owner(slot)
 		owner, _ := node.slots.owner(slot)

@@ -280,7 +280,7 @@ func (c *client) answered(conn *connection, t *task, reply *resp.Value) {
 			c.cluster.World.Fail(sim.Violation, "cluster slots", fmt.Sprintf("%v sent a malformed reply to CLUSTER SLOTS: %v", conn.address, reply))
 			return
 		}
-		c.cluster.checkSlotMap(&c.cache, conn.address, reply.Kind)
+		c.cluster.checkSlotMap(&c.cache, conn, reply.Kind)
 		return
 	}
 	if t.transaction != nil {

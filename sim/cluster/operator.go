@@ -328,7 +328,7 @@ func (o *operator) handleReply(reply *resp.Value) {
 		o.checkOutcomeKnown(text)
 		if isFinalError(text) {
 			// no earlier attempt can have had an effect
-			if next.leaver != nil && next.attempts == 1 {
+			if next.leaver != nil && next.attempts == 1 && !strings.Contains(text, "may still") {
 				*next.leaver, o.cluster.expected = false, nil
 			}
 			o.done()
@@ -384,6 +384,9 @@ func (c *Cluster) abandon(o *operatorCommand) {
 // isFutile reports whether a command cannot succeed: it involves a node that is gone or whose log
 // has failed, or an earlier attempt found no quorum.
 func (c *Cluster) isFutile(o *operatorCommand, tried bool) bool {
+	if o.args[0] == "CONFIG" {
+		return c.gone(o.node) // it needs neither a log nor a quorum
+	}
 	if c.gone(o.node) || c.logFailed(o.node) {
 		return true
 	}

@@ -19,8 +19,9 @@ import (
 //	2s input operator-1 node-3 COPY            like cp -r
 //	5s input operator-1 node-3 RESTORE 100ms   stop the node for that long, and replace its directory
 //
-// They do nothing where the guarantees do not cover a restore: for a raft member, which would forget
-// its votes, and for a plain copy that the node cannot detect.
+// They do nothing where the guarantees do not cover a restore: for a raft member, which would
+// forget its votes, and for a plain copy unless the node has replicas or is one, and has restarted
+// twice since. Otherwise the node may not detect the copy.
 const backupCommand, copyCommand, restoreCommand = "BACKUP", "COPY", "RESTORE"
 
 // lossRestored is the reason for a loss that a restored directory causes.
@@ -70,7 +71,7 @@ func (c *Cluster) changeDirectory(args []string) {
 	switch own, _ := d.node.State().ShardOf(d.node.ID()); {
 	case args[1] != restoreCommand:
 		c.backUp(d, args[1] == copyCommand)
-	case saved != nil && (saved.boot == 0 || saved.boot < d.node.Boot() && len(own.Members) > 1):
+	case saved != nil && (saved.boot == 0 || saved.boot+1 < d.node.Boot() && len(own.Members) > 1):
 		down, _ := parseDirectoryInput(args) // validatePlan has checked it
 		saved.restoring = c.injectFault(sim.Fault{At: c.World.Now(), For: down, Kind: sim.FaultKill, Hosts: []string{d.host.Name()}})
 	}

@@ -149,3 +149,19 @@ func (c *Config) canRediscover(plan sim.Plan) bool {
 	}
 	return all
 }
+
+// lowersMinimum reports whether every node ends up with min-in-sync 1. Otherwise a shard with too
+// few members is not expected to serve.
+func (c *Config) lowersMinimum(plan sim.Plan) bool {
+	raised := map[string]bool{}
+	for _, name := range c.NodeNames() {
+		raised[name] = c.MinInSync > 1
+	}
+	for _, in := range plan.Inputs {
+		if len(in.Args) == 5 && in.Args[3] == "min-in-sync" {
+			// a restart undoes it
+			raised[in.Args[0]] = in.Args[4] != "1" || in.At < c.Chaos && c.MinInSync > 1
+		}
+	}
+	return !slices.ContainsFunc(c.NodeNames(), func(name string) bool { return raised[name] })
+}

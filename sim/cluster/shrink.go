@@ -11,15 +11,16 @@ import (
 var errOutsideModel = errors.New("cluster: the smaller plan is outside the fault model, but the original is not")
 
 // limits are the properties of a script that shrinking must preserve.
-type limits struct{ tolerated, rediscoverable bool }
+type limits struct{ tolerated, rediscoverable, lowersMinimum bool }
 
 func limitsOf(config *Config, plan sim.Plan) limits {
-	return limits{tolerated: config.toleratesAll(plan), rediscoverable: config.canRediscover(plan)}
+	return limits{tolerated: config.toleratesAll(plan), rediscoverable: config.canRediscover(plan), lowersMinimum: config.lowersMinimum(plan)}
 }
 
 // exceededBy reports whether a smaller script has lost one of the properties.
 func (b limits) exceededBy(smaller limits) bool {
-	return b.tolerated && !smaller.tolerated || b.rediscoverable && !smaller.rediscoverable
+	return b.tolerated && !smaller.tolerated || b.rediscoverable && !smaller.rediscoverable ||
+		b.lowersMinimum && !smaller.lowersMinimum
 }
 
 // Shrink reduces a failing run. It overrides the options Run, Same, Reductions and Defaults. If the

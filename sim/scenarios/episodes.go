@@ -166,11 +166,13 @@ func (e *episode) takeOver() {
 func (e *episode) restore() {
 	if e.source.Chance(500_000) {
 		e.send("observer", "BACKUP")
-	} else { // the node detects such a copy only if it has restarted since
+	} else { // the node detects such a copy only by its boot number
 		e.send("observer", "COPY")
-		e.wait(2 * time.Second)
-		e.inject("observer", sim.FaultKill, time.Second)
-		e.at += e.scale(2 * time.Second)
+		for range 2 {
+			e.wait(2 * time.Second)
+			e.inject("observer", sim.FaultKill, 500*time.Millisecond)
+			e.at += e.scale(time.Second)
+		}
 	}
 	e.wait(10 * time.Second)
 	e.send("observer", "RESTORE", e.scale(e.source.Duration(100*time.Millisecond, 3*time.Second)).Round(time.Millisecond).String())
