@@ -120,7 +120,8 @@ const maxKeyLookups = 100
 // just arrived is void if the source crashes before deleting it. A command on several keys does not
 // wait if one is absent or the source has one; it gets TRYAGAIN.
 func (n *Node) awaitsKeyLookup(c *clients.Client, p *clients.Request, slot slots.Slot) (until time.Duration, lookup bool) {
-	if !n.Imports(slot) || n.Loading() || !n.serving || !asks(c, p.Spec) || p.Spec == migrateSpec {
+	refused := !n.serving && (!n.settings.ReadsWhenDown || p.Spec.Flags.Has(command.Write))
+	if !n.Imports(slot) || n.Loading() || refused || !asks(c, p.Spec) || p.Spec == migrateSpec {
 		return 0, false
 	}
 	first, number, several, absent := c.FirstKeyOf(p), 0, false, false
