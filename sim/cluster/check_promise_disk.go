@@ -43,7 +43,9 @@ type diskAccount struct {
 const mutationWeight = 512
 
 func (a *diskAccount) excuseEntries(repl *replication.Machine) {
-	if repl != nil {
+	if repl == nil {
+		a.excused = a.loaded.End.Number // replication will start with the loaded entries
+	} else {
 		a.excused = repl.End().Number + 1 // including the mutations of this step
 	}
 }
@@ -123,7 +125,8 @@ func (m *monitor) diskEffect(effect *core.Effect) {
 	whole := a.log.Written
 	rest, err := a.log.CheckRelease(effect.Position, a.persisted)
 	// without replication, the records of an earlier boot or shard are outdated
-	needed := m.now.repl != nil && whole.Boot.Boot == m.d.node.Boot() || whole.Applied.Epoch > 0 && !m.d.node.BootRegistered()
+	own, _ := m.d.node.State().ShardOf(m.d.node.ID())
+	needed := m.now.repl != nil && whole.Boot.Boot == m.d.node.Boot() && (whole.Applied.Epoch == 0 || whole.Shard == own.ID) || whole.Applied.Epoch > 0 && !m.d.node.BootRegistered()
 	switch {
 	case err != nil:
 		m.fail("recoverable", "released the data log before record %d, but %v", effect.Position, err)

@@ -103,7 +103,8 @@ func (c *Cluster) firstDeletion() time.Duration {
 			return e.at
 		}
 		for mutation := range e.by.ledger.mutations(e.from, e.to) {
-			if mutation.Kind == keyspace.FlushAll {
+			// a migration's target spares the staged slots
+			if mutation.Kind == keyspace.FlushAll || mutation.Kind == keyspace.FlushSlot && e.kind == eventCommand {
 				return e.at
 			}
 		}

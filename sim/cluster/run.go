@@ -1,10 +1,13 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
@@ -85,7 +88,7 @@ func (c *Cluster) settle() {
 	final := len(c.history.Operations)
 	if e := c.expect(); !c.partlyHealed && e.state != nil {
 		// a migration may last longer, or be open at only one end
-		c.stable = len(e.state.OpenSlots()) == 0 && len(e.state.Migrations()) == 0
+		c.stable = len(e.state.OpenSlots()) == 0 && len(e.state.Migrations()) == 0 && !c.mayFailOver()
 	}
 	c.World.Run(c.World.Now() + finalReadTime)
 	if !c.await(limit, c.idle) || c.replicated() && !c.await(limit, func() bool { return c.divergedReplica() == "" }) {
@@ -98,6 +101,15 @@ func (c *Cluster) settle() {
 		}
 	}
 	c.quiesce()
+}
+
+// mayFailOver reports whether a manual failover may still be under way, because its OK only means
+// that it has begun.
+func (c *Cluster) mayFailOver() bool {
+	since := c.World.Now() - 3*cmp.Or(c.Config.Lease, replication.DefaultOptions().Lease)
+	return slices.ContainsFunc(c.history.commands, func(sent sentCommand) bool {
+		return sent.at > since && slices.Contains(sent.args, "FAILOVER")
+	})
 }
 
 // dropsBacklog reports whether clients and operators now skip the inputs that they have not
