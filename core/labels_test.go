@@ -220,6 +220,21 @@ func TestRecoverKeepsAnOrphanUntilItIsAdopted(t *testing.T) {
 	}
 }
 
+// A replica receives an orphan by full sync, hides it too, and can adopt it after a failover.
+func TestOrphanIsReplicated(t *testing.T) {
+	g := recoveredGroup(t)
+	g.must(1, "CLUSTER REPLICATE "+nodeName(3), replyOK)
+	g.pass(3)
+	g.expectInfo(1, "cluster_orphaned_keys:1")
+	g.expect(1, "DBSIZE", ":0\r\n")
+	g.must(1, "CLUSTER FAILOVER", replyOK)
+	g.pass(3)
+	g.must(2, "CLUSTER SETSLOT 15495 NODE "+nodeName(1), replyOK)
+	g.awaitReply(1, "INCR a", ":3")
+	g.pass(1)
+	g.expect(3, "DBSIZE", ":1\r\n")
+}
+
 func TestOrphanIsGivenUpOnlyByFlushSlot(t *testing.T) {
 	g := recoveredGroup(t)
 	g.must(2, migrateA+nodeName(0), replyOK)

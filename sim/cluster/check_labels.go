@@ -96,7 +96,7 @@ func (d *driver) checkFlushed(slot slots.Slot) error {
 
 // checkRelabeled checks the label changes of one step of a primary.
 func (d *driver) checkRelabeled(before, after keyspace.Labels, newest *topology.State) error {
-	own, _ := newest.ShardOf(d.node.ID())
+	own, member := newest.ShardOf(d.node.ID())
 	for changed, now := range after.In(allSlots) {
 		for r, was := range before.In(changed) {
 			ended := was.State != keyspace.Dropped && (now.State == keyspace.Dropped || now.Epoch != was.Epoch)
@@ -104,7 +104,7 @@ func (d *driver) checkRelabeled(before, after keyspace.Labels, newest *topology.
 			case now == was || now.Recoveries > was.Recoveries:
 			case now.Recoveries < was.Recoveries || now.Epoch.Before(was.Epoch) || now.Epoch == was.Epoch && was.State == keyspace.Dropped:
 				return fmt.Errorf("has relabeled slots %v from %v to %v", r, was, now)
-			case ended && lists(newest, r, topology.SlotCopy{Shard: own.ID, Epoch: was.Epoch}):
+			case ended && member && lists(newest, r, topology.SlotCopy{Shard: own.ID, Epoch: was.Epoch}):
 				return fmt.Errorf("has relabeled slots %v from %v to %v, although version %d lists that copy", r, was, now, newest.Version)
 			}
 		}
