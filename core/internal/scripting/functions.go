@@ -39,7 +39,8 @@ func (sr *Runner) LoadLibraries() error {
 }
 
 // ForgetFunctions is called when the libraries in the keyspace have been replaced by the primary's.
-func (sr *Runner) ForgetFunctions() { sr.functions = nil }
+// If this node is promoted, it must send them again on streams that carried the old ones.
+func (sr *Runner) ForgetFunctions() { sr.functions, sr.sent = nil, nil }
 
 // storeLibraries writes the engine's libraries to the keyspace, which logs and replicates them.
 func (sr *Runner) storeLibraries() {

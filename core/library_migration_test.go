@@ -1,0 +1,43 @@
+package core
+
+import (
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/settings"
+)
+
+// libraryNamed returns a library with one function of the same name, which returns 1.
+func libraryNamed(name string) string {
+	return "#!lua name=" + name + "\nredis.register_function('" + name + "', function() return 1 end)"
+}
+
+// A node sends a library that it got as a replica on a stream that has carried its earlier ones.
+func TestLibrariesFromAFormerPrimaryMigrate(t *testing.T) {
+	g := newReplicatedGroup(t, testOptions)
+	for slot, name := range []string{"one", "two"} {
+		g.expect(1, "CLUSTER FAILOVER", replyOK)
+		g.awaitReply(1, "GET before", "$1\r\n1")
+		g.nodes[1].send(0, request("FUNCTION", "LOAD", libraryNamed(name)))
+		g.advance(300 * time.Millisecond)
+		g.nodes[1].take(0)
+		g.expect(0, "CLUSTER FAILOVER", replyOK)
+		g.awaitReply(0, "GET before", "$1\r\n1")
+		g.expect(0, "CLUSTER SETSLOT "+[]string{"5", "6"}[slot]+" NODE "+nodeName(2), replyOK)
+		g.awaitReply(2, "FCALL "+name+" 1 "+slotKey(5), ":1\r\n")
+	}
+}
+
+// A restarted primary logs a library from a migration only once it has an epoch of its own.
+func TestARecoveringPrimaryDefersLibraries(t *testing.T) {
+	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncAlways) })
+	g.mute[0] = true
+	g.reload(0)
+	n := g.nodes[0].node
+	if n.scripts.ReceiveLibrary([]byte(libraryNamed("one"))); len(n.Space().Libraries()) > 0 {
+		t.Fatal("the library was stored under the old epoch")
+	}
+	g.unmute(0)
+	g.awaitReply(0, "FCALL one 1 a", ":1\r\n")
+	g.waitFor("the replica has the library", func() bool { return len(g.nodes[1].node.Space().Libraries()) > 0 })
+}
