@@ -62,12 +62,12 @@ func (c *exportCommand) run(out io.Writer) (err error) {
 	if err := file.Sync(); err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "Exported %d keys from the node in %s to %s: %d bytes in %.1f s.\n", space.Len(), c.Dir, c.File, size, time.Since(began).Seconds())
+	fmt.Fprintf(out, "Exported %d keys from the node in %s to %s: %d bytes in %.1f s.\n", space.Visible(), c.Dir, c.File, size, time.Since(began).Seconds())
 	return nil
 }
 
-// readKeys replays the data log. It returns the keys and the slots for which they are
-// authoritative.
+// readKeys replays the data log. It returns the keys and their slots, without those that an
+// atomic migration has only staged.
 func (c *exportCommand) readKeys(directory storage.Directory) (*keyspace.Space, slots.Set, error) {
 	space := keyspace.New(rand.Uint64())
 	replay := shard.NewReplay(space)
@@ -87,10 +87,14 @@ func (c *exportCommand) readKeys(directory storage.Directory) (*keyspace.Space, 
 	if numbers.Void {
 		return nil, slots.Set{}, errKeysIncomplete
 	}
-	if numbers.Tie.Cluster.IsZero() {
-		return space, space.Occupied(), nil
+	staged := numbers.Tie.Staged // only until labels are enabled
+	for r, label := range space.Labels().In(slots.Range{Last: slots.Count - 1}) {
+		if label.State == keyspace.Staged {
+			staged.AddRange(r)
+		}
 	}
-	return space, numbers.Tie.Owned.Union(numbers.Tie.Imported), nil
+	space.Hide(staged)
+	return space, space.Occupied().Subtract(staged), nil
 }
 
 // exportChunk is the size of one write.
