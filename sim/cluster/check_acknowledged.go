@@ -276,7 +276,7 @@ func (l *lineage) allow(e *event) {
 			if !e.loss.slotsGivenUp {
 				k.rollBack(data[key].Digest(), e.loss, e.loss.open.Contains(slot))
 			}
-			if e.loss.slotsGivenUp || e.loss.total {
+			if e.loss.slotsGivenUp || e.loss.total && e.loss.staged.Contains(slot) {
 				k.rollBack(0, e.loss, e.loss.open.Contains(slot))
 			}
 		}

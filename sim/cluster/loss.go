@@ -42,6 +42,9 @@ type allowedLoss struct {
 	shard  topology.ShardID
 	// slots are the slots that the shard may have keys of, and open those that migrate key by key.
 	slots, open slots.Set
+	// staged are the slots whose surviving keys are from an unfinished migration, and may be
+	// purged.
+	staged slots.Set
 	// async and unsynced say which of the shard's own writes may be lost. With total, any version
 	// may be, even one that came from another shard.
 	async, unsynced, total bool
@@ -120,6 +123,7 @@ func (d *driver) allowLoss(loss allowedLoss) {
 	}
 	if !loss.slotsGivenUp {
 		loss.setShard(d.newestState(), d.node.ID())
+		loss.staged = d.node.Space().Hidden().Union(d.node.Undecided())
 	}
 	d.addEvent(eventLoss, c.history.instant(loss.at)).loss = &loss
 }
