@@ -3,6 +3,7 @@ package keyspace
 import (
 	"slices"
 
+	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/slots"
 )
 
@@ -248,6 +249,7 @@ func (s *Space) notifyCursors(e *Mutation, inserted int) {
 		case e.Kind == Copy:
 			c.onReplace(e.Key, e.Value)
 		default:
+			s.store.marks.HitIf(c.partial.kind == List && c.partial.isOf(e.Key), marks.CopiedListChanged)
 			c.partial.onListChanged(e, inserted)
 		}
 	}
@@ -274,6 +276,7 @@ func (c *CopyCursor) onReplace(from, to []byte) {
 	}
 	whole := c.Passed(c.slot, from) && !c.queued[string(from)] && !c.partial.isOf(from)
 	if c.Passed(c.slot, to) && !whole && !c.queued[string(to)] {
+		c.space.store.marks.Hit(marks.KeyCopiedAgain)
 		c.queued[string(to)] = true
 		c.recopy = append(c.recopy, string(to))
 	}

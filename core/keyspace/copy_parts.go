@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core/internal/preempt"
+	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -47,6 +48,7 @@ func (q *partialKey) setElement(e Element) {
 
 // beginParts starts to copy a key in parts by deleting whatever the reader has of it.
 func (c *CopyCursor) beginParts(p *page, key []byte, value Value) {
+	c.space.store.marks.Hit(marks.CopiedInParts)
 	c.partial = partialKey{active: true, key: append(c.partial.key[:0], key...), kind: value.Type(), buffer: c.partial.buffer}
 	p.add(&Mutation{Kind: Delete, Slot: c.slot, Key: key})
 }

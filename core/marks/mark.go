@@ -133,6 +133,10 @@ const (
 	RestartYielded
 	LongestLogChosen
 
+	CopiedInParts
+	CopiedListChanged
+	KeyCopiedAgain
+
 	// Count is the number of marks.
 	Count
 )
@@ -261,6 +265,9 @@ var rows = [Count]struct{ name, meaning string }{
 	HandoverYielded:       {"handover-yielded", "a primary gives up its lease and tells its successor to take over"},
 	RestartYielded:        {"restart-yielded", "an in-sync replica hears that its restarted primary may have lost entries"},
 	LongestLogChosen:      {"longest-log-chosen", "no member is known to be intact, so the one with the longest log is proposed"},
+	CopiedInParts:         {"copied-in-parts", "a value is too large for one page of a full sync, migration or rewrite"},
+	CopiedListChanged:     {"copied-list-changed", "a list changes while it is copied in parts"},
+	KeyCopiedAgain:        {"key-copied-again", "RENAME or COPY gives a key that was already copied a value that was not"},
 }
 
 // TableResizesInSteps is the former name of TableDivides.

@@ -75,7 +75,7 @@ const (
 
 // NewRewrite returns an idle Rewrite that copies the keys of space into log.
 func NewRewrite(log *Log, space *keyspace.Space) *Rewrite {
-	return &Rewrite{log: log, space: space, pageBytes: pageBytes, pace: pace{Pace: step.Pace{Pause: rewritePause}}}
+	return &Rewrite{log: log, space: space, pageBytes: space.Scale().Of(pageBytes), pace: pace{Pace: step.Pace{Pause: rewritePause}}}
 }
 
 // SetPageBytes sets the approximate size of a page.

@@ -10,6 +10,11 @@ func (s *builder) drawExtras() {
 			*weight = 2 + source.IntN(15)
 		}
 	}
+	// A copy in parts takes milliseconds, so only frequent changes to a collection hit one.
+	if s.config.Scale > 0 && source.Chance(400_000) {
+		extras.Rearrange, s.workload.Tags, s.config.Scale = 100+source.IntN(300), 1, min(s.config.Scale, 35+source.IntN(5))
+		s.config.RecordBytes = min(s.config.RecordBytes, 100)
+	}
 	if source.Chance(300_000) {
 		extras.LargeMessages = 1 + source.IntN(5)
 	}

@@ -56,8 +56,15 @@ func (d *drawer) rearrangement(t *tag) []string {
 	index := func() string { return strconv.Itoa(d.source.IntN(16) - 8) }
 	list, sorted := t.collections[2], t.collections[3]
 	switch d.source.IntN(8) {
-	case 0, 1, 2:
+	case 0, 1:
 		return d.collectionOperation(t)
+	case 2: // the list stays long enough for several parts, and changes at both ends
+		d.next = d.args("LTRIM", list, "0", "39")
+		args := []string{"LPUSH", list}
+		for range 1 + d.source.IntN(12) {
+			args = append(args, d.value())
+		}
+		return args
 	case 3:
 		return Choose(d.source, [][]string{
 			{"LSET", list, index(), d.value()}, {"LSET", list, index(), d.value()}, {"LTRIM", list, "1", "-2"},
