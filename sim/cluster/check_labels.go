@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -16,6 +17,7 @@ import (
 //     an operator assigns after `recover` is exempt.
 //   - No node drops or replaces a copy that the newest committed configuration lists, and none
 //     deletes keys by the configuration of a later generation than their label's.
+//   - No key outlives its copy: none is left in a slot whose label gets another epoch.
 //   - Two members of a shard have the same labels at the same log position.
 //   - A copy that has left the configuration never returns to it.
 //
@@ -27,6 +29,8 @@ var allSlots = slots.Range{Last: slots.Count - 1}
 type labelCheck struct {
 	// labels are the node's labels after its last step.
 	labels keyspace.Labels
+	// offset is the length of its ledger at that time.
+	offset int
 	// continuous is set if the next step continues the log that gave those labels.
 	continuous bool
 	// history has the labels of the epochs in which this boot was the primary.
@@ -46,6 +50,7 @@ type labelSpan struct {
 func (d *driver) checkLabels() error {
 	l, labels, repl := &d.labels, d.node.Space().Labels(), d.node.Replication()
 	before, continuous := l.labels, l.continuous
+	defer func() { l.offset = len(d.ledger.bytes) }()
 	l.labels, l.continuous = labels, !d.node.Loading() && (repl == nil || !repl.Incomplete())
 	if !labels.Same(before) && !d.node.Loading() {
 		if err := d.checkDroppedSlots(); err != nil {
@@ -106,10 +111,35 @@ func (d *driver) checkRelabeled(before, after keyspace.Labels, newest *topology.
 				return fmt.Errorf("has relabeled slots %v from %v to %v", r, was, now)
 			case ended && member && lists(newest, r, topology.SlotCopy{Shard: own.ID, Epoch: was.Epoch}):
 				return fmt.Errorf("has relabeled slots %v from %v to %v, although version %d lists that copy", r, was, now, newest.Version)
+			// a node that joins may bring keys from its own cluster
+			case now.Epoch != was.Epoch && (was != keyspace.Label{} || !d.cluster.Config.Nodes[d.index].Empty && !d.cluster.leaving[d.index]):
+				if key, found := d.survivor(r); found {
+					return fmt.Errorf("has relabeled slots %v from %v to %v, and kept key %q", r, was, now, key)
+				}
 			}
 		}
 	}
 	return nil
+}
+
+// survivor returns a key in a range of slots that the node has had throughout its last step.
+func (d *driver) survivor(r slots.Range) (key string, found bool) {
+	occupied := d.node.Space().Occupied()
+	if slot, ok := occupied.Next(r.First); !ok || slot > r.Last {
+		return "", false
+	}
+	held := d.ledger.at(d.labels.offset).Clone()
+	keys := slices.Sorted(maps.Keys(held))
+	for mutation := range d.ledger.mutations(d.labels.offset, len(d.ledger.bytes)) {
+		held.Apply(mutation)
+		keys = slices.DeleteFunc(keys, func(key string) bool { return held[key] == nil })
+	}
+	for _, key := range keys {
+		if slot := slots.Of([]byte(key)); r.First <= slot && slot <= r.Last {
+			return key, true
+		}
+	}
+	return "", false
 }
 
 // lists reports whether a configuration lists a copy for any slot of a range.

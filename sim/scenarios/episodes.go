@@ -39,6 +39,7 @@ func (s *builder) drawEpisodes() {
 		{"power loss", 250_000, 20 * time.Second, false, (*episode).losePower},
 		{"absence", 250_000, 20 * time.Second, false, (*episode).missConfigurations},
 		{"failed log", onlyIf(keepsLog(s.config.AppendFsync), 200_000), 15 * time.Second, false, (*episode).interruptRewrite},
+		{"return", 300_000, 8 * time.Second, false, (*episode).returnSlot},
 		{"reassignment", onlyIf(!s.removesNodes(), 200_000), 10 * time.Second, false, (*episode).reassign},
 		{"slow migration", 250_000, 15 * time.Second, false, (*episode).migrateSlowly},
 	} {

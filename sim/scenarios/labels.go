@@ -48,6 +48,36 @@ func (e *episode) reassign() {
 	}
 }
 
+// returnSlot takes one end of a migration away at the freeze, and then begins another migration to
+// it. That node still has the keys of its old copy when it learns of the new one.
+func (e *episode) returnSlot() {
+	number, owner := e.slot()
+	source, target := "#"+e.any("primary"), "#"+e.any("primary")
+	migrate := func(to string) { e.send(owner, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", number, number, "NODE", to) }
+	victim, again, delay := "partner-marked", target, time.Duration(0)
+	if e.source.Chance(500_000) { // the source must have proposed the commit
+		victim, again, delay = "node-marked", source, e.source.Duration(0, 8*e.config.Network.Latency+5*time.Millisecond)
+		migrate(source)
+		e.at += 200 * time.Millisecond
+	}
+	if kind := oneOf(e.source, sim.FaultPartition, sim.FaultKill, sim.FaultCrash); !e.switchedOff(kind) {
+		fault := faultWords(sim.Fault{Kind: kind, For: e.scale(4 * time.Second)})
+		e.send("after", append([]string{marks.MigrationFrozen.String(), delay.String(), victim}, fault...)...)
+	}
+	migrate(target)
+	e.at += 100 * time.Millisecond
+	if again == target {
+		e.send(owner, "CLUSTER", "CANCELSLOTMIGRATIONS")
+	}
+	if e.source.Chance(500_000) {
+		migrate(again)
+		return
+	}
+	e.send(owner, "CLUSTER", "SETSLOT", number, "MIGRATING", again)
+	e.at += e.scale(6 * time.Second)
+	e.send(owner, "CLUSTER", "SETSLOT", number, "STABLE")
+}
+
 // privateSlot is a slot of node 2 with one key, which only a scenario's own commands use.
 type privateSlot struct {
 	s           *builder
