@@ -14,10 +14,10 @@ import (
 // timeout, fault and pause by the same factor. They have many times the failovers and migrations
 // per CPU second. The other runs keep the timeouts of production, and have more keys and clients.
 const (
-	denseShare  = 780_000 // parts per million
+	denseShare  = 820_000 // parts per million
 	denseSpeed  = 5
-	denseLength = 8 * time.Second
-	longLength  = 30 * time.Second
+	denseLength = 7 * time.Second
+	longLength  = 24 * time.Second
 )
 
 // drawLength draws whether the run is dense, and sets its duration unless the user has.
