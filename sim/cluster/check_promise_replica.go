@@ -232,7 +232,7 @@ func (m *monitor) checkTakeover() {
 	case now.term > 0: // it is the only voter
 	case !eligible:
 		m.fail("promotion", "proposed itself as the primary, although it is not in sync or may have lost entries")
-	case p.yielded && !a.promised:
+	case p.yielded && (!a.promised || m.before.repl == nil): // it may start and be told in one step
 	case a.promised && clock < a.promisedAt+m.options.Grace:
 		m.fail("grace", "proposed itself %v after it started or answered its primary, but the grace is %v", clock-a.promisedAt, m.options.Grace)
 	case p.busy && clock < p.busyAt+m.options.Grace-beat && !p.yielded:

@@ -12,7 +12,7 @@ import (
 // isNodeName reports whether name has one of the forms that indexOf accepts.
 func isNodeName(name string) bool {
 	kind, number := cutNumber(name)
-	return name == "leader" || name == "observer" || kind == "owner" && number < slots.Count ||
+	return name == "leader" || name == "observer" || (kind == "owner" || kind == "other") && number < slots.Count ||
 		slices.Contains([]string{"node", "primary", "replica", "partner"}, kind)
 }
 
@@ -20,6 +20,7 @@ func isNodeName(name string) bool {
 //
 //	node-3      that node
 //	owner-866   the primary that owns slot 866
+//	other-866   the primary to which slot 866 is migrating key by key, or else of the next shard
 //	primary-3   the primary of node-3's shard
 //	replica-3   node-3 if it is a replica, or else its first replica
 //	partner-3   the primary of a shard with which node-3's shard is migrating slots
@@ -43,6 +44,8 @@ func (c *Cluster) indexOf(name string) int {
 	case kind == "owner":
 		shard, _ := c.reference().Owner(slots.Slot(number))
 		return slices.Index(c.ids, shard.Primary)
+	case kind == "other":
+		return c.otherThanOwner(slots.Slot(number))
 	}
 	shard, node := c.shardOf(number)
 	switch {
@@ -67,6 +70,22 @@ func (c *Cluster) shardOf(number int) (shard topology.Shard, node int) {
 		}
 	}
 	return shard, -1
+}
+
+// otherThanOwner returns the index of a primary to which a slot can migrate, or -1.
+func (c *Cluster) otherThanOwner(slot slots.Slot) int {
+	state := c.reference()
+	if open, isOpen := state.OpenSlotOf(slot); isOpen {
+		target, _ := state.Shard(open.Target)
+		return slices.Index(c.ids, target.Primary)
+	}
+	owner, _ := state.Owner(slot)
+	shards := state.Shards()
+	at := slices.IndexFunc(shards, func(shard topology.Shard) bool { return shard.ID == owner.ID })
+	if at < 0 || len(shards) < 2 {
+		return -1
+	}
+	return slices.Index(c.ids, shards[(at+1)%len(shards)].Primary)
 }
 
 // partnerOf returns the index of the primary at the other end of a shard's migration, or -1.

@@ -16,7 +16,7 @@ import (
 // mark is followed by a fault far more often than a common one.
 func (s *builder) drawAims() {
 	source := random.Derive(s.options.Seed, "aims")
-	if !source.Chance(850_000) {
+	if !source.Chance(850_000) && s.focus == unfocused {
 		return
 	}
 	operator := s.newOperator()
@@ -26,15 +26,15 @@ func (s *builder) drawAims() {
 		s.commandTo(at, operator, "after", append([]string{mark.String(), delay.Round(time.Millisecond / 10).String()}, words...)...)
 	}
 	for range 2 + source.IntN(20) {
-		mark := marks.DataLoaded + marks.Mark(source.IntN(int(marks.Count-marks.DataLoaded)))
-		if source.Chance(100_000) { // ownership changes within a few milliseconds of these
+		mark := oneOf(source, s.focus.marks()...)
+		if s.focus == unfocused && source.Chance(100_000) { // ownership changes within a few milliseconds of these
 			mark = oneOf(source, marks.MigrationFrozen, marks.MigrationCommitted, marks.KeysMoved)
 		}
 		if target, f := s.drawAimedFault(source); !s.switchedOff(f.Kind) {
 			after(mark, append([]string{target}, faultWords(f)...)...)
 		}
 	}
-	if !s.replicated() {
+	if !s.replicated() || s.focus != unfocused && !s.focus.migrates() {
 		return
 	}
 	single, shared := s.workload.Slots()
@@ -44,7 +44,7 @@ func (s *builder) drawAims() {
 	}
 	for range source.IntN(4) { // a migration during a failover
 		mark, slot := oneOf(source, marks.Promoted, marks.HandoverBegun, marks.LeaseLost, marks.FullSyncBegun), oneOf(source, slices.Concat(single, shared, shared)...)
-		target := oneOf(source, "primary-marked", s.primaryName(1+source.IntN(2)))
+		target := oneOf(source, "primary-marked", fmt.Sprintf("other-%d", slot))
 		after(mark, ownerName(slot), "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", fmt.Sprint(slot), fmt.Sprint(slot), "NODE", "#"+target)
 	}
 }

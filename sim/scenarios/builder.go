@@ -23,6 +23,8 @@ type builder struct {
 	skewsClocks bool
 	// speed divides the durations that are passed to scale.
 	speed time.Duration
+	// focus is what a dense run concentrates on.
+	focus focus
 	// usesMix is set once faults have been drawn from a mix.
 	usesMix bool
 	// err is an error in the options that was found while drawing.

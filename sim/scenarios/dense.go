@@ -25,6 +25,9 @@ func (s *builder) drawLength() {
 	length := longLength
 	if random.Derive(s.options.Seed, "dense").Chance(denseShare) {
 		s.speed, length = denseSpeed, denseLength
+		if s.focus = drawFocus(s.options.Seed); s.focus != unfocused {
+			length = focusedLength
+		}
 	}
 	s.options.Duration = cmp.Or(s.options.Duration, length)
 	s.config.Chaos = s.options.Duration
@@ -37,8 +40,12 @@ func (s *builder) compress() {
 	config, source := &s.config, random.Derive(s.options.Seed, "compressed")
 	config.Lease = s.scale(source.Duration(750*time.Millisecond, 1500*time.Millisecond)).Round(time.Millisecond)
 	config.NodeTimeout, config.ElectionTimeout = s.scale(6*time.Second), s.scale(1500*time.Millisecond)
-	config.Gossip = config.Gossip.Scaled(1, int64(s.speed))
-	config.Upgrade.ProbeInterval, config.ExpiryInterval = s.scale(config.Upgrade.ProbeInterval), s.scale(config.ExpiryInterval)
+	// failover does not depend on gossip, which would cost a tenth of the time
+	if s.focus == unfocused {
+		config.Gossip = config.Gossip.Scaled(1, int64(s.speed))
+		config.Upgrade.ProbeInterval = s.scale(config.Upgrade.ProbeInterval)
+	}
+	config.ExpiryInterval = s.scale(config.ExpiryInterval)
 	// With full coverage, one shard's outage would keep clients away from the others.
 	config.FullCoverage = config.FullCoverage && source.Chance(300_000)
 	for i := range config.Nodes {
@@ -67,6 +74,9 @@ func (s *builder) compress() {
 	if source.Chance(300_000) {
 		w.Readers = 1
 	}
+	if s.focus != unfocused {
+		s.concentrate()
+	}
 }
 
 // denseFaults returns the swarm's mix for a dense run. The faults that cause failovers are in most
@@ -76,10 +86,15 @@ func (s *builder) denseFaults() sim.FaultMix {
 	for i := range mix {
 		class := &mix[i]
 		class.Every, class.Shortest, class.Longest = s.scale(class.Every), s.scale(class.Shortest), s.scale(class.Longest)
+		if s.focus != unfocused { // most of its faults are aimed
+			class.Every *= 2
+		}
 		switch class.Kind {
 		case sim.FaultCrash, sim.FaultPartition:
 			class.On, class.Longest = 900_000, s.scale(6*time.Second)
 		case sim.FaultPoint, sim.FaultKill:
+		case sim.FaultDiskFull, sim.FaultDiskWriteError, sim.FaultDiskSyncError, sim.FaultDiskSlow:
+			class.On = class.On/2 + onlyIf(s.focus == onDataLog, class.On)
 		case sim.FaultDelay, sim.FaultSlow:
 			class.On, class.Most = class.On/2, class.Most/int64(s.speed)
 		default:

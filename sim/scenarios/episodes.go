@@ -44,7 +44,7 @@ func (s *builder) drawEpisodes() {
 		{"slow migration", 250_000, 15 * time.Second, false, (*episode).migrateSlowly},
 	} {
 		source := random.Derive(s.options.Seed, "episodes/"+kind.name)
-		if !source.Chance(kind.share) || kind.replicated && !s.replicated() {
+		if !source.Chance(s.focus.episodeShare(kind.name, kind.share)) || kind.replicated && !s.replicated() {
 			continue
 		}
 		operator, pause := s.newOperator(), s.scale(kind.pause)
@@ -248,7 +248,7 @@ func (e *episode) missConfigurations() {
 	number, owner := e.slot()
 	for move := range 2 + e.source.IntN(3) {
 		e.wait(3 * time.Second)
-		target := []string{home, e.any("primary")}[move%2]
+		target := []string{home, "other-" + number}[move%2]
 		e.send(owner, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", number, number, "NODE", "#"+target)
 		if e.replicated() && e.source.Chance(200_000) {
 			e.failOver()
@@ -279,7 +279,7 @@ func (e *episode) interruptRewrite() {
 // migrateSlowly throttles a migration, so that clients write and faults strike while it copies.
 func (e *episode) migrateSlowly() {
 	number, owner := e.slot()
-	target := e.any("primary")
+	target := "other-" + number
 	e.send(owner, "CONFIG", "SET", "cluster-slot-migration-max-bandwidth", fmt.Sprint(int(e.speed)*(100+e.source.IntN(1000))))
 	e.send(owner, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", number, number, "NODE", "#"+target)
 	e.wait(time.Second)

@@ -33,7 +33,12 @@ func (s *builder) replicate(members int) {
 // drawsReplicas reports whether a swarm run has replicas. Most have, as most clusters do.
 func (s *builder) drawsReplicas() bool {
 	share := 500_000
-	if s.dense() {
+	switch {
+	case s.focus == onReplication:
+		share = random.Million
+	case s.focus != unfocused:
+		share = 750_000
+	case s.dense():
 		share = 880_000
 	}
 	return random.Derive(s.options.Seed, "replicated").Chance(share)
@@ -47,6 +52,9 @@ func (s *builder) drawReplicas() bool {
 		return false
 	}
 	shards := len(nodes) / 2
+	if s.focus == onReplication {
+		shards = min(shards, 2)
+	}
 	if shards > 2 {
 		shards = 2 + source.IntN(shards-1)
 	}

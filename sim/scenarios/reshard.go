@@ -92,6 +92,9 @@ func (s *builder) slowSomeDisks() {
 // steps.
 func (s *builder) moveSlot(source *random.Stream, at time.Duration, operator int, slot slots.Slot, target int, members []int) {
 	number, owner, importer := fmt.Sprint(slot), ownerName(slot), s.primaryName(target)
+	if s.withOperators && source.Chance(600_000) { // a random node often owns the slot already
+		importer = "other-" + number
+	}
 	to := "#" + importer
 	s.commandTo(at, operator, importer, "CLUSTER", "SETSLOT", number, "IMPORTING", "#"+owner)
 	s.commandTo(at, operator, owner, "CLUSTER", "SETSLOT", number, "MIGRATING", to)

@@ -52,7 +52,10 @@ func drawSwarm(s *builder, clients int) {
 	if replicated {
 		s.drawReplicationSettings()
 	}
-	if s.withOperators && (random.Derive(s.options.Seed, "changes").Chance(950_000) || s.dense()) {
+	switch {
+	case s.focus != unfocused:
+		s.drawFocusedOperators()
+	case s.withOperators && (random.Derive(s.options.Seed, "changes").Chance(950_000) || s.dense()):
 		s.drawOperators()
 	}
 	s.drawLabelSwitch()
@@ -71,7 +74,7 @@ func drawSwarm(s *builder, clients int) {
 		})
 	}
 	s.drawAddressReuse()
-	if s.config.Operators > 0 {
+	if s.config.Operators > 0 || s.focus != unfocused {
 		s.drawAims()
 	}
 }
@@ -240,6 +243,10 @@ func (s *builder) drawNodes() {
 	nodes := s.options.Nodes
 	switch {
 	case nodes > 0:
+	case s.focus != unfocused && s.drawsReplicas():
+		nodes = 4 + source.IntN(2) + onlyIf(s.focus == onReplication, source.IntN(2))
+	case s.focus != unfocused:
+		nodes = 3
 	case s.drawsReplicas():
 		nodes = 4 + source.IntN(4)
 	case s.dense():

@@ -1,0 +1,144 @@
+package scenarios
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/sim/cluster"
+)
+
+// A focus is the part of Ember on which a dense run concentrates. Such a run has few nodes and none
+// of the unrelated operator commands, which cost time and block the related ones. Its faults are
+// aimed at that part's marks.
+type focus uint8
+
+const (
+	unfocused focus = iota
+	// onKeyByKey and onAtomic migrate the slots with the most keys without pause.
+	onKeyByKey
+	onAtomic
+	// onReplication and onDataLog migrate nothing.
+	onReplication
+	onDataLog
+)
+
+// focusedLength is the duration of a run with a focus.
+const focusedLength = 5 * time.Second
+
+func drawFocus(seed uint64) focus {
+	return oneOf(random.Derive(seed, "focus"),
+		unfocused, unfocused, unfocused, onKeyByKey, onKeyByKey, onKeyByKey, onAtomic, onReplication, onReplication, onDataLog)
+}
+
+// marks returns the marks at which faults are aimed.
+func (f focus) marks() []marks.Mark {
+	between := func(first, last marks.Mark) (all []marks.Mark) {
+		for mark := first; mark <= last; mark++ {
+			all = append(all, mark)
+		}
+		return all
+	}
+	switch f {
+	case onKeyByKey:
+		return append(between(marks.KeysMoved, marks.KeyElsewhere), marks.KeysMoved, marks.KeysMoved, marks.Asked, marks.ServedAsking, marks.Promoted)
+	case onAtomic:
+		return append(between(marks.MigrationBegun, marks.CommandStalled), marks.MigrationFrozen, marks.MigrationResumed, marks.Promoted)
+	case onReplication:
+		return between(marks.TakeoverProposed, marks.LongestLogChosen)
+	case onDataLog:
+		return append(between(marks.DataLoaded, marks.DataRewritten), marks.FullSyncErased, marks.FullSyncLoaded, marks.TailTruncated, marks.Promoted)
+	}
+	return between(marks.DataLoaded, marks.Count-1)
+}
+
+// migrates reports whether the focus is on slot migration.
+func (f focus) migrates() bool { return f == onKeyByKey || f == onAtomic }
+
+// concentrate adapts the settings and the workload to the focus.
+func (s *builder) concentrate() {
+	w, source := &s.workload, random.Derive(s.options.Seed, "concentrated")
+	w.Weights[cluster.FamilyProposal] = 0
+	if s.focus.migrates() { // most commands use the migrating slots
+		w.Strings, w.Counters = 1, 1
+		w.Weights[cluster.FamilyMulti] += 30
+		w.Weights[cluster.FamilyCollections] += source.IntN(20)
+	}
+	if s.focus == onDataLog && !keepsLog(s.config.AppendFsync) {
+		s.config.AppendFsync = cluster.FsyncAlways
+	}
+}
+
+// drawFocusedOperators adds the operators of a run with a focus.
+func (s *builder) drawFocusedOperators() {
+	s.config.Settle = time.Minute
+	if s.focus.migrates() {
+		single, shared := s.workload.Slots()
+		hot := slices.Concat(shared[:min(len(shared), 2)], single[:1])
+		for i, slot := range hot[:1+random.Derive(s.options.Seed, "hot slots").IntN(len(hot))] {
+			e := episode{builder: s, source: random.Derive(s.options.Seed, fmt.Sprint("hot slot ", i)), operator: s.newOperator()}
+			pause := oneOf(e.source, 300*time.Millisecond, time.Second, 2*time.Second)
+			for e.wait(time.Second); e.at < s.options.Duration; e.wait(pause) {
+				if (s.focus == onKeyByKey) == e.source.Chance(900_000) {
+					e.reshard(fmt.Sprint(slot))
+				} else {
+					e.migrateAtomically(fmt.Sprint(slot))
+				}
+			}
+		}
+	}
+	s.drawEpisodes()
+}
+
+// reshard migrates a slot key by key, or gives that up halfway.
+func (e *episode) reshard(slot string) {
+	source, target := "owner-"+slot, "other-"+slot
+	e.send(target, "CLUSTER", "SETSLOT", slot, "IMPORTING", "#"+source)
+	e.send(source, "CLUSTER", "SETSLOT", slot, "MIGRATING", "#"+target)
+	move := func(keys int, once ...string) {
+		e.wait(300 * time.Millisecond)
+		e.send(source, append([]string{"MOVEKEYS", slot, "@" + target, fmt.Sprint(keys), fmt.Sprint(oneOf(e.source, 5, 50, 500))}, once...)...)
+	}
+	for range e.source.IntN(4) {
+		move(1+e.source.IntN(3), "ONCE")
+	}
+	if e.source.Chance(300_000) {
+		e.wait(300 * time.Millisecond)
+		e.send(oneOf(e.source, source, target), "CLUSTER", "SETSLOT", slot, "STABLE")
+		return
+	}
+	move(1 + e.source.IntN(30))
+	e.send(oneOf(e.source, source, target), "CLUSTER", "SETSLOT", slot, "NODE", "#"+target)
+}
+
+// migrateAtomically migrates a slot with MIGRATESLOTS, and sometimes cancels that.
+func (e *episode) migrateAtomically(slot string) {
+	source := "owner-" + slot
+	e.send(source, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", "#other-"+slot)
+	if e.source.Chance(200_000) {
+		e.wait(100 * time.Millisecond)
+		e.send(source, "CLUSTER", "CANCELSLOTMIGRATIONS")
+	}
+	e.wait(time.Second)
+}
+
+// episodeShare adapts the share of runs that have a kind of episode to the focus.
+func (f focus) episodeShare(name string, share int) int {
+	favoured := map[focus][]string{
+		onKeyByKey:    {"failover"},
+		onAtomic:      {"failover", "slow migration"},
+		onReplication: {"failover", "replicate", "power loss", "takeover", "restore"},
+		onDataLog:     {"setting", "failed log", "power loss", "shutdown"},
+	}
+	switch {
+	case f == unfocused || name == "removal":
+		return share
+	case slices.Contains(favoured[f], name):
+		return min(3*share, 800_000)
+	case name == "absence" || name == "slow migration":
+		return onlyIf(f == onAtomic, share)
+	}
+	return share / 2
+}
