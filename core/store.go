@@ -97,7 +97,9 @@ func (h storeHost) LogRestarted(last uint64) {
 func (h storeHost) LogClosed() {
 	n := h.node
 	n.saves.Fail(command.ErrNoLog)
-	n.migration.LogEndsAt(0)
+	if !n.store.Log().TakesMutations() { // otherwise the positions still stand for the replicas
+		n.migration.LogEndsAt(0)
+	}
 	for _, c := range n.clients.ByID {
 		if c != nil && !n.store.Log().Awaits(c.Out.Until) {
 			c.Out.Until = 0 // the next log may be shorter
