@@ -170,6 +170,9 @@ func checkExpected(change topology.Command, state, after *topology.State) error 
 			return fmt.Errorf("%v was proposed for epoch %d of shard %v, but took effect at epoch %d", change, e.epoch, e.shard, shard.Epoch)
 		}
 	}
+	if reconfigure, ok := change.(topology.Reconfigure); ok {
+		return checkReconfigure(&reconfigure, state, after)
+	}
 	if join, ok := change.(topology.Join); ok {
 		if shard, _ := after.Shard(join.Shard); shard.Epoch < join.Epoch {
 			return fmt.Errorf("%v admits a shard at epoch %d, although it already had epoch %d", change, shard.Epoch, join.Epoch)

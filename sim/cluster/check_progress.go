@@ -116,7 +116,7 @@ func (m *monitor) outageLimit(sync time.Duration) time.Duration {
 	if m.now.term > 0 && m.now.epoch == 0 {
 		wait += intactWait * m.options.Lease
 	}
-	return wait + 6*m.election + 20*sync
+	return wait + 6*m.raft.ElectionTimeout + 20*sync
 }
 
 // isActive reports whether a fault disturbs its hosts now.

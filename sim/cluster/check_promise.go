@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/replication"
@@ -41,8 +42,7 @@ type monitor struct {
 	settings *settings.Settings
 	changes  int
 	options  replication.Options
-	// election is raft's election timeout.
-	election time.Duration
+	raft     consensus.Config
 	// ran is how long the node has run up to steppedAt, and lastStep what the current step has
 	// added to that. A pause counts as one beat, as it does for the node.
 	ran, lastStep, steppedAt time.Duration
@@ -111,7 +111,7 @@ var watchedMarks = [...]marks.Mark{
 // newMonitor returns the monitor of a node that is about to be created with these options.
 func newMonitor(d *driver, options *core.Options) *monitor {
 	return &monitor{
-		d: d, settings: &d.settings, options: options.Replication, election: options.Consensus.ElectionTimeout,
+		d: d, settings: &d.settings, options: options.Replication, raft: options.Consensus,
 		streams: map[core.StreamID]*tappedStream{}, history: &shardHistory{},
 	}
 }

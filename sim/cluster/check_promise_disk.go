@@ -62,6 +62,9 @@ func (m *monitor) diskEvent(event core.Event) {
 	if records, ok := event.(*core.DataRecords); ok && m.d.data.log != nil {
 		m.load(records)
 	}
+	if reopened, ok := event.(*core.LogReopened); ok && reopened.Log == core.DataLog && a.log == nil {
+		a.log = mirror.New(reopened.Position + 1) // the log was off from the start
+	}
 	if a.log == nil {
 		return
 	}
@@ -85,7 +88,7 @@ func (m *monitor) diskEvent(event core.Event) {
 			m.clients.unsynced = m.writes.last.count
 		}
 		if a.log.Reopen(e.Position) != nil {
-			a.log = nil // the disk is damaged
+			a.log = mirror.New(e.Position + 1) // the disk is damaged, so the node rewrites the log
 		}
 	}
 }
@@ -126,7 +129,10 @@ func (m *monitor) diskEffect(effect *core.Effect) {
 	rest, err := a.log.CheckRelease(effect.Position, a.persisted)
 	// without replication, the records of an earlier boot or shard are outdated
 	own, _ := m.d.node.State().ShardOf(m.d.node.ID())
-	needed := m.now.repl != nil && whole.Boot.Boot == m.d.node.Boot() && (whole.Applied.Epoch == 0 || whole.Shard == own.ID) || whole.Applied.Epoch > 0 && !m.d.node.BootRegistered()
+	needed := m.now.repl != nil && whole.Boot.Boot == m.d.node.Boot() && (whole.Applied.Epoch == 0 || whole.Shard == own.ID) || whole.Applied.Epoch > 0 && !m.d.node.BootRegistered() && a.log.Whole == 0
+	if m.now.repl != nil && m.now.applied.Epoch == 0 { // the log's position is in another shard
+		whole.Shard, whole.Applied, whole.End = rest.Shard, rest.Applied, rest.End
+	}
 	switch {
 	case err != nil:
 		m.fail("recoverable", "released the data log before record %d, but %v", effect.Position, err)
@@ -143,7 +149,13 @@ func (m *monitor) checkRecoverable() {
 		return
 	}
 	v := &a.log.Written
-	if a.written = *v; !m.logOpen() || a.failed || m.d.data.failure != nil || v.Gap || node.ScriptSuspended() || node.DataLog().Last() != v.Record {
+	if a.written = *v; !m.logOpen() || a.failed || m.d.data.failure != nil || node.ScriptSuspended() || node.DataLog().Last() != v.Record {
+		return
+	}
+	if v.Gap {
+		if !node.Outdated() {
+			m.fail("recoverable", "runs no rewrite to close the gap in its data log, so a restart would ignore all records since")
+		}
 		return
 	}
 	data, logged := node.Space(), a.log.Data()

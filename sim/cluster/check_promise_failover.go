@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -151,6 +152,31 @@ func (c *Cluster) checkDecided(change topology.Command, before, after *topology.
 		}
 	}
 	c.checkMigrationDecided(change, before)
+}
+
+// checkReconfigure checks a change of a shard's primary or in-sync set that has taken effect, or
+// would if it committed late.
+func checkReconfigure(change *topology.Reconfigure, before, after *topology.State) error {
+	was, _ := before.Shard(change.Shard)
+	is, _ := after.Shard(change.Shard)
+	if was.Revision != change.Revision || was.Epoch != change.Epoch || is.Revision <= was.Revision {
+		return fmt.Errorf("%v took effect at epoch %d and revision %d, and gave revision %d", change, was.Epoch, was.Revision, is.Revision)
+	}
+	promotes := is.Primary != was.Primary || listedBoot(&is, is.Primary) != listedBoot(&was, was.Primary)
+	if promotes && is.Epoch <= was.Epoch {
+		return fmt.Errorf("%v gives the epoch %d to a second primary or boot", change, is.Epoch)
+	}
+	for _, listed := range change.InSync {
+		known, inSync := was.InSyncReplica(listed.Node)
+		switch node, _ := before.Node(listed.Node); {
+		case inSync && known == listed:
+		case node.Shard != was.ID || node.Boot > listed.Boot:
+			return fmt.Errorf("%v lists a node that has left the shard or has restarted", change)
+		case promotes && !change.Unclean && (!inSync || listed.Node != is.Primary || known.Boot < change.Since && len(was.InSync) > 1):
+			return fmt.Errorf("%v promotes or adds a member that may lack committed entries", change)
+		}
+	}
+	return nil
 }
 
 // monitorOf returns the monitor of a boot of a replicating node, or nil if that boot has ended.

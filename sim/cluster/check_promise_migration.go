@@ -30,6 +30,8 @@ type migrationAccount struct {
 	// inherited are the slots that were migrating away when the node started or became the primary.
 	// An earlier boot or primary may have sent keys of them that the target has yet to purge.
 	inherited []topology.OpenSlot
+	// purged are the slots whose target has confirmed a purge since then.
+	purged slots.Set
 	// active is set while the node is a primary whose boot is registered.
 	active bool
 	// moved has the last mutation of a transfer in each slot, and removed the last deletion.
@@ -46,9 +48,12 @@ type attemptName struct {
 }
 
 type importAccount struct {
-	// staged is the last mutation of the attempt's stream.
-	staged writeTime
-	ready  bool
+	// sent counts the bytes of the stream that have arrived.
+	sent uint64
+	// staged is the last mutation of the stream, and before the last one of any kind before its
+	// latest bytes arrived. A target is ready when its whole log up to the seal is durable.
+	staged, before writeTime
+	ready          bool
 }
 
 // messageName identifies a transfer or a lookup by its sender. The boot is 0 for a transfer,
@@ -80,8 +85,14 @@ func (m *monitor) receiveMigration(message *tap.Message) {
 	}
 	switch message.Kind {
 	case tap.MigrationData:
-		if name := (attemptName{message.Name, message.Number}); a.imports[name] == nil {
+		name := attemptName{message.Name, message.Number}
+		if a.imports[name] == nil {
 			a.imports[name] = &importAccount{}
+		}
+		if i := a.imports[name]; message.Offset > i.sent {
+			i.sent, i.before = message.Offset, m.writes.last
+		} else {
+			message.Kind = 0 // a repetition explains no mutation of this step
 		}
 	case tap.Keys:
 		name := messageName{from: message.Sender, number: message.Number}
@@ -91,7 +102,7 @@ func (m *monitor) receiveMigration(message *tap.Message) {
 		a.arrivals[name].sent = max(a.arrivals[name].sent, message.Offset)
 	case tap.KeysAnswer:
 		if sent := a.sending[message.Number]; sent.Code == tap.Purging && message.Code == tap.Taken {
-			a.inherited = slices.DeleteFunc(a.inherited, func(open topology.OpenSlot) bool { return open.Slot == sent.Slot })
+			a.purged.Add(sent.Slot)
 		}
 	case tap.Lookup:
 		if name := (messageName{message.Sender, message.Boot, message.Number}); a.lookups[name].Kind == 0 {
@@ -147,8 +158,9 @@ func (m *monitor) checkImportState(i *importAccount, state *tap.Message) {
 	if i.ready || state.Code&tap.Ready == 0 {
 		return
 	}
-	if i.ready = true; !m.durable(i.staged) {
-		m.fail("durable keys", "told a migration's source that it is ready, but %s", m.whyNotDurable(i.staged))
+	i.ready = true
+	if last := later(i.staged, i.before); !m.durable(last) {
+		m.fail("durable keys", "told a migration's source that it is ready, but %s", m.whyNotDurable(last))
 	}
 	record.Name, record.Attempt = state.Name, state.Number
 	c.promises.ready = append(c.promises.ready, readyAttempt{record, node.Boot()})
@@ -359,6 +371,9 @@ func (m *monitor) trackInherited() {
 	a, node := &m.migrations, m.d.node
 	was, before := a.active, m.d.observed.state // as of the previous step
 	own, _ := node.State().ShardOf(node.ID())
+	if own.Primary != node.ID() && was {
+		a.purged = slots.Set{}
+	}
 	if a.active = own.Primary == node.ID() && node.BootRegistered(); !a.active {
 		a.inherited = nil
 	} else if !was && before != nil {
@@ -371,7 +386,7 @@ func (m *monitor) trackInherited() {
 
 // checkPurged checks that the target of an inherited open slot has purged its copies.
 func (m *monitor) checkPurged(slot slots.Slot, did string) {
-	if open, _ := m.d.node.State().OpenSlotOf(slot); slices.Contains(m.migrations.inherited, open) && m.d.node.Space().Count(slot) > 0 {
+	if open, _ := m.d.node.State().OpenSlotOf(slot); slices.Contains(m.migrations.inherited, open) && !m.migrations.purged.Contains(slot) && m.d.node.Space().Count(slot) > 0 {
 		m.fail("sole copy", "%s of slot %d, which was open when it took over, before the target purged its copies", did, slot)
 	}
 }

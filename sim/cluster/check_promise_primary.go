@@ -51,6 +51,10 @@ type primaryAccount struct {
 	// monitor.ran when it last could not have.
 	proposed  bool
 	revisedAt time.Duration
+	// joining has the members of which it has proposed one or more for the current revision.
+	joining []wire.NodeID
+	// pages counts the pages sent in each full sync of its epoch.
+	pages map[uint64]uint64
 	// changes is monitor.changes at the last step.
 	changes int
 	restart restartAccount
@@ -85,6 +89,7 @@ func shorter(a, b replication.Position) bool {
 func (m *monitor) beginEpoch() {
 	now, h := &m.now, m.history
 	h.Begin(now.epoch, now.repl.Origin())
+	m.primary.pages = map[uint64]uint64{}
 	listed, _ := now.shard.InSyncReplica(m.d.node.ID())
 	if h.writer == nil || now.epoch > h.epoch {
 		h.writer, h.epoch = m, now.epoch
@@ -132,6 +137,10 @@ func (m *monitor) checkCommit() {
 			m.fail("commit point", "committed entry %v, but the in-sync replica %s has acknowledged only %d", at, m.nameOf(id), acked)
 		}
 	}
+	acked := func(id wire.NodeID) bool { return m.peer(id, now.shard.Epoch).durable >= at.Number }
+	if joining := m.primary.joining; len(joining) > 0 && !m.reconfigured() && !slices.ContainsFunc(joining, acked) {
+		m.fail("commit point", "committed entry %v without %s, which it has proposed for the in-sync set", at, m.nameOf(joining[0]))
+	}
 	members := max(len(now.shard.InSync), len(before.shard.InSync))
 	if least := max(int(m.settings.MinInSync), m.options.Minimum); members < least && now.epoch == before.epoch && m.primary.changes == m.changes {
 		m.fail("commit point", "committed entry %v with %d members in sync, but min-in-sync is %d", at, members, least)
@@ -150,6 +159,10 @@ func (m *monitor) checkPrimaryMessage(message *tap.Message) {
 		m.fail("commit point", "announced the commit point %d, but has committed only %d", message.Committed, now.committed)
 	case now.epoch == 0 && (message.Kind == tap.Entries || message.Kind == tap.Page):
 		m.fail("epoch", "sent entries in epoch %d, which belongs to an earlier boot", message.Epoch)
+	case message.Kind == tap.Page && message.Pages >= a.pages[message.SyncID]:
+		if a.pages[message.SyncID] = message.Pages + 1; !message.Parted && m.d.node.Withholds() && message.After == now.end {
+			m.fail("full sync", "copied a page after entry %v, but its data include later writes of a suspended script", message.After)
+		}
 	case now.epoch > 0 && message.Kind == tap.Yield:
 		if a.leaseFloor = message.Stamp; now.committed < now.end.Number {
 			m.fail("handover", "told its successor to take over with entries up to %v, of which only %d are committed", now.end, now.committed)
@@ -241,9 +254,32 @@ func (m *monitor) checkFollowers() {
 	if m.hit(marks.InSyncRemovalProposed) && !slices.ContainsFunc(now.shard.InSync, m.mayRemove) && !m.reconfigured() && m.trusted() {
 		m.fail("needless removal", "proposed to remove a replica from the in-sync set, but all of them answer and keep up")
 	}
+	m.checkJoining()
 	m.checkRemovesSilent()
 	if now.committed > m.before.committed && now.committed == now.end.Number && !m.reconfigured() {
 		m.checkAnnounced()
+	}
+}
+
+// checkJoining checks that a primary proposes only a member that has all entries which are or may
+// be committed, and records which members that can be. (R7)
+func (m *monitor) checkJoining() {
+	a, now := &m.primary, &m.now
+	if m.reconfigured() {
+		a.joining = nil
+	}
+	if !m.hit(marks.InSyncJoinProposed) || m.reconfigured() {
+		return
+	}
+	needed := max(m.before.committed, a.inherited)
+	fit := slices.DeleteFunc(slices.Clone(now.shard.Members), func(id wire.NodeID) bool {
+		return slices.Contains(now.shard.InSync, id) || m.peer(id, now.epoch).durable < needed
+	})
+	if len(fit) == 0 {
+		m.fail("promotion", "proposed a member for the in-sync set, but none has acknowledged entry %d", needed)
+	}
+	if m.d.logFailure == nil { // otherwise the node could not propose it
+		a.joining = append(a.joining, fit...)
 	}
 }
 

@@ -38,6 +38,8 @@ type replicaAccount struct {
 	heardAt time.Duration
 	// quiet is how long the node has run without a message or a takeover.
 	quiet time.Duration
+	// proposedAt is monitor.ran when the node last proposed itself or had no such proposal.
+	proposedAt time.Duration
 	// erased is the first record after the node erased its data for a full sync, or 0. It is valid
 	// while monitor.changes and the log's gaps add up to era.
 	erased uint64
@@ -105,6 +107,11 @@ func (m *monitor) checkAck(ack *tap.Message) {
 	if match, known := h.At(ack.Epoch, ack.Match); known && !h.Contains(now.end, match) || ack.Durable > ack.Match {
 		m.fail("acknowledged entry", "acknowledged entry %v, and %d as stored, but its log ends at %v", match, ack.Durable, now.end)
 	}
+	for i := range m.received {
+		if page := &m.received[i]; page.Kind == tap.Page && page.Epoch == ack.Epoch && page.SyncID == ack.SyncID && page.Pages < ack.Pages && now.end.Number < page.After.Number {
+			m.fail("acknowledged entry", "acknowledged a page that follows entry %v, but its log ends at %v", page.After, now.end)
+		}
+	}
 	if now.incomplete {
 		return
 	}
@@ -170,6 +177,8 @@ func (m *monitor) checkLog() {
 	switch {
 	case now.end != before.end && !slices.ContainsFunc(m.received, sentEntries):
 		m.fail("epoch", "changed the end of its log from %v to %v without entries from the primary of epoch %d", before.end, now.end, now.shard.Epoch)
+	case now.committed > before.committed && now.committed > now.applied.Number:
+		m.fail("applied entry", "has advanced its commit point to %d, but has applied only %v of %v", now.committed, now.applied, now.end)
 	case !m.trusted():
 	case now.applied != before.applied && !h.Committed(now.applied):
 		m.fail("applied entry", "applied entry %v, which is not committed", now.applied)
@@ -211,6 +220,17 @@ func (m *monitor) checkLeft() {
 	}
 }
 
+// checkProposalEnds checks that a replica does not wait for a proposal that is superseded or has
+// timed out, because it ignores its primary meanwhile. (R6)
+func (m *monitor) checkProposalEnds() {
+	a, now := &m.replica, &m.now
+	if !now.takesOver || a.forced || m.peer(now.shard.Primary, now.shard.Epoch).yielded {
+		a.proposedAt = m.ran
+	} else if now.shard.Revision != m.before.shard.Revision || m.ran-a.proposedAt > 2*m.raft.ProposalTimeout {
+		m.fail("failover", "still waits for its proposal to take over, which is %v old, at revision %d", m.ran-a.proposedAt, now.shard.Revision)
+	}
+}
+
 // checkTakeover checks that a replica proposes itself neither too early nor too late. (R5, R8)
 func (m *monitor) checkTakeover() {
 	a, now, clock := &m.replica, &m.now, m.d.host.Now()
@@ -220,6 +240,7 @@ func (m *monitor) checkTakeover() {
 	delay, automatic := m.settings.Takeover()
 	eligible := now.term == 0 && inSync && !now.incomplete && now.repl.IntactSince(listed)
 	if !m.hit(marks.TakeoverProposed) {
+		m.checkProposalEnds()
 		if !eligible || !automatic || now.takesOver || m.before.takesOver || m.reconfigured() || !m.d.node.BootDurable() {
 			a.quiet = 0
 		} else if a.quiet > 2*(m.options.Grace+time.Duration(delay+2)*beat) {
@@ -227,7 +248,7 @@ func (m *monitor) checkTakeover() {
 		}
 		return
 	}
-	a.quiet = 0
+	a.quiet, a.proposedAt = 0, m.ran
 	switch p := m.peer(now.shard.Primary, now.shard.Epoch); {
 	case now.term > 0: // it is the only voter
 	case !eligible:

@@ -70,6 +70,8 @@ type Config struct {
 	// RepeatedFrames is the share of replication messages that a node sends a second time, up to a
 	// second late, in parts per million. For migration it is ten times as high.
 	RepeatedFrames int
+	// LostFrames is the share of those messages that are lost, likewise.
+	LostFrames int
 	// Scripts is the share of string and key commands that clients wrap in a script, in parts per
 	// million. Some of these scripts run for several slices.
 	Scripts int
@@ -359,8 +361,8 @@ func (c *Config) validate() error {
 	case c.Repeats < 0 || c.Repeats > maxRepeats || c.Hesitations < 0 || c.Hesitations > random.Million ||
 		c.Heirs < 0 || c.Heirs > random.Million || c.Scripts < 0 || c.Scripts > random.Million:
 		return errors.New("cluster: repeats, hesitations, heirs and scripts must be from 0 to 1000000")
-	case c.Askers < 0 || c.Askers > random.Million || c.RepeatedFrames < 0 || c.RepeatedFrames > random.Million/migrationRepeats/2:
-		return errors.New("cluster: askers must be from 0 to 1000000, and repeated-frames from 0 to 50000")
+	case c.Askers < 0 || c.Askers > random.Million || min(c.RepeatedFrames, c.LostFrames) < 0 || max(c.RepeatedFrames, c.LostFrames) > random.Million/migrationRepeats/2:
+		return errors.New("cluster: askers must be from 0 to 1000000, and repeated-frames and lost-frames from 0 to 50000")
 	case !slices.Contains(fsyncPolicies, c.AppendFsync):
 		return fmt.Errorf("cluster: invalid appendfsync %q, want one of %q", c.AppendFsync, fsyncPolicies)
 	case c.Chaos <= 0 || c.Settle <= 0:

@@ -76,7 +76,7 @@
 //	check_progress.go         failover, blocked client, redirects
 //	check_promise*.go         recoverable, stored entry, intact log, acknowledged entry,
 //	                          applied entry, commit point, commit notice, epoch, lease, grace,
-//	                          promotion, handover, erased data, needless full sync,
+//	                          promotion, handover, erased data, full sync, needless full sync,
 //	                          needless removal, committed reply, fresh reply, wait, reset,
 //	                          durable keys, staged keys, absent key, sole copy, transfer
 //	check_pubsub.go           messages

@@ -446,8 +446,7 @@ func (d *driver) carryOut(effect *core.Effect) {
 		d.streams.outbound(effect.Stream, d.bus.OpenStream(effect.To))
 	case core.SendStream:
 		d.busBytes += int64(len(effect.Bytes))
-		d.bus.SendStream(d.streams.ofNode(effect.Stream), effect.Bytes)
-		d.repeatFrames(effect)
+		d.sendFrame(effect)
 	case core.CloseStream:
 		if stream := d.streams.ofNode(effect.Stream); stream != 0 {
 			d.closing = append(d.closing, stream)

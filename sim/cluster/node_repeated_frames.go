@@ -9,9 +9,10 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Replication and migration must tolerate stale copies of their messages, because a sender repeats
-// itself on a new stream while the old one may still deliver. That takes a lucky partition, so the
-// driver also sends some of these messages a second time, late (Config.RepeatedFrames).
+// Replication and migration must tolerate lost messages and stale copies, because a stream may
+// break, and a sender repeats itself on a new stream while the old one may still deliver. That
+// takes a lucky partition, so the driver also drops some of these messages (Config.LostFrames) and
+// sends some a second time, late (Config.RepeatedFrames).
 
 // repeatedFrame is a message that the driver sends again on its stream, with the node's first
 // message after the time at.
@@ -24,16 +25,30 @@ type repeatedFrame struct {
 // maxRepeatedFrames bounds the waiting messages, and maxRepeatedSize the size of each.
 const maxRepeatedFrames, maxRepeatedSize = 32, 4 << 10
 
-// migrationRepeats is how much more often messages of migration are repeated, because they are far
-// fewer.
+// migrationRepeats is how much more often messages of migration are repeated or lost, because they
+// are far fewer.
 const migrationRepeats = 10
 
-// repeatFrames is called after a SendStream effect. It sends the repeated messages that are due,
-// and decides whether to repeat this one.
-func (d *driver) repeatFrames(effect *core.Effect) {
-	rate, now := d.cluster.Config.RepeatedFrames, d.cluster.World.Now()
-	if rate == 0 || now >= d.cluster.Config.Chaos {
+// sendFrame carries out a SendStream effect.
+func (d *driver) sendFrame(effect *core.Effect) {
+	config, now := &d.cluster.Config, d.cluster.World.Now()
+	if config.RepeatedFrames+config.LostFrames == 0 || now >= config.Chaos {
+		d.bus.SendStream(d.streams.ofNode(effect.Stream), effect.Bytes)
 		return
+	}
+	weight, draw := 0, d.host.Moments("repeated frames").At(now)
+	switch kind := wire.KindOf(effect.Bytes); {
+	case kind == wire.KindMigration:
+		weight = migrationRepeats
+	case kind == wire.KindReplication && effect.Bytes[wire.Overhead] == 0: // only whole messages
+		weight = 1
+	}
+	repeats := len(d.repeated) < maxRepeatedFrames && len(effect.Bytes) <= maxRepeatedSize && weight > 0 && draw.Chance(weight*config.RepeatedFrames)
+	if repeats {
+		d.repeated = append(d.repeated, repeatedFrame{effect.Stream, now + time.Millisecond<<draw.IntN(11), bytes.Clone(effect.Bytes)})
+	}
+	if weight*config.LostFrames == 0 || !draw.Chance(weight*config.LostFrames) {
+		d.bus.SendStream(d.streams.ofNode(effect.Stream), effect.Bytes)
 	}
 	d.repeated = slices.DeleteFunc(d.repeated, func(f repeatedFrame) bool {
 		stream := d.streams.ofNode(f.stream)
@@ -42,14 +57,4 @@ func (d *driver) repeatFrames(effect *core.Effect) {
 		}
 		return stream == 0 || f.at <= now
 	})
-	switch kind := wire.KindOf(effect.Bytes); {
-	case kind == wire.KindMigration:
-		rate *= migrationRepeats
-	case kind != wire.KindReplication || effect.Bytes[wire.Overhead] != 0: // only whole messages
-		return
-	}
-	draw := d.host.Moments("repeated frames").At(now)
-	if len(d.repeated) < maxRepeatedFrames && len(effect.Bytes) <= maxRepeatedSize && draw.Chance(rate) {
-		d.repeated = append(d.repeated, repeatedFrame{effect.Stream, now + time.Millisecond<<draw.IntN(11), bytes.Clone(effect.Bytes)})
-	}
 }

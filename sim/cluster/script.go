@@ -105,7 +105,7 @@ func (c *Config) groups() []group {
 			integer("tracking-table-max-keys", &c.TrackedKeys), flag("sealed", &c.Sealed), integer("repeats", &c.Repeats),
 			integer("hesitations", &c.Hesitations), integer("heirs", &c.Heirs), integer("scripts", &c.Scripts),
 			integer("functions", &c.Functions), integer("undeclared-keys", &c.UndeclaredKeys),
-			integer("askers", &c.Askers), integer("repeated-frames", &c.RepeatedFrames),
+			integer("askers", &c.Askers), integer("repeated-frames", &c.RepeatedFrames), integer("lost-frames", &c.LostFrames),
 			duration("script-pause", &c.ScriptPause),
 		}},
 		{"upgrade", []field{

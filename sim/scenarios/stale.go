@@ -2,8 +2,8 @@ package scenarios
 
 import "github.com/ember-cluster/ember/core/random"
 
-// drawStaleMessages draws how often nodes receive an old message again, and how often clients go to
-// the target of an open slot without having been sent there.
+// drawStaleMessages draws how often nodes miss a message or receive an old one again, and how often
+// clients go to the target of an open slot without having been sent there.
 func (s *builder) drawStaleMessages() {
 	source := random.Derive(s.options.Seed, "stale messages")
 	if source.Chance(400_000) {
@@ -11,5 +11,8 @@ func (s *builder) drawStaleMessages() {
 	}
 	if source.Chance(500_000) {
 		s.config.Askers = source.IntN(500_000)
+	}
+	if source.Chance(250_000) {
+		s.config.LostFrames = 2_000 + source.IntN(30_000)
 	}
 }

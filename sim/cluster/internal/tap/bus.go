@@ -62,8 +62,8 @@ type Message struct {
 	Stamp                                   time.Duration
 	Committed, Since, SyncID, Pages, Synced uint64
 	Match, Durable                          uint64
-	Matched, Last                           bool
-	Applied, End                            replication.Position
+	Matched, Last, Parted                   bool
+	After, Applied, End                     replication.Position
 
 	Name topology.MigrationName
 	// Number is that of an attempt, a transfer or a lookup.
@@ -101,6 +101,7 @@ func (s *Stream) Feed(messages []Message, data []byte) []Message {
 		m := Message{Sender: envelope.Sender, Boot: envelope.Boot}
 		if envelope.Kind == wire.KindReplication && m.readReplication(s.unframe(envelope.Payload)) ||
 			envelope.Kind == wire.KindMigration && m.readMigration(envelope.Payload) {
+			m.Parted = m.Kind <= Synced && envelope.Payload[0] != 0
 			messages = append(messages, m)
 		}
 		return size
@@ -160,7 +161,7 @@ func (m *Message) readReplication(payload []byte) bool {
 		m.Committed = r.Uvarint()
 	case Entries, Page:
 		m.Committed, m.SyncID, m.Pages = r.Uvarint(), r.Uvarint(), r.Uvarint()
-		position()
+		m.After = position()
 		m.Last = m.Kind == Page && r.Bool()
 	case Yield:
 		m.Since = r.Uvarint()
