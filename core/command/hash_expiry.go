@@ -112,6 +112,8 @@ type fieldChanges struct {
 	removed [][]byte
 	// single makes each change apply immediately. It is set if a field occurs twice.
 	single bool
+	// applied is set if changes have been applied since the last call of current.
+	applied bool
 }
 
 func newFieldChanges(key []byte, fields [][]byte) *fieldChanges {
@@ -156,7 +158,16 @@ func (f *fieldChanges) apply(c *Context) {
 	before := c.SetEvent("hdel")
 	c.removeAll(f.key, f.removed)
 	c.SetEvent(before)
-	f.removed = f.removed[:0]
+	f.removed, f.applied = f.removed[:0], true
+}
+
+// current returns the hash, and looks it up again if applied changes have invalidated it.
+func (f *fieldChanges) current(c *Context, hash keyspace.Value) keyspace.Value {
+	if f.applied {
+		hash, _ = c.Space.Peek(c.Slot, f.key)
+		f.applied = false
+	}
+	return hash
 }
 
 // parseFieldCondition parses the optional condition of HEXPIRE.
@@ -196,9 +207,7 @@ func (c *Context) expireFields(unit expiryUnit) {
 		} else if changes.expire(c, field, at) {
 			result = fieldDeleted
 		}
-		if changes.single {
-			hash, _ = c.Space.Peek(c.Slot, key)
-		}
+		hash = changes.current(c, hash)
 		c.Reply.Int(result)
 	}
 	changes.apply(c)
@@ -226,9 +235,7 @@ func persistFields(c *Context) {
 		} else {
 			changes.expire(c, field, 0)
 		}
-		if changes.single {
-			hash, _ = c.Space.Peek(c.Slot, key)
-		}
+		hash = changes.current(c, hash)
 		c.Reply.Int(result)
 	}
 	changes.apply(c)
@@ -320,9 +327,8 @@ func (c *Context) takeFields(key []byte, hash keyspace.Value, fields [][]byte, c
 			continue
 		}
 		c.writeValue(row)
-		if change(changes, field, hash.FieldExpireAt(field)); changes.single {
-			hash, _ = c.Space.Peek(c.Slot, key)
-		}
+		change(changes, field, hash.FieldExpireAt(field))
+		hash = changes.current(c, hash)
 	}
 	changes.apply(c)
 }

@@ -336,3 +336,22 @@ func TestFieldExpiryAgreesWithMaps(t *testing.T) {
 		m.node.check(t)
 	})
 }
+
+// A command whose changes fill several mutations goes on with the hash as they have left it.
+func TestFieldExpiryInSeveralMutations(t *testing.T) {
+	const count = 100 // few enough for the compact encoding, which the first TTL replaces
+	var pairs, fields string
+	for i := range count {
+		field := fmt.Sprintf(" %01000d", i)
+		pairs, fields = pairs+field+" v", fields+field
+	}
+	for _, command := range []string{"HEXPIRE h 100", "HGETEX h EX 100"} {
+		n := newTestNode()
+		n.run("HSET h" + pairs)
+		n.run(fmt.Sprintf("%s FIELDS %d%s", command, count, fields))
+		if got := n.run(fmt.Sprintf("HTTL h FIELDS %d%s", count, fields)); strings.Count(got, "100") != count+strings.Count(got, "*100") {
+			t.Errorf("after %s the TTLs are %s", command, got)
+		}
+		n.check(t)
+	}
+}
