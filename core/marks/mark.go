@@ -136,6 +136,7 @@ const (
 	CopiedInParts
 	CopiedListChanged
 	KeyCopiedAgain
+	KeysArrived
 
 	// Count is the number of marks.
 	Count
@@ -268,6 +269,7 @@ var rows = [Count]struct{ name, meaning string }{
 	CopiedInParts:         {"copied-in-parts", "a value is too large for one page of a full sync, migration or rewrite"},
 	CopiedListChanged:     {"copied-list-changed", "a list changes while it is copied in parts"},
 	KeyCopiedAgain:        {"key-copied-again", "RENAME or COPY gives a key that was already copied a value that was not"},
+	KeysArrived:           {"keys-arrived", "migrating or returning keys have arrived, and their sender does not know it yet"},
 }
 
 // TableResizesInSteps is the former name of TableDivides.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -186,6 +187,7 @@ func (m *Machine) applyKeys(a *arrival, kind byte, body []byte) error {
 	switch {
 	case kind == itemPagesEnd && len(body) == 0 && !a.ended:
 		a.ended, a.end = true, m.node.Secure()
+		m.marks.HitIf(a.kind != purging, marks.KeysArrived)
 		if a.kind == purging {
 			a.deletedAt = m.lastTransfer
 			m.restartReturn(a.openSlot.Slot)

@@ -141,6 +141,8 @@ func (m *monitor) checkMigrationMessage(to wire.NodeID, message *tap.Message) {
 		} else {
 			m.checkKeysAnswer(arrival, message)
 		}
+	case tap.Lookup:
+		m.checkLookup(to, message)
 	case tap.LookupReply:
 		if request := a.lookups[messageName{to, message.ToBoot, message.Number}]; request.Kind != 0 && message.Code >= tap.Absent {
 			m.checkAbsent(&request, message.Code == tap.SlotEmpty)
@@ -264,6 +266,7 @@ func (m *monitor) mayHaveLeft(slot slots.Slot, source bool) bool {
 
 // checkMigrationDecided checks that a migration commits only on its target's word.
 func (c *Cluster) checkMigrationDecided(change topology.Command, before *topology.State) {
+	c.checkSlotsTransferred(change, before)
 	if commit, ok := change.(topology.CommitMigration); ok && !slices.ContainsFunc(c.promises.ready, func(ready readyAttempt) bool {
 		return ready.Name == commit.Name && ready.Attempt == commit.Attempt && ready.targetBoot == commit.TargetBoot
 	}) {

@@ -167,6 +167,7 @@ func (m *monitor) executed(client core.ClientID, ordinal uint64) {
 	if !r.usesData || r.executions > 1 || !m.d.cluster.reconfigures() {
 		return
 	}
+	m.checkRouting(r)
 	if len(r.keys) > 0 && m.mayHaveLeft(r.slot, true) {
 		r.stale = "the slot's target is ready and the migration can commit at any moment"
 	}

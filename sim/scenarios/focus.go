@@ -43,7 +43,7 @@ func (f focus) marks() []marks.Mark {
 	}
 	switch f {
 	case onKeyByKey:
-		return append(between(marks.KeysMoved, marks.KeyElsewhere), marks.KeysMoved, marks.KeysMoved, marks.Asked, marks.ServedAsking, marks.Promoted)
+		return append(between(marks.KeysMoved, marks.KeyElsewhere), marks.KeysMoved, marks.KeysArrived, marks.KeysArrived, marks.KeysArrived, marks.Asked, marks.ServedAsking, marks.Promoted)
 	case onAtomic:
 		return append(between(marks.MigrationBegun, marks.CommandStalled), marks.MigrationFrozen, marks.MigrationResumed, marks.Promoted)
 	case onReplication:
@@ -65,6 +65,9 @@ func (s *builder) concentrate() {
 		w.Strings, w.Counters = 1, 1
 		w.Weights[cluster.FamilyMulti] += 30
 		w.Weights[cluster.FamilyCollections] += source.IntN(20)
+	}
+	if s.focus == onKeyByKey && source.Chance(600_000) { // only these make the target ask about any key
+		s.config.Askers = max(s.config.Askers, 100_000+source.IntN(300_000))
 	}
 	if s.focus == onDataLog && !keepsLog(s.config.AppendFsync) {
 		s.config.AppendFsync = cluster.FsyncAlways

@@ -1,0 +1,62 @@
+package cluster
+
+import (
+	"slices"
+
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
+)
+
+// Invariant: in an open slot, the source executes a command only if it has all of its keys, and the
+// target only if it has them all or there is just one. The target asks about keys only the boot of
+// the source that its configuration names. The source gives the slot away only once no crash can
+// bring a key back.
+
+// checkRouting checks a command that the node is about to execute for the first time.
+func (m *monitor) checkRouting(r *request) {
+	node := m.d.node
+	open, isOpen := node.State().OpenSlotOf(r.slot)
+	own, _ := node.State().ShardOf(node.ID())
+	if !isOpen || len(r.keys) == 0 || own.Primary != node.ID() || r.name() == "migrate" || r.name() == "exec" {
+		return
+	}
+	if own.ID == open.Target && !slices.ContainsFunc(r.keys, func(key string) bool { return key != r.keys[0] }) {
+		return
+	}
+	for _, key := range r.keys {
+		if _, found := node.Space().Peek(r.slot, []byte(key)); !found {
+			m.fail("absent key", "executes %s on %q in the open slot %d, but lacks %q", r.name(), r.keys, r.slot, key)
+		}
+	}
+}
+
+// checkLookup checks a question to the source of an open slot, unless the configuration has changed
+// in this step.
+func (m *monitor) checkLookup(to wire.NodeID, lookup *tap.Message) {
+	state := m.d.node.State()
+	open, _ := state.OpenSlotOf(lookup.Slot)
+	shard, _ := state.Shard(open.Source)
+	if source, _ := state.Node(shard.Primary); state == m.d.observed.state && (to != source.ID || lookup.ToBoot != source.Boot) {
+		m.fail("key lookup", "asks boot %d of %s about a key of slot %d, but the source is boot %d of %s", lookup.ToBoot, m.nameOf(to), lookup.Slot, source.Boot, m.nameOf(source.ID))
+	}
+}
+
+// checkSlotsTransferred checks the source of each open slot that a change gives to its target.
+func (c *Cluster) checkSlotsTransferred(change topology.Command, before *topology.State) {
+	transfer, ok := change.(topology.TransferSlots)
+	if !ok {
+		return
+	}
+	shard, _ := before.Shard(transfer.Source)
+	d := c.driverOf(shard.Primary)
+	if _, result := before.Apply(change); d == nil || !result.Changed || !d.monitor.trusted() {
+		return
+	}
+	for _, open := range d.node.State().OpenSlots() {
+		gone := d.monitor.migrations.removed[open.Slot]
+		if same, _ := before.OpenSlotOf(open.Slot); same == open && transfer.Slots.Contains(open.Slot) && gone.count > 0 && !d.monitor.durableRemoval(gone) {
+			d.monitor.fail("durable keys", "has given the open slot %d away, but %s", open.Slot, d.monitor.whyNotDurable(gone))
+		}
+	}
+}
