@@ -37,7 +37,9 @@ func (m *monitor) checkLookup(to wire.NodeID, lookup *tap.Message) {
 	state := m.d.node.State()
 	open, _ := state.OpenSlotOf(lookup.Slot)
 	shard, _ := state.Shard(open.Source)
-	if source, _ := state.Node(shard.Primary); state == m.d.observed.state && (to != source.ID || lookup.ToBoot != source.Boot) {
+	source, _ := state.Node(shard.Primary)
+	misaddressed := to != source.ID && !to.IsZero() && !m.d.cluster.hostsMove // the receiver is known by its address
+	if state == m.d.observed.state && (misaddressed || lookup.ToBoot != source.Boot) {
 		m.fail("key lookup", "asks boot %d of %s about a key of slot %d, but the source is boot %d of %s", lookup.ToBoot, m.nameOf(to), lookup.Slot, source.Boot, m.nameOf(source.ID))
 	}
 }
