@@ -36,6 +36,7 @@
 //	check*.go               the checks; each file begins with its invariant
 //	loss*.go                when acknowledged writes may be lost
 //	report_*.go             timelines, traces, state dumps and the HTML view
+//	features.go             what a run produced, for the gaps of a sweep
 //	shrink*.go              shrinking of a failing run
 //	internal/workload       generates the clients' inputs
 //	internal/tap            decodes a node's messages and replies
@@ -65,9 +66,11 @@
 //	check_decoding.go         understanding
 //	check_deletion.go         deletion
 //	check_expiry.go           expiry
+//	check_function.go         functions
 //	check_granted_slots.go    granted slots
 //	check_in_sync.go          copies in sync
 //	check_incarnation.go      incarnations
+//	check_keyless.go          keyless read
 //	check_lease.go            one primary
 //	check_linearizability.go  linearizability
 //	check_operator_reply.go   unanswered command, unknown outcome
@@ -84,6 +87,7 @@
 //	check_quit.go             quit
 //	check_recovery.go         durable data, loaded data, refused data
 //	check_replica_data.go     replica data
+//	check_replica_read.go     replica read, replica lag, wait, waitaof
 //	check_restart.go          durable log, restart
 //	check_scan.go             scan
 //	check_slot_map.go         cluster slots

@@ -90,6 +90,8 @@ type episode struct {
 	*builder
 	source   *random.Stream
 	operator int
+	// rival is a second operator, or 0.
+	rival int
 	// at is the time of the next command or fault.
 	at time.Duration
 }

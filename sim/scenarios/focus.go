@@ -7,6 +7,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
@@ -69,6 +70,11 @@ func (s *builder) concentrate() {
 	if s.focus == onKeyByKey && source.Chance(600_000) { // only these make the target ask about any key
 		s.config.Askers = max(s.config.Askers, 100_000+source.IntN(300_000))
 	}
+	if s.focus == onKeyByKey && source.Chance(400_000) { // commands arrive while a key's removal is not durable
+		for i := range s.config.Nodes {
+			s.config.Nodes[i].DiskLatency = source.Duration(5*time.Millisecond, 20*time.Millisecond)
+		}
+	}
 	if s.focus == onDataLog && !keepsLog(s.config.AppendFsync) {
 		s.config.AppendFsync = cluster.FsyncAlways
 	}
@@ -81,7 +87,7 @@ func (s *builder) drawFocusedOperators() {
 		single, shared := s.workload.Slots()
 		hot := slices.Concat(shared[:min(len(shared), 2)], single[:1])
 		for i, slot := range hot[:1+random.Derive(s.options.Seed, "hot slots").IntN(len(hot))] {
-			e := episode{builder: s, source: random.Derive(s.options.Seed, fmt.Sprint("hot slot ", i)), operator: s.newOperator()}
+			e := episode{builder: s, source: random.Derive(s.options.Seed, fmt.Sprint("hot slot ", i)), operator: s.newOperator(), rival: s.newOperator()}
 			pause := oneOf(e.source, 300*time.Millisecond, time.Second, 2*time.Second)
 			for e.wait(time.Second); e.at < s.options.Duration; e.wait(pause) {
 				if (s.focus == onKeyByKey) == e.source.Chance(900_000) {
@@ -109,8 +115,15 @@ func (e *episode) reshard(slot string) {
 	}
 	if e.source.Chance(300_000) {
 		e.wait(300 * time.Millisecond)
-		e.send(oneOf(e.source, source, target), "CLUSTER", "SETSLOT", slot, "STABLE")
+		if kind := oneOf(e.source, sim.FaultKill, sim.FaultCrash); e.source.Chance(400_000) && !e.switchedOff(kind) { // once it has returned its keys
+			e.send("after", append([]string{marks.KeysArrived.String(), "0s", "partner-marked"}, faultWords(sim.Fault{Kind: kind, For: time.Millisecond})...)...)
+		}
+		e.send(oneOf(e.source, source, target, target), "CLUSTER", "SETSLOT", slot, "STABLE")
 		return
+	}
+	if e.rival > 0 && e.source.Chance(300_000) { // it does not wait for the reply to MIGRATE
+		delay := e.source.Duration(0, 40*time.Millisecond).Round(time.Millisecond)
+		e.commandTo(e.at, e.rival, "after", marks.KeysArrived.String(), delay.String(), source, "CLUSTER", "SETSLOT", slot, "NODE", "#"+target)
 	}
 	move(1 + e.source.IntN(30))
 	e.send(oneOf(e.source, source, target), "CLUSTER", "SETSLOT", slot, "NODE", "#"+target)
