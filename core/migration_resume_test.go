@@ -85,3 +85,16 @@ func TestMigrationRestartsAfterADigestMismatch(t *testing.T) {
 	}
 	g.expect(1, "DBSIZE", ":100\r\n")
 }
+
+func TestRaisedBandwidthTakesEffectAtOnce(t *testing.T) {
+	g := newUnreplicatedGroup(t, testOptions)
+	for i := range 20 {
+		g.must(0, fmt.Sprintf("SET {a}%d %s", i, strings.Repeat("x", 10_000)), replyOK)
+	}
+	g.must(0, "CONFIG SET cluster-slot-migration-max-bandwidth 100", replyOK)
+	g.must(0, migrateA+nodeName(2), replyOK)
+	g.pass(1)
+	g.must(0, "CONFIG SET cluster-slot-migration-max-bandwidth 0", replyOK)
+	g.pass(1)
+	g.expect(2, "DBSIZE", ":20\r\n")
+}

@@ -37,6 +37,8 @@ type export struct {
 	pace step.Pace
 	// bandwidthAt is when the bandwidth limit allows the next page.
 	bandwidthAt time.Duration
+	// bandwidth is the limit from which bandwidthAt was computed. A new one takes effect at once.
+	bandwidth int64
 	// sealAt is when to check again whether the expired keys have been deleted.
 	sealAt time.Duration
 	// began is when the attempt began, and frozenAt when the slots were frozen.
@@ -244,6 +246,7 @@ func (m *Machine) copy(e *export) {
 	e.out.begin(itemMutations)
 	before := len(e.out.bytes)
 	e.out.bytes = e.cursor.Page(e.out.bytes, m.pageSize())
+	e.bandwidth, e.bandwidthAt = m.Bandwidth, 0
 	if m.Bandwidth > 0 { // shared by all exports
 		e.bandwidthAt = m.at.Now + time.Duration(int64(len(e.out.bytes)-before)*int64(len(m.exports))*int64(time.Second)/m.Bandwidth)
 	}
@@ -259,6 +262,9 @@ func (m *Machine) copy(e *export) {
 func (m *Machine) pageDeadline(e *export) time.Duration {
 	if e.phase != copying || len(e.out.bytes) >= window || e.cursor.Starved() {
 		return Never
+	}
+	if e.bandwidth != m.Bandwidth {
+		return e.pace.Due(m.at.Commands)
 	}
 	return max(e.pace.Due(m.at.Commands), e.bandwidthAt)
 }
