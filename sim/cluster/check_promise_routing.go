@@ -38,7 +38,8 @@ func (m *monitor) checkLookup(to wire.NodeID, lookup *tap.Message) {
 	open, _ := state.OpenSlotOf(lookup.Slot)
 	shard, _ := state.Shard(open.Source)
 	source, _ := state.Node(shard.Primary)
-	misaddressed := to != source.ID && !to.IsZero() && !m.d.cluster.hostsMove // the receiver is known by its address
+	// The receiver is known by its address.
+	misaddressed := to != source.ID && !to.IsZero() && !m.d.cluster.hostsMove
 	if state == m.d.observed.state && (misaddressed || lookup.ToBoot != source.Boot) {
 		m.fail("key lookup", "asks boot %d of %s about a key of slot %d, but the source is boot %d of %s", lookup.ToBoot, m.nameOf(to), lookup.Slot, source.Boot, m.nameOf(source.ID))
 	}

@@ -67,10 +67,12 @@ func (s *builder) concentrate() {
 		w.Weights[cluster.FamilyMulti] += 30
 		w.Weights[cluster.FamilyCollections] += source.IntN(20)
 	}
-	if s.focus == onKeyByKey && source.Chance(600_000) { // only these make the target ask about any key
+	// Only these make the target ask about any key.
+	if s.focus == onKeyByKey && source.Chance(600_000) {
 		s.config.Askers = max(s.config.Askers, 100_000+source.IntN(300_000))
 	}
-	if s.focus == onKeyByKey && source.Chance(400_000) { // commands arrive while a key's removal is not durable
+	// Commands arrive while a key's removal is not durable.
+	if s.focus == onKeyByKey && source.Chance(400_000) {
 		for i := range s.config.Nodes {
 			s.config.Nodes[i].DiskLatency = source.Duration(5*time.Millisecond, 20*time.Millisecond)
 		}
@@ -115,7 +117,8 @@ func (e *episode) reshard(slot string) {
 	}
 	if e.source.Chance(300_000) {
 		e.wait(300 * time.Millisecond)
-		if kind := oneOf(e.source, sim.FaultKill, sim.FaultCrash); e.source.Chance(400_000) && !e.switchedOff(kind) { // once it has returned its keys
+		// The target restarts once it has returned its keys.
+		if kind := oneOf(e.source, sim.FaultKill, sim.FaultCrash); e.source.Chance(400_000) && !e.switchedOff(kind) {
 			e.send("after", append([]string{marks.KeysArrived.String(), "0s", "partner-marked"}, faultWords(sim.Fault{Kind: kind, For: time.Millisecond})...)...)
 		}
 		e.send(oneOf(e.source, source, target, target), "CLUSTER", "SETSLOT", slot, "STABLE")
