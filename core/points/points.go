@@ -23,6 +23,7 @@ const (
 	SmallPage                     // keys move to another node one at a time
 	ImpatientPull                 // a newer configuration is asked for again almost at once
 	MessageInParts                // a primary sends a small message in parts, like a large one
+	SlowRewrite                   // a rewrite of the data log waits before its first page
 
 	// Count is the number of points.
 	Count
@@ -30,7 +31,7 @@ const (
 
 var names = [Count]string{
 	ShortWindow: "short-window", ShortScriptSlice: "short-script-slice", EarlyRewrite: "early-rewrite", SmallPage: "small-page", ImpatientPull: "impatient-pull",
-	MessageInParts: "message-in-parts",
+	MessageInParts: "message-in-parts", SlowRewrite: "slow-rewrite",
 }
 
 // String returns the name.

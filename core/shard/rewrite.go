@@ -61,6 +61,8 @@ type Rewrite struct {
 	// ahead counts the bytes of pages written since all pages were last persisted.
 	ahead int
 	pace  pace
+	// notBefore is set by Postpone.
+	notBefore time.Duration
 	// origin and start are the offsets, in bytes ever appended, at which the last finished rewrite
 	// and the current one began. base is the log's size when the last one finished.
 	origin, start, base int64
@@ -151,8 +153,11 @@ func (r *Rewrite) Deadline(commands uint64) time.Duration {
 	if r.cursor == nil || r.waits() {
 		return Never
 	}
-	return r.pace.due(commands, r.log.total)
+	return max(r.pace.due(commands, r.log.total), r.notBefore)
 }
+
+// Postpone makes the next page wait until a time.
+func (r *Rewrite) Postpone(until time.Duration) { r.notBefore = until }
 
 // Never is the deadline of a Rewrite that is not waiting for a time.
 const Never = step.Never

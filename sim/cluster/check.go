@@ -28,6 +28,8 @@ func (c *Cluster) afterStep(d *driver) {
 		d.recordStepEnd()
 	}
 	d.trackLosses()
+	d.checkUncommitted()
+	d.checkGap()
 	c.history.highestWall = max(c.history.highestWall, d.host.Wall())
 	if err := d.checkImports(); err != nil {
 		c.World.Fail(sim.Violation, "import", err.Error())

@@ -102,16 +102,17 @@ type driver struct {
 
 	// The remaining fields belong to the checks and to the injection of duplicates.
 
-	ledger   ledger
-	monitor  *monitor
-	logged   logPositions
-	replica  replicaCheck
-	labels   labelCheck
-	losses   bootLosses
-	settings settings.Settings // the node's current settings
-	durable  durableState
-	boot     bootRecord
-	pause    pauseState
+	ledger      ledger
+	monitor     *monitor
+	logged      logPositions
+	replica     replicaCheck
+	uncommitted uncommittedKeys
+	labels      labelCheck
+	losses      bootLosses
+	settings    settings.Settings // the node's current settings
+	durable     durableState
+	boot        bootRecord
+	pause       pauseState
 	// received has the state of each operator's connection.
 	received map[core.ClientID]*receivedCommand
 	observed observedConfig

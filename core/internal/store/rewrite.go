@@ -45,6 +45,9 @@ type logRewrite struct {
 func (s *Store) beginRewrite(gap bool) {
 	s.rewrite.requested, s.rewrite.began = false, s.at.Now
 	s.rewrite.machine.Begin(gap)
+	if s.points.Take(points.SlowRewrite) {
+		s.rewrite.machine.Postpone(s.at.Now + slowRewrite)
+	}
 	s.writeOwnership()
 	if libraries := s.space.Libraries(); libraries != nil {
 		s.log.Add(shard.KindLibraries, len(libraries), func(dst []byte) []byte { return append(dst, libraries...) })
@@ -52,6 +55,10 @@ func (s *Store) beginRewrite(gap bool) {
 	s.writeBoot()
 	s.rewriteApplied()
 }
+
+// slowRewrite is how long points.SlowRewrite delays a rewrite, so that a small one overlaps with
+// full syncs, migrations and crashes as a large one would.
+const slowRewrite = 400 * time.Millisecond
 
 // maxRewrittenTail is how many bytes of unapplied entries postpone a rewrite on a replica, because
 // the rewrite begins with another copy of them. They are applied within a round trip.

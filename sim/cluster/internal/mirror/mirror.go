@@ -43,6 +43,7 @@ type Log struct {
 	// unsynced has the views after Synced.
 	unsynced []View
 	replay   *shard.Replay
+	rehearsals
 	// data is the result of replay, and scratch that of the last CheckRelease.
 	data, scratch *keyspace.Space
 }
@@ -56,7 +57,7 @@ func New(first uint64) *Log {
 
 func (l *Log) restart() {
 	l.replay, l.Whole = shard.NewReplay(emptied(l.data)), 0
-	l.Written = View{Record: l.first - 1}
+	l.Written, l.begun, l.finished = View{Record: l.first - 1}, 0, 0
 	l.Synced, l.unsynced = l.Written, nil
 }
 
@@ -77,7 +78,10 @@ func (l *Log) Data() *keyspace.Space { return l.data }
 // Append adds a copy of the next record. It returns an error if a restart would refuse it.
 func (l *Log) Append(record []byte) error {
 	l.records = append(l.records, bytes.Clone(record))
-	return l.read(record)
+	if err := l.read(record); err != nil {
+		return err
+	}
+	return l.rehearse(record)
 }
 
 func (l *Log) read(record []byte) error {
@@ -89,7 +93,11 @@ func (l *Log) read(record []byte) error {
 	if l.data.Working() {
 		l.data.Work()
 	}
-	switch r, _ := shard.DecodeRecord(record); {
+	r, _ := shard.DecodeRecord(record)
+	if err := l.checkRewriteBegan(&r); err != nil {
+		return err
+	}
+	switch {
 	case r.Kind == shard.KindRewriteBegin && r.Body[0] != 0:
 		v.Gap, l.Gaps, l.Whole = true, l.Gaps+1, math.MaxUint64
 	case v.Gap && (r.Kind == shard.KindRewriteEnd || r.Kind == shard.KindRewriteAbort):
@@ -98,6 +106,9 @@ func (l *Log) read(record []byte) error {
 	if !v.Gap { // End would abort the rewrite
 		if numbers, err := l.replay.End(v.Record); err == nil {
 			*v = viewOf(v.Record, &numbers)
+			if err := checkTail(&numbers.Past); err != nil {
+				return err
+			}
 		}
 	}
 	l.unsynced = append(l.unsynced, *v)

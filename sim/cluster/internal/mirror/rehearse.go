@@ -1,0 +1,141 @@
+package mirror
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/shard"
+)
+
+// This file checks how a log is loaded if it ends at an awkward record: within a step, or within a
+// rewrite with a gap. Real crashes seldom hit those, and a second restart is needed to notice.
+
+// rehearsals is the state of those checks.
+type rehearsals struct {
+	// begun is where the current rewrite began, and finished where the last finished one did.
+	begun, finished uint64
+	// gap is the position of the record that began the current gap, until it has been rehearsed.
+	gap uint64
+	// torn counts the steps in several parts so far.
+	torn int
+}
+
+// maxTornSteps limits the rehearsals of torn steps for each boot, because each replays the log.
+const maxTornSteps = 2
+
+// checkRewriteBegan checks from which record on the replay considers the log needed.
+func (l *Log) checkRewriteBegan(r *shard.Record) error {
+	switch {
+	case r.Kind == shard.KindRewriteBegin:
+		l.begun = l.Written.Record
+	case r.Kind == shard.KindRewriteEnd && l.begun > 0:
+		l.finished = l.begun
+	}
+	if began := l.replay.RewriteBegan(); began != l.finished {
+		return fmt.Errorf("a restart would release the records before %d, but the last finished rewrite began at %d", began, l.finished)
+	}
+	return nil
+}
+
+// checkTail checks that each recovered entry follows the one before it.
+func checkTail(past *shard.RecoveredEntries) error {
+	for i := 1; i < len(past.Tail); i++ {
+		if before, e := &past.Tail[i-1], &past.Tail[i]; e.After != before.Number || e.Epoch < before.Epoch {
+			return fmt.Errorf("entry %d/%d, which follows %d, is recovered after entry %d/%d", e.Epoch, e.Number, e.After, before.Epoch, before.Number)
+		}
+	}
+	return nil
+}
+
+// rehearse is called with each record that has been read.
+func (l *Log) rehearse(record []byte) error {
+	r, _ := shard.DecodeRecord(record)
+	switch {
+	case r.Kind == shard.KindRewriteBegin && r.Body[0] != 0 && l.gap == 0:
+		l.gap = l.Written.Record
+	case !l.Written.Gap:
+		l.gap = 0
+	case l.gap > 0 && r.Kind == shard.KindApplied || l.gap > 0 && r.Kind == shard.KindMutations:
+		return l.rehearseGap()
+	}
+	if r.Continues && !r.GoesOn && !l.Written.Gap && l.torn < maxTornSteps {
+		l.torn++
+		return l.rehearseTornStep()
+	}
+	return nil
+}
+
+// load replays records as if they were all that the log has from a position on.
+func load(into *keyspace.Space, first uint64, records ...[][]byte) (View, error) {
+	replay, position := shard.NewReplay(emptied(into)), first
+	for _, some := range records {
+		for _, record := range some {
+			if err := replay.Read(position, record); err != nil {
+				return View{}, err
+			}
+			position++
+		}
+	}
+	numbers, err := replay.End(position - 1)
+	return viewOf(0, &numbers), err
+}
+
+// needed returns the first record that a restart needs, and the records from it on.
+func (l *Log) needed() (uint64, [][]byte) {
+	first := max(l.first, l.finished)
+	return first, l.records[first-l.first:]
+}
+
+// rehearseGap checks that a log that ends within a gap gives what it gave before the gap.
+func (l *Log) rehearseGap() error {
+	first, records := l.needed()
+	gap := l.gap
+	l.gap = 0
+	if gap <= first {
+		return nil
+	}
+	before, after := keyspace.New(3), keyspace.New(4)
+	want, err := load(before, first, records[:gap-first])
+	if err != nil {
+		return nil //nolint:nilerr // the log has no complete data yet, as while it is being loaded
+	}
+	switch got, err := load(after, first, records); {
+	case err != nil:
+		return fmt.Errorf("if it ended within a gap: %w", err)
+	case got != want || !Equal(before, after):
+		return fmt.Errorf("if it ended within a gap, it would give %d keys and %+v instead of %d keys and %+v", after.Len(), got, before.Len(), want)
+	}
+	return nil
+}
+
+// rehearseTornStep checks the log as if a crash had torn off the last record, which ends a step in
+// several parts, and the next boot had written the same step again.
+func (l *Log) rehearseTornStep() error {
+	first, records := l.needed()
+	if _, err := l.replay.End(l.Written.Record); err != nil {
+		return nil //nolint:nilerr // the log has no complete data yet
+	}
+	start := len(records) - 1
+	for ; start >= 0; start-- {
+		r, _ := shard.DecodeRecord(records[start])
+		if last, _ := shard.DecodeRecord(records[len(records)-1]); r.Kind != last.Kind {
+			return nil // records of other kinds lie between the parts
+		}
+		if !r.Continues {
+			break
+		}
+	}
+	if start < 0 {
+		return nil
+	}
+	want, again := l.Written, keyspace.New(3)
+	want.Record = 0
+	switch got, err := load(again, first, records[:len(records)-1], records[start:]); {
+	case err != nil:
+		return fmt.Errorf("if its last step had been torn and repeated: %w", err)
+	case !Equal(again, l.data) || got.Applied != want.Applied && got.Applied.Epoch > 0:
+		return errors.New("if its last step had been torn and repeated, it would give other data")
+	}
+	return nil
+}
