@@ -11,7 +11,8 @@ import (
 type lastWrites struct {
 	// positions is nil until the first write.
 	positions []uint64
-	// all is the position of the last flush of a slot or of the whole shard.
+	// all is the position of the last flush of a slot or of the whole shard, or of the last change
+	// of the function libraries.
 	all uint64
 }
 
@@ -24,7 +25,7 @@ func (w *lastWrites) note(e *keyspace.Mutation, position uint64) {
 		w.positions = make([]uint64, writeBuckets)
 	}
 	switch e.Kind {
-	case keyspace.FlushSlot, keyspace.FlushAll:
+	case keyspace.FlushSlot, keyspace.FlushAll, keyspace.SetLibraries: // FCALL shows the libraries
 		w.all = position
 		return
 	case keyspace.Rename:

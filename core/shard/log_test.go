@@ -181,6 +181,7 @@ func TestLastWriteOfEveryMutation(t *testing.T) {
 		"rename":     {Kind: keyspace.Rename, Slot: slot, Key: other, Value: key},
 		"flush slot": {Kind: keyspace.FlushSlot, Slot: slot},
 		"flush all":  {Kind: keyspace.FlushAll},
+		"libraries":  {Kind: keyspace.SetLibraries},
 	} {
 		log := &Log{}
 		log.SetAlways(true)

@@ -3,8 +3,10 @@ package scenarios
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
@@ -214,7 +216,14 @@ func (e *episode) changeSetting() {
 		return
 	}
 	choice := oneOf(e.source, choices...)
-	e.send(e.any("node"), "CONFIG", "SET", choice[0], oneOf(e.source, choice[1:]...))
+	node := e.any("node")
+	if e.replicated() && e.source.Chance(400_000) { // while writes wait for a replica
+		number := strings.TrimPrefix(node, "node")
+		e.inject("replica"+number, sim.FaultPause, 800*time.Millisecond)
+		e.wait(300 * time.Millisecond)
+		node = "primary" + number
+	}
+	e.send(node, "CONFIG", "SET", choice[0], oneOf(e.source, choice[1:]...))
 }
 
 // shutDown stops a node cleanly. It must then lose nothing, even if its machine is switched off.
@@ -262,12 +271,15 @@ func (e *episode) missConfigurations() {
 	}
 }
 
-// interruptRewrite leaves a gap in a data log, and stops the node or fails its disk again before
-// the rewrite has closed that gap.
+// interruptRewrite leaves a gap in a data log, and stops the node, fails its disk or starts a
+// full sync before the rewrite has closed that gap.
 func (e *episode) interruptRewrite() {
 	node := e.any("node")
 	e.inject(node, sim.FaultSlow, 10*time.Second)
-	if e.source.Chance(500_000) {
+	if !e.switchedOff(sim.FaultPoint) && e.source.Chance(600_000) {
+		e.send(node, faultWords(sim.Fault{Kind: sim.FaultPoint, Point: points.SlowRewrite.String(), Amount: random.Million, For: e.scale(5 * time.Second)})...)
+	}
+	if e.source.Chance(600_000) {
 		e.send(node, "CONFIG", "SET", "appendonly", "no")
 		e.wait(2 * time.Second)
 		e.send(node, "CONFIG", "SET", "appendonly", "yes")
@@ -275,6 +287,10 @@ func (e *episode) interruptRewrite() {
 		e.send(node, "BGREWRITEAOF")
 	}
 	e.at += e.source.Exponential(15 * time.Millisecond)
+	if e.replicated() && e.source.Chance(500_000) {
+		e.send(node, "CLUSTER", "REPLICATE", "#"+e.any("primary"))
+		return
+	}
 	e.inject(node, oneOf(e.source, sim.FaultKill, sim.FaultCrash, sim.FaultDiskFull), time.Second)
 }
 
