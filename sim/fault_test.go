@@ -406,3 +406,21 @@ func TestFaultKindsHaveNames(t *testing.T) {
 		}
 	}
 }
+
+func TestSuspendStopsOnlyTheMonotonicClock(t *testing.T) {
+	w := New(Config{})
+	h := w.AddHost("a", idleProgram{}, HostOptions{})
+	if err := w.Load(Plan{Faults: []Fault{{At: time.Second, For: 2 * time.Second, Kind: FaultSuspend, Hosts: []string{"a"}}}}); err != nil {
+		t.Fatal(err)
+	}
+	w.Run(5 * time.Second)
+	if wall := h.Wall() - w.Epoch(); h.Now() != 3*time.Second || wall != 5000 {
+		t.Errorf("the monotonic clock shows %v, and the wall clock %d ms", h.Now(), wall)
+	}
+}
+
+type idleProgram struct{}
+
+func (idleProgram) Boot(*Host) Process          { return idleProgram{} }
+func (idleProgram) Handle(Event)                {}
+func (idleProgram) NextDeadline() time.Duration { return Never }

@@ -22,7 +22,7 @@ func (o *operator) checkAnswered() {
 // that is leaving the cluster may never learn the outcome of its proposal.
 func (o *operator) checkOutcomeKnown(text string) {
 	c, next := o.cluster, o.queue[0]
-	if strings.Contains(text, "outcome is unknown") && c.faultless() && !c.leaving[next.node] {
+	if strings.Contains(text, "outcome is unknown") && c.faultless() && !c.Config.HastyProposals && !c.leaving[next.node] {
 		c.World.Fail(sim.Violation, "unknown outcome", fmt.Sprintf("%s replied %q to %q in a run without faults",
 			c.hosts[next.node].Name(), text, strings.Join(next.args, " ")))
 	}

@@ -118,6 +118,9 @@ type Config struct {
 	// ElectionTimeout is raft's election timeout. Raft's other timeouts, and the operators' pause
 	// before a retry, keep their ratio to it.
 	ElectionTimeout time.Duration
+	// HastyProposals reports the outcome of a proposal as unknown after one election timeout, so
+	// that many proposals commit after that.
+	HastyProposals bool
 	// RewriteMinSize and RewritePercentage are auto-aof-rewrite-min-size, in bytes, and
 	// auto-aof-rewrite-percentage. Small values cause frequent rewrites.
 	RewriteMinSize, RewritePercentage int64

@@ -28,7 +28,7 @@
 //	cluster.go, layout.go   the Cluster, and its initial configuration
 //	config*.go, script*.go  the settings of a run, and their form in a saved run
 //	run.go                  the phases of a run, and its Result
-//	fault_*.go              which faults Ember tolerates, and queries about the plan's faults
+//	fault_*.go              which faults Ember tolerates, queries about them, and faults aimed at marks
 //	node_*.go               the simulated node: its driver, logs, disk and ledger of mutations
 //	client*.go              the simulated client, with a file for each kind of input
 //	operator*.go            the simulated operator, which sends CLUSTER commands

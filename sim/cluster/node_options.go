@@ -43,6 +43,9 @@ func (c *Cluster) nodeOptions(index int) core.Options {
 		beats, proposal := raft.ElectionTimeout/raft.HeartbeatInterval, raft.ProposalTimeout/raft.ElectionTimeout
 		raft.HeartbeatInterval, raft.ElectionTimeout, raft.ProposalTimeout = election/beats, election/beats*beats, election*proposal
 	}
+	if config.HastyProposals {
+		options.Consensus.ProposalTimeout = options.Consensus.ElectionTimeout
+	}
 	options.RequireFullCoverage = config.FullCoverage
 	options.AllowReadsWhenDown = config.AllowReadsWhenDown
 	if c.Config.VoterReplacement > 0 {

@@ -99,7 +99,7 @@ func (c *Config) groups() []group {
 			choice("appendfsync", &c.AppendFsync, fsyncPolicies), flag("rehearse-crashes", &c.Rehearse), flag("quorum-reads", &c.QuorumReads), duration("lease", &c.Lease),
 			integer("auto-aof-rewrite-min-size", &c.RewriteMinSize), integer("auto-aof-rewrite-percentage", &c.RewritePercentage),
 			flag("async", &c.Async), integer("min-in-sync", &c.MinInSync),
-			duration("node-timeout", &c.NodeTimeout), duration("election-timeout", &c.ElectionTimeout),
+			duration("node-timeout", &c.NodeTimeout), duration("election-timeout", &c.ElectionTimeout), flag("hasty-proposals", &c.HastyProposals),
 			duration("hold-upgrade", &c.HoldUpgrade), integer("inherited-open-slot", &c.InheritedOpenSlot), integer("inherited-migration", &c.InheritedMigration),
 			integer("record-bytes", &c.RecordBytes),
 			integer("tracking-table-max-keys", &c.TrackedKeys), flag("sealed", &c.Sealed), integer("repeats", &c.Repeats),

@@ -53,7 +53,7 @@ func (s *builder) drawAims() {
 func (s *builder) drawAimedFault(source *random.Stream) (target string, f sim.Fault) {
 	f.Kind = oneOf(source,
 		sim.FaultCrash, sim.FaultCrash, sim.FaultCrash, sim.FaultCrash, sim.FaultKill, sim.FaultKill, sim.FaultPause, sim.FaultPartition, sim.FaultPartition,
-		sim.FaultPartitionOneWay, sim.FaultClog, sim.FaultReset, sim.FaultDiskSyncError, sim.FaultDiskWriteError, sim.FaultDiskSlow)
+		sim.FaultPartitionOneWay, sim.FaultClog, sim.FaultClog, sim.FaultClog, sim.FaultReset, sim.FaultDiskSyncError, sim.FaultDiskWriteError, sim.FaultDiskSlow)
 	switch f.Kind {
 	case sim.FaultDiskSyncError, sim.FaultDiskWriteError:
 		f.Amount = random.Million

@@ -46,6 +46,7 @@ func (s *builder) compress() {
 		config.Upgrade.ProbeInterval = s.scale(config.Upgrade.ProbeInterval)
 	}
 	config.ExpiryInterval = s.scale(config.ExpiryInterval)
+	config.HastyProposals = random.Derive(s.options.Seed, "hasty").Chance(600_000)
 	// With full coverage, one shard's outage would keep clients away from the others.
 	config.FullCoverage = config.FullCoverage && source.Chance(300_000)
 	for i := range config.Nodes {
@@ -93,6 +94,8 @@ func (s *builder) denseFaults() sim.FaultMix {
 		case sim.FaultCrash, sim.FaultPartition:
 			class.On, class.Longest = 900_000, s.scale(6*time.Second)
 		case sim.FaultPoint, sim.FaultKill:
+		case sim.FaultReset: // it loses the messages in flight, and stops nothing
+			class.Every /= 4
 		case sim.FaultDiskFull, sim.FaultDiskWriteError, sim.FaultDiskSyncError, sim.FaultDiskSlow:
 			class.On = class.On/2 + onlyIf(s.focus == onDataLog, class.On)
 		case sim.FaultDelay, sim.FaultSlow:

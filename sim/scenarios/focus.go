@@ -48,7 +48,7 @@ func (f focus) marks() []marks.Mark {
 	case onAtomic:
 		return append(between(marks.MigrationBegun, marks.CommandStalled), marks.MigrationFrozen, marks.MigrationResumed, marks.Promoted)
 	case onReplication:
-		return between(marks.TakeoverProposed, marks.LongestLogChosen)
+		return append(between(marks.TakeoverProposed, marks.LongestLogChosen), marks.InSyncJoinProposed, marks.InSyncJoinProposed, marks.Promoted)
 	case onDataLog:
 		return append(between(marks.DataLoaded, marks.DataRewritten), marks.FullSyncErased, marks.FullSyncLoaded, marks.TailTruncated, marks.Promoted)
 	}
@@ -76,6 +76,13 @@ func (s *builder) concentrate() {
 		for i := range s.config.Nodes {
 			s.config.Nodes[i].DiskLatency = source.Duration(5*time.Millisecond, 20*time.Millisecond)
 		}
+	}
+	if !s.focus.migrates() && source.Chance(600_000) { // steps and syncs have many parts
+		s.config.Scripts, s.config.ScriptPause = max(s.config.Scripts, 300_000), source.Duration(time.Millisecond, 10*time.Millisecond)
+		s.config.RecordBytes = 50 << source.IntN(3)
+		w.Crowd, w.Weights[cluster.FamilyCrowd] = max(w.Crowd, 50), max(w.Weights[cluster.FamilyCrowd], 20)
+		w.Weights[cluster.FamilyMulti] += 10
+		w.Weights[cluster.FamilyRename] += 10
 	}
 	if s.focus == onDataLog && !keepsLog(s.config.AppendFsync) {
 		s.config.AppendFsync = cluster.FsyncAlways
@@ -121,6 +128,7 @@ func (e *episode) reshard(slot string) {
 		if kind := oneOf(e.source, sim.FaultKill, sim.FaultCrash); e.source.Chance(400_000) && !e.switchedOff(kind) {
 			e.send("after", append([]string{marks.KeysArrived.String(), "0s", "partner-marked"}, faultWords(sim.Fault{Kind: kind, For: time.Millisecond})...)...)
 		}
+		e.delayCommit(target)
 		e.send(oneOf(e.source, source, target, target), "CLUSTER", "SETSLOT", slot, "STABLE")
 		return
 	}
@@ -129,7 +137,15 @@ func (e *episode) reshard(slot string) {
 		e.commandTo(e.at, e.rival, "after", marks.KeysArrived.String(), delay.String(), source, "CLUSTER", "SETSLOT", slot, "NODE", "#"+target)
 	}
 	move(1 + e.source.IntN(30))
+	e.delayCommit(source)
 	e.send(oneOf(e.source, source, target), "CLUSTER", "SETSLOT", slot, "NODE", "#"+target)
+}
+
+// delayCommit sometimes holds up a node's next proposal for longer than the node waits for it.
+func (e *episode) delayCommit(node string) {
+	if e.source.Chance(80_000) {
+		e.inject(oneOf(e.source, node, "leader"), sim.FaultClog, 4*time.Second)
+	}
 }
 
 // migrateAtomically migrates a slot with MIGRATESLOTS, and sometimes cancels that.

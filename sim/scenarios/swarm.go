@@ -181,7 +181,7 @@ func (s *builder) drawSettings() {
 	if source.Chance(200_000) {
 		config.Gossip.LHAProbe, config.Gossip.LHASuspicion, config.Gossip.Buddy = false, false, false
 	}
-	if source.Chance(200_000) { // updates that do not fit must wait for the next datagram
+	if source.Chance(300_000) { // updates that do not fit must wait for the next datagram
 		config.Gossip.MaxPayload = 150 + source.IntN(oneOf(source, 10, 100))
 	}
 	if source.Chance(100_000) {
