@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
@@ -80,7 +79,8 @@ func (d *driver) checkAppliedOnReply(effect *core.Effect) error {
 	}
 	words, since, now := o.words, o.since, d.node.State()
 	o.words = nil
-	if timeout := d.host.Now() - o.at; bytes.HasPrefix(effect.Bytes, []byte(notAppliedError)) && timeout < consensus.DefaultConfig().ProposalTimeout {
+	if timeout := d.host.Now() - o.at; bytes.HasPrefix(effect.Bytes, []byte(notAppliedError)) &&
+		timeout < d.cluster.nodeOptions(d.index).Consensus.ProposalTimeout {
 		return fmt.Errorf("%s gave up on %q after only %v, although the change was committed", d.host.Name(), bytes.Join(words, []byte(" ")), timeout)
 	}
 	satisfied := d.requestedState(words, effect.Bytes)

@@ -110,6 +110,12 @@ func (c *Cluster) canServe(e *expectation, shard topology.Shard) bool {
 		replica, inSync := shard.InSyncReplica(id)
 		return known.Boot == d.node.Boot() && (!inSync || shard.Revision == 0 || replica.Boot == known.Boot)
 	}
+	// A primary with an empty or restored log waits for every member, until an operator steps in.
+	if d := c.driverOf(shard.Primary); d != nil && d.node.Replication() != nil && (c.lostSynced(d.index) || d.node.Replication().End().Epoch == 0) {
+		if awaited, waits := d.node.Replication().AwaitedMember(); waits && missing(awaited) {
+			return false
+		}
+	}
 	if c.hasQuorum(e) {
 		return !slices.ContainsFunc(shard.InSync, missing) || slices.ContainsFunc(shard.InSync, unchanged)
 	}

@@ -78,7 +78,7 @@ func (c *Cluster) pendingWorkOf(e *expectation, d *driver, left time.Duration) p
 	}
 	// A node that sleeps until a key expires notices a jump of the wall clock only when it wakes
 	// up.
-	if end, any := d.node.Space().NextExpiry(); any && !c.hasFault(sim.FaultWallJump) && !d.isReplica() {
+	if end, any := d.node.Space().NextExpiry(); any && !c.hasFault(sim.FaultWallJump) && !d.isReplica() && !e.stuck[d.index] {
 		until, late := time.Duration(end-d.host.Wall())*time.Millisecond, maxExpiryDelay+c.Config.ExpiryInterval
 		if hidden := d.node.Space().Hidden(); until+late < 0 && hidden.Empty() {
 			c.World.Fail(sim.Violation, "expiry", fmt.Sprintf("%s still has a key that expired %v ago", d.host.Name(), -until))

@@ -7,12 +7,12 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// runTwoShards runs a plan on two primaries with one replica each and a fifth and sixth node, of
-// which one takes no part in raft.
+// runTwoShards runs a plan on two primaries with two replicas each. One of the six nodes takes no
+// part in raft.
 func runTwoShards(t *testing.T, text string) *Result {
 	t.Helper()
 	config := DefaultConfig(1, 6, 1)
-	config.Chaos, config.Operators, config.AppendFsync, config.Lease = 3*time.Second, 1, FsyncAlways, 200*time.Millisecond
+	config.Chaos, config.Operators, config.AppendFsync, config.Lease = 5*time.Second, 1, FsyncAlways, 200*time.Millisecond
 	for i := 2; i < len(config.Nodes); i++ {
 		config.Nodes[i].Share, config.Nodes[i].Follows = 0, 1+i%2
 	}
@@ -58,10 +58,10 @@ func TestInvalidAimsAreRejected(t *testing.T) {
 
 func TestRestoredNodeSkipsBootsAndCatchesUp(t *testing.T) {
 	result := runTwoShards(t, `
-		1s input operator-1 observer BACKUP
-		1.5s input client-1 SET a 1
-		1.5s input client-1 SET b 1
-		2s input operator-1 observer RESTORE 10ms`)
+		2.5s input operator-1 observer BACKUP
+		2.6s input client-1 SET a 1
+		2.6s input client-1 SET b 1
+		2.9s input operator-1 observer RESTORE 10ms`)
 	c := result.Cluster
 	if boot := c.nodes[c.indexOf("observer")].node.Boot(); boot <= backupBootSkip || result.Audit.Lost.Total() > 0 {
 		t.Errorf("the node is in boot %d, and the losses are %v", boot, result.Audit.Lost)
@@ -69,11 +69,11 @@ func TestRestoredNodeSkipsBootsAndCatchesUp(t *testing.T) {
 }
 
 // The old primary's monotonic clock says that its lease is still valid when it resumes.
-func TestSuspendedPrimaryServesNoStaleRead(t *testing.T) {
+func TestSuspendedPrimaryGivesUpItsLease(t *testing.T) {
 	result := runTwoShards(t, `
-		1s input client-1 SET b 1
-		1.1s suspend hosts=node-1 for=1s
-		2.1s input client-1 GET b`)
+		2.5s input client-1 SET b 1
+		2.6s suspend hosts=node-1 for=2s
+		4.6s input client-1 GET b`)
 	if result.Marks["promoted"] == 0 {
 		t.Error("there was no failover")
 	}
