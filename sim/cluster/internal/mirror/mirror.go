@@ -43,7 +43,7 @@ type Log struct {
 	// unsynced has the views after Synced.
 	unsynced []View
 	replay   *shard.Replay
-	rehearsals
+	crashChecks
 	// data is the result of replay, and scratch that of the last CheckRelease.
 	data, scratch *keyspace.Space
 }
@@ -81,7 +81,7 @@ func (l *Log) Append(record []byte) error {
 	if err := l.read(record); err != nil {
 		return err
 	}
-	return l.rehearse(record)
+	return l.checkCrashes(record)
 }
 
 func (l *Log) read(record []byte) error {

@@ -11,17 +11,17 @@ import (
 // This file checks how a log is loaded if it ends at an awkward record: within a step, or within a
 // rewrite with a gap. Real crashes seldom hit those, and a second restart is needed to notice.
 
-// rehearsals is the state of those checks.
-type rehearsals struct {
+// crashChecks is the state of those checks.
+type crashChecks struct {
 	// begun is where the current rewrite began, and finished where the last finished one did.
 	begun, finished uint64
-	// gap is the position of the record that began the current gap, until it has been rehearsed.
+	// gap is the position of the record that began the current gap, until it has been checked.
 	gap uint64
 	// torn counts the steps in several parts so far.
 	torn int
 }
 
-// maxTornSteps limits the rehearsals of torn steps for each boot, because each replays the log.
+// maxTornSteps limits the crash checks of torn steps for each boot, because each replays the log.
 const maxTornSteps = 2
 
 // checkRewriteBegan checks from which record on the replay considers the log needed.
@@ -48,8 +48,8 @@ func checkTail(past *shard.RecoveredEntries) error {
 	return nil
 }
 
-// rehearse is called with each record that has been read.
-func (l *Log) rehearse(record []byte) error {
+// checkCrashes is called with each record that has been read.
+func (l *Log) checkCrashes(record []byte) error {
 	r, _ := shard.DecodeRecord(record)
 	switch {
 	case r.Kind == shard.KindRewriteBegin && r.Body[0] != 0 && l.gap == 0:
@@ -57,11 +57,11 @@ func (l *Log) rehearse(record []byte) error {
 	case !l.Written.Gap:
 		l.gap = 0
 	case l.gap > 0 && r.Kind == shard.KindApplied || l.gap > 0 && r.Kind == shard.KindMutations:
-		return l.rehearseGap()
+		return l.checkEndInGap()
 	}
 	if r.Continues && !r.GoesOn && !l.Written.Gap && l.torn < maxTornSteps {
 		l.torn++
-		return l.rehearseTornStep()
+		return l.checkTornStep()
 	}
 	return nil
 }
@@ -87,8 +87,8 @@ func (l *Log) needed() (uint64, [][]byte) {
 	return first, l.records[first-l.first:]
 }
 
-// rehearseGap checks that a log that ends within a gap gives what it gave before the gap.
-func (l *Log) rehearseGap() error {
+// checkEndInGap checks that a log that ends within a gap gives what it gave before the gap.
+func (l *Log) checkEndInGap() error {
 	first, records := l.needed()
 	gap := l.gap
 	l.gap = 0
@@ -109,9 +109,9 @@ func (l *Log) rehearseGap() error {
 	return nil
 }
 
-// rehearseTornStep checks the log as if a crash had torn off the last record, which ends a step in
+// checkTornStep checks the log as if a crash had torn off the last record, which ends a step in
 // several parts, and the next boot had written the same step again.
-func (l *Log) rehearseTornStep() error {
+func (l *Log) checkTornStep() error {
 	first, records := l.needed()
 	if _, err := l.replay.End(l.Written.Record); err != nil {
 		return nil //nolint:nilerr // the log has no complete data yet
