@@ -56,6 +56,10 @@ type replicaAccount struct {
 
 // beginReplication is called when the node creates its replication machine.
 func (m *monitor) beginReplication() {
+	// The configuration lists a boot only after that boot has spoken.
+	if boot := m.d.node.Boot(); m.before.repl == nil && boot > 1 && listedBoot(&m.now.shard, m.d.node.ID()) >= boot {
+		m.fail("boot number", "replicates as boot %d, which an earlier run has used", boot)
+	}
 	m.checkRecovered()
 	a, now := &m.replica, m.d.host.Now()
 	a.promised, a.promisedAt = m.now.shard.Revision > 0, now

@@ -124,6 +124,10 @@ func requestOf(args [][]byte) (r request) {
 	}
 	script := strings.HasPrefix(r.spec.Name, "eval") || strings.HasPrefix(r.spec.Name, "fcall")
 	r.forces = r.spec.Name == "cluster|failover" && bytes.EqualFold(args[len(args)-1], []byte("takeover"))
+	if name := r.spec.Name; name == "function|list" || name == "function|dump" {
+		r.usesData = true // the libraries are replicated
+		return r
+	}
 	if r.spec.Flags.Has(command.PubSub) || r.spec.Flags&(command.ReadOnly|command.Write) == 0 && !script {
 		return r
 	}
@@ -135,7 +139,7 @@ func requestOf(args [][]byte) (r request) {
 		r.slot = slots.Of(args[keys.First])
 	}
 	r.usesAll = keys.Count == 0 && !script
-	r.usesData = keys.Count > 0 || !script || len(args) > 1 && bytes.Contains(args[1], []byte("redis.call"))
+	r.usesData = keys.Count > 0 || !strings.HasPrefix(r.spec.Name, "eval") || len(args) > 1 && bytes.Contains(args[1], []byte("redis.call"))
 	return r
 }
 
