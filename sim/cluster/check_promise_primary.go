@@ -286,7 +286,8 @@ func (m *monitor) checkJoining() {
 // checkRemovesSilent checks that a primary does not wait long for a silent replica. (R5)
 func (m *monitor) checkRemovesSilent() {
 	a := &m.primary
-	a.proposed = a.proposed && !m.reconfigured() || m.hit(marks.InSyncJoinProposed) || m.hit(marks.InSyncRemovalProposed) || m.hit(marks.QuorumChecked)
+	revised := m.now.shard.Revision != m.before.shard.Revision || m.now.epoch != m.before.epoch
+	a.proposed = a.proposed && !revised || m.hit(marks.InSyncJoinProposed) || m.hit(marks.InSyncRemovalProposed) || m.hit(marks.QuorumChecked)
 	if a.proposed || m.reconfigured() || m.handsOver() || m.settings.MinInSync > 1 || !m.d.node.BootDurable() {
 		a.revisedAt = m.ran
 	}
