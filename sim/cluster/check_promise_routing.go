@@ -25,7 +25,9 @@ func (m *monitor) checkRouting(r *request) {
 		return
 	}
 	for _, key := range r.keys {
-		if _, found := node.Space().Peek(r.slot, []byte(key)); !found {
+		// The node makes room after it has routed the command, and may evict one of its keys.
+		evicted := m.settings.MaxMemory > 0 && m.writes.of(r.slot, key).count > m.writes.beforeStep
+		if _, found := node.Space().Peek(r.slot, []byte(key)); !found && !evicted {
 			m.fail("absent key", "executes %s on %q in the open slot %d, but lacks %q", r.name(), r.keys, r.slot, key)
 		}
 	}
