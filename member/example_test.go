@@ -3,7 +3,6 @@ package member_test
 import (
 	"context"
 	"fmt"
-	"log"
 	"os"
 	"slices"
 	"time"
@@ -16,11 +15,11 @@ import (
 func start(name string, seeds ...string) (*member.Member, func()) {
 	dir, err := os.MkdirTemp("", "member")
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	m, err := member.Start(context.Background(), member.Options{Address: "127.0.0.1:0", Dir: dir, Seeds: seeds, Metadata: name})
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	return m, func() { _, _ = m.Close(), os.RemoveAll(dir) }
 }
@@ -118,7 +117,7 @@ func ExampleBoot() {
 		world.AddHost(name, sim.ProgramFunc(func(h *sim.Host) sim.Process {
 			p, err := member.Boot(h, member.Options{Address: ":7946", Seeds: []string{"10.0.0.1:7946"}, Metadata: name})
 			if err != nil {
-				log.Fatal(err) // this world has no disk faults
+				panic(err) // this world has no disk faults
 			}
 			members[name] = p
 			return p

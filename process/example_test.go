@@ -3,7 +3,6 @@ package process_test
 import (
 	"context"
 	"fmt"
-	"log"
 	"strings"
 	"time"
 
@@ -27,7 +26,7 @@ func (shouter) NextDeadline() time.Duration { return sim.Never }
 func ExampleRunner_Call() {
 	runner, err := process.Start(sim.ProgramFunc(func(h *sim.Host) sim.Process { return shouter{h} }), process.Options{})
 	if err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	fmt.Println(runner.Call(context.Background(), "hello"))
 

@@ -40,10 +40,8 @@ type CloseImports struct {
 	Slots   slots.Set
 }
 
-// SetSetting sets a cluster-wide setting. An empty value restores the default.
-//
-// Deprecated: Ember has no cluster-wide settings and never proposes this command. It is still
-// decoded and applied.
+// SetSetting sets a cluster-wide setting. An empty value restores the default. Ember never
+// proposes it, but uses it to ask the members about an upgrade, because every release decodes it.
 type SetSetting struct{ Name, Value string }
 
 // SetVoters sets the nodes that should be raft voters. Epoch is the VotersEpoch that the choice was

@@ -127,7 +127,8 @@ type client struct {
 func (c *client) Handle(e sim.Event) {
 	switch e.Kind {
 	case sim.EventInput:
-		c.queue = append(c.queue, request{strings.Join(e.Args[1:], " "), e.Token}) // "read" or "write"
+		// "read" or "write"
+		c.queue = append(c.queue, request{strings.Join(e.Args[1:], " "), e.Token})
 		c.next()
 	case sim.EventDatagram:
 		if m := parse(e.Data); c.operation != nil && m.Round == c.round && (m.Kind == "kept") == c.keeping {

@@ -48,7 +48,7 @@ func run(seeds, profile string, jobs int, accept bool) error {
 	if m == nil {
 		return err
 	}
-	fmt.Print(m.coverage.table(accepted.coverage))
+	fmt.Fprint(os.Stdout, m.coverage.table(accepted.coverage))
 	if accept { // a failed run does not invalidate the figures
 		return errors.Join(err, os.WriteFile(acceptedFile, []byte(m.accept(seeds)), 0o644))
 	}

@@ -124,7 +124,6 @@ func (m *module) withImports(code string) string {
 	header := "package app\n"
 	for _, imported := range imports {
 		name := strings.TrimPrefix(path.Base(strings.TrimSuffix(imported, "/v9")), "go-")
-		//nolint:staticcheck // the parser's resolution is enough to tell a package from a variable
 		if slices.ContainsFunc(file.Unresolved, func(used *ast.Ident) bool { return used.Name == name }) {
 			header += fmt.Sprintf("import %q\n", imported)
 		}

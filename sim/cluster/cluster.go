@@ -282,15 +282,6 @@ func outweighs(a, b *topology.State) bool {
 	return len(a.Nodes()) > len(b.Nodes())
 }
 
-// newest returns the latest committed configuration, even if every node that knows it is down.
-func (c *Cluster) newest() *topology.State {
-	state := c.reference()
-	if committed := c.commitsOf(state).state; committed != nil && committed.Version > state.Version {
-		return committed
-	}
-	return state
-}
-
 // driverOf returns the node with the given ID, or nil if it is down.
 func (c *Cluster) driverOf(id topology.NodeID) *driver {
 	for i, d := range c.nodes {

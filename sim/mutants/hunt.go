@@ -123,7 +123,7 @@ func (r runner) runBaseline(b *bug, seed uint64) (outcome, error) {
 func (r runner) run(program string, b *bug, planted string, seed uint64) (outcome, error) {
 	command := r.command(program, append([]string{"run", "--json", "--seed", strconv.FormatUint(seed, 10)}, b.scenarioFlag()...)...)
 	var out, stderr strings.Builder
-	command.Env = append(os.Environ(), bugVariable+"="+planted, "GOMAXPROCS=1") // idle threads would add CPU time
+	command.Env = append(os.Environ(), bugVariable+"="+planted, "GOMAXPROCS=1")
 	command.Stdout, command.Stderr = &out, &stderr
 	if err := command.Start(); err != nil {
 		return outcome{}, err

@@ -27,7 +27,8 @@ func (s *builder) drawAims() {
 	}
 	for range 2 + source.IntN(20) {
 		mark := oneOf(source, s.focus.marks()...)
-		if s.focus == unfocused && source.Chance(100_000) { // ownership changes within a few milliseconds of these
+		// ownership changes within a few milliseconds of these
+		if s.focus == unfocused && source.Chance(100_000) {
 			mark = oneOf(source, marks.MigrationFrozen, marks.MigrationCommitted, marks.KeysMoved)
 		}
 		if target, f := s.drawAimedFault(source); !s.switchedOff(f.Kind) {

@@ -107,7 +107,7 @@ func (c *cluster) awaitOwner(slot int, owner *node) {
 
 // ownerOf returns the primary that a node names as the owner of a slot, or nil.
 func (c *cluster) ownerOf(slot int, asked *node) *node {
-	ranges, _ := asked.admin.ClusterSlots(c.t.Context()).Result()
+	ranges, _ := asked.admin.ClusterSlots(c.t.Context()).Result() //nolint:staticcheck // clients still use it
 	for _, r := range ranges {
 		for _, n := range c.nodes {
 			if r.Start <= slot && slot <= r.End && r.Nodes[0].Addr == addressOf(n.host) {
