@@ -16,7 +16,7 @@ func (c *Cluster) checkBlocking() error {
 	for _, op := range c.history.Operations {
 		for i := range op.Attempts {
 			a := &op.Attempts[i]
-			if a.overdue > 0 && a.log.by != nil && c.undisturbed(a.At, a.overdue, clientName(op.Client), a.log.by.host.Name()) && !c.delayedByMigration(a) {
+			if a.overdue > 0 && a.log.by != nil && c.undisturbed(a.At, a.overdue, clientName(op.Client), a.log.by.host.Name()) && !c.delayedByPeers(a) {
 				return fmt.Errorf("%v kept %q of %s blocked past its timeout, from %v until %v", a.To(), op.Args, clientName(op.Client), a.At, a.overdue)
 			}
 		}
@@ -28,10 +28,10 @@ func (c *Cluster) checkBlocking() error {
 // command beyond the client's timeout.
 const slowSync = 100 * time.Millisecond
 
-// delayedByMigration reports whether the node may have postponed the command before it could start
-// to block: until another node said where the key is, or until the slot's handover was synced.
-func (c *Cluster) delayedByMigration(a *Attempt) bool {
-	if c.plannedSlots("SETSLOT", -1).Empty() && c.plannedSlots("MIGRATESLOTS", -1).Empty() {
+// delayedByPeers reports whether the node may have had to wait for another node: to learn where the
+// key is, for the slot's handover to be synced, or for its lease or a commit.
+func (c *Cluster) delayedByPeers(a *Attempt) bool {
+	if a.log.by.node.Replication() == nil && c.plannedSlots("SETSLOT", -1).Empty() && c.plannedSlots("MIGRATESLOTS", -1).Empty() {
 		return false
 	}
 	node := a.log.by.host
