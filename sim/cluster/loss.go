@@ -48,6 +48,10 @@ type allowedLoss struct {
 	// async and unsynced say which of the shard's own writes may be lost. With total, any version
 	// may be, even one that came from another shard.
 	async, unsynced, total bool
+	// replicated is set if the shard has had replicas. A write that its primary never synced may
+	// then have been committed by a successor with a weaker policy, so longerLog alone sets the
+	// limit.
+	replicated bool
 	// slotsGivenUp is set if no key of the slots survives.
 	slotsGivenUp bool
 	// refusal, if not empty, says why the loss is not allowed after all.
@@ -56,7 +60,7 @@ type allowedLoss struct {
 
 // covers reports whether the loss may undo an event's mutations.
 func (a *allowedLoss) covers(e *event) bool {
-	return a.total || e.shard == a.shard && (a.async && e.to <= e.by.losses.asyncUntil || a.unsynced && e.to <= e.by.ledger.committed)
+	return a.total || e.shard == a.shard && (a.async && e.to <= e.by.losses.asyncUntil || a.unsynced && (a.replicated || e.to <= e.by.ledger.committed))
 }
 
 // allowedLosses tracks what the shards may have lost. The slices are indexed by node.
@@ -215,7 +219,7 @@ func (c *Cluster) onInSyncChanged(change topology.Command, before *topology.Stat
 		return
 	}
 	shard, _ := before.Shard(changed.Shard)
-	loss := allowedLoss{reason: lossUnsynced, at: c.World.Now(), unsynced: true}
+	loss := allowedLoss{reason: lossUnsynced, at: c.World.Now(), unsynced: true, replicated: true}
 	intact, forced := false, false
 	for _, id := range shard.Members {
 		i := slices.Index(c.ids, id)
