@@ -551,3 +551,31 @@ func TestScriptKeepsItsSlotsUntilItEnds(t *testing.T) {
 		}
 	}
 }
+
+func TestScriptAfterAskingOutlivesTheSource(t *testing.T) {
+	g := newTestGroupOf(t, 3, func() Options {
+		options := dataOptions(settings.FsyncEverySecond)
+		options.ScriptPause = time.Second
+		return options
+	})
+	key := slotKey(5)
+	g.expect(0, "SET "+key+"stays 1", replyOK) // so the target must ask about each key
+	g.do(0, "CLUSTER SETSLOT 5 MIGRATING "+nodeName(1))
+	g.until("the slot is open", func() bool { return g.nodes[1].node.Imports(5) })
+	h := g.nodes[1]
+	h.open(1)
+	h.send(1, request("ASKING")+eval("redis.call('set', KEYS[1], 1) "+counting+"return redis.call('incr', KEYS[1])", "1", key))
+	g.until("the script is suspended", func() bool {
+		g.persistData()
+		return h.node.ScriptSuspended()
+	})
+	g.crash(0, 0)
+	got := ""
+	for range 400 {
+		g.advance(100 * time.Millisecond)
+		got += h.take(1)
+	}
+	if want := replyOK + ":2\r\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
