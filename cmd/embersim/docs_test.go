@@ -20,7 +20,7 @@ import (
 var rewrite = flag.Bool("rewrite", false, "update the command output in the manual")
 
 // measured matches the output that depends on wall time.
-var measured = regexp.MustCompile(`in [\d.]+m?s, \d+ times|"wall_ns":\d+`)
+var measured = regexp.MustCompile(`in [\d.]+m?s(, \d+ times|;)|"wall_ns":\d+`)
 
 // shown locates the output of a command in the manual: the text between before and after.
 type shown struct{ command, before, after string }
@@ -39,6 +39,7 @@ func TestTheManualShowsWhatCommandsPrint(t *testing.T) {
 	for _, sample := range []shown{
 		{"list", "$ go run ./cmd/embersim list\n", "```"},
 		{"run --seed 42", "$ go run ./cmd/embersim run --seed 42\n", "```"},
+		{"demo", "$ go run ./cmd/embersim demo\n", "```"},
 		{"run --seed 42 --json", "```json\n", "```"},
 		{"view --seed 42 -o run.html", "$ go run ./cmd/embersim view --seed 42 -o run.html\n", "$"},
 	} {
