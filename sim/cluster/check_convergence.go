@@ -186,14 +186,14 @@ func (c *Cluster) worthTrying(t *task) bool {
 	return e.serving && (!t.keyed || e.served.Contains(t.slot))
 }
 
-// unhealedAddress reports whether an address belongs to a node that stayed unhealed. Clients go
-// there only when redirected.
+// unhealedAddress reports whether an address belongs to a node that stayed unhealed, or that cannot
+// serve without one. Clients go there only when redirected.
 func (c *Cluster) unhealedAddress(address transport.Address) bool {
 	if !c.partlyHealed {
 		return false
 	}
 	i := c.nodeAt(address)
-	return i >= 0 && !c.healed(i)
+	return i >= 0 && (!c.healed(i) || c.expect().stuck[i])
 }
 
 // hasOrphanedSlots reports whether some slots will never be served after the heal. Either their

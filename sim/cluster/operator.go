@@ -328,7 +328,7 @@ func (o *operator) handleReply(reply *resp.Value) {
 		o.checkOutcomeKnown(text)
 		if isFinalError(text) {
 			// no earlier attempt can have had an effect
-			if next.leaver != nil && next.attempts == 1 && !strings.Contains(text, "may still") {
+			if next.leaver != nil && next.attempts == 1 && refusesRemoval(text) {
 				*next.leaver, o.cluster.expected = false, nil
 			}
 			o.done()
@@ -352,6 +352,11 @@ func isMeet(args []string) bool {
 var transientErrors = []string{
 	"outcome is unknown", "about to join", "too many", "is at epoch", "Unknown node", "Unknown shard",
 	"Not every node", "LOADING Redis",
+}
+
+// refusesRemoval reports whether an error proves that CLUSTER RESET or FORGET had no effect.
+func refusesRemoval(text string) bool {
+	return slices.ContainsFunc([]string{"an't forget", "still owns slots", "containing keys"}, func(part string) bool { return strings.Contains(text, part) })
 }
 
 // isFinalError reports whether an error is permanent, so that a retry is pointless.
@@ -384,6 +389,9 @@ func (c *Cluster) abandon(o *operatorCommand) {
 // isFutile reports whether a command cannot succeed: it involves a node that is gone or whose log
 // has failed, or an earlier attempt found no quorum.
 func (c *Cluster) isFutile(o *operatorCommand, tried bool) bool {
+	if o.attempts > 10 && c.leaving[o.node] && slices.Contains(o.args, "FORGET") {
+		return true // the node has left the cluster, and so will never know the other one
+	}
 	if o.args[0] == "CONFIG" {
 		return c.gone(o.node) // it needs neither a log nor a quorum
 	}

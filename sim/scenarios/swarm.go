@@ -182,7 +182,7 @@ func (s *builder) drawSettings() {
 		config.Gossip.LHAProbe, config.Gossip.LHASuspicion, config.Gossip.Buddy = false, false, false
 	}
 	if source.Chance(300_000) { // updates that do not fit must wait for the next datagram
-		config.Gossip.MaxPayload = 150 + source.IntN(oneOf(source, 10, 100))
+		config.Gossip.MaxPayload = 150 + source.IntN(oneOf(source, 1, 100))
 	}
 	if source.Chance(100_000) {
 		config.Gossip.MaxRelays = 1
