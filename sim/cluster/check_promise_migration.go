@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
@@ -89,10 +90,10 @@ func (m *monitor) receiveMigration(message *tap.Message) {
 		if a.imports[name] == nil {
 			a.imports[name] = &importAccount{}
 		}
-		if i := a.imports[name]; message.Offset > i.sent {
+		if i := a.imports[name]; message.Offset > i.sent && !m.sealed(message.Name) {
 			i.sent, i.before = message.Offset, m.writes.last
 		} else {
-			message.Kind = 0 // a repetition explains no mutation of this step
+			message.Kind = 0 // it adds nothing that must be durable
 		}
 	case tap.Keys:
 		name := messageName{from: message.Sender, number: message.Number}
@@ -111,6 +112,13 @@ func (m *monitor) receiveMigration(message *tap.Message) {
 			a.lookups[name] = request
 		}
 	}
+}
+
+// sealed reports whether the node, as a migration's target, has received the end of the stream.
+func (m *monitor) sealed(name topology.MigrationName) bool {
+	return slices.ContainsFunc(m.d.node.SlotMigrations(), func(job command.SlotMigration) bool {
+		return job.Import && job.Name == name.String() && job.State == "failover-requested"
+	})
 }
 
 // durable reports whether a mutation survives both a power loss and a failover.
@@ -289,8 +297,10 @@ func (m *monitor) checkMigratingSlot(byClient bool, mutation *keyspace.Mutation,
 	if deletes {
 		a.removed[slot] = at
 	}
-	if mutation.Kind == keyspace.FlushAll || at.expired && !at.moved || deletes && !byClient && !at.moved && m.settings.MaxMemory > 0 {
-		return // expiry and eviction go on at both ends
+	// Expiry and eviction go on at both ends, and the source forwards its own even after the seal.
+	removes := deletes || mutation.Kind == keyspace.Remove
+	if mutation.Kind == keyspace.FlushAll || !at.moved && (at.expired || removes && !byClient) {
+		return
 	}
 	if m.mayHaveLeft(slot, false) {
 		m.fail("staged keys", "changed slot %d after it said that it is ready, while that migration can still commit", slot)
@@ -323,15 +333,11 @@ func (m *monitor) checkHandedOver(deletion *keyspace.Mutation) {
 		sent := m.migrations.sending[answer.Number]
 		return answer.Kind == tap.KeysAnswer && answer.Code == tap.Taken && sent.Code == tap.Migrating && sent.Slot == deletion.Slot
 	}
-	// otherwise the node drops a key that the target was returning
-	if returned := m.writes.of(deletion.Slot, string(deletion.Key)).moved; !returned && !m.receivesKeys(deletion.Slot) && !slices.ContainsFunc(m.received, taken) {
+	// A returned collection begins with a deletion, and the node may drop returned keys again.
+	_, found := m.d.node.Space().Peek(deletion.Slot, deletion.Key)
+	if returned := m.writes.of(deletion.Slot, string(deletion.Key)).moved; found && !returned && !slices.ContainsFunc(m.received, taken) {
 		m.fail("durable keys", "deleted the migrating key %q before the target said that it has taken it", deletion.Key)
 	}
-}
-
-// receivesKeys reports whether a transfer of a slot to this node has arrived in this step.
-func (m *monitor) receivesKeys(slot slots.Slot) bool {
-	return slices.ContainsFunc(m.received, func(message tap.Message) bool { return message.Kind == tap.Keys && message.Slot == slot })
 }
 
 // checkSoleCopy checks that the other end of an open slot lacks a key that a client writes. A copy
