@@ -239,5 +239,10 @@ func (m *Machine) await(f *follower) {
 // canJoin reports whether a replica has every committed entry and so may join the set. Until a new
 // primary has committed its inherited tail, any of that tail may have been committed. (R7)
 func (m *Machine) canJoin(f *follower) bool {
+	if m.acksSuspended {
+		// After a restart this node would claim entries that it lacks, and might erase them from
+		// the new member.
+		return false
+	}
 	return f.awaited && f.durable >= max(m.committed, m.primary.tail)
 }
