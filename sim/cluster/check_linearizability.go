@@ -47,8 +47,8 @@ func (h *History) model() []linearizability.Operation {
 		operations[i] = linearizability.Operation{
 			ID: uint64(op.ID), Client: op.Client, Args: op.Args, Call: op.Call, Return: op.Return, Reply: op.Reply,
 		}
-		if op.Outcome == Answered && op.Reply.Kind == linearizability.Nil && !op.Attempts[len(op.Attempts)-1].command().unleased {
-			operations[i].Call += op.minWait(h.drift)
+		if op.Outcome == Answered && op.Reply.Kind == linearizability.Nil {
+			operations[i].Call += op.resolveTimeout(op.minWait(h.drift))
 		}
 		switch {
 		case op.crossSlot || op.Outcome == Refused:
@@ -64,6 +64,22 @@ func (h *History) model() []linearizability.Operation {
 	}
 	linearizability.Read(operations)
 	return operations
+}
+
+// resolveTimeout returns how long after its call an operation that replied nil found its keys
+// empty, given how long it had to wait. A timeout on a node without a lease says nothing about the
+// keys, so the operation then counts as executed when it blocked.
+func (op *Operation) resolveTimeout(wait time.Duration) time.Duration {
+	if !op.blocking {
+		return wait
+	}
+	last := &op.Attempts[len(op.Attempts)-1]
+	did := last.log.command(last.Ordinal)
+	if did.blockedAt == 0 || op.Return-op.Call < wait {
+		return wait
+	}
+	did.executed, did.wall = did.blockedAt, did.blockedWall
+	return 0
 }
 
 // resolveChoice looks up what the node chose for an unanswered operation: the member that SPOP

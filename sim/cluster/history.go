@@ -150,9 +150,10 @@ type commandLog struct {
 	executed time.Duration
 	// wall is the node's wall clock at that time.
 	wall int64
-	// unleased is set if the command was blocked until its node had lost the lease. A timeout then
-	// says nothing about the keys, so executed remains the time at which the command blocked.
-	unleased bool
+	// blockedAt and blockedWall describe the previous execution of a blocking command, if the node
+	// held no lease at the last one.
+	blockedAt   time.Duration
+	blockedWall int64
 	// effective is set if the command changed data.
 	effective bool
 	// effect is the offset of its last mutation in the node's ledger.

@@ -57,10 +57,10 @@ func (d *driver) Executed(client core.ClientID, ordinal uint64) {
 	}
 	if log := d.logOf(client); log != nil {
 		did := log.command(ordinal)
-		did.unleased = did.executed > 0 && !d.mayExecute() && d.settings.ReadConsistency != settings.ReadQuorum
-		if !did.unleased {
-			did.executed, did.wall = e.at, e.wall
+		if did.blockedAt = 0; did.executed > 0 && !d.mayExecute() {
+			did.blockedAt, did.blockedWall = did.executed, did.wall
 		}
+		did.executed, did.wall = e.at, e.wall
 		if a := log.messages[ordinal]; a != nil {
 			d.recordPublish(a)
 		}
@@ -106,7 +106,6 @@ func (d *driver) Applied(client core.ClientID, ordinal uint64, mutation *keyspac
 				d.cluster.World.Fail(sim.Violation, "replica data", err.Error())
 			}
 		}
-		did.executed, did.unleased = d.latestAt, false
 		did.effective, did.effect = true, uint32(d.ledger.latest)
 		if log.snapshotting {
 			log.snapshots[len(log.snapshots)-1].after = len(d.ledger.bytes)
