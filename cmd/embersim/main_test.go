@@ -26,7 +26,7 @@ func TestRunPrintsResultAndReproduceLine(t *testing.T) {
 		t.Fatalf("exit %d, stderr %q", code, errors)
 	}
 	for _, words := range []string{
-		"scenario    steady", "seed        7", "3 nodes", "faults      none", "operations ", " MOVED", "hash ", "verdict     ok",
+		"scenario    steady", "seed        7", "3 primaries", "0 failovers", " 0 excused", " 0 lost", "embersim view --seed 7 ", "faults      none", "operations ", " MOVED", "hash ", "verdict     ok",
 		"reproduce   go run ./cmd/embersim run --seed 7 --scenario steady --nodes 3 --duration 2s\n",
 	} {
 		if !strings.Contains(out, words) {

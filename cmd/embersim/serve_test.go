@@ -130,7 +130,7 @@ func manualFaults(t *testing.T, page *browsertest.Page) {
 	page.Screenshot("live-faults")
 	look := browsertest.Evaluate[string](page, `[document.querySelectorAll("#map .link.cut").length > 0,
 		document.querySelectorAll("#map .host")[2].classList.contains("paused"), document.querySelectorAll("#map .host")[3].classList.contains("down"),
-		page.run.tracks[0].find((track) => track.name === "believes").empty, live.touched, live.controls.error.textContent].join()`)
+		page.run.tracks[0].find((track) => track.name === "suspects").empty, live.touched, live.controls.error.textContent].join()`)
 	if look != "true,true,true,false,true," {
 		t.Errorf("cut, paused, down, no suspicions, touched, error: %s", look)
 	}

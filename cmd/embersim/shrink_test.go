@@ -33,7 +33,7 @@ func TestShrinkSavesMinimalRun(t *testing.T) {
 	if code != simulator.ExitOK || errors != "" {
 		t.Fatalf("exit %d, %s", code, errors)
 	}
-	for _, words := range []string{"crash hosts=", "violation: ", "to 1 faults, ", "1 nodes, 1 clients by ", "nothing more can be removed"} {
+	for _, words := range []string{"crash hosts=", "violation: ", "to 1 fault, ", "1 node, 1 client by ", "nothing more can be removed"} {
 		if !strings.Contains(out, words) {
 			t.Errorf("the output lacks %q:\n%s", words, out)
 		}
@@ -41,7 +41,7 @@ func TestShrinkSavesMinimalRun(t *testing.T) {
 	if code, replay, _ := execute("replay", output); code != simulator.ExitViolation {
 		t.Errorf("the smaller run: exit %d\n%s", code, replay)
 	}
-	if text, err := os.ReadFile(output); err != nil || !strings.HasPrefix(string(text), "# steady, seed 11, shrunk from 1 faults") {
+	if text, err := os.ReadFile(output); err != nil || !strings.HasPrefix(string(text), "# steady, seed 11, shrunk from 1 fault,") {
 		t.Errorf("%v, the file begins %.80q", err, text)
 	}
 }
@@ -63,7 +63,7 @@ func TestShrinkUsageErrors(t *testing.T) {
 
 func TestScriptSize(t *testing.T) {
 	script := sim.Script{Hosts: []sim.Setting{{Name: "node-1"}, {Name: "client-1"}, {Name: "node-2"}}}
-	if got := fmt.Sprint(protocol{}.Size(&script)); got != "0 faults, 0 operations, 2 nodes, 1 clients" {
+	if got := fmt.Sprint(protocol{}.Size(&script)); got != "0 faults, 0 operations, 2 nodes, 1 client" {
 		t.Error(got)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -96,8 +97,9 @@ func TestRecognizedErrorsExistInCore(t *testing.T) {
 	top, _ := filepath.Glob("../../core/*.go")
 	below, _ := filepath.Glob("../../core/*/*.go")
 	errorText := regexp.MustCompile(`"(ERR|LOADING) [^"\n]*`)
+	components, _ := filepath.Glob("../../core/internal/*/*.go")
 	var all strings.Builder
-	for _, name := range append(top, below...) {
+	for _, name := range slices.Concat(top, below, components) {
 		if strings.HasSuffix(name, "_test.go") {
 			continue
 		}

@@ -113,7 +113,7 @@ func (s *builder) allows(f sim.Fault, overlapping []sim.Fault) bool {
 func (s *builder) drawDurability() {
 	config, source := &s.config, random.Derive(s.options.Seed, "durability")
 	policies := []string{
-		cluster.FsyncAlways, cluster.FsyncAlways, cluster.FsyncAlways, cluster.FsyncEverySecond, cluster.FsyncEverySecond, cluster.FsyncNever, cluster.FsyncOff,
+		cluster.FsyncOff, cluster.FsyncAlways, cluster.FsyncAlways, cluster.FsyncEverySecond, cluster.FsyncEverySecond, cluster.FsyncNever, cluster.FsyncAlways,
 	}
 	config.AppendFsync = policies[source.IntN(len(policies))]
 	s.drawRewriting(source)

@@ -14,7 +14,7 @@ func TestFactsShowHostState(t *testing.T) {
 	for i, name := range chunk.Facts.Name {
 		values[chunk.Texts[name]+": "+chunk.Texts[chunk.Facts.Value[i]]] = true
 	}
-	for _, want := range []string{"state: up", "state: paused", "role: primary", "believes: "} {
+	for _, want := range []string{"state: up", "state: paused", "role: primary", "suspects: "} {
 		if !values[want] {
 			t.Errorf("no host ever reported %q", want)
 		}
