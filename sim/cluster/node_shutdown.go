@@ -32,7 +32,7 @@ func (d *driver) handleStopping(e *sim.Event) {
 		if data.log != nil && data.failure == nil && !data.loading {
 			d.syncData()
 		}
-	case slices.Contains([]uint64{tokenSync, tokenSyncBegins, tokenDataWritten, tokenDataSyncBegins, tokenDataSync}, e.Token):
+	case slices.Contains([]uint64{tokenSync, tokenSyncBegins, tokenDataDue, tokenDataWritten, tokenDataSyncBegins, tokenDataSync}, e.Token):
 		d.timer(e.Token)
 	default:
 		return
