@@ -129,7 +129,8 @@ func (m *monitor) diskEffect(effect *core.Effect) {
 	rest, err := a.log.CheckRelease(effect.Position, a.persisted)
 	// without replication, the records of an earlier boot or shard are outdated
 	own, _ := m.d.node.State().ShardOf(m.d.node.ID())
-	needed := m.now.repl != nil && whole.Boot.Boot == m.d.node.Boot() && (whole.Applied.Epoch == 0 || whole.Shard == own.ID) || whole.Applied.Epoch > 0 && !m.d.node.BootRegistered() && a.log.Whole == 0
+	needed := m.now.repl != nil && whole.Boot.Boot == m.d.node.Boot() && (whole.Applied.Epoch == 0 || whole.Shard == own.ID) ||
+		whole.Applied.Epoch > 0 && whole.Shard == own.ID && !m.d.node.BootRegistered() && a.log.Whole == 0
 	if m.now.repl != nil && m.now.applied.Epoch == 0 { // the log's position is in another shard
 		whole.Shard, whole.Applied, whole.End = rest.Shard, rest.Applied, rest.End
 	}

@@ -398,6 +398,9 @@ func (c *Cluster) isFutile(o *operatorCommand, tried bool) bool {
 	if c.gone(o.node) || c.logFailed(o.node) {
 		return true
 	}
+	if o.attempts > 3 && c.partlyHealed && slices.Contains(c.expect().stuck, true) && !slices.Contains(o.args, "FORGET") {
+		return true // it may need a shard that waits for a member that will not return
+	}
 	if tried && !c.hasQuorum(c.expect()) {
 		return true // nothing can commit any more
 	}
