@@ -80,8 +80,8 @@ func TestClockFarAway(t *testing.T) {
 	}
 	defer func() {
 		if recover() == nil {
-			t.Error("setDrift accepted a stopped clock")
+			t.Error("setDrift accepted a drift beyond the limit")
 		}
 	}()
-	c.setDrift(10, -million)
+	c.setDrift(10, -driftLimit-1)
 }
