@@ -145,9 +145,9 @@ func testLanes(t *testing.T, page *browsertest.Page, chunk view.Chunk) {
 			break
 		}
 	}
-	// Every visible lane has something other than the background at its centre line.
+	// Every visible lane has something other than the background where its events are drawn.
 	empty := browsertest.Evaluate[[]string](page, `page.rows.lanes.filter((lane) => {
-		const y = page.rows.middle(lane.host);
+		const y = page.rows.middle(lane.host) + 5;
 		if (y > page.timeline.height - 10) return false;
 		const found = new Set();
 		for (let x = page.viewport.left + 40; x < page.viewport.right - 60; x += 3) found.add(`+pixel+`(x, y).join());

@@ -23,10 +23,13 @@ func TestFactsShowHostState(t *testing.T) {
 	if !suspected {
 		t.Error("no node was suspected during the long pauses")
 	}
-	held := 0
+	held, final := 0, map[int][]int{} // a paused node holds nothing
 	for _, share := range chunk.Shares {
-		for i := 0; i < len(share.Ranges); i += 2 {
-			held += share.Ranges[i+1] - share.Ranges[i] + 1
+		final[share.Host] = share.Ranges
+	}
+	for _, ranges := range final {
+		for i := 0; i < len(ranges); i += 2 {
+			held += ranges[i+1] - ranges[i] + 1
 		}
 	}
 	if held != 16384 {

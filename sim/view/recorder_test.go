@@ -113,7 +113,7 @@ func TestFactsShowRaftRoles(t *testing.T) {
 		of[chunk.Hosts[chunk.Facts.Host[i]]] = chunk.Texts[chunk.Facts.Value[i]]
 	}
 	leader := ""
-	for host, part := range latest["consensus"] {
+	for host, part := range latest["raft"] {
 		if strings.HasSuffix(part, ", leader") {
 			if leader != "" {
 				t.Errorf("%s and %s lead", leader, host)
@@ -125,7 +125,7 @@ func TestFactsShowRaftRoles(t *testing.T) {
 	if leader == "" || len(voters) != 5 {
 		t.Fatalf("%q leads, voters %q", leader, voters)
 	}
-	for host, part := range latest["consensus"] {
+	for host, part := range latest["raft"] {
 		if votes := slices.Contains(voters, host); host != leader && votes != strings.HasSuffix(part, ", follows "+leader) {
 			t.Errorf("%s: %s", host, part)
 		}
