@@ -433,3 +433,22 @@ func TestForgottenNodeRejoinsByMeet(t *testing.T) {
 	n.expect(1, meetWords(0), "+OK\r\n")
 	n.mustAgree(0, 1)
 }
+
+func TestJoiningNodeGetsTheReleasedSlotsThatHaveNoKeys(t *testing.T) {
+	for _, hasKey := range []bool{false, true} {
+		n := newNetwork(t, 2)
+		n.expect(0, "CLUSTER ADDSLOTSRANGE 0 16383", replyOK)
+		if hasKey {
+			n.expect(0, "SET a 1", replyOK)
+		}
+		n.expect(0, "CLUSTER DELSLOTS 15495", replyOK)
+		n.expect(1, "CLUSTER ADDSLOTS 15495", replyOK)
+		n.expect(1, meetWords(0), replyOK)
+		n.run(3 * time.Second)
+		n.mustAgree(0, 1)
+		host, joiner := n.nodes[0].node, n.nodes[1].node
+		if granted := host.State().IsPrimaryOf(15495, joiner.ID()); granted == hasKey || hasKey && host.Space().Len() != 1 {
+			t.Errorf("with a key %t: granted %t, and the former owner has %d keys", hasKey, granted, host.Space().Len())
+		}
+	}
+}

@@ -3,8 +3,10 @@ package membership
 import (
 	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -39,9 +41,43 @@ func (n *Node) handleJoin(from wire.NodeID, encoded []byte, at netip.AddrPort) e
 				n.sendMeet(at, &meetMessage{kind: meetOutcome, token: join.Token, outcome: outcomeRefused, text: result.Err.Error()})
 			}
 			n.sendJoinOutcome(join.Token, at)
+			if result.Changed {
+				grantReleased(n, &join, at)
+			}
 		})
 	}
 	return nil
+}
+
+// grantReleased gives a node that has joined the slots that it claimed and that a member had given
+// up with CLUSTER DELSLOTS. The join itself does not, because that member may still have keys
+// there, so the host does what CLUSTER ADDSLOTS would do. It logs a refusal.
+func grantReleased(n *Node, join *topology.Join, at netip.AddrPort) {
+	shard, _ := n.state.Shard(join.Shard)
+	change := topology.AddSlots{Shard: shard.ID, Epoch: shard.Epoch, Version: n.state.Version}
+	for slot, ok := join.Claims.Next(0); ok; slot, ok = join.Claims.Next(slot + 1) {
+		if _, owned := n.state.Owner(slot); !owned {
+			change.Slots.Add(slot)
+		}
+	}
+	if change.Slots.Empty() || shard.ID.IsZero() || n.options.Consult == nil {
+		return
+	}
+	report := func(_ uint64, err error) {
+		if err != nil {
+			reason := "the node has joined without its slots " + change.Slots.String() + ": " + strings.TrimPrefix(err.Error(), "ERR ")
+			n.at.Log(step.LogEvent{Event: step.MeetFailed, Details: []step.LogField{{Name: "address", Value: at.String()}, {Name: "reason", Value: reason}}})
+		}
+	}
+	n.AfterPropagation(func() { // the new member is asked too
+		n.options.Consult(change, func(err error) {
+			if err != nil {
+				report(0, err)
+				return
+			}
+			n.ProposeWithOutcome(change, report)
+		})
+	})
 }
 
 // handleAbort proposes to abort a join attempt, unless its outcome is already committed. A host
