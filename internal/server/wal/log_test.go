@@ -139,7 +139,6 @@ func TestSlowDiskIsReported(t *testing.T) {
 	servertest.Await(t, "it is synced", func() bool {
 		return slices.Contains(p.Info(), command.Field{Name: "aof_pending_bio_fsync", Value: "1"})
 	})
-	p.disk.Slow.Store(0)
 	began := time.Now()
 	p.write("second")
 	if took := time.Since(began); took > SlowSync/2 {
@@ -148,6 +147,7 @@ func TestSlowDiskIsReported(t *testing.T) {
 	if waiting := <-p.slow; waiting == 0 || len(p.persisted) > 0 {
 		t.Errorf("%d bytes wait for a sync that is under way", waiting)
 	}
+	p.disk.Slow.Store(0) // only now is it certain that the first sync has read this
 	p.awaitPersisted()
 	if info := p.Info(); !slices.Contains(info, command.Field{Name: "aof_delayed_fsync", Value: "1"}) {
 		t.Errorf("INFO: %v", info)
