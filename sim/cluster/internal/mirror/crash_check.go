@@ -130,7 +130,6 @@ func (l *Log) checkTornStep() error {
 		return nil
 	}
 	want, again := l.Written, keyspace.New(3)
-	want.Record = 0
 	switch got, err := load(again, first, records[:len(records)-1], records[start:]); {
 	case err != nil:
 		return fmt.Errorf("if its last step had been torn and repeated: %w", err)
