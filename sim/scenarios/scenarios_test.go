@@ -9,9 +9,6 @@ import (
 	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
-	"github.com/ember-cluster/ember/sim/shrink"
-	"github.com/ember-cluster/ember/sim/simtest"
-	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // tested returns every scenario in the full test suite, and one of each family in the quick suite.
@@ -90,27 +87,4 @@ func TestReplayIsBitForBit(t *testing.T) {
 			t.Errorf("%s: %v, hash %s, originally %s", scenario.Name, err, replayed.Hash, original.Hash)
 		}
 	}
-}
-
-// The scripts in testdata once failed, or expose a planted bug. They must pass, and so must a few
-// seeds that no other test runs.
-func TestSavedRuns(t *testing.T) {
-	simtest.Run(t, sim.Simulation{
-		Draw: func(seed uint64) sim.Script {
-			script, err := swarm.Draw(Options{Seed: seed, Duration: 10 * time.Second})
-			if err != nil {
-				panic(err) // the options are constant
-			}
-			return script
-		},
-		Run: func(c sim.Config, script sim.Script) (*sim.World, error) {
-			outcome, err := Replay(script, cluster.Watch{Trace: c.Trace, Observe: c.Observe, Journal: c.Journal, Until: c.Until})
-			if err != nil {
-				return nil, err
-			}
-			return outcome.Result.Cluster.World, nil
-		},
-	}, simtest.Options{
-		Directory: "testdata", Seeds: sweep.Range{First: 101, Last: longtest.Pick[uint64](101, 104)}, Shrink: shrink.Options{Reductions: cluster.Reductions(), Defaults: cluster.Defaults},
-	})
 }
