@@ -110,10 +110,13 @@ func (s *search) first(n int, candidate func(i int) sim.Script) int {
 		trials[i] = t
 		return t.same
 	})
+	if found >= 0 { // which of the later candidates have run depends on the scheduler
+		trials = trials[:found+1]
+	}
 	for _, t := range trials {
 		if t != nil && t.ran {
 			s.runs++
-			if !t.same { // a later candidate that also failed may be useful again
+			if !t.same {
 				s.rejected[t.digest] = true
 			}
 		}

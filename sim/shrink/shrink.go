@@ -44,7 +44,7 @@ type Result struct {
 	// Script is the smallest failing script found.
 	Script sim.Script
 	Report sim.Report // the report of Script's run
-	// Runs is the number of runs that the search made.
+	// Runs is the number of runs that the search needed. It is the same for any Options.First.
 	Runs int
 	// Complete is set if the search finished, rather than being ended by Options.Stop.
 	Complete bool

@@ -109,8 +109,8 @@ func TestResultDoesNotDependOnParallelism(t *testing.T) {
 			t.Fatal(err)
 		}
 		second, err := Shrink(large(10, 100), Options{Run: run, First: atOnce})
-		if err != nil || !reflect.DeepEqual(first.Script, second.Script) {
-			t.Errorf("run %d: %v\n%v\n%v", i, err, first.Script.String(), second.Script.String())
+		if err != nil || !reflect.DeepEqual(first.Script, second.Script) || first.Runs != second.Runs {
+			t.Errorf("run %d: %v, %d and %d runs\n%v\n%v", i, err, first.Runs, second.Runs, first.Script.String(), second.Script.String())
 		}
 	}
 }
