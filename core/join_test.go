@@ -452,3 +452,19 @@ func TestJoiningNodeGetsTheReleasedSlotsThatHaveNoKeys(t *testing.T) {
 		}
 	}
 }
+
+func TestReleasedSlotIsGrantedBeforeTheJoiningNodeCanAnswer(t *testing.T) {
+	n := newNetwork(t, 2)
+	n.expect(0, "CLUSTER ADDSLOTSRANGE 0 16383", replyOK)
+	n.expect(0, "CLUSTER DELSLOTS 15495", replyOK)
+	n.expect(1, "CLUSTER ADDSLOTS 15495", replyOK)
+	n.nodes[1].send(0, request(strings.Fields(meetWords(0))...))
+	for i := 0; i < 3000 && len(n.nodes[0].node.State().Nodes()) == 1; i++ {
+		n.run(time.Millisecond)
+	}
+	n.cut[1] = true
+	n.run(100 * time.Millisecond)
+	if !n.nodes[0].node.State().IsPrimaryOf(15495, n.nodes[1].node.ID()) {
+		t.Error("the slot was not granted")
+	}
+}

@@ -42,17 +42,20 @@ func (n *Node) handleJoin(from wire.NodeID, encoded []byte, at netip.AddrPort) e
 			}
 			n.sendJoinOutcome(join.Token, at)
 			if result.Changed {
-				grantReleased(n, &join, at)
+				grantReleased(n, &join, at, grantRetries)
 			}
 		})
 	}
 	return nil
 }
 
+const grantRetries = 2
+
 // grantReleased gives a node that has joined the slots that it claimed and that a member had given
 // up with CLUSTER DELSLOTS. The join itself does not, because that member may still have keys
-// there, so the host does what CLUSTER ADDSLOTS would do. It logs a refusal.
-func grantReleased(n *Node, join *topology.Join, at netip.AddrPort) {
+// there, so the host does what CLUSTER ADDSLOTS would do. No client gets the outcome, so the host
+// retries, and logs the last refusal.
+func grantReleased(n *Node, join *topology.Join, at netip.AddrPort, retries int) {
 	shard, _ := n.state.Shard(join.Shard)
 	change := topology.AddSlots{Shard: shard.ID, Epoch: shard.Epoch, Version: n.state.Version}
 	for slot, ok := join.Claims.Next(0); ok; slot, ok = join.Claims.Next(slot + 1) {
@@ -63,20 +66,20 @@ func grantReleased(n *Node, join *topology.Join, at netip.AddrPort) {
 	if change.Slots.Empty() || shard.ID.IsZero() || n.options.Consult == nil {
 		return
 	}
-	report := func(_ uint64, err error) {
-		if err != nil {
+	report := func(err error) {
+		if err != nil && retries > 0 {
+			grantReleased(n, join, at, retries-1)
+		} else if err != nil {
 			reason := "the node has joined without its slots " + change.Slots.String() + ": " + strings.TrimPrefix(err.Error(), "ERR ")
 			n.at.Log(step.LogEvent{Event: step.MeetFailed, Details: []step.LogField{{Name: "address", Value: at.String()}, {Name: "reason", Value: reason}}})
 		}
 	}
-	n.AfterPropagation(func() { // the new member is asked too
-		n.options.Consult(change, func(err error) {
-			if err != nil {
-				report(0, err)
-				return
-			}
-			n.ProposeWithOutcome(change, report)
-		})
+	n.options.Consult(change, func(err error) {
+		if err != nil {
+			report(err)
+			return
+		}
+		n.ProposeWithOutcome(change, func(_ uint64, err error) { report(err) })
 	})
 }
 

@@ -65,12 +65,14 @@ func (p *Proposer) askHolders(change topology.Command, done func(error)) {
 }
 
 // askMembers asks every member that has not failed whether it objects to a change. That includes
-// suspected members, which may well be alive. It calls done with the first objection, with silent
-// if a member does not answer, or with nil.
+// suspected members, which may well be alive. It leaves out the shard that ADDSLOTS names, which
+// cannot object and may be a node that is still joining. It calls done with the first objection,
+// with silent if a member does not answer, or with nil.
 func (p *Proposer) askMembers(change topology.Command, silent error, done func(error)) {
 	var members []wire.NodeID
+	add, adds := change.(topology.AddSlots)
 	for _, node := range p.cluster.State().Nodes() {
-		if node.ID != p.cluster.ID() && p.cluster.Health(node.ID) != topology.Failed {
+		if node.ID != p.cluster.ID() && p.cluster.Health(node.ID) != topology.Failed && (!adds || node.Shard != add.Shard) {
 			members = append(members, node.ID)
 		}
 	}
