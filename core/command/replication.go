@@ -1,6 +1,10 @@
 package command
 
-import "github.com/ember-cluster/ember/core/topology"
+import (
+	"time"
+
+	"github.com/ember-cluster/ember/core/topology"
+)
 
 // Replicator is the part of a Server that deals with replication within its shard.
 type Replicator interface {
@@ -41,4 +45,6 @@ type Replica struct {
 	Node   topology.Node
 	Offset uint64
 	Online bool
+	// Silence is the age of the latest message that the replica has answered.
+	Silence time.Duration
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -115,7 +116,10 @@ func (m *Machine) handleState(from wire.NodeID, boot uint64, answer *message) {
 	f.matched = true
 	f.match, f.durable = max(f.match, answer.match), max(f.durable, answer.durable)
 	f.sent, f.applied = max(f.sent, f.match), max(f.applied, answer.applied.Number)
-	f.received(answer.pages, m.log.largeBytes())
+	sending := f.fullSync
+	if f.received(answer.pages, m.log.largeBytes()); f.fullSync != sending {
+		m.reportFullSyncSent(f, sending)
+	}
 	m.commit()
 }
 
@@ -136,6 +140,7 @@ func (m *Machine) probe(f *follower, answer *message) {
 		return
 	}
 	f.match, f.resendAt = f.sent, m.now // send at once, to learn whether its log matches
+	m.report(step.PartialSync, f.id, numberField("replica_offset", f.sent), numberField("offset", m.log.last().Number))
 }
 
 // replicateTo sends a replica the entries and pages that it lacks. A silent replica gets only
@@ -144,6 +149,9 @@ func (m *Machine) replicateTo(f *follower) {
 	// It was away for too long.
 	if _, known := m.log.at(f.match); f.probed && !known || f.fullSync != nil && f.silent() {
 		m.Marks.HitIf(f.fullSync != nil, marks.FullSyncAbandoned)
+		if f.fullSync != nil {
+			m.reportFullSyncAbandoned(f)
+		}
 		f.stopFullSync()
 		f.probed, f.needsFullSync, f.parted = false, true, nil
 	}

@@ -21,8 +21,9 @@ type fullSync struct {
 	// spare holds the buffers of acknowledged pages for reuse.
 	spare [][]byte
 	// done is set once the last page has been produced.
-	done bool
-	pace step.Pace
+	done  bool
+	pace  step.Pace
+	began time.Duration
 }
 
 type syncPage struct {
@@ -45,11 +46,12 @@ func (m *Machine) beginFullSync(f *follower) {
 		return
 	}
 	m.Marks.Hit(marks.FullSyncBegun)
+	m.reportFullSync(f)
 	m.primary.fullSyncs++
 	last := m.log.last().Number
 	*f = follower{
 		id: f.id, boot: f.boot, since: f.since, moves: f.moves, confirmed: f.confirmed, missed: f.missed, reported: f.reported, probed: true, match: last, sent: last, resendAt: m.now + m.options.beat(),
-		syncID: m.primary.fullSyncs, fullSync: &fullSync{cursor: m.node.Copy(), pace: step.Pace{Pause: pagePause}},
+		syncID: m.primary.fullSyncs, fullSync: &fullSync{cursor: m.node.Copy(), pace: step.Pace{Pause: pagePause}, began: m.now},
 	}
 }
 

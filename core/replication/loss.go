@@ -35,7 +35,7 @@ func (m *Machine) Takeovers() (count uint64, last Loss) { return m.takeovers, m.
 func (m *Machine) estimateLoss() {
 	m.risked = nil
 	if !m.complete() {
-		m.risked = &Loss{Effects: m.announced - min(m.announced, m.log.last().Number), Unheard: m.now - max(m.announcedAt, m.start.Now)}
+		m.risked = &Loss{Effects: m.announced - min(m.announced, m.log.last().Number), Unheard: m.Silence()}
 	}
 }
 

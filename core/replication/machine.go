@@ -81,6 +81,8 @@ type Start struct {
 	// full sync waits, and calls it again, until it returns true. If it is nil, the data are
 	// erased.
 	MayDiscard func() bool
+	// Report is called with each promotion, change of the in-sync set and sync. It may be nil.
+	Report func(step.LogEvent)
 }
 
 // Machine is one node's replication state machine, as primary or as replica.
@@ -135,6 +137,7 @@ type Machine struct {
 	// bootReused is set once the configuration has shown an earlier run with this boot number.
 	bootReused bool
 	losses
+	reasons reasons
 	// takeoverDelay is the number of extra beats that the node waits before an automatic takeover.
 	takeoverDelay int
 	// passive disables automatic takeover.
@@ -186,6 +189,7 @@ func (m *Machine) Follow(now time.Duration, state *topology.State) {
 	shard, _ := state.ShardOf(m.start.Self)
 	before := m.shard
 	m.shard = shard
+	m.reportChanges(&before)
 	switch {
 	case shard.ID != before.ID && !before.ID.IsZero():
 		m.onShardChanged()
@@ -436,6 +440,8 @@ type Follower struct {
 	Has uint64
 	// Follows is set if the member's log has matched and it is not in a full sync.
 	Follows bool
+	// Silence is the time since the primary sent the latest message that the member answered.
+	Silence time.Duration
 }
 
 // Followers returns the members that currently answer the primary.
@@ -445,7 +451,7 @@ func (m *Machine) Followers() (followers []Follower) {
 	}
 	for _, f := range m.primary.others {
 		if f.boot > 0 && !f.silent() {
-			followers = append(followers, Follower{f.id, f.match, f.matched && f.fullSync == nil})
+			followers = append(followers, Follower{f.id, f.match, f.matched && f.fullSync == nil, m.now - min(max(f.confirmed, m.start.Now), m.now)})
 		}
 	}
 	return followers
@@ -485,6 +491,7 @@ const maxKept = 1 << 20
 func (m *Machine) propose(primary topology.InSyncReplica, inSync []topology.InSyncReplica, unclean bool, done func(committed bool)) bool {
 	m.proposal++
 	m.spoke = true
+	m.recordReasons(inSync, unclean)
 	number := m.proposal
 	change := topology.Reconfigure{
 		Shard: m.shard.ID, Epoch: m.shard.Epoch, Revision: m.shard.Revision, Primary: primary.Node, Since: m.start.Since, InSync: inSync, Unclean: unclean,

@@ -92,6 +92,19 @@ const (
 	UpgradeWaits
 	UpgradeComplete
 	SlotsNeedOperator
+	// Events about replication.
+	Promoted
+	Demoted
+	Following
+	InSyncJoined
+	InSyncLeft
+	PartialSync
+	FullSyncBegun
+	FullSyncReplaces
+	FullSyncSent
+	FullSyncAbandoned
+	FullSyncLoading
+	FullSyncLoaded
 
 	logEventKinds
 )
@@ -143,6 +156,19 @@ var logMessages = [logEventKinds]struct {
 	UpgradeComplete: {LogNotice, "the cluster now uses slot labels: earlier releases can no longer open this directory"},
 	SlotsNeedOperator: {LogWarning, "the recovered configuration disagrees with this shard's keys: assign each slot to the shard that has it " +
 		"as an orphan, or delete the orphan with CLUSTER FLUSHSLOT"},
+
+	Promoted:          {LogNotice, "this node is promoted to primary"},
+	Demoted:           {LogNotice, "this node is demoted to replica"},
+	Following:         {LogNotice, "this node replicates a primary"},
+	InSyncJoined:      {LogNotice, "a node has joined the in-sync set"},
+	InSyncLeft:        {LogWarning, "a node has left the in-sync set"},
+	PartialSync:       {LogNotice, "a replica continues from the backlog"},
+	FullSyncBegun:     {LogNotice, "a full sync to a replica begins"},
+	FullSyncReplaces:  {LogNotice, "a full sync to a replica begins, and replaces its data"},
+	FullSyncSent:      {LogNotice, "a full sync to a replica is complete"},
+	FullSyncAbandoned: {LogWarning, "a full sync to a replica is abandoned"},
+	FullSyncLoading:   {LogNotice, "a full sync from the primary begins"},
+	FullSyncLoaded:    {LogNotice, "a full sync from the primary is complete"},
 }
 
 const scriptMessage = "a script says"

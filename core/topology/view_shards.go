@@ -31,13 +31,17 @@ func writeRanges(w *resp.Writer, ranges []slots.Range) {
 	}
 }
 
-// writeShardNode writes a node with the fields of Redis 7.2, in its order.
+// writeShardNode writes a node with the fields of Redis 7.2, in its order, and with its zone as in
+// Valkey 9.1.
 func (v *View) writeShardNode(w *resp.Writer, shard *Shard, node *Node) {
 	fields := 7
 	if node.Hostname != "" {
 		fields++
 	}
 	if node.TLSPort != 0 {
+		fields++
+	}
+	if node.Zone != "" {
 		fields++
 	}
 	w.Map(fields)
@@ -67,6 +71,10 @@ func (v *View) writeShardNode(w *resp.Writer, shard *Shard, node *Node) {
 	w.Int(v.offset(node.ID))
 	w.BulkString("health")
 	w.BulkString(v.healthWord(shard, node.ID))
+	if node.Zone != "" {
+		w.BulkString("availability-zone")
+		w.BulkString(node.Zone)
+	}
 }
 
 func (v *View) healthWord(shard *Shard, id NodeID) string {

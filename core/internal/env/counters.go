@@ -28,4 +28,17 @@ type Counters struct {
 	// ExpiredKeys and ExpiredFields count the keys and hash fields that active expiry deleted.
 	ExpiredKeys, ExpiredFields uint64
 	Bus                        membership.Counters
+	Replication                ReplicationCounters
+}
+
+// ReplicationCounters count what a node has done as a member of a replicated shard.
+type ReplicationCounters struct {
+	// FullSyncs counts the full syncs that it began as the primary, and RefusedPartialSyncs those
+	// of them that replaced a replica's data. PartialSyncs counts the replicas that needed none.
+	FullSyncs, RefusedPartialSyncs, PartialSyncs uint64
+	// Promotions counts its promotions, and InSyncRemovals the members that left the in-sync set
+	// while it was the primary.
+	Promotions, InSyncRemovals uint64
+	// InputBytes and OutputBytes count the messages between it and the other members.
+	InputBytes, OutputBytes uint64
 }

@@ -3,8 +3,10 @@ package info
 import (
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/replication"
 )
 
 // infoReplication returns INFO replication.
@@ -20,6 +22,7 @@ func (r *Reporter) infoReplication() []command.Field {
 		takeovers, loss := r.parts.Store.Replication().Takeovers()
 		fields = append(fields, number("ember_unclean_takeovers", takeovers), number("ember_takeover_lost_changes", loss.Effects),
 			number("ember_takeover_unheard_ms", uint64(loss.Unheard.Milliseconds())))
+		fields = append(fields, r.infoBacklog(r.parts.Store.Replication())...)
 	}
 	if r.parts.Store.Status.Primary {
 		fields = append(fields, number("connected_slaves", uint64(len(status.Replicas))))
@@ -28,8 +31,8 @@ func (r *Reporter) infoReplication() []command.Field {
 			if replica.Online {
 				state = "online"
 			}
-			fields = append(fields, command.Field{Name: "slave" + strconv.Itoa(i), Value: fmt.Sprintf("ip=%s,port=%d,state=%s,offset=%d,lag=0",
-				replica.Node.Host, replica.Node.ClientPort, state, replica.Offset)})
+			fields = append(fields, command.Field{Name: "slave" + strconv.Itoa(i), Value: fmt.Sprintf("ip=%s,port=%d,state=%s,offset=%d,lag=%d",
+				replica.Node.Host, replica.Node.ClientPort, state, replica.Offset, replica.Silence/time.Second)})
 		}
 		return fields
 	}
@@ -41,8 +44,41 @@ func (r *Reporter) infoReplication() []command.Field {
 	if !status.Whole {
 		syncing = 1
 	}
-	return append(fields,
+	fields = append(fields,
 		command.Field{Name: "master_host", Value: primary.Host}, number("master_port", uint64(primary.ClientPort)), command.Field{Name: "master_link_status", Value: link},
 		number("master_sync_in_progress", syncing), number("slave_read_repl_offset", status.Offset), number("slave_repl_offset", status.Offset),
 		number("slave_priority", uint64(r.settings.ReplicaPriority)), number("slave_read_only", 1), number("replica_announced", 1))
+	machine := r.parts.Store.Replication()
+	if machine == nil {
+		return append(fields, seconds("master_last_io_seconds_ago", 0, false), oneIf("ember_in_sync", false))
+	}
+	fields = append(fields, seconds("master_last_io_seconds_ago", machine.Silence(), status.Linked))
+	if !status.Linked {
+		fields = append(fields, seconds("master_link_down_since_seconds", machine.Silence(), true))
+	}
+	return append(fields, oneIf("ember_in_sync", machine.InSync()), number("ember_replica_lag", machine.KnownEnd()-status.Offset))
+}
+
+// infoBacklog describes the entries that the node keeps in memory. Offsets count changes, and sizes
+// count bytes.
+func (r *Reporter) infoBacklog(machine *replication.Machine) []command.Field {
+	bytes, after := machine.Backlog()
+	return []command.Field{
+		number("repl_backlog_active", 1), number("repl_backlog_size", r.parts.Store.BacklogSize()),
+		number("repl_backlog_first_byte_offset", after+1), number("repl_backlog_histlen", bytes),
+	}
+}
+
+// replicationStats returns the fields of INFO stats that concern replication.
+func (r *Reporter) replicationStats() []command.Field {
+	c, since := &r.counters.Replication, &r.baseline.Replication
+	return []command.Field{
+		number("total_net_repl_input_bytes", c.InputBytes-since.InputBytes),
+		number("total_net_repl_output_bytes", c.OutputBytes-since.OutputBytes),
+		number("sync_full", c.FullSyncs-since.FullSyncs),
+		number("sync_partial_ok", c.PartialSyncs-since.PartialSyncs),
+		number("sync_partial_err", c.RefusedPartialSyncs-since.RefusedPartialSyncs),
+		number("ember_promotions", c.Promotions-since.Promotions),
+		number("ember_in_sync_removals", c.InSyncRemovals-since.InSyncRemovals),
+	}
 }

@@ -183,6 +183,7 @@ func (r *Reporter) infoStats() []command.Field {
 		number("cluster_redirections", c.Redirects-since.Redirects),
 		number("cluster_bus_dropped", c.Bus.Dropped()-since.Bus.Dropped()),
 	}
+	fields = append(fields, r.replicationStats()...)
 	if stats := r.options.Process.Stats; stats != nil {
 		fields = append(fields, stats()...)
 	}

@@ -123,6 +123,7 @@ func (c *fullSyncCursor) Page(dst []byte, bytes int) []byte {
 // Load implements replication.Node.
 func (h replicationHost) Load(p replication.Page) {
 	if p.First {
+		h.store.logKeys(step.FullSyncLoading, "keys_discarded")
 		gap := h.store.rewrite.machine.Gap()
 		h.store.fullSync = fullSync{unsynced: true}
 		h.store.rewrite.machine.Abandon()
@@ -136,6 +137,7 @@ func (h replicationHost) Load(p replication.Page) {
 	}
 	h.store.applyPage(p.Data)
 	if p.Last {
+		h.store.logKeys(step.FullSyncLoaded, "keys")
 		h.store.copies.compared = comparison{} // the keys of orphans have arrived
 	}
 }

@@ -86,6 +86,7 @@ func (s *Store) linkTo(member wire.NodeID) *memberLink {
 // another stream, because one that the network has cut takes long to recover.
 func (s *Store) send(to wire.NodeID, message []byte) {
 	s.links.frame = append(append(s.links.frame[:0], wholeMessage), message...)
+	s.counters.Replication.OutputBytes += uint64(len(s.links.frame))
 	if !s.Status.Primary {
 		s.cluster.SendBack(to, wire.KindReplication, s.links.frame)
 		return
@@ -124,6 +125,7 @@ func (h replicationHost) SendPart(to wire.NodeID, part []byte, last bool) bool {
 func (s *Store) sendPart(to wire.NodeID, kind byte, number, index uint64, part []byte) {
 	s.links.frame = wire.AppendUvarint(wire.AppendUvarint(append(s.links.frame[:0], messagePart, kind), number), index)
 	s.links.frame = append(s.links.frame, part...)
+	s.counters.Replication.OutputBytes += uint64(len(s.links.frame))
 	s.cluster.Send(to, wire.KindReplication, s.links.frame)
 }
 
@@ -138,6 +140,7 @@ func (s *Store) Receive(envelope *wire.Envelope) error {
 		_ = s.machine.HandOver(envelope.Sender)
 		return nil
 	}
+	s.counters.Replication.InputBytes += uint64(len(envelope.Payload))
 	link := s.linkTo(envelope.Sender)
 	if s.at.Now >= link.heardAt+s.options.Replication.Lease {
 		s.cluster.CloseOtherStreams(envelope.Sender)

@@ -125,7 +125,7 @@ func (s *Store) startReplication() {
 	options.Scale = s.at.Scale
 	s.boot.logged.Since = s.boot.found.SinceAt(s.cluster.Boot(), s.options.System)
 	start := replication.Start{Now: s.at.Now, Self: s.cluster.ID(), Boot: s.cluster.Boot(), Since: s.boot.logged.Since, Void: s.boot.found.Void}
-	start.Healths, start.MayDiscard = s.cluster, s.mayDiscard
+	start.Healths, start.MayDiscard, start.Report = s.cluster, s.mayDiscard, s.report
 	s.restoreEntries(&start)
 	machine, err := replication.New(replicationHost{s}, options, start)
 	if err != nil {
@@ -244,7 +244,7 @@ func (s *Store) Replicas() command.ReplicationStatus {
 	status := command.ReplicationStatus{Offset: s.machine.Applied().Number, Linked: s.machine.Hears(), Whole: !s.machine.Incomplete(), InSync: len(own.InSync) - 1}
 	for _, follower := range s.machine.Followers() {
 		if node, ok := s.cluster.State().Node(follower.Node); ok {
-			status.Replicas = append(status.Replicas, command.Replica{Node: node, Offset: follower.Has, Online: follower.Follows})
+			status.Replicas = append(status.Replicas, command.Replica{Node: node, Offset: follower.Has, Online: follower.Follows, Silence: follower.Silence})
 		}
 	}
 	return status
