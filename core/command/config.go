@@ -159,6 +159,10 @@ func configSet(c *Context) {
 			c.fail(setFailed(pairs[i], err.Error()))
 			return
 		}
+		if err := c.Settings.CheckProtected(&changed, c.Session.Local()); err != nil {
+			c.fail(setFailed(pairs[i], err.Error()))
+			return
+		}
 	}
 	if err := c.Server.Reconfigure(&changed); err != nil {
 		c.fail(err)

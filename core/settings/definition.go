@@ -82,6 +82,7 @@ var defaults = func() (s Settings) {
 			}
 		}
 	}
+	s.ProtectedModeGiven = false
 	return s
 }()
 

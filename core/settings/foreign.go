@@ -161,14 +161,18 @@ func (v *ForeignValues) of(f *Foreign) string {
 // The foreign parameters with the rule consulted.
 const (
 	debugCommand       = "enable-debug-command"
+	protectedConfigs   = "enable-protected-configs"
 	latencyTracking    = "latency-tracking"
 	latencyPercentiles = "latency-tracking-info-percentiles"
 )
 
 // AllowsDebug reports whether a client may use the subcommands of DEBUG that exist for tests. local
 // is set if the client is on this host.
-func (s *Settings) AllowsDebug(local bool) bool {
-	value := s.foreignValue(debugCommand)
+func (s *Settings) AllowsDebug(local bool) bool { return s.allows(debugCommand, local) }
+
+// allows evaluates a parameter whose value is no, yes or local.
+func (s *Settings) allows(name string, local bool) bool {
+	value := s.foreignValue(name)
 	return value == "yes" || value == "local" && local
 }
 

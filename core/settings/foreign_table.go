@@ -271,11 +271,11 @@ var foreignTable = []struct {
 		{"slowlog-entry-max-string-len", "128", integer(0, unlimited)},
 	}},
 	{noTests, ignored, []foreignRow{
-		{"enable-protected-configs", "no", oneWord("no", "yes", "local")},
 		{"extended-redis-compatibility", "no", yesOrNo},
 		{"propagation-error-behavior", "ignore", oneWord("ignore", "panic", "panic-on-replicas")},
 	}},
 	{"", consulted, []foreignRow{
+		{protectedConfigs, "no", oneWord("no", "yes", "local")},
 		{debugCommand, "no", oneWord("no", "yes", "local")},
 		{latencyTracking, "yes", yesOrNo},
 		{latencyPercentiles, "50 99 99.9", percentiles},
@@ -331,6 +331,6 @@ var foreignLists = []string{
 var foreignStartOnly = []string{
 	"always-show-logo", "aof-rewrite-cpulist", "appenddirname", "appendfilename", "bgsave-cpulist", "bio-cpulist",
 	"cluster-config-file", "cluster-databases", "cluster-enabled", "databases", debugCommand, "enable-module-command",
-	"enable-protected-configs", "hash-seed", "io-threads-do-reads", "rdbchecksum", "rdma-completion-vector", "rdma-rx-size", "repl-mptcp", "replicaof",
+	protectedConfigs, "hash-seed", "io-threads-do-reads", "rdbchecksum", "rdma-completion-vector", "rdma-rx-size", "repl-mptcp", "replicaof",
 	"server-cpulist", "set-proc-title", "slaveof", "socket-mark-id", "syslog-enabled", "syslog-facility", "syslog-ident",
 }

@@ -103,6 +103,8 @@ type ProcessSettings struct {
 	ClusterSecretFile string       // cluster-secret-file
 	ClusterSecretMode string       // cluster-secret-mode
 	TLSSettings
+	// ProtectedModeGiven is set once protected-mode has been set explicitly, to either value.
+	ProtectedModeGiven bool
 }
 
 // TLSSettings configure the TLS port.

@@ -284,8 +284,9 @@ var table = []struct {
 		Help: `Password that clients must give with AUTH. It is the password of the default user.`,
 	}, {
 		Name: "protected-mode", Default: "yes",
-		kind: yesNo(func(s *Settings) *bool { return &s.ProtectedMode }),
-		Help: `Accept only local clients while bind is not set and the default user has no password.`,
+		kind: protectedMode(),
+		Help: `Accept only local clients while the default user has no password. If this setting is not given
+			and bind is, the node accepts all clients and logs a warning.`,
 	}, {
 		Name: "aclfile", kind: startOnly("PATH"),
 		Help: `File of ACL users, for startup, ACL LOAD and ACL SAVE. A relative path starts at dir. It cannot be

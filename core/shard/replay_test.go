@@ -11,7 +11,7 @@ import (
 
 // written returns the records and the data of a log with three steps and a rewrite before the
 // third.
-func written(t *testing.T) (records [][]byte, space *keyspace.Space) {
+func written(t testing.TB) (records [][]byte, space *keyspace.Space) {
 	t.Helper()
 	log, space := &Log{}, keyspace.New(1)
 	log.Open(0, Numbers{})

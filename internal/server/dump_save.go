@@ -42,7 +42,7 @@ func (s *Server) saveDump() {
 
 // writeDump atomically and durably replaces path with a dump of all keys.
 func (s *Server) writeDump(path string) (size int64, err error) {
-	if wal.IsReservedName(filepath.Base(path)) {
+	if wal.IsReservedName(filepath.Base(path)) || s.config.UsesFile(path) {
 		return 0, fmt.Errorf("%s is reserved for the node's own files: choose another dbfilename", path)
 	}
 	temporary := path + ".saving"

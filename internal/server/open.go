@@ -133,6 +133,6 @@ func (s *Server) connect(options *core.Options) {
 	options.Process.Info = s.processInfo
 	options.Process.Stats = func() []command.Field { return s.loop.bus.stats() }
 	if s.config.ConfigFile != "" {
-		options.Rewrite = s.config.Rewrite
+		options.Rewrite = s.rewriteConfig
 	}
 }

@@ -30,6 +30,7 @@ func (s *Server) logIdentity(stage string) {
 func (s *Server) announceListening() {
 	s.logIdentity("listening")
 	s.warnIfBusExposed()
+	s.warnIfClientPortExposed()
 	if hook := s.options.Hooks.Listening; hook != nil {
 		hook(s.status())
 	}

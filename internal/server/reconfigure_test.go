@@ -111,7 +111,7 @@ func TestTheLogCanBeChanged(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer output.Close()
-	s, err := Open(parse(t, "--port", "0", "--bind", "127.0.0.1", "--dir", t.TempDir(), "--logfile", first), Options{Log: output.Logger(), Output: output})
+	s, err := Open(parse(t, "--port", "0", "--bind", "127.0.0.1", "--dir", t.TempDir(), "--logfile", first, "--enable-protected-configs", "local"), Options{Log: output.Logger(), Output: output})
 	if err != nil {
 		t.Fatal(err)
 	}

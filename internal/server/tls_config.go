@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -17,8 +18,10 @@ func tlsConfig(s *settings.TLSSettings) (*tls.Config, error) {
 	if s.CertFile == "" || s.KeyFile == "" {
 		return nil, errors.New("tls-cert-file and tls-key-file must both be set")
 	}
-	certificate, err := tls.LoadX509KeyPair(s.CertFile, s.KeyFile)
-	if err != nil {
+	chain, chainErr := readPEM(s.CertFile)
+	key, keyErr := readPEM(s.KeyFile)
+	certificate, err := tls.X509KeyPair(chain, key)
+	if err = cmp.Or(chainErr, keyErr, err); err != nil {
 		return nil, fmt.Errorf("tls-cert-file, tls-key-file: %w", err)
 	}
 	config := &tls.Config{Certificates: []tls.Certificate{certificate}}
@@ -34,6 +37,18 @@ func tlsConfig(s *settings.TLSSettings) (*tls.Config, error) {
 	}
 	config.ClientCAs, err = clientCAs(s)
 	return config, err
+}
+
+// maxPEMBytes is the size limit of a file of certificates or keys.
+const maxPEMBytes = 16 << 20
+
+// readPEM reads a file whose name may come from CONFIG SET. It accepts only a regular file, because
+// a pipe or a device could block the loop or never end.
+func readPEM(path string) ([]byte, error) {
+	if info, err := os.Stat(path); err == nil && (!info.Mode().IsRegular() || info.Size() > maxPEMBytes) {
+		return nil, fmt.Errorf("%s is not a regular file of at most %d MiB", path, maxPEMBytes>>20)
+	}
+	return os.ReadFile(path)
 }
 
 // tlsVersionNames lists the TLS versions under Redis's names, oldest first.
@@ -87,7 +102,7 @@ func clientCAs(s *settings.TLSSettings) (*x509.CertPool, error) {
 	pool := x509.NewCertPool()
 	found := false
 	for _, file := range files {
-		content, err := os.ReadFile(file)
+		content, err := readPEM(file)
 		if err != nil && file == s.CACertFile {
 			return nil, fmt.Errorf("tls-ca-cert-file: %w", err)
 		}

@@ -137,9 +137,9 @@ func (o *Options) mayIdle(client core.ClientID) bool {
 // Error replies for rejected connections, modelled on Redis's.
 const (
 	tooManyClients = "-ERR max number of clients reached\r\n"
-	protectedMode  = "-DENIED Ember is running in protected mode because no password and no bind address are set. In this mode " +
-		"connections are only accepted from the loopback interface. To accept others, set a password with requirepass, name " +
-		"the addresses to listen on with bind, or, if only trusted hosts can reach this port, set protected-mode no.\r\n"
+	protectedMode  = "-DENIED Ember is running in protected mode because the default user has no password. In this mode " +
+		"connections are only accepted from the loopback interface. To accept others, set a password with requirepass " +
+		"or, if only trusted hosts can reach this port, set protected-mode no.\r\n"
 )
 
 // refusal returns the error reply for a new connection, or "" if it is accepted. A connection over

@@ -95,6 +95,7 @@ func newConfig() *Config {
 	for _, d := range settings.Definitions() {
 		c.reset(&d)
 	}
+	c.Settings.ProtectedModeGiven = false
 	return c
 }
 

@@ -183,6 +183,8 @@ func TestProtectedModeWithUsers(t *testing.T) {
 	}{
 		{nil, true, ""},
 		{[]string{"requirepass secret"}, false, ""},
+		{[]string{"bind 0.0.0.0", "protected-mode yes"}, true, ""},
+		{[]string{"bind 0.0.0.0", "protected-mode yes", "requirepass secret"}, false, ""},
 		{[]string{"user default on " + hashOfSecret + " ~* &* +@all"}, false, ""},
 		{[]string{"user default on " + hashOfSecret + " ~* &* +@all", "requirepass secret"}, false, ""},
 		{[]string{"user default on " + hashOfSecret + " ~* &* +@all", "requirepass other"}, false, "do not accept this password"},

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -50,7 +51,25 @@ func (c *Config) Parameters(clientPort, busPort uint16) []settings.Parameter {
 }
 
 // LocalOnly reports whether protected mode refuses clients of other hosts, given the current
-// settings and whether the default user needs no password. An explicit bind address turns it off.
+// settings and whether the default user needs no password. An explicit bind address turns it off,
+// as in earlier releases, unless protected-mode is explicit too.
 func (c *Config) LocalOnly(current *settings.Settings, passwordless bool) bool {
-	return current.ProtectedMode && !c.given["bind"] && passwordless
+	return current.ProtectedMode && (current.ProtectedModeGiven || !c.given["bind"]) && passwordless
+}
+
+// UsesFile reports whether the configuration names an existing file for anything but the dump.
+func (c *Config) UsesFile(path string) bool {
+	file, err := os.Stat(path)
+	if err != nil {
+		return false
+	}
+	s := &c.Settings
+	used := []string{c.ConfigFile, c.PidFile, s.LogFile, s.ClusterSecretFile, s.CertFile, s.KeyFile, s.CACertFile}
+	if users := c.UserFile(nil); users != nil {
+		used = append(used, users.path)
+	}
+	return slices.ContainsFunc(used, func(name string) bool {
+		other, err := os.Stat(name)
+		return err == nil && os.SameFile(file, other)
+	})
 }

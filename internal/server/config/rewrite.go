@@ -24,13 +24,14 @@ type entry struct {
 }
 
 // Rewrite updates the configuration file atomically. current holds the changeable settings, the
-// foreign parameters that have been set, and the users. The startup-only settings come from c.
-func (c *Config) Rewrite(current []settings.Parameter) error {
+// foreign parameters that have been set, and the users. The startup-only settings come from c. The
+// settings named in explicit are written even if they have their default value.
+func (c *Config) Rewrite(current []settings.Parameter, explicit ...string) error {
 	lines, err := textfile.Read(c.ConfigFile)
 	if err != nil {
 		return ReasonOf(err)
 	}
-	if err := replaceFile(c.ConfigFile, rewriteConfig(lines, c.entries(current))); err != nil {
+	if err := replaceFile(c.ConfigFile, rewriteConfig(lines, c.entries(current, explicit))); err != nil {
 		return ReasonOf(err)
 	}
 	return nil
@@ -41,13 +42,13 @@ func ReasonOf(err error) error { return fmt.Errorf("%s", oserror.Reason(err)) }
 
 // entries returns the settings in the order of their table, then the foreign parameters that have
 // changed since startup, then the users.
-func (c *Config) entries(current []settings.Parameter) (all []entry) {
+func (c *Config) entries(current []settings.Parameter, explicit []string) (all []entry) {
 	defaults := newConfig()
 	values, defaultValues := c.values(current), defaults.values(defaults.Settings.Parameters())
 	defaultValues["cluster-port"] = fmt.Sprint(c.defaultClusterPort())
 	for _, d := range settings.Definitions() {
 		value := values[d.Name]
-		isDefault := value == defaultValues[d.Name]
+		isDefault := value == defaultValues[d.Name] && !slices.Contains(explicit, d.Name)
 		if d.Name == "save" && values["appendonly"] == "no" {
 			isDefault = value == settings.UsualSavePoints // see complete
 		}

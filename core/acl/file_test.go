@@ -1,0 +1,23 @@
+package acl
+
+import "testing"
+
+// FuzzFile checks that a file either changes nothing, or loads and survives ACL SAVE and ACL LOAD.
+func FuzzFile(f *testing.F) {
+	f.Add("user default on nopass ~* &* +@all\r\n\nuser app on >secret %R~a* +get +config|get (~b +set)\n")
+	f.Add("user a #" + secretHash + " +select|0 ( &c )\nuser a\n")
+	f.Fuzz(func(t *testing.T, text string) {
+		users := NewList(testCommands)
+		before := users.Text()
+		if err := users.Load("users.acl", text); err != nil {
+			if users.Text() != before {
+				t.Fatalf("a refused file has changed the users to %q", users.Text())
+			}
+			return
+		}
+		again := NewList(testCommands)
+		if err := again.Load("users.acl", users.Text()); err != nil || again.Text() != users.Text() {
+			t.Fatalf("%q is loaded as %q, %v", users.Text(), again.Text(), err)
+		}
+	})
+}

@@ -1,0 +1,68 @@
+package server
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
+)
+
+func TestClientsCannotNameOtherFiles(t *testing.T) {
+	_, address := serveInProcess(t, nil)
+	c := servertest.Dial(t, address)
+	other := filepath.Join(t.TempDir(), "other")
+	for name, value := range map[string]string{"logfile": other, "cluster-secret-file": other, "dbfilename": "users.acl"} {
+		c.Expect("ERR CONFIG SET failed (possibly related to argument '"+name+"') - can't set protected config",
+			"CONFIG", "SET", "maxclients", "50", name, value)
+	}
+	if got := c.Call("CONFIG", "SET", "enable-protected-configs", "yes"); !strings.Contains(got, "immutable") {
+		t.Errorf("a client lifts the protection: %s", got)
+	}
+	c.Expect("OK", "CONFIG", "SET", "dbfilename", "other.rdb")
+}
+
+func TestSaveDoesNotReplaceTheACLFile(t *testing.T) {
+	dir, users := t.TempDir(), "user default on nopass ~* &* +@all\n"
+	path := filepath.Join(dir, "users.acl")
+	if err := os.WriteFile(path, []byte(users), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	_, address := serveInProcess(t, nil, "--dir", dir, "--aclfile", "users.acl", "--enable-protected-configs", "yes")
+	c := servertest.Dial(t, address)
+	c.Expect("OK", "CONFIG", "SET", "dbfilename", "users.acl")
+	reply := c.Call("SAVE")
+	if got, err := os.ReadFile(path); string(got) != users || !strings.Contains(reply, "choose another dbfilename") {
+		t.Errorf("SAVE replies %q and leaves %q, %v", reply, got, err)
+	}
+}
+
+func TestRewriteKeepsAnExplicitProtectedMode(t *testing.T) {
+	path := servertest.WriteConfig(t, "bind 127.0.0.1", "port 0", "dir "+t.TempDir())
+	s, err := Open(parse(t, path), Options{Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ended := make(chan error)
+	go func() { ended <- s.Run(t.Context()) }()
+	defer func() { s.loop.stop(); <-ended }()
+	client := servertest.Dial(t, fmt.Sprintf("127.0.0.1:%d", s.clientPort))
+	for _, explicit := range []bool{false, true} {
+		if explicit {
+			client.Expect("OK", "CONFIG", "SET", "protected-mode", "yes")
+		}
+		client.Expect("OK", "CONFIG", "REWRITE")
+		if c := parse(t, path); c.LocalOnly(&c.Settings, true) != explicit {
+			t.Errorf("with bind and explicit protected-mode %t, a restart gives protected mode %t", explicit, !explicit)
+		}
+	}
+}
+
+func TestTLSFilesMustBeRegular(t *testing.T) {
+	if _, err := readPEM(os.DevNull); err == nil {
+		t.Error("a device was read")
+	}
+}
