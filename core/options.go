@@ -143,7 +143,7 @@ type Options struct {
 	Process ProcessInfo
 	// Marks counts the rare paths that the node takes. Optional; the simulator's sweeps use it.
 	Marks *marks.Set
-	// Statistics is where the node counts its commands, for a simulation that reads the counts.
+	// Statistics is where the node counts its commands, for a driver that reads the counts.
 	// Optional.
 	Statistics *command.Statistics
 	// Points forces rare branches (buggify points). Optional; only simulations set it.

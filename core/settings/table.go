@@ -392,6 +392,10 @@ var table = []struct {
 		Help: `Do not request transparent huge pages for data. They speed up access, and Ember never forks, so they
 			do not cause the latency that they do in Redis.`,
 	}, {
+		Name: "http-address", ProcessWide: true, kind: startOnly("ADDRESS:PORT"),
+		Help: `Address at which to serve /livez, /readyz and Prometheus's /metrics over HTTP, without authentication.
+			:PORT listens on all interfaces.`,
+	}, {
 		Name: "pprof", ProcessWide: true, kind: startOnly("ADDRESS:PORT"),
 		Help: `Loopback address at which to serve Go profiles and runtime metrics over HTTP.`,
 	}}},

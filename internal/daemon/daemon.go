@@ -68,7 +68,14 @@ func serve(c *config.Config, output *logging.Output, report *os.File) error {
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
 	limits := findMemoryLimits()
 	notifier := &notifier{config: c, log: log, parent: report}
-	s, err := server.Open(c, server.Options{Log: log, Output: output, Host: newHost(c, limits), Hooks: notifier.hooks()})
+	// Open the HTTP port first, so that a liveness probe succeeds while the directory is opened.
+	inspector := new(server.Inspector)
+	probes, err := serveHTTP(c.HTTPAddress, inspector, log)
+	if err != nil {
+		return err
+	}
+	defer probes.Close()
+	s, err := server.Open(c, server.Options{Log: log, Output: output, Host: newHost(c, limits), Hooks: notifier.hooks(), Inspector: inspector})
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ func (s *Server) nodeOptions(clientPort, busPort uint16) core.Options {
 	options.Limits.QueryBuffers = max(options.Limits.QueryBuffers, options.Limits.QueryBuffer)
 	options.Replication = c.Replication()
 	options.Random = random.New(entropy())
-	options.Users = s.users
+	options.Users, options.Statistics = s.users, s.statistics
 	options.Secret = func(secret []byte) { rand.Read(secret) } // never fails
 	options.Parameters = c.Parameters(clientPort, busPort)
 	options.Process = processOptions(c)

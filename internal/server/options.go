@@ -26,6 +26,8 @@ type Options struct {
 	Unsynced bool
 	Host     Host
 	Hooks    Hooks
+	// Inspector, if not nil, can read the state of the server while it runs.
+	Inspector *Inspector
 }
 
 // Host gives the server what only the owner of the process may know or do.

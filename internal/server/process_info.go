@@ -12,10 +12,11 @@ import (
 func (s *Server) processInfo(section string) []command.Field {
 	switch section {
 	case "server":
-		return []command.Field{
+		return append([]command.Field{
 			{Name: "multiplexing_api", Value: string(s.config.Loop)}, {Name: "monotonic_clock", Value: "go"},
 			{Name: "process_supervised", Value: cmp.Or(s.options.Host.Supervisor, "no")},
-		}
+			{Name: "availability_zone", Value: string(s.config.AvailabilityZone)},
+		}, s.readinessFields()...)
 	case "persistence":
 		return s.loop.logs[core.DataLog].Info()
 	case "cpu":

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/acl"
+	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/logging"
@@ -36,6 +37,9 @@ type Server struct {
 	directory           nodeDirectory
 	// saving waits for the goroutines that write dumps.
 	saving sync.WaitGroup
+	// statistics are the node's command statistics. They and readiness belong to the loop.
+	statistics *command.Statistics
+	readiness  readinessCheck
 }
 
 // Open recovers the node from its directory and opens its ports. After an error, which is one
@@ -53,7 +57,7 @@ func newServer(c *config.Config, options Options) *Server {
 	users := c.NewUsers()
 	return &Server{
 		config: c, options: options, settings: c.Settings, users: users, passwordless: users.Default().AnyPassword(),
-		log: slog.New(limiter), limiter: limiter,
+		log: slog.New(limiter), limiter: limiter, statistics: command.NewStatistics(),
 	}
 }
 
@@ -115,7 +119,10 @@ func (s *Server) serve(stop context.Context, mayRestart bool) error {
 	if hook := s.options.Hooks.Loading; hook != nil {
 		s.loop.loader.progress = hook
 	}
+	s.readiness.stop = stop.Done()
+	detach := s.options.Inspector.attach(s)
 	err := s.loop.run()
+	detach()
 	if err == nil {
 		err = s.checkDuplicate()
 	}

@@ -146,8 +146,8 @@ var dependencies = []row{
 		"core/**", "sim", "sim/cluster", "sim/sweep", "sim/view", "transport",
 		"internal/bootstrap", "internal/embedded", "internal/respclient", "internal/server/config"}},
 	{packages: "internal/daemon", ours: []string{
-		"core", "core/settings", "internal/server", "internal/server/config", "internal/server/logging", "internal/version"},
-		others: []string{"golang.org/x/sys"}},
+		"core", "core/command", "core/settings", "internal/server", "internal/server/config", "internal/server/logging", "internal/version"},
+		others: []string{"github.com/prometheus/client_golang", "golang.org/x/sys"}},
 	{packages: "internal/tools", ours: []string{
 		"core/**", "storage", "storage/disk", "internal/bootstrap", "internal/respclient", "internal/server/config", "internal/server/logging", "internal/server/wal"},
 		others: []string{"github.com/alecthomas/kong", "github.com/schollz/progressbar", "golang.org/x/term"}},

@@ -35,6 +35,8 @@ type Flags struct {
 	PidFile    string       `setting:"pidfile"`
 	Supervised Supervised   `setting:"supervised"`
 	Pprof      LoopbackAddr `setting:"pprof"`
+
+	HTTPAddress ListenAddr `setting:"http-address"`
 }
 
 func (f *Flags) field(name string) reflect.Value {

@@ -15,6 +15,7 @@ format of redis.conf, and "-" reads it from standard input. Flags override the f
 
 Commands, each with its own --help:
   dev          Run a whole cluster on this host.
+  status       Show the shards, nodes and problems of a cluster.
   rebalance    Spread the slots over the primaries.
   drain        Move all slots away from a node.
   backup       Copy a node's data directory.

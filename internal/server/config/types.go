@@ -148,6 +148,22 @@ func (v *LoopbackAddr) UnmarshalText(text []byte) error {
 	return nil
 }
 
+// ListenAddr is an optional IP address with a port, or empty.
+type ListenAddr string
+
+// UnmarshalText parses an address such as 10.0.0.7:9121, or :9121 for all interfaces.
+func (v *ListenAddr) UnmarshalText(text []byte) error {
+	address := string(text)
+	if strings.HasPrefix(address, ":") {
+		address = "0.0.0.0" + address
+	}
+	if _, err := netip.ParseAddrPort(address); err != nil && address != "" {
+		return fmt.Errorf("argument must be an IP address and a port, such as 127.0.0.1:9121, or :9121 for all interfaces, not %q", text)
+	}
+	*v = ListenAddr(text)
+	return nil
+}
+
 // BindList is a list of addresses to listen on.
 type BindList []BindAddress
 

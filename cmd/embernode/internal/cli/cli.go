@@ -22,6 +22,7 @@ var subcommands = map[string]func(args []string, stdout, stderr io.Writer) int{
 	"export-rdb": tools.ExportRDB,
 	"rebalance":  tools.Rebalance,
 	"drain":      tools.Drain,
+	"status":     tools.Status,
 }
 
 // run runs a subcommand or a node, and returns the exit status.

@@ -1,0 +1,63 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/internal/server"
+)
+
+type fakeNode struct {
+	notReady string
+	snapshot server.Snapshot
+	err      error
+}
+
+func (n *fakeNode) WhyNotReady(context.Context) (string, error) { return n.notReady, n.err }
+
+func (n *fakeNode) Snapshot(context.Context) (*server.Snapshot, error) { return &n.snapshot, n.err }
+
+func get(node inspector, path string) (status int, body string) {
+	response := httptest.NewRecorder()
+	newHandler(node).ServeHTTP(response, httptest.NewRequest(http.MethodGet, path, nil))
+	return response.Code, response.Body.String()
+}
+
+func TestProbes(t *testing.T) {
+	for name, c := range map[string]struct {
+		node                 fakeNode
+		live, ready, metrics int
+		reason               string
+	}{
+		"ready":     {fakeNode{}, 200, 200, 200, "ok"},
+		"not ready": {fakeNode{notReady: "loading"}, 200, 503, 200, "loading"},
+		"starting":  {fakeNode{err: server.ErrNotRunning}, 200, 503, 200, "starting"},
+		"stuck":     {fakeNode{err: errors.New("stuck")}, 503, 503, 500, "stuck"},
+	} {
+		live, _ := get(&c.node, "/livez")
+		ready, reason := get(&c.node, "/readyz")
+		metrics, _ := get(&c.node, "/metrics")
+		if live != c.live || ready != c.ready || metrics != c.metrics || !strings.Contains(reason, c.reason) {
+			t.Errorf("%s: livez %d, readyz %d %q, metrics %d", name, live, ready, reason, metrics)
+		}
+	}
+}
+
+// A script chooses the codes of its errors. None may break the format or fail the scrape.
+func TestLabelValuesAreEscaped(t *testing.T) {
+	long := strings.Repeat("é", maxLabel)
+	node := &fakeNode{snapshot: server.Snapshot{Statistics: command.Summary{
+		Errors: map[string]uint64{`A"}\`: 1, "B\xff": 2, "B\xfe": 3, "x" + long: 4, "x" + long + "y": 5},
+	}}}
+	status, body := get(node, "/metrics")
+	for _, want := range []string{`{code="A\"}\\"} 1`, `{code="B?"} 5`, `é?"} 9`} {
+		if status != http.StatusOK || !strings.Contains(body, want+"\n") {
+			t.Fatalf("status %d, and no %s in:\n%s", status, want, body)
+		}
+	}
+}

@@ -1,0 +1,61 @@
+package daemon
+
+// infoMetric is a metric that shows a field of INFO or CLUSTER INFO.
+type infoMetric struct {
+	field string
+	// is, if not empty, makes the metric 1 if the field has this value, and 0 otherwise.
+	is string
+	// name lacks the prefix ember_.
+	name, help string
+}
+
+// infoMetrics lists those metrics. A node omits a metric if it does not have the field.
+var infoMetrics = []infoMetric{
+	{"ember_ready", "", "ready", "1 if /readyz succeeds."},
+	{"loading", "", "loading", "1 while the node loads its keys."},
+	{"cluster_state", "ok", "cluster_ok", "1 if cluster_state is ok."},
+	{"cluster_known_nodes", "", "cluster_nodes", "Members of the cluster."},
+	{"cluster_slots_assigned", "", "cluster_assigned_slots", "Slots that have an owner."},
+	{"cluster_slots_fail", "", "cluster_failed_slots", "Slots whose primary has failed."},
+	{"cluster_voters", "", "cluster_voters", "Voters of the cluster."},
+	{"cluster_voter", "", "voter", "1 if the node is a voter."},
+	{"cluster_config_version", "", "cluster_config_version", "Version of the configuration that the node has applied."},
+	{"cluster_placement_warnings", "", "cluster_placement_warnings", "Warnings about placement, which embernode status shows."},
+	{"cluster_orphaned_keys", "", "orphaned_keys", "Keys that are hidden because a recovered configuration does not list their slots."},
+	{"cluster_redirections", "", "redirections_total", "Commands redirected to another node."},
+	{"cluster_bus_dropped", "", "bus_dropped_total", "Bus messages that were received and discarded."},
+	{"cluster_bus_refused", "", "bus_refused_total", "Bus messages that the cluster secret's checks rejected."},
+
+	{"ember_in_sync_replicas", "", "shard_in_sync_replicas", "In-sync replicas of the node's shard."},
+	{"ember_shard_epoch", "", "shard_epoch", "Epoch of the node's shard, which rises with each failover."},
+	{"master_repl_offset", "", "replication_offset", "Changes that the node has applied."},
+	{"ember_in_sync", "", "replica_in_sync", "1 if the replica has all acknowledged writes."},
+	{"ember_replica_lag", "", "replica_lag_changes", "Changes that the replica knows of and has not applied."},
+	{"master_link_status", "up", "replica_link_up", "1 if the replica hears its primary."},
+	{"master_sync_in_progress", "", "replica_full_sync_in_progress", "1 until the replica has finished its full sync."},
+	{"ember_promotions", "", "promotions_total", "Promotions of the node to primary."},
+	{"ember_unclean_takeovers", "", "unclean_takeovers_total", "Promotions while the node was not in sync, which may have lost writes."},
+	{"ember_in_sync_removals", "", "in_sync_removals_total", "Members that left the in-sync set while the node was the primary."},
+	{"sync_full", "", "full_syncs_total", "Full syncs that the node began as the primary."},
+	{"sync_partial_ok", "", "partial_syncs_total", "Replicas that continued from the backlog."},
+	{"total_net_repl_input_bytes", "", "replication_received_bytes_total", "Bytes received from the members of the shard."},
+	{"total_net_repl_output_bytes", "", "replication_sent_bytes_total", "Bytes sent to the members of the shard."},
+
+	{"aof_last_write_status", "err", "disk_failed", "1 while a log cannot be written."},
+	{"aof_current_size", "", "data_log_bytes", "Size of the data log."},
+	{"aof_rewrites", "", "data_log_rewrites_total", "Rewrites of the data log."},
+	{"rdb_last_bgsave_status", "err", "last_save_failed", "1 if the last save failed."},
+
+	{"connected_clients", "", "clients", "Connected clients."},
+	{"maxclients", "", "clients_max", "The setting maxclients."},
+	{"blocked_clients", "", "clients_blocked", "Clients that wait in a blocking command."},
+	{"total_connections_received", "", "connections_total", "Connections accepted."},
+	{"rejected_connections", "", "connections_rejected_total", "Connections refused because of maxclients."},
+	{"total_net_input_bytes", "", "client_received_bytes_total", "Bytes received from clients."},
+	{"total_net_output_bytes", "", "client_sent_bytes_total", "Bytes sent to clients."},
+	{"keyspace_hits", "", "keyspace_hits_total", "Lookups that found their key."},
+	{"keyspace_misses", "", "keyspace_misses_total", "Lookups that did not find their key."},
+	{"expired_keys", "", "expired_keys_total", "Keys that expired."},
+	{"evicted_keys", "", "evicted_keys_total", "Keys evicted because of maxmemory."},
+	{"acl_access_denied_auth", "", "auth_failures_total", "Failed logins."},
+}

@@ -1,0 +1,80 @@
+package tools
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"time"
+)
+
+// statusCommand is `embernode status`.
+type statusCommand struct {
+	remote    `embed:""`
+	Addresses []string      `arg:"" optional:"" name:"host:port" help:"Nodes to ask, in place of --host and --port. One that answers is enough."`
+	Timeout   time.Duration `name:"timeout" default:"2s" placeholder:"DURATION" help:"How long a node may take to answer. Default: 2s."`
+	Wait      time.Duration `name:"wait" placeholder:"DURATION" help:"Wait up to this long for the exit status 0 or 1, such as 5m."`
+	All       bool          `name:"all" help:"In a large cluster, also list the shards that have no problem."`
+	// verdict is the outcome of run.
+	verdict verdict
+}
+
+// verdict is the state of a cluster, and the exit status of `embernode status`.
+type verdict int
+
+const (
+	healthy verdict = iota
+	// atRisk: every node is ready, but there are warnings.
+	atRisk
+	// degraded: all slots are served, but a node is unreachable or not ready.
+	degraded
+	// down: some slots are not served.
+	down
+	// unknown: no node answered, or the command line is wrong.
+	unknown
+)
+
+// Status runs `embernode status` and returns the exit status.
+func Status(args []string, stdout, stderr io.Writer) int {
+	c := &statusCommand{}
+	if runSubcommand("status", c, args, stdout, stderr,
+		"Show the shards, nodes, migrations and problems of a running cluster.\n\n"+
+			"The exit status is 0 if the cluster is healthy, 1 if all nodes are ready but there are warnings, "+
+			"2 if a node is unreachable or not ready, 3 if some slots are not served, and 4 if the state is unknown.") != 0 {
+		return int(unknown)
+	}
+	return int(c.verdict)
+}
+
+// statusInterval is the pause between two surveys under --wait.
+const statusInterval = 250 * time.Millisecond
+
+func (c *statusCommand) run(out io.Writer) error {
+	switch {
+	case c.Timeout <= 0:
+		return errors.New("--timeout must be positive")
+	case len(c.Addresses) == 0:
+		c.Addresses = []string{c.address()}
+	case c.Host != "" || c.Port != 0:
+		return errors.New("give either addresses or --host and --port")
+	}
+	for _, address := range c.Addresses {
+		if _, _, err := net.SplitHostPort(address); err != nil {
+			return fmt.Errorf("%q is not HOST:PORT", address)
+		}
+	}
+	for end := time.Now().Add(c.Wait); ; <-time.After(statusInterval) {
+		cluster, err := survey(c.Addresses, c.ask)
+		last := !time.Now().Before(end)
+		if err != nil && last {
+			return err
+		}
+		if err != nil {
+			continue
+		}
+		found := diagnose(cluster)
+		if c.verdict = found.verdict(); c.verdict <= atRisk || last {
+			return printStatus(out, cluster, found, c.All)
+		}
+	}
+}

@@ -1,0 +1,152 @@
+package tools
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ember-cluster/ember/core/slots"
+)
+
+// finding is a problem of a cluster, in plain words.
+type finding struct {
+	severity verdict
+	// node is the node concerned, or nil.
+	node *surveyedNode
+	text string
+}
+
+// findings are sorted by falling severity.
+type findings []finding
+
+func (f *findings) add(severity verdict, node *surveyedNode, format string, args ...any) {
+	*f = append(*f, finding{severity, node, fmt.Sprintf(format, args...)})
+}
+
+func (f findings) verdict() verdict {
+	if len(f) == 0 {
+		return healthy
+	}
+	return f[0].severity
+}
+
+// diagnose returns all problems of a cluster.
+func diagnose(c *surveyedCluster) (f findings) {
+	unassigned := slots.All()
+	for _, shard := range c.shards {
+		unassigned = unassigned.Subtract(shard[0].slots)
+		f.checkShard(shard)
+	}
+	if !unassigned.Empty() {
+		f.add(down, nil, "No shard owns the slots %s.", brief(unassigned))
+	}
+	f.checkVoters(c)
+	for _, shard := range c.shards {
+		for _, n := range shard {
+			f.checkNode(n)
+		}
+	}
+	f.checkCluster(c)
+	slices.SortStableFunc(f, func(a, b finding) int { return cmp.Compare(b.severity, a.severity) })
+	return f
+}
+
+// ready reports whether a node answers and is ready. Earlier releases do not say, so for them it
+// goes by the state of the cluster and of the link.
+func (n *surveyedNode) ready() bool {
+	if n.err != nil || n.field("ember_ready") != "" {
+		return n.field("ember_ready") == "1"
+	}
+	return n.field("cluster_state") == "ok" && n.field("master_link_status") != "down" && n.number("master_sync_in_progress") == 0
+}
+
+func (f *findings) checkShard(shard []*surveyedNode) {
+	switch primary := shard[0]; {
+	case primary.slots.Empty():
+	case primary.err != nil:
+		f.add(down, primary, "The primary of the slots %s, %s, cannot be reached.", brief(primary.slots), primary)
+	case !primary.ready():
+		f.add(down, primary, "The primary of the slots %s, %s, is not ready.", brief(primary.slots), primary)
+	case primary.field("cluster_state") != "ok":
+		f.add(down, primary, "%s refuses commands on the slots %s: %s.", primary, brief(primary.slots),
+			cmp.Or(primary.field("cluster_fail_reason"), "it finds other slots unserved, and cluster-require-full-coverage is set"))
+	case primary.field("cluster_missing_slots") != "":
+		f.add(down, primary, "%s owns the slots %s but has given their keys away.", primary, primary.field("cluster_missing_slots"))
+	case len(shard) > 1 && primary.number("ember_in_sync_replicas") == 0:
+		f.add(degraded, primary, "No replica of %s is in sync, so none can take over the slots %s.", primary, brief(primary.slots))
+	}
+}
+
+// checkVoters goes by the voters that answer, because a voter that does not cannot say that it is
+// one.
+func (f *findings) checkVoters(c *surveyedCluster) {
+	voters, answering := int(c.source.number("cluster_voters")), 0
+	for _, n := range c.nodes {
+		answering += int(n.number("cluster_voter"))
+	}
+	switch majority := voters/2 + 1; {
+	case answering >= voters:
+	case answering < majority:
+		f.add(degraded, nil, "Only %d of %d voters can be reached. Without a majority there is no failover, and no node can restart.", answering, voters)
+	case answering == majority:
+		f.add(degraded, nil, "Only %d of %d voters can be reached. If one more fails, there is no failover.", answering, voters)
+	}
+}
+
+// nearLimit is the percentage of a limit at which status warns.
+const nearLimit = 90
+
+func (f *findings) checkNode(n *surveyedNode) {
+	switch {
+	case n.err != nil && n.failed:
+		f.add(degraded, n, "%s has failed: %v.", n, n.err)
+	case n.err != nil:
+		f.add(degraded, n, "%s cannot be reached from here, but the cluster has not flagged it as failed: %v.", n, n.err)
+	case !n.ready():
+		f.add(degraded, n, "%s is not ready: %s.", n, cmp.Or(n.field("ember_not_ready_reason"), "it does not serve, or does not follow its primary"))
+	case n.failed:
+		f.add(degraded, n, "%s answers here, but other nodes cannot reach its bus port.", n)
+	}
+	if limit := n.number("maxmemory"); limit > 0 && n.number("used_memory") >= limit/100*nearLimit && n.field("maxmemory_policy") == "noeviction" {
+		f.add(atRisk, n, "%s uses %d%% of its memory limit, and refuses writes at 100%%.", n, 100*n.number("used_memory")/limit)
+	}
+	if limit := n.number("maxclients"); limit > 0 && 100*n.number("connected_clients") >= limit*nearLimit {
+		f.add(atRisk, n, "%s has %d clients, and accepts %d.", n, n.number("connected_clients"), limit)
+	}
+	if n.field("rdb_last_bgsave_status") == "err" {
+		f.add(atRisk, n, "The last save of %s failed.", n)
+	}
+	if n.number("ember_unclean_takeovers") > 0 {
+		f.add(atRisk, n, "%s has taken over without being in sync, so acknowledged writes may be lost.", n)
+	}
+	if keys := n.number("cluster_orphaned_keys"); keys > 0 && n.primary == "" {
+		f.add(atRisk, n, "%s hides %d orphaned keys of the slots %s. Adopt or delete them.", n, keys, n.field("cluster_orphaned_slots"))
+	}
+}
+
+func (f *findings) checkCluster(c *surveyedCluster) {
+	switch c.source.field("cluster_placement_state") {
+	case "repairing":
+		f.add(degraded, nil, "The cluster is still assigning slots or replicas.")
+	case "degraded":
+		f.add(degraded, nil, "The cluster has fewer shards or in-sync replicas than CLUSTER PLACEMENT asks for.")
+	}
+	for i := range c.source.number("cluster_placement_warnings") {
+		warning := c.source.field("cluster_placement_warning_" + strconv.FormatInt(i, 10))
+		if warning == "" {
+			break
+		}
+		f.add(atRisk, nil, "%s.", strings.ToUpper(warning[:1])+strings.TrimSuffix(warning[1:], "."))
+	}
+	var versions []string
+	for _, n := range c.nodes {
+		if version := n.field("ember_version"); version != "" && !slices.Contains(versions, version) {
+			versions = append(versions, version)
+		}
+	}
+	if slices.Sort(versions); len(versions) > 1 {
+		f.add(atRisk, nil, "The nodes run different versions: %s.", strings.Join(versions, ", "))
+	}
+}

@@ -1,0 +1,105 @@
+package tools
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// fakeCluster holds the answers of the nodes a:1 and b:1, the primaries, and c:1, a's replica.
+type fakeCluster map[string]*answer
+
+const fakeNodes = `aa a:1@2 master - 0 0 1 connected 0-99
+bb b:1@2 master - 0 0 2 connected 100-16383
+cc c:1@2 slave aa 0 0 1 connected
+`
+
+func newFakeCluster() fakeCluster {
+	c := fakeCluster{}
+	for _, host := range []string{"a", "b", "c"} {
+		c[host+":1"] = &answer{address: host + ":1", nodes: fakeNodes, zones: map[string]string{"aa": "east", "cc": "west"}}
+		c.set(host, "run_id:"+host+host, "tcp_port:1", "ember_ready:1", "cluster_state:ok", "cluster_known_nodes:3", "cluster_voters:3",
+			"cluster_voter:1", "cluster_config_version:5", "used_memory:2048", "db0:keys=7,expires=0")
+	}
+	c.set("a", "ember_in_sync_replicas:1", "master_repl_offset:50", "connected_slaves:1", "slave0:ip=c,port=1,state=online,offset=47,lag=0")
+	return c
+}
+
+// set overrides fields of a node's INFO.
+func (c fakeCluster) set(host string, fields ...string) {
+	c[host+":1"].info = strings.Join(fields, "\r\n") + "\r\n" + c[host+":1"].info
+}
+
+func (c fakeCluster) ask(address string) *answer {
+	if a := c[address]; a != nil {
+		return a
+	}
+	return &answer{address: address, err: errors.New("connection refused")}
+}
+
+func (c fakeCluster) status(t *testing.T, addresses ...string) (verdict, string) {
+	t.Helper()
+	cluster, err := survey(addresses, c.ask)
+	if err != nil {
+		return unknown, err.Error()
+	}
+	var out strings.Builder
+	found := diagnose(cluster)
+	if err := printStatus(&out, cluster, found, false); err != nil {
+		t.Fatal(err)
+	}
+	return found.verdict(), out.String()
+}
+
+func TestStatusOfAHealthyCluster(t *testing.T) {
+	c := newFakeCluster()
+	c["b:1"].exports = []runningExport{{"100-199", "aa", "snapshotting", "3 of 7 keys"}}
+	const want = `The cluster is healthy. Shards: 2. Nodes: 3 of 3 ready. Voters: 3.
+
+slots  node  id  zone  role     voter  state    lag  keys  memory
+100    a:1   aa  east  primary  yes    ready    -    7     2.00K
+       c:1   cc  west  replica  yes    in sync  3    7     2.00K
+16284  b:1   bb  -     primary  yes    ready    -    7     2.00K
+
+Migrations:
+  Slots 100-199 from b:1 to a:1: 3 of 7 keys.
+`
+	if verdict, got := c.status(t, "nowhere:1", "c:1"); verdict != healthy || got != want {
+		t.Errorf("verdict %d:\n%s", verdict, got)
+	}
+}
+
+func TestStatusFindsProblems(t *testing.T) {
+	for _, test := range []struct {
+		change  func(fakeCluster)
+		verdict verdict
+		text    string
+	}{
+		{func(c fakeCluster) { delete(c, "a:1") }, unknown, "connection refused"},
+		{func(c fakeCluster) { delete(c, "b:1") }, down, "The primary of the slots 100-16383, b:1, cannot be reached."},
+		{func(c fakeCluster) { delete(c, "c:1") }, degraded, "Only 2 of 3 voters can be reached. If one more"},
+		{func(c fakeCluster) { c.set("c", "run_id:dd") }, degraded, "another node, dd, answers at c:1"},
+		{func(c fakeCluster) { c.set("c", "ember_ready:0", "ember_not_ready_reason:why\x1b") }, degraded, "c:1 is not ready: why?."},
+		{func(c fakeCluster) { c.set("a", "ember_in_sync_replicas:0") }, degraded, "No replica of a:1 is in sync"},
+		{func(c fakeCluster) { c.set("b", "maxmemory:2100", "maxmemory_policy:noeviction") }, atRisk, "b:1 uses 97% of its memory"},
+		{func(c fakeCluster) {
+			c.set("a", "cluster_placement_warnings:1", "cluster_placement_warning_0:one host")
+		}, atRisk, "Warnings:\n  One host."},
+		{func(c fakeCluster) { // the node that is asked first has an old configuration
+			c.set("b", "cluster_config_version:6")
+			c["b:1"].nodes = strings.Replace(fakeNodes, "100-16383", "200-16383", 1)
+		}, down, "No shard owns the slots 100-199."},
+		{func(c fakeCluster) { // a large cluster
+			for i := range screenNodes {
+				c["a:1"].nodes += fmt.Sprintf("e%d e%[1]d:1@2 master,fail - 0 0 1 disconnected\n", i)
+			}
+		}, degraded, "Shards without a problem: 2."},
+	} {
+		c := newFakeCluster()
+		test.change(c)
+		if verdict, got := c.status(t, "a:1"); verdict != test.verdict || !strings.Contains(got, test.text) {
+			t.Errorf("verdict %d, want %d and %q:\n%s", verdict, test.verdict, test.text, got)
+		}
+	}
+}
