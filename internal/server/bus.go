@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/internal/server/clientio"
 	"github.com/ember-cluster/ember/transport"
 	"github.com/ember-cluster/ember/transport/seal"
 	"github.com/ember-cluster/ember/transport/udp"
@@ -19,6 +20,8 @@ type bus struct {
 	// sockets are the raw ports, and sealed are their wrappers if a cluster secret is set.
 	sockets []*udp.Bus
 	sealed  []*seal.Bus
+	// poller reads the streams on the loop. If it is nil, each stream has a goroutine that reads it.
+	poller clientio.StreamPoller
 	// toNode and toPort translate between the ports' stream IDs and the node's.
 	toNode map[portStream]core.StreamID
 	toPort map[core.StreamID]portStream
@@ -109,10 +112,31 @@ func (b *bus) close() error {
 	return errors.Join(failures...)
 }
 
-// busReceiver forwards one port's input to the loop. The port's goroutines call its methods.
+// busReceiver forwards one port's input to the loop. The port's goroutines call its methods, and
+// so does the loop if it reads the streams.
 type busReceiver struct {
 	port int
 	loop *loop
+}
+
+// Watch implements udp.Poller. The loop reads no more while it has tasks left, which applies
+// backpressure to the peer.
+func (r busReceiver) Watch(socket int, read func()) (stop func(), err error) {
+	return r.loop.bus.poller.Watch(socket, func() {
+		if !r.loop.mail.behind() {
+			read()
+		}
+	})
+}
+
+// post queues a stream's opening or closing. It waits for room only if the loop never calls the
+// port's receiver, because the port makes one call at a time.
+func (r busReceiver) post(task func()) {
+	if r.loop.bus.poller != nil {
+		r.loop.mail.post(task)
+	} else {
+		r.loop.mail.postWait(0, task)
+	}
 }
 
 // Datagram implements transport.Receiver. It drops the datagram if the mailbox is full.
@@ -126,25 +150,30 @@ func (r busReceiver) StreamOpened(id transport.StreamID, peer transport.Address,
 	if !inbound {
 		return // the node already has an ID for it, and may have sent on it
 	}
-	r.loop.mail.postWait(0, func() {
+	r.post(func() {
 		r.loop.step(&core.StreamOpened{Stream: r.loop.bus.inbound(portStream{r.port, id}), Peer: peer})
 	})
 }
 
-// StreamData implements transport.Receiver. It blocks while the mailbox is full, which applies
-// backpressure to the peer.
+// StreamData implements transport.Receiver. A stream's own goroutine blocks while the mailbox is
+// full, which applies backpressure to the peer.
 func (r busReceiver) StreamData(id transport.StreamID, data []byte) {
 	buffer, _ := streamBuffers.Get().(*[]byte)
 	if buffer == nil {
 		buffer = new([]byte)
 	}
 	*buffer = append((*buffer)[:0], data...)
-	r.loop.mail.postWait(len(data), func() {
+	task := func() {
 		if node, ok := r.loop.bus.toNode[portStream{r.port, id}]; ok {
 			r.loop.step(&core.StreamData{Stream: node, Bytes: *buffer})
 		}
 		streamBuffers.Put(buffer)
-	})
+	}
+	if r.loop.bus.poller != nil {
+		r.loop.mail.postOwn(task)
+	} else {
+		r.loop.mail.postWait(len(data), task)
+	}
 }
 
 // streamBuffers recycles the buffers that carry stream data to the loop. Without it, a full sync
@@ -153,7 +182,7 @@ var streamBuffers sync.Pool // of *[]byte
 
 // StreamClosed implements transport.Receiver.
 func (r busReceiver) StreamClosed(id transport.StreamID, _ error) {
-	r.loop.mail.postWait(0, func() {
+	r.post(func() {
 		if node, ok := r.loop.bus.forget(portStream{r.port, id}); ok {
 			r.loop.step(&core.StreamClosed{Stream: node})
 		}

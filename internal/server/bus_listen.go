@@ -40,10 +40,14 @@ func (l *loop) openBus(s *config.Flags, secrets *seal.Ring, mode seal.Mode) (por
 }
 
 // listen opens one port, and seals it if there are secrets.
-func (b *bus) listen(at transport.Address, receiver transport.Receiver, secrets *seal.Ring, mode seal.Mode) (transport.Bus, error) {
+func (b *bus) listen(at transport.Address, receiver busReceiver, secrets *seal.Ring, mode seal.Mode) (transport.Bus, error) {
 	var socket *udp.Bus
+	var limits udp.Options
+	if b.poller != nil {
+		limits.Poller = receiver
+	}
 	open := func(receiver transport.Receiver) (opened transport.Bus, err error) {
-		socket, err = udp.Listen(at, receiver, udp.Options{})
+		socket, err = udp.Listen(at, receiver, limits)
 		return socket, err
 	}
 	var port transport.Bus

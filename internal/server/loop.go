@@ -71,6 +71,10 @@ type nodeLog struct {
 // shutdownGrace is how long clients have to read their last replies.
 const shutdownGrace = time.Second
 
+// slowIteration is the duration of client commands after which the loop reads the streams again.
+// The node must see the answers that have arrived meanwhile before it handles its timeouts.
+const slowIteration = 20 * time.Millisecond
+
 // run serves until the loop is stopped. It returns the fatal error or log failure, if any.
 func (l *loop) run() error {
 	l.startLog(core.NodeLog)
@@ -81,7 +85,12 @@ func (l *loop) run() error {
 		if left {
 			deadline = 0
 		}
-		l.handleClients(l.clients.Wait(deadline))
+		events := l.clients.Wait(deadline)
+		polled := l.clock.now()
+		l.handleClients(events)
+		if l.bus.poller != nil && len(events.Batch.Inputs) > 0 && l.clock.now()-polled > slowIteration {
+			l.bus.poller.ReadStreams()
+		}
 		left = l.mail.run()
 		if l.node.NextDeadline() <= l.clock.now() {
 			l.step(&core.DeadlineReached{})

@@ -57,6 +57,18 @@ func (m *mailbox) post(task func()) {
 	m.add(task, taskOverhead)
 }
 
+// postOwn is post for the loop itself, which must call run before it waits again.
+func (m *mailbox) postOwn(task func()) {
+	m.mutex.Lock()
+	defer m.mutex.Unlock()
+	if !m.closed {
+		m.tasks = append(m.tasks, task)
+	}
+}
+
+// behind reports whether the last call of run has left tasks. Only the loop calls it.
+func (m *mailbox) behind() bool { return m.ran < len(m.taken) }
+
 // tryPost queues a task with a payload of size bytes if there is room, and reports whether it did.
 func (m *mailbox) tryPost(size int, task func()) bool {
 	m.mutex.Lock()
@@ -93,7 +105,7 @@ func (m *mailbox) add(task func(), size int) {
 // run runs tasks in order for up to taskTimeSlice. It reports whether any may remain, in which case
 // the loop must call it again without waiting for a wake-up. Only the loop calls it.
 func (m *mailbox) run() (left bool) {
-	if left = m.ran < len(m.taken); !left {
+	if left = m.behind(); !left {
 		m.take()
 	}
 	for began := time.Now(); m.ran < len(m.taken); {
@@ -105,7 +117,7 @@ func (m *mailbox) run() (left bool) {
 			break
 		}
 	}
-	return left || m.ran < len(m.taken)
+	return left || m.behind()
 }
 
 // take swaps the queued tasks with the finished batch.
@@ -127,6 +139,6 @@ func (m *mailbox) close() {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
 	m.closed = true
-	m.tasks = nil
+	m.tasks, m.taken, m.ran = nil, nil, 0
 	m.room.Broadcast()
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/internal/server/clientio"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/storage"
@@ -75,8 +76,14 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 	if err != nil {
 		return err
 	}
-	undo = append(undo, func() { clientio.CloseListeners(listeners) })
 	l := &loop{log: log, eventLog: s.options.Log, clock: newNodeClock(), bus: newBus(), mail: newMailbox()}
+	driver := s.driverOptions()
+	driver.Clock, driver.Class = l.clock.now, func(client core.ClientID) settings.OutputClass { return l.node.OutputClass(client) }
+	if l.clients, err = clientio.New(c.Loop, listeners, driver, log); err != nil {
+		return err
+	}
+	undo = append(undo, func() { l.clients.Shutdown(0) })
+	l.bus.poller, _ = l.clients.(clientio.StreamPoller)
 	l.wallOffset, l.onConfigured = cmp.Or(s.options.WallOffset, new(atomic.Int64)), s.options.Hooks.Configured
 	l.logs[core.NodeLog].Log, l.logs[core.DataLog].Log = nodeWAL, data
 	l.loader = newLoader(l, c.Dir, s.settings.AppendOnly)
@@ -105,11 +112,6 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 	s.connect(&options)
 	if l.node, err = core.New(options, recovered); err != nil {
 		return wal.ExplainNodeLogError(c.Dir, len(recovered.Records), err)
-	}
-	driver := s.driverOptions()
-	driver.Clock, driver.Class = l.clock.now, l.node.OutputClass
-	if l.clients, err = clientio.New(c.Loop, listeners, driver, log); err != nil {
-		return err
 	}
 	l.mail.begin(l.clients.Wake)
 	if l.proxy != nil {

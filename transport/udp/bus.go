@@ -27,6 +27,18 @@ type Options struct {
 	SendQueue int
 	// MaxInbound limits the open inbound streams; further ones are reset. The default is 4096.
 	MaxInbound int
+	// Poller, if set, reads the streams in place of the bus's goroutines, which saves an event loop
+	// a switch of threads for every message. The Receiver's StreamData is then called only from the
+	// poller, and its other methods must not wait for the poller. It needs a Unix system.
+	Poller Poller
+}
+
+// A Poller is an event loop that waits for sockets.
+type Poller interface {
+	// Watch makes the loop call read while the socket has input or has failed, until stop is
+	// called. The loop makes one call at a time, and may make spurious or late ones. Any goroutine
+	// may call Watch and stop, also from within read, and they must not wait for the loop.
+	Watch(socket int, read func()) (stop func(), err error)
 }
 
 func (o Options) withDefaults() Options {
@@ -69,6 +81,8 @@ type Bus struct {
 
 	// queues recycles the streams' send queues.
 	queues queues
+	// polled is the buffer into which Options.Poller reads.
+	polled []byte
 
 	// delivery is held during each call to the receiver. No other lock is, so the receiver can call
 	// the bus.
@@ -107,6 +121,9 @@ func Listen(address transport.Address, receiver transport.Receiver, options Opti
 		written:  make(chan struct{}),
 		receiver: receiver,
 		streams:  map[transport.StreamID]*stream{},
+	}
+	if options.Poller != nil {
+		b.polled = make([]byte, readSize)
 	}
 	b.stopping, b.stop = context.WithCancel(context.Background())
 	b.running.Go(b.readDatagrams)

@@ -15,6 +15,7 @@
 // the socket directly, and whatever cannot be sent immediately is queued. If a queue is full, a
 // datagram is dropped and a stream is closed, so a slow peer costs a bounded amount of memory. A
 // stream's reader goroutine also dials, determines why the stream ended, and calls StreamClosed.
+// With [Options.Poller], the caller's event loop does the reading itself.
 //
 // An orderly close sends the queued bytes and a FIN, and then reads until the peer's FIN. Closing a
 // socket with unread bytes would send a reset, which can overtake earlier data.

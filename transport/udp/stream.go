@@ -28,15 +28,14 @@ type stream struct {
 	// changed signals the writer that a field below has changed.
 	changed *sync.Cond
 	// connection is nil until the stream is open.
-	connection *net.TCPConn
+	connection socket
 	// queue holds the bytes waiting to be sent, in a buffer from Bus.queues. It is nil when empty.
 	queue []byte
 	// sending is the number of bytes that the writer has taken from queue and not yet written.
 	// Invariant: len(queue) + sending <= Options.SendQueue.
 	sending int
-	// idle is the raw connection while the writer is waiting, so that SendStream can write
-	// directly. Otherwise it is nil.
-	idle syscall.RawConn
+	// idle is set while the writer is waiting, so that SendStream can write directly.
+	idle bool
 	// closing is set by CloseStream. Queued bytes are still sent, and incoming bytes are dropped.
 	closing bool
 	// aborted is set when the stream must end immediately, with reason as the cause.
@@ -91,12 +90,12 @@ func (b *Bus) add(peer transport.Address, connection *net.TCPConn) *stream {
 		b.inbound++
 	}
 	b.last++
-	s := &stream{bus: b, id: b.last, peer: peer, inbound: inbound, connection: connection}
+	s := &stream{bus: b, id: b.last, peer: peer, inbound: inbound}
 	s.changed = sync.NewCond(&s.mutex)
 	s.dialing, s.cancel = context.WithCancel(b.stopping)
 	b.streams[s.id] = s
 	if inbound {
-		b.running.Go(s.run)
+		b.running.Go(func() { s.run(connection) })
 	} else {
 		b.running.Go(s.open)
 	}
@@ -141,8 +140,8 @@ func (s *stream) enqueue(data []byte) (full bool) {
 	if len(data) > s.bus.options.SendQueue-len(s.queue)-s.sending {
 		return true
 	}
-	if s.idle != nil && len(s.queue) == 0 { // writing directly is faster than waking the writer
-		if data = data[tryWrite(s.idle, data):]; len(data) == 0 {
+	if s.idle && len(s.queue) == 0 { // writing directly is faster than waking the writer
+		if data = data[s.connection.tryWrite(data):]; len(data) == 0 {
 			return false
 		}
 	}
@@ -173,10 +172,7 @@ func (b *Bus) CloseStream(id transport.StreamID) {
 }
 
 // limitClose starts the CloseTimeout of a closing stream. The caller must hold the mutex.
-func (s *stream) limitClose() {
-	// This fails only if the connection is already closed.
-	_ = s.connection.SetDeadline(time.Now().Add(s.bus.options.CloseTimeout))
-}
+func (s *stream) limitClose() { s.connection.expireAt(time.Now().Add(s.bus.options.CloseTimeout)) }
 
 // abort ends a stream immediately.
 func (s *stream) abort(reason error) {
@@ -200,15 +196,28 @@ func (s *stream) open() {
 		s.end(err)
 		return
 	}
-	s.mutex.Lock()
-	s.connection = connection
-	if s.aborted {
+	s.run(connection)
+}
+
+// attach gives the stream its socket.
+func (s *stream) attach(connection *net.TCPConn) (err error) {
+	var attached socket = newNetSocket(connection)
+	if s.bus.options.Poller != nil {
+		attached, err = s.bus.newPolledSocket(connection)
 		connection.Close()
+		if err != nil {
+			return fmt.Errorf("%w: %w", transport.ErrReset, err)
+		}
+	}
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.connection = attached
+	if s.aborted {
+		attached.Close()
 	} else if s.closing {
 		s.limitClose()
 	}
-	s.mutex.Unlock()
-	s.run()
+	return nil
 }
 
 // dial makes the connection. Its error is the reason for StreamClosed.
@@ -259,42 +268,43 @@ func (b *Bus) accept() {
 }
 
 // run starts the writer and reads a connected stream until it ends.
-func (s *stream) run() {
+func (s *stream) run(connection *net.TCPConn) {
+	if err := s.attach(connection); err != nil {
+		if s.inbound { // the receiver has not heard of it
+			s.cancel()
+			s.bus.remove(s)
+		} else {
+			s.end(err)
+		}
+		return
+	}
 	s.bus.deliver(func(r transport.Receiver) {
-		if !s.isClosing() {
+		if s.isOpen() || s.inbound {
 			r.StreamOpened(s.id, s.peer, s.inbound)
 		}
 	})
 	var writer sync.WaitGroup
 	writer.Go(s.write)
-	err := s.read()
+	err := s.connection.receive(s.deliver)
 	s.abort(s.reasonOf(err))
 	writer.Wait()
 	s.end(nil)
 }
 
-func (s *stream) isClosing() bool {
+// isOpen reports whether the receiver still wants to hear of the stream.
+func (s *stream) isOpen() bool {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	return s.closing
+	return !s.closing && !s.aborted
 }
 
-// read delivers incoming bytes until the stream ends, and returns the final error.
-func (s *stream) read() error {
-	buffer := make([]byte, 64<<10)
-	for {
-		n, err := s.connection.Read(buffer)
-		if n > 0 {
-			s.bus.deliver(func(r transport.Receiver) {
-				if !s.isClosing() {
-					r.StreamData(s.id, buffer[:n])
-				}
-			})
+// deliver passes incoming bytes to the receiver.
+func (s *stream) deliver(data []byte) {
+	s.bus.deliver(func(r transport.Receiver) {
+		if s.isOpen() {
+			r.StreamData(s.id, data)
 		}
-		if err != nil {
-			return err
-		}
-	}
+	})
 }
 
 // reasonOf converts the final read error to the reason for StreamClosed.
@@ -321,7 +331,7 @@ func (s *stream) write() {
 		}
 		if _, err := s.connection.Write(data); err != nil {
 			// Let the reader determine the reason: the unread data may end with an orderly close.
-			_ = s.connection.SetReadDeadline(time.Now().Add(s.bus.options.CloseTimeout))
+			s.connection.expireAt(time.Now().Add(s.bus.options.CloseTimeout))
 			return
 		}
 		s.bus.queues.put(data)
@@ -335,10 +345,10 @@ func (s *stream) next() (data []byte, ok bool) {
 	defer s.mutex.Unlock()
 	s.sending = 0
 	for len(s.queue) == 0 && !s.closing && !s.aborted {
-		s.idle, _ = s.connection.SyscallConn() // on failure everything goes through the queue
+		s.idle = true
 		s.changed.Wait()
 	}
-	data, s.queue, s.idle = s.queue, nil, nil
+	data, s.queue, s.idle = s.queue, nil, false
 	s.sending = len(data)
 	return data, !s.aborted
 }

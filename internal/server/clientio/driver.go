@@ -50,6 +50,15 @@ type Driver interface {
 	Shutdown(grace time.Duration)
 }
 
+// StreamPoller is a Driver that can also wait for the streams of the cluster bus, so that the loop
+// reads them itself. It is a udp.Poller.
+type StreamPoller interface {
+	// Watch makes Wait call read while the socket has input. Any goroutine may call it.
+	Watch(socket int, read func()) (stop func(), err error)
+	// ReadStreams calls the read function of every watched socket.
+	ReadStreams()
+}
+
 // Events holds the client events of one loop iteration. They must be handled in field order, so
 // that a client's input follows its opening and precedes its closing.
 type Events struct {

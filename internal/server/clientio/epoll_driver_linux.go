@@ -32,6 +32,7 @@ type epollDriver struct {
 	log       *slog.Logger
 	poll      *poller
 	listeners []*epollListener
+	streams   watchedStreams
 
 	events Events
 	// space holds the input of the current iteration.
@@ -91,6 +92,7 @@ const (
 // newEpollDriver takes ownership of the listeners, even if it fails.
 func newEpollDriver(listeners []net.Listener, options Options, log *slog.Logger) (Driver, error) {
 	d := &epollDriver{options: options, log: log, space: make([]byte, iterationSpace), nextCheck: core.Never}
+	d.streams.read = map[int32]func(){}
 	var err error
 	if d.poll, err = newPoller(); err != nil {
 		CloseListeners(listeners)
@@ -193,6 +195,8 @@ func (d *epollDriver) dispatch(event *unix.EpollEvent) {
 		}
 	case watchedListener:
 		d.accept(d.listeners[event.Fd])
+	case watchedStream:
+		d.streams.ready(event.Fd)
 	}
 }
 
@@ -274,6 +278,7 @@ func (d *epollDriver) Shutdown(grace time.Duration) {
 			d.close(c)
 		}
 	}
+	d.streams.close()
 	d.poll.close()
 }
 

@@ -22,11 +22,13 @@ type poller struct {
 	netpollWait
 }
 
-// The kind of an event is stored in its Pad field. Fd holds the client ID or listener index.
+// The kind of an event is stored in its Pad field. Fd holds the client ID, the listener index or
+// the descriptor of a stream.
 const (
 	watchedWake int32 = iota
 	watchedListener
 	watchedClient
+	watchedStream
 )
 
 // maxEvents limits the events of one wait. The next wait reports the rest.

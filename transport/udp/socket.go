@@ -1,0 +1,52 @@
+package udp
+
+import (
+	"net"
+	"syscall"
+	"time"
+)
+
+// socket is the connection of a stream. Either a goroutine reads it, or Options.Poller does.
+type socket interface {
+	// receive passes incoming bytes to deliver until the connection ends, and returns the cause.
+	receive(deliver func([]byte)) error
+	// tryWrite writes as much as the socket accepts without blocking and returns the count. It
+	// ignores errors, because Write gets them again when it sends the rest.
+	tryWrite(data []byte) int
+	// expireAt makes receive fail with a timeout at the given time.
+	expireAt(deadline time.Time)
+	Write(data []byte) (int, error)
+	CloseWrite() error
+	Close() error
+}
+
+// readSize is the most that one read of a stream returns.
+const readSize = 64 << 10
+
+// netSocket is a socket that the stream's own goroutine reads.
+type netSocket struct {
+	*net.TCPConn
+	raw syscall.RawConn
+}
+
+func newNetSocket(connection *net.TCPConn) *netSocket {
+	raw, _ := connection.SyscallConn() // fails only for a nil connection
+	return &netSocket{connection, raw}
+}
+
+func (s *netSocket) receive(deliver func([]byte)) error {
+	buffer := make([]byte, readSize)
+	for {
+		n, err := s.Read(buffer)
+		if n > 0 {
+			deliver(buffer[:n])
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func (s *netSocket) expireAt(deadline time.Time) {
+	_ = s.SetReadDeadline(deadline) // fails only if the connection is already closed
+}
