@@ -24,6 +24,11 @@ func (n *Node) admit(c *clients.Client, p *clients.Request) error {
 		return command.Refusal(p.Args, p.Spec)
 	}
 	s := &c.Session
+	if s.Sentinel {
+		if err := command.AdmitOnSentinelPort(p.Spec, p.Args); err != nil {
+			return err
+		}
+	}
 	if !s.Unrestricted {
 		if err := n.admitUser(s, p); err != nil {
 			return err

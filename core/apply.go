@@ -3,7 +3,6 @@ package core
 import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/slots"
 )
 
 // Apply implements command.Server. Every change to the data of a running node goes through Apply,
@@ -12,6 +11,7 @@ func (n *Node) Apply(mutation *keyspace.Mutation) {
 	if n.store.Refuses() {
 		return
 	}
+	mutation.Standalone = n.space.Standalone()
 	if len(mutation.Value) >= n.clients.LargeArgument {
 		n.applyLarge(mutation)
 	} else {
@@ -80,19 +80,22 @@ func (n *Node) notifyChange(mutation *keyspace.Mutation) {
 	if n.blocking.Count > 0 {
 		n.blocking.OnMutation(mutation)
 	}
+	changed := func(key []byte, deleted bool) { n.sessions.ChangedAs(n.space.Name(mutation.Slot, key), key, deleted) }
 	switch mutation.Kind {
 	case keyspace.SetLibraries, keyspace.SetLabels, keyspace.SetFloor:
 	case keyspace.FlushAll:
 		n.sessions.Flushed(func(string) bool { return true })
 	case keyspace.FlushSlot:
 		slot := mutation.Slot
-		n.sessions.Flushed(func(key string) bool { return slots.Of([]byte(key)) == slot })
+		n.sessions.Flushed(func(name string) bool { own, _ := n.space.Locate(name); return own == slot })
+	case keyspace.SwapDatabases:
+		onDatabasesSwapped(n, mutation)
 	case keyspace.Copy:
-		n.sessions.Changed(mutation.Value, false)
+		changed(mutation.Value, false)
 	case keyspace.Rename:
-		n.sessions.Changed(mutation.Key, true)
-		n.sessions.Changed(mutation.Value, false)
+		changed(mutation.Key, true)
+		changed(mutation.Value, false)
 	default:
-		n.sessions.Changed(mutation.Key, mutation.Kind == keyspace.Delete)
+		changed(mutation.Key, mutation.Kind == keyspace.Delete)
 	}
 }

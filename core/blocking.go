@@ -37,6 +37,9 @@ func (h blockingHost) Retry(w *blocking.Waiter) {
 	n.answerWaiter(w, func() {
 		n.blocking.Retrying = w
 		c.Session.Asking = w.Asking
+		if n.space.Standalone() { // a SWAPDB may have run since it blocked
+			p.Slot = n.space.DatabaseSlot(c.Session.Database)
+		}
 		err := n.admit(c, &p)
 		if err != nil {
 			n.refuse(c, &p, err)

@@ -18,7 +18,7 @@ func (n *Node) initCluster(log Recovered) (err error) {
 	options := membership.Options{
 		Announce: o.Announce, Gossip: o.Gossip, MaxDatagram: o.MaxDatagram, Consensus: o.Consensus, VoterReplacement: o.VoterReplacement,
 		SeedPeers: o.SeedPeers, Random: o.Random, Marks: o.Marks, News: o.News, Streams: o.Limits.Streams, StreamIdle: o.Limits.StreamIdle,
-		Points: o.Points, ClusterInit: o.ClusterInit, Consult: n.proposer.Consult,
+		Points: o.Points, ClusterInit: o.ClusterInit, Consult: n.proposer.Consult, Databases: o.Databases,
 	}
 	if o.Observer != nil {
 		options.Observer = o.Observer
@@ -34,6 +34,9 @@ type clusterHost struct{ node *Node }
 func (h clusterHost) Installed(before *topology.State) {
 	n := h.node
 	migrating, importing, owned, makes := n.slots.Migrating, n.slots.Importing, n.slots.Owned, n.slots.Creatable()
+	if n.space.Standalone() {
+		onPrimaryChanged(n, before)
+	}
 	n.store.OnConfig(n.State())
 	n.updateView()
 	if left := makes.Subtract(n.slots.Creatable()); !left.Empty() {

@@ -41,6 +41,7 @@
 //	When does a replica apply a write?             replication/doc.go
 //	What does a restarted primary do?              replication/restart.go
 //	How does a node join a cluster?                membership/meet.go, membership/join.go
+//	What differs in standalone mode?               standalone.go, keyspace/databases.go
 //	When do keys expire, when are they evicted?    expiry*.go, internal/eviction
 //
 // # The path of a command

@@ -91,7 +91,7 @@ func (n *Node) holdForMigration(c *clients.Client, p *clients.Request) bool {
 	case lookup:
 		end = until
 	// it may write to any slot
-	case keys == clients.Keyless && !queued && n.blockedSlots.anyKeys() && c.MayWrite(p.Spec):
+	case (keys == clients.Keyless || n.space.Standalone() && spansDatabases(p.Spec)) && !queued && n.blockedSlots.anyKeys() && c.MayWrite(p.Spec):
 	case keys == clients.OneSlot && n.migration.Awaited.Contains(slot) && !c.HasWaited,
 		keys == clients.Keyless && !queued && !n.migration.Awaited.Empty() && c.MayWrite(p.Spec) && !c.HasWaited:
 		end = n.at.Now + configTimeout

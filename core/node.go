@@ -128,6 +128,9 @@ func New(options Options, log Recovered) (*Node, error) {
 	if options.SmallCollections {
 		n.space.SetSmallCollections()
 	}
+	if options.Databases > 0 {
+		n.space.SetStandalone()
+	}
 	n.settings = options.settings()
 	n.observed = options.Observer != nil
 	n.out = replies.New(&n.at, &n.store, replies.Limits{
@@ -144,7 +147,7 @@ func New(options Options, log Recovered) (*Node, error) {
 	n.context = command.Context{
 		Marks: options.Marks, Reply: &n.out.Writer, Unmuted: &n.out.Writer, Space: n.space, Server: n,
 		Sessions: n.sessions, Users: n.access.users, Settings: &n.settings, Statistics: options.Statistics,
-		BeforeFlush: n.reshard.BeforeFlush,
+		BeforeFlush: n.reshard.BeforeFlush, BeforeUndeclaredRead: n.waitForWrite, Databases: options.Databases,
 	}
 	if options.Statistics == nil {
 		n.context.Statistics = command.NewStatistics()

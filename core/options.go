@@ -55,6 +55,12 @@ type Options struct {
 	// ClusterInit makes the node take all slots if its cluster has none and it finds no existing
 	// cluster at its address or at its seed peers. Optional.
 	ClusterInit *ClusterInit
+	// Databases, if not 0, selects standalone mode with that many databases: clients see one Redis
+	// server with replicas and Sentinel. It must be what it was at the node's first start. A new
+	// node also needs ClusterInit, or a cluster to join.
+	Databases int
+	// SentinelPort is the local port of the connections that see the node as a Sentinel. Optional.
+	SentinelPort uint16
 	// Limits bound what clients and peers can make the node hold.
 	Limits Limits
 	// Replication tunes replication. All members of a shard must use the same durations.
@@ -264,6 +270,9 @@ func (o *Options) validate() error {
 	}
 	if o.ChunkUnits != 0 && (o.ChunkUnits < keyspace.MinChunkUnits || o.ChunkUnits > keyspace.MaxChunkUnits) {
 		return fmt.Errorf("core: ChunkUnits %d is out of range", o.ChunkUnits)
+	}
+	if o.Databases < 0 || o.Databases > keyspace.MaxDatabases {
+		return fmt.Errorf("core: Databases %d is out of range", o.Databases)
 	}
 	if o.Scale > 100 {
 		return fmt.Errorf("core: Scale %d is more than 100", o.Scale)

@@ -38,7 +38,7 @@ func (n *Node) connectParts() {
 	n.migration.MakeRoom = n.makeRoomForImport
 	n.access = newAccess(&n.options, &n.settings)
 	n.clients = clients.NewTable(e, clientHost{n}, n.access.users, clients.Options{
-		QueryBuffers: o.Limits.QueryBuffers, Queued: o.Queued, Unread: o.Unread,
+		QueryBuffers: o.Limits.QueryBuffers, Queued: o.Queued, Unread: o.Unread, SentinelPort: o.SentinelPort,
 	})
 	n.batch = batch.New(e, &n.clients, &n.slots.Owned, o.Names)
 	n.stopwatch = stopwatch.New(e, o.Elapsed)

@@ -17,8 +17,14 @@ func (n *Node) redirect(c *clients.Client, p *clients.Request) error {
 		return redirect.Error(err.Error())
 	}
 	owner, assigned := n.State().PrimaryOf(p.Slot)
+	if n.space.Standalone() && n.store.Status.Replica() && c.ChangesData(p.Spec) {
+		return command.WritesReplica()
+	}
 	if !assigned {
 		n.counters.Unserved++
+		if n.space.Standalone() { // the node is starting, and clients retry after this error
+			return command.ErrLoading
+		}
 		return redirect.SlotNotServed
 	}
 	if p.Keys == clients.CrossSlot {
@@ -71,8 +77,11 @@ func (n *Node) redirectOwned(c *clients.Client, p *clients.Request, owner *topol
 }
 
 // servesReplicaRead reports whether this node is a replica that may answer a read from a READONLY
-// client.
+// client, or from any client in standalone mode.
 func (n *Node) servesReplicaRead(c *clients.Client, p *clients.Request) bool {
+	if n.space.Standalone() {
+		return n.store.ServesReads(p.Slot) && !c.ChangesData(p.Spec)
+	}
 	if !c.Session.ReadOnly || !n.store.ServesReads(p.Slot) {
 		return false
 	}
@@ -89,6 +98,10 @@ func (n *Node) servesReplicaRead(c *clients.Client, p *clients.Request) bool {
 // redirectTo redirects a command to its slot's owner: with ASK during a handover, except for shard
 // channels, and otherwise with MOVED.
 func (n *Node) redirectTo(c *clients.Client, p *clients.Request, owner *topology.Node) error {
+	if n.space.Standalone() {
+		n.counters.Unserved++
+		return errPrimaryDown
+	}
 	n.counters.Redirects++
 	endpoint, port := n.view.EndpointOf(owner), c.PortFor(owner)
 	if n.slots.Given.Contains(p.Slot) && !p.Spec.Flags.Has(command.PubSub) {

@@ -121,6 +121,9 @@ func (n *Node) afterCommand(c *clients.Client) {
 func (n *Node) run(spec *command.Spec, args [][]byte, slot slots.Slot) {
 	ctx := &n.context
 	ctx.Args, ctx.Row, ctx.Slot = args, spec, slot
+	if ctx.Databases > 0 { // a SELECT or SWAPDB may have run since the command was queued
+		ctx.Slot = n.space.DatabaseSlot(ctx.Session.Database)
+	}
 	start := len(ctx.Reply.Buf)
 	n.runTimed(spec, args)
 	if ctx.Events != nil {
@@ -134,7 +137,7 @@ func (n *Node) run(spec *command.Spec, args [][]byte, slot slots.Slot) {
 	if n.sessions.Monitors() > 0 && spec.Flags&(command.Admin|command.SkipMonitor) == 0 {
 		shown := ctx.Session
 		if ctx.InScript {
-			shown = &session.Session{Address: "lua"}
+			shown = &session.Session{Address: "lua", Database: ctx.Session.Database}
 		}
 		n.sessions.Show(command.DescribeCommand(n.at.Wall, shown, spec, args))
 	}

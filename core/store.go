@@ -50,6 +50,9 @@ func (h storeHost) StatusChanged(old store.Status) {
 		n.reshard.Follow()
 	}
 	if old.LeaseTimedOut != status.LeaseTimedOut {
+		if status.LeaseTimedOut && n.space.Standalone() { // another node may be the primary by now
+			closeApplications(&n.clients)
+		}
 		n.updateServing()
 	}
 	if old.BacklogFull && !status.BacklogFull {

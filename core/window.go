@@ -73,6 +73,9 @@ func (n *Node) executeWindow() {
 	for i := 0; i < len(n.batch.Window); i++ {
 		p := &n.batch.Window[i]
 		r := &n.batch.Inputs[p.Input]
+		if n.space.Standalone() {
+			n.batch.FollowDatabases(i)
+		}
 		// Another client's command may have closed or held this client.
 		r.Stopped = r.Stopped || r.Client.Waits() || r.Client.Closed
 		if r.Stopped || n.mayPostpone(r.Client) && n.postpone(r.Client, p) {

@@ -1,6 +1,9 @@
 package acl
 
-import "cmp"
+import (
+	"cmp"
+	"slices"
+)
 
 // Request is a command to be authorized.
 type Request struct {
@@ -61,6 +64,14 @@ func (u *User) Check(r *Request) Denial {
 		}
 	}
 	return most
+}
+
+// ReadsEveryKey reports whether a selector that allows a command also allows reading every key.
+func (u *User) ReadsEveryKey(r *Request) bool {
+	everything := func(known keyPattern) bool { return known.pattern == "*" && known.access&Read != 0 }
+	return slices.ContainsFunc(append([]*Selector{u.root}, u.others...), func(s *Selector) bool {
+		return s.check(r).Reason == Allowed && (s.everyKey || slices.ContainsFunc(s.keys, everything))
+	})
 }
 
 // MayListen reports whether the user may subscribe to a channel or pattern.

@@ -30,12 +30,9 @@ const maxReplicaDraws = 100
 // randomKey implements RANDOMKEY, and deletes the expired keys that it draws. A replica must not
 // delete them, so it returns an expired key if it finds no other.
 func randomKey(c *Context) {
-	for draws := 1; c.Space.Len() > 0; draws++ {
-		slot, key := c.Space.RandomKey(c.Server.Random())
-		if hidden := c.Space.Hidden(); hidden.Contains(slot) {
-			if c.Space.Visible() == 0 {
-				break
-			}
+	for draws := 1; c.keyCount() > 0; draws++ {
+		slot, key := c.drawKey()
+		if c.Space.Hides(slot) {
 			continue
 		}
 		if c.Space.Expired(slot, key, c.Wall) && !(c.Replica && draws == maxReplicaDraws) {

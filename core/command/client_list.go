@@ -144,11 +144,11 @@ func (c *Context) describeSession(s *session.Session) string {
 	if buffers.Output > 0 {
 		events = "rw"
 	}
-	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=0 sub=%d psub=%d ssub=%d multi=%d "+
+	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d "+
 		"qbuf=%d qbuf-free=%d argv-mem=%d multi-mem=%d rbs=%d rbp=%d obl=%d oll=%d omem=%d tot-mem=%d events=%s cmd=%s user=%s redir=%d "+
 		"resp=%d lib-name=%s lib-ver=%s tot-net-in=%d tot-net-out=%d tot-cmds=%d",
 		s.ID, s.Address, s.LocalAddress, s.Connection, s.Name, secondsSince(s.CreatedWall, c.Wall), secondsSince(s.UsedWall, c.Wall),
-		sessionFlags(s), s.Subscriptions(session.Channel), s.Subscriptions(session.Pattern), s.Subscriptions(session.ShardChannel),
+		sessionFlags(s), s.Database, s.Subscriptions(session.Channel), s.Subscriptions(session.Pattern), s.Subscriptions(session.ShardChannel),
 		queued, buffers.Input, buffers.InputRoom, buffers.Arguments, s.Transaction.Bytes, buffers.Reply, s.LargestSent, buffers.Unsent,
 		buffers.OutputParts, buffers.Output, buffers.Total, events, command, userOf(s), redirect, s.Protocol, s.LibraryName, s.LibraryVersion,
 		s.Received, s.Sent, buffers.Commands)

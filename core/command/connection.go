@@ -17,7 +17,7 @@ var connectionSpecs = []*Spec{
 	},
 	{
 		Name: "select", Arity: 2, Flags: Loading | Stale | Fast, Categories: ConnectionCategory,
-		Group: "connection", Since: "1.0.0", Summary: "Selects a database; a cluster has only database 0.",
+		Group: "connection", Since: "1.0.0", Summary: "Selects a database; cluster mode has only database 0.",
 		Complexity: "O(1)",
 		Arguments:  []Argument{{Name: "index", Type: IntegerArgument}},
 		Run:        selectDatabase,
@@ -88,6 +88,10 @@ func (c *Context) subscriberPong(message []byte) {
 }
 
 func selectDatabase(c *Context) {
+	if c.standalone() {
+		changeDatabase(c)
+		return
+	}
 	index, ok := c.integer32(c.Args[1])
 	switch {
 	case !ok:

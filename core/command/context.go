@@ -26,8 +26,11 @@ type Context struct {
 	Reply *resp.Writer
 	// Space is the keyspace. Commands read it directly, and change it through Apply.
 	Space *keyspace.Space
-	// Slot is the slot of the command's keys. It is undefined if there are none.
+	// Slot is the slot of the command's keys. It is undefined if there are none, except in
+	// standalone mode, where it is always the slot of the client's database.
 	Slot slots.Slot
+	// Databases is the number of databases in standalone mode, and 0 in cluster mode.
+	Databases int
 	// Wall is the time of the command in Unix milliseconds. It does not advance while the command
 	// runs.
 	Wall    int64
@@ -58,6 +61,9 @@ type Context struct {
 	Events *Events
 	// BeforeFlush is called before FLUSHALL, which fails if it returns an error. It may be nil.
 	BeforeFlush func() error
+	// BeforeUndeclaredRead is called before a command reads keys that are not among its arguments,
+	// so that its reply waits for all writes. It may be nil.
+	BeforeUndeclaredRead func()
 	// Marks counts rare paths; it may be nil.
 	Marks *marks.Set
 

@@ -85,16 +85,20 @@ func (c *Context) debugOutOfBand(kind []byte) {
 // debugDigest replies with the same order-independent digest of all keys as Redis.
 func debugDigest(c *Context) {
 	var all valueDigest
-	if c.Space.Len() > 0 {
-		all.mix(make([]byte, 4)) // the number of the database
-	}
-	for cursor, more := uint64(0), true; more; more = cursor != 0 {
-		cursor = c.Space.Scan(cursor, 1<<30, func(key []byte, value keyspace.Value) {
-			var one valueDigest
-			one.mix(key)
-			one.addValue(value)
-			all.blend(one[:])
-		})
+	for database := range max(c.Databases, 1) {
+		first := true
+		for cursor, more := uint64(0), true; more; more = cursor != 0 {
+			cursor = scanDatabase(c.Space, database, cursor, 1<<30, func(key []byte, value keyspace.Value) {
+				if first {
+					all.mix([]byte{0, 0, byte(database >> 8), byte(database)})
+					first = false
+				}
+				var one valueDigest
+				one.mix(key)
+				one.addValue(value)
+				all.blend(one[:])
+			})
+		}
 	}
 	c.Reply.Simple(hex.EncodeToString(all[:]))
 }

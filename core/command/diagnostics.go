@@ -7,7 +7,6 @@ import (
 	"fmt"
 
 	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/slots"
 )
 
 var monitorSpec = &Spec{
@@ -152,7 +151,7 @@ func debug(c *Context) {
 
 func debugObject(c *Context) {
 	key := c.Args[2]
-	value, ok := c.Space.Peek(slots.Of(key), key)
+	value, ok := c.Space.Peek(c.keySlot(key), key)
 	if !ok {
 		c.fail(errNoKey)
 		return
@@ -168,7 +167,7 @@ func debugDigests(c *Context) {
 	c.Reply.Array(len(keys))
 	for _, key := range keys {
 		var digest valueDigest
-		if value, ok := c.Space.Peek(slots.Of(key), key); ok && !value.Expired(c.Wall) {
+		if value, ok := c.Space.Peek(c.keySlot(key), key); ok && !value.Expired(c.Wall) {
 			digest.addValue(value)
 		}
 		c.Reply.Simple(hex.EncodeToString(digest[:]))

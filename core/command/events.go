@@ -2,6 +2,7 @@ package command
 
 import (
 	"bytes"
+	"strconv"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/settings"
@@ -37,7 +38,7 @@ const (
 
 // eventNames are the events of each class.
 var eventNames = map[settings.EventClasses][]Event{
-	settings.GenericEvents: {EventDeleted, "expire", "persist", "rename_from", "rename_to", "copy_to", "restore"},
+	settings.GenericEvents: {EventDeleted, "expire", "persist", "rename_from", "rename_to", "copy_to", "restore", "move_from", "move_to"},
 	settings.StringEvents:  {"set", "incrby", "incrbyfloat", "append", "setrange", "setbit", "pfadd"},
 	settings.ListEvents:    {"lpush", "rpush", "lpop", "rpop", "linsert", "lset", "lrem", "ltrim", "sortstore"},
 	settings.SetEvents:     {"sadd", "srem", "spop", "sinterstore", "sunionstore", "sdiffstore"},
@@ -123,7 +124,7 @@ func (c *Context) SetEvent(event Event) (before Event) {
 // addEvent records an event that has no mutation of its own.
 func (c *Context) addEvent(event Event, key []byte) {
 	if c.Events != nil {
-		c.Events.recorded = append(c.Events.recorded, recordedChange{event: event, key: bytes.Clone(key), explicit: true})
+		c.Events.recorded = append(c.Events.recorded, recordedChange{event: event, slot: c.Slot, key: bytes.Clone(key), explicit: true})
 	}
 }
 
@@ -146,7 +147,7 @@ func (e *Events) Record(mutation *keyspace.Mutation) {
 			change.event = eventFieldsExpired
 		}
 	}
-	if last := len(e.recorded) - 1; last >= 0 && bytes.Equal(e.recorded[last].key, change.key) {
+	if last := len(e.recorded) - 1; last >= 0 && e.recorded[last].slot == change.slot && bytes.Equal(e.recorded[last].key, change.key) {
 		switch was := &e.recorded[last]; {
 		case was.event == eventReplaced:
 			was.event = change.event
@@ -168,33 +169,34 @@ func (e *Events) Publish() {
 		}
 		traits := traitsOfEvents[change.event]
 		if change.explicit {
-			e.publish(traits.class, change.event, change.key)
+			e.publish(traits.class, change.event, &change)
 			continue
 		}
 		_, after := e.context.Space.Peek(change.slot, change.key)
 		gone := change.before && !after
 		if after && (!change.before || traits.creates) {
-			e.publish(settings.NewKeyEvents, eventCreated, change.key)
+			e.publish(settings.NewKeyEvents, eventCreated, &change)
 		}
 		if !gone || traits.removes {
-			e.publish(traits.class, change.event, change.key)
+			e.publish(traits.class, change.event, &change)
 		}
 		if gone && !traits.deletes {
-			e.publish(settings.GenericEvents, EventDeleted, change.key)
+			e.publish(settings.GenericEvents, EventDeleted, &change)
 		}
 	}
 	clear(e.recorded)
 	e.recorded = e.recorded[:0]
 }
 
-func (e *Events) publish(class settings.EventClasses, event Event, key []byte) {
+func (e *Events) publish(class settings.EventClasses, event Event, change *recordedChange) {
 	if e.classes&class == 0 {
 		return
 	}
+	key, database := change.key, strconv.Itoa(e.context.Space.Database(change.slot))
 	if e.classes&settings.KeyspaceChannels != 0 {
-		Deliver(e.context.Sessions, false, append([]byte("__keyspace@0__:"), key...), []byte(event))
+		Deliver(e.context.Sessions, false, append([]byte("__keyspace@"+database+"__:"), key...), []byte(event))
 	}
 	if e.classes&settings.KeyEventChannels != 0 {
-		Deliver(e.context.Sessions, false, []byte("__keyevent@0__:"+event), key)
+		Deliver(e.context.Sessions, false, []byte("__keyevent@"+database+"__:"+string(event)), key)
 	}
 }

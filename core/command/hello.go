@@ -109,7 +109,7 @@ func (c *Context) describeServer() {
 	w.BulkString("id")
 	w.Int(c.Session.ID)
 	w.BulkString("mode")
-	w.BulkString("cluster")
+	w.BulkString(c.mode())
 	w.BulkString("role")
 	w.BulkString(role)
 	w.BulkString("modules")

@@ -75,7 +75,7 @@ func (c *Context) ownInfo(section string) []Field {
 	case "server":
 		return []Field{
 			{"redis_version", Version}, {"redis_git_sha1", "00000000"}, {"redis_git_dirty", "0"}, {"redis_build_id", "0000000000000000"},
-			{"redis_mode", "cluster"},
+			{"redis_mode", c.mode()},
 		}
 	case "memory":
 		return c.memoryFields()
@@ -92,6 +92,9 @@ func (c *Context) ownInfo(section string) []Field {
 		}
 		return []Field{{"role", role}}
 	case "keyspace":
+		if c.standalone() {
+			return c.databaseFields()
+		}
 		if keys := c.Space.Visible(); keys > 0 {
 			left := int64(0) // the mean TTL of keys with an expiry, in milliseconds
 			if mean, any := c.Space.MeanExpiry(); any {

@@ -60,7 +60,7 @@ var keySpecs = []*Spec{
 		Name: "dbsize", Arity: 1, Flags: ReadOnly | Fast, Categories: KeyspaceCategory,
 		Tips:  []string{"request_policy:all_shards", "response_policy:agg_sum"},
 		Group: "server", Since: "1.0.0", Summary: "Returns the number of keys of this node.", Complexity: "O(1)",
-		Run: func(c *Context) { c.Reply.Int(int64(c.Space.Visible())) },
+		Run: func(c *Context) { c.Reply.Int(int64(c.keyCount())) },
 	},
 	{
 		Name: "flushall", Arity: -1, Flags: Write, Categories: KeyspaceCategory | DangerousCategory,
@@ -76,7 +76,7 @@ var keySpecs = []*Spec{
 		Group: "server", Since: "1.0.0", Summary: "Deletes all keys of this node.",
 		Complexity: "O(N) in the number of keys",
 		Arguments:  []Argument{flushMode("", "4.0.0", "6.2.0")},
-		Run:        flushAll,
+		Run:        flushDatabase,
 	},
 }
 

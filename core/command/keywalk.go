@@ -26,16 +26,16 @@ const (
 // SCAN: a key that exists throughout is returned exactly once, and one that is added or deleted
 // meanwhile may be returned.
 func matchingKeys(c *Context) {
-	w := &keyWalk{space: c.Space, pattern: c.Args[1], began: c.Wall}
+	w := &keyWalk{space: c.Space, database: c.Session.Database, pattern: c.Args[1], began: c.Wall}
 	if c.Space.MayHaveExpired(c.Wall) {
 		c.hideBefore(c.Wall)
 	}
-	if c.Space.Len() > c.Space.Scale().Of(keysAtOnce) && !c.InTransaction {
+	if c.keyCount() > c.Space.Scale().Of(keysAtOnce) && !c.InTransaction {
 		w.pattern = bytes.Clone(w.pattern)
 		c.Server.Continue(w.next)
 		return
 	}
-	c.Work += c.Space.Len() * scanWork
+	c.Work += c.keyCount() * scanWork
 	for !w.step(c.Wall, math.MaxInt32) {
 	}
 	for _, part := range w.reply() {
@@ -45,8 +45,9 @@ func matchingKeys(c *Context) {
 
 // keyWalk collects the keys that match a pattern.
 type keyWalk struct {
-	space   *keyspace.Space
-	pattern []byte
+	space    *keyspace.Space
+	database int
+	pattern  []byte
 	// began is the wall time at the start. The walk returns keys that expire later, because the
 	// expiry floor does not cover them.
 	began  int64
@@ -66,7 +67,7 @@ func (w *keyWalk) next(wall int64) (reply [][]byte, done bool) {
 // step scans roughly the given number of keys, and reports whether the scan is complete.
 func (w *keyWalk) step(wall int64, keys int) (done bool) {
 	all := string(w.pattern) == "*" // the only pattern that also matches the empty key
-	w.cursor = w.space.Scan(w.cursor, keys, func(key []byte, value keyspace.Value) {
+	w.cursor = scanDatabase(w.space, w.database, w.cursor, keys, func(key []byte, value keyspace.Value) {
 		if !value.Expired(wall) && (all || globMatch(w.pattern, key, false)) {
 			w.take(key)
 		}

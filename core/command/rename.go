@@ -1,6 +1,10 @@
 package command
 
-import "github.com/ember-cluster/ember/core/keyspace"
+import (
+	"cmp"
+
+	"github.com/ember-cluster/ember/core/keyspace"
+)
 
 var renameSpecs = []*Spec{
 	{
@@ -43,16 +47,16 @@ var renameSpecs = []*Spec{
 	},
 	{
 		Name: "move", Arity: 3, Flags: Write | Fast, Categories: KeyspaceCategory, Keys: oneKey("RW access update"),
-		Group: "generic", Since: "1.0.0", Summary: "Moves a key to another database; not allowed in a cluster.",
-		Complexity: "O(1)",
+		Group: "generic", Since: "1.0.0", Summary: "Moves a key to another database, in standalone mode.",
+		Complexity: "O(N) in the length of the value",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument}, {Name: "db", Type: IntegerArgument}},
-		Run:        func(c *Context) { c.fail(errMove) },
+		Run:        moveKey,
 	},
 	{
 		Name: "swapdb", Arity: 3, Flags: Write | Fast, Categories: KeyspaceCategory | DangerousCategory,
-		Group: "server", Since: "4.0.0", Summary: "Swaps two databases; not allowed in a cluster.", Complexity: "O(1)",
+		Group: "server", Since: "4.0.0", Summary: "Swaps two databases, in standalone mode.", Complexity: "O(1)",
 		Arguments: []Argument{{Name: "index1", Type: IntegerArgument}, {Name: "index2", Type: IntegerArgument}},
-		Run:       func(c *Context) { c.fail(errSwapDatabases) },
+		Run:       swapDatabases,
 	},
 }
 
@@ -123,8 +127,8 @@ func (c *Context) renameCollection(key, name []byte, replace bool) bool {
 }
 
 // parseCopyOptions parses the options of COPY, or writes an error reply.
-func (c *Context) parseCopyOptions(args [][]byte) (replace, ok bool) {
-	database := int32(0)
+func (c *Context) parseCopyOptions(args [][]byte) (replace bool, target int, ok bool) {
+	database := int32(c.Session.Database)
 	for i := 0; i < len(args); i++ {
 		switch {
 		case isWord(args[i], "replace"):
@@ -132,29 +136,32 @@ func (c *Context) parseCopyOptions(args [][]byte) (replace, ok bool) {
 		case isWord(args[i], "db") && i+1 < len(args):
 			i++
 			if database, ok = c.integer32(args[i]); !ok {
-				return false, false
+				return false, 0, false
 			}
-			if database < 0 || database >= databases {
+			if database < 0 || int(database) >= cmp.Or(c.Databases, databases) {
 				c.fail(errDatabaseIndex)
-				return false, false
+				return false, 0, false
 			}
 		default:
 			c.fail(errSyntax)
-			return false, false
+			return false, 0, false
 		}
 	}
-	if database != 0 {
+	if database != 0 && !c.standalone() {
 		c.fail(errCopyDatabase)
-		return false, false
+		return false, 0, false
 	}
-	return replace, true
+	return replace, int(database), true
 }
 
 func copyKey(c *Context) {
 	key, name := c.Args[1], c.Args[2]
-	replace, ok := c.parseCopyOptions(c.Args[3:])
+	replace, database, ok := c.parseCopyOptions(c.Args[3:])
 	switch {
 	case !ok:
+		return
+	case database != c.Session.Database:
+		c.copyKeyTo(database, replace)
 		return
 	case string(key) == string(name):
 		c.fail(errSameObject)

@@ -10,6 +10,10 @@ var roleSpec = &Spec{
 
 // role implements ROLE. A primary lists its replicas' offsets, and a replica names its primary.
 func role(c *Context) {
+	if c.Session.Sentinel {
+		sentinelRole(c)
+		return
+	}
 	status := c.Server.Copies()
 	if c.isPrimary() {
 		c.Reply.Array(3)

@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/slots"
 )
 
 const errBadCursor Error = "ERR invalid cursor"
@@ -32,7 +31,7 @@ func scan(c *Context) {
 		return
 	}
 	var expired [][]byte
-	next := c.Space.Scan(cursor, options.count, func(key []byte, value keyspace.Value) {
+	next := scanDatabase(c.Space, c.Session.Database, cursor, options.count, func(key []byte, value keyspace.Value) {
 		c.chargeScan(len(key))
 		switch {
 		case options.pattern != nil && !globMatch(options.pattern, key, false):
@@ -47,7 +46,7 @@ func scan(c *Context) {
 	c.Reply.Bulk(strconv.AppendUint(c.scratch[:0], next, 10))
 	c.writeKeys()
 	for _, key := range expired {
-		c.expire(slots.Of(key), key)
+		c.expire(c.keySlot(key), key)
 	}
 }
 

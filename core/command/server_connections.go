@@ -1,6 +1,8 @@
 package command
 
 import (
+	"strconv"
+
 	"time"
 
 	"github.com/ember-cluster/ember/core/session"
@@ -67,7 +69,7 @@ type StopOptions = step.StopOptions
 func DescribeCommand(wall int64, s *session.Session, spec *Spec, args [][]byte) string {
 	line := make([]byte, 0, 128)
 	line = appendSeconds(line, wall)
-	line = append(line, " [0 "...)
+	line = append(line, " ["+strconv.Itoa(s.Database)+" "...)
 	line = append(line, s.Address...)
 	line = append(line, ']')
 	for _, arg := range spec.redacted(args) {

@@ -74,6 +74,9 @@ type sortOptions struct {
 	descending, alphabetic, unsorted bool
 	offset, count                    int64 // a negative count means all
 	target                           []byte
+	// by is the pattern of BY, if it names keys, and get has those of GET.
+	by  []byte
+	get [][]byte
 }
 
 // sortOptions parses the options, or writes an error reply.
@@ -101,14 +104,15 @@ func (c *Context) sortOptions(args [][]byte) (o sortOptions, ok bool) {
 		case isWord(word, "by") && len(args) > 1:
 			// A pattern with '*' names other keys, which may be in any slot. A pattern without one
 			// means "do not sort".
-			if bytes.IndexByte(args[1], '*') >= 0 {
-				c.fail(errSortBy)
+			if taken = 2; bytes.IndexByte(args[1], '*') < 0 {
+				o.unsorted = true
+			} else if o.by = args[1]; !c.allowsPattern("BY", errSortBy) {
 				return o, false
 			}
-			taken, o.unsorted = 2, true
 		case isWord(word, "get") && len(args) > 1:
-			c.fail(errSortGet)
-			return o, false
+			if taken, o.get = 2, append(o.get, args[1]); !c.allowsPattern("GET", errSortGet) {
+				return o, false
+			}
 		default:
 			c.fail(errSyntax)
 			return o, false
@@ -140,33 +144,46 @@ func sortElements(c *Context) {
 		if o.descending {
 			slices.Reverse(sorted)
 		}
-	case o.unsorted && o.target == nil:
+	case o.unsorted && o.target == nil && !(c.InScript && c.standalone()):
 	default: // a set has no order of its own, so it is sorted before it is stored
-		if !o.sort(sorted) {
+		if !c.sort(&o, sorted) {
 			c.fail(errNotScores)
 			return
 		}
 	}
 	sorted = o.limit(sorted)
+	if o.get != nil {
+		sorted = c.lookUpPatterns(o.get, sorted)
+	}
 	if o.target != nil {
 		c.storeAt(o.target, &rdb.Value{Kind: keyspace.List, Elements: sorted})
 		return
 	}
 	c.Reply.Array(len(sorted))
 	for _, element := range sorted {
-		c.Reply.Bulk(element)
+		if element == nil && o.get != nil {
+			c.Reply.Null()
+		} else {
+			c.Reply.Bulk(element)
+		}
 	}
 }
 
 // sort sorts elements. It reports false if they must be numbers and are not.
-func (o *sortOptions) sort(elements [][]byte) bool {
+func (c *Context) sort(o *sortOptions, elements [][]byte) bool {
 	type scored struct {
 		score keyspace.Score
-		text  []byte
+		// weight is what BY selects, for ALPHA.
+		weight, text []byte
 	}
 	all := make([]scored, len(elements))
 	for i, text := range elements {
 		all[i].text = text
+		if o.by != nil && !o.unsorted {
+			if text = c.lookUpPattern(o.by, text); o.alphabetic {
+				all[i].weight = text
+			}
+		}
 		if !o.alphabetic && !o.unsorted {
 			var ok bool
 			if all[i].score, ok = sortScore(text); !ok {
@@ -175,7 +192,7 @@ func (o *sortOptions) sort(elements [][]byte) bool {
 		}
 	}
 	slices.SortFunc(all, func(a, b scored) int {
-		order := cmp.Or(cmp.Compare(a.score, b.score), bytes.Compare(a.text, b.text))
+		order := cmp.Or(cmp.Compare(a.score, b.score), bytes.Compare(a.weight, b.weight), bytes.Compare(a.text, b.text))
 		if o.descending {
 			return -order
 		}

@@ -29,15 +29,24 @@ var syncSpecs = []*Spec{
 	replicaOfSpec("replicaof", "5.0.0"), replicaOfSpec("slaveof", "1.0.0"),
 }
 
-const errReplicaOf Error = "ERR REPLICAOF not allowed in cluster mode."
+const (
+	errReplicaOf           Error = "ERR REPLICAOF not allowed in cluster mode."
+	errReplicaOfStandalone Error = "ERR REPLICAOF is not supported: add a replica with seed-peers or CLUSTER MEET, and promote one with SENTINEL FAILOVER"
+)
 
-// replicaOfSpec returns REPLICAOF or its alias, which a cluster node always refuses.
+// replicaOfSpec returns REPLICAOF or its alias, which a node always refuses.
 func replicaOfSpec(name, since string) *Spec {
 	return &Spec{
 		Name: name, Arity: 3, Flags: Admin | NoScript | Stale | NoAsyncLoading,
 		Group: "server", Since: since, Summary: "Not allowed in a cluster; use CLUSTER REPLICATE.", Complexity: "O(1)",
 		Arguments: []Argument{{Name: "host", Type: StringArgument}, {Name: "port", Type: IntegerArgument}},
-		Run:       func(c *Context) { c.fail(errReplicaOf) },
+		Run: func(c *Context) {
+			if c.standalone() {
+				c.fail(errReplicaOfStandalone)
+				return
+			}
+			c.fail(errReplicaOf)
+		},
 	}
 }
 

@@ -23,7 +23,8 @@ func init() {
 	commands = newTable(stringSpecs, setVariantSpecs, substringSpecs, floatSpecs, bitmapSpecs, keySpecs, allKeySpecs, expirySpecs, renameSpecs,
 		dumpSpecs, migrateSpecs, hashSpecs, hashExpirySpecs, setTypeSpecs, listSpecs,
 		sortedSetSpecs, sortedRangeSpecs, sortedCombinationSpecs, hyperLogLogSpecs, geoSpecs, sortSpecs, streamSpecs, blockingSpecs,
-		clockSpecs, persistenceSpecs, syncSpecs, connectionSpecs, introspectionSpecs, serverSpecs, clusterSpecs, transactionSpecs, pubsubSpecs, diagnosticSpecs, scriptSpecs)
+		sentinelSpecs, clockSpecs, persistenceSpecs, syncSpecs, connectionSpecs, introspectionSpecs, serverSpecs, clusterSpecs, transactionSpecs, pubsubSpecs, diagnosticSpecs, scriptSpecs)
+	restrictSlotCommands()
 	accessCommands = newAccessCommands()
 }
 

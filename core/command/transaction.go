@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"github.com/ember-cluster/ember/core/marks"
-	"github.com/ember-cluster/ember/core/slots"
 )
 
 var transactionSpecs = []*Spec{
@@ -118,14 +117,14 @@ func watch(c *Context) {
 		return
 	}
 	for _, key := range c.Args[1:] {
-		c.Sessions.Watch(c.Session, string(key), c.present(string(key)))
+		name := string(c.Space.Name(c.Slot, key))
+		c.Sessions.Watch(c.Session, name, c.present(name))
 	}
 	c.ok()
 }
 
-// present reports whether a key exists and has not expired. It has no side effects.
-func (c *Context) present(key string) bool {
-	name := []byte(key)
-	value, ok := c.Space.Peek(slots.Of(name), name)
+// present reports whether a watched key exists and has not expired. It has no side effects.
+func (c *Context) present(name string) bool {
+	value, ok := c.Space.Peek(c.Space.Locate(name))
 	return ok && !value.Expired(c.Wall)
 }

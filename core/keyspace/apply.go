@@ -18,6 +18,9 @@ func (s *Space) Apply(e Mutation) { s.ApplyBorrowed(&e) }
 // ApplyBorrowed is like Apply, but avoids copying the Mutation struct. It neither modifies nor
 // retains e.
 func (s *Space) ApplyBorrowed(e *Mutation) {
+	if e.Standalone {
+		s.databases.standalone = true
+	}
 	switch e.Kind {
 	case Set:
 		s.set(e)
@@ -55,6 +58,8 @@ func (s *Space) ApplyBorrowed(e *Mutation) {
 		s.libraries = bytes.Clone(e.Value)
 	case SetFloor:
 		s.expiry.floor = e.ExpireAt
+	case SwapDatabases:
+		s.swapDatabases(e)
 	default:
 		panic(fmt.Sprintf("keyspace: unknown mutation kind %d", e.Kind))
 	}

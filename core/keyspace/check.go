@@ -224,7 +224,7 @@ func (s *Space) checkEntry(slot slots.Slot, ref reference, seen *inventory) erro
 		seen.external[index] = true
 	}
 	key := s.store.key(ref)
-	if owner := slots.Of(key); owner != slot {
+	if owner := slots.Of(key); owner != slot && !s.Standalone() {
 		return fmt.Errorf("key %q belongs to slot %d", key, owner)
 	}
 	seen.keys++

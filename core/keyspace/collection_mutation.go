@@ -24,7 +24,7 @@ func (e *Mutation) decodeChange(reader *wire.Reader) {
 	case ExpireFields:
 		e.readFieldTimes(reader)
 	case Rename, Copy:
-		if slots.Of(e.Value) != e.Slot {
+		if !e.Standalone && slots.Of(e.Value) != e.Slot {
 			reader.Fail(wire.Malformed)
 		}
 	}

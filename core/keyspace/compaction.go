@@ -1,10 +1,6 @@
 package keyspace
 
-import (
-	"fmt"
-
-	"github.com/ember-cluster/ember/core/slots"
-)
+import "fmt"
 
 // evacuation is the state of compaction. When too much of the arena is free, compaction empties the
 // chunk with the most free space, a few blocks per mutation, and releases it:
@@ -125,7 +121,7 @@ func (s *Space) move(from reference, units uint32) {
 		return
 	}
 	key := s.store.key(to)
-	p, found := s.tables[slots.Of(key)].locate(s.store.hash(key), from)
+	p, found := s.placeOf(key, from)
 	if !found {
 		panic(fmt.Sprintf("keyspace: key %q at %#x is in no table", key, from))
 	}

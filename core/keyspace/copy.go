@@ -135,7 +135,7 @@ func (c *CopyCursor) Needed(e *Mutation) (_ Mutation, needed bool) {
 // Page appends about limit bytes of encoded mutations to dst. A page exceeds limit+maxWhole only if
 // it contains an element of that size. A page may be empty even though the cursor is not done.
 func (c *CopyCursor) Page(dst []byte, limit int) []byte {
-	p := page{data: dst, left: limit}
+	p := page{data: dst, left: limit, standalone: c.space.Standalone()}
 	for p.left > 0 && !c.Done() && !c.Starved() {
 		switch {
 		case !c.compared:
@@ -162,10 +162,13 @@ type page struct {
 	data []byte
 	// left is the remaining budget in bytes, after fixed costs.
 	left int
+	// standalone is the mode of the mutations.
+	standalone bool
 }
 
 func (p *page) add(e *Mutation) {
 	before := len(p.data)
+	e.Standalone = p.standalone
 	p.data = e.Append(p.data)
 	p.left -= len(p.data) - before
 }

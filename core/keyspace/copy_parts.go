@@ -276,11 +276,13 @@ func (c *CopyCursor) add(p *page, m *Mutation) {
 	if s := c.space; s.beforeLargePage != nil && int64(len(tail)) >= max(largePage, s.bytes/8) {
 		s.beforeLargePage()
 	}
-	data := wire.AppendPrefixed(append(p.data, byte(m.Kind)), m.Key)
+	m.Standalone = p.standalone
+	data := wire.AppendPrefixed(append(p.data, m.kindByte()), m.Key)
 	data = append(wire.AppendUvarint(data, uint64(len(m.Value)+len(tail))), m.Value...)
 	if data = preempt.Append(data, tail); m.Kind == Insert {
 		data = wire.AppendUvarint(data, uint64(m.Offset))
 	}
+	data = m.appendSlot(data)
 	p.data, p.left = data, p.left-(len(data)-len(p.data))
 }
 

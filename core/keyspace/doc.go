@@ -15,6 +15,10 @@
 //	                                                         on a replica, after a restart,
 //	                                                         or on a migration's target
 //
+// # Databases
+//
+// In standalone mode each database keeps its keys in the table of one slot (databases.go).
+//
 // # Memory layout
 //
 // A slot's table is an array of buckets of one cache line each. A bucket holds twelve one-byte hash

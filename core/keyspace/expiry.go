@@ -181,12 +181,19 @@ const maxMeanSamples = 1000
 // MeanExpiry returns the mean expiry time in Unix milliseconds, or false if no key expires. With
 // many keys it is an estimate.
 func (s *Space) MeanExpiry() (wall int64, ok bool) {
-	size := s.expiry.size()
+	return s.meanExpiry(func(slots.Slot) bool { return true }), s.expiry.size() > 0
+}
+
+// meanExpiry returns the mean expiry time of the sampled keys whose slot is wanted, or 0.
+func (s *Space) meanExpiry(wanted func(slots.Slot) bool) (wall int64) {
+	size, seen := s.expiry.size(), int64(0)
 	step := max((size+maxMeanSamples-1)/maxMeanSamples, 1)
 	for i := 0; i < size; i += step {
-		b := s.store.arena.at(s.expiry.items.at(i).ref)
-		at, seen := b.expireAt(b.header()), int64(i/step+1)
-		wall += (at - wall) / seen // a running mean, because a sum could overflow
+		if item := s.expiry.items.at(i); wanted(item.slot) {
+			b := s.store.arena.at(item.ref)
+			seen++
+			wall += (b.expireAt(b.header()) - wall) / seen // a running mean, because a sum could overflow
+		}
 	}
-	return wall, size > 0
+	return wall
 }

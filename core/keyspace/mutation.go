@@ -63,13 +63,17 @@ const (
 	// SetFloor sets the expiry floor to ExpireAt, or clears it if that is 0; see Space.Floor. It
 	// has no key.
 	SetFloor MutationKind = 24
+	// SwapDatabases changes which slots two databases use, and no key. Build it with Space.Swap.
+	SwapDatabases MutationKind = 25
 )
 
 // Mutation is one change to the data: the result of a command, not the command itself. It depends
 // on no clock and no randomness, so it has the same result wherever it is applied to the same data.
 type Mutation struct {
 	Kind MutationKind
-	// Slot is slots.Of(Key) in a mutation of a key, the slot to flush in FlushSlot, and 0 in
+	// Standalone is set in standalone mode, where the slot of a key is that of its database.
+	Standalone bool
+	// Slot is the key's slot in a mutation of a key, the slot to flush in FlushSlot, and 0 in
 	// FlushAll.
 	Slot       slots.Slot
 	Key, Value []byte
@@ -107,17 +111,20 @@ const maxElements = 2*MaxStringLength + 1<<20
 //	FlushSlot                            slot
 //	FlushAll                             none
 //	SetLibraries, SetLabels              value
+//	SwapDatabases                        value
 //	SetFloor                             expiry
 //	all others                           key, value
 //
-// A key's slot is not encoded. The decoder computes it, so the two cannot disagree.
+// In cluster mode a key's slot is not encoded. The decoder computes it, so the two cannot disagree.
+// In standalone mode the kind has standaloneBit set, and a mutation with a key ends with its slot
+// as a uvarint.
 func (e *Mutation) Append(dst []byte) []byte {
-	if e.Kind == Set && len(e.Key)|len(e.Value) < 0x80 && e.ExpireAt == 0 {
+	if e.Kind == Set && len(e.Key)|len(e.Value) < 0x80 && e.ExpireAt == 0 && !e.Standalone {
 		// Fast path for the common case, in which every number takes one byte.
 		dst = append(append(dst, byte(Set), byte(len(e.Key))), e.Key...)
 		return append(append(append(dst, byte(len(e.Value))), e.Value...), 0)
 	}
-	dst = append(dst, byte(e.Kind))
+	dst = append(dst, e.kindByte())
 	if e.Kind.hasKey() {
 		dst = AppendElement(dst, e.Key)
 	}
@@ -136,11 +143,31 @@ func (e *Mutation) Append(dst []byte) []byte {
 	if e.Kind == Cut {
 		dst = wire.AppendUvarint(dst, uint64(e.Count))
 	}
+	return e.appendSlot(dst)
+}
+
+// standaloneBit is set in the first byte of a mutation of standalone mode.
+const standaloneBit = 0x80
+
+func (e *Mutation) kindByte() byte {
+	if e.Standalone {
+		return byte(e.Kind) | standaloneBit
+	}
+	return byte(e.Kind)
+}
+
+// appendSlot ends the encoding.
+func (e *Mutation) appendSlot(dst []byte) []byte {
+	if e.Standalone && e.Kind.hasKey() {
+		return wire.AppendUvarint(dst, uint64(e.Slot))
+	}
 	return dst
 }
 
 // IsMetadata reports whether mutations of this kind change no key.
-func (k MutationKind) IsMetadata() bool { return k == SetLibraries || k == SetLabels || k == SetFloor }
+func (k MutationKind) IsMetadata() bool {
+	return k == SetLibraries || k == SetLabels || k == SetFloor || k == SwapDatabases
+}
 
 // The fields of a mutation's encoding. Every kind that exists has withKind.
 const (
@@ -176,6 +203,8 @@ var encodings = [math.MaxUint8 + 1]uint8{
 	RemoveRange:  withKeyAndValue,
 	SetLabels:    withKind | withValue,
 	SetFloor:     withKind | withExpiry,
+
+	SwapDatabases: withKind | withValue,
 }
 
 func (k MutationKind) hasKey() bool    { return encodings[k]&withKey != 0 }
@@ -187,13 +216,15 @@ func (k MutationKind) hasExpiry() bool { return encodings[k]&withExpiry != 0 }
 // Value alias data. Any error is a *wire.Error.
 func DecodeMutation(data []byte) (e Mutation, size int, err error) {
 	reader := wire.NewReader(data)
-	e.Kind = MutationKind(reader.Uint8())
+	first := reader.Uint8()
+	e.Kind, e.Standalone = MutationKind(first&^standaloneBit), first&standaloneBit != 0
 	if encodings[e.Kind] == 0 {
 		reader.Fail(wire.Malformed)
 	}
 	if e.Kind.hasKey() {
-		e.Key = reader.Prefixed(MaxStringLength)
-		e.Slot = slots.Of(e.Key)
+		if e.Key = reader.Prefixed(MaxStringLength); !e.Standalone {
+			e.Slot = slots.Of(e.Key)
+		}
 	}
 	if e.Kind.hasValue() {
 		most := MaxStringLength
@@ -225,6 +256,16 @@ func DecodeMutation(data []byte) (e Mutation, size int, err error) {
 		checkStream(&e, &reader)
 	case SetLabels:
 		if _, err := decodeLabelChange(e.Value); err != nil {
+			reader.Fail(wire.Malformed)
+		}
+	case SwapDatabases:
+		if _, _, ok := decodeSwap(e.Value); !ok || !e.Standalone {
+			reader.Fail(wire.Malformed)
+		}
+	}
+	if e.Standalone && e.Kind.hasKey() {
+		slot := reader.Uvarint()
+		if e.Slot = slots.Slot(slot); slot >= MaxDatabases {
 			reader.Fail(wire.Malformed)
 		}
 	}
@@ -264,6 +305,11 @@ func (e Mutation) String() string {
 		text = fmt.Sprintf("set libraries %q", e.Value)
 	case SetFloor:
 		text = "set floor"
+	case SwapDatabases:
+		text = e.describeSwap()
+	}
+	if e.Standalone && e.Kind.hasKey() {
+		text += fmt.Sprintf(" in slot %d", e.Slot)
 	}
 	if e.ExpireAt != 0 {
 		text += fmt.Sprintf(" at %d", e.ExpireAt)

@@ -60,13 +60,7 @@ func (s *Space) drawSlot(source *random.Stream) slots.Slot { return s.slotOf(sou
 // RandomKey returns a uniformly random key, which may have expired. The Space must not be empty.
 func (s *Space) RandomKey(source *random.Stream) (slots.Slot, []byte) {
 	slot := s.drawSlot(source)
-	a := s.tables[slot].drawSegment(source)
-	for {
-		// The minimum load factor keeps this loop short.
-		if ref := a.drawBucket(source).references[source.IntN(lanesPerBucket)]; ref != noReference {
-			return slot, s.store.key(ref)
-		}
-	}
+	return slot, s.RandomKeyIn(slot, source)
 }
 
 // drawSegment returns the segment of a uniformly random key. The table must not be empty.

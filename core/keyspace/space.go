@@ -46,6 +46,8 @@ type Space struct {
 	libraries []byte
 	// labels says which copy of each slot the keys are.
 	labels Labels
+	// databases is the state of standalone mode.
+	databases databases
 	// nextChecked is the slot at which checkEmpty continues.
 	nextChecked slots.Slot
 }

@@ -26,12 +26,12 @@ func (n *Node) soloState(self wire.NodeID, boot uint64) *topology.State {
 	state := topology.Solo(cluster, topology.Node{
 		ID: self, Host: announce.Host, Hostname: announce.Hostname, Zone: announce.Zone,
 		ClientPort: announce.ClientPort, BusPort: announce.BusPort, TLSPort: announce.TLSPort, Boot: boot,
-	}, shard)
+	}, shard).WithDatabases(o.Databases)
 	state, result := state.Apply(topology.SetVoters{Voters: []wire.NodeID{self}})
 	if result.Err != nil {
 		panic("membership: the only node of a cluster cannot vote: " + result.Err.Error())
 	}
-	if n.settings.HoldUpgrade {
+	if n.settings.HoldUpgrade && o.Databases == 0 {
 		return state
 	}
 	return state.WithLabels()

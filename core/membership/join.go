@@ -7,6 +7,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -154,7 +155,7 @@ func (n *Node) beginAttempt(host *party, at netip.AddrPort) {
 		n.join.attempt.search.others = n.join.hints
 	}
 	n.options.Random.Fill(n.join.attempt.token[:])
-	n.join.attempt.token = n.join.attempt.token.WithLabelSupport()
+	n.join.attempt.token = n.join.attempt.token.WithLabelSupport().WithDatabases(n.options.Databases)
 	if alone {
 		n.join.attempt.recordAt = n.WriteRecord()
 	} else {
@@ -201,6 +202,9 @@ func (n *Node) joinCommand() topology.Join {
 	}
 	join.Node.Boot = n.boot
 	held, _ := n.host.Held()
+	if n.options.Databases > 0 && !held.Empty() {
+		join.Claims = slots.All() // without slots it would become a replica, and lose its keys
+	}
 	join.WithKeys = held.Intersect(join.Claims)
 	return join
 }

@@ -23,12 +23,15 @@ func (n *Node) handleJoin(from wire.NodeID, encoded []byte, at netip.AddrPort) e
 		return err
 	}
 	join, ok := change.(topology.Join)
-	switch {
+	switch misfit := refuseJoin(n.state, &join); {
 	case !ok || join.Node.ID != from:
 		return &wire.Error{Kind: wire.Malformed}
 	case n.sendJoinOutcome(join.Token, at):
 	case n.redirectJoiner(join.Token, at):
 	case n.forgetRejoining(from):
+	case misfit != nil:
+		n.meetings.endWith(from, misfit)
+		n.sendMeet(at, &meetMessage{kind: meetOutcome, token: join.Token, outcome: outcomeRefused, text: misfit.Error()})
 	case n.join.attempt != nil:
 		n.options.Marks.Hit(marks.HostBusy)
 		n.sendMeet(at, &meetMessage{kind: meetOutcome, token: join.Token, outcome: outcomeBusy, party: n.join.party(n.view())})

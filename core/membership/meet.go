@@ -229,7 +229,7 @@ func (ms *meetings) endWith(node wire.NodeID, err error) {
 
 // party returns this node's description for meet messages.
 func (j *joining) party(view clusterView) party {
-	p := party{Party: topology.PartyOf(view.state, view.self)}
+	p := party{Party: topology.PartyOf(view.state, view.self), databases: view.state.Databases()}
 	if j.attempt != nil {
 		p.Joining, p.Host, p.hostAt = true, j.attempt.host, j.attempt.at
 	}
@@ -239,6 +239,10 @@ func (j *joining) party(view clusterView) party {
 // advanceMeeting takes a meeting's next step after its target has answered.
 func (n *Node) advanceMeeting(m *meeting, target party, answer *wire.Envelope, from netip.AddrPort) {
 	m.peer = target.Node
+	if err := otherMode(n.options.Databases, target.databases); err != nil {
+		n.meetings.end(m, err)
+		return
+	}
 	switch meeting := topology.Meet(n.join.party(n.view()).Party, target.Party); meeting {
 	case topology.Together:
 		if m.seeded && target.Node == n.self && len(n.state.Nodes()) == 1 && len(n.options.SeedPeers) > 0 && n.meetings.seed%len(n.options.SeedPeers) != 0 {

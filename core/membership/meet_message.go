@@ -22,7 +22,8 @@ import (
 //	outcome   token (16), outcome (1), a node (20) and its address (if busy: the sender's own
 //	          host; if redirect: another member), a text (the rest)
 //
-//	party     number of nodes in the cluster, flags (1), and if joining: host (20), its address
+//	party     number of nodes in the cluster, flags (1), if joining: host (20), its address,
+//	          and in standalone mode the number of databases (2)
 //
 // seen is the IP address at which the sender sees the receiver, which may not know its own.
 type meetMessage struct {
@@ -65,6 +66,8 @@ const (
 type party struct {
 	topology.Party
 	hostAt netip.AddrPort
+	// databases is the node's mode; see topology.State.Databases.
+	databases int
 }
 
 // The flags of a party. partyUnusual marks a cluster of several nodes without slots, or a single
@@ -72,6 +75,7 @@ type party struct {
 const (
 	partyJoining byte = 1 << iota
 	partyUnusual
+	partyStandalone
 )
 
 // maxMeetText bounds the length of a refusal's text, in bytes.
@@ -113,9 +117,15 @@ func (p *party) append(dst []byte) []byte {
 	if p.Slots != (p.Nodes > 1) {
 		flags |= partyUnusual
 	}
+	if p.databases > 0 {
+		flags |= partyStandalone
+	}
 	dst = append(wire.AppendUvarint(dst, uint64(p.Nodes)), flags)
 	if p.Joining {
 		dst = appendAddress(append(dst, p.Host[:]...), p.hostAt)
+	}
+	if p.databases > 0 {
+		dst = wire.AppendUint16(dst, uint16(p.databases))
 	}
 	return dst
 }
@@ -168,7 +178,7 @@ func (m *meetMessage) readOutcome(r *wire.Reader) {
 func readParty(r *wire.Reader) party {
 	var p party
 	nodes, flags := r.Uvarint(), r.Uint8()
-	if nodes == 0 || nodes > topology.MaxNodes || flags > partyJoining|partyUnusual {
+	if nodes == 0 || nodes > topology.MaxNodes || flags > partyJoining|partyUnusual|partyStandalone {
 		r.Fail(wire.Malformed)
 		return p
 	}
@@ -176,6 +186,11 @@ func readParty(r *wire.Reader) party {
 	p.Slots = (p.Nodes > 1) != (flags&partyUnusual != 0)
 	if p.Joining {
 		p.Host, p.hostAt = r.NodeID(), readAddress(r)
+	}
+	if flags&partyStandalone != 0 {
+		if p.databases = int(r.Uint16()); p.databases == 0 {
+			r.Fail(wire.Malformed)
+		}
 	}
 	return p
 }
@@ -258,7 +273,7 @@ func (n *Node) meetAnswered(m *meetMessage, envelope *wire.Envelope, from netip.
 
 // handleInvite starts to join the sender's cluster if topology.Meet agrees with the invitation.
 func (n *Node) handleInvite(host *party, from netip.AddrPort) {
-	if topology.Meet(host.Party, n.join.party(n.view()).Party) == topology.TargetJoins {
+	if host.databases == n.options.Databases && topology.Meet(host.Party, n.join.party(n.view()).Party) == topology.TargetJoins {
 		n.options.Marks.Hit(marks.Invited)
 		n.beginAttempt(host, from)
 	}

@@ -63,6 +63,8 @@ type Options struct {
 	Observer Observer
 	// ClusterInit makes the node take all slots if its cluster has none. Optional.
 	ClusterInit *ClusterInit
+	// Databases is the number of databases in standalone mode, and 0 in cluster mode.
+	Databases int
 	// Consult asks the members whether they object to a change, and calls done with the first
 	// objection or nil. ClusterInit requires it.
 	Consult func(change topology.Command, done func(error))
@@ -160,6 +162,9 @@ func New(options Options, settings *settings.Settings, at *step.Current, counter
 	if last == nil {
 		n.state = n.newCluster()
 	} else {
+		if err := checkMode(last.State, options.Databases); err != nil {
+			return nil, err
+		}
 		options.Marks.Hit(marks.RebootFromRecord)
 		n.self, n.boot = last.Node, last.Boot
 		n.state, n.join.attempt, n.retired = last.State, last.attempt, last.retired

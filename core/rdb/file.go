@@ -73,8 +73,13 @@ type FileReader struct {
 	Wall int64
 	// Wanted is the set of slots whose keys are loaded.
 	Wanted slots.Set
-	Survey Survey
-	apply  func(*keyspace.Mutation)
+	// Databases is the number of databases in standalone mode, where database d is loaded into slot
+	// d. It is 0 in cluster mode.
+	Databases int
+	Survey    Survey
+	// database is the database of the following keys.
+	database int
+	apply    func(*keyspace.Mutation)
 	// libraries holds the function libraries read so far.
 	libraries []byte
 	// change is scratch space for a mutation's Value.
@@ -174,7 +179,12 @@ func (f *FileReader) opcode(code byte) bool {
 			f.Survey.Writer = string(name[:len(name)-len("-ver")]) + " " + string(value)
 		}
 	case opDatabase:
-		if number := f.number(); number != 0 {
+		switch number := f.number(); {
+		case number < uint64(f.Databases):
+			f.database = int(number)
+		case f.Databases > 0:
+			f.reject("there are keys in database %d, but the setting databases is %d", number, f.Databases)
+		case number != 0:
 			f.reject("there are keys in database %d, but a cluster has only database 0. On the source server, MOVE them to database 0 or "+
 				"delete them, then save again", number)
 		}
@@ -249,7 +259,10 @@ func (f *FileReader) key(kind byte) {
 		return
 	}
 	k := &f.collection
-	*k = fileKey{file: f, key: key, slot: slots.Of(key)}
+	*k = fileKey{file: f, key: key, slot: slots.Slot(f.database)}
+	if f.Databases == 0 {
+		k.slot = slots.Of(key)
+	}
 	switch {
 	case expireAt != 0 && expireAt < f.Wall:
 		k.skipped = true

@@ -22,7 +22,7 @@ import (
 //
 // This replaces the copy-on-write that Redis gets from fork. It costs memory for output that was
 // written early and not yet consumed, and for the names of those keys until the cursor has passed
-// their slot.
+// them or, if they were deleted, their slot.
 //
 // A large value is written over several calls, and keys written early meanwhile are buffered until
 // it is complete. A mutation of a large value forces the rest to be written at once, which can be
@@ -51,6 +51,10 @@ type Snapshot struct {
 	}
 	// awaited queues the other large values that clients wait for.
 	awaited []awaitedKey
+	// databaseOf maps slots to the databases that used them at the start. It is nil in cluster mode.
+	databaseOf []int
+	// selected is the database of the last key.
+	selected int
 	// left is the current call's remaining budget in bytes, after fixed costs.
 	left int
 	// finished is set once Next has returned the end of the file; aborted, if it never will.
@@ -79,6 +83,13 @@ func NewSnapshot(space *keyspace.Space, wanted slots.Set, wall int64, version st
 	s.addAux("redis-bits", "64")
 	s.addAux("ctime", strconv.FormatInt(wall/1000, 10))
 	s.out = append(s.out, space.Libraries()...)
+	if space.Standalone() {
+		s.selected = -1
+		for slot := range slots.Slot(keyspace.MaxDatabases) {
+			s.databaseOf = append(s.databaseOf, space.Database(slot))
+		}
+		return s
+	}
 	s.out = append(s.out, opDatabase, 0, opResize)
 	s.out = appendLength(appendLength(s.out, space.Len()), space.Expiring())
 	return s
@@ -148,6 +159,7 @@ func (s *Snapshot) walk() {
 	slot := s.cursor.Slot()
 	s.cursor.Visit(func() bool { return s.left > 0 }, func(key []byte, value keyspace.Value) bool {
 		if _, early := s.early[slot][string(key)]; early {
+			delete(s.early[slot], string(key))
 			s.left -= keyCost
 		} else {
 			s.out = s.appendKey(s.out, slot, key, value, false)
@@ -164,6 +176,10 @@ func (s *Snapshot) appendKey(dst []byte, slot slots.Slot, key []byte, value keys
 	s.left -= keyCost
 	if value.Expired(s.wall) {
 		return dst
+	}
+	if s.databaseOf != nil && s.databaseOf[slot] != s.selected { // a file may select one repeatedly
+		s.selected = s.databaseOf[slot]
+		dst = appendLength(append(dst, opDatabase), s.selected)
 	}
 	before := s.encoder.work
 	if at := value.ExpireAt(); at != 0 {
@@ -289,6 +305,11 @@ func (s *Snapshot) ShouldWait(slot slots.Slot, key []byte) bool {
 		s.awaited = append(s.awaited, next)
 	}
 	return true
+}
+
+// Passed reports whether all keys of a slot have been written, so that flushing it costs nothing.
+func (s *Snapshot) Passed(slot slots.Slot) bool {
+	return s.aborted || !s.wanted.Contains(slot) || s.cursor.Slot() > slot && s.large.key == nil
 }
 
 // Awaited reports whether a value for which ShouldWait returned true is still unwritten.

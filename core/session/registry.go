@@ -56,7 +56,7 @@ func (r *Registry) Close(s *Session) {
 func (r *Registry) Reset(s *Session) {
 	r.forget(s)
 	s.Name = ""
-	s.Protocol = 2
+	s.Protocol, s.Database = 2, 0
 	s.ReadOnly, s.Asking, s.NoEvict, s.NoTouch = false, false, false, false
 	s.Replies = ReplyOn
 }

@@ -21,6 +21,10 @@ type Session struct {
 	Unix bool
 	// TLS is set for a TLS connection.
 	TLS bool
+	// Sentinel is set for a connection to the Sentinel port.
+	Sentinel bool
+	// Database is set by SELECT. It is 0 in cluster mode.
+	Database int
 	// CreatedWall is the time of the connection and UsedWall that of its last command, in Unix
 	// milliseconds.
 	CreatedWall, UsedWall int64
@@ -130,8 +134,11 @@ func (s *Session) Subscribed() bool {
 // subscriptions, tracking, watches, transaction or ASKING.
 func (s *Session) AllowsFastPath() bool {
 	return s.Retained() == 0 && !s.Subscribed() && !s.Monitor && !s.Tracking.On && !s.Tracking.Caching && !s.Asking && !s.Transaction.Open &&
-		!s.CloseAfterReply
+		!s.CloseAfterReply && !s.Sentinel
 }
+
+// SubscribesTo reports whether the client has subscribed to a channel by its name.
+func (s *Session) SubscribesTo(channel string) bool { return s.subscriptions[Channel].has(channel) }
 
 // Subscriptions returns the number of subscriptions of one kind.
 func (s *Session) Subscriptions(kind Kind) int { return s.subscriptions[kind].len() }

@@ -69,9 +69,13 @@ func (s *Session) WatchedKeysPresent(present func(key string) bool) bool {
 func (r *Registry) KeysObserved() bool { return r.watches.len() > 0 || r.tracking.active() }
 
 // Changed reports a change of a key to the registry. deleted is set if the key was deleted.
-func (r *Registry) Changed(key []byte, deleted bool) {
+func (r *Registry) Changed(key []byte, deleted bool) { r.ChangedAs(key, key, deleted) }
+
+// ChangedAs is Changed for a key that is watched under a name that includes its database. Tracking
+// goes by the key alone, as in Redis, because an invalidation message has no database.
+func (r *Registry) ChangedAs(name, key []byte, deleted bool) {
 	if r.watches.len() > 0 {
-		r.markWatchers(key, deleted)
+		r.markWatchers(name, deleted)
 	}
 	if r.tracking.active() {
 		r.invalidate(key)

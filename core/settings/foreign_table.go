@@ -290,7 +290,7 @@ var foreignTable = []struct {
 		{"cluster-databases", "1", integer(1, math.MaxInt32)},
 		{"databases", "1", integer(1, math.MaxInt32)},
 	}},
-	{"Ember always runs in cluster mode: use cluster-init for a single node that serves all slots", unsupported, []foreignRow{
+	{"Ember runs in cluster mode unless standalone is yes", unsupported, []foreignRow{
 		{"cluster-enabled", "yes", yesOrNo},
 	}},
 	{"Ember does not support Gopher", unsupported, []foreignRow{

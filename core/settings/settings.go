@@ -11,6 +11,8 @@ import (
 // Settings holds the values that CONFIG SET can change. The comment on each field names its entry
 // in table.go, which describes it. Sizes are in bytes.
 type Settings struct {
+	// SentinelName is the name of the primary for the SENTINEL commands.
+	SentinelName          string
 	Endpoint              string // cluster-preferred-endpoint-type
 	RequirePass           string // requirepass; ACL SETUSER may have changed the password since
 	AccessLogLength       int64  // acllog-max-len

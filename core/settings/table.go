@@ -116,6 +116,21 @@ var table = []struct {
 		Help: `Maximum bytes per second at which this node sends keys in an atomic slot migration. 0 means no
 			limit.`,
 	}}},
+	{"Standalone mode", []Definition{{
+		Name: "standalone", Default: "no", Common: true, kind: startOnly("yes|no"),
+		Help: `Appear to clients as one Redis server with replicas and Sentinel, without slots. It implies
+			cluster-init, and nodes that join become replicas. The directive databases, from 1 to 1024 and 16
+			by default, applies only in this mode. Neither can change after a node's first start. The flag
+			without a value means yes.`,
+	}, {
+		Name: "sentinel-master-name", Default: "mymaster",
+		kind: checked("NAME", humanName, func(s *Settings) *string { return &s.SentinelName }),
+		Help: `Name under which the SENTINEL commands know the primary. Give all nodes the same.`,
+	}, {
+		Name: "sentinel-port", Default: "0", kind: startOnly("PORT"),
+		Help: `Additional TCP port on which the node appears as a Sentinel, for clients that check that. 0 means
+			none. The client port answers the SENTINEL commands too.`,
+	}}},
 	{"Replication", []Definition{{
 		Name: "replication-ack", Default: AckInSync, Common: true,
 		kind: oneOf([]string{AckInSync, AckAsync}, func(s *Settings) *string { return &s.ReplicationAck }),

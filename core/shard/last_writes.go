@@ -25,16 +25,26 @@ func (w *lastWrites) note(e *keyspace.Mutation, position uint64) {
 		w.positions = make([]uint64, writeBuckets)
 	}
 	switch e.Kind {
-	case keyspace.FlushSlot, keyspace.FlushAll, keyspace.SetLibraries: // FCALL shows the libraries
+	case keyspace.FlushSlot, keyspace.FlushAll, keyspace.SwapDatabases,
+		keyspace.SetLibraries: // FCALL shows the libraries
 		w.all = position
 		return
 	case keyspace.Rename:
-		w.positions[bucket(e.Slot, e.Value)] = position
+		w.positions[bucketOf(e, e.Value)] = position
 	case keyspace.Copy:
-		w.positions[bucket(e.Slot, e.Value)] = position
+		w.positions[bucketOf(e, e.Value)] = position
 		return
 	}
-	w.positions[bucket(e.Slot, e.Key)] = position
+	w.positions[bucketOf(e, e.Key)] = position
+}
+
+// bucketOf returns the bucket of one of a mutation's keys. A name has the same bucket in all
+// databases, because a command may use it in another database than its client has selected.
+func bucketOf(e *keyspace.Mutation, key []byte) int {
+	if e.Standalone {
+		return bucket(slots.Of(key), key)
+	}
+	return bucket(e.Slot, key)
 }
 
 // of returns a position at or after the key's last write, or 0.

@@ -125,7 +125,7 @@ func (l *Log) Write(e *keyspace.Mutation) (waits bool) {
 
 // maxMutationOverhead is the maximum size of a mutation without its key and value, plus the header
 // of a record that it may begin.
-const maxMutationOverhead = maxHeader + 1 + 2*5 + 10 + 2*5
+const maxMutationOverhead = maxHeader + 1 + 2*5 + 10 + 2*5 + 2
 
 // begin writes the header of a mutation record.
 func (l *Log) begin(continues bool) {

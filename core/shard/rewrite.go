@@ -97,6 +97,9 @@ func (r *Rewrite) Begin(gap bool) {
 	if floor := r.space.AppendFloor(nil); floor != nil {
 		r.log.add(Page, floor)
 	}
+	if databases := r.space.AppendDatabases(nil); databases != nil {
+		r.log.add(Page, databases)
+	}
 	r.cursor = r.space.Copy(slots.All())
 	r.end()
 }

@@ -26,6 +26,9 @@ func (s *State) applyOne(c Command) (*State, Result) {
 	}
 	next.Version = s.Version + 1
 	next.index()
+	if kind := c.Kind(); (kind == KindJoin || kind == KindAddSlots) && next.Databases() > 0 {
+		next = next.withOneShard()
+	}
 	return next, Result{Changed: true}
 }
 

@@ -10,6 +10,9 @@ func (c SetSetting) apply(s *State) (*State, *Refusal) {
 	if detail := invalidSetting(Setting(c)); detail != "" {
 		return nil, &Refusal{Reason: InvalidSetting, Detail: detail}
 	}
+	if c.Name == databasesSetting {
+		return nil, &Refusal{Reason: InvalidSetting, Detail: "databases cannot change"}
+	}
 	compare := func(set Setting, name string) int { return strings.Compare(set.Name, name) }
 	i, known := slices.BinarySearchFunc(s.settings, c.Name, compare)
 	switch {

@@ -59,4 +59,6 @@ func (t JoinToken) WithLabelSupport() JoinToken {
 	return t
 }
 
-func (t JoinToken) supportsLabels() bool { return bytes.HasSuffix(t[:], []byte(labelsTag)) }
+func (t JoinToken) supportsLabels() bool {
+	return bytes.HasSuffix(t[:], []byte(labelsTag)) || t.Databases() > 0
+}

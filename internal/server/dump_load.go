@@ -66,6 +66,7 @@ func (ld *loader) findDump(size int64) (*dumpLoad, error) {
 	}
 	d := &dumpLoad{loader: ld, file: file, reader: rdb.NewFileReader(file, info.Size())}
 	d.reader.Wall, d.reader.Wanted = time.Now().UnixMilli(), slotsForKeys(node)
+	d.reader.Databases = node.State().Databases()
 	if ld.unlogged = !ld.appendOnly; ld.appendOnly {
 		d.written = ld.loop.logs[core.DataLog].Log
 	}
@@ -164,6 +165,7 @@ func (d *dumpLoad) begin() error {
 
 // add appends a mutation, and flushes once there is enough for a record.
 func (d *dumpLoad) add(e *keyspace.Mutation) error {
+	e.Standalone = d.reader.Databases > 0
 	d.log.Write(e)
 	if d.pending += len(e.Key) + len(e.Value); d.pending < batchSize {
 		return nil

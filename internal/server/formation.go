@@ -17,7 +17,7 @@ const clusterInitDelay = 1500 * time.Millisecond
 
 // clusterInit returns the node's option for cluster-init, or nil if that is off.
 func clusterInit(c *config.Config) *core.ClusterInit {
-	if !c.ClusterInit {
+	if !c.ClusterInit && !c.Standalone {
 		return nil
 	}
 	option := &core.ClusterInit{Delay: clusterInitDelay}

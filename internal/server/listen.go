@@ -15,13 +15,22 @@ import (
 	"github.com/ember-cluster/ember/internal/server/config"
 )
 
-// listenForClients opens the plain TCP port, unless only TLS is configured, and the Unix socket.
+// listenForClients opens the plain TCP port, unless only TLS is configured, the Sentinel port and
+// the Unix socket.
 func listenForClients(s *config.Flags) (listeners []net.Listener, port uint16, err error) {
 	if s.Port != 0 || s.TLSPort == 0 {
 		if listeners, err = listenOn(uint16(s.Port), s); err != nil {
 			return nil, 0, fmt.Errorf("client port %d: %w", s.Port, err)
 		}
 		port = clientio.AddrPort(listeners[0].Addr()).Port()
+	}
+	if s.SentinelPort != 0 {
+		sentinel, err := listenOn(uint16(s.SentinelPort), s)
+		if err != nil {
+			clientio.CloseListeners(listeners)
+			return nil, 0, fmt.Errorf("sentinel-port %d: %w", s.SentinelPort, err)
+		}
+		listeners = append(listeners, sentinel...)
 	}
 	if s.UnixSocket != "" {
 		local, err := listenUnix(s)

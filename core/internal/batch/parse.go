@@ -55,6 +55,13 @@ func (b *Batch) ParseAlike(index, most int) bool {
 	window := b.Window[first:]
 	fill(window, clients.Request{Input: index, End: r.parsed, Spec: k.spec, Keys: clients.OneSlot}, b.requestEnds[:count], arguments[start:])
 	r.parsed += b.requestEnds[count-1]
+	if b.space.Standalone() {
+		element := k.spec.ElementAmong(len(window[0].Args))
+		for i := range window {
+			b.prepareInDatabase(&window[i], k.keys, element)
+		}
+		return true
+	}
 	if k.keys.Count > 1 {
 		for i := range window {
 			b.prepareKeys(&window[i], k.keys)
@@ -98,6 +105,10 @@ func (b *Batch) prepare(p *clients.Request, request []byte) {
 		return
 	}
 	b.knownRequests.learn(request, p.Spec, keys)
+	if b.space.Standalone() {
+		b.prepareInDatabase(p, keys, 0)
+		return
+	}
 	b.prepareKeys(p, keys)
 }
 

@@ -12,17 +12,19 @@ func (b *Table) OnMutation(mutation *keyspace.Mutation) {
 	switch mutation.Kind {
 	case keyspace.FlushAll, keyspace.FlushSlot:
 		b.onFlush(mutation)
+	case keyspace.SwapDatabases:
+		b.onSwap(mutation)
 	case keyspace.Insert, keyspace.Add:
-		b.makeReady(mutation.Key, false)
+		b.makeReady(b.space.Name(mutation.Slot, mutation.Key), false)
 	case keyspace.ChangeStream:
-		if b.keys[string(mutation.Key)] != nil && keyspace.StreamChange(mutation.Value).Wakes() {
-			b.makeReady(mutation.Key, false)
+		if name := b.space.Name(mutation.Slot, mutation.Key); b.keys[string(name)] != nil && keyspace.StreamChange(mutation.Value).Wakes() {
+			b.makeReady(name, false)
 		}
 	case keyspace.Copy:
-		b.makeReady(mutation.Value, false)
+		b.makeReady(b.space.Name(mutation.Slot, mutation.Value), false)
 	case keyspace.Rename:
 		b.onDelete(mutation)
-		b.makeReady(mutation.Value, false)
+		b.makeReady(b.space.Name(mutation.Slot, mutation.Value), false)
 	case keyspace.Delete, keyspace.Set:
 		b.onDelete(mutation)
 	}
@@ -35,7 +37,7 @@ func (b *Table) onDelete(mutation *keyspace.Mutation) {
 		b.Recheck = true
 	}
 	if b.gone > 0 {
-		b.makeReady(mutation.Key, true)
+		b.makeReady(b.space.Name(mutation.Slot, mutation.Key), true)
 	}
 }
 
@@ -48,8 +50,20 @@ func (b *Table) onFlush(mutation *keyspace.Mutation) {
 	}
 	for _, w := range b.InOrder() {
 		for _, p := range w.entries {
-			if mutation.Kind == keyspace.FlushAll || p.key.slot == mutation.Slot {
+			if slot, _ := b.space.Locate(p.key.key); mutation.Kind == keyspace.FlushAll || slot == mutation.Slot {
 				b.makeReady([]byte(p.key.key), true)
+			}
+		}
+	}
+}
+
+// onSwap marks the awaited keys of two swapped databases as ready.
+func (b *Table) onSwap(mutation *keyspace.Mutation) {
+	one, other := mutation.Swapped()
+	for _, w := range b.InOrder() {
+		if database := w.Client.Session.Database; database == one || database == other {
+			for _, p := range w.entries {
+				b.makeReady([]byte(p.key.key), false)
 			}
 		}
 	}
@@ -97,12 +111,13 @@ func (b *Table) Serve() bool {
 // command that blocks again is not retried twice.
 func (b *Table) serveWaiters(key *awaitedKey) {
 	b.stopwatch.EndGroup() // earlier time must not be charged to them
+	slot, name := b.space.Locate(key.key)
 	element := key.waiters.Front()
 	for left := key.waiters.Len(); left > 0 && element != nil; left-- {
 		w := element.Value.(*Waiter)
 		element = element.Next()
-		value, found := b.space.Lookup(key.slot, []byte(key.key), b.at.Wall)
-		if !found && key.gone == 0 || b.migration.Waits(key.slot, []byte(key.key), found, true) {
+		value, found := b.space.Lookup(slot, name, b.at.Wall)
+		if !found && key.gone == 0 || b.migration.Waits(slot, name, found, true) {
 			return
 		}
 		if found && value.Type() == w.wanted || w.orGone {

@@ -69,8 +69,8 @@ func NewTable(e *env.Env, host Host, table *clients.Table, sw *stopwatch.Stopwat
 
 // awaitedKey is a key on which clients are blocked.
 type awaitedKey struct {
-	key  string
-	slot slots.Slot
+	// key is the key's name among all databases; see keyspace.Space.Name.
+	key string
 	// waiters holds the *waiter of each client, in order of arrival.
 	waiters list.List
 	// gone counts the waiters that also wake when the key is deleted.
@@ -141,7 +141,7 @@ func (b *Table) Block(ctx *command.Context, wait command.Wait, muted bool) {
 	}
 	ctx.Statistics.Postponed(ctx.Row)
 	for _, key := range wait.Keys {
-		b.enqueue(w, string(key))
+		b.enqueue(w, string(b.space.Name(ctx.Slot, key)))
 	}
 	if w.deadline != step.Never {
 		heap.Push(&b.timeouts, w)
@@ -167,7 +167,7 @@ func (b *Table) enqueue(w *Waiter, name string) {
 		if b.keys == nil {
 			b.keys = map[string]*awaitedKey{}
 		}
-		key = &awaitedKey{key: name, slot: w.Request.Slot}
+		key = &awaitedKey{key: name}
 		b.keys[name] = key
 	}
 	if w.orGone {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/acl"
 	"github.com/ember-cluster/ember/core/internal/env"
+	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/replies"
@@ -28,6 +29,7 @@ type Options struct {
 	QueryBuffers int
 	Queued       func(step.ClientID) int
 	Unread       func() int
+	SentinelPort uint16
 }
 
 // Table owns the connections of a node.
@@ -73,6 +75,7 @@ type Table struct {
 	at       *step.Current
 	settings *settings.Settings
 	sessions *session.Registry
+	space    *keyspace.Space
 	cluster  *membership.Node
 	out      *replies.Out
 	counters *env.Counters
@@ -84,7 +87,7 @@ type Table struct {
 func NewTable(e *env.Env, host Host, users *acl.List, options Options) Table {
 	return Table{
 		LargeArgument: e.At.Scale.Of(largeArgument), host: host, options: options, users: users, at: e.At, settings: e.Settings,
-		sessions: e.Sessions, cluster: e.Cluster, out: e.Replies, counters: e.Counters, dirty: e.Dirty, marks: e.Marks,
+		sessions: e.Sessions, space: e.Space, cluster: e.Cluster, out: e.Replies, counters: e.Counters, dirty: e.Dirty, marks: e.Marks,
 	}
 }
 
@@ -128,6 +131,7 @@ func (t *Table) Open(e Opened) {
 	}
 	if e.Local.IsValid() {
 		c.Session.LocalAddress = e.Local.String()
+		c.Session.Sentinel = t.options.SentinelPort != 0 && e.Local.Port() == t.options.SentinelPort
 	}
 	t.ByID[e.Client] = c
 	t.sessions.Open(&c.Session)

@@ -64,7 +64,7 @@ func (t *Table) Enqueue(c *Client, p *Request, droppedInput int) {
 	case p.Keys == Keyless:
 	case c.QueueKeys == Keyless:
 		c.QueueSlot, c.QueueKeys = p.Slot, OneSlot
-	case c.QueueSlot != p.Slot:
+	case c.QueueSlot != p.Slot && !t.space.Standalone(): // SWAPDB may have come between
 		c.QueueKeys = CrossSlot
 	}
 	size += QueuedOverhead * (1 + len(p.Args))

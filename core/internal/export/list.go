@@ -44,7 +44,10 @@ func (l *List) Before(mutation *keyspace.Mutation) {
 	}
 }
 
-var execSpec = command.Lookup([]byte("exec"))
+var execSpec, flushSpec = command.Lookup([]byte("exec")), command.Lookup([]byte("flushdb"))
+
+// flushedAtOnce is the most keys that an export writes in one step because FLUSHDB deletes them.
+const flushedAtOnce = 1000
 
 type export struct {
 	client   *clients.Client
@@ -116,10 +119,10 @@ func (l *List) Hold(c *clients.Client, p *clients.Request) bool {
 	needed := false
 	if p.Spec == execSpec {
 		for i := range c.Queue {
-			needed = l.needs(c.Queue[i].Spec, c.Queue[i].Args) || needed
+			needed = l.needs(c, c.Queue[i].Spec, c.Queue[i].Args) || needed
 		}
 	} else {
-		needed = l.needs(p.Spec, p.Args)
+		needed = l.needs(c, p.Spec, p.Args)
 	}
 	if needed {
 		l.clients.Hold(clients.HeldByValue, c, step.Never)
@@ -128,12 +131,18 @@ func (l *List) Hold(c *clients.Client, p *clients.Request) bool {
 }
 
 // needs reports whether an export has yet to write a large value under one of a command's keys.
-func (l *List) needs(spec *command.Spec, args [][]byte) (needed bool) {
+// FLUSHDB of a large database waits until the exports have written all of it.
+func (l *List) needs(c *clients.Client, spec *command.Spec, args [][]byte) (needed bool) {
+	if spec == flushSpec && l.space.Standalone() {
+		slot := l.space.DatabaseSlot(c.Session.Database)
+		return l.space.Count(slot) > l.at.Scale.Of(flushedAtOnce) &&
+			slices.ContainsFunc(l.list, func(e *export) bool { return !e.snapshot.Passed(slot) })
+	}
 	keys, _ := spec.KeyPositions(args)
 	for i := range keys.Count {
 		key := args[keys.At(i)]
 		for _, e := range l.list {
-			needed = e.snapshot.ShouldWait(slots.Of(key), key) || needed
+			needed = e.snapshot.ShouldWait(l.space.KeySlot(c.Session.Database, key), key) || needed
 		}
 	}
 	return needed

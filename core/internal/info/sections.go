@@ -77,8 +77,12 @@ func (r *Reporter) infoCluster() []command.Field {
 	if slices.Contains(r.cluster.State().Voters(), r.cluster.ID()) {
 		votes = 1
 	}
+	enabled := "1"
+	if r.cluster.State().Databases() > 0 {
+		enabled = "0"
+	}
 	return []command.Field{
-		{Name: "cluster_enabled", Value: "1"},
+		{Name: "cluster_enabled", Value: enabled},
 		number("cluster_config_generation", r.cluster.State().Generation),
 		number("cluster_config_version", r.cluster.State().Version),
 		number("cluster_voters", uint64(r.countVoters())),

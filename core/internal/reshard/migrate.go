@@ -27,7 +27,7 @@ const (
 // MigrateKeys runs MIGRATE.
 func (r *Resharder) MigrateKeys(ctx *command.Context, m *command.KeyMigration) {
 	member, known := r.memberAt(string(m.Host), string(m.Port))
-	if !known {
+	if !known || r.space.Standalone() {
 		r.migrateExternal(ctx, m)
 		return
 	}

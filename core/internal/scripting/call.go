@@ -33,6 +33,10 @@ func (h luaHost) Allowed(args [][]byte) (allowed, known bool) {
 func (h luaHost) Call(args [][]byte, reply *resp.Writer) {
 	sr, ctx := h.runner, h.runner.context
 	p := clients.Request{Args: args, Spec: sr.options.Resolve(args)}
+	// SELECT in a script lasts until the script ends.
+	run, caller := sr.Running, ctx.Session
+	run.database, caller.Database = caller.Database, run.database
+	defer func() { run.database, caller.Database = caller.Database, run.database }()
 	if err := sr.admitCall(&p); err != nil {
 		reply.Error(err.Error())
 		return
@@ -63,7 +67,12 @@ func (sr *Runner) admitCall(p *clients.Request) error {
 	if !ok {
 		return errArityInScript
 	}
-	p.FindSlot(keys)
+	standalone := sr.space.Standalone()
+	if !standalone {
+		p.FindSlot(keys)
+	} else if keys.Count > 0 {
+		p.Slot, p.Keys = sr.space.DatabaseSlot(sr.context.Session.Database), clients.OneSlot
+	}
 	if err := sr.context.PermitInScript(p.Spec, p.Args); err != nil {
 		return err
 	}
@@ -75,7 +84,7 @@ func (sr *Runner) admitCall(p *clients.Request) error {
 		if run.readOnly {
 			return errReadOnlyScript
 		}
-		if sr.store.Status.Replica() && p.Keys == clients.Keyless {
+		if sr.store.Status.Replica() && (p.Keys == clients.Keyless || standalone) {
 			return command.WritesReplica()
 		}
 		// A script that has written may finish, because it cannot be rolled back.
@@ -96,9 +105,12 @@ func (sr *Runner) admitCall(p *clients.Request) error {
 	case redirect.ClusterDownReadOnly:
 		return errDownForWritesScript
 	default:
+		if standalone {
+			return err
+		}
 		return ErrKeyElsewhere
 	}
-	if run.keyed && p.Slot != run.slot && run.flags.Has(script.Declared) && !run.flags.Has(script.AllowCrossSlotKeys) {
+	if !standalone && run.keyed && p.Slot != run.slot && run.flags.Has(script.Declared) && !run.flags.Has(script.AllowCrossSlotKeys) {
 		return errKeyOfOtherSlot
 	}
 	run.slot, run.keyed = p.Slot, true

@@ -92,6 +92,8 @@ type Run struct {
 	// slot is the slot of the keys used so far. It is valid if keyed is set.
 	slot  slots.Slot
 	keyed bool
+	// database is the script's own selection.
+	database int
 	suspendedScript
 }
 
@@ -152,6 +154,10 @@ func (sr *Runner) RunScript(ctx *command.Context, call *command.ScriptCall, outO
 	if err == nil {
 		run.readOnly, run.outOfMemory = call.ReadOnly || run.flags.Has(script.NoWrites), outOfMemory()
 		run.slot, run.keyed, run.Muted = ctx.Slot, len(call.Keys) > 0, muted
+		run.database = ctx.Session.Database
+		if sr.space.Standalone() {
+			run.flags &^= script.NoCluster
+		}
 		if err = run.admit(call); err == nil && run.flags&(script.Declared|script.NoWrites) == script.Declared {
 			err = sr.host.WritesRefused()
 		}

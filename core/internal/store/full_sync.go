@@ -99,7 +99,7 @@ func (h replicationHost) Copy() replication.Cursor {
 }
 
 // fullSyncCursor reads the data for a full sync: the function libraries, the expiry floor, the
-// labels, and then the keys.
+// slots of the databases, the labels, and then the keys.
 type fullSyncCursor struct {
 	*keyspace.CopyCursor
 	space *keyspace.Space
@@ -112,6 +112,7 @@ func (c *fullSyncCursor) Page(dst []byte, bytes int) []byte {
 		c.begun = true
 		libraries := keyspace.Mutation{Kind: keyspace.SetLibraries, Value: c.space.Libraries()}
 		dst = c.space.AppendFloor(libraries.Append(dst))
+		dst = c.space.AppendDatabases(dst)
 		if labels := c.space.Labels(); !labels.IsZero() {
 			restore := labels.Restore()
 			dst = restore.Append(dst)

@@ -57,7 +57,7 @@ func (c *Config) applyFlag(flag string, args []string) (rest []string, err error
 			n++
 		}
 	case joined:
-	case name == "cluster-init" && (len(args) == 0 || !slices.Contains([]string{"yes", "no"}, strings.ToLower(args[0]))):
+	case (name == "cluster-init" || name == "standalone") && (len(args) == 0 || !slices.Contains([]string{"yes", "no"}, strings.ToLower(args[0]))):
 		values = []string{"yes"}
 	case len(args) > 0 && (d.Changeable() || !isFlag(args[0])):
 		// A password or a negative number may begin with "-". No field of Flags needs to, so there

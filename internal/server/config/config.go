@@ -35,6 +35,8 @@ type Config struct {
 
 	// given holds the names of the settings that were set explicitly.
 	given map[string]bool
+	// databases is the value of that directive, or 0.
+	databases int
 	// users are the "user" directives, in order.
 	users []userDirective
 	// aclText is the content of the ACL file at startup.
@@ -134,7 +136,10 @@ func (c *Config) complete() error {
 		return err
 	}
 	c.limitClients(MaxOpenClients())
-	return c.completePorts()
+	if err := c.completePorts(); err != nil {
+		return err
+	}
+	return c.completeStandalone()
 }
 
 // defaultClusterPort returns 0, which picks a free port, if the client port is also picked freely.

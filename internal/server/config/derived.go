@@ -40,7 +40,7 @@ func (c *Config) Announce(clientPort, busPort uint16) core.Announce {
 func (c *Config) Parameters(clientPort, busPort uint16) []settings.Parameter {
 	flags := c.Flags
 	flags.Port, flags.ClusterPort = PortNumber(clientPort), PortNumber(busPort)
-	var all []settings.Parameter
+	all := c.standaloneParameters()
 	for _, d := range settings.Definitions() {
 		if !d.Changeable() {
 			all = append(all, settings.Parameter{Name: d.Name, Value: flags.get(d.Name)})

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/ember-cluster/ember/core/settings"
@@ -33,7 +34,7 @@ func (c *Config) apply(name string, args []string) error {
 		case name == "sentinel":
 			return errors.New("sentinel directive while not in sentinel mode")
 		}
-		return errors.New(name + " directive not allowed in cluster mode")
+		return errors.New(name + " directive not allowed in cluster mode; in standalone mode, use seed-peers")
 	}
 	if f, ok := settings.FindForeign(name); ok {
 		return c.applyForeign(&f, args)
@@ -60,6 +61,9 @@ func (c *Config) applyForeign(f *settings.Foreign, args []string) error {
 	value, different, err := f.Take(args)
 	if err != nil {
 		return err
+	}
+	if f.Name == "databases" {
+		c.databases, _ = strconv.Atoi(args[0]) // Take has checked it
 	}
 	if different {
 		c.warnIgnored(f.Name, f.Instead)

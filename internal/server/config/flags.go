@@ -28,6 +28,9 @@ type Flags struct {
 	Grace            count      `setting:"grace"`
 	ClockDrift       ppm        `setting:"clock-drift-bound"`
 
+	Standalone   toggle     `setting:"standalone"`
+	SentinelPort PortNumber `setting:"sentinel-port"`
+
 	Loop       LoopKind     `setting:"loop"`
 	IOThreads  count        `setting:"io-threads"`
 	DisableTHP yesNo        `setting:"disable-thp"`

@@ -1,0 +1,241 @@
+package command
+
+import (
+	"bytes"
+	"fmt"
+	"strconv"
+
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/slots"
+)
+
+// This file has the commands on databases, which exist only in standalone mode. There Context.Slot
+// is the slot of the client's database, also for a command without keys.
+
+const (
+	errFirstDatabase   Error = "ERR invalid first DB index"
+	errSecondDatabase  Error = "ERR invalid second DB index"
+	errClusterDisabled Error = "ERR This instance has cluster support disabled"
+)
+
+// standalone reports whether the node is in standalone mode.
+func (c *Context) standalone() bool { return c.Databases > 0 }
+
+// mode returns the mode as INFO and HELLO name it.
+func (c *Context) mode() string {
+	switch {
+	case c.Session.Sentinel:
+		return "sentinel"
+	case c.standalone():
+		return "standalone"
+	}
+	return "cluster"
+}
+
+// slotCommands are the commands that standalone mode refuses, because its clients know no slots.
+// Some clients detect the mode by that refusal. The other CLUSTER commands manage the nodes.
+var slotCommands = []string{
+	"asking", "cluster|slots", "cluster|shards", "cluster|keyslot", "cluster|countkeysinslot", "cluster|getkeysinslot", "cluster|slot-stats",
+	"cluster|addslots", "cluster|addslotsrange", "cluster|delslots", "cluster|delslotsrange", "cluster|flushslots", "cluster|flushslot",
+	"cluster|setslot", "cluster|migrateslots", "cluster|getslotmigrations", "cluster|cancelslotmigrations", "cluster|migration",
+}
+
+// restrictSlotCommands makes slotCommands fail in standalone mode.
+func restrictSlotCommands() {
+	for _, name := range slotCommands {
+		spec := byFullName([]byte(name))
+		run := spec.Run
+		spec.Run = func(c *Context) {
+			if c.standalone() {
+				c.fail(errClusterDisabled)
+				return
+			}
+			run(c)
+		}
+	}
+}
+
+// database parses the number of a database, or writes an error reply.
+func (c *Context) database(arg []byte) (int, bool) {
+	index, ok := c.integer32(arg)
+	if ok && (index < 0 || int(index) >= c.Databases) {
+		c.fail(errDatabaseIndex)
+		return 0, false
+	}
+	return int(index), ok
+}
+
+// changeDatabase implements SELECT in standalone mode.
+func changeDatabase(c *Context) {
+	if database, ok := c.database(c.Args[1]); ok {
+		c.Session.Database = database
+		c.Space.EndWindow() // the following keys were prefetched in the old database
+		c.ok()
+	}
+}
+
+func swapDatabases(c *Context) {
+	if !c.standalone() {
+		c.fail(errSwapDatabases)
+		return
+	}
+	var pair [2]int
+	for i, invalid := range []Error{errFirstDatabase, errSecondDatabase} {
+		index, ok := keyspace.ParseInteger(c.Args[1+i])
+		if !ok || index != int64(int32(index)) {
+			c.fail(invalid)
+			return
+		}
+		pair[i] = int(index)
+	}
+	switch {
+	case min(pair[0], pair[1]) < 0 || max(pair[0], pair[1]) >= c.Databases:
+		c.fail(errDatabaseIndex)
+		return
+	case c.Server.View().State.AssignedSlots() == 0: // the node may yet become a replica
+		c.fail(ErrLoading)
+		return
+	case pair[0] != pair[1]:
+		c.Apply(c.Space.Swap(pair[0], pair[1]))
+	}
+	c.ok()
+}
+
+func flushDatabase(c *Context) {
+	switch {
+	case !c.standalone():
+		flushAll(c)
+	case len(c.Args) > 2 || len(c.Args) == 2 && !isFlushMode(c.Args[1]):
+		c.fail(errSyntax)
+	case c.keyCount() == 0:
+		c.Sessions.ForgetCaches()
+		c.ok()
+	default:
+		c.Work += c.keyCount() * scanWork
+		c.Apply(keyspace.Mutation{Kind: keyspace.FlushSlot, Slot: c.Slot})
+		c.ok()
+	}
+}
+
+func moveKey(c *Context) {
+	if !c.standalone() {
+		c.fail(errMove)
+		return
+	}
+	key := c.Args[1]
+	database, ok := c.database(c.Args[2])
+	if !ok {
+		return
+	}
+	if database == c.Session.Database {
+		c.fail(errSameObject)
+		return
+	}
+	_, found := c.find(key)
+	moved := found && c.copyToDatabase(key, database, key, false)
+	if moved {
+		c.Apply(keyspace.Mutation{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
+		c.addEvent("move_from", key)
+		c.inDatabase(database, func() { c.addEvent("move_to", key) })
+	}
+	c.writeBit(moved)
+}
+
+// copyKeyTo implements COPY to another database.
+func (c *Context) copyKeyTo(database int, replace bool) {
+	key, name := c.Args[1], c.Args[2]
+	_, found := c.read(key)
+	copied := found && c.copyToDatabase(key, database, name, replace)
+	if copied {
+		c.inDatabase(database, func() { c.addEvent("copy_to", name) })
+	}
+	c.writeBit(copied)
+}
+
+// inDatabase calls f with the slot of another database as the command's slot.
+func (c *Context) inDatabase(database int, f func()) {
+	own := c.Slot
+	c.Slot = c.Space.DatabaseSlot(database)
+	f()
+	c.Slot = own
+}
+
+// copiedPage is the approximate size of the pieces in which a value is copied to another database.
+const copiedPage = 64 << 10
+
+// copyToDatabase copies a key that exists. It reports false if the name is taken and replace is not
+// set. The value is copied in ordinary mutations, as in a full sync, because a mutation that spans
+// two slots would break the cursors that are copying one of them.
+func (c *Context) copyToDatabase(key []byte, database int, name []byte, replace bool) (copied bool) {
+	from := c.Slot
+	name = bytes.Clone(name) // the Space recognizes a prefetched key by its address
+	c.inDatabase(database, func() {
+		if _, taken := c.find(name); taken && !replace {
+			return
+		}
+		c.SetEvent(eventUnnamed)
+		value, _ := c.Space.Peek(from, key)
+		c.chargeValue(value)
+		var page []byte
+		for cursor := c.Space.CopyKeys(from, []string{string(key)}); !cursor.Done(); {
+			page = cursor.Page(page[:0], c.Space.Scale().Of(copiedPage))
+			c.applyAs(name, page)
+		}
+		value, _ = c.Space.Peek(from, key)
+		c.Space.CopyAccess(c.Slot, name, value)
+		c.addEvent(eventCreated, name)
+		copied = true
+	})
+	return copied
+}
+
+// applyAs applies encoded mutations to the given key of the command's slot, whichever they name.
+func (c *Context) applyAs(key, mutations []byte) {
+	for len(mutations) > 0 {
+		mutation, size, err := keyspace.DecodeMutation(mutations)
+		if err != nil {
+			panic("command: a cursor made an invalid mutation: " + err.Error())
+		}
+		mutation.Slot, mutation.Key, mutations = c.Slot, key, mutations[size:]
+		c.Apply(mutation)
+	}
+}
+
+// keyCount returns the number of keys in the client's database, expired ones included.
+func (c *Context) keyCount() int {
+	if c.standalone() {
+		return c.Space.Count(c.Slot)
+	}
+	return c.Space.Visible()
+}
+
+// scanDatabase is Space.Scan for the keys of one database.
+func scanDatabase(space *keyspace.Space, database int, cursor uint64, limit int, visit func([]byte, keyspace.Value)) uint64 {
+	if space.Standalone() {
+		return space.ScanSlot(space.DatabaseSlot(database), cursor, limit, visit)
+	}
+	return space.Scan(cursor, limit, visit)
+}
+
+// drawKey returns a random key of the client's database, which must not be empty, and its slot.
+func (c *Context) drawKey() (slots.Slot, []byte) {
+	if c.standalone() {
+		return c.Slot, c.Space.RandomKeyIn(c.Slot, c.Server.Random())
+	}
+	return c.Space.RandomKey(c.Server.Random())
+}
+
+// keySlot returns the slot of a key of the client's database that the command does not declare.
+func (c *Context) keySlot(key []byte) slots.Slot { return c.Space.KeySlot(c.Session.Database, key) }
+
+// databaseFields returns the keyspace section of INFO in standalone mode.
+func (c *Context) databaseFields() (fields []Field) {
+	for database := range c.Databases {
+		slot := c.Space.DatabaseSlot(database)
+		if keys := c.Space.Count(slot); keys > 0 {
+			expiring, mean := c.Space.ExpiringIn(slot)
+			fields = append(fields, Field{"db" + strconv.Itoa(database), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=%d", keys, expiring, max(mean-c.Wall, 0))})
+		}
+	}
+	return fields
+}

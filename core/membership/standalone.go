@@ -1,0 +1,47 @@
+package membership
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+// This file keeps the nodes of cluster mode and those of standalone mode apart. A node's mode never
+// changes: it is that of its first configuration, and the node joins only clusters of that mode.
+
+const errJoinsWithKeys command.Error = "ERR The joining node has keys, which it would lose as a replica: empty it first"
+
+// checkMode returns an error if the mode in the options is not that of the recovered configuration.
+func checkMode(state *topology.State, databases int) error {
+	switch own := state.Databases(); {
+	case own == databases:
+		return nil
+	case own == 0:
+		return errors.New("the node was created in cluster mode, which cannot change: remove the setting standalone, or use an empty directory")
+	default:
+		return fmt.Errorf("the node was created in %s, which cannot change: set standalone yes and databases %d, or use an empty directory",
+			topology.DescribeMode(own), own)
+	}
+}
+
+// otherMode returns the error for two nodes that differ in their mode, or nil if they do not.
+func otherMode(one, other int) error {
+	if one == other {
+		return nil
+	}
+	return command.Error(fmt.Sprintf("ERR A node in %s cannot join one in %s", topology.DescribeMode(one), topology.DescribeMode(other)))
+}
+
+// refuseJoin returns why a join does not fit the mode of the host's cluster, or nil. The host need
+// not be the node that the joining one has met, because it may have taken over the address.
+func refuseJoin(state *topology.State, join *topology.Join) error {
+	if err := otherMode(join.Token.Databases(), state.Databases()); err != nil {
+		return err
+	}
+	if state.Databases() > 0 && state.AssignedSlots() > 0 && !join.WithKeys.Empty() {
+		return errJoinsWithKeys
+	}
+	return nil
+}

@@ -1,0 +1,65 @@
+package core
+
+import (
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/clients"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+// This file has what a node does only in standalone mode, in which clients see one Redis server
+// with replicas and Sentinel. The cluster has one shard, and each database is one of its slots
+// (keyspace/databases.go), so commands take the same path as in cluster mode.
+
+// errPrimaryDown refuses a read on a replica that has no complete copy of the keys.
+const errPrimaryDown command.Error = "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'."
+
+// onPrimaryChanged tells the clients when the configuration names another primary. It runs before
+// the node changes its role, so that no client of a primary reads from it as a replica.
+func onPrimaryChanged(n *Node, before *topology.State) {
+	old, had := before.PrimaryOf(0)
+	now, has := n.State().PrimaryOf(0)
+	if !had || !has || before.Cluster != n.State().Cluster {
+		return
+	}
+	command.AnnouncePrimary(&n.context, &old, &now)
+	if old.ID == n.ID() && now.ID != old.ID {
+		closeApplications(&n.clients)
+	}
+}
+
+// closeApplications closes the connections of clients that use the node as their primary. They do
+// not follow redirects, so only a closed connection makes them ask for the primary again.
+func closeApplications(table *clients.Table) {
+	for _, c := range table.ByID {
+		if c == nil || c.Session.Internal() || command.UsesSentinel(&c.Session) {
+			continue
+		}
+		if operator := len(c.Changes) > 0 || c.Held&clients.HeldByExport != 0; !operator {
+			table.Close(c)
+		}
+	}
+}
+
+// onDatabasesSwapped fails the transactions that watch a key that exists in either of two swapped
+// databases, and invalidates all client caches.
+func onDatabasesSwapped(n *Node, swap *keyspace.Mutation) {
+	a, b := swap.Swapped()
+	swapped := func(name string) bool {
+		slot, _ := n.space.Locate(name)
+		return n.space.Database(slot) == a || n.space.Database(slot) == b
+	}
+	n.sessions.Flushed(swapped)
+	n.sessions.Disowned(func(name string) bool {
+		slot, key := n.space.Locate(name)
+		_, found := n.space.Lookup(slot, key, n.at.Wall)
+		return found && swapped(name)
+	})
+}
+
+var moveSpec, copySpec = command.Lookup([]byte("move")), command.Lookup([]byte("copy"))
+
+// spansDatabases reports whether a command may use keys outside the client's database.
+func spansDatabases(spec *command.Spec) bool {
+	return spec == execSpec || spec == moveSpec || spec == copySpec
+}

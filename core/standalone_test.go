@@ -1,0 +1,299 @@
+package core
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/rdb"
+	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/slots"
+)
+
+func standaloneOptions() Options {
+	options := dataOptions(settings.FsyncEverySecond)
+	options.Databases, options.SentinelPort, options.ClusterInit = 16, 26379, &ClusterInit{}
+	options.ChunkUnits = keyspace.MinChunkUnits
+	return options
+}
+
+// standaloneHarness returns a node in standalone mode with the clients 0 to 2.
+func standaloneHarness(t *testing.T, options Options) *harness {
+	t.Helper()
+	h := newHarness(t, options)
+	h.step(&DataRecords{End: true})
+	for range 5 {
+		h.persist()
+		h.persistData()
+		h.step(&DeadlineReached{})
+	}
+	for client := range ClientID(3) {
+		h.open(client)
+	}
+	return h
+}
+
+// converse runs lines of the form "client commands => replies". The commands are separated by
+// commas and sent in one piece. In the replies, a space stands for the end of a line.
+func (h *harness) converse(script string) {
+	h.t.Helper()
+	for line := range strings.Lines(strings.TrimSpace(script)) {
+		line, want, _ := strings.Cut(strings.TrimSpace(line), "=>")
+		client, input := ClientID(line[0]-'0'), ""
+		for words := range strings.SplitSeq(line[1:], ",") {
+			if strings.TrimSpace(words) != "" {
+				input += request(strings.Fields(words)...)
+			}
+		}
+		if input != "" {
+			h.send(client, input)
+		}
+		if got := strings.Join(strings.Fields(h.take(client)), " "); got != strings.TrimSpace(want) {
+			h.t.Errorf("%s=> %s, want%s", line, got, want)
+		}
+	}
+}
+
+func TestDatabases(t *testing.T) {
+	for _, test := range []struct{ name, script string }{
+		{"any keys", `
+			0 MSET a 1 b 2, RPUSH l x, RENAME l m, MULTI, GET a, GET b, EXEC => +OK :1 +OK +OK +QUEUED +QUEUED *2 $1 1 $1 2
+			0 CLUSTER SLOTS => -ERR This instance has cluster support disabled`},
+		{"SELECT in a pipeline", `
+			0 SET a 0, GET a, GET a, SELECT 1, GET a, GET a, SET a 1, RESET, GET a => +OK $1 0 $1 0 +OK $-1 $-1 +OK +RESET $1 0
+			0 SELECT 16 => -ERR DB index is out of range`},
+		{"SELECT in a transaction lasts", `
+			0 MULTI, SET a 0, SELECT 1, SET a 1, EXEC, GET a => +OK +QUEUED +QUEUED +QUEUED *3 +OK +OK +OK $1 1
+			1 GET a => $1 0`},
+		{"SELECT in a script does not", `
+			0 EVAL redis.call(unpack(ARGV))return(redis.call(unpack(KEYS))) 2 incr a select 2, GET a, SELECT 2, GET a => :1 $-1 +OK $1 1`},
+		{"commands without keys", `
+			0 SET a 0, SELECT 1, SET b 1, DBSIZE, KEYS *, RANDOMKEY, SCAN 0 => +OK +OK +OK :1 *1 $1 b $1 b *2 $1 0 *1 $1 b
+			0 INFO keyspace => $76 # Keyspace db0:keys=1,expires=0,avg_ttl=0 db1:keys=1,expires=0,avg_ttl=0
+			0 FLUSHDB, DBSIZE, RANDOMKEY, SELECT 0, DBSIZE => +OK :0 $-1 +OK :1`},
+		{"MOVE and COPY", `
+			0 HSET h f v, PEXPIRE h 5000, MOVE h 1, MOVE h 1, SET h 0, MOVE h 1 => :1 :1 :1 :0 +OK :0
+			1 SELECT 1, PTTL h, COPY h h DB 0, COPY h h DB 0 REPLACE, COPY h h => +OK :5000 :0 :1 -ERR source and destination objects are the same
+			0 HGET h f => $1 v`},
+		{"SWAPDB", `
+			0 SET a 0, SWAPDB 0 1, GET a, SET a 1, SWAPDB 1 2, GET a => +OK +OK $-1 +OK +OK $1 1
+			1 MULTI, GET a => +OK +QUEUED
+			0 SWAPDB 2 0 => +OK
+			1 GET a, EXEC => +QUEUED *2 $1 0 $1 0`},
+		{"WATCH", `
+			0 WATCH a => +OK
+			1 SELECT 1, SET a 1, FLUSHDB, SWAPDB 0 1 => +OK +OK +OK +OK
+			0 MULTI, EXEC, WATCH a, SELECT 5 => +OK *0 +OK +OK
+			1 SET a 1, SWAPDB 0 1 => +OK +OK
+			0 MULTI, EXEC, SELECT 0, WATCH a => +OK *-1 +OK +OK
+			2 DEL a => :1
+			0 MULTI, EXEC => +OK *-1`},
+		{"blocked clients", `
+			0 BLPOP l 0 =>
+			1 SELECT 1, RPUSH l x => +OK :1
+			0 =>
+			1 SWAPDB 1 0 => +OK
+			0 BLPOP l 0 => *2 $1 l $1 x
+			1 RPUSH l y, MOVE l 0 => :1 :1
+			0 => *2 $1 l $1 y`},
+		{"keyspace events", `
+			0 CONFIG SET notify-keyspace-events Eg, SET a 1, SWAPDB 0 3, SELECT 3 => +OK +OK +OK +OK
+			1 SUBSCRIBE __keyevent@4__:move_to => *3 $9 subscribe $22 __keyevent@4__:move_to :1
+			0 MOVE a 4 => :1
+			1 => *3 $7 message $22 __keyevent@4__:move_to $1 a`},
+		{"SORT patterns", `
+			0 RPUSH l a b c, MSET wa 3 wb 2, HSET hb f x => :3 +OK :1
+			0 SORT l BY w* GET # GET h*->f => *6 $1 c $-1 $1 b $1 x $1 a $-1`},
+		{"Sentinel", `
+			0 SENTINEL GET-MASTER-ADDR-BY-NAME other => *-1
+			0 SENTINEL REPLICAS mymaster, SENTINEL MASTER other => *0 -ERR No such master with that name
+			0 SENTINEL FAILOVER mymaster => -NOGOODSLAVE No suitable replica to promote`},
+	} {
+		t.Run(test.name, func(t *testing.T) { standaloneHarness(t, standaloneOptions()).converse(test.script) })
+	}
+}
+
+func TestSentinelPort(t *testing.T) {
+	h := standaloneHarness(t, standaloneOptions())
+	h.step(&ClientOpened{Client: 3, Local: netip.MustParseAddrPort("127.0.0.1:26379")})
+	h.converse(`3 ROLE, GET a => *2 $8 sentinel *1 $8 mymaster -ERR unknown command 'GET': this is the Sentinel port`)
+}
+
+// A read waits for a write that another client made to the same key through another database.
+func TestRepliesWaitInEveryDatabase(t *testing.T) {
+	for _, test := range []struct{ write, read string }{
+		{"MOVE a 1", "SELECT 1, GET a"}, {"SWAPDB 0 1", "GET a"}, {"SET a 2", "SORT l GET *"}, {"RENAME l m", "LLEN m"},
+	} {
+		options := standaloneOptions()
+		options.Settings.AppendFsync = settings.FsyncAlways
+		h := standaloneHarness(t, options)
+		h.converse("0 SET a 1, RPUSH l a =>")
+		h.persistData()
+		h.converse("1 " + test.write + " =>")
+		h.send(2, strings.ReplaceAll(test.read, ", ", "\r\n")+"\r\n")
+		if got := strings.TrimPrefix(h.take(2), replyOK); got != "" {
+			t.Errorf("%s was answered with %q before %s was synced", test.read, got, test.write)
+		}
+	}
+}
+
+// fillDatabases gives each of the first three databases the same keys, with its number as value.
+func (h *harness) fillDatabases() {
+	for database := 2; database >= 0; database-- {
+		var input strings.Builder
+		input.WriteString(request("SELECT", fmt.Sprint(database)))
+		for i := range 400 {
+			input.WriteString(request("SET", fmt.Sprint("k", i), fmt.Sprint(database, strings.Repeat(".", 100))))
+		}
+		h.send(0, input.String())
+		h.take(0)
+	}
+}
+
+func TestSwapDuringRewrite(t *testing.T) {
+	options := standaloneOptions()
+	options.RecordBytes = 4000
+	h := standaloneHarness(t, options)
+	h.fillDatabases()
+	h.converse("0 SWAPDB 0 1 => +OK")
+	h.do(0, "BGREWRITEAOF")
+	h.converse("0 SWAPDB 1 2, MOVE k7 3 => +OK :1")
+	for i := 10; i < 400; i++ { // so that compaction moves the keys of all databases
+		h.do(0, fmt.Sprint("DEL k", i))
+	}
+	h.endRewrite()
+	h.do(0, "BGREWRITEAOF") // its log has no SWAPDB
+	first, data := h.dataReleased, h.data
+	h.endRewrite()
+	for _, log := range []struct {
+		data  []string
+		first uint64
+	}{{data, first}, {h.data, h.dataReleased}} {
+		again := h.restart(options)
+		again.persist()
+		again.open(0)
+		again.loadFrom(log.data, log.first)
+		again.converse(`0 GETRANGE k0 0 0, SELECT 1, GETRANGE k0 0 0, SELECT 2, GETRANGE k0 0 0, SELECT 3, DBSIZE => $1 1 +OK $1 2 +OK $1 0 +OK :1`)
+	}
+}
+
+// A file has the databases as they were when it began.
+func TestExportOfDatabases(t *testing.T) {
+	options := standaloneOptions()
+	options.Scale = 100
+	h := standaloneHarness(t, options)
+	h.fillDatabases()
+	h.converse("0 SWAPDB 0 2 => +OK")
+	h.askForFile(3)
+	h.converse("0 SWAPDB 0 1, SELECT 1, DEL k1 k2 => +OK +OK :2\n0 FLUSHDB =>")
+	for !h.closed[3] {
+		h.step(&ClientDrained{Client: 3})
+	}
+	h.converse("0 => +OK")
+	_, file, _ := strings.Cut(h.take(3), "\r\n")
+	r := rdb.NewFileReader(strings.NewReader(file), int64(len(file)-40))
+	r.Wanted, r.Databases = slots.All(), 16
+	err := r.Read(func(e *keyspace.Mutation) error {
+		if want := byte('2' - e.Slot); e.Value[0] != want {
+			return fmt.Errorf("database %d has %s = %c, want %c", e.Slot, e.Key, e.Value[0], want)
+		}
+		return nil
+	})
+	if err != nil || r.Survey.Keys != 1200 {
+		t.Errorf("%d keys, %v", r.Survey.Keys, err)
+	}
+}
+
+func TestScanContinuesAfterSwap(t *testing.T) {
+	h := standaloneHarness(t, standaloneOptions())
+	h.fillDatabases()
+	seen := 0
+	for cursor := "0"; ; h.do(0, "SWAPDB 0 1") {
+		reply, _, _ := new(resp.ValueParser).Next([]byte(h.do(0, "SCAN "+cursor+" COUNT 50")))
+		seen += len(reply.Array[1].Array)
+		if cursor = string(reply.Array[0].Str); cursor == "0" {
+			break
+		}
+	}
+	if seen != 400 {
+		t.Errorf("the scan returned %d keys, but both databases have the same 400", seen)
+	}
+}
+
+func TestModeOfDirectoryCannotChange(t *testing.T) {
+	for _, test := range [][2]int{{16, 0}, {0, 16}, {16, 8}} {
+		options := testOptions()
+		options.Databases = test[0]
+		h := newHarness(t, options)
+		options.Databases = test[1]
+		_, err := New(options, Recovered{Position: 1, Records: [][]byte{[]byte(h.records[0])}})
+		if err == nil || !strings.Contains(err.Error(), "cannot change") {
+			t.Errorf("created with %d databases and started with %d: %v", test[0], test[1], err)
+		}
+	}
+}
+
+// standaloneNetwork returns nodes in standalone mode with the given seed peers.
+func standaloneNetwork(t *testing.T, count int, seeds ...int) *network {
+	n := newNetwork(t, count)
+	for i := range count {
+		options := initOptions(i, seeds...)
+		options.Databases = 16
+		n.replace(i, options)
+	}
+	n.run(2 * testInitDelay)
+	return n
+}
+
+func TestStandaloneJoins(t *testing.T) {
+	n := standaloneNetwork(t, 4)
+	n.replace(3, networkOptions(3))
+	n.expect(3, meetWords(0), "-ERR A node in cluster mode cannot join one in standalone mode with 16 databases\r\n")
+	n.expect(0, meetWords(3), "-ERR A node in standalone mode with 16 databases cannot join one in cluster mode\r\n")
+	n.expect(2, "SET a 2", replyOK)
+	n.expect(2, meetWords(0), "-ERR The joining node has keys, which it would lose as a replica: empty it first\r\n")
+	n.expect(0, "SWAPDB 0 1", replyOK)
+	n.expect(1, meetWords(0), replyOK)
+	n.expect(0, "SET a 0", replyOK)
+	n.run(2 * time.Second)
+	n.expect(1, "GET a", "$1\r\n0\r\n")
+	n.expect(1, "SET a 1", "-READONLY You can't write against a read only replica.\r\n")
+}
+
+func TestStandaloneFailover(t *testing.T) {
+	n := standaloneNetwork(t, 3, 0, 1, 2)
+	n.mustAgree(0, 1, 2)
+	n.run(3 * time.Second)
+	shard, _ := n.nodes[0].node.State().Owner(0)
+	if len(shard.InSync) != 3 {
+		t.Fatalf("the nodes are not one shard:\n%v", n.nodes[0].node.State())
+	}
+	old := 0
+	for n.nodes[old].node.ID() != shard.Primary {
+		old++
+	}
+	next, h := (old+1)%3, n.nodes[old]
+	h.open(1)
+	h.converse("1 SUBSCRIBE +switch-master => *3 $9 subscribe $14 +switch-master :1")
+	n.expect(next, "SENTINEL FAILOVER mymaster", replyOK)
+	n.run(time.Second)
+	h.converse(fmt.Sprintf("1 => *3 $7 message $14 +switch-master $36 mymaster 10.0.0.%d 7000 10.0.0.%d 7000", old+1, next+1))
+	if !h.closed[0] || h.closed[1] || n.nodes[next].closed[0] {
+		t.Errorf("closed connections: %v at the old primary, %v at the new one", h.closed, n.nodes[next].closed)
+	}
+
+	// A primary that is cut off stops naming itself, so that its clients ask another node.
+	const ask = "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"
+	n.expect(next, ask, fmt.Sprintf("*2\r\n$8\r\n10.0.0.%d\r\n$4\r\n7000\r\n", next+1))
+	n.cut[next] = true
+	n.run(8 * time.Second)
+	if !n.nodes[next].closed[0] {
+		t.Error("a primary without a lease keeps its clients")
+	}
+	n.nodes[next].open(1)
+	n.nodes[next].expect(1, ask, "*-1\r\n")
+}

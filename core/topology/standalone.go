@@ -1,0 +1,80 @@
+package topology
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// databasesSetting is the cluster-wide setting that puts a cluster into standalone mode. Its value
+// is the number of databases. No command changes it.
+const databasesSetting = "databases"
+
+// Databases returns the number of databases in standalone mode, and 0 in cluster mode. In
+// standalone mode one shard has all slots, and every node that joins becomes its replica.
+func (s *State) Databases() int {
+	value, _ := s.Setting(databasesSetting)
+	count, _ := strconv.Atoi(value)
+	return count
+}
+
+// WithDatabases returns the first configuration of a cluster in the mode that count stands for; see
+// Databases.
+func (s *State) WithDatabases(count int) *State {
+	if count == 0 {
+		return s
+	}
+	next := s.copy()
+	next.settings = insertSorted(s.settings, Setting{Name: databasesSetting, Value: strconv.Itoa(count)}, func(a, b Setting) int {
+		return strings.Compare(a.Name, b.Name)
+	})
+	return next
+}
+
+// DescribeMode names the mode of a cluster with that many Databases, for error messages.
+func DescribeMode(databases int) string {
+	if databases == 0 {
+		return "cluster mode"
+	}
+	return fmt.Sprintf("standalone mode with %d databases", databases)
+}
+
+// withOneShard makes all nodes members of the shard that has the slots, if there is one.
+func (s *State) withOneShard() *State {
+	owner, assigned := s.Owner(0)
+	if !assigned {
+		return s
+	}
+	for range 2 { // a primary can leave its shard only after its replicas
+		for _, node := range s.nodes {
+			own, _ := s.ShardOf(node.ID)
+			if next, refusal := (AddMember{Shard: owner.ID, Epoch: owner.Epoch, Node: node.ID, NodeEpoch: own.Epoch}).apply(s); refusal == nil && next != s {
+				s = next
+				s.index()
+			}
+		}
+	}
+	return s
+}
+
+// standaloneTag, followed by the number of databases in two bytes, takes the place of labelsTag in
+// the join token of a node in standalone mode.
+const standaloneTag = "solo"
+
+// WithDatabases returns a token that also names the mode of the joining node; see State.Databases.
+func (t JoinToken) WithDatabases(count int) JoinToken {
+	if count > 0 {
+		copy(t[len(t)-len(labelsTag):], binary.BigEndian.AppendUint16([]byte(standaloneTag), uint16(count)))
+	}
+	return t
+}
+
+// Databases returns what was given to WithDatabases.
+func (t JoinToken) Databases() int {
+	if count, found := bytes.CutPrefix(t[len(t)-len(labelsTag):], []byte(standaloneTag)); found {
+		return int(binary.BigEndian.Uint16(count))
+	}
+	return 0
+}

@@ -1,0 +1,37 @@
+package workload
+
+import (
+	"strconv"
+	"strings"
+)
+
+// InputDatabases runs commands on the databases 1 to Databases in a transaction, which also reads
+// all their keys before and after. It needs standalone mode. Commas separate a command's words:
+//
+//	1.5s input client-1 databases SELECT,2 SET,s0,1.7 MOVE,s0,1 SWAPDB,1,3 FLUSHDB
+const InputDatabases = "databases"
+
+// Databases is the highest database that InputDatabases uses.
+const Databases = 3
+
+// DatabaseKeys are the keys of InputDatabases: two strings and a list. Other inputs use the same
+// names in database 0, so that their checks fail if the databases are not kept apart.
+var DatabaseKeys = [...]string{"s0", "s1", "{t0}:list"}
+
+// databaseTask draws an InputDatabases.
+func (d *drawer) databaseTask() []string {
+	database := func() string { return strconv.Itoa(1 + d.source.IntN(Databases)) }
+	args := []string{InputDatabases, "SELECT," + database()}
+	for range d.source.IntN(5) {
+		key, value := Choose(d.source, DatabaseKeys[:]), strings.TrimSuffix(d.value(), ",")
+		write := "SET," + key + "," + value
+		if IsCollection(key) {
+			write = "RPUSH," + key + "," + value
+		}
+		args = append(args, Choose(d.source, []string{
+			write, write, write, write, "SELECT," + database(), "DBSIZE", "FLUSHDB", "MOVE," + key + "," + database(), "MOVE," + key + "," + database(),
+			"COPY," + key + "," + key + ",DB," + database() + ",REPLACE", "SWAPDB," + database() + "," + database(), "SWAPDB," + database() + "," + database(),
+		}))
+	}
+	return args
+}

@@ -1,0 +1,54 @@
+package scenarios
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster"
+)
+
+// drawStandalone puts some of the runs that migrate no slots into standalone mode, with a primary
+// and two or three replicas.
+func (s *builder) drawStandalone() {
+	source := random.Derive(s.options.Seed, "standalone")
+	if s.focus == unfocused || s.focus.migrates() || !s.replicated() || !source.Chance(250_000) {
+		return
+	}
+	s.config.Databases = oneOf(source, 4, 16)
+	if s.options.Nodes == 0 {
+		s.config.Nodes = s.config.Nodes[:oneOf(source, 3, 3, 4)]
+	}
+	for i := 1; i < len(s.config.Nodes); i++ {
+		s.config.Nodes[i].Share, s.config.Nodes[i].Follows = 0, 1
+	}
+}
+
+// adaptToStandalone removes what standalone mode lacks from the clients and operators that were
+// drawn, and adds the commands on databases and on keys of any slot.
+func (s *builder) adaptToStandalone() {
+	if s.config.Databases == 0 {
+		return
+	}
+	config, w, source := &s.config, &s.workload, random.Derive(s.options.Seed, "databases")
+	config.HoldUpgrade, config.InheritedMigration, config.InheritedOpenSlot = 0, 0, 0
+	config.QueryBuffer, config.Upgrade.QueryBuffer = 0, 0 // the transactions on databases are long
+	for i := range config.Clients {
+		config.Clients[i].Style = cluster.StyleGoRedis
+	}
+	w.Extras.Databases, w.Weights[cluster.FamilyPurge] = 3+source.IntN(20), 0
+	w.Strings = max(w.Strings, 2)
+	w.Weights[cluster.FamilyCrossSlot] += source.IntN(10)
+	w.Weights[cluster.FamilySeveralSlots] += source.IntN(10)
+	s.plan.Inputs = slices.DeleteFunc(s.plan.Inputs, func(in sim.Input) bool {
+		return slices.ContainsFunc(in.Args, func(word string) bool {
+			return slices.Contains([]string{"SETSLOT", "ADDSLOTS", "DELSLOTS", "MIGRATESLOTS", "CANCELSLOTMIGRATIONS", "MOVEKEYS"}, word)
+		})
+	})
+	if !s.removesNodes() && s.options.Nodes == 0 && source.Chance(300_000) { // it becomes a replica
+		config.Nodes = append(config.Nodes, cluster.NodeConfig{Empty: true, DiskLatency: time.Millisecond})
+		s.command(source.Duration(0, s.options.Duration/2), s.newOperator(), len(config.Nodes), "CLUSTER", "MEET", "@node-1", fmt.Sprint(cluster.ClientPort))
+	}
+}
