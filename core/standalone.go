@@ -19,11 +19,11 @@ const errPrimaryDown command.Error = "MASTERDOWN Link with MASTER is down and re
 func onPrimaryChanged(n *Node, before *topology.State) {
 	old, had := before.PrimaryOf(0)
 	now, has := n.State().PrimaryOf(0)
-	if !had || !has || before.Cluster != n.State().Cluster {
-		return
+	if had && has && before.Cluster == n.State().Cluster {
+		command.AnnouncePrimary(&n.context, &old, &now)
 	}
-	command.AnnouncePrimary(&n.context, &old, &now)
-	if old.ID == n.ID() && now.ID != old.ID {
+	// A node that has yet to join calls itself a primary too.
+	if own, _ := before.ShardOf(n.ID()); own.Primary == n.ID() && has && now.ID != n.ID() {
 		closeApplications(&n.clients)
 	}
 }
@@ -35,7 +35,8 @@ func closeApplications(table *clients.Table) {
 		if c == nil || c.Session.Internal() || command.UsesSentinel(&c.Session) {
 			continue
 		}
-		if operator := len(c.Changes) > 0 || c.Held&clients.HeldByExport != 0; !operator {
+		// An operator gets the reply to a change of the configuration, and the rest of a backup.
+		if len(c.Changes) == 0 && c.Session.LastCommand != "cluster|meet" && c.Held&clients.HeldByExport == 0 {
 			table.Close(c)
 		}
 	}

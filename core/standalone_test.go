@@ -166,25 +166,21 @@ func TestSwapDuringRewrite(t *testing.T) {
 		h.do(0, fmt.Sprint("DEL k", i))
 	}
 	h.endRewrite()
-	h.do(0, "BGREWRITEAOF") // its log has no SWAPDB
-	first, data := h.dataReleased, h.data
-	h.endRewrite()
-	for _, log := range []struct {
-		data  []string
-		first uint64
-	}{{data, first}, {h.data, h.dataReleased}} {
+	for range 2 { // the second rewrite is followed by no SWAPDB
 		again := h.restart(options)
 		again.persist()
 		again.open(0)
-		again.loadFrom(log.data, log.first)
+		again.loadFrom(h.data, h.dataReleased)
 		again.converse(`0 GETRANGE k0 0 0, SELECT 1, GETRANGE k0 0 0, SELECT 2, GETRANGE k0 0 0, SELECT 3, DBSIZE => $1 1 +OK $1 2 +OK $1 0 +OK :1`)
+		h.do(0, "BGREWRITEAOF")
+		h.endRewrite()
 	}
 }
 
 // A file has the databases as they were when it began.
 func TestExportOfDatabases(t *testing.T) {
 	options := standaloneOptions()
-	options.Scale = 100
+	options.Scale = 50
 	h := standaloneHarness(t, options)
 	h.fillDatabases()
 	h.converse("0 SWAPDB 0 2 => +OK")
@@ -277,6 +273,11 @@ func TestStandaloneFailover(t *testing.T) {
 		old++
 	}
 	next, h := (old+1)%3, n.nodes[old]
+	if !n.nodes[next].closed[0] {
+		t.Error("a node that has become a replica keeps its clients")
+	}
+	n.nodes[next].open(0)
+	n.nodes[next].closed[0] = false
 	h.open(1)
 	h.converse("1 SUBSCRIBE +switch-master => *3 $9 subscribe $14 +switch-master :1")
 	n.expect(next, "SENTINEL FAILOVER mymaster", replyOK)

@@ -26,7 +26,8 @@ func (s *State) applyOne(c Command) (*State, Result) {
 	}
 	next.Version = s.Version + 1
 	next.index()
-	if kind := c.Kind(); (kind == KindJoin || kind == KindAddSlots) && next.Databases() > 0 {
+	switch c.(type) {
+	case Join, AddSlots:
 		next = next.withOneShard()
 	}
 	return next, Result{Changed: true}

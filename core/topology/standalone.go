@@ -41,10 +41,10 @@ func DescribeMode(databases int) string {
 	return fmt.Sprintf("standalone mode with %d databases", databases)
 }
 
-// withOneShard makes all nodes members of the shard that has the slots, if there is one.
+// withOneShard makes all nodes members of the shard that has the slots, in standalone mode.
 func (s *State) withOneShard() *State {
 	owner, assigned := s.Owner(0)
-	if !assigned {
+	if !assigned || s.Databases() == 0 {
 		return s
 	}
 	for range 2 { // a primary can leave its shard only after its replicas

@@ -195,6 +195,9 @@ func (c *Cluster) checkSideTasks() (check string, err error) {
 	if err := c.checkKeylessReads(); err != nil {
 		return "keyless read", err
 	}
+	if err := c.checkDatabases(); err != nil {
+		return "databases", err
+	}
 	if err := c.checkFunctions(); err != nil {
 		return "functions", err
 	}

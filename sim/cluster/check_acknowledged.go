@@ -182,7 +182,7 @@ func (l *lineage) touch(e *event, op *Operation, data model.Contents) (touched [
 		switch mutation.Kind {
 		case keyspace.FlushAll, keyspace.FlushSlot:
 			for _, key := range slices.Sorted(maps.Keys(data)) {
-				if mutation.Kind == keyspace.FlushAll || slots.Of([]byte(key)) == mutation.Slot {
+				if model.Flushes(mutation, key) {
 					add(key).flushed = true
 				}
 			}

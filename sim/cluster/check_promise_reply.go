@@ -97,6 +97,9 @@ func (m *monitor) readRequests(client core.ClientID, data []byte) {
 	}
 	conn.Requests(data, func(args [][]byte) {
 		r := requestOf(args)
+		if m.d.cluster.standalone() {
+			r.slot = 0 // that of database 0
+		}
 		switch name := r.name(); {
 		case strings.HasSuffix(name, "subscribe") || name == "monitor" || name == "client|reply" || strings.HasSuffix(name, "sync"):
 			m.clients.close(client) // commands and replies no longer correspond

@@ -9,7 +9,6 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/shard"
-	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
 )
@@ -104,7 +103,7 @@ func (c *Cluster) firstDeletion() time.Duration {
 		}
 		for mutation := range e.by.ledger.mutations(e.from, e.to) {
 			// a migration's target spares the staged slots
-			if mutation.Kind == keyspace.FlushAll || mutation.Kind == keyspace.FlushSlot && e.kind == eventCommand {
+			if mutation.Kind == keyspace.FlushAll || mutation.Kind == keyspace.FlushSlot && e.kind == eventCommand && !mutation.Standalone {
 				return e.at
 			}
 		}
@@ -224,6 +223,6 @@ func (c *Cluster) diskLacks(d *driver, write *Operation) bool {
 		}
 	}
 	key := []byte(write.Args[1])
-	value, found := data.Peek(slots.Of(key), key)
+	value, found := data.Peek(data.KeySlot(0, key), key)
 	return found && c.replicaReads.writtenAt(string(value.Append(nil))) < c.replicaReads.writtenAt(write.Args[2])
 }

@@ -140,7 +140,7 @@ func (c *scanCheck) begin(keys model.KeyTable) {
 	c.owed, c.soonest = map[string]bool{}, 0
 	//unordered: the result is a set
 	for key := range keys {
-		if strings.HasPrefix(key, c.prefix) && !workload.IsCollection(key) {
+		if strings.HasPrefix(key, c.prefix) && !workload.IsCollection(key) && model.InFirstDatabase(key) {
 			c.owed[key] = true
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 )
 
 // Invariant: with CLIENT TRACKING, a client receives the invalidation of a cached key after the
@@ -107,7 +107,7 @@ func (w *cacheCheck) touched(mutation *keyspace.Mutation, own bool) {
 	case mutation.Kind == keyspace.FlushAll || mutation.Kind == keyspace.FlushSlot:
 		//unordered: the result is a set
 		for key := range w.cached {
-			if mutation.Kind == keyspace.FlushAll || slots.Of([]byte(key)) == mutation.Slot {
+			if model.Flushes(mutation, key) {
 				w.changed[key] = true
 			}
 		}

@@ -40,6 +40,8 @@ type client struct {
 	host    *sim.Host
 	random  *random.Moments
 	bus     transport.Bus
+	// gate is bus in standalone mode, and otherwise nil.
+	gate    *gatedBus
 	style   Style
 	timeout time.Duration // for a reply
 	cache   slotCache
@@ -82,6 +84,10 @@ func (c *Cluster) bootClient(index int) sim.Program {
 		p := &client{
 			cluster: c, number: settings.Number, host: h, random: h.Moments("client"), bus: h.Listen(1), depth: settings.Depth, style: settings.Style,
 			timeout: cmp.Or(settings.Timeout, replyTimeout),
+		}
+		if c.standalone() {
+			p.gate = &gatedBus{p.bus, map[transport.StreamID][]byte{}}
+			p.bus = p.gate
 		}
 		if c.initialSlots == nil && c.initial != nil {
 			c.initialSlots = slotsOf(c.initial)
@@ -179,6 +185,9 @@ func (c *client) send(t *task) {
 	case t.side != nil:
 		t.side.next(c, t)
 		return
+	case t.op == nil && c.gate != nil:
+		c.askSentinel(t, t.target)
+		return
 	}
 	c.askTarget(t)
 	conn := c.connectionFor(t, c.target(t))
@@ -275,7 +284,10 @@ func (c *client) answered(conn *connection, t *task, reply *resp.Value) {
 		return
 	}
 	if t.op == nil {
-		c.refreshing = false
+		if c.refreshing = false; conn.sentinel {
+			c.sentinelAnswered(conn, reply)
+			return
+		}
 		if !c.cache.load(reply, conn.address) && reply.Kind != resp.KindError {
 			c.cluster.World.Fail(sim.Violation, "cluster slots", fmt.Sprintf("%v sent a malformed reply to CLUSTER SLOTS: %v", conn.address, reply))
 			return
@@ -343,6 +355,9 @@ func (c *client) handleRefusal(conn *connection, t *task, refusal []byte) {
 		}
 	case bytes.HasPrefix(refusal, []byte("OOM ")): // memory may stay full
 		c.finish(t, Refused)
+	case c.gate != nil:
+		c.findPrimary(conn.address)
+		c.retry(t)
 	case bytes.HasPrefix(refusal, []byte("CLUSTERDOWN Hash slot not served")):
 		// The node may have left the cluster, or have the address of one that left, so ask another
 		// node. For any other CLUSTERDOWN the cached owner is still right.

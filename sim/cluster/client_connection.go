@@ -25,6 +25,9 @@ type connection struct {
 	exclusive, inUse bool
 	// readOnly is set if the client has sent READONLY.
 	readOnly bool
+	// sentinel is set if the client asks for the primary on it, and unconfirmed until the node has
+	// said what its role is. Both apply only in standalone mode.
+	sentinel, unconfirmed bool
 	// dropped is set once the client has abandoned the connection and ignores further replies.
 	dropped bool
 	// listener receives the push messages.
@@ -88,6 +91,7 @@ func (c *client) openWithProtocol(address transport.Address, protocol string) *c
 	conn.log.to = address
 	c.connections = append(c.connections, conn)
 	conn.write(c, c.encode("HELLO", protocol, "SETNAME", conn.name), nil)
+	c.awaitRole(conn)
 	return conn
 }
 
@@ -171,6 +175,8 @@ func (c *client) data(stream transport.StreamID, data []byte) {
 		}
 		if next != nil {
 			c.answered(conn, next, reply)
+		} else if conn.unconfirmed {
+			c.confirmRole(conn, reply)
 		}
 		if conn.dropped {
 			return
@@ -198,11 +204,15 @@ func (c *client) drop(conn *connection) {
 	for _, w := range conn.waiting {
 		if w.task != nil && w.task != last {
 			last = w.task
-			c.replyLost(w.task)
+			if conn.unconfirmed && last.op != nil { // nothing was sent
+				c.retry(last)
+			} else {
+				c.replyLost(last)
+			}
 		}
 	}
 	// there may have been a failover
-	if last != nil && last.op != nil && c.keepsMap() && c.cluster.replicated() {
+	if last != nil && (last.op != nil || last.side != nil && c.gate != nil) && c.keepsMap() && c.cluster.replicated() {
 		c.refresh(c.randomMember())
 	}
 }

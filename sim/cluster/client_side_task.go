@@ -44,7 +44,8 @@ var sideTaskParsers = map[string]func(words []string) (sideTask, error){
 	workload.InputPurge:  parsePurge,
 	workload.InputFlush:  parseFlush,
 
-	workload.InputKeyless: parseKeylessRead,
+	workload.InputKeyless:   parseKeylessRead,
+	workload.InputDatabases: parseDatabaseTask,
 }
 
 // set here to avoid an initialization cycle

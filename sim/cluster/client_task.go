@@ -101,7 +101,7 @@ func (c *client) newTask(args []string) *task {
 	if keys := keysAmong(spec, args); keys.Count > 0 {
 		var crossSlot bool
 		t.slot, crossSlot = c.cluster.history.touch(args, keys)
-		t.keyed, t.op.crossSlot, t.op.slot = true, crossSlot, t.slot
+		t.keyed, t.op.crossSlot, t.op.slot = true, crossSlot && !c.cluster.standalone(), t.slot
 	}
 	return t
 }

@@ -125,7 +125,7 @@ func (c *client) recordKeys(t *task, args []string) *command.Spec {
 		if !t.keyed {
 			t.slot, t.keyed, t.op.slot = slot, true, slot
 		}
-		t.op.crossSlot = t.op.crossSlot || several || slot != t.slot
+		t.op.crossSlot = !c.cluster.standalone() && (t.op.crossSlot || several || slot != t.slot)
 	}
 	return spec
 }

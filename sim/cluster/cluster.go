@@ -247,6 +247,9 @@ func (c *Cluster) replicated() bool {
 	return slices.ContainsFunc(c.Config.Nodes, func(n NodeConfig) bool { return n.Follows > 0 })
 }
 
+// standalone reports whether the run is in standalone mode.
+func (c *Cluster) standalone() bool { return c.Config.Databases > 0 }
+
 // reconfigures reports whether operators or failovers can change the configuration in this run.
 func (c *Cluster) reconfigures() bool { return len(c.operators) > 0 || c.replicated() }
 

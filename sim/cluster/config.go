@@ -110,6 +110,9 @@ type Config struct {
 	// InheritedOpenSlot and InheritedMigration are slots that such a cluster is migrating at first,
 	// key by key and atomically. 0 means none.
 	InheritedOpenSlot, InheritedMigration int
+	// Databases, if not 0, selects standalone mode with that many databases. Only one node may then
+	// have a Share, and clients find it as they would through Sentinel.
+	Databases int
 	// MinInSync is min-in-sync on all nodes.
 	MinInSync int64
 	// NodeTimeout is cluster-node-timeout. Unlike in production it does not scale the intervals in
@@ -357,6 +360,8 @@ func (c *Config) validate() error {
 		return errors.New("cluster: zones, table-homes, maxmemory or tracking-table-max-keys is out of range")
 	case min(c.Functions, c.UndeclaredKeys) < 0 || max(c.Functions, c.UndeclaredKeys) > random.Million:
 		return errors.New("cluster: functions and undeclared-keys must be from 0 to 1000000")
+	case c.Databases < 0 || c.Databases > keyspace.MaxDatabases || c.Databases > 0 && (len(c.Spares()) < len(c.Nodes)-1 || c.HoldUpgrade > 0):
+		return errors.New("cluster: databases must be from 0 to 1024, and needs a single shard with slot labels")
 	case c.Scale < 0 || c.Scale > 100:
 		return errors.New("cluster: scale must be from 0 to 100")
 	case c.ChunkUnits != 0 && (c.ChunkUnits < keyspace.MinChunkUnits || c.ChunkUnits > keyspace.MaxChunkUnits):

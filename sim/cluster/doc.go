@@ -63,6 +63,7 @@
 //	check_config_durable.go   durable promise, durable configuration
 //	check_convergence.go      convergence
 //	check_crash_points.go     crash points
+//	check_databases.go        databases
 //	check_decoding.go         understanding
 //	check_deletion.go         deletion
 //	check_expiry.go           expiry

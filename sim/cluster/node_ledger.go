@@ -52,7 +52,7 @@ func (l *ledger) mutations(from, to int) iter.Seq[*keyspace.Mutation] {
 
 func (l *ledger) add(mutation *keyspace.Mutation) {
 	l.latest = len(l.bytes)
-	l.bytes = mutation.Append(l.bytes)
+	l.bytes = model.Named(mutation).Append(l.bytes)
 }
 
 // check replays the ledger and compares the result with data.

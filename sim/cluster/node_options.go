@@ -17,7 +17,7 @@ func (c *Cluster) nodeOptions(index int) core.Options {
 	options.Announce = core.Announce{
 		Host: c.hosts[index].Address().String(), ClientPort: ClientPort, BusPort: BusPort,
 	}
-	options.Marks = &c.marks
+	options.Marks, options.Databases = &c.marks, c.Config.Databases
 	host := c.hosts[index]
 	options.Points = func(p points.Point) bool { return host.Point(p.String()) }
 	config := c.configOf(c.hosts[index])

@@ -48,5 +48,8 @@ func describeNodes(config *cluster.Config) string {
 	if cmp.Or(config.AppendFsync, cluster.FsyncOff) == cluster.FsyncOff {
 		persistence = "appendonly no"
 	}
+	if config.Databases > 0 {
+		persistence += "; standalone mode"
+	}
 	return strings.Join(parts, ", ") + "; " + persistence
 }

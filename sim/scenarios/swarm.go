@@ -27,6 +27,7 @@ func drawSwarm(s *builder, clients int) {
 	s.drawSettings()
 	s.drawNodes()
 	replicated := s.drawReplicas()
+	s.drawStandalone()
 	s.drawClients(clients)
 	s.workload = cluster.DrawWorkload(random.Derive(s.options.Seed, "workload"))
 	s.drawBursts()
@@ -59,6 +60,7 @@ func drawSwarm(s *builder, clients int) {
 		s.drawOperators()
 	}
 	s.drawLabelSwitch()
+	s.adaptToStandalone()
 	s.boundDisks(replicated)
 	if s.config.Operators == 0 {
 		s.workload.Weights[cluster.FamilyProposal] = 0 // the configuration never changes

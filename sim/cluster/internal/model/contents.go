@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/slots"
 )
 
 // Contents is the data that results from a sequence of mutations, by key.
@@ -54,7 +53,7 @@ func (c Contents) Apply(e *keyspace.Mutation) {
 	switch e.Kind {
 	case keyspace.FlushSlot:
 		//unordered: the remaining keys do not depend on the order
-		maps.DeleteFunc(c, func(key string, _ *Value) bool { return slots.Of([]byte(key)) == e.Slot })
+		maps.DeleteFunc(c, func(key string, _ *Value) bool { return Flushes(e, key) })
 		return
 	case keyspace.FlushAll:
 		clear(c)
@@ -125,6 +124,9 @@ func (c Contents) Compare(data *keyspace.Space) error {
 	for slot, ok := occupied.Next(0); ok; slot, ok = occupied.Next(slot + 1) {
 		for key := range data.Keys(slot, math.MaxInt) {
 			value, _ := data.Peek(slot, key)
+			if data.Standalone() {
+				key = Name(slot, key)
+			}
 			want := c[string(key)]
 			if want == nil {
 				return fmt.Errorf("the node has key %q, which replaying the mutations does not give", key)

@@ -4,7 +4,6 @@ import (
 	"maps"
 
 	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/slots"
 )
 
 // KeyTable maps the existing keys to their expiry times, in Unix milliseconds or 0. It is cheaper
@@ -37,7 +36,7 @@ func (t KeyTable) Apply(e *keyspace.Mutation) {
 		}
 	case keyspace.FlushSlot:
 		//unordered: the remaining keys do not depend on the order
-		maps.DeleteFunc(t, func(key string, _ int64) bool { return slots.Of([]byte(key)) == e.Slot })
+		maps.DeleteFunc(t, func(key string, _ int64) bool { return Flushes(e, key) })
 	case keyspace.FlushAll:
 		clear(t)
 	}

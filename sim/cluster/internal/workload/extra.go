@@ -19,6 +19,8 @@ type Extras struct {
 	Keyless int
 	// LargeMessages publishes messages of up to Workload.Largest bytes, or just over 1 MiB.
 	LargeMessages int
+	// Databases is InputDatabases.
+	Databases int
 }
 
 // The families of Extras, in the order of weights.
@@ -28,11 +30,12 @@ const (
 	familyReplicaReads
 	familyKeyless
 	familyLargeMessages
+	familyDatabases
 	allFamilies
 )
 
 func (e *Extras) weights() []int {
-	return []int{e.Rearrange, e.FieldExpiry, e.ReplicaReads, e.Keyless, e.LargeMessages}
+	return []int{e.Rearrange, e.FieldExpiry, e.ReplicaReads, e.Keyless, e.LargeMessages, e.Databases}
 }
 
 // extraOperation draws an input of one of the families of Extras.
@@ -44,6 +47,8 @@ func (d *drawer) extraOperation(family Family) []string {
 		return d.fieldExpiry(d.tag().collections[0])
 	case familyReplicaReads:
 		return d.replicaReads(d.tag().replicated)
+	case familyDatabases:
+		return d.databaseTask()
 	case familyKeyless:
 		return d.keylessRead(d.tag().key("a"))
 	}
