@@ -192,7 +192,7 @@ func (s *Space) meanExpiry(wanted func(slots.Slot) bool) (wall int64) {
 		if item := s.expiry.items.at(i); wanted(item.slot) {
 			b := s.store.arena.at(item.ref)
 			seen++
-			wall += (b.expireAt(b.header()) - wall) / seen // a running mean, because a sum could overflow
+			wall += (b.expireAt(b.header()) - wall) / seen // a sum could overflow
 		}
 	}
 	return wall

@@ -51,7 +51,7 @@ type Snapshot struct {
 	}
 	// awaited queues the other large values that clients wait for.
 	awaited []awaitedKey
-	// databaseOf maps slots to the databases that used them at the start. It is nil in cluster mode.
+	// databaseOf maps slots to their databases at the start. It is nil in cluster mode.
 	databaseOf []int
 	// selected is the database of the last key.
 	selected int
