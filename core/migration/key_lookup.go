@@ -1,8 +1,8 @@
 package migration
 
 import (
-	"bytes"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
@@ -17,7 +17,7 @@ import (
 // crash that lost its deletion. So the target always asks, and the command waits:
 //
 //	source                                         target
-//	has the key ───────────────────── here ──────► redirects the client back (MOVED)
+//	has or is sending the key ─────── here ──────► redirects the client back (MOVED)
 //	durably lacks the key ─────────── absent ────► executes the command
 //	has no keys in the slot ───────── slotEmpty ─► executes all commands and stops asking
 //
@@ -188,11 +188,22 @@ func (m *Machine) handleLookup(from wire.NodeID, boot uint64, request *lookupReq
 }
 
 // find looks for the requested key. An expired key counts as present, because the redirected
-// client's command deletes it.
+// client's command deletes it. So does a key in transit that has been evicted, flushed or has
+// expired since, because its transfer would overwrite what the client writes at the target.
 func (m *Machine) find(request *lookupRequest) lookupResult {
-	count := m.space.Count(request.slot)
+	matches := func(key string) bool {
+		return uint64(len(key)) == request.size && strings.HasPrefix(key, request.prefix)
+	}
+	count, sending := m.space.Count(request.slot), false
+	for _, t := range m.transfers {
+		if t.kind == migrating && t.openSlot.Slot == request.slot && !t.deleted {
+			if sending = true; slices.ContainsFunc(t.keys, matches) {
+				return here
+			}
+		}
+	}
 	switch {
-	case count == 0:
+	case count == 0 && !sending:
 		return slotEmpty
 	case request.size == uint64(len(request.prefix)):
 		if _, found := m.space.Peek(request.slot, []byte(request.prefix)); found {
@@ -201,7 +212,7 @@ func (m *Machine) find(request *lookupRequest) lookupResult {
 		return absent
 	}
 	for key := range m.space.Keys(request.slot, count) {
-		if uint64(len(key)) == request.size && bytes.HasPrefix(key, []byte(request.prefix)) {
+		if matches(string(key)) {
 			return here
 		}
 	}

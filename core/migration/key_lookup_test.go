@@ -219,6 +219,35 @@ func TestNoKeyIsMadeTwice(test *testing.T) {
 	}
 }
 
+// The source evicts a key whose transfer is delayed. The target must not create the key before that
+// transfer has arrived, because the transfer would overwrite it.
+func TestKeyInTransitIsNotAbsent(test *testing.T) {
+	rapid.Check(test, func(t *rapid.T) {
+		w := newWorld(t)
+		from, to, key := w.nodes[wire.NodeID(source)], w.nodes[wire.NodeID(target)], []byte("{k}a")
+		for _, name := range []string{"{k}a", "{k}b"}[:rapid.IntRange(1, 2).Draw(t, "keys")] {
+			from.Apply(&keyspace.Mutation{Kind: keyspace.Set, Slot: testSlot, Key: []byte(name), Value: []byte("1")})
+		}
+		w.toggle()
+		openSlot, _ := w.state.OpenSlotOf(testSlot)
+		from.responders = append(from.responders, to.id)
+		from.MigrateKeys(Clock{Now: w.now}, openSlot, [][]byte{key}, 0, func(error) {})
+		from.Advance(Clock{Now: w.now})
+		w.mail = nil
+		from.Apply(&keyspace.Mutation{Kind: keyspace.Delete, Slot: testSlot, Key: key})
+		from.sync()
+		w.ask(string(key))
+		for i := 0; i < len(w.mail); i++ {
+			if m := w.mail[i]; w.nodes[m.to].Receive(Clock{Now: w.now}, m.from, m.boot, m.payload) != nil {
+				t.Fatal("a message is invalid")
+			}
+		}
+		if w.ask(string(key)); len(w.mail) != 2 || w.made[string(key)] {
+			t.Fatalf("%d messages; the target has made the keys %v", len(w.mail), w.made)
+		}
+	})
+}
+
 // A target keeps a bounded number of lookups, and a command that finds no room retries.
 func TestLookupsAreBounded(test *testing.T) {
 	rapid.Check(test, func(t *rapid.T) {
