@@ -386,6 +386,23 @@ func TestResetLeavesTheCluster(t *testing.T) {
 	n.mustAgree(0, 1, 2)
 }
 
+// A reset whose new configuration is not durable at its timeout goes on waiting, without spinning.
+func TestResetWaitsForASlowDisk(t *testing.T) {
+	n := newNetwork(t, 1)
+	n.run(time.Second)
+	h := n.nodes[0]
+	h.send(0, "CLUSTER RESET\r\n")
+	h.clock.Now += time.Minute
+	h.step(&DeadlineReached{})
+	if h.step(&DeadlineReached{}); h.node.NextDeadline() <= h.clock.Now {
+		t.Error("the node's deadline stays in the past")
+	}
+	n.run(time.Second)
+	if got := h.take(0); got != replyOK {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestSeedPeersFindEachOther(t *testing.T) {
 	n := &network{t: t, cut: map[int]bool{}, streams: map[streamEnd]streamEnd{}}
 	for i := range 5 {

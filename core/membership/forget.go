@@ -281,12 +281,14 @@ func (n *Node) notifyForgotten(envelope *wire.Envelope, from netip.AddrPort, rel
 	return true
 }
 
-func (l *leaving) deadline() time.Duration {
-	deadline := step.Never
+// leavingDeadline returns when a removal is retried or a reset times out. Like advanceReset, it
+// ignores the reset while a new configuration waits for the disk.
+func (n *Node) leavingDeadline() time.Duration {
+	l, deadline := &n.leaving, step.Never
 	for _, r := range l.removals {
 		deadline = min(deadline, r.tryAt)
 	}
-	if l.resetting != nil {
+	if l.resetting != nil && n.adoption.state == nil {
 		deadline = min(deadline, l.resetting.deadline)
 	}
 	return deadline
