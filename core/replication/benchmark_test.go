@@ -29,7 +29,7 @@ func (w *wired) Send(to wire.NodeID, payload []byte) {
 }
 func (w *wired) Keep(Position, Entry) {}
 func (w *wired) Apply(Entry)          {}
-func (w *wired) Copy() Cursor         { return &listCursor{of: &actor{}} }
+func (w *wired) Copy() Cursor         { return &listCursor{} }
 func (w *wired) Load(Page)            {}
 
 // wiredGroup returns the primary of three nodes, and a function that advances all of them by 50 µs

@@ -13,6 +13,8 @@ import (
 //
 //	primary   page 0 ─ entries ─ page 1 ─ entries ─ … ─ last page ─ entries …
 type fullSync struct {
+	// cursor is created with the first page. It leaves some later writes to the entries, and the
+	// replica gets no entries from before that page.
 	cursor Cursor
 	// pages are the unacknowledged pages.
 	pages []syncPage
@@ -51,7 +53,7 @@ func (m *Machine) beginFullSync(f *follower) {
 	last := m.log.last().Number
 	*f = follower{
 		id: f.id, boot: f.boot, since: f.since, moves: f.moves, confirmed: f.confirmed, missed: f.missed, reported: f.reported, probed: true, match: last, sent: last, resendAt: m.now + m.options.beat(),
-		syncID: m.primary.fullSyncs, fullSync: &fullSync{cursor: m.node.Copy(), pace: step.Pace{Pause: pagePause}, began: m.now},
+		syncID: m.primary.fullSyncs, fullSync: &fullSync{pace: step.Pace{Pause: pagePause}, began: m.now},
 	}
 }
 
@@ -96,6 +98,9 @@ func (m *Machine) sendPage(f *follower) bool {
 			return false
 		}
 		c.pace.Made(m.now, due, m.commands)
+		if c.cursor == nil {
+			c.cursor = m.node.Copy()
+		}
 		page := syncPage{after: m.log.last(), data: c.cursor.Page(c.room(), m.options.Frame)}
 		c.pages, c.done = append(c.pages, page), c.cursor.Done()
 		if c.done {

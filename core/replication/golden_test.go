@@ -24,6 +24,10 @@ import (
 //	deafen a           drops the entries and pages sent to a
 //	isolate a          drops everything sent to a, but not what it sends
 //	heal a             undoes the last three
+//	congest a          stalls a's disk, so that a full sync does not reach it
+//	decongest a        undoes that
+//	withhold a         delays the pages of a's full syncs, as a suspended script does
+//	release a          undoes that
 //	stop a             crashes a
 //	start a [lost=2]   restarts a without its last entries; with lost=0 it cannot tell
 //	                   that its log is intact
@@ -123,6 +127,10 @@ func (s *stage) direct(t *testing.T, d *datadriven.TestData) {
 	case "heal":
 		who.cut, who.deaf, who.isolated = false, false, false
 		s.follow()
+	case "congest", "decongest":
+		who.machine.Congest(d.Cmd == "congest")
+	case "withhold", "release":
+		who.machine.Withhold(d.Cmd == "withhold")
 	case "stop":
 		who.machine = nil
 	case "start":
@@ -316,7 +324,7 @@ func (a *actor) Apply(e Entry) {
 	}
 }
 
-func (a *actor) Copy() Cursor { return &listCursor{a, false} }
+func (a *actor) Copy() Cursor { return &listCursor{slices.Clone(a.data), false} }
 
 func (a *actor) Load(p Page) {
 	if p.First {
@@ -325,15 +333,16 @@ func (a *actor) Load(p Page) {
 	a.data = append(a.data, strings.Fields(string(p.Data))...)
 }
 
-// listCursor copies a list in one page.
+// listCursor copies a list in one page. It leaves the values written after its creation to the
+// entries.
 type listCursor struct {
-	of   *actor
+	list []string
 	done bool
 }
 
 func (c *listCursor) Page(dst []byte, _ int) []byte {
 	c.done = true
-	return append(dst, strings.Join(c.of.data, " ")...)
+	return append(dst, strings.Join(c.list, " ")...)
 }
 func (c *listCursor) Done() bool { return c.done }
 func (c *listCursor) Close()     {}

@@ -120,6 +120,9 @@ type Machine struct {
 	acksSuspended bool
 	// congested is set while much of a full sync waits for the node's disk.
 	congested bool
+	// lastPageHeld is set from the last page of a full sync until the node may acknowledge it.
+	// Unlike the replica's state, it outlasts the epoch.
+	lastPageHeld bool
 	// withholds is set while the data have mutations that are in no entry yet.
 	withholds bool
 	// moves counts this boot's changes of shard. Each discards the data, so the primary must forget

@@ -225,14 +225,18 @@ func (m *Machine) Append(now time.Duration, data []byte, mutations uint64) Posit
 	return p
 }
 
-// commit advances the commit point to the last entry that all counted members have stored, provided
-// that the set has its minimum size. (R2)
+// commit advances the commit point to the last entry that all counted members have stored. If the
+// set is below its minimum size, it commits only the inherited tail, so that the primary can serve
+// reads. No client waits for those entries. (R2)
 func (m *Machine) commit() {
 	p := m.primary
-	if m.now < p.from || len(m.shard.InSync) < m.options.Minimum || !m.entitled() || m.acksSuspended && !m.alone() {
+	if m.now < p.from || !m.entitled() || m.acksSuspended && !m.alone() {
 		return
 	}
 	to := m.stored(m.log.last().Number)
+	if len(m.shard.InSync) < m.options.Minimum {
+		to = min(to, p.tail)
+	}
 	for _, f := range p.others {
 		listed, counts := m.counted(f.id)
 		// R8: it may have lost acknowledged entries, so wait until it is out of the set.

@@ -143,7 +143,7 @@ func (m *Machine) loadPage(message *message) {
 	r.pages++
 	m.Marks.HitIf(message.last, marks.FullSyncLoaded)
 	if message.last {
-		m.incomplete = false
+		m.incomplete, m.lastPageHeld = false, true
 	}
 }
 
@@ -201,10 +201,15 @@ func (m *Machine) answer() {
 	r := &m.replica
 	m.spoke = true
 	if !m.congested {
-		r.ackedPages = r.pages
+		r.ackedPages, m.lastPageHeld = r.pages, false
 	}
 	answer := message{
 		kind: messageState, stamp: r.stamp, since: m.start.Since, moves: m.moves, matched: r.matched, syncID: r.syncID, pages: r.ackedPages, match: r.match, durable: min(m.stored(r.match), m.written),
+	}
+	// R7: the primary of a later epoch knows nothing of the full sync, and would add this node to
+	// the set as soon as its log matched.
+	if m.lastPageHeld && r.syncID == 0 && !m.inSync() {
+		answer.matched = false
 	}
 	if !m.incomplete {
 		answer.applied, answer.end = m.applied, m.log.last()

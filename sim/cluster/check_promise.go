@@ -239,6 +239,8 @@ func (m *monitor) endStep(effects []core.Effect) {
 	m.updateMember()
 	if m.now.term > 0 {
 		m.checkCommit()
+	} else if m.before.term > 0 {
+		m.recordLastCommit()
 	}
 	m.waive()
 	for i := range effects {

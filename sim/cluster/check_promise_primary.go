@@ -142,11 +142,23 @@ func (m *monitor) checkCommit() {
 		m.fail("commit point", "committed entry %v without %s, which it has proposed for the in-sync set", at, m.nameOf(joining[0]))
 	}
 	members := max(len(now.shard.InSync), len(before.shard.InSync))
-	if least := max(int(m.settings.MinInSync), m.options.Minimum); members < least && now.epoch == before.epoch && m.primary.changes == m.changes {
+	if least := max(int(m.settings.MinInSync), m.options.Minimum); members < least && at.Number > m.primary.inherited && now.epoch == before.epoch && m.primary.changes == m.changes {
 		m.fail("commit point", "committed entry %v with %d members in sync, but min-in-sync is %d", at, members, least)
 	}
 	if len(others) > 0 {
 		m.checkStored("committed", at)
+	}
+}
+
+// recordLastCommit records what a primary has committed in the step that deposed it, if all its
+// in-sync replicas have acknowledged that.
+func (m *monitor) recordLastCommit() {
+	before, at := &m.before, m.now.repl.CommittedAt()
+	lacks := func(id wire.NodeID) bool {
+		return id != m.d.node.ID() && m.peer(id, before.shard.Epoch).durable < at.Number
+	}
+	if m.now.shard.ID == before.shard.ID && at.Epoch == before.epoch && at.Number > before.committed && !slices.ContainsFunc(before.shard.InSync, lacks) {
+		m.history.Commit(at)
 	}
 }
 
