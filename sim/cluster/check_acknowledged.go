@@ -274,9 +274,12 @@ func (l *lineage) allow(e *event) {
 		default:
 			k.allowReturn()
 			if !e.loss.slotsGivenUp {
+				if e.loss.total {
+					k.addPartial(data[key])
+				}
 				k.rollBack(data[key].Digest(), e.loss, e.loss.open.Contains(slot))
 			}
-			if e.loss.slotsGivenUp || e.loss.total && e.loss.staged.Contains(slot) {
+			if e.loss.slotsGivenUp || e.loss.stale.Contains(slot) || e.loss.total && e.loss.staged.Contains(slot) {
 				k.rollBack(0, e.loss, e.loss.open.Contains(slot))
 			}
 		}

@@ -110,6 +110,9 @@ func (c *Cluster) canServe(e *expectation, shard topology.Shard) bool {
 		replica, inSync := shard.InSyncReplica(id)
 		return known.Boot == d.node.Boot() && (!inSync || shard.Revision == 0 || replica.Boot == known.Boot)
 	}
+	if c.needsTakeover(c.driverOf(shard.Primary)) {
+		return false
+	}
 	// A primary with an empty or restored log waits for every member, until an operator steps in.
 	if d := c.driverOf(shard.Primary); d != nil && d.node.Replication() != nil && (c.lostSynced(d.index) || d.node.Replication().End().Epoch == 0) {
 		if awaited, waits := d.node.Replication().AwaitedMember(); waits && missing(awaited) {
@@ -120,6 +123,19 @@ func (c *Cluster) canServe(e *expectation, shard topology.Shard) bool {
 		return !slices.ContainsFunc(shard.InSync, missing) || slices.ContainsFunc(shard.InSync, unchanged)
 	}
 	return !slices.ContainsFunc(shard.Members, func(id topology.NodeID) bool { return !unchanged(id) })
+}
+
+// needsTakeover reports whether a restarted primary has only part of a full sync, and no other
+// member has any log. Only an operator may accept those data.
+func (c *Cluster) needsTakeover(d *driver) bool {
+	if d == nil || d.node == nil || !d.host.Up() {
+		return false
+	}
+	repl := d.node.Replication()
+	return repl != nil && repl.PrimaryTerm() > 0 && repl.Incomplete() && !slices.ContainsFunc(repl.Shard().Members, func(id topology.NodeID) bool {
+		end, known := c.latestBoot(id).logEnd()
+		return !known || end.Epoch > 0
+	})
 }
 
 // leftOut reports whether a new node is excused from joining, because its log has failed or it was
@@ -186,14 +202,14 @@ func (c *Cluster) worthTrying(t *task) bool {
 	return e.serving && (!t.keyed || e.served.Contains(t.slot))
 }
 
-// unhealedAddress reports whether an address belongs to a node that stayed unhealed, or that cannot
-// serve without one. Clients go there only when redirected.
+// unhealedAddress reports whether an address belongs to a node that stayed unhealed, that cannot
+// serve without one, or that is outside the cluster. Clients go there only when redirected.
 func (c *Cluster) unhealedAddress(address transport.Address) bool {
 	if !c.partlyHealed {
 		return false
 	}
 	i := c.nodeAt(address)
-	return i >= 0 && (!c.healed(i) || c.expect().stuck[i])
+	return i >= 0 && (!c.expect().together[i] || c.expect().stuck[i])
 }
 
 // hasOrphanedSlots reports whether some slots will never be served after the heal. Either their
@@ -217,8 +233,8 @@ func (c *Cluster) hasOrphanedSlots() bool {
 	return false
 }
 
-// stuckOpen reports whether a slot stays open forever with keys that no node serves: its target has
-// stopped importing, and failed logs leave no quorum to close it.
+// stuckOpen reports whether a slot stays open forever with keys that no node serves: its target's
+// shard is down for good, or it has stopped importing and failed logs leave no quorum to close it.
 func (c *Cluster) stuckOpen(slot slots.Slot) bool {
 	if c.World.Now() < c.Config.Chaos {
 		return false
@@ -228,12 +244,15 @@ func (c *Cluster) stuckOpen(slot slots.Slot) bool {
 		return false
 	}
 	open, isOpen := e.state.OpenSlotOf(slot)
-	if !isOpen || c.hasQuorum(e) {
+	if !isOpen {
 		return false
 	}
 	shard, _ := e.state.Shard(open.Target)
+	if !c.canServe(e, shard) {
+		return true
+	}
 	target := slices.Index(c.ids, shard.Primary)
-	return target >= 0 && e.together[target] && c.nodes[target].node != nil && !c.nodes[target].node.Imports(slot)
+	return !c.hasQuorum(e) && target >= 0 && e.together[target] && c.nodes[target].node != nil && !c.nodes[target].node.Imports(slot)
 }
 
 // operatorsDone reports whether the world is healed and all operators have finished.

@@ -257,7 +257,15 @@ func (c *Cluster) checkRedirects(t *task) {
 		return
 	}
 	chain := op.Attempts[len(op.Attempts)-maxRedirects-1:]
-	var first *driver
+	// The client does not know the keys of every command, so the slot is taken from a redirect.
+	var (
+		kind  string
+		slot  slots.Slot
+		first *driver
+	)
+	if _, err := fmt.Sscan(chain[len(chain)-1].Refusal, &kind, &slot); err != nil {
+		slot = op.slot
+	}
 	for i := range chain {
 		at := slices.Index(c.addresses, chain[i].To())
 		if at < 0 || at >= len(c.nodes) {
@@ -269,7 +277,7 @@ func (c *Cluster) checkRedirects(t *task) {
 		}
 		applied := d.observed.applied
 		if d.began > chain[0].At || len(applied) == 0 || applied[len(applied)-1].at > chain[0].At || d.node.State().Stamp() != first.node.State().Stamp() ||
-			!d.node.BootRegistered() || d.monitor.refusesImport(op.slot) {
+			!d.node.BootRegistered() || d.monitor.migrations.refusedAt[slot] >= chain[0].At {
 			return
 		}
 	}
@@ -277,11 +285,16 @@ func (c *Cluster) checkRedirects(t *task) {
 		op.Args, len(chain), chain[len(chain)-1].Refusal))
 }
 
-// refusesImport reports whether the node is the target of an open slot and is closing it. It then
-// sends clients back to the source until the voters have committed that.
-func (m *monitor) refusesImport(slot slots.Slot) bool {
-	node := m.d.node
-	open, _ := node.State().OpenSlotOf(slot)
-	target, _ := node.State().Shard(open.Target)
-	return target.Primary == node.ID() && !node.Imports(slot)
+// recordRefusedImports records the open slots of which the node is the target and that it is
+// closing. It sends their clients back to the source until the voters have decided.
+func (m *monitor) recordRefusedImports() {
+	a, node := &m.migrations, m.d.node
+	for _, open := range node.State().OpenSlots() {
+		if target, _ := node.State().Shard(open.Target); target.Primary == node.ID() && !node.Imports(open.Slot) {
+			if a.refusedAt == nil {
+				a.refusedAt = map[slots.Slot]time.Duration{}
+			}
+			a.refusedAt[open.Slot] = m.d.cluster.World.Now()
+		}
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -37,6 +38,8 @@ type migrationAccount struct {
 	active bool
 	// moved has the last mutation of a transfer in each slot, and removed the last deletion.
 	moved, removed map[slots.Slot]writeTime
+	// refusedAt has the last time at which the node refused to import each open slot.
+	refusedAt map[slots.Slot]time.Duration
 	// arrived is the last mutation by which a transfer has added data.
 	arrived uint64
 	// accepted is set if an answer in this step accounts for such mutations.
@@ -373,6 +376,7 @@ func (m *monitor) endMigrationStep() {
 	}
 	a.accepted = false
 	m.trackInherited()
+	m.recordRefusedImports()
 }
 
 // trackInherited records the open slots in which the node had keys when it took over.

@@ -178,8 +178,8 @@ func (c *Cluster) staleKeys(d *driver) string {
 	}
 	foreign := d.node.Space().Occupied().Subtract(state.SlotsOf(own.ID))
 	for _, migration := range state.Migrations() {
-		if source, _ := state.Shard(migration.Source); migration.Target == own.ID && c.isGone(source.Primary) {
-			// the target cannot tell that the source will not resume
+		if source, _ := state.Shard(migration.Source); migration.Target == own.ID && (c.isGone(source.Primary) || !c.hasQuorum(c.expect())) {
+			// the target cannot tell that the source will not resume, or the migration cannot end
 			foreign = foreign.Subtract(migration.Slots)
 		}
 	}

@@ -93,15 +93,23 @@ func (d *driver) servesKey(slot slots.Slot, key []byte) bool {
 	if open, isOpen := state.OpenSlotOf(slot); isOpen {
 		if target, _ := state.Shard(open.Target); target.Primary == d.node.ID() {
 			source := d.cluster.primaryOf(open.Source)
-			if source == nil || source.data.loading {
+			if source == nil || !source.hasShardsKeys() {
 				return false
 			}
 			_, there := source.node.Space().Peek(slot, key)
-			return !there && !d.node.Sends(slot, key)
+			return !there && !source.node.Sends(slot, key) && !d.node.Sends(slot, key)
 		}
 	}
 	owner, assigned := state.Owner(slot)
 	return assigned && owner.Primary == d.node.ID() && !d.node.Sends(slot, key)
+}
+
+// hasShardsKeys reports whether a primary's keys are those of its shard. After a restart, a replica
+// may have others and take over.
+func (d *driver) hasShardsKeys() bool {
+	own, _ := d.newestState().ShardOf(d.node.ID())
+	repl := d.node.Replication()
+	return !d.data.loading && (own.Revision == 0 || repl != nil && repl.Serves())
 }
 
 // recordMutation adds a mutation to the node's ledger, and to an event unless it only copies or

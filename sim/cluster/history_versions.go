@@ -122,6 +122,14 @@ func (k *keyVersions) show(v *version) (survivors []*version) {
 	return survivors
 }
 
+// addPartial adds a version for a surviving value that no command wrote. A migration or a full sync
+// sends a large key in parts, and a log may end between two of them.
+func (k *keyVersions) addPartial(held *model.Value) {
+	if latestWith(k.all, held.Digest()) == nil {
+		k.all = append(k.all, &version{digest: held.Digest(), expireAt: held.Deadline(), parent: k.all[0], impliedFrom: neverImplied})
+	}
+}
+
 // rollBack makes an earlier version with the given digest live, if the loss covers every shown
 // version that this undoes.
 func (k *keyVersions) rollBack(digest uint64, loss *allowedLoss, lingers bool) {

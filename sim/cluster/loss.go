@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
@@ -45,6 +46,8 @@ type allowedLoss struct {
 	// staged are the slots whose surviving keys are from an unfinished migration, and may be
 	// purged.
 	staged slots.Set
+	// stale are the slots whose label was lost, so that the surviving keys are of an earlier copy.
+	stale slots.Set
 	// async and unsynced say which of the shard's own writes may be lost. With total, any version
 	// may be, even one that came from another shard.
 	async, unsynced, total bool
@@ -128,8 +131,26 @@ func (d *driver) allowLoss(loss allowedLoss) {
 	if !loss.slotsGivenUp {
 		loss.setShard(d.newestState(), d.node.ID())
 		loss.staged = d.node.Space().Hidden().Union(d.node.Undecided())
+		loss.stale = staleCopies(d.node.Space().Labels(), d.newestState(), loss.shard)
 	}
 	d.addEvent(eventLoss, c.history.instant(loss.at)).loss = &loss
+}
+
+// staleCopies returns the slots of which a configuration lists a later copy at a shard than the one
+// that the labels name.
+func staleCopies(labels keyspace.Labels, state *topology.State, shard topology.ShardID) (stale slots.Set) {
+	for placed, p := range state.Placements() {
+		listed := p.Home
+		if p.Incoming.Shard == shard {
+			listed = p.Incoming
+		}
+		for r, label := range labels.In(placed) {
+			if (listed.Shard == shard || listed.Shard.IsZero()) && label.Epoch.Before(listed.Epoch) {
+				stale.AddRange(r)
+			}
+		}
+	}
+	return stale
 }
 
 // setShard limits the loss to the slots in which a node's shard may have keys that clients get.
@@ -163,6 +184,8 @@ func (c *Cluster) recordRestart(before, d *driver) {
 	switch {
 	case before == nil || before.node == nil || d.node == nil || c.Config.Unchecked:
 	case c.allowed.rolledBack[d.index] != "":
+		// A copy of a directory may reuse the numbers of the boots whose records it lacks.
+		c.allowed.intactSince[d.index] = before.node.Boot() + 1
 		d.recordLoss(c.allowed.rolledBack[d.index])
 		c.allowed.rolledBack[d.index] = ""
 	case !keepsData(before.data.policy) || !keepsData(d.data.policy):
@@ -178,7 +201,7 @@ func (c *Cluster) recordRestart(before, d *driver) {
 // lost only unsynced records.
 func (d *driver) recordLoss(cause string) {
 	allowed := &d.cluster.allowed
-	allowed.intactSince[d.index] = d.node.Boot()
+	allowed.intactSince[d.index] = max(allowed.intactSince[d.index], d.node.Boot())
 	if allowed.cause[d.index] == "" {
 		allowed.cause[d.index] = cause
 	}
@@ -311,6 +334,11 @@ func (d *driver) trackLosses() {
 	c, repl := d.cluster, d.node.Replication()
 	if d.data.policy != FsyncAlways {
 		d.losses.relied = d.data.asked
+		// A failed log keeps its records in memory. The node counts on them if it is the only
+		// in-sync member, or once its node log says that they may be lost.
+		if d.data.failure != nil && repl != nil && (repl.PrimaryTerm() > 0 && !repl.NeedsAcks() || d.durable.memory.DataLog().Cut) {
+			d.losses.relied = max(d.data.asked, d.node.DataLog().Last())
+		}
 	}
 	if d.settings.ReplicationAck != settings.AckInSync {
 		c.allowed.async, d.losses.asyncUntil = true, len(d.ledger.bytes)

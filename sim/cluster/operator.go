@@ -401,6 +401,9 @@ func (c *Cluster) isFutile(o *operatorCommand, tried bool) bool {
 	if o.attempts > 3 && c.partlyHealed && slices.Contains(c.expect().stuck, true) && !slices.Contains(o.args, "FORGET") {
 		return true // it may need a shard that waits for a member that will not return
 	}
+	if c.partlyHealed && len(o.args) > 2 && o.args[1] == "SETSLOT" && c.lacksAnEnd(o.args[2]) {
+		return true
+	}
 	if tried && !c.hasQuorum(c.expect()) {
 		return true // nothing can commit any more
 	}
@@ -411,6 +414,20 @@ func (c *Cluster) isFutile(o *operatorCommand, tried bool) bool {
 		i := c.indexOf(strings.TrimLeft(arg, "@#"))
 		return i >= 0 && (c.gone(i) || c.logFailed(i))
 	})
+}
+
+// lacksAnEnd reports whether the slot with the given number is open, and its source or its target
+// is down for good. A command on it may then wait until its timeout.
+func (c *Cluster) lacksAnEnd(number string) bool {
+	e := c.expect()
+	slot, err := strconv.Atoi(number)
+	if err != nil || e.state == nil {
+		return false
+	}
+	open, isOpen := e.state.OpenSlotOf(slots.Slot(slot))
+	source, _ := e.state.Shard(open.Source)
+	target, _ := e.state.Shard(open.Target)
+	return isOpen && !(c.canServe(e, source) && c.canServe(e, target))
 }
 
 // onCommandSent records the node that a command may remove from the cluster.

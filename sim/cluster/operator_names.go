@@ -13,7 +13,7 @@ import (
 func isNodeName(name string) bool {
 	kind, number := cutNumber(name)
 	return name == "leader" || name == "observer" || (kind == "owner" || kind == "other") && number < slots.Count ||
-		slices.Contains([]string{"node", "primary", "replica", "partner"}, kind)
+		slices.Contains([]string{"node", "primary", "replica", "successor", "partner"}, kind)
 }
 
 // indexOf returns the index of the node that a name stands for now, or -1 if there is none:
@@ -23,6 +23,7 @@ func isNodeName(name string) bool {
 //	other-866   the primary to which slot 866 is migrating key by key, or else of the next shard
 //	primary-3   the primary of node-3's shard
 //	replica-3   node-3 if it is a replica, or else its first replica
+//	successor-3 replica-3, unless its TAKEOVER would leave the primary serving beside it
 //	partner-3   the primary of a shard with which node-3's shard is migrating slots
 //	leader      the raft leader
 //	observer    the first member that takes no part in raft
@@ -55,10 +56,19 @@ func (c *Cluster) indexOf(name string) int {
 		return slices.Index(c.ids, shard.Primary)
 	case kind == "partner":
 		return c.partnerOf(shard.ID)
-	case shard.Primary != c.ids[node]:
-		return node
+	case shard.Primary == c.ids[node]:
+		node = slices.IndexFunc(c.ids, func(id topology.NodeID) bool { return id != shard.Primary && slices.Contains(shard.Members, id) })
 	}
-	return slices.IndexFunc(c.ids, func(id topology.NodeID) bool { return id != shard.Primary && slices.Contains(shard.Members, id) })
+	if kind == "successor" && node >= 0 && c.servesWithout(&shard, c.ids[node]) {
+		return -1
+	}
+	return node
+}
+
+// servesWithout reports whether a shard's primary is running, and needs no lease from a replica.
+func (c *Cluster) servesWithout(shard *topology.Shard, replica topology.NodeID) bool {
+	d := c.driverOf(shard.Primary)
+	return d != nil && !slices.Contains(shard.InSync, replica) && (shard.Revision == 0 || listedBoot(shard, shard.Primary) == d.node.Boot())
 }
 
 // shardOf returns the shard and the index of the node with the given number. The index is -1 if

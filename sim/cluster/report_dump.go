@@ -33,6 +33,9 @@ func (c *Cluster) dumpNode(b *strings.Builder, index int) {
 		return
 	}
 	b.WriteString(d.node.String())
+	if repl := d.node.Replication(); repl != nil {
+		b.WriteString(repl.String())
+	}
 	if err := d.node.Check(); err != nil {
 		fmt.Fprintf(b, "invariant violated: %v\n", err)
 	}

@@ -147,6 +147,7 @@ func (c *Cluster) idle() bool {
 
 // converged reports whether the cluster is idle and meets the expectation.
 func (c *Cluster) converged() bool {
+	c.partlyHealed = c.partlyHealed || slices.ContainsFunc(c.nodes, c.needsTakeover)
 	if !c.idle() {
 		return false
 	}

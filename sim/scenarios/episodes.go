@@ -153,6 +153,7 @@ func (e *episode) remove() {
 func (e *episode) takeOver() {
 	node := 1 + e.source.IntN(len(e.config.Nodes))
 	primary, replica := fmt.Sprintf("primary-%d", node), fmt.Sprintf("replica-%d", node)
+	successor := fmt.Sprintf("successor-%d", node)
 	switch e.source.IntN(3) {
 	case 0:
 		e.inject(replica, sim.FaultPartition, 4*time.Second)
@@ -161,10 +162,10 @@ func (e *episode) takeOver() {
 	case 1:
 		e.inject(replica, sim.FaultCrash, 15*time.Second)
 		e.inject(primary, sim.FaultCrash, time.Second)
-		replica = primary
+		successor = primary
 	}
 	e.wait(3 * time.Second)
-	e.send(replica, "CLUSTER", "FAILOVER", "TAKEOVER")
+	e.send(successor, "CLUSTER", "FAILOVER", "TAKEOVER")
 }
 
 // restore puts an older copy of a node's directory back.
