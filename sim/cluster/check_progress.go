@@ -285,12 +285,12 @@ func (c *Cluster) checkRedirects(t *task) {
 		op.Args, len(chain), chain[len(chain)-1].Refusal))
 }
 
-// recordRefusedImports records the open slots of which the node is the target and that it is
-// closing. It sends their clients back to the source until the voters have decided.
+// recordRefusedImports records the open slots whose clients the node, as their target, sends back
+// to the source: it is closing the slot, or it is loading and refuses ASKING.
 func (m *monitor) recordRefusedImports() {
 	a, node := &m.migrations, m.d.node
 	for _, open := range node.State().OpenSlots() {
-		if target, _ := node.State().Shard(open.Target); target.Primary == node.ID() && !node.Imports(open.Slot) {
+		if target, _ := node.State().Shard(open.Target); target.Primary == node.ID() && (!node.Imports(open.Slot) || node.Loading()) {
 			if a.refusedAt == nil {
 				a.refusedAt = map[slots.Slot]time.Duration{}
 			}
