@@ -1,7 +1,9 @@
 package core
 
 import (
+	"cmp"
 	"net/netip"
+	"slices"
 
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/membership"
@@ -19,6 +21,11 @@ func (n *Node) initCluster(log Recovered) (err error) {
 		Announce: o.Announce, Gossip: o.Gossip, MaxDatagram: o.MaxDatagram, Consensus: o.Consensus, VoterReplacement: o.VoterReplacement,
 		SeedPeers: o.SeedPeers, Random: o.Random, Marks: o.Marks, News: o.News, Streams: o.Limits.Streams, StreamIdle: o.Limits.StreamIdle,
 		Points: o.Points, ClusterInit: o.ClusterInit, Consult: n.proposer.Consult, Databases: o.Databases,
+	}
+	if o.ClusterInit != nil && o.Placement != (topology.Policy{}) {
+		founding := *o.ClusterInit
+		founding.Settings = slices.Concat(founding.Settings, o.Placement.Settings())
+		options.ClusterInit = &founding
 	}
 	if o.Observer != nil {
 		options.Observer = o.Observer
@@ -59,6 +66,7 @@ func (h clusterHost) ServingChanged() {
 	h.node.updateServing()
 	h.node.updateGates() // a node that is fenced has stopped starting
 	h.node.store.OnServingChanged()
+	h.node.placement.OnHealthChanged()
 }
 
 // Release implements membership.Host.
@@ -99,7 +107,7 @@ func (h clusterHost) EndWay(request membership.SlotRequest, done membership.Outc
 
 // Objection implements membership.Host.
 func (h clusterHost) Objection(change topology.Command) error {
-	return h.node.proposer.Objection(change)
+	return cmp.Or(h.node.placement.Objection(change), h.node.proposer.Objection(change))
 }
 
 // ID returns the node's identity.

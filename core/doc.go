@@ -75,6 +75,7 @@
 //	info       INFO
 //	roles      what the node is for each slot
 //	propose    configuration changes that clients ask for
+//	placement  self-repair, and warnings about failure domains
 //	reshard    SETSLOT, MIGRATE and atomic migrations        migration.go
 //
 // cluster.go and view.go bind package membership, which maintains the configuration. server*.go

@@ -13,6 +13,7 @@ import (
 	"github.com/ember-cluster/ember/core/internal/export"
 	"github.com/ember-cluster/ember/core/internal/info"
 	"github.com/ember-cluster/ember/core/internal/ownership"
+	"github.com/ember-cluster/ember/core/internal/placement"
 	"github.com/ember-cluster/ember/core/internal/propose"
 	"github.com/ember-cluster/ember/core/internal/publish"
 	"github.com/ember-cluster/ember/core/internal/reshard"
@@ -94,6 +95,7 @@ type Node struct {
 	slots     roles.Roles
 	proposer  propose.Proposer
 	publisher publish.Publisher
+	placement placement.Manager
 
 	// Slot migration.
 
@@ -300,6 +302,7 @@ func (n *Node) advanceCluster() {
 	n.upgrade.Advance()
 	n.cluster.Advance()
 	n.reshard.Advance()
+	n.placement.Advance()
 	n.cluster.Watch(n.serving, n.store.WhyDown())
 	n.store.AnswerAcks()
 	n.releaseCommitted()
@@ -307,7 +310,7 @@ func (n *Node) advanceCluster() {
 
 // clusterDeadline returns when advanceCluster has something to do next.
 func (n *Node) clusterDeadline() time.Duration {
-	return min(n.cluster.NextDeadline(), n.reshard.NextDeadline(), n.upgrade.Deadline(), n.store.AcksDeadline())
+	return min(n.cluster.NextDeadline(), n.reshard.NextDeadline(), n.upgrade.Deadline(), n.placement.Deadline(), n.store.AcksDeadline())
 }
 
 // NextDeadline returns when the node needs a DeadlineReached event, or Never. It may be in the

@@ -39,6 +39,7 @@ type Options struct {
 	// Consensus tunes raft. The node sets Generation and MaxState itself.
 	Consensus consensus.Config
 	// VoterReplacement is how long a voter must have been failed before another node replaces it.
+	// Self-repair waits as long before it gives a failed replica's place to another node.
 	VoterReplacement time.Duration
 	// ExpiryInterval is the minimum time between two cycles of active expiry when few keys expire,
 	// so that one cycle handles several.
@@ -61,6 +62,9 @@ type Options struct {
 	Databases int
 	// SentinelPort is the local port of the connections that see the node as a Sentinel. Optional.
 	SentinelPort uint16
+	// Placement holds the counts of shards, replicas and voters that the node commits if it founds
+	// the cluster. A member of a cluster with other counts warns about the difference. Optional.
+	Placement Policy
 	// Limits bound what clients and peers can make the node hold.
 	Limits Limits
 	// Replication tunes replication. All members of a shard must use the same durations.
@@ -164,6 +168,9 @@ type Options struct {
 
 // Announce holds the addresses under which a node is known to others.
 type Announce = membership.Announce
+
+// Policy holds the counts that a cluster maintains by itself; see topology.Policy.
+type Policy = topology.Policy
 
 // ClusterInit says how a node begins a cluster; see membership.ClusterInit.
 type ClusterInit = membership.ClusterInit
@@ -285,6 +292,12 @@ func (o *Options) validate() error {
 	}
 	if o.VoterReplacement <= 0 {
 		return errors.New("core: VoterReplacement must be positive")
+	}
+	if err := o.Placement.Check(); err != nil {
+		return fmt.Errorf("core: Placement: %w", err)
+	}
+	if o.Databases > 0 && o.Placement.Shards > 1 {
+		return errors.New("core: standalone mode has one shard, so it takes no shard count (cluster-shards)")
 	}
 	if err := o.Consensus.Validate(); err != nil {
 		return err

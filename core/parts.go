@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/internal/export"
 	"github.com/ember-cluster/ember/core/internal/info"
 	"github.com/ember-cluster/ember/core/internal/ownership"
+	"github.com/ember-cluster/ember/core/internal/placement"
 	"github.com/ember-cluster/ember/core/internal/propose"
 	"github.com/ember-cluster/ember/core/internal/publish"
 	"github.com/ember-cluster/ember/core/internal/reshard"
@@ -57,9 +58,10 @@ func (n *Node) connectParts() {
 	})
 	n.info = info.New(e, info.Parts{
 		Clients: &n.clients, Batch: &n.batch, Blocking: &n.blocking, Scripts: &n.scripts,
-		Memory: &n.memory, Store: &n.store, Saves: &n.saves,
+		Memory: &n.memory, Store: &n.store, Saves: &n.saves, Placement: &n.placement,
 	}, info.Options{Process: o.Process, Port: o.Announce.ClientPort, Queued: o.Queued})
 	n.upgrade = ownership.NewUpgrade(e, n.store.ReadyForLabels)
+	n.placement = placement.New(e, &n.store, placement.Options{Flags: o.Placement, Delay: o.VoterReplacement})
 	n.blockedSlots = blockedSlots{at: &n.at, migration: n.migration, store: &n.store}
 	n.proposer = propose.New(e, &n.clients, &n.upgrade, &n.store, &n.scripts)
 }

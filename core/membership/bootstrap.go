@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"errors"
 	"net/netip"
 	"slices"
 	"strings"
@@ -27,6 +28,8 @@ type ClusterInit struct {
 	// SeedNames are the seed peers that are given by name. The node waits until the driver reports
 	// that they resolve.
 	SeedNames []string
+	// Settings are cluster-wide settings that the node commits together with the slots.
+	Settings []topology.Setting
 }
 
 // bootstrap is the progress of ClusterInit.
@@ -192,21 +195,41 @@ func (n *Node) takeAllSlots() {
 		if err == nil {
 			err = result.Err
 		}
+		if refusal, ok := errors.AsType[*topology.Refusal](err); ok && refusal.Reason == topology.StaleVersion {
+			return // the next attempt follows
+		}
 		if err != nil && b.pending {
 			n.bootstrap.reportObstacle(n.at, strings.TrimPrefix(err.Error(), "ERR "))
 		} else if result.Changed {
 			n.at.Log(step.LogEvent{Event: step.ClusterFounded})
 		}
 	}
+	if len(n.options.ClusterInit.Settings) > 0 && !n.state.Labeled() {
+		b.reportObstacle(n.at, "cluster-wide settings need this release's formats: is cluster-hold-upgrade set on a node?")
+		return
+	}
 	b.proposing = true
 	n.options.Consult(change, func(err error) {
 		if err == nil && n.mayTakeSlots() && n.state.Cluster == cluster {
-			if err = n.Propose(change, done); err == nil {
+			if err = n.Propose(n.options.ClusterInit.founding(n.state, change), done); err == nil {
 				return
 			}
 		}
 		done(topology.Result{}, err)
 	})
+}
+
+// founding returns the change that founds the cluster. It is guarded, so that a node that loses the
+// race for the slots does not overwrite the founder's settings.
+func (c *ClusterInit) founding(state *topology.State, all topology.AddSlots) topology.Command {
+	if len(c.Settings) == 0 {
+		return all
+	}
+	batch := state.Guard(all)
+	for _, set := range c.Settings {
+		batch.Commands = append(batch.Commands, topology.SetSetting(set))
+	}
+	return batch
 }
 
 func (b *bootstrap) reportObstacle(at *step.Current, obstacle string) {

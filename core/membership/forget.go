@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
@@ -73,7 +74,7 @@ func (n *Node) advanceRemovals() {
 
 // retryableRefusals are the refusals after which a removal is retried: the node is still a voter,
 // or the proposal was based on an outdated configuration.
-var retryableRefusals = []topology.Reason{topology.NodeVotes, topology.StaleVoters, topology.StaleEpoch, topology.UnknownShard, topology.NotMember}
+var retryableRefusals = []topology.Reason{topology.NodeVotes, topology.StaleVoters, topology.StaleEpoch, topology.UnknownShard, topology.NotMember, topology.StaleVersion}
 
 func (n *Node) advanceRemoval(r *removal) {
 	change, err := n.nextRemovalChange(r.node)
@@ -99,8 +100,9 @@ func (n *Node) advanceRemoval(r *removal) {
 	}
 }
 
-// nextRemovalChange returns the next change needed to remove a node: closing its imports, replacing
-// it as a voter, or forgetting it. The error says why the node cannot be removed.
+// nextRemovalChange returns the next change needed to remove a node: closing its imports, detaching
+// its replicas, replacing it as a voter, or forgetting it. The error says why the node cannot be
+// removed.
 func (n *Node) nextRemovalChange(node wire.NodeID) (topology.Command, error) {
 	shard, _ := n.state.ShardOf(node)
 	forget := topology.Forget{Node: node, Shard: shard.ID, Epoch: shard.Epoch}
@@ -111,6 +113,9 @@ func (n *Node) nextRemovalChange(node wire.NodeID) (topology.Command, error) {
 			return nil, refusal
 		}
 		return change, nil
+	}
+	if shard.Primary == node && len(shard.Members) > 1 && n.state.Labeled() && !n.state.HasCopies(shard.ID) {
+		return detachReplicas(n.state, &shard, n.options.Random), nil
 	}
 	voters := without(n.state.Voters(), node)
 	if len(voters) == len(n.state.Voters()) || n.gossip == nil {
@@ -154,6 +159,21 @@ func (v clusterView) abandonedImports(node wire.NodeID) topology.Command {
 	}
 	known, _ := v.state.Node(node)
 	return topology.CloseImports{Target: shard.ID, Epoch: shard.Epoch, Boot: known.Boot, Version: v.state.Version, Slots: imported}
+}
+
+// detachReplicas returns a change that makes a shard's replicas empty primaries, so that its
+// primary can be forgotten. redis-cli --cluster del-node needs that, because it may send FORGET to
+// other nodes before it gives the replicas another primary.
+func detachReplicas(state *topology.State, shard *topology.Shard, source *random.Stream) topology.Command {
+	batch := state.Guard()
+	for _, id := range shard.Members {
+		if id != shard.Primary && len(batch.Commands) < topology.MaxBatch {
+			detach := topology.Detach{Node: id, Epoch: shard.Epoch}
+			source.Fill(detach.NewShard[:])
+			batch.Commands = append(batch.Commands, detach)
+		}
+	}
+	return batch
 }
 
 func without(ids []wire.NodeID, id wire.NodeID) []wire.NodeID {

@@ -94,6 +94,11 @@ func (n *Node) fitness(id wire.NodeID) topology.Fitness {
 		}
 		return topology.Fit
 	}
+	if n.state.Policy().Members > 0 {
+		if _, replaced := n.state.Successor(id, n.Health); replaced {
+			return topology.Replaced
+		}
+	}
 	if n.gossip.HealthSince(id)+n.options.VoterReplacement <= n.at.Now {
 		return topology.Unfit
 	}

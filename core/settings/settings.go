@@ -73,6 +73,7 @@ type ReplicationSettings struct {
 	ReplicaMigration bool   // cluster-allow-replica-migration
 	MigrationBarrier int64  // cluster-migration-barrier
 	HoldUpgrade      bool   // cluster-hold-upgrade
+	Voter            bool   // cluster-voter
 }
 
 // TypeSettings are Redis's thresholds for compact encodings. Except for HyperLogLogSparse and

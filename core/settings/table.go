@@ -67,7 +67,8 @@ var table = []struct {
 	}, {
 		Name: "cluster-announce-hostname",
 		kind: checked("NAME", hostname, func(s *Settings) *string { return &s.AnnounceHostname }),
-		Help: `Host name at which clients reach this node.`,
+		Help: `Host name at which clients reach this node. The environment variable EMBER_CLUSTER_ANNOUNCE_HOSTNAME
+			gives the default.`,
 	}, {
 		Name: "cluster-announce-port", Default: "0",
 		kind: port(func(s *Settings) *int64 { return &s.AnnouncePort }),
@@ -91,7 +92,23 @@ var table = []struct {
 			they sent the command to.`,
 	}, {
 		Name: "availability-zone", kind: startOnly("NAME"),
-		Help: `Failure domain of this node, such as a rack or a cloud zone.`,
+		Help: `Failure domain of this node, such as a rack or a cloud zone. If empty, it is the node's host. The
+			environment variable EMBER_AVAILABILITY_ZONE gives the default.`,
+	}, {
+		Name: "cluster-shards", Default: "manual", Common: true, whyFixed: clusterWide, kind: startOnly("COUNT|auto|manual"),
+		Help: `Shards over which a new cluster spreads its slots by itself. auto makes as many as there are nodes
+			for. It needs cluster-replicas. CLUSTER PLACEMENT changes it later.`,
+	}, {
+		Name: "cluster-replicas", Default: "manual", Common: true, whyFixed: clusterWide, kind: startOnly("COUNT|manual"),
+		Help: `Replicas that a new cluster gives each shard by itself, and replaces when they are lost. CLUSTER
+			PLACEMENT changes it later.`,
+	}, {
+		Name: "cluster-voters", Default: "auto", whyFixed: clusterWide, kind: startOnly("1|3|5|7|auto"),
+		Help: `Raft voters of a new cluster; auto means up to five. CLUSTER PLACEMENT changes it later.`,
+	}, {
+		Name: "cluster-voter", Default: "yes",
+		kind: yesNo(func(s *Settings) *bool { return &s.Voter }),
+		Help: `Whether the cluster may choose this node as a raft voter.`,
 	}, {
 		Name: "cluster-node-timeout", Default: formatInt(DefaultNodeTimeout),
 		kind: between("MILLISECONDS", 60, 60*60*1000, func(s *Settings) *int64 { return &s.NodeTimeout }),
@@ -457,6 +474,8 @@ var table = []struct {
 		Help: `XTRIM and XADD with ~ remove entries in multiples of this number.`,
 	}}},
 }
+
+const clusterWide = "it belongs to the whole cluster. Use CLUSTER PLACEMENT"
 
 const leaseMustMatch = "a replaced primary could serve stale reads while the members of a shard have different values. " +
 	"Restart all of them with the new value"

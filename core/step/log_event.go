@@ -105,6 +105,11 @@ const (
 	FullSyncAbandoned
 	FullSyncLoading
 	FullSyncLoaded
+	// Events about placement and self-repair.
+	PlacementWarning
+	PlacementCleared
+	RepairCommitted
+	RepairRefused
 
 	logEventKinds
 )
@@ -151,6 +156,11 @@ var logMessages = [logEventKinds]struct {
 	ClusterFounded:   {LogNotice, "this node begins a cluster: it serves all slots, until others join and take some"},
 	ClusterInitWaits: {LogWarning, "this node cannot begin a cluster yet"},
 	AddressConflict:  {LogWarning, "this node serves no keys, because another cluster has a member at its address"},
+
+	PlacementWarning: {LogWarning, "the cluster's placement needs attention"},
+	PlacementCleared: {LogNotice, "the cluster's placement has no warnings left"},
+	RepairCommitted:  {LogNotice, "self-repair has changed the configuration"},
+	RepairRefused:    {LogWarning, "self-repair leaves a node as it is for now"},
 
 	UpgradeWaits:    {LogNotice, "the cluster keeps the formats of the earlier release"},
 	UpgradeComplete: {LogNotice, "the cluster now uses slot labels: earlier releases can no longer open this directory"},

@@ -33,12 +33,15 @@ func (s *State) applyOne(c Command) (*State, Result) {
 	return next, Result{Changed: true}
 }
 
-// applyBatch applies the commands in order. The batch's own result has no error and reports whether
-// any command changed the state.
+// applyBatch applies the commands in order. The batch's own result reports whether any command
+// changed the state. It has an error only if a command of a guarded batch is refused.
 func (s *State) applyBatch(batch Batch) (*State, Result) {
-	result := Result{Each: make([]Result, len(batch.Commands))}
+	before, result := s, Result{Each: make([]Result, len(batch.Commands))}
 	for i, c := range batch.Commands {
 		s, result.Each[i] = s.applyOne(c)
+		if err := result.Each[i].Err; err != nil && batch.Guarded() {
+			return before, Result{Err: err}
+		}
 		result.Changed = result.Changed || result.Each[i].Changed
 	}
 	return s, result

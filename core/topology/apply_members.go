@@ -116,6 +116,7 @@ func (c Forget) apply(s *State) (*State, *Refusal) {
 		return nil, refusal
 	}
 	next.nodes = slices.Delete(slices.Clone(s.nodes), i, i+1)
+	next.excluded = without(s.excluded, c.Node)
 	tombstones := slices.Clone(s.tombstones)
 	if len(tombstones) == MaxTombstones {
 		oldest := slices.MinFunc(tombstones, func(a, b Tombstone) int {

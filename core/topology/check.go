@@ -87,6 +87,10 @@ func (s *State) checkCluster() error {
 			return broken("voter %v is not a node", id)
 		}
 	}
+	unknown := func(id NodeID) bool { _, ok := s.nodeIndex(id); return !ok }
+	if !sortedUnique(s.excluded, NodeID.Compare) || slices.ContainsFunc(s.excluded, unknown) {
+		return broken("excluded nodes are not sorted, not unique or not members: %v", s.excluded)
+	}
 	if len(s.settings) > MaxSettings || !sortedUnique(s.settings, func(a, b Setting) int { return strings.Compare(a.Name, b.Name) }) {
 		return broken("settings are not sorted, not unique or too many")
 	}

@@ -18,11 +18,12 @@ import (
 //
 //	section: number (1 byte), format (1 byte), length (uvarint), that many bytes
 //
-// Sections appear in numerical order. All are required except migrations and revisions, which are
-// omitted when empty, and placements, which is present once labels are enabled. A reader rejects a
-// state with an unknown section or format, because a partial configuration is worse than an old
-// one. Numbers are uvarints unless a width is given. In an ascending list, a "gap" is a value minus
-// the lowest value it could have: 0 for the first, otherwise the previous value plus one.
+// Sections appear in numerical order. All are required except migrations, revisions and excluded,
+// which are omitted when empty, and placements, which is present once labels are enabled. A reader
+// rejects a state with an unknown section or format, because a partial configuration is worse than
+// an old one. Numbers are uvarints unless a width is given. In an ascending list, a "gap" is a
+// value minus the lowest value it could have: 0 for the first, otherwise the previous value plus
+// one.
 //
 //	nodes       count, then for each: ID (20), host, hostname, zone (length and bytes each),
 //	            client port (2), bus port (2), TLS port (2), boot
@@ -39,6 +40,7 @@ import (
 //	migrations  see appendMigrations
 //	revisions   see appendRevisions
 //	placements  see appendPlacements
+//	excluded    positions in the nodes section
 const stateFormat = 3
 
 // section is the number of a section in a state's encoding.
@@ -61,6 +63,8 @@ const (
 	sectionRevisions = sectionEnd + 1
 	// sectionPlacements is present once labels are enabled.
 	sectionPlacements = sectionEnd + 2
+	// sectionExcluded is present only if some node is excluded from voting.
+	sectionExcluded = sectionEnd + 3
 )
 
 // sectionFormat is the format of every section so far.
@@ -81,7 +85,7 @@ const (
 	minTombstoneBytes, maxTombstoneBytes = 20 + 1, 20 + 10
 
 	// MaxStateBytes is the maximum size of an encoded state.
-	MaxStateBytes = 1 + 16 + 8 + 8 + 8 + (int(sectionEnd)+3)*(2+5) + 2*3 +
+	MaxStateBytes = 1 + 16 + 8 + 8 + 8 + (int(sectionEnd)+4)*(2+5) + 3*3 + MaxNodes*2 +
 		MaxNodes*(maxNodeBytes+maxMemberBytes) + MaxShards*maxShardBytes + slots.Count*(2+2) +
 		slots.Count*maxOpenSlotBytes + 10 + MaxVoters*2 + MaxSettings*(1+MaxSettingName+2+MaxSettingValue) +
 		MaxJoins*maxJoinBytes + MaxTombstones*maxTombstoneBytes + 4*3 + maxMigrationsBytes + maxRevisionsBytes + maxPlacementsBytes
@@ -95,9 +99,9 @@ func (s *State) Append(dst []byte) []byte {
 	dst = wire.AppendUint64(dst, s.Version)
 	dst = wire.AppendUint64(dst, s.epoch)
 	var body []byte
-	for number := sectionNodes; number <= sectionPlacements; number++ {
+	for number := sectionNodes; number <= sectionExcluded; number++ {
 		if number == sectionMigrations && len(s.migrations) == 0 || number == sectionRevisions && !s.hasRevisions() ||
-			number == sectionPlacements && !s.labeled {
+			number == sectionPlacements && !s.labeled || number == sectionExcluded && len(s.excluded) == 0 {
 			continue
 		}
 		body = s.appendSection(body[:0], number)
@@ -134,6 +138,8 @@ func (s *State) appendSection(dst []byte, number section) []byte {
 		return s.appendRevisions(dst)
 	case sectionPlacements:
 		return s.appendPlacements(dst, slotmap.Map[Placement]{})
+	case sectionExcluded:
+		return appendPositions(dst, s.excluded, s.nodePosition)
 	}
 	return dst
 }
@@ -220,6 +226,9 @@ func Decode(data []byte) (*State, error) {
 	if d.follows(data, sectionPlacements) {
 		d.section(s, sectionPlacements)
 	}
+	if d.follows(data, sectionExcluded) {
+		d.section(s, sectionExcluded)
+	}
 	if err := d.Finish(); err != nil {
 		return nil, err
 	}
@@ -291,6 +300,8 @@ func (d *decoder) body(s *State, number section) {
 		d.revisions(s)
 	case sectionPlacements:
 		d.placements(s, slotmap.Map[Placement]{})
+	case sectionExcluded:
+		d.excluded(s)
 	}
 }
 

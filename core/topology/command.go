@@ -41,6 +41,8 @@ const (
 	KindEnableLabels
 	kindAddSlotsAsOf
 	kindAbandonSlots
+	kindExpectVersion
+	kindSetExcluded
 )
 
 // Command is one change to the configuration. Only this package implements it. Commands are values,

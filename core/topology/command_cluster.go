@@ -40,8 +40,8 @@ type CloseImports struct {
 	Slots   slots.Set
 }
 
-// SetSetting sets a cluster-wide setting. An empty value restores the default. Ember never
-// proposes it, but uses it to ask the members about an upgrade, because every release decodes it.
+// SetSetting sets a cluster-wide setting. An empty value restores the default. Ember also uses it
+// to ask the members about an upgrade, because every release decodes it.
 type SetSetting struct{ Name, Value string }
 
 // SetVoters sets the nodes that should be raft voters. Epoch is the VotersEpoch that the choice was

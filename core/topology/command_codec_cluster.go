@@ -23,6 +23,10 @@ func (d *decoder) clusterCommand(kind CommandKind) Command {
 			c.Voters = append(c.Voters, d.NodeID())
 		}
 		return c
+	case kindExpectVersion:
+		return ExpectVersion{Version: d.Uvarint()}
+	case kindSetExcluded:
+		return SetExcluded{Node: d.NodeID(), Excluded: d.Bool()}
 	case KindBumpEpoch:
 		return BumpEpoch{Shard: d.shardID(), Epoch: d.Uvarint()}
 	case KindSetEpoch:

@@ -6,7 +6,8 @@ import "github.com/ember-cluster/ember/core/slots"
 const MaxBatch = 32
 
 // Batch applies commands in order as one log entry, so that no other command comes between them.
-// Each has its own result, and a refusal does not stop the rest. A nested Batch is refused.
+// Each has its own result, and a refusal does not stop the rest, unless the first is
+// ExpectVersion. A nested Batch is refused.
 type Batch struct{ Commands []Command }
 
 // Join adds a node that was a single-node cluster, as the only member of its shard. The shard keeps

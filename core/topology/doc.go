@@ -37,7 +37,8 @@
 //
 // Meet decides which node joins which cluster. Whichever of Join and AbortJoin is applied first
 // under the attempt's token decides the outcome, and Grant decides which of its claimed slots the
-// new node gets. ChooseVoters selects the raft voters. All of these are pure functions.
+// new node gets. ChooseVoters selects the raft voters. All of these are pure functions. Policy
+// holds the counts of shards, replicas and voters that the cluster maintains by itself.
 //
 // The formats follow the command pages CLUSTER NODES, CLUSTER SLOTS, CLUSTER SHARDS and CLUSTER
 // INFO of Redis 7.2.

@@ -2,6 +2,8 @@ package topology
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -102,7 +104,14 @@ func TestChosenVoters(t *testing.T) {
 			return ChooseVoters(s, func(id NodeID) Fitness { return fitness[id] })
 		}
 		chosen := choose(s)
-		if count := len(chosen); count != VoterCount(len(s.Nodes())) || count%2 == 0 || count > ManyVoters || count+2 <= min(len(s.Nodes()), ManyVoters) {
+		want, inDomain := VoterCount(len(s.Nodes())), map[Domain]int{}
+		for _, n := range s.Nodes() {
+			inDomain[n.Domain()]++
+		}
+		if sizes := slices.Sorted(maps.Values(inDomain)); len(sizes) == 3 && sizes[1] == 1 {
+			want = 3 // of five, the largest domain would have a majority
+		}
+		if count := len(chosen); count != want || count%2 == 0 {
 			t.Fatalf("%d voters of %d nodes", count, len(s.Nodes()))
 		}
 		next, result := s.Apply(SetVoters{Voters: chosen})

@@ -62,6 +62,16 @@ func (s *State) Placement(slot slots.Slot) Placement { return s.currentPlacement
 // Placements yields the placements of all slots, in ascending order.
 func (s *State) Placements() iter.Seq2[slots.Range, Placement] { return s.currentPlacements().All() }
 
+// HasCopies reports whether a shard is the home or the migration target of any slot.
+func (s *State) HasCopies(id ShardID) bool {
+	for _, p := range s.Placements() {
+		if p.Home.Shard == id || p.Incoming.Shard == id {
+			return true
+		}
+	}
+	return false
+}
+
 func (s *State) currentPlacements() slotmap.Map[Placement] {
 	if s.labeled {
 		return s.placements

@@ -49,6 +49,9 @@ type State struct {
 	voters []NodeID
 	// votersEpoch counts the changes to voters. It never decreases.
 	votersEpoch uint64
+	// excluded are the nodes that have asked not to vote. Invariant: sorted, unique, all in nodes;
+	// empty without labels.
+	excluded []NodeID
 	// settings are the cluster-wide settings. Invariant: sorted by name, unique, at most
 	// MaxSettings, no empty value.
 	settings []Setting

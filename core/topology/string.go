@@ -48,6 +48,9 @@ func (s *State) writeCluster(b *strings.Builder) {
 	if s.votersEpoch > 0 {
 		fmt.Fprintf(b, "voters %s epoch %d\n", joinNodes(s.voters), s.votersEpoch)
 	}
+	if len(s.excluded) > 0 {
+		fmt.Fprintf(b, "excluded from voting %s\n", joinNodes(s.excluded))
+	}
 	for _, set := range s.settings {
 		fmt.Fprintf(b, "setting %s %q\n", set.Name, set.Value)
 	}

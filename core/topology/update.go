@@ -23,6 +23,7 @@ import (
 //	       the revisions section for the changed shards, if any shard has a revision or
 //	       placements follow
 //	       the changed placements, if labels are enabled
+//	       the section of the excluded nodes, if there are any
 //
 // Numbers are uvarints unless a width is given. Shard members are derived from the nodes.
 const (
@@ -112,6 +113,9 @@ func (s *State) appendDelta(dst []byte, base *State) []byte {
 	}
 	if s.labeled {
 		dst = s.appendPlacements(dst, base.placements)
+	}
+	if len(s.excluded) > 0 {
+		dst = s.appendSection(dst, sectionExcluded)
 	}
 	return dst
 }

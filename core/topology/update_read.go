@@ -57,6 +57,9 @@ func (d *decoder) delta(base *State) (*State, error) {
 	if d.Len() > 0 {
 		d.placements(s, base.placements)
 	}
+	if d.Len() > 0 {
+		d.excluded(s)
+	}
 	if err := d.Finish(); err != nil {
 		return nil, err
 	}

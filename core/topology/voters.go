@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// ManyVoters is the number of voters in a cluster with at least that many nodes.
+// ManyVoters is the default number of voters in a cluster with at least that many nodes.
 const ManyVoters = 5
 
 // Fitness is how suitable a node is as a voter.
@@ -18,40 +18,35 @@ const (
 	Doubtful
 	// Unfit: the node has not responded for so long that it should be replaced.
 	Unfit
+	// Replaced: the node has a Successor. It does not count as a node of the cluster.
+	Replaced
 )
 
-// VoterCount returns the number of voters for a cluster size: the largest odd number that fits, up
-// to ManyVoters. An even number would need a larger quorum without tolerating more failures.
-func VoterCount(nodes int) int {
-	if nodes >= ManyVoters {
-		return ManyVoters
-	}
-	return max(1, nodes-(nodes+1)%2)
-}
+// VoterCount returns the usual number of voters for a cluster size: the largest odd number that
+// fits, up to ManyVoters. An even number would need a larger quorum without tolerating more
+// failures.
+func VoterCount(nodes int) int { return min(oddFloor(nodes), ManyVoters) }
 
-// ChooseVoters returns the VoterCount nodes that should vote, sorted by ID. It prefers fit nodes,
-// then an even spread over zones, then current voters. The result depends only on s and fitness.
+func oddFloor(nodes int) int { return max(1, nodes-(nodes+1)%2) }
+
+// ChooseVoters returns the nodes that should vote, sorted by ID. It prefers fit nodes, then an even
+// spread over failure domains and over the hosts in each, then current voters. The result depends
+// only on s and fitness.
 func ChooseVoters(s *State, fitness func(NodeID) Fitness) []NodeID {
-	candidates := make([]candidate, len(s.nodes))
-	for i := range s.nodes {
-		node := &s.nodes[i]
-		candidates[i] = candidate{id: node.ID, zone: node.Zone, votes: contains(s.voters, node.ID)}
-		switch fit := fitness(node.ID); {
-		case fit == Fit || fit == Doubtful && candidates[i].votes:
-		case fit == Doubtful:
-			candidates[i].rank = 1
-		default:
-			candidates[i].rank = 2
-		}
-	}
-	inZone := map[string]int{}
+	candidates := s.candidates(fitness)
+	count := countVoters(s.Policy(), candidates)
+	inDomain, onHost := map[Domain]int{}, map[Domain]int{}
 	var chosen []NodeID
-	for range VoterCount(len(s.nodes)) {
+	for range count {
 		best := slices.MinFunc(candidates, func(a, b candidate) int {
-			return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(inZone[a.zone], inZone[b.zone]),
-				compareVotes(a.votes, b.votes), a.id.Compare(b.id))
+			return cmp.Or(
+				cmp.Compare(a.rank, b.rank), cmp.Compare(inDomain[a.domain], inDomain[b.domain]), cmp.Compare(onHost[a.host], onHost[b.host]),
+				// A sole voter should be a primary, which then keeps serving if its replica fails.
+				trueFirst(count == 1 && a.serves, count == 1 && b.serves),
+				trueFirst(a.votes, b.votes), a.id.Compare(b.id))
 		})
-		inZone[best.zone]++
+		inDomain[best.domain]++
+		onHost[best.host]++
 		chosen = append(chosen, best.id)
 		candidates = slices.DeleteFunc(candidates, func(c candidate) bool { return c.id == best.id })
 	}
@@ -60,14 +55,63 @@ func ChooseVoters(s *State, fitness func(NodeID) Fitness) []NodeID {
 }
 
 type candidate struct {
-	id    NodeID
-	zone  string
-	rank  int
-	votes bool
+	id NodeID
+	// host includes the zone, because nodes on one host may claim different zones.
+	domain, host Domain
+	rank         int
+	// serves is set for the primary of a shard with slots.
+	votes, serves bool
 }
 
-// compareVotes sorts voters first.
-func compareVotes(a, b bool) int {
+// candidates returns the nodes that may vote. Excluded and replaced nodes are among them only if no
+// other node is fit, because the cluster needs a voter.
+func (s *State) candidates(fitness func(NodeID) Fitness) []candidate {
+	var all, eligible []candidate
+	for i := range s.nodes {
+		node := &s.nodes[i]
+		shard, _ := s.shardIndex(node.Shard)
+		c := candidate{
+			id: node.ID, domain: node.Domain(), host: Domain{node.Zone, node.Host},
+			votes: contains(s.voters, node.ID), serves: s.shards[shard].Primary == node.ID && s.owned[shard] > 0,
+		}
+		fit := fitness(node.ID)
+		switch {
+		case fit == Fit || fit == Doubtful && c.votes:
+		case fit == Doubtful:
+			c.rank = 1
+		default:
+			c.rank = 2
+		}
+		if all = append(all, c); fit != Replaced && !s.Excluded(node.ID) {
+			eligible = append(eligible, c)
+		}
+	}
+	if slices.ContainsFunc(eligible, func(c candidate) bool { return c.rank == 0 }) {
+		return eligible
+	}
+	return all
+}
+
+// countVoters returns the number of voters. The default is VoterCount, except that three voters are
+// better than five if only three can be placed so that they survive the loss of any domain.
+func countVoters(policy Policy, candidates []candidate) int {
+	if policy.Voters > 0 {
+		return min(policy.Voters, oddFloor(len(candidates)))
+	}
+	inDomain, placeable := map[Domain]int{}, 0
+	for _, c := range candidates {
+		if inDomain[c.domain]++; inDomain[c.domain] <= ManyVoters/2 {
+			placeable++
+		}
+	}
+	if len(inDomain) >= 3 && placeable < ManyVoters {
+		return 3
+	}
+	return VoterCount(len(candidates))
+}
+
+// trueFirst sorts true before false.
+func trueFirst(a, b bool) int {
 	switch {
 	case a == b:
 		return 0

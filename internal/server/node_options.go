@@ -21,6 +21,7 @@ func (s *Server) nodeOptions(clientPort, busPort uint16) core.Options {
 	options.Announce = c.Announce(clientPort, busPort)
 	options.SeedPeers, options.ClusterInit = c.SeedPeers.Addresses(), clusterInit(c)
 	options.Databases, options.SentinelPort = c.Databases(), uint16(c.SentinelPort)
+	options.Placement = c.Placement()
 	options.Settings = &s.settings
 	if c.Names.Any() {
 		options.Names = &c.Names

@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/internal/eviction"
+	"github.com/ember-cluster/ember/core/internal/placement"
 	"github.com/ember-cluster/ember/core/internal/save"
 	"github.com/ember-cluster/ember/core/internal/scripting"
 	"github.com/ember-cluster/ember/core/internal/store"
@@ -42,13 +43,14 @@ type Process struct {
 
 // Parts are the components on which a Reporter reports.
 type Parts struct {
-	Clients  *clients.Table
-	Batch    *batch.Batch
-	Blocking *blocking.Table
-	Scripts  *scripting.Runner
-	Memory   *eviction.Limiter
-	Store    *store.Store
-	Saves    *save.Saver
+	Clients   *clients.Table
+	Batch     *batch.Batch
+	Blocking  *blocking.Table
+	Scripts   *scripting.Runner
+	Memory    *eviction.Limiter
+	Store     *store.Store
+	Saves     *save.Saver
+	Placement *placement.Manager
 }
 
 // Options are what a Reporter must know of core.Options.

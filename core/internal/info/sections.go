@@ -67,8 +67,8 @@ func (r *Reporter) infoServer() []command.Field {
 // lruClockMask has the bits of Redis's LRU clock, which counts seconds.
 const lruClockMask = 1<<24 - 1
 
-// infoCluster shows the configuration's version, its voters, and the slots that need an operator
-// after `recover`.
+// infoCluster shows the configuration's version, its voters, the slots that need an operator after
+// `recover`, and the state of placement.
 func (r *Reporter) infoCluster() []command.Field {
 	var votes, labeled uint64
 	if r.cluster.State().Labeled() {
@@ -81,7 +81,7 @@ func (r *Reporter) infoCluster() []command.Field {
 	if r.cluster.State().Databases() > 0 {
 		enabled = "0"
 	}
-	return []command.Field{
+	return append([]command.Field{
 		{Name: "cluster_enabled", Value: enabled},
 		number("cluster_config_generation", r.cluster.State().Generation),
 		number("cluster_config_version", r.cluster.State().Version),
@@ -91,7 +91,7 @@ func (r *Reporter) infoCluster() []command.Field {
 		{Name: "cluster_orphaned_slots", Value: r.parts.Store.Orphans().String()},
 		number("cluster_orphaned_keys", uint64(r.parts.Store.OrphanedKeys())),
 		{Name: "cluster_missing_slots", Value: r.parts.Store.Missing().String()},
-	}
+	}, r.parts.Placement.Info()...)
 }
 
 // countVoters returns the effective number of voters. A chosen voter counts only once raft has

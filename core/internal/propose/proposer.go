@@ -1,6 +1,7 @@
 package propose
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -158,10 +159,32 @@ func (p *Proposer) Consult(change topology.Command, done func(error)) {
 // ProposeUnless proposes a change if err is nil. It passes any error to done.
 func (p *Proposer) ProposeUnless(err error, change topology.Command, finish func(topology.Result, error)) {
 	if err == nil {
-		err = p.cluster.Propose(change, finish)
+		err = p.cluster.Propose(change, p.retryingReplicate(change, finish))
 	}
 	if err != nil {
 		finish(topology.Result{}, err)
+	}
+}
+
+// retryingReplicate wraps finish so that CLUSTER REPLICATE is proposed again if only an epoch has
+// changed. The client named a primary, not an epoch, and a primary takes a new epoch when it gets
+// its first replica, so concurrent commands for one primary would otherwise fail.
+func (p *Proposer) retryingReplicate(change topology.Command, finish func(topology.Result, error)) func(topology.Result, error) {
+	add, ok := change.(topology.AddMember)
+	if !ok {
+		return finish
+	}
+	named, _ := p.cluster.State().Shard(add.Shard)
+	return func(result topology.Result, err error) {
+		target, _ := p.cluster.State().Shard(add.Shard)
+		own, _ := p.cluster.State().ShardOf(add.Node)
+		again := topology.AddMember{Shard: add.Shard, Epoch: target.Epoch, Node: add.Node, NodeEpoch: own.Epoch}
+		refusal, refused := errors.AsType[*topology.Refusal](result.Err)
+		if refused && refusal.Reason == topology.StaleEpoch && again != add && target.Primary == named.Primary {
+			p.ProposeUnless(nil, again, finish)
+		} else {
+			finish(result, err)
+		}
 	}
 }
 

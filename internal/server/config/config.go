@@ -51,6 +51,9 @@ type warning struct{ directive, text string }
 // prints the help to out if a flag asks for it. Its errors are one line long.
 func Parse(args []string, out io.Writer) (*Config, error) {
 	c := newConfig()
+	if err := c.applyEnvironment(); err != nil {
+		return nil, err
+	}
 	if len(args) > 0 && !isFlag(args[0]) {
 		path := args[0]
 		err := c.readFile(path, 0)
@@ -125,6 +128,9 @@ func (c *Config) set(d *settings.Definition, value string) error {
 func (c *Config) complete() error {
 	if err := c.Replication().Check(); err != nil {
 		return err
+	}
+	if err := c.Placement().Check(); err != nil {
+		return fmt.Errorf("cluster-shards: %w", err)
 	}
 	if !c.Settings.AppendOnly && c.ConfigFile != "" && !c.given["save"] {
 		c.Settings.Save = settings.UsualSavePoints // Redis would take snapshots with this file

@@ -20,13 +20,16 @@ type Flags struct {
 	AccessFile      string     `setting:"aclfile"`
 	Dir             string     `setting:"dir"`
 
-	ClusterPort      PortNumber `setting:"cluster-port"`
-	ClusterInit      toggle     `setting:"cluster-init"`
-	SeedPeers        seedPeers  `setting:"seed-peers"`
-	AvailabilityZone zoneName   `setting:"availability-zone"`
-	Lease            count      `setting:"lease"`
-	Grace            count      `setting:"grace"`
-	ClockDrift       ppm        `setting:"clock-drift-bound"`
+	ClusterPort      PortNumber   `setting:"cluster-port"`
+	ClusterInit      toggle       `setting:"cluster-init"`
+	SeedPeers        seedPeers    `setting:"seed-peers"`
+	AvailabilityZone zoneName     `setting:"availability-zone"`
+	Shards           shardCount   `setting:"cluster-shards"`
+	Replicas         replicaCount `setting:"cluster-replicas"`
+	Voters           voterCount   `setting:"cluster-voters"`
+	Lease            count        `setting:"lease"`
+	Grace            count        `setting:"grace"`
+	ClockDrift       ppm          `setting:"clock-drift-bound"`
 
 	Standalone   toggle     `setting:"standalone"`
 	SentinelPort PortNumber `setting:"sentinel-port"`

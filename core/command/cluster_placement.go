@@ -1,0 +1,66 @@
+package command
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+var clusterPlacementSpecs = []*Spec{{
+	Name: "cluster|placement", Arity: -2, Flags: Admin | Stale | NoAsyncLoading,
+	Group: "cluster", Since: "7.2.0", Summary: "Shows or sets the counts of shards, replicas and voters that the cluster maintains.",
+	Complexity: "O(1)",
+	Arguments: []Argument{
+		{Name: "shards", Type: StringArgument, Token: "SHARDS", Optional: true},
+		{Name: "replicas", Type: StringArgument, Token: "REPLICAS", Optional: true},
+		{Name: "voters", Type: StringArgument, Token: "VOTERS", Optional: true},
+	},
+	Run: clusterPlacement,
+}}
+
+const (
+	errPlacementUpgrading  Error = "ERR The placement cannot be changed until the cluster's upgrade is complete"
+	errPlacementStandalone Error = "ERR Standalone mode has one shard"
+)
+
+// settingPrefix turns a word of CLUSTER PLACEMENT into the name of a cluster-wide setting.
+const settingPrefix = "cluster-"
+
+func clusterPlacement(c *Context) {
+	state := c.Server.View().State
+	policy := state.Policy()
+	current := policy.Settings()
+	if len(c.Args) == 2 {
+		c.Reply.Map(len(current))
+		for _, set := range current {
+			c.Reply.BulkString(strings.TrimPrefix(set.Name, settingPrefix))
+			c.Reply.BulkString(set.Value)
+		}
+		return
+	}
+	// Only the named counts are proposed, so that a concurrent change of another one is kept.
+	var batch topology.Batch
+	for pair := range slices.Chunk(c.Args[2:], 2) {
+		i := slices.IndexFunc(current, func(set topology.Setting) bool { return isWord(pair[0], strings.TrimPrefix(set.Name, settingPrefix)) })
+		if i < 0 || len(pair) < 2 || len(batch.Commands) == len(current) {
+			c.fail(errSyntax)
+			return
+		}
+		if err := policy.Set(current[i].Name, string(pair[1])); err != nil {
+			c.fail(Error("ERR " + strings.ToUpper(string(pair[0])) + ": " + err.Error()))
+			return
+		}
+		batch.Commands = append(batch.Commands, topology.SetSetting(policy.Settings()[i]))
+	}
+	switch err := policy.Check(); {
+	case err != nil:
+		c.fail(Error("ERR " + err.Error()))
+	case state.Databases() > 0 && policy.Shards > 1:
+		c.fail(errPlacementStandalone)
+	case !state.Labeled():
+		c.fail(errPlacementUpgrading)
+	default:
+		c.Propose(batch)
+	}
+}

@@ -1,0 +1,66 @@
+package placement
+
+import (
+	"slices"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+// The objections to a change of the planner.
+const (
+	errDiskFailed  command.Error = "ERR the node's disk has failed, or it is being reset"
+	errStarting    command.Error = "ERR the node has not loaded its data yet"
+	errHasKeys     command.Error = "ERR the node has keys that the configuration does not list"
+	errNotServing  command.Error = "ERR the shard's primary does not serve"
+	errBelowMin    command.Error = "ERR min-in-sync or min-replicas-to-write needs the replica"
+	errNeedsRepair command.Error = "ERR the node has orphaned or missing slots"
+)
+
+// Objection returns why this node objects to a change of the planner, or nil. A guarded batch
+// without a change asks only whether the node's disk works.
+func (m *Manager) Objection(change topology.Command) error {
+	batch, _ := change.(topology.Batch)
+	if !batch.Guarded() {
+		return nil
+	}
+	failed := m.store.Status.LogFailed || m.cluster.MayReset() != nil
+	var leaver topology.NodeID
+	switch c := batch.Commands[len(batch.Commands)-1].(type) {
+	case topology.AddMember:
+		leaver, failed = c.Node, failed && c.Node == m.cluster.ID()
+	case topology.Detach:
+		leaver, failed = c.Node, false
+	case topology.Forget:
+		leaver, failed = c.Node, false
+	case topology.BeginMigration:
+		if !m.store.Orphans().Empty() || !m.store.Missing().Empty() {
+			return errNeedsRepair
+		}
+	}
+	if failed {
+		return errDiskFailed
+	}
+	return m.objectionTo(leaver)
+}
+
+// objectionTo checks that no data depend on a node that is to leave its shard, if any.
+func (m *Manager) objectionTo(leaver topology.NodeID) error {
+	state, status := m.cluster.State(), &m.store.Status
+	own, _ := state.ShardOf(m.cluster.ID())
+	switch {
+	case status.Loading:
+		return errStarting
+	case !state.HasCopies(own.ID):
+		if !m.space.Occupied().Empty() {
+			return errHasKeys
+		}
+	case own.Primary != m.cluster.ID() || !slices.Contains(own.Members, leaver):
+	// A primary that has restarted may be waiting for that very node's log.
+	case status.LacksKeys() || status.LeaseLost || !m.cluster.BootRegistered():
+		return errNotServing
+	case slices.Contains(own.InSync, leaver) && int64(len(own.InSync)) <= max(m.settings.MinInSync, m.settings.MinReplicas+1):
+		return errBelowMin
+	}
+	return nil
+}

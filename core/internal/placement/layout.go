@@ -1,0 +1,190 @@
+package placement
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+// Condition is what the planner knows about a node besides the configuration.
+type Condition struct {
+	Health topology.Health
+	// Lost is set if the node has not been alive for so long that another should take its place.
+	Lost bool
+	// Pinned is set if the node has objected to a change, and must stay as it is for now.
+	Pinned bool
+}
+
+// layout is the configuration and the nodes' conditions, arranged for planning.
+type layout struct {
+	state  *topology.State
+	policy topology.Policy
+	// nodes and shards are sorted by ID.
+	nodes  []*node
+	shards []*shard
+	// active and forming are the shards to keep. forming has the most complete first.
+	active, forming []*shard
+	// spares are the spares that are up and not pinned.
+	spares []*node
+	// sparesIn and primariesIn count the spares, and the primaries of the shards to keep.
+	sparesIn, primariesIn map[topology.Domain]int
+	// domains is the number of domains in which a node is up.
+	domains int
+}
+
+type node struct {
+	*topology.Node
+	domain topology.Domain
+	shard  *shard
+	// A node that is neither up nor lost may be restarting. It keeps its place.
+	up, lost, pinned bool
+	// synced is set if the node is up and in sync.
+	synced bool
+	// successor has taken the place of this node, and this node that of predecessor. Either may be
+	// nil.
+	successor, predecessor *node
+}
+
+type shard struct {
+	*topology.Shard
+	primary *node
+	// members are those that are not lost.
+	members []*node
+	// slots is the number of slots whose home is this shard.
+	slots           int
+	active, forming bool
+}
+
+func newLayout(state *topology.State, conditions func(topology.NodeID) Condition) *layout {
+	l := &layout{state: state, policy: state.Policy(), sparesIn: map[topology.Domain]int{}, primariesIn: map[topology.Domain]int{}}
+	for i := range state.Shards() {
+		l.shards = append(l.shards, &shard{Shard: &state.Shards()[i]})
+	}
+	for r, p := range state.Placements() {
+		if home := l.shard(p.Home.Shard); home != nil {
+			home.active, home.slots = true, home.slots+r.Len()
+		}
+		if target := l.shard(p.Incoming.Shard); target != nil {
+			target.active = true
+		}
+	}
+	for i := range state.Nodes() {
+		n := &node{Node: &state.Nodes()[i]}
+		c := conditions(n.ID)
+		n.domain, n.shard, n.up, n.lost, n.pinned = n.Domain(), l.shard(n.Shard), c.Health == topology.Alive && !c.Lost, c.Lost, c.Pinned
+		n.synced = n.up && slices.Contains(n.shard.InSync, n.ID)
+		l.nodes = append(l.nodes, n)
+	}
+	health := func(id topology.NodeID) topology.Health { return conditions(id).Health }
+	live := map[topology.Domain]bool{}
+	for _, n := range l.nodes {
+		if n.up {
+			live[n.domain] = true
+		} else if id, replaced := state.Successor(n.ID, health); replaced {
+			n.lost, n.successor = true, l.node(id)
+			n.successor.predecessor = n
+		}
+		if n.ID == n.shard.Primary {
+			n.shard.primary = n
+		}
+		if !n.lost {
+			n.shard.members = append(n.shard.members, n)
+		}
+	}
+	l.domains = len(live)
+	l.classify()
+	return l
+}
+
+// classify finds the active and the forming shards, and the spares.
+func (l *layout) classify() {
+	for _, s := range l.shards {
+		switch {
+		case s.active:
+			l.active = append(l.active, s)
+		case len(s.Members) > 1 && !s.primary.lost:
+			l.forming = append(l.forming, s)
+		case len(s.Members) == 1 && s.primary.movable():
+			l.spares = append(l.spares, s.primary)
+			l.sparesIn[s.primary.domain]++
+		}
+	}
+	slices.SortStableFunc(l.forming, func(a, b *shard) int { return len(b.members) - len(a.members) })
+	l.forming = l.forming[:min(len(l.forming), max(l.policy.Shards-len(l.active), 0))]
+	if i := slices.IndexFunc(l.forming, l.short); i >= 0 {
+		l.forming = l.forming[:i+1] // two incomplete shards could each hold what the other needs
+	}
+	for _, s := range l.kept() {
+		s.forming = !s.active
+		l.primariesIn[s.primary.domain]++
+	}
+}
+
+// kept returns the shards that should have the policy's number of members.
+func (l *layout) kept() []*shard { return slices.Concat(l.active, l.forming) }
+
+// shard returns the shard with an ID, or nil.
+func (l *layout) shard(id topology.ShardID) *shard {
+	if i, ok := slices.BinarySearchFunc(l.shards, id, func(s *shard, id topology.ShardID) int { return s.ID.Compare(id) }); ok {
+		return l.shards[i]
+	}
+	return nil
+}
+
+// node returns a member of the cluster.
+func (l *layout) node(id topology.NodeID) *node {
+	i, _ := slices.BinarySearchFunc(l.nodes, id, func(n *node, id topology.NodeID) int { return n.ID.Compare(id) })
+	return l.nodes[i]
+}
+
+func (n *node) movable() bool { return n.up && !n.pinned }
+
+// String returns the address by which an operator knows the node.
+func (n *node) String() string {
+	host, port := cmp.Or(n.Hostname, n.Host), strconv.Itoa(int(cmp.Or(n.ClientPort, n.TLSPort)))
+	if strings.Contains(host, ":") {
+		host = "[" + host + "]"
+	}
+	return host + ":" + port
+}
+
+// copies returns the members that are up and in sync.
+func (s *shard) copies() []*node {
+	return slices.DeleteFunc(slices.Clone(s.members), func(n *node) bool { return !n.synced })
+}
+
+// stable reports whether the primary and all members that are not lost are up and in sync.
+func (s *shard) stable() bool { return s.primary.up && len(s.copies()) == len(s.members) }
+
+// spread returns the number of domains that the nodes are in.
+func spread(nodes []*node) (domains int) {
+	for i, n := range nodes {
+		if !covers(nodes[:i], n.domain) {
+			domains++
+		}
+	}
+	return domains
+}
+
+func covers(nodes []*node, domain topology.Domain) bool {
+	return slices.ContainsFunc(nodes, func(n *node) bool { return n.domain == domain })
+}
+
+// rank is 0 if the condition holds and 1 if not, so that sorting prefers the condition.
+func rank(preferred bool) int {
+	if preferred {
+		return 0
+	}
+	return 1
+}
+
+// best returns the first node with the lowest key, or nil if there is no node.
+func best(nodes []*node, key func(*node) []int) *node {
+	if len(nodes) == 0 {
+		return nil
+	}
+	return slices.MinFunc(nodes, func(a, b *node) int { return slices.Compare(key(a), key(b)) })
+}

@@ -1,0 +1,204 @@
+package placement
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/env"
+	"github.com/ember-cluster/ember/core/internal/store"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/membership"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+// Options are what a Manager must know of core.Options.
+type Options struct {
+	// Flags is the policy that the node was started with.
+	Flags topology.Policy
+	// Delay is how long a node must be down before it counts as lost.
+	Delay time.Duration
+}
+
+// Manager is one node's part in placement. Every node reports warnings, registers whether it may
+// vote, and answers the leader's questions. The raft leader also repairs the cluster (repair.go).
+type Manager struct {
+	// seen is the configuration at the last Advance, and healthChanged is set if a node's health
+	// has changed since.
+	seen          *topology.State
+	healthChanged bool
+	// downSince has the time at which each node that is not alive was first seen so.
+	downSince map[topology.NodeID]time.Duration
+	// logAt is when to compare the warnings with logged, or step.Never.
+	logAt  time.Duration
+	logged []string
+	// registerAt is the earliest time to propose SetExcluded, or step.Never while that is pending.
+	registerAt time.Duration
+	repair     repair
+
+	options  Options
+	at       *step.Current
+	settings *settings.Settings
+	space    *keyspace.Space
+	cluster  *membership.Node
+	store    *store.Store
+}
+
+const (
+	// logDelay is the time from a change until its warnings are logged, so that those of a short
+	// transition never are.
+	logDelay = 5 * time.Second
+	// retryInterval is the time between two attempts at a change that has failed or has to wait.
+	retryInterval = time.Second
+)
+
+// New returns a node's Manager.
+func New(e *env.Env, store *store.Store, options Options) Manager {
+	return Manager{logAt: step.Never, options: options, at: e.At, settings: e.Settings, space: e.Space, cluster: e.Cluster, store: store}
+}
+
+// OnHealthChanged is called when a member's health may have changed.
+func (m *Manager) OnHealthChanged() { m.healthChanged = true }
+
+// Deadline returns when Advance has something to do, or step.Never.
+func (m *Manager) Deadline() time.Duration {
+	if !m.cluster.BootDurable() {
+		return step.Never
+	}
+	return min(m.logAt, m.registerDeadline(), m.repairDeadline())
+}
+
+// Advance does the work that is due.
+func (m *Manager) Advance() {
+	if !m.cluster.BootDurable() {
+		return
+	}
+	if state := m.cluster.State(); state != m.seen || m.healthChanged {
+		m.seen, m.healthChanged = state, false
+		m.onChanged()
+	}
+	if m.logAt <= m.at.Now {
+		m.logWarnings()
+	}
+	if m.registerDeadline() <= m.at.Now {
+		m.register()
+	}
+	m.advanceRepair()
+}
+
+func (m *Manager) onChanged() {
+	m.repair.enabled = m.seen.Policy().Members > 0 && m.seen.Labeled()
+	if m.repair.enabled {
+		m.repair.planAt = m.at.Now
+	}
+	m.recordHealth()
+	if len(m.seen.Nodes()) > 1 || len(m.logged) > 0 || m.repair.enabled || m.options.Flags != (topology.Policy{}) {
+		m.logAt = min(m.logAt, m.at.Now+logDelay)
+	}
+}
+
+// recordHealth updates downSince, which only self-repair needs.
+func (m *Manager) recordHealth() {
+	before := m.downSince
+	if m.downSince = nil; !m.repair.enabled {
+		return
+	}
+	m.downSince = map[topology.NodeID]time.Duration{}
+	for _, id := range m.cluster.MemberIDs() {
+		if m.health(id) == topology.Alive {
+			continue
+		}
+		since, known := before[id]
+		if !known {
+			since = m.at.Now
+		}
+		m.downSince[id] = since
+	}
+}
+
+// health is the failure detector's view, except that a node with a failed disk is not alive.
+func (m *Manager) health(id topology.NodeID) topology.Health {
+	health := m.cluster.Health(id)
+	if health == topology.Alive && slices.Contains(m.repair.sick, id) {
+		return topology.Suspected
+	}
+	return health
+}
+
+func (m *Manager) condition(id topology.NodeID) Condition {
+	since, down := m.downSince[id]
+	c := Condition{Health: m.health(id), Pinned: m.at.Now < m.repair.pins[id].until}
+	c.Lost = down && c.Health != topology.Alive && since+m.options.Delay <= m.at.Now
+	return c
+}
+
+func (m *Manager) layout() *layout { return newLayout(m.cluster.State(), m.condition) }
+
+func (m *Manager) warnings(l *layout) []string {
+	all := l.warnings()
+	if len(l.active) > 0 { // until then the flags may still apply
+		all = append(all, flagWarnings(m.options.Flags, l.policy)...)
+	}
+	if !m.settings.Voter && !l.state.Labeled() {
+		all = append(all, "This node has cluster-voter no, which has no effect until the cluster's upgrade is complete.")
+	}
+	return all
+}
+
+// logWarnings logs the warnings that are new.
+func (m *Manager) logWarnings() {
+	warnings := m.warnings(m.layout())
+	for _, text := range warnings {
+		if !slices.Contains(m.logged, text) {
+			m.at.Log(step.LogEvent{Event: step.PlacementWarning, Details: []step.LogField{{Name: "warning", Value: text}}})
+		}
+	}
+	if len(warnings) == 0 && len(m.logged) > 0 {
+		m.at.Log(step.LogEvent{Event: step.PlacementCleared})
+	}
+	m.logAt, m.logged = step.Never, warnings
+}
+
+// Info returns the fields for INFO cluster.
+func (m *Manager) Info() (fields []command.Field) {
+	l := m.layout()
+	add := func(name, value string) {
+		fields = append(fields, command.Field{Name: "cluster_placement_" + name, Value: value})
+	}
+	for _, set := range l.policy.Settings() {
+		add(strings.TrimPrefix(set.Name, "cluster-"), set.Value)
+	}
+	var voters []string
+	for _, id := range l.state.Voters() {
+		voters = append(voters, id.String())
+	}
+	add("voter_ids", strings.Join(voters, ","))
+	warnings := m.warnings(l)
+	add("state", l.status())
+	add("warnings", strconv.Itoa(len(warnings)))
+	for i, text := range warnings {
+		add("warning_"+strconv.Itoa(i), text)
+	}
+	return fields
+}
+
+// registerDeadline returns when to tell the cluster about a change of cluster-voter.
+func (m *Manager) registerDeadline() time.Duration {
+	state := m.cluster.State()
+	if state.Excluded(m.cluster.ID()) != m.settings.Voter || !state.Labeled() || m.cluster.Joining() {
+		return step.Never
+	}
+	return m.registerAt
+}
+
+func (m *Manager) register() {
+	done := func(topology.Result, error) { m.registerAt = m.at.Now + retryInterval }
+	m.registerAt = step.Never
+	if err := m.cluster.ProposeOwn(topology.SetExcluded{Node: m.cluster.ID(), Excluded: !m.settings.Voter}, done); err != nil {
+		done(topology.Result{}, err)
+	}
+}

@@ -1,0 +1,142 @@
+package placement
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+// fill gives a replica to the shard that needs one most.
+func (l *layout) fill() *Change {
+	var needy []*shard
+	for _, s := range l.kept() {
+		if s.primary.up && (l.short(s) || spread(s.members) < min(l.policy.Members, l.domains)) {
+			needy = append(needy, s)
+		}
+	}
+	slices.SortStableFunc(needy, func(a, b *shard) int {
+		return cmp.Or(rank(a.active)-rank(b.active), len(a.members)-len(b.members), spread(a.members)-spread(b.members))
+	})
+	for _, s := range needy {
+		if change := l.fillShard(s); change != nil {
+			return change
+		}
+	}
+	return nil
+}
+
+func (l *layout) short(s *shard) bool { return len(s.members) < l.policy.Members }
+
+// fillShard gives a shard a replica, in a new domain if possible. It returns nil if there is none,
+// or if the best one cannot leave its own shard yet.
+func (l *layout) fillShard(s *shard) *Change {
+	urgent := s.active && l.short(s) // any copy now is better than the best one later
+	var free []*node
+	for _, n := range l.nodes {
+		if n.shard != s && l.available(n, s) && (!urgent || mayLeaveNow(n)) {
+			free = append(free, n)
+		}
+	}
+	n := best(free, func(n *node) []int {
+		return []int{
+			rank(!covers(s.members, n.domain)), rank(mayLeaveNow(n)),
+			rank(n.predecessor != nil && n.predecessor.shard == s), rank(n.predecessor == nil), rank(len(n.shard.Members) == 1),
+			rank(!slices.ContainsFunc(s.members, func(m *node) bool { return m.Host == n.Host })),
+			// Leave spares in as many domains as possible, and in those that have few primaries.
+			-l.sparesIn[n.domain], -l.primariesIn[n.domain],
+		}
+	})
+	if n == nil {
+		return nil
+	}
+	if covers(s.members, n.domain) {
+		if !urgent {
+			if change := l.exchange(s); change != nil {
+				return change
+			}
+		}
+		if !l.short(s) {
+			return nil
+		}
+	}
+	if !mayLeaveNow(n) {
+		return nil
+	}
+	return replicate(n, s)
+}
+
+// available reports whether a node could become a replica of another shard.
+func (l *layout) available(n *node, to *shard) bool {
+	switch from := n.shard; {
+	case !n.movable():
+		return false
+	case n == from.primary:
+		return !from.active && len(from.Members) == 1
+	case from.active, from.forming && !to.active:
+		return l.surplus(from.members, n)
+	}
+	return l.policy.Shards > 0 // otherwise idle shards are the operator's
+}
+
+// surplus reports whether members meet the policy as well without one of them.
+func (l *layout) surplus(members []*node, n *node) bool {
+	if len(members) <= l.policy.Members {
+		return false
+	}
+	rest := slices.DeleteFunc(slices.Clone(members), func(other *node) bool { return other == n })
+	return spread(rest) >= min(l.policy.Members, spread(members))
+}
+
+// mayLeaveNow reports whether the members on which a node's departure relies have the data.
+func mayLeaveNow(n *node) bool { return !n.shard.active || n.shard.stable() }
+
+// exchange handles a shard that needs a domain in which there is no spare. It gives a spare to
+// another shard that has a replica in such a domain. That replica is available once the spare is in
+// sync.
+func (l *layout) exchange(needy *shard) *Change {
+	for _, other := range l.active {
+		if other == needy || len(other.members) != l.policy.Members || !other.stable() {
+			continue
+		}
+		for _, replica := range other.members {
+			if replica == other.primary || replica.pinned || covers(needy.members, replica.domain) {
+				continue
+			}
+			for _, spare := range l.spares {
+				if spare != needy.primary && l.surplus(append(slices.Clone(other.members), spare), replica) {
+					return replicate(spare, other)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+func replicate(n *node, s *shard) *Change {
+	add := topology.AddMember{Shard: s.ID, Epoch: s.Epoch, Node: n.ID, NodeEpoch: n.shard.Epoch}
+	return change(add, n, fmt.Sprintf("%v becomes a replica of %v", n, s.primary), n.shard, s)
+}
+
+// release makes a spare of a replica that no shard needs. It prefers a domain with few spares.
+func (l *layout) release() *Change {
+	var unneeded []*node
+	for _, n := range l.nodes {
+		switch s := n.shard; {
+		case n == s.primary || n.pinned:
+		case s.active || s.forming:
+			if n.up && s.stable() && l.surplus(s.members, n) {
+				unneeded = append(unneeded, n)
+			}
+		case l.policy.Shards > 0 && (n.up || n.lost && s.primary.up): // the shard is dissolved
+			unneeded = append(unneeded, n)
+		}
+	}
+	n := best(unneeded, func(n *node) []int { return []int{l.sparesIn[n.domain]} })
+	if n == nil {
+		return nil
+	}
+	detach := topology.Detach{Node: n.ID, Epoch: n.shard.Epoch, NewShard: l.freshID()}
+	return change(detach, n, fmt.Sprintf("%v becomes a spare, because the shard of %v does not need it", n, n.shard.primary), n.shard)
+}

@@ -1,0 +1,162 @@
+package placement
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+// The values of cluster_placement_state.
+const (
+	// manual: the cluster has no replica count.
+	manual = "manual"
+	// settled: the cluster meets its policy.
+	settled = "settled"
+	// repairing: it will come closer by itself.
+	repairing = "repairing"
+	// degraded: it needs more nodes, or failed ones to return.
+	degraded = "degraded"
+)
+
+// status returns the value of cluster_placement_state. It uses up the layout, as next does.
+func (l *layout) status() string {
+	syncing := func(n *node) bool { return n.up && !n.synced && n.shard.primary.up }
+	switch {
+	case l.policy.Members == 0:
+		return manual
+	case l.state.Migrating() || slices.ContainsFunc(l.nodes, syncing) || l.votersPending() || l.next() != nil:
+		return repairing
+	case len(l.lackingReplicas()) > 0 || l.lacksShards():
+		return degraded
+	}
+	return settled
+}
+
+// votersPending reports whether the raft leader is about to choose voters that make a difference.
+func (l *layout) votersPending() bool {
+	voters := l.state.Voters()
+	choice := topology.ChooseVoters(l.state, func(id topology.NodeID) topology.Fitness {
+		switch n := l.node(id); {
+		case n.successor != nil:
+			return topology.Replaced
+		case !n.up:
+			return topology.Doubtful
+		}
+		return topology.Fit
+	})
+	replaced := func(id topology.NodeID) bool { return l.node(id).successor != nil }
+	return len(choice) != len(voters) || slices.ContainsFunc(voters, replaced) || len(l.criticalDomains(voters)) > 0 && len(l.criticalDomains(choice)) == 0
+}
+
+// criticalDomains returns the domains without which the live voters are no majority.
+func (l *layout) criticalDomains(voters []topology.NodeID) (critical []string) {
+	live := l.live(voters)
+	for i, n := range live {
+		others := slices.DeleteFunc(slices.Clone(live), func(other *node) bool { return other.domain == n.domain })
+		if 2*len(others) <= len(voters) && !covers(live[:i], n.domain) {
+			critical = append(critical, n.domain.String())
+		}
+	}
+	slices.Sort(critical)
+	return critical
+}
+
+func (l *layout) live(ids []topology.NodeID) (live []*node) {
+	for _, id := range ids {
+		if n := l.node(id); n.up {
+			live = append(live, n)
+		}
+	}
+	return live
+}
+
+// lackingReplicas names the active shards that have fewer copies than the policy asks for.
+func (l *layout) lackingReplicas() (names []string) {
+	for _, s := range l.active {
+		if len(s.copies()) < l.policy.Members {
+			names = append(names, s.primary.String())
+		}
+	}
+	return names
+}
+
+func (l *layout) lacksShards() bool {
+	return len(l.active) == 0 || l.policy.Shards != topology.AutoShards && len(l.active) < l.policy.Shards
+}
+
+// warnings returns at most one sentence of each kind. A single node without a policy has none,
+// because its operator knows what it can survive.
+func (l *layout) warnings() (all []string) {
+	if len(l.active) == 0 || len(l.nodes) == 1 && l.policy.Members <= 1 && l.policy.Shards <= 1 {
+		return nil
+	}
+	warn := func(items []string, format string) {
+		if len(items) > 0 {
+			all = append(all, fmt.Sprintf(format, list(items)))
+		}
+	}
+	var down, alone, confined, failed, excluded []string
+	for _, s := range l.active {
+		switch copies := s.copies(); {
+		case len(copies) == 0:
+			down = append(down, s.primary.String())
+		case len(copies) == 1:
+			alone = append(alone, copies[0].String())
+		case spread(copies) == 1:
+			confined = append(confined, fmt.Sprintf("%v (%v)", s.primary, copies[0].domain))
+		}
+	}
+	for _, n := range l.nodes {
+		if !n.up && l.policy.Members > 0 {
+			failed = append(failed, fmt.Sprintf("%v (%v)", n, n.ID))
+		}
+		if l.state.Excluded(n.ID) && slices.Contains(l.state.Voters(), n.ID) {
+			excluded = append(excluded, n.String())
+		}
+	}
+	voters, first := l.state.Voters(), l.nodes[0].domain
+	switch live := len(l.live(voters)); {
+	case 2*live <= len(voters):
+		all = append(all, fmt.Sprintf("Only %d of the %d voters are up, so no shard can fail over and the configuration cannot change.", live, len(voters)))
+	case !slices.ContainsFunc(l.nodes, func(n *node) bool { return n.domain != first }):
+		all, confined = append(all, fmt.Sprintf("All nodes share one failure domain, so the whole cluster is down if %v fails.", first)), nil
+	default:
+		warn(l.criticalDomains(voters), "The voters lose their majority if one of these domains fails, and no shard can fail over then: %s.")
+	}
+	warn(down, "The shards of these primaries are down, because no node that has all their data is up: %s.")
+	warn(alone, "These nodes have the only up-to-date copy of their shard, which is down if they fail: %s.")
+	warn(confined, "The shards of these primaries have all their copies in one failure domain, and are down if it fails: %s.")
+	if l.policy.Members > 1 {
+		warn(l.lackingReplicas(), fmt.Sprintf("The shards of these primaries have fewer replicas in sync than the %d that the cluster asks for: %%s.", l.policy.Members-1))
+	}
+	if l.policy.Members > 0 && l.lacksShards() {
+		all = append(all, fmt.Sprintf("The cluster has %d of its %d shards, which need %d nodes in all.", len(l.active), l.policy.Shards, l.policy.Shards*l.policy.Members))
+	}
+	warn(failed, "These members are not up; remove any that is gone for good with CLUSTER FORGET: %s.")
+	warn(excluded, "These nodes vote despite cluster-voter no, until another node can: %s.")
+	return all
+}
+
+// list joins the first few items.
+func list(items []string) string {
+	const most = 5
+	if len(items) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(items[:most], ", "), len(items)-most)
+	}
+	return strings.Join(items, ", ")
+}
+
+// flagWarnings describes the flags that ask for other counts than the cluster has.
+func flagWarnings(flags, policy topology.Policy) (all []string) {
+	unset, actual := topology.Policy{}.Settings(), policy.Settings()
+	for i, flag := range flags.Settings() {
+		if flag != unset[i] && flag != actual[i] {
+			word := strings.ToUpper(strings.TrimPrefix(flag.Name, "cluster-"))
+			all = append(all, fmt.Sprintf("This node has %s %s, but the cluster has %s, which applies: change the flag, or send CLUSTER PLACEMENT %s %s.",
+				flag.Name, flag.Value, actual[i].Value, word, flag.Value))
+		}
+	}
+	return all
+}

@@ -1,0 +1,246 @@
+package core
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/ember-cluster/ember/core/internal/placement"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+// planModel is a cluster reduced to its configuration and its nodes' conditions.
+type planModel struct {
+	t          rapid.TB
+	state      *topology.State
+	conditions map[topology.NodeID]placement.Condition
+}
+
+// newPlanModel returns a cluster of nodes in the given zones. The first node has all slots.
+func newPlanModel(t rapid.TB, policy topology.Policy, nodes []topology.Node) *planModel {
+	specs := make([]topology.ShardSpec, len(nodes))
+	for i, node := range nodes {
+		node.ID, node.ClientPort, node.BusPort, node.Boot = topology.NodeID{byte(i + 1)}, 7000, 17000, 1
+		specs[i] = topology.ShardSpec{ID: topology.ShardID{byte(i + 1)}, Epoch: uint64(i + 1), Nodes: []topology.Node{node}}
+	}
+	specs[0].Slots = slots.All()
+	state, err := topology.Build(topology.ClusterID{1}, specs...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := &planModel{t: t, state: state.WithLabels(), conditions: map[topology.NodeID]placement.Condition{}}
+	m.setPolicy(policy)
+	return m
+}
+
+func (m *planModel) setPolicy(policy topology.Policy) {
+	for _, set := range policy.Settings() {
+		m.apply(topology.SetSetting(set))
+	}
+}
+
+func (m *planModel) apply(change topology.Command) {
+	next, result := m.state.Apply(change)
+	if result.Err != nil {
+		m.t.Fatalf("%v: %v\n%v", change, result.Err, m.state)
+	}
+	m.state = next
+}
+
+func (m *planModel) condition(id topology.NodeID) placement.Condition { return m.conditions[id] }
+
+func (m *planModel) up(id topology.NodeID) bool { return m.conditions[id].Health == topology.Alive }
+
+// safety returns the number of a shard's live in-sync members, and of their domains.
+func (m *planModel) safety(state *topology.State, id topology.ShardID) (copies, domains int) {
+	shard, _ := state.Shard(id)
+	seen := map[topology.Domain]bool{}
+	for _, member := range shard.InSync {
+		if node, _ := state.Node(member); m.up(member) {
+			copies, seen[node.Domain()] = copies+1, true
+		}
+	}
+	return copies, len(seen)
+}
+
+// plan applies the planner's next change, checks that it is safe, and reports whether there was
+// one.
+func (m *planModel) plan() bool {
+	change := placement.Next(m.state, m.condition)
+	if change == nil {
+		return false
+	}
+	before, members := m.state, m.state.Policy().Members
+	m.apply(before.Guard(change.Command))
+	if m.state == before || m.conditions[change.Subject].Pinned {
+		m.t.Fatalf("%s: no effect, or the node is pinned", change.Text)
+	}
+	for _, shard := range before.Shards() {
+		copies, domains := m.safety(before, shard.ID)
+		if now, spread := m.safety(m.state, shard.ID); before.HasCopies(shard.ID) && (now < min(copies, members) || spread < min(domains, members)) {
+			m.t.Fatalf("%s: leaves %d of %d copies in %d of %d domains\n%v", change.Text, now, copies, spread, domains, before)
+		}
+	}
+	switch c := change.Command.(type) {
+	case topology.Forget:
+		shard, _ := before.Shard(c.Shard)
+		copies, _ := m.safety(before, c.Shard)
+		needed := slices.Contains(shard.InSync, c.Node) || copies < min(members, 2) || !slices.Contains(change.Ask, shard.Primary)
+		if m.conditions[c.Node].Health != topology.Failed || before.HasCopies(c.Shard) && needed {
+			m.t.Fatalf("%s: it may have the only copy\n%v", change.Text, before)
+		}
+	case topology.BeginMigration:
+		from, _ := m.safety(before, c.Source)
+		if to, _ := m.safety(before, c.Target); to < min(from, members) {
+			m.t.Fatalf("%s: from %d copies to %d\n%v", change.Text, from, to, before)
+		}
+	}
+	return true
+}
+
+// react makes one of the changes that the nodes make by themselves: a failover, a change of an
+// in-sync set, or the commit of a migration. It reports whether there was one.
+func (m *planModel) react() bool {
+	for _, shard := range m.state.Shards() {
+		for _, id := range shard.Members {
+			switch inSync := slices.Contains(shard.InSync, id); {
+			case !m.up(shard.Primary) && m.up(id) && inSync:
+				m.apply(topology.Promote{Shard: shard.ID, Epoch: shard.Epoch, Node: id, Boot: 1})
+			case !m.up(shard.Primary) || inSync == m.up(id):
+				continue
+			case inSync:
+				m.apply(topology.RemoveInSync{Shard: shard.ID, Epoch: shard.Epoch, Node: id})
+			default:
+				m.apply(topology.AddInSync{Shard: shard.ID, Epoch: shard.Epoch, Node: id, Boot: 1})
+			}
+			return true
+		}
+	}
+	for _, move := range m.state.Migrations() {
+		next, result := m.state.Apply(topology.CommitMigration{Name: move.Name, Attempt: 1, TargetBoot: 1})
+		if m.state = next; result.Err != nil {
+			m.apply(topology.EndMigration{Name: move.Name, Attempt: 1})
+		}
+		return true
+	}
+	return false
+}
+
+// converge runs until nothing changes, which an oscillating planner never reaches. eager says
+// whether the planner goes before the nodes.
+func (m *planModel) converge(eager bool) {
+	for range 30 * len(m.state.Nodes()) {
+		if !(eager && m.plan()) && !m.react() && !m.plan() {
+			return
+		}
+	}
+	m.t.Fatalf("the planner does not converge: %+v\n%v", placement.Next(m.state, m.condition), m.state)
+}
+
+// expectPolicy checks that a cluster whose nodes are all up is as close to its policy as it can be.
+// Shards are not dissolved to get replicas for the others.
+func (m *planModel) expectPolicy() {
+	policy, spares := m.state.Policy(), 0
+	var sizes []int
+	short := false
+	for _, shard := range m.state.Shards() {
+		if owned := m.state.SlotsOf(shard.ID).Len(); owned == 0 {
+			spares += len(shard.Members)
+		} else if sizes, short = append(sizes, owned), short || len(shard.InSync) < policy.Members; len(shard.Members) > policy.Members {
+			m.t.Fatalf("shard %v has too many members\n%v", shard.ID, m.state)
+		}
+	}
+	switch {
+	case short && spares > 0:
+		m.t.Fatalf("a shard lacks a replica beside a spare\n%v", m.state)
+	case short:
+	case len(sizes) > policy.Shards || len(sizes) < policy.Shards && spares >= policy.Members:
+		m.t.Fatalf("%d shards and %d spares\n%v", len(sizes), spares, m.state)
+	case 50*(slices.Max(sizes)-slices.Min(sizes)) > slots.Count/len(sizes):
+		m.t.Fatalf("the shards have %v slots", sizes)
+	}
+}
+
+func drawPolicy(t *rapid.T) topology.Policy {
+	return topology.Policy{Shards: rapid.SampledFrom([]int{1, 2, 3, 4, topology.AutoShards}).Draw(t, "shards"), Members: rapid.IntRange(1, 3).Draw(t, "members")}
+}
+
+// From any state that failures, returns and changes of the policy lead to, each change is safe and
+// the planner converges. Once all nodes are up, it reaches the policy.
+func TestPlannerIsSafeAndConverges(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(t *rapid.T) {
+		nodes := make([]topology.Node, rapid.IntRange(2, 10).Draw(t, "nodes"))
+		zones := rapid.SampledFrom([][]string{{""}, {"a", "b"}, {"a", "b", "c"}, {"a", "a", "b", ""}}).Draw(t, "zones")
+		for i := range nodes { // nodes with one hostname are each other's successors
+			nodes[i] = topology.Node{
+				Zone: rapid.SampledFrom(zones).Draw(t, "zone"), Host: fmt.Sprint("10.0.0.", rapid.IntRange(1, 4).Draw(t, "host")),
+				Hostname: fmt.Sprint("n", i/2),
+			}
+		}
+		m := newPlanModel(t, drawPolicy(t), nodes)
+		for range rapid.IntRange(0, 12).Draw(t, "events") {
+			for range rapid.IntRange(0, 8).Draw(t, "steps") {
+				if !rapid.Bool().Draw(t, "planner") || !m.plan() {
+					m.react()
+				}
+			}
+			switch id := rapid.SampledFrom(m.state.Nodes()).Draw(t, "node").ID; rapid.IntRange(0, 5).Draw(t, "event") {
+			case 0:
+				m.setPolicy(drawPolicy(t))
+			case 1:
+				m.converge(true)
+			default:
+				m.conditions[id] = rapid.SampledFrom([]placement.Condition{
+					{Health: topology.Failed}, {Health: topology.Failed, Lost: true}, {}, {Health: topology.Suspected}, {Pinned: true},
+				}).Draw(t, "condition")
+			}
+		}
+		m.converge(rapid.Bool().Draw(t, "eager"))
+		clear(m.conditions)
+		m.converge(rapid.Bool().Draw(t, "eager"))
+		m.expectPolicy()
+	})
+}
+
+// Nodes that are spread evenly over at least as many zones as a shard has members form shards that
+// have no two members in one zone.
+func TestPlannerSpreadsANewCluster(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(t *rapid.T) {
+		policy := topology.Policy{Shards: rapid.IntRange(1, 4).Draw(t, "shards"), Members: rapid.IntRange(1, 3).Draw(t, "members")}
+		zones, nodes := rapid.IntRange(policy.Members, 4).Draw(t, "zones"), make([]topology.Node, policy.Shards*policy.Members)
+		for i := range nodes {
+			nodes[i] = topology.Node{Zone: fmt.Sprint(i % zones), Host: fmt.Sprint("10.0.0.", i+1)}
+		}
+		m := newPlanModel(t, policy, rapid.Permutation(nodes).Draw(t, "order"))
+		m.converge(rapid.Bool().Draw(t, "eager"))
+		m.expectPolicy()
+		for _, shard := range m.state.Shards() {
+			if _, domains := m.safety(m.state, shard.ID); domains != policy.Members {
+				t.Fatalf("shard %v is in %d zones\n%v", shard.ID, domains, m.state)
+			}
+		}
+	})
+}
+
+// Two new nodes in one zone do not form a shard with each other if an exchange avoids that.
+func TestPlannerExchangesASpareForAReplica(t *testing.T) {
+	t.Parallel()
+	var nodes []topology.Node
+	for i, zone := range []string{"b", "c", "a", "a"} {
+		nodes = append(nodes, topology.Node{Zone: zone, Host: fmt.Sprint("10.0.0.", i+1)})
+	}
+	m := newPlanModel(t, topology.Policy{Shards: 2, Members: 2}, nodes)
+	m.apply(topology.AddMember{Shard: topology.ShardID{1}, Epoch: 1, Node: topology.NodeID{2}, NodeEpoch: 2})
+	m.converge(false)
+	m.expectPolicy()
+	for _, shard := range m.state.Shards() {
+		if _, domains := m.safety(m.state, shard.ID); domains != 2 {
+			t.Errorf("shard %v is in one zone\n%v", shard.ID, m.state)
+		}
+	}
+}
