@@ -88,3 +88,23 @@ func TestLargeRepliesAreNotReused(t *testing.T) {
 		}
 	}
 }
+
+func TestRequestsThatSpanReadsShareABuffer(t *testing.T) {
+	h := openHarness(t, testOptions())
+	h.open(1)
+	var buffers [2]*byte
+	for client := range ClientID(2) {
+		text := request("SET", fmt.Sprint("{k}", client), strings.Repeat(fmt.Sprint(client), 100_000))
+		h.send(client, text[:60_000])
+		h.send(client, text[60_000:len(text)-1])
+		buffers[client] = &h.node.clients.Get(client).Pending[0]
+		h.send(client, "\n")
+		if got := h.take(client); got != replyOK {
+			t.Errorf("client %d got %q", client, got)
+		}
+	}
+	if buffers[0] != buffers[1] {
+		t.Error("the second request has allocated a buffer")
+	}
+	h.expect(0, "GETRANGE {k}0 99998 -1", "$2\r\n00\r\n")
+}

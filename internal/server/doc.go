@@ -15,6 +15,9 @@
 //	other nodes ─► bus ─────► mailbox ──┼─► loop ─► node.Step ─┼─► datagrams, streams
 //	disk ────────► syncers ─► mailbox ──┘                      └─► log records
 //
+// With the epoll driver, the loop also reads the streams of the bus itself, so that a replicated
+// write involves no other thread.
+//
 // In each iteration the loop takes everything that has arrived and gives the input of all clients
 // to the node as one batch. Under load, iterations become larger rather than more frequent, so more
 // commands share the fixed costs: waking up, reading the clock, and the memory latency that the

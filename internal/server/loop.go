@@ -21,6 +21,8 @@ import (
 type loop struct {
 	node    *core.Node
 	clients clientio.Driver
+	// splitter divides a batch whose replies are large.
+	splitter batchSplitter
 	// proxy serves TLS clients. It is nil without tls-port.
 	proxy *tlsProxy
 	bus   *bus
@@ -157,7 +159,7 @@ func (l *loop) handleClients(r *clientio.Events) {
 		l.step(&core.ClientDrained{Client: client})
 	}
 	if len(r.Batch.Inputs) > 0 {
-		l.step(&r.Batch)
+		l.splitter.step(l, &r.Batch)
 	}
 	for i := range r.Closed {
 		l.step(&r.Closed[i])

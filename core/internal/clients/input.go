@@ -66,6 +66,9 @@ func (t *Table) SetPending(c *Client, rest []byte) {
 	t.unexecuted += len(rest) - len(c.Pending)
 	switch {
 	case len(rest) == 0 && cap(c.Pending) > maxKeptPending:
+		if cap(c.Pending) < t.at.Scale.Of(LargeInput) {
+			t.spare.put(c.Pending)
+		}
 		c.Pending = nil
 	case len(rest) > 0 && len(c.Pending) > 0 && &rest[0] == &c.Pending[0]:
 		t.marks.Hit(marks.IncompleteInputKept)
@@ -74,10 +77,27 @@ func (t *Table) SetPending(c *Client, rest []byte) {
 		return
 	case cap(c.Pending) >= t.at.Scale.Of(LargeInput):
 		c.Pending = preempt.Append(nil, rest)
+	case len(rest) > max(cap(c.Pending), maxKeptPending) && t.moveToSpare(c, rest):
+		return
 	default:
 		c.Pending = append(c.Pending[:0], rest...)
 	}
 	t.setReserved(c, 0)
+}
+
+// moveToSpare stores the beginning of a request in a spare buffer that also has room for the rest
+// of its current argument. It reports whether there was one.
+func (t *Table) moveToSpare(c *Client, rest []byte) bool {
+	needs := c.Parser.Needs()
+	if t.unexecuted+t.reserved+needs > t.options.QueryBuffers {
+		return false
+	}
+	buffer := t.spare.take(len(rest) + needs)
+	if buffer != nil {
+		c.Pending = append(buffer, rest...)
+		t.setReserved(c, needs)
+	}
+	return buffer != nil
 }
 
 // LargeInput is the size from which an input buffer is not reused, so that the keyspace may keep a

@@ -53,6 +53,8 @@ type Table struct {
 	unexecuted int
 	// reserved is the room set aside for large arguments that have not arrived yet.
 	reserved int
+	// spare holds input buffers for reuse.
+	spare spareBuffers
 	// queued is the size of all queued transactions and blocked commands.
 	queued int
 	// unread is the size of the driver's output queues at the last PollUnread.
