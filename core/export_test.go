@@ -16,9 +16,9 @@ import (
 func (h *harness) askForFile(client ClientID) {
 	h.t.Helper()
 	h.open(client)
+	h.expect(client, "REPLCONF capa eof", "+OK\r\n")
 	h.expect(client, "SYNC", "-ERR Redis replication is not supported. To fetch a snapshot, send REPLCONF capa eof and REPLCONF rdb-only 1 first, "+
 		"as redis-cli --rdb does\r\n")
-	h.expect(client, "REPLCONF capa eof", "+OK\r\n")
 	h.expect(client, "REPLCONF rdb-only 1", "+OK\r\n")
 	h.send(client, "SYNC\r\n")
 }

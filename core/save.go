@@ -3,6 +3,7 @@ package core
 import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
 )
 
@@ -29,7 +30,15 @@ func (n *Node) SavesAtEnd() bool { return n.saves.NeededBeforeStop(&step.StopOpt
 
 // Export implements command.Server.
 func (n *Node) Export(ctx *command.Context) {
-	n.exports.Begin(ctx, n.migration.Staged())
+	wanted := slots.All().Subtract(n.migration.Staged())
+	if ctx.Session.Sync.Slots != "" {
+		var err error
+		if wanted, err = (slotExport{n}).announce(ctx); err != nil {
+			ctx.Reply.Error(err.Error())
+			return
+		}
+	}
+	n.exports.Begin(ctx, wanted)
 	n.updateObserved()
 }
 

@@ -7,6 +7,8 @@
 //	embernode drain 10.0.0.7:7000                           move all slots off a node
 //	embernode recover /var/lib/ember                        recover from lost quorum or damage
 //	embernode backup --dir /var/lib/ember /backup/monday    copy the data of a running node
+//	embernode backup-cluster --port 7000 /backup/monday     back up a running cluster
+//	embernode restore-cluster --port 8000 /backup/monday    restore it into an empty one
 //	embernode export-rdb --dir /var/lib/ember dump.rdb      write a node's keys as an RDB file
 //
 // The optional configuration file uses the syntax of redis.conf. Every setting is also a flag, and

@@ -3,12 +3,18 @@ package command
 import (
 	"fmt"
 	"strings"
+
+	"github.com/ember-cluster/ember/core/session"
+	"github.com/ember-cluster/ember/core/slots"
 )
 
 // Ember's replicas do not use Redis's replication protocol. Tools such as redis-cli --rdb use its
 // first steps to fetch a snapshot, and only that is supported:
 //
 //	REPLCONF capa eof ─► REPLCONF rdb-only 1 ─► SYNC ─► $EOF:<mark> │ RDB file │ <mark>
+//
+// A SYNC without any REPLCONF, as from redis-cli --cluster backup, gets the same reply. The options
+// slots and open-slot are Ember's own, for backups of a cluster (core/export_slots.go).
 var syncSpecs = []*Spec{
 	{
 		Name: "replconf", Arity: -1, Flags: Admin | NoScript | Loading | Stale | AllowBusy,
@@ -54,6 +60,7 @@ const (
 	errNoReplicas Error = "ERR Redis replication is not supported. To fetch a snapshot, send REPLCONF capa eof and REPLCONF rdb-only 1 first, " +
 		"as redis-cli --rdb does"
 	errSyncFilter Error = "ERR Unsupported rdb-filter-only option"
+	errSyncSlots  Error = "ERR Invalid or out of range slot"
 )
 
 // configureSync implements REPLCONF. It accepts and ignores the options with which replicas
@@ -80,9 +87,18 @@ func configureSync(c *Context) {
 				c.fail(errSyncFilter)
 				return
 			}
+		case isWord(name, "slots"), isWord(name, "open-slot"):
+			set, err := slots.ParseSet(string(value))
+			if err != nil || set.Empty() || isWord(name, "open-slot") && set.Len() > 1 {
+				c.fail(errSyncSlots)
+				return
+			}
+			s.Slots, s.OpenSlot = set.String(), isWord(name, "open-slot")
+		case isWord(name, "listening-port"):
+			s.Replica = true
 		case isWord(name, "ack"):
 			return // ACK has no reply
-		case isWord(name, "listening-port"), isWord(name, "ip-address"), isWord(name, "version"), isWord(name, "getack"):
+		case isWord(name, "ip-address"), isWord(name, "version"), isWord(name, "getack"):
 		default:
 			c.fail(Error(fmt.Sprintf("ERR Unrecognized REPLCONF option: %s", name)))
 			return
@@ -92,7 +108,9 @@ func configureSync(c *Context) {
 }
 
 func syncKeys(c *Context) {
-	if s := &c.Session.Sync; !s.FileOnly || !s.UntilMark {
+	// A replica would take the end of the connection for an outage, and sync again forever.
+	s := &c.Session.Sync
+	if bare := len(c.Args) == 1 && *s == (session.SyncOptions{}); !bare && (!s.FileOnly || !s.UntilMark) {
 		c.fail(errNoReplicas)
 		return
 	}

@@ -170,6 +170,15 @@ func (o *observedAddrs) appendTo(dst []byte, maxBytes int, state *topology.State
 	return dst
 }
 
+// readObserved is the inverse of appendTo.
+func readObserved(r *wire.Reader) []observedAddr {
+	reported := make([]observedAddr, r.Count(maxObserved, 20+1+1+4+2))
+	for i := range reported {
+		reported[i] = observedAddr{node: r.NodeID(), boot: r.Uvarint(), at: readAddress(r)}
+	}
+	return reported
+}
+
 // receiveDiscovery handles a discovery message from another member. The error is a *wire.Error.
 func (n *Node) receiveDiscovery(sender *topology.Node, payload []byte, from netip.AddrPort) error {
 	r := wire.NewReader(payload)
@@ -187,10 +196,7 @@ func (n *Node) receiveDiscovery(sender *topology.Node, payload []byte, from neti
 	if !ok {
 		r.Fail(wire.Malformed)
 	}
-	reported := make([]observedAddr, r.Count(maxObserved, 20+1+1+4+2))
-	for i := range reported {
-		reported[i] = observedAddr{node: r.NodeID(), boot: r.Uvarint(), at: readAddress(&r)}
-	}
+	reported := readObserved(&r)
 	if err := r.Finish(); err != nil {
 		return err
 	}

@@ -125,9 +125,15 @@ func (f *FileReader) Read(apply func(*keyspace.Mutation) error) error {
 			f.key(code)
 		}
 	}
-	switch {
-	case applyErr != nil:
+	if applyErr != nil {
 		return applyErr
+	}
+	return f.failure()
+}
+
+// failure returns why the reading has stopped, or nil if it has not failed.
+func (f *FileReader) failure() error {
+	switch {
 	case f.file.err != nil:
 		return &FileError{Offset: f.file.offset, Err: f.file.err}
 	case f.failed:

@@ -75,6 +75,8 @@ type streamReader struct {
 	part   func(Value)
 	value  Value
 	change keyspace.StreamChange
+	// entry, if not nil, receives the entries instead of change.
+	entry func(id keyspace.StreamID, fields [][]byte)
 	// state is the stream's metadata so far. firstID, lastID and length describe the entries read.
 	state           keyspace.StreamState
 	firstID, lastID keyspace.StreamID
@@ -85,6 +87,19 @@ type streamReader struct {
 func (r *reader) stream(kind byte, part func(Value)) Value {
 	s := streamReader{reader: r, kind: kind, part: part, value: Value{Kind: keyspace.Stream}}
 	s.change.State(keyspace.StreamState{}) // creates the stream
+	s.head()
+	s.change.State(s.state)
+	names := map[string]bool{}
+	for groups := r.number(); groups > 0 && !r.failed; groups-- {
+		s.group(names)
+	}
+	s.value.Changes = append(s.value.Changes, s.change)
+	return s.value
+}
+
+// head reads all that precedes the groups.
+func (s *streamReader) head() {
+	r, kind := s.reader, s.kind
 	for listpacks := s.number(); listpacks > 0 && !r.failed; listpacks-- {
 		if r.length() != rawIDBytes {
 			r.fail()
@@ -107,13 +122,6 @@ func (r *reader) stream(kind byte, part func(Value)) Value {
 	if s.length != int(length) || s.lastID.Compare(s.state.LastID) > 0 {
 		r.fail()
 	}
-	s.change.State(s.state)
-	names := map[string]bool{}
-	for groups := r.number(); groups > 0 && !r.failed; groups-- {
-		s.group(names)
-	}
-	s.value.Changes = append(s.value.Changes, s.change)
-	return s.value
 }
 
 // flush starts a new change if the current one is large.
@@ -190,7 +198,11 @@ func (s *streamReader) entries(first keyspace.StreamID, elements [][]byte, room 
 		if p.failed || len(entry) == 0 || id.Compare(s.lastID) <= 0 {
 			return false
 		}
-		s.change.Entry(id, entry)
+		if s.entry != nil {
+			s.entry(id, entry)
+		} else {
+			s.change.Entry(id, entry)
+		}
 		s.lastID = id
 		if s.length++; s.length == 1 {
 			s.firstID = id

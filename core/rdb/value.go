@@ -44,6 +44,10 @@ func knownType(kind byte) bool {
 	return kind <= typeSortedSet || kind >= typeZipmap && kind <= typeValkeyHash || kind == typeTimedHash || kind == typeTimedListpack
 }
 
+func isStream(kind byte) bool {
+	return kind == typeStream5 || kind == typeStream7 || kind == typeStream72
+}
+
 // Value is a decoded value, or a part of one.
 type Value struct {
 	Kind keyspace.Type
@@ -114,9 +118,9 @@ func (r *reader) value(kind byte, part func(Value)) (v Value) {
 	return v
 }
 
-// flushPart passes the elements to part once there are enough.
+// flushPart passes the elements to part once there are enough, or the last one is large.
 func (v *Value) flushPart(part func(Value)) {
-	if part != nil && len(v.Elements) >= partElements {
+	if n := len(v.Elements); part != nil && (n >= partElements || n > 0 && len(v.Elements[n-1]) >= changeBytes) {
 		part(*v)
 		clear(v.Elements) // so that they do not keep the read buffers alive
 		v.Elements, v.Scores, v.FieldTimes = v.Elements[:0], v.Scores[:0], v.FieldTimes[:0]

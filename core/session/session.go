@@ -78,6 +78,12 @@ type SyncOptions struct {
 	// with its length (capa eof). FileOnly is set if it wants no command stream after the file
 	// (rdb-only). WithoutKeys is set if the file may omit the keys (rdb-filter-only).
 	UntilMark, FileOnly, WithoutKeys bool
+	// Replica is set if the client has described itself as a replica (listening-port).
+	Replica bool
+	// Slots are the slot ranges that a backup asks for, or "". OpenSlot is set if it is one slot,
+	// and the backup wants this node's part of its key-by-key migration.
+	Slots    string
+	OpenSlot bool
 }
 
 // ReplyMode is the mode of CLIENT REPLY.

@@ -209,6 +209,10 @@ var table = []struct {
 		Name: "dir", Default: "./", Common: true, kind: startOnly("PATH"),
 		Help: `Data directory.`,
 	}, {
+		Name: "replace-original", Default: "no", kind: startOnly("yes|no"),
+		Help: `If dir is a backup, take the original node's place even if its host cannot be reached. With no, the
+			backup starts only if that host confirms that the original has stopped.`,
+	}, {
 		Name: "appendonly", Default: "no", ServerDefault: "yes", Common: true,
 		kind: yesNo(func(s *Settings) *bool { return &s.AppendOnly }),
 		Help: `Write every change to the data log. With no, a restart keeps only the keys in the last snapshot.

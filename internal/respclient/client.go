@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 )
 
-// Client sends one command at a time and waits for its reply.
+// Client sends commands and waits for their replies.
 type Client struct {
 	// Conn is the connection to the node.
 	Conn   net.Conn
@@ -43,14 +43,25 @@ func (c *Client) Call(args ...string) (resp.Value, error) {
 		words[i] = []byte(arg)
 	}
 	words[0] = append([]byte(c.Prefix), words[0]...)
-	if c.Timeout > 0 {
-		if err := c.Conn.SetDeadline(time.Now().Add(c.Timeout)); err != nil {
-			return resp.Value{}, err
-		}
-	}
-	if _, err := c.Conn.Write(resp.AppendCommand(nil, words...)); err != nil {
+	if err := c.Send(resp.AppendCommand(nil, words...)); err != nil {
 		return resp.Value{}, err
 	}
+	return c.Receive()
+}
+
+// Send sends encoded commands. Timeout limits them and their replies together.
+func (c *Client) Send(commands []byte) error {
+	if c.Timeout > 0 {
+		if err := c.Conn.SetDeadline(time.Now().Add(c.Timeout)); err != nil {
+			return err
+		}
+	}
+	_, err := c.Conn.Write(commands)
+	return err
+}
+
+// Receive returns the next reply, as Call does.
+func (c *Client) Receive() (resp.Value, error) {
 	for {
 		reply, n, err := c.parser.Next(c.received)
 		if err != nil {

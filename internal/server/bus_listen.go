@@ -40,11 +40,11 @@ func (l *loop) openBus(s *config.Flags, secrets *seal.Ring, mode seal.Mode) (por
 }
 
 // listen opens one port, and seals it if there are secrets.
-func (b *bus) listen(at transport.Address, receiver busReceiver, secrets *seal.Ring, mode seal.Mode) (transport.Bus, error) {
+func (b *bus) listen(at transport.Address, receiver transport.Receiver, secrets *seal.Ring, mode seal.Mode) (transport.Bus, error) {
 	var socket *udp.Bus
 	var limits udp.Options
-	if b.poller != nil {
-		limits.Poller = receiver
+	if poller, polls := receiver.(udp.Poller); polls && b.poller != nil {
+		limits.Poller = poller
 	}
 	open := func(receiver transport.Receiver) (opened transport.Bus, err error) {
 		socket, err = udp.Listen(at, receiver, limits)

@@ -46,6 +46,12 @@ func (s *Server) openNode(directory nodeDirectory) error {
 	if err != nil {
 		return err
 	}
+	if s.firstBoot {
+		if err := s.checkOriginalStopped(recovered); err != nil {
+			_ = nodeWAL.Close() // nothing was appended
+			return err
+		}
+	}
 	if recovered.Position == 0 && directory.UsedBefore() {
 		log.Warn("starting as a new node in a directory that was used before: the state of any earlier node is lost", "dir", c.Dir)
 	}

@@ -28,6 +28,9 @@ type Server struct {
 	// passwordless is set while the default user needs no password. It belongs to the loop.
 	passwordless bool
 
+	// firstBoot is set unless the node has restarted within the process.
+	firstBoot bool
+
 	loop *loop
 	// log writes to options.Log through limiter.
 	log     *slog.Logger
@@ -46,6 +49,7 @@ type Server struct {
 // line, nothing is left open. Otherwise the caller must call Run.
 func Open(c *config.Config, options Options) (*Server, error) {
 	s := newServer(c, options)
+	s.firstBoot = true
 	if err := s.open(); err != nil {
 		return nil, err
 	}

@@ -97,9 +97,9 @@ func clearDirectory(path string) {
 // copyPause lets a running node finish the record that it is writing.
 func copyPause() { <-time.After(20 * time.Millisecond) }
 
-// copyNodeLog copies the node log and raises the copy's boot number by bootSkip. The original may
+// copyNodeLog copies the node log and raises the copy's boot number by BootSkip. The original may
 // restart many times before the backup is used, and peers must not confuse messages from those
-// boots with the restored node's.
+// boots with the restored node's. The gap also tells the server that the copy is a backup.
 func copyNodeLog(source, target storage.Directory, dir string) (err error) {
 	var newest []byte
 	options := wal.NodeLogOptions()
@@ -124,7 +124,7 @@ func copyNodeLog(source, target storage.Directory, dir string) (err error) {
 	if err != nil {
 		panic("embernode: cannot decode a record that was decoded before: " + err.Error())
 	}
-	record.Boot += bootSkip
+	record.Boot += wal.BootSkip
 	log, err := storage.OpenLog(target, wal.NodeLogOptions())
 	if err != nil {
 		return err

@@ -3,6 +3,7 @@ package tools
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"net"
 	"slices"
 	"strings"
@@ -10,11 +11,12 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// member is a primary of a running cluster, as listed by CLUSTER NODES.
+// member is a node of a running cluster, as listed by CLUSTER NODES.
 type member struct {
 	id      string
 	address string
 	failed  bool
+	replica bool
 	slots   slots.Set
 	// weight is its relative share of the slots, in thousandths.
 	weight int
@@ -25,19 +27,23 @@ type member struct {
 // String returns the node's address.
 func (m *member) String() string { return m.address }
 
-// parseMembers returns the primaries in a CLUSTER NODES reply. A node that does not know its own
-// address gets asked, the address that the command was sent to.
-func parseMembers(text, asked string) (members []*member, err error) {
+// parseMembers returns the primaries in a CLUSTER NODES reply.
+func parseMembers(text, asked string) ([]*member, error) {
+	nodes, err := parseAllMembers(text, asked)
+	return slices.DeleteFunc(nodes, func(m *member) bool { return m.replica }), err
+}
+
+// parseAllMembers returns the nodes in a CLUSTER NODES reply. A node that does not know its own address
+// gets asked, the address that the command was sent to.
+func parseAllMembers(text, asked string) (members []*member, err error) {
 	for line := range strings.Lines(text) {
 		fields := strings.Fields(line)
 		if len(fields) < 8 {
 			return nil, fmt.Errorf("invalid line in CLUSTER NODES: %q", line)
 		}
 		flags := strings.Split(fields[2], ",")
-		if !slices.Contains(flags, "master") {
-			continue
-		}
 		m := &member{id: fields[0], weight: weightUnit, failed: slices.Contains(flags, "fail") || slices.Contains(flags, "noaddr")}
+		m.replica = !slices.Contains(flags, "master")
 		m.address, _, _ = strings.Cut(fields[1], "@")
 		if host, port, err := splitLast(m.address); err != nil {
 			return nil, err
@@ -52,6 +58,19 @@ func parseMembers(text, asked string) (members []*member, err error) {
 		members = append(members, m)
 	}
 	return members, nil
+}
+
+// migratingSlots yields the slots that a CLUSTER NODES reply shows as MIGRATING, each with the ID
+// of its target.
+func migratingSlots(text string) iter.Seq2[slots.Slot, string] {
+	return func(yield func(slots.Slot, string) bool) {
+		for word := range strings.FieldsSeq(text) {
+			number, target, found := strings.Cut(strings.Trim(word, "[]"), "->-")
+			if slot, err := slots.Parse(number); found && err == nil && !yield(slot, target) {
+				return
+			}
+		}
+	}
 }
 
 // splitLast splits an address at its last colon, because CLUSTER NODES shows IPv6 addresses without

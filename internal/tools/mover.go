@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,8 +18,7 @@ import (
 // mover starts, polls and cancels atomic slot migrations. The nodes do the work and hold all the
 // state, so the mover can be interrupted at any time.
 type mover struct {
-	remote  *remote
-	clients map[string]*respclient.Client // by address
+	*connections
 	// failingSince records when each unresponsive node first failed to answer.
 	failingSince map[*member]time.Time
 	// underway lists the migrations that have started and are not known to have ended.
@@ -42,46 +42,18 @@ const (
 )
 
 func newMover(r *remote) *mover {
-	return &mover{remote: r, clients: map[string]*respclient.Client{}, failingSince: map[*member]time.Time{}, finished: func(transfer) {}}
-}
-
-func (m *mover) close() {
-	for _, client := range m.clients {
-		client.Close()
-	}
-}
-
-// call sends a command to a node. An error names the node, and wraps an ErrorReply unless the
-// connection failed.
-func (m *mover) call(address string, args ...string) (resp.Value, error) {
-	client := m.clients[address]
-	if client == nil {
-		var err error
-		if client, err = m.remote.dial(address); err != nil {
-			return resp.Value{}, err
-		}
-		m.clients[address] = client
-	}
-	reply, err := client.Call(args...)
-	if _, answered := errors.AsType[respclient.ErrorReply](err); err != nil && !answered {
-		client.Close()
-		delete(m.clients, address)
-		return reply, fmt.Errorf("%s does not respond: %w", address, withoutAddress(err))
-	} else if err != nil {
-		return reply, fmt.Errorf("%s replied: %w", address, err)
-	}
-	return reply, nil
+	return &mover{connections: newConnections(r), failingSince: map[*member]time.Time{}, finished: func(transfer) {}}
 }
 
 // tolerate returns nil if err is transient and the node has been failing for less than
-// outageTimeout. Otherwise it returns err.
+// outageTimeout, or is loading, which may take any time. Otherwise it returns err.
 func (m *mover) tolerate(node *member, err error) error {
 	if reply, answered := errors.AsType[respclient.ErrorReply](err); answered && !isTransient(reply) {
 		return err
 	}
 	since, known := m.failingSince[node]
 	switch {
-	case !known:
+	case !known || errorCode(err) == "LOADING":
 		m.failingSince[node] = time.Now()
 	case time.Since(since) > outageTimeout:
 		return err
@@ -94,6 +66,32 @@ func (m *mover) tolerate(node *member, err error) error {
 func isTransient(reply respclient.ErrorReply) bool {
 	text := string(reply)
 	return strings.HasPrefix(text, "LOADING ") || strings.HasPrefix(text, "ERR I am already migrating slot") || strings.Contains(text, ", the command was made for ")
+}
+
+// awaitLoaded waits until a node responds and has loaded its keys. Until then it can neither move
+// slots nor say how large they are.
+func (m *mover) awaitLoaded(ctx context.Context, out io.Writer, node *member) error {
+	for announced := false; ; announced = true {
+		reply, err := m.call(node.address, "INFO", "persistence")
+		switch {
+		case err == nil && respclient.InfoField(string(reply.Str), "loading") != "1":
+			delete(m.failingSince, node)
+			return nil
+		case err == nil:
+			delete(m.failingSince, node)
+			err = fmt.Errorf("%s is loading its keys", node)
+		case m.tolerate(node, err) != nil:
+			return err
+		}
+		if !announced {
+			fmt.Fprintf(out, "Waiting, because %v.\n", err)
+		}
+		select {
+		case <-ctx.Done():
+			return errInterrupted
+		case <-time.After(pollInterval):
+		}
+	}
 }
 
 // partSize returns how many of a node's slots hold about moveBytes of data.

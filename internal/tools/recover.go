@@ -43,10 +43,6 @@ type survivor struct {
 	recovered core.Recovered
 }
 
-// bootSkip is added to a boot number that may be out of date, because a node must never reuse one.
-// It is assumed to exceed the number of unrecorded boots.
-const bootSkip = 1000
-
 // Recover runs `embernode recover` and returns the exit status.
 func Recover(args []string, stdout, stderr io.Writer) int {
 	var c recoverCommand
@@ -143,7 +139,7 @@ func (r *survivor) read(damaged bool) error {
 	}
 	r.node, r.boot, r.state = node.ID(), node.Boot()-1, node.State()
 	if r.damage != nil {
-		r.boot += bootSkip
+		r.boot += wal.BootSkip
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ func (c *resharding) reshard(out io.Writer, share func([]*member) ([]int, error)
 	defer m.close()
 	began := time.Now()
 	for range maxPlans {
-		members, err := c.survey(m)
+		members, err := c.survey(ctx, out, m)
 		if err != nil {
 			return err
 		}
@@ -67,8 +67,9 @@ func (c *resharding) readMembers(m *mover) ([]*member, error) {
 	return parseMembers(string(reply.Str), c.address())
 }
 
-// survey returns the healthy primaries and records the running migrations in m.
-func (c *resharding) survey(m *mover) ([]*member, error) {
+// survey returns the healthy primaries once they are ready, and records the running migrations in
+// m.
+func (c *resharding) survey(ctx context.Context, out io.Writer, m *mover) ([]*member, error) {
 	members, err := c.readMembers(m)
 	if err != nil {
 		return nil, err
@@ -82,6 +83,11 @@ func (c *resharding) survey(m *mover) ([]*member, error) {
 	})
 	if err := c.applyWeights(members); err != nil {
 		return nil, err
+	}
+	for _, node := range members {
+		if err := m.awaitLoaded(ctx, out, node); err != nil {
+			return nil, err
+		}
 	}
 	return members, m.findRunning(members)
 }

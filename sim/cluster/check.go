@@ -198,6 +198,9 @@ func (c *Cluster) checkSideTasks() (check string, err error) {
 	if err := c.checkDatabases(); err != nil {
 		return "databases", err
 	}
+	if err := c.checkSnapshots(); err != nil {
+		return "snapshot", err
+	}
 	if err := c.checkFunctions(); err != nil {
 		return "functions", err
 	}

@@ -101,7 +101,7 @@ func (m *monitor) readRequests(client core.ClientID, data []byte) {
 			r.slot = 0 // that of database 0
 		}
 		switch name := r.name(); {
-		case strings.HasSuffix(name, "subscribe") || name == "monitor" || name == "client|reply" || strings.HasSuffix(name, "sync"):
+		case strings.HasSuffix(name, "subscribe") || name == "monitor" || name == "client|reply" || name == "psync":
 			m.clients.close(client) // commands and replies no longer correspond
 		case name == "multi":
 			conn.queued = request{}
@@ -129,6 +129,10 @@ func requestOf(args [][]byte) (r request) {
 	r.forces = r.spec.Name == "cluster|failover" && bytes.EqualFold(args[len(args)-1], []byte("takeover"))
 	if name := r.spec.Name; name == "function|list" || name == "function|dump" {
 		r.usesData = true // the libraries are replicated
+		return r
+	}
+	if r.spec.Name == "sync" {
+		r.usesData, r.usesAll = true, true
 		return r
 	}
 	if r.spec.Flags.Has(command.PubSub) || r.spec.Flags&(command.ReadOnly|command.Write) == 0 && !script {
@@ -219,6 +223,12 @@ func (m *monitor) readReplies(client core.ClientID, data []byte) {
 	conn := m.clients.connections[client]
 	if conn == nil {
 		return
+	}
+	if last := len(conn.requests) - 1; last >= 0 && conn.requests[last].name() == "sync" {
+		var file bool
+		if data, _, file = bytes.Cut(data, []byte("$EOF:")); file {
+			defer m.clients.close(client) // the rest is not RESP
+		}
 	}
 	answered := 0
 	conn.Replies(data, func(reply *resp.Value) {

@@ -32,6 +32,8 @@ type connection struct {
 	dropped bool
 	// listener receives the push messages.
 	listener listener
+	// file, if not nil, receives all further bytes, which are not RESP.
+	file *[]byte
 	// sent counts the commands sent.
 	sent uint64
 	// waiting has the unanswered commands, oldest first.
@@ -144,6 +146,10 @@ func (c *client) data(stream transport.StreamID, data []byte) {
 		rest = conn.buffer
 	}
 	for len(rest) > 0 {
+		if conn.file != nil {
+			*conn.file, rest = append(*conn.file, rest...), nil
+			break
+		}
 		reply := &c.reply
 		var size int
 		var err error

@@ -46,6 +46,7 @@ var sideTaskParsers = map[string]func(words []string) (sideTask, error){
 
 	workload.InputKeyless:   parseKeylessRead,
 	workload.InputDatabases: parseDatabaseTask,
+	inputSnapshot:           parseSnapshot,
 }
 
 // set here to avoid an initialization cycle
@@ -74,7 +75,7 @@ func (c *client) newSideTask(e sideTask) *task {
 // inBackground reports whether a task is exempt from the client's depth limit.
 func (t *task) inBackground() bool {
 	switch side := t.side.(type) {
-	case listener, *replicaRound:
+	case listener, *replicaRound, *slotSnapshot:
 		return true
 	case *keylessRead:
 		return side.args[0] == "EXEC"

@@ -93,6 +93,7 @@
 //	check_scan.go             scan
 //	check_slot_map.go         cluster slots
 //	check_slot_owner.go       one server per slot, import, slot written
+//	check_snapshot.go         snapshot
 //	check_staging.go          staging
 //	check_uncommitted.go      committed reply, recoverable
 //	check_tracking.go         tracking

@@ -140,6 +140,8 @@ type connectionLog struct {
 	// snapshotting makes the node add an entry to snapshots for each command.
 	snapshotting bool
 	snapshots    []commandSnapshot
+	// snapshot is the task that uses the connection for SYNC, or nil.
+	snapshot *slotSnapshot
 	// messages has the PUBLISH commands, by ordinal.
 	messages map[uint64]*singleCommand
 }

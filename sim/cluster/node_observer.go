@@ -64,6 +64,9 @@ func (d *driver) Executed(client core.ClientID, ordinal uint64) {
 		if a := log.messages[ordinal]; a != nil {
 			d.recordPublish(a)
 		}
+		if log.snapshot != nil {
+			log.snapshot.node.record(d)
+		}
 		if log.snapshotting {
 			at := commandSnapshot{ordinal: ordinal, by: d, before: len(d.ledger.bytes), after: len(d.ledger.bytes), wall: d.node.Wall()}
 			if !d.node.Space().Hidden().Empty() {

@@ -76,6 +76,7 @@ func drawSwarm(s *builder, clients int) {
 		})
 	}
 	s.drawAddressReuse()
+	s.drawSnapshots()
 	if s.config.Operators > 0 || s.focus != unfocused {
 		s.drawAims()
 	}

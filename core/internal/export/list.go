@@ -59,12 +59,11 @@ type export struct {
 // exportPiece is the approximate size of a piece, about 200 µs of work.
 const exportPiece = 64 << 10
 
-// Begin starts an export to the current client, without the keys of the hidden slots.
-func (l *List) Begin(ctx *command.Context, hidden slots.Set) {
+// Begin starts an export of some slots to the current client.
+func (l *List) Begin(ctx *command.Context, wanted slots.Set) {
 	c := l.clients.Current
-	var wanted slots.Set
-	if !c.Session.Sync.WithoutKeys {
-		wanted = slots.All().Subtract(hidden)
+	if c.Session.Sync.WithoutKeys {
+		wanted = slots.Set{}
 	}
 	var random [20]byte
 	l.random.Fill(random[:])

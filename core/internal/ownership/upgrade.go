@@ -157,7 +157,7 @@ func (u *Upgrade) ask(members []wire.NodeID, refused func(obstacle string), conf
 		case id == u.cluster.ID():
 			answered(id, u.answer())
 		case u.cluster.Health(id) == topology.Failed:
-			answered(id, command.Error("has failed: start it with this release, or remove it with CLUSTER FORGET"))
+			answered(id, command.Error("has failed: start it again, or remove it with CLUSTER FORGET"))
 		default:
 			u.cluster.SendRequest(id, membership.ObjectionCheck, question, func(_ uint64, err error) { answered(id, err) })
 		}

@@ -288,7 +288,7 @@ func (p *Proposer) answer(reply *replies.Reply, err error) {
 
 // errReplicationUnsupported refuses a new replica unless every member confirms that it supports
 // replication. An older release would ignore the in-sync set.
-const errReplicationUnsupported command.Error = "ERR Not every node confirmed that it supports replication: nothing was changed. Do all nodes run this release?"
+const errReplicationUnsupported command.Error = "ERR Not every node confirmed that it supports replication, because one does not answer: nothing was changed"
 
 // addsReplica reports whether a change makes a node a replica.
 func addsReplica(change topology.Command) bool {

@@ -19,6 +19,7 @@ type Flags struct {
 	TLSPort         PortNumber `setting:"tls-port"`
 	AccessFile      string     `setting:"aclfile"`
 	Dir             string     `setting:"dir"`
+	ReplaceOriginal yesNo      `setting:"replace-original"`
 
 	ClusterPort      PortNumber   `setting:"cluster-port"`
 	ClusterInit      toggle       `setting:"cluster-init"`

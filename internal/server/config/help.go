@@ -19,6 +19,8 @@ Commands, each with its own --help:
   rebalance    Spread the slots over the primaries.
   drain        Move all slots away from a node.
   backup       Copy a node's data directory.
+  backup-cluster, restore-cluster
+               Back up all keys of a running cluster, and restore them into another.
   export-rdb   Write a node's keys to an RDB file.
   recover      Recover from the loss of a majority of the voters, or from a damaged log.
 `

@@ -21,6 +21,9 @@ const (
 	NodeLogName = "ember"
 	// DataLogName is the file name prefix of the data log.
 	DataLogName = "data"
+	// BootSkip is added to a boot number that may be out of date, because a node must never reuse
+	// one. It is assumed to exceed the number of unrecorded boots.
+	BootSkip = 1000
 )
 
 // NodeLogOptions returns the options of the node log.

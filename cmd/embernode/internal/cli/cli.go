@@ -23,6 +23,9 @@ var subcommands = map[string]func(args []string, stdout, stderr io.Writer) int{
 	"rebalance":  tools.Rebalance,
 	"drain":      tools.Drain,
 	"status":     tools.Status,
+
+	"backup-cluster":  tools.BackupCluster,
+	"restore-cluster": tools.RestoreCluster,
 }
 
 // run runs a subcommand or a node, and returns the exit status.

@@ -20,6 +20,10 @@ func TestToolsOverTLS(t *testing.T) {
 			t.Errorf("%v: %s", args, output)
 		}
 	}
+	backup := t.TempDir()
+	for _, name := range []string{"backup-cluster", "restore-cluster"} {
+		subcommandOutput(t, append([]string{name, backup}, with("--cacert", a.Path("ca.crt"))[1:]...)...)
+	}
 	subcommandFails(t, "unknown authority", with("--cacert", other.Path("ca.crt"))...)
 	subcommandFails(t, "wanted to match localhost", with("--cacert", a.Path("ca.crt"), "--sni", "localhost")...)
 	subcommandFails(t, "--cacert: ", with("--cacert", a.Path("nothing"))...)

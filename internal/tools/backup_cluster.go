@@ -1,0 +1,203 @@
+package tools
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ember-cluster/ember/core/slots"
+)
+
+// backupClusterCommand is `embernode backup-cluster`. It asks each primary for a snapshot of the
+// slots that the backup still lacks. A primary includes only those that it serves at that instant
+// and names them, so the slot map is merely a hint, and the command repeats until none is missing.
+type backupClusterCommand struct {
+	Target  string `arg:"" name:"target" help:"New or empty directory for the backup."`
+	remote  `embed:""`
+	Slots   string        `name:"slots" default:"0-16383" placeholder:"RANGES" help:"Back up only these slots, such as \"0-99 200\". Default: all."`
+	Timeout time.Duration `name:"timeout" default:"1m" placeholder:"DURATION" help:"How long to wait for slots that no node serves. Default: 1m."`
+}
+
+// BackupCluster runs `embernode backup-cluster` and returns the exit status.
+func BackupCluster(args []string, stdout, stderr io.Writer) int {
+	var c backupClusterCommand
+	return runSubcommand("backup-cluster", &c, args, stdout, stderr,
+		"Back up the keys and functions of a running cluster over the network. The backup contains every write acknowledged before this "+
+			"command started. Slots may migrate and shards may fail over meanwhile.")
+}
+
+// openSlotPatience is how long a backup waits for a key-by-key migration to end, before it takes
+// the slot in two parts.
+const openSlotPatience = 2 * time.Second
+
+// clusterBackup is a backup in progress.
+type clusterBackup struct {
+	*backupClusterCommand
+	nodes    *connections
+	out      io.Writer
+	manifest manifest
+	missing  slots.Set
+	// downloads counts the snapshots requested, to name their files.
+	downloads int
+	// obstacle is the last outage that kept a node from sending a snapshot.
+	obstacle error
+}
+
+func (c *backupClusterCommand) run(out io.Writer) (err error) {
+	wanted, err := slots.ParseSet(c.Slots)
+	if err != nil || wanted.Empty() {
+		return fmt.Errorf("--slots: %q is not a list of slots and ranges from 0 to %d", c.Slots, slots.Count-1)
+	}
+	if err := checkEmpty(c.Target); err != nil {
+		return err
+	}
+	b := &clusterBackup{backupClusterCommand: c, nodes: newConnections(&c.remote), out: out, missing: wanted}
+	defer b.nodes.close()
+	b.manifest = manifest{Format: manifestFormat, Started: time.Now().UTC(), Slots: wanted.String()}
+	primaries, err := b.nodes.primaries()
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(c.Target, 0o777); err != nil {
+		return err
+	}
+	if err = b.collect(primaries); err == nil {
+		b.manifest.Finished = time.Now().UTC()
+		err = cmp.Or(b.manifest.checkCoverage(), b.manifest.write(c.Target))
+	}
+	if err != nil {
+		for i := range b.downloads {
+			b.discard(&snapshot{backupFile: backupFile{Name: snapshotName(i + 1)}})
+		}
+		return err
+	}
+	fmt.Fprintf(out, "Backed up %v, to %s in %.1f s.\n", &b.manifest, c.Target, time.Since(b.manifest.Started).Seconds())
+	return nil
+}
+
+func snapshotName(number int) string { return fmt.Sprintf("keys-%03d.rdb", number) }
+
+// collect takes snapshots until no slot is missing.
+func (b *clusterBackup) collect(primaries []*member) error {
+	for progress := time.Now(); ; <-time.After(pollInterval) {
+		before := b.missing
+		err := b.takeWholeSlots(primaries)
+		if err == nil && time.Since(progress) > min(openSlotPatience, b.Timeout/2) {
+			err = b.takeOpenSlots(primaries)
+		}
+		switch {
+		case err != nil || b.missing.Empty():
+			return err
+		case b.missing != before:
+			progress, b.obstacle = time.Now(), nil
+		case time.Since(progress) > b.Timeout:
+			return fmt.Errorf("no node has served slots %s for %v: %w", brief(b.missing), b.Timeout,
+				cmp.Or(b.obstacle, errors.New("they are unassigned; --slots leaves them out")))
+		}
+		if newer, err := b.nodes.primaries(); err == nil { // otherwise another node is asked next
+			primaries = newer
+		}
+	}
+}
+
+// takeWholeSlots asks all primaries at once, so that the snapshots are close in time.
+func (b *clusterBackup) takeWholeSlots(primaries []*member) (failure error) {
+	var requests []*snapshot
+	var running sync.WaitGroup
+	for _, m := range primaries {
+		if wanted := m.slots.Intersect(b.missing); !wanted.Empty() {
+			s := b.newSnapshot(m)
+			requests = append(requests, s)
+			running.Go(func() { s.download(&b.remote, b.Target, "slots", wanted) })
+		}
+	}
+	running.Wait()
+	for _, s := range requests {
+		if failure = cmp.Or(failure, b.check(s)); s.err == nil {
+			b.add(s)
+		}
+	}
+	return failure
+}
+
+// takeOpenSlots takes each missing slot that migrates key by key from its source, and then from its
+// target.
+func (b *clusterBackup) takeOpenSlots(primaries []*member) error {
+	for _, source := range primaries {
+		if !source.slots.Overlaps(b.missing) {
+			continue
+		}
+		reply, err := b.nodes.call(source.address, "CLUSTER", "NODES") // only the source lists them
+		if err != nil {
+			continue
+		}
+		for slot, id := range migratingSlots(string(reply.Str)) {
+			if at := slices.IndexFunc(primaries, func(m *member) bool { return m.id == id }); at >= 0 && b.missing.Contains(slot) {
+				if err := b.takeOpenSlot(slot, source, primaries[at]); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+func (b *clusterBackup) takeOpenSlot(slot slots.Slot, source, target *member) error {
+	var one slots.Set
+	one.Add(slot)
+	first, second := b.newSnapshot(source), b.newSnapshot(target)
+	first.download(&b.remote, b.Target, "open-slot", one)
+	if err := b.check(first); first.err != nil {
+		return err
+	}
+	second.download(&b.remote, b.Target, "open-slot", one)
+	err := b.check(second)
+	if second.err == nil && first.Part == sourcePart && second.Part == targetPart && first.opened == second.opened {
+		b.add(first)
+		b.add(second)
+	} else { // the migration has ended meanwhile
+		b.discard(first)
+		b.discard(second)
+	}
+	return err
+}
+
+func (b *clusterBackup) newSnapshot(from *member) *snapshot {
+	b.downloads++
+	return &snapshot{backupFile: backupFile{Name: snapshotName(b.downloads), Node: from.address}}
+}
+
+// check discards a snapshot that has failed. It returns the error unless a retry may succeed.
+func (b *clusterBackup) check(s *snapshot) error {
+	if s.err == nil {
+		if b.manifest.Cluster = cmp.Or(b.manifest.Cluster, s.cluster); s.cluster == b.manifest.Cluster {
+			return nil
+		}
+		s.err = fmt.Errorf("%s belongs to cluster %s, but other nodes to %s", s.Node, s.cluster, b.manifest.Cluster)
+	}
+	if b.discard(s); !s.outage {
+		return s.err
+	}
+	b.obstacle = s.err
+	return nil
+}
+
+func (b *clusterBackup) discard(s *snapshot) {
+	_ = os.Remove(filepath.Join(b.Target, s.Name)) // it may not exist, and no manifest lists it
+}
+
+func (b *clusterBackup) add(s *snapshot) {
+	b.manifest.Files = append(b.manifest.Files, s.backupFile)
+	b.missing = b.missing.Subtract(s.slots)
+	part := ""
+	if s.Part != wholePart {
+		part = " (" + s.Part + ")"
+	}
+	fmt.Fprintf(b.out, "%s: %d keys of slots %s%s from %s\n", s.Name, s.Keys, brief(s.slots), part, s.Node)
+}

@@ -1,0 +1,186 @@
+package tools
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/ember-cluster/ember/core/slots"
+)
+
+const (
+	manifestName   = "manifest.json"
+	manifestFormat = 1
+)
+
+// manifest describes the backup of a cluster. It is written last, so a directory without one is an
+// incomplete backup.
+type manifest struct {
+	Format   int       `json:"format"`
+	Cluster  string    `json:"cluster"`
+	Started  time.Time `json:"started"`
+	Finished time.Time `json:"finished"`
+	// Slots are the slots that the files cover together.
+	Slots string       `json:"slots"`
+	Files []backupFile `json:"files"`
+	// SHA256 is the checksum of the manifest's compact encoding, with this field empty.
+	SHA256 string `json:"sha256"`
+}
+
+// backupFile describes one RDB file of a backup.
+type backupFile struct {
+	Name string `json:"name"`
+	// Node is the address of the primary that sent the file.
+	Node  string    `json:"node"`
+	Taken time.Time `json:"taken"`
+	Slots string    `json:"slots"`
+	// Part says which keys of the slots the file has.
+	Part string `json:"part"`
+	Keys int    `json:"keys"`
+	// LastDatabase is the highest database that has keys.
+	LastDatabase int    `json:"last_database,omitempty"`
+	Bytes        int64  `json:"bytes"`
+	SHA256       string `json:"sha256"`
+	// Libraries counts its function libraries.
+	Libraries int `json:"libraries"`
+}
+
+// The values of backupFile.Part. The two parts of an open slot are listed together, in this order.
+// For a key that is in both, the source's value counts.
+const (
+	wholePart  = "whole"
+	sourcePart = "migrating"
+	targetPart = "importing"
+)
+
+func (m manifest) checksum() string {
+	m.SHA256 = ""
+	encoded, _ := json.Marshal(m) // cannot fail for these types
+	sum := sha256.Sum256(encoded)
+	return hex.EncodeToString(sum[:])
+}
+
+// write completes the backup in dir, whose files must be synced.
+func (m *manifest) write(dir string) error {
+	m.SHA256 = m.checksum()
+	encoded, _ := json.MarshalIndent(m, "", "  ") // cannot fail for these types
+	path := filepath.Join(dir, manifestName)
+	if err := os.WriteFile(path+".tmp", append(encoded, '\n'), 0o600); err != nil {
+		return err
+	}
+	// The names of the files must be durable before the manifest's.
+	if err := cmp.Or(syncPath(path+".tmp"), syncPath(dir)); err != nil {
+		return err
+	}
+	return cmp.Or(os.Rename(path+".tmp", path), syncPath(dir), syncPath(filepath.Join(dir, "..")))
+}
+
+// syncPath syncs a file or a directory.
+func syncPath(path string) error {
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(file.Sync(), file.Close())
+}
+
+// openBackup reads the manifest of a backup, and verifies it and all files.
+func openBackup(dir string) (*manifest, error) {
+	encoded, err := os.ReadFile(filepath.Join(dir, manifestName))
+	if _, statErr := os.Stat(dir); errors.Is(err, fs.ErrNotExist) && statErr == nil {
+		return nil, fmt.Errorf("%s is not a complete backup of a cluster: it lacks %s, which embernode backup-cluster writes last", dir, manifestName)
+	} else if err != nil {
+		return nil, cmp.Or(statErr, err)
+	}
+	m := &manifest{}
+	if err = json.Unmarshal(encoded, m); err == nil && m.Format > manifestFormat {
+		return nil, fmt.Errorf("the backup in %s has format %d, but this release reads only format %d", dir, m.Format, manifestFormat)
+	} else if err != nil {
+		err = fmt.Errorf("%s: %w", manifestName, err)
+	} else {
+		err = m.verify(dir)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the backup in %s is damaged: %w", dir, err)
+	}
+	return m, nil
+}
+
+func (m *manifest) verify(dir string) error {
+	if m.SHA256 != m.checksum() {
+		return fmt.Errorf("%s does not match its own checksum", manifestName)
+	}
+	if err := m.checkCoverage(); err != nil {
+		return err
+	}
+	for i := range m.Files {
+		if err := m.Files[i].verify(dir); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkCoverage checks that the files have each slot exactly once.
+func (m *manifest) checkCoverage() error {
+	missing, err := slots.ParseSet(m.Slots)
+	if err != nil {
+		return err
+	}
+	for i, f := range m.Files {
+		has, err := slots.ParseSet(f.Slots)
+		afterSource := i > 0 && m.Files[i-1].Part == sourcePart
+		switch {
+		case err != nil:
+			return err
+		case afterSource != (f.Part == targetPart) || afterSource && f.Slots != m.Files[i-1].Slots:
+			return fmt.Errorf("%s does not continue the file before it", f.Name)
+		case !has.Subtract(missing).Empty():
+			return fmt.Errorf("%s has slots %s again", f.Name, brief(has.Subtract(missing)))
+		case f.Part != sourcePart:
+			missing = missing.Subtract(has)
+		}
+	}
+	if !missing.Empty() {
+		return fmt.Errorf("no file has slots %s", brief(missing))
+	}
+	return nil
+}
+
+func (f *backupFile) verify(dir string) error {
+	file, err := os.OpenInRoot(dir, f.Name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%s is missing", f.Name)
+	} else if err != nil {
+		return err
+	}
+	defer file.Close()
+	sum := sha256.New()
+	switch size, err := io.Copy(sum, file); {
+	case err != nil:
+		return err
+	case size != f.Bytes:
+		return fmt.Errorf("%s has %d bytes instead of %d", f.Name, size, f.Bytes)
+	case hex.EncodeToString(sum.Sum(nil)) != f.SHA256:
+		return fmt.Errorf("%s does not match its checksum", f.Name)
+	}
+	return nil
+}
+
+// String summarizes the backup.
+func (m *manifest) String() string {
+	keys, bytes := 0, int64(0)
+	for _, f := range m.Files {
+		keys, bytes = keys+f.Keys, bytes+f.Bytes
+	}
+	covered, _ := slots.ParseSet(m.Slots) // checkCoverage has parsed it
+	return fmt.Sprintf("%d keys of %d slots, %d bytes", keys, covered.Len(), bytes)
+}

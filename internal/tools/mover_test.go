@@ -1,0 +1,43 @@
+package tools
+
+import (
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/internal/respclient"
+)
+
+// Resharding waits for a node that restarts and then loads its keys, however long that takes.
+func TestMoverWaitsForALoadingNode(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	go func() {
+		for _, replies := range [][]string{nil, {"loading:1", "loading:0"}} {
+			conn, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			for _, reply := range replies {
+				_, _ = conn.Read(make([]byte, 100)) // the mover reports any failure
+				fmt.Fprintf(conn, "+%s\r\n", reply)
+			}
+			conn.Close()
+		}
+	}()
+	m, node := newMover(&remote{}), &member{address: listener.Addr().String()}
+	defer m.close()
+	var out strings.Builder
+	if err := m.awaitLoaded(t.Context(), &out, node); err != nil || !strings.HasPrefix(out.String(), "Waiting, because ") {
+		t.Errorf("error %v after %q", err, &out)
+	}
+	m.failingSince[node] = time.Now().Add(-2 * outageTimeout)
+	if err := m.tolerate(node, respclient.ErrorReply("LOADING Redis is loading the dataset in memory")); err != nil {
+		t.Errorf("a long load is not tolerated: %v", err)
+	}
+}

@@ -1,0 +1,122 @@
+package cluster
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/rdb"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/sim/cluster/internal/model"
+)
+
+// Invariant: a snapshot for a backup names only slots that its node served when it began, and has
+// exactly the keys that they had then. The monitor treats it as a read of all keys, and so checks
+// the lease and that the writes in it are committed.
+
+// snapshotSource is a node's state when it began a snapshot.
+type snapshotSource struct {
+	commandSnapshot
+	// parts has the slots that the node may name, for each word with which it may describe them.
+	parts map[string]slots.Set
+}
+
+// record notes the state in which d executes a command.
+func (s *snapshotSource) record(d *driver) {
+	node := d.node
+	s.commandSnapshot, s.parts = commandSnapshot{by: d, before: len(d.ledger.bytes), wall: node.Wall()}, map[string]slots.Set{}
+	state := node.State()
+	own, _ := state.ShardOf(node.ID())
+	if own.Primary != node.ID() || !node.BootRegistered() || node.Joining() || node.Loading() {
+		return
+	}
+	whole := state.SlotsOf(own.ID)
+	for _, m := range state.Migrations() {
+		if first, _ := m.Slots.Next(0); d.monitor.mayHaveLeft(first, true) {
+			whole = whole.Subtract(m.Slots)
+		}
+	}
+	for _, open := range state.OpenSlots() {
+		whole.Remove(open.Slot)
+		part := fmt.Sprintf("migrating@%d", open.Version)
+		if open.Target == own.ID && !node.ReturnsKeys(open.Slot) {
+			part = fmt.Sprintf("importing@%d", open.Version)
+		} else if open.Source != own.ID || node.Doubts(open.Slot) {
+			continue
+		}
+		set := s.parts[part]
+		set.Add(open.Slot)
+		s.parts[part] = set
+	}
+	s.parts["whole"] = whole
+}
+
+// checkSnapshots checks all snapshots that a node has begun.
+func (c *Cluster) checkSnapshots() error {
+	for _, e := range c.history.sideTasks {
+		if s, ok := e.sideTask.(*slotSnapshot); ok && s.header != "" {
+			if err := s.check(); err != nil {
+				return fmt.Errorf("%s from %s: %w", s.describe(), s.node.by.host.Name(), err)
+			}
+		}
+	}
+	return nil
+}
+
+func (s *slotSnapshot) check() error {
+	words := append(strings.SplitN(s.header, " ", 4), "", "", "")
+	named, err := slots.ParseSet(words[3])
+	if err != nil || named.Empty() {
+		return fmt.Errorf("the header is malformed: %v", s.header)
+	}
+	if extra := named.Subtract(s.node.parts[words[2]]); !extra.Empty() {
+		return fmt.Errorf("it names slots %v as %s, which the node did not serve as such", extra, words[2])
+	}
+	file, complete := s.file()
+	if !complete {
+		return nil
+	}
+	var mutations []byte
+	reader := rdb.NewFileReader(bytes.NewReader(file), int64(len(file)))
+	reader.Wanted = slots.All()
+	err = reader.Read(func(m *keyspace.Mutation) error {
+		if m.Kind != keyspace.SetLibraries {
+			mutations = m.Append(mutations)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	got := model.Contents{}
+	if err := got.Replay(mutations); err != nil {
+		return err
+	}
+	return compareSnapshot(got, s.node.by.ledger.at(s.node.before), &named, s.node.wall)
+}
+
+// compareSnapshot compares the keys of a file with those that its node had in some slots.
+func compareSnapshot(got, had model.Contents, named *slots.Set, wall int64) error {
+	for _, key := range slices.Sorted(maps.Keys(had)) {
+		value := had[key]
+		if !named.Contains(slots.Of([]byte(key))) || model.Expired(value.Deadline(), wall) {
+			continue
+		}
+		// The file omits fields that had expired.
+		partial := slices.ContainsFunc(value.Expiries(), func(e model.Expiry) bool { return model.Expired(e.At, wall) })
+		switch saved := got[key]; {
+		case saved == nil:
+			return fmt.Errorf("the file lacks %q", key)
+		case saved.ExpireAt != value.ExpireAt || !partial && saved.Text(0) != value.Text(0):
+			return fmt.Errorf("%q is %.200q until %d in the file, but was %.200q until %d", key, saved.Text(0), saved.ExpireAt, value.Text(0), value.ExpireAt)
+		}
+		delete(got, key)
+	}
+	if len(got) > 0 {
+		return fmt.Errorf("the file has %q, which those slots did not have", slices.Sorted(maps.Keys(got)))
+	}
+	return nil
+}

@@ -1,0 +1,92 @@
+package cluster
+
+import (
+	"bytes"
+	"fmt"
+	"time"
+
+	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/transport"
+)
+
+// inputSnapshot asks a node for a snapshot of the slots that it serves, as embernode backup-cluster
+// does. It prefers a node whose slots are migrating.
+const inputSnapshot = "snapshot"
+
+// slotSnapshot is the side task for inputSnapshot.
+type slotSnapshot struct {
+	client int
+	conn   *connection
+	// header is the line that says what the file contains, or "" if there was none.
+	header string
+	// received is all that followed the header.
+	received []byte
+	// node is the node's state when it executed the last command, which is SYNC.
+	node snapshotSource
+}
+
+func parseSnapshot(args []string) (sideTask, error) {
+	if len(args) != 1 {
+		return nil, fmt.Errorf("%s takes no arguments", inputSnapshot)
+	}
+	return &slotSnapshot{}, nil
+}
+
+func (s *slotSnapshot) routingKey() string { return "" }
+
+func (s *slotSnapshot) next(c *client, t *task) {
+	address, option, wanted := c.snapshotRequest()
+	s.client, s.conn = c.number, c.open(address)
+	s.conn.exclusive, s.conn.inUse, s.conn.log.snapshot = true, true, s
+	s.conn.write(c, c.encode("REPLCONF", "capa", "eof", "rdb-only", "1", option, wanted), nil)
+	s.conn.write(c, c.encode("SYNC"), t)
+}
+
+// snapshotRequest chooses a node, and the option of REPLCONF with its value.
+func (c *client) snapshotRequest() (address transport.Address, option, wanted string) {
+	address, option, wanted = c.randomMember(), "slots", slots.All().String()
+	state, draw := c.cluster.reference(), c.random.At(c.cluster.World.Now()+time.Nanosecond)
+	if state == nil || draw.IntN(4) == 0 {
+		return address, option, wanted
+	}
+	var d *driver
+	if open := state.OpenSlots(); len(open) > 0 {
+		slot := open[draw.IntN(len(open))]
+		if d = c.cluster.primaryOf(slot.Source); draw.IntN(3) == 0 {
+			d = c.cluster.primaryOf(slot.Target)
+		}
+		if draw.IntN(2) == 0 {
+			option, wanted = "open-slot", slot.Slot.String()
+		}
+	} else if moving := state.Migrations(); len(moving) > 0 {
+		d = c.cluster.primaryOf(moving[draw.IntN(len(moving))].Source)
+	}
+	if d != nil {
+		address = c.cluster.addresses[d.index]
+	}
+	return address, option, wanted
+}
+
+func (s *slotSnapshot) answered(c *client, t *task, reply *resp.Value) {
+	if reply.Kind == resp.KindError {
+		c.endSideTask(t, s.conn)
+		return
+	}
+	s.header, s.conn.file = string(reply.Str), &s.received
+	s.conn.await(c, t) // the node closes the connection after the file
+}
+
+func (s *slotSnapshot) lost(c *client, t *task) { c.endSideTask(t, nil) }
+
+// file returns the RDB file, and whether all of it has arrived.
+func (s *slotSnapshot) file() ([]byte, bool) {
+	line, rest, _ := bytes.Cut(s.received, []byte("\r\n"))
+	mark, began := bytes.CutPrefix(line, []byte("$EOF:"))
+	file, ended := bytes.CutSuffix(rest, mark)
+	return file, began && ended
+}
+
+func (s *slotSnapshot) describe() string {
+	return fmt.Sprintf("%s asks for a snapshot → %.120q", clientName(s.client), s.header)
+}
