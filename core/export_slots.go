@@ -21,9 +21,10 @@ import (
 // target's part of the same version, therefore misses none.
 
 const (
-	errExportDown    command.Error = "TRYAGAIN The cluster is down"
-	errExportNoLease command.Error = "TRYAGAIN This node is not a primary with a lease"
-	errExportNoSlots command.Error = "TRYAGAIN The slots are migrating, or belong to another node"
+	errExportDown       command.Error = "TRYAGAIN The cluster is down"
+	errExportNoLease    command.Error = "TRYAGAIN This node is not a primary with a lease"
+	errExportNoSlots    command.Error = "TRYAGAIN The slots are migrating, or belong to another node"
+	errExportStandalone command.Error = "ERR In standalone mode a snapshot has all slots"
 )
 
 // slotExport is a view of Node for such a snapshot.
@@ -40,8 +41,11 @@ func (e slotExport) announce(ctx *command.Context) (slots.Set, error) {
 		return slots.Set{}, errExportNoLease
 	}
 	offered, part := e.offer(&ctx.Session.Sync)
-	if offered.Empty() {
+	switch {
+	case offered.Empty():
 		return offered, errExportNoSlots
+	case e.space.Standalone() && offered.Len() < slots.Count:
+		return offered, errExportStandalone
 	}
 	if status.QuorumReads {
 		e.clients.Current.Out.Read = e.store.Reading()

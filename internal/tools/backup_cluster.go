@@ -32,9 +32,9 @@ func BackupCluster(args []string, stdout, stderr io.Writer) int {
 			"command started. Slots may migrate and shards may fail over meanwhile.")
 }
 
-// openSlotPatience is how long a backup waits for a key-by-key migration to end, before it takes
+// openSlotTimeout is how long a backup waits for a key-by-key migration to end, before it takes
 // the slot in two parts.
-const openSlotPatience = 2 * time.Second
+const openSlotTimeout = 2 * time.Second
 
 // clusterBackup is a backup in progress.
 type clusterBackup struct {
@@ -88,7 +88,7 @@ func (b *clusterBackup) collect(primaries []*member) error {
 	for progress := time.Now(); ; <-time.After(pollInterval) {
 		before := b.missing
 		err := b.takeWholeSlots(primaries)
-		if err == nil && time.Since(progress) > min(openSlotPatience, b.Timeout/2) {
+		if err == nil && time.Since(progress) > min(openSlotTimeout, b.Timeout/2) {
 			err = b.takeOpenSlots(primaries)
 		}
 		switch {

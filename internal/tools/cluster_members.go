@@ -33,8 +33,8 @@ func parseMembers(text, asked string) ([]*member, error) {
 	return slices.DeleteFunc(nodes, func(m *member) bool { return m.replica }), err
 }
 
-// parseAllMembers returns the nodes in a CLUSTER NODES reply. A node that does not know its own address
-// gets asked, the address that the command was sent to.
+// parseAllMembers returns the nodes in a CLUSTER NODES reply. A node that does not know its own
+// address gets asked, the address that the command was sent to.
 func parseAllMembers(text, asked string) (members []*member, err error) {
 	for line := range strings.Lines(text) {
 		fields := strings.Fields(line)

@@ -22,6 +22,8 @@ type snapshotSource struct {
 	commandSnapshot
 	// parts has the slots that the node may name, for each word with which it may describe them.
 	parts map[string]slots.Set
+	// databases has the slot of each database. It is nil in cluster mode.
+	databases []slots.Slot
 }
 
 // record notes the state in which d executes a command.
@@ -29,6 +31,10 @@ func (s *snapshotSource) record(d *driver) {
 	node := d.node
 	s.commandSnapshot, s.parts = commandSnapshot{by: d, before: len(d.ledger.bytes), wall: node.Wall()}, map[string]slots.Set{}
 	state := node.State()
+	s.databases = nil
+	for database := range state.Databases() {
+		s.databases = append(s.databases, node.Space().DatabaseSlot(database))
+	}
 	own, _ := state.ShardOf(node.ID())
 	if own.Primary != node.ID() || !node.BootRegistered() || node.Joining() || node.Loading() {
 		return
@@ -81,10 +87,14 @@ func (s *slotSnapshot) check() error {
 	}
 	var mutations []byte
 	reader := rdb.NewFileReader(bytes.NewReader(file), int64(len(file)))
-	reader.Wanted = slots.All()
+	reader.Wanted, reader.Databases = slots.All(), len(s.node.databases)
 	err = reader.Read(func(m *keyspace.Mutation) error {
-		if m.Kind != keyspace.SetLibraries {
-			mutations = m.Append(mutations)
+		if m.Standalone = reader.Databases > 0; m.Kind != keyspace.SetLibraries {
+			named := *m
+			if m.Standalone {
+				named.Slot = s.node.databases[m.Slot]
+			}
+			mutations = model.Named(&named).Append(mutations)
 		}
 		return nil
 	})

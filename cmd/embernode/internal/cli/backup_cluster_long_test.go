@@ -148,6 +148,24 @@ func TestClusterBackupDuringMigrations(t *testing.T) {
 	}
 }
 
+// A backup in standalone mode keeps its databases, which a cluster cannot take.
+func TestClusterBackupInStandaloneMode(t *testing.T) {
+	t.Parallel()
+	source, c := startAndDial(t, t.TempDir(), "--standalone", "yes")
+	c.Expect("OK", "SET", "key", "swapped")
+	c.Expect("OK", "SWAPDB", "0", "3")
+	c.Expect("OK", "SET", "key", "first")
+	backup := t.TempDir()
+	subcommandFails(t, "In standalone mode", "backup-cluster", "-p", portOf(source), "--slots", "0", backup)
+	subcommandOutput(t, "backup-cluster", "-p", portOf(source), backup)
+	subcommandFails(t, "keys in database 3", "restore-cluster", "-p", portOf(startWithAllSlots(t)), backup)
+	target, c := startAndDial(t, t.TempDir(), "--standalone", "yes")
+	subcommandOutput(t, "restore-cluster", "-p", portOf(target), backup)
+	c.Expect("first", "GET", "key")
+	c.Expect("OK", "SELECT", "3")
+	c.Expect("swapped", "GET", "key")
+}
+
 // A backup that starts when a primary has died takes its slots from the successor.
 func TestClusterBackupDuringAFailover(t *testing.T) {
 	t.Parallel()
