@@ -63,6 +63,23 @@ func TestLogIsRewritten(t *testing.T) {
 	}
 }
 
+// A rewrite without keys ends in the step in which it begins. Wherever a crash cuts its records,
+// the next boot must not release the only record of the function libraries.
+func TestRewriteWithoutKeysKeepsTheLibraries(t *testing.T) {
+	h := dataHarness(t, settings.FsyncEverySecond)
+	h.send(0, request("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() end)"))
+	before := len(h.data)
+	h.send(0, request("BGREWRITEAOF"))
+	for last := before + 1; last <= len(h.data); last++ {
+		second := h.reload(settings.FsyncEverySecond)
+		second.loadFrom(h.data[:last:last], 0)
+		third := h.reload(settings.FsyncEverySecond)
+		if third.loadFrom(second.data, second.dataReleased); third.node.Space().Libraries() == nil {
+			t.Errorf("a crash after record %d of %d loses the libraries", last, len(h.data))
+		}
+	}
+}
+
 // Turning appendonly off and on leaves a gap in the log. A restart loads the data from before the
 // gap until a rewrite has ended.
 func TestLogIsTurnedOnAgain(t *testing.T) {

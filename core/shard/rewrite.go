@@ -85,7 +85,11 @@ func (r *Rewrite) SetPageBytes(bytes int) { r.pageBytes = bytes }
 
 // Begin starts a rewrite and abandons an unfinished one. Set gap if the log is missing mutations up
 // to this point.
-func (r *Rewrite) Begin(gap bool) {
+func (r *Rewrite) Begin(gap bool) { r.BeginWith(gap, func() {}) }
+
+// BeginWith is Begin for a log that has records of other kinds. It calls preamble to add them again
+// before the rewrite can end, because its end releases the old ones.
+func (r *Rewrite) BeginWith(gap bool, preamble func()) {
 	r.Abandon()
 	r.gap = gap
 	r.start = int64(r.log.total)
@@ -101,6 +105,7 @@ func (r *Rewrite) Begin(gap bool) {
 		r.log.add(Page, databases)
 	}
 	r.cursor = r.space.Copy(slots.All())
+	preamble()
 	r.end()
 }
 

@@ -40,14 +40,18 @@ type logRewrite struct {
 	took time.Duration
 }
 
-// beginRewrite starts a rewrite. gap says that the log lacks changes until the rewrite ends. All
-// records that are not keys are written again first, because the start of the log will be released.
+// beginRewrite starts a rewrite. gap says that the log lacks changes until the rewrite ends.
 func (s *Store) beginRewrite(gap bool) {
 	s.rewrite.requested, s.rewrite.began = false, s.at.Now
-	s.rewrite.machine.Begin(gap)
+	s.rewrite.machine.BeginWith(gap, s.writePreamble)
 	if s.points.Take(points.SlowRewrite) {
 		s.rewrite.machine.Postpone(s.at.Now + slowRewrite)
 	}
+}
+
+// writePreamble writes all records that are not keys again, because a rewrite releases the start of
+// the log.
+func (s *Store) writePreamble() {
 	s.writeOwnership()
 	if libraries := s.space.Libraries(); libraries != nil {
 		s.log.Add(shard.KindLibraries, len(libraries), func(dst []byte) []byte { return append(dst, libraries...) })
