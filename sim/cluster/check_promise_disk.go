@@ -131,7 +131,8 @@ func (m *monitor) diskEffect(effect *core.Effect) {
 	own, _ := m.d.node.State().ShardOf(m.d.node.ID())
 	needed := m.now.repl != nil && whole.Boot.Boot == m.d.node.Boot() && (whole.Applied.Epoch == 0 || whole.Shard == own.ID) ||
 		whole.Applied.Epoch > 0 && whole.Shard == own.ID && !m.d.node.BootRegistered() && a.log.Whole == 0
-	if m.now.repl != nil && m.now.applied.Epoch == 0 { // the log's position is in another shard
+	// the log's position is in another shard, or a restart ignores it
+	if m.now.repl != nil && m.now.applied.Epoch == 0 || whole.Boot.Void {
 		whole.Shard, whole.Applied, whole.End = rest.Shard, rest.Applied, rest.End
 	}
 	switch {

@@ -70,6 +70,8 @@ func (a *allowedLoss) covers(e *event) bool {
 type allowedLosses struct {
 	// intactSince has the earliest boot since which the node has lost no record that it relied on.
 	intactSince []uint64
+	// unaware has the last boot that could not know of a loss, because both logs had failed.
+	unaware []uint64
 	// cause has the reason for a loss since the node was last in sync, if it went beyond unsynced
 	// records.
 	cause []string
@@ -93,7 +95,7 @@ type allowedLosses struct {
 
 func newAllowedLosses(nodes int) allowedLosses {
 	return allowedLosses{
-		intactSince: make([]uint64, nodes), cause: make([]string, nodes), rolledBack: make([]string, nodes), takeover: make([]bool, nodes), lostEpoch: map[topology.ShardID]uint64{},
+		intactSince: make([]uint64, nodes), unaware: make([]uint64, nodes), cause: make([]string, nodes), rolledBack: make([]string, nodes), takeover: make([]bool, nodes), lostEpoch: map[topology.ShardID]uint64{},
 		pending: map[topology.ShardID]*allowedLoss{}, lastServed: map[topology.ShardID]*driver{},
 	}
 }
@@ -194,6 +196,9 @@ func (c *Cluster) recordRestart(before, d *driver) {
 		d.recordLoss(lossDamaged)
 	case d.data.asked < before.losses.relied:
 		d.recordLoss("")
+		if before.data.failure != nil && !before.durable.memory.DataLog().Cut {
+			c.allowed.unaware[d.index] = d.node.Boot()
+		}
 	}
 }
 
@@ -273,6 +278,7 @@ func (c *Cluster) onInSyncChanged(change topology.Command, before *topology.Stat
 		loss.reason, loss.total = lossTakeover, true
 	case intact:
 		return
+	case !changed.Unclean && c.isUnaware(&shard, changed.Primary):
 	default:
 		loss.refusal = c.longerLog(&shard, changed.Primary)
 	}
@@ -281,6 +287,13 @@ func (c *Cluster) onInSyncChanged(change topology.Command, before *topology.Stat
 	}
 	delete(c.acknowledged, shard.ID)
 	c.allowed.lostEpoch[shard.ID], c.allowed.pending[shard.ID] = shard.Epoch, &loss
+}
+
+// isUnaware reports whether a sole in-sync member has lost records and cannot know that, so that it
+// does not look for a longer log.
+func (c *Cluster) isUnaware(shard *topology.Shard, id topology.NodeID) bool {
+	i := slices.Index(c.ids, id)
+	return i >= 0 && len(shard.InSync) == 1 && c.allowed.unaware[i] > listedBoot(shard, id)
 }
 
 // longerLog describes a member whose log is longer than that of the chosen primary, or returns "".

@@ -18,6 +18,10 @@ type logTrail struct {
 	// parts has, in order, the records that hold an incomplete step or script. A restart ignores
 	// them at the end of the log.
 	parts []uint64
+	// entries has the records of the checkpoints that precede the application of an entry. A
+	// restart may lack the entries applied earlier in that step, because only a later record says
+	// that they were.
+	entries []uint64
 	// before is the previous boot's ledger, for disks that lose records from that far back.
 	before *ledger
 	// committed is the offset up to which replies need not wait for the data log.
@@ -100,7 +104,11 @@ func (t *logTrail) ends(record uint64) []checkpoint {
 	first, found := slices.BinarySearchFunc(t.checkpoints, record, compareRecord)
 	switch {
 	case found: // later mutations without a record of their own belong to a later record
-		return t.checkpoints[first : first+1]
+		from := first
+		for from > 0 && slices.Contains(t.entries, record) && slices.Contains(t.entries, t.checkpoints[from-1].record) {
+			from--
+		}
+		return t.checkpoints[from : first+1]
 	case first == 0 || first == len(t.checkpoints):
 		return nil
 	}
@@ -155,8 +163,11 @@ func (d *driver) recordMidStep() {
 	}
 	position, ok := d.node.DataLog().Whole()
 	// a replica logs an entry before it applies it, so that no record is open
-	ok = ok || d.isReplica() && !d.node.Replication().Incomplete()
-	if stops := d.ledger.checkpoints; ok && position > d.data.asked && (len(stops) == 0 || stops[len(stops)-1].record < position) {
+	entry := !ok && d.isReplica() && !d.node.Replication().Incomplete()
+	if stops := d.ledger.checkpoints; (ok || entry) && position > d.data.asked && (len(stops) == 0 || stops[len(stops)-1].record < position) {
 		d.ledger.addCheckpoint(position, len(d.ledger.bytes))
+		if entry {
+			d.ledger.entries = append(d.ledger.entries, position)
+		}
 	}
 }
