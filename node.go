@@ -41,7 +41,7 @@ func (n *Node) BusAddr() string { return n.node.Status.BusAddr.String() }
 // ports: after Close, the SHUTDOWN command or a fatal error.
 func (n *Node) Done() <-chan struct{} { return n.node.Done() }
 
-// Close stops the node, syncs its logs and waits until Done is closed. It returns the error that
-// has stopped the node or has kept its data from being saved, if any. Further calls return the
-// same.
+// Close stops the node, syncs its logs and waits until Done is closed. A node with peers first
+// hands over its roles, for up to shutdown-timeout. Close returns the error that has stopped the
+// node or has kept its data from being saved, if any. Further calls return the same.
 func (n *Node) Close() error { return n.node.Close() }

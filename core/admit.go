@@ -84,7 +84,8 @@ func (n *Node) admitSlow(c *clients.Client, p *clients.Request) error {
 	if err := n.writesRefused(); err != nil && c.ChangesData(p.Spec) {
 		return err
 	}
-	if n.store.CommitsStalled() && !n.store.Status.Replica() && n.touchesExpired(c, p) {
+	if n.store.CommitsStalled() && (!n.store.Status.Replica() && n.touchesExpired(c, p) ||
+		(n.store.Status.Replica() || n.usesData(c, p)) && lastWriteSeen(c, n.store.Log(), p.Spec, p.Args) > 0) {
 		// Otherwise this reply and all later ones would wait until the disk recovers.
 		return command.LogFailed(n.store.Log().Failure())
 	}

@@ -162,7 +162,11 @@ type DumpSaved struct {
 
 // End asks for a clean stop, like SHUTDOWN. A Stop effect follows once all keys are saved. None
 // follows if the save fails.
-type End struct{}
+type End struct {
+	// HandOver makes the node first pass on its roles, for up to shutdown-timeout, and save its
+	// keys only if SavesAtEnd is true then.
+	HandOver bool
+}
 
 func (*Start) event()           {}
 func (*ClientOpened) event()    {}

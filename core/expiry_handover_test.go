@@ -58,6 +58,7 @@ func TestExpiredKeysStayExpiredOnTheNextPrimary(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncEverySecond) })
 			g.nodes[1].clock.Wall -= time.Minute.Milliseconds()
+			g.expect(1, "CONFIG SET replica-priority 0", replyOK) // or the primary would hand over
 			g.expect(0, "SET b v PX 100", replyOK)
 			test.hide(g)
 			g.advance(200 * time.Millisecond)
@@ -69,6 +70,7 @@ func TestExpiredKeysStayExpiredOnTheNextPrimary(t *testing.T) {
 				t.Fatalf("the primary returned %q", got)
 			}
 			g.mute[0] = true
+			g.expect(1, "CONFIG SET replica-priority 100", replyOK)
 			g.awaitReply(1, "INCR {b}n", ":1")
 			g.expect(1, "GET b", "$-1\r\n")
 		})
@@ -87,6 +89,7 @@ func TestExpiredKeysAreRefusedWhileCommitsStall(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := newReplicatedGroup(t, func() Options { return dataOptions(test.fsync) })
+			g.expect(1, "CONFIG SET replica-priority 0", replyOK) // or the primary would hand over
 			g.expect(0, "SET b v PX 100", replyOK)
 			g.expect(0, "HSET {b}h stays 1 ends 2", ":2\r\n")
 			g.expect(0, "HPEXPIRE {b}h 100 FIELDS 1 ends", "*1\r\n:1\r\n")

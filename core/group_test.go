@@ -126,7 +126,7 @@ func (g *testGroup) round() (happened bool) {
 			happened = true
 			h.persist()
 		}
-		if h.syncRequested && !g.slow || g.prompt && h.node.store.Log().LastPersisted() < uint64(len(h.data)) {
+		if h.syncRequested && !g.slow || g.prompt && !h.node.store.Status.LogFailed && h.node.store.Log().LastPersisted() < uint64(len(h.data)) {
 			h.syncRequested, happened = false, true
 			h.persistData()
 		}

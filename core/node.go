@@ -150,6 +150,7 @@ func New(options Options, log Recovered) (*Node, error) {
 		Marks: options.Marks, Reply: &n.out.Writer, Unmuted: &n.out.Writer, Space: n.space, Server: n,
 		Sessions: n.sessions, Users: n.access.users, Settings: &n.settings, Statistics: options.Statistics,
 		BeforeFlush: n.reshard.BeforeFlush, BeforeUndeclaredRead: n.waitForWrite, Databases: options.Databases,
+		AbortStop: n.saves.AbortStop, AwaitFailover: func() { n.store.AwaitFailover(n.proposer.PromiseReply()) },
 	}
 	if options.Statistics == nil {
 		n.context.Statistics = command.NewStatistics()
@@ -222,7 +223,7 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 	case *DiscardedSaved:
 		n.store.DiscardedSaved(e.Failed)
 	case *End:
-		n.saves.SaveAndStop(step.StopOptions{}, nil)
+		n.saves.End(e.HandOver)
 	case *Shutdown:
 		n.cluster.Leave()
 		n.store.RecordShutdown()
@@ -303,6 +304,11 @@ func (n *Node) advanceCluster() {
 	n.cluster.Advance()
 	n.reshard.Advance()
 	n.placement.Advance()
+	n.store.Advance()
+	n.saves.AdvanceStop()
+	if n.slots.FailoverDeadline <= n.at.Now {
+		n.updateServing()
+	}
 	n.cluster.Watch(n.serving, n.store.WhyDown())
 	n.store.AnswerAcks()
 	n.releaseCommitted()
@@ -310,7 +316,8 @@ func (n *Node) advanceCluster() {
 
 // clusterDeadline returns when advanceCluster has something to do next.
 func (n *Node) clusterDeadline() time.Duration {
-	return min(n.cluster.NextDeadline(), n.reshard.NextDeadline(), n.upgrade.Deadline(), n.placement.Deadline(), n.store.AcksDeadline())
+	return min(n.cluster.NextDeadline(), n.reshard.NextDeadline(), n.upgrade.Deadline(), n.placement.Deadline(), n.store.AcksDeadline(),
+		n.store.AdvanceDeadline(), n.saves.StopDeadline(), n.slots.FailoverDeadline)
 }
 
 // NextDeadline returns when the node needs a DeadlineReached event, or Never. It may be in the

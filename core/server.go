@@ -13,6 +13,10 @@ import (
 // View implements command.Server.
 func (n *Node) View() *topology.View {
 	n.view.Wall, n.view.FailReason = n.at.Wall, n.cluster.FailReason()
+	reason := n.store.Log().Failure()
+	if n.view.Unwritable = reason != "" && !n.slots.Owned.Empty(); n.view.Unwritable {
+		n.view.FailReason = "this primary refuses writes, because its data log has failed: " + reason
+	}
 	n.view.Messages = n.cluster.MessageCounts()
 	n.view.TLS = n.clients.Current != nil && n.clients.Current.Session.TLS
 	if seen := n.proposer.SeenBy(n.clients.Current); seen != n.State() {

@@ -59,8 +59,9 @@ func (n *Node) executeQueue(queue []clients.Queued) {
 func (n *Node) refuse(c *clients.Client, p *clients.Request, err error) {
 	n.options.Marks.Hit(marks.CommandRefused)
 	// A refusal reveals something about the keys too. After a lease timeout it must not wait,
-	// because nothing commits.
-	if n.store.Log().Written() > 0 && !n.store.Status.LeaseTimedOut {
+	// because nothing commits. Nor does it wait for a failed disk, unless it depends on the keys.
+	if log := n.store.Log(); log.Written() > 0 && !n.store.Status.LeaseTimedOut &&
+		!(n.store.CommitsStalled() && (n.store.Status.Replica() || err == command.LogFailed(log.Failure()))) {
 		n.waitForKeys(c, p)
 	}
 	n.context.Statistics.Rejected(p.Spec)

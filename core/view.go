@@ -41,6 +41,7 @@ func (n *Node) updateUsableSlots() {
 func (n *Node) updateServing() {
 	before := n.serving
 	n.view.Outdated = n.viewOutdated()
+	n.slots.UpdateFailovers(n.at.Now, n.store.DecisionTimeout())
 	n.serving = n.view.Serving() && !n.Joining()
 	n.blocking.Recheck = n.blocking.Count > 0
 	n.options.Marks.HitIf(before && !n.serving, marks.ServingLost)

@@ -59,8 +59,9 @@ func Start(t testing.TB, options Options) *Cluster {
 
 // realDefaults shortens the lease, because a replica joins the in-sync set only after it has
 // answered several beacons, and there are five in a lease. The grace period keeps its default, so
-// that a busy machine causes no failover.
-var realDefaults = map[string]string{"lease": "200"}
+// that a busy machine causes no failover. A node hands nothing over, because Stop stands for a
+// failure.
+var realDefaults = map[string]string{"lease": "200", "shutdown-timeout": "0"}
 
 // realNodes is the backend of Start.
 type realNodes struct {

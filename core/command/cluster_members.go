@@ -167,26 +167,38 @@ func clusterFailover(c *Context) {
 		c.fail(errSyntax)
 	case own.Primary == view.Self:
 		// TAKEOVER makes a restarted primary stop waiting for replicas that may have more data.
-		if forced && isWord(c.Args[2], "takeover") && c.Server.FailOver(Takeover) == nil {
-			c.ok()
-			return
+		if forced && isWord(c.Args[2], "takeover") {
+			failOver(c, Takeover)
+		} else {
+			c.fail(errFailoverPrimary)
 		}
-		c.fail(errFailoverPrimary)
 	case !forced && !view.Reaches(own.Primary):
 		c.fail(errFailoverDown)
+	case !forced:
+		failOver(c, Coordinated)
+	case isWord(c.Args[2], "takeover"):
+		failOver(c, Takeover)
 	default:
-		mode := Coordinated
-		switch {
-		case len(c.Args) == 3 && isWord(c.Args[2], "takeover"):
-			mode = Takeover
-		case len(c.Args) == 3:
-			mode = Forced
-		}
-		if err := c.Server.FailOver(mode); err != nil {
-			c.fail(Error("ERR " + err.Error()))
-			return
-		}
+		failOver(c, Forced)
+	}
+}
+
+// failOver begins a failover and replies with its outcome. A transaction cannot wait for that.
+func failOver(c *Context, mode Failover) {
+	view := c.Server.View()
+	own, _ := view.State.ShardOf(view.Self)
+	err := c.Server.FailOver(mode)
+	switch _, worded := err.(Error); {
+	case worded:
+		c.fail(err)
+	case err != nil && own.Primary == view.Self:
+		c.fail(errFailoverPrimary)
+	case err != nil:
+		c.fail(Error("ERR " + err.Error()))
+	case c.AwaitFailover == nil || c.InTransaction:
 		c.ok()
+	default:
+		c.AwaitFailover()
 	}
 }
 

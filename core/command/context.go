@@ -64,6 +64,11 @@ type Context struct {
 	// BeforeUndeclaredRead is called before a command reads keys that are not among its arguments,
 	// so that its reply waits for all writes. It may be nil.
 	BeforeUndeclaredRead func()
+	// AwaitFailover replies to the running command when the failover that it has begun is complete
+	// or has failed. If it is nil, the command replies at once.
+	AwaitFailover func()
+	// AbortStop cancels a shutdown that waits. It may be nil.
+	AbortStop func() error
 	// Marks counts rare paths; it may be nil.
 	Marks *marks.Set
 

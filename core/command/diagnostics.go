@@ -221,7 +221,7 @@ const errNoShutdown Error = "ERR No shutdown in progress."
 const ErrShutdown Error = "ERR Errors trying to SHUTDOWN. Check logs."
 
 // shutdown implements SHUTDOWN. On success there is no reply, and the client sees the connection
-// close. ABORT always fails, because a shutdown never waits.
+// close.
 func shutdown(c *Context) {
 	var options StopOptions
 	abort := false
@@ -245,6 +245,8 @@ func shutdown(c *Context) {
 	switch {
 	case abort && len(c.Args) > 2, options.Save && options.NoSave:
 		c.fail(errSyntax)
+	case abort && c.AbortStop != nil:
+		c.Reply.Raw(OutcomeReply(c.AbortStop()))
 	case abort:
 		c.fail(errNoShutdown)
 	default:

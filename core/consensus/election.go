@@ -121,10 +121,10 @@ func (m *Machine) advanceElection() {
 	}
 }
 
-// diskStalled reports whether a write has been waiting for the disk for two election timeouts. Such
-// a node can neither vote nor acknowledge entries.
+// diskStalled reports whether the disk has failed, or a write has been waiting for it for two
+// election timeouts. Such a node can neither vote nor acknowledge entries.
 func (m *Machine) diskStalled() bool {
-	return len(m.parked) > 0 && m.now-m.parked[0].since >= 2*m.config.ElectionTimeout
+	return m.diskFailed || len(m.parked) > 0 && m.now-m.parked[0].since >= 2*m.config.ElectionTimeout
 }
 
 // transferIfStalled transfers leadership if this leader's disk has stalled. The group could commit

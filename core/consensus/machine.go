@@ -51,6 +51,8 @@ type Machine struct {
 	appended, persisted uint64
 	// parked holds the work that waits for records to become durable, oldest first.
 	parked []parkedStep
+	// diskFailed is set while no record can become durable.
+	diskFailed bool
 	// durableTo is the last log index known to be on this node's disk.
 	durableTo uint64
 	applied   uint64

@@ -130,6 +130,12 @@ const (
 	LeaseLost
 	HandoverBegun
 	HandoverYielded
+	ReplicaLeaves
+	FailoverForced
+	FailedDiskResigned
+	StallTimedOut
+	StopHandedOver
+	LeadershipPassed
 	RestartYielded
 	LongestLogChosen
 
@@ -262,8 +268,14 @@ var rows = [Count]struct{ name, meaning string }{
 	InSyncChanged:         {"in-sync-changed", "a primary applies a new revision of its in-sync set"},
 	QuorumChecked:         {"quorum-checked", "a primary that hears no replica tests whether it still reaches the voters"},
 	LeaseLost:             {"lease-lost", "a serving primary has no lease at a beat"},
-	HandoverBegun:         {"handover-begun", "a primary pauses writes for a manual failover"},
+	HandoverBegun:         {"handover-begun", "a primary pauses writes for a handover"},
 	HandoverYielded:       {"handover-yielded", "a primary gives up its lease and tells its successor to take over"},
+	ReplicaLeaves:         {"replica-leaves", "a primary hears that a replica is shutting down or cannot store entries"},
+	FailoverForced:        {"failover-forced", "CLUSTER FAILOVER FORCE makes a replica propose itself without its primary"},
+	FailedDiskResigned:    {"failed-disk-resigned", "a primary whose data log has failed hands over"},
+	StallTimedOut:         {"stall-timed-out", "replies have waited for a failed data log for the node timeout"},
+	StopHandedOver:        {"stop-handed-over", "a primary that is shutting down has handed over and redirects its clients"},
+	LeadershipPassed:      {"leadership-passed", "a raft leader that is shutting down transfers its leadership"},
 	RestartYielded:        {"restart-yielded", "an in-sync replica hears that its restarted primary may have lost entries"},
 	LongestLogChosen:      {"longest-log-chosen", "no member is known to be intact, so the one with the longest log is proposed"},
 	CopiedInParts:         {"copied-in-parts", "a value is too large for one page of a full sync, migration or rewrite"},

@@ -173,6 +173,7 @@ func (n *Node) LogFailed(reason string) {
 		n.at.Emit(step.Effect{Kind: step.Stop})
 		return
 	}
+	n.raft.machine.SetDiskFailed(true)
 	n.proposals.failAll(command.Error(n.log.err.Error() + ". The change may still be made"))
 	n.adoptIfDurable()
 	n.host.Release()
@@ -190,6 +191,7 @@ func (n *Node) LogReopened(position uint64) {
 	}
 	n.options.Marks.Hit(marks.LogReopened)
 	n.log.err = nil
+	n.raft.machine.SetDiskFailed(false)
 	n.log.appended, n.log.persisted, n.log.released = position, position, min(n.log.released, position)
 	n.log.unsynced, n.log.restart, n.log.sinceRestart = nil, 0, 0
 	record := n.WriteRecord()

@@ -306,7 +306,7 @@ func (n *Node) receiveRaft(from wire.NodeID, payload []byte) error {
 	return err
 }
 
-// Consensus returns the node's raft machine. The caller must not modify it.
+// Consensus returns the node's raft machine. The caller must not modify it, except by Resign.
 func (n *Node) Consensus() *consensus.Machine { return n.raft.machine }
 
 // AppliedFromLog reports whether the node produced the current configuration by applying entries of

@@ -105,7 +105,9 @@
 //	replica.go            a replica: append, apply, take over
 //	primary.go            the primary: commit point, lease, beacons
 //	follower.go           the primary's progress of each replica, and what it sends
-//	in_sync.go            changes to the in-sync set; manual failover
+//	in_sync.go            changes to the in-sync set
+//	handover.go           manual failover; a primary that stops or cannot write
+//	standing.go           a replica that stops or cannot write
 //	full_sync.go          sending the whole dataset
 //	discard.go            when a full sync may erase a replica's data
 //	restart.go            choosing a primary after a restart
@@ -138,6 +140,7 @@
 //     while Readable is true.
 //   - CLUSTER REPLICATE proposes topology.AddMember. It is refused until every node has announced
 //     support for topology.Reconfigure, because a voter that cannot decode a command would miss it.
-//     CLUSTER FAILOVER calls HandOver on the primary, FORCE waits out the grace period, and
-//     TAKEOVER calls TakeOver. A new epoch on either side ends an attempt at slot migration.
+//     CLUSTER FAILOVER calls HandOver on the primary, FORCE calls Force if that does not work,
+//     and TAKEOVER calls TakeOver. A new epoch on either side ends an attempt at slot migration.
+//   - A node that shuts down or whose disk fails calls SetFitness, and as a primary Resign.
 package replication

@@ -56,6 +56,8 @@ type follower struct {
 	// awaited is set if commits wait for the member although it is not in sync yet, so that it can
 	// reach the commit point and join. (R7)
 	awaited bool
+	// heard is what the member last said about itself.
+	heard heardStanding
 }
 
 func (f *follower) silent() bool { return f.missed > beats }
@@ -92,7 +94,7 @@ func (m *Machine) handleState(from wire.NodeID, boot uint64, answer *message) {
 	if boot > f.boot || answer.moves > f.moves || f.matched && !answer.matched && answer.stamp > f.confirmed {
 		m.Marks.HitIf(f.boot > 0, marks.ReplicaRestarted)
 		f.stopFullSync()
-		*f = follower{id: f.id, boot: boot, since: answer.since, moves: answer.moves, confirmed: f.confirmed}
+		*f = follower{id: f.id, boot: boot, since: answer.since, moves: answer.moves, confirmed: f.confirmed, heard: f.heard.since(boot)}
 	}
 	f.missed = 0
 	f.confirmed = max(f.confirmed, answer.stamp)
@@ -227,7 +229,7 @@ func (m *Machine) sendEntries(f *follower, end uint64) {
 
 // keepsUp reports whether a replica's log has matched in this epoch and lags only a little. (R7)
 func (m *Machine) keepsUp(f *follower) bool {
-	return f.matched && f.fullSync == nil && !f.silent() && m.log.since(f.match) <= m.options.Lag/8
+	return f.matched && f.fullSync == nil && !f.silent() && !f.heard.leaves() && m.log.since(f.match) <= m.options.Lag/8
 }
 
 const (

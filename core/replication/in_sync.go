@@ -1,12 +1,10 @@
 package replication
 
 import (
-	"errors"
 	"slices"
 
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/core/wire"
 )
 
 // reviewInSync proposes a new in-sync set if one is needed. It runs at each beat.
@@ -66,7 +64,7 @@ func (m *Machine) wanted() (next, joining []topology.InSyncReplica) {
 			}
 		// R8: it lacks entries that it should have
 		case f.needsFullSync || f.boot > 0 && listed.Boot < f.since:
-		case f.silent() || m.log.lag(f.match) > m.options.Lag && f.matched:
+		case m.releases(f), f.silent() || m.log.lag(f.match) > m.options.Lag && f.matched:
 			lagging = append(lagging, listed)
 		default:
 			next = append(next, listed)
@@ -96,74 +94,4 @@ func (m *Machine) proposeInSync(next, joining []topology.InSyncReplica) {
 	if !m.propose(m.self(), next, false, func(bool) { p.proposing = false }) {
 		p.proposing, p.adding = false, before
 	}
-}
-
-// Errors that prevent a manual failover.
-var (
-	ErrNotPrimary   = errors.New("replication: this node is not the primary, or does not serve yet")
-	ErrNotInSync    = errors.New("replication: that member is not in sync")
-	ErrBusy         = errors.New("replication: another failover is in progress")
-	ErrIncomplete   = errors.New("replication: this node has not finished its full sync")
-	ErrIsPrimary    = errors.New("replication: this node is the primary")
-	ErrNotDecidable = errors.New("replication: the configuration cannot be changed now")
-)
-
-// HandOver begins a coordinated failover (CLUSTER FAILOVER). The primary pauses writes until the
-// successor has every entry, then tells it to take over without waiting for the grace period. After
-// a timeout the primary resumes.
-func (m *Machine) HandOver(successor wire.NodeID) error {
-	if !m.Serves() || !m.primary.owned {
-		return ErrNotPrimary
-	}
-	f := m.primary.follower(successor)
-	listed, ok := m.shard.InSyncReplica(successor)
-	switch {
-	case !m.primary.successor.IsZero():
-		return ErrBusy
-	case f == nil || !ok || !f.matched || listed.Boot < f.since:
-		return ErrNotInSync
-	}
-	m.Marks.Hit(marks.HandoverBegun)
-	m.primary.successor, m.primary.giveUpAt = successor, m.now+handoverBeats*m.options.beat()
-	return nil
-}
-
-// advanceHandOver drives a coordinated failover.
-func (m *Machine) advanceHandOver() {
-	p := m.primary
-	if p.successor.IsZero() {
-		return
-	}
-	if m.now >= p.giveUpAt {
-		p.successor, p.yielded = wire.NodeID{}, false // answers to new beacons renew the lease
-		return
-	}
-	f := p.follower(p.successor)
-	if f == nil || f.match < m.log.last().Number || m.committed < m.log.last().Number {
-		return
-	}
-	m.Marks.HitIf(!p.yielded, marks.HandoverYielded)
-	// Each yield gives up the lease again, because the answers to an entry that the node itself has
-	// made since the last one, such as a purge, may have renewed it.
-	p.yielded, p.leaseFloor = true, p.stamp
-	m.send(f.id, &message{kind: messageYield, stamp: m.primary.stamp, since: m.start.Since})
-}
-
-// TakeOver makes this node the primary whatever it lacks (CLUSTER FAILOVER TAKEOVER). That may lose
-// acknowledged writes, so only an operator may ask for it, when the members that have them are gone
-// for good. A restarted primary stops waiting for the members that it has not heard. (R9)
-func (m *Machine) TakeOver() error {
-	switch {
-	case m.primary != nil:
-		return m.stopWaiting()
-	case m.incomplete:
-		return ErrIncomplete
-	}
-	m.replica.proposing = true
-	m.estimateLoss()
-	if !m.propose(m.self(), []topology.InSyncReplica{m.self()}, true, func(bool) { m.replica.proposing = false }) {
-		m.replica.proposing = false
-		return ErrNotDecidable
-	}
-	return nil
 }

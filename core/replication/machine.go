@@ -145,6 +145,10 @@ type Machine struct {
 	takeoverDelay int
 	// passive disables automatic takeover.
 	passive bool
+	fitness Fitness
+	// labeled is set once the cluster has enabled labels. Before that a member may run an earlier
+	// release, which neither sends nor understands a standing.
+	labeled bool
 	// term numbers this node's uninterrupted spells as primary.
 	term uint64
 	// proposal numbers the proposals, so that the outcome of a superseded one is ignored.
@@ -191,7 +195,7 @@ func (m *Machine) Follow(now time.Duration, state *topology.State) {
 	defer m.updateCoverage()
 	shard, _ := state.ShardOf(m.start.Self)
 	before := m.shard
-	m.shard = shard
+	m.shard, m.labeled = shard, state.Labeled()
 	m.reportChanges(&before)
 	switch {
 	case shard.ID != before.ID && !before.ID.IsZero():
@@ -211,7 +215,9 @@ func (m *Machine) Follow(now time.Duration, state *topology.State) {
 	}
 	m.Marks.HitIf(m.primary != nil, marks.Demoted)
 	m.stepDown()
-	m.replica = replica{beatAt: now + m.options.beat()}
+	// A new primary's first beacon may have arrived before this configuration, and been dropped.
+	// The primary does not serve until it has an answer, so do not wait for its next beat.
+	m.replica = replica{beatAt: now + m.options.beat(), ackDue: shard.ID == before.ID && shard.Primary != before.Primary && m.inSync()}
 }
 
 // onShardChanged handles a move to another shard. The node discards its data, unless it is that
@@ -292,6 +298,10 @@ func (m *Machine) Receive(now time.Duration, from wire.NodeID, boot uint64, payl
 	case message.kind == messageSynced:
 		if m.primary != nil {
 			m.primary.handleSynced(from, boot, &message)
+		}
+	case message.kind == messageStanding:
+		if m.primary != nil {
+			m.handleStanding(m.primary.follower(from), boot, message.standing)
 		}
 	case m.primary == nil && from == m.shard.Primary:
 		m.handlePrimary(boot, &message)

@@ -17,11 +17,13 @@ import (
 //	            applied, end
 //	sync     6, epoch, stamp, syncID, synced
 //	synced   7, epoch, stamp, syncID, synced
+//	standing 8, epoch, stamp, fitness (1), rank (1)
 //
 // Numbers are uvarints unless a width is given. A position is an epoch and a number. An entry's
 // data have a length prefix, and a page's data fill the rest of the message. The primary sends the
-// first four kinds, and a replica answers with its state. For the last two, see acks.go. A stamp is
-// the send time on the primary's clock, which the answer echoes.
+// first four kinds, and a replica answers with its state. For sync and synced, see acks.go, and
+// for standing, standing.go. A stamp is the send time on the primary's clock, which the answer
+// echoes.
 //
 // A beacon with stamp 0 only announces the commit point and needs no answer. A sync that names a
 // full sync says that the primary has the data which that full sync erases (see discard.go). Both
@@ -34,6 +36,7 @@ const (
 	messageState
 	messageSync
 	messageSynced
+	messageStanding
 )
 
 // noAnswer is the stamp of a beacon that needs no answer.
@@ -64,6 +67,7 @@ type message struct {
 	synced uint64
 	// applied is the position of the replica's data, and end the end of its log.
 	applied, end Position
+	standing     standing
 	// data holds encoded entries or a page.
 	data []byte
 }
@@ -81,6 +85,8 @@ func (m *message) append(dst []byte) []byte {
 		return wire.AppendUvarint(dst, m.since)
 	case messageSync, messageSynced:
 		return wire.AppendUvarint(wire.AppendUvarint(dst, m.syncID), m.synced)
+	case messageStanding:
+		return append(dst, byte(m.standing.fitness), m.standing.rank)
 	case messageState:
 		dst = wire.AppendBool(wire.AppendUvarint(wire.AppendUvarint(dst, m.since), m.moves), m.matched)
 		dst = wire.AppendUvarint(wire.AppendUvarint(dst, m.syncID), m.pages)
@@ -113,6 +119,10 @@ func decodeMessage(payload []byte) (message, error) {
 		m.since = r.Uvarint()
 	case messageSync, messageSynced:
 		m.syncID, m.synced = r.Uvarint(), r.Uvarint()
+	case messageStanding:
+		if m.standing = (standing{Fitness(r.Uint8()), r.Uint8()}); m.standing.fitness > Stalled {
+			r.Fail(wire.Malformed)
+		}
 	case messageState:
 		m.since, m.moves, m.matched = r.Uvarint(), r.Uvarint(), r.Bool()
 		m.syncID, m.pages = r.Uvarint(), r.Uvarint()

@@ -41,6 +41,8 @@ type primaryState struct {
 	// quorumSeen is set if a change of the set has committed since all in-sync replicas fell
 	// silent. It also makes Advance review the set without waiting for the next beat.
 	quorumSeen bool
+	// reviewDue does the latter once, because a replica has asked to leave.
+	reviewDue bool
 	// stamp is the latest stamp sent. A requested beacon gets a higher one, even if the clock has
 	// not advanced.
 	stamp time.Duration
@@ -50,10 +52,12 @@ type primaryState struct {
 	fullSyncs uint64
 	// paused is set while writes wait because too many bytes are uncommitted.
 	paused bool
-	// successor is the target of a manual failover, or zero.
+	// successor is the target of a handover, or zero.
 	successor wire.NodeID
-	// giveUpAt is the deadline of that failover.
+	// giveUpAt is the deadline of that handover.
 	giveUpAt time.Duration
+	// resignAt is the earliest time at which Resign begins a handover.
+	resignAt time.Duration
 	// yielded is set once the successor has been told to take over.
 	yielded bool
 	// leaseFloor revokes the lease: answers to stamps up to it no longer extend it.
@@ -64,7 +68,7 @@ const (
 	// steadyBeats is the number of beats for which a replica must keep up before it joins the set,
 	// so that an intermittently slow replica does not flap.
 	steadyBeats = 2
-	// handoverBeats is the timeout of a manual failover.
+	// handoverBeats is the timeout of a handover.
 	handoverBeats = 5 * beats
 	// A primary that hears no other node sends beacons only in the first speakingBeats of every
 	// callingBeats.
@@ -313,7 +317,7 @@ func (m *Machine) Confirms(read time.Duration) bool {
 }
 
 // WritesPaused reports whether writes must wait, as backpressure from lagging replicas or during a
-// manual failover.
+// handover.
 func (m *Machine) WritesPaused() bool {
 	p := m.primary
 	if p == nil {
@@ -358,10 +362,11 @@ func (m *Machine) advancePrimary() {
 		if p.beaconWanted {
 			m.sendBeacons()
 		}
-		if p.quorumSeen {
+		if p.quorumSeen || p.reviewDue {
 			m.reviewInSync()
 		}
 	}
+	p.reviewDue = false
 	if p.owned {
 		for _, f := range p.others {
 			m.replicateTo(f)
@@ -378,6 +383,7 @@ func (m *Machine) beat() {
 	m.Marks.HitIf(m.Serves() && !m.Leased(m.now), marks.LeaseLost)
 	for _, f := range m.primary.others {
 		f.missed++
+		f.heard.expire()
 		if m.keepsUp(f) {
 			f.steady++
 		} else {

@@ -37,6 +37,10 @@ type replica struct {
 	yielded, primaryLostLog bool
 	// proposing is set while the node's proposal to take over is pending.
 	proposing bool
+	// forcing is set while Force makes that proposal.
+	forcing bool
+	// told is the standing that the primary is assumed to have.
+	told standing
 }
 
 // handlePrimary processes a message from the primary.
@@ -60,6 +64,9 @@ func (m *Machine) handlePrimary(boot uint64, message *message) {
 	if message.kind == messageBeacon && message.stamp == noAnswer {
 		m.commitTo(min(message.committed, r.match))
 		return
+	}
+	if r.stamp == 0 {
+		r.told = standing{} // it may have arrived before the primary knew of this epoch
 	}
 	r.stamp, r.ackDue, r.quiet, r.yielded = max(r.stamp, message.stamp), true, 0, false
 	m.promised, m.announced, m.announcedAt = m.now, message.committed, m.now
@@ -176,6 +183,7 @@ func (m *Machine) apply(number uint64) {
 // to take over.
 func (m *Machine) advanceReplica() {
 	r := &m.replica
+	m.sendStanding()
 	if r.ackDue && !m.acksSuspended {
 		waited := r.unwritten
 		// Wait one step at most, so that a steady stream of entries cannot starve the answer.
@@ -191,7 +199,7 @@ func (m *Machine) advanceReplica() {
 	r.quiet++
 	// R5: the grace is longer than the lease, so a primary that only this node cannot hear has
 	// removed it from the set by now.
-	waiting := m.passive || r.quiet < m.options.quietBeats()+m.takeoverDelay || m.now < m.promised+m.options.Grace
+	waiting := m.passive || r.quiet < m.options.quietBeats()+m.delayBeats() || m.now < m.promised+m.options.Grace
 	if !r.proposing && m.complete() && (r.yielded || !waiting) {
 		m.takeOver()
 	}
@@ -254,7 +262,7 @@ func (m *Machine) takeOver() {
 	if r.primaryLostLog || !r.yielded && len(rest) >= m.options.Minimum {
 		all = rest
 	}
-	m.Marks.Hit(marks.TakeoverProposed)
+	m.Marks.HitIf(!r.forcing, marks.TakeoverProposed)
 	r.quiet, r.proposing = 0, true
 	m.estimateLoss()
 	proposed := m.propose(m.self(), all, false, func(committed bool) {
@@ -262,7 +270,7 @@ func (m *Machine) takeOver() {
 		if !committed {
 			m.Marks.Hit(marks.TakeoverFailed)
 			// Retry soon, but leave a whole beat to hear the primary.
-			r.quiet = m.options.quietBeats() + m.takeoverDelay - 2
+			r.quiet = m.options.quietBeats() + m.delayBeats() - 2
 		}
 	})
 	if !proposed {

@@ -70,6 +70,8 @@ func (m *Machine) whyTakeOver(unclean bool) string {
 		return "the primary restarted and may have lost writes"
 	case r.yielded:
 		return "the primary handed over"
+	case r.forcing:
+		return "an operator ran CLUSTER FAILOVER FORCE"
 	}
 	return "the primary was silent for " + m.Silence().Round(10*time.Millisecond).String()
 }
@@ -80,6 +82,10 @@ func (m *Machine) whyRemove(f *follower, listed topology.InSyncReplica) string {
 		return "the primary restarted, and no in-sync member is known to have all writes"
 	case f.boot > 0 && listed.Boot < f.since:
 		return "it restarted and may have lost writes"
+	case f.heard.fitness == Stopping:
+		return "it is shutting down"
+	case f.heard.fitness == Stalled:
+		return "its disk has failed"
 	case f.silent():
 		return "it did not answer for " + m.options.Lease.String()
 	case f.needsFullSync:

@@ -75,7 +75,7 @@ func (m *Machine) AwaitedMember() (id wire.NodeID, ok bool) {
 	restored := m.start.Boot >= own.Boot+restoredGap
 	for _, f := range p.others {
 		_, inSync := m.shard.InSyncReplica(f.id)
-		live := m.start.Healths == nil || m.start.Healths.Health(f.id) != topology.Failed
+		live := !m.hasFailed(f.id)
 		switch {
 		case f.boot > 0:
 		case m.complete():

@@ -180,7 +180,6 @@ var foreignTable = []struct {
 		{"set-proc-title", "yes", yesOrNo},
 		{"shutdown-on-sigint", "default", someWords(shutdownOptions...)},
 		{"shutdown-on-sigterm", "default", someWords(shutdownOptions...)},
-		{"shutdown-timeout", "10", integer(0, math.MaxInt32)},
 	}},
 	{ownProcess, unlisted, []foreignRow{
 		{"use-exit-on-panic", "no", yesOrNo},

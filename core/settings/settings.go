@@ -74,6 +74,7 @@ type ReplicationSettings struct {
 	MigrationBarrier int64  // cluster-migration-barrier
 	HoldUpgrade      bool   // cluster-hold-upgrade
 	Voter            bool   // cluster-voter
+	ShutdownTimeout  int64  // shutdown-timeout, in seconds
 }
 
 // TypeSettings are Redis's thresholds for compact encodings. Except for HyperLogLogSparse and

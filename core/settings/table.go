@@ -183,6 +183,11 @@ var table = []struct {
 		kind: yesNo(func(s *Settings) *bool { return &s.ReplicaMigration }),
 		Help: `Let this replica move to a primary that has lost all its replicas.`,
 	}, {
+		Name: "shutdown-timeout", Default: "10",
+		kind: number32("SECONDS", func(s *Settings) *int64 { return &s.ShutdownTimeout }),
+		Help: `Longest time that SIGTERM and SHUTDOWN wait for the node to hand over its roles. With 0, the node
+			stops without handing over.`,
+	}, {
 		Name: "cluster-hold-upgrade", Default: "no",
 		kind: yesNo(func(s *Settings) *bool { return &s.HoldUpgrade }),
 		Help: `Keep the cluster on the formats of the earlier release, so that nodes can be downgraded. No slot

@@ -95,6 +95,9 @@ const (
 	// Events about replication.
 	Promoted
 	Demoted
+	HandingOver
+	HandoverFailed
+	ShutdownTimedOut
 	Following
 	InSyncJoined
 	InSyncLeft
@@ -169,6 +172,9 @@ var logMessages = [logEventKinds]struct {
 
 	Promoted:          {LogNotice, "this node is promoted to primary"},
 	Demoted:           {LogNotice, "this node is demoted to replica"},
+	HandingOver:       {LogNotice, "this primary pauses writes and hands over to a replica"},
+	HandoverFailed:    {LogWarning, "the handover has failed, and this node remains the primary"},
+	ShutdownTimedOut:  {LogWarning, "shutdown-timeout has passed: this node stops without having handed over"},
 	Following:         {LogNotice, "this node replicates a primary"},
 	InSyncJoined:      {LogNotice, "a node has joined the in-sync set"},
 	InSyncLeft:        {LogWarning, "a node has left the in-sync set"},

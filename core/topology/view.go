@@ -1,5 +1,7 @@
 package topology
 
+import "slices"
+
 // Health is one node's view of another's health.
 type Health uint8
 
@@ -89,6 +91,12 @@ type View struct {
 	// Outdated is set if the node may have missed configuration changes and so serves nothing: it
 	// has just started, or it is a primary that has long been without a lease.
 	Outdated bool
+	// FailingOver are the failed primaries that a replica is expected to replace shortly. Their
+	// slots still count as served.
+	FailingOver []NodeID
+	// Unwritable is set on a primary with slots whose data log has failed. It still answers reads,
+	// but CLUSTER INFO reports the state fail.
+	Unwritable bool
 	// FailReason is shown by CLUSTER INFO if it is not empty. It says why the node serves nothing.
 	FailReason string
 	// Endpoint is the kind of address that clients are given.
@@ -102,9 +110,9 @@ type View struct {
 }
 
 // Serving reports whether cluster_state is ok. With FullCoverage every slot needs an owner whose
-// primary has not failed; without it, one such slot is enough.
+// primary has not failed or is being replaced; without it, one such slot is enough.
 //
-// This is Redis's rule with one exception. Redis also reports the cluster as down on the minority
+// Otherwise this is Redis's rule with one exception. Redis also reports the cluster as down on the minority
 // side of a partition, because a primary there may have been replaced without knowing it. In Ember
 // the primary's lease expires before that can happen, so a node that cannot reach a majority keeps
 // serving what it may, unless it is Outdated.
@@ -114,7 +122,7 @@ func (v *View) Serving() bool {
 	}
 	served := 0
 	for i, owned := range v.State.owned {
-		if v.health(v.State.shards[i].Primary) != Failed {
+		if primary := v.State.shards[i].Primary; v.health(primary) != Failed || slices.Contains(v.FailingOver, primary) {
 			served += int(owned)
 		}
 	}

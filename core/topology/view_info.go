@@ -7,7 +7,7 @@ import "fmt"
 func (v *View) AppendInfo(dst []byte) []byte {
 	s := v.State
 	state := "fail"
-	if v.Serving() {
+	if v.Serving() && !v.Unwritable {
 		state = "ok"
 	}
 	var byHealth [Failed + 1]int // slots by the health of their primary

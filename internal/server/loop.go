@@ -45,9 +45,9 @@ type loop struct {
 	onConfigured func(topology.NodeID, *topology.State)
 	configured   *topology.State
 	// stopping makes the loop end after this iteration.
-	// stopRequested makes it end as soon as the data log is no longer stale.
+	// stopRequested makes it ask the node to stop as soon as the data log is no longer stale.
 	stopping, stopRequested bool
-	// finalSave is set once the node has been asked to save its keys and then stop.
+	// finalSave is set once the node has been asked to stop.
 	finalSave bool
 	// bootDurable is set once this boot's record is on disk, so that peers may learn of it.
 	// onBootDurable is called at that moment.
@@ -97,19 +97,20 @@ func (l *loop) run() error {
 		if l.node.NextDeadline() <= l.clock.now() {
 			l.step(&core.DeadlineReached{})
 		}
-		l.stopping = l.stopping || l.stopRequested && !l.replacingStaleLog()
+		if l.stopRequested && !l.stopping && !l.replacingStaleLog() {
+			l.stopRequested, l.finalSave = false, true
+			l.step(&core.End{HandOver: true})
+		}
 	}
 	return l.end()
 }
 
-// stop makes run return once the keys that must be saved are on disk. Any goroutine may call it.
+// stop makes run return once the node has handed over its roles and the keys that must be saved are
+// on disk. Any goroutine may call it.
 func (l *loop) stop() {
 	l.mail.post(func() {
 		if l.node.SavesAtEnd() {
 			l.log.Info("saving a dump before shutdown, because save points are configured")
-			l.finalSave = true
-			l.step(&core.End{})
-			return
 		}
 		if l.stopRequested = true; l.replacingStaleLog() {
 			l.log.Info("finishing the data log rewrite before shutdown, because appendonly was turned on")

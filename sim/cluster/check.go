@@ -160,6 +160,9 @@ func (c *Cluster) checkEnd(e evidence) (check string, err error) {
 	if check, err := c.checkSideTasks(); err != nil {
 		return check, err
 	}
+	if err := c.checkDowntime(); err != nil {
+		return "downtime", err
+	}
 	if err := c.checkDecoding(); err != nil {
 		return "understanding", err
 	}

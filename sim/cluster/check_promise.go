@@ -66,6 +66,7 @@ type monitor struct {
 	replica    replicaAccount
 	clients    clientAccount
 	migrations migrationAccount
+	handover   handoverAccount
 }
 
 // member is a node's replication state at the end of a step.
@@ -92,6 +93,7 @@ type peer struct {
 	ranAt time.Duration
 	fromReplica
 	fromPrimary
+	standing heardStanding
 }
 
 // tappedStream is a bus stream.
@@ -105,7 +107,7 @@ type tappedStream struct {
 // proposals or concern only the node itself.
 var watchedMarks = [...]marks.Mark{
 	marks.TakeoverProposed, marks.InSyncJoinProposed, marks.InSyncRemovalProposed, marks.QuorumChecked, marks.LongestLogChosen,
-	marks.HistoryBegun, marks.FullSyncBegun, marks.FullSyncErased,
+	marks.HistoryBegun, marks.FullSyncBegun, marks.FullSyncErased, marks.HandoverBegun,
 }
 
 // newMonitor returns the monitor of a node that is about to be created with these options.
@@ -191,6 +193,10 @@ func (m *monitor) stream(id core.StreamID) *tappedStream {
 
 // receive records a message. Unless handled is set, the node may drop it.
 func (m *monitor) receive(message *tap.Message, handled bool) {
+	if message.Kind == tap.Standing {
+		m.receiveStanding(message)
+		return
+	}
 	if message.Kind > tap.Synced {
 		m.receiveMigration(message)
 		return
@@ -254,6 +260,7 @@ func (m *monitor) endStep(effects []core.Effect) {
 	if m.now.repl != nil {
 		m.checkReplica()
 	}
+	m.checkHandover(effects)
 	m.checkProgress()
 	m.before = m.now
 }
@@ -285,6 +292,8 @@ func (m *monitor) checkSent(s *tappedStream, frame []byte) {
 	m.sent = s.out.Feed(m.sent, frame)
 	for i := first; i < len(m.sent); i++ {
 		switch message := &m.sent[i]; {
+		case message.Kind == tap.Standing:
+			m.checkStanding(message)
 		case message.Kind > tap.Synced && s.in.Peer.IsZero():
 			m.checkMigrationMessage(s.to, message)
 		case message.Kind > tap.Synced:

@@ -176,7 +176,7 @@ func (m *monitor) checkPrimaryMessage(message *tap.Message) {
 			m.fail("full sync", "copied a page after entry %v, but its data include later writes of a suspended script", message.After)
 		}
 	case now.epoch > 0 && message.Kind == tap.Yield:
-		if a.leaseFloor = message.Stamp; now.committed < now.end.Number {
+		if a.leaseFloor = message.Stamp; now.committed < now.end.Number && !m.mayBeStalled() {
 			m.fail("handover", "told its successor to take over with entries up to %v, of which only %d are committed", now.end, now.committed)
 		}
 	}
@@ -340,7 +340,7 @@ func (m *monitor) mayRemove(id wire.NodeID) bool {
 		heardAt = max(heardAt, p.busyAt)
 	}
 	// The primary counts beats, and a change of the members makes one short.
-	return id != m.d.node.ID() && (p.diverged || m.d.host.Now()-heardAt >= m.options.Lease*3/5 ||
+	return id != m.d.node.ID() && (p.diverged || m.askedToLeave(p) || m.d.host.Now()-heardAt >= m.options.Lease*3/5 ||
 		p.last.Match < m.now.end.Number && m.options.Lag < ampleBytes)
 }
 

@@ -48,6 +48,8 @@ type request struct {
 	usesData, usesAll bool
 	// forces is set for CLUSTER FAILOVER TAKEOVER.
 	forces bool
+	// urges is set for CLUSTER FAILOVER FORCE.
+	urges bool
 	// after counts the mutations before the command arrived.
 	after uint64
 	// executions counts how often the node has executed it. A blocking command is retried.
@@ -127,6 +129,7 @@ func requestOf(args [][]byte) (r request) {
 	}
 	script := strings.HasPrefix(r.spec.Name, "eval") || strings.HasPrefix(r.spec.Name, "fcall")
 	r.forces = r.spec.Name == "cluster|failover" && bytes.EqualFold(args[len(args)-1], []byte("takeover"))
+	r.urges = r.spec.Name == "cluster|failover" && bytes.EqualFold(args[len(args)-1], []byte("force"))
 	if name := r.spec.Name; name == "function|list" || name == "function|dump" {
 		r.usesData = true // the libraries are replicated
 		return r
@@ -165,6 +168,7 @@ func (m *monitor) executed(client core.ClientID, ordinal uint64) {
 	}
 	r.executions, r.changes, r.suspected, r.confirmers = r.executions+1, m.changes, false, nil
 	m.replica.forced, m.replica.reset = m.replica.forced || r.forces, m.replica.reset || r.name() == "cluster|reset"
+	m.recordOperatorCommand(r)
 	if r.usesAll && m.d.isReplica() {
 		r.usesData = false // as in Redis, SCAN and DBSIZE at a replica describe that node
 	}

@@ -102,6 +102,8 @@ type Config struct {
 	QuorumReads bool
 	// Lease is the primary's lease. The grace period is 1.5 times as long.
 	Lease time.Duration
+	// ShutdownTimeout is shutdown-timeout, in seconds. With 0, SHUTDOWN hands nothing over.
+	ShutdownTimeout int64
 	// Async sets replication-ack to async on all nodes, so a failover may lose acknowledged writes.
 	Async bool
 	// HoldUpgrade, if not 0, makes the cluster begin without slot labels, as after an upgrade from
@@ -147,6 +149,9 @@ type Config struct {
 	// Lossless makes every loss of an acknowledged write a violation, even one that the settings
 	// allow, such as a failover under replication-ack async.
 	Lossless bool
+	// LongestWrite, if not 0, makes it a violation if, after the first SHUTDOWN, a write takes
+	// longer or fails, or any command gets CLUSTERDOWN.
+	LongestWrite time.Duration
 }
 
 // Watch has the options for observing a run. They do not affect what happens in it.
@@ -348,7 +353,7 @@ func (c *Config) validate() error {
 		return errors.New("cluster: the number of operators or the voter replacement time is out of range")
 	case shares == 0 && empty < len(c.Nodes):
 		return errors.New("cluster: no node has a share of the slots")
-	case c.ReplyBurst < 0 || c.QueryBuffer < 0 || c.StreamIdle < 0 || c.LogSegment < 0 || c.ExpiryInterval < 0 || c.Lease < 0 || c.ScriptPause < 0:
+	case c.ReplyBurst < 0 || c.QueryBuffer < 0 || c.StreamIdle < 0 || c.LogSegment < 0 || c.ExpiryInterval < 0 || c.Lease < 0 || c.ShutdownTimeout < 0 || c.ScriptPause < 0:
 		return errors.New("cluster: the nodes' limits and timeouts cannot be negative")
 	case c.MinInSync < 0 || c.MinInSync > 16:
 		return errors.New("cluster: min-in-sync must be from 0 to 16")

@@ -69,6 +69,7 @@
 //	check_expiry.go           expiry
 //	check_function.go         functions
 //	check_granted_slots.go    granted slots
+//	check_handover.go         planned stop, failed disk, standing, stalled write, coverage, downtime
 //	check_in_sync.go          copies in sync
 //	check_incarnation.go      incarnations
 //	check_keyless.go          keyless read

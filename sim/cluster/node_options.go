@@ -79,12 +79,10 @@ func evictionPolicies() []string {
 	return words
 }
 
-// nodeSettings returns a node's runtime settings, or nil if they are the defaults.
+// nodeSettings returns a node's runtime settings.
 func (c *Config) nodeSettings() *settings.Settings {
-	if c.MaxMemory == 0 && c.TrackedKeys == 0 && c.AppendFsync == "" && !c.QuorumReads && !c.Async && c.MinInSync == 0 && c.NodeTimeout == 0 && c.HoldUpgrade == 0 {
-		return nil
-	}
 	settings := settings.Default()
+	settings.ShutdownTimeout = c.ShutdownTimeout
 	settings.MinInSync, settings.NodeTimeout = cmp.Or(c.MinInSync, settings.MinInSync), cmp.Or(c.NodeTimeout.Milliseconds(), settings.NodeTimeout)
 	if c.Async {
 		settings.ReplicationAck = "async"

@@ -87,7 +87,7 @@ func (c *Config) groups() []group {
 		{runGroup, []field{
 			duration("chaos", &c.Chaos), duration("settle", &c.Settle), integer("step-budget", &c.StepBudget),
 			flag("drop-backlog", &c.DropBacklog),
-			flag("lossless", &c.Lossless),
+			flag("lossless", &c.Lossless), duration("longest-write", &c.LongestWrite),
 		}},
 		{"cluster", []field{
 			flag("full-coverage", &c.FullCoverage), flag("reads-when-down", &c.AllowReadsWhenDown), integer("reply-burst", &c.ReplyBurst),
@@ -102,7 +102,7 @@ func (c *Config) groups() []group {
 			duration("node-timeout", &c.NodeTimeout), duration("election-timeout", &c.ElectionTimeout), flag("hasty-proposals", &c.HastyProposals),
 			duration("hold-upgrade", &c.HoldUpgrade), integer("inherited-open-slot", &c.InheritedOpenSlot), integer("inherited-migration", &c.InheritedMigration),
 			integer("databases", &c.Databases),
-			integer("record-bytes", &c.RecordBytes),
+			integer("record-bytes", &c.RecordBytes), integer("shutdown-timeout", &c.ShutdownTimeout),
 			integer("tracking-table-max-keys", &c.TrackedKeys), flag("sealed", &c.Sealed), integer("repeats", &c.Repeats),
 			integer("hesitations", &c.Hesitations), integer("heirs", &c.Heirs), integer("scripts", &c.Scripts),
 			integer("functions", &c.Functions), integer("undeclared-keys", &c.UndeclaredKeys),

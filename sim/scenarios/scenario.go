@@ -79,7 +79,7 @@ func All() []Scenario {
 		swarm, steady, lossy, partition, detour, pause, rumours, flapping, upgrade, moving, core, disks, cache, clockSkew,
 		crashEverywhere, powerLoss, restartStorm, rewriteCrash, longScripts,
 		bootstrap, formation, meetings, joinStorm, configRace, returns,
-		failover, partitionPrimary, doubleFailure, lastReplica, orphan, failoverRace, reshardFailover, rejoinDiverged, slowReplica, clockDrift, pauseBetween, quorumReads,
+		failover, partitionPrimary, doubleFailure, lastReplica, orphan, failoverRace, reshardFailover, rejoinDiverged, slowReplica, clockDrift, pauseBetween, quorumReads, rollingRestart,
 		reshard, reshardCrash, reshardResume, reshardReturn, reshardPartition, migrateUnknown, atomic, atomicCrash, backAndForth, reshardCancel, ttlInFlight, bigValue, drainNode, takenOver, slotReturns, recovered, leaderCrash, quorumLoss, voterReplace, scale, detection,
 	}
 }

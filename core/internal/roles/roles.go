@@ -3,6 +3,7 @@ package roles
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/slots"
@@ -32,6 +33,10 @@ type Roles struct {
 	// ConfigChanged is set by Update. The node clears it when it has resumed the clients that
 	// waited.
 	ConfigChanged bool
+	// failovers are the other shards that are replacing their primary (failovers.go).
+	failovers []failover
+	// FailoverDeadline is when UpdateFailovers must run next.
+	FailoverDeadline time.Duration
 
 	cluster *membership.Node
 	view    *topology.View

@@ -43,7 +43,7 @@ func (s *Saver) DumpSaved(reason string) {
 	case reason != "":
 		s.Fail(command.Error("ERR " + reason))
 		s.endSave(true)
-		if s.stopping != nil && !s.stopping.Force {
+		if s.stop != nil && s.stop.saving && !s.stop.options.Force {
 			s.cancelStop()
 		}
 	case s.store.Log().IsOpen() && s.store.Synced() < s.dumpPoint.position:

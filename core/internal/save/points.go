@@ -3,13 +3,11 @@ package save
 import (
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/replies"
 	"github.com/ember-cluster/ember/core/step"
 )
 
 // This file saves the keys of a node without a data log, as the save setting asks: when enough
-// changes have accumulated for long enough, and before the node stops.
+// changes have accumulated for long enough.
 
 const (
 	// savePointInterval is the time between two checks of the save points.
@@ -55,63 +53,4 @@ func (s *Saver) PointsDeadline() time.Duration {
 		return step.Never
 	}
 	return s.NextCheck
-}
-
-// NeededBeforeStop reports whether the keys must be saved before the node stops.
-func (s *Saver) NeededBeforeStop(options *step.StopOptions) bool {
-	wanted := options.Save || len(s.points) > 0 && !options.NoSave
-	return wanted && !s.settings.AppendOnly && s.writesDump() && !s.store.Status.Loading && s.unsaved() > 0
-}
-
-// SaveAndStop pauses writes and stops the node once all keys are saved.
-func (s *Saver) SaveAndStop(options step.StopOptions, reply *replies.Reply) {
-	if s.stopping != nil {
-		return
-	}
-	s.stopping, s.stopReply = &options, reply
-	s.host.Pause(false, step.Never)
-	s.continueStop()
-}
-
-// continueStop stops the node if everything is saved. Otherwise it starts a save, because the one
-// that just ended may have begun before the pause.
-func (s *Saver) continueStop() {
-	switch {
-	case s.stopping == nil || s.dumping:
-	case s.unsaved() == 0 || s.failed && s.stopping.Force:
-		s.at.Emit(step.Effect{Kind: step.Stop, Stop: *s.stopping})
-	default:
-		if err := s.beginDump(); err != nil {
-			s.cancelStop()
-		}
-	}
-}
-
-// cancelStop resumes service because the keys cannot be saved.
-func (s *Saver) cancelStop() {
-	if s.stopReply != nil {
-		s.stopReply.Answer(command.OutcomeReply(command.ErrShutdown), 0)
-		s.dirty.Replies = true
-	}
-	s.stopping, s.stopReply = nil, nil
-	s.host.Unpause()
-}
-
-// Stop runs SHUTDOWN. It refuses while the data log has failed or is outdated, because
-// some data then exist only in memory.
-func (s *Saver) Stop(options command.StopOptions) error {
-	switch {
-	case options.Force, options.NoSave:
-	case s.store.Log().Failure() != "" && s.store.Log().Kept() > 0:
-		return command.ErrShutdown
-	case s.store.Outdated():
-		s.at.Log(step.LogEvent{Event: step.DataOutdated})
-		return command.ErrShutdown
-	}
-	if s.NeededBeforeStop(&options) {
-		s.SaveAndStop(options, s.clients.AnswerLater())
-		return nil
-	}
-	s.at.Emit(step.Effect{Kind: step.Stop, Stop: options})
-	return nil
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/internal/store"
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/replies"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/step"
@@ -53,14 +55,14 @@ type Saver struct {
 	points []settings.SavePoint
 	// NextCheck is when the points are checked next, or Never if they do not apply.
 	NextCheck time.Duration
-	// stopping is not nil if the node stops once all keys are saved.
-	stopping *step.StopOptions
-	// stopReply is the reply to the SHUTDOWN that asked for that, or nil.
-	stopReply *replies.Reply
+	// stop is the shutdown that waits, or nil.
+	stop *stop
 
 	host     Host
 	saveDump func()
 	store    *store.Store
+	cluster  *membership.Node
+	marks    *marks.Set
 	clients  *clients.Table
 	at       *step.Current
 	context  *command.Context
@@ -72,7 +74,7 @@ type Saver struct {
 // New returns a saver. saveDump is core.Options.SaveDump, and may be nil.
 func New(e *env.Env, host Host, store *store.Store, table *clients.Table, saveDump func()) Saver {
 	return Saver{
-		host: host, saveDump: saveDump, store: store, clients: table,
+		host: host, saveDump: saveDump, store: store, clients: table, cluster: e.Cluster, marks: e.Marks,
 		at: e.At, context: e.Context, settings: e.Settings, counters: e.Counters, dirty: e.Dirty,
 	}
 }

@@ -21,6 +21,8 @@
 //	commit.go         when writes are committed, and when they are abandoned
 //	acks.go           WAIT and WAITAOF
 //	replication.go    changes of role, and the replication machine's part of a step
+//	failover.go       CLUSTER FAILOVER
+//	step_aside.go     a node that shuts down or whose disk has failed; also stall.go
 //	entries.go        replication entries in the data log
 //	boot_record.go    whether a restarted member may have lost entries; also tail_loss.go
 //	full_sync.go      sending and receiving a full sync

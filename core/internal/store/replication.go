@@ -39,23 +39,6 @@ func (s *Store) applyReplicated(mutation *keyspace.Mutation) {
 	s.applyingEntry = false
 }
 
-// FailOver runs CLUSTER FAILOVER on a replica. Even FORCE asks the primary to hand over, because
-// that disturbs clients least.
-func (s *Store) FailOver(mode command.Failover) error {
-	own, _ := s.cluster.State().ShardOf(s.cluster.ID())
-	_, inSync := own.InSyncReplica(s.cluster.ID())
-	switch {
-	case s.machine == nil:
-		return replication.ErrNotDecidable
-	case mode == command.Takeover:
-		return s.machine.TakeOver()
-	case !inSync:
-		return replication.ErrNotInSync
-	}
-	s.cluster.Send(own.Primary, wire.KindReplication, []byte{handoverRequest})
-	return nil
-}
-
 // updateReplication passes the current configuration to the replication machine, and handles a
 // change of role. The machine starts only once the configuration has this boot, because an older
 // one may wrongly show the node as the shard's only member.
@@ -175,6 +158,7 @@ func (s *Store) advanceReplication(serving, migrating bool) {
 		return
 	}
 	s.machine.SetCanAck(s.canAck())
+	s.reportFitness()
 	s.machine.Executed(s.counters.Commands)
 	s.machine.Congest(s.fullSyncAwaitsDisk() || s.Congested())
 	s.machine.Withhold(s.Log().HasUnsent())

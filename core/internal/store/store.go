@@ -97,6 +97,10 @@ type Store struct {
 	fullSync     fullSync
 	replicaReads replicaReads
 	acks         ackWaits
+	failovers    []failoverRequest
+	stall        stall
+	// leaving is set while the node prepares to shut down.
+	leaving bool
 	// page is scratch space for the mutations of a full sync page.
 	page []keyspace.Mutation
 	// entryWindow is scratch space for the mutations of an entry.
@@ -174,6 +178,15 @@ func (s *Store) EndStep(serving, migrating bool) {
 	}
 }
 
+// Advance does the work that waits for the cluster or for a timeout.
+func (s *Store) Advance() {
+	s.advanceFailovers()
+	s.checkStall()
+}
+
+// AdvanceDeadline returns when Advance must run next, or Never.
+func (s *Store) AdvanceDeadline() time.Duration { return min(s.failoverDeadline(), s.stallDeadline()) }
+
 // NextDeadline returns when the store needs a step, or Never. See also AcksDeadline.
 func (s *Store) NextDeadline() time.Duration {
 	deadline := s.leaseTimeoutAt()
@@ -222,6 +235,9 @@ func (s *Store) Hold(held bool) {
 	s.held = held
 	s.log.Hold(held)
 }
+
+// Held reports whether a script is suspended.
+func (s *Store) Held() bool { return s.held }
 
 // WriteDeferred writes the records that Hold has deferred, once the script's transaction has ended.
 func (s *Store) WriteDeferred() {

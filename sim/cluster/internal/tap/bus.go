@@ -38,8 +38,13 @@ const (
 	LookupReply
 )
 
+// Standing is a message between the members of a shard. Its number on the wire follows Synced.
+const Standing = LookupReply + 1
+
 // Values of Message.Code.
 const (
+	// Stopping and Stalled are the fitnesses with which a Standing asks to leave the in-sync set.
+	Stopping, Stalled = 2, 3
 	// Ready and Failed are flags of a MigrationState.
 	Ready, Failed = 2, 4
 	// Migrating and Purging are types of Keys: those that MIGRATE sends, and those that the target
@@ -66,7 +71,7 @@ type Message struct {
 	After, Applied, End                     replication.Position
 
 	Name topology.MigrationName
-	// Number is that of an attempt, a transfer or a lookup.
+	// Number is that of an attempt, a transfer or a lookup, or the rank in a Standing.
 	Number uint64
 	// ToBoot is the boot of the receiver for which the message is meant.
 	ToBoot uint64
@@ -171,6 +176,8 @@ func (m *Message) readReplication(payload []byte) bool {
 		m.Applied, m.End = position(), position()
 	case Sync, Synced:
 		m.SyncID, m.Synced = r.Uvarint(), r.Uvarint()
+	case Synced + 1:
+		m.Kind, m.Code, m.Number = Standing, r.Uint8(), uint64(r.Uint8())
 	default:
 		return false
 	}

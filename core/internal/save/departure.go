@@ -1,0 +1,93 @@
+package save
+
+import (
+	"time"
+
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// departure passes on the roles of a node that shuts down, so that no client notices:
+//
+//  1. A primary hands over, and then, like any replica, leaves the in-sync set.
+//  2. A former primary stays while the other nodes and its clients learn of its successor.
+//  3. A raft leader transfers its leadership. That comes last, because raft accepts no proposal
+//     during a transfer, and writes wait for the proposals of the first stage.
+//
+// The node skips a stage that cannot succeed, such as when the other nodes are stopping too.
+type departure struct {
+	// end is when shutdown-timeout has passed.
+	end time.Duration
+	// checkAt is when the stages are checked again, unless an event comes first.
+	checkAt    time.Duration
+	wasPrimary bool
+	// lingerEnd and transferEnd bound the second and third stages. They are 0 until those begin.
+	lingerEnd, transferEnd time.Duration
+	// propagated is set once the live members know the successor.
+	propagated bool
+	// redirects is the number of redirects that the node had sent at redirectedAt.
+	redirects    uint64
+	redirectedAt time.Duration
+}
+
+const (
+	// departureInterval is the longest time between two checks.
+	departureInterval = 10 * time.Millisecond
+	// redirectsQuiet is how long a former primary must have redirected no client. Client libraries
+	// reload their slot map after MOVED, but some only every 200 ms.
+	redirectsQuiet = 250 * time.Millisecond
+	// stageTimeout bounds the second and third stages.
+	stageTimeout = time.Second
+)
+
+// beginDeparture returns the state of a departure that begins now, or nil if shutdown-timeout is 0.
+func (s *Saver) beginDeparture() *departure {
+	if s.settings.ShutdownTimeout == 0 {
+		return nil
+	}
+	s.dirty.Cluster = true
+	return &departure{end: s.at.Now + time.Duration(s.settings.ShutdownTimeout)*time.Second}
+}
+
+// departs takes the next step, and reports whether the node must wait.
+func (s *Saver) departs(d *departure) bool {
+	s.store.SetLeaving(true)
+	d.checkAt, d.wasPrimary = min(s.at.Now+departureInterval, d.end), d.wasPrimary || s.store.Status.Primary
+	if s.at.Now < d.end {
+		return s.store.StepAside() || s.lingers(d) || s.transfersLeadership(d)
+	}
+	s.at.Log(step.LogEvent{Event: step.ShutdownTimedOut})
+	return false
+}
+
+// lingers reports whether a former primary must stay to redirect clients. A client that still sent
+// it a write after it had exited could not know whether that write was executed.
+func (s *Saver) lingers(d *departure) bool {
+	if !d.wasPrimary || !s.store.Status.Replica() || !s.store.HasQuorum() {
+		return false
+	}
+	if d.lingerEnd == 0 {
+		s.marks.Hit(marks.StopHandedOver)
+		d.lingerEnd, d.redirectedAt = s.at.Now+stageTimeout, s.at.Now
+		s.cluster.AfterPropagation(func() { d.propagated = true })
+	}
+	if d.redirects != s.counters.Redirects {
+		d.redirects, d.redirectedAt = s.counters.Redirects, s.at.Now
+	}
+	return s.at.Now < d.lingerEnd && (!d.propagated || s.at.Now < d.redirectedAt+redirectsQuiet)
+}
+
+// transfersLeadership reports whether the node must wait for another to lead the raft group.
+func (s *Saver) transfersLeadership(d *departure) bool {
+	if d.transferEnd > 0 && s.at.Now >= d.transferEnd {
+		return false
+	}
+	waits := s.cluster.Consensus().Resign(s.at.Now, func(id wire.NodeID) bool { return s.cluster.Health(id) != topology.Failed })
+	if waits && d.transferEnd == 0 {
+		s.marks.Hit(marks.LeadershipPassed)
+		d.transferEnd = s.at.Now + stageTimeout
+	}
+	return waits
+}

@@ -1,0 +1,175 @@
+package save
+
+import (
+	"time"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/replies"
+	"github.com/ember-cluster/ember/core/step"
+)
+
+// This file stops a node:
+//
+//	SHUTDOWN or End ─► pass on the roles (departure.go) ─► save the keys, if needed ─► Stop
+
+// stop is a shutdown that waits.
+type stop struct {
+	options step.StopOptions
+	// replies are those of the SHUTDOWN commands. They are sent only if the shutdown is cancelled.
+	replies []*replies.Reply
+	// departure is nil once the node has passed on its roles.
+	departure *departure
+	// saving is set once writes are paused for the last save.
+	saving bool
+	// byDriver is set if the driver has asked for it. Only a failed save cancels it then.
+	byDriver bool
+	// emitted is set once it has ended in a Stop effect.
+	emitted bool
+}
+
+// NeededBeforeStop reports whether the keys must be saved before the node stops.
+func (s *Saver) NeededBeforeStop(options *step.StopOptions) bool {
+	wanted := options.Save || len(s.points) > 0 && !options.NoSave
+	return wanted && !s.settings.AppendOnly && s.writesDump() && !s.store.Status.Loading && s.unsaved() > 0
+}
+
+// Stop runs SHUTDOWN. While a script is suspended it implies NOW, because the script may never end.
+func (s *Saver) Stop(options command.StopOptions) error {
+	if err := s.stopRefusal(&options); err != nil {
+		return err
+	}
+	if s.stop == nil {
+		s.stop = &stop{departure: s.beginDeparture()}
+	}
+	pending := s.stop
+	if pending.options = options; options.Now || s.store.Held() {
+		pending.departure = nil
+	}
+	if s.advanceStop(); s.stop != nil {
+		pending.replies = append(pending.replies, s.clients.AnswerLater())
+	} else if !pending.emitted {
+		return command.ErrShutdown
+	}
+	return nil
+}
+
+// stopRefusal refuses SHUTDOWN while the data log has failed or is outdated, because some data then
+// exist only in memory.
+func (s *Saver) stopRefusal(options *step.StopOptions) error {
+	switch {
+	case options.Force, options.NoSave:
+	case s.store.Log().Failure() != "" && s.store.Log().Kept() > 0:
+		return command.ErrShutdown
+	case s.store.Outdated():
+		s.at.Log(step.LogEvent{Event: step.DataOutdated})
+		return command.ErrShutdown
+	}
+	return nil
+}
+
+// End stops the node at the driver's request; see core.End.
+func (s *Saver) End(handOver bool) {
+	switch {
+	case s.stop != nil:
+		s.stop.byDriver = true
+	case handOver:
+		s.stop = &stop{byDriver: true, departure: s.beginDeparture()}
+		s.advanceStop()
+	default:
+		s.stop = &stop{byDriver: true}
+		s.beginLastSave()
+	}
+}
+
+// AdvanceStop continues a shutdown that waits for the cluster.
+func (s *Saver) AdvanceStop() {
+	if s.stop == nil || s.stop.departure == nil || s.departs(s.stop.departure) {
+		return
+	}
+	// The data log may have failed while SHUTDOWN waited.
+	if s.stop.departure = nil; !s.stop.byDriver && s.stopRefusal(&s.stop.options) != nil {
+		s.cancelStop()
+	}
+	s.advanceStop()
+}
+
+// StopDeadline returns when AdvanceStop must run next, or Never.
+func (s *Saver) StopDeadline() time.Duration {
+	if s.stop == nil || s.stop.departure == nil {
+		return step.Never
+	}
+	return s.stop.departure.checkAt
+}
+
+// advanceStop takes a shutdown as far as it can go in this step.
+func (s *Saver) advanceStop() {
+	if s.stop == nil || s.stop.departure != nil && s.departs(s.stop.departure) {
+		return
+	}
+	s.stop.departure = nil
+	switch {
+	case s.stop.saving && !s.stop.options.NoSave:
+		s.continueStop()
+	case s.NeededBeforeStop(&s.stop.options):
+		s.beginLastSave()
+	default:
+		s.emitStop()
+	}
+}
+
+// beginLastSave pauses writes and stops the node once all keys are saved.
+func (s *Saver) beginLastSave() {
+	s.stop.saving = true
+	s.host.Pause(false, step.Never)
+	s.continueStop()
+}
+
+// continueStop stops the node if everything is saved. Otherwise it starts a save, because the one
+// that just ended may have begun before the pause.
+func (s *Saver) continueStop() {
+	switch {
+	case s.stop == nil || !s.stop.saving || s.dumping:
+	case s.unsaved() == 0 || s.failed && s.stop.options.Force:
+		s.emitStop()
+	default:
+		if err := s.beginDump(); err != nil {
+			s.cancelStop()
+		}
+	}
+}
+
+func (s *Saver) emitStop() {
+	s.at.Emit(step.Effect{Kind: step.Stop, Stop: s.stop.options})
+	s.stop.emitted = true
+	s.stop = nil
+}
+
+const (
+	errNoShutdown command.Error = "ERR No shutdown in progress."
+	errByDriver   command.Error = "ERR This shutdown was not begun by SHUTDOWN, and cannot be aborted"
+)
+
+// AbortStop runs SHUTDOWN ABORT.
+func (s *Saver) AbortStop() error {
+	switch {
+	case s.stop == nil:
+		return errNoShutdown
+	case s.stop.byDriver:
+		return errByDriver
+	}
+	s.cancelStop()
+	return nil
+}
+
+// cancelStop resumes service. A primary that has handed over remains a replica.
+func (s *Saver) cancelStop() {
+	for _, reply := range s.stop.replies {
+		reply.Answer(command.OutcomeReply(command.ErrShutdown), 0)
+		s.dirty.Replies = true
+	}
+	if s.stop.saving {
+		s.host.Unpause()
+	}
+	s.stop = nil
+	s.store.SetLeaving(false)
+}

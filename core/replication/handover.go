@@ -1,0 +1,164 @@
+package replication
+
+import (
+	"errors"
+	"time"
+
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// This file changes the primary on purpose: because an operator asks for it, or because the primary
+// is shutting down or cannot write.
+
+// Errors that prevent a manual failover.
+var (
+	ErrNotPrimary   = errors.New("replication: this node is not the primary, or does not serve yet")
+	ErrNotInSync    = errors.New("replication: that member is not in sync")
+	ErrBusy         = errors.New("replication: another failover is in progress")
+	ErrIncomplete   = errors.New("replication: this node has not finished its full sync")
+	ErrIsPrimary    = errors.New("replication: this node is the primary")
+	ErrNotDecidable = errors.New("replication: the configuration cannot be changed now")
+	ErrNoSuccessor  = errors.New("replication: no replica can take over")
+)
+
+// HandOver begins a coordinated failover (CLUSTER FAILOVER). The primary pauses writes until the
+// successor has every entry, then tells it to take over without waiting for the grace period. After
+// a timeout the primary resumes.
+func (m *Machine) HandOver(successor wire.NodeID) error {
+	if !m.Serves() || !m.primary.owned {
+		return ErrNotPrimary
+	}
+	f := m.primary.follower(successor)
+	listed, ok := m.shard.InSyncReplica(successor)
+	switch {
+	case !m.primary.successor.IsZero():
+		return ErrBusy
+	case f == nil || !ok || !f.matched || listed.Boot < f.since || f.heard.leaves():
+		return ErrNotInSync
+	}
+	m.beginHandOver(successor, "the replica asked for it")
+	return nil
+}
+
+func (m *Machine) beginHandOver(successor wire.NodeID, why string) {
+	m.Marks.Hit(marks.HandoverBegun)
+	m.report(step.HandingOver, successor, reasonField(why))
+	m.primary.successor, m.primary.giveUpAt = successor, m.now+handoverBeats*m.options.beat()
+}
+
+// Resign hands over to the best replica, as HandOver does, and logs why. It returns nil if a
+// handover is in progress, and ErrNotInSync if one may become possible soon. After a handover has
+// timed out, the primary serves for as long again before it begins another.
+func (m *Machine) Resign(now time.Duration, why string) error {
+	m.now = now
+	p := m.primary
+	switch {
+	case p == nil || !p.owned:
+		return ErrNotPrimary
+	case !p.successor.IsZero():
+		return nil
+	case !m.labeled || now < p.resignAt:
+		return ErrNoSuccessor
+	}
+	var best *follower
+	err := ErrNoSuccessor
+	for _, f := range p.others {
+		if f.silent() || f.heard.fitness != Fit || f.heard.rank == unranked || m.hasFailed(f.id) {
+			continue
+		}
+		err = ErrNotInSync
+		listed, ok := m.shard.InSyncReplica(f.id)
+		if ok && f.matched && listed.Boot >= f.since && (best == nil || f.succeedsBefore(best)) {
+			best = f
+		}
+	}
+	// R6: the successor waits for no grace period, so this node's must have passed.
+	if best == nil || now < p.from {
+		return err
+	}
+	m.beginHandOver(best.id, why)
+	return nil
+}
+
+// succeedsBefore reports whether a replica is a better successor than another.
+func (f *follower) succeedsBefore(other *follower) bool {
+	if f.heard.rank != other.heard.rank {
+		return f.heard.rank < other.heard.rank
+	}
+	return f.confirmed > other.confirmed
+}
+
+// hasFailed reports whether the failure detector considers a member dead.
+func (m *Machine) hasFailed(id wire.NodeID) bool {
+	return m.start.Healths != nil && m.start.Healths.Health(id) == topology.Failed
+}
+
+// advanceHandOver drives a coordinated failover.
+func (m *Machine) advanceHandOver() {
+	p := m.primary
+	if p.successor.IsZero() {
+		return
+	}
+	if m.now >= p.giveUpAt {
+		m.report(step.HandoverFailed, p.successor, reasonField("it timed out"))
+		p.successor, p.yielded = wire.NodeID{}, false // answers to new beacons renew the lease
+		p.resignAt = m.now + handoverBeats*m.options.beat()
+		return
+	}
+	f := p.follower(p.successor)
+	if !p.yielded && (f == nil || f.silent() || f.heard.leaves()) {
+		m.report(step.HandoverFailed, p.successor, reasonField("the replica is silent or leaving"))
+		p.successor = wire.NodeID{}
+		return
+	}
+	// The primary first commits its log, so that every client gets its reply. A stalled one cannot.
+	// Its successor commits those entries instead, and their clients see an unknown outcome.
+	uncommitted := m.withholds || m.committed < m.log.last().Number && m.fitness != Stalled
+	if f == nil || f.match < m.log.last().Number || uncommitted {
+		return
+	}
+	m.Marks.HitIf(!p.yielded, marks.HandoverYielded)
+	// Each yield gives up the lease again, because the answers to an entry that the node itself has
+	// made since the last one, such as a purge, may have renewed it.
+	p.yielded, p.leaseFloor = true, p.stamp
+	m.send(f.id, &message{kind: messageYield, stamp: m.primary.stamp, since: m.start.Since})
+}
+
+// Force makes an in-sync replica propose itself without the primary's consent (CLUSTER FAILOVER
+// FORCE). No write is lost, because it serves only after the grace period. (R6)
+func (m *Machine) Force() error {
+	switch r := &m.replica; {
+	case m.primary != nil:
+		return ErrIsPrimary
+	case !m.complete():
+		return ErrNotInSync
+	case !r.proposing:
+		m.Marks.Hit(marks.FailoverForced)
+		r.forcing = true
+		m.takeOver()
+		r.forcing = false
+	}
+	return nil
+}
+
+// TakeOver makes this node the primary whatever it lacks (CLUSTER FAILOVER TAKEOVER). That may lose
+// acknowledged writes, so only an operator may ask for it, when the members that have them are gone
+// for good. A restarted primary stops waiting for the members that it has not heard. (R9)
+func (m *Machine) TakeOver() error {
+	switch {
+	case m.primary != nil:
+		return m.stopWaiting()
+	case m.incomplete:
+		return ErrIncomplete
+	}
+	m.replica.proposing = true
+	m.estimateLoss()
+	if !m.propose(m.self(), []topology.InSyncReplica{m.self()}, true, func(bool) { m.replica.proposing = false }) {
+		m.replica.proposing = false
+		return ErrNotDecidable
+	}
+	return nil
+}

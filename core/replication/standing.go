@@ -1,0 +1,115 @@
+package replication
+
+import "github.com/ember-cluster/ember/core/marks"
+
+// A replica tells its primary when it differs from an ordinary one: it is shutting down, its disk
+// has failed, or its replica-priority makes it a worse successor. The primary uses that to remove
+// it from the in-sync set without waiting for its silence, and to choose a successor. Safety does
+// not depend on it.
+//
+// The replica repeats the message at each beat, and the primary forgets it after a lease. An
+// ordinary replica therefore sends nothing.
+
+// Fitness says how far a member can do its work.
+type Fitness uint8
+
+const (
+	// Fit is a member without trouble.
+	Fit Fitness = iota
+	// Impaired is a member with a failed log that still acknowledges entries. It stays in sync, but
+	// is not chosen as a successor.
+	Impaired
+	// Stopping is a member that is about to shut down. It leaves the in-sync set, and acknowledges
+	// entries until it has.
+	Stopping
+	// Stalled is a member that cannot acknowledge entries, because its disk has failed. It leaves
+	// the in-sync set.
+	Stalled
+)
+
+// standing is what a replica says about itself. The zero value is an ordinary replica.
+type standing struct {
+	fitness Fitness
+	// rank is the replica's takeover delay in beats, or unranked.
+	rank uint8
+}
+
+// unranked is the rank of a replica that never takes over automatically.
+const unranked = 255
+
+// impairedDelay is the number of extra beats that an unfit replica waits before an automatic
+// takeover, so that a fit one wins.
+const impairedDelay = 2
+
+func (s standing) leaves() bool { return s.fitness >= Stopping }
+
+// heardStanding is the primary's record of a member's standing.
+type heardStanding struct {
+	standing
+	// boot is the boot that sent it, and age the number of beats since.
+	boot uint64
+	age  int
+}
+
+// SetFitness sets how far this node can do its work.
+func (m *Machine) SetFitness(fitness Fitness) { m.fitness = fitness }
+
+// delayBeats returns the number of extra beats that the node waits before an automatic takeover.
+func (m *Machine) delayBeats() int {
+	if m.fitness != Fit {
+		return m.takeoverDelay + impairedDelay
+	}
+	return m.takeoverDelay
+}
+
+// sendStanding sends the replica's standing if it has changed or must be repeated.
+func (m *Machine) sendStanding() {
+	r, own := &m.replica, standing{m.fitness, uint8(min(m.takeoverDelay, unranked-1))}
+	if m.passive {
+		own.rank = unranked
+	}
+	if m.labeled && (own != r.told || own != standing{} && m.now >= r.beatAt) {
+		r.told = own
+		m.send(m.shard.Primary, &message{kind: messageStanding, standing: own})
+	}
+}
+
+// handleStanding records the standing of a boot of a member.
+func (m *Machine) handleStanding(f *follower, boot uint64, told standing) {
+	if f == nil || boot < max(f.boot, f.heard.boot) {
+		return
+	}
+	if told.leaves() && !f.heard.leaves() {
+		m.Marks.Hit(marks.ReplicaLeaves)
+		f.awaited, m.primary.reviewDue = false, true
+	}
+	f.heard = heardStanding{standing: told, boot: boot}
+}
+
+// expire forgets a standing that the member has not repeated for a lease.
+func (h *heardStanding) expire() {
+	if h.age++; h.age > beats {
+		*h = heardStanding{}
+	}
+}
+
+// since returns the standing unless a boot before the given one has sent it.
+func (h heardStanding) since(boot uint64) heardStanding {
+	if h.boot < boot {
+		return heardStanding{}
+	}
+	return h
+}
+
+// releases reports whether the primary lets a member leave the in-sync set. If both are stopping,
+// the member stays, so that either can serve when the shard starts again.
+func (m *Machine) releases(f *follower) bool {
+	return f.heard.fitness == Stalled || f.heard.fitness == Stopping && m.fitness != Stopping
+}
+
+// AwaitsRemoval reports whether this node is an in-sync replica whose primary can remove it from
+// the set at its request.
+func (m *Machine) AwaitsRemoval() bool {
+	return m.primary == nil && m.labeled && m.inSync() && len(m.shard.InSync) > m.options.Minimum &&
+		m.replica.quiet <= beats && !m.hasFailed(m.shard.Primary)
+}

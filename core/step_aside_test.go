@@ -1,0 +1,237 @@
+package core
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/consensus"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+// ownShard returns a node's shard in its own configuration.
+func (g *testGroup) ownShard(node int) topology.Shard {
+	shard, _ := g.nodes[node].node.State().ShardOf(g.nodes[node].node.ID())
+	return shard
+}
+
+func (g *testGroup) isPrimary(node int) bool {
+	return g.ownShard(node).Primary == g.nodes[node].node.ID()
+}
+
+// within advances time until a condition holds, which must take no longer than limit.
+func (g *testGroup) within(limit time.Duration, what string, holds func() bool) {
+	g.t.Helper()
+	const tick = 50 * time.Millisecond
+	g.settle()
+	for took := time.Duration(0); !holds(); took += tick {
+		if took >= limit {
+			g.t.Fatalf("not within %v: %s\n%v", limit, what, g.nodes[0].logLines)
+		}
+		g.advance(tick)
+	}
+}
+
+// watchStops returns which nodes have stopped. stopNodes must follow each step that may stop one.
+func (g *testGroup) watchStops() (stopped []bool, stopNodes func()) {
+	stopped = make([]bool, len(g.nodes))
+	for i, h := range g.nodes {
+		h.stopped = func(command.StopOptions) { stopped[i] = true }
+	}
+	return stopped, func() {
+		for i, h := range g.nodes {
+			if stopped[i] && !g.mute[i] {
+				h.step(&Shutdown{})
+				g.round()
+				g.mute[i] = true
+			}
+		}
+	}
+}
+
+// awaitOutcome sends a command and returns its reply, however long that takes.
+func (g *testGroup) awaitOutcome(node int, words string) string {
+	g.t.Helper()
+	reply := g.do(node, words)
+	g.within(10*time.Second, "a reply to "+words, func() bool {
+		reply += g.nodes[node].take(0)
+		return reply != ""
+	})
+	return reply
+}
+
+// Node 0 is both the primary and the raft leader. No timer is involved in passing on the first role.
+func TestStoppingPrimaryHandsOver(t *testing.T) {
+	eachLog(t, func(t *testing.T, options func() Options) {
+		g := newReplicatedGroup(t, options)
+		stopped, _ := g.watchStops()
+		g.nodes[0].step(&End{HandOver: true})
+		g.settle()
+		g.expect(1, "SET a 1", "+OK\r\n")
+		g.expect(0, "SET a 1", "-MOVED 15495 127.0.0.1:7002\r\n")
+		if inSync := g.ownShard(1).InSync; len(inSync) != 1 || stopped[0] {
+			t.Fatalf("in sync: %v, stopped: %t", inSync, stopped[0])
+		}
+		g.within(500*time.Millisecond, "node 0 stops", func() bool { return stopped[0] })
+		if leader := g.nodes[1].node.Consensus().Leader(); leader.IsZero() || g.nodes[0].node.Consensus().Role() == consensus.Leader {
+			t.Errorf("the raft leader is %v", leader)
+		}
+	})
+}
+
+func TestStoppingReplicaLeaves(t *testing.T) {
+	g := newReplicatedGroup(t, testOptions)
+	stopped, stopNodes := g.watchStops()
+	g.expect(1, "SHUTDOWN", "")
+	if stopNodes(); !stopped[1] {
+		t.Fatal("the replica still runs")
+	}
+	g.expect(0, "SET a 1", "+OK\r\n")
+}
+
+func TestSuccessorRespectsPriority(t *testing.T) {
+	g := newReplicatedGroup(t, testOptions)
+	g.expect(1, "CONFIG SET replica-priority 0", "+OK\r\n")
+	stopped, _ := g.watchStops()
+	if g.expect(0, "SHUTDOWN", ""); !stopped[0] || g.isPrimary(1) {
+		t.Errorf("stopped: %t, handed over: %t", stopped[0], g.isPrimary(1))
+	}
+
+	g = newReplicatedGroup(t, testOptions)
+	g.expect(2, "CLUSTER REPLICATE "+g.nodes[0].node.ID().String(), "+OK\r\n")
+	g.awaitInSync(3)
+	g.expect(1, "CONFIG SET replica-priority 200", "+OK\r\n")
+	if g.expect(0, "SHUTDOWN", ""); !g.isPrimary(2) {
+		t.Errorf("the primary is %v", g.ownShard(2).Primary)
+	}
+}
+
+func TestWholeClusterStopsAtOnce(t *testing.T) {
+	g := newReplicatedGroup(t, testOptions)
+	stopped, stopNodes := g.watchStops()
+	for _, h := range g.nodes {
+		h.step(&End{HandOver: true})
+	}
+	g.within(500*time.Millisecond, "all nodes stop", func() bool {
+		stopNodes()
+		return stopped[0] && stopped[1] && stopped[2]
+	})
+}
+
+// The primary waits for a replica that never gets its messages.
+func TestShutdownIsBounded(t *testing.T) {
+	begin := func() (*testGroup, []bool) {
+		g := newReplicatedGroup(t, testOptions)
+		stopped, _ := g.watchStops()
+		g.expect(0, "CONFIG SET shutdown-timeout 1", "+OK\r\n")
+		g.unreplicated = true
+		g.nodes[0].open(1)
+		g.nodes[0].send(1, request("SHUTDOWN"))
+		if g.settle(); stopped[0] {
+			t.Fatal("the primary did not wait")
+		}
+		return g, stopped
+	}
+	g, stopped := begin()
+	g.within(time.Second, "the timeout ends it", func() bool { return stopped[0] })
+
+	g, stopped = begin()
+	if g.expect(0, "SHUTDOWN NOW", ""); !stopped[0] {
+		t.Error("SHUTDOWN NOW waits")
+	}
+
+	g, stopped = begin()
+	g.expect(0, "SHUTDOWN ABORT", "+OK\r\n")
+	g.expect(0, "SHUTDOWN ABORT", "-ERR No shutdown in progress.\r\n")
+	g.advance(2 * time.Second)
+	if got := g.nodes[0].take(1); stopped[0] || got != "-"+string(command.ErrShutdown)+"\r\n" {
+		t.Errorf("after ABORT: stopped: %t, reply %q", stopped[0], got)
+	}
+}
+
+// Node 0 is also the raft leader, and a write is in flight when its disk fails.
+func TestFailedDiskHandsOver(t *testing.T) {
+	for _, fsync := range []string{settings.FsyncEverySecond, settings.FsyncAlways} {
+		for _, logs := range [][]LogID{{DataLog}, {NodeLog, DataLog}} {
+			g := newReplicatedGroup(t, func() Options { return dataOptions(fsync) })
+			h := g.nodes[0]
+			h.open(1)
+			h.send(1, request("SET", "a", "1"))
+			for _, log := range logs {
+				h.step(&LogFailed{Log: log, Reason: diskFull})
+			}
+			g.within(100*time.Millisecond, "the replica takes over", func() bool { return g.isPrimary(1) })
+			g.expect(1, "INCR a", ":2\r\n")
+			g.within(time.Second, "the old primary follows", func() bool { return !g.isPrimary(0) })
+			g.expect(0, "SET a 1", "-MOVED 15495 127.0.0.1:7002\r\n")
+			if !h.closed[1] && h.take(1) != "+OK\r\n" {
+				t.Errorf("%s, %v: the write hangs", fsync, logs)
+			}
+		}
+	}
+}
+
+func TestReplicaWithFailedDiskLeaves(t *testing.T) {
+	g := newReplicatedGroup(t, alwaysSynced)
+	g.nodes[1].step(&LogFailed{Log: DataLog, Reason: diskFull})
+	g.expect(0, "SET a 1", "+OK\r\n")
+	g.expect(1, "CLUSTER FAILOVER FORCE", "-ERR This replica is not in sync. Wait until it is, or accept the loss of writes with CLUSTER FAILOVER TAKEOVER\r\n")
+}
+
+func TestFailedDiskWithoutSuccessor(t *testing.T) {
+	g := newUnreplicatedGroup(t, alwaysSynced)
+	h := g.nodes[0]
+	h.open(1)
+	h.send(1, request("SET", "a", "1"))
+	h.step(&LogFailed{Log: DataLog, Reason: diskFull})
+	g.expect(0, "GET before", "$1\r\n1\r\n")
+	if got := g.do(0, "GET a"); !strings.HasPrefix(got, "-MISCONF") {
+		t.Errorf("a read of the uncommitted key: %q", got)
+	}
+	if got := g.do(0, "CLUSTER INFO"); !strings.Contains(got, "cluster_state:fail") || !strings.Contains(got, diskFull) {
+		t.Errorf("CLUSTER INFO: %q", got)
+	}
+	g.within(7*time.Second, "the writer's connection is closed", func() bool { return h.closed[1] })
+}
+
+// Automatic failover is off, so only FORCE can promote the replica.
+func TestForceNeedsNoPrimary(t *testing.T) {
+	g := newReplicatedGroup(t, testOptions)
+	g.expect(1, "CONFIG SET cluster-replica-no-failover yes", "+OK\r\n")
+	g.mute[0] = true
+	if got := g.awaitOutcome(1, "CLUSTER FAILOVER"); !strings.Contains(got, "use CLUSTER FAILOVER FORCE") {
+		t.Errorf("CLUSTER FAILOVER: %q", got)
+	}
+	if got := g.awaitOutcome(1, "CLUSTER FAILOVER FORCE"); got != "+OK\r\n" || !g.isPrimary(1) {
+		t.Errorf("CLUSTER FAILOVER FORCE: %q", got)
+	}
+}
+
+// The first attempt times out. By the second, the node knows that the other voters have failed.
+func TestTakeoverWithoutMajorityNamesRecover(t *testing.T) {
+	g := newReplicatedGroup(t, testOptions)
+	g.mute[0], g.mute[2] = true, true
+	if got := g.awaitOutcome(1, "CLUSTER FAILOVER TAKEOVER"); !strings.Contains(got, "embernode recover") {
+		t.Errorf("got %q", got)
+	}
+	g.within(time.Minute, "a voter is declared failed", func() bool { return !g.nodes[1].node.store.HasQuorum() })
+	if got := g.do(1, "CLUSTER FAILOVER TAKEOVER"); !strings.Contains(got, "embernode recover") {
+		t.Errorf("got %q", got)
+	}
+}
+
+// The replica never takes over, so the shard counts as down after the node timeout.
+func TestFailoverKeepsCoverage(t *testing.T) {
+	g := newReplicatedGroup(t, testOptions)
+	g.expect(1, "CONFIG SET cluster-replica-no-failover yes", "+OK\r\n")
+	g.nodes[0].step(&Shutdown{})
+	g.round()
+	g.mute[0] = true
+	other := g.nodes[2].node
+	if g.advance(2 * time.Second); other.Health(g.nodes[0].node.ID()) != topology.Failed || !other.Serving() {
+		t.Fatalf("the primary is %v, serving: %t", other.Health(g.nodes[0].node.ID()), other.Serving())
+	}
+	g.within(5*time.Second, "the cluster is down", func() bool { return !other.Serving() })
+}

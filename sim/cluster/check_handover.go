@@ -1,0 +1,250 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/consensus"
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
+)
+
+// Invariant: a node that shuts down or whose disk has failed gets out of the way, if what it has
+// heard from its peers shows that it can. No client waits for a failed disk without bound, and a
+// shard that is failing over does not take the others down.
+
+// handoverAccount is the monitor's account of the roles that the node must give up.
+type handoverAccount struct {
+	// stopAt is when the node executed the first SHUTDOWN, if stops is set.
+	stops  bool
+	stopAt time.Duration
+	// urged is set once an operator has sent CLUSTER FAILOVER FORCE.
+	urged bool
+	// retryAt is when the last handover and the pause after it have certainly ended.
+	retryAt time.Duration
+	// The node has had no reason to hand over up to soundAt, to remove a replica up to keptAt, and
+	// to give up on a write up to flowedAt. All are readings of monitor.ran.
+	soundAt, keptAt, flowedAt time.Duration
+	// served is set if the node served after the last step. coveredAt is a time at which it
+	// considered no primary failed.
+	served    bool
+	coveredAt time.Duration
+}
+
+// heardStanding is what a replica has said about itself in an epoch.
+type heardStanding struct {
+	// unfit is set if it has ever said that it is no ordinary replica.
+	unfit bool
+	// leftAt is monitor.ran when it last asked to leave the in-sync set, if leaves is set.
+	leaves bool
+	leftAt time.Duration
+	// last is the latest message.
+	last tap.Message
+}
+
+func (m *monitor) recordOperatorCommand(r *request) {
+	a := &m.handover
+	a.urged = a.urged || r.urges
+	if r.name() == "shutdown" && !a.stops {
+		a.stops, a.stopAt = true, m.d.host.Now()
+	}
+}
+
+func (m *monitor) receiveStanding(message *tap.Message) {
+	s := &m.peer(message.Sender, message.Epoch).standing
+	s.unfit, s.last = true, *message
+	if message.Code >= tap.Stopping {
+		s.leaves, s.leftAt = true, m.ran
+	}
+}
+
+// askedToLeave reports whether a replica has recently asked to leave the in-sync set.
+func (m *monitor) askedToLeave(p *peer) bool {
+	return p.standing.leaves && m.ran-p.standing.leftAt <= 2*m.options.Lease
+}
+
+// mayBeStalled reports whether a failed log can keep the node from storing entries.
+func (m *monitor) mayBeStalled() bool {
+	return m.d.logFailure != nil || m.d.data.failure != nil && m.settings.AppendFsync == settings.FsyncAlways
+}
+
+// checkStanding checks that a replica asks to leave only with a reason, and only once no member can
+// run a release that would close the stream.
+func (m *monitor) checkStanding(message *tap.Message) {
+	switch {
+	case !m.d.node.State().Labeled():
+		m.fail("standing", "sent its standing before the cluster has enabled labels")
+	case message.Code == tap.Stopping && !m.handover.stops, message.Code == tap.Stalled && !m.mayBeStalled():
+		m.fail("standing", "asks to leave the in-sync set with fitness %d, but has no such reason", message.Code)
+	}
+}
+
+// checkHandover is called after each step.
+func (m *monitor) checkHandover(effects []core.Effect) {
+	a, lease := &m.handover, m.options.Lease
+	if m.hit(marks.HandoverBegun) {
+		a.retryAt = m.ran + 12*lease
+	}
+	if m.d.data.failure == nil || !m.d.data.failureReported || !m.knowsLogFailed() || !m.couldHandOver() {
+		a.soundAt = m.ran
+	} else if m.ran-a.soundAt > lease/2 {
+		m.fail("failed disk", "remains the primary with a failed data log, although a healthy replica is in sync")
+	}
+	if !m.keepsLeaver() {
+		a.keptAt = m.ran
+	} else if m.ran-a.keptAt > lease/2 {
+		m.fail("planned stop", "keeps a replica in the in-sync set that has asked to leave it")
+	}
+	if !m.stallsWrite() {
+		a.flowedAt = m.ran
+	} else if m.ran-a.flowedAt > m.decisionTimeout()+lease {
+		m.fail("stalled write", "has kept a client waiting for its failed data log for %v", m.ran-a.flowedAt)
+	}
+	m.checkCoverage()
+	if !a.stops {
+		return
+	}
+	for i := range effects {
+		if e := &effects[i]; e.Kind == core.Stop && e.Err == nil && !e.Stop.Now && !m.d.node.ScriptSuspended() {
+			m.checkStop()
+		}
+	}
+}
+
+// knowsLogFailed reports whether the node knows of its data log's failure. It ignores one after
+// appendonly was turned off.
+func (m *monitor) knowsLogFailed() bool { return m.d.node.DataLog().Failure() != "" }
+
+func (m *monitor) decisionTimeout() time.Duration {
+	return max(time.Duration(m.settings.NodeTimeout)*time.Millisecond, 2*m.options.Grace)
+}
+
+func (m *monitor) considersLive(id wire.NodeID) bool { return m.d.node.Health(id) != topology.Failed }
+
+// canDecide reports whether the node must expect a proposal that gives up a role to commit.
+func (m *monitor) canDecide() bool {
+	node := m.d.node
+	return node.State().Labeled() && node.BootDurable() && node.State().HasQuorum(func(id wire.NodeID) bool {
+		return m.considersLive(id) && (id != node.ID() || m.d.logFailure == nil)
+	})
+}
+
+// couldHandOver reports whether the node is a serving primary that has just heard an ordinary
+// in-sync replica, and is not between two attempts.
+func (m *monitor) couldHandOver() bool {
+	now := &m.now
+	if now.epoch == 0 || !now.repl.Serves() || m.ran < m.handover.retryAt || m.d.node.ScriptSuspended() || m.reconfigured() || !m.canDecide() {
+		return false
+	}
+	return slices.ContainsFunc(now.shard.InSync, func(id wire.NodeID) bool {
+		p := m.peer(id, now.epoch)
+		return p.last.Matched && p.last.Boot == listedBoot(&now.shard, id) && !p.diverged && !p.standing.unfit &&
+			m.d.host.Now()-p.heardAt < m.options.Lease/2 && m.considersLive(id)
+	})
+}
+
+// keepsLeaver reports whether the node is a primary that could propose to remove a replica that
+// keeps asking for it, but has proposed nothing.
+func (m *monitor) keepsLeaver() bool {
+	now := &m.now
+	if now.epoch == 0 || m.primary.proposed || m.handover.stops || m.handsOver() || m.settings.MinInSync > 1 || m.d.node.ScriptSuspended() {
+		return false
+	}
+	return slices.ContainsFunc(now.shard.InSync, func(id wire.NodeID) bool {
+		p := m.peer(id, now.epoch)
+		return p.standing.last.Code >= tap.Stopping && p.standing.last.Boot >= p.last.Boot && m.ran-p.standing.leftAt < m.options.Lease/4
+	})
+}
+
+// stallsWrite reports whether the reply to a write waits for a failed data log.
+func (m *monitor) stallsWrite() bool {
+	node := m.d.node
+	if m.d.data.failure == nil || m.settings.AppendFsync != settings.FsyncAlways || !m.knowsLogFailed() || node.ScriptSuspended() {
+		return false
+	}
+	return slices.ContainsFunc(m.clients.connections, func(conn *tappedConnection) bool {
+		return conn != nil && len(conn.requests) > 0 && conn.requests[0].wrote
+	})
+}
+
+// checkStop checks a node that stops after SHUTDOWN without NOW.
+func (m *monitor) checkStop() {
+	node, now, waited := m.d.node, &m.now, m.d.host.Now()-m.handover.stopAt
+	if waited >= time.Duration(m.settings.ShutdownTimeout)*time.Second || !m.canDecide() {
+		return
+	}
+	others := func(id wire.NodeID) bool { return id != node.ID() && m.considersLive(id) }
+	switch {
+	case m.couldHandOver():
+		m.fail("planned stop", "stops as the primary, although a healthy replica is in sync")
+	case now.repl != nil && now.term == 0 && slices.Contains(now.shard.InSync, node.ID()) && len(now.shard.InSync) > int(m.settings.MinInSync) &&
+		m.peer(now.shard.Primary, now.shard.Epoch).echoed > 0 && now.repl.Hears() && m.considersLive(now.shard.Primary):
+		m.fail("planned stop", "stops while it is in the in-sync set, although its primary is alive")
+	case waited < time.Second && node.Consensus().Role() == consensus.Leader && node.Consensus().Quorum(others):
+		m.fail("planned stop", "stops as the raft leader, although the other voters have a majority")
+	}
+}
+
+// checkCoverage checks that a node does not stop serving because of failovers that have just begun.
+func (m *monitor) checkCoverage() {
+	a, node, clock := &m.handover, m.d.node, m.d.host.Now()
+	state, served := node.State(), a.served
+	if a.served = node.Serving(); a.served {
+		if clock >= a.coveredAt+progressInterval && !slices.ContainsFunc(state.Shards(), func(s topology.Shard) bool { return !m.considersLive(s.Primary) }) {
+			a.coveredAt = clock
+		}
+		return
+	}
+	if !served || a.coveredAt == 0 || clock >= a.coveredAt+m.decisionTimeout() || node.Joining() || node.View().Outdated ||
+		state.AssignedSlots() < slots.Count || !state.HasQuorum(m.considersLive) {
+		return
+	}
+	if !slices.ContainsFunc(state.Shards(), func(s topology.Shard) bool { return !slices.ContainsFunc(s.InSync, m.considersLive) }) {
+		m.fail("coverage", "refuses all commands, although every shard has a live in-sync member and a majority of the voters is alive")
+	}
+}
+
+// redirectedFor is how long a primary that has handed over must keep redirecting its clients.
+const redirectedFor = 200 * time.Millisecond
+
+// checkDowntime checks the operations since the first SHUTDOWN against Config.LongestWrite. A write
+// may find its primary gone only if the client has sent that node nothing while it redirected.
+func (c *Cluster) checkDowntime() error {
+	if c.Config.LongestWrite == 0 {
+		return nil
+	}
+	commands, shutdownAt, redirectedAt := c.history.commands, sim.Never, map[int]time.Duration{}
+	for _, op := range c.history.Operations {
+		for ; len(commands) > 0 && commands[0].at <= op.Call; commands = commands[1:] {
+			if strings.EqualFold(commands[0].args[0], "SHUTDOWN") {
+				shutdownAt = commands[0].at
+			}
+		}
+		if shutdownAt == sim.Never {
+			continue
+		}
+		for _, attempt := range op.Attempts {
+			if strings.HasPrefix(attempt.Refusal, "CLUSTERDOWN") {
+				return fmt.Errorf("%q got %q at %v", op.Args, attempt.Refusal, attempt.At)
+			} else if attempt.Harmless {
+				redirectedAt[op.Client] = attempt.At
+			}
+		}
+		switch {
+		case op.readOnly || op.blocking:
+		case op.Outcome == Answered && op.Return-op.Call > c.Config.LongestWrite:
+			return fmt.Errorf("%q, sent at %v, took %v", op.Args, op.Call, op.Return-op.Call)
+		case op.Outcome != Answered && (redirectedAt[op.Client] >= shutdownAt || op.Call < shutdownAt+redirectedFor):
+			return fmt.Errorf("%q, sent at %v, was not answered", op.Args, op.Call)
+		}
+	}
+	return nil
+}
