@@ -62,7 +62,8 @@ func (g *testGroup) awaitOutcome(node int, words string) string {
 	return reply
 }
 
-// Node 0 is both the primary and the raft leader. No timer is involved in passing on the first role.
+// Node 0 is both the primary and the raft leader. No timer is involved in passing on the first
+// role.
 func TestStoppingPrimaryHandsOver(t *testing.T) {
 	eachLog(t, func(t *testing.T, options func() Options) {
 		g := newReplicatedGroup(t, options)

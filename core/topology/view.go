@@ -112,10 +112,10 @@ type View struct {
 // Serving reports whether cluster_state is ok. With FullCoverage every slot needs an owner whose
 // primary has not failed or is being replaced; without it, one such slot is enough.
 //
-// Otherwise this is Redis's rule with one exception. Redis also reports the cluster as down on the minority
-// side of a partition, because a primary there may have been replaced without knowing it. In Ember
-// the primary's lease expires before that can happen, so a node that cannot reach a majority keeps
-// serving what it may, unless it is Outdated.
+// Otherwise this is Redis's rule with one exception. Redis also reports the cluster as down on the
+// minority side of a partition, because a primary there may have been replaced without knowing it.
+// In Ember the primary's lease expires before that can happen, so a node that cannot reach a
+// majority keeps serving what it may, unless it is Outdated.
 func (v *View) Serving() bool {
 	if v.Outdated {
 		return false

@@ -78,11 +78,12 @@ func (c *recoverCommand) run(out io.Writer) (err error) {
 		return err
 	}
 	voter := survivors[0]
-	next := newest.NextGeneration(voter.node)
+	next := newest.NextGeneration(voter.node).PromoteSurvivors(bootsOf(survivors))
 	if err := next.Check(); err != nil {
 		panic("embernode: the next generation is invalid: " + err.Error())
 	}
 	c.printPlan(out, survivors, newest, next)
+	printShards(out, survivors, newest, next)
 	if !c.Yes {
 		return errUnchanged
 	}
@@ -182,6 +183,17 @@ func newestOf(survivors []*survivor) (*topology.State, error) {
 	return newest, nil
 }
 
+// bootsOf returns the latest boots of the survivors that can start: those with an intact node log,
+// and the first, whose log is rewritten.
+func bootsOf(survivors []*survivor) (boots []topology.InSyncReplica) {
+	for i, r := range survivors {
+		if i == 0 || r.damage == nil {
+			boots = append(boots, topology.InSyncReplica{Node: r.node, Boot: r.boot})
+		}
+	}
+	return boots
+}
+
 // write makes state the node's configuration, with the node as the only voter. It truncates a
 // damaged log to its readable part.
 func (r *survivor) write(state *topology.State) (err error) {
@@ -225,4 +237,29 @@ func (c *recoverCommand) printPlan(out io.Writer, survivors []*survivor, newest,
 Do this only if a majority of the voters is PERMANENTLY lost. Changes committed after version %[6]d are lost.
 If those voters are still running somewhere, the result is a split brain: two clusters with the same ID.
 `, strings.Join(voters, " "), survivors[0].node, next.Generation, next.Version, newest.Generation, newest.Version)
+}
+
+// printShards describes the shards whose primary is not among the survivors.
+func printShards(out io.Writer, survivors []*survivor, newest, next *topology.State) {
+	for _, was := range newest.Shards() {
+		owned := newest.SlotsOf(was.ID)
+		if owned.Empty() || slices.ContainsFunc(survivors, func(r *survivor) bool { return r.node == was.Primary }) {
+			continue
+		}
+		shard, _ := next.Shard(was.ID)
+		switch {
+		case shard.Primary == was.Primary:
+			fmt.Fprintf(out, `
+Slots %v have no member among these directories. They stay down until one starts.
+If all are lost, give up the keys: CLUSTER DELSLOTSRANGE, then ADDSLOTSRANGE on a surviving primary.
+`, owned)
+		case slices.Contains(was.InSync, shard.Primary):
+			fmt.Fprintf(out, "\nSlots %v: the in-sync replica %s replaces the primary %s.\n", owned, shard.Primary, was.Primary)
+		default:
+			fmt.Fprintf(out, `
+Slots %v: the replica %s replaces the primary %s.
+It was NOT IN SYNC, so acknowledged writes may be lost, unless that primary is running when it starts.
+`, owned, shard.Primary, was.Primary)
+		}
+	}
 }
