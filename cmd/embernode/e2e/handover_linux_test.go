@@ -93,7 +93,6 @@ func TestRecoverPromotesReplicas(t *testing.T) {
 	if err != nil || !strings.Contains(output, "replaces the primary") {
 		t.Fatalf("%v: %s", err, output)
 	}
-	t.Log(output)
 	for _, n := range replicas {
 		n.start()
 	}

@@ -27,7 +27,8 @@ func prepareNetwork() error {
 	if err := syscall.Mount("tmpfs", "/run", "tmpfs", 0, ""); err != nil {
 		return fmt.Errorf("mount /run: %w", err)
 	}
-	if err := runWithInput("link set lo up\nlink add switch type bridge\naddr add 10.9.0.1/16 dev switch\nlink set switch up\n", "ip", "-batch", "-"); err != nil {
+	// Without a fixed address, the bridge takes that of a new host, and ARP caches go stale.
+	if err := runWithInput("link set lo up\nlink add switch address 02:00:00:00:00:01 type bridge\naddr add 10.9.0.1/16 dev switch\nlink set switch up\n", "ip", "-batch", "-"); err != nil {
 		return err
 	}
 	return runWithInput("add table bridge cuts\n", "nft", "-f", "-")
