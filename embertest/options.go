@@ -18,6 +18,10 @@ type Options struct {
 	// Replicas is the number of replicas of each primary. Automatic failover needs at least three
 	// nodes in the cluster.
 	Replicas int
+	// Standalone makes the nodes appear as one Redis server with replicas, for clients without
+	// cluster support. Commands take any keys, there are 16 databases, and every node answers as a
+	// Sentinel for the name "mymaster". Shards must be at most 1.
+	Standalone bool
 	// Async makes primaries reply without waiting for their replicas, as Redis does. A failover can
 	// then lose acknowledged writes. Set it if the application is deployed on Redis.
 	Async bool
@@ -44,6 +48,9 @@ func (o *Options) directives(defaults map[string]string) map[string]string {
 	for name, value := range o.Settings {
 		all[settings.CanonicalName(name)] = value
 	}
+	if o.Standalone {
+		all["standalone"] = "yes"
+	}
 	if o.Async {
 		all["replication-ack"] = settings.AckAsync
 	}
@@ -59,5 +66,9 @@ func (o *Options) parse(defaults map[string]string) (*config.Config, error) {
 	if _, set := node.Settings["cluster-port"]; set {
 		return nil, errors.New("Settings cannot contain cluster-port, because each node gets a free port")
 	}
-	return node.Parse()
+	parsed, err := node.Parse()
+	if err == nil && parsed.Databases() > 0 && o.Shards > 1 {
+		return nil, fmt.Errorf("standalone mode has one primary, but Shards is %d", o.Shards)
+	}
+	return parsed, err
 }

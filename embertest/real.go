@@ -30,10 +30,10 @@ func Start(t testing.TB, options Options) *Cluster {
 	if err != nil {
 		t.Fatalf("embertest: Start: %v", err)
 	}
-	nodes, err := startRealNodes(t.TempDir(), &options)
+	nodes, err := startRealNodes(t.TempDir(), &options, parsed.Databases())
 	// Another process can take a port between its choice and the start of its node.
 	for retries := 3; errors.Is(err, syscall.EADDRINUSE) && retries > 0; retries-- {
-		nodes, err = startRealNodes(t.TempDir(), &options)
+		nodes, err = startRealNodes(t.TempDir(), &options, parsed.Databases())
 	}
 	if err != nil {
 		t.Fatalf("embertest: Start: %v", err)
@@ -76,7 +76,7 @@ type realNodes struct {
 const loopback = "127.0.0.1"
 
 // startRealNodes creates a cluster under dir and starts its nodes. After an error, none runs.
-func startRealNodes(dir string, options *Options) (*realNodes, error) {
+func startRealNodes(dir string, options *Options, databases int) (*realNodes, error) {
 	count := options.nodes()
 	ports, err := freePorts(2 * count)
 	if err != nil {
@@ -96,7 +96,7 @@ func startRealNodes(dir string, options *Options) (*realNodes, error) {
 		settings["cluster-port"] = strconv.Itoa(ports[2*i+1])
 		r.configs = append(r.configs, embedded.Config{Dir: dirs[i], Addr: loopback + ":" + strconv.Itoa(ports[2*i]), Settings: settings})
 	}
-	if err := bootstrap.CreateUnsyncedCluster(members, dirs, options.Replicas); err != nil {
+	if err := bootstrap.Create(members, dirs, bootstrap.Options{Replicas: options.Replicas, Databases: databases, Unsynced: true}); err != nil {
 		return nil, err
 	}
 	if err := r.each(r.start); err != nil {

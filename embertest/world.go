@@ -68,7 +68,7 @@ func (b *blueprint) build(receiver receiver, observe func(*sim.Record)) (*world,
 	if b.node.Settings.AppendOnly {
 		config.AppendFsync = b.node.Settings.AppendFsync
 	}
-	config.Described = true
+	config.Described, config.Databases = true, b.node.Databases()
 	// The nodes' wall clocks must match the application's, which may send absolute expiry times.
 	wallOffset := b.began.Sub(time.UnixMilli(sim.New(sim.Config{}).Epoch()))
 	for i := range config.Nodes {

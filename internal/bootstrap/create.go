@@ -20,16 +20,27 @@ import (
 // they start. The first nodes become primaries with equal shares of the slots, and the rest become
 // their replicas, the given number for each. A node without an ID gets a random one.
 func CreateCluster(nodes []topology.Node, dirs []string, replicas int) error {
-	return create(nodes, dirs, replicas, func(d storage.Directory) storage.Directory { return d })
+	return Create(nodes, dirs, Options{Replicas: replicas})
 }
 
-// CreateUnsyncedCluster is like CreateCluster, but does not sync the logs.
-func CreateUnsyncedCluster(nodes []topology.Node, dirs []string, replicas int) error {
-	return create(nodes, dirs, replicas, wal.Unsynced)
+// Options describe a new cluster.
+type Options struct {
+	// Replicas is the number of replicas of each primary.
+	Replicas int
+	// Databases is the number of databases in standalone mode, which has one primary. It is 0 in
+	// cluster mode.
+	Databases int
+	// Unsynced skips the syncs of the logs.
+	Unsynced bool
 }
 
-func create(nodes []topology.Node, dirs []string, replicas int, wrap func(storage.Directory) storage.Directory) error {
-	specs, primaries := make([]topology.ShardSpec, len(nodes)), len(nodes)/(replicas+1)
+// Create is CreateCluster with more options.
+func Create(nodes []topology.Node, dirs []string, options Options) error {
+	wrap := func(d storage.Directory) storage.Directory { return d }
+	if options.Unsynced {
+		wrap = wal.Unsynced
+	}
+	specs, primaries := make([]topology.ShardSpec, len(nodes)), len(nodes)/(options.Replicas+1)
 	for i := range nodes {
 		node, spec := nodes[i], &specs[i]
 		if node.ID.IsZero() {
@@ -48,7 +59,7 @@ func create(nodes []topology.Node, dirs []string, replicas int, wrap func(storag
 	if err != nil {
 		return err
 	}
-	state = state.WithLabels()
+	state = state.WithLabels().WithDatabases(options.Databases)
 	for i := primaries; i < len(nodes); i++ {
 		of := specs[i%primaries]
 		next, result := state.Apply(topology.AddMember{Shard: of.ID, Epoch: of.Epoch, Node: specs[i].Nodes[0].ID, NodeEpoch: specs[i].Epoch})

@@ -18,11 +18,14 @@ import (
 
 // devCommand is `embernode dev`, which runs a cluster on this host for development.
 type devCommand struct {
-	Nodes    int               `name:"nodes" default:"3" placeholder:"COUNT" help:"Total number of nodes, including replicas."`
-	Replicas int               `name:"replicas" default:"0" placeholder:"COUNT" help:"Replicas per primary. The slots are divided equally among the primaries."`
-	Port     config.PortNumber `name:"port" default:"7000" placeholder:"PORT" help:"Client port of the first node. The other nodes use the following ports."`
-	Dir      string            `name:"dir" placeholder:"PATH" help:"Directory for the nodes' data. If it contains dump.rdb, a new cluster loads those keys. Default: a temporary directory, removed on exit."`
-	Settings []string          `kong:"-"` // passed to every node
+	Nodes      int               `name:"nodes" default:"3" placeholder:"COUNT" help:"Total number of nodes, including replicas."`
+	Replicas   int               `name:"replicas" default:"0" placeholder:"COUNT" help:"Replicas per primary. The slots are divided equally among the primaries."`
+	Standalone bool              `name:"standalone" help:"Run one primary whose replicas are all other nodes, for clients without cluster support."`
+	Port       config.PortNumber `name:"port" default:"7000" placeholder:"PORT" help:"Client port of the first node. The other nodes use the following ports."`
+	Dir        string            `name:"dir" placeholder:"PATH" help:"Directory for the nodes' data. If it contains dump.rdb, a new cluster loads those keys. Default: a temporary directory, removed on exit."`
+	Settings   []string          `kong:"-"` // passed to every node
+	// databases is the number of databases in standalone mode, and otherwise 0.
+	databases int
 }
 
 // maxDevNodes is a sanity limit.
@@ -42,6 +45,9 @@ func Dev(args []string, stdout, stderr io.Writer) int {
 func (c *devCommand) run(out io.Writer) (err error) {
 	if c.Nodes < 1 || c.Nodes > maxDevNodes || int(c.Port)+c.Nodes > 65536-config.BusPortOffset || c.Port == 0 {
 		return fmt.Errorf("--nodes must be between 1 and %d, and all ports between 1 and %d", maxDevNodes, 65535-config.BusPortOffset)
+	}
+	if err := c.findMode(); err != nil {
+		return err
 	}
 	if c.Replicas < 0 || c.Nodes%(c.Replicas+1) != 0 {
 		return fmt.Errorf("cannot divide %d nodes into primaries with %d replicas each", c.Nodes, c.Replicas)
@@ -78,6 +84,27 @@ func (c *devCommand) run(out io.Writer) (err error) {
 	return nil
 }
 
+// findMode sets databases, and in standalone mode Replicas.
+func (c *devCommand) findMode() error {
+	if c.Standalone {
+		c.Settings = append(c.Settings, "--standalone", "yes")
+	}
+	// The nodes report invalid settings themselves.
+	if parsed, err := config.Parse(append([]string{"--"}, c.Settings...), io.Discard); err == nil {
+		c.databases = parsed.Databases()
+	} else if c.Standalone {
+		return err
+	}
+	if c.databases == 0 {
+		return nil
+	}
+	if c.Replicas != 0 && c.Replicas != c.Nodes-1 {
+		return fmt.Errorf("standalone mode has one primary, so %d replicas need --nodes %d", c.Replicas, c.Replicas+1)
+	}
+	c.Replicas = c.Nodes - 1
+	return nil
+}
+
 // prepare creates the cluster, unless the directory has it from an earlier run.
 func (c *devCommand) prepare() ([]*devNode, error) {
 	nodes := make([]*devNode, c.Nodes)
@@ -108,7 +135,7 @@ func (c *devCommand) prepare() ([]*devNode, error) {
 	if err := shareDump(c.Dir, dirs); err != nil {
 		return nil, err
 	}
-	return nodes, bootstrap.CreateCluster(members, dirs, c.Replicas)
+	return nodes, bootstrap.Create(members, dirs, bootstrap.Options{Replicas: c.Replicas, Databases: c.databases})
 }
 
 // printSummary lists the nodes and some commands to try.
@@ -120,6 +147,15 @@ func (c *devCommand) printSummary(out io.Writer, nodes []*devNode, temporary boo
 	fmt.Fprintf(out, "A cluster of %d nodes, in %s (%s):\n\n", len(nodes), c.Dir, kept)
 	for _, n := range nodes {
 		fmt.Fprintf(out, "  %s   process %d   log %s\n", n.address(), n.command.Process.Pid, n.logFile())
+	}
+	if c.databases > 0 {
+		fmt.Fprintf(out, `
+Find the primary  redis-cli -p %[1]d sentinel get-master-addr-by-name mymaster
+Connect           redis-cli -p %[1]d
+Crash a node      kill -9 %[2]d
+Stop everything   Ctrl-C
+`, nodes[0].port, nodes[0].command.Process.Pid)
+		return
 	}
 	fmt.Fprintf(out, `
 Connect           redis-cli -c -p %[1]d

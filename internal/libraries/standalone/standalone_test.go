@@ -1,0 +1,227 @@
+// Package standalone runs programs that know nothing of clusters against Ember's standalone mode.
+// The section standalone of .ci/run installs them and sets these variables:
+//
+//	EMBERNODE         the server program
+//	EMBER_PORT        the first of six free ports
+//	EMBER_PYTHON      a Python with Celery, Django and redis-py
+//	EMBER_JAVASCRIPT  a copy of ../javascript in which "npm ci" has run
+package standalone
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/logging"
+)
+
+const timeout = time.Minute
+
+func variable(t *testing.T, name string) string {
+	t.Helper()
+	value := os.Getenv(name)
+	if value == "" {
+		t.Fatal(name, "is not set")
+	}
+	return value
+}
+
+// await polls until a condition holds.
+func await(t *testing.T, what string, condition func() bool) {
+	t.Helper()
+	for ticks, end := time.Tick(20*time.Millisecond), time.Now().Add(timeout); !condition(); <-ticks {
+		if time.Now().After(end) {
+			t.Fatal("timed out waiting for", what)
+		}
+	}
+}
+
+// server is a primary with two replicas.
+type server struct {
+	// addresses has the client ports, sentinels the Sentinel ports.
+	addresses, sentinels []string
+	processes            []*exec.Cmd
+}
+
+// start starts three nodes as docs/standalone.md does, and waits until the replicas are in sync.
+func start(t *testing.T) *server {
+	first, _ := strconv.Atoi(variable(t, "EMBER_PORT"))
+	s := &server{}
+	logging.Disable() // go-redis logs every attempt to find the primary
+	for i := range 3 {
+		s.addresses = append(s.addresses, fmt.Sprint("127.0.0.1:", first+i))
+		s.sentinels = append(s.sentinels, fmt.Sprint("127.0.0.1:", first+3+i))
+	}
+	for i := range 3 {
+		node := exec.Command(variable(t, "EMBERNODE"), "--standalone", "--bind", "127.0.0.1", "--dir", t.TempDir(), "--loglevel", "warning",
+			"--port", strconv.Itoa(first+i), "--sentinel-port", strconv.Itoa(first+3+i), "--seed-peers", strings.Join(s.addresses, ","))
+		node.Stdout, node.Stderr = t.Output(), t.Output()
+		if err := node.Start(); err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() {
+			_ = node.Process.Kill() // the test may have killed it
+			_ = node.Wait()
+		})
+		s.processes = append(s.processes, node)
+	}
+	client := s.client(t, 0)
+	await(t, "the replicas", func() bool {
+		return client.InfoMap(t.Context(), "replication").Item("Replication", "ember_in_sync_replicas") == "2"
+	})
+	return s
+}
+
+func (s *server) client(t *testing.T, database int) *redis.Client {
+	client := redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: s.sentinels, DB: database})
+	t.Cleanup(func() { client.Close() })
+	return client
+}
+
+// primary returns the address of the primary.
+func (s *server) primary(t *testing.T) string {
+	info, err := s.client(t, 0).ClientInfo(t.Context()).Result()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return info.LAddr
+}
+
+// program returns the command that runs one of the programs in this directory.
+func program(t *testing.T, name string, args ...string) *exec.Cmd {
+	ctx, cancel := context.WithTimeout(t.Context(), 2*timeout)
+	t.Cleanup(cancel)
+	words := []string{"ruby", "sidekiq_jobs.rb"}
+	switch name {
+	case "celery", "django", "redis-py":
+		words = []string{variable(t, "EMBER_PYTHON"), "-B", "programs.py", name}
+	case "bullmq", "ioredis":
+		words = []string{"node", filepath.Join(variable(t, "EMBER_JAVASCRIPT"), "standalone.mjs"), name}
+	}
+	return exec.CommandContext(ctx, words[0], append(words[1:], args...)...)
+}
+
+// Each program gets the primary's URL with a database of its own, and no other setting.
+func TestDefaultSettings(t *testing.T) {
+	primary := start(t).primary(t)
+	for database, name := range []string{"celery", "sidekiq", "bullmq", "django"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if output, err := program(t, name, fmt.Sprintf("redis://%s/%d", primary, database)).CombinedOutput(); err != nil {
+				t.Errorf("%v\n%s", err, output)
+			}
+		})
+	}
+}
+
+// producer is a client that pushes the jobs 0, 1, 2 and so on to the list "jobs".
+type producer struct {
+	mutex        sync.Mutex
+	acknowledged []string
+	// stop ends the client and waits for it.
+	stop func()
+}
+
+func (p *producer) add(job string) {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	p.acknowledged = append(p.acknowledged, job)
+}
+
+func (p *producer) count() int {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	return len(p.acknowledged)
+}
+
+// produceInGo runs go-redis.
+func produceInGo(t *testing.T, client *redis.Client) *producer {
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	p := &producer{stop: func() { cancel(); running.Wait() }}
+	running.Go(func() {
+		for job, ticks := 0, time.Tick(2*time.Millisecond); ctx.Err() == nil; job++ {
+			if <-ticks; client.RPush(ctx, "jobs", job).Err() == nil {
+				p.add(strconv.Itoa(job))
+			}
+		}
+	})
+	return p
+}
+
+// produceIn runs a program that prints each acknowledged job.
+func produceIn(t *testing.T, command *exec.Cmd) *producer {
+	command.Stderr = t.Output()
+	output, err := command.StdoutPipe()
+	if err == nil {
+		err = command.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	var running sync.WaitGroup
+	p := &producer{stop: sync.OnceFunc(func() {
+		_ = command.Process.Kill() // it may have failed, and then lacks jobs
+		running.Wait()
+		_ = command.Wait()
+	})}
+	running.Go(func() {
+		for lines := bufio.NewScanner(output); lines.Scan(); {
+			p.add(lines.Text())
+		}
+	})
+	return p
+}
+
+// Clients in Sentinel mode find the new primary after kill -9, and it has all acknowledged jobs.
+func TestSentinelClients(t *testing.T) {
+	s := start(t)
+	names := []string{"go-redis", "redis-py", "ioredis"} // in the order of their databases
+	producers := []*producer{
+		produceInGo(t, s.client(t, 0)),
+		produceIn(t, program(t, "redis-py", s.sentinels...)),
+		produceIn(t, program(t, "ioredis", s.addresses...)), // the client port answers too
+	}
+	for _, p := range producers {
+		defer p.stop()
+	}
+	awaitJobs := func() {
+		for i, p := range producers {
+			enough := p.count() + 200
+			await(t, "the jobs of "+names[i], func() bool { return p.count() >= enough })
+		}
+	}
+	awaitJobs()
+	old := s.processes[slices.Index(s.addresses, s.primary(t))]
+	if err := old.Process.Kill(); err != nil {
+		t.Fatal(err)
+	}
+	killed := time.Now()
+	await(t, "the failover", func() bool { return s.client(t, 0).Set(t.Context(), "probe", 1, 0).Err() == nil })
+	t.Logf("a new primary serves after %v", time.Since(killed))
+	awaitJobs()
+	for database, p := range producers {
+		p.stop()
+		stored, err := s.client(t, database).LRange(t.Context(), "jobs", 0, -1).Result()
+		if err != nil {
+			t.Fatal(err)
+		}
+		slices.Sort(stored)
+		for _, job := range p.acknowledged {
+			if _, found := slices.BinarySearch(stored, job); !found {
+				t.Errorf("%s: the acknowledged job %s is lost", names[database], job)
+			}
+		}
+		t.Logf("%s: %d jobs acknowledged, %d stored", names[database], len(p.acknowledged), len(stored))
+	}
+}
