@@ -281,11 +281,22 @@ func TestStandaloneFailover(t *testing.T) {
 	h.open(1)
 	h.converse("1 SUBSCRIBE +switch-master => *3 $9 subscribe $14 +switch-master :1")
 	n.expect(next, "SENTINEL FAILOVER mymaster", replyOK)
-	n.run(time.Second)
+	n.run(3 * time.Second)
 	h.converse(fmt.Sprintf("1 => *3 $7 message $14 +switch-master $36 mymaster 10.0.0.%d 7000 10.0.0.%d 7000", old+1, next+1))
 	if !h.closed[0] || h.closed[1] || n.nodes[next].closed[0] {
 		t.Errorf("closed connections: %v at the old primary, %v at the new one", h.closed, n.nodes[next].closed)
 	}
+
+	h.open(0)
+	n.expect(next, "SENTINEL FAILOVER mymaster", replyOK)
+	n.run(time.Second)
+	if n.nodes[next].node.State().IsPrimaryOf(0, n.nodes[next].node.ID()) {
+		t.Fatal("the primary has not handed over")
+	}
+	for !n.nodes[next].node.State().IsPrimaryOf(0, n.nodes[next].node.ID()) {
+		next = (next + 1) % 3
+	}
+	n.nodes[next].closed[0] = false
 
 	// A primary that is cut off stops naming itself, so that its clients ask another node.
 	const ask = "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"
@@ -295,6 +306,6 @@ func TestStandaloneFailover(t *testing.T) {
 	if !n.nodes[next].closed[0] {
 		t.Error("a primary without a lease keeps its clients")
 	}
-	n.nodes[next].open(1)
-	n.nodes[next].expect(1, ask, "*-1\r\n")
+	n.nodes[next].open(2)
+	n.nodes[next].expect(2, ask, "*-1\r\n")
 }

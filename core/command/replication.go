@@ -8,7 +8,7 @@ import (
 
 // Replicator is the part of a Server that deals with replication within its shard.
 type Replicator interface {
-	// FailOver starts promoting this replica to primary. It does not wait for the result.
+	// FailOver starts promoting this replica, or for Resignation another one. It does not wait for the result.
 	FailOver(way Failover) error
 	// Copies returns the replication status of this node's shard.
 	Copies() ReplicationStatus
@@ -25,6 +25,8 @@ const (
 	Forced
 	// Takeover does not wait for nodes that have more data. It may lose acknowledged writes.
 	Takeover
+	// Resignation is a coordinated failover in which the primary chooses its successor.
+	Resignation
 )
 
 // ReplicationStatus is one node's view of replication in its shard.

@@ -176,11 +176,15 @@ func sentinelPeers(s *sentinelView) {
 }
 
 func sentinelFailover(s *sentinelView) {
-	if s.shard.Primary == s.view.Self || !slices.Contains(s.shard.InSync, s.view.Self) {
+	mode := Coordinated
+	if s.shard.Primary == s.view.Self {
+		mode = Resignation
+	}
+	if s.Server.FailOver(mode) != nil {
 		s.fail(errNoGoodReplica)
 		return
 	}
-	s.Reply.Raw(OutcomeReply(s.Server.FailOver(Coordinated)))
+	s.ok()
 }
 
 // AnnouncePrimary publishes +switch-master to the node's own subscribers if the primary's address

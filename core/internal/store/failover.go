@@ -41,6 +41,9 @@ func (s *Store) FailOver(mode command.Failover) error {
 	switch {
 	case s.machine == nil:
 		return replication.ErrNotDecidable
+	case mode == command.Resignation:
+		s.dirty.Cluster = true
+		return s.Resign("a client has sent SENTINEL FAILOVER")
 	case s.Status.Primary && (mode != command.Takeover || !s.Status.Recovering):
 		return replication.ErrIsPrimary
 	case !s.HasQuorum():
