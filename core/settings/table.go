@@ -322,7 +322,8 @@ var table = []struct {
 	{"Security", []Definition{{
 		Name: "requirepass", Common: true, secret: true,
 		kind: text("PASSWORD", func(s *Settings) *string { return &s.RequirePass }),
-		Help: `Password that clients must give with AUTH. It is the password of the default user.`,
+		Help: `Password that clients must give with AUTH. It is the password of the default user. The
+			environment variable EMBER_REQUIREPASS gives the default.`,
 	}, {
 		Name: "protected-mode", Default: "yes",
 		kind: protectedMode(),
@@ -344,8 +345,8 @@ var table = []struct {
 		Name: "cluster-secret", secret: true,
 		kind: text("SECRET", func(s *Settings) *string { return &s.ClusterSecret }),
 		Help: `Shared secret that authenticates and encrypts the cluster bus. To rotate it, give two in one quoted
-			value: the node sends with the first and accepts both. Prefer cluster-secret-file, because other
-			users can see a command line.`,
+			value: the node sends with the first and accepts both. Prefer cluster-secret-file or the
+			environment variable EMBER_CLUSTER_SECRET, because other users can see a command line.`,
 	}, {
 		Name: "cluster-secret-file", Common: true,
 		kind: text("PATH", func(s *Settings) *string { return &s.ClusterSecretFile }),

@@ -39,6 +39,8 @@ func (s *Server) whyNotReady() string {
 		return cmp.Or(node.View().FailReason, "the node waits for a majority of the voters to commit its start")
 	case node.Joining() || !s.ready():
 		return "the node has not joined a cluster that has slots"
+	case replacesVoter(node):
+		return "the node's predecessor, which had the same name, is still a voter"
 	}
 	shard, _ := node.State().ShardOf(node.ID())
 	switch {
@@ -78,15 +80,32 @@ func (s *Server) whyPrimaryNotReady(shard *topology.Shard) string {
 // replica. It may be a node that has lost its disk, and the next one to stop may have the last copy
 // of its data. A spare stays ready when another node fails later.
 func (s *Server) whyEmptyNodeNotReady() string {
-	if !s.readiness.spare {
-		s.readiness.spare = !slices.ContainsFunc(s.loop.node.Info("cluster"), func(f command.Field) bool {
-			return f.Name == "cluster_placement_state" && f.Value != "manual" && f.Value != "settled"
-		})
-	}
+	node := s.loop.node
+	s.readiness.spare = s.readiness.spare || node.State().Policy().Members == 0 || hasProbedAll(node) &&
+		slices.Contains(node.Info("cluster"), command.Field{Name: "cluster_placement_state", Value: "settled"})
 	if !s.readiness.spare {
 		return "the node is empty, and the cluster may need it for a shard that is incomplete"
 	}
 	return ""
+}
+
+// hasProbedAll reports whether every other member has answered the node or has failed. Until then a
+// member that has just died still counts as alive.
+func hasProbedAll(node *core.Node) bool {
+	view := node.View()
+	return !slices.ContainsFunc(view.State.Nodes(), func(n topology.Node) bool {
+		return n.ID != view.Self && !view.HasFailed(n.ID) && view.PongReceived(n.ID) == 0
+	})
+}
+
+// replacesVoter reports whether the node's predecessor is still a voter, so that stopping another
+// node could cost the majority.
+func replacesVoter(node *core.Node) bool {
+	state := node.State()
+	return state.Policy().Members > 0 && slices.ContainsFunc(state.Voters(), func(voter topology.NodeID) bool {
+		successor, ok := state.Successor(voter, node.Health)
+		return ok && successor == node.ID()
+	})
 }
 
 // readinessFields returns the fields of INFO server that show the readiness.

@@ -42,11 +42,11 @@ func (v *replicaCount) UnmarshalText(text []byte) error { return v.set("cluster-
 // UnmarshalText parses the value of cluster-voters.
 func (v *voterCount) UnmarshalText(text []byte) error { return v.set("cluster-voters", text) }
 
-// applyEnvironment reads the settings that differ between nodes with identical command lines. No
-// other setting has a variable, because Kubernetes defines EMBER_PORT and the like for a service
-// named ember.
+// applyEnvironment reads the settings that differ between nodes with identical command lines, and
+// the secrets, which other users could see on a command line. No other setting has a variable,
+// because Kubernetes defines EMBER_PORT and the like for a service named ember.
 func (c *Config) applyEnvironment() error {
-	for _, name := range []string{"availability-zone", "cluster-announce-hostname"} {
+	for _, name := range []string{"availability-zone", "cluster-announce-hostname", "requirepass", "cluster-secret"} {
 		variable := "EMBER_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
 		if value := os.Getenv(variable); value != "" {
 			if err := c.apply(name, []string{value}); err != nil {
