@@ -40,8 +40,16 @@ type clients struct {
 	stop    context.CancelFunc
 	running sync.WaitGroup
 	cluster *redis.ClusterClient
+	// addReader starts a reader of one node, and returns the function that stops it. readers holds
+	// those functions by address.
+	addReader func(address string) context.CancelFunc
+	readers   map[string]context.CancelFunc
 	// acknowledged counts writes to the first half of the slots.
 	acknowledged atomic.Int64
+	// written counts writes to each eighth of the slots.
+	written [8]atomic.Int64
+	// clusterDown counts CLUSTERDOWN replies, including those after which go-redis retries.
+	clusterDown atomic.Int64
 
 	mutex   sync.Mutex // guards the fields below
 	history []linearizability.Operation
@@ -60,21 +68,47 @@ const (
 // startClients starts the workload.
 func startClients(c *cluster, timeout time.Duration) *clients {
 	c.t.Helper()
-	ctx, stop := context.WithCancel(c.t.Context())
-	u := &clients{t: c.t, began: time.Now(), stop: stop, errors: map[string]int{}}
-	options := &redis.ClusterOptions{DialTimeout: 500 * time.Millisecond, ReadTimeout: timeout, NewClient: newClient}
+	var addresses []string
 	for _, n := range c.nodes {
-		options.Addrs = append(options.Addrs, addressOf(n.host))
+		addresses = append(addresses, addressOf(n.host))
 	}
-	u.cluster = redis.NewClusterClient(options)
+	return startClientsAt(c.t, addresses, "", timeout)
+}
+
+func startClientsAt(t *testing.T, addresses []string, password string, timeout time.Duration) *clients {
+	t.Helper()
+	ctx, stop := context.WithCancel(t.Context())
+	u := &clients{t: t, began: time.Now(), stop: stop, errors: map[string]int{}, readers: map[string]context.CancelFunc{}}
+	u.connect(addresses, password, timeout)
 	for number := range writers {
 		u.running.Go(func() { u.write(ctx, number) })
 	}
-	for i, n := range c.nodes {
-		u.running.Go(func() { u.readFrom(ctx, writers+i, addressOf(n.host)) })
+	u.addReader = func(address string) context.CancelFunc {
+		ctx, stop := context.WithCancel(ctx)
+		client := writers + len(u.readers)
+		u.running.Go(func() { u.readFrom(ctx, client, address, password) })
+		return stop
+	}
+	for _, address := range addresses {
+		u.readers[address] = u.addReader(address)
 	}
 	u.t.Cleanup(u.end)
 	return u
+}
+
+// moveReader makes a reader follow its node to a new address. A new node has no old one.
+func (u *clients) moveReader(from, to string) {
+	if stop := u.readers[from]; stop != nil {
+		stop()
+	}
+	u.readers[to] = u.addReader(to)
+}
+
+// connect creates the cluster client.
+func (u *clients) connect(addresses []string, password string, timeout time.Duration) {
+	u.cluster = redis.NewClusterClient(&redis.ClusterOptions{
+		Addrs: addresses, Password: password, DialTimeout: 500 * time.Millisecond, ReadTimeout: timeout, NewClient: u.newClient,
+	})
 }
 
 // awaitWrites waits until the first shard has acknowledged some more writes.
@@ -119,8 +153,8 @@ func (u *clients) write(ctx context.Context, client int) {
 }
 
 // readFrom reads from one node. Its long timeout lets it get replies from a paused node.
-func (u *clients) readFrom(ctx context.Context, client int, address string) {
-	direct := newClient(&redis.Options{Addr: address, MaxRetries: -1, DialTimeout: 500 * time.Millisecond, ReadTimeout: time.Minute, PoolSize: 1})
+func (u *clients) readFrom(ctx context.Context, client int, address, password string) {
+	direct := u.newClient(&redis.Options{Addr: address, Password: password, MaxRetries: -1, DialTimeout: 500 * time.Millisecond, ReadTimeout: time.Minute, PoolSize: 1})
 	defer direct.Close()
 	context.AfterFunc(ctx, func() { direct.Close() })
 	for ctx.Err() == nil {
@@ -153,6 +187,9 @@ func (u *clients) do(ctx context.Context, through redis.Cmdable, client int, arg
 	defer u.mutex.Unlock()
 	operation.ID = uint64(len(u.history))
 	u.history = append(u.history, operation)
+	if err == nil && args[0] == "SET" {
+		u.written[int(slots.Of([]byte(args[1])))*len(u.written)/slots.Count].Add(1)
+	}
 	switch {
 	case err == nil && args[0] == "SET" && slots.Of([]byte(args[1])) < slots.Count/2:
 		u.acknowledged.Add(1)
@@ -260,9 +297,9 @@ func observedWrites(history []linearizability.Operation) linearizability.Log {
 
 // newClient returns a single-node client that never retries a command with an unknown outcome. By
 // default go-redis does, which can apply a write twice.
-func newClient(options *redis.Options) *redis.Client {
+func (u *clients) newClient(options *redis.Options) *redis.Client {
 	client := redis.NewClient(options)
-	client.AddHook(noRetry{})
+	client.AddHook(noRetry{&u.clusterDown})
 	return client
 }
 
@@ -271,13 +308,20 @@ type noReply struct{ cause string }
 
 func (e noReply) Error() string { return "no reply: " + e.cause }
 
-// noRetry is a hook that turns errors with an unknown outcome into noReply.
-type noRetry struct{}
+// noRetry is a hook that turns errors with an unknown outcome into noReply. It also counts
+// CLUSTERDOWN replies.
+type noRetry struct{ clusterDown *atomic.Int64 }
 
 func (noRetry) DialHook(next redis.DialHook) redis.DialHook { return next }
 
-func (noRetry) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
-	return func(ctx context.Context, command redis.Cmder) error { return classify(next(ctx, command)) }
+func (h noRetry) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, command redis.Cmder) error {
+		err := next(ctx, command)
+		if redis.HasErrorPrefix(err, "CLUSTERDOWN") {
+			h.clusterDown.Add(1)
+		}
+		return classify(err)
+	}
 }
 
 func (noRetry) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {

@@ -53,7 +53,7 @@ func stoppedNode(t *testing.T, host int, program string, args ...string) *node {
 		n.kill()
 		n.admin.Close()
 		if log, err := os.ReadFile(n.logFile()); err == nil && t.Failed() {
-			t.Logf("the end of the log of node %d:\n%s", host, log[max(0, len(log)-3000):])
+			t.Logf("the end of the log of node %d:\n%s", host, log[max(0, len(log)-*logBytes):])
 		}
 	})
 	return n

@@ -5,6 +5,7 @@
 //	go test -tags long ./cmd/embernode/e2e                              each test once
 //	go test -tags long ./cmd/embernode/e2e -run Faults -rounds 20       each fault 20 times
 //	go test -tags long ./cmd/embernode/e2e -run Upgrade -from d261056   a rolling upgrade
+//	go test -tags long ./cmd/embernode/e2e -run Deploy -deploy          the files in deploy/
 //
 // Each embernode runs in its own network namespace, and a bridge connects them. The clients use
 // go-redis, and package linearizability checks their history.

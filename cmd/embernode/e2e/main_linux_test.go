@@ -28,9 +28,11 @@ const (
 )
 
 var (
-	rounds  = flag.Int("rounds", 1, "how often each fault happens")
-	from    = flag.String("from", "", "the earlier `commit` from which TestRollingUpgrade upgrades")
-	rewrite = flag.Bool("rewrite", false, "write the data directories of the commit given with -from")
+	rounds   = flag.Int("rounds", 1, "how often each fault happens")
+	from     = flag.String("from", "", "the earlier `commit` from which TestRollingUpgrade upgrades")
+	rewrite  = flag.Bool("rewrite", false, "write the data directories of the commit given with -from")
+	deploy   = flag.Bool("deploy", false, "test the files in deploy/, which needs helm, promtool and docker-compose")
+	logBytes = flag.Int("log-bytes", 3000, "how much of each node's log a failed test prints")
 )
 
 // TestMain builds embernode and runs the tests in new namespaces. When the first process of the PID
@@ -63,7 +65,9 @@ func buildAndRun() (status int, err error) {
 	}
 	defer os.RemoveAll(dir)
 	binary := filepath.Join(dir, "embernode")
-	if output, err := exec.Command("go", "build", "-pgo=off", "-o", binary, "..").CombinedOutput(); err != nil {
+	build := exec.Command("go", "build", "-pgo=off", "-o", binary, "..")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0") // a pod has no libraries
+	if output, err := build.CombinedOutput(); err != nil {
 		fmt.Fprintf(os.Stderr, "build embernode: %v\n%s", err, output)
 		return 1, nil
 	}

@@ -1,0 +1,20 @@
+# Build from the root of the repository:
+#
+#   docker build -f deploy/Dockerfile -t ember .
+FROM golang:1.26 AS build
+WORKDIR /src
+COPY go.mod go.sum ./
+RUN go mod download
+COPY . .
+RUN CGO_ENABLED=0 go build -trimpath -buildvcs=false -o /embernode ./cmd/embernode && mkdir /empty
+
+FROM scratch
+COPY --from=build /embernode /usr/bin/embernode
+COPY --from=build --chown=65532:65532 /empty /data
+USER 65532:65532
+VOLUME /data
+WORKDIR /data
+# Clients, the cluster bus, and probes and metrics.
+EXPOSE 6379 16379 16379/udp 9121
+ENTRYPOINT ["/usr/bin/embernode"]
+CMD ["--dir", "/data", "--cluster-init"]
