@@ -84,10 +84,15 @@ func (f *findings) checkShard(shard []*surveyedNode) {
 func (f *findings) checkVoters(c *surveyedCluster) {
 	voters, answering := int(c.source.number("cluster_voters")), 0
 	for _, n := range c.nodes {
-		answering += int(n.number("cluster_voter"))
+		if answering += int(n.number("cluster_voter")); n.number("cluster_voter") == 1 {
+			// only raft's members know whom it has added
+			voters = min(voters, int(n.number("cluster_voters")))
+		}
 	}
 	switch majority := voters/2 + 1; {
-	case answering >= voters:
+	case answering > voters:
+		f.add(degraded, nil, "The cluster is still adding voters: raft has %d of %d.", voters, answering)
+	case answering == voters:
 	case answering < majority:
 		f.add(degraded, nil, "Only %d of %d voters can be reached. Without a majority there is no failover, and no node can restart.", answering, voters)
 	case answering == majority:
@@ -101,9 +106,9 @@ const nearLimit = 90
 func (f *findings) checkNode(n *surveyedNode) {
 	switch {
 	case n.err != nil && n.failed:
-		f.add(degraded, n, "%s has failed: %v.", n, n.err)
+		f.add(degraded, n, "A node has failed: %v.", n.err)
 	case n.err != nil:
-		f.add(degraded, n, "%s cannot be reached from here, but the cluster has not flagged it as failed: %v.", n, n.err)
+		f.add(degraded, n, "A node is unreachable from here, but not flagged as failed: %v.", n.err)
 	case !n.ready():
 		f.add(degraded, n, "%s is not ready: %s.", n, cmp.Or(n.field("ember_not_ready_reason"), "it does not serve, or does not follow its primary"))
 	case n.failed:
@@ -127,10 +132,10 @@ func (f *findings) checkNode(n *surveyedNode) {
 }
 
 func (f *findings) checkCluster(c *surveyedCluster) {
-	switch c.source.field("cluster_placement_state") {
-	case "repairing":
+	switch state := c.source.field("cluster_placement_state"); {
+	case state == "repairing":
 		f.add(degraded, nil, "The cluster is still assigning slots or replicas.")
-	case "degraded":
+	case state == "degraded" && !slices.ContainsFunc(*f, func(other finding) bool { return other.severity > atRisk }):
 		f.add(degraded, nil, "The cluster has fewer shards or in-sync replicas than CLUSTER PLACEMENT asks for.")
 	}
 	for i := range c.source.number("cluster_placement_warnings") {

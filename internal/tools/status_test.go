@@ -79,6 +79,7 @@ func TestStatusFindsProblems(t *testing.T) {
 		{func(c fakeCluster) { delete(c, "a:1") }, unknown, "connection refused"},
 		{func(c fakeCluster) { delete(c, "b:1") }, down, "The primary of the slots 100-16383, b:1, cannot be reached."},
 		{func(c fakeCluster) { delete(c, "c:1") }, degraded, "Only 2 of 3 voters can be reached. If one more"},
+		{func(c fakeCluster) { c.set("b", "cluster_voters:1") }, degraded, "still adding voters: raft has 1 of 3"},
 		{func(c fakeCluster) { c.set("c", "run_id:dd") }, degraded, "another node, dd, answers at c:1"},
 		{func(c fakeCluster) { c.set("c", "ember_ready:0", "ember_not_ready_reason:why\x1b") }, degraded, "c:1 is not ready: why?."},
 		{func(c fakeCluster) { c.set("a", "ember_in_sync_replicas:0") }, degraded, "No replica of a:1 is in sync"},
