@@ -40,6 +40,19 @@ type Answer struct {
 // Propose submits a proposal. A later Take returns its Answer. If Propose returns ErrTooLarge,
 // ErrBusy or ErrUnderWay, nothing was proposed.
 func (m *Machine) Propose(now time.Duration, id ProposalID, data []byte) error {
+	return m.propose(now, id, data, m.config.ProposalTimeout, true)
+}
+
+// ProposeHastily is Propose with a timeout so short that the outcome is unknown, for a simulation.
+// If lost is set, the proposal does not leave this node.
+func (m *Machine) ProposeHastily(now time.Duration, id ProposalID, data []byte, lost bool) error {
+	if lost {
+		return m.propose(now, id, data, m.config.HeartbeatInterval, false)
+	}
+	return m.propose(now, id, data, time.Millisecond, true)
+}
+
+func (m *Machine) propose(now time.Duration, id ProposalID, data []byte, timeout time.Duration, send bool) error {
 	m.beginCall(now)
 	switch {
 	case len(data) > m.config.MaxProposal:
@@ -49,8 +62,10 @@ func (m *Machine) Propose(now time.Duration, id ProposalID, data []byte) error {
 	case m.findProposal(id) >= 0:
 		return ErrUnderWay
 	}
-	m.proposals = append(m.proposals, proposal{id: id, data: slices.Clone(data), deadline: m.now + m.config.ProposalTimeout})
-	m.attempt(&m.proposals[len(m.proposals)-1])
+	m.proposals = append(m.proposals, proposal{id: id, data: slices.Clone(data), retryAt: m.now + timeout, deadline: m.now + timeout})
+	if send {
+		m.attempt(&m.proposals[len(m.proposals)-1])
+	}
 	return nil
 }
 

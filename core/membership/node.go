@@ -70,7 +70,8 @@ type Options struct {
 	Consult func(change topology.Command, done func(error))
 }
 
-// Observer is notified of each committed configuration change; see core.Observer.
+// Observer is notified of each committed configuration change; see core.Observer. If it has a
+// method Proposed(topology.Command), it is also notified of each change that the node proposes.
 type Observer interface {
 	Decided(change topology.Command, before, after *topology.State)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -73,11 +74,21 @@ func (n *Node) Propose(change topology.Command, done func(topology.Result, error
 func (g *raftGroup) submit(p *proposal) error {
 	g.options.Random.Fill(p.id[:])
 	g.dirty = true
-	switch err := g.machine.Propose(g.at.Now, p.id, topology.AppendCommand(nil, p.change)); {
+	var err error
+	data := topology.AppendCommand(nil, p.change)
+	if lost := g.options.Points.Take(points.LostProposal); lost || g.options.Points.Take(points.HastyProposal) {
+		err = g.machine.ProposeHastily(g.at.Now, p.id, data, lost)
+	} else {
+		err = g.machine.Propose(g.at.Now, p.id, data)
+	}
+	switch {
 	case errors.Is(err, consensus.ErrTooLarge):
 		return errChangeTooLarge
 	case err != nil:
 		return errTooManyPending
+	}
+	if observer, ok := g.options.Observer.(interface{ Proposed(topology.Command) }); ok {
+		observer.Proposed(p.change)
 	}
 	return nil
 }

@@ -24,6 +24,8 @@ const (
 	ImpatientPull                 // a newer configuration is asked for again almost at once
 	MessageInParts                // a primary sends a small message in parts, like a large one
 	SlowRewrite                   // a rewrite of the data log waits before its first page
+	HastyProposal                 // a proposal times out before it can commit
+	LostProposal                  // a proposal reaches no voter, and times out
 
 	// Count is the number of points.
 	Count
@@ -31,7 +33,7 @@ const (
 
 var names = [Count]string{
 	ShortWindow: "short-window", ShortScriptSlice: "short-script-slice", EarlyRewrite: "early-rewrite", SmallPage: "small-page", ImpatientPull: "impatient-pull",
-	MessageInParts: "message-in-parts", SlowRewrite: "slow-rewrite",
+	MessageInParts: "message-in-parts", SlowRewrite: "slow-rewrite", HastyProposal: "hasty-proposal", LostProposal: "lost-proposal",
 }
 
 // String returns the name.

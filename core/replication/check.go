@@ -12,6 +12,11 @@ func (m *Machine) Check() error {
 	if err := m.log.check(); err != nil {
 		return err
 	}
+	return m.CheckStep()
+}
+
+// CheckStep is the part of Check that is cheap enough to run after every step.
+func (m *Machine) CheckStep() error {
 	last := m.log.last()
 	if at, ok := m.log.at(m.applied.Number); !ok || at != m.applied {
 		return fmt.Errorf("replication: the applied position %v is not in the log: %v", m.applied, m)
@@ -29,12 +34,26 @@ func (m *Machine) Check() error {
 	case m.applied != last || m.incomplete && m.entitled():
 		return fmt.Errorf("replication: the primary has applied %v of %v, incomplete %t", m.applied, last, m.incomplete)
 	}
+	if len(p.others) != len(m.shard.Members)-1 {
+		return fmt.Errorf("replication: the primary follows %d of %d other members", len(p.others), len(m.shard.Members)-1)
+	}
 	for _, f := range p.others {
+		if _, counts := m.counted(f.id); counts && f.fullSync != nil {
+			return fmt.Errorf("replication: member %v gets a full sync, but counts as in sync", f.id)
+		}
 		if f.matched && (f.durable > f.match || f.match > f.sent || f.sent > last.Number) {
 			return fmt.Errorf("replication: member %v has durable %d, match %d, sent %d of %v", f.id, f.durable, f.match, f.sent, last)
 		}
 	}
 	return nil
+}
+
+// AwaitsProposal reports whether the machine waits for the outcome of a proposal.
+func (m *Machine) AwaitsProposal() bool {
+	if m.primary != nil {
+		return m.primary.proposing
+	}
+	return m.replica.proposing && !m.bootReused || m.migration.proposing
 }
 
 // Shard returns the node's shard in the last configuration given to Follow. The caller must not

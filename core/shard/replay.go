@@ -203,6 +203,7 @@ func (r *Replay) beginRewrite(record *Record) error {
 	}
 	r.space.Apply(keyspace.Mutation{Kind: keyspace.FlushAll}) // an unfinished rewrite's keys
 	r.space.Apply(keyspace.Labels{}.Restore())
+	r.space.Apply(keyspace.Mutation{Kind: keyspace.SetLibraries}) // a rewrite omits an empty set
 	// Entries from before the gap must not be applied to the rewrite's keys.
 	r.state, r.numbers.Next, r.numbers.Past = copying, record.First, RecoveredEntries{}
 	return nil

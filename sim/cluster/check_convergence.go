@@ -264,6 +264,8 @@ func (c *Cluster) operatorsDone() bool {
 func (c *Cluster) whyNotConverged(e *expectation, index int) string {
 	d := c.nodes[index]
 	switch {
+	case c.shouldFence(e, index) && !core.Inspect(d.node).Fenced():
+		return "has lost its disk and has not fenced itself, although its old cluster still sends to it"
 	case !e.nodes[index]:
 		return ""
 	case d == nil || d.node == nil || !d.host.Up():
@@ -291,6 +293,16 @@ func (c *Cluster) whyNotConverged(e *expectation, index int) string {
 	return c.disagreement(e, d)
 }
 
+// shouldFence reports whether a node with cluster-init runs on an empty disk at the address of a
+// member.
+func (c *Cluster) shouldFence(e *expectation, index int) bool {
+	if !c.Config.Nodes[index].Init || !c.gone(index) || c.startErrors[index] != nil || e.state == nil || c.hasFault(sim.FaultMove) {
+		return false
+	}
+	_, member := e.state.Node(c.ids[index])
+	return member && e.state.AssignedSlots() > 0 && slices.Contains(e.together, true) && len(c.nodes[index].node.State().Nodes()) == 1
+}
+
 // isForgotten reports whether a node still considers itself a member of a cluster that has
 // forgotten it. Any member that it contacts should tell it.
 func (c *Cluster) isForgotten(e *expectation, index int) bool {
@@ -310,7 +322,11 @@ func (c *Cluster) disagreement(e *expectation, d *driver) string {
 			return fmt.Sprintf("has configuration version %d, but %s has %d", d.node.State().Version, other.host.Name(), other.node.State().Version)
 		}
 	}
-	// A leader does not catch up a voter whose disk has lost acknowledged entries.
+	if leader := c.driverOf(d.node.Consensus().Leader()); c.restarts.voters[d.index] && d.node.Consensus().Role() != consensus.Observer && c.hasQuorum(e) &&
+		(leader == nil || d.node.Consensus().Applied() < leader.node.Consensus().Applied()) {
+		return "was restored, and has not caught up with the raft leader"
+	}
+	// Any other voter whose disk has lost acknowledged entries may have broken raft's guarantees.
 	if !d.node.Idle() && !c.lostSynced(d.index) && !c.logFailed(d.index) && c.hasQuorum(e) {
 		return "has a pending configuration change"
 	}

@@ -44,7 +44,7 @@ func (c *Cluster) checkInSync(d *driver) error {
 // was added.
 func (c *Cluster) checkInSyncNode(d *driver) error {
 	repl, state := d.node.Replication(), d.node.State()
-	if repl == nil || d.data.loading || repl.BootReused() {
+	if repl == nil || d.data.loading || repl.BootReused() || c.allowed.undetected[d.index] {
 		return nil
 	}
 	if committed := c.commitsOf(state).state; committed != nil && committed.Version > state.Version {

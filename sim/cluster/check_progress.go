@@ -8,6 +8,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
@@ -122,7 +123,8 @@ func (m *monitor) outageLimit(sync time.Duration) time.Duration {
 // isActive reports whether a fault disturbs its hosts now.
 func (c *Cluster) isActive(f *sim.Fault) bool {
 	now := c.World.Now()
-	if f.Kind == sim.FaultPoint || f.Kind == sim.FaultWallJump || f.At > now || now >= c.Config.Chaos && !c.partlyHealed {
+	delaysCommits := f.Point == points.LostProposal.String() || f.Point == points.HastyProposal.String()
+	if f.Kind == sim.FaultPoint && !delaysCommits || f.Kind == sim.FaultWallJump || f.At > now || now >= c.Config.Chaos && !c.partlyHealed {
 		return false
 	}
 	return f.For == 0 && !f.Kind.Instant() || now <= f.At+f.For+progressInterval

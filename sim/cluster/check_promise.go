@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
@@ -31,6 +32,9 @@ import (
 //	check_promise_failover.go   the choice of a new primary
 //	check_promise_reply.go      replies to clients
 //	check_promise_migration.go  "ready", "taken" and "absent" in slot migration
+//	check_promise_proposal.go   what a proposal with an unknown outcome demands
+//	check_promise_expiry.go     the expiry floor
+//	check_promise_readiness.go  what the node would say if it were asked now
 
 // beatsPerLease is the number of beats in a lease. A primary sends a beacon at each beat.
 const beatsPerLease = 5
@@ -67,6 +71,10 @@ type monitor struct {
 	clients    clientAccount
 	migrations migrationAccount
 	handover   handoverAccount
+	floor      floorAccount
+	readiness  readinessAccount
+	// forwards is set once the node log has failed.
+	forwards bool
 }
 
 // member is a node's replication state at the end of a step.
@@ -107,7 +115,7 @@ type tappedStream struct {
 // proposals or concern only the node itself.
 var watchedMarks = [...]marks.Mark{
 	marks.TakeoverProposed, marks.InSyncJoinProposed, marks.InSyncRemovalProposed, marks.QuorumChecked, marks.LongestLogChosen,
-	marks.HistoryBegun, marks.FullSyncBegun, marks.FullSyncErased, marks.HandoverBegun,
+	marks.HistoryBegun, marks.FullSyncBegun, marks.FullSyncErased, marks.HandoverBegun, marks.MigrationFrozen,
 }
 
 // newMonitor returns the monitor of a node that is about to be created with these options.
@@ -249,6 +257,7 @@ func (m *monitor) endStep(effects []core.Effect) {
 		m.recordLastCommit()
 	}
 	m.waive()
+	m.checkFloor()
 	for i := range effects {
 		m.checkEffect(&effects[i])
 	}
@@ -261,6 +270,9 @@ func (m *monitor) endStep(effects []core.Effect) {
 		m.checkReplica()
 	}
 	m.checkHandover(effects)
+	m.checkSwept()
+	m.checkReadiness()
+	m.checkProposals()
 	m.checkProgress()
 	m.before = m.now
 }
@@ -287,7 +299,13 @@ func (m *monitor) checkEffect(effect *core.Effect) {
 	}
 }
 
+// frameSlack allows for the headers of a message, which Config.Scale does not make smaller.
+const frameSlack = wire.Overhead + 128
+
 func (m *monitor) checkSent(s *tappedStream, frame []byte) {
+	if limit := points.Scale(m.d.cluster.Config.Scale).Of(wire.MaxFrame) + frameSlack; wire.KindOf(frame) == wire.KindReplication && len(frame) > limit {
+		m.fail("message size", "sent a replica %d bytes in one message, but the bus takes only %d", len(frame), limit)
+	}
 	first := len(m.sent)
 	m.sent = s.out.Feed(m.sent, frame)
 	for i := first; i < len(m.sent); i++ {
@@ -337,11 +355,12 @@ func (m *monitor) reconfigured() bool {
 }
 
 // trusted reports whether the positions in the shard's log are comparable. They are not once a disk
-// has lost synced records, because a member may then reuse an epoch or deny what it acknowledged.
+// of that shard has lost synced records, because a member may then reuse an epoch or deny what it
+// acknowledged.
 func (m *monitor) trusted() bool {
 	c := m.d.cluster
 	if !m.history.damaged {
-		m.history.damaged = c.anyLostSynced() || c.diskDamaged(m.d.index)
+		m.history.damaged = c.diskDamaged(m.d.index) || c.lostSyncedIn(&m.now.shard)
 	}
 	return !m.history.damaged
 }

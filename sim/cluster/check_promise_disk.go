@@ -36,6 +36,12 @@ type diskAccount struct {
 	// that the previous boot had lost nothing.
 	loaded mirror.View
 	intact bool
+	// loadedGaps counts the gaps in the loaded records.
+	loadedGaps int
+	// opened is the record after which the log was last opened, and reopenings counts how often
+	// that has happened since loading.
+	opened     uint64
+	reopenings int
 }
 
 // mutationWeight is what a mutation adds to uncompared besides its size. The data are compared when
@@ -82,7 +88,7 @@ func (m *monitor) diskEvent(event core.Event) {
 		if e.Log != core.DataLog {
 			return
 		}
-		a.failed, a.persisted = false, e.Position
+		a.failed, a.persisted, a.opened, a.reopenings = false, e.Position, e.Position, a.reopenings+1
 		if e.Position < m.d.node.DataLog().LastPersisted() || !m.logOpen() {
 			a.excuseEntries(m.now.repl)
 			m.clients.unsynced = m.writes.last.count
@@ -109,6 +115,7 @@ func (m *monitor) load(e *core.DataRecords) {
 	if e.End {
 		a.log.Sync(e.Last)
 		a.persisted, a.loaded, a.written = e.Last, a.log.Written, a.log.Written
+		a.opened, a.loadedGaps = e.Last, a.log.Gaps
 		a.intact = keepsData(m.d.data.policy) && m.claimsIntact(&a.loaded, m.d.node.Boot()-1, a.loaded.Boot.System == uint64(m.d.data.powerLosses)+1)
 	}
 }
@@ -163,7 +170,7 @@ func (m *monitor) checkRecoverable() {
 	data, logged := node.Space(), a.log.Data()
 	// A replica that moves to another shard does not log the last entries that it has applied.
 	a.abandoned = m.now.incomplete && !m.hit(marks.FullSyncErased) && (a.abandoned || m.reconfigured())
-	if due := a.uncompared > 0 && a.uncompared >= data.Bytes() || !a.labels.Same(data.Labels()); !a.abandoned && (due || data.Len() != logged.Len()) {
+	if due := a.uncompared > 0 && a.uncompared >= data.Bytes() || !a.labels.Same(data.Labels()); !a.abandoned && (due || data.Len() != logged.Len() || data.Floor() != logged.Floor() || len(data.Libraries()) != len(logged.Libraries())) {
 		if a.uncompared, a.labels = 0, data.Labels(); !mirror.Equal(data, logged) {
 			m.fail("recoverable", "has %d keys, but its data log up to record %d gives %d keys or other contents", data.Len(), v.Record, logged.Len())
 		}

@@ -22,8 +22,9 @@ type promiseAccounts struct {
 	// acknowledged is indexed by node.
 	acknowledged []acknowledgement
 	// ready has the attempts at atomic migrations whose target has said that it has all keys.
-	ready    []readyAttempt
-	progress progressAccount
+	ready     []readyAttempt
+	progress  progressAccount
+	proposals proposalAccount
 }
 
 func newPromiseAccounts(nodes int) promiseAccounts {
@@ -49,6 +50,7 @@ type shardHistory struct {
 	lossEpoch uint64
 	// damaged is set once a member's disk may have lost synced records.
 	damaged bool
+	moves   []slotMove
 }
 
 func (a *promiseAccounts) historyOf(state *topology.State, shard topology.ShardID) *shardHistory {

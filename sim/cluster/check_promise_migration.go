@@ -74,6 +74,10 @@ type arrivalAccount struct {
 	// last is the transfer's last mutation, or a later one of the same step.
 	last  writeTime
 	taken bool
+	// toBoot is the boot for which the transfer is meant.
+	toBoot uint64
+	// declined is set once the node has answered that it refuses the transfer or has lost it.
+	declined bool
 }
 
 // readyAttempt is an attempt at an atomic migration whose target has said that it is ready.
@@ -101,7 +105,7 @@ func (m *monitor) receiveMigration(message *tap.Message) {
 	case tap.Keys:
 		name := messageName{from: message.Sender, number: message.Number}
 		if a.arrivals[name] == nil {
-			a.arrivals[name] = &arrivalAccount{slot: message.Slot}
+			a.arrivals[name] = &arrivalAccount{slot: message.Slot, toBoot: message.ToBoot}
 		}
 		a.arrivals[name].sent = max(a.arrivals[name].sent, message.Offset)
 	case tap.KeysAnswer:
@@ -136,6 +140,11 @@ func (m *monitor) replicasHave(w writeTime) bool {
 // checkMigrationMessage checks a message to the other end of a migration.
 func (m *monitor) checkMigrationMessage(to wire.NodeID, message *tap.Message) {
 	a := &m.migrations
+	// What an earlier boot has proposed may commit until the configuration has this one.
+	if self, _ := m.d.node.State().Node(m.d.node.ID()); self.Boot < m.d.node.Boot() && (message.Kind == tap.LookupReply ||
+		message.Kind == tap.MigrationState && message.Code&tap.Failed == 0 || message.Kind == tap.KeysAnswer && message.Code <= tap.Taken) {
+		m.fail("staged keys", "takes part in a migration as boot %d, but the configuration has boot %d", m.d.node.Boot(), self.Boot)
+	}
 	switch message.Kind {
 	case tap.MigrationState:
 		if i := a.imports[attemptName{message.Name, message.Number}]; i != nil {
@@ -188,6 +197,11 @@ func (m *monitor) whyNotDurable(w writeTime) string {
 
 func (m *monitor) checkKeysAnswer(arrival *arrivalAccount, answer *tap.Message) {
 	a := &m.migrations
+	accepts := answer.Code <= tap.Taken
+	if arrival.toBoot != m.d.node.Boot() || accepts && arrival.declined {
+		m.fail("transfer", "answers a transfer in slot %d that is meant for boot %d, or accepts one that it has declined", arrival.slot, arrival.toBoot)
+	}
+	arrival.declined = !accepts
 	received := answer.Offset
 	if answer.Code != tap.InProgress { // the field has another meaning
 		received = arrival.sent
@@ -300,6 +314,11 @@ func (m *monitor) checkMigratingSlot(byClient bool, mutation *keyspace.Mutation,
 	if deletes {
 		a.removed[slot] = at
 	}
+	if mutation.Kind == keyspace.FlushSlot && !byClient {
+		m.recordMove(slot, false, at)
+	} else if at.moved {
+		m.recordMove(slot, !deletes, at)
+	}
 	// Expiry and eviction go on at both ends, and the source forwards its own even after the seal.
 	removes := deletes || mutation.Kind == keyspace.Remove
 	if mutation.Kind == keyspace.FlushAll || !at.moved && (at.expired || removes && !byClient) {
@@ -312,6 +331,7 @@ func (m *monitor) checkMigratingSlot(byClient bool, mutation *keyspace.Mutation,
 		if data := &m.received[i]; data.Kind == tap.MigrationData && !byClient {
 			if record := node.State().MigrationOf(slot); record != nil && record.Name == data.Name && record.Attempt == data.Number {
 				a.imports[attemptName{data.Name, data.Number}].staged = at
+				m.recordMove(slot, true, at)
 			}
 		}
 	}
@@ -321,6 +341,7 @@ func (m *monitor) checkMigratingSlot(byClient bool, mutation *keyspace.Mutation,
 	case at.moved:
 		if a.moved[slot] = at; !deletes {
 			a.arrived = at.count
+			m.checkAccepts(open)
 		} else if own, _ := node.State().ShardOf(node.ID()); own.ID == open.Source {
 			m.checkHandedOver(mutation)
 		}
@@ -328,6 +349,21 @@ func (m *monitor) checkMigratingSlot(byClient bool, mutation *keyspace.Mutation,
 		m.checkPurged(slot, "let a client write a key")
 		m.checkSoleCopy(open, mutation)
 	}
+}
+
+// checkAccepts checks a node that applies keys of a transfer. A target that is aborting its import
+// may only finish the transfers that it has begun.
+func (m *monitor) checkAccepts(open topology.OpenSlot) {
+	if own, _ := m.d.node.State().ShardOf(m.d.node.ID()); own.ID != open.Target || m.d.node.Imports(open.Slot) {
+		return
+	}
+	//unordered: any such transfer suffices
+	for _, arrival := range m.migrations.arrivals {
+		if arrival.slot == open.Slot && arrival.received > 0 && !arrival.taken && !arrival.declined {
+			return
+		}
+	}
+	m.fail("transfer", "accepts a new transfer in slot %d, although it imports no keys there", open.Slot)
 }
 
 // checkHandedOver checks a source that deletes a key on behalf of a transfer.
@@ -346,26 +382,36 @@ func (m *monitor) checkHandedOver(deletion *keyspace.Mutation) {
 // checkSoleCopy checks that the other end of an open slot lacks a key that a client writes. A copy
 // there would come back to life when the key is deleted here.
 func (m *monitor) checkSoleCopy(open topology.OpenSlot, mutation *keyspace.Mutation) {
-	c, state := m.d.cluster, m.d.node.State()
-	newest := c.commitsOf(state).state
-	if newest == nil {
-		return
-	}
-	own, _ := state.ShardOf(m.d.node.ID())
-	other, _ := newest.Shard(open.Target)
-	if own.ID == open.Target {
-		other, _ = newest.Shard(open.Source)
-	}
-	d := c.driverOf(other.Primary)
-	if still, _ := newest.OpenSlotOf(open.Slot); still != open || d == nil || d.node.Loading() || d.monitor.changes+m.changes > 0 || !m.trusted() {
-		return
-	}
-	if there, _ := d.node.State().OpenSlotOf(open.Slot); there != open || d.monitor.now.repl != nil && !d.monitor.now.repl.Serves() || other.Revision > 0 && d.monitor.now.repl == nil {
+	d := m.otherEnd(open)
+	if d == nil {
 		return
 	}
 	if value, found := d.node.Space().Peek(open.Slot, mutation.Key); found && !value.Expired(d.node.Wall()) {
 		m.fail("sole copy", "lets a client write the key %q in the open slot %d, but %s has it too", mutation.Key, open.Slot, d.host.Name())
 	}
+}
+
+// otherEnd returns the primary at the other end of an open slot, or nil unless both nodes agree
+// with the newest configuration on the slot and have their shards' keys.
+func (m *monitor) otherEnd(open topology.OpenSlot) *driver {
+	c, state := m.d.cluster, m.d.node.State()
+	newest := c.commitsOf(state).state
+	if newest == nil {
+		return nil
+	}
+	own, _ := newest.ShardOf(m.d.node.ID())
+	other, _ := newest.Shard(open.Target)
+	if own.ID == open.Target {
+		other, _ = newest.Shard(open.Source)
+	}
+	d := c.driverOf(other.Primary)
+	if still, _ := newest.OpenSlotOf(open.Slot); still != open || own.Primary != m.d.node.ID() || d == nil || d.node.Loading() || !d.keptKeys() || !m.d.keptKeys() {
+		return nil
+	}
+	if there, _ := d.node.State().OpenSlotOf(open.Slot); there != open || d.monitor.now.repl != nil && !d.monitor.now.repl.Serves() || other.Revision > 0 && d.monitor.now.repl == nil {
+		return nil
+	}
+	return d
 }
 
 // endMigrationStep checks that a transfer which has added data in this step was a new one.

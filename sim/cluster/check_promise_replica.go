@@ -21,6 +21,8 @@ type fromPrimary struct {
 	// yielded is set once the primary has yielded. The stamps up to released promise nothing.
 	yielded  bool
 	released time.Duration
+	// pages counts the pages of the full sync syncID that have arrived without a gap.
+	syncID, pages uint64
 	// lastPage is the last page of a full sync, if it has arrived.
 	lastPage tap.Message
 	// busyAt is when the member last said that it is in a long step, if busy is set.
@@ -80,6 +82,12 @@ func (m *monitor) receiveFromPrimary(p *peer, message *tap.Message) {
 	default:
 		if message.Stamp > p.stamp {
 			p.stamp, p.stampAt = message.Stamp, now
+		}
+		if message.Kind == tap.Page && message.Pages == 0 && message.SyncID > p.syncID {
+			p.syncID, p.pages = message.SyncID, 0
+		}
+		if message.Kind == tap.Page && message.SyncID == p.syncID && message.Pages == p.pages {
+			p.pages++
 		}
 		if message.Last {
 			p.lastPage = *message
@@ -166,6 +174,8 @@ func (m *monitor) checkReplica() {
 			m.checkLeft()
 		} else if now.term == 0 && !erased && !before.incomplete {
 			m.checkLog()
+		} else if now.term == 0 && !erased && now.end != before.end {
+			m.checkSyncOrder()
 		}
 	}
 	m.checkTakeover()
@@ -190,6 +200,17 @@ func (m *monitor) checkLog() {
 		m.fail("applied entry", "takes entry %v for committed, but it is not", now.repl.CommittedAt())
 	case now.end != before.end && !h.Contains(now.end, before.applied):
 		m.fail("applied entry", "has applied entry %v, but continues its log with %v", before.applied, now.end)
+	}
+}
+
+// checkSyncOrder checks a replica that has taken entries during a full sync. It must have all pages
+// that precede them, because a page fits only the data from which it was read.
+func (m *monitor) checkSyncOrder() {
+	p := m.peer(m.now.shard.Primary, m.now.shard.Epoch)
+	if !m.reconfigured() && !slices.ContainsFunc(m.received, func(message tap.Message) bool {
+		return message.Kind == tap.Entries && (message.SyncID != p.syncID || message.Pages <= p.pages)
+	}) {
+		m.fail("full sync", "took the entries up to %v, although it lacks page %d, which precedes them", m.now.end, p.pages)
 	}
 }
 
@@ -219,6 +240,9 @@ const forgottenAfter = 5 * time.Second
 func (m *monitor) checkLeft() {
 	a := &m.replica
 	alone := len(m.now.shard.Members) == 1
+	if m.now.term == 0 && !m.now.shard.ID.IsZero() && !m.now.incomplete && !m.hit(marks.FullSyncErased) {
+		m.fail("full sync", "has moved to another shard, but takes the data of its old one for complete")
+	}
 	if unheard := m.d.host.Now() - a.heardAt; alone && a.keys > 0 && m.d.node.Space().Len() == 0 && !m.before.incomplete && !a.reset && unheard > forgottenAfter {
 		m.fail("erased data", "was forgotten and deleted %d keys, although it has not heard its primary for %v", a.keys, unheard)
 	}

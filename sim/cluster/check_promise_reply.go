@@ -60,6 +60,10 @@ type request struct {
 	// shows is the last mutation that the reply reveals, and wrote is set if the command made it.
 	shows writeTime
 	wrote bool
+	// hidden is the write of the expiry floor that the reply reveals. revivable is set if the
+	// command has hidden an expired key that the floor does not cover.
+	hidden    writeTime
+	revivable bool
 	// stale says why the node must not have read its data, or is empty.
 	stale string
 	// confirmers must answer a later stamp than stamp, under read-consistency quorum.
@@ -178,6 +182,7 @@ func (m *monitor) executed(client core.ClientID, ordinal uint64) {
 	for _, key := range r.keys {
 		r.shows = later(r.shows, m.writes.of(r.slot, key))
 	}
+	m.recordHiding(r, client, ordinal)
 	// A blocking command that times out is reported again, with or without a lease.
 	if !r.usesData || r.executions > 1 || !m.d.cluster.reconfigures() {
 		return
@@ -263,6 +268,7 @@ func (m *monitor) checkReply(r *request, reply *resp.Value) {
 		m.fail("fresh reply", "executed %s %q, although %s", name, r.keys, r.stale)
 	case r.usesData:
 		m.checkShown(r)
+		m.checkHidden(r)
 		m.checkConfirmed(r)
 	}
 }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"fmt"
 
 	"github.com/ember-cluster/ember/core"
@@ -35,10 +36,26 @@ func (d *driver) checkReplicaData() error {
 		return nil
 	}
 	r.applied = repl.Applied()
+	if err := d.compareMetadata(r.applied); err != nil {
+		return err
+	}
 	if r.advances++; r.advances%replicaCheckInterval != 1 {
 		return nil
 	}
 	return d.compareWithPrimary(r.applied)
+}
+
+// compareMetadata compares what is in no ledger, if the primary is at the same position now.
+func (d *driver) compareMetadata(at replication.Position) error {
+	primary := d.cluster.driverOf(d.node.Replication().Shard().Primary)
+	if primary == nil || at.Epoch == 0 || primary.monitor.now.applied != at || primary.monitor.history != d.monitor.history || primary.node.Withholds() || !d.monitor.trusted() {
+		return nil
+	}
+	if own, other := d.node.Space(), primary.node.Space(); own.Floor() != other.Floor() || !bytes.Equal(own.Libraries(), other.Libraries()) || own.Len() != other.Len() {
+		return fmt.Errorf("at entry %v, %s has %d keys and the expiry floor %d, and %s has %d and %d, or their function libraries differ",
+			at, d.host.Name(), own.Len(), own.Floor(), primary.host.Name(), other.Len(), other.Floor())
+	}
+	return nil
 }
 
 // checkPromoted checks a node that has become a primary, before its first mutation.

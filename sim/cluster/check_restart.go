@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 )
 
@@ -16,10 +17,12 @@ type restarts struct {
 	// latest has the latest boot of each node that has started.
 	latest []*driver
 	lost   []bool
+	// voters is set for the raft members whose directory an operator has restored.
+	voters []bool
 }
 
 func newRestarts(nodes int) restarts {
-	return restarts{latest: make([]*driver, nodes), lost: make([]bool, nodes)}
+	return restarts{latest: make([]*driver, nodes), lost: make([]bool, nodes), voters: make([]bool, nodes)}
 }
 
 // lostSynced reports whether a node's disk has lost synced records.
@@ -27,6 +30,17 @@ func (c *Cluster) lostSynced(index int) bool { return c.restarts.lost[index] }
 
 // anyLostSynced reports whether any node's disk has lost synced records.
 func (c *Cluster) anyLostSynced() bool { return slices.Contains(c.restarts.lost, true) }
+
+// lostSyncedIn reports whether a loss of synced records concerns a shard. A disk that has lied or
+// rotted concerns all shards, because it may have made a voter forget a committed configuration.
+func (c *Cluster) lostSyncedIn(shard *topology.Shard) bool {
+	for i, lost := range c.restarts.lost {
+		if lost && (slices.Contains(shard.Members, c.ids[i]) || c.hasFault(sim.FaultDiskBitRot, sim.FaultDiskLyingSync)) {
+			return true
+		}
+	}
+	return false
+}
 
 // checkStart compares the log that a node starts with to what its previous boot had synced.
 func (c *Cluster) checkStart(d *driver) {

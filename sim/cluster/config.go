@@ -72,6 +72,12 @@ type Config struct {
 	RepeatedFrames int
 	// LostFrames is the share of those messages that are lost, likewise.
 	LostFrames int
+	// LostPages is the share of the pages and entries of a full sync that are lost, likewise. A
+	// twentieth of that share of the parts of large messages is lost too.
+	LostPages int
+	// LateFrames is the share of a peer's last messages that arrive again after its configuration
+	// has changed, likewise. Unless it is 0, all of them do after the peer has restarted.
+	LateFrames int
 	// Scripts is the share of string and key commands that clients wrap in a script, in parts per
 	// million. Some of these scripts run for several slices.
 	Scripts int
@@ -184,6 +190,10 @@ type NodeConfig struct {
 	Follows int
 	// Empty starts the node on an empty disk, as a cluster of its own.
 	Empty bool
+	// Init starts the node with cluster-init, so that it must fence itself if it loses its disk. It
+	// listens for longer than any run, because it would otherwise found a second cluster during a
+	// partition, as the guarantees allow.
+	Init bool
 	// Seeds are the numbers of the node's seed peers.
 	Seeds []int
 	// SeedNames makes the node resolve its seed peers by name, repeatedly, instead of using their

@@ -26,7 +26,7 @@ func (c *Cluster) driftBound() time.Duration {
 // faultless reports whether the plan has no faults and the network is reliable.
 func (c *Cluster) faultless() bool {
 	network := &c.Config.Network
-	return len(c.plan.Faults) == 0 && c.Config.LostFrames == 0 && network.Loss == 0 && network.Reorder == 0 && network.Corrupt == 0 && network.Bandwidth == 0
+	return len(c.plan.Faults) == 0 && c.Config.LostFrames+c.Config.LostPages+c.Config.LateFrames == 0 && network.Loss == 0 && network.Reorder == 0 && network.Corrupt == 0 && network.Bandwidth == 0
 }
 
 // diskDamaged reports whether a fault that can destroy synced data has affected a node's disk.
@@ -80,7 +80,7 @@ const (
 // from to to, including the margins. It ignores the harmless kinds, and faults that involve only
 // other hosts.
 func (c *Cluster) undisturbed(from, to time.Duration, one, other string, harmless ...sim.FaultKind) bool {
-	return c.Config.Network.Bandwidth == 0 && c.Config.LostFrames == 0 && !slices.ContainsFunc(c.plan.Faults, func(f sim.Fault) bool {
+	return c.Config.Network.Bandwidth == 0 && c.Config.LostFrames+c.Config.LostPages+c.Config.LateFrames == 0 && !slices.ContainsFunc(c.plan.Faults, func(f sim.Fault) bool {
 		// buggify points excuse nothing
 		if f.Kind == sim.FaultPoint || slices.Contains(harmless, f.Kind) {
 			return false

@@ -91,11 +91,17 @@ type allowedLosses struct {
 	async bool
 	// times has the instants of all allowed losses.
 	times []time.Duration
+	// totalIn has the shards that may have gone back to any earlier version.
+	totalIn []topology.ShardID
+	// undetected is set while a node runs on an older copy of its directory that its boot number
+	// does not reveal, and is still listed as in sync from before.
+	undetected []bool
 }
 
 func newAllowedLosses(nodes int) allowedLosses {
 	return allowedLosses{
 		intactSince: make([]uint64, nodes), unaware: make([]uint64, nodes), cause: make([]string, nodes), rolledBack: make([]string, nodes), takeover: make([]bool, nodes), lostEpoch: map[topology.ShardID]uint64{},
+		undetected: make([]bool, nodes),
 		pending: map[topology.ShardID]*allowedLoss{}, lastServed: map[topology.ShardID]*driver{},
 	}
 }
@@ -134,6 +140,9 @@ func (d *driver) allowLoss(loss allowedLoss) {
 		loss.setShard(d.newestState(), d.node.ID())
 		loss.staged = d.node.Space().Hidden().Union(d.node.Undecided())
 		loss.stale = staleCopies(d.node.Space().Labels(), d.newestState(), loss.shard)
+	}
+	if loss.total {
+		c.allowed.totalIn = append(c.allowed.totalIn, loss.shard)
 	}
 	d.addEvent(eventLoss, c.history.instant(loss.at)).loss = &loss
 }
@@ -268,12 +277,16 @@ func (c *Cluster) onInSyncChanged(change topology.Command, before *topology.Stat
 			forced, c.allowed.takeover[i] = true, false
 		}
 	}
+	chosen := slices.Index(c.ids, changed.Primary)
+	unaware := chosen >= 0 && c.allowed.undetected[chosen] && !changed.Unclean
 	for _, joined := range changed.InSync {
 		if i := slices.Index(c.ids, joined.Node); i >= 0 && joined.Boot >= c.allowed.intactSince[i] {
-			c.allowed.cause[i] = ""
+			c.allowed.cause[i], c.allowed.undetected[i] = "", false
 		}
 	}
 	switch {
+	case unaware: // see checkRenewal
+		loss.reason, loss.total = lossRestored, true
 	case forced:
 		loss.reason, loss.total = lossTakeover, true
 	case intact:

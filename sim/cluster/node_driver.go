@@ -44,6 +44,7 @@ const (
 	tokenCalled    // fail the calls to external servers
 	tokenShutdown  // begin a clean shutdown
 	tokenDiscarded // the data that a full sync will erase are saved
+	tokenLate      // deliver old messages again
 )
 
 // saveTime is how long a node takes to save the data that a full sync will erase. No file is
@@ -123,6 +124,7 @@ type driver struct {
 	probing       probing
 	duplicates    duplicates
 	repeated      []repeatedFrame
+	late          lateFrames
 	observedBoots observedBoots
 	// configurations counts the distinct slot maps that this boot has had.
 	configurations int
@@ -280,6 +282,8 @@ func (d *driver) timer(token uint64) {
 		d.lookUpSeeds()
 	case tokenDiscarded:
 		d.step(&core.DiscardedSaved{Failed: d.data.failure != nil})
+	case tokenLate:
+		d.deliverLate()
 	case tokenDuplicate:
 		d.deliverDuplicates()
 	case tokenCalled:
@@ -358,6 +362,7 @@ func (d *driver) fromPeer(e *sim.Event) {
 		}
 	case sim.EventStreamData:
 		if stream, ok := d.streams.ofBus(e.Stream); ok {
+			d.keepFrame(e)
 			d.streamData = core.StreamData{Stream: stream, Bytes: e.Data}
 			d.step(&d.streamData)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/settings"
 )
@@ -29,6 +30,9 @@ func (c *Cluster) nodeOptions(index int) core.Options {
 	options.System = uint64(c.hosts[index].PowerLosses()) + 1
 	if c.Config.Lease > 0 {
 		options.Replication.Lease, options.Replication.Grace = c.Config.Lease, c.Config.Lease*3/2
+	}
+	if c.Config.Nodes[index].Init {
+		options.ClusterInit = &membership.ClusterInit{Delay: 24 * time.Hour}
 	}
 	options.SeedPeers = c.seedAddresses(index)
 	options.TableHomes, options.ChunkUnits, options.SmallCollections = c.Config.TableHomes, c.Config.ChunkUnits, c.Config.SmallCollections

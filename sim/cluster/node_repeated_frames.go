@@ -32,6 +32,9 @@ const migrationRepeats = 10
 // sendFrame carries out a SendStream effect.
 func (d *driver) sendFrame(effect *core.Effect) {
 	config, now := &d.cluster.Config, d.cluster.World.Now()
+	if d.losesSyncFrame(effect.Bytes) {
+		return
+	}
 	if config.RepeatedFrames+config.LostFrames == 0 || now >= config.Chaos {
 		d.bus.SendStream(d.streams.ofNode(effect.Stream), effect.Bytes)
 		return

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/consensus"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/storage/disksim"
 )
@@ -22,6 +23,9 @@ import (
 // They do nothing where the guarantees do not cover a restore: for a raft member, which would
 // forget its votes, and for a plain copy unless the node has replicas or is one, and has restarted
 // twice since. Otherwise the node may not detect the copy.
+//
+// BACKUP ANY and COPY ANY allow more. They restore a raft member at a moment when raft can spare
+// what it forgets, and a plain copy from the node's current boot, which only a peer can detect.
 const backupCommand, copyCommand, restoreCommand = "BACKUP", "COPY", "RESTORE"
 
 // lossRestored is the reason for a loss that a restored directory causes.
@@ -36,6 +40,9 @@ type backup struct {
 	mark diskMark
 	// boot is the number of the boot that was copied by cp -r, or 0 for a proper backup.
 	boot uint64
+	// anyNode is set by the word ANY, and raftID is the node's raft ID in the copy.
+	anyNode bool
+	raftID  uint64
 	// restoring is set from RESTORE until the node's next boot.
 	restoring bool
 }
@@ -64,25 +71,48 @@ func (c *Cluster) changeDirectory(args []string) {
 		return
 	}
 	d := c.driverOf(c.ids[index])
-	if d == nil || d.data.loading || c.leaving[index] || !d.node.BootRegistered() || d.node.Consensus().Role() != consensus.Observer {
+	if d == nil || d.data.loading || c.leaving[index] || !d.node.BootRegistered() {
 		return
 	}
-	saved := c.backups[index]
+	saved, votes := c.backups[index], d.node.Consensus().Role() != consensus.Observer
+	anyNode := args[len(args)-1] == "ANY" || args[1] == restoreCommand && saved != nil && saved.anyNode
+	if votes && !(anyNode && c.raftAtRest(d)) {
+		return
+	}
 	switch own, _ := d.node.State().ShardOf(d.node.ID()); {
 	case args[1] != restoreCommand:
-		c.backUp(d, args[1] == copyCommand)
-	case saved != nil && (saved.boot == 0 || saved.boot+1 < d.node.Boot() && len(own.Members) > 1):
+		c.backUp(d, args[1] == copyCommand, anyNode)
+	case saved == nil || anyNode && saved.raftID != d.node.Consensus().ID():
+	case saved.boot == 0 || len(own.Members) > 1 && (saved.boot+1 < d.node.Boot() || anyNode && saved.boot == d.node.Boot()):
+		c.restarts.voters[index] = votes
 		down, _ := parseDirectoryInput(args) // validatePlan has checked it
 		saved.restoring = c.injectFault(sim.Fault{At: c.World.Now(), For: down, Kind: sim.FaultKill, Hosts: []string{d.host.Name()}})
 	}
 }
 
+// raftAtRest reports whether at least three voters, d among them, are up and have the same log in
+// the same term. No commit and no election then depends on what d has promised.
+func (c *Cluster) raftAtRest(d *driver) bool {
+	own := d.node.Consensus().Status()
+	if len(own.Voters) < 3 || len(own.Outgoing)+len(own.Learners) > 0 || own.Leader.IsZero() {
+		return false
+	}
+	return !slices.ContainsFunc(own.Voters, func(id topology.NodeID) bool {
+		voter := c.driverOf(id)
+		if voter == nil || voter.logFailure != nil || c.backups[voter.index] != nil && c.backups[voter.index].restoring {
+			return true
+		}
+		s := voter.node.Consensus().Status()
+		return s.Term != own.Term || s.Leader != own.Leader || s.Last != own.Last || s.Durable != own.Last
+	})
+}
+
 // backUp copies a running node's directory.
-func (c *Cluster) backUp(d *driver, plain bool) {
+func (c *Cluster) backUp(d *driver, plain, anyNode bool) {
 	if d.node.Outdated() || d.logFailure != nil || d.data.failure != nil {
 		return
 	}
-	saved := &backup{disk: d.host.SimulatedDisk().Clone(), mark: c.markDisk(d.index)}
+	saved := &backup{disk: d.host.SimulatedDisk().Clone(), mark: c.markDisk(d.index), anyNode: anyNode, raftID: d.node.Consensus().ID()}
 	saved.disk.SetFaults(disksim.Faults{})
 	if plain {
 		saved.boot = d.node.Boot()
@@ -130,6 +160,7 @@ func (c *Cluster) restoreDirectory(index int) {
 	c.damagedAt[index] = min(c.damagedAt[index], c.World.Now())
 	c.restarts.latest[index], c.restarts.lost[index] = nil, true
 	c.agreements.forget(index)
+	c.allowed.undetected[index] = saved.boot == c.nodes[index].node.Boot()
 	c.rollBackDisk(index, saved.mark, lossRestored)
 }
 

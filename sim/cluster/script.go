@@ -107,6 +107,7 @@ func (c *Config) groups() []group {
 			integer("hesitations", &c.Hesitations), integer("heirs", &c.Heirs), integer("scripts", &c.Scripts),
 			integer("functions", &c.Functions), integer("undeclared-keys", &c.UndeclaredKeys),
 			integer("askers", &c.Askers), integer("repeated-frames", &c.RepeatedFrames), integer("lost-frames", &c.LostFrames),
+			integer("lost-pages", &c.LostPages), integer("late-frames", &c.LateFrames),
 			duration("script-pause", &c.ScriptPause),
 		}},
 		{"upgrade", []field{
@@ -123,7 +124,7 @@ func (n *NodeConfig) group() group {
 	return group{nodeName(n.Number), []field{
 		integer("share", &n.Share), duration("clock-offset", &n.ClockOffset), integer("clock-drift", &n.ClockDrift),
 		duration("wall-offset", &n.WallOffset), duration("disk-latency", &n.DiskLatency), flag("unhealed", &n.Unhealed),
-		flag("empty", &n.Empty), integer("follows", &n.Follows), numbers("seeds", &n.Seeds), flag("seed-names", &n.SeedNames),
+		flag("empty", &n.Empty), integer("follows", &n.Follows), numbers("seeds", &n.Seeds), flag("seed-names", &n.SeedNames), flag("cluster-init", &n.Init),
 		choice("appendfsync", &n.AppendFsync, fsyncPolicies),
 	}}
 }

@@ -16,9 +16,10 @@ import (
 // mark is followed by a fault far more often than a common one.
 func (s *builder) drawAims() {
 	source := random.Derive(s.options.Seed, "aims")
-	if !source.Chance(850_000) && s.focus == unfocused {
+	if !source.Chance(850_000) && s.focus == unfocused || s.focus == onCalm || s.focus == onRestarts && source.Chance(600_000) {
 		return
 	}
+	s.drawAimedCommands()
 	operator := s.newOperator()
 	after := func(mark marks.Mark, words ...string) {
 		at := source.Duration(s.scale(2*time.Second), max(s.options.Duration*3/4, s.scale(2*time.Second)))

@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
-// clockSkew is a dense swarm run in which expired keys could come back.
+// clockSkew is a dense swarm run, like some of the swarm's own, in which expired keys could come back.
 var clockSkew = clusterScenario("clock-skew", "wall clocks differ and go back while keys expire, primaries change and slots migrate",
 	defaults{duration: denseLength},
 	func(s *builder) {
@@ -21,7 +21,7 @@ var clockSkew = clusterScenario("clock-skew", "wall clocks differ and go back wh
 // seconds and are set back, and expired keys stay stored, because active expiry is rare and clients
 // pause the nodes.
 func (s *builder) drawClockSkew() {
-	if !s.skewsClocks {
+	if !s.skewsClocks && !(s.dense() && s.focus != onCalm && random.Derive(s.options.Seed, "skewed").Chance(150_000)) {
 		return
 	}
 	source := random.Derive(s.options.Seed, "clock skew")
@@ -35,6 +35,9 @@ func (s *builder) drawClockSkew() {
 	// written once, hidden by KEYS, and read once. They share the slots that operators migrate.
 	for i := range 150 {
 		key := fmt.Sprintf("s{s%d}%d", source.IntN(s.workload.Strings), i)
+		if i%2 == 1 {
+			key = fmt.Sprintf("s{t0}%d", i)
+		}
 		client, at := oneOf(source, s.config.ClientNames()...), source.Duration(0, s.options.Duration*3/4)
 		s.plan.Inputs = append(s.plan.Inputs,
 			sim.Input{At: at, Host: client, Args: []string{"SET", key, "v", "PX", "20"}},

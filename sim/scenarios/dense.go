@@ -14,7 +14,7 @@ import (
 // timeout, fault and pause by the same factor. They have many times the failovers and migrations
 // per CPU second. The other runs keep the timeouts of production, and have more keys and clients.
 const (
-	denseShare  = 820_000 // parts per million
+	denseShare  = 860_000 // parts per million
 	denseSpeed  = 5
 	denseLength = 7 * time.Second
 	longLength  = 24 * time.Second
@@ -27,6 +27,9 @@ func (s *builder) drawLength() {
 		s.speed, length = denseSpeed, denseLength
 		if s.focus = drawFocus(s.options.Seed); s.focus != unfocused {
 			length = focusedLength
+		}
+		if s.focus == onRestarts && s.drawsRemovals() && random.Derive(s.options.Seed, "orphan").Chance(500_000) {
+			length = denseLength // see forgetOrphan
 		}
 	}
 	s.options.Duration = cmp.Or(s.options.Duration, length)
@@ -41,7 +44,7 @@ func (s *builder) compress() {
 	config.Lease = s.scale(source.Duration(750*time.Millisecond, 1500*time.Millisecond)).Round(time.Millisecond)
 	config.NodeTimeout, config.ElectionTimeout = s.scale(6*time.Second), s.scale(1500*time.Millisecond)
 	// failover does not depend on gossip, which would cost a tenth of the time
-	if s.focus == unfocused {
+	if s.focus == unfocused || s.focus == onRestarts {
 		config.Gossip = config.Gossip.Scaled(1, int64(s.speed))
 		config.Upgrade.ProbeInterval = s.scale(config.Upgrade.ProbeInterval)
 	}
@@ -90,6 +93,9 @@ func (s *builder) denseFaults() sim.FaultMix {
 		if s.focus != unfocused { // most of its faults are aimed
 			class.Every *= 2
 		}
+		if s.focus == onRestarts { // its episodes need a majority of the voters
+			class.Every *= 3
+		}
 		switch class.Kind {
 		case sim.FaultCrash, sim.FaultPartition:
 			class.On, class.Longest = 900_000, s.scale(6*time.Second)
@@ -111,6 +117,9 @@ func (s *builder) denseFaults() sim.FaultMix {
 // that clients can tell what a node serves while it is cut off.
 func (s *builder) drawDenseFaults() {
 	source, nodes := random.Derive(s.options.Seed, "dense faults"), s.config.NodeNames()
+	if s.focus == onCalm && len(s.options.Faults) == 0 {
+		return
+	}
 	// Without a limit, many runs would hardly ever serve.
 	most := oneOf(source, 1, 1, 2, 3, 100)
 	s.drawFaults(s.denseFaults(), sim.FaultTargets{

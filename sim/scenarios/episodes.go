@@ -44,6 +44,11 @@ func (s *builder) drawEpisodes() {
 		{"return", 300_000, 8 * time.Second, false, (*episode).returnSlot},
 		{"reassignment", onlyIf(!s.removesNodes(), 200_000), 10 * time.Second, false, (*episode).reassign},
 		{"slow migration", 250_000, 15 * time.Second, false, (*episode).migrateSlowly},
+		{"gap", onlyIf(keepsLog(s.config.AppendFsync), 150_000), 8 * time.Second, false, (*episode).openGap},
+		{"any restore", onlyIf(keepsLog(s.config.AppendFsync) && s.config.MinInSync == 0 && s.dense(), 110_000), 10 * time.Second, true, (*episode).restoreAny},
+		{"lost replica", onlyIf(s.dense(), 60_000), 15 * time.Second, true, (*episode).loseReplica},
+		{"slow rejoin", onlyIf(keepsLog(s.config.AppendFsync) && s.dense(), 100_000), 10 * time.Second, true, (*episode).rejoinSlowly},
+		{"round trip", 120_000, 5 * time.Second, true, (*episode).leaveAndReturn},
 	} {
 		source := random.Derive(s.options.Seed, "episodes/"+kind.name)
 		if !source.Chance(s.focus.episodeShare(kind.name, kind.share)) || kind.replicated && !s.replicated() {
@@ -67,7 +72,11 @@ func onlyIf(condition bool, share int) int {
 // removesNodes reports whether operators remove initial members in this run. They then send no
 // MEET or ADDSLOTS, which would begin a second cluster if it reached a removed node.
 func (s *builder) removesNodes() bool {
-	return s.withOperators && s.replicated() && random.Derive(s.options.Seed, "removals").Chance(200_000)
+	return s.withOperators && s.replicated() && s.drawsRemovals()
+}
+
+func (s *builder) drawsRemovals() bool {
+	return random.Derive(s.options.Seed, "removals").Chance(200_000 + onlyIf(s.focus == onRestarts, 200_000))
 }
 
 // drawMinimum makes an operator change min-in-sync in some runs. It sets it to 1 at the heal,
@@ -188,8 +197,13 @@ func (e *episode) restore() {
 // at most once in a run, so that a majority of the voters remains.
 func (e *episode) wipe() {
 	e.at = e.source.Duration(0, e.options.Duration*3/4)
-	node := fmt.Sprintf("node-%d", 2+e.source.IntN(len(e.config.Nodes)-1))
+	number := 2 + e.source.IntN(len(e.config.Nodes)-1)
+	node := fmt.Sprintf("node-%d", number)
 	e.inject(node, sim.FaultWipe, 4*time.Second)
+	if e.source.Chance(400_000) { // it was the founder, and stays a member, so it must fence itself
+		e.config.Nodes[number-1].Init = true
+		return
+	}
 	e.wait(15 * time.Second)
 	e.send("node-1", "CLUSTER", "FORGET", "#"+node)
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
@@ -24,14 +25,22 @@ const (
 	// onReplication and onDataLog migrate nothing.
 	onReplication
 	onDataLog
+	// onRestarts detects failures quickly, and takes members away for longer than that.
+	onRestarts
+	// onCalm has no faults, because some checks apply only to an undisturbed cluster.
+	onCalm
 )
 
 // focusedLength is the duration of a run with a focus.
 const focusedLength = 5 * time.Second
 
 func drawFocus(seed uint64) focus {
-	return oneOf(random.Derive(seed, "focus"),
-		unfocused, unfocused, unfocused, onKeyByKey, onKeyByKey, onKeyByKey, onAtomic, onReplication, onReplication, onDataLog)
+	weights := [...]int{unfocused: 7, onKeyByKey: 10, onAtomic: 4, onReplication: 6, onDataLog: 5, onRestarts: 5, onCalm: 1}
+	var all []focus
+	for f, weight := range weights {
+		all = append(all, slices.Repeat([]focus{focus(f)}, weight)...)
+	}
+	return oneOf(random.Derive(seed, "focus"), all...)
 }
 
 // marks returns the marks at which faults are aimed.
@@ -47,7 +56,7 @@ func (f focus) marks() []marks.Mark {
 		return append(between(marks.KeysMoved, marks.KeyElsewhere), marks.KeysMoved, marks.KeysArrived, marks.KeysArrived, marks.KeysArrived, marks.Asked, marks.ServedAsking, marks.Promoted)
 	case onAtomic:
 		return append(between(marks.MigrationBegun, marks.CommandStalled), marks.MigrationFrozen, marks.MigrationResumed, marks.Promoted)
-	case onReplication:
+	case onReplication, onRestarts:
 		return append(between(marks.TakeoverProposed, marks.LongestLogChosen), marks.InSyncJoinProposed, marks.InSyncJoinProposed, marks.Promoted)
 	case onDataLog:
 		return append(between(marks.DataLoaded, marks.DataRewritten), marks.FullSyncErased, marks.FullSyncLoaded, marks.TailTruncated, marks.Promoted)
@@ -84,8 +93,13 @@ func (s *builder) concentrate() {
 		w.Weights[cluster.FamilyMulti] += 10
 		w.Weights[cluster.FamilyRename] += 10
 	}
-	if s.focus == onDataLog && !keepsLog(s.config.AppendFsync) {
-		s.config.AppendFsync = cluster.FsyncAlways
+	if (s.focus == onDataLog || s.focus == onRestarts) && !keepsLog(s.config.AppendFsync) {
+		s.config.AppendFsync = oneOf(source, cluster.FsyncAlways, cluster.FsyncEverySecond)
+	}
+	if s.focus == onCalm { // large messages go to other nodes in parts
+		s.shrinkThresholds(source)
+		s.config.LostFrames, w.Extras.LargeMessages, w.Extras.ReplicaReads = 0, 30, 10
+		s.plan.Inputs = append(s.plan.Inputs, sim.Input{At: 100 * time.Millisecond, Host: "client-1", Args: []string{"listen", "4", "SUBSCRIBE", "news0"}})
 	}
 }
 
@@ -107,7 +121,10 @@ func (s *builder) drawFocusedOperators() {
 			}
 		}
 	}
-	s.drawEpisodes()
+	if s.focus != onCalm {
+		s.drawEpisodes()
+		s.drawRestarts()
+	}
 }
 
 // reshard migrates a slot key by key, or gives that up halfway.
@@ -118,6 +135,12 @@ func (e *episode) reshard(slot string) {
 	move := func(keys int, once ...string) {
 		e.wait(300 * time.Millisecond)
 		e.send(source, append([]string{"MOVEKEYS", slot, "@" + target, fmt.Sprint(keys), fmt.Sprint(oneOf(e.source, 5, 50, 500))}, once...)...)
+	}
+	if e.rival > 0 && e.source.Chance(100_000) {
+		e.abortWhileAssigned(slot)
+		move(100)
+		e.send(source, "CLUSTER", "SETSLOT", slot, "NODE", "#"+target)
+		return
 	}
 	for range e.source.IntN(4) {
 		move(1+e.source.IntN(3), "ONCE")
@@ -141,6 +164,23 @@ func (e *episode) reshard(slot string) {
 	e.send(oneOf(e.source, source, target), "CLUSTER", "SETSLOT", slot, "NODE", "#"+target)
 }
 
+// abortWhileAssigned makes the source's proposal to give a slot away get lost, and the target
+// abort the import while that outcome is unknown. The source may restart and forget its proposal.
+func (e *episode) abortWhileAssigned(slot string) {
+	after := func(mark marks.Mark, delay time.Duration, words ...string) {
+		e.commandTo(e.at, e.rival, "after", append([]string{mark.String(), delay.Round(time.Millisecond).String()}, words...)...)
+	}
+	lost := sim.Fault{Kind: sim.FaultPoint, Point: points.LostProposal.String(), Amount: random.Million, For: 80 * time.Millisecond}
+	if e.switchedOff(lost.Kind) || e.switchedOff(sim.FaultKill) {
+		return
+	}
+	after(marks.KeysMoved, 0, append([]string{"node-marked"}, faultWords(lost)...)...)
+	after(marks.KeysArrived, e.source.Duration(20*time.Millisecond, 100*time.Millisecond), "node-marked", "CLUSTER", "SETSLOT", slot, "STABLE")
+	if e.source.Chance(500_000) {
+		after(marks.ProposalUnknown, 0, append([]string{"node-marked"}, faultWords(sim.Fault{Kind: sim.FaultKill, For: time.Millisecond})...)...)
+	}
+}
+
 // delayCommit sometimes holds up a node's next proposal for longer than the node waits for it.
 func (e *episode) delayCommit(node string) {
 	if e.source.Chance(80_000) {
@@ -162,13 +202,16 @@ func (e *episode) migrateAtomically(slot string) {
 // episodeShare adapts the share of runs that have a kind of episode to the focus.
 func (f focus) episodeShare(name string, share int) int {
 	favoured := map[focus][]string{
-		onKeyByKey:    {"failover"},
-		onAtomic:      {"failover", "slow migration"},
-		onReplication: {"failover", "replicate", "power loss", "takeover", "restore"},
-		onDataLog:     {"setting", "failed log", "power loss", "shutdown"},
+		onKeyByKey:    {"failover", "gap"},
+		onAtomic:      {"failover", "slow migration", "gap"},
+		onReplication: {"failover", "replicate", "power loss", "takeover", "restore", "round trip", "slow rejoin"},
+		onDataLog:     {"setting", "failed log", "power loss", "shutdown", "gap", "round trip"},
+		onRestarts:    {"slow rejoin"},
 	}
 	switch {
-	case f == unfocused || name == "removal":
+	case f == onRestarts && (name == "any restore" || name == "lost replica"):
+		return 6 * share
+	case f == unfocused || name == "removal" && f != onRestarts:
 		return share
 	case slices.Contains(favoured[f], name):
 		return min(3*share, 800_000)

@@ -34,7 +34,7 @@ func (s *builder) replicate(members int) {
 func (s *builder) drawsReplicas() bool {
 	share := 500_000
 	switch {
-	case s.focus == onReplication:
+	case s.focus == onReplication || s.focus == onRestarts:
 		share = random.Million
 	case s.focus != unfocused:
 		share = 750_000

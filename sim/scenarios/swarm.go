@@ -49,6 +49,7 @@ func drawSwarm(s *builder, clients int) {
 	if s.dense() {
 		s.compress()
 	}
+	s.drawRareStates()
 	s.drawClockSkew()
 	if replicated {
 		s.drawReplicationSettings()
@@ -87,7 +88,7 @@ func drawSwarm(s *builder, clients int) {
 // other's messages.
 func (s *builder) drawAddressReuse() {
 	source, nodes := random.Derive(s.options.Seed, "reused address"), s.config.NodeNames()
-	if !source.Chance(40_000) || len(nodes) < 3 {
+	if !source.Chance(40_000) || len(nodes) < 3 || s.focus == onCalm {
 		return
 	}
 	first := 1 + source.IntN(len(nodes)-2)
@@ -248,7 +249,7 @@ func (s *builder) drawNodes() {
 	switch {
 	case nodes > 0:
 	case s.focus != unfocused && s.drawsReplicas():
-		nodes = 4 + source.IntN(2) + onlyIf(s.focus == onReplication, source.IntN(2))
+		nodes = 4 + source.IntN(2) + onlyIf(s.focus == onReplication || s.focus == onRestarts, source.IntN(2))
 	case s.focus != unfocused:
 		nodes = 3
 	case s.drawsReplicas():

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/slots"
 )
 
 // This file checks how a log is loaded if it ends at an awkward record: within a step, or within a
@@ -43,6 +44,47 @@ func checkTail(past *shard.RecoveredEntries) error {
 	for i := 1; i < len(past.Tail); i++ {
 		if before, e := &past.Tail[i-1], &past.Tail[i]; e.After != before.Number || e.Epoch < before.Epoch {
 			return fmt.Errorf("entry %d/%d, which follows %d, is recovered after entry %d/%d", e.Epoch, e.Number, e.After, before.Epoch, before.Number)
+		}
+	}
+	return nil
+}
+
+// checkEntry checks that an entry has one mutation for each number that it takes, unless it is the
+// empty entry that begins an epoch.
+func checkEntry(r *shard.Record) error {
+	if r.Kind != shard.KindEntry || r.GoesOn || r.Continues {
+		return nil
+	}
+	e, _ := shard.DecodeEntry(r.Body) // the replay has read it
+	if count, err := shard.EachMutation(e.Data, func(*keyspace.Mutation) {}); err != nil || max(count, 1) != e.Number-e.After {
+		return fmt.Errorf("entry %d/%d follows %d, but has %d mutations", e.Epoch, e.Number, e.After, count)
+	}
+	return nil
+}
+
+// readUnfinishedRewrite makes a replay read a rewrite that a crash has interrupted, in the records
+// just before a position. The disk may keep any released records, and none may affect the result.
+// The position decides whether the rewrite was aborted, or is left out.
+func readUnfinishedRewrite(replay *shard.Replay, before uint64) error {
+	key := []byte("left over")
+	set := (&keyspace.Mutation{Kind: keyspace.Set, Slot: slots.Of(key), Key: key}).Append(nil)
+	change := keyspace.LabelChange{}
+	change.Set(slots.Range{}, keyspace.Label{Epoch: slots.Epoch{Generation: 1, Number: 1}})
+	labels, floor := change.Mutation(), keyspace.Mutation{Kind: keyspace.SetFloor, ExpireAt: 1}
+	records := []shard.Record{
+		{Kind: shard.KindRewriteBegin, First: 1, Body: []byte{1}},
+		{Kind: shard.Page, First: 1, Body: floor.Append(labels.Append(set))},
+		{Kind: shard.KindLibraries, First: 1, Body: key},
+		{Kind: shard.KindEntry, First: 1, Body: (&shard.Entry{Epoch: 1, Number: 1, Data: set}).Append(nil)},
+		{Kind: shard.KindRewriteAbort, First: 1},
+	}
+	records = records[:[...]int{0, len(records) - 1, len(records)}[before%3]]
+	if before <= uint64(len(records))+1 {
+		return nil
+	}
+	for i := range records {
+		if err := replay.Read(before-uint64(len(records)-i), records[i].Append(nil)); err != nil {
+			return fmt.Errorf("after an unfinished rewrite: %w", err)
 		}
 	}
 	return nil

@@ -4,6 +4,7 @@ package mirror
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -75,6 +76,11 @@ func emptied(space *keyspace.Space) *keyspace.Space {
 // while Written.Gap is set.
 func (l *Log) Data() *keyspace.Space { return l.data }
 
+// Ends reports whether a record is not followed by further parts of its step.
+func (l *Log) Ends(position uint64) bool {
+	return position < l.first || position > l.Written.Record || shard.Ends(l.records[position-l.first])
+}
+
 // Append adds a copy of the next record. It returns an error if a restart would refuse it.
 func (l *Log) Append(record []byte) error {
 	l.records = append(l.records, bytes.Clone(record))
@@ -94,7 +100,7 @@ func (l *Log) read(record []byte) error {
 		l.data.Work()
 	}
 	r, _ := shard.DecodeRecord(record)
-	if err := l.checkRewriteBegan(&r); err != nil {
+	if err := cmp.Or(l.checkRewriteBegan(&r), checkEntry(&r)); err != nil {
 		return err
 	}
 	switch {
@@ -168,6 +174,9 @@ func (l *Log) CheckRelease(before, persisted uint64) (View, error) {
 		l.scratch = keyspace.New(2)
 	}
 	replay, rewritten := shard.NewReplay(emptied(l.scratch)), false
+	if err := readUnfinishedRewrite(replay, before); err != nil {
+		return View{}, err
+	}
 	for i, record := range l.records[before-l.first:] {
 		position := before + uint64(i)
 		if err := replay.Read(position, record); err != nil {

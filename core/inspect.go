@@ -1,0 +1,93 @@
+package core
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/ember-cluster/ember/core/migration"
+	"github.com/ember-cluster/ember/core/slots"
+)
+
+// Inspector tells a simulation what a node would do if it were asked now. A wrong decision then
+// shows without a command or a message that arrives in the right millisecond. Its methods change
+// nothing, and are called between steps.
+type Inspector struct{ node *Node }
+
+// Inspect returns the Inspector of a node.
+func Inspect(n *Node) Inspector { return Inspector{n} }
+
+// Check is the part of Node.Check that is cheap enough to run after every step.
+func (i Inspector) Check() error {
+	n := i.node
+	if !n.started {
+		return nil
+	}
+	return errors.Join(
+		checkCache("gates", n.gates, n.computeGates()), n.store.CheckStep(), n.reshard.CheckStep(), i.checkParked(), i.checkExpiry())
+}
+
+// checkParked checks that each parked reply waits for something that will happen.
+func (i Inspector) checkParked() error {
+	log := i.node.store.Log()
+	unreachable := func(position uint64) bool { return position > log.Last()+1 && log.Awaits(position) }
+	for _, q := range i.node.out.Waiting() {
+		if q.AwaitsAny(unreachable) {
+			return fmt.Errorf("core: a reply to client %d waits for a position after the end of the data log, %d", q.Client(), log.Last())
+		}
+		if err := i.node.out.Check(q); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkExpiry checks that the node obeys the expiry floor, and has a cycle scheduled if it needs
+// one.
+func (i Inspector) checkExpiry() error {
+	n := i.node
+	if n.Loading() {
+		return nil
+	}
+	if n.at.Wall < n.space.Floor() {
+		return fmt.Errorf("core: the time is %d, before the expiry floor %d", n.at.Wall, n.space.Floor())
+	}
+	if n.expiry.next != Never || n.gates.noActiveExpiry {
+		return nil
+	}
+	if _, expires := n.space.NextExpiry(); expires {
+		return errors.New("core: a key has a TTL, but no expiry cycle is scheduled")
+	}
+	return nil
+}
+
+// Positions returns the positions in the data log on which slot migration relies.
+func (i Inspector) Positions() migration.Positions { return i.node.store.Positions() }
+
+// Synced returns the last record of the data log that the node takes for synced.
+func (i Inspector) Synced() uint64 { return i.node.store.Synced() }
+
+// Migration returns the migration machine. The caller must not modify it.
+func (i Inspector) Migration() *migration.Machine { return i.node.migration }
+
+// Blocks reports whether a key-by-key migration would make a command on a key wait.
+func (i Inspector) Blocks(slot slots.Slot, key []byte, writes bool) bool {
+	n := i.node
+	_, here := n.space.Peek(slot, key)
+	return n.gates.mayBlock && (n.migration.HeldKeys.Contains(slot) || n.migration.Doubtful.Contains(slot)) && n.migration.Waits(slot, key, here, writes)
+}
+
+// ServesMisses reports whether a replica would tell a READONLY client that a key of a slot is
+// missing.
+func (i Inspector) ServesMisses(slot slots.Slot) bool {
+	return i.node.store.ServesReads(slot) && i.node.store.TrustsMisses()
+}
+
+// AwaitsProposal reports whether replication or a migration does nothing until it learns the
+// outcome of a proposal.
+func (i Inspector) AwaitsProposal() bool {
+	repl := i.node.Replication()
+	return repl != nil && repl.AwaitsProposal() || i.node.reshard.AwaitsProposal()
+}
+
+// Fenced reports whether the node refuses keys because another cluster has a member at its address.
+func (i Inspector) Fenced() bool { return i.node.cluster.Conflict() != nil }

@@ -1,0 +1,139 @@
+package cluster
+
+import (
+	"math"
+	"slices"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
+)
+
+// Invariant: when a primary reports a key as expired and keeps it, the expiry floor covers the key,
+// and the reply waits for the floor like for a write. The floor stays until nothing under it is
+// left, and no key under it goes to another shard.
+//
+// check_expiry.go judges what clients see, which takes a clock that is behind and a read at the
+// right time. These checks need neither.
+
+// floorAccount is the monitor's account of the expiry floor.
+type floorAccount struct {
+	// floor and earlier are the node's floor after this step and after the previous one.
+	floor, earlier int64
+	// raised is the last write that has raised the floor, from below.
+	raised writeTime
+	below  int64
+	// idle has, for each open slot, the floor when the node last had no keys of it in transit.
+	idle map[slots.Slot]int64
+	// hiding are the commands of this step that have come upon an expired key.
+	hiding []hidingCommand
+}
+
+type hidingCommand struct {
+	client  core.ClientID
+	ordinal uint64
+}
+
+// plainReads are commands whose reply always shows whether their key has expired.
+var plainReads = []string{"get", "exists", "strlen", "ttl", "pttl", "type", "hgetall", "smembers", "lrange"}
+
+// recordHiding is called when a primary is about to execute a command.
+func (m *monitor) recordHiding(r *request, client core.ClientID, ordinal uint64) {
+	if slices.Contains(plainReads, r.name()) && m.d.node.Space().MayHaveExpired(m.d.node.Wall()) {
+		m.floor.hiding = append(m.floor.hiding, hidingCommand{client, ordinal})
+	}
+}
+
+// checkFloor is called after each step, before its replies are checked.
+func (m *monitor) checkFloor() {
+	a, node := &m.floor, m.d.node
+	before, hiding := a.floor, a.hiding
+	a.earlier, a.floor, a.hiding = before, node.Space().Floor(), hiding[:0]
+	if node.Loading() {
+		a.floor = 0
+	}
+	if a.floor == before && len(hiding) == 0 || m.now.term != m.before.term || m.d.isReplica() || !node.State().Labeled() {
+		return
+	}
+	if a.floor > before {
+		a.raised, a.below = m.firstWriteOfStep(), before
+	}
+	if a.floor < before && node.Space().MayHaveExpired(before) {
+		m.fail("expiry floor", "lowered its expiry floor from %d to %d, but still has a key under it", before, a.floor)
+	}
+	for _, command := range hiding {
+		r := m.clients.request(command.client, command.ordinal)
+		if r == nil {
+			continue
+		}
+		for _, key := range r.keys {
+			if value, _ := node.Space().Peek(r.slot, []byte(key)); value.Expired(node.Wall()) && m.writes.of(r.slot, key).count <= r.shows.count {
+				if r.revivable = r.revivable || !value.Expired(a.floor); !value.Expired(a.below) {
+					r.hidden = a.raised
+				}
+			}
+		}
+	}
+}
+
+// firstWriteOfStep returns the earliest time of a mutation in this step that no observer sees.
+func (m *monitor) firstWriteOfStep() writeTime {
+	at := writeTime{count: m.writes.last.count}
+	if m.logOpen() {
+		at.record, at.gaps = m.disk.log.Written.Record+1, m.disk.log.Gaps
+	}
+	if m.before.epoch > 0 && m.before.epoch == m.now.epoch {
+		at.entry, at.term = m.before.end, m.now.term
+		at.entry.Number++
+	}
+	return at
+}
+
+// checkHidden checks the reply to a command that has only hidden an expired key.
+func (m *monitor) checkHidden(r *request) {
+	if r.revivable {
+		m.fail("expiry floor", "answered %s %q as expired, but neither deleted the key nor raised the expiry floor", r.name(), r.keys)
+	}
+	if r.hidden.count > 0 {
+		m.checkShown(&request{spec: r.spec, keys: r.keys, shows: r.hidden})
+	}
+}
+
+// checkSwept checks the keys that a node hands over to another shard in this step.
+func (m *monitor) checkSwept() {
+	a, node := &m.floor, m.d.node
+	if a.floor == 0 {
+		clear(a.idle)
+		return
+	}
+	if a.idle == nil {
+		a.idle = map[slots.Slot]int64{}
+	}
+	machine := core.Inspect(node).Migration()
+	for _, open := range node.State().OpenSlots() {
+		if !machine.HeldKeys.Contains(open.Slot) && !node.ReturnsKeys(open.Slot) {
+			a.idle[open.Slot] = a.floor
+		}
+	}
+	for i := range m.sent {
+		if keys := &m.sent[i]; keys.Kind == tap.Keys && keys.Code != tap.Purging && keys.Offset > 0 {
+			m.checkSlotSwept(keys.Slot, min(a.idle[keys.Slot], a.floor))
+		}
+	}
+	if m.hit(marks.MigrationFrozen) && len(node.State().Migrations()) == 1 {
+		frozen := machine.Frozen.Intersect(node.Space().Occupied())
+		for slot, ok := frozen.Next(0); ok; slot, ok = frozen.Next(slot + 1) {
+			m.checkSlotSwept(slot, min(a.earlier, a.floor))
+		}
+	}
+}
+
+func (m *monitor) checkSlotSwept(slot slots.Slot, floor int64) {
+	space := m.d.node.Space()
+	for key := range space.Keys(slot, math.MaxInt) {
+		if value, _ := space.Peek(slot, key); value.AnyExpired(floor) && !m.writes.of(slot, string(key)).moved {
+			m.fail("expiry floor", "hands over slot %d, whose key %q it has reported as expired but not deleted", slot, key)
+		}
+	}
+}
