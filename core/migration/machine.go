@@ -150,24 +150,26 @@ func (m *Machine) updateGates() {
 	m.updateKeyGates()
 }
 
-// LogEndsAt tells the machine that the data log now continues from an earlier position, or is
-// closed (0). It lowers the positions that the machine waits for, because the log may take long to
-// reach them again. That is safe: once Durable is above 0, the log contains all earlier data.
+// LogEndsAt tells the machine that the data log has been renumbered and ends at last, or is closed
+// (0). Everything that waits for the log then waits for that position. The log may take long to
+// reach a later one, and an earlier one no longer stands for what the replicas have.
 func (m *Machine) LogEndsAt(last uint64) {
 	for _, i := range m.imports {
-		i.pages, i.seal = min(i.pages, last), min(i.seal, last)
+		i.pages, i.seal = last, last
 	}
 	for _, t := range m.transfers {
-		t.deletion = min(t.deletion, last)
+		if t.deleted {
+			t.deletion = last
+		}
 	}
 	for _, a := range m.arrivals {
-		a.end = min(a.end, last)
+		a.end = last
 	}
 	for i := range m.removals {
-		m.removals[i].position = min(m.removals[i].position, last)
+		m.removals[i].position = last
 	}
 	for i := range m.owed {
-		m.owed[i].position = min(m.owed[i].position, last)
+		m.owed[i].position = last
 	}
 }
 

@@ -436,6 +436,9 @@ func (m *Machine) Redundant() bool {
 // sends it nothing.
 const redundantFor = 5 * time.Second
 
+// Announced returns the commit point that a replica's primary last announced.
+func (m *Machine) Announced() uint64 { return m.announced }
+
 // KnownEnd returns how far the shard's log is known to reach, by a replica's own log and by the
 // commit point that its primary last announced.
 func (m *Machine) KnownEnd() uint64 { return max(m.announced, m.log.last().Number) }

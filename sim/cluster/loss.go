@@ -102,7 +102,7 @@ func newAllowedLosses(nodes int) allowedLosses {
 	return allowedLosses{
 		intactSince: make([]uint64, nodes), unaware: make([]uint64, nodes), cause: make([]string, nodes), rolledBack: make([]string, nodes), takeover: make([]bool, nodes), lostEpoch: map[topology.ShardID]uint64{},
 		undetected: make([]bool, nodes),
-		pending: map[topology.ShardID]*allowedLoss{}, lastServed: map[topology.ShardID]*driver{},
+		pending:    map[topology.ShardID]*allowedLoss{}, lastServed: map[topology.ShardID]*driver{},
 	}
 }
 
@@ -278,14 +278,14 @@ func (c *Cluster) onInSyncChanged(change topology.Command, before *topology.Stat
 		}
 	}
 	chosen := slices.Index(c.ids, changed.Primary)
-	unaware := chosen >= 0 && c.allowed.undetected[chosen] && !changed.Unclean
+	outdated := chosen >= 0 && c.allowed.undetected[chosen] && !changed.Unclean
 	for _, joined := range changed.InSync {
 		if i := slices.Index(c.ids, joined.Node); i >= 0 && joined.Boot >= c.allowed.intactSince[i] {
 			c.allowed.cause[i], c.allowed.undetected[i] = "", false
 		}
 	}
 	switch {
-	case unaware: // see checkRenewal
+	case outdated: // see checkRenewal
 		loss.reason, loss.total = lossRestored, true
 	case forced:
 		loss.reason, loss.total = lossTakeover, true

@@ -119,7 +119,7 @@ func (o *operator) Handle(e sim.Event) {
 		case e.Args[1] == faultCommand:
 			o.cluster.inject(e.Args, 0)
 		case e.Args[1] == recoverCommand:
-			o.cluster.recoverFrom(e.Args[0])
+			o.cluster.recoverFrom(e.Args[0], len(e.Args) > 2 && e.Args[2] == "VOTERS")
 		case isDirectoryInput(e.Args):
 			o.cluster.changeDirectory(e.Args)
 		default:

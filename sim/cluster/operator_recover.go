@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/sim"
 )
 
@@ -13,18 +14,41 @@ import (
 //	2s input operator-1 node-1 RECOVER
 //
 // The cluster continues from that node's configuration, and loses the changes that it has missed.
+//
+// RECOVER VOTERS loses none. It does nothing unless the node has the newest configuration and no
+// slot is migrating. It also stops the other voters, which start again in the new generation,
+// because a majority of them must never run in the old one.
 const recoverCommand = "RECOVER"
 
 // recoverFrom carries out a RECOVER input. It does nothing unless the node is up.
-func (c *Cluster) recoverFrom(name string) {
+func (c *Cluster) recoverFrom(name string, voters bool) {
 	i := c.indexOf(name)
 	if i < 0 || c.nodes[i] == nil || c.nodes[i].node == nil || !c.hosts[i].Up() || c.World.Now() >= c.Config.Chaos {
 		return
 	}
-	node := c.nodes[i].node
-	c.nodes[i].recovery = core.FoundingLog(node.ID(), node.Boot(), node.State().NextGeneration(node.ID()))
-	f := sim.Fault{At: c.World.Now(), Kind: sim.FaultKill, Hosts: []string{c.hosts[i].Name()}, For: time.Millisecond}
-	c.load(sim.Plan{Faults: []sim.Fault{f}})
+	state, stopped := c.nodes[i].node.State(), []*driver{c.nodes[i]}
+	if voters {
+		if state.Stamp() != c.nodes[i].newestState().Stamp() || state.Migrating() || !state.Labeled() || state.Generation > 1 {
+			return
+		}
+		for _, d := range c.nodes {
+			if d == nil || d.node == nil || !d.host.Up() || d.node.State().Stamp() != state.Stamp() || d.host.Paused() {
+				return // it may be a voter that nobody else takes for one
+			}
+			if d != c.nodes[i] && d.node.Consensus().Role() != consensus.Observer {
+				stopped = append(stopped, d)
+			}
+		}
+	}
+	next := state.NextGeneration(c.nodes[i].node.ID())
+	for _, d := range stopped {
+		d.recovery = core.FoundingLog(d.node.ID(), d.node.Boot(), next)
+		f := sim.Fault{At: c.World.Now(), Kind: sim.FaultKill, Hosts: []string{d.host.Name()}, For: time.Millisecond}
+		if voters {
+			c.addFault(f)
+		}
+		c.load(sim.Plan{Faults: []sim.Fault{f}})
+	}
 }
 
 // writeRecovery appends the records of a pending RECOVER to the node log, before the node starts.

@@ -96,7 +96,7 @@ func (e *episode) leaveAndReturn() {
 		e.inject(fmt.Sprintf("primary-%d", home), oneOf(e.source, sim.FaultPause, sim.FaultPartition), time.Second)
 	}
 	if e.source.Chance(200_000) {
-		e.send("after", marks.FullSyncErased.String(), "0s", "node-marked", "CLUSTER", "FAILOVER", "TAKEOVER")
+		e.send("after", marks.FullSyncErased.String(), "0s", "successor-marked", "CLUSTER", "FAILOVER", "TAKEOVER")
 	}
 	e.send(node, "CLUSTER", "REPLICATE", fmt.Sprintf("#primary-%d", second%2+1))
 	e.wait(oneOf(e.source, 0, time.Second))
@@ -157,12 +157,19 @@ func (e *episode) resetWhileWritten() {
 // drawRestarts adds the episodes of this file that happen at most once in a run.
 func (s *builder) drawRestarts() {
 	source := random.Derive(s.options.Seed, "restarts")
+	if !s.focus.migrates() && !s.removesNodes() && source.Chance(120_000) {
+		e := episode{builder: s, source: source, operator: s.newOperator(), at: s.options.Duration / 2}
+		for range 5 { // until it meets a moment at which the nodes agree
+			e.wait(2 * time.Second)
+			e.send(e.any("node"), "RECOVER", "VOTERS")
+		}
+	}
 	if s.focus != onRestarts || !s.removesNodes() {
 		return
 	}
 	if e := (&episode{builder: s, source: source, operator: s.newOperator()}); s.options.Duration > focusedLength {
 		e.forgetOrphan()
-	} else {
+	} else if s.config.Databases == 0 {
 		e.resetWhileWritten()
 	}
 }

@@ -129,6 +129,8 @@ func (h replicationHost) Load(p replication.Page) {
 		h.store.fullSync = fullSync{unsynced: true}
 		h.store.rewrite.machine.Abandon()
 		h.store.discardEntries()
+		// The machine has forgotten what is durable, and the new data may have the old position.
+		h.store.entries.unsynced, h.store.entries.tracked = nil, replication.Position{}
 		h.store.recordBoot()
 		h.store.applyReplicated(&keyspace.Mutation{Kind: keyspace.FlushAll})
 		h.store.dropLabels()

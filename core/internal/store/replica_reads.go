@@ -35,13 +35,15 @@ type replicaReads struct {
 func (r *replicaReads) onConfig(state *topology.State, self wire.NodeID) {
 	own, _ := state.ShardOf(self)
 	if own.Primary == self {
-		*r = replicaReads{stable: r.stable}
+		// If it becomes a replica, it may do so after a restart that has lost any of its keys.
+		*r = replicaReads{}
+		return
 	}
 	stable := state.SlotsOf(own.ID)
 	for _, open := range state.OpenSlots() {
 		stable.Remove(open.Slot)
 	}
-	if added := stable.Subtract(r.stable); !added.Empty() && own.Primary != self {
+	if added := stable.Subtract(r.stable); !added.Empty() {
 		r.arriving, r.arrivedIn, r.arrivedBy = r.arriving.Union(added), state.Stamp(), 0
 	}
 	r.stable = stable
@@ -52,7 +54,8 @@ func (r *replicaReads) onPrimaryMessage(stamp wire.Stamp, repl *replication.Mach
 	if stamp.Newer(r.primaryStamp) {
 		r.primaryStamp = stamp
 	}
-	if r.arrivedIn == (wire.Stamp{}) || r.arrivedIn.Newer(stamp) || !repl.Hears() {
+	// A restarted primary announces no commit point until its replicas have answered.
+	if r.arrivedIn == (wire.Stamp{}) || r.arrivedIn.Newer(stamp) || !repl.Hears() || repl.Announced() == 0 {
 		return
 	}
 	if end := repl.KnownEnd(); r.arrivedBy == 0 || end < r.arrivedBy {
