@@ -92,6 +92,7 @@ func (m *monitor) checkRestartedPrimary() {
 	if before := &m.before; now.end.Epoch == 0 && before.end.Epoch > 0 && before.shard.ID == now.shard.ID && !m.replica.forced {
 		m.fail("epoch", "changed its data in the epoch of an earlier boot, and so gave up its position %v in the shard's log", before.end)
 	}
+	a.chose = a.chose && !m.reconfigured() // the member with that log may have left
 	if !m.hit(marks.LongestLogChosen) || m.reconfigured() {
 		return
 	}
