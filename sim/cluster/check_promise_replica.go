@@ -64,7 +64,9 @@ func (m *monitor) beginReplication() {
 	}
 	m.checkRecovered()
 	a, now := &m.replica, m.d.host.Now()
-	a.promised, a.promisedAt = m.now.shard.Revision > 0, now
+	// The primary's yield may arrive in the step in which replication starts.
+	yielded := slices.ContainsFunc(m.received, func(message tap.Message) bool { return message.Kind == tap.Yield })
+	a.promised, a.promisedAt = m.now.shard.Revision > 0 && !yielded, now
 	m.before = member{committed: m.now.committed}
 	m.primary.backlog, m.primary.restart = m.now.applied.Number, restartAccount{began: now, members: m.now.shard.Members}
 }
@@ -281,7 +283,7 @@ func (m *monitor) checkTakeover() {
 	case now.term > 0: // it is the only voter
 	case !eligible:
 		m.fail("promotion", "proposed itself as the primary, although it is not in sync or may have lost entries")
-	case p.yielded && (!a.promised || m.before.repl == nil): // it may start and be told in one step
+	case p.yielded && !a.promised:
 	case a.promised && clock < a.promisedAt+m.options.Grace:
 		m.fail("grace", "proposed itself %v after it started or answered its primary, but the grace is %v", clock-a.promisedAt, m.options.Grace)
 	case p.busy && clock < p.busyAt+m.options.Grace-beat && !p.yielded:
