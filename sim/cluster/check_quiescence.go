@@ -173,8 +173,8 @@ func (u pendingWork) String() string {
 func (c *Cluster) staleKeys(d *driver) string {
 	state := d.node.State()
 	own, _ := state.ShardOf(d.node.ID()) // a replica has the keys of its primary
-	if c.isGone(own.Primary) {
-		return "" // only a primary deletes keys
+	if c.isGone(own.Primary) || c.expect().stuck[d.index] {
+		return "" // only a primary that serves deletes keys
 	}
 	foreign := d.node.Space().Occupied().Subtract(state.SlotsOf(own.ID))
 	for _, migration := range state.Migrations() {
