@@ -80,7 +80,8 @@ func (c *Cluster) pendingWorkOf(e *expectation, d *driver, left time.Duration) p
 	// up.
 	if end, any := d.node.Space().NextExpiry(); any && !c.hasFault(sim.FaultWallJump) && !d.isReplica() && !e.stuck[d.index] {
 		until, late := time.Duration(end-d.host.Wall())*time.Millisecond, maxExpiryDelay+c.Config.ExpiryInterval
-		if hidden := d.node.Space().Hidden(); until+late < 0 && hidden.Empty() {
+		// A primary expires keys only once it serves.
+		if hidden := d.node.Space().Hidden(); until+late < 0 && c.World.Now() > d.losses.servedFrom+late && hidden.Empty() {
 			c.World.Fail(sim.Violation, "expiry", fmt.Sprintf("%s still has a key that expired %v ago", d.host.Name(), -until))
 		}
 		if c.Config.DropBacklog {

@@ -112,8 +112,10 @@ type bootLosses struct {
 	relied uint64
 	// asyncUntil is the ledger offset up to which replies did not wait for replicas.
 	asyncUntil int
-	// servedEpoch is the latest epoch in which the node has served as a primary.
+	// servedEpoch is the latest epoch in which the node has served as a primary, and servedFrom is
+	// when it began to.
 	servedEpoch uint64
+	servedFrom  time.Duration
 	// sawFailed has the members that the node considered failed while it chose the next primary.
 	sawFailed []topology.NodeID
 }
@@ -379,7 +381,7 @@ func (d *driver) trackLosses() {
 			}
 		}
 	case repl.Serves():
-		d.losses.servedEpoch = repl.Epoch()
+		d.losses.servedEpoch, d.losses.servedFrom = repl.Epoch(), c.World.Now()
 		d.beginServing()
 	}
 }
