@@ -27,6 +27,9 @@ func (d *driver) Decided(change topology.Command, before, after *topology.State)
 		}
 		latest.state = after
 		d.cluster.checkDecided(change, before, after)
+		if err := d.cluster.checkRepair(change, before, after); err != nil {
+			d.cluster.World.Fail(sim.Violation, "self-repair", err.Error())
+		}
 		d.cluster.onInSyncChanged(change, before)
 		d.cluster.recordUnaskedKeys(before, after)
 		if added, ok := change.(topology.AddSlots); ok {

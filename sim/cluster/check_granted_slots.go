@@ -36,6 +36,9 @@ func (c *Cluster) keptSlots() (all slots.Set) {
 // checkGranted checks that every granted slot ends up with its node, or with another node that was
 // also given it.
 func (c *Cluster) checkGranted() error {
+	if c.Config.repairs() {
+		return nil // the cluster moves slots by itself
+	}
 	e := c.expect()
 	accounted := c.keptSlots().Union(c.plannedSlots("DELSLOTS", -1))
 	for i, granted := range c.granted {

@@ -52,7 +52,7 @@ func (c *Cluster) quiesce() {
 		limit = synced + quiesceTime
 		quiet = c.World.RunUntil(limit, atRest)
 	}
-	if !quiet && c.zoneImbalance(c.expect()) != "" {
+	if !quiet && cmp.Or(c.zoneImbalance(c.expect()), c.misplacement(c.expect())) != "" {
 		limit += voterBackoffFactor * cmp.Or(c.Config.VoterReplacement, core.DefaultOptions().VoterReplacement)
 		quiet = c.World.RunUntil(limit, atRest)
 	}
@@ -73,7 +73,7 @@ func (c *Cluster) pendingWorkOf(e *expectation, d *driver, left time.Duration) p
 	if problem := c.zoneImbalance(e); problem != "" {
 		return pendingWork{problem: problem}
 	}
-	if problem := cmp.Or(c.badVoter(e, d), c.staleKeys(d)); problem != "" {
+	if problem := cmp.Or(c.badVoter(e, d), c.staleKeys(d), c.misplacement(e)); problem != "" {
 		return pendingWork{problem: problem}
 	}
 	// A node that sleeps until a key expires notices a jump of the wall clock only when it wakes
@@ -97,15 +97,15 @@ func (c *Cluster) pendingWorkOf(e *expectation, d *driver, left time.Duration) p
 // zoneImbalance describes a zone that has too many voters, or returns "". While some nodes are
 // unhealthy, any placement is accepted.
 func (c *Cluster) zoneImbalance(e *expectation) string {
-	if c.Config.Zones < 2 || e.state == nil || slices.Contains(e.together, false) || !c.hasQuorum(e) {
+	if c.Config.Zones < 2 && !c.Config.repairs() || e.state == nil || slices.Contains(e.together, false) || !c.hasQuorum(e) {
 		return ""
 	}
 	voters, others := map[string]int{}, map[string]int{}
 	for _, node := range e.state.Nodes() {
 		if slices.Contains(e.state.Voters(), node.ID) {
-			voters[node.Zone]++
-		} else {
-			others[node.Zone]++
+			voters[node.Domain().String()]++
+		} else if !e.state.Excluded(node.ID) {
+			others[node.Domain().String()]++
 		}
 	}
 	for _, full := range slices.Sorted(maps.Keys(voters)) {
@@ -139,7 +139,7 @@ func (c *Cluster) badVoter(e *expectation, by *driver) string {
 		case !member:
 		case slices.Contains(state.Voters(), id) && unable:
 			idle = c.hosts[i].Name()
-		case !slices.Contains(state.Voters(), id) && !unable && e.together[i]:
+		case !slices.Contains(state.Voters(), id) && !unable && e.together[i] && !state.Excluded(id):
 			able = c.hosts[i].Name()
 		}
 	}

@@ -242,9 +242,9 @@ func betweenSteps(faults []sim.Fault) []sim.Fault {
 // Plan returns the run's faults and inputs.
 func (c *Cluster) Plan() sim.Plan { return c.plan }
 
-// replicated reports whether some shard has replicas (NodeConfig.Follows).
+// replicated reports whether some shard has replicas (NodeConfig.Follows), or may get some.
 func (c *Cluster) replicated() bool {
-	return slices.ContainsFunc(c.Config.Nodes, func(n NodeConfig) bool { return n.Follows > 0 })
+	return c.Config.repairs() || slices.ContainsFunc(c.Config.Nodes, func(n NodeConfig) bool { return n.Follows > 0 })
 }
 
 // standalone reports whether the run is in standalone mode.

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/gossip"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/random"
@@ -89,6 +90,8 @@ type Config struct {
 	// Zones is the number of failure domains, which are assigned round-robin. With 0, nodes have no
 	// zone.
 	Zones int
+	// Placement is the policy of the initial configuration.
+	Placement core.Policy
 	// TableHomes is core.Options.TableHomes. A small value makes hash tables split with few keys.
 	TableHomes int
 	// ChunkUnits is core.Options.ChunkUnits. A small value triggers defragmentation with few keys.
@@ -199,6 +202,7 @@ type NodeConfig struct {
 	// SeedNames makes the node resolve its seed peers by name, repeatedly, instead of using their
 	// initial addresses.
 	SeedNames bool
+	Placement NodePlacement
 	// ClockOffset, ClockDrift and WallOffset configure the host's clocks; see sim.HostOptions.
 	ClockOffset time.Duration
 	ClockDrift  int64
@@ -402,7 +406,7 @@ func (c *Config) validate() error {
 			return err
 		}
 	}
-	return c.Network.Check()
+	return cmp.Or(c.Placement.Check(), c.Network.Check())
 }
 
 // validatePlan returns an error if an input is invalid. It does not check that the hosts exist.

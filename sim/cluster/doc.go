@@ -77,6 +77,7 @@
 //	check_linearizability.go  linearizability
 //	check_operator_reply.go   unanswered command, unknown outcome
 //	check_pause.go            pause
+//	check_placement.go        self-repair, rest
 //	check_probes.go           probes
 //	check_progress.go         failover, blocked client, redirects
 //	check_promise*.go         recoverable, stored entry, intact log, acknowledged entry,

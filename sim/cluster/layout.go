@@ -45,6 +45,7 @@ func (c *Cluster) layOut() error {
 	if state, err = c.addReplicas(state); err != nil {
 		return err
 	}
+	state = c.Config.withPolicy(state)
 	everyone := func(topology.NodeID) topology.Fitness { return topology.Fit }
 	state, result := state.Apply(topology.SetVoters{Voters: topology.ChooseVoters(state, everyone)})
 	if result.Err != nil {

@@ -39,6 +39,7 @@ func (c *Cluster) nodeOptions(index int) core.Options {
 	if c.Config.Zones > 0 {
 		options.Announce.Zone = "zone-" + strconv.Itoa(1+index%c.Config.Zones)
 	}
+	c.Config.Nodes[index].Placement.apply(&options)
 	applyScale(&options, points.Scale(c.Config.Scale))
 	// The node scales these intervals by its node timeout.
 	options.Gossip = config.Gossip.Scaled(settings.DefaultNodeTimeout, cmp.Or(config.NodeTimeout.Milliseconds(), settings.DefaultNodeTimeout))

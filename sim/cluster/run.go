@@ -88,7 +88,7 @@ func (c *Cluster) settle() {
 	final := len(c.history.Operations)
 	if e := c.expect(); !c.partlyHealed && e.state != nil {
 		// a migration may last longer, or be open at only one end
-		c.stable = len(e.state.OpenSlots()) == 0 && len(e.state.Migrations()) == 0 && !c.mayFailOver()
+		c.stable = len(e.state.OpenSlots()) == 0 && len(e.state.Migrations()) == 0 && !c.mayFailOver() && !c.Config.repairs()
 	}
 	c.World.Run(c.World.Now() + finalReadTime)
 	if !c.await(limit, c.idle) || c.replicated() && !c.await(limit, func() bool { return c.divergedReplica() == "" }) {

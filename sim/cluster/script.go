@@ -115,18 +115,19 @@ func (c *Config) groups() []group {
 			duration("stream-idle", &c.Upgrade.StreamIdle), integer("log-segment", &c.Upgrade.LogSegment),
 			duration("probe-interval", &c.Upgrade.ProbeInterval), integer("max-payload", &c.Upgrade.MaxPayload),
 		}},
+		policyGroup(&c.Placement),
 		gossipGroup(&c.Gossip),
 		networkGroup(&c.Network),
 	}
 }
 
 func (n *NodeConfig) group() group {
-	return group{nodeName(n.Number), []field{
+	return group{nodeName(n.Number), append([]field{
 		integer("share", &n.Share), duration("clock-offset", &n.ClockOffset), integer("clock-drift", &n.ClockDrift),
 		duration("wall-offset", &n.WallOffset), duration("disk-latency", &n.DiskLatency), flag("unhealed", &n.Unhealed),
 		flag("empty", &n.Empty), integer("follows", &n.Follows), numbers("seeds", &n.Seeds), flag("seed-names", &n.SeedNames), flag("cluster-init", &n.Init),
 		choice("appendfsync", &n.AppendFsync, fsyncPolicies),
-	}}
+	}, n.Placement.fields()...)}
 }
 
 func (c *ClientConfig) group() group {

@@ -19,6 +19,8 @@ type builder struct {
 	plan     sim.Plan
 	// withOperators allows drawSwarm to add operators, which change the configuration.
 	withOperators bool
+	// alwaysRepairs makes drawPlacement draw a policy whenever the run allows one.
+	alwaysRepairs bool
 	// skewsClocks enables drawClockSkew.
 	skewsClocks bool
 	// speed divides the durations that are passed to scale.

@@ -60,6 +60,7 @@ func drawSwarm(s *builder, clients int) {
 	case s.withOperators && (random.Derive(s.options.Seed, "changes").Chance(950_000) || s.dense()):
 		s.drawOperators()
 	}
+	s.drawPlacement()
 	s.drawHandovers()
 	s.drawLabelSwitch()
 	s.adaptToStandalone()

@@ -1,0 +1,192 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+// Invariant: self-repair makes no shard less safe than the policy allows, and forgets only a node
+// that has a namesake and whose shard has enough other copies. Liveness: after the heal, the
+// cluster comes as close to its policy as its healthy nodes allow.
+
+// checkRepair checks a committed change if it is one of self-repair's. It records a forgotten node
+// as leaving.
+func (c *Cluster) checkRepair(change topology.Command, before, after *topology.State) error {
+	batch, _ := change.(topology.Batch)
+	if !batch.Guarded() {
+		return nil
+	}
+	if planned := batch.Commands[0].(topology.ExpectVersion).Version; planned != before.Version {
+		return fmt.Errorf("%v took effect at version %d", change, before.Version)
+	}
+	members := before.Policy().Members
+	for _, was := range before.Shards() {
+		is, _ := after.Shard(was.ID)
+		if before.HasCopies(was.ID) && (len(is.InSync) < min(len(was.InSync), members) || len(domainsOf(before, is.InSync)) < min(len(domainsOf(before, was.InSync)), members)) {
+			return fmt.Errorf("%v leaves shard %v with %d of its %d copies, in the domains %v", change, was.ID, len(is.InSync), len(was.InSync), domainsOf(before, is.InSync))
+		}
+	}
+	switch step := batch.Commands[len(batch.Commands)-1].(type) {
+	case topology.BeginMigration:
+		source, _ := before.Shard(step.Source)
+		if target, _ := before.Shard(step.Target); len(target.InSync) < min(len(source.InSync), members) {
+			return fmt.Errorf("%v moves slots from a shard with %d copies to one with %d", change, len(source.InSync), len(target.InSync))
+		}
+	case topology.Forget:
+		if i := slices.Index(c.ids, step.Node); i >= 0 {
+			c.leaving[i], c.expected = true, nil
+		}
+		shard, _ := before.ShardOf(step.Node)
+		if len(namesakes(before, step.Node)) == 0 {
+			return fmt.Errorf("%v forgets a node that no other has replaced", change)
+		}
+		if before.HasCopies(shard.ID) && (slices.Contains(shard.InSync, step.Node) || len(shard.InSync) < min(members, 2)) {
+			return fmt.Errorf("%v forgets a node that may have the only spare copy: the in-sync set is %v", change, shard.InSync)
+		}
+	}
+	return nil
+}
+
+// domainsOf returns the distinct failure domains of some nodes.
+func domainsOf(state *topology.State, ids []topology.NodeID) (domains []topology.Domain) {
+	for _, id := range ids {
+		if node, _ := state.Node(id); !slices.Contains(domains, node.Domain()) {
+			domains = append(domains, node.Domain())
+		}
+	}
+	return domains
+}
+
+// namesakes returns the other members that announce a node's hostname or, without one, its address.
+func namesakes(state *topology.State, id topology.NodeID) (ids []topology.NodeID) {
+	node, _ := state.Node(id)
+	for _, other := range state.Nodes() {
+		if other.ID != id && cmp.Or(other.Hostname, other.Host) == cmp.Or(node.Hostname, node.Host) {
+			ids = append(ids, other.ID)
+		}
+	}
+	return ids
+}
+
+// misplacement describes what the healed cluster has yet to do for its policy, or returns "".
+func (c *Cluster) misplacement(e *expectation) string {
+	if e.state == nil || !e.state.Labeled() || e.state.AssignedSlots() == 0 || !c.hasQuorum(e) {
+		return ""
+	}
+	p := healedPlacement{state: e.state, policy: e.state.Policy(), live: map[topology.NodeID]*driver{}}
+	for i, d := range c.nodes {
+		if _, member := e.state.Node(c.ids[i]); !member || !e.nodes[i] {
+			continue
+		}
+		// What such a node is or can do is not known.
+		if !e.together[i] || c.logFailed(i) || d.data.failure != nil {
+			return ""
+		}
+		p.live[c.ids[i]] = d
+	}
+	if problem := p.voters(); problem != "" || p.policy.Members == 0 {
+		return problem
+	}
+	healthy := true
+	for _, shard := range e.state.Shards() {
+		if d := p.live[shard.Primary]; d == nil || e.stuck[d.index] {
+			healthy = healthy && !e.state.HasCopies(shard.ID)
+		} else if problem := p.replicas(&shard, d); problem != "" {
+			return problem
+		}
+	}
+	// A migration may never end for lack of bandwidth, or always fail for lack of memory.
+	throttled := slices.ContainsFunc(c.nodes, func(d *driver) bool { return d != nil && d.settings.MoveBandwidth > 0 })
+	if !healthy || throttled || c.Config.MaxMemory > 0 || p.policy.Shards == 0 || len(e.state.OpenSlots()) > 0 || e.state.AssignedSlots() < slots.Count {
+		return ""
+	}
+	return p.slots()
+}
+
+// healedPlacement is a configuration and its members that are healthy.
+type healedPlacement struct {
+	state  *topology.State
+	policy topology.Policy
+	live   map[topology.NodeID]*driver
+}
+
+func (p *healedPlacement) liveOf(ids []topology.NodeID) []topology.NodeID {
+	return slices.DeleteFunc(slices.Clone(ids), func(id topology.NodeID) bool { return p.live[id] == nil })
+}
+
+// spares returns the healthy nodes that no shard with slots has, and that self-repair may use.
+func (p *healedPlacement) spares() (ids []topology.NodeID) {
+	for _, shard := range p.state.Shards() {
+		if !p.state.HasCopies(shard.ID) && (len(shard.Members) == 1 || p.policy.Shards > 0) {
+			ids = append(ids, p.liveOf(shard.Members)...)
+		}
+	}
+	return slices.DeleteFunc(ids, func(id topology.NodeID) bool { return !p.live[id].node.Space().Occupied().Empty() })
+}
+
+// voters checks the number of voters and the exclusions, if all members are healthy.
+func (p *healedPlacement) voters() string {
+	eligible, voters := 0, p.state.Voters()
+	for _, node := range p.state.Nodes() {
+		if p.live[node.ID] == nil {
+			return ""
+		}
+		if p.live[node.ID].settings.Voter {
+			eligible++
+		}
+	}
+	switch excluded := func(id topology.NodeID) bool { return !p.live[id].settings.Voter }; {
+	case eligible == 0:
+	case slices.ContainsFunc(voters, excluded):
+		return "sees a voter that has cluster-voter no"
+	case p.policy.Voters > 0 && len(voters) != min(p.policy.Voters, eligible-1+eligible%2):
+		return fmt.Sprintf("sees %d voters instead of %d, with %d candidates", len(voters), p.policy.Voters, eligible)
+	}
+	return ""
+}
+
+// replicas checks the members of a shard whose primary serves.
+func (p *healedPlacement) replicas(shard *topology.Shard, primary *driver) string {
+	live, want, active := p.liveOf(shard.Members), p.policy.Members, p.state.HasCopies(shard.ID)
+	for _, id := range shard.Members {
+		if p.live[id] == nil && len(p.liveOf(namesakes(p.state, id))) == 1 && (!active || len(live) >= want) {
+			return fmt.Sprintf("still has node %v, which another has replaced", id)
+		}
+	}
+	if !active {
+		return ""
+	}
+	domains := domainsOf(p.state, live)
+	for _, spare := range p.spares() {
+		if node, _ := p.state.Node(spare); len(live) < want || len(domains) < want && !slices.Contains(domains, node.Domain()) {
+			return fmt.Sprintf("sees shard %v with %d of %d members, in %v, although %s is a spare", shard.ID, len(live), want, domains, p.live[spare].host.Name())
+		}
+	}
+	if len(live) > max(want, int(primary.settings.MinInSync), int(primary.settings.MinReplicas)+1) {
+		return fmt.Sprintf("sees shard %v with %d members instead of %d", shard.ID, len(live), want)
+	}
+	return ""
+}
+
+// slots checks the number of shards and their shares, if no shard lacks a member.
+func (p *healedPlacement) slots() string {
+	var shares []int
+	for _, shard := range p.state.Shards() {
+		if !p.state.HasCopies(shard.ID) {
+			continue
+		}
+		if len(p.liveOf(shard.Members)) < p.policy.Members {
+			return ""
+		}
+		shares = append(shares, p.state.SlotsOf(shard.ID).Len())
+	}
+	if len(shares) > p.policy.Shards || len(shares) < p.policy.Shards && len(p.spares()) >= p.policy.Members ||
+		50*(slices.Max(shares)-slices.Min(shares)) > slots.Count/len(shares) {
+		return fmt.Sprintf("sees shards with %v slots and %d spares, but the cluster asks for %d shards of %d", shares, len(p.spares()), p.policy.Shards, p.policy.Members)
+	}
+	return ""
+}
