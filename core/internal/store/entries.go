@@ -87,6 +87,20 @@ func (s *Store) discardEntries() {
 	}
 }
 
+// discardForeignEntries discards the position that loading found if it is in another shard's log. A
+// node that is alone in its shard changes its data without a replication machine. If it returned to
+// that other shard, the position would claim data that it no longer has.
+func (s *Store) discardForeignEntries() {
+	at := s.entries.recovered.Place
+	if at.Epoch == 0 || s.Status.Loading || !s.cluster.BootRegistered() {
+		return
+	}
+	if own, _ := s.cluster.State().ShardOf(s.cluster.ID()); own.ID != at.Shard {
+		s.entries.recovered = shard.RecoveredEntries{}
+		s.discardEntries()
+	}
+}
+
 // rewriteApplied logs the applied position and the unapplied entries again, because older records
 // are about to be released. While a script is suspended, the position is logged when it ends.
 func (s *Store) rewriteApplied() {

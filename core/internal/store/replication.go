@@ -50,6 +50,7 @@ func (s *Store) updateReplication() {
 	if s.updateRole(); redundant && !s.Status.Replicated {
 		defer s.dropData() // as its own primary, the node first applies the rest of its log
 	}
+	s.discardForeignEntries()
 	if !s.Status.Replicated && s.machine == nil || s.Status.Loading || !s.cluster.BootRegistered() {
 		s.updateStatus()
 		return

@@ -76,15 +76,16 @@ func (s *Store) updateRole() {
 func (s *Store) updateStatus() {
 	old, next, m := s.Status, s.withLogStatus(), s.machine
 	leads := old.Replicated && old.Primary
+	leased := leads && m != nil && m.Leased(s.at.Now) // first, because it gives Serves the time
 	next.QuorumReads = leads && m != nil && s.settings.ReadConsistency == settings.ReadQuorum
 	next.Recovering = leads && (m == nil || !m.Serves())
 	next.Promoting = m != nil && m.TakesOver()
 	next.LeaseLost, next.WritesPaused, next.BelowMinInSync = leads, false, false
 	switch {
-	case m == nil:
+	case m == nil || !old.Replicated: // a former replica that is alone still has its machine
 		next.BelowMinInSync = old.Primary && max(s.settings.MinInSync, s.settings.MinReplicas+1) > 1
 	case leads:
-		next.LeaseLost, next.WritesPaused = !m.Leased(s.at.Now), m.WritesPaused()
+		next.LeaseLost, next.WritesPaused = !leased, m.WritesPaused()
 		next.BelowMinInSync = !m.Enough(int(s.settings.MinReplicas) + 1)
 	}
 	if next.QuorumReads != old.QuorumReads {
