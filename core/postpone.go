@@ -49,7 +49,7 @@ func (n *Node) postpone(c *clients.Client, p *clients.Request) bool {
 	if mode == notPaused || p.Err != nil {
 		return false
 	}
-	if mode == writesPaused && !c.MayWrite(p.Spec) {
+	if mode == writesPaused && !n.scripts.MayWrite(c, p) {
 		return false
 	}
 	until, read := c.Out.Until, c.Out.Read

@@ -92,7 +92,7 @@ func (n *Node) servesReplicaRead(c *clients.Client, p *clients.Request) bool {
 			}
 		}
 	}
-	return p.Spec.Flags.Has(command.ReadOnly) || p.Spec == execSpec && !c.ChangesData(p.Spec)
+	return p.Spec.Flags.Has(command.ReadOnly) || n.scripts.NoWrites(p) || p.Spec == execSpec && !c.ChangesData(p.Spec)
 }
 
 // redirectTo redirects a command to its slot's owner: with ASK during a handover, except for shard

@@ -22,7 +22,9 @@ type ScriptCall struct {
 	Script         []byte
 	Kept, Function bool
 	// ReadOnly scripts may not write.
-	ReadOnly   bool
+	ReadOnly bool
+	// Show asks for the source of a cached script instead of running it.
+	Show       bool
 	Keys, Args [][]byte
 }
 
@@ -112,6 +114,12 @@ var scriptSpecs = []*Spec{
 				Arguments: []Argument{{Name: "script", Type: StringArgument}},
 				Run:       scriptLoad,
 			},
+			{
+				Name: "script|show", Arity: 3, Flags: NoScript | Stale, Categories: ScriptingCategory,
+				Group: "scripting", Since: "8.0.0", Summary: "Returns the source of a cached script.", Complexity: "O(N) in the length of the script",
+				Arguments: []Argument{{Name: "sha1", Type: StringArgument}},
+				Run:       scriptShow,
+			},
 			helpSpec("script", "scripting", "5.0.0", ScriptingCategory),
 		},
 	},
@@ -176,6 +184,12 @@ func scriptExists(c *Context) {
 			known = 1
 		}
 		c.Reply.Int(known)
+	}
+}
+
+func scriptShow(c *Context) {
+	if scripts := c.scripts(); scripts != nil {
+		scripts.RunScript(c, &ScriptCall{Script: c.Args[2], Kept: true, Show: true})
 	}
 }
 

@@ -27,6 +27,8 @@ type next struct {
 	coroutine *Coroutine
 	then      Builtin
 	caught    func(*Call, *Failure) error
+	// buffered is the number of bytes that the builtin keeps in a buffer of its own meanwhile.
+	buffered int
 }
 
 type nextKind uint8
@@ -55,6 +57,12 @@ func (c *Call) ReturnText(text string) error { return c.Return(c.Machine.NewStri
 // as its arguments.
 func (c *Call) Then(then Builtin, function Value, args ...Value) error {
 	c.next = next{kind: nextCall, function: function, args: args, then: then}
+	return nil
+}
+
+// thenKeeping is Then for a builtin that keeps a buffer, which counts towards the memory limit.
+func (c *Call) thenKeeping(buffered int, then Builtin, function Value, args ...Value) error {
+	c.next = next{kind: nextCall, function: function, args: args, then: then, buffered: buffered}
 	return nil
 }
 
@@ -89,7 +97,7 @@ func (m *Machine) run(c *Coroutine, function *Function, builtin Builtin, args []
 	if c.builtins >= maxBuiltins {
 		return m.failed("C stack overflow")
 	}
-	f.function, f.then, f.caught = function, then.then, then.caught
+	f.function, f.then, f.caught, f.buffered = function, then.then, then.caught, int32(then.buffered/bufferUnit)
 	c.frames = append(c.frames, f)
 	c.builtins++
 	switch then.kind {

@@ -72,6 +72,8 @@ type proto struct {
 	// names maps an instruction's index to descriptions of its operands for error messages, such as
 	// "local 'x'".
 	names map[int32][]string
+	// loaded is set if a script has compiled the code, which then belongs to one machine.
+	loaded *loadedChunk
 }
 
 // capturePlan says where a new closure finds an upvalue: in a register of the enclosing function,

@@ -59,6 +59,8 @@ type frame struct {
 	caught func(*Call, *Failure) error
 	// rest is the last register that an interrupted concatenation has yet to join.
 	rest int32
+	// buffered is the size of the buffer that a builtin keeps while it waits, in bufferUnit.
+	buffered int32
 }
 
 // Special values of frame.wanted.

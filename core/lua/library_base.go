@@ -294,13 +294,21 @@ func loadString(c *Call) error {
 	return c.load(source, name)
 }
 
+// compiledPerByte is about the memory of compiled code for each byte of its source.
+const compiledPerByte = 16
+
 func (c *Call) load(source, name string) error {
+	loaded := &loadedChunk{bytes: compiledPerByte*len(source) + len(name)}
+	if err := c.Machine.Reserve(loaded.bytes); err != nil {
+		return err
+	}
 	c.Machine.work -= len(source)
 	chunk, err := Compile(ChunkName(name), source)
 	if err != nil {
 		return c.Return(Nil, c.Machine.NewString(err.Error()))
 	}
-	c.Machine.charge(8 * len(source))
+	chunk.main.chargeTo(loaded)
+	c.Machine.charge(loaded.bytes)
 	return c.Return(c.Machine.Load(chunk))
 }
 
@@ -327,7 +335,8 @@ func load(c *Call) error {
 			return err
 		}
 		source.WriteString(piece)
-		return c.Then(more, function)
+		c.Machine.charge(len(piece))
+		return c.thenKeeping(source.Len(), more, function)
 	}
 	return c.Then(more, function)
 }

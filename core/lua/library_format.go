@@ -48,6 +48,9 @@ func stringFormat(c *Call) error {
 		if out, ok = c.format(out, &d, letter, argument); !ok {
 			return c.Fail("invalid option '%" + strings.TrimRight(string(letter), "\x00") + "' to 'format'")
 		}
+		if err := c.Machine.Reserve(len(out)); err != nil {
+			return err
+		}
 		format = rest
 	}
 }

@@ -60,7 +60,7 @@ func fromEnd(index, length int) int {
 func (c *Call) capture(x *matcher, number int) (Value, error) {
 	if number >= len(x.captures) {
 		if number == 0 {
-			return c.Machine.NewString(x.source[x.start:x.at]), nil
+			return c.Machine.NewSubstring(x.source[x.start:x.at]), nil
 		}
 		return Nil, c.Fail(errCaptureIndex.Error())
 	}
@@ -70,7 +70,7 @@ func (c *Call) capture(x *matcher, number int) (Value, error) {
 	case positionCapture:
 		return Int(found.start + 1), nil
 	default:
-		return c.Machine.NewString(x.source[found.start : found.start+found.length]), nil
+		return c.Machine.NewSubstring(x.source[found.start : found.start+found.length]), nil
 	}
 }
 
@@ -80,6 +80,13 @@ func (c *Call) returnCaptures(x *matcher, whole bool) error {
 	count := len(x.captures)
 	if count == 0 && whole {
 		count = 1
+	}
+	size := 0
+	for _, found := range x.captures { // they may overlap
+		size += max(found.length, 0)
+	}
+	if err := c.Machine.Reserve(size); err != nil {
+		return err
 	}
 	for i := range count {
 		v, err := c.capture(x, i)
@@ -120,7 +127,7 @@ func stringGmatch(c *Call) error {
 		x.start = x.at
 		return err
 	}
-	return c.Return(c.Machine.Builtin(next))
+	return c.Return(c.Machine.capturing(next, c.Args[:2]...))
 }
 
 // substitution is the state of a call to string.gsub.
@@ -203,7 +210,7 @@ func (s *substitution) replace(c *Call) (calls bool, err error) {
 		if handler.ref == nil {
 			return false, s.add(c, value)
 		}
-		return true, c.Then(s.onReplacement, handler, receiver, key)
+		return true, c.thenKeeping(len(s.result), s.onReplacement, handler, receiver, key)
 	case *Function:
 		before := len(c.results)
 		if err := c.returnCaptures(s.matcher, true); err != nil {
@@ -211,7 +218,7 @@ func (s *substitution) replace(c *Call) (calls bool, err error) {
 		}
 		args := append([]Value(nil), c.results[before:]...)
 		c.results = c.results[:before]
-		return true, c.Then(s.onReplacement, Value{ref: r}, args...)
+		return true, c.thenKeeping(len(s.result), s.onReplacement, Value{ref: r}, args...)
 	}
 	text, _ := toText(&s.replacement)
 	return false, s.expand(c, text)
@@ -246,7 +253,7 @@ func (s *substitution) append(c *Call, text string) error {
 			return err
 		}
 	}
-	c.Machine.work -= len(text) / bytesPerWork
+	c.Machine.charge(len(text))
 	s.result = append(s.result, text...)
 	return nil
 }

@@ -106,5 +106,5 @@ func stringSub(c *Call) error {
 	if first > last {
 		return c.ReturnText("")
 	}
-	return c.ReturnText(text[first-1 : last])
+	return c.Return(c.Machine.NewSubstring(text[first-1 : last]))
 }

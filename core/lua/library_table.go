@@ -51,8 +51,8 @@ func tableConcat(c *Call) error {
 		if !ok {
 			return c.Fail("invalid value (" + v.Type() + ") at index " + strconv.Itoa(i) + " in table for 'concat'")
 		}
-		if len(text)+length > cap(text) {
-			if err := c.Machine.Reserve(2 * (len(text) + length)); err != nil {
+		if size := len(text) + length + len(separator); size > cap(text) {
+			if err := c.Machine.Reserve(2 * size); err != nil {
 				return err
 			}
 		}

@@ -10,6 +10,8 @@ type Machine struct {
 	main, running *Coroutine
 	// work is the number of units left in the slice.
 	work int
+	// granted is the work of all slices so far, including the current one.
+	granted int64
 	// finished is set when the run has returned or failed.
 	finished bool
 	results  []Value
@@ -24,7 +26,7 @@ type Machine struct {
 // New returns a machine with the standard library.
 func New() *Machine {
 	m := &Machine{}
-	m.limit = defaultLimit
+	m.limit = DefaultMemoryLimit
 	m.Seed(0)
 	m.main = &Coroutine{}
 	m.running = m.main
@@ -59,7 +61,7 @@ func (m *Machine) Start(function Value, args ...Value) {
 	m.main.reserve(m, len(args)+1)
 	m.main.stack[0] = function
 	copy(m.main.stack[1:], args)
-	m.work = 0
+	m.grant(0)
 	if err := m.enter(m.main, 0, len(args), 0, open); err != nil {
 		m.raise(err)
 	}
@@ -84,7 +86,7 @@ func (m *Machine) Stop() {
 
 // Run continues the run for the given units of work, and reports whether it has finished.
 func (m *Machine) Run(work int) (done bool) {
-	m.work = work
+	m.grant(work)
 	for !m.finished {
 		if m.work <= 0 {
 			if !m.overLimit {
@@ -107,6 +109,12 @@ func (m *Machine) Run(work int) (done bool) {
 	}
 	return true
 }
+
+// grant replaces what is left of the slice.
+func (m *Machine) grant(work int) { m.granted, m.work = m.granted+int64(work-m.work), work }
+
+// Spent returns the units of work that the machine has done in all runs.
+func (m *Machine) Spent() int64 { return m.granted - int64(m.work) }
 
 // Results returns the function's results, or its failure. They are valid until the next run.
 func (m *Machine) Results() ([]Value, *Failure) { return m.results, m.failure }

@@ -1,5 +1,7 @@
 package lua
 
+import "strings"
+
 // memory estimates the bytes that a machine's values use. Go's collector frees them; the estimate
 // exists to enforce a limit identically on every platform. It grows with each allocation. Only when
 // it reaches the limit does the machine walk the reachable values to discount garbage.
@@ -12,7 +14,8 @@ type memory struct {
 	visits    uint32
 }
 
-const defaultLimit = 64 << 20
+// DefaultMemoryLimit is the memory limit of a new machine, in bytes.
+const DefaultMemoryLimit = 64 << 20
 
 const notEnoughMemory = "not enough memory"
 
@@ -70,6 +73,10 @@ func (m *Machine) NewString(text string) Value {
 	return Value{ref: &String{text: text}}
 }
 
+// NewSubstring is NewString for a part of a longer string. It copies the part, because the part
+// would otherwise keep the whole string alive without being charged for it.
+func (m *Machine) NewSubstring(part string) Value { return m.NewString(strings.Clone(part)) }
+
 // count sets allocated to the size of the reachable values. It visits each value once.
 func (m *Machine) count() {
 	m.visits++
@@ -111,6 +118,10 @@ func (v *visitor) see(value Value) {
 		if x.seen != v.visit {
 			x.seen = v.visit
 			v.bytes += functionBytes
+			if p := x.proto; p != nil && p.loaded != nil && p.loaded.seen != v.visit {
+				p.loaded.seen = v.visit
+				v.bytes += p.loaded.bytes
+			}
 			for _, c := range x.upvalues {
 				if c.seen != v.visit {
 					c.seen = v.visit
@@ -121,11 +132,12 @@ func (v *visitor) see(value Value) {
 	case *Coroutine:
 		if x.seen != v.visit {
 			x.seen = v.visit
-			v.bytes += len(x.stack) * valueBytes
+			v.bytes += len(x.stack)*valueBytes + len(x.frames)*frameBytes
 			for i := range x.stack {
 				v.see(x.stack[i])
 			}
 			for i := range x.frames {
+				v.bytes += int(x.frames[i].buffered) * bufferUnit
 				if f := x.frames[i].function; f != nil {
 					v.see(Value{ref: f})
 				}
@@ -134,7 +146,36 @@ func (v *visitor) see(value Value) {
 	}
 }
 
-const functionBytes = 80
+const (
+	functionBytes = 80
+	frameBytes    = 112
+	// bufferUnit is the unit of frame.buffered, in bytes.
+	bufferUnit = 1 << 10
+)
+
+// loadedChunk is the memory of a chunk that a script has compiled. All its functions share it.
+type loadedChunk struct {
+	bytes int
+	seen  uint32
+}
+
+// chargeTo makes the function and those nested in it count as a loaded chunk.
+func (p *proto) chargeTo(loaded *loadedChunk) {
+	p.loaded = loaded
+	for _, nested := range p.functions {
+		nested.chargeTo(loaded)
+	}
+}
+
+// capturing is Builtin for a Go function that refers to values, which then count as reachable.
+func (m *Machine) capturing(run Builtin, values ...Value) Value {
+	f := m.Builtin(run)
+	for _, v := range values {
+		f.AsFunction().upvalues = append(f.AsFunction().upvalues, &cell{value: v})
+	}
+	m.charge(functionBytes)
+	return f
+}
 
 func (v *visitor) table(t *Table) {
 	v.bytes += tableBytes + len(t.list)*valueBytes + len(t.nodes)*nodeBytes

@@ -77,15 +77,18 @@ func (e *Engine) drop(digest string) {
 
 // Find returns the script with a digest, ignoring case, or nil.
 func (e *Engine) Find(digest string) *Script {
-	s := e.sources[strings.ToLower(digest)]
+	s := e.Peek(digest)
 	if s != nil {
 		e.touch(s, false)
 	}
 	return s
 }
 
+// Peek is Find without counting a use.
+func (e *Engine) Peek(digest string) *Script { return e.sources[strings.ToLower(digest)] }
+
 // Has reports whether a script is cached.
-func (e *Engine) Has(digest string) bool { return e.sources[strings.ToLower(digest)] != nil }
+func (e *Engine) Has(digest string) bool { return e.Peek(digest) != nil }
 
 // Flush empties the cache.
 func (e *Engine) Flush() {

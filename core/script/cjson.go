@@ -17,7 +17,18 @@ type json struct {
 	keepBuffer                              bool
 	encodeInvalidNumbers, encodeInvalidNull bool
 	decodeInvalidNumbers                    bool
+	// markArrays gives decoded arrays a metatable, so that empty ones are encoded as arrays again.
+	markArrays bool
+	// memory limits the call that is running.
+	memory budget
 }
+
+// maxJSONDepth caps encode_max_depth and decode_max_depth, because each level takes Go stack. Redis
+// runs out of Lua stack at about this depth.
+const maxJSONDepth = 8000
+
+// arrayMark is the field of a metatable that makes its table a JSON array.
+const arrayMark = "__is_cjson_array"
 
 // newJSON returns a cjson library with default settings.
 func newJSON(m *lua.Machine) lua.Value {
@@ -34,6 +45,7 @@ func newJSON(m *lua.Machine) lua.Value {
 		{Name: "encode_keep_buffer", Run: func(c *lua.Call) error { return boolean(c, 1, &j.keepBuffer) }},
 		{Name: "encode_invalid_numbers", Run: j.setEncodeInvalid},
 		{Name: "decode_invalid_numbers", Run: func(c *lua.Call) error { return boolean(c, 1, &j.decodeInvalidNumbers) }},
+		{Name: "decode_array_with_array_mt", Run: func(c *lua.Call) error { return boolean(c, 1, &j.markArrays) }},
 		{Name: "new", Run: func(c *lua.Call) error { return c.Return(newJSON(m)) }},
 	})
 	t.SetField("null", lua.Null)
@@ -103,6 +115,7 @@ func (j *json) encode(c *lua.Call) error {
 	if len(c.Args) != 1 {
 		return c.ArgumentError(1, "expected 1 argument")
 	}
+	j.memory = budget{machine: j.machine}
 	text, err := j.append(nil, c.Args[0], 0)
 	c.Machine.Charge(len(text) / 2)
 	if err != nil {
@@ -117,8 +130,11 @@ func cannotSerialise(what, why string) error { return Error("Cannot serialise " 
 //
 // float: formatting only
 func (j *json) append(dst []byte, v lua.Value, depth int) ([]byte, error) {
+	if err := j.memory.reach(2 * len(dst)); err != nil {
+		return dst, err
+	}
 	if text, ok := v.AsText(); ok {
-		return appendJSONString(dst, text), nil
+		return j.appendString(dst, text)
 	}
 	if n, ok := v.AsNumber(); ok {
 		if (math.IsNaN(n) || math.IsInf(n, 0)) && !j.encodeInvalidNumbers {
@@ -142,17 +158,16 @@ func (j *json) append(dst []byte, v lua.Value, depth int) ([]byte, error) {
 }
 
 func (j *json) appendTable(dst []byte, t *lua.Table, depth int) ([]byte, error) {
-	if depth > j.encodeDepth {
+	if depth > min(j.encodeDepth, maxJSONDepth) {
 		return dst, Error("Cannot serialise, excessive nesting (" + strconv.Itoa(depth) + ")")
 	}
-	if err := j.machine.Reserve(2 * len(dst)); err != nil {
+	var length int
+	var err error
+	if isMarkedArray(t) {
+		length = t.Len()
+	} else if length, err = j.arrayLength(t); err != nil {
 		return dst, err
-	}
-	length, err := j.arrayLength(t)
-	if err != nil {
-		return dst, err
-	}
-	if length == 0 {
+	} else if length == 0 {
 		return j.appendObject(dst, t, depth)
 	}
 	dst = append(dst, '[')
@@ -165,6 +180,14 @@ func (j *json) appendTable(dst []byte, t *lua.Table, depth int) ([]byte, error) 
 		}
 	}
 	return append(dst, ']'), nil
+}
+
+func isMarkedArray(t *lua.Table) bool {
+	if t.Metatable() == nil {
+		return false
+	}
+	mark := t.Metatable().Field(arrayMark)
+	return mark.Truth()
 }
 
 // arrayLength returns the length of t as a JSON array, or 0 if t must be encoded as an object.
@@ -198,15 +221,17 @@ func (j *json) appendObject(dst []byte, t *lua.Table, depth int) ([]byte, error)
 			dst = append(dst, ',')
 		}
 		first = false
+		var err error
 		if name, ok := key.AsText(); ok {
-			dst = appendJSONString(dst, name)
+			if dst, err = j.appendString(dst, name); err != nil {
+				return dst, err
+			}
 		} else if n, ok := key.AsNumber(); ok {
 			dst = append(lua.AppendNumber(append(dst, '"'), n, j.digits), '"')
 		} else {
 			return dst, cannotSerialise(key.Type(), "table key must be a number or string")
 		}
 		dst = append(dst, ':')
-		var err error
 		if dst, err = j.append(dst, value, depth); err != nil {
 			return dst, err
 		}
@@ -219,12 +244,15 @@ const hexDigits = "0123456789abcdef"
 // jsonEscapes maps characters to their short escapes.
 var jsonEscapes = map[byte]byte{'"': '"', '\\': '\\', '/': '/', '\b': 'b', '\t': 't', '\n': 'n', '\f': 'f', '\r': 'r'}
 
-func appendJSONString(dst []byte, text string) []byte {
+func (j *json) appendString(dst []byte, text string) ([]byte, error) {
 	dst = append(dst, '"')
 	for start := 0; ; {
+		if err := j.memory.reach(2 * len(dst)); err != nil { // an escape takes up to six bytes
+			return dst, err
+		}
 		at := strings.IndexFunc(text[start:], func(r rune) bool { return r < ' ' || r == '"' || r == '\\' || r == '/' || r == 0x7f })
 		if at < 0 {
-			return append(append(dst, text[start:]...), '"')
+			return append(append(dst, text[start:]...), '"'), nil
 		}
 		dst = append(dst, text[start:start+at]...)
 		c := text[start+at]

@@ -21,6 +21,8 @@ type jsonReader struct {
 	text  string
 	at    int
 	depth int
+	// arrays is the metatable of decoded arrays, or nil.
+	arrays *lua.Table
 }
 
 func (j *json) decode(c *lua.Call) error {
@@ -35,7 +37,13 @@ func (j *json) decode(c *lua.Call) error {
 		return c.Fail("JSON parser does not support UTF-16 or UTF-32")
 	}
 	c.Machine.Charge(len(text) / 2)
+	j.memory = budget{machine: j.machine}
 	r := &jsonReader{json: j, text: text}
+	if j.markArrays {
+		r.arrays = j.machine.NewTable(0, 1)
+		r.arrays.SetField(arrayMark, lua.True)
+		r.arrays.Freeze()
+	}
 	token := r.next()
 	value, err := r.value(&token)
 	if err == nil {
@@ -168,6 +176,7 @@ func (r *jsonReader) readString(token *jsonToken) {
 		switch c {
 		case '"':
 			r.at++
+			r.memory.used += stringBytes + len(text)
 			token.kind, token.value = "T_STRING", r.machine.NewString(string(text))
 			return
 		case '\\':
@@ -229,6 +238,9 @@ func fourHexDigits(text string) (int, bool) {
 }
 
 func (r *jsonReader) value(token *jsonToken) (lua.Value, error) {
+	if err := r.memory.add(valueBytes); err != nil {
+		return lua.Nil, err
+	}
 	switch token.kind {
 	case "T_STRING", "T_NUMBER", "T_BOOLEAN", "T_NULL":
 		return token.value, nil
@@ -242,9 +254,10 @@ func (r *jsonReader) value(token *jsonToken) (lua.Value, error) {
 
 func (r *jsonReader) container(read func(*lua.Table) error) (lua.Value, error) {
 	r.depth++
-	if r.depth > r.decodeDepth {
+	if r.depth > min(r.decodeDepth, maxJSONDepth) {
 		return lua.Nil, Error("Found too many nested data structures (" + strconv.Itoa(r.depth) + ") at character " + strconv.Itoa(r.at))
 	}
+	r.memory.used += tableBytes
 	t := r.machine.NewTable(0, 0)
 	err := read(t)
 	r.depth--
@@ -282,6 +295,7 @@ func (r *jsonReader) object(t *lua.Table) error {
 }
 
 func (r *jsonReader) array(t *lua.Table) error {
+	t.SetMetatable(r.arrays)
 	token := r.next()
 	if token.kind == "T_ARR_END" {
 		return nil

@@ -1,8 +1,10 @@
 package script
 
 import (
+	"cmp"
 	"crypto/sha1"
 	"encoding/hex"
+	"math"
 	"strings"
 
 	"github.com/ember-cluster/ember/core/lua"
@@ -35,6 +37,9 @@ type Engine struct {
 	protocol int
 	// reply receives the replies of the script's commands.
 	reply resp.Writer
+	// limit is the memory limit in bytes. It also bounds the script's own reply, which may repeat
+	// a value any number of times. replyEnd is the offset at which that reply reaches the limit.
+	limit, replyEnd int
 }
 
 // New returns an engine. version is the Redis version that scripts see, and seed seeds math.random.
@@ -42,9 +47,16 @@ func New(host Host, version string, seed uint32) *Engine {
 	e := &Engine{host: host, version: version, chunks: map[string]*lua.Chunk{}}
 	e.cache.sources = map[string]*Script{}
 	e.machine = lua.New()
+	e.SetMemoryLimit(0)
 	e.machine.Seed(seed)
 	e.openSandbox()
 	return e
+}
+
+// SetMemoryLimit sets the number of bytes that the values of scripts may use. 0 means 64 MiB.
+func (e *Engine) SetMemoryLimit(bytes int) {
+	e.limit = cmp.Or(bytes, lua.DefaultMemoryLimit)
+	e.machine.SetMemoryLimit(e.limit)
 }
 
 // Digest returns the SHA-1 of a script in hexadecimal.
@@ -125,9 +137,14 @@ func (e *Engine) Reply(w *resp.Writer) {
 			value = results[0]
 		}
 		start := len(w.Buf)
+		e.replyEnd = start + min(e.limit, math.MaxInt-start)
 		if !e.write(w, value, 0) {
+			problem := errStackLimit
+			if len(w.Buf) > e.replyEnd {
+				problem = errLargeReply
+			}
 			w.Buf = w.Buf[:start]
-			w.Error(errStackLimit)
+			w.Error(problem)
 		}
 	}
 	e.machine.Stop()

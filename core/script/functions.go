@@ -54,6 +54,7 @@ func NewFunctions(host Host, version string, seed uint32) *Functions {
 	library.Freeze()
 	f.bare = m.NewTable(0, 2)
 	f.bare.SetField("redis", library.Value())
+	f.bare.SetField("server", library.Value())
 	f.bare.SetMetatable(f.full.Metatable())
 	f.bare.Freeze()
 	return f
@@ -133,6 +134,7 @@ func (f *Functions) build(name, code string) (*Library, error) {
 		return nil, Error("ERR Error compiling function: " + err.Error())
 	}
 	library := &Library{Name: name, Code: code}
+	f.SetMemoryLimit(0) // every node must accept a stored library, whatever its settings
 	f.loading, f.machine.Globals = library, f.bare
 	f.machine.Start(f.machine.Load(chunk))
 	done := f.machine.Run(loadWork)

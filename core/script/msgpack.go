@@ -32,17 +32,30 @@ func packMessages(c *lua.Call) error {
 		return c.ArgumentError(0, "MessagePack pack needs input.")
 	}
 	var out []byte
+	w := messageWriter{memory: budget{machine: c.Machine}}
 	for _, v := range c.Args {
-		out = appendMessage(out, v, 0)
+		out = w.append(out, v, 0)
 	}
 	c.Machine.Charge(len(out) / 8)
-	return c.ReturnText(string(out))
+	return finish(c, out, w.err)
 }
 
-// appendMessage appends the shortest lossless encoding of v.
+// messageWriter encodes MessagePack. Once err is set, it appends nothing more.
+type messageWriter struct {
+	memory budget
+	err    error
+}
+
+// append appends the shortest lossless encoding of v.
 //
 // float: Lua numbers are doubles
-func appendMessage(out []byte, v lua.Value, depth int) []byte {
+func (w *messageWriter) append(out []byte, v lua.Value, depth int) []byte {
+	if w.err == nil {
+		w.err = w.memory.reach(2 * len(out))
+	}
+	if w.err != nil {
+		return out
+	}
 	if text, ok := v.AsText(); ok {
 		return append(appendMessageString(out, len(text)), text...)
 	}
@@ -62,7 +75,7 @@ func appendMessage(out []byte, v lua.Value, depth int) []byte {
 		return append(out, 0xc2)
 	}
 	if t := v.AsTable(); t != nil && depth < maxMessageDepth {
-		return appendMessageTable(out, t, depth+1)
+		return w.appendTable(out, t, depth+1)
 	}
 	return append(out, 0xc0)
 }
@@ -107,10 +120,10 @@ func appendMessageSize(out []byte, size int, code byte) []byte {
 	return binary.BigEndian.AppendUint32(append(out, code+1), uint32(size))
 }
 
-// appendMessageTable packs a table as an array if its keys are 1 to n, and otherwise as a map.
+// appendTable packs a table as an array if its keys are 1 to n, and otherwise as a map.
 //
 // float: Lua keys can be doubles
-func appendMessageTable(out []byte, t *lua.Table, depth int) []byte {
+func (w *messageWriter) appendTable(out []byte, t *lua.Table, depth int) []byte {
 	count, array, most := 0, true, 0.0
 	for key, _, _ := t.Next(lua.Nil); !key.IsNil(); key, _, _ = t.Next(key) {
 		n, ok := key.AsNumber()
@@ -125,7 +138,7 @@ func appendMessageTable(out []byte, t *lua.Table, depth int) []byte {
 			out = appendMessageSize(out, count, 0xdc)
 		}
 		for i := 1; i <= count; i++ {
-			out = appendMessage(out, t.Element(i), depth)
+			out = w.append(out, t.Element(i), depth)
 		}
 		return out
 	}
@@ -135,7 +148,7 @@ func appendMessageTable(out []byte, t *lua.Table, depth int) []byte {
 		out = appendMessageSize(out, count, 0xde)
 	}
 	for key, value, _ := t.Next(lua.Nil); !key.IsNil(); key, value, _ = t.Next(key) {
-		out = appendMessage(appendMessage(out, key, depth), value, depth)
+		out = w.append(w.append(out, key, depth), value, depth)
 	}
 	return out
 }
@@ -143,7 +156,8 @@ func appendMessageTable(out []byte, t *lua.Table, depth int) []byte {
 // messageReader decodes MessagePack.
 type messageReader struct {
 	machine *lua.Machine
-	data    []byte
+	data    string
+	memory  budget
 	err     string
 }
 
@@ -160,8 +174,7 @@ func unpackMessages(c *lua.Call, limit, offset int) error {
 	case offset > len(data):
 		return c.Fail("Start offset " + strconv.Itoa(offset) + " greater than input length " + strconv.Itoa(len(data)) + ".")
 	}
-	r := &messageReader{machine: c.Machine, data: []byte(data[offset:])}
-	c.Machine.Charge(len(r.data) / bytesPerWork)
+	r := &messageReader{machine: c.Machine, data: data[offset:], memory: budget{machine: c.Machine}}
 	var values []lua.Value
 	for len(r.data) > 0 && (all || len(values) < limit) {
 		if values = append(values, r.value(0)); r.err != "" {
@@ -184,11 +197,11 @@ const (
 )
 
 // take consumes size bytes. If there are too few, it sets r.err.
-func (r *messageReader) take(size int) []byte {
-	if size > len(r.data) {
+func (r *messageReader) take(size int) string {
+	if size < 0 || size > len(r.data) {
 		r.err = errMessageShort
-		r.data = nil
-		return make([]byte, min(size, 8))
+		r.data = ""
+		return "\x00"
 	}
 	taken := r.data[:size]
 	r.data = r.data[size:]
@@ -199,19 +212,26 @@ func (r *messageReader) take(size int) []byte {
 func (r *messageReader) size(bytes int) int { return int(r.unsigned(bytes)) }
 
 func (r *messageReader) unsigned(bytes int) (n uint64) {
-	for _, b := range r.take(bytes) {
+	for _, b := range []byte(r.take(bytes)) {
 		n = n<<8 | uint64(b)
 	}
 	return n
 }
 
-func (r *messageReader) text(size int) lua.Value { return r.machine.NewString(string(r.take(size))) }
+func (r *messageReader) text(size int) lua.Value {
+	text := r.take(size)
+	r.memory.used += stringBytes + len(text)
+	return r.machine.NewSubstring(text)
+}
 
 // value reads a value.
 //
 // float: Lua numbers are doubles
 func (r *messageReader) value(depth int) lua.Value {
 	r.machine.Charge(2)
+	if err := r.memory.add(valueBytes); err != nil {
+		r.err = err.Error()
+	}
 	code := r.take(1)[0]
 	switch {
 	case r.err != "":
@@ -255,6 +275,7 @@ func (r *messageReader) value(depth int) lua.Value {
 const maxReadDepth = 5000
 
 func (r *messageReader) array(count, depth int) lua.Value {
+	r.memory.used += tableBytes
 	t := r.machine.NewTable(0, 0)
 	for i := 1; i <= count && r.err == "" && r.descend(depth); i++ {
 		t.SetElement(i, r.value(depth+1))
@@ -262,13 +283,18 @@ func (r *messageReader) array(count, depth int) lua.Value {
 	return t.Value()
 }
 
+// float: a key can be NaN
 func (r *messageReader) pairs(count, depth int) lua.Value {
+	r.memory.used += tableBytes
 	t := r.machine.NewTable(0, 0)
 	for i := 0; i < count && r.err == "" && r.descend(depth); i++ {
 		key := r.value(depth + 1)
 		value := r.value(depth + 1)
 		if key.IsNil() && r.err == "" {
 			r.err = "table index is nil"
+		}
+		if n, ok := key.AsNumber(); ok && math.IsNaN(n) && r.err == "" {
+			r.err = "table index is NaN"
 		}
 		if r.err == "" {
 			t.Set(key, value)

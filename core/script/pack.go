@@ -116,6 +116,9 @@ func packStruct(c *lua.Call) error {
 			if len(text) < l.size {
 				return c.ArgumentError(argument, "string too short")
 			}
+			if err := c.Machine.Reserve(len(out) + l.size); err != nil {
+				return err
+			}
 			c.Machine.Charge(l.size / bytesPerWork)
 			out = append(out, text[:l.size]...)
 			if l.option == 's' {
@@ -164,6 +167,7 @@ func unpackStruct(c *lua.Call) error {
 		return c.ArgumentError(3, "offset must be 1 or greater")
 	}
 	var values []lua.Value
+	memory := budget{machine: c.Machine}
 	for !c.Bad() {
 		ok, err := l.next(c)
 		if err != nil {
@@ -190,6 +194,9 @@ func unpackStruct(c *lua.Call) error {
 				return c.Fail("unfinished string in data")
 			}
 		}
+		if err := memory.add(stringBytes + l.size); err != nil {
+			return err
+		}
 		if v := l.value(c, data[at:at+l.size]); !v.IsNil() {
 			values = append(values, v)
 		}
@@ -211,9 +218,9 @@ func last(values []lua.Value) lua.Value {
 func (l *layout) value(c *lua.Call, data string) lua.Value {
 	switch l.option {
 	case 'c':
-		return c.Machine.NewString(data)
+		return c.Machine.NewSubstring(data)
 	case 's':
-		return c.Machine.NewString(data[:len(data)-1])
+		return c.Machine.NewSubstring(data[:len(data)-1])
 	case 'f':
 		return lua.Number(float64(math.Float32frombits(uint32(l.integer(data)))))
 	case 'd':

@@ -39,6 +39,7 @@ func (e *Engine) setConstants(t *lua.Table) {
 	} {
 		t.SetField(constant.name, lua.Int(constant.value))
 	}
+	t.SetField("SERVER_NAME", m.NewString("redis"))
 	t.SetField("REDIS_VERSION", m.NewString(e.version))
 	number := 0
 	for part := range strings.SplitSeq(e.version, ".") {
@@ -62,7 +63,9 @@ func (e *Engine) call(c *lua.Call, raise bool) error {
 	if len(c.Args) == 0 {
 		return refuse("ERR Please specify at least one argument for this redis lib call")
 	}
-	e.machine.Charge(callWork + argumentsWork(c))
+	if err := e.chargeArguments(c); err != nil {
+		return err
+	}
 	args := make([][]byte, len(c.Args))
 	for i, arg := range c.Args {
 		if text, ok := arg.AsText(); ok {
@@ -81,6 +84,9 @@ func (e *Engine) call(c *lua.Call, raise bool) error {
 	e.machine.Charge(len(e.reply.Buf) / bytesPerWork)
 	if raise && e.reply.Buf[0] == '-' {
 		return e.raised(strings.TrimSuffix(string(e.reply.Buf[1:]), "\r\n"))
+	}
+	if len(e.reply.Buf) > e.limit { // fail before the values take several times as much
+		return e.machine.Reserve(len(e.reply.Buf))
 	}
 	v, _ := e.value(e.reply.Buf)
 	return c.Return(v)
@@ -105,13 +111,19 @@ const (
 	hashedBytesPerWork = 8
 )
 
-// argumentsWork returns the cost of passing a call's arguments to the host.
-func argumentsWork(c *lua.Call) (work int) {
+// chargeArguments charges for a call into the host. It fails if the copies of the arguments would
+// exceed the memory limit by themselves, which takes a string that is passed many times.
+func (e *Engine) chargeArguments(c *lua.Call) error {
+	work, size := callWork, 0
 	for _, arg := range c.Args {
 		text, _ := arg.AsText()
 		work += argumentWork + len(text)/bytesPerWork
+		if size += len(text); size > e.limit {
+			return e.machine.Reserve(size)
+		}
 	}
-	return work
+	e.machine.Charge(work)
+	return nil
 }
 
 func (e *Engine) errorReply(c *lua.Call) error {
@@ -162,7 +174,9 @@ func (e *Engine) log(c *lua.Call) error {
 			words = append(words, toString(arg))
 		}
 	}
-	e.machine.Charge(callWork + argumentsWork(c))
+	if err := e.chargeArguments(c); err != nil {
+		return err
+	}
 	e.host.Log(level, strings.Join(words, " "))
 	return nil
 }
@@ -195,7 +209,9 @@ func (e *Engine) checkCommand(c *lua.Call) error {
 	if len(c.Args) == 0 {
 		return e.raised("ERR Please specify at least one argument for this redis.acl_check_cmd() call")
 	}
-	e.machine.Charge(callWork + argumentsWork(c))
+	if err := e.chargeArguments(c); err != nil {
+		return err
+	}
 	args := make([][]byte, len(c.Args))
 	for i := range args {
 		args[i] = []byte(c.Text(i + 1))

@@ -13,7 +13,10 @@ import (
 // maxReplyDepth limits the nesting of a script's result to what Redis's Lua stack allows.
 const maxReplyDepth = 2600
 
-const errStackLimit = "ERR reached lua stack limit"
+const (
+	errStackLimit = "ERR reached lua stack limit"
+	errLargeReply = "ERR not enough memory for the reply of the script"
+)
 
 // toString returns what tostring gives for a value without a metatable.
 func toString(v lua.Value) string {
@@ -37,11 +40,12 @@ func position(digest string, failure *lua.Failure) string {
 	return " script: " + digest + ", on @" + failure.Chunk + ":" + strconv.Itoa(failure.Line) + "."
 }
 
-// write writes a Lua value as a reply. It reports false if the value is nested too deeply.
+// write writes a Lua value as a reply. It reports false if the value is nested too deeply, or if
+// the buffer has grown beyond e.replyEnd.
 //
 // float: formatted for the client only
 func (e *Engine) write(w *resp.Writer, v lua.Value, depth int) bool {
-	if depth > maxReplyDepth {
+	if depth > maxReplyDepth || len(w.Buf) > e.replyEnd {
 		return false
 	}
 	if text, ok := v.AsText(); ok {

@@ -7,12 +7,14 @@ import "github.com/ember-cluster/ember/core/lua"
 func (e *Engine) openSandbox() {
 	m := e.machine
 	m.Globals.SetField("redis", e.redisLibrary())
+	m.Globals.SetField("server", m.Globals.Field("redis")) // Valkey's name for it
+	m.Globals.SetField("os", osLibrary(m))
 	m.Globals.SetField("cjson", newJSON(m))
 	m.Globals.SetField("cmsgpack", messagePackLibrary(m))
 	m.Globals.SetField("struct", structLibrary(m))
 	m.Globals.SetField("bit", bitLibrary(m))
 	m.Globals.SetField("pcall", m.Builtin(protectedCall))
-	for _, library := range []string{"string", "table", "math", "coroutine", "redis", "cjson", "cmsgpack", "struct", "bit"} {
+	for _, library := range []string{"string", "table", "math", "coroutine", "redis", "os", "cjson", "cmsgpack", "struct", "bit"} {
 		m.Globals.Field(library).AsTable().Freeze()
 	}
 	m.StringMetatable().Freeze()
@@ -25,6 +27,21 @@ func (e *Engine) openSandbox() {
 	m.Globals.SetField("KEYS", m.NewTable(0, 0).Value())
 	m.Globals.SetField("ARGV", m.NewTable(0, 0).Value())
 	m.Globals.Freeze()
+}
+
+// workPerSecond is about how many units of work a processor does in a second.
+const workPerSecond = 60_000_000
+
+// osLibrary returns the os library, which has only os.clock. That clock advances with the work of
+// scripts, because the engine has no other.
+//
+// float: Lua numbers are doubles
+func osLibrary(m *lua.Machine) lua.Value {
+	t := m.NewTable(0, 1)
+	t.SetField("clock", m.Builtin(func(c *lua.Call) error {
+		return c.Return(lua.Number(float64(m.Spent()) / workPerSecond))
+	}))
+	return t.Value()
 }
 
 // protectedCall implements Redis's pcall, which returns the message of an error from redis.call

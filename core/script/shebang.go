@@ -1,6 +1,9 @@
 package script
 
-import "strings"
+import (
+	"bytes"
+	"strings"
+)
 
 // Flags are the flags that a script declares in its shebang line.
 type Flags uint8
@@ -32,6 +35,15 @@ var flagNames = map[string]Flags{
 func firstLine(source string) string {
 	line, _, _ := strings.Cut(source, "\n")
 	return line
+}
+
+// DeclaredFlags returns the flags in a script's shebang line, or none if that is invalid.
+func DeclaredFlags(source []byte) Flags {
+	if !bytes.HasPrefix(source, []byte("#!")) {
+		return 0
+	}
+	flags, _ := parseShebang(string(source[:bytes.IndexByte(source, '\n')+1]))
+	return flags
 }
 
 // parseShebang returns the flags of a script that starts with "#!".

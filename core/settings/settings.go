@@ -28,6 +28,7 @@ type Settings struct {
 	SlowlogSlowerThan  int64             // slowlog-log-slower-than, in microseconds
 	SlowlogMaxLength   int64             // slowlog-max-len
 	BusyReplyThreshold int64             // busy-reply-threshold, in milliseconds
+	ScriptMemory       int64             // lua-memory-limit
 	LatencyThreshold   int64             // latency-monitor-threshold, in milliseconds
 	MaxBulk            int64             // proto-max-bulk-len
 	QueryBuffer        int64             // client-query-buffer-limit

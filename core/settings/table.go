@@ -314,6 +314,10 @@ var table = []struct {
 		kind: number("MILLISECONDS", func(s *Settings) *int64 { return &s.BusyReplyThreshold }),
 		Help: `How long a script may run before other clients get BUSY errors.`,
 	}, {
+		Name: "lua-memory-limit", Default: "64mb",
+		kind: memorySize(1<<20, func(s *Settings) *int64 { return &s.ScriptMemory }),
+		Help: `Maximum memory for the values of a script or function, and for its reply. The minimum is 1mb.`,
+	}, {
 		Name: "notify-keyspace-events",
 		kind: parsed("CLASSES", func(s *Settings) *EventClasses { return &s.KeyspaceEvents }, EventClasses.String, parseEventClasses),
 		Help: `Keyspace notifications to publish, as Redis's class letters, such as KEA or Ex. They are off unless

@@ -80,10 +80,11 @@ func (sr *Runner) admitCall(p *clients.Request) error {
 		return errDownInScript // AdmitKeys does the same for commands with keys
 	}
 	run := sr.Running
+	// A read-only script runs during CLIENT PAUSE WRITE, so it may run nothing that a pause holds.
+	if run.readOnly && (p.Spec.Flags.Has(command.Write) || p.Spec.MayReplicate) {
+		return errReadOnlyScript
+	}
 	if p.Spec.Flags.Has(command.Write) {
-		if run.readOnly {
-			return errReadOnlyScript
-		}
 		if sr.store.Status.Replica() && (p.Keys == clients.Keyless || standalone) {
 			return command.WritesReplica()
 		}

@@ -1,6 +1,7 @@
 package scripting
 
 import (
+	"math"
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
@@ -104,6 +105,7 @@ const (
 	errNotInScript         command.Error = "ERR This Redis command is not allowed from script"
 	errReadOnlyScript      command.Error = "ERR Write commands are not allowed from read-only scripts."
 	errWriteFlagOfScript   command.Error = "ERR Can not execute a script with write flag using *_ro command."
+	errNothingToShow       command.Error = "NOSCRIPT No matching script."
 	errNoClusterScript     command.Error = "ERR Can not run script on cluster, 'no-cluster' flag is set."
 	errScriptMemory        command.Error = "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'"
 	ErrKeyElsewhere        command.Error = "ERR Script attempted to access a non local key in a cluster node"
@@ -147,6 +149,10 @@ func (sr *Runner) Memory() (scripts, bytes, lua int) {
 // RunScript runs a script or a function for the current client. outOfMemory reports whether
 // maxmemory is exceeded, and muted says that the client's replies are suppressed.
 func (sr *Runner) RunScript(ctx *command.Context, call *command.ScriptCall, outOfMemory func() bool, muted bool) {
+	if call.Show {
+		sr.show(ctx, call.Script)
+		return
+	}
 	if sr.sessions.Monitors() > 0 {
 		sr.sessions.Show(command.DescribeCommand(sr.at.Wall, ctx.Session, ctx.Row, ctx.Args))
 	}
@@ -159,9 +165,12 @@ func (sr *Runner) RunScript(ctx *command.Context, call *command.ScriptCall, outO
 			run.flags &^= script.NoCluster
 		}
 		if err = run.admit(call); err == nil && run.flags&(script.Declared|script.NoWrites) == script.Declared {
-			err = sr.host.WritesRefused()
+			if err = sr.host.WritesRefused(); sr.store.Status.Replica() {
+				err = command.WritesReplica()
+			}
 		}
 		if err == nil {
+			run.engine.SetMemoryLimit(int(min(ctx.Settings.ScriptMemory, math.MaxInt/4)))
 			err = start()
 		}
 	}
@@ -170,6 +179,15 @@ func (sr *Runner) RunScript(ctx *command.Context, call *command.ScriptCall, outO
 		return
 	}
 	sr.beginScript(ctx, run)
+}
+
+// show runs SCRIPT SHOW.
+func (sr *Runner) show(ctx *command.Context, digest []byte) {
+	if found := sr.evalEngine().Peek(string(digest)); found != nil {
+		ctx.Reply.BulkString(found.Source)
+	} else {
+		ctx.Reply.Error(errNothingToShow.Error())
+	}
 }
 
 // find looks up a script or function. It returns its run and a function that starts it.
