@@ -147,7 +147,7 @@ func (n *Node) touchesExpired(c *clients.Client, p *clients.Request) bool {
 
 // listsKeys reports whether a command returns keys that it does not name.
 func listsKeys(spec *command.Spec) bool {
-	return spec.Name == "keys" || spec.Name == "scan" || spec.Name == "randomkey"
+	return spec.Name == "keys" || spec.Name == "scan" || spec.Name == "clusterscan" || spec.Name == "randomkey"
 }
 
 // allowedWhileLoading reports whether a command runs while the data are loading: those that Redis

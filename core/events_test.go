@@ -36,25 +36,24 @@ func TestEventsWaitForTheLog(t *testing.T) {
 	}
 }
 
-// Only the primary publishes keyspace events.
-func TestReplicasPublishNoEvents(t *testing.T) {
+// A replica publishes the same events as its primary, for commands that are named after their
+// effect.
+func TestReplicasPublishEvents(t *testing.T) {
 	g := newReplicatedGroup(t, testOptions)
 	const listener = 9
 	for _, node := range g.nodes[:2] {
 		node.open(listener)
-		node.send(listener, "CONFIG SET notify-keyspace-events KA\r\nPSUBSCRIBE __key*\r\n")
+		node.send(listener, "CONFIG SET notify-keyspace-events KAn\r\nPSUBSCRIBE __key*\r\n")
 		node.take(listener)
 	}
-	g.expect(0, "SET k 1 PX 20", "+OK\r\n")
-	g.advance(time.Second)
-	want := "__keyspace@0__:k\r\n$3\r\nset\r\n|__keyspace@0__:k\r\n$6\r\nexpire\r\n|__keyspace@0__:k\r\n$7\r\nexpired\r\n"
-	got := g.nodes[0].take(listener)
-	for _, message := range strings.Split(want, "|") {
-		if !strings.Contains(got, message) {
-			t.Errorf("the primary did not publish %q, but %q", message, got)
-		}
+	for command := range strings.SplitSeq("SET k 1 PX 20;APPEND k 2;RPUSH {k}l a b;LPUSH {k}l c;RPOP {k}l;LPOP {k}l;"+
+		"HSET {k}h a 1 b 2;HPEXPIRE {k}h 20 FIELDS 1 a;SADD {k}s a;RENAME {k}s {k}t;SREM {k}t a;"+
+		"XADD {k}x 1 f v;XADD {k}x MAXLEN 1 2 f v;XDEL {k}x 2;DEL {k}x", ";") {
+		g.do(0, command)
 	}
-	if got := g.nodes[1].take(listener); got != "" {
-		t.Errorf("the replica published %q", got)
+	g.advance(time.Second)
+	primary, replica := g.nodes[0].take(listener), g.nodes[1].take(listener)
+	if replica != primary || !strings.Contains(replica, "\r\nexpired") || !strings.Contains(replica, "hexpired") {
+		t.Errorf("primary %q\nreplica %q", primary, replica)
 	}
 }

@@ -279,7 +279,7 @@ func (n *Node) advance() {
 		n.redirectWaiters()
 	}
 	if n.blocking.NextTimeout <= n.at.Now {
-		n.blocking.TimeOut()
+		n.blocking.TimeOut(!n.gates.mayBlock && !n.gates.noActiveExpiry)
 	}
 	if n.saves.NextCheck <= n.at.Now {
 		n.saves.CheckPoints()

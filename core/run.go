@@ -146,8 +146,11 @@ func (n *Node) run(spec *command.Spec, args [][]byte, slot slots.Slot) {
 // runTimed runs a command and accounts for its time.
 func (n *Node) runTimed(spec *command.Spec, args [][]byte) {
 	ctx := &n.context
+	reply, start := ctx.Reply, len(ctx.Reply.Buf)
 	if n.stopwatch.Groups(spec, args) {
-		spec.Run(ctx)
+		if spec.Run(ctx); len(reply.Buf)-start > command.SmallCommand {
+			n.stopwatch.MeasureReply(spec, args, len(reply.Buf)-start)
+		}
 		n.stopwatch.AddToGroup(spec, args, 1)
 		return
 	}
@@ -172,6 +175,7 @@ func (n *Node) runTimed(spec *command.Spec, args [][]byte) {
 		return
 	}
 	ctx.Statistics.Took(&execution, &n.settings)
+	ctx.Statistics.Measure(&execution, len(reply.Buf)-start, &n.settings)
 }
 
 // trackKeys records the keys that a command read, for CLIENT TRACKING. A script's own keys are

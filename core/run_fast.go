@@ -1,6 +1,7 @@
 package core
 
 import (
+	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/batch"
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/internal/stopwatch"
@@ -88,6 +89,8 @@ func (n *Node) executeSeries(r *batch.Input, series []clients.Request, brief boo
 		if reply := n.out.Writer.Buf; start < len(reply) && reply[start] == '-' {
 			n.countCall(p.Spec, start)
 			n.context.Statistics.Postponed(p.Spec) // undo the call count, which is added below
+		} else if len(reply)-start > command.SmallCommand && brief {
+			n.stopwatch.MeasureReply(p.Spec, p.Args, len(reply)-start)
 		}
 		executed++
 	}

@@ -32,6 +32,11 @@ type storeHost struct{ node *Node }
 
 // Apply implements store.Host.
 func (h storeHost) Apply(mutation *keyspace.Mutation) {
+	if ctx := &h.node.context; ctx.Events != nil && h.node.store.AppliesWrite(mutation.Slot) {
+		ctx.Wall = h.node.at.Wall
+		ctx.Events.RecordReplicated(mutation)
+		defer ctx.Events.Publish()
+	}
 	h.node.Apply(mutation)
 	switch mutation.Kind {
 	case keyspace.SetLibraries:

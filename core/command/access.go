@@ -31,10 +31,10 @@ var absentCommands = []struct {
 	names      string
 	categories Categories
 }{
-	{"failover module|load module|loadex module|list module|unload replicaof slaveof", AdminCategory | DangerousCategory | SlowCategory},
-	{"module module|help", SlowCategory},
+	{"failover replicaof slaveof", AdminCategory | DangerousCategory | SlowCategory},
 	{"script|debug", ScriptingCategory | SlowCategory},
-	{"lolwut", ReadCategory | FastCategory},
+	{"trimslots", KeyspaceCategory | WriteCategory | SlowCategory | DangerousCategory},
+	{"xidmprecord", WriteCategory | StreamCategory | FastCategory},
 }
 
 // accessCommands indexes the commands for ACL rules, by Spec.number. It is built after the command

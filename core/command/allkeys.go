@@ -6,6 +6,7 @@ import (
 
 // allKeySpecs are commands that are not limited to one slot.
 var allKeySpecs = []*Spec{
+	clusterScanSpec,
 	{
 		Name: "keys", Arity: 2, Flags: ReadOnly, Categories: KeyspaceCategory | DangerousCategory,
 		Tips:  []string{"request_policy:all_shards", "nondeterministic_output_order"},

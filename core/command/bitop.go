@@ -1,5 +1,7 @@
 package command
 
+import "strings"
+
 var bitopSpec = &Spec{
 	Name: "bitop", Arity: -4, Flags: Write | DenyOOM, Event: "set", Categories: BitmapCategory,
 	Keys: KeySpec{First: 2, Last: -1, Step: 1},
@@ -11,6 +13,7 @@ var bitopSpec = &Spec{
 	Arguments: []Argument{
 		{Name: "operation", Type: OneOf, Arguments: []Argument{
 			token("AND", ""), token("OR", ""), token("XOR", ""), token("NOT", ""),
+			token("DIFF", "8.2.0"), token("DIFF1", "8.2.0"), token("ANDOR", "8.2.0"), token("ONE", "8.2.0"),
 		}},
 		{Name: "destkey", Type: KeyArgument},
 		{Name: "key", Type: KeyArgument, Multiple: true, KeySpec: 1},
@@ -20,20 +23,47 @@ var bitopSpec = &Spec{
 
 const errBitopNot Error = "ERR BITOP NOT must be called with a single source key."
 
-// bitOperator combines the accumulated bytes with those of another string, byte by byte.
-type bitOperator func(accumulated, other []byte)
+// bitOperator says how BITOP combines its sources.
+type bitOperator struct {
+	// fold combines the accumulated bytes with those of the next source. It is nil for NOT.
+	fold func(accumulated, other []byte)
+	// withFirst, if set, keeps the first source out of the fold, and combines it with the result.
+	withFirst func(first, others byte) byte
+}
 
-// parseBitOperator returns the operator for a keyword. It is nil for NOT, which has one operand.
+// parseBitOperator returns the operator for a keyword.
 func parseBitOperator(word []byte) (operator bitOperator, ok bool) {
 	switch {
 	case isWord(word, "and"):
-		return andBytes, true
+		return bitOperator{fold: andBytes}, true
 	case isWord(word, "or"):
-		return orBytes, true
+		return bitOperator{fold: orBytes}, true
 	case isWord(word, "xor"):
-		return xorBytes, true
+		return bitOperator{fold: xorBytes}, true
+	case isWord(word, "one"):
+		return bitOperator{fold: exactlyOne()}, true
+	case isWord(word, "diff"):
+		return bitOperator{orBytes, func(first, others byte) byte { return first &^ others }}, true
+	case isWord(word, "diff1"):
+		return bitOperator{orBytes, func(first, others byte) byte { return others &^ first }}, true
+	case isWord(word, "andor"):
+		return bitOperator{orBytes, func(first, others byte) byte { return first & others }}, true
 	}
-	return nil, isWord(word, "not")
+	return operator, isWord(word, "not")
+}
+
+// exactlyOne returns a fold that keeps the bits that are set in exactly one source.
+func exactlyOne() func(accumulated, other []byte) {
+	var repeated []byte
+	return func(accumulated, other []byte) {
+		if repeated == nil {
+			repeated = make([]byte, len(accumulated))
+		}
+		for i, b := range other {
+			repeated[i] |= accumulated[i] & b
+			accumulated[i] = (accumulated[i] | b) &^ repeated[i]
+		}
+	}
 }
 
 // andBytes treats other as padded with zeros.
@@ -71,8 +101,11 @@ func bitOperation(c *Context) {
 	case !ok:
 		c.fail(errSyntax)
 		return
-	case operator == nil && len(sources) != 1:
+	case operator.fold == nil && len(sources) != 1:
 		c.fail(errBitopNot)
+		return
+	case operator.withFirst != nil && len(sources) < 2:
+		c.fail(Error("ERR BITOP " + strings.ToUpper(string(c.Args[1])) + " must be called with at least two source keys."))
 		return
 	}
 	longest := 0
@@ -102,13 +135,25 @@ func bitOperation(c *Context) {
 func (c *Context) combine(operator bitOperator, sources [][]byte, length int) []byte {
 	result := make([]byte, length)
 	first, _ := c.Space.Lookup(c.Slot, sources[0], c.Wall)
-	copy(result, first.Bytes(&c.scratch))
-	if operator == nil {
+	if operator.withFirst == nil {
+		copy(result, first.Bytes(&c.scratch))
+	}
+	if operator.fold == nil {
 		notBytes(result)
 	}
 	for _, key := range sources[1:] {
 		value, _ := c.Space.Lookup(c.Slot, key, c.Wall)
-		operator(result, value.Bytes(&c.scratch))
+		operator.fold(result, value.Bytes(&c.scratch))
+	}
+	if operator.withFirst != nil {
+		text := first.Bytes(&c.scratch)
+		for i, others := range result {
+			var b byte
+			if i < len(text) {
+				b = text[i]
+			}
+			result[i] = operator.withFirst(b, others)
+		}
 	}
 	return result
 }

@@ -17,6 +17,9 @@ type Wait struct {
 	OrGone bool
 	// Timeout is in milliseconds. 0 means no timeout.
 	Timeout int64
+	// RetryAfter, if positive, is the time in milliseconds after which the command may succeed even
+	// if no key changes.
+	RetryAfter int64
 	// Args are the arguments with which the command is retried.
 	Args [][]byte
 }

@@ -13,6 +13,12 @@ var clientSpec = &Spec{
 
 var clientIdentitySpecs = []*Spec{
 	{
+		Name: "client|capa", Arity: -3, Flags: NoScript | Loading | Stale, Categories: ConnectionCategory,
+		Group: "connection", Since: "8.0.0", Summary: "Declares capabilities of this connection's client.", Complexity: "O(1)",
+		Arguments: []Argument{{Name: "capability", Type: StringArgument, Multiple: true}},
+		Run:       declareCapabilities,
+	},
+	{
 		Name: "client|id", Arity: 2, Flags: NoScript | Loading | Stale, Categories: ConnectionCategory,
 		Group: "connection", Since: "5.0.0", Summary: "Returns the ID of this connection.", Complexity: "O(1)",
 		Run: func(c *Context) { c.Reply.Int(c.Session.ID) },
@@ -53,6 +59,14 @@ func setClientName(c *Context) {
 		return
 	}
 	c.Session.Name = string(c.Args[2])
+	c.ok()
+}
+
+// declareCapabilities implements CLIENT CAPA, which ignores those that it does not know.
+func declareCapabilities(c *Context) {
+	for _, word := range c.Args[2:] {
+		c.Session.FollowsRedirects = c.Session.FollowsRedirects || isWord(word, "redirect")
+	}
 	c.ok()
 }
 

@@ -2,10 +2,9 @@ package command
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
-	"github.com/ember-cluster/ember/core/acl"
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/session"
 )
 
@@ -24,25 +23,15 @@ var clientListSpecs = []*Spec{
 		Tips:  []string{"nondeterministic_output"},
 		Group: "connection", Since: "2.4.0", Summary: "Lists the client connections.",
 		Complexity: "O(N) in the number of connections",
-		Arguments: []Argument{
-			{Name: "client-type", Type: OneOf, Token: "TYPE", Since: "5.0.0", Optional: true, Arguments: clientTypes},
-			{Name: "client-id", Type: IntegerArgument, Token: "ID", Since: "6.2.0", Optional: true, Multiple: true},
-		},
-		Run: clientList,
+		Arguments:  filterArguments,
+		Run:        clientList,
 	},
 	{
 		Name: "client|kill", Arity: -3, Flags: adminOfClients, Categories: ConnectionCategory,
 		Group: "connection", Since: "2.4.0", Summary: "Closes connections.", Complexity: "O(N) in the number of connections",
 		Arguments: []Argument{{Name: "filter", Type: OneOf, Arguments: []Argument{
 			{Name: "old-format", Type: StringArgument},
-			{Name: "new-format", Type: OneOf, Multiple: true, Arguments: []Argument{
-				{Name: "client-id", Type: IntegerArgument, Token: "ID", Since: "2.8.12", Optional: true},
-				{Name: "client-type", Type: OneOf, Token: "TYPE", Since: "2.8.12", Optional: true, Arguments: clientTypes},
-				{Name: "username", Type: StringArgument, Token: "USER", Optional: true},
-				{Name: "addr", Type: StringArgument, Token: "ADDR", Optional: true},
-				{Name: "laddr", Type: StringArgument, Token: "LADDR", Since: "6.2.0", Optional: true},
-				{Name: "skipme", Type: OneOf, Token: "SKIPME", Optional: true, Arguments: []Argument{token("YES", ""), token("NO", "")}},
-			}},
+			{Name: "new-format", Type: OneOf, Multiple: true, Arguments: filterArguments},
 		}}},
 		Run: clientKill,
 	},
@@ -60,8 +49,7 @@ const (
 type clientType uint8
 
 const (
-	anyClient clientType = iota
-	normalClient
+	normalClient clientType = iota
 	pubsubClient
 	// otherClient matches nothing, because Ember nodes do not connect to each other as clients.
 	otherClient
@@ -80,48 +68,23 @@ func parseClientType(word []byte) (clientType, error) {
 		return normalClient, nil
 	case isWord(word, "pubsub"):
 		return pubsubClient, nil
-	case isWord(word, "master"), isWord(word, "slave"), isWord(word, "replica"):
+	case isWord(word, "master"), isWord(word, "primary"), isWord(word, "slave"), isWord(word, "replica"):
 		return otherClient, nil
 	}
-	return anyClient, Error("ERR Unknown client type '" + string(quotable(word, len(word))) + "'")
+	return otherClient, Error("ERR Unknown client type '" + string(quotable(word, len(word))) + "'")
 }
 
 func clientList(c *Context) {
-	var text strings.Builder
-	switch options := c.Args[2:]; {
-	case len(options) == 0:
-		c.describeSessions(&text, anyClient)
-	case len(options) == 2 && isWord(options[0], "type"):
-		kind, err := parseClientType(options[1])
-		if err != nil {
-			c.fail(err)
-			return
-		}
-		c.describeSessions(&text, kind)
-	case len(options) > 1 && isWord(options[0], "id"):
-		for _, option := range options[1:] {
-			id, ok := keyspace.ParseInteger(option)
-			if !ok {
-				c.fail(errClientID)
-				return
-			}
-			if s := c.Sessions.Find(id); s != nil {
-				text.WriteString(c.describeSession(s) + "\n")
-			}
-		}
-	default:
-		c.fail(errSyntax)
+	var filter clientFilter
+	if err := filter.parse(c, c.Args[2:], errClientID); err != nil {
+		c.fail(err)
 		return
 	}
-	c.Reply.Verbatim("txt", text.String())
-}
-
-func (c *Context) describeSessions(text *strings.Builder, kind clientType) {
-	for s := range c.Sessions.All() {
-		if kind == anyClient || kind == typeOfSession(s) {
-			text.WriteString(c.describeSession(s) + "\n")
-		}
+	var text strings.Builder
+	for _, s := range filter.matching(c) {
+		text.WriteString(c.describeSession(s) + "\n")
 	}
+	c.Reply.Verbatim("txt", text.String())
 }
 
 // describeSession returns a line of CLIENT LIST without its line ending: the fields of Redis 7.2,
@@ -145,11 +108,11 @@ func (c *Context) describeSession(s *session.Session) string {
 		events = "rw"
 	}
 	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d "+
-		"qbuf=%d qbuf-free=%d argv-mem=%d multi-mem=%d rbs=%d rbp=%d obl=%d oll=%d omem=%d tot-mem=%d events=%s cmd=%s user=%s redir=%d "+
+		"watch=%d qbuf=%d qbuf-free=%d argv-mem=%d multi-mem=%d rbs=%d rbp=%d obl=%d oll=%d omem=%d tot-mem=%d events=%s cmd=%s user=%s redir=%d "+
 		"resp=%d lib-name=%s lib-ver=%s tot-net-in=%d tot-net-out=%d tot-cmds=%d",
 		s.ID, s.Address, s.LocalAddress, s.Connection, s.Name, secondsSince(s.CreatedWall, c.Wall), secondsSince(s.UsedWall, c.Wall),
 		sessionFlags(s), s.Database, s.Subscriptions(session.Channel), s.Subscriptions(session.Pattern), s.Subscriptions(session.ShardChannel),
-		queued, buffers.Input, buffers.InputRoom, buffers.Arguments, s.Transaction.Bytes, buffers.Reply, s.LargestSent, buffers.Unsent,
+		queued, s.WatchedKeys(), buffers.Input, buffers.InputRoom, buffers.Arguments, s.Transaction.Bytes, buffers.Reply, s.LargestSent, buffers.Unsent,
 		buffers.OutputParts, buffers.Output, buffers.Total, events, command, userOf(s), redirect, s.Protocol, s.LibraryName, s.LibraryVersion,
 		s.Received, s.Sent, buffers.Commands)
 }
@@ -196,36 +159,21 @@ func sessionFlags(s *session.Session) string {
 	return string(letters)
 }
 
-// killFilter selects the connections that CLIENT KILL closes: those that match every given field.
-type killFilter struct {
-	id             int64 // 0: any
-	address, local string
-	kind           clientType
-	user           *acl.User
-	skipSelf       bool
-}
-
-func (f *killFilter) fits(s, self *session.Session) bool {
-	return !s.Internal() && (f.id == 0 || f.id == s.ID) &&
-		(f.address == "" || f.address == s.Address) &&
-		(f.local == "" || f.local == s.LocalAddress) &&
-		(f.kind == anyClient || f.kind == typeOfSession(s)) &&
-		(f.user == nil || f.user == s.User) &&
-		!(f.skipSelf && s == self)
-}
-
 func clientKill(c *Context) {
-	oldForm := len(c.Args) == 3
-	filter := killFilter{skipSelf: true}
+	oldForm, options := len(c.Args) == 3, c.Args[2:]
 	if oldForm {
-		filter = killFilter{address: string(c.Args[2])}
-	} else if err := filter.parse(c.Args[2:], c.Users); err != nil {
+		options = [][]byte{[]byte("addr"), c.Args[2]}
+	}
+	filter := clientFilter{skipSelf: !oldForm}
+	if err := filter.parse(c, options, errClientIDTooLow); err != nil {
 		c.fail(err)
 		return
 	}
+	slices.Sort(filter.ids)
+	filter.ids = slices.Compact(filter.ids)
 	killed := 0
-	for s := range c.Sessions.All() {
-		if filter.fits(s, c.Session) {
+	for _, s := range filter.matching(c) {
+		if !s.Internal() {
 			killed++
 			c.disconnect(s)
 		}
@@ -247,44 +195,4 @@ func (c *Context) disconnect(s *session.Session) {
 		return
 	}
 	c.Server.Disconnect(s)
-}
-
-func (f *killFilter) parse(options [][]byte, users *acl.List) error {
-	for ; len(options) > 0; options = options[2:] {
-		if len(options) == 1 {
-			return errSyntax
-		}
-		if err := f.parseOption(options[0], options[1], users); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (f *killFilter) parseOption(name, value []byte, users *acl.List) (err error) {
-	switch {
-	case isWord(name, "id"):
-		id, ok := keyspace.ParseInteger(value)
-		if !ok || id < 1 {
-			return errClientIDTooLow
-		}
-		f.id = id
-	case isWord(name, "type"):
-		f.kind, err = parseClientType(value)
-	case isWord(name, "addr"):
-		f.address = string(value)
-	case isWord(name, "laddr"):
-		f.local = string(value)
-	case isWord(name, "user"):
-		if f.user = users.Find(string(value)); f.user == nil {
-			err = Error("ERR No such user '" + string(quotable(value, len(value))) + "'")
-		}
-	case isWord(name, "skipme") && isWord(value, "yes"):
-		f.skipSelf = true
-	case isWord(name, "skipme") && isWord(value, "no"):
-		f.skipSelf = false
-	default:
-		err = errSyntax
-	}
-	return err
 }

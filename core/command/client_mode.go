@@ -46,6 +46,12 @@ var clientModeSpecs = []*Spec{
 		Run:       func(c *Context) { c.flip(&c.Session.NoEvict) },
 	},
 	{
+		Name: "client|import-source", Arity: 3, Flags: NoScript | Loading | Stale, Categories: ConnectionCategory,
+		Group: "connection", Since: "8.1.0", Summary: "Accepts only OFF, because there is no import mode.", Complexity: "O(1)",
+		Arguments: onOff,
+		Run:       clientImportSource,
+	},
+	{
 		Name: "client|no-touch", Arity: 3, Flags: NoScript | Loading | Stale, Categories: ConnectionCategory,
 		Group: "connection", Since: "7.2.0", Summary: "Stops this connection's reads from updating LRU and LFU data.", Complexity: "O(1)",
 		Arguments: onOff,
@@ -57,6 +63,7 @@ var onOff = []Argument{{Name: "enabled", Type: OneOf, Arguments: []Argument{toke
 
 const (
 	errPauseMode     Error = "ERR CLIENT PAUSE mode must be WRITE or ALL"
+	errNoImportMode  Error = "ERR Server is not in import mode"
 	errUnblockReason Error = "ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR"
 )
 
@@ -75,6 +82,14 @@ func clientReply(c *Context) {
 		}
 	default:
 		c.fail(errSyntax)
+	}
+}
+
+func clientImportSource(c *Context) {
+	if isWord(c.Args[2], "off") {
+		c.ok()
+	} else {
+		c.fail(errNoImportMode)
 	}
 }
 

@@ -141,7 +141,8 @@ func (c *Context) admitMigration(own topology.Shard) error {
 
 // parseMigration parses one SLOTSRANGE … NODE group, and returns the remaining arguments.
 func (c *Context) parseMigration(own topology.Shard, args [][]byte) (set slots.Set, target topology.Shard, rest [][]byte, err error) {
-	if !isWord(args[0], "slotsrange") {
+	// valkey-cli 9.1 sends the keyword with a trailing NUL, which Valkey ignores.
+	if !isWord(quotable(args[0], len(args[0])), "slotsrange") {
 		return set, target, nil, errSyntax
 	}
 	if set, rest, err = c.parseMigratedRanges(args[1:]); err != nil {

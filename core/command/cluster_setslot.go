@@ -27,6 +27,13 @@ func clusterSetSlot(c *Context) {
 		c.fail(errBadSlot)
 		return
 	}
+	// Valkey's TIMEOUT limits its wait for replicas. Raft commits the change here, so it is unused.
+	if last := len(c.Args) - 1; last > 4 && isWord(c.Args[last-1], "timeout") {
+		if _, ok := c.timeout(c.Args[last]); !ok {
+			return
+		}
+		c.Args = c.Args[:last-1]
+	}
 	switch action := c.Args[3]; {
 	case isWord(action, "migrating") && len(c.Args) == 5:
 		c.markMigrating(own, slot)

@@ -222,14 +222,18 @@ func scanElements(c *Context) {
 	})
 	c.Reply.Array(2)
 	c.Reply.Bulk(strconv.AppendUint(c.scratch[:0], next, 10))
-	if value.Type() == keyspace.PlainSet {
+	kind := value.Type()
+	if options.onlyElements {
+		kind = keyspace.PlainSet
+	}
+	if kind == keyspace.PlainSet {
 		c.Reply.Array(len(rows))
 	} else {
 		c.Reply.Array(2 * len(rows))
 	}
 	for _, row := range rows {
 		c.writeElement(row)
-		switch value.Type() {
+		switch kind {
 		case keyspace.Hash:
 			c.writeValue(row)
 		case keyspace.SortedSet:

@@ -67,7 +67,7 @@ func (c *Context) describeKeySpec(keys *KeySpec) {
 		w.Map(3)
 		c.fieldInt("keynumidx", 0)
 		c.fieldInt("firstkey", 1)
-		c.fieldInt("keystep", 1)
+		c.fieldInt("keystep", keys.Step)
 		return
 	}
 	w.BulkString("range")

@@ -95,7 +95,7 @@ func (c cell) neighbour(east, north int) cell {
 // around lists the neighbouring cells in search order.
 var around = [...]struct{ east, north int }{{0, 0}, {0, 1}, {0, -1}, {1, 0}, {-1, 0}, {1, 1}, {-1, 1}, {1, -1}, {-1, -1}}
 
-// area is the shape of a search: a circle, or a box with two sides along parallels.
+// area is the shape of a search: a circle, a box with two sides along parallels, or a polygon.
 //
 // float: coordinates are floating-point numbers
 type area struct {
@@ -103,12 +103,20 @@ type area struct {
 	// radius, width and height are in metres. A box has no radius.
 	radius, width, height float64
 	isBox                 bool
+	// polygon, if set, replaces the circle and the box.
+	polygon polygon
 }
 
 // distance returns p's distance from the centre, and whether p is inside the area.
 //
 // float: see position.distance
 func (a *area) distance(p position) (metres float64, inside bool) {
+	if a.polygon != nil {
+		if !a.polygon.contains(p) {
+			return 0, false
+		}
+		return a.center.distance(p), true
+	}
 	if a.isBox {
 		if latitudeDistance(p.latitude, a.center.latitude) > a.height/2 ||
 			p.distance(position{a.center.longitude, p.latitude}) > a.width/2 {
@@ -182,6 +190,9 @@ func (a *area) steps() uint {
 //
 // float: see position.distance
 func (a *area) cells() (cells []cell) {
+	if a.polygon != nil {
+		return a.polygon.cells()
+	}
 	southWest, northEast := a.corners()
 	steps := a.steps()
 	middle := cellAt(a.center, steps, maxLatitude)

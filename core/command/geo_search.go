@@ -197,6 +197,9 @@ func (c *Context) searchOptions(s *geoQuery, set keyspace.Value, found bool, arg
 			taken, s.hasShape, ok = 3, true, c.radius(s, args[1:])
 		case !byRadius && !s.hasShape && len(args) > 3 && isWord(word, "bybox"):
 			taken, s.hasShape, ok = 4, true, c.box(s, args[1:])
+		case !byRadius && !s.hasShape && !s.hasCenter && len(args) > 1 && isWord(word, "bypolygon"):
+			taken, ok = c.polygon(s, args[1:])
+			taken, s.hasShape, s.hasCenter = taken+1, true, true
 		default:
 			c.fail(errSyntax)
 			return false
@@ -241,7 +244,7 @@ func (s *geoQuery) find(c *Context, set keyspace.Value) (matches []geoMatch) {
 			if row.Score() >= to || enough() {
 				break
 			}
-			c.Work += distanceWork
+			c.Work += distanceWork + len(s.area.polygon)
 			point := positionOf(row)
 			if distance, inside := s.area.distance(point); inside {
 				member := row.Element().Bytes(new([keyspace.MaxIntegerLength]byte))

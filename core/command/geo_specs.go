@@ -26,6 +26,9 @@ var (
 			{Name: "box", Type: Block, Arguments: []Argument{
 				{Name: "width", Type: DoubleArgument, Token: "BYBOX"}, {Name: "height", Type: DoubleArgument}, geoUnits,
 			}},
+			{Name: "polygon", Type: Block, Token: "BYPOLYGON", Since: "9.0.0", Arguments: []Argument{
+				{Name: "num-vertices", Type: IntegerArgument}, {Name: "vertex", Type: Block, Multiple: true, Arguments: geoPoint},
+			}},
 		}},
 		geoOrder, geoCount,
 	}

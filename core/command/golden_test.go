@@ -34,8 +34,14 @@ type target interface {
 func (n *testNode) wait(d time.Duration) { n.context.Wall += d.Milliseconds() }
 
 // TestRepliesMatchRedis compares replies byte for byte with those recorded from Redis.
-func TestRepliesMatchRedis(t *testing.T) {
-	datadriven.Walk(t, "testdata/redis", func(t *testing.T, path string) {
+func TestRepliesMatchRedis(t *testing.T) { replayRecorded(t, "testdata/redis") }
+
+// TestRepliesOfRedis8 and TestRepliesOfValkey9 do the same for the commands of those servers.
+func TestRepliesOfRedis8(t *testing.T)  { replayRecorded(t, "testdata/redis8") }
+func TestRepliesOfValkey9(t *testing.T) { replayRecorded(t, "testdata/valkey9") }
+
+func replayRecorded(t *testing.T, directory string) {
+	datadriven.Walk(t, directory, func(t *testing.T, path string) {
 		if *redisAddress != "" {
 			server := &redisServer{t: t, network: "tcp", address: *redisAddress}
 			server.clear()

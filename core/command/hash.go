@@ -158,6 +158,7 @@ var hashSpecs = []*Spec{
 			{Name: "cursor", Type: IntegerArgument},
 			{Name: "pattern", Type: PatternArgument, Token: "MATCH", Optional: true},
 			{Name: "count", Type: IntegerArgument, Token: "COUNT", Optional: true},
+			{Name: "novalues", Type: TokenArgument, Token: "NOVALUES", Since: "7.4.0", Optional: true},
 		},
 		Run: scanElements,
 	},

@@ -2,6 +2,7 @@ package command
 
 import (
 	"math"
+	"slices"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 )
@@ -86,6 +87,24 @@ func (c *Context) fieldsAt(at int, notCount Error) ([][]byte, bool) {
 		return nil, false
 	}
 	return fields, true
+}
+
+// moveFieldsLast moves the options that follow FIELDS and its list in front of them, because Redis
+// 8.4 accepts either order. Options begin at position from, and each field takes width arguments.
+func (c *Context) moveFieldsLast(from, width int) {
+	at := from + slices.IndexFunc(c.Args[from:], func(word []byte) bool { return isWord(word, "fields") })
+	if at < from || at+1 == len(c.Args) {
+		return
+	}
+	count, ok := keyspace.ParseInteger(c.Args[at+1])
+	if !ok || count < 1 || count > int64((len(c.Args)-at-3)/width) {
+		return
+	}
+	end := at + 2 + int(count)*width
+	isOption := func(option string) bool { return isWord(c.Args[end], option) }
+	if parseExpiryUnit(c.Args[end]).set || slices.ContainsFunc([]string{"nx", "xx", "gt", "lt", "fnx", "fxx", "persist", "keepttl"}, isOption) {
+		c.Args = slices.Concat(c.Args[:at], c.Args[end:], c.Args[at:end])
+	}
 }
 
 // fieldTime parses the expiry time for fields, or writes an error reply.
@@ -178,6 +197,7 @@ func parseFieldCondition(word []byte) (o expiryOptions, given bool) {
 
 // expireFields implements HEXPIRE, HPEXPIRE, HEXPIREAT and HPEXPIREAT.
 func (c *Context) expireFields(unit expiryUnit) {
+	c.moveFieldsLast(3, 1)
 	key := c.Args[1]
 	hash, _, ok := c.findCollection(key, keyspace.Hash)
 	if !ok {
@@ -273,6 +293,7 @@ func (c *Context) fieldTimes(unit expiryUnit) {
 
 // hashGetExpire implements HGETEX.
 func hashGetExpire(c *Context) {
+	c.moveFieldsLast(2, 1)
 	key, first := c.Args[1], 2
 	hash, _, ok := c.findCollection(key, keyspace.Hash)
 	if !ok {
@@ -336,7 +357,9 @@ func (c *Context) takeFields(key []byte, hash keyspace.Value, fields [][]byte, c
 // setExpireOptions are the parsed arguments of HSETEX.
 type setExpireOptions struct {
 	mustExist, mustNotExist, keep bool
-	unit                          expiryUnit
+	// needsKey and needsNoKey are XX and NX, which apply to the key instead of the fields.
+	needsKey, needsNoKey bool
+	unit                 expiryUnit
 	// at is the expiry time, if unit is set.
 	at int64
 	// pairs are the fields with their values.
@@ -367,6 +390,11 @@ func (c *Context) parseSetExpire() (o setExpireOptions, ok bool) {
 		case (isWord(word, "fxx") || isWord(word, "fnx")) && (o.mustExist || o.mustNotExist):
 			c.fail(errFieldNXXX)
 			return o, false
+		case (isWord(word, "xx") || isWord(word, "nx")) && (o.needsKey || o.needsNoKey):
+			c.fail(errSyntax)
+			return o, false
+		case isWord(word, "xx"), isWord(word, "nx"):
+			o.needsKey, o.needsNoKey = isWord(word, "xx"), isWord(word, "nx")
 		case isWord(word, "fxx"):
 			o.mustExist = true
 		case isWord(word, "fnx"):
@@ -401,13 +429,18 @@ func (c *Context) fieldPairs(at int) ([][]byte, bool) {
 
 // hashSetExpire implements HSETEX.
 func hashSetExpire(c *Context) {
+	c.moveFieldsLast(2, 2)
 	key := c.Args[1]
 	o, ok := c.parseSetExpire()
 	if !ok {
 		return
 	}
-	hash, _, ok := c.findCollection(key, keyspace.Hash)
+	hash, exists, ok := c.findCollection(key, keyspace.Hash)
 	if !ok {
+		return
+	}
+	if o.needsKey && !exists || o.needsNoKey && exists {
+		c.Reply.Int(0)
 		return
 	}
 	changes := fieldChanges{key: key}

@@ -84,6 +84,7 @@ var hashExpirySpecs = []*Spec{
 		Complexity: "O(N) in the number of fields",
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument},
+			{Name: "key-condition", Type: OneOf, Since: "9.1.0", Optional: true, Arguments: []Argument{token("NX", ""), token("XX", "")}},
 			{Name: "condition", Type: OneOf, Optional: true, Arguments: []Argument{token("FNX", ""), token("FXX", "")}},
 			{Name: "expiration", Type: OneOf, Optional: true, Arguments: append(fieldTimeArguments[:4:4], token("KEEPTTL", ""))},
 			{Name: "fields", Type: Block, Token: "FIELDS", Arguments: []Argument{

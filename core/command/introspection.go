@@ -106,7 +106,7 @@ func (c *Context) describe(spec *Spec) {
 	w.BulkString(spec.Name)
 	w.Int(int64(spec.Arity))
 	flags, first, last, step := spec.Flags.Names(), spec.Keys.First, spec.Keys.Last, spec.Keys.Step
-	if spec.FindKeys != nil {
+	if spec.FindKeys != nil && spec.Keys.Flags != "not_key" {
 		flags = append(flags, "movablekeys")
 		if spec.Keys.Counted || spec.Keys.Keyword != "" {
 			first, last, step = 0, 0, 0

@@ -26,6 +26,8 @@ GET @string; GETDEL @string; GETEX @string; GETEX @string EX 100; GETSET @string
 APPEND @string v; STRLEN @string; GETRANGE @string 0 -1; SUBSTR @string 0 -1; SETRANGE @string 1 v
 INCR @string; DECR @string; INCRBY @string 2; DECRBY @string 2; INCRBYFLOAT @string 0.5
 LCS @string @string LEN
+DELEX @any; DELIFEQ @string 1
+DIGEST @string; MSETEX 2 @any v @any v EX 100; INCREX @string UBOUND 5 EX 100
 SETBIT @string 1 1; GETBIT @string 2; BITCOUNT @string; BITCOUNT @string 0 -1 BIT; BITPOS @string 1
 BITOP NOT @any @string; BITOP XOR @any @string @string
 BITFIELD @string; BITFIELD @string GET u8 0; BITFIELD @string SET u8 0 1; BITFIELD_RO @string GET u8 0
@@ -79,8 +81,14 @@ XPENDING @stream g; XPENDING @stream g IDLE 100000 - + 1; XCLAIM @stream g c 0 1
 XAUTOCLAIM @stream g c 100000 0 COUNT 100000
 XGROUP CREATE @stream h 0; XGROUP CREATE @stream h 0 MKSTREAM; XGROUP SETID @stream g 0
 XGROUP DESTROY @stream g; XGROUP CREATECONSUMER @stream g d; XGROUP DELCONSUMER @stream g c
+XDELEX @stream ACKED IDS 1 1-1; XACKDEL @stream g DELREF IDS 1 1-1; XNACK @stream g FAIL IDS 1 1-1
+XCFGSET @stream IDMP-MAXSIZE 5
 XINFO STREAM @stream; XINFO GROUPS @stream; XINFO CONSUMERS @stream g
-`
+` + newerOptions
+
+// newerOptions are examples of options that Redis 7.0 lacks. Each ends with a semicolon.
+const newerOptions = `SET @string v IFEQ 1; SET @string v IFDNE 0000000000000000;
+BITOP DIFF @any @string @string; BITOP ONE @any @string @string; XTRIM @stream MAXLEN 0 ACKED;`
 
 // example is one command of keyExamples. Its keys are named {k}0, {k}1 and so on.
 type example struct {

@@ -41,7 +41,7 @@ var persistenceSpecs = []*Spec{
 		Run:        save,
 	},
 	{
-		Name: "waitaof", Arity: 4, Flags: NoScript, Categories: ConnectionCategory,
+		Name: "waitaof", Arity: 4, Categories: ConnectionCategory,
 		Tips:  []string{"request_policy:all_shards", "response_policy:agg_min"},
 		Group: "generic", Since: "7.2.0", Summary: "Waits until this connection's writes are on disk on this node and on replicas.",
 		Complexity: "O(1)",

@@ -18,6 +18,8 @@ type scanOptions struct {
 	count int
 	// pattern and typeName are nil if they do not filter.
 	pattern, typeName []byte
+	// onlyElements omits the values of a hash or the scores of a sorted set.
+	onlyElements bool
 }
 
 func scan(c *Context) {
@@ -32,18 +34,29 @@ func scan(c *Context) {
 	}
 	var expired [][]byte
 	next := scanDatabase(c.Space, c.Session.Database, cursor, options.count, func(key []byte, value keyspace.Value) {
-		c.chargeScan(len(key))
-		switch {
-		case options.pattern != nil && !globMatch(options.pattern, key, false):
-		case value.Expired(c.Wall):
-			expired = append(expired, bytes.Clone(key))
-		case options.typeName != nil && !isWord(options.typeName, value.Type().String()):
-		default:
-			c.keys = append(c.keys, key)
-		}
+		expired = c.scanKey(&options, key, value, expired)
 	})
+	c.writeScanned(strconv.FormatUint(next, 10), expired)
+}
+
+// scanKey adds a key to c.keys if it matches the options, or to expired.
+func (c *Context) scanKey(options *scanOptions, key []byte, value keyspace.Value, expired [][]byte) [][]byte {
+	c.chargeScan(len(key))
+	switch {
+	case options.pattern != nil && !globMatch(options.pattern, key, false):
+	case value.Expired(c.Wall):
+		return append(expired, bytes.Clone(key))
+	case options.typeName != nil && !isWord(options.typeName, value.Type().String()):
+	default:
+		c.keys = append(c.keys, key)
+	}
+	return expired
+}
+
+// writeScanned writes the next cursor and c.keys, and deletes the expired keys that the scan met.
+func (c *Context) writeScanned(cursor string, expired [][]byte) {
 	c.Reply.Array(2)
-	c.Reply.Bulk(strconv.AppendUint(c.scratch[:0], next, 10))
+	c.Reply.BulkString(cursor)
 	c.writeKeys()
 	for _, key := range expired {
 		c.expire(c.keySlot(key), key)
@@ -63,8 +76,19 @@ func (c *Context) writeKeys() {
 // scanOptions parses the options, or writes an error reply.
 func (c *Context) scanOptions(args [][]byte) (o scanOptions, ok bool) {
 	o.count = defaultScanCount
-	for ; len(args) >= 2; args = args[2:] {
-		word, argument := args[0], args[1]
+	for ; len(args) > 0; args = args[1:] {
+		word := args[0]
+		if isWord(word, "novalues") || isWord(word, "noscores") {
+			if o.onlyElements = true; !c.allowsOnlyElements(word) {
+				return o, false
+			}
+			continue
+		}
+		if args = args[1:]; len(args) == 0 {
+			c.fail(errSyntax)
+			return o, false
+		}
+		argument := args[0]
 		switch {
 		case isWord(word, "count"):
 			count, ok := c.integer(argument)
@@ -88,11 +112,21 @@ func (c *Context) scanOptions(args [][]byte) (o scanOptions, ok bool) {
 			return o, false
 		}
 	}
-	if len(args) > 0 {
-		c.fail(errSyntax)
-		return o, false
-	}
 	return o, true
+}
+
+// allowsOnlyElements reports whether the command has the option NOVALUES or NOSCORES, or writes an
+// error reply.
+func (c *Context) allowsOnlyElements(option []byte) bool {
+	switch {
+	case isWord(option, "novalues") && c.Row.Name != "hscan":
+		c.fail(Error("ERR NOVALUES option can only be used in HSCAN"))
+	case isWord(option, "noscores") && c.Row.Name != "zscan":
+		c.fail(Error("ERR NOSCORES option can only be used in ZSCAN"))
+	default:
+		return true
+	}
+	return false
 }
 
 // parseCursor parses a cursor like C's strtoul: an empty string is 0, and a sign is allowed.

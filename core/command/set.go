@@ -18,7 +18,7 @@ var setSpec = &Spec{
 	Arguments: []Argument{
 		{Name: "key", Type: KeyArgument},
 		{Name: "value", Type: StringArgument},
-		{Name: "condition", Type: OneOf, Since: "2.6.12", Optional: true, Arguments: []Argument{token("NX", ""), token("XX", "")}},
+		{Name: "condition", Type: OneOf, Since: "2.6.12", Optional: true, Arguments: append([]Argument{token("NX", ""), token("XX", "")}, comparisonArguments...)},
 		{Name: "get", Type: TokenArgument, Token: "GET", Since: "6.2.0", Optional: true},
 		{Name: "expiration", Type: OneOf, Optional: true, Arguments: []Argument{
 			{Name: "seconds", Type: IntegerArgument, Token: "EX", Since: "2.6.12"},
@@ -38,6 +38,9 @@ type setOptions struct {
 	expiry                  expiryUnit
 	// amount is the argument of the expiry option.
 	amount []byte
+	// condition compares the old value with operand.
+	condition comparison
+	operand   []byte
 }
 
 // expiryUnit says how an expiry is expressed.
@@ -69,6 +72,17 @@ func set(c *Context) {
 		return
 	}
 	met := !(options.onlyAbsent && found || options.onlyPresent && !found)
+	switch {
+	case !options.condition.given:
+	case !found:
+		met = options.condition.negated
+	case !c.isString(old, found):
+		return
+	default:
+		if met, ok = c.compare(old, options.condition, options.operand); !ok {
+			return
+		}
+	}
 	switch {
 	case options.get && found:
 		c.value(old)
@@ -124,9 +138,9 @@ func parseSetOptions(args [][]byte) (o setOptions, ok bool) {
 	for i := 0; i < len(args); i++ {
 		word := args[i]
 		switch {
-		case isWord(word, "nx") && !o.onlyPresent:
+		case isWord(word, "nx") && !o.onlyPresent && !o.condition.given:
 			o.onlyAbsent = true
-		case isWord(word, "xx") && !o.onlyAbsent:
+		case isWord(word, "xx") && !o.onlyAbsent && !o.condition.given:
 			o.onlyPresent = true
 		case isWord(word, "get"):
 			o.get = true
@@ -134,6 +148,10 @@ func parseSetOptions(args [][]byte) (o setOptions, ok bool) {
 			o.keepTTL = true
 		default:
 			unit := parseExpiryUnit(word)
+			if !unit.set && i+1 < len(args) && o.setCondition(word, args[i+1]) {
+				i++
+				continue
+			}
 			// The same option may be repeated; the last one wins.
 			if !unit.set || o.keepTTL || o.expiry.set && o.expiry != unit || i+1 == len(args) {
 				return setOptions{}, false
@@ -143,6 +161,16 @@ func parseSetOptions(args [][]byte) (o setOptions, ok bool) {
 		}
 	}
 	return o, true
+}
+
+// setCondition parses IFEQ or one of its relatives, and reports whether it fits the other options.
+func (o *setOptions) setCondition(word, operand []byte) bool {
+	condition := parseComparison(word)
+	if !condition.given || o.onlyAbsent || o.onlyPresent || o.condition.given && o.condition != condition {
+		return false
+	}
+	o.condition, o.operand = condition, operand
+	return true
 }
 
 func parseExpiryUnit(word []byte) expiryUnit {
@@ -198,6 +226,9 @@ func setKeyFlags(args [][]byte) string {
 		if isWord(word, "get") {
 			return "RW access update"
 		}
+	}
+	if hasComparison(args[3:]) {
+		return "RW update"
 	}
 	return "OW update"
 }

@@ -3,13 +3,12 @@ package command
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
 // diagnosticSpecs are the commands for monitoring, debugging and shutting down the server.
-var diagnosticSpecs = []*Spec{slowlogSpec, latencySpec, monitorSpec, debugSpec, shutdownSpec}
+var diagnosticSpecs = []*Spec{slowlogSpec, commandLogSpec, hotKeysSpec, moduleSpec, lolwutSpec, latencySpec, monitorSpec, debugSpec, shutdownSpec}
 
 var slowlogSpec = &Spec{
 	Name: "slowlog", Arity: -2,
@@ -38,7 +37,7 @@ var slowlogSpec = &Spec{
 	},
 }
 
-// slowLog holds the entries of SLOWLOG.
+// slowLog holds the entries of SLOWLOG, or of another log of COMMANDLOG.
 type slowLog struct {
 	// entries are ordered oldest first.
 	entries []slowEntry
@@ -47,9 +46,10 @@ type slowLog struct {
 
 // slowEntry is one command of the slow log.
 type slowEntry struct {
-	id             int64
-	seconds        int64 // Unix time
-	duration       time.Duration
+	id      int64
+	seconds int64 // Unix time
+	// amount is a duration in microseconds, or a size in bytes.
+	amount         int64
 	args           []string
 	address, named string
 }
@@ -60,9 +60,9 @@ const (
 	maxSlowArgument  = 128
 )
 
-func (l *slowLog) add(e *Execution, maxLength int64) {
+func (l *slowLog) add(e *Execution, amount, maxLength int64) {
 	l.entries = append(l.entries, slowEntry{
-		id: l.lastID, seconds: e.Wall / 1000, duration: e.Duration, args: e.shownArguments(),
+		id: l.lastID, seconds: e.Wall / 1000, amount: amount, args: e.shownArguments(),
 		address: e.Session.Address, named: e.Session.Name,
 	})
 	l.lastID++
@@ -91,7 +91,6 @@ const errSlowlogCount Error = "ERR count should be greater than or equal to -1"
 
 // slowlogGet writes the newest entries first: ten by default, or all for a count of -1.
 func slowlogGet(c *Context) {
-	entries := c.Statistics.slow.entries
 	count := int64(10)
 	switch len(c.Args) {
 	case 2:
@@ -105,6 +104,11 @@ func slowlogGet(c *Context) {
 		c.fail(wrongSubcommandSyntax(c.Args))
 		return
 	}
+	c.writeLog(c.Statistics.slow.entries, count)
+}
+
+// writeLog writes the newest count entries, or all for -1.
+func (c *Context) writeLog(entries []slowEntry, count int64) {
 	if count == -1 || count > int64(len(entries)) {
 		count = int64(len(entries))
 	}
@@ -118,7 +122,7 @@ func (c *Context) slowEntry(e *slowEntry) {
 	c.Reply.Array(6)
 	c.Reply.Int(e.id)
 	c.Reply.Int(e.seconds)
-	c.Reply.Int(e.duration.Microseconds())
+	c.Reply.Int(e.amount)
 	c.Reply.Array(len(e.args))
 	for _, arg := range e.args {
 		c.Reply.BulkString(arg)

@@ -19,6 +19,10 @@ type Statistics struct {
 	errors []errorCount
 	slow   slowLog
 	events []latencyEvent
+	// largeRequests and largeReplies are the other logs of COMMANDLOG.
+	largeRequests, largeReplies slowLog
+	// hot is the current or last session of HOTKEYS, or nil.
+	hot *hotKeys
 }
 
 // callCount is one command's line in INFO commandstats.
@@ -96,7 +100,7 @@ func (s *Statistics) Postponed(spec *Spec) { s.calls[spec.number].calls-- }
 func (s *Statistics) Took(e *Execution, settings *settings.Settings) {
 	s.took(e.Row, e.Duration, 1)
 	if settings.SlowlogSlowerThan >= 0 && e.Duration.Microseconds() >= settings.SlowlogSlowerThan && !e.Row.Flags.Has(SkipSlowlog) {
-		s.slow.add(e, settings.SlowlogMaxLength)
+		s.slow.add(e, e.Duration.Microseconds(), settings.SlowlogMaxLength)
 	}
 	s.recordSpike(e, settings)
 }

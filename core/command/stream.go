@@ -61,11 +61,18 @@ type trimming struct {
 	// set if LIMIT was given.
 	approximate, limited bool
 	limit                int64
+	policy               referencePolicy
 }
+
+// regardsGroups reports whether the trimming depends on consumer groups, or changes them.
+func (t *trimming) regardsGroups() bool { return t.policy > keepReferences && (t.byLength || t.byID) }
 
 // parse parses one option at the start of args. It returns the number of arguments consumed, or 0
 // if there is no trimming option.
 func (t *trimming) parse(args [][]byte) (words int, err error) {
+	if t.policy.parse(args[0]) {
+		return 1, nil
+	}
 	if len(args) < 2 {
 		return 0, nil
 	}
@@ -169,6 +176,7 @@ func (t *trimming) count(length, before int, added uint64, nodeEntries int64) in
 // addOptions are the arguments of XADD before the fields.
 type addOptions struct {
 	trimming
+	once     idempotentAdd
 	noCreate bool
 	// id is the given ID.
 	id keyspace.StreamID
@@ -185,6 +193,9 @@ func (c *Context) parseAdd() (o addOptions, fields [][]byte, ok bool) {
 			break
 		}
 		words, err := o.parse(args)
+		if words == 0 && err == nil {
+			words, err = o.once.parse(args)
+		}
 		if err != nil {
 			c.fail(err)
 			return o, nil, false
@@ -205,6 +216,10 @@ func (c *Context) parseAdd() (o addOptions, fields [][]byte, ok bool) {
 	}
 	if err := o.check(c.Settings.StreamNodeEntries); err != nil {
 		c.fail(err)
+		return o, nil, false
+	}
+	if o.once.producer != nil && !o.anyID {
+		c.fail(errIdempotenceID)
 		return o, nil, false
 	}
 	if len(args) < 3 || len(args)%2 == 0 {
@@ -233,6 +248,14 @@ func streamAdd(c *Context) {
 		c.Reply.Null()
 		return
 	}
+	if o.once.producer != nil {
+		if o.once.iid == nil {
+			o.once.iid = contentID(fields)
+		}
+		if c.answerDuplicate(key, stream, &o.once) {
+			return
+		}
+	}
 	id, err := c.nextID(&o, stream.LastID)
 	size := 0
 	for _, field := range fields {
@@ -251,7 +274,10 @@ func streamAdd(c *Context) {
 	change.State(state)
 	change.Entry(id, fields)
 	trimmed := 0
-	if o.byLength || o.byID {
+	if o.once.producer != nil {
+		c.rememberAdd(&change, stream, &o.once, id)
+	}
+	if (o.byLength || o.byID) && !o.regardsGroups() {
 		length, before := stream.Len()+1, 0
 		if o.byID {
 			if before = stream.CountBefore(o.minID); id.Compare(o.minID) < 0 {
@@ -263,6 +289,9 @@ func streamAdd(c *Context) {
 		c.chargeElements(trimmed)
 	}
 	c.applyStream(key, change)
+	if o.regardsGroups() {
+		trimmed = c.trimByPolicy(key, &o.trimming)
+	}
 	if trimmed > 0 {
 		c.addEvent("xtrim", key)
 	}
@@ -338,6 +367,10 @@ func streamTrim(c *Context) {
 	if !ok {
 		return
 	}
+	if t.regardsGroups() {
+		c.Reply.Int(int64(c.trimByPolicy(c.Args[1], &t)))
+		return
+	}
 	remove := 0
 	if stream.Len() > 0 {
 		remove = t.count(stream.Len(), stream.CountBefore(t.minID), stream.Added, nodeEntries)
@@ -365,7 +398,7 @@ func (c *Context) parseIDs(args [][]byte) ([]keyspace.StreamID, bool) {
 
 // streamDelete implements XDEL.
 func streamDelete(c *Context) {
-	stream, found, ok := c.findStream(c.Args[1])
+	_, found, ok := c.findStream(c.Args[1])
 	if !ok {
 		return
 	}
@@ -377,8 +410,14 @@ func streamDelete(c *Context) {
 	if !ok {
 		return
 	}
+	c.Reply.Int(int64(c.removeEntries(c.Args[1], ids)))
+}
+
+// removeEntries removes those of the entries that exist, and returns how many.
+func (c *Context) removeEntries(key []byte, ids []keyspace.StreamID) (removed int) {
+	stream := c.currentStream(key)
 	ids = distinct(ids, func(id keyspace.StreamID) bool { _, there := stream.Entry(id); return there })
-	c.Reply.Int(int64(len(ids)))
+	removed = len(ids)
 	for state := stream.StreamState; len(ids) > 0; {
 		change, now := c.beginStream(), min(len(ids), c.mutationElements())
 		for _, id := range ids[:now] {
@@ -388,9 +427,10 @@ func streamDelete(c *Context) {
 			}
 		}
 		change.State(state)
-		c.applyStream(c.Args[1], change)
+		c.applyStream(key, change)
 		ids = ids[now:]
 	}
+	return removed
 }
 
 // streamLength implements XLEN.
@@ -403,6 +443,10 @@ func streamLength(c *Context) {
 // writeEntry writes an entry: its ID, and its fields and values.
 func (c *Context) writeEntry(entry keyspace.StreamEntry) {
 	c.Reply.Array(2)
+	c.writeEntryParts(entry)
+}
+
+func (c *Context) writeEntryParts(entry keyspace.StreamEntry) {
 	c.writeID(entry.ID)
 	c.Reply.Array(entry.Count())
 	for element := range entry.Elements() {
@@ -412,7 +456,20 @@ func (c *Context) writeEntry(entry keyspace.StreamEntry) {
 
 // writeEntries writes the entries in an inclusive range, at most limit unless that is 0.
 func (c *Context) writeEntries(stream keyspace.StreamView, from, to keyspace.StreamID, limit int64, backward bool) {
-	count := 0
+	count := countEntries(stream, from, to, limit)
+	if c.Reply.Array(count); count == 0 {
+		return
+	}
+	for entry := range stream.Entries(from, to, backward) {
+		c.writeEntry(entry)
+		if count--; count == 0 {
+			return
+		}
+	}
+}
+
+// countEntries returns the number of entries in an inclusive range, at most limit unless that is 0.
+func countEntries(stream keyspace.StreamView, from, to keyspace.StreamID, limit int64) (count int) {
 	if from.Compare(to) <= 0 {
 		count = stream.Len()
 		if next, ok := to.Next(); ok {
@@ -423,15 +480,7 @@ func (c *Context) writeEntries(stream keyspace.StreamView, from, to keyspace.Str
 	if limit > 0 {
 		count = int(min(int64(count), limit))
 	}
-	if c.Reply.Array(count); count == 0 {
-		return
-	}
-	for entry := range stream.Entries(from, to, backward) {
-		c.writeEntry(entry)
-		if count--; count == 0 {
-			return
-		}
-	}
+	return count
 }
 
 // streamRange implements XRANGE and XREVRANGE.

@@ -31,10 +31,10 @@ func (m *claim) find(c *Context) (stream keyspace.StreamView, group keyspace.Str
 	if stream, _, ok = c.findStream(m.key); !ok {
 		return stream, group, false
 	}
-	if group, ok = stream.Group(m.group); !ok {
+	if group, ok = groupNamed(stream, m.group); !ok {
 		c.fail(noKeyOrGroup(m.key, m.group))
 	}
-	return stream, group, ok
+	return stream, group, ok && c.allowName(m.consumer)
 }
 
 // parseIdle parses the minimum idle time, or writes an error reply.
@@ -103,16 +103,16 @@ func (m *claim) take(c *Context, stream keyspace.StreamView, e keyspace.PendingE
 	case !there && pending:
 		m.deleted = append(m.deleted, e.ID)
 		return false
-	case !there, !pending && !m.force, pending && m.idle > 0 && c.Wall-e.Delivered < m.idle:
+	case !there, !pending && !m.force, pending && !c.isIdle(e, m.idle):
 		return false
 	case !pending:
 		e.Deliveries = 1
 	}
-	e.Delivered = m.delivered
+	e.Consumer, e.Delivered = m.consumer, m.delivered
 	if m.deliveries >= 0 {
 		e.Deliveries = uint64(m.deliveries)
 	} else if !m.onlyIDs {
-		e.Deliveries++
+		e.Deliveries = nextDelivery(e.Deliveries)
 	}
 	m.claimed = append(m.claimed, e)
 	return true

@@ -63,7 +63,7 @@ func (c *Context) findGroup() (stream keyspace.StreamView, group keyspace.Stream
 		c.fail(errGroupNeedsKey)
 		return stream, group, false
 	}
-	if group, ok = stream.Group(c.Args[3]); !ok {
+	if group, ok = groupNamed(stream, c.Args[3]); !ok {
 		c.fail(noGroup(c.Args[2], c.Args[3]))
 	}
 	return stream, group, ok
@@ -72,7 +72,7 @@ func (c *Context) findGroup() (stream keyspace.StreamView, group keyspace.Stream
 func groupCreate(c *Context) {
 	key, name := c.Args[2], c.Args[3]
 	o, ok := c.parseGroupOptions(c.Args[5:], true)
-	if !ok {
+	if !ok || !c.allowName(name) {
 		return
 	}
 	stream, found, ok := c.findStream(key)
@@ -93,7 +93,7 @@ func groupCreate(c *Context) {
 			return
 		}
 	}
-	if _, exists := stream.Group(name); exists {
+	if _, exists := groupNamed(stream, name); exists {
 		c.fail(errGroupExists)
 		return
 	}
@@ -141,7 +141,7 @@ func groupDestroy(c *Context) {
 		c.fail(errGroupNeedsKey)
 		return
 	}
-	_, exists := stream.Group(name)
+	_, exists := groupNamed(stream, name)
 	if exists {
 		change := c.beginStream()
 		change.RemoveGroup(name)
@@ -152,7 +152,7 @@ func groupDestroy(c *Context) {
 
 func groupCreateConsumer(c *Context) {
 	_, group, ok := c.findGroup()
-	if !ok {
+	if !ok || !c.allowName(c.Args[4]) {
 		return
 	}
 	_, exists := group.Consumer(c.Args[4])
@@ -173,7 +173,7 @@ func groupDeleteConsumer(c *Context) {
 		return
 	}
 	consumer, exists := group.Consumer(c.Args[4])
-	if !exists {
+	if !exists || isReleased(consumer.Name) {
 		c.Reply.Int(0)
 		return
 	}
@@ -207,7 +207,7 @@ func streamAcknowledge(c *Context) {
 	if !ok {
 		return
 	}
-	group, found := stream.Group(c.Args[2])
+	group, found := groupNamed(stream, c.Args[2])
 	if !found {
 		c.Reply.Int(0)
 		return
@@ -290,7 +290,7 @@ func streamPending(c *Context) {
 	if !ok {
 		return
 	}
-	group, found := stream.Group(c.Args[2])
+	group, found := groupNamed(stream, c.Args[2])
 	switch {
 	case !found:
 		c.fail(noKeyOrGroup(c.Args[1], c.Args[2]))
@@ -317,7 +317,7 @@ func (c *Context) summarizePending(group keyspace.StreamGroup) {
 	}
 	c.writeID(group.LastPending())
 	var busy []keyspace.StreamConsumer
-	for consumer := range group.Consumers(nil) {
+	for consumer := range consumersOf(group) {
 		c.Work += scanWork
 		if consumer.PendingCount() > 0 {
 			busy = append(busy, consumer)
@@ -335,7 +335,7 @@ func (c *Context) writePending(group keyspace.StreamGroup, r *pendingRange) {
 	pending := group.Pending(r.from)
 	if r.consumer != nil {
 		consumer, found := group.Consumer(r.consumer)
-		if !found {
+		if !found || isReleased(consumer.Name) {
 			c.Reply.Array(0)
 			return
 		}
@@ -348,7 +348,7 @@ func (c *Context) writePending(group keyspace.StreamGroup, r *pendingRange) {
 			if e.ID.Compare(r.to) > 0 {
 				break
 			}
-			if r.idle != 0 && c.Wall-e.Delivered < r.idle {
+			if r.idle != 0 && c.Wall-e.Delivered < r.idle && !isReleased(e.Consumer) {
 				continue
 			}
 			if entries = append(entries, e); int64(len(entries)) == r.count {
@@ -360,8 +360,12 @@ func (c *Context) writePending(group keyspace.StreamGroup, r *pendingRange) {
 	for _, e := range entries {
 		c.Reply.Array(4)
 		c.writeID(e.ID)
+		idle := max(0, c.Wall-e.Delivered)
+		if isReleased(e.Consumer) {
+			e.Consumer, idle = []byte{}, -1
+		}
 		c.Reply.Bulk(e.Consumer)
-		c.Reply.Int(max(0, c.Wall-e.Delivered))
+		c.Reply.Int(idle)
 		c.Reply.Int(int64(e.Deliveries))
 	}
 }

@@ -40,6 +40,8 @@ func (c *Context) parseFull() (full bool, count int64, ok bool) {
 }
 
 // streamInfo implements XINFO STREAM. The radix tree fields report what Redis's tree would have.
+// The fields of Redis 8 appear only once their feature is used, because clients that were written
+// for Redis 7 fail on fields that they do not know.
 func streamInfo(c *Context) {
 	stream, ok := c.readInfo()
 	if !ok {
@@ -49,11 +51,14 @@ func streamInfo(c *Context) {
 	if !ok {
 		return
 	}
+	fields, once := 10, c.idempotenceOf(stream)
 	if full {
-		c.Reply.Map(9)
-	} else {
-		c.Reply.Map(10)
+		fields--
 	}
+	if once.stored {
+		fields += idempotenceFields
+	}
+	c.Reply.Map(fields)
 	nodes := int64(0)
 	if entries := max(c.Settings.StreamNodeEntries, 1); stream.Len() > 0 {
 		nodes = (int64(stream.Len()) + entries - 1) / entries
@@ -66,13 +71,16 @@ func streamInfo(c *Context) {
 	c.Reply.BulkString("entries-added")
 	c.Reply.Int(int64(stream.Added))
 	c.fieldID("recorded-first-entry-id", stream.FirstID())
+	if once.stored {
+		c.writeIdempotence(stream, &once)
+	}
 	if full {
 		c.Reply.BulkString("entries")
 		c.writeEntries(stream, keyspace.StreamID{}, keyspace.MaxStreamID, count, false)
 		c.writeGroups(stream, count)
 		return
 	}
-	c.fieldInt("groups", stream.GroupCount())
+	c.fieldInt("groups", groupCount(stream))
 	for _, edge := range [...]struct {
 		name string
 		id   keyspace.StreamID
@@ -95,17 +103,26 @@ func (c *Context) fieldID(name string, id keyspace.StreamID) {
 // count is 0.
 func (c *Context) writeGroups(stream keyspace.StreamView, count int64) {
 	c.Reply.BulkString("groups")
-	c.Reply.Array(stream.GroupCount())
-	for group := range stream.Groups(nil) {
-		c.Reply.Map(7)
+	c.Reply.Array(groupCount(stream))
+	for group := range groupsOf(stream) {
+		released, releases := group.Consumer(releasedConsumer)
+		if releases {
+			c.Reply.Map(8)
+		} else {
+			c.Reply.Map(7)
+		}
 		c.Reply.BulkString("name")
 		c.Reply.Bulk(group.Name)
 		c.fieldID("last-delivered-id", group.LastID)
 		c.writeProgress(stream, group)
-		c.writePendingFields(group.PendingCount(), group.Pending(keyspace.StreamID{}), count, true)
+		c.fieldInt("pel-count", group.PendingCount())
+		if releases {
+			c.fieldInt("nacked-count", released.PendingCount())
+		}
+		c.writePendingField(group.PendingCount(), group.Pending(keyspace.StreamID{}), count, true)
 		c.Reply.BulkString("consumers")
-		c.Reply.Array(group.ConsumerCount())
-		for consumer := range group.Consumers(nil) {
+		c.Reply.Array(consumerCount(group))
+		for consumer := range consumersOf(group) {
 			c.writeConsumer(consumer, count)
 		}
 	}
@@ -117,13 +134,13 @@ func (c *Context) writeConsumer(consumer keyspace.StreamConsumer, count int64) {
 	c.Reply.Bulk(consumer.Name)
 	c.fieldInt("seen-time", int(consumer.Seen))
 	c.fieldInt("active-time", int(consumer.Active))
-	c.writePendingFields(consumer.PendingCount(), consumer.Pending(keyspace.StreamID{}), count, false)
+	c.fieldInt("pel-count", consumer.PendingCount())
+	c.writePendingField(consumer.PendingCount(), consumer.Pending(keyspace.StreamID{}), count, false)
 }
 
-// writePendingFields writes the number of pending entries, and up to limit of them (all if it is
-// 0). For a group, each entry includes its consumer.
-func (c *Context) writePendingFields(count int, pending iter.Seq[keyspace.PendingEntry], limit int64, ofGroup bool) {
-	c.fieldInt("pel-count", count)
+// writePendingField writes up to limit of the count pending entries (all if it is 0). For a group,
+// each entry includes its consumer.
+func (c *Context) writePendingField(count int, pending iter.Seq[keyspace.PendingEntry], limit int64, ofGroup bool) {
 	if limit > 0 {
 		count = int(min(int64(count), limit))
 	}
@@ -134,6 +151,9 @@ func (c *Context) writePendingFields(count int, pending iter.Seq[keyspace.Pendin
 			return
 		}
 		count--
+		if isReleased(e.Consumer) {
+			e.Consumer, e.Delivered = []byte{}, 0
+		}
 		if ofGroup {
 			c.Reply.Array(4)
 			c.writeID(e.ID)
@@ -176,12 +196,12 @@ func streamGroupsInfo(c *Context) {
 	if !ok {
 		return
 	}
-	c.Reply.Array(stream.GroupCount())
-	for group := range stream.Groups(nil) {
+	c.Reply.Array(groupCount(stream))
+	for group := range groupsOf(stream) {
 		c.Reply.Map(6)
 		c.Reply.BulkString("name")
 		c.Reply.Bulk(group.Name)
-		c.fieldInt("consumers", group.ConsumerCount())
+		c.fieldInt("consumers", consumerCount(group))
 		c.fieldInt("pending", group.PendingCount())
 		c.fieldID("last-delivered-id", group.LastID)
 		c.writeProgress(stream, group)
@@ -194,13 +214,13 @@ func streamConsumersInfo(c *Context) {
 	if !ok {
 		return
 	}
-	group, found := stream.Group(c.Args[3])
+	group, found := groupNamed(stream, c.Args[3])
 	if !found {
 		c.fail(noGroup(c.Args[2], c.Args[3]))
 		return
 	}
-	c.Reply.Array(group.ConsumerCount())
-	for consumer := range group.Consumers(nil) {
+	c.Reply.Array(consumerCount(group))
+	for consumer := range consumersOf(group) {
 		c.Reply.Map(4)
 		c.Reply.BulkString("name")
 		c.Reply.Bulk(consumer.Name)

@@ -12,16 +12,23 @@ const (
 	errNoAckOption  Error = "ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead."
 	errNewerOption  Error = "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option."
 	errMissingGroup Error = "ERR Missing GROUP option for XREADGROUP"
-	errLastOption   Error = "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying " +
-		"a proper ID, or use the > ID to get new messages. The $ ID would just return an empty result set."
+	errClaimOption  Error = "ERR The CLAIM option is only supported by XREADGROUP. You called XREAD instead."
+	errClaimIdle    Error = "ERR min-idle-time is not an integer or out of range"
+	errNegativeIdle Error = "ERR min-idle-time must be a positive integer"
 )
+
+// meaninglessID returns the error of XREADGROUP for the IDs "$" and "+".
+func meaninglessID(id string) error {
+	return Error("ERR The " + id + " ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer by specifying " +
+		"a proper ID, or use the > ID to get new messages. The " + id + " ID would just return an empty result set.")
+}
 
 // streamKeys finds the keys of XREAD and XREADGROUP: the first half of the arguments after STREAMS.
 // It parses the options, because a group or stream may itself be named "streams".
 func streamKeys(args [][]byte) KeyRange {
 	for i := 1; i < len(args); i++ {
 		switch word := args[i]; {
-		case isWord(word, "block"), isWord(word, "count"):
+		case isWord(word, "block"), isWord(word, "count"), isWord(word, "claim"):
 			i++
 		case isWord(word, "group"):
 			i += 2
@@ -45,6 +52,10 @@ type streamRead struct {
 	// blocks is set if BLOCK was given. A timeout of 0 then means none.
 	blocks  bool
 	timeout int64
+	// claims is set if CLAIM was given, with minIdle in milliseconds. idleIn is the time until the
+	// next pending entry can be claimed, or 0.
+	claims          bool
+	minIdle, idleIn int64
 	// keys and ids are the two halves of the arguments after STREAMS.
 	keys, ids [][]byte
 	// from holds, for each key, the ID after which to read.
@@ -73,15 +84,30 @@ func (r *streamRead) parse(c *Context) bool {
 		c.fail(errMissingGroup)
 		return false
 	}
-	return true
+	return c.allowName(r.consumer)
+}
+
+// parseClaim parses the argument of CLAIM, or writes an error reply.
+func (r *streamRead) parseClaim(c *Context, arg []byte) bool {
+	r.minIdle, r.claims = keyspace.ParseInteger(arg)
+	switch {
+	case !r.ofGroup:
+		c.fail(errClaimOption)
+	case !r.claims:
+		c.fail(errClaimIdle)
+	case r.minIdle < 0:
+		c.fail(errNegativeIdle)
+	default:
+		return true
+	}
+	return false
 }
 
 // parseOption parses one option and returns the number of arguments consumed, or 0 for STREAMS.
 func (r *streamRead) parseOption(c *Context, args [][]byte) (words int, ok bool) {
 	switch word := args[0]; {
-	case isWord(word, "block") && len(args) > 1 && c.InScript:
-		c.fail(Error("ERR " + c.Row.Name + " command is not allowed with BLOCK option from scripts"))
-		return 0, false
+	case isWord(word, "claim") && len(args) > 1:
+		return 2, r.parseClaim(c, args[1])
 	case isWord(word, "block") && len(args) > 1:
 		r.blocks = true
 		r.timeout, ok = c.timeout(args[1])
@@ -93,11 +119,11 @@ func (r *streamRead) parseOption(c *Context, args [][]byte) (words int, ok bool)
 	case isWord(word, "streams") && len(args) > 1:
 		streams := args[1:]
 		if len(streams)%2 != 0 {
-			symbol := "$"
+			choices := "an ID, '+', or '$'"
 			if r.ofGroup {
-				symbol = ">"
+				choices = "an ID or '>'"
 			}
-			c.fail(Error("ERR Unbalanced '" + c.Row.Name + "' list of streams: for each stream key an ID or '" + symbol + "' must be specified."))
+			c.fail(Error("ERR Unbalanced '" + c.Row.Name + "' list of streams: for each stream key " + choices + " must be specified."))
 			return 0, false
 		}
 		r.keys, r.ids = streams[:len(streams)/2], streams[len(streams)/2:]
@@ -130,16 +156,18 @@ func (r *streamRead) resolve(c *Context) bool {
 			return false
 		}
 		if r.ofGroup {
-			if _, known := stream.Group(r.group); !found || !known {
+			if _, known := groupNamed(stream, r.group); !found || !known {
 				c.fail(Error("NOGROUP No such key '" + string(key) + "' or consumer group '" + string(r.group) + "' in XREADGROUP with GROUP option"))
 				return false
 			}
 		}
 		switch id := string(r.ids[i]); {
-		case id == "$" && r.ofGroup:
-			c.fail(errLastOption)
+		case (id == "$" || id == "+") && r.ofGroup:
+			c.fail(meaninglessID(id))
 			return false
-		case id == "$":
+		case id == "+" && stream.Len() > 0:
+			r.from[i], _ = stream.TopID().Previous()
+		case id == "$", id == "+":
 			r.from[i] = stream.LastID
 		case id == ">" && !r.ofGroup:
 			c.fail(errNewerOption)
@@ -187,11 +215,15 @@ func (r *streamRead) read(c *Context, i int) bool {
 	key := r.keys[i]
 	value, _ := c.find(key)
 	stream, from := value.Stream(), r.from[i]
-	group, _ := stream.Group(r.group)
+	group, _ := groupNamed(stream, r.group)
 	if r.newer[i] {
 		from = group.LastID
 	}
-	if history := r.ofGroup && !r.newer[i]; !history && (stream.Len() == 0 || stream.TopID().Compare(from) <= 0) {
+	var claimed []keyspace.PendingEntry
+	if r.claims && r.newer[i] {
+		claimed = r.claimable(c, stream, group)
+	}
+	if history := r.ofGroup && !r.newer[i]; !history && len(claimed) == 0 && (stream.Len() == 0 || stream.TopID().Compare(from) <= 0) {
 		if r.ofGroup {
 			c.addConsumerEvent(key, group, r.consumer)
 			change := c.beginStream()
@@ -210,7 +242,7 @@ func (r *streamRead) read(c *Context, i int) bool {
 		c.writeEntries(stream, from, keyspace.MaxStreamID, r.limit, false)
 	case r.newer[i]:
 		c.addConsumerEvent(key, group, r.consumer)
-		c.deliver(r, key, stream, group)
+		c.deliver(r, key, stream, group, claimed)
 	default:
 		c.addConsumerEvent(key, group, r.consumer)
 		c.writeHistory(r, key, stream, group, from)
@@ -218,8 +250,8 @@ func (r *streamRead) read(c *Context, i int) bool {
 	return true
 }
 
-// wait blocks the client if BLOCK was given. It replaces "$" with the current last ID, so that the
-// retry does not skip new entries.
+// wait blocks the client if BLOCK was given. It replaces "$" and "+" with the current last ID, so
+// that the retry does not skip new entries.
 func (r *streamRead) wait(c *Context) {
 	if !r.blocks {
 		c.Reply.NullArray()
@@ -227,14 +259,14 @@ func (r *streamRead) wait(c *Context) {
 	}
 	args := c.Args
 	for i, id := range r.ids {
-		if string(id) == "$" {
+		if string(id) == "$" || string(id) == "+" {
 			if &args[0] == &c.Args[0] {
 				args = slices.Clone(c.Args)
 			}
 			args[len(args)-len(r.ids)+i] = r.from[i].Append(nil)
 		}
 	}
-	c.wait(Wait{Type: keyspace.Stream, Keys: r.keys, OrGone: r.ofGroup, Timeout: r.timeout, Args: args})
+	c.wait(Wait{Type: keyspace.Stream, Keys: r.keys, OrGone: r.ofGroup, Timeout: r.timeout, RetryAfter: r.idleIn, Args: args})
 }
 
 // consumerOf returns a group's consumer, or a new one that has never been active.
@@ -252,16 +284,35 @@ func (c *Context) addConsumerEvent(key []byte, group keyspace.StreamGroup, name 
 	}
 }
 
-// deliver writes the entries that a group has not read yet, and makes them pending for the
-// consumer.
-func (c *Context) deliver(r *streamRead, key []byte, stream keyspace.StreamView, group keyspace.StreamGroup) {
+// deliver writes the claimed entries and then those that a group has not read yet, and makes them
+// pending for the consumer.
+func (c *Context) deliver(r *streamRead, key []byte, stream keyspace.StreamView, group keyspace.StreamGroup, claimed []keyspace.PendingEntry) {
 	active := consumerOf(group, r.consumer).Active
-	from, _ := group.LastID.Next()
-	c.writeEntries(stream, from, keyspace.MaxStreamID, r.limit, false)
+	from, unread := group.LastID.Next()
+	count := 0
+	if left := r.limit - int64(len(claimed)); unread && (r.limit == 0 || left > 0) {
+		count = countEntries(stream, from, keyspace.MaxStreamID, max(left, 0))
+	}
+	c.Reply.Array(len(claimed) + count)
 	var pending []keyspace.PendingEntry
-	count := int64(0)
+	for _, e := range claimed {
+		entry, _ := stream.Entry(e.ID)
+		if isReleased(e.Consumer) {
+			e.Delivered = 0
+		}
+		c.writeDelivery(entry, max(c.Wall-e.Delivered, 0), e.Deliveries)
+		pending = append(pending, keyspace.PendingEntry{ID: e.ID, Delivered: c.Wall, Deliveries: nextDelivery(e.Deliveries)})
+	}
 	lastID, read := group.LastID, group.Read
 	for entry := range stream.Entries(from, keyspace.MaxStreamID, false) {
+		if count--; count < 0 {
+			break
+		}
+		if r.claims {
+			c.writeDelivery(entry, 0, 0)
+		} else {
+			c.writeEntry(entry)
+		}
 		if read != keyspace.UnknownRead && !hasTombstones(stream, entry.ID) {
 			read++
 		} else if stream.Added > 0 {
@@ -269,12 +320,11 @@ func (c *Context) deliver(r *streamRead, key []byte, stream keyspace.StreamView,
 		}
 		lastID = entry.ID
 		if !r.noAck {
-			active = c.Wall
 			pending = append(pending, keyspace.PendingEntry{ID: entry.ID, Delivered: c.Wall, Deliveries: 1})
 		}
-		if count++; count == r.limit {
-			break
-		}
+	}
+	if len(pending) > 0 {
+		active = c.Wall
 	}
 	change := c.beginStream()
 	change.Group(r.group, lastID, read)
@@ -319,7 +369,7 @@ func (c *Context) writeHistory(r *streamRead, key []byte, stream keyspace.Stream
 			continue
 		}
 		c.writeEntry(entry)
-		again = append(again, keyspace.PendingEntry{ID: e.ID, Delivered: c.Wall, Deliveries: e.Deliveries + 1})
+		again = append(again, keyspace.PendingEntry{ID: e.ID, Delivered: c.Wall, Deliveries: nextDelivery(e.Deliveries)})
 	}
 	change := c.beginStream()
 	change.Consumer(r.group, r.consumer, c.Wall, consumer.Active)

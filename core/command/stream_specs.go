@@ -29,6 +29,7 @@ var (
 )
 
 var streamSpecs = []*Spec{
+	deleteEntriesSpec, acknowledgeAndDeleteSpec, releaseSpec, configureStreamSpec,
 	{
 		Name: "xadd", Arity: -5, Flags: Write | DenyOOM | Fast, Categories: StreamCategory,
 		Keys:  KeySpec{First: 1, Last: 1, Step: 1, Flags: "RW update", Notes: "UPDATE instead of INSERT because of the optional trimming feature"},
@@ -38,6 +39,7 @@ var streamSpecs = []*Spec{
 		Arguments: []Argument{
 			{Name: "key", Type: KeyArgument},
 			{Name: "nomkstream", Type: TokenArgument, Token: "NOMKSTREAM", Since: "6.2.0", Optional: true},
+			policyArgument, idempotenceArgument,
 			{Name: "trim", Type: Block, Optional: true, Arguments: trimArguments},
 			{Name: "id-selector", Type: OneOf, Arguments: []Argument{{Name: "auto-id", Type: TokenArgument, Token: "*"}, idArgument}},
 			{Name: "data", Type: Block, Multiple: true, Arguments: []Argument{
@@ -51,7 +53,7 @@ var streamSpecs = []*Spec{
 		Tips:  []string{"nondeterministic_output"},
 		Group: "stream", Since: "5.0.0", Summary: "Removes the oldest entries of a stream, and returns how many.",
 		Complexity: "O(N) in the number of entries that are removed",
-		Arguments:  []Argument{{Name: "key", Type: KeyArgument}, {Name: "trim", Type: Block, Arguments: trimArguments}},
+		Arguments:  []Argument{{Name: "key", Type: KeyArgument}, {Name: "trim", Type: Block, Arguments: trimArguments}, policyArgument},
 		Run:        streamTrim,
 	},
 	{
@@ -114,6 +116,7 @@ var streamSpecs = []*Spec{
 			{Name: "group-block", Type: Block, Token: "GROUP", Arguments: []Argument{groupArgument, consumerArgument}},
 			countArgument,
 			{Name: "milliseconds", Type: IntegerArgument, Token: "BLOCK", Optional: true},
+			{Name: "min-idle-time", Type: IntegerArgument, Token: "CLAIM", Since: "8.4.0", Optional: true},
 			{Name: "noack", Type: TokenArgument, Token: "NOACK", Optional: true},
 			streamsArguments,
 		},

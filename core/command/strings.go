@@ -7,7 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-var stringSpecs = []*Spec{
+var stringSpecs = append([]*Spec{
 	{
 		Name: "get", Arity: 2, Flags: ReadOnly | Fast, Categories: StringCategory, Keys: oneKey("RO access"),
 		Group: "string", Since: "1.0.0", Summary: "Returns the value of a key.", Complexity: "O(1)",
@@ -81,7 +81,9 @@ var stringSpecs = []*Spec{
 	},
 	setSpec,
 	lcsSpec,
-}
+	multiSetExpireSpec,
+	boundedIncrementSpec,
+}, conditionalSpecs...)
 
 const (
 	errOverflow          Error = "ERR increment or decrement would overflow"

@@ -115,7 +115,7 @@ func TestEveryTypeBehavesAsInRedis(t *testing.T) {
 	n, digest := newTestNode(), parseLine(t, "DEBUG DIGEST")
 	for _, e := range parseExamples() {
 		// The server is not in cluster mode, so it allows MOVE. MIGRATE needs a second server.
-		if e.spec.Name == "move" || e.spec.Name == "migrate" {
+		if e.spec.Name == "move" || e.spec.Name == "migrate" || strings.Contains(newerOptions, e.text+";") {
 			continue
 		}
 		for _, values := range combinations(len(e.keys)) {

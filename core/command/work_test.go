@@ -30,7 +30,7 @@ func (n *testNode) fillLarge(key, kind string) {
 
 // boundedCommands are neither Fast nor O(1), but their work is bounded by their arguments and their
 // reply, which the script engine charges for. MIGRATE cannot run in a script.
-var boundedCommands = strings.Fields(`del mset msetnx migrate restore restore-asking setrange
+var boundedCommands = strings.Fields(`del mset msetex msetnx migrate restore restore-asking setrange
 	lindex lset lmove blmove rpoplpush brpoplpush lmpop blmpop blpop brpop hrandfield srandmember zrandmember
 	zmpop bzmpop geoadd geodist geohash geopos xreadgroup xinfo|groups xinfo|consumers`)
 
@@ -54,8 +54,9 @@ func TestWorkIsCharged(t *testing.T) {
 		before := n.context.Work
 		reply := n.do(e.args...)
 		work := n.context.Work - before
-		// Redis flags XADD and XAUTOCLAIM as fast although they trim and scan.
-		if e.spec.Flags.Has(Fast) && work >= largeSize && e.spec.Name != "xadd" && e.spec.Name != "xautoclaim" {
+		// Redis flags XADD, XAUTOCLAIM and DIGEST as fast although they trim and scan.
+		slow := slices.Contains([]string{"xadd", "xautoclaim", "digest"}, e.spec.Name)
+		if e.spec.Flags.Has(Fast) && work >= largeSize && !slow {
 			t.Errorf("%s is charged %d units", e.text, work)
 		}
 		if !e.spec.Flags.Has(Fast) && !e.spec.Constant() && !slices.Contains(boundedCommands, e.spec.Name) {

@@ -99,6 +99,7 @@ var sortedSetSpecs = []*Spec{
 			{Name: "cursor", Type: IntegerArgument},
 			{Name: "pattern", Type: PatternArgument, Token: "MATCH", Optional: true},
 			{Name: "count", Type: IntegerArgument, Token: "COUNT", Optional: true},
+			{Name: "noscores", Type: TokenArgument, Token: "NOSCORES", Since: "8.0.0", Optional: true},
 		},
 		Run: scanElements,
 	},

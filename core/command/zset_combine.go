@@ -19,7 +19,7 @@ var sortedCombinationSpecs = []*Spec{
 			{Name: "numkeys", Type: IntegerArgument},
 			{Name: "key", Type: KeyArgument, Multiple: true},
 			{Name: "weight", Type: IntegerArgument, Token: "WEIGHTS", Optional: true, Multiple: true},
-			{Name: "aggregate", Type: OneOf, Token: "AGGREGATE", Optional: true, Arguments: []Argument{token("SUM", ""), token("MIN", ""), token("MAX", "")}},
+			{Name: "aggregate", Type: OneOf, Token: "AGGREGATE", Optional: true, Arguments: []Argument{token("SUM", ""), token("MIN", ""), token("MAX", ""), token("COUNT", "8.8.0")}},
 			{Name: "withscores", Type: TokenArgument, Token: "WITHSCORES", Optional: true},
 		},
 		Run: func(c *Context) { c.combineSorted(c.unionSorted, 1) },
@@ -35,7 +35,7 @@ var sortedCombinationSpecs = []*Spec{
 			{Name: "numkeys", Type: IntegerArgument},
 			{Name: "key", Type: KeyArgument, KeySpec: 1, Multiple: true},
 			{Name: "weight", Type: IntegerArgument, Token: "WEIGHTS", Optional: true, Multiple: true},
-			{Name: "aggregate", Type: OneOf, Token: "AGGREGATE", Optional: true, Arguments: []Argument{token("SUM", ""), token("MIN", ""), token("MAX", "")}},
+			{Name: "aggregate", Type: OneOf, Token: "AGGREGATE", Optional: true, Arguments: []Argument{token("SUM", ""), token("MIN", ""), token("MAX", ""), token("COUNT", "8.8.0")}},
 		},
 		Run: func(c *Context) { c.combineSorted(c.unionSorted, 2) },
 	},
@@ -47,7 +47,7 @@ var sortedCombinationSpecs = []*Spec{
 			{Name: "numkeys", Type: IntegerArgument},
 			{Name: "key", Type: KeyArgument, Multiple: true},
 			{Name: "weight", Type: IntegerArgument, Token: "WEIGHTS", Optional: true, Multiple: true},
-			{Name: "aggregate", Type: OneOf, Token: "AGGREGATE", Optional: true, Arguments: []Argument{token("SUM", ""), token("MIN", ""), token("MAX", "")}},
+			{Name: "aggregate", Type: OneOf, Token: "AGGREGATE", Optional: true, Arguments: []Argument{token("SUM", ""), token("MIN", ""), token("MAX", ""), token("COUNT", "8.8.0")}},
 			{Name: "withscores", Type: TokenArgument, Token: "WITHSCORES", Optional: true},
 		},
 		Run: func(c *Context) { c.combineSorted(c.intersectSorted, 1) },
@@ -63,7 +63,7 @@ var sortedCombinationSpecs = []*Spec{
 			{Name: "numkeys", Type: IntegerArgument},
 			{Name: "key", Type: KeyArgument, KeySpec: 1, Multiple: true},
 			{Name: "weight", Type: IntegerArgument, Token: "WEIGHTS", Optional: true, Multiple: true},
-			{Name: "aggregate", Type: OneOf, Token: "AGGREGATE", Optional: true, Arguments: []Argument{token("SUM", ""), token("MIN", ""), token("MAX", "")}},
+			{Name: "aggregate", Type: OneOf, Token: "AGGREGATE", Optional: true, Arguments: []Argument{token("SUM", ""), token("MIN", ""), token("MAX", ""), token("COUNT", "8.8.0")}},
 		},
 		Run: func(c *Context) { c.combineSorted(c.intersectSorted, 2) },
 	},
@@ -111,6 +111,8 @@ const errWeight Error = "ERR weight value is not a float"
 type source struct {
 	keyspace.Value
 	weight keyspace.Score
+	// counted gives every member the score 1 (AGGREGATE COUNT).
+	counted bool
 }
 
 // one is the default score and weight.
@@ -119,7 +121,7 @@ var one = keyspace.IntegerScore(1)
 // score returns a member's weighted score.
 func (s *source) score(row keyspace.Row) keyspace.Score {
 	score := one
-	if s.Type() == keyspace.SortedSet {
+	if s.Type() == keyspace.SortedSet && !s.counted {
 		score = row.Score()
 	}
 	if s.weight == one {
@@ -304,6 +306,9 @@ func (c *Context) combinationOptions(r *combination, args [][]byte) (withScores,
 				c.fail(errSyntax)
 				return false, false
 			}
+			for i := range r.sources {
+				r.sources[i].counted = isWord(args[1], "count")
+			}
 			args = args[2:]
 		case !cardinality && !c.Row.Flags.Has(Write) && isWord(word, "withscores"):
 			withScores, args = true, args[1:]
@@ -327,7 +332,7 @@ func (c *Context) combinationOptions(r *combination, args [][]byte) (withScores,
 
 func parseAggregate(word []byte) (aggregate, bool) {
 	switch {
-	case isWord(word, "sum"):
+	case isWord(word, "sum"), isWord(word, "count"):
 		return sumScores, true
 	case isWord(word, "min"):
 		return lowerScore, true

@@ -41,6 +41,9 @@ const (
 	acknowledgedRecord
 )
 
+// ReleasedConsumer is the consumer for which the entries that XNACK has released are pending.
+const ReleasedConsumer = "\x00ember:released"
+
 // MaxStreamEntry is the maximum total size in bytes of an entry's fields and values.
 const MaxStreamEntry = MaxStringLength - 1<<10
 
@@ -120,15 +123,23 @@ func (c *StreamChange) Acknowledge(group []byte, ids []StreamID) {
 	}
 }
 
-// Wakes reports whether the change must wake clients blocked on the stream, because it adds an
-// entry or removes a group.
+// Wakes reports whether the change must wake clients blocked on the stream, because it adds or
+// releases an entry, or removes a group.
 func (c StreamChange) Wakes() bool {
 	for records := (streamRecords{reader: wire.NewReader(c)}); records.next(); {
-		if records.kind == entryRecord || records.kind == removeGroupRecord {
+		if records.kind == entryRecord || records.kind == removeGroupRecord || string(records.consumer) == ReleasedConsumer {
 			return true
 		}
 	}
 	return false
+}
+
+// Entries reports whether the change adds entries, trims the stream, and removes single entries.
+func (c StreamChange) Entries() (adds, trims, removes bool) {
+	for records := (streamRecords{reader: wire.NewReader(c)}); records.next(); {
+		adds, trims, removes = adds || records.kind == entryRecord, trims || records.kind == trimRecord, removes || records.kind == removalRecord
+	}
+	return adds, trims, removes
 }
 
 // streamRecord is a decoded record. A record about several entries is decoded as one streamRecord

@@ -10,13 +10,12 @@ import (
 // first pass, because their number precedes them.
 type streamWriter struct {
 	stage streamStage
-	// from is the ID at which the next listpack starts. packs is the number of listpacks counted
-	// and not yet written.
+	// from is the ID at which the next listpack, or the next pending entries, start. packs is the
+	// number of listpacks counted and not yet written.
 	from  keyspace.StreamID
 	packs int
-	// group is the name of the last group written, if grouped is set.
-	group   []byte
-	grouped bool
+	// group and consumer are the names of the last ones begun, or nil.
+	group, consumer []byte
 }
 
 type streamStage uint8
@@ -25,12 +24,15 @@ const (
 	countingPacks streamStage = iota
 	writingPacks
 	writingGroups
+	writingPending
+	writingConsumers
+	writingOwnPending
 )
 
 // countedPack is the cost of counting a listpack, in bytes of work.
 const countedPack = 1 << 10
 
-// appendStream appends the next part of a stream: about limit bytes of work, or one group.
+// appendStream appends the next part of a stream: about limit bytes of work.
 func (w *streamWriter) appendStream(e *Encoder, dst []byte, stream keyspace.StreamView, limit int) (_ []byte, done bool) {
 	for start := e.work; e.work-start < limit; e.work += countedPack {
 		switch w.stage {
@@ -59,8 +61,12 @@ func (w *streamWriter) appendStream(e *Encoder, dst []byte, stream keyspace.Stre
 			if !more {
 				return dst, true
 			}
-			dst = e.appendGroup(dst, group)
-			w.group, w.grouped = append(w.group[:0], group.Name...), true
+			dst = appendID(e.appendText(dst, group.Name), group.LastID)
+			dst = appendLength(appendNumber(dst, uint64(group.Read)), group.PendingCount())
+			w.stage, w.group, w.consumer, w.from = writingPending, append([]byte{}, group.Name...), nil, keyspace.StreamID{}
+		default:
+			group, _ := stream.Group(w.group)
+			dst = w.continueGroup(e, dst, group)
 		}
 	}
 	return dst, false
@@ -69,28 +75,50 @@ func (w *streamWriter) appendStream(e *Encoder, dst []byte, stream keyspace.Stre
 // nextGroup returns the group after the last one written.
 func (w *streamWriter) nextGroup(stream keyspace.StreamView) (_ keyspace.StreamGroup, more bool) {
 	for group := range stream.Groups(w.group) {
-		if !w.grouped || string(group.Name) != string(w.group) {
+		if w.group == nil || string(group.Name) != string(w.group) {
 			return group, true
 		}
 	}
 	return keyspace.StreamGroup{}, false
 }
 
-func (e *Encoder) appendGroup(dst []byte, group keyspace.StreamGroup) []byte {
-	dst = appendID(e.appendText(dst, group.Name), group.LastID)
-	dst = appendNumber(dst, uint64(group.Read))
-	dst = appendLength(dst, group.PendingCount())
-	for e := range group.Pending(keyspace.StreamID{}) {
-		dst = binary.LittleEndian.AppendUint64(appendRawID(dst, e.ID), uint64(e.Delivered))
-		dst = appendNumber(dst, e.Deliveries)
+// continueGroup appends some pending entries of a group or consumer, or begins the next consumer.
+func (w *streamWriter) continueGroup(e *Encoder, dst []byte, group keyspace.StreamGroup) []byte {
+	if w.stage != writingConsumers {
+		return w.appendPending(dst, group)
 	}
-	dst = appendLength(dst, group.ConsumerCount())
-	for consumer := range group.Consumers(nil) {
-		dst = binary.LittleEndian.AppendUint64(e.appendText(dst, consumer.Name), uint64(consumer.Seen))
-		dst = appendLength(dst, consumer.PendingCount())
-		for e := range consumer.Pending(keyspace.StreamID{}) {
-			dst = appendRawID(dst, e.ID)
+	for consumer := range group.Consumers(w.consumer) {
+		if w.consumer == nil || string(consumer.Name) != string(w.consumer) {
+			w.stage, w.consumer, w.from = writingOwnPending, append([]byte{}, consumer.Name...), keyspace.StreamID{}
+			dst = binary.LittleEndian.AppendUint64(e.appendText(dst, consumer.Name), uint64(consumer.Seen))
+			return appendLength(dst, consumer.PendingCount())
 		}
+	}
+	w.stage = writingGroups
+	return dst
+}
+
+// pendingAtOnce is the number of pending entries that cost about as much as counting a listpack.
+const pendingAtOnce = 32
+
+// appendPending appends the next pending entries of the group, or the IDs of the consumer's.
+func (w *streamWriter) appendPending(dst []byte, group keyspace.StreamGroup) []byte {
+	ofGroup, pending, left := w.stage == writingPending, group.Pending(w.from), pendingAtOnce
+	if !ofGroup {
+		consumer, _ := group.Consumer(w.consumer)
+		pending = consumer.Pending(w.from)
+	}
+	for e := range pending {
+		if left--; left < 0 {
+			w.from = e.ID
+			return dst
+		}
+		if dst = appendRawID(dst, e.ID); ofGroup {
+			dst = appendNumber(binary.LittleEndian.AppendUint64(dst, uint64(e.Delivered)), e.Deliveries)
+		}
+	}
+	if w.stage = writingConsumers; ofGroup {
+		dst = appendLength(dst, group.ConsumerCount())
 	}
 	return dst
 }

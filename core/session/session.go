@@ -42,6 +42,8 @@ type Session struct {
 	Asking bool
 	// NoEvict and NoTouch are set by CLIENT NO-EVICT and CLIENT NO-TOUCH.
 	NoEvict, NoTouch bool
+	// FollowsRedirects is set by CLIENT CAPA redirect. Only the filters of CLIENT LIST use it.
+	FollowsRedirects bool
 	// Waiting is the size in bytes of the command that is blocked on a key, or 0.
 	Waiting int
 	// Monitor is set by MONITOR.

@@ -28,6 +28,9 @@ func (r *Registry) Watch(s *Session, key string, present bool) {
 	r.retain(s, len(key)+entryOverhead)
 }
 
+// WatchedKeys returns the number of keys that the client watches.
+func (s *Session) WatchedKeys() int { return s.watched.len() }
+
 // Unwatch removes all watches of s and clears Transaction.Changed.
 func (r *Registry) Unwatch(s *Session) {
 	s.Transaction.Changed = false

@@ -151,8 +151,6 @@ var foreignTable = []struct {
 		{"hash-rdb-load-template-disassembly-threshold", "0", integer(0, unlimited)},
 		{"list-max-ziplist-entries", "512", integer(0, unlimited)},
 		{"list-max-ziplist-value", "64", integer(0, unlimited)},
-		{"stream-idmp-duration", "100", integer(0, unlimited)},
-		{"stream-idmp-maxsize", "100", integer(0, unlimited)},
 	}},
 	{ownThreads, ignored, []foreignRow{
 		{"aof-rewrite-cpulist", "", anyText},
@@ -259,10 +257,6 @@ var foreignTable = []struct {
 	}},
 	{ownStatistics, ignored, []foreignRow{
 		{"cluster-slot-stats-enabled", "no", someWords("yes", "no", "cpu", "net", "mem")},
-		{"commandlog-large-reply-max-len", "128", integer(0, unlimited)},
-		{"commandlog-large-request-max-len", "128", integer(0, unlimited)},
-		{"commandlog-reply-larger-than", "1048576", integer(-1, unlimited)},
-		{"commandlog-request-larger-than", "1048576", integer(-1, unlimited)},
 	}},
 	{ownStatistics, unlisted, []foreignRow{
 		{"key-memory-histograms", "no", yesOrNo},

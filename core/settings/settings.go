@@ -27,6 +27,10 @@ type Settings struct {
 	EvictionTenacity   int64             // maxmemory-eviction-tenacity
 	SlowlogSlowerThan  int64             // slowlog-log-slower-than, in microseconds
 	SlowlogMaxLength   int64             // slowlog-max-len
+	LargeRequest       int64             // commandlog-request-larger-than
+	LargeReply         int64             // commandlog-reply-larger-than
+	LargeRequestsKept  int64             // commandlog-large-request-max-len
+	LargeRepliesKept   int64             // commandlog-large-reply-max-len
 	BusyReplyThreshold int64             // busy-reply-threshold, in milliseconds
 	ScriptMemory       int64             // lua-memory-limit
 	LatencyThreshold   int64             // latency-monitor-threshold, in milliseconds
@@ -81,16 +85,18 @@ type ReplicationSettings struct {
 // TypeSettings are Redis's thresholds for compact encodings. Except for HyperLogLogSparse and
 // StreamNodeEntries, they only determine the reply to OBJECT ENCODING.
 type TypeSettings struct {
-	HashEntries       int64 // hash-max-listpack-entries
-	HashValue         int64 // hash-max-listpack-value
-	IntsetEntries     int64 // set-max-intset-entries
-	SetEntries        int64 // set-max-listpack-entries
-	SetValue          int64 // set-max-listpack-value
-	SortedSetEntries  int64 // zset-max-listpack-entries
-	SortedSetValue    int64 // zset-max-listpack-value
-	ListSize          int64 // list-max-listpack-size: elements or, if negative, 2^(1-ListSize) KiB
-	HyperLogLogSparse int64 // hll-sparse-max-bytes
-	StreamNodeEntries int64 // stream-node-max-entries
+	HashEntries        int64 // hash-max-listpack-entries
+	HashValue          int64 // hash-max-listpack-value
+	IntsetEntries      int64 // set-max-intset-entries
+	SetEntries         int64 // set-max-listpack-entries
+	SetValue           int64 // set-max-listpack-value
+	SortedSetEntries   int64 // zset-max-listpack-entries
+	SortedSetValue     int64 // zset-max-listpack-value
+	ListSize           int64 // list-max-listpack-size: elements or, if negative, 2^(1-ListSize) KiB
+	HyperLogLogSparse  int64 // hll-sparse-max-bytes
+	StreamNodeEntries  int64 // stream-node-max-entries
+	IdempotenceSeconds int64 // stream-idmp-duration
+	IdempotenceSize    int64 // stream-idmp-maxsize
 }
 
 // ProcessSettings are implemented by the server that runs the node, not by the node itself.

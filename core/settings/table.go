@@ -412,6 +412,22 @@ var table = []struct {
 		kind: number("COUNT", func(s *Settings) *int64 { return &s.SlowlogMaxLength }),
 		Help: `Maximum number of entries in the slow log.`,
 	}, {
+		Name: "commandlog-request-larger-than", Default: "1048576",
+		kind: between("BYTES", -1, math.MaxInt64, func(s *Settings) *int64 { return &s.LargeRequest }),
+		Help: `Record commands whose request is larger than this for COMMANDLOG. -1 records none.`,
+	}, {
+		Name: "commandlog-large-request-max-len", Default: "128",
+		kind: number("COUNT", func(s *Settings) *int64 { return &s.LargeRequestsKept }),
+		Help: `Maximum number of entries in the log of large requests.`,
+	}, {
+		Name: "commandlog-reply-larger-than", Default: "1048576",
+		kind: between("BYTES", -1, math.MaxInt64, func(s *Settings) *int64 { return &s.LargeReply }),
+		Help: `Record commands whose reply is larger than this for COMMANDLOG. -1 records none.`,
+	}, {
+		Name: "commandlog-large-reply-max-len", Default: "128",
+		kind: number("COUNT", func(s *Settings) *int64 { return &s.LargeRepliesKept }),
+		Help: `Maximum number of entries in the log of large replies.`,
+	}, {
 		Name: "latency-monitor-threshold", Default: "0",
 		kind: number("MILLISECONDS", func(s *Settings) *int64 { return &s.LatencyThreshold }),
 		Help: `Record events that take at least this long for LATENCY. 0 disables the monitor.`,
@@ -482,6 +498,14 @@ var table = []struct {
 		Name: "hll-sparse-max-bytes", Default: "3000",
 		kind: memorySize(0, func(s *Settings) *int64 { return &s.HyperLogLogSparse }),
 		Help: `Size above which a HyperLogLog changes from the sparse to the dense encoding.`,
+	}, {
+		Name: "stream-idmp-duration", Default: "100",
+		kind: between("SECONDS", 1, 86400, func(s *Settings) *int64 { return &s.IdempotenceSeconds }),
+		Help: `How long a stream remembers an idempotent ID of XADD IDMP, unless XCFGSET changes it.`,
+	}, {
+		Name: "stream-idmp-maxsize", Default: "100",
+		kind: between("COUNT", 1, 10000, func(s *Settings) *int64 { return &s.IdempotenceSize }),
+		Help: `How many idempotent IDs a stream remembers for each producer, unless XCFGSET changes it.`,
 	}, {
 		Name: "stream-node-max-entries", Default: "100",
 		kind: number("COUNT", func(s *Settings) *int64 { return &s.StreamNodeEntries }),

@@ -38,7 +38,7 @@ var dependencies = []row{
 	{packages: "core/settings", ours: []string{"core/keyspace", "core/session", "core/topology"}},
 	{packages: "core/command", ours: []string{
 		"core/acl", "core/keyspace", "core/rdb", "core/topology", "core/session", "core/settings", "core/slots", "core/resp", "core/redirect", "core/step",
-		"core/wire", "core/random", "core/marks"}},
+		"core/wire", "core/random", "core/marks"}, others: []string{"github.com/zeebo/xxh3"}},
 
 	// Protocols. They do not import each other, except that membership combines consensus and
 	// gossip. core combines all of them.

@@ -27,7 +27,7 @@ const errWrongType = "WRONGTYPE Operation against a key holding the wrong kind o
 
 func init() {
 	for _, more := range []map[string]spec{
-		hashSpecs, setSpecs, listSpecs, sortedSetSpecs, blockingSpecs, streamSpecs, streamGroupSpecs,
+		hashSpecs, setSpecs, listSpecs, sortedSetSpecs, blockingSpecs, streamSpecs, streamGroupSpecs, streamReferenceSpecs, conditionalSpecs,
 	} {
 		maps.Copy(specs, more)
 	}

@@ -8,7 +8,11 @@ func parseBitOp(args []string) command {
 	operator := strings.ToLower(args[0])
 	keys := args[1:]
 	switch operator {
-	case "and", "or", "xor":
+	case "and", "or", "xor", "one":
+	case "diff", "diff1", "andor":
+		if len(keys) < 3 {
+			return rejected(keys, "ERR BITOP "+strings.ToUpper(operator)+" must be called with at least two source keys.")
+		}
 	case "not":
 		if len(keys) != 2 {
 			return rejected(keys, errBitOpNot)
@@ -35,23 +39,34 @@ func combineBits(operator string, w world, from []int) []byte {
 		length = max(length, len(w.text(pos)))
 	}
 	result := padded(w.text(from[0]), length)
-	for i := range result {
-		if operator == "not" {
-			result[i] = ^result[i]
-		}
+	for i, first := range result {
+		// The bits that are set in all, in an odd number, in any and in several of the other
+		// sources.
+		all, odd, some, several := byte(0xff), byte(0), byte(0), byte(0)
 		for _, pos := range from[1:] {
 			other := byte(0)
 			if text := w.text(pos); i < len(text) {
 				other = text[i]
 			}
-			switch operator {
-			case "and":
-				result[i] &= other
-			case "or":
-				result[i] |= other
-			case "xor":
-				result[i] ^= other
-			}
+			all, odd, some, several = all&other, odd^other, some|other, several|some&other
+		}
+		switch operator {
+		case "not":
+			result[i] = ^first
+		case "and":
+			result[i] = first & all
+		case "or":
+			result[i] = first | some
+		case "xor":
+			result[i] = first ^ odd
+		case "diff":
+			result[i] = first &^ some
+		case "diff1":
+			result[i] = some &^ first
+		case "andor":
+			result[i] = first & some
+		case "one":
+			result[i] = (first ^ some) &^ several
 		}
 	}
 	return result

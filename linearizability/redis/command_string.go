@@ -175,12 +175,16 @@ type setOptions struct {
 	nx, xx, get, keepTTL bool
 	// expiry is the TTL, or 0 for none.
 	expiry time.Duration
+	// condition is IFEQ or IFNE, or nil.
+	condition *condition
 }
 
 // changed returns a function that reports whether a reply proves that SET wrote the key.
 func (o setOptions) changed() func(Reply) bool {
 	switch {
-	case !o.nx && !o.xx:
+	case o.condition != nil && o.get:
+		return noReply
+	case !o.nx && !o.xx && o.condition == nil:
 		return anyReply
 	case o.nx && o.get: // nil means that there was no old value
 		return func(r Reply) bool { return r.Kind == Nil }
@@ -202,7 +206,7 @@ func parseSet(args []string) command {
 	return command{keys: keys, changed: options.changed(), run: func(x *step, w world) {
 		pos := x.positions[0]
 		old := w[pos]
-		if options.nx && old != nil || options.xx && old == nil {
+		if options.nx && old != nil || options.xx && old == nil || options.condition != nil && !options.condition.holds(old) {
 			reply := Reply{Kind: Nil}
 			if options.get {
 				reply = valueReply(old)
@@ -230,9 +234,9 @@ func parseSetOptions(args []string) (o setOptions, text string) {
 	for i := 0; i < len(args); i++ {
 		unit := int64(0) // milliseconds per unit of EX or PX
 		switch option := args[i]; {
-		case strings.EqualFold(option, "nx") && !o.xx:
+		case strings.EqualFold(option, "nx") && !o.xx && o.condition == nil:
 			o.nx = true
-		case strings.EqualFold(option, "xx") && !o.nx:
+		case strings.EqualFold(option, "xx") && !o.nx && o.condition == nil:
 			o.xx = true
 		case strings.EqualFold(option, "get"):
 			o.get = true
@@ -242,6 +246,9 @@ func parseSetOptions(args []string) (o setOptions, text string) {
 			unit = 1000
 		case strings.EqualFold(option, "px") && i+1 < len(args):
 			unit = 1
+		case !o.nx && !o.xx && o.condition == nil && parseCondition(args[i:]) != nil:
+			o.condition = parseCondition(args[i:])
+			i++
 		default:
 			return o, errSyntax
 		}

@@ -50,7 +50,17 @@ func isModelled(name string, args []string) bool {
 	case "SORT":
 		return isModelledSort(args)
 	case "XADD", "XTRIM":
-		return !isApproximate(args)
+		return !isApproximate(args) && !hasOption(args[2:3], "IDMPAUTO")
+	case "SET":
+		return len(args) == 3 || !hasOption(args[3:], "IFDEQ", "IFDNE")
+	case "DELEX":
+		return !hasOption(args[2:3], "IFDEQ", "IFDNE")
+	case "MSETEX":
+		return isModelledMSetEx(args)
+	case "INCREX":
+		return new(boundedIncrement).parse(args[2:])
+	case "XDELEX", "XACKDEL", "XNACK", "XREADGROUP":
+		return isModelledReferenceCommand(name, args)
 	}
 	return isModelledGroupCommand(name, args)
 }

@@ -37,15 +37,21 @@ type addArgs struct {
 	// id is "*" or an ID, whose sequence number may be "*".
 	id       string
 	elements []string
+	// producer is the name of the producer's group for IDMP, and iid the idempotent ID.
+	producer, iid string
 }
 
-// trimArgs holds a trimming strategy, MAXLEN or MINID, and its threshold.
-type trimArgs struct{ by, bound string }
+// trimArgs holds a trimming strategy, MAXLEN or MINID, its threshold, and one of policies.
+type trimArgs struct{ by, bound, policy string }
 
 // parse parses a trimming option at the start of args and returns the number of arguments consumed,
 // or 0 if there is no such option.
 func (t *trimArgs) parse(args []string) int {
 	by := strings.ToUpper(args[0])
+	if slices.Contains(policies, by) && t.policy == "" {
+		t.policy = by
+		return 1
+	}
 	if by != "MAXLEN" && by != "MINID" || len(args) < 2 {
 		return 0
 	}
@@ -79,6 +85,8 @@ func parseStreamAdd(args []string) command {
 	for len(rest) > 0 {
 		if strings.EqualFold(rest[0], "nomkstream") {
 			a.noCreate, rest = true, rest[1:]
+		} else if strings.EqualFold(rest[0], "idmp") && len(rest) > 2 {
+			a.producer, a.iid, rest = idempotencePrefix+":"+rest[1], rest[2], rest[3:]
 		} else if words := a.trim.parse(rest); words > 0 {
 			rest = rest[words:]
 		} else {
@@ -89,7 +97,11 @@ func parseStreamAdd(args []string) command {
 		return rejected(args[:1], "ERR wrong number of arguments for 'xadd' command")
 	}
 	a.id, a.elements = rest[0], rest[1:]
-	return command{keys: args[:1], changed: someReply, serverChosenID: a.id == "*", run: onStream(a.add)}
+	changed := someReply
+	if a.producer != "" { // a duplicate gets the same reply
+		changed = noReply
+	}
+	return command{keys: args[:1], changed: changed, serverChosenID: a.id == "*", run: onStream(a.add)}
 }
 
 func (a *addArgs) add(s *Stream, seen *Reply) (Reply, *Stream) {
@@ -98,6 +110,9 @@ func (a *addArgs) add(s *Stream, seen *Reply) (Reply, *Stream) {
 	}
 	if s == nil && a.noCreate {
 		return Reply{Kind: Nil}, nil
+	}
+	if id, added := a.duplicate(s); added {
+		return bulkReply(id.String()), s
 	}
 	before := s
 	if s == nil {
@@ -115,7 +130,9 @@ func (a *addArgs) add(s *Stream, seen *Reply) (Reply, *Stream) {
 	if !ok {
 		return errorReply(errNotInteger), before
 	}
-	s.Entries = s.Entries[remove:]
+	if a.trim.trim(s, remove); a.producer != "" {
+		a.remember(s, id)
+	}
 	return bulkReply(id.String()), s
 }
 
@@ -204,7 +221,11 @@ func streamIDs(args []string) ([]StreamID, bool) {
 
 func parseStreamTrim(args []string) command {
 	var t trimArgs
-	if t.parse(args[1:]) != len(args)-1 {
+	rest := args[1:]
+	for words := 1; words > 0 && len(rest) > 0; rest = rest[words:] {
+		words = t.parse(rest)
+	}
+	if len(rest) > 0 || t.by == "" {
 		return rejected(args[:1], errSyntax)
 	}
 	return command{keys: args[:1], changed: positiveReply, run: onStream(func(s *Stream, _ *Reply) (Reply, *Stream) {
@@ -215,16 +236,15 @@ func parseStreamTrim(args []string) command {
 		if !ok {
 			return errorReply(errNotInteger), s
 		}
-		s.Entries = s.Entries[remove:]
-		return integerReply(int64(remove)), s
+		return integerReply(int64(t.trim(s, remove))), s
 	})}
 }
 
 // readArgs holds the arguments of XREAD and XREADGROUP.
 type readArgs struct {
 	group, consumer string
-	noAck           bool
-	limit           int64
+	noAck, claims   bool
+	limit, minIdle  int64
 	keys, ids       []string
 }
 
@@ -240,6 +260,11 @@ func (r *readArgs) parse(args []string) bool {
 				return false
 			}
 			r.limit, _ = parseInteger(args[i])
+		case "CLAIM":
+			if i++; i == len(args) {
+				return false
+			}
+			r.minIdle, r.claims = parseInteger(args[i])
 		case "GROUP":
 			if i += 2; i >= len(args) {
 				return false

@@ -155,6 +155,10 @@ func parseGroupRead(args []string) command {
 		return rejected(args[:1], errSyntax)
 	}
 	return command{keys: r.keys, changed: someEntries, run: func(x *step, w world) {
+		if r.claims && x.seen != nil {
+			inner, seen := *x, withoutClaimOrder(*x.seen)
+			x, inner.seen = &inner, &seen
+		}
 		streams := make([]*Stream, len(r.keys))
 		for i, key := range r.keys {
 			elements, ok := streamKind.elements(w[x.positions[i]])
@@ -183,7 +187,7 @@ func parseGroupRead(args []string) command {
 func someEntries(r Reply) bool {
 	//unordered: any will do
 	for _, entries := range readByKey(&r) {
-		if slices.ContainsFunc(entries, func(e Reply) bool { return len(e.Items) == 2 && e.Items[1].Kind != Nil }) {
+		if slices.ContainsFunc(entries, func(e Reply) bool { return len(e.Items) >= 2 && e.Items[1].Kind != Nil }) {
 			return true
 		}
 	}
@@ -194,6 +198,9 @@ func someEntries(r Reply) bool {
 // returns false if there are no new entries.
 func (r *readArgs) take(s *Stream, from string) (Reply, bool) {
 	g := s.group(r.group)
+	if from == ">" && r.claims {
+		return r.takeReleased(s, g)
+	}
 	if from == ">" {
 		entries := s.after(g.LastID, r.limit)
 		for _, e := range entries {
@@ -215,7 +222,7 @@ func (r *readArgs) take(s *Stream, from string) (Reply, bool) {
 		}
 		if e := s.entry(d.ID); e != nil {
 			reply.Items = append(reply.Items, e.reply())
-			d.Times++
+			d.deliverAgain()
 		} else {
 			reply.Items = append(reply.Items, Reply{Kind: Array, Items: []Reply{bulkReply(d.ID.String()), {Kind: Nil}}})
 		}
@@ -288,6 +295,7 @@ func (g *StreamGroup) summary() Reply {
 	for _, d := range g.Pending {
 		counts[d.Consumer]++
 	}
+	delete(counts, releasedConsumer)
 	for _, name := range slices.Sorted(maps.Keys(counts)) {
 		consumers.Items = append(consumers.Items, Reply{Kind: Array, Items: []Reply{bulkReply(name), bulkReply(integerReply(int64(counts[name])).String())}})
 	}
@@ -309,6 +317,9 @@ func (g *StreamGroup) deliveries(first, last, count string, consumer []string) R
 	for _, d := range g.Pending {
 		if d.ID.compare(from) < 0 || d.ID.compare(to) > 0 || len(consumer) > 0 && d.Consumer != consumer[0] || int64(len(reply.Items)) >= limit {
 			continue
+		}
+		if d.Consumer == releasedConsumer {
+			d.Consumer = ""
 		}
 		reply.Items = append(reply.Items, Reply{Kind: Array, Items: []Reply{
 			bulkReply(d.ID.String()), bulkReply(d.Consumer), integerReply(0), integerReply(d.Times),
@@ -343,7 +354,7 @@ func (c *claim) take(s *Stream, g *StreamGroup, id StreamID) {
 	if c.onlyIDs {
 		c.claimed.Items = append(c.claimed.Items, bulkReply(id.String()))
 	} else {
-		d.Times++
+		d.deliverAgain()
 		c.claimed.Items = append(c.claimed.Items, e.reply())
 	}
 	g.deliver(d)

@@ -33,6 +33,7 @@ func drawSwarm(s *builder, clients int) {
 	s.drawBursts()
 	s.drawScale()
 	s.drawExtras()
+	s.drawNewerCommands()
 	s.drawStaleMessages()
 	if source := random.Derive(s.options.Seed, "changed settings"); keepsLog(s.config.AppendFsync) && source.Chance(300_000) {
 		s.workload.Weights[cluster.FamilySettings] = 1 + source.IntN(5)

@@ -1,6 +1,8 @@
 package blocking
 
 import (
+	"container/heap"
+
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/keyspace"
 )
@@ -126,9 +128,24 @@ func (b *Table) serveWaiters(key *awaitedKey) {
 	}
 }
 
-// TimeOut answers the blocked clients whose deadline has passed.
-func (b *Table) TimeOut() {
+// retryPause is the time in milliseconds after which a retry that could not run is due again.
+const retryPause = 100
+
+// TimeOut answers the blocked clients whose timeout has passed. For those that have asked to be
+// retried by now, it marks the keys as ready if mayWrite is set.
+func (b *Table) TimeOut(mayWrite bool) {
 	for b.NextTimeout <= b.at.Now {
-		b.host.Finish(b.timeouts[0], nil)
+		w := b.timeouts[0]
+		if w.timeout <= b.at.Now {
+			b.host.Finish(w, nil)
+			continue
+		}
+		w.deadline = min(w.timeout, b.after(retryPause))
+		heap.Fix(&b.timeouts, w.index)
+		if b.NextTimeout = b.timeouts.first(); mayWrite {
+			for _, p := range w.entries {
+				b.makeReady([]byte(p.key.key), false)
+			}
+		}
 	}
 }

@@ -96,9 +96,10 @@ type Waiter struct {
 	size int
 	// entries are the client's elements in the lists of its keys.
 	entries []waiterEntry
-	// deadline is when the command times out, or Never. Ties are broken by arrival.
-	deadline time.Duration
-	arrival  uint64
+	// timeout is when the command times out, or Never. deadline is earlier if the command has asked
+	// to be retried before that. Ties are broken by arrival.
+	timeout, deadline time.Duration
+	arrival           uint64
 	// index is the position in the timeout heap, or -1.
 	index int
 	// unblocked is set by CLIENT UNBLOCK, and failed if that asked for an error reply.
@@ -119,26 +120,25 @@ func (b *Table) Of(c *clients.Client) *Waiter {
 }
 
 // Block blocks the current client. A retried command that blocks again moves to the end of the line
-// but keeps its deadline.
+// but keeps its timeout.
 func (b *Table) Block(ctx *command.Context, wait command.Wait, muted bool) {
 	w := &Waiter{
 		Client: b.clients.Current, Request: clients.Request{Spec: ctx.Row, Slot: ctx.Slot, Keys: clients.OneSlot},
-		Muted: muted, Asking: ctx.Session.Asking, wanted: wait.Type, orGone: wait.OrGone, deadline: step.Never, index: -1,
+		Muted: muted, Asking: ctx.Session.Asking, wanted: wait.Type, orGone: wait.OrGone, timeout: step.Never, index: -1,
 	}
 	if before := b.Retrying; before != nil {
-		w.Request.Args, w.size, w.deadline, w.arrival = before.Request.Args, before.size, before.deadline, before.arrival
+		w.Request.Args, w.size, w.timeout, w.arrival = before.Request.Args, before.size, before.timeout, before.arrival
 	} else {
 		w.Request.Args = clients.CloneArguments(wait.Args)
 		w.size = clients.QueuedOverhead * (1 + len(wait.Args))
 		for _, arg := range wait.Args {
 			w.size += len(arg)
 		}
-		if wait.Timeout > 0 && wait.Timeout <= int64((step.Never-b.at.Now)/time.Millisecond) {
-			w.deadline = b.at.Now + time.Duration(wait.Timeout)*time.Millisecond
-		}
+		w.timeout = b.after(wait.Timeout)
 		b.arrivals++
 		w.arrival = b.arrivals
 	}
+	w.deadline = min(w.timeout, b.after(wait.RetryAfter))
 	ctx.Statistics.Postponed(ctx.Row)
 	for _, key := range wait.Keys {
 		b.enqueue(w, string(b.space.Name(ctx.Slot, key)))
@@ -155,14 +155,20 @@ func (b *Table) Block(ctx *command.Context, wait command.Wait, muted bool) {
 	b.clients.SetBlocked(w.Client, w.size)
 }
 
+// after returns the time some milliseconds from now, or Never for 0.
+func (b *Table) after(milliseconds int64) time.Duration {
+	if milliseconds <= 0 || milliseconds > int64((step.Never-b.at.Now)/time.Millisecond) {
+		return step.Never
+	}
+	return b.at.Now + time.Duration(milliseconds)*time.Millisecond
+}
+
 // enqueue adds a waiter to the end of a key's list, unless it is already in it.
 func (b *Table) enqueue(w *Waiter, name string) {
-	for _, p := range w.entries {
-		if p.key.key == name {
-			return
-		}
-	}
 	key := b.keys[name]
+	if key != nil && key.waiters.Back().Value == w {
+		return
+	}
 	if key == nil {
 		if b.keys == nil {
 			b.keys = map[string]*awaitedKey{}

@@ -59,7 +59,7 @@ func (sw *Stopwatch) Groups(spec *command.Spec, args [][]byte) bool {
 
 // TimesEach reports whether every command is timed alone.
 func (sw *Stopwatch) TimesEach() bool {
-	return sw.settings.SlowlogSlowerThan >= 0 && sw.settings.SlowlogSlowerThan < exactTimingBelow
+	return sw.settings.SlowlogSlowerThan >= 0 && sw.settings.SlowlogSlowerThan < exactTimingBelow || sw.context.Statistics.MeasuresAll(sw.settings)
 }
 
 // AddToGroup records that a command has run several times, the first time with these arguments.
@@ -72,6 +72,11 @@ func (sw *Stopwatch) AddToGroup(spec *command.Spec, args [][]byte, times int) {
 		group = append(group, spec)
 	}
 	sw.group = group
+}
+
+// MeasureReply records the size of a large reply to a command that is timed in a group.
+func (sw *Stopwatch) MeasureReply(spec *command.Spec, args [][]byte, size int) {
+	sw.context.Statistics.Measure(&command.Execution{Row: spec, Args: args, Session: sw.context.Session, Wall: sw.at.Wall}, size, sw.settings)
 }
 
 // TimePiece runs and times one piece of a long-running command.

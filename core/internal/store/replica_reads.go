@@ -73,6 +73,13 @@ func (s *Store) ServesReads(slot slots.Slot) bool {
 		ownership.HasHomeCopy(s.cluster.State(), slot, s.space.Labels().At(slot))
 }
 
+// AppliesWrite reports whether the mutation being applied to a slot is a write of the primary's
+// clients or an expiry. It is not if it belongs to a full sync, or may belong to a migration.
+func (s *Store) AppliesWrite(slot slots.Slot) bool {
+	r := &s.replicaReads
+	return s.entries.alreadyLogged && r.stable.Contains(slot) && !r.arriving.Contains(slot)
+}
+
 // TrustsMisses reports whether a key that is missing on this replica is missing in the cluster.
 func (s *Store) TrustsMisses() bool {
 	return !s.replicaReads.primaryStamp.Newer(s.cluster.State().Stamp())

@@ -19,6 +19,10 @@ type Extras struct {
 	Keyless int
 	// LargeMessages publishes messages of up to Workload.Largest bytes, or just over 1 MiB.
 	LargeMessages int
+	// Conditional draws the string commands of Redis 8 and Valkey 9, such as SET IFEQ and MSETEX.
+	Conditional int
+	// References draws their stream commands, such as XACKDEL, XNACK and XADD IDMP.
+	References int
 	// Databases is InputDatabases.
 	Databases int
 }
@@ -30,12 +34,14 @@ const (
 	familyReplicaReads
 	familyKeyless
 	familyLargeMessages
+	familyConditional
+	familyReferences
 	familyDatabases
 	allFamilies
 )
 
 func (e *Extras) weights() []int {
-	return []int{e.Rearrange, e.FieldExpiry, e.ReplicaReads, e.Keyless, e.LargeMessages, e.Databases}
+	return []int{e.Rearrange, e.FieldExpiry, e.ReplicaReads, e.Keyless, e.LargeMessages, e.Conditional, e.References, e.Databases}
 }
 
 // extraOperation draws an input of one of the families of Extras.
@@ -49,6 +55,10 @@ func (d *drawer) extraOperation(family Family) []string {
 		return d.replicaReads(d.tag().replicated)
 	case familyDatabases:
 		return d.databaseTask()
+	case familyConditional:
+		return d.conditionalOperation(d.tag())
+	case familyReferences:
+		return d.referenceOperation(d.tag())
 	case familyKeyless:
 		return d.keylessRead(d.tag().key("a"))
 	}

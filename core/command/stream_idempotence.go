@@ -1,0 +1,292 @@
+package command
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/zeebo/xxh3"
+)
+
+// XADD IDMP adds an entry only once for each producer and idempotent ID (IID). A stream remembers
+// the recent IIDs in reserved groups; see stream_reserved.go.
+//
+//	idempotenceGroup            a consumer for each setting and counter, stored as its seen time
+//	producerPrefix + producer   a consumer for each IID, for which the entry that it added is
+//	                            pending since the time of the XADD
+//
+// Each XADD IDMP removes a few expired IIDs and producers. Lookups ignore those that remain.
+const (
+	producerPrefix = reservedPrefix + "idmp:"
+	// prunedAtOnce is the number of IIDs and of producers that one command may remove.
+	prunedAtOnce = 4
+
+	maxIdempotenceSeconds = 86400
+	maxIdempotenceSize    = 10000
+)
+
+var (
+	idempotenceGroup = []byte(reservedPrefix + "idmp")
+
+	durationName, sizeName   = []byte("duration"), []byte("maxsize")
+	addedName, duplicateName = []byte("added"), []byte("duplicates")
+)
+
+var (
+	idempotenceArgument = Argument{Name: "idmp", Type: OneOf, Since: "8.6.0", Optional: true, Arguments: []Argument{
+		{Name: "pid", Type: StringArgument, Token: "IDMPAUTO"},
+		{Name: "idmp", Type: Block, Token: "IDMP", Arguments: []Argument{{Name: "pid", Type: StringArgument}, {Name: "iid", Type: StringArgument}}},
+	}}
+	configureStreamSpec = &Spec{
+		Name: "xcfgset", Arity: -2, Flags: Write | Fast, Categories: StreamCategory, Keys: oneKey("RW update"),
+		Group: "stream", Since: "8.6.0", Summary: "Sets for how long, and how many, idempotent IDs a stream remembers.",
+		Complexity: "O(N) in the number of producers",
+		Arguments: []Argument{
+			{Name: "key", Type: KeyArgument},
+			{Name: "idmp-duration", Type: IntegerArgument, Token: "IDMP-DURATION", Optional: true},
+			{Name: "idmp-maxsize", Type: IntegerArgument, Token: "IDMP-MAXSIZE", Optional: true},
+		},
+		Run: configureStream,
+	}
+)
+
+const (
+	errIdempotenceTwice Error = "ERR syntax error, IDMP/IDMPAUTO specified multiple times"
+	errIdempotenceID    Error = "ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs"
+	errNoAutoProducer   Error = "ERR syntax error, IDMPAUTO requires a non-empty producer ID"
+	errNoProducer       Error = "ERR syntax error, IDMP requires a non-empty producer ID"
+	errNoIdempotentID   Error = "ERR syntax error, IDMP requires a non-empty idempotent ID"
+	errNoStreamSetting  Error = "ERR At least one parameter must be specified"
+	errDurationTwice    Error = "ERR IDMP-DURATION specified multiple times"
+	errDurationRange    Error = "ERR IDMP-DURATION must be between 1 and 86400 seconds"
+	errSizeTwice        Error = "ERR IDMP-MAXSIZE specified multiple times"
+	errSizeRange        Error = "ERR IDMP-MAXSIZE must be between 1 and 10000 entries"
+)
+
+// idempotentAdd is the IDMP or IDMPAUTO option of XADD.
+type idempotentAdd struct {
+	// producer is the name of the producer's group, or nil without the option. iid is nil for
+	// IDMPAUTO.
+	producer, iid []byte
+}
+
+// parse parses the option at the start of args. It returns the number of arguments consumed, or 0.
+func (a *idempotentAdd) parse(args [][]byte) (words int, err error) {
+	switch {
+	case isWord(args[0], "idmpauto") && len(args) > 1:
+		words, err = 2, errNoAutoProducer
+	case isWord(args[0], "idmp") && len(args) > 2:
+		words, err, a.iid = 3, errNoProducer, args[2]
+	default:
+		return 0, nil
+	}
+	switch {
+	case a.producer != nil:
+		return 0, errIdempotenceTwice
+	case len(args[1]) == 0:
+		return 0, err
+	case words == 3 && len(a.iid) == 0:
+		return 0, errNoIdempotentID
+	}
+	a.producer = append([]byte(producerPrefix), args[1]...)
+	return words, nil
+}
+
+// contentID returns the IID of IDMPAUTO: a hash of the fields and values that ignores their order.
+func contentID(fields [][]byte) []byte {
+	var high, low uint64
+	for pair := range slices.Chunk(fields, 2) {
+		hash := xxh3.Hash128Seed(pair[1], xxh3.Hash(pair[0]))
+		high, low = high+hash.Hi, low+hash.Lo
+	}
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, high), low)
+}
+
+// idempotence holds a stream's settings and counters.
+type idempotence struct {
+	// stored is set if the stream has them. Until then it follows the node's settings.
+	stored                          bool
+	seconds, size, added, duplicate int64
+}
+
+func (c *Context) idempotenceOf(stream keyspace.StreamView) idempotence {
+	group, found := stream.Group(idempotenceGroup)
+	if !found {
+		return idempotence{seconds: c.Settings.IdempotenceSeconds, size: c.Settings.IdempotenceSize}
+	}
+	return idempotence{
+		stored: true, seconds: storedNumber(group, durationName), size: storedNumber(group, sizeName),
+		added: storedNumber(group, addedName), duplicate: storedNumber(group, duplicateName),
+	}
+}
+
+// store adds the settings to a change. Reserved groups claim to have read everything, so that they
+// hold back no trimming in a server that shows them.
+func (s *idempotence) store(change *keyspace.StreamChange) {
+	change.Group(idempotenceGroup, keyspace.MaxStreamID, keyspace.UnknownRead)
+	change.Consumer(idempotenceGroup, durationName, s.seconds, -1)
+	change.Consumer(idempotenceGroup, sizeName, s.size, -1)
+}
+
+func (s *idempotence) expired(e keyspace.PendingEntry, wall int64) bool {
+	return wall-e.Delivered >= 1000*s.seconds
+}
+
+// answerDuplicate replies with the ID of the earlier entry, if the stream remembers the IID.
+func (c *Context) answerDuplicate(key []byte, stream keyspace.StreamView, a *idempotentAdd) bool {
+	producer, found := stream.Group(a.producer)
+	if !found {
+		return false
+	}
+	consumer, found := producer.Consumer(a.iid)
+	if !found {
+		return false
+	}
+	s := c.idempotenceOf(stream)
+	for e := range consumer.Pending(keyspace.StreamID{}) {
+		if !s.expired(e, c.Wall) {
+			c.writeID(e.ID)
+			change := c.beginStream()
+			change.Consumer(idempotenceGroup, duplicateName, s.duplicate+1, -1)
+			c.SetEvent(eventUnnamed)
+			c.applyStream(key, change)
+			return true
+		}
+	}
+	return false
+}
+
+// rememberAdd adds to a change that an IID has added an entry.
+func (c *Context) rememberAdd(change *keyspace.StreamChange, stream keyspace.StreamView, a *idempotentAdd, id keyspace.StreamID) {
+	s := c.idempotenceOf(stream)
+	if !s.stored {
+		s.store(change)
+	}
+	change.Consumer(idempotenceGroup, addedName, s.added+1, -1)
+	c.pruneProducers(change, stream, &s, a.producer)
+	if producer, found := stream.Group(a.producer); found {
+		count, removed := int64(producer.PendingCount()), 0
+		for e := range producer.Pending(keyspace.StreamID{}) {
+			if removed == prunedAtOnce || count < s.size && !s.expired(e, c.Wall) {
+				break
+			}
+			change.RemoveConsumer(a.producer, e.Consumer)
+			count, removed = count-1, removed+1
+		}
+		change.RemoveConsumer(a.producer, a.iid) // it may have expired
+	} else {
+		change.Group(a.producer, keyspace.MaxStreamID, keyspace.UnknownRead)
+	}
+	change.Consumer(a.producer, a.iid, c.Wall, -1)
+	change.Pending(a.producer, a.iid, []keyspace.PendingEntry{{ID: id, Delivered: c.Wall, Deliveries: 1}})
+}
+
+// pruneProducers removes the expired ones among the producers that follow own, and among the first.
+// Whatever their names, new producers then remove old ones at least as fast as they come.
+func (c *Context) pruneProducers(change *keyspace.StreamChange, stream keyspace.StreamView, s *idempotence, own []byte) {
+	for _, from := range [...][]byte{own, []byte(producerPrefix)} {
+		left := prunedAtOnce
+		for producer := range stream.Groups(from) {
+			if left--; left < 0 || !isProducer(producer) {
+				break
+			}
+			if last, _ := producer.PendingEntry(producer.LastPending()); s.expired(last, c.Wall) && !bytes.Equal(producer.Name, own) {
+				change.RemoveGroup(producer.Name)
+			}
+		}
+	}
+}
+
+func isProducer(group keyspace.StreamGroup) bool {
+	return bytes.HasPrefix(group.Name, []byte(producerPrefix))
+}
+
+// configureStream implements XCFGSET. As in Redis, a new value makes the stream forget all IIDs.
+func configureStream(c *Context) {
+	key := c.Args[1]
+	stream, found, ok := c.findStream(key)
+	if !ok {
+		return
+	}
+	before := c.idempotenceOf(stream)
+	s, err := before.with(c.Args[2:])
+	if !found {
+		err = errNoKey
+	}
+	if err != nil {
+		c.fail(err)
+		return
+	}
+	var forgotten [][]byte
+	for producer := range stream.Groups([]byte(producerPrefix)) {
+		if s == before || !isProducer(producer) {
+			break
+		}
+		forgotten = append(forgotten, slices.Clone(producer.Name))
+	}
+	c.chargeElements(len(forgotten))
+	for _, name := range forgotten {
+		change := c.beginStream()
+		change.RemoveGroup(name)
+		c.applyStream(key, change)
+	}
+	change := c.beginStream()
+	s.store(&change)
+	c.applyStream(key, change)
+	c.ok()
+}
+
+// with returns the settings as the options of XCFGSET change them.
+func (s *idempotence) with(options [][]byte) (changed idempotence, err error) {
+	if changed = *s; len(options) == 0 {
+		return changed, errNoStreamSetting
+	}
+	var last *int64
+	for option := range slices.Chunk(options, 2) {
+		setting, most, twice, outside := &changed.seconds, int64(maxIdempotenceSeconds), errDurationTwice, errDurationRange
+		if isWord(option[0], "idmp-maxsize") {
+			setting, most, twice, outside = &changed.size, maxIdempotenceSize, errSizeTwice, errSizeRange
+		}
+		number, ok := keyspace.ParseInteger(option[len(option)-1])
+		switch {
+		case len(option) == 1 || setting == &changed.seconds && !isWord(option[0], "idmp-duration"):
+			return changed, errSyntax
+		case setting == last || len(options) > 4:
+			return changed, twice
+		case !ok:
+			return changed, errNotInteger
+		case number < 1 || number > most:
+			return changed, outside
+		}
+		*setting, last = number, setting
+	}
+	return changed, nil
+}
+
+// idempotenceFields is the number of fields that writeIdempotence writes.
+const idempotenceFields = 6
+
+// writeIdempotence writes the fields of XINFO STREAM about IIDs.
+func (c *Context) writeIdempotence(stream keyspace.StreamView, s *idempotence) {
+	producers, iids := 0, 0
+	for producer := range stream.Groups([]byte(producerPrefix)) {
+		if !isProducer(producer) {
+			break
+		}
+		live := producer.PendingCount()
+		for e := range producer.Pending(keyspace.StreamID{}) {
+			if c.Work += scanWork; !s.expired(e, c.Wall) {
+				break
+			}
+			live--
+		}
+		producers, iids = producers+min(live, 1), iids+live
+	}
+	c.fieldInt("idmp-duration", int(s.seconds))
+	c.fieldInt("idmp-maxsize", int(s.size))
+	c.fieldInt("pids-tracked", producers)
+	c.fieldInt("iids-tracked", iids)
+	c.fieldInt("iids-added", int(s.added))
+	c.fieldInt("iids-duplicates", int(s.duplicate))
+}
