@@ -272,6 +272,8 @@ func (c *Cluster) whyNotConverged(e *expectation, index int) string {
 		return "is down"
 	case d.host.Paused():
 		return "is paused"
+	case d.mayBeDeparting():
+		return "may be shutting down"
 	case c.isForgotten(e, index):
 		return "has not learned that the cluster forgot it"
 	case !e.together[index]:

@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/sim"
@@ -46,4 +47,20 @@ func (d *driver) handleStopping(e *sim.Event) {
 // kill.
 func (c *Cluster) recordStop(d *driver) {
 	c.addFault(sim.Fault{At: c.World.Now(), For: restartDelay, Kind: sim.FaultKill, Hosts: []string{d.host.Name()}})
+}
+
+// mayBeDeparting reports whether this boot may still be handing over for a SHUTDOWN. The operator
+// does not wait for that if it loses its connection.
+func (d *driver) mayBeDeparting() bool {
+	c := d.cluster
+	since := max(d.began, c.World.Now()-time.Duration(c.Config.ShutdownTimeout)*time.Second)
+	for _, sent := range slices.Backward(c.history.commands) {
+		if sent.at <= since {
+			break
+		}
+		if sent.args[0] == "SHUTDOWN" && sent.to == d.host.Name() && sent.reply == noReply {
+			return true
+		}
+	}
+	return false
 }

@@ -205,7 +205,7 @@ func (o *operator) work() {
 	o.bus.SendStream(o.stream, request)
 	if !o.checking {
 		o.cluster.history.commands = append(o.cluster.history.commands, sentCommand{
-			at: o.cluster.World.Now(), from: o.host.Name(), to: o.cluster.hosts[next.node].Name(), args: args, reply: "no reply",
+			at: o.cluster.World.Now(), from: o.host.Name(), to: o.cluster.hosts[next.node].Name(), args: args, reply: noReply,
 		})
 		o.given = len(o.cluster.history.commands) - 1
 	}
@@ -219,6 +219,9 @@ func (o *operatorCommand) isOptional() bool {
 	}
 	return o.attempts == 0 && !slices.ContainsFunc(o.args, needed)
 }
+
+// noReply is the reply of a sentCommand that has none.
+const noReply = "no reply"
 
 // sentCommand records one attempt of an operator's command.
 type sentCommand struct {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
@@ -103,12 +104,14 @@ func (c *Cluster) settle() {
 	c.quiesce()
 }
 
-// mayFailOver reports whether a manual failover may still be under way, because its OK only means
-// that it has begun.
+// mayFailOver reports whether a manual failover may still be under way. A node pursues it for the
+// node timeout even if the operator has lost the connection, and its last attempt may end later.
 func (c *Cluster) mayFailOver() bool {
-	since := c.World.Now() - 3*cmp.Or(c.Config.Lease, replication.DefaultOptions().Lease)
+	attempt := 3 * cmp.Or(c.Config.Lease, replication.DefaultOptions().Lease)
+	pursuit := max(attempt, cmp.Or(c.Config.NodeTimeout, settings.DefaultNodeTimeout*time.Millisecond))
 	return slices.ContainsFunc(c.history.commands, func(sent sentCommand) bool {
-		return sent.at > since && slices.Contains(sent.args, "FAILOVER")
+		age := c.World.Now() - sent.at
+		return slices.Contains(sent.args, "FAILOVER") && (age < attempt || age < pursuit+attempt && !strings.Contains(sent.reply, "OK"))
 	})
 }
 
