@@ -236,3 +236,21 @@ func TestFailoverKeepsCoverage(t *testing.T) {
 	}
 	g.within(5*time.Second, "the cluster is down", func() bool { return !other.Serving() })
 }
+
+// The replica is cut off when it gets the command, and the primary goes on without it. Another
+// attempt after that would give the shard two primaries, and lose the writes since.
+func TestTakeoverEndsWhenTheShardMovesOn(t *testing.T) {
+	g := newReplicatedGroup(t, testOptions)
+	g.mute[1] = true
+	g.expect(1, "CLUSTER FAILOVER TAKEOVER", "")
+	g.awaitInSync(1)
+	g.unmute(1)
+	reply := ""
+	g.within(5*time.Second, "a reply", func() bool {
+		reply += g.nodes[1].take(0)
+		return reply != ""
+	})
+	if g.advance(time.Second); !strings.HasPrefix(reply, "-ERR") || !g.isPrimary(0) {
+		t.Errorf("got %q, and the primary is %v", reply, g.ownShard(0).Primary)
+	}
+}

@@ -31,6 +31,7 @@ const (
 	errNotInSync  command.Error = "ERR This replica is not in sync. Wait until it is, or accept the loss of writes with CLUSTER FAILOVER TAKEOVER"
 	errLeaving    command.Error = "ERR This replica is shutting down, or its disk has failed"
 	errOvertaken  command.Error = "ERR Another node has become the primary, or this node has left the shard"
+	errRevised    command.Error = "ERR The shard's in-sync set has changed meanwhile, so its primary may be alive"
 	errNoHandover command.Error = "ERR The failover has timed out, but may still complete. If the primary does not answer, use CLUSTER FAILOVER FORCE"
 	errUndecided  command.Error = "ERR The failover has timed out, but may still complete. It needs a majority of the voters. " +
 		"If they are lost for good, stop the other nodes and run 'embernode recover'"
@@ -108,6 +109,10 @@ func (s *Store) advanceFailover(r *failoverRequest) (ended bool, err error) {
 		return true, nil
 	case own.Primary != r.before.Primary:
 		return true, errOvertaken
+	// The operator accepted the loss of what the replica lacked then. Since that, a live primary
+	// may have removed it from the in-sync set and acknowledged more.
+	case r.mode == command.Takeover && !restarted && own.Revision != r.before.Revision:
+		return true, errRevised
 	case s.at.Now < r.retryAt:
 	case late && r.mode == command.Coordinated && !s.machine.TakesOver():
 		return true, errNoHandover
