@@ -86,6 +86,8 @@ func (h clusterHost) Receive(message *wire.Envelope, reliable bool) (known bool,
 		return true, h.node.store.Receive(message)
 	case message.Kind == wire.KindReplication:
 		return true, h.node.store.ReceiveBusy(message)
+	case message.Kind == wire.KindOffset:
+		return true, h.node.store.ReceiveOffset(message)
 	}
 	return false, nil
 }

@@ -107,6 +107,9 @@ type Options struct {
 	Rewrite func([]settings.Parameter) error
 	// News enables Log effects, which report cluster and disk events to operators.
 	News bool
+	// ShareOffsets makes a primary send its replication offset to the nodes of other shards, for
+	// CLUSTER SHARDS.
+	ShareOffsets bool
 	// Elapsed reads a clock that advances during a step. It is used only for the durations in the
 	// slow log, LATENCY and INFO. Optional: all durations are 0, as in a simulation.
 	Elapsed func() time.Duration

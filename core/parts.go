@@ -48,7 +48,7 @@ func (n *Node) connectParts() {
 	n.memory = eviction.New(e, evictionHost{n}, &n.clients, n.migration, o.MemoryLimit)
 	n.store.Init(e, storeHost{n}, store.Options{
 		DataLog: o.DataLog, RecordBytes: o.RecordBytes, Unpersisted: o.Limits.Unpersisted, System: o.System,
-		Replication: o.Replication, SaveDiscarded: o.SaveDiscarded,
+		Replication: o.Replication, SaveDiscarded: o.SaveDiscarded, ShareOffsets: o.ShareOffsets,
 	})
 	n.saves = save.New(e, saveHost{n}, &n.store, &n.clients, o.SaveDump)
 	n.exports = export.NewList(e, &n.clients, n.store.Log())

@@ -1,10 +1,26 @@
 package core
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 )
+
+func TestOffsetsReachOtherShards(t *testing.T) {
+	g := newReplicatedGroup(t, func() Options {
+		options := testOptions()
+		options.ShareOffsets = true
+		return options
+	})
+	g.expect(0, "SET a 1", "+OK\r\n")
+	g.advance(time.Second)
+	g.advance(time.Second)
+	offset := fmt.Sprintf("replication-offset\r\n:%d\r", g.nodes[0].node.Replication().Committed())
+	if reply := g.do(2, "CLUSTER SHARDS"); strings.Count(reply, offset) != 2 {
+		t.Errorf("want %q twice:\n%s", offset, reply)
+	}
+}
 
 // The log and INFO explain a full sync, a silent replica, a handover and a failover.
 func TestReplicationIsReported(t *testing.T) {

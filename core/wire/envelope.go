@@ -34,11 +34,14 @@ const (
 	KindReplication Kind = 10
 	// KindLibrary carries a function library to a migration's target.
 	KindLibrary Kind = 11
+	// KindOffset carries a shard's replication offset to a node of another shard.
+	KindOffset Kind = 12
 )
 
 var kindNames = [...]string{
 	KindGossip: "gossip", KindPublish: "publish", KindConsensus: "consensus", KindConfiguration: "configuration", KindMeet: "meet", KindSlot: "slot",
 	KindDiscovery: "whereabouts", KindAddressed: "consensus", KindMigration: "migration", KindReplication: "replication", KindLibrary: "library",
+	KindOffset: "offset",
 }
 
 // String returns the kind's name.

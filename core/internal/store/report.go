@@ -4,7 +4,6 @@ import (
 	"strconv"
 
 	"github.com/ember-cluster/ember/core/step"
-	"github.com/ember-cluster/ember/core/wire"
 )
 
 // report counts and logs an event of the replication machine. The counters are Redis's, where a
@@ -37,25 +36,3 @@ func (s *Store) logKeys(kind step.LogEventKind, name string) {
 
 // BacklogSize returns how many bytes of committed entries a member keeps for replicas.
 func (s *Store) BacklogSize() uint64 { return s.options.Replication.Backlog }
-
-// OffsetOf returns a node's replication offset as far as this node knows it: its own, a replica's
-// latest acknowledgement, or the primary's latest commit point. It is 0 for a node of another
-// shard, and for a replica that is not in sync, because clients take 0 to mean "loading".
-func (s *Store) OffsetOf(id wire.NodeID) int64 {
-	own, _ := s.cluster.State().ShardOf(s.cluster.ID())
-	if _, inSync := own.InSyncReplica(id); !inSync || s.machine == nil {
-		return 0
-	}
-	if id == s.cluster.ID() {
-		return int64(s.machine.Applied().Number)
-	}
-	if id == own.Primary {
-		return int64(s.machine.KnownEnd())
-	}
-	for _, follower := range s.machine.Followers() {
-		if follower.Node == id {
-			return int64(follower.Has)
-		}
-	}
-	return int64(s.machine.Committed()) // every in-sync member has at least this
-}

@@ -49,6 +49,7 @@ type Options struct {
 	System        uint64
 	Replication   replication.Options
 	SaveDiscarded func()
+	ShareOffsets  bool
 }
 
 // Store makes a node's keys durable and replicates them. It must not be copied after Init.
@@ -94,6 +95,7 @@ type Store struct {
 	wallAhead    time.Duration
 	entries      entryLog
 	links        memberLinks
+	offsets      offsetExchange
 	fullSync     fullSync
 	replicaReads replicaReads
 	acks         ackWaits
@@ -175,6 +177,7 @@ func (s *Store) EndStep(serving, migrating bool) {
 	if s.machine != nil {
 		s.trackEnd()
 		s.advanceReplication(serving, migrating)
+		s.shareOffset()
 	}
 }
 
