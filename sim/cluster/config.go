@@ -98,6 +98,8 @@ type Config struct {
 	ChunkUnits int
 	// SmallCollections is core.Options.SmallCollections: even small collections become trees.
 	SmallCollections bool
+	// ShareOffsets is core.Options.ShareOffsets.
+	ShareOffsets bool
 	// Scale makes all size thresholds small; see points.Scale. It also applies to the backlogs,
 	// windows and frames of replication and raft.
 	Scale int

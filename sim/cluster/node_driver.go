@@ -195,6 +195,7 @@ func (d *driver) open() error {
 	}
 	options.Random = random.New(d.host.Moments("node").At(d.cluster.World.Now()).Uint64())
 	options.News = true
+	options.ShareOffsets = d.cluster.Config.ShareOffsets
 	options.Reconfigure = d.configureData
 	options.SaveDiscarded = func() { d.host.After(saveTime, tokenDiscarded) }
 	options.MaxDatagram = min(options.MaxDatagram, d.bus.MaxDatagram())

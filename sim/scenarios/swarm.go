@@ -81,6 +81,7 @@ func drawSwarm(s *builder, clients int) {
 	}
 	s.drawAddressReuse()
 	s.drawSnapshots()
+	s.config.ShareOffsets = replicated && random.Derive(s.options.Seed, "offsets").Chance(500_000)
 	if s.config.Operators > 0 || s.focus != unfocused {
 		s.drawAims()
 	}
