@@ -154,6 +154,19 @@ func (h *harness) sourceIsEmpty(source wire.NodeID) {
 	h.step(&StreamData{Stream: stream, Bytes: envelope.Append(nil)})
 }
 
+// The target does not send a client back without asking the source, even while a script runs.
+func TestAskingWaitsForAScript(t *testing.T) {
+	h := openSlot(t, 1, true, 1)
+	h.expect(0, "ASKING", replyOK)
+	h.send(1, eval(counting))
+	h.expect(0, "GET foo", "")
+	h.runScript(1)
+	h.sourceIsEmpty(wire.NodeID{2})
+	if got := h.take(0); got != "$-1\r\n" {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestImportingSlot(t *testing.T) {
 	h := openSlot(t, 1, true, 1)
 	h.expect(0, "ASKING", replyOK)

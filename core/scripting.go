@@ -136,8 +136,11 @@ func (n *Node) holdForScript(c *clients.Client, p *clients.Request) bool {
 	if p.Err != nil || p.Spec != nil && p.Spec.Flags.Has(command.AllowBusy) {
 		return false
 	}
-	if p.Refusal = n.admit(c, p); p.Refusal != nil {
-		return false
+	// Where a client goes after ASKING depends on a key lookup, which must wait for the script.
+	if lookup := p.Spec != nil && asks(c, p.Spec) && !n.migration.Unsure.Empty(); !lookup {
+		if p.Refusal = n.admit(c, p); p.Refusal != nil {
+			return false
+		}
 	}
 	end := n.scripts.Running.Began() + time.Duration(n.settings.BusyReplyThreshold)*time.Millisecond
 	if end <= n.at.Now {
