@@ -114,6 +114,7 @@ func (o *operator) Handle(e sim.Event) {
 	switch e.Kind {
 	case sim.EventInput:
 		switch {
+		case o.cluster.reading: // the final reads need a cluster that no longer changes
 		case e.Args[0] == afterWord:
 			o.cluster.addAim(o.host.Name(), e.Args)
 		case e.Args[1] == faultCommand:
