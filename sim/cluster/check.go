@@ -27,6 +27,9 @@ func (c *Cluster) afterStep(d *driver) {
 	if d.data.policy != "" && !d.data.loading {
 		d.recordStepEnd()
 	}
+	if c.standalone() {
+		d.recordDatabaseSlots()
+	}
 	d.trackLosses()
 	d.checkUncommitted()
 	d.checkGap()

@@ -89,7 +89,7 @@ func (d *driver) compareWithPrimary(at replication.Position) error {
 	if err := primary.ledger.at(offset).Compare(d.node.Space()); err != nil {
 		return fmt.Errorf("%s differs from what %s had at entry %v: %w", d.host.Name(), primary.host.Name(), at, err)
 	}
-	return nil
+	return d.compareDatabaseSlots(primary, offset)
 }
 
 // checkWholeCommand checks that no log entry has ended since the first mutation of a command that

@@ -235,7 +235,8 @@ func (c *client) target(t *task) transport.Address {
 		if importer, early := c.migrationTarget(t.slot); early {
 			return importer
 		}
-		if owner, ok := c.cache.owner(t.slot); ok && !c.cluster.unhealedAddress(owner) {
+		// In standalone mode no other node would redirect the client to the owner.
+		if owner, ok := c.cache.owner(t.slot); ok && (c.gate != nil || !c.cluster.unhealedAddress(owner)) {
 			return owner
 		}
 	}

@@ -210,6 +210,9 @@ func (c *client) drop(conn *connection) {
 	for _, w := range conn.waiting {
 		if w.task != nil && w.task != last {
 			last = w.task
+			if conn.unconfirmed { // it may be a replica, so a retry must not return there
+				last.target = transport.Address{}
+			}
 			if conn.unconfirmed && last.op != nil { // nothing was sent
 				c.retry(last)
 			} else {

@@ -69,6 +69,8 @@ type driver struct {
 	latestLog *connectionLog
 	// latestAt is the instant at which that command began.
 	latestAt time.Duration
+	// swaps has the slots of the databases after each change, in standalone mode.
+	swaps []databaseSlots
 
 	// batch is the client input since the last wake-up. Its bytes are copied into arena.
 	batch  core.ClientBatch

@@ -47,6 +47,13 @@ func (s *builder) adaptToStandalone() {
 			return slices.Contains([]string{"SETSLOT", "ADDSLOTS", "DELSLOTS", "MIGRATESLOTS", "CANCELSLOTMIGRATIONS", "MOVEKEYS"}, word)
 		})
 	})
+	// With so few nodes, a wipe after a removal could take the majority of the voters.
+	if at := slices.IndexFunc(s.plan.Inputs, func(in sim.Input) bool { return slices.Contains(in.Args, "wipe") }); at >= 0 {
+		wiper := s.plan.Inputs[at].Host
+		s.plan.Inputs = slices.DeleteFunc(s.plan.Inputs, func(in sim.Input) bool {
+			return in.Host != wiper && (slices.Contains(in.Args, "RESET") || slices.Contains(in.Args, "FORGET"))
+		})
+	}
 	if !s.removesNodes() && s.options.Nodes == 0 && source.Chance(300_000) { // it becomes a replica
 		config.Nodes = append(config.Nodes, cluster.NodeConfig{Empty: true, DiskLatency: time.Millisecond})
 		s.command(source.Duration(0, s.options.Duration/2), s.newOperator(), len(config.Nodes), "CLUSTER", "MEET", "@node-1", fmt.Sprint(cluster.ClientPort))
