@@ -60,8 +60,13 @@ func dump(c *Context) {
 		return
 	}
 	c.chargeValue(value) // compression can make the reply much shorter
-	c.encoder.Wall = c.Wall
-	c.Reply.Bulk(c.encoder.AppendPayload(nil, value))
+	c.Reply.Bulk(c.payloadOf(value))
+}
+
+// payloadOf returns the payload of a value, in the format that the settings select.
+func (c *Context) payloadOf(value keyspace.Value) []byte {
+	c.encoder.Wall, c.encoder.Format = c.Wall, rdb.Format(c.Settings.DumpFormat)
+	return c.encoder.AppendPayload(nil, value)
 }
 
 // restoreOptions are the options of RESTORE.

@@ -6,8 +6,8 @@
 //	file      "REDIS0010" │ opcode … │ type │ key │ value │ … │ 255 │ CRC-64 8 B
 //
 // Redis serializes each value in its in-memory encoding, of which there are many, and reads the
-// encodings of all earlier versions. This package reads them all too. It writes what Redis 7.0 can
-// read, except for hashes with expiring fields.
+// encodings of all earlier versions. This package reads them all too. By default it writes what
+// Redis 7.0 can read, except for hashes with expiring fields; see [Format].
 //
 // The reader never allocates more than the input could decode to, whatever lengths the input
 // claims. It reads a file's large collections in parts.

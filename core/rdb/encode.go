@@ -40,7 +40,7 @@ func (w *valueWriter) appendType(e *Encoder, dst []byte, value keyspace.Value) [
 	case keyspace.String:
 		return append(dst, typeString)
 	case keyspace.Stream:
-		return append(dst, typeStream7)
+		return append(dst, e.Format.streamType())
 	case keyspace.PlainSet:
 		if w.packed = e.packIntegers(value); w.packed != nil {
 			return append(dst, typeIntset)
@@ -52,7 +52,9 @@ func (w *valueWriter) appendType(e *Encoder, dst []byte, value keyspace.Value) [
 		}
 		return append(dst, typeList)
 	case keyspace.Hash:
-		if value.HasFieldTimes() {
+		if value.HasFieldTimes() && e.Format == Valkey9 {
+			return append(dst, typeValkeyHash)
+		} else if value.HasFieldTimes() {
 			return append(dst, typeTimedHash)
 		}
 		if w.packed = e.packRows(value, maxPackedHash); w.packed != nil {

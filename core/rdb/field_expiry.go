@@ -1,6 +1,7 @@
 package rdb
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math"
 
@@ -101,7 +102,9 @@ func (w *valueWriter) appendTimedHash(e *Encoder, dst []byte, hash keyspace.Valu
 				break
 			}
 		}
-		dst = binary.LittleEndian.AppendUint64(dst, uint64(w.minTime))
+		if e.Format != Valkey9 {
+			dst = binary.LittleEndian.AppendUint64(dst, uint64(w.minTime))
+		}
 		dst = appendLength(dst, hash.Count()-expired.Count())
 	}
 	start := e.work
@@ -114,11 +117,15 @@ func (w *valueWriter) appendTimedHash(e *Encoder, dst []byte, hash keyspace.Valu
 			continue
 		}
 		at := hash.FieldExpireAt(row.Text(&e.scratch))
-		if at != 0 {
-			at += 1 - w.minTime
+		if e.Format != Valkey9 && at != 0 {
+			dst = appendNumber(dst, uint64(at+1-w.minTime))
+		} else if e.Format != Valkey9 {
+			dst = appendNumber(dst, 0)
 		}
-		dst = appendNumber(dst, uint64(at))
 		dst = e.appendText(e.appendText(dst, row.Text(&e.scratch)), row.ValueText(&e.scratch))
+		if e.Format == Valkey9 {
+			dst = binary.LittleEndian.AppendUint64(dst, uint64(cmp.Or(at, -1)))
+		}
 	}
 	return dst, true
 }

@@ -264,6 +264,10 @@ func (f *FileReader) key(kind byte) {
 			"convert such keys, then save again", key, moduleName(f.number()))
 		return
 	}
+	if kind == typeArray {
+		f.reject("key %.60q is an array, a type that Ember does not have. On the source server, delete or convert such keys, then save again", key)
+		return
+	}
 	k := &f.collection
 	*k = fileKey{file: f, key: key, slot: slots.Slot(f.database)}
 	if f.Databases == 0 {

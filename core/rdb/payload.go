@@ -1,6 +1,7 @@
 package rdb
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"hash/crc64"
@@ -10,12 +11,12 @@ import (
 )
 
 const (
-	// version is the RDB version written: that of Redis 7.0.
+	// version is the RDB version written by default: that of Redis 7.0.
 	version = 10
 	// newestVersion is the newest Redis version accepted. Valkey numbers its own versions from
 	// valkeyVersion, and those up to newestValkeyVersion are accepted. A newer server's value is
 	// readable if it uses a known encoding, which its type byte identifies.
-	newestVersion       = 13
+	newestVersion       = 15
 	valkeyVersion       = 80
 	newestValkeyVersion = 82
 	footerSize          = 10
@@ -41,15 +42,21 @@ var crcTable = crc64.MakeTable(0x95ac9329ac4bc9b5)
 func addChecksum(sum uint64, data []byte) uint64 { return ^crc64.Update(^sum, crcTable, data) }
 
 // AppendFooter appends the footer of a payload that begins at the start of dst.
-func AppendFooter(dst []byte) []byte {
-	dst = binary.LittleEndian.AppendUint16(dst, version)
+func AppendFooter(dst []byte) []byte { return Redis70.appendFooter(dst) }
+
+func (f Format) appendFooter(dst []byte) []byte {
+	_, number := f.header()
+	dst = binary.LittleEndian.AppendUint16(dst, number)
 	return binary.LittleEndian.AppendUint64(dst, addChecksum(0, dst))
 }
 
 // AppendPayload appends the payload of a value to an empty dst.
 func (e *Encoder) AppendPayload(dst []byte, value keyspace.Value) []byte {
 	w := valueWriter{}
-	return AppendFooter(w.appendAll(e, w.appendType(e, dst, value), value))
+	if dst = w.appendAll(e, w.appendType(e, dst, value), value); dst[0] == typeStream7 {
+		dst = appendActiveTimes(dst, value.Stream())
+	}
+	return e.Format.appendFooter(dst)
 }
 
 // CheckFooter returns a payload without its footer. The error is ErrFooter.
@@ -74,6 +81,10 @@ func ParsePayload(payload []byte) (Value, error) {
 	}
 	r := reader{data: body}
 	value := r.value(r.byte(), nil)
+	if times, extended := bytes.CutPrefix(r.data, []byte(activeTimesTag)); extended && body[0] == typeStream7 {
+		r = reader{data: body, activeTimes: times}
+		value = r.value(r.byte(), nil)
+	}
 	if r.failed || !value.valid() {
 		return Value{}, ErrMalformed
 	}

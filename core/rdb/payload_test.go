@@ -58,7 +58,7 @@ func TestLZFRoundTrip(t *testing.T) {
 
 // Servers newer than Redis 7.0 write higher versions but encode strings the same way.
 func TestPayloadsOfNewerServersAreAccepted(t *testing.T) {
-	for version, want := range map[uint16]error{1: nil, 10: nil, 11: nil, 12: nil, 80: nil, 14: ErrFooter, 79: ErrFooter, 999: ErrFooter} {
+	for version, want := range map[uint16]error{1: nil, 10: nil, 11: nil, 12: nil, 14: nil, 80: nil, 16: ErrFooter, 79: ErrFooter, 999: ErrFooter} {
 		payload := binary.LittleEndian.AppendUint16([]byte("\x00\x03abc"), version)
 		payload = binary.LittleEndian.AppendUint64(payload, addChecksum(0, payload))
 		if value, err := ParsePayload(payload); err != want || err == nil && string(value.Text) != "abc" {

@@ -20,6 +20,8 @@ type reader struct {
 	// next is read.
 	elements [][]byte
 	scores   []keyspace.Score
+	// activeTimes are those of the remaining consumers of a stream; see activeTimesTag.
+	activeTimes []byte
 }
 
 // source is a file that is being read.

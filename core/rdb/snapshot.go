@@ -76,9 +76,15 @@ const (
 // NewSnapshot starts a snapshot of the given slots, labelled with the given Redis version. From now
 // on the caller must call Before for every mutation.
 func NewSnapshot(space *keyspace.Space, wanted slots.Set, wall int64, version string) *Snapshot {
+	return Redis70.NewSnapshot(space, wanted, wall, version)
+}
+
+// NewSnapshot is the function of that name, for a file in this format.
+func (f Format) NewSnapshot(space *keyspace.Space, wanted slots.Set, wall int64, version string) *Snapshot {
 	s := &Snapshot{space: space, wanted: wanted, cursor: space.Walk(wanted), wall: wall, early: map[slots.Slot]map[string]struct{}{}}
-	s.encoder.Wall = wall
-	s.out = append(s.out, "REDIS0010"...)
+	s.encoder.Wall, s.encoder.Format = wall, f
+	magic, _ := f.header()
+	s.out = append(s.out, magic...)
 	s.addAux("redis-ver", version)
 	s.addAux("redis-bits", "64")
 	s.addAux("ctime", strconv.FormatInt(wall/1000, 10))

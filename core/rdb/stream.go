@@ -19,7 +19,8 @@ import (
 //
 // An entry has the second form if its fields differ from the listpack's. Redis 5.0 (typeStream5)
 // omits the first ID, max deleted ID, entries added and entries read. Redis 7.0 (typeStream7) omits
-// the consumers' active times.
+// the consumers' active times. Redis 8.6 appends the state of idempotent producers to the stream,
+// and Redis 8.8 the IDs that XNACK has released to each group.
 const (
 	streamEntryDeleted    = 1
 	streamEntrySameFields = 2
@@ -93,6 +94,9 @@ func (r *reader) stream(kind byte, part func(Value)) Value {
 	for groups := r.number(); groups > 0 && !r.failed; groups-- {
 		s.group(names)
 	}
+	if kind >= typeStream86 {
+		s.skipProducers()
+	}
 	s.value.Changes = append(s.value.Changes, s.change)
 	return s.value
 }
@@ -112,16 +116,31 @@ func (s *streamReader) head() {
 			r.fail()
 		}
 	}
-	length := r.number()
+	r.number() // the length, which some servers have got wrong
 	s.state.LastID = r.id()
-	if s.state.Added = length; kind >= typeStream7 {
+	if s.state.Added = uint64(s.length); kind >= typeStream7 {
 		r.id() // the first entry's ID, which is redundant
 		s.state.MaxDeletedID = r.id()
-		s.state.Added = r.number()
+		s.state.Added = max(r.number(), s.state.Added)
 	}
-	if s.length != int(length) || s.lastID.Compare(s.state.LastID) > 0 {
+	if s.lastID.Compare(s.state.LastID) > 0 {
 		r.fail()
 	}
+}
+
+// skipProducers skips the IDs by which XADD IDMP recognizes repeated messages.
+func (s *streamReader) skipProducers() {
+	s.number() // the duration
+	s.number() // the maximum size
+	for producers := s.number(); producers > 0 && !s.failed; producers-- {
+		s.text()
+		for messages := s.number(); messages > 0 && !s.failed; messages-- {
+			s.text()
+			s.id()
+		}
+	}
+	s.number() // the messages added
+	s.number() // the duplicates
 }
 
 // flush starts a new change if the current one is large.
@@ -240,6 +259,13 @@ func (s *streamReader) group(names map[string]bool) {
 	for left := r.number(); left > 0 && !r.failed; left-- {
 		s.consumer(name, consumers, pending)
 	}
+	if s.kind >= typeStream88 {
+		if count := r.number(); count > 0 {
+			released := []byte(keyspace.ReleasedConsumer)
+			s.change.Consumer(name, released, int64(min(count, uint64(len(pending)))), -1)
+			s.assign(name, released, count, pending)
+		}
+	}
 	if len(pending) > 0 { // pending entries without a consumer
 		r.fail()
 	}
@@ -252,12 +278,21 @@ func (s *streamReader) consumer(group []byte, names map[string]bool, pending map
 	active := seen
 	if s.kind >= typeStream72 {
 		active = r.time(-1)
+	} else if len(r.activeTimes) >= 8 {
+		active, r.activeTimes = max(littleEndian(r.activeTimes[:8]), -1), r.activeTimes[8:]
 	}
 	if names[string(name)] {
 		r.fail()
 	}
 	names[string(name)] = true
 	s.change.Consumer(group, name, seen, active)
+	s.assign(group, name, r.number(), pending)
+}
+
+// assign reads the IDs of a consumer's entries, and removes them from pending.
+func (s *streamReader) assign(group, name []byte, count uint64, pending map[keyspace.StreamID]keyspace.PendingEntry) {
+	r := s.reader
+	released := s.kind >= typeStream88 && string(name) == keyspace.ReleasedConsumer
 	var own []keyspace.PendingEntry
 	flush := func() {
 		if len(own) > 0 {
@@ -266,13 +301,15 @@ func (s *streamReader) consumer(group []byte, names map[string]bool, pending map
 			s.flush()
 		}
 	}
-	for count := r.number(); count > 0 && !r.failed; count-- {
+	for i := uint64(0); i < count && !r.failed; i++ {
 		e, found := pending[r.rawID()]
 		if !found {
 			r.fail()
 			return
 		}
-		delete(pending, e.ID)
+		if delete(pending, e.ID); released {
+			e.Delivered = int64(i) + 1 // their order
+		}
 		if own = append(own, e); len(own) == partElements {
 			flush()
 		}

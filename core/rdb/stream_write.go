@@ -6,7 +6,7 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-// streamWriter writes a stream incrementally in Redis 7.0's format. It counts the listpacks in a
+// streamWriter writes a stream incrementally. It counts the listpacks in a
 // first pass, because their number precedes them.
 type streamWriter struct {
 	stage streamStage
@@ -91,6 +91,9 @@ func (w *streamWriter) continueGroup(e *Encoder, dst []byte, group keyspace.Stre
 		if w.consumer == nil || string(consumer.Name) != string(w.consumer) {
 			w.stage, w.consumer, w.from = writingOwnPending, append([]byte{}, consumer.Name...), keyspace.StreamID{}
 			dst = binary.LittleEndian.AppendUint64(e.appendText(dst, consumer.Name), uint64(consumer.Seen))
+			if e.Format.streamType() == typeStream72 {
+				dst = binary.LittleEndian.AppendUint64(dst, uint64(consumer.Active))
+			}
 			return appendLength(dst, consumer.PendingCount())
 		}
 	}

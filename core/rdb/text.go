@@ -40,7 +40,9 @@ const (
 type Encoder struct {
 	// Wall is the current time in Unix milliseconds. Hash fields that have expired by then are
 	// omitted.
-	Wall    int64
+	Wall int64
+	// Format selects the encodings of streams and of hashes with expiring fields.
+	Format  Format
 	scratch [keyspace.MaxIntegerLength]byte
 	// work approximates the time spent, as uncompressed bytes written plus fixed costs.
 	work int

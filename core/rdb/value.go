@@ -10,8 +10,7 @@ import (
 )
 
 // The type bytes, which identify a value's type and encoding. This package reads all that Redis 2.6
-// to 7.4 and Valkey 8 and 9.0 write. It writes only those that Redis 7.0 reads, except for hashes
-// with expiring fields.
+// to 8.8 and Valkey 8 to 9.1 write for Ember's data types. Format says which it writes.
 const (
 	typeString        = 0
 	typeList          = 1
@@ -37,15 +36,18 @@ const (
 	typeValkeyHash    = 22 // with expiring fields, Valkey 9
 	typeTimedHash     = 24 // with expiring fields, Redis 7.4
 	typeTimedListpack = 25
+	typeStream86      = 26
+	typeStream88      = 27
+	typeArray         = 28 // not supported
 )
 
 // knownType reports whether a type byte is supported.
 func knownType(kind byte) bool {
-	return kind <= typeSortedSet || kind >= typeZipmap && kind <= typeValkeyHash || kind == typeTimedHash || kind == typeTimedListpack
+	return kind <= typeSortedSet || kind >= typeZipmap && kind <= typeValkeyHash || kind >= typeTimedHash && kind <= typeStream88
 }
 
 func isStream(kind byte) bool {
-	return kind == typeStream5 || kind == typeStream7 || kind == typeStream72
+	return kind == typeStream5 || kind == typeStream7 || kind == typeStream72 || kind == typeStream86 || kind == typeStream88
 }
 
 // Value is a decoded value, or a part of one.
@@ -81,7 +83,7 @@ func (r *reader) value(kind byte, part func(Value)) (v Value) {
 		v.Kind = keyspace.Hash
 	case typeOldSortedSet, typeSortedSet, typeSortedZiplist, typeSortedPack:
 		v.Kind = keyspace.SortedSet
-	case typeStream5, typeStream7, typeStream72:
+	case typeStream5, typeStream7, typeStream72, typeStream86, typeStream88:
 		own := *r // a copy, so that only it escapes to the heap
 		v = own.stream(kind, part)
 		*r = own

@@ -27,7 +27,7 @@ type foreignRule uint8
 const (
 	// ignored accepts any valid value, because it only tunes Redis and no client depends on it.
 	ignored foreignRule = iota
-	// consulted accepts any valid value, which affects only the replies of DEBUG or INFO.
+	// consulted accepts any valid value, which affects only DEBUG, INFO or loading an AOF of Redis.
 	consulted
 	// unlisted is like ignored, for a parameter that Redis 7 and Valkey 9 do not have. CONFIG GET *
 	// lists it only once it has been set.

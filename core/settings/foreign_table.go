@@ -44,12 +44,9 @@ var foreignTable = []struct {
 }{
 	{ownFiles, ignored, []foreignRow{
 		{"aof-disable-auto-gc", "no", yesOrNo},
-		{"aof-load-truncated", "yes", yesOrNo},
 		{"aof-rewrite-incremental-fsync", "yes", yesOrNo},
 		{"aof-timestamp-enabled", "no", yesOrNo},
 		{"aof-use-rdb-preamble", "yes", yesOrNo},
-		{"appenddirname", "appendonlydir", notEmpty},
-		{"appendfilename", "appendonly.aof", notEmpty},
 		{"no-appendfsync-on-rewrite", "no", yesOrNo},
 		{"rdb-del-sync-files", "no", yesOrNo},
 		{"rdb-save-incremental-fsync", "yes", yesOrNo},
@@ -268,6 +265,9 @@ var foreignTable = []struct {
 		{"propagation-error-behavior", "ignore", oneWord("ignore", "panic", "panic-on-replicas")},
 	}},
 	{"", consulted, []foreignRow{
+		{"aof-load-truncated", "yes", yesOrNo},
+		{"appenddirname", "appendonlydir", notEmpty},
+		{"appendfilename", "appendonly.aof", notEmpty},
 		{protectedConfigs, "no", oneWord("no", "yes", "local")},
 		{debugCommand, "no", oneWord("no", "yes", "local")},
 		{latencyTracking, "yes", yesOrNo},

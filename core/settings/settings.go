@@ -107,6 +107,7 @@ type ProcessSettings struct {
 	ProtectedMode     bool         // protected-mode
 	OutputLimits      OutputLimits // client-output-buffer-limit
 	DumpFile          string       // dbfilename
+	DumpFormat        string       // rdb-format
 	LogLevel          string       // loglevel
 	LogFile           string       // logfile
 	LogFormat         string       // log-format

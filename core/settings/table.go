@@ -243,6 +243,11 @@ var table = []struct {
 		Help: `RDB file in the data directory that SAVE and BGSAVE write. A node without a data log loads it at
 			startup. It may come from Redis or Valkey.`,
 	}, {
+		Name: "rdb-format", Default: "redis-7.0",
+		kind: oneOf([]string{"redis-7.0", "redis-7.4", "valkey-9"}, func(s *Settings) *string { return &s.DumpFormat }),
+		Help: `Format of snapshots, DUMP and MIGRATE. All newer servers read redis-7.0, except that Valkey needs
+			valkey-9 for hashes with expiring fields.`,
+	}, {
 		Name: "save", List: true,
 		kind: checked("SECONDS CHANGES ...", savePoints, func(s *Settings) *string { return &s.Save }),
 		Help: `With appendonly no, write a snapshot when SECONDS have passed and there have been at least CHANGES

@@ -26,14 +26,19 @@ import (
 //	dump.rdb ─► rdb.FileReader ─► mutations ─► records ─┬─► data log
 //	                                                    └─► batches ─► node.Step(DataRecords)
 //
+// An AOF of Redis is first converted to a temporary dump (dump_source.go).
+//
 // A marker file exists until the log is complete and durable. A node that finds the marker at
 // start-up removes the partial log and starts over.
 
 // dumpLoad converts a dump into data log records.
 type dumpLoad struct {
 	loader *loader
-	file   *os.File
-	reader *rdb.FileReader
+	// path is that of the dump or the AOF. wanted and databases say which keys the node can have.
+	path      string
+	wanted    slots.Set
+	databases int
+	reader    *rdb.FileReader
 	// written is the log that receives the records, or nil with appendonly no.
 	written *wal.Log
 	log     shard.Log
@@ -41,38 +46,52 @@ type dumpLoad struct {
 	pending int
 }
 
-// findDump opens the dump that the node should load, or returns nil if there is none. size is the
-// size of the data log.
-func (ld *loader) findDump(size int64) (*dumpLoad, error) {
+// findDump returns the load of the file that the node should load, or nil if there is none. size is
+// the size of the data log.
+func (ld *loader) findDump(size int64) *dumpLoad {
 	node := ld.loop.node
-	if ld.dump == "" || ld.appendOnly && (size > 0 || node.HasHadDataLog()) || !ld.appendOnly && size > 0 && wal.HasKeys(ld.loop.logs[core.DataLog].Directory) {
-		return nil, nil
+	if ld.sources.dump == "" && ld.sources.aof == "" {
+		return nil
 	}
-	file, err := os.Open(ld.dump)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
+	path := ld.chooseSource(ld.appendOnly && (size > 0 || node.HasHadDataLog()) || !ld.appendOnly && size > 0 && wal.HasKeys(ld.loop.logs[core.DataLog].Directory))
+	if path == "" {
+		return nil
 	}
 	if ld.joins && node.State().SlotsOf(shardOf(node)).Empty() {
 		ld.log.Warn("ignoring the dump, because this node joins an existing cluster (seed-peers): load it on the node that creates the cluster",
-			"file", ld.dump)
-		return nil, file.Close()
+			"file", path)
+		return nil
 	}
-	info, err := file.Stat()
-	if err != nil {
-		return nil, cmp.Or(err, file.Close())
-	}
-	d := &dumpLoad{loader: ld, file: file, reader: rdb.NewFileReader(file, info.Size())}
-	d.reader.Wall, d.reader.Wanted = time.Now().UnixMilli(), slotsForKeys(node)
-	d.reader.Databases = node.State().Databases()
+	d := &dumpLoad{loader: ld, path: path, wanted: slotsForKeys(node), databases: node.State().Databases()}
 	if ld.unlogged = !ld.appendOnly; ld.appendOnly {
 		d.written = ld.loop.logs[core.DataLog].Log
 	}
-	ld.size = info.Size()
-	ld.log.Info("loading keys from a dump", "file", ld.dump, "bytes", info.Size(), "written", info.ModTime().Format(time.RFC3339))
-	return d, nil
+	return d
+}
+
+// loadFile opens the dump, or the conversion of the AOF, and loads it.
+func (d *dumpLoad) loadFile() (err error) {
+	ld, path := d.loader, d.path
+	if path == ld.sources.aof {
+		path, err = ld.convertAOF()
+		defer os.Remove(path)
+		if err != nil {
+			return err
+		}
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	info, err := file.Stat()
+	if err != nil {
+		return err
+	}
+	d.reader, ld.size = rdb.NewFileReader(file, info.Size()), info.Size()
+	d.reader.Wall, d.reader.Wanted, d.reader.Databases = time.Now().UnixMilli(), d.wanted, d.databases
+	ld.log.Info("loading keys from a dump", "file", path, "bytes", info.Size(), "written", info.ModTime().Format(time.RFC3339))
+	return d.load()
 }
 
 func shardOf(node *core.Node) topology.ShardID {
@@ -94,18 +113,16 @@ func slotsForKeys(node *core.Node) (wanted slots.Set) {
 // read runs in its own goroutine and passes all keys of the dump to the loop.
 func (d *dumpLoad) read() {
 	ld := d.loader
-	err := d.load()
-	_ = d.file.Close() // opened read-only
-	switch err {
-	case nil:
+	switch err := d.loadFile(); {
+	case err == nil:
 		ld.loop.mail.post(d.logSummary)
 		last := ld.filling
 		last.event.End, last.event.Last = true, d.log.Last()
 		ld.submit()
-	case errStopped:
+	case errors.Is(err, errStopped):
 	default:
 		ld.loop.mail.post(func() {
-			ld.loop.fatal = fmt.Errorf("cannot load %s: %w. Nothing was changed; to start without its keys, move the file away", ld.dump, err)
+			ld.loop.fatal = fmt.Errorf("cannot load %s: %w. Nothing was changed; to start without its keys, move the file away", d.path, err)
 			ld.loop.stopping = true
 		})
 	}
@@ -198,7 +215,7 @@ func (d *dumpLoad) flush() error {
 // logSummary logs what was loaded and what was skipped.
 func (d *dumpLoad) logSummary() {
 	survey, log := &d.reader.Survey, d.loader.log
-	log.Info("dump loaded", "file", d.loader.dump, "writer", survey.Writer, "keys", survey.Keys, "expired", survey.Expired, "libraries", survey.Functions)
+	log.Info("dump loaded", "file", d.path, "writer", survey.Writer, "keys", survey.Keys, "expired", survey.Expired, "libraries", survey.Functions)
 	if survey.Elsewhere > 0 {
 		log.Warn("skipped keys of the dump whose slots belong to other nodes: those nodes can load the same file", "keys", survey.Elsewhere)
 	}

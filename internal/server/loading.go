@@ -26,8 +26,8 @@ type loader struct {
 	dir string
 	// appendOnly is the current value of the setting appendonly.
 	appendOnly bool
-	// dump is the path of the dump to load if the node has no keys.
-	dump string
+	// sources are the files to load if the node has no keys.
+	sources dumpSources
 	// joins is set if the node will join an existing cluster.
 	joins bool
 	// unlogged is set if the keys come from a dump and are not written to a log. appendonly cannot
@@ -84,11 +84,7 @@ func (ld *loader) begin() {
 		ld.fail(err)
 		return
 	}
-	dump, err := ld.findDump(size)
-	switch {
-	case err != nil:
-		ld.fail(err)
-		return
+	switch dump := ld.findDump(size); {
 	case dump != nil:
 		ld.startReading(dump.read)
 		return
@@ -206,12 +202,17 @@ func (ld *loader) submit() {
 		start = end
 	}
 	b.event.Read, b.event.Size = min(ld.read, ld.size), ld.size
+	ld.reportProgress(b.event.Read, b.event.Size)
+	ld.loop.mail.post(func() { ld.apply(b) })
+}
+
+// reportProgress logs the progress, at most once in ProgressInterval.
+func (ld *loader) reportProgress(read, size int64) {
 	if now := time.Now(); now.Sub(ld.lastProgress) >= ProgressInterval {
 		ld.lastProgress = now
-		ld.log.Info("loading keys", "read_bytes", b.event.Read, "bytes", b.event.Size, "seconds", roundSeconds(now.Sub(ld.began)))
-		ld.progress(b.event.Read, b.event.Size)
+		ld.log.Info("loading keys", "read_bytes", read, "bytes", size, "seconds", roundSeconds(now.Sub(ld.began)))
+		ld.progress(read, size)
 	}
-	ld.loop.mail.post(func() { ld.apply(b) })
 }
 
 // keysSoFar returns the number of keys after the node has applied everything read so far.

@@ -93,7 +93,7 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 	l.wallOffset, l.onConfigured = cmp.Or(s.options.WallOffset, new(atomic.Int64)), s.options.Hooks.Configured
 	l.logs[core.NodeLog].Log, l.logs[core.DataLog].Log = nodeWAL, data
 	l.loader = newLoader(l, c.Dir, s.settings.AppendOnly)
-	l.loader.dump, l.loader.joins = s.dumpToLoad(), len(c.SeedPeers) > 0 && bool(!c.ClusterInit || c.Standalone)
+	l.loader.sources, l.loader.joins = s.findDumpSources(), len(c.SeedPeers) > 0 && bool(!c.ClusterInit || c.Standalone)
 	if c.TLSPort != 0 {
 		if l.proxy, err = openTLSProxy(c, &s.settings, log); err != nil {
 			return err

@@ -21,7 +21,7 @@ func (s *Server) reconfigure(changed *settings.Settings) error {
 			fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", most))
 	}
 	if loader := s.loop.loader; changed.AppendOnly && loader.unlogged && !loader.done {
-		return command.SettingRefused("appendonly", loader.dump+" is still being loaded, try again later")
+		return command.SettingRefused("appendonly", loader.sources.dump+" is still being loaded, try again later")
 	}
 	secrets, err := s.changedSecrets(changed)
 	if err != nil {

@@ -129,6 +129,7 @@ var dependencies = []row{
 
 	// A real node. internal/server changes no process-wide state; internal/daemon does.
 	{packages: "internal/oserror", ours: []string{"storage"}},
+	{packages: "internal/aof", ours: []string{"core/**"}},
 	{packages: "internal/respclient", ours: []string{"core/resp"}},
 	{packages: "internal/server/servertest", ours: []string{"core/resp", "storage", "storage/disk"}},
 	{packages: "internal/server/config", ours: []string{"core/**", "internal/oserror", "internal/textfile"}},
@@ -137,7 +138,7 @@ var dependencies = []row{
 	{packages: "internal/server/clientio", ours: []string{"core", "core/settings", "internal/server/config"},
 		others: []string{"golang.org/x/sys"}},
 	{packages: "internal/server", ours: []string{
-		"core/**", "storage", "storage/disk", "transport", "transport/seal", "transport/udp", "internal/oserror", "internal/respclient",
+		"core/**", "storage", "storage/disk", "transport", "transport/seal", "transport/udp", "internal/aof", "internal/oserror", "internal/respclient",
 		"internal/server/clientio", "internal/server/config", "internal/server/logging", "internal/server/wal"},
 		others: []string{"golang.org/x/sys"}},
 	{packages: "internal/bootstrap", ours: []string{"core/**", "storage", "storage/disk", "internal/server/wal"}},

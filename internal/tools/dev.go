@@ -22,7 +22,7 @@ type devCommand struct {
 	Replicas   int               `name:"replicas" default:"0" placeholder:"COUNT" help:"Replicas per primary. The slots are divided equally among the primaries."`
 	Standalone bool              `name:"standalone" help:"Run one primary whose replicas are all other nodes, for clients without cluster support."`
 	Port       config.PortNumber `name:"port" default:"7000" placeholder:"PORT" help:"Client port of the first node. The other nodes use the following ports."`
-	Dir        string            `name:"dir" placeholder:"PATH" help:"Directory for the nodes' data. If it contains dump.rdb, a new cluster loads those keys. Default: a temporary directory, removed on exit."`
+	Dir        string            `name:"dir" placeholder:"PATH" help:"Directory for the nodes' data. If it contains dump.rdb or an AOF, a new cluster loads those keys. Default: a temporary directory, removed on exit."`
 	Settings   []string          `kong:"-"` // passed to every node
 	// databases is the number of databases in standalone mode, and otherwise 0.
 	databases int

@@ -20,8 +20,9 @@ import (
 // exportCommand is `embernode export-rdb`, which converts a node's data log to an RDB file. It
 // reads only the disk, and the node may be running.
 type exportCommand struct {
-	File string `arg:"" name:"file" help:"File to write, such as dump.rdb. It must not exist yet."`
-	Dir  string `name:"dir" default:"./" placeholder:"PATH" help:"Directory of the node, which may be running. Default: the current directory."`
+	File   string     `arg:"" name:"file" help:"File to write, such as dump.rdb. It must not exist yet."`
+	Dir    string     `name:"dir" default:"./" placeholder:"PATH" help:"Directory of the node, which may be running. Default: the current directory."`
+	Format rdb.Format `name:"format" default:"redis-7.0" enum:"redis-7.0,redis-7.4,valkey-9" placeholder:"FORMAT" help:"redis-7.0 (default), redis-7.4 or valkey-9, as for the setting rdb-format."`
 }
 
 // ExportRDB runs `embernode export-rdb` and returns the exit status.
@@ -52,7 +53,7 @@ func (c *exportCommand) run(out io.Writer) (err error) {
 	}()
 	size := 0
 	var piece []byte
-	for s := rdb.NewSnapshot(space, wanted, time.Now().UnixMilli(), command.Version); !s.Done(); {
+	for s := c.Format.NewSnapshot(space, wanted, time.Now().UnixMilli(), command.Version); !s.Done(); {
 		piece = s.Next(piece[:0], exportChunk)
 		if _, err := file.Write(piece); err != nil {
 			return err

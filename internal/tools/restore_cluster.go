@@ -225,9 +225,7 @@ func (r *clusterRestore) restoreLibraries() error {
 			if slices.Contains(seen, code) {
 				continue
 			}
-			header, _, _ := strings.Cut(code, "\n")
-			_, name, _ := strings.Cut(strings.ToLower(header), "name=")
-			name = strings.Trim(name, "\"' \t\r")
+			name := rdb.LibraryName(code)
 			conflict := slices.Contains(names, name)
 			if seen, names = append(seen, code), append(names, name); !conflict {
 				err := r.onPrimaries(func(m *member) error {

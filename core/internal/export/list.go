@@ -67,7 +67,11 @@ func (l *List) Begin(ctx *command.Context, wanted slots.Set) {
 	}
 	var random [20]byte
 	l.random.Fill(random[:])
-	e := &export{client: c, delimiter: hex.EncodeToString(random[:]), snapshot: rdb.NewSnapshot(l.space, wanted, l.at.Wall, command.Version)}
+	format := rdb.Format(ctx.Settings.DumpFormat)
+	if c.Session.Sync.Slots != "" { // a backup must lose nothing
+		format = rdb.Redis74
+	}
+	e := &export{client: c, delimiter: hex.EncodeToString(random[:]), snapshot: format.NewSnapshot(l.space, wanted, l.at.Wall, command.Version)}
 	ctx.Reply.Raw([]byte("$EOF:" + e.delimiter + "\r\n"))
 	c.Out.Until = max(c.Out.Until, l.log.Written())
 	c.Held |= clients.HeldByExport

@@ -18,9 +18,16 @@ import (
 // startRedisIn starts redis-server on the dump in dir. The server stops when the test ends.
 func startRedisIn(t *testing.T, dir string) (*servertest.Client, *exec.Cmd) {
 	t.Helper()
+	return startServerIn(t, "redis-server", dir)
+}
+
+// startServerIn is startRedisIn for any such program.
+func startServerIn(t *testing.T, program, dir string, args ...string) (*servertest.Client, *exec.Cmd) {
+	t.Helper()
 	address := fmt.Sprintf("127.0.0.1:%d", servertest.FreePorts(t, 1)[0])
-	server := exec.Command("redis-server", "--port", address[strings.Index(address, ":")+1:], "--bind", "127.0.0.1", "--dir", dir, "--save", "",
+	server := exec.Command(program, "--port", address[strings.Index(address, ":")+1:], "--bind", "127.0.0.1", "--dir", dir, "--save", "",
 		"--enable-debug-command", "yes", "--logfile", filepath.Join(dir, "redis.log"))
+	server.Args = append(server.Args, args...)
 	if err := server.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,222 @@
+package aof
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strconv"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/rdb"
+	"github.com/ember-cluster/ember/core/slots"
+)
+
+// Conversion converts the append-only files of one server.
+type Conversion struct {
+	// Path is the result of Find.
+	Path string
+	// Wall is the current time in Unix milliseconds.
+	Wall int64
+	// AllowTruncated lets the last file end inside a command or a transaction, which is then
+	// ignored (aof-load-truncated).
+	AllowTruncated bool
+	// Progress is called now and then with the number of bytes read, and can stop the conversion.
+	Progress func(read, size int64) error
+
+	// Commands counts the commands replayed. Ignored is the size of the truncated end.
+	Commands, Ignored int64
+
+	replay *replay
+	// done is the size of the files that have been read, out of size.
+	done, size int64
+}
+
+const chunkSize = 256 << 10
+
+// WriteRDB replays the files and writes the resulting keys.
+func (c *Conversion) WriteRDB(to io.Writer) error {
+	paths, err := listFiles(c.Path)
+	if err != nil {
+		return err
+	}
+	sizes := make([]int64, len(paths))
+	for i, path := range paths {
+		info, err := os.Stat(path)
+		if err != nil {
+			return err
+		}
+		sizes[i], c.size = info.Size(), c.size+info.Size()
+	}
+	c.replay = newReplay(c.Wall)
+	defer func() { c.replay = nil }() // it holds all keys
+	for i, path := range paths {
+		if err := c.readFile(path, sizes[i], i == len(paths)-1); err != nil {
+			return fmt.Errorf("%s: %w", filepath.Base(path), err)
+		}
+		c.done += sizes[i]
+	}
+	var piece []byte
+	for s := rdb.Redis74.NewSnapshot(c.replay.context.Space, slots.All(), c.Wall, command.Version); !s.Done(); {
+		piece = s.Next(piece[:0], chunkSize)
+		if _, err := to.Write(piece); err != nil {
+			return err
+		}
+		if err := c.Progress(c.size, c.size); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readFile replays one file: an RDB preamble, commands, or both.
+func (c *Conversion) readFile(path string, size int64, last bool) error {
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	r := commandReader{size: size}
+	if r.offset, err = c.readPreamble(file, size); err != nil {
+		return err
+	}
+	r.from = bufio.NewReaderSize(io.NewSectionReader(file, r.offset, size-r.offset), chunkSize)
+	complete, err := c.readCommands(&r)
+	switch {
+	case err != nil || complete == size:
+		return err
+	case !last:
+		return fmt.Errorf("at byte %d: the file is truncated, but it is not the last one", complete)
+	case !c.AllowTruncated:
+		return fmt.Errorf("at byte %d: the file is truncated, and aof-load-truncated is no", complete)
+	}
+	c.Ignored = size - complete
+	return nil
+}
+
+// readPreamble loads the RDB data with which a file may begin, and returns their size.
+func (c *Conversion) readPreamble(file *os.File, size int64) (int64, error) {
+	var magic [5]byte
+	if n, _ := file.ReadAt(magic[:], 0); string(magic[:n]) != "REDIS" && string(magic[:n]) != "VALKE" {
+		return 0, nil // readCommands reports an I/O error
+	}
+	// Wall stays 0, because later commands may extend the TTL of a key that would have expired.
+	reader, reported := rdb.NewFileReader(file, size), int64(0)
+	reader.Wanted, reader.Databases = slots.All(), keyspace.MaxDatabases
+	err := reader.Read(func(m *keyspace.Mutation) error {
+		if c.replay.context.Space.Apply(*m); reader.Offset() < reported+chunkSize {
+			return nil
+		}
+		reported = reader.Offset()
+		return c.Progress(c.done+reported, c.size)
+	})
+	return reader.Offset(), err
+}
+
+// located is a command with its offset in the file.
+type located struct {
+	args   [][]byte
+	offset int64
+}
+
+// readCommands replays the commands of a file. It returns the offset after the last one that is
+// complete, with its transaction.
+func (c *Conversion) readCommands(r *commandReader) (complete int64, err error) {
+	var pending []located
+	c.replay.session.Database = 0 // each file selects its own
+	complete = r.offset
+	for reported, inTransaction := r.offset, false; ; {
+		next := located{offset: r.offset}
+		switch next.args, err = r.next(); {
+		case errors.Is(err, io.EOF):
+			return complete, nil
+		case err != nil:
+			return 0, fmt.Errorf("at byte %d: %w", next.offset, err)
+		case next.args == nil:
+		case bytes.EqualFold(next.args[0], []byte("multi")):
+			inTransaction = true
+		case bytes.EqualFold(next.args[0], []byte("exec")):
+			inTransaction = false
+		default:
+			pending = append(pending, next)
+		}
+		if inTransaction {
+			continue
+		}
+		for _, p := range pending {
+			if err := c.replay.run(p.args); err != nil {
+				return 0, fmt.Errorf("at byte %d: cannot replay %.40q: %w", p.offset, p.args[0], err)
+			}
+			c.Commands++
+		}
+		if pending, complete = pending[:0], r.offset; complete >= reported+chunkSize {
+			reported = complete
+			if err := c.Progress(c.done+complete, c.size); err != nil {
+				return 0, err
+			}
+		}
+	}
+}
+
+// commandReader reads the commands of a file.
+type commandReader struct {
+	from         *bufio.Reader
+	offset, size int64
+}
+
+var errNotCommand = errors.New("the file is damaged; redis-check-aof --fix truncates it there")
+
+// next returns the next command, or nil for an annotation such as a timestamp. The error is io.EOF
+// if the file ends before the command does.
+func (r *commandReader) next() (args [][]byte, err error) {
+	if first, _ := r.from.Peek(1); string(first) == "#" {
+		_, err := r.line()
+		return nil, err
+	}
+	count, err := r.number('*')
+	if err == nil && count == 0 {
+		return nil, errNotCommand
+	}
+	for ; err == nil && count > 0; count-- {
+		var length int64
+		if length, err = r.number('$'); err != nil {
+			break
+		}
+		if length > r.size-r.offset-2 {
+			return nil, io.EOF
+		}
+		arg := make([]byte, length+2)
+		if _, err = io.ReadFull(r.from, arg); err == nil && !bytes.HasSuffix(arg, []byte("\r\n")) {
+			err = errNotCommand
+		}
+		args, r.offset = append(args, arg[:length]), r.offset+length+2
+	}
+	return args, err
+}
+
+func (r *commandReader) line() ([]byte, error) {
+	line, err := r.from.ReadSlice('\n')
+	if r.offset += int64(len(line)); errors.Is(err, bufio.ErrBufferFull) {
+		err = errNotCommand
+	}
+	return line, err
+}
+
+// number reads a line that has a prefix and a number.
+func (r *commandReader) number(prefix byte) (int64, error) {
+	line, err := r.line()
+	if len(line) > 0 && line[0] != prefix {
+		return 0, errNotCommand
+	} else if err != nil {
+		return 0, err
+	}
+	number, err := strconv.ParseInt(string(bytes.TrimSpace(line[1:])), 10, 64)
+	if err != nil || number < 0 {
+		return 0, errNotCommand
+	}
+	return number, nil
+}

@@ -1,0 +1,151 @@
+package aof
+
+import (
+	"bytes"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"strings"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/rdb"
+	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/core/session"
+	"github.com/ember-cluster/ember/core/settings"
+)
+
+// replay executes the commands of an append-only file on a keyspace of its own.
+//
+// No key may expire meanwhile, because it existed when the next command on it ran. The commands
+// therefore see a clock that stands at replayWall.
+type replay struct {
+	// Server is nil. The commands that run accepts use only the methods below.
+	command.Server
+	context command.Context
+	session session.Session
+	reply   resp.Writer
+	random  *random.Stream
+	// wall is the real time.
+	wall int64
+}
+
+const (
+	replayWall = 1
+	// latestRelative separates expiry times that a command has computed from replayWall, as some of
+	// Redis 6 and earlier do, from absolute ones. It is in the year 2001.
+	latestRelative = 1e12
+)
+
+func newReplay(wall int64) *replay {
+	r, defaults := &replay{wall: wall, random: random.New(rand.Uint64())}, settings.Default()
+	r.session.Protocol, r.reply.Protocol = 2, 2
+	r.context = command.Context{
+		Reply: &r.reply, Space: keyspace.New(rand.Uint64()), Databases: keyspace.MaxDatabases, Session: &r.session, Sessions: session.NewRegistry(nil),
+		Users: command.NewUsers(""), Settings: &defaults, Statistics: command.NewStatistics(), Server: r, InTransaction: true,
+	}
+	r.session.Unrestricted = true
+	r.context.Space.SetStandalone()
+	return r
+}
+
+// Apply implements command.Server.
+func (r *replay) Apply(m *keyspace.Mutation) {
+	if (m.Kind == keyspace.Set || m.Kind == keyspace.ExpireAt) && m.ExpireAt > 0 && m.ExpireAt < latestRelative {
+		m.ExpireAt += r.wall
+	}
+	r.context.Space.ApplyBorrowed(m)
+}
+
+// Random implements command.Server.
+func (r *replay) Random() *random.Stream { return r.random }
+
+var errUnsupported = errors.New("the command is not supported in an append-only file. Let the source server rewrite the file with BGREWRITEAOF")
+
+// run executes a command. An error reply is an error, because the command succeeded when it was
+// written.
+func (r *replay) run(args [][]byte) error {
+	c, spec := &r.context, command.Resolve(args)
+	switch {
+	case spec == nil:
+		return errUnsupported
+	case !spec.ArityFits(len(args)):
+		return command.Refusal(args, spec)
+	case slices.Contains([]string{"ping", "publish", "spublish", "script|load", "script|flush"}, spec.Name):
+		return nil
+	case strings.HasPrefix(spec.Name, "function|"):
+		return r.changeLibraries(spec.Name, args[2:])
+	case spec.Name == "swapdb":
+		return r.swap(args[1], args[2])
+	}
+	keys, ok := spec.KeyPositions(args)
+	switch writesKeys := spec.Flags.Has(command.Write) && keys.Count > 0 && spec.Name != "migrate"; {
+	case !ok:
+		return command.Refusal(args, spec)
+	case !writesKeys && !slices.Contains([]string{"select", "flushall", "flushdb", "pfcount"}, spec.Name):
+		return errUnsupported
+	}
+	c.Args, c.Row, c.Slot, c.Wall = args, spec, c.Space.DatabaseSlot(r.session.Database), replayWall
+	// they record the time, and limit given ones to it
+	if spec.Group == "stream" && keys.Count > 0 {
+		c.Wall = r.wall
+		if value, _ := c.Space.Peek(c.Slot, args[keys.First]); value.Expired(r.wall) {
+			c.Wall = value.ExpireAt() - 1
+		}
+	}
+	r.reply.Buf = r.reply.Buf[:0]
+	if spec.Run(c); bytes.HasPrefix(r.reply.Buf, []byte("-")) {
+		return errors.New(string(bytes.TrimSpace(r.reply.Buf[1:])))
+	}
+	return nil
+}
+
+// swap runs SWAPDB, whose own implementation needs a cluster.
+func (r *replay) swap(first, second []byte) error {
+	a, validA := keyspace.ParseInteger(first)
+	b, validB := keyspace.ParseInteger(second)
+	if !validA || !validB || min(a, b) < 0 || max(a, b) >= keyspace.MaxDatabases {
+		return errors.New("the database is out of range")
+	}
+	r.context.Space.Apply(r.context.Space.Swap(int(a), int(b)))
+	return nil
+}
+
+// changeLibraries runs a subcommand of FUNCTION. It need not check for conflicts, because the
+// source has. The node compiles the libraries.
+func (r *replay) changeLibraries(subcommand string, args [][]byte) error {
+	codes, _ := rdb.Libraries(r.context.Space.Libraries())
+	remove := func(name string) {
+		codes = slices.DeleteFunc(codes, func(code string) bool { return rdb.LibraryName(code) == name })
+	}
+	var added []string
+	switch subcommand {
+	case "function|load":
+		added = []string{string(args[len(args)-1])}
+	case "function|delete":
+		remove(string(args[0]))
+	case "function|flush":
+		codes = nil
+	case "function|restore":
+		body, err := rdb.CheckFooter(args[0])
+		var ok bool
+		if added, ok = rdb.Libraries(body); err != nil || !ok {
+			return rdb.ErrMalformed
+		}
+		if len(args) > 1 && bytes.EqualFold(args[1], []byte("flush")) {
+			codes = nil
+		}
+	default:
+		return errUnsupported
+	}
+	for _, code := range added {
+		remove(rdb.LibraryName(code))
+	}
+	var encoded []byte
+	for _, code := range append(codes, added...) {
+		encoded = rdb.AppendLibrary(encoded, code)
+	}
+	r.context.Space.Apply(keyspace.Mutation{Kind: keyspace.SetLibraries, Value: encoded})
+	return nil
+}

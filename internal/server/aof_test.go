@@ -1,0 +1,88 @@
+package server
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/ember-cluster/ember/core/rdb"
+	"github.com/ember-cluster/ember/internal/aof"
+	"github.com/ember-cluster/ember/internal/server/servertest"
+)
+
+// aofOf encodes commands that are separated by semicolons.
+func aofOf(commands string) (encoded string) {
+	for command := range strings.SplitSeq(commands, ";") {
+		encoded += servertest.Encode(strings.Fields(command)...)
+	}
+	return encoded
+}
+
+const aofWall = 1_800_000_000_000
+
+// convertFiles converts an AOF, and describes the resulting keys or the error.
+func convertFiles(t *testing.T, files map[string]string) string {
+	dir := t.TempDir()
+	for name, content := range files {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o666); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var file bytes.Buffer
+	c := aof.Conversion{Path: aof.Find(dir, ".", "a"), Wall: aofWall, AllowTruncated: true, Progress: func(_, _ int64) error { return nil }}
+	if err := c.WriteRDB(&file); err != nil {
+		return err.Error()
+	}
+	var keys []string
+	_, err := rdb.ReadEntries(bytes.NewReader(file.Bytes()), int64(file.Len()), func(e *rdb.Entry) error {
+		keys = append(keys, fmt.Sprintf("%d/%s@%d", e.Database, e.Key, e.ExpireAt))
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	slices.Sort(keys)
+	return "[" + strings.Join(keys, " ") + "]"
+}
+
+func TestAOFIsConverted(t *testing.T) {
+	const manifest = "file a.1 seq 1 type h\nfile \"a 3\" seq 3 type i startoffset 0\nfile a.2 seq 2 type b\n"
+	for _, c := range []struct {
+		want  string
+		files map[string]string
+	}{
+		{"[0/a@0 2/b@0]", map[string]string{"a": "#TS:1\r\n" + aofOf("SELECT 1;MSET b 1 c 2;DEL c;SWAPDB 1 2;SELECT 0;SET a 1")}},
+		{"[0/kept@0]", map[string]string{"a": aofOf("SET kept 1 PXAT 1700000000000;PERSIST kept;SET gone 1 PXAT 1700000000000;INCR gone")}},
+		{"[1/b@0]", map[string]string{"a": aofOf("SET a 1;FLUSHALL;SET b 1;COPY b b DB 1;FLUSHDB;FLUSHDB")}},
+		{"[0/relative@1800000005001]", map[string]string{"a": aofOf("SETEX relative 5 x")}},
+		{"[0/s@0]", map[string]string{"a": aofOf("XADD s 1 f v;PEXPIREAT s 1700000000000;XADD s 2 f v;PERSIST s;XSETID s 3")}},
+		{"[0/b@0]", map[string]string{"a.manifest": manifest, "a.2": aofOf("SET a 1;SELECT 1"), "a 3": aofOf("RENAME a b")}},
+		{"no such file", map[string]string{"a.manifest": manifest, "a 3": ""}},
+		{"a.2: at byte 0: the file is truncated", map[string]string{"a.manifest": manifest, "a.2": "*3\r\n", "a 3": ""}},
+		{"invalid line", map[string]string{"a.manifest": "file ../a seq 1 type i\n"}},
+		{"at byte 27: the file is damaged", map[string]string{"a": aofOf("SET a 1") + "\x00\x00" + aofOf("SET b 1")}},
+		{`cannot replay "JSON.SET"`, map[string]string{"a": aofOf("JSON.SET a . 1")}},
+		{`cannot replay "LPUSH": WRONGTYPE`, map[string]string{"a": aofOf("SET a 1;LPUSH a 1")}},
+	} {
+		if got := convertFiles(t, c.files); !strings.Contains(got, c.want) {
+			t.Errorf("%q gives %s, want %s", c.files, got, c.want)
+		}
+	}
+}
+
+// A transaction at the end of an AOF counts only if all of it is there.
+func TestTruncatedAOF(t *testing.T) {
+	head, tail := aofOf("SET a 1"), aofOf("MULTI;DEL a;SET b 1;EXEC")
+	for size := 0; size < len(tail); size += 5 {
+		if got := convertFiles(t, map[string]string{"a": head + tail[:size]}); got != "[0/a@0]" {
+			t.Errorf("%q gives %s", tail[:size], got)
+		}
+	}
+	if got := convertFiles(t, map[string]string{"a": head + tail}); got != "[0/b@0]" {
+		t.Errorf("the whole transaction gives %s", got)
+	}
+}

@@ -1,0 +1,82 @@
+package server
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/internal/aof"
+)
+
+// dumpSources are the files from which a node without a data log can load keys. Each is "" if the
+// directory lacks it.
+type dumpSources struct {
+	dump, aof string
+	// allowTruncated is the value of aof-load-truncated.
+	allowTruncated bool
+}
+
+// convertedName is the temporary RDB file to which an AOF is converted.
+const convertedName = ".converted.rdb"
+
+// findDumpSources looks for a dump and for an AOF of Redis.
+func (s *Server) findDumpSources() dumpSources {
+	parameters := s.settings.ForeignParameters()
+	value := func(name string) string {
+		return parameters[slices.IndexFunc(parameters, func(p settings.Parameter) bool { return p.Name == name })].Value
+	}
+	return dumpSources{
+		dump: s.dumpToLoad(), aof: aof.Find(s.config.Dir, value("appenddirname"), value("appendfilename")),
+		allowTruncated: value("aof-load-truncated") == "yes",
+	}
+}
+
+// chooseSource returns the file to load, or "". Like Redis, it prefers the AOF if appendonly is
+// yes, and ignores it otherwise. It warns about each file that it leaves out, because that one may
+// have the keys that the operator expects.
+func (ld *loader) chooseSource(hasDataLog bool) (path string) {
+	advice := "this node has a data log, which replaces the file: remove the file, or load it by starting a node in a new directory that has only the file"
+	switch {
+	case hasDataLog:
+	case ld.appendOnly:
+		path = cmp.Or(ld.sources.aof, ld.sources.dump)
+		advice = "the AOF takes precedence: if the dump is newer, start a node in a new directory that has only the dump"
+	default:
+		path = ld.sources.dump
+		advice = "appendonly is no: start with appendonly yes to load the AOF"
+	}
+	for _, other := range []string{ld.sources.dump, ld.sources.aof} {
+		if info, err := os.Stat(other); err == nil && other != path {
+			ld.log.Warn("not loading "+filepath.Base(other)+", because "+advice, "file", other, "written", info.ModTime().Format(time.RFC3339))
+		}
+	}
+	return path
+}
+
+// convertAOF replays the AOF into a temporary RDB file, and returns that file's path. The keys are
+// freed before the node loads them, so that they are not in memory twice.
+func (ld *loader) convertAOF() (path string, err error) {
+	path = filepath.Join(ld.dir, convertedName)
+	file, err := os.Create(path)
+	if err != nil {
+		return path, err
+	}
+	conversion := aof.Conversion{Path: ld.sources.aof, Wall: time.Now().UnixMilli(), AllowTruncated: ld.sources.allowTruncated}
+	conversion.Progress = func(read, size int64) error {
+		ld.reportProgress(read, size)
+		return ld.skip(0, nil)
+	}
+	if err := cmp.Or(conversion.WriteRDB(file), file.Close()); err != nil {
+		return path, err
+	}
+	runtime.GC()
+	if conversion.Ignored > 0 {
+		ld.log.Warn("ignoring an incomplete command or transaction at the end of the AOF", "bytes", conversion.Ignored)
+	}
+	ld.log.Info("AOF replayed", "file", ld.sources.aof, "commands", conversion.Commands)
+	return path, nil
+}
