@@ -43,6 +43,7 @@ func TestNoWritesScriptsRunDuringAPause(t *testing.T) {
 		h.expectPart(1, "MULTI\r\n"+call+"\r\nEXEC", "*1\r\n$-1\r\n")
 	}
 	h.expectPart(1, `EVAL_RO "return redis.call('publish', 'c', 'm')" 0`, "not allowed from read-only scripts")
+	h.expectPart(1, "INFO commandstats", "cmdstat_publish:calls=0,usec=0,usec_per_call=0.00,rejected_calls=1")
 	h.block(1, "EVAL return 0")
 }
 

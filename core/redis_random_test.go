@@ -20,12 +20,15 @@ func drawnSpecs() (rows []*command.Spec) {
 	}
 	groups := []string{"string", "bitmap", "generic", "transactions"}
 	for _, row := range command.Specs() {
-		if slices.Contains(groups, row.Group) && !slices.Contains(unfit, row.Name) {
+		if slices.Contains(groups, row.Group) && !slices.Contains(unfit, row.Name) && inRedis7(row.Since) {
 			rows = append(rows, row)
 		}
 	}
 	return append(rows, command.Lookup([]byte("echo")), command.Lookup([]byte("select")), command.Lookup([]byte("flushall")))
 }
+
+// inRedis7 reports whether the server of these tests has a command or option of some version.
+func inRedis7(since string) bool { return since < "8" }
 
 var (
 	drawnKeys   = rapid.SampledFrom([]string{"{t}1", "{t}2", "{t}3", "{t}4", "{t}", "other"})
@@ -99,7 +102,8 @@ func drawArgument(t *rapid.T, words []string, a *command.Argument, timed bool) [
 		case command.TokenArgument:
 			words = append(words, a.Token)
 		case command.OneOf:
-			words = drawArgument(t, words, &a.Arguments[rapid.IntRange(0, len(a.Arguments)-1).Draw(t, "alternative")], timed)
+			known := slices.DeleteFunc(slices.Clone(a.Arguments), func(a command.Argument) bool { return !inRedis7(a.Since) })
+			words = drawArgument(t, words, &known[rapid.IntRange(0, len(known)-1).Draw(t, "alternative")], timed)
 		case command.Block:
 			for i := range a.Arguments {
 				words = drawArgument(t, words, &a.Arguments[i], timed)

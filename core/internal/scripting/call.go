@@ -38,6 +38,7 @@ func (h luaHost) Call(args [][]byte, reply *resp.Writer) {
 	run.database, caller.Database = caller.Database, run.database
 	defer func() { run.database, caller.Database = caller.Database, run.database }()
 	if err := sr.admitCall(&p); err != nil {
+		ctx.Statistics.Rejected(p.Spec)
 		reply.Error(err.Error())
 		return
 	}
