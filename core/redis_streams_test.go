@@ -4,6 +4,7 @@ package core
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -111,7 +112,7 @@ func TestRandomStreamCommandsMatchRedis(t *testing.T) {
 			}
 			// 7.2 has a different message
 			unbalanced := strings.Contains(node, "Unbalanced") && strings.Contains(redis, "Unbalanced")
-			if !compare(node, redis) && !unbalanced {
+			if !compare(withoutProgress(node), withoutProgress(redis)) && !unbalanced {
 				t.Fatalf("%q\n node %.900q\nredis %.900q\nbehind %q", words, node, redis, sent)
 			}
 		}
@@ -119,13 +120,24 @@ func TestRandomStreamCommandsMatchRedis(t *testing.T) {
 			for _, words := range []string{"EXISTS ", "TYPE ", "DEBUG DIGEST-VALUE ", "XINFO GROUPS ", "XPENDING g ", "XRANGE - + "} {
 				words := strings.Fields(words)
 				words = slices.Insert(words, min(len(words), 1+strings.Count(words[0], "XINFO")+strings.Count(words[0], "DEBUG")), key)
-				if node, redis := r.both(1, words...); node != redis {
+				if node, redis := r.both(1, words...); withoutProgress(node) != withoutProgress(redis) {
 					t.Fatalf("%q\n node %.900q\nredis %.900q\nbehind %q", words, node, redis, sent)
 				}
 			}
 		}
 	})
 }
+
+var groupProgress = regexp.MustCompile(`entries-read\r\n.*\n\$3\r\nlag\r\n.*\n`)
+
+// withoutProgress removes the entries read and the lag of groups from a reply, because Redis 7.0
+// miscounts them after deletions. TestRepliesOfRedis8 in package command compares them.
+func withoutProgress(reply string) string { return groupProgress.ReplaceAllString(reply, "") }
+
+var groupLag = regexp.MustCompile(`\nlag\r\n.*\n`)
+
+// withoutLag removes only the lag, which is computed from the stored numbers.
+func withoutLag(reply string) string { return groupLag.ReplaceAllString(reply, "") }
 
 // The test moves streams with groups from Redis to a node and back with DUMP and RESTORE.
 func TestStreamPayloadsAreExchangedWithRedis(t *testing.T) {
@@ -155,7 +167,7 @@ func TestStreamPayloadsAreExchangedWithRedis(t *testing.T) {
 		groups, pending := r.redisDo(1, "XINFO", "GROUPS", "s"), r.redisDo(1, "XPENDING", "s", "g")
 		r.exchange(t, "s", fmt.Sprintf("a stream of %d", size))
 		for words, want := range map[string]string{"XINFO GROUPS s": groups, "XPENDING s g": pending} {
-			if node, redis := r.both(1, strings.Fields(words)...); node != want || redis != want {
+			if node, redis := r.both(1, strings.Fields(words)...); withoutLag(node) != withoutLag(want) || redis != want {
 				t.Fatalf("%s, %d entries\n node %q\nredis %q\n want %q", words, size, node, redis, want)
 			}
 		}

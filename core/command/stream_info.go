@@ -180,9 +180,11 @@ func (c *Context) writeProgress(stream keyspace.StreamView, group keyspace.Strea
 	if read == keyspace.UnknownRead || hasTombstones(stream, group.LastID) {
 		read = estimatedRead(stream, group.LastID)
 	}
-	switch {
-	case added == 0:
+	switch first := stream.FirstID(); {
+	case added == 0, stream.Len() == 0:
 		c.Reply.Int(0)
+	case group.LastID.Compare(first) < 0 && stream.MaxDeletedID.Compare(first) < 0: // trimmed past it
+		c.Reply.Int(int64(stream.Len()))
 	case read == keyspace.UnknownRead:
 		c.Reply.Null()
 	default:

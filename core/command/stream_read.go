@@ -303,7 +303,7 @@ func (c *Context) deliver(r *streamRead, key []byte, stream keyspace.StreamView,
 		c.writeDelivery(entry, max(c.Wall-e.Delivered, 0), e.Deliveries)
 		pending = append(pending, keyspace.PendingEntry{ID: e.ID, Delivered: c.Wall, Deliveries: nextDelivery(e.Deliveries)})
 	}
-	lastID, read := group.LastID, group.Read
+	lastID, read, first := group.LastID, group.Read, stream.FirstID()
 	for entry := range stream.Entries(from, keyspace.MaxStreamID, false) {
 		if count--; count < 0 {
 			break
@@ -313,7 +313,7 @@ func (c *Context) deliver(r *streamRead, key []byte, stream keyspace.StreamView,
 		} else {
 			c.writeEntry(entry)
 		}
-		if read != keyspace.UnknownRead && !hasTombstones(stream, entry.ID) {
+		if read != keyspace.UnknownRead && lastID.Compare(first) >= 0 && !hasTombstones(stream, lastID) {
 			read++
 		} else if stream.Added > 0 {
 			read = estimatedRead(stream, entry.ID)
@@ -376,11 +376,10 @@ func (c *Context) writeHistory(r *streamRead, key []byte, stream keyspace.Stream
 	c.setPending(key, change, r.group, r.consumer, again)
 }
 
-// hasTombstones reports whether an entry at or after from may have been deleted from the middle of
-// the stream.
+// hasTombstones reports whether an entry at or after from may have been deleted by its ID.
 func hasTombstones(stream keyspace.StreamView, from keyspace.StreamID) bool {
 	deleted := stream.MaxDeletedID
-	return stream.Len() > 0 && !deleted.IsZero() && stream.FirstID().Compare(deleted) <= 0 && from.Compare(deleted) <= 0
+	return stream.Len() > 0 && !deleted.IsZero() && from.Compare(deleted) <= 0
 }
 
 // estimatedRead returns the number of entries ever added up to an ID, or UnknownRead.
@@ -389,10 +388,12 @@ func estimatedRead(stream keyspace.StreamView, id keyspace.StreamID) int64 {
 	switch {
 	case added == 0:
 		return 0
-	case order == 0, stream.Len() == 0 && order < 0:
+	case stream.Len() == 0 && order <= 0:
 		return added
-	case order > 0:
+	case order > 0, !id.IsZero() && id.Compare(stream.MaxDeletedID) < 0:
 		return keyspace.UnknownRead
+	case order == 0:
+		return added
 	}
 	first := stream.FirstID()
 	if stream.MaxDeletedID.IsZero() || stream.MaxDeletedID.Compare(first) < 0 {
