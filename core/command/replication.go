@@ -8,7 +8,8 @@ import (
 
 // Replicator is the part of a Server that deals with replication within its shard.
 type Replicator interface {
-	// FailOver starts promoting this replica, or for Resignation another one. It does not wait for the result.
+	// FailOver starts promoting this replica, or for Resignation another one. It does not wait for
+	// the result.
 	FailOver(way Failover) error
 	// Copies returns the replication status of this node's shard.
 	Copies() ReplicationStatus
