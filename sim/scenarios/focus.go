@@ -96,6 +96,9 @@ func (s *builder) concentrate() {
 	if (s.focus == onDataLog || s.focus == onRestarts) && !keepsLog(s.config.AppendFsync) {
 		s.config.AppendFsync = oneOf(source, cluster.FsyncAlways, cluster.FsyncEverySecond)
 	}
+	if s.focus == onRestarts {
+		s.config.Gossip.Alpha, s.config.Gossip.Beta = 2, 1+source.IntN(2)
+	}
 	if s.focus == onCalm { // large messages go to other nodes in parts
 		s.shrinkThresholds(source)
 		s.config.LostFrames, w.Extras.LargeMessages, w.Extras.ReplicaReads = 0, 30, 10
@@ -210,7 +213,7 @@ func (f focus) episodeShare(name string, share int) int {
 	}
 	switch {
 	case f == onRestarts && (name == "any restore" || name == "lost replica"):
-		return 6 * share
+		return min(7*share, 800_000)
 	case f == unfocused || name == "removal" && f != onRestarts:
 		return share
 	case slices.Contains(favoured[f], name):

@@ -54,6 +54,7 @@ func (s *builder) drawRareStates() {
 			return []string{"SET", fmt.Sprint("s", key, i%20), "v", "PX", fmt.Sprint(20 + source.IntN(400))}
 		})
 	})
+	draw("vanishing keys", 0, 600_000, s.focus == onKeyByKey, s.drawVanishingKeys)
 	draw("little memory", 0, 200_000, s.focus.migrates() && !w.Cache, func(source *random.Stream) {
 		config.MaxMemory, config.Eviction = source.Between(300, 2_500), oneOf(source, "noeviction", "noeviction", "allkeys-random")
 	})
@@ -72,6 +73,22 @@ func (s *builder) drawHotInputs(source *random.Stream, count int, args func(tag 
 	for i := range count {
 		s.plan.Inputs = append(s.plan.Inputs,
 			sim.Input{At: source.Duration(0, s.options.Duration), Host: oneOf(source, s.config.ClientNames()...), Args: args("{t0}", i)})
+	}
+}
+
+// drawVanishingKeys makes keys of the slot that migrates most disappear without a DEL.
+func (s *builder) drawVanishingKeys(source *random.Stream) {
+	for i := range 40 {
+		key := func(suffix string) string { return fmt.Sprintf("{t0}%d:%s", i%8, suffix) }
+		pair := oneOf(source,
+			[2][]string{{"RPUSH", key("list"), "v"}, {"LPOP", key("list")}},
+			[2][]string{{"RPUSH", key("list"), "v"}, {"LTRIM", key("list"), "1", "0"}},
+			[2][]string{{"SADD", key("set"), "v"}, {"SREM", key("set"), "v"}},
+			[2][]string{{"HSET", key("hash"), "f", "v"}, {"HDEL", key("hash"), "f"}},
+			[2][]string{{"ZADD", key("zset"), "1", "v"}, {"ZREMRANGEBYRANK", key("zset"), "0", "-1"}})
+		client, at := oneOf(source, s.config.ClientNames()...), source.Duration(0, s.options.Duration*3/4)
+		s.plan.Inputs = append(s.plan.Inputs, sim.Input{At: at, Host: client, Args: pair[0]},
+			sim.Input{At: at + source.Duration(0, s.options.Duration/8), Host: client, Args: pair[1]})
 	}
 }
 

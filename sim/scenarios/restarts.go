@@ -39,7 +39,7 @@ func (e *episode) strike(node string, f sim.Fault) {
 func (e *episode) restoreAny() {
 	primary, replica := e.shardMembers()
 	node := oneOf(e.source, primary, primary, primary, replica)
-	copies := oneOf(e.source, "BACKUP", "COPY")
+	copies := oneOf(e.source, "BACKUP", "BACKUP", "COPY")
 	e.send(node, copies, "ANY")
 	if e.wait(3 * time.Second); copies == "BACKUP" && node == primary && e.source.Chance(600_000) {
 		e.strike(replica, sim.Fault{Kind: sim.FaultKill, For: e.source.Duration(2*time.Second, 4*time.Second)})
