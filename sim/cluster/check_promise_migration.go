@@ -58,6 +58,8 @@ type importAccount struct {
 	// latest bytes arrived. A target is ready when its whole log up to the seal is durable.
 	staged, before writeTime
 	ready          bool
+	// overLimit counts the steps in a row that have taken more of the stream above maxmemory.
+	overLimit int
 }
 
 // messageName identifies a transfer or a lookup by its sender. The boot is 0 for a transfer,
@@ -140,9 +142,10 @@ func (m *monitor) replicasHave(w writeTime) bool {
 // checkMigrationMessage checks a message to the other end of a migration.
 func (m *monitor) checkMigrationMessage(to wire.NodeID, message *tap.Message) {
 	a := &m.migrations
+	answers := slices.ContainsFunc(m.received, func(data tap.Message) bool { return data.Kind == tap.MigrationData })
 	// What an earlier boot has proposed may commit until the configuration has this one.
 	if self, _ := m.d.node.State().Node(m.d.node.ID()); self.Boot < m.d.node.Boot() && (message.Kind == tap.LookupReply ||
-		message.Kind == tap.MigrationState && message.Code&tap.Failed == 0 || message.Kind == tap.KeysAnswer && message.Code <= tap.Taken) {
+		message.Kind == tap.MigrationState && (message.Code&tap.Failed == 0 || answers) || message.Kind == tap.KeysAnswer && message.Code <= tap.Taken) {
 		m.fail("staged keys", "takes part in a migration as boot %d, but the configuration has boot %d", m.d.node.Boot(), self.Boot)
 	}
 	switch message.Kind {
@@ -177,6 +180,7 @@ func (m *monitor) checkImportState(i *importAccount, state *tap.Message) {
 		record.Slots.Overlaps(node.Space().Occupied()) && !slices.ContainsFunc(m.received, func(message tap.Message) bool { return message.Offset > state.Offset }) {
 		m.fail("staged keys", "goes on with a migration that has taken it to %d bytes, above its maxmemory of %d", node.Space().Bytes(), limit)
 	}
+	m.checkImportFits(i, state)
 	if i.ready || state.Code&tap.Ready == 0 {
 		return
 	}
@@ -186,6 +190,23 @@ func (m *monitor) checkImportState(i *importAccount, state *tap.Message) {
 	}
 	record.Name, record.Attempt = state.Name, state.Number
 	c.promises.ready = append(c.promises.ready, readyAttempt{record, node.Boot()})
+}
+
+// checkImportFits checks a target that may not evict keys, counting all the memory of its keyspace.
+// One answer above the limit is allowed, because the node may have been freeing memory.
+func (m *monitor) checkImportFits(i *importAccount, state *tap.Message) {
+	space, limit := m.d.node.Space(), m.settings.MaxMemory
+	if limit == 0 || !slices.ContainsFunc(m.received, func(data tap.Message) bool { return data.Kind == tap.MigrationData && data.Offset == state.Offset }) {
+		return
+	}
+	record, _ := m.d.node.State().MigrationNamed(state.Name)
+	if i.overLimit++; m.settings.Eviction.Policy != 0 || space.Working() || space.Memory().Used() <= limit || i.staged.count != m.writes.last.count ||
+		state.Code&tap.Failed != 0 || !record.Slots.Overlaps(space.Occupied()) {
+		i.overLimit = 0
+	}
+	if i.overLimit > 1 {
+		m.fail("staged keys", "goes on with a migration that has taken it to %d bytes, above its maxmemory of %d", space.Memory().Used(), limit)
+	}
 }
 
 func (m *monitor) whyNotDurable(w writeTime) string {

@@ -84,7 +84,8 @@
 //	                          applied entry, commit point, commit notice, epoch, lease, grace,
 //	                          promotion, handover, erased data, full sync, needless full sync,
 //	                          needless removal, committed reply, fresh reply, wait, reset,
-//	                          durable keys, staged keys, absent key, sole copy, transfer, key lookup
+//	                          durable keys, staged keys, absent key, sole copy, transfer, key lookup,
+//	                          synced records, pending proposal, expiry floor, message size
 //	check_pubsub.go           messages
 //	check_quiescence.go       rest, expiry
 //	check_quit.go             quit

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/ember-cluster/ember/core/consensus"
@@ -12,7 +13,7 @@ import (
 // isNodeName reports whether name has one of the forms that indexOf accepts.
 func isNodeName(name string) bool {
 	kind, number := cutNumber(name)
-	return name == "leader" || name == "observer" || (kind == "owner" || kind == "other") && number < slots.Count ||
+	return name == "leader" || name == "observer" || name == "observer-replica" || (kind == "owner" || kind == "other") && number < slots.Count ||
 		slices.Contains([]string{"node", "primary", "replica", "successor", "partner"}, kind)
 }
 
@@ -27,11 +28,18 @@ func isNodeName(name string) bool {
 //	partner-3   the primary of a shard with which node-3's shard is migrating slots
 //	leader      the raft leader
 //	observer    the first member that takes no part in raft
+//
+// observer-replica is a replica in the observer's shard, as with replica-3.
 func (c *Cluster) indexOf(name string) int {
 	kind, number := cutNumber(name)
 	switch {
 	case kind == "node":
 		return slices.IndexFunc(c.hosts, func(h *sim.Host) bool { return h.Name() == name })
+	case name == "observer-replica":
+		if i := c.indexOf("observer"); i >= 0 {
+			return c.indexOf(fmt.Sprintf("replica-%d", c.Config.Nodes[i].Number))
+		}
+		return -1
 	case name == "leader" || name == "observer":
 		role := consensus.Leader
 		if name == "observer" {

@@ -9,7 +9,8 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
-// clockSkew is a dense swarm run, like some of the swarm's own, in which expired keys could come back.
+// clockSkew is a dense swarm run, like some of the swarm's own, in which expired keys could come
+// back.
 var clockSkew = clusterScenario("clock-skew", "wall clocks differ and go back while keys expire, primaries change and slots migrate",
 	defaults{duration: denseLength},
 	func(s *builder) {

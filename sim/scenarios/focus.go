@@ -194,6 +194,11 @@ func (e *episode) delayCommit(node string) {
 // migrateAtomically migrates a slot with MIGRATESLOTS, and sometimes cancels that.
 func (e *episode) migrateAtomically(slot string) {
 	source := "owner-" + slot
+	if e.source.Chance(100_000) && !e.switchedOff(sim.FaultKill) {
+		// The stream reaches a boot of the target that the configuration does not have yet.
+		e.activateAt("other-"+slot, points.LostProposal, time.Second)
+		e.send("after", append([]string{marks.MigrationBegun.String(), "0s", "partner-marked"}, faultWords(sim.Fault{Kind: sim.FaultKill, For: time.Millisecond})...)...)
+	}
 	e.send(source, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", "#other-"+slot)
 	if e.source.Chance(200_000) {
 		e.wait(100 * time.Millisecond)

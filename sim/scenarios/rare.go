@@ -55,7 +55,7 @@ func (s *builder) drawRareStates() {
 		})
 	})
 	draw("vanishing keys", 0, 600_000, s.focus == onKeyByKey, s.drawVanishingKeys)
-	draw("little memory", 0, 200_000, s.focus.migrates() && !w.Cache, func(source *random.Stream) {
+	draw("little memory", 0, 150_000+onlyIf(s.focus == onAtomic, 200_000), s.focus.migrates() && !w.Cache, func(source *random.Stream) {
 		config.MaxMemory, config.Eviction = source.Between(300, 2_500), oneOf(source, "noeviction", "noeviction", "allkeys-random")
 	})
 	draw("flushes", 0, 150_000, s.focus.migrates(), func(source *random.Stream) {
@@ -120,7 +120,8 @@ func (s *builder) drawAimedCommands() {
 			node = "replica-marked"
 		}
 		s.commandTo(at, operator, "after", append([]string{mark.String(), delay.String(), node}, words...)...)
-		if words[len(words)-1] == "no" && words[2] == "appendonly" { // on again, at whichever node it was
+		// on again, at whichever node it was
+		if words[len(words)-1] == "no" && words[2] == "appendonly" {
 			at += source.Duration(0, 500*time.Millisecond)
 			for _, name := range s.config.NodeNames() {
 				s.commandTo(at, operator, name, "CONFIG", "SET", "appendonly", "yes")

@@ -48,6 +48,23 @@ func (e *episode) restoreAny() {
 	e.send(node, "RESTORE", e.source.Duration(time.Millisecond, oneOf(e.source, 50*time.Millisecond, 500*time.Millisecond)).Round(time.Millisecond).String())
 }
 
+// restoreLonePrimary makes a node that is no voter the primary, and restores its backup while its
+// replica, which may have much more, is out of sync and considered failed.
+func (e *episode) restoreLonePrimary() {
+	e.at = e.source.Duration(100*time.Millisecond, 400*time.Millisecond)
+	e.send("observer", "CLUSTER", "FAILOVER")
+	e.at += e.source.Duration(100*time.Millisecond, 300*time.Millisecond)
+	e.send("observer", "BACKUP")
+	e.strike("observer-replica", sim.Fault{Kind: sim.FaultKill, For: e.source.Duration(3*time.Second, 4*time.Second)})
+	e.at += e.source.Duration(600*time.Millisecond, 1500*time.Millisecond)
+	e.send("observer", "RESTORE", e.source.Duration(time.Millisecond, 100*time.Millisecond).Round(time.Millisecond).String())
+}
+
+// restoresLonePrimary reports whether the run has that episode, which other outages would spoil.
+func (s *builder) restoresLonePrimary() bool {
+	return s.focus == onRestarts && s.config.Databases == 0 && s.config.MinInSync == 0 && random.Derive(s.options.Seed, "lone primary").Chance(500_000)
+}
+
 // loseReplica cuts the power of a shard, and only its primary returns soon. The replica may have
 // more, and stays away until the others consider it failed.
 func (e *episode) loseReplica() {
@@ -151,7 +168,7 @@ func (e *episode) resetWhileWritten() {
 	e.send(node, "CLUSTER", "RESET", "SOFT")
 	trip := e.config.Network.Latency + e.config.Network.Jitter
 	e.plan.Inputs = append(e.plan.Inputs, sim.Input{At: e.at - 50*time.Millisecond, Host: client, Args: []string{"GET", key}},
-		sim.Input{At: e.at + e.source.Duration(2*trip, 5*trip), Host: client, Args: []string{"SET", key, "v"}})
+		sim.Input{At: e.at + e.source.Duration(2*trip, 4*trip), Host: client, Args: []string{"SET", key, "v"}})
 }
 
 // drawRestarts adds the episodes of this file that happen at most once in a run.
@@ -163,6 +180,9 @@ func (s *builder) drawRestarts() {
 			e.wait(2 * time.Second)
 			e.send(e.any("node"), "RECOVER", "VOTERS")
 		}
+	}
+	if s.restoresLonePrimary() && !s.removesNodes() {
+		(&episode{builder: s, source: source, operator: s.newOperator()}).restoreLonePrimary()
 	}
 	if s.focus != onRestarts || !s.removesNodes() {
 		return
