@@ -45,8 +45,8 @@ func (s *builder) drawEpisodes() {
 		{"reassignment", onlyIf(!s.removesNodes(), 200_000), 10 * time.Second, false, (*episode).reassign},
 		{"slow migration", 250_000, 15 * time.Second, false, (*episode).migrateSlowly},
 		{"gap", onlyIf(keepsLog(s.config.AppendFsync), 150_000), 8 * time.Second, false, (*episode).openGap},
-		{"any restore", onlyIf(keepsLog(s.config.AppendFsync) && s.config.MinInSync == 0 && s.dense() && !s.restoresLonePrimary(), 110_000), 7 * time.Second, true, (*episode).restoreAny},
-		{"lost replica", onlyIf(s.dense() && !s.restoresLonePrimary(), 60_000), 15 * time.Second, true, (*episode).loseReplica},
+		{"any restore", onlyIf(keepsLog(s.config.AppendFsync) && s.config.MinInSync == 0 && s.dense(), 110_000), 7 * time.Second, true, (*episode).restoreAny},
+		{"lost replica", onlyIf(s.dense(), 60_000), 15 * time.Second, true, (*episode).loseReplica},
 		{"slow rejoin", onlyIf(keepsLog(s.config.AppendFsync) && s.dense(), 100_000), 10 * time.Second, true, (*episode).rejoinSlowly},
 		{"round trip", 120_000, 5 * time.Second, true, (*episode).leaveAndReturn},
 	} {

@@ -124,7 +124,9 @@ func (s *builder) drawFocusedOperators() {
 			}
 		}
 	}
-	if s.focus != onCalm {
+	if s.restoresLonePrimary() {
+		(&episode{builder: s, source: random.Derive(s.options.Seed, "restarts"), operator: s.newOperator()}).restoreLonePrimary()
+	} else if s.focus != onCalm {
 		s.drawEpisodes()
 		s.drawRestarts()
 	}

@@ -51,7 +51,15 @@ func (e *episode) restoreAny() {
 // restoreLonePrimary makes a node that is no voter the primary, and restores its backup while its
 // replica, which may have much more, is out of sync and considered failed.
 func (e *episode) restoreLonePrimary() {
-	e.at = e.source.Duration(100*time.Millisecond, 400*time.Millisecond)
+	// Each of three shards has one voter and one other member.
+	for len(e.config.Nodes) < 6 {
+		e.config.Nodes = append(e.config.Nodes, e.config.Nodes[0])
+	}
+	for i := range e.config.Nodes {
+		node := &e.config.Nodes[i]
+		node.Number, node.Share, node.Follows = 0, onlyIf(i < 3, 1), onlyIf(i >= 3, 1+i%3)
+	}
+	e.at = e.source.Duration(300*time.Millisecond, 600*time.Millisecond)
 	e.send("observer", "CLUSTER", "FAILOVER")
 	e.at += e.source.Duration(100*time.Millisecond, 300*time.Millisecond)
 	e.send("observer", "BACKUP")
@@ -60,9 +68,10 @@ func (e *episode) restoreLonePrimary() {
 	e.send("observer", "RESTORE", e.source.Duration(time.Millisecond, 100*time.Millisecond).Round(time.Millisecond).String())
 }
 
-// restoresLonePrimary reports whether the run has that episode, which other outages would spoil.
+// restoresLonePrimary reports whether the run has that episode, and no other, which would spoil it.
 func (s *builder) restoresLonePrimary() bool {
-	return s.focus == onRestarts && s.config.Databases == 0 && s.config.MinInSync == 0 && random.Derive(s.options.Seed, "lone primary").Chance(500_000)
+	return s.focus == onRestarts && s.config.Databases == 0 && s.options.Nodes == 0 && !s.removesNodes() &&
+		random.Derive(s.options.Seed, "lone primary").Chance(400_000)
 }
 
 // loseReplica cuts the power of a shard, and only its primary returns soon. The replica may have
@@ -180,9 +189,6 @@ func (s *builder) drawRestarts() {
 			e.wait(2 * time.Second)
 			e.send(e.any("node"), "RECOVER", "VOTERS")
 		}
-	}
-	if s.restoresLonePrimary() && !s.removesNodes() {
-		(&episode{builder: s, source: source, operator: s.newOperator()}).restoreLonePrimary()
 	}
 	if s.focus != onRestarts || !s.removesNodes() {
 		return
