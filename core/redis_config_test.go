@@ -23,6 +23,7 @@ var ownValues = map[string]string{
 	"cluster-port":               "is the process's",
 	"dbfilename":                 "is protected in Redis",
 	"hz":                         "is brought into Redis's range there",
+	"logfile":                    "is protected here and immutable in Redis",
 	"loglevel":                   "has Valkey's words too",
 	"min-replicas-to-write":      "has no more than a shard has members",
 	"min-slaves-to-write":        "has no more than a shard has members",
