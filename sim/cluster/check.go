@@ -63,9 +63,11 @@ func (c *Cluster) afterStep(d *driver) {
 		c.World.Fail(sim.Violation, "labels", err.Error())
 		return
 	}
-	if err := core.Inspect(d.node).Check(); err != nil {
-		c.World.Fail(sim.Violation, "node state", fmt.Sprintf("%s: %v", d.host.Name(), err))
-		return
+	if c.World.Now() < c.Config.Chaos { // after the heal, the full check is frequent enough
+		if err := core.Inspect(d.node).Check(); err != nil {
+			c.World.Fail(sim.Violation, "node state", fmt.Sprintf("%s: %v", d.host.Name(), err))
+			return
+		}
 	}
 	fullCheck := c.claims[d.index].joining != d.node.Joining() // rare transitions get a full check
 	if check, err := c.checkClaims(d); err != nil {

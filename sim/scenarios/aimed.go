@@ -16,7 +16,7 @@ import (
 // mark is followed by a fault far more often than a common one.
 func (s *builder) drawAims() {
 	source := random.Derive(s.options.Seed, "aims")
-	if !source.Chance(850_000) && s.focus == unfocused || s.focus == onCalm || s.restoresLonePrimary() || s.focus == onRestarts && source.Chance(600_000) {
+	if !source.Chance(850_000) && s.focus == unfocused || s.focus == onQuiet || s.restoresLonePrimary() || s.focus == onRestarts && source.Chance(600_000) {
 		return
 	}
 	s.drawAimedCommands()

@@ -22,7 +22,7 @@ var clockSkew = clusterScenario("clock-skew", "wall clocks differ and go back wh
 // seconds and are set back, and expired keys stay stored, because active expiry is rare and clients
 // pause the nodes.
 func (s *builder) drawClockSkew() {
-	if !s.skewsClocks && !(s.dense() && s.focus != onCalm && random.Derive(s.options.Seed, "skewed").Chance(150_000)) {
+	if !s.skewsClocks && !(s.dense() && s.focus != onQuiet && random.Derive(s.options.Seed, "skewed").Chance(150_000)) {
 		return
 	}
 	source := random.Derive(s.options.Seed, "clock skew")

@@ -117,7 +117,7 @@ func (s *builder) denseFaults() sim.FaultMix {
 // that clients can tell what a node serves while it is cut off.
 func (s *builder) drawDenseFaults() {
 	source, nodes := random.Derive(s.options.Seed, "dense faults"), s.config.NodeNames()
-	if s.focus == onCalm && len(s.options.Faults) == 0 {
+	if s.focus == onQuiet && len(s.options.Faults) == 0 {
 		return
 	}
 	// Without a limit, many runs would hardly ever serve.

@@ -27,15 +27,15 @@ const (
 	onDataLog
 	// onRestarts detects failures quickly, and takes members away for longer than that.
 	onRestarts
-	// onCalm has no faults, because some checks apply only to an undisturbed cluster.
-	onCalm
+	// onQuiet has no faults, because some checks apply only to an undisturbed cluster.
+	onQuiet
 )
 
 // focusedLength is the duration of a run with a focus.
 const focusedLength = 5 * time.Second
 
 func drawFocus(seed uint64) focus {
-	weights := [...]int{unfocused: 7, onKeyByKey: 10, onAtomic: 4, onReplication: 6, onDataLog: 5, onRestarts: 5, onCalm: 1}
+	weights := [...]int{unfocused: 7, onKeyByKey: 10, onAtomic: 4, onReplication: 6, onDataLog: 5, onRestarts: 5, onQuiet: 1}
 	var all []focus
 	for f, weight := range weights {
 		all = append(all, slices.Repeat([]focus{focus(f)}, weight)...)
@@ -99,7 +99,7 @@ func (s *builder) concentrate() {
 	if s.focus == onRestarts {
 		s.config.Gossip.Alpha, s.config.Gossip.Beta = 2, 1+source.IntN(2)
 	}
-	if s.focus == onCalm { // large messages go to other nodes in parts
+	if s.focus == onQuiet { // large messages go to other nodes in parts
 		s.shrinkThresholds(source)
 		s.config.LostFrames, w.Extras.LargeMessages, w.Extras.ReplicaReads = 0, 30, 10
 		s.plan.Inputs = append(s.plan.Inputs, sim.Input{At: 100 * time.Millisecond, Host: "client-1", Args: []string{"listen", "4", "SUBSCRIBE", "news0"}})
@@ -126,7 +126,7 @@ func (s *builder) drawFocusedOperators() {
 	}
 	if s.restoresLonePrimary() {
 		(&episode{builder: s, source: random.Derive(s.options.Seed, "restarts"), operator: s.newOperator()}).restoreLonePrimary()
-	} else if s.focus != onCalm {
+	} else if s.focus != onQuiet {
 		s.drawEpisodes()
 		s.drawRestarts()
 	}

@@ -39,7 +39,7 @@ func (s *builder) drawHandovers() {
 	if source.Chance(900_000) {
 		s.config.ShutdownTimeout = source.Between(1, 3)
 	}
-	if !s.withOperators || !s.replicated() || s.focus == onCalm || s.restoresLonePrimary() {
+	if !s.withOperators || !s.replicated() || s.focus == onQuiet || s.restoresLonePrimary() {
 		return
 	}
 	draw := func(share int, pause time.Duration, one func(*episode)) {

@@ -23,7 +23,7 @@ var selfRepair = clusterScenario("self-repair", "a cluster places its own shards
 // or a zone is lost.
 func (s *builder) drawPlacement() {
 	config, source := &s.config, random.Derive(s.options.Seed, "placement")
-	if !source.Chance(120_000) && !s.alwaysRepairs || !s.withOperators || s.removesNodes() || s.focus == onCalm || config.Databases > 0 {
+	if !source.Chance(120_000) && !s.alwaysRepairs || !s.withOperators || s.removesNodes() || s.focus == onQuiet || config.Databases > 0 {
 		return
 	}
 	config.Placement.Members, config.Placement.Shards = oneOf(source, 1, 2, 2, 2, 2, 3), oneOf(source, 0, 1, 2, 2, 3)

@@ -17,7 +17,7 @@ import (
 
 // drawRareStates draws those states for a dense run.
 func (s *builder) drawRareStates() {
-	if !s.dense() || s.focus == onCalm {
+	if !s.dense() || s.focus == onQuiet {
 		return
 	}
 	config, w := &s.config, &s.workload

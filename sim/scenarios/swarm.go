@@ -91,7 +91,7 @@ func drawSwarm(s *builder, clients int) {
 // other's messages.
 func (s *builder) drawAddressReuse() {
 	source, nodes := random.Derive(s.options.Seed, "reused address"), s.config.NodeNames()
-	if !source.Chance(40_000) || len(nodes) < 3 || s.focus == onCalm {
+	if !source.Chance(40_000) || len(nodes) < 3 || s.focus == onQuiet {
 		return
 	}
 	first := 1 + source.IntN(len(nodes)-2)

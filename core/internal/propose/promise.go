@@ -30,9 +30,7 @@ func (p *Proposer) PromiseReplyAs(form func(error) []byte) membership.Outcome {
 		c.RepliesOwed--
 		c.ReleaseIfDone()
 		answer := func() {
-			// The outcome may come after the cluster protocols have run in this step.
 			p.cluster.RepliesReady()
-			p.dirty.Replies = true
 			reply.Answer(form(err), 0)
 		}
 		if err != nil {
