@@ -152,6 +152,8 @@ func (m *Machine) reportInSync(before *topology.Shard) {
 			why = "the primary was replaced"
 		case now.Primary != m.start.Self:
 			why = "the primary removed it; see the primary's log"
+		case why == "":
+			why = "another node changed the configuration"
 		}
 		m.report(step.InSyncLeft, id, size, reasonField(why))
 	}

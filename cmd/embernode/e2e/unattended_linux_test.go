@@ -24,11 +24,11 @@ const zones = 3
 
 // newZonedDeployment starts pods that all have the same command line. Only their environment has
 // their name and their zone.
-func newZonedDeployment(t *testing.T, name string, shards, replicas int) *deployment {
+func newZonedDeployment(t *testing.T, name string, shards, replicas, spares int) *deployment {
 	t.Helper()
 	d := &deployment{t: t}
 	var names []string
-	for i := range shards * (1 + replicas) {
+	for i := range shards*(1+replicas) + spares {
 		names = append(names, fmt.Sprint(name, i))
 	}
 	args := strings.Fields(fmt.Sprintf("--dir /data --protected-mode no --http-address :%d --cluster-init --seed-peers %s:6379 --cluster-shards %d --cluster-replicas %d",
@@ -46,7 +46,7 @@ func newZonedDeployment(t *testing.T, name string, shards, replicas int) *deploy
 func TestUnattendedCluster(t *testing.T) {
 	watchSources(t)
 	began := time.Now()
-	d := newZonedDeployment(t, "node", 3, 1)
+	d := newZonedDeployment(t, "node", 3, 1, 0)
 	done := func(stage string) { t.Logf("%4.1f s: %s", time.Since(began).Seconds(), stage) }
 	d.expectSafePlacement()
 	done("the cluster has formed")
@@ -87,7 +87,7 @@ func TestUnattendedCluster(t *testing.T) {
 	done("the history is linearizable")
 
 	backup := filepath.Join(t.TempDir(), "backup")
-	restored := newZonedDeployment(t, "restored", 2, 0)
+	restored := newZonedDeployment(t, "restored", 2, 0, 1) // the spare must become ready too
 	d.mustRun("backup-cluster", "--host", hostIP(survivor.host), backup)
 	restored.awaitStatus()
 	restored.mustRun("restore-cluster", "--host", hostIP(restored.pods[0].host), backup)
