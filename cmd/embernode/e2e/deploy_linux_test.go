@@ -185,8 +185,8 @@ func (d *deployment) expectProtected() {
 	if d.pods[0].info("cluster_bus_sealed") != "1" {
 		d.t.Error("the cluster bus is not protected")
 	}
-	stranger := deployment{t: d.t}
-	if output, _ := stranger.embernode("status", d.pods[0].address()); !strings.Contains(output, "NOAUTH") {
+	anonymous := deployment{t: d.t}
+	if output, _ := anonymous.embernode("status", d.pods[0].address()); !strings.Contains(output, "NOAUTH") {
 		d.t.Errorf("a client without the password gets:\n%s", output)
 	}
 }

@@ -140,17 +140,6 @@ func (p *pod) run() {
 
 func (p *pod) address() string { return fmt.Sprintf("%s:%d", hostIP(p.host), podPort) }
 
-// terminate sends SIGTERM and waits for a clean exit.
-func (p *pod) terminate() {
-	p.t.Helper()
-	p.signal(syscall.SIGTERM)
-	process := p.command.Process
-	defer time.AfterFunc(time.Minute, func() { _ = process.Kill() }).Stop()
-	if err := p.command.Wait(); err != nil {
-		p.t.Fatalf("%s did not stop cleanly: %v", p.name, err)
-	}
-}
-
 // get returns the body of a response from the pod's HTTP port, and an error unless its status is
 // 200.
 func (p *pod) get(path string) (string, error) {
@@ -177,7 +166,11 @@ func (p *pod) awaitReady() {
 func (d *deployment) rollingRestart(afterEach func()) {
 	d.t.Helper()
 	for _, p := range slices.Backward(d.pods) {
-		p.terminate()
+		p.signal(syscall.SIGTERM)
+		// A former primary stays for as long as it has clients to redirect.
+		await(d.t, p.name+" hands over", func() bool { return p.info("role") != "master" })
+		d.clients.readers[p.address()]()
+		p.awaitExit()
 		d.start(p)
 		p.awaitReady()
 		afterEach()

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
-	"golang.org/x/sys/unix"
 
 	"github.com/ember-cluster/ember/linearizability"
 )
@@ -59,13 +58,13 @@ func TestUnattendedCluster(t *testing.T) {
 	done("rolling restart: " + restart.end())
 
 	sick := d.primaryOf("a")
-	sick.limitFiles(0)
+	sick.limitFiles("0")
 	await(t, "the primary with the failed disk hands over", func() bool { return sick.info("role") == "slave" || d.primaryOf("a") != sick })
 	clients.awaitAllShards()
 	if _, err := sick.get("/readyz"); err == nil {
 		t.Error("a node with a failed disk is ready")
 	}
-	sick.limitFiles(unix.RLIM_INFINITY)
+	sick.limitFiles("unlimited")
 	d.awaitStatus()
 	done("a disk has failed and recovered")
 
@@ -107,9 +106,9 @@ func (d *deployment) expectSafePlacement() {
 }
 
 // limitFiles makes every write beyond a size fail, as on a full disk.
-func (p *pod) limitFiles(size uint64) {
+func (p *pod) limitFiles(size string) {
 	p.t.Helper()
-	if err := unix.Prlimit(p.command.Process.Pid, unix.RLIMIT_FSIZE, &unix.Rlimit{Cur: size, Max: unix.RLIM_INFINITY}, nil); err != nil {
+	if err := runWithInput("", "prlimit", fmt.Sprint("--pid=", p.command.Process.Pid), "--fsize="+size+":"); err != nil {
 		p.t.Fatal(err)
 	}
 }
