@@ -62,7 +62,8 @@ func TestDatabases(t *testing.T) {
 	for _, test := range []struct{ name, script string }{
 		{"any keys", `
 			0 MSET a 1 b 2, RPUSH l x, RENAME l m, MULTI, GET a, GET b, EXEC => +OK :1 +OK +OK +QUEUED +QUEUED *2 $1 1 $1 2
-			0 CLUSTER SLOTS => -ERR This instance has cluster support disabled`},
+			0 CLUSTER SLOTS => -ERR This instance has cluster support disabled
+			0 CLUSTERSCAN 0 => -ERR This instance has cluster support disabled`},
 		{"SELECT in a pipeline", `
 			0 SET a 0, GET a, GET a, SELECT 1, GET a, GET a, SET a 1, RESET, GET a => +OK $1 0 $1 0 +OK $-1 $-1 +OK +RESET $1 0
 			0 SELECT 16 => -ERR DB index is out of range`},

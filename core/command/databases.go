@@ -35,7 +35,7 @@ func (c *Context) mode() string {
 // slotCommands are the commands that standalone mode refuses, because its clients know no slots.
 // Some clients detect the mode by that refusal. The other CLUSTER commands manage the nodes.
 var slotCommands = []string{
-	"asking", "cluster|slots", "cluster|shards", "cluster|keyslot", "cluster|countkeysinslot", "cluster|getkeysinslot", "cluster|slot-stats",
+	"asking", "clusterscan", "cluster|slots", "cluster|shards", "cluster|keyslot", "cluster|countkeysinslot", "cluster|getkeysinslot", "cluster|slot-stats",
 	"cluster|addslots", "cluster|addslotsrange", "cluster|delslots", "cluster|delslotsrange", "cluster|flushslots", "cluster|flushslot",
 	"cluster|setslot", "cluster|migrateslots", "cluster|getslotmigrations", "cluster|cancelslotmigrations", "cluster|migration",
 }
