@@ -76,9 +76,17 @@ func (s *Statistics) MeasuresAll(settings *settings.Settings) bool {
 
 // Measure records the sizes of an execution, whose reply took the given number of bytes.
 func (s *Statistics) Measure(e *Execution, reply int, settings *settings.Settings) {
-	if e.Row.Flags.Has(SkipSlowlog) {
-		return
+	const framing = 16 // the most bytes around an argument
+	most := reply + framing*(1+len(e.Args))
+	for _, arg := range e.Args {
+		most += len(arg)
 	}
+	if (most > SmallCommand || s.MeasuresAll(settings)) && !e.Row.Flags.Has(SkipSlowlog) {
+		s.measure(e, reply, settings)
+	}
+}
+
+func (s *Statistics) measure(e *Execution, reply int, settings *settings.Settings) {
 	request := headerSize(len(e.Args))
 	for _, arg := range e.Args {
 		request += headerSize(len(arg)) + len(arg) + len("\r\n")
