@@ -30,9 +30,14 @@ type handoverAccount struct {
 	urged bool
 	// retryAt is when the last handover and the pause after it have certainly ended.
 	retryAt time.Duration
-	// The node has had no reason to hand over up to soundAt, to remove a replica up to keptAt, and
-	// to give up on a write up to flowedAt. All are readings of monitor.ran.
-	soundAt, keptAt, flowedAt time.Duration
+	// The node has had no reason to hand over up to soundAt, and none to remove a replica up to
+	// keptAt. Both are readings of monitor.ran.
+	soundAt, keptAt time.Duration
+	// stalled is set if writes have waited since the data log failed at stalledAt, with the commit
+	// position at committed.
+	stalled   bool
+	stalledAt time.Duration
+	committed uint64
 	// served is set if the node served after the last step. coveredAt is a time at which it
 	// considered no primary failed.
 	served    bool
@@ -90,9 +95,6 @@ func (m *monitor) checkStanding(message *tap.Message) {
 // checkHandover is called after each step.
 func (m *monitor) checkHandover(effects []core.Effect) {
 	a, lease := &m.handover, m.options.Lease
-	if m.hit(marks.HandoverBegun) {
-		a.retryAt = m.ran + 12*lease
-	}
 	if m.d.data.failure == nil || !m.d.data.failureReported || !m.knowsLogFailed() || !m.couldHandOver() {
 		a.soundAt = m.ran
 	} else if m.ran-a.soundAt > lease/2 {
@@ -103,19 +105,15 @@ func (m *monitor) checkHandover(effects []core.Effect) {
 	} else if m.ran-a.keptAt > lease/2 {
 		m.fail("planned stop", "keeps a replica in the in-sync set that has asked to leave it")
 	}
-	if !m.stallsWrite() {
-		a.flowedAt = m.ran
-	} else if m.ran-a.flowedAt > m.decisionTimeout()+lease {
-		m.fail("stalled write", "has kept a client waiting for its failed data log for %v", m.ran-a.flowedAt)
-	}
+	m.checkStalledWrite()
 	m.checkCoverage()
-	if !a.stops {
-		return
-	}
 	for i := range effects {
-		if e := &effects[i]; e.Kind == core.Stop && e.Err == nil && !e.Stop.Now && !m.d.node.ScriptSuspended() {
+		if e := &effects[i]; e.Kind == core.Stop && a.stops && e.Err == nil && !e.Stop.Now && !m.d.node.ScriptSuspended() {
 			m.checkStop()
 		}
+	}
+	if m.hit(marks.HandoverBegun) {
+		a.retryAt = m.ran + 12*lease
 	}
 }
 
@@ -164,15 +162,23 @@ func (m *monitor) keepsLeaver() bool {
 	})
 }
 
-// stallsWrite reports whether the reply to a write waits for a failed data log.
-func (m *monitor) stallsWrite() bool {
-	node := m.d.node
-	if m.d.data.failure == nil || m.settings.AppendFsync != settings.FsyncAlways || !m.knowsLogFailed() || node.ScriptSuspended() {
-		return false
+// checkStalledWrite checks that no write waits for a failing data log for longer than the node
+// timeout. The log may be reopened meanwhile, so only a commit counts as progress.
+func (m *monitor) checkStalledWrite() {
+	a, node := &m.handover, m.d.node
+	if !a.stalled && !m.knowsLogFailed() {
+		return
 	}
-	return slices.ContainsFunc(m.clients.connections, func(conn *tappedConnection) bool {
-		return conn != nil && len(conn.requests) > 0 && conn.requests[0].wrote
-	})
+	waits := m.settings.AppendFsync == settings.FsyncAlways && node.DataLog().Written() > 0 && !node.ScriptSuspended() &&
+		slices.ContainsFunc(m.clients.connections, func(conn *tappedConnection) bool {
+			return conn != nil && slices.ContainsFunc(conn.requests, func(r request) bool { return r.wrote })
+		})
+	switch committed := node.DataLog().Committed(); {
+	case !waits || !a.stalled || committed != a.committed:
+		a.stalled, a.stalledAt, a.committed = waits && m.knowsLogFailed(), m.ran, committed
+	case m.ran-a.stalledAt > m.decisionTimeout()+m.options.Lease/2:
+		m.fail("stalled write", "has kept a client waiting for its failed data log for %v", m.ran-a.stalledAt)
+	}
 }
 
 // checkStop checks a node that stops after SHUTDOWN without NOW.
