@@ -136,8 +136,8 @@ func (n *Node) holdForScript(c *clients.Client, p *clients.Request) bool {
 	if p.Err != nil || p.Spec != nil && p.Spec.Flags.Has(command.AllowBusy) {
 		return false
 	}
-	// Where a client goes after ASKING depends on a key lookup, which must wait for the script.
-	if lookup := p.Spec != nil && asks(c, p.Spec) && !n.migration.Unsure.Empty(); !lookup {
+	// A redirect may have to wait for a migration, which in turn waits for the script.
+	if !n.blockedSlots.any() {
 		if p.Refusal = n.admit(c, p); p.Refusal != nil {
 			return false
 		}
