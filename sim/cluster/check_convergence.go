@@ -337,17 +337,23 @@ func (c *Cluster) disagreement(e *expectation, d *driver) string {
 
 // hasQuorum reports whether a quorum of the raft voters is healthy.
 func (c *Cluster) hasQuorum(e *expectation) bool {
+	well := func(voter topology.NodeID) bool {
+		j := slices.Index(c.ids, voter)
+		return j >= 0 && e.nodes[j] && !c.logFailed(j)
+	}
+	// A voter that has learned of its removal no longer votes, even if the others still count it.
+	removed := func(voter topology.NodeID) bool {
+		d := c.driverOf(voter)
+		return d != nil && e.state != nil && !slices.Contains(e.state.Voters(), voter) &&
+			(d.node.Consensus().Role() == consensus.Leaving || d.node.Consensus().Role() == consensus.Observer)
+	}
 	members := 0
 	for i, d := range c.nodes {
 		if !e.together[i] || d == nil || d.node == nil || d.node.Consensus().Role() == consensus.Observer {
 			continue
 		}
 		members++
-		well := func(voter topology.NodeID) bool {
-			j := slices.Index(c.ids, voter)
-			return j >= 0 && e.nodes[j] && !c.logFailed(j)
-		}
-		if !d.node.Consensus().Quorum(well) {
+		if !d.node.Consensus().Quorum(func(voter topology.NodeID) bool { return well(voter) && !removed(voter) }) {
 			return false
 		}
 	}

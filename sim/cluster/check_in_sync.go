@@ -56,6 +56,10 @@ func (c *Cluster) checkInSyncNode(d *driver) error {
 	if !inSync || !repl.IntactSince(replica) || len(shard.InSync) == 1 && replica.Boot < c.allowed.intactSince[d.index] {
 		return nil
 	}
+	// A restored copy that reuses a boot number learns of its loss only from another member.
+	if d.node.Boot() < c.allowed.intactSince[d.index] {
+		return nil
+	}
 	// A sole member commits an entry before it learns that it could not write it. If its whole disk
 	// has failed, it cannot record that either.
 	if unwritten, ok := c.unwritten[d.index]; ok && !repl.Passed(unwritten) && replica.Boot < c.allowed.intactSince[d.index] {

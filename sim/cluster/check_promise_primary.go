@@ -89,7 +89,7 @@ func shorter(a, b replication.Position) bool {
 func (m *monitor) beginEpoch() {
 	now, h := &m.now, m.history
 	h.Begin(now.epoch, now.repl.Origin())
-	m.primary.pages = map[uint64]uint64{}
+	m.primary.pages, m.primary.leaseFloor = map[uint64]uint64{}, 0
 	listed, _ := now.shard.InSyncReplica(m.d.node.ID())
 	if h.writer == nil || now.epoch > h.epoch {
 		h.writer, h.epoch = m, now.epoch

@@ -38,9 +38,9 @@ func withoutOwner(some slots.Set, state *topology.State) slots.Set {
 }
 
 // occupied returns those of the given slots in which the node has keys, or may have once it has
-// loaded them.
+// loaded them. A restarted primary that does not serve yet may have lost any.
 func (d *driver) occupied(some slots.Set) slots.Set {
-	if d.node == nil || d.data.loading {
+	if d.node == nil || d.data.loading || d.node.Replication() != nil && !d.isReplica() && !d.hasShardsKeys() {
 		return some
 	}
 	return some.Intersect(d.node.Space().Occupied())
