@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -152,6 +153,15 @@ func (h *harness) sourceIsEmpty(source wire.NodeID) {
 	h.step(&StreamOpened{Stream: stream, Peer: peerAddress})
 	envelope := wire.Envelope{Kind: wire.KindMigration, Cluster: h.node.State().Cluster, Sender: source, Payload: []byte{finding, 1, byte(h.node.Boot()), vacant}}
 	h.step(&StreamData{Stream: stream, Bytes: envelope.Append(nil)})
+}
+
+// A restarted node's configuration may lack an open slot whose target has copies of its keys.
+func TestFlushWaitsForTheBoot(t *testing.T) {
+	h := openSlot(t, 1, false, 0)
+	h.node.space.Apply(keyspace.Mutation{Kind: keyspace.Set, Key: []byte("k596"), Value: []byte("1")})
+	if h.expect(0, "FLUSHALL", ""); h.node.space.Len() == 0 {
+		t.Error("the node has flushed its keys")
+	}
 }
 
 // The target does not send a client back without asking the source, even while a script runs.

@@ -96,10 +96,15 @@ const bootTimeout = 2 * time.Second
 // starting reports whether the node has yet to learn which slots it owns.
 func (n *Node) starting() bool { return !n.cluster.BootRegistered() || n.cluster.Bootstrapping() }
 
-// holdForBoot holds a client whose command has keys while the node is starting.
+// holdForBoot holds a client whose command has keys while the node is starting. It also holds a
+// write such as FLUSHALL, because the node may not know yet that a target has copies of its keys.
 func (n *Node) holdForBoot(c *clients.Client, p *clients.Request) bool {
 	end := n.startedAt + bootTimeout
-	if !n.starting() || p.Err != nil || p.Spec == nil || p.Keys != clients.OneSlot || n.at.Now >= end || !c.Session.Admitted(n.access.users) {
+	if !n.starting() || p.Err != nil || p.Spec == nil || n.at.Now >= end || !c.Session.Admitted(n.access.users) {
+		return false
+	}
+	flushes := p.Keys == clients.Keyless && c.MayWrite(p.Spec) && !n.cluster.BootRegistered() && n.space.Len() > 0 && len(n.State().Shards()) > 1
+	if p.Keys != clients.OneSlot && !flushes {
 		return false
 	}
 	n.options.Marks.Hit(marks.StartAwaited)
