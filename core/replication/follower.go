@@ -254,5 +254,10 @@ func (m *Machine) canJoin(f *follower) bool {
 		// the new member.
 		return false
 	}
+	if f.confirmed <= m.primary.revised {
+		// The member may have left the shard, discarded its data and returned, all within what this
+		// node saw as one revision. Only its answer to a later message shows that.
+		return false
+	}
 	return f.awaited && f.durable >= max(m.committed, m.primary.tail)
 }

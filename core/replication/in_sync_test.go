@@ -13,12 +13,28 @@ func TestNoMemberJoinsWhileThePrimaryCannotAcknowledge(t *testing.T) {
 	self := wire.NodeID{1}
 	m := &Machine{
 		start: Start{Self: self}, options: DefaultOptions(), shard: topology.Shard{InSync: []wire.NodeID{self}},
-		primary: &primaryState{others: []*follower{{id: wire.NodeID{2}, awaited: true}}},
+		primary: &primaryState{others: []*follower{{id: wire.NodeID{2}, awaited: true, confirmed: 1}}},
 	}
 	for _, canAck := range []bool{false, true} {
 		m.SetCanAck(canAck)
 		if _, joining := m.wanted(); (len(joining) == 1) != canAck {
 			t.Errorf("can acknowledge: %t, joining: %v", canAck, joining)
+		}
+	}
+}
+
+// A member may leave the shard, discard its data and return between two configurations that the
+// primary applies. Its earlier acknowledgements must not let it join.
+func TestAMemberJoinsOnlyAfterAnsweringInTheCurrentRevision(t *testing.T) {
+	self, f := wire.NodeID{1}, &follower{id: wire.NodeID{2}, awaited: true, confirmed: 7}
+	m := &Machine{
+		start: Start{Self: self}, options: DefaultOptions(), primary: &primaryState{stamp: 7, others: []*follower{f}},
+		shard: topology.Shard{Revision: 3, Members: []wire.NodeID{self, f.id}, InSync: []wire.NodeID{self}, Starts: []uint64{1}},
+	}
+	m.onRevised(1)
+	for ; f.confirmed <= 8; f.confirmed++ {
+		if _, joining := m.wanted(); (len(joining) == 1) != (f.confirmed == 8) {
+			t.Errorf("answered stamp %d, joining: %v", f.confirmed, joining)
 		}
 	}
 }

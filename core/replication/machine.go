@@ -245,6 +245,7 @@ func (m *Machine) onRevised(before uint64) {
 		m.Marks.HitIf(m.primary != nil, marks.InSyncChanged)
 		if m.primary != nil {
 			m.primary.proposing, m.primary.quorumSeen, m.primary.adding = false, true, nil
+			m.primary.revised = m.primary.stamp
 		}
 	}
 	if m.primary != nil {

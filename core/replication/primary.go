@@ -25,6 +25,8 @@ type primaryState struct {
 	// adding lists the members proposed for the set in the current revision. Commits wait for them
 	// until the next revision is applied. (R2)
 	adding []topology.InSyncReplica
+	// revised is the latest stamp sent before the current revision was applied.
+	revised time.Duration
 	// forced is set when an operator has told a restarted primary not to wait for other members.
 	forced bool
 	// applyWanted is set while a client waits for replicas to apply entries.

@@ -237,6 +237,11 @@ func (c AddMember) apply(s *State) (*State, *Refusal) {
 	at, _ := next.shardIndex(c.Shard)
 	shard := next.shards[at]
 	shard.Members = insertSorted(shard.Members, c.Node, NodeID.Compare)
+	if shard.Revision > 0 && s.Labeled() {
+		// The node may have been a member before, with data that it has discarded since. Fence the
+		// commands that would add it to the in-sync set on the strength of those.
+		shard.Revision++
+	}
 	return next.withShard(at, shard), nil
 }
 

@@ -101,8 +101,8 @@ type Shard struct {
 	// InSync are the members that have every acknowledged write.
 	// Invariant: sorted, unique, a subset of Members.
 	InSync []NodeID
-	// Revision counts the changes to InSync since the first Reconfigure. It is 0 until the shard
-	// has been replicated and never decreases.
+	// Revision counts the changes to InSync since the first Reconfigure and, once labels are
+	// enabled, each AddMember. It is 0 until the shard has been replicated and never decreases.
 	Revision uint64
 	// Starts[i] is the boot number in which InSync[i] had every acknowledged write. Invariant:
 	// parallel to InSync, but empty while Revision is 0.
