@@ -55,6 +55,9 @@ type allowedLoss struct {
 	// then have been committed by a successor with a weaker policy, so longerLog alone sets the
 	// limit.
 	replicated bool
+	// failedOver is set if the shard has had another primary. Only the primary syncs the keys of a
+	// migration, so its successor may lose them with its other unsynced records.
+	failedOver bool
 	// slotsGivenUp is set if no key of the slots survives.
 	slotsGivenUp bool
 	// refusal, if not empty, says why the loss is not allowed after all.
@@ -63,7 +66,7 @@ type allowedLoss struct {
 
 // covers reports whether the loss may undo an event's mutations.
 func (a *allowedLoss) covers(e *event) bool {
-	return a.total || e.shard == a.shard && (a.async && e.to <= e.by.losses.asyncUntil || a.unsynced && (a.replicated || e.to <= e.by.ledger.committed))
+	return a.total || a.unsynced && a.failedOver || e.shard == a.shard && (a.async && e.to <= e.by.losses.asyncUntil || a.unsynced && (a.replicated || e.to <= e.by.ledger.committed))
 }
 
 // allowedLosses tracks what the shards may have lost. The slices are indexed by node.
@@ -87,6 +90,8 @@ type allowedLosses struct {
 	pending map[topology.ShardID]*allowedLoss
 	// lastServed has the boot that served each shard last.
 	lastServed map[topology.ShardID]*driver
+	// failedOver has the shards that more than one node has served.
+	failedOver map[topology.ShardID]bool
 	// async is set once a node has acknowledged writes without waiting for replicas.
 	async bool
 	// times has the instants of all allowed losses.
@@ -102,7 +107,7 @@ func newAllowedLosses(nodes int) allowedLosses {
 	return allowedLosses{
 		intactSince: make([]uint64, nodes), unaware: make([]uint64, nodes), cause: make([]string, nodes), rolledBack: make([]string, nodes), takeover: make([]bool, nodes), lostEpoch: map[topology.ShardID]uint64{},
 		undetected: make([]bool, nodes),
-		pending:    map[topology.ShardID]*allowedLoss{}, lastServed: map[topology.ShardID]*driver{},
+		pending:    map[topology.ShardID]*allowedLoss{}, lastServed: map[topology.ShardID]*driver{}, failedOver: map[topology.ShardID]bool{},
 	}
 }
 
@@ -392,11 +397,14 @@ func (d *driver) beginServing() {
 	own, _ := d.node.State().ShardOf(d.node.ID())
 	last := allowed.lastServed[own.ID]
 	allowed.lastServed[own.ID] = d
+	if last != nil && last.index != d.index {
+		allowed.failedOver[own.ID] = true
+	}
 	async := allowed.async && last != d && (last != nil || own.Revision > 1 || d.node.Boot() > 1)
 	switch pending := allowed.pending[own.ID]; {
 	case pending != nil && own.Epoch > allowed.lostEpoch[own.ID]:
 		delete(allowed.pending, own.ID)
-		pending.async = async
+		pending.async, pending.failedOver = async, allowed.failedOver[own.ID]
 		d.allowLoss(*pending)
 	case async:
 		d.allowLoss(allowedLoss{reason: lossAsync, async: true})

@@ -40,7 +40,10 @@ func withoutOwner(some slots.Set, state *topology.State) slots.Set {
 // occupied returns those of the given slots in which the node has keys, or may have once it has
 // loaded them. A restarted primary that does not serve yet may have lost any.
 func (d *driver) occupied(some slots.Set) slots.Set {
-	if d.node == nil || d.data.loading || d.node.Replication() != nil && !d.isReplica() && !d.hasShardsKeys() {
+	if d.node == nil || d.data.loading {
+		return some
+	}
+	if own, _ := d.newestState().ShardOf(d.node.ID()); own.Primary == d.node.ID() && !d.hasShardsKeys() {
 		return some
 	}
 	return some.Intersect(d.node.Space().Occupied())
