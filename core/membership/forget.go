@@ -301,14 +301,14 @@ func (n *Node) notifyForgotten(envelope *wire.Envelope, from netip.AddrPort, rel
 	return true
 }
 
-// leavingDeadline returns when a removal is retried or a reset times out. Like advanceReset, it
-// ignores the reset while a new configuration waits for the disk.
-func (n *Node) leavingDeadline() time.Duration {
-	l, deadline := &n.leaving, step.Never
+// deadline returns when a removal is retried or a reset times out. Like advanceReset, it ignores
+// the reset while the node is adopting a configuration, which waits for the disk.
+func (l *leaving) deadline(adopting bool) time.Duration {
+	deadline := step.Never
 	for _, r := range l.removals {
 		deadline = min(deadline, r.tryAt)
 	}
-	if l.resetting != nil && n.adoption.state == nil {
+	if l.resetting != nil && !adopting {
 		deadline = min(deadline, l.resetting.deadline)
 	}
 	return deadline

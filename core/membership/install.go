@@ -113,7 +113,7 @@ func (n *Node) configurationDeadline() time.Duration {
 	}
 	deadline := min(n.raft.machine.NextDeadline(), n.pull.deadline, n.proposals.deadline(), n.propagation.deadline(), n.requests.deadline(), n.registration.deadline(n.at.Now), n.identity.deadline())
 	if n.canSend {
-		deadline = min(deadline, n.voterDeadline(), n.joinDeadline(), n.leavingDeadline(), n.discoveryDeadline(),
+		deadline = min(deadline, n.voterDeadline(), n.joinDeadline(), n.leaving.deadline(n.adoption.state != nil), n.discoveryDeadline(),
 			n.bootstrapDeadline(), n.conflict.noticeDeadline())
 	}
 	return deadline
