@@ -138,6 +138,7 @@ func New(options Options, log Recovered) (*Node, error) {
 	n.out = replies.New(&n.at, &n.store, replies.Limits{
 		Burst: options.Limits.ReplyBurst, Waiting: options.Limits.ParkedReplies, Pushes: options.Limits.ParkedPushes,
 	}, &n.counters.Counters, options.Marks)
+	n.out.Answered = &n.dirty.Replies
 	if err := n.initCluster(log); err != nil {
 		return nil, err
 	}

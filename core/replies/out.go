@@ -45,6 +45,9 @@ type Out struct {
 	Writer  resp.Writer
 	written int
 	to      *Queue
+	// Answered, unless nil, is set to true whenever a promised reply is completed, so that the node
+	// releases the reply in the same step.
+	Answered *bool
 	// waiting lists the queues with parked replies, in the order in which they first parked one.
 	waiting  []*Queue
 	at       *step.Current
@@ -128,7 +131,7 @@ func (o *Out) emit(q *Queue, reply step.Effect) {
 // replies.
 func (o *Out) Promise(q *Queue) *Reply {
 	o.Flush()
-	r := &Reply{muted: q.session.Muted(), reads: q.Read > 0}
+	r := &Reply{muted: q.session.Muted(), reads: q.Read > 0, answered: o.Answered}
 	o.enqueue(q, r)
 	return r
 }

@@ -88,7 +88,7 @@ func (q *Queue) Renumber(position func(old uint64) uint64) {
 // AnswerInParts completes a promised reply without copying. The first part becomes the reply
 // itself, and the others are parked after it.
 func (q *Queue) AnswerInParts(r *Reply, until uint64, parts [][]byte) {
-	if r.ready, r.waitPosition = true, until; r.muted {
+	if r.complete(until); r.muted {
 		return
 	}
 	r.bytes = parts[0]
@@ -111,11 +111,19 @@ type Reply struct {
 	bytes []byte
 	// muted is set if the client has turned the promised reply off with CLIENT REPLY.
 	muted bool
+	// answered is Out.Answered, for a promised reply.
+	answered *bool
 }
 
 // Answer completes a promised reply, which depends on the log up to until.
 func (r *Reply) Answer(bytes []byte, until uint64) {
-	if r.ready, r.waitPosition = true, until; !r.muted {
+	if r.complete(until); !r.muted {
 		r.bytes = bytes
+	}
+}
+
+func (r *Reply) complete(until uint64) {
+	if r.ready, r.waitPosition = true, until; r.answered != nil {
+		*r.answered = true
 	}
 }

@@ -104,3 +104,18 @@ func TestOutputKeepsItsOrder(t *testing.T) {
 		}
 	}
 }
+
+// The node learns of every completed promise, wherever in a step it is completed.
+func TestAnswerIsReported(t *testing.T) {
+	var answered bool
+	out, q := New(&step.Current{}, new(committed), Limits{}, &Counters{}, nil), NewQueue(0, &session.Session{})
+	out.Answered = &answered
+	whole, parted := out.Promise(&q), out.Promise(&q)
+	if whole.Answer([]byte("a"), 0); !answered {
+		t.Error("Answer was not reported")
+	}
+	answered = false
+	if q.AnswerInParts(parted, 0, [][]byte{[]byte("b")}); !answered {
+		t.Error("AnswerInParts was not reported")
+	}
+}

@@ -15,7 +15,6 @@ func (p *Proposer) PromiseAnswer() (answer func(reply []byte)) {
 		c.RepliesOwed--
 		c.ReleaseIfDone()
 		reply.Answer(bytes, p.store.Log().Written())
-		p.dirty.Replies = true
 	}
 }
 

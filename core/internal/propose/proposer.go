@@ -28,12 +28,11 @@ type Proposer struct {
 	scripts *scripting.Runner
 	cluster *membership.Node
 	space   *keyspace.Space
-	dirty   *env.Dirty
 }
 
 // New returns a proposer.
 func New(e *env.Env, table *clients.Table, upgrade *ownership.Upgrade, store *store.Store, scripts *scripting.Runner) Proposer {
-	return Proposer{clients: table, upgrade: upgrade, store: store, scripts: scripts, cluster: e.Cluster, space: e.Space, dirty: e.Dirty}
+	return Proposer{clients: table, upgrade: upgrade, store: store, scripts: scripts, cluster: e.Cluster, space: e.Space}
 }
 
 // Check verifies that no change is drafted, as must hold between commands.

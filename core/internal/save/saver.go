@@ -135,7 +135,7 @@ func (s *Saver) answerWaits(position uint64, outcome error) {
 			return false
 		}
 		w.reply.Answer(command.OutcomeReply(outcome), 0)
-		s.dirty.Replies, s.dirty.Cluster = true, true
+		s.dirty.Cluster = true
 		return true
 	})
 }

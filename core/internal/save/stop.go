@@ -165,7 +165,6 @@ func (s *Saver) AbortStop() error {
 func (s *Saver) cancelStop() {
 	for _, reply := range s.stop.replies {
 		reply.Answer(command.OutcomeReply(command.ErrShutdown), 0)
-		s.dirty.Replies = true
 	}
 	if s.stop.saving {
 		s.host.Unpause()

@@ -93,7 +93,6 @@ func (s *Store) AnswerAcks() {
 			return false
 		}
 		w.reply.Answer(reply, 0)
-		s.dirty.Replies = true
 		return true
 	})
 }
