@@ -19,6 +19,8 @@ type losses struct {
 	announced uint64
 	// announcedAt is when it arrived.
 	announcedAt time.Duration
+	// announcements counts the messages that have set announced.
+	announcements uint64
 	// risked is the loss that a proposed takeover would cause, or nil.
 	risked *Loss
 	// takeovers counts the unclean takeovers that were committed.

@@ -440,6 +440,10 @@ const redundantFor = 5 * time.Second
 // Announced returns the commit point that a replica's primary last announced.
 func (m *Machine) Announced() uint64 { return m.announced }
 
+// Announcements counts the messages that have set Announced. A message that the replica ignores,
+// such as one from another epoch, does not.
+func (m *Machine) Announcements() uint64 { return m.announcements }
+
 // KnownEnd returns how far the shard's log is known to reach, by a replica's own log and by the
 // commit point that its primary last announced.
 func (m *Machine) KnownEnd() uint64 { return max(m.announced, m.log.last().Number) }

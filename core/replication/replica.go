@@ -70,6 +70,7 @@ func (m *Machine) handlePrimary(boot uint64, message *message) {
 	}
 	r.stamp, r.ackDue, r.quiet, r.yielded = max(r.stamp, message.stamp), true, 0, false
 	m.promised, m.announced, m.announcedAt = m.now, message.committed, m.now
+	m.announcements++
 	switch message.kind {
 	case messageEntries:
 		m.appendEntries(message)

@@ -29,6 +29,8 @@ type replicaReads struct {
 	arrivedBy uint64
 	// primaryStamp is the newest configuration under which the primary has sent anything.
 	primaryStamp wire.Stamp
+	// announcements is Machine.Announcements after the primary's previous message.
+	announcements uint64
 }
 
 // onConfig is called with each configuration that is applied.
@@ -54,6 +56,10 @@ func (r *replicaReads) onPrimaryMessage(stamp wire.Stamp, repl *replication.Mach
 	if stamp.Newer(r.primaryStamp) {
 		r.primaryStamp = stamp
 	}
+	if r.announcements == repl.Announcements() {
+		return // the commit point that the replica knows may be older than stamp
+	}
+	r.announcements = repl.Announcements()
 	// A restarted primary announces no commit point until its replicas have answered.
 	if r.arrivedIn == (wire.Stamp{}) || r.arrivedIn.Newer(stamp) || !repl.Hears() || repl.Announced() == 0 {
 		return
