@@ -16,12 +16,21 @@ func (c *Cluster) checkBlocking() error {
 	for _, op := range c.history.Operations {
 		for i := range op.Attempts {
 			a := &op.Attempts[i]
-			if a.overdue > 0 && a.log.by != nil && c.undisturbed(a.At, a.overdue, clientName(op.Client), a.log.by.host.Name()) && !c.delayedByPeers(a) {
+			if a.overdue > 0 && a.log.by != nil && c.undisturbed(a.At, a.overdue, clientName(op.Client), a.log.by.host.Name()) && !c.delayedByPeers(a) && !c.delayedByPause(a) {
 				return fmt.Errorf("%v kept %q of %s blocked past its timeout, from %v until %v", a.To(), op.Args, clientName(op.Client), a.At, a.overdue)
 			}
 		}
 	}
 	return nil
+}
+
+// delayedByPause reports whether CLIENT PAUSE may have held the command, whose timeout begins only
+// when the node executes it.
+func (c *Cluster) delayedByPause(a *Attempt) bool {
+	executed := a.command().executed
+	return slices.ContainsFunc(c.history.pauses()[a.log.by], func(p clientPause) bool {
+		return p.from < a.overdue && a.At < p.to && (executed == 0 || executed > p.from)
+	})
 }
 
 // slowSync is the sync duration from which a migration, with its consecutive syncs, may delay a

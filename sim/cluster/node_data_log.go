@@ -41,6 +41,8 @@ type dataLog struct {
 	draws       *random.Moments
 	// failure is the log's first error, until the log is reopened.
 	failure error
+	// resumed is set if the log was turned on again after it failed, until it is reopened.
+	resumed bool
 	// due is set while a sync or a report of written records is scheduled. wanted is set if the
 	// node has requested a sync regardless of the policy.
 	due, wanted bool
@@ -161,6 +163,7 @@ func (d *driver) beginData() {
 	l := &d.data
 	// after a failure, reopenData tells the node
 	if !keepsData(l.policy) || l.failure != nil {
+		l.resumed = l.failure != nil
 		return
 	}
 	// it was off from the start
@@ -375,7 +378,8 @@ func (d *driver) reopenData() {
 	}
 	l.failure, l.failureReported, l.syncing, l.release, l.due, l.wanted = nil, false, false, 0, false, false
 	l.borrowed, l.unsynced, l.persisted = nil, 0, l.log.Last()
-	if l.persisted < l.asked {
+	if l.persisted < l.asked || l.resumed {
+		l.resumed = false
 		d.ledger.beginGap(l.persisted)
 	}
 	if err := d.cluster.checkSynced(d, l.persisted); err != nil {
