@@ -34,6 +34,9 @@ func (i Inspector) checkParked() error {
 		if q.AwaitsAny(unreachable) {
 			return fmt.Errorf("core: a reply to client %d waits for a position after the end of the data log, %d", q.Client(), log.Last())
 		}
+		if err := i.node.out.Check(q); err != nil && i.node.NextDeadline() > i.node.at.Now {
+			return err
+		}
 	}
 	return nil
 }
