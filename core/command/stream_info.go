@@ -183,7 +183,7 @@ func (c *Context) writeProgress(stream keyspace.StreamView, group keyspace.Strea
 	switch first := stream.FirstID(); {
 	case added == 0, stream.Len() == 0:
 		c.Reply.Int(0)
-	case group.LastID.Compare(first) < 0 && stream.MaxDeletedID.Compare(first) < 0: // trimmed past it
+	case group.LastID.Compare(first) < 0 && stream.MaxDeletedID.Compare(first) < 0: // trimmed
 		c.Reply.Int(int64(stream.Len()))
 	case read == keyspace.UnknownRead:
 		c.Reply.Null()

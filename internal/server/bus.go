@@ -20,7 +20,7 @@ type bus struct {
 	// sockets are the raw ports, and sealed are their wrappers if a cluster secret is set.
 	sockets []*udp.Bus
 	sealed  []*seal.Bus
-	// poller reads the streams on the loop. If it is nil, each stream has a goroutine that reads it.
+	// poller reads the streams on the loop. If it is nil, each has a goroutine that reads it.
 	poller clientio.StreamPoller
 	// toNode and toPort translate between the ports' stream IDs and the node's.
 	toNode map[portStream]core.StreamID

@@ -195,6 +195,7 @@ var testLibraries = []string{
 	"github.com/redis/rueidis",
 	"github.com/sigurn/crc16",
 	"github.com/goccy/go-yaml",
+	"golang.org/x/sys",
 	"pgregory.net/rapid",
 }
 

@@ -19,7 +19,8 @@ func (p *poller) Watch(socket int, read func()) (stop func(), err error) {
 	var stopped atomic.Bool
 	go func() {
 		for !stopped.Load() {
-			_, _ = unix.Poll([]unix.PollFd{{Fd: int32(socket), Events: unix.POLLIN}}, 5) // a spurious read is allowed
+			// A timeout causes a spurious read, which is allowed.
+			_, _ = unix.Poll([]unix.PollFd{{Fd: int32(socket), Events: unix.POLLIN}}, 5)
 			p.calling.Lock()
 			read()
 			p.calling.Unlock()
