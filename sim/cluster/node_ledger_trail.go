@@ -103,16 +103,17 @@ func (t *logTrail) ends(record uint64) []checkpoint {
 	record = t.lastWhole(record)
 	first, found := slices.BinarySearchFunc(t.checkpoints, record, compareRecord)
 	switch {
-	case found: // later mutations without a record of their own belong to a later record
-		from := first
-		for from > 0 && slices.Contains(t.entries, record) && slices.Contains(t.entries, t.checkpoints[from-1].record) {
-			from--
-		}
-		return t.checkpoints[from : first+1]
+	// later mutations without a record of their own belong to a later record
+	case found && !slices.Contains(t.entries, record):
+		return t.checkpoints[first : first+1]
 	case first == 0 || first == len(t.checkpoints):
 		return nil
 	}
-	from, _ := slices.BinarySearchFunc(t.checkpoints, t.checkpoints[first-1].record, compareRecord)
+	before := first - 1
+	for before > 0 && slices.Contains(t.entries, t.checkpoints[before].record) {
+		before--
+	}
+	from, _ := slices.BinarySearchFunc(t.checkpoints, t.checkpoints[before].record, compareRecord)
 	return t.checkpoints[from : first+1]
 }
 
