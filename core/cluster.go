@@ -53,6 +53,7 @@ func (h clusterHost) Installed(before *topology.State) {
 		// A client that cached a missing key would not be notified when another shard creates it.
 		n.sessions.ForgetCaches()
 	}
+	n.scripts.ReceiveDeferredLibraries()
 	n.reshard.Follow()
 	if n.started && before.Cluster == n.State().Cluster {
 		n.slots.NotifyPartners(before, migrating, importing, owned)
@@ -80,7 +81,7 @@ func (h clusterHost) Receive(message *wire.Envelope, reliable bool) (known bool,
 	case message.Kind == wire.KindMigration && reliable:
 		return true, h.node.reshard.Receive(message)
 	case message.Kind == wire.KindLibrary && reliable:
-		h.node.scripts.ReceiveLibrary(message.Payload)
+		h.node.scripts.ReceiveLibrary(message.Payload, message.Stamp)
 		return true, nil
 	case message.Kind == wire.KindReplication && reliable:
 		return true, h.node.store.Receive(message)

@@ -34,7 +34,7 @@ func TestARecoveringPrimaryDefersLibraries(t *testing.T) {
 	g.mute[0] = true
 	g.reload(0)
 	n := g.nodes[0].node
-	if n.scripts.ReceiveLibrary([]byte(libraryNamed("one"))); len(n.Space().Libraries()) > 0 {
+	if n.scripts.ReceiveLibrary([]byte(libraryNamed("one")), n.State().Stamp()); len(n.Space().Libraries()) > 0 {
 		t.Fatal("the library was stored under the old epoch")
 	}
 	g.unmute(0)

@@ -95,13 +95,22 @@ func (sr *Runner) OfferLibraries(migrating, given slots.Set) {
 // maxStreamsNoted limits the size of Runner.sent.
 const maxStreamsNoted = 1000
 
-// ReceiveLibrary loads a library from the other end of a migration, unless its name or one of its
-// functions' names is taken: what an operator loaded into this shard wins. A recovering
-// primary defers it, because a restart would count the mutation as an entry of its old epoch.
-func (sr *Runner) ReceiveLibrary(code []byte) {
-	switch {
-	case sr.store.Status.Loading || sr.store.Status.Replica():
-	case sr.Suspended() || sr.store.Status.Recovering:
+// ReceiveLibrary takes a library that the other end of a migration sent under a configuration.
+func (sr *Runner) ReceiveLibrary(code []byte, sentIn wire.Stamp) {
+	if sentIn.Newer(sr.librariesSentIn) {
+		sr.librariesSentIn = sentIn
+	}
+	sr.acceptLibrary(code)
+}
+
+// acceptLibrary loads a received library, unless its name or one of its functions' names is taken:
+// what an operator loaded into this shard wins. A recovering primary defers it, because a restart
+// would count the mutation as an entry of its old epoch. A replica defers it until it has the
+// sender's configuration, because that may promote it, and the sender does not repeat the library.
+func (sr *Runner) acceptLibrary(code []byte) {
+	switch status := &sr.store.Status; {
+	case status.Loading || status.Replica() && !sr.librariesSentIn.Newer(sr.cluster.State().Stamp()):
+	case sr.Suspended() || status.Recovering || status.Replica():
 		if !slices.Contains(sr.deferredLibraries, string(code)) {
 			sr.deferredLibraries = append(sr.deferredLibraries, string(code))
 		}
@@ -112,12 +121,12 @@ func (sr *Runner) ReceiveLibrary(code []byte) {
 	}
 }
 
-// ReceiveDeferredLibraries retries the libraries that ReceiveLibrary has deferred.
+// ReceiveDeferredLibraries retries the libraries that acceptLibrary has deferred.
 func (sr *Runner) ReceiveDeferredLibraries() {
 	deferred := sr.deferredLibraries
 	sr.deferredLibraries = nil
 	for _, code := range deferred {
-		sr.ReceiveLibrary([]byte(code))
+		sr.acceptLibrary([]byte(code))
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/wire"
 )
 
 // Host is the node, as scripts see it.
@@ -49,9 +50,10 @@ type Runner struct {
 	functions *script.Functions
 	// Running is the current script, or nil.
 	Running *Run
-	// deferredLibraries arrived from other nodes while a script was suspended, or while this
-	// primary was recovering.
+	// deferredLibraries arrived from other nodes when acceptLibrary could not load them yet.
 	deferredLibraries []string
+	// librariesSentIn is the newest configuration under which a library has been received.
+	librariesSentIn wire.Stamp
 	// Debug lets scripts call the commands that debugsScripts lists.
 	Debug bool
 	// sent holds the streams on which the current libraries have been sent.
