@@ -121,6 +121,8 @@ type bootLosses struct {
 	// when it began to.
 	servedEpoch uint64
 	servedFrom  time.Duration
+	// servedTerm is the node's term as primary in that epoch.
+	servedTerm uint64
 	// sawFailed has the members that the node considered failed while it chose the next primary.
 	sawFailed []topology.NodeID
 }
@@ -400,7 +402,11 @@ func (d *driver) beginServing() {
 	if last != nil && last.index != d.index {
 		allowed.failedOver[own.ID] = true
 	}
-	async := allowed.async && last != d && (last != nil || own.Revision > 1 || d.node.Boot() > 1)
+	// Another member may have been the primary in between, without ever serving.
+	term := d.node.Replication().PrimaryTerm()
+	interrupted := last != d || term != d.losses.servedTerm
+	d.losses.servedTerm = term
+	async := allowed.async && interrupted && (last != nil || own.Revision > 1 || d.node.Boot() > 1)
 	switch pending := allowed.pending[own.ID]; {
 	case pending != nil && own.Epoch > allowed.lostEpoch[own.ID]:
 		delete(allowed.pending, own.ID)
