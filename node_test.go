@@ -170,6 +170,7 @@ func TestCloseReportsAFailedSave(t *testing.T) {
 func TestSettings(t *testing.T) {
 	_, c := start(t, ember.Config{Settings: map[string]string{
 		"requirepass": "two words", "MaxMemory": "1mb", "user": "alice on >secret +ping", "rename-command": `flushall ""`,
+		"enable-protected-configs": "yes",
 	}})
 	c.Expect("OK", "AUTH", "two words")
 	c.Expect("maxmemory 1048576", "CONFIG", "GET", "maxmemory")
