@@ -38,3 +38,14 @@ func TestAMemberJoinsOnlyAfterAnsweringInTheCurrentRevision(t *testing.T) {
 		}
 	}
 }
+
+// No message would release a read that waited for a joining member that has left the shard.
+func TestAReadDoesNotWaitForAMemberThatHasLeft(t *testing.T) {
+	m := &Machine{
+		now: 7, shard: topology.Shard{InSync: []wire.NodeID{{1}}},
+		primary: &primaryState{stamp: 7, adding: []topology.InSyncReplica{{Node: wire.NodeID{2}}}},
+	}
+	if !m.Confirms(m.Confirm()) {
+		t.Error("the read is not confirmed")
+	}
+}

@@ -315,6 +315,10 @@ func (m *Machine) Confirm() (read time.Duration) {
 // Confirms reports whether no other member had served at the time of a read, regardless of clock
 // drift.
 func (m *Machine) Confirms(read time.Duration) bool {
+	counts := func(f *follower) bool { _, ok := m.counted(f.id); return ok }
+	if m.primary != nil && !m.alone() && !slices.ContainsFunc(m.primary.others, counts) {
+		return true // those proposed for the set have left the shard, so no answer will come
+	}
 	return m.primary != nil && (m.alone() || m.Confirmed() > read)
 }
 
