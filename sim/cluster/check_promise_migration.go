@@ -432,6 +432,9 @@ func (m *monitor) otherEnd(open topology.OpenSlot) *driver {
 	if there, _ := d.node.State().OpenSlotOf(open.Slot); there != open || d.monitor.now.repl != nil && !d.monitor.now.repl.Serves() || other.Revision > 0 && d.monitor.now.repl == nil {
 		return nil
 	}
+	if p := newest.Placement(open.Slot); newest.Labeled() && p.Incoming.Shard == other.ID && d.node.Space().Labels().At(open.Slot).Epoch != p.Incoming.Epoch {
+		return nil // its keys are those of an earlier copy, which it drops before it imports any
+	}
 	return d
 }
 

@@ -43,11 +43,11 @@ func (s *builder) drawClockSkew() {
 		s.plan.Inputs = append(s.plan.Inputs,
 			sim.Input{At: at, Host: client, Args: []string{"SET", key, "v", "PX", "20"}},
 			sim.Input{At: at + 50*time.Millisecond, Host: client, Args: []string{"keyless", key, "KEYS", "s*"}},
-			sim.Input{At: at + source.Duration(50*time.Millisecond, s.options.Duration/4), Host: client, Args: []string{"GET", key}})
+			sim.Input{At: at + source.Duration(50*time.Millisecond, max(s.options.Duration/4, 50*time.Millisecond)), Host: client, Args: []string{"GET", key}})
 	}
 	for range source.IntN(8) {
 		s.fault(sim.Fault{
-			At: source.Duration(time.Second, s.options.Duration), Kind: sim.FaultWallJump, Hosts: []string{oneOf(source, s.config.NodeNames()...)},
+			At: source.Duration(min(time.Second, s.options.Duration), s.options.Duration), Kind: sim.FaultWallJump, Hosts: []string{oneOf(source, s.config.NodeNames()...)},
 			Amount: -int64(source.Duration(0, skew)), For: source.Duration(100*time.Millisecond, time.Second),
 		})
 	}
