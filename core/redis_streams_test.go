@@ -89,6 +89,9 @@ func TestRandomStreamCommandsMatchRedis(t *testing.T) {
 		var sent [][]string
 		for range rapid.IntRange(1, 60).Draw(t, "commands") {
 			words := drawStreamCommand(t)
+			if words[0] == "XREAD" && slices.Contains(words, "+") {
+				continue // since 7.4, this reads the last entry
+			}
 			sent = append(sent, words)
 			compare := comparisons[""]
 			if name := strings.ToUpper(words[0]); name == "XPENDING" || name == "XINFO" && len(words) > 1 && strings.EqualFold(words[1], "STREAM") {

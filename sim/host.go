@@ -189,6 +189,15 @@ func (h *Host) DiskLatency() time.Duration {
 	return h.disk.Latency()
 }
 
+// MeanDiskLatency returns the mean of [Host.DiskLatency] at this moment. It is for checks, which
+// must not change the run by drawing a random number.
+func (h *Host) MeanDiskLatency() time.Duration {
+	if h.machine != nil {
+		return 0
+	}
+	return h.disk.MeanLatency()
+}
+
 // chargeSync charges the process for a slow sync, unless it waits for syncs by itself.
 func (h *Host) chargeSync() {
 	if h.slowDisk && !h.timesSyncs {

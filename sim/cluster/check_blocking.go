@@ -45,6 +45,6 @@ func (c *Cluster) delayedByPeers(a *Attempt) bool {
 	}
 	node := a.log.by.host
 	return slices.ContainsFunc(c.hosts, func(other *sim.Host) bool {
-		return other.DiskLatency() >= slowSync || other != node && !c.undisturbed(a.At, a.overdue, node.Name(), other.Name())
+		return other.MeanDiskLatency() >= slowSync || other != node && !c.undisturbed(a.At, a.overdue, node.Name(), other.Name())
 	})
 }

@@ -102,7 +102,7 @@ func (c *Cluster) couldServe(state *topology.State, shard *topology.Shard) (name
 			all := make([]string, len(group))
 			for i, member := range group {
 				all[i] = fmt.Sprintf("%s/%d", member.host.Name(), member.node.Boot())
-				limit = max(limit, member.host.DiskLatency())
+				limit = max(limit, member.host.MeanDiskLatency())
 			}
 			return strings.Join(all, " "), d.monitor.outageLimit(limit)
 		}

@@ -57,6 +57,11 @@ func (d *Disk) Latency() time.Duration {
 	return latency * time.Duration(max(d.faults.Slow, 1))
 }
 
+// MeanLatency returns the mean of Latency under the current faults. It draws nothing.
+func (d *Disk) MeanLatency() time.Duration {
+	return (d.timing.Minimum + d.timing.Mean) * time.Duration(max(d.faults.Slow, 1))
+}
+
 // fails draws whether an operation fails at the given rate.
 func (d *Disk) fails(rate int) bool {
 	return rate > 0 && d.failures.draw().Chance(rate)
