@@ -119,7 +119,8 @@ func (m *planModel) react() bool {
 			return true
 		}
 	}
-	for _, move := range m.state.Migrations() {
+	if moves := m.state.Migrations(); len(moves) > 0 {
+		move := moves[0]
 		next, result := m.state.Apply(topology.CommitMigration{Name: move.Name, Attempt: 1, TargetBoot: 1})
 		if m.state = next; result.Err != nil {
 			m.apply(topology.EndMigration{Name: move.Name, Attempt: 1})

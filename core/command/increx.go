@@ -162,8 +162,9 @@ func boundedIncrement(c *Context) {
 		c.fail(err)
 		return
 	}
-	expireAt, ok := int64(0), true
+	var expireAt int64
 	if o.expiry.set {
+		var ok bool
 		if expireAt, ok = c.futureExpiry(o.expiry, o.amount); !ok {
 			return
 		}

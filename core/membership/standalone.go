@@ -15,10 +15,10 @@ const errJoinsWithKeys command.Error = "ERR The joining node has keys, which it 
 
 // checkMode returns an error if the mode in the options is not that of the recovered configuration.
 func checkMode(state *topology.State, databases int) error {
-	switch own := state.Databases(); {
-	case own == databases:
+	switch own := state.Databases(); own {
+	case databases:
 		return nil
-	case own == 0:
+	case 0:
 		return errors.New("the node was created in cluster mode, which cannot change: remove the setting standalone, or use an empty directory")
 	default:
 		return fmt.Errorf("the node was created in %s, which cannot change: set standalone yes and databases %d, or use an empty directory",

@@ -48,7 +48,7 @@ func TestVotersAreSpread(t *testing.T) {
 		for _, id := range ChooseVoters(s, func(NodeID) Fitness { return Fit }) {
 			got = append(got, id[0])
 		}
-		if fmt.Sprint(got) != c.want {
+		if fmt.Sprintf("%d", got) != c.want {
 			t.Errorf("%s: %v, want %s", c.name, got, c.want)
 		}
 	}

@@ -93,7 +93,7 @@ func (s *Server) locateOriginal(locator membership.Locator) ([]netip.AddrPort, e
 		return nil, err
 	}
 	peers, inbox := newBus(), make(datagramInbox, 256)
-	defer peers.close()
+	defer func() { _ = peers.close() }() // only probes were sent
 	for _, bind := range busAddresses(s.config.Bind) {
 		// An address that cannot be used is reported when the real ports are opened.
 		_, _ = peers.listen(netip.AddrPortFrom(bind.Address, 0), inbox, secrets, sealModes[s.settings.ClusterSecretMode])

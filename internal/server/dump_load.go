@@ -74,7 +74,7 @@ func (d *dumpLoad) loadFile() (err error) {
 	ld, path := d.loader, d.path
 	if path == ld.sources.aof {
 		path, err = ld.convertAOF()
-		defer os.Remove(path)
+		defer func() { _ = os.Remove(path) }() // a leftover file does no harm
 		if err != nil {
 			return err
 		}

@@ -61,9 +61,10 @@ const (
 	targetPart = "importing"
 )
 
-func (m manifest) checksum() string {
-	m.SHA256 = ""
-	encoded, _ := json.Marshal(m) // cannot fail for these types
+func (m *manifest) checksum() string {
+	bare := *m
+	bare.SHA256 = ""
+	encoded, _ := json.Marshal(bare) // cannot fail for these types
 	sum := sha256.Sum256(encoded)
 	return hex.EncodeToString(sum[:])
 }

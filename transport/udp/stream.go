@@ -184,7 +184,7 @@ func (s *stream) abort(reason error) {
 	s.aborted, s.reason = true, reason
 	s.cancel()
 	if s.connection != nil {
-		s.connection.Close()
+		_ = s.connection.Close()
 	}
 	s.changed.Signal()
 }
@@ -213,7 +213,7 @@ func (s *stream) attach(connection *net.TCPConn) (err error) {
 	defer s.mutex.Unlock()
 	s.connection = attached
 	if s.aborted {
-		attached.Close()
+		_ = attached.Close()
 	} else if s.closing {
 		s.limitClose()
 	}
