@@ -128,6 +128,8 @@ func (d *driver) checkConfigDurable() error {
 		return err
 	case kept == nil:
 		return fmt.Errorf("%s is active, but its disk has no configuration", d.host.Name())
+	case kept.Cluster == state.Cluster && kept.Generation > state.Generation:
+		// The node logs a new generation before it applies it, so a crash reverts nothing.
 	case !sameGroup(kept, state):
 		return fmt.Errorf("%s has applied version %d.%d of cluster %v, but its disk has version %d.%d of %v", d.host.Name(),
 			state.Generation, state.Version, state.Cluster, kept.Generation, kept.Version, kept.Cluster)
