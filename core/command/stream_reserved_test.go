@@ -38,7 +38,7 @@ func TestReservedStateSurvivesDumpAndStaysHidden(t *testing.T) {
 	id := n.run("XADD s IDMP p a * f v")
 	n.run("XGROUP CREATE s g 0")
 	n.run("XREADGROUP GROUP g c STREAMS s >")
-	n.mustRun(t, "XNACK s g FAIL IDS 1 "+strconv.Itoa(startWall), ":1")
+	n.mustRun(t, "XNACK s g FAIL IDS 1 "+strconv.FormatInt(startWall, 10), ":1")
 	payload := n.run("DUMP s")
 	n.do([]byte("RESTORE"), []byte("s"), []byte("0"), []byte(payload[strings.Index(payload, "\n")+1:len(payload)-2]), []byte("REPLACE"))
 	n.mustRun(t, "XADD s IDMP p a * f v", id)
