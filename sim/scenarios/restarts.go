@@ -48,6 +48,22 @@ func (e *episode) restoreAny() {
 	e.send(node, "RESTORE", e.source.Duration(time.Millisecond, oneOf(e.source, 50*time.Millisecond, 500*time.Millisecond)).Round(time.Millisecond).String())
 }
 
+// restoreVoter puts back a backup that lacks the latest raft entries, if the node is a voter. It
+// does so just before the heal, so that no later election repairs the voter's log by chance.
+func (e *episode) restoreVoter() {
+	node := e.any("node")
+	e.at = e.options.Duration / 4
+	for range 4 { // until it meets a moment at which the voters agree
+		e.send(node, "BACKUP", "ANY")
+		e.at += e.options.Duration / 10
+	}
+	for range 3 {
+		e.send(e.any("primary"), "CLUSTER", "BUMPEPOCH")
+	}
+	e.at = e.options.Duration * 99 / 100
+	e.send(node, "RESTORE", "1ms")
+}
+
 // restoreLonePrimary makes a node that is no voter the primary, and restores its backup while its
 // replica, which may have much more, is out of sync and considered failed.
 func (e *episode) restoreLonePrimary() {
@@ -189,6 +205,10 @@ func (s *builder) drawRestarts() {
 			e.wait(2 * time.Second)
 			e.send(e.any("node"), "RECOVER", "VOTERS")
 		}
+	}
+	if source := random.Derive(s.options.Seed, "restored voter"); source.Chance(200_000) && s.replicated() && keepsLog(s.config.AppendFsync) &&
+		s.config.MinInSync == 0 && s.config.Databases == 0 && !s.removesNodes() {
+		(&episode{builder: s, source: source, operator: s.newOperator()}).restoreVoter()
 	}
 	if s.focus != onRestarts || !s.removesNodes() {
 		return
