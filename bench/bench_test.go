@@ -3,6 +3,8 @@ package main
 import (
 	"bytes"
 	"context"
+	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -100,18 +102,64 @@ func TestReport(t *testing.T) {
 	}
 }
 
+// TestHeadlineReport pins the table that docs/performance.md quotes. Redis has the better rate and
+// Valkey the better CPU time, and each ratio is to the better one.
+func TestHeadlineReport(t *testing.T) {
+	sample := func(rate float64, processor time.Duration) load.Sample {
+		return load.Sample{Rate: rate, Processor: processor}
+	}
+	r := result{
+		System: "linux/amd64", Processors: 2, Model: "AMD EPYC", Client: "valkey-benchmark 9.1.0", Repeats: 3,
+		Servers: []serverResult{{"redis", "redis", "8.8.0"}, {"valkey", "valkey", "9.1.0"}, {"ember", "ember", "0.1.0"}},
+		Rows: sampleRows("SET", [][]load.Sample{
+			{sample(18_000, 123_400), sample(20_040, 123_400), sample(22_000, 123_400)}, {sample(999, 500)}, {sample(30_060, 12_340)},
+		}),
+	}
+	for i := range r.Rows {
+		r.Rows[i].Suite, r.Rows[i].Floor = headlineSuite, &value{Median: 2, Lowest: 2, Highest: 2}
+	}
+	r.Rows[0].Floor = summarize([]float64{60_120})
+	const want = `Redis 8.8.0, Valkey 9.1.0, Ember 0.1.0, driven by valkey-benchmark 9.1.0.
+linux/amd64, 2 cores (AMD EPYC). Medians of 3 interleaved runs, ± half their range.
+Each ratio is Ember's figure divided by the best of the others.
+
+| Load | Requests/s: Redis | Valkey | Ember | Ratio | CPU µs: Redis | Valkey | Ember | Ratio |
+|---|--:|--:|--:|--:|--:|--:|--:|--:|
+| SET | 20,000 ±10% | 999 | 30,100 | **1.50** | 123 | 0.50 | 12.3 | **24.68** |
+| the same, against the floor: 60,100, 2.00 µs | – | – | 30,100 | **0.50** | – | – | 12.3 | **6.17** |
+`
+	var out bytes.Buffer
+	if err := r.writeMarkdown(&out); err != nil || out.String() != want {
+		t.Errorf("got %v\n%s\nwant\n%s", err, out.String(), want)
+	}
+}
+
+// TestDefaultSuite checks that the flags of the throughput suites still select those suites.
+func TestDefaultSuite(t *testing.T) {
+	for arguments, want := range map[string]string{"": "headline 1 5", "--repeats 2": "headline 1 2", "--pipelines 16": "pipelines 5 3"} {
+		o, err := parse(strings.Fields(arguments), io.Discard)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(o.suites[0].name, " ", o.seconds, o.repeats); got != want {
+			t.Errorf("%q: suite, seconds and repeats are %s, want %s", arguments, got, want)
+		}
+	}
+}
+
 // TestOptions checks that invalid flags are reported before any server starts.
 func TestOptions(t *testing.T) {
 	for _, arguments := range [][]string{
 		{"--pipelines", "0"}, {"--pipelines", "1,x"}, {"--pipelines", ""}, {"--tests", ""}, {"--keys", "999"}, {"--repeats", "-1"},
 		{"more"}, {"--nonsense"}, {"--servers", "memcached"}, {"--suite", "speed"}, {"--suite", ""}, {"--seconds", "0"}, {"--large-value", "513"},
+		{"--rows", "get,put"}, {"--rows", "get", "--suite", "memory"}, {"--peers", t.TempDir()}, {"--client", "no-such-benchmark"},
 	} {
 		var out bytes.Buffer
 		if err := run(context.Background(), arguments, &out, &out); err == nil {
 			t.Errorf("%q is accepted", arguments)
 		}
 	}
-	for list, want := range map[string]int{"quick": 3, "full": 11, "memory": 1, "growth,offered": 2} {
+	for list, want := range map[string]int{"quick": 3, "full": 12, "memory": 1, "growth,offered": 2} {
 		if got, err := findSuites(strings.Split(list, ",")); err != nil || len(got) != want {
 			t.Errorf("%s: %d suites, %v; want %d", list, len(got), err, want)
 		}

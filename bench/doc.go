@@ -1,16 +1,20 @@
-// Command bench runs the same load against embernode, Redis and, if it is installed, Valkey. It
-// prints the results next to embernode's targets:
+// Command bench runs the same load against embernode and the installed Redis and Valkey. By default
+// it prints the headline table of docs/performance.md, which also describes the method:
 //
-//	go run ./bench                        # the throughput suites, about six minutes
-//	go run ./bench --suite types          # hashes, sets, sorted sets and lists
-//	go run ./bench --suite full           # all suites, about 25 minutes and 5 GB of memory
+//	go run ./bench                        # the headline suite, about four minutes
+//	go run ./bench --peers ~/peers        # with ~/peers/redis/bin and ~/peers/valkey/bin
+//	go run ./bench --rows replica-one,set-100k --ember ./embernode --repeats 3
+//	go run ./bench --client generator     # a cross-check with package load's generator
+//	go run ./bench --servers redis,redis  # the measurement noise on this machine
+//	go run ./bench --suite quick          # pipelines, cached and commands, about six minutes
+//	go run ./bench --suite full           # all suites, about 30 minutes and 5 GB of memory
 //	go run ./bench --suite memory,offered --repeats 5 --json >result.json
 //	go run ./bench --suite migration --keys 50000 --seconds 1 --repeats 1 --large-value 16
-//	go run ./bench --servers redis,redis  # the measurement noise on this machine
 //	go run ./bench --suite full --keys 10000 --requests 20000 --repeats 1 --seconds 1
 //
 // The suites are:
 //
+//	headline     common loads, with and without a replica and the log; --help lists the rows
 //	pipelines    SET and GET of 64-byte values, at pipeline depths 1, 16 and 64
 //	cached       GET with a dataset that fits in the CPU caches
 //	commands     INCR, EXPIRE, EVAL, and MGET and MSET of ten keys with one hash tag
@@ -24,13 +28,18 @@
 //	replication  the cost of a replica, the speed of a full sync, and the failover time
 //
 // The number of keys derives from --keys: cached uses a hundredth of it, collector five times it,
-// and growth both a tenth and ten times it.
+// and growth both a tenth and ten times it. headline uses a tenth, a hundredth for values of 4 kB,
+// and a thousandth for values of 100 kB.
 //
-// The command starts and stops every server itself, on a free loopback port. Each is a single-node
-// cluster that owns all slots, except in the migration and replication suites, and only the
-// durability suite enables persistence. All servers are filled with the same keys first, so every
-// GET is a hit. Unpipelined load comes from redis-benchmark. Pipelined load comes from package
-// load's generator, because redis-benchmark would be the bottleneck.
+// The command starts and stops every server itself, on a free loopback port and in a directory
+// under TMPDIR. Each is a single-node cluster that owns all slots and has no persistence, unless
+// the test needs otherwise. All servers are filled with the same keys first, so every GET is a hit.
+//
+// The headline suite takes its load from valkey-benchmark or redis-benchmark, and compares the last
+// server with the best of the others. The other suites compare each server with the first, and show
+// embernode's targets, which were set against Redis 7.0. They take unpipelined load from
+// redis-benchmark, and pipelined load from package load's generator, because redis-benchmark would
+// be the bottleneck.
 //
 // A shared machine's speed varies from minute to minute. Runs are therefore interleaved (A B A B),
 // and each figure is the median of several runs, shown with their range. Each throughput figure

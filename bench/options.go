@@ -5,6 +5,8 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,15 +20,17 @@ type options struct {
 	ember       string // a binary; built from ./cmd/embernode if empty
 	emberFlags  []string
 	suites      []suite
+	rows        []headlineLoad
+	client      string // of the headline suite; found in the PATH if empty
 	tests       []string
 	pipelines   []int
 	connections int
 	valueSize   int // bytes
 	keys        int
-	requests    int // per unpipelined run of redis-benchmark
-	threads     int // of redis-benchmark
-	seconds     int // per run of the generator
-	largeValue  int // MiB
+	requests    int     // per unpipelined run of redis-benchmark
+	threads     int     // of redis-benchmark
+	seconds     float64 // per run of the generator or the headline suite
+	largeValue  int     // MiB
 	repeats     int
 	json        bool
 	limit       time.Duration
@@ -36,7 +40,12 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	o := options{}
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(stderr)
-	chosen := flags.String("suite", "quick", "suites to run: "+suiteNames()+"; quick (the first three) or full (all)")
+	chosen := flags.String("suite", headlineSuite, "suites to run: "+suiteNames()+"; quick (the first three) or full (all)")
+	rows := flags.String("rows", "", "rows of the headline suite to run (default: all): "+headlineNames())
+	flags.StringVar(&o.client, "client", "", "client of the headline suite: a program, or "+generatorName+
+		" for the built-in one (default: valkey-benchmark, else redis-benchmark)")
+	peers := flags.String("peers", os.Getenv(peersVariable), "directory whose redis/bin and valkey/bin are searched before the PATH; "+
+		peersVariable+" gives the default")
 	servers := flags.String("servers", "", "servers to compare, the baseline first: redis, valkey, ember (default: those installed)")
 	flags.StringVar(&o.ember, "ember", "", "path of embernode (default: build ./cmd/embernode)")
 	emberFlags := flags.String("ember-flags", "", "extra arguments for embernode, separated by spaces")
@@ -48,13 +57,30 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	flags.IntVar(&o.requests, "requests", 300_000,
 		"requests per redis-benchmark run without pipelining; pipelined runs send up to 8 times as many")
 	flags.IntVar(&o.threads, "client-threads", 0, "redis-benchmark threads; if not 0, pipelined runs also use redis-benchmark instead of the built-in generator")
-	flags.IntVar(&o.seconds, "seconds", 5, "duration of each run of the built-in generator, which most tests use")
+	flags.Float64Var(&o.seconds, "seconds", 5, "duration of each run; 1 if only the headline suite runs")
 	flags.IntVar(&o.largeValue, "large-value", 256, "size in MiB of the migration suite's large value")
-	flags.IntVar(&o.repeats, "repeats", 3, "number of runs; the median is reported")
+	flags.IntVar(&o.repeats, "repeats", 3, "number of runs, of which the median is reported; 5 if only the headline suite runs")
 	flags.BoolVar(&o.json, "json", false, "print JSON instead of Markdown")
 	flags.DurationVar(&o.limit, "limit", time.Hour, "give up after this time")
 	if err := flags.Parse(arguments); err != nil {
 		return o, err
+	}
+	given := map[string]bool{}
+	flags.Visit(func(f *flag.Flag) { given[f.Name] = true })
+	// These flags have no effect on the headline suite, so they imply the suites that use them.
+	if !given["suite"] && (given["tests"] || given["pipelines"] || given["requests"] || given["client-threads"]) {
+		*chosen = "quick"
+	}
+	if *chosen == headlineSuite && !given["seconds"] {
+		o.seconds = 1
+	}
+	if *chosen == headlineSuite && !given["repeats"] {
+		o.repeats = 5
+	}
+	if *peers != "" {
+		if err := usePeers(*peers); err != nil {
+			return o, err
+		}
 	}
 	o.servers, o.tests, o.emberFlags = split(*servers), split(*tests), strings.Fields(*emberFlags)
 	if o.servers == nil {
@@ -63,6 +89,12 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	var err error
 	if o.suites, err = findSuites(split(*chosen)); err != nil {
 		return o, err
+	}
+	if o.rows, err = findHeadlineLoads(split(*rows)); err != nil {
+		return o, err
+	}
+	if (given["rows"] || given["client"]) && !slices.ContainsFunc(o.suites, func(s suite) bool { return s.name == headlineSuite }) {
+		return o, errors.New("--rows and --client apply only to the headline suite")
 	}
 	for _, text := range split(*pipelines) {
 		pipeline, err := strconv.Atoi(text)
@@ -85,7 +117,7 @@ func (o options) check(rest []string) error {
 		return errors.New("no suites, no tests or no pipelines: nothing to measure")
 	case o.keys < minKeys:
 		return fmt.Errorf("%d keys are too few: at least %d", o.keys, minKeys)
-	case min(o.connections, o.valueSize, o.requests, o.repeats, o.seconds, o.largeValue) < 1 || o.largeValue > 512:
+	case min(o.connections, o.valueSize, o.requests, o.repeats, o.largeValue) < 1 || !(o.seconds > 0) || o.largeValue > 512:
 		return errors.New("connections, value size, requests, repeats, seconds and the large value must be positive, the last at most 512")
 	}
 	return nil

@@ -9,18 +9,39 @@ import (
 // none fills an empty cell.
 const none = "–"
 
-// writeMarkdown prints the result as a Markdown table.
+// writeMarkdown prints one table for the headline suite and one for all other suites.
 func (r result) writeMarkdown(out io.Writer) error {
+	var headline, others []row
+	for _, row := range r.Rows {
+		if row.Suite == headlineSuite {
+			headline = append(headline, row)
+		} else {
+			others = append(others, row)
+		}
+	}
 	var text strings.Builder
-	fmt.Fprintf(&text, "%s, %d processors; %d connections, %d-byte values, %s random keys; medians of interleaved runs, %d each "+
-		"(lowest–highest); ratios and bars marked × are to %s.\n\n", r.System, r.Processors, r.Connections, r.ValueSize,
-		thousands(int64(r.Keys)), r.Repeats, r.Servers[0].Name)
-	r.writeHeader(&text)
-	for i := range r.Rows {
-		r.writeRow(&text, &r.Rows[i])
+	if headline != nil {
+		r.writeHeadline(&text, headline)
+	}
+	if headline != nil && others != nil {
+		text.WriteString("\n")
+	}
+	if others != nil {
+		r.writeTable(&text, others)
 	}
 	_, err := io.WriteString(out, text.String())
 	return err
+}
+
+// writeTable writes a table with one line for each figure.
+func (r result) writeTable(text *strings.Builder, rows []row) {
+	fmt.Fprintf(text, "%s, %d processors; %d connections, %d-byte values, %s random keys; medians of interleaved runs, %d each "+
+		"(lowest–highest); ratios and bars marked × are to %s.\n\n", r.System, r.Processors, r.Connections, r.ValueSize,
+		thousands(int64(r.Keys)), r.Repeats, r.Servers[0].Name)
+	r.writeHeader(text)
+	for i := range rows {
+		r.writeRow(text, &rows[i])
+	}
 }
 
 // writeHeader writes the column names: the servers, their ratios to the first, and the target.

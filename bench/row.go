@@ -2,8 +2,10 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"runtime"
 	"slices"
+	"strings"
 
 	"github.com/ember-cluster/ember/bench/server"
 )
@@ -12,6 +14,8 @@ import (
 type result struct {
 	System      string         `json:"system"`
 	Processors  int            `json:"processors"`
+	Model       string         `json:"processor_model"`
+	Client      string         `json:"client,omitempty"` // of the headline suite
 	Connections int            `json:"connections"`
 	ValueSize   int            `json:"value_bytes"`
 	Keys        int            `json:"keys"`
@@ -29,7 +33,7 @@ type serverResult struct {
 // newResult returns a result without rows.
 func (o *options) newResult() result {
 	r := result{
-		System: runtime.GOOS + "/" + runtime.GOARCH, Processors: runtime.NumCPU(),
+		System: runtime.GOOS + "/" + runtime.GOARCH, Processors: runtime.NumCPU(), Model: processorModel(),
 		Connections: o.connections, ValueSize: o.valueSize, Keys: o.keys, Repeats: o.repeats,
 	}
 	for i, kind := range o.servers {
@@ -42,6 +46,17 @@ func (o *options) newResult() result {
 	return r
 }
 
+// processorModel returns the name of the CPU, or "unknown".
+func processorModel() string {
+	info, _ := os.ReadFile("/proc/cpuinfo")
+	for line := range strings.Lines(string(info)) {
+		if name, model, _ := strings.Cut(line, ":"); strings.TrimSpace(name) == "model name" {
+			return strings.TrimSpace(model)
+		}
+	}
+	return "unknown"
+}
+
 // row is one figure of one test, for every server.
 type row struct {
 	Suite  string `json:"suite"`
@@ -49,6 +64,8 @@ type row struct {
 	Figure figure `json:"figure"`
 	// Values are in the order of the servers; nil where nothing was measured.
 	Values []*value `json:"values"`
+	// Floor is the value of bench/internal/floor, or nil if it was not measured.
+	Floor *value `json:"floor,omitempty"`
 	// Target is embernode's target, or nil if there is none.
 	Target *target `json:"bar,omitempty"`
 }

@@ -30,6 +30,7 @@ var suites = []suite{
 	{"durability", (*bench).durability},
 	{"migration", (*bench).migration},
 	{"replication", (*bench).replication},
+	{headlineSuite, (*bench).headline},
 }
 
 // quickSuites is the number of suites that "quick" selects.
@@ -67,6 +68,8 @@ type bench struct {
 	fleet    *server.Fleet
 	log      io.Writer
 	versions map[string]string // by kind of server, once one has been started
+	// clientVersion names the headline suite's client, once that suite has run.
+	clientVersion string
 }
 
 // measure runs the suites one after the other.
@@ -83,6 +86,7 @@ func (b *bench) measure(ctx context.Context) (result, error) {
 		}
 		r.Rows = append(r.Rows, rows...)
 	}
+	r.Client = b.clientVersion
 	for i, kind := range b.servers {
 		r.Servers[i].Version = b.versions[kind]
 	}
@@ -102,8 +106,8 @@ func (b *bench) start(ctx context.Context, filling server.Filling, settings ...s
 	return started, nil
 }
 
-// runLength returns the duration of one run of the generator.
-func (b *bench) runLength() time.Duration { return time.Duration(b.seconds) * time.Second }
+// runLength returns the duration of one run of the generator or of the headline suite.
+func (b *bench) runLength() time.Duration { return time.Duration(b.seconds * float64(time.Second)) }
 
 // interleave samples the servers in turn, so that other activity on the machine affects them
 // equally. The result is indexed by server.

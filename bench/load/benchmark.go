@@ -2,6 +2,7 @@ package load
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/csv"
 	"errors"
@@ -26,12 +27,16 @@ type Benchmark struct {
 	// Requests is the number of requests in a run without pipelining.
 	Requests int
 	Threads  int // redis-benchmark's threads; 0 for its default
+	// Total, if positive, replaces Requests and is the number of requests at any pipeline depth.
+	Total int
+	// Program replaces redis-benchmark, for example with valkey-benchmark.
+	Program string
 }
 
 // count returns the number of requests in a run. Pipelined runs have more, because they are faster.
 func (b Benchmark) count() int {
 	const most = 8
-	return b.Requests * max(1, min(most, b.Pipeline/4))
+	return cmp.Or(b.Total, b.Requests*max(1, min(most, b.Pipeline/4)))
 }
 
 func (b Benchmark) arguments(port int) []string {
@@ -52,12 +57,13 @@ func (b Benchmark) arguments(port int) []string {
 // Run implements Load.
 func (b Benchmark) Run(ctx context.Context, s *server.Server) (Sample, error) {
 	return measure(s, func() (Sample, int, error) {
-		command := exec.CommandContext(ctx, "redis-benchmark", b.arguments(s.Port)...)
+		program := cmp.Or(b.Program, "redis-benchmark")
+		command := exec.CommandContext(ctx, program, b.arguments(s.Port)...)
 		var stderr bytes.Buffer
 		command.Stderr = &stderr
 		output, err := command.Output()
 		if err != nil {
-			return Sample{}, 0, fmt.Errorf("redis-benchmark %q -P %d: %w: %s", b.Command, b.Pipeline, errors.Join(err, ctx.Err()),
+			return Sample{}, 0, fmt.Errorf("%s %q -P %d: %w: %s", program, b.Command, b.Pipeline, errors.Join(err, ctx.Err()),
 				stderr.String())
 		}
 		result, err := parseCSV(string(output))

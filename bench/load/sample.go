@@ -13,6 +13,7 @@ type Sample struct {
 	Rate      float64       // requests per second
 	Processor time.Duration // the server's CPU time per request
 	P50, P99  time.Duration // latency as the client saw it
+	Requests  int
 }
 
 // Load is something that can be run against a server.
@@ -35,6 +36,7 @@ func measure(s *server.Server, run func() (Sample, int, error)) (Sample, error) 
 	if err != nil {
 		return Sample{}, err
 	}
+	result.Requests = requests
 	result.Processor = (after - before) / time.Duration(max(requests, 1))
 	return result, nil
 }

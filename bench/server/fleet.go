@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // Ember is the kind of server that this repository builds. The other kinds are "redis" and
@@ -20,11 +22,32 @@ var binaries = map[string]string{"redis": "redis-server", "valkey": "valkey-serv
 // Installed returns the kinds of server that can be compared on this machine: the first is the
 // baseline.
 func Installed() []string {
-	kinds := []string{"redis"}
-	if _, err := exec.LookPath(binaries["valkey"]); err == nil {
-		kinds = append(kinds, "valkey")
+	var kinds []string
+	for _, kind := range []string{"redis", "valkey"} {
+		if _, err := findBinary(kind); err == nil {
+			kinds = append(kinds, kind)
+		}
 	}
 	return append(kinds, Ember)
+}
+
+// findBinary returns the first executable of a kind in the PATH. It skips the redis-server that
+// Valkey installs, which is a link to valkey-server.
+func findBinary(kind string) (string, error) {
+	name, known := binaries[kind]
+	if !known {
+		return "", fmt.Errorf("unknown server %q: redis, valkey or ember", kind)
+	}
+	for _, directory := range filepath.SplitList(os.Getenv("PATH")) {
+		binary, err := exec.LookPath(filepath.Join(directory, name))
+		if err != nil || !filepath.IsAbs(binary) {
+			continue
+		}
+		if target, _ := filepath.EvalSymlinks(binary); kind == "valkey" || !strings.HasPrefix(filepath.Base(target), "valkey") {
+			return binary, nil
+		}
+	}
+	return "", fmt.Errorf("%s: %w", name, exec.ErrNotFound)
 }
 
 // Fleet starts servers and can stop all of them.
@@ -61,13 +84,18 @@ func (f *Fleet) launch(ctx context.Context, kind string, settings []string) (*Se
 	if err != nil {
 		return nil, err
 	}
+	return f.run(kind, binary, arguments)
+}
+
+// run starts a process, which Stop will stop.
+func (f *Fleet) run(kind, binary string, arguments []string) (*Server, error) {
 	number := len(f.servers)
 	s, err := start(kind, binary, arguments, filepath.Join(f.directory, strconv.Itoa(number)))
 	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", kind, err)
 	}
 	f.servers = append(f.servers, s)
-	fmt.Fprintf(f.log, "%s: process %d, port %d\n", kind, s.process.id, s.Port)
+	fmt.Fprintf(f.log, "%s: process %d, port %d, %s\n", kind, s.process.id, s.Port, binary)
 	return s, nil
 }
 
@@ -107,22 +135,27 @@ func (f *Fleet) commandLine(ctx context.Context, kind string, settings []string)
 		binary, err = f.emberBinary(ctx)
 		return binary, slices.Concat(settings, f.flags), err
 	}
-	name, known := binaries[kind]
-	if !known {
-		return "", nil, fmt.Errorf("unknown server %q: redis, valkey or ember", kind)
-	}
-	binary, err = exec.LookPath(name)
+	binary, err = findBinary(kind)
 	return binary, append([]string{"--cluster-enabled", "yes", "--save", "", "--daemonize", "no"}, settings...), err
 }
 
 func (f *Fleet) emberBinary(ctx context.Context) (string, error) {
 	if f.ember == "" {
-		binary := filepath.Join(f.directory, "embernode")
-		if output, err := exec.CommandContext(ctx, "go", "build", "-o", binary, "./cmd/embernode").CombinedOutput(); err != nil {
-			return "", fmt.Errorf("build embernode (run this from the root of the repository, or name a binary with --ember): %w\n%s",
-				err, output)
+		binary, err := f.build(ctx, "cmd/embernode")
+		if err != nil {
+			return "", err
 		}
 		f.ember = binary
 	}
 	return filepath.Abs(f.ember)
+}
+
+// build builds a command of this module, and returns the binary.
+func (f *Fleet) build(ctx context.Context, directory string) (string, error) {
+	binary := filepath.Join(f.directory, filepath.Base(directory))
+	command := exec.CommandContext(ctx, "go", "build", "-o", binary, "github.com/ember-cluster/ember/"+directory)
+	if output, err := command.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("build %s (run this inside the repository): %w\n%s", directory, err, output)
+	}
+	return filepath.Abs(binary)
 }

@@ -16,7 +16,8 @@ type process struct{ id int }
 // on.
 const clockTicks = 100
 
-// processorTime returns the process's total user and system CPU time.
+// processorTime returns the process's total user and system CPU time. That includes the children
+// that it has waited for, because Redis rewrites its log in a child.
 func (p process) processorTime() (time.Duration, error) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.id))
 	if err != nil {
@@ -29,12 +30,12 @@ func parseStat(text string) (time.Duration, error) {
 	// The second field is the name in parentheses, which may itself hold blanks and parentheses.
 	_, rest, found := lastCut(text, ") ")
 	fields := strings.Fields(rest)
-	const user, system = 14 - 3, 15 - 3 // counted from the third field
-	if !found || len(fields) <= system {
+	const first, last = 14 - 3, 17 - 3 // utime to cstime, counted from the third field
+	if !found || len(fields) <= last {
 		return 0, errors.New("/proc/PID/stat has too few fields")
 	}
 	var total int64
-	for _, field := range []string{fields[user], fields[system]} {
+	for _, field := range fields[first : last+1] {
 		ticks, err := strconv.ParseInt(field, 10, 64)
 		if err != nil {
 			return 0, fmt.Errorf("/proc/PID/stat: %w", err)

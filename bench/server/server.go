@@ -204,7 +204,7 @@ func versionOf(info string) string {
 	return "unknown"
 }
 
-// ProcessorTime returns the server's total user and system CPU time.
+// ProcessorTime returns the user and system CPU time of the server and its finished children.
 func (s *Server) ProcessorTime() (time.Duration, error) { return s.process.processorTime() }
 
 // AllBytes returns the memory of the server and its children, counting shared pages once.

@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"errors"
 	"flag"
 	"fmt"
 	"net"
@@ -146,6 +147,23 @@ func TestBrokenServer(t *testing.T) {
 	}
 }
 
+// TestInstalled checks that Valkey is not mistaken for Redis.
+func TestInstalled(t *testing.T) {
+	valkey, redis := t.TempDir(), t.TempDir()
+	if err := errors.Join(os.WriteFile(valkey+"/valkey-server", nil, 0o755), os.Symlink("valkey-server", valkey+"/redis-server"),
+		os.WriteFile(redis+"/redis-server", nil, 0o755)); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", valkey)
+	if got := strings.Join(Installed(), " "); got != "valkey ember" {
+		t.Errorf("installed: %s", got)
+	}
+	t.Setenv("PATH", valkey+":"+redis)
+	if got, err := findBinary("redis"); got != redis+"/redis-server" {
+		t.Errorf("Redis is %q, %v", got, err)
+	}
+}
+
 // TestFillings checks each filling's last command and its number of commands.
 func TestFillings(t *testing.T) {
 	for _, test := range []struct {
@@ -168,7 +186,7 @@ func TestFillings(t *testing.T) {
 
 func TestParseStat(t *testing.T) {
 	const stat = "546 (redis) S (x) S 32462 32462 3673 0 -1 4194560 1135 0 12 0 250 31 7 8 20 0 5 0 213038 64905216 3214\n"
-	if got, err := parseStat(stat); err != nil || got != 2810*time.Millisecond {
+	if got, err := parseStat(stat); err != nil || got != 2960*time.Millisecond {
 		t.Errorf("got %v, %v", got, err)
 	}
 	for _, bad := range []string{"", "546 (redis) S 1 2", strings.Replace(stat, " 250 ", " x ", 1)} {

@@ -13,6 +13,7 @@ import (
 type Shard struct {
 	Primary, Replica *Server
 	fleet            *Fleet
+	settings         []string // of every node
 	// voters are extra primaries with one slot each and no keys, because a Redis replica needs the
 	// votes of other primaries to fail over.
 	voters []*Server
@@ -20,14 +21,18 @@ type Shard struct {
 
 // StartShard starts and fills a primary, and adds a replica. Neither has persistence.
 func (f *Fleet) StartShard(ctx context.Context, kind string, filling Filling) (*Shard, error) {
-	primary, err := f.Start(ctx, kind)
+	return f.startShard(ctx, kind, filling, nil)
+}
+
+func (f *Fleet) startShard(ctx context.Context, kind string, filling Filling, settings []string) (*Shard, error) {
+	primary, err := f.Start(ctx, kind, settings...)
 	if err != nil {
 		return nil, err
 	}
 	if err := primary.Fill(ctx, filling); err != nil {
 		return nil, err
 	}
-	s := &Shard{Primary: primary, fleet: f}
+	s := &Shard{Primary: primary, fleet: f, settings: settings}
 	if err := s.ResetReplica(ctx); err != nil {
 		return nil, err
 	}
@@ -79,7 +84,7 @@ const allSlots = 16384
 
 // join starts a node and adds it to the cluster. The node claims slot, unless that is negative.
 func (s *Shard) join(ctx context.Context, slot int) (*Server, error) {
-	joiner, err := s.fleet.launch(ctx, s.Primary.Kind, nil)
+	joiner, err := s.fleet.launch(ctx, s.Primary.Kind, s.settings)
 	if err != nil {
 		return nil, err
 	}

@@ -159,6 +159,7 @@ var dependencies = []row{
 	{packages: "cmd/embernode/internal/cli", ours: []string{"internal/daemon", "internal/tools"}},
 	{packages: "cmd/embernode", ours: []string{"cmd/embernode/internal/cli"}},
 	{packages: "cmd/embernode/e2e"}, // tests
+	{packages: "bench/internal/floor", ours: []string{"core/resp"}, others: []string{"golang.org/x/sys"}},
 	{packages: "bench/server", ours: []string{"core/resp"}},
 	{packages: "bench/load", ours: []string{"bench/server", "core/resp", "core/slots"}, others: []string{"golang.org/x/sys"}},
 	{packages: "bench/profile", ours: []string{"bench/load", "bench/server"}},

@@ -1,0 +1,100 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+)
+
+// StartLoggedShard starts an empty primary and its replica, both with appendonly yes and
+// appendfsync everysec.
+func (f *Fleet) StartLoggedShard(ctx context.Context, kind string) (*Shard, error) {
+	settings := []string{"--appendonly", "yes", "--appendfsync", "everysec"}
+	if kind != Ember {
+		// By default, Redis waits five seconds for more replicas before a full sync.
+		settings = append(settings, "--repl-diskless-sync-delay", "0")
+	}
+	s, err := f.startShard(ctx, kind, Strings(0, 0, 0), settings)
+	if err != nil {
+		return nil, err
+	}
+	return s, s.AwaitIdle(ctx)
+}
+
+// AwaitIdle waits until the replica is in sync and has every write, and neither node is rewriting
+// its log. It then syncs the nodes' files, so that the shard leaves no work that would slow down
+// the next measurement. It writes the key "idle".
+func (s *Shard) AwaitIdle(ctx context.Context) error {
+	c, err := dial(ctx, s.Primary.Port)
+	if err != nil {
+		return err
+	}
+	defer c.close()
+	if err := s.Primary.await(ctx, "had its replica in sync", loadLimit, func() bool {
+		// WAIT covers only the writes up to the connection's own last one.
+		_, err := c.call("SET", "idle", "1")
+		acks, _ := c.call("WAIT", "1", "1000")
+		return err == nil && acks == "1"
+	}); err != nil {
+		return err
+	}
+	for _, node := range []*Server{s.Primary, s.Replica} {
+		if err := node.await(ctx, "became idle", loadLimit, func() bool {
+			info, err := node.Call(ctx, "INFO")
+			return err == nil && !strings.Contains(info, "aof_rewrite_in_progress:1") &&
+				!strings.Contains(info, "aof_rewrite_scheduled:1") && !strings.Contains(info, "ember_in_sync_replicas:0")
+		}); err != nil {
+			return err
+		}
+		if err := filepath.WalkDir(node.command.Dir, syncFile); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// syncFile is an fs.WalkDirFunc. It ignores files that the server has deleted in the meantime.
+func syncFile(path string, _ fs.DirEntry, err error) error {
+	var file *os.File
+	if err == nil {
+		file, err = os.Open(path)
+	}
+	if err == nil {
+		err = errors.Join(file.Sync(), file.Close())
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// StartFloor builds bench/internal/floor, and starts its primary and its replica. They reply OK to
+// every command, so they can only be loaded, measured and stopped.
+func (f *Fleet) StartFloor(ctx context.Context) (primary, replica *Server, err error) {
+	const kind = "floor"
+	binary, err := f.build(ctx, "bench/internal/floor")
+	if err != nil {
+		return nil, nil, err
+	}
+	start := func(arguments ...string) (*Server, error) {
+		s, err := f.run(kind, binary, arguments)
+		if err != nil {
+			return nil, err
+		}
+		c, err := s.awaitListening(ctx)
+		if err != nil {
+			return nil, s.Explain(err)
+		}
+		c.close()
+		return s, nil
+	}
+	if replica, err = start(); err != nil {
+		return nil, nil, err
+	}
+	primary, err = start("--replica", strconv.Itoa(replica.Port))
+	return primary, replica, err
+}
