@@ -190,6 +190,24 @@ func TestReplicaRedirectsForAMigratedKey(t *testing.T) {
 		expectRedirect(g, replica)
 		g.expect(replica, "GET before", "$1\r\n1\r\n")
 	})
+	t.Run("the replica has missed that the key left and returned", func(t *testing.T) {
+		g := newUnreplicatedGroupOf(t, 4, alwaysSync)
+		g.must(replica, "CLUSTER REPLICATE "+nodeName(0), replyOK)
+		g.awaitInSync(2)
+		g.must(0, "SET a 1", replyOK)
+		g.must(replica, "READONLY", replyOK)
+		g.pass(1)
+		g.uninformed = true
+		g.awaitReply(2, "CLUSTER SETSLOT 15495 IMPORTING "+nodeName(0), replyOK)
+		g.awaitReply(0, "CLUSTER SETSLOT 15495 MIGRATING "+nodeName(2), replyOK)
+		g.awaitReply(0, "MIGRATE 127.0.0.1 7003 a 0 1000", replyOK)
+		g.waitFor("the replica deletes the key", func() bool { return g.nodes[replica].node.space.Count(slotOfA) == 0 })
+		g.unreplicated = true
+		g.awaitReply(2, "CLUSTER SETSLOT 15495 STABLE", replyOK)
+		g.uninformed = false
+		g.waitFor("the replica has the configuration", func() bool { return g.nodes[replica].node.State().Version == g.nodes[0].node.State().Version })
+		expectRedirect(g, replica)
+	})
 	t.Run("the target's replica lacks the keys", func(t *testing.T) {
 		g := newGroupWithA(t, settings.FsyncAlways, 2)
 		g.must(replica, "CLUSTER REPLICATE "+nodeName(0), replyOK)

@@ -2,6 +2,7 @@ package store
 
 import (
 	"github.com/ember-cluster/ember/core/internal/ownership"
+	"github.com/ember-cluster/ember/core/internal/slotmap"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
@@ -20,6 +21,9 @@ import (
 type replicaReads struct {
 	// stable are the shard's slots that do not migrate key by key.
 	stable slots.Set
+	// ended counts each slot's migrations that have ended. A change shows that keys may have left
+	// and returned under configurations that the replica has missed.
+	ended slotmap.Map[uint64]
 	// arriving are the stable slots whose keys the replica may not have applied yet.
 	arriving slots.Set
 	// arrivedIn is the configuration that last added to arriving.
@@ -45,10 +49,28 @@ func (r *replicaReads) onConfig(state *topology.State, self wire.NodeID) {
 	for _, open := range state.OpenSlots() {
 		stable.Remove(open.Slot)
 	}
+	ended := endedMigrations(state)
+	for _, change := range ended.Diff(r.ended) {
+		var migrated slots.Set
+		migrated.AddRange(change.Range)
+		r.stable = r.stable.Subtract(migrated)
+	}
 	if added := stable.Subtract(r.stable); !added.Empty() {
 		r.arriving, r.arrivedIn, r.arrivedBy = r.arriving.Union(added), state.Stamp(), 0
 	}
-	r.stable = stable
+	r.stable, r.ended = stable, ended
+}
+
+// endedMigrations returns the number of copies that each slot has had, without an incoming one.
+func endedMigrations(state *topology.State) slotmap.Map[uint64] {
+	var counts slotmap.Patch[uint64]
+	for r, p := range state.Placements() {
+		if p.Latest > 0 && !p.Incoming.Shard.IsZero() {
+			p.Latest--
+		}
+		counts.Add(r, p.Latest)
+	}
+	return slotmap.Map[uint64]{}.With(counts)
 }
 
 // onPrimaryMessage is called after repl has handled a message that the primary sent under stamp.
