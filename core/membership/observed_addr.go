@@ -178,6 +178,21 @@ func (o *observedAddrs) streamFailed(s *busStream) {
 	}
 }
 
+// abandonDials is called when a member has opened a stream, which shows that it has received
+// nothing on another. If it sends from somewhere else than an unanswered stream was dialed to, it
+// has probably left that address, and messages would wait there until the dial times out.
+func (o *observedAddrs) abandonDials(streams *streamTable, id wire.NodeID) {
+	i, seen := o.find(id)
+	if !seen {
+		return
+	}
+	for _, s := range streams.open {
+		if s.peer == id && s.id&step.InboundStream == 0 && s.boot == 0 && s.remote != o.addrs[i].at {
+			s.stale = true
+		}
+	}
+}
+
 // HeardAt returns the source address and boot number of a member's last datagram. It returns false
 // unless that address differs from the configured one.
 func (n *Node) HeardAt(id wire.NodeID) (at netip.AddrPort, boot uint64, elsewhere bool) {

@@ -43,7 +43,8 @@ type busStream struct {
 	sent uint64
 	// heard is the value of Counters.FramesReceived after the last frame received here, or 0.
 	heard uint64
-	// stale is set by Redial. A stale stream is still read, but Send no longer uses it.
+	// stale is set if the peer may not receive on it. A stale stream is still read, but Send no
+	// longer uses it.
 	stale bool
 	// createdWall is when it was opened, in Unix milliseconds.
 	createdWall int64
@@ -157,6 +158,9 @@ func (n *Node) receiveFrame(s *busStream, envelope *wire.Envelope) bool {
 	default:
 		n.counters.Strangers++
 		return false
+	}
+	if s.peer.IsZero() {
+		n.observed.abandonDials(&n.streams, envelope.Sender)
 	}
 	// The answer goes back on this stream, so the peer must be known before the message is handled.
 	s.peer, s.boot = envelope.Sender, envelope.Boot
