@@ -57,7 +57,6 @@ func (h clusterHost) Installed(before *topology.State) {
 	n.reshard.Follow()
 	if n.started && before.Cluster == n.State().Cluster {
 		n.slots.NotifyPartners(before, migrating, importing, owned)
-		n.scripts.OfferLibraries(n.slots.Migrating, owned.Subtract(n.slots.Owned))
 	}
 	n.sessions.DropShardChannels(func(name string) bool { return n.slots.InShardOf(slots.Of([]byte(name))) })
 }

@@ -41,3 +41,40 @@ func TestARecoveringPrimaryDefersLibraries(t *testing.T) {
 	g.awaitReply(0, "FCALL one 1 a", ":1\r\n")
 	g.waitFor("the replica has the library", func() bool { return len(g.nodes[1].node.Space().Libraries()) > 0 })
 }
+
+// The target of an empty slot has the libraries on its disk before it owns the slot.
+func TestAnEmptySlotWaitsForLibraries(t *testing.T) {
+	g := openGroup(t)
+	g.nodes[0].send(0, request("FUNCTION", "LOAD", libraryNamed("one")))
+	g.nodes[0].take(0)
+	g.slow = true
+	g.expect(0, "CLUSTER SETSLOT 5 NODE "+nodeName(2), "")
+	g.persistData()
+	if got := g.nodes[0].take(0); got != replyOK {
+		t.Fatalf("SETSLOT: %q", got)
+	}
+	g.expect(2, "FCALL one 1 "+slotKey(5), ":1\r\n")
+}
+
+// SETSLOT NODE fails if the target does not confirm the libraries, and can be repeated.
+func TestSetSlotReportsASilentTarget(t *testing.T) {
+	g := openGroup(t)
+	g.nodes[0].send(0, request("FUNCTION", "LOAD", libraryNamed("one")))
+	g.nodes[0].take(0)
+	g.mute[2] = true
+	g.awaitReply(0, "CLUSTER SETSLOT 5 NODE "+nodeName(2), "has not confirmed")
+	g.unmute(2)
+	g.crash(2, 0) // this ends the stream on which the messages were lost
+	g.awaitReply(0, "CLUSTER SETSLOT 5 NODE "+nodeName(2), replyOK)
+	g.awaitReply(2, "FCALL one 1 "+slotKey(5), ":1\r\n")
+}
+
+// The sender does not repeat a library, so a node keeps one that arrives while it loads.
+func TestALoadingNodeDefersLibraries(t *testing.T) {
+	g := openGroup(t)
+	data := g.nodes[2].data
+	h := g.restart(2)
+	h.node.scripts.ReceiveLibrary([]byte(libraryNamed("one")), h.node.State().Stamp())
+	h.load(data)
+	g.awaitReply(2, "FCALL one 0", ":1\r\n")
+}

@@ -124,7 +124,7 @@ func (m *Machine) Waits(slot slotset.Slot, key []byte, here, writes bool) bool {
 // Unresolved reports whether a slot has incoming keys, or outgoing keys that the receiver may not
 // have yet.
 func (m *Machine) Unresolved(slot slotset.Slot) bool {
-	return m.receives(slot) || slices.ContainsFunc(m.transfers, func(t *transfer) bool { return t.openSlot.Slot == slot && !t.deleted })
+	return m.receives(slot) || slices.ContainsFunc(m.transfers, func(t *transfer) bool { return t.openSlot.Slot == slot && !t.deleted && !t.isBarrier() })
 }
 
 // sends reports whether a slot has an outgoing transfer.

@@ -83,6 +83,16 @@ func (m *Machine) Return(at Clock, openSlot topology.OpenSlot, done func(error))
 	m.begin(&transfer{kind: returning, openSlot: openSlot, done: done})
 }
 
+// Barrier calls done when the target of an open slot has durably logged whatever this node has sent
+// to it before, or with ErrSilent after the timeout. It is a purge of no keys.
+func (m *Machine) Barrier(at Clock, openSlot topology.OpenSlot, timeout time.Duration, done func(error)) {
+	m.at = at
+	m.begin(&transfer{kind: purging, openSlot: openSlot, timeout: timeout, done: done})
+	m.updateKeyGates()
+}
+
+func (t *transfer) isBarrier() bool { return t.kind == purging && len(t.deletions) == 0 }
+
 // Returns reports whether the keys of a slot are being returned.
 func (m *Machine) Returns(slot slotset.Slot) bool {
 	return slices.ContainsFunc(m.transfers, func(t *transfer) bool { return t.kind == returning && t.openSlot.Slot == slot })
@@ -141,7 +151,7 @@ func (m *Machine) end(t *transfer, err error) {
 	m.transfers = slices.DeleteFunc(m.transfers, func(other *transfer) bool { return other == t })
 	m.release(t.keys)
 	m.released = true
-	m.marks.HitIf(t.kind == purging && err == nil, marks.KeysDisowned)
+	m.marks.HitIf(t.kind == purging && !t.isBarrier() && err == nil, marks.KeysDisowned)
 	t.complete(err)
 }
 

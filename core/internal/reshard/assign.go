@@ -1,7 +1,12 @@
 package reshard
 
 import (
+	"errors"
+	"time"
+
+	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/membership"
+	"github.com/ember-cluster/ember/core/migration"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 )
@@ -17,11 +22,20 @@ import (
 //	                 ▲  │           └─────► refused: the slot stays, and keys may come back
 //	                 └──┘ outcome unknown: propose again after finishRetry
 
+// assignProgress records what a SETSLOT NODE has done so far.
+type assignProgress struct {
+	// opened is set once the slot was open toward the target.
+	opened bool
+	// confirmed is the open slot for which a barrier has ended.
+	confirmed topology.OpenSlot
+}
+
 // deferredAssign is a SETSLOT NODE that waits for mayAssign.
 type deferredAssign struct {
-	slot   slots.Slot
-	target topology.ShardID
-	done   membership.Outcome
+	slot     slots.Slot
+	target   topology.ShardID
+	progress assignProgress
+	done     membership.Outcome
 }
 
 // mayAssign reports whether an empty slot will stay empty, so that the target can have it. A crash
@@ -34,14 +48,42 @@ func (r *Resharder) mayAssign(slot slots.Slot) bool {
 // assignDeferred retries the assignments that waited for mayAssign.
 func (r *Resharder) assignDeferred() {
 	deferred := r.deferred
-	r.deferred = nil
+	r.deferred, r.deferredDue = nil, false
 	for _, d := range deferred {
-		r.assign(d.slot, d.target, false, d.done)
+		r.assign(d.slot, d.target, d.progress, d.done)
 	}
 }
 
 // Assigns reports whether a slot that migrates from this node may already belong to its target.
 func (r *Resharder) Assigns(slot slots.Slot) bool { return r.indexOf(slot) >= 0 }
+
+// errTargetSilent answers a SETSLOT NODE whose target has not confirmed the function libraries.
+const errTargetSilent command.Error = "ERR The target has not confirmed in time that it has the function libraries: the slot stays open"
+
+// barrierTimeout is how long the target may be silent. It is shorter than the timeout of a
+// forwarded SETSLOT, so that the client learns the reason.
+const barrierTimeout = 2 * time.Second
+
+// needsBarrier reports whether the target must confirm the function libraries before it gets a
+// slot. They precede every migration message, but an empty slot needs none. A target in a cluster
+// without labels may be of a release that would not answer.
+func (r *Resharder) needsBarrier() bool {
+	return len(r.space.Libraries()) > 0 && r.cluster.State().Labeled()
+}
+
+// assignAfterBarrier continues assign once the target has the function libraries.
+func (r *Resharder) assignAfterBarrier(open topology.OpenSlot, done membership.Outcome) {
+	r.machine.Barrier(r.Clock(), open, barrierTimeout, func(err error) {
+		if errors.Is(err, migration.ErrSilent) {
+			done(0, errTargetSilent)
+			return
+		}
+		// Deferred, because the machine must not be entered from its own callback.
+		r.deferred = append(r.deferred, deferredAssign{open.Slot, open.Target, assignProgress{opened: true, confirmed: open}, done})
+		r.deferredDue = true
+	})
+	r.host.Changed()
+}
 
 // proposeTransfer proposes that the target owns an open slot, of which this node has no keys.
 func (r *Resharder) proposeTransfer(open topology.OpenSlot, done membership.Outcome) {

@@ -105,6 +105,9 @@ func (r *Resharder) AdvanceOpenSlots() {
 
 // retryDeadline returns the time of the next retry, or Never.
 func (r *Resharder) retryDeadline() time.Duration {
+	if r.deferredDue {
+		return r.at.Now
+	}
 	deadline := step.Never
 	for i := range r.attempts {
 		deadline = min(deadline, r.attempts[i].retryAt)

@@ -53,6 +53,8 @@ type Resharder struct {
 	attempts []finishAttempt
 	// deferred are the assignments that wait for mayAssign.
 	deferred []deferredAssign
+	// deferredDue is set if one of them can continue at once.
+	deferredDue bool
 	// incoming are the migrations to this node whose end a client of TakeSlots waits for.
 	incoming []takeover
 	// calls are the running MIGRATE calls to servers outside the cluster, and lastCall is the

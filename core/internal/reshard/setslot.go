@@ -50,7 +50,7 @@ func (r *Resharder) Assign(ctx *command.Context, slot slots.Slot, target topolog
 	case ctx.InTransaction:
 		ctx.Reply.Error(errSetSlotInTransaction.Error())
 	case owner.Primary == r.cluster.ID():
-		r.assign(slot, target, false, r.proposer.PromiseReply())
+		r.assign(slot, target, assignProgress{}, r.proposer.PromiseReply())
 	case r.view.HasFailed(owner.Primary):
 		ctx.Reply.Error(errDeadOwner(owner.Primary, slot).Error())
 	default:
@@ -81,8 +81,8 @@ func (r *Resharder) Stabilize(ctx *command.Context, slot slots.Slot) {
 }
 
 // assign gives a slot to the target. It runs on the source. A slot that is not open toward that
-// target is opened first, so that no key is created meanwhile; opened says that this was just done.
-func (r *Resharder) assign(slot slots.Slot, target topology.ShardID, opened bool, done membership.Outcome) {
+// target is opened first, so that no key is created meanwhile.
+func (r *Resharder) assign(slot slots.Slot, target topology.ShardID, progress assignProgress, done membership.Outcome) {
 	own, _ := r.cluster.State().ShardOf(r.cluster.ID())
 	owner, _ := r.cluster.State().Owner(slot)
 	to, known := r.cluster.State().Shard(target)
@@ -107,22 +107,25 @@ func (r *Resharder) assign(slot slots.Slot, target topology.ShardID, opened bool
 		done(0, errDeadTarget(to.Primary, slot))
 		return
 	case isOpen && open.Target == target && !r.mayAssign(slot):
-		r.deferred = append(r.deferred, deferredAssign{slot, target, done})
+		r.deferred = append(r.deferred, deferredAssign{slot, target, assignProgress{confirmed: progress.confirmed}, done})
+		return
+	case isOpen && open.Target == target && progress.confirmed != open && r.needsBarrier():
+		r.assignAfterBarrier(open, done)
 		return
 	case isOpen && open.Target == target:
 		r.proposeTransfer(open, done)
 		return
-	case isOpen && !opened: // open toward another target: abort that first
+	case isOpen && !progress.opened: // open toward another target: abort that first
 		former, _ := r.cluster.State().Shard(open.Target)
 		r.cluster.Request(former.Primary, membership.SlotRequest{Action: membership.Stabilization, Slot: slot, Target: open.Target}, func(_ uint64, err error) {
 			if err != nil {
 				done(0, err)
 				return
 			}
-			r.assign(slot, target, false, done)
+			r.assign(slot, target, assignProgress{}, done)
 		})
 		return
-	case opened:
+	case progress.opened:
 		done(0, &topology.Refusal{Reason: topology.SlotNotMigrating, Slot: slot})
 		return
 	}
@@ -134,7 +137,7 @@ func (r *Resharder) assign(slot slots.Slot, target topology.ShardID, opened bool
 		}
 		// Wait until the target knows the current owner. Otherwise it could redirect to an earlier
 		// owner, which would redirect back once the target owns the slot.
-		r.cluster.AfterPropagation(func() { r.assign(slot, target, true, done) })
+		r.cluster.AfterPropagation(func() { r.assign(slot, target, assignProgress{opened: true}, done) })
 	}
 	r.upgrade.Require(func(err error) {
 		if err != nil {
@@ -176,7 +179,7 @@ func onlySlot(slot slots.Slot) (set slots.Set) {
 func (r *Resharder) HandleRequest(request membership.SlotRequest, done membership.Outcome) {
 	switch {
 	case request.Action == membership.Assignment:
-		r.assign(request.Slot, request.Target, false, done)
+		r.assign(request.Slot, request.Target, assignProgress{}, done)
 	case request.Target.IsZero():
 		done(0, ownership.ErrUpgrading) // an earlier release asks this before it opens a slot
 	case r.scripts.Suspended(): // the script may have been admitted after ASKING

@@ -7,9 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/rdb"
 	"github.com/ember-cluster/ember/core/script"
-	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
-	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -71,27 +69,6 @@ func (sr *Runner) SendLibraries(to wire.NodeID) {
 	sr.sent[sr.cluster.StreamTo(to)] = true
 }
 
-// OfferLibraries sends the libraries to the targets of the migrating slots and the owners of the
-// given ones, because an empty slot moves without any migration message.
-func (sr *Runner) OfferLibraries(migrating, given slots.Set) {
-	if len(sr.space.Libraries()) == 0 || sr.store.Status.Replica() {
-		return
-	}
-	offer := func(shard topology.Shard, known bool) {
-		if known && shard.Primary != sr.cluster.ID() {
-			sr.SendLibraries(shard.Primary)
-		}
-	}
-	for _, open := range sr.cluster.State().OpenSlots() {
-		if migrating.Contains(open.Slot) {
-			offer(sr.cluster.State().Shard(open.Target))
-		}
-	}
-	for slot, ok := given.Next(0); ok; slot, ok = given.Next(slot + 1) {
-		offer(sr.cluster.State().Owner(slot))
-	}
-}
-
 // maxStreamsNoted limits the size of Runner.sent.
 const maxStreamsNoted = 1000
 
@@ -104,13 +81,14 @@ func (sr *Runner) ReceiveLibrary(code []byte, sentIn wire.Stamp) {
 }
 
 // acceptLibrary loads a received library, unless its name or one of its functions' names is taken:
-// what an operator loaded into this shard wins. A recovering primary defers it, because a restart
-// would count the mutation as an entry of its old epoch. A replica defers it until it has the
-// sender's configuration, because that may promote it, and the sender does not repeat the library.
+// what an operator loaded into this shard wins. The sender does not repeat the library, so a node
+// defers it while it loads. So does a recovering primary, because a restart would count the
+// mutation as an entry of its old epoch. A replica defers it until it has the sender's
+// configuration, because that may promote it.
 func (sr *Runner) acceptLibrary(code []byte) {
 	switch status := &sr.store.Status; {
-	case status.Loading || status.Replica() && !sr.librariesSentIn.Newer(sr.cluster.State().Stamp()):
-	case sr.Suspended() || status.Recovering || status.Replica():
+	case !status.Loading && status.Replica() && !sr.librariesSentIn.Newer(sr.cluster.State().Stamp()):
+	case sr.Suspended() || status.Loading || status.Recovering || status.Replica():
 		if !slices.Contains(sr.deferredLibraries, string(code)) {
 			sr.deferredLibraries = append(sr.deferredLibraries, string(code))
 		}
