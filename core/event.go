@@ -92,6 +92,10 @@ type LogFailed struct {
 	// Reason is the operating system's error text, such as "No space left on device". Clients see
 	// it.
 	Reason string
+	// Unanswered are the clients whose replies the driver has dropped in the previous step (see
+	// Effect.Acknowledged), whichever log this event is about. The node closes them, because their
+	// writes were executed but may be lost.
+	Unanswered []ClientID
 }
 
 // LogReopened reports that a failed log is open again and ends at Position. It holds every record

@@ -225,3 +225,18 @@ func TestFirstReplicaClosesNoConnection(t *testing.T) {
 	}
 	g.awaitInSync(2)
 }
+
+// A write that neither the data log nor a replica has taken is not acknowledged when the replica
+// leaves the in-sync set.
+func TestUnloggedWriteIsNotAcknowledgedAlone(t *testing.T) {
+	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncEverySecond) })
+	h := g.nodes[0]
+	g.mute[1] = true
+	h.send(0, "INCR a\r\n")
+	h.step(&LogFailed{Log: DataLog, Reason: diskFull})
+	g.awaitInSync(1)
+	g.pass(1)
+	if got := h.take(0); got != "" || !h.closed[0] {
+		t.Errorf("the client got %q, closed: %v", got, h.closed[0])
+	}
+}

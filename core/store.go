@@ -139,6 +139,7 @@ func (n *Node) loadData(e *DataRecords) {
 	if err != nil {
 		n.at.Emit(Effect{Kind: Stop, Err: err})
 	} else if e.End {
+		n.scripts.ReceiveDeferredLibraries()
 		n.reshard.Follow()
 		n.expiry.schedule()
 	}
@@ -154,6 +155,11 @@ func (n *Node) logPersisted(e *Persisted) {
 }
 
 func (n *Node) logFailed(e *LogFailed) {
+	for _, id := range e.Unanswered {
+		if c := n.clients.Get(id); c != nil {
+			n.clients.Close(c)
+		}
+	}
 	if e.Log != DataLog {
 		n.cluster.LogFailed(e.Reason)
 	} else if n.store.Log().IsOpen() {

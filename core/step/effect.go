@@ -64,14 +64,17 @@ type Effect struct {
 	Kind EffectKind
 	// Kept is set if the node will not reuse the memory of Bytes, so that the driver need not copy
 	// a large reply.
-	Kept     bool
-	Abort    bool
-	Client   ClientID
-	Stream   StreamID
-	Log      LogID
-	Position uint64
-	To       netip.AddrPort
-	Stop     StopOptions
+	Kept  bool
+	Abort bool
+	// Acknowledged is set on an Append if the step's replies do not wait for the record. If the log
+	// rejects it, the driver should drop those replies, and list their clients in LogFailed.
+	Acknowledged bool
+	Client       ClientID
+	Stream       StreamID
+	Log          LogID
+	Position     uint64
+	To           netip.AddrPort
+	Stop         StopOptions
 	// Err is the fatal error that caused a Stop that no client requested, such as an unreadable
 	// DataLog.
 	Err   error

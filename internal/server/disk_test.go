@@ -16,7 +16,8 @@ import (
 )
 
 // While the disk is full, reads succeed and writes are rejected. Writes resume without a restart
-// when there is space again, and every acknowledged write survives a restart.
+// when there is space again, and every acknowledged write survives a restart. The write that the
+// log has rejected is not acknowledged before that.
 func TestWritesResumeAfterFullDisk(t *testing.T) {
 	for _, policy := range []string{"always", "everysec", "no"} {
 		t.Run(policy, func(t *testing.T) {
@@ -41,10 +42,13 @@ func TestWritesResumeAfterFullDisk(t *testing.T) {
 				c.Expect(servertest.DiskFull, "SET", "refused", "value")
 				c.Expect("value", "GET", "key")
 				disk.Fail(wal.DataLogName, nil)
-				got := writer.Text()
+				got := "closed"
+				if reply, err := writer.Reply(); err == nil {
+					got = servertest.FormatReply(reply)
+				}
 				servertest.Await(t, "writes are accepted", func() bool { return c.Call("SET", fmt.Sprint("room ", round), "value") == "OK" })
 				switch {
-				case got == "OK":
+				case got == "OK" && policy == "always", got == "closed" && policy != "always":
 					round++
 				// otherwise the node noticed the full disk first and rejected the write
 				case got != servertest.DiskFull || tries > 20:

@@ -35,6 +35,10 @@ type loop struct {
 	// logs is indexed by core.LogID.
 	logs   [2]nodeLog
 	loader *loader
+	// dropsReplies is set for the rest of a step once the data log has rejected a record that its
+	// replies acknowledge. unanswered has their clients until the failure is reported.
+	dropsReplies bool
+	unanswered   []core.ClientID
 	// busy tells the other members of the shard that the node is alive during a long step.
 	busy busySender
 	// clock is the node's monotonic clock.
@@ -181,6 +185,7 @@ func (l *loop) step(event core.Event) {
 	for i := range effects {
 		l.execute(&effects[i])
 	}
+	l.dropsReplies = false
 	l.clients.Flush()
 	l.busy.endStep(l.node.BusySignal(), l.bus)
 	for id := range l.logs {
@@ -200,11 +205,15 @@ func (l *loop) step(event core.Event) {
 
 func (l *loop) execute(effect *core.Effect) {
 	switch effect.Kind {
-	case core.Reply:
+	case core.Reply, core.ReplyAndDrain:
+		if l.dropsReplies {
+			l.unanswered = append(l.unanswered, effect.Client)
+			return
+		}
 		l.clients.Send(effect.Client, effect.Bytes, effect.Kept)
-	case core.ReplyAndDrain:
-		l.clients.Send(effect.Client, effect.Bytes, effect.Kept)
-		l.clients.ReportDrained(effect.Client)
+		if effect.Kind == core.ReplyAndDrain {
+			l.clients.ReportDrained(effect.Client)
+		}
 	case core.CloseClient:
 		if effect.Abort {
 			l.clients.Abort(effect.Client)
@@ -221,6 +230,7 @@ func (l *loop) execute(effect *core.Effect) {
 		l.bus.closeStream(effect.Stream)
 	case core.Append:
 		l.logs[effect.Log].appendErr = l.logs[effect.Log].Append(effect.Position, effect.Bytes)
+		l.dropsReplies = l.dropsReplies || effect.Acknowledged && l.logs[effect.Log].appendErr != nil
 	case core.Release:
 		l.logs[effect.Log].ReleaseBefore(effect.Position)
 	case core.Sync:
@@ -269,7 +279,9 @@ func (l *loop) onLogFailed(id core.LogID, err error) {
 		return // already reported
 	}
 	l.logs[id].failure = fmt.Errorf("%s: %w", logNames[id], err)
-	l.step(&core.LogFailed{Log: id, Reason: oserror.Reason(err)})
+	failed := &core.LogFailed{Log: id, Reason: oserror.Reason(err), Unanswered: l.unanswered}
+	l.unanswered = nil
+	l.step(failed)
 	l.logs[id].Retry()
 }
 

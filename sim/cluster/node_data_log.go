@@ -32,7 +32,11 @@ func keepsData(policy string) bool { return policy != "" && policy != FsyncOff }
 // dataLog is a node's data log, on the same disk as its node log. Appended records are written at
 // once, so only a power loss can lose them.
 type dataLog struct {
-	log *storage.Log // nil if there is no data log
+	// dropsReplies is set for the rest of a step once the log has rejected a record that its
+	// replies acknowledge. unanswered has their clients until the failure is reported.
+	dropsReplies bool
+	unanswered   []core.ClientID
+	log          *storage.Log // nil if there is no data log
 	logSync
 	disk   *slowDisk
 	policy string
@@ -359,8 +363,13 @@ func (d *driver) failData(err error) {
 
 func (d *driver) reportDataFailure() {
 	d.data.failureReported = true
-	d.step(&core.LogFailed{Log: core.DataLog, Reason: d.data.failure.Error()})
+	d.step(&core.LogFailed{Log: core.DataLog, Reason: d.data.failure.Error(), Unanswered: d.data.takeUnanswered()})
 	d.host.After(reopenAfter, tokenDataReopen)
+}
+
+func (l *dataLog) takeUnanswered() (clients []core.ClientID) {
+	clients, l.unanswered = l.unanswered, nil
+	return clients
 }
 
 // reopenData reopens a failed data log, and retries until the disk works. If the disk has lost

@@ -405,6 +405,7 @@ func (d *driver) step(event core.Event) {
 	for i := range effects {
 		d.carryOut(&effects[i])
 	}
+	d.data.dropsReplies = false
 	d.reclaimBuffers(event, effects)
 	d.cluster.afterStep(d)
 	d.cluster.fireAims(d)
@@ -433,6 +434,10 @@ func (d *driver) carryOut(effect *core.Effect) {
 		return
 	}
 	d.cluster.features.effects[effect.Kind] = true
+	if d.data.dropsReplies && (effect.Kind == core.Reply || effect.Kind == core.ReplyAndDrain) {
+		d.data.unanswered = append(d.data.unanswered, effect.Client)
+		return
+	}
 	switch effect.Kind {
 	case core.Reply:
 		d.clients.SendStream(d.conns.stream(effect.Client), effect.Bytes)
@@ -464,6 +469,7 @@ func (d *driver) carryOut(effect *core.Effect) {
 	case core.Append:
 		if effect.Log == core.DataLog {
 			d.appendData(effect)
+			d.data.dropsReplies = d.data.dropsReplies || effect.Acknowledged && d.data.failure != nil
 		} else {
 			d.append(effect)
 		}

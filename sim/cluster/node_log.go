@@ -92,7 +92,7 @@ const reopenAfter = time.Second
 
 func (d *driver) reportLogFailure() {
 	d.sync.failureReported = true
-	d.step(&core.LogFailed{Reason: d.logFailure.Error()})
+	d.step(&core.LogFailed{Reason: d.logFailure.Error(), Unanswered: d.data.takeUnanswered()})
 	d.host.After(reopenAfter, tokenReopen)
 }
 

@@ -36,11 +36,12 @@ func (s *Store) CommitsStalled() bool {
 }
 
 // checkAckMode releases the replies that wait for replicas once none is in sync. If that leaves
-// fewer copies than min-in-sync, it closes their connections instead, because the writes were
-// executed and must not be acknowledged.
+// fewer copies than min-in-sync, or only the one in memory because the data log has failed, it
+// closes their connections instead, because the writes were executed and must not be acknowledged.
 func (s *Store) checkAckMode() {
 	if s.machine != nil && s.log.NeedsAcks() && !s.needsAcks() {
-		if s.Status.Primary && s.settings.ReplicationAck == settings.AckInSync && !s.machine.Enough(1) {
+		unlogged := s.log.Failure() != "" && !s.syncsAlways()
+		if s.Status.Primary && s.settings.ReplicationAck == settings.AckInSync && (unlogged || !s.machine.Enough(1)) {
 			s.host.Abandon(false)
 		}
 		s.log.SetNeedsAcks(false)

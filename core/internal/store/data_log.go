@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/step"
 )
 
@@ -36,7 +37,8 @@ func (s *Store) appendData() {
 		if !ok {
 			return
 		}
-		s.at.Effects = slices.Insert(s.at.Effects, first, step.Effect{Kind: step.Append, Log: step.DataLog, Position: position, Bytes: bytes})
+		acknowledged := !s.log.Waits() && shard.Kind(bytes[0]) == shard.KindMutations && !s.Status.Replica()
+		s.at.Effects = slices.Insert(s.at.Effects, first, step.Effect{Kind: step.Append, Acknowledged: acknowledged, Log: step.DataLog, Position: position, Bytes: bytes})
 	}
 }
 
