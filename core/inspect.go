@@ -76,6 +76,13 @@ func (i Inspector) Blocks(slot slots.Slot, key []byte, writes bool) bool {
 	return n.gates.mayBlock && (n.migration.HeldKeys.Contains(slot) || n.migration.Doubtful.Contains(slot)) && n.migration.Waits(slot, key, here, writes)
 }
 
+// WaitsForKeys reports whether a client is blocked in the command with the given ordinal, such as
+// BLPOP.
+func (i Inspector) WaitsForKeys(client ClientID, ordinal uint64) bool {
+	c := i.node.clients.ByID[client]
+	return c != nil && c.Ordinal == ordinal && i.node.blocking.Of(c) != nil
+}
+
 // ServesMisses reports whether a replica would tell a READONLY client that a key of a slot is
 // missing.
 func (i Inspector) ServesMisses(slot slots.Slot) bool {

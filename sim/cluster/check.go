@@ -195,9 +195,6 @@ func (c *Cluster) checkSideTasks() (check string, err error) {
 	if err := c.checkQuits(); err != nil {
 		return "quit", err
 	}
-	if err := c.checkBlocking(); err != nil {
-		return "waiting", err
-	}
 	if err := c.checkCaches(); err != nil {
 		return "tracking", err
 	}

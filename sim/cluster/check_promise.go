@@ -273,6 +273,7 @@ func (m *monitor) endStep(effects []core.Effect) {
 	m.checkSwept()
 	m.checkReadiness()
 	m.checkProposals()
+	m.checkTimeouts()
 	m.checkProgress()
 	m.before = m.now
 }

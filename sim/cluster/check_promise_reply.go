@@ -54,6 +54,9 @@ type request struct {
 	after uint64
 	// executions counts how often the node has executed it. A blocking command is retried.
 	executions int
+	// timeout is that of a blocking command, or 0. It counts from executedAt, the node's time at the
+	// first execution.
+	timeout, executedAt time.Duration
 
 	// The remaining fields describe the last execution.
 
@@ -131,6 +134,7 @@ func requestOf(args [][]byte) (r request) {
 	if r.spec = command.Resolve(args); r.spec == nil {
 		return r
 	}
+	r.timeout = timeoutOf(r.spec, args)
 	script := strings.HasPrefix(r.spec.Name, "eval") || strings.HasPrefix(r.spec.Name, "fcall")
 	r.forces = r.spec.Name == "cluster|failover" && bytes.EqualFold(args[len(args)-1], []byte("takeover"))
 	r.urges = r.spec.Name == "cluster|failover" && bytes.EqualFold(args[len(args)-1], []byte("force"))
@@ -169,6 +173,9 @@ func (m *monitor) executed(client core.ClientID, ordinal uint64) {
 	r, node := m.clients.request(client, ordinal), m.d.node
 	if r == nil || node.ScriptSuspended() {
 		return
+	}
+	if r.executions == 0 {
+		r.executedAt = m.d.host.Now()
 	}
 	r.executions, r.changes, r.suspected, r.confirmers = r.executions+1, m.changes, false, nil
 	m.replica.forced, m.replica.reset = m.replica.forced || r.forces, m.replica.reset || r.name() == "cluster|reset"

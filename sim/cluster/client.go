@@ -537,9 +537,6 @@ func (c *client) expire() {
 	now := c.host.Now()
 	for _, conn := range slices.Clone(c.connections) {
 		if len(conn.waiting) > 0 && conn.waiting[0].deadline <= now {
-			if t := conn.waiting[0].task; t != nil && t.blocking && t.timeout > 0 {
-				t.lastAttempt().overdue = c.cluster.World.Now()
-			}
 			c.bus.CloseStream(conn.stream)
 			c.drop(conn)
 		}

@@ -69,8 +69,6 @@ type Attempt struct {
 	// Idle is set if EXEC or DISCARD did nothing, for example because a watched key had changed or
 	// a command was refused.
 	Idle bool
-	// overdue is when the client gave up on a blocking command long past its timeout, or 0.
-	overdue time.Duration
 	// Refusal is the error that redirected the client or made it retry.
 	Refusal string
 }
