@@ -54,11 +54,11 @@
 //     ensures by committing an empty entry of its own epoch. Second, a grace period has passed
 //     since it last answered a beacon, so no other primary holds a lease.
 //   - R7. Only the primary adds a member to the set, once that member's log has matched in this
-//     epoch and has every committed entry. Acknowledgements from an earlier boot or epoch do not
-//     count, and the member must have answered since the shard's revision last changed. When the
-//     member has kept up for a while, commits start to wait for it, because it could otherwise
-//     never catch up under constant writes. A member leaves the set before a full sync erases its
-//     data, and rejoins only when the full sync is on its disk.
+//     epoch and has every committed entry, and every entry of a sole member. Acknowledgements from
+//     an earlier boot or epoch do not count, and the member must have answered since the shard's
+//     revision last changed. When the member has kept up for a while, commits start to wait for it,
+//     because it could otherwise never catch up under constant writes. A member leaves the set
+//     before a full sync erases its data, and rejoins only when the full sync is on its disk.
 //   - R8. Membership in the set belongs to one boot. A later boot that may have lost the tail of
 //     its log is not in sync, whatever the configuration says. A primary in that state says so at
 //     once, and a replica takes over. Every node waits a grace period after it starts.

@@ -259,5 +259,8 @@ func (m *Machine) canJoin(f *follower) bool {
 		// node saw as one revision. Only its answer to a later message shows that.
 		return false
 	}
+	if f.durable < m.primary.unshared {
+		return false
+	}
 	return f.awaited && f.durable >= max(m.committed, m.primary.tail)
 }

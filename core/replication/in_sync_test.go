@@ -39,6 +39,25 @@ func TestAMemberJoinsOnlyAfterAnsweringInTheCurrentRevision(t *testing.T) {
 	}
 }
 
+// A sole member below the minimum commits nothing, but tells a migration that its entries are
+// durable. A failover to a member that has joined without them would lose the migrated keys.
+func TestAMemberJoinsOnlyWithTheEntriesOfASoleMember(t *testing.T) {
+	self, f := wire.NodeID{1}, &follower{id: wire.NodeID{2}, matched: true, steady: steadyBeats, confirmed: 1}
+	m := &Machine{
+		start: Start{Self: self}, options: DefaultOptions(), shard: topology.Shard{Epoch: 1, InSync: []wire.NodeID{self}},
+		primary: &primaryState{owned: true, others: []*follower{f}},
+	}
+	m.options.Minimum = 2
+	m.Append(0, []byte("migrated"), 1)
+	m.beat()
+	m.Append(0, []byte("later"), 1)
+	for m.beat(); f.durable <= 1; f.durable++ {
+		if _, joining := m.wanted(); (len(joining) == 1) != (f.durable == 1) {
+			t.Errorf("acknowledged entry %d, joining: %v", f.durable, joining)
+		}
+	}
+}
+
 // No message would release a read that waited for a joining member that has left the shard.
 func TestAReadDoesNotWaitForAMemberThatHasLeft(t *testing.T) {
 	m := &Machine{

@@ -18,6 +18,9 @@ type primaryState struct {
 	from time.Duration
 	// tail is the last entry that the node inherited. It serves once that is committed. (R6)
 	tail uint64
+	// unshared is the last entry that the node had as a sole member below Options.Minimum. It may
+	// be uncommitted, but reads and slot migrations rely on it, so a joining member needs it. (R7)
+	unshared uint64
 	// origin is the position after which this epoch's entries begin.
 	origin Position
 	// others are the other members, sorted.
@@ -94,6 +97,9 @@ func (m *Machine) becomePrimary(before *topology.Shard) {
 	// again.
 	serving := m.primary != nil
 	continues := serving && m.Serves()
+	if continues {
+		p.unshared = m.primary.unshared
+	}
 	m.stepDown()
 	m.primary, p.origin = p, m.log.last()
 	listed, ok := before.InSyncReplica(m.start.Self)
@@ -387,6 +393,9 @@ func (m *Machine) advancePrimary() {
 // this node may have been the one that was paused.
 func (m *Machine) beat() {
 	m.Marks.HitIf(m.Serves() && !m.Leased(m.now), marks.LeaseLost)
+	if m.options.Minimum > 1 && !m.NeedsAcks() { // until await ends that
+		m.primary.unshared = m.log.last().Number
+	}
 	for _, f := range m.primary.others {
 		f.missed++
 		f.heard.expire()

@@ -25,7 +25,7 @@ func (c *Cluster) checkLease(d *driver) error {
 	}
 	own, _ := d.node.State().ShardOf(d.node.ID())
 	for _, other := range c.nodes {
-		if other == nil || other == d || other.node == nil || !other.host.Up() {
+		if other == nil || other == d || other.node == nil || !other.host.Up() || other.isReplica() {
 			continue
 		}
 		if shard, _ := other.node.State().ShardOf(other.node.ID()); shard.ID == own.ID && other.holdsLease() {

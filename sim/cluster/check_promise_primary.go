@@ -36,6 +36,8 @@ type primaryAccount struct {
 	since time.Duration
 	// inherited is the last entry of an earlier term, which must commit before the node serves.
 	inherited uint64
+	// unshared is the last entry that the node has had as a sole member below min-in-sync.
+	unshared uint64
 	// stamp is the highest stamp that the node has sent.
 	stamp time.Duration
 	// leaseFloor is the highest stamp that gives no lease, because the node has yielded or its
@@ -208,9 +210,12 @@ func (m *monitor) checkPrimary() {
 		a.since, a.fullSyncs = clock, false
 	}
 	if now.term != before.term {
-		if a.inherited = 0; before.shard.Revision > 0 && now.epoch > 0 {
+		if a.inherited, a.unshared = 0, 0; before.shard.Revision > 0 && now.epoch > 0 {
 			a.inherited = now.repl.Origin().Number + 1 // the empty entry that begins the epoch
 		}
+	}
+	if m.settings.MinInSync > 1 && !now.repl.NeedsAcks() {
+		a.unshared = now.end.Number
 	}
 	ahead := time.Duration(m.d.node.Wall())*time.Millisecond - clock
 	if ahead-a.wallAhead > noticedJump && before.epoch > 0 && before.epoch == now.epoch {
@@ -274,7 +279,7 @@ func (m *monitor) checkFollowers() {
 }
 
 // checkJoining checks that a primary proposes only a member that has all entries which are or may
-// be committed, and records which members that can be. (R7)
+// be committed or were written by a sole member, and records which members that can be. (R7)
 func (m *monitor) checkJoining() {
 	a, now := &m.primary, &m.now
 	if m.reconfigured() {
@@ -283,7 +288,7 @@ func (m *monitor) checkJoining() {
 	if !m.hit(marks.InSyncJoinProposed) || m.reconfigured() {
 		return
 	}
-	needed := max(m.before.committed, a.inherited)
+	needed := max(m.before.committed, a.inherited, a.unshared)
 	fit := slices.DeleteFunc(slices.Clone(now.shard.Members), func(id wire.NodeID) bool {
 		return slices.Contains(now.shard.InSync, id) || m.peer(id, now.epoch).durable < needed
 	})

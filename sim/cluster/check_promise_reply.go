@@ -54,8 +54,8 @@ type request struct {
 	after uint64
 	// executions counts how often the node has executed it. A blocking command is retried.
 	executions int
-	// timeout is that of a blocking command, or 0. It counts from executedAt, the node's time at the
-	// first execution.
+	// timeout is that of a blocking command, or 0. It counts from executedAt, the node's time at
+	// the first execution.
 	timeout, executedAt time.Duration
 
 	// The remaining fields describe the last execution.
