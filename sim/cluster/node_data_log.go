@@ -47,6 +47,8 @@ type dataLog struct {
 	failure error
 	// resumed is set if the log was turned on again after it failed, until it is reopened.
 	resumed bool
+	// beginning is set from when the log is turned on until beginData has done so.
+	beginning bool
 	// due is set while a sync or a report of written records is scheduled. wanted is set if the
 	// node has requested a sync regardless of the policy.
 	due, wanted bool
@@ -153,6 +155,7 @@ func (d *driver) configureData(changed *settings.Settings) error {
 	switch {
 	case l.loading || !keepsData(l.policy):
 	case !had:
+		l.beginning = true
 		d.host.After(0, tokenDataBegin)
 	case l.log != nil && l.failure == nil: // sync pending records at once
 		l.due = true
@@ -165,9 +168,12 @@ func (d *driver) configureData(changed *settings.Settings) error {
 // it.
 func (d *driver) beginData() {
 	l := &d.data
+	if !l.beginning {
+		return // this is the retry of an earlier attempt
+	}
 	// after a failure, reopenData tells the node
 	if !keepsData(l.policy) || l.failure != nil {
-		l.resumed = l.failure != nil
+		l.resumed, l.beginning = l.failure != nil, false
 		return
 	}
 	// it was off from the start
@@ -175,6 +181,7 @@ func (d *driver) beginData() {
 		d.host.After(reopenAfter, tokenDataBegin)
 		return
 	}
+	l.beginning = false
 	d.ledger.beginGap(l.log.Last())
 	d.step(&core.LogReopened{Log: core.DataLog, Position: l.log.Last()})
 }
