@@ -165,6 +165,9 @@ func (d *driver) recordMidStep() {
 	position, ok := d.node.DataLog().Whole()
 	// a replica logs an entry before it applies it, so that no record is open
 	entry := !ok && d.isReplica() && !d.node.Replication().Incomplete()
+	// The earlier parts of a step may hold only metadata. This is then the first sign of the
+	// records that precede them.
+	ok = ok || !entry && d.node.DataLog().Last() > position
 	if stops := d.ledger.checkpoints; (ok || entry) && position > d.data.asked && (len(stops) == 0 || stops[len(stops)-1].record < position) {
 		d.ledger.addCheckpoint(position, len(d.ledger.bytes))
 		if entry {
