@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember"
+	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -63,7 +64,7 @@ func TestRestartsKeepKeysAndLeakNothing(t *testing.T) {
 		config := ember.Config{Dir: t.TempDir(), Init: true, Settings: map[string]string{"loop": loop}}
 		settings := runtimeSettings()
 		var goroutines, files int
-		for i := range 10 {
+		for i := range longtest.Pick(2, 10) {
 			n, c := start(t, config)
 			c.Expect(fmt.Sprint(i+1), "INCR", "starts")
 			c.Call("BGSAVE") // Close has to end the dump

@@ -1,3 +1,5 @@
+//go:build long
+
 package rdb
 
 import "github.com/ember-cluster/ember/internal/longtest"

@@ -70,7 +70,8 @@ func TestOtherSystems(t *testing.T) {
 // list returns the module's packages, their tests and all dependencies, each after those that it
 // imports.
 func list(t *testing.T, system, architecture string) []listed {
-	command := exec.Command("go", "list", "-deps", "-test", "-tags=long", "-pgo=off", "-json=ImportPath,Dir,GoFiles,ImportMap,Module", "./...")
+	command := exec.Command("go", "list", "-deps", "-test", "-tags=long", "-pgo=off", "-json=ImportPath,Dir,GoFiles,ImportMap,Module",
+		"./...", "./internal/api", "./internal/tidy")
 	command.Dir, command.Stderr = "../..", os.Stderr
 	command.Env = append(os.Environ(), "GOOS="+system, "GOARCH="+architecture, "CGO_ENABLED=0")
 	output, err := command.Output()

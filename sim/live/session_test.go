@@ -1,3 +1,5 @@
+//go:build long
+
 package live_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build long
+
 package disksim_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build long
+
 package udp_test
 
 import (

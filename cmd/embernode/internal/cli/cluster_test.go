@@ -7,8 +7,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -80,44 +78,6 @@ func awaitPeersSince(c *servertest.Client, since int64) {
 			connected = connected && (strings.Contains(fields[2], "myself") || pong > since && fields[7] == "connected" && !strings.Contains(fields[2], "fail"))
 		}
 		return connected
-	})
-}
-
-func TestClientsFollowRedirects(t *testing.T) {
-	t.Parallel()
-	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		nodes := startCluster(t, 2, "--loop", loop)
-		owner := func(key string) int { return int(slots.Of([]byte(key))) * 2 / slots.Count }
-		raw := servertest.Dial(t, nodes[1-owner("foo")].address())
-		raw.Expect(fmt.Sprintf("MOVED 12182 %s", nodes[owner("foo")].address()), "SET", "foo", "bar")
-
-		ctx := t.Context()
-		c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{nodes[0].address()}})
-		defer c.Close()
-		pipe := c.Pipeline()
-		for i := range 200 {
-			pipe.Set(ctx, fmt.Sprint("key:", i), i, 0)
-		}
-		if _, err := pipe.Exec(ctx); err != nil {
-			t.Fatal(err)
-		}
-		for i := range 200 {
-			if got, err := c.Get(ctx, fmt.Sprint("key:", i)).Int(); got != i || err != nil {
-				t.Fatalf("key %d: %d, %v", i, got, err)
-			}
-		}
-		for i, p := range nodes {
-			size := servertest.Dial(t, p.address()).Call("DBSIZE")
-			want := 0
-			for k := range 200 {
-				if owner(fmt.Sprint("key:", k)) == i {
-					want++
-				}
-			}
-			if size != fmt.Sprint(want) {
-				t.Errorf("node %d has %s keys, want %d", i, size, want)
-			}
-		}
 	})
 }
 

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"flag"
 	"fmt"
 	"os"
@@ -14,8 +13,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/redis/go-redis/v9"
-
+	"github.com/ember-cluster/ember/internal/respclient"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/internal/server/wal"
 )
@@ -23,17 +21,10 @@ import (
 // kills is the total number of kills: go test -run Killed -kills 200
 var kills = flag.Int("kills", 6, "how many times the durability tests kill a node")
 
-// discardLogger drops go-redis's messages about nodes that tests kill.
-type discardLogger struct{}
-
-func (discardLogger) Printf(context.Context, string, ...any) {}
-
 // writers are clients that write until the node stops. Each writes its own keys in order.
 type writers struct {
 	t       *testing.T
-	client  *redis.ClusterClient
 	round   int
-	stop    context.CancelFunc
 	waiting sync.WaitGroup
 	// acked counts the acknowledged writes of each writer.
 	acked [8]atomic.Int64
@@ -42,13 +33,13 @@ type writers struct {
 // startWriters starts the writers. Their keys begin with the round number.
 func startWriters(t *testing.T, p *process, round int) *writers {
 	t.Helper()
-	ctx, stop := context.WithCancel(t.Context())
-	// Retries are off, because they would hide errors from the test.
-	w := &writers{t: t, round: round, stop: stop, client: redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{p.address()}, MaxRedirects: -1, MaxRetries: -1})}
+	w := &writers{t: t, round: round}
 	for writer := range w.acked {
+		c := respclient.Client{Conn: servertest.Dial(t, p.address()).Conn}
 		w.waiting.Go(func() {
+			defer c.Close()
 			for n := 0; ; n++ {
-				if err := w.client.Set(ctx, w.key(writer, n), strconv.Itoa(n), 0).Err(); err != nil {
+				if _, err := c.Do("SET", w.key(writer, n), strconv.Itoa(n)); err != nil {
 					return
 				}
 				w.acked[writer].Add(1)
@@ -70,8 +61,6 @@ func (w *writers) key(writer, n int) string { return fmt.Sprintf("%d:%d:%d", w.r
 // end waits until every writer has seen the node stop.
 func (w *writers) end() {
 	w.waiting.Wait()
-	w.stop()
-	w.client.Close()
 }
 
 // counts returns the number of acknowledged writes of each writer.

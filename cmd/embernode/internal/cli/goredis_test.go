@@ -1,16 +1,97 @@
+//go:build long
+
 package cli
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
+
+func init() { redis.SetLogger(discardLogger{}) }
+
+// discardLogger drops go-redis's messages about nodes that tests kill.
+type discardLogger struct{}
+
+func (discardLogger) Printf(context.Context, string, ...any) {}
+
+func TestClusterClient(t *testing.T) {
+	t.Parallel()
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
+		p := startWithAllSlots(t, "--loop", loop)
+		ctx := t.Context()
+		c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{p.address()}})
+		defer c.Close()
+		if err := c.Set(ctx, "{t}a", "1", 0).Err(); err != nil {
+			t.Fatal(err)
+		}
+		if n, err := c.Incr(ctx, "{t}a").Result(); n != 2 || err != nil {
+			t.Errorf("INCR: %d, %v", n, err)
+		}
+		if _, err := c.Pipelined(ctx, func(pipe redis.Pipeliner) error {
+			for i := range 100 {
+				pipe.Set(ctx, fmt.Sprint("key:", i), i, time.Hour)
+			}
+			return nil
+		}); err != nil {
+			t.Errorf("a pipeline: %v", err)
+		}
+		values, err := c.MGet(ctx, "{t}a", "{t}b").Result()
+		if err != nil || !slices.Equal(values, []any{"2", nil}) {
+			t.Errorf("MGET: %v, %v", values, err)
+		}
+		if got, err := c.Get(ctx, "key:99").Result(); got != "99" || err != nil {
+			t.Errorf("GET: %q, %v", got, err)
+		}
+	})
+}
+
+func TestClientsFollowRedirects(t *testing.T) {
+	t.Parallel()
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
+		nodes := startCluster(t, 2, "--loop", loop)
+		owner := func(key string) int { return int(slots.Of([]byte(key))) * 2 / slots.Count }
+		raw := servertest.Dial(t, nodes[1-owner("foo")].address())
+		raw.Expect(fmt.Sprintf("MOVED 12182 %s", nodes[owner("foo")].address()), "SET", "foo", "bar")
+
+		ctx := t.Context()
+		c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{nodes[0].address()}})
+		defer c.Close()
+		pipe := c.Pipeline()
+		for i := range 200 {
+			pipe.Set(ctx, fmt.Sprint("key:", i), i, 0)
+		}
+		if _, err := pipe.Exec(ctx); err != nil {
+			t.Fatal(err)
+		}
+		for i := range 200 {
+			if got, err := c.Get(ctx, fmt.Sprint("key:", i)).Int(); got != i || err != nil {
+				t.Fatalf("key %d: %d, %v", i, got, err)
+			}
+		}
+		for i, p := range nodes {
+			size := servertest.Dial(t, p.address()).Call("DBSIZE")
+			want := 0
+			for k := range 200 {
+				if owner(fmt.Sprint("key:", k)) == i {
+					want++
+				}
+			}
+			if size != fmt.Sprint(want) {
+				t.Errorf("node %d has %s keys, want %d", i, size, want)
+			}
+		}
+	})
+}
 
 func TestGoRedisPubSub(t *testing.T) {
 	t.Parallel()

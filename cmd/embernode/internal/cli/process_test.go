@@ -15,8 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -38,7 +36,6 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", "6"); err != nil {
 		panic(err)
 	}
-	redis.SetLogger(discardLogger{})
 	os.Exit(m.Run())
 }
 

@@ -5,13 +5,9 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
-
-	"github.com/redis/go-redis/v9"
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/internal/server/servertest"
@@ -63,37 +59,6 @@ func TestPipelineKeepsOrder(t *testing.T) {
 			if set, get := c.Text(), c.Text(); set != "OK" || get != fmt.Sprint("value:", i) {
 				t.Fatalf("SET and GET number %d got %q and %q", i, set, get)
 			}
-		}
-	})
-}
-
-func TestClusterClient(t *testing.T) {
-	t.Parallel()
-	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		p := startWithAllSlots(t, "--loop", loop)
-		ctx := t.Context()
-		c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{p.address()}})
-		defer c.Close()
-		if err := c.Set(ctx, "{t}a", "1", 0).Err(); err != nil {
-			t.Fatal(err)
-		}
-		if n, err := c.Incr(ctx, "{t}a").Result(); n != 2 || err != nil {
-			t.Errorf("INCR: %d, %v", n, err)
-		}
-		if _, err := c.Pipelined(ctx, func(pipe redis.Pipeliner) error {
-			for i := range 100 {
-				pipe.Set(ctx, fmt.Sprint("key:", i), i, time.Hour)
-			}
-			return nil
-		}); err != nil {
-			t.Errorf("a pipeline: %v", err)
-		}
-		values, err := c.MGet(ctx, "{t}a", "{t}b").Result()
-		if err != nil || !slices.Equal(values, []any{"2", nil}) {
-			t.Errorf("MGET: %v, %v", values, err)
-		}
-		if got, err := c.Get(ctx, "key:99").Result(); got != "99" || err != nil {
-			t.Errorf("GET: %q, %v", got, err)
 		}
 	})
 }

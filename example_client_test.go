@@ -1,0 +1,39 @@
+// This file imports go-redis, which is too slow to compile for the quick suite. pkg.go.dev still
+// shows it, because it sets no architecture feature tags.
+
+//go:build long || !(amd64.v1 || arm64.v8.0)
+
+package ember_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/ember-cluster/ember"
+)
+
+func Example() {
+	dir, err := os.MkdirTemp("", "ember-example-")
+	if err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(dir)
+
+	ctx := context.Background()
+	node, err := ember.Start(ctx, ember.Config{Dir: dir, Init: true})
+	if err != nil {
+		panic(err)
+	}
+	defer node.Close()
+
+	client := redis.NewClient(&redis.Options{Addr: node.Addr()})
+	defer client.Close()
+	fmt.Println(client.Set(ctx, "greeting", "hello", 0).Result())
+	fmt.Println(client.Get(ctx, "greeting").Result())
+	// Output:
+	// OK <nil>
+	// hello <nil>
+}
