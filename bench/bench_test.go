@@ -128,7 +128,7 @@ Each ratio is Ember's figure divided by the best of the others.
 | Load | Requests/s: Redis | Valkey | Ember | Ratio | CPU µs: Redis | Valkey | Ember | Ratio |
 |---|--:|--:|--:|--:|--:|--:|--:|--:|
 | SET | 20,000 ±10% | 999 | 30,100 | **1.50** | 123 | 0.50 | 12.3 | **24.68** |
-| the same, against the floor: 60,100, 2.00 µs | – | – | 30,100 | **0.50** | – | – | 12.3 | **6.17** |
+| the same, against the floor (60,100; CPU 2.00) | – | – | 30,100 | **0.50** | – | – | 12.3 | **6.17** |
 `
 	var out bytes.Buffer
 	if err := r.writeMarkdown(&out); err != nil || out.String() != want {

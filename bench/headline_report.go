@@ -28,7 +28,7 @@ func (r result) writeHeadline(text *strings.Builder, rows []row) {
 		times := rows[i+1] // see sampleRows
 		fmt.Fprintf(text, "| %s |%s%s\n", rates.Test, headlineCells(rates), headlineCells(times))
 		if rates.Floor != nil {
-			floorLine = fmt.Sprintf("| the same, against the floor: %s, %s µs |%s%s\n",
+			floorLine = fmt.Sprintf("| the same, against the floor (%s; CPU %s) |%s%s\n",
 				rate.withSpread(rates.Floor), processor.withSpread(times.Floor), floorCells(rates), floorCells(times))
 		}
 	}

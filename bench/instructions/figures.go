@@ -3,26 +3,34 @@ package main
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
 
-// figures holds the instruction count of each command.
+// figures holds the instruction count of each command, and the counts of system calls.
 type figures struct {
 	platform string
 	rows     []figure
 }
 
 type figure struct {
-	command      string
-	instructions int
+	command string
+	count   int
 	// misses and lastMisses are the mean L1 and last-level cache misses per command, or 0 if they
 	// were not counted.
 	misses, lastMisses float64
 }
 
-// tolerancePercent is how much a count may grow before it must be accepted again.
-const tolerancePercent = 2
+// tolerance returns how much an accepted count may grow before it must be accepted again.
+func tolerance(command string, accepted int) int {
+	if strings.HasPrefix(command, callsPrefix) {
+		// The count varies by a tenth with the load of the machine. Passing a message to another
+		// goroutine costs at least three calls.
+		return max(accepted/5, 2*writesPerWindow)
+	}
+	return accepted * 2 / 100
+}
 
 // String returns the figures as parseFigures reads them: the platform, then a line for each
 // command.
@@ -30,7 +38,7 @@ func (f figures) String() string {
 	var b strings.Builder
 	fmt.Fprintln(&b, f.platform)
 	for _, row := range f.rows {
-		fmt.Fprintf(&b, "%6d %s\n", row.instructions, row.command)
+		fmt.Fprintf(&b, "%6d %s\n", row.count, row.command)
 	}
 	return b.String()
 }
@@ -40,11 +48,11 @@ func parseFigures(text string) (figures, error) {
 	f := figures{platform: platform}
 	for line := range strings.Lines(lines) {
 		number, command, _ := strings.Cut(strings.TrimSpace(line), " ")
-		instructions, err := strconv.Atoi(number)
-		if err != nil || command == "" || instructions <= 0 {
+		count, err := strconv.Atoi(number)
+		if err != nil || command == "" || count <= 0 {
 			return figures{}, fmt.Errorf("invalid line %q", line)
 		}
-		f.rows = append(f.rows, figure{command: command, instructions: instructions})
+		f.rows = append(f.rows, figure{command: command, count: count})
 	}
 	return f, nil
 }
@@ -53,10 +61,23 @@ func parseFigures(text string) (figures, error) {
 func (f figures) of(command string) int {
 	for _, row := range f.rows {
 		if row.command == command {
-			return row.instructions
+			return row.count
 		}
 	}
 	return 0
+}
+
+// updated returns the figures with some rows replaced or added.
+func (f figures) updated(changes figures) figures {
+	f.rows = slices.Clone(f.rows)
+	for _, row := range changes.rows {
+		if i := slices.IndexFunc(f.rows, func(old figure) bool { return old.command == row.command }); i >= 0 {
+			f.rows[i] = row
+		} else {
+			f.rows = append(f.rows, row)
+		}
+	}
+	return f
 }
 
 // compare returns a table of the accepted and current counts.
@@ -66,9 +87,9 @@ func compare(before, now figures) string {
 	for _, row := range now.rows {
 		accepted, change := "–", "–"
 		if old := before.of(row.command); old > 0 {
-			accepted, change = strconv.Itoa(old), fmt.Sprintf("%+.1f%%", 100*(float64(row.instructions)/float64(old)-1))
+			accepted, change = strconv.Itoa(old), fmt.Sprintf("%+.1f%%", 100*(float64(row.count)/float64(old)-1))
 		}
-		fmt.Fprintf(&b, "| %s | %s | %d | %s |\n", row.command, accepted, row.instructions, change)
+		fmt.Fprintf(&b, "| %s | %s | %d | %s |\n", row.command, accepted, row.count, change)
 	}
 	return b.String()
 }
@@ -91,8 +112,8 @@ func judge(before, now figures) error {
 		switch old := before.of(row.command); {
 		case old == 0:
 			problems = append(problems, fmt.Errorf("%s has no accepted figure", row.command))
-		case row.instructions*100 > old*(100+tolerancePercent):
-			problems = append(problems, fmt.Errorf("%s takes %d instructions, %d were accepted", row.command, row.instructions, old))
+		case row.count > old+tolerance(row.command, old):
+			problems = append(problems, fmt.Errorf("%s: the count is %d, and %d was accepted", row.command, row.count, old))
 		}
 	}
 	if problems == nil {

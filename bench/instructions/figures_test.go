@@ -8,7 +8,7 @@ import (
 )
 
 func TestFiguresAreReadAsWritten(t *testing.T) {
-	f := figures{platform: "go1.26 linux/amd64", rows: []figure{{command: "GET", instructions: 1300}, {command: "MGET of 10, journal", instructions: 14_000}}}
+	f := figures{platform: "go1.26 linux/amd64", rows: []figure{{command: "GET", count: 1300}, {command: "MGET of 10, journal", count: 14_000}}}
 	read, err := parseFigures(f.String())
 	if err != nil || read.String() != f.String() || read.of("GET") != 1300 || read.of("MGET of 10, journal") != 14_000 {
 		t.Errorf("read %v, %v", read, err)
@@ -21,14 +21,38 @@ func TestFiguresAreReadAsWritten(t *testing.T) {
 }
 
 func TestRegressionsAreReported(t *testing.T) {
-	before := figures{rows: []figure{{command: "GET", instructions: 1000}, {command: "SET", instructions: 1000}, {command: "HGET", instructions: 1000}}}
-	if err := judge(before, figures{rows: []figure{{command: "GET", instructions: 1020}, {command: "SET", instructions: 500}}}); err != nil {
+	before := figures{rows: []figure{{command: "GET", count: 1000}, {command: "SET", count: 1000}, {command: "HGET", count: 1000}}}
+	if err := judge(before, figures{rows: []figure{{command: "GET", count: 1020}, {command: "SET", count: 500}}}); err != nil {
 		t.Errorf("within what is tolerated: %v", err)
 	}
-	err := judge(before, figures{rows: []figure{{command: "GET", instructions: 1000}, {command: "SET", instructions: 1021}, {command: "ZADD", instructions: 1}}})
-	if err == nil || !strings.Contains(err.Error(), "SET takes 1021") || !strings.Contains(err.Error(), "ZADD has no accepted") ||
+	err := judge(before, figures{rows: []figure{{command: "GET", count: 1000}, {command: "SET", count: 1021}, {command: "ZADD", count: 1}}})
+	if err == nil || !strings.Contains(err.Error(), "SET: the count is 1021") || !strings.Contains(err.Error(), "ZADD has no accepted") ||
 		strings.Contains(err.Error(), "GET") {
 		t.Errorf("got %v", err)
+	}
+}
+
+// One more call in every write is tolerated, as are many more in most windows. A hop between
+// goroutines in every write is not.
+func TestSystemCallsAreJudged(t *testing.T) {
+	const write = "7 epoll_pwait(0x4, 0x1 <unfinished ...>\n8 nanosleep(0x1, 0) = 0\n7 <... epoll_pwait resumed>) = 0x1\n7 read(0x5) = 0x9\n"
+	const hop = "7     futex(0x1, 0x81) = 0x1\n10008 epoll_pwait(0x3) = 0\n10008 futex(0x1, 0x80 <unfinished ...>\n"
+	count := func(quiet, busy string) figures {
+		var windows [][]string
+		for _, each := range []string{busy, quiet, busy, busy, quiet, busy} {
+			windows = append(windows, callsIn([]byte("0x2) = 0\n"+strings.Repeat(each, writesPerWindow))))
+		}
+		return figures{rows: []figure{{command: callsPrefix + "primary", count: len(typicalWindow(windows))}}}
+	}
+	accepted := count(write, write)
+	if got := accepted.rows[0].count; got != 2*writesPerWindow {
+		t.Errorf("counted %d calls", got)
+	}
+	if err := judge(accepted, count(write+"7 read(0x5) = 0\n", write+hop+hop)); err != nil {
+		t.Errorf("on a busy machine: %v", err)
+	}
+	if judge(accepted, count(write+hop, write+hop)) == nil {
+		t.Error("a hop in every write is tolerated")
 	}
 }
 

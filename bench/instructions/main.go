@@ -39,11 +39,16 @@ func run(ctx context.Context, arguments []string, stdout, stderr io.Writer) erro
 	accept := flags.Bool("accept", false, "write the figures to "+acceptedFile+", to be committed")
 	misses := flags.Bool("misses", false, "also count cache misses (32 KB L1i, 48 KB L1d, 2 MB last level); three times slower")
 	out := flags.String("out", "", "directory in which to keep the profiles for callgrind_annotate (default: none)")
+	only := flags.String("only", "", "count only instructions, or only calls (default: both)")
+	ember := flags.String("ember", "", "embernode whose system calls are counted (default: build ./cmd/embernode)")
 	if err := flags.Parse(arguments); err != nil {
 		return err
 	}
 	if flags.NArg() > 0 {
 		return fmt.Errorf("unexpected argument %q", flags.Arg(0))
+	}
+	if *only != "" && *only != "instructions" && *only != "calls" {
+		return fmt.Errorf("--only must be instructions or calls, not %q", *only)
 	}
 	text, err := os.ReadFile(acceptedFile)
 	if err != nil && !(*accept && errors.Is(err, os.ErrNotExist)) {
@@ -53,13 +58,28 @@ func run(ctx context.Context, arguments []string, stdout, stderr io.Writer) erro
 	if err != nil {
 		return fmt.Errorf("%s: %w", acceptedFile, err)
 	}
-	now, err := measure(ctx, *out, *misses)
-	if err != nil {
-		return err
+	now := figures{platform: platform()}
+	if *only != "calls" {
+		if now, err = measure(ctx, *out, *misses); err != nil {
+			return err
+		}
+		if *misses {
+			fmt.Fprint(stdout, now.describeMisses(), "\n")
+		}
+	}
+	if *only != "instructions" {
+		calls, err := countCalls(ctx, *ember, stdout)
+		if err != nil {
+			return err
+		}
+		now.rows = append(now.rows, calls...)
 	}
 	fmt.Fprint(stdout, compare(before, now))
-	if *misses {
-		fmt.Fprint(stdout, "\n", now.describeMisses())
+	if *accept && *only != "" {
+		if before.platform != now.platform {
+			return fmt.Errorf("the other counts are for %s: accept all of them, without --only", before.platform)
+		}
+		now = before.updated(now)
 	}
 	if *accept {
 		return os.WriteFile(acceptedFile, []byte(now.String()), 0o644)

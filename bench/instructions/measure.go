@@ -80,7 +80,7 @@ func readProfiles(path string) (figures, error) {
 			}
 			const times = batches * clients * pipelined
 			f.rows = append(f.rows, figure{
-				command: c.name + suffix, instructions: total["Ir"] / times,
+				command: c.name + suffix, count: total["Ir"] / times,
 				misses:     float64(total["I1mr"]+total["D1mr"]+total["D1mw"]) / times,
 				lastMisses: float64(total["ILmr"]+total["DLmr"]+total["DLmw"]) / times,
 			})

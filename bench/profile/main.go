@@ -38,6 +38,7 @@ type options struct {
 	connections int
 	pipeline    int
 	seconds     int
+	replica     bool
 }
 
 // commandList is a repeatable flag.
@@ -69,6 +70,7 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	flags.IntVar(&o.connections, "connections", 50, "number of connections")
 	flags.IntVar(&o.pipeline, "pipeline", 16, "pipeline depth")
 	flags.IntVar(&o.seconds, "seconds", 10, "duration of each profile")
+	flags.BoolVar(&o.replica, "replica", false, "give the node a replica, turn the log on, and profile both nodes")
 	if err := flags.Parse(arguments); err != nil {
 		return o, err
 	}
@@ -100,38 +102,59 @@ func run(ctx context.Context, arguments []string, stdout, stderr io.Writer) erro
 	}
 	fleet := server.NewFleet(directory, o.ember, strings.Fields(o.emberFlags), stderr)
 	defer fleet.Stop()
-	node, err := fleet.Start(ctx, server.Ember)
+	nodes, err := o.start(ctx, fleet)
 	if err != nil {
 		return err
 	}
-	if err := node.Fill(ctx, server.Strings(o.keys, o.valueSize, 0)); err != nil {
+	if err := nodes[0].Fill(ctx, server.Strings(o.keys, o.valueSize, 0)); err != nil {
 		return err
 	}
 	for _, text := range o.commands {
-		if err := o.profile(ctx, node, strings.Fields(text), stdout); err != nil {
+		if err := o.profile(ctx, nodes, strings.Fields(text), stdout); err != nil {
 			return fmt.Errorf("%s: %w", text, err)
 		}
 	}
 	return nil
 }
 
-// profile loads the node with one command and writes both profiles meanwhile.
-func (o options) profile(ctx context.Context, node *server.Server, command []string, stdout io.Writer) error {
+// start returns the node to load, followed by its replica if it has one.
+func (o options) start(ctx context.Context, fleet *server.Fleet) ([]*server.Server, error) {
+	if !o.replica {
+		node, err := fleet.Start(ctx, server.Ember)
+		return []*server.Server{node}, err
+	}
+	shard, err := fleet.StartLoggedShard(ctx, server.Ember)
+	if err != nil {
+		return nil, err
+	}
+	return []*server.Server{shard.Primary, shard.Replica}, nil
+}
+
+// profile loads the first node with one command and writes each node's profiles meanwhile.
+func (o options) profile(ctx context.Context, nodes []*server.Server, command []string, stdout io.Writer) error {
 	covered := time.Duration(o.seconds) * time.Second
 	generator := load.Generator{
 		Command: load.NewCommand(command...), Numbers: o.keys, Connections: o.connections, Pipeline: o.pipeline, Duration: covered,
 	}
 	base := filepath.Join(o.out, strings.ToUpper(command[0]))
 	errs := make(chan error)
-	for name, file := range map[string]string{"profile": base + "-cpu.pprof", "allocs": base + "-allocs.pprof"} {
-		go func() { errs <- writeProfile(ctx, node, name, covered, file) }()
+	var files []string
+	for i, node := range nodes {
+		prefix := base + []string{"", "-replica"}[i]
+		cpu, allocs := prefix+"-cpu.pprof", prefix+"-allocs.pprof"
+		go func() { errs <- writeProfile(ctx, node, "profile", covered, cpu) }()
+		go func() { errs <- writeProfile(ctx, node, "allocs", covered, allocs) }()
+		files = append(files, cpu, allocs)
 	}
-	sample, err := generator.Run(ctx, node)
-	if err = errors.Join(err, <-errs, <-errs); err != nil {
+	sample, err := generator.Run(ctx, nodes[0])
+	for range files {
+		err = errors.Join(err, <-errs)
+	}
+	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(stdout, "%s: %.0f requests/s, %v of CPU a request; %s-cpu.pprof, %s-allocs.pprof\n",
-		strings.ToUpper(command[0]), sample.Rate, sample.Processor, base, base)
+	_, err = fmt.Fprintf(stdout, "%s: %.0f requests/s, %v of CPU a request; %s\n",
+		strings.ToUpper(command[0]), sample.Rate, sample.Processor, strings.Join(files, ", "))
 	return err
 }
 

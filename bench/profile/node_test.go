@@ -10,20 +10,20 @@ import (
 	"testing"
 )
 
-// TestProfile writes both profiles of a real node.
+// TestProfile writes the profiles of a real node and its replica.
 func TestProfile(t *testing.T) {
 	binary, out := filepath.Join(t.TempDir(), "embernode"), t.TempDir()
 	if output, err := exec.CommandContext(t.Context(), "go", "build", "-pgo=off", "-o", binary, "../../cmd/embernode").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, output)
 	}
 	var stdout, stderr bytes.Buffer
-	err := run(t.Context(), []string{"--ember", binary, "--out", out, "--keys", "100", "--seconds", "1", "--command", "incr counter"},
+	err := run(t.Context(), []string{"--ember", binary, "--out", out, "--keys", "100", "--seconds", "1", "--command", "incr counter", "--replica"},
 		&stdout, &stderr)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, stderr.String())
 	}
 	gzip := []byte{0x1f, 0x8b}
-	for _, name := range []string{"INCR-cpu.pprof", "INCR-allocs.pprof"} {
+	for _, name := range []string{"INCR-cpu.pprof", "INCR-allocs.pprof", "INCR-replica-cpu.pprof"} {
 		profile, err := os.ReadFile(filepath.Join(out, name))
 		if err != nil || !bytes.HasPrefix(profile, gzip) {
 			t.Errorf("%s has %d bytes and is no profile, %v", name, len(profile), err)

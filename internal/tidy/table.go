@@ -163,7 +163,7 @@ var dependencies = []row{
 	{packages: "bench/server", ours: []string{"core/resp"}},
 	{packages: "bench/load", ours: []string{"bench/server", "core/resp", "core/slots"}, others: []string{"golang.org/x/sys"}},
 	{packages: "bench/profile", ours: []string{"bench/load", "bench/server"}},
-	{packages: "bench/instructions", ours: []string{"core", "core/random", "core/settings"}},
+	{packages: "bench/instructions", ours: []string{"bench/server", "core", "core/random", "core/settings"}},
 	{packages: "bench", ours: []string{"bench/load", "bench/server"}},
 	{packages: "internal/tidy"},
 	{packages: "internal/api"},
