@@ -78,3 +78,14 @@ func TestALoadingNodeDefersLibraries(t *testing.T) {
 	h.load(data)
 	g.awaitReply(2, "FCALL one 0", ":1\r\n")
 }
+
+// A replica keeps a library whose sender already knows that the replica is promoted.
+func TestALibraryMayPrecedeThePromotion(t *testing.T) {
+	g := newReplicatedGroup(t, testOptions)
+	n := g.nodes[1].node
+	stamp := n.State().Stamp()
+	stamp.Version++
+	n.scripts.ReceiveLibrary([]byte(libraryNamed("one")), stamp)
+	g.expect(1, "CLUSTER FAILOVER TAKEOVER", replyOK)
+	g.awaitReply(1, "FCALL one 1 a", ":1\r\n")
+}

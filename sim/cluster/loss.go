@@ -55,9 +55,9 @@ type allowedLoss struct {
 	// then have been committed by a successor with a weaker policy, so longerLog alone sets the
 	// limit.
 	replicated bool
-	// failedOver is set if the shard has had another primary. Only the primary syncs the keys of a
-	// migration, so its successor may lose them with its other unsynced records.
-	failedOver bool
+	// failedOver is when the shard's primary last changed, or 0. Only the primary syncs the keys of
+	// a migration, so its successor may lose those that came before with its unsynced records.
+	failedOver time.Duration
 	// slotsGivenUp is set if no key of the slots survives.
 	slotsGivenUp bool
 	// refusal, if not empty, says why the loss is not allowed after all.
@@ -66,7 +66,7 @@ type allowedLoss struct {
 
 // covers reports whether the loss may undo an event's mutations.
 func (a *allowedLoss) covers(e *event) bool {
-	return a.total || a.unsynced && a.failedOver || e.shard == a.shard && (a.async && e.to <= e.by.losses.asyncUntil || a.unsynced && (a.replicated || e.to <= e.by.ledger.committed))
+	return a.total || a.unsynced && e.at < a.failedOver || e.shard == a.shard && (a.async && e.to <= e.by.losses.asyncUntil || a.unsynced && (a.replicated || e.to <= e.by.ledger.committed))
 }
 
 // allowedLosses tracks what the shards may have lost. The slices are indexed by node.
@@ -90,8 +90,8 @@ type allowedLosses struct {
 	pending map[topology.ShardID]*allowedLoss
 	// lastServed has the boot that served each shard last.
 	lastServed map[topology.ShardID]*driver
-	// failedOver has the shards that more than one node has served.
-	failedOver map[topology.ShardID]bool
+	// failedOver has the instant at which another node last began to serve each shard.
+	failedOver map[topology.ShardID]time.Duration
 	// async is set once a node has acknowledged writes without waiting for replicas.
 	async bool
 	// times has the instants of all allowed losses.
@@ -107,7 +107,7 @@ func newAllowedLosses(nodes int) allowedLosses {
 	return allowedLosses{
 		intactSince: make([]uint64, nodes), unaware: make([]uint64, nodes), cause: make([]string, nodes), rolledBack: make([]string, nodes), takeover: make([]bool, nodes), lostEpoch: map[topology.ShardID]uint64{},
 		undetected: make([]bool, nodes),
-		pending:    map[topology.ShardID]*allowedLoss{}, lastServed: map[topology.ShardID]*driver{}, failedOver: map[topology.ShardID]bool{},
+		pending:    map[topology.ShardID]*allowedLoss{}, lastServed: map[topology.ShardID]*driver{}, failedOver: map[topology.ShardID]time.Duration{},
 	}
 }
 
@@ -400,7 +400,7 @@ func (d *driver) beginServing() {
 	last := allowed.lastServed[own.ID]
 	allowed.lastServed[own.ID] = d
 	if last != nil && last.index != d.index {
-		allowed.failedOver[own.ID] = true
+		allowed.failedOver[own.ID] = d.cluster.World.Now()
 	}
 	// Another member may have been the primary in between, without ever serving.
 	term := d.node.Replication().PrimaryTerm()
