@@ -52,6 +52,9 @@ func (n *Node) admit(c *clients.Client, p *clients.Request) error {
 			return err
 		}
 	}
+	if n.store.Status.RepliesWait && n.store.Log().Written() > 0 {
+		n.waitForKeys(c, p)
+	}
 	if s.Subscribed() || s.Monitor {
 		return command.AdmitListener(s, p.Spec)
 	}
@@ -70,8 +73,8 @@ func (n *Node) admitUser(s *session.Session, p *clients.Request) error {
 }
 
 // admitSlow makes the checks that are needed only while gates.slowAdmit is set: lease, maxmemory, a
-// failed data log, the replica role and loading. For an admitted command it records what the reply
-// must wait for.
+// failed data log, the replica role and loading. For an admitted read it records what the replicas
+// must confirm.
 func (n *Node) admitSlow(c *clients.Client, p *clients.Request) error {
 	if n.store.Status.LeaseTimedOut && n.usesData(c, p) {
 		return redirect.ClusterDown
@@ -102,9 +105,6 @@ func (n *Node) admitSlow(c *clients.Client, p *clients.Request) error {
 			}
 		}
 		return command.ErrLoading
-	}
-	if n.store.Log().Written() > 0 {
-		n.waitForKeys(c, p)
 	}
 	if n.store.Status.QuorumReads && n.usesData(c, p) {
 		c.Out.Read = n.store.Reading()

@@ -5,7 +5,7 @@ package core
 // updateGates. Check verifies that it did.
 type gates struct {
 	// slowAdmit is set when admit needs its extra checks: for maxmemory, loading, a failed log, the
-	// replica role, or replies that wait for commit.
+	// replica role, or reads that the replicas must confirm.
 	slowAdmit bool
 	// noActiveExpiry is set when the node must not expire or evict keys on its own, for example
 	// during a pause, while loading, or with a failed data log. Only ExpireHidden ignores it.
@@ -28,7 +28,7 @@ func (n *Node) computeGates() gates {
 	return gates{
 		slowAdmit: n.memory.Limit > 0 || n.Loading() || logFailed || n.store.Status.LeaseTimedOut ||
 			n.store.Status.BelowMinInSync || n.store.Status.Replica() || n.store.Status.QuorumReads ||
-			n.store.Status.RepliesWait || n.saves.RefusesWrites() || n.cluster.Resetting(),
+			n.saves.RefusesWrites() || n.cluster.Resetting(),
 		noActiveExpiry: cannotWrite || shouldNotWrite,
 		noLazyExpiry:   cannotWrite || shouldNotWrite && n.State().Labeled(),
 		mayBlock: paused || n.store.Status.BacklogFull || n.store.Status.LeaseLost ||

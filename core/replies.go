@@ -53,7 +53,9 @@ func (n *Node) waitForWrite() {
 // waitForKeys makes the client's next replies, and the pushes that its command causes, wait until
 // the last writes to the command's keys are committed.
 func (n *Node) waitForKeys(c *clients.Client, p *clients.Request) {
-	c.Out.Until = max(c.Out.Until, lastWriteSeen(c, n.store.Log(), p.Spec, p.Args))
+	if log := n.store.Log(); c.Out.Until < log.Last() { // otherwise they wait for every write
+		c.Out.Until = max(c.Out.Until, lastWriteSeen(c, log, p.Spec, p.Args))
+	}
 	n.clients.WaitPosition = c.Out.Until
 }
 

@@ -79,6 +79,9 @@ func (n *Node) executeSeries(r *batch.Input, series []clients.Request, brief boo
 		if n.options.Observer != nil {
 			n.options.Observer.Executed(n.clients.Current.ID, n.clients.Current.Ordinal)
 		}
+		if n.store.Status.RepliesWait && n.store.Log().Written() > 0 {
+			n.waitForKeys(r.Client, p)
+		}
 		start := len(n.out.Writer.Buf)
 		n.context.Args, n.context.Slot = p.Args, p.Slot
 		if brief {
