@@ -181,7 +181,11 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 	if n.info.Rates.Next <= at.Now {
 		n.info.Rates.Sample()
 	}
-	if _, commands := event.(*ClientBatch); !commands {
+	switch event.(type) {
+	case *ClientBatch:
+	case *DeadlineReached:
+		n.dirty.Cluster = n.dirty.Cluster || n.dirty.WakeNow || !n.store.OwesAck()
+	default:
 		n.dirty.Cluster = true
 	}
 	switch e := event.(type) {

@@ -143,6 +143,8 @@ const (
 	CopiedListChanged
 	KeyCopiedAgain
 	KeysArrived
+	EntriesBatched
+	NoticeDelayed
 
 	// Count is the number of marks.
 	Count
@@ -282,6 +284,8 @@ var rows = [Count]struct{ name, meaning string }{
 	CopiedListChanged:     {"copied-list-changed", "a list changes while it is copied in parts"},
 	KeyCopiedAgain:        {"key-copied-again", "RENAME or COPY gives a key that was already copied a value that was not"},
 	KeysArrived:           {"keys-arrived", "migrating or returning keys have arrived, and their sender does not know it yet"},
+	EntriesBatched:        {"entries-batched", "entries wait until a nearby replica has acknowledged the previous ones"},
+	NoticeDelayed:         {"notice-delayed", "a commit notice waits for the next entry"},
 }
 
 // TableResizesInSteps is the former name of TableDivides.

@@ -3,6 +3,7 @@ package replication
 import (
 	"slices"
 
+	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -59,7 +60,8 @@ func (m *Machine) WantApplied(wanted bool) {
 
 // announceCommit sends the commit point to the replicas that have entries to apply, so that reads
 // there do not lag until the next beacon. It waits while entries are in flight, because their
-// acknowledgement moves the commit point again within a round trip.
+// acknowledgement moves the commit point again within a round trip. It also waits briefly if it
+// expects the next entry (batching.go).
 func (m *Machine) announceCommit() {
 	p := m.primary
 	for _, f := range p.others {
@@ -69,10 +71,15 @@ func (m *Machine) announceCommit() {
 		case p.applyWanted && f.prompted < applicable:
 			f.announced, f.prompted = m.committed, applicable
 			m.send(f.id, &message{kind: messageBeacon, stamp: p.stamp, committed: m.committed})
-		case f.announced < applicable && f.sent == f.match:
+		case f.announced >= applicable:
+		case !f.batching.noticeDue(m.now) || f.sent != f.match:
+			m.Marks.HitIf(f.sent == f.match, marks.NoticeDelayed)
+			continue
+		default:
 			f.announced = m.committed
 			m.send(f.id, &message{kind: messageBeacon, stamp: noAnswer, committed: m.committed})
 		}
+		f.batching.noticeAt = 0
 	}
 }
 

@@ -115,6 +115,7 @@
 //	parts.go, busy.go     large messages; members that are in a long step
 //	history.go            the in-memory log
 //	acks.go               WAIT and WAITAOF; announcing the commit point
+//	batching.go           saving messages under load
 //	replica_migration.go  moving a spare replica to an orphaned primary
 //	simulation_test.go    the protocol under faults, checked for linearizability
 //

@@ -33,6 +33,8 @@ type follower struct {
 	reported Position
 	// announced is the last commit point sent to it.
 	announced uint64
+	// batching decides which messages wait.
+	batching batching
 	// prompted is the last commit point sent to it for WAIT, which it must answer.
 	prompted uint64
 	// synced is the last entry that it has synced to disk for WAITAOF.
@@ -73,6 +75,9 @@ func (m *Machine) followerDeadline(f *follower) time.Duration {
 		return Never
 	}
 	deadline := m.pageDue(f)
+	if f.batching.noticeAt != 0 && f.sent == f.match {
+		deadline = min(deadline, f.batching.noticeAt)
+	}
 	if f.waits() {
 		deadline = min(deadline, f.resendAt)
 	}
@@ -114,6 +119,9 @@ func (m *Machine) handleState(from wire.NodeID, boot uint64, answer *message) {
 	}
 	if answer.match > f.match || f.fullSync != nil && answer.pages > f.fullSync.first {
 		f.resendAt = m.now + m.options.beat()
+	}
+	if answer.match > f.match {
+		f.batching.onAck(max(m.now-answer.stamp, 0))
 	}
 	f.matched = true
 	f.match, f.durable = max(f.match, answer.match), max(f.durable, answer.durable)
@@ -197,6 +205,10 @@ func (m *Machine) sendNext(f *follower) bool {
 	if f.sent >= end || m.log.since(f.match)-m.log.since(f.sent) >= uint64(m.options.Window) {
 		return false
 	}
+	if f.sent > f.match && f.fullSync == nil && f.batching.entriesWait(m.now, m.log.since(f.sent)) {
+		m.Marks.Hit(marks.EntriesBatched)
+		return false
+	}
 	m.sendEntries(f, end)
 	return true
 }
@@ -204,6 +216,7 @@ func (m *Machine) sendNext(f *follower) bool {
 // sendEntries sends one message with entries up to the number end. If all were sent already, the
 // message is empty and only asks for an acknowledgement.
 func (m *Machine) sendEntries(f *follower, end uint64) {
+	f.batching.onEntriesSent(m.now, m.primary.committedAt)
 	after, _ := m.log.at(f.sent)
 	frame := message{kind: messageEntries, stamp: m.primary.stamp, committed: m.committed, syncID: f.syncID, pages: f.pages, after: after, data: m.entries[:0]}
 	for i := m.log.indexAfter(f.sent); i < len(m.log.entries) && m.log.entries[i].Number <= end; i++ {

@@ -278,11 +278,14 @@ func (m *Machine) NextDeadline() time.Duration {
 		return Never
 	case m.primary != nil:
 		return m.primary.deadline(m)
-	case m.replica.unwritten && !m.acksSuspended:
+	case m.OwesAck():
 		return m.now
 	}
 	return m.replica.beatAt
 }
+
+// OwesAck reports whether a replica's acknowledgement waits for the next call of Written.
+func (m *Machine) OwesAck() bool { return m.primary == nil && m.replica.unwritten && !m.acksSuspended }
 
 // Receive processes a message from the given boot of another member. The error is a *wire.Error.
 func (m *Machine) Receive(now time.Duration, from wire.NodeID, boot uint64, payload []byte) error {

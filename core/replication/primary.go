@@ -21,6 +21,8 @@ type primaryState struct {
 	// unshared is the last entry that the node had as a sole member below Options.Minimum. It may
 	// be uncommitted, but reads and slot migrations rely on it, so a joining member needs it. (R7)
 	unshared uint64
+	// committedAt is when the commit point last advanced.
+	committedAt time.Duration
 	// origin is the position after which this epoch's entries begin.
 	origin Position
 	// others are the other members, sorted.
@@ -260,7 +262,7 @@ func (m *Machine) commit() {
 		}
 	}
 	if to > m.committed {
-		m.committed = to
+		m.committed, p.committedAt = to, m.now
 		m.trim()
 	}
 }
@@ -399,6 +401,7 @@ func (m *Machine) beat() {
 	for _, f := range m.primary.others {
 		f.missed++
 		f.heard.expire()
+		f.batching.onBeat()
 		if m.keepsUp(f) {
 			f.steady++
 		} else {

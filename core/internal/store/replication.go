@@ -213,6 +213,12 @@ func (s *Store) reportWritten() {
 	}
 }
 
+// OwesAck reports whether the node is a replica that needs another step to acknowledge entries.
+// That step can leave out the cluster protocols, which have just run.
+func (s *Store) OwesAck() bool {
+	return s.machine != nil && s.machine.OwesAck()
+}
+
 // logTakeover logs the possible data loss if the count of unclean takeovers has risen above before.
 func (s *Store) logTakeover(before uint64) {
 	if takeovers, loss := s.machine.Takeovers(); takeovers > before {
