@@ -101,7 +101,7 @@ type Log struct {
 	reserved, synced int64
 	// end is the end file. It is guarded by syncing.
 	end endFile
-	// buffer is where a frame and its record are assembled.
+	// buffer is where frames and their records are assembled.
 	buffer []byte
 	// failure is the first error of Append or Sync. Every later call returns it until Reopen
 	// succeeds.
@@ -219,26 +219,39 @@ func (l *Log) Size() int64 {
 // Append adds a record and returns its position. The record is durable once a Sync that started
 // after this call has returned. ErrTooLarge leaves the log unchanged; any other error fails the log
 // until Reopen.
-func (l *Log) Append(record []byte) (position uint64, err error) {
-	if len(record) > l.options.MaxRecord {
-		return 0, fmt.Errorf("storage: %w: %d bytes, at most %d are allowed", ErrTooLarge, len(record), l.options.MaxRecord)
+func (l *Log) Append(record []byte) (position uint64, err error) { return l.AppendAll(record) }
+
+// AppendAll is Append for several records, and returns the position of the last. It writes small
+// records with one system call. They are not atomic: a crash or an error may keep only the first
+// ones.
+func (l *Log) AppendAll(records ...[]byte) (last uint64, err error) {
+	for _, record := range records {
+		if len(record) > l.options.MaxRecord {
+			return 0, fmt.Errorf("storage: %w: %d bytes, at most %d are allowed", ErrTooLarge, len(record), l.options.MaxRecord)
+		}
 	}
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	if l.failure != nil {
 		return 0, l.failure
 	}
-	f := frame{
-		kind:     frameRecord,
-		length:   uint32(len(record)),
-		position: l.last + 1,
-		durable:  l.durable,
-		content:  contentAfter(l.content, record),
+	s := l.segments[len(l.segments)-1]
+	f := frame{kind: frameRecord, position: l.last, durable: l.durable, content: l.content}
+	l.buffer = l.buffer[:0]
+	for i, record := range records {
+		f.length, f.position, f.content = uint32(len(record)), f.position+1, contentAfter(f.content, record)
+		l.buffer = f.append(l.buffer, s.seed, s.size+int64(len(l.buffer)))
+		if len(record) <= LargeRecord {
+			l.buffer, record = append(l.buffer, record...), nil
+		}
+		if i+1 < len(records) && record == nil && len(l.buffer)+len(records[i+1]) <= LargeRecord {
+			continue
+		}
+		if err := l.writeBuffer(record); err != nil {
+			return 0, err
+		}
+		l.last, l.content = f.position, f.content
 	}
-	if err := l.appendFrame(f, record); err != nil {
-		return 0, err
-	}
-	l.last, l.content = f.position, f.content
 	return l.last, nil
 }
 
@@ -246,28 +259,27 @@ func (l *Log) Append(record []byte) (position uint64, err error) {
 // from the caller's memory, and LogOptions.Recover gets it in memory that the log never reuses.
 const LargeRecord = 1 << 20
 
-// appendFrame writes a frame at the end of the last segment. An error fails the log. The caller
-// must hold the mutex or have the only reference to the log.
-func (l *Log) appendFrame(f frame, record []byte) error {
-	s := l.segments[len(l.segments)-1]
-	l.buffer = f.append(l.buffer[:0], s.seed, s.size)
-	if len(record) <= LargeRecord {
-		l.buffer, record = append(l.buffer, record...), nil
-	}
+// writeBuffer writes the buffer and then rest at the end of the last segment, and empties the
+// buffer. An error fails the log. The caller must hold the mutex or have the only reference to the
+// log.
+func (l *Log) writeBuffer(rest []byte) error {
 	err := l.file.Append(l.buffer)
-	if err == nil && len(record) > 0 {
-		err = l.file.Append(record)
+	if err == nil && len(rest) > 0 {
+		err = l.file.Append(rest)
 	}
 	if err != nil {
 		return l.fail(err)
 	}
-	s.size += int64(len(l.buffer) + len(record))
+	l.segments[len(l.segments)-1].size += int64(len(l.buffer) + len(rest))
+	l.buffer = l.buffer[:0]
 	return nil
 }
 
-// appendMark writes a mark with the durable position. It locks like appendFrame.
+// appendMark writes a mark with the durable position. It locks like writeBuffer.
 func (l *Log) appendMark() error {
-	return l.appendFrame(frame{kind: frameMark, position: l.last, durable: l.durable, content: l.content}, nil)
+	s, mark := l.segments[len(l.segments)-1], frame{kind: frameMark, position: l.last, durable: l.durable, content: l.content}
+	l.buffer = mark.append(l.buffer[:0], s.seed, s.size)
+	return l.writeBuffer(nil)
 }
 
 // fail records the log's first error and returns it. The caller must hold the mutex.

@@ -327,3 +327,22 @@ func TestOpenRequiresRoom(t *testing.T) {
 		}
 	}
 }
+
+func TestAppendAllWritesWhatAppendWould(t *testing.T) {
+	large := strings.Repeat("x", storage.LargeRecord+1)
+	records := []string{"a", "", large, "b", large[:storage.LargeRecord], large[:storage.LargeRecord/2], "c"}
+	var all [][]byte
+	for _, record := range records {
+		all = append(all, []byte(record))
+	}
+	d, options := newDisk(1), storage.LogOptions{Name: "test"}
+	log, _ := mustOpen(t, d, options)
+	if last, err := log.AppendAll(all...); last != uint64(len(records)) || err != nil {
+		t.Fatalf("position %d, %v", last, err)
+	}
+	mustAppend(t, log, "d")
+	mustSync(t, log)
+	if _, got := mustOpen(t, d, options); !slices.Equal(got, append(records, "d")) {
+		t.Errorf("recovered %d records, which differ from those appended", len(got))
+	}
+}

@@ -158,16 +158,20 @@ func (l *Log) wake() {
 	}
 }
 
-// Append writes a record at position. A failed log rejects records until it is reopened.
-func (l *Log) Append(position uint64, record []byte) error {
+// Append writes records, of which the last is at position. A failed log rejects records until it is
+// reopened.
+func (l *Log) Append(position uint64, records ...[]byte) error {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	size := int64(len(record)) + RecordOverhead
+	var size int64
+	for _, record := range records {
+		size += int64(len(record)) + RecordOverhead
+	}
 	if l.failed {
 		l.unwritten += size
 		return l.cause
 	}
-	written, err := l.Storage.Append(record)
+	written, err := l.Storage.AppendAll(records...)
 	if err != nil {
 		l.unwritten = size
 		l.fail(err)
