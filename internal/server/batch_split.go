@@ -12,17 +12,26 @@ import (
 type batchSplitter struct {
 	// perInput is the average size of the replies to one input of the previous batch.
 	perInput uint64
-	part     core.ClientBatch
+	// largeRequests is set if the previous batch had largeRequest bytes for each command.
+	largeRequests bool
+	part          core.ClientBatch
 }
 
 // stepReplyBytes is the size of the replies that one step should produce.
 const stepReplyBytes = 256 << 10
 
+// largeRequest is the size from which the driver should read more at once.
+const largeRequest = 8 << 10
+
 // step passes a batch, which is not empty, to the node.
 func (s *batchSplitter) step(l *loop, batch *core.ClientBatch) {
-	before := l.node.Counters().OutputBytes
+	counters := l.node.Counters()
+	output, input, commands := counters.OutputBytes, counters.InputBytes, counters.Commands
 	for s.part.Inputs = range slices.Chunk(batch.Inputs, int(stepReplyBytes/(s.perInput+1))+1) {
 		l.step(&s.part)
 	}
-	s.perInput = (l.node.Counters().OutputBytes - before) / uint64(len(batch.Inputs))
+	s.perInput = (counters.OutputBytes - output) / uint64(len(batch.Inputs))
+	if counters.Commands > commands { // otherwise the batch had only parts of requests
+		s.largeRequests = (counters.InputBytes-input)/(counters.Commands-commands) >= largeRequest
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"runtime"
 	"sync/atomic"
 	"time"
 
@@ -72,6 +73,8 @@ type nodeLog struct {
 	failure error
 	// appendErr is the error from an append in the current step.
 	appendErr error
+	// records is scratch space for appendLeading.
+	records [][]byte
 }
 
 // shutdownGrace is how long clients have to read their last replies.
@@ -81,11 +84,17 @@ const shutdownGrace = time.Second
 // The node must see the answers that have arrived meanwhile before it handles its timeouts.
 const slowIteration = 20 * time.Millisecond
 
+// yieldInterval is how often a busy loop passes through Go's scheduler. The runtime preempts a
+// goroutine that has not done so for 10 ms, and its monitor thread then wakes every 20 µs for a
+// while, which costs a tenth of the node's CPU time.
+const yieldInterval = 5 * time.Millisecond
+
 // run serves until the loop is stopped. It returns the fatal error or log failure, if any.
 func (l *loop) run() error {
 	l.startLog(core.NodeLog)
 	l.step(&core.Start{})
 	l.loader.begin()
+	var yieldAt time.Duration
 	for left := false; !l.stopping; {
 		deadline := l.node.NextDeadline()
 		if left {
@@ -100,6 +109,10 @@ func (l *loop) run() error {
 		left = l.mail.run()
 		if l.node.NextDeadline() <= l.clock.now() {
 			l.step(&core.DeadlineReached{})
+		}
+		if polled >= yieldAt {
+			yieldAt = polled + yieldInterval
+			runtime.Gosched()
 		}
 		if l.stopRequested && !l.stopping && !l.replacingStaleLog() {
 			l.stopRequested, l.finalSave = false, true
@@ -182,8 +195,13 @@ func (l *loop) step(event core.Event) {
 		l.configured = l.node.State()
 		l.onConfigured(l.node.ID(), l.configured)
 	}
-	for i := range effects {
-		l.execute(&effects[i])
+	for len(effects) > 0 {
+		if effects[0].Kind == core.Append {
+			effects = l.appendLeading(effects)
+		} else {
+			l.execute(&effects[0])
+			effects = effects[1:]
+		}
 	}
 	l.dropsReplies = false
 	l.clients.Flush()
@@ -201,6 +219,20 @@ func (l *loop) step(event core.Event) {
 	if !l.serving && l.bootDurable && l.loader.done && !l.stopping {
 		l.serving = l.checkStart()
 	}
+}
+
+// appendLeading executes the appends to one log with which effects begins, and returns the other
+// effects. It writes the records together, to save system calls.
+func (l *loop) appendLeading(effects []core.Effect) (rest []core.Effect) {
+	n, log, acknowledged := 0, &l.logs[effects[0].Log], false
+	for ; n < len(effects) && effects[n].Kind == core.Append && effects[n].Log == effects[0].Log; n++ {
+		log.records, acknowledged = append(log.records, effects[n].Bytes), acknowledged || effects[n].Acknowledged
+	}
+	log.appendErr = log.Append(effects[n-1].Position, log.records...)
+	l.dropsReplies = l.dropsReplies || acknowledged && log.appendErr != nil
+	clear(log.records)
+	log.records = log.records[:0]
+	return effects[n:]
 }
 
 func (l *loop) execute(effect *core.Effect) {
@@ -228,9 +260,6 @@ func (l *loop) execute(effect *core.Effect) {
 		l.bus.sendStream(effect.Stream, effect.Bytes)
 	case core.CloseStream:
 		l.bus.closeStream(effect.Stream)
-	case core.Append:
-		l.logs[effect.Log].appendErr = l.logs[effect.Log].Append(effect.Position, effect.Bytes)
-		l.dropsReplies = l.dropsReplies || effect.Acknowledged && l.logs[effect.Log].appendErr != nil
 	case core.Release:
 		l.logs[effect.Log].ReleaseBefore(effect.Position)
 	case core.Sync:

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"runtime"
 	"sync"
 
 	"github.com/ember-cluster/ember/core"
@@ -86,9 +85,6 @@ func (s *Server) Run(ctx context.Context) error {
 // serve runs one boot of the node. It shuts down cleanly when stop ends. If mayRestart is set,
 // core.ErrBootReused is not reported as a stop, because Run then starts the next boot.
 func (s *Server) serve(stop context.Context, mayRestart bool) error {
-	// Pin the loop to its thread to keep the CPU caches warm.
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
 	defer s.limiter.Close()
 	unregister := context.AfterFunc(stop, s.loop.stop)
 	defer unregister()

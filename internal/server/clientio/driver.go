@@ -40,7 +40,7 @@ type Driver interface {
 	Queued(client core.ClientID) int
 	// TotalQueued returns the sum of Queued over all clients.
 	TotalQueued() int
-	// Configure changes all options except Clock and Class.
+	// Configure changes all options except the functions.
 	Configure(options Options)
 	// Rejected returns the number of clients rejected because of maxclients.
 	Rejected() uint64
@@ -122,6 +122,8 @@ type Options struct {
 	Throttle int
 	// Class returns which of OutputLimits applies to a client.
 	Class func(core.ClientID) settings.OutputClass
+	// LargeRequests, unless nil, reports whether the latest requests were large.
+	LargeRequests func() bool
 	// Clock is the node's monotonic clock.
 	Clock func() time.Duration
 }
@@ -132,9 +134,9 @@ const DefaultThrottle = 1 << 20
 // idleChecks is the number of checks per IdleTimeout. A client is closed at most one check late.
 const idleChecks = 16
 
-// changed returns updated with the Class and Clock of o, which never change.
+// changed returns updated with the functions of o, which never change.
 func (o *Options) changed(updated Options) Options {
-	updated.Class, updated.Clock = o.Class, o.Clock
+	updated.Class, updated.LargeRequests, updated.Clock = o.Class, o.LargeRequests, o.Clock
 	return updated
 }
 

@@ -74,13 +74,16 @@ func (d *epollDriver) enqueue(c *epollConnection) {
 
 // read reads once from each queued connection, until the iteration's buffer is full.
 func (d *epollDriver) read() {
-	space, waiting := d.space, len(d.readQueue)
+	used, most, waiting := 0, maxRead, len(d.readQueue)
+	if d.options.LargeRequests != nil && d.options.LargeRequests() {
+		most = maxLargeRead
+	}
 	served := 0
-	for served < waiting && len(space) >= minSpace {
+	for served < waiting && used <= iterationSpace {
 		c := d.readQueue[served]
 		served++
 		c.inReadQueue = false
-		space = space[d.readOne(c, space[:min(len(space), maxRead)]):]
+		used += d.readOne(c, d.space[used:used+most])
 	}
 	rest := copy(d.readQueue, d.readQueue[served:])
 	clear(d.readQueue[rest:])

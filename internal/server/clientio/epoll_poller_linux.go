@@ -5,6 +5,7 @@ import (
 	"math"
 	"sync/atomic"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 
@@ -19,6 +20,8 @@ type poller struct {
 	// wakePending is set from a wake until the next wait returns, to avoid redundant writes.
 	wakePending atomic.Bool
 	events      []unix.EpollEvent
+	// noPwait2 is set if epoll_pwait2 is unavailable: before Linux 5.11, or under a seccomp filter.
+	noPwait2 bool
 	netpollWait
 }
 
@@ -84,11 +87,14 @@ func (p *poller) wake() {
 // call.
 func (p *poller) wait(timeout time.Duration) []unix.EpollEvent {
 	n := 0
-	if timeout > 0 && p.useNetpoll() {
+	switch {
+	case timeout > 0 && timeout < time.Millisecond:
+		n = p.waitBriefly(timeout)
+	case timeout > 0 && p.useNetpoll():
 		if n = p.epollWait(0); n == 0 {
 			n = p.park(timeout)
 		}
-	} else {
+	default:
 		n = p.epollWait(milliseconds(timeout))
 	}
 	// A later wake writes again. The work of an earlier one is seen after this call returns.
@@ -105,6 +111,21 @@ func (p *poller) epollWait(timeout int) int {
 		panic("embernode: epoll_wait: " + err.Error()) // impossible for an open descriptor
 	}
 	return max(n, 0)
+}
+
+// waitBriefly is epollWait for less than a millisecond.
+func (p *poller) waitBriefly(timeout time.Duration) int {
+	limit := unix.NsecToTimespec(int64(timeout))
+	if !p.noPwait2 {
+		n, _, err := unix.Syscall6(unix.SYS_EPOLL_PWAIT2, uintptr(p.epoll), uintptr(unsafe.Pointer(&p.events[0])), maxEvents, uintptr(unsafe.Pointer(&limit)), 0, 0)
+		if err == 0 {
+			return int(n)
+		}
+		p.noPwait2 = err != unix.EINTR
+		return 0
+	}
+	_, _ = unix.Ppoll([]unix.PollFd{{Fd: int32(p.epoll), Events: unix.POLLIN}}, &limit, nil) // an error only ends the wait early
+	return p.epollWait(0)
 }
 
 // milliseconds converts d to a timeout for epoll_wait. It rounds up so that the wait does not end
