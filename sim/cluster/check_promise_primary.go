@@ -57,6 +57,10 @@ type primaryAccount struct {
 	joining []wire.NodeID
 	// pages counts the pages sent in each full sync of its epoch.
 	pages map[uint64]uint64
+	// unannounced is the end of the log if that is committed and no replica has been told yet.
+	// announceBy is when one must have been.
+	unannounced replication.Position
+	announceBy  time.Duration
 	// changes is monitor.changes at the last step.
 	changes int
 	restart restartAccount
@@ -273,9 +277,7 @@ func (m *monitor) checkFollowers() {
 	}
 	m.checkJoining()
 	m.checkRemovesSilent()
-	if now.committed > m.before.committed && now.committed == now.end.Number && !m.reconfigured() {
-		m.checkAnnounced()
-	}
+	m.checkAnnounced()
 }
 
 // checkJoining checks that a primary proposes only a member that has all entries which are or may
@@ -361,14 +363,25 @@ func (m *monitor) handsOver() bool {
 	return m.primary.leaseFloor > 0 && m.d.host.Now() < m.primary.leaseFloor+6*m.options.Lease
 }
 
-// checkAnnounced checks a step in which an acknowledgement has committed the whole log. The primary
-// must say so at once, because reads at the replicas would otherwise lag until the next beacon.
+// maxNoticeDelay is how long a commit notice may wait for the next entry.
+const maxNoticeDelay = 250 * time.Microsecond
+
+// checkAnnounced checks that a primary announces in time that an acknowledgement has committed its
+// whole log. Reads at the replicas would otherwise lag until the next beacon.
 func (m *monitor) checkAnnounced() {
-	now := &m.now
-	acked := slices.ContainsFunc(m.received, func(answer tap.Message) bool {
+	a, now, clock := &m.primary, &m.now, m.d.host.Now()
+	if now.committed > m.before.committed && now.committed == now.end.Number && slices.ContainsFunc(m.received, func(answer tap.Message) bool {
 		return answer.Kind == tap.State && answer.Match == now.committed && answer.Applied.Number < answer.Match && slices.Contains(now.shard.InSync, answer.Sender)
-	})
-	if acked && !m.handsOver() && !slices.ContainsFunc(m.sent, func(sent tap.Message) bool { return sent.Committed == now.committed }) {
-		m.fail("commit notice", "committed entry %v and did not tell its replicas", now.end)
+	}) {
+		a.unannounced, a.announceBy = now.end, clock+maxNoticeDelay
+	}
+	restarted := func(answer tap.Message) bool { return answer.Kind == tap.State && !answer.Matched }
+	announces := func(sent tap.Message) bool { return sent.Committed >= a.unannounced.Number }
+	switch {
+	case a.announceBy == 0:
+	case m.reconfigured() || m.handsOver() || slices.ContainsFunc(m.received, restarted) || slices.ContainsFunc(m.sent, announces):
+		a.announceBy = 0
+	case clock >= a.announceBy || m.d.node.NextDeadline() > a.announceBy:
+		m.fail("commit notice", "committed entry %v and did not tell its replicas", a.unannounced)
 	}
 }
