@@ -31,7 +31,10 @@ func (s *Space) flushSlot(slot slots.Slot) {
 	case t == nil:
 		return
 	case t.count == s.Len():
+		// The floor stays, because a full sync or a rewrite may not have brought all keys yet.
+		floor := s.expiry.floor
 		s.reset()
+		s.expiry.floor = floor
 		return
 	}
 	s.window.onTablesChanged()
