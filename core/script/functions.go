@@ -14,6 +14,8 @@ type Functions struct {
 	*Engine
 	// libraries are sorted by name.
 	libraries []*Library
+	// byName holds the libraries' functions under their names in lower case.
+	byName map[string]ownedFunction
 	// full holds the globals that functions see, and bare those that a library sees while it loads.
 	full, bare *lua.Table
 	// loading is the library being loaded.
@@ -34,6 +36,12 @@ type Function struct {
 	callback          lua.Value
 }
 
+// ownedFunction is a function and its library.
+type ownedFunction struct {
+	owner    *Library
+	function *Function
+}
+
 const userFunction = "user_function"
 
 // loadWork limits the work that loading a library may do. It amounts to about half a second.
@@ -41,7 +49,7 @@ const loadWork = 30_000_000
 
 // NewFunctions returns an engine without libraries.
 func NewFunctions(host Host, version string, seed uint32) *Functions {
-	f := &Functions{Engine: New(host, version, seed)}
+	f := &Functions{Engine: New(host, version, seed), byName: map[string]ownedFunction{}}
 	m := f.machine
 	f.full = m.Globals
 	for _, name := range []string{"KEYS", "ARGV"} {
@@ -115,14 +123,31 @@ func (f *Functions) Load(code string, replace bool) (name string, err error) {
 		return "", err
 	}
 	for _, function := range library.Functions {
-		if owner, _ := f.find(function.Name); owner != nil && owner != old {
+		if owner := f.byName[strings.ToLower(function.Name)].owner; owner != nil && owner != old {
 			return "", Error("ERR Function " + function.Name + " already exists")
 		}
 	}
 	f.Delete(name)
 	at, _ := slices.BinarySearchFunc(f.libraries, name, compareLibrary)
 	f.libraries = slices.Insert(f.libraries, at, library)
+	f.index(library)
 	return name, nil
+}
+
+// index adds the functions of a library to byName.
+func (f *Functions) index(library *Library) {
+	for _, function := range library.Functions {
+		f.byName[strings.ToLower(function.Name)] = ownedFunction{library, function}
+	}
+}
+
+// setLibraries replaces all libraries.
+func (f *Functions) setLibraries(libraries []*Library) {
+	f.libraries = libraries
+	clear(f.byName)
+	for _, library := range libraries {
+		f.index(library)
+	}
 }
 
 func compareLibrary(l *Library, name string) int { return strings.Compare(l.Name, name) }
@@ -163,28 +188,16 @@ func (f *Functions) Library(name string) *Library {
 // Libraries returns all libraries, sorted by name.
 func (f *Functions) Libraries() []*Library { return f.libraries }
 
-// find returns the named function, ignoring case, and its library.
-func (f *Functions) find(name string) (*Library, *Function) {
-	for _, library := range f.libraries {
-		for _, function := range library.Functions {
-			if strings.EqualFold(function.Name, name) {
-				return library, function
-			}
-		}
-	}
-	return nil, nil
-}
-
 // Function returns the named function, ignoring case, or nil.
-func (f *Functions) Function(name string) *Function {
-	_, function := f.find(name)
-	return function
-}
+func (f *Functions) Function(name string) *Function { return f.byName[strings.ToLower(name)].function }
 
 // Delete removes a library and reports whether it existed.
 func (f *Functions) Delete(name string) bool {
 	at, found := slices.BinarySearchFunc(f.libraries, name, compareLibrary)
 	if found {
+		for _, function := range f.libraries[at].Functions {
+			delete(f.byName, strings.ToLower(function.Name))
+		}
 		f.libraries = slices.Delete(slices.Clone(f.libraries), at, at+1)
 	}
 	return found
@@ -192,9 +205,9 @@ func (f *Functions) Delete(name string) bool {
 
 // Restore loads all of the libraries or none. If flush is set, they replace all existing libraries.
 func (f *Functions) Restore(codes []string, flush, replace bool) error {
-	before := f.libraries
+	before := slices.Clone(f.libraries) // Load inserts in place
 	if flush {
-		f.libraries = nil
+		f.setLibraries(nil)
 	}
 	for _, code := range codes {
 		name, err := parseLibrary(code)
@@ -206,7 +219,7 @@ func (f *Functions) Restore(codes []string, flush, replace bool) error {
 			_, err = f.Load(code, replace)
 		}
 		if err != nil {
-			f.libraries = before
+			f.setLibraries(before)
 			return err
 		}
 	}
