@@ -111,7 +111,11 @@ func (r *Reader) Uvarint() uint64 {
 	if r.err != nil {
 		return 0
 	}
-	value, n := binary.Uvarint(r.data[r.at:])
+	if at := r.at; at < len(r.data) && r.data[at] < 0x80 { // the common case
+		r.at++
+		return uint64(r.data[at])
+	}
+	value, n := uvarint(r.data[r.at:])
 	switch {
 	case n == 0:
 		r.Fail(Truncated)
@@ -122,6 +126,21 @@ func (r *Reader) Uvarint() uint64 {
 	}
 	r.at += n
 	return value
+}
+
+// uvarint is binary.Uvarint, but faster for numbers of several bytes, such as times.
+func uvarint(data []byte) (value uint64, n int) {
+	const continued = 0x8080_8080_8080_8080
+	if len(data) < 8 || binary.LittleEndian.Uint64(data)&continued == continued {
+		return binary.Uvarint(data)
+	}
+	word := binary.LittleEndian.Uint64(data)
+	last := ^word & continued
+	word &= (last ^ (last - 1)) &^ continued
+	// Close the gaps between the groups of 7 bits, then between those of 14 and of 28.
+	word = word&0x007f_007f_007f_007f | word&0x7f00_7f00_7f00_7f00>>1
+	word = word&0x0000_3fff_0000_3fff | word&0x3fff_0000_3fff_0000>>2
+	return word&0x0fff_ffff | word>>32<<28, bits.TrailingZeros64(last)/8 + 1
 }
 
 // uvarintSize returns the number of bytes of the shortest encoding: seven bits a byte, at least one

@@ -4,6 +4,7 @@ package wire
 
 import (
 	"bytes"
+	"encoding/binary"
 	"math"
 	"testing"
 
@@ -142,6 +143,20 @@ func TestReadBytesHaveNoSpareCapacity(t *testing.T) {
 	data := append(e.Append(nil), "the next one"...)
 	if opened, _, err := Open(data, 100); err != nil || cap(opened.Payload) != len(e.Payload) {
 		t.Errorf("%q, room for %d, %v", opened.Payload, cap(opened.Payload), err)
+	}
+}
+
+func TestUvarintAgreesWithTheStandardLibrary(t *testing.T) {
+	for shift := range 64 {
+		for _, number := range []uint64{1 << shift, 1<<shift - 1, 0xa5c3_96f0_5a3c_690f >> shift} {
+			data := append(AppendUvarint(nil, number), "\xff\x00\xff\x80\x7f\xff\xff\xff"...)
+			for end := range len(data) + 1 {
+				want, size := binary.Uvarint(data[:end])
+				if got, n := uvarint(data[:end]); got != want || n != size {
+					t.Errorf("%x: got %d in %d bytes, want %d in %d", data[:end], got, n, want, size)
+				}
+			}
+		}
 	}
 }
 
