@@ -85,8 +85,8 @@ func (c *Context) recordEncoding(key []byte, elements [][]byte) keyspace.Value {
 		return value
 	}
 	encoding := c.encodingNumber(value)
-	for _, element := range elements {
-		isInteger := false
+	for i := 0; i < len(elements) && encoding != last; i++ {
+		element, isInteger := elements[i], false
 		if kind == keyspace.PlainSet {
 			_, isInteger = keyspace.ParseInteger(element)
 		}

@@ -15,9 +15,8 @@ import (
 //
 // float: client input, parsed exactly and not used in arithmetic
 func parseScore(text []byte) (keyspace.Score, bool) {
-	// the common case
-	if number, ok := keyspace.ParseInteger(text); ok && int64(int32(number)) == number {
-		return keyspace.IntegerScore(int32(number)), true
+	if number, ok := parseDigits(text); ok { // the common case
+		return keyspace.ScoreOf(float64(number)), true
 	}
 	digits := bytes.TrimLeft(text, "+-")
 	if len(text)-len(digits) > 1 || bytes.IndexByte(digits, '_') >= 0 {
@@ -32,6 +31,25 @@ func parseScore(text []byte) (keyspace.Score, bool) {
 		return 0, false
 	}
 	return keyspace.ScoreOf(number), true
+}
+
+// parseDigits parses 1 to 15 decimal digits, which a float64 holds exactly, after an optional minus
+// sign.
+func parseDigits(text []byte) (number int64, ok bool) {
+	sign := int64(1)
+	if len(text) > 0 && text[0] == '-' {
+		sign, text = -1, text[1:]
+	}
+	if len(text) == 0 || len(text) > 15 {
+		return 0, false
+	}
+	for _, digit := range text {
+		if !isDecimalDigit(digit) {
+			return 0, false
+		}
+		number = 10*number + int64(digit-'0')
+	}
+	return sign * number, true
 }
 
 // spellsZero reports whether all digits of a number's mantissa are zero.

@@ -1,6 +1,10 @@
 package command
 
-import "github.com/ember-cluster/ember/core/keyspace"
+import (
+	"slices"
+
+	"github.com/ember-cluster/ember/core/keyspace"
+)
 
 // elementCopies holds copies of elements, which stay valid after a mutation. Many share one
 // allocation.
@@ -19,7 +23,13 @@ func newElementCopies(count int) *elementCopies {
 
 func (t *elementCopies) add(e keyspace.Element) {
 	var scratch [keyspace.MaxIntegerLength]byte
-	text := e.Bytes(&scratch)
+	t.addText(e.Bytes(&scratch))
+}
+
+func (t *elementCopies) addText(text []byte) {
+	if n := len(t.list); n == cap(t.list) {
+		t.list = slices.Grow(t.list, 2*n) // append would copy a long list many times
+	}
 	if len(text) > len(t.room) {
 		t.room = make([]byte, max(len(text), min(copyChunk, 64*cap(t.list)+64)))
 	}

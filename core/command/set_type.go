@@ -319,14 +319,14 @@ func (c *Context) readSets(keys [][]byte) (sets []keyspace.Value, ok bool) {
 }
 
 // intersect visits the members that are in all sets, until visit returns false.
-func (c *Context) intersect(sets []keyspace.Value, visit func(keyspace.Element) bool) {
+func (c *Context) intersect(sets []keyspace.Value, visit func([]byte) bool) {
 	slices.SortStableFunc(sets, func(a, b keyspace.Value) int { return cmp.Compare(a.Count(), b.Count()) })
 	var scratch [keyspace.MaxIntegerLength]byte
 	for row := range sets[0].Rows(0) {
 		member := row.Text(&scratch)
 		c.chargeLookups(member, len(sets))
 		if !slices.ContainsFunc(sets[1:], func(set keyspace.Value) bool { _, there := set.Find(member); return !there }) {
-			if !visit(row.Element()) {
+			if !visit(member) {
 				return
 			}
 		}
@@ -334,13 +334,13 @@ func (c *Context) intersect(sets []keyspace.Value, visit func(keyspace.Element) 
 }
 
 // subtract visits the members that are in the first set only.
-func (c *Context) subtract(sets []keyspace.Value, visit func(keyspace.Element) bool) {
+func (c *Context) subtract(sets []keyspace.Value, visit func([]byte) bool) {
 	var scratch [keyspace.MaxIntegerLength]byte
 	for row := range sets[0].Rows(0) {
 		member := row.Text(&scratch)
 		c.chargeLookups(member, len(sets))
 		if !slices.ContainsFunc(sets[1:], func(set keyspace.Value) bool { _, there := set.Find(member); return there }) {
-			visit(row.Element())
+			visit(member)
 		}
 	}
 }
@@ -350,12 +350,11 @@ func (c *Context) subtract(sets []keyspace.Value, visit func(keyspace.Element) b
 const fewSets = 6
 
 // union visits the members that are in any set, each once.
-func (c *Context) union(sets []keyspace.Value, visit func(keyspace.Element) bool) {
+func (c *Context) union(sets []keyspace.Value, visit func([]byte) bool) {
 	var scratch [keyspace.MaxIntegerLength]byte
 	seen := map[string]struct{}{}
 	for i, set := range sets {
-		for row := range set.Rows(0) {
-			member := row.Text(&scratch)
+		set.Texts(0, set.Count(), &scratch, func(member []byte) {
 			c.chargeLookups(member, min(i+1, fewSets))
 			there := false
 			if len(sets) <= fewSets {
@@ -364,9 +363,9 @@ func (c *Context) union(sets []keyspace.Value, visit func(keyspace.Element) bool
 				seen[string(member)] = struct{}{}
 			}
 			if !there {
-				visit(row.Element())
+				visit(member)
 			}
-		}
+		})
 	}
 }
 
@@ -375,7 +374,7 @@ func setUnion(c *Context)     { c.combineSets(c.union) }
 func setSubtract(c *Context)  { c.combineSets(c.subtract) }
 
 // combineSets writes the result of a set operation, or stores it.
-func (c *Context) combineSets(combine func([]keyspace.Value, func(keyspace.Element) bool)) {
+func (c *Context) combineSets(combine func([]keyspace.Value, func([]byte) bool)) {
 	keys := c.Args[1:]
 	store := c.Row.Flags.Has(Write)
 	if store {
@@ -386,8 +385,8 @@ func (c *Context) combineSets(combine func([]keyspace.Value, func(keyspace.Eleme
 		return
 	}
 	members := newElementCopies(0)
-	combine(sets, func(member keyspace.Element) bool {
-		members.add(member)
+	combine(sets, func(member []byte) bool {
+		members.addText(member)
 		return true
 	})
 	if store {
@@ -440,7 +439,7 @@ func setCountIntersection(c *Context) {
 		return
 	}
 	count := int64(0)
-	c.intersect(sets, func(keyspace.Element) bool {
+	c.intersect(sets, func([]byte) bool {
 		count++
 		return count < limit
 	})

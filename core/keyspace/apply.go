@@ -173,7 +173,7 @@ func (s *Space) insert(slot slots.Slot, key []byte, hash uint64, h header, expir
 		s.occupied.Add(slot)
 		s.tableBytes += t.memory()
 	}
-	s.window.onTablesChanged()
+	s.window.onTableChanged(slot)
 	ref := s.store.create(h, key)
 	if expireAt != 0 {
 		s.expiry.add(expiryItem{at: expireAt, ref: ref, slot: slot})
@@ -234,7 +234,7 @@ func (s *Space) remove(slot slots.Slot, key []byte) {
 	if !found {
 		return
 	}
-	s.window.onTablesChanged()
+	s.window.onTableChanged(slot)
 	ref := *p.reference()
 	t := s.tables[slot]
 	s.account(slot, -s.store.footprint(ref))

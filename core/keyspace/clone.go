@@ -91,7 +91,7 @@ func (c *cloner) externalTexts(data []byte) {
 	for at := r.start(); at < len(r.data); {
 		w := r.row(at)
 		if w.code == codeExternal {
-			c.text(r.data[w.data:])
+			c.text(r.data[w.data():])
 		}
 		if r.kind.isPair() && w.secondCode == codeExternal {
 			c.text(r.data[w.secondData:])

@@ -49,13 +49,19 @@ type collections struct {
 	runScratch, leafScratch, nodeScratch, rowScratch []byte
 	// halvesScratch is a stack that holds the halves of a leaf during recursive splits.
 	halvesScratch []byte
-	// fieldScratch and nameScratch hold the fields of a stream entry.
+	// fieldScratch and nameScratch hold the fields of a stream entry. fieldScratch also holds the
+	// value of a pending entry, or a consumer's name.
 	fieldScratch, nameScratch []byte
-	// children holds the leaves that result from a split. groupNumbers and hashes hold one item per
-	// row of a run.
-	children     []child
-	groupNumbers []uint8
-	hashes       []uint64
+	// entryKey is the key of the stream entry that is being added. A local one would be allocated.
+	entryKey idKey
+	// groupScratch holds a run that is being grouped.
+	groupScratch []byte
+	// children holds the leaves that result from a split.
+	children []child
+	// leafRows holds the rows of a run, and mergedRows those of a leaf and a batch together.
+	leafRows, mergedRows []keyedRow
+	batch                batch
+	sorter               rowSorter
 	// leafPath is the path to an editor's open leaf.
 	leafPath   path
 	lastLookup lastLookup
@@ -72,6 +78,7 @@ var (
 )
 
 func readMeta(value []byte) meta {
+	value = value[:metaBytes]
 	return meta{
 		root:    binary.LittleEndian.Uint32(value),
 		members: binary.LittleEndian.Uint32(value[4:]),
@@ -81,6 +88,7 @@ func readMeta(value []byte) meta {
 }
 
 func (r *meta) write(value []byte) {
+	value = value[:metaBytes]
 	binary.LittleEndian.PutUint32(value, r.root)
 	binary.LittleEndian.PutUint32(value[4:], r.members)
 	binary.LittleEndian.PutUint64(value[8:], uint64(r.count))
@@ -135,7 +143,7 @@ func (s *store) releaseCollection(b block, h header) {
 		s.freeLater(meta.root)
 		s.freeLater(meta.members)
 		if h.kind() == Stream {
-			s.freeLater(readStreamMeta(b.inlineText(h)).names)
+			s.freeLater(readNames(b.inlineText(h)))
 		}
 		if h.hasFieldTimes() {
 			times, _ := readTimes(b.inlineText(h))

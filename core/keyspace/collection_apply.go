@@ -54,6 +54,7 @@ func (s *Space) editElements(mutation *Mutation, at place, found bool) {
 	if !e.openAt(s, mutation.Slot, mutation.Key, Type(elements.Uint8()), at, found) {
 		return
 	}
+	many := len(mutation.Value) >= s.store.leafBytes && e.times == 0
 	for elements.Len() > 0 {
 		var first, second cell
 		switch e.kind {
@@ -62,15 +63,22 @@ func (s *Space) editElements(mutation *Mutation, at place, found bool) {
 			if e.times != 0 {
 				e.clearTime(field)
 			}
-			first = cellOf(field)
-			second = cellOf(elements.Prefixed(MaxStringLength))
+			first.set(field)
+			second.set(elements.Prefixed(MaxStringLength))
 		case PlainSet:
-			first = cellOf(elements.Prefixed(MaxStringLength))
+			first.set(elements.Prefixed(MaxStringLength))
 		case SortedSet:
-			second = scoreCell(Score(elements.Uint64()))
-			first = cellOf(elements.Prefixed(MaxStringLength))
+			second.code, second.number = encodeScore(Score(elements.Uint64()))
+			first.set(elements.Prefixed(MaxStringLength))
 		}
-		e.set(&first, &second)
+		if many && e.large {
+			e.setLater(&first, &second)
+		} else {
+			e.set(&first, &second)
+		}
+	}
+	if many {
+		e.flush()
 	}
 	e.close()
 }

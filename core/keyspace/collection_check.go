@@ -132,7 +132,7 @@ func (r *run) check(seen *inventory, bytes *int64) error {
 }
 
 // number returns a row's element, which must be an integer.
-func (r *run) number(w *row) int64 { return int64(readNumber(w.code, r.data, w.data)) }
+func (r *run) number(w *row) int64 { return int64(readNumber(w.code, r.data, w.data())) }
 
 // before reports whether row a sorts before row b in a sorted set or dictionary.
 func (r *run) before(a, b *row) bool {
@@ -150,7 +150,7 @@ func (r *run) checkExternal(w *row, seen *inventory, bytes *int64) error {
 		if code != codeExternal {
 			continue
 		}
-		at := w.data
+		at := w.data()
 		if i == 1 {
 			at = w.secondData
 		}

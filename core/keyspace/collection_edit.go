@@ -85,7 +85,7 @@ func (e *editor) setScore(member, score *cell) {
 		e.space.store.storeExternal(member)
 	}
 	var scratch [MaxIntegerLength]byte
-	bound := Bound{order: byScoreAndMember, inclusive: true, score: score.score(), member: Element{*member}.Bytes(&scratch)}
+	bound := Bound{order: byScoreAndMember, inclusive: true, score: score.score(), member: member.bytes(&scratch)}
 	if !e.large {
 		offset, _ := e.run.toBound(&bound)
 		e.run.insertRow(offset, member, score)
@@ -121,6 +121,9 @@ func (t *tree) insertAt(bound *Bound, member, score *cell) {
 // edge classifies an insertion into the leaf at p. first and last describe the position within that
 // leaf.
 func (t *tree) edge(p *path, first, last bool) edge {
+	if !first && !last {
+		return inMiddle
+	}
 	for _, step := range p.steps[:p.height] {
 		inner, _ := t.store.node(step.node)
 		first = first && step.index() == 0
@@ -161,6 +164,8 @@ func (e *editor) setMember(member, score *cell, place *memberPos) {
 	if to == 0 { // new member
 		_, to = leaf.span(place.hash)
 		from, change = to, 1
+	} else if leaf.inPlace && leaf.overwrite(&place.row, score) {
+		return
 	}
 	s.rowScratch = appendRow(s.rowScratch[:0], Hash, member, score)
 	leaf.splice(from, to, s.rowScratch, change, place.hash)
@@ -191,8 +196,7 @@ func (at *memberPos) find(r *run, member *cell) (score Score, found bool) {
 	if at.row, found = r.find(member, at.hash); !found {
 		return 0, false
 	}
-	second := r.second(&at.row)
-	return second.score(), true
+	return r.score(&at.row), true
 }
 
 // takeRow removes a member's row from a sorted set, but not from the member index. The score and
@@ -204,7 +208,7 @@ func (e *editor) takeRow(member *cell, score Score, w row) cell {
 	if e.large {
 		t = e.tree()
 		var scratch [MaxIntegerLength]byte
-		p = t.toBound(&Bound{order: byScoreAndMember, inclusive: true, score: score, member: Element{*member}.Bytes(&scratch)})
+		p = t.toBound(&Bound{order: byScoreAndMember, inclusive: true, score: score, member: member.bytes(&scratch)})
 		leaf := t.edit(&p)
 		r = &leaf
 		var found bool
@@ -214,7 +218,7 @@ func (e *editor) takeRow(member *cell, score Score, w row) cell {
 	}
 	taken := cell{code: w.code, number: member.number, text: member.text}
 	if w.code == codeExternal {
-		taken.number = readNumber(w.code, r.data, w.data)
+		taken.number = readNumber(w.code, r.data, w.data())
 	}
 	r.splice(w.at, w.next, nil, -1, 0)
 	if e.large {
@@ -267,7 +271,7 @@ func (r *run) releaseRows(from, to int) {
 	for from < to {
 		w := r.row(from)
 		if w.code == codeExternal {
-			r.store.releaseExternal(uint32(readNumber(codeExternal, r.data, w.data)))
+			r.store.releaseExternal(uint32(readNumber(codeExternal, r.data, w.data())))
 		}
 		if r.kind.isPair() && w.secondCode == codeExternal {
 			r.store.releaseExternal(uint32(readNumber(codeExternal, r.data, w.secondData)))
@@ -313,7 +317,7 @@ func (e *editor) openLeaf(member *cell, score Score) row {
 	}
 	t, p := e.tree(), &e.space.store.leafPath
 	var scratch [MaxIntegerLength]byte
-	*p = t.toBound(&Bound{order: byScoreAndMember, inclusive: true, score: score, member: Element{*member}.Bytes(&scratch)})
+	*p = t.toBound(&Bound{order: byScoreAndMember, inclusive: true, score: score, member: member.bytes(&scratch)})
 	leaf := t.leaf(p)
 	leaf.countBefore = uint16(leaf.count())
 	leaf.data = append(e.run.data[:0], leaf.data...)

@@ -28,7 +28,8 @@ func (r *run) insert(at, limit int, next func() ([]byte, bool)) (count int, more
 		if text, more = next(); !more {
 			break
 		}
-		c := cellOf(text)
+		var c cell
+		c.set(text)
 		s.storeExternal(&c)
 		external = external || c.code == codeExternal
 		rows = appendRow(rows, List, &c, nil)

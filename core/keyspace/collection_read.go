@@ -16,7 +16,7 @@ type Row struct {
 }
 
 // Element returns the field, member or list element.
-func (r Row) Element() Element { return Element{r.store.cellAt(r.row.code, r.data, r.row.data)} }
+func (r Row) Element() Element { return Element{r.store.cellAt(r.row.code, r.data, r.row.data())} }
 
 // Value returns the value of a field.
 func (r Row) Value() Element {
@@ -26,7 +26,7 @@ func (r Row) Value() Element {
 // Text is a faster equivalent of Element().Bytes(scratch).
 func (r Row) Text(scratch *[MaxIntegerLength]byte) []byte {
 	if code := int(r.row.code); code <= maxShortText {
-		return r.data[r.row.data : r.row.data+code]
+		return r.data[r.row.data() : r.row.data()+code]
 	}
 	return r.Element().Bytes(scratch)
 }

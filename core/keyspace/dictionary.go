@@ -24,15 +24,7 @@ func (s *store) dictionary(root uint32, nests bool) dictionary {
 }
 
 // textCell is like cellOf, but never uses the integer encoding.
-func textCell(text []byte) cell {
-	switch {
-	case len(text) <= maxShortText:
-		return cell{code: uint8(len(text)), text: text}
-	case len(text) <= maxElementText:
-		return cell{code: codeLongText, text: text}
-	}
-	return cell{code: codeExternal, text: text}
-}
+func textCell(text []byte) cell { return cell{code: textCode(len(text)), text: text} }
 
 // textPrefix returns the first eight bytes of text as a number. It preserves order, but different
 // strings may have the same prefix.
@@ -121,9 +113,13 @@ func (d *dictionary) append(text, value []byte) {
 		if !isInner {
 			break
 		}
-		p.leaf = p.take(p.leaf, inner, len(inner)/childBytes-1)
+		last := len(inner)/childBytes - 1
+		addCountAt(inner, last, 1)
+		p.leaf = p.take(p.leaf, inner, last)
 	}
-	leaf, first, second := d.edit(&p), textCell(text), textCell(value)
+	leaf := d.edit(&p)
+	first, second := cell{code: textCode(len(text)), text: text}, cell{code: textCode(len(value)), text: value}
+	leaf.countBefore++ // the inner nodes count the new row already
 	d.insert(&leaf, len(leaf.data), &first, &second)
 	d.put(&p, &leaf, atEnd)
 }

@@ -65,25 +65,45 @@ type cell struct {
 }
 
 // cellOf returns the cell for a string. The cell aliases text.
-func cellOf(text []byte) cell {
-	if len(text) <= MaxIntegerLength {
+func cellOf(text []byte) (c cell) {
+	c.set(text)
+	return c
+}
+
+// set is cellOf for hot loops. It is faster because copying a cell whose fields were just written
+// stalls the CPU.
+func (c *cell) set(text []byte) {
+	if len(text) > 0 && text[0] <= '9' { // a digit or a minus sign, among others
 		if n, ok := ParseInteger(text); ok {
-			return integerCell(n)
+			c.code, c.number, c.text = integerCode(n), uint64(n), nil
+			return
 		}
 	}
-	return textCell(text)
+	c.code, c.number, c.text = textCode(len(text)), 0, text
+}
+
+// textCode returns the code of a string that is not encoded as an integer.
+func textCode(length int) uint8 {
+	switch {
+	case length <= maxShortText:
+		return uint8(length)
+	case length <= maxElementText:
+		return codeLongText
+	}
+	return codeExternal
 }
 
 // integerCodes maps the bytes that an integer needs to its code, relative to codeInteger.
 var integerCodes = [...]uint8{0, 0, 1, 2, 3, 4, 4, 5, 5}
 
-func integerCell(n int64) cell {
+func integerCode(n int64) uint8 {
 	if n >= 0 && n < smallIntegers {
-		return cell{code: codeSmallInteger + uint8(n), number: uint64(n)}
+		return codeSmallInteger + uint8(n)
 	}
-	size := bits.Len64(uint64(n^n>>63))/8 + 1 // including a sign bit
-	return cell{code: codeInteger + integerCodes[size], number: uint64(n)}
+	return codeInteger + integerCodes[bits.Len64(uint64(n^n>>63))/8+1] // including a sign bit
 }
+
+func integerCell(n int64) cell { return cell{code: integerCode(n), number: uint64(n)} }
 
 // appendData appends the data of the cell to dst.
 func (c *cell) appendData(dst []byte) []byte {
@@ -149,18 +169,29 @@ func (s *store) hashCell(c *cell) uint64 {
 	return s.secret.sum(number[:])
 }
 
-// cellAt decodes the element at offset at. The cell's text is borrowed.
-func (s *store) cellAt(code uint8, data []byte, at int) cell {
-	switch {
-	case code <= maxShortText:
-		return cell{code: code, text: within(data, at, int(code))}
-	case code == codeLongText:
-		return cell{code: code, text: within(data, at+2, int(binary.LittleEndian.Uint16(data[at:])))}
-	case code == codeExternal:
-		number := readNumber(code, data, at)
-		return cell{code: code, number: number, text: s.outside.at(uint32(number)).value}
+// hashElement is hashCell for the element at offset at.
+func (s *store) hashElement(code uint8, data []byte, at int) uint64 {
+	if code <= maxShortText { // the common case
+		return s.secret.sum(within(data, at, int(code)))
 	}
-	return cell{code: code, number: readNumber(code, data, at)}
+	c := s.cellAt(code, data, at)
+	return s.hashCell(&c)
+}
+
+// cellAt decodes the element at offset at. The cell's text is borrowed.
+func (s *store) cellAt(code uint8, data []byte, at int) (c cell) {
+	switch c.code = code; {
+	case code <= maxShortText:
+		c.text = within(data, at, int(code))
+	case code == codeLongText:
+		c.text = within(data, at+2, int(binary.LittleEndian.Uint16(data[at:])))
+	case code == codeExternal:
+		c.number = readNumber(code, data, at)
+		c.text = s.outside.at(uint32(c.number)).value
+	default:
+		c.number = readNumber(code, data, at)
+	}
+	return c
 }
 
 // Element is a borrowed element of a collection. It is valid until the next Apply.
@@ -173,11 +204,13 @@ func (e Element) Integer() (int64, bool) {
 
 // Bytes returns the element as a string. An integer is formatted into scratch; any other result is
 // borrowed.
-func (e Element) Bytes(scratch *[MaxIntegerLength]byte) []byte {
-	if n, ok := e.Integer(); ok {
-		return strconv.AppendInt(scratch[:0], n, 10)
+func (e Element) Bytes(scratch *[MaxIntegerLength]byte) []byte { return e.cell.bytes(scratch) }
+
+func (c *cell) bytes(scratch *[MaxIntegerLength]byte) []byte {
+	if c.code >= codeSmallInteger && c.code < codeScore {
+		return strconv.AppendInt(scratch[:0], int64(c.number), 10)
 	}
-	return e.cell.text
+	return c.text
 }
 
 // Append appends the element, as a string, to dst.
@@ -252,23 +285,43 @@ func (s Score) Float() float64 {
 // exactIntegers is the bound below which a float64 represents every integer exactly.
 const exactIntegers = 1 << 53
 
+// floor returns the score rounded down, and clamped to the integers that scoreCell encodes as such.
+//
+// float: rounding down is exact, and so is the conversion
+func (s Score) floor() int64 {
+	return int64(math.Floor(min(max(s, leastExact), greatestExact).Float()))
+}
+
+// leastExact and greatestExact enclose the integers that a float64 represents exactly.
+//
+// float: constants that convert exactly
+var leastExact, greatestExact = ScoreOf(-exactIntegers), ScoreOf(exactIntegers)
+
 // scoreCell encodes a score, using the shorter integer encoding if possible.
+func scoreCell(s Score) (c cell) {
+	c.code, c.number = encodeScore(s)
+	return c
+}
+
+// encodeScore returns the code and the number of scoreCell.
 //
 // float: the conversion is exact, or its result is not used
-func scoreCell(s Score) cell {
-	number := s.Float()
-	if number > -exactIntegers && number < exactIntegers && number == math.Trunc(number) {
-		return integerCell(int64(number))
+func encodeScore(s Score) (code uint8, number uint64) {
+	if float := s.Float(); float > -exactIntegers && float < exactIntegers && float == math.Trunc(float) {
+		return integerCode(int64(float)), uint64(int64(float))
 	}
-	return cell{code: codeScore, number: uint64(s)}
+	return codeScore, uint64(s)
 }
 
 // score decodes a cell made by scoreCell.
+func (c *cell) score() Score { return scoreFrom(c.code, c.number) }
+
+// scoreFrom is the inverse of encodeScore.
 //
 // float: integers of this size convert exactly
-func (c *cell) score() Score {
-	if c.code == codeScore {
-		return Score(c.number)
+func scoreFrom(code uint8, number uint64) Score {
+	if code == codeScore {
+		return Score(number)
 	}
-	return ScoreOf(float64(int64(c.number)))
+	return ScoreOf(float64(int64(number)))
 }

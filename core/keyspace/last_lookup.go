@@ -26,7 +26,9 @@ func (v Value) LocateScore(member []byte) (score Score, found bool) {
 	if v.store == nil {
 		return 0, false
 	}
-	l, c := &v.store.lastLookup, cellOf(member)
+	var c cell
+	c.set(member)
+	l := &v.store.lastLookup
 	l.ref, l.code, l.number, l.text = v.ref, c.code, c.number, append(l.text[:0], c.text...)
 	var r run
 	if v.isLarge() {

@@ -98,9 +98,9 @@ func (s *store) fillNode(node uint32, enc encoding, content []byte, room int) {
 
 // node returns a node's content, which aliases its block.
 func (s *store) node(node uint32) (content []byte, isInner bool) {
-	b := s.arena.at(*s.nodes.references.at(int(node)))
-	h := b.header()
-	return within(b, nodeHeaderBytes, int(h.access())), h.encoding() == innerEncoding
+	ref := *s.nodes.references.at(int(node))
+	h := s.arena.header(ref)
+	return s.arena.slice(ref, nodeHeaderBytes, int(h.access())), h.encoding() == innerEncoding
 }
 
 // writeNode replaces a node's content. It reuses the block if that is unshared, large enough, and

@@ -107,34 +107,42 @@ func (r *run) span(hash uint64) (from, to int) {
 	return from, r.end(group)
 }
 
-// row holds the offsets and codes of a row within its run.
+// row holds the offsets and codes of a row within its run. It has four fields and four words,
+// because the compiler keeps no larger struct in registers.
 type row struct {
 	at, next int
-	// code and data describe the first element; secondCode and secondData describe the second, if
-	// any.
-	code, secondCode uint8
-	data, secondData int
+	// secondData is the offset of the second element's data, if there is one.
+	secondData int
+	rowCodes
 }
+
+// rowCodes holds the codes of a row's elements, and their number.
+type rowCodes struct{ code, secondCode, codes uint8 }
+
+// data returns the offset of the first element's data.
+func (w row) data() int { return w.at + int(w.codes) }
 
 // row returns the row at an offset.
 func (r *run) row(at int) row {
 	code := r.data[at]
 	if !r.kind.isPair() {
-		return row{at: at, code: code, data: at + 1, next: at + 1 + dataSize(code, r.data, at+1)}
+		return row{at: at, next: at + 1 + dataSize(code, r.data, at+1), rowCodes: rowCodes{code: code, codes: 1}}
 	}
 	second := r.data[at+1]
 	middle := at + 2 + dataSize(code, r.data, at+2)
-	return row{
-		at: at, code: code, data: at + 2, secondCode: second, secondData: middle,
-		next: middle + dataSize(second, r.data, middle),
-	}
+	return row{at: at, next: middle + dataSize(second, r.data, middle), secondData: middle, rowCodes: rowCodes{code, second, 2}}
 }
 
 // element returns a row's first element: a field, member or list element.
-func (r *run) element(w *row) cell { return r.store.cellAt(w.code, r.data, w.data) }
+func (r *run) element(w *row) cell { return r.store.cellAt(w.code, r.data, w.data()) }
 
 // second returns the value of a field, or the score of a member.
 func (r *run) second(w *row) cell { return r.store.cellAt(w.secondCode, r.data, w.secondData) }
+
+// score returns the score of a member.
+func (r *run) score(w *row) Score {
+	return scoreFrom(w.secondCode, readNumber(w.secondCode, r.data, w.secondData))
+}
 
 // find returns the row of an element. hash is used only if the run is grouped.
 func (r *run) find(c *cell, hash uint64) (row, bool) {
@@ -248,12 +256,15 @@ func (r *run) splice(from, to int, rows []byte, count int, hash uint64) {
 		r.data = slices.Grow(r.data, change)
 	}
 	r.data = r.data[:before+max(change, 0)]
-	copy(r.data[to+change:], r.data[to:before])
+	if to < before {
+		copy(r.data[to+change:], r.data[to:before])
+	}
 	copy(r.data[from:], rows)
 	r.data = r.data[:before+change]
 	if r.grouped() {
-		for group := groupOf(hash); group < groups; group++ {
-			r.setEnd(group, r.end(group)+change)
+		ends := (*[2 * groups]byte)(r.data[headBytes:])
+		for at := 2 * (hash % groups); at < 2*groups-1; at += 2 {
+			binary.LittleEndian.PutUint16(ends[at:], binary.LittleEndian.Uint16(ends[at:])+uint16(change))
 		}
 	}
 	r.setHead(r.head() + uint16(count))
@@ -281,7 +292,7 @@ func (r *run) regroup() {
 	}
 	switch count := r.count(); {
 	case count > groupedAbove && !r.grouped():
-		r.data, r.inPlace = r.inGroups(), false
+		r.putInGroups()
 	case count < groupedFrom && r.grouped():
 		head := r.head() &^ flagGrouped
 		r.data = slices.Delete(r.data, headBytes, groupedBytes)
@@ -289,30 +300,24 @@ func (r *run) regroup() {
 	}
 }
 
-// inGroups returns a grouped copy of the run.
-func (r *run) inGroups() []byte {
-	members := r.store.groupNumbers[:0]
+// putInGroups converts the run to a grouped one. The rows of a group keep their order.
+func (r *run) putInGroups() {
+	r.copyOut(2 * groups)
+	r.data = append(r.data[:0], r.store.groupRows(r.head(), r.data, r.hashedRows()).data...)
+}
+
+// hashedRows returns the rows of the run with their hashes. The result is valid until the next
+// call.
+func (r *run) hashedRows() []keyedRow {
+	s := r.store
+	rows := s.leafRows[:0]
 	for at := r.start(); at < len(r.data); {
 		w := r.row(at)
-		element := r.element(&w)
-		members = append(members, uint8(groupOf(r.store.hashCell(&element))))
+		rows = append(rows, keyedRow{key: s.hashElement(w.code, r.data, w.data()), from: uint32(at), to: uint32(w.next)})
 		at = w.next
 	}
-	r.store.groupNumbers = members
-	grouped := make([]byte, groupedBytes, len(r.data)+2*groups)
-	binary.LittleEndian.PutUint16(grouped, r.head()|flagGrouped)
-	for group := range groups {
-		at := r.start()
-		for _, member := range members {
-			next := r.row(at).next
-			if int(member) == group {
-				grouped = append(grouped, r.data[at:next]...)
-			}
-			at = next
-		}
-		binary.LittleEndian.PutUint16(grouped[headBytes+2*group:], uint16(len(grouped)))
-	}
-	return grouped
+	s.leafRows = rows
+	return rows
 }
 
 // releaseTexts frees all external strings of a run.
@@ -332,7 +337,7 @@ func (r *run) externalTexts(visit func(number uint32)) {
 	for at := r.start(); at < len(r.data); {
 		w := r.row(at)
 		if w.code == codeExternal {
-			visit(uint32(readNumber(codeExternal, r.data, w.data)))
+			visit(uint32(readNumber(codeExternal, r.data, w.data())))
 		}
 		if r.kind.isPair() && w.secondCode == codeExternal {
 			visit(uint32(readNumber(codeExternal, r.data, w.secondData)))

@@ -28,7 +28,7 @@ func (r *run) findInteger(c *cell) (w row, found bool) {
 		return row{at: at, next: at}, false
 	}
 	w = r.row(at)
-	return w, readNumber(w.code, r.data, w.data) == c.number
+	return w, readNumber(w.code, r.data, w.data()) == c.number
 }
 
 // setInteger adds an integer to the run and returns the change in the number of rows.
@@ -67,7 +67,7 @@ func (r *run) recode(code uint8) {
 	copy(recoded, r.data)
 	for at := headBytes; at < len(r.data); {
 		w := r.row(at)
-		element := integerCell(int64(readNumber(w.code, r.data, w.data)))
+		element := integerCell(int64(readNumber(w.code, r.data, w.data())))
 		if code != 0 {
 			element.code = code
 		}

@@ -39,14 +39,23 @@ const (
 	streamMetaBytes = namesAt + 4
 )
 
-func readStreamMeta(value []byte) streamMeta {
-	return streamMeta{meta: readMeta(value), StreamState: StreamState{
-		LastID: getID(value[metaBytes:]), MaxDeletedID: getID(value[metaBytes+idBytes:]),
-		Added: binary.LittleEndian.Uint64(value[metaBytes+2*idBytes:]),
-	}, names: binary.LittleEndian.Uint32(value[namesAt:])}
+// read decodes the state from an encoded streamMeta.
+func (s *StreamState) read(value []byte) {
+	value = value[:streamMetaBytes]
+	s.LastID, s.MaxDeletedID = getID(value[metaBytes:]), getID(value[metaBytes+idBytes:])
+	s.Added = binary.LittleEndian.Uint64(value[metaBytes+2*idBytes:])
+}
+
+// readNames returns the names field of an encoded streamMeta.
+func readNames(value []byte) uint32 { return binary.LittleEndian.Uint32(value[namesAt:]) }
+
+func (r *streamMeta) read(value []byte) {
+	r.meta, r.names = readMeta(value), readNames(value)
+	r.StreamState.read(value)
 }
 
 func (r *streamMeta) write(value []byte) {
+	value = value[:streamMetaBytes]
 	r.meta.write(value)
 	putID(value[metaBytes:], r.LastID)
 	putID(value[metaBytes+idBytes:], r.MaxDeletedID)

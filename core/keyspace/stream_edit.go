@@ -18,9 +18,6 @@ type streamEditor struct {
 	// held is the value of store.held when the editor was opened. disowned is how much of that has
 	// left the stream and awaits lazy freeing.
 	held, disowned int64
-	// scratch holds the value of an entry or pending entry, or a consumer's name. nameScratch holds
-	// field names.
-	scratch, nameScratch []byte
 	// keepFrom is externalTable.keepFrom for the entries that are stored verbatim.
 	keepFrom int
 	// group is the group that is being changed.
@@ -30,32 +27,32 @@ type streamEditor struct {
 // maxKeptScratch limits the scratch memory kept between mutations.
 const maxKeptScratch = 8 << 10
 
-// openStream returns an editor for key, which need not exist. It returns false if the key has
+// open initializes a zero editor for key, which need not exist. It returns false if the key has
 // another type.
-func (s *Space) openStream(slot slots.Slot, key []byte) (e streamEditor, ok bool) {
-	e = streamEditor{space: s, slot: slot, key: key, held: s.store.held(), scratch: s.store.fieldScratch, nameScratch: s.store.nameScratch}
+func (e *streamEditor) open(s *Space, slot slots.Slot, key []byte) bool {
+	e.space, e.slot, e.key, e.held = s, slot, key, s.store.held()
 	if _, e.at, e.found = s.find(slot, key); !e.found {
-		return e, true
+		return true
 	}
 	b := s.store.arena.at(*e.at.reference())
 	h := b.header()
 	if h.kind() != Stream {
-		return e, false
+		return false
 	}
-	e.exists, e.meta = true, readStreamMeta(b.inlineText(h))
-	e.greatest = e.meta.LastID
-	return e, true
+	e.meta.read(b.inlineText(h))
+	e.exists, e.greatest = true, e.meta.LastID
+	return true
 }
 
 // close writes the stream back.
 func (e *streamEditor) close() {
-	if cap(e.scratch)+cap(e.nameScratch) <= maxKeptScratch {
-		e.space.store.fieldScratch, e.space.store.nameScratch = e.scratch, e.nameScratch
+	s := e.space
+	if cap(s.store.fieldScratch)+cap(s.store.nameScratch) > maxKeptScratch {
+		s.store.fieldScratch, s.store.nameScratch = nil, nil
 	}
 	if !e.exists {
 		return
 	}
-	s := e.space
 	own := s.store.held() - e.held - e.disowned
 	e.meta.bytes += own
 	if e.found {
@@ -89,7 +86,8 @@ func (e *streamEditor) addEntry(r *streamRecord) {
 	} else {
 		e.space.store.outside.keepFrom = e.keepFrom
 	}
-	entries, key := e.entries(), id.key()
+	entries, key := e.entries(), &e.space.store.entryKey
+	key.set(id)
 	// a copy receives the last ID before the entries
 	if !e.greatestExact && id.Compare(e.greatest) <= 0 {
 		e.greatestExact, e.greatest = true, StreamView{store: &e.space.store, meta: e.meta.meta}.TopID()
@@ -125,7 +123,7 @@ func (e *streamEditor) trim(id StreamID) {
 
 // groupEditor changes a group of the stream that is being edited.
 type groupEditor struct {
-	stream *streamEditor
+	store *store
 	// name is nil if no group is open.
 	name []byte
 	groupRecord
@@ -145,7 +143,7 @@ func (e *streamEditor) openGroup(name []byte, create bool) *groupEditor {
 	} else if !create {
 		return nil
 	}
-	e.group = groupEditor{stream: e, name: append([]byte{}, name...), groupRecord: record, held: e.space.store.held()}
+	e.group = groupEditor{store: &e.space.store, name: append([]byte{}, name...), groupRecord: record, held: e.space.store.held()}
 	return &e.group
 }
 
@@ -180,11 +178,11 @@ func (e *streamEditor) removeGroup(name []byte) {
 }
 
 func (g *groupEditor) consumerTable() dictionary {
-	return g.stream.space.store.dictionary(g.consumers, true)
+	return g.store.dictionary(g.consumers, true)
 }
 
 func (g *groupEditor) pendingTable() dictionary {
-	return g.stream.space.store.dictionary(g.pending, false)
+	return g.store.dictionary(g.pending, false)
 }
 
 func (g *groupEditor) consumer(name []byte) (c consumerRecord, ok bool) {
@@ -220,24 +218,24 @@ func (g *groupEditor) setPending(name []byte, id StreamID, delivered int64, deli
 	if owner, found := g.owner(key.bytes()); found && string(owner) != string(name) {
 		g.removeFrom(owner, key.bytes())
 	}
-	s := &g.stream.space.store
+	s := g.store
 	own := s.dictionary(c.pending, false)
 	own.set(key.bytes(), nil)
 	g.movePending(name, &c, own.root)
 	pending := g.pendingTable()
-	g.stream.scratch = appendPending(g.stream.scratch[:0], delivered, deliveries, name)
-	pending.set(key.bytes(), g.stream.scratch)
+	s.fieldScratch = appendPending(s.fieldScratch[:0], delivered, deliveries, name)
+	pending.set(key.bytes(), s.fieldScratch)
 	g.pending = pending.root
 }
 
-// owner returns the name of a pending entry's consumer. The name is in the editor's scratch buffer.
+// owner returns the name of a pending entry's consumer. The name is in store.fieldScratch.
 func (g *groupEditor) owner(key []byte) (name []byte, found bool) {
 	pending := g.pendingTable()
 	row, found := pending.find(key)
 	if !found {
 		return nil, false
 	}
-	scratch := &g.stream.scratch
+	scratch := &g.store.fieldScratch
 	*scratch = append((*scratch)[:0], row.Value().cell.text[pendingBytes:]...)
 	return *scratch, true
 }
@@ -245,7 +243,7 @@ func (g *groupEditor) owner(key []byte) (name []byte, found bool) {
 // removeFrom removes an entry from a consumer's pending entries.
 func (g *groupEditor) removeFrom(name, key []byte) {
 	c, _ := g.consumer(name)
-	own := g.stream.space.store.dictionary(c.pending, false)
+	own := g.store.dictionary(c.pending, false)
 	own.remove(key)
 	g.movePending(name, &c, own.root)
 }
@@ -277,7 +275,7 @@ func (g *groupEditor) removeConsumer(name []byte) {
 	if !found {
 		return
 	}
-	own, pending := g.stream.space.store.dictionary(c.pending, false), g.pendingTable()
+	own, pending := g.store.dictionary(c.pending, false), g.pendingTable()
 	for own.root != 0 {
 		r, w := own.first(own.root)
 		key := append([]byte(nil), r.element(&w).text...)

@@ -31,8 +31,8 @@ const (
 )
 
 func appendText(dst, text []byte) []byte {
-	c := cellOf(text)
-	if c.code == codeExternal {
+	var c cell
+	if c.set(text); c.code == codeExternal {
 		return append(wire.AppendUvarint(append(dst, codeExternal), uint64(len(text))), text...)
 	}
 	return c.appendData(append(dst, c.code))
@@ -140,12 +140,13 @@ func (e *streamEditor) pack(fields []byte) []byte {
 	if e.meta.count < namesFrom {
 		return e.packInterleaved(fields)
 	}
-	packed, names := append(e.scratch[:0], 0), e.nameScratch[:0]
+	s := &e.space.store
+	packed, names := append(s.fieldScratch[:0], 0), s.nameScratch[:0]
 	for r := wire.NewReader(fields); r.Len() > 0; {
 		names = appendText(names, r.Prefixed(MaxStringLength))
 		packed = appendText(packed, r.Prefixed(MaxStringLength))
 	}
-	e.scratch, e.nameScratch = packed, names
+	s.fieldScratch, s.nameScratch = packed, names
 	if len(names) <= maxNamesBytes {
 		packed[0] = e.nameList(names)
 	}
@@ -156,11 +157,11 @@ func (e *streamEditor) pack(fields []byte) []byte {
 }
 
 func (e *streamEditor) packInterleaved(fields []byte) []byte {
-	packed := append(e.scratch[:0], 0)
+	packed := append(e.space.store.fieldScratch[:0], 0)
 	for r := wire.NewReader(fields); r.Len() > 0; {
 		packed = appendText(packed, r.Prefixed(MaxStringLength))
 	}
-	e.scratch = packed
+	e.space.store.fieldScratch = packed
 	return packed
 }
 
@@ -168,6 +169,13 @@ func (e *streamEditor) packInterleaved(fields []byte) []byte {
 // is no room for it.
 func (e *streamEditor) nameList(names []byte) uint8 {
 	lists, last := e.names(), uint8(0)
+	// most streams have one short list, whose row is two codes, 1 and the names
+	if lists.root != 0 {
+		leaf, isInner := lists.store.node(lists.root)
+		if row := leaf[headBytes:]; !isInner && row[1] <= maxShortText && string(row[3:3+int(row[1])]) == string(names) {
+			return row[2]
+		}
+	}
 	for row := range lists.from(nil) {
 		last = row.Element().cell.text[0]
 		if bytes.Equal(row.Value().cell.text, names) {

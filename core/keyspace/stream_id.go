@@ -56,7 +56,8 @@ func (id StreamID) String() string { return string(id.Append(nil)) }
 //	time        6 B, the first below 0x80                or   0x80 │ 8 B
 //	sequence    nothing for 0, one byte for 1 to 247     or   0xf7 + n │ n B
 type idKey struct {
-	data [maxIDKey]byte
+	// data has room for the whole word that append writes.
+	data [maxIDKey + 7]byte
 	size int
 }
 
@@ -70,29 +71,32 @@ const (
 )
 
 func (id StreamID) key() (key idKey) {
+	key.set(id)
+	return key
+}
+
+func (k *idKey) set(id StreamID) {
+	k.size = 0
 	if id.Milliseconds < shortTimes {
-		key.append(id.Milliseconds, 6)
+		k.append(id.Milliseconds, 6)
 	} else {
-		key.append(longTime, 1)
-		key.append(id.Milliseconds, 8)
+		k.append(longTime, 1)
+		k.append(id.Milliseconds, 8)
 	}
 	switch size := (bits.Len64(id.Sequence) + 7) / 8; {
 	case size == 0:
 	case id.Sequence <= shortSequence:
-		key.append(id.Sequence, 1)
+		k.append(id.Sequence, 1)
 	default:
-		key.append(uint64(shortSequence+size), 1)
-		key.append(id.Sequence, size)
+		k.append(uint64(shortSequence+size), 1)
+		k.append(id.Sequence, size)
 	}
-	return key
 }
 
 // append appends the low size bytes of number, big-endian.
 func (k *idKey) append(number uint64, size int) {
-	for i := size - 1; i >= 0; i-- {
-		k.data[k.size] = byte(number >> (8 * i))
-		k.size++
-	}
+	binary.BigEndian.PutUint64(k.data[k.size:], number<<(uint(64-8*size)%64))
+	k.size += size
 }
 
 func (k *idKey) bytes() []byte { return k.data[:k.size] }

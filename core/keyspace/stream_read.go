@@ -16,12 +16,13 @@ type StreamView struct {
 }
 
 // Stream returns v as a stream. v must be a stream or the zero Value.
-func (v Value) Stream() StreamView {
-	if v.store == nil {
-		return StreamView{}
+func (v Value) Stream() (s StreamView) {
+	if v.store != nil {
+		value := v.store.arena.at(v.ref).inlineText(v.header)
+		s.store, s.meta, s.names = v.store, readMeta(value), readNames(value)
+		s.read(value)
 	}
-	r := readStreamMeta(v.store.arena.at(v.ref).inlineText(v.header))
-	return StreamView{store: v.store, meta: r.meta, StreamState: r.StreamState, names: r.names}
+	return s
 }
 
 // Len returns the number of entries.

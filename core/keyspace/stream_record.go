@@ -3,6 +3,7 @@ package keyspace
 import (
 	"fmt"
 	"math"
+	"math/bits"
 
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/wire"
@@ -62,14 +63,15 @@ func (c *StreamChange) State(s StreamState) {
 
 // Entry adds an entry. elements holds alternating fields and values.
 func (c *StreamChange) Entry(id StreamID, elements [][]byte) {
-	size, length := 0, [10]byte{}
+	size := 0
 	for _, element := range elements {
-		size += len(element) + len(wire.AppendUvarint(length[:0], uint64(len(element))))
+		size += len(element) + (bits.Len(uint(len(element))|1)+6)/7 // and its length, a uvarint
 	}
-	*c = wire.AppendUvarint(appendID(c.begin(entryRecord), id), uint64(size))
+	record := wire.AppendUvarint(appendID(c.begin(entryRecord), id), uint64(size))
 	for _, element := range elements {
-		*c = wire.AppendPrefixed(*c, element)
+		record = AppendElement(record, element)
 	}
+	*c = record
 }
 
 // Remove removes an entry.
@@ -143,7 +145,7 @@ func (c StreamChange) Entries() (adds, trims, removes bool) {
 }
 
 // streamRecord is a decoded record. A record about several entries is decoded as one streamRecord
-// per entry.
+// per entry. The fields that its kind does not use are left over, except for consumer and verbatim.
 type streamRecord struct {
 	kind            streamRecordKind
 	group, consumer []byte
@@ -177,7 +179,7 @@ func (r *streamRecords) next() bool {
 	if r.reader.Len() == 0 {
 		return false
 	}
-	r.streamRecord = streamRecord{kind: streamRecordKind(r.reader.Uint8())}
+	r.kind, r.consumer, r.verbatim = streamRecordKind(r.reader.Uint8()), nil, nil
 	switch r.kind {
 	case stateRecord:
 		r.state = StreamState{LastID: readID(&r.reader), MaxDeletedID: readID(&r.reader), Added: r.reader.Uvarint()}
@@ -313,11 +315,11 @@ func (e *Mutation) describeStream() string {
 
 // changeStream applies a ChangeStream, whose records are well-formed.
 func (s *Space) changeStream(mutation *Mutation) {
-	e, ok := s.openStream(mutation.Slot, mutation.Key)
-	if !ok {
+	var e streamEditor
+	if !e.open(s, mutation.Slot, mutation.Key) {
 		return
 	}
-	// Only addEntry may keep memory, because other records store the editor's scratch space.
+	// Only addEntry may keep memory, because other records store scratch space.
 	e.keepFrom, s.store.outside.keepFrom = s.store.outside.keepFrom, 0
 	records := streamRecords{scale: s.Scale(), reader: wire.NewReader(mutation.Value)}
 	for records.next() {

@@ -50,10 +50,11 @@ type child struct {
 }
 
 func readChild(inner []byte, at int) child {
+	encoded := within(inner, at, childBytes)
 	return child{
-		key:   binary.LittleEndian.Uint64(inner[at:]),
-		node:  binary.LittleEndian.Uint32(inner[at+8:]),
-		count: binary.LittleEndian.Uint32(inner[at+12:]),
+		key:   binary.LittleEndian.Uint64(encoded),
+		node:  binary.LittleEndian.Uint32(encoded[8:]),
+		count: binary.LittleEndian.Uint32(encoded[12:]),
 	}
 }
 
@@ -64,11 +65,16 @@ func appendChild(inner []byte, c child) []byte {
 }
 
 func countAt(inner []byte, index int) int {
-	return int(binary.LittleEndian.Uint32(inner[index*childBytes+12:]))
+	return int(binary.LittleEndian.Uint32(within(inner, index*childBytes+12, 4)))
+}
+
+func addCountAt(inner []byte, index, change int) {
+	count := within(inner, index*childBytes+12, 4)
+	binary.LittleEndian.PutUint32(count, binary.LittleEndian.Uint32(count)+uint32(change))
 }
 
 func keyAt(inner []byte, index int) uint64 {
-	return binary.LittleEndian.Uint64(inner[index*childBytes:])
+	return binary.LittleEndian.Uint64(within(inner, index*childBytes, 8))
 }
 
 // count returns the number of rows.
@@ -103,11 +109,11 @@ func (t *tree) leaf(p *path) run {
 
 // edit returns the run at the end of a path for modification. The caller writes it back with put,
 // unless it made no change. The run is edited in place while its block has room and is not shared.
-func (t *tree) edit(p *path) run {
+func (t *tree) edit(p *path) (r run) {
 	b := t.store.arena.at(*t.store.nodes.references.at(int(p.leaf)))
 	h := b.header()
 	end := nodeHeaderBytes + int(h.access())
-	r := run{store: t.store, kind: t.kind, inPlace: true, data: b[nodeHeaderBytes : end : int(h.units())*unitBytes]}
+	r.store, r.kind, r.inPlace, r.data = t.store, t.kind, true, b[nodeHeaderBytes:end:int(h.units())*unitBytes]
 	r.countBefore = uint16(r.count())
 	if h.hint() == sharedBlock {
 		r.copyOut(0)
@@ -152,8 +158,7 @@ func (t *tree) put(p *path, r *run, added edge) {
 	}
 	for _, step := range p.steps[:p.height] {
 		inner, _ := s.node(step.node)
-		count := inner[step.index()*childBytes+12:]
-		binary.LittleEndian.PutUint32(count, binary.LittleEndian.Uint32(count)+uint32(change))
+		addCountAt(inner, step.index(), change)
 	}
 }
 
@@ -163,24 +168,35 @@ type replacement struct {
 	children []child
 }
 
+// replacement returns the replacement of the leaf at the end of p by children.
+func (p *path) replacement(children []child) replacement {
+	if p.height == 0 {
+		return replacement{children: children}
+	}
+	from := p.steps[p.height-1].index()
+	return replacement{from: from, to: from + 1, children: children}
+}
+
 // restructure implements put when a leaf must be split, merged or removed.
 func (t *tree) restructure(p *path, r *run, added edge) {
 	s := t.store
-	changed := replacement{children: s.children[:0]}
-	if p.height > 0 {
-		changed.from = p.steps[p.height-1].index()
-		changed.to = changed.from + 1
-	}
+	changed := p.replacement(s.children[:0])
 	if r.count() == 0 {
 		s.freeNode(p.leaf)
 	} else {
 		t.mergeLeaf(p, r, &changed)
 		changed.children = t.split(changed.children, child{node: p.leaf}, r, added)
 	}
+	t.replace(p, &changed)
+}
+
+// replace applies a replacement to the parent of the leaf at the end of p, and updates the nodes
+// above it. It invalidates p.
+func (t *tree) replace(p *path, changed *replacement) {
 	for level := p.height - 1; level >= 0; level-- {
-		t.replaceChildren(p, level, &changed)
+		t.replaceChildren(p, level, changed)
 	}
-	s.children = changed.children
+	t.store.children = changed.children
 	t.setRoot(changed.children)
 }
 
@@ -357,7 +373,7 @@ func newTree(s *store, r *run) tree {
 	t := tree{store: s, kind: r.kind}
 	if r.kind.isHashed() && !r.grouped() {
 		r.endIntegers()
-		r.data = r.inGroups()
+		r.putInGroups()
 	}
 	s.children = t.split(s.children[:0], child{}, r, atEnd)
 	t.setRoot(s.children)

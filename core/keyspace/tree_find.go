@@ -10,7 +10,7 @@ import (
 func (p *path) take(node uint32, inner []byte, index int) uint32 {
 	p.steps[p.height] = step{node: node, child: uint32(index)}
 	p.height++
-	return readChild(inner, index*childBytes).node
+	return binary.LittleEndian.Uint32(within(inner, index*childBytes+8, 4))
 }
 
 // toHash returns the path to the leaf where a hash belongs.
@@ -25,17 +25,17 @@ func (t *tree) toHash(hash uint64) (p path) {
 			p.leaf = node
 			return p
 		}
-		node = p.take(node, inner, childOfHash(inner, hash))
+		node = p.take(node, inner, childOfKey(inner, hash))
 	}
 }
 
-// childOfHash returns the index of the child that covers a hash. The binary search is branchless,
-// because comparisons of hashes are unpredictable.
-func childOfHash(inner []byte, hash uint64) (low int) {
+// childOfKey returns the index of the last child whose separator is at most key. The binary search
+// is branchless, because the comparisons are unpredictable.
+func childOfKey(inner []byte, key uint64) (low int) {
 	for left := len(inner) / childBytes; left > 1; {
 		half := left / 2
-		_, before := bits.Sub64(hash, keyAt(inner, low+half), 0)
-		low += half & (int(before) - 1) // adds 0 if hash is before that child
+		_, before := bits.Sub64(key, keyAt(inner, low+half), 0)
+		low += half & (int(before) - 1) // adds 0 if key is before that child
 		left -= half
 	}
 	return low
@@ -128,11 +128,11 @@ func (t *tree) key(p *path) uint64 {
 }
 
 // first returns the first row of a subtree.
-func (t *tree) first(node uint32) (run, row) {
+func (t *tree) first(node uint32) (r run, w row) {
 	for {
 		content, isInner := t.store.node(node)
 		if !isInner {
-			r := run{store: t.store, kind: t.kind, data: content}
+			r.store, r.kind, r.data = t.store, t.kind, content
 			return r, r.row(r.start())
 		}
 		node = readChild(content, 0).node
@@ -178,8 +178,7 @@ func AfterMember(member []byte) Bound {
 // isAfter reports whether the bound comes after a row.
 func (b *Bound) isAfter(r *run, w *row) bool {
 	if b.order != byMember && b.order != byText {
-		score := cell{code: w.secondCode, number: readNumber(w.secondCode, r.data, w.secondData)}
-		if s := score.score(); s != b.score || b.order == byScore {
+		if s := r.score(w); s != b.score || b.order == byScore {
 			return s < b.score || s == b.score && b.inclusive
 		}
 	}
@@ -209,6 +208,11 @@ func (t *tree) toBound(b *Bound) (p path) {
 			return p
 		}
 		low, high := 0, len(inner)/childBytes
+		if b.order != byMember { // only the children with an equal separator need a closer look
+			if high = childOfKey(inner, uint64(b.score)) + 1; keyAt(inner, high-1) != uint64(b.score) {
+				low = high - 1
+			}
+		}
 		for high-low > 1 {
 			if middle := (low + high) / 2; t.precedes(b, inner, middle) {
 				low = middle
@@ -216,6 +220,7 @@ func (t *tree) toBound(b *Bound) (p path) {
 				high = middle
 			}
 		}
+		t.store.prefetchLeaf(readChild(inner, low*childBytes))
 		node = p.take(node, inner, low)
 	}
 }
@@ -239,32 +244,26 @@ func (t *tree) rank(b *Bound) int {
 	return t.before(&p) + inLeaf
 }
 
-// skipScores is a fast path for toBound. Starting at offset at, it skips rows while both their
-// score and the given score are integers and theirs is less. It returns the offset reached and the
-// number of rows skipped.
+// skipScores is a fast path for toBound. Starting at offset at, it skips rows whose score is less
+// than the given one, though not always all of them. It returns the offset reached and the number
+// of rows skipped.
 func (r *run) skipScores(at int, score Score) (after, rows int) {
-	bound := scoreCell(score)
-	if bound.code == codeScore {
-		return at, 0
-	}
-	limit, data := int64(bound.number), r.data
-	for at < len(data) {
+	data, floor := r.data, score.floor()
+	for at+1 < len(data) {
 		code, second := data[at], data[at+1]
-		start := at + 2 + dataSize(code, data, at+2)
-		size := uint(dataSizes[second])
-		var number int64
-		switch {
-		case second >= codeScore:
-			return at, rows
-		case second >= codeInteger && start+8 <= len(data): // the shifts discard the extra bytes
-			number = int64(binary.LittleEndian.Uint64(data[start:])<<(64-8*size)) >> (64 - 8*size)
-		default:
-			number = int64(readNumber(second, data, start))
-		}
-		if number >= limit {
+		start, size := at+2+int(dataSizes[code]), int(dataSizes[second])
+		if code == codeLongText || start+8 > cap(data) {
 			break
 		}
-		at = start + int(size)
+		word := binary.LittleEndian.Uint64(data[start : start+8 : start+8])
+		number := int64(second - codeSmallInteger)
+		if unused := uint(64-8*size) % 64; size > 0 {
+			number = int64(word<<unused) >> unused // the shifts discard the extra bytes
+		}
+		if second == codeScore && Score(word) >= score || second != codeScore && number >= floor {
+			break
+		}
+		at = start + size
 		rows++
 	}
 	return at, rows

@@ -10,6 +10,9 @@ import (
 func (t *tree) split(children []child, c child, r *run, added edge) []child {
 	s := t.store
 	if len(r.data) > s.leafBytes {
+		if t.kind.isHashed() {
+			return s.writeHashed(children, c, r.head(), r.data, r.sortedByHash())
+		}
 		taken := len(s.halvesScratch)
 		if left, right, key, ok := t.halves(r, added); ok {
 			children = t.split(children, c, &left, added)
@@ -18,13 +21,18 @@ func (t *tree) split(children []child, c child, r *run, added edge) []child {
 			return children
 		}
 	}
+	return append(children, s.writeChild(c, r))
+}
+
+// writeChild writes a run to c's leaf, or to a new one if c has none, and returns the updated c.
+func (s *store) writeChild(c child, r *run) child {
 	c.count = uint32(r.count())
 	if c.node == 0 {
 		c.node = s.makeNode(text, r.data)
 	} else {
 		s.writeNode(c.node, r.data)
 	}
-	return append(children, c)
+	return c
 }
 
 // maxHalvesBytes limits halvesScratch. It is enough to split a leaf that has overflowed by one row.
@@ -41,12 +49,9 @@ func (s *store) roomForHalf(size int) []byte {
 	return s.halvesScratch[from : from : from+size]
 }
 
-// halves splits a run in two and returns the separator key. It returns false if the run cannot be
-// split.
+// halves splits a run that is not grouped in two and returns the separator key. It returns false if
+// the run cannot be split.
 func (t *tree) halves(r *run, added edge) (left, right run, key uint64, ok bool) {
-	if t.kind.isHashed() {
-		return r.halvesByHash()
-	}
 	if r.count() < 2 {
 		return run{}, run{}, 0, false
 	}
@@ -72,8 +77,7 @@ func (r *run) sortKey(w *row) uint64 {
 		element := r.element(w)
 		return textPrefix(element.text)
 	}
-	score := r.second(w)
-	return uint64(score.score())
+	return uint64(r.score(w))
 }
 
 // middle returns the offset and index of the row at which to split a run. The run must have at
@@ -101,49 +105,64 @@ func (r *run) middle(limit int, added edge) (at, number int) {
 	return at, number
 }
 
-// halvesByHash splits a run at the median hash. It uses only the hash bits that fit in a cursor, so
-// that a scan can stop between any two leaves.
-func (r *run) halvesByHash() (left, right run, key uint64, ok bool) {
-	hashes := r.store.hashes[:0]
-	for at := r.start(); at < len(r.data); {
-		w := r.row(at)
-		element := r.element(&w)
-		hashes = append(hashes, r.store.hashCell(&element)>>cursorShift<<cursorShift)
-		at = w.next
-	}
-	r.store.hashes = append(hashes, hashes...)
-	sorted := r.store.hashes[len(hashes):]
-	slices.Sort(sorted)
-	median := len(sorted) / 2
-	for median < len(sorted) && sorted[median] == sorted[0] {
-		median++
-	}
-	if median == len(sorted) {
-		return run{}, run{}, 0, false
-	}
-	key = sorted[median]
-	left, right = r.filter(hashes, func(hash uint64) bool { return hash < key }), r.filter(hashes, func(hash uint64) bool { return hash >= key })
-	return left, right, key, true
+// sortedByHash is hashedRows in the order of the hashes.
+func (r *run) sortedByHash() []keyedRow {
+	rows := r.hashedRows()
+	r.store.sorter.sort(rows)
+	return rows
 }
 
-// filter returns the rows of a grouped run whose hashes satisfy take.
-func (r *run) filter(hashes []uint64, take func(hash uint64) bool) run {
-	taken := run{store: r.store, kind: r.kind, data: r.store.roomForHalf(len(r.data))[:groupedBytes]}
-	at, number, count := r.start(), 0, 0
-	for group := range groups {
-		for at < r.end(group) {
-			next := r.row(at).next
-			if take(hashes[number]) {
-				taken.data = append(taken.data, r.data[at:next]...)
-				count++
-			}
-			number++
-			at = next
-		}
-		taken.setEnd(group, len(taken.data))
+// writeHashed is split for rows of data that are sorted by hash. It fills the leaves evenly, and
+// gives them the flags of head. Separators use only the hash bits that fit in a cursor, so that a
+// scan can stop between any two leaves.
+func (s *store) writeHashed(children []child, c child, head uint16, data []byte, rows []keyedRow) []child {
+	room, left := s.leafBytes-groupedBytes, 0
+	for _, w := range rows {
+		left += w.size()
 	}
-	taken.setHead(r.head()&^countMask | uint16(count))
-	return taken
+	for {
+		count, size := len(rows), left
+		if left > room {
+			share := left / (left/(room-room/nodeSlack) + 1)
+			for count, size = 1, rows[0].size(); count < len(rows); count++ {
+				w := rows[count]
+				if (size >= share || size+w.size() > room) && w.key>>cursorShift != rows[count-1].key>>cursorShift {
+					break
+				}
+				size += w.size()
+			}
+		}
+		leaf := s.groupRows(head, data, rows[:count])
+		children = append(children, s.writeChild(c, &leaf))
+		if rows, left = rows[count:], left-size; len(rows) == 0 {
+			return children
+		}
+		c = child{key: rows[0].key >> cursorShift << cursorShift}
+	}
+}
+
+// groupRows returns a grouped run of some rows of data, which are keyed by hash. The run has the
+// flags of head, and is valid until the next call.
+func (s *store) groupRows(head uint16, data []byte, rows []keyedRow) run {
+	var starts [groups]int
+	for _, w := range rows {
+		starts[groupOf(w.key)] += w.size()
+	}
+	end := groupedBytes
+	for group, size := range starts {
+		starts[group], end = end, end+size
+	}
+	s.groupScratch = slices.Grow(s.groupScratch[:0], end)
+	r := run{data: s.groupScratch[:end]}
+	for _, w := range rows {
+		at := &starts[groupOf(w.key)]
+		*at += copy(r.data[*at:], data[w.from:w.to])
+	}
+	for group, end := range starts {
+		r.setEnd(group, end)
+	}
+	r.setHead(head&^countMask | flagGrouped | uint16(len(rows)))
+	return r
 }
 
 // mergeRuns concatenates two runs, group by group if they are grouped.

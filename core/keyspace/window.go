@@ -35,9 +35,9 @@ type window struct {
 	// next is the index after the most recently recognized key. Keys before that one are no longer
 	// recognized.
 	next int
-	// moved is set once a key has been added or removed during the window, which invalidates the
-	// keys' candidates.
-	moved bool
+	// moved has the bit of each slot in which a key has been added or removed during the window,
+	// which invalidates the candidates of the slot's keys. Slots share bits; see slotBit.
+	moved uint64
 	// found caches the place of keys[foundKey-1], if foundKey is not 0, so that a read followed by
 	// a write searches once. Adding or removing a key clears foundKey.
 	found    place
@@ -52,7 +52,7 @@ type expectedKey struct {
 	hash   uint64
 	// home is the key's home bucket, or nil if there is none. If no tag there matches and the
 	// bucket has overflowed, it is the next bucket instead. candidates is the set of its lanes with
-	// the key's tag. Both are valid until window.moved is set.
+	// the key's tag. Both are valid until window.moved has the slot.
 	home       *bucket
 	candidates lanes
 }
@@ -146,10 +146,12 @@ func (s *Space) findCandidates(keys []expectedKey) {
 		if k.home == nil {
 			continue
 		}
-		if k.candidates = k.home.match(tagOf(k.hash)); k.candidates != 0 || k.home.overflow == 0 {
+		if k.candidates = k.home.match(tagOf(k.hash)); k.candidates != 0 {
 			continue
 		}
-		if k.home = s.tables[k.slot].secondBucket(k.hash); k.home != nil {
+		if t := s.tables[k.slot]; k.home.overflow == 0 {
+			prefetchSegment(&t.segment) // the key is missing, and likely to be added
+		} else if k.home = t.secondBucket(k.hash); k.home != nil {
 			prefetchBucket(k.home)
 			w.displaced[w.displacedCount] = uint8(i)
 			w.displacedCount++
@@ -166,8 +168,14 @@ func (s *Space) fetchEntries(keys []expectedKey) {
 	}
 }
 
-// onTablesChanged invalidates cached positions when a key is added or removed.
-func (w *window) onTablesChanged() { w.moved, w.foundKey = true, 0 }
+// slotBit returns a slot's bit in window.moved.
+func slotBit(slot slots.Slot) uint64 { return 1 << (slot % 64) }
+
+// onTableChanged invalidates cached positions when a key is added to or removed from a slot.
+func (w *window) onTableChanged(slot slots.Slot) { w.moved, w.foundKey = w.moved|slotBit(slot), 0 }
+
+// onTablesChanged invalidates all cached positions.
+func (w *window) onTablesChanged() { w.moved, w.foundKey = ^uint64(0), 0 }
 
 // EndWindow forgets the expected keys.
 func (s *Space) EndWindow() {
@@ -175,7 +183,7 @@ func (s *Space) EndWindow() {
 	clear(w.keys[:w.count])
 	clear(w.elements)
 	w.elements = w.elements[:0]
-	w.count, w.displacedCount, w.next, w.moved, w.foundKey = 0, 0, 0, false, 0
+	w.count, w.displacedCount, w.next, w.moved, w.foundKey = 0, 0, 0, 0, 0
 }
 
 // find returns a key's hash and, if the key exists, its place.
@@ -195,7 +203,7 @@ func (s *Space) find(slot slots.Slot, key []byte) (hash uint64, at place, found 
 		return w.keys[number-1].hash, w.found, true
 	}
 	k := &w.keys[number-1]
-	if !w.moved { // the candidates are still valid
+	if w.moved&slotBit(k.slot) == 0 { // the candidates are still valid
 		for rest := k.candidates; rest != 0; rest = rest.rest() {
 			at = place{bucket: k.home, lane: rest.first()}
 			if s.store.holds(*at.reference(), key) {

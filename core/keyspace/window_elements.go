@@ -76,7 +76,9 @@ func (s *Space) fetchElements() {
 		if root == 0 {
 			continue
 		}
-		element, cached := cellOf(e.text), &d.paths[d.count]
+		var element cell
+		element.set(e.text)
+		cached := &d.paths[d.count]
 		cached.hash, cached.root, cached.path.height, cached.path.leaf = s.store.hashCell(&element), root, 0, root
 		d.byHash[uint8(cached.hash)] = uint8(d.count)
 		d.count++
@@ -96,7 +98,7 @@ func (s *store) descend(paths []cachedPath, level int) (further bool) {
 		}
 		content, isInner := s.node(p.leaf)
 		if isInner {
-			p.leaf, further = p.take(p.leaf, content, childOfHash(content, hash)), true
+			p.leaf, further = p.take(p.leaf, content, childOfKey(content, hash)), true
 			prefetchEntry(s.arena.address(*s.nodes.references.at(int(p.leaf))))
 			continue
 		}
@@ -106,4 +108,18 @@ func (s *store) descend(paths []cachedPath, level int) (further bool) {
 		}
 	}
 	return further
+}
+
+// prefetchLeaf prefetches all of a child that is about to be searched, so that its cache misses
+// overlap. It skips a child with so many rows that it is probably an inner node, and in cache.
+func (s *store) prefetchLeaf(c child) {
+	const twoLines, leafRows = 128, 200
+	if c.count > leafRows || s.nodes.bytes <= cachedNodeBytes {
+		return
+	}
+	b := s.arena.at(*s.nodes.references.at(int(c.node)))
+	b = b[:min(len(b), leafBytes)]
+	for at := 0; at < len(b); at += twoLines {
+		prefetchEntry(&b[at])
+	}
 }

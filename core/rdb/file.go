@@ -97,7 +97,7 @@ type FileReader struct {
 // NewFileReader returns a reader for a file of the given size.
 func NewFileReader(from io.Reader, size int64) *FileReader {
 	f := &FileReader{file: source{from: from, left: size}}
-	f.reader.source, f.reader.useSlab, f.part = &f.file, true, f.collection.take
+	f.reader.source, f.part = &f.file, f.collection.take
 	return f
 }
 
@@ -269,7 +269,7 @@ func (f *FileReader) key(kind byte) {
 		return
 	}
 	k := &f.collection
-	*k = fileKey{file: f, key: key, slot: slots.Slot(f.database)}
+	k.file, k.key, k.slot, k.skipped, k.created, k.count = f, key, slots.Slot(f.database), false, false, 0
 	if f.Databases == 0 {
 		k.slot = slots.Of(key)
 	}
@@ -281,17 +281,20 @@ func (f *FileReader) key(kind byte) {
 		k.skipped = true
 		f.Survey.Elsewhere++
 	}
+	if kind == typeString {
+		if text := f.text(); !f.failed && !k.skipped {
+			f.Survey.Keys++
+			e := &f.set
+			e.Kind, e.Slot, e.Key, e.Value, e.ExpireAt = keyspace.Set, k.slot, key, text, max(expireAt, 0)
+			f.apply(e)
+		}
+		return
+	}
 	value := f.value(kind, f.part)
 	if f.failed {
 		if f.reason == "" && !knownType(kind) {
 			f.file.offset, f.reason = start-1, fmt.Sprintf("key %.60q has the unknown type %d: a newer server wrote the file", key, kind)
 		}
-		return
-	}
-	if value.Kind == keyspace.String && !k.skipped {
-		f.Survey.Keys++
-		f.set = keyspace.Mutation{Kind: keyspace.Set, Slot: k.slot, Key: key, Value: value.Text, ExpireAt: max(expireAt, 0)}
-		f.apply(&f.set)
 		return
 	}
 	k.take(value)
@@ -359,12 +362,10 @@ func (k *fileKey) take(v Value) {
 		}
 		return
 	}
-	width := 1
-	if v.Kind == keyspace.Hash {
-		if width = 2; len(v.Elements)%2 != 0 {
-			f.fail()
-			return
-		}
+	width := v.width()
+	if len(v.Elements)%width != 0 {
+		f.fail()
+		return
 	}
 	for at := 0; at < len(v.Elements); {
 		e.Kind, e.Value, e.Offset = keyspace.Insert, f.change[:0], uint32(k.count)

@@ -163,40 +163,47 @@ func (r *reader) decompress(compressed []byte, length int) ([]byte, bool) {
 	if length > len(compressed)*lzfMaxRatio {
 		return nil, false
 	}
-	text := r.alloc(length)
-	for len(compressed) > 0 {
-		control := int(compressed[0])
-		compressed = compressed[1:]
+	text, in, out := r.slab.alloc(length), 0, 0
+	for in+1 < len(compressed) { // every item has at least two bytes
+		control := int(compressed[in])
+		in++
 		if control < lzfMaxLiterals {
-			run := control + 1
-			if run > len(compressed) || run > length-len(text) {
+			size := control + 1
+			if size > len(compressed)-in || size > length-out {
 				return nil, false
 			}
-			text = append(text, compressed[:run]...)
-			compressed = compressed[run:]
+			copyShort(text[out:], compressed[in:], size)
+			in, out = in+size, out+size
 			continue
 		}
 		size := control>>5 + 2
 		if size == 7+2 {
-			if len(compressed) == 0 {
+			size += int(compressed[in])
+			if in++; in == len(compressed) {
 				return nil, false
 			}
-			size += int(compressed[0])
-			compressed = compressed[1:]
 		}
-		if len(compressed) == 0 {
-			return nil, false
-		}
-		start := len(text) - (control&0x1f<<8 | int(compressed[0])) - 1
-		compressed = compressed[1:]
-		if start < 0 || size > length-len(text) {
+		start := out - (control&0x1f<<8 | int(compressed[in])) - 1
+		in++
+		if start < 0 || size > length-out {
 			return nil, false
 		}
 		for size > 0 { // a match may overlap its own output
-			run := min(size, len(text)-start)
-			text = append(text, text[start:start+run]...)
-			size -= run
+			run := min(size, out-start)
+			copyShort(text[out:], text[start:], run)
+			out, size = out+run, size-run
 		}
 	}
-	return text, len(text) == length
+	return text, in == len(compressed) && out == length
+}
+
+// copyShort copies size bytes, and may overwrite some bytes after them. Most LZF items are so short
+// that a copy of fixed size is faster.
+func copyShort(dst, src []byte, size int) {
+	const fixed = 16
+	if size <= fixed && len(dst) >= fixed && len(src) >= fixed {
+		*(*[fixed]byte)(dst) = [fixed]byte(src)
+	} else {
+		copy(dst, src[:size])
+	}
 }

@@ -2,9 +2,6 @@ package rdb
 
 import (
 	"encoding/binary"
-	"strconv"
-
-	"github.com/ember-cluster/ember/core/keyspace"
 )
 
 // Redis keeps a small collection in a single buffer, which it writes to payloads unchanged:
@@ -21,6 +18,15 @@ import (
 // endOfPack terminates all of these formats except intsets.
 const endOfPack = 0xff
 
+// smallIntegers holds the integers of 7 bits as strings.
+var smallIntegers = func() (texts [0x80][]byte) {
+	var s slab
+	for number := range texts {
+		texts[number] = s.decimal(int64(number))
+	}
+	return texts
+}()
+
 // listpack appends the elements of a listpack.
 func (r *reader) listpack(elements [][]byte) [][]byte {
 	size := len(r.data)
@@ -29,6 +35,15 @@ func (r *reader) listpack(elements [][]byte) [][]byte {
 		return nil
 	}
 	for !r.failed && len(r.data) > 0 && r.data[0] != endOfPack {
+		// a short string
+		if length := int(r.data[0] ^ 0x80); length < 0x40 && length+2 <= len(r.data) {
+			elements, r.data = append(elements, r.data[1:1+length:1+length]), r.data[length+2:]
+			continue
+		}
+		if number := r.data[0]; number < 0x80 && len(r.data) >= 2 { // a small integer
+			elements, r.data = append(elements, smallIntegers[number]), r.data[2:]
+			continue
+		}
 		before := len(r.data)
 		elements = append(elements, r.listpackEntry())
 		r.take(backlenSize(before - len(r.data)))
@@ -59,11 +74,11 @@ func (r *reader) listpackEntry() []byte {
 	first := r.byte()
 	switch {
 	case first < 0x80: // 7 bits
-		return strconv.AppendInt(r.alloc(keyspace.MaxIntegerLength), int64(first), 10)
+		return smallIntegers[first]
 	case first < 0xc0: // a string with a 6-bit length
 		return r.take(int(first & 0x3f))
 	case first < 0xe0: // 13 bits, signed
-		return strconv.AppendInt(r.alloc(keyspace.MaxIntegerLength), int64(int16(uint16(first)<<11|uint16(r.byte())<<3)>>3), 10)
+		return r.slab.decimal(int64(int16(uint16(first)<<11|uint16(r.byte())<<3) >> 3))
 	case first < 0xf0: // a string with a 12-bit length
 		return r.take(int(first&0x0f)<<8 | int(r.byte()))
 	case first == 0xf0: // a string with a 32-bit length
@@ -123,7 +138,7 @@ func (r *reader) ziplistEntry() []byte {
 	case first == 0xfe:
 		return r.packedInteger(1)
 	case first > 0xf0 && first < 0xfe: // 0 to 12
-		return strconv.AppendInt(r.alloc(keyspace.MaxIntegerLength), int64(first-0xf1), 10)
+		return r.slab.decimal(int64(first - 0xf1))
 	}
 	r.fail()
 	return nil

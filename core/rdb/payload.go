@@ -75,6 +75,32 @@ func CheckFooter(payload []byte) (body []byte, err error) {
 // ParsePayload decodes a payload. The result may alias it. Like Redis, it ignores any bytes between
 // the value and the footer. The error is ErrFooter or ErrMalformed.
 func ParsePayload(payload []byte) (Value, error) {
+	value, err := decodePayload(payload)
+	if err == nil && value.Kind != keyspace.List && !value.distinct() {
+		return Value{}, ErrMalformed
+	}
+	return value, err
+}
+
+// ParsePayloadFor is like ParsePayload, but faster for a value that is to be stored in space. It
+// may reorder the elements of a large hash or set.
+func ParsePayloadFor(space *keyspace.Space, payload []byte) (Value, error) {
+	value, err := decodePayload(payload)
+	if err != nil || value.Kind == keyspace.List || len(value.Elements) == 0 {
+		return value, err
+	}
+	arranged, distinct := space.Arrange(value.Kind, value.Elements)
+	if !distinct {
+		return Value{}, ErrMalformed
+	}
+	if value.FieldTimes == nil { // they are in the order of Elements
+		value.Elements = arranged
+	}
+	return value, nil
+}
+
+// decodePayload is ParsePayload without the check for duplicates.
+func decodePayload(payload []byte) (Value, error) {
 	body, err := CheckFooter(payload)
 	if err != nil {
 		return Value{}, err
@@ -85,7 +111,7 @@ func ParsePayload(payload []byte) (Value, error) {
 		r = reader{data: body, activeTimes: times}
 		value = r.value(r.byte(), nil)
 	}
-	if r.failed || !value.valid() {
+	if r.failed || !value.complete() {
 		return Value{}, ErrMalformed
 	}
 	return value, nil

@@ -6,9 +6,15 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/ember-cluster/ember/core/keyspace"
 )
 
 // The check value that catalogues of checksums give for this polynomial.
@@ -111,5 +117,56 @@ func TestRestoreReservesNoMoreThanThePayloadCanHold(t *testing.T) {
 	})
 	if allocations > 0 {
 		t.Errorf("%v allocations", allocations)
+	}
+}
+
+// A count that the payload could just hold reserves only a few times the payload's size.
+func TestClaimedCountsReserveLittle(t *testing.T) {
+	const size = 1 << 18
+	for kind, count := range map[byte]int{typeList: size, typeSet: size, typeHash: size / 2, typeSortedSet: size / 2, typeListpacks: size} {
+		payload := AppendFooter(append(appendLength([]byte{kind}, count), bytes.Repeat([]byte{0xff}, size)...))
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		_, err := ParsePayload(payload)
+		runtime.ReadMemStats(&after)
+		if allocated := after.TotalAlloc - before.TotalAlloc; err != ErrMalformed || allocated > 10*size {
+			t.Errorf("type %d: %v after allocating %d bytes", kind, err, allocated)
+		}
+	}
+}
+
+// ParsePayloadFor rejects the same duplicates as ParsePayload, and keeps each value with its field.
+func TestPayloadsForASpace(t *testing.T) {
+	space := keyspace.New(1)
+	for _, count := range []int{2, 100, 3000} {
+		for _, last := range []string{"0", "new"} {
+			var e Encoder
+			payload := appendLength([]byte{typeHash}, count)
+			for i := range count {
+				field := strconv.Itoa(i) + strings.Repeat("x", i%50)
+				if i == count-1 {
+					field = last
+				}
+				payload = e.appendText(e.appendText(payload, []byte(field)), []byte("of "+field))
+			}
+			payload = AppendFooter(payload)
+			plain, want := ParsePayload(payload)
+			value, err := ParsePayloadFor(space, payload)
+			if err != want || (err == ErrMalformed) != (last == "0") {
+				t.Fatalf("%d fields that end with %q: got %v and %v", count, last, err, want)
+			}
+			for i := 0; i < len(value.Elements); i += 2 {
+				if string(value.Elements[i+1]) != "of "+string(value.Elements[i]) {
+					t.Fatalf("field %q has the value %q", value.Elements[i], value.Elements[i+1])
+				}
+			}
+			if count > partElements {
+				slices.SortFunc(plain.Elements, bytes.Compare)
+				slices.SortFunc(value.Elements, bytes.Compare)
+			}
+			if !slices.EqualFunc(plain.Elements, value.Elements, bytes.Equal) {
+				t.Errorf("%d fields: the elements differ", count)
+			}
+		}
 	}
 }

@@ -2,6 +2,7 @@ package rdb
 
 import (
 	"io"
+	"strconv"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 )
@@ -12,10 +13,7 @@ type reader struct {
 	data   []byte
 	failed bool
 	source *source
-	// slab supplies memory for short decoded strings if useSlab is set. Like data, it is never
-	// overwritten.
-	slab    []byte
-	useSlab bool
+	slab   slab
 	// elements and scores are reused for the next value, when each value is consumed before the
 	// next is read.
 	elements [][]byte
@@ -43,21 +41,43 @@ type source struct {
 const (
 	// readSize is the number of bytes read from a file at a time.
 	readSize = 1 << 20
-	// slabSize is the size of each slab allocation.
+	// slabSize is the largest allocation of a slab.
 	slabSize = 64 << 10
 )
 
-// alloc returns an empty slice with the given capacity.
-func (r *reader) alloc(size int) []byte {
-	if !r.useSlab || size > slabSize/16 {
-		return make([]byte, 0, size)
+// slab supplies memory for short decoded strings. Like the reader's buffers, that memory is never
+// overwritten.
+type slab struct {
+	// bytes is the current allocation. Its spare capacity is unused.
+	bytes []byte
+}
+
+// grow makes room for size more bytes. The allocations double, so that a small payload needs only
+// a small one.
+func (s *slab) grow(size int) {
+	if size > cap(s.bytes)-len(s.bytes) {
+		s.bytes = make([]byte, 0, max(size, min(2*cap(s.bytes)+256, slabSize)))
 	}
-	if size > len(r.slab) {
-		r.slab = make([]byte, slabSize)
+}
+
+// alloc returns a slice of the given length.
+func (s *slab) alloc(size int) []byte {
+	if size > slabSize/16 {
+		return make([]byte, size)
 	}
-	alloc := r.slab[:0:size]
-	r.slab = r.slab[size:]
-	return alloc
+	s.grow(size)
+	from := len(s.bytes)
+	s.bytes = s.bytes[:from+size]
+	return s.bytes[from : from+size : from+size]
+}
+
+// decimal returns a number as a string.
+func (s *slab) decimal(number int64) []byte {
+	s.grow(keyspace.MaxIntegerLength)
+	from := len(s.bytes)
+	text := strconv.AppendInt(s.bytes[from:], number, 10)
+	s.bytes = s.bytes[:from+len(text)]
+	return text[:len(text):len(text)]
 }
 
 func (r *reader) fail() {
@@ -124,6 +144,11 @@ func (r *reader) take(size int) []byte {
 }
 
 func (r *reader) byte() byte {
+	if len(r.data) > 0 { // the common case
+		b := r.data[0]
+		r.data = r.data[1:]
+		return b
+	}
 	if b := r.take(1); b != nil {
 		return b[0]
 	}
@@ -140,3 +165,7 @@ func (r *reader) count(bytesEach int) int {
 	}
 	return int(count)
 }
+
+// likely returns how many of a claimed number of elements to make room for. It assumes four bytes
+// of input for each, so that a false count cannot reserve much more memory than the input has.
+func (r *reader) likely(count int) int { return min(count, len(r.data)/4) }

@@ -104,14 +104,16 @@ func (r *reader) stream(kind byte, part func(Value)) Value {
 // head reads all that precedes the groups.
 func (s *streamReader) head() {
 	r, kind := s.reader, s.kind
+	var packed reader
+	var elements [][]byte
 	for listpacks := s.number(); listpacks > 0 && !r.failed; listpacks-- {
 		if r.length() != rawIDBytes {
 			r.fail()
 		}
 		first := r.rawID()
 		text := r.text()
-		packed := reader{data: text}
-		elements := packed.listpack(nil)
+		packed.data = text
+		elements = packed.listpack(elements[:0])
 		if packed.failed || !s.entries(first, elements, maxExpansion*len(text)+changeBytes) {
 			r.fail()
 		}
@@ -149,7 +151,7 @@ func (s *streamReader) flush() {
 		return
 	}
 	s.value.Changes = append(s.value.Changes, s.change)
-	s.change = nil
+	s.change = make([]byte, 0, changeBytes+maxPackedBytes)
 	if s.part != nil {
 		s.part(s.value)
 		s.value.Changes = nil
@@ -195,6 +197,7 @@ func (s *streamReader) entries(first keyspace.StreamID, elements [][]byte, room 
 	for _, field := range fields {
 		names += len(field)
 	}
+	var named [][]byte
 	for range live + deleted {
 		flags := p.integer()
 		id := keyspace.StreamID{Milliseconds: first.Milliseconds + uint64(p.integer()), Sequence: first.Sequence + uint64(p.integer())}
@@ -203,9 +206,11 @@ func (s *streamReader) entries(first keyspace.StreamID, elements [][]byte, room 
 			if room -= names; room < 0 {
 				return false
 			}
+			named = named[:0]
 			for i, value := range p.take(int64(len(fields))) {
-				entry = append(entry, fields[i], value)
+				named = append(named, fields[i], value)
 			}
+			entry = named
 		} else if count := p.integer(); count <= int64(len(p.left)) {
 			entry = p.take(2 * count)
 		}

@@ -3,7 +3,6 @@ package rdb
 import (
 	"encoding/binary"
 	"math"
-	"strconv"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 )
@@ -144,6 +143,11 @@ func (r *reader) text() []byte {
 	if len(r.data) > 0 || r.fetch(1) {
 		first = r.data[0]
 	}
+	if end := 1 + int(first); first < length14 && end <= len(r.data) { // the common case
+		text := r.data[1:end:end]
+		r.data = r.data[end:]
+		return text
+	}
 	switch first {
 	case encodedInt8:
 		return r.integer(1)
@@ -177,5 +181,5 @@ func (r *reader) packedInteger(size int) []byte {
 	if r.failed {
 		return nil
 	}
-	return strconv.AppendInt(r.alloc(keyspace.MaxIntegerLength), littleEndian(data), 10)
+	return r.slab.decimal(littleEndian(data))
 }

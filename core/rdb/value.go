@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+	"slices"
 	"strconv"
 
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -101,7 +102,11 @@ func (r *reader) value(kind byte, part func(Value)) (v Value) {
 		if kind == typeHash {
 			each = 2
 		}
-		for count := r.count(each); count > 0 && !r.failed; count-- {
+		count := r.count(each)
+		if part == nil {
+			v.Elements = slices.Grow(v.Elements, r.likely(count*each))
+		}
+		for ; count > 0 && !r.failed; count-- {
 			for range each {
 				v.Elements = append(v.Elements, r.text())
 			}
@@ -131,7 +136,11 @@ func (v *Value) flushPart(part func(Value)) {
 
 // sortedSet reads members and their scores. In the old encoding, scores are strings.
 func (r *reader) sortedSet(v *Value, old bool, part func(Value)) {
-	for count := r.count(2); count > 0 && !r.failed; count-- {
+	count := r.count(2)
+	if part == nil {
+		v.Elements, v.Scores = slices.Grow(v.Elements, r.likely(count)), slices.Grow(v.Scores, r.likely(count))
+	}
+	for ; count > 0 && !r.failed; count-- {
 		v.Elements = append(v.Elements, r.text())
 		var score keyspace.Score
 		ok := true
@@ -177,6 +186,9 @@ func parseScore(text []byte) (keyspace.Score, bool) {
 	return keyspace.ScoreOf(number), true
 }
 
+// maxGrowth limits the room for elements that is reserved, as a multiple of those already read.
+const maxGrowth = 16
+
 // The container types of a quicklist node.
 const (
 	plainNode  = 1
@@ -186,7 +198,11 @@ const (
 // quicklist reads a list stored as a sequence of nodes. A node is packed, or a single plain
 // element.
 func (r *reader) quicklist(v *Value, kind byte, part func(Value)) {
-	for count := r.count(1); count > 0 && !r.failed; count-- {
+	for count, size := r.count(1), len(r.data); count > 0 && !r.failed; count-- {
+		if n, read := len(v.Elements), size-len(r.data); part == nil && cap(v.Elements)-n < min(n, partElements) {
+			// Assume that the rest is as dense, because append would copy a long list many times.
+			v.Elements = slices.Grow(v.Elements, n*min(len(r.data)/read+1, maxGrowth))
+		}
 		form := packedNode
 		if kind == typeListpacks {
 			form = r.length()
@@ -207,7 +223,7 @@ func (r *reader) quicklist(v *Value, kind byte, part func(Value)) {
 
 // packed reads a string that holds a collection in one of Redis's compact encodings.
 func (r *reader) packed(v *Value, kind byte) {
-	packed := reader{data: r.text(), useSlab: r.useSlab}
+	packed := reader{data: r.text()}
 	packed.slab = r.slab
 	switch kind {
 	case typeIntset:
@@ -242,24 +258,24 @@ func (r *reader) splitScores(v *Value) {
 	v.Elements = members
 }
 
-// valid reports whether a complete collection is non-empty and has no duplicate fields or members.
-func (v *Value) valid() bool {
-	if v.Kind == keyspace.String || v.Kind == keyspace.Stream {
-		return true
-	}
-	step := 1
+// width returns the number of Elements in each row.
+func (v *Value) width() int {
 	if v.Kind == keyspace.Hash {
-		step = 2
+		return 2
 	}
-	if len(v.Elements) == 0 || len(v.Elements)%step != 0 {
-		return false
-	}
-	if v.Kind == keyspace.List {
-		return true
-	}
-	seen := make(map[string]struct{}, len(v.Elements)/step)
-	for i := 0; i < len(v.Elements); i += step {
+	return 1
+}
+
+// complete reports whether a collection has at least one row, and no field without a value.
+func (v *Value) complete() bool {
+	return v.Kind == keyspace.String || v.Kind == keyspace.Stream || len(v.Elements) > 0 && len(v.Elements)%v.width() == 0
+}
+
+// distinct reports whether a collection has no duplicate fields or members.
+func (v *Value) distinct() bool {
+	seen := make(map[string]struct{}, len(v.Elements)/v.width())
+	for i := 0; i < len(v.Elements); i += v.width() {
 		seen[string(v.Elements[i])] = struct{}{}
 	}
-	return len(seen) == len(v.Elements)/step
+	return len(seen) == len(v.Elements)/v.width()
 }

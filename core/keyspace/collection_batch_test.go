@@ -1,0 +1,125 @@
+package keyspace
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/slots"
+)
+
+// An Add of many rows has the same result as an Add of each, and does not change a copy that shares
+// leaves with the collection.
+func TestBatchesAgreeWithSingleRows(t *testing.T) {
+	source := random.New(1)
+	shapes := []struct {
+		name string
+		row  func(i int) (element string, score float64)
+	}{
+		{"ascending", func(i int) (string, float64) { return fmt.Sprint("element ", i), float64(i) }},
+		{"descending", func(i int) (string, float64) { return fmt.Sprint(i), -float64(i) / 4 }},
+		{"interleaved", func(i int) (string, float64) { return fmt.Sprint(i), float64(i%400*4 + i/400) }},
+		{"repeated", func(int) (string, float64) { return fmt.Sprint(source.IntN(900)), float64(source.IntN(200)-100) / 2 }},
+		{"long", func(i int) (string, float64) {
+			return fmt.Sprint(source.IntN(900)) + strings.Repeat("x", []int{0, 1, 2, 300, 1020, 2000}[i%97%12%7%6]), float64(i % 3)
+		}},
+	}
+	key, other := []byte("{k}"), []byte("{k}copy")
+	for _, kind := range []Type{Hash, PlainSet, SortedSet} {
+		for _, shape := range shapes {
+			for _, small := range []bool{false, true} {
+				batched, single := New(1), New(1)
+				if small {
+					batched.SetSmallCollections()
+				}
+				next := 0
+				for _, count := range []int{400, 60, 1100} {
+					e := Mutation{Kind: Add, Slot: slots.Of(key), Key: key}
+					all := BeginAdd(nil, kind)
+					for end := next + count; next < end; next++ {
+						element, score := shape.row(next)
+						e.Value = BeginAdd(e.Value[:0], kind)
+						if kind == SortedSet {
+							e.Value = AppendScore(e.Value, ScoreOf(score))
+						}
+						if e.Value = AppendElement(e.Value, []byte(element)); kind == Hash {
+							e.Value = AppendElement(e.Value, fmt.Append(nil, next))
+						}
+						single.Apply(e)
+						all = append(all, e.Value[1:]...)
+					}
+					e.Value = all
+					if batched.Apply(e); count == 60 {
+						clone := Mutation{Kind: Copy, Slot: e.Slot, Key: key, Value: other}
+						batched.Apply(clone)
+						single.Apply(clone)
+					}
+				}
+				if err := batched.Check(); err != nil || batched.Digest() != single.Digest() {
+					t.Errorf("%v, %s, small %t: the content differs, or %v", kind, shape.name, small, err)
+				}
+			}
+		}
+	}
+}
+
+// Sorting is stable, also if the keys are far from evenly spread.
+func TestRowSorter(t *testing.T) {
+	source := random.New(1)
+	var z rowSorter
+	for _, count := range []int{0, 1, crowdedBin, crowdedBin + 1, 500} {
+		for _, key := range []func() uint64{
+			source.Uint64, func() uint64 { return 7 }, func() uint64 { return source.Uint64() >> source.IntN(64) },
+		} {
+			var rows []keyedRow
+			for i := range count {
+				rows = append(rows, keyedRow{key: key(), from: uint32(i)})
+			}
+			want := slices.Clone(rows)
+			slices.SortStableFunc(want, func(a, b keyedRow) int { return cmp.Compare(a.key, b.key) })
+			if z.sort(rows); !slices.Equal(rows, want) {
+				t.Errorf("got %v, want %v", rows, want)
+			}
+		}
+	}
+}
+
+// An integer and the string of its eight bytes have the same hash, but are distinct members.
+func TestEqualHashesAreNotDuplicates(t *testing.T) {
+	s, key := New(1), []byte("key")
+	members := [][]byte{[]byte("1"), []byte("\x01\x00\x00\x00\x00\x00\x00\x00")}
+	if _, distinct := s.Arrange(PlainSet, members); !distinct {
+		t.Error("they are reported as duplicates")
+	}
+	if _, distinct := s.Arrange(PlainSet, append(members, members[0])); distinct {
+		t.Error("a duplicate is not reported")
+	}
+	add(s, "key", PlainSet, 0, 300)
+	e := Mutation{Kind: Add, Slot: slots.Of(key), Key: key, Value: BeginAdd(nil, PlainSet)}
+	for i := range 300 {
+		e.Value = AppendElement(e.Value, members[i%2])
+	}
+	s.Apply(e)
+	if value, _ := s.Peek(e.Slot, key); value.Count() != 302 || s.Check() != nil {
+		t.Errorf("%d members, %v", value.Count(), s.Check())
+	}
+}
+
+func TestAppendingToAStreamDoesNotAllocate(t *testing.T) {
+	s, key, fields := New(1), []byte("key"), [][]byte{[]byte("field"), []byte("value")}
+	var change StreamChange
+	var state StreamState
+	allocations := testing.AllocsPerRun(1000, func() {
+		state.LastID.Sequence++
+		change = change[:0]
+		change.State(state)
+		change.Entry(state.LastID, fields)
+		s.Apply(Mutation{Kind: ChangeStream, Slot: slots.Of(key), Key: key, Value: change})
+	})
+	if allocations > 0 {
+		t.Errorf("%v allocations for each entry", allocations)
+	}
+}
