@@ -98,3 +98,9 @@ func (i Inspector) AwaitsProposal() bool {
 
 // Fenced reports whether the node refuses keys because another cluster has a member at its address.
 func (i Inspector) Fenced() bool { return i.node.cluster.Conflict() != nil }
+
+// LogBuffers returns about how many bytes the data log holds in memory.
+func (i Inspector) LogBuffers() int64 {
+	log := i.node.store.Log()
+	return int64(log.Kept() + log.Spare())
+}

@@ -77,6 +77,7 @@ type Node struct {
 	observed bool
 	expiry   activeExpiry
 	memory   eviction.Limiter
+	reclaim  eviction.Reclaimer
 	store    store.Store
 	saves    save.Saver
 	exports  export.List
@@ -332,6 +333,9 @@ func (n *Node) NextDeadline() time.Duration {
 		return n.at.Now
 	}
 	deadline := min(n.clusterDue, n.publisher.NextDeadline(), n.pause.end, n.blocking.NextTimeout, n.clients.NextDeadline(), n.scripts.NextDeadline(), n.store.NextDeadline())
+	if n.reclaim.Pending() {
+		deadline = min(deadline, n.reclaim.NextDeadline(n.scripts.Suspended()))
+	}
 	if n.saves.NextCheck != Never {
 		deadline = min(deadline, n.saves.PointsDeadline())
 	}
@@ -364,10 +368,13 @@ func (n *Node) beginStep(at Clock) {
 	n.out.Begin()
 }
 
-// doBackgroundWork does one piece each of lazy freeing, eviction and long-running commands.
+// doBackgroundWork does one piece each of reclaiming memory, eviction and long-running commands.
 func (n *Node) doBackgroundWork() {
-	if n.space.Working() {
-		n.space.Work()
+	if n.reclaim.Pending() {
+		n.reclaim.Advance(n.scripts.Suspended())
+	}
+	if n.memory.Limit > 0 {
+		n.reclaim.LimitUnsynced(n.memory.Limit)
 	}
 	if n.memory.EvictionPending && !n.gates.noActiveExpiry {
 		n.memory.EvictionPending = false
@@ -376,7 +383,7 @@ func (n *Node) doBackgroundWork() {
 	n.continueCommands()
 }
 
-// hasBackgroundWork reports whether doBackgroundWork has something to do.
+// hasBackgroundWork reports whether eviction or a long-running command must continue.
 func (n *Node) hasBackgroundWork() bool {
-	return n.space.Working() || n.memory.EvictionPending && !n.gates.noActiveExpiry || len(n.continued) > 0 && !n.scripts.Suspended()
+	return n.memory.EvictionPending && !n.gates.noActiveExpiry || len(n.continued) > 0 && !n.scripts.Suspended()
 }

@@ -50,6 +50,7 @@ func (n *Node) connectParts() {
 		DataLog: o.DataLog, RecordBytes: o.RecordBytes, Unpersisted: o.Limits.Unpersisted, System: o.System,
 		Replication: o.Replication, SaveDiscarded: o.SaveDiscarded, ShareOffsets: o.ShareOffsets,
 	})
+	n.reclaim = eviction.NewReclaimer(e, n.store.Log())
 	n.saves = save.New(e, saveHost{n}, &n.store, &n.clients, o.SaveDump)
 	n.exports = export.NewList(e, &n.clients, n.store.Log())
 	n.publisher = publish.New(e, n.store.Log(), o.Limits.ParkedPushes)

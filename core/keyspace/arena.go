@@ -62,6 +62,10 @@ type arena struct {
 	// limit is the chunk size in units: chunkUnits, unless SetChunkUnits changed it.
 	limit      uint32
 	evacuation evacuation
+	// freed counts the units freed since the last mutation's share of compaction.
+	freed uint32
+	// evacuated counts the chunks that compaction has released since data was last freed.
+	evacuated int
 	// allocated, if not nil, is called with each new full-size chunk.
 	allocated func(chunk []byte)
 }
@@ -225,6 +229,7 @@ func (a *arena) free(ref reference, units uint32) {
 	c := &a.chunks[ref.chunk()]
 	c.live -= units
 	a.live -= uint64(units)
+	a.freed += units
 	if a.evacuation.passed(ref) {
 		a.markUnlisted(ref, units)
 		return

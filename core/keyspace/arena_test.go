@@ -106,8 +106,8 @@ func TestCompactionBoundsFragmentation(t *testing.T) {
 			apply(remove([]byte(key(i))))
 		}
 	}
-	for range 1000 { // any mutation advances compaction
-		apply(set("other", "value", 0))
+	for s.Fragmented() {
+		s.Compact()
 	}
 	if held := int64(a.used-a.live) * unitBytes; held > s.Memory().Live/7+int64(a.limit)*unitBytes || s.Check() != nil {
 		t.Errorf("%d free bytes beside %d live ones, %v", held, s.Memory().Live, s.Check())
@@ -224,5 +224,36 @@ func TestOnAllocationReportsEveryChunk(t *testing.T) {
 	fill()
 	if held := int(s.store.arena.held) / (chunkUnits * unitBytes); first < 3 || told-first != held {
 		t.Errorf("reported %d chunks and then %d, want %d", first, told-first, held)
+	}
+}
+
+// After slots are flushed, mutations that free nothing do not pay for the compaction. Compact ends
+// even if the blocks leave much of every chunk free.
+func TestCompactionAfterFlush(t *testing.T) {
+	for _, size := range []int{50, maxInlineValue} {
+		s := New(1)
+		s.SetChunkUnits(MinChunkUnits)
+		for i := range 400 {
+			s.Apply(set(fmt.Sprint("{", i%2, "}", i), strings.Repeat("v", size), 0))
+		}
+		s.Apply(Mutation{Kind: FlushSlot, Slot: slots.Of([]byte("0"))})
+		for s.Working() {
+			s.Work()
+		}
+		before := s.Memory().Arena
+		for range 400 {
+			s.Apply(set("{1}1", strings.Repeat("w", size), 0))
+		}
+		if now := s.Memory().Arena; now < before-MinChunkUnits*unitBytes {
+			t.Errorf("%d bytes: overwriting a key has compacted %d bytes to %d", size, before, now)
+		}
+		for calls := 0; s.Fragmented(); calls++ {
+			if s.Compact(); calls > 1000 {
+				t.Fatalf("%d bytes: compaction does not end", size)
+			}
+		}
+		if now := s.Memory().Arena; now > before*3/4 || s.Check() != nil {
+			t.Errorf("%d bytes: the arena went from %d to %d bytes, %v", size, before, now, s.Check())
+		}
 	}
 }

@@ -2,14 +2,17 @@ package keyspace
 
 import "fmt"
 
-// evacuation is the state of compaction. When too much of the arena is free, compaction empties the
-// chunk with the most free space, a few blocks per mutation, and releases it:
+// evacuation is the state of compaction. When too much of the arena is free, compaction empties a
+// chunk with much free space, a few blocks at a time, and releases it:
 //
 //	idle ──fragmented──► sealing ──end of chunk──► moving ──end of chunk──► release, idle
 //
 // Sealing takes the chunk's free blocks off the free lists, so that nothing new is allocated there.
 // Moving then relocates each live block. A block that is freed in the sealed part of the chunk is
 // not put on a free list.
+//
+// A mutation that frees memory does enough compaction to keep up with what it frees. Compact does
+// the rest in the background, above all after a slot has been flushed.
 type evacuation struct {
 	phase  evacuationPhase
 	victim int
@@ -26,12 +29,15 @@ const (
 )
 
 const (
-	// compactionStep is the number of blocks that compaction visits per mutation, and urgentStep
-	// the number once it has fallen behind. A victim has at most seven live units per free unit,
-	// and a mutation frees one block, so compactionStep keeps up with blocks of similar size, and
-	// urgentStep with any mixture. Either takes a few microseconds.
+	// compactionStep is the number of blocks that compaction visits per mutation. A victim has at
+	// most seven live units per free unit, and a mutation frees one block, so that keeps up with
+	// blocks of similar size. Once compaction has fallen behind, it visits urgentPerUnit blocks per
+	// freed unit, up to urgentStep, which keeps up with any mixture and takes a few microseconds.
 	compactionStep = 24
 	urgentStep     = 192
+	urgentPerUnit  = 8
+	// backgroundStep is the number of blocks that one call of Compact visits, in about 100 µs.
+	backgroundStep = 512
 	// Compaction starts when the free space exceeds 1/fragmentDenominator of the arena plus one
 	// chunk. It becomes urgent at 1/urgentDenominator plus one chunk.
 	fragmentDenominator = 8
@@ -48,12 +54,13 @@ func (a *arena) fragmented(denominator uint64) bool {
 	return a.used-a.live > a.used/denominator+uint64(a.limit)
 }
 
-// chooseVictim returns the chunk with the most free memory, other than the newest.
+// chooseVictim returns the last chunk that has nearly the most free memory, other than the newest.
+// Preferring the last one leaves the remaining chunks adjacent, so that they keep their huge pages.
 func (a *arena) chooseVictim() int {
 	victim, most := -1, uint32(0)
 	for i := range a.chunks {
-		if free := a.chunks[i].used - a.chunks[i].live; i != a.newest && free > most {
-			victim, most = i, free
+		if free := a.chunks[i].used - a.chunks[i].live; i != a.newest && free > most-most/8 {
+			victim, most = i, max(most, free)
 		}
 	}
 	return victim
@@ -64,23 +71,45 @@ func (a *arena) wantsCompaction() bool {
 	return a.evacuation.phase != idle || a.fragmented(fragmentDenominator)
 }
 
-// compact does one mutation's share of compaction. Lazy freeing must be finished, so that every
-// live entry is in a table.
-func (s *Space) compact() {
+// Fragmented reports whether Compact has work to do. Each chunk is evacuated about once after data
+// was freed, because the space that remains at the ends of chunks may never fit a block.
+func (s *Space) Fragmented() bool {
+	a := &s.store.arena
+	return a.wantsCompaction() && a.evacuated <= len(a.chunks) && !s.Working()
+}
+
+// Compact does a bounded amount of compaction. It affects only Memory, but invalidates all borrowed
+// keys and values.
+func (s *Space) Compact() {
+	if s.Fragmented() {
+		s.compact(backgroundStep)
+		s.store.lastLookup.ref = noReference
+	}
+}
+
+// compactAfterMutation does the share of compaction of a mutation that has freed memory.
+func (s *Space) compactAfterMutation() {
+	a := &s.store.arena
+	step := compactionStep
+	if a.fragmented(urgentDenominator) {
+		step = max(step, urgentPerUnit*int(min(a.freed, urgentStep/urgentPerUnit)))
+	}
+	if a.freed, a.evacuated = 0, 0; a.wantsCompaction() {
+		s.compact(step)
+	}
+}
+
+// compact visits up to step blocks. Lazy freeing must be finished, so that every live entry is in a
+// table.
+func (s *Space) compact(step int) {
 	a := &s.store.arena
 	if a.evacuation.phase == idle {
 		a.evacuation = evacuation{phase: sealing, victim: a.chooseVictim()}
 	}
-	step := compactionStep
-	if a.fragmented(urgentDenominator) {
-		step = urgentStep
-	}
-	for range step {
-		if a.evacuation.phase == idle {
-			return
-		}
+	for ; step > 0 && a.evacuation.phase != idle; step-- {
 		s.visitBlock()
 	}
+	a.freed = 0 // moved blocks do not count
 }
 
 // visitBlock seals or moves one block of the victim.
@@ -142,5 +171,6 @@ func (a *arena) releaseChunk(index int) {
 	a.used -= uint64(c.used)
 	a.held -= int64(len(c.bytes))
 	*c = chunk{}
+	a.evacuated++
 	a.vacant = append(a.vacant, uint32(index))
 }

@@ -109,7 +109,7 @@
 // # Borrowed data
 //
 // The keys and values that a Space returns are borrowed: they alias its memory and are valid only
-// until the next Apply.
+// until the next Apply or Compact.
 //
 // # References
 //

@@ -10,8 +10,8 @@ import (
 // encounter those entries.
 
 const (
-	// droppedPerMutation is the number of entries that each mutation frees, rounded up to a whole
-	// bucket. A mutation adds at most one entry, so freeing keeps up. The number is small because a
+	// droppedPerMutation is the number of entries that each mutation frees on average.
+	// A mutation adds at most one entry, so freeing keeps up. The number is small because a
 	// migration applies hundreds of mutations in one Step while clients wait. Work frees the rest.
 	droppedPerMutation = 2
 	// droppedPerWork is the number of entries that one call of Work frees, in about 100 µs.
@@ -58,6 +58,14 @@ func (s *Space) detach(slot slots.Slot) {
 // Working reports whether flushed slots or deleted collections await lazy freeing by Work.
 func (s *Space) Working() bool { return len(s.dropped) > 0 || s.store.nodes.garbage.length > 0 }
 
+// WorkIsUrgent reports whether Work should be called without pauses at the given wall time. That is
+// so if active expiry waits for it, or if it frees collections, because a single mutation can
+// delete any amount of those.
+func (s *Space) WorkIsUrgent(wall int64) bool {
+	next, expires := s.NextExpiry()
+	return s.store.nodes.garbage.length > 0 || len(s.dropped) > 0 && expires && next <= wall
+}
+
 // Work does a bounded amount of lazy freeing. It affects only Memory and Expirations.
 func (s *Space) Work() { s.freeDropped(droppedPerWork) }
 
@@ -65,15 +73,17 @@ func (s *Space) Work() { s.freeDropped(droppedPerWork) }
 func (s *Space) upkeep() {
 	switch {
 	case s.Working():
-		s.freeDropped(droppedPerMutation)
-	case s.store.arena.wantsCompaction():
-		s.compact()
+		if s.freedAhead -= droppedPerMutation; s.freedAhead < 0 {
+			s.freedAhead = s.freeDropped(droppedPerMutation)
+		}
+	case s.store.arena.freed != 0:
+		s.compactAfterMutation()
 	}
 }
 
 // freeDropped frees about limit entries or tree nodes, always finishing a bucket. An empty bucket
-// and a segment each count as one entry.
-func (s *Space) freeDropped(limit int) {
+// and a segment each count as one entry. It returns by how many entries it exceeded the limit.
+func (s *Space) freeDropped(limit int) (excess int) {
 	for ; limit > 0 && len(s.dropped) > 0; limit-- {
 		last := len(s.dropped) - 1
 		d := &s.dropped[last]
@@ -96,6 +106,8 @@ func (s *Space) freeDropped(limit int) {
 		s.dropped = nil
 	}
 	s.store.freeGarbage(limit)
+	s.store.arena.evacuated = 0
+	return max(-limit, 0)
 }
 
 // freeBucket frees the entries of a bucket and returns how many there were.

@@ -153,7 +153,7 @@ func (m *spaceMachine) actions() map[string]func(*rapid.T) {
 		"time":      m.passTime,
 		"use":       m.use,
 		"evict":     m.evict,
-		"work":      func(*rapid.T) { m.space.Work() },
+		"work":      func(*rapid.T) { m.space.Work(); m.space.Compact() },
 		"due":       m.removeExpired,
 		"scan":      m.startScan,
 		"scan step": m.stepScans,

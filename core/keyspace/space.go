@@ -33,6 +33,8 @@ type Space struct {
 	dropped []dropped
 	// droppedExpiring counts the entries in dropped that are still in the expiry index.
 	droppedExpiring int
+	// freedAhead counts the entries that mutations have freed beyond their share.
+	freedAhead int
 	// bytes is the total footprint of the entries in tables. tableBytes is the size of the tables,
 	// including dropped ones.
 	bytes, tableBytes int64

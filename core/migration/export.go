@@ -7,7 +7,6 @@ import (
 
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
-	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -34,7 +33,7 @@ type export struct {
 	// flags are the flags of the target's last answer.
 	flags byte
 	// pace leaves time for commands between pages.
-	pace step.Pace
+	pace pace
 	// bandwidthAt is when the bandwidth limit allows the next page.
 	bandwidthAt time.Duration
 	// bandwidth is the limit from which bandwidthAt was computed. A new one takes effect at once.
@@ -69,8 +68,6 @@ const (
 	maxAttempts = 16
 	// pageBytes is the approximate amount copied in one step: about 100 µs of work.
 	pageBytes = 64 << 10
-	// pagePause is the time left to clients between two pages.
-	pagePause = time.Millisecond
 	// shortTail is the largest backlog at which the slots may be frozen: a few milliseconds' worth.
 	shortTail = 128 << 10
 	// maxBacklog bounds the bytes queued for a slow target. Above it, commands wait.
@@ -121,7 +118,7 @@ func (m *Machine) beginAttempt(e *export, record topology.Migration) {
 	m.stop(e)
 	target, _ := m.state.Shard(record.Target)
 	resumes := record.Attempt > 1 && !e.afresh
-	*e = export{job: e.job, record: record, target: target.Primary, ending: e.ending, proposing: e.proposing, flow: flow{heard: m.at.Now}, pace: step.Pace{Pause: pagePause}}
+	*e = export{job: e.job, record: record, target: target.Primary, ending: e.ending, proposing: e.proposing, flow: flow{heard: m.at.Now}, pace: newPace()}
 	e.job.Retries = int64(record.Attempt - 1)
 	// An earlier boot or primary began it.
 	if source, _ := m.state.Shard(record.Source); record.SourceBoot != m.boot || record.SourceEpoch != source.Epoch {
@@ -242,10 +239,15 @@ func (m *Machine) copy(e *export) {
 	case due > m.at.Now:
 		return
 	}
-	e.pace.Made(m.at.Now, due, m.at.Commands)
+	size := m.pageSize()
+	if m.Bandwidth == 0 {
+		size = max(size, e.pace.owed(m.space.Bytes()))
+	}
+	e.pace.made(m.at, due, m.space.Bytes())
+	e.out.reserve(size)
 	e.out.begin(itemMutations)
 	before := len(e.out.bytes)
-	e.out.bytes = e.cursor.Page(e.out.bytes, m.pageSize())
+	e.out.bytes = e.cursor.Page(e.out.bytes, size)
 	e.bandwidth, e.bandwidthAt = m.Bandwidth, 0
 	if m.Bandwidth > 0 { // shared by all exports
 		e.bandwidthAt = m.at.Now + time.Duration(int64(len(e.out.bytes)-before)*int64(len(m.exports))*int64(time.Second)/m.Bandwidth)
@@ -263,10 +265,36 @@ func (m *Machine) pageDeadline(e *export) time.Duration {
 	if e.phase != copying || len(e.out.bytes) >= window || e.cursor.Starved() {
 		return Never
 	}
-	if e.bandwidth != m.Bandwidth {
-		return e.pace.Due(m.at.Commands)
+	due := e.pace.Due(m.at.Commands)
+	if m.isBehind(e) {
+		due = min(due, m.at.Now)
 	}
-	return max(e.pace.Due(m.at.Commands), e.bandwidthAt)
+	if e.bandwidth != m.Bandwidth {
+		return due
+	}
+	return max(due, e.bandwidthAt)
+}
+
+// isBehind reports whether clients have added so much that the next page must not wait.
+func (m *Machine) isBehind(e *export) bool {
+	return e.pace.owed(m.space.Bytes()) >= m.space.Scale().Of(pageBytes)
+}
+
+// forward adds a mutation to the stream if the target needs it, and reports whether Advance must
+// run at the end of the step. While pages are copied, a few mutations wait for the next page,
+// because a message costs both nodes more than a command does.
+func (m *Machine) forward(e *export, mutation *keyspace.Mutation) (advance bool) {
+	needed, ok := e.cursor.Needed(mutation)
+	if ok {
+		e.out.begin(itemMutations)
+		e.out.bytes = needed.Append(e.out.bytes)
+		return e.phase != copying || len(e.out.bytes)-e.out.sent >= m.space.Scale().Of(frameBytes)
+	}
+	if e.phase != copying || !e.record.Slots.Contains(mutation.Slot) {
+		return false
+	}
+	e.pace.ahead += int64(len(mutation.Key)+len(mutation.Value)) + mutationBytes
+	return m.isBehind(e)
 }
 
 // maySeal reports whether the backlog is short enough to freeze the slots.

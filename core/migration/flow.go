@@ -105,6 +105,14 @@ func (o *outbound) begin(kind byte) {
 	o.bytes = append(o.bytes, kind, 0, 0, 0, 0)
 }
 
+// reserve makes room for a page. It leaves as much room again as is in flight, so that reuse can
+// move the bytes before they reach the end of their memory, and a steady stream does not allocate.
+func (o *outbound) reserve(size int) {
+	if cap(o.bytes)-len(o.bytes) < size {
+		o.bytes = slices.Grow(o.bytes, len(o.bytes)+3*size)
+	}
+}
+
 // end closes the open item.
 func (o *outbound) end() {
 	if o.writing {
@@ -113,12 +121,16 @@ func (o *outbound) end() {
 	}
 }
 
-// received drops the bytes before offset. It reports false if offset is outside the buffer.
+// received drops the bytes before offset. It reports false if offset is outside the buffer or
+// within the open item.
 func (o *outbound) received(offset uint64) bool {
 	if offset < o.acknowledged || offset-o.acknowledged > uint64(len(o.bytes)) {
 		return false
 	}
 	count := int(offset - o.acknowledged)
+	if o.writing && count > o.item {
+		return false
+	}
 	if cap(o.bytes) != cap(o.memory)-o.skipped { // append has moved them
 		o.memory, o.skipped = o.bytes, 0
 	}

@@ -36,3 +36,13 @@ func TestOutboundKeepsItsBytes(t *testing.T) {
 		t.Errorf("the stream has needed new memory %d times", grown)
 	}
 }
+
+// An item stays open between steps, and a peer cannot acknowledge bytes of it, which were not sent.
+func TestOpenItemIsNotAcknowledged(t *testing.T) {
+	var o outbound
+	o.begin(itemPagesEnd)
+	o.begin(itemMutations)
+	if o.received(itemHeader+1) || !o.received(itemHeader) {
+		t.Error("the acknowledgements must end where the open item begins")
+	}
+}

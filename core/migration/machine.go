@@ -221,18 +221,13 @@ func (m *Machine) NextDeadline() time.Duration {
 }
 
 // Wrote is called before a mutation is applied. It forwards the mutation if the slot's target needs
-// it.
+// it, and reports whether Advance must run at the end of the step.
 func (m *Machine) Wrote(mutation *keyspace.Mutation) (forwarded bool) {
 	if len(m.transfers)+len(m.arrivals) > 0 || !m.leaving.Empty() {
 		forwarded = m.wroteKeys(mutation)
 	}
 	for _, e := range m.exports {
-		if e.cursor == nil {
-			continue
-		}
-		if needed, ok := e.cursor.Needed(mutation); ok {
-			e.out.begin(itemMutations)
-			e.out.bytes = needed.Append(e.out.bytes)
+		if e.cursor != nil && m.forward(e, mutation) {
 			forwarded = true
 		}
 	}

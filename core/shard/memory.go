@@ -1,6 +1,9 @@
 package shard
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // memory buffers records until they are persisted. Records are written back to back into chunks,
 // and a chunk is reused once its last record is persisted. So records are not copied, and a busy
@@ -26,6 +29,8 @@ type memory struct {
 	full []fullChunk
 	// free holds chunks that can be reused.
 	free [][]byte
+	// unused is the number of free chunks that have not been needed since the last Trim.
+	unused int
 }
 
 type keptRecord struct {
@@ -83,7 +88,7 @@ func (m *memory) take(open, more int) []byte {
 	if last := len(m.free) - 1; last >= 0 && cap(m.free[last]) >= open+more {
 		chunk := m.free[last]
 		m.free[last] = nil
-		m.free = m.free[:last]
+		m.free, m.unused = m.free[:last], min(m.unused, last)
 		return chunk[:0]
 	}
 	usual := min(max(2*cap(m.chunk), firstChunk), maxChunk)
@@ -134,6 +139,15 @@ func (m *memory) reset() { *m = memory{} }
 
 // Kept returns the size of the unpersisted records in bytes.
 func (m *memory) Kept() int { return m.kept }
+
+// Spare returns the size in bytes of the chunks that are kept for reuse.
+func (m *memory) Spare() int { return len(m.free) * maxChunk }
+
+// Trim releases the chunks that have not been needed since its last call.
+func (m *memory) Trim() {
+	m.free = slices.Delete(m.free, 0, m.unused)
+	m.unused = len(m.free)
+}
 
 func (m *memory) check(persisted, appended uint64) error {
 	kept, position := 0, persisted

@@ -13,6 +13,9 @@ type Pace struct {
 	// Pause is the shortest pause. One 100 µs page per millisecond takes a tenth of the node's
 	// time.
 	Pause time.Duration
+	// BusyPause, if it is longer, is the pause on a node that executes busyRate commands per second
+	// or more. With fewer commands the pause is shorter in proportion.
+	BusyPause time.Duration
 	// last is the time of the previous page, and pause the wait before the next. Both are 0 before
 	// the first page.
 	last, pause time.Duration
@@ -32,6 +35,7 @@ const (
 	latenessFactor = 4
 	timerDelay     = time.Millisecond
 	quietPages     = 3
+	busyRate       = 8000
 )
 
 // Due returns when the next page is due. commands is the number of commands that the node has
@@ -56,6 +60,8 @@ func (p *Pace) Made(now, due time.Duration, commands uint64) {
 	if p.held || p.pause == 0 {
 		late = 0
 	}
-	p.pause = min(p.Pause+latenessFactor*late, longestPause)
+	elapsed := min(max(now-p.last, time.Millisecond), time.Second)
+	busy := time.Duration(min(commands-p.commands, busyRate)) * (time.Second / busyRate)
+	p.pause = min(max(p.Pause, p.BusyPause*min(busy, elapsed)/elapsed)+latenessFactor*late, longestPause)
 	p.last, p.commands, p.held = now, commands, false
 }

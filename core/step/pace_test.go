@@ -53,3 +53,14 @@ func TestPaceIgnoresHeldPages(t *testing.T) {
 		t.Errorf("the next page is due at %v, want the longest pause after one that was late", due)
 	}
 }
+
+func TestPauseGrowsWithTheCommandRate(t *testing.T) {
+	for commands, want := range map[uint64]time.Duration{1: time.Millisecond, 16: 2 * time.Millisecond, 5000: 4 * time.Millisecond} {
+		p := Pace{Pause: time.Millisecond, BusyPause: 4 * time.Millisecond}
+		p.Made(time.Second, time.Second, 0)
+		now := time.Second + 4*time.Millisecond
+		if p.Made(now, now, commands); p.Due(commands)-now != want {
+			t.Errorf("%d commands in 4 ms: a pause of %v, want %v", commands, p.Due(commands)-now, want)
+		}
+	}
+}

@@ -63,6 +63,9 @@ func serve(c *config.Config, output *logging.Output, report *os.File) error {
 	if os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(threads(c))
 	}
+	if c.Pprof == "" {
+		runtime.MemProfileRate = 0 // nothing can read the heap profile, and it takes memory
+	}
 	// Catch signals before the ports open, because one may arrive as soon as they do.
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
@@ -115,7 +118,8 @@ func newHost(c *config.Config, limits memoryLimits) server.Host {
 		PurgeMemory: scavenger.purge, CollectGarbage: debug.FreeOSMemory, WatchMemory: scavenger.run,
 	}
 	if c.DisableTHP == "no" {
-		host.Allocated = newHugePages().advise
+		pages := newHugePages()
+		host.Allocated, scavenger.released = pages.advise, pages.withdraw
 	}
 	return host
 }

@@ -2,7 +2,9 @@ package daemon
 
 import (
 	"bytes"
+	"maps"
 	"os"
+	"slices"
 	"sync"
 	"time"
 	"unsafe"
@@ -80,6 +82,24 @@ func (h *hugePages) advise(memory []byte) {
 	}
 }
 
+// withdraw takes back the advice for regions of which the heap has released a part. Otherwise
+// khugepaged would fill them again, because it collapses a page of which any part is resident. A
+// region is advised again when it gets a new chunk.
+func (h *hugePages) withdraw() {
+	h.mutex.Lock()
+	regions := slices.Collect(maps.Keys(h.regions))
+	h.mutex.Unlock() // advise runs on the event loop, and must not wait for all of these calls
+	for _, region := range regions {
+		if residentBytes(region, hugeRegion) < hugeRegion-hugeRegion/16 {
+			h.mutex.Lock()
+			// This fails harmlessly, as in advise.
+			_, _, _ = unix.Syscall(unix.SYS_MADVISE, region, hugeRegion, unix.MADV_NOHUGEPAGE)
+			delete(h.regions, region)
+			h.mutex.Unlock()
+		}
+	}
+}
+
 // recordRegion records that the arena is filled up to region. The region itself is excluded,
 // because its second half may never be touched and collapsing it would waste memory.
 func (h *hugePages) recordRegion(region uintptr) {
@@ -119,14 +139,18 @@ func hugePagesAllowed() bool {
 
 // isMostlyResident reports whether at least half of a huge page is resident. Collapsing any other
 // page would bring back memory that the heap has released.
-func isMostlyResident(page uintptr) bool {
-	resident := make([]byte, hugePageSize/os.Getpagesize())
-	_, _, failure := unix.Syscall(unix.SYS_MINCORE, page, hugePageSize, uintptr(unsafe.Pointer(&resident[0])))
-	count := 0
-	for _, flags := range resident {
-		count += int(flags & 1)
+func isMostlyResident(page uintptr) bool { return residentBytes(page, hugePageSize) >= hugePageSize/2 }
+
+// residentBytes returns how much of a range is resident, or 0 if a part of it is not mapped.
+func residentBytes(start uintptr, size int) (bytes int) {
+	resident := make([]byte, size/os.Getpagesize())
+	if _, _, failure := unix.Syscall(unix.SYS_MINCORE, start, uintptr(size), uintptr(unsafe.Pointer(&resident[0]))); failure != 0 {
+		return 0
 	}
-	return failure == 0 && 2*count >= len(resident)
+	for _, flags := range resident {
+		bytes += int(flags&1) * os.Getpagesize()
+	}
+	return bytes
 }
 
 // nextPage returns the next page to collapse. It returns each page once.

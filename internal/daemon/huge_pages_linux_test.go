@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
 // Every region that holds data is advised, including those added as the heap grows.
@@ -30,6 +32,36 @@ func TestHugePagesAreAdvised(t *testing.T) {
 		if flags := mappingFlags(string(maps), uint64(uintptr(unsafe.Pointer(&chunk[0])))); !strings.Contains(flags+" ", " hg ") {
 			t.Errorf("chunk %d was not advised: %q", i, flags)
 		}
+	}
+}
+
+// A region of which a part was released loses its advice, so that the kernel does not fill it
+// again. A full one keeps it.
+func TestHugePagesAreWithdrawn(t *testing.T) {
+	memory, err := unix.Mmap(-1, 0, 3*hugeRegion, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer unix.Munmap(memory)
+	full := memory[-uintptr(unsafe.Pointer(&memory[0]))&(hugeRegion-1):][:2*hugeRegion]
+	partial := full[hugeRegion:]
+	pages := newHugePages()
+	pages.scheduled = true // no collapses
+	pages.advise(full)
+	pages.advise(partial)
+	clear(full)
+	if err := unix.Madvise(partial[:1<<20], unix.MADV_DONTNEED); err != nil {
+		t.Fatal(err)
+	}
+	advised := func(region []byte) bool {
+		maps, _ := os.ReadFile("/proc/self/smaps")
+		return strings.Contains(mappingFlags(string(maps), uint64(uintptr(unsafe.Pointer(&region[0]))))+" ", " hg ")
+	}
+	if pages.withdraw(); advised(full) != hugePagesAllowed() || advised(partial) {
+		t.Errorf("advised: the full region %t, the other %t", advised(full), advised(partial))
+	}
+	if pages.advise(partial); advised(partial) != hugePagesAllowed() {
+		t.Error("a region that is used again was not advised again")
 	}
 }
 

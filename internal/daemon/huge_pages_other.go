@@ -8,3 +8,5 @@ type hugePages struct{}
 func newHugePages() *hugePages { return &hugePages{} }
 
 func (*hugePages) advise([]byte) {}
+
+func (*hugePages) withdraw() {}

@@ -23,6 +23,14 @@ type scavenger struct {
 	// idle holds the free heap of the last two samples. Memory that is free only briefly is about
 	// to be reused, so it is not released.
 	idle [2]uint64
+	// peak is the most that the node has held since the last release.
+	peak uint64
+	// last is the previous sample.
+	last heapSample
+	// garbage is the most that the node has recently discarded between two samples.
+	garbage uint64
+	// released, if not nil, is called after memory has been returned.
+	released func()
 	// percent is the current GC percent, or 0 if GOGC is set and must be left alone.
 	percent int
 }
@@ -30,10 +38,17 @@ type scavenger struct {
 const (
 	sampleInterval = 500 * time.Millisecond
 	// The scavenger tolerates garbage or free memory up to minSlack, or 1/slackDivisor of the data
-	// if that is more. The runtime is tuned to collect at minGarbage, or at the same fraction.
-	minSlack     = 32 << 20
-	minGarbage   = 8 << 20
-	slackDivisor = 8
+	// if that is more. The runtime is tuned to collect at the same fraction, or at what the node
+	// discards between two samples, from minGarbage to maxGarbage, if that is more. A small node
+	// that makes little garbage thus stays small, and one that makes much does not collect all the
+	// time.
+	minSlack               = 32 << 20
+	minGarbage, maxGarbage = 2 << 20, 8 << 20
+	slackDivisor           = 8
+	// When the node's own memory shrinks by minShrink, or by 1/shrinkDivisor if that is more, the
+	// scavenger releases it without waiting for that much garbage.
+	minShrink     = 3 << 20
+	shrinkDivisor = 16
 	// defaultPercent is Go's default. It is lowered for large datasets, which are cheap to collect
 	// because they contain few pointers.
 	defaultPercent, minPercent = 100, 10
@@ -80,13 +95,15 @@ type heapSample struct {
 	// held is the node's own count, objects is the allocated heap including garbage, and free is
 	// the unused heap that has not been released.
 	held, objects, free uint64
+	// allocated is the sum of all allocations so far.
+	allocated uint64
 }
 
 func (s *scavenger) sample(ctx context.Context) (heapSample, bool) {
 	held, ok := s.held(ctx)
-	samples := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"}}
+	samples := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
 	metrics.Read(samples)
-	return heapSample{held: held, objects: samples[0].Value.Uint64(), free: samples[1].Value.Uint64()}, ok
+	return heapSample{held: held, objects: samples[0].Value.Uint64(), free: samples[1].Value.Uint64(), allocated: samples[2].Value.Uint64()}, ok
 }
 
 // overhead returns the allocated heap that the node does not hold, including garbage.
@@ -94,21 +111,27 @@ func (l heapSample) overhead() uint64 { return max(l.objects, l.held) - l.held }
 
 func slackFor(held uint64) uint64 { return max(held/slackDivisor, minSlack) }
 
-// wasteful reports whether there is much garbage, or much memory has stayed free.
+// wasteful reports whether there is much garbage, much memory has stayed free, or the node has held
+// less than before for two samples.
 func (s *scavenger) wasteful(l heapSample) bool {
-	s.tune(l.held)
+	s.tune(l)
 	s.overhead = min(s.overhead, l.overhead())
 	least := min(l.free, s.idle[0], s.idle[1])
 	s.idle[0], s.idle[1] = s.idle[1], l.free
-	return l.overhead() > s.overhead+slackFor(l.held) || least > slackFor(l.held)
+	s.peak = max(s.peak, l.held)
+	shrunk := s.peak > max(l.held, s.last.held)+max(l.held/shrinkDivisor, minShrink)
+	s.last = l
+	return shrunk || l.overhead() > s.overhead+slackFor(l.held) || least > slackFor(l.held)
 }
 
 // tune adjusts the GC percent if the target has changed by more than a quarter.
-func (s *scavenger) tune(held uint64) {
+func (s *scavenger) tune(l heapSample) {
 	if s.percent == 0 {
 		return
 	}
-	percent := int(min(max(100*max(held/slackDivisor, minGarbage)/max(held, 1), minPercent), defaultPercent))
+	allocated, grown := l.allocated-s.last.allocated, max(l.held, s.last.held)-s.last.held
+	s.garbage = min(max(allocated-min(grown, allocated), s.garbage-s.garbage/8, minGarbage), maxGarbage)
+	percent := int(min(max(100*max(l.held/slackDivisor, s.garbage)/max(l.held, 1), minPercent), defaultPercent))
 	if difference := percent - s.percent; difference > s.percent/4 || -difference > s.percent/4 {
 		s.percent = percent
 		debug.SetGCPercent(percent)
@@ -119,7 +142,10 @@ func (s *scavenger) tune(held uint64) {
 func (s *scavenger) release(ctx context.Context) {
 	before, _ := s.held(ctx)
 	debug.FreeOSMemory()
-	s.idle = [2]uint64{}
+	if s.released != nil {
+		s.released()
+	}
+	s.idle, s.peak = [2]uint64{}, before
 	if l, ok := s.sample(ctx); ok {
 		l.held = max(l.held, before) // data deleted during the collection is not overhead
 		s.overhead = l.overhead()

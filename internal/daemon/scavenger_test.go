@@ -14,13 +14,15 @@ func TestScavengerDetectsWaste(t *testing.T) {
 		want     string
 	}{
 		{"empty", 0, []heapSample{{}, {}, {}}, "..."},
-		{"growing data", 0, []heapSample{{100 * mega, 101 * mega, 0}, {900 * mega, 901 * mega, 5 * mega}}, ".."},
-		{"all flushed", 0, []heapSample{{300 * mega, 301 * mega, 0}, {0, 301 * mega, 0}}, ".!"},
-		{"large overhead", 200 * mega, []heapSample{{mega, 210 * mega, 0}, {mega, 220 * mega, 0}}, ".."},
-		{"smaller overhead, then garbage", 200 * mega, []heapSample{{mega, 11 * mega, 0}, {mega, 111 * mega, 0}}, ".!"},
-		{"slack grows with the data", 0, []heapSample{{8000 * mega, 8900 * mega, 900 * mega}, {8000 * mega, 9100 * mega, 0}}, ".!"},
-		{"free for a moment", 0, []heapSample{{mega, mega, 300 * mega}, {mega, mega, 0}, {mega, mega, 300 * mega}}, "..."},
-		{"free for long", 0, []heapSample{{mega, mega, 300 * mega}, {mega, mega, 200 * mega}, {mega, mega, 300 * mega}}, "..!"},
+		{"growing data", 0, []heapSample{{100 * mega, 101 * mega, 0, 0}, {900 * mega, 901 * mega, 5 * mega, 0}}, ".."},
+		{"all flushed", 0, []heapSample{{300 * mega, 301 * mega, 0, 0}, {0, 301 * mega, 0, 0}}, ".!"},
+		{"a little deleted", 0, []heapSample{{60 * mega, 61 * mega, 0, 0}, {50 * mega, 61 * mega, 0, 0}, {50 * mega, 61 * mega, 0, 0}}, "..!"},
+		{"deleted and written again", 0, []heapSample{{60 * mega, 61 * mega, 0, 0}, {50 * mega, 61 * mega, 0, 0}, {60 * mega, 61 * mega, 0, 0}}, "..."},
+		{"large overhead", 200 * mega, []heapSample{{mega, 210 * mega, 0, 0}, {mega, 220 * mega, 0, 0}}, ".."},
+		{"smaller overhead, then garbage", 200 * mega, []heapSample{{mega, 11 * mega, 0, 0}, {mega, 111 * mega, 0, 0}}, ".!"},
+		{"slack grows with the data", 0, []heapSample{{8000 * mega, 8900 * mega, 900 * mega, 0}, {8000 * mega, 9100 * mega, 0, 0}}, ".!"},
+		{"free for a moment", 0, []heapSample{{mega, mega, 300 * mega, 0}, {mega, mega, 0, 0}, {mega, mega, 300 * mega, 0}}, "..."},
+		{"free for long", 0, []heapSample{{mega, mega, 300 * mega, 0}, {mega, mega, 200 * mega, 0}, {mega, mega, 300 * mega, 0}}, "..!"},
 	} {
 		s := &scavenger{overhead: test.overhead}
 		got := ""

@@ -323,7 +323,7 @@ func (l *loop) onLogReopened(id core.LogID, position uint64) {
 // heldMemory returns how many bytes the node holds. It must not be called by the loop.
 func (l *loop) heldMemory(ctx context.Context) (uint64, bool) {
 	answer := make(chan uint64, 1)
-	l.mail.post(func() { answer <- uint64(l.node.HeldMemory()) })
+	l.mail.post(func() { answer <- uint64(l.node.HeldMemory() + core.Inspect(l.node).LogBuffers()) })
 	select {
 	case held := <-answer:
 		return held, true

@@ -26,6 +26,8 @@ type Limiter struct {
 	peak int64
 	// EvictionPending is set when eviction must continue without a command that triggers it.
 	EvictionPending bool
+	// deletion is the mutation that evict applies. A local variable would be allocated per key.
+	deletion keyspace.Mutation
 
 	host      Host
 	ceiling   int64
@@ -114,18 +116,18 @@ func (m *Limiter) EvictDown() bool {
 		if !ok {
 			return false
 		}
-		m.evict(keyspace.Mutation{Kind: keyspace.Delete, Slot: slot, Key: key})
+		m.evict(slot, key)
 	}
 	m.EvictionPending = true
 	return true
 }
 
-// evict applies a deletion. It copies the key first, because the deletion frees the key's memory.
-func (m *Limiter) evict(mutation keyspace.Mutation) {
-	mutation.Key = m.at.CopyToArena(mutation.Key)
-	if m.space.Hides(mutation.Slot) {
-		m.migration.Evicting(mutation.Slot)
+// evict deletes a key. It copies the key first, because the deletion frees the key's memory.
+func (m *Limiter) evict(slot slots.Slot, key []byte) {
+	m.deletion = keyspace.Mutation{Kind: keyspace.Delete, Slot: slot, Key: m.at.CopyToArena(key)}
+	if m.space.Hides(slot) {
+		m.migration.Evicting(slot)
 	}
-	m.host.Evict(&mutation)
+	m.host.Evict(&m.deletion)
 	m.counters.EvictedKeys++
 }
