@@ -91,6 +91,11 @@ func TestLargeWrites(t *testing.T) {
 	} {
 		t.Run(write.name, func(t *testing.T) {
 			s := startReplicatedShard(t)
+			t.Cleanup(func() {
+				if t.Failed() { // the logs show whether a failover closed the connection
+					t.Logf("the primary's log:\n%s\nthe replica's log:\n%s", s.primary.log, s.replica.log)
+				}
+			})
 			idle := s.primary.peakResident()
 			has := func(what string, nodes ...*process) {
 				t.Helper()

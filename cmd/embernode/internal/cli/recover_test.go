@@ -25,11 +25,10 @@ func TestRecover(t *testing.T) {
 		}
 		return append(all, "--seed-peers", fmt.Sprintf("127.0.0.1:%d", ports[0]))
 	}
-	var nodes []*process
-	for i := range ports {
-		nodes = append(nodes, start(t, dirs[i], args(i)...))
-	}
-	c := servertest.Dial(t, nodes[0].address())
+	// The others join only after the first node has the slots. A node that restarts in a cluster
+	// without slots meets its former peers, and so would join again after it was forgotten.
+	first, c := startAndDial(t, dirs[0], args(0)...)
+	nodes := []*process{first, start(t, dirs[1], args(1)...), start(t, dirs[2], args(2)...)}
 	servertest.Await(t, "three nodes vote", func() bool {
 		return c.InfoField("cluster", "cluster_voters") == "3" && c.InfoField("cluster", "cluster_voter") == "1"
 	})
@@ -39,7 +38,7 @@ func TestRecover(t *testing.T) {
 		servertest.Await(t, "all nodes know the voters", func() bool { return other.InfoField("cluster", "cluster_voters") == "3" })
 		ids = append(ids, other.Call("CLUSTER", "MYID"))
 	}
-	servertest.Await(t, "all slots are served", func() bool { return strings.Contains(c.Call("CLUSTER", "INFO"), "cluster_state:ok") })
+	awaitServed(t, c)
 	before := c.Call("CLUSTER", "NODES")
 
 	_, stderr, status := runRecover(t, "--yes", dirs[0])

@@ -3,6 +3,9 @@
 package cli
 
 import (
+	"bytes"
+	"fmt"
+	"io"
 	"strconv"
 	"strings"
 	"syscall"
@@ -32,34 +35,46 @@ func TestShutdownSendsWhatIsQueued(t *testing.T) {
 	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		for _, s := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
-			p := startWithAllSlots(t, "--loop", loop)
-			c := servertest.Dial(t, p.address())
-			value := strings.Repeat("v", 20<<20)
-			c.Expect("OK", "SET", "key", value)
-			c.Command("GET", "key")
-			first := make([]byte, 1)
-			if _, err := c.Conn.Read(first); err != nil {
-				t.Fatal(err)
-			}
-			c.Buffer = first
-			if err := p.command.Process.Signal(s); err != nil {
-				t.Fatal(err)
-			}
-			if got := c.Text(); got != value {
-				t.Fatalf("the reply has %d bytes after %v, want %d", len(got), s, len(value))
-			}
-			c.ExpectEOF()
-			<-p.exited
-			if code := p.command.ProcessState.ExitCode(); code != 0 {
-				t.Errorf("exit status %d after %v", code, s)
-			}
-			for _, want := range []string{"msg=stopping", "msg=stopped"} {
-				if !strings.Contains(p.log.String(), want) {
-					t.Errorf("%q is not in the log:\n%s", want, p.log)
-				}
-			}
+			servertest.Await(t, "the client reads the reply in time", func() bool { return stopDuringReply(t, loop, s) })
 		}
 	})
+}
+
+// stopDuringReply stops a node while it sends a large reply. It returns false if the reply was cut
+// off after the second that a node gives its clients, which can happen on a busy machine.
+func stopDuringReply(t *testing.T, loop string, s syscall.Signal) bool {
+	p := startWithAllSlots(t, "--loop", loop)
+	c := servertest.Dial(t, p.address())
+	value := strings.Repeat("v", 20<<20)
+	c.Expect("OK", "SET", "key", value)
+	want := fmt.Sprintf("$%d\r\n%s\r\n", len(value), value)
+	got := bytes.Repeat([]byte{1}, len(want)) // so that reading causes no page faults
+	c.Command("GET", "key")
+	if _, err := c.Conn.Read(got[:1]); err != nil {
+		t.Fatal(err)
+	}
+	signaled := time.Now()
+	if err := p.command.Process.Signal(s); err != nil {
+		t.Fatal(err)
+	}
+	n, err := io.ReadFull(c.Conn, got[1:])
+	if err != nil && time.Since(signaled) >= time.Second {
+		return false
+	}
+	if string(got) != want {
+		t.Fatalf("the reply has %d of %d bytes after %v, or has changed: %v", 1+n, len(want), s, err)
+	}
+	c.ExpectEOF()
+	<-p.exited
+	if code := p.command.ProcessState.ExitCode(); code != 0 {
+		t.Errorf("exit status %d after %v", code, s)
+	}
+	for _, want := range []string{"msg=stopping", "msg=stopped"} {
+		if !strings.Contains(p.log.String(), want) {
+			t.Errorf("%q is not in the log:\n%s", want, p.log)
+		}
+	}
+	return true
 }
 
 // A node buffers no more than client-output-buffer-limit for a client that does not read, and keeps
