@@ -6,7 +6,9 @@ go 1.26.0
 // that name them work as usual, and .ci/run checks them.
 ignore (
 	./internal/api
+	./internal/gaps
 	./internal/tidy
+	./sim/mutants
 )
 
 require (

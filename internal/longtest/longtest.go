@@ -6,7 +6,8 @@
 // A test that takes long because of its size runs in both suites and chooses the size with [Pick].
 // A test that cross-compiles, runs WebAssembly, or needs a browser, network namespaces or another
 // program belongs in a file that starts with "//go:build long". The quick suite does not compile
-// such a file, so no test passes without having run.
+// such a file, so no test passes without having run. Most packages have all their tests in such
+// files, because compiling and linking them would take too long; see CONTRIBUTING.md.
 package longtest
 
 import (

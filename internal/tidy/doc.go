@@ -34,6 +34,10 @@
 //     is part of the supported API.
 //   - embedding, method-count: the structs in structure.go embed nothing and gain no methods.
 //
+// # The quick suite
+//
+// TestQuickSuiteStaysSmall lists the tests and the modules that "go test ./..." may compile.
+//
 // # Marks
 //
 // A comment at the end of a line or just above it can exempt the line from one of two rules:

@@ -1,4 +1,6 @@
-package scenarios
+// The quick suite has only external tests here, so that it compiles the package only once.
+
+package scenarios_test
 
 import (
 	"slices"
@@ -9,15 +11,15 @@ import (
 	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
+	"github.com/ember-cluster/ember/sim/scenarios"
 )
 
-// tested returns every scenario in the full test suite, and one of each family in the quick suite.
-func tested() []Scenario {
+// tested returns every scenario in the full test suite, and a few cheap ones in the quick suite.
+func tested() []scenarios.Scenario {
 	quick := []string{
-		"steady", "partition", "upgrade", "disks", "power-loss", "long-scripts", "formation", "failover",
-		"quorum-reads", "reshard", "atomic", "leader-crash",
+		"steady", "partition", "power-loss", "long-scripts", "formation", "failover", "atomic", "leader-crash",
 	}
-	return slices.DeleteFunc(All(), func(s Scenario) bool {
+	return slices.DeleteFunc(scenarios.All(), func(s scenarios.Scenario) bool {
 		return !longtest.Enabled() && !slices.Contains(quick, s.Name)
 	})
 }
@@ -33,9 +35,10 @@ func TestPinnedSeeds(t *testing.T) {
 				return slices.ContainsFunc(scenario.Demands, func(m marks.Mark) bool { return hit[m.String()] == 0 })
 			}
 			for seed := uint64(2); seed == 2 || seed <= 17 && lacks(); seed++ {
-				options := Options{Seed: seed}
-				if scenario.Name == detection.Name {
-					options = smallSample(seed) // the full sample takes a minute
+				options := scenarios.Options{Seed: seed}
+				if scenario.Name == "detection" {
+					// The full sample takes a minute.
+					options.Nodes, options.Duration = 16, 4*time.Minute
 				}
 				outcome, err := scenario.Run(options)
 				if err != nil {
@@ -63,7 +66,7 @@ func TestReplayIsBitForBit(t *testing.T) {
 		if scenario.Draw == nil {
 			continue
 		}
-		options := Options{Seed: 5, Duration: 5 * time.Second}
+		options := scenarios.Options{Seed: 5, Duration: 5 * time.Second}
 		switch scenario.Name { // these are slow at their default size
 		case "scale":
 			options.Nodes = 20
@@ -82,7 +85,7 @@ func TestReplayIsBitForBit(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		replayed, err := Replay(script, cluster.Watch{})
+		replayed, err := scenarios.Replay(script, cluster.Watch{})
 		if err != nil || replayed.Hash != original.Hash || !slices.Equal(replayed.Setting, original.Setting) {
 			t.Errorf("%s: %v, hash %s, originally %s", scenario.Name, err, replayed.Hash, original.Hash)
 		}
