@@ -148,13 +148,18 @@ func set(connection net.Conn, number int) error {
 }
 
 // callsIn returns the names of the calls that begin in a piece of strace's output, except
-// timedCalls. A call begins with a line such as "4711 read(0x5, ...".
+// timedCalls. A call begins with a line such as "4711 read(0x5, ...". A loop that spins alternates
+// between sched_yield and epoll_pwait, which counts as one wait.
 func callsIn(trace []byte) []string {
 	var calls []string
 	for line := range bytes.Lines(trace) {
 		start, _, found := strings.Cut(string(line), "(")
 		fields := strings.Fields(start)
-		if found && len(fields) == 2 && strings.Trim(fields[0], "0123456789") == "" && !slices.Contains(timedCalls, fields[1]) {
+		switch last := len(calls) - 1; {
+		case !found || len(fields) != 2 || strings.Trim(fields[0], "0123456789") != "":
+		case fields[1] == "sched_yield" && last >= 0 && calls[last] == "epoll_pwait":
+			calls = calls[:last]
+		case !slices.Contains(timedCalls, fields[1]):
 			calls = append(calls, fields[1])
 		}
 	}

@@ -50,7 +50,7 @@ func (d *epollDriver) open(socket int, from Origin) error {
 	if n := len(d.free); n > 0 {
 		id = d.free[n-1]
 	}
-	if err := d.poll.watchClient(socket, id); err != nil {
+	if err := d.poller.watchClient(socket, id); err != nil {
 		return err
 	}
 	if n := len(d.free); n > 0 {

@@ -30,7 +30,8 @@ import (
 type epollDriver struct {
 	options   Options
 	log       *slog.Logger
-	poll      *poller
+	poller    *poller
+	spinner   spinner
 	listeners []*epollListener
 	streams   watchedStreams
 
@@ -95,7 +96,7 @@ func newEpollDriver(listeners []net.Listener, options Options, log *slog.Logger)
 	d := &epollDriver{options: options, log: log, space: make([]byte, iterationSpace+maxLargeRead), nextCheck: core.Never}
 	d.streams.read = map[int32]func(){}
 	var err error
-	if d.poll, err = newPoller(); err != nil {
+	if d.poller, err = newPoller(); err != nil {
 		CloseListeners(listeners)
 		return nil, fmt.Errorf("epoll: %w", err)
 	}
@@ -103,12 +104,12 @@ func newEpollDriver(listeners []net.Listener, options Options, log *slog.Logger)
 		l, err := newEpollListener(listener, options.KeepAlive)
 		if err == nil {
 			d.listeners = append(d.listeners, l)
-			err = d.poll.watchListener(l.socket, int32(i))
+			err = d.poller.watchListener(l.socket, int32(i))
 		}
 		if err != nil {
 			CloseListeners(listeners[i:])
 			d.closeListeners()
-			d.poll.close()
+			d.poller.close()
 			return nil, fmt.Errorf("epoll: %w", err)
 		}
 	}
@@ -119,12 +120,12 @@ func newEpollDriver(listeners []net.Listener, options Options, log *slog.Logger)
 }
 
 // Wake implements Driver.
-func (d *epollDriver) Wake() { d.poll.wake() }
+func (d *epollDriver) Wake() { d.poller.wake() }
 
 // Wait implements Driver.
 func (d *epollDriver) Wait(deadline time.Duration) *Events {
 	d.endIteration()
-	events := d.poll.wait(d.pollTimeout(deadline))
+	events := d.poll(d.pollTimeout(deadline))
 	if d.timed() {
 		d.now = d.options.Clock()
 	}
@@ -135,6 +136,7 @@ func (d *epollDriver) Wait(deadline time.Duration) *Events {
 	d.takeAdopted()
 	d.checkTimeouts()
 	d.read()
+	d.spinner.onInputs(d.events.Batch.Inputs)
 	d.beginIteration()
 	return &d.events
 }
@@ -197,6 +199,7 @@ func (d *epollDriver) dispatch(event *unix.EpollEvent) {
 	case watchedListener:
 		d.accept(d.listeners[event.Fd])
 	case watchedStream:
+		d.spinner.answered = true
 		d.streams.ready(event.Fd)
 	}
 }
@@ -280,7 +283,7 @@ func (d *epollDriver) Shutdown(grace time.Duration) {
 		}
 	}
 	d.streams.close()
-	d.poll.close()
+	d.poller.close()
 }
 
 func (d *epollDriver) closeListeners() {

@@ -127,7 +127,7 @@ func (d *epollDriver) admit(socket int, from Origin) {
 func (d *epollDriver) pauseAccepting(l *epollListener, err error) {
 	d.log.Warn("cannot accept a client", "error", err)
 	l.paused = true
-	d.poll.unwatch(l.socket)
+	d.poller.unwatch(l.socket)
 	d.checkAt(d.options.Clock() + acceptPause)
 }
 
@@ -137,7 +137,7 @@ func (d *epollDriver) resumeAccepting() {
 		if !l.paused || l.socket < 0 {
 			continue
 		}
-		if err := d.poll.watchListener(l.socket, int32(i)); err != nil {
+		if err := d.poller.watchListener(l.socket, int32(i)); err != nil {
 			d.checkAt(d.now + acceptPause)
 			continue
 		}

@@ -28,7 +28,7 @@ func (d *epollDriver) Watch(socket int, read func()) (stop func(), err error) {
 	if w.closed {
 		return nil, net.ErrClosed
 	}
-	if err := d.poll.watch(socket, watchedStream, int32(socket), unix.EPOLLIN); err != nil {
+	if err := d.poller.watch(socket, watchedStream, int32(socket), unix.EPOLLIN); err != nil {
 		return nil, err
 	}
 	w.read[int32(socket)] = read
@@ -37,7 +37,7 @@ func (d *epollDriver) Watch(socket int, read func()) (stop func(), err error) {
 		defer w.mutex.Unlock()
 		delete(w.read, int32(socket))
 		if !w.closed {
-			d.poll.unwatch(socket)
+			d.poller.unwatch(socket)
 		}
 	}, nil
 }
