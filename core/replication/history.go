@@ -161,7 +161,12 @@ func (h *history) largest() (size uint64) {
 
 // indexAfter returns the index of the first entry after a number.
 func (h *history) indexAfter(number uint64) int {
-	return sort.Search(len(h.entries), func(i int) bool { return h.entries[i].Number > number })
+	// Most numbers are near the end, and a search of the whole backlog would miss the cache.
+	from := max(len(h.entries)-4, 0)
+	if from > 0 && h.entries[from-1].Number > number {
+		from = 0
+	}
+	return from + sort.Search(len(h.entries)-from, func(i int) bool { return h.entries[from+i].Number > number })
 }
 
 // at returns the position with this number. It reports false if the number is inside an entry or

@@ -94,7 +94,9 @@ func (o *Out) Flush() {
 	}
 	q := o.to
 	if o.Waits(q, q.Until) || q.Read > 0 && o.gate.Doubts(q.Read) {
-		o.enqueue(q, &Reply{ready: true, waitPosition: q.Until, read: q.Read, bytes: append([]byte(nil), bytes...)})
+		r := &Reply{ready: true, waitPosition: q.Until, read: q.Read}
+		r.bytes = append(r.short[:0], bytes...)
+		o.enqueue(q, r)
 		o.Writer.Buf = o.Writer.Buf[:o.written]
 		return
 	}
@@ -189,13 +191,19 @@ func (o *Out) Release(q *Queue) (empty bool) {
 	for len(q.waiting) > 0 && o.sendable(q.waiting[0]) {
 		o.marks.Hit(marks.ParkedReplySent)
 		bytes := q.waiting[0].bytes
-		q.waiting = q.waiting[1:]
+		if q.waiting[0] = nil; len(q.waiting) == 1 {
+			q.waiting = q.waiting[:0] // the next reply reuses the memory
+		} else {
+			q.waiting = q.waiting[1:]
+		}
 		o.emit(q, step.Effect{Kind: step.Reply, Client: q.client, Bytes: bytes})
 	}
 	if len(q.waiting) > 0 {
 		return false
 	}
-	q.waiting, q.size, q.held = nil, 0, q.held&^full
+	if q.size, q.held = 0, q.held&^full; cap(q.waiting) > 1 {
+		q.waiting = nil
+	}
 	return true
 }
 

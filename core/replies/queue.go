@@ -109,6 +109,8 @@ type Reply struct {
 	// reads is set if read must be determined when the reply becomes ready.
 	reads bool
 	bytes []byte
+	// short backs bytes if they fit, as the replies to most writes do.
+	short [14]byte
 	// muted is set if the client has turned the promised reply off with CLIENT REPLY.
 	muted bool
 	// answered is Out.Answered, for a promised reply.

@@ -160,8 +160,10 @@ func (l *Log) Acked(number uint64) bool {
 	for acked < len(l.unacked) && l.unacked[acked].number <= number {
 		acked++
 	}
-	if l.unacked = l.unacked[acked:]; len(l.unacked) == 0 {
-		l.unacked = nil
+	if acked == len(l.unacked) {
+		l.unacked = l.unacked[:0] // Sent reuses the memory
+	} else {
+		l.unacked = l.unacked[acked:]
 	}
 	return acked > 0
 }

@@ -158,27 +158,39 @@ func (r busReceiver) StreamOpened(id transport.StreamID, peer transport.Address,
 // StreamData implements transport.Receiver. A stream's own goroutine blocks while the mailbox is
 // full, which applies backpressure to the peer.
 func (r busReceiver) StreamData(id transport.StreamID, data []byte) {
-	buffer, _ := streamBuffers.Get().(*[]byte)
-	if buffer == nil {
-		buffer = new([]byte)
+	in, _ := streamInputs.Get().(*streamInput)
+	if in == nil {
+		in = new(streamInput)
+		in.task = in.deliver
 	}
-	*buffer = append((*buffer)[:0], data...)
-	task := func() {
-		if node, ok := r.loop.bus.toNode[portStream{r.port, id}]; ok {
-			r.loop.step(&core.StreamData{Stream: node, Bytes: *buffer})
-		}
-		streamBuffers.Put(buffer)
-	}
+	in.loop, in.from, in.event.Bytes = r.loop, portStream{r.port, id}, append(in.event.Bytes[:0], data...)
 	if r.loop.bus.poller != nil {
-		r.loop.mail.postOwn(task)
+		r.loop.mail.postOwn(in.task)
 	} else {
-		r.loop.mail.postWait(len(data), task)
+		r.loop.mail.postWait(len(data), in.task)
 	}
 }
 
-// streamBuffers recycles the buffers that carry stream data to the loop. Without it, a full sync
-// would create as much garbage as there is data.
-var streamBuffers sync.Pool // of *[]byte
+// streamInput carries the bytes of a stream to the loop.
+type streamInput struct {
+	loop  *loop
+	from  portStream
+	event core.StreamData
+	// task is deliver, which is bound only once.
+	task func()
+}
+
+// streamInputs recycles them. Otherwise a full sync would create as much garbage as there is data.
+var streamInputs sync.Pool // of *streamInput
+
+func (in *streamInput) deliver() {
+	var open bool
+	if in.event.Stream, open = in.loop.bus.toNode[in.from]; open {
+		in.loop.step(&in.event)
+	}
+	in.loop = nil
+	streamInputs.Put(in)
+}
 
 // StreamClosed implements transport.Receiver.
 func (r busReceiver) StreamClosed(id transport.StreamID, _ error) {
