@@ -166,12 +166,12 @@ func callsIn(trace []byte) []string {
 	return calls
 }
 
-// typicalWindow returns the window at the lower quartile of the number of calls. Timers, heartbeats
+// typicalWindow returns the window at the fifth percentile of the number of calls. Timers, heartbeats
 // and delays on a busy machine add calls to some windows, but a call that every write needs is in
 // all of them.
 func typicalWindow(windows [][]string) []string {
 	slices.SortFunc(windows, func(a, b []string) int { return len(a) - len(b) })
-	return windows[len(windows)/4]
+	return windows[len(windows)/20]
 }
 
 // describeCalls returns how often each call of a window occurs per write.
