@@ -138,7 +138,7 @@ Each ratio is Ember's figure divided by the best of the others.
 
 // TestDefaultSuite checks that the flags of the throughput suites still select those suites.
 func TestDefaultSuite(t *testing.T) {
-	for arguments, want := range map[string]string{"": "headline 1 5", "--repeats 2": "headline 1 2", "--pipelines 16": "pipelines 5 3"} {
+	for arguments, want := range map[string]string{"": "headline 0.75 5", "--repeats 2": "headline 0.75 2", "--pipelines 16": "pipelines 5 3"} {
 		o, err := parse(strings.Fields(arguments), io.Discard)
 		if err != nil {
 			t.Fatal(err)

@@ -57,7 +57,7 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	flags.IntVar(&o.requests, "requests", 300_000,
 		"requests per redis-benchmark run without pipelining; pipelined runs send up to 8 times as many")
 	flags.IntVar(&o.threads, "client-threads", 0, "redis-benchmark threads; if not 0, pipelined runs also use redis-benchmark instead of the built-in generator")
-	flags.Float64Var(&o.seconds, "seconds", 5, "duration of each run; 1 if only the headline suite runs")
+	flags.Float64Var(&o.seconds, "seconds", 5, "duration of each run; 0.75 if only the headline suite runs")
 	flags.IntVar(&o.largeValue, "large-value", 256, "size in MiB of the migration suite's large value")
 	flags.IntVar(&o.repeats, "repeats", 3, "number of runs, of which the median is reported; 5 if only the headline suite runs")
 	flags.BoolVar(&o.json, "json", false, "print JSON instead of Markdown")
@@ -72,7 +72,7 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 		*chosen = "quick"
 	}
 	if *chosen == headlineSuite && !given["seconds"] {
-		o.seconds = 1
+		o.seconds = 0.75
 	}
 	if *chosen == headlineSuite && !given["repeats"] {
 		o.repeats = 5

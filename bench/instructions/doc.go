@@ -23,6 +23,6 @@
 // one client sends 1,000 SETs one at a time. The Go runtime's sleeps, yields and signals depend on
 // time and are left out. Its futex and epoll calls are counted, because they show a message passing
 // between goroutines. The figure is the fifth percentile over windows of ten writes, so that timers
-// and a busy machine hardly affect it. It may grow by two calls per write or by a fifth, whichever
+// and a busy machine hardly affect it. It may grow by 25 calls or by a fifth, whichever
 // is more.
 package main

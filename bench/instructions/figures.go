@@ -25,9 +25,9 @@ type figure struct {
 // tolerance returns how much an accepted count may grow before it must be accepted again.
 func tolerance(command string, accepted int) int {
 	if strings.HasPrefix(command, callsPrefix) {
-		// The count varies by a tenth with the load of the machine. Passing a message to another
-		// goroutine costs at least three calls.
-		return max(accepted/5, 2*writesPerWindow)
+		// An overloaded machine adds up to 1.6 calls per write. Passing a message to another
+		// goroutine costs at least three.
+		return max(accepted/5, 5*writesPerWindow/2)
 	}
 	return accepted * 2 / 100
 }

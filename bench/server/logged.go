@@ -44,7 +44,7 @@ func (s *Shard) AwaitIdle(ctx context.Context) error {
 	}
 	for _, node := range []*Server{s.Primary, s.Replica} {
 		if err := node.await(ctx, "became idle", loadLimit, func() bool {
-			info, err := node.Call(ctx, "INFO")
+			info, err := node.Call(ctx, "INFO", "persistence", "replication")
 			return err == nil && !strings.Contains(info, "aof_rewrite_in_progress:1") &&
 				!strings.Contains(info, "aof_rewrite_scheduled:1") && !strings.Contains(info, "ember_in_sync_replicas:0")
 		}); err != nil {
