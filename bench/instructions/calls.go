@@ -166,9 +166,9 @@ func callsIn(trace []byte) []string {
 	return calls
 }
 
-// typicalWindow returns the window at the fifth percentile of the number of calls. Timers, heartbeats
-// and delays on a busy machine add calls to some windows, but a call that every write needs is in
-// all of them.
+// typicalWindow returns the window at the fifth percentile of the number of calls. Timers,
+// heartbeats and delays on a busy machine add calls to some windows, but a call that every write
+// needs is in all of them.
 func typicalWindow(windows [][]string) []string {
 	slices.SortFunc(windows, func(a, b []string) int { return len(a) - len(b) })
 	return windows[len(windows)/20]
