@@ -94,8 +94,9 @@ type LogFailed struct {
 	Reason string
 	// Unanswered are the clients whose replies the driver has dropped in the previous step (see
 	// Effect.Acknowledged), whichever log this event is about. The node closes them, because their
-	// writes were executed but may be lost.
-	Unanswered []ClientID
+	// writes were executed but may be lost. It may be nil, and is a pointer so that LogFailed stays
+	// comparable.
+	Unanswered *[]ClientID
 }
 
 // LogReopened reports that a failed log is open again and ends at Position. It holds every record

@@ -155,9 +155,11 @@ func (n *Node) logPersisted(e *Persisted) {
 }
 
 func (n *Node) logFailed(e *LogFailed) {
-	for _, id := range e.Unanswered {
-		if c := n.clients.Get(id); c != nil {
-			n.clients.Close(c)
+	if e.Unanswered != nil {
+		for _, id := range *e.Unanswered {
+			if c := n.clients.Get(id); c != nil {
+				n.clients.Close(c)
+			}
 		}
 	}
 	if e.Log != DataLog {

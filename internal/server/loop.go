@@ -308,9 +308,9 @@ func (l *loop) onLogFailed(id core.LogID, err error) {
 		return // already reported
 	}
 	l.logs[id].failure = fmt.Errorf("%s: %w", logNames[id], err)
-	failed := &core.LogFailed{Log: id, Reason: oserror.Reason(err), Unanswered: l.unanswered}
+	unanswered := l.unanswered
 	l.unanswered = nil
-	l.step(failed)
+	l.step(&core.LogFailed{Log: id, Reason: oserror.Reason(err), Unanswered: &unanswered})
 	l.logs[id].Retry()
 }
 

@@ -374,9 +374,10 @@ func (d *driver) reportDataFailure() {
 	d.host.After(reopenAfter, tokenDataReopen)
 }
 
-func (l *dataLog) takeUnanswered() (clients []core.ClientID) {
-	clients, l.unanswered = l.unanswered, nil
-	return clients
+func (l *dataLog) takeUnanswered() *[]core.ClientID {
+	clients := l.unanswered
+	l.unanswered = nil
+	return &clients
 }
 
 // reopenData reopens a failed data log, and retries until the disk works. If the disk has lost
