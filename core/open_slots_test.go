@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -445,4 +446,26 @@ func TestFailedSourceIsNotAwaited(t *testing.T) {
 	if got := h.take(0); got != "-CLUSTERDOWN The cluster is down\r\n" {
 		t.Errorf("got %q", got)
 	}
+}
+
+// A source that is deposed never sends the reply to a lookup that waited for its disk, because the
+// next primary may lack the deletion.
+func TestDeposedSourceDropsOwedLookupReplies(t *testing.T) {
+	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncEverySecond) })
+	g.must(0, "SET a 1", replyOK)
+	g.must(2, "CLUSTER SETSLOT 15495 IMPORTING "+nodeName(0), replyOK)
+	g.must(0, "CLUSTER SETSLOT 15495 MIGRATING "+nodeName(2), replyOK)
+	g.prompt, g.slow = false, true
+	g.must(0, "DEL a", ":1\r\n")
+	g.must(2, "ASKING", replyOK)
+	g.expect(2, "GET a", "")
+	g.must(1, "CLUSTER FAILOVER TAKEOVER", replyOK)
+	g.waitFor("the source is deposed", func() bool { return !g.isPrimary(0) })
+	g.heard = func(from, _ int, bytes []byte) {
+		if from == 0 && wire.KindOf(bytes) == wire.KindMigration {
+			t.Error("the former source has sent a migration message")
+		}
+	}
+	g.prompt, g.slow = true, false
+	g.pass(2)
 }

@@ -68,6 +68,11 @@ func (m *Machine) checkOpenSlots() error {
 			return fmt.Errorf("migration: a lookup in slot %d is for a former source", q.openSlot.Slot)
 		}
 	}
+	for i := range m.owed {
+		if openSlot := m.owed[i].openSlot; !m.isOpen(openSlot, true) {
+			return fmt.Errorf("migration: a lookup reply waits for slot %d, which no longer migrates from here", openSlot.Slot)
+		}
+	}
 	for _, r := range m.removals {
 		if r.position > m.node.Logged().Newest || !m.Doubtful.Contains(r.slot) {
 			return fmt.Errorf("migration: a removal in slot %d blocks nothing, or is after the end of the data log", r.slot)

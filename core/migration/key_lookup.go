@@ -35,7 +35,8 @@ type keyLookups struct {
 	emptySources []origin
 	// lastLookup is the number of this boot's newest lookup.
 	lastLookup uint64
-	// owed are this node's replies, as a source, that wait for the disk.
+	// owed are this node's replies, as a source, that wait for the disk. Invariant: their slots are
+	// open, and this node is the primary of their source. Another primary may lack the deletions.
 	owed []owedReply
 }
 
@@ -59,7 +60,8 @@ type lookup struct {
 }
 
 type owedReply struct {
-	to wire.NodeID
+	openSlot topology.OpenSlot
+	to       wire.NodeID
 	lookupReply
 	// position must be durable before the reply is sent.
 	position uint64
@@ -131,11 +133,12 @@ func (m *Machine) originOf(openSlot topology.OpenSlot) origin {
 	return origin{openSlot: openSlot, node: node.ID, boot: node.Boot}
 }
 
-// updateOrigins drops the lookups that a new configuration has invalidated.
+// updateOrigins drops the lookups and replies that a new configuration has invalidated.
 func (m *Machine) updateOrigins() {
 	over := func(o origin) bool { return !m.isOpen(o.openSlot, false) || m.originOf(o.openSlot) != o }
 	m.lookups = slices.DeleteFunc(m.lookups, func(q lookup) bool { return over(q.origin) })
 	m.emptySources = slices.DeleteFunc(m.emptySources, over)
+	m.owed = slices.DeleteFunc(m.owed, func(answer owedReply) bool { return !m.isOpen(answer.openSlot, true) })
 	m.Unsure = slotset.Set{}
 	for _, openSlot := range m.state.OpenSlots() {
 		if m.isOpen(openSlot, false) {
@@ -174,7 +177,7 @@ func (m *Machine) handleLookup(from wire.NodeID, boot uint64, request *lookupReq
 	if request.boot != m.boot || self.Boot != m.boot || openSlot.Version != request.openVersion || !m.isOpen(openSlot, true) || target.Primary != from {
 		return
 	}
-	answer := owedReply{to: from, lookupReply: lookupReply{number: request.number, boot: boot, result: m.find(request)}}
+	answer := owedReply{openSlot: openSlot, to: from, lookupReply: lookupReply{number: request.number, boot: boot, result: m.find(request)}}
 	if answer.result != here {
 		if m.purges(request.slot) { // the target may have a stale copy
 			return
