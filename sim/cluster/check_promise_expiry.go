@@ -6,6 +6,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
 )
@@ -84,8 +85,8 @@ func (m *monitor) firstWriteOfStep() writeTime {
 		at.record, at.gaps = m.disk.log.Written.Record+1, m.disk.log.Gaps
 	}
 	if m.before.epoch > 0 && m.before.epoch == m.now.epoch {
-		at.entry, at.term = m.before.end, m.now.term
-		at.entry.Number++
+		// The log may end in an earlier epoch, because a bumped one begins without an entry.
+		at.entry, at.term = replication.Position{Epoch: m.now.epoch, Number: m.before.end.Number + 1}, m.now.term
 	}
 	return at
 }
