@@ -173,6 +173,9 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 	}
 	n.beginStep(at)
 	n.space.SetTime(at.Wall)
+	if e, closed := event.(*ClientClosed); closed {
+		n.clientClosed(e) // first, because BeginStep may answer or close clients
+	}
 	if n.store.Status.Replicated {
 		n.store.BeginStep()
 	}
@@ -198,8 +201,7 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 		n.clientBatch(e)
 	case *ClientDrained:
 		n.clientDrained(e)
-	case *ClientClosed:
-		n.clientClosed(e)
+	case *ClientClosed: // handled above
 	case *Datagram:
 		n.cluster.Datagram(e.From, e.Bytes)
 	case *StreamOpened:
