@@ -3,7 +3,6 @@ package core
 import (
 	"strings"
 	"testing"
-	"time"
 )
 
 // A primary is cut off for longer than the node timeout. Waiting commands are then refused, and
@@ -43,19 +42,6 @@ func TestIsolatedPrimaryReleasesItsClients(t *testing.T) {
 		g.unmute(0)
 		g.awaitReply(0, "GET a", "-MOVED 15495 127.0.0.1:7002")
 	})
-}
-
-// The driver may already have given the ID of a closed client to another connection.
-func TestClosedClientGetsNoEffectWhenTheLeaseTimesOut(t *testing.T) {
-	g := newReplicatedGroup(t, testOptions)
-	h := g.nodes[0]
-	g.mute[0] = true
-	h.send(0, "SET a open\r\n")
-	g.pass(2)
-	h.clock.Now += time.Minute
-	if h.step(&ClientClosed{Client: 0}); h.closed[0] || !h.node.store.Status.LeaseTimedOut {
-		t.Errorf("closed by the node: %t, status %+v", h.closed[0], h.node.store.Status)
-	}
 }
 
 // All other nodes are mute, so none takes over.

@@ -312,3 +312,22 @@ func TestStandaloneFailover(t *testing.T) {
 	n.nodes[next].open(2)
 	n.nodes[next].expect(2, ask, "*-1\r\n")
 }
+
+// A primary whose lease times out closes its clients, but not the one whose ClientClosed is the
+// event of that step, because the driver may have reused its ID.
+func TestClosedClientIsNotClosedAgain(t *testing.T) {
+	n := standaloneNetwork(t, 3, 0, 1, 2)
+	n.run(3 * time.Second)
+	primary := 0
+	for !n.nodes[primary].node.State().IsPrimaryOf(0, n.nodes[primary].node.ID()) {
+		primary++
+	}
+	h := n.nodes[primary]
+	h.open(1)
+	n.cut[primary] = true
+	n.run(2 * time.Second)
+	h.clock.Now += time.Minute
+	if h.step(&ClientClosed{Client: 1}); !h.closed[0] || h.closed[1] {
+		t.Errorf("closed connections: %v", h.closed)
+	}
+}
