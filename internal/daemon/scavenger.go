@@ -38,20 +38,21 @@ type scavenger struct {
 const (
 	sampleInterval = 500 * time.Millisecond
 	// The scavenger tolerates garbage or free memory up to minSlack, or 1/slackDivisor of the data
-	// if that is more. The runtime is tuned to collect at the same fraction, or at what the node
-	// discards between two samples, from minGarbage to maxGarbage, if that is more. A small node
-	// that makes little garbage thus stays small, and one that makes much does not collect all the
-	// time.
+	// if that is more. The runtime is tuned to collect at 1/garbageDivisor of the data, or at what
+	// the node discards between two samples, from minGarbage to maxGarbage, if that is more. A
+	// small node that makes little garbage thus stays small, and one that makes much does not
+	// collect all the time.
 	minSlack               = 32 << 20
 	minGarbage, maxGarbage = 2 << 20, 8 << 20
 	slackDivisor           = 8
+	garbageDivisor         = 16
 	// When the node's own memory shrinks by minShrink, or by 1/shrinkDivisor if that is more, the
 	// scavenger releases it without waiting for that much garbage.
 	minShrink     = 3 << 20
 	shrinkDivisor = 16
 	// defaultPercent is Go's default. It is lowered for large datasets, which are cheap to collect
 	// because they contain few pointers.
-	defaultPercent, minPercent = 100, 10
+	defaultPercent, minPercent = 100, 100 / garbageDivisor
 )
 
 func newScavenger() *scavenger {
@@ -131,7 +132,7 @@ func (s *scavenger) tune(l heapSample) {
 	}
 	allocated, grown := l.allocated-s.last.allocated, max(l.held, s.last.held)-s.last.held
 	s.garbage = min(max(allocated-min(grown, allocated), s.garbage-s.garbage/8, minGarbage), maxGarbage)
-	percent := int(min(max(100*max(l.held/slackDivisor, s.garbage)/max(l.held, 1), minPercent), defaultPercent))
+	percent := int(min(max(100*max(l.held/garbageDivisor, s.garbage)/max(l.held, 1), minPercent), defaultPercent))
 	if difference := percent - s.percent; difference > s.percent/4 || -difference > s.percent/4 {
 		s.percent = percent
 		debug.SetGCPercent(percent)
