@@ -83,6 +83,9 @@ func (i Inspector) WaitsForKeys(client ClientID, ordinal uint64) bool {
 	return c != nil && c.Ordinal == ordinal && i.node.blocking.Of(c) != nil
 }
 
+// HoldsMessages reports whether any published message waits for a commit.
+func (i Inspector) HoldsMessages() bool { return i.node.publisher.Holds() }
+
 // ServesMisses reports whether a replica would tell a READONLY client that a key of a slot is
 // missing.
 func (i Inspector) ServesMisses(slot slots.Slot) bool {

@@ -73,6 +73,8 @@ type monitor struct {
 	handover   handoverAccount
 	floor      floorAccount
 	readiness  readinessAccount
+	// unsent are the published messages that the node may still hold.
+	unsent []*singleCommand
 	// forwards is set once the node log has failed.
 	forwards bool
 }
@@ -274,6 +276,7 @@ func (m *monitor) endStep(effects []core.Effect) {
 	m.checkReadiness()
 	m.checkProposals()
 	m.checkTimeouts()
+	m.trackMessages()
 	m.checkProgress()
 	m.before = m.now
 }

@@ -13,8 +13,8 @@ import (
 
 // Invariant: a subscriber receives only messages that were published on its channel, at most once,
 // and in order for each publishing connection. It receives every message published on its own node.
-// It receives those from another node unless that node considers the subscriber's node failed or a
-// fault affects the two.
+// It receives those from another node of the cluster unless that node considers the subscriber's
+// node failed, is deposed before it may send them, or a fault affects the two.
 
 // message is a published message.
 type message struct {
@@ -24,6 +24,11 @@ type message struct {
 
 // checkMessages checks the messages that subscribers received.
 func (c *Cluster) checkMessages() error {
+	for _, d := range c.nodes {
+		if d != nil && d.monitor != nil && d.host.Up() && len(d.monitor.unsent) > 0 && d.node.DataLog().Written() == 0 {
+			return fmt.Errorf("%s still holds %q, although all its writes are committed", d.host.Name(), d.monitor.unsent[0].args)
+		}
+	}
 	var published map[string]message
 	for _, e := range c.history.sideTasks {
 		l, ok := e.sideTask.(*subscription)
@@ -109,8 +114,8 @@ func (c *Cluster) checkDelivered(l *subscription, published map[string]message) 
 		if m.at <= from || m.at >= to || m.args[1] != l.channel || slices.Contains(l.received, text) {
 			continue
 		}
-		if m.log.by == l.log.by || m.args[0] == "PUBLISH" && among(m.log) && among(l.log) && from+maxDeliveryDelay < m.at && m.at < to-maxDeliveryDelay &&
-			!slices.Contains(m.mayMiss, l.log.by.index) && c.undisturbed(m.at, m.at, m.log.by.host.Name(), l.log.by.host.Name()) {
+		if m.log.by == l.log.by || m.args[0] == "PUBLISH" && among(m.log) && among(l.log) && from+maxDeliveryDelay < m.at && m.forwardedAt > 0 &&
+			m.forwardedAt < to-maxDeliveryDelay && !slices.Contains(m.mayMiss, l.log.by.index) && c.undisturbed(m.at, m.forwardedAt, m.log.by.host.Name(), l.log.by.host.Name()) {
 			return fmt.Errorf("%q, published on %v at %v, never arrived", text, m.log.to, m.at)
 		}
 	}
@@ -120,27 +125,64 @@ func (c *Cluster) checkDelivered(l *subscription, published map[string]message) 
 // maxDeliveryDelay is how long a message may take to reach another node without faults.
 const maxDeliveryDelay = time.Second
 
-// recordPublish records which peers may miss a message that the node is about to publish: those
-// that it considers failed, and those that may have closed the stream to them. With appendfsync
-// always, the node holds the message until earlier writes are durable, so a suspected peer may have
-// failed by then. A node sends nothing to anyone until its boot record is durable.
+// recordPublish is called when the node is about to publish a message.
 func (d *driver) recordPublish(a *singleCommand) {
 	a.mayMiss = nil
+	d.recordMisses(a)
+	d.monitor.unsent = append(d.monitor.unsent, a)
+}
+
+// trackMessages is called after each step. The node holds a message until the writes that it may
+// reveal are committed, and drops it if its term as the primary ends first.
+func (m *monitor) trackMessages() {
+	if m.before.term > 0 && m.now.term != m.before.term {
+		m.unsent = nil
+	}
+	for _, a := range m.unsent {
+		m.d.recordMisses(a)
+	}
+	if len(m.unsent) == 0 || m.d.node.ScriptSuspended() || core.Inspect(m.d.node).HoldsMessages() {
+		return
+	}
+	for _, a := range m.unsent {
+		a.forwardedAt = m.d.cluster.World.Now()
+	}
+	m.unsent = nil
+}
+
+// recordMisses records which peers may miss a message if the node forwards it now: those that it
+// considers failed, those that may have closed the stream to them, and those that are not in its
+// cluster. A node sends nothing to anyone until its boot record is durable.
+func (d *driver) recordMisses(a *singleCommand) {
 	for i, id := range d.cluster.ids {
-		health := d.node.Health(id)
-		if !d.node.BootDurable() || health == topology.Failed || health == topology.Suspected && d.data.policy == FsyncAlways || d.mayUseClosedStream(d.cluster.nodes[i]) {
+		peer := d.cluster.nodes[i]
+		if !slices.Contains(a.mayMiss, i) && (!d.node.BootDurable() || d.node.Health(id) == topology.Failed || !d.sharesCluster(peer) || d.mayUseClosedStream(peer)) {
 			a.mayMiss = append(a.mayMiss, i)
 		}
 	}
+}
+
+// sharesCluster reports whether two nodes are members of one cluster, by their own configurations
+// and by the newest one.
+func (d *driver) sharesCluster(peer *driver) bool {
+	if peer == nil || peer.node == nil {
+		return false
+	}
+	own := d.node.State()
+	for _, state := range []*topology.State{own, peer.node.State(), cmp.Or(d.cluster.commitsOf(own).state, own)} {
+		_, hasNode := state.Node(d.node.ID())
+		_, hasPeer := state.Node(peer.node.ID())
+		if !hasNode || !hasPeer || groupOf(state) != groupOf(own) {
+			return false
+		}
+	}
+	return true
 }
 
 // mayUseClosedStream reports whether the node may write to a stream that peer has closed as idle. A
 // node stops using a stream after half of its own idle timeout. That is early enough for a peer of
 // the same release, but another release may have a shorter timeout.
 func (d *driver) mayUseClosedStream(peer *driver) bool {
-	if peer == nil {
-		return false
-	}
 	c := d.cluster
 	roundTrip := 2 * (c.Config.Network.Latency + c.Config.Network.Jitter)
 	return c.streamIdle(d.host)/2+roundTrip > c.streamIdle(peer.host)

@@ -30,6 +30,8 @@ type singleCommand struct {
 	reply   string
 	// mayMiss has the indexes of the nodes that need not receive a published message.
 	mayMiss []int
+	// forwardedAt is a time by which the node has sent the message to its peers, or 0.
+	forwardedAt time.Duration
 }
 
 const maxClientPause = 2 * time.Second // shorter than replyTimeout

@@ -121,6 +121,9 @@ func (p *Publisher) Release() {
 	}
 }
 
+// Holds reports whether any message is held.
+func (p *Publisher) Holds() bool { return len(p.held) > 0 }
+
 // DropHeld drops the held messages, because the writes that they reveal may never be committed.
 func (p *Publisher) DropHeld() { p.held, p.heldBytes = nil, 0 }
 
