@@ -90,6 +90,8 @@ type Context struct {
 	mutation keyspace.Mutation
 	// elements is the buffer for the elements of a collection mutation.
 	elements []byte
+	// lastID is the stream ID that was written last.
+	lastID formattedID
 	// encoder encodes DUMP payloads.
 	encoder rdb.Encoder
 

@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 	"math"
+	"strconv"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 )
@@ -112,8 +113,21 @@ func (c *Context) intervalID(
 	return id, ok
 }
 
+// formattedID is the text of an ID. Its first prefix bytes serve the next ID too, if that has the
+// same milliseconds.
+type formattedID struct {
+	milliseconds uint64
+	text         []byte
+	prefix       int
+}
+
 // writeID writes an ID.
 func (c *Context) writeID(id keyspace.StreamID) {
-	var text [2*keyspace.MaxIntegerLength + 1]byte
-	c.Reply.Bulk(id.Append(text[:0]))
+	last := &c.lastID
+	if last.prefix == 0 || last.milliseconds != id.Milliseconds {
+		last.milliseconds, last.text = id.Milliseconds, append(strconv.AppendUint(last.text[:0], id.Milliseconds, 10), '-')
+		last.prefix = len(last.text)
+	}
+	last.text = strconv.AppendUint(last.text[:last.prefix], id.Sequence, 10)
+	c.Reply.Bulk(last.text)
 }

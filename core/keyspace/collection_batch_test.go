@@ -107,19 +107,3 @@ func TestEqualHashesAreNotDuplicates(t *testing.T) {
 		t.Errorf("%d members, %v", value.Count(), s.Check())
 	}
 }
-
-func TestAppendingToAStreamDoesNotAllocate(t *testing.T) {
-	s, key, fields := New(1), []byte("key"), [][]byte{[]byte("field"), []byte("value")}
-	var change StreamChange
-	var state StreamState
-	allocations := testing.AllocsPerRun(1000, func() {
-		state.LastID.Sequence++
-		change = change[:0]
-		change.State(state)
-		change.Entry(state.LastID, fields)
-		s.Apply(Mutation{Kind: ChangeStream, Slot: slots.Of(key), Key: key, Value: change})
-	})
-	if allocations > 0 {
-		t.Errorf("%v allocations for each entry", allocations)
-	}
-}

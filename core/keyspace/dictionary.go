@@ -101,7 +101,7 @@ func (d *dictionary) set(text, value []byte) bool {
 	return false
 }
 
-// append is like set, for a string that sorts after all others.
+// append is like set, for a string that sorts after all others. The dictionary must not nest.
 func (d *dictionary) append(text, value []byte) {
 	if d.root == 0 {
 		d.set(text, value)
@@ -117,11 +117,42 @@ func (d *dictionary) append(text, value []byte) {
 		addCountAt(inner, last, 1)
 		p.leaf = p.take(p.leaf, inner, last)
 	}
-	leaf := d.edit(&p)
-	first, second := cell{code: textCode(len(text)), text: text}, cell{code: textCode(len(value)), text: value}
+	leaf, size := d.edit(&p), 2+len(text)+len(value)
+	room := min(cap(leaf.data), d.store.leafBytes) - len(leaf.data)
+	if leaf.inPlace && size <= room && max(len(text), len(value)) <= maxShortText { // the common case
+		leaf.data = append(append(append(leaf.data, byte(len(text)), byte(len(value))), text...), value...)
+		leaf.setHead(leaf.head() + 1)
+		b := d.store.arena.at(*d.store.nodes.references.at(int(p.leaf)))
+		b.setHeader(b.header().withAccess(uint32(len(leaf.data)))) // put would shrink a new leaf's block
+		return
+	}
 	leaf.countBefore++ // the inner nodes count the new row already
+	first, second := textCell(text), textCell(value)
+	if len(value) <= maxElementText && len(leaf.data)+size > d.store.leafBytes && d.appendLeaf(&p, &first, &second) {
+		return
+	}
 	d.insert(&leaf, len(leaf.data), &first, &second)
 	d.put(&p, &leaf, atEnd)
+}
+
+// appendLeaf is the part of append that puts a row into a new leaf after the last one, which p
+// leads to. That is much faster than a split. It returns false if the leaf's parent has no room.
+func (d *dictionary) appendLeaf(p *path, first, second *cell) bool {
+	s := d.store
+	if p.height == 0 || p.steps[p.height-1].index()+1 == s.maxChildren {
+		return false
+	}
+	leaf := run{store: s, kind: d.kind, data: s.leafScratch}
+	leaf.clear()
+	d.insert(&leaf, headBytes, first, second)
+	added := child{key: textPrefix(first.text), node: s.newNodeID(), count: 1}
+	s.fillNode(added.node, text, leaf.data, max(0, s.leafBytes-len(leaf.data)))
+	parent := p.steps[p.height-1]
+	inner, _ := s.node(parent.node)
+	addCountAt(inner, parent.index(), -1)
+	s.leafScratch, s.nodeScratch = leaf.data, appendChild(append(s.nodeScratch[:0], inner...), added)
+	s.writeNode(parent.node, s.nodeScratch)
+	return true
 }
 
 func (d *dictionary) insert(r *run, at int, first, second *cell) {

@@ -141,6 +141,9 @@ func (e *streamEditor) pack(fields []byte) []byte {
 		return e.packInterleaved(fields)
 	}
 	s := &e.space.store
+	if e.meta.names != 0 && e.packLikeFirst(fields) {
+		return s.fieldScratch
+	}
 	packed, names := append(s.fieldScratch[:0], 0), s.nameScratch[:0]
 	for r := wire.NewReader(fields); r.Len() > 0; {
 		names = appendText(names, r.Prefixed(MaxStringLength))
@@ -169,13 +172,6 @@ func (e *streamEditor) packInterleaved(fields []byte) []byte {
 // is no room for it.
 func (e *streamEditor) nameList(names []byte) uint8 {
 	lists, last := e.names(), uint8(0)
-	// most streams have one short list, whose row is two codes, 1 and the names
-	if lists.root != 0 {
-		leaf, isInner := lists.store.node(lists.root)
-		if row := leaf[headBytes:]; !isInner && row[1] <= maxShortText && string(row[3:3+int(row[1])]) == string(names) {
-			return row[2]
-		}
-	}
 	for row := range lists.from(nil) {
 		last = row.Element().cell.text[0]
 		if bytes.Equal(row.Value().cell.text, names) {

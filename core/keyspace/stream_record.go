@@ -321,7 +321,14 @@ func (s *Space) changeStream(mutation *Mutation) {
 	}
 	// Only addEntry may keep memory, because other records store scratch space.
 	e.keepFrom, s.store.outside.keepFrom = s.store.outside.keepFrom, 0
-	records := streamRecords{scale: s.Scale(), reader: wire.NewReader(mutation.Value)}
+	if rest := e.appendEntry(mutation.Value); len(rest) > 0 {
+		e.applyRecords(rest)
+	}
+	e.close()
+}
+
+func (e *streamEditor) applyRecords(change []byte) {
+	records := streamRecords{scale: e.space.Scale(), reader: wire.NewReader(change)}
 	for records.next() {
 		e.apply(&records.streamRecord)
 	}
@@ -329,7 +336,6 @@ func (s *Space) changeStream(mutation *Mutation) {
 		panic(fmt.Sprintf("keyspace: malformed stream change: %v", err))
 	}
 	e.closeGroup()
-	e.close()
 }
 
 func (e *streamEditor) apply(r *streamRecord) {

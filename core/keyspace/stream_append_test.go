@@ -1,0 +1,81 @@
+package keyspace
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/slots"
+)
+
+// Changes like those of XADD store exactly their entries, whether or not they take the fast path.
+func TestAppendedEntriesAreReadBack(t *testing.T) {
+	shapes := [][]string{{"name", "n"}, {"name"}, {"name", "n", "x"}, {"nam", "n"}, {"7", "n"}, {strings.Repeat("n", 150)}}
+	key := []byte("key")
+	for first := range 2 * len(shapes) {
+		s, source := New(1), random.New(uint64(first))
+		if first >= len(shapes) {
+			s.SetSmallCollections()
+		}
+		var state StreamState
+		var want []string
+		var ids []StreamID
+		for i := range 700 {
+			var fields [][]byte
+			names := shapes[first%len(shapes)]
+			if i > namesFrom && source.IntN(5) == 0 {
+				names = shapes[source.IntN(len(shapes))]
+			}
+			for _, name := range names {
+				size := []int{0, 0, 0, 0, 20, 60, 200, 1100}[source.IntN(8)]
+				fields = append(fields, []byte(name), fmt.Append(bytes.Repeat([]byte{'v'}, size), i))
+			}
+			state.LastID, state.Added = StreamID{1<<40 + uint64(i/300), uint64(i % 300)}, state.Added+1
+			var change StreamChange
+			change.State(state)
+			change.Entry(state.LastID, fields)
+			ids, want = append(ids, state.LastID), append(want, fmt.Sprintf("%v %q", state.LastID, fields))
+			if i%50 == 49 {
+				ids, want = ids[3:], want[3:]
+				change.Trim(ids[0])
+			}
+			for range 1 + source.IntN(10)/9 { // a copy may receive a change twice
+				s.Apply(Mutation{Kind: ChangeStream, Slot: slots.Of(key), Key: key, Value: change})
+			}
+			if i%100 == 70 { // shares the last leaf
+				s.Apply(Mutation{Kind: Copy, Slot: slots.Of(key), Key: key, Value: []byte("{key}copy")})
+			}
+		}
+		value, _ := s.Peek(slots.Of(key), key)
+		var got []string
+		for entry := range value.Stream().Entries(StreamID{}, MaxStreamID, false) {
+			var fields []string
+			for element := range entry.Elements() {
+				fields = append(fields, string(element))
+			}
+			got = append(got, fmt.Sprintf("%v %q", entry.ID, fields))
+		}
+		if err := s.Check(); err != nil || !slices.Equal(got, want) || value.Stream().StreamState != state {
+			t.Errorf("run %d: the entries or the state differ, or %v", first, err)
+		}
+	}
+}
+
+func TestAppendingToAStreamDoesNotAllocate(t *testing.T) {
+	s, key, fields := New(1), []byte("key"), [][]byte{[]byte("field"), []byte("value")}
+	var change StreamChange
+	var state StreamState
+	allocations := testing.AllocsPerRun(1000, func() {
+		state.LastID.Sequence++
+		change = change[:0]
+		change.State(state)
+		change.Entry(state.LastID, fields)
+		s.Apply(Mutation{Kind: ChangeStream, Slot: slots.Of(key), Key: key, Value: change})
+	})
+	if allocations > 0 {
+		t.Errorf("%v allocations for each entry", allocations)
+	}
+}
