@@ -45,6 +45,8 @@ var commands = []workload{
 	{name: "HSET, large hash", command: "HSET LARGE KEY VALUE", fill: "HSET LARGE KEY VALUE"},
 	{name: "LPUSH, small list", command: "LPUSH SHORT KEY"},
 	{name: "ZRANGE", command: "ZRANGE BIG 0 9", fill: "ZADD BIG NUMBER KEY"},
+	{name: "ZADD, large set", command: "ZADD BIG NUMBER KEY"},
+	{name: "XADD", command: "XADD STREAM * field VALUE", fill: "XADD STREAM * field VALUE"},
 }
 
 // wordFor expands a placeholder for the given number. Collections have ten elements each.
