@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -15,8 +16,8 @@ import (
 
 // functionCalls holds the calls that the check compares.
 type functionCalls struct {
-	// found has the time of the latest successful call of each library on each slot.
-	found map[libraryUse]time.Duration
+	// found has the latest successful call of each library on each slot.
+	found map[libraryUse]foundFunction
 	// missing has the later calls that did not find the function.
 	missing []missingFunction
 }
@@ -24,6 +25,11 @@ type functionCalls struct {
 type libraryUse struct {
 	library int
 	slot    slots.Slot
+}
+
+type foundFunction struct {
+	shard topology.ShardID
+	at    time.Duration
 }
 
 type missingFunction struct {
@@ -41,16 +47,27 @@ func (c *Cluster) recordFunctionCall(op *Operation, missing bool) {
 	}
 	found, known := calls.found[use]
 	switch {
-	case missing && known && found < attempt.At:
-		calls.missing = append(calls.missing, missingFunction{op, d, found, c.World.Now()})
+	case missing && known && found.at < attempt.At:
+		calls.missing = append(calls.missing, missingFunction{op, d, found.at, c.World.Now()})
 		delete(calls.found, use)
 	// A library that is loaded during a migration need not reach the other end.
 	case !missing && ownsStably(d.node.State(), d.node.ID(), op.slot):
 		if calls.found == nil {
-			calls.found = map[libraryUse]time.Duration{}
+			calls.found = map[libraryUse]foundFunction{}
 		}
-		calls.found[use] = c.World.Now()
+		owner, _ := d.node.State().Owner(op.slot)
+		calls.found[use] = foundFunction{owner.ID, c.World.Now()}
 	}
+}
+
+// onConfig forgets the calls on unassigned slots that a change gives to another shard. That is no
+// migration, so the libraries do not follow.
+func (calls *functionCalls) onConfig(before, after *topology.State) {
+	maps.DeleteFunc(calls.found, func(use libraryUse, found foundFunction) bool {
+		_, wasOwned := before.Owner(use.slot)
+		owner, owned := after.Owner(use.slot)
+		return !wasOwned && owned && owner.ID != found.shard
+	})
 }
 
 // ownsStably reports whether a node is the primary of a slot that is not migrating.
