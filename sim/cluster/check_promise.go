@@ -117,7 +117,7 @@ type tappedStream struct {
 // proposals or concern only the node itself.
 var watchedMarks = [...]marks.Mark{
 	marks.TakeoverProposed, marks.InSyncJoinProposed, marks.InSyncRemovalProposed, marks.QuorumChecked, marks.LongestLogChosen,
-	marks.HistoryBegun, marks.FullSyncBegun, marks.FullSyncErased, marks.HandoverBegun, marks.MigrationFrozen,
+	marks.HistoryBegun, marks.Demoted, marks.FullSyncBegun, marks.FullSyncErased, marks.HandoverBegun, marks.MigrationFrozen,
 }
 
 // newMonitor returns the monitor of a node that is about to be created with these options.

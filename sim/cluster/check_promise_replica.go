@@ -172,11 +172,14 @@ func (m *monitor) checkReplica() {
 		last.entry = replication.Position{} // a later primary has released it from that promise
 	}
 	if before.repl != nil && before.term == 0 {
-		if now.shard.ID != before.shard.ID {
+		switch {
+		case now.shard.ID != before.shard.ID:
 			m.checkLeft()
-		} else if now.term == 0 && !erased && !before.incomplete {
+		// A node may be promoted and deposed in one step, and applies its whole log in between.
+		case now.term > 0 || m.hit(marks.Demoted) || erased:
+		case !before.incomplete:
 			m.checkLog()
-		} else if now.term == 0 && !erased && now.end != before.end {
+		case now.end != before.end:
 			m.checkSyncOrder()
 		}
 	}
