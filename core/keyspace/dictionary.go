@@ -119,11 +119,13 @@ func (d *dictionary) append(text, value []byte) {
 	}
 	leaf, size := d.edit(&p), 2+len(text)+len(value)
 	room := min(cap(leaf.data), d.store.leafBytes) - len(leaf.data)
-	if leaf.inPlace && size <= room && max(len(text), len(value)) <= maxShortText { // the common case
+	// the common case
+	if leaf.inPlace && size <= room && max(len(text), len(value)) <= maxShortText {
 		leaf.data = append(append(append(leaf.data, byte(len(text)), byte(len(value))), text...), value...)
 		leaf.setHead(leaf.head() + 1)
+		// put would shrink the block of a new leaf
 		b := d.store.arena.at(*d.store.nodes.references.at(int(p.leaf)))
-		b.setHeader(b.header().withAccess(uint32(len(leaf.data)))) // put would shrink a new leaf's block
+		b.setHeader(b.header().withAccess(uint32(len(leaf.data))))
 		return
 	}
 	leaf.countBefore++ // the inner nodes count the new row already
