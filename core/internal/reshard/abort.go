@@ -1,6 +1,8 @@
 package reshard
 
 import (
+	"cmp"
+
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
@@ -32,15 +34,16 @@ func (r *Resharder) abortImport(open topology.OpenSlot, done membership.Outcome)
 	}
 	own, _ := r.cluster.State().ShardOf(r.cluster.ID())
 	change := topology.CloseImports{Target: own.ID, Epoch: own.Epoch, Boot: r.cluster.Boot(), Version: r.cluster.State().Version, Slots: onlySlot(open.Slot)}
+	proposal := r.numberProposal(attempt)
 	err := r.cluster.ProposeOwn(change, func(result topology.Result, err error) {
-		if err == nil && result.Err != nil { // refused, and earlier proposals will be too
-			if !r.Returned(open.Slot) {
-				r.drop(open)
-			}
-			err = result.Err
+		switch {
+		case !r.isLatest(open, proposal):
+		case err == nil && result.Err != nil && !r.Returned(open.Slot): // earlier ones will be refused too
+			r.drop(open)
+		default:
+			r.retryLater(open)
 		}
-		r.retryLater(open)
-		done(r.cluster.State().Version, err)
+		done(r.cluster.State().Version, cmp.Or(err, result.Err))
 	})
 	if err != nil {
 		r.retryLater(open)
@@ -56,7 +59,11 @@ func (r *Resharder) keysReturned(open topology.OpenSlot, err error) {
 	}
 	waiting := r.attempts[i].waiting
 	r.attempts[i].waiting, r.attempts[i].returned = nil, err == nil
-	if err != nil {
+	switch {
+	case err == nil:
+	case r.attempts[i].proposal > 0: // it may still commit
+		r.retryLater(open)
+	default:
 		r.drop(open)
 	}
 	for _, done := range waiting {

@@ -1,6 +1,7 @@
 package reshard
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -89,18 +90,20 @@ func (r *Resharder) assignAfterBarrier(open topology.OpenSlot, done membership.O
 func (r *Resharder) proposeTransfer(open topology.OpenSlot, done membership.Outcome) {
 	source, _ := r.cluster.State().Shard(open.Source)
 	target, _ := r.cluster.State().Shard(open.Target)
-	_, again := r.begin(open)
+	attempt, again := r.begin(open)
+	proposal := r.numberProposal(attempt)
 	change := topology.TransferSlots{
 		Source: source.ID, SourceEpoch: source.Epoch, Target: target.ID, TargetEpoch: target.Epoch, Version: r.cluster.State().Version, Slots: onlySlot(open.Slot),
 	}
 	err := r.cluster.ProposeOwn(change, func(result topology.Result, err error) {
-		if err == nil { // if this proposal was refused, earlier ones will be too
+		switch {
+		case !r.isLatest(open, proposal):
+		case err == nil: // if this proposal was refused, earlier ones will be too
 			r.drop(open)
-			err = result.Err
-		} else {
+		default:
 			r.retryLater(open)
 		}
-		done(r.cluster.State().Version, err)
+		done(r.cluster.State().Version, cmp.Or(err, result.Err))
 	})
 	switch {
 	case err == nil:

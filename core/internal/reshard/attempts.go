@@ -21,6 +21,8 @@ type finishAttempt struct {
 	topology.OpenSlot
 	// retryAt is when to propose again, or Never while a proposal is in flight.
 	retryAt time.Duration
+	// proposal is the number of the latest proposal, or 0 before the first.
+	proposal uint64
 	// returned is set once the source has all keys of an aborted import.
 	returned bool
 	// waiting are the callbacks of an abort, which is not proposed until the keys are returned.
@@ -43,6 +45,20 @@ func (r *Resharder) begin(open topology.OpenSlot) (attempt *finishAttempt, again
 	}
 	r.attempts[i].retryAt = step.Never
 	return &r.attempts[i], again
+}
+
+// numberProposal returns the number of an attempt's next proposal.
+func (r *Resharder) numberProposal(attempt *finishAttempt) uint64 {
+	r.lastProposal++
+	attempt.proposal = r.lastProposal
+	return r.lastProposal
+}
+
+// isLatest reports whether a proposal is the latest for its slot. The refusal of an earlier one
+// proves nothing, because the later one may name a newer epoch and still commit.
+func (r *Resharder) isLatest(open topology.OpenSlot, proposal uint64) bool {
+	i := r.indexOf(open.Slot)
+	return i >= 0 && r.attempts[i].proposal == proposal
 }
 
 // drop forgets an attempt whose proposal was refused or never sent.

@@ -51,6 +51,8 @@ type Resharder struct {
 	machine *migration.Machine
 	// attempts has at most one element per slot. Each slot is open, with this node at one end.
 	attempts []finishAttempt
+	// lastProposal numbers the proposals of all attempts.
+	lastProposal uint64
 	// deferred are the assignments that wait for mayAssign.
 	deferred []deferredAssign
 	// deferredDue is set if one of them can continue at once.
