@@ -7,8 +7,8 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// newTimedGroup returns a replicated group whose primary has measured a round trip, and a counter of
-// the replication messages that it sends from then on.
+// newTimedGroup returns a replicated group whose primary has measured a round trip, and a counter
+// of the replication messages that it sends from then on.
 func newTimedGroup(t *testing.T, roundTrip time.Duration) (g *testGroup, sent *int) {
 	g, sent = newReplicatedGroup(t, testOptions), new(int)
 	g.must(1, "READONLY", replyOK)

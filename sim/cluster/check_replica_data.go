@@ -83,8 +83,8 @@ func (d *driver) compareWithPrimary(at replication.Position) error {
 	if written && !exact && primary.index == d.index {
 		return nil
 	}
-	// The ledger lacks the end of an entry if only metadata follow it in its step. The keys are then
-	// the same as at the next known position.
+	// The ledger lacks the end of an entry if only metadata follow it in its step. The keys are
+	// then the same as at the next known position.
 	if !written {
 		return fmt.Errorf("%s has applied entry %v, which %s never wrote", d.host.Name(), at, primary.host.Name())
 	}

@@ -180,7 +180,8 @@ func (s *builder) drawSettings() {
 	s.drawDurability()
 	config.Network.Latency = source.Duration(20*time.Microsecond, 2*time.Millisecond)
 	config.Network.Jitter = source.Duration(0, 2*time.Millisecond)
-	if random.Derive(s.options.Seed, "rack").Chance(150_000) { // a primary batches for nearby replicas
+	// a primary batches for nearby replicas
+	if random.Derive(s.options.Seed, "rack").Chance(150_000) {
 		config.Network.Latency, config.Network.Jitter = config.Network.Latency/20+20*time.Microsecond, config.Network.Jitter/40
 	}
 	if source.Chance(500_000) { // aggressive timeouts raise more suspicions, most of them false

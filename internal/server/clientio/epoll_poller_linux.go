@@ -124,7 +124,8 @@ func (p *poller) waitBriefly(timeout time.Duration) int {
 		p.noPwait2 = err != unix.EINTR
 		return 0
 	}
-	_, _ = unix.Ppoll([]unix.PollFd{{Fd: int32(p.epoll), Events: unix.POLLIN}}, &limit, nil) // an error only ends the wait early
+	// an error only ends the wait early
+	_, _ = unix.Ppoll([]unix.PollFd{{Fd: int32(p.epoll), Events: unix.POLLIN}}, &limit, nil)
 	return p.epollWait(0)
 }
 

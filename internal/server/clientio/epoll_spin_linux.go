@@ -63,7 +63,8 @@ func (d *epollDriver) poll(timeout time.Duration) (events []unix.EpollEvent) {
 	}
 	var spun time.Duration
 	for began := time.Now(); len(events) == 0 && spun < min(timeout, maxSpin); spun = time.Since(began) {
-		_, _, _ = unix.RawSyscall(unix.SYS_SCHED_YIELD, 0, 0, 0) // the peer may be waiting for this core
+		// the peer may be waiting for this core
+		_, _, _ = unix.RawSyscall(unix.SYS_SCHED_YIELD, 0, 0, 0)
 		events = d.poller.wait(0)
 	}
 	d.spinner.onSpun(spun < maxSpin)
