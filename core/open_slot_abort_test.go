@@ -113,3 +113,27 @@ func TestTargetWithUnregisteredBootRefusesAbort(t *testing.T) {
 		t.Errorf("got %q; the slot is being closed: %v", got, h.node.Assigns(5))
 	}
 }
+
+// The refusal of one abort does not reopen the import while a later one can still commit.
+func TestRefusedAbortLeavesALaterOnePending(t *testing.T) {
+	g := newTestGroup(t, 3)
+	g.expect(0, "CLUSTER SETSLOT 5 MIGRATING "+nodeName(1), replyOK)
+	h := g.nodes[1]
+	abort := func(client ClientID) (proposal []Effect) {
+		h.open(client)
+		h.send(client, request("CLUSTER", "SETSLOT", "5", "STABLE"))
+		proposal, h.streams = h.streams, nil
+		return proposal
+	}
+	first := abort(1)
+	g.expect(1, "CLUSTER BUMPEPOCH", "+BUMPED 4\r\n")
+	abort(2)
+	h.streams = first
+	g.settle()
+	if got := h.take(1); !strings.Contains(got, "epoch") {
+		t.Fatalf("the first abort got %q", got)
+	}
+	if h.node.Imports(5) {
+		t.Error("the target accepts keys again")
+	}
+}
