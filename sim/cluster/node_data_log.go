@@ -314,8 +314,11 @@ func (d *driver) dataSyncBegins() {
 
 // dataWritten tells the node that all records are written, which suffices for appendfsync no.
 func (d *driver) dataWritten() {
-	d.data.due = false
-	if d.data.failure == nil {
+	switch d.data.due = false; {
+	case d.data.failure != nil:
+	case d.data.policy == FsyncAlways: // the policy has changed since the report was scheduled
+		d.scheduleDataSync()
+	default:
 		d.persistedData(d.data.log.Last(), true)
 	}
 }

@@ -228,3 +228,15 @@ func TestSyncerReopensFailedLog(t *testing.T) {
 		t.Errorf("%d more failures, opened %d times more", len(p.failed), len(p.reopened))
 	}
 }
+
+// The policy can change after the syncer has decided to report the written records. A record that
+// is appended under syncAlways must not be in that report.
+func TestNoReportAfterAChangeOfPolicy(t *testing.T) {
+	p := startTestLog(t, t.TempDir(), storage.LogOptions{SegmentSize: 1 << 20}, syncNever)
+	p.Finish() // the test takes the place of the syncer
+	p.SetPolicy(syncAlways)
+	p.write("a")
+	if p.report(); len(p.persisted) > 0 {
+		t.Error("an unsynced record was reported")
+	}
+}

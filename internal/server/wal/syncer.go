@@ -85,11 +85,12 @@ func due(work syncerWork, at time.Time) (syncerWork, time.Duration) {
 	return work, 0
 }
 
-// report reports the written records, which is all that syncNever promises.
+// report reports the written records, which is all that syncNever promises. The policy may
+// have changed since next has chosen this work, and a later record may then need a sync.
 func (l *Log) report() {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	if l.last > l.reported && !l.failed {
+	if l.last > l.reported && !l.failed && l.policy == syncNever {
 		l.reported = l.last
 		l.events.Written(l.last)
 	}
