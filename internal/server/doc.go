@@ -16,7 +16,7 @@
 //	disk ────────► syncers ─► mailbox ──┘                      └─► log records
 //
 // With the epoll driver, the loop also reads the streams of the bus itself, so that a replicated
-// write involves no other thread.
+// write involves no other thread, and it may poll briefly instead of sleeping (see clientio).
 //
 // In each iteration the loop takes everything that has arrived and gives the input of all clients
 // to the node as one batch. Under load, iterations become larger rather than more frequent, so more
