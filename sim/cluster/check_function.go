@@ -63,6 +63,7 @@ func (c *Cluster) recordFunctionCall(op *Operation, missing bool) {
 // onConfig forgets the calls on unassigned slots that a change gives to another shard. That is no
 // migration, so the libraries do not follow.
 func (calls *functionCalls) onConfig(before, after *topology.State) {
+	//unordered: each call is judged alone
 	maps.DeleteFunc(calls.found, func(use libraryUse, found foundFunction) bool {
 		_, wasOwned := before.Owner(use.slot)
 		owner, owned := after.Owner(use.slot)
