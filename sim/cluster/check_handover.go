@@ -191,8 +191,9 @@ func (m *monitor) checkStop() {
 	switch {
 	case m.couldHandOver():
 		m.fail("planned stop", "stops as the primary, although a healthy replica is in sync")
+	// A takeover that is proposed after the decision to stop resets the count of silent beats.
 	case now.repl != nil && now.term == 0 && slices.Contains(now.shard.InSync, node.ID()) && len(now.shard.InSync) > int(m.settings.MinInSync) &&
-		m.peer(now.shard.Primary, now.shard.Epoch).echoed > 0 && now.repl.Hears() && m.considersLive(now.shard.Primary):
+		m.peer(now.shard.Primary, now.shard.Epoch).echoed > 0 && now.repl.Hears() && !m.hit(marks.TakeoverProposed) && m.considersLive(now.shard.Primary):
 		m.fail("planned stop", "stops while it is in the in-sync set, although its primary is alive")
 	case waited < time.Second && node.Consensus().Role() == consensus.Leader && node.Consensus().Quorum(others):
 		m.fail("planned stop", "stops as the raft leader, although the other voters have a majority")

@@ -38,7 +38,8 @@ func (r *Resharder) abortImport(open topology.OpenSlot, done membership.Outcome)
 	err := r.cluster.ProposeOwn(change, func(result topology.Result, err error) {
 		switch {
 		case !r.isLatest(open, proposal):
-		case err == nil && result.Err != nil && !r.Returned(open.Slot): // earlier ones will be refused too
+		case err == nil && result.Err != nil && !r.Returned(open.Slot):
+			// It was refused, and earlier proposals will be too.
 			r.drop(open)
 		default:
 			r.retryLater(open)

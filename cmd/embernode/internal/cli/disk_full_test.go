@@ -24,7 +24,13 @@ func TestFullDisk(t *testing.T) {
 	value := strings.Repeat("v", 100_000)
 	written := 0
 	for ; ; written++ {
-		got := c.Call("SET", fmt.Sprint("key ", written), value)
+		c.Command("SET", fmt.Sprint("key ", written), value)
+		reply, err := c.Reply()
+		if err != nil { // the log has rejected this write, so its outcome is unknown
+			c = servertest.Dial(t, c.Conn.RemoteAddr().String())
+			break
+		}
+		got := servertest.FormatReply(reply)
 		if got == servertest.DiskFull {
 			break
 		}
