@@ -91,8 +91,8 @@ func (c *Cluster) newExpectation() *expectation {
 
 // canServe reports whether the healed nodes can serve a shard of which they include a member. With
 // a raft quorum, one in-sync member suffices, unless it has restarted and another may have more
-// data. Without a quorum the shard must continue as configured, so no member may be missing or have
-// restarted.
+// data, or it would have to take over and its replica-priority is 0. Without a quorum the shard
+// must continue as configured, so no member may be missing or have restarted.
 func (c *Cluster) canServe(e *expectation, shard topology.Shard) bool {
 	if !c.partlyHealed && !slices.ContainsFunc(c.Config.Nodes, func(n NodeConfig) bool { return n.Unhealed }) {
 		return true
@@ -120,9 +120,17 @@ func (c *Cluster) canServe(e *expectation, shard topology.Shard) bool {
 		}
 	}
 	if c.hasQuorum(e) {
-		return !slices.ContainsFunc(shard.InSync, missing) || slices.ContainsFunc(shard.InSync, unchanged)
+		return !slices.ContainsFunc(shard.InSync, missing) || slices.ContainsFunc(shard.InSync, func(id topology.NodeID) bool {
+			return unchanged(id) && (!missing(shard.Primary) || c.driverOf(id).takesOver())
+		})
 	}
 	return !slices.ContainsFunc(shard.Members, func(id topology.NodeID) bool { return !unchanged(id) })
+}
+
+// takesOver reports whether a node's settings let it replace a silent primary.
+func (d *driver) takesOver() bool {
+	_, automatic := d.settings.Takeover()
+	return automatic || d.cluster.Config.Unchecked // an unchecked run does not follow the settings
 }
 
 // needsTakeover reports whether a restarted primary has only part of a full sync, and no other
