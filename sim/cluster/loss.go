@@ -368,11 +368,14 @@ func (d *driver) logEnd() (end replication.Position, known bool) {
 func (d *driver) trackLosses() {
 	c, repl := d.cluster, d.node.Replication()
 	if d.data.policy != FsyncAlways {
-		d.losses.relied = d.data.asked
+		if d.data.failure == nil || d.losses.relied < d.data.asked {
+			d.losses.relied = d.data.asked
+		}
 		// A failed log keeps its records in memory. The node counts on them if it is the only
-		// in-sync member, or once its node log says that they may be lost.
+		// in-sync member, or once its node log says that they may be lost. A replica that begins to
+		// join later does not undo that.
 		if d.data.failure != nil && repl != nil && (repl.PrimaryTerm() > 0 && !repl.NeedsAcks() || d.durable.memory.DataLog().Cut) {
-			d.losses.relied = max(d.data.asked, d.node.DataLog().Last())
+			d.losses.relied = max(d.losses.relied, d.node.DataLog().Last())
 		}
 	}
 	if d.settings.ReplicationAck != settings.AckInSync {
