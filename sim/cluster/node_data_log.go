@@ -141,6 +141,11 @@ func (d *driver) openDataFiles(found func(position uint64, record []byte)) error
 func (d *driver) configureData(changed *settings.Settings) error {
 	l := &d.data
 	had := keepsData(l.policy)
+	// The earlier commands of this step were answered without an fsync.
+	if had && l.policy != FsyncAlways && !l.loading {
+		d.ledger.commitOffset(len(d.ledger.bytes))
+		d.losses.relied = max(d.losses.relied, d.node.DataLog().Last())
+	}
 	switch {
 	case l.policy == "":
 		return nil
