@@ -298,6 +298,11 @@ func (m *monitor) checkShown(r *request) {
 	if w.count <= m.clients.unreplicated || !r.wrote && (m.alone() || w.term != m.now.term && m.now.term > 0) {
 		return
 	}
+	// Reads have shown it since the node was a sole member below min-in-sync, and checkJoining
+	// checks that each new member has it.
+	if !r.wrote && w.term == m.now.term && w.entry.Epoch > 0 && w.entry.Number <= m.primary.unshared {
+		return
+	}
 	if w.entry.Epoch == 0 && r.wrote && m.settings.MinInSync > 1 && r.changes == m.changes {
 		m.fail("committed reply", "answered %s %q without a replica, but min-in-sync is %d", r.name(), r.keys, m.settings.MinInSync)
 	} else if !m.history.Committed(w.entry) {
