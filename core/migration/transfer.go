@@ -271,10 +271,10 @@ func (m *Machine) fill(t *transfer) {
 // isWriting reports whether the stream's last item is waiting for the rest of a key.
 func (t *transfer) isWriting() bool { return t.kind == returning && t.out.writing && !t.cursor.Whole() }
 
-// wrote forwards a mutation if the receiver needs it. It needs none before it is known to support
-// transfers, because no key has been copied yet.
+// wrote forwards a mutation if the receiver needs it. It needs none until the first key has
+// been copied, and gets none before it is known to support transfers.
 func (t *transfer) wrote(mutation *keyspace.Mutation) bool {
-	if t.ended || t.cursor == nil || t.deleted || !t.supported {
+	if t.ended || t.cursor == nil || t.deleted || !t.supported || !t.copied {
 		return false
 	}
 	needed, ok := *mutation, mutation.Kind == keyspace.Delete && t.kind == migrating && slices.Contains(t.keys, string(mutation.Key))
