@@ -245,3 +245,21 @@ func TestPlannerExchangesASpareForAReplica(t *testing.T) {
 		}
 	}
 }
+
+// A replica that only the planner's node cannot reach stays in sync, and is still a copy.
+func TestPlannerCountsALostMemberThatIsInSync(t *testing.T) {
+	t.Parallel()
+	m := newPlanModel(t, topology.Policy{Shards: 2, Members: 2}, []topology.Node{{Host: "10.0.0.1"}, {Host: "10.0.0.2"}, {Host: "10.0.0.3"}})
+	move := topology.BeginMigration{
+		Name: topology.MigrationName{1}, Attempt: 1, Source: topology.ShardID{1}, SourceEpoch: 1, SourceBoot: 1, Target: topology.ShardID{3}, TargetEpoch: 3,
+	}
+	move.Slots.Add(0)
+	m.apply(move)
+	m.apply(topology.AddMember{Shard: topology.ShardID{1}, Epoch: 1, Node: topology.NodeID{2}, NodeEpoch: 2})
+	for m.react() {
+	}
+	m.conditions[topology.NodeID{2}] = placement.Condition{Health: topology.Suspected, Lost: true}
+	if change := placement.Next(m.state, m.condition); change != nil {
+		t.Errorf("%s\n%v", change.Text, m.state)
+	}
+}

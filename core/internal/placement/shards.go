@@ -60,7 +60,9 @@ func (l *layout) balance() *Change {
 	} else if source.slots-target.slots <= max(1, least*tolerance/100) {
 		return nil
 	}
-	if source.primary.pinned || target.primary.pinned || len(target.members) < min(len(source.members), l.policy.Members) {
+	// A lost member counts while it is in sync, because its primary may still reach it.
+	copies := max(len(source.members), len(source.InSync))
+	if source.primary.pinned || target.primary.pinned || len(target.members) < min(copies, l.policy.Members) {
 		return nil
 	}
 	move := topology.BeginMigration{
