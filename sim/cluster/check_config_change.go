@@ -32,6 +32,7 @@ func (d *driver) Decided(change topology.Command, before, after *topology.State)
 		}
 		d.cluster.onInSyncChanged(change, before)
 		d.cluster.recordUnaskedKeys(before, after)
+		d.cluster.recordForgottenKeys(before, after)
 		d.cluster.functionCalls.onConfig(before, after)
 		if added, ok := change.(topology.AddSlots); ok {
 			if err := d.cluster.checkAdded(added, after, d.host.Name()); err != nil {

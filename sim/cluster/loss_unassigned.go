@@ -65,9 +65,30 @@ func (c *Cluster) recordUnaskedKeys(before, after *topology.State) {
 	}
 }
 
+// recordForgottenKeys records the keys of unassigned slots that leave the cluster with a forgotten
+// primary.
+func (c *Cluster) recordForgottenKeys(before, after *topology.State) {
+	if len(after.Nodes()) >= len(before.Nodes()) {
+		return
+	}
+	for i, d := range c.nodes {
+		own, _ := before.ShardOf(c.ids[i])
+		if _, stays := after.Shard(own.ID); d == nil || stays || own.Primary != c.ids[i] {
+			continue
+		}
+		var homed slots.Set
+		for r, p := range before.Placements() {
+			if p.Home.Shard == own.ID || p.Home.Shard.IsZero() && !before.Labeled() {
+				homed.AddRange(r)
+			}
+		}
+		c.data.givenUp = c.data.givenUp.Union(d.occupied(homed))
+	}
+}
+
 // dropUnaskedKeys is called when the node acquires unowned slots. It allows the loss of the keys
-// that failed members had in them. Any other member with keys must veto the assignment, so the loss
-// of its keys remains a violation.
+// that failed or forgotten members had in them. Any other member with keys must veto the
+// assignment, so the loss of its keys remains a violation.
 func (d *driver) dropUnaskedKeys(before, state *topology.State) {
 	if before.AssignedSlots() == slots.Count {
 		return
