@@ -49,11 +49,15 @@ func (h scriptHost) WritesRefused() error {
 
 // redirectScript is redirect for a script's command. A script that has written may finish even if
 // the cluster went down, or if one of its slots became unassigned, because no other shard can get
-// that slot before the script ends.
+// that slot before the script ends. It may also finish if the node has been deposed, because its
+// writes become one entry, which must not hold half of a script.
 func (n *Node) redirectScript(p *clients.Request) error {
 	if run := n.scripts.Running; run.Wrote && !n.Joining() {
 		owner, assigned := n.State().PrimaryOf(p.Slot)
+		own, _ := n.State().ShardOf(n.ID())
 		switch {
+		case run.Suspended && own.Primary != n.ID() && (run.Stable.Contains(p.Slot) || run.Declares(p)):
+			return nil
 		case assigned:
 			return n.redirectOwned(n.clients.Current, p, &owner)
 		case run.Suspended && run.Stable.Contains(p.Slot):

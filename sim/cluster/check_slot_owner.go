@@ -115,7 +115,8 @@ func (d *driver) checkImports() error {
 
 // checkWritten checks that a client's write is in a slot that the node owns or imports key by key.
 // Data staged by an atomic migration do not count until it commits. A script may finish in a slot
-// that has become unassigned, and SCAN may delete an expired key in any slot.
+// that has become unassigned or on a deposed primary, and SCAN may delete an expired key in any
+// slot.
 func (d *driver) checkWritten(mutation *keyspace.Mutation) error {
 	slot, state := mutation.Slot, d.node.State()
 	if mutation.Kind == keyspace.Delete {
@@ -126,7 +127,8 @@ func (d *driver) checkWritten(mutation *keyspace.Mutation) error {
 	owner, assigned := state.Owner(slot)
 	open, isOpen := state.OpenSlotOf(slot)
 	target, _ := state.Shard(open.Target)
-	if owner.Primary == d.node.ID() || isOpen && target.Primary == d.node.ID() || !assigned && d.node.ScriptSuspended() {
+	own, _ := state.ShardOf(d.node.ID())
+	if owner.Primary == d.node.ID() || isOpen && target.Primary == d.node.ID() || d.node.ScriptSuspended() && (!assigned || own.Primary != d.node.ID()) {
 		return nil
 	}
 	return fmt.Errorf("%s executed a write in slot %d, which it neither owns nor imports", d.host.Name(), slot)
