@@ -29,7 +29,8 @@ type follower struct {
 	match, durable uint64
 	// applied is the last entry that the member has applied.
 	applied uint64
-	// reported is the applied position in its latest answer, which may be in another history.
+	// reported is the applied position in its latest answer, which may be in another history. It is
+	// never one that the running full sync has given the member.
 	reported Position
 	// announced is the last commit point sent to it.
 	announced uint64
@@ -109,7 +110,10 @@ func (m *Machine) handleState(from wire.NodeID, boot uint64, answer *message) {
 		f.needsFullSync = f.needsFullSync || f.syncID == 0
 		return
 	}
-	f.reported = answer.applied
+	// The member may restart without the pages, and a resent first page then meets its old data.
+	if f.fullSync == nil || answer.applied.Epoch == 0 {
+		f.reported = answer.applied
+	}
 	if !f.probed && f.fullSync == nil {
 		m.probe(f, answer)
 		return
