@@ -128,6 +128,10 @@ func (m *Machine) beginAttempt(e *export, record topology.Migration) {
 	if e.ending {
 		return
 	}
+	if m.node.Loading() { // a cursor would pass over the slots whose keys are not loaded yet
+		e.again = true
+		return
+	}
 	m.marks.Hit(marks.MigrationBegun)
 	e.phase, e.wait, e.began = copying, firstWait, m.at.Now
 	if resumes {
