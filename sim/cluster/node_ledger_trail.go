@@ -150,6 +150,10 @@ func (l *ledger) of(record uint64) *ledger {
 
 // recordStepEnd adds a checkpoint to the ledger at the end of a step.
 func (d *driver) recordStepEnd() {
+	// A replica that moves to another shard does not log the last entries that it has applied.
+	if stops := d.ledger.checkpoints; d.monitor != nil && d.monitor.disk.abandoned && len(stops) > 0 && stops[len(stops)-1].record < d.data.asked {
+		d.ledger.entries = append(d.ledger.entries, d.data.asked)
+	}
 	d.ledger.addCheckpoint(d.data.asked, len(d.ledger.bytes))
 	if d.data.policy != FsyncAlways { // replies do not wait for the log
 		d.ledger.commitOffset(len(d.ledger.bytes))
