@@ -214,7 +214,9 @@ func (m *monitor) checkPrimary() {
 		a.since, a.fullSyncs = clock, false
 	}
 	if now.term != before.term {
-		if a.inherited, a.unshared = 0, 0; before.shard.Revision > 0 && now.epoch > 0 {
+		// TAKEOVER can promote a replica of a shard that has never had one in sync.
+		succeeds := before.shard.Revision > 0 || before.repl != nil && before.term == 0 && before.shard.ID == now.shard.ID
+		if a.inherited, a.unshared = 0, 0; succeeds && now.epoch > 0 {
 			a.inherited = now.repl.Origin().Number + 1 // the empty entry that begins the epoch
 		}
 	}
