@@ -42,7 +42,9 @@ func (n *Node) dispatch(envelope *wire.Envelope, from netip.AddrPort, reliable b
 	}
 	if !n.canSend {
 		n.options.Marks.Hit(marks.MessageBeforeBoot)
-		return true // the node cannot answer yet, and the sender will retry
+		// The node cannot answer yet, and the sender will retry. It sends a library only once per
+		// stream, though, so that stream must end.
+		return envelope.Kind != wire.KindLibrary
 	}
 	counters.Received[messageTypeOf(envelope.Kind, envelope.Payload)]++
 	if envelope.Kind == wire.KindMeet {

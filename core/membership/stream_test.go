@@ -142,3 +142,19 @@ func TestDatagramsFitTheBus(t *testing.T) {
 		}
 	}
 }
+
+// A node drops all messages until its boot is durable. If one is a library it closes the stream,
+// because the sender repeats libraries only on a new one.
+func TestADroppedLibraryClosesTheStream(t *testing.T) {
+	m := newMember(t, testOptions())
+	const stream = step.InboundStream | 1
+	m.do(func() { m.StreamOpened(stream, peerAddress) })
+	m.canSend = false
+	if count(m.doOnly(func() { m.StreamData(stream, envelope(peer)) }), step.CloseStream) != 0 {
+		t.Fatal("a message that its sender retries closed the stream")
+	}
+	library := wire.Envelope{Kind: wire.KindLibrary, Cluster: wire.ClusterID{9}, Sender: peer, Boot: 1}
+	if count(m.doOnly(func() { m.StreamData(stream, library.Append(nil)) }), step.CloseStream) != 1 {
+		t.Error("the stream is still open")
+	}
+}
