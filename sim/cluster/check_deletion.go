@@ -2,17 +2,19 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 )
 
 // Invariant: a primary deletes a key without a command only if the key has expired, or if memory is
 // short and maxmemory-policy allows the key's eviction. During CLIENT PAUSE it deletes nothing,
-// except expired keys that another node may come to serve.
+// except expired keys that another node may come to serve, or that precede a transfer of keys.
 
 // deletion is a key that a node deleted without a command.
 type deletion struct {
@@ -57,7 +59,7 @@ func (d *driver) recordNodeDeletion(mutation *keyspace.Mutation) *event {
 	gone := deletion{
 		by: d, at: c.history.instant(c.World.Now()), key: string(mutation.Key), expireAt: value.ExpireAt(), wall: d.wall(),
 		used:   d.node.HeldMemory() - memory.Total() + memory.Used(),
-		shared: isOpen || d.migratesOut() || d.node.Replication() != nil || !d.node.State().Labeled(),
+		shared: isOpen || d.migratesOut() || d.mustClearFloor() || d.node.Replication() != nil || !d.node.State().Labeled(),
 	}
 	// all fields of a hash
 	if gone.expireAt == 0 && space.Expired(mutation.Slot, mutation.Key, gone.wall) {
@@ -90,6 +92,16 @@ func (d *driver) migratesOut() bool {
 		}
 	}
 	return false
+}
+
+// mustClearFloor reports whether the node has an expiry floor and is at either end of a key-by-key
+// migration. Before it sends or returns a key, it then deletes the expired keys of all its slots.
+func (d *driver) mustClearFloor() bool {
+	state := d.node.State()
+	self, _ := state.Node(d.node.ID())
+	return d.node.Space().Floor() != 0 && slices.ContainsFunc(state.OpenSlots(), func(open topology.OpenSlot) bool {
+		return open.Source == self.Shard || open.Target == self.Shard
+	})
 }
 
 // checkDeletions checks the deletions that happened during CLIENT PAUSE.
