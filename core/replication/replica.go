@@ -41,11 +41,14 @@ type replica struct {
 	forcing bool
 	// told is the standing that the primary is assumed to have.
 	told standing
+	// primaryBoot is the latest boot of the primary that has sent a message.
+	primaryBoot uint64
 }
 
 // handlePrimary processes a message from the primary.
 func (m *Machine) handlePrimary(boot uint64, message *message) {
 	r := &m.replica
+	r.primaryBoot = max(r.primaryBoot, boot)
 	if r.proposing {
 		return // R6: ignore the old primary until the outcome is known or cannot be learned
 	}
@@ -55,6 +58,11 @@ func (m *Machine) handlePrimary(boot uint64, message *message) {
 	}
 	if serving, _ := m.shard.InSyncReplica(m.shard.Primary); serving.Boot != boot {
 		r.ackDue = r.ackDue || boot > serving.Boot // a restarted primary asks where the log ends
+		return
+	}
+	// The restarted primary chooses the longest log by this node's answer, so a late message of
+	// its earlier boot must neither extend the log nor erase it. (R9)
+	if boot < r.primaryBoot {
 		return
 	}
 	if message.kind == messageSync {

@@ -28,3 +28,31 @@ func TestOnlyARestoredPrimaryWaitsForAFailedReplicaThatIsNotInSync(t *testing.T)
 		}
 	}
 }
+
+// loadCounter is a Node that counts the pages of a full sync.
+type loadCounter struct {
+	Node
+	pages int
+}
+
+func (n *loadCounter) Load(Page) { n.pages++ }
+
+// A restarted primary may choose a replica for its log, which a late page must then not erase.
+func TestAReplicaIgnoresAnEarlierBootOfItsPrimary(t *testing.T) {
+	primary, end := wire.NodeID{1}, Position{Epoch: 3, Number: 7}
+	for _, restarted := range []bool{false, true} {
+		node := &loadCounter{}
+		m := &Machine{
+			node: node, start: Start{Self: wire.NodeID{2}}, options: DefaultOptions(), applied: end,
+			shard: topology.Shard{Epoch: 3, Revision: 1, Primary: primary, InSync: []wire.NodeID{primary}, Starts: []uint64{1}},
+		}
+		m.log.reset(end)
+		if restarted {
+			m.handlePrimary(2, &message{kind: messageYield, since: 2})
+		}
+		m.handlePrimary(1, &message{kind: messagePage, syncID: 1, after: Position{Epoch: 3, Number: 9}})
+		if kept := node.pages == 0 && !m.Incomplete() && m.End() == end; kept != restarted {
+			t.Errorf("the primary has restarted: %t, the replica keeps its log: %t", restarted, kept)
+		}
+	}
+}
