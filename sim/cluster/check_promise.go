@@ -163,6 +163,7 @@ func (m *monitor) beginStep(event core.Event) {
 		m.hits[i] = m.d.cluster.marks.Hits(mark)
 	}
 	m.writes.beginStep()
+	m.replica.expired = 0
 	now := m.d.host.Now()
 	m.lastStep = min(now-m.steppedAt, m.options.Lease/beatsPerLease)
 	m.ran, m.steppedAt = m.ran+m.lastStep, now
@@ -459,6 +460,9 @@ func (m *monitor) applied(client core.ClientID, ordinal uint64, mutation *keyspa
 	if mutation.Kind == keyspace.Delete || mutation.Kind == keyspace.Remove {
 		value, _ := node.Space().Peek(mutation.Slot, mutation.Key)
 		at.expired = value.AnyExpired(node.Wall())
+		if mutation.Kind == keyspace.Delete && value.Expired(node.Wall()) {
+			m.replica.expired++
+		}
 	}
 	if own && m.d.cluster.reconfigures() {
 		m.checkMigratingSlot(ordinal > 0, mutation, at)

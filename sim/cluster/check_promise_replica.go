@@ -49,8 +49,9 @@ type replicaAccount struct {
 	// saved is set if the data were saved to a file after savedAt mutations.
 	saved   bool
 	savedAt uint64
-	// keys is the number of keys at the last step.
-	keys int
+	// keys is the number of keys at the last step, and expired the number of expired keys that this
+	// step has deleted.
+	keys, expired int
 	// forced is set once an operator has sent CLUSTER FAILOVER TAKEOVER, and reset once an operator
 	// has sent CLUSTER RESET.
 	forced, reset bool
@@ -248,8 +249,8 @@ func (m *monitor) checkLeft() {
 	if m.now.term == 0 && !m.now.shard.ID.IsZero() && !m.now.incomplete && !m.hit(marks.FullSyncErased) {
 		m.fail("full sync", "has moved to another shard, but takes the data of its old one for complete")
 	}
-	if unheard := m.d.host.Now() - a.heardAt; alone && a.keys > 0 && m.d.node.Space().Len() == 0 && !m.before.incomplete && !a.reset && unheard > forgottenAfter {
-		m.fail("erased data", "was forgotten and deleted %d keys, although it has not heard its primary for %v", a.keys, unheard)
+	if unheard := m.d.host.Now() - a.heardAt; alone && a.keys > a.expired && m.d.node.Space().Len() == 0 && !m.before.incomplete && !a.reset && unheard > forgottenAfter {
+		m.fail("erased data", "was forgotten and deleted %d keys, although it has not heard its primary for %v", a.keys-a.expired, unheard)
 	}
 }
 
