@@ -114,6 +114,12 @@ func (s *builder) allows(f sim.Fault, overlapping []sim.Fault) bool {
 	}) {
 		return false
 	}
+	// overlapping lacks the jumps of drawClockSkew
+	if f.Kind == sim.FaultSuspend && slices.ContainsFunc(s.plan.Faults, func(jump sim.Fault) bool {
+		return jump.Kind == sim.FaultWallJump && jump.At <= f.At+f.For && f.At <= jump.At+jump.For && slices.Contains(f.Hosts, jump.Hosts[0])
+	}) {
+		return false
+	}
 	return s.config.Tolerates(f) && (f.Kind != sim.FaultMove || !slices.Contains(f.Hosts, s.config.NodeNames()[0]))
 }
 
