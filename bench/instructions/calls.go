@@ -103,7 +103,8 @@ func traceWrites(ctx context.Context, port int, traces ...string) ([][][]string,
 		return nil, err
 	}
 	defer connection.Close()
-	defer context.AfterFunc(ctx, func() { connection.Close() })()
+	stop := context.AfterFunc(ctx, func() { connection.Close() })
+	defer stop()
 	ends := make([][]int64, len(traces)) // the size of each trace after each window
 	for window := range 1 + windows {    // the first one warms up
 		for write := range writesPerWindow {

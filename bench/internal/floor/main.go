@@ -14,10 +14,9 @@ func main() {
 	directory := flag.String("dir", ".", "directory of the log")
 	replica := flag.Int("replica", 0, "port of the replica, at the same address (default: be the replica)")
 	flag.Parse()
-	if err := run(*bind, *port, *replica, *directory); err != nil {
-		fmt.Fprintln(os.Stderr, "floor:", err)
-		os.Exit(1)
-	}
+	err := run(*bind, *port, *replica, *directory) // returns only if it fails
+	fmt.Fprintln(os.Stderr, "floor:", err)
+	os.Exit(1)
 }
 
 func run(bind string, port, replica int, directory string) error {
