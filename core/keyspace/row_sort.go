@@ -48,7 +48,7 @@ func (z *rowSorter) distribute(rows []keyedRow) {
 	}
 	shift := uint(max(0, bits.Len64(high-low)-bits.Len(uint(len(rows))))) % 64
 	z.unsorted = append(z.unsorted[:0], rows...)
-	z.starts = append(z.starts[:0], make([]uint32, (high-low)>>shift+1)...)
+	z.starts = append(z.starts[:0], make([]uint32, int((high-low)>>shift)+1)...)
 	starts := z.starts
 	for _, w := range rows {
 		starts[(w.key-low)>>shift]++
