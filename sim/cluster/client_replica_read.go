@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"bytes"
 	"fmt"
 	"slices"
@@ -135,11 +136,13 @@ func (r *replicaRound) answered(c *client, t *task, reply *resp.Value) {
 		c.endSideTask(t, nil) // the command did not follow the write
 		return
 	}
-	r.primary = r.conn.log.by
-	if repl := r.primary.node.Replication(); repl != nil {
-		r.epoch = repl.Epoch()
+	// An unchecked run does not observe which boot has executed a command.
+	if r.primary = cmp.Or(r.conn.log.by, c.cluster.driverAt(r.conn.address)); r.primary != nil && r.primary.node != nil {
+		if repl := r.primary.node.Replication(); repl != nil {
+			r.epoch = repl.Epoch()
+		}
+		r.addReplicas(c.cluster, r.primary)
 	}
-	r.addReplicas(c.cluster, r.primary)
 	switch r.wait[0] {
 	case "WAIT":
 		r.counted = int(reply.Int)

@@ -26,3 +26,14 @@ func TestChecksChangeNothing(t *testing.T) {
 		}
 	}
 }
+
+// embersim bench requires the same of its longer runs, which include reads at replicas.
+func TestChecksChangeNothingInTheBenchmark(t *testing.T) {
+	checked, _, err := swarmBenchmark(false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if unchecked, _, err := swarmBenchmark(true); err != nil || unchecked != checked {
+		t.Errorf("%d events with checks, %d without: %v", checked, unchecked, err)
+	}
+}
