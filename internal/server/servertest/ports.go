@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"runtime"
 	"sync"
+	"syscall"
 	"testing"
 )
 
@@ -38,6 +40,13 @@ var given struct {
 
 // IsFree reports whether a port of 127.0.0.1 is free for both TCP and UDP.
 func IsFree(port int) bool {
+	// A process that another test starts meanwhile would hold copies of these sockets until its
+	// exec, so the port would stay taken and accept connections. On other systems net.Listen may
+	// take this lock itself.
+	if runtime.GOOS == "linux" {
+		syscall.ForkLock.RLock()
+		defer syscall.ForkLock.RUnlock()
+	}
 	address := fmt.Sprintf("127.0.0.1:%d", port)
 	stream, err := net.Listen("tcp", address)
 	if err != nil {
