@@ -238,6 +238,8 @@ func (d *driver) appendData(effect *core.Effect) {
 	if l.failure != nil {
 		return
 	}
+	// A write that fails may still leave the whole record on the disk.
+	d.ledger.wrote(effect.Position, shard.Ends(effect.Bytes))
 	position, err := l.log.Append(effect.Bytes)
 	if err != nil {
 		l.failure = err
@@ -246,7 +248,6 @@ func (d *driver) appendData(effect *core.Effect) {
 	if position != effect.Position {
 		panic(fmt.Sprintf("cluster: the data log put a record at position %d, but the node expected %d", position, effect.Position))
 	}
-	d.ledger.wrote(position, shard.Ends(effect.Bytes))
 	l.unsynced += int64(len(effect.Bytes))
 	if !d.cluster.Config.Unchecked {
 		l.borrowed = append(l.borrowed, borrowedRecord{position, effect.Bytes, crc32.ChecksumIEEE(effect.Bytes)})
