@@ -153,7 +153,14 @@ func (n *Node) sendPart(to wire.NodeID, has, want topology.Stamp, offset uint64)
 		n.peerVersions.members[i].sent = n.stamp
 	}
 	chunk := topology.CutChunk(n.stamp, update, int(offset), n.at.Scale.Of(partBytes))
-	n.Send(to, wire.KindConfiguration, chunk.Append([]byte{configurationPart}))
+	part := chunk.Append([]byte{configurationPart})
+	if s := n.streams.lastHeard(to); s != nil && has == (topology.Stamp{}) {
+		// A joining node gets the part on the stream of its request. It may have left the address
+		// in its join, and it can report another one only when it has the configuration.
+		n.streams.write(s, n.Seal(wire.KindConfiguration, part))
+		return
+	}
+	n.Send(to, wire.KindConfiguration, part)
 }
 
 // from returns the update from has to state, whose stamp is current.

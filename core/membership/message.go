@@ -42,9 +42,7 @@ func (n *Node) dispatch(envelope *wire.Envelope, from netip.AddrPort, reliable b
 	}
 	if !n.canSend {
 		n.options.Marks.Hit(marks.MessageBeforeBoot)
-		// The node cannot answer yet, and the sender will retry. It sends a library only once per
-		// stream, though, so that stream must end.
-		return envelope.Kind != wire.KindLibrary
+		return isRetried(envelope.Kind) // the node cannot answer yet
 	}
 	counters.Received[messageTypeOf(envelope.Kind, envelope.Payload)]++
 	if envelope.Kind == wire.KindMeet {
@@ -57,7 +55,7 @@ func (n *Node) dispatch(envelope *wire.Envelope, from netip.AddrPort, reliable b
 		n.join.heardHost(n.at.Now, envelope, from, reliable)
 		n.checkConflict(envelope, from, reliable)
 		counters.ForeignCluster++
-		return n.join.awaitsCluster(envelope.Cluster)
+		return n.join.awaitsCluster(envelope.Cluster) && isRetried(envelope.Kind)
 	}
 	sender, member := n.state.Node(envelope.Sender)
 	if envelope.Sender == n.self && envelope.Boot <= n.boot && (reliable || from.Port() == n.announced().BusPort) {
@@ -101,6 +99,10 @@ func (n *Node) dispatch(envelope *wire.Envelope, from netip.AddrPort, reliable b
 	}
 	return n.counters.countUnreadable(err)
 }
+
+// isRetried reports whether a stream may stay open after a message of this kind was dropped. A
+// library is sent only once per stream, so the sender repeats it only if that stream ends.
+func isRetried(kind wire.Kind) bool { return kind != wire.KindLibrary }
 
 // countUnreadable counts a message that failed to decode, and reports whether err is nil.
 func (c *Counters) countUnreadable(err error) bool {

@@ -205,22 +205,34 @@ func (n *Node) StreamTo(to wire.NodeID) step.StreamID {
 	return 0
 }
 
+// send sends a message and makes s the stream that toPeer prefers.
 func (t *streamTable) send(s *busStream, sealed []byte) {
+	t.write(s, sealed)
+	s.sent = t.counters.FramesSent
+}
+
+// write sends a message that need not stay in order with the others to the same peer.
+func (t *streamTable) write(s *busStream, sealed []byte) {
 	t.options.Marks.HitIf(s.id&step.InboundStream != 0, marks.StreamShared)
 	t.at.Emit(step.Effect{Kind: step.SendStream, Stream: s.id, Bytes: sealed})
 	t.counters.FramesSent++
-	s.active, s.sent = t.at.Now, t.counters.FramesSent
+	s.active = t.at.Now
+}
+
+// lastHeard returns the stream on which the peer's last message arrived, or nil.
+func (t *streamTable) lastHeard(peer wire.NodeID) (last *busStream) {
+	for _, s := range t.open {
+		if s.peer == peer && s.heard > 0 && (last == nil || s.heard > last.heard) {
+			last = s
+		}
+	}
+	return last
 }
 
 // SendBack is Send for a reply to a member that keeps retrying. It uses the stream on which that
 // member's last message arrived, because the others may have been cut without either end noticing.
 func (n *Node) SendBack(to wire.NodeID, kind wire.Kind, payload []byte) {
-	var last *busStream
-	for _, s := range n.streams.open {
-		if s.peer == to && s.heard > 0 && (last == nil || s.heard > last.heard) {
-			last = s
-		}
-	}
+	last := n.streams.lastHeard(to)
 	if last == nil || !n.canSend {
 		n.Send(to, kind, payload)
 		return

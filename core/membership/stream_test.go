@@ -143,18 +143,33 @@ func TestDatagramsFitTheBus(t *testing.T) {
 	}
 }
 
-// A node drops all messages until its boot is durable. If one is a library it closes the stream,
-// because the sender repeats libraries only on a new one.
+// A node drops a cluster's messages until its boot is durable and it has that cluster's
+// configuration. If one is a library it closes the stream, because the sender repeats libraries
+// only on a new one.
 func TestADroppedLibraryClosesTheStream(t *testing.T) {
-	m := newMember(t, testOptions())
-	const stream = step.InboundStream | 1
-	m.do(func() { m.StreamOpened(stream, peerAddress) })
-	m.canSend = false
-	if count(m.doOnly(func() { m.StreamData(stream, envelope(peer)) }), step.CloseStream) != 0 {
-		t.Fatal("a message that its sender retries closed the stream")
-	}
-	library := wire.Envelope{Kind: wire.KindLibrary, Cluster: wire.ClusterID{9}, Sender: peer, Boot: 1}
-	if count(m.doOnly(func() { m.StreamData(stream, library.Append(nil)) }), step.CloseStream) != 1 {
-		t.Error("the stream is still open")
+	for name, drop := range map[string]func(*member) wire.ClusterID{
+		"starting": func(m *member) wire.ClusterID {
+			m.canSend = false
+			return m.state.Cluster
+		},
+		"joining": func(m *member) wire.ClusterID {
+			m.join.attempt = &attempt{joined: true, cluster: wire.ClusterID{3}}
+			return m.join.attempt.cluster
+		},
+	} {
+		m := newMember(t, testOptions())
+		const stream = step.InboundStream | 1
+		m.do(func() { m.StreamOpened(stream, peerAddress) })
+		cluster := drop(m)
+		closes := func(kind wire.Kind) bool {
+			message := wire.Envelope{Kind: kind, Cluster: cluster, Sender: peer, Boot: 1}
+			return count(m.doOnly(func() { m.StreamData(stream, message.Append(nil)) }), step.CloseStream) > 0
+		}
+		if closes(wire.KindMigration) {
+			t.Errorf("%s: a message that its sender retries closed the stream", name)
+		}
+		if !closes(wire.KindLibrary) {
+			t.Errorf("%s: the stream is still open", name)
+		}
 	}
 }
