@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/shard"
@@ -254,7 +255,18 @@ func (d *driver) appendData(effect *core.Effect) {
 	}
 	if !l.due {
 		d.scheduleDataSync()
+	} else if d.syncsEarly() {
+		d.beginDataSync()
 	}
+}
+
+// syncsEarly reports whether so much is unsynced that appendfsync everysec does not wait for the
+// second to end. The server does the same, because the node would otherwise take a healthy disk for
+// slow and throttle its peers. Before the heal the driver does wait, to exercise that backpressure.
+func (d *driver) syncsEarly() bool {
+	config := &d.cluster.Config
+	return d.data.policy == FsyncEverySecond && d.cluster.World.Now() >= config.Chaos &&
+		d.data.unsynced >= int64(points.Scale(config.Scale).Of(defaultUnpersisted)/8)
 }
 
 // releaseData drops the records before a position, once the records that replace them are durable.
@@ -280,7 +292,7 @@ func (d *driver) scheduleDataSync() {
 	l := &d.data
 	l.due = true
 	switch {
-	case l.policy == settings.FsyncEverySecond && !l.wanted:
+	case l.policy == settings.FsyncEverySecond && !l.wanted && !d.syncsEarly():
 		d.host.After(time.Second, tokenDataDue)
 	case l.policy == settings.FsyncNever && !l.wanted && l.unsynced < cmp.Or(d.cluster.configOf(d.host).LogSegment, storage.DefaultSegmentSize):
 		d.host.After(0, tokenDataWritten)
