@@ -172,15 +172,17 @@ func (u pendingWork) String() string {
 // staleKeys describes the keys that a node has in another shard's slot, or returns "". In an open
 // slot both nodes may have keys.
 func (c *Cluster) staleKeys(d *driver) string {
-	state := d.node.State()
+	e, state := c.expect(), d.node.State()
 	own, _ := state.ShardOf(d.node.ID()) // a replica has the keys of its primary
-	if c.isGone(own.Primary) || c.expect().stuck[d.index] {
+	if c.isGone(own.Primary) || e.stuck[d.index] {
 		return "" // only a primary that serves deletes keys
 	}
 	foreign := d.node.Space().Occupied().Subtract(state.SlotsOf(own.ID))
 	for _, migration := range state.Migrations() {
-		if source, _ := state.Shard(migration.Source); migration.Target == own.ID && (c.isGone(source.Primary) || !c.hasQuorum(c.expect())) {
-			// the target cannot tell that the source will not resume, or the migration cannot end
+		// Only a source that serves can end a migration, and the target cannot tell that it never
+		// will again.
+		source, _ := state.Shard(migration.Source)
+		if migration.Target == own.ID && (c.isGone(source.Primary) || !c.canServe(e, source) || !c.hasQuorum(e)) {
 			foreign = foreign.Subtract(migration.Slots)
 		}
 	}
