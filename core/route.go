@@ -102,6 +102,10 @@ func (n *Node) redirectTo(c *clients.Client, p *clients.Request, owner *topology
 		n.counters.Unserved++
 		return errPrimaryDown
 	}
+	if n.view.Replaces(owner) {
+		n.counters.Unserved++
+		return redirect.SlotNotServed
+	}
 	n.counters.Redirects++
 	endpoint, port := n.view.EndpointOf(owner), c.PortFor(owner)
 	if n.slots.Given.Contains(p.Slot) && !p.Spec.Flags.Has(command.PubSub) {

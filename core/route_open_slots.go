@@ -37,10 +37,14 @@ func (n *Node) routeMigrating(c *clients.Client, p *clients.Request) error {
 		return redirect.TryAgain
 	}
 	open, _ := n.State().OpenSlotOf(p.Slot)
-	n.options.Marks.Hit(marks.Asked)
-	n.counters.Redirects++
 	shard, _ := n.State().Shard(open.Target)
 	target, _ := n.State().Node(shard.Primary)
+	if n.view.Replaces(&target) {
+		n.counters.Unserved++
+		return redirect.SlotNotServed
+	}
+	n.options.Marks.Hit(marks.Asked)
+	n.counters.Redirects++
 	return redirect.Ask{Slot: uint16(p.Slot), Endpoint: n.view.EndpointOf(&target), Port: c.PortFor(&target)}
 }
 

@@ -156,7 +156,7 @@ func (c *Context) scanSlots(cursor clusterCursor, last slots.Slot, options *scan
 	view := c.Server.View()
 	owner, assigned := view.State.PrimaryOf(cursor.slot)
 	switch _, open := view.State.OpenSlotOf(cursor.slot); {
-	case !assigned:
+	case !assigned || view.Replaces(&owner):
 		return redirect.SlotNotServed
 	case owner.ID != view.Self && c.Session.TLS:
 		return redirect.Moved{Slot: uint16(cursor.slot), Endpoint: view.EndpointOf(&owner), Port: owner.TLSPort}

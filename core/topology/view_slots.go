@@ -93,3 +93,16 @@ func (v *View) EndpointOf(node *Node) string {
 	}
 	return node.Host
 }
+
+// Replaces reports whether a client that is redirected to another node would come back to this one.
+// That happens when this node has taken over the other's address, as after the loss of a disk.
+func (v *View) Replaces(node *Node) bool {
+	self, _ := v.State.Node(v.Self)
+	if node.ID == v.Self || node.ClientPort != self.ClientPort || node.TLSPort != self.TLSPort {
+		return false
+	}
+	if v.Endpoint == EndpointHostname && node.Hostname != "" {
+		return node.Hostname == self.Hostname
+	}
+	return node.Host == self.Host
+}
