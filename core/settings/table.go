@@ -451,6 +451,10 @@ var table = []struct {
 		Help: `I/O driver for clients. epoll uses less CPU but exists only on Linux. net is portable, and is the
 			default on other systems and in an embedded node.`,
 	}, {
+		Name: "coalesce-input", Default: "yes", kind: startOnly("yes|no"),
+		Help: `Let the epoll driver pause for up to 150 microseconds while many clients keep it busy, so that it
+			handles their requests in larger batches. That saves CPU time and adds to their latency.`,
+	}, {
 		Name: "io-threads", Default: "1", ProcessWide: true, kind: startOnly("COUNT"),
 		Help: `Threads that run at once (GOMAXPROCS). One executes commands. More help with garbage collection and
 			very many clients, but use more CPU. The epoll driver uses at least two.`,

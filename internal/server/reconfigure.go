@@ -112,5 +112,6 @@ func (s *Server) driverOptions() clientio.Options {
 		LocalOnly:    s.config.LocalOnly(&s.settings, s.passwordless),
 		OutputLimits: s.settings.OutputLimits,
 		Throttle:     clientio.DefaultThrottle,
+		Coalesce:     s.config.CoalesceInput == "yes",
 	}
 }

@@ -120,6 +120,8 @@ type Options struct {
 	// Throttle is the backlog, in bytes, above which the driver stops reading from a client that is
 	// not stuck. See backlog.
 	Throttle int
+	// Coalesce lets the epoll driver delay input briefly under a high load (coalesce-input).
+	Coalesce bool
 	// Class returns which of OutputLimits applies to a client.
 	Class func(core.ClientID) settings.OutputClass
 	// LargeRequests, unless nil, reports whether the latest requests were large.

@@ -32,6 +32,7 @@ type epollDriver struct {
 	log       *slog.Logger
 	poller    *poller
 	spinner   spinner
+	coalescer coalescer
 	listeners []*epollListener
 	streams   watchedStreams
 
@@ -124,8 +125,9 @@ func (d *epollDriver) Wake() { d.poller.wake() }
 
 // Wait implements Driver.
 func (d *epollDriver) Wait(deadline time.Duration) *Events {
+	inputs := len(d.events.Batch.Inputs)
 	d.endIteration()
-	events := d.poll(d.pollTimeout(deadline))
+	events := d.poll(d.coalesce(inputs, d.pollTimeout(deadline)))
 	if d.timed() {
 		d.now = d.options.Clock()
 	}
@@ -137,6 +139,7 @@ func (d *epollDriver) Wait(deadline time.Duration) *Events {
 	d.checkTimeouts()
 	d.read()
 	d.spinner.onInputs(d.events.Batch.Inputs)
+	d.coalescer.onInputs(d.events.Batch.Inputs, d.options.Clock)
 	d.beginIteration()
 	return &d.events
 }
@@ -200,7 +203,10 @@ func (d *epollDriver) dispatch(event *unix.EpollEvent) {
 		d.accept(d.listeners[event.Fd])
 	case watchedStream:
 		d.spinner.answered = true
+		d.coalescer.disturb()
 		d.streams.ready(event.Fd)
+	case watchedWake:
+		d.coalescer.disturb()
 	}
 }
 

@@ -35,13 +35,14 @@ type Flags struct {
 	Standalone   toggle     `setting:"standalone"`
 	SentinelPort PortNumber `setting:"sentinel-port"`
 
-	Loop       LoopKind     `setting:"loop"`
-	IOThreads  count        `setting:"io-threads"`
-	DisableTHP yesNo        `setting:"disable-thp"`
-	Daemonize  yesNo        `setting:"daemonize"`
-	PidFile    string       `setting:"pidfile"`
-	Supervised Supervised   `setting:"supervised"`
-	Pprof      LoopbackAddr `setting:"pprof"`
+	Loop          LoopKind     `setting:"loop"`
+	CoalesceInput yesNo        `setting:"coalesce-input"`
+	IOThreads     count        `setting:"io-threads"`
+	DisableTHP    yesNo        `setting:"disable-thp"`
+	Daemonize     yesNo        `setting:"daemonize"`
+	PidFile       string       `setting:"pidfile"`
+	Supervised    Supervised   `setting:"supervised"`
+	Pprof         LoopbackAddr `setting:"pprof"`
 
 	HTTPAddress ListenAddr `setting:"http-address"`
 }
