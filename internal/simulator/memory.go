@@ -2,7 +2,9 @@ package simulator
 
 import (
 	"os"
+	"runtime"
 	"runtime/debug"
+	"sync"
 )
 
 // Simulating tunes the garbage collector for the commands that embed it. Commands that run a
@@ -22,6 +24,29 @@ func (Simulating) AfterApply() error {
 	}
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(memoryLimit)
+		heapPrepared.Do(prepareHeap)
 	}
 	return nil
+}
+
+var (
+	heapPrepared sync.Once
+	// ballast counts as live heap, but is never touched. Without it the live heap is nearly empty
+	// between two runs, so each run would collect often and fault in the pages that the runtime has
+	// just returned to the system.
+	ballast []byte //nolint:unused // it only has to be reachable
+)
+
+// prepareHeap grows the heap by 512 MiB of untouched address space, requests huge pages for it, and
+// frees all but the ballast. An event visits much scattered state, so small pages cost many TLB
+// misses.
+func prepareHeap() {
+	// The runtime zeroes all of an allocation that overlaps used memory, so it is made in pieces.
+	var pieces [16][]byte
+	for i := range pieces {
+		pieces[i] = make([]byte, 32<<20)
+		adviseHugePages(pieces[i])
+	}
+	ballast = pieces[len(pieces)-1]
+	runtime.GC()
 }
