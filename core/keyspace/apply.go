@@ -280,7 +280,9 @@ func (s *Space) changeExpiry(slot slots.Slot, key []byte, expireAt int64) {
 // reset removes all keys. It keeps the hashes cached in the prefetch window.
 func (s *Space) reset() {
 	s.window.onTablesChanged()
-	clear(s.tables[:])
+	for slot, ok := s.occupied.Next(0); ok; slot, ok = s.occupied.Next(slot + 1) {
+		s.tables[slot] = nil
+	}
 	s.directory = nil
 	s.occupied = slots.Set{}
 	s.store.reset()

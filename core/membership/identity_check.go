@@ -42,6 +42,10 @@ type identityCheck struct {
 	cleared netip.AddrPort
 	// original is the address of the node that this one is a copy of. It is invalid otherwise.
 	original netip.AddrPort
+	// ip caches the parsed form of host, which is this node's host in the configuration, because
+	// each step needs it.
+	ip   netip.Addr
+	host string
 }
 
 const (
@@ -60,8 +64,12 @@ func (n *Node) CopyOf() (first netip.AddrPort, copied bool) {
 // be there. That is false if there is no address, or if the node knows it to be its own.
 func (n *Node) recordedAddr() (netip.AddrPort, bool) {
 	known, ok := n.state.Node(n.self)
-	at, says := listensAt(&known)
-	if !ok || !says || n.join.attempt != nil {
+	if n.identity.host != known.Host {
+		n.identity.ip, _ = netip.ParseAddr(known.Host)
+		n.identity.host = known.Host
+	}
+	at := netip.AddrPortFrom(n.identity.ip, known.BusPort)
+	if !ok || !at.IsValid() || n.join.attempt != nil {
 		return at, false
 	}
 	own := n.options.Announce

@@ -22,7 +22,9 @@ func (n *Node) Datagram(from netip.AddrPort, bytes []byte) {
 		n.counters.countDamage(err)
 		return
 	}
-	n.dispatch(&envelope, from, false)
+	n.envelope = envelope
+	n.dispatch(&n.envelope, from, false)
+	n.envelope.Payload = nil // it is borrowed
 }
 
 func (c *Counters) countDamage(err error) {

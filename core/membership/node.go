@@ -113,6 +113,8 @@ type Node struct {
 	log     nodeLog
 	streams streamTable
 	monitor monitor
+	// envelope is the message that is being handled. A local variable would escape to the heap.
+	envelope wire.Envelope
 
 	// Changing the configuration.
 	raft      raftGroup

@@ -139,7 +139,10 @@ func (n *Node) StreamData(id step.StreamID, bytes []byte) {
 			break
 		}
 		n.counters.FramesReceived++
-		if !n.receiveFrame(s, &envelope) {
+		n.envelope = envelope
+		open := n.receiveFrame(s, &n.envelope)
+		n.envelope.Payload = nil // it is borrowed
+		if !open {
 			n.streams.close(s)
 			return
 		}

@@ -60,7 +60,10 @@ func (s *State) WithLabels() *State {
 func (s *State) Placement(slot slots.Slot) Placement { return s.currentPlacements().At(slot) }
 
 // Placements yields the placements of all slots, in ascending order.
-func (s *State) Placements() iter.Seq2[slots.Range, Placement] { return s.currentPlacements().All() }
+func (s *State) Placements() iter.Seq2[slots.Range, Placement] {
+	// In this form it is inlined, so that the variables of the caller's loop stay on the stack.
+	return func(yield func(slots.Range, Placement) bool) { s.currentPlacements().All()(yield) }
+}
 
 // HasCopies reports whether a shard is the home or the migration target of any slot.
 func (s *State) HasCopies(id ShardID) bool {

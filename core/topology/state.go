@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/ember-cluster/ember/core/internal/slotmap"
@@ -147,7 +148,7 @@ func (s *State) tombstoneIndex(id NodeID) (int, bool) {
 
 // Node returns the node with an ID.
 func (s *State) Node(id NodeID) (Node, bool) {
-	i, ok := s.nodeIndex(id)
+	i, ok := s.findNode(&id)
 	if !ok {
 		return Node{}, false
 	}
@@ -156,7 +157,7 @@ func (s *State) Node(id NodeID) (Node, bool) {
 
 // Shard returns the shard with an ID.
 func (s *State) Shard(id ShardID) (Shard, bool) {
-	i, ok := s.shardIndex(id)
+	i, ok := s.findShard(&id)
 	if !ok {
 		return Shard{}, false
 	}
@@ -165,11 +166,14 @@ func (s *State) Shard(id ShardID) (Shard, bool) {
 
 // ShardOf returns the shard that a node is a member of.
 func (s *State) ShardOf(id NodeID) (Shard, bool) {
-	node, ok := s.Node(id)
+	i, ok := s.findNode(&id)
+	if ok {
+		i, ok = s.findShard(&s.nodes[i].Shard)
+	}
 	if !ok {
 		return Shard{}, false
 	}
-	return s.Shard(node.Shard)
+	return s.shards[i], true
 }
 
 // Owner returns the shard that owns a slot, or false if the slot is unassigned. It panics if the
@@ -223,44 +227,32 @@ func (s *State) AssignedSlots() int {
 	return total
 }
 
-// nodeIndex returns the position of a node, or where it would be inserted. It runs for every bus
-// message and for every shard member during decoding, so it compares IDs in place instead of
-// copying the large Node values.
-func (s *State) nodeIndex(id NodeID) (int, bool) {
-	return find(s.nodes, (*[20]byte)(&id), func(n *Node) *[20]byte { return (*[20]byte)(&n.ID) })
+// nodeIndex returns the position of a node, or where it would be inserted.
+func (s *State) nodeIndex(id NodeID) (int, bool) { return s.findNode(&id) }
+
+func (s *State) shardIndex(id ShardID) (int, bool) { return s.findShard(&id) }
+
+// findNode is like nodeIndex. It runs several times in each step, so it compares IDs in place
+// instead of copying them or the large Node values.
+func (s *State) findNode(id *NodeID) (int, bool) {
+	i := sort.Search(len(s.nodes), func(i int) bool { return !lessID(s.nodes[i].ID[:], id[:]) })
+	return i, i < len(s.nodes) && !lessID(id[:], s.nodes[i].ID[:])
 }
 
-func (s *State) shardIndex(id ShardID) (int, bool) {
-	return find(s.shards, (*[20]byte)(&id), func(s *Shard) *[20]byte { return (*[20]byte)(&s.ID) })
+func (s *State) findShard(id *ShardID) (int, bool) {
+	i := sort.Search(len(s.shards), func(i int) bool { return !lessID(s.shards[i].ID[:], id[:]) })
+	return i, i < len(s.shards) && !lessID(id[:], s.shards[i].ID[:])
 }
 
-// find returns the position of id in a sorted list, or where it would be inserted.
-func find[T any](all []T, id *[20]byte, idOf func(*T) *[20]byte) (int, bool) {
-	low, high := 0, len(all)
-	for low < high {
-		middle := (low + high) / 2
-		switch order := compareIDs(id, idOf(&all[middle])); {
-		case order == 0:
-			return middle, true
-		case order < 0:
-			high = middle
-		default:
-			low = middle + 1
-		}
+// lessID compares two IDs of 20 bytes bytewise, a word at a time.
+func lessID(a, b []byte) bool {
+	if x, y := binary.BigEndian.Uint64(a), binary.BigEndian.Uint64(b); x != y {
+		return x < y
 	}
-	return low, false
-}
-
-// compareIDs compares IDs bytewise. IDs are random, so the first eight bytes nearly always decide.
-func compareIDs(a, b *[20]byte) int {
-	x, y := binary.BigEndian.Uint64(a[:]), binary.BigEndian.Uint64(b[:])
-	switch {
-	case x < y:
-		return -1
-	case x > y:
-		return 1
+	if x, y := binary.BigEndian.Uint64(a[8:]), binary.BigEndian.Uint64(b[8:]); x != y {
+		return x < y
 	}
-	return bytes.Compare(a[8:], b[8:])
+	return binary.BigEndian.Uint32(a[16:]) < binary.BigEndian.Uint32(b[16:])
 }
 
 // SameOwners reports whether every slot has the same owner in other.

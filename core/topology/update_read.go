@@ -32,7 +32,7 @@ func (d *decoder) delta(base *State) (*State, error) {
 	if d.Err() == nil && (base == nil || base.Version != baseVersion || base.Hash() != baseHash) {
 		return nil, ErrWrongBase
 	}
-	s := &State{owners: new([slots.Count]uint16)}
+	s := &State{}
 	s.Generation, s.Version, s.epoch = d.Uint64(), d.Uint64(), d.Uint64()
 	if d.Err() != nil {
 		return nil, d.Err()
@@ -175,6 +175,9 @@ func (d *decoder) ownerDelta(s, base *State) {
 		if same && length == slots.Count && code == 0 {
 			s.owners, s.runs, s.runsOf = base.owners, base.runs, base.runsOf
 			return
+		}
+		if slot == 0 {
+			s.owners = new([slots.Count]uint16)
 		}
 		fresh, old := s.owners[slot:slot+length], base.owners[slot:slot+length]
 		for i := range fresh {

@@ -52,11 +52,11 @@ func (t *Table) Hold(reason Hold, c *Client, end time.Duration) {
 }
 
 // Release resumes all clients that are held for a listed reason.
-func (t *Table) Release(reason Hold) { t.release(reason, func(*wait) bool { return true }) }
+func (t *Table) Release(reason Hold) { t.release(reason, func(wait) bool { return true }) }
 
 // TimeOut resumes the clients whose wait for a listed reason has timed out.
 func (t *Table) TimeOut(reason Hold) {
-	t.release(reason, func(w *wait) bool { return w.end <= t.at.Now })
+	t.release(reason, func(w wait) bool { return w.end <= t.at.Now })
 }
 
 // AnyHeld reports whether some client is held for a listed reason.
@@ -64,10 +64,10 @@ func (t *Table) AnyHeld() bool { return len(t.waits) > 0 }
 
 // release ends the waits for a reason that over selects, and resumes their clients in order of
 // arrival.
-func (t *Table) release(reason Hold, over func(*wait) bool) {
+func (t *Table) release(reason Hold, over func(wait) bool) {
 	var released []*Client
 	t.waits = slices.DeleteFunc(t.waits, func(w wait) bool {
-		if w.reason != reason || !over(&w) {
+		if w.reason != reason || !over(w) {
 			return false
 		}
 		w.client.Held &^= reason
@@ -82,7 +82,7 @@ func (t *Table) release(reason Hold, over func(*wait) bool) {
 // ReleaseOrTimeOut resumes all clients held for a reason if changed is set, and otherwise those
 // that have timed out.
 func (t *Table) ReleaseOrTimeOut(reason Hold, changed bool) {
-	t.release(reason, func(w *wait) bool {
+	t.release(reason, func(w wait) bool {
 		if !changed && w.end > t.at.Now {
 			return false
 		}

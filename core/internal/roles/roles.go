@@ -106,9 +106,14 @@ func (r *Roles) NotifyPartners(before *topology.State, migrating, importing, own
 		}
 	}
 	given := owned.Subtract(r.Owned)
+	var last wire.NodeID // neighbouring slots usually have the same owner
 	for slot, ok := given.Next(0); ok; slot, ok = given.Next(slot + 1) {
+		if r.cluster.State().IsPrimaryOf(slot, last) {
+			continue
+		}
 		if owner, assigned := r.cluster.State().Owner(slot); assigned {
 			add(owner.ID)
+			last = owner.Primary
 		}
 	}
 	for _, id := range partners {
