@@ -397,7 +397,12 @@ func (c *Cluster) divergedReplica() string {
 			continue
 		}
 		own, _ := d.node.State().ShardOf(d.node.ID())
-		if at := slices.Index(c.ids, own.Primary); at >= 0 && e.together[at] && c.nodes[at].node.Space().Digest() != d.node.Space().Digest() {
+		at := slices.Index(c.ids, own.Primary)
+		if at < 0 || at == i || !e.together[at] {
+			continue
+		}
+		// This runs after each event, so it computes the digests only if the sizes agree.
+		if primary, replica := c.nodes[at].node.Space(), d.node.Space(); primary.Len() != replica.Len() || primary.Digest() != replica.Digest() {
 			return d.host.Name() + " has different data than its primary"
 		}
 	}

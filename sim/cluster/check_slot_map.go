@@ -41,16 +41,9 @@ func (c *Cluster) checkSlotMap(cache *slotCache, conn *connection, kind resp.Kin
 func slotsOf(state *topology.State) *slotCache {
 	c := &slotCache{}
 	for _, shard := range state.Shards() {
-		owned := state.SlotsOf(shard.ID)
-		if owned.Len() == 0 {
-			continue
-		}
 		primary, _ := state.Node(shard.Primary)
-		number := c.number(addressOf(primary.Host, primary.ClientPort))
-		for _, r := range owned.Ranges() {
-			for slot := r.First; slot <= r.Last; slot++ {
-				c.owners[slot] = number
-			}
+		for _, r := range state.SlotsOf(shard.ID).Ranges() {
+			c.setRange(r, addressOf(primary.Host, primary.ClientPort))
 		}
 	}
 	return c

@@ -30,6 +30,15 @@ func (c *slotCache) owner(slot slots.Slot) (transport.Address, bool) {
 
 func (c *slotCache) set(slot slots.Slot, owner transport.Address) { c.owners[slot] = c.number(owner) }
 
+// setRange sets the owner of a range of slots, by doubling the part that is already set.
+func (c *slotCache) setRange(r slots.Range, owner transport.Address) {
+	owners := c.owners[r.First : r.Last+1]
+	owners[0] = c.number(owner)
+	for done := 1; done < len(owners); done *= 2 {
+		copy(owners[done:], owners[:done])
+	}
+}
+
 // forget removes all entries for an address.
 func (c *slotCache) forget(address transport.Address) {
 	if gone := uint16(slices.Index(c.nodes, address) + 1); gone > 0 {
@@ -68,10 +77,7 @@ func (c *slotCache) load(reply *resp.Value, source transport.Address) bool {
 	clear(c.owners[:])
 	for i := range reply.Array {
 		first, last, owner, _ := slotEntry(&reply.Array[i], source)
-		number := c.number(owner)
-		for slot := first; slot <= last; slot++ {
-			c.owners[slot] = number
-		}
+		c.setRange(slots.Range{First: slots.Slot(first), Last: slots.Slot(last)}, owner)
 	}
 	return true
 }
