@@ -213,9 +213,11 @@ func (c *Cluster) worthTrying(t *task) bool {
 // unhealedAddress reports whether an address belongs to a node that stayed unhealed, that cannot
 // serve without one, or that is outside the cluster. Clients go there only when redirected.
 func (c *Cluster) unhealedAddress(address transport.Address) bool {
-	if !c.partlyHealed {
-		return false
-	}
+	return c.partlyHealed && c.cannotServeAt(address)
+}
+
+// cannotServeAt reports whether the node at an address is outside the healed cluster or stuck.
+func (c *Cluster) cannotServeAt(address transport.Address) bool {
 	i := c.nodeAt(address)
 	return i >= 0 && (!c.expect().together[i] || c.expect().stuck[i])
 }

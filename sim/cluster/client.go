@@ -243,12 +243,16 @@ func (c *client) target(t *task) transport.Address {
 	return c.randomMember()
 }
 
-// randomMember returns the address of a random member.
+// randomMember returns the address of a random member. The final reads must succeed, so they avoid
+// the nodes that have left the cluster, and use those that have joined if no others remain.
 func (c *client) randomMember() transport.Address {
 	members := c.cluster.members
-	if c.cluster.partlyHealed {
-		if healed := slices.DeleteFunc(slices.Clone(members), c.cluster.unhealedAddress); len(healed) > 0 {
-			members = healed
+	if c.cluster.partlyHealed || c.cluster.reading {
+		for _, all := range [][]transport.Address{members, c.cluster.addresses} {
+			if usable := slices.DeleteFunc(slices.Clone(all), c.cluster.cannotServeAt); len(usable) > 0 {
+				members = usable
+				break
+			}
 		}
 	}
 	return members[c.random.At(c.cluster.World.Now()).IntN(len(members))]
