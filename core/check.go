@@ -54,15 +54,38 @@ func checkCache[T comparable](name string, cached, current T) error {
 // checkHolds checks that every held client has a reason to be.
 func (n *Node) checkHolds() error {
 	for _, c := range n.clients.ByID {
-		switch {
-		case c == nil:
-		case (c.Held&clients.HeldByCommand != 0) != slices.ContainsFunc(n.continued, func(rest continued) bool { return rest.client == c }):
+		if c != nil && (c.Held&clients.HeldByCommand != 0) != slices.ContainsFunc(n.continued, func(rest continued) bool { return rest.client == c }) {
 			return fmt.Errorf("core: client %d is held for %b, which disagrees with the long-running commands", c.ID, c.Held)
-		case c.Held&clients.HeldByPause != 0 && !n.gates.mayBlock && n.pause.end > n.at.Now:
-			return fmt.Errorf("core: client %d waits for the end of a pause that is over", c.ID)
-		case c.Held&clients.HeldByMigration != 0 && !n.blockedSlots.any():
-			return fmt.Errorf("core: client %d waits for a migration, but no slot is blocked", c.ID)
 		}
 	}
-	return nil
+	return checkReleases(n)
+}
+
+// checkReleases checks that no client is held for a reason that has ended, unless the next step is
+// due at once. Such a client has missed its release, and nothing else would resume it.
+func checkReleases(n *Node) error {
+	if !n.clients.AnyHeld() {
+		return nil
+	}
+	status := &n.store.Status
+	paused := n.pause.mode != notPaused || status.LeaseLost && !status.LeaseTimedOut || status.BacklogFull || status.WritesPaused
+	var problem string
+	switch {
+	case !paused && n.clients.CountHeld(clients.HeldByPause) > 0:
+		problem = "the end of a pause that is over"
+	case !n.blockedSlots.any() && n.clients.CountHeld(clients.HeldByMigration) > 0:
+		problem = "a migration, but no slot is blocked"
+	case !n.blockedSlots.anyKeys() && n.clients.HeldWithoutTimeout(clients.HeldByMigration):
+		problem = "a migration, but no key is in transit"
+	case !n.scripts.Suspended() && n.clients.CountHeld(clients.HeldByScript) > 0:
+		problem = "a script that has ended"
+	case n.exports.Len() == 0 && n.clients.CountHeld(clients.HeldByValue) > 0:
+		problem = "an export that has ended"
+	case n.clients.HeldWithoutTimeout(clients.HeldByConfig | clients.HeldByYield):
+		problem = "a configuration or the next step, without a timeout"
+	}
+	if problem == "" || n.NextDeadline() <= n.at.Now {
+		return nil
+	}
+	return errors.New("core: a client waits for " + problem)
 }

@@ -23,7 +23,7 @@ func (i Inspector) Check() error {
 		return nil
 	}
 	return errors.Join(
-		checkCache("gates", n.gates, n.computeGates()), n.store.CheckStep(), n.reshard.CheckStep(), i.checkParked(), i.checkExpiry())
+		checkCache("gates", n.gates, n.computeGates()), n.store.CheckStep(), n.reshard.CheckStep(), i.checkParked(), i.checkExpiry(), checkReleases(n))
 }
 
 // checkParked checks that each parked reply waits for something that will happen.
@@ -81,6 +81,18 @@ func (i Inspector) Blocks(slot slots.Slot, key []byte, writes bool) bool {
 func (i Inspector) WaitsForKeys(client ClientID, ordinal uint64) bool {
 	c := i.node.clients.ByID[client]
 	return c != nil && c.Ordinal == ordinal && i.node.blocking.Of(c) != nil
+}
+
+// IgnoresInput reports whether a client that waits for nothing has buffered input, and has executed
+// fewer than the given number of commands. A parked reply resumes its client when it is sent.
+func (i Inspector) IgnoresInput(client ClientID, commands uint64) bool {
+	c := i.node.clients.ByID[client]
+	return c != nil && len(c.Pending) > 0 && c.Ordinal < commands && !c.Waits() && c.Out.Len() == 0 && !c.Closed
+}
+
+// HoldsWrites reports whether writes wait for the disk, a replica or a handover.
+func (i Inspector) HoldsWrites() bool {
+	return i.node.store.Status.BacklogFull || i.node.store.Status.WritesPaused
 }
 
 // HoldsMessages reports whether any published message waits for a commit.

@@ -11,6 +11,10 @@ import (
 // first executes the command, which a pause, a migration or backpressure may delay. The
 // linearizability check verifies that it returns nil only after the full timeout (see
 // Operation.minWait).
+//
+// Such a delay ends too: the node holds a client only while the reason lasts (Inspector.Check), it
+// executes the commands of a client that it does not hold, and a converged node holds no writes
+// (check_quiescence.go).
 
 // timeoutSlack allows for the rounding of a timeout to milliseconds.
 const timeoutSlack = 2 * time.Millisecond
@@ -28,12 +32,16 @@ func timeoutOf(spec *command.Spec, args [][]byte) time.Duration {
 	return timeout
 }
 
-// checkTimeouts checks, after a step, that the node will wake in time for each blocked client.
+// checkTimeouts checks, after a step, that the node has resumed each client that it has released,
+// and that it will wake in time for each blocked client.
 func (m *monitor) checkTimeouts() {
 	node := m.d.node
 	for client, conn := range m.clients.connections {
 		if conn == nil || len(conn.requests) == 0 {
 			continue
+		}
+		if core.Inspect(node).IgnoresInput(core.ClientID(client), conn.answered+uint64(len(conn.requests))) {
+			m.fail("waiting", "has not executed %s, although its client waits for nothing", conn.requests[len(conn.requests)-1].name())
 		}
 		r := &conn.requests[0]
 		if r.timeout == 0 || r.executions == 0 || node.ScriptSuspended() || !core.Inspect(node).WaitsForKeys(core.ClientID(client), conn.answered+1) {

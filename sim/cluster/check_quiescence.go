@@ -66,6 +66,9 @@ func (c *Cluster) pendingWorkOf(e *expectation, d *driver, left time.Duration) p
 	if !d.node.Quiet() && !slices.Contains(e.nodes, false) { // unhealthy nodes cause gossip forever
 		return pendingWork{gossip: true}
 	}
+	if core.Inspect(d.node).HoldsWrites() && !slices.Contains(e.nodes, false) && !e.stuck[d.index] && d.data.failure == nil {
+		return pendingWork{problem: "still makes writes wait"}
+	}
 	// The leader may replace a voter that has been unavailable for long enough.
 	if problem := c.disagreement(e, d); problem != "" {
 		return pendingWork{problem: problem}

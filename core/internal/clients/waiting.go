@@ -101,6 +101,12 @@ func (t *Table) CountHeld(reason Hold) (count int) {
 	return count
 }
 
+// HeldWithoutTimeout reports whether some client is held for one of the listed reasons until it is
+// released.
+func (t *Table) HeldWithoutTimeout(reasons Hold) bool {
+	return slices.ContainsFunc(t.waits, func(w wait) bool { return w.reason&reasons != 0 && w.end == step.Never })
+}
+
 // NextDeadline returns when the first wait times out, or Never.
 func (t *Table) NextDeadline() time.Duration {
 	deadline := step.Never
