@@ -29,6 +29,9 @@ func (n *Node) Pause(all bool, duration time.Duration) {
 	if duration < Never-n.at.Now {
 		end = n.at.Now + duration
 	}
+	if n.pause.end <= n.at.Now { // it has ended, and this step has yet to resume its clients
+		n.pause.mode, n.dirty.Admission = notPaused, true
+	}
 	if n.pause.mode != notPaused {
 		end = max(end, n.pause.end)
 	}

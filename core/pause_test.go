@@ -127,3 +127,16 @@ func TestSettingChangedAfterAPauseReleasesReplies(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+// A pause that has run out does not make the next one stricter, even if both fall into one step.
+func TestAnEndedPauseIsNotExtended(t *testing.T) {
+	h := openHarness(t, testOptions())
+	h.open(1)
+	h.do(0, "CLIENT PAUSE 100 ALL")
+	h.send(1, "GET k\r\n")
+	h.clock.Now += 100 * time.Millisecond
+	h.do(0, "CLIENT PAUSE 60000 WRITE")
+	if got := h.take(1); got != "$-1\r\n" {
+		t.Errorf("a read got %q during a pause of writes", got)
+	}
+}
