@@ -51,7 +51,7 @@ type activeExpiry struct {
 
 // expiryCycle runs one cycle and schedules the next.
 func (n *Node) expiryCycle() {
-	removed := n.expire(max(n.at.Scale.Of(expiryBatch), n.expiry.cycleSize, n.expiry.newTTLs+n.expiry.newTTLs/2))
+	removed := n.expire(n.at.Wall, max(n.at.Scale.Of(expiryBatch), n.expiry.cycleSize, n.expiry.newTTLs+n.expiry.newTTLs/2))
 	n.options.Marks.HitIf(removed == 0, marks.ExpiryEarly)
 	n.expiry.newTTLs = 0
 	n.expiry.interval = min(2*cmp.Or(n.expiry.interval, n.options.ExpiryInterval), n.options.ExpiryInterval)
@@ -64,11 +64,11 @@ func (n *Node) expiryCycle() {
 	n.expiry.schedule()
 }
 
-// expire examines up to limit keys and fields that seem to have expired, deletes those that have,
-// and returns how many it deleted.
-func (n *Node) expire(limit int) (removed int) {
+// expire examines up to limit keys and fields that seem to have expired at a wall time, deletes
+// those that have, and returns how many it deleted.
+func (n *Node) expire(wall int64, limit int) (removed int) {
 	fields := 0
-	for mutation := range n.space.Expirations(n.at.Wall, limit) {
+	for mutation := range n.space.Expirations(wall, limit) {
 		if mutation.Kind == keyspace.Remove {
 			fields += mutation.Elements()
 		} else {

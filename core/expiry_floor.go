@@ -37,11 +37,12 @@ func (e *activeExpiry) followFloor() {
 	}
 }
 
-// ExpireHidden implements reshard.Host. It deletes keys even during a pause or with a failed log.
+// ExpireHidden implements reshard.Host. It deletes keys even during a pause or with a failed log,
+// and therefore only those under the floor.
 func (h migrationHost) ExpireHidden() (done bool) {
 	n := h.node
 	if n.space.MayHaveExpired(n.space.Floor()) {
-		n.expire(n.space.Scale().Of(maxExpiryBatch))
+		n.expire(n.space.Floor(), n.space.Scale().Of(maxExpiryBatch))
 	}
 	return !n.space.MayHaveExpired(n.space.Floor())
 }

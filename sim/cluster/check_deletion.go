@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
@@ -14,9 +15,10 @@ import (
 
 // Invariant: a primary deletes a key without a command only if the key has expired, or if memory is
 // short and maxmemory-policy allows the key's eviction. During CLIENT PAUSE it deletes nothing,
-// except expired keys that another node may come to serve, or that precede a transfer of keys.
+// except expired keys that another shard may come to serve: those of an open slot, and those under
+// its expiry floor when it is about to hand over a slot or a key.
 
-// deletion is a key that a node deleted without a command.
+// deletion is a key, or fields of a hash, that a node deleted without a command.
 type deletion struct {
 	by  *driver
 	at  time.Duration
@@ -25,9 +27,8 @@ type deletion struct {
 	expireAt, wall int64
 	// used is the memory that counted toward maxmemory.
 	used int64
-	// shared is set if another node, with its own wall clock, may come to serve the keys: a slot
-	// was migrating, or the shard has replicas. Without labels there is no expiry floor to rely on.
-	shared bool
+	// urgent is set if a pause need not hold the deletion back.
+	urgent bool
 }
 
 // check returns an error unless the deletion is an expiry or an eviction that the settings allow.
@@ -46,20 +47,22 @@ func (gone *deletion) check(maxMemory int64, policy string) error {
 // returns the mutation's event, or nil if it purges stale keys or changes staged ones.
 func (d *driver) recordNodeDeletion(mutation *keyspace.Mutation) *event {
 	c, space := d.cluster, d.node.Space()
-	switch {
-	case mutation.Kind == keyspace.Remove && !space.Hides(mutation.Slot):
-		// hash fields have expired, which the checker's model judges
-		return d.addEvent(eventExpiry, c.history.instant(c.World.Now()))
-	case mutation.Kind != keyspace.Delete:
+	fields := mutation.Kind == keyspace.Remove && !space.Hides(mutation.Slot)
+	if !fields && mutation.Kind != keyspace.Delete {
 		return nil
 	}
 	value, _ := space.Peek(mutation.Slot, mutation.Key)
-	state, memory := d.node.State(), space.Memory()
-	_, isOpen := state.OpenSlotOf(mutation.Slot)
+	memory, floor := space.Memory(), space.Floor()
+	_, isOpen := d.node.State().OpenSlotOf(mutation.Slot)
+	swept := (value.Expired(floor) || fields && value.AnyExpired(floor)) && (d.migratesOut() || d.transfersKeys())
 	gone := deletion{
 		by: d, at: c.history.instant(c.World.Now()), key: string(mutation.Key), expireAt: value.ExpireAt(), wall: d.wall(),
 		used:   d.node.HeldMemory() - memory.Total() + memory.Used(),
-		shared: isOpen || d.migratesOut() || d.mustClearFloor() || d.node.Replication() != nil || !d.node.State().Labeled(),
+		urgent: swept || isOpen && value.Expired(d.node.Wall()),
+	}
+	if fields { // the checker's model judges whether they have expired
+		c.history.deletions = append(c.history.deletions, gone)
+		return d.addEvent(eventExpiry, gone.at)
 	}
 	// all fields of a hash
 	if gone.expireAt == 0 && space.Expired(mutation.Slot, mutation.Key, gone.wall) {
@@ -94,14 +97,10 @@ func (d *driver) migratesOut() bool {
 	return false
 }
 
-// mustClearFloor reports whether the node has an expiry floor and is at either end of a key-by-key
-// migration. Before it sends or returns a key, it then deletes the expired keys of all its slots.
-func (d *driver) mustClearFloor() bool {
-	state := d.node.State()
-	self, _ := state.Node(d.node.ID())
-	return d.node.Space().Floor() != 0 && slices.ContainsFunc(state.OpenSlots(), func(open topology.OpenSlot) bool {
-		return open.Source == self.Shard || open.Target == self.Shard
-	})
+// transfersKeys reports whether the node is sending or returning keys of an open slot.
+func (d *driver) transfersKeys() bool {
+	machine := core.Inspect(d.node).Migration()
+	return slices.ContainsFunc(d.node.State().OpenSlots(), func(open topology.OpenSlot) bool { return machine.Unresolved(open.Slot) })
 }
 
 // checkDeletions checks the deletions that happened during CLIENT PAUSE.
@@ -118,7 +117,7 @@ func (h *History) deletionInPause() (*deletion, *singleCommand) {
 	for i := range h.deletions {
 		gone := &h.deletions[i]
 		for _, p := range pauses[gone.by] {
-			if p.from < gone.at && gone.at < p.to && (!gone.shared || !model.Expired(gone.expireAt, gone.wall)) {
+			if p.from < gone.at && gone.at < p.to && !gone.urgent {
 				return gone, p.by
 			}
 		}

@@ -25,7 +25,7 @@ func TestUnjustifiedDeletionsAreFound(t *testing.T) {
 	}
 }
 
-// During a pause a node may delete only an expired key that another node may come to serve.
+// During a pause a node may delete only an expired key that another shard may come to serve.
 func TestDeletionsInAPause(t *testing.T) {
 	pause := &singleCommand{args: []string{"CLIENT", "PAUSE", "100", "WRITE"}, ordinal: 1}
 	pause.log = &connectionLog{by: &driver{}, commands: []commandLog{{executed: 1}}}
@@ -35,8 +35,7 @@ func TestDeletionsInAPause(t *testing.T) {
 	}{
 		"evicted":                    {deletion{wall: 11}, false},
 		"expired":                    {deletion{expireAt: 10, wall: 11}, false},
-		"expired during a migration": {deletion{expireAt: 10, wall: 11, shared: true}, true},
-		"evicted during a migration": {deletion{wall: 11, shared: true}, false},
+		"expired during a migration": {deletion{expireAt: 10, wall: 11, urgent: true}, true},
 	} {
 		test.gone.by, test.gone.at = pause.log.by, 2
 		h := History{sideTasks: []startedSideTask{{sideTask: pause}}, deletions: []deletion{test.gone}}

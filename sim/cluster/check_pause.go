@@ -64,8 +64,9 @@ func (c *Cluster) checkPauses() error {
 			if at == 0 || op.blocking && !did.effective {
 				continue
 			}
-			// with replicas or without labels, even a read deletes the expired keys that it finds
-			expires := (attempt.log.by.node.Replication() != nil || c.Config.HoldUpgrade > 0) && (op.readOnly || attempt.Ahead || attempt.Idle)
+			// without labels there is no expiry floor, so even a read deletes the expired keys that
+			// it finds
+			expires := c.Config.HoldUpgrade > 0 && (op.readOnly || attempt.Ahead || attempt.Idle)
 			// an EXEC that does nothing need not wait
 			writes := did.effective && !expires || !op.readOnly && !attempt.Ahead && !linearizability.IsTransaction(op.Args)
 			for _, p := range pauses[attempt.log.by] {
