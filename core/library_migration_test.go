@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/wire"
 )
 
 // libraryNamed returns a library with one function of the same name, which returns 1.
@@ -90,4 +91,18 @@ func TestALibraryMayPrecedeThePromotion(t *testing.T) {
 	n.scripts.ReceiveLibrary([]byte(libraryNamed("one")), stamp)
 	g.expect(1, "CLUSTER FAILOVER TAKEOVER", replyOK)
 	g.awaitReply(1, "FCALL one 1 a", ":1\r\n")
+}
+
+// Libraries that could not be sent to one node are still sent to another on a new stream.
+func TestLibrariesFollowAFailedSend(t *testing.T) {
+	g := openGroup(t)
+	h, peer := g.nodes[0], g.nodes[2].node.ID()
+	h.send(0, request("FUNCTION", "LOAD", libraryNamed("one")))
+	h.node.scripts.SendLibraries(wire.NodeID{0xff}) // it has no address
+	for stream := h.node.cluster.StreamTo(peer); stream != 0; stream = h.node.cluster.StreamTo(peer) {
+		h.node.cluster.StreamClosed(stream)
+	}
+	if h.node.scripts.SendLibraries(peer); h.node.cluster.StreamTo(peer) == 0 {
+		t.Error("the libraries were not sent")
+	}
 }

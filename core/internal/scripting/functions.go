@@ -63,10 +63,14 @@ func (sr *Runner) SendLibraries(to wire.NodeID) {
 			sr.cluster.Send(to, wire.KindLibrary, []byte(code))
 		}
 	}
+	stream := sr.cluster.StreamTo(to)
+	if stream == 0 {
+		return // nothing was sent, and 0 also stands for every stream that is not open yet
+	}
 	if sr.sent == nil || len(sr.sent) > maxStreamsNoted {
 		sr.sent = map[step.StreamID]bool{}
 	}
-	sr.sent[sr.cluster.StreamTo(to)] = true
+	sr.sent[stream] = true
 }
 
 // maxStreamsNoted limits the size of Runner.sent.
