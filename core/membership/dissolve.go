@@ -111,15 +111,3 @@ func (n *Node) trySeedsOf(joiner wire.NodeID, seeds []netip.AddrPort) {
 		}
 	}
 }
-
-// peerAddresses returns the other members' bus addresses. A cluster without slots uses them as
-// extra seed peers, because a member that has left is now in a cluster worth joining.
-func (n *Node) peerAddresses() []netip.AddrPort {
-	var at []netip.AddrPort
-	for _, id := range n.MemberIDs() {
-		if first, _ := n.busAddresses(id); first.IsValid() && id != n.self {
-			at = append(at, first)
-		}
-	}
-	return at
-}

@@ -64,6 +64,9 @@ type meeting struct {
 	answer func(err error)
 	// seeded is set for a meeting with a seed peer, whose failure is logged only once.
 	seeded bool
+	// member is the member that this node looks for on its own, in case it has left for another
+	// cluster. It is zero for CLUSTER MEET and for a seed peer.
+	member wire.NodeID
 }
 
 const (
@@ -115,22 +118,24 @@ func (n *Node) meetSeeds() {
 	n.meetings.seedAt = n.at.Now + seedInterval
 	if len(n.state.Nodes()) > 1 {
 		for _, peer := range n.options.SeedPeers {
-			n.meetings.meetSeed(peer)
+			n.meetings.meetSeed(peer, wire.NodeID{})
 		}
-		for _, peer := range n.peerAddresses() {
-			n.meetings.meetSeed(peer)
+		for _, id := range n.MemberIDs() { // a member that has left is in a cluster worth joining
+			if at, _ := n.busAddresses(id); at.IsValid() && id != n.self {
+				n.meetings.meetSeed(at, id)
+			}
 		}
 		return
 	}
-	n.meetings.meetSeed(n.options.SeedPeers[n.meetings.seed%len(n.options.SeedPeers)])
+	n.meetings.meetSeed(n.options.SeedPeers[n.meetings.seed%len(n.options.SeedPeers)], wire.NodeID{})
 	n.meetings.seed++
 }
 
-// meetSeed begins a short meeting with a seed peer, unless there are too many meetings.
-func (ms *meetings) meetSeed(at netip.AddrPort) {
+// meetSeed begins a short meeting with a seed peer or a member, unless there are too many meetings.
+func (ms *meetings) meetSeed(at netip.AddrPort, member wire.NodeID) {
 	if len(ms.active) < maxMeetings {
 		m := ms.begin(at)
-		m.end, m.seeded = ms.at.Now+seedInterval, true
+		m.end, m.seeded, m.member = ms.at.Now+seedInterval, true, member
 	}
 }
 
@@ -157,7 +162,7 @@ func (n *Node) trySeeds(at []netip.AddrPort) {
 	meets, discovers := !n.discovery.inEstablishedCluster(n.state), n.hasFailedMember()
 	for _, peer := range at {
 		if meets {
-			n.meetings.meetSeed(peer)
+			n.meetings.meetSeed(peer, wire.NodeID{})
 		} else if discovers {
 			n.sendDiscoveryRequest(peer)
 		}
@@ -239,6 +244,12 @@ func (j *joining) party(view clusterView) party {
 // advanceMeeting takes a meeting's next step after its target has answered.
 func (n *Node) advanceMeeting(m *meeting, target party, answer *wire.Envelope, from netip.AddrPort) {
 	m.peer = target.Node
+	// Nobody asked for a meeting with a member, so it must not undo CLUSTER FORGET or RESET of
+	// either node.
+	if _, stays := n.state.Node(m.member); !m.member.IsZero() && !stays {
+		n.meetings.end(m, nil)
+		return
+	}
 	if err := otherMode(n.options.Databases, target.databases); err != nil {
 		n.meetings.end(m, err)
 		return
@@ -258,6 +269,9 @@ func (n *Node) advanceMeeting(m *meeting, target party, answer *wire.Envelope, f
 	case topology.ReceiverJoins:
 		n.beginAttempt(&target, from)
 	case topology.TargetJoins:
+		if !m.member.IsZero() && !n.BootRegistered() {
+			return // the member may have been forgotten while this node was down
+		}
 		n.sendOthers(from, &target)
 		n.sendMeet(from, &meetMessage{kind: meetInvite, party: n.join.party(n.view())})
 	case topology.TargetRedirects:
