@@ -217,6 +217,7 @@ func (m *monitor) receive(message *tap.Message, handled bool) {
 	if message.Kind == tap.State || message.Kind == tap.Synced {
 		m.receiveFromReplica(p, message, handled && message.Epoch == m.now.shard.Epoch)
 	} else {
+		m.readiness.heardPrimary = true
 		m.receiveFromPrimary(p, message)
 	}
 }

@@ -26,6 +26,8 @@ type readinessAccount struct {
 	vanished map[slots.Slot][]byte
 	// offset is how much of the ledger vanished covers.
 	offset int
+	// heardPrimary is set once this boot has received a message from a primary.
+	heardPrimary bool
 }
 
 type loggedWrite struct {
@@ -133,6 +135,12 @@ func (m *monitor) checkReadable() {
 		m.fail("fresh reply", "would serve reads at entry %v, which is not committed, or from incomplete data", now.applied)
 	}
 	inspector, stamp := core.Inspect(node), node.State().Stamp()
+	if !m.readiness.heardPrimary && now.applied.Number < h.committed.Number {
+		owned := node.State().SlotsOf(now.shard.ID)
+		if slot, ok := owned.Next(0); ok && inspector.ServesMisses(slot) {
+			m.fail("replica read", "would serve reads at entry %v after a restart, before it has heard from its primary, which has committed %v", now.applied, h.committed)
+		}
+	}
 	for _, open := range node.State().OpenSlots() {
 		if inspector.ServesMisses(open.Slot) {
 			m.fail("replica read", "would serve reads of slot %d, which is migrating key by key", open.Slot)
