@@ -245,9 +245,9 @@ func (o *operator) needsRightNode(given *operatorCommand) bool {
 	switch strings.ToUpper(given.args[1]) {
 	case "RESET", "FAILOVER":
 		return true
-	// an unjoined node would serve the slots as a separate cluster
+	// an unjoined or wiped node would serve the slots as a separate cluster
 	case "ADDSLOTS", "ADDSLOTSRANGE":
-		return o.cluster.hasFault(sim.FaultMove)
+		return o.cluster.hasFault(sim.FaultMove) || o.cluster.mayWipe()
 	}
 	return false
 }
@@ -256,7 +256,7 @@ func (o *operator) needsRightNode(given *operatorCommand) bool {
 // operator retries: that node may have received the command, but its reply does not count.
 func (o *operator) reached(at netip.Addr) {
 	switch {
-	case o.cluster.hosts[o.queue[0].node].Address() != at:
+	case o.cluster.hosts[o.queue[0].node].Address() != at, o.connecting && o.cluster.gone(o.queue[0].node):
 		o.retry()
 	case o.connecting:
 		o.connecting, o.deadline = false, sim.Never
