@@ -12,7 +12,7 @@ var largeStructs = []struct {
 	methods   int
 }{
 	{"core", "Node", 211},
-	{"core/membership", "Node", 212},
+	{"core/membership", "Node", 211},
 }
 
 // checkStructure checks that the large structs of a package have no embedded fields and exactly the
