@@ -255,6 +255,7 @@ func (m *monitor) endStep(effects []core.Effect) {
 		return
 	}
 	m.updateMember()
+	m.releaseAcknowledgement()
 	if m.now.term > 0 {
 		m.checkCommit()
 	} else if m.before.term > 0 {

@@ -198,7 +198,7 @@ func (m *monitor) claimsIntact(v *mirror.View, boot uint64, keptPageCache bool) 
 // the primary of other in-sync members.
 func (m *monitor) checkStored(verb string, entry replication.Position) {
 	a, c := &m.disk, m.d.cluster
-	c.promises.acknowledged[m.d.index] = acknowledgement{m, entry}
+	c.promises.acknowledged[m.d.index] = acknowledgement{m, m.now.shard.ID, entry}
 	if a.log == nil || !m.trusted() {
 		return
 	}
@@ -220,7 +220,20 @@ func (m *monitor) checkStored(verb string, entry replication.Position) {
 // acknowledgement is the last entry that a node has acknowledged, and the boot that did.
 type acknowledgement struct {
 	by    *monitor
+	shard topology.ShardID
 	entry replication.Position
+}
+
+// releaseAcknowledgement ends the promise of an earlier boot once the node has left that shard, or
+// its primary has begun a full sync. In both cases it is no longer in the in-sync set.
+func (m *monitor) releaseAcknowledgement() {
+	last, node := &m.d.cluster.promises.acknowledged[m.d.index], m.d.node
+	if last.by == nil || last.by == m || !node.BootRegistered() {
+		return
+	}
+	if self, _ := node.State().Node(node.ID()); self.Shard != last.shard || m.hit(marks.FullSyncErased) {
+		last.entry = replication.Position{}
+	}
 }
 
 // checkRecovered checks the state with which the replication machine starts.
