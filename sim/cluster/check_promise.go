@@ -387,6 +387,8 @@ type writeTime struct {
 	// moved is set if the mutation belongs to a transfer of keys, and expired if it removes what
 	// has expired.
 	moved, expired bool
+	// arrived is set if the key is as a transfer left it, except for fields that have expired.
+	arrived bool
 }
 
 func later(a, b writeTime) writeTime {
@@ -466,6 +468,7 @@ func (m *monitor) applied(client core.ClientID, ordinal uint64, mutation *keyspa
 			m.replica.expired++
 		}
 	}
+	at.arrived = at.moved || mutation.Kind == keyspace.Remove && at.expired && m.writes.of(mutation.Slot, string(mutation.Key)).arrived
 	if own && m.d.cluster.reconfigures() {
 		m.checkMigratingSlot(ordinal > 0, mutation, at)
 	}

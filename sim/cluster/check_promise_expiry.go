@@ -133,7 +133,7 @@ func (m *monitor) checkSwept() {
 func (m *monitor) checkSlotSwept(slot slots.Slot, floor int64) {
 	space := m.d.node.Space()
 	for key := range space.Keys(slot, math.MaxInt) {
-		if value, _ := space.Peek(slot, key); value.AnyExpired(floor) && !m.writes.of(slot, string(key)).moved {
+		if value, _ := space.Peek(slot, key); value.AnyExpired(floor) && !m.writes.of(slot, string(key)).arrived {
 			m.fail("expiry floor", "hands over slot %d, whose key %q it has reported as expired but not deleted", slot, key)
 		}
 	}

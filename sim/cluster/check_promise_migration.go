@@ -400,7 +400,7 @@ func (m *monitor) checkHandedOver(deletion *keyspace.Mutation) {
 	}
 	// A returned collection begins with a deletion, and the node may drop returned keys again.
 	_, found := m.d.node.Space().Peek(deletion.Slot, deletion.Key)
-	if returned := m.writes.of(deletion.Slot, string(deletion.Key)).moved; found && !returned && !slices.ContainsFunc(m.received, taken) {
+	if returned := m.writes.of(deletion.Slot, string(deletion.Key)).arrived; found && !returned && !slices.ContainsFunc(m.received, taken) {
 		m.fail("durable keys", "deleted the migrating key %q before the target said that it has taken it", deletion.Key)
 	}
 }
