@@ -1,6 +1,7 @@
 package core
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
@@ -113,7 +114,7 @@ func (n *Node) endScript() {
 	for _, stabilize := range run.DeferredAborts {
 		stabilize()
 	}
-	if len(run.Rest) > 0 && !run.Client.Closed {
+	if len(run.Rest) > 0 {
 		n.executeRest(run)
 	}
 	if n.scripts.Running == nil {
@@ -122,13 +123,19 @@ func (n *Node) endScript() {
 	}
 }
 
-// executeRest executes what follows a script in its transaction.
+// executeRest executes what follows a script in its transaction. If the client has disconnected,
+// the writes still run, because the transaction is atomic. Other commands do not, because they may
+// need the connection.
 func (n *Node) executeRest(run *scripting.Run) {
 	c := run.Client
 	n.out.To(&c.Out)
 	n.beginCommand(c, &clients.Request{Spec: execSpec})
-	if run.Muted {
+	if run.Muted || c.Closed {
+		n.muted.Buf, n.muted.Protocol = n.muted.Buf[:0], c.Session.Protocol
 		n.context.Reply = &n.muted
+	}
+	if c.Closed {
+		run.Rest = slices.DeleteFunc(run.Rest, func(q clients.Queued) bool { return !c.MayWrite(q.Spec) && q.Spec.Name != "select" })
 	}
 	n.executeQueue(run.Rest)
 	n.clients.EndCommand(c)
