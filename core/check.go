@@ -15,7 +15,7 @@ func (n *Node) Owned() slots.Set { return n.slots.Owned }
 // Check verifies the invariants of the node and its parts, and that every cached value is current.
 // It visits all state, so it is meant for tests and simulations.
 func (n *Node) Check() error {
-	if err := errors.Join(n.cluster.Check(), n.proposer.Check(), n.store.Check(), n.reshard.Check(), n.blocking.Check(n.scripts.Suspended()), n.clients.Check(), n.exports.Check(), n.batch.Check()); err != nil {
+	if err := errors.Join(n.cluster.Check(), n.proposer.Check(), n.store.Check(), n.reshard.Check(), n.blocking.Check(n.scripts.Suspended()), n.clients.Check(n.scripts.Suspended()), n.exports.Check(), n.batch.Check()); err != nil {
 		return err
 	}
 	if n.Joining() && n.serving {

@@ -34,6 +34,9 @@ func (i Inspector) checkParked() error {
 		if q.AwaitsAny(unreachable) {
 			return fmt.Errorf("core: a reply to client %d waits for a position after the end of the data log, %d", q.Client(), log.Last())
 		}
+		if c := i.node.clients.ByID[q.Client()]; c != nil && c.Closing && i.node.scripts.Suspended() {
+			continue // it gets no more replies, and is closed when the script ends
+		}
 		if err := i.node.out.Check(q); err != nil && i.node.NextDeadline() > i.node.at.Now {
 			return err
 		}

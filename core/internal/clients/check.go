@@ -5,16 +5,20 @@ import (
 	"fmt"
 )
 
-// Check verifies the invariants that hold between steps.
-func (t *Table) Check() error {
+// Check verifies the invariants that hold between steps. While a script is suspended, the clients
+// that were passed to CloseLater stay open.
+func (t *Table) Check(scriptSuspended bool) error {
+	if len(t.closing) > 0 && !scriptSuspended {
+		return fmt.Errorf("core: %d clients are left to close between steps", len(t.closing))
+	}
 	return errors.Join(t.checkWaits(), t.checkClients(), t.checkSessions())
 }
 
 // checkSessions checks that the session registry matches the open clients, that no client is
 // current between steps, and that every held client has a reason to be.
 func (t *Table) checkSessions() error {
-	if t.Current != nil || len(t.deferred)+len(t.closing) != 0 {
-		return fmt.Errorf("core: client %v is current between steps, with %d deferred pushes and %d clients to close", t.Current, len(t.deferred), len(t.closing))
+	if t.Current != nil || len(t.deferred) != 0 {
+		return fmt.Errorf("core: client %v is current between steps, with %d deferred pushes", t.Current, len(t.deferred))
 	}
 	queued := 0
 	for _, c := range t.ByID {
@@ -60,7 +64,7 @@ func (t *Table) checkClients() error {
 		if int(c.ID) != id || c.Input != -1 {
 			return fmt.Errorf("core: client %d is stored as %d, with input %d", c.ID, id, c.Input)
 		}
-		if err := t.out.Check(&c.Out); err != nil {
+		if err := t.out.Check(&c.Out); err != nil && !c.Closing {
 			return err
 		}
 	}
