@@ -405,7 +405,7 @@ func (c *Cluster) isFutile(o *operatorCommand, tried bool) bool {
 	if o.attempts > 3 && c.partlyHealed && slices.Contains(c.expect().stuck, true) && !slices.Contains(o.args, "FORGET") {
 		return true // it may need a shard that waits for a member that will not return
 	}
-	if c.partlyHealed && len(o.args) > 2 && o.args[1] == "SETSLOT" && c.lacksAnEnd(o.args[2]) {
+	if c.partlyHealed && (len(o.args) > 2 && o.args[1] == "SETSLOT" && c.lacksAnEnd(o.args[2]) || o.movesKeys() && c.lacksAnEnd(o.args[1])) {
 		return true
 	}
 	if tried && !c.hasQuorum(c.expect()) {
@@ -421,7 +421,8 @@ func (c *Cluster) isFutile(o *operatorCommand, tried bool) bool {
 }
 
 // lacksAnEnd reports whether the slot with the given number is open, and its source or its target
-// is down for good. A command on it may then wait until its timeout.
+// is down for good. A command on it may then wait until its timeout, and MIGRATE for ever if its
+// keys may have reached the target.
 func (c *Cluster) lacksAnEnd(number string) bool {
 	e := c.expect()
 	slot, err := strconv.Atoi(number)
