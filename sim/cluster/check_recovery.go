@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -96,7 +97,7 @@ func (c *Cluster) checkLoaded(d *driver) {
 		return
 	case boot != before:
 		d.recordLoss(lossDamaged)
-	case before.wasOff(kept):
+	case before.wasOff(kept), before.matchesBeforeOff(last, d.ledger.bytes, d.node.Space()):
 		d.recordLoss(lossUnlogged)
 	}
 	d.allowLossAlone(kept < before.committed)
@@ -136,4 +137,18 @@ func (l *ledger) match(last uint64, since []byte, data *keyspace.Space) (boot *l
 		}
 	}
 	return nil, 0, nil, err
+}
+
+// matchesBeforeOff reports whether the node's data are also those from before its log was off, in a
+// gap that was still open at record last. Later writes have then restored the same data, for
+// example by FLUSHALL, but the node has lost their log entries all the same.
+func (l *ledger) matchesBeforeOff(last uint64, since []byte, data *keyspace.Space) bool {
+	return slices.ContainsFunc(l.candidates(last), func(end checkpoint) bool {
+		if !l.wasOff(end.offset) {
+			return false
+		}
+		base, err := l.replay(end.offset)
+		fresh := ledger{base: base, bytes: since}
+		return err == nil && fresh.check(data) == nil
+	})
 }
