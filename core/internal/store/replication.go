@@ -80,6 +80,9 @@ func (s *Store) updateReplication() {
 		s.primaryTerm = term
 		s.log.Replicate(term > 0)
 	}
+	if alone && s.primaryTerm == 0 { // it was a primary without a term until now
+		s.abandonAcks()
+	}
 	s.checkAckMode()
 	s.log.SetNeedsAcks(s.needsAcks())
 	s.recordBoot()
