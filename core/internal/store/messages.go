@@ -147,8 +147,9 @@ func (s *Store) Receive(envelope *wire.Envelope) error {
 	}
 	link.heardAt = s.at.Now
 	var err error
-	if payload := envelope.Payload; len(payload) > 0 && payload[0] == wholeMessage {
-		err = s.machine.Receive(s.at.Now, envelope.Sender, envelope.Boot, payload[1:])
+	whole := len(envelope.Payload) > 0 && envelope.Payload[0] == wholeMessage
+	if whole {
+		err = s.machine.Receive(s.at.Now, envelope.Sender, envelope.Boot, envelope.Payload[1:])
 	} else {
 		if s.links.joined, err = s.links.partial.add(s.at.Now, envelope, own.Primary); s.links.joined == nil {
 			return err
@@ -157,7 +158,7 @@ func (s *Store) Receive(envelope *wire.Envelope) error {
 		s.links.joined = nil
 	}
 	if envelope.Sender == own.Primary {
-		s.replicaReads.onPrimaryMessage(envelope.Stamp, s.machine)
+		s.replicaReads.onPrimaryMessage(envelope.Stamp, !whole, s.machine)
 	}
 	if s.Status.QuorumReads && len(s.replies.Waiting()) > 0 {
 		s.dirty.Replies, s.dirty.Cluster = true, true

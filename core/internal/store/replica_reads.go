@@ -74,14 +74,17 @@ func endedMigrations(state *topology.State) slotmap.Map[uint64] {
 }
 
 // onPrimaryMessage is called after repl has handled a message that the primary sent under stamp.
-func (r *replicaReads) onPrimaryMessage(stamp wire.Stamp, repl *replication.Machine) {
+// If the message came in parts, stamp is that of the last part.
+func (r *replicaReads) onPrimaryMessage(stamp wire.Stamp, inParts bool, repl *replication.Machine) {
 	if stamp.Newer(r.primaryStamp) {
 		r.primaryStamp = stamp
 	}
 	if r.announcements == repl.Announcements() {
 		return // the commit point that the replica knows may be older than stamp
 	}
-	r.announcements = repl.Announcements()
+	if r.announcements = repl.Announcements(); inParts {
+		return // its commit point is as old as its first part
+	}
 	// A restarted primary announces no commit point until its replicas have answered.
 	if r.arrivedIn == (wire.Stamp{}) || r.arrivedIn.Newer(stamp) || !repl.Hears() || repl.Announced() == 0 {
 		return
