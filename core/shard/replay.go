@@ -240,6 +240,7 @@ func (r *Replay) abortRewrite() error {
 	}
 	r.space.Attach(r.aside)
 	r.numbers.Next, r.numbers.Tie, r.numbers.Life, r.numbers.Past = r.asideNumbers.Next, r.asideNumbers.Tie, r.asideNumbers.Life, r.asideNumbers.Past
+	r.numbers.Life.Whole = false // that boot went on after its log had stopped
 	r.state, r.aside, r.begun = complete, nil, 0
 	return nil
 }

@@ -142,6 +142,7 @@ func (l *Log) checkEndInGap() error {
 	if err != nil {
 		return nil //nolint:nilerr // the log has no complete data yet, as while it is being loaded
 	}
+	want.Boot.Whole = false // but it must not claim to have lost nothing
 	switch got, err := load(after, first, records); {
 	case err != nil:
 		return fmt.Errorf("if it ended within a gap: %w", err)
