@@ -225,14 +225,19 @@ type acknowledgement struct {
 }
 
 // releaseAcknowledgement ends the promise of an earlier boot once the node has left that shard, or
-// its primary has begun a full sync. In both cases it is no longer in the in-sync set.
+// its primary has begun a full sync. In both cases it is no longer in the in-sync set. A node in
+// another shard also discards the position that it has loaded.
 func (m *monitor) releaseAcknowledgement() {
 	last, node := &m.d.cluster.promises.acknowledged[m.d.index], m.d.node
-	if last.by == nil || last.by == m || !node.BootRegistered() {
+	if last.by == m || !node.BootRegistered() {
 		return
 	}
-	if self, _ := node.State().Node(node.ID()); self.Shard != last.shard || m.hit(marks.FullSyncErased) {
+	self, _ := node.State().Node(node.ID())
+	if self.Shard != last.shard || m.hit(marks.FullSyncErased) {
 		last.entry = replication.Position{}
+	}
+	if !node.Loading() && self.Shard != m.disk.loaded.Shard {
+		m.disk.loaded.Shard = topology.ShardID{}
 	}
 }
 
