@@ -100,30 +100,36 @@ func (c *clusterClient) close() {
 	}
 }
 
-// run sends requests until ending is closed.
+// run sends requests until ending is closed. It reuses its timer and buffers, because each garbage
+// collection of this process delays the requests by several milliseconds.
 func (c *clusterClient) run(ctx context.Context, began time.Time, ending chan struct{}) error {
 	value := bytes.Repeat([]byte{'z'}, c.ValueSize)
 	due := began.Add(-warmUp)
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	var key, request []byte
 	for number := 0; ; number++ {
 		if c.Rate > 0 {
 			due = due.Add(time.Duration(c.source.ExpFloat64() * float64(time.Second) * float64(c.Connections) / c.Rate))
 		} else {
 			due = time.Now()
 		}
+		timer.Reset(time.Until(due))
 		select {
 		case <-ending:
 			return nil
 		case <-ctx.Done():
 			return nil
-		case <-time.After(time.Until(due)):
+		case <-timer.C:
 		}
-		key := fmt.Appendf(nil, "key:%012d", c.source.IntN(c.Keys))
-		command := [][]byte{[]byte("GET"), key}
+		key = fmt.Appendf(key[:0], "key:%012d", c.source.IntN(c.Keys))
 		if number%2 == 0 {
-			command = [][]byte{[]byte("SET"), key, value}
+			request = resp.AppendCommand(request[:0], []byte("SET"), key, value)
+		} else {
+			request = resp.AppendCommand(request[:0], []byte("GET"), key)
 		}
 		sent := time.Now()
-		if err := c.do(slots.Of(key), resp.AppendCommand(nil, command...)); err != nil {
+		if err := c.do(slots.Of(key), request); err != nil {
 			return err
 		}
 		if due.After(began) {

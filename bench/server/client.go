@@ -24,7 +24,7 @@ func dial(ctx context.Context, port int) (*client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &client{connection: connection, received: make([]byte, 0, 64<<10)}, nil
+	return &client{connection: connection, received: make([]byte, 0, 4096)}, nil
 }
 
 func (c *client) close() { _ = c.connection.Close() }
