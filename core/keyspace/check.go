@@ -90,7 +90,7 @@ type totals struct {
 func (s *Space) checkDropped(seen *inventory) error {
 	before := seen.totals
 	for i := range s.dropped {
-		d := s.dropped[i].segment
+		d := *s.dropped[i].segment
 		seen.tables += d.totalMemory()
 		if d.branch == nil {
 			d.buckets = d.buckets[s.dropped[i].from:]

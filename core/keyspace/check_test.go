@@ -117,7 +117,7 @@ func TestCheckSeesPlantedBugs(t *testing.T) {
 		"wrong expiring":     func(s *Space) { s.tables[slot].expiring++ },
 		"wrong table bytes":  func(s *Space) { s.tables[slot].bytes++ },
 		"wrong tables' size": func(s *Space) { s.tableBytes-- },
-		"dropped and kept":   func(s *Space) { s.dropped = append(s.dropped, dropped{segment: s.tables[slot].segment}) },
+		"dropped and kept":   func(s *Space) { s.dropped = append(s.dropped, dropped{segment: &s.tables[slot].segment}) },
 		"wrong dropped":      func(s *Space) { s.droppedExpiring++ },
 		"candidates mixed up": func(s *Space) {
 			s.candidates.add(candidate{coldness: 1, hash: 1})

@@ -18,9 +18,10 @@ const (
 	droppedPerWork = 256
 )
 
-// dropped is a segment of a detached table.
+// dropped is a segment of a detached table. It is kept small, because the end of a migration adds
+// thousands in one Step.
 type dropped struct {
-	segment
+	*segment
 	// from is the first bucket whose entries have not been freed.
 	from int
 }
@@ -43,7 +44,7 @@ func (s *Space) flushSlot(slot slots.Slot) {
 	s.droppedExpiring += int(t.expiring)
 	s.detach(slot)
 	s.tableBytes += t.held()
-	s.dropped = append(s.dropped, dropped{segment: t.segment})
+	s.dropped = append(s.dropped, dropped{segment: &t.segment})
 }
 
 // detach removes a slot's table.
@@ -97,8 +98,8 @@ func (s *Space) freeDropped(limit int) (excess int) {
 		*d = dropped{}
 		s.dropped = s.dropped[:last]
 		if finished.branch != nil {
-			for _, below := range finished.branch {
-				s.dropped = append(s.dropped, dropped{segment: below})
+			for i := range finished.branch {
+				s.dropped = append(s.dropped, dropped{segment: &finished.branch[i]})
 			}
 		}
 	}

@@ -108,8 +108,10 @@ func (s *Store) plan(own *topology.Shard) (plan ownership.Plan, foreign bool) {
 
 // carryOut applies a plan. The deletions come first, so that no stale key ever has a new label.
 func (s *Store) carryOut(plan *ownership.Plan) {
+	var flush keyspace.Mutation // allocated once, because clients wait for this at a handover
 	for slot, ok := plan.Flush.Next(0); ok; slot, ok = plan.Flush.Next(slot + 1) {
-		s.host.Apply(&keyspace.Mutation{Kind: keyspace.FlushSlot, Slot: slot})
+		flush = keyspace.Mutation{Kind: keyspace.FlushSlot, Slot: slot}
+		s.host.Apply(&flush)
 		s.copies.flushedAt = s.log.Last()
 	}
 	if !plan.Labels.Empty() {
