@@ -81,6 +81,11 @@ func (m *Machine) receiveKeys(from wire.NodeID, boot uint64, keys *keysMessage) 
 		case reason != "":
 			m.decline(from, keysAnswer{number: keys.number, outcome: refused, reason: reason})
 			return nil
+		case m.predatesPrimaries(keys):
+			// If the transfer is still live, the answer's stamp makes its sender fetch the
+			// configuration, and the retransmission is accepted.
+			m.sendAnswer(from, &keysAnswer{number: keys.number})
+			return nil
 		case keys.offset > 0:
 			m.decline(from, keysAnswer{number: keys.number, outcome: lost})
 			return nil

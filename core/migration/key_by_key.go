@@ -30,7 +30,8 @@ import (
 //     the sender never guesses the outcome.
 //   - Each transfer has a number, under which the receiver accepts it once. If the receiver
 //     restarts or stops being the primary, the transfer starts over with a new number. If it is
-//     then refused, the target may still have copies from before and must purge them.
+//     then refused, the target may still have copies from before and must purge them. No transfer
+//     begins with a message from an earlier epoch of either shard (see primaries).
 //   - The source's keys are authoritative. A restarted source does not know which of them the
 //     target has copies of, so it makes the target purge them before it redirects any client. Until
 //     then it blocks writes, because the copy would revive a key deleted here.
@@ -52,6 +53,8 @@ type keyByKey struct {
 	floors []floor
 	// outdated holds further floors for returned keys.
 	outdated []outdated
+	// primaries holds, for each open slot, the oldest configuration that a transfer may begin in.
+	primaries []primaries
 	// held is the set of keys on which commands wait.
 	held map[string]bool
 	// holds are the calls of Hold that are not released yet.
@@ -277,6 +280,7 @@ func (m *Machine) updateOpenSlots() {
 		}
 	}
 	m.updateOrigins()
+	m.updatePrimaries()
 	m.checked = slices.DeleteFunc(m.checked, func(openSlot topology.OpenSlot) bool { return !m.isOpen(openSlot, true) })
 	m.outdated = slices.DeleteFunc(m.outdated, func(o outdated) bool { return !m.isOpen(o.openSlot, true) })
 	m.fences = slices.DeleteFunc(m.fences, func(r fence) bool { return !m.isOpen(r.openSlot, true) })
