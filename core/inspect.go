@@ -72,6 +72,10 @@ func (i Inspector) Synced() uint64 { return i.node.store.Synced() }
 // Migration returns the migration machine. The caller must not modify it.
 func (i Inspector) Migration() *migration.Machine { return i.node.migration }
 
+// LacksKeys reports whether the node is loading, or is a primary that has not yet acted on the end
+// of its recovery. Without a lease it does that in the step after its replication machine serves.
+func (i Inspector) LacksKeys() bool { return i.node.store.Status.LacksKeys() }
+
 // Blocks reports whether a key-by-key migration would make a command on a key wait.
 func (i Inspector) Blocks(slot slots.Slot, key []byte, writes bool) bool {
 	n := i.node

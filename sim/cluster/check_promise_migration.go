@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/slots"
@@ -431,7 +432,7 @@ func (m *monitor) otherEnd(open topology.OpenSlot) *driver {
 		other, _ = newest.Shard(open.Source)
 	}
 	d := c.driverOf(other.Primary)
-	if still, _ := newest.OpenSlotOf(open.Slot); still != open || own.Primary != m.d.node.ID() || d == nil || d.node.Loading() || !d.keptKeys() || !m.d.keptKeys() {
+	if still, _ := newest.OpenSlotOf(open.Slot); still != open || own.Primary != m.d.node.ID() || d == nil || core.Inspect(d.node).LacksKeys() || !d.keptKeys() || !m.d.keptKeys() {
 		return nil
 	}
 	if there, _ := d.node.State().OpenSlotOf(open.Slot); there != open || d.monitor.now.repl != nil && !d.monitor.now.repl.Serves() || other.Revision > 0 && d.monitor.now.repl == nil {

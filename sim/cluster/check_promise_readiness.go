@@ -162,7 +162,7 @@ func (m *monitor) checkReadable() {
 // servesKeys reports whether the node is a primary that executes commands on its keys.
 func (d *driver) servesKeys() bool {
 	node := d.node
-	if node.Loading() || !node.BootRegistered() || node.ScriptSuspended() {
+	if core.Inspect(node).LacksKeys() || !node.BootRegistered() || node.ScriptSuspended() {
 		return false
 	}
 	own, _ := node.State().ShardOf(node.ID())
