@@ -160,6 +160,11 @@ func (m *Machine) probe(f *follower, answer *message) {
 // replicateTo sends a replica the entries and pages that it lacks. A silent replica gets only
 // beacons.
 func (m *Machine) replicateTo(f *follower) {
+	if c := f.fullSync; c != nil && c.first == 0 && len(c.pages) == 0 {
+		// The first page will include these entries. The replica ignores them until then, so they
+		// would fill the window and keep that page from ever being produced.
+		f.match, f.sent = m.log.last().Number, m.log.last().Number
+	}
 	// It was away for too long.
 	if _, known := m.log.at(f.match); f.probed && !known || f.fullSync != nil && f.silent() {
 		m.Marks.HitIf(f.fullSync != nil, marks.FullSyncAbandoned)
