@@ -105,12 +105,30 @@ func (s *Store) discardForeignEntries() {
 // are about to be released. While a script is suspended, the position is logged when it ends.
 func (s *Store) rewriteApplied() {
 	s.entries.applied = shard.AppliedPosition{}
-	if s.machine == nil || s.held {
+	if s.held {
+		return
+	}
+	if s.machine == nil {
+		s.rewriteRecovered()
 		return
 	}
 	s.recordApplied()
 	if !s.machine.Incomplete() {
 		s.machine.EachPending(s.writeEntry)
+	}
+}
+
+// rewriteRecovered logs the position and the unapplied entries that loading found again. The log
+// may have been turned off and on since, and replication applies those entries without logging
+// them.
+func (s *Store) rewriteRecovered() {
+	recovered := &s.entries.recovered
+	if recovered.Place.Epoch == 0 {
+		return
+	}
+	s.log.Add(shard.KindApplied, 0, recovered.Place.Append)
+	for i := range recovered.Tail {
+		s.log.AddEntry(&recovered.Tail[i], nil)
 	}
 }
 
