@@ -79,14 +79,19 @@ func (c *Cluster) misplacement(e *expectation) string {
 	}
 	p := healedPlacement{state: e.state, policy: e.state.Policy(), live: map[topology.NodeID]*driver{}}
 	for i, d := range c.nodes {
-		if _, member := e.state.Node(c.ids[i]); !member || !e.nodes[i] {
+		// A wiped node may have joined again under its new ID, and self-repair then counts on it.
+		id, reborn := c.ids[i], c.healed(i) && c.gone(i) && d != nil && d.node != nil && d.host.Up()
+		if reborn {
+			id = d.node.ID()
+		}
+		if _, member := e.state.Node(id); !member || !e.nodes[i] && !reborn {
 			continue
 		}
 		// What such a node is or can do is not known.
-		if !e.together[i] || c.logFailed(i) || d.data.failure != nil {
+		if !e.together[i] && (!reborn || d.node.State().Cluster != e.state.Cluster) || c.logFailed(i) || d.data.failure != nil {
 			return ""
 		}
-		p.live[c.ids[i]] = d
+		p.live[id] = d
 	}
 	if problem := p.voters(); problem != "" || p.policy.Members == 0 {
 		return problem
