@@ -158,7 +158,7 @@ func (n *Node) awaitsKeys(c *clients.Client, p *clients.Request, slot slots.Slot
 	writes := c.MayWrite(p.Spec)
 	for key := range c.KeysOf(p) {
 		value, found := n.space.Peek(slot, key)
-		if here := found && !value.Expired(n.at.Wall); !(here && queued) && n.migration.Waits(slot, key, here, writes) {
+		if here := found && !value.Expired(n.scripts.Wall()); !(here && queued) && n.migration.Waits(slot, key, here, writes) {
 			return true
 		}
 	}

@@ -94,7 +94,7 @@ func (n *Node) countKeys(c *clients.Client, p *clients.Request) (present, absent
 // revive it after the other node has created it again.
 func (n *Node) hasKey(slot slots.Slot, key []byte) bool {
 	value, found := n.space.Peek(slot, key)
-	if !value.Expired(n.at.Wall) {
+	if !value.Expired(n.scripts.Wall()) {
 		return found
 	}
 	defer n.clients.ResumeCommand(n.clients.InterruptCommand())

@@ -98,6 +98,15 @@ func (sr *Runner) beginScript(ctx *command.Context, run *Run) {
 // Suspended reports whether a script is suspended. The data must not change until it ends.
 func (sr *Runner) Suspended() bool { return sr.Running != nil && sr.Running.Suspended }
 
+// Wall returns the wall time by which routing judges expiry. It does not advance while a script is
+// suspended, because the script would otherwise lose a key between two of its commands.
+func (sr *Runner) Wall() int64 {
+	if sr.Suspended() {
+		return min(sr.Running.wall, sr.at.Wall)
+	}
+	return sr.at.Wall
+}
+
 // continueScript runs another slice, and returns the reply if it was the last one.
 func (sr *Runner) continueScript(int64) (parts [][]byte, done bool) {
 	run, ctx, c := sr.Running, sr.context, sr.Running.Client
