@@ -4,8 +4,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
 )
@@ -49,9 +51,9 @@ type replicaAccount struct {
 	// saved is set if the data were saved to a file after savedAt mutations.
 	saved   bool
 	savedAt uint64
-	// keys is the number of keys at the last step, and expired the number of expired keys that this
-	// step has deleted.
-	keys, expired int
+	// keys is the number of keys at the last step, and obsolete the number of keys that this step
+	// has deleted because they had expired or were in an obsolete copy of a slot.
+	keys, obsolete int
 	// forced is set once an operator has sent CLUSTER FAILOVER TAKEOVER, and reset once an operator
 	// has sent CLUSTER RESET.
 	forced, reset bool
@@ -242,6 +244,18 @@ func (m *monitor) checkErased() {
 // still has the data.
 const forgottenAfter = 5 * time.Second
 
+// hasObsoleteCopy reports whether a replica that leaves its shard may delete a slot's keys however
+// long its primary has been silent: their migration is unfinished, or the node stays in a cluster
+// whose configuration lists the slot's copies, and none in the node's new shard.
+func (m *monitor) hasObsoleteCopy(slot slots.Slot) bool {
+	node := m.d.node
+	before, state := m.d.observed.state, node.State()
+	own, _ := state.ShardOf(node.ID())
+	home := state.Placement(slot).Home.Shard
+	return node.Space().Labels().At(slot).State == keyspace.Staged ||
+		before != nil && before.Cluster == state.Cluster && !home.IsZero() && home != own.ID
+}
+
 // checkLeft checks a step in which a replica has left its shard.
 func (m *monitor) checkLeft() {
 	a := &m.replica
@@ -249,8 +263,8 @@ func (m *monitor) checkLeft() {
 	if m.now.term == 0 && !m.now.shard.ID.IsZero() && !m.now.incomplete && !m.hit(marks.FullSyncErased) {
 		m.fail("full sync", "has moved to another shard, but takes the data of its old one for complete")
 	}
-	if unheard := m.d.host.Now() - a.heardAt; alone && a.keys > a.expired && m.d.node.Space().Len() == 0 && !m.before.incomplete && !a.reset && unheard > forgottenAfter {
-		m.fail("erased data", "was forgotten and deleted %d keys, although it has not heard its primary for %v", a.keys-a.expired, unheard)
+	if unheard := m.d.host.Now() - a.heardAt; alone && a.keys > a.obsolete && m.d.node.Space().Len() == 0 && !m.before.incomplete && !a.reset && unheard > forgottenAfter {
+		m.fail("erased data", "was forgotten and deleted %d keys, although it has not heard its primary for %v", a.keys-a.obsolete, unheard)
 	}
 }
 
