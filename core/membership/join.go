@@ -151,9 +151,7 @@ func (n *Node) beginAttempt(host *party, at netip.AddrPort) {
 	}
 	n.options.Marks.Hit(marks.JoinBegun)
 	n.join.attempt = &attempt{host: host.Node, at: at, search: hostSearch{cluster: host.Cluster, heardAt: n.at.Now}}
-	if n.join.hintsFrom == host.Node {
-		n.join.attempt.search.others = n.join.hints
-	}
+	n.join.adoptHints()
 	n.options.Random.Fill(n.join.attempt.token[:])
 	n.join.attempt.token = n.join.attempt.token.WithLabelSupport().WithDatabases(n.options.Databases)
 	if alone {

@@ -56,6 +56,18 @@ func (n *Node) sendOthers(to netip.AddrPort, asker *party) {
 	}
 }
 
+// adoptHints makes the hints part of the attempt if they are new and from its host, and reports
+// whether it did. They must then be logged, because a restarted node has no other way to find a
+// cluster whose host has moved.
+func (j *joining) adoptHints() bool {
+	a := j.attempt
+	if a == nil || a.ended || j.hintsFrom != a.host || slices.Equal(a.search.others, j.hints) {
+		return false
+	}
+	a.search.others = j.hints
+	return true
+}
+
 // heardHost records the time and source of a message if it is from the attempt's host.
 func (j *joining) heardHost(now time.Duration, envelope *wire.Envelope, from netip.AddrPort, reliable bool) {
 	a := j.attempt
@@ -77,7 +89,12 @@ func (n *Node) searchHost() {
 	if a.search.number == 0 {
 		a.search.number = n.options.Random.Uint64() | 1
 	}
-	for _, at := range slices.Concat(n.discovery.seedPeers(n.options.SeedPeers), a.search.others, n.join.hints) {
+	others := a.search.others
+	if len(others) == 0 {
+		// The addresses may have been lost. A host that cannot commit the join still repeats them.
+		others = []netip.AddrPort{a.at}
+	}
+	for _, at := range slices.Concat(n.discovery.seedPeers(n.options.SeedPeers), others, n.join.hints) {
 		n.sendMeet(at, &meetMessage{kind: meetHello, number: a.search.number, party: n.join.party(n.view())})
 	}
 }

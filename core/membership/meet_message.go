@@ -239,6 +239,9 @@ func (n *Node) receiveMeet(envelope *wire.Envelope, from netip.AddrPort, reliabl
 		n.handleInvite(&m.party, from)
 	case meetOthers:
 		n.join.hintsFrom, n.join.hints = envelope.Sender, m.others
+		if n.join.adoptHints() && n.adoption.state == nil && n.log.err == nil {
+			n.WriteRecord()
+		}
 		n.trySeedsOf(envelope.Sender, m.others)
 	case meetJoin:
 		return n.handleJoin(envelope.Sender, m.join, from)

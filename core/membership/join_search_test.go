@@ -1,0 +1,46 @@
+//go:build long
+
+package membership
+
+import (
+	"net/netip"
+	"slices"
+	"testing"
+
+	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/wire"
+)
+
+// The addresses of the host's peers may arrive after the attempt has begun. The node logs them,
+// because it needs them after a restart if the host has moved.
+func TestLateHintsAreLogged(t *testing.T) {
+	m, host := newMember(t, testOptions()), wire.NodeID{7}
+	others := []netip.AddrPort{netip.MustParseAddrPort("127.0.0.1:17009")}
+	var payload []byte
+	for _, sent := range m.doOnly(func() { m.sendMeet(peerAddress, &meetMessage{kind: meetOthers, others: others}) }) {
+		envelope, _ := wire.OpenDatagram(sent.Bytes)
+		payload = slices.Clone(envelope.Payload)
+	}
+	m.join.attempt = &attempt{host: host, at: peerAddress}
+	for _, test := range []struct {
+		sender  wire.NodeID
+		records int
+	}{{wire.NodeID{8}, 0}, {host, 1}, {host, 0}} {
+		hints := wire.Envelope{Kind: wire.KindMeet, Cluster: wire.ClusterID{3}, Sender: test.sender, Boot: 1, Payload: payload}
+		if got := count(m.doOnly(func() { m.Datagram(peerAddress, hints.Append(nil)) }), step.Append); got != test.records {
+			t.Errorf("hints from %v append %d records, want %d", test.sender, got, test.records)
+		}
+	}
+	if got := m.join.attempt.search.others; !slices.Equal(got, others) {
+		t.Errorf("the attempt has the addresses %v", got)
+	}
+}
+
+func TestLostHintsAreRequestedAgain(t *testing.T) {
+	m := newMember(t, testOptions())
+	m.join.attempt = &attempt{host: wire.NodeID{7}, at: peerAddress}
+	m.clock.Now += hostSilence
+	if sent := m.doOnly(m.searchHost); len(sent) != 1 || sent[0].To != peerAddress {
+		t.Errorf("the search sends %v", sent)
+	}
+}
