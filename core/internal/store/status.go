@@ -15,7 +15,8 @@ type Status struct {
 	// when the replicas have them.
 	RepliesWait bool
 
-	// Replicated is set if the shard has, or has had, other members.
+	// Replicated is set if the shard has, or has had, other members. A restarted node also assumes
+	// so while its data log names another shard than its configuration, which may be outdated.
 	Replicated bool
 	// Primary is set if the applied configuration names this node as its shard's primary.
 	Primary bool
@@ -69,6 +70,11 @@ func (s *Store) updateRole() {
 	own, _ := s.cluster.State().ShardOf(s.cluster.ID())
 	next := s.Status
 	next.Replicated, next.Primary = own.Revision > 0 || len(own.Members) > 1, own.Primary == s.cluster.ID()
+	if at := s.entries.recovered.Place; at.Epoch > 0 && at.Shard != own.ID && !s.cluster.BootRegistered() {
+		// The data log may be ahead of the configuration. If the node is a member of that other
+		// shard, its data must stay as they are at that position, so no key may expire.
+		next.Replicated = true
+	}
 	s.setStatus(next)
 }
 
