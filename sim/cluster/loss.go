@@ -289,7 +289,13 @@ func (c *Cluster) onInSyncChanged(change topology.Command, before *topology.Stat
 	chosen := slices.Index(c.ids, changed.Primary)
 	outdated := chosen >= 0 && c.allowed.undetected[chosen] && !changed.Unclean
 	for _, joined := range changed.InSync {
-		if i := slices.Index(c.ids, joined.Node); i >= 0 && joined.Boot >= c.allowed.intactSince[i] {
+		i := slices.Index(c.ids, joined.Node)
+		// A restored copy may reuse a boot number. Once the set lists that boot for the first time,
+		// the number stands for the running process, which has lost nothing since.
+		if d := c.driverOf(joined.Node); i >= 0 && d != nil && d.node.Boot() == joined.Boot && listedBoot(&shard, joined.Node) != joined.Boot {
+			c.allowed.intactSince[i] = min(c.allowed.intactSince[i], joined.Boot)
+		}
+		if i >= 0 && joined.Boot >= c.allowed.intactSince[i] {
 			c.allowed.cause[i], c.allowed.undetected[i] = "", false
 		}
 	}
