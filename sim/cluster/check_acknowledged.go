@@ -278,10 +278,27 @@ func (l *lineage) allow(e *event) {
 					k.addPartial(data[key])
 				}
 				k.rollBack(data[key].Digest(), e.loss, e.loss.open.Contains(slot))
+				if data[key] == nil {
+					k.allowUnfinished(key, slot, e.loss)
+				}
 			}
 			if e.loss.slotsGivenUp || e.loss.stale.Contains(slot) || e.loss.total && e.loss.staged.Contains(slot) {
 				k.rollBack(0, e.loss, e.loss.open.Contains(slot))
 			}
+		}
+	}
+}
+
+// allowUnfinished lets a key that its source has lost become the first parts that the target has.
+// Only the source's copy would have shown that they are not the whole key.
+func (k *keyVersions) allowUnfinished(key string, slot slots.Slot, loss *allowedLoss) {
+	for _, target := range loss.targets {
+		if target.slot != slot || target.mustDrop() {
+			continue
+		}
+		if held := target.ledger.at(target.offset)[key]; latestWith(k.all, held.Digest()) == nil {
+			k.addPartial(held)
+			k.rollBack(held.Digest(), loss, true)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/settings"
@@ -43,6 +44,8 @@ type allowedLoss struct {
 	shard  topology.ShardID
 	// slots are the slots that the shard may have keys of, and open those that migrate key by key.
 	slots, open slots.Set
+	// targets are the members of the shards to which this one is migrating a slot key by key.
+	targets []targetData
 	// staged are the slots whose surviving keys are from an unfinished migration, and may be
 	// purged.
 	staged slots.Set
@@ -62,6 +65,54 @@ type allowedLoss struct {
 	slotsGivenUp bool
 	// refusal, if not empty, says why the loss is not allowed after all.
 	refusal string
+}
+
+// targetData is what a member of an open slot's target had at the time of a loss.
+type targetData struct {
+	slot   slots.Slot
+	ledger *ledger
+	offset int
+	// receiver is the target's primary if it knew that keys were unfinished, and term is its term.
+	receiver *driver
+	term     uint64
+}
+
+// mustDrop reports whether the target had to delete its unfinished keys, because it knew of them
+// and has neither restarted nor failed over since.
+func (t *targetData) mustDrop() bool {
+	d := t.receiver
+	return d != nil && d.cluster.nodes[d.index] == d && d.host.Up() && d.primaryTerm() == t.term
+}
+
+// primaryTerm returns the node's term as primary, or 0.
+func (d *driver) primaryTerm() uint64 {
+	if repl := d.node.Replication(); repl != nil {
+		return repl.PrimaryTerm()
+	}
+	return 0
+}
+
+// targetsOf returns the current data of the targets of a shard's open slots.
+func (c *Cluster) targetsOf(state *topology.State, own topology.ShardID) (all []targetData) {
+	for _, open := range state.OpenSlots() {
+		if open.Source != own {
+			continue
+		}
+		target, _ := state.Shard(open.Target)
+		data := targetData{slot: open.Slot}
+		if d := c.latestBoot(target.Primary); d != nil {
+			if machine := core.Inspect(d.node).Migration(); machine != nil && machine.Unresolved(open.Slot) {
+				data.receiver, data.term = d, d.primaryTerm()
+			}
+		}
+		for _, id := range target.Members {
+			if d := c.latestBoot(id); d != nil {
+				data.ledger, data.offset = &d.ledger, len(d.ledger.bytes)
+				all = append(all, data)
+			}
+		}
+	}
+	return all
 }
 
 // covers reports whether the loss may undo an event's mutations.
@@ -147,6 +198,7 @@ func (d *driver) allowLoss(loss allowedLoss) {
 	}
 	if !loss.slotsGivenUp {
 		loss.setShard(d.newestState(), d.node.ID())
+		loss.targets = c.targetsOf(d.newestState(), loss.shard)
 		loss.staged = d.node.Space().Hidden().Union(d.node.Undecided())
 		loss.stale = staleCopies(d.node.Space().Labels(), d.newestState(), loss.shard)
 	}
