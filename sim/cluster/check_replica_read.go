@@ -65,6 +65,9 @@ func (c *Cluster) recordReplicaRead(read *replicaRead) {
 	if c.nodes[writer.index] != writer || !writer.host.Up() {
 		return // its commit position is out of date
 	}
+	if writer == read.to {
+		return // it was promoted since the round began, so "committed reply" judges its replies
+	}
 	own, _ := read.to.node.State().ShardOf(read.to.node.ID())
 	// A migration can carry an uncommitted write to another shard, which then commits it.
 	if repl := writer.node.Replication(); repl != nil && repl.PrimaryTerm() > 0 && own.ID == entry.shard && own.Primary == writer.node.ID() {
