@@ -416,8 +416,9 @@ func (d *driver) reopenData() {
 	}
 	l.failure, l.failureReported, l.syncing, l.release, l.due, l.wanted = nil, false, false, 0, false, false
 	l.borrowed, l.unsynced, l.persisted = nil, 0, l.log.Last()
-	if l.persisted < l.asked || l.resumed {
-		l.resumed = false
+	// If the log has just been turned on, this report takes the place of beginData's.
+	if l.persisted < l.asked || l.resumed || l.beginning {
+		l.resumed, l.beginning = false, false
 		d.ledger.beginGap(l.persisted)
 	}
 	if err := d.cluster.checkSynced(d, l.persisted); err != nil {

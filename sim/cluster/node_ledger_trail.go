@@ -163,7 +163,8 @@ func (d *driver) recordStepEnd() {
 // recordMidStep adds a checkpoint before a mutation if a record has ended within the step, because
 // a restart may recover the data as they are now.
 func (d *driver) recordMidStep() {
-	if !keepsData(d.data.policy) || d.data.loading || d.data.failure != nil {
+	// A closed log still numbers records for the replicas, but those never reach the disk.
+	if !keepsData(d.data.policy) || d.data.loading || d.data.failure != nil || !d.node.DataLog().IsOpen() {
 		return
 	}
 	position, ok := d.node.DataLog().Whole()
