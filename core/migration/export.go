@@ -252,7 +252,6 @@ func (m *Machine) copy(e *export) {
 	e.out.begin(itemMutations)
 	before := len(e.out.bytes)
 	e.out.bytes = e.cursor.Page(e.out.bytes, size)
-	e.pace.queued(m.at.Now, e.out.acknowledged+uint64(len(e.out.bytes)))
 	e.bandwidth, e.bandwidthAt = m.Bandwidth, 0
 	if m.Bandwidth > 0 { // shared by all exports
 		e.bandwidthAt = m.at.Now + time.Duration(int64(len(e.out.bytes)-before)*int64(len(m.exports))*int64(time.Second)/m.Bandwidth)
@@ -353,7 +352,6 @@ func (m *Machine) answered(e *export, boot uint64, answer *message) {
 	case !e.answered(m.at.Now, answer.offset):
 		return // a stale answer
 	}
-	e.pace.acknowledged(m.at.Now, answer.offset)
 	e.flags = answer.flags
 	e.job.Acknowledged = m.at.Wall
 }

@@ -7,20 +7,13 @@ import (
 )
 
 // pace decides when an export copies its next page, and how large that is. It follows step.Pace,
-// but copies faster than clients add data ahead of the cursor, so that every copy finishes. It
-// times one page per round trip, because a late acknowledgement shows that the target is busy.
+// but copies faster than clients add data ahead of the cursor, so that every copy finishes.
 type pace struct {
 	step.Pace
 	// bytes is the size of the node's data at the previous page.
 	bytes int64
 	// ahead is the size of the mutations since then that a later page must cover.
 	ahead int64
-	// timedEnd is the stream offset after the page that is being timed, or 0 if there is none.
-	// timedAt is when that page was copied.
-	timedEnd uint64
-	timedAt  time.Duration
-	// fastest is the shortest round trip so far. It is due to the network and not to load.
-	fastest time.Duration
 }
 
 const (
@@ -34,9 +27,7 @@ const (
 	mutationBytes = 32
 )
 
-func newPace() pace {
-	return pace{Pace: step.Pace{Pause: pagePause, BusyPause: busyPause}, fastest: Never}
-}
+func newPace() pace { return pace{Pace: step.Pace{Pause: pagePause, BusyPause: busyPause}} }
 
 // owed returns how much the next page must copy to outpace the clients, given the size of the
 // node's data. Overwriting keys adds nothing to copy, and neither does growth in other slots.
@@ -48,19 +39,4 @@ func (p *pace) owed(bytes int64) int {
 func (p *pace) made(at Clock, due time.Duration, bytes int64) {
 	p.Made(at.Now, due, at.Commands)
 	p.bytes, p.ahead = bytes, 0
-}
-
-// queued records that the stream has a new page, which ends at the given offset.
-func (p *pace) queued(now time.Duration, end uint64) {
-	if p.timedEnd == 0 {
-		p.timedEnd, p.timedAt = end, now
-	}
-}
-
-// acknowledged records that the target has applied the stream up to the given offset.
-func (p *pace) acknowledged(now time.Duration, offset uint64) {
-	if p.timedEnd != 0 && offset >= p.timedEnd {
-		p.timedEnd, p.fastest = 0, min(p.fastest, now-p.timedAt)
-		p.Slow(now - p.timedAt - p.fastest)
-	}
 }

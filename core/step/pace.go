@@ -51,12 +51,6 @@ func (p *Pace) Due(commands uint64) time.Duration {
 // not taken as a sign of load.
 func (p *Pace) Hold() { p.held = true }
 
-// Slow records that the receiver of the pages has taken longer than usual to acknowledge one. That
-// shows that it is busy, so the current pause is lengthened as for a late page.
-func (p *Pace) Slow(delay time.Duration) {
-	p.pause = min(p.pause+latenessFactor*max(delay-timerDelay, 0), longestPause)
-}
-
 // Made records that a page was produced at now, having been due at due.
 func (p *Pace) Made(now, due time.Duration, commands uint64) {
 	if p.quiet++; commands != p.commands {
