@@ -225,6 +225,16 @@ const fewMembers = 16
 // members.
 func (c *Context) setScores(set keyspace.Value, o scoreOptions, pairs [][]byte, scores []keyspace.Score) (added, changed int) {
 	key := c.Args[1]
+	if len(scores) == 1 { // the common case
+		before, found := set.LocateScore(pairs[1])
+		if !o.allows(found, before, scores[0]) {
+			return 0, 0
+		}
+		if c.addMembers(key, pairs[1:], scores); found {
+			return 0, 1
+		}
+		return 1, 0
+	}
 	members, taken := make([][]byte, 0, fewMembers), scores[:0]
 	// A repeated member must see its earlier score in this command, which has not been applied yet.
 	var pending map[string]keyspace.Score

@@ -20,7 +20,10 @@ func (s *Space) setOne(mutation *Mutation, at place) bool {
 	case Hash:
 		return !h.hasFieldTimes() && s.setField(mutation, at, h)
 	case SortedSet:
-		return h.encoding() != treeEncoding && s.setMember(mutation, at, h)
+		if h.encoding() == treeEncoding {
+			return s.moveMember(mutation, *at.reference(), h)
+		}
+		return s.setMember(mutation, at, h)
 	}
 	return false
 }

@@ -85,3 +85,48 @@ func drawRowMutation(draws *random.Stream, kind Type, elements int) Mutation {
 	}
 	return e
 }
+
+// Moving a member of a large sorted set in place produces the same blocks as an editor, whether
+// scores are equal, leaves are shared or members are external.
+func TestMoveMemberMatchesEditor(t *testing.T) {
+	key := []byte("{a}1")
+	slot := slots.Of(key)
+	for seed := range uint64(6) {
+		draws, quick, edited := random.New(seed), New(1), New(1)
+		if seed%2 == 0 {
+			quick.SetSmallCollections()
+			edited.SetSmallCollections()
+		}
+		inPlace := 0
+		for step := range 8000 {
+			member := fmt.Append(nil, []string{"", "member "}[draws.IntN(2)], draws.IntN(500))
+			if draws.Chance(100) {
+				member = append(bytes.Repeat([]byte{'x'}, []int{maxShortText, maxElementText}[draws.IntN(2)]), member[0])
+			}
+			score := ScoreOf(float64(draws.IntN([]int{5, 300, 100_000}[seed/2])) / float64(1+draws.IntN(8)/7))
+			e := Mutation{Kind: Add, Slot: slot, Key: key, Value: AppendElement(AppendScore(BeginAdd(nil, SortedSet), score), member)}
+			_, at, found := quick.find(slot, key)
+			if found {
+				quick.store.value(*at.reference()).LocateScore(member)
+			}
+			if !found || !quick.setOne(&e, at) {
+				quick.editElements(&e, at, found)
+			} else if quick.store.value(*at.reference()).isLarge() {
+				inPlace++
+			}
+			quick.store.lastLookup.ref = noReference
+			edited.Apply(e)
+			quick.upkeep()
+			if step%2500 == 2499 {
+				quick.Apply(Mutation{Kind: Copy, Slot: slot, Key: key, Value: []byte("{a}2")})
+				edited.Apply(Mutation{Kind: Copy, Slot: slot, Key: key, Value: []byte("{a}2")})
+			}
+			if quick.Bytes() != edited.Bytes() || step%40 == 0 && !sameBlocks(&quick.store.arena, &edited.store.arena) {
+				t.Fatalf("seed %d, step %d: %v leaves %d bytes, by an editor %d, or other blocks", seed, step, e, quick.Bytes(), edited.Bytes())
+			}
+		}
+		if err := quick.Check(); err != nil || quick.Digest() != edited.Digest() || inPlace < 1500 {
+			t.Errorf("seed %d: %d members moved in place, %v, or the digests differ", seed, inPlace, err)
+		}
+	}
+}

@@ -46,7 +46,12 @@ func (v Value) LocateScore(member []byte) (score Score, found bool) {
 // take reports whether the cache holds the given member. It clears the cache, because the caller is
 // about to modify the collection.
 func (l *lastLookup) take(ref reference, member *cell) bool {
-	known := l.ref == ref && l.code == member.code && l.number == member.number && bytes.Equal(l.text, member.text)
+	known := l.holds(ref, member)
 	l.ref = noReference
 	return known
+}
+
+// holds reports whether the cache holds the given member.
+func (l *lastLookup) holds(ref reference, member *cell) bool {
+	return l.ref == ref && l.code == member.code && l.number == member.number && bytes.Equal(l.text, member.text)
 }

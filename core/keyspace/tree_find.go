@@ -207,22 +207,28 @@ func (t *tree) toBound(b *Bound) (p path) {
 			p.leaf = node
 			return p
 		}
-		low, high := 0, len(inner)/childBytes
-		if b.order != byMember { // only the children with an equal separator need a closer look
-			if high = childOfKey(inner, uint64(b.score)) + 1; keyAt(inner, high-1) != uint64(b.score) {
-				low = high - 1
-			}
-		}
-		for high-low > 1 {
-			if middle := (low + high) / 2; t.precedes(b, inner, middle) {
-				low = middle
-			} else {
-				high = middle
-			}
-		}
-		t.store.prefetchLeaf(readChild(inner, low*childBytes))
-		node = p.take(node, inner, low)
+		index := t.childOfBound(b, inner)
+		t.store.prefetchLeaf(readChild(inner, index*childBytes))
+		node = p.take(node, inner, index)
 	}
+}
+
+// childOfBound returns the index of the child with the last row before a bound, or 0.
+func (t *tree) childOfBound(b *Bound, inner []byte) int {
+	low, high := 0, len(inner)/childBytes
+	if b.order != byMember { // only the children with an equal separator need a closer look
+		if high = childOfKey(inner, uint64(b.score)) + 1; keyAt(inner, high-1) != uint64(b.score) {
+			return high - 1
+		}
+	}
+	for high-low > 1 {
+		if middle := (low + high) / 2; t.precedes(b, inner, middle) {
+			low = middle
+		} else {
+			high = middle
+		}
+	}
+	return low
 }
 
 // before returns the number of rows in the leaves before the one at the end of p.
