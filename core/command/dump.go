@@ -209,6 +209,10 @@ func (c *Context) restoreValue(key []byte, value *rdb.Value, expireAt int64, fou
 		}
 	case keyspace.List:
 		c.insertElements(key, 0, value.Elements)
+		c.chargeElements(value.EachInsert(keyspace.Mutation{Slot: c.Slot, Key: key}, func(e *keyspace.Mutation) {
+			c.chargeBytes(len(e.Value))
+			c.Apply(*e)
+		}))
 	case keyspace.SortedSet:
 		c.addMembers(key, value.Elements, value.Scores)
 	default:

@@ -128,13 +128,7 @@ func (s *Space) editList(mutation *Mutation, at place, found bool) {
 	number := int(min(uint64(mutation.Offset), uint64(count)+1)) // clamp to fit a 32-bit int
 	switch {
 	case mutation.Kind == Insert && number <= count:
-		elements := wire.NewReader(mutation.Value)
-		e.insert(number, func() ([]byte, bool) {
-			if elements.Len() == 0 {
-				return nil, false
-			}
-			return elements.Prefixed(MaxStringLength), true
-		})
+		e.insert(number, mutation.Value)
 	case mutation.Kind == Cut && number < count:
 		e.cut(number, int(min(uint64(mutation.Count), uint64(count-number))))
 	case mutation.Kind == Replace && number < count:

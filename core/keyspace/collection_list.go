@@ -3,31 +3,39 @@ package keyspace
 // rowsAtOnce limits the elements inserted into a leaf before it is written back and split.
 const rowsAtOnce = 256
 
-// insert inserts elements into a list before index number. It calls next until that returns false.
-func (e *editor) insert(number int, next func() ([]byte, bool)) {
-	for more := true; more; {
+// insert inserts the length-prefixed elements of a mutation into a list before index number.
+func (e *editor) insert(number int, elements []byte) {
+	for len(elements) > 0 {
 		var count int
-		if e.large {
-			count, more = e.insertInTree(number, next)
-		} else {
-			count, more = e.run.insert(e.run.offset(number), len(e.run.data)+e.space.store.maxRun, next)
+		switch {
+		case !e.large:
+			count, elements = e.run.insert(e.run.offset(number), elements)
 			e.grow()
+		case number == e.count() && len(elements) >= e.space.store.leafBytes:
+			e.appendAll(elements)
+			return
+		default:
+			count, elements = e.insertInTree(number, elements)
 		}
 		number += count
 	}
 }
 
-// insert inserts elements at a byte offset until the run reaches limit bytes. It returns how many
-// it inserted and whether next may have more.
-func (r *run) insert(at, limit int, next func() ([]byte, bool)) (count int, more bool) {
+// cutElement splits well-formed length-prefixed elements after the first.
+func cutElement(elements []byte) (text, rest []byte) {
+	length, at := uvarintAt(elements, 0)
+	return elements[at : at+int(length)], elements[at+int(length):]
+}
+
+// insert inserts elements at a byte offset until the run has grown by maxRun bytes. It returns how
+// many it inserted, and the others.
+func (r *run) insert(at int, elements []byte) (count int, rest []byte) {
 	s := r.store
 	rows := s.rowScratch[:0]
 	external := false
-	for more = true; count < rowsAtOnce && len(r.data)+len(rows) < limit; count++ {
+	for ; len(elements) > 0 && count < rowsAtOnce && len(rows) < s.maxRun; count++ {
 		var text []byte
-		if text, more = next(); !more {
-			break
-		}
+		text, elements = cutElement(elements)
 		var c cell
 		c.set(text)
 		s.storeExternal(&c)
@@ -39,13 +47,13 @@ func (r *run) insert(at, limit int, next func() ([]byte, bool)) (count int, more
 	if external {
 		r.markExternal()
 	}
-	return count, more
+	return count, elements
 }
 
-func (e *editor) insertInTree(number int, next func() ([]byte, bool)) (count int, more bool) {
+func (e *editor) insertInTree(number int, elements []byte) (count int, rest []byte) {
 	t := e.tree()
 	total := e.count()
-	p, rest := t.toRow(number, total)
+	p, inLeaf := t.toRow(number, total)
 	leaf := t.edit(&p)
 	added := inMiddle
 	switch number {
@@ -54,10 +62,45 @@ func (e *editor) insertInTree(number int, next func() ([]byte, bool)) (count int
 	case 0:
 		added = atStart
 	}
-	count, more = leaf.insert(leaf.offset(rest), len(leaf.data)+e.space.store.maxRun, next)
+	count, rest = leaf.insert(leaf.offset(inLeaf), elements)
 	t.put(&p, &leaf, added)
 	e.meta.root, e.meta.count = t.root, e.meta.count+int64(count)
-	return count, more
+	return count, rest
+}
+
+// appendAll appends many elements to a large list.
+func (e *editor) appendAll(elements []byte) {
+	t := e.tree()
+	var a appender
+	for a.open(&t); len(elements) > 0; {
+		if size, count := plainElements(elements, a.room()); count > 0 {
+			a.leaf.data, elements = append(a.leaf.data, elements[:size]...), elements[size:]
+			a.leaf.setHead(a.leaf.head() + uint16(count))
+			continue
+		}
+		var text []byte
+		text, elements = cutElement(elements)
+		var c cell
+		if c.set(text); c.size() > a.room() {
+			a.nextLeaf(0)
+		}
+		a.add(&c, nil)
+	}
+	a.close()
+	e.meta.root, e.meta.count = t.root, int64(t.count())
+}
+
+// plainElements measures the leading elements, up to room bytes, that a run encodes as a mutation
+// does: short strings that cannot be integers.
+func plainElements(elements []byte, room int) (size, count int) {
+	for ; size+1 < len(elements); count++ {
+		next := size + 1 + int(elements[size])
+		if elements[size] >= longPrefixFrom || elements[size+1] <= '9' || next > room {
+			break
+		}
+		size = next
+	}
+	return size, count
 }
 
 // cut removes count elements from a list, starting at index number.

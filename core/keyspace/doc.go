@@ -50,9 +50,9 @@
 //	entry   header │ key │ meta ──► inner node ──► leaf      larger
 //
 // Most mutations change a single element and take a fast path that edits it in place (in_place.go,
-// list_end.go). The others use an editor, which can split and merge leaves, and adds many rows in
-// sorted batches (collection_batch.go). Tree nodes are arena blocks, like entries, but are referred
-// to by ID (node.go).
+// in_place_move.go, list_end.go). The others use an editor, which can split and merge leaves, and
+// adds many rows in sorted batches (collection_batch.go) or as whole leaves (tree_append.go). Tree
+// nodes are arena blocks, like entries, but are referred to by ID (node.go).
 //
 // A hash with expiring fields also has a sorted set of those fields, ordered by expiry time
 // (field_expiry.go). COPY shares leaves between the two collections until one of them changes

@@ -105,6 +105,14 @@ func integerCode(n int64) uint8 {
 
 func integerCell(n int64) cell { return cell{code: integerCode(n), number: uint64(n)} }
 
+// size returns the size of the cell's code and data.
+func (c *cell) size() int {
+	if c.code == codeLongText {
+		return 3 + len(c.text)
+	}
+	return 1 + int(dataSizes[c.code])
+}
+
 // appendData appends the data of the cell to dst.
 func (c *cell) appendData(dst []byte) []byte {
 	switch {

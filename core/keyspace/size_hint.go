@@ -7,6 +7,29 @@ import "github.com/ember-cluster/ember/core/slots"
 type sizeHint struct {
 	slot slots.Slot
 	keys int
+	// everySlot is the number for any slot, while a dump is loaded.
+	everySlot int
+}
+
+// maxEverySlot limits sizeHint.everySlot, and with it the work of ExpectKeys if the hint was wrong.
+const maxEverySlot = 80
+
+// ExpectKeys is a hint that about this many keys will be loaded, spread evenly over all slots. New
+// tables are presized for their share. The caller must end the load with ExpectKeys(0), which
+// shrinks the tables that received too few keys. It does not affect results.
+func (s *Space) ExpectKeys(keys int) {
+	if s.sizeHint.everySlot > 0 {
+		s.window.onTablesChanged()
+		for slot := slots.Slot(0); slot.Valid(); slot++ {
+			if t := s.tables[slot]; t != nil && t.branch == nil && tooEmpty(t.count, t.homes) {
+				s.tableBytes -= t.memory()
+				t.resize(&s.store, &t.segment, 0, homesFor(t.count))
+				s.tableBytes += t.memory()
+				s.updateDirectory(slot, t)
+			}
+		}
+	}
+	s.sizeHint.everySlot = min(keys/slots.Count, maxEverySlot)
 }
 
 // ExpectRun is a hint for loading a CopyCursor's page. Call it before applying mutations[next],
@@ -17,21 +40,25 @@ func (s *Space) ExpectRun(mutations []Mutation, next int) {
 	if s.tables[slot] != nil {
 		return
 	}
-	s.sizeHint = sizeHint{slot: slot}
+	s.sizeHint.slot, s.sizeHint.keys = slot, 0
 	for i := next; i < len(mutations) && mutations[i].Kind == Set && mutations[i].Slot == slot; i++ {
 		s.sizeHint.keys++
 	}
 }
 
-// presize sizes a slot's new table according to the size hint, and clears the hint.
+// presize sizes a slot's new table according to the size hint, and clears the hint for one slot.
 func (s *Space) presize(slot slots.Slot, t *table) {
+	keys := s.sizeHint.everySlot
 	if e := s.sizeHint; e.slot == slot && e.keys > 0 {
+		keys = e.keys
+	}
+	if keys > 0 {
 		homes := 1
-		for tooFull(e.keys, homes) && homes < s.store.maxHomes {
+		for tooFull(keys, homes) && homes < s.store.maxHomes {
 			homes++
 		}
 		t.segment = segment{buckets: make([]bucket, homes), homes: homes}
 		t.hold(t.segment.memory())
 	}
-	s.sizeHint = sizeHint{}
+	s.sizeHint.keys = 0
 }

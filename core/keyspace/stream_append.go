@@ -2,9 +2,10 @@ package keyspace
 
 import "bytes"
 
-// This file has the fast path for the change that XADD makes: a state, and then an entry with the
-// state's last ID. The entry must have the stream's first list of field names, as nearly all do.
-// The result is identical to that of applying each record.
+// This file has two fast paths: for the change that XADD makes, which is a state and then an entry
+// with the state's last ID, and for the many entries of a RESTORE or a copy. An entry must have the
+// stream's first list of field names, as nearly all do. The stream's content is the same as after
+// applying each record.
 
 // appendEntry applies the first two records of a well-formed change, if they are such a pair, and
 // returns the records that remain.
@@ -23,7 +24,7 @@ func (e *streamEditor) appendEntry(change []byte) (rest []byte) {
 	s := &e.space.store
 	size, at := uvarintAt(change, at+idEnd)
 	end := at + int(size)
-	if state.LastID.Compare(e.greatest) <= 0 || int(size) >= s.scale.Of(verbatimFrom) || !e.packLikeFirst(change[at:end]) {
+	if state.LastID.Compare(e.greatest) <= 0 || int(size) >= s.scale.Of(verbatimFrom) || !s.packLike(e.firstNames(), change[at:end]) {
 		return change
 	}
 	s.entryKey.set(state.LastID)
@@ -33,16 +34,70 @@ func (e *streamEditor) appendEntry(change []byte) (rest []byte) {
 	return change[end:]
 }
 
-// packLikeFirst is pack for the fields of an entry with the stream's first list of names. It leaves
-// the result in fieldScratch, or returns false.
-func (e *streamEditor) packLikeFirst(fields []byte) bool {
+// appendEntries applies the leading records of a well-formed change, as long as they append such
+// entries, and returns the records that remain.
+func (e *streamEditor) appendEntries(change []byte) (rest []byte) {
 	s := &e.space.store
-	leaf, isInner := s.node(e.meta.names)
+	if len(change) < s.leafBytes || e.meta.names == 0 || e.meta.count < namesFrom || e.group.name != nil {
+		return change
+	}
+	s.nameScratch = append(s.nameScratch[:0], e.firstNames()...) // a new leaf may move the arena
+	entries, before, limit := e.entries(), e.meta.count, min(maxElementText, s.scale.Of(verbatimFrom))
+	var a appender
+	for len(change) > 0 && streamRecordKind(change[0]) == entryRecord {
+		id, at := idAt(change, 1)
+		fields, after := cutElement(change[at:])
+		if id.Compare(e.greatest) <= 0 || len(fields) >= limit || !s.packLike(s.nameScratch, fields) {
+			break
+		}
+		if e.meta.count == before {
+			a.open(&entries.tree)
+		}
+		s.entryKey.set(id)
+		a.addTexts(s.entryKey.bytes(), s.fieldScratch)
+		e.meta.count, e.greatest, change = e.meta.count+1, id, after
+	}
+	if e.meta.count > before {
+		a.close()
+		if e.meta.root = entries.root; e.greatest.Compare(e.meta.LastID) > 0 {
+			e.meta.LastID = e.greatest
+		}
+	}
+	return change
+}
+
+// addTexts appends a row to a dictionary that does not nest.
+func (a *appender) addTexts(text, value []byte) {
+	if r := &a.leaf; 2+len(text)+len(value) <= a.room() && max(len(text), len(value)) <= maxShortText {
+		r.data = append(append(append(r.data, byte(len(text)), byte(len(value))), text...), value...)
+		r.setHead(r.head() + 1)
+		return
+	}
+	first, second := textCell(text), textCell(value)
+	if first.size()+second.size() > a.room() {
+		a.nextLeaf(textPrefix(text))
+	}
+	a.add(&first, &second)
+}
+
+// firstNames returns the number and the names of the stream's first list of names, which must
+// exist. It returns nil if they are not quick to find.
+func (e *streamEditor) firstNames() []byte {
+	leaf, isInner := e.space.store.node(e.meta.names)
 	row := leaf[headBytes:] // two codes, the list's number, the names
 	if isInner || row[1] > maxShortText {
+		return nil
+	}
+	return row[2 : 3+int(row[1])]
+}
+
+// packLike is pack for the fields of an entry with a result of firstNames. It leaves the result in
+// fieldScratch, or returns false if the entry has other names.
+func (s *store) packLike(list, fields []byte) bool {
+	if len(list) == 0 {
 		return false
 	}
-	names, packed := row[3:3+int(row[1])], append(s.fieldScratch[:0], row[2])
+	names, packed := list[1:], append(s.fieldScratch[:0], list[0])
 	for len(fields) > 0 {
 		// A short name is stored as it is encoded in a record, unless it is an integer.
 		size := 1 + int(fields[0])

@@ -141,7 +141,7 @@ func (e *streamEditor) pack(fields []byte) []byte {
 		return e.packInterleaved(fields)
 	}
 	s := &e.space.store
-	if e.meta.names != 0 && e.packLikeFirst(fields) {
+	if e.meta.names != 0 && s.packLike(e.firstNames(), fields) {
 		return s.fieldScratch
 	}
 	packed, names := append(s.fieldScratch[:0], 0), s.nameScratch[:0]

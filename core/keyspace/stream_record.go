@@ -63,9 +63,11 @@ func (c *StreamChange) State(s StreamState) {
 
 // Entry adds an entry. elements holds alternating fields and values.
 func (c *StreamChange) Entry(id StreamID, elements [][]byte) {
-	size := 0
+	size := len(elements)
 	for _, element := range elements {
-		size += len(element) + (bits.Len(uint(len(element))|1)+6)/7 // and its length, a uvarint
+		if size += len(element); len(element) >= longPrefixFrom {
+			size += (bits.Len(uint(len(element))) - 1) / 7 // the further bytes of its length
+		}
 	}
 	record := wire.AppendUvarint(appendID(c.begin(entryRecord), id), uint64(size))
 	for _, element := range elements {
@@ -331,6 +333,10 @@ func (e *streamEditor) applyRecords(change []byte) {
 	records := streamRecords{scale: e.space.Scale(), reader: wire.NewReader(change)}
 	for records.next() {
 		e.apply(&records.streamRecord)
+		if records.kind == entryRecord {
+			change = e.appendEntries(change[len(change)-records.reader.Len():])
+			records.reader = wire.NewReader(change)
+		}
 	}
 	if err := records.reader.Err(); err != nil {
 		panic(fmt.Sprintf("keyspace: malformed stream change: %v", err))

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"math"
 	"strconv"
 
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -79,7 +80,9 @@ type FileReader struct {
 	Survey    Survey
 	// database is the database of the following keys.
 	database int
-	apply    func(*keyspace.Mutation)
+	// announced is the result of AnnouncedKeys.
+	announced int
+	apply     func(*keyspace.Mutation)
 	// libraries holds the function libraries read so far.
 	libraries []byte
 	// change is scratch space for a mutation's Value.
@@ -104,6 +107,10 @@ func NewFileReader(from io.Reader, size int64) *FileReader {
 // Offset returns the approximate number of bytes read.
 func (f *FileReader) Offset() int64 { return f.file.read - int64(len(f.data)) }
 
+// AnnouncedKeys returns the number of keys that the file claims for its first database, or 0. It is
+// only a hint, and is known before the first key's mutation.
+func (f *FileReader) AnnouncedKeys() int { return f.announced }
+
 // Read reads the whole file and calls apply with each mutation, which is valid only during the
 // call. The file must have no module keys and no keys outside database 0.
 //
@@ -118,6 +125,7 @@ func (f *FileReader) Read(apply func(*keyspace.Mutation) error) error {
 	}
 	version := f.magic()
 	for !f.failed && applyErr == nil {
+		f.recycle()
 		if code := f.byte(); code == opEnd && !f.failed {
 			f.end(version)
 			break
@@ -207,7 +215,10 @@ func (f *FileReader) opcode(code byte) bool {
 	case opIdle:
 		f.number()
 	case opResize:
-		f.number()
+		const leastKeyBytes = 4
+		if keys := f.number(); f.announced == 0 {
+			f.announced = int(min(keys, uint64(f.remaining())/leastKeyBytes, math.MaxInt32))
+		}
 		f.number()
 	case opSlotInfo:
 		f.number()

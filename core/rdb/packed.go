@@ -2,6 +2,8 @@ package rdb
 
 import (
 	"encoding/binary"
+
+	"github.com/ember-cluster/ember/core/keyspace"
 )
 
 // Redis keeps a small collection in a single buffer, which it writes to payloads unchanged:
@@ -29,29 +31,76 @@ var smallIntegers = func() (texts [0x80][]byte) {
 
 // listpack appends the elements of a listpack.
 func (r *reader) listpack(elements [][]byte) [][]byte {
-	size := len(r.data)
-	if header := r.take(6); r.failed || int(binary.LittleEndian.Uint32(header)) != size {
-		r.fail()
-		return nil
+	var p listpackCursor
+	p.slow.slab = r.slab
+	for p.open(r.data); p.left() > 0; {
+		elements = append(elements, p.text())
 	}
-	for !r.failed && len(r.data) > 0 && r.data[0] != endOfPack {
-		// a short string
-		if length := int(r.data[0] ^ 0x80); length < 0x40 && length+2 <= len(r.data) {
-			elements, r.data = append(elements, r.data[1:1+length:1+length]), r.data[length+2:]
-			continue
-		}
-		if number := r.data[0]; number < 0x80 && len(r.data) >= 2 { // a small integer
-			elements, r.data = append(elements, smallIntegers[number]), r.data[2:]
-			continue
-		}
-		before := len(r.data)
-		elements = append(elements, r.listpackEntry())
-		r.take(backlenSize(before - len(r.data)))
-	}
-	if len(r.data) != 1 {
+	if r.slab = p.slow.slab; p.slow.failed {
 		r.fail()
 	}
 	return elements
+}
+
+// listpackCursor reads the entries of a listpack. After a failure it is at the end.
+type listpackCursor struct {
+	entries []byte
+	at      int
+	// slow decodes the uncommon encodings. It records any failure, and formats integers.
+	slow reader
+}
+
+// open starts at the first entry of a listpack.
+func (p *listpackCursor) open(pack []byte) {
+	const header = 6
+	p.entries, p.at = nil, 0
+	if len(pack) <= header || int(binary.LittleEndian.Uint32(pack)) != len(pack) || pack[len(pack)-1] != endOfPack {
+		p.fail()
+		return
+	}
+	p.entries = pack[header : len(pack)-1]
+}
+
+func (p *listpackCursor) fail() { p.at, p.slow.failed = len(p.entries), true }
+
+// left returns the number of bytes of the remaining entries.
+func (p *listpackCursor) left() int { return len(p.entries) - p.at }
+
+// text reads an entry as a string.
+func (p *listpackCursor) text() []byte {
+	if rest := p.entries[p.at:]; len(rest) >= 2 {
+		if length := int(rest[0] ^ 0x80); length < 0x40 && length+2 <= len(rest) { // a short string
+			p.at += length + 2
+			return rest[1 : 1+length : 1+length]
+		}
+		if rest[0] < 0x80 { // a small integer
+			p.at += 2
+			return smallIntegers[rest[0]]
+		}
+	}
+	r, before := &p.slow, p.left()
+	r.data = p.entries[p.at:]
+	text := r.listpackEntry()
+	r.take(backlenSize(before - len(r.data)))
+	p.at = len(p.entries) - len(r.data)
+	return text
+}
+
+// integer reads an entry that must be an integer.
+func (p *listpackCursor) integer() int64 {
+	if at := p.at; at+1 < len(p.entries) && p.entries[at] < 0x80 { // the common case
+		p.at += 2
+		return int64(p.entries[at])
+	}
+	return p.otherInteger()
+}
+
+func (p *listpackCursor) otherInteger() int64 {
+	number, ok := keyspace.ParseInteger(p.text())
+	if !ok {
+		p.fail()
+	}
+	return number
 }
 
 // backlenSize returns the size of the backlen that follows a listpack entry. It has 7 bits per byte

@@ -75,7 +75,11 @@ func CheckFooter(payload []byte) (body []byte, err error) {
 // ParsePayload decodes a payload. The result may alias it. Like Redis, it ignores any bytes between
 // the value and the footer. The error is ErrFooter or ErrMalformed.
 func ParsePayload(payload []byte) (Value, error) {
-	value, err := decodePayload(payload)
+	body, err := CheckFooter(payload)
+	if err != nil {
+		return Value{}, err
+	}
+	value, err := decodeBody(body)
 	if err == nil && value.Kind != keyspace.List && !value.distinct() {
 		return Value{}, ErrMalformed
 	}
@@ -83,9 +87,19 @@ func ParsePayload(payload []byte) (Value, error) {
 }
 
 // ParsePayloadFor is like ParsePayload, but faster for a value that is to be stored in space. It
-// may reorder the elements of a large hash or set.
+// may reorder the elements of a large hash or set, and a list may have no Elements but mutations
+// (see EachInsert).
 func ParsePayloadFor(space *keyspace.Space, payload []byte) (Value, error) {
-	value, err := decodePayload(payload)
+	body, err := CheckFooter(payload)
+	if err != nil {
+		return Value{}, err
+	}
+	if r, scale := (reader{data: body}), space.Scale(); r.byte() == typeListpacks {
+		if inserts := r.listInserts(scale.Of(partElements), scale.Of(changeBytes)); inserts != nil {
+			return Value{Kind: keyspace.List, inserts: inserts}, nil
+		}
+	}
+	value, err := decodeBody(body)
 	if err != nil || value.Kind == keyspace.List || len(value.Elements) == 0 {
 		return value, err
 	}
@@ -99,12 +113,8 @@ func ParsePayloadFor(space *keyspace.Space, payload []byte) (Value, error) {
 	return value, nil
 }
 
-// decodePayload is ParsePayload without the check for duplicates.
-func decodePayload(payload []byte) (Value, error) {
-	body, err := CheckFooter(payload)
-	if err != nil {
-		return Value{}, err
-	}
+// decodeBody decodes a payload without its footer. It does not check for duplicates.
+func decodeBody(body []byte) (Value, error) {
 	r := reader{data: body}
 	value := r.value(r.byte(), nil)
 	if times, extended := bytes.CutPrefix(r.data, []byte(activeTimesTag)); extended && body[0] == typeStream7 {

@@ -8,12 +8,14 @@ import (
 )
 
 // reader decodes data from memory or, if it has a source, from a buffered file. Its results may
-// alias its buffers, which are never overwritten. After a failure it returns only zero values.
+// alias its buffers, which only recycle overwrites. After a failure it returns only zero values.
 type reader struct {
 	data   []byte
 	failed bool
 	source *source
 	slab   slab
+	// node holds the result of nodeText.
+	node slab
 	// elements and scores are reused for the next value, when each value is consumed before the
 	// next is read.
 	elements [][]byte
@@ -31,6 +33,8 @@ type source struct {
 	// everything before it.
 	buffer   []byte
 	checksum uint64
+	// recycled is the buffer that recycle reads into.
+	recycled []byte
 	// read is the number of bytes read, and offset the position of the failure.
 	read, offset int64
 	// err is the I/O error, if any. short is set if the data extends past the end of the file.
@@ -41,12 +45,13 @@ type source struct {
 const (
 	// readSize is the number of bytes read from a file at a time.
 	readSize = 1 << 20
+	// recycledSize is the size of the recycled buffer, which should stay in the CPU cache.
+	recycledSize = 256 << 10
 	// slabSize is the largest allocation of a slab.
 	slabSize = 64 << 10
 )
 
-// slab supplies memory for short decoded strings. Like the reader's buffers, that memory is never
-// overwritten.
+// slab supplies memory for short decoded strings. Only reset makes it reuse that memory.
 type slab struct {
 	// bytes is the current allocation. Its spare capacity is unused.
 	bytes []byte
@@ -60,9 +65,12 @@ func (s *slab) grow(size int) {
 	}
 }
 
+// reset invalidates all strings of the slab.
+func (s *slab) reset() { s.bytes = s.bytes[:0] }
+
 // alloc returns a slice of the given length.
 func (s *slab) alloc(size int) []byte {
-	if size > slabSize/16 {
+	if size > slabSize/4 {
 		return make([]byte, size)
 	}
 	s.grow(size)
@@ -100,19 +108,36 @@ func (r *reader) fetch(size int) bool {
 	if missing <= 0 {
 		return len(r.data) >= size
 	}
+	r.fill(make([]byte, len(r.data)+int(min(max(missing, readSize), s.left))))
+	return len(r.data) >= size
+}
+
+// fill moves the buffered data to the start of buffer, and reads the rest of it from the file.
+func (r *reader) fill(buffer []byte) {
+	s := r.source
 	r.sum()
-	more := min(max(missing, readSize), s.left)
-	s.buffer = make([]byte, len(r.data)+int(more))
-	rest := copy(s.buffer, r.data)
-	r.data = s.buffer[:rest]
-	if _, err := io.ReadFull(s.from, s.buffer[rest:]); err != nil {
+	rest := copy(buffer, r.data)
+	s.buffer, r.data = buffer, buffer[:rest]
+	if _, err := io.ReadFull(s.from, buffer[rest:]); err != nil {
 		s.err = err
 		r.fail()
-		return false
+		return
 	}
-	r.data = s.buffer
-	s.left, s.read = s.left-more, s.read+more
-	return len(r.data) >= size
+	more := int64(len(buffer) - rest)
+	r.data, s.left, s.read = buffer, s.left-more, s.read+more
+}
+
+// recycle invalidates all results so far, and reads ahead in the file if little is buffered. Called
+// between keys, it lets the reader allocate only for large values.
+func (r *reader) recycle() {
+	r.slab.reset()
+	if s := r.source; len(r.data) < recycledSize/16 && s.left > 0 {
+		size := int(min(r.remaining(), recycledSize))
+		if len(s.recycled) < size {
+			s.recycled = make([]byte, size)
+		}
+		r.fill(s.recycled[:size])
+	}
 }
 
 // sum adds the consumed bytes to the checksum.

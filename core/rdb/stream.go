@@ -82,6 +82,9 @@ type streamReader struct {
 	state           keyspace.StreamState
 	firstID, lastID keyspace.StreamID
 	length          int
+	// shared holds the fields of a listpack, each followed by the current entry's value. own holds
+	// the fields and values of an entry with other fields.
+	shared, own [][]byte
 }
 
 // stream reads a stream.
@@ -104,17 +107,15 @@ func (r *reader) stream(kind byte, part func(Value)) Value {
 // head reads all that precedes the groups.
 func (s *streamReader) head() {
 	r, kind := s.reader, s.kind
-	var packed reader
-	var elements [][]byte
+	var packed listpackCursor
 	for listpacks := s.number(); listpacks > 0 && !r.failed; listpacks-- {
 		if r.length() != rawIDBytes {
 			r.fail()
 		}
 		first := r.rawID()
-		text := r.text()
-		packed.data = text
-		elements = packed.listpack(elements[:0])
-		if packed.failed || !s.entries(first, elements, maxExpansion*len(text)+changeBytes) {
+		text := r.nodeText()
+		packed.slow.slab.reset()
+		if packed.open(text); !s.entries(first, &packed, maxExpansion*len(text)+changeBytes) {
 			r.fail()
 		}
 	}
@@ -151,75 +152,54 @@ func (s *streamReader) flush() {
 		return
 	}
 	s.value.Changes = append(s.value.Changes, s.change)
-	s.change = make([]byte, 0, changeBytes+maxPackedBytes)
-	if s.part != nil {
-		s.part(s.value)
-		s.value.Changes = nil
+	if s.part == nil {
+		s.change = make([]byte, 0, changeBytes+maxPackedBytes)
+		return
 	}
-}
-
-// packedElements is a cursor over the elements of a listpack.
-type packedElements struct {
-	left   [][]byte
-	failed bool
-}
-
-func (p *packedElements) take(count int64) [][]byte {
-	if count < 0 || count > int64(len(p.left)) {
-		p.left, p.failed = nil, true
-		return nil
-	}
-	taken := p.left[:count]
-	p.left = p.left[count:]
-	return taken
-}
-
-func (p *packedElements) integer() int64 {
-	if text := p.take(1); text != nil {
-		if number, ok := keyspace.ParseInteger(text[0]); ok {
-			return number
-		}
-		p.failed = true
-	}
-	return 0
+	s.part(s.value)
+	s.value.Changes, s.change = nil, s.change[:0]
 }
 
 // entries reads the entries of a listpack, whose shared field names may expand to room bytes. It
 // returns false if they are malformed.
-func (s *streamReader) entries(first keyspace.StreamID, elements [][]byte, room int) bool {
-	p := packedElements{left: elements}
+func (s *streamReader) entries(first keyspace.StreamID, p *listpackCursor, room int) bool {
 	live, deleted := p.integer(), p.integer()
-	fields := p.take(p.integer())
-	if p.integer() != 0 || live < 0 || deleted < 0 || live+deleted > int64(len(p.left)) {
+	shared, names := s.shared[:0], 0
+	fields := p.integer()
+	for ; fields > 0 && p.left() > 0; fields-- {
+		field := p.text()
+		shared, names = append(shared, field, nil), names+len(field)
+	}
+	if s.shared = shared; fields != 0 || p.integer() != 0 || live < 0 || deleted < 0 {
 		return false
 	}
-	names := 0
-	for _, field := range fields {
-		names += len(field)
-	}
-	var named [][]byte
-	for range live + deleted {
+	for p.left() > 0 {
 		flags := p.integer()
 		id := keyspace.StreamID{Milliseconds: first.Milliseconds + uint64(p.integer()), Sequence: first.Sequence + uint64(p.integer())}
-		var entry [][]byte
+		entry := shared
 		if flags&streamEntrySameFields != 0 {
 			if room -= names; room < 0 {
 				return false
 			}
-			named = named[:0]
-			for i, value := range p.take(int64(len(fields))) {
-				named = append(named, fields[i], value)
+			for i := 1; i < len(shared); i += 2 {
+				shared[i] = p.text()
 			}
-			entry = named
-		} else if count := p.integer(); count <= int64(len(p.left)) {
-			entry = p.take(2 * count)
+		} else {
+			entry = s.own[:0]
+			for fields = p.integer(); fields > 0 && p.left() > 0; fields-- {
+				entry = append(entry, p.text(), p.text())
+			}
+			if s.own = entry; fields != 0 {
+				return false
+			}
 		}
 		p.integer() // the entry's element count
 		if flags&streamEntryDeleted != 0 {
+			deleted--
 			continue
 		}
 		live--
-		if p.failed || len(entry) == 0 || id.Compare(s.lastID) <= 0 {
+		if p.slow.failed || len(entry) == 0 || id.Compare(s.lastID) <= 0 {
 			return false
 		}
 		if s.entry != nil {
@@ -233,7 +213,7 @@ func (s *streamReader) entries(first keyspace.StreamID, elements [][]byte, room 
 		}
 		s.flush()
 	}
-	return live == 0 && !p.failed && len(p.left) == 0
+	return live == 0 && deleted == 0 && !p.slow.failed
 }
 
 // group reads a group, whose name must not be in names.

@@ -169,6 +169,15 @@ func (r *reader) text() []byte {
 	return r.take(r.length())
 }
 
+// nodeText is like text, but the result is valid only until the next call.
+func (r *reader) nodeText() []byte {
+	r.node.reset()
+	r.slab, r.node = r.node, r.slab
+	text := r.text()
+	r.slab, r.node = r.node, r.slab
+	return text
+}
+
 // integer reads an encoding byte and the integer after it, and returns the integer as a string.
 func (r *reader) integer(size int) []byte {
 	r.byte()

@@ -65,6 +65,8 @@ type Value struct {
 	FieldTimes []int64
 	// Changes create a stream when applied in order.
 	Changes []keyspace.StreamChange
+	// inserts replaces the Elements of some lists; see EachInsert.
+	inserts []insert
 }
 
 // partElements is the number of elements in each part of a large collection.

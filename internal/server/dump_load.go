@@ -44,6 +44,8 @@ type dumpLoad struct {
 	log     shard.Log
 	// pending is the approximate size of the mutations not yet flushed as a record.
 	pending int
+	// announced is the number of keys that the keyspace has been told to expect.
+	announced int
 }
 
 // findDump returns the load of the file that the node should load, or nil if there is none. size is
@@ -153,6 +155,7 @@ func (d *dumpLoad) load() (err error) {
 	if keys, err := d.loader.keysSoFar(); err != nil || keys != d.reader.Survey.Keys {
 		return cmp.Or(err, errDuplicateKey)
 	}
+	d.expectKeys(0)
 	d.log.Add(shard.KindRewriteEnd, 1, func(dst []byte) []byte { return wire.AppendUvarint(dst, uint64(d.reader.Survey.Keys)) })
 	if err := d.flush(); err != nil || d.written == nil {
 		return err
@@ -183,11 +186,21 @@ func (d *dumpLoad) begin() error {
 // add appends a mutation, and flushes once there is enough for a record.
 func (d *dumpLoad) add(e *keyspace.Mutation) error {
 	e.Standalone = d.reader.Databases > 0
+	if keys := d.reader.AnnouncedKeys(); keys != d.announced {
+		d.expectKeys(keys)
+	}
 	d.log.Write(e)
 	if d.pending += len(e.Key) + len(e.Value); d.pending < batchSize {
 		return nil
 	}
 	return d.flush()
+}
+
+// expectKeys passes a size hint to the keyspace, ahead of the next batch.
+func (d *dumpLoad) expectKeys(keys int) {
+	d.announced = keys
+	loop := d.loader.loop
+	loop.mail.post(func() { loop.node.Space().ExpectKeys(keys) })
 }
 
 // flush seals the current record and passes it to the data log and the loop.

@@ -1,0 +1,87 @@
+//go:build long
+
+package rdb
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/slots"
+)
+
+// ParsePayloadFor converts a list to mutations with the elements that ParsePayload returns, and
+// rejects the same damaged payloads.
+func TestListInsertsMatchElements(t *testing.T) {
+	space, converted, rejected := keyspace.New(1), 0, 0
+	for seed := range uint64(1500) {
+		draws, e := random.New(seed), Encoder{}
+		nodes := 1 + draws.IntN(4)
+		body := appendLength([]byte{typeListpacks}, nodes)
+		for range nodes {
+			var w listpackWriter
+			for range draws.IntN(1 << draws.IntN(11)) {
+				size := []int{0, 0, 1, 14, 29, 30, 31, 62, 126, 300}[draws.IntN(10)]
+				w.text(fmt.Append(bytes.Repeat([]byte{'x'}, size), draws.IntN(1<<draws.IntN(20))))
+			}
+			pack := w.finish()
+			if draws.Chance(4) {
+				pack[draws.IntN(len(pack))] = byte(draws.IntN(256))
+			}
+			body = e.appendText(appendLength(body, packedNode), pack)
+		}
+		payload := AppendFooter(body)
+		plain, wantErr := ParsePayload(payload)
+		value, err := ParsePayloadFor(space, payload)
+		if err != wantErr {
+			t.Fatalf("seed %d: %v instead of %v", seed, err, wantErr)
+		}
+		if err != nil {
+			rejected++
+		}
+		var got, want []byte
+		count := value.EachInsert(keyspace.Mutation{}, func(m *keyspace.Mutation) {
+			if before := (keyspace.Mutation{Value: got}); before.Elements() != int(m.Offset) || m.Elements() > partElements {
+				t.Fatalf("seed %d: %d elements are inserted at %d of %d", seed, m.Elements(), m.Offset, before.Elements())
+			}
+			got = append(got, m.Value...)
+		})
+		if count == 0 {
+			continue
+		}
+		for _, element := range plain.Elements {
+			want = keyspace.AppendElement(want, element)
+		}
+		if converted++; !bytes.Equal(got, want) || count != len(plain.Elements) {
+			t.Fatalf("seed %d: the elements differ", seed)
+		}
+	}
+	if converted < 500 || rejected < 50 {
+		t.Errorf("%d lists were converted and %d rejected", converted, rejected)
+	}
+}
+
+// A file's keys are intact although the reader reuses its buffers, wherever a buffer ends.
+func TestFileBuffersAreRecycledBetweenKeys(t *testing.T) {
+	draws, e := random.New(1), Encoder{}
+	file, want := []byte("REDIS0010"), []byte(nil)
+	for i := range 6000 {
+		key, value := fmt.Append(nil, i), make([]byte, draws.IntN(1<<draws.IntN(12+i%50/49*9)))
+		for j := range value[:len(value)*(i%3)/2] { // the rest is compressible
+			value[j] = byte(draws.IntN(256))
+		}
+		file, want = e.appendText(e.appendText(append(file, typeString), key), value), append(append(want, key...), value...)
+	}
+	file = withChecksum(string(append(file, opEnd)))
+	f, got := NewFileReader(bytes.NewReader(file), int64(len(file))), []byte(nil)
+	f.Wanted = slots.All()
+	err := f.Read(func(m *keyspace.Mutation) error {
+		got = append(append(got, m.Key...), m.Value...)
+		return nil
+	})
+	if err != nil || !bytes.Equal(got, want) {
+		t.Errorf("the keys differ, or %v", err)
+	}
+}
