@@ -92,7 +92,8 @@ func (c *Cluster) newExpectation() *expectation {
 // canServe reports whether the healed nodes can serve a shard of which they include a member. With
 // a raft quorum, one in-sync member suffices, unless it has restarted and another may have more
 // data, or it would have to take over and its replica-priority is 0. Without a quorum the shard
-// must continue as configured, so no member may be missing or have restarted.
+// must continue as configured, so no member may be missing, have restarted or have proposed itself
+// as the primary.
 func (c *Cluster) canServe(e *expectation, shard topology.Shard) bool {
 	if !c.partlyHealed && !slices.ContainsFunc(c.Config.Nodes, func(n NodeConfig) bool { return n.Unhealed }) {
 		return true
@@ -124,7 +125,14 @@ func (c *Cluster) canServe(e *expectation, shard topology.Shard) bool {
 			return unchanged(id) && (!missing(shard.Primary) || c.driverOf(id).takesOver())
 		})
 	}
-	return !slices.ContainsFunc(shard.Members, func(id topology.NodeID) bool { return !unchanged(id) })
+	return !slices.ContainsFunc(shard.Members, func(id topology.NodeID) bool { return !unchanged(id) || c.driverOf(id).proposesItself() })
+}
+
+// proposesItself reports whether a replica awaits the outcome of its takeover. It renews no lease
+// until then, because the proposal may still commit.
+func (d *driver) proposesItself() bool {
+	repl := d.node.Replication()
+	return repl != nil && repl.TakesOver() && repl.AwaitsProposal()
 }
 
 // takesOver reports whether a node's settings let it replace a silent primary.
