@@ -207,8 +207,10 @@ func (m *monitor) checkStored(verb string, entry replication.Position) {
 		written = synced
 	}
 	lacks := func(v *mirror.View) bool { return !v.Boot.Void && !m.history.Contains(v.End, entry) }
+	// A node that has loaded a log which ends in a gap runs on the data from before that gap.
+	newGap := synced.Gap && *synced != a.loaded
 	switch {
-	case m.syncsAlways() && entry.Number > a.excused && (lacks(synced) || synced.Gap):
+	case m.syncsAlways() && entry.Number > a.excused && (lacks(synced) || newGap):
 		m.fail("stored entry", "%s entry %v under appendfsync always, but its synced log ends at %v", verb, entry, synced.End)
 	case lacks(synced) && m.claimsIntact(synced, m.d.node.Boot(), false):
 		m.fail("stored entry", "%s entry %v, but after a power loss it would recover only %v and claim to have lost nothing", verb, entry, synced.End)

@@ -272,7 +272,8 @@ func (m *monitor) checkLeft() {
 // timed out, because it ignores its primary meanwhile. (R6)
 func (m *monitor) checkProposalEnds() {
 	a, now := &m.replica, &m.now
-	if !now.takesOver || a.forced || m.handover.urged || m.peer(now.shard.Primary, now.shard.Epoch).yielded {
+	// A node whose boot number was used before leaves its shard and stops.
+	if !now.takesOver || now.repl.BootReused() || a.forced || m.handover.urged || m.peer(now.shard.Primary, now.shard.Epoch).yielded {
 		a.proposedAt = m.ran
 	} else if now.shard.Revision != m.before.shard.Revision || m.ran-a.proposedAt > 2*m.raft.ProposalTimeout {
 		m.fail("failover", "still waits for its proposal to take over, which is %v old, at revision %d", m.ran-a.proposedAt, now.shard.Revision)
