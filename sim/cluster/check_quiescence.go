@@ -173,7 +173,8 @@ func (u pendingWork) String() string {
 }
 
 // staleKeys describes the keys that a node has in another shard's slot, or returns "". In an open
-// slot both nodes may have keys.
+// slot both nodes may have keys. A copy from before `recover` is an orphan, which only an operator
+// deletes.
 func (c *Cluster) staleKeys(d *driver) string {
 	e, state := c.expect(), d.node.State()
 	own, _ := state.ShardOf(d.node.ID()) // a replica has the keys of its primary
@@ -191,7 +192,8 @@ func (c *Cluster) staleKeys(d *driver) string {
 	}
 	for slot, ok := foreign.Next(0); ok; slot, ok = foreign.Next(slot + 1) {
 		_, isOpen := state.OpenSlotOf(slot)
-		if owner, assigned := state.Owner(slot); assigned && !isOpen {
+		orphan := d.node.Space().Labels().At(slot).Recoveries+1 < state.Generation
+		if owner, assigned := state.Owner(slot); assigned && !isOpen && !orphan {
 			return fmt.Sprintf("has %d stale keys in slot %d, which shard %v owns", d.node.Space().Count(slot), slot, owner.ID)
 		}
 	}
