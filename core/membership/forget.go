@@ -237,15 +237,26 @@ func (n *Node) proposeLeaving() {
 		forget()
 		return
 	}
+	// A primary with replicas cannot be forgotten even without slots, because its shard remains
+	// their home. It must then keep them, and proposes an empty change only to learn whether its
+	// configuration is current.
+	hadReplicas := len(shard.Members) > 1
+	if hadReplicas {
+		owned = slots.Set{}
+	}
 	err := n.Propose(topology.DeleteSlots{Shard: shard.ID, Epoch: shard.Epoch, Slots: owned}, func(result topology.Result, err error) {
-		switch {
+		switch now, _ := n.state.ShardOf(n.self); {
 		case err != nil: // the outcome is unknown, so wait for the reset's deadline
 		// it has timed out, and the node may have accepted writes since
 		case n.leaving.resetting == nil:
 		case result.Err != nil:
 			n.leaving.endReset(result.Err)
-		default:
+		case !hadReplicas:
 			forget()
+		case len(now.Members) > 1:
+			n.leaving.endReset(&topology.Refusal{Reason: topology.NodeHasReplicas, Node: n.self})
+		default:
+			n.proposeLeaving()
 		}
 	})
 	if err != nil {
