@@ -39,6 +39,8 @@ type removal struct {
 	done     func(topology.Result, error)
 	tryAt    time.Duration // step.Never while a proposal is pending
 	deadline time.Duration
+	// stillVotes is set if the last proposal was refused because raft has not removed the node yet.
+	stillVotes bool
 }
 
 // resetting is a CLUSTER RESET in progress. It ends when the node is a new single-node cluster.
@@ -83,9 +85,18 @@ func (n *Node) advanceRemoval(r *removal) {
 		return
 	}
 	_, last := change.(topology.Forget)
+	if last && r.stillVotes {
+		// Raft removes a voter only when its replacement has caught up, which a failed one does
+		// not.
+		live := slices.DeleteFunc(slices.Clone(n.state.Voters()), func(id wire.NodeID) bool { return n.Health(id) == topology.Failed })
+		if len(live) >= 2 && len(live) < len(n.state.Voters()) {
+			change, last = topology.SetVoters{Epoch: n.state.VotersEpoch(), Voters: live}, false
+		}
+	}
 	err = n.Propose(change, func(result topology.Result, err error) {
 		var refusal *topology.Refusal
 		retry := errors.As(result.Err, &refusal) && slices.Contains(retryableRefusals, refusal.Reason)
+		r.stillVotes = retry && refusal.Reason == topology.NodeVotes
 		if err == nil && n.at.Now < r.deadline && (retry || !last) {
 			r.tryAt = n.at.Now + removalInterval
 			return
