@@ -331,7 +331,25 @@ func (c *Cluster) isForgotten(e *expectation, index int) bool {
 	}
 	state := c.nodes[index].node.State()
 	_, member := e.state.Node(c.ids[index])
-	return !member && state.Cluster == e.state.Cluster && !state.Stamp().Newer(e.state.Stamp())
+	return !member && state.Cluster == e.state.Cluster && !state.Stamp().Newer(e.state.Stamp()) && c.canFindMember(e, index)
+}
+
+// canFindMember reports whether a node has seed peers, or knows an address at which a healthy
+// member still is. Only it can make contact, because members send nothing to a forgotten node.
+func (c *Cluster) canFindMember(e *expectation, index int) bool {
+	if !c.hasFault(sim.FaultMove) || len(c.Config.Nodes[index].Seeds) > 0 {
+		return true
+	}
+	node := c.nodes[index].node
+	for _, peer := range node.State().Nodes() {
+		observed, _, elsewhere := node.ObservedAddr(peer.ID)
+		for i := range c.nodes {
+			if at := c.hosts[i].Address(); e.together[i] && (at.String() == peer.Host || elsewhere && at == observed.Addr()) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // disagreement describes how a healthy node's configuration has not converged, or returns "".
