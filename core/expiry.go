@@ -99,6 +99,10 @@ func (e *activeExpiry) schedule() {
 		return
 	}
 	e.cycleSize = 0
+	// Expiry waits for lazy freeing, which each large collection that it deletes starts again.
+	if found && wall <= e.at.Wall {
+		e.next = min(e.next, e.at.Now+expiryPause)
+	}
 	if found {
 		e.next = min(e.next, e.cycleAfter(wall-1))
 	}
