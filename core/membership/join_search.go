@@ -80,10 +80,12 @@ func (j *joining) heardHost(now time.Duration, envelope *wire.Envelope, from net
 	}
 }
 
-// searchHost sends the search's hellos if the host has been silent for too long.
+// searchHost sends the search's hellos if the host has been silent for too long. It also sends them
+// before the last pull, because a host that has left its cluster would admit the node to another
+// one, and the first would keep a member that never arrives.
 func (n *Node) searchHost() {
 	a := n.join.attempt
-	if n.at.Now-a.search.heardAt < hostSilence {
+	if lastPull := a.joined && a.pulls == maxPulls-1; !lastPull && n.at.Now-a.search.heardAt < hostSilence {
 		return
 	}
 	if a.search.number == 0 {
@@ -102,7 +104,11 @@ func (n *Node) searchHost() {
 // searchAnswered resumes the attempt if the answer is from the host or a member of its cluster.
 func (j *joining) searchAnswered(now time.Duration, hits *marks.Set, found *party, from netip.AddrPort) {
 	a := j.attempt
-	if found.Node != a.host && (found.Cluster != a.search.cluster || found.Joining) {
+	cluster := a.search.cluster
+	if a.joined {
+		cluster = a.cluster // whichever cluster the host is in now
+	}
+	if found.Node != a.host && (found.Cluster != cluster || found.Joining) {
 		return
 	}
 	if found.Node != a.host {
