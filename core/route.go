@@ -102,7 +102,7 @@ func (n *Node) redirectTo(c *clients.Client, p *clients.Request, owner *topology
 		n.counters.Unserved++
 		return errPrimaryDown
 	}
-	if n.view.Replaces(owner) {
+	if n.view.Replaces(owner) || asks(c, p.Spec) && replacesTarget(&n.view, p.Slot) {
 		n.counters.Unserved++
 		return redirect.SlotNotServed
 	}

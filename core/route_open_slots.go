@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
 )
 
 // This file routes the commands on open slots.
@@ -46,6 +47,18 @@ func (n *Node) routeMigrating(c *clients.Client, p *clients.Request) error {
 	n.options.Marks.Hit(marks.Asked)
 	n.counters.Redirects++
 	return redirect.Ask{Slot: uint16(p.Slot), Endpoint: n.view.EndpointOf(&target), Port: c.PortFor(&target)}
+}
+
+// replacesTarget reports whether a slot is open and this node has taken over its target's address.
+// The source then sends clients here with ASK, so MOVED would make them loop.
+func replacesTarget(view *topology.View, slot slots.Slot) bool {
+	open, isOpen := view.State.OpenSlotOf(slot)
+	if !isOpen {
+		return false
+	}
+	shard, _ := view.State.Shard(open.Target)
+	target, _ := view.State.Node(shard.Primary)
+	return view.Replaces(&target)
 }
 
 // routeImporting routes a command after ASKING on a slot that this node imports. It returns nil to

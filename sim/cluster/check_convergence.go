@@ -266,11 +266,12 @@ func (c *Cluster) stuckOpen(slot slots.Slot) bool {
 		return false
 	}
 	shard, _ := e.state.Shard(open.Target)
-	if !c.canServe(e, shard) {
+	target := slices.Index(c.ids, shard.Primary)
+	present := target >= 0 && e.together[target]
+	if !c.canServe(e, shard) || !present && len(shard.Members) == 1 {
 		return true
 	}
-	target := slices.Index(c.ids, shard.Primary)
-	return !c.hasQuorum(e) && target >= 0 && e.together[target] && c.nodes[target].node != nil && !c.nodes[target].node.Imports(slot)
+	return !c.hasQuorum(e) && present && c.nodes[target].node != nil && !c.nodes[target].node.Imports(slot)
 }
 
 // operatorsDone reports whether the world is healed and all operators have finished.
