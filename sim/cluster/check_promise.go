@@ -163,7 +163,7 @@ func (m *monitor) beginStep(event core.Event) {
 		m.hits[i] = m.d.cluster.marks.Hits(mark)
 	}
 	m.writes.beginStep()
-	m.replica.obsolete = 0
+	m.replica.flushed = 0
 	now := m.d.host.Now()
 	m.lastStep = min(now-m.steppedAt, m.options.Lease/beatsPerLease)
 	m.ran, m.steppedAt = m.ran+m.lastStep, now
@@ -464,12 +464,9 @@ func (m *monitor) applied(client core.ClientID, ordinal uint64, mutation *keyspa
 	if mutation.Kind == keyspace.Delete || mutation.Kind == keyspace.Remove {
 		value, _ := node.Space().Peek(mutation.Slot, mutation.Key)
 		at.expired = value.AnyExpired(node.Wall())
-		if mutation.Kind == keyspace.Delete && value.Expired(node.Wall()) {
-			m.replica.obsolete++
-		}
 	}
-	if mutation.Kind == keyspace.FlushSlot && m.hasObsoleteCopy(mutation.Slot) {
-		m.replica.obsolete += node.Space().Count(mutation.Slot)
+	if ordinal == 0 {
+		m.countFlushed(mutation)
 	}
 	at.arrived = at.moved || mutation.Kind == keyspace.Remove && at.expired && m.writes.of(mutation.Slot, string(mutation.Key)).arrived
 	if own && m.d.cluster.reconfigures() {

@@ -51,9 +51,9 @@ type replicaAccount struct {
 	// saved is set if the data were saved to a file after savedAt mutations.
 	saved   bool
 	savedAt uint64
-	// keys is the number of keys at the last step, and obsolete the number of keys that this step
-	// has deleted because they had expired or were in an obsolete copy of a slot.
-	keys, obsolete int
+	// keys is the number of keys at the last step, and flushed the number of keys that this step
+	// has flushed without a command, outside the obsolete copies of slots.
+	keys, flushed int
 	// forced is set once an operator has sent CLUSTER FAILOVER TAKEOVER, and reset once an operator
 	// has sent CLUSTER RESET.
 	forced, reset bool
@@ -256,6 +256,18 @@ func (m *monitor) hasObsoleteCopy(slot slots.Slot) bool {
 		before != nil && before.Cluster == state.Cluster && !home.IsZero() && home != own.ID
 }
 
+// countFlushed counts the keys that a mutation without a command is about to flush. Deletions of
+// single keys do not count, because recordNodeDeletion checks that each is an expiry or an
+// eviction.
+func (m *monitor) countFlushed(mutation *keyspace.Mutation) {
+	switch space := m.d.node.Space(); {
+	case mutation.Kind == keyspace.FlushAll:
+		m.replica.flushed += space.Len()
+	case mutation.Kind == keyspace.FlushSlot && !m.hasObsoleteCopy(mutation.Slot):
+		m.replica.flushed += space.Count(mutation.Slot)
+	}
+}
+
 // checkLeft checks a step in which a replica has left its shard.
 func (m *monitor) checkLeft() {
 	a := &m.replica
@@ -263,8 +275,8 @@ func (m *monitor) checkLeft() {
 	if m.now.term == 0 && !m.now.shard.ID.IsZero() && !m.now.incomplete && !m.hit(marks.FullSyncErased) {
 		m.fail("full sync", "has moved to another shard, but takes the data of its old one for complete")
 	}
-	if unheard := m.d.host.Now() - a.heardAt; alone && a.keys > a.obsolete && m.d.node.Space().Len() == 0 && !m.before.incomplete && !a.reset && unheard > forgottenAfter {
-		m.fail("erased data", "was forgotten and deleted %d keys, although it has not heard its primary for %v", a.keys-a.obsolete, unheard)
+	if unheard := m.d.host.Now() - a.heardAt; alone && a.keys > 0 && a.flushed > 0 && m.d.node.Space().Len() == 0 && !m.before.incomplete && !a.reset && unheard > forgottenAfter {
+		m.fail("erased data", "was forgotten and deleted %d keys, although it has not heard its primary for %v", a.flushed, unheard)
 	}
 }
 
