@@ -30,6 +30,8 @@ type hostSearch struct {
 	heardAt time.Duration
 	// number identifies the search's hellos.
 	number uint64
+	// earlyAt is when the node may next search although its host is not silent.
+	earlyAt time.Duration
 }
 
 const (
@@ -82,11 +84,15 @@ func (j *joining) heardHost(now time.Duration, envelope *wire.Envelope, from net
 
 // searchHost sends the search's hellos if the host has been silent for too long. It also sends them
 // before the last pull, because a host that has left its cluster would admit the node to another
-// one, and the first would keep a member that never arrives.
+// one, and the first would keep a member that never arrives. It does that at most once in a
+// joinInterval, because each answer makes the next request due, so the hellos would multiply.
 func (n *Node) searchHost() {
 	a := n.join.attempt
-	if lastPull := a.joined && a.pulls == maxPulls-1; !lastPull && n.at.Now-a.search.heardAt < hostSilence {
-		return
+	if n.at.Now-a.search.heardAt < hostSilence {
+		if lastPull := a.joined && a.pulls == maxPulls-1; !lastPull || n.at.Now < a.search.earlyAt {
+			return
+		}
+		a.search.earlyAt = n.at.Now + joinInterval
 	}
 	if a.search.number == 0 {
 		a.search.number = n.options.Random.Uint64() | 1

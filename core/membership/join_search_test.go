@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/wire"
@@ -42,5 +43,23 @@ func TestLostHintsAreRequestedAgain(t *testing.T) {
 	m.clock.Now += hostSilence
 	if sent := m.doOnly(m.searchHost); len(sent) != 1 || sent[0].To != peerAddress {
 		t.Errorf("the search sends %v", sent)
+	}
+}
+
+// The answers to a search make the next requests due, so the node may reach its last pull again at
+// once. It must not search again then.
+func TestSearchBeforeTheLastPullIsRateLimited(t *testing.T) {
+	m := newMember(t, testOptions())
+	a := &attempt{host: wire.NodeID{7}, at: peerAddress, joined: true, pulls: maxPulls - 1}
+	m.join.attempt = a
+	for i, test := range []struct {
+		after  time.Duration
+		hellos int
+	}{{0, 1}, {joinInterval - 1, 0}, {1, 1}} {
+		m.clock.Now += test.after
+		a.search.heardAt = m.clock.Now
+		if sent := m.doOnly(m.searchHost); len(sent) != test.hellos {
+			t.Errorf("search %d sends %d hellos, want %d", i, len(sent), test.hellos)
+		}
 	}
 }
