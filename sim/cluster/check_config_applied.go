@@ -83,7 +83,7 @@ func (d *driver) checkAppliedOnReply(effect *core.Effect) error {
 		timeout < d.cluster.nodeOptions(d.index).Consensus.ProposalTimeout {
 		return fmt.Errorf("%s gave up on %q after only %v, although the change was committed", d.host.Name(), bytes.Join(words, []byte(" ")), timeout)
 	}
-	satisfied := d.requestedState(words, effect.Bytes)
+	satisfied := d.requestedState(words, effect.Bytes, since)
 	if satisfied == nil {
 		return nil
 	}
@@ -121,8 +121,8 @@ func (d *driver) checkAppliedBetween(now, since *topology.State, satisfied func(
 }
 
 // requestedState returns a predicate for the state that a command requests, or nil if the reply
-// does not promise it.
-func (d *driver) requestedState(words [][]byte, reply []byte) func(*topology.State) bool {
+// does not promise it. since is the configuration in which the command arrived.
+func (d *driver) requestedState(words [][]byte, reply []byte, since *topology.State) func(*topology.State) bool {
 	if len(words) < 2 || !strings.EqualFold(string(words[0]), "CLUSTER") {
 		return nil
 	}
@@ -143,7 +143,10 @@ func (d *driver) requestedState(words [][]byte, reply []byte) func(*topology.Sta
 	switch name {
 	case "ADDSLOTS", "ADDSLOTSRANGE":
 		named := slotsNamed(words)
-		return func(state *topology.State) bool { return named.Subtract(state.SlotsOf(own(state).ID)).Empty() }
+		return func(state *topology.State) bool {
+			// CLUSTER REPLICATE may have moved the node to another shard in the meantime
+			return named.Subtract(state.SlotsOf(own(state).ID)).Empty() || named.Subtract(state.SlotsOf(own(since).ID)).Empty()
+		}
 	case "DELSLOTS", "DELSLOTSRANGE": // a node removes only its own slots, and a replica has none
 		named := slotsNamed(words)
 		return func(state *topology.State) bool {
