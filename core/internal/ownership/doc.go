@@ -8,11 +8,14 @@
 //	has the listed epoch                       activate: keep the keys
 //	is newer than the configuration            none
 //	dates from before `recover`, and has keys  none: the copy is an orphan
-//	is older than the listed epoch             open: delete the keys, and take that epoch
+//	has another epoch than the listed one      open: delete the keys, and take that epoch
 //	is not listed                              drop: delete the keys, and leave a tombstone
 //
 // A node needs no history for this, so it may miss any number of configurations. Only a primary
 // that serves carries out the result, and its replicas receive that as ordinary mutations.
+//
+// A label can be newer than the listed epoch if a replica changes shards and takes over before its
+// full sync. Its copy is then that of a migration to its previous shard.
 //
 // Nothing waits for a label to be durable. A log loses only its tail: if it loses a label, it also
 // loses all keys written under it, the old label is back, and the next primary does the same again.

@@ -80,6 +80,22 @@ func TestOlderConfigurationDeletesNothing(t *testing.T) {
 	}
 }
 
+// A replica of a migration's target joins the source's shard and takes over before its full sync.
+// It must serve the slot, whether the migration still runs or was cancelled.
+func TestLabelFromAnotherShardIsReplaced(t *testing.T) {
+	running := apply(t, twoShards(t).WithLabels(), migrate2)
+	for _, state := range []*topology.State{running, apply(t, running, topology.EndMigration{Attempt: 1})} {
+		space := keyspace.New(1)
+		for _, seen := range []*topology.State{running, state} {
+			plan := Reconcile(seen, &Holdings{Shard: here, Labels: space.Labels()})
+			space.Apply(plan.Labels.Mutation())
+		}
+		if plan := Reconcile(state, &Holdings{Shard: there, Labels: space.Labels(), Occupied: setOf(2)}); plan.Flush != setOf(2) || !plan.Missing.Empty() {
+			t.Errorf("flush %v, missing %v", plan.Flush, plan.Missing)
+		}
+	}
+}
+
 // Before labels are enabled, the keys of running migrations stay, and no label is written.
 func TestPlanWithoutLabels(t *testing.T) {
 	plan := Reconcile(apply(t, twoShards(t), open1, migrate2), &Holdings{Shard: here, Occupied: setOf(0, 1, 2, 3, 4)})

@@ -133,6 +133,8 @@ func decide(label keyspace.Label, hasKeys bool, want *listing) (keyspace.Label, 
 		return label, keepOrphan // a change that `recover` lost may have made this the only copy
 	case want.required && label.Epoch.Before(want.label.Epoch):
 		return want.label, flush // open
+	case want.required && want.label.Epoch.Before(label.Epoch) && generation == want.now.Generation:
+		return want.label, flush // open: the label is from the node's previous shard
 	case want.required:
 		return label, keep // the listed copy was dropped under a change that `recover` lost
 	case label == keyspace.Label{} && !want.moved:
