@@ -178,9 +178,10 @@ func (r *Rewrite) waits() bool {
 	return r.ahead >= r.space.Scale().Of(maxAhead) || r.log.Failure() != ""
 }
 
-// end writes the last record if all keys have been copied.
+// end writes the last record if all keys have been copied. It waits while the log is held, because
+// the keys may then reflect half of a script.
 func (r *Rewrite) end() {
-	if !r.cursor.Done() {
+	if !r.cursor.Done() || r.log.held {
 		return
 	}
 	r.cursor.Close()

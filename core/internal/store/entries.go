@@ -102,12 +102,9 @@ func (s *Store) discardForeignEntries() {
 }
 
 // rewriteApplied logs the applied position and the unapplied entries again, because older records
-// are about to be released. While a script is suspended, the position is logged when it ends.
+// are about to be released.
 func (s *Store) rewriteApplied() {
 	s.entries.applied = shard.AppliedPosition{}
-	if s.held {
-		return
-	}
 	if s.machine == nil {
 		s.rewriteRecovered()
 		return

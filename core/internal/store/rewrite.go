@@ -20,7 +20,8 @@ import (
 //     auto-aof-rewrite-percentage since the last rewrite (advanceRewrite);
 //   - at the end of the step in which a client sends BGREWRITEAOF (Store.Rewrite);
 //   - when the log lacks earlier changes, because appendonly was just turned on or a failed log has
-//     lost records (Reopened). A full sync that interrupts such a rewrite starts it again.
+//     lost records (Reopened). A full sync that interrupts such a rewrite starts it again, and so
+//     does the end of a script during which it began.
 //
 // The first two are put off while a script is suspended, while a full sync is incomplete, until a
 // restarted node has handed its log to replication, and while a replica has more than
@@ -30,6 +31,9 @@ type logRewrite struct {
 	machine *shard.Rewrite
 	// requested is set from BGREWRITEAOF until the rewrite starts.
 	requested bool
+	// provisional is set if the rewrite began while a script was suspended. It then lacks its
+	// preamble, because the store defers those records, and only marks the gap.
+	provisional bool
 	// skipStep is set by SkipRewriteStep.
 	skipStep bool
 	// count is the number of completed rewrites.
@@ -42,7 +46,11 @@ type logRewrite struct {
 
 // beginRewrite starts a rewrite. gap says that the log lacks changes until the rewrite ends.
 func (s *Store) beginRewrite(gap bool) {
-	s.rewrite.requested, s.rewrite.began = false, s.at.Now
+	s.rewrite.requested, s.rewrite.provisional, s.rewrite.began = false, s.held, s.at.Now
+	if s.held {
+		s.rewrite.machine.Begin(gap)
+		return
+	}
 	s.rewrite.machine.BeginWith(gap, s.writePreamble)
 	if s.points.Take(points.SlowRewrite) {
 		s.rewrite.machine.Postpone(s.at.Now + slowRewrite)
@@ -80,6 +88,9 @@ func (s *Store) rewriteWaits() bool {
 // advanceRewrite runs after the step's record is sealed. It starts a rewrite if one is due, and
 // writes the next pages of a running one.
 func (s *Store) advanceRewrite() {
+	if s.rewrite.provisional && s.rewrite.machine.Running() {
+		s.beginRewrite(true)
+	}
 	if s.rewriteWaits() {
 		return
 	}
