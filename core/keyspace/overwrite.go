@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"github.com/ember-cluster/ember/core/internal/preempt"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -43,5 +44,5 @@ func (s *Space) overwrite(e *Mutation) {
 	ref := *p.reference()
 	b := s.store.arena.at(ref)
 	b.setHeader(b.header() | headerGrown)
-	copy(s.store.value(ref).text()[offset:], e.Value)
+	preempt.Append(s.store.value(ref).text()[:offset], e.Value) // in place, because there is room
 }
