@@ -254,3 +254,12 @@ func TestTakeoverEndsWhenTheShardMovesOn(t *testing.T) {
 		t.Errorf("got %q, and the primary is %v", reply, g.ownShard(0).Primary)
 	}
 }
+
+func TestFailoverOfReplicaThatHasJustStarted(t *testing.T) {
+	g := newReplicatedGroup(t, alwaysSynced)
+	g.mute[0], g.mute[2] = true, true
+	g.reload(1)
+	if got := g.do(1, "CLUSTER FAILOVER"); !strings.HasPrefix(got, "-ERR This replica has just started") {
+		t.Errorf("got %q", got)
+	}
+}

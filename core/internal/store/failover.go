@@ -1,6 +1,7 @@
 package store
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -29,6 +30,9 @@ const (
 	errNoQuorum command.Error = "ERR A failover needs a majority of the voters, and too many of them have failed. " +
 		"Start them, or if they are lost for good, stop the other nodes and run 'embernode recover'"
 	errNotInSync  command.Error = "ERR This replica is not in sync. Wait until it is, or accept the loss of writes with CLUSTER FAILOVER TAKEOVER"
+	errStarting   command.Error = "ERR This replica has just started, and the voters have not registered that yet. Try again"
+	errIncomplete command.Error = "ERR This replica has not finished its full sync, so it has no complete copy of the data"
+	errNoProposal command.Error = "ERR This replica cannot propose a failover now. Try again"
 	errLeaving    command.Error = "ERR This replica is shutting down, or its disk has failed"
 	errOvertaken  command.Error = "ERR Another node has become the primary, or this node has left the shard"
 	errRevised    command.Error = "ERR The shard's in-sync set has changed meanwhile, so its primary may be alive"
@@ -40,6 +44,8 @@ const (
 // FailOver begins CLUSTER FAILOVER on a replica, or TAKEOVER on a restarted primary.
 func (s *Store) FailOver(mode command.Failover) error {
 	switch {
+	case s.machine == nil && s.Status.Replica():
+		return errStarting
 	case s.machine == nil:
 		return replication.ErrNotDecidable
 	case mode == command.Resignation:
@@ -56,7 +62,14 @@ func (s *Store) FailOver(mode command.Failover) error {
 	}
 	own, _ := s.cluster.State().ShardOf(s.cluster.ID())
 	request := failoverRequest{mode: mode, before: own, began: s.at.Now}
-	if err := s.attemptFailover(&request); err != nil {
+	switch err := s.attemptFailover(&request); {
+	case errors.Is(err, replication.ErrNotInSync):
+		return errNotInSync
+	case errors.Is(err, replication.ErrIncomplete):
+		return errIncomplete
+	case errors.Is(err, replication.ErrNotDecidable):
+		return errNoProposal
+	case err != nil:
 		return err
 	}
 	s.failovers, s.dirty.Cluster = append(s.failovers, request), true
