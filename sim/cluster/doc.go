@@ -98,6 +98,7 @@
 //	check_slot_owner.go       one server per slot, import, slot written
 //	check_snapshot.go         snapshot
 //	check_staging.go          staging
+//	check_storm.go            storm
 //	check_uncommitted.go      committed reply, recoverable
 //	check_tracking.go         tracking
 //

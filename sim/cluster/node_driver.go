@@ -121,6 +121,7 @@ type driver struct {
 	observed observedConfig
 	// busBytes counts the bytes that this boot has sent and received on the bus.
 	busBytes      int64
+	busLoad       busLoad
 	peers         peerIncarnations
 	gossipSeen    gossipSnapshot
 	probing       probing
@@ -344,6 +345,7 @@ func (d *driver) wake() {
 }
 
 func (d *driver) busEvent(e *sim.Event) {
+	d.checkStorm()
 	if d.sealed != nil {
 		d.sealed.arrives(e)
 		return
