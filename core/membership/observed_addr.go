@@ -31,9 +31,9 @@ type observedAddr struct {
 	// boot is the boot number in that datagram.
 	boot uint64
 	at   netip.AddrPort
-	// useOther is set if the next stream should try the less likely of the member's two addresses,
-	// because the last one got no answer.
-	useOther bool
+	// unanswered is the address at which a stream last got no answer, if any. The next stream tries
+	// the member's other address.
+	unanswered netip.AddrPort
 }
 
 func (o *observedAddrs) find(id wire.NodeID) (int, bool) {
@@ -127,7 +127,7 @@ func (n *Node) busAddresses(id wire.NodeID) (first, second netip.AddrPort) {
 	s := &n.observed.addrs[i]
 	// Prefer the observed address if the member has not registered its current boot. Otherwise the
 	// configured address is the one that the member itself announces.
-	if moved := s.boot > member.Boot; moved != s.useOther || !first.IsValid() {
+	if moved := s.boot > member.Boot; moved && s.unanswered != s.at || s.unanswered == first || !first.IsValid() {
 		return s.at, first
 	}
 	return first, s.at
@@ -171,10 +171,18 @@ func (n *Node) addrTaken(at netip.AddrPort, by wire.NodeID) bool {
 	return false
 }
 
-// streamFailed switches to a member's other address if an outbound stream closed without an answer.
+// streamFailed switches to a member's other address if an outbound stream has had no answer. Call
+// it when the stream closes, and when this node stops waiting for the answer.
 func (o *observedAddrs) streamFailed(s *busStream) {
 	if i, seen := o.find(s.peer); seen && s.id&step.InboundStream == 0 && s.boot == 0 {
-		o.addrs[i].useOther = !o.addrs[i].useOther
+		o.addrs[i].unanswered = s.remote
+	}
+}
+
+// streamAnswered undoes streamFailed when the first answer on an outbound stream arrives late.
+func (o *observedAddrs) streamAnswered(s *busStream) {
+	if i, seen := o.find(s.peer); seen && o.addrs[i].unanswered == s.remote {
+		o.addrs[i].unanswered = netip.AddrPort{}
 	}
 }
 

@@ -164,6 +164,8 @@ func (n *Node) receiveFrame(s *busStream, envelope *wire.Envelope) bool {
 	}
 	if s.peer.IsZero() {
 		n.observed.abandonDials(&n.streams, envelope.Sender)
+	} else if s.boot == 0 {
+		n.observed.streamAnswered(s)
 	}
 	// The answer goes back on this stream, so the peer must be known before the message is handled.
 	s.peer, s.boot = envelope.Sender, envelope.Boot
@@ -243,9 +245,10 @@ func (n *Node) SendBack(to wire.NodeID, kind wire.Kind, payload []byte) {
 	n.streams.send(last, n.Seal(kind, payload))
 }
 
-// Redial makes the next message to an unresponsive member open a new stream. The existing streams
-// are closed only by the next Redial, and only if nothing has arrived on them. Closing them at once
-// could drop the member's own periodic message every time.
+// Redial makes the next message to an unresponsive member open a new stream, to its other address
+// if the last dial has had no answer. The existing streams are closed only by the next Redial, and
+// only if nothing has arrived on them. Closing them at once could drop the member's own periodic
+// message every time.
 func (n *Node) Redial(to wire.NodeID) {
 	for _, s := range slices.Clone(n.streams.open) {
 		switch {
@@ -254,6 +257,7 @@ func (n *Node) Redial(to wire.NodeID) {
 			n.streams.close(s)
 		default:
 			s.stale = true
+			n.observed.streamFailed(s)
 		}
 	}
 }

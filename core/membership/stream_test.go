@@ -3,6 +3,7 @@
 package membership
 
 import (
+	"net/netip"
 	"testing"
 	"time"
 
@@ -104,6 +105,32 @@ func TestRedialKeepsInboundMessages(t *testing.T) {
 	if open := len(m.streams.open); open != 3 { // the inbound one and the last two dialed
 		t.Errorf("%d streams are open", open)
 	}
+}
+
+// A member that has moved may register its boot before its address. A dial to the old address may
+// hang for longer than the time between two Redials, so it never fails by itself.
+func TestRedialTriesTheOtherAddress(t *testing.T) {
+	m := newMember(t, testOptions())
+	moved := netip.MustParseAddrPort("127.0.0.2:17002")
+	m.observed.addrs = []observedAddr{{node: peer, at: moved}}
+	redial := func(want netip.AddrPort) step.StreamID {
+		t.Helper()
+		m.doOnly(func() {
+			m.Redial(peer)
+			m.Send(peer, wire.KindPublish, nil)
+		})
+		s := m.streams.get(m.streams.lastOpened)
+		if s.remote != want {
+			t.Fatalf("stream %d goes to %v, want %v", s.id, s.remote, want)
+		}
+		return s.id
+	}
+	redial(peerAddress)
+	redial(moved)
+	late := redial(peerAddress)
+	m.doOnly(func() { m.Redial(peer) })
+	m.doOnly(func() { m.StreamData(late, envelope(peer)) })
+	redial(peerAddress) // it has answered after all
 }
 
 // Once the configuration has a member's new address, the next message goes there and not to the old
