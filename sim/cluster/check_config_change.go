@@ -31,6 +31,7 @@ func (d *driver) Decided(change topology.Command, before, after *topology.State)
 			d.cluster.World.Fail(sim.Violation, "self-repair", err.Error())
 		}
 		d.cluster.onInSyncChanged(change, before)
+		d.cluster.stable = d.cluster.stable && !isFailover(change, before)
 		d.cluster.recordUnaskedKeys(before, after)
 		d.cluster.recordForgottenKeys(before, after)
 		d.cluster.functionCalls.onConfig(before, after)
@@ -45,6 +46,13 @@ func (d *driver) Decided(change topology.Command, before, after *topology.State)
 			d.cluster.World.Fail(sim.Violation, "joined keys", err.Error())
 		}
 	}
+}
+
+// isFailover reports whether a change gives a shard another primary.
+func isFailover(change topology.Command, before *topology.State) bool {
+	changed, ok := change.(topology.Reconfigure)
+	shard, _ := before.Shard(changed.Shard)
+	return ok && changed.Primary != shard.Primary
 }
 
 // commitHistory has a raft group's latest committed changes and the newest configuration.

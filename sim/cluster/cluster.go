@@ -30,7 +30,9 @@ type Cluster struct {
 	// partlyHealed is set after the heal if some nodes stay unhealed, or if a member of a
 	// replicated cluster has lost its disk.
 	partlyHealed bool
-	// stable is set once all nodes have the same, final configuration and no slot is migrating.
+	// stable is set once all nodes have the same configuration and no slot is migrating. A failover
+	// clears it. One may follow the heal, because a primary has restarted or cannot write, because
+	// a connection is slow to recover, or because a node still pursues CLUSTER FAILOVER.
 	stable bool
 	// reading is set once the final reads have begun.
 	reading bool

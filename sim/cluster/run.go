@@ -1,14 +1,11 @@
 package cluster
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
@@ -89,7 +86,7 @@ func (c *Cluster) settle() {
 	final := len(c.history.Operations)
 	if e := c.expect(); !c.partlyHealed && e.state != nil {
 		// a migration may last longer, or be open at only one end
-		c.stable = len(e.state.OpenSlots()) == 0 && len(e.state.Migrations()) == 0 && !c.mayFailOver() && !c.Config.repairs()
+		c.stable = len(e.state.OpenSlots()) == 0 && len(e.state.Migrations()) == 0 && !c.Config.repairs()
 	}
 	c.World.Run(c.World.Now() + finalReadTime)
 	if !c.await(limit, c.idle) || c.replicated() && !c.await(limit, func() bool { return c.divergedReplica() == "" }) {
@@ -106,17 +103,6 @@ func (c *Cluster) settle() {
 		}
 	}
 	c.quiesce()
-}
-
-// mayFailOver reports whether a manual failover may still be under way. A node pursues it for the
-// node timeout even if the operator has lost the connection, and its last attempt may end later.
-func (c *Cluster) mayFailOver() bool {
-	attempt := 3 * cmp.Or(c.Config.Lease, replication.DefaultOptions().Lease)
-	pursuit := max(attempt, cmp.Or(c.Config.NodeTimeout, settings.DefaultNodeTimeout*time.Millisecond))
-	return slices.ContainsFunc(c.history.commands, func(sent sentCommand) bool {
-		age := c.World.Now() - sent.at
-		return slices.Contains(sent.args, "FAILOVER") && (age < attempt || age < pursuit+attempt && !strings.Contains(sent.reply, "OK"))
-	})
 }
 
 // dropsBacklog reports whether clients and operators now skip the inputs that they have not
