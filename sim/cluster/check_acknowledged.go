@@ -203,7 +203,7 @@ func (t *touchedKey) change(e *event, op *Operation, now *model.Value) *version 
 	}
 	v := &version{digest: now.Digest(), parent: t.before, event: e, op: op, impliedFrom: neverImplied}
 	if now != nil {
-		v.expireAt = now.Deadline()
+		v.expireAt, v.interim = now.Deadline(), now.IsString(interimValue)
 	}
 	switch {
 	case t.named:

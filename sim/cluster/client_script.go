@@ -13,11 +13,13 @@ import (
 
 const (
 	callingScript = "return redis.pcall(unpack(ARGV))"
+	// interimValue is what longScript keeps in its key while it is suspended.
+	interimValue = "half of a script"
 	// longScript runs the command, and then keeps a value in its first key for several slices. No
 	// client may ever see that value, not even after a crash.
 	longScript = `
 local reply, key = redis.pcall(unpack(ARGV)), KEYS[1]
-local value = redis.pcall('set', key, 'half of a script', 'keepttl', 'get')
+local value = redis.pcall('set', key, '` + interimValue + `', 'keepttl', 'get')
 if type(value) == 'table' then return reply end
 for nth = 1, 1300 do end
 if value then redis.call('set', key, value, 'keepttl') else redis.call('del', key) end

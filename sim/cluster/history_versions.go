@@ -29,6 +29,8 @@ type version struct {
 	// lingers is set if the version arose at one end of a migration while the other end
 	// may go on serving reads of its parent.
 	lingers bool
+	// interim is set if the value is that of a suspended script.
+	interim bool
 	// lost has the shown versions that an allowed loss undid to get here.
 	lost []*version
 	loss *allowedLoss
@@ -174,6 +176,9 @@ func undone(from, to *version) (lost []*version) {
 
 // modelReaches reports whether the checker's model holds v at a wall time, without being told.
 func (k *keyVersions) modelReaches(v *version, wall int64) bool {
+	if k.modelled.interim && !v.interim {
+		return false // the script never finished, but the model has applied its whole command
+	}
 	for ; v.digest != k.modelled.digest; v = v.parent {
 		if wall < v.impliedFrom {
 			return false
