@@ -65,6 +65,7 @@ func (m *Machine) receiveKeys(from wire.NodeID, boot uint64, keys *keysMessage) 
 	case keys.boot != m.boot || !m.isCurrent(from, boot, keys) || m.isOutdated(from, boot, keys):
 		return nil // for an earlier boot, or stale
 	}
+	m.forgetOrigins(func(o origin) bool { return o.node == from && o.boot < boot })
 	if i := slices.IndexFunc(m.declined, func(d declined) bool { return d.from == from && d.answer.number == keys.number }); i >= 0 {
 		m.sendAnswer(from, &m.declined[i].answer)
 		return nil

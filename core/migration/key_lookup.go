@@ -135,9 +135,7 @@ func (m *Machine) originOf(openSlot topology.OpenSlot) origin {
 
 // updateOrigins drops the lookups and replies that a new configuration has invalidated.
 func (m *Machine) updateOrigins() {
-	over := func(o origin) bool { return !m.isOpen(o.openSlot, false) || m.originOf(o.openSlot) != o }
-	m.lookups = slices.DeleteFunc(m.lookups, func(q lookup) bool { return over(q.origin) })
-	m.emptySources = slices.DeleteFunc(m.emptySources, over)
+	m.forgetOrigins(func(o origin) bool { return !m.isOpen(o.openSlot, false) || m.originOf(o.openSlot) != o })
 	m.owed = slices.DeleteFunc(m.owed, func(answer owedReply) bool { return !m.isOpen(answer.openSlot, true) })
 	m.Unsure = slotset.Set{}
 	for _, openSlot := range m.state.OpenSlots() {
@@ -148,6 +146,20 @@ func (m *Machine) updateOrigins() {
 	for _, o := range m.emptySources {
 		m.Unsure.Remove(o.openSlot.Slot)
 	}
+}
+
+// forgetOrigins drops the answers of the sources that over selects, so that commands wait for new
+// ones. A source that restarts with a short log may have keys again, and serves them once they are
+// purged here. Its purge can arrive before the configuration that has its new boot.
+func (m *Machine) forgetOrigins(over func(origin) bool) {
+	m.lookups = slices.DeleteFunc(m.lookups, func(q lookup) bool { return over(q.origin) })
+	for _, o := range m.emptySources {
+		if over(o) {
+			m.Unsure.Add(o.openSlot.Slot)
+			m.released = true // so that the node learns that commands may have to wait
+		}
+	}
+	m.emptySources = slices.DeleteFunc(m.emptySources, over)
 }
 
 // handleLookupReply processes a reply from the given boot of a source.

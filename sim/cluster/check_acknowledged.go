@@ -160,6 +160,7 @@ func (l *lineage) replay(e *event) {
 				l.count(t.name, survivor.lost, survivor.loss)
 			}
 		}
+		t.allowPurge(t.name, e)
 	}
 }
 
@@ -280,6 +281,8 @@ func (l *lineage) allow(e *event) {
 				k.rollBack(data[key].Digest(), e.loss, e.loss.open.Contains(slot))
 				if data[key] == nil {
 					k.allowUnfinished(key, slot, e.loss)
+				} else if e.loss.open.Contains(slot) && k.findLive(data[key].Digest()) != nil {
+					k.revived = e
 				}
 			}
 			if e.loss.slotsGivenUp || e.loss.stale.Contains(slot) || e.loss.total && e.loss.staged.Contains(slot) {
@@ -300,6 +303,24 @@ func (k *keyVersions) allowUnfinished(key string, slot slots.Slot, loss *allowed
 			k.addPartial(held)
 			k.rollBack(held.Digest(), loss, true)
 		}
+	}
+}
+
+// allowPurge is called after an event on a key. If the key's source has it again after a loss, and
+// the event is by a target that cannot know that yet, the source's purge will undo the event.
+func (k *keyVersions) allowPurge(key string, e *event) {
+	lost := k.revived
+	if lost == nil {
+		return
+	}
+	open, isOpen := e.state.OpenSlotOf(slots.Of([]byte(key)))
+	if target, _ := e.state.Shard(open.Target); !isOpen || open.Source != lost.loss.shard || target.Primary != e.by.node.ID() {
+		return
+	}
+	known, _ := e.state.Shard(open.Source)
+	actual, _ := lost.state.Shard(open.Source)
+	if source, _ := e.state.Node(lost.by.node.ID()); known.Epoch < actual.Epoch || source.Boot < lost.by.node.Boot() {
+		k.rollBack(lost.by.ledger.at(lost.from)[key].Digest(), &allowedLoss{reason: lost.loss.reason, at: e.at, total: true}, true)
 	}
 }
 

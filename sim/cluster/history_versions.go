@@ -52,6 +52,8 @@ type keyVersions struct {
 	overdue []*Operation
 	// hidden has the expiry times that replies have treated as past.
 	hidden []hiddenExpiry
+	// revived is the latest allowed loss that has left the key at the source of its open slot.
+	revived *event
 	// refusal says why the latest allowed loss did not cover this key, or is empty.
 	refusal string
 }
