@@ -43,11 +43,14 @@ func (n *Node) applyAs(event command.Event, mutation *keyspace.Mutation) {
 		n.Apply(mutation)
 		return
 	}
+	// A script's command may be the cause, and the script's clock must not advance.
+	wall := n.context.Wall
 	n.context.Wall = n.at.Wall
 	n.context.SetEvent(event)
 	events.Record(mutation)
 	n.Apply(mutation)
 	events.Publish()
+	n.context.Wall = wall
 }
 
 // observe is called before a mutation is applied. It passes the mutation to running exports, slot
