@@ -6,6 +6,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
+	"github.com/ember-cluster/ember/core/internal/reshard"
 	"github.com/ember-cluster/ember/core/internal/store"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/migration"
@@ -88,6 +89,15 @@ func (n *Node) holdForMigration(c *clients.Client, p *clients.Request) bool {
 			return false
 		}
 	case keys == clients.OneSlot && n.blockedSlots.anyKeys() && n.awaitsKeys(c, p, slot, queued):
+		if p.Spec != migrateSpec || queued {
+			break
+		}
+		// An earlier MIGRATE of the keys may wait for a target that never answers.
+		if c.HasWaited {
+			p.Refusal, c.HasWaited = reshard.ErrMigrateReading, false
+			return false
+		}
+		end = n.at.Now + reshard.MigrateTimeout(p.Args)
 	case lookup:
 		end = until
 	// it may write to any slot

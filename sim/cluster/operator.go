@@ -421,8 +421,8 @@ func (c *Cluster) isFutile(o *operatorCommand, tried bool) bool {
 }
 
 // lacksAnEnd reports whether the slot with the given number is open, and its source or its target
-// is down for good. A command on it may then wait until its timeout, and MIGRATE for ever if its
-// keys may have reached the target.
+// is down for good. A command on it may then wait until its timeout, and MIGRATE fails for ever if
+// its keys may have reached the target.
 func (c *Cluster) lacksAnEnd(number string) bool {
 	e := c.expect()
 	slot, err := strconv.Atoi(number)

@@ -2,6 +2,7 @@ package reshard
 
 import (
 	"errors"
+	"math"
 	"net/netip"
 	"time"
 
@@ -20,9 +21,21 @@ const (
 	errMigrateCopy      command.Error = "ERR MIGRATE COPY would leave the key at two nodes of one cluster, which could then differ: omit COPY to move the key, or use the COPY command with another name"
 	errMigrateSelect    command.Error = "ERR Target instance replied with error: ERR SELECT is not allowed in cluster mode"
 	errMigrateImporting command.Error = "ERR The keys of an importing slot can only be returned together, with CLUSTER SETSLOT STABLE"
-	errMigrateReading   command.Error = "IOERR error or timeout reading to target instance"
 	targetReplied                     = "ERR Target instance replied with error: "
 )
+
+// ErrMigrateReading answers a MIGRATE that has timed out.
+const ErrMigrateReading command.Error = "IOERR error or timeout reading to target instance"
+
+// MigrateTimeout returns how long a MIGRATE with these arguments may wait for keys that are in
+// transit. The default is Redis's.
+func MigrateTimeout(args [][]byte) time.Duration {
+	ms, ok := keyspace.ParseInteger(args[5])
+	if !ok || ms <= 0 {
+		return time.Second
+	}
+	return time.Duration(min(ms, math.MaxInt32)) * time.Millisecond
+}
 
 // MigrateKeys runs MIGRATE.
 func (r *Resharder) MigrateKeys(ctx *command.Context, m *command.KeyMigration) {
@@ -74,7 +87,7 @@ func (r *Resharder) transferKeys(open topology.OpenSlot, m *command.KeyMigration
 		case isRefusal:
 			err = command.Error(targetReplied + refusal.Reason)
 		case err == migration.ErrSilent:
-			err = errMigrateReading
+			err = ErrMigrateReading
 		case err != nil:
 			err = &topology.Refusal{Reason: topology.SlotNotMigrating, Slot: open.Slot}
 		}

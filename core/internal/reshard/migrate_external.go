@@ -107,5 +107,5 @@ func (r *Resharder) deleteRestored(c *keyCall) (failure error) {
 	case c.ended.failure == step.RequestUnsent:
 		return errMigrateWriting
 	}
-	return errMigrateReading
+	return ErrMigrateReading
 }
