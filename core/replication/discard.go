@@ -9,8 +9,11 @@ package replication
 type coverage struct {
 	// sinceEpoch is the earliest epoch from which it has them all, or 0 while it is not in sync.
 	sinceEpoch uint64
-	// fork is the position at which it last began a new history. It has everything up to there.
+	// fork is the position at which it last began a new history, or may have. It has everything up
+	// to there.
 	fork Position
+	// began is set if this boot began that history.
+	began bool
 }
 
 // covers reports whether the history has every committed entry of a log that ends at p.
@@ -21,11 +24,16 @@ func (c coverage) covers(p Position) bool {
 
 // updateCoverage is called after each new configuration.
 func (m *Machine) updateCoverage() {
-	switch {
+	switch last := m.log.last(); {
 	case !m.complete():
 		m.coverage = coverage{}
-	case m.coverage.sinceEpoch == 0:
-		m.coverage.sinceEpoch = m.log.last().Epoch
+	case m.coverage.sinceEpoch > 0:
+	case len(m.shard.InSync) == 1 && last.Epoch > 0:
+		// An earlier boot may have been chosen with a short log, and have ended before it began the
+		// new history. Other members may then have more of the log's last epoch.
+		m.coverage = coverage{sinceEpoch: m.shard.Epoch, fork: last}
+	default:
+		m.coverage.sinceEpoch = last.Epoch
 	}
 }
 

@@ -144,7 +144,7 @@ func (m *Machine) beginEpoch() {
 // other members may hold different data under the same numbers.
 func (m *Machine) beginHistory() {
 	m.Marks.Hit(marks.HistoryBegun)
-	m.coverage = coverage{sinceEpoch: m.shard.Epoch, fork: m.log.last()}
+	m.coverage = coverage{sinceEpoch: m.shard.Epoch, fork: m.log.last(), began: true}
 	m.beginEpoch()
 	m.log.reset(m.applied)
 }

@@ -170,7 +170,7 @@ func (m *Machine) reportFullSync(f *follower) {
 	switch {
 	case f.reported == Position{}:
 		kind, why = step.FullSyncBegun, "it has no complete copy of this shard's data"
-	case f.reported.Epoch < m.coverage.sinceEpoch:
+	case m.coverage.began && f.reported.Epoch < m.coverage.sinceEpoch:
 		why = "the primary began a new history, because it may have lost writes"
 	case f.reported.Number < m.log.base.Number:
 		why = "the backlog no longer has the writes that it missed"
