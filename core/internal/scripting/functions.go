@@ -8,6 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/rdb"
 	"github.com/ember-cluster/ember/core/script"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -50,11 +51,24 @@ func (sr *Runner) storeLibraries() {
 	sr.host.Apply(&keyspace.Mutation{Kind: keyspace.SetLibraries, Value: body})
 }
 
+// libraryReceiver identifies a stream to a primary in one epoch of its shard.
+type libraryReceiver struct {
+	stream step.StreamID
+	shard  topology.ShardID
+	epoch  uint64
+}
+
+func (sr *Runner) receiverOf(to wire.NodeID) libraryReceiver {
+	shard, _ := sr.cluster.State().ShardOf(to)
+	return libraryReceiver{sr.cluster.StreamTo(to), shard.ID, shard.Epoch}
+}
+
 // SendLibraries sends the libraries to the other end of a migration before any other migration
-// message, so that it has them before it serves the slots. It sends them once per stream, because
-// data on an earlier stream may have been lost.
+// message, so that it has them before it serves the slots. It sends them again on a new stream,
+// because data on an earlier one may have been lost, and in a new epoch of the receiver, because a
+// failover may have discarded them before they were committed.
 func (sr *Runner) SendLibraries(to wire.NodeID) {
-	if sr.sent[sr.cluster.StreamTo(to)] {
+	if sr.sent[sr.receiverOf(to)] {
 		return
 	}
 	codes, _ := rdb.Libraries(sr.space.Libraries())
@@ -63,14 +77,14 @@ func (sr *Runner) SendLibraries(to wire.NodeID) {
 			sr.cluster.Send(to, wire.KindLibrary, []byte(code))
 		}
 	}
-	stream := sr.cluster.StreamTo(to)
-	if stream == 0 {
+	receiver := sr.receiverOf(to)
+	if receiver.stream == 0 {
 		return // nothing was sent, and 0 also stands for every stream that is not open yet
 	}
 	if sr.sent == nil || len(sr.sent) > maxStreamsNoted {
-		sr.sent = map[step.StreamID]bool{}
+		sr.sent = map[libraryReceiver]bool{}
 	}
-	sr.sent[stream] = true
+	sr.sent[receiver] = true
 }
 
 // maxStreamsNoted limits the size of Runner.sent.

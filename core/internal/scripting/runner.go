@@ -56,8 +56,8 @@ type Runner struct {
 	librariesSentIn wire.Stamp
 	// Debug lets scripts call the commands that debugsScripts lists.
 	Debug bool
-	// sent holds the streams on which the current libraries have been sent.
-	sent map[step.StreamID]bool
+	// sent holds the receivers to which the current libraries have been sent.
+	sent map[libraryReceiver]bool
 
 	host     Host
 	options  Options
