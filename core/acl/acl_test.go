@@ -55,6 +55,7 @@ func TestRulesMakeUsers(t *testing.T) {
 		"+config|nothing":                  "Error in ACL SETUSER modifier '+config|nothing': Unknown command or category name in ACL",
 		"+config|get|x":                    "Error in ACL SETUSER modifier '+config|get|x': Allowing first-arg of a subcommand is not supported",
 		"+select|":                         "Error in ACL SETUSER modifier '+select|': Syntax error",
+		"+select|a\nb":                     "Error in ACL SETUSER modifier '+select|a\nb': Syntax error",
 		"+":                                "Error in ACL SETUSER modifier '+': Unknown command or category name in ACL",
 		"nonsense":                         "Error in ACL SETUSER modifier 'nonsense': Syntax error",
 		"(~a +get) ( %W~b &c ) ()":         none + " (~a resetchannels -@all +get) (%W~b resetchannels &c -@all) (resetchannels -@all)",

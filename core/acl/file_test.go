@@ -8,6 +8,7 @@ import "testing"
 func FuzzFile(f *testing.F) {
 	f.Add("user default on nopass ~* &* +@all\r\n\nuser app on >secret %R~a* +get +config|get (~b +set)\n")
 	f.Add("user a #" + secretHash + " +select|0 ( &c )\nuser a\n")
+	f.Add("user a (&b)) (~c)\t +select|0)\t +get)\n")
 	f.Fuzz(func(t *testing.T, text string) {
 		users := NewList(testCommands)
 		before := users.Text()

@@ -192,7 +192,7 @@ func (s *Selector) allowWithArgument(name string) error {
 		return errUnknown
 	case strings.Contains(command, "|"):
 		return errSubArgument
-	case word == "":
+	case word == "" || hasWhitespace(word):
 		return errSyntax
 	case s.commands.containers.contains(number):
 		return errUnknown

@@ -79,7 +79,8 @@ func (u *User) Describe() string {
 	}
 	words = append(words, u.root.describe())
 	for _, selector := range u.others {
-		words = append(words, "("+selector.describe()+")")
+		// A word that ends in a parenthesis would close the selector, so a tab follows such a rule.
+		words = append(words, "("+strings.ReplaceAll(selector.describe(), ") ", ")\t ")+")")
 	}
 	return strings.Join(words, " ")
 }
