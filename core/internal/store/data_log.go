@@ -182,6 +182,9 @@ func (s *Store) SettingsChanged() {
 	if s.log.Failure() != "" && !s.syncsAlways() {
 		s.beginTailLoss(math.MaxUint64)
 	}
+	if s.machine != nil && s.needsAcks() {
+		s.log.SetNeedsAcks(true) // for the rest of this step; checkAckMode handles the reverse
+	}
 	s.onDataLogChanged()
 	s.recordBoot()
 	s.dirty.Replies = true
