@@ -20,6 +20,8 @@ type replica struct {
 	matched bool
 	// match is the last entry known to match.
 	match uint64
+	// matchStamp is the latest stamp of a message whose entries have matched.
+	matchStamp time.Duration
 	// syncID identifies this epoch's latest full sync, or is 0. pages counts the pages received,
 	// and ackedPages those acknowledged.
 	syncID, pages, ackedPages uint64
@@ -118,6 +120,7 @@ func (m *Machine) appendEntries(message *message) {
 		return
 	}
 	r.matched, r.match = true, max(r.match, at.Number)
+	r.matchStamp = max(r.matchStamp, message.stamp)
 	if m.incomplete { // no client reads the data during a full sync, so apply at once
 		m.apply(at.Number)
 	}
@@ -143,6 +146,10 @@ func (m *Machine) loadPage(message *message) {
 	r := &m.replica
 	first := message.pages == 0
 	switch {
+	case first && r.matchStamp > 0 && message.stamp <= r.matchStamp:
+		// R7: the page was meant for an earlier boot. The primary has since continued from this
+		// log, and may have added the node to the in-sync set.
+		return
 	case first && r.syncID < message.syncID && !m.inSync():
 		if !m.mayDiscard(message.syncID) {
 			return // the primary resends the page

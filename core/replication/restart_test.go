@@ -4,6 +4,7 @@ package replication
 
 import (
 	"testing"
+	"time"
 
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -53,6 +54,26 @@ func TestAReplicaIgnoresAnEarlierBootOfItsPrimary(t *testing.T) {
 		m.handlePrimary(1, &message{kind: messagePage, syncID: 1, after: Position{Epoch: 3, Number: 9}})
 		if kept := node.pages == 0 && !m.Incomplete() && m.End() == end; kept != restarted {
 			t.Errorf("the primary has restarted: %t, the replica keeps its log: %t", restarted, kept)
+		}
+	}
+}
+
+// A first page that was sent to an earlier boot may arrive after the primary has continued from the
+// replica's log, and has added it to the in-sync set.
+func TestALateFirstPageDoesNotEraseALogThatHasMatched(t *testing.T) {
+	primary, end := wire.NodeID{1}, Position{Epoch: 3, Number: 7}
+	for _, stamp := range []time.Duration{4, 5, 6} {
+		node := &loadCounter{}
+		m := &Machine{
+			node: node, start: Start{Self: wire.NodeID{2}}, options: DefaultOptions(), applied: end,
+			shard: topology.Shard{Epoch: 3, Revision: 1, Primary: primary, InSync: []wire.NodeID{primary}, Starts: []uint64{1}},
+		}
+		m.log.reset(end)
+		m.handlePrimary(1, &message{kind: messageEntries, stamp: 5, after: end})
+		m.handlePrimary(1, &message{kind: messageBeacon, stamp: 9}) // passes a page in parts
+		m.handlePrimary(1, &message{kind: messagePage, stamp: stamp, syncID: 1, after: Position{Epoch: 3, Number: 4}})
+		if erased := node.pages > 0; erased != (stamp > 5) {
+			t.Errorf("the page has stamp %d, the replica erases its log: %t", stamp, erased)
 		}
 	}
 }
