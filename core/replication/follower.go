@@ -266,6 +266,7 @@ const (
 // constant writes, the commit point would always be ahead of its last acknowledgement.
 func (m *Machine) await(f *follower) {
 	f.awaited = f.steady >= steadyBeats && f.missed <= awaitedBeats && m.log.since(f.match) <= uint64(m.options.Scale.Of(awaitedLag)) && len(m.shard.InSync) < topology.MaxInSync
+	f.awaited = f.awaited && !m.acksSuspended // it cannot join then: see canJoin
 }
 
 // canJoin reports whether a replica has every committed entry and so may join the set. Until a new

@@ -70,3 +70,22 @@ func TestAReadDoesNotWaitForAMemberThatHasLeft(t *testing.T) {
 		t.Error("the read is not confirmed")
 	}
 }
+
+// The answer of a member that cannot join must not commit a write that the primary has not logged,
+// because the primary would restart without it and claim to have lost nothing.
+func TestAMemberThatCannotJoinCommitsNothing(t *testing.T) {
+	self, f := wire.NodeID{1}, &follower{id: wire.NodeID{2}, matched: true, steady: steadyBeats, awaited: true}
+	m := &Machine{
+		start: Start{Self: self}, options: DefaultOptions(), shard: topology.Shard{Epoch: 1, InSync: []wire.NodeID{self}},
+		primary: &primaryState{owned: true, others: []*follower{f}},
+	}
+	m.SetCanAck(false)
+	m.Append(0, []byte("unlogged"), 1)
+	f.match, f.durable = 1, 1
+	if m.commit(); m.Committed() > 0 {
+		t.Error("the write is committed")
+	}
+	if m.beat(); m.NeedsAcks() {
+		t.Error("the primary still waits for the member")
+	}
+}

@@ -244,7 +244,7 @@ func (m *Machine) Append(now time.Duration, data []byte, mutations uint64) Posit
 // reads. No client waits for those entries. (R2)
 func (m *Machine) commit() {
 	p := m.primary
-	if m.now < p.from || !m.entitled() || m.acksSuspended && !m.alone() {
+	if m.now < p.from || !m.entitled() || m.acksSuspended && m.NeedsAcks() {
 		return
 	}
 	to := m.stored(m.log.last().Number)
