@@ -149,7 +149,7 @@ func (p *Proposer) Consult(change topology.Command, done func(error)) {
 	case !wantedSlots(change, topology.ShardID{}).Empty():
 		p.askHolders(change, done)
 	case !labeled && addsReplica(change):
-		p.askMembers(topology.Reconfigure{}, errReplicationUnsupported, done)
+		p.askMembers(topology.Reconfigure{}, errReplicationUnsupported, p.fencingJoin(change, done))
 	default:
 		done(nil)
 	}
