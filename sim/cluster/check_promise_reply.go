@@ -260,6 +260,8 @@ func (m *monitor) checkReply(r *request, reply *resp.Value) {
 	switch name := r.name(); {
 	case reply.IsError() && bytes.HasPrefix(reply.Str, []byte("ASK ")):
 		m.checkAsk(r)
+	// A blocked XREADGROUP has recorded its consumer, which a later error does not acknowledge.
+	case reply.IsError() && name == "xreadgroup":
 	case r.executions == 0 || reply.IsError() && !r.wrote || name == "exec" && reply.Kind == resp.KindNull:
 	case name == "wait" && reply.Kind == resp.KindInteger:
 		m.checkWait(r, reply.Int, false)
