@@ -55,7 +55,8 @@ func (c *Cluster) replicaLag() time.Duration {
 func (c *Cluster) recordReplicaRead(read *replicaRead) {
 	c.replicaReads.answered = append(c.replicaReads.answered, read)
 	if primary := read.round.primary; primary != nil && primary.node.Replication() != nil {
-		read.sameEpoch = primary.node.Replication().PrimaryTerm() > 0 && primary.node.Replication().Epoch() == read.round.epoch
+		read.sameEpoch = primary.node.Replication().PrimaryTerm() > 0 && primary.node.Replication().Epoch() == read.round.epoch &&
+			read.to.replicaEpoch() == read.round.epoch
 	}
 	write := c.replicaReads.writes[read.reply.Text]
 	if write == nil || write.applied() == nil || c.nodes[read.to.index] != read.to {
