@@ -130,10 +130,13 @@ func (m *monitor) checkCommit() {
 		return
 	}
 	at := now.repl.CommittedAt()
+	if at.Epoch == 0 { // it may precede a new history, for which the node has dropped its log
+		at, _ = h.At(now.epoch, now.committed)
+	}
 	if h.Committed(at) {
 		return
 	}
-	h.Commit(at)
+	h.Commit(at, now.shard.Epoch)
 	if now.shard.Epoch >= h.lossEpoch && shorter(h.committed, at) {
 		h.committed = at
 	}
@@ -164,7 +167,7 @@ func (m *monitor) recordLastCommit() {
 		return id != m.d.node.ID() && m.peer(id, before.shard.Epoch).durable < at.Number
 	}
 	if m.now.shard.ID == before.shard.ID && at.Epoch == before.epoch && at.Number > before.committed && !slices.ContainsFunc(before.shard.InSync, lacks) {
-		m.history.Commit(at)
+		m.history.Commit(at, before.shard.Epoch)
 	}
 }
 

@@ -171,7 +171,9 @@ func (m *monitor) checkReplica() {
 	if erased || before.incomplete || m.hit(marks.HistoryBegun) {
 		m.primary.backlog = now.end.Number
 	}
-	if last := &m.d.cluster.promises.acknowledged[m.d.index]; last.by == m && (erased || now.incomplete || !m.history.Contains(now.end, last.entry)) {
+	last := &m.d.cluster.promises.acknowledged[m.d.index]
+	kept := last.by != nil && last.by.history == m.history && m.history.Contains(before.end, last.entry)
+	if last.by == m && (erased || now.incomplete) || (last.by == m || kept) && !m.history.Contains(now.end, last.entry) {
 		last.entry = replication.Position{} // a later primary has released it from that promise
 	}
 	if before.repl != nil && before.term == 0 {
@@ -234,7 +236,8 @@ func (m *monitor) checkErased() {
 	if before.incomplete || before.shard.ID != now.shard.ID || a.keys == 0 || a.saved && a.savedAt == m.writes.beforeStep || !m.trusted() {
 		return
 	}
-	committed := h.LastCommitted(before.applied)
+	// A deposed primary cannot know what a later one has committed.
+	committed := h.LastCommitted(before.applied, now.shard.Epoch)
 	if kept, known := h.At(now.shard.Epoch, committed.Number); before.applied.Epoch == 0 || known && committed.Epoch > 0 && kept != committed {
 		m.fail("erased data", "erased %d keys at position %v without saving them, although its primary lacks committed entries of them", a.keys, before.applied)
 	}

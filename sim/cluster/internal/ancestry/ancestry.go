@@ -8,7 +8,11 @@
 //	epoch 9                  └─ 102  103    9/103 contains 7/101
 package ancestry
 
-import "github.com/ember-cluster/ember/core/replication"
+import (
+	"slices"
+
+	"github.com/ember-cluster/ember/core/replication"
+)
 
 // Position is a position in the log. Its number may lie inside an entry.
 type Position = replication.Position
@@ -21,7 +25,11 @@ type epoch struct {
 	origin Position
 	// committed is the highest number in this epoch that any primary has committed.
 	committed uint64
+	// commits has the number that each primary has raised it to, in order.
+	commits []commit
 }
+
+type commit struct{ primary, number uint64 }
 
 // Begin records an epoch's origin, unless it is known.
 func (t *Tree) Begin(number uint64, origin Position) {
@@ -58,9 +66,13 @@ func (t *Tree) Contains(end, p Position) bool {
 	return p.Number <= end.Number && (at == p || !known)
 }
 
-// Commit records that a position is committed, and so are those before it.
-func (t *Tree) Commit(p Position) {
+// Commit records that the primary of an epoch has committed a position, and those before it.
+func (t *Tree) Commit(p Position, primary uint64) {
 	for e := t.epochs[p.Epoch]; e != nil && e.committed < p.Number; e = t.epochs[p.Epoch] {
+		if last := len(e.commits) - 1; last >= 0 && e.commits[last].primary == primary {
+			e.commits = e.commits[:last]
+		}
+		e.commits = append(e.commits, commit{primary, p.Number})
 		e.committed, p = p.Number, e.origin
 	}
 }
@@ -71,11 +83,14 @@ func (t *Tree) Committed(p Position) bool {
 	return e == nil || p.Number <= e.committed
 }
 
-// LastCommitted returns the last committed position of a log that ends at end.
-func (t *Tree) LastCommitted(end Position) Position {
+// LastCommitted returns the last position of a log that ends at end which the primary of an epoch,
+// or an earlier one, has committed.
+func (t *Tree) LastCommitted(end Position, primary uint64) Position {
 	for e := t.epochs[end.Epoch]; e != nil; e = t.epochs[end.Epoch] {
-		if e.committed > 0 {
-			return Position{Epoch: end.Epoch, Number: min(end.Number, e.committed)}
+		for _, c := range slices.Backward(e.commits) {
+			if c.primary <= primary {
+				return Position{Epoch: end.Epoch, Number: min(end.Number, c.number)}
+			}
 		}
 		end = e.origin
 	}

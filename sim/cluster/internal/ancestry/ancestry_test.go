@@ -37,11 +37,14 @@ func TestContains(t *testing.T) {
 
 func TestACommitCoversOnlyItsAncestors(t *testing.T) {
 	tree := example()
-	tree.Commit(at(9, 102))
+	tree.Commit(at(9, 102), 9)
 	if !tree.Committed(at(7, 101)) || tree.Committed(at(7, 102)) || tree.Committed(at(8, 101)) || tree.Committed(at(9, 103)) {
 		t.Error("committing 9/102 must commit 7/101, and neither 7/102, 8/101 nor 9/103")
 	}
-	if got := tree.LastCommitted(at(8, 101)); got != at(7, 100) {
+	if got := tree.LastCommitted(at(8, 101), 9); got != at(7, 100) {
 		t.Errorf("the last committed position of 8/101 is %v", got)
+	}
+	if got := tree.LastCommitted(at(7, 102), 8); got != (Position{}) {
+		t.Errorf("the primaries up to epoch 8 have committed %v", got)
 	}
 }
