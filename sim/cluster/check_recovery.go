@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -86,11 +87,8 @@ func (c *Cluster) checkLoaded(d *driver) {
 	}
 	c.data.ledgers[d.index] = &d.ledger
 	d.ledger.before, d.ledger.checkpoints = before, []checkpoint{{last, 0}}
-	boot, kept, base, err := before.match(last, d.ledger.bytes, d.node.Space())
+	boot, kept, base, err := before.match(last, d.ledger.bytes, d.node.Space(), c.history.checkBetweenCommands)
 	d.ledger.base = base
-	if err == nil {
-		err = c.history.checkBetweenCommands(boot, kept)
-	}
 	switch {
 	case err != nil:
 		c.World.Fail(sim.Violation, "loaded data", fmt.Sprintf("%s restarted with its data log ending at record %d: %v", d.host.Name(), last, err))
@@ -121,22 +119,31 @@ func (h *History) checkBetweenCommands(l *ledger, offset int) error {
 
 // match finds the point in the ledgers at which the data log ended with record last. It returns
 // that boot's ledger, the offset in it, and the data at that offset. It returns an error unless
-// those data and the mutations in since together equal the node's data.
-func (l *ledger) match(last uint64, since []byte, data *keyspace.Space) (boot *ledger, kept int, base model.Contents, err error) {
+// those data and the mutations in since together equal the node's data, and the offset passes
+// checks. Several offsets may have the same data.
+func (l *ledger) match(last uint64, since []byte, data *keyspace.Space, checks ...func(*ledger, int) error) (boot *ledger, kept int, base model.Contents, err error) {
 	err = fmt.Errorf("that record was never written")
 	if boot = l.of(last); boot == nil {
 		return nil, 0, nil, err
 	}
+	var rejected error
 	for _, end := range boot.candidates(last) {
 		if base, err = boot.replay(end.offset); err != nil {
 			return nil, 0, nil, err
 		}
 		fresh := ledger{base: base, bytes: since}
-		if err = fresh.check(data); err == nil {
+		if err = fresh.check(data); err != nil {
+			continue
+		}
+		for _, check := range checks {
+			err = cmp.Or(err, check(boot, end.offset))
+		}
+		if err == nil {
 			return boot, end.offset, base, nil
 		}
+		rejected = err
 	}
-	return nil, 0, nil, err
+	return nil, 0, nil, cmp.Or(rejected, err)
 }
 
 // matchesBeforeOff reports whether the node's data are also those from before its log was off, in a

@@ -46,8 +46,6 @@ type dataLog struct {
 	draws       *random.Moments
 	// failure is the log's first error, until the log is reopened.
 	failure error
-	// resumed is set if the log was turned on again after it failed, until it is reopened.
-	resumed bool
 	// beginning is set from when the log is turned on until beginData has done so.
 	beginning bool
 	// due is set while a sync or a report of written records is scheduled. wanted is set if the
@@ -179,7 +177,7 @@ func (d *driver) beginData() {
 	}
 	// after a failure, reopenData tells the node
 	if !keepsData(l.policy) || l.failure != nil {
-		l.resumed, l.beginning = l.failure != nil, false
+		l.beginning = false
 		return
 	}
 	// it was off from the start
@@ -187,9 +185,19 @@ func (d *driver) beginData() {
 		d.host.After(reopenAfter, tokenDataBegin)
 		return
 	}
+	d.reportReopened(l.log.Last())
+}
+
+// reportReopened tells the node that its data log is usable and ends at last. The node appends the
+// later records again if it still has them. Otherwise it leaves a gap and reuses their positions.
+func (d *driver) reportReopened(last uint64) {
+	l, log := &d.data, d.node.DataLog()
 	l.beginning = false
-	d.ledger.beginGap(l.log.Last())
-	d.step(&core.LogReopened{Log: core.DataLog, Position: l.log.Last()})
+	if keepsData(l.policy) && (!log.IsOpen() || last < log.LastPersisted()) {
+		l.asked = last
+		d.ledger.beginGap(last)
+	}
+	d.step(&core.LogReopened{Log: core.DataLog, Position: last})
 }
 
 // openDataLog opens a data log and calls found for each record.
@@ -416,16 +424,11 @@ func (d *driver) reopenData() {
 	}
 	l.failure, l.failureReported, l.syncing, l.release, l.due, l.wanted = nil, false, false, 0, false, false
 	l.borrowed, l.unsynced, l.persisted = nil, 0, l.log.Last()
-	// If the log has just been turned on, this report takes the place of beginData's.
-	if l.persisted < l.asked || l.resumed || l.beginning {
-		l.resumed, l.beginning = false, false
-		d.ledger.beginGap(l.persisted)
-	}
 	if err := d.cluster.checkSynced(d, l.persisted); err != nil {
 		d.cluster.World.Fail(sim.Violation, "durable data", err.Error())
 		return
 	}
 	d.cluster.recordSynced(d, l.persisted)
 	d.ledger.commit(l.persisted)
-	d.step(&core.LogReopened{Log: core.DataLog, Position: l.persisted})
+	d.reportReopened(l.persisted) // in place of beginData, if the log has just been turned on
 }

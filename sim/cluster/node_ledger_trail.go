@@ -35,8 +35,11 @@ type logTrail struct {
 }
 
 // gap starts after the record from, and a rewrite has closed it by the record to. Until then, a
-// restart finds the data as of from.
-type gap struct{ from, to uint64 }
+// restart finds the data of one of the checkpoints in before.
+type gap struct {
+	from, to uint64
+	before   []checkpoint
+}
 
 // checkpoint is the last appended record and the ledger's length at the end of a step.
 type checkpoint struct {
@@ -71,7 +74,21 @@ func (t *logTrail) lastWhole(record uint64) uint64 {
 }
 
 // beginGap records that mutations are missing after record.
-func (t *logTrail) beginGap(record uint64) { t.gaps = append(t.gaps, gap{record, math.MaxUint64}) }
+func (t *logTrail) beginGap(record uint64) {
+	t.gaps = append(t.gaps, gap{record, math.MaxUint64, t.candidates(record)})
+	t.endAt(record)
+}
+
+// endAt records that the records after the given one are lost, and that new ones will take their
+// positions.
+func (t *logTrail) endAt(record uint64) {
+	for i := len(t.checkpoints) - 1; i >= 0 && t.checkpoints[i].record > record; i-- {
+		t.checkpoints[i].record = record
+	}
+	for len(t.entries) > 0 && t.entries[len(t.entries)-1] > record {
+		t.entries = t.entries[:len(t.entries)-1]
+	}
+}
 
 // off records that the log is turned off at the given offset.
 func (t *logTrail) off(offset int) { t.offAt, t.hasBeenOff = offset, true }
@@ -91,7 +108,7 @@ func (t *logTrail) candidates(record uint64) []checkpoint {
 	all := slices.Clone(t.ends(record))
 	for _, g := range t.gaps {
 		if g.from <= record && record <= g.to {
-			all = append(all, t.ends(g.from)...)
+			all = append(all, g.before...)
 		}
 	}
 	return all
@@ -150,6 +167,7 @@ func (l *ledger) of(record uint64) *ledger {
 
 // recordStepEnd adds a checkpoint to the ledger at the end of a step.
 func (d *driver) recordStepEnd() {
+	d.ledger.endAt(d.data.asked) // a log that is turned off drops the records of that step
 	// A replica that moves to another shard does not log the last entries that it has applied.
 	if stops := d.ledger.checkpoints; d.monitor != nil && d.monitor.disk.abandoned && len(stops) > 0 && stops[len(stops)-1].record < d.data.asked {
 		d.ledger.entries = append(d.ledger.entries, d.data.asked)
