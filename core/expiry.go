@@ -27,6 +27,9 @@ const (
 	expiryPause = time.Millisecond
 	// busyExpiry is how many keys a cycle must delete for the next to follow after expiryPause.
 	busyExpiry = expiryBatch / 2
+	// maxWallGain is how far the wall clock may gain on the monotonic clock before the next cycle
+	// is brought forward.
+	maxWallGain = 100 * time.Millisecond
 )
 
 // activeExpiry owns the schedule of the expiry cycles.
@@ -43,6 +46,8 @@ type activeExpiry struct {
 	cycleSize int
 	// newTTLs counts the TTLs set since the last cycle, if that left keys over.
 	newTTLs int
+	// wallAhead is the least lead of the wall clock over the monotonic clock since its last jump.
+	wallAhead time.Duration
 
 	at      *step.Current
 	options *Options
@@ -104,6 +109,20 @@ func (e *activeExpiry) schedule() {
 		e.next = min(e.next, e.at.Now+expiryPause)
 	}
 	if found {
+		e.next = min(e.next, e.cycleAfter(wall-1))
+	}
+}
+
+// watchClock brings the next cycle forward if the wall clock has gained on the monotonic clock,
+// because it was set or the host was suspended.
+func (e *activeExpiry) watchClock() {
+	ahead := time.Duration(e.at.Wall)*time.Millisecond - e.at.Now
+	if ahead-e.wallAhead <= maxWallGain {
+		e.wallAhead = min(e.wallAhead, ahead)
+		return
+	}
+	e.wallAhead = ahead
+	if wall, found := e.space.NextExpiry(); found {
 		e.next = min(e.next, e.cycleAfter(wall-1))
 	}
 }

@@ -182,6 +182,7 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 	if n.space.Floor() != 0 { // only now, because the lease watches the real clock
 		n.expiry.followFloor()
 	}
+	n.expiry.watchClock()
 	if n.info.Rates.Next <= at.Now {
 		n.info.Rates.Sample()
 	}

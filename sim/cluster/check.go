@@ -33,6 +33,7 @@ func (c *Cluster) afterStep(d *driver) {
 	d.trackLosses()
 	d.checkUncommitted()
 	d.checkGap()
+	d.recordWallClock()
 	c.history.highestWall = max(c.history.highestWall, d.host.Wall())
 	if err := d.checkImports(); err != nil {
 		c.World.Fail(sim.Violation, "import", err.Error())

@@ -84,7 +84,8 @@ func (c *Cluster) pendingWorkOf(e *expectation, d *driver, left time.Duration) p
 	if end, any := d.node.Space().NextExpiry(); any && !c.hasFault(sim.FaultWallJump) && !d.isReplica() && !e.stuck[d.index] {
 		until, late := time.Duration(end-d.host.Wall())*time.Millisecond, maxExpiryDelay+c.Config.ExpiryInterval
 		// A primary expires keys only once it serves.
-		if hidden := d.node.Space().Hidden(); until+late < 0 && c.World.Now() > d.losses.servedFrom+late && hidden.Empty() {
+		from := max(d.losses.servedFrom, d.expiry.from)
+		if hidden := d.node.Space().Hidden(); until+late < 0 && c.World.Now() > from+late && hidden.Empty() {
 			c.World.Fail(sim.Violation, "expiry", fmt.Sprintf("%s still has a key that expired %v ago", d.host.Name(), -until))
 		}
 		if c.Config.DropBacklog {
@@ -95,6 +96,31 @@ func (c *Cluster) pendingWorkOf(e *expectation, d *driver, left time.Duration) p
 		}
 	}
 	return pendingWork{}
+}
+
+// expiryWatch records when a node last got keys that had expired before it could know, because the
+// delay of active expiry counts from then.
+type expiryWatch struct {
+	from time.Duration
+	// wallAhead is the wall clock minus the monotonic clock after the latest step.
+	wallAhead time.Duration
+}
+
+// recordExpiryTime is called with the expiry time of each mutation. That of a migrated key may have
+// passed.
+func (d *driver) recordExpiryTime(at int64) {
+	if at != 0 && at < d.host.Wall() {
+		d.expiry.from = d.cluster.World.Now()
+	}
+}
+
+// recordWallClock is called after each step. The wall clock goes on while a host is suspended.
+func (d *driver) recordWallClock() {
+	ahead := time.Duration(d.host.Wall())*time.Millisecond - d.host.Now()
+	if ahead-d.expiry.wallAhead > maxExpiryDelay/10 {
+		d.expiry.from = d.cluster.World.Now()
+	}
+	d.expiry.wallAhead = ahead
 }
 
 // zoneImbalance describes a zone that has too many voters, or returns "". While some nodes are

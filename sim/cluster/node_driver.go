@@ -116,6 +116,7 @@ type driver struct {
 	durable     durableState
 	boot        bootRecord
 	pause       pauseState
+	expiry      expiryWatch
 	// received has the state of each operator's connection.
 	received map[core.ClientID]*receivedCommand
 	observed observedConfig

@@ -84,6 +84,7 @@ func (d *driver) Applied(client core.ClientID, ordinal uint64, mutation *keyspac
 	d.monitor.applied(client, ordinal, mutation)
 	d.recordMidStep()
 	d.recordReplicated()
+	d.recordExpiryTime(mutation.ExpireAt)
 	if ordinal == 0 && mutation.Kind == keyspace.FlushSlot {
 		if err := d.checkFlushed(mutation.Slot); err != nil {
 			d.cluster.World.Fail(sim.Violation, "labels", err.Error())
