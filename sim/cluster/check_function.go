@@ -29,7 +29,8 @@ type libraryUse struct {
 
 type foundFunction struct {
 	shard topology.ShardID
-	at    time.Duration
+	// executed is when the node ran the function, and at is when the client got the reply.
+	executed, at time.Duration
 }
 
 type missingFunction struct {
@@ -48,7 +49,7 @@ func (c *Cluster) recordFunctionCall(op *Operation, missing bool) {
 	found, known := calls.found[use]
 	switch {
 	case missing && known && found.at < attempt.At:
-		calls.missing = append(calls.missing, missingFunction{op, d, found.at, c.World.Now()})
+		calls.missing = append(calls.missing, missingFunction{op, d, found.executed, c.World.Now()})
 		delete(calls.found, use)
 	// A library that is loaded during a migration need not reach the other end.
 	case !missing && ownsStably(d.node.State(), d.node.ID(), op.slot):
@@ -56,7 +57,7 @@ func (c *Cluster) recordFunctionCall(op *Operation, missing bool) {
 			calls.found = map[libraryUse]foundFunction{}
 		}
 		owner, _ := d.node.State().Owner(op.slot)
-		calls.found[use] = foundFunction{owner.ID, c.World.Now()}
+		calls.found[use] = foundFunction{owner.ID, attempt.command().executed, c.World.Now()}
 	}
 }
 
