@@ -81,6 +81,9 @@ type arrivalAccount struct {
 	toBoot uint64
 	// declined is set once the node has answered that it refuses the transfer or has lost it.
 	declined bool
+	// offeredAt is the latest step that brought data of the transfer while the node imported the
+	// slot. The node acknowledges them only at the end of that step.
+	offeredAt time.Duration
 }
 
 // readyAttempt is an attempt at an atomic migration whose target has said that it is ready.
@@ -111,6 +114,9 @@ func (m *monitor) receiveMigration(message *tap.Message) {
 			a.arrivals[name] = &arrivalAccount{slot: message.Slot, toBoot: message.ToBoot}
 		}
 		a.arrivals[name].sent = max(a.arrivals[name].sent, message.Offset)
+		if message.Offset > 0 && !message.AfterRequest && m.d.node.Imports(message.Slot) {
+			a.arrivals[name].offeredAt = m.steppedAt
+		}
 	case tap.KeysAnswer:
 		if sent := a.sending[message.Number]; sent.Code == tap.Purging && message.Code == tap.Taken {
 			a.purged.Add(sent.Slot)
@@ -386,7 +392,8 @@ func (m *monitor) checkAccepts(open topology.OpenSlot) {
 	}
 	//unordered: any such transfer suffices
 	for _, arrival := range m.migrations.arrivals {
-		if arrival.slot == open.Slot && arrival.received > 0 && !arrival.taken && !arrival.declined {
+		begun := arrival.received > 0 || arrival.offeredAt == m.steppedAt
+		if arrival.slot == open.Slot && begun && !arrival.taken && !arrival.declined {
 			return
 		}
 	}
