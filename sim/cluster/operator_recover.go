@@ -5,6 +5,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/consensus"
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
 )
 
@@ -49,6 +50,23 @@ func (c *Cluster) recoverFrom(name string, voters bool) {
 		}
 		c.load(sim.Plan{Faults: []sim.Fault{f}})
 	}
+}
+
+// ownerHasOrphan reports whether an allowed loss has taken a slot's owner back to an earlier copy
+// of the slot, from before a recovery. The owner keeps those keys and refuses the slot until an
+// operator decides about them.
+func (c *Cluster) ownerHasOrphan(slot slots.Slot) bool {
+	state := c.reference()
+	if state == nil || !c.mayHaveLost(0, c.World.Now()) {
+		return false
+	}
+	home := state.Placement(slot).Home
+	d := c.primaryOf(home.Shard)
+	if d == nil {
+		return false
+	}
+	label := d.node.Space().Labels().At(slot)
+	return label.Recoveries+1 < state.Generation && label.Epoch.Before(home.Epoch) && d.node.Space().Count(slot) > 0
 }
 
 // writeRecovery appends the records of a pending RECOVER to the node log, before the node starts.

@@ -93,7 +93,7 @@ func (c *Cluster) settle() {
 		return
 	}
 	for _, op := range c.history.Operations[final:] {
-		if op.Outcome != Answered && !c.partlyHealed {
+		if op.Outcome != Answered && !c.partlyHealed && !c.ownerHasOrphan(op.slot) {
 			detail := fmt.Sprintf("%q was not served in %d attempts after the cluster converged", op.Args, len(op.Attempts))
 			if last := len(op.Attempts) - 1; last >= 0 && op.Attempts[last].Refusal != "" {
 				detail += ": " + op.Attempts[last].Refusal // keeps a shrunk run on the same cause
