@@ -14,9 +14,10 @@ import (
 
 // Discovery reconnects a node and its cluster when the addresses in the configuration are out of
 // date. The node sends requests to every address where a member may be: the configured ones, the
-// observed ones and the seed peers. The receiver learns the sender's address from the request, and
-// replies with the addresses at which it has observed other members, which the node tries next.
-// Nodes that have all moved thus find each other as soon as one of them learns of another.
+// observed ones, those in unapplied raft entries and the seed peers. The receiver learns the
+// sender's address from the request, and replies with the addresses at which it has observed other
+// members, which the node tries next. Nodes that have all moved thus find each other as soon as one
+// of them learns of another.
 //
 //	n1, moved            n2, not moved            n3, moved
 //	 ├──── request ──────►│◄──── request ───────┤
@@ -97,6 +98,30 @@ func (n *Node) advanceDiscovery() {
 	if at, left := n.recordedAddr(); left && !n.identity.loopsBack {
 		n.sendDiscoveryRequest(at)
 	}
+	// A restarted voter applies its last entries only when a leader confirms that they are
+	// committed, and it may need the addresses in them to elect one.
+	for entry := range n.raft.machine.Unapplied() {
+		if change, err := topology.DecodeCommand(entry); err == nil {
+			for _, at := range addressesIn(change) {
+				n.sendDiscoveryRequest(at)
+			}
+		}
+	}
+}
+
+// addressesIn returns the bus addresses that a change gives to members.
+func addressesIn(change topology.Command) (all []netip.AddrPort) {
+	switch c := change.(type) {
+	case topology.SetAddress:
+		if host, err := netip.ParseAddr(c.Host); err == nil {
+			all = append(all, netip.AddrPortFrom(host, c.BusPort))
+		}
+	case topology.Batch:
+		for _, one := range c.Commands {
+			all = append(all, addressesIn(one)...)
+		}
+	}
+	return all
 }
 
 func (n *Node) discoveryDeadline() time.Duration {
