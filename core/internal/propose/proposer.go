@@ -194,11 +194,21 @@ func concernsAll(change topology.Command) bool {
 	return !marks
 }
 
-// answerParts gives each part its reply. made is the configuration that the change produced.
+// answerParts gives each part its reply. made is the first configuration with the change that this
+// node has applied.
 func (p *Proposer) answerParts(parts []proposalPart, result topology.Result, made *topology.State) {
 	p.cluster.RepliesReady()
 	for i, result := range resultsOf(parts, result) {
-		parts[i].reply.Answer(command.ProposalReply(parts[i].change, result, made), 0)
+		change := parts[i].change
+		if bump, ok := change.(topology.BumpEpoch); ok {
+			// If a later change has dissolved the shard, report the node's current epoch, as Redis
+			// does.
+			if _, exists := made.Shard(bump.Shard); !exists {
+				own, _ := made.ShardOf(p.cluster.ID())
+				change = topology.BumpEpoch{Shard: own.ID, Epoch: bump.Epoch}
+			}
+		}
+		parts[i].reply.Answer(command.ProposalReply(change, result, made), 0)
 	}
 }
 
