@@ -263,7 +263,8 @@ func (m *monitor) hasObsoleteCopy(slot slots.Slot) bool {
 // single keys do not count, because recordNodeDeletion checks that each is an expiry or an
 // eviction.
 func (m *monitor) countFlushed(mutation *keyspace.Mutation) {
-	switch space := m.d.node.Space(); {
+	switch space, repl := m.d.node.Space(), m.d.node.Replication(); {
+	case repl != nil && repl.Applied().Number < repl.End().Number: // an entry from its primary
 	case mutation.Kind == keyspace.FlushAll:
 		m.replica.flushed += space.Len()
 	case mutation.Kind == keyspace.FlushSlot && !m.hasObsoleteCopy(mutation.Slot):
