@@ -154,14 +154,30 @@ func (c *Cluster) needsTakeover(d *driver) bool {
 	})
 }
 
-// leftOut reports whether a new node is excused from joining, because its log has failed or it was
-// never told to join.
+// leftOut reports whether a new node is excused from joining, because its log has failed, it was
+// never told to join, or the node that it was told to meet has left the cluster.
 func (c *Cluster) leftOut(index int, state *topology.State) bool {
 	if !c.Config.Nodes[index].Empty || state == nil {
 		return false
 	}
 	_, member := state.Node(c.ids[index])
-	return !member && (c.logFailed(index) || c.abandoned[index])
+	return !member && (c.logFailed(index) || c.abandoned[index] || c.joinedFormerMember(index, state))
+}
+
+// joinedFormerMember reports whether a node has formed a separate cluster with a node that was
+// removed or has lost its disk, and has no seed peers that would lead it out again.
+func (c *Cluster) joinedFormerMember(index int, state *topology.State) bool {
+	d := c.nodes[index]
+	if d == nil || d.node == nil || d.node.State().Cluster == state.Cluster || len(c.Config.Nodes[index].Seeds) > 0 {
+		return false
+	}
+	return slices.ContainsFunc(c.nodes, func(other *driver) bool {
+		if other == nil || other.node == nil || other == d || !c.leaving[other.index] && !c.gone(other.index) {
+			return false
+		}
+		_, member := d.node.State().Node(other.node.ID())
+		return member
+	})
 }
 
 // healed reports whether the heal includes a node.
@@ -341,13 +357,9 @@ func (c *Cluster) canFindMember(e *expectation, index int) bool {
 	if !c.hasFault(sim.FaultMove) || len(c.Config.Nodes[index].Seeds) > 0 {
 		return true
 	}
-	node := c.nodes[index].node
-	for _, peer := range node.State().Nodes() {
-		observed, _, elsewhere := node.ObservedAddr(peer.ID)
-		for i := range c.nodes {
-			if at := c.hosts[i].Address(); e.together[i] && (at.String() == peer.Host || elsewhere && at == observed.Addr()) {
-				return true
-			}
+	for i := range c.nodes {
+		if e.together[i] && c.knowsAddress(index, i) {
+			return true
 		}
 	}
 	return false

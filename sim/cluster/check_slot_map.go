@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -37,13 +38,14 @@ func (c *Cluster) checkSlotMap(cache *slotCache, conn *connection, kind resp.Kin
 	}
 }
 
-// slotsOf returns the slot map of a configuration.
-func slotsOf(state *topology.State) *slotCache {
+// slotsOf returns the slot map of a configuration. self is the address of the node that has it,
+// which the configuration lacks if that node is alone and does not know its address.
+func slotsOf(state *topology.State, self netip.Addr) *slotCache {
 	c := &slotCache{}
 	for _, shard := range state.Shards() {
 		primary, _ := state.Node(shard.Primary)
 		for _, r := range state.SlotsOf(shard.ID).Ranges() {
-			c.setRange(r, addressOf(primary.Host, primary.ClientPort))
+			c.setRange(r, addressOf(cmp.Or(primary.Host, self.String()), primary.ClientPort))
 		}
 	}
 	return c
@@ -65,7 +67,7 @@ func (d *driver) recordSlotMap() {
 	if before == now || before != nil && servedAlike(before, now) {
 		return
 	}
-	fresh := slotsOf(now)
+	fresh := slotsOf(now, d.host.Address())
 	if d.slots == nil {
 		d.configurations++
 	} else if _, differ := fresh.difference(d.slots); differ {

@@ -90,7 +90,7 @@ func (c *Cluster) bootClient(index int) sim.Program {
 			p.bus = p.gate
 		}
 		if c.initialSlots == nil && c.initial != nil {
-			c.initialSlots = slotsOf(c.initial)
+			c.initialSlots = slotsOf(c.initial, netip.Addr{})
 		}
 		p.cache.fill(settings.Cache, c.initialSlots, c.members)
 		c.clients[index] = p

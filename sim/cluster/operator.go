@@ -165,7 +165,10 @@ func (o *operator) work() {
 		return
 	}
 	next := o.queue[0]
-	if next.node = o.cluster.indexOf(next.host); next.node < 0 || o.cluster.namesUnknownNode(next) || o.cluster.dropsBacklog() && next.isOptional() {
+	if o.stream == 0 { // an open stream stays with its node, even if another has that role by now
+		next.node = o.cluster.indexOf(next.host)
+	}
+	if next.node < 0 || o.cluster.namesUnknownNode(next) || o.cluster.dropsBacklog() && next.isOptional() {
 		o.done()
 		o.work()
 		return
@@ -245,9 +248,9 @@ func (o *operator) needsRightNode(given *operatorCommand) bool {
 	switch strings.ToUpper(given.args[1]) {
 	case "RESET", "FAILOVER":
 		return true
-	// an unjoined or wiped node would serve the slots as a separate cluster
+	// an unjoined, wiped or replaced node would serve the slots as a separate cluster
 	case "ADDSLOTS", "ADDSLOTSRANGE":
-		return o.cluster.hasFault(sim.FaultMove) || o.cluster.mayWipe()
+		return o.cluster.hasFault(sim.FaultMove) || o.cluster.mayWipe() || o.cluster.Config.repairs()
 	}
 	return false
 }
@@ -395,6 +398,9 @@ func (c *Cluster) abandon(o *operatorCommand) {
 func (c *Cluster) isFutile(o *operatorCommand, tried bool) bool {
 	if o.attempts > 10 && c.leaving[o.node] && slices.Contains(o.args, "FORGET") {
 		return true // the node has left the cluster, and so will never know the other one
+	}
+	if c.leaving[o.node] && c.Config.repairs() && len(o.args) > 1 && strings.HasPrefix(o.args[1], "ADDSLOTS") {
+		return true // the node has been replaced, and would serve the slots as a separate cluster
 	}
 	if o.args[0] == "CONFIG" {
 		return c.gone(o.node) // it needs neither a log nor a quorum

@@ -78,6 +78,7 @@ func (c *Cluster) settle() {
 	limit := max(c.World.Now(), c.syncsEnd) + c.Config.Settle
 	// Deliver the inputs of paused clients first, because those clients look idle until then.
 	c.World.Run(c.World.Now())
+	c.reintroduce(limit)
 	if !c.await(limit, c.converged) {
 		return
 	}
