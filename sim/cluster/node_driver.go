@@ -118,7 +118,8 @@ type driver struct {
 	pause       pauseState
 	expiry      expiryWatch
 	// received has the state of each operator's connection.
-	received map[core.ClientID]*receivedCommand
+	received  map[core.ClientID]*receivedCommand
+	deletions deletions
 	observed observedConfig
 	// busBytes counts the bytes that this boot has sent and received on the bus.
 	busBytes      int64
@@ -261,7 +262,9 @@ func (d *driver) Handle(e sim.Event) {
 	case e.Kind == sim.EventTimer:
 		d.timer(e.Token)
 	case e.Port == ClientPort:
-		d.clientEvent(&e)
+		if !d.dropsDeletion(&e) {
+			d.clientEvent(&e)
+		}
 	case e.Port == BusPort:
 		d.busEvent(&e)
 	default:

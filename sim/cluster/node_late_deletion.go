@@ -1,0 +1,56 @@
+package cluster
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/transport"
+)
+
+// CLUSTER DELSLOTS that is meant for a slot's owner may reach a node that has lost the slot since.
+// If that node considers the new owner failed, the command takes the slot away from it. The
+// guarantees require an operator to stop such an owner first, because it would go on serving the
+// slot. So the driver closes that connection, and the operator looks for the owner again.
+
+// deletions has the slot of each connection on which an operator sends DELSLOTS to its owner.
+type deletions map[transport.StreamID]slots.Slot
+
+// dropsDeletion reports whether an event has such a command, and if so closes its connection.
+func (d *driver) dropsDeletion(e *sim.Event) bool {
+	if e.Kind == sim.EventStreamOpened && isOperatorAddress(e.From.Addr()) {
+		d.recordDeletion(e.Stream, d.cluster.operators[e.From.Addr().As4()[3]-1])
+	}
+	slot, deletes := d.deletions[e.Stream]
+	if !deletes || e.Kind != sim.EventStreamData {
+		return false
+	}
+	shard, _ := d.node.State().Owner(slot)
+	owner := d.cluster.driverOf(shard.Primary)
+	if owner == nil || owner == d || d.node.Health(shard.Primary) != topology.Failed {
+		return false
+	}
+	d.wake()
+	if client, ok := d.conns.close(e.Stream); ok {
+		d.forgetDrain(client)
+		d.clients.CloseStream(e.Stream)
+		d.step(&core.ClientClosed{Client: client})
+	}
+	return true
+}
+
+func (d *driver) recordDeletion(stream transport.StreamID, o *operator) {
+	if o.idle() || len(o.queue[0].args) < 2 || !strings.EqualFold(o.queue[0].args[1], "DELSLOTS") {
+		return
+	}
+	if number, ok := strings.CutPrefix(o.queue[0].host, "owner-"); ok {
+		if d.deletions == nil {
+			d.deletions = deletions{}
+		}
+		slot, _ := strconv.Atoi(number)
+		d.deletions[stream] = slots.Slot(slot)
+	}
+}
