@@ -69,7 +69,8 @@ type restartAccount struct {
 	members []wire.NodeID
 	// asked is set once the node has waited long enough for a primary with an intact log.
 	asked bool
-	// longest is the longest log that the node knew of when it chose a primary, if chose is set.
+	// longest is a log that the node knew of at each choice of a primary that may still commit, if
+	// chose is set.
 	chose   bool
 	longest replication.Position
 }
@@ -92,8 +93,14 @@ func (m *monitor) checkRestartedPrimary() {
 	if before := &m.before; now.end.Epoch == 0 && before.end.Epoch > 0 && before.shard.ID == now.shard.ID && !m.replica.forced {
 		m.fail("epoch", "changed its data in the epoch of an earlier boot, and so gave up its position %v in the shard's log", before.end)
 	}
-	a.chose = a.chose && !m.reconfigured() // the member with that log may have left
-	if !m.hit(marks.LongestLogChosen) || m.reconfigured() {
+	if m.reconfigured() {
+		// The member with that log may have left. A choice can commit until the epoch or the
+		// revision changes, even if the node has made a better one since.
+		pending := a.chose && m.before.shard.Epoch == now.shard.Epoch && m.before.shard.Revision == now.shard.Revision
+		a.chose, a.longest = pending || m.hit(marks.LongestLogChosen), replication.Position{}
+		return
+	}
+	if !m.hit(marks.LongestLogChosen) {
 		return
 	}
 	// the longest of the logs that it has certainly seen, and of those that it may have seen
