@@ -29,7 +29,7 @@ func (n *Node) computeGates() gates {
 		slowAdmit: n.memory.Limit > 0 || n.Loading() || logFailed || n.store.Status.LeaseTimedOut ||
 			n.store.Status.BelowMinInSync || n.store.Status.Replica() || n.store.Status.QuorumReads ||
 			n.saves.RefusesWrites() || n.cluster.Resetting(),
-		noActiveExpiry: cannotWrite || shouldNotWrite,
+		noActiveExpiry: cannotWrite || shouldNotWrite || n.store.Status.Stopping,
 		noLazyExpiry:   cannotWrite || shouldNotWrite && n.State().Labeled(),
 		mayBlock: paused || n.store.Status.BacklogFull || n.store.Status.LeaseLost ||
 			n.store.Status.WritesPaused || n.store.Status.Promoting || n.blockedSlots.any() ||

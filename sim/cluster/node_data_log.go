@@ -299,6 +299,7 @@ func (d *driver) releaseData(before uint64) {
 func (d *driver) scheduleDataSync() {
 	l := &d.data
 	l.due = true
+	l.wanted = l.wanted || d.stopping
 	switch {
 	case l.policy == settings.FsyncEverySecond && !l.wanted && !d.syncsEarly():
 		d.host.After(time.Second, tokenDataDue)

@@ -15,8 +15,6 @@ type bootRecords struct {
 	logged shard.BootRecord
 	// found is the record that loading found.
 	found shard.BootRecord
-	// stopping is set during a clean shutdown.
-	stopping bool
 }
 
 // recordBoot appends a boot record if it has changed. After a restart, that record shows whether
@@ -27,7 +25,7 @@ func (s *Store) recordBoot() {
 	}
 	record := shard.BootRecord{
 		Boot: s.cluster.Boot(), Since: s.boot.logged.Since, System: s.options.System, Whole: true, Synced: s.settings.AppendFsync == settings.FsyncAlways,
-		Ended: s.boot.stopping, Void: s.machine.Incomplete(),
+		Ended: s.Status.Stopping, Void: s.machine.Incomplete(),
 	}
 	if record == s.boot.logged {
 		return
@@ -43,7 +41,9 @@ func (s *Store) recordBoot() {
 
 // RecordShutdown records a clean shutdown, after which the data log has every entry.
 func (s *Store) RecordShutdown() {
-	s.boot.stopping = true
+	next := s.Status
+	next.Stopping = true
+	s.setStatus(next)
 	s.replicate()
 	s.recordBoot()
 }

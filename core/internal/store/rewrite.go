@@ -78,6 +78,11 @@ const maxRewrittenTail = 16 << 20
 
 // rewriteWaits reports whether a rewrite may neither start nor continue.
 func (s *Store) rewriteWaits() bool {
+	// A stopping node exits when its log is synced, and each sync would bring another page. Only a
+	// rewrite that closes a gap is worth that wait.
+	if s.Status.Stopping && !s.rewrite.machine.Gap() {
+		return true
+	}
 	if s.machine != nil {
 		return s.machine.Incomplete() // the running full sync replaces the log's contents anyway
 	}

@@ -14,6 +14,9 @@ type Status struct {
 	// RepliesWait is set if writes commit later than they are executed: when they are synced, or
 	// when the replicas have them.
 	RepliesWait bool
+	// Stopping is set during a clean shutdown. The process exits once the log is synced, so the
+	// node must not keep adding to it.
+	Stopping bool
 
 	// Replicated is set if the shard has, or has had, other members. A restarted node also assumes
 	// so while its data log names another shard than its configuration, which may be outdated.
