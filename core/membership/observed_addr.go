@@ -53,9 +53,9 @@ func (n *Node) observeAddr(member *topology.Node, boot uint64, from netip.AddrPo
 		return
 	}
 	if configured, ok := listensAt(member); ok && configured == from {
-		if seen {
-			n.observed.addrs = slices.Delete(n.observed.addrs, i, i+1)
-		}
+		// Another member that was observed here has left. It may never send again, and addrTaken
+		// would forbid dialing this member for ever.
+		n.observed.addrs = slices.DeleteFunc(n.observed.addrs, func(s observedAddr) bool { return s.node == member.ID || s.at == from })
 		return
 	}
 	if seen && n.observed.addrs[i].at == from {

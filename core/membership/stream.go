@@ -37,6 +37,8 @@ type busStream struct {
 	remote netip.AddrPort
 	// boot is the boot number in the peer's messages on this stream, or 0 before the first.
 	boot uint64
+	// dialedBoot is the peer's latest known boot when this node opened the stream.
+	dialedBoot uint64
 	// active is when the last message was sent or received.
 	active time.Duration
 	// sent is the value of Counters.FramesSent after the last frame sent here, or 0.
@@ -164,6 +166,7 @@ func (n *Node) receiveFrame(s *busStream, envelope *wire.Envelope) bool {
 	}
 	if s.peer.IsZero() {
 		n.observed.abandonDials(&n.streams, envelope.Sender)
+		n.streams.abandonEarlierBoots(envelope.Sender, envelope.Boot)
 	} else if s.boot == 0 {
 		n.observed.streamAnswered(s)
 	}
@@ -177,6 +180,17 @@ func (n *Node) receiveFrame(s *busStream, envelope *wire.Envelope) bool {
 		n.drainGossip()
 	}
 	return true
+}
+
+// abandonEarlierBoots is called when a boot of a peer has opened a stream. It stops using the
+// streams to earlier boots. If the peer's host was down, those wait for their next retransmission,
+// which may be seconds away.
+func (t *streamTable) abandonEarlierBoots(peer wire.NodeID, boot uint64) {
+	for _, s := range t.open {
+		if s.peer == peer && cmp.Or(s.boot, s.dialedBoot, 1) < boot {
+			s.stale = true
+		}
+	}
 }
 
 // Send sends a message on a stream to a member, opening one if there is none.
@@ -281,10 +295,16 @@ func (n *Node) CloseOtherStreams(peer wire.NodeID) {
 // openStream opens a stream to a member. It returns nil if the member's address is unknown or there
 // are too many streams.
 func (n *Node) openStream(to wire.NodeID) *busStream {
-	if address, ok := n.busAddress(to); ok {
-		return n.streams.dial(to, address)
+	address, ok := n.busAddress(to)
+	if !ok {
+		return nil
 	}
-	return nil
+	s := n.streams.dial(to, address)
+	if s != nil {
+		member, _ := n.state.Node(to)
+		s.dialedBoot = max(member.Boot, n.Incarnation(to)>>bootBits)
+	}
+	return s
 }
 
 // dial opens a stream to an address, or returns nil if there are too many. to is zero if

@@ -133,6 +133,35 @@ func TestRedialTriesTheOtherAddress(t *testing.T) {
 	redial(peerAddress) // it has answered after all
 }
 
+// A dial to a host that is down hangs until its next retransmission, even if the member is back.
+func TestStreamOfANewBootReplacesOlderOnes(t *testing.T) {
+	for boot, replaces := range []bool{1: false, 2: true} {
+		m := newMember(t, testOptions())
+		m.doOnly(func() { m.Send(peer, wire.KindPublish, nil) })
+		const inbound = step.InboundStream | 1
+		e := wire.Envelope{Kind: wire.KindSlot, Cluster: wire.ClusterID{9}, Sender: peer, Boot: uint64(boot), Payload: []byte{0, byte(actionNotice)}}
+		m.doOnly(func() {
+			m.StreamOpened(inbound, peerAddress)
+			m.StreamData(inbound, e.Append(nil))
+		})
+		if got := m.StreamTo(peer); (got == inbound) != replaces {
+			t.Errorf("after boot %d has opened a stream, messages take stream %d", boot, got)
+		}
+	}
+}
+
+// A member is dialed at its configured address once it sends from there, although a member that is
+// gone was last observed at that address.
+func TestConfiguredAddressIsReclaimed(t *testing.T) {
+	m := newMember(t, testOptions())
+	m.observed.addrs = []observedAddr{{node: wire.NodeID{3}, boot: 2, at: peerAddress}}
+	member, _ := m.state.Node(peer)
+	m.doOnly(func() { m.observeAddr(&member, 1, peerAddress) })
+	if count(m.doOnly(func() { m.Send(peer, wire.KindPublish, nil) }), step.OpenStream) != 1 {
+		t.Error("the member is not dialed")
+	}
+}
+
 // Once the configuration has a member's new address, the next message goes there and not to the old
 // stream.
 func TestStreamsFollowTheConfiguration(t *testing.T) {
