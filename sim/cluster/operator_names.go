@@ -79,6 +79,28 @@ func (c *Cluster) servesWithout(shard *topology.Shard, replica topology.NodeID) 
 	return d != nil && !slices.Contains(shard.InSync, replica) && (shard.Revision == 0 || listedBoot(shard, shard.Primary) == d.node.Boot())
 }
 
+// stopReplacedPrimary is called after each step of a node. An operator may have chosen that node
+// for TAKEOVER by its role, and the command may have waited until the primary serves without it.
+// The operator then stops the primary, as the guarantees require.
+func (c *Cluster) stopReplacedPrimary(d *driver) {
+	if repl := d.node.Replication(); repl == nil || !repl.TakesOver() {
+		return
+	}
+	byRole := slices.ContainsFunc(c.operators, func(o *operator) bool {
+		if o == nil || o.idle() || o.queue[0].node != d.index || !slices.Contains(o.queue[0].args, "TAKEOVER") {
+			return false
+		}
+		kind, _ := cutNumber(o.queue[0].host)
+		return kind == "successor" || kind == "primary"
+	})
+	shard, _ := d.node.State().ShardOf(d.node.ID())
+	if byRole && c.servesWithout(&shard, d.node.ID()) {
+		primary := c.driverOf(shard.Primary)
+		c.recordStop(primary)
+		primary.host.Crash("stopped")
+	}
+}
+
 // shardOf returns the shard and the index of the node with the given number. The index is -1 if
 // the node is not in the cluster.
 func (c *Cluster) shardOf(number int) (shard topology.Shard, node int) {
