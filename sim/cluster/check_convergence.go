@@ -373,7 +373,7 @@ func (c *Cluster) disagreement(e *expectation, d *driver) string {
 			return fmt.Sprintf("has configuration version %d, but %s has %d", d.node.State().Version, other.host.Name(), other.node.State().Version)
 		}
 	}
-	if leader := c.driverOf(d.node.Consensus().Leader()); c.restarts.voters[d.index] && d.node.Consensus().Role() != consensus.Observer && c.hasQuorum(e) &&
+	if leader := c.driverOf(d.node.Consensus().Leader()); c.restarts.voters[d.index] && d.inRaftGroup() && c.hasQuorum(e) &&
 		(leader == nil || d.node.Consensus().Applied() < leader.node.Consensus().Applied()) {
 		return "was restored, and has not caught up with the raft leader"
 	}
@@ -382,6 +382,13 @@ func (c *Cluster) disagreement(e *expectation, d *driver) string {
 		return "has a pending configuration change"
 	}
 	return ""
+}
+
+// inRaftGroup reports whether a node is a raft member and has not learned of its removal. A removed
+// one has no leader, and stays Leaving for as long as a voter is gone.
+func (d *driver) inRaftGroup() bool {
+	role := d.node.Consensus().Role()
+	return role != consensus.Observer && role != consensus.Leaving
 }
 
 // hasQuorum reports whether a quorum of the raft voters is healthy.
@@ -393,8 +400,7 @@ func (c *Cluster) hasQuorum(e *expectation) bool {
 	// A voter that has learned of its removal no longer votes, even if the others still count it.
 	removed := func(voter topology.NodeID) bool {
 		d := c.driverOf(voter)
-		return d != nil && e.state != nil && !slices.Contains(e.state.Voters(), voter) &&
-			(d.node.Consensus().Role() == consensus.Leaving || d.node.Consensus().Role() == consensus.Observer)
+		return d != nil && e.state != nil && !slices.Contains(e.state.Voters(), voter) && !d.inRaftGroup()
 	}
 	members := 0
 	for i, d := range c.nodes {

@@ -28,6 +28,9 @@ const briefExpiryWait = time.Second
 // kept from voting. It may be the only candidate in its zone.
 const voterBackoffFactor = 21
 
+// voterChangeTime bounds how long a change of voters takes to reach all nodes.
+const voterChangeTime = 10 * time.Second
+
 // quiesce runs until the converged nodes have no work left, and fails the run if they do not. Keys
 // that expire by then must have been deleted.
 func (c *Cluster) quiesce() {
@@ -35,8 +38,12 @@ func (c *Cluster) quiesce() {
 	var why pendingWork
 	from, synced := c.World.Now(), c.syncsEnd
 	limit := from + quiesceTime
+	awaitedAt := from
 	atRest := func() bool {
 		e := c.expect()
+		if c.World.Now() > limit-voterChangeTime && c.awaitsVoters() {
+			awaitedAt = c.World.Now()
+		}
 		for range c.nodes {
 			if e.together[at] {
 				if why = c.pendingWorkOf(e, c.nodes[at], limit-c.World.Now()); why != (pendingWork{}) {
@@ -52,13 +59,19 @@ func (c *Cluster) quiesce() {
 		limit = synced + quiesceTime
 		quiet = c.World.RunUntil(limit, atRest)
 	}
-	if !quiet && cmp.Or(c.zoneImbalance(c.expect()), c.misplacement(c.expect())) != "" {
+	// The backoff may also have ended so late that the change of voters is still under way.
+	if !quiet && (c.awaitsVoters() || c.World.Now()-awaitedAt < voterChangeTime) {
 		limit += voterBackoffFactor * cmp.Or(c.Config.VoterReplacement, core.DefaultOptions().VoterReplacement)
 		quiet = c.World.RunUntil(limit, atRest)
 	}
 	if !quiet && !c.World.Ended() {
 		c.World.Fail(sim.Stalled, "rest", fmt.Sprintf("%v after the cluster converged: %s %v", limit-from, c.nodes[at].host.Name(), why))
 	}
+}
+
+// awaitsVoters reports whether the cluster's placement may depend on the end of a voter's backoff.
+func (c *Cluster) awaitsVoters() bool {
+	return cmp.Or(c.zoneImbalance(c.expect()), c.misplacement(c.expect())) != ""
 }
 
 // pendingWorkOf returns what a converged node still has to do in the remaining time.

@@ -88,6 +88,8 @@ type driver struct {
 	called  []uint64        // pending calls to external servers, which do not exist here
 	sync    logSync
 	disk    *slowDisk // the node log's disk
+	// lastSync is the sync of either log that ends last.
+	lastSync runningSync
 	// closing has the streams that the node has closed but the driver has not. Their input still
 	// reaches the node.
 	closing []transport.StreamID
@@ -415,6 +417,7 @@ func (d *driver) step(event core.Event) {
 	d.reclaimBuffers(event, effects)
 	d.cluster.afterStep(d)
 	d.cluster.fireAims(d)
+	d.cluster.stopReplacedPrimary(d)
 	// checked separately, because each report is a step in which the other log may fail
 	if d.logFailure != nil && !d.sync.failureReported {
 		d.reportLogFailure()

@@ -43,8 +43,20 @@ func (d *driver) beginSync() {
 // syncTime draws the duration of a sync that begins now.
 func (d *driver) syncTime() time.Duration {
 	took := d.host.DiskLatency()
-	d.cluster.syncsEnd = max(d.cluster.syncsEnd, d.cluster.World.Now()+took)
+	end := d.cluster.World.Now() + took
+	d.cluster.syncsEnd = max(d.cluster.syncsEnd, end)
+	if end > d.lastSync.end {
+		d.lastSync = runningSync{end, d.host.MeanDiskLatency()}
+	}
 	return took
+}
+
+// runningSync is when a sync ends, and the disk's mean latency when it began.
+type runningSync struct{ end, mean time.Duration }
+
+// syncOutlastsFault reports whether a sync is still running that began while the disk was slower.
+func (d *driver) syncOutlastsFault() bool {
+	return d.cluster.World.Now() < d.lastSync.end && d.lastSync.mean > d.host.MeanDiskLatency()
 }
 
 func (d *driver) syncBegins() {
