@@ -1,3 +1,5 @@
+//go:build long
+
 package keyspace
 
 import "github.com/ember-cluster/ember/internal/longtest"

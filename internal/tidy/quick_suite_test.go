@@ -18,8 +18,8 @@ import (
 var (
 	// quickPackages have tests without the tag long. Each is compiled again and linked.
 	quickPackages = []string{
-		".", "cmd/embernode/internal/cli", "core", "core/keyspace", "internal/longtest", "sim", "sim/scenarios",
-		"storage", "storage/disk",
+		".", "cmd/embernode/internal/cli", "core", "internal/longtest", "sim", "sim/scenarios", "storage",
+		"storage/disk",
 		// These have examples.
 		"linearizability/checker", "member", "process", "sim/history", "sim/message", "sim/view",
 	}
@@ -52,7 +52,7 @@ var (
 )
 
 // maxQuickTestBytes limits the total size of the test files without the tag long.
-const maxQuickTestBytes = 900_000
+const maxQuickTestBytes = 760_000
 
 func TestQuickSuiteStaysSmall(t *testing.T) {
 	packages, modules, size := map[string]bool{}, map[string]bool{}, int64(0)
