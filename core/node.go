@@ -182,7 +182,6 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 	if n.space.Floor() != 0 { // only now, because the lease watches the real clock
 		n.expiry.followFloor()
 	}
-	n.expiry.watchClock()
 	if n.info.Rates.Next <= at.Now {
 		n.info.Rates.Sample()
 	}
@@ -367,6 +366,7 @@ func (n *Node) beginStep(at Clock) {
 		n.cluster.Woken(at.Now, max(n.NextDeadline(), n.at.Now))
 	}
 	n.at.Begin(at)
+	n.expiry.watchClock()
 	n.clients.BeginStep()
 	n.out.Begin()
 }

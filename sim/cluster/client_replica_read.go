@@ -56,8 +56,8 @@ type replicaRead struct {
 	replicaIn uint64
 	// uncommitted is set if the primary had not committed the value when the reply arrived.
 	uncommitted bool
-	// sameEpoch is set if the round's primary and the replica were both in the epoch of the write by
-	// then. A replica ignores the messages of any other epoch.
+	// sameEpoch is set if the round's primary and the replica were both in the epoch of the write
+	// by then. A replica ignores the messages of any other epoch.
 	sameEpoch bool
 }
 
