@@ -32,7 +32,7 @@ func TestAChangeTakesOneRoundTripAndOneSync(t *testing.T) {
 		}
 		c.World.Run(8 * time.Second) // the cluster is idle by then
 		leader := c.leader(t)
-		if err := c.World.Load(deletions(c, leader, changes)); err != nil {
+		if err := c.World.Load(delSlotsPlan(c, leader, changes)); err != nil {
 			t.Fatal(err)
 		}
 		version, last := leader.node.State().Version, leader.node.Consensus().Progress().Last
@@ -63,8 +63,8 @@ func (c *Cluster) leader(t *testing.T) *driver {
 	return nil
 }
 
-// deletions returns a plan in which each operator removes one slot from a node, all at once.
-func deletions(c *Cluster, from *driver, count int) (plan sim.Plan) {
+// delSlotsPlan returns a plan in which each operator removes one slot from a node, all at once.
+func delSlotsPlan(c *Cluster, from *driver, count int) (plan sim.Plan) {
 	slot, owned := slots.Slot(0), from.node.Owned()
 	for i := range count {
 		slot, _ = owned.Next(slot)
