@@ -102,9 +102,12 @@ func (n *Node) address(known string) topology.SetAddress {
 }
 
 // chooseHost returns the host for a node that does not know its own: the registered one while the
-// node is reachable there, and otherwise the one that peers observe.
+// node is reachable there, and otherwise the one that peers observe. A single node that has moved
+// has no peer to ask, and registers no host, because clients would go to the old one.
 func (n *Node) chooseHost(known string) string {
-	if n.registration.observedHost == "" || n.reachableAt(known) {
+	at, _ := n.recordedAddr()
+	movedAlone := len(n.state.Nodes()) == 1 && n.identity.vacant == at && !n.identity.loopsBack
+	if n.registration.observedHost == "" && !movedAlone || n.reachableAt(known) {
 		return known
 	}
 	return n.registration.observedHost

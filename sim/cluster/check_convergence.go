@@ -416,7 +416,8 @@ func (c *Cluster) hasQuorum(e *expectation) bool {
 }
 
 // wrongAddress describes a peer whose address is outdated in a node's configuration, or returns "".
-// That is allowed without a quorum, and for a peer whose log is damaged or has failed.
+// That is allowed without a quorum, and for a peer whose log is damaged or has failed. A single
+// node may have no address, because it has no peer to learn it from.
 func (c *Cluster) wrongAddress(e *expectation, d *driver) string {
 	if !c.hasQuorum(e) {
 		return ""
@@ -425,7 +426,7 @@ func (c *Cluster) wrongAddress(e *expectation, d *driver) string {
 		if !e.together[i] || c.lostSynced(i) || c.logFailed(i) {
 			continue
 		}
-		if node, _ := d.node.State().Node(id); node.Host != c.hosts[i].Address().String() {
+		if node, _ := d.node.State().Node(id); node.Host != c.hosts[i].Address().String() && (node.Host != "" || !c.mustLearnAddress(i)) {
 			return fmt.Sprintf("has %s at address %s instead of %v", c.hosts[i].Name(), node.Host, c.hosts[i].Address())
 		}
 	}
