@@ -99,7 +99,13 @@ func (h clusterHost) Heard(peer wire.NodeID, stamp topology.Stamp) {
 
 // Held implements membership.Host.
 func (h clusterHost) Held() (held slots.Set, loaded bool) {
-	return h.node.space.Occupied(), !h.node.store.Status.LacksKeys()
+	status := &h.node.store.Status
+	if status.Recovering && !status.Loading && h.node.cluster.Joining() {
+		// A primary recovers only after it has registered its boot, which it cannot do until the
+		// join has ended. The join must therefore go on as if any slot had keys.
+		return slots.All(), true
+	}
+	return h.node.space.Occupied(), !status.LacksKeys()
 }
 
 // EndWay implements membership.Host.
