@@ -142,9 +142,12 @@ func (m *Machine) isCurrent(from wire.NodeID, boot uint64, keys *keysMessage) bo
 	for _, a := range slices.Clone(m.arrivals) {
 		switch {
 		case a.from != from || a.boot == boot && a.number >= keys.floor:
+		case a.ended && a.kind == returning:
+			// The configuration decides, because the sender's proposal to close the slot can
+			// commit even after it has restarted. These keys are then the only copy.
 		case a.boot < boot || !a.ended:
 			m.drop(a)
-		case a.kind != returning: // returned keys stay held until the slot is closed
+		default:
 			m.forget(a)
 		}
 	}

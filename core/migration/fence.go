@@ -9,8 +9,8 @@ import (
 
 // fence invalidates what an earlier boot of this node may have proposed: assigning an open slot to
 // its target (SETSLOT NODE). Such a proposal can commit long after the crash. If the target had
-// returned its keys in the meantime, both nodes would consider their copies stale. The proposal
-// names the epochs of both shards, so the fence bumps one of them.
+// returned or purged its keys in the meantime, both nodes would consider their copies stale. The
+// proposal names the epochs of both shards, so the fence bumps one of them.
 type fence struct {
 	openSlot topology.OpenSlot
 	// done is set once the epoch has changed.
@@ -38,8 +38,33 @@ func (m *Machine) ensureFenced(openSlot topology.OpenSlot) bool {
 	return false
 }
 
+// hasOwnEpoch reports whether the shard's epoch began with this boot as its primary, which fences
+// all that was proposed before. A shard that was never replicated keeps its epoch over a restart.
+func (m *Machine) hasOwnEpoch() bool {
+	own, _ := m.state.ShardOf(m.self)
+	listed, _ := own.InSyncReplica(m.self)
+	return own.Revision > 0 && listed.Boot == m.boot
+}
+
+// awaitsFence reports whether a restarted source's purge must still wait. The source may have lost
+// the end of its log, and with it the deletions that let an earlier boot give the slot away. The
+// fence needs a configuration with this boot, because the earlier one may have known later epochs.
+func (m *Machine) awaitsFence(t *transfer) bool {
+	if !t.unfenced {
+		return false
+	}
+	if m.known > 0 {
+		fenced := m.hasOwnEpoch() || slices.Contains(m.fences, fence{openSlot: t.openSlot, done: true})
+		if !fenced && t.fenceAt <= m.at.Now {
+			fenced, t.fenceAt = m.ensureFenced(t.openSlot), m.at.Now+proposePause
+		}
+		t.unfenced, m.released = !fenced, m.released || fenced
+	}
+	return t.unfenced
+}
+
 // onFenceDone records the outcome. A rejection also fences, because it means that the epoch has
-// already changed. If the outcome is unknown, the target's next message triggers a retry.
+// already changed. If the outcome is unknown, the next ensureFenced proposes again.
 func (m *Machine) onFenceDone(openSlot topology.OpenSlot, err error) {
 	i := slices.IndexFunc(m.fences, func(r fence) bool { return r.openSlot == openSlot })
 	switch {

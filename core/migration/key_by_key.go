@@ -34,7 +34,9 @@ import (
 //     begins with a message from an earlier epoch of either shard (see primaries).
 //   - The source's keys are authoritative. A restarted source does not know which of them the
 //     target has copies of, so it makes the target purge them before it redirects any client. Until
-//     then it blocks writes, because the copy would revive a key deleted here.
+//     then it blocks writes, because the copy would revive a key deleted here. It purges only once
+//     no earlier boot's proposal can give the slot away (see fence), and again if the target
+//     restarts or fails over, because the target may have lost the purge with the end of its log.
 //   - A client may reach the target late, or after a redirect for another key. The target serves it
 //     only once the source has confirmed that it lacks the key (see keyLookups).
 //   - The source serves returned keys once the slot is closed. That succeeds only if the target has
@@ -66,6 +68,8 @@ type keyByKey struct {
 	// until the target has purged them, because after a delete and a restart this node would not
 	// know of the copy and would redirect clients to it.
 	Copied slotset.Set
+	// unfenced are the slots that an earlier boot may have given away. All commands on them wait.
+	unfenced slotset.Set
 	// released is set if some waiting commands may be able to proceed.
 	released bool
 	// known is the configuration version at which this node saw its boot recorded or became the
@@ -121,6 +125,9 @@ func (e *RefusedError) Error() string { return "migration: " + e.Reason }
 // Waits reports whether a command on a key must wait, given whether the key is on this node and
 // whether the command writes.
 func (m *Machine) Waits(slot slotset.Slot, key []byte, here, writes bool) bool {
+	if m.unfenced.Contains(slot) {
+		return true
+	}
 	return m.held[string(key)] || !here && m.Doubtful.Contains(slot) || writes && m.Copied.Contains(slot)
 }
 
@@ -232,7 +239,7 @@ func (m *Machine) delete(slot slotset.Slot, keys []string) {
 
 // updateKeyGates recomputes the slots in which commands on keys may wait.
 func (m *Machine) updateKeyGates() {
-	m.HeldKeys, m.Doubtful, m.Copied = slotset.Set{}, slotset.Set{}, slotset.Set{}
+	m.HeldKeys, m.Doubtful, m.Copied, m.unfenced = slotset.Set{}, slotset.Set{}, slotset.Set{}, slotset.Set{}
 	for _, t := range m.transfers {
 		switch t.kind {
 		case migrating:
@@ -240,6 +247,9 @@ func (m *Machine) updateKeyGates() {
 		case purging:
 			m.Doubtful.Add(t.openSlot.Slot)
 			m.Copied.Add(t.openSlot.Slot)
+			if t.unfenced && m.known > 0 { // before that, the node serves no keys at all
+				m.unfenced.Add(t.openSlot.Slot)
+			}
 		default:
 			m.Doubtful.Add(t.openSlot.Slot)
 		}
@@ -307,6 +317,7 @@ func (m *Machine) updateOpenSlots() {
 			m.checkOpenSlot(openSlot)
 		}
 	}
+	m.repeatPurges()
 }
 
 // isOpen reports whether the configuration still has this open slot, and this node is the primary
@@ -328,7 +339,19 @@ func (m *Machine) checkOpenSlot(openSlot topology.OpenSlot) {
 	if m.known > 0 && openSlot.Version > m.known || m.space.Count(openSlot.Slot) == 0 {
 		return
 	}
-	m.purge(openSlot, m.space.Keys(openSlot.Slot, m.space.Count(openSlot.Slot)))
+	m.purge(openSlot, m.space.Keys(openSlot.Slot, m.space.Count(openSlot.Slot)), !m.hasOwnEpoch())
+}
+
+// repeatPurges purges again where the target has restarted or failed over since it confirmed a
+// purge. Its stale copy would otherwise revive a key that a client deletes here later.
+func (m *Machine) repeatPurges() {
+	for i := range m.outdated {
+		o := &m.outdated[i]
+		if target := m.primaryOf(o.openSlot.Target); target.ID != o.node || target.Boot > o.boot {
+			o.floor = floor{node: target.ID, boot: target.Boot}
+			m.purge(o.openSlot, m.space.Keys(o.openSlot.Slot, m.space.Count(o.openSlot.Slot)), false)
+		}
+	}
 }
 
 // advanceKeys is Advance for key-by-key migration.

@@ -52,7 +52,12 @@ type packet struct {
 	payload  []byte
 }
 
-func (e *end) Propose(topology.Command, func(topology.Result, error)) error { return nil }
+// Propose reports success at once and changes nothing. Only fences are proposed here.
+func (e *end) Propose(_ topology.Command, done func(topology.Result, error)) error {
+	done(topology.Result{}, nil)
+	return nil
+}
+
 func (e *end) Send(to wire.NodeID, payload []byte) {
 	e.world.mail = append(e.world.mail, packet{e.id, to, e.boot, bytes.Clone(payload)})
 }
@@ -271,32 +276,38 @@ func TestLookupsAreBounded(test *testing.T) {
 	})
 }
 
+// newReturnedWorld returns a world whose target has returned a key. The slot is still open.
+func newReturnedWorld(t *rapid.T) (w *world, from, to *end, key []byte) {
+	w = newWorld(t)
+	w.toggle()
+	from, to, key = w.nodes[wire.NodeID(source)], w.nodes[wire.NodeID(target)], []byte("{k}a")
+	to.Apply(&keyspace.Mutation{Kind: keyspace.Set, Slot: testSlot, Key: key, Value: []byte("1")})
+	openSlot, _ := w.state.OpenSlotOf(testSlot)
+	to.Return(Clock{Now: w.now}, openSlot, func(error) {})
+	for range 10 {
+		for _, e := range []*end{from, to} {
+			e.Advance(Clock{Now: w.now})
+			e.sync()
+		}
+		mail := w.mail
+		w.mail = nil
+		for _, m := range mail {
+			if err := w.nodes[m.to].Receive(Clock{Now: w.now}, m.from, m.boot, m.payload); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	if !from.has(string(key)) {
+		t.Fatal("the key has not come back")
+	}
+	return w, from, to, key
+}
+
 // TestKeysDroppedAtTheSourceAreGone restarts a target while it returns its keys. The source deletes
 // those that it received, and redirects no client before that is durable.
 func TestKeysDroppedAtTheSourceAreGone(test *testing.T) {
 	rapid.Check(test, func(t *rapid.T) {
-		w := newWorld(t)
-		w.toggle()
-		from, to, key := w.nodes[wire.NodeID(source)], w.nodes[wire.NodeID(target)], []byte("{k}a")
-		to.Apply(&keyspace.Mutation{Kind: keyspace.Set, Slot: testSlot, Key: key, Value: []byte("1")})
-		openSlot, _ := w.state.OpenSlotOf(testSlot)
-		to.Return(Clock{Now: w.now}, openSlot, func(error) {})
-		for range 10 {
-			for _, e := range []*end{from, to} {
-				e.Advance(Clock{Now: w.now})
-				e.sync()
-			}
-			mail := w.mail
-			w.mail = nil
-			for _, m := range mail {
-				if err := w.nodes[m.to].Receive(Clock{Now: w.now}, m.from, m.boot, m.payload); err != nil {
-					t.Fatal(err)
-				}
-			}
-		}
-		if !from.has(string(key)) {
-			t.Fatal("the key has not come back")
-		}
+		w, from, to, key := newReturnedWorld(t)
 		w.start(target, to.space)
 		if from.has(string(key)) || !from.Waits(testSlot, key, false, false) {
 			t.Fatal("clients are sent to the target, and the key may come back")
@@ -305,6 +316,23 @@ func TestKeysDroppedAtTheSourceAreGone(test *testing.T) {
 		from.Advance(Clock{Now: w.now})
 		if from.Waits(testSlot, key, false, false) {
 			t.Fatal("clients wait for ever")
+		}
+	})
+}
+
+// TestReturnedKeysOutliveAMessageOfTheNextBoot delivers a transfer of the restarted target before
+// the configuration has its boot. The earlier boot's proposal to close the slot then commits.
+func TestReturnedKeysOutliveAMessageOfTheNextBoot(test *testing.T) {
+	rapid.Check(test, func(t *rapid.T) {
+		w, from, to, key := newReturnedWorld(t)
+		number := wire.RequestIDBase(to.boot+1) + 1
+		probe := keysMessage{number: number, floor: number, boot: from.boot, version: w.state.Version, kind: purging, slot: testSlot + 1}
+		if err := from.Receive(Clock{Now: w.now}, to.id, to.boot+1, probe.append(nil)); err != nil {
+			t.Fatal(err)
+		}
+		w.toggle()
+		if !from.has(string(key)) || from.Waits(testSlot, key, true, true) {
+			t.Fatal("the source does not serve the only copy of the key")
 		}
 	})
 }

@@ -27,6 +27,9 @@ type transfer struct {
 	keys []string
 	// deletions are the encoded mutations of a purge.
 	deletions []byte
+	// unfenced is set while a purge waits for the fence, and fenceAt is when to propose that again.
+	unfenced bool
+	fenceAt  time.Duration
 	// cursor copies the keys.
 	cursor *keyspace.CopyCursor
 	// swept is set once the keys hold nothing that was shown as expired.
@@ -195,7 +198,7 @@ func (m *Machine) taken(t *transfer, answer *keysAnswer) {
 
 // advanceTransfer is Advance for one transfer.
 func (m *Machine) advanceTransfer(t *transfer) {
-	if t.returned {
+	if t.returned || m.awaitsFence(t) {
 		return
 	}
 	if t.deleted {
@@ -352,7 +355,7 @@ func (m *Machine) keysRefused(t *transfer, reason string) {
 		return
 	}
 	if t.kind == migrating && t.copied {
-		m.purge(t.openSlot, m.keysHere(t))
+		m.purge(t.openSlot, m.keysHere(t), false)
 	}
 	m.end(t, &RefusedError{reason})
 }
@@ -369,9 +372,10 @@ func (m *Machine) keysHere(t *transfer) iter.Seq[[]byte] {
 	}
 }
 
-// purge makes a slot's target delete its copies of local keys.
-func (m *Machine) purge(openSlot topology.OpenSlot, keys iter.Seq[[]byte]) {
-	t := &transfer{kind: purging, openSlot: openSlot}
+// purge makes a slot's target delete its copies of local keys. If unfenced is set, it begins only
+// after the fence.
+func (m *Machine) purge(openSlot topology.OpenSlot, keys iter.Seq[[]byte], unfenced bool) {
+	t := &transfer{kind: purging, openSlot: openSlot, unfenced: unfenced}
 	for key := range keys {
 		deletion := keyspace.Mutation{Kind: keyspace.Delete, Slot: openSlot.Slot, Key: key}
 		t.deletions = deletion.Append(t.deletions)
@@ -400,8 +404,11 @@ func (m *Machine) keysDeadline(t *transfer) time.Duration {
 
 // transferDeadline returns when advanceTransfer must be called next.
 func (m *Machine) transferDeadline(t *transfer) time.Duration {
-	if t.deleted || t.returned {
+	switch {
+	case t.deleted || t.returned || t.unfenced && m.known == 0:
 		return Never
+	case t.unfenced:
+		return t.fenceAt
 	}
 	deadline := min(m.keysDeadline(t), t.resendAt)
 	if t.timeout > 0 && t.done != nil {
