@@ -202,7 +202,7 @@ func (t *touchedKey) change(e *event, op *Operation, now *model.Value) *version 
 	if now.Digest() == t.before.digest {
 		return t.before
 	}
-	v := &version{digest: now.Digest(), parent: t.before, event: e, op: op, impliedFrom: neverImplied}
+	v := &version{digest: now.Digest(), parent: t.before, event: e, op: op, impliedFrom: neverImplied, afterSeal: slices.Contains(e.frozen, t.name)}
 	if now != nil {
 		v.expireAt, v.interim = now.Deadline(), now.IsString(interimValue)
 	}
@@ -278,6 +278,7 @@ func (l *lineage) allow(e *event) {
 				if e.loss.total {
 					k.addPartial(data[key])
 				}
+				k.allowUnconfirmed(data[key], slot, e.loss)
 				k.rollBack(data[key].Digest(), e.loss, e.loss.open.Contains(slot))
 				if data[key] == nil {
 					k.allowUnfinished(key, slot, e.loss)
@@ -299,6 +300,9 @@ func (k *keyVersions) allowUnfinished(key string, slot slots.Slot, loss *allowed
 		if target.slot != slot || target.mustDrop() {
 			continue
 		}
+		if k.unconfirmed == nil || loss.total {
+			k.unconfirmed = loss
+		}
 		if held := target.ledger.at(target.offset)[key]; latestWith(k.all, held.Digest()) == nil {
 			k.addPartial(held)
 			k.rollBack(held.Digest(), loss, true)
@@ -306,20 +310,39 @@ func (k *keyVersions) allowUnfinished(key string, slot slots.Slot, loss *allowed
 	}
 }
 
-// allowPurge is called after an event on a key. If the key's source has it again after a loss, and
-// the event is by a target that cannot know that yet, the source's purge will undo the event.
+// allowUnconfirmed is allowUnfinished in the other order: the source has lost the key first, and
+// now the target loses the parts that it had not synced.
+func (k *keyVersions) allowUnconfirmed(held *model.Value, slot slots.Slot, loss *allowedLoss) {
+	first := k.unconfirmed
+	if first == nil || !slices.ContainsFunc(first.targets, func(t targetData) bool { return t.slot == slot && t.shard == loss.shard }) {
+		return
+	}
+	if k.unconfirmed = nil; latestWith(k.all, held.Digest()) == nil {
+		k.addPartial(held)
+		k.rollBack(held.Digest(), first, true)
+	}
+}
+
+// allowPurge is called after an event on a key. If one end of the key's open slot has it again
+// after a loss, and the event is by the other end, which cannot know that yet, the old copy may
+// undo the event: the source's replaces the target's, and the target's is served once the source
+// has none.
 func (k *keyVersions) allowPurge(key string, e *event) {
 	lost := k.revived
 	if lost == nil {
 		return
 	}
 	open, isOpen := e.state.OpenSlotOf(slots.Of([]byte(key)))
-	if target, _ := e.state.Shard(open.Target); !isOpen || open.Source != lost.loss.shard || target.Primary != e.by.node.ID() {
+	restarted, other := open.Source, open.Target
+	if lost.loss.shard == open.Target && lost.loss.total {
+		restarted, other = other, restarted
+	}
+	if shard, _ := e.state.Shard(other); !isOpen || restarted != lost.loss.shard || shard.Primary != e.by.node.ID() {
 		return
 	}
-	known, _ := e.state.Shard(open.Source)
-	actual, _ := lost.state.Shard(open.Source)
-	if source, _ := e.state.Node(lost.by.node.ID()); known.Epoch < actual.Epoch || source.Boot < lost.by.node.Boot() {
+	known, _ := e.state.Shard(restarted)
+	actual, _ := lost.state.Shard(restarted)
+	if node, _ := e.state.Node(lost.by.node.ID()); known.Epoch < actual.Epoch || node.Boot < lost.by.node.Boot() {
 		k.rollBack(lost.by.ledger.at(lost.from)[key].Digest(), &allowedLoss{reason: lost.loss.reason, at: e.at, total: true}, true)
 	}
 }

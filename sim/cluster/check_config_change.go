@@ -34,6 +34,7 @@ func (d *driver) Decided(change topology.Command, before, after *topology.State)
 		d.cluster.stable = d.cluster.stable && !isFailover(change, before)
 		d.cluster.recordUnaskedKeys(before, after)
 		d.cluster.recordForgottenKeys(before, after)
+		d.cluster.data.abandoned.record(before, after)
 		d.cluster.functionCalls.onConfig(before, after)
 		if added, ok := change.(topology.AddSlots); ok {
 			if err := d.cluster.checkAdded(added, after, d.host.Name()); err != nil {

@@ -28,6 +28,8 @@ type dataLosses struct {
 	// givenUp has those of the slots in which such nodes had keys, until the new owner applies the
 	// assignment.
 	givenUp slots.Set
+	// abandoned is the copy, if any, that a migration without labels has left in unassigned slots.
+	abandoned abandonedCopy
 }
 
 func newDataLosses(nodes int) dataLosses {

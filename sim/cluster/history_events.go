@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
@@ -29,6 +30,8 @@ type event struct {
 	open  bool
 	// spared has the keys that a flush deleted although another node may serve them.
 	spared []string
+	// frozen has the keys that the node deleted on its own while their slot was frozen.
+	frozen []string
 	loss   *allowedLoss
 }
 
@@ -71,6 +74,11 @@ func (e *event) extend(mutation *keyspace.Mutation, end int) {
 	e.to = end
 	_, isOpen := state.OpenSlotOf(mutation.Slot)
 	e.open = e.open || isOpen || e.by.node.Space().Hides(mutation.Slot) || mutation.Kind == keyspace.FlushAll && len(state.OpenSlots()) > 0
+	if e.kind == eventExpiry || e.kind == eventEviction {
+		if machine := core.Inspect(e.by.node).Migration(); machine != nil && machine.Frozen.Contains(mutation.Slot) {
+			e.frozen = append(e.frozen, string(mutation.Key))
+		}
+	}
 	if mutation.Kind != keyspace.FlushAll && mutation.Kind != keyspace.FlushSlot {
 		return
 	}

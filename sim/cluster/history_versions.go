@@ -31,9 +31,17 @@ type version struct {
 	lingers bool
 	// interim is set if the value is that of a suspended script.
 	interim bool
+	// afterSeal is set if a migration's source made the version while the slot was frozen. The
+	// target does not sync such a deletion before it takes the slot.
+	afterSeal bool
 	// lost has the shown versions that an allowed loss undid to get here.
 	lost []*version
 	loss *allowedLoss
+}
+
+// isCoveredBy reports whether a loss may undo the version.
+func (v *version) isCoveredBy(loss *allowedLoss) bool {
+	return loss.covers(v.event) || v.afterSeal && (loss.unsynced || loss.async)
 }
 
 // neverImplied is version.impliedFrom for a version that only an operation can explain.
@@ -52,8 +60,10 @@ type keyVersions struct {
 	overdue []*Operation
 	// hidden has the expiry times that replies have treated as past.
 	hidden []hiddenExpiry
-	// revived is the latest allowed loss that has left the key at the source of its open slot.
+	// revived is the latest allowed loss that has left the key at one end of its open slot.
 	revived *event
+	// unconfirmed is an allowed loss that has taken the key from the source of its open slot.
+	unconfirmed *allowedLoss
 	// refusal says why the latest allowed loss did not cover this key, or is empty.
 	refusal string
 }
@@ -145,7 +155,7 @@ func (k *keyVersions) rollBack(digest uint64, loss *allowedLoss, lingers bool) {
 			continue
 		}
 		for _, from := range k.live {
-			if lost := undone(from, past); !slices.ContainsFunc(lost, func(v *version) bool { return !loss.covers(v.event) }) {
+			if lost := undone(from, past); !slices.ContainsFunc(lost, func(v *version) bool { return !v.isCoveredBy(loss) }) {
 				survivor := &version{
 					digest: digest, expireAt: past.expireAt, parent: past, impliedFrom: neverImplied, lingers: lingers, lost: lost, loss: loss,
 				}

@@ -70,6 +70,7 @@ type allowedLoss struct {
 // targetData is what a member of an open slot's target had at the time of a loss.
 type targetData struct {
 	slot   slots.Slot
+	shard  topology.ShardID
 	ledger *ledger
 	offset int
 	// receiver is the target's primary if it knew that keys were unfinished, and term is its term.
@@ -99,7 +100,7 @@ func (c *Cluster) targetsOf(state *topology.State, own topology.ShardID) (all []
 			continue
 		}
 		target, _ := state.Shard(open.Target)
-		data := targetData{slot: open.Slot}
+		data := targetData{slot: open.Slot, shard: open.Target}
 		if d := c.latestBoot(target.Primary); d != nil {
 			if machine := core.Inspect(d.node).Migration(); machine != nil && machine.Unresolved(open.Slot) {
 				data.receiver, data.term = d, d.primaryTerm()
@@ -196,7 +197,7 @@ func (d *driver) allowLoss(loss allowedLoss) {
 	if loss.at = c.World.Now(); loss.refusal == "" {
 		c.allowed.times = append(c.allowed.times, loss.at)
 	}
-	if !loss.slotsGivenUp {
+	if loss.slots.Empty() {
 		loss.setShard(d.newestState(), d.node.ID())
 		loss.targets = c.targetsOf(d.newestState(), loss.shard)
 		loss.staged = d.node.Space().Hidden().Union(d.node.Undecided())
@@ -358,7 +359,9 @@ func (c *Cluster) onInSyncChanged(change topology.Command, before *topology.Stat
 		loss.reason, loss.total = lossTakeover, true
 	case intact:
 		return
-	case !changed.Unclean && c.isUnaware(&shard, changed.Primary):
+	case !changed.Unclean && changed.Primary != shard.Primary && c.isUnaware(&shard, changed.Primary):
+		return // a node with peers in sync commits no record that its failed logs have rejected
+	case !changed.Unclean && len(shard.InSync) == 1 && c.isUnaware(&shard, changed.Primary):
 	default:
 		loss.refusal = c.longerLog(&shard, changed.Primary)
 	}
@@ -369,11 +372,11 @@ func (c *Cluster) onInSyncChanged(change topology.Command, before *topology.Stat
 	c.allowed.lostEpoch[shard.ID], c.allowed.pending[shard.ID] = shard.Epoch, &loss
 }
 
-// isUnaware reports whether a sole in-sync member has lost records and cannot know that, so that it
-// does not look for a longer log.
+// isUnaware reports whether a member has lost records and cannot know that, so that it does not
+// look for a longer log.
 func (c *Cluster) isUnaware(shard *topology.Shard, id topology.NodeID) bool {
 	i := slices.Index(c.ids, id)
-	return i >= 0 && len(shard.InSync) == 1 && c.allowed.unaware[i] > listedBoot(shard, id)
+	return i >= 0 && c.allowed.unaware[i] > listedBoot(shard, id)
 }
 
 // longerLog describes a member whose log is longer than that of the chosen primary, or returns "".

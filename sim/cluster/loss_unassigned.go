@@ -86,6 +86,31 @@ func (c *Cluster) recordForgottenKeys(before, after *topology.State) {
 	}
 }
 
+// lossUnlabeled is the reason for a loss to an abandonedCopy.
+const lossUnlabeled = "a migration without labels left keys in an unassigned slot"
+
+// abandonedCopy is what the target of an atomic migration has staged, if the slots were unassigned
+// meanwhile. In a cluster without labels, nothing tells those keys from the owner's.
+type abandonedCopy struct {
+	target topology.ShardID
+	slots  slots.Set
+}
+
+// record follows a configuration change. The copy is forgotten once its slots have had an owner.
+func (a *abandonedCopy) record(before, after *topology.State) {
+	if !a.slots.Empty() {
+		a.slots = a.slots.Subtract(withoutOwner(a.slots, after).Subtract(withoutOwner(a.slots, before)))
+	}
+	if before.Labeled() {
+		return
+	}
+	for _, migration := range before.Migrations() {
+		if left := withoutOwner(migration.Slots, after); !left.Empty() {
+			a.target, a.slots = migration.Target, left
+		}
+	}
+}
+
 // dropUnaskedKeys is called when the node acquires unowned slots. It allows the loss of the keys
 // that failed or forgotten members had in them. Any other member with keys must veto the
 // assignment, so the loss of its keys remains a violation.
@@ -98,6 +123,9 @@ func (d *driver) dropUnaskedKeys(before, state *topology.State) {
 	gained := withoutOwner(state.SlotsOf(own.ID), before)
 	if gained.Empty() {
 		return
+	}
+	if stale := c.data.abandoned.slots.Intersect(gained); c.data.abandoned.target == own.ID && !stale.Empty() {
+		d.allowLoss(allowedLoss{reason: lossUnlabeled, slots: stale, total: true})
 	}
 	lost := c.data.givenUp.Intersect(gained)
 	c.data.givenUp = c.data.givenUp.Subtract(gained)
