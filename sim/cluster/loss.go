@@ -288,7 +288,8 @@ func (d *driver) recordLoss(cause string) {
 func (d *driver) allowLossAlone(shorter bool) {
 	c := d.cluster
 	own, _ := d.newestState().ShardOf(d.node.ID())
-	if own.Revision > 0 || own.Primary != d.node.ID() {
+	// A joining node takes its data into a shard that has had no replica.
+	if own.Revision > 0 && !d.node.Joining() || own.Primary != d.node.ID() {
 		return
 	}
 	// A lost record may hold only the expiry floor, which is not in the ledger.
