@@ -3,6 +3,7 @@ package membership
 import (
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -78,6 +79,23 @@ func (n *Node) pullFrom(peer wire.NodeID, version uint64) {
 	n.options.Marks.Hit(marks.ConfigurationPulled)
 	n.pull.peer, n.pull.assembly = peer, topology.Assembly{}
 	n.requestPart()
+}
+
+// pullFromNewMember handles a message from a node of this cluster that the configuration lacks, and
+// reports whether its stream may stay open. The known members normally send the update that has
+// that node. They may all have left while this node was away, so it pulls from the sender once one
+// of them has failed.
+func pullFromNewMember(n *Node, envelope *wire.Envelope, from netip.AddrPort, reliable bool) bool {
+	switch pulling := envelope.Sender == n.pull.peer; {
+	case pulling && reliable && envelope.Kind == wire.KindConfiguration:
+		return n.counters.countUnreadable(n.receiveConfiguration(envelope.Sender, envelope.Payload))
+	case pulling:
+		return isRetried(envelope.Kind) // the update may arrive on this stream
+	case !reliable && n.pull.peer.IsZero() && n.adoption.state == nil && envelope.Stamp.Newer(n.stamp) && n.hasFailedMember():
+		n.streams.dial(envelope.Sender, from) // Send knows no address for it
+		n.pullFrom(envelope.Sender, envelope.Stamp.Version)
+	}
+	return false
 }
 
 // pullFromHost pulls the full configuration of the cluster that the node has just joined.

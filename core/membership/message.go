@@ -68,6 +68,9 @@ func (n *Node) dispatch(envelope *wire.Envelope, from netip.AddrPort, reliable b
 	}
 	if !member || envelope.Sender == n.self {
 		counters.Strangers++
+		if !member && !n.state.Forgotten(envelope.Sender) {
+			return pullFromNewMember(n, envelope, from, reliable)
+		}
 		return n.notifyForgotten(envelope, from, reliable)
 	}
 	if !reliable { // a stream's source port is not the peer's bus port
