@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -181,7 +182,16 @@ func (c *Cluster) suffices(group []*driver, state *topology.State, shard *topolo
 		d := c.driverOf(id)
 		return d == nil || !d.monitor.intact(shard)
 	})
-	return 2*count(state.Voters()) > len(state.Voters()) && count(shard.Members) > 0 && count(intact) >= least
+	return 2*count(state.Voters()) > len(state.Voters()) && count(shard.Members) > 0 && count(intact) >= least && c.hasRaftQuorum(group)
+}
+
+// hasRaftQuorum reports whether a group has a quorum of the newest raft voters that it knows.
+// During a change of voters, those are not the configured ones.
+func (c *Cluster) hasRaftQuorum(group []*driver) bool {
+	newest := slices.MaxFunc(group, func(a, b *driver) int {
+		return cmp.Compare(a.node.Consensus().Applied(), b.node.Consensus().Applied())
+	})
+	return newest.node.Consensus().Quorum(func(id topology.NodeID) bool { return slices.Contains(group, c.driverOf(id)) })
 }
 
 // gone reports whether a running node is paused, or cut off from a whole group in both directions.
