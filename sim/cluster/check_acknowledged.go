@@ -275,7 +275,7 @@ func (l *lineage) allow(e *event) {
 		default:
 			k.allowReturn()
 			if !e.loss.slotsGivenUp {
-				if e.loss.total {
+				if e.loss.total || e.loss.unsynced && e.loss.failedOver > 0 {
 					k.addPartial(data[key])
 				}
 				k.allowUnconfirmed(data[key], slot, e.loss)
