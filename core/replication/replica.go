@@ -242,7 +242,7 @@ func (m *Machine) answer() {
 }
 
 // handleYield processes a primary's offer to step down. The primary has given up the lease that
-// this node's answers granted, so there is no grace period to wait for.
+// this node's answers granted, so there is usually no grace period to wait for.
 func (m *Machine) handleYield(boot uint64, message *message) {
 	r := &m.replica
 	serving, _ := m.shard.InSyncReplica(m.shard.Primary)
@@ -256,7 +256,12 @@ func (m *Machine) handleYield(boot uint64, message *message) {
 		}
 		return
 	}
-	m.promised, r.yielded, r.primaryLostLog, r.beatAt = longAgo, true, message.since > serving.Boot, m.now
+	// R6: a primary that restarted before it committed anything may not have waited for the lease
+	// of its predecessor to end.
+	if boot == serving.Boot || m.CommittedAt().Epoch == m.shard.Epoch {
+		m.promised = longAgo
+	}
+	r.yielded, r.primaryLostLog, r.beatAt = true, message.since > serving.Boot, m.now
 	m.Marks.HitIf(r.primaryLostLog, marks.RestartYielded)
 }
 

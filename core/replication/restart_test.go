@@ -77,3 +77,20 @@ func TestALateFirstPageDoesNotEraseALogThatHasMatched(t *testing.T) {
 		}
 	}
 }
+
+// The replica's last answer may have gone to the primary before the restarted one, which then still
+// holds its lease.
+func TestARestartedPrimaryWaivesTheGraceOnlyIfItHasCommitted(t *testing.T) {
+	primary, self := wire.NodeID{1}, wire.NodeID{2}
+	for _, epoch := range []uint64{2, 3} {
+		m := &Machine{
+			start: Start{Self: self, Boot: 1, Since: 1}, options: DefaultOptions(), committed: 7, promised: 5,
+			shard: topology.Shard{Epoch: 3, Revision: 1, Primary: primary, InSync: []wire.NodeID{primary, self}, Starts: []uint64{1, 1}},
+		}
+		m.log.reset(Position{Epoch: epoch, Number: 7})
+		m.handlePrimary(2, &message{kind: messageYield, since: 2})
+		if waived := m.promised == longAgo; waived != (epoch == 3) || !m.TakesOver() {
+			t.Errorf("committed in epoch %d, waived: %t, takes over: %t", epoch, waived, m.TakesOver())
+		}
+	}
+}
