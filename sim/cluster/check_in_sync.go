@@ -22,7 +22,9 @@ func (c *Cluster) checkInSync(d *driver) error {
 	}
 	own, _ := d.node.State().ShardOf(d.node.ID())
 	at := repl.CommittedAt()
-	if at.Epoch <= c.allowed.lostEpoch[own.ID] || at.Number <= c.acknowledged[own.ID].Number {
+	// A shard that was never replicated has no positions. Its primary may still have one from the
+	// shard that it has left.
+	if own.Revision == 0 || at.Epoch <= c.allowed.lostEpoch[own.ID] || at.Number <= c.acknowledged[own.ID].Number {
 		return c.checkInSyncNode(d)
 	}
 	c.acknowledged[own.ID] = at
