@@ -65,6 +65,12 @@ func TestIntrospectionFieldsMatchRedis(t *testing.T) {
 	}
 	for _, name := range names {
 		value, present := ours[name]
+		if isZero(value) && strings.HasPrefix(name, "info.used_cpu_sys") {
+			// The kernel divides CPU time by sampling, so a short run may all count as user time.
+			value = ours[strings.Replace(name, "sys", "user", 1)]
+		} else if isZero(value) && strings.HasPrefix(name, "info.used_cpu_user") {
+			value = ours[strings.Replace(name, "user", "sys", 1)]
+		}
 		if (!present || isZero(value) && !isZero(theirs[name])) && !isRedisOnly(name) {
 			t.Errorf("%s is %q in Redis and %q here (present: %v)", name, theirs[name], value, present)
 		}
