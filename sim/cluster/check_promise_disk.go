@@ -157,6 +157,8 @@ func (m *monitor) checkRecoverable() {
 	if a.log == nil {
 		return
 	}
+	// A replica that moves to another shard does not log the last entries that it has applied.
+	a.abandoned = m.now.incomplete && !m.hit(marks.FullSyncErased) && (a.abandoned || m.reconfigured())
 	v := &a.log.Written
 	if a.written = *v; !m.logOpen() || a.failed || m.d.data.failure != nil || node.ScriptSuspended() || node.DataLog().Last() != v.Record {
 		return
@@ -168,8 +170,6 @@ func (m *monitor) checkRecoverable() {
 		return
 	}
 	data, logged := node.Space(), a.log.Data()
-	// A replica that moves to another shard does not log the last entries that it has applied.
-	a.abandoned = m.now.incomplete && !m.hit(marks.FullSyncErased) && (a.abandoned || m.reconfigured())
 	if due := a.uncompared > 0 && a.uncompared >= data.Bytes() || !a.labels.Same(data.Labels()); !a.abandoned && (due || data.Len() != logged.Len() || data.Floor() != logged.Floor() || len(data.Libraries()) != len(logged.Libraries())) {
 		if a.uncompared, a.labels = 0, data.Labels(); !mirror.Equal(data, logged) {
 			m.fail("recoverable", "has %d keys, but its data log up to record %d gives %d keys or other contents", data.Len(), v.Record, logged.Len())
