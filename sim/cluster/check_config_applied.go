@@ -142,10 +142,9 @@ func (d *driver) requestedState(words [][]byte, reply []byte, since *topology.St
 	}
 	switch name {
 	case "ADDSLOTS", "ADDSLOTSRANGE":
-		named := slotsNamed(words)
+		named, shards := slotsNamed(words), d.shardsSince(since, d.node.ID().String())
 		return func(state *topology.State) bool {
-			// CLUSTER REPLICATE may have moved the node to another shard in the meantime
-			return named.Subtract(state.SlotsOf(own(state).ID)).Empty() || named.Subtract(state.SlotsOf(own(since).ID)).Empty()
+			return slices.ContainsFunc(shards, func(id topology.ShardID) bool { return named.Subtract(state.SlotsOf(id)).Empty() })
 		}
 	case "DELSLOTS", "DELSLOTSRANGE": // a node removes only its own slots, and a replica has none
 		named := slotsNamed(words)
@@ -158,32 +157,44 @@ func (d *driver) requestedState(words [][]byte, reply []byte, since *topology.St
 			return !slices.ContainsFunc(state.Nodes(), func(n topology.Node) bool { return n.ID.String() == string(words[2]) })
 		}
 	case "SETSLOT":
-		return requestedSlotState(words[2:], own)
+		return requestedSlotState(words[2:], own, d.shardsSince(since, string(words[min(4, len(words)-1)])))
 	}
 	return nil
 }
 
-// requestedSlotState is requestedState for SETSLOT.
-func requestedSlotState(words [][]byte, own func(*topology.State) topology.Shard) func(*topology.State) bool {
+// shardsSince returns the shards that the node with this ID has been in from since until now. A
+// command applies to the shard that the node was in when the command was executed, although
+// CLUSTER REPLICATE may move the node before the change commits.
+func (d *driver) shardsSince(since *topology.State, id string) (shards []topology.ShardID) {
+	now := d.node.State()
+	states := []*topology.State{since, now}
+	for version := since.Version + 1; version < now.Version; version++ {
+		if between := d.cluster.agreements.versions[versionName{groupOf(now), version}].state; between != nil {
+			states = append(states, between)
+		}
+	}
+	for _, state := range states {
+		if at := slices.IndexFunc(state.Nodes(), func(n topology.Node) bool { return n.ID.String() == id }); at >= 0 {
+			shards = append(shards, state.Nodes()[at].Shard)
+		}
+	}
+	return shards
+}
+
+// requestedSlotState is requestedState for SETSLOT. named are the shards of the node that it names.
+func requestedSlotState(words [][]byte, own func(*topology.State) topology.Shard, named []topology.ShardID) func(*topology.State) bool {
 	number, _ := strconv.Atoi(string(words[0]))
 	slot := slots.Slot(number)
-	shardOf := func(state *topology.State) topology.ShardID {
-		at := slices.IndexFunc(state.Nodes(), func(n topology.Node) bool { return n.ID.String() == string(words[2]) })
-		if at < 0 {
-			return topology.ShardID{}
-		}
-		return state.Nodes()[at].Shard
-	}
 	switch strings.ToUpper(string(words[1])) {
 	case "NODE":
 		return func(state *topology.State) bool {
 			owner, _ := state.Owner(slot)
-			return owner.ID == shardOf(state)
+			return slices.Contains(named, owner.ID)
 		}
 	case "MIGRATING":
 		return func(state *topology.State) bool {
 			open, _ := state.OpenSlotOf(slot)
-			return open.Target == shardOf(state)
+			return slices.Contains(named, open.Target)
 		}
 	case "STABLE": // it has no effect on a node outside the migration
 		return func(state *topology.State) bool {
