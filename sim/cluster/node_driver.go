@@ -122,7 +122,7 @@ type driver struct {
 	// received has the state of each operator's connection.
 	received  map[core.ClientID]*receivedCommand
 	deletions deletions
-	observed observedConfig
+	observed  observedConfig
 	// busBytes counts the bytes that this boot has sent and received on the bus.
 	busBytes      int64
 	busLoad       busLoad
