@@ -85,8 +85,9 @@ func (p *replicaPair) expectKeys() {
 	p.t.Helper()
 	servertest.Await(p.t, "the pair is in sync", func() bool {
 		first, second := p.call(p.primary, "INFO", "replication"), p.call(p.replica, "INFO", "replication")
+		// An in-sync replica has every entry, but applies it only when the new primary commits it.
 		return strings.Contains(first+second, "master_link_status:up") && strings.Contains(first+second, "state=online") &&
-			strings.Contains(first, "ember_in_sync_replicas:1")
+			strings.Contains(first, "ember_in_sync_replicas:1") && strings.Contains(first+second, "ember_replica_lag:0")
 	})
 	for _, node := range []*process{p.primary, p.replica} {
 		if keys := p.call(node, "DBSIZE"); keys != "300" {
