@@ -5,7 +5,7 @@ version: "2"
 run:
   timeout: 5m
   tests: true
-  build-tags: [long]
+  build-tags: [external]
 
 linters:
   default: none

@@ -2,15 +2,6 @@ module github.com/ember-cluster/ember
 
 go 1.26.0
 
-// ./... leaves out these development tools, because they are slow to compile and to test. Commands
-// that name them work as usual, and .ci/run checks them.
-ignore (
-	./internal/api
-	./internal/gaps
-	./internal/tidy
-	./sim/mutants
-)
-
 require (
 	github.com/alecthomas/kong v1.17.0
 	github.com/anishathalye/porcupine v1.3.1

@@ -1,8 +1,3 @@
-// This file imports go-redis, which is too slow to compile for the quick suite. pkg.go.dev still
-// shows it, because it sets no architecture feature tags.
-
-//go:build long || !(amd64.v1 || arm64.v8.0)
-
 package embertest_test
 
 import (

@@ -1,5 +1,3 @@
-//go:build long
-
 package main
 
 import (
@@ -16,7 +14,7 @@ import (
 // With -rewrite the test updates the manual instead of comparing it. That is needed after most
 // changes to the core, because they change the run of every seed.
 //
-//	go test -tags long ./cmd/embersim -run TestTheManualShowsWhatCommandsPrint -rewrite
+//	go test ./cmd/embersim -run TestTheManualShowsWhatCommandsPrint -rewrite
 var rewrite = flag.Bool("rewrite", false, "update the command output in the manual")
 
 // measured matches the output that depends on wall time.

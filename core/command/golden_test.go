@@ -1,5 +1,3 @@
-//go:build long
-
 package command
 
 import (
@@ -21,7 +19,7 @@ import (
 //
 //	redis-server --port 7777 --cluster-enabled yes --save ""
 //	redis-cli -p 7777 cluster addslotsrange 0 16383
-//	go test -tags long ./core/command -run TestRepliesMatchRedis -rewrite -redis 127.0.0.1:7777
+//	go test ./core/command -run TestRepliesMatchRedis -rewrite -redis 127.0.0.1:7777
 var redisAddress = flag.String("redis", "", "compare the golden replies of Redis with those of the server at this `address`")
 
 // target executes commands.

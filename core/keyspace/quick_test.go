@@ -1,5 +1,3 @@
-//go:build long
-
 package keyspace
 
 import "github.com/ember-cluster/ember/internal/longtest"

@@ -1,5 +1,3 @@
-//go:build long
-
 package rdb
 
 import "github.com/ember-cluster/ember/internal/longtest"

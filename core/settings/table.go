@@ -13,7 +13,7 @@ import (
 //     that names the setting.
 //  2. Add an entry here. Its kind is startOnly for a field of Flags. For a field of Settings it is
 //     yesNo, number, between, memorySize, oneOf, text or checked, with a function that selects it.
-//  3. Run "go test -tags long ./internal/server/config -rewrite" to regenerate docs/settings.md.
+//  3. Run "go test ./internal/server/config -rewrite" to regenerate docs/settings.md.
 //
 // The flag, the directive, CONFIG GET, SET and REWRITE, and the help then work. Code that reads the
 // field each time sees changes at once. Code that caches the value must refresh it in the core's

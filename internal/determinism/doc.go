@@ -1,11 +1,9 @@
-//go:build long
-
 // Command determinism checks that a seed always produces the same run. It runs the simulator on the
 // same seeds in environments that differ in everything a program could depend on by accident, and
 // fails if any two results differ.
 //
-//	go run -tags long ./internal/determinism --seeds 1..5 --scenario swarm
-//	go run -tags long ./internal/determinism --seeds 7 --scenario swarm -- --nodes 9
+//	go run ./internal/determinism --seeds 1..5 --scenario swarm
+//	go run ./internal/determinism --seeds 7 --scenario swarm -- --nodes 9
 //
 // The build tag keeps the WebAssembly runtime out of the quick test suite, because it is slow to
 // compile.

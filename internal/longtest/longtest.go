@@ -1,36 +1,45 @@
-// Package longtest selects between the quick test suite and the full one.
+// Package longtest chooses the size of a test, and reports a test that cannot run.
 //
-//	go test ./...                                  the quick suite: a few minutes, needs only Go
-//	EMBER_LONG_TESTS=1 go test -tags long ./...    the full suite, which .ci/run runs
+//	go test ./...                                      small sizes; needs only Go
+//	EMBER_LONG_TESTS=1 go test -tags external ./...    large sizes, and other programs too
 //
-// A test that takes long because of its size runs in both suites and chooses the size with [Pick].
-// A test that cross-compiles, runs WebAssembly, or needs a browser, network namespaces or another
-// program belongs in a file that starts with "//go:build long". The quick suite does not compile
-// such a file, so no test passes without having run. Most packages have all their tests in such
-// files, because compiling and linking them would take too long; see CONTRIBUTING.md.
+// A test that takes long because of its size chooses the size with [Pick]. A test that needs
+// another program, root or network namespaces belongs in a file with the build tag external, and
+// calls [Skip] if the machine lacks what it needs.
 package longtest
 
 import (
 	"flag"
 	"os"
 	"strconv"
+	"testing"
 )
 
-// Enabled reports whether the full suite is running.
+// Enabled reports whether tests run at their large sizes.
 func Enabled() bool {
 	return os.Getenv("EMBER_LONG_TESTS") == "1"
 }
 
-// Pick returns full if the full suite is running, and quick otherwise.
-func Pick[T any](quick, full T) T {
+// Pick returns large if tests run at their large sizes, and small otherwise.
+func Pick[T any](small, large T) T {
 	if Enabled() {
-		return full
+		return large
 	}
-	return quick
+	return small
 }
 
-// QuickRapidChecks sets how many cases each rapid property test of the package tries in the quick
-// suite, instead of rapid's default of 100. Call it from an init function in a test file.
+// Skip ends a test that cannot run on this machine, and says why. With EMBER_NO_SKIP=1, which
+// .ci/run sets, it fails the test instead.
+func Skip(t testing.TB, format string, args ...any) {
+	t.Helper()
+	if os.Getenv("EMBER_NO_SKIP") == "1" {
+		t.Fatalf("EMBER_NO_SKIP is set, but the test cannot run: "+format, args...)
+	}
+	t.Skipf(format, args...) //nolint:forbidigo // the one place that may skip
+}
+
+// QuickRapidChecks sets how many cases each rapid property test of the package tries at the small
+// size, instead of rapid's default of 100. Call it from an init function in a test file.
 // RAPID_CHECKS and -rapid.checks take precedence.
 func QuickRapidChecks(n int) {
 	if Enabled() || os.Getenv("RAPID_CHECKS") != "" {

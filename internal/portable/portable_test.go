@@ -1,5 +1,3 @@
-//go:build long
-
 package portable
 
 import (
@@ -70,7 +68,7 @@ func TestOtherSystems(t *testing.T) {
 // list returns the module's packages, their tests and all dependencies, each after those that it
 // imports.
 func list(t *testing.T, system, architecture string) []listed {
-	command := exec.Command("go", "list", "-deps", "-test", "-tags=long", "-pgo=off", "-json=ImportPath,Dir,GoFiles,ImportMap,Module",
+	command := exec.Command("go", "list", "-deps", "-test", "-tags=external", "-pgo=off", "-json=ImportPath,Dir,GoFiles,ImportMap,Module",
 		"./...", "./internal/api", "./internal/gaps", "./internal/tidy", "./sim/mutants")
 	command.Dir, command.Stderr = "../..", os.Stderr
 	command.Env = append(os.Environ(), "GOOS="+system, "GOARCH="+architecture, "CGO_ENABLED=0")

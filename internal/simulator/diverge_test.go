@@ -1,4 +1,4 @@
-//go:build long && !wasm
+//go:build !wasm
 
 package simulator
 

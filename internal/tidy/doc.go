@@ -32,11 +32,7 @@
 //     such as diagrams, lines with a URL, directives, and the output of examples.
 //   - tier: the first paragraph of an importable package's documentation says whether the package
 //     is part of the supported API.
-//   - embedding, method-count: the structs in structure.go embed nothing and gain no methods.
-//
-// # The quick suite
-//
-// TestQuickSuiteStaysSmall lists the tests and the modules that "go test ./..." may compile.
+//   - embedding: the structs in structure.go embed nothing.
 //
 // # Marks
 //

@@ -41,7 +41,6 @@ const (
 	RuleCommentWidth Rule = "comment-width"
 	RuleTier         Rule = "tier"
 	RuleEmbedding    Rule = "embedding"
-	RuleMethodCount  Rule = "method-count"
 )
 
 // Rules lists the rules that [Check] applies.

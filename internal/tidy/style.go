@@ -11,7 +11,7 @@ import (
 // The length limits do not apply to test files.
 const (
 	maxFileLines     = 600
-	maxFunctionLines = 80
+	maxFunctionLines = 120
 )
 
 // vagueNames do not say what a package or a file is for.

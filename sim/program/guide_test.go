@@ -1,5 +1,3 @@
-//go:build long
-
 package program_test
 
 import (
@@ -20,7 +18,7 @@ import (
 
 // With -rewrite, the test updates the command output in the guide and the files of the example:
 //
-//	go test -tags long ./sim/program -run TestTheGuideWorks -rewrite
+//	go test ./sim/program -run TestTheGuideWorks -rewrite
 var rewrite = flag.Bool("rewrite", false, "update the command output in the guide")
 
 // blocks matches the guide's code blocks: a file ("go protocol.go"), a patch ("diff protocol.go"),

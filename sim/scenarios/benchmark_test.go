@@ -1,12 +1,10 @@
-//go:build long
-
 package scenarios
 
 import "testing"
 
 // BenchmarkLoads runs the workloads of `embersim bench`, for profiling:
 //
-//	go test -tags long ./sim/scenarios -run - -cpu 1 -bench 'Loads/swarm' -benchtime 12x -cpuprofile swarm.prof
+//	go test ./sim/scenarios -run - -cpu 1 -bench 'Loads/swarm' -benchtime 12x -cpuprofile swarm.prof
 func BenchmarkLoads(b *testing.B) {
 	for _, load := range Benchmarks() {
 		b.Run(load.Name, func(b *testing.B) {

@@ -1,5 +1,3 @@
-//go:build long
-
 package scenarios
 
 import (
@@ -19,7 +17,7 @@ import (
 // With -repair the test varies the seed and the timing of each plan that misses its situation, and
 // rewrites the plan if a variant reaches it:
 //
-//	go test -tags long ./sim/scenarios -run TestSavedRunsReachTheirSituations -repair 2000000
+//	go test ./sim/scenarios -run TestSavedRunsReachTheirSituations -repair 2000000
 var repairEvents = flag.Uint64("repair", 0, "repair saved plans, simulating at most this many events for each")
 
 // Each saved plan still reaches the situation that it was saved for; see situation_test.go.

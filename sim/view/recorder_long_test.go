@@ -1,5 +1,3 @@
-//go:build long
-
 package view_test
 
 import (

@@ -1,5 +1,3 @@
-//go:build long
-
 package disksim_test
 
 import (

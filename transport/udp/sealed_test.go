@@ -1,5 +1,3 @@
-//go:build long
-
 package udp_test
 
 import (

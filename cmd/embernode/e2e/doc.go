@@ -2,10 +2,10 @@
 // partitioned, and slots migrate. It is an implementation package: its exported names keep working,
 // but new programs should not use them.
 //
-//	go test -tags long ./cmd/embernode/e2e                              each test once
-//	go test -tags long ./cmd/embernode/e2e -run Faults -rounds 20       each fault 20 times
-//	go test -tags long ./cmd/embernode/e2e -run Upgrade -from d261056   a rolling upgrade
-//	go test -tags long ./cmd/embernode/e2e -run Deploy -deploy          the files in deploy/
+//	go test -tags external ./cmd/embernode/e2e                              each test once
+//	go test -tags external ./cmd/embernode/e2e -run Faults -rounds 20       each fault 20 times
+//	go test -tags external ./cmd/embernode/e2e -run Upgrade -from d261056   a rolling upgrade
+//	go test -tags external ./cmd/embernode/e2e -run Deploy -deploy          the files in deploy/
 //
 // Each embernode runs in its own network namespace, and a bridge connects them. The clients use
 // go-redis, and package linearizability checks their history.

@@ -1,4 +1,4 @@
-//go:build long
+//go:build external
 
 package e2e
 
@@ -19,7 +19,7 @@ import (
 // TestWriteOldDirectories writes the directories of a commit in releases, with that commit's
 // embernode:
 //
-//	go test -tags long ./cmd/embernode/e2e -run WriteOldDirectories -from COMMIT -rewrite
+//	go test -tags external ./cmd/embernode/e2e -run WriteOldDirectories -from COMMIT -rewrite
 func TestWriteOldDirectories(t *testing.T) {
 	if !*rewrite {
 		t.Log("not run: it needs -from and -rewrite")

@@ -1,5 +1,3 @@
-//go:build long
-
 package config
 
 import (
@@ -93,7 +91,7 @@ var rewrite = flag.Bool("rewrite", false, "regenerate the reference in docs/sett
 func TestReferenceIsCurrent(t *testing.T) {
 	const (
 		path    = "../../../docs/settings.md"
-		command = "go test -tags long ./internal/server/config -rewrite"
+		command = "go test ./internal/server/config -rewrite"
 		marker  = "<!-- The rest of this page is generated: " + command + " -->\n"
 	)
 	page, err := os.ReadFile(path)

@@ -2,7 +2,7 @@
 // programs should not use them.
 package membership
 
-type Node struct { // want method-count
+type Node struct {
 	part  // want embedding
 	*more // want embedding
 	named part

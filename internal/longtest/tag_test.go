@@ -1,5 +1,0 @@
-//go:build long
-
-package longtest
-
-func init() { tagged = true }
