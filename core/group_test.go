@@ -76,7 +76,7 @@ func newTestGroupFrom(t testing.TB, specs []topology.ShardSpec, optionsOfEach fu
 	everyone := func(topology.NodeID) topology.Fitness { return topology.Fit }
 	state, _ = state.Apply(topology.SetVoters{Voters: topology.ChooseVoters(state, everyone)})
 	if s := optionsOfEach().Settings; s == nil || !s.HoldUpgrade {
-		state = state.WithLabels()
+		state = state.WithFormat(topology.NewestFormat())
 	}
 	g := &testGroup{t: t, links: map[streamEnd]streamEnd{}, mute: map[int]bool{}}
 	for i := range specs {

@@ -277,9 +277,10 @@ func TestLabelsAreEnabledWhenAllMembersConfirm(t *testing.T) {
 	g.pass(3)
 	for i, h := range g.nodes {
 		g.expectInfo(i, "cluster_slot_labels:1")
+		g.expectInfo(i, "cluster_format_level:4")
 		guarded := slices.ContainsFunc(h.records, func(data string) bool {
 			record, err := DecodeRecord([]byte(data))
-			return err == nil && record.State.Labeled()
+			return err == nil && record.State.Format() == topology.Format4
 		})
 		if !guarded {
 			t.Errorf("an earlier release would open the node log of node %d", i)

@@ -30,7 +30,7 @@ func twoNodesAt(t testing.TB, boot uint64) Record {
 		t.Fatal(err)
 	}
 	state, _ = state.Apply(topology.SetBoot{Node: wire.NodeID{1}, Epoch: 1, Boot: boot})
-	return Record{Node: wire.NodeID{1}, State: state.WithLabels()}
+	return Record{Node: wire.NodeID{1}, State: state.WithFormat(topology.NewestFormat())}
 }
 
 func bootTwoNodes(t *testing.T, options Options) *harness {

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"strconv"
 	"time"
 
 	"github.com/ember-cluster/ember/core/step"
@@ -31,10 +32,13 @@ func (n *Node) soloState(self wire.NodeID, boot uint64) *topology.State {
 	if result.Err != nil {
 		panic("membership: the only node of a cluster cannot vote: " + result.Err.Error())
 	}
-	if n.settings.HoldUpgrade && o.Databases == 0 {
-		return state
+	switch {
+	case !n.settings.HoldUpgrade:
+		return state.WithFormat(topology.NewestFormat())
+	case o.Databases > 0: // no release below this level has standalone mode
+		return state.WithFormat(topology.Format3)
 	}
-	return state.WithLabels()
+	return state
 }
 
 // install makes state the current configuration. It is a newer version, or belongs to another
@@ -52,13 +56,14 @@ func (n *Node) install(state *topology.State) {
 	n.propagation.prune(n.state)
 	n.voting.reviewAt = n.at.Now
 	n.onBootstrapStateChanged()
-	if state.Labeled() && !before.Labeled() && state.Cluster == before.Cluster {
+	if state.Format() > before.Format() && state.Cluster == before.Cluster {
 		// Earlier releases refuse this record. They would otherwise start from the raft log, skip
-		// its EnableLabels, and continue with a configuration of their own.
+		// its RaiseFormat, and continue with a configuration of their own.
 		if n.log.err == nil {
 			n.WriteRecord()
 		}
-		n.at.Log(step.LogEvent{Event: step.UpgradeComplete})
+		level := step.LogField{Name: "format_level", Value: strconv.Itoa(int(state.Format()))}
+		n.at.Log(step.LogEvent{Event: step.UpgradeComplete, Details: []step.LogField{level}})
 	}
 	n.host.Installed(before)
 	if n.gossip != nil {

@@ -153,7 +153,7 @@ func (n *Node) beginAttempt(host *party, at netip.AddrPort) {
 	n.join.attempt = &attempt{host: host.Node, at: at, search: hostSearch{cluster: host.Cluster, heardAt: n.at.Now}}
 	n.join.adoptHints()
 	n.options.Random.Fill(n.join.attempt.token[:])
-	n.join.attempt.token = n.join.attempt.token.WithLabelSupport().WithDatabases(n.options.Databases)
+	n.join.attempt.token = n.join.attempt.token.WithNewestFormat().WithDatabases(n.options.Databases)
 	if alone {
 		n.join.attempt.recordAt = n.WriteRecord()
 	} else {

@@ -190,8 +190,8 @@ var table = []struct {
 	}, {
 		Name: "cluster-hold-upgrade", Default: "no",
 		kind: yesNo(func(s *Settings) *bool { return &s.HoldUpgrade }),
-		Help: `Keep the cluster on the formats of the earlier release, so that nodes can be downgraded. No slot
-			migration can begin meanwhile.`,
+		Help: `Keep the cluster at its format level, so that nodes can be downgraded. At level 2, no slot
+			migration can begin.`,
 	}, {
 		Name: "cluster-migration-barrier", Default: "1",
 		kind: number32("COUNT", func(s *Settings) *int64 { return &s.MigrationBarrier }),

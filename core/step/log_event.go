@@ -88,7 +88,7 @@ const (
 	ClusterFounded
 	ClusterInitWaits
 	AddressConflict
-	// Events about slot labels.
+	// Events about the format level and slot labels.
 	UpgradeWaits
 	UpgradeComplete
 	SlotsNeedOperator
@@ -166,7 +166,7 @@ var logMessages = [logEventKinds]struct {
 	RepairRefused:    {LogWarning, "self-repair leaves a node as it is for now"},
 
 	UpgradeWaits:    {LogNotice, "the cluster keeps the formats of the earlier release"},
-	UpgradeComplete: {LogNotice, "the cluster now uses slot labels: earlier releases can no longer open this directory"},
+	UpgradeComplete: {LogNotice, "the format level has risen: earlier releases can no longer open this directory"},
 	SlotsNeedOperator: {LogWarning, "the recovered configuration disagrees with this shard's keys: assign each slot to the shard that has it " +
 		"as an orphan, or delete the orphan with CLUSTER FLUSHSLOT"},
 

@@ -47,7 +47,7 @@ func (s *State) refuseNewcomer(c Join) *Refusal {
 	switch {
 	case isNode || isShard || c.Node.ID.IsZero() || c.Shard.IsZero():
 		return &Refusal{Reason: AlreadyMember, Node: c.Node.ID, Shard: c.Shard}
-	case s.labeled && !c.Token.supportsLabels():
+	case c.Token.format() < s.format:
 		return &Refusal{Reason: NodeTooOld, Node: c.Node.ID}
 	case len(s.nodes) >= MaxNodes || len(s.shards) >= MaxShards:
 		return &Refusal{Reason: ClusterFull, Detail: "nodes"}

@@ -21,7 +21,7 @@ func Solo(cluster wire.ClusterID, node Node, shard ShardID) *State {
 // Build returns a configuration with the given shards, at version 1 of generation 1. If they break
 // an invariant, it returns a *CheckError.
 func Build(cluster wire.ClusterID, specs ...ShardSpec) (*State, error) {
-	s := &State{Cluster: cluster, Generation: 1, Version: 1, owners: new([slots.Count]uint16)}
+	s := &State{Cluster: cluster, Generation: 1, Version: 1, format: Format2, owners: new([slots.Count]uint16)}
 	specs = slices.SortedFunc(slices.Values(specs), func(a, b ShardSpec) int { return a.ID.Compare(b.ID) })
 	for i, spec := range specs {
 		if err := s.addShard(i, spec); err != nil {

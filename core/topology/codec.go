@@ -19,11 +19,11 @@ import (
 //	section: number (1 byte), format (1 byte), length (uvarint), that many bytes
 //
 // Sections appear in numerical order. All are required except migrations, revisions and excluded,
-// which are omitted when empty, and placements, which is present once labels are enabled. A reader
-// rejects a state with an unknown section or format, because a partial configuration is worse than
-// an old one. Numbers are uvarints unless a width is given. In an ascending list, a "gap" is a
-// value minus the lowest value it could have: 0 for the first, otherwise the previous value plus
-// one.
+// which are omitted when empty, placements, which is present from Format3 on, and level, which is
+// present above it. A reader rejects a state with an unknown section or format, because a partial
+// configuration is worse than an old one. Numbers are uvarints unless a width is given. In an
+// ascending list, a "gap" is a value minus the lowest value it could have: 0 for the first,
+// otherwise the previous value plus one.
 //
 //	nodes       count, then for each: ID (20), host, hostname, zone (length and bytes each),
 //	            client port (2), bus port (2), TLS port (2), boot
@@ -41,6 +41,7 @@ import (
 //	revisions   see appendRevisions
 //	placements  see appendPlacements
 //	excluded    positions in the nodes section
+//	level       the format level (1)
 const stateFormat = 3
 
 // section is the number of a section in a state's encoding.
@@ -65,6 +66,8 @@ const (
 	sectionPlacements = sectionEnd + 2
 	// sectionExcluded is present only if some node is excluded from voting.
 	sectionExcluded = sectionEnd + 3
+	// sectionLevel is present above Format3. It makes 995fe231 refuse the state.
+	sectionLevel = sectionEnd + 4
 )
 
 // sectionFormat is the format of every section so far.
@@ -99,9 +102,10 @@ func (s *State) Append(dst []byte) []byte {
 	dst = wire.AppendUint64(dst, s.Version)
 	dst = wire.AppendUint64(dst, s.epoch)
 	var body []byte
-	for number := sectionNodes; number <= sectionExcluded; number++ {
+	for number := sectionNodes; number <= sectionLevel; number++ {
 		if number == sectionMigrations && len(s.migrations) == 0 || number == sectionRevisions && !s.hasRevisions() ||
-			number == sectionPlacements && !s.labeled || number == sectionExcluded && len(s.excluded) == 0 {
+			number == sectionPlacements && !s.Labeled() || number == sectionExcluded && len(s.excluded) == 0 ||
+			number == sectionLevel && s.format <= Format3 {
 			continue
 		}
 		body = s.appendSection(body[:0], number)
@@ -140,6 +144,8 @@ func (s *State) appendSection(dst []byte, number section) []byte {
 		return s.appendPlacements(dst, slotmap.Map[Placement]{})
 	case sectionExcluded:
 		return appendPositions(dst, s.excluded, s.nodePosition)
+	case sectionLevel:
+		return append(dst, byte(s.format))
 	}
 	return dst
 }
@@ -202,7 +208,7 @@ func (s *State) nodePosition(id NodeID) int {
 // Errors wrap a *wire.Error and, if well-formed data breaks an invariant, also a *CheckError.
 func Decode(data []byte) (*State, error) {
 	d := decoder{wire.NewReader(data)}
-	s := &State{owners: new([slots.Count]uint16)}
+	s := &State{format: Format2, owners: new([slots.Count]uint16)}
 	if d.Uint8() != stateFormat {
 		d.Fail(wire.BadVersion)
 	}
@@ -228,6 +234,9 @@ func Decode(data []byte) (*State, error) {
 	}
 	if d.follows(data, sectionExcluded) {
 		d.section(s, sectionExcluded)
+	}
+	if s.Labeled() && d.follows(data, sectionLevel) {
+		d.section(s, sectionLevel)
 	}
 	if err := d.Finish(); err != nil {
 		return nil, err
@@ -302,6 +311,8 @@ func (d *decoder) body(s *State, number section) {
 		d.placements(s, slotmap.Map[Placement]{})
 	case sectionExcluded:
 		d.excluded(s)
+	case sectionLevel:
+		s.format = d.format()
 	}
 }
 

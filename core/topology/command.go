@@ -43,6 +43,7 @@ const (
 	kindAbandonSlots
 	kindExpectVersion
 	kindSetExcluded
+	kindRaiseFormat
 )
 
 // Command is one change to the configuration. Only this package implements it. Commands are values,

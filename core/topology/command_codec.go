@@ -54,6 +54,8 @@ func (d *decoder) command(kind CommandKind) Command {
 		return DeleteSlots{Shard: d.shardID(), Epoch: d.Uvarint(), Slots: d.slotSet(), Abandon: kind == kindAbandonSlots}
 	case KindEnableLabels:
 		return EnableLabels{Version: d.Uvarint()}
+	case kindRaiseFormat:
+		return RaiseFormat{To: d.format(), Version: d.Uvarint()}
 	case KindSetAddress:
 		c := SetAddress{Node: d.NodeID(), Epoch: d.Uvarint()}
 		var n Node

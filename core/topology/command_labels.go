@@ -1,18 +1,16 @@
 package topology
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// EnableLabels makes a cluster of an earlier release use slot labels. Earlier releases cannot read
-// the resulting state, and no command undoes it. It is refused while slots are migrating.
+// EnableLabels is RaiseFormat to Format3, which makes the cluster use slot labels. It is refused
+// while slots are migrating.
 type EnableLabels struct {
-	// Version is the configuration version at which every member confirmed its support. The
-	// command is refused at any other, because a node may have joined or been downgraded since.
+	// Version is as in RaiseFormat.
 	Version uint64
 }
 
@@ -20,13 +18,7 @@ type EnableLabels struct {
 func (EnableLabels) Kind() CommandKind { return KindEnableLabels }
 
 func (c EnableLabels) apply(s *State) (*State, *Refusal) {
-	switch {
-	case s.labeled:
-		return s, nil
-	case c.Version != s.Version || s.Migrating():
-		return nil, &Refusal{Reason: StaleVersion, Expected: c.Version, Actual: s.Version}
-	}
-	return s.WithLabels(), nil
+	return RaiseFormat{To: Format3, Version: c.Version}.apply(s)
 }
 
 // Migrating reports whether any slot is open or in an atomic migration that is not committed.
@@ -43,22 +35,14 @@ func (c EnableLabels) String() string {
 
 // AsOf returns the command with the Version that a node with the given configuration proposes.
 func (c AddSlots) AsOf(s *State) AddSlots {
-	if s.labeled {
+	if s.Labeled() {
 		c.Version = s.Version
 	}
 	return c
 }
 
-// labelsTag ends the join token of a node that supports slot labels. It is in the token because a
-// host of an earlier release rejects a Join with any additional field.
-const labelsTag = "labels"
-
-// WithLabelSupport returns a token with which a node may join a cluster that uses slot labels.
+// WithLabelSupport returns a token with which a node may join a cluster up to Format3.
 func (t JoinToken) WithLabelSupport() JoinToken {
 	copy(t[len(t)-len(labelsTag):], labelsTag)
 	return t
-}
-
-func (t JoinToken) supportsLabels() bool {
-	return bytes.HasSuffix(t[:], []byte(labelsTag)) || t.Databases() > 0
 }

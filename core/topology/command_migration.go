@@ -105,7 +105,7 @@ func (c CommitMigration) apply(s *State) (*State, *Refusal) {
 		return nil, refusal
 	}
 	next := s.withOwner(m.Slots, uint16(target+1))
-	if s.labeled {
+	if s.Labeled() {
 		return next, nil
 	}
 	m.Committed = true

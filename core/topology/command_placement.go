@@ -55,7 +55,7 @@ func (c SetExcluded) apply(s *State) (*State, *Refusal) {
 	switch _, member := s.nodeIndex(c.Node); {
 	case !member:
 		return nil, &Refusal{Reason: UnknownNode, Node: c.Node}
-	case !s.labeled:
+	case !s.Labeled():
 		return nil, &Refusal{Reason: InvalidVoters, Detail: "the cluster's upgrade is not complete"}
 	case s.Excluded(c.Node) == c.Excluded:
 		return s, nil
@@ -81,7 +81,7 @@ func (d *decoder) excluded(s *State) {
 	for _, at := range d.positions(len(s.nodes)) {
 		s.excluded = append(s.excluded, s.nodes[at].ID)
 	}
-	if len(s.excluded) == 0 || !s.labeled {
+	if len(s.excluded) == 0 || !s.Labeled() {
 		d.Fail(wire.Malformed)
 	}
 }

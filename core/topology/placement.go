@@ -46,15 +46,10 @@ type SlotCopy struct {
 
 // Labeled reports whether the cluster uses slot labels. Until it does, the state has the encoding
 // of earlier releases, all slot epochs are zero, and every unassigned slot is vacant.
-func (s *State) Labeled() bool { return s.labeled }
+func (s *State) Labeled() bool { return s.format >= Format3 }
 
-// WithLabels returns the same version with slot labels enabled. It is for the first configuration
-// of a new cluster, which must have no migrations. A running cluster commits EnableLabels.
-func (s *State) WithLabels() *State {
-	next := s.copy()
-	next.labeled, next.placements, next.migrations = true, s.currentPlacements(), nil
-	return next
-}
+// WithLabels is WithFormat(Format3).
+func (s *State) WithLabels() *State { return s.WithFormat(Format3) }
 
 // Placement returns a slot's placement.
 func (s *State) Placement(slot slots.Slot) Placement { return s.currentPlacements().At(slot) }
@@ -76,7 +71,7 @@ func (s *State) HasCopies(id ShardID) bool {
 }
 
 func (s *State) currentPlacements() slotmap.Map[Placement] {
-	if s.labeled {
+	if s.Labeled() {
 		return s.placements
 	}
 	return s.impliedPlacements()
@@ -104,7 +99,7 @@ func (s *State) impliedPlacements() slotmap.Map[Placement] {
 
 // place edits the placements of some slots, in a state that a command is building.
 func (s *State) place(set slots.Set, change func(*Placement)) {
-	if s.labeled {
+	if s.Labeled() {
 		s.placements = s.placements.Update(set, change)
 	}
 }
@@ -147,7 +142,7 @@ func (p *Placement) removeShard(shard ShardID, generation uint64) {
 
 // checkPlacements verifies that the placements agree with the owners and the migrations.
 func (s *State) checkPlacements() error {
-	if !s.labeled {
+	if !s.Labeled() {
 		return nil
 	}
 	if slices.ContainsFunc(s.migrations, func(m Migration) bool { return m.Committed }) {
@@ -205,7 +200,7 @@ func (d *decoder) placements(s *State, base slotmap.Map[Placement]) {
 	patch := slotmap.ReadPatch(&d.Reader, func() Placement {
 		return Placement{Home: readCopy(), Incoming: readCopy(), Staged: d.Bool(), Latest: d.Uvarint(), AssignedIn: d.Uvarint(), ReleasedAt: d.Uvarint()}
 	})
-	s.labeled, s.placements = true, base.With(patch)
+	s.format, s.placements = max(s.format, Format3), base.With(patch)
 	if !slices.Equal(patch, s.placements.Diff(base)) { // the encoding is canonical
 		d.Fail(wire.Malformed)
 	}

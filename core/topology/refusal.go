@@ -77,7 +77,7 @@ const (
 	StaleRevision
 	// SlotReassigned: a slot to add has had an owner since the shards were asked for keys.
 	SlotReassigned
-	// NodeTooOld: a joining node does not support slot labels.
+	// NodeTooOld: a joining node does not support the cluster's format level.
 	NodeTooOld
 	// StaleVersion: the configuration has changed since the command was made.
 	StaleVersion

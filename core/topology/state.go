@@ -42,8 +42,9 @@ type State struct {
 	// migrations are the atomic migrations. Invariant: sorted by name, unique, at most
 	// MaxMigrations; a slot is in at most one, and then is not open.
 	migrations []Migration
-	// labeled is set once the cluster uses slot labels. placements is zero until then.
-	labeled    bool
+	// format is the format level. Invariant: from Format2 to NewestFormat; never decreases.
+	format Format
+	// placements is zero below Format3.
 	placements slotmap.Map[Placement]
 	// voters are the nodes that should be raft voters. It is empty until the first SetVoters.
 	// Invariant: sorted, unique, all in nodes, at most MaxVoters.

@@ -25,7 +25,8 @@ import (
 //	       the changed placements, if labels are enabled
 //	       the section of the excluded nodes, if there are any
 //
-// Numbers are uvarints unless a width is given. Shard members are derived from the nodes.
+// Numbers are uvarints unless a width is given. Shard members are derived from the nodes. The
+// format level is the base's, so a rise is sent in full.
 const (
 	updateFull byte = iota + 1
 	updateDelta
@@ -78,7 +79,7 @@ func (a *Archive) Has(stamp Stamp) bool {
 func (a *Archive) AppendUpdate(dst []byte, has Stamp, s *State) []byte {
 	start := len(dst)
 	i := slices.IndexFunc(a.kept, func(k archived) bool { return k.stamp == has })
-	if i >= 0 && a.kept[i].state.Cluster == s.Cluster {
+	if i >= 0 && a.kept[i].state.Cluster == s.Cluster && a.kept[i].state.format == s.format {
 		dst = s.appendDelta(dst, a.kept[i].state)
 	}
 	whole := s.Append([]byte{updateFull})
@@ -104,14 +105,14 @@ func (s *State) appendDelta(dst []byte, base *State) []byte {
 			dst = append(dst, section...)
 		}
 	}
-	revised := s.hasRevisions() || s.labeled
+	revised := s.hasRevisions() || s.Labeled()
 	if len(s.migrations)+len(base.migrations) > 0 || revised {
 		dst = s.appendMigrations(dst)
 	}
 	if revised {
 		dst = s.appendRevisionDelta(dst, base)
 	}
-	if s.labeled {
+	if s.Labeled() {
 		dst = s.appendPlacements(dst, base.placements)
 	}
 	if len(s.excluded) > 0 {

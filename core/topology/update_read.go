@@ -37,7 +37,7 @@ func (d *decoder) delta(base *State) (*State, error) {
 	if d.Err() != nil {
 		return nil, d.Err()
 	}
-	s.Cluster = base.Cluster
+	s.Cluster, s.format = base.Cluster, base.format
 	d.nodeDelta(s, base)
 	d.shardDelta(s, base)
 	d.ownerDelta(s, base)

@@ -59,7 +59,7 @@ func Create(nodes []topology.Node, dirs []string, options Options) error {
 	if err != nil {
 		return err
 	}
-	state = state.WithLabels().WithDatabases(options.Databases)
+	state = state.WithFormat(topology.NewestFormat()).WithDatabases(options.Databases)
 	for i := primaries; i < len(nodes); i++ {
 		of := specs[i%primaries]
 		next, result := state.Apply(topology.AddMember{Shard: of.ID, Epoch: of.Epoch, Node: specs[i].Nodes[0].ID, NodeEpoch: specs[i].Epoch})

@@ -51,7 +51,7 @@ func (c *Cluster) layOut() error {
 	if result.Err != nil {
 		return result.Err
 	}
-	if c.initial = state.WithLabels().WithDatabases(c.Config.Databases); c.Config.HoldUpgrade > 0 {
+	if c.initial = state.WithFormat(topology.NewestFormat()).WithDatabases(c.Config.Databases); c.Config.HoldUpgrade > 0 {
 		c.initial = c.Config.inheritMigrations(state)
 	}
 	return nil

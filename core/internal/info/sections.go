@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/session"
+	"github.com/ember-cluster/ember/core/topology"
 )
 
 // Info returns the fields of a section. They are in the order of Redis 7.2, followed by Ember's
@@ -88,6 +89,8 @@ func (r *Reporter) infoCluster() []command.Field {
 		number("cluster_voters", uint64(r.countVoters())),
 		number("cluster_voter", votes),
 		number("cluster_slot_labels", labeled),
+		number("cluster_format_level", uint64(r.cluster.State().Format())),
+		number("cluster_newest_format_level", uint64(topology.NewestFormat())),
 		{Name: "cluster_orphaned_slots", Value: r.parts.Store.Orphans().String()},
 		number("cluster_orphaned_keys", uint64(r.parts.Store.OrphanedKeys())),
 		{Name: "cluster_missing_slots", Value: r.parts.Store.Missing().String()},

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -16,13 +17,14 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Upgrade enables labels in a cluster that an earlier release has founded. The raft leader tries
-// periodically, and so does any node that is asked to begin a migration:
+// Upgrade raises the format level (topology.Format) of a cluster that an earlier release has
+// founded, one level at a time. The raft leader tries periodically:
 //
-//	no slot is migrating ─► every member confirms, at one version ─► EnableLabels at that version
+//	every member confirms the next level, at one version ─► RaiseFormat at that version
 //
-// Until then all nodes write the old formats. They finish running migrations but begin none,
-// because only labels could tell a second copy of a slot from the first.
+// Level 3 brings labels. Below it nodes finish running migrations but begin none, because only
+// labels could tell a second copy of a slot from the first. So that level also waits until no slot
+// is migrating, and a node that is asked to begin a migration makes an attempt of its own.
 type Upgrade struct {
 	// running counts the attempts in progress.
 	running int
@@ -44,10 +46,15 @@ type Upgrade struct {
 // retryInterval is the time between two attempts of the leader.
 const retryInterval = time.Second
 
-// probe is the question that asks a member for its confirmation. An earlier release closes the
+// probe returns the question that asks a member to confirm a level. An earlier release closes the
 // stream on a command that it cannot decode, so the probe is one that it knows and agrees to. For
 // the same reason a confirmation is the objection errConfirmed.
-var probe = topology.SetSetting{Name: "slot-labels", Value: "yes"}
+func probe(level topology.Format) topology.SetSetting {
+	if level == topology.Format3 {
+		return topology.SetSetting{Name: "slot-labels", Value: "yes"}
+	}
+	return topology.SetSetting{Name: "format-level", Value: strconv.Itoa(int(level))}
+}
 
 const (
 	errConfirmed command.Error = "OK slot-labels"
@@ -64,7 +71,8 @@ func NewUpgrade(e *env.Env, ready func() error) Upgrade {
 // Deadline returns when Advance has something to do, or step.Never.
 func (u *Upgrade) Deadline() time.Duration {
 	c := u.cluster
-	if c.State().Labeled() || u.running > 0 || u.settings.HoldUpgrade || c.Consensus().Leader() != c.ID() || !c.BootDurable() {
+	complete := c.State().Format() == topology.NewestFormat()
+	if complete || u.running > 0 || u.settings.HoldUpgrade || c.Consensus().Leader() != c.ID() || !c.BootDurable() {
 		return step.Never
 	}
 	return u.nextAt
@@ -98,28 +106,29 @@ func (u *Upgrade) Require(done func(error)) {
 	})
 }
 
-// attempt tries to enable labels, and calls done with the obstacle, or "" if it succeeded.
+// attempt tries to raise the level by one, and calls done with the obstacle, or "" if it succeeded.
 func (u *Upgrade) attempt(done func(obstacle string)) {
 	u.running++
 	finish := func(obstacle string) {
 		u.running, u.nextAt = u.running-1, u.at.Now+retryInterval
 		done(obstacle)
 	}
+	level := u.cluster.State().Format() + 1
 	var first []wire.NodeID
 	if _, member := u.cluster.State().Node(u.blocker); member {
 		first = append(first, u.blocker)
 	}
-	u.ask(first, finish, func() {
-		if u.cluster.State().Migrating() {
+	u.ask(first, level, finish, func() {
+		if level == topology.Format3 && u.cluster.State().Migrating() {
 			finish("earlier migrations must be finished or cancelled first")
 			return
 		}
-		change := topology.EnableLabels{Version: u.cluster.State().Version}
-		u.ask(u.cluster.MemberIDs(), finish, func() { u.propose(change, finish) })
+		change := topology.RaiseFormat{To: level, Version: u.cluster.State().Version}
+		u.ask(u.cluster.MemberIDs(), level, finish, func() { u.propose(change, finish) })
 	})
 }
 
-func (u *Upgrade) propose(change topology.EnableLabels, done func(obstacle string)) {
+func (u *Upgrade) propose(change topology.RaiseFormat, done func(obstacle string)) {
 	finish := func(result topology.Result, err error) {
 		switch {
 		case err != nil:
@@ -135,8 +144,8 @@ func (u *Upgrade) propose(change topology.EnableLabels, done func(obstacle strin
 	}
 }
 
-// ask asks members for their confirmation. It calls refused with the first obstacle, or confirmed.
-func (u *Upgrade) ask(members []wire.NodeID, refused func(obstacle string), confirmed func()) {
+// ask asks members to confirm a level. It calls refused with the first obstacle, or confirmed.
+func (u *Upgrade) ask(members []wire.NodeID, level topology.Format, refused func(obstacle string), confirmed func()) {
 	missing := len(members) + 1
 	answered := func(id wire.NodeID, err error) {
 		switch {
@@ -150,12 +159,12 @@ func (u *Upgrade) ask(members []wire.NodeID, refused func(obstacle string), conf
 			}
 		}
 	}
-	question := topology.AppendCommand(wire.AppendUvarint(nil, u.cluster.State().Version), probe)
+	question := topology.AppendCommand(wire.AppendUvarint(nil, u.cluster.State().Version), probe(level))
 	for _, id := range members {
 		switch {
 		case missing == 0:
 		case id == u.cluster.ID():
-			answered(id, u.answer())
+			answered(id, u.answer(level))
 		case u.cluster.Health(id) == topology.Failed:
 			answered(id, command.Error("has failed: start it again, or remove it with CLUSTER FORGET"))
 		default:
@@ -178,20 +187,25 @@ func describe(answer error) string {
 	return answer.Error()
 }
 
-// answer returns this node's answer to the probe.
-func (u *Upgrade) answer() error {
-	if u.settings.HoldUpgrade {
+// answer returns this node's answer to the probe for a level that it supports.
+func (u *Upgrade) answer(level topology.Format) error {
+	switch {
+	case u.settings.HoldUpgrade:
 		return errHeld
+	case level == topology.Format3:
+		return cmp.Or[error](u.cluster.Fenced(), u.ready(), errConfirmed)
 	}
-	return cmp.Or[error](u.cluster.Fenced(), u.ready(), errConfirmed)
+	return cmp.Or[error](u.cluster.Fenced(), errConfirmed)
 }
 
 // Objection returns this node's answer if a member's question concerns the upgrade, or else nil.
 func (u *Upgrade) Objection(change topology.Command) error {
 	switch c := change.(type) {
 	case topology.SetSetting:
-		if c == probe {
-			return u.answer()
+		for level := topology.Format3; level <= topology.NewestFormat(); level++ {
+			if c == probe(level) {
+				return u.answer(level)
+			}
 		}
 	case topology.BeginMigration: // only earlier releases ask
 		return ErrUpgrading
