@@ -3,6 +3,7 @@
 //
 //	go run ./sim/mutants                     all of Ember's bugs
 //	go run ./sim/mutants --only stale-read   one bug
+//	go run ./sim/mutants --shard 3/10        the third of every ten bugs
 //	go run ./sim/mutants --shrink            also shrink the failing runs
 //	go run ./sim/mutants --seeds 1..60 --limit 1m
 //

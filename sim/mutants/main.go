@@ -21,6 +21,7 @@ type cli struct {
 	Bugs    string `help:"Directory of bug files (default: Ember's bugs)." type:"existingdir" placeholder:"DIR"`
 
 	Only   []string      `help:"Plant only these bugs, by name." placeholder:"NAME"`
+	Shard  sweep.Shard   `help:"Plant only the i-th of every n bugs, such as 3/10." placeholder:"I/N"`
 	Seeds  sweep.Range   `help:"Seeds to try, such as 1..100." default:"1..100" placeholder:"A..B"`
 	Limit  time.Duration `help:"Limit on the CPU time of the runs for each bug, such as 1m (0: no limit)." default:"0"`
 	Jobs   int           `help:"Number of bugs to try in parallel (0: one per core)." default:"0"`
@@ -89,15 +90,37 @@ func (c *cli) choose() ([]bug, error) {
 		return nil, err
 	}
 	bugs, err := loadBugs(source)
-	if err != nil || len(c.Only) == 0 {
-		return bugs, err
+	if err != nil {
+		return nil, err
 	}
+	if len(c.Only) > 0 {
+		if bugs, err = named(bugs, c.Only); err != nil {
+			return nil, err
+		}
+	}
+	return inShard(bugs, c.Shard), nil
+}
+
+// inShard returns every n-th bug, beginning with the i-th, for the shard i/n.
+func inShard(bugs []bug, shard sweep.Shard) []bug {
+	if shard.Count == 0 {
+		return bugs
+	}
+	var chosen []bug
+	for i := shard.Index - 1; i < uint64(len(bugs)); i += shard.Count {
+		chosen = append(chosen, bugs[i])
+	}
+	return chosen
+}
+
+// named returns the bugs with the given names.
+func named(bugs []bug, names []string) ([]bug, error) {
 	byName := map[string]bug{}
 	for _, b := range bugs {
 		byName[b.name] = b
 	}
 	var chosen []bug
-	for _, name := range c.Only {
+	for _, name := range names {
 		b, ok := byName[name]
 		if !ok {
 			return nil, fmt.Errorf("unknown bug %q; see --list", name)

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // A change to code that a bug quotes must update the bug.
@@ -34,6 +36,28 @@ func TestEveryBugApplies(t *testing.T) {
 			t.Errorf("%s and %s have the same description", b.name, other)
 		}
 		descriptions[b.description] = b.name
+	}
+}
+
+func TestShardsDivideTheBugs(t *testing.T) {
+	all, err := (&cli{}).choose()
+	if err != nil {
+		t.Fatal(err)
+	}
+	tried := map[string]int{}
+	for i := range uint64(10) {
+		bugs, err := (&cli{Shard: sweep.Shard{Index: i + 1, Count: 10}}).choose()
+		if err != nil || len(bugs) < len(all)/10 {
+			t.Fatalf("shard %d has %d of %d bugs: %v", i+1, len(bugs), len(all), err)
+		}
+		for _, b := range bugs {
+			tried[b.name]++
+		}
+	}
+	for _, b := range all {
+		if tried[b.name] != 1 {
+			t.Errorf("%s is in %d shards", b.name, tried[b.name])
+		}
 	}
 }
 
