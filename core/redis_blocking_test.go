@@ -40,9 +40,6 @@ func sameWaiting(node, redis string) bool {
 // replies, and which clients are still blocked.
 func TestBlockingMatchesRedis(t *testing.T) {
 	r := newServerPair(t)
-	if r == nil {
-		return
-	}
 	const clients, speaker = 4, 5
 	draw := func(t *rapid.T, templates []string) []string {
 		words := strings.Fields(rapid.SampledFrom(templates).Draw(t, "template"))

@@ -21,9 +21,6 @@ var differentIn72 = []string{
 // The test compares COMMAND INFO for all commands that both servers have.
 func TestCommandInfoMatchesRedis(t *testing.T) {
 	r := newServerPair(t)
-	if r == nil {
-		return
-	}
 	for _, container := range command.Specs() {
 		for _, row := range append([]*command.Spec{container}, container.Subcommands...) {
 			if len(row.Subcommands) > 0 {

@@ -41,9 +41,6 @@ var ownValues = map[string]string{
 // The test sets each Redis parameter to valid and invalid values of several kinds.
 func TestConfigSetMatchesRedis(t *testing.T) {
 	r := newServerPair(t)
-	if r == nil {
-		return
-	}
 	r.reset(t)
 	all, _, err := resp.ReadValue([]byte(r.redisDo(0, "CONFIG", "GET", "*")), resp.ReplyLimits{})
 	if err != nil {

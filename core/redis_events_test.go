@@ -18,9 +18,6 @@ var eventless = []string{"migrate", "move", "swapdb", "pfdebug", "flushdb", "fun
 // receives.
 func TestKeyspaceEventsMatchRedis(t *testing.T) {
 	r := newServerPair(t)
-	if r == nil {
-		return
-	}
 	content, err := os.ReadFile("testdata/events.txt")
 	if err != nil {
 		t.Fatal(err)

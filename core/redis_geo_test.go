@@ -54,9 +54,6 @@ func drawSearch(t *rapid.T) []string {
 // The test compares what searches find and store, including order and digits.
 func TestGeoSearchMatchesRedis(t *testing.T) {
 	r := newServerPair(t)
-	if r == nil {
-		return
-	}
 	rapid.Check(t, func(t *rapid.T) {
 		r.both(1, "FLUSHALL")
 		r.both(1, "HELLO", rapid.SampledFrom([]string{"2", "3"}).Draw(t, "protocol"))

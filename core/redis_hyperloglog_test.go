@@ -12,9 +12,6 @@ import (
 // conversion.
 func TestHyperLogLogsMatchRedis(t *testing.T) {
 	r := newServerPair(t)
-	if r == nil {
-		return
-	}
 	keys := []string{"{t}1", "{t}2", "{t}3"}
 	rapid.Check(t, func(t *rapid.T) {
 		r.both(1, "FLUSHALL")
@@ -49,9 +46,6 @@ func TestHyperLogLogsMatchRedis(t *testing.T) {
 // Both servers get strings that are not HyperLogLogs or have the wrong number of registers.
 func TestCorruptHyperLogLogsMatchRedis(t *testing.T) {
 	r := newServerPair(t)
-	if r == nil {
-		return
-	}
 	header := "HYLL\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x80"
 	for _, value := range []string{
 		"", "HYLL", "12345", header, header + "\x7f\xff", header + "\x7f", header + "\x7f\xfe", header + "\x7f\xff\x00", header + "\x7f\xfe\x83",

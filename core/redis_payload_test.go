@@ -13,9 +13,6 @@ import (
 // size.
 func TestCollectionPayloadsAreExchangedWithRedis(t *testing.T) {
 	r := newServerPair(t)
-	if r == nil {
-		return
-	}
 	elements := map[string]func(i int) string{
 		"texts":        func(i int) string { return fmt.Sprintf("element %d", i) },
 		"integers":     func(i int) string { return fmt.Sprint(int64(i*i*i) << (i % 60)) },

@@ -119,9 +119,6 @@ func drawArgument(t *rapid.T, words []string, a *command.Argument, timed bool) [
 
 func TestRandomCommandsMatchRedis(t *testing.T) {
 	r := newServerPair(t)
-	if r == nil {
-		return
-	}
 	rows := drawnSpecs()
 	rapid.Check(t, func(t *rapid.T) {
 		r.both(1, "RESET")

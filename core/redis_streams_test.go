@@ -75,9 +75,6 @@ func drawStreamCommand(t *rapid.T) (words []string) {
 // The test compares the replies to random commands, and finally the streams and their groups.
 func TestRandomStreamCommandsMatchRedis(t *testing.T) {
 	r := newServerPair(t)
-	if r == nil {
-		return
-	}
 	rapid.Check(t, func(t *rapid.T) {
 		r.both(1, "RESET")
 		r.both(1, "FLUSHALL")
@@ -143,9 +140,6 @@ func withoutLag(reply string) string { return groupLag.ReplaceAllString(reply, "
 // The test moves streams with groups from Redis to a node and back with DUMP and RESTORE.
 func TestStreamPayloadsAreExchangedWithRedis(t *testing.T) {
 	r := newServerPair(t)
-	if r == nil {
-		return
-	}
 	r.redisDo(1, "CONFIG", "SET", "stream-node-max-entries", "100")
 	for _, size := range []int{0, 1, 99, 100, 1500} {
 		r.redisDo(1, "DEL", "s")

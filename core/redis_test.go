@@ -14,30 +14,16 @@ import (
 
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/internal/longtest"
 )
-
-// requireRedis names the variable that makes a missing redis-server a failure. If it is "no", the
-// tests do not use Redis.
-const requireRedis = "EMBER_REQUIRE_REDIS"
 
 // startRedis starts a single-node Redis cluster for the duration of the test, and returns its
 // address.
-func startRedis(t *testing.T) (address string, ok bool) {
+func startRedis(t *testing.T) (address string) {
 	t.Helper()
-	if os.Getenv(requireRedis) == "no" {
-		t.Logf("not run: %s is no", requireRedis)
-		return "", false
-	}
-	path, err := exec.LookPath("redis-server")
-	if err != nil {
-		if os.Getenv(requireRedis) != "" {
-			t.Fatalf("%s is set, but: %v", requireRedis, err)
-		}
-		t.Logf("not run: %v", err)
-		return "", false
-	}
+	longtest.External(t, "redis-server")
 	port := freePort(t)
-	process := exec.Command(path, "--port", port, "--bind", "127.0.0.1", "--dir", t.TempDir(), "--cluster-enabled", "yes", "--save", "",
+	process := exec.Command("redis-server", "--port", port, "--bind", "127.0.0.1", "--dir", t.TempDir(), "--cluster-enabled", "yes", "--save", "",
 		"--cluster-port", freePort(t), "--enable-debug-command", "yes", "--proto-max-bulk-len", "1mb")
 	if err := process.Start(); err != nil {
 		t.Fatal(err)
@@ -46,7 +32,7 @@ func startRedis(t *testing.T) (address string, ok bool) {
 		process.Process.Kill()
 		process.Wait()
 	})
-	return "127.0.0.1:" + port, true
+	return "127.0.0.1:" + port
 }
 
 func freePort(t *testing.T) string {
@@ -72,13 +58,8 @@ type serverPair struct {
 	started         time.Time
 }
 
-// newServerPair returns nil if there is no redis-server.
 func newServerPair(t *testing.T) *serverPair {
-	address, ok := startRedis(t)
-	if !ok {
-		return nil
-	}
-	r := &serverPair{t: t, address: address}
+	r := &serverPair{t: t, address: startRedis(t)}
 	r.reset(t)
 	r.redisDo(0, "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
 	r.awaitRedis()
@@ -290,9 +271,6 @@ func shapeOf(v *resp.Value) string {
 // 7.0 that runs here differs: for RESP2, and then for RESP3 if that is different.
 func TestRepliesMatchLiveRedis(t *testing.T) {
 	r := newServerPair(t)
-	if r == nil {
-		return
-	}
 	paths, err := filepath.Glob("testdata/differential/*.txt")
 	if err != nil || len(paths) == 0 {
 		t.Fatal("no scripts", err)

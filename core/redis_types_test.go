@@ -84,9 +84,6 @@ func isExcepted(words []string) bool {
 // The test compares the replies to random commands, and finally the digests of all keys.
 func TestRandomCollectionCommandsMatchRedis(t *testing.T) {
 	r := newServerPair(t)
-	if r == nil {
-		return
-	}
 	rows := drawnCollectionSpecs()
 	rapid.Check(t, func(t *rapid.T) {
 		r.both(1, "RESET")

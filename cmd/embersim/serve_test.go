@@ -13,12 +13,9 @@ import (
 )
 
 // serveLive opens the live page in a browser.
-func serveLive(t *testing.T) (*browsertest.Page, bool) {
+func serveLive(t *testing.T) *browsertest.Page {
 	t.Helper()
-	page, ok := browsertest.Start(t, 1600, 1000)
-	if !ok {
-		return nil, false
-	}
+	page := browsertest.Start(t, 1600, 1000)
 	handler, err := embersim().LivePage(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -31,7 +28,7 @@ func serveLive(t *testing.T) (*browsertest.Page, bool) {
 			t.Errorf("the console shows %q", errors)
 		}
 	})
-	return page, true
+	return page
 }
 
 // start returns a JavaScript expression that starts a run in the live page.
@@ -45,10 +42,7 @@ func start(seed, scenario string) string {
 }
 
 func TestLivePage(t *testing.T) {
-	page, ok := serveLive(t)
-	if !ok {
-		return
-	}
+	page := serveLive(t)
 	t.Run("same hash as native", func(t *testing.T) { matchesNativeRun(t, page.In(t)) })
 	t.Run("fault at a busy instant", func(t *testing.T) { faultAtBusyInstant(t, page.In(t)) })
 	t.Run("manual faults", func(t *testing.T) { manualFaults(t, page.In(t)) })

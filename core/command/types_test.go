@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/internal/longtest"
 )
 
 // fixture creates a key of one type. Each collection has a single element, so that replies depend
@@ -109,9 +110,6 @@ func TestEveryCommandChecksTypes(t *testing.T) {
 // replies and the resulting data.
 func TestEveryTypeBehavesAsInRedis(t *testing.T) {
 	redis := startRedis(t)
-	if redis == nil {
-		return
-	}
 	n, digest := newTestNode(), parseLine(t, "DEBUG DIGEST")
 	for _, e := range parseExamples() {
 		// The server is not in cluster mode, so it allows MOVE. MIGRATE needs a second server.
@@ -139,21 +137,9 @@ func TestEveryTypeBehavesAsInRedis(t *testing.T) {
 	}
 }
 
-// requireRedis names the environment variable that makes a missing redis-server a failure. The
-// value "no" runs the tests without one.
-const requireRedis = "EMBER_REQUIRE_REDIS"
-
-// startRedis starts a standalone redis-server on a Unix socket. It returns nil if none is
-// installed.
+// startRedis starts a standalone redis-server on a Unix socket.
 func startRedis(t *testing.T) *redisServer {
-	path, err := exec.LookPath("redis-server")
-	switch required := os.Getenv(requireRedis); {
-	case required == "no", required == "" && err != nil:
-		t.Log("not run: there is no redis-server to compare with")
-		return nil
-	case err != nil:
-		t.Fatalf("%s is set, but: %v", requireRedis, err)
-	}
+	longtest.External(t, "redis-server")
 	dir, err := os.MkdirTemp("", "redis") // the path of t.TempDir can be too long for a socket
 	if err != nil {
 		t.Fatal(err)
@@ -161,7 +147,7 @@ func startRedis(t *testing.T) *redisServer {
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	server := &redisServer{t: t, network: "unix", address: filepath.Join(dir, "socket")}
 	// A high hz makes the blocking commands time out promptly.
-	process := exec.Command(path, "--port", "0", "--unixsocket", server.address, "--dir", dir, "--save", "",
+	process := exec.Command("redis-server", "--port", "0", "--unixsocket", server.address, "--dir", dir, "--save", "",
 		"--hz", "500", "--enable-debug-command", "yes")
 	output, err := process.StdoutPipe()
 	if err == nil {

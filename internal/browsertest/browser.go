@@ -13,6 +13,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+
+	"github.com/ember-cluster/ember/internal/longtest"
 )
 
 // Special keys for [Page.Press].
@@ -21,9 +23,6 @@ const (
 	ArrowRight = kb.ArrowRight
 	End        = kb.End
 )
-
-// requireChromium is the environment variable that makes a missing browser fail the test.
-const requireChromium = "EMBER_REQUIRE_CHROMIUM"
 
 // screenshots is the environment variable that names the directory for [Page.Screenshot].
 const screenshots = "EMBER_SCREENSHOTS"
@@ -51,16 +50,12 @@ type console struct {
 // In returns the same page for use in a subtest, so that failures are reported to the subtest.
 func (p *Page) In(t *testing.T) *Page { return &Page{t: t, context: p.context, console: p.console} }
 
-// Start starts a browser that stops when the test ends. It returns false if none is installed.
-func Start(t *testing.T, width, height int) (*Page, bool) {
+// Start starts a browser that stops when the test ends. It skips the test if none is installed.
+func Start(t *testing.T, width, height int) *Page {
 	t.Helper()
 	path, ok := find()
 	if !ok {
-		if os.Getenv(requireChromium) != "" {
-			t.Errorf("%s is set, but Chromium is not installed", requireChromium)
-		}
-		t.Logf("not run: Chromium is not installed")
-		return nil, false
+		longtest.Skip(t, "Chromium is not installed")
 	}
 	options := append(chromedp.DefaultExecAllocatorOptions[:],
 		chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.WindowSize(width, height),
@@ -81,7 +76,7 @@ func Start(t *testing.T, width, height int) (*Page, bool) {
 	p.do(chromedp.EmulateViewport(int64(width), int64(height)))
 	p.watchConsole()
 	t.Cleanup(func() { _ = chromedp.Cancel(tab) })
-	return p, true
+	return p
 }
 
 func find() (path string, ok bool) {

@@ -4,13 +4,14 @@
 //	EMBER_LONG_TESTS=1 go test -tags external ./...    large sizes, and other programs too
 //
 // A test that takes long because of its size chooses the size with [Pick]. A test that needs
-// another program, root or network namespaces belongs in a file with the build tag external, and
-// calls [Skip] if the machine lacks what it needs.
+// another program, root or network namespaces begins with [External]. Its file has the build tag
+// external itself only if it is slow to compile or needs a TestMain of its own.
 package longtest
 
 import (
 	"flag"
 	"os"
+	"os/exec"
 	"strconv"
 	"testing"
 )
@@ -36,6 +37,20 @@ func Skip(t testing.TB, format string, args ...any) {
 		t.Fatalf("EMBER_NO_SKIP is set, but the test cannot run: "+format, args...)
 	}
 	t.Skipf(format, args...) //nolint:forbidigo // the one place that may skip
+}
+
+// External skips the test, as [Skip] does, unless it was built with the tag external and all the
+// programs are installed.
+func External(t testing.TB, programs ...string) {
+	t.Helper()
+	if !externalTag {
+		Skip(t, "it needs more than Go: run it with -tags external")
+	}
+	for _, program := range programs {
+		if _, err := exec.LookPath(program); err != nil {
+			Skip(t, "%v", err)
+		}
+	}
 }
 
 // QuickRapidChecks sets how many cases each rapid property test of the package tries at the small

@@ -171,7 +171,7 @@ var dependencies = []row{
 	{packages: "internal/longtest"},
 	{packages: "internal/manual"},   // tests
 	{packages: "internal/portable"}, // tests
-	{packages: "internal/browsertest", others: []string{"github.com/chromedp/chromedp"}},
+	{packages: "internal/browsertest", ours: []string{"internal/longtest"}, others: []string{"github.com/chromedp/chromedp"}},
 	{packages: "internal/determinism", others: []string{"github.com/tetratelabs/wazero"}},
 }
 

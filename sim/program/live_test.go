@@ -18,10 +18,7 @@ import (
 // The page that a user's program serves runs that program in the browser, with the same hash as a
 // native run.
 func TestLivePage(t *testing.T) {
-	page, ok := browsertest.Start(t, 1600, 1000)
-	if !ok {
-		return
-	}
+	page := browsertest.Start(t, 1600, 1000)
 	program := filepath.Join(t.TempDir(), "register")
 	if output, err := exec.Command("go", "build", "-C", "../../examples/register", "-o", program).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, output)

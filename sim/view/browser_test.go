@@ -17,7 +17,7 @@ import (
 
 // open writes a run's page to a file and opens it. The browser's console must be empty when the
 // test ends.
-func open(t *testing.T, meta view.Meta, chunk view.Chunk) (*browsertest.Page, bool) {
+func open(t *testing.T, meta view.Meta, chunk view.Chunk) *browsertest.Page {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "run.html")
 	file, err := os.Create(path)
@@ -30,10 +30,7 @@ func open(t *testing.T, meta view.Meta, chunk view.Chunk) (*browsertest.Page, bo
 	if err := file.Close(); err != nil {
 		t.Fatal(err)
 	}
-	page, ok := browsertest.Start(t, 1600, 1000)
-	if !ok {
-		return nil, false
-	}
+	page := browsertest.Start(t, 1600, 1000)
 	page.Open("file://"+path, "page !== null && page.run.records > 0")
 	drawn(page)
 	t.Cleanup(func() {
@@ -41,7 +38,7 @@ func open(t *testing.T, meta view.Meta, chunk view.Chunk) (*browsertest.Page, bo
 			t.Errorf("the console shows %q", errors)
 		}
 	})
-	return page, true
+	return page
 }
 
 // drawn waits until the page has finished drawing.
@@ -57,10 +54,7 @@ func TestPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	meta.Title, meta.Lines = "reshard-failover, seed 1", []string{"verdict: ok"}
-	page, ok := open(t, meta, chunk)
-	if !ok {
-		return
-	}
+	page := open(t, meta, chunk)
 	t.Run("parts", func(t *testing.T) { testPureFunctions(t, page.In(t)) })
 	t.Run("summary", func(t *testing.T) { testSummary(t, page.In(t), outcome.Result.Changes.Failovers) })
 	t.Run("lanes", func(t *testing.T) { testLanes(t, page.In(t), chunk) })
@@ -340,10 +334,7 @@ func TestAFailureIsShownAtOnce(t *testing.T) {
 	}
 	meta.Verdict, meta.Detail, meta.Explanation = "violation", report.String(), explanation.String()
 	meta.Failure = &view.Failure{Time: outcome.VirtualTime, Event: outcome.Events, Text: report.String()}
-	page, ok := open(t, meta, chunk)
-	if !ok {
-		return
-	}
+	page := open(t, meta, chunk)
 	page.Screenshot("failure")
 	at := browsertest.Evaluate[float64](page, "page.cursor.time")
 	if at < float64(get.Return) || at > float64(get.Return)+1e6 {

@@ -18,6 +18,8 @@ import (
 	"testing"
 
 	"github.com/goccy/go-yaml"
+
+	"github.com/ember-cluster/ember/internal/longtest"
 )
 
 const deployDir = "../../../deploy/"
@@ -132,10 +134,7 @@ func renderChart(t *testing.T, shards int) (set object, secret map[string]string
 // The command lines of the Helm chart form a cluster that keeps its data when a pod loses its
 // volume, when a shard is added, and when all pods restart at new addresses.
 func TestDeployChart(t *testing.T) {
-	if !*deploy {
-		t.Log("not run: it needs -deploy")
-		return
-	}
+	longtest.External(t, "helm", "promtool")
 	t.Parallel()
 	set, secret := renderChart(t, 3)
 	spec := &set.Spec.Template.Spec
@@ -245,10 +244,7 @@ func checkAlertRules(t *testing.T, d *deployment) {
 
 // The command lines of the Compose file form a cluster.
 func TestDeployCompose(t *testing.T) {
-	if !*deploy {
-		t.Log("not run: it needs -deploy")
-		return
-	}
+	longtest.External(t, "docker-compose")
 	t.Parallel()
 	d := &deployment{t: t, password: "open sesame"}
 	compose := exec.Command("docker-compose", "--file", deployDir+"compose.yaml", "config")
@@ -278,10 +274,6 @@ func TestDeployCompose(t *testing.T) {
 
 // The command line of the systemd unit forms a cluster with the example configuration file.
 func TestDeployUnit(t *testing.T) {
-	if !*deploy {
-		t.Log("not run: it needs -deploy")
-		return
-	}
 	t.Parallel()
 	unit, err := os.ReadFile(deployDir + "systemd/ember.service")
 	if err != nil {

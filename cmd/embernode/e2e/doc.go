@@ -5,7 +5,7 @@
 //	go test -tags external ./cmd/embernode/e2e                              each test once
 //	go test -tags external ./cmd/embernode/e2e -run Faults -rounds 20       each fault 20 times
 //	go test -tags external ./cmd/embernode/e2e -run Upgrade -from d261056   a rolling upgrade
-//	go test -tags external ./cmd/embernode/e2e -run Deploy -deploy          the files in deploy/
+//	go test -tags external ./cmd/embernode/e2e -run Deploy                  the files in deploy/
 //
 // Each embernode runs in its own network namespace, and a bridge connects them. The clients use
 // go-redis, and package linearizability checks their history.
@@ -17,6 +17,5 @@
 //	└───────┘  └────────┘  └───────┘
 //
 // The namespaces disappear when the tests end, and need no privileges if Linux allows user
-// namespaces. If it does not, or if ip(8) or nft(8) is missing, the tests print a message and pass.
-// With EMBER_REQUIRE_NAMESPACES set, they fail instead.
+// namespaces. If it does not, or if ip(8) or nft(8) is missing, the tests are skipped.
 package e2e

@@ -23,35 +23,33 @@ const (
 	// earlierProgram names the embernode binary of the commit given with -from. If it is not set,
 	// TestMain builds that commit.
 	earlierProgram = "EMBER_E2E_EARLIER_NODE"
-	// requireNamespaces makes the tests fail if the host does not allow namespaces.
-	requireNamespaces = "EMBER_REQUIRE_NAMESPACES"
+	// givenProgram names an embernode binary to test. If it is not set, TestMain builds one.
+	givenProgram = "EMBER_E2E_BINARY"
 )
 
 var (
 	rounds   = flag.Int("rounds", 1, "how often each fault happens")
 	from     = flag.String("from", "", "the earlier `commit` from which TestRollingUpgrade upgrades")
 	rewrite  = flag.Bool("rewrite", false, "write the data directories of the commit given with -from")
-	deploy   = flag.Bool("deploy", false, "test the files in deploy/, which needs helm, promtool and docker-compose")
 	logBytes = flag.Int("log-bytes", 3000, "how much of each node's log a failed test prints")
 )
+
+// networkError says why the test network cannot be created. Tests that need it are then skipped.
+var networkError error
 
 // TestMain builds embernode and runs the tests in new namespaces. When the first process of the PID
 // namespace exits, the kernel kills all the others.
 func TestMain(m *testing.M) {
 	flag.Parse()
 	redis.SetLogger(discardLogger{})
-	var status int
-	var err error
-	if os.Getenv(nodeProgram) == "" {
-		status, err = buildAndRun()
-	} else if err = prepareNetwork(); err == nil {
-		status = m.Run()
+	if os.Getenv(nodeProgram) != "" {
+		networkError = prepareNetwork()
+		os.Exit(m.Run())
 	}
+	status, err := buildAndRun()
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "not run, because the test network cannot be created:", err)
-		if os.Getenv(requireNamespaces) != "" {
-			status = 1
-		}
+		networkError = err
+		status = m.Run()
 	}
 	os.Exit(status)
 }
@@ -64,12 +62,15 @@ func buildAndRun() (status int, err error) {
 		return 0, err
 	}
 	defer os.RemoveAll(dir)
-	binary := filepath.Join(dir, "embernode")
-	build := exec.Command("go", "build", "-pgo=off", "-o", binary, "..")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0") // a pod has no libraries
-	if output, err := build.CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "build embernode: %v\n%s", err, output)
-		return 1, nil
+	binary := os.Getenv(givenProgram)
+	if binary == "" {
+		binary = filepath.Join(dir, "embernode")
+		build := exec.Command("go", "build", "-pgo=off", "-o", binary, "..")
+		build.Env = append(os.Environ(), "CGO_ENABLED=0") // a pod has no libraries
+		if output, err := build.CombinedOutput(); err != nil {
+			fmt.Fprintf(os.Stderr, "build embernode: %v\n%s", err, output)
+			return 1, nil
+		}
 	}
 	if *from != "" && os.Getenv(earlierProgram) == "" {
 		if err := buildEarlier(dir, *from); err != nil {

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/longtest"
 )
 
 // hosts counts the hosts created so far. A node is identified by its host's number.
@@ -45,6 +47,9 @@ func newHost(t *testing.T) int {
 // connectHost connects the host with the given number to the switch, unless it exists.
 func connectHost(t *testing.T, host int) {
 	t.Helper()
+	if networkError != nil {
+		longtest.Skip(t, "the test network cannot be created: %v", networkError)
+	}
 	name := hostName(host)
 	if _, err := os.Stat("/run/netns/" + name); err == nil {
 		return

@@ -10,10 +10,8 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/internal/longtest"
 )
-
-// requireRedis makes tests fail if a Redis program is missing.
-const requireRedis = "EMBER_REQUIRE_REDIS"
 
 // run runs a program and returns its output. It returns an error if the program fails or does not
 // print want.
@@ -77,13 +75,7 @@ func (c *cluster) slotsOf(n *node) (count int) {
 // redis-cli reshards a cluster under load, and a primary is killed while its slots migrate.
 func TestRedisCLI(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("redis-cli"); err != nil {
-		if os.Getenv(requireRedis) != "" {
-			t.Errorf("%s is set, but: %v", requireRedis, err)
-		}
-		t.Logf("not run: %v", err)
-		return
-	}
+	longtest.External(t, "redis-cli")
 	c := newCluster(t, 2)
 	clients := startClients(c, defaultTimeout)
 	first, second := c.nodes[0], c.nodes[1]

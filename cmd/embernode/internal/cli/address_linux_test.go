@@ -10,20 +10,18 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-const (
-	// inNamespace is set when the test runs in its own network namespace.
-	inNamespace = "EMBERNODE_IN_NAMESPACE"
-	// requireNamespaces makes the test fail if the host does not allow namespaces.
-	requireNamespaces = "EMBER_REQUIRE_NAMESPACES"
-)
+// inNamespace is set when the test runs in its own network namespace.
+const inNamespace = "EMBERNODE_IN_NAMESPACE"
 
 // Nodes run on non-loopback IPv4 and IPv6 addresses, and one loses its address for a while. The
 // test creates a network namespace inside a user namespace, which needs no privileges.
 func TestRealAddresses(t *testing.T) {
+	longtest.External(t, "ip")
 	t.Parallel()
 	if os.Getenv(inNamespace) != "" {
 		clusterInNamespace(t)
@@ -38,15 +36,14 @@ func TestRealAddresses(t *testing.T) {
 	}
 	output, err := inside.CombinedOutput()
 	if _, ran := err.(*exec.ExitError); err != nil && !ran {
-		if os.Getenv(requireNamespaces) != "" {
-			t.Errorf("%s is set, but: %v", requireNamespaces, err)
-		}
-		t.Logf("not run, because this host allows no network namespace: %v", err)
-		return
+		longtest.Skip(t, "this host allows no network namespace: %v", err)
 	}
 	t.Logf("%s", output)
 	if err != nil {
-		t.Error(err)
+		t.Fatal(err)
+	}
+	if strings.Contains(string(output), "--- SKIP") {
+		longtest.Skip(t, "the test was skipped in the namespace")
 	}
 }
 
@@ -68,11 +65,7 @@ func clusterInNamespace(t *testing.T) {
 			network(t, fmt.Sprintf("addr add fd09::%d/64 dev lo nodad", i+1))
 	}
 	if !ready {
-		if os.Getenv(requireNamespaces) != "" {
-			t.Errorf("%s is set, but there is no network", requireNamespaces)
-		}
-		t.Log("not run")
-		return
+		longtest.Skip(t, "the namespace has no network")
 	}
 	const port = 7000
 	nodes := make([]topology.Node, count)

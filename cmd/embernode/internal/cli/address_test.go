@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
@@ -185,9 +186,7 @@ func TestNodesBehindForwarders(t *testing.T) {
 // Nodes talk to each other over IPv6 and serve clients over both IPv4 and IPv6.
 func TestClusterOverIPv6(t *testing.T) {
 	t.Parallel()
-	if !hasIPv6(t) {
-		return
-	}
+	needIPv6(t)
 	ports := servertest.FreePorts(t, 2)
 	nodes := make([]topology.Node, len(ports))
 	for i, port := range ports {
@@ -219,9 +218,7 @@ func TestClusterOverIPv6(t *testing.T) {
 // A node that listens on all interfaces joins over IPv6 and learns its own address from its peer.
 func TestJoinOverIPv6(t *testing.T) {
 	t.Parallel()
-	if !hasIPv6(t) {
-		return
-	}
+	needIPv6(t)
 	ports := servertest.FreePorts(t, 2)
 	first := start(t, t.TempDir(), "--port", fmt.Sprint(ports[0]), "--bind", "::1", "127.0.0.1", "--cluster-init", "--cluster-secret", oldSecret)
 	second := start(t, t.TempDir(), "--port", fmt.Sprint(ports[1]), "--bind", "*", "-::*", "--seed-peers", fmt.Sprintf("[::1]:%d", ports[0]),
@@ -238,13 +235,12 @@ func TestJoinOverIPv6(t *testing.T) {
 	servertest.Dial(t, second.address()).Expect(fmt.Sprintf("MOVED 12182 ::1:%d", ports[0]), "GET", "foo")
 }
 
-// hasIPv6 reports whether ::1 is available, and logs the reason if it is not.
-func hasIPv6(t *testing.T) bool {
+// needIPv6 skips the test unless ::1 is available.
+func needIPv6(t *testing.T) {
+	t.Helper()
 	listener, err := net.Listen("tcp", "[::1]:0")
 	if err != nil {
-		t.Logf("not run: %v", err)
-		return false
+		longtest.Skip(t, "this host has no IPv6: %v", err)
 	}
 	listener.Close()
-	return true
 }

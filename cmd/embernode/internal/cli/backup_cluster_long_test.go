@@ -224,9 +224,6 @@ func TestBackupNextToItsOriginal(t *testing.T) {
 func TestRedisCLIBacksUpACluster(t *testing.T) {
 	t.Parallel()
 	m := manage(t, 3)
-	if m == nil {
-		return
-	}
 	m.nodes[0].Expect("OK", "SET", keyOf(t, 0, 3), "value")
 	dir := t.TempDir()
 	m.run("[OK] Backup created into", "backup", m.processes[0].address(), dir)

@@ -6,16 +6,17 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // On a real full disk a node rejects writes, serves reads, and resumes when there is space.
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
+	longtest.External(t)
 	dir := t.TempDir()
 	if err := mountSmallDisk(dir, 24<<20); err != nil {
-		t.Logf("not run, because no disk can be mounted: %v", err)
-		return
+		longtest.Skip(t, "no disk can be mounted: %v", err)
 	}
 	t.Cleanup(func() { unmountDisk(t, dir) })
 	p, c := startAndDial(t, dir, "--cluster-init", "--appendfsync", "everysec")

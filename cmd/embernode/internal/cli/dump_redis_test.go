@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -85,9 +86,7 @@ func fillAllTypes(c *servertest.Client) (keys []string) {
 // --rdb.
 func TestDumpsAreExchangedWithRedis(t *testing.T) {
 	t.Parallel()
-	if !hasTool(t, "redis-server") || !hasTool(t, "redis-cli") || !hasTool(t, "redis-check-rdb") {
-		return
-	}
+	longtest.External(t, "redis-server", "redis-cli", "redis-check-rdb")
 	dir := t.TempDir()
 	r, server := startRedisIn(t, dir)
 	keys := fillAllTypes(r)

@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -12,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -28,18 +30,20 @@ type peer struct {
 // old reports whether the server lacks field expiry and the active times of consumers.
 func (p peer) old() bool { return p.format == "redis-7.0" }
 
-// forEachPeer runs a test with each server that is installed.
+// forEachPeer runs a test with the server in the PATH, and with the newest Redis and Valkey.
 func forEachPeer(t *testing.T, test func(*testing.T, peer)) {
+	longtest.External(t)
 	t.Parallel()
-	var peers []peer
-	if hasTool(t, "redis-server") {
-		peers = append(peers, peer{"installed", "redis-server", "redis-7.0"})
-	}
-	if dir := os.Getenv(peersVariable); dir != "" {
-		peers = append(peers, peer{"redis", dir + "/redis/bin/redis-server", "redis-7.4"}, peer{"valkey", dir + "/valkey/bin/valkey-server", "valkey-9"})
-	}
-	for _, p := range peers {
-		t.Run(p.name, func(t *testing.T) { test(t, p) })
+	dir := cmp.Or(os.Getenv(peersVariable), "$"+peersVariable) // unset, it appears in the message
+	for _, p := range []peer{
+		{"installed", "redis-server", "redis-7.0"},
+		{"redis", dir + "/redis/bin/redis-server", "redis-7.4"},
+		{"valkey", dir + "/valkey/bin/valkey-server", "valkey-9"},
+	} {
+		t.Run(p.name, func(t *testing.T) {
+			longtest.External(t, p.program)
+			test(t, p)
+		})
 	}
 }
 
@@ -225,11 +229,7 @@ func shakeConfiguration(t *testing.T, number int, addresses ...string) string {
 // The configurations in docs/migrating.md move the keys of a live Redis to a cluster, and back.
 func TestRedisShake(t *testing.T) {
 	t.Parallel()
-	shake, err := exec.LookPath("redis-shake")
-	if err != nil || !hasTool(t, "redis-server") {
-		t.Logf("not run: %v", err)
-		return
-	}
+	longtest.External(t, "redis-shake", "redis-server")
 	p, nodes := peer{format: "redis-7.0"}, startCluster(t, 3, "--notify-keyspace-events", "AE")
 	source, _ := startServerIn(t, "redis-server", t.TempDir(), "--repl-diskless-sync-delay", "0")
 	back, _ := startServerIn(t, "redis-server", t.TempDir())
@@ -237,7 +237,7 @@ func TestRedisShake(t *testing.T) {
 	// RedisShake shifts expiry times, and rebuilds groups only approximately.
 	callAll(t, source, "PERSIST ends", "PERSIST list:texts:20", "XGROUP DESTROY stream group", "DEL empty")
 	run := func(number int, redis *servertest.Client) *exec.Cmd {
-		command := exec.Command(shake, servertest.WriteConfig(t, shakeConfiguration(t, number,
+		command := exec.Command("redis-shake", servertest.WriteConfig(t, shakeConfiguration(t, number,
 			"redis.example:6379", redis.Conn.RemoteAddr().String(), "ember.example:7000", nodes[0].address())))
 		command.Dir = t.TempDir()
 		if err := command.Start(); err != nil {

@@ -2,34 +2,26 @@ package cli
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"strings"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // managed is a cluster that redis-cli --cluster manages.
 type managed struct {
 	t         *testing.T
-	cli       string
 	processes []*process
 	nodes     []*servertest.Client
 }
 
-// manage starts nodes and joins them with redis-cli. It returns nil if redis-cli is missing.
+// manage starts nodes and joins them with redis-cli.
 func manage(t *testing.T, size int) *managed {
 	t.Helper()
-	path, err := exec.LookPath("redis-cli")
-	if err != nil {
-		if os.Getenv(requireRedis) != "" {
-			t.Fatalf("%s is set, but: %v", requireRedis, err)
-		}
-		t.Logf("not run: %v", err)
-		return nil
-	}
-	m := &managed{t: t, cli: path}
+	longtest.External(t, "redis-cli")
+	m := &managed{t: t}
 	create := []string{"create"}
 	for _, port := range servertest.FreePorts(t, size) {
 		p := start(t, t.TempDir(), servertest.WriteConfig(t), "--port", fmt.Sprint(port))
@@ -44,7 +36,7 @@ func manage(t *testing.T, size int) *managed {
 // run runs redis-cli --cluster, which must succeed and print want, and returns its output.
 func (m *managed) run(want string, args ...string) string {
 	m.t.Helper()
-	command := exec.CommandContext(m.t.Context(), m.cli, append([]string{"--cluster"}, args...)...)
+	command := exec.CommandContext(m.t.Context(), "redis-cli", append([]string{"--cluster"}, args...)...)
 	command.Stdin = strings.NewReader("yes\n")
 	out, err := command.CombinedOutput()
 	if err != nil || !strings.Contains(string(out), want) {
@@ -88,9 +80,6 @@ func (m *managed) id(node int) string { return m.nodes[node].Call("CLUSTER", "MY
 func TestRedisCLIReshards(t *testing.T) {
 	t.Parallel()
 	m := manage(t, 3)
-	if m == nil {
-		return
-	}
 	seed := m.processes[0].address()
 	m.nodes[0].Expect("", "CLUSTER", "GETKEYSINSLOT", "0", "10")
 	before := m.slotsOf(1)
@@ -119,9 +108,6 @@ func TestRedisCLIReshards(t *testing.T) {
 func TestRedisCLIFixes(t *testing.T) {
 	t.Parallel()
 	m := manage(t, 3)
-	if m == nil {
-		return
-	}
 	seed := m.processes[0].address()
 	for name, open := range map[string]func(){
 		"uncovered": func() { m.nodes[1].Expect("OK", "CLUSTER", "DELSLOTS", "6000", "6001") },
@@ -149,9 +135,6 @@ func TestRedisCLIFixes(t *testing.T) {
 func TestRedisCLICommandsBackToBack(t *testing.T) {
 	t.Parallel()
 	m := manage(t, 5)
-	if m == nil {
-		return
-	}
 	added := start(t, t.TempDir(), servertest.WriteConfig(t), "--port", fmt.Sprint(servertest.FreePorts(t, 1)[0]))
 	c := servertest.Dial(t, added.address())
 	id := c.Call("CLUSTER", "MYID")
@@ -173,11 +156,9 @@ func TestRedisCLICommandsBackToBack(t *testing.T) {
 // redis-cli --cluster fix reassigns the slots of a node that is permanently lost.
 func TestRedisCLIReplacesALostNode(t *testing.T) {
 	t.Parallel()
-	if !hasTool(t, "redis-cli") {
-		return
-	}
+	longtest.External(t, "redis-cli")
 	processes := startCluster(t, 3)
-	m := &managed{t: t, cli: "redis-cli", processes: processes}
+	m := &managed{t: t, processes: processes}
 	for _, p := range processes {
 		m.nodes = append(m.nodes, servertest.Dial(t, p.address()))
 	}

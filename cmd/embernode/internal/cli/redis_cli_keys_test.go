@@ -10,6 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -63,9 +64,6 @@ func (r *counterClients) end() {
 func TestRedisCLIMovesKeysUnderLoad(t *testing.T) {
 	t.Parallel()
 	m := manage(t, 3)
-	if m == nil {
-		return
-	}
 	seed := m.processes[0].address()
 	load := startIncrementers(t, seed)
 	defer load.end()
@@ -109,10 +107,8 @@ func (m *managed) split(most int) (slot, tag string) {
 // redis-cli --cluster import copies keys from Redis, and MIGRATE moves them back.
 func TestImportFromRedisAndMigrateBack(t *testing.T) {
 	t.Parallel()
+	longtest.External(t, "redis-server")
 	m := manage(t, 3)
-	if m == nil || !hasTool(t, "redis-server") {
-		return
-	}
 	port := servertest.FreePorts(t, 1)[0]
 	startRedis(t, port, "--cluster-enabled", "no")
 	source := servertest.Dial(t, fmt.Sprintf("127.0.0.1:%d", port))

@@ -2,27 +2,13 @@ package cli
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"strings"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
-
-// hasTool reports whether a Redis program is installed. If requireRedis is set, a missing program
-// fails the test.
-func hasTool(t *testing.T, name string) bool {
-	t.Helper()
-	_, err := exec.LookPath(name)
-	if err != nil && os.Getenv(requireRedis) != "" {
-		t.Errorf("%s is set, but: %v", requireRedis, err)
-	}
-	if err != nil {
-		t.Logf("not run: %v", err)
-	}
-	return err == nil
-}
 
 // clusterTool runs redis-cli --cluster and returns its output and whether it succeeded.
 func clusterTool(t *testing.T, args ...string) (string, bool) {
@@ -61,9 +47,7 @@ func killAndRestart(t *testing.T, p *process) *process {
 // redis-cli creates, grows, shrinks, fixes and reshards a cluster while its nodes are restarted.
 func TestRedisCLIRunsACluster(t *testing.T) {
 	t.Parallel()
-	if !hasTool(t, "redis-cli") {
-		return
-	}
+	longtest.External(t, "redis-cli")
 	ports := servertest.FreePorts(t, 4)
 	nodes := make([]*process, 4)
 	for i := range nodes {

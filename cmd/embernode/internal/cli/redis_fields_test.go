@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -37,9 +38,7 @@ var redisOnly = []struct{ fields, reason string }{
 // unless it is 0 in Redis.
 func TestIntrospectionFieldsMatchRedis(t *testing.T) {
 	t.Parallel()
-	if !hasTool(t, "redis-server") {
-		return
-	}
+	longtest.External(t, "redis-server")
 	ports := servertest.FreePorts(t, 4)
 	for _, port := range ports[:2] {
 		startRedis(t, port)

@@ -2,37 +2,26 @@ package cli
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"strings"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
-// requireRedis makes tests fail if a Redis program is missing.
-const requireRedis = "EMBER_REQUIRE_REDIS"
-
-// tool runs a Redis program against a node and returns its output. It reports false if the program
-// is not installed.
-func tool(t *testing.T, name string, p *process, args ...string) (output string, ok bool) {
+// tool runs a Redis program against a node and returns its output.
+func tool(t *testing.T, name string, p *process, args ...string) string {
 	t.Helper()
-	path, err := exec.LookPath(name)
-	if err != nil {
-		if os.Getenv(requireRedis) != "" {
-			t.Errorf("%s is set, but: %v", requireRedis, err)
-		}
-		t.Logf("not run: %v", err)
-		return "", false
-	}
-	out, err := exec.CommandContext(t.Context(), path, append([]string{"-h", "127.0.0.1", "-p", fmt.Sprint(p.port)}, args...)...).CombinedOutput()
+	out, err := exec.CommandContext(t.Context(), name, append([]string{"-h", "127.0.0.1", "-p", fmt.Sprint(p.port)}, args...)...).CombinedOutput()
 	if err != nil {
 		t.Errorf("%s %v: %v\n%s", name, args, err, out)
 	}
-	return string(out), true
+	return string(out)
 }
 
 func TestRedisCLI(t *testing.T) {
+	longtest.External(t, "redis-cli")
 	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		nodes := startCluster(t, 2, "--loop", loop)
@@ -47,13 +36,13 @@ func TestRedisCLI(t *testing.T) {
 			{[]string{"cluster", "info"}, "cluster_slots_assigned:16384"},
 			{[]string{"config", "get", "maxmemory"}, "maxmemory"},
 		} {
-			if got, ok := tool(t, "redis-cli", nodes[0], test.args...); ok && !strings.Contains(got, test.want) {
+			if got := tool(t, "redis-cli", nodes[0], test.args...); !strings.Contains(got, test.want) {
 				t.Errorf("redis-cli %v: %s", test.args, got)
 			}
 		}
 		for _, p := range nodes {
-			out, ok := tool(t, "redis-cli", p, "--cluster", "check", p.address())
-			if ok && !strings.Contains(out, "[OK] All 16384 slots covered.") {
+			out := tool(t, "redis-cli", p, "--cluster", "check", p.address())
+			if !strings.Contains(out, "[OK] All 16384 slots covered.") {
 				t.Errorf("redis-cli --cluster check: %s", out)
 			}
 		}
@@ -61,6 +50,7 @@ func TestRedisCLI(t *testing.T) {
 }
 
 func TestRedisBenchmark(t *testing.T) {
+	longtest.External(t, "redis-benchmark")
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		alone, nodes := startWithAllSlots(t, "--loop", loop), startCluster(t, 2, "--loop", loop)
 		for _, test := range []struct {
@@ -71,8 +61,8 @@ func TestRedisBenchmark(t *testing.T) {
 			{alone, []string{"-t", "set,get", "-n", "20000", "-P", "16", "-d", "64"}},
 			{nodes[0], []string{"--cluster", "-t", "set,get", "-n", "5000", "-r", "1000"}},
 		} {
-			out, ok := tool(t, "redis-benchmark", test.node, append(test.args, "--csv")...)
-			if ok && (strings.Contains(out, "Error") || !strings.Contains(out, "\"GET\",")) {
+			out := tool(t, "redis-benchmark", test.node, append(test.args, "--csv")...)
+			if strings.Contains(out, "Error") || !strings.Contains(out, "\"GET\",") {
 				t.Errorf("redis-benchmark %v: %s", test.args, out)
 			}
 		}
@@ -81,6 +71,7 @@ func TestRedisBenchmark(t *testing.T) {
 
 // Redis's own clients are stricter about TLS than the test client is.
 func TestRedisToolsOverTLS(t *testing.T) {
+	longtest.External(t, "redis-cli", "redis-benchmark")
 	t.Parallel()
 	a, port := servertest.NewAuthority(t), servertest.FreePorts(t, 1)[0]
 	start(t, t.TempDir(), a.Flags(port)...)
@@ -93,11 +84,11 @@ func TestRedisToolsOverTLS(t *testing.T) {
 	}
 	cli := &process{port: port}
 	tls := []string{"--tls", "--cacert", a.Path("ca.crt"), "--cert", a.Path("client.crt"), "--key", a.Path("client.key")}
-	if got, ok := tool(t, "redis-cli", cli, append(tls, "set", "key", "value")...); ok && got != "OK\n" {
+	if got := tool(t, "redis-cli", cli, append(tls, "set", "key", "value")...); got != "OK\n" {
 		t.Errorf("redis-cli: %s", got)
 	}
-	if got, ok := tool(t, "redis-benchmark", cli, append(tls, "-t", "set,get", "-n", "2000", "-P", "4", "--csv")...); ok &&
-		(!strings.Contains(got, `"GET",`) || strings.Contains(got, "Error")) {
+	got := tool(t, "redis-benchmark", cli, append(tls, "-t", "set,get", "-n", "2000", "-P", "4", "--csv")...)
+	if !strings.Contains(got, `"GET",`) || strings.Contains(got, "Error") {
 		t.Errorf("redis-benchmark: %s", got)
 	}
 }

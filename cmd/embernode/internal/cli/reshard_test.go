@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -40,8 +41,11 @@ func TestSetSlot(t *testing.T) {
 	for _, c := range nodes {
 		servertest.Await(t, "every node has the new slots", func() bool { return strings.Contains(c.Call("CLUSTER", "NODES"), " 20-5460") })
 	}
-	out, ok := tool(t, "redis-cli", processes[0], "--cluster", "check", processes[0].address())
-	if ok && !strings.Contains(out, "[OK] All 16384 slots covered.") {
-		t.Errorf("redis-cli --cluster check: %s", out)
-	}
+	t.Run("redis-cli agrees", func(t *testing.T) {
+		longtest.External(t, "redis-cli")
+		out := tool(t, "redis-cli", processes[0], "--cluster", "check", processes[0].address())
+		if !strings.Contains(out, "[OK] All 16384 slots covered.") {
+			t.Errorf("redis-cli --cluster check: %s", out)
+		}
+	})
 }

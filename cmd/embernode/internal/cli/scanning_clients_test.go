@@ -14,12 +14,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
-
-// requireScanners enables TestScanningClients. Set it when these are installed: node with version 4
-// of the redis package (in NODE_PATH), php with the redis extension, and redis_exporter.
-const requireScanners = "EMBER_REQUIRE_SCANNERS"
 
 // Each program takes the nodes' ports as arguments and prints one key per line.
 const (
@@ -53,13 +50,11 @@ foreach ($client->_masters() as $master) {
 )
 
 // Clients that store the SCAN cursor in a float or a signed integer return each key once and
-// terminate.
+// terminate. The test needs version 4 of the package redis in NODE_PATH, and PHP with the extension
+// redis.
 func TestScanningClients(t *testing.T) {
 	t.Parallel()
-	if os.Getenv(requireScanners) == "" {
-		t.Logf("%s is not set: nothing to do", requireScanners)
-		return
-	}
+	longtest.External(t, "node", "php", "redis_exporter")
 	nodes := startCluster(t, 3)
 	want := fillCluster(t, nodes)
 	ports := make([]string, len(nodes))

@@ -1,0 +1,5 @@
+//go:build !external
+
+package longtest
+
+const externalTag = false
