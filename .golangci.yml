@@ -45,6 +45,10 @@ linters:
         - nilness
         - reflectvaluecompare
         - unusedwrite
+    # .ci/run enables lll for new and changed lines only.
+    lll:
+      line-length: 140
+      tab-width: 4
     nolintlint:
       require-explanation: true
       require-specific: true
