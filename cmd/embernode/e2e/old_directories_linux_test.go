@@ -3,10 +3,8 @@
 package e2e
 
 import (
-	"archive/zip"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,46 +13,19 @@ import (
 	"testing"
 
 	"github.com/redis/go-redis/v9"
-
-	"github.com/ember-cluster/ember/core/slots"
 )
-
-// release describes testdata/COMMIT.zip: the directories of a cluster of that commit, whose nodes
-// were all killed with SIGKILL. TestWriteOldDirectories writes the file.
-//
-//	node 0, replica 2    source of a running atomic migration, target of a half-migrated slot
-//	node 1, replica 3    target of the former, source of the latter
-type release struct {
-	commit string
-	// firstHost is the host of node 0. The hosts are fixed, because the directories hold addresses.
-	firstHost int
-	// hasData is false for a release without a data log, replicas and atomic migration. Its cluster
-	// has two nodes and an open slot.
-	hasData bool
-}
-
-var releases = []release{
-	{commit: "967e382", firstHost: 1000},
-	{commit: "d261056", firstHost: 1010, hasData: true},
-	{commit: "c3258e2", firstHost: 1020, hasData: true}, // the last commit without slot labels
-}
-
-func (r release) archive() string { return filepath.Join("testdata", r.commit+".zip") }
-
-// digestFile is a file in each directory with what DEBUG DIGEST returned before the kill.
-const digestFile = "digest"
 
 const bandwidthFlag = "--cluster-slot-migration-max-bandwidth"
 
 // stoppedNodes returns the release's nodes, with empty directories.
 func (r release) stoppedNodes(t *testing.T, program string) (nodes []*node) {
 	t.Helper()
-	count, args := 2, []string(nil)
+	var args []string
 	if r.hasData {
 		// The limit lets one page of an atomic migration through, and then holds it for hours.
-		count, args = 4, []string{"--enable-debug-command", "yes", bandwidthFlag, "1"}
+		args = []string{"--enable-debug-command", "yes", bandwidthFlag, "1"}
 	}
-	for i := range count {
+	for i := range r.nodes() {
 		connectHost(t, r.firstHost+i)
 		nodes = append(nodes, stoppedNode(t, r.firstHost+i, program, args...))
 	}
@@ -64,87 +35,20 @@ func (r release) stoppedNodes(t *testing.T, program string) (nodes []*node) {
 // unpack returns stopped nodes of the current release with the release's directories.
 func (r release) unpack(t *testing.T) []*node {
 	t.Helper()
-	archive, err := zip.OpenReader(r.archive())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer archive.Close()
+	all := unzip(t, r.archive(""))
 	nodes := r.stoppedNodes(t, os.Getenv(nodeProgram))
 	for i, n := range nodes {
-		dir, err := fs.Sub(archive, strconv.Itoa(i))
-		if err == nil {
-			err = os.CopyFS(n.dir, dir)
-		}
-		if err != nil {
+		if err := os.CopyFS(n.dir, os.DirFS(filepath.Join(all, strconv.Itoa(i)))); err != nil {
 			t.Fatal(err)
 		}
 	}
 	return nodes
 }
 
-// The hash tags of the keys in the directories.
-const (
-	firstTag    = "{b}" // slot 3300, on node 0
-	secondTag   = "{a}" // slot 15495, on node 1
-	migratedTag = "{c}" // slot 7365, which an atomic migration has moved from node 0 to node 1
-	atomicTag   = "{f}" // slot 3168, in the running atomic migration
-	openTag     = "{d}" // slot 11298, half-migrated
-	farFuture   = "4102444800000"
-	// Each tag has this many strings. Those of one slot fill more than a page of a migration.
-	stringsPerTag = 100
-)
-
-var tags = []string{firstTag, secondTag, migratedTag, atomicTag, openTag}
-
-func slotOf(tag string) int { return int(slots.Of([]byte(tag))) }
-
-// fact is a write, and a read that shows that it was kept.
-type fact struct{ write, read, want string }
-
-// factsOf returns the writes to a tag's slot, before or after its migration began.
-func factsOf(tag string, late bool) []fact {
-	facts := []fact{
-		{"SET @0 again", "GET @0", "again"},
-		{"SET @99 again", "GET @99", "again"},
-		{"DEL @1", "EXISTS @1", "0"},
-		{"DEL @98", "EXISTS @98", "0"},
-		{"SET @new v", "GET @new", "v"},
-	}
-	if !late {
-		facts = []fact{
-			{"SET @ttl v PXAT " + farFuture, "PEXPIRETIME @ttl", farFuture},
-			{"HSET @hash f 1 g 2", "HMGET @hash f g", "[1 2]"},
-			{"HPEXPIREAT @hash " + farFuture + " FIELDS 1 g", "HPEXPIRETIME @hash FIELDS 1 g", "[" + farFuture + "]"},
-			{"RPUSH @list a b", "LRANGE @list 0 -1", "[a b]"},
-			{"SADD @set a", "SMEMBERS @set", "[a]"},
-			{"ZADD @zset 2 a 1 b", "ZRANGE @zset 0 -1", "[b a]"},
-			{"XADD @stream 1-1 f v", "XRANGE @stream - +", "[[1-1 [f v]]]"},
-		}
-		for i := range stringsPerTag {
-			value := strings.Repeat(fmt.Sprintf("%04d", i), 250)
-			f := fact{fmt.Sprintf("SET @%d %s", i, value), fmt.Sprintf("GET @%d", i), value}
-			if i < 2 || i >= stringsPerTag-2 { // the late writes change these
-				f.read = ""
-			}
-			facts = append(facts, f)
-		}
-	}
-	for i, f := range facts {
-		facts[i].write, facts[i].read = strings.ReplaceAll(f.write, "@", tag), strings.ReplaceAll(f.read, "@", tag)
-	}
-	return facts
-}
-
-// keysPerTag is how many keys factsOf leaves in a slot.
-const keysPerTag = stringsPerTag + 6 - 2 + 1
-
 // send sends a command on one key to the cluster, follows redirections, and returns the reply.
 func (c *cluster) send(command string) (reply string) {
 	c.t.Helper()
-	var args []any
-	for word := range strings.FieldsSeq(command) {
-		args = append(args, word)
-	}
+	args := arguments(command)
 	n, asking := c.nodes[0], false
 	await(c.t, "a node answers "+command, func() bool {
 		for range 3 {
@@ -214,14 +118,11 @@ func TestOldDirectories(t *testing.T) {
 // for keys that it has lost. The second start reads what the first one appended.
 func (r release) openAlone(t *testing.T) {
 	for i, n := range r.unpack(t) {
-		want, err := os.ReadFile(filepath.Join(n.dir, digestFile))
-		if err != nil {
-			t.Fatal(err)
-		}
+		want := readDigest(t, n.dir)
 		for range 2 {
 			n.start()
 			await(t, "the node has loaded its data", func() bool { return n.info("loading") == "0" })
-			if got := n.call("DEBUG", "DIGEST"); got != string(want) {
+			if got := n.call("DEBUG", "DIGEST"); got != want {
 				t.Errorf("node %d has digest %s, want %s", i, got, want)
 			}
 			n.kill()
@@ -245,6 +146,9 @@ func (r release) openCluster(t *testing.T, finish bool) {
 		first, _ = c.pair(slotOf(firstTag))
 		second, _ = c.pair(slotOf(secondTag))
 		c.expectFacts()
+		if r.hasBackups && c.send(callLibrary) != libraryReply {
+			t.Error("the function library is lost")
+		}
 	} else {
 		c.send("EXISTS " + openTag)
 	}

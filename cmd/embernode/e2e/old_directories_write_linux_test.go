@@ -36,7 +36,7 @@ func TestWriteOldDirectories(t *testing.T) {
 		n.start()
 	}
 	if r.hasData {
-		fillCluster(formCluster(t, nodes, 2))
+		r.fillCluster(formCluster(t, nodes, 2))
 	} else {
 		nodes[0].call("CLUSTER", "ADDSLOTSRANGE", 0, 8191)
 		nodes[1].call("CLUSTER", "ADDSLOTSRANGE", 8192, 16383)
@@ -51,7 +51,14 @@ func TestWriteOldDirectories(t *testing.T) {
 	for _, n := range nodes {
 		n.kill()
 	}
-	r.pack(t, nodes)
+	all := t.TempDir()
+	for i, n := range nodes {
+		n.copyDirectory(filepath.Join(all, strconv.Itoa(i)))
+	}
+	pack(t, all, r.archive(""))
+	if r.hasBackups {
+		r.writeStandalone(t)
+	}
 }
 
 // replaceBootID gives the nodes another ID of the system's boot, in the tests' own mount namespace.
@@ -74,7 +81,7 @@ func openSlot(source, target *node) {
 }
 
 // fillCluster writes the keys, leaves two migrations unfinished, and records the digests.
-func fillCluster(c *cluster) {
+func (r release) fillCluster(c *cluster) {
 	t, first, second := c.t, c.nodes[0], c.nodes[1]
 	t.Helper()
 	write := func(late bool) {
@@ -83,6 +90,10 @@ func fillCluster(c *cluster) {
 				c.send(f.write)
 			}
 		}
+	}
+	if r.hasBackups {
+		first.call("FUNCTION", "LOAD", library)
+		second.call("FUNCTION", "LOAD", library)
 	}
 	write(false)
 	c.limitMigrations("0")
@@ -104,39 +115,95 @@ func fillCluster(c *cluster) {
 
 	// One member of each shard rewrites its log while the migrations run.
 	for _, n := range []*node{first, c.nodes[3]} {
-		n.call("BGREWRITEAOF")
-		await(t, "the rewrite has ended", func() bool { return n.info("aof_rewrites") == "1" && n.info("aof_rewrite_in_progress") == "0" })
+		n.rewriteLog()
 	}
 	write(true)
 	c.expectFacts()
+	if r.hasBackups {
+		backup := t.TempDir()
+		c.must("Backed up", first.program, "backup-cluster", "--host", hostIP(first.host), "--port", strconv.Itoa(clientPort), backup)
+		pack(t, backup, r.archive("-backup"))
+	}
 	for i, primary := range c.nodes[:2] {
 		replica := c.nodes[2+i]
 		await(t, "the replica has applied everything", func() bool { return replica.info("slave_repl_offset") == primary.info("master_repl_offset") })
 	}
 	for _, n := range c.nodes {
 		n.call("SAVE") // syncs the log
-		if err := os.WriteFile(filepath.Join(n.dir, digestFile), []byte(n.call("DEBUG", "DIGEST")), 0o666); err != nil {
-			t.Fatal(err)
-		}
+		n.recordDigest(n.dir)
 	}
 	if state := first.call("CLUSTER", "GETSLOTMIGRATIONS"); !strings.Contains(state, "snapshotting") {
 		t.Fatalf("the atomic migration is not running: %s", state)
 	}
 }
 
-// pack writes the archive.
-func (r release) pack(t *testing.T, nodes []*node) {
-	t.Helper()
-	all := t.TempDir()
-	for i, n := range nodes {
-		dir := filepath.Join(all, strconv.Itoa(i))
-		if err := cmp.Or(os.CopyFS(dir, os.DirFS(n.dir)), os.Remove(filepath.Join(dir, filepath.Base(n.logFile())))); err != nil {
-			t.Fatal(err)
+// writeStandalone writes the archive of a standalone node. Its data log has a SWAPDB after a rewrite.
+func (r release) writeStandalone(t *testing.T) {
+	n := stoppedNode(t, newHost(t), os.Getenv(earlierProgram), "--standalone", "--enable-debug-command", "yes")
+	n.start()
+	await(t, "the node serves", func() bool { _, err := n.try("FUNCTION", "LOAD", library); return err == nil })
+	connection := n.admin.Conn()
+	defer connection.Close()
+	send := func(command string) {
+		t.Helper()
+		if err := connection.Do(t.Context(), arguments(command)...).Err(); err != nil {
+			t.Fatalf("%.40s: %v", command, err)
 		}
 	}
+	write := func(databases map[string]string, late bool) {
+		t.Helper()
+		for tag, database := range databases {
+			send("SELECT " + database)
+			for _, f := range factsOf(tag, late) {
+				send(f.write)
+			}
+		}
+	}
+	write(map[string]string{firstTag: "1", secondTag: "0", migratedTag: "15"}, false)
+	send("SWAPDB 0 1")
+	n.rewriteLog()
+	send("SWAPDB 1 15")
+	write(databases, true)
+	send("WAITAOF 1 0 0")
+
+	all, c := t.TempDir(), &cluster{t: t}
+	c.must("", n.program, "backup", "--dir", n.dir, filepath.Join(all, "copy"))
+	c.must("Backed up", n.program, "backup-cluster", "--host", hostIP(n.host), "--port", strconv.Itoa(clientPort), filepath.Join(all, "backup"))
+	n.recordDigest(all)
+	n.kill()
+	n.copyDirectory(filepath.Join(all, "node"))
+	pack(t, all, r.archive("-standalone"))
+}
+
+// rewriteLog makes the node rewrite its data log for the first time.
+func (n *node) rewriteLog() {
+	n.t.Helper()
+	n.call("BGREWRITEAOF")
+	await(n.t, "the rewrite has ended", func() bool { return n.info("aof_rewrites") == "1" && n.info("aof_rewrite_in_progress") == "0" })
+}
+
+// recordDigest writes the node's digest into a directory.
+func (n *node) recordDigest(dir string) {
+	n.t.Helper()
+	if err := os.WriteFile(filepath.Join(dir, digestFile), []byte(n.call("DEBUG", "DIGEST")), 0o666); err != nil {
+		n.t.Fatal(err)
+	}
+}
+
+// copyDirectory copies the directory of a stopped node, without the output of its process.
+func (n *node) copyDirectory(to string) {
+	n.t.Helper()
+	if err := cmp.Or(os.CopyFS(to, os.DirFS(n.dir)), os.Remove(filepath.Join(to, filepath.Base(n.logFile())))); err != nil {
+		n.t.Fatal(err)
+	}
+}
+
+// pack writes the files of a directory to an archive.
+func pack(t *testing.T, dir, path string) {
+	t.Helper()
 	var data bytes.Buffer
 	archive := zip.NewWriter(&data)
-	if err := cmp.Or(archive.AddFS(os.DirFS(all)), archive.Close(), os.WriteFile(r.archive(), data.Bytes(), 0o666)); err != nil {
+	if err := cmp.Or(archive.AddFS(os.DirFS(dir)), archive.Close(), os.WriteFile(path, data.Bytes(), 0o666)); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -1,0 +1,277 @@
+//go:build unix
+
+package e2e
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/ember-cluster/ember"
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/embertest"
+	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/server/wal"
+	"github.com/ember-cluster/ember/internal/tools"
+	"github.com/ember-cluster/ember/storage"
+	"github.com/ember-cluster/ember/storage/disk"
+)
+
+// Each directory of an old cluster opens with its configuration and all its keys. The second start
+// reads what the first one appended. The nodes have no network, because their directories name
+// addresses that exist only in the namespaces of TestOldDirectories.
+func TestOldClusterDirectoriesOpenWhole(t *testing.T) {
+	t.Parallel()
+	for _, r := range releases {
+		t.Run(r.commit, func(t *testing.T) {
+			all := unzip(t, r.archive(""))
+			for i := range r.nodes() {
+				for range 2 {
+					r.checkDirectory(t, filepath.Join(all, strconv.Itoa(i)))
+				}
+			}
+		})
+	}
+}
+
+func (r release) checkDirectory(t *testing.T, dir string) {
+	t.Helper()
+	directory, err := disk.Open(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer directory.Close()
+	n := openOffline(t, wal.Unsynced(directory))
+	defer n.close()
+	state := n.node.State()
+	own, isMember := state.ShardOf(n.node.ID())
+	var owned []string
+	for _, shard := range state.Shards() {
+		owned = append(owned, state.SlotsOf(shard.ID).String())
+	}
+	slices.Sort(owned)
+	want := []string{"0-8191", "8192-16383"}
+	if r.hasData { // the slot of migratedTag has moved
+		want = []string{"0-7364 7366-8191", "7365 8192-16383"}
+	}
+	if !isMember || !slices.Equal(owned, want) || len(state.Nodes()) != r.nodes() {
+		t.Errorf("%s: node %v has the configuration\n%v", dir, n.node.ID(), state)
+	}
+	if !r.hasData {
+		return
+	}
+	if got, want := n.call("DEBUG", "DIGEST"), readDigest(t, dir); !strings.Contains(got, want) {
+		t.Errorf("%s: the digest is %q, want %s", dir, got, want)
+	}
+	if !r.hasBackups || own.Primary == n.node.ID() { // a primary without a lease lists no functions
+		return
+	}
+	if got := n.call("FUNCTION", "LIST", "WITHCODE"); !strings.Contains(got, library) {
+		t.Errorf("%s: the libraries are %q", dir, got)
+	}
+}
+
+// The directory of an old standalone node, and a copy by embernode backup, serve all databases.
+func TestOldStandaloneDirectoriesOpenWhole(t *testing.T) {
+	forReleasesWithBackups(t, func(t *testing.T, r release) {
+		all := unzip(t, r.archive("-standalone"))
+		for _, dir := range []string{"node", "node", "copy", "copy"} { // each starts twice
+			n := startStandalone(t, filepath.Join(all, dir))
+			expectDatabases(t, n.Addr(), readDigest(t, all))
+			if err := n.Close(); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
+}
+
+func TestOldStandaloneBackupsRestoreWhole(t *testing.T) {
+	forReleasesWithBackups(t, func(t *testing.T, r release) {
+		all := unzip(t, r.archive("-standalone"))
+		address := embertest.Start(t, embertest.Options{Standalone: true, Settings: debugSettings()}).Addrs()[0]
+		restore(t, filepath.Join(all, "backup"), address)
+		expectDatabases(t, address, readDigest(t, all))
+	})
+}
+
+// The backup has three shards to restore into, although it was taken from two.
+func TestOldClusterBackupsRestoreWhole(t *testing.T) {
+	forReleasesWithBackups(t, func(t *testing.T, r release) {
+		addresses := embertest.Start(t, embertest.Options{Shards: 3}).Addrs()
+		restore(t, unzip(t, r.archive("-backup")), addresses[0])
+		client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: addresses})
+		defer client.Close()
+		for _, tag := range tags {
+			expectKeys(t, client, tag)
+		}
+		if keys, err := client.DBSize(t.Context()).Result(); err != nil || int(keys) != len(tags)*keysPerTag {
+			t.Errorf("the cluster has %d keys (%v), want %d", keys, err, len(tags)*keysPerTag)
+		}
+	})
+}
+
+func forReleasesWithBackups(t *testing.T, test func(*testing.T, release)) {
+	t.Parallel()
+	for _, r := range releases {
+		if r.hasBackups {
+			t.Run(r.commit, func(t *testing.T) { test(t, r) })
+		}
+	}
+}
+
+func debugSettings() map[string]string { return map[string]string{"enable-debug-command": "yes"} }
+
+func startStandalone(t *testing.T, dir string) *ember.Node {
+	t.Helper()
+	settings := debugSettings()
+	settings["standalone"] = "yes"
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	n, err := ember.Start(ctx, ember.Config{Dir: dir, Settings: settings})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = n.Close() }) // the test checks its own Close
+	return n
+}
+
+func restore(t *testing.T, backup, address string) {
+	t.Helper()
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var output bytes.Buffer
+	if status := tools.RestoreCluster([]string{"--host", host, "--port", port, backup}, &output, &output); status != 0 {
+		t.Fatalf("restore-cluster exits with %d:\n%s", status, &output)
+	}
+}
+
+func readDigest(t *testing.T, dir string) string {
+	t.Helper()
+	digest, err := os.ReadFile(filepath.Join(dir, digestFile))
+	if err != nil || len(digest) == 0 {
+		t.Fatalf("%s has no digest: %v", dir, err)
+	}
+	return string(digest)
+}
+
+// expectDatabases checks all keys of a standalone node. The digest shows that it has no others.
+func expectDatabases(t *testing.T, address, digest string) {
+	t.Helper()
+	for tag, database := range databases {
+		number, _ := strconv.Atoi(database) // a constant
+		client := redis.NewClient(&redis.Options{Addr: address, DB: number})
+		expectKeys(t, client, tag)
+		client.Close()
+	}
+	servertest.Dial(t, address).Expect(digest, "DEBUG", "DIGEST")
+}
+
+// expectKeys reads all keys of a tag, and calls the function library.
+func expectKeys(t *testing.T, client redis.UniversalClient, tag string) {
+	t.Helper()
+	facts := append(factsOf(tag, false), factsOf(tag, true)...)
+	for _, f := range append(facts, fact{read: callLibrary, want: libraryReply}) {
+		if f.read == "" {
+			continue
+		}
+		if got, err := client.Do(t.Context(), arguments(f.read)...).Result(); err != nil || fmt.Sprint(got) != f.want {
+			t.Fatalf("%s returned %.40q (%v), want %.40q", f.read, fmt.Sprint(got), err, f.want)
+		}
+	}
+}
+
+// offlineNode is a node with its logs and one client, but without a network.
+type offlineNode struct {
+	t       *testing.T
+	node    *core.Node
+	logs    [2]*storage.Log // indexed by core.LogID
+	now     time.Duration
+	replies []byte
+}
+
+const offlineClient core.ClientID = 1
+
+// openOffline starts a node from a directory, and loads its keys.
+func openOffline(t *testing.T, directory storage.Directory) *offlineNode {
+	t.Helper()
+	n := &offlineNode{t: t}
+	open := func(id core.LogID, options storage.LogOptions) (recovered core.Recovered) {
+		var err error
+		options.Recover = wal.CollectRecords(&recovered)
+		if n.logs[id], err = storage.OpenLog(directory, options); err != nil {
+			t.Fatal(err)
+		}
+		recovered.Position = n.logs[id].Last()
+		return recovered
+	}
+	options := core.DefaultOptions()
+	options.Announce = core.Announce{ClientPort: 1, BusPort: 1}
+	options.Random, options.DataLog = random.New(1), true
+	var err error
+	if n.node, err = core.New(options, open(core.NodeLog, wal.NodeLogOptions())); err != nil {
+		t.Fatal(err)
+	}
+	n.step(&core.Start{})
+	data := open(core.DataLog, wal.DataLogOptions())
+	first := data.Position + 1 - uint64(len(data.Records))
+	n.step(&core.DataRecords{Records: data.Records, First: first, End: true, Last: data.Position})
+	n.step(&core.ClientOpened{Client: offlineClient, Trusted: true})
+	return n
+}
+
+// step passes an event to the node, and then reports the records that it appends as persisted.
+func (n *offlineNode) step(event core.Event) {
+	n.t.Helper()
+	var persisted []*core.Persisted
+	for _, effect := range n.node.Step(core.Clock{Now: n.now, Wall: time.Now().UnixMilli()}, event) {
+		switch effect.Kind {
+		case core.Append:
+			if _, err := n.logs[effect.Log].Append(effect.Bytes); err != nil {
+				n.t.Fatal(err)
+			}
+			persisted = append(persisted, &core.Persisted{Log: effect.Log, Position: effect.Position})
+		case core.Reply:
+			n.replies = append(n.replies, effect.Bytes...)
+		case core.Stop:
+			n.t.Fatalf("the node stops: %v", effect.Err)
+		}
+	}
+	for _, event := range persisted {
+		n.step(event)
+	}
+}
+
+// call returns the reply to a command, in RESP.
+func (n *offlineNode) call(args ...string) string {
+	n.t.Helper()
+	n.replies = nil
+	n.step(&core.ClientBatch{Inputs: []core.ClientInput{{Client: offlineClient, Bytes: []byte(servertest.Encode(args...))}}})
+	for len(n.replies) == 0 {
+		if n.now = max(n.now, n.node.NextDeadline()); n.now > time.Minute {
+			n.t.Fatalf("%v gets no reply", args)
+		}
+		n.step(&core.DeadlineReached{})
+	}
+	return string(n.replies)
+}
+
+func (n *offlineNode) close() {
+	for _, log := range n.logs {
+		if err := log.Close(); err != nil {
+			n.t.Error(err)
+		}
+	}
+}
