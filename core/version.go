@@ -1,4 +1,4 @@
 package core
 
 // Version is Ember's version. command.Version is the version of Redis that it emulates.
-const Version = "0.1.0"
+const Version = "0.2.0"

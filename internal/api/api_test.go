@@ -4,6 +4,7 @@ import (
 	"io"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -67,7 +68,7 @@ func TestCheck(t *testing.T) {
 		t.Fatal(err)
 	}
 	files := fstest.MapFS{"record/v1.txt": {Data: []byte(record.String())}}
-	if err := checkRecords(&out, writeModule(t, after), files); err == nil {
+	if err := checkRecords(&out, loadModule(t, after), files); err == nil {
 		t.Error("the check passed")
 	}
 	for _, c := range cases {
@@ -84,25 +85,78 @@ func TestCheck(t *testing.T) {
 }
 
 func TestExceptions(t *testing.T) {
-	dir := writeModule(t, map[string]string{"a": "func G() {}"})
+	m := loadModule(t, map[string]string{"a": "func G() {}"})
 	files := fstest.MapFS{
 		"record/v1.txt":        {Data: []byte("a.F: func()\na.G: func()\n")},
 		"record/v1.exceptions": {Data: []byte("# The reason.\na.F: func()\n")},
 	}
-	if err := checkRecords(io.Discard, dir, files); err != nil {
+	if err := checkRecords(io.Discard, m, files); err != nil {
 		t.Errorf("an excepted fact failed the check: %v", err)
 	}
 	files["record/v1.exceptions"] = files["record/v1.txt"]
-	if err := checkRecords(io.Discard, dir, files); err == nil {
+	if err := checkRecords(io.Discard, m, files); err == nil {
 		t.Error("an exception for a fact that holds passed the check")
 	}
 }
 
-// writeModule writes a module with one package for each directory in sources.
+func TestAdditionsMustBeAcceptedByName(t *testing.T) {
+	var record strings.Builder
+	before := map[string]string{"a": "type Old struct{ X int }", "supported": "", "core": ""}
+	if err := printRecord(&record, writeModule(t, before)); err != nil {
+		t.Fatal(err)
+	}
+	m := loadModule(t, map[string]string{
+		"a":            "type New struct{ X, Y int }; type Old = New; func F() {}; func f() {}",
+		"supported":    "func F() {}",
+		"core":         "func F() {}",
+		"empty":        "",
+		"a/internal/b": "func F() {}",
+	})
+	added := []string{"a.F", "a.New", "a.Old.Y", "core.F", "empty"}
+	check := func(accepted ...string) (string, error) {
+		var out strings.Builder
+		err := checkAdditions(&out, m, fstest.MapFS{
+			"record/v1.txt":      {Data: []byte(record.String())},
+			"record/v1.accepted": {Data: []byte("# The reason.\n" + strings.Join(accepted, "\n"))},
+		})
+		return out.String(), err
+	}
+	if out, err := check(added...); err != nil {
+		t.Errorf("with all additions accepted: %v\n%s", err, out)
+	}
+	for i, name := range added {
+		out, err := check(slices.Delete(slices.Clone(added), i, i+1)...)
+		if err == nil || strings.Count(out, "not accepted") != 1 || !strings.Contains(out, name+"\tnot accepted") {
+			t.Errorf("without %s accepted: %v\n%s", name, err, out)
+		}
+	}
+	if _, err := check(append(added, "a.Removed")...); err == nil {
+		t.Error("an accepted name that does not exist passed the check")
+	}
+	if err := checkAdditions(io.Discard, m, fstest.MapFS{"record/v1.txt": {Data: []byte(record.String())}}); err == nil {
+		t.Error("the check passed without a file of accepted names")
+	}
+}
+
+func loadModule(t *testing.T, sources map[string]string) *module {
+	t.Helper()
+	m, err := load(writeModule(t, sources))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+// writeModule writes a module with one package for each directory in sources. The documentation of
+// "supported" and "core" says that they are supported.
 func writeModule(t *testing.T, sources map[string]string) string {
 	files := fstest.MapFS{"go.mod": {Data: []byte("module m\n\ngo 1.26\n")}}
 	for dir, source := range sources {
-		files[dir+"/a.go"] = &fstest.MapFile{Data: []byte("package " + path.Base(dir) + "; " + source)}
+		doc := ""
+		if dir == "supported" || dir == "core" {
+			doc = "// It is part of Ember's\n// supported API.\n"
+		}
+		files[dir+"/a.go"] = &fstest.MapFile{Data: []byte(doc + "package " + path.Base(dir) + "; " + source)}
 	}
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, files); err != nil {

@@ -16,6 +16,9 @@ type fact struct {
 
 func (f fact) String() string { return f.name + ": " + f.property }
 
+// packageProperty is the property of a package that other modules can import.
+const packageProperty = "package"
+
 // description is the API of a module as a list of facts.
 type description struct {
 	module *module
@@ -45,6 +48,9 @@ func describe(m *module, record []fact) *description {
 	d.nameTypes(objects, func(t *types.TypeName) bool { return recorded[m.name(t)] })
 	d.nameTypes(objects, func(t *types.TypeName) bool { return !t.IsAlias() })
 	d.nameTypes(objects, func(*types.TypeName) bool { return true })
+	for _, pkg := range m.packages {
+		d.add(m.directory(pkg), packageProperty)
+	}
 	for _, obj := range objects {
 		d.object(obj)
 	}

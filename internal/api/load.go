@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -18,6 +19,8 @@ import (
 type module struct {
 	path     string
 	packages []*types.Package // sorted by import path
+	// sources has the paths of each package's Go files, by import path.
+	sources map[string][]string
 }
 
 // load compiles the module in dir and reads the compiler's export data. It always compiles for
@@ -27,13 +30,16 @@ func load(dir string) (*module, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &module{}
+	m := &module{sources: map[string][]string{}}
 	var paths []string
 	for _, p := range all {
 		m.path = p.Module.Path
 		internal := slices.Contains(strings.Split(p.ImportPath, "/"), "internal")
 		if p.Name != "main" && !internal && len(p.GoFiles) > 0 {
 			paths = append(paths, p.ImportPath)
+			for _, file := range p.GoFiles {
+				m.sources[p.ImportPath] = append(m.sources[p.ImportPath], filepath.Join(p.Dir, file))
+			}
 		}
 	}
 	if len(paths) == 0 {
@@ -64,13 +70,13 @@ func load(dir string) (*module, error) {
 
 // listed is the part of the output of go list that load needs.
 type listed struct {
-	ImportPath, Name, Export string
-	GoFiles                  []string
-	Module                   struct{ Path string }
+	ImportPath, Name, Dir, Export string
+	GoFiles                       []string
+	Module                        struct{ Path string }
 }
 
 func list(dir string, args ...string) ([]listed, error) {
-	args = append([]string{"list", "-json=ImportPath,Name,Export,GoFiles,Module"}, args...)
+	args = append([]string{"list", "-json=ImportPath,Name,Dir,Export,GoFiles,Module"}, args...)
 	cmd := exec.Command("go", args...)
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "GOOS=linux", "GOARCH=amd64", "GOWORK=off")
@@ -97,7 +103,12 @@ func (m *module) name(obj types.Object) string {
 	if obj.Pkg() == nil {
 		return obj.Name() // predeclared
 	}
-	return strings.TrimPrefix(obj.Pkg().Path(), m.path+"/") + "." + obj.Name()
+	return m.directory(obj.Pkg()) + "." + obj.Name()
+}
+
+// directory returns the name of a package as the records spell it.
+func (m *module) directory(pkg *types.Package) string {
+	return strings.TrimPrefix(pkg.Path(), m.path+"/")
 }
 
 // exported returns the exported package-level objects, sorted by package and name.

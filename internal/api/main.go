@@ -1,4 +1,5 @@
-// Command api checks that programs written against earlier releases of Ember still compile.
+// Command api checks that programs written against earlier releases of Ember still compile, and
+// that nothing is exported by accident.
 //
 //	go run ./internal/api               check the module in the current directory
 //	go run ./internal/api -record DIR   print the record of the module in DIR
@@ -7,15 +8,21 @@
 // that a program can depend on: a name and its type, the value of a constant, a field or method
 // (promoted ones included), the method set of an interface, or that a type is comparable. The check
 // derives the same facts from the current code and fails if a recorded one is missing. It needs no
-// git history. Additions pass, except a new method in an interface that programs can implement.
+// git history. A new method in an interface that programs can implement is a break too.
 //
 // The rules are those of golang.org/x/exp/apidiff, with one difference: a type that was renamed or
 // moved behind an alias is still the same type in the signatures of other packages.
 //
 // RELEASE.exceptions lists the facts of a release that cannot be kept, each with its reason.
 //
-// To protect a new release, save the output of "-record ." as record/RELEASE.txt. Never edit or
-// regenerate an existing record to make the check pass.
+// An exported name is permanent. The check therefore lists what was added since the last release:
+// importable packages, and names outside the supported packages. It fails unless each is a line of
+// that release's RELEASE.accepted. Before you add a line, try to unexport the name or to move it
+// under an internal directory.
+//
+// To protect a new release, save the output of "-record ." as record/RELEASE.txt, rename the file
+// of accepted names after it, and remove those names. Never edit or regenerate an existing record
+// to make the check pass.
 package main
 
 import (
@@ -42,7 +49,10 @@ func main() {
 	case *dir != "":
 		err = printRecord(os.Stdout, *dir)
 	default:
-		err = checkRecords(os.Stdout, ".", records)
+		var m *module
+		if m, err = load("."); err == nil {
+			err = errors.Join(checkRecords(os.Stdout, m, records), checkAdditions(os.Stdout, m, records))
+		}
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "api:", err)
@@ -64,12 +74,8 @@ func printRecord(w io.Writer, dir string) error {
 	return err
 }
 
-// checkRecords checks the module in dir against every record/*.txt in files.
-func checkRecords(w io.Writer, dir string, files fs.FS) error {
-	m, err := load(dir)
-	if err != nil {
-		return err
-	}
+// checkRecords checks a module against every record/*.txt in files.
+func checkRecords(w io.Writer, m *module, files fs.FS) error {
 	paths, err := fs.Glob(files, "record/*.txt")
 	if err != nil {
 		return err
