@@ -5,9 +5,6 @@
 //	go run ./internal/determinism --seeds 1..5 --scenario swarm
 //	go run ./internal/determinism --seeds 7 --scenario swarm -- --nodes 9
 //
-// The build tag keeps the WebAssembly runtime out of the quick test suite, because it is slow to
-// compile.
-//
 // The environments are:
 //
 //   - native, twice. Each process has its own map seeds, addresses and goroutine timing. The second

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ember-cluster/ember/internal/longtest"
 )
 
 // TestMain lets the test binary act as the child process that runs a WebAssembly module.
@@ -51,7 +53,7 @@ func TestGate(t *testing.T) {
 	if narrow := func(p platform) bool { return p.name == "386" || p.name == "arm" }; slices.ContainsFunc(platforms.all, narrow) {
 		mistakes = append(mistakes, "int-size")
 	} else {
-		t.Log("this machine runs no 32-bit programs, so int-size is not tested")
+		t.Run("int-size", func(t *testing.T) { longtest.Skip(t, "this machine runs no 32-bit programs") })
 	}
 	g := gate{platforms: platforms.all, extract: plantedOutcome, jobs: 2, timeout: time.Minute}
 	for _, mistake := range append([]string{"none"}, mistakes...) {

@@ -69,7 +69,7 @@ func TestOtherSystems(t *testing.T) {
 // imports.
 func list(t *testing.T, system, architecture string) []listed {
 	command := exec.Command("go", "list", "-deps", "-test", "-tags=external", "-pgo=off", "-json=ImportPath,Dir,GoFiles,ImportMap,Module",
-		"./...", "./internal/api", "./internal/gaps", "./internal/tidy", "./sim/mutants")
+		"./...")
 	command.Dir, command.Stderr = "../..", os.Stderr
 	command.Env = append(os.Environ(), "GOOS="+system, "GOARCH="+architecture, "CGO_ENABLED=0")
 	output, err := command.Output()

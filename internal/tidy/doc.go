@@ -3,7 +3,7 @@
 // Most rules protect determinism. A single range over a map, clock read or goroutine in the core
 // makes two runs of one seed diverge, and such a line is easy to miss in review. The package parses
 // every Go file of the module, type-checks the deterministic packages for each supported platform
-// (for 32 bits only in the full suite, see package longtest), and reports each violation as
+// (for 32 bits only at the large size, see package longtest), and reports each violation as
 //
 //	core/gossip/probe.go:71: [map-order] a range over a map visits its keys in a new order each time: …
 //

@@ -27,7 +27,7 @@ func TestFixture(t *testing.T) {
 	addGenerated(t, root, wanted)
 
 	if !longtest.Enabled() {
-		// This line fails to compile only for 32 bits, which the quick suite does not check.
+		// This line fails to compile only for 32 bits, which the small size leaves out.
 		delete(wanted, expectation("core/slots/narrow.go", 6, RulePlatform))
 	}
 

@@ -159,7 +159,7 @@ func (r runner) huntByTests(b *bug) (*finding, error) {
 	}
 	begun := time.Now()
 	test := r.command("go", "test", "-count=1", "-failfast", "-overlay", overlay, b.test)
-	if r.fullSuite {
+	if r.largeTests {
 		test.Env = append(os.Environ(), "EMBER_LONG_TESTS=1")
 	}
 	out, err := test.CombinedOutput()

@@ -69,7 +69,7 @@ func (c *cli) run(out io.Writer) (survivors int, err error) {
 	r := runner{
 		root: root, main: c.Program, scratch: scratch, jobs: c.Jobs, limit: c.Limit,
 		baselines: &baselines{outcomes: map[baselineKey]outcome{}},
-		shrinks:   c.Shrink || c.Keep != "", keep: c.Keep, fullSuite: c.Bugs == "",
+		shrinks:   c.Shrink || c.Keep != "", keep: c.Keep, largeTests: c.Bugs == "",
 	}
 	if r.jobs <= 0 {
 		r.jobs = runtime.GOMAXPROCS(0)

@@ -27,8 +27,8 @@ type runner struct {
 	// shrinks is set if failing runs are shrunk. They are saved in keep, unless it is empty.
 	shrinks bool
 	keep    string
-	// fullSuite is set for Ember's own bugs, some of which only the full test suite catches.
-	fullSuite bool
+	// largeTests is set for Ember's own bugs, some of which tests catch only at their large sizes.
+	largeTests bool
 }
 
 // moduleRoot returns the directory of the module that contains the working directory.

@@ -27,7 +27,7 @@ func Benchmarks() []Benchmark {
 		{"bare", "10 hosts that only echo datagrams", false, bareBenchmark},
 		{"idle", "6 nodes, no clients, 10 minutes", true, idleBenchmark},
 		{"busy", "6 nodes, 8 clients, no faults, 1 minute", true, busyBenchmark},
-		{"swarm", "6 nodes, 8 clients, faults of 5 seeds, 1 minute each", true, swarmBenchmark},
+		{"swarm", "6 nodes, 8 clients, faults of 5 seeds, 1 minute each", true, swarmBenchmark(5)},
 		{"gossip-128", "failure detection of 128 members, 5 minutes", false, gossipBenchmark(128, 5*time.Minute)},
 		{"gossip-1000", "failure detection of 1000 members, 10 minutes", false, gossipBenchmark(1000, 10*time.Minute)},
 	}
@@ -60,19 +60,21 @@ func busyBenchmark(unchecked bool) (uint64, time.Duration, error) {
 	return measured(run("busy", s.config, s.plan))
 }
 
-func swarmBenchmark(unchecked bool) (events uint64, virtual time.Duration, err error) {
-	for seed := uint64(1); seed <= 5; seed++ {
-		s := newBuilder("swarm", Options{Seed: seed, Nodes: 6}, defaults{duration: time.Minute})
-		s.config.Unchecked = unchecked
-		drawSwarm(s, 8)
-		s.drawOperations()
-		e, v, err := measured(run("swarm", s.config, s.plan))
-		if err != nil {
-			return 0, 0, err
+func swarmBenchmark(seeds uint64) func(unchecked bool) (uint64, time.Duration, error) {
+	return func(unchecked bool) (events uint64, virtual time.Duration, err error) {
+		for seed := uint64(1); seed <= seeds; seed++ {
+			s := newBuilder("swarm", Options{Seed: seed, Nodes: 6}, defaults{duration: time.Minute})
+			s.config.Unchecked = unchecked
+			drawSwarm(s, 8)
+			s.drawOperations()
+			e, v, err := measured(run("swarm", s.config, s.plan))
+			if err != nil {
+				return 0, 0, err
+			}
+			events, virtual = events+e, virtual+v
 		}
-		events, virtual = events+e, virtual+v
+		return events, virtual, nil
 	}
-	return events, virtual, nil
 }
 
 // measured returns the events and virtual time of a run, or an error if it failed.

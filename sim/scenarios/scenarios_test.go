@@ -1,5 +1,3 @@
-// The quick suite has only external tests here, so that it compiles the package only once.
-
 package scenarios_test
 
 import (
@@ -14,7 +12,7 @@ import (
 	"github.com/ember-cluster/ember/sim/scenarios"
 )
 
-// tested returns every scenario in the full test suite, and a few cheap ones in the quick suite.
+// tested returns every scenario at the large size, and a few cheap ones at the small size.
 func tested() []scenarios.Scenario {
 	quick := []string{
 		"steady", "partition", "power-loss", "long-scripts", "formation", "failover", "atomic", "leader-crash",

@@ -27,11 +27,12 @@ func TestChecksChangeNothing(t *testing.T) {
 
 // embersim bench requires the same of its longer runs, which include reads at replicas.
 func TestChecksChangeNothingInTheBenchmark(t *testing.T) {
-	checked, _, err := swarmBenchmark(false)
+	benchmark := swarmBenchmark(longtest.Pick[uint64](1, 5))
+	checked, _, err := benchmark(false)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if unchecked, _, err := swarmBenchmark(true); err != nil || unchecked != checked {
+	if unchecked, _, err := benchmark(true); err != nil || unchecked != checked {
 		t.Errorf("%d events with checks, %d without: %v", checked, unchecked, err)
 	}
 }

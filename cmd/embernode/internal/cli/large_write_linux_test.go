@@ -11,6 +11,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/rdb"
+	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -41,9 +42,12 @@ func payloadOf(m keyspace.Mutation) string {
 }
 
 // A large write replicates, migrates both ways and loads after a restart, without a failover and
-// in at most three times its size. The race detector's own memory would count, so it is left out.
+// in at most three times its size. Only the large size bounds the memory, because the small one is
+// lost in a node's other allocations. The race detector's own memory would count, so it is left out.
 func TestLargeWrites(t *testing.T) {
-	const megabytes, key, slot = 64, "{b}63", "3300"
+	const slot = "3300"
+	megabytes := longtest.Pick(4, 64)
+	key := fmt.Sprint("{b}", megabytes-1)
 	megabyte := strings.Repeat("v", 1<<20)
 	random := make([]byte, megabytes<<20) // so that a payload is not compressed
 	_, _ = rand.NewChaCha8([32]byte{}).Read(random)
@@ -90,6 +94,9 @@ func TestLargeWrites(t *testing.T) {
 		}},
 	} {
 		t.Run(write.name, func(t *testing.T) {
+			if !longtest.Enabled() {
+				t.Parallel() // large writes would slow each other into a failover
+			}
 			s := startReplicatedShard(t)
 			t.Cleanup(func() {
 				if t.Failed() { // the logs show whether a failover closed the connection
@@ -105,7 +112,7 @@ func TestLargeWrites(t *testing.T) {
 					servertest.Await(t, what, func() bool { return c.Call(write.measure, key) == fmt.Sprint(write.length) })
 					peak := p.peakResident() - idle
 					t.Logf("%s: %d MB", what, peak>>20)
-					if peak > 3*megabytes<<20 {
+					if longtest.Enabled() && peak > 3*megabytes<<20 {
 						t.Errorf("%s: the node at port %d used more than three times %d MB", what, p.port, megabytes)
 					}
 				}
@@ -127,7 +134,7 @@ func TestLargeWrites(t *testing.T) {
 			// the earlier stages have left there.
 			servertest.Await(t, "the first primary has freed the value", func() bool {
 				primary.Expect("OK", "MEMORY", "PURGE")
-				return s.primary.memoryStatus("VmRSS")-idle < megabytes<<20/2
+				return !longtest.Enabled() || s.primary.memoryStatus("VmRSS")-idle < megabytes<<20/2
 			})
 			servertest.Await(t, "the slot is opened", func() bool { return primary.Call("CLUSTER", "SETSLOT", slot, "IMPORTING", otherID) == "OK" })
 			servertest.Await(t, "the slot is migrating", func() bool { return other.Call("CLUSTER", "SETSLOT", slot, "MIGRATING", primaryID) == "OK" })
