@@ -22,7 +22,7 @@ func (n *Node) applyLarge(m *keyspace.Mutation) {
 	case shares:
 		owned = dropped != nil || clients.Fills(len(m.Value), n.store.ReplicatedBuffer())
 		if len(m.Value) >= n.at.Scale.Of(clients.LargeInput) {
-			n.store.SkipRewriteStep()
+			n.store.Rewriter.SkipStep()
 		}
 	}
 	var logged []byte

@@ -22,7 +22,7 @@ func (h *harness) loadFrom(data []string, released uint64) {
 func (h *harness) endRewrite() {
 	h.t.Helper()
 	for range 10_000 {
-		if h.node.store.RewriteProgress().Running {
+		if h.node.store.Rewriter.Progress().Running {
 			h.clock.Now = max(h.clock.Now, h.node.NextDeadline())
 			h.step(&DeadlineReached{})
 			h.persistData()
@@ -38,7 +38,7 @@ func TestLogIsRewritten(t *testing.T) {
 	h := dataHarness(t, settings.FsyncEverySecond)
 	h.expect(0, "CONFIG SET auto-aof-rewrite-min-size 100kb", "+OK\r\n")
 	written := 0
-	for i := 0; !h.node.store.RewriteProgress().Running; i++ {
+	for i := 0; !h.node.store.Rewriter.Progress().Running; i++ {
 		value := strings.Repeat("v", 100+i%7)
 		h.expect(0, fmt.Sprintf("SET key%d %s", i%500, value), "+OK\r\n")
 		if written += len(value); written > 200<<10 {

@@ -229,7 +229,7 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 	case *DumpSaved:
 		n.saves.DumpSaved(e.Reason)
 	case *DiscardedSaved:
-		n.store.DiscardedSaved(e.Failed)
+		n.store.Discards.Saved(e.Failed)
 	case *End:
 		n.saves.End(e.HandOver)
 	case *Shutdown:

@@ -106,6 +106,21 @@ func TestRestoredPrimaryYieldsToItsReplica(t *testing.T) {
 	}
 }
 
+// A boot that the voters never register acknowledges nothing, so it loses nothing either.
+func TestReplicaStaysIntactThroughBootsThatAreNeverRegistered(t *testing.T) {
+	for _, boots := range []int{1, 2, 5} {
+		g := newReplicatedGroup(t, alwaysSync)
+		g.must(0, "SET a 1", replyOK)
+		g.mute[0], g.mute[1] = true, true // the primary for good
+		for range boots {
+			g.reload(1)
+			g.pass(1)
+		}
+		g.unmute(1)
+		g.awaitReply(1, "GET a", "$1\r\n1\r\n")
+	}
+}
+
 // newSyncingGroup returns a cluster in which node 1 has received a full sync that is not on its
 // disk.
 func newSyncingGroup(t *testing.T) *testGroup {

@@ -16,7 +16,7 @@ func TestShutdownAbandonsARewrite(t *testing.T) {
 		h.expect(0, fmt.Sprintf("SET key%d %s", i, strings.Repeat("v", 20<<10)), "+OK\r\n")
 	}
 	h.send(0, request("BGREWRITEAOF"))
-	if !h.node.store.RewriteProgress().Running {
+	if !h.node.store.Rewriter.Progress().Running {
 		t.Fatal("no rewrite is running")
 	}
 	h.step(&Shutdown{})

@@ -210,7 +210,7 @@ func (n *Node) HoldsLease(now time.Duration) bool { return n.store.HoldsLease(no
 func (n *Node) BusySignal() *BusySignal { return n.store.BusySignal() }
 
 // Rewrite implements command.Server.
-func (n *Node) Rewrite() error { return n.store.Rewrite() }
+func (n *Node) Rewrite() error { return n.store.Rewriter.Request() }
 
 // FailOver implements command.Replicator.
 func (n *Node) FailOver(mode command.Failover) error { return n.store.FailOver(mode) }

@@ -111,6 +111,17 @@ func (n *Node) WriteRecord() uint64 {
 	return n.log.nodeRecord
 }
 
+// SaveDataLog sets the store's part of the node record, which is DataLog and SkipToBoot. If now is
+// set it appends a record, and otherwise the next record has it. A failed log gets it when it is
+// reopened.
+func (n *Node) SaveDataLog(log DataLogID, skipToBoot uint64, now bool) {
+	n.DataLog = log
+	n.SkipToBoot = skipToBoot
+	if now && n.log.err == nil {
+		n.WriteRecord()
+	}
+}
+
 // Persisted continues the work that waited for the log to be durable up to position. It reports
 // whether the durable position has advanced.
 func (n *Node) Persisted(position uint64) bool {

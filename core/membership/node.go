@@ -82,8 +82,8 @@ type Observer interface {
 // No part refers back to the Node. The Node's own methods are its API and the steps that involve
 // several parts, which includes all that send messages.
 type Node struct {
-	// DataLog identifies the node's data log in each node record. Call WriteRecord after changing
-	// it.
+	// DataLog identifies the node's data log in each node record. SaveDataLog sets it and
+	// SkipToBoot.
 	DataLog DataLogID
 	// SkipToBoot, if not 0, is logged as the boot number, so that the next boot has a higher one.
 	SkipToBoot uint64

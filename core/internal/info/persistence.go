@@ -10,7 +10,7 @@ import (
 
 // infoPersistence returns INFO persistence. A save is any moment at which all data were on disk.
 func (r *Reporter) infoPersistence() []command.Field {
-	rewrite, saves := r.parts.Store.RewriteProgress(), r.parts.Saves.Progress()
+	rewrite, saves := r.parts.Store.Rewriter.Progress(), r.parts.Saves.Progress()
 	fields := []command.Field{
 		oneIf("loading", r.parts.Store.Status.Loading),
 		number("current_save_keys_processed", uint64(rewrite.Processed)),

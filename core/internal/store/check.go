@@ -17,7 +17,7 @@ func (s *Store) checkPositions() error {
 	if !s.log.IsOpen() {
 		return nil
 	}
-	awaited := max(s.synced, s.fullSync.end, s.acks.syncing.record)
+	awaited := max(s.synced, s.integrity.contentsEnd, s.acks.syncing.record)
 	for i := range s.acks.waits {
 		awaited = max(awaited, s.acks.waits[i].position)
 	}

@@ -13,7 +13,8 @@
 // # Where to look
 //
 //	status.go         what the command path reads, and all code that changes it
-//	data_log.go       loading, persistence and failure of the data log
+//	data_log.go       the data log; log_events.go has its loading, persistence and failure
+//	integrity.go      what the data log would be worth after a restart
 //	backlog.go        backpressure from a slow disk
 //	rewrite.go        when the log is rewritten
 //	identity.go       how the node log recognizes its data log
@@ -24,7 +25,6 @@
 //	failover.go       CLUSTER FAILOVER
 //	step_aside.go     a node that shuts down or whose disk has failed; also stall.go
 //	entries.go        replication entries in the data log
-//	boot_record.go    whether a restarted member may have lost entries; also tail_loss.go
 //	full_sync.go      sending and receiving a full sync
 //	lease.go          a primary without a lease
 //	replica_reads.go  the slots for which a replica answers reads

@@ -153,7 +153,7 @@ func (s *Store) restoreEntries(start *replication.Start) {
 // trackEnd remembers which record contains the last entry, under appendfsync always. While the log
 // has a gap, no record makes an entry durable.
 func (s *Store) trackEnd() {
-	if end := s.machine.End(); end != s.entries.tracked && s.syncsAlways() && !s.rewrite.machine.Gap() {
+	if end := s.machine.End(); end != s.entries.tracked && s.syncsAlways() && !s.integrity.rewritesGap() {
 		s.entries.tracked = end
 		s.entries.unsynced = append(s.entries.unsynced, logPosition{s.log.Last(), end})
 		s.reportPersisted()

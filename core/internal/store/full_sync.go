@@ -3,27 +3,28 @@ package store
 import (
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
 )
 
-// fullSync owns the progress of the full sync that this node receives as a replica.
-type fullSync struct {
-	// unsynced is set from the first page until the disk has the last one. The replica does not
-	// acknowledge the last page before then, and so cannot join the in-sync set.
-	unsynced bool
-	// end is the data log position at which the full sync is complete, or 0 while it is not.
-	end uint64
-	// discard saves the data that the full sync would erase.
-	discard discardGuard
+// DiscardGuard keeps a full sync from erasing committed data that the primary may lack:
+//
+//	first page ──► Options.SaveDiscarded ──► driver: SYNC, file ──► Saved ──► page taken
+type DiscardGuard struct {
+	attempt discardAttempt
+
+	// save is Options.SaveDiscarded.
+	save     func()
+	at       *step.Current
+	space    *keyspace.Space
+	counters *env.Counters
 }
 
-// discardGuard keeps a full sync from erasing committed data that the primary may lack:
-//
-//	first page ──► Options.SaveDiscarded ──► driver: SYNC, file ──► DiscardedSaved ──► page taken
-type discardGuard struct {
+// discardAttempt is the last attempt to save the data.
+type discardAttempt struct {
 	// saving is set while the driver writes the file.
 	saving bool
 	// saved is set once the file is durable.
@@ -37,52 +38,28 @@ type discardGuard struct {
 // discardRetry is the time between two attempts to save.
 const discardRetry = 5 * time.Second
 
-// allows reports whether the data may be erased after so many changes. If not, it starts a save.
-func (g *discardGuard) allows(now time.Duration, changes uint64, save func()) bool {
-	switch {
-	case g.saved && g.changes == changes:
+// allows implements replication.Start.MayDiscard. If the data may not be erased, it starts a save.
+func (g *DiscardGuard) allows() bool {
+	switch last := &g.attempt; {
+	case g.save == nil, g.space.Len()+len(g.space.Libraries()) == 0:
 		return true
-	case !g.saving && now >= g.retryAt:
-		*g = discardGuard{saving: true, changes: changes}
-		save()
+	case last.saved && last.changes == g.counters.Changes:
+		return true
+	case !last.saving && g.at.Now >= last.retryAt:
+		*last = discardAttempt{saving: true, changes: g.counters.Changes}
+		g.save()
 	}
 	return false
 }
 
-// DiscardedSaved takes the outcome of Options.SaveDiscarded.
-func (s *Store) DiscardedSaved(failed bool) {
-	g := &s.fullSync.discard
-	g.saving, g.saved = false, g.saving && !failed
+// Saved takes the outcome of Options.SaveDiscarded.
+func (g *DiscardGuard) Saved(failed bool) {
+	last := &g.attempt
+	last.saved = last.saving && !failed
+	last.saving = false
 	if failed {
-		g.retryAt = s.at.Now + discardRetry
+		last.retryAt = g.at.Now + discardRetry
 	}
-}
-
-// mayDiscard implements replication.Start.MayDiscard.
-func (s *Store) mayDiscard() bool {
-	if s.options.SaveDiscarded == nil || s.space.Len()+len(s.space.Libraries()) == 0 {
-		return true
-	}
-	return s.fullSync.discard.allows(s.at.Now, s.counters.Changes, s.options.SaveDiscarded)
-}
-
-// fullSyncAwaitsDisk reports whether a full sync has arrived whole and is not durable yet. It is
-// called at the end of each step, and asks for the fsync.
-func (s *Store) fullSyncAwaitsDisk() bool {
-	switch {
-	case !s.fullSync.unsynced || s.machine.Incomplete():
-		return false
-	case !s.log.IsOpen():
-		s.fullSync.unsynced = false
-	// the record that completes it is still to be written
-	case s.boot.logged.Void || s.rewrite.machine.Gap():
-	case s.fullSync.end == 0:
-		s.fullSync.end = s.log.Last()
-		s.at.Emit(step.Effect{Kind: step.Sync, Log: step.DataLog})
-	case s.synced >= s.fullSync.end:
-		s.fullSync.unsynced = false
-	}
-	return s.fullSync.unsynced
 }
 
 // dropData deletes the data of a replica that has left its shard, as Redis does on CLUSTER RESET.
@@ -123,31 +100,33 @@ func (c *fullSyncCursor) Page(dst []byte, bytes int) []byte {
 
 // Load implements replication.Node.
 func (h replicationHost) Load(p replication.Page) {
+	s := h.store
 	if p.First {
-		h.store.logKeys(step.FullSyncLoading, "keys_discarded")
-		gap := h.store.rewrite.machine.Gap()
-		h.store.fullSync = fullSync{unsynced: true}
-		h.store.rewrite.machine.Abandon()
-		h.store.discardEntries()
+		s.logKeys(step.FullSyncLoading, "keys_discarded")
+		s.Discards.attempt = discardAttempt{}
+		s.Rewriter.machine.Abandon()
+		s.discardEntries()
 		// The machine has forgotten what is durable, and the new data may have the old position.
-		h.store.entries.unsynced, h.store.entries.tracked = nil, replication.Position{}
-		h.store.recordBoot()
-		h.store.applyReplicated(&keyspace.Mutation{Kind: keyspace.FlushAll})
-		h.store.dropLabels()
-		if gap { // a restart ignores everything after a gap that no rewrite has closed
-			h.store.beginRewrite(true)
+		s.entries.unsynced = nil
+		s.entries.tracked = replication.Position{}
+		s.recordBoot()
+		s.applyReplicated(&keyspace.Mutation{Kind: keyspace.FlushAll})
+		s.dropLabels()
+		if s.integrity.rewritesGap() { // a restart ignores all after a gap that no rewrite has closed
+			s.Rewriter.begin(s.held)
 		}
 	}
-	h.store.applyPage(p.Data)
+	h.applyPage(p.Data)
 	if p.Last {
-		h.store.logKeys(step.FullSyncLoaded, "keys")
-		h.store.copies.compared = comparison{} // the keys of orphans have arrived
+		s.logKeys(step.FullSyncLoaded, "keys")
+		s.copies.compared = comparison{} // the keys of orphans have arrived
 	}
 }
 
 // applyPage applies a page of a full sync. It decodes all mutations first, so that the keyspace can
 // size its tables.
-func (s *Store) applyPage(page []byte) {
+func (h replicationHost) applyPage(page []byte) {
+	s := h.store
 	s.page = s.page[:0]
 	for rest := page; len(rest) > 0; {
 		mutation, size, err := keyspace.DecodeMutation(rest)

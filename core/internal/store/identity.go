@@ -5,72 +5,122 @@ import (
 	"fmt"
 
 	"github.com/ember-cluster/ember/core/membership"
-	"github.com/ember-cluster/ember/core/shard"
 )
 
-// This file makes sure that a node with keys on disk never starts without them, or with another
-// node's. The data log has a random ID, which its ownership records carry. The node log stores the
-// same ID and a position that the data log has reached:
+// logLink owns the store's part of the node record.
+//
+// It makes sure that a node with keys on disk never starts without them, or with another node's.
+// The data log has a random ID, which its ownership records carry. The node log stores the same ID
+// and a position that the data log has reached:
 //
 //	node log   ID 7f3a… ─persisted─►                              ID, position 2 … position 812
 //	data log                         ownership, ID 7f3a… ─persisted─►
 //
-// The position is saved once per boot, after each rewrite, and with any other node record. A tool
-// that assembles a data log on purpose, for example to salvage a damaged one, ends it with an
-// ownership record that has no ID.
+// The node log gets the ID first, so a crash in between leaves a data log that is empty or has no
+// ID, which verify accepts. The position is saved once per boot, after each rewrite, and with any
+// other node record. A tool that assembles a data log on purpose, for example to salvage a damaged
+// one, ends it with an ownership record that has no ID.
+//
+// It also carries the flag of [integrity] to the node log.
+type logLink struct {
+	node nodeLog
+	// saved is what node records say about the data log.
+	saved membership.DataLogID
+	// skipToBoot, if not 0, is the boot number that node records have in place of the current one.
+	skipToBoot uint64
+	// positionSaved is set once a node record has the data log's position since this boot and
+	// since the last rewrite.
+	positionSaved bool
+	// flagPending is set from when the flag is raised until it is durable.
+	flagPending bool
+}
+
+// nodeLog is the part of membership.Node that a logLink uses.
+type nodeLog interface {
+	SaveDataLog(log membership.DataLogID, skipToBoot uint64, now bool)
+	LogFailure() error
+	RecordDurable() bool
+}
+
+// noLogID is the ID of a data log that has none yet.
+var noLogID [16]byte
 
 // ErrDataLost stops a node whose data log is not the one that it wrote, or lacks records.
 var ErrDataLost = errors.New("the node's keys are not there")
 
-// verifyLogID compares the loaded data log, which ends at last, with what the node log says of it.
-func verifyLogID(d *membership.DataLogID, record *shard.Ownership, last uint64) error {
-	switch unnamed := record.Log == [16]byte{}; {
-	case d.ID == [16]byte{}, unnamed && (last > 0 || d.Position == 0):
+// verify compares the loaded data log, which has this ID and ends at last, with the node record.
+func (l *logLink) verify(id [16]byte, last uint64) error {
+	known := &l.saved
+	switch {
+	case known.ID == noLogID, id == noLogID && (last > 0 || known.Position == 0):
 		return nil
 	case last == 0:
-		return fmt.Errorf("%w: the data log is empty, but record %d was on disk: its files were deleted or moved", ErrDataLost, d.Position)
-	case record.Log != d.ID:
+		return fmt.Errorf("%w: the data log is empty, but record %d was on disk: its files were deleted or moved", ErrDataLost, known.Position)
+	case id != known.ID:
 		return fmt.Errorf("%w: the data log belongs to another node", ErrDataLost)
-	case last < d.Position:
+	case last < known.Position:
 		return fmt.Errorf("%w: the data log ends at record %d, but record %d was on disk: its last files were deleted, or it is an older copy",
-			ErrDataLost, last, d.Position)
+			ErrDataLost, last, known.Position)
 	}
 	return nil
 }
 
-// HasHadDataLog reports whether the node kept a data log when it last ran. If so, it must not start
-// with keys from another source.
-func (s *Store) HasHadDataLog() bool { return s.cluster.DataLog.ID != [16]byte{} }
+// onLoaded lowers the flag, which was about an earlier boot. unnamed says that the log has no ID,
+// and so is not the one whose position the node knew.
+func (l *logLink) onLoaded(unnamed bool) {
+	replaced := unnamed && l.saved.Position > 0
+	if replaced {
+		l.saved.Position = 0
+	}
+	l.saved.Cut = false
+	l.save(replaced)
+}
 
-// LinkLogs takes the next step in recording the data log's ID and position. The node log gets the
-// ID first, so a crash in between leaves a data log that is empty or has no ID, which verifyLogID
-// accepts.
-func (s *Store) LinkLogs() {
-	if s.Status.Loading || !s.options.DataLog || s.cluster.LogFailure() != nil || s.held {
-		return
+// save passes the store's part to the node log, which writes it now or with its next record.
+func (l *logLink) save(now bool) { l.node.SaveDataLog(l.saved, l.skipToBoot, now) }
+
+// setID records which data log the node relies on, if any.
+func (l *logLink) setID(id [16]byte) {
+	if id != l.saved.ID {
+		l.saved.ID = id
+		l.saved.Position = 0
+		l.save(true)
 	}
-	none := [16]byte{}
-	switch d := &s.cluster.DataLog; {
-	case !s.log.IsOpen():
-		if d.ID != none {
-			*d = membership.DataLogID{Cut: d.Cut}
-			s.cluster.WriteRecord()
-		}
-	case d.ID == none:
-		if d.ID = s.copies.record.Log; d.ID == none {
-			s.random.Fill(d.ID[:])
-		}
-		s.cluster.WriteRecord()
-	case s.copies.record.Log != d.ID:
-		if s.cluster.RecordDurable() {
-			s.copies.record.Log = d.ID
-			s.writeOwnership()
-		}
-	case s.copies.recordAt > s.synced:
-	default:
-		if d.Position = s.synced; !s.positionSaved {
-			s.positionSaved = true
-			s.cluster.WriteRecord()
-		}
+}
+
+// setPosition records that the data log is synced up to a position.
+func (l *logLink) setPosition(synced uint64) {
+	l.saved.Position = synced
+	l.save(!l.positionSaved)
+	l.positionSaved = true
+}
+
+// logEndsAt is called when the data log continues from last, which may be an earlier position.
+func (l *logLink) logEndsAt(last uint64) {
+	l.saved.Position = min(l.saved.Position, last)
+	l.positionSaved = false
+	l.save(false)
+}
+
+// setFlag raises or lowers the flag.
+func (l *logLink) setFlag(raised bool) {
+	if raised != l.saved.Cut {
+		l.saved.Cut = raised
+		l.flagPending = raised
+		l.save(true)
 	}
+}
+
+// flagDurable is false while the flag is raised only in memory.
+func (l *logLink) flagDurable() bool {
+	if l.flagPending && l.node.LogFailure() == nil && l.node.RecordDurable() {
+		l.flagPending = false
+	}
+	return !l.flagPending
+}
+
+// skipTo makes the next boot follow this boot number.
+func (l *logLink) skipTo(boot uint64) {
+	l.skipToBoot = boot
+	l.save(true)
 }

@@ -110,9 +110,11 @@ func (s *Store) needsAcks() bool {
 func (s *Store) startReplication() {
 	options := s.options.Replication
 	options.Scale = s.at.Scale
-	s.boot.logged.Since = s.boot.found.SinceAt(s.cluster.Boot(), s.options.System)
-	start := replication.Start{Now: s.at.Now, Self: s.cluster.ID(), Boot: s.cluster.Boot(), Since: s.boot.logged.Since, Void: s.boot.found.Void}
-	start.Healths, start.MayDiscard, start.Report = s.cluster, s.mayDiscard, s.report
+	start := replication.Start{
+		Now: s.at.Now, Self: s.cluster.ID(), Boot: s.cluster.Boot(),
+		Since: s.integrity.since, Void: s.integrity.contents == contentsIncomplete,
+		Healths: s.cluster, MayDiscard: s.Discards.allows, Report: s.report,
+	}
 	s.restoreEntries(&start)
 	machine, err := replication.New(replicationHost{s}, options, start)
 	if err != nil {
@@ -164,18 +166,18 @@ func (s *Store) advanceReplication(serving, migrating bool) {
 	s.machine.SetCanAck(s.canAck())
 	s.reportFitness()
 	s.machine.Executed(s.counters.Commands)
-	s.machine.Congest(s.fullSyncAwaitsDisk() || s.Congested())
+	s.machine.Congest(s.fullSyncAwaitsDisk(s.machine.Incomplete()) || s.Congested())
 	s.machine.Withhold(s.Log().HasUnsent())
 	s.requestAcks()
 	s.machine.Advance(s.at.Now)
 	if serving {
 		s.maybeMigrateReplica()
 	}
-	if s.log.IsOpen() && s.machine.Incomplete() != s.boot.logged.Void {
+	if s.log.IsOpen() && s.machine.Incomplete() != s.integrity.logged.Void {
 		s.recordApplied()
 		s.recordBoot() // a full sync has completed
 		// If the two still differ, a script is suspended, and WriteDeferred writes the record.
-		s.dirty.WakeNow = s.dirty.WakeNow || s.machine.Incomplete() == s.boot.logged.Void
+		s.dirty.WakeNow = s.dirty.WakeNow || s.machine.Incomplete() == s.integrity.logged.Void
 	}
 	s.reportSynced()
 	switch {

@@ -6,19 +6,20 @@ import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/points"
+	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/step"
 )
 
-// logRewrite owns the rewriting of the data log, Ember's form of Redis's AOF rewrite. A rewrite
+// Rewriter owns the rewriting of the data log, Ember's form of Redis's AOF rewrite. A rewrite
 // appends all keys to the same log, a few pages per step, between the ordinary writes. Once its
 // last page is persisted, the records before its start are released.
 //
 // A rewrite starts
 //
 //   - when the log is larger than auto-aof-rewrite-min-size and has grown by
-//     auto-aof-rewrite-percentage since the last rewrite (advanceRewrite);
-//   - at the end of the step in which a client sends BGREWRITEAOF (Store.Rewrite);
+//     auto-aof-rewrite-percentage since the last rewrite (advance);
+//   - at the end of the step in which a client sends BGREWRITEAOF (Request);
 //   - when the log lacks earlier changes, because appendonly was just turned on or a failed log has
 //     lost records (Reopened). A full sync that interrupts such a rewrite starts it again, and so
 //     does the end of a script during which it began.
@@ -26,7 +27,7 @@ import (
 // The first two are put off while a script is suspended, while a full sync is incomplete, until a
 // restarted node has handed its log to replication, and while a replica has more than
 // maxRewrittenTail bytes of unapplied entries.
-type logRewrite struct {
+type Rewriter struct {
 	// machine writes the pages and paces them.
 	machine *shard.Rewrite
 	// requested is set from BGREWRITEAOF until the rewrite starts.
@@ -34,7 +35,7 @@ type logRewrite struct {
 	// provisional is set if the rewrite began while a script was suspended. It then lacks its
 	// preamble, because the store defers those records, and only marks the gap.
 	provisional bool
-	// skipStep is set by SkipRewriteStep.
+	// skipStep is set by SkipStep.
 	skipStep bool
 	// count is the number of completed rewrites.
 	count uint64
@@ -42,30 +43,36 @@ type logRewrite struct {
 	began time.Duration
 	// took is the duration of the last rewrite.
 	took time.Duration
+
+	data *dataLog
+	// preamble logs the records that are not keys.
+	preamble func()
+	points   points.Buggify
+	marks    *marks.Set
 }
 
-// beginRewrite starts a rewrite. gap says that the log lacks changes until the rewrite ends.
-func (s *Store) beginRewrite(gap bool) {
-	s.rewrite.requested, s.rewrite.provisional, s.rewrite.began = false, s.held, s.at.Now
-	if s.held {
-		s.rewrite.machine.Begin(gap)
+// begin starts a rewrite, which closes the log's gap if it has one. held says whether a script is
+// suspended.
+func (r *Rewriter) begin(held bool) {
+	gap, now := r.data.integrity.rewritesGap(), r.data.at.Now
+	r.requested = false
+	r.provisional = held
+	r.began = now
+	if held {
+		r.machine.Begin(gap)
 		return
 	}
-	s.rewrite.machine.BeginWith(gap, s.writePreamble)
-	if s.points.Take(points.SlowRewrite) {
-		s.rewrite.machine.Postpone(s.at.Now + slowRewrite)
+	r.machine.BeginWith(gap, r.preamble)
+	if r.points.Take(points.SlowRewrite) {
+		r.machine.Postpone(now + slowRewrite)
 	}
 }
 
-// writePreamble writes all records that are not keys again, because a rewrite releases the start of
-// the log.
-func (s *Store) writePreamble() {
-	s.writeOwnership()
-	if libraries := s.space.Libraries(); libraries != nil {
-		s.log.Add(shard.KindLibraries, len(libraries), func(dst []byte) []byte { return append(dst, libraries...) })
+// completePreamble begins a provisional rewrite again. It is called while no script is suspended.
+func (r *Rewriter) completePreamble() {
+	if r.provisional && r.machine.Running() {
+		r.begin(false)
 	}
-	s.writeBoot()
-	s.rewriteApplied()
 }
 
 // slowRewrite is how long points.SlowRewrite delays a rewrite, so that a small one overlaps with
@@ -76,74 +83,59 @@ const slowRewrite = 400 * time.Millisecond
 // the rewrite begins with another copy of them. They are applied within a round trip.
 const maxRewrittenTail = 16 << 20
 
-// rewriteWaits reports whether a rewrite may neither start nor continue.
-func (s *Store) rewriteWaits() bool {
-	// A stopping node exits when its log is synced, and each sync would bring another page. Only a
-	// rewrite that closes a gap is worth that wait.
-	if s.Status.Stopping && !s.rewrite.machine.Gap() {
-		return true
-	}
-	if s.machine != nil {
-		return s.machine.Incomplete() // the running full sync replaces the log's contents anyway
-	}
-	// Replication has not yet read its position and entries from the old records.
-	return s.entries.recovered.Place.Epoch > 0 && !s.cluster.BootRegistered()
-}
-
-// advanceRewrite runs after the step's record is sealed. It starts a rewrite if one is due, and
-// writes the next pages of a running one.
-func (s *Store) advanceRewrite() {
-	if s.rewrite.provisional && s.rewrite.machine.Running() {
-		s.beginRewrite(true)
-	}
-	if s.rewriteWaits() {
+// advance runs after the step's record is sealed. It starts a rewrite if one is due, and writes the
+// next pages of a running one. commands counts the executed commands, and repl may be nil.
+func (r *Rewriter) advance(commands uint64, repl *replication.Machine) {
+	at, settings := r.data.at, r.data.settings
+	if repl != nil && !r.machine.Running() && repl.Unapplied() > uint64(at.Scale.Of(maxRewrittenTail)) {
 		return
 	}
-	if s.machine != nil && !s.rewrite.machine.Running() && s.machine.Unapplied() > uint64(s.at.Scale.Of(maxRewrittenTail)) {
+	due := r.requested || r.machine.Due(settings.RewritePercentage, settings.RewriteMinSize)
+	if due || (r.points.Take(points.EarlyRewrite) && r.machine.Due(1, 0)) {
+		r.begin(false)
+	}
+	if r.skipStep {
+		r.skipStep = false
 		return
 	}
-	if s.rewrite.requested || s.rewrite.machine.Due(s.settings.RewritePercentage, s.settings.RewriteMinSize) || s.points.Take(points.EarlyRewrite) && s.rewrite.machine.Due(1, 0) {
-		s.beginRewrite(false)
+	r.machine.Step(at.Now, commands)
+}
+
+// resume restores the rewrite state from the loaded log. It repeats the last Release, which a crash
+// may have prevented.
+func (r *Rewriter) resume(replay *shard.Replay) {
+	r.machine.Resume(replay)
+	if began := replay.RewriteBegan(); began > 0 {
+		r.data.at.Emit(step.Effect{Kind: step.Release, Log: step.DataLog, Position: began})
 	}
-	if s.rewrite.skipStep {
-		s.rewrite.skipStep = false
+}
+
+// finish releases the old records once a rewrite is persisted.
+func (r *Rewriter) finish() {
+	before, ended := r.machine.Persisted()
+	if !ended {
 		return
 	}
-	s.rewrite.machine.Step(s.at.Now, s.counters.Commands)
-}
-
-// resumeRewrite restores the rewrite state from the loaded log. It repeats the last Release, which
-// a crash may have prevented.
-func (s *Store) resumeRewrite() {
-	s.rewrite.machine.Resume(s.replay)
-	if began := s.replay.RewriteBegan(); began > 0 {
-		s.at.Emit(step.Effect{Kind: step.Release, Log: step.DataLog, Position: began})
+	d := r.data
+	if d.integrity.rewritten(d.log.LastPersisted()) {
+		d.SyncSoon()
 	}
+	d.link.positionSaved = false
+	r.count++
+	r.took = d.at.Now - r.began
+	r.marks.Hit(marks.DataRewritten)
+	d.at.Emit(step.Effect{Kind: step.Release, Log: step.DataLog, Position: before})
 }
 
-// finishRewrite releases the old records once a rewrite is persisted.
-func (s *Store) finishRewrite() {
-	gap := s.rewrite.machine.Gap()
-	if before, ended := s.rewrite.machine.Persisted(); ended {
-		if gap {
-			s.gapEnd = s.log.LastPersisted()
-			s.SyncSoon()
-		}
-		s.rewrite.count, s.rewrite.took, s.positionSaved = s.rewrite.count+1, s.at.Now-s.rewrite.began, false
-		s.marks.Hit(marks.DataRewritten)
-		s.at.Emit(step.Effect{Kind: step.Release, Log: step.DataLog, Position: before})
-	}
-}
-
-// Rewrite starts a rewrite at the end of the step (BGREWRITEAOF).
-func (s *Store) Rewrite() error {
-	if err := s.Unusable(); err != nil {
+// Request starts a rewrite at the end of the step (BGREWRITEAOF).
+func (r *Rewriter) Request() error {
+	if err := r.data.Unusable(); err != nil {
 		return err
 	}
-	if s.rewrite.machine.Running() || s.rewrite.requested {
+	if r.machine.Running() || r.requested {
 		return command.ErrRewriting
 	}
-	s.rewrite.requested = true
+	r.requested = true
 	return nil
 }
 
@@ -160,15 +152,14 @@ type RewriteProgress struct {
 	Size, Base int64
 }
 
-// RewriteProgress returns the state of the rewrites.
-func (s *Store) RewriteProgress() RewriteProgress {
-	r := &s.rewrite
+// Progress returns the state of the rewrites.
+func (r *Rewriter) Progress() RewriteProgress {
 	p := RewriteProgress{Running: r.machine.Running(), Requested: r.requested, Count: r.count, Began: r.began, Took: r.took}
 	p.Processed, p.Total = r.machine.Keys()
 	p.Size, p.Base = r.machine.Size()
 	return p
 }
 
-// SkipRewriteStep makes this step write no page of a rewrite. The caller has stored a large
-// element, whose input buffer is not garbage before the step ends.
-func (s *Store) SkipRewriteStep() { s.rewrite.skipStep = true }
+// SkipStep makes this step write no page of a rewrite. The caller has stored a large element, whose
+// input buffer is not garbage before the step ends.
+func (r *Rewriter) SkipStep() { r.skipStep = true }

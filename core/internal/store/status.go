@@ -60,8 +60,8 @@ func (s *Store) setStatus(next Status) {
 // withLogStatus returns the status with the fields that describe the data log recomputed.
 func (s *Store) withLogStatus() Status {
 	next := s.Status
-	next.Loading, next.LogFailed = s.replay != nil, s.log.Failure() != ""
-	next.BacklogFull, next.RepliesWait = s.backlog == fullBacklog, s.log.Waits()
+	next.Loading, next.LogFailed = s.integrity.loading(), s.integrity.failed()
+	next.BacklogFull, next.RepliesWait = s.backlog.level == fullBacklog, s.log.Waits()
 	return next
 }
 

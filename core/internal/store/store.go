@@ -61,24 +61,13 @@ type Store struct {
 	// applyingEntry is set while a mutation from the primary is applied.
 	applyingEntry bool
 
-	// log is open once the data are loaded, if appendonly is on.
-	log shard.Log
-	// replay is not nil while the data are loading.
-	replay *shard.Replay
-	// synced is the position up to which the log is synced, whatever appendfsync says.
-	synced uint64
-	// gapEnd is the position that must be synced before the log on disk has no gap.
-	gapEnd uint64
-	// positionSaved is set once the node log has recorded the data log's position since this boot
-	// and since the last rewrite.
-	positionSaved bool
-	backlog       backlog
-	// backlogThreshold is the number of unpersisted bytes at which backlog must be recomputed.
-	backlogThreshold int
-	rewrite          logRewrite
-	copies           copies
-	boot             bootRecords
-	tailLoss         tailLoss
+	dataLog
+	backlog backlog
+	copies  copies
+	// Rewriter compacts the data log.
+	Rewriter Rewriter
+	// Discards saves the keys that a full sync would erase.
+	Discards DiscardGuard
 
 	// machine is nil if the shard has had no other member since this boot.
 	machine *replication.Machine
@@ -96,7 +85,6 @@ type Store struct {
 	entries      entryLog
 	links        memberLinks
 	offsets      offsetExchange
-	fullSync     fullSync
 	replicaReads replicaReads
 	acks         ackWaits
 	failovers    []failoverRequest
@@ -129,14 +117,7 @@ func (s *Store) Init(e *env.Env, host Host, options Options) {
 		host: host, options: options, at: e.At, settings: e.Settings, space: e.Space, cluster: e.Cluster,
 		replies: e.Replies, counters: e.Counters, dirty: e.Dirty, random: e.Random, marks: e.Marks, points: e.Points,
 	}
-	s.rewrite.machine = shard.NewRewrite(&s.log, s.space)
-	s.log.SetPartSize(options.RecordBytes)
-	if options.RecordBytes > 0 {
-		s.rewrite.machine.SetPageBytes(options.RecordBytes)
-	}
-	if options.DataLog {
-		s.replay = shard.NewReplay(s.space)
-	}
+	s.initLog()
 	s.Status = s.withLogStatus()
 	s.replicaReads.onConfig(s.cluster.State(), s.cluster.ID())
 }
@@ -194,20 +175,13 @@ func (s *Store) AdvanceDeadline() time.Duration { return min(s.failoverDeadline(
 func (s *Store) NextDeadline() time.Duration {
 	deadline := s.leaseTimeoutAt()
 	if !s.held && !s.rewriteWaits() {
-		deadline = min(deadline, s.rewrite.machine.Deadline(s.counters.Commands))
+		deadline = min(deadline, s.Rewriter.machine.Deadline(s.counters.Commands))
 	}
 	if s.machine != nil && s.cluster.BootDurable() {
 		deadline = min(deadline, s.machine.NextDeadline())
 	}
 	return deadline
 }
-
-// Log returns the data log, which says whether a position is committed. The caller must not modify
-// it.
-func (s *Store) Log() *shard.Log { return &s.log }
-
-// Synced returns the position up to which the data log is synced, whatever appendfsync says.
-func (s *Store) Synced() uint64 { return s.synced }
 
 // Refuses reports whether a mutation must be ignored, because a replica changes its data only by
 // its primary's entries.

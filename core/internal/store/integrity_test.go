@@ -1,0 +1,221 @@
+package store
+
+import (
+	"testing"
+
+	"github.com/ember-cluster/ember/core/membership"
+	"github.com/ember-cluster/ember/core/shard"
+)
+
+// impossible stands for a pair of state and event that must panic.
+const impossible = logStates
+
+func next(state logState, event logEvent) (after logState) {
+	i := integrity{state: state}
+	defer func() {
+		if after = i.state; recover() != nil {
+			after = impossible
+		}
+	}()
+	i.handle(event)
+	return i.state
+}
+
+func TestEveryLogStateAndEvent(t *testing.T) {
+	const no = impossible
+	want := [logStates][logEvents]logState{
+		// turnedOff, restarted, writeFailed, reopened, ackedUnsynced, gapSynced, tailSynced
+		logOff:         {no, logGap, no, no, no, no, no},
+		logLoading:     {no, no, no, no, no, no, no},
+		logIntact:      {logOff, no, logStalled, no, logTailAtRisk, no, no},
+		logTailAtRisk:  {logOff, no, logFailed, no, logTailAtRisk, no, logIntact},
+		logGap:         {logOff, no, logFailedInGap, no, logGap, logTailAtRisk, no},
+		logStalled:     {logOff, logGap, logStalled, logIntact, logFailed, no, no},
+		logFailed:      {logOff, logGap, logFailed, logTailAtRisk, logFailed, no, no},
+		logFailedInGap: {logOff, logGap, logFailedInGap, logGap, logFailedInGap, no, no},
+	}
+	for state := range logStates {
+		for event := range logEvents {
+			got := next(state, event)
+			if got != want[state][event] {
+				t.Errorf("%q in the state %q leads to state %d, want %d", event, state, got, want[state][event])
+			}
+			if got == impossible {
+				continue
+			}
+			before := integrity{state: state, logged: shard.BootRecord{Whole: true}}
+			after := integrity{state: got, logged: before.logged}
+			if before.flag() && !after.flag() && event != tailSynced {
+				t.Errorf("%q in the state %q lowers the flag without a sync", event, state)
+			}
+			if event == ackedUnsynced && !after.flag() {
+				t.Errorf("%q in the state %q leaves the flag down", event, state)
+			}
+			if before.hasGap() && after.open() && !after.hasGap() && event != gapSynced {
+				t.Errorf("%q in the state %q forgets the gap", event, state)
+			}
+		}
+	}
+}
+
+// foundIntact is what boot 5 finds of a log that has lost nothing since boot 2.
+func foundIntact() findings {
+	return findings{
+		boot: 5, system: 70, appendOnly: true, link: membership.DataLogID{ID: [16]byte{1}},
+		record: shard.BootRecord{Boot: 4, Since: 2, System: 69, Whole: true, Synced: true},
+	}
+}
+
+func TestFirstStateOfABoot(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		change func(*findings)
+		state  logState
+		since  uint64
+		claims bool
+	}{
+		{"appendfsync always", func(*findings) {}, logIntact, 2, true},
+		{"power loss", func(f *findings) { f.record.Synced = false }, logIntact, 5, false},
+		{"kill", func(f *findings) { f.record.Synced, f.record.System = false, 70 }, logIntact, 2, true},
+		{"clean shutdown", func(f *findings) { f.record.Synced, f.record.Ended = false, true }, logIntact, 2, true},
+		{"record of an earlier boot", func(f *findings) { f.record.Boot = 3 }, logIntact, 5, false},
+		{"no record", func(f *findings) { f.record = shard.BootRecord{} }, logIntact, 5, false},
+		{"flag", func(f *findings) { f.link.Cut = true }, logIntact, 5, false},
+		{"log was turned off", func(f *findings) { f.link.ID = noLogID }, logIntact, 5, false},
+		{"gap", func(f *findings) { f.endsInGap = true }, logIntact, 5, false},
+		{"appendonly no", func(f *findings) { f.appendOnly = false }, logOff, 5, false},
+		{"half a full sync", func(f *findings) { f.record.Void, f.link.Cut = true, true }, logIntact, 5, true},
+	} {
+		found := foundIntact()
+		c.change(&found)
+		i := recoverIntegrity(found)
+		if i.state != c.state || i.since != c.since || i.claims != c.claims || i.flag() {
+			t.Errorf("%s: the first state is %+v", c.name, i)
+		}
+		if incomplete := i.contents == contentsIncomplete; incomplete != found.record.Void {
+			t.Errorf("%s: incomplete is %t", c.name, incomplete)
+		}
+	}
+}
+
+func TestBootWithoutReplicationPassesOnWhatItFound(t *testing.T) {
+	found := foundIntact()
+	for range 3 {
+		i := recoverIntegrity(found)
+		found.record = i.bootRecord(true, false)
+		found.boot++
+		found.system++
+	}
+	if since := recoverIntegrity(found).since; since != 2 {
+		t.Errorf("the log is intact since boot %d, want 2", since)
+	}
+}
+
+// syncingAlways returns an intact log whose boot record, at position 1, claims appendfsync always.
+func syncingAlways() *integrity {
+	i := recoverIntegrity(foundIntact())
+	i.recordLogged(i.bootRecord(true, false), 1)
+	return &i
+}
+
+func (i *integrity) expect(t *testing.T, state logState, flag bool) {
+	t.Helper()
+	if i.state != state || i.flag() != flag {
+		t.Fatalf("the state is %q with the flag %t, want %q and %t", i.state, i.flag(), state, flag)
+	}
+}
+
+func TestFlagStaysUntilAWeakerPolicyIsSynced(t *testing.T) {
+	i := syncingAlways()
+	i.setPolicy(false, 10)
+	i.fail(false)
+	i.reopen(12)
+	i.sync(20) // a script still delays the boot record
+	i.expect(t, logTailAtRisk, true)
+	if !i.recordLogged(i.bootRecord(false, false), 21) {
+		t.Error("the record asks for no sync")
+	}
+	i.sync(20)
+	i.expect(t, logTailAtRisk, true)
+	i.sync(21)
+	i.expect(t, logIntact, false)
+}
+
+func TestFailureUnderAlwaysRaisesTheFlagOnlyWithAWeakerPolicy(t *testing.T) {
+	i := syncingAlways()
+	i.fail(true)
+	i.expect(t, logStalled, false)
+	i.setPolicy(false, 10)
+	i.expect(t, logFailed, true)
+	i.setPolicy(true, 11)
+	i.reopen(12)
+	i.sync(11)
+	i.expect(t, logTailAtRisk, true)
+	i.sync(12)
+	i.expect(t, logIntact, false)
+}
+
+func TestGapEndsWhenItsRewriteIsSynced(t *testing.T) {
+	i := syncingAlways()
+	if i.rewritten(5) {
+		t.Error("a rewrite closes a gap that is not there")
+	}
+	i.handle(turnedOff)
+	i.restart()
+	i.sync(100)
+	i.expect(t, logGap, true)
+	if !i.rewritten(120) || i.rewritesGap() {
+		t.Error("the rewrite does not close the gap")
+	}
+	i.sync(119)
+	i.expect(t, logGap, true)
+	i.sync(120)
+	i.expect(t, logIntact, false)
+}
+
+func TestFullSyncIsCompleteOnceItsBootRecordIsSynced(t *testing.T) {
+	i := syncingAlways()
+	i.replicate(true)
+	i.recordLogged(i.bootRecord(true, false), 2)
+	i.replicate(false)
+	if i.syncContents(8, 8) || !i.logged.Void {
+		t.Fatal("a sync is requested while the log says that the keys are incomplete")
+	}
+	i.recordLogged(i.bootRecord(true, false), 9)
+	if !i.syncContents(9, 8) || i.syncContents(10, 8) || i.contents != contentsUnsynced {
+		t.Fatalf("want one request for a sync, and the state is %+v", i)
+	}
+	if i.syncContents(10, 9); i.contents != contentsComplete {
+		t.Errorf("the state is %+v after the sync", i)
+	}
+}
+
+// fakeNodeLog is a node log that is synced when the test says so.
+type fakeNodeLog struct {
+	written, durable membership.DataLogID
+	err              error
+}
+
+func (n *fakeNodeLog) SaveDataLog(log membership.DataLogID, _ uint64, now bool) {
+	if now {
+		n.written = log
+	}
+}
+func (n *fakeNodeLog) LogFailure() error   { return n.err }
+func (n *fakeNodeLog) RecordDurable() bool { return n.written == n.durable }
+
+func TestNodeAcknowledgesOnlyOnceTheFlagIsDurable(t *testing.T) {
+	node := &fakeNodeLog{}
+	d := dataLog{integrity: *syncingAlways(), link: logLink{node: node}}
+	d.integrity.fail(false)
+	if d.saveFlag(); d.canAck() || !node.written.Cut {
+		t.Fatalf("canAck is %t with the node record %+v", d.canAck(), node.written)
+	}
+	node.durable, node.err = node.written, ErrDataLost
+	if d.canAck() {
+		t.Fatal("the node counts on a node log that has failed")
+	}
+	if node.err = nil; !d.canAck() {
+		t.Fatal("the node does not acknowledge although the flag is durable")
+	}
+}
