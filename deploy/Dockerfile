@@ -6,7 +6,7 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -buildvcs=false -o /embernode ./cmd/embernode && mkdir /empty
+RUN CGO_ENABLED=0 go build -trimpath -buildvcs=true -o /embernode ./cmd/embernode && mkdir /empty
 
 FROM scratch
 COPY --from=build /embernode /usr/bin/embernode
