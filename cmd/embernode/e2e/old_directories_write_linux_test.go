@@ -14,6 +14,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/longtest"
 )
 
 // TestWriteOldDirectories writes the directories of a commit in releases, with that commit's
@@ -22,8 +24,7 @@ import (
 //	go test -tags external ./cmd/embernode/e2e -run WriteOldDirectories -from COMMIT -rewrite
 func TestWriteOldDirectories(t *testing.T) {
 	if !*rewrite {
-		t.Log("not run: it needs -from and -rewrite")
-		return
+		longtest.Skip(t, "it needs -from and -rewrite")
 	}
 	i := slices.IndexFunc(releases, func(r release) bool { return r.commit == *from })
 	if i < 0 {

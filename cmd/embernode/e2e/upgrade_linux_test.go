@@ -4,8 +4,12 @@ package e2e
 
 import (
 	"os"
+	"slices"
+	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/longtest"
 )
 
 // A cluster of an earlier release is upgraded one node at a time under load, by the steps of
@@ -14,8 +18,7 @@ import (
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	if *from == "" {
-		t.Log("not run: it needs -from")
-		return
+		longtest.Skip(t, "it needs -from")
 	}
 	earlier, current := os.Getenv(earlierProgram), os.Getenv(nodeProgram)
 	var nodes []*node
@@ -58,6 +61,9 @@ func TestRollingUpgrade(t *testing.T) {
 	settle()
 
 	restartAs(firstReplica, current, syscall.SIGTERM)
+	if slices.ContainsFunc(releases, func(r release) bool { return r.commit == *from }) { // other commits may share this version
+		c.awaitStatus(current, "The nodes run different versions", false)
+	}
 	crash(first, firstReplica) // from the earlier release to the current one
 	crash(firstReplica, first) // and back
 
@@ -70,11 +76,21 @@ func TestRollingUpgrade(t *testing.T) {
 	restartAs(first, current, syscall.SIGTERM)
 	handOver(secondReplica)
 	restartAs(second, current, syscall.SIGTERM)
+	c.awaitStatus(current, "The cluster is healthy", true)
 
 	c.migrateSlots(firstReplica, secondReplica, 0, movedSlots-1)
 	c.awaitOwner(0, secondReplica)
 	crash(secondReplica, second)
 	clients.expectLinearizable(failoverErrors...)
+}
+
+// awaitStatus waits until embernode status prints a text, and succeeds or fails as expected.
+func (c *cluster) awaitStatus(program, text string, succeeds bool) {
+	c.t.Helper()
+	await(c.t, "embernode status prints: "+text, func() bool {
+		output, err := c.run("", program, "status", addressOf(c.nodes[0].host))
+		return strings.Contains(output, text) && (err == nil) == succeeds
+	})
 }
 
 // failOverTo makes a replica the primary with CLUSTER FAILOVER. It repeats the command, because a
