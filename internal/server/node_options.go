@@ -38,7 +38,7 @@ func (s *Server) nodeOptions(clientPort, busPort uint16) core.Options {
 	options.Process = processOptions(c)
 	options.Process.SystemMemory, options.MemoryLimit = host.SystemMemory, host.MemoryLimit
 	options.News, options.ShareOffsets = true, true
-	options.System = systemBootID()
+	options.System = systemBootID(s.bootIDFile)
 	options.Allocated, options.PurgeMemory = host.Allocated, host.PurgeMemory
 	options.CollectGarbage = host.CollectGarbage
 	began := time.Now()

@@ -29,6 +29,8 @@ type Server struct {
 
 	// firstBoot is set unless the node has restarted within the process.
 	firstBoot bool
+	// bootIDFile identifies the boot of the operating system. Tests replace it.
+	bootIDFile string
 
 	loop *loop
 	// log writes to options.Log through limiter.
@@ -60,7 +62,7 @@ func newServer(c *config.Config, options Options) *Server {
 	users := c.NewUsers()
 	return &Server{
 		config: c, options: options, settings: c.Settings, users: users, passwordless: users.Default().AnyPassword(),
-		log: slog.New(limiter), limiter: limiter, statistics: command.NewStatistics(),
+		log: slog.New(limiter), limiter: limiter, statistics: command.NewStatistics(), bootIDFile: linuxBootIDFile,
 	}
 }
 
