@@ -8,8 +8,8 @@ import (
 // Apply implements command.Server. Every change to the data of a running node goes through Apply,
 // which logs it and notifies the clients that block on, watch or track the key.
 func (n *Node) Apply(mutation *keyspace.Mutation) {
-	if n.store.Refuses() {
-		return
+	if !n.store.MayChangeData() {
+		panic("core: a replica was about to change its data without an entry of its primary")
 	}
 	mutation.Standalone = n.space.Standalone()
 	if len(mutation.Value) >= n.clients.LargeArgument {

@@ -37,9 +37,11 @@ func (n *Node) initCluster(log Recovered) (err error) {
 // clusterHost adapts Node to membership.Host.
 type clusterHost struct{ node *Node }
 
-// Installed implements membership.Host.
+// Installed implements membership.Host. It applies a configuration to the store, to routing and to
+// migration. No command runs in between, and none of the three ever lags behind the others.
 func (h clusterHost) Installed(before *topology.State) {
 	n := h.node
+	n.reviewScript()
 	migrating, importing, owned, makes := n.slots.Migrating, n.slots.Importing, n.slots.Owned, n.slots.Creatable()
 	if n.space.Standalone() {
 		onPrimaryChanged(n, before)

@@ -1,5 +1,7 @@
 package core
 
+import "github.com/ember-cluster/ember/core/internal/store"
+
 // gates caches conditions that the command path tests for every command, so that an ordinary node
 // pays for one flag instead of a dozen. Code that changes an input of computeGates must call
 // updateGates. Check verifies that it did.
@@ -32,7 +34,7 @@ func (n *Node) computeGates() gates {
 		noActiveExpiry: cannotWrite || shouldNotWrite || n.store.Status.Stopping,
 		noLazyExpiry:   cannotWrite || shouldNotWrite && n.State().Labeled(),
 		mayBlock: paused || n.store.Status.BacklogFull || n.store.Status.LeaseLost ||
-			n.store.Status.WritesPaused || n.store.Status.Promoting || n.blockedSlots.any() ||
+			n.store.Status.WritesPaused || n.store.Status.Role == store.Promoting || n.blockedSlots.any() ||
 			n.exports.Len() > 0 || n.scripts.Suspended() || n.starting(),
 	}
 }

@@ -13,7 +13,6 @@ func TestCheckFindsStaleCaches(t *testing.T) {
 	}{
 		{"gates", func(n *Node) { n.memory.Limit = 1 << 30 }},
 		{"gates", func(n *Node) { n.pause.mode = writesPaused }},
-		{"gates", func(n *Node) { n.store.Status.Promoting = true }},
 		{"observed", func(n *Node) { n.options.Observer = &effectLog{} }},
 		{"serving", func(n *Node) { n.serving = false }},
 		{"slots.stable", func(n *Node) { n.slots.Migrating.Add(5) }},

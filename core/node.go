@@ -268,7 +268,9 @@ func (n *Node) advance() {
 	if n.scripts.Suspended() {
 		n.clients.TimeOut(clients.HeldByScript) // they get BUSY
 	}
-	n.store.CatchUp()
+	if n.store.ScriptBlocksEntries() {
+		n.abortScript("too many writes of the primary were waiting for it")
+	}
 	if n.dirty.Admission {
 		n.dirty.Admission = false
 		n.resumePostponed()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
+	"github.com/ember-cluster/ember/core/internal/store"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
@@ -116,7 +117,7 @@ func (n *Node) holdForBoot(c *clients.Client, p *clients.Request) bool {
 // become its primary. The old primary may already know that, and would redirect the client back
 // here.
 func (n *Node) holdForPromotion(c *clients.Client, p *clients.Request) bool {
-	if !n.store.Status.Promoting || p.Err != nil || p.Spec == nil || p.Keys != clients.OneSlot || !n.slots.InShardOf(p.Slot) || n.servesReplicaRead(c, p) || !c.Session.Admitted(n.access.users) {
+	if n.store.Status.Role != store.Promoting || p.Err != nil || p.Spec == nil || p.Keys != clients.OneSlot || !n.slots.InShardOf(p.Slot) || n.servesReplicaRead(c, p) || !c.Session.Admitted(n.access.users) {
 		return false
 	}
 	if c.HasWaited {

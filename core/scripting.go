@@ -11,8 +11,8 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
-// This file connects Node to package scripting. It routes the commands of scripts, and holds the
-// other clients while a script is suspended.
+// This file connects Node to package scripting. It holds the other clients while a script is
+// suspended, and ends the script. script_keys.go routes its commands.
 
 // scriptHost adapts Node to scripting.Host.
 type scriptHost struct{ node *Node }
@@ -34,9 +34,11 @@ func (h scriptHost) Execute(p *clients.Request) {
 
 // Suspend implements scripting.Host.
 func (h scriptHost) Suspend(next command.Continuation) {
-	n, stable := h.node, h.node.slots.Stable
+	n := h.node
 	n.Continue(next)
-	n.scripts.Running.Stable = &stable
+	if n.scripts.Admission == nil { // otherwise an earlier script of the transaction was suspended
+		n.scripts.Admission = n.admission()
+	}
 	n.updateGates()
 }
 
@@ -48,79 +50,39 @@ func (h scriptHost) WritesRefused() error {
 	return h.node.writesRefused()
 }
 
-// redirectScript is redirect for a script's command. A script that has written may finish even if
-// the cluster went down, or if one of its slots became unassigned, because no other shard can get
-// that slot before the script ends. It may also finish if the node has been deposed, because its
-// writes become one entry, which must not hold half of a script.
-func (n *Node) redirectScript(p *clients.Request) error {
-	if run := n.scripts.Running; run.Wrote && !n.Joining() {
-		owner, assigned := n.State().PrimaryOf(p.Slot)
-		own, _ := n.State().ShardOf(n.ID())
-		switch {
-		case run.Suspended && own.Primary != n.ID() && (run.Stable.Contains(p.Slot) || run.Declares(p)):
-			return nil
-		case assigned:
-			return n.redirectOwned(n.clients.Current, p, &owner)
-		case run.Suspended && run.Stable.Contains(p.Slot):
-			return nil
-		}
-	}
-	return n.redirect(n.clients.Current, p)
+// ScriptSuspended reports whether a script that began in an earlier step, or the rest of its
+// transaction, has yet to finish.
+func (n *Node) ScriptSuspended() bool { return n.scripts.Admission != nil }
+
+// abortScript stops a suspended script that has written nothing. It runs no further instruction,
+// and its client gets an error later in this step.
+func (n *Node) abortScript(why string) {
+	n.scripts.Abort(why)
+	n.store.Release()
 }
 
-// isInTransfer reports whether one of a command's keys is being transferred to another node.
-func (n *Node) isInTransfer(p *clients.Request) bool {
-	for key := range n.clients.Current.KeysOf(p) {
-		if n.migration.Waits(p.Slot, key, true, n.clients.Current.MayWrite(p.Spec)) {
-			return true
-		}
-	}
-	return false
-}
-
-// AdmitKeys implements scripting.Host. The declared keys
-// were checked when the script began.
-func (h scriptHost) AdmitKeys(p *clients.Request) error {
-	n, run := h.node, h.node.scripts.Running
-	switch {
-	case p.Keys == clients.CrossSlot:
-		return scripting.ErrKeyElsewhere
-	case n.slots.Stable.Contains(p.Slot) && n.serving && !(n.gates.mayBlock && n.blockedSlots.any()):
-	case run.Suspended && run.Stable.Contains(p.Slot) && n.slots.Migrating.Contains(p.Slot):
-		if n.isInTransfer(p) {
-			return scripting.ErrKeyElsewhere
-		}
-	case run.Suspended && n.slots.Importing.Contains(p.Slot) && run.Declares(p):
-		// The source lacked these keys when the script began. If it has restarted or failed over
-		// since, this node would ask it again, but a script cannot wait.
-	case n.migration.Frozen.Contains(p.Slot), n.blockedSlots.anyKeys() && n.awaitsKeys(n.clients.Current, p, p.Slot, false):
-		return scripting.ErrKeyElsewhere
-	default:
-		return n.redirectScript(p)
-	}
-	return nil
-}
-
-// ScriptSuspended reports whether a script that began in an earlier step has yet to finish.
-func (n *Node) ScriptSuspended() bool { return n.scripts.Suspended() }
-
-// endScript does what was deferred during a script, runs the rest of its transaction, and resumes
-// the other clients.
+// endScript runs the rest of a script's transaction. Unless another script is suspended then, it
+// does what was deferred, and only after that resumes the other clients.
 func (n *Node) endScript() {
-	run := n.scripts.Running
-	n.scripts.End()
-	n.updateGates()
+	run, admission := n.scripts.Running, n.scripts.Admission
+	n.scripts.Running = nil
 	n.dirty.Cluster, n.dirty.Replies = true, true
-	for _, stabilize := range run.DeferredAborts {
-		stabilize()
-	}
 	if len(run.Rest) > 0 {
 		n.executeRest(run)
 	}
-	if n.scripts.Running == nil {
-		n.store.WriteDeferred()
-		n.clients.Release(clients.HeldByScript)
+	if n.scripts.Suspended() {
+		return
 	}
+	n.scripts.Admission = nil
+	n.store.Release()
+	n.store.Reconcile()
+	n.updateGates()
+	n.scripts.ReceiveDeferredLibraries()
+	n.reshard.Follow()
+	for _, stabilize := range admission.DeferredAborts {
+		stabilize()
+	}
+	n.clients.Release(clients.HeldByScript)
 }
 
 // executeRest executes what follows a script in its transaction. If the client has disconnected,
@@ -130,6 +92,7 @@ func (n *Node) executeRest(run *scripting.Run) {
 	c := run.Client
 	n.out.To(&c.Out)
 	n.beginCommand(c, &clients.Request{Spec: execSpec})
+	run.Restore(&n.context)
 	if run.Muted || c.Closed {
 		n.muted.Buf, n.muted.Protocol = n.muted.Buf[:0], c.Session.Protocol
 		n.context.Reply = &n.muted
@@ -137,7 +100,14 @@ func (n *Node) executeRest(run *scripting.Run) {
 	if c.Closed {
 		run.Rest = slices.DeleteFunc(run.Rest, func(q clients.Queued) bool { return !c.MayWrite(q.Spec) && q.Spec.Name != "select" })
 	}
-	n.executeQueue(run.Rest)
+	if err := run.Aborted(); err != nil {
+		for range run.Rest {
+			n.context.Reply.Error(err.Error())
+		}
+	} else {
+		n.executeQueue(run.Rest, run.AfterMigrate)
+	}
+	c.Session.Asking = false
 	n.clients.EndCommand(c)
 }
 
@@ -147,8 +117,9 @@ func (n *Node) holdForScript(c *clients.Client, p *clients.Request) bool {
 	if p.Err != nil || p.Spec != nil && p.Spec.Flags.Has(command.AllowBusy) {
 		return false
 	}
-	// A redirect may have to wait for a migration, which in turn waits for the script.
-	if !n.blockedSlots.any() {
+	// A redirect may have to wait for a migration, which in turn waits for the script. In an open
+	// slot it depends on the keys, which the script may have changed.
+	if !n.blockedSlots.any() && n.slots.Migrating.Empty() && n.slots.Importing.Empty() {
 		if p.Refusal = n.admit(c, p); p.Refusal != nil {
 			return false
 		}

@@ -552,33 +552,6 @@ func TestScriptKeepsItsSlotsUntilItEnds(t *testing.T) {
 	}
 }
 
-// A replica takes over between two writes of a script. Under replication-ack async the client gets
-// a reply, which must not be an error from the middle of the script.
-func TestScriptThatWroteOutlivesItsTerm(t *testing.T) {
-	g := newReplicatedGroup(t, func() Options {
-		options := dataOptions(settings.FsyncEverySecond)
-		options.ScriptPause = time.Second
-		return options
-	})
-	g.expect(0, "CONFIG SET replication-ack async", replyOK)
-	h := g.nodes[0]
-	h.open(1)
-	h.send(1, eval("redis.call('set', KEYS[1], 'half') "+counting+"redis.call('set', KEYS[1], 'whole') return 'done'", "1", "a"))
-	g.do(1, "CLUSTER FAILOVER TAKEOVER")
-	g.until("the node is deposed", func() bool { return !h.node.State().IsPrimaryOf(0, h.node.ID()) })
-	if !h.node.ScriptSuspended() {
-		t.Fatal("the script has ended too early")
-	}
-	got := ""
-	for range 400 {
-		g.advance(100 * time.Millisecond)
-		got += h.take(1)
-	}
-	if got != "$4\r\ndone\r\n" {
-		t.Errorf("the script returned %q", got)
-	}
-}
-
 func TestScriptAfterAskingOutlivesTheSource(t *testing.T) {
 	g := newTestGroupOf(t, 3, func() Options {
 		options := dataOptions(settings.FsyncEverySecond)

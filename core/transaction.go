@@ -17,17 +17,17 @@ func (n *Node) Execute(ctx *command.Context) {
 	queue, own, ownArgs := n.clients.Current.Queue, ctx.Row, ctx.Args
 	ctx.Reply.Array(len(queue))
 	if slices.ContainsFunc(queue, clients.Queued.MayTakeLong) {
-		n.store.EndRecord()
+		n.scripts.Begin(n.clients.Current.ChangesData(execSpec))
 	}
-	n.executeQueue(queue)
+	n.executeQueue(queue, false)
 	ctx.Row, ctx.Args = own, ownArgs
 }
 
 // executeQueue executes queued commands. If a script is suspended, endScript runs the rest.
-func (n *Node) executeQueue(queue []clients.Queued) {
+// migrates says that the transaction has already run a MIGRATE.
+func (n *Node) executeQueue(queue []clients.Queued, migrates bool) {
 	ctx := &n.context
 	ctx.InTransaction = true
-	migrates := false
 	for i := range queue {
 		if migrates && n.touchesMigrated(&queue[i]) {
 			ctx.Reply.Error(errKeyBeingMigrated.Error())
@@ -46,7 +46,7 @@ func (n *Node) executeQueue(queue []clients.Queued) {
 		}
 		n.run(queue[i].Spec, queue[i].Args, queue[i].Slot)
 		if n.scripts.Suspended() {
-			n.scripts.Running.Rest = queue[i+1:]
+			n.scripts.Running.Rest, n.scripts.Running.AfterMigrate = queue[i+1:], migrates
 			break
 		}
 	}

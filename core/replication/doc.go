@@ -26,7 +26,8 @@
 // to the lowest acknowledgement in the in-sync set, and sends the commit point with the next
 // entries or in a beacon. The replica applies the entry when it learns that the commit point has
 // passed it (commitTo in replica.go). There are two exceptions: a replica applies entries at once
-// during a full sync, and it applies its whole log when it becomes the primary.
+// during a full sync, and it applies its whole log when it becomes the primary. While a script
+// reads its data, it applies nothing ([Machine.DeferApply]).
 //
 // # Rules
 //

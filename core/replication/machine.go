@@ -101,7 +101,8 @@ type Machine struct {
 	// log holds the entries that other members may need, and the tail that is not applied yet.
 	log history
 	// applied is the position of the data. Invariant: the log contains it. On a replica it is past
-	// committed only after a term as primary or just after a full sync.
+	// committed only after a term as primary or just after a full sync, and before it only during
+	// DeferApply.
 	applied Position
 	// committed is the commit point: all mutations up to it survive any failover. It never
 	// decreases, except when the data are discarded.
@@ -125,6 +126,8 @@ type Machine struct {
 	lastPageHeld bool
 	// withholds is set while the data have mutations that are in no entry yet.
 	withholds bool
+	// deferring is set while a replica must leave its data unchanged. See DeferApply.
+	deferring bool
 	// moves counts this boot's changes of shard. Each discards the data, so the primary must forget
 	// its progress for this node.
 	moves uint64

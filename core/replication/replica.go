@@ -121,7 +121,7 @@ func (m *Machine) appendEntries(message *message) {
 	}
 	r.matched, r.match = true, max(r.match, at.Number)
 	r.matchStamp = max(r.matchStamp, message.stamp)
-	if m.incomplete { // no client reads the data during a full sync, so apply at once
+	if m.incomplete && !m.deferring { // no client reads the data during a full sync, so apply at once
 		m.apply(at.Number)
 	}
 }
@@ -129,7 +129,7 @@ func (m *Machine) appendEntries(message *message) {
 // truncate removes the entries after a position. It fails if any is already applied, which happens
 // only on a former primary. That node needs a full sync.
 func (m *Machine) truncate(after Position) bool {
-	if after.Number < m.applied.Number {
+	if after.Number < m.visible().Number {
 		return false
 	}
 	m.Marks.Hit(marks.TailTruncated)
@@ -146,6 +146,8 @@ func (m *Machine) loadPage(message *message) {
 	r := &m.replica
 	first := message.pages == 0
 	switch {
+	case m.deferring:
+		return // the primary resends the page
 	case first && r.matchStamp > 0 && message.stamp <= r.matchStamp:
 		// R7: the page was meant for an earlier boot. The primary has since continued from this
 		// log, and may have added the node to the in-sync set.
@@ -183,8 +185,34 @@ func (m *Machine) commitTo(committed uint64) {
 		return
 	}
 	m.committed = committed
-	m.apply(committed)
+	if !m.deferring {
+		m.apply(committed)
+	}
 	m.trim()
+}
+
+// DeferApply sets whether a replica must leave its data unchanged, as during a suspended script. It
+// still logs and acknowledges entries, so it stays in sync. The node must begin no read meanwhile,
+// and must end the deferral before a configuration makes it the primary.
+func (m *Machine) DeferApply(deferring bool) {
+	ends := m.deferring && !deferring
+	m.deferring = deferring
+	switch {
+	case !ends:
+	case m.incomplete:
+		m.apply(m.replica.match)
+	default:
+		m.apply(m.committed)
+		m.trim()
+	}
+}
+
+// visible returns the position of the data that a replica's next read will see.
+func (m *Machine) visible() Position {
+	if m.deferring && m.committed > m.applied.Number {
+		return m.CommittedAt()
+	}
+	return m.applied
 }
 
 // apply applies the entries up to a number.
@@ -236,7 +264,7 @@ func (m *Machine) answer() {
 		answer.matched = false
 	}
 	if !m.incomplete {
-		answer.applied, answer.end = m.applied, m.log.last()
+		answer.applied, answer.end = m.visible(), m.log.last()
 	}
 	m.send(m.shard.Primary, &answer)
 }

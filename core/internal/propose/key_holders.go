@@ -116,7 +116,7 @@ func (p *Proposer) holdsNone(wanted slots.Set) error {
 	if p.store.Status.LacksKeys() && !wanted.Empty() {
 		return errStillLoading(p.cluster.ID())
 	}
-	if p.scripts.Suspended() && p.scripts.Running.Stable.Overlaps(wanted) {
+	if p.scripts.Suspended() && p.scripts.Admission.Stable.Overlaps(wanted) {
 		return errScriptMakesKeys(p.cluster.ID())
 	}
 	keyed := p.space.Occupied().Intersect(wanted)

@@ -67,8 +67,11 @@ func (r *Resharder) OnAnswer(number uint64, replies [][]byte, failure step.CallF
 }
 
 // finishExternalCalls answers the clients whose calls have ended. It skips frozen slots, whose keys
-// must not change.
+// must not change, and waits for a suspended script.
 func (r *Resharder) finishExternalCalls() {
+	if r.scripts.Suspended() {
+		return
+	}
 	for _, c := range slices.Clone(r.calls) {
 		if c.ended == nil || r.machine.Frozen.Contains(c.slot) {
 			continue
@@ -93,6 +96,9 @@ func (r *Resharder) deleteRestored(c *keyCall) (failure error) {
 		}
 		if i < c.leading || c.keepsKeys {
 			continue
+		}
+		if r.store.Status.Replica() { // deposed since the call began, so the shard keeps its keys
+			return command.WritesReplica()
 		}
 		mutation := keyspace.Mutation{Kind: keyspace.Delete, Slot: c.slot, Key: c.keys[i-c.leading]}
 		if _, here := r.space.Peek(c.slot, mutation.Key); here {

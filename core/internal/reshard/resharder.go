@@ -170,8 +170,11 @@ func (h machineHost) Secure() (position uint64) {
 	return h.resharder.store.Positions().Newest
 }
 
-// Loading implements migration.Node.
-func (h machineHost) Loading() bool { return h.resharder.store.Status.LacksKeys() }
+// Loading implements migration.Node. A suspended script counts, because it may have deleted a key
+// that it will create again. The node calls Follow when it ends.
+func (h machineHost) Loading() bool {
+	return h.resharder.store.Status.LacksKeys() || h.resharder.store.Held()
+}
 
 // Imports implements migration.Node.
 func (h machineHost) Imports(slot slots.Slot) bool { return h.resharder.Imports(slot) }

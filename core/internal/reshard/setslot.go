@@ -183,7 +183,7 @@ func (r *Resharder) HandleRequest(request membership.SlotRequest, done membershi
 	case request.Target.IsZero():
 		done(0, ownership.ErrUpgrading) // an earlier release asks this before it opens a slot
 	case r.scripts.Suspended(): // the script may have been admitted after ASKING
-		r.scripts.Running.DeferredAborts = append(r.scripts.Running.DeferredAborts, func() { r.stabilize(request.Slot, done) })
+		r.scripts.Admission.DeferredAborts = append(r.scripts.Admission.DeferredAborts, func() { r.stabilize(request.Slot, done) })
 	default:
 		r.stabilize(request.Slot, done)
 	}

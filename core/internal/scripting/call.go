@@ -44,7 +44,10 @@ func (h luaHost) Call(args [][]byte, reply *resp.Writer) {
 	}
 	spec, own, slot, to, inTransaction := ctx.Row, ctx.Args, ctx.Slot, ctx.Reply, ctx.InTransaction
 	ctx.Reply, ctx.InTransaction, ctx.InScript = reply, true, true
-	sr.Running.Wrote = sr.Running.Wrote || p.Spec.Flags.Has(command.Write)
+	if p.Spec.Flags.Has(command.Write) {
+		run.Wrote, sr.unit.writes = true, true
+	}
+	run.published = run.published || p.Spec.Flags.Has(command.PubSub)
 	work := ctx.Work
 	sr.host.Execute(&p)
 	sr.Running.engine.Charge(ctx.Work - work)
@@ -77,7 +80,7 @@ func (sr *Runner) admitCall(p *clients.Request) error {
 	if err := sr.context.PermitInScript(p.Spec, p.Args); err != nil {
 		return err
 	}
-	if sr.store.Status.LeaseTimedOut && p.Keys == clients.Keyless && clients.MayReadData(p.Spec, true) {
+	if sr.unit.leaseTimedOut && p.Keys == clients.Keyless && clients.MayReadData(p.Spec, true) {
 		return errDownInScript // AdmitKeys does the same for commands with keys
 	}
 	run := sr.Running
@@ -86,11 +89,10 @@ func (sr *Runner) admitCall(p *clients.Request) error {
 		return errReadOnlyScript
 	}
 	if p.Spec.Flags.Has(command.Write) {
-		if sr.store.Status.Replica() && (p.Keys == clients.Keyless || standalone) {
-			return command.WritesReplica()
+		if sr.store.Status.Replica() && p.Keys != clients.Keyless && !standalone {
+			return ErrKeyElsewhere
 		}
-		// A script that has written may finish, because it cannot be rolled back.
-		if err := sr.host.WritesRefused(); err != nil && !run.Wrote {
+		if err := sr.writesRefused(); err != nil {
 			return err
 		}
 	}
@@ -117,6 +119,18 @@ func (sr *Runner) admitCall(p *clients.Request) error {
 	}
 	run.slot, run.keyed = p.Slot, true
 	return nil
+}
+
+// writesRefused returns why the script may not write, or nil. A script or transaction that has
+// begun to write may finish, because it cannot be rolled back.
+func (sr *Runner) writesRefused() error {
+	switch {
+	case sr.store.Status.Replica():
+		return command.WritesReplica()
+	case sr.unit.writes:
+		return nil
+	}
+	return sr.host.WritesRefused()
 }
 
 // debugsScripts reports whether a command is one that script tests need.

@@ -28,7 +28,7 @@ type Host interface {
 	// WritesRefused returns why no script may write now, or nil.
 	WritesRefused() error
 	// Suspend is called when a script needs more than one step. The host calls next when
-	// NextDeadline has come, and End after the last slice.
+	// NextDeadline has come, and sets Admission.
 	Suspend(next command.Continuation)
 	// Apply applies a change of the libraries.
 	Apply(*keyspace.Mutation)
@@ -50,6 +50,10 @@ type Runner struct {
 	functions *script.Functions
 	// Running is the current script, or nil.
 	Running *Run
+	// unit describes the latest script, or the transaction that contains it.
+	unit unit
+	// Admission is set from the first suspension of that unit until it ends.
+	Admission *Admission
 	// deferredLibraries arrived from other nodes when acceptLibrary could not load them yet.
 	deferredLibraries []string
 	// librariesSentIn is the newest configuration under which a library has been received.
@@ -68,6 +72,7 @@ type Runner struct {
 	sessions *session.Registry
 	space    *keyspace.Space
 	cluster  *membership.Node
+	counters *env.Counters
 	random   *random.Stream
 	points   points.Buggify
 }
@@ -76,7 +81,7 @@ type Runner struct {
 func New(e *env.Env, host Host, store *store.Store, table *clients.Table, options Options) Runner {
 	return Runner{
 		host: host, options: options, store: store, clients: table, at: e.At, context: e.Context,
-		sessions: e.Sessions, space: e.Space, cluster: e.Cluster, random: e.Random, points: e.Points,
+		sessions: e.Sessions, space: e.Space, cluster: e.Cluster, counters: e.Counters, random: e.Random, points: e.Points,
 	}
 }
 
@@ -97,6 +102,9 @@ type Run struct {
 	keyed bool
 	// database is the script's own selection.
 	database int
+	// published is set once the script has sent a message.
+	published bool
+	keys      admittedKeys
 	suspendedScript
 }
 
@@ -158,18 +166,20 @@ func (sr *Runner) RunScript(ctx *command.Context, call *command.ScriptCall, outO
 	if sr.sessions.Monitors() > 0 {
 		sr.sessions.Show(command.DescribeCommand(sr.at.Wall, ctx.Session, ctx.Row, ctx.Args))
 	}
+	if !ctx.InTransaction {
+		sr.Begin(false)
+	}
 	run, start, err := sr.find(call)
 	if err == nil {
 		run.readOnly, run.outOfMemory = call.ReadOnly || run.flags.Has(script.NoWrites), outOfMemory()
 		run.slot, run.keyed, run.Muted = ctx.Slot, len(call.Keys) > 0, muted
 		run.database = ctx.Session.Database
+		run.keys = admittedKeys{slot: ctx.Slot, declared: call.Keys}
 		if sr.space.Standalone() {
 			run.flags &^= script.NoCluster
 		}
 		if err = run.admit(call); err == nil && run.flags&(script.Declared|script.NoWrites) == script.Declared {
-			if err = sr.host.WritesRefused(); sr.store.Status.Replica() {
-				err = command.WritesReplica()
-			}
+			err = sr.writesRefused()
 		}
 		if err == nil {
 			run.engine.SetMemoryLimit(int(min(ctx.Settings.ScriptMemory, math.MaxInt/4)))

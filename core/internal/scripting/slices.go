@@ -1,17 +1,13 @@
 package scripting
 
 import (
-	"bytes"
 	"cmp"
-	"slices"
-	"strconv"
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/resp"
-	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
 )
 
@@ -22,9 +18,9 @@ import (
 //
 // While a script is suspended the node keeps up gossip and raft. To keep the script atomic, no
 // other client's command runs, no key expires or is evicted, and the script's mutations stay in one
-// unsealed record, whatever happens to the configuration. A slot may begin to migrate, but no other
-// node gets its keys or learns about them until the script ends. Clients wait for
-// busy-reply-threshold. After that they get BUSY, and may kill the script if it has not written.
+// unsealed record. A slot may begin to migrate, but no other node gets its keys or learns about them
+// until the script ends (admission.go). Clients wait for busy-reply-threshold. After that they get
+// BUSY, and may kill the script if it has not written.
 
 // suspendedScript is what a script needs to continue in a later step.
 type suspendedScript struct {
@@ -40,6 +36,8 @@ type suspendedScript struct {
 	command [][]byte
 	// Rest are the commands that follow the script in its transaction.
 	Rest []clients.Queued
+	// AfterMigrate is set if a MIGRATE preceded the script in its transaction.
+	AfterMigrate bool
 	// asking is set if ASKING preceded the script. It lasts until the script ends.
 	asking bool
 	// hidesExpired is set if the script hides expired keys instead of deleting them.
@@ -48,12 +46,8 @@ type suspendedScript struct {
 	Muted bool
 	// killed is set by SCRIPT KILL and FUNCTION KILL.
 	killed bool
-	// Stable are the node's stable slots at the script's start. It may create keys in them even
-	// after they begin to migrate. The host sets it when the script is suspended, because a set is
-	// large.
-	Stable *slots.Set
-	// DeferredAborts are the aborts of imports that other nodes requested meanwhile.
-	DeferredAborts []func()
+	// aborted is the reply of a script that Abort has stopped.
+	aborted error
 }
 
 // sliceWork is the default of Options.Slice. It takes a few milliseconds.
@@ -79,9 +73,6 @@ func (sr *Runner) sliceSize() int {
 
 // beginScript runs a script's first slice, which is enough for most scripts.
 func (sr *Runner) beginScript(ctx *command.Context, run *Run) {
-	if !ctx.InTransaction {
-		sr.store.EndRecord()
-	}
 	sr.Running = run
 	run.Client, run.wall, run.began = sr.clients.Current, ctx.Wall, sr.at.Now
 	if run.engine.Run(sr.sliceSize()) {
@@ -91,26 +82,39 @@ func (sr *Runner) beginScript(ctx *command.Context, run *Run) {
 	}
 	run.asking, run.hidesExpired = ctx.Session.Asking, ctx.Replica
 	run.Suspended, run.next, run.command = true, sr.at.Now+sr.options.Pause, clients.CloneArguments(ctx.Args)
-	sr.store.Hold(true)
+	run.keys.declared = clients.CloneArguments(run.keys.declared)
+	sr.unit.wall = run.wall
+	sr.store.Hold()
 	sr.host.Suspend(sr.continueScript)
 }
 
 // Suspended reports whether a script is suspended. The data must not change until it ends.
 func (sr *Runner) Suspended() bool { return sr.Running != nil && sr.Running.Suspended }
 
-// Wall returns the wall time by which routing judges expiry. It does not advance while a script is
-// suspended, because the script would otherwise lose a key between two of its commands.
+// Wall returns the wall time by which routing judges expiry. It does not advance from a script's
+// suspension to the end of its transaction, which would otherwise lose a key between two commands.
 func (sr *Runner) Wall() int64 {
-	if sr.Suspended() {
-		return min(sr.Running.wall, sr.at.Wall)
+	if sr.Admission != nil {
+		return min(sr.unit.wall, sr.at.Wall)
 	}
 	return sr.at.Wall
+}
+
+// Restore gives the context what it had when the script began.
+func (r *Run) Restore(ctx *command.Context) {
+	ctx.Session, ctx.Wall, ctx.Replica = &r.Client.Session, r.wall, r.hidesExpired
+	ctx.Session.Asking = r.asking
 }
 
 // continueScript runs another slice, and returns the reply if it was the last one.
 func (sr *Runner) continueScript(int64) (parts [][]byte, done bool) {
 	run, ctx, c := sr.Running, sr.context, sr.Running.Client
 	reply := resp.Writer{Protocol: c.Session.Protocol}
+	if run.aborted != nil {
+		reply.Error(run.aborted.Error())
+		run.engine.Stop()
+		return [][]byte{reply.Buf}, true
+	}
 	if run.killed {
 		reply.Error(errKilled + run.engine.Position())
 		run.engine.Stop()
@@ -121,8 +125,8 @@ func (sr *Runner) continueScript(int64) (parts [][]byte, done bool) {
 	}
 	sr.clients.Current = c
 	sr.sessions.Begin(&c.Session)
-	ctx.Session, ctx.Wall, ctx.Reply, ctx.Replica = &c.Session, run.wall, &reply, run.hidesExpired
-	c.Session.Asking = run.asking
+	run.Restore(ctx)
+	ctx.Reply = &reply
 	done = run.engine.Run(sr.sliceSize())
 	c.Session.Asking = false
 	if done {
@@ -133,25 +137,22 @@ func (sr *Runner) continueScript(int64) (parts [][]byte, done bool) {
 	return [][]byte{reply.Buf}, done
 }
 
-// End forgets a suspended script whose last slice has run, and loads the libraries that have
-// arrived meanwhile.
-func (sr *Runner) End() {
-	sr.Running = nil
-	sr.store.Hold(false)
-	sr.store.SyncSoon() // a sync requested meanwhile did not cover the script's record
-	sr.ReceiveDeferredLibraries()
+// Abort makes the suspended script fail at its next slice, which is due at once. Neither it nor its
+// transaction may have changed data.
+func (sr *Runner) Abort(why string) {
+	if sr.ChangedData() {
+		panic("core: a script that has written cannot be aborted")
+	}
+	code := "TRYAGAIN"
+	if sr.Running.published {
+		code = "ERR" // clients repeat a command after TRYAGAIN
+	}
+	sr.Running.aborted = command.Error(code + " The script was stopped before it wrote anything, because " + why)
+	sr.Running.next = sr.at.Now
 }
 
-// Declares reports whether a suspended script has declared all keys of one of its commands.
-func (r *Run) Declares(p *clients.Request) bool {
-	count, _ := strconv.Atoi(string(r.command[2])) // EVAL script numkeys key...
-	for key := range r.Client.KeysOf(p) {
-		if !slices.ContainsFunc(r.command[3:3+count], func(declared []byte) bool { return bytes.Equal(declared, key) }) {
-			return false
-		}
-	}
-	return true
-}
+// Aborted returns the error with which Abort has stopped the script, or nil.
+func (r *Run) Aborted() error { return r.aborted }
 
 // Began returns when the script started.
 func (r *Run) Began() time.Duration { return r.began }

@@ -39,6 +39,9 @@ func (s *Store) CommitsStalled() bool {
 // fewer copies than min-in-sync, or only the one in memory because the data log has failed, it
 // closes their connections instead, because the writes were executed and must not be acknowledged.
 func (s *Store) checkAckMode() {
+	if s.held {
+		return // the script may still write, and those writes must wait too
+	}
 	if s.machine != nil && s.log.NeedsAcks() && !s.needsAcks() {
 		unlogged := s.log.Failure() != "" && !s.syncsAlways()
 		if s.Status.Primary && s.settings.ReplicationAck == settings.AckInSync && (unlogged || !s.machine.Enough(1)) {

@@ -12,7 +12,9 @@
 //
 // # Where to look
 //
-//	status.go         what the command path reads, and all code that changes it
+//	role.go           the node's roles, and the table of their transitions
+//	status.go         what the command path reads, and the function that derives it
+//	script.go         what waits while a script is suspended
 //	data_log.go       the data log; log_events.go has its loading, persistence and failure
 //	integrity.go      what the data log would be worth after a restart
 //	backlog.go        backpressure from a slow disk

@@ -32,7 +32,11 @@ type logPosition struct {
 // Keep implements replication.Node. It logs an entry now; a later record says when it was applied.
 // During a full sync entries are applied at once, and logged as ordinary mutations.
 func (h replicationHost) Keep(after replication.Position, e replication.Entry) {
-	if s := h.store; s.log.IsOpen() && !s.machine.Incomplete() {
+	s := h.store
+	if s.script.onReplica {
+		s.script.kept += uint64(len(e.Data))
+	}
+	if s.log.IsOpen() && !s.machine.Incomplete() {
 		s.writeEntry(after, e)
 	}
 }

@@ -39,7 +39,8 @@ func (s *Store) checkLeaseTimeout() {
 	if s.leaseTimeoutAt() <= s.at.Now {
 		s.marks.Hit(marks.LeaseLapsed)
 		s.host.Abandon(false)
-		s.setLeaseTimedOut()
+		s.role = s.role.after(waitedTooLong)
+		s.updateLogStatus()
 	}
 }
 

@@ -52,7 +52,6 @@ func (s *Store) Open(last uint64, accept func() error) error {
 	s.entries.recovered = numbers.Past
 	s.copies.record = numbers.Tie
 	s.updateLogStatus()
-	s.updateRole()
 	s.OnConfig(s.cluster.State())
 	s.recordBoot()
 	if s.copies.recordAt == 0 {
@@ -185,7 +184,7 @@ func (s *Store) recordBoot() {
 	if s.machine != nil {
 		s.integrity.replicate(s.machine.Incomplete())
 	}
-	// A record must not split a script's mutations. WriteDeferred calls again.
+	// A record must not split a script's mutations. Release calls again.
 	if s.log.IsOpen() && !s.held {
 		s.writeBootRecord(s.Status.Stopping, false)
 	}
@@ -193,9 +192,8 @@ func (s *Store) recordBoot() {
 
 // RecordShutdown records a clean shutdown, after which the data log has every entry.
 func (s *Store) RecordShutdown() {
-	next := s.Status
-	next.Stopping = true
-	s.setStatus(next)
+	s.stopping = true
+	s.updateLogStatus()
 	s.replicate()
 	s.recordBoot()
 }

@@ -132,8 +132,8 @@ func (s *Store) sendPart(to wire.NodeID, kind byte, number, index uint64, part [
 // Receive handles a message of another member of the shard. The error is a *wire.Error.
 func (s *Store) Receive(envelope *wire.Envelope) error {
 	own, _ := s.cluster.State().ShardOf(s.cluster.ID())
-	if s.machine == nil || s.configDeferred || !s.Status.Primary && s.held || !slices.Contains(own.Members, envelope.Sender) {
-		return nil // the sender has another configuration, or the data must not change now
+	if s.machine == nil || s.script.termDeferred || !slices.Contains(own.Members, envelope.Sender) {
+		return nil // the sender or this node's machine has another configuration
 	}
 	if len(envelope.Payload) == 1 && envelope.Payload[0] == handoverRequest {
 		// The replica sees from the configuration whether the handover happened.

@@ -43,15 +43,24 @@ func (s *Store) applyReplicated(mutation *keyspace.Mutation) {
 // change of role. The machine starts only once the configuration has this boot, because an older
 // one may wrongly show the node as the shard's only member.
 func (s *Store) updateReplication() {
-	if s.configDeferred = s.held; s.configDeferred {
-		return // the script's writes are not replicated yet; CatchUp calls again when it ends
+	s.placement = s.readPlacement()
+	if s.held && (s.script.termDeferred || s.endsTerm()) {
+		s.script.termDeferred = true // Release calls again
+		if !s.placement.primary {
+			s.endPrimaryTerm()
+		}
+		s.updateStatus()
+		return
+	}
+	if s.script.onReplica && s.placement.primary {
+		panic("core: a replica becomes a primary during a script")
 	}
 	redundant := s.Status.Replica() && (s.cluster.Resetting() || s.machine != nil && s.machine.Redundant())
-	if s.updateRole(); redundant && !s.Status.Replicated {
+	if redundant && !s.placement.replicated {
 		defer s.dropData() // as its own primary, the node first applies the rest of its log
 	}
 	s.discardForeignEntries()
-	if !s.Status.Replicated && s.machine == nil || s.Status.Loading || !s.cluster.BootRegistered() {
+	if !s.placement.replicated && s.machine == nil || s.Status.Loading || !s.cluster.BootRegistered() {
 		s.updateStatus()
 		return
 	}
@@ -121,6 +130,7 @@ func (s *Store) startReplication() {
 		panic("core: validated replication options were rejected: " + err.Error())
 	}
 	machine.Points, machine.Marks = s.points, s.marks
+	machine.DeferApply(s.script.onReplica)
 	s.machine, s.machineID = machine, s.cluster.ID()
 }
 
@@ -176,7 +186,7 @@ func (s *Store) advanceReplication(serving, migrating bool) {
 	if s.log.IsOpen() && s.machine.Incomplete() != s.integrity.logged.Void {
 		s.recordApplied()
 		s.recordBoot() // a full sync has completed
-		// If the two still differ, a script is suspended, and WriteDeferred writes the record.
+		// If the two still differ, a script is suspended, and Release writes the record.
 		s.dirty.WakeNow = s.dirty.WakeNow || s.machine.Incomplete() == s.integrity.logged.Void
 	}
 	s.reportSynced()
@@ -186,11 +196,12 @@ func (s *Store) advanceReplication(serving, migrating bool) {
 			s.updateLogStatus()
 		}
 	case s.log.NeedsAcks():
-		s.dirty.WakeNow = true // see checkAckMode
+		s.dirty.WakeNow = s.dirty.WakeNow || !s.held // see checkAckMode
 	case s.log.Acked(s.machine.Committed()) && s.machine.NeedsAcks() && migrating:
 		s.dirty.WakeNow = true // a migration waits for replicas even if clients do not
 	}
-	s.dirty.WakeNow = s.dirty.WakeNow || s.log.AckAdvances(s.machine.Committed()) || s.Status.LeaseLost && s.machine.Leased(s.at.Now)
+	regainsLease := s.Status.LeaseLost && s.observe() == hasLease
+	s.dirty.WakeNow = s.dirty.WakeNow || s.log.AckAdvances(s.machine.Committed()) || regainsLease
 }
 
 // maybeMigrateReplica proposes moving this replica to a primary that has no replicas left.

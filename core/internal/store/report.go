@@ -21,7 +21,7 @@ func (s *Store) report(event step.LogEvent) {
 	case step.Promoted:
 		counts.Promotions++
 	case step.InSyncLeft:
-		if s.Status.Primary {
+		if s.placement.primary {
 			counts.InSyncRemovals++
 		}
 	}

@@ -56,8 +56,15 @@ type Options struct {
 type Store struct {
 	// Status is read-only for the host.
 	Status Status
-	// held is set while a script is suspended; see Hold.
-	held bool
+	// role, placement and progress are the inputs of Status that come from the shard.
+	role      Role
+	placement placement
+	progress  progress
+	// stopping is set by RecordShutdown.
+	stopping bool
+	// held is set while a primary's suspended script holds the log's open record; see Hold.
+	held   bool
+	script suspension
 	// applyingEntry is set while a mutation from the primary is applied.
 	applyingEntry bool
 
@@ -75,8 +82,6 @@ type Store struct {
 	machineID wire.NodeID
 	// primaryTerm is the machine's primary term at the last updateReplication.
 	primaryTerm uint64
-	// configDeferred is set while a suspended script delays updateReplication.
-	configDeferred bool
 	// leaseLostAt is when commands began to wait for the lease, not counting the time spent
 	// loading.
 	leaseLostAt time.Duration
@@ -118,7 +123,7 @@ func (s *Store) Init(e *env.Env, host Host, options Options) {
 		replies: e.Replies, counters: e.Counters, dirty: e.Dirty, random: e.Random, marks: e.Marks, points: e.Points,
 	}
 	s.initLog()
-	s.Status = s.withLogStatus()
+	s.Status = s.currentStatus()
 	s.replicaReads.onConfig(s.cluster.State(), s.cluster.ID())
 }
 
@@ -183,9 +188,9 @@ func (s *Store) NextDeadline() time.Duration {
 	return deadline
 }
 
-// Refuses reports whether a mutation must be ignored, because a replica changes its data only by
+// MayChangeData reports whether a mutation may be applied now. A replica changes its data only by
 // its primary's entries.
-func (s *Store) Refuses() bool { return s.Status.Replica() && !s.applyingEntry }
+func (s *Store) MayChangeData() bool { return !s.Status.Replica() || s.applyingEntry }
 
 // Logs reports whether a mutation must be passed to Write before it is applied.
 func (s *Store) Logs() bool { return s.log.TakesMutations() && !s.entries.alreadyLogged }
@@ -198,44 +203,9 @@ func (s *Store) WriteShared(m *keyspace.Mutation, dropped []byte) (logged []byte
 	return s.log.WriteShared(m, dropped)
 }
 
-// EndRecord seals and replicates the step's writes so far. It is called before a script, or a
-// transaction with one, because their record may stay open for long and earlier writers must not
-// wait for it.
-func (s *Store) EndRecord() {
-	s.replicate()
-	s.log.Seal()
-}
-
-// Hold says whether a script is suspended. Meanwhile its mutations stay in one unsealed record, and
-// the store defers all other records and any change of role; see WriteDeferred and CatchUp.
-func (s *Store) Hold(held bool) {
-	s.held = held
-	s.log.Hold(held)
-}
-
-// Held reports whether a script is suspended.
-func (s *Store) Held() bool { return s.held }
-
-// WriteDeferred writes the records that Hold has deferred, once the script's transaction has ended.
-func (s *Store) WriteDeferred() {
-	if s.copies.recordDeferred {
-		s.writeOwnership()
-	}
-	s.Reconcile()
-	s.recordBoot()
-}
-
-// CatchUp passes replication the configuration that Hold has deferred, if the script has ended.
-func (s *Store) CatchUp() {
-	if s.configDeferred && !s.held {
-		s.updateReplication()
-		s.Reconcile()
-	}
-}
-
 // Check verifies the store's invariants.
 func (s *Store) Check() error {
-	if current := s.withLogStatus(); current != s.Status {
+	if current := s.currentStatus(); current != s.Status {
 		return fmt.Errorf("core: the store's status is cached as %+v, but is %+v", s.Status, current)
 	}
 	return errors.Join(s.checkLog(), s.checkOwnership())

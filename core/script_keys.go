@@ -1,0 +1,120 @@
+package core
+
+import (
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/clients"
+	"github.com/ember-cluster/ember/core/internal/scripting"
+	"github.com/ember-cluster/ember/core/redirect"
+)
+
+// This file decides which keys a script may use. The answer for a key never changes during a
+// script, so nothing stops a script between two of its writes. If a configuration takes away what
+// a suspended script was admitted to, reviewScript deals with the script as a whole.
+
+// admission records where the keys are, for a script that is suspended for the first time.
+func (n *Node) admission() *scripting.Admission {
+	own, _ := n.State().ShardOf(n.ID())
+	a := &scripting.Admission{
+		Shard:   own.ID,
+		Primary: own.Primary == n.ID(),
+		Serving: n.serving,
+		Stable:  n.slots.Stable.Subtract(n.migration.Frozen),
+		Open:    n.slots.Migrating.Union(n.slots.Importing),
+	}
+	if c := n.clients.Current; c.QueueKeys == clients.OneSlot {
+		a.Used.Add(c.QueueSlot)
+	}
+	return a
+}
+
+// AdmitKeys implements scripting.Host.
+func (h scriptHost) AdmitKeys(p *clients.Request) error {
+	n, run := h.node, h.node.scripts.Running
+	serving, stable := n.serving, &n.slots.Stable
+	if a := n.scripts.Admission; a != nil {
+		serving, stable = a.Serving, &a.Stable
+	}
+	switch {
+	case p.Keys == clients.CrossSlot:
+		return scripting.ErrKeyElsewhere
+	case serving && stable.Contains(p.Slot) && !(n.gates.mayBlock && n.blockedSlots.any()):
+		return nil
+	case serving && run.Admitted(p):
+		return nil
+	}
+	if err := n.routeUndeclared(p); err != nil {
+		return err
+	}
+	if !n.store.Status.Replica() && !stable.Contains(p.Slot) {
+		run.Admit(p)
+	}
+	return nil
+}
+
+// routeUndeclared routes a script's command on keys that the script has not been admitted to. Where
+// a client would wait, it returns an error.
+func (n *Node) routeUndeclared(p *clients.Request) error {
+	c := n.clients.Current
+	if a := n.scripts.Admission; a != nil {
+		switch {
+		case !a.Serving && p.Spec.Flags.Has(command.Write):
+			return redirect.ClusterDown
+		case a.Serving && a.Stable.Contains(p.Slot):
+			return n.refuseInTransfer(p)
+		case !a.Primary:
+		case n.store.Status.LacksKeys(), !a.Stable.Contains(p.Slot) && !a.Open.Contains(p.Slot):
+			return scripting.ErrKeyElsewhere
+		}
+	}
+	if n.migration.Frozen.Contains(p.Slot) || n.blockedSlots.anyKeys() && n.awaitsKeys(c, p, p.Slot, false) {
+		return scripting.ErrKeyElsewhere
+	}
+	return n.redirect(c, p)
+}
+
+// refuseInTransfer returns an error if one of a command's keys is being sent to another server.
+func (n *Node) refuseInTransfer(p *clients.Request) error {
+	for key := range n.clients.Current.KeysOf(p) {
+		if n.Sends(p.Slot, key) {
+			return scripting.ErrKeyElsewhere
+		}
+	}
+	return nil
+}
+
+// reviewScript runs before a configuration is applied. If that changes the node's role or takes a
+// slot from a suspended script, the script is aborted. One that has written must finish instead.
+// Its writes will be discarded as a whole, so its client gets no reply.
+func (n *Node) reviewScript() {
+	if !n.scripts.Suspended() || n.scripts.Running.Aborted() != nil || n.keepsAdmission() {
+		return
+	}
+	if n.scripts.ChangedData() {
+		n.clients.CloseLater(n.scripts.Running.Client)
+	} else {
+		n.abortScript("this node's role or slots have changed")
+	}
+}
+
+// keepsAdmission reports whether the configuration leaves the node what the suspended script was
+// admitted to. Migrations wait for the script, so only an operator can take a slot from it. A slot
+// that is merely unassigned stays here (see propose.Proposer.Objection).
+func (n *Node) keepsAdmission() bool {
+	a, state := n.scripts.Admission, n.State()
+	own, _ := state.ShardOf(n.ID())
+	if own.ID != a.Shard || a.Primary != (own.Primary == n.ID()) {
+		return false
+	}
+	if !a.Primary {
+		return true
+	}
+	a.Used = a.Used.Union(n.scripts.Running.Slots())
+	others := a.Stable.Union(a.Used).Subtract(state.SlotsOf(own.ID))
+	for slot, ok := others.Next(0); ok; slot, ok = others.Next(slot + 1) {
+		_, assigned := state.Owner(slot)
+		if open, _ := state.OpenSlotOf(slot); assigned && open.Target != own.ID {
+			return false
+		}
+	}
+	return true
+}
