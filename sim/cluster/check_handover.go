@@ -139,7 +139,7 @@ func (m *monitor) canDecide() bool {
 // in-sync replica, and is not between two attempts.
 func (m *monitor) couldHandOver() bool {
 	now := &m.now
-	if now.epoch == 0 || !now.repl.Serves() || m.ran < m.handover.retryAt || m.d.node.ScriptSuspended() || m.reconfigured() || !m.canDecide() {
+	if now.epoch == 0 || !now.repl.Serves() || m.ran < m.handover.retryAt || m.awaitsScript() || m.reconfigured() || !m.canDecide() {
 		return false
 	}
 	return slices.ContainsFunc(now.shard.InSync, func(id wire.NodeID) bool {
@@ -153,7 +153,7 @@ func (m *monitor) couldHandOver() bool {
 // keeps asking for it, but has proposed nothing.
 func (m *monitor) keepsLeaver() bool {
 	now := &m.now
-	if now.epoch == 0 || m.primary.proposed || m.handover.stops || m.handsOver() || m.settings.MinInSync > 1 || m.d.node.ScriptSuspended() {
+	if now.epoch == 0 || m.primary.proposed || m.handover.stops || m.handsOver() || m.settings.MinInSync > 1 || m.awaitsScript() {
 		return false
 	}
 	return slices.ContainsFunc(now.shard.InSync, func(id wire.NodeID) bool {

@@ -133,7 +133,7 @@ func (c *Cluster) isActive(f *sim.Fault) bool {
 
 // healthy reports whether a node runs and no fault affects its host.
 func (d *driver) healthy(active []*sim.Fault) bool {
-	return d.node != nil && d.host.Up() && !d.host.Paused() && d.logFailure == nil && d.data.failure == nil && !d.node.ScriptSuspended() &&
+	return d.node != nil && d.host.Up() && !d.host.Paused() && d.logFailure == nil && d.data.failure == nil && !d.monitor.awaitsScript() &&
 		!d.stopping && !d.syncOutlastsFault() &&
 		!slices.ContainsFunc(active, func(f *sim.Fault) bool { return !f.Kind.Network() && slices.Contains(f.Hosts, d.host.Name()) })
 }

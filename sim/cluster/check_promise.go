@@ -170,7 +170,7 @@ func (m *monitor) beginStep(event core.Event) {
 	switch e := event.(type) {
 	case *core.StreamData:
 		m.received = m.stream(e.Stream).in.Feed(m.received, e.Bytes)
-		handled := !m.d.node.ScriptSuspended() && !slices.Contains(m.d.closing, m.d.streams.ofNode(e.Stream))
+		handled := !m.awaitsScript() && !slices.Contains(m.d.closing, m.d.streams.ofNode(e.Stream))
 		for i := range m.received {
 			m.receive(&m.received[i], handled)
 		}
@@ -200,6 +200,18 @@ func (m *monitor) stream(id core.StreamID) *tappedStream {
 		m.streams[id] = s
 	}
 	return s
+}
+
+// awaitsScript reports whether the node was a primary when its suspended script began, and must
+// finish the script before it takes part in its shard's new epoch.
+func (m *monitor) awaitsScript() bool {
+	node := m.d.node
+	if !node.ScriptSuspended() {
+		return false
+	}
+	own, _ := node.State().ShardOf(node.ID())
+	repl := node.Replication()
+	return repl == nil || repl.PrimaryTerm() > 0 && (repl.Shard().ID != own.ID || repl.Shard().Epoch != own.Epoch)
 }
 
 // receive records a message. Unless handled is set, the node may drop it.
@@ -233,7 +245,7 @@ func (m *monitor) receiveBusy(datagram []byte) {
 	}
 	p := m.peer(envelope.Sender, m.now.shard.Epoch)
 	m.replica.quiet, p.ranAt = 0, m.ran
-	if listedBoot(&m.now.shard, envelope.Sender) == envelope.Boot && !m.d.node.ScriptSuspended() && !m.now.takesOver {
+	if listedBoot(&m.now.shard, envelope.Sender) == envelope.Boot && !m.now.takesOver {
 		p.busyAt, p.busy = m.d.host.Now(), true
 	}
 }

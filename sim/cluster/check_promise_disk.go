@@ -160,7 +160,7 @@ func (m *monitor) checkRecoverable() {
 	// A replica that moves to another shard does not log the last entries that it has applied.
 	a.abandoned = m.now.incomplete && !m.hit(marks.FullSyncErased) && (a.abandoned || m.reconfigured())
 	v := &a.log.Written
-	if a.written = *v; !m.logOpen() || a.failed || m.d.data.failure != nil || node.ScriptSuspended() || node.DataLog().Last() != v.Record {
+	if a.written = *v; !m.logOpen() || a.failed || m.d.data.failure != nil || node.ScriptSuspended() && !m.d.isReplica() || node.DataLog().Last() != v.Record {
 		return
 	}
 	if v.Gap {

@@ -113,7 +113,7 @@ func (m *monitor) checkAck(ack *tap.Message) {
 		}
 	}
 	switch {
-	case now.incomplete && ack.End != replication.Position{}, !now.incomplete && (ack.Applied != now.applied || ack.End != now.end):
+	case now.incomplete && ack.End != replication.Position{}, !now.incomplete && (ack.Applied != m.nextRead() || ack.End != now.end):
 		m.fail("acknowledged entry", "reported %v applied of %v, but has %v of %v, incomplete: %t", ack.Applied, ack.End, now.applied, now.end, now.incomplete)
 	case now.repl.IntactSince(topology.InSyncReplica{Boot: ack.Since - 1}) && ack.Since > 0 || !now.repl.IntactSince(topology.InSyncReplica{Boot: ack.Since}):
 		m.fail("intact log", "told its primary that it has lost nothing since boot %d, which is not what it found at its start", ack.Since)
@@ -192,6 +192,15 @@ func (m *monitor) checkReplica() {
 	m.replica.keys = m.d.node.Space().Len()
 }
 
+// nextRead returns the position of the data that a replica's next read will see. That read waits
+// for a suspended script, after which the replica applies what has been committed meanwhile.
+func (m *monitor) nextRead() replication.Position {
+	if m.d.node.ScriptSuspended() && m.now.committed > m.now.applied.Number {
+		return m.now.repl.CommittedAt()
+	}
+	return m.now.applied
+}
+
 // checkLog checks how a replica's log and data have changed outside a full sync. (R1, R4)
 func (m *monitor) checkLog() {
 	now, before, h := &m.now, &m.before, m.history
@@ -201,7 +210,7 @@ func (m *monitor) checkLog() {
 	switch {
 	case now.end != before.end && !slices.ContainsFunc(m.received, sentEntries):
 		m.fail("epoch", "changed the end of its log from %v to %v without entries from the primary of epoch %d", before.end, now.end, now.shard.Epoch)
-	case now.committed > before.committed && now.committed > now.applied.Number:
+	case now.committed > now.applied.Number && !m.d.node.ScriptSuspended():
 		m.fail("applied entry", "has advanced its commit point to %d, but has applied only %v of %v", now.committed, now.applied, now.end)
 	case !m.trusted():
 	case now.applied != before.applied && !h.Committed(now.applied):

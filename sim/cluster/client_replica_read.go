@@ -182,8 +182,12 @@ func (r *replicaRead) routingKey() string { return "" }
 func (r *replicaRead) next(c *client, t *task) {
 	r.call = c.cluster.World.Now()
 	args := []string{"GET", r.round.key}
-	if keys := c.random.At(r.call).IntN(8); keys < 2 { // a script, with or without a declared key
+	source := c.random.At(r.call)
+	if keys := source.IntN(8); keys < 2 { // a script, with or without a declared key
 		args = []string{"EVAL_RO", "return redis.call('get', KEYS[1] or ARGV[1])", strconv.Itoa(keys), r.round.key}
+	}
+	if source.Chance(longReplicaReads) {
+		args = []string{"EVAL_RO", longRead, "1", r.round.key}
 	}
 	if r.replicaIn = r.to.replicaEpoch(); r.round.flushes {
 		args = []string{"EVAL", "return redis.call('flushall')", "0"}

@@ -1,11 +1,13 @@
 package cluster
 
 import (
+	"bytes"
 	"slices"
 	"strconv"
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/resp"
 )
 
 // A script that only calls one command is equivalent to that command, so the history records it as
@@ -16,19 +18,33 @@ const (
 	// interimValue is what longScript keeps in its key while it is suspended.
 	interimValue = "half of a script"
 	// longScript runs the command, and then keeps a value in its first key for several slices. No
-	// client may ever see that value, not even after a crash.
+	// client may ever see that value, not even after a crash. The node may refuse that write, but not
+	// because the key has left.
 	longScript = `
 local reply, key = redis.pcall(unpack(ARGV)), KEYS[1]
 local value = redis.pcall('set', key, '` + interimValue + `', 'keepttl', 'get')
-if type(value) == 'table' then return reply end
+if type(value) == 'table' then
+	if string.find(value.err, 'non local') then return redis.error_reply('ERR the script has lost its key') end
+	return reply
+end
 for nth = 1, 1300 do end
 if value then redis.call('set', key, value, 'keepttl') else redis.call('del', key) end
 return reply`
+	// longRead reads its key before and after some tens of slices, in which it must not change.
+	longRead = `
+local value = redis.call('get', KEYS[1])
+for nth = 1, 40000 do end
+if redis.call('get', KEYS[1]) ~= value then return redis.error_reply('ERR the key has changed') end
+return value`
+	// idleScript only takes several slices. It suspends a transaction between two of its commands.
+	idleScript = "for nth = 1, 3000 do end"
 	// scriptSlice is how much of a script a node runs in one step: enough for callingScript, but
 	// not for longScript.
 	scriptSlice = 1000
 	// longScripts is the share of long scripts, in parts per million.
 	longScripts = 100_000
+	// longReplicaReads is the share of reads at replicas that run longRead.
+	longReplicaReads = 300_000
 )
 
 // scriptable lists the commands whose replies pass through a script unchanged, in RESP2 and RESP3.
@@ -77,4 +93,28 @@ func (c *client) asScript(op *Operation) (words []string, script bool) {
 		words = append(words, op.Args[keys.At(i)])
 	}
 	return append(words, op.Args...), true
+}
+
+// drawIdleScript returns before which of a transaction's commands the client queues idleScript, or
+// -1 for none.
+func (c *client) drawIdleScript(commands int) int {
+	share := c.cluster.Config.Scripts / 2
+	if source := c.random.At(c.cluster.World.Now()); share > 0 && commands > 0 && source.Chance(share) {
+		return source.IntN(commands)
+	}
+	return -1
+}
+
+// removeIdleScript removes the reply of idleScript from the reply to EXEC, because the history
+// records the transaction without it. It returns the error if the node has aborted the script, and
+// with it the transaction.
+func (x *transaction) removeIdleScript(reply *resp.Value) (aborted []byte) {
+	if x.idleAt < 0 || reply.Kind != resp.KindArray || x.idleAt >= len(reply.Array) {
+		return nil
+	}
+	if own := &reply.Array[x.idleAt]; own.Kind == resp.KindError {
+		return bytes.Clone(own.Str)
+	}
+	reply.Array = slices.Delete(reply.Array, x.idleAt, x.idleAt+1)
+	return nil
 }

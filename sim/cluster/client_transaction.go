@@ -37,6 +37,8 @@ type transaction struct {
 	// multiKeyWatch is set if the transaction uses WATCH and has several keys. ASK locates the keys
 	// of only one command, so such a transaction waits for the migration to end.
 	multiKeyWatch bool
+	// idleAt is the index of idleScript among the queued commands, or -1.
+	idleAt int
 	// read is the reply to the read after WATCH.
 	read linearizability.Reply
 	// refusal is the first error for which isRefusal is true.
@@ -85,7 +87,11 @@ func (c *client) newTransaction(args []string) (*task, error) {
 	x.block.encoded = make([]byte, 0, 64*(2+len(split.Commands)))
 	x.block.ends = make([]int, 0, 2+len(split.Commands))
 	x.block.add("MULTI")
-	for _, args := range split.Commands {
+	x.idleAt = c.drawIdleScript(len(split.Commands))
+	for i, args := range split.Commands {
+		if i == x.idleAt {
+			x.block.add("EVAL_RO", idleScript, "0")
+		}
 		add(&x.block, args)
 	}
 	x.block.add(end)
@@ -272,6 +278,11 @@ func (c *client) transactionEnded(conn *connection, t *task, reply *resp.Value, 
 			c.cluster.World.Fail(sim.Violation, "transaction reply",
 				fmt.Sprintf("%v ran %q although it had refused one of its commands", conn.address, t.op.Args))
 		}
+		c.retryTransaction(conn, t)
+		return
+	}
+	if x.refusal = x.removeIdleScript(reply); x.refusal != nil {
+		attempt.Idle, attempt.Refusal = true, string(x.refusal)
 		c.retryTransaction(conn, t)
 		return
 	}
