@@ -204,7 +204,7 @@ func (t *touchedKey) change(e *event, op *Operation, now *model.Value) *version 
 	}
 	v := &version{digest: now.Digest(), parent: t.before, event: e, op: op, impliedFrom: neverImplied, afterSeal: slices.Contains(e.frozen, t.name)}
 	if now != nil {
-		v.expireAt, v.interim = now.Deadline(), now.IsString(interimValue)
+		v.expireAt = now.Deadline()
 	}
 	switch {
 	case t.named:

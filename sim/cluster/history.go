@@ -156,6 +156,9 @@ type commandLog struct {
 	blockedWall int64
 	// effective is set if the command changed data.
 	effective bool
+	// unfinished is set while the command is suspended in a script. If its node ends meanwhile, it
+	// must have had no effect.
+	unfinished bool
 	// effect is the offset of its last mutation in the node's ledger.
 	effect uint32
 }
@@ -262,11 +265,12 @@ func (h *History) Applied(op *Operation) (at time.Duration, ok bool) {
 	return first.command().executed, true
 }
 
-// applied returns the first attempt that changed data, or nil.
+// applied returns the first attempt that changed data and ran to its end, or nil.
 func (op *Operation) applied() (first *Attempt) {
 	for i := range op.Attempts {
 		attempt := &op.Attempts[i]
-		if !attempt.Ahead && attempt.command().effective && (first == nil || attempt.command().executed < first.command().executed) {
+		did := attempt.command()
+		if !attempt.Ahead && did.effective && !did.unfinished && (first == nil || did.executed < first.command().executed) {
 			first = attempt
 		}
 	}

@@ -29,8 +29,6 @@ type version struct {
 	// lingers is set if the version arose at one end of a migration while the other end
 	// may go on serving reads of its parent.
 	lingers bool
-	// interim is set if the value is that of a suspended script.
-	interim bool
 	// afterSeal is set if a migration's source made the version while the slot was frozen. The
 	// target does not sync such a deletion before it takes the slot.
 	afterSeal bool
@@ -188,9 +186,6 @@ func undone(from, to *version) (lost []*version) {
 
 // modelReaches reports whether the checker's model holds v at a wall time, without being told.
 func (k *keyVersions) modelReaches(v *version, wall int64) bool {
-	if k.modelled.interim && !v.interim {
-		return false // the script never finished, but the model has applied its whole command
-	}
 	for ; v.digest != k.modelled.digest; v = v.parent {
 		if wall < v.impliedFrom {
 			return false

@@ -67,8 +67,9 @@ type driver struct {
 	// latestLog belongs to the client whose command began last. It stays the same while a script is
 	// suspended, because the script's client may disconnect and its ID be reused.
 	latestLog *connectionLog
-	// latestAt is the instant at which that command began.
-	latestAt time.Duration
+	// latestAt is the instant at which that command began, and latestOrdinal its number.
+	latestAt      time.Duration
+	latestOrdinal uint64
 	// swaps has the slots of the databases after each change, in standalone mode.
 	swaps []databaseSlots
 
@@ -407,6 +408,7 @@ func (d *driver) step(event core.Event) {
 			d.cluster.World.Fail(sim.Violation, "whereabouts", err.Error())
 		}
 	}
+	d.recordSuspension()
 	d.traceMarks()
 	d.inspect(event, effects)
 	d.monitor.endStep(effects)

@@ -37,7 +37,8 @@ func (d *driver) Executed(client core.ClientID, ordinal uint64) {
 		d.cluster.World.Fail(sim.Violation, "held client", fmt.Sprintf("%s executed a command of a client whose output has not drained", d.host.Name()))
 	}
 	if !d.node.ScriptSuspended() {
-		d.latestLog = d.logOf(client)
+		d.recordSuspension()
+		d.latestLog, d.latestOrdinal = d.logOf(client), ordinal
 	}
 	d.trackLosses()
 	if d.node.State() != d.cluster.claims[d.index].state && !d.cluster.Config.Unchecked {
@@ -75,6 +76,13 @@ func (d *driver) Executed(client core.ClientID, ordinal uint64) {
 			}
 			log.snapshots = append(log.snapshots, at)
 		}
+	}
+}
+
+// recordSuspension records whether the latest command has yet to finish.
+func (d *driver) recordSuspension() {
+	if d.latestLog != nil {
+		d.latestLog.command(d.latestOrdinal).unfinished = d.node.ScriptSuspended()
 	}
 }
 

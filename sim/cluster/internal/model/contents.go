@@ -23,9 +23,6 @@ type Value struct {
 	digest   uint64 // caches Digest, or is 0
 }
 
-// IsString reports whether the value is this string.
-func (v *Value) IsString(text string) bool { return v.elements == nil && string(v.value) == text }
-
 // Clone returns a copy that can be changed independently.
 func (c Contents) Clone() Contents {
 	clone := make(Contents, len(c))
