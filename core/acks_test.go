@@ -81,10 +81,10 @@ func TestWaitEndsOnDisconnectOrFailover(t *testing.T) {
 	g := newReplicatedGroup(t, testOptions)
 	h := g.nodes[0]
 	h.open(1)
-	if h.send(1, "WAITAOF 0 1 100000\r\n"); h.node.store.AcksDeadline() == Never {
+	if h.send(1, "WAITAOF 0 1 100000\r\n"); h.node.store.Acks.Deadline() == Never {
 		t.Fatal("the client does not wait")
 	}
-	if h.step(&ClientClosed{Client: 1}); h.node.store.AcksDeadline() != Never {
+	if h.step(&ClientClosed{Client: 1}); h.node.store.Acks.Deadline() != Never {
 		t.Error("the closed client still waits")
 	}
 	g.expect(0, "WAITAOF 0 1 0", "")

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/ember-cluster/ember/core/command"
@@ -52,7 +51,7 @@ func (n *Node) admit(c *clients.Client, p *clients.Request) error {
 			return err
 		}
 	}
-	if n.store.Status.RepliesWait && n.store.Log().Written() > 0 {
+	if n.store.Status.RepliesWait && n.store.Commits.Newest() > 0 {
 		n.waitForKeys(c, p)
 	}
 	if s.Subscribed() || s.Monitor {
@@ -87,8 +86,7 @@ func (n *Node) admitSlow(c *clients.Client, p *clients.Request) error {
 	if err := n.writesRefused(); err != nil && c.ChangesData(p.Spec) {
 		return err
 	}
-	if n.store.CommitsStalled() && (!n.store.Status.Replica() && n.touchesExpired(c, p) ||
-		(n.store.Status.Replica() || n.usesData(c, p)) && lastWriteSeen(c, n.store.Log(), p.Spec, p.Args) > 0) {
+	if n.store.Status.LogFailed && n.needsCommit(c, p) {
 		// Otherwise this reply and all later ones would wait until the disk recovers.
 		return command.LogFailed(n.store.Log().Failure())
 	}
@@ -107,7 +105,7 @@ func (n *Node) admitSlow(c *clients.Client, p *clients.Request) error {
 		return command.ErrLoading
 	}
 	if n.store.Status.QuorumReads && n.usesData(c, p) {
-		c.Out.Read = n.store.Reading()
+		c.Out.Read = n.store.Commits.Reading()
 	}
 	return nil
 }
@@ -127,32 +125,9 @@ func (n *Node) writesRefused() error {
 	return nil
 }
 
-// touchesExpired reports whether a command, or a command that EXEC would run, names an expired key
-// or a hash with an expired field, or may come upon one while it lists keys.
-func (n *Node) touchesExpired(c *clients.Client, p *clients.Request) bool {
-	if !n.usesData(c, p) {
-		return false
-	}
-	lists := listsKeys(p.Spec) || p.Spec == execSpec && slices.ContainsFunc(c.Queue, func(q clients.Queued) bool { return listsKeys(q.Spec) })
-	if lists && n.space.MayHaveExpired(n.at.Wall) {
-		return true
-	}
-	for key := range c.KeysOf(p) {
-		if value, _ := n.space.Peek(p.Slot, key); value.AnyExpired(n.at.Wall) {
-			return true
-		}
-	}
-	return false
-}
-
-// listsKeys reports whether a command returns keys that it does not name.
-func listsKeys(spec *command.Spec) bool {
-	return spec.Name == "keys" || spec.Name == "scan" || spec.Name == "clusterscan" || spec.Name == "randomkey"
-}
-
 // allowedWhileLoading reports whether a command runs while the data are loading: those that Redis
 // allows, and the CLUSTER commands that do not depend on keys. CLUSTER MEET does, because the node
 // may have to bring its keys into the other cluster.
 func allowedWhileLoading(spec *command.Spec) bool {
-	return spec.Flags.Has(command.Loading) || strings.HasPrefix(spec.Name, "cluster|") && !clients.InspectsKeys(spec) && spec.Name != "cluster|meet"
+	return spec.Flags.Has(command.Loading) || strings.HasPrefix(spec.Name, "cluster|") && !spec.UsesData() && spec.Name != "cluster|meet"
 }

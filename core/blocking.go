@@ -88,7 +88,7 @@ func (n *Node) answerWaiter(w *blocking.Waiter, write func()) {
 func (h blockingHost) Finish(w *blocking.Waiter, err error) {
 	n := h.node
 	n.blocking.Remove(w)
-	if n.store.Log().Waits() {
+	if n.store.Commits.Newest() > 0 {
 		n.waitForKeys(w.Client, &w.Request)
 	}
 	n.answerWaiter(w, func() {

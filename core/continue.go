@@ -34,6 +34,10 @@ func (n *Node) continueCommands() {
 	if len(n.continued) == 0 || script && n.scripts.NextDeadline() > n.at.Now {
 		return
 	}
+	if !script && !n.store.Commits.Readable() {
+		n.refuseContinued()
+		return
+	}
 	var parts [][]byte
 	if !n.continued[at].client.Closed || script {
 		var done bool
@@ -46,7 +50,7 @@ func (n *Node) continueCommands() {
 	n.continued = slices.Delete(n.continued, at, at+1)
 	if !ended.client.Closed {
 		ended.client.Held &^= clients.HeldByCommand
-		ended.client.Out.AnswerInParts(ended.reply, n.store.Log().Written(), parts)
+		ended.client.Out.AnswerInParts(ended.reply, n.store.Commits.Newest(), parts)
 	}
 	if script {
 		n.endScript()
@@ -54,4 +58,14 @@ func (n *Node) continueCommands() {
 	if !ended.client.Closed || script {
 		n.clients.ReleaseReplies()
 	}
+}
+
+// refuseContinued ends the long-running commands on a node whose data may no longer be shown.
+func (n *Node) refuseContinued() {
+	for _, ended := range n.continued {
+		ended.client.Held &^= clients.HeldByCommand
+		ended.reply.Answer(command.OutcomeReply(errPrimaryDown), 0)
+	}
+	n.continued = nil
+	n.clients.ReleaseReplies()
 }

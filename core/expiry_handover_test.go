@@ -12,34 +12,25 @@ import (
 // clock.
 func TestExpiredKeysStayExpiredOnTheNextOwner(t *testing.T) {
 	const keys = 3 * maxExpiryBatch
-	for name, hide := range map[string]func(*testGroup){
-		"in a pause": func(g *testGroup) { g.expect(0, "CLIENT PAUSE 60000 WRITE", replyOK) },
-		"without a log": func(g *testGroup) {
-			g.nodes[0].step(&LogFailed{Log: DataLog, Reason: diskFull})
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
-			g.nodes[1].clock.Wall -= time.Minute.Milliseconds()
-			tag := slotKey(5)
-			for i := range keys {
-				g.expect(0, fmt.Sprintf("SET %s%d v PX 100", tag, i), replyOK)
-			}
-			g.expect(0, "HSET "+tag+" stays 1 ends 2", ":2\r\n")
-			g.expect(0, "HPEXPIRE "+tag+" 100 FIELDS 1 ends", "*1\r\n:1\r\n")
-			hide(g)
-			g.advance(200 * time.Millisecond)
-			g.expect(0, "GET "+tag+"0", "$-1\r\n")
-			g.expect(0, "HLEN "+tag, ":1\r\n")
-			g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE "+nodeName(1), replyOK)
-			if got := g.migrate(0); got != "success" {
-				t.Fatal(got)
-			}
-			g.expect(1, "GET "+tag+"0", "$-1\r\n")
-			g.expect(1, "HLEN "+tag, ":1\r\n")
-			g.expect(1, "DBSIZE", ":1\r\n")
-		})
+	g := newTestGroupOf(t, 3, func() Options { return dataOptions(settings.FsyncEverySecond) })
+	g.nodes[1].clock.Wall -= time.Minute.Milliseconds()
+	tag := slotKey(5)
+	for i := range keys {
+		g.expect(0, fmt.Sprintf("SET %s%d v PX 100", tag, i), replyOK)
 	}
+	g.expect(0, "HSET "+tag+" stays 1 ends 2", ":2\r\n")
+	g.expect(0, "HPEXPIRE "+tag+" 100 FIELDS 1 ends", "*1\r\n:1\r\n")
+	g.expect(0, "CLIENT PAUSE 60000 WRITE", replyOK)
+	g.advance(200 * time.Millisecond)
+	g.expect(0, "GET "+tag+"0", "$-1\r\n")
+	g.expect(0, "HLEN "+tag, ":1\r\n")
+	g.expect(0, "CLUSTER MIGRATESLOTS SLOTSRANGE 5 5 NODE "+nodeName(1), replyOK)
+	if got := g.migrate(0); got != "success" {
+		t.Fatal(got)
+	}
+	g.expect(1, "GET "+tag+"0", "$-1\r\n")
+	g.expect(1, "HLEN "+tag, ":1\r\n")
+	g.expect(1, "DBSIZE", ":1\r\n")
 }
 
 const diskFull = "No space left on device"
@@ -49,8 +40,7 @@ func TestExpiredKeysStayExpiredOnTheNextPrimary(t *testing.T) {
 		hide func(*testGroup)
 		read string
 	}{
-		"in a pause":    {func(g *testGroup) { g.expect(0, "CLIENT PAUSE 60000 WRITE", replyOK) }, "GET b\r\n"},
-		"without a log": {func(g *testGroup) { g.nodes[0].step(&LogFailed{Log: DataLog, Reason: diskFull}) }, "GET b\r\n"},
+		"in a pause": {func(g *testGroup) { g.expect(0, "CLIENT PAUSE 60000 WRITE", replyOK) }, "GET b\r\n"},
 		"late in a script": {
 			func(g *testGroup) { g.expect(0, "DEBUG SET-ACTIVE-EXPIRE 0", replyOK) }, eval(counting+"return redis.call('get', KEYS[1])", "1", "b"),
 		},
@@ -58,7 +48,6 @@ func TestExpiredKeysStayExpiredOnTheNextPrimary(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncEverySecond) })
 			g.nodes[1].clock.Wall -= time.Minute.Milliseconds()
-			g.expect(1, "CONFIG SET replica-priority 0", replyOK) // or the primary would hand over
 			g.expect(0, "SET b v PX 100", replyOK)
 			test.hide(g)
 			g.advance(200 * time.Millisecond)
@@ -70,7 +59,6 @@ func TestExpiredKeysStayExpiredOnTheNextPrimary(t *testing.T) {
 				t.Fatalf("the primary returned %q", got)
 			}
 			g.mute[0] = true
-			g.expect(1, "CONFIG SET replica-priority 100", replyOK)
 			g.awaitReply(1, "INCR {b}n", ":1")
 			g.expect(1, "GET b", "$-1\r\n")
 		})

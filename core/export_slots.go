@@ -39,6 +39,8 @@ func (e slotExport) announce(ctx *command.Context) (slots.Set, error) {
 		return slots.Set{}, errExportDown
 	case status.Replica() || status.LeaseLost || status.LacksKeys():
 		return slots.Set{}, errExportNoLease
+	case status.LogFailed && e.store.Commits.Newest() > 0:
+		return slots.Set{}, command.LogFailed(e.store.Log().Failure())
 	}
 	offered, part := e.offer(&ctx.Session.Sync)
 	switch {
@@ -48,7 +50,7 @@ func (e slotExport) announce(ctx *command.Context) (slots.Set, error) {
 		return offered, errExportStandalone
 	}
 	if status.QuorumReads {
-		e.clients.Current.Out.Read = e.store.Reading()
+		e.clients.Current.Out.Read = e.store.Commits.Reading()
 	}
 	ctx.Reply.Simple(fmt.Sprintf("SLOTS %v %s %v", e.State().Cluster, part, offered))
 	return offered, nil

@@ -136,7 +136,7 @@ func New(options Options, log Recovered) (*Node, error) {
 	}
 	n.settings = options.settings()
 	n.observed = options.Observer != nil
-	n.out = replies.New(&n.at, &n.store, replies.Limits{
+	n.out = replies.New(&n.at, &n.store.Commits, replies.Limits{
 		Burst: options.Limits.ReplyBurst, Waiting: options.Limits.ParkedReplies, Pushes: options.Limits.ParkedPushes,
 	}, &n.counters.Counters, options.Marks)
 	n.out.Answered = &n.dirty.Replies
@@ -173,6 +173,11 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 	}
 	n.beginStep(at)
 	n.space.SetTime(at.Wall)
+	if e, failed := event.(*LogFailed); failed {
+		n.store.Commits.MayHaveRejected(e.Unanswered != nil && len(*e.Unanswered) > 0)
+	} else {
+		n.store.Commits.Accepted()
+	}
 	if e, closed := event.(*ClientClosed); closed {
 		n.clientClosed(e) // first, because BeginStep may answer or close clients
 	}
@@ -320,13 +325,13 @@ func (n *Node) advanceCluster() {
 		n.updateServing()
 	}
 	n.cluster.Watch(n.serving, n.store.WhyDown())
-	n.store.AnswerAcks()
+	n.store.Acks.Answer()
 	n.releaseCommitted()
 }
 
 // clusterDeadline returns when advanceCluster has something to do next.
 func (n *Node) clusterDeadline() time.Duration {
-	return min(n.cluster.NextDeadline(), n.reshard.NextDeadline(), n.upgrade.Deadline(), n.placement.Deadline(), n.store.AcksDeadline(),
+	return min(n.cluster.NextDeadline(), n.reshard.NextDeadline(), n.upgrade.Deadline(), n.placement.Deadline(), n.store.Acks.Deadline(),
 		n.store.AdvanceDeadline(), n.saves.StopDeadline(), n.slots.FailoverDeadline)
 }
 

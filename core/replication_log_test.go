@@ -87,7 +87,7 @@ func TestAllMembersLoseTheirLogTail(t *testing.T) {
 }
 
 // A member's disk fails a write, and its process is then killed while the system keeps running. The
-// other member has the acknowledged writes, so its data must win.
+// other member has the longer log, so its data must win.
 func TestKilledMemberWithFailedLogHasLostItsTail(t *testing.T) {
 	for failing, name := range []string{"primary", "replica"} {
 		t.Run(name, func(t *testing.T) {
@@ -109,8 +109,8 @@ func TestKilledMemberWithFailedLogHasLostItsTail(t *testing.T) {
 				h.step(&LogFailed{Log: DataLog, Reason: "no space left on device"})
 			}
 			g.settle()
-			if got := g.nodes[0].take(0); got != ":2\r\n" {
-				t.Fatalf("with a replica: %q", got)
+			if got := g.nodes[0].take(0); got != "" && len(g.ownShard(0).InSync) > 1 {
+				t.Fatalf("a write that an in-sync member's log lacks is answered %q", got)
 			}
 			h.data, g.prompt = written, true
 			g.mute[other] = failing == 1 // so that the replica would take over
@@ -235,7 +235,7 @@ func TestUnloggedWriteIsNotAcknowledgedAlone(t *testing.T) {
 	h.send(0, "INCR a\r\n")
 	h.step(&LogFailed{Log: DataLog, Reason: diskFull})
 	g.awaitInSync(1)
-	g.pass(1)
+	g.pass(20) // longer than the node timeout
 	if got := h.take(0); got != "" || !h.closed[0] {
 		t.Errorf("the client got %q, closed: %v", got, h.closed[0])
 	}

@@ -7,10 +7,13 @@ import (
 )
 
 // This file decides when a reply may be sent. A command runs at once, but its reply is parked
-// (package replies) until every write that it reveals is committed: its own, and the last writes to
-// the keys that it read. A write is committed when the in-sync replicas have acknowledged it,
-// unless replication-ack turns that off, and under appendfsync always when it is also synced. A
-// client's later replies wait in order after a parked one.
+// (package replies) until every write that it reveals is committed (store.Commits). A client's later
+// replies wait in order after a parked one. A reply depends on
+//
+//   - its own writes, recorded by Apply,
+//   - the last writes to the keys among its arguments, recorded when they are admitted,
+//   - all writes, if the command reads any other data. The command's Context records that at the
+//     read (BeforeUndeclaredRead).
 //
 // When a primary is deposed, it cannot learn whether its uncommitted writes survive on the new
 // primary. It therefore never sends the replies that wait for replicas, and closes those
@@ -18,9 +21,7 @@ import (
 // lost lease times out, and when the shard falls below min-in-sync. Commands that had not run yet
 // are redirected with MOVED, and so are blocked clients.
 
-// lastWriteSeen returns the data log position that must be committed before the client may see
-// the reply to a command: the last write to any of its keys. A command that uses data but names no
-// key depends on every write.
+// lastWriteSeen returns the position of the last uncommitted write to any of a command's keys, or 0.
 func lastWriteSeen(c *clients.Client, log *shard.Log, spec *command.Spec, args [][]byte) (position uint64) {
 	if spec == nil {
 		return 0
@@ -35,16 +36,13 @@ func lastWriteSeen(c *clients.Client, log *shard.Log, spec *command.Spec, args [
 	for i := range keys.Count {
 		position = max(position, log.LastWrite(args[keys.At(i)]))
 	}
-	if keys.Count == 0 && (spec.Flags&(command.ReadOnly|command.Write) != 0 || clients.InspectsKeys(spec)) {
-		return log.Written()
-	}
 	return position
 }
 
 // waitForWrite makes the current client's next replies, and the pushes that its command causes,
-// wait until the mutation just logged is committed.
+// wait until all writes so far are committed.
 func (n *Node) waitForWrite() {
-	n.clients.WaitPosition = n.store.Log().Written()
+	n.clients.WaitPosition = n.store.Commits.Newest()
 	if n.clients.Current != nil {
 		n.clients.Current.Out.Until = n.clients.WaitPosition
 	}
@@ -57,6 +55,53 @@ func (n *Node) waitForKeys(c *clients.Client, p *clients.Request) {
 		c.Out.Until = max(c.Out.Until, lastWriteSeen(c, log, p.Spec, p.Args))
 	}
 	n.clients.WaitPosition = c.Out.Until
+}
+
+// needsCommit predicts whether the reply to a read would wait for a write: an earlier one, or the
+// one that makes an expiry final. A node whose data log has failed refuses such a read at once.
+func (n *Node) needsCommit(c *clients.Client, p *clients.Request) bool {
+	if n.store.Status.Replica() || !n.usesData(c, p) {
+		return false
+	}
+	reads := []clients.Queued{{Spec: p.Spec, Args: p.Args}}
+	if p.Spec == execSpec {
+		reads = c.Queue
+	}
+	for _, read := range reads {
+		keys, _ := read.Spec.KeyPositions(read.Args)
+		lists := listsKeys(read.Spec)
+		if (lists || keys.Count == 0 && read.Spec.UsesData()) && n.store.Commits.Newest() > 0 || lists && n.space.MayHaveExpired(n.at.Wall) {
+			return true
+		}
+	}
+	for key := range c.KeysOf(p) {
+		if value, _ := n.space.Peek(p.Slot, key); value.AnyExpired(n.at.Wall) || n.store.Log().LastWrite(key) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// listsKeys reports whether a command returns keys that it does not name.
+func listsKeys(spec *command.Spec) bool {
+	return spec.Name == "keys" || spec.Name == "scan" || spec.Name == "clusterscan" || spec.Name == "randomkey"
+}
+
+// uncommittedAtReplica returns the error for a command that would show data that are not Readable,
+// or nil. Routing keeps commands with keys away from such a replica; this covers the others.
+func (n *Node) uncommittedAtReplica(spec *command.Spec) error {
+	if n.store.Commits.Readable() || !spec.UsesData() || spec.Flags&(command.Admin|command.Write) != 0 {
+		return nil
+	}
+	switch machine := n.store.Replication(); {
+	case machine != nil && !machine.Incomplete():
+		return errPrimaryDown
+	case n.space.Len() == 0 && len(n.space.Libraries()) == 0:
+		return nil // a new replica shows nothing
+	case machine == nil:
+		return errPrimaryDown
+	}
+	return command.ErrLoading
 }
 
 // releaseCommitted sends the replies and published messages that no longer have to wait.

@@ -125,7 +125,11 @@ func (n *Node) run(spec *command.Spec, args [][]byte, slot slots.Slot) {
 		ctx.Slot = n.space.DatabaseSlot(ctx.Session.Database)
 	}
 	start := len(ctx.Reply.Buf)
-	n.runTimed(spec, args)
+	if err := n.uncommittedAtReplica(spec); err != nil {
+		ctx.Reply.Error(err.Error())
+	} else {
+		n.runTimed(spec, args)
+	}
 	if ctx.Events != nil {
 		ctx.Events.Publish()
 	}

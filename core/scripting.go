@@ -23,7 +23,7 @@ func (h scriptHost) Apply(mutation *keyspace.Mutation) { h.node.Apply(mutation) 
 // Execute implements scripting.Host.
 func (h scriptHost) Execute(p *clients.Request) {
 	n := h.node
-	if n.store.Log().Written() > 0 {
+	if n.store.Commits.Newest() > 0 {
 		n.waitForKeys(n.clients.Current, p)
 	}
 	n.run(p.Spec, p.Args, p.Slot)

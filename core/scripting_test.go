@@ -113,14 +113,19 @@ func TestScriptThatWroteSurvivesLogFailure(t *testing.T) {
 		t.Fatal("the script is not suspended")
 	}
 	h.step(&LogFailed{Log: DataLog, Reason: "Input/output error"})
-	if got := h.runScript(1); got != "$5\r\nwhole\r\n" {
-		t.Errorf("the script: %q", got)
+	for h.node.ScriptSuspended() {
+		h.step(&DeadlineReached{})
 	}
-	h.expect(1, "GET {k}", "$1\r\n2\r\n")
-	if h.send(1, eval("return redis.call('set', KEYS[1], 3)", "1", "{k}")); !strings.HasPrefix(h.take(1), "-MISCONF ") {
+	if got := h.take(1); got != "" {
+		t.Errorf("the script is answered %q before the log has its writes", got)
+	}
+	if h.send(0, eval("return redis.call('set', KEYS[1], 3)", "1", "{k}")); !strings.HasPrefix(h.take(0), "-MISCONF ") {
 		t.Error("another script writes without a log")
 	}
 	h.step(&LogReopened{Log: DataLog, Position: uint64(len(h.data))})
+	if got := h.take(1); got != "$5\r\nwhole\r\n" {
+		t.Errorf("the script: %q", got)
+	}
 	h.endRewrite()
 	next := h.reload(settings.FsyncEverySecond)
 	next.load(h.data)

@@ -220,10 +220,10 @@ func (n *Node) Copies() command.ReplicationStatus { return n.store.Replicas() }
 
 // AwaitReceipts implements command.Server.
 func (n *Node) AwaitReceipts(ctx *command.Context, wanted command.Acks) {
-	if reply, complete := n.store.Acks(wanted); complete || ctx.InTransaction {
+	if reply, complete := n.store.Acks.Reply(wanted); complete || ctx.InTransaction {
 		ctx.Reply.Raw(reply)
 		return
 	}
 	c := n.clients.Current
-	n.store.AwaitAcks(wanted, n.clients.AnswerLater(), func() bool { return c.Closed })
+	n.store.Acks.Await(wanted, n.clients.AnswerLater(), func() bool { return c.Closed })
 }

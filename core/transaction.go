@@ -60,8 +60,8 @@ func (n *Node) refuse(c *clients.Client, p *clients.Request, err error) {
 	n.options.Marks.Hit(marks.CommandRefused)
 	// A refusal reveals something about the keys too. After a lease timeout it must not wait,
 	// because nothing commits. Nor does it wait for a failed disk, unless it depends on the keys.
-	if log := n.store.Log(); log.Written() > 0 && !n.store.Status.LeaseTimedOut &&
-		!(n.store.CommitsStalled() && (n.store.Status.Replica() || err == command.LogFailed(log.Failure()))) {
+	stalled := n.store.Status.LogFailed && err == command.LogFailed(n.store.Log().Failure())
+	if n.store.Commits.Newest() > 0 && !n.store.Status.LeaseTimedOut && !stalled {
 		n.waitForKeys(c, p)
 	}
 	n.context.Statistics.Rejected(p.Spec)

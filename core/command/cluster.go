@@ -60,14 +60,14 @@ var clusterViewSpecs = []*Spec{
 		Run:        func(c *Context) { c.Reply.Int(int64(slots.Of(c.Args[2]))) },
 	},
 	{
-		Name: "cluster|countkeysinslot", Arity: 3, Flags: Stale,
+		Name: "cluster|countkeysinslot", Arity: 3, Flags: Stale, readsData: true,
 		Group: "cluster", Since: "3.0.0", Summary: "Returns the number of keys in a slot on this node.",
 		Complexity: "O(1)",
 		Arguments:  []Argument{{Name: "slot", Type: IntegerArgument}},
 		Run:        clusterCountKeys,
 	},
 	{
-		Name: "cluster|getkeysinslot", Arity: 4, Flags: Stale, Tips: []string{"nondeterministic_output"},
+		Name: "cluster|getkeysinslot", Arity: 4, Flags: Stale, Tips: []string{"nondeterministic_output"}, readsData: true,
 		Group: "cluster", Since: "3.0.0", Summary: "Returns keys in a slot on this node.",
 		Complexity: "O(N) in the number of keys that are asked for",
 		Arguments:  []Argument{{Name: "slot", Type: IntegerArgument}, {Name: "count", Type: IntegerArgument}},
@@ -133,7 +133,7 @@ func clusterCountKeys(c *Context) {
 
 // countKeys returns the number of keys in a slot that clients may see.
 func (c *Context) countKeys(slot slots.Slot) int {
-	if hidden := c.Space.Hidden(); hidden.Contains(slot) {
+	if hidden := c.allData().Hidden(); hidden.Contains(slot) {
 		return 0
 	}
 	return c.Space.Count(slot)
@@ -155,7 +155,7 @@ func clusterGetKeys(c *Context) {
 	if c.countKeys(slots.Slot(slot)) == 0 {
 		limit = 0
 	}
-	for key := range c.Space.Keys(slots.Slot(slot), int(min(limit, math.MaxInt32))) {
+	for key := range c.allData().Keys(slots.Slot(slot), int(min(limit, math.MaxInt32))) {
 		c.keys = append(c.keys, key)
 	}
 	c.writeKeys()

@@ -40,7 +40,7 @@ var clusterMemberSpecs = []*Spec{
 		Run:       clusterFailover,
 	},
 	{
-		Name: "cluster|reset", Arity: -2, Flags: Admin | Stale | NoScript,
+		Name: "cluster|reset", Arity: -2, Flags: Admin | Stale | NoScript, readsData: true,
 		Group: "cluster", Since: "3.0.0", Summary: "Removes this node from its cluster and makes it a single-node cluster.",
 		Complexity: "O(N) in the number of nodes",
 		Arguments:  []Argument{{Name: "reset-type", Type: OneOf, Optional: true, Arguments: []Argument{token("HARD", ""), token("SOFT", "")}}},
@@ -211,7 +211,7 @@ func clusterReset(c *Context) {
 		c.fail(wrongSubcommandSyntax(c.Args))
 	case len(c.Args) == 3 && !hard && !isWord(c.Args[2], "soft"):
 		c.fail(errSyntax)
-	case own.Primary == view.Self && c.Space.Len() > 0:
+	case own.Primary == view.Self && c.allData().Len() > 0:
 		c.fail(errResetFull)
 	default:
 		c.Server.ResetCluster(c, hard)

@@ -178,7 +178,7 @@ func (c *Context) scanSlots(cursor clusterCursor, last slots.Slot, options *scan
 		cursor.position = 0
 	}
 	var expired [][]byte
-	next := c.Space.Scan(uint64(cursor.slot)<<scanPositionBits|cursor.position, options.count, func(key []byte, value keyspace.Value) {
+	next := c.allData().Scan(uint64(cursor.slot)<<scanPositionBits|cursor.position, options.count, func(key []byte, value keyspace.Value) {
 		if slots.Of(key) <= end {
 			expired = c.scanKey(options, key, value, expired)
 		}

@@ -95,11 +95,11 @@ func (c *Context) assign(own topology.Shard, slot slots.Slot) {
 	switch owner, assigned := c.Server.View().State.Owner(slot); {
 	case !assigned:
 		c.Propose(topology.AddSlots{Shard: target.ID, Epoch: target.Epoch, Slots: oneSlotSet(slot)})
-	case owner.ID == target.ID && owner.ID == own.ID && c.Space.Count(slot) == 0:
+	case owner.ID == target.ID && owner.ID == own.ID && c.allData().Count(slot) == 0:
 		c.Server.Stabilize(c, slot) // as in Redis, this ends the migration of an empty slot
 	case owner.ID == target.ID:
 		c.ok()
-	case owner.ID == own.ID && c.Space.Count(slot) > 0:
+	case owner.ID == own.ID && c.allData().Count(slot) > 0:
 		c.fail(Error(fmt.Sprintf("ERR Can't assign hashslot %d to a different node while I still hold keys for this hash slot.", slot)))
 	default:
 		c.Server.Assign(c, slot, target.ID)

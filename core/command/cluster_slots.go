@@ -19,7 +19,7 @@ var (
 // clusterSlotSpecs assign slots.
 var clusterSlotSpecs = []*Spec{
 	{
-		Name: "cluster|addslots", Arity: -3, Flags: Admin | Stale | NoAsyncLoading,
+		Name: "cluster|addslots", Arity: -3, Flags: Admin | Stale | NoAsyncLoading, readsData: true,
 		Group: "cluster", Since: "3.0.0", Summary: "Assigns slots to this node's shard.",
 		Complexity: "O(N) in the number of slots",
 		Arguments:  oneSlotOrMore,
@@ -27,7 +27,7 @@ var clusterSlotSpecs = []*Spec{
 		Run:        func(c *Context) { c.addSlots(parseSlots) },
 	},
 	{
-		Name: "cluster|addslotsrange", Arity: -4, Flags: Admin | Stale | NoAsyncLoading,
+		Name: "cluster|addslotsrange", Arity: -4, Flags: Admin | Stale | NoAsyncLoading, readsData: true,
 		Group: "cluster", Since: "7.0.0", Summary: "Assigns ranges of slots to this node's shard.",
 		Complexity: "O(N) in the number of slots",
 		Arguments:  oneRangeOrMore,
@@ -51,14 +51,14 @@ var clusterSlotSpecs = []*Spec{
 		Run:        func(c *Context) { c.deleteSlots(parseSlotRanges) },
 	},
 	{
-		Name: "cluster|flushslots", Arity: 2, Flags: Admin | Stale | NoAsyncLoading,
+		Name: "cluster|flushslots", Arity: 2, Flags: Admin | Stale | NoAsyncLoading, readsData: true,
 		Group: "cluster", Since: "3.0.0", Summary: "Unassigns all slots of this node's shard.",
 		Complexity: "O(1)",
 		Proposes:   true,
 		Run:        clusterFlushSlots,
 	},
 	{
-		Name: "cluster|flushslot", Arity: -3, Flags: Admin | Stale | NoAsyncLoading,
+		Name: "cluster|flushslot", Arity: -3, Flags: Admin | Stale | NoAsyncLoading, readsData: true,
 		Group: "cluster", Since: "9.0.0", Summary: "Deletes the keys in a slot on this node.",
 		Complexity:   "O(N) in the number of keys",
 		Arguments:    []Argument{{Name: "slot", Type: IntegerArgument}, flushMode("", "", "")},
@@ -66,7 +66,7 @@ var clusterSlotSpecs = []*Spec{
 		Run:          clusterFlushSlot,
 	},
 	{
-		Name: "cluster|setslot", Arity: -4, Flags: Admin | Stale | NoAsyncLoading,
+		Name: "cluster|setslot", Arity: -4, Flags: Admin | Stale | NoAsyncLoading, readsData: true,
 		Group: "cluster", Since: "3.0.0", Summary: "Sets a slot's owner or migration state.",
 		Complexity: "O(1)",
 		Arguments: []Argument{{Name: "slot", Type: IntegerArgument}, {Name: "subcommand", Type: OneOf, Arguments: []Argument{
@@ -269,7 +269,7 @@ func (c *Context) proposeDeletion(set slots.Set) {
 }
 
 func clusterFlushSlots(c *Context) {
-	if c.Space.Len() > 0 {
+	if c.allData().Len() > 0 {
 		c.fail(errFlushSlots)
 		return
 	}

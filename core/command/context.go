@@ -24,7 +24,8 @@ type Context struct {
 	Row *Spec
 	// Reply receives the reply. A command writes exactly one, unless it leaves that to the Server.
 	Reply *resp.Writer
-	// Space is the keyspace. Commands read it directly, and change it through Apply.
+	// Space is the keyspace. Commands read the keys that they name directly, and anything else
+	// through allData. They change it through Apply.
 	Space *keyspace.Space
 	// Slot is the slot of the command's keys. It is undefined if there are none, except in
 	// standalone mode, where it is always the slot of the client's database.
@@ -61,8 +62,8 @@ type Context struct {
 	Events *Events
 	// BeforeFlush is called before FLUSHALL, which fails if it returns an error. It may be nil.
 	BeforeFlush func() error
-	// BeforeUndeclaredRead is called before a command reads keys that are not among its arguments,
-	// so that its reply waits for all writes. It may be nil.
+	// BeforeUndeclaredRead is called before a command reads function libraries, or keys that are
+	// not among its arguments, so that its reply waits for all writes. It may be nil.
 	BeforeUndeclaredRead func()
 	// AwaitFailover replies to the running command when the failover that it has begun is complete
 	// or has failed. If it is nil, the command replies at once.
@@ -200,6 +201,15 @@ const errSaveFailed Error = "MISCONF Redis is configured to save RDB snapshots, 
 // SaveFailed returns the error for a write while the snapshots that the save setting asks for are
 // failing.
 func SaveFailed() error { return errSaveFailed }
+
+// allData returns the keyspace for a read that the command's keys do not cover, and makes the reply
+// depend on all writes. The command's Spec must say that it UsesData.
+func (c *Context) allData() *keyspace.Space {
+	if c.BeforeUndeclaredRead != nil {
+		c.BeforeUndeclaredRead()
+	}
+	return c.Space
+}
 
 // read looks up a key for a command that reads it, and counts the hit or miss. It updates the key's
 // LRU or LFU data, unless the command or the client is NoTouch.

@@ -88,7 +88,7 @@ func swapDatabases(c *Context) {
 		}
 		pair[i] = int(index)
 	}
-	switch {
+	switch space := c.allData(); {
 	case min(pair[0], pair[1]) < 0 || max(pair[0], pair[1]) >= c.Databases:
 		c.fail(errDatabaseIndex)
 		return
@@ -96,7 +96,7 @@ func swapDatabases(c *Context) {
 		c.fail(ErrLoading)
 		return
 	case pair[0] != pair[1]:
-		c.Apply(c.Space.Swap(pair[0], pair[1]))
+		c.Apply(space.Swap(pair[0], pair[1]))
 	}
 	c.ok()
 }
@@ -204,9 +204,9 @@ func (c *Context) applyAs(key, mutations []byte) {
 // keyCount returns the number of keys in the client's database, expired ones included.
 func (c *Context) keyCount() int {
 	if c.standalone() {
-		return c.Space.Count(c.Slot)
+		return c.allData().Count(c.Slot)
 	}
-	return c.Space.Visible()
+	return c.allData().Visible()
 }
 
 // scanDatabase is Space.Scan for the keys of one database.

@@ -61,7 +61,7 @@ var functionSpec = &Spec{
 			Run:       functionDelete,
 		},
 		{
-			Name: "function|dump", Arity: 2, Flags: NoScript, Categories: ScriptingCategory,
+			Name: "function|dump", Arity: 2, Flags: NoScript, Categories: ScriptingCategory, readsData: true,
 			Group: "scripting", Since: "7.0.0", Summary: "Returns all libraries serialized for FUNCTION RESTORE.",
 			Complexity: "O(N) in the number of functions",
 			Run:        functionDump,
@@ -80,7 +80,7 @@ var functionSpec = &Spec{
 			Run: func(c *Context) { c.kill(true) },
 		},
 		{
-			Name: "function|list", Arity: -2, Flags: NoScript, Categories: ScriptingCategory,
+			Name: "function|list", Arity: -2, Flags: NoScript, Categories: ScriptingCategory, readsData: true,
 			Tips:  []string{"nondeterministic_output_order"},
 			Group: "scripting", Since: "7.0.0", Summary: "Lists the libraries.", Complexity: "O(N) in the number of functions",
 			Arguments: []Argument{
@@ -143,6 +143,12 @@ func (c *Context) functions() Functions {
 	return functions
 }
 
+// libraries is functions for a command whose reply depends on the libraries.
+func (c *Context) libraries() Functions {
+	c.allData()
+	return c.functions()
+}
+
 func functionLoad(c *Context) {
 	replace, args := false, c.Args[2:]
 	for len(args) > 1 {
@@ -152,7 +158,7 @@ func functionLoad(c *Context) {
 		}
 		replace, args = true, args[1:]
 	}
-	functions := c.functions()
+	functions := c.libraries()
 	if functions == nil {
 		return
 	}
@@ -165,7 +171,7 @@ func functionLoad(c *Context) {
 }
 
 func functionDelete(c *Context) {
-	if functions := c.functions(); functions != nil {
+	if functions := c.libraries(); functions != nil {
 		if !functions.DeleteLibrary(c.Args[2]) {
 			c.fail(errNoLibrary)
 			return
@@ -175,7 +181,7 @@ func functionDelete(c *Context) {
 }
 
 func functionDump(c *Context) {
-	if functions := c.functions(); functions != nil {
+	if functions := c.libraries(); functions != nil {
 		var payload []byte
 		for _, library := range functions.Libraries() {
 			payload = rdb.AppendLibrary(payload, library.Code)
@@ -191,7 +197,7 @@ func functionFlush(c *Context) {
 	case len(c.Args) == 3 && !isFlushMode(c.Args[2]):
 		c.fail(errFunctionFlush)
 	default:
-		if functions := c.functions(); functions != nil {
+		if functions := c.libraries(); functions != nil {
 			functions.FlushLibraries()
 			c.ok()
 		}
@@ -216,7 +222,7 @@ func functionList(c *Context) {
 			return
 		}
 	}
-	functions := c.functions()
+	functions := c.libraries()
 	if functions == nil {
 		return
 	}
@@ -282,7 +288,7 @@ func functionRestore(c *Context) {
 		c.fail(errFunctionPayload)
 		return
 	}
-	if functions := c.functions(); functions != nil {
+	if functions := c.libraries(); functions != nil {
 		if err := functions.RestoreLibraries(codes, isWord(policy, "flush"), isWord(policy, "replace")); err != nil {
 			c.fail(err)
 			return

@@ -54,6 +54,12 @@ func newTestNode() *testNode {
 		parameters: []Parameter{{Name: "maxmemory", Value: "0"}, {Name: "port", Value: "7000"}, {Name: "save"}},
 	}
 	n.context = Context{Reply: &n.writer, Space: keyspace.New(7), Wall: startWall, Session: &n.session, Server: n, LastSave: startWall}
+	n.context.BeforeUndeclaredRead = func() {
+		// A primary would run it without a lease. Every test of a command checks this.
+		if !n.context.Row.UsesData() {
+			panic(n.context.Row.Name + " reads data, but its Spec does not say so")
+		}
+	}
 	n.equipSessions()
 	n.connect(2)
 	return n

@@ -123,7 +123,7 @@ func flushAll(c *Context) {
 			return
 		}
 	}
-	c.Work += c.Space.Len() * scanWork
+	c.Work += c.allData().Len() * scanWork
 	if hidden := c.Space.Hidden(); !hidden.Empty() {
 		flushed := c.Space.Occupied().Subtract(hidden)
 		for slot, ok := flushed.Next(0); ok; slot, ok = flushed.Next(slot + 1) {

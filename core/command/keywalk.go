@@ -26,7 +26,7 @@ const (
 // SCAN: a key that exists throughout is returned exactly once, and one that is added or deleted
 // meanwhile may be returned.
 func matchingKeys(c *Context) {
-	w := &keyWalk{space: c.Space, database: c.Session.Database, pattern: c.Args[1], began: c.Wall}
+	w := &keyWalk{space: c.allData(), database: c.Session.Database, pattern: c.Args[1], began: c.Wall}
 	if c.Space.MayHaveExpired(c.Wall) {
 		c.hideBefore(c.Wall)
 	}

@@ -33,7 +33,7 @@ func scan(c *Context) {
 		return
 	}
 	var expired [][]byte
-	next := scanDatabase(c.Space, c.Session.Database, cursor, options.count, func(key []byte, value keyspace.Value) {
+	next := scanDatabase(c.allData(), c.Session.Database, cursor, options.count, func(key []byte, value keyspace.Value) {
 		expired = c.scanKey(&options, key, value, expired)
 	})
 	c.writeScanned(strconv.FormatUint(next, 10), expired)

@@ -55,6 +55,7 @@ func evalSpec(name, since, summary, script string, call ScriptCall) *Spec {
 		Group: "scripting", Since: since, Summary: summary, Complexity: "Depends on the script.",
 		Arguments:    append([]Argument{{Name: script, Type: StringArgument}}, scriptArguments...),
 		MayReplicate: !call.ReadOnly,
+		readsData:    call.Function,
 		Run:          func(c *Context) { c.evaluate(call) },
 	}
 	if call.ReadOnly {
@@ -166,6 +167,9 @@ func (c *Context) evaluate(call ScriptCall) {
 		c.fail(errNegativeKeys)
 	default:
 		if scripts := c.scripts(); scripts != nil {
+			if call.Function && count == 0 { // a change of the libraries counts as a write to every key
+				c.allData()
+			}
 			call.Script, call.Keys, call.Args = c.Args[1], rest[:count], rest[count:]
 			scripts.RunScript(c, &call)
 		}

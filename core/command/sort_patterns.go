@@ -18,9 +18,7 @@ func (c *Context) allowsPattern(option string, inCluster Error) bool {
 	case !c.Session.Unrestricted && !c.Session.User.ReadsEveryKey(c.accessRequest(c.Row, c.Args)):
 		c.fail(Error("ERR " + option + " option of SORT denied due to insufficient ACL permissions."))
 	default:
-		if c.BeforeUndeclaredRead != nil {
-			c.BeforeUndeclaredRead()
-		}
+		c.allData()
 		return true
 	}
 	return false

@@ -65,6 +65,9 @@ type Spec struct {
 	// subcommand.
 	Run func(*Context)
 
+	// readsData is set if the command reads keys or function libraries although it has neither the
+	// flag ReadOnly nor Write.
+	readsData bool
 	// number is the index among all commands and subcommands, for Statistics and ACLs.
 	number int
 	// constant is set if Complexity is O(1).
@@ -127,6 +130,12 @@ func (s *Spec) elementPosition() int {
 		return -1
 	}
 	return 0
+}
+
+// UsesData reports whether the command itself reads or changes keys or function libraries, so that a
+// primary needs its lease for it. That is not so for EVAL, whose commands count one by one.
+func (s *Spec) UsesData() bool {
+	return s.readsData || s.Flags&(ReadOnly|Write) != 0 && !s.Flags.Has(NoMandatoryKeys)
 }
 
 // OnlyKeys reports whether the command affects nothing but keys and its own client. The commands

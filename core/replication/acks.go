@@ -65,19 +65,19 @@ func (m *Machine) WantApplied(wanted bool) {
 func (m *Machine) announceCommit() {
 	p := m.primary
 	for _, f := range p.others {
-		applicable := min(m.committed, f.match)
+		applicable := min(m.commitNotice(), f.match)
 		switch {
 		case !f.matched || f.fullSync != nil || f.silent() || p.yielded || applicable <= f.applied:
 		case p.applyWanted && f.prompted < applicable:
-			f.announced, f.prompted = m.committed, applicable
-			m.send(f.id, &message{kind: messageBeacon, stamp: p.stamp, committed: m.committed})
+			f.announced, f.prompted = m.commitNotice(), applicable
+			m.send(f.id, &message{kind: messageBeacon, stamp: p.stamp, committed: m.commitNotice()})
 		case f.announced >= applicable:
 		case !f.batching.noticeDue(m.now) || f.sent != f.match:
 			m.Marks.HitIf(f.sent == f.match, marks.NoticeDelayed)
 			continue
 		default:
-			f.announced = m.committed
-			m.send(f.id, &message{kind: messageBeacon, stamp: noAnswer, committed: m.committed})
+			f.announced = m.commitNotice()
+			m.send(f.id, &message{kind: messageBeacon, stamp: noAnswer, committed: m.commitNotice()})
 		}
 		f.batching.noticeAt = 0
 	}

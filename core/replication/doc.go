@@ -36,8 +36,9 @@
 //
 //   - R1. Epoch fencing: a replica accepts entries only from the current epoch, and none after a
 //     gap.
-//   - R2. An entry is committed when every member that is or may be in sync has it. A joining
-//     member counts from the moment it is proposed, and a leaving member until its removal is
+//   - R2. An entry is committed when every member that is or may be in sync has stored it: its
+//     data log, if it has one, has accepted the entry, or synced it under appendfsync always. A
+//     joining member counts from the moment it is proposed, and a leaving one until its removal is
 //     applied. If removing silent members would leave fewer than Options.Minimum, they stay in the
 //     set and nothing commits, so they remain eligible to take over.
 //   - R3. A reply waits until the last writes of the keys that it shows are committed. The node
@@ -55,8 +56,8 @@
 //     ensures by committing an empty entry of its own epoch. Second, a grace period has passed
 //     since it last answered a beacon, so no other primary holds a lease.
 //   - R7. Only the primary adds a member to the set, once that member's log has matched in this
-//     epoch and has every committed entry, and every entry of a sole member. Acknowledgements from
-//     an earlier boot or epoch do not count, and the member must have answered since the shard's
+//     epoch and has every committed entry. Acknowledgements from an
+//     earlier boot or epoch do not count, and the member must have answered since the shard's
 //     revision last changed. When the member has kept up for a while, commits start to wait for it,
 //     because it could otherwise never catch up under constant writes. A member leaves the set
 //     before a full sync erases its data, and rejoins only when the full sync is on its disk.

@@ -227,7 +227,7 @@ func (m *Machine) sendNext(f *follower) bool {
 func (m *Machine) sendEntries(f *follower, end uint64) {
 	f.batching.onEntriesSent(m.now, m.primary.committedAt)
 	after, _ := m.log.at(f.sent)
-	frame := message{kind: messageEntries, stamp: m.primary.stamp, committed: m.committed, syncID: f.syncID, pages: f.pages, after: after, data: m.entries[:0]}
+	frame := message{kind: messageEntries, stamp: m.primary.stamp, committed: m.commitNotice(), syncID: f.syncID, pages: f.pages, after: after, data: m.entries[:0]}
 	for i := m.log.indexAfter(f.sent); i < len(m.log.entries) && m.log.entries[i].Number <= end; i++ {
 		e := &m.log.entries[i].Entry
 		if large := m.log.largeAt(e.Number); large != nil {
@@ -235,7 +235,7 @@ func (m *Machine) sendEntries(f *follower, end uint64) {
 				break
 			}
 			frame.data = appendEntryHeader(frame.data, after, e.Position, large.size)
-			f.sent, f.announced = e.Number, m.committed
+			f.sent, f.announced = e.Number, m.commitNotice()
 			m.sendData(f, &frame, large.pieces)
 			return
 		}
@@ -245,7 +245,7 @@ func (m *Machine) sendEntries(f *follower, end uint64) {
 		frame.data = appendEntry(frame.data, after, e)
 		after, f.sent = e.Position, e.Number
 	}
-	m.entries, f.announced = frame.data, m.committed
+	m.entries, f.announced = frame.data, m.commitNotice()
 	m.sendData(f, &frame, nil)
 }
 
@@ -280,9 +280,6 @@ func (m *Machine) canJoin(f *follower) bool {
 	if f.confirmed <= m.primary.revised {
 		// The member may have left the shard, discarded its data and returned, all within what this
 		// node saw as one revision. Only its answer to a later message shows that.
-		return false
-	}
-	if f.durable < m.primary.unshared {
 		return false
 	}
 	return f.awaited && f.durable >= max(m.committed, m.primary.tail)

@@ -62,6 +62,9 @@ func (m *Machine) Resign(now time.Duration, why string) error {
 		return nil
 	case !m.labeled || now < p.resignAt:
 		return ErrNoSuccessor
+	case m.fitness == Stalled && len(m.shard.InSync) <= m.options.Minimum && m.options.Minimum > 1:
+		// This node would have to stay in the set, so its successor could not even serve reads.
+		return ErrNoSuccessor
 	}
 	var best *follower
 	err := ErrNoSuccessor

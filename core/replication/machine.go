@@ -288,7 +288,9 @@ func (m *Machine) NextDeadline() time.Duration {
 }
 
 // OwesAck reports whether a replica's acknowledgement waits for the next call of Written.
-func (m *Machine) OwesAck() bool { return m.primary == nil && m.replica.unwritten && !m.acksSuspended }
+func (m *Machine) OwesAck() bool {
+	return m.primary == nil && m.replica.unwritten && !m.acksSuspended && m.fitness != Stalled
+}
 
 // Receive processes a message from the given boot of another member. The error is a *wire.Error.
 func (m *Machine) Receive(now time.Duration, from wire.NodeID, boot uint64, payload []byte) error {
@@ -402,7 +404,7 @@ func (m *Machine) SetAlways(always bool) { m.options.Always = always }
 const NoDisk = math.MaxUint64
 
 // Written records that the entries up to a number were written to the data log, synced or not. A
-// replica reports an entry as durable only after that.
+// member has stored an entry only after that.
 func (m *Machine) Written(number uint64) { m.written = number }
 
 // Congest applies backpressure to a full sync while the disk lags. A congested replica stops

@@ -84,7 +84,7 @@ func (m *Machine) sendParts(f *follower) (complete bool) {
 		}
 		m.primary.stamp++ // so that no earlier message has this stamp
 		f.bursts = [2]time.Duration{f.bursts[1], m.primary.stamp}
-		m.send(f.id, &message{kind: messageBeacon, stamp: m.primary.stamp, committed: m.committed})
+		m.send(f.id, &message{kind: messageBeacon, stamp: m.primary.stamp, committed: m.commitNotice()})
 	}
 	if p.sent < p.size {
 		return false

@@ -18,9 +18,6 @@ type primaryState struct {
 	from time.Duration
 	// tail is the last entry that the node inherited. It serves once that is committed. (R6)
 	tail uint64
-	// unshared is the last entry that the node had as a sole member below Options.Minimum. It may
-	// be uncommitted, but reads and slot migrations rely on it, so a joining member needs it. (R7)
-	unshared uint64
 	// committedAt is when the commit point last advanced.
 	committedAt time.Duration
 	// origin is the position after which this epoch's entries begin.
@@ -99,9 +96,6 @@ func (m *Machine) becomePrimary(before *topology.Shard) {
 	// again.
 	serving := m.primary != nil
 	continues := serving && m.Serves()
-	if continues {
-		p.unshared = m.primary.unshared
-	}
 	m.stepDown()
 	m.primary, p.origin = p, m.log.last()
 	listed, ok := before.InSyncReplica(m.start.Self)
@@ -239,16 +233,23 @@ func (m *Machine) Append(now time.Duration, data []byte, mutations uint64) Posit
 	return p
 }
 
-// commit advances the commit point to the last entry that all counted members have stored. If the
-// set is below its minimum size, it commits only the inherited tail, so that the primary can serve
-// reads. No client waits for those entries. (R2)
+// commit advances the commit point to the last entry that all counted members have stored. (R2)
+//
+// A sole member that serves does not wait for Written, as shard.Log.Awaits does not, so a member
+// that joins has every write that a client may have seen. It commits even below Options.Minimum,
+// and the node then acknowledges no write. A larger set below that size commits only the inherited
+// tail, so that the primary can serve reads while the writes wait for another member.
 func (m *Machine) commit() {
 	p := m.primary
 	if m.now < p.from || !m.entitled() || m.acksSuspended && m.NeedsAcks() {
 		return
 	}
 	to := m.stored(m.log.last().Number)
-	if len(m.shard.InSync) < m.options.Minimum {
+	needsAcks := m.NeedsAcks()
+	if needsAcks || m.fitness == Stalled && m.committed < p.tail {
+		to = min(to, m.written)
+	}
+	if needsAcks && len(m.shard.InSync) < m.options.Minimum {
 		to = min(to, p.tail)
 	}
 	for _, f := range p.others {
@@ -266,6 +267,10 @@ func (m *Machine) commit() {
 		m.trim()
 	}
 }
+
+// commitNotice returns the commit point for a message. A sole member's may include entries that its
+// log is about to reject, and a replica must not apply those.
+func (m *Machine) commitNotice() uint64 { return min(m.committed, m.written) }
 
 // Serves reports whether the node may execute commands. Reads also need the lease: see Leased.
 func (m *Machine) Serves() bool {
@@ -346,13 +351,13 @@ func (m *Machine) WritesPaused() bool {
 	return p.paused || !p.successor.IsZero()
 }
 
-// Enough reports whether the responsive in-sync members number at least wanted and at least
-// Options.Minimum. Otherwise a write might never commit.
+// Enough reports whether the in-sync members that can store entries number at least wanted and at
+// least Options.Minimum. Otherwise a write might never commit.
 func (m *Machine) Enough(wanted int) bool {
 	heard := len(m.shard.InSync)
 	if p := m.primary; p != nil && max(wanted, m.options.Minimum) > 1 {
 		for _, f := range p.others {
-			if _, inSync := m.shard.InSyncReplica(f.id); inSync && f.silent() {
+			if _, inSync := m.shard.InSyncReplica(f.id); inSync && (f.silent() || f.heard.fitness == Stalled) {
 				heard--
 			}
 		}
@@ -395,9 +400,6 @@ func (m *Machine) advancePrimary() {
 // this node may have been the one that was paused.
 func (m *Machine) beat() {
 	m.Marks.HitIf(m.Serves() && !m.Leased(m.now), marks.LeaseLost)
-	if m.options.Minimum > 1 && !m.NeedsAcks() { // until await ends that
-		m.primary.unshared = m.log.last().Number
-	}
 	for _, f := range m.primary.others {
 		f.missed++
 		f.heard.expire()
@@ -443,8 +445,8 @@ func (m *Machine) sendBeacons() {
 		switch {
 		case p.yielded, p.muted():
 		case p.owned:
-			f.announced = m.committed
-			m.send(f.id, &message{kind: messageBeacon, stamp: m.primary.stamp, committed: m.committed})
+			f.announced = m.commitNotice()
+			m.send(f.id, &message{kind: messageBeacon, stamp: m.primary.stamp, committed: m.commitNotice()})
 			m.askForSync(f)
 		default:
 			m.queryMember(f)

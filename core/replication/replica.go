@@ -228,10 +228,11 @@ func (m *Machine) apply(number uint64) {
 func (m *Machine) advanceReplica() {
 	r := &m.replica
 	m.sendStanding()
-	if r.ackDue && !m.acksSuspended {
+	// A primary that cannot be sent the standing removes a stalled replica for its silence.
+	if r.ackDue && !m.acksSuspended && (m.labeled || m.fitness != Stalled) {
 		waited := r.unwritten
 		// Wait one step at most, so that a steady stream of entries cannot starve the answer.
-		if r.unwritten = m.written < r.match; !r.unwritten || waited {
+		if r.unwritten = m.written < r.match && m.fitness != Stalled; !r.unwritten || waited {
 			r.ackDue = r.unwritten
 			m.answer()
 		}

@@ -16,14 +16,14 @@ type Fitness uint8
 const (
 	// Fit is a member without trouble.
 	Fit Fitness = iota
-	// Impaired is a member with a failed log that still acknowledges entries. It stays in sync, but
-	// is not chosen as a successor.
+	// Impaired is a member whose node log has failed. It still stores entries and stays in sync,
+	// but is not chosen as a successor.
 	Impaired
 	// Stopping is a member that is about to shut down. It leaves the in-sync set, and acknowledges
 	// entries until it has.
 	Stopping
-	// Stalled is a member that cannot acknowledge entries, because its disk has failed. It leaves
-	// the in-sync set.
+	// Stalled is a member that cannot store entries, because its disk has failed. It leaves the
+	// in-sync set.
 	Stalled
 )
 

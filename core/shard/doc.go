@@ -11,11 +11,11 @@
 //
 // # Commit point
 //
-// A record is committed when the disk has synced it (only under appendfsync always) and every
-// in-sync replica has acknowledged it (only if [Log.NeedsAcks]). A reply must not show a write that
-// a crash or a failover could still undo, so it waits for the last write of each key that it shows,
-// even if another client made that write. [Log.LastWrite] returns that position. If neither
-// condition applies, a record is committed as soon as it is appended, and no lookup is needed.
+// A record is committed when the disk has accepted it, or synced it under appendfsync always, and
+// every in-sync replica has acknowledged the same of its own disk (only if [Log.NeedsAcks]). A
+// reply must not show a write that a crash or a failover could still undo, so it waits for the last
+// write of each key that it shows, even if another client made that write. [Log.LastWrite] returns
+// that position, and [Log.Awaits] is the predicate.
 //
 // # Disk failure
 //

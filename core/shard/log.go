@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/slots"
 )
 
 // Log is the writer's side of a data log. The zero value is a closed log.
@@ -16,6 +15,10 @@ type Log struct {
 	always bool
 	// failure is the reason why the disk currently rejects records, or empty.
 	failure string
+	// waits caches Waits, which every write needs.
+	waits bool
+	// accepted is the last complete step that the disk is known to have accepted, synced or not.
+	accepted acceptedStep
 	// held keeps the open record open across steps. See Hold.
 	held bool
 	// epoch is the shard's epoch, and next the number of its next mutation.
@@ -53,7 +56,8 @@ func (l *Log) Open(last uint64, numbers Numbers) {
 	withheld := l.withholdAll()
 	l.cursors = cursors{last, last, last, last}
 	l.open, l.failure, l.next = true, "", max(numbers.Next, 1)
-	l.epoch = max(l.epoch, numbers.Epoch)
+	l.epoch, l.accepted = max(l.epoch, numbers.Epoch), acceptedStep{last, l.next}
+	l.updateWaits()
 	l.memory.reset()
 	l.rebase(withheld)
 	l.forgetWrites()
@@ -73,6 +77,7 @@ func (l *Log) Close() {
 	l.withholdAll()
 	l.cursors = cursors{l.appended, l.appended, l.appended, l.appended}
 	l.open, l.failure = false, ""
+	l.updateWaits()
 	l.memory.reset()
 	l.forgetWrites()
 }
@@ -102,6 +107,7 @@ func (l *Log) SetEpoch(epoch uint64) { l.epoch = epoch }
 func (l *Log) SetAlways(always bool) {
 	if always != l.always {
 		l.always = always
+		l.updateWaits()
 		l.forgetWrites()
 	}
 }
@@ -117,10 +123,11 @@ func (l *Log) Write(e *keyspace.Mutation) (waits bool) {
 	}
 	l.chunk = e.Append(l.chunk)
 	l.next++
-	if waits = l.Waits(); waits {
-		l.writes.note(e, l.appended+1)
+	if !l.waits {
+		return false
 	}
-	return waits
+	l.writes.note(e, l.appended+1)
+	return true
 }
 
 // maxMutationOverhead is the maximum size of a mutation without its key and value, plus the header
@@ -216,8 +223,13 @@ func (l *Log) Persisted(position uint64) {
 	}
 }
 
-// Fail records that the disk currently rejects records. The unpersisted ones stay buffered.
-func (l *Log) Fail(reason string) { l.failure = reason }
+// Fail records that the disk currently rejects records. The unpersisted ones stay buffered, and
+// those after the last call of Accepted are uncommitted until the log is reopened.
+func (l *Log) Fail(reason string) {
+	l.failure = reason
+	l.updateWaits()
+	l.indexRejected()
+}
 
 // Failure returns the reason why the disk rejects records, or "" if it accepts them.
 func (l *Log) Failure() string { return l.failure }
@@ -229,48 +241,11 @@ func (l *Log) Reopen(last uint64) {
 		panic(fmt.Sprintf("shard: the reopened log ends at %d, but records %d to %d are buffered", last, l.persisted+1, l.appended))
 	}
 	l.failure, l.given = "", last
+	l.updateWaits()
 }
 
 // LastPersisted returns the position of the last persisted record.
 func (l *Log) LastPersisted() uint64 { return l.persisted }
-
-// Committed returns the commit point: the position of the last committed record.
-func (l *Log) Committed() uint64 {
-	committed := l.appended
-	if l.always {
-		committed = l.committed
-	}
-	if first := l.firstUnacked(); first > 0 {
-		committed = min(committed, first-1)
-	}
-	return committed
-}
-
-// Waits reports whether an appended record can be uncommitted, so that replies may have to wait.
-func (l *Log) Waits() bool { return l.always && l.open || l.needsAcks }
-
-// Awaits reports whether the record at a position, which may be the open one, is uncommitted.
-func (l *Log) Awaits(position uint64) bool {
-	return l.always && l.open && position > l.committed || l.needsAcks && l.awaitsAcks(position)
-}
-
-// LastWrite returns the position of a key's last write if that is uncommitted, and otherwise 0. It
-// may return a later position than necessary.
-func (l *Log) LastWrite(key []byte) uint64 {
-	if position := l.writes.of(slots.Of(key), key); l.Awaits(position) {
-		return position
-	}
-	return 0
-}
-
-// Written returns the position of the last write of any key if that is uncommitted, and otherwise
-// 0. It may be the position of the open record.
-func (l *Log) Written() uint64 {
-	if last := l.Last(); l.Awaits(last) {
-		return last
-	}
-	return 0
-}
 
 // Last returns the position of the last record, including the open one.
 func (l *Log) Last() uint64 {

@@ -36,6 +36,7 @@ type sentStep struct {
 func (l *Log) Replicate(replicating bool) {
 	l.Seal()
 	l.replicaState = replicaState{replicating: replicating, sentUntil: l.appended, sentNext: l.next}
+	l.updateWaits()
 	l.releaseIfClosed()
 }
 
@@ -50,6 +51,7 @@ func (l *Log) TakesMutations() bool { return l.open || l.replicating }
 func (l *Log) SetNeedsAcks(needsAcks bool) (changed bool) {
 	changed = needsAcks != l.needsAcks
 	l.needsAcks = needsAcks
+	l.updateWaits()
 	return changed
 }
 
@@ -100,13 +102,19 @@ func detach(body []byte) []byte {
 
 // eachUnsent calls do with the mutations of each buffered, unsent record up to a position.
 func (l *Log) eachUnsent(until uint64, do func(mutations []byte)) {
-	for position := max(l.sentUntil, l.appended-uint64(len(l.records))) + 1; position <= until; position++ {
+	l.eachBuffered(l.sentUntil, until, func(_ uint64, mutations []byte) { do(mutations) })
+}
+
+// eachBuffered calls do with the mutations of each buffered record after one position and up to
+// another.
+func (l *Log) eachBuffered(after, until uint64, do func(position uint64, mutations []byte)) {
+	for position := max(after, l.appended-uint64(len(l.records))) + 1; position <= until; position++ {
 		record, err := DecodeRecord(l.at(position))
 		if err != nil {
 			panic("shard: a record that was just written cannot be read: " + err.Error())
 		}
 		if record.Kind == KindMutations {
-			do(record.Body)
+			do(position, record.Body)
 		}
 	}
 }
@@ -216,4 +224,5 @@ func (l *Log) forgetWrites() {
 	if l.firstUnacked() > 0 {
 		l.writes.all = l.appended + 1
 	}
+	l.indexRejected()
 }

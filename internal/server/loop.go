@@ -206,10 +206,10 @@ func (l *loop) step(event core.Event) {
 	l.dropsReplies = false
 	l.clients.Flush()
 	l.busy.endStep(l.node.BusySignal(), l.bus)
-	for id := range l.logs {
+	for _, id := range [...]core.LogID{core.DataLog, core.NodeLog} {
 		// the node must learn this before its next step
 		if err := l.logs[id].appendErr; err != nil {
-			l.onLogFailed(core.LogID(id), err)
+			l.onLogFailed(id, err)
 		}
 	}
 	if !l.bootDurable && l.node.BootDurable() {

@@ -9,7 +9,6 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/marks"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -78,7 +77,7 @@ func (m *monitor) askedToLeave(p *peer) bool {
 
 // mayBeStalled reports whether a failed log can keep the node from storing entries.
 func (m *monitor) mayBeStalled() bool {
-	return m.d.logFailure != nil || m.d.data.failure != nil && m.settings.AppendFsync == settings.FsyncAlways
+	return m.d.logFailure != nil || m.d.data.failure != nil
 }
 
 // checkStanding checks that a replica asks to leave only with a reason, and only once no member can
@@ -95,7 +94,7 @@ func (m *monitor) checkStanding(message *tap.Message) {
 // checkHandover is called after each step.
 func (m *monitor) checkHandover(effects []core.Effect) {
 	a, lease := &m.handover, m.options.Lease
-	if m.d.data.failure == nil || !m.d.data.failureReported || !m.knowsLogFailed() || !m.couldHandOver() {
+	if m.d.data.failure == nil || !m.d.data.failureReported || !m.knowsLogFailed() || !m.couldHandOver() || m.needsEveryMember() {
 		a.soundAt = m.ran
 	} else if m.ran-a.soundAt > lease/2 {
 		m.fail("failed disk", "remains the primary with a failed data log, although a healthy replica is in sync")
@@ -149,6 +148,12 @@ func (m *monitor) couldHandOver() bool {
 	})
 }
 
+// needsEveryMember reports whether min-in-sync keeps all in-sync members in the set. If one of them
+// cannot store entries, a new primary could not even commit its first one.
+func (m *monitor) needsEveryMember() bool {
+	return len(m.now.shard.InSync) <= max(int(m.settings.MinInSync), m.options.Minimum)
+}
+
 // keepsLeaver reports whether the node is a primary that could propose to remove a replica that
 // keeps asking for it, but has proposed nothing.
 func (m *monitor) keepsLeaver() bool {
@@ -169,7 +174,7 @@ func (m *monitor) checkStalledWrite() {
 	if !a.stalled && !m.knowsLogFailed() {
 		return
 	}
-	waits := m.settings.AppendFsync == settings.FsyncAlways && node.DataLog().Written() > 0 && !node.ScriptSuspended() &&
+	waits := node.DataLog().Written() > 0 && !node.ScriptSuspended() &&
 		slices.ContainsFunc(m.clients.connections, func(conn *tappedConnection) bool {
 			return conn != nil && slices.ContainsFunc(conn.requests, func(r request) bool { return r.wrote })
 		})
@@ -189,7 +194,7 @@ func (m *monitor) checkStop() {
 	}
 	others := func(id wire.NodeID) bool { return id != node.ID() && m.considersLive(id) }
 	switch {
-	case m.couldHandOver():
+	case m.couldHandOver() && !(m.mayBeStalled() && m.needsEveryMember()):
 		m.fail("planned stop", "stops as the primary, although a healthy replica is in sync")
 	// A takeover that is proposed after the decision to stop resets the count of silent beats.
 	case now.repl != nil && now.term == 0 && slices.Contains(now.shard.InSync, node.ID()) && len(now.shard.InSync) > int(m.settings.MinInSync) &&

@@ -27,10 +27,11 @@ func (c *Cluster) checkInSync(d *driver) error {
 	if own.Revision == 0 || at.Epoch <= c.allowed.lostEpoch[own.ID] || at.Number <= c.acknowledged[own.ID].Number {
 		return c.checkInSyncNode(d)
 	}
-	c.acknowledged[own.ID] = at
-	if d.data.failure != nil && !d.data.failureReported && len(own.InSync) == 1 {
-		c.unwritten[d.index] = at
+	// A sole member's commit point includes entries that its log rejects, but nobody learns of them.
+	if d.data.failure != nil && len(own.InSync) == 1 {
+		return c.checkInSyncNode(d)
 	}
+	c.acknowledged[own.ID] = at
 	for _, other := range c.nodes {
 		if other == nil || other.node == nil || !other.host.Up() {
 			continue
@@ -60,11 +61,6 @@ func (c *Cluster) checkInSyncNode(d *driver) error {
 	}
 	// A restored copy that reuses a boot number learns of its loss only from another member.
 	if d.node.Boot() < c.allowed.intactSince[d.index] {
-		return nil
-	}
-	// A sole member commits an entry before it learns that it could not write it. If its whole disk
-	// has failed, it cannot record that either.
-	if unwritten, ok := c.unwritten[d.index]; ok && !repl.Passed(unwritten) && replica.Boot < c.allowed.intactSince[d.index] {
 		return nil
 	}
 	if acknowledged := c.acknowledged[shard.ID]; !repl.Passed(acknowledged) {

@@ -275,6 +275,7 @@ func (m *monitor) endStep(effects []core.Effect) {
 	}
 	m.waive()
 	m.checkFloor()
+	m.recordLibraries()
 	for i := range effects {
 		m.checkEffect(&effects[i])
 	}

@@ -19,6 +19,10 @@ type diskAccount struct {
 	log *mirror.Log
 	// failed is set from a failure of the log until it is reopened.
 	failed bool
+	// accepted counts the mutations whose records the log has accepted, and acceptedView is what it
+	// holds without the rejected ones.
+	accepted     uint64
+	acceptedView mirror.View
 	// persisted is the last record that the driver has reported as written or synced.
 	persisted uint64
 	// written is log.Written at the start of the step.
@@ -73,6 +77,9 @@ func (m *monitor) diskEvent(event core.Event) {
 	}
 	if a.log == nil {
 		return
+	}
+	if !a.failed && !m.d.data.rejected {
+		a.accepted, a.acceptedView = m.writes.last.count, a.log.Written
 	}
 	switch e := event.(type) {
 	case *core.Persisted:
@@ -212,6 +219,8 @@ func (m *monitor) checkStored(verb string, entry replication.Position) {
 	switch {
 	case m.syncsAlways() && entry.Number > a.excused && (lacks(synced) || newGap):
 		m.fail("stored entry", "%s entry %v under appendfsync always, but its synced log ends at %v", verb, entry, synced.End)
+	case a.failed && m.logOpen() && entry.Number > a.excused && lacks(&a.acceptedView) && !a.acceptedView.Gap:
+		m.fail("stored entry", "%s entry %v, but its failed data log ends at %v", verb, entry, a.acceptedView.End)
 	case lacks(synced) && m.claimsIntact(synced, m.d.node.Boot(), false):
 		m.fail("stored entry", "%s entry %v, but after a power loss it would recover only %v and claim to have lost nothing", verb, entry, synced.End)
 	case lacks(written) && m.claimsIntact(written, m.d.node.Boot(), true):

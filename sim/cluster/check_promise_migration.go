@@ -143,12 +143,7 @@ func (m *monitor) durable(w writeTime) bool { return m.onDisk(w) && m.replicasHa
 // replicasHave reports whether all in-sync replicas have a mutation. Those of earlier terms are
 // left to checkServes.
 func (m *monitor) replicasHave(w writeTime) bool {
-	if m.alone() || w.term != m.now.term || m.history.Committed(w.entry) {
-		return true
-	}
-	// A sole member below min-in-sync commits nothing, but checkJoining checks that each new member
-	// has its entries.
-	return w.entry.Epoch > 0 && w.entry.Number <= m.primary.unshared
+	return m.alone() || w.term != m.now.term || m.history.Committed(w.entry)
 }
 
 // checkMigrationMessage checks a message to the other end of a migration.

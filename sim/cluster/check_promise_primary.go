@@ -36,8 +36,9 @@ type primaryAccount struct {
 	since time.Duration
 	// inherited is the last entry of an earlier term, which must commit before the node serves.
 	inherited uint64
-	// unshared is the last entry that the node has had as a sole member below min-in-sync.
-	unshared uint64
+	// shortFrom and shortTo bound the entries that the node last committed as a sole member below
+	// min-in-sync. It must not acknowledge their writes.
+	shortFrom, shortTo uint64
 	// stamp is the highest stamp that the node has sent.
 	stamp time.Duration
 	// leaseFloor is the highest stamp that gives no lease, because the node has yielded or its
@@ -150,8 +151,15 @@ func (m *monitor) checkCommit() {
 	if joining := m.primary.joining; len(joining) > 0 && !m.reconfigured() && !slices.ContainsFunc(joining, acked) {
 		m.fail("commit point", "committed entry %v without %s, which it has proposed for the in-sync set", at, m.nameOf(joining[0]))
 	}
-	members := max(len(now.shard.InSync), len(before.shard.InSync))
-	if least := max(int(m.settings.MinInSync), m.options.Minimum); members < least && at.Number > m.primary.inherited && now.epoch == before.epoch && m.primary.changes == m.changes {
+	members, least := max(len(now.shard.InSync), len(before.shard.InSync)), max(int(m.settings.MinInSync), m.options.Minimum)
+	switch a := &m.primary; {
+	case now.epoch != before.epoch || a.changes != m.changes:
+	case len(now.shard.InSync) == 1 && least > 1 && len(a.joining) == 0 && !m.ackedByAny(at):
+		if a.shortTo != before.committed {
+			a.shortFrom = before.committed
+		}
+		a.shortTo = now.committed
+	case members > 1 && members < least && at.Number > a.inherited && !m.alone():
 		m.fail("commit point", "committed entry %v with %d members in sync, but min-in-sync is %d", at, members, least)
 	}
 	if len(others) > 0 {
@@ -210,6 +218,11 @@ func (m *monitor) withoutLease(inSync []wire.NodeID, epoch uint64) (id wire.Node
 // noticedJump is a jump of the wall clock after which the node must drop its lease.
 const noticedJump = 150 * time.Millisecond
 
+// ackedByAny reports whether any other member has acknowledged an entry as stored.
+func (m *monitor) ackedByAny(entry replication.Position) bool {
+	return slices.ContainsFunc(m.peers, func(p *peer) bool { return p.epoch == m.now.shard.Epoch && p.durable >= entry.Number })
+}
+
 // checkPrimary checks a primary after each step.
 func (m *monitor) checkPrimary() {
 	a, now, before, clock := &m.primary, &m.now, &m.before, m.d.host.Now()
@@ -219,12 +232,9 @@ func (m *monitor) checkPrimary() {
 	if now.term != before.term {
 		// TAKEOVER can promote a replica of a shard that has never had one in sync.
 		succeeds := before.shard.Revision > 0 || before.repl != nil && before.term == 0 && before.shard.ID == now.shard.ID
-		if a.inherited, a.unshared = 0, 0; succeeds && now.epoch > 0 {
+		if a.inherited, a.shortTo = 0, 0; succeeds && now.epoch > 0 {
 			a.inherited = now.repl.Origin().Number + 1 // the empty entry that begins the epoch
 		}
-	}
-	if m.settings.MinInSync > 1 && !now.repl.NeedsAcks() {
-		a.unshared = now.end.Number
 	}
 	ahead := time.Duration(m.d.node.Wall())*time.Millisecond - clock
 	if ahead-a.wallAhead > noticedJump && before.epoch > 0 && before.epoch == now.epoch {
@@ -286,7 +296,7 @@ func (m *monitor) checkFollowers() {
 }
 
 // checkJoining checks that a primary proposes only a member that has all entries which are or may
-// be committed or were written by a sole member, and records which members that can be. (R7)
+// be committed, and records which members that can be. (R7)
 func (m *monitor) checkJoining() {
 	a, now := &m.primary, &m.now
 	if m.reconfigured() {
@@ -295,7 +305,7 @@ func (m *monitor) checkJoining() {
 	if !m.hit(marks.InSyncJoinProposed) || m.reconfigured() {
 		return
 	}
-	needed := max(m.before.committed, a.inherited, a.unshared)
+	needed := max(m.before.committed, a.inherited)
 	fit := slices.DeleteFunc(slices.Clone(now.shard.Members), func(id wire.NodeID) bool {
 		return slices.Contains(now.shard.InSync, id) || m.peer(id, now.epoch).durable < needed
 	})

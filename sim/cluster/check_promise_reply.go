@@ -28,6 +28,9 @@ type clientAccount struct {
 	// replicas on account of the first unreplicated ones, because the settings or the in-sync set
 	// did not require it when they were applied.
 	unsynced, unreplicated uint64
+	// libraries are the node's function libraries, and librariesAt is when it changed them.
+	libraries   []byte
+	librariesAt writeTime
 }
 
 type tappedConnection struct {
@@ -180,8 +183,11 @@ func (m *monitor) executed(client core.ClientID, ordinal uint64) {
 	r.executions, r.changes, r.suspected, r.confirmers = r.executions+1, m.changes, false, nil
 	m.replica.forced, m.replica.reset = m.replica.forced || r.forces, m.replica.reset || r.name() == "cluster|reset"
 	m.recordOperatorCommand(r)
-	if r.usesAll && m.d.isReplica() {
-		r.usesData = false // as in Redis, SCAN and DBSIZE at a replica describe that node
+	if r.usesAll && m.d.isReplica() && (r.name() == "sync" || r.name() == "exec") {
+		r.usesData = false // a dump describes the node, and a transaction's commands fail one by one
+	}
+	if strings.HasPrefix(r.name(), "fcall") || r.usesData && strings.HasPrefix(r.name(), "function|") {
+		r.shows = m.clients.librariesAt
 	}
 	if r.usesAll || r.name() == "wait" || r.name() == "waitaof" {
 		r.shows = m.writes.last
@@ -205,7 +211,7 @@ func (m *monitor) executed(client core.ClientID, ordinal uint64) {
 	case own.Primary != node.ID():
 		if _, open := node.State().OpenSlotOf(r.slot); len(r.keys) > 0 && open {
 			r.stale = "it is a replica and the slot is migrating key by key"
-		} else if len(r.keys) > 0 && (repl == nil || repl.Incomplete() || m.trusted() && !m.history.Committed(repl.Applied())) {
+		} else if m.showsData(r) && (repl == nil || repl.Incomplete() || m.trusted() && !m.history.Committed(repl.Applied())) {
 			r.stale = "it is a replica whose data are incomplete or not committed"
 		}
 	case repl == nil || !repl.Serves():
@@ -215,6 +221,26 @@ func (m *monitor) executed(client core.ClientID, ordinal uint64) {
 	default:
 		if id, found := m.withoutLease(repl.Shard().InSync, repl.Shard().Epoch); found {
 			r.stale = "it has no lease from " + m.nameOf(id)
+		}
+	}
+}
+
+// showsData reports whether a command at a replica reveals any of that node's data.
+func (m *monitor) showsData(r *request) bool {
+	if len(r.keys) > 0 {
+		return true
+	}
+	space := m.d.node.Space()
+	return r.spec.UsesData() && space.Len()+len(space.Libraries()) > 0
+}
+
+// recordLibraries notes a change of the function libraries, which no observer sees.
+func (m *monitor) recordLibraries() {
+	a := &m.clients
+	if libraries := m.d.node.Space().Libraries(); !bytes.Equal(libraries, a.libraries) {
+		a.libraries, a.librariesAt = bytes.Clone(libraries), writeTime{}
+		if m.now.term == m.before.term && !m.d.isReplica() && !m.d.data.loading {
+			a.librariesAt = m.firstWriteOfStep()
 		}
 	}
 }
@@ -287,25 +313,30 @@ func (m *monitor) keptOnDisk(w writeTime) bool {
 	return w.record == 0 || w.gaps != m.disk.log.Gaps || m.onDisk(w)
 }
 
+// logHas reports whether the data log has accepted a mutation, or is given it in this step. The
+// driver drops the step's replies if the log then rejects it.
+func (m *monitor) logHas(w writeTime) bool {
+	if m.disk.failed {
+		return w.count <= m.disk.accepted
+	}
+	return w.record <= m.disk.log.Written.Record || m.d.data.failure != nil
+}
+
 // checkShown checks that the last write that a reply reveals is committed. (R3)
 func (m *monitor) checkShown(r *request) {
 	w, log := r.shows, m.disk.log
 	if w.record > 0 && m.logOpen() && w.gaps == log.Gaps {
 		if w.count > m.clients.unsynced && log.Synced.Record < w.record {
 			m.fail("committed reply", "answered %s %q under appendfsync always, but has synced record %d and the last write is in %d or later", r.name(), r.keys, log.Synced.Record, w.record)
-		} else if r.wrote && log.Written.Record < w.record && !m.disk.failed && m.d.data.failure == nil {
-			m.fail("committed reply", "answered %s %q before it wrote the change to its data log", r.name(), r.keys)
+		} else if !m.logHas(w) && r.name() != "sync" { // a dump describes the node
+			m.fail("committed reply", "answered %s %q, but its data log has not accepted the last write", r.name(), r.keys)
 		}
 	}
 	if w.count <= m.clients.unreplicated || !r.wrote && (m.alone() || w.term != m.now.term && m.now.term > 0) {
 		return
 	}
-	// Reads have shown it since the node was a sole member below min-in-sync, and checkJoining
-	// checks that each new member has it.
-	if !r.wrote && w.term == m.now.term && w.entry.Epoch > 0 && w.entry.Number <= m.primary.unshared {
-		return
-	}
-	if w.entry.Epoch == 0 && r.wrote && m.settings.MinInSync > 1 && r.changes == m.changes {
+	short := w.term == m.now.term && w.entry.Number > m.primary.shortFrom && w.entry.Number <= m.primary.shortTo
+	if (w.entry.Epoch == 0 || short) && r.wrote && m.settings.MinInSync > 1 && r.changes == m.changes {
 		m.fail("committed reply", "answered %s %q without a replica, but min-in-sync is %d", r.name(), r.keys, m.settings.MinInSync)
 	} else if !m.history.Committed(w.entry) {
 		m.fail("committed reply", "answered %s %q, but the last write, in entry %v, is not committed", r.name(), r.keys, w.entry)

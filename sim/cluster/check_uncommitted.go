@@ -48,8 +48,10 @@ func (d *driver) checkUncommitted() {
 // mustWait reports whether a reply that shows a key must wait for the disk or for replicas.
 func (m *monitor) mustWait(key []byte) bool {
 	w, log := m.writes.of(slots.Of(key), string(key)), m.disk.log
-	if w.record > 0 && m.logOpen() && w.gaps == log.Gaps && w.count > m.clients.unsynced && log.Synced.Record < w.record {
-		return true
+	if w.record > 0 && m.logOpen() && w.gaps == log.Gaps {
+		if w.count > m.clients.unsynced && log.Synced.Record < w.record || m.disk.failed && !m.logHas(w) {
+			return true
+		}
 	}
 	return w.count > m.clients.unreplicated && w.term > 0 && w.term == m.now.term && !m.alone() && !m.history.Committed(w.entry)
 }

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"slices"
@@ -219,7 +218,7 @@ func (r *replicaRead) answered(c *client, t *task, reply *resp.Value) {
 		return
 	}
 	if reply.Kind == resp.KindError {
-		if !isRefusal(reply.Str) && !bytes.HasPrefix(reply.Str, []byte("MASTERDOWN ")) {
+		if !isRefusal(reply.Str) {
 			c.cluster.World.Fail(sim.Violation, "replica read", fmt.Sprintf("%s replied %v to a read after READONLY", r.to.host.Name(), errorOf(reply)))
 		}
 		return

@@ -91,7 +91,7 @@ type Cluster struct {
 	syncsEnd     time.Duration
 	epochs       map[shardEpoch]*driver                    // the primary of each epoch
 	acknowledged map[topology.ShardID]replication.Position // see checkInSync
-	unwritten    map[int]replication.Position              // by node index; see checkInSyncNode
+
 	eavesdropper eavesdropper
 	promises     promiseAccounts
 	commits      map[groupName]*commitHistory
@@ -164,8 +164,8 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 	}
 	plan.Faults = betweenSteps(plan.Faults)
 	c := &Cluster{Config: config, plan: plan, history: newHistory(len(plan.Inputs)), agreements: newAgreements(), commits: map[groupName]*commitHistory{},
-		acknowledged: map[topology.ShardID]replication.Position{}, unwritten: map[int]replication.Position{},
-		restarts: newRestarts(len(config.Nodes)), data: newDataLosses(len(config.Nodes)), allowed: newAllowedLosses(len(config.Nodes))}
+		acknowledged: map[topology.ShardID]replication.Position{},
+		restarts:     newRestarts(len(config.Nodes)), data: newDataLosses(len(config.Nodes)), allowed: newAllowedLosses(len(config.Nodes))}
 	c.World = sim.New(sim.Config{
 		Seed: config.Seed, Network: config.Network, Window: -1,
 		Trace: config.Trace, Observe: config.Observe, Journal: config.Journal, Until: config.Until,

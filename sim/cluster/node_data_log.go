@@ -46,6 +46,8 @@ type dataLog struct {
 	draws       *random.Moments
 	// failure is the log's first error, until the log is reopened.
 	failure error
+	// rejected is set if that error came from an append, and not from a sync.
+	rejected bool
 	// beginning is set from when the log is turned on until beginData has done so.
 	beginning bool
 	// due is set while a sync or a report of written records is scheduled. wanted is set if the
@@ -192,7 +194,7 @@ func (d *driver) beginData() {
 // later records again if it still has them. Otherwise it leaves a gap and reuses their positions.
 func (d *driver) reportReopened(last uint64) {
 	l, log := &d.data, d.node.DataLog()
-	l.beginning = false
+	l.beginning, l.rejected = false, false
 	if keepsData(l.policy) && (!log.IsOpen() || last < log.LastPersisted()) {
 		l.asked = last
 		d.ledger.beginGap(last)
@@ -244,14 +246,14 @@ func (d *driver) appendData(effect *core.Effect) {
 		d.cluster.World.Fail(sim.Violation, "data log", fmt.Sprintf("%s appended record %d before its data log was ready", d.host.Name(), effect.Position))
 		return
 	}
-	if l.failure != nil {
+	if l.rejected = l.failure != nil; l.rejected {
 		return
 	}
 	// A write that fails may still leave the whole record on the disk.
 	d.ledger.wrote(effect.Position, shard.Ends(effect.Bytes))
 	position, err := l.log.Append(effect.Bytes)
 	if err != nil {
-		l.failure = err
+		l.failure, l.rejected = err, true
 		return
 	}
 	if position != effect.Position {

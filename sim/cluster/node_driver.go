@@ -421,11 +421,11 @@ func (d *driver) step(event core.Event) {
 	d.cluster.fireAims(d)
 	d.cluster.stopReplacedPrimary(d)
 	// checked separately, because each report is a step in which the other log may fail
-	if d.logFailure != nil && !d.sync.failureReported {
-		d.reportLogFailure()
-	}
 	if d.data.failure != nil && !d.data.failureReported {
 		d.reportDataFailure()
+	}
+	if d.logFailure != nil && !d.sync.failureReported {
+		d.reportLogFailure()
 	}
 }
 

@@ -127,21 +127,5 @@ func CloneArguments(args [][]byte) [][]byte {
 // so it waits for the lease. Once the lease has timed out, a script runs instead, and the node
 // refuses those of its commands that really use data.
 func MayReadData(spec *command.Spec, leaseTimedOut bool) bool {
-	switch spec.Name {
-	case "function|list", "function|dump", "fcall", "fcall_ro": // libraries are replicated data
-		return true
-	case "eval", "eval_ro", "evalsha", "evalsha_ro":
-		return !leaseTimedOut
-	}
-	return spec.Flags&(command.ReadOnly|command.Write) != 0 || InspectsKeys(spec)
-}
-
-// InspectsKeys reports whether a CLUSTER command depends on which keys exist.
-func InspectsKeys(spec *command.Spec) bool {
-	switch spec.Name {
-	case "cluster|countkeysinslot", "cluster|getkeysinslot", "cluster|flushslot", "cluster|flushslots", "cluster|addslots", "cluster|addslotsrange",
-		"cluster|setslot", "cluster|reset":
-		return true
-	}
-	return false
+	return spec.UsesData() || spec.Flags.Has(command.NoMandatoryKeys) && !leaseTimedOut
 }

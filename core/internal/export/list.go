@@ -73,7 +73,9 @@ func (l *List) Begin(ctx *command.Context, wanted slots.Set) {
 	}
 	e := &export{client: c, delimiter: hex.EncodeToString(random[:]), snapshot: format.NewSnapshot(l.space, wanted, l.at.Wall, command.Version)}
 	ctx.Reply.Raw([]byte("$EOF:" + e.delimiter + "\r\n"))
-	c.Out.Until = max(c.Out.Until, l.log.Written())
+	if l.log.Failure() == "" || c.Session.Sync.Slots != "" { // a dump must be able to rescue a node's memory
+		c.Out.Until = max(c.Out.Until, l.log.Written())
+	}
 	c.Held |= clients.HeldByExport
 	l.list = append(l.list, e)
 }

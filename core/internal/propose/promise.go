@@ -14,7 +14,7 @@ func (p *Proposer) PromiseAnswer() (answer func(reply []byte)) {
 	return func(bytes []byte) {
 		c.RepliesOwed--
 		c.ReleaseIfDone()
-		reply.Answer(bytes, p.store.Log().Written())
+		reply.Answer(bytes, p.store.Commits.Newest())
 	}
 }
 

@@ -146,7 +146,7 @@ func (s *Saver) Fail(reason error) {
 		s.endSave(true)
 	}
 	s.answerWaits(math.MaxUint64, reason)
-	s.dirty.Cluster = true // see store.Store.AnswerAcks
+	s.dirty.Cluster = true // see store.AckWaits.Answer
 }
 
 // Save starts a save (BGSAVE).

@@ -9,13 +9,14 @@ import (
 	"github.com/ember-cluster/ember/core/step"
 )
 
-// ackWaits owns WAIT and WAITAOF, which wait until all earlier writes have reached replicas or
+// AckWaits owns WAIT and WAITAOF, which wait until all earlier writes have reached replicas or
 // disks.
-type ackWaits struct {
+type AckWaits struct {
 	waits []ackWait
 	// syncing is the position that a replica reports to its primary once the record is synced. Its
 	// record is 0 if there is nothing to report.
 	syncing logPosition
+	store   *Store
 }
 
 // ackWait is a client in WAIT or WAITAOF.
@@ -32,42 +33,46 @@ type ackWait struct {
 	deadline         time.Duration
 }
 
-// Acks returns the reply that WAIT or WAITAOF would get now, and whether it need not wait.
-func (s *Store) Acks(wanted command.Acks) (reply []byte, complete bool) {
-	w := s.newAckWait(wanted)
-	return s.ackReply(&w)
+// Reply returns the reply that WAIT or WAITAOF would get now, and whether it need not wait.
+func (a *AckWaits) Reply(wanted command.Acks) (reply []byte, complete bool) {
+	w := a.newWait(wanted)
+	return a.replyTo(&w)
 }
 
-// AwaitAcks fills in reply once the writes so far have the wanted acks, or at the timeout. gone
+// Await fills in reply once the writes so far have the wanted acks, or at the timeout. gone
 // reports whether the client has disconnected.
-func (s *Store) AwaitAcks(wanted command.Acks, reply *replies.Reply, gone func() bool) {
-	w := s.newAckWait(wanted)
+func (a *AckWaits) Await(wanted command.Acks, reply *replies.Reply, gone func() bool) {
+	s := a.store
+	w := a.newWait(wanted)
 	w.reply, w.gone = reply, gone
 	if wanted.Timeout > 0 && wanted.Timeout < int64((step.Never-s.at.Now)/time.Millisecond) {
 		w.deadline = s.at.Now + time.Duration(wanted.Timeout)*time.Millisecond
 	}
-	s.acks.waits, s.dirty.Cluster = append(s.acks.waits, w), true
+	a.waits, s.dirty.Cluster = append(a.waits, w), true
 	if wanted.Local {
 		s.SyncSoon()
 	}
 }
 
-func (s *Store) newAckWait(wanted command.Acks) ackWait {
+func (a *AckWaits) newWait(wanted command.Acks) ackWait {
+	s := a.store
 	w := ackWait{Acks: wanted, position: s.log.Last(), deadline: step.Never}
-	s.numberAckWait(&w)
+	a.number(&w)
 	return w
 }
 
-// numberAckWait sets the entry that a client waits for, once all earlier writes have an entry.
-func (s *Store) numberAckWait(w *ackWait) {
+// number sets the entry that a client waits for, once all earlier writes have an entry.
+func (a *AckWaits) number(w *ackWait) {
+	s := a.store
 	if !w.numbered && s.machine != nil && !s.log.HasUnsent() {
 		w.number, w.numbered = s.machine.End().Number, true
 	}
 }
 
-// ackReply returns the reply that a client would get now, and whether it can stop waiting. A client
+// replyTo returns the reply that a client would get now, and whether it can stop waiting. A client
 // does not wait for replicas that are out of sync.
-func (s *Store) ackReply(w *ackWait) (reply []byte, complete bool) {
+func (a *AckWaits) replyTo(w *ackWait) (reply []byte, complete bool) {
+	s := a.store
 	local := s.log.IsOpen() && !s.HasGap() && w.position <= s.synced
 	replicas, coming := 0, s.machine != nil && s.Status.Primary && !s.Status.LeaseTimedOut
 	if w.numbered && s.Status.Primary {
@@ -80,10 +85,11 @@ func (s *Store) ackReply(w *ackWait) (reply []byte, complete bool) {
 	return w.Reply(local, replicas), (local || !w.Local) && (int64(replicas) >= w.Replicas || !coming)
 }
 
-// AnswerAcks replies to the clients that have enough acks or have timed out.
-func (s *Store) AnswerAcks() {
-	s.acks.waits = slices.DeleteFunc(s.acks.waits, func(w ackWait) bool {
-		reply, complete := s.ackReply(&w)
+// Answer replies to the clients that have enough acks or have timed out.
+func (a *AckWaits) Answer() {
+	s := a.store
+	a.waits = slices.DeleteFunc(a.waits, func(w ackWait) bool {
+		reply, complete := a.replyTo(&w)
 		switch {
 		case w.gone():
 			return true
@@ -97,31 +103,39 @@ func (s *Store) AnswerAcks() {
 	})
 }
 
-// abandonAcks stops waiting for replicas, because the next primary may reuse the entry numbers.
-func (s *Store) abandonAcks() {
-	for i := range s.acks.waits {
-		w := &s.acks.waits[i]
+// abandon stops waiting for replicas, because the next primary may reuse the entry numbers.
+func (a *AckWaits) abandon() {
+	for i := range a.waits {
+		w := &a.waits[i]
 		w.Replicas, w.number, w.numbered = 0, ^uint64(0), true
 	}
 }
 
-// AcksDeadline returns when the first client times out, or Never.
-func (s *Store) AcksDeadline() time.Duration {
+// clamp lowers the awaited positions to the end of a data log that continues from an earlier one.
+func (a *AckWaits) clamp(last uint64) {
+	for i := range a.waits {
+		a.waits[i].position = min(a.waits[i].position, last)
+	}
+}
+
+// Deadline returns when the first client times out, or Never.
+func (a *AckWaits) Deadline() time.Duration {
 	deadline := step.Never
-	for i := range s.acks.waits {
-		deadline = min(deadline, s.acks.waits[i].deadline)
+	for i := range a.waits {
+		deadline = min(deadline, a.waits[i].deadline)
 	}
 	return deadline
 }
 
-// requestAcks asks the replicas for the acks that clients wait for. It runs after the step's writes
+// request asks the replicas for the acks that clients wait for. It runs after the step's writes
 // were replicated.
-func (s *Store) requestAcks() {
+func (a *AckWaits) request() {
+	s := a.store
 	wanted, applied := uint64(0), false
-	for i := range s.acks.waits {
-		w := &s.acks.waits[i]
+	for i := range a.waits {
+		w := &a.waits[i]
 		if !w.numbered {
-			s.numberAckWait(w)
+			a.number(w)
 			s.dirty.WakeNow = s.dirty.WakeNow || w.numbered // the wait may be complete already
 		}
 		if w.numbered && w.Disks && w.Replicas > 0 {
@@ -135,22 +149,23 @@ func (s *Store) requestAcks() {
 
 // reportSynced runs on a replica. It syncs the data log if the primary asks, and reports when that
 // is done.
-func (s *Store) reportSynced() {
+func (a *AckWaits) reportSynced() {
+	s := a.store
 	if !s.log.IsOpen() || s.HasGap() {
 		return
 	}
-	if s.acks.syncing.record > 0 && s.acks.syncing.record <= s.synced {
-		s.machine.Synced(s.acks.syncing.at)
-		s.acks.syncing = logPosition{}
+	if a.syncing.record > 0 && a.syncing.record <= s.synced {
+		s.machine.Synced(a.syncing.at)
+		a.syncing = logPosition{}
 	}
 	at, wanted := s.machine.SyncWanted()
-	if !wanted || s.acks.syncing.record > 0 {
+	if !wanted || a.syncing.record > 0 {
 		return
 	}
 	if s.AllSynced() {
 		s.machine.Synced(at)
 		return
 	}
-	s.acks.syncing = logPosition{s.log.Last(), at}
+	a.syncing = logPosition{s.log.Last(), at}
 	s.SyncSoon()
 }

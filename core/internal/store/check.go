@@ -17,9 +17,9 @@ func (s *Store) checkPositions() error {
 	if !s.log.IsOpen() {
 		return nil
 	}
-	awaited := max(s.synced, s.integrity.contentsEnd, s.acks.syncing.record)
-	for i := range s.acks.waits {
-		awaited = max(awaited, s.acks.waits[i].position)
+	awaited := max(s.synced, s.integrity.contentsEnd, s.Acks.syncing.record)
+	for i := range s.Acks.waits {
+		awaited = max(awaited, s.Acks.waits[i].position)
 	}
 	if last := len(s.entries.unsynced) - 1; last >= 0 {
 		awaited = max(awaited, s.entries.unsynced[last].record)
@@ -40,11 +40,11 @@ func (s *Store) checkRole() error {
 	switch {
 	case leads != s.Status.Primary || leads != s.log.Replicates() || m.PrimaryTerm() != s.primaryTerm:
 		return fmt.Errorf("core: replication is in term %d, but the store in %d with the status %+v", m.PrimaryTerm(), s.primaryTerm, s.Status)
-	case s.cluster.BootDurable() && s.needsAcks() && !s.log.NeedsAcks():
+	case s.cluster.BootDurable() && s.Commits.needsAcks() && !s.log.NeedsAcks():
 		return errors.New("core: writes must wait for replicas, but the data log commits them at once")
 	case s.log.HasUnsent() && !s.held:
 		return errors.New("core: a step has ended with writes that are in no entry")
-	case !leads && slices.ContainsFunc(s.acks.waits, func(w ackWait) bool { return w.numbered && w.Replicas > 0 }):
+	case !leads && slices.ContainsFunc(s.Acks.waits, func(w ackWait) bool { return w.numbered && w.Replicas > 0 }):
 		return errors.New("core: a client of a former primary still waits for replicas")
 	}
 	return m.CheckStep()

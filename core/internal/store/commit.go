@@ -4,70 +4,173 @@ import (
 	"math"
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/env"
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/migration"
+	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/replies"
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/step"
 )
 
-// This file says when writes are committed, and what happens to those that never will be.
+// Commits moves the commit point, and gives up the replies whose writes will never reach it. A
+// write is committed when the data log of every in-sync member has stored it. shard.Log.Awaits is
+// the predicate, and Commits tells it what the disk and the replicas have done:
+//
+//	own disk   accepted: Accepted, at the next step   synced: shard.Log.Persisted
+//	replicas   the same on their disks: advance, from replication.Machine.Committed
+//
+// A member whose data log has failed stores nothing. A replica then leaves the in-sync set, and a
+// primary commits nothing until it has handed over or its disk has recovered.
+type Commits struct {
+	// machine is the store's, or nil.
+	machine *replication.Machine
+	// written is the last entry that the data log is known to have accepted.
+	written uint64
+	// unawaited is set if the step began with writes that commit without waiting.
+	unawaited bool
+	// acknowledged is set if the step has appended a record that its replies do not wait for.
+	acknowledged bool
+	// outputs is the count of replies before the step.
+	outputs uint64
+	stall   stall
+
+	host     Host
+	log      *shard.Log
+	status   *Status
+	held     *bool
+	at       *step.Current
+	settings *settings.Settings
+	cluster  *membership.Node
+	replies  *replies.Out
+	counters *env.Counters
+	dirty    *env.Dirty
+	marks    *marks.Set
+}
+
+func newCommits(e *env.Env, host Host, log *shard.Log, status *Status, held *bool) Commits {
+	return Commits{
+		host: host, log: log, status: status, held: held, at: e.At, settings: e.Settings, cluster: e.Cluster,
+		replies: e.Replies, counters: e.Counters, dirty: e.Dirty, marks: e.Marks,
+	}
+}
+
+// attach is called with each new replication machine.
+func (c *Commits) attach(machine *replication.Machine) {
+	c.machine, c.written = machine, 0
+	c.reportWritten()
+}
 
 // Withholds implements replies.Gate. A reply waits until this boot is durable and its writes are
 // committed.
-func (s *Store) Withholds(until uint64) bool {
-	return !s.cluster.BootDurable() || s.log.Awaits(until)
+func (c *Commits) Withholds(until uint64) bool {
+	return !c.cluster.BootDurable() || c.log.Awaits(until)
 }
 
 // Doubts implements replies.Gate.
-func (s *Store) Doubts(read time.Duration) bool {
-	return s.Status.QuorumReads && !s.machine.Confirms(read)
+func (c *Commits) Doubts(read time.Duration) bool {
+	return c.status.QuorumReads && !c.machine.Confirms(read)
 }
 
 // Reading implements replies.Gate.
-func (s *Store) Reading() time.Duration {
-	if !s.Status.QuorumReads {
+func (c *Commits) Reading() time.Duration {
+	if !c.status.QuorumReads {
 		return 0
 	}
-	return s.machine.Confirm()
+	return c.machine.Confirm()
 }
 
-// CommitsStalled reports whether the data log has failed and nothing can commit until it recovers,
-// not even through replicas.
-func (s *Store) CommitsStalled() bool {
-	return s.log.Failure() != "" && (s.syncsAlways() || s.log.NeedsAcks() && !s.canAck())
-}
-
-// checkAckMode releases the replies that wait for replicas once none is in sync. If that leaves
-// fewer copies than min-in-sync, or only the one in memory because the data log has failed, it
-// closes their connections instead, because the writes were executed and must not be acknowledged.
-func (s *Store) checkAckMode() {
-	if s.held {
-		return // the script may still write, and those writes must wait too
+// Newest returns the position of the newest uncommitted write that the data show, or 0. A replica
+// has none as long as it is Readable.
+func (c *Commits) Newest() uint64 {
+	if c.status.Replica() {
+		return 0
 	}
-	if s.machine != nil && s.log.NeedsAcks() && !s.needsAcks() {
-		unlogged := s.log.Failure() != "" && !s.syncsAlways()
-		if s.Status.Primary && s.settings.ReplicationAck == settings.AckInSync && (unlogged || !s.machine.Enough(1)) {
-			s.host.Abandon(false)
+	return c.log.Written()
+}
+
+// Readable reports whether the data may be shown. They may not on a replica that cannot wait for
+// their commit: a former primary with writes of its own, or one in a full sync or after a restart.
+func (c *Commits) Readable() bool {
+	return !c.status.Replica() || c.machine != nil && c.machine.Readable()
+}
+
+// Accepted begins a step that shows that the data log has accepted all earlier records. That is any
+// step but the one that reports a failed log.
+func (c *Commits) Accepted() {
+	c.log.Accepted()
+	c.unawaited, c.acknowledged, c.outputs = !c.log.Waits(), false, c.counters.Outputs
+	if c.machine != nil {
+		c.reportWritten()
+	}
+}
+
+// MayHaveRejected begins a step that reports a failed log. dropped says whether the driver has
+// dropped the replies of the previous step. If it has sent them, the log accepted that step's
+// records and failed later. Otherwise they are uncommitted.
+func (c *Commits) MayHaveRejected(dropped bool) {
+	if c.acknowledged && c.counters.Outputs != c.outputs && !dropped {
+		c.Accepted()
+	}
+}
+
+// acknowledges is called for each record that a step appends. It reports whether the step's replies
+// may show the record's writes, so that the driver must drop them if the log rejects it.
+func (c *Commits) acknowledges(record []byte) bool {
+	early := (c.unawaited || !c.log.Waits()) && shard.Kind(record[0]) == shard.KindMutations && !c.status.Replica()
+	c.acknowledged = c.acknowledged || early
+	return early
+}
+
+// reportWritten tells the machine which entries the data log has accepted.
+func (c *Commits) reportWritten() {
+	switch {
+	case !c.log.IsOpen():
+		c.written = 0
+		c.machine.Written(replication.NoDisk)
+		return
+	case c.log.Failure() == "":
+		c.written = c.machine.End().Number
+	case c.machine.PrimaryTerm() == 0:
+		c.written = 0 // other entries may take the numbers of those that were written
+	}
+	c.machine.Written(c.written)
+}
+
+// needsAcks reports whether a write commits only after the in-sync replicas acknowledge it.
+func (c *Commits) needsAcks() bool {
+	return c.machine.NeedsAcks() && c.settings.ReplicationAck == settings.AckInSync
+}
+
+// advance moves the commit point to what the replicas have stored, and stops waiting for replicas
+// once none is in sync. If that leaves fewer members than min-in-sync, it first closes the waiting
+// connections: their writes now commit, but must not be acknowledged.
+func (c *Commits) advance() {
+	if c.machine == nil {
+		return
+	}
+	alone := c.log.NeedsAcks() && !c.needsAcks()
+	if alone {
+		if c.status.Primary && c.settings.ReplicationAck == settings.AckInSync && !c.machine.Enough(1) {
+			c.host.Abandon(false)
 		}
-		s.log.SetNeedsAcks(false)
-		s.dirty.Replies, s.dirty.Cluster = true, true
-		s.updateLogStatus()
+		c.log.SetNeedsAcks(*c.held) // a suspended script may still write, and must wait too
 	}
-}
-
-// endPrimaryTerm is called when the node is deposed or starts a new term as primary. It abandons
-// everything that waits for replicas, because it cannot learn whether those writes survive.
-func (s *Store) endPrimaryTerm() {
-	s.host.Abandon(true)
-	s.abandonAcks()
+	if c.log.Acked(c.machine.Committed()) || alone && !*c.held {
+		c.dirty.Replies, c.dirty.Cluster = true, true
+	}
 }
 
 // parkUntilRenumbered is called before the data log is renumbered. It parks the replies that await
 // replica acks at the maximum position, until clampPositions gives them a new one.
-func (s *Store) parkUntilRenumbered() {
-	if !s.log.Replicates() {
+func (c *Commits) parkUntilRenumbered() {
+	if !c.log.Replicates() {
 		return
 	}
-	s.host.Renumber(func(until uint64) uint64 {
-		if s.log.Awaits(until) {
+	c.host.Renumber(func(until uint64) uint64 {
+		if c.log.Awaits(until) {
 			return math.MaxUint64
 		}
 		return until
@@ -77,13 +180,10 @@ func (s *Store) parkUntilRenumbered() {
 // clampPositions is called when the data log continues from an earlier position. It lowers every
 // awaited position to the log's end, because the log may take long to reach the old ones. The
 // rewrite that has just begun restores what was written there.
-func (s *Store) clampPositions() {
-	last := s.log.Last()
-	s.host.Renumber(func(until uint64) uint64 { return min(until, last) })
-	for i := range s.acks.waits {
-		s.acks.waits[i].position = min(s.acks.waits[i].position, last)
-	}
-	s.host.LogRestarted(last)
+func (c *Commits) clampPositions() {
+	last := c.log.Last()
+	c.host.Renumber(func(until uint64) uint64 { return min(until, last) })
+	c.host.LogRestarted(last)
 }
 
 // Positions returns the progress of the data log. Durable ignores appendfsync and replication-ack,

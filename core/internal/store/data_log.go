@@ -71,13 +71,13 @@ func (d *dataLog) endLoading(last uint64, numbers *shard.Numbers) {
 
 // emitRecords emits the step's records. They go first among the effects, so that a driver writes
 // them before it sends any reply.
-func (d *dataLog) emitRecords(replica bool) {
+func (d *dataLog) emitRecords(commits *Commits) {
 	for first := 0; ; first++ {
 		position, bytes, ok := d.log.Next()
 		if !ok {
 			return
 		}
-		acknowledged := !d.log.Waits() && shard.Kind(bytes[0]) == shard.KindMutations && !replica
+		acknowledged := commits.acknowledges(bytes)
 		effect := step.Effect{Kind: step.Append, Acknowledged: acknowledged, Log: step.DataLog, Position: position, Bytes: bytes}
 		d.at.Effects = slices.Insert(d.at.Effects, first, effect)
 	}

@@ -73,7 +73,7 @@ func (s *Store) appendData() {
 	if s.backlog.grown() {
 		s.updateBacklog()
 	}
-	s.emitRecords(s.Status.Replica())
+	s.emitRecords(&s.Commits)
 }
 
 // Persisted releases everything that waited for the data log to reach a position.
@@ -129,13 +129,15 @@ func (s *Store) Reopened(last uint64) bool {
 	default: // appendonly was turned on, or records that were written but not synced are lost
 		s.Rewriter.machine.Abandon()
 		s.replicate()
-		s.parkUntilRenumbered()
+		s.dirty.Replies = s.dirty.Replies || s.integrity.failed() // they have waited for the log
+		s.Commits.parkUntilRenumbered()
 		s.log.Begin(last)
 		s.synced = last
 		s.integrity.restart()
 		s.link.logEndsAt(last)
 		s.Rewriter.begin(s.held)
-		s.clampPositions()
+		s.Commits.clampPositions()
+		s.Acks.clamp(s.log.Last())
 	}
 	s.onDataLogChanged()
 	return true
@@ -157,8 +159,8 @@ func (s *Store) SettingsChanged() {
 		s.integrity.handle(turnedOff)
 		s.host.LogClosed()
 	}
-	if s.machine != nil && s.needsAcks() {
-		s.log.SetNeedsAcks(true) // for the rest of this step; checkAckMode handles the reverse
+	if s.machine != nil && s.Commits.needsAcks() {
+		s.log.SetNeedsAcks(true) // for the rest of this step; Commits.advance handles the reverse
 	}
 	s.dirty.Replies = true
 	s.onDataLogChanged()
@@ -172,7 +174,7 @@ func (s *Store) onDataLogChanged() {
 	}
 	s.entries.unsynced = nil
 	s.entries.tracked = replication.Position{}
-	s.acks.syncing = logPosition{}
+	s.Acks.syncing = logPosition{}
 	s.applySettings()
 	s.updateStatus()
 	s.recordBoot()

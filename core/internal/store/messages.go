@@ -163,7 +163,7 @@ func (s *Store) Receive(envelope *wire.Envelope) error {
 	if s.Status.QuorumReads && len(s.replies.Waiting()) > 0 {
 		s.dirty.Replies, s.dirty.Cluster = true, true
 	}
-	s.checkCommit()
+	s.Commits.advance()
 	s.updateStatus()
 	return err
 }

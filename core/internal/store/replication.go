@@ -8,7 +8,6 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -47,7 +46,8 @@ func (s *Store) updateReplication() {
 	if s.held && (s.script.termDeferred || s.endsTerm()) {
 		s.script.termDeferred = true // Release calls again
 		if !s.placement.primary {
-			s.endPrimaryTerm()
+			s.host.Abandon(true)
+			s.Acks.abandon()
 		}
 		s.updateStatus()
 		return
@@ -84,18 +84,18 @@ func (s *Store) updateReplication() {
 	}
 	if term := s.machine.PrimaryTerm(); term != s.primaryTerm {
 		if !alone {
-			s.endPrimaryTerm()
+			s.host.Abandon(true) // the node cannot learn whether its uncommitted writes survive
+			s.Acks.abandon()
 		}
 		s.primaryTerm = term
 		s.log.Replicate(term > 0)
 	}
 	if alone && s.primaryTerm == 0 { // it was a primary without a term until now
-		s.abandonAcks()
+		s.Acks.abandon()
 	}
-	s.checkAckMode()
-	s.log.SetNeedsAcks(s.needsAcks())
+	s.Commits.advance()
+	s.log.SetNeedsAcks(s.Commits.needsAcks())
 	s.recordBoot()
-	s.checkCommit()
 	s.updateStatus()
 	s.dirty.Replies, s.dirty.Admission, s.dirty.WakeNow = true, true, true
 	s.updateLogStatus()
@@ -108,11 +108,6 @@ func (s *Store) applySettings() {
 		s.machine.SetMinimum(max(int(s.settings.MinInSync), s.options.Replication.Minimum))
 		s.machine.SetTakeover(s.settings.Takeover())
 	}
-}
-
-// needsAcks reports whether a write commits only after the in-sync replicas acknowledge it.
-func (s *Store) needsAcks() bool {
-	return s.machine.NeedsAcks() && s.settings.ReplicationAck == settings.AckInSync
 }
 
 // startReplication creates the replication machine at the position where the data log ended.
@@ -132,6 +127,7 @@ func (s *Store) startReplication() {
 	machine.Points, machine.Marks = s.points, s.marks
 	machine.DeferApply(s.script.onReplica)
 	s.machine, s.machineID = machine, s.cluster.ID()
+	s.Commits.attach(machine)
 }
 
 // replicate turns the step's writes into a replication entry.
@@ -147,21 +143,12 @@ func (s *Store) replicate() {
 	}
 }
 
-// checkCommit advances the data log's commit position to what the replicas have acknowledged.
-func (s *Store) checkCommit() {
-	if s.machine != nil && s.log.Acked(s.machine.Committed()) {
-		s.dirty.Replies, s.dirty.Cluster = true, true
-	}
-}
-
 // BeginStep runs at the start of each step of a replicated node, because the lease may have
 // expired since the last one, or that step may have left something to handle.
 func (s *Store) BeginStep() {
 	s.watchClock()
 	s.dropStalledMessage()
-	s.reportWritten()
-	s.checkAckMode()
-	s.checkCommit()
+	s.Commits.advance()
 	s.updateStatus()
 	s.checkLeaseTimeout()
 }
@@ -178,7 +165,7 @@ func (s *Store) advanceReplication(serving, migrating bool) {
 	s.machine.Executed(s.counters.Commands)
 	s.machine.Congest(s.fullSyncAwaitsDisk(s.machine.Incomplete()) || s.Congested())
 	s.machine.Withhold(s.Log().HasUnsent())
-	s.requestAcks()
+	s.Acks.request()
 	s.machine.Advance(s.at.Now)
 	if serving {
 		s.maybeMigrateReplica()
@@ -189,14 +176,14 @@ func (s *Store) advanceReplication(serving, migrating bool) {
 		// If the two still differ, a script is suspended, and Release writes the record.
 		s.dirty.WakeNow = s.dirty.WakeNow || s.machine.Incomplete() == s.integrity.logged.Void
 	}
-	s.reportSynced()
+	s.Acks.reportSynced()
 	switch {
-	case s.needsAcks():
+	case s.Commits.needsAcks():
 		if s.log.SetNeedsAcks(true) {
 			s.updateLogStatus()
 		}
 	case s.log.NeedsAcks():
-		s.dirty.WakeNow = s.dirty.WakeNow || !s.held // see checkAckMode
+		s.dirty.WakeNow = s.dirty.WakeNow || !s.held // see Commits.advance
 	case s.log.Acked(s.machine.Committed()) && s.machine.NeedsAcks() && migrating:
 		s.dirty.WakeNow = true // a migration waits for replicas even if clients do not
 	}
@@ -216,18 +203,6 @@ func (s *Store) maybeMigrateReplica() {
 // Replication returns the replication machine, or nil if the shard has never had another member.
 // The caller must not modify it.
 func (s *Store) Replication() *replication.Machine { return s.machine }
-
-// reportWritten runs at the start of a step. The previous step's records have been written, because
-// otherwise this step's event would be LogFailed.
-func (s *Store) reportWritten() {
-	switch {
-	case s.machine == nil:
-	case s.log.IsOpen():
-		s.machine.Written(s.machine.End().Number)
-	default:
-		s.machine.Written(replication.NoDisk)
-	}
-}
 
 // OwesAck reports whether the node is a replica that needs another step to acknowledge entries.
 // That step can leave out the cluster protocols, which have just run.

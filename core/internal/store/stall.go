@@ -17,24 +17,25 @@ type stall struct {
 	end      time.Duration
 }
 
-// checkStall begins or ends a stall, or closes the waiting connections.
-func (s *Store) checkStall() {
+// checkStall begins or ends a stall, or closes the waiting connections once it has lasted for
+// timeout.
+func (c *Commits) checkStall(timeout time.Duration) {
 	switch {
-	case s.stall.position > 0 && !s.log.Awaits(s.stall.position):
-		s.stall = stall{}
-	case s.stallDeadline() <= s.at.Now:
-		s.marks.Hit(marks.StallTimedOut)
-		s.host.Abandon(false)
-		s.stall = stall{}
+	case c.stall.position > 0 && !c.log.Awaits(c.stall.position):
+		c.stall = stall{}
+	case c.stallDeadline() <= c.at.Now:
+		c.marks.Hit(marks.StallTimedOut)
+		c.host.Abandon(false)
+		c.stall = stall{}
 	}
-	if s.stall.position == 0 && s.Status.LogFailed && s.CommitsStalled() && len(s.replies.Waiting()) > 0 {
-		s.stall = stall{s.log.Written(), s.at.Now + s.DecisionTimeout()}
+	if c.stall.position == 0 && c.status.LogFailed && len(c.replies.Waiting()) > 0 {
+		c.stall = stall{c.log.Written(), c.at.Now + timeout}
 	}
 }
 
-func (s *Store) stallDeadline() time.Duration {
-	if s.stall.position == 0 || s.held {
+func (c *Commits) stallDeadline() time.Duration {
+	if c.stall.position == 0 || *c.held {
 		return step.Never
 	}
-	return s.stall.end
+	return c.stall.end
 }

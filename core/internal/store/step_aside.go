@@ -13,18 +13,18 @@ import (
 //
 //	primary ─hands over─► in-sync replica ─asks to leave─► replica that no write waits for
 //
-// A node with a failed disk takes the second step only if it cannot acknowledge entries. Otherwise
-// its memory is still a copy worth having.
+// A node with a failed disk takes the second step only if it cannot store entries: it can if just
+// its node log has failed.
 
 // fitness returns how far the node can do its work as a member of its shard.
 func (s *Store) fitness() replication.Fitness {
 	nodeLogFailed := s.cluster.LogFailure() != nil
 	switch {
-	case s.Status.LogFailed && s.syncsAlways(), nodeLogFailed && !s.canAck():
+	case s.Status.LogFailed, nodeLogFailed && !s.canAck():
 		return replication.Stalled
 	case s.leaving:
 		return replication.Stopping
-	case s.Status.LogFailed, nodeLogFailed:
+	case nodeLogFailed:
 		return replication.Impaired
 	}
 	return replication.Fit
@@ -35,7 +35,7 @@ func (s *Store) fitness() replication.Fitness {
 func (s *Store) reportFitness() {
 	fitness := s.fitness()
 	s.machine.SetFitness(fitness)
-	if s.Status.Primary && (s.Status.LogFailed || fitness == replication.Stalled) {
+	if s.Status.Primary && fitness == replication.Stalled {
 		s.marks.HitIf(s.Resign("its disk has failed") == nil, marks.FailedDiskResigned)
 	}
 }

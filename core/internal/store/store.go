@@ -71,6 +71,10 @@ type Store struct {
 	dataLog
 	backlog backlog
 	copies  copies
+	// Commits says which writes are committed.
+	Commits Commits
+	// Acks serves WAIT and WAITAOF.
+	Acks AckWaits
 	// Rewriter compacts the data log.
 	Rewriter Rewriter
 	// Discards saves the keys that a full sync would erase.
@@ -91,9 +95,7 @@ type Store struct {
 	links        memberLinks
 	offsets      offsetExchange
 	replicaReads replicaReads
-	acks         ackWaits
 	failovers    []failoverRequest
-	stall        stall
 	// leaving is set while the node prepares to shut down.
 	leaving bool
 	// page is scratch space for the mutations of a full sync page.
@@ -123,6 +125,8 @@ func (s *Store) Init(e *env.Env, host Host, options Options) {
 		replies: e.Replies, counters: e.Counters, dirty: e.Dirty, random: e.Random, marks: e.Marks, points: e.Points,
 	}
 	s.initLog()
+	s.Commits = newCommits(e, host, &s.log, &s.Status, &s.held)
+	s.Acks = AckWaits{store: s}
 	s.Status = s.currentStatus()
 	s.replicaReads.onConfig(s.cluster.State(), s.cluster.ID())
 }
@@ -170,13 +174,15 @@ func (s *Store) EndStep(serving, migrating bool) {
 // Advance does the work that waits for the cluster or for a timeout.
 func (s *Store) Advance() {
 	s.advanceFailovers()
-	s.checkStall()
+	s.Commits.checkStall(s.DecisionTimeout())
 }
 
 // AdvanceDeadline returns when Advance must run next, or Never.
-func (s *Store) AdvanceDeadline() time.Duration { return min(s.failoverDeadline(), s.stallDeadline()) }
+func (s *Store) AdvanceDeadline() time.Duration {
+	return min(s.failoverDeadline(), s.Commits.stallDeadline())
+}
 
-// NextDeadline returns when the store needs a step, or Never. See also AcksDeadline.
+// NextDeadline returns when the store needs a step, or Never. See also AckWaits.Deadline.
 func (s *Store) NextDeadline() time.Duration {
 	deadline := s.leaseTimeoutAt()
 	if !s.held && !s.rewriteWaits() {
