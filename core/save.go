@@ -30,15 +30,21 @@ func (n *Node) SavesAtEnd() bool { return n.saves.NeededBeforeStop(&step.StopOpt
 
 // Export implements command.Server.
 func (n *Node) Export(ctx *command.Context) {
-	wanted := slots.All().Subtract(n.migration.Staged())
-	if ctx.Session.Sync.Slots != "" {
-		var err error
-		if wanted, err = (slotExport{n}).announce(ctx); err != nil {
+	switch {
+	case ctx.Session.Sync.Slots != "":
+		wanted, err := (slotExport{n}).announce(ctx)
+		if err != nil {
 			ctx.Reply.Error(err.Error())
 			return
 		}
+		n.exports.Begin(ctx, wanted, nil)
+	case !n.store.Dumps.Possible():
+		ctx.Reply.Error(command.ErrLoading.Error())
+		return
+	default:
+		staged, origin := n.store.Dumps.Describe()
+		n.exports.Begin(ctx, slots.All().Subtract(staged).Subtract(n.migration.Staged()), origin)
 	}
-	n.exports.Begin(ctx, wanted)
 	n.updateObserved()
 }
 

@@ -48,7 +48,7 @@ func TestSavingWaitsForTheDisk(t *testing.T) {
 	h.expect(1, "WAITAOF 1 0 0", "")
 	h.expect(2, "WAITAOF 1 0 1000", "")
 	h.expect(2, "GET a", "") // waits for the pending reply
-	h.expectInfo("rdb_bgsave_in_progress:1", "rdb_changes_since_last_save:1", "rdb_saves:0")
+	h.expectInfo("rdb_bgsave_in_progress:1", "rdb_changes_since_last_save:1", "rdb_saves:1")
 	if due := h.node.NextDeadline(); due > h.clock.Now+time.Second {
 		t.Errorf("the next deadline is in %v, but a client's timeout is one second", due-h.clock.Now)
 	}
@@ -62,7 +62,40 @@ func TestSavingWaitsForTheDisk(t *testing.T) {
 		t.Errorf("once durable, SAVE returned %q and WAITAOF %q", save, wait)
 	}
 	h.expect(0, "LASTSAVE", fmt.Sprintf(":%d\r\n", h.clock.Wall/1000))
-	h.expectInfo("rdb_bgsave_in_progress:0", "rdb_changes_since_last_save:0", "rdb_saves:1", "rdb_last_bgsave_time_sec:1")
+	h.expectInfo("rdb_bgsave_in_progress:0", "rdb_changes_since_last_save:0", "rdb_saves:2", "rdb_last_bgsave_time_sec:1")
+}
+
+// Backup scripts send BGSAVE, and copy the file as soon as LASTSAVE changes.
+func TestOnlyAFinishedDumpSetsLastSave(t *testing.T) {
+	options := dataOptions(settings.FsyncEverySecond)
+	options.SaveDump = func() {}
+	h := dataHarnessOf(t, options)
+	h.open(9)
+	saved := h.clock.Wall / 1000
+	expectLastSave := func() {
+		t.Helper()
+		h.expect(0, "LASTSAVE", fmt.Sprintf(":%d\r\n", saved))
+		h.expectInfo(fmt.Sprint("rdb_last_save_time:", saved))
+		h.clock.Wall += 5000
+	}
+	expectLastSave()
+	h.expect(0, "SET a 1", replyOK)
+	h.persistData()
+	expectLastSave()
+	h.expectInfo("rdb_changes_since_last_save:1")
+
+	h.expect(0, "BGSAVE", "+Background saving started\r\n")
+	h.step(&DumpSaved{Reason: "no room"})
+	expectLastSave()
+
+	h.expect(0, "BGSAVE", "+Background saving started\r\n")
+	h.expect(0, "SET b 1", replyOK)
+	h.persistData()
+	expectLastSave()
+	h.step(&DumpSaved{})
+	saved = h.clock.Wall / 1000
+	expectLastSave()
+	h.expectInfo("rdb_changes_since_last_save:1")
 }
 
 func TestSavingOnAFailedDisk(t *testing.T) {

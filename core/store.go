@@ -127,9 +127,9 @@ func (n *Node) loadData(e *DataRecords) {
 	err := n.store.Replay(e.First, e.Records, e.Kept)
 	if err == nil && e.End {
 		err = n.store.Open(e.Last, func() error {
-			if n.info.Load.Keys = n.space.Len(); n.settings.AppendOnly {
-				n.saves.MarkAllSaved()
-			}
+			n.info.Load.Keys = n.space.Len()
+			n.saves.Loaded(n.space.Len())
+			n.store.Dumps.Loaded(e.DumpPosition)
 			if len(n.space.Libraries()) == 0 {
 				return nil
 			}

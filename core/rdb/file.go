@@ -77,7 +77,12 @@ type FileReader struct {
 	// Databases is the number of databases in standalone mode, where database d is loaded into slot
 	// d. It is 0 in cluster mode.
 	Databases int
-	Survey    Survey
+	// OnOrigin, if not nil, is called before the first key if the file has an Origin. It may change
+	// Wanted.
+	OnOrigin func(Origin)
+	Survey   Survey
+	// origin collects the auxiliary fields of an Origin.
+	origin Origin
 	// database is the database of the following keys.
 	database int
 	// announced is the result of AnnouncedKeys.
@@ -191,6 +196,8 @@ func (f *FileReader) opcode(code byte) bool {
 		switch string(name) {
 		case "redis-ver", "valkey-ver", "ember-ver":
 			f.Survey.Writer = string(name[:len(name)-len("-ver")]) + " " + string(value)
+		default:
+			f.readOrigin(string(name), value)
 		}
 	case opDatabase:
 		switch number := f.number(); {

@@ -81,6 +81,11 @@ func NewSnapshot(space *keyspace.Space, wanted slots.Set, wall int64, version st
 
 // NewSnapshot is the function of that name, for a file in this format.
 func (f Format) NewSnapshot(space *keyspace.Space, wanted slots.Set, wall int64, version string) *Snapshot {
+	return f.NewSnapshotFrom(nil, space, wanted, wall, version)
+}
+
+// NewSnapshotFrom is NewSnapshot for a file that names its origin, unless that is nil.
+func (f Format) NewSnapshotFrom(origin *Origin, space *keyspace.Space, wanted slots.Set, wall int64, version string) *Snapshot {
 	s := &Snapshot{space: space, wanted: wanted, cursor: space.Walk(wanted), wall: wall, early: map[slots.Slot]map[string]struct{}{}}
 	s.encoder.Wall, s.encoder.Format = wall, f
 	magic, _ := f.header()
@@ -88,6 +93,9 @@ func (f Format) NewSnapshot(space *keyspace.Space, wanted slots.Set, wall int64,
 	s.addAux("redis-ver", version)
 	s.addAux("redis-bits", "64")
 	s.addAux("ctime", strconv.FormatInt(wall/1000, 10))
+	if origin != nil {
+		s.addOrigin(origin)
+	}
 	s.out = append(s.out, space.Libraries()...)
 	if space.Standalone() {
 		s.selected = -1

@@ -68,6 +68,10 @@ type Start struct {
 	Since uint64
 	// Applied is the position of the node's data.
 	Applied Position
+	// Dumped is the position of the data if they come from a dump, and Applied is then zero. A dump
+	// is no exact copy, for example of expired keys, so no entry may be applied to it. The position
+	// only counts in the choice of the longest log.
+	Dumped Position
 	// Void is set if the data are incomplete, because a full sync did not finish.
 	Void bool
 	// Base is the position before Log. It is ignored if Log is empty.
@@ -229,6 +233,7 @@ func (m *Machine) onShardChanged() {
 	m.stepDown()
 	m.moves++
 	m.coverage = coverage{}
+	m.start.Dumped = Position{}
 	if m.shard.Primary != m.start.Self {
 		m.forget()
 	}
@@ -237,6 +242,7 @@ func (m *Machine) onShardChanged() {
 // forget drops the log and marks the data as incomplete.
 func (m *Machine) forget() {
 	m.incomplete, m.applied, m.committed, m.durable = true, Position{}, 0, 0
+	m.start.Dumped = Position{}
 	m.log.reset(Position{})
 }
 

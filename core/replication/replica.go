@@ -267,6 +267,10 @@ func (m *Machine) answer() {
 	if !m.incomplete {
 		answer.applied, answer.end = m.visible(), m.log.last()
 	}
+	// Only a restarted primary learns of a dump. One that serves would send the entries after it.
+	if serving, _ := m.shard.InSyncReplica(m.shard.Primary); r.primaryBoot > serving.Boot {
+		answer.end = m.ownEnd()
+	}
 	m.send(m.shard.Primary, &answer)
 }
 

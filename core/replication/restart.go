@@ -1,6 +1,8 @@
 package replication
 
 import (
+	"slices"
+
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -14,6 +16,7 @@ import (
 //	possibly short           in-sync members, and each live member   an intact in-sync replica, else
 //	                                                                 the member with the longest log
 //	empty, as are all heard  every member, or TakeOver               the same
+//	a dump, as are all heard every member, or TakeOver               the same
 //	restored from a copy     every member, or TakeOver               the same
 //
 // A log that claims to be intact counts as short once a member reports committed entries that it
@@ -39,6 +42,7 @@ func (m *Machine) queryMember(f *follower) {
 // recordMemberLog records a member's answer to queryMember.
 func (m *Machine) recordMemberLog(f *follower, boot uint64, answer *message) {
 	f.boot, f.since, f.moves, f.end = boot, answer.since, answer.moves, answer.end
+	f.reported = answer.applied
 	if last := m.log.last(); last.Epoch > 0 && last.before(answer.applied) {
 		m.start.Since = m.start.Boot
 	}
@@ -70,7 +74,9 @@ func (m *Machine) AwaitedMember() (id wire.NodeID, ok bool) {
 	if p == nil || m.entitled() || p.forced {
 		return id, false
 	}
-	_, end := m.longestLog()
+	// A dump may be of any age, so only a log shows that a failed member cannot have much more.
+	hasLog := func(f *follower) bool { return f.reported.Epoch > 0 }
+	logKnown := (!m.incomplete && m.log.last().Epoch > 0) || slices.ContainsFunc(p.others, hasLog)
 	own, _ := m.shard.InSyncReplica(m.start.Self)
 	restored := m.start.Boot >= own.Boot+restoredGap
 	for _, f := range p.others {
@@ -82,7 +88,7 @@ func (m *Machine) AwaitedMember() (id wire.NodeID, ok bool) {
 			if live && m.now < m.start.Now+intactWait*m.options.Lease {
 				return f.id, true
 			}
-		case inSync || live || end.Epoch == 0 || restored:
+		case inSync || live || !logKnown || restored:
 			return f.id, true
 		}
 	}
@@ -103,15 +109,24 @@ func (m *Machine) hasIntactReplica() bool {
 // longestLog returns the member with the longest log among those heard, and where that log ends. A
 // log loses only a suffix, so if any member still has every acknowledged write, this one does.
 func (m *Machine) longestLog() (longest topology.InSyncReplica, end Position) {
-	if longest = m.self(); !m.incomplete {
-		end = m.log.last()
-	}
+	longest, end = m.self(), m.ownEnd()
 	for _, f := range m.primary.others {
 		if f.end.Epoch > 0 && end.before(f.end) {
 			longest, end = topology.InSyncReplica{Node: f.id, Boot: f.boot}, f.end
 		}
 	}
 	return longest, end
+}
+
+// ownEnd returns the position with which this node competes for the longest log.
+func (m *Machine) ownEnd() Position {
+	switch {
+	case m.incomplete:
+		return Position{}
+	case m.log.last().Epoch == 0 && m.start.Dumped.Epoch > 0:
+		return m.start.Dumped
+	}
+	return m.log.last()
 }
 
 // stopWaiting makes a restarted primary proceed without the members that it has not heard.

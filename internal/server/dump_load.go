@@ -10,12 +10,9 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/rdb"
-	"github.com/ember-cluster/ember/core/shard"
-	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/internal/dumplog"
 	"github.com/ember-cluster/ember/internal/server/wal"
 )
 
@@ -23,7 +20,7 @@ import (
 // SAVE. The dump is converted to records, which become the start of the data log and reach the node
 // as if they had been read from it:
 //
-//	dump.rdb ─► rdb.FileReader ─► mutations ─► records ─┬─► data log
+//	dump.rdb ─► rdb.FileReader ─► dumplog ───► records ─┬─► data log
 //	                                                    └─► batches ─► node.Step(DataRecords)
 //
 // An AOF of Redis is first converted to a temporary dump (dump_source.go).
@@ -34,16 +31,13 @@ import (
 // dumpLoad converts a dump into data log records.
 type dumpLoad struct {
 	loader *loader
-	// path is that of the dump or the AOF. wanted and databases say which keys the node can have.
+	// path is that of the dump or the AOF.
 	path      string
-	wanted    slots.Set
-	databases int
-	reader    *rdb.FileReader
+	converter dumplog.Converter
 	// written is the log that receives the records, or nil with appendonly no.
 	written *wal.Log
-	log     shard.Log
-	// pending is the approximate size of the mutations not yet flushed as a record.
-	pending int
+	// last is the position of the last record.
+	last uint64
 	// announced is the number of keys that the keyspace has been told to expect.
 	announced int
 }
@@ -64,7 +58,8 @@ func (ld *loader) findDump(size int64) *dumpLoad {
 			"file", path)
 		return nil
 	}
-	d := &dumpLoad{loader: ld, path: path, wanted: slotsForKeys(node), databases: node.State().Databases()}
+	d := &dumpLoad{loader: ld, path: path}
+	d.converter = dumplog.Converter{State: node.State(), Node: node.ID(), Write: d.write}
 	if ld.unlogged = !ld.appendOnly; ld.appendOnly {
 		d.written = ld.loop.logs[core.DataLog].Log
 	}
@@ -90,8 +85,7 @@ func (d *dumpLoad) loadFile() (err error) {
 	if err != nil {
 		return err
 	}
-	d.reader, ld.size = rdb.NewFileReader(file, info.Size()), info.Size()
-	d.reader.Wall, d.reader.Wanted, d.reader.Databases = time.Now().UnixMilli(), d.wanted, d.databases
+	d.converter.Reader, ld.size = rdb.NewFileReader(file, info.Size()), info.Size()
 	ld.log.Info("loading keys from a dump", "file", path, "bytes", info.Size(), "written", info.ModTime().Format(time.RFC3339))
 	return d.load()
 }
@@ -101,17 +95,6 @@ func shardOf(node *core.Node) topology.ShardID {
 	return own.ID
 }
 
-// slotsForKeys returns the slots whose keys the node may load: its own and the unassigned ones.
-func slotsForKeys(node *core.Node) (wanted slots.Set) {
-	own := shardOf(node)
-	for slot := slots.Slot(0); slot.Valid(); slot++ {
-		if owner, assigned := node.State().Owner(slot); !assigned || owner.ID == own {
-			wanted.Add(slot)
-		}
-	}
-	return wanted
-}
-
 // read runs in its own goroutine and passes all keys of the dump to the loop.
 func (d *dumpLoad) read() {
 	ld := d.loader
@@ -119,7 +102,8 @@ func (d *dumpLoad) read() {
 	case err == nil:
 		ld.loop.mail.post(d.logSummary)
 		last := ld.filling
-		last.event.End, last.event.Last = true, d.log.Last()
+		last.event.End, last.event.Last = true, d.last
+		last.event.DumpPosition = d.converter.Position
 		ld.submit()
 	case errors.Is(err, errStopped):
 	default:
@@ -143,27 +127,24 @@ func (d *dumpLoad) load() (err error) {
 			}
 		}()
 	}
-	d.log.Open(0, shard.Numbers{})
-	d.log.Add(shard.KindRewriteBegin, 1, func(dst []byte) []byte { return wire.AppendBool(dst, false) })
-	if err := d.reader.Read(d.add); err != nil {
-		return err
-	}
-	if err := d.flush(); err != nil {
+	if err := d.converter.Convert(time.Now().UnixMilli()); err != nil {
 		return err
 	}
 	// Do not keep a log that the node would reject at its next start.
-	if keys, err := d.loader.keysSoFar(); err != nil || keys != d.reader.Survey.Keys {
+	if keys, err := d.loader.keysSoFar(); err != nil || keys != d.converter.Reader.Survey.Keys {
 		return cmp.Or(err, errDuplicateKey)
 	}
-	d.expectKeys(0)
-	d.log.Add(shard.KindRewriteEnd, 1, func(dst []byte) []byte { return wire.AppendUvarint(dst, uint64(d.reader.Survey.Keys)) })
-	if err := d.flush(); err != nil || d.written == nil {
+	if d.last, err = d.converter.End(); err != nil {
 		return err
+	}
+	d.expectKeys(0)
+	if d.written == nil {
+		return nil
 	}
 	if _, err := d.written.Storage.Sync(); err != nil {
 		return err
 	}
-	d.written.SkipTo(d.log.Last())
+	d.written.SkipTo(d.last)
 	return cmp.Or(d.written.Directory.Remove(wal.DumpMarker), d.written.Directory.Sync())
 }
 
@@ -183,17 +164,20 @@ func (d *dumpLoad) begin() error {
 	return d.written.Open(nil)
 }
 
-// add appends a mutation, and flushes once there is enough for a record.
-func (d *dumpLoad) add(e *keyspace.Mutation) error {
-	e.Standalone = d.reader.Databases > 0
-	if keys := d.reader.AnnouncedKeys(); keys != d.announced {
+// write passes a record to the data log and the loop.
+func (d *dumpLoad) write(position uint64, record []byte) error {
+	reader := d.converter.Reader
+	if keys := reader.AnnouncedKeys(); keys != d.announced {
 		d.expectKeys(keys)
 	}
-	d.log.Write(e)
-	if d.pending += len(e.Key) + len(e.Value); d.pending < batchSize {
-		return nil
+	if d.written != nil {
+		if _, err := d.written.Storage.Append(record); err != nil {
+			return err
+		}
 	}
-	return d.flush()
+	err := d.loader.add(position, record)
+	d.loader.read = reader.Offset()
+	return err
 }
 
 // expectKeys passes a size hint to the keyspace, ahead of the next batch.
@@ -203,32 +187,14 @@ func (d *dumpLoad) expectKeys(keys int) {
 	loop.mail.post(func() { loop.node.Space().ExpectKeys(keys) })
 }
 
-// flush seals the current record and passes it to the data log and the loop.
-func (d *dumpLoad) flush() error {
-	d.pending = 0
-	d.log.Seal()
-	for {
-		position, record, ok := d.log.Next()
-		if !ok {
-			return nil
-		}
-		if d.written != nil {
-			if _, err := d.written.Storage.Append(record); err != nil {
-				return err
-			}
-		}
-		if err := d.loader.add(position, record); err != nil {
-			return err
-		}
-		d.loader.read = d.reader.Offset()
-		d.log.Persisted(position)
-	}
-}
-
 // logSummary logs what was loaded and what was skipped.
 func (d *dumpLoad) logSummary() {
-	survey, log := &d.reader.Survey, d.loader.log
-	log.Info("dump loaded", "file", d.path, "writer", survey.Writer, "keys", survey.Keys, "expired", survey.Expired, "libraries", survey.Functions)
+	survey, log := &d.converter.Reader.Survey, d.loader.log
+	details := []any{"file", d.path, "writer", survey.Writer, "keys", survey.Keys, "expired", survey.Expired, "libraries", survey.Functions}
+	if at := d.converter.Position; d.converter.Own {
+		details = append(details, "epoch", at.Epoch, "offset", at.Number)
+	}
+	log.Info("dump loaded", details...)
 	if survey.Elsewhere > 0 {
 		log.Warn("skipped keys of the dump whose slots belong to other nodes: those nodes can load the same file", "keys", survey.Elsewhere)
 	}

@@ -97,6 +97,7 @@ var dependencies = []row{
 	{packages: "sim/sweep", ours: []string{"core/random"}},
 	{packages: "sim/parallel"},
 	{packages: "sim/simtest", ours: []string{"sim", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view"}},
+	{packages: "internal/dumplog", ours: []string{"core/**"}},
 	{packages: "sim/cluster/internal/model", ours: []string{"core/keyspace", "core/slots", "core/wire", "linearizability", "linearizability/redis"}},
 	{packages: "sim/cluster/internal/ancestry", ours: []string{"core/replication"}},
 	{packages: "sim/cluster/internal/mirror", ours: []string{"core/keyspace", "core/replication", "core/shard", "core/slots"}},
@@ -105,7 +106,7 @@ var dependencies = []row{
 	{packages: "sim/cluster", ours: []string{
 		"sim/cluster/internal/**",
 		"sim", "sim/shrink", "sim/view", "core/**", "storage", "storage/disksim", "transport", "transport/netsim", "transport/seal",
-		"linearizability"}},
+		"linearizability", "internal/dumplog"}},
 	{packages: "sim/scenarios", ours: []string{"sim", "sim/cluster", "core/gossip", "core/marks", "core/points", "core/random", "core/slots", "core/wire", "transport"}},
 
 	// Shared by all programs.
@@ -139,7 +140,7 @@ var dependencies = []row{
 		others: []string{"golang.org/x/sys"}},
 	{packages: "internal/server", ours: []string{
 		"core/**", "storage", "storage/disk", "transport", "transport/seal", "transport/udp", "internal/aof", "internal/oserror", "internal/respclient",
-		"internal/server/clientio", "internal/server/config", "internal/server/logging", "internal/server/wal"},
+		"internal/dumplog", "internal/server/clientio", "internal/server/config", "internal/server/logging", "internal/server/wal"},
 		others: []string{"golang.org/x/sys"}},
 	{packages: "internal/bootstrap", ours: []string{"core/**", "storage", "storage/disk", "internal/server/wal"}},
 	{packages: "internal/embedded", ours: []string{"core/settings", "core/topology", "internal/server", "internal/server/config"}},

@@ -59,11 +59,11 @@ type export struct {
 // exportPiece is the approximate size of a piece, about 200 µs of work.
 const exportPiece = 64 << 10
 
-// Begin starts an export of some slots to the current client.
-func (l *List) Begin(ctx *command.Context, wanted slots.Set) {
+// Begin starts an export of some slots to the current client. origin may be nil.
+func (l *List) Begin(ctx *command.Context, wanted slots.Set, origin *rdb.Origin) {
 	c := l.clients.Current
 	if c.Session.Sync.WithoutKeys {
-		wanted = slots.Set{}
+		wanted, origin = slots.Set{}, nil
 	}
 	var random [20]byte
 	l.random.Fill(random[:])
@@ -71,7 +71,8 @@ func (l *List) Begin(ctx *command.Context, wanted slots.Set) {
 	if c.Session.Sync.Slots != "" { // a backup must lose nothing
 		format = rdb.Redis74
 	}
-	e := &export{client: c, delimiter: hex.EncodeToString(random[:]), snapshot: format.NewSnapshot(l.space, wanted, l.at.Wall, command.Version)}
+	snapshot := format.NewSnapshotFrom(origin, l.space, wanted, l.at.Wall, command.Version)
+	e := &export{client: c, delimiter: hex.EncodeToString(random[:]), snapshot: snapshot}
 	ctx.Reply.Raw([]byte("$EOF:" + e.delimiter + "\r\n"))
 	if l.log.Failure() == "" || c.Session.Sync.Slots != "" { // a dump must be able to rescue a node's memory
 		c.Out.Until = max(c.Out.Until, l.log.Written())

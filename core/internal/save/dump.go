@@ -19,12 +19,16 @@ func (s *Saver) beginDump() error {
 	if s.dumping || s.until > 0 {
 		return command.ErrSaving
 	}
+	if !s.store.Dumps.Possible() {
+		return command.ErrLoading
+	}
 	if s.settings.AppendOnly {
 		if err := s.store.Unusable(); err != nil {
 			return err
 		}
 	}
-	s.dumping, s.dumpPoint, s.began = true, s.now(), s.at.Now
+	s.dumping = true
+	s.beginSave()
 	s.saveDump()
 	s.store.SyncSoon()
 	return nil
@@ -43,15 +47,12 @@ func (s *Saver) DumpSaved(reason string) {
 	case reason != "":
 		s.Fail(command.Error("ERR " + reason))
 		s.endSave(true)
-		if s.stop != nil && s.stop.saving && !s.stop.options.Force {
+		if s.stop != nil && s.stop.saving && !s.stop.options.Force && s.store.Dumps.Possible() {
 			s.cancelStop()
 		}
-	case s.store.Log().IsOpen() && s.store.Synced() < s.dumpPoint.position:
-		s.until = s.dumpPoint.position
+	case s.store.Log().IsOpen() && s.store.Synced() < s.point.position:
+		s.until = s.point.position
 	default:
-		if s.context.LastSave < s.dumpPoint.wall || !s.store.Log().IsOpen() {
-			s.context.LastSave, s.savedChanges = s.dumpPoint.wall, s.dumpPoint.changes
-		}
 		s.endSave(false)
 		if s.store.Log().IsOpen() {
 			s.answerWaits(s.store.Synced(), nil)

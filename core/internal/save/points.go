@@ -31,7 +31,7 @@ func (s *Saver) RefusesWrites() bool {
 }
 
 // unsaved returns the number of changes since the last save.
-func (s *Saver) unsaved() uint64 { return s.counters.Changes - s.savedChanges }
+func (s *Saver) unsaved() uint64 { return s.counters.Changes - s.savedChanges + s.loaded }
 
 // CheckPoints starts a save if a save point is due.
 func (s *Saver) CheckPoints() {
@@ -40,8 +40,8 @@ func (s *Saver) CheckPoints() {
 	again := s.failed && since >= saveRetry
 	for _, point := range s.points {
 		due := (again || since >= time.Duration(point.Seconds)*time.Second) && s.unsaved() >= max(uint64(point.Changes), 1)
-		if (due || again && s.RefusesWrites()) && !s.dumping && !s.store.Status.Loading {
-			_ = s.beginDump() // if a save is running, the next check tries again
+		if (due || again && s.RefusesWrites()) && !s.dumping {
+			_ = s.beginDump() // if it cannot begin, the next check tries again
 			return
 		}
 	}

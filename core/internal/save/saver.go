@@ -29,8 +29,10 @@ type Host interface {
 type Saver struct {
 	// diskWaits are the SAVE commands that wait for the data log.
 	diskWaits []diskWait
-	// until is the data log position for which a BGSAVE waits, or 0.
+	// until is the data log position for which a save waits, or 0.
 	until uint64
+	// background is set during a BGSAVE that writes no file.
+	background bool
 	// began is when the current or last save started.
 	began time.Duration
 	// took is the duration of the last save.
@@ -39,15 +41,15 @@ type Saver struct {
 	failed bool
 	// count is the number of successful saves.
 	count uint64
-	// savedChanges is Counters.Changes as of LASTSAVE.
+	// savedChanges is Counters.Changes when the last successful save began.
 	savedChanges uint64
-	// next becomes LASTSAVE once the log is synced up to its position.
-	next savePoint
+	// loaded counts the keys from the data log until a save has them.
+	loaded uint64
+	// point is the state at which the current or last save began.
+	point savePoint
 
 	// dumping is set while the driver writes an RDB file.
 	dumping bool
-	// dumpPoint is the state at which that file began.
-	dumpPoint savePoint
 	// dumpWaits are the SAVE commands that wait for the file.
 	dumpWaits []diskWait
 
@@ -82,10 +84,15 @@ func New(e *env.Env, host Host, store *store.Store, table *clients.Table, saveDu
 // Start is called in the node's first step, which counts as a save.
 func (s *Saver) Start() { s.context.LastSave, s.began = s.at.Wall, s.at.Now }
 
-type savePoint struct {
-	position, changes uint64
-	wall              int64
+// Loaded is called when the node has loaded its keys. The dump may lack those from a data log.
+func (s *Saver) Loaded(keys int) {
+	if s.settings.AppendOnly {
+		s.loaded = uint64(keys)
+	}
 }
+
+// savePoint is the end of the data log and Counters.Changes at one time.
+type savePoint struct{ position, changes uint64 }
 
 // diskWait is a client whose SAVE waits for the data log to reach a position.
 type diskWait struct {
@@ -93,16 +100,10 @@ type diskWait struct {
 	position uint64
 }
 
-// Persisted advances LASTSAVE and answers the saves that the synced data log now covers.
+// Persisted ends the save and answers the clients that the synced data log now covers.
 func (s *Saver) Persisted() {
-	switch {
-	case s.store.HasGap():
+	if s.store.HasGap() {
 		return
-	case s.store.AllSynced():
-		s.MarkAllSaved()
-	case s.next.position <= s.store.Synced():
-		s.context.LastSave, s.savedChanges = s.next.wall, s.next.changes
-		s.next = s.now()
 	}
 	if s.until > 0 && s.until <= s.store.Synced() {
 		s.endSave(false)
@@ -110,20 +111,21 @@ func (s *Saver) Persisted() {
 	s.answerWaits(s.store.Synced(), nil)
 }
 
-// MarkAllSaved records that all data are on disk.
-func (s *Saver) MarkAllSaved() {
-	s.next = s.now()
-	s.context.LastSave, s.savedChanges = s.next.wall, s.next.changes
+func (s *Saver) beginSave() {
+	s.began = s.at.Now
+	s.point = savePoint{position: s.store.Log().Last(), changes: s.counters.Changes}
 }
 
-func (s *Saver) now() savePoint {
-	return savePoint{position: s.store.Log().Last(), changes: s.counters.Changes, wall: s.at.Wall}
-}
-
+// endSave ends a save. Nothing else sets LASTSAVE, because backup scripts copy the file when it
+// changes.
 func (s *Saver) endSave(failed bool) {
 	s.took, s.until, s.failed = s.at.Now-s.began, 0, failed
+	s.background = false
 	if !failed {
 		s.count++
+		s.context.LastSave = s.at.Wall
+		s.savedChanges = s.point.changes
+		s.loaded = 0
 	}
 	s.host.RefusalChanged()
 }
@@ -157,18 +159,23 @@ func (s *Saver) Save() error {
 	if err := s.store.Unusable(); err != nil {
 		return err
 	}
-	if s.until > 0 {
+	if s.background {
 		return command.ErrSaving
 	}
-	s.began = s.at.Now
-	if s.store.AllSynced() {
-		s.MarkAllSaved()
-		s.endSave(false)
-	} else {
-		s.until = s.store.Log().Last()
-		s.store.SyncSoon()
-	}
+	s.background = true
+	s.syncLog()
 	return nil
+}
+
+// syncLog begins a save that writes no file, or extends the one that is running.
+func (s *Saver) syncLog() {
+	s.beginSave()
+	if s.store.AllSynced() {
+		s.endSave(false)
+		return
+	}
+	s.until = s.point.position
+	s.store.SyncSoon()
 }
 
 // Saved answers the current client once all data are saved (SAVE).
@@ -181,16 +188,16 @@ func (s *Saver) Saved(ctx *command.Context) {
 		}
 		return
 	}
-	switch err := s.store.Unusable(); {
-	case err != nil:
+	if err := s.store.Unusable(); err != nil {
 		ctx.Reply.Error(err.Error())
-	case s.store.AllSynced():
-		s.MarkAllSaved()
-		ctx.Reply.Simple("OK")
-	default:
-		s.diskWaits = append(s.diskWaits, diskWait{s.clients.AnswerLater(), s.store.Log().Last()})
-		s.store.SyncSoon()
+		return
 	}
+	s.syncLog()
+	if s.until == 0 {
+		ctx.Reply.Simple("OK")
+		return
+	}
+	s.diskWaits = append(s.diskWaits, diskWait{s.clients.AnswerLater(), s.until})
 }
 
 // LogRestarted lowers the awaited positions to last, from where the data log continues.
@@ -198,7 +205,8 @@ func (s *Saver) LogRestarted(last uint64) {
 	for i := range s.diskWaits {
 		s.diskWaits[i].position = min(s.diskWaits[i].position, last)
 	}
-	s.until, s.next = min(s.until, last), s.now()
+	s.until = min(s.until, last)
+	s.point.position = min(s.point.position, last)
 }
 
 // Progress describes the saves, for INFO.

@@ -30,7 +30,7 @@ type stop struct {
 // NeededBeforeStop reports whether the keys must be saved before the node stops.
 func (s *Saver) NeededBeforeStop(options *step.StopOptions) bool {
 	wanted := options.Save || len(s.points) > 0 && !options.NoSave
-	return wanted && !s.settings.AppendOnly && s.writesDump() && !s.store.Status.Loading && s.unsaved() > 0
+	return wanted && !s.settings.AppendOnly && s.writesDump() && s.store.Dumps.Possible() && s.unsaved() > 0
 }
 
 // Stop runs SHUTDOWN. While a script is suspended it implies NOW, because the script may never end.
@@ -129,7 +129,7 @@ func (s *Saver) beginLastSave() {
 func (s *Saver) continueStop() {
 	switch {
 	case s.stop == nil || !s.stop.saving || s.dumping:
-	case s.unsaved() == 0 || s.failed && s.stop.options.Force:
+	case s.unsaved() == 0, s.failed && s.stop.options.Force, !s.store.Dumps.Possible():
 		s.emitStop()
 	default:
 		if err := s.beginDump(); err != nil {

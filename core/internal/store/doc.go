@@ -28,6 +28,7 @@
 //	step_aside.go     a node that shuts down or whose disk has failed; also stall.go
 //	entries.go        replication entries in the data log
 //	full_sync.go      sending and receiving a full sync
+//	dumps.go          the position and the labels in an RDB file
 //	lease.go          a primary without a lease
 //	replica_reads.go  the slots for which a replica answers reads
 //	messages.go       the framing of messages between members; also busy.go

@@ -137,6 +137,7 @@ func (s *Store) rewriteRecovered() {
 // the node's current shard.
 func (s *Store) restoreEntries(start *replication.Start) {
 	own, _ := s.cluster.State().ShardOf(s.cluster.ID())
+	start.Dumped = s.Dumps.loadedIn(own.ID)
 	recovered := s.entries.recovered
 	s.entries.recovered = shard.RecoveredEntries{}
 	if recovered.Place.Epoch == 0 || recovered.Place.Shard != own.ID || start.Void {

@@ -112,7 +112,7 @@ func (h replicationHost) Load(p replication.Page) {
 		s.recordBoot()
 		s.applyReplicated(&keyspace.Mutation{Kind: keyspace.FlushAll})
 		s.dropLabels()
-		if s.integrity.rewritesGap() { // a restart ignores all after a gap that no rewrite has closed
+		if s.integrity.rewritesGap() { // a restart ignores all after an open gap
 			s.Rewriter.begin(s.held)
 		}
 	}

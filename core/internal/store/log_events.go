@@ -28,6 +28,7 @@ func (s *Store) initLog() {
 		s.Rewriter.machine.SetPageBytes(s.options.RecordBytes)
 	}
 	s.backlog = newBacklog(&s.log, s.at, s.options.Unpersisted)
+	s.Dumps = Dumps{store: s}
 	s.Discards = DiscardGuard{save: s.options.SaveDiscarded, at: s.at, space: s.space, counters: s.counters}
 }
 

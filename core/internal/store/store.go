@@ -79,6 +79,8 @@ type Store struct {
 	Rewriter Rewriter
 	// Discards saves the keys that a full sync would erase.
 	Discards DiscardGuard
+	// Dumps describes the keys for an RDB file.
+	Dumps Dumps
 
 	// machine is nil if the shard has had no other member since this boot.
 	machine *replication.Machine
