@@ -14,6 +14,8 @@ type SimulatedDisk struct {
 	mutex  sync.Mutex
 	disk   *disksim.Disk
 	onSync func(name string, done bool)
+	// removeErr is the error of every Remove, or nil.
+	removeErr error
 }
 
 // NewSimulatedDisk returns an empty disk. The seed decides its faults and crashes.
@@ -35,6 +37,13 @@ func (d *SimulatedDisk) SetFaults(faults disksim.Faults) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	d.disk.SetFaults(faults)
+}
+
+// FailRemoves makes only Remove fail with err. A nil err ends the failure.
+func (d *SimulatedDisk) FailRemoves(err error) {
+	d.mutex.Lock()
+	defer d.mutex.Unlock()
+	d.removeErr = err
 }
 
 // AfterKill returns a copy of the disk as the death of the process would leave it now.
@@ -86,7 +95,12 @@ func (d *SimulatedDisk) open(name string, open func(string) (storage.File, error
 
 // Remove implements storage.Directory.
 func (d *SimulatedDisk) Remove(name string) error {
-	return d.locked(func() error { return d.disk.Remove(name) })
+	d.mutex.Lock()
+	defer d.mutex.Unlock()
+	if d.removeErr != nil {
+		return d.removeErr
+	}
+	return d.disk.Remove(name)
 }
 
 // Rename implements storage.Directory.

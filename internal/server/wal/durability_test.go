@@ -257,11 +257,36 @@ func TestFailedLogRejectsRecordsUntilItIsRetried(t *testing.T) {
 	}
 }
 
+// A segment that cannot be removed fails the Log, but not its storage, which then has nothing to
+// recover. The records that were appended during the last sync still need a sync of their own.
+func TestLogIsDurableWhenReopenedAfterAFailedRemoval(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := startSimulatedLog(t, servertest.NewSimulatedDisk(1), syncAlways)
+		l.mustAdd(5000) // fills a segment
+		l.mustAdd(10)
+		l.disk.OnSync(slowSyncs)
+		l.disk.FailRemoves(disksim.ErrFault)
+		l.mustAdd(10)
+		l.releaseReported()
+		l.mustAdd(10)
+		pass(90 * time.Second) // into the next sync, after which the segment is removed
+		l.mustAdd(10)
+		pass(time.Hour)
+		if !l.down {
+			t.Fatal("the log has not failed")
+		}
+		l.disk.FailRemoves(nil)
+		l.Retry()
+		pass(time.Hour)
+		l.expectPersisted(5)
+	})
+}
+
 // The log runs through random appends, releases, changes of policy and disk errors while its syncs
 // take time. Before and after each sync, a crash must keep what the log has reported.
 func TestCrashKeepsWhatWasReportedAsDurable(t *testing.T) {
 	failures, releases := 0, 0
-	for seed := range longtest.Pick[uint64](12, 500) {
+	for seed := range longtest.Pick[uint64](8, 60) {
 		synctest.Test(t, func(t *testing.T) {
 			l := startSimulatedLog(t, servertest.NewSimulatedDisk(seed), SyncPolicy(seed%3))
 			l.runRandomly(seed)

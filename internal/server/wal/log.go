@@ -125,7 +125,8 @@ type Events struct {
 	Persisted, Written func(position uint64)
 	// Failed reports the error that disabled the log.
 	Failed func(error)
-	// Reopened reports the last position of the log after it was reopened.
+	// Reopened reports the last position of the log after it was reopened. The log is durable up
+	// to there.
 	Reopened func(position uint64)
 	// Damaged reports why the log cannot be reopened.
 	Damaged func(error)

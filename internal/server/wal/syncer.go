@@ -147,6 +147,10 @@ func (l *Log) reopen() {
 	room := l.unwritten + reopenRoom
 	l.mutex.Unlock()
 	err := l.Storage.Reopen(room)
+	if err == nil {
+		// After a failed Release the storage has nothing to recover, so Reopen has synced nothing.
+		_, err = l.Storage.Sync()
+	}
 	if err != nil && !IsDamage(err) {
 		l.Retry()
 		return
