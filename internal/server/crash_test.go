@@ -15,6 +15,7 @@ import (
 
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/internal/server/wal"
+	"github.com/ember-cluster/ember/storage"
 )
 
 // simulatedServer is a running server whose logs are on a simulated disk. Its dumps are real files.
@@ -63,7 +64,7 @@ func (s *simulatedServer) start() *simulatedServer {
 }
 
 // replyTimeout fails a test that would otherwise hang.
-const replyTimeout = time.Minute
+const replyTimeout = 30 * time.Second
 
 func (s *simulatedServer) limitReads(d time.Duration) {
 	s.t.Helper()
@@ -189,27 +190,44 @@ func TestPowerLossWhileLoadingADumpLosesNoKey(t *testing.T) {
 	args := []string{"--dir", saved.config.Dir, "--appendfsync", "always"}
 
 	disk := servertest.NewSimulatedDisk(1)
-	crashed := make(chan *servertest.SimulatedDisk, 1000)
-	disk.OnSync(func(name string, done bool) {
-		if done && !strings.HasPrefix(name, wal.NodeLogName) {
-			crashed <- disk.AfterPowerLoss()
+	var mutex sync.Mutex
+	loading, crashed := true, map[string]*servertest.SimulatedDisk{} // by loadState
+	disk.OnSync(func(string, bool) {
+		mutex.Lock()
+		defer mutex.Unlock()
+		for seed := uint64(0); loading && seed < 12; seed++ {
+			after := disk.AfterCrash(seed)
+			crashed[loadState(after)] = after
 		}
 	})
 	s := newSimulatedServer(t, disk, args...).start()
-	disk.OnSync(nil)
-	if len(crashed) == 0 {
-		t.Fatal("loading has synced nothing")
-	}
+	mutex.Lock()
+	loading = false
+	mutex.Unlock()
 	s.Call("CLUSTER", "ADDSLOTSRANGE", "0", "16383") // the node may have taken them for the dump
 	s.Expect("OK", "SET", "later", "value")
 	s = s.afterPowerLoss(args...)
 	s.Expect("4", "DBSIZE")
 	s.stop()
-	for len(crashed) > 0 {
-		restarted := newSimulatedServer(t, <-crashed, args...).start()
-		restarted.Expect("3", "DBSIZE")
-		restarted.stop()
+	for state, disk := range crashed {
+		t.Log(state)
+		s = newSimulatedServer(t, disk, args...).start()
+		s.Expect("3", "DBSIZE")
+		s.stop()
 	}
+	if len(crashed) < 3 {
+		t.Errorf("the crashes have left only %d states", len(crashed))
+	}
+}
+
+// loadState describes how far the load of a dump has come on a disk.
+func loadState(disk *servertest.SimulatedDisk) string {
+	_, missing := disk.Open(wal.DumpMarker)
+	last, err := storage.ReadLog(disk, wal.DataLogOptions())
+	if missing == nil {
+		return fmt.Sprintf("a marker, records: %v", last > 0)
+	}
+	return fmt.Sprintf("no marker, %d records, error %v", last, err)
 }
 
 func TestSaveSyncsTheDirectoryAfterTheRename(t *testing.T) {
