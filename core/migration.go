@@ -41,7 +41,7 @@ func (h migrationHost) Delete(mutation *keyspace.Mutation) {
 func (h migrationHost) Changed() {
 	h.node.updateObserved()
 	h.node.blockedSlots.freezeDeadline()
-	h.node.blockedSlots.changed = true
+	h.node.blockedSlots.changes++
 }
 
 // Imports reports whether this node accepts keys of a slot after ASKING.

@@ -22,8 +22,8 @@ import (
 // executed or redirected. If there is no decision within DecisionTimeout, it is refused. On the
 // target it waits for configTimeout at most, because the source may keep the slot.
 type blockedSlots struct {
-	// changed is set if the slots may have changed since resumeAfterMigration last ran.
-	changed bool
+	// changes counts how often the slots may have changed.
+	changes uint64
 	// frozen are the slots that were frozen at the last freezeDeadline.
 	frozen slots.Set
 	// frozenAt is when that set last changed.
@@ -112,14 +112,6 @@ func (n *Node) holdForMigration(c *clients.Client, p *clients.Request) bool {
 	n.options.Marks.Hit(marks.CommandStalled)
 	n.clients.Hold(clients.HeldByMigration, c, end)
 	return true
-}
-
-// resumeAfterMigration resumes the clients held for a migration: all of them if the blocked slots
-// have changed, otherwise those that have timed out. A client that still has to wait is held again.
-func (n *Node) resumeAfterMigration() {
-	changed := n.blockedSlots.changed
-	n.blockedSlots.changed = false
-	n.clients.ReleaseOrTimeOut(clients.HeldByMigration, changed)
 }
 
 // maxKeyLookups limits how many keys of one command the target asks the source about.

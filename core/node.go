@@ -269,19 +269,8 @@ func (n *Node) advance() {
 		n.advanceCluster()
 	}
 	n.publisher.Advance()
-	n.resumeAfterConfig()
-	if n.scripts.Suspended() {
-		n.clients.TimeOut(clients.HeldByScript) // they get BUSY
-	}
 	if n.store.ScriptBlocksEntries() {
 		n.abortScript("too many writes of the primary were waiting for it")
-	}
-	if n.dirty.Admission {
-		n.dirty.Admission = false
-		n.resumePostponed()
-	}
-	if n.clients.CountHeld(clients.HeldByMigration) > 0 {
-		n.resumeAfterMigration()
 	}
 	if n.pause.end <= n.at.Now {
 		n.endPause()
@@ -304,7 +293,9 @@ func (n *Node) advance() {
 	if n.exports.Len() > 0 {
 		n.continueExports()
 	}
-	n.clients.ResumeYielded()
+	if n.clients.AnyHeld() {
+		n.clients.Retest()
+	}
 	n.releaseCommitted() // resumed clients may have changed what others wait for
 	if due || n.dirty.Cluster {
 		n.clusterDue = n.clusterDeadline()

@@ -30,7 +30,7 @@ func (n *Node) Pause(all bool, duration time.Duration) {
 		end = n.at.Now + duration
 	}
 	if n.pause.end <= n.at.Now { // it has ended, and this step has yet to resume its clients
-		n.pause.mode, n.dirty.Admission = notPaused, true
+		n.pause.mode = notPaused
 	}
 	if n.pause.mode != notPaused {
 		end = max(end, n.pause.end)
@@ -53,5 +53,4 @@ func (n *Node) Unpause() {
 func (n *Node) endPause() {
 	n.pause.mode, n.pause.end = notPaused, Never
 	n.updateGates()
-	n.resumePostponed()
 }

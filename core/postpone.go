@@ -1,6 +1,7 @@
 package core
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -14,7 +15,28 @@ import (
 
 // This file decides whether a command must wait before it is admitted: for a suspended script, the
 // client's own proposals, a configuration update, a migration, an export, the next step, CLIENT
-// PAUSE, the lease, or backpressure. Package clients holds and resumes the clients.
+// PAUSE, the lease, or backpressure. Package clients holds the clients, and resumes them when
+// their condition has changed.
+
+// Condition implements clients.Host. It names what each hold waits for.
+func (h clientHost) Condition(reason clients.Hold) clients.Condition {
+	n := h.node
+	switch reason {
+	case clients.HeldByPause: // a change of the configuration may redirect the command
+		return clients.Condition{Pause: uint8(n.pause.mode), Store: n.store.Status, Changes: n.slots.Updates}
+	case clients.HeldByConfig:
+		return clients.Condition{Changes: n.slots.Updates}
+	case clients.HeldByMigration:
+		return clients.Condition{Over: !n.blockedSlots.any(), Changes: n.blockedSlots.changes}
+	case clients.HeldByValue:
+		return clients.Condition{Over: !n.exports.Urgent()}
+	case clients.HeldByScript:
+		return clients.Condition{Over: !n.scripts.Suspended()}
+	case clients.HeldByYield:
+		return clients.Condition{Over: true}
+	}
+	panic(fmt.Sprintf("core: hold %b has no condition", reason))
+}
 
 // mayPostpone reports whether postpone could hold the client's next command.
 func (n *Node) mayPostpone(c *clients.Client) bool {
@@ -61,10 +83,6 @@ func (n *Node) postpone(c *clients.Client, p *clients.Request) bool {
 	n.clients.Hold(clients.HeldByPause, c, Never)
 	return true
 }
-
-// resumePostponed resumes the clients held by clients.HeldByPause. Those that still have to wait
-// are held again.
-func (n *Node) resumePostponed() { n.clients.Release(clients.HeldByPause) }
 
 // usesData reports whether a command would read or write data for which this node is the primary.
 func (n *Node) usesData(c *clients.Client, p *clients.Request) bool {
@@ -142,14 +160,4 @@ func (n *Node) holdForOpenSlot(c *clients.Client, p *clients.Request) bool {
 	}
 	n.clients.Hold(clients.HeldByConfig, c, n.at.Now+configTimeout)
 	return true
-}
-
-// resumeAfterConfig resumes the clients that wait for a configuration update: all of them if one
-// has arrived, otherwise those that have timed out.
-func (n *Node) resumeAfterConfig() {
-	changed := n.slots.ConfigChanged
-	n.slots.ConfigChanged = false
-	if n.clients.AnyHeld() {
-		n.clients.ReleaseOrTimeOut(clients.HeldByConfig, changed)
-	}
 }

@@ -2,7 +2,6 @@ package core
 
 import (
 	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
 )
@@ -52,8 +51,5 @@ func (n *Node) Export(ctx *command.Context) {
 func (n *Node) continueExports() {
 	if n.exports.Continue(); n.exports.Len() == 0 {
 		n.updateObserved()
-	}
-	if n.clients.CountHeld(clients.HeldByValue) > 0 && !n.exports.Urgent() {
-		n.clients.Release(clients.HeldByValue)
 	}
 }

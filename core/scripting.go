@@ -62,7 +62,7 @@ func (n *Node) abortScript(why string) {
 }
 
 // endScript runs the rest of a script's transaction. Unless another script is suspended then, it
-// does what was deferred, and only after that resumes the other clients.
+// does what was deferred. The other clients resume at the end of the step.
 func (n *Node) endScript() {
 	run, admission := n.scripts.Running, n.scripts.Admission
 	n.scripts.Running = nil
@@ -82,7 +82,9 @@ func (n *Node) endScript() {
 	for _, stabilize := range admission.DeferredAborts {
 		stabilize()
 	}
-	n.clients.Release(clients.HeldByScript)
+	if !run.Client.Closed {
+		n.clients.Yield(run.Client) // the clients that have waited go before its next command
+	}
 }
 
 // executeRest executes what follows a script in its transaction. If the client has disconnected,

@@ -60,9 +60,6 @@ func (h storeHost) StatusChanged(old store.Status) {
 		}
 		n.updateServing()
 	}
-	if old.BacklogFull && !status.BacklogFull {
-		n.resumePostponed()
-	}
 }
 
 // Persisted implements store.Host.

@@ -18,6 +18,8 @@ import (
 
 // Host is the node, as the table sees it.
 type Host interface {
+	// Condition returns the current state of what a listed reason waits for.
+	Condition(reason Hold) Condition
 	// Resume executes the input that arrived while a client was held, unless it still is.
 	Resume(*Client)
 	// Unblock forgets a client that is removed while it is blocked on keys.

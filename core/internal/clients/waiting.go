@@ -4,13 +4,16 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/store"
 	"github.com/ember-cluster/ember/core/step"
 )
 
 // This file holds and resumes clients. A held client's input stays buffered, and is executed once
 // no reason to hold it is left. Several reasons may apply at once.
 //
-//	command ─► postpone ─► held ─► the reason ends or times out ─► release ─► resume
+//	command ─► postpone ─► held ─► its Condition changes, or it times out ─► Retest ─► postpone
+//
+// No code has to release a client. Retest and NextDeadline compare conditions instead.
 
 // Hold is a set of reasons for which a client's next commands must wait.
 type Hold uint16
@@ -33,12 +36,27 @@ const (
 // unread output (see replies.Queue).
 func (c *Client) Waits() bool { return c.Held != 0 || c.Out.Holds() }
 
-// listed are the reasons that the table lists, because they end for many clients at once.
+// listed are the reasons that have a Condition. The others belong to one client's own command, and
+// end with it.
 const listed = HeldByPause | HeldByYield | HeldByConfig | HeldByMigration | HeldByValue | HeldByScript
+
+// Condition is the state of what a listed reason waits for; see Host.Condition. A held client's
+// command is tested again once the condition differs from the one under which it was held.
+type Condition struct {
+	// Over is set if no client needs to wait for this reason.
+	Over bool
+	// Changes counts the changes of the configuration, or of the slots that migrate.
+	Changes uint64
+	// Pause is the mode of CLIENT PAUSE.
+	Pause uint8
+	Store store.Status
+}
 
 type wait struct {
 	client *Client
 	reason Hold
+	// under is the reason's condition when the wait began.
+	under Condition
 	// end is when the wait times out, or Never.
 	end time.Duration
 }
@@ -47,48 +65,49 @@ type wait struct {
 func (t *Table) Hold(reason Hold, c *Client, end time.Duration) {
 	if c.Held&reason == 0 {
 		c.Held |= reason
-		t.waits = append(t.waits, wait{c, reason, end})
+		t.waits = append(t.waits, wait{c, reason, t.host.Condition(reason), end})
 	}
-}
-
-// Release resumes all clients that are held for a listed reason.
-func (t *Table) Release(reason Hold) { t.release(reason, func(wait) bool { return true }) }
-
-// TimeOut resumes the clients whose wait for a listed reason has timed out.
-func (t *Table) TimeOut(reason Hold) {
-	t.release(reason, func(w wait) bool { return w.end <= t.at.Now })
 }
 
 // AnyHeld reports whether some client is held for a listed reason.
 func (t *Table) AnyHeld() bool { return len(t.waits) > 0 }
 
-// release ends the waits for a reason that over selects, and resumes their clients in order of
-// arrival.
-func (t *Table) release(reason Hold, over func(wait) bool) {
+// conditions asks the host for the current conditions, once for each run of waits with one reason.
+type conditions struct {
+	host   Host
+	reason Hold
+	now    Condition
+}
+
+// changed reports whether a wait's condition has changed.
+func (c *conditions) changed(w *wait) bool {
+	if w.reason != c.reason {
+		c.reason = w.reason
+		c.now = c.host.Condition(w.reason)
+	}
+	return c.now.Over || c.now != w.under
+}
+
+// Retest resumes, in order of arrival, the clients whose condition has changed or whose wait has
+// timed out. Those that still have to wait are held again.
+func (t *Table) Retest() {
 	var released []*Client
+	current := conditions{host: t.host}
 	t.waits = slices.DeleteFunc(t.waits, func(w wait) bool {
-		if w.reason != reason || !over(w) {
+		changed := current.changed(&w)
+		if !changed && w.end > t.at.Now {
 			return false
 		}
-		w.client.Held &^= reason
+		if w.reason == HeldByConfig || w.reason == HeldByMigration {
+			w.client.HasWaited = !changed
+		}
+		w.client.Held &^= w.reason
 		released = append(released, w.client)
 		return true
 	})
 	for _, c := range released {
 		t.host.Resume(c)
 	}
-}
-
-// ReleaseOrTimeOut resumes all clients held for a reason if changed is set, and otherwise those
-// that have timed out.
-func (t *Table) ReleaseOrTimeOut(reason Hold, changed bool) {
-	t.release(reason, func(w wait) bool {
-		if !changed && w.end > t.at.Now {
-			return false
-		}
-		w.client.HasWaited = !changed
-		return true
-	})
 }
 
 // CountHeld returns how many clients are held for a listed reason.
@@ -107,21 +126,25 @@ func (t *Table) HeldWithoutTimeout(reasons Hold) bool {
 	return slices.ContainsFunc(t.waits, func(w wait) bool { return w.reason&reasons != 0 && w.end == step.Never })
 }
 
-// NextDeadline returns when the first wait times out, or Never.
+// NextDeadline returns when Retest has a client to resume, or Never.
 func (t *Table) NextDeadline() time.Duration {
+	if len(t.waits) == 0 {
+		return step.Never
+	}
+	return t.firstRetest()
+}
+
+func (t *Table) firstRetest() time.Duration {
 	deadline := step.Never
+	current := conditions{host: t.host}
 	for i := range t.waits {
+		if current.changed(&t.waits[i]) {
+			return t.at.Now
+		}
 		deadline = min(deadline, t.waits[i].end)
 	}
 	return deadline
 }
 
-// Yield holds a client's next commands until the next step.
+// Yield holds a client's next commands until the next Retest, so that other clients go first.
 func (t *Table) Yield(c *Client) { t.Hold(HeldByYield, c, t.at.Now) }
-
-// ResumeYielded resumes the clients that yielded, if this step may still send pushes.
-func (t *Table) ResumeYielded() {
-	if len(t.waits) > 0 && t.room > 0 {
-		t.Release(HeldByYield)
-	}
-}

@@ -43,9 +43,6 @@ type Dirty struct {
 	Cluster bool
 	// Replies is set when parked replies may have become sendable.
 	Replies bool
-	// Admission is set when the role, the lease or the in-sync count changes. The node then retries
-	// postponed clients.
-	Admission bool
 	// PendingWork is set when blocked clients must be served, or clients closed, after the current
 	// command.
 	PendingWork bool

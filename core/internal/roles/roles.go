@@ -30,9 +30,8 @@ type Roles struct {
 	Given slots.Set
 	// since lists the same slots in order, each with the version that moved it.
 	since []givenSlot
-	// ConfigChanged is set by Update. The node clears it when it has resumed the clients that
-	// waited.
-	ConfigChanged bool
+	// Updates counts the configurations that Update has seen.
+	Updates uint64
 	// failovers are the other shards that are replacing their primary (failovers.go).
 	failovers []failover
 	// FailoverDeadline is when UpdateFailovers must run next.
@@ -50,7 +49,8 @@ func New(cluster *membership.Node, view *topology.View) Roles {
 // Update recomputes the roles from the configuration. A call of SetUnusable must follow.
 func (r *Roles) Update() {
 	migrated := r.Migrating
-	r.Owned, r.ConfigChanged = r.ownedNow(), true
+	r.Owned = r.ownedNow()
+	r.Updates++
 	r.updateOpenSlots()
 	r.updateGiven(migrated)
 }

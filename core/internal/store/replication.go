@@ -97,7 +97,7 @@ func (s *Store) updateReplication() {
 	s.log.SetNeedsAcks(s.Commits.needsAcks())
 	s.recordBoot()
 	s.updateStatus()
-	s.dirty.Replies, s.dirty.Admission, s.dirty.WakeNow = true, true, true
+	s.dirty.Replies, s.dirty.WakeNow = true, true
 	s.updateLogStatus()
 }
 

@@ -116,9 +116,6 @@ func (s *Store) updateLogStatus() {
 	if next.LeaseTimedOut != old.LeaseTimedOut {
 		s.dirty.Cluster = true
 	}
-	if next.Role != old.Role || next.WritesPaused != old.WritesPaused || next.BelowMinInSync != old.BelowMinInSync {
-		s.dirty.Admission = true
-	}
 	if old.Recovering && !next.Recovering {
 		s.Reconcile() // before the host serves anything
 	}
