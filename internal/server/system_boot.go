@@ -9,7 +9,7 @@ import (
 const linuxBootIDFile = "/proc/sys/kernel/random/boot_id"
 
 // systemBootID identifies the current boot of the operating system by the contents of a file, or
-// returns 0 if it is unknown. While it is unchanged, unsynced writes survive a crash of the process.
+// returns 0 if it is unknown. While it is unchanged, unsynced writes survive the process.
 func systemBootID(file string) uint64 {
 	id, err := os.ReadFile(file)
 	if err != nil || len(id) == 0 {

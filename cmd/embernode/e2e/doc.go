@@ -7,8 +7,11 @@
 //	go test -tags external ./cmd/embernode/e2e -run Upgrade -from d261056   a rolling upgrade
 //	go test -tags external ./cmd/embernode/e2e -run Deploy                  the files in deploy/
 //
-// Each embernode runs in its own network namespace, and a bridge connects them. The clients use
-// go-redis, and package linearizability checks their history.
+// Without the tag, only the tests of the directories and backups of earlier releases run, in this
+// process. They are in testdata, and old_releases_test.go describes them.
+//
+// With it, each embernode runs in its own network namespace, and a bridge connects them. The
+// clients use go-redis, and package linearizability checks their history.
 //
 //	 clients ─────┐
 //	              │

@@ -138,7 +138,7 @@ func (r release) fillCluster(c *cluster) {
 	}
 }
 
-// writeStandalone writes the archive of a standalone node. Its data log has a SWAPDB after a rewrite.
+// writeStandalone writes the archive of a standalone node. A SWAPDB follows its log rewrite.
 func (r release) writeStandalone(t *testing.T) {
 	n := stoppedNode(t, newHost(t), os.Getenv(earlierProgram), "--standalone", "--enable-debug-command", "yes")
 	n.start()

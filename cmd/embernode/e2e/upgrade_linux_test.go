@@ -61,7 +61,8 @@ func TestRollingUpgrade(t *testing.T) {
 	settle()
 
 	restartAs(firstReplica, current, syscall.SIGTERM)
-	if slices.ContainsFunc(releases, func(r release) bool { return r.commit == *from }) { // other commits may share this version
+	// A commit that is no release may have the current version.
+	if slices.ContainsFunc(releases, func(r release) bool { return r.commit == *from }) {
 		c.awaitStatus(current, "The nodes run different versions", false)
 	}
 	crash(first, firstReplica) // from the earlier release to the current one

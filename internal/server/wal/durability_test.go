@@ -333,7 +333,7 @@ func (l *simulatedLog) runRandomly(seed uint64) {
 	}
 }
 
-// releaseReported releases what the last reported record supersedes, as a node does after a rewrite.
+// releaseReported releases what the last reported record supersedes, as after a rewrite.
 func (l *simulatedLog) releaseReported() {
 	l.mutex.Lock()
 	reported := max(l.persisted, l.written)
