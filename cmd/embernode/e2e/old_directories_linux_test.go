@@ -32,6 +32,14 @@ func (r release) stoppedNodes(t *testing.T, program string) (nodes []*node) {
 	return nodes
 }
 
+// stoppedStandaloneNode returns the release's standalone node, with an empty directory.
+func (r release) stoppedStandaloneNode(t *testing.T, program string) *node {
+	t.Helper()
+	host := r.firstHost + r.nodes()
+	connectHost(t, host)
+	return stoppedNode(t, host, program, "--standalone", "--enable-debug-command", "yes")
+}
+
 // unpack returns stopped nodes of the current release with the release's directories.
 func (r release) unpack(t *testing.T) []*node {
 	t.Helper()
@@ -108,6 +116,9 @@ func TestOldDirectories(t *testing.T) {
 			if r.hasData {
 				t.Run("alone", r.openAlone)
 			}
+			if r.hasBackups {
+				t.Run("standalone", r.openStandalone)
+			}
 			t.Run("finish", func(t *testing.T) { r.openCluster(t, true) })
 			t.Run("cancel", func(t *testing.T) { r.openCluster(t, false) })
 		})
@@ -127,6 +138,19 @@ func (r release) openAlone(t *testing.T) {
 			}
 			n.kill()
 		}
+	}
+}
+
+// openStandalone serves the standalone node's directory, and the copy from embernode backup.
+func (r release) openStandalone(t *testing.T) {
+	all := unzip(t, r.archive("-standalone"))
+	n := r.stoppedStandaloneNode(t, os.Getenv(nodeProgram))
+	for _, dir := range []string{"node", "node", "copy", "copy"} { // each starts twice
+		n.dir = filepath.Join(all, dir)
+		n.start()
+		await(t, "the node is ready", func() bool { return n.info("ember_ready") == "1" })
+		expectDatabases(t, addressOf(n.host), readDigest(t, all))
+		n.kill()
 	}
 }
 

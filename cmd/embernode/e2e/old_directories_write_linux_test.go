@@ -140,7 +140,7 @@ func (r release) fillCluster(c *cluster) {
 
 // writeStandalone writes the archive of a standalone node. A SWAPDB follows its log rewrite.
 func (r release) writeStandalone(t *testing.T) {
-	n := stoppedNode(t, newHost(t), os.Getenv(earlierProgram), "--standalone", "--enable-debug-command", "yes")
+	n := r.stoppedStandaloneNode(t, os.Getenv(earlierProgram))
 	n.start()
 	await(t, "the node serves", func() bool { _, err := n.try("FUNCTION", "LOAD", library); return err == nil })
 	connection := n.admin.Conn()

@@ -4,7 +4,7 @@ package e2e
 
 import (
 	"bytes"
-	"context"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -17,7 +17,6 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/ember-cluster/ember"
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/embertest"
@@ -47,15 +46,10 @@ func TestOldClusterDirectoriesOpenWhole(t *testing.T) {
 
 func (r release) checkDirectory(t *testing.T, dir string) {
 	t.Helper()
-	directory, err := disk.Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer directory.Close()
-	n := openOffline(t, wal.Unsynced(directory))
+	n := openOffline(t, dir, 0)
 	defer n.close()
 	state := n.node.State()
-	own, isMember := state.ShardOf(n.node.ID())
+	_, isMember := state.ShardOf(n.node.ID())
 	var owned []string
 	for _, shard := range state.Shards() {
 		owned = append(owned, state.SlotsOf(shard.ID).String())
@@ -68,30 +62,29 @@ func (r release) checkDirectory(t *testing.T, dir string) {
 	if !isMember || !slices.Equal(owned, want) || len(state.Nodes()) != r.nodes() {
 		t.Errorf("%s: node %v has the configuration\n%v", dir, n.node.ID(), state)
 	}
-	if !r.hasData {
-		return
-	}
-	if got, want := n.call("DEBUG", "DIGEST"), readDigest(t, dir); !strings.Contains(got, want) {
-		t.Errorf("%s: the digest is %q, want %s", dir, got, want)
-	}
-	if !r.hasBackups || own.Primary == n.node.ID() { // a primary without a lease lists no functions
-		return
-	}
-	if got := n.call("FUNCTION", "LIST", "WITHCODE"); !strings.Contains(got, library) {
-		t.Errorf("%s: the libraries are %q", dir, got)
+	if r.hasData {
+		r.checkData(n, readDigest(t, dir))
 	}
 }
 
-// The directory of an old standalone node, and a copy by embernode backup, serve all databases.
+func (r release) checkData(n *offlineNode, digest string) {
+	n.t.Helper()
+	if got := n.call("DEBUG", "DIGEST"); !strings.Contains(got, digest) {
+		n.t.Errorf("%s: the digest is %q, want %s", n.dir, got, digest)
+	}
+	if got := n.node.Space().Libraries(); r.hasBackups && !bytes.Contains(got, []byte(library)) {
+		n.t.Errorf("%s: the libraries are %q", n.dir, got)
+	}
+}
+
+// The directory of an old standalone node, and a copy by embernode backup, open with all databases.
 func TestOldStandaloneDirectoriesOpenWhole(t *testing.T) {
 	forReleasesWithBackups(t, func(t *testing.T, r release) {
 		all := unzip(t, r.archive("-standalone"))
 		for _, dir := range []string{"node", "node", "copy", "copy"} { // each starts twice
-			n := startStandalone(t, filepath.Join(all, dir))
-			expectDatabases(t, n.Addr(), readDigest(t, all))
-			if err := n.Close(); err != nil {
-				t.Fatal(err)
-			}
+			n := openOffline(t, filepath.Join(all, dir), 16)
+			r.checkData(n, readDigest(t, all))
+			n.close()
 		}
 	})
 }
@@ -99,7 +92,7 @@ func TestOldStandaloneDirectoriesOpenWhole(t *testing.T) {
 func TestOldStandaloneBackupsRestoreWhole(t *testing.T) {
 	forReleasesWithBackups(t, func(t *testing.T, r release) {
 		all := unzip(t, r.archive("-standalone"))
-		address := embertest.Start(t, embertest.Options{Standalone: true, Settings: debugSettings()}).Addrs()[0]
+		address := embertest.Start(t, embertest.Options{Standalone: true}).Addrs()[0]
 		restore(t, filepath.Join(all, "backup"), address)
 		expectDatabases(t, address, readDigest(t, all))
 	})
@@ -128,22 +121,6 @@ func forReleasesWithBackups(t *testing.T, test func(*testing.T, release)) {
 			t.Run(r.commit, func(t *testing.T) { test(t, r) })
 		}
 	}
-}
-
-func debugSettings() map[string]string { return map[string]string{"enable-debug-command": "yes"} }
-
-func startStandalone(t *testing.T, dir string) *ember.Node {
-	t.Helper()
-	settings := debugSettings()
-	settings["standalone"] = "yes"
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	n, err := ember.Start(ctx, ember.Config{Dir: dir, Settings: settings})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = n.Close() }) // the test checks its own Close
-	return n
 }
 
 func restore(t *testing.T, backup, address string) {
@@ -193,25 +170,32 @@ func expectKeys(t *testing.T, client redis.UniversalClient, tag string) {
 	}
 }
 
-// offlineNode is a node with its logs and one client, but without a network.
+// offlineNode is a node with its logs and one client, but without a network. A real node would
+// send to the addresses in its directory, if only to look for its original.
 type offlineNode struct {
-	t       *testing.T
-	node    *core.Node
-	logs    [2]*storage.Log // indexed by core.LogID
-	now     time.Duration
-	replies []byte
+	t         *testing.T
+	dir       string
+	directory *disk.Directory
+	node      *core.Node
+	logs      [2]*storage.Log // indexed by core.LogID
+	now       time.Duration
+	replies   []byte
 }
 
 const offlineClient core.ClientID = 1
 
-// openOffline starts a node from a directory, and loads its keys.
-func openOffline(t *testing.T, directory storage.Directory) *offlineNode {
+// openOffline starts a node from a directory, and loads its keys. databases is 0 in cluster mode.
+func openOffline(t *testing.T, dir string, databases int) *offlineNode {
 	t.Helper()
-	n := &offlineNode{t: t}
+	directory, err := disk.Open(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	n := &offlineNode{t: t, dir: dir, directory: directory}
 	open := func(id core.LogID, options storage.LogOptions) (recovered core.Recovered) {
 		var err error
 		options.Recover = wal.CollectRecords(&recovered)
-		if n.logs[id], err = storage.OpenLog(directory, options); err != nil {
+		if n.logs[id], err = storage.OpenLog(wal.Unsynced(directory), options); err != nil {
 			t.Fatal(err)
 		}
 		recovered.Position = n.logs[id].Last()
@@ -219,8 +203,7 @@ func openOffline(t *testing.T, directory storage.Directory) *offlineNode {
 	}
 	options := core.DefaultOptions()
 	options.Announce = core.Announce{ClientPort: 1, BusPort: 1}
-	options.Random, options.DataLog = random.New(1), true
-	var err error
+	options.Random, options.DataLog, options.Databases = random.New(1), true, databases
 	if n.node, err = core.New(options, open(core.NodeLog, wal.NodeLogOptions())); err != nil {
 		t.Fatal(err)
 	}
@@ -269,9 +252,7 @@ func (n *offlineNode) call(args ...string) string {
 }
 
 func (n *offlineNode) close() {
-	for _, log := range n.logs {
-		if err := log.Close(); err != nil {
-			n.t.Error(err)
-		}
+	if err := errors.Join(n.logs[core.NodeLog].Close(), n.logs[core.DataLog].Close(), n.directory.Close()); err != nil {
+		n.t.Error(err)
 	}
 }
