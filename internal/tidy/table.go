@@ -132,7 +132,7 @@ var dependencies = []row{
 	{packages: "internal/oserror", ours: []string{"storage"}},
 	{packages: "internal/aof", ours: []string{"core/**"}},
 	{packages: "internal/respclient", ours: []string{"core/resp"}},
-	{packages: "internal/server/servertest", ours: []string{"core/resp", "storage", "storage/disk"}},
+	{packages: "internal/server/servertest", ours: []string{"core/random", "core/resp", "storage", "storage/disk", "storage/disksim"}},
 	{packages: "internal/server/config", ours: []string{"core/**", "internal/oserror", "internal/textfile"}},
 	{packages: "internal/server/logging", ours: []string{"core", "internal/ratelimit"}},
 	{packages: "internal/server/wal", ours: []string{"core/**", "storage", "internal/oserror"}},
