@@ -85,7 +85,7 @@ func (n *Node) notifyChange(mutation *keyspace.Mutation) {
 	}
 	changed := func(key []byte, deleted bool) { n.sessions.ChangedAs(n.space.Name(mutation.Slot, key), key, deleted) }
 	switch mutation.Kind {
-	case keyspace.SetLibraries, keyspace.SetLabels, keyspace.SetFloor:
+	case keyspace.SetLibraries, keyspace.SetLabels, keyspace.SetFloor, keyspace.Stage:
 	case keyspace.FlushAll:
 		n.sessions.Flushed(func(string) bool { return true })
 	case keyspace.FlushSlot:

@@ -505,8 +505,8 @@ func TestLargeValueMigratesInParts(t *testing.T) {
 			source.clock.Now += time.Millisecond
 			source.step(&DeadlineReached{})
 		}
-		if got := target.node.space.Count(5); got != 2 {
-			t.Fatalf("the target has %d keys", got)
+		if keys, staged := target.node.space.Count(5), target.node.space.StagedNames(); keys != 1 || len(staged) != 1 {
+			t.Fatalf("the target has %d keys and the staged values %q", keys, staged)
 		}
 		target.open(1)
 		target.send(1, request("ASKING")+request("STRLEN", key))

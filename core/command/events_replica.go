@@ -37,7 +37,7 @@ var (
 // simpleEvents are the events that follow from the kind of a mutation alone.
 var simpleEvents = map[keyspace.MutationKind]Event{
 	keyspace.Append: "append", keyspace.Overwrite: "setrange", keyspace.ExpireAt: "expire", keyspace.Persist: "persist",
-	keyspace.Replace: "lset", keyspace.Copy: "copy_to", keyspace.RemoveRange: "zrem",
+	keyspace.Replace: "lset", keyspace.Copy: "copy_to", keyspace.RemoveRange: "zrem", keyspace.Publish: "restore",
 }
 
 // replicatedEvents returns up to two events for a mutation of a key that has the given value.

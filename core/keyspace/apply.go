@@ -60,6 +60,10 @@ func (s *Space) ApplyBorrowed(e *Mutation) {
 		s.expiry.floor = e.ExpireAt
 	case SwapDatabases:
 		s.swapDatabases(e)
+	case Stage:
+		s.stage(e)
+	case Publish:
+		s.publish(e)
 	default:
 		panic(fmt.Sprintf("keyspace: unknown mutation kind %d", e.Kind))
 	}
@@ -170,7 +174,9 @@ func (s *Space) insert(slot slots.Slot, key []byte, hash uint64, h header, expir
 		t = newTable()
 		s.presize(slot, t)
 		s.tables[slot] = t
-		s.occupied.Add(slot)
+		if slot != stagingSlot {
+			s.occupied.Add(slot)
+		}
 		s.tableBytes += t.memory()
 	}
 	s.window.onTableChanged(slot)
@@ -182,8 +188,10 @@ func (s *Space) insert(slot slots.Slot, key []byte, hash uint64, h header, expir
 	s.tableBytes -= t.memory()
 	t.insert(&s.store, hash, ref)
 	s.tableBytes += t.memory()
-	s.population.add(slot, 1)
-	s.updateDirectory(slot, t)
+	if slot < stagingSlot {
+		s.population.add(slot, 1)
+		s.updateDirectory(slot, t)
+	}
 	return ref
 }
 
@@ -243,9 +251,11 @@ func (s *Space) remove(slot slots.Slot, key []byte) {
 	}
 	s.tableBytes -= t.memory()
 	t.remove(&s.store, hash, p)
-	s.directory.update(slot, t)
 	s.tableBytes += t.memory()
-	s.population.add(slot, -1)
+	if slot < stagingSlot {
+		s.directory.update(slot, t)
+		s.population.add(slot, -1)
+	}
 	s.forget(ref)
 	if t.count == 0 {
 		s.detach(slot)
@@ -277,13 +287,13 @@ func (s *Space) changeExpiry(slot slots.Slot, key []byte, expireAt int64) {
 	}
 }
 
-// reset removes all keys. It keeps the hashes cached in the prefetch window.
+// reset removes all keys and staged values. It keeps the hashes cached in the prefetch window.
 func (s *Space) reset() {
 	s.window.onTablesChanged()
 	for slot, ok := s.occupied.Next(0); ok; slot, ok = s.occupied.Next(slot + 1) {
 		s.tables[slot] = nil
 	}
-	s.directory = nil
+	s.tables[stagingSlot], s.directory = nil, nil
 	s.occupied = slots.Set{}
 	s.store.reset()
 	s.expiry = expiryIndex{store: &s.store}

@@ -23,6 +23,9 @@ func (s *Space) Check() error {
 			return fmt.Errorf("keyspace: slot %d: %w", slot, err)
 		}
 	}
+	if err := s.checkStaging(&seen); err != nil {
+		return err
+	}
 	if err := s.checkEmpty(); err != nil {
 		return err
 	}
@@ -224,7 +227,7 @@ func (s *Space) checkEntry(slot slots.Slot, ref reference, seen *inventory) erro
 		seen.external[index] = true
 	}
 	key := s.store.key(ref)
-	if owner := slots.Of(key); owner != slot && !s.Standalone() {
+	if owner := slots.Of(key); owner != slot && slot != stagingSlot && !s.Standalone() {
 		return fmt.Errorf("key %q belongs to slot %d", key, owner)
 	}
 	seen.keys++

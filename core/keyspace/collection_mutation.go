@@ -89,15 +89,19 @@ func (e *Mutation) describeChange() string {
 	return text
 }
 
-// rename applies a Rename without copying trees or external data. If the source is missing, the
-// destination is deleted.
+// rename applies a Rename. If the source is missing, the destination is deleted.
 func (s *Space) rename(e *Mutation) {
 	if string(e.Key) == string(e.Value) {
 		return
 	}
 	s.notifyCursors(e, 0)
-	s.remove(e.Slot, e.Value)
-	_, p, found := s.find(e.Slot, e.Key)
+	s.moveValue(e.Slot, e.Key, e.Slot, e.Value)
+}
+
+// moveValue gives a value another key, without copying trees or external data.
+func (s *Space) moveValue(slot slots.Slot, key []byte, toSlot slots.Slot, to []byte) {
+	s.remove(toSlot, to)
+	_, p, found := s.find(slot, key)
 	if !found {
 		return
 	}
@@ -108,20 +112,20 @@ func (s *Space) rename(e *Mutation) {
 	if from.encoding() == external {
 		data := s.store.outside.at(b.index(from))
 		externalText, data.value = data.value, nil
-		s.account(e.Slot, -int64(len(externalText)))
+		s.account(slot, -int64(len(externalText)))
 	} else if from.kind() != String {
-		s.disown(e.Slot, b, from)
+		s.disown(slot, b, from)
 	}
 	shape := func(h header) header {
 		h = h.withCollection(from.kind(), from.encoding(), len(value)).withExpiry(from.hasExpiry())
 		return h.withAccess(from.access()).withHint(from.hint())
 	}
-	ref, _ := s.write(e.Slot, e.Value, shape, expireAt, false)
+	ref, _ := s.write(toSlot, to, shape, expireAt, false)
 	b = s.store.arena.at(ref)
 	copy(b.inlineText(b.header()), value)
 	if from.encoding() == external {
 		s.store.outside.at(b.index(b.header())).value = externalText
 	}
-	s.account(e.Slot, s.store.footprint(ref))
-	s.remove(e.Slot, e.Key)
+	s.account(toSlot, s.store.footprint(ref))
+	s.remove(slot, key)
 }

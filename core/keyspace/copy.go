@@ -49,6 +49,10 @@ type CopyCursor struct {
 	// keys ahead. queued holds the same keys as a set.
 	recopy []string
 	queued map[string]bool
+	// staged copies the staged values, before any slot. It is nil if there are none left.
+	staged *CopyCursor
+	// stages is set by StageLargeValues.
+	stages bool
 	// comparison tracks the keys that the reader of a resumed copy already has.
 	comparison
 	// copied counts the passed keys.
@@ -93,7 +97,7 @@ func (s *Space) CopyKeys(slot slots.Slot, keys []string) *CopyCursor {
 // Close unregisters the cursor from its Space.
 func (c *CopyCursor) Close() {
 	s := c.space
-	s.cursors = slices.DeleteFunc(s.cursors, func(other *CopyCursor) bool { return other == c })
+	s.cursors = slices.DeleteFunc(s.cursors, func(other *CopyCursor) bool { return other == c || other == c.staged })
 }
 
 // Copied returns how many keys the cursor has passed.
@@ -129,6 +133,13 @@ func (c *CopyCursor) Needed(e *Mutation) (_ Mutation, needed bool) {
 		}
 		return *e, from
 	}
+	switch {
+	case !c.stages || e.Slot != c.slot:
+	case c.partial.isOf(e.Key):
+		return StageOf(e.Key, e), true
+	case c.queued[string(e.Key)]: // the reader lacks the key, and would get a part of it
+		return *e, false
+	}
 	return *e, c.Passed(e.Slot, e.Key)
 }
 
@@ -138,8 +149,12 @@ func (c *CopyCursor) Page(dst []byte, limit int) []byte {
 	p := page{data: dst, left: limit, standalone: c.space.Standalone()}
 	for p.left > 0 && !c.Done() && !c.Starved() {
 		switch {
+		case c.staged != nil:
+			c.copyStaged(&p)
 		case !c.compared:
 			c.compareNext(&p)
+		case c.partial.active && c.stages:
+			c.stageNextPart(&p)
 		case c.partial.active:
 			c.nextPart(&p)
 		case !c.walked:

@@ -184,6 +184,9 @@ func (c *CopyCursor) compareNext(p *page) {
 // the affected manifest entries.
 func (s *Space) notifyFlush(e *Mutation) {
 	for _, c := range s.cursors {
+		if c.stages && (e.Kind == FlushAll || e.Slot == c.slot) { // the reader keeps what is staged
+			c.partial.active = false
+		}
 		switch {
 		case e.Kind == FlushAll:
 			c.flushed = slots.Count

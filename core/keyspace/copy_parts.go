@@ -50,7 +50,10 @@ func (q *partialKey) setElement(e Element) {
 func (c *CopyCursor) beginParts(p *page, key []byte, value Value) {
 	c.space.store.marks.Hit(marks.CopiedInParts)
 	c.partial = partialKey{active: true, key: append(c.partial.key[:0], key...), kind: value.Type(), buffer: c.partial.buffer}
-	p.add(&Mutation{Kind: Delete, Slot: c.slot, Key: key})
+	discard := func(p *page) { p.add(&Mutation{Kind: Delete, Slot: c.slot, Key: key}) }
+	if discard(p); c.stages {
+		p.stage(key, discard)
+	}
 }
 
 // nextPart copies as much of the value as fits in the page.

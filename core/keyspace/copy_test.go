@@ -19,6 +19,8 @@ type copyMachine struct {
 	whole               int64
 	// largest is the length of the longest mutation Value so far.
 	largest int
+	// receive, if set, takes the place of needed.Apply.
+	receive func(Mutation)
 }
 
 // The keys are in three slots. A partial copy covers the first two.
@@ -44,10 +46,18 @@ func (m *copyMachine) apply(e Mutation) {
 			m.all.Apply(e)
 		}
 		if needed, ok := m.cursor.Needed(&e); ok {
-			m.needed.Apply(needed)
+			m.deliverNeeded(needed)
 		}
 	}
 	m.source.Apply(e)
+}
+
+func (m *copyMachine) deliverNeeded(e Mutation) {
+	if m.receive != nil {
+		m.receive(e)
+		return
+	}
+	m.needed.Apply(e)
 }
 
 // start starts a copy, replacing any current one. The readers may hold arbitrary data.
@@ -88,7 +98,7 @@ func (m *copyMachine) copy(t rapid.TB, limit int) {
 		if m.all != nil {
 			m.all.Apply(e)
 		}
-		m.needed.Apply(e)
+		m.deliverNeeded(e)
 		page = page[size:]
 	}
 }

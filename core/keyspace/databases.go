@@ -161,6 +161,11 @@ func (e *Mutation) describeSwap() string {
 // placeOf returns the place of an entry in its table.
 func (s *Space) placeOf(key []byte, ref reference) (place, bool) {
 	hash := s.store.hash(key)
+	if staged := s.tables[stagingSlot]; staged != nil {
+		if p, found := staged.locate(hash, ref); found {
+			return p, true
+		}
+	}
 	if !s.databases.standalone {
 		return s.tables[slots.Of(key)].locate(hash, ref)
 	}

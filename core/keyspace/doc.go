@@ -94,6 +94,9 @@
 // rewrites, full syncs and slot migrations. Apply notifies open cursors only of renames, copies,
 // list changes and flushes.
 //
+// A migration builds a large value outside the slots, and publishes it when it is whole
+// (staging.go).
+//
 // # Expiry
 //
 // A Space has no clock. [Space.Lookup] takes the wall time and reports an expired key as absent,

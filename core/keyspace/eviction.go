@@ -108,7 +108,7 @@ func (s *Space) soonestToExpire() (slots.Slot, []byte, bool) {
 		}
 	}
 	for i := range min(triesPerVictim, s.expiry.size()) {
-		if item := s.expiry.items.at(i); s.keyExpires(item.ref) {
+		if item := s.expiry.items.at(i); s.isVolatile(item) {
 			return item.slot, s.store.key(item.ref), true
 		}
 	}
@@ -118,7 +118,7 @@ func (s *Space) soonestToExpire() (slots.Slot, []byte, bool) {
 // randomVolatileKey returns a random key that has an expiry time.
 func (s *Space) randomVolatileKey() (slots.Slot, []byte, bool) {
 	for range triesPerVictim {
-		if item := s.expiry.items.at(s.access.random.IntN(s.expiry.size())); s.keyExpires(item.ref) {
+		if item := s.expiry.items.at(s.access.random.IntN(s.expiry.size())); s.isVolatile(item) {
 			return item.slot, s.store.key(item.ref), true
 		}
 	}
@@ -127,6 +127,11 @@ func (s *Space) randomVolatileKey() (slots.Slot, []byte, bool) {
 
 // keyExpires reports whether the key itself has an expiry time, rather than only its fields.
 func (s *Space) keyExpires(ref reference) bool { return s.store.value(ref).ExpireAt() != 0 }
+
+// isVolatile reports whether an item of the expiry index is such a key, and not a staged value.
+func (s *Space) isVolatile(item *expiryItem) bool {
+	return item.slot != stagingSlot && s.keyExpires(item.ref)
+}
 
 // sample adds random keys to the candidates, a bucket at a time.
 func (s *Space) sample() {
@@ -147,7 +152,7 @@ func (s *Space) sample() {
 // sampleVolatile adds random volatile keys to the candidates.
 func (s *Space) sampleVolatile() {
 	for range s.eviction.Samples {
-		if item := s.expiry.items.at(s.access.random.IntN(s.expiry.size())); s.keyExpires(item.ref) {
+		if item := s.expiry.items.at(s.access.random.IntN(s.expiry.size())); s.isVolatile(item) {
 			s.addCandidate(item.slot, item.ref)
 		}
 	}

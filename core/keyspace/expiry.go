@@ -101,7 +101,8 @@ func (x *expiryIndex) refreshFront() bool {
 // postpone moves the front item to a time after its entry's, which delays the key's active expiry.
 func (x *expiryIndex) postpone(to int64) {
 	item := *x.items.at(0)
-	if item.at <= x.store.value(item.ref).nextExpiry() { // otherwise it is listed already
+	listed := item.at > x.store.value(item.ref).nextExpiry()
+	if !listed && item.slot != stagingSlot { // Publish indexes a staged value again
 		x.postponedKeys = append(x.postponedKeys, postponedKey{item.slot, bytes.Clone(x.store.key(item.ref))})
 		x.postponedSlots.Add(item.slot)
 	}
@@ -181,7 +182,7 @@ const maxMeanSamples = 1000
 // MeanExpiry returns the mean expiry time in Unix milliseconds, or false if no key expires. With
 // many keys it is an estimate.
 func (s *Space) MeanExpiry() (wall int64, ok bool) {
-	return s.meanExpiry(func(slots.Slot) bool { return true }), s.expiry.size() > 0
+	return s.meanExpiry(slots.Slot.Valid), s.expiry.size() > 0
 }
 
 // meanExpiry returns the mean expiry time of the sampled keys whose slot is wanted, or 0.

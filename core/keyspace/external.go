@@ -36,7 +36,7 @@ func (s *Space) ApplyOwned(m *Mutation) {
 // StoresElements reports whether mutations of this kind store elements or stream entries, which
 // ApplyOwned keeps without ever changing them.
 func (k MutationKind) StoresElements() bool {
-	return k == Add || k == Insert || k == Replace || k == ChangeStream
+	return k == Add || k == Insert || k == Replace || k == ChangeStream || k == Stage
 }
 
 func (o *externalTable) at(index uint32) *externalData { return o.entries.at(int(index)) }

@@ -31,7 +31,7 @@ func (s *Space) flushSlot(slot slots.Slot) {
 	switch {
 	case t == nil:
 		return
-	case t.count == s.Len():
+	case t.count == s.Len() && s.tables[stagingSlot] == nil:
 		// The floor stays, because a full sync or a rewrite may not have brought all keys yet.
 		floor := s.expiry.floor
 		s.reset()
@@ -52,8 +52,10 @@ func (s *Space) detach(slot slots.Slot) {
 	s.store.marks.Hit(marks.SlotEmptied)
 	s.tableBytes -= s.tables[slot].memory()
 	s.tables[slot] = nil
-	s.directory.update(slot, nil)
-	s.occupied.Remove(slot)
+	if slot != stagingSlot {
+		s.directory.update(slot, nil)
+		s.occupied.Remove(slot)
+	}
 }
 
 // Working reports whether flushed slots or deleted collections await lazy freeing by Work.

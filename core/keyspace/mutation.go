@@ -65,6 +65,12 @@ const (
 	SetFloor MutationKind = 24
 	// SwapDatabases changes which slots two databases use, and no key. Build it with Space.Swap.
 	SwapDatabases MutationKind = 25
+	// Stage applies the mutations in Value to the staged value with the name Key, and changes no
+	// key; see StageOf.
+	Stage MutationKind = 26
+	// Publish moves the staged value with the name Value to Key, with its expiry times. ExpireAt
+	// is the earliest of them, or 0. Key's old value is deleted even if nothing is staged.
+	Publish MutationKind = 27
 )
 
 // Mutation is one change to the data: the result of a command, not the command itself. It depends
@@ -95,6 +101,9 @@ const MaxStringLength = 512 << 20
 // field and a value of maximum length, preceded by small elements.
 const maxElements = 2*MaxStringLength + 1<<20
 
+// maxStaged is the maximum size of the Value of a Stage: one such mutation with its key.
+const maxStaged = maxElements + MaxStringLength + 1<<20
+
 // Append appends the mutation's binary encoding to dst. The encoding has the fields that the kind
 // uses, in this order:
 //
@@ -103,7 +112,7 @@ const maxElements = 2*MaxStringLength + 1<<20
 //	│ 1 B  │ length, data │ length, data │ uvarint  │ 2 B    │ uvarint │ uvarint │
 //	└──────┴──────────────┴──────────────┴──────────┴────────┴─────────┴─────────┘
 //
-//	Set                                  key, value, expiry
+//	Set, Publish                         key, value, expiry
 //	Delete, Persist                      key
 //	ExpireAt                             key, expiry
 //	Overwrite, Insert, Replace           key, value, offset
@@ -166,7 +175,7 @@ func (e *Mutation) appendSlot(dst []byte) []byte {
 
 // IsMetadata reports whether mutations of this kind change no key.
 func (k MutationKind) IsMetadata() bool {
-	return k == SetLibraries || k == SetLabels || k == SetFloor || k == SwapDatabases
+	return k == SetLibraries || k == SetLabels || k == SetFloor || k == SwapDatabases || k == Stage
 }
 
 // The fields of a mutation's encoding. Every kind that exists has withKind.
@@ -205,6 +214,8 @@ var encodings = [math.MaxUint8 + 1]uint8{
 	SetFloor:     withKind | withExpiry,
 
 	SwapDatabases: withKind | withValue,
+	Stage:         withKeyAndValue,
+	Publish:       withKeyAndValue | withExpiry,
 }
 
 func (k MutationKind) hasKey() bool    { return encodings[k]&withKey != 0 }
@@ -231,6 +242,8 @@ func DecodeMutation(data []byte) (e Mutation, size int, err error) {
 		switch e.Kind {
 		case Add, Remove, Insert, ExpireFields, ChangeStream, RemoveRange:
 			most = maxElements
+		case Stage:
+			most = maxStaged
 		}
 		e.Value = reader.Prefixed(most)
 	}
@@ -254,6 +267,8 @@ func DecodeMutation(data []byte) (e Mutation, size int, err error) {
 		e.decodeChange(&reader)
 	case ChangeStream:
 		checkStream(&e, &reader)
+	case Stage:
+		checkStaged(e.Value, &reader)
 	case SetLabels:
 		if _, err := decodeLabelChange(e.Value); err != nil {
 			reader.Fail(wire.Malformed)
@@ -307,6 +322,10 @@ func (e Mutation) String() string {
 		text = "set floor"
 	case SwapDatabases:
 		text = e.describeSwap()
+	case Stage:
+		text = fmt.Sprintf("stage %q, %d bytes", e.Key, len(e.Value))
+	case Publish:
+		text = fmt.Sprintf("publish %q as %q", e.Value, e.Key)
 	}
 	if e.Standalone && e.Kind.hasKey() {
 		text += fmt.Sprintf(" in slot %d", e.Slot)

@@ -13,8 +13,9 @@ import (
 
 // Space is the data of one node. It is not safe for concurrent use.
 type Space struct {
-	// tables holds each slot's table, or nil if the slot is empty. No table is empty.
-	tables [slots.Count]*table
+	// tables holds each slot's table, or nil if the slot is empty. No table is empty. The last
+	// one has the staged values.
+	tables [stagingSlot + 1]*table
 	// directory is nil until the Space has directoryKeys keys. That is manyKeys, except in tests.
 	directory     *directory
 	directoryKeys int
@@ -137,7 +138,13 @@ func (s *Space) Peek(slot slots.Slot, key []byte) (Value, bool) {
 func (s *Space) Len() int { return s.population.keys }
 
 // Expiring returns the number of keys that have an expiry time.
-func (s *Space) Expiring() int { return s.expiry.size() - s.droppedExpiring }
+func (s *Space) Expiring() int {
+	expiring := s.expiry.size() - s.droppedExpiring
+	if staged := s.tables[stagingSlot]; staged != nil {
+		expiring -= int(staged.expiring)
+	}
+	return expiring
+}
 
 // Count returns the number of keys of a slot, expired ones included.
 func (s *Space) Count(slot slots.Slot) int {
@@ -196,7 +203,7 @@ func (s *Space) Expirations(wall int64, limit int) iter.Seq[Mutation] {
 			if !ok || item.at >= wall {
 				return
 			}
-			if s.hidden.Contains(item.slot) {
+			if s.hidden.Contains(item.slot) || item.slot == stagingSlot {
 				s.expiry.postpone(wall + hiddenExpiryDelay)
 				continue
 			}

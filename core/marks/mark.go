@@ -145,6 +145,8 @@ const (
 	KeysArrived
 	EntriesBatched
 	NoticeDelayed
+	KeyPublished
+	StagedKeyDropped
 
 	// Count is the number of marks.
 	Count
@@ -281,6 +283,8 @@ var rows = [Count]struct{ name, meaning string }{
 	RestartYielded:        {"restart-yielded", "an in-sync replica hears that its restarted primary may have lost entries"},
 	LongestLogChosen:      {"longest-log-chosen", "no member is known to be intact, so the one with the longest log is proposed"},
 	CopiedInParts:         {"copied-in-parts", "a value is too large for one page of a full sync, migration or rewrite"},
+	KeyPublished:          {"key-published", "the target of a migration publishes a large key that it has staged"},
+	StagedKeyDropped:      {"staged-key-dropped", "a primary deletes a staged value that no migration needs any more"},
 	CopiedListChanged:     {"copied-list-changed", "a list changes while it is copied in parts"},
 	KeyCopiedAgain:        {"key-copied-again", "RENAME or COPY gives a key that was already copied a value that was not"},
 	KeysArrived:           {"keys-arrived", "migrating or returning keys have arrived, and their sender does not know it yet"},

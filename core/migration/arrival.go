@@ -17,6 +17,7 @@ type arrival struct {
 	from         wire.NodeID
 	boot, number uint64
 	inbound
+	staged stagedKey
 	// keys are the keys received so far.
 	keys []string
 	// holding is set while commands on those keys wait: until the transfer ends or, for returned
@@ -75,7 +76,7 @@ func (m *Machine) receiveKeys(from wire.NodeID, boot uint64, keys *keysMessage) 
 		if sender, _ := m.state.Node(from); sender.Boot > boot {
 			return nil // a late copy of a transfer that was dropped when its sender restarted
 		}
-		reason, wait := m.admitKeys(from, keys)
+		reason, wait := m.admitKeys(from, boot, keys)
 		switch {
 		case wait:
 			return nil
@@ -106,7 +107,7 @@ func (m *Machine) receiveKeys(from wire.NodeID, boot uint64, keys *keysMessage) 
 			return nil
 		}
 	}
-	if err != nil || a.broken {
+	if err != nil || a.broken || a.staged.lost {
 		m.drop(a)
 		m.decline(from, keysAnswer{number: a.number, outcome: lost})
 		return err
@@ -163,7 +164,7 @@ func (m *Machine) isOutdated(from wire.NodeID, boot uint64, keys *keysMessage) b
 }
 
 // admitKeys returns a reason to refuse a transfer, or reports that the decision must wait.
-func (m *Machine) admitKeys(from wire.NodeID, keys *keysMessage) (reason string, wait bool) {
+func (m *Machine) admitKeys(from wire.NodeID, boot uint64, keys *keysMessage) (reason string, wait bool) {
 	openSlot, open := m.state.OpenSlotOf(keys.slot)
 	sender := openSlot.Source
 	if keys.kind == returning {
@@ -175,6 +176,8 @@ func (m *Machine) admitKeys(from wire.NodeID, keys *keysMessage) (reason string,
 	case !open || openSlot.Version != keys.openVersion || shard.Primary != from || !m.isOpen(openSlot, keys.kind == returning):
 		return "ERR The slot is not on its way any more", false
 	case self.Boot != m.boot || m.node.Loading() || keys.kind == returning && (m.sends(keys.slot) || m.node.Assigns(keys.slot)):
+		return "", true
+	case keys.kind == returning && m.mayHaveLostPurge(keys.slot, from, boot):
 		return "", true
 	case m.Unusable.Contains(keys.slot):
 		return "ERR The slot has orphaned keys here, or its keys are missing", false
@@ -194,6 +197,8 @@ func (m *Machine) admitKeys(from wire.NodeID, keys *keysMessage) (reason string,
 // applyKeys applies an item of a transfer.
 func (m *Machine) applyKeys(a *arrival, kind byte, body []byte) error {
 	switch {
+	case a.staged.lost: // in an earlier item of the same message
+		return nil
 	case kind == itemPagesEnd && len(body) == 0 && !a.ended:
 		a.ended, a.end = true, m.node.Secure()
 		m.marks.HitIf(a.kind != purging, marks.KeysArrived)
@@ -205,10 +210,7 @@ func (m *Machine) applyKeys(a *arrival, kind byte, body []byte) error {
 	case kind != itemMutations || a.ended:
 		return &wire.Error{Kind: wire.Malformed}
 	}
-	mutations, err := m.decodeMutations(body, func(e *keyspace.Mutation) bool {
-		return e.Slot == a.openSlot.Slot && e.Kind != keyspace.FlushAll && e.Kind != keyspace.FlushSlot && e.Kind != keyspace.Rename &&
-			e.Kind != keyspace.Copy && !e.Kind.IsMetadata() && (a.kind != purging || e.Kind == keyspace.Delete)
-	})
+	mutations, err := m.decodeMutations(body, a.expects)
 	defer func() { clear(mutations) }()
 	if err != nil {
 		return err
@@ -217,10 +219,27 @@ func (m *Machine) applyKeys(a *arrival, kind byte, body []byte) error {
 	defer func() { m.Applying = false }()
 	for i := range mutations {
 		if mutation := &mutations[i]; a.kind == purging || m.isWanted(a, mutation) {
-			m.node.Apply(mutation)
+			m.applyReceived(&a.staged, mutation)
 		}
 	}
 	return nil
+}
+
+// expects reports whether the transfer may contain a mutation.
+func (a *arrival) expects(e *keyspace.Mutation) bool {
+	switch {
+	case e.Slot != a.openSlot.Slot:
+		return false
+	case a.kind == purging:
+		return e.Kind == keyspace.Delete
+	}
+	switch e.Kind {
+	case keyspace.FlushAll, keyspace.FlushSlot, keyspace.Rename, keyspace.Copy:
+		return false
+	case keyspace.Stage, keyspace.Publish:
+		return a.kind == migrating
+	}
+	return !e.Kind.IsMetadata()
 }
 
 // isWanted reports whether to apply a mutation, and records its key. A returned key never replaces

@@ -35,5 +35,7 @@
 // CLUSTER SETSLOT and MIGRATE move a slot one batch of keys at a time, as in Redis. The protocol is
 // described in key_by_key.go. Its sender is in transfer.go and its receiver in arrival.go.
 //
+// In both kinds, the receiver builds a large key out of sight (staging.go).
+//
 // A [Machine] is driven by the steps of its node, which it reaches through [Node].
 package migration

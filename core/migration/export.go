@@ -139,6 +139,9 @@ func (m *Machine) beginAttempt(e *export, record topology.Migration) {
 	} else {
 		e.cursor = m.space.Copy(record.Slots)
 	}
+	if m.stagesKeys() {
+		e.cursor.StageLargeValues()
+	}
 	m.update(e.job, "snapshotting", e.job.Message)
 }
 

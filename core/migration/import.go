@@ -19,6 +19,7 @@ type incoming struct {
 	record topology.Migration
 	source wire.NodeID
 	inbound
+	staged stagedKey
 	// acked is the stream offset acknowledged to the source.
 	acked uint64
 	// begun is set once the first item has arrived.
@@ -112,6 +113,9 @@ func (m *Machine) clear(i *incoming) {
 }
 
 func (m *Machine) takeItem(i *incoming, kind byte, body []byte) error {
+	if i.staged.lost { // in an earlier item of the same message
+		return nil
+	}
 	if !i.begun {
 		if i.begun = true; kind == itemResume {
 			i.manifest = &manifestSender{cursor: m.space.Manifest(i.record.Slots), pace: step.Pace{Pause: pagePause}}
@@ -145,7 +149,7 @@ func (m *Machine) takeItem(i *incoming, kind byte, body []byte) error {
 // another slot.
 func (m *Machine) applyMutations(i *incoming, body []byte) error {
 	mutations, err := m.decodeMutations(body, func(e *keyspace.Mutation) bool {
-		return e.Kind == keyspace.FlushAll || i.record.Slots.Contains(e.Slot) && !e.Kind.IsMetadata()
+		return e.Kind == keyspace.FlushAll || i.record.Slots.Contains(e.Slot) && (!e.Kind.IsMetadata() || e.Kind == keyspace.Stage)
 	})
 	defer func() { clear(mutations) }()
 	if err != nil {
@@ -157,8 +161,9 @@ func (m *Machine) applyMutations(i *incoming, body []byte) error {
 			continue
 		}
 		m.space.ExpectRun(mutations, at)
-		m.node.Apply(&mutations[at])
+		m.applyReceived(&i.staged, &mutations[at])
 	}
+	i.failed = i.failed || i.staged.lost
 	return nil
 }
 

@@ -36,7 +36,8 @@ import (
 //     target has copies of, so it makes the target purge them before it redirects any client. Until
 //     then it blocks writes, because the copy would revive a key deleted here. It purges only once
 //     no earlier boot's proposal can give the slot away (see fence), and again if the target
-//     restarts or fails over, because the target may have lost the purge with the end of its log.
+//     restarts or fails over, because the target may have lost the purge with the end of its log
+//     (see suspects).
 //   - A client may reach the target late, or after a redirect for another key. The target serves it
 //     only once the source has confirmed that it lacks the key (see keyLookups).
 //   - The source serves returned keys once the slot is closed. That succeeds only if the target has
@@ -55,6 +56,8 @@ type keyByKey struct {
 	floors []floor
 	// outdated holds further floors for returned keys.
 	outdated []outdated
+	// suspects has at most one element for each outgoing open slot.
+	suspects []*suspects
 	// primaries holds, for each open slot, the oldest configuration that a transfer may begin in.
 	primaries []primaries
 	// held is the set of keys on which commands wait.
@@ -293,6 +296,7 @@ func (m *Machine) updateOpenSlots() {
 	m.updatePrimaries()
 	m.checked = slices.DeleteFunc(m.checked, func(openSlot topology.OpenSlot) bool { return !m.isOpen(openSlot, true) })
 	m.outdated = slices.DeleteFunc(m.outdated, func(o outdated) bool { return !m.isOpen(o.openSlot, true) })
+	m.suspects = slices.DeleteFunc(m.suspects, func(s *suspects) bool { return !m.isOpen(s.openSlot, true) })
 	m.fences = slices.DeleteFunc(m.fences, func(r fence) bool { return !m.isOpen(r.openSlot, true) })
 	own, _ := m.state.ShardOf(m.self)
 	wasPrimary := m.isPrimary
@@ -336,20 +340,21 @@ func (m *Machine) isOpen(openSlot topology.OpenSlot, source bool) bool {
 // have sent some.
 func (m *Machine) checkOpenSlot(openSlot topology.OpenSlot) {
 	m.checked = append(m.checked, openSlot)
-	if m.known > 0 && openSlot.Version > m.known || m.space.Count(openSlot.Slot) == 0 {
+	if m.known > 0 && openSlot.Version > m.known {
 		return
 	}
-	m.purge(openSlot, m.space.Keys(openSlot.Slot, m.space.Count(openSlot.Slot)), !m.hasOwnEpoch())
+	m.loadSuspects(openSlot)
+	m.purge(openSlot, m.keysAndSuspects(openSlot.Slot), !m.hasOwnEpoch())
 }
 
 // repeatPurges purges again where the target has restarted or failed over since it confirmed a
-// purge. Its stale copy would otherwise revive a key that a client deletes here later.
+// purge. Its stale copy would otherwise revive a key that a client deletes here.
 func (m *Machine) repeatPurges() {
 	for i := range m.outdated {
 		o := &m.outdated[i]
 		if target := m.primaryOf(o.openSlot.Target); target.ID != o.node || target.Boot > o.boot {
 			o.floor = floor{node: target.ID, boot: target.Boot}
-			m.purge(o.openSlot, m.space.Keys(o.openSlot.Slot, m.space.Count(o.openSlot.Slot)), false)
+			m.purge(o.openSlot, m.keysAndSuspects(o.openSlot.Slot), false)
 		}
 	}
 }
@@ -397,6 +402,7 @@ func (m *Machine) wroteKeys(mutation *keyspace.Mutation) (forwarded bool) {
 	}
 	switch {
 	case mutation.Kind == keyspace.FlushAll:
+		forwarded = forwarded || len(m.suspects) > 0 // they must be logged again in this step
 		for slot, ok := m.leaving.Next(0); ok; slot, ok = m.leaving.Next(slot + 1) {
 			m.recordRemoval(slot)
 		}

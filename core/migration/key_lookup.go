@@ -2,7 +2,6 @@ package migration
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
@@ -191,8 +190,12 @@ func (m *Machine) handleLookup(from wire.NodeID, boot uint64, request *lookupReq
 	}
 	answer := owedReply{openSlot: openSlot, to: from, lookupReply: lookupReply{number: request.number, boot: boot, result: m.find(request)}}
 	if answer.result != here {
-		if m.purges(request.slot) { // the target may have a stale copy
-			return
+		if m.purges(request.slot) || m.mayHaveLostPurge(request.slot, from, boot) {
+			return // the target may have a stale copy
+		}
+		if m.clearSuspects(request.slot, m.suspectsMatching(request)) {
+			m.recordRemoval(request.slot)
+			m.released = true // so that the node learns that commands may have to wait
 		}
 		// A key that a crash could revive is not absent.
 		answer.position = m.lastRemoval(request.slot)
@@ -206,19 +209,16 @@ func (m *Machine) handleLookup(from wire.NodeID, boot uint64, request *lookupReq
 // client's command deletes it. So does a key in transit that has been evicted, flushed or has
 // expired since, because its transfer would overwrite what the client writes at the target.
 func (m *Machine) find(request *lookupRequest) lookupResult {
-	matches := func(key string) bool {
-		return uint64(len(key)) == request.size && strings.HasPrefix(key, request.prefix)
-	}
 	count, sending := m.space.Count(request.slot), false
 	for _, t := range m.transfers {
 		if t.kind == migrating && t.openSlot.Slot == request.slot && !t.deleted {
-			if sending = true; slices.ContainsFunc(t.keys, matches) {
+			if sending = true; slices.ContainsFunc(t.keys, request.matches) {
 				return here
 			}
 		}
 	}
 	switch {
-	case count == 0 && !sending:
+	case count == 0 && !sending && !m.HasSuspects(request.slot):
 		return slotEmpty
 	case request.size == uint64(len(request.prefix)):
 		if _, found := m.space.Peek(request.slot, []byte(request.prefix)); found {
@@ -227,7 +227,7 @@ func (m *Machine) find(request *lookupRequest) lookupResult {
 		return absent
 	}
 	for key := range m.space.Keys(request.slot, count) {
-		if matches(string(key)) {
+		if request.matches(string(key)) {
 			return here
 		}
 	}

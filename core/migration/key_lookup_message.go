@@ -1,6 +1,8 @@
 package migration
 
 import (
+	"strings"
+
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -38,6 +40,10 @@ type keyPrefix struct {
 
 func prefixOf(key []byte) keyPrefix {
 	return keyPrefix{size: uint64(len(key)), prefix: string(key[:min(len(key), frameBytes)])}
+}
+
+func (p keyPrefix) matches(key string) bool {
+	return uint64(len(key)) == p.size && strings.HasPrefix(key, p.prefix)
 }
 
 type lookupRequest struct {

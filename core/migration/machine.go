@@ -26,8 +26,8 @@ type Node interface {
 	// Logged returns the data log's positions. All are 0 if there is no log, and Durable is 0 while
 	// the log has a gap (see shard.Rewrite).
 	Logged() Positions
-	// Secure starts an fsync of the data log now, whatever appendfsync says. It returns the
-	// position that Durable will reach.
+	// Secure starts an fsync of the data log now, here and on the in-sync replicas, whatever
+	// appendfsync says. It returns the position that Durable will reach.
 	Secure() (position uint64)
 	// Loading reports whether the node is still loading its data.
 	Loading() bool
@@ -43,8 +43,9 @@ type Node interface {
 	ExpireHidden() (done bool)
 }
 
-// Positions are positions in the data log: the newest record, the last one that is on disk and on
-// all in-sync replicas (so it survives a crash or a failover), and the last committed one.
+// Positions are positions in the data log: the newest record, the last one that this node and all
+// in-sync replicas have on disk (so it survives failovers and power losses), and the last committed
+// one.
 type Positions struct{ Newest, Durable, Committed uint64 }
 
 // Clock is the time of a step.
@@ -92,6 +93,8 @@ type Machine struct {
 	// Congested applies backpressure while the disk lags: the node stops acknowledging imported
 	// bytes until it is cleared.
 	Congested bool
+	// lastStaged numbers the staged values of this boot.
+	lastStaged uint64
 	// decoded and sendBuffer are reusable buffers for an item's mutations and for a message.
 	decoded    []keyspace.Mutation
 	sendBuffer []byte

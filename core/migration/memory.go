@@ -28,8 +28,10 @@ func (m *Machine) fits() bool { return m.MakeRoom == nil || m.MakeRoom() }
 // checkMemory fails an import whose keys have taken the node over its memory limit. It deletes them
 // at once, because the node refuses its own clients' writes for as long as it is over the limit.
 func (m *Machine) checkMemory(i *incoming) {
-	if i.record.Slots.Overlaps(m.space.Occupied()) && (!m.fits() || i.full) {
+	hasKeys := i.staged.exists || i.record.Slots.Overlaps(m.space.Occupied())
+	if hasKeys && (!m.fits() || i.full) {
 		i.failed, i.full = true, true
+		m.dropStaged(i.staged.name)
 		m.clear(i)
 	}
 }
@@ -38,7 +40,7 @@ func (m *Machine) checkMemory(i *incoming) {
 // if so deletes and refuses them. The sender still has them all.
 func (m *Machine) overflows(a *arrival) bool {
 	if !a.ended {
-		m.holdArrived(a) // so that the eviction of a key that is incomplete is noticed
+		m.holdArrived(a) // so that the eviction of one of them is noticed
 	}
 	err := m.node.Room()
 	if err == nil && a.broken { // only its own keys were left to evict
@@ -46,6 +48,7 @@ func (m *Machine) overflows(a *arrival) bool {
 	}
 	if err != nil {
 		a.ended = false // no client has seen the keys yet, so drop may delete them
+		m.dropStaged(a.staged.name)
 		m.drop(a)
 		m.decline(a.from, keysAnswer{number: a.number, outcome: refused, reason: err.Error()})
 	}

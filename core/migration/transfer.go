@@ -32,6 +32,8 @@ type transfer struct {
 	fenceAt  time.Duration
 	// cursor copies the keys.
 	cursor *keyspace.CopyCursor
+	// stages is set if the receiver stages large keys. Otherwise an item holds only whole keys.
+	stages bool
 	// swept is set once the keys hold nothing that was shown as expired.
 	swept bool
 	// ended is set once all keys are in the stream.
@@ -134,6 +136,9 @@ func (m *Machine) open(t *transfer) {
 	switch t.kind {
 	case migrating:
 		t.cursor = m.space.CopyKeys(t.openSlot.Slot, t.keys)
+		if t.stages = m.stagesKeys(); t.stages {
+			t.cursor.StageLargeValues()
+		}
 	case returning:
 		var slot slotset.Set
 		slot.Add(t.openSlot.Slot)
@@ -192,6 +197,7 @@ func (m *Machine) taken(t *transfer, answer *keysAnswer) {
 	m.marks.Hit(marks.KeysMoved)
 	t.deleted = true // first, so that the deletions are not forwarded
 	m.delete(t.openSlot.Slot, t.keys)
+	m.clearSuspects(t.openSlot.Slot, t.keys)
 	t.deletion = m.node.Secure()
 	t.complete(nil)
 }
@@ -240,8 +246,7 @@ func (m *Machine) pageSize() int {
 	return m.space.Scale().Of(pageBytes)
 }
 
-// fill adds a page to the stream if one is due. An item of returned keys holds only whole keys, so
-// that the source never has part of one.
+// fill adds a page to the stream if one is due.
 func (m *Machine) fill(t *transfer) {
 	if m.keysDeadline(t) > m.at.Now {
 		return
@@ -271,8 +276,12 @@ func (m *Machine) fill(t *transfer) {
 	t.out.end()
 }
 
-// isWriting reports whether the stream's last item is waiting for the rest of a key.
-func (t *transfer) isWriting() bool { return t.kind == returning && t.out.writing && !t.cursor.Whole() }
+// isWriting reports whether the stream's last item is waiting for the rest of a key. The receiver
+// logs an item as one record, so it never has a part of that key. Returned keys always travel so,
+// because the source decides once for each whether it keeps its own.
+func (t *transfer) isWriting() bool {
+	return t.cursor != nil && !t.stages && t.out.writing && !t.cursor.Whole()
+}
 
 // wrote forwards a mutation if the receiver needs it. It needs none until the first key has
 // been copied, and gets none before it is known to support transfers.
@@ -280,10 +289,12 @@ func (t *transfer) wrote(mutation *keyspace.Mutation) bool {
 	if t.ended || t.cursor == nil || t.deleted || !t.supported || !t.copied {
 		return false
 	}
-	needed, ok := *mutation, mutation.Kind == keyspace.Delete && t.kind == migrating && slices.Contains(t.keys, string(mutation.Key))
-	if t.kind == returning {
-		needed, ok = t.cursor.Needed(mutation)
+	// Keys in transit change only by expiry and eviction.
+	removes := mutation.Kind == keyspace.Delete || mutation.Kind == keyspace.Remove
+	if t.kind == migrating && !(removes && slices.Contains(t.keys, string(mutation.Key))) {
+		return false
 	}
+	needed, ok := t.cursor.Needed(mutation)
 	if !ok {
 		return false
 	}
@@ -372,11 +383,12 @@ func (m *Machine) keysHere(t *transfer) iter.Seq[[]byte] {
 	}
 }
 
-// purge makes a slot's target delete its copies of local keys. If unfenced is set, it begins only
-// after the fence.
+// purge makes a slot's target delete its copies of some keys, which become suspects. If unfenced
+// is set, it begins only after the fence.
 func (m *Machine) purge(openSlot topology.OpenSlot, keys iter.Seq[[]byte], unfenced bool) {
 	t := &transfer{kind: purging, openSlot: openSlot, unfenced: unfenced}
 	for key := range keys {
+		m.addSuspect(openSlot, key)
 		deletion := keyspace.Mutation{Kind: keyspace.Delete, Slot: openSlot.Slot, Key: key}
 		t.deletions = deletion.Append(t.deletions)
 	}

@@ -13,6 +13,9 @@ import (
 //
 //	primary ── sync: up to a number ──► replica ── SyncWanted ──► its node, which syncs
 //	        ◄─ synced: up to a number ─         ◄─ Synced ───────
+//
+// A migration makes the same request, but urgent: the replica does not wait for its periodic fsync,
+// and answers even if it keeps no data log.
 
 // Acks counts the replicas that have applied the mutations up to a number, so that reads there see
 // them, and the replicas that are known to have them on disk.
@@ -42,12 +45,29 @@ func (m *Machine) Lags(number uint64, disk bool) bool {
 	})
 }
 
+// Secured reports whether every in-sync replica has synced the mutations up to a number, or has
+// them and keeps no data log.
+func (m *Machine) Secured(number uint64) bool {
+	return m.primary != nil && !slices.ContainsFunc(m.primary.others, func(f *follower) bool {
+		_, inSync := m.shard.InSyncReplica(f.id)
+		return inSync && (!f.matched || f.match < number || max(f.synced, f.declined) < number)
+	})
+}
+
 // WantSynced makes the primary ask its replicas to sync the mutations up to a number. Zero stops
 // asking.
 func (m *Machine) WantSynced(number uint64) {
 	if p := m.primary; p != nil {
 		p.beaconWanted = p.beaconWanted || number > p.syncWanted
 		p.syncWanted = number
+	}
+}
+
+// WantSecured is WantSynced for a migration. The cluster must have format level 4.
+func (m *Machine) WantSecured(number uint64) {
+	if p := m.primary; p != nil {
+		p.beaconWanted = p.beaconWanted || number > p.secureWanted
+		p.secureWanted = number
 	}
 }
 
@@ -85,15 +105,20 @@ func (m *Machine) announceCommit() {
 
 // askForSync accompanies each beacon, so that a lost request is repeated.
 func (m *Machine) askForSync(f *follower) {
-	if f.synced < m.primary.syncWanted {
-		m.send(f.id, &message{kind: messageSync, stamp: m.primary.stamp, synced: m.primary.syncWanted})
+	switch p := m.primary; {
+	case max(f.synced, f.declined) < p.secureWanted:
+		m.send(f.id, &message{kind: messageSync, stamp: p.stamp, synced: max(p.secureWanted, p.syncWanted), urgent: true})
+	case f.synced < p.syncWanted:
+		m.send(f.id, &message{kind: messageSync, stamp: p.stamp, synced: p.syncWanted})
 	}
 }
 
 // handleSynced records how far a replica has synced.
 func (p *primaryState) handleSynced(from wire.NodeID, boot uint64, answer *message) {
 	if f := p.follower(from); f != nil && p.owned && boot == f.boot && answer.syncID == f.syncID {
-		f.synced = max(f.synced, answer.synced)
+		if f.synced = max(f.synced, answer.synced); answer.synced == 0 {
+			f.declined = max(f.declined, p.secureWanted)
+		}
 	}
 }
 
@@ -104,6 +129,22 @@ func (m *Machine) SyncWanted() (Position, bool) {
 		return Position{}, false
 	}
 	return m.log.at(r.match)
+}
+
+// AnswerUrgentSync reports, once for each urgent request, whether the replica must start an fsync
+// now. A replica that keeps no data log answers with the number 0 instead.
+func (m *Machine) AnswerUrgentSync(keepsLog bool) (sync bool) {
+	r := &m.replica
+	if !r.syncUrgent {
+		return false
+	}
+	if _, ready := m.SyncWanted(); !ready {
+		return false
+	}
+	if r.syncUrgent = false; !keepsLog {
+		m.send(m.shard.Primary, &message{kind: messageSynced, stamp: r.stamp, syncID: r.syncID})
+	}
+	return keepsLog
 }
 
 // Synced tells the primary that the disk has synced up to a position that SyncWanted returned,

@@ -40,6 +40,8 @@ type follower struct {
 	prompted uint64
 	// synced is the last entry that it has synced to disk for WAITAOF.
 	synced uint64
+	// declined is the last entry that it was asked to sync, if it keeps no data log.
+	declined uint64
 	// sent is the last entry sent to it.
 	sent uint64
 	// resendAt is when unacknowledged entries are sent again.

@@ -15,7 +15,7 @@ import (
 //	yield    4, epoch, stamp, since
 //	state    5, epoch, stamp, since, moves, matched (1), syncID, pages, match, durable,
 //	            applied, end
-//	sync     6, epoch, stamp, syncID, synced
+//	sync     6, epoch, stamp, syncID, synced, and a 1 if it is urgent (format level 4)
 //	synced   7, epoch, stamp, syncID, synced
 //	standing 8, epoch, stamp, fitness (1), rank (1)
 //
@@ -52,6 +52,8 @@ type message struct {
 	syncID, pages uint64
 	// after is the position that the replica's log must contain, like raft's prevLogIndex and term.
 	after Position
+	// urgent asks for an fsync at once.
+	urgent bool
 	// last marks the final page.
 	last bool
 	// since is the sender's Start.Since.
@@ -84,7 +86,11 @@ func (m *message) append(dst []byte) []byte {
 	case messageYield:
 		return wire.AppendUvarint(dst, m.since)
 	case messageSync, messageSynced:
-		return wire.AppendUvarint(wire.AppendUvarint(dst, m.syncID), m.synced)
+		dst = wire.AppendUvarint(wire.AppendUvarint(dst, m.syncID), m.synced)
+		if m.urgent {
+			dst = append(dst, 1)
+		}
+		return dst
 	case messageStanding:
 		return append(dst, byte(m.standing.fitness), m.standing.rank)
 	case messageState:
@@ -119,6 +125,9 @@ func decodeMessage(payload []byte) (message, error) {
 		m.since = r.Uvarint()
 	case messageSync, messageSynced:
 		m.syncID, m.synced = r.Uvarint(), r.Uvarint()
+		if m.urgent = m.kind == messageSync && r.Len() > 0; m.urgent && r.Uint8() != 1 {
+			r.Fail(wire.Malformed)
+		}
 	case messageStanding:
 		if m.standing = (standing{Fitness(r.Uint8()), r.Uint8()}); m.standing.fitness > Stalled {
 			r.Fail(wire.Malformed)

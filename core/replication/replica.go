@@ -28,6 +28,8 @@ type replica struct {
 	// syncWanted is the entry that the primary has asked the replica to sync, or 0 once that is
 	// done.
 	syncWanted uint64
+	// syncUrgent is set from an urgent request until its fsync has begun.
+	syncUrgent bool
 	// covered names the full sync for which the primary has said that it has the replica's data.
 	covered uint64
 	// quiet counts the beats since the last beacon.
@@ -69,6 +71,7 @@ func (m *Machine) handlePrimary(boot uint64, message *message) {
 	}
 	if message.kind == messageSync {
 		r.syncWanted, r.covered = message.synced, max(r.covered, message.syncID)
+		r.syncUrgent = r.syncUrgent || message.urgent
 		return
 	}
 	if message.kind == messageBeacon && message.stamp == noAnswer {

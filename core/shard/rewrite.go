@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -104,7 +103,7 @@ func (r *Rewrite) BeginWith(gap bool, preamble func()) {
 	if databases := r.space.AppendDatabases(nil); databases != nil {
 		r.log.add(Page, databases)
 	}
-	r.cursor = r.space.Copy(slots.All())
+	r.cursor = r.space.CopyAll()
 	preamble()
 	r.end()
 }

@@ -209,7 +209,7 @@ func (t *touchedKey) change(e *event, op *Operation, now *model.Value) *version 
 	switch {
 	case t.named:
 	case t.flushed || e.kind == eventEviction:
-		// The node may have had only the first parts of a migrating key.
+		// The node may have had only a stale copy of a migrating key.
 		if v.lingers = e.open; !t.isLive(t.before) {
 			v.parent = t.live[0]
 		}
@@ -275,14 +275,11 @@ func (l *lineage) allow(e *event) {
 		default:
 			k.allowReturn()
 			if !e.loss.slotsGivenUp {
-				if e.loss.total || e.loss.unsynced && e.loss.failedOver > 0 {
+				if e.loss.partial {
 					k.addPartial(data[key])
 				}
-				k.allowUnconfirmed(data[key], slot, e.loss)
 				k.rollBack(data[key].Digest(), e.loss, e.loss.open.Contains(slot))
-				if data[key] == nil {
-					k.allowUnfinished(key, slot, e.loss)
-				} else if e.loss.open.Contains(slot) && k.findLive(data[key].Digest()) != nil {
+				if data[key] != nil && e.loss.open.Contains(slot) && k.findLive(data[key].Digest()) != nil {
 					k.revived = e
 				}
 			}
@@ -293,55 +290,19 @@ func (l *lineage) allow(e *event) {
 	}
 }
 
-// allowUnfinished lets a key that its source has lost become the first parts that the target has.
-// Only the source's copy would have shown that they are not the whole key.
-func (k *keyVersions) allowUnfinished(key string, slot slots.Slot, loss *allowedLoss) {
-	for _, target := range loss.targets {
-		if target.slot != slot || target.mustDrop() {
-			continue
-		}
-		if k.unconfirmed == nil || loss.total {
-			k.unconfirmed = loss
-		}
-		if held := target.ledger.at(target.offset)[key]; latestWith(k.all, held.Digest()) == nil {
-			k.addPartial(held)
-			k.rollBack(held.Digest(), loss, true)
-		}
-	}
-}
-
-// allowUnconfirmed is allowUnfinished in the other order: the source has lost the key first, and
-// now the target loses the parts that it had not synced.
-func (k *keyVersions) allowUnconfirmed(held *model.Value, slot slots.Slot, loss *allowedLoss) {
-	first := k.unconfirmed
-	if first == nil || !slices.ContainsFunc(first.targets, func(t targetData) bool { return t.slot == slot && t.shard == loss.shard }) {
-		return
-	}
-	if k.unconfirmed = nil; latestWith(k.all, held.Digest()) == nil {
-		k.addPartial(held)
-		k.rollBack(held.Digest(), first, true)
-	}
-}
-
-// allowPurge is called after an event on a key. If one end of the key's open slot has it again
-// after a loss, and the event is by the other end, which cannot know that yet, the old copy may
-// undo the event: the source's replaces the target's, and the target's is served once the source
-// has none.
+// allowPurge is called after an event on a key. If the key's source has it again after a loss, and
+// the event is by a target that cannot know that yet, the source's purge will undo the event.
 func (k *keyVersions) allowPurge(key string, e *event) {
 	lost := k.revived
 	if lost == nil {
 		return
 	}
 	open, isOpen := e.state.OpenSlotOf(slots.Of([]byte(key)))
-	restarted, other := open.Source, open.Target
-	if lost.loss.shard == open.Target && lost.loss.total {
-		restarted, other = other, restarted
-	}
-	if shard, _ := e.state.Shard(other); !isOpen || restarted != lost.loss.shard || shard.Primary != e.by.node.ID() {
+	if target, _ := e.state.Shard(open.Target); !isOpen || open.Source != lost.loss.shard || target.Primary != e.by.node.ID() {
 		return
 	}
-	known, _ := e.state.Shard(restarted)
-	actual, _ := lost.state.Shard(restarted)
+	known, _ := e.state.Shard(open.Source)
+	actual, _ := lost.state.Shard(open.Source)
 	if node, _ := e.state.Node(lost.by.node.ID()); known.Epoch < actual.Epoch || node.Boot < lost.by.node.Boot() {
 		k.rollBack(lost.by.ledger.at(lost.from)[key].Digest(), &allowedLoss{reason: lost.loss.reason, at: e.at, total: true}, true)
 	}

@@ -151,8 +151,14 @@ func (m *monitor) fullSyncOnDisk() bool {
 	return log.Synced.Record >= a.erased && !log.Synced.Boot.Void && !log.Synced.Gap
 }
 
-// checkSyncedAck checks a replica's answer for WAITAOF.
+// checkSyncedAck checks a replica's answer for WAITAOF or a migration.
 func (m *monitor) checkSyncedAck(ack *tap.Message) {
+	if ack.Synced == 0 {
+		if m.logOpen() {
+			m.fail("stored entry", "declined to sync, although it keeps a data log")
+		}
+		return
+	}
 	entry, known := m.history.At(ack.Epoch, ack.Synced)
 	if !m.logOpen() {
 		m.fail("stored entry", "reported entry %v as synced, but keeps no data log", entry)

@@ -15,6 +15,7 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/transport/netsim"
@@ -117,9 +118,11 @@ type Config struct {
 	ShutdownTimeout int64
 	// Async sets replication-ack to async on all nodes, so a failover may lose acknowledged writes.
 	Async bool
-	// HoldUpgrade, if not 0, makes the cluster begin without slot labels, as after an upgrade from
+	// HoldUpgrade, if not 0, makes the cluster begin at an old format level, as after an upgrade from
 	// an earlier release. A node that starts before this time has cluster-hold-upgrade set.
 	HoldUpgrade time.Duration
+	// HeldFormat is the format level with which such a cluster begins, or 0 for level 2.
+	HeldFormat int
 	// InheritedOpenSlot and InheritedMigration are slots that such a cluster is migrating at first,
 	// key by key and atomically. 0 means none.
 	InheritedOpenSlot, InheritedMigration int
@@ -381,6 +384,8 @@ func (c *Config) validate() error {
 		return errors.New("cluster: zones, table-homes, maxmemory or tracking-table-max-keys is out of range")
 	case min(c.Functions, c.UndeclaredKeys) < 0 || max(c.Functions, c.UndeclaredKeys) > random.Million:
 		return errors.New("cluster: functions and undeclared-keys must be from 0 to 1000000")
+	case c.HeldFormat < 0 || c.HeldFormat > int(topology.NewestFormat()):
+		return fmt.Errorf("cluster: there is no format level %d", c.HeldFormat)
 	case c.Databases < 0 || c.Databases > keyspace.MaxDatabases || c.Databases > 0 && (len(c.Spares()) < len(c.Nodes)-1 || c.HoldUpgrade > 0):
 		return errors.New("cluster: databases must be from 0 to 1024, and needs a single shard with slot labels")
 	case c.Scale < 0 || c.Scale > 100:

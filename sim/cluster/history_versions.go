@@ -58,10 +58,8 @@ type keyVersions struct {
 	overdue []*Operation
 	// hidden has the expiry times that replies have treated as past.
 	hidden []hiddenExpiry
-	// revived is the latest allowed loss that has left the key at one end of its open slot.
+	// revived is the latest allowed loss that has left the key in an open slot.
 	revived *event
-	// unconfirmed is an allowed loss that has taken the key from the source of its open slot.
-	unconfirmed *allowedLoss
 	// refusal says why the latest allowed loss did not cover this key, or is empty.
 	refusal string
 }
@@ -134,8 +132,8 @@ func (k *keyVersions) show(v *version) (survivors []*version) {
 	return survivors
 }
 
-// addPartial adds a version for a surviving value that no command wrote. A migration or a full sync
-// sends a large key in parts, and a log may end between two of them.
+// addPartial adds a version for a surviving value that no command wrote; see
+// allowedLoss.partial.
 func (k *keyVersions) addPartial(held *model.Value) {
 	if latestWith(k.all, held.Digest()) == nil {
 		k.all = append(k.all, &version{digest: held.Digest(), expireAt: held.Deadline(), parent: k.all[0], impliedFrom: neverImplied})

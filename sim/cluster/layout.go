@@ -52,7 +52,7 @@ func (c *Cluster) layOut() error {
 		return result.Err
 	}
 	if c.initial = state.WithFormat(topology.NewestFormat()).WithDatabases(c.Config.Databases); c.Config.HoldUpgrade > 0 {
-		c.initial = c.Config.inheritMigrations(state)
+		c.initial = c.Config.inheritMigrations(state.WithFormat(topology.Format(c.Config.HeldFormat)))
 	}
 	return nil
 }

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/settings"
@@ -44,8 +43,6 @@ type allowedLoss struct {
 	shard  topology.ShardID
 	// slots are the slots that the shard may have keys of, and open those that migrate key by key.
 	slots, open slots.Set
-	// targets are the members of the shards to which this one is migrating a slot key by key.
-	targets []targetData
 	// staged are the slots whose surviving keys are from an unfinished migration, and may be
 	// purged.
 	staged slots.Set
@@ -58,31 +55,17 @@ type allowedLoss struct {
 	// then have been committed by a successor with a weaker policy, so longerLog alone sets the
 	// limit.
 	replicated bool
-	// failedOver is when the shard's primary last changed, or 0. Only the primary syncs the keys of
-	// a migration, so its successor may lose those that came before with its unsynced records.
+	// failedOver is when the shard's primary last changed, but at most allowedLosses.oldFormatAt.
+	// Below format level 4 only the primary syncs the keys of a migration, so its successor may
+	// lose those that came before with its unsynced records.
 	failedOver time.Duration
+	// partial is set if a surviving key may be a part of a value, because an atomic migration below
+	// format level 4 has sent it in parts.
+	partial bool
 	// slotsGivenUp is set if no key of the slots survives.
 	slotsGivenUp bool
 	// refusal, if not empty, says why the loss is not allowed after all.
 	refusal string
-}
-
-// targetData is what a member of an open slot's target had at the time of a loss.
-type targetData struct {
-	slot   slots.Slot
-	shard  topology.ShardID
-	ledger *ledger
-	offset int
-	// receiver is the target's primary if it knew that keys were unfinished, and term is its term.
-	receiver *driver
-	term     uint64
-}
-
-// mustDrop reports whether the target had to delete its unfinished keys, because it knew of them
-// and has neither restarted nor failed over since.
-func (t *targetData) mustDrop() bool {
-	d := t.receiver
-	return d != nil && d.cluster.nodes[d.index] == d && d.host.Up() && d.primaryTerm() == t.term
 }
 
 // primaryTerm returns the node's term as primary, or 0.
@@ -91,29 +74,6 @@ func (d *driver) primaryTerm() uint64 {
 		return repl.PrimaryTerm()
 	}
 	return 0
-}
-
-// targetsOf returns the current data of the targets of a shard's open slots.
-func (c *Cluster) targetsOf(state *topology.State, own topology.ShardID) (all []targetData) {
-	for _, open := range state.OpenSlots() {
-		if open.Source != own {
-			continue
-		}
-		target, _ := state.Shard(open.Target)
-		data := targetData{slot: open.Slot, shard: open.Target}
-		if d := c.latestBoot(target.Primary); d != nil {
-			if machine := core.Inspect(d.node).Migration(); machine != nil && machine.Unresolved(open.Slot) {
-				data.receiver, data.term = d, d.primaryTerm()
-			}
-		}
-		for _, id := range target.Members {
-			if d := c.latestBoot(id); d != nil {
-				data.ledger, data.offset = &d.ledger, len(d.ledger.bytes)
-				all = append(all, data)
-			}
-		}
-	}
-	return all
 }
 
 // covers reports whether the loss may undo an event's mutations.
@@ -144,6 +104,8 @@ type allowedLosses struct {
 	lastServed map[topology.ShardID]*driver
 	// failedOver has the instant at which another node last began to serve each shard.
 	failedOver map[topology.ShardID]time.Duration
+	// oldFormatAt is when a node last applied a mutation below format level 4, or 0.
+	oldFormatAt time.Duration
 	// async is set once a node has acknowledged writes without waiting for replicas.
 	async bool
 	// times has the instants of all allowed losses.
@@ -199,10 +161,10 @@ func (d *driver) allowLoss(loss allowedLoss) {
 	}
 	if loss.slots.Empty() {
 		loss.setShard(d.newestState(), d.node.ID())
-		loss.targets = c.targetsOf(d.newestState(), loss.shard)
 		loss.staged = d.node.Space().Hidden().Union(d.node.Undecided())
 		loss.stale = staleCopies(d.node.Space().Labels(), d.newestState(), loss.shard)
 	}
+	loss.partial = c.allowed.oldFormatAt > 0 && (loss.total || loss.unsynced && loss.failedOver > 0)
 	if loss.total {
 		c.allowed.totalIn = append(c.allowed.totalIn, loss.shard)
 	}
@@ -475,7 +437,7 @@ func (d *driver) beginServing() {
 	switch pending := allowed.pending[own.ID]; {
 	case pending != nil && own.Epoch > allowed.lostEpoch[own.ID]:
 		delete(allowed.pending, own.ID)
-		pending.async, pending.failedOver = async, allowed.failedOver[own.ID]
+		pending.async, pending.failedOver = async, min(allowed.failedOver[own.ID], allowed.oldFormatAt)
 		d.allowLoss(*pending)
 	case async:
 		d.allowLoss(allowedLoss{reason: lossAsync, async: true})

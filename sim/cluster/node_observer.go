@@ -7,6 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 )
@@ -90,6 +91,9 @@ func (d *driver) recordSuspension() {
 func (d *driver) Applied(client core.ClientID, ordinal uint64, mutation *keyspace.Mutation) {
 	d.traceMutation(mutation, ordinal)
 	d.monitor.applied(client, ordinal, mutation)
+	if d.node.State().Format() < topology.Format4 && d.cluster.Config.HoldUpgrade > 0 {
+		d.cluster.allowed.oldFormatAt = d.cluster.World.Now()
+	}
 	d.recordMidStep()
 	d.recordReplicated()
 	d.recordExpiryTime(mutation.ExpireAt)
@@ -97,6 +101,10 @@ func (d *driver) Applied(client core.ClientID, ordinal uint64, mutation *keyspac
 		if err := d.checkFlushed(mutation.Slot); err != nil {
 			d.cluster.World.Fail(sim.Violation, "labels", err.Error())
 		}
+	}
+	if mutation.Kind == keyspace.Publish {
+		d.recordPublished(mutation)
+		return
 	}
 	if ordinal == 0 {
 		d.recordMutation(mutation, 0)

@@ -8,16 +8,23 @@ import (
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
 // drawLabelSwitch makes some runs begin as a cluster of an earlier release, often in the middle of
-// migrations. An operator lets the nodes enable slot labels in the first half of the run.
+// migrations. An operator lets the format level rise in the first half of the run.
 func (s *builder) drawLabelSwitch() {
 	source := random.Derive(s.options.Seed, "upgrade to labels")
-	if s.config.Operators == 0 || !source.Chance(150_000) {
+	if s.config.Operators == 0 {
 		return
+	}
+	if !source.Chance(150_000) {
+		if !source.Chance(120_000) {
+			return
+		}
+		s.config.HeldFormat = int(topology.Format3)
 	}
 	single, shared := s.workload.Slots()
 	used, operator := slices.Concat(single, shared), s.newOperator()

@@ -16,7 +16,7 @@ func (b *Table) OnMutation(mutation *keyspace.Mutation) {
 		b.onFlush(mutation)
 	case keyspace.SwapDatabases:
 		b.onSwap(mutation)
-	case keyspace.Insert, keyspace.Add:
+	case keyspace.Insert, keyspace.Add, keyspace.Publish:
 		b.makeReady(b.space.Name(mutation.Slot, mutation.Key), false)
 	case keyspace.ChangeStream:
 		if name := b.space.Name(mutation.Slot, mutation.Key); b.keys[string(name)] != nil && keyspace.StreamChange(mutation.Value).Wakes() {

@@ -58,21 +58,22 @@ func (r *Resharder) assignDeferred() {
 // Assigns reports whether a slot that migrates from this node may already belong to its target.
 func (r *Resharder) Assigns(slot slots.Slot) bool { return r.indexOf(slot) >= 0 }
 
-// errTargetSilent answers a SETSLOT NODE whose target has not confirmed the function libraries.
-const errTargetSilent command.Error = "ERR The target has not confirmed in time that it has the function libraries: the slot stays open"
+// errTargetSilent answers a SETSLOT NODE whose target has not answered the barrier.
+const errTargetSilent command.Error = "ERR The target has not confirmed in time that it is ready for the slot: the slot stays open"
 
 // barrierTimeout is how long the target may be silent. It is shorter than the timeout of a
 // forwarded SETSLOT, so that the client learns the reason.
 const barrierTimeout = 2 * time.Second
 
-// needsBarrier reports whether the target must confirm the function libraries before it gets a
-// slot. They precede every migration message, but an empty slot needs none. A target in a cluster
-// without labels may be of a release that would not answer.
-func (r *Resharder) needsBarrier() bool {
-	return len(r.space.Libraries()) > 0 && r.cluster.State().Labeled()
+// needsBarrier reports whether the target must answer before it gets a slot. It may lack the
+// function libraries, which precede every migration message, because an empty slot needs none. Or
+// it may have restarted with keys that were deleted here. A target in a cluster without labels may
+// be of a release that would not answer.
+func (r *Resharder) needsBarrier(slot slots.Slot) bool {
+	return (len(r.space.Libraries()) > 0 || r.machine.HasSuspects(slot)) && r.cluster.State().Labeled()
 }
 
-// assignAfterBarrier continues assign once the target has the function libraries.
+// assignAfterBarrier continues assign once the target has answered.
 func (r *Resharder) assignAfterBarrier(open topology.OpenSlot, done membership.Outcome) {
 	r.machine.Barrier(r.Clock(), open, barrierTimeout, func(err error) {
 		if errors.Is(err, migration.ErrSilent) {

@@ -112,8 +112,13 @@ func (r *Resharder) Follow() {
 // have come from a migration.
 func (r *Resharder) Advance() {
 	r.machine.Bandwidth, r.machine.Congested = r.settings.MoveBandwidth, r.store.Congested()
-	if r.cluster.BootDurable() && !r.store.Status.LacksKeys() && !r.scripts.Suspended() && r.machine.Advance(r.Clock()) {
-		r.host.Changed()
+	if r.cluster.BootDurable() && !r.store.Status.LacksKeys() && !r.scripts.Suspended() {
+		if r.store.Status.Primary && r.cluster.BootRegistered() {
+			r.machine.ReconcileStaged()
+		}
+		if r.machine.Advance(r.Clock()) {
+			r.host.Changed()
+		}
 	}
 	r.finishExternalCalls()
 }
@@ -165,10 +170,7 @@ func (h machineHost) Send(to wire.NodeID, payload []byte) {
 func (h machineHost) Logged() migration.Positions { return h.resharder.store.Positions() }
 
 // Secure implements migration.Node.
-func (h machineHost) Secure() (position uint64) {
-	h.resharder.store.SyncNow()
-	return h.resharder.store.Positions().Newest
-}
+func (h machineHost) Secure() (position uint64) { return h.resharder.store.Securer.Secure() }
 
 // Loading implements migration.Node. A suspended script counts, because it may have deleted a key
 // that it will create again. The node calls Follow when it ends.

@@ -109,7 +109,7 @@ func (r *Resharder) assign(slot slots.Slot, target topology.ShardID, progress as
 	case isOpen && open.Target == target && !r.mayAssign(slot):
 		r.deferred = append(r.deferred, deferredAssign{slot, target, assignProgress{confirmed: progress.confirmed}, done})
 		return
-	case isOpen && open.Target == target && progress.confirmed != open && r.needsBarrier():
+	case isOpen && open.Target == target && progress.confirmed != open && r.needsBarrier(slot):
 		r.assignAfterBarrier(open, done)
 		return
 	case isOpen && open.Target == target:

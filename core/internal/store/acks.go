@@ -144,6 +144,7 @@ func (a *AckWaits) request() {
 		applied = applied || !w.Disks
 	}
 	s.machine.WantSynced(wanted)
+	s.machine.WantSecured(s.Securer.advance())
 	s.machine.WantApplied(applied)
 }
 
@@ -151,6 +152,9 @@ func (a *AckWaits) request() {
 // is done.
 func (a *AckWaits) reportSynced() {
 	s := a.store
+	if s.machine.AnswerUrgentSync(s.settings.AppendOnly) {
+		s.SyncNow()
+	}
 	if !s.log.IsOpen() || s.HasGap() {
 		return
 	}

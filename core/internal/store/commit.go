@@ -197,6 +197,9 @@ func (s *Store) Positions() migration.Positions {
 	if s.machine != nil && s.machine.NeedsAcks() {
 		positions.Durable = log.Replicated()
 	}
+	if s.Securer.awaitsReplicas() {
+		positions.Durable = min(positions.Durable, s.Securer.syncedByReplicas())
+	}
 	if log.IsOpen() {
 		positions.Durable = min(positions.Durable, s.synced)
 		if s.HasGap() {

@@ -6,7 +6,6 @@ import (
 	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
 )
 
@@ -72,7 +71,7 @@ func (s *Store) dropData() {
 
 // Copy implements replication.Node.
 func (h replicationHost) Copy() replication.Cursor {
-	return &fullSyncCursor{h.store.space.Copy(slots.All()), h.store.space, false}
+	return &fullSyncCursor{h.store.space.CopyAll(), h.store.space, false}
 }
 
 // fullSyncCursor reads the data for a full sync: the function libraries, the expiry floor, the

@@ -138,6 +138,7 @@ func (s *Store) Reopened(last uint64) bool {
 		s.link.logEndsAt(last)
 		s.Rewriter.begin(s.held)
 		s.Commits.clampPositions()
+		s.Securer.restartAt(s.log.Last())
 		s.Acks.clamp(s.log.Last())
 	}
 	s.onDataLogChanged()

@@ -199,7 +199,7 @@ func (s *Store) ReadyForLabels() error {
 	logged := s.Positions()
 	if s.copies.flushedAt = min(s.copies.flushedAt, logged.Newest); logged.Durable < s.copies.flushedAt {
 		s.marks.Hit(marks.VacancyAwaited)
-		s.SyncNow()
+		s.Securer.Secure()
 		return command.Error("has deleted stale keys, and waits for its disk or its replicas")
 	}
 	return nil

@@ -75,6 +75,8 @@ type Store struct {
 	Commits Commits
 	// Acks serves WAIT and WAITAOF.
 	Acks AckWaits
+	// Securer makes the records of a migration durable.
+	Securer Securer
 	// Rewriter compacts the data log.
 	Rewriter Rewriter
 	// Discards saves the keys that a full sync would erase.
@@ -129,6 +131,7 @@ func (s *Store) Init(e *env.Env, host Host, options Options) {
 	s.initLog()
 	s.Commits = newCommits(e, host, &s.log, &s.Status, &s.held)
 	s.Acks = AckWaits{store: s}
+	s.Securer = Securer{store: s}
 	s.Status = s.currentStatus()
 	s.replicaReads.onConfig(s.cluster.State(), s.cluster.ID())
 }

@@ -1,0 +1,79 @@
+package store
+
+import "github.com/ember-cluster/ember/core/topology"
+
+// Securer makes the primary and its in-sync replicas sync the records of a migration, whatever
+// appendfsync says. Migrated keys can be old, so a failover and a power loss must not take them as
+// they may take recent writes. It makes one request at a time.
+type Securer struct {
+	// wanted is the last position given to Secure, and reached the last that the replicas synced.
+	wanted, reached uint64
+	// asked is the request in progress. Its position is 0 if there is none.
+	asked syncRequest
+	store *Store
+}
+
+// syncRequest is a position in the data log, and the entry that ends there in one primary term.
+type syncRequest struct{ position, number, term uint64 }
+
+// Secure starts an fsync of the data log on this node and on its in-sync replicas. It returns the
+// position that Positions().Durable will reach.
+func (r *Securer) Secure() (position uint64) {
+	s := r.store
+	s.SyncNow()
+	position = s.Positions().Newest
+	r.followLog()
+	if r.wanted = position; r.awaitsReplicas() {
+		s.dirty.Cluster, s.dirty.WakeNow = true, true
+	}
+	return position
+}
+
+// awaitsReplicas reports whether a record is durable only once the replicas have synced it.
+// Below level 4, a replica may not understand the request.
+func (r *Securer) awaitsReplicas() bool {
+	s := r.store
+	return s.machine != nil && s.machine.NeedsAcks() && s.cluster.State().Format() >= topology.Format4
+}
+
+// syncedByReplicas returns the last position that all in-sync replicas are known to have synced.
+func (r *Securer) syncedByReplicas() uint64 {
+	s := r.store
+	if r.asked.position > 0 && r.asked.term == s.machine.PrimaryTerm() && s.machine.Secured(r.asked.number) {
+		return r.asked.position
+	}
+	return r.reached
+}
+
+// advance returns the entry that the replicas must sync, or 0. It runs after the step's writes
+// were replicated.
+func (r *Securer) advance() (number uint64) {
+	s := r.store
+	if r.followLog(); r.wanted <= r.reached || !r.awaitsReplicas() {
+		return 0
+	}
+	if r.reached = r.syncedByReplicas(); r.reached >= r.asked.position || r.asked.term != s.machine.PrimaryTerm() {
+		r.asked = syncRequest{}
+	}
+	if r.asked.position == 0 && r.wanted > r.reached && !s.log.HasUnsent() {
+		r.asked = syncRequest{s.log.Last(), s.machine.End().Number, s.machine.PrimaryTerm()}
+		if s.machine.Secured(r.asked.number) { // no answer will come
+			s.dirty.Cluster, s.dirty.WakeNow = true, true
+		}
+	}
+	return r.asked.number
+}
+
+// followLog forgets the positions of a log that was turned off, if the next one is shorter.
+func (r *Securer) followLog() {
+	if last := r.store.log.Last(); max(r.wanted, r.reached, r.asked.position) > last {
+		r.restartAt(last)
+	}
+}
+
+// restartAt is called when the data log is renumbered. Migrations then wait for its end.
+func (r *Securer) restartAt(last uint64) {
+	if r.wanted > 0 {
+		r.wanted, r.reached, r.asked = last, 0, syncRequest{}
+	}
+}
