@@ -46,7 +46,7 @@ func (h clusterHost) Installed(before *topology.State) {
 	if n.space.Standalone() {
 		onPrimaryChanged(n, before)
 	}
-	n.store.OnConfig(n.State())
+	n.store.OnConfig()
 	n.updateView()
 	if left := makes.Subtract(n.slots.Creatable()); !left.Empty() {
 		n.sessions.Disowned(func(key string) bool { return left.Contains(slots.Of([]byte(key))) })
@@ -84,12 +84,10 @@ func (h clusterHost) Receive(message *wire.Envelope, reliable bool) (known bool,
 	case message.Kind == wire.KindLibrary && reliable:
 		h.node.scripts.ReceiveLibrary(message.Payload, message.Stamp)
 		return true, nil
-	case message.Kind == wire.KindReplication && reliable:
-		return true, h.node.store.Receive(message)
 	case message.Kind == wire.KindReplication:
-		return true, h.node.store.ReceiveBusy(message)
+		return true, h.node.store.Receive(message, reliable)
 	case message.Kind == wire.KindOffset:
-		return true, h.node.store.ReceiveOffset(message)
+		return true, h.node.store.Offsets.Receive(message)
 	}
 	return false, nil
 }

@@ -108,7 +108,7 @@ func (i Inspector) HoldsMessages() bool { return i.node.publisher.Holds() }
 // ServesMisses reports whether a replica would tell a READONLY client that a key of a slot is
 // missing.
 func (i Inspector) ServesMisses(slot slots.Slot) bool {
-	return i.node.store.ServesReads(slot) && i.node.store.TrustsMisses()
+	return i.node.store.Reads.Serves(slot) && i.node.store.Reads.TrustsMisses()
 }
 
 // AwaitsProposal reports whether replication or a migration does nothing until it learns the

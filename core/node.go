@@ -152,7 +152,7 @@ func New(options Options, log Recovered) (*Node, error) {
 		Marks: options.Marks, Reply: &n.out.Writer, Unmuted: &n.out.Writer, Space: n.space, Server: n,
 		Sessions: n.sessions, Users: n.access.users, Settings: &n.settings, Statistics: options.Statistics,
 		BeforeFlush: n.reshard.BeforeFlush, BeforeUndeclaredRead: n.waitForWrite, Databases: options.Databases,
-		AbortStop: n.saves.AbortStop, AwaitFailover: func() { n.store.AwaitFailover(n.proposer.PromiseReply()) },
+		AbortStop: n.saves.AbortStop, AwaitFailover: func() { n.store.Failovers.Await(n.proposer.PromiseReply()) },
 	}
 	if options.Statistics == nil {
 		n.context.Statistics = command.NewStatistics()
@@ -256,7 +256,7 @@ func (n *Node) start() {
 	n.startedAt, n.info.Load.Began = n.at.Now, n.at.Now
 	n.saves.Start()
 	n.expiry.next, n.pause.end = Never, Never
-	n.store.Start()
+	n.store.OnConfig()
 	n.reshard.Follow()
 	n.cluster.Resume()
 }
@@ -315,7 +315,7 @@ func (n *Node) advanceCluster() {
 	if n.slots.FailoverDeadline <= n.at.Now {
 		n.updateServing()
 	}
-	n.cluster.Watch(n.serving, n.store.WhyDown())
+	n.cluster.Watch(n.serving, n.store.Lease.WhyDown())
 	n.store.Acks.Answer()
 	n.releaseCommitted()
 }

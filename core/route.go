@@ -80,12 +80,12 @@ func (n *Node) redirectOwned(c *clients.Client, p *clients.Request, owner *topol
 // client, or from any client in standalone mode.
 func (n *Node) servesReplicaRead(c *clients.Client, p *clients.Request) bool {
 	if n.space.Standalone() {
-		return n.store.ServesReads(p.Slot) && !c.ChangesData(p.Spec)
+		return n.store.Reads.Serves(p.Slot) && !c.ChangesData(p.Spec)
 	}
-	if !c.Session.ReadOnly || !n.store.ServesReads(p.Slot) {
+	if !c.Session.ReadOnly || !n.store.Reads.Serves(p.Slot) {
 		return false
 	}
-	if !n.store.TrustsMisses() {
+	if !n.store.Reads.TrustsMisses() {
 		for key := range c.KeysOf(p) {
 			if _, found := n.space.Peek(p.Slot, key); !found {
 				return false

@@ -200,17 +200,17 @@ func (n *Node) Replication() *replication.Machine { return n.store.Replication()
 
 // HoldsLease reports whether the node is the primary of a replicated shard and relies on a lease
 // that is valid at now.
-func (n *Node) HoldsLease(now time.Duration) bool { return n.store.HoldsLease(now) }
+func (n *Node) HoldsLease(now time.Duration) bool { return n.store.Lease.Valid(now) }
 
 // BusySignal returns what the driver sends if the next Step takes long, or nil if the shard has no
 // other member. It returns the same pointer until the signal may have changed.
-func (n *Node) BusySignal() *BusySignal { return n.store.BusySignal() }
+func (n *Node) BusySignal() *BusySignal { return n.store.Links.BusySignal() }
 
 // Rewrite implements command.Server.
 func (n *Node) Rewrite() error { return n.store.Rewriter.Request() }
 
 // FailOver implements command.Replicator.
-func (n *Node) FailOver(mode command.Failover) error { return n.store.FailOver(mode) }
+func (n *Node) FailOver(mode command.Failover) error { return n.store.Failovers.Begin(mode) }
 
 // Copies implements command.Replicator.
 func (n *Node) Copies() command.ReplicationStatus { return n.store.Replicas() }

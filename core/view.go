@@ -15,7 +15,7 @@ func (n *Node) connectView() {
 	n.view.PingSent = n.cluster.PingSent
 	n.view.FailureReports = n.cluster.FailureReports
 	n.view.Links = n.cluster.Links
-	n.view.Offset = n.store.OffsetOf
+	n.view.Offset = n.store.Offsets.Of
 	n.view.PongReceived = n.cluster.PongReceived
 }
 

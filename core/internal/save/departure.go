@@ -53,10 +53,10 @@ func (s *Saver) beginDeparture() *departure {
 
 // departs takes the next step, and reports whether the node must wait.
 func (s *Saver) departs(d *departure) bool {
-	s.store.SetLeaving(true)
+	s.store.Failovers.SetLeaving(true)
 	d.checkAt, d.wasPrimary = min(s.at.Now+departureInterval, d.end), d.wasPrimary || s.store.Status.Primary
 	if s.at.Now < d.end {
-		return s.store.StepAside() || s.lingers(d) || s.transfersLeadership(d)
+		return s.store.Failovers.StepAside() || s.lingers(d) || s.transfersLeadership(d)
 	}
 	s.at.Log(step.LogEvent{Event: step.ShutdownTimedOut})
 	return false

@@ -170,5 +170,5 @@ func (s *Saver) cancelStop() {
 		s.host.Unpause()
 	}
 	s.stop = nil
-	s.store.SetLeaving(false)
+	s.store.Failovers.SetLeaving(false)
 }

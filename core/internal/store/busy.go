@@ -35,38 +35,37 @@ type busyCache struct {
 
 // BusySignal returns what the driver sends if the next Step takes long, or nil if the shard has no
 // other member. It returns the same pointer until the signal may have changed.
-func (s *Store) BusySignal() *BusySignal {
-	if s.machine == nil || !s.cluster.BootDurable() {
+func (l *Links) BusySignal() *BusySignal {
+	if l.machine == nil || !l.cluster.BootDurable() {
 		return nil
 	}
-	c, limit := &s.links.busy, time.Duration(s.settings.NodeTimeout)*time.Millisecond
-	if c.state == s.cluster.State() && s.at.Now < c.expires && (c.signal == nil || c.signal.Limit == limit) {
+	c, limit := &l.busy, time.Duration(l.settings.NodeTimeout)*time.Millisecond
+	if c.state == l.cluster.State() && l.at.Now < c.expires && (c.signal == nil || c.signal.Limit == limit) {
 		return c.signal
 	}
-	*c = busyCache{state: s.cluster.State(), expires: s.at.Now + s.options.Replication.Lease}
-	own, _ := s.cluster.State().ShardOf(s.cluster.ID())
+	*c = busyCache{state: l.cluster.State(), expires: l.at.Now + l.timing.Lease}
+	own := l.ownShard()
 	var datagrams []step.Effect
 	for _, id := range own.Members {
-		if id != s.cluster.ID() {
-			datagrams = s.cluster.PrepareDatagrams(datagrams, id, wire.KindReplication, []byte{memberBusy})
+		if id != l.cluster.ID() {
+			datagrams = l.cluster.PrepareDatagrams(datagrams, id, wire.KindReplication, []byte{memberBusy})
 		}
 	}
 	if len(datagrams) > 0 {
-		c.signal = &BusySignal{Datagrams: datagrams, Interval: s.machine.BusyInterval(), Limit: limit}
+		c.signal = &BusySignal{Datagrams: datagrams, Interval: l.machine.BusyInterval(), Limit: limit}
 	}
 	return c.signal
 }
 
-// ReceiveBusy handles the BusySignal of another member. The error is a *wire.Error.
-func (s *Store) ReceiveBusy(envelope *wire.Envelope) error {
+// receiveBusy handles the BusySignal of another member, and reports whether the replication machine
+// has accepted it. The error is a *wire.Error.
+func (l *Links) receiveBusy(envelope *wire.Envelope) (busy bool, err error) {
 	if !slices.Equal(envelope.Payload, []byte{memberBusy}) {
-		return &wire.Error{Kind: wire.Malformed}
+		return false, &wire.Error{Kind: wire.Malformed}
 	}
-	if s.machine == nil || !s.machine.Busy(s.at.Now, envelope.Sender, envelope.Boot) {
-		return nil
+	if l.machine == nil || !l.machine.Busy(l.at.Now, envelope.Sender, envelope.Boot) {
+		return false, nil
 	}
-	// The member's silence says nothing about the stream to it, or about a partition: the node
-	// neither dials again nor counts the time toward CLUSTERDOWN.
-	s.linkTo(envelope.Sender).heardAt, s.leaseLostAt = s.at.Now, s.at.Now
-	return nil
+	l.linkTo(envelope.Sender).heardAt = l.at.Now // its silence is no reason to dial again
+	return true, nil
 }

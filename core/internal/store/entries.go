@@ -3,6 +3,7 @@ package store
 import (
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/slots"
 )
 
 // entryLog owns the records that tie the data log to the replication log: the entries that a
@@ -43,7 +44,7 @@ func (h replicationHost) Keep(after replication.Position, e replication.Entry) {
 
 func (s *Store) writeEntry(after replication.Position, e replication.Entry) {
 	entry := shard.Entry{Epoch: e.Epoch, Number: e.Number, After: after.Number, Data: e.Data}
-	s.log.AddEntry(&entry, s.links.joined)
+	s.log.AddEntry(&entry, s.Links.joined)
 }
 
 // Apply implements replication.Node.
@@ -74,7 +75,7 @@ func (s *Store) appliedPosition() shard.AppliedPosition {
 	if s.machine.Incomplete() {
 		return shard.AppliedPosition{}
 	}
-	own, _ := s.cluster.State().ShardOf(s.cluster.ID())
+	own := s.ownShard()
 	at := s.machine.Applied()
 	if at.Epoch == 0 {
 		return shard.AppliedPosition{}
@@ -99,7 +100,7 @@ func (s *Store) discardForeignEntries() {
 	if at.Epoch == 0 || s.Status.Loading || !s.cluster.BootRegistered() {
 		return
 	}
-	if own, _ := s.cluster.State().ShardOf(s.cluster.ID()); own.ID != at.Shard {
+	if own := s.ownShard(); own.ID != at.Shard {
 		s.entries.recovered = shard.RecoveredEntries{}
 		s.discardEntries()
 	}
@@ -136,7 +137,7 @@ func (s *Store) rewriteRecovered() {
 // restoreEntries sets the starting position and entries from the loaded log, if that log belongs to
 // the node's current shard.
 func (s *Store) restoreEntries(start *replication.Start) {
-	own, _ := s.cluster.State().ShardOf(s.cluster.ID())
+	own := s.ownShard()
 	start.Dumped = s.Dumps.loadedIn(own.ID)
 	recovered := s.entries.recovered
 	s.entries.recovered = shard.RecoveredEntries{}
@@ -185,7 +186,13 @@ func (s *Store) ReplicatedBuffer() int {
 	case !s.applyingEntry:
 		return 0
 	case len(s.page) > 0:
-		return len(s.links.joined)
+		return len(s.Links.joined)
 	}
 	return s.entries.applyingBytes
+}
+
+// AppliesWrite reports whether the mutation being applied to a slot is a write of the primary's
+// clients or an expiry. It is not if it belongs to a full sync, or may belong to a migration.
+func (s *Store) AppliesWrite(slot slots.Slot) bool {
+	return s.entries.alreadyLogged && s.Reads.settled(slot)
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/env"
+	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/step"
@@ -15,6 +17,19 @@ import (
 
 // This file runs CLUSTER FAILOVER. A request is repeated until the configuration shows its outcome,
 // because the primary may refuse or miss it, and a proposal may lose a race.
+
+// Failovers changes the shard's primary on purpose: because a client asks for it, or because this
+// node must step aside (step_aside.go).
+type Failovers struct {
+	requests []failoverRequest
+	// leaving is set while the node prepares to shut down.
+	leaving bool
+
+	*member
+	data  *dataLog
+	dirty *env.Dirty
+	marks *marks.Set
+}
 
 // failoverRequest is a CLUSTER FAILOVER that has no outcome yet.
 type failoverRequest struct {
@@ -41,28 +56,28 @@ const (
 		"If they are lost for good, stop the other nodes and run 'embernode recover'"
 )
 
-// FailOver begins CLUSTER FAILOVER on a replica, or TAKEOVER on a restarted primary.
-func (s *Store) FailOver(mode command.Failover) error {
+// Begin starts CLUSTER FAILOVER on a replica, or TAKEOVER on a restarted primary.
+func (f *Failovers) Begin(mode command.Failover) error {
 	switch {
-	case s.machine == nil && s.Status.Replica():
+	case f.machine == nil && f.Status.Replica():
 		return errStarting
-	case s.machine == nil:
+	case f.machine == nil:
 		return replication.ErrNotDecidable
 	case mode == command.Resignation:
-		s.dirty.Cluster = true
-		return s.Resign("a client has sent SENTINEL FAILOVER")
-	case s.Status.Primary && (mode != command.Takeover || !s.Status.Recovering):
+		f.dirty.Cluster = true
+		return f.Resign("a client has sent SENTINEL FAILOVER")
+	case f.Status.Primary && (mode != command.Takeover || !f.Status.Recovering):
 		return replication.ErrIsPrimary
-	case !s.HasQuorum():
+	case !f.HasQuorum():
 		return errNoQuorum
-	case mode != command.Takeover && !s.machine.InSync():
+	case mode != command.Takeover && !f.machine.InSync():
 		return errNotInSync
-	case mode == command.Coordinated && s.fitness() >= replication.Stopping:
+	case mode == command.Coordinated && f.fitness() >= replication.Stopping:
 		return errLeaving
 	}
-	own, _ := s.cluster.State().ShardOf(s.cluster.ID())
-	request := failoverRequest{mode: mode, before: own, began: s.at.Now}
-	switch err := s.attemptFailover(&request); {
+	own := f.ownShard()
+	request := failoverRequest{mode: mode, before: own, began: f.at.Now}
+	switch err := f.attempt(&request); {
 	case errors.Is(err, replication.ErrNotInSync):
 		return errNotInSync
 	case errors.Is(err, replication.ErrIncomplete):
@@ -72,53 +87,53 @@ func (s *Store) FailOver(mode command.Failover) error {
 	case err != nil:
 		return err
 	}
-	s.failovers, s.dirty.Cluster = append(s.failovers, request), true
+	f.requests, f.dirty.Cluster = append(f.requests, request), true
 	return nil
 }
 
-// AwaitFailover passes the outcome of the failover that has just begun to done.
-func (s *Store) AwaitFailover(done membership.Outcome) { s.failovers[len(s.failovers)-1].done = done }
+// Await passes the outcome of the failover that has just begun to done.
+func (f *Failovers) Await(done membership.Outcome) { f.requests[len(f.requests)-1].done = done }
 
-// attemptFailover makes the next attempt. FORCE first asks a live primary to hand over, because
+// attempt makes the next attempt. FORCE first asks a live primary to hand over, because
 // clients would otherwise wait for the grace period.
-func (s *Store) attemptFailover(r *failoverRequest) error {
-	lease := s.options.Replication.Lease
-	r.retryAt = s.at.Now + lease/4
+func (f *Failovers) attempt(r *failoverRequest) error {
+	lease := f.timing.Lease
+	r.retryAt = f.at.Now + lease/4
 	switch {
-	case r.mode == command.Takeover && (s.at.Now == r.began || s.Status.Replica() && !s.machine.TakesOver()):
-		return s.machine.TakeOver()
+	case r.mode == command.Takeover && (f.at.Now == r.began || f.Status.Replica() && !f.machine.TakesOver()):
+		return f.machine.TakeOver()
 	case r.mode == command.Takeover:
-	case r.mode == command.Forced && (s.at.Now >= r.began+lease/2 || s.cluster.Health(r.before.Primary) == topology.Failed):
-		return s.machine.Force()
+	case r.mode == command.Forced && (f.at.Now >= r.began+lease/2 || f.cluster.Health(r.before.Primary) == topology.Failed):
+		return f.machine.Force()
 	default:
-		s.cluster.Send(r.before.Primary, wire.KindReplication, []byte{handoverRequest})
+		f.cluster.Send(r.before.Primary, wire.KindReplication, []byte{handoverRequest})
 	}
 	return nil
 }
 
-// advanceFailovers ends the requests that have an outcome, and repeats the others.
-func (s *Store) advanceFailovers() {
-	for i := 0; i < len(s.failovers); {
-		ended, err := s.advanceFailover(&s.failovers[i])
+// advance ends the requests that have an outcome, and repeats the others.
+func (f *Failovers) advance() {
+	for i := 0; i < len(f.requests); {
+		ended, err := f.advanceRequest(&f.requests[i])
 		if !ended {
 			i++
 			continue
 		}
-		done := s.failovers[i].done
-		if s.failovers = slices.Delete(s.failovers, i, i+1); done != nil {
-			done(s.cluster.State().Version, err)
-			s.dirty.Replies = true
+		done := f.requests[i].done
+		if f.requests = slices.Delete(f.requests, i, i+1); done != nil {
+			done(f.cluster.State().Version, err)
+			f.dirty.Replies = true
 		}
 	}
 }
 
-func (s *Store) advanceFailover(r *failoverRequest) (ended bool, err error) {
-	own, _ := s.cluster.State().ShardOf(s.cluster.ID())
-	restarted, late := r.before.Primary == s.cluster.ID(), s.at.Now >= r.began+s.DecisionTimeout()
+func (f *Failovers) advanceRequest(r *failoverRequest) (ended bool, err error) {
+	own := f.ownShard()
+	restarted, late := r.before.Primary == f.cluster.ID(), f.at.Now >= r.began+f.DecisionTimeout()
 	switch {
 	case own.ID != r.before.ID:
 		return true, errOvertaken
-	case restarted && (own.Primary != r.before.Primary || s.machine.Epoch() > 0), !restarted && own.Primary == s.cluster.ID():
+	case restarted && (own.Primary != r.before.Primary || f.machine.Epoch() > 0), !restarted && own.Primary == f.cluster.ID():
 		return true, nil
 	case own.Primary != r.before.Primary:
 		return true, errOvertaken
@@ -126,23 +141,23 @@ func (s *Store) advanceFailover(r *failoverRequest) (ended bool, err error) {
 	// may have removed it from the in-sync set and acknowledged more.
 	case r.mode == command.Takeover && !restarted && own.Revision != r.before.Revision:
 		return true, errRevised
-	case s.at.Now < r.retryAt:
-	case late && r.mode == command.Coordinated && !s.machine.TakesOver():
+	case f.at.Now < r.retryAt:
+	case late && r.mode == command.Coordinated && !f.machine.TakesOver():
 		return true, errNoHandover
 	case late:
 		return true, errUndecided
-	case r.mode != command.Takeover && !s.machine.InSync():
+	case r.mode != command.Takeover && !f.machine.InSync():
 		return true, errNotInSync
 	default:
-		_ = s.attemptFailover(r) // if this error persists, the request times out
+		_ = f.attempt(r) // if this error persists, the request times out
 	}
 	return false, nil
 }
 
-func (s *Store) failoverDeadline() time.Duration {
+func (f *Failovers) deadline() time.Duration {
 	deadline := step.Never
-	for i := range s.failovers {
-		deadline = min(deadline, s.failovers[i].retryAt)
+	for i := range f.requests {
+		deadline = min(deadline, f.requests[i].retryAt)
 	}
 	return deadline
 }

@@ -3,7 +3,6 @@ package store
 import (
 	"time"
 
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/step"
 )
 
@@ -16,70 +15,67 @@ import (
 //	   │                         │                           │
 //	   └─────────────────────────┴── regains the lease, or becomes a replica
 
-// DecisionTimeout returns how long clients wait for a decision of the cluster. It is the node
-// timeout, but long enough for a failover.
-func (s *Store) DecisionTimeout() time.Duration {
-	return max(time.Duration(s.settings.NodeTimeout)*time.Millisecond, 2*s.options.Replication.Grace)
+// Lease watches a primary's lease: how long it has been lost, and whether the clock can be trusted.
+type Lease struct {
+	// lostAt is when commands began to wait for the lease, not counting the time spent loading.
+	lostAt time.Duration
+	// wallAhead is the wall clock minus the monotonic clock at the last step.
+	wallAhead time.Duration
+
+	*member
 }
 
-// leaseTimeoutAt returns when clients stop waiting for the lease, or Never.
-func (s *Store) leaseTimeoutAt() time.Duration {
-	if !s.Status.LeaseLost || s.Status.LeaseTimedOut || s.Status.Loading || s.held {
+// timeoutAt returns when clients stop waiting for the lease, or Never.
+func (l *Lease) timeoutAt() time.Duration {
+	if !l.Status.LeaseLost || l.Status.LeaseTimedOut || l.Status.Loading || l.held {
 		return step.Never
 	}
-	return s.leaseLostAt + s.DecisionTimeout()
+	return l.lostAt + l.DecisionTimeout()
 }
 
-// checkLeaseTimeout stops waiting for the lease once the timeout has passed. It runs between
-// commands.
-func (s *Store) checkLeaseTimeout() {
-	if s.Status.Loading {
-		s.leaseLostAt = s.at.Now
+// timesOut reports whether clients have now waited for the lease for too long.
+func (l *Lease) timesOut() bool {
+	if l.Status.Loading {
+		l.lostAt = l.at.Now
 	}
-	if s.leaseTimeoutAt() <= s.at.Now {
-		s.marks.Hit(marks.LeaseLapsed)
-		s.host.Abandon(false)
-		s.role = s.role.after(waitedTooLong)
-		s.updateLogStatus()
-	}
+	return l.timeoutAt() <= l.at.Now
 }
 
 // WhyDown returns why this node does not serve although the cluster may be healthy, or "".
-func (s *Store) WhyDown() string {
-	if !s.Status.LeaseTimedOut {
+func (l *Lease) WhyDown() string {
+	if !l.Status.LeaseTimedOut {
 		return ""
 	}
-	if s.machine != nil {
+	if l.machine != nil {
 		const remedy = "; CLUSTER FAILOVER TAKEOVER on this node continues with the data that it has"
-		if member, waiting := s.machine.AwaitedMember(); waiting {
+		if member, waiting := l.machine.AwaitedMember(); waiting {
 			return "this primary has restarted and waits for replica " + member.String() + ", which may have data that it has lost" + remedy
 		}
-		if s.machine.Incomplete() {
+		if l.machine.Incomplete() {
 			return "this primary has only a part of a full sync" + remedy
 		}
 	}
 	return "this primary has no lease: it cannot reach all in-sync replicas, and their removal has not been committed"
 }
 
-// HoldsLease reports whether the node is the primary of a replicated shard and relies on a lease
+// Valid reports whether the node is the primary of a replicated shard and relies on a lease
 // that is valid at now.
-func (s *Store) HoldsLease(now time.Duration) bool {
-	return s.Status.Replicated && s.Status.Primary && s.machine != nil && !s.Status.QuorumReads && s.machine.Leased(max(now, s.at.Now))
+func (l *Lease) Valid(now time.Duration) bool {
+	return l.Status.Replicated && l.Status.Primary && l.machine != nil && !l.Status.QuorumReads && l.machine.Leased(max(now, l.at.Now))
 }
 
 // watchClock drops the lease if the wall clock has jumped ahead of the monotonic clock since the
 // last step, because the monotonic clock stops while the host is suspended.
-func (s *Store) watchClock() {
-	ahead := time.Duration(s.at.Wall)*time.Millisecond - s.at.Now
-	if s.machine != nil && ahead-s.wallAhead > s.maxClockJump() {
-		s.machine.ExpireLease(s.at.Now)
+func (l *Lease) watchClock() {
+	ahead := time.Duration(l.at.Wall)*time.Millisecond - l.at.Now
+	if l.machine != nil && ahead-l.wallAhead > l.maxClockJump() {
+		l.machine.ExpireLease(l.at.Now)
 	}
-	s.wallAhead = ahead
+	l.wallAhead = ahead
 }
 
 // maxClockJump returns the largest jump that keeps the lease. It is a small part of the margin
 // between lease and grace period, which exists for clock drift. The wall clock counts milliseconds.
-func (s *Store) maxClockJump() time.Duration {
-	replication := &s.options.Replication
-	return min(max((replication.Grace-replication.Lease)/5, 2*time.Millisecond), 100*time.Millisecond)
+func (l *Lease) maxClockJump() time.Duration {
+	return min(max((l.timing.Grace-l.timing.Lease)/5, 2*time.Millisecond), 100*time.Millisecond)
 }

@@ -53,7 +53,7 @@ func (s *Store) Open(last uint64, accept func() error) error {
 	s.entries.recovered = numbers.Past
 	s.copies.record = numbers.Tie
 	s.updateLogStatus()
-	s.OnConfig(s.cluster.State())
+	s.OnConfig()
 	s.recordBoot()
 	if s.copies.recordAt == 0 {
 		s.writeOwnership() // LinkLogs trusts a position only once this boot has synced it

@@ -2,9 +2,9 @@ package store
 
 import (
 	"math"
-	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/wire"
@@ -35,8 +35,8 @@ const (
 	messageSize
 )
 
-// memberLinks owns the framing of the messages between the members of a shard.
-type memberLinks struct {
+// Links owns the framing of the messages between the members of a shard.
+type Links struct {
 	members []memberLink
 	// parted counts the messages that the node has sent in parts.
 	parted uint64
@@ -47,6 +47,9 @@ type memberLinks struct {
 	// joined is the buffer of such a message while the replication machine handles it.
 	joined []byte
 	busy   busyCache
+
+	*member
+	counters *env.Counters
 }
 
 // memberLink is the state of the exchange with one member.
@@ -72,100 +75,85 @@ type partialMessage struct {
 }
 
 // linkTo returns the link to a member, valid until the next call.
-func (s *Store) linkTo(member wire.NodeID) *memberLink {
-	for i := range s.links.members {
-		if s.links.members[i].member == member {
-			return &s.links.members[i]
+func (l *Links) linkTo(member wire.NodeID) *memberLink {
+	for i := range l.members {
+		if l.members[i].member == member {
+			return &l.members[i]
 		}
 	}
-	s.links.members = append(s.links.members, memberLink{member: member, heardAt: s.at.Now})
-	return &s.links.members[len(s.links.members)-1]
+	l.members = append(l.members, memberLink{member: member, heardAt: l.at.Now})
+	return &l.members[len(l.members)-1]
 }
 
-// send sends a message to another member of the shard. A primary that gets no answer opens
-// another stream, because one that the network has cut takes long to recover.
-func (s *Store) send(to wire.NodeID, message []byte) {
-	s.links.frame = append(append(s.links.frame[:0], wholeMessage), message...)
-	s.counters.Replication.OutputBytes += uint64(len(s.links.frame))
-	if !s.Status.Primary {
-		s.cluster.SendBack(to, wire.KindReplication, s.links.frame)
+// Send implements replication.Node. A primary that gets no answer opens another stream, because one
+// that the network has cut takes long to recover.
+func (l *Links) Send(to wire.NodeID, message []byte) {
+	l.frame = append(append(l.frame[:0], wholeMessage), message...)
+	l.counters.Replication.OutputBytes += uint64(len(l.frame))
+	if !l.Status.Primary {
+		l.cluster.SendBack(to, wire.KindReplication, l.frame)
 		return
 	}
-	if link := s.linkTo(to); s.at.Now >= link.heardAt+s.options.Replication.Lease {
-		link.heardAt = s.at.Now
-		s.cluster.Redial(to)
+	if link := l.linkTo(to); l.at.Now >= link.heardAt+l.timing.Lease {
+		link.heardAt = l.at.Now
+		l.cluster.Redial(to)
 	}
-	s.cluster.Send(to, wire.KindReplication, s.links.frame)
+	l.cluster.Send(to, wire.KindReplication, l.frame)
 }
 
 // BeginParts implements replication.PartSender.
-func (h replicationHost) BeginParts(to wire.NodeID, size int) {
-	s := h.store
-	s.links.parted++
-	s.sendPart(to, messageSize, s.links.parted, uint64(size), nil)
-	link := s.linkTo(to)
-	link.number, link.next, link.stream = s.links.parted, 0, s.cluster.StreamTo(to)
+func (l *Links) BeginParts(to wire.NodeID, size int) {
+	l.parted++
+	l.sendPart(to, messageSize, l.parted, uint64(size), nil)
+	link := l.linkTo(to)
+	link.number, link.next, link.stream = l.parted, 0, l.cluster.StreamTo(to)
 }
 
 // SendPart implements replication.PartSender. Parts keep their order only within one stream.
-func (h replicationHost) SendPart(to wire.NodeID, part []byte, last bool) bool {
-	s, kind := h.store, partFollows
-	link := s.linkTo(to)
-	if link.stream != s.cluster.StreamTo(to) {
+func (l *Links) SendPart(to wire.NodeID, part []byte, last bool) bool {
+	link := l.linkTo(to)
+	if link.stream != l.cluster.StreamTo(to) {
 		return false
 	}
+	kind := partFollows
 	if last {
 		kind = lastPart
 	}
-	s.sendPart(to, kind, link.number, link.next, part)
+	l.sendPart(to, kind, link.number, link.next, part)
 	link.next++
 	return true
 }
 
-func (s *Store) sendPart(to wire.NodeID, kind byte, number, index uint64, part []byte) {
-	s.links.frame = wire.AppendUvarint(wire.AppendUvarint(append(s.links.frame[:0], messagePart, kind), number), index)
-	s.links.frame = append(s.links.frame, part...)
-	s.counters.Replication.OutputBytes += uint64(len(s.links.frame))
-	s.cluster.Send(to, wire.KindReplication, s.links.frame)
+func (l *Links) sendPart(to wire.NodeID, kind byte, number, index uint64, part []byte) {
+	l.frame = wire.AppendUvarint(wire.AppendUvarint(append(l.frame[:0], messagePart, kind), number), index)
+	l.frame = append(l.frame, part...)
+	l.counters.Replication.OutputBytes += uint64(len(l.frame))
+	l.cluster.Send(to, wire.KindReplication, l.frame)
 }
 
-// Receive handles a message of another member of the shard. The error is a *wire.Error.
-func (s *Store) Receive(envelope *wire.Envelope) error {
-	own, _ := s.cluster.State().ShardOf(s.cluster.ID())
-	if s.machine == nil || s.script.termDeferred || !slices.Contains(own.Members, envelope.Sender) {
-		return nil // the sender or this node's machine has another configuration
+// deliver passes a frame of another member to the replication machine, if it completes a message.
+// primary is the shard's primary. The error is a *wire.Error.
+func (l *Links) deliver(envelope *wire.Envelope, primary wire.NodeID) (delivered bool, err error) {
+	l.counters.Replication.InputBytes += uint64(len(envelope.Payload))
+	link := l.linkTo(envelope.Sender)
+	if l.at.Now >= link.heardAt+l.timing.Lease {
+		l.cluster.CloseOtherStreams(envelope.Sender)
 	}
-	if len(envelope.Payload) == 1 && envelope.Payload[0] == handoverRequest {
-		// The replica sees from the configuration whether the handover happened.
-		_ = s.machine.HandOver(envelope.Sender)
-		return nil
+	link.heardAt = l.at.Now
+	if isWhole(envelope) {
+		return true, l.machine.Receive(l.at.Now, envelope.Sender, envelope.Boot, envelope.Payload[1:])
 	}
-	s.counters.Replication.InputBytes += uint64(len(envelope.Payload))
-	link := s.linkTo(envelope.Sender)
-	if s.at.Now >= link.heardAt+s.options.Replication.Lease {
-		s.cluster.CloseOtherStreams(envelope.Sender)
+	l.joined, err = l.partial.add(l.at.Now, envelope, primary)
+	if l.joined == nil {
+		return false, err
 	}
-	link.heardAt = s.at.Now
-	var err error
-	whole := len(envelope.Payload) > 0 && envelope.Payload[0] == wholeMessage
-	if whole {
-		err = s.machine.Receive(s.at.Now, envelope.Sender, envelope.Boot, envelope.Payload[1:])
-	} else {
-		if s.links.joined, err = s.links.partial.add(s.at.Now, envelope, own.Primary); s.links.joined == nil {
-			return err
-		}
-		err = s.machine.ReceiveOwned(s.at.Now, envelope.Sender, envelope.Boot, s.links.joined[shard.EntryRoom:])
-		s.links.joined = nil
-	}
-	if envelope.Sender == own.Primary {
-		s.replicaReads.onPrimaryMessage(envelope.Stamp, !whole, s.machine)
-	}
-	if s.Status.QuorumReads && len(s.replies.Waiting()) > 0 {
-		s.dirty.Replies, s.dirty.Cluster = true, true
-	}
-	s.Commits.advance()
-	s.updateStatus()
-	return err
+	err = l.machine.ReceiveOwned(l.at.Now, envelope.Sender, envelope.Boot, l.joined[shard.EntryRoom:])
+	l.joined = nil
+	return true, err
+}
+
+func isWhole(envelope *wire.Envelope) bool {
+	return len(envelope.Payload) > 0 && envelope.Payload[0] == wholeMessage
 }
 
 // add takes a part or a size, and returns the buffer if that completes a message. It ignores
@@ -202,8 +190,8 @@ func (p *partialMessage) add(now time.Duration, envelope *wire.Envelope, primary
 }
 
 // dropStalledMessage frees a partial message whose sender has died or given up.
-func (s *Store) dropStalledMessage() {
-	if s.links.partial.buffer != nil && s.at.Now-s.links.partial.heardAt > 2*s.DecisionTimeout() {
-		s.links.partial.buffer = nil
+func (l *Links) dropStalledMessage() {
+	if l.partial.buffer != nil && l.at.Now-l.partial.heardAt > 2*l.DecisionTimeout() {
+		l.partial.buffer = nil
 	}
 }

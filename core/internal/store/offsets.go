@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -16,80 +17,85 @@ import (
 // beat, so that an idle primary sends one with each beacon and needs no timer.
 const offsetInterval = 100 * time.Millisecond
 
-// offsetExchange owns the offsets of other shards.
-type offsetExchange struct {
+// Offsets owns the offsets of other shards.
+type Offsets struct {
 	// sendAt is the earliest time of the next datagram, and next the index of its receiver.
 	sendAt time.Duration
 	next   int
 	// known holds the latest commit point received for each shard. It is never iterated.
 	known map[topology.ShardID]uint64
+	// shares is Options.ShareOffsets.
+	shares bool
+
+	*member
+	counters *env.Counters
 }
 
-// shareOffset sends the commit point to the next node of another shard, if that is due. Earlier
+// share sends the commit point to the next node of another shard, if that is due. Earlier
 // releases would count the datagram as dropped, so it waits for labels.
-func (s *Store) shareOffset() {
-	x := &s.offsets
-	if s.at.Now < x.sendAt || !s.options.ShareOffsets {
+func (o *Offsets) share() {
+	if o.at.Now < o.sendAt || !o.shares {
 		return
 	}
-	x.sendAt = s.at.Now + offsetInterval
-	state := s.cluster.State()
-	if !s.machine.Serves() || !state.Labeled() || !s.cluster.BootDurable() {
+	o.sendAt = o.at.Now + offsetInterval
+	state := o.cluster.State()
+	if !o.machine.Serves() || !state.Labeled() || !o.cluster.BootDurable() {
 		return
 	}
-	self, _ := state.Node(s.cluster.ID())
+	self, _ := state.Node(o.cluster.ID())
 	for range state.Nodes() {
-		x.next = (x.next + 1) % len(state.Nodes())
-		if to := &state.Nodes()[x.next]; to.Shard != self.Shard {
-			for _, datagram := range s.cluster.PrepareDatagrams(nil, to.ID, wire.KindOffset, wire.AppendUvarint(nil, s.machine.Committed())) {
-				s.counters.Bus.DatagramsSent++
-				s.at.Emit(datagram)
+		o.next = (o.next + 1) % len(state.Nodes())
+		if to := &state.Nodes()[o.next]; to.Shard != self.Shard {
+			payload := wire.AppendUvarint(nil, o.machine.Committed())
+			for _, datagram := range o.cluster.PrepareDatagrams(nil, to.ID, wire.KindOffset, payload) {
+				o.counters.Bus.DatagramsSent++
+				o.at.Emit(datagram)
 			}
 			return
 		}
 	}
 }
 
-// ReceiveOffset handles the commit point of another shard. The error is a *wire.Error.
-func (s *Store) ReceiveOffset(envelope *wire.Envelope) error {
+// Receive handles the commit point of another shard. The error is a *wire.Error.
+func (o *Offsets) Receive(envelope *wire.Envelope) error {
 	reader := wire.NewReader(envelope.Payload)
 	offset := min(reader.Uvarint(), math.MaxInt64)
 	if err := reader.Finish(); err != nil {
 		return err
 	}
-	state := s.cluster.State()
+	state := o.cluster.State()
 	if shard, _ := state.ShardOf(envelope.Sender); shard.Primary == envelope.Sender {
 		// most of them are gone
-		if s.offsets.known == nil || len(s.offsets.known) > 2*len(state.Shards()) {
-			s.offsets.known = map[topology.ShardID]uint64{}
+		if o.known == nil || len(o.known) > 2*len(state.Shards()) {
+			o.known = map[topology.ShardID]uint64{}
 		}
-		s.offsets.known[shard.ID] = offset
+		o.known[shard.ID] = offset
 	}
 	return nil
 }
 
-// OffsetOf returns a node's replication offset as far as this node knows it. It is 0 for a replica
+// Of returns a node's replication offset as far as this node knows it. It is 0 for a replica
 // that is not in sync, because clients take 0 to mean "loading".
-func (s *Store) OffsetOf(id wire.NodeID) int64 {
-	shard, _ := s.cluster.State().ShardOf(id)
-	self, _ := s.cluster.State().Node(s.cluster.ID())
+func (o *Offsets) Of(id wire.NodeID) int64 {
+	shard, _ := o.cluster.State().ShardOf(id)
+	self, _ := o.cluster.State().Node(o.cluster.ID())
 	_, inSync := shard.InSyncReplica(id)
 	switch {
 	case !inSync:
 		return 0
 	case shard.ID != self.Shard:
-		return int64(s.offsets.known[shard.ID]) // every in-sync member has at least this
-	case s.machine == nil:
+		return int64(o.known[shard.ID]) // every in-sync member has at least this
+	case o.machine == nil:
 		return 0
 	case id == self.ID:
-		return int64(s.machine.Applied().Number)
+		return int64(o.machine.Applied().Number)
 	case id == shard.Primary:
-		return int64(s.machine.KnownEnd())
+		return int64(o.machine.KnownEnd())
 	}
-	for _, follower := range s.machine.Followers() {
+	for _, follower := range o.machine.Followers() {
 		if follower.Node == id {
 			return int64(follower.Has)
 		}
 	}
-	return int64(s.machine.Committed())
+	return int64(o.machine.Committed())
 }

@@ -3,13 +3,13 @@ package store
 import (
 	"github.com/ember-cluster/ember/core/internal/ownership"
 	"github.com/ember-cluster/ember/core/internal/slotmap"
-	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// replicaReads decides for which slots a replica may answer READONLY clients. A replica may return
+// ReplicaReads decides for which slots a replica may answer READONLY clients. A replica may return
 // an old value, but it must not report a key as missing only because the key is migrating. Its
 // configuration and its data advance independently, so either may be ahead:
 //
@@ -18,7 +18,15 @@ import (
 //     know of yet.
 //
 // In both cases, and while a slot migrates key by key, the replica redirects to its primary.
-type replicaReads struct {
+type ReplicaReads struct {
+	replicaSlots
+
+	*member
+	space *keyspace.Space
+}
+
+// replicaSlots is what a replica has learned since it last was a primary.
+type replicaSlots struct {
 	// stable are the shard's slots that do not migrate key by key.
 	stable slots.Set
 	// ended counts each slot's migrations that have ended. A change shows that keys may have left
@@ -38,11 +46,12 @@ type replicaReads struct {
 }
 
 // onConfig is called with each configuration that is applied.
-func (r *replicaReads) onConfig(state *topology.State, self wire.NodeID) {
+func (r *ReplicaReads) onConfig() {
+	state, self := r.cluster.State(), r.cluster.ID()
 	own, _ := state.ShardOf(self)
 	if own.Primary == self {
 		// If it becomes a replica, it may do so after a restart that has lost any of its keys.
-		*r = replicaReads{}
+		r.replicaSlots = replicaSlots{}
 		return
 	}
 	stable := state.SlotsOf(own.ID)
@@ -73,9 +82,10 @@ func endedMigrations(state *topology.State) slotmap.Map[uint64] {
 	return slotmap.Map[uint64]{}.With(counts)
 }
 
-// onPrimaryMessage is called after repl has handled a message that the primary sent under stamp.
-// If the message came in parts, stamp is that of the last part.
-func (r *replicaReads) onPrimaryMessage(stamp wire.Stamp, inParts bool, repl *replication.Machine) {
+// onPrimaryMessage is called after the machine has handled a message that the primary sent under
+// stamp. If the message came in parts, stamp is that of the last part.
+func (r *ReplicaReads) onPrimaryMessage(stamp wire.Stamp, inParts bool) {
+	repl := r.machine
 	if stamp.Newer(r.primaryStamp) {
 		r.primaryStamp = stamp
 	}
@@ -97,21 +107,18 @@ func (r *replicaReads) onPrimaryMessage(stamp wire.Stamp, inParts bool, repl *re
 	}
 }
 
-// ServesReads reports whether the node is a replica that may answer READONLY clients for a slot.
-func (s *Store) ServesReads(slot slots.Slot) bool {
-	r := &s.replicaReads
-	return s.Status.Replica() && s.machine != nil && s.machine.Readable() && r.stable.Contains(slot) && !r.arriving.Contains(slot) &&
-		ownership.HasHomeCopy(s.cluster.State(), slot, s.space.Labels().At(slot))
+// Serves reports whether the node is a replica that may answer READONLY clients for a slot.
+func (r *ReplicaReads) Serves(slot slots.Slot) bool {
+	readable := r.Status.Replica() && r.machine != nil && r.machine.Readable()
+	return readable && r.settled(slot) && ownership.HasHomeCopy(r.cluster.State(), slot, r.space.Labels().At(slot))
 }
 
-// AppliesWrite reports whether the mutation being applied to a slot is a write of the primary's
-// clients or an expiry. It is not if it belongs to a full sync, or may belong to a migration.
-func (s *Store) AppliesWrite(slot slots.Slot) bool {
-	r := &s.replicaReads
-	return s.entries.alreadyLogged && r.stable.Contains(slot) && !r.arriving.Contains(slot)
+// settled reports whether no migration changes the keys of a slot, as far as the replica knows.
+func (r *ReplicaReads) settled(slot slots.Slot) bool {
+	return r.stable.Contains(slot) && !r.arriving.Contains(slot)
 }
 
 // TrustsMisses reports whether a key that is missing on this replica is missing in the cluster.
-func (s *Store) TrustsMisses() bool {
-	return !s.replicaReads.primaryStamp.Newer(s.cluster.State().Stamp())
+func (r *ReplicaReads) TrustsMisses() bool {
+	return !r.primaryStamp.Newer(r.cluster.State().Stamp())
 }

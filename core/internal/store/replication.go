@@ -1,6 +1,7 @@
 package store
 
 import (
+	"slices"
 	"strconv"
 	"time"
 
@@ -20,16 +21,16 @@ import (
 //	replica   committed entry ─► Host.Apply ─► data log
 
 // replicationHost adapts Store to replication.Node.
-type replicationHost struct{ store *Store }
+type replicationHost struct {
+	*Links
+	store *Store
+}
 
 // Propose implements replication.Node.
 func (h replicationHost) Propose(change topology.Command, done func(topology.Result, error)) error {
 	h.store.dirty.WakeNow = true
 	return h.store.cluster.ProposeOwn(change, done)
 }
-
-// Send implements replication.Node.
-func (h replicationHost) Send(to wire.NodeID, payload []byte) { h.store.send(to, payload) }
 
 // applyReplicated applies a mutation that came from the primary.
 func (s *Store) applyReplicated(mutation *keyspace.Mutation) {
@@ -94,11 +95,12 @@ func (s *Store) updateReplication() {
 		s.Acks.abandon()
 	}
 	s.Commits.advance()
-	s.log.SetNeedsAcks(s.Commits.needsAcks())
+	if needsAcks := s.Commits.needsAcks(); needsAcks || !s.held { // see Commits.advance
+		s.log.SetNeedsAcks(needsAcks)
+	}
 	s.recordBoot()
 	s.updateStatus()
 	s.dirty.Replies, s.dirty.WakeNow = true, true
-	s.updateLogStatus()
 }
 
 // applySettings passes the settings to the machine.
@@ -120,7 +122,7 @@ func (s *Store) startReplication() {
 		Healths: s.cluster, MayDiscard: s.Discards.allows, Report: s.report,
 	}
 	s.restoreEntries(&start)
-	machine, err := replication.New(replicationHost{s}, options, start)
+	machine, err := replication.New(replicationHost{&s.Links, s}, options, start)
 	if err != nil {
 		panic("core: validated replication options were rejected: " + err.Error())
 	}
@@ -143,14 +145,53 @@ func (s *Store) replicate() {
 	}
 }
 
+// Receive handles a message of another member of the shard. reliable is set if it came on a stream.
+// The error is a *wire.Error.
+func (s *Store) Receive(envelope *wire.Envelope, reliable bool) error {
+	if !reliable {
+		busy, err := s.Links.receiveBusy(envelope)
+		if busy {
+			s.Lease.lostAt = s.at.Now // a busy member is no sign of a partition
+		}
+		return err
+	}
+	own := s.ownShard()
+	if s.machine == nil || s.script.termDeferred || !slices.Contains(own.Members, envelope.Sender) {
+		return nil // the sender or this node's machine has another configuration
+	}
+	if len(envelope.Payload) == 1 && envelope.Payload[0] == handoverRequest {
+		// The replica sees from the configuration whether the handover happened.
+		_ = s.machine.HandOver(envelope.Sender)
+		return nil
+	}
+	delivered, err := s.Links.deliver(envelope, own.Primary)
+	if !delivered {
+		return err
+	}
+	if envelope.Sender == own.Primary {
+		s.Reads.onPrimaryMessage(envelope.Stamp, !isWhole(envelope))
+	}
+	if s.Status.QuorumReads && len(s.replies.Waiting()) > 0 {
+		s.dirty.Replies, s.dirty.Cluster = true, true
+	}
+	s.Commits.advance()
+	s.updateStatus()
+	return err
+}
+
 // BeginStep runs at the start of each step of a replicated node, because the lease may have
 // expired since the last one, or that step may have left something to handle.
 func (s *Store) BeginStep() {
-	s.watchClock()
-	s.dropStalledMessage()
+	s.Lease.watchClock()
+	s.Links.dropStalledMessage()
 	s.Commits.advance()
 	s.updateStatus()
-	s.checkLeaseTimeout()
+	if s.Lease.timesOut() {
+		s.marks.Hit(marks.LeaseLapsed)
+		s.host.Abandon(false)
+		s.role = s.role.after(waitedTooLong)
+		s.updateLogStatus()
+	}
 }
 
 // advanceReplication runs the replication machine at the end of a step, so that it sends all of the
@@ -161,7 +202,7 @@ func (s *Store) advanceReplication(serving, migrating bool) {
 		return
 	}
 	s.machine.SetCanAck(s.canAck())
-	s.reportFitness()
+	s.Failovers.reportFitness()
 	s.machine.Executed(s.counters.Commands)
 	s.machine.Congest(s.fullSyncAwaitsDisk(s.machine.Incomplete()) || s.Congested())
 	s.machine.Withhold(s.Log().HasUnsent())
@@ -200,10 +241,6 @@ func (s *Store) maybeMigrateReplica() {
 	s.marks.HitIf(s.machine.MaybeMigrateReplica(s.at.Now, s.cluster.State(), s.cluster, stay), marks.OrphanRelieved)
 }
 
-// Replication returns the replication machine, or nil if the shard has never had another member.
-// The caller must not modify it.
-func (s *Store) Replication() *replication.Machine { return s.machine }
-
 // OwesAck reports whether the node is a replica that needs another step to acknowledge entries.
 // That step can leave out the cluster protocols, which have just run.
 func (s *Store) OwesAck() bool {
@@ -213,7 +250,10 @@ func (s *Store) OwesAck() bool {
 // logTakeover logs the possible data loss if the count of unclean takeovers has risen above before.
 func (s *Store) logTakeover(before uint64) {
 	if takeovers, loss := s.machine.Takeovers(); takeovers > before {
-		s.at.Log(step.LogEvent{Event: step.TakenOver, Details: []step.LogField{{Name: "changes_lost_at_least", Value: strconv.FormatUint(loss.Effects, 10)}, {Name: "primary_unheard_for", Value: loss.Unheard.Round(time.Millisecond).String()}}})
+		s.at.Log(step.LogEvent{Event: step.TakenOver, Details: []step.LogField{
+			{Name: "changes_lost_at_least", Value: strconv.FormatUint(loss.Effects, 10)},
+			{Name: "primary_unheard_for", Value: loss.Unheard.Round(time.Millisecond).String()},
+		}})
 	}
 }
 
@@ -222,11 +262,14 @@ func (s *Store) Replicas() command.ReplicationStatus {
 	if s.machine == nil {
 		return command.ReplicationStatus{Whole: !s.Status.Replicated, Linked: false}
 	}
-	own, _ := s.cluster.State().ShardOf(s.cluster.ID())
-	status := command.ReplicationStatus{Offset: s.machine.Applied().Number, Linked: s.machine.Hears(), Whole: !s.machine.Incomplete(), InSync: len(own.InSync) - 1}
+	own := s.ownShard()
+	status := command.ReplicationStatus{
+		Offset: s.machine.Applied().Number, Linked: s.machine.Hears(), Whole: !s.machine.Incomplete(), InSync: len(own.InSync) - 1,
+	}
 	for _, follower := range s.machine.Followers() {
 		if node, ok := s.cluster.State().Node(follower.Node); ok {
-			status.Replicas = append(status.Replicas, command.Replica{Node: node, Offset: follower.Has, Online: follower.Follows, Silence: follower.Silence})
+			replica := command.Replica{Node: node, Offset: follower.Has, Online: follower.Follows, Silence: follower.Silence}
+			status.Replicas = append(status.Replicas, replica)
 		}
 	}
 	return status

@@ -30,7 +30,7 @@ func (s *Store) report(event step.LogEvent) {
 
 // logKeys logs an event of a full sync with the number of keys that the node has.
 func (s *Store) logKeys(kind step.LogEventKind, name string) {
-	own, _ := s.cluster.State().ShardOf(s.cluster.ID())
+	own := s.ownShard()
 	s.at.Log(step.LogEvent{Event: kind, Node: own.Primary, Details: []step.LogField{{Name: name, Value: strconv.Itoa(s.space.Len())}}})
 }
 

@@ -80,7 +80,7 @@ func (s *Store) endsTerm() bool {
 	if s.machine == nil {
 		return s.placement.replicated && s.cluster.BootRegistered()
 	}
-	own, _ := s.cluster.State().ShardOf(s.cluster.ID())
+	own := s.ownShard()
 	followed := s.machine.Shard()
 	return s.machineID != s.cluster.ID() || followed.ID != own.ID || followed.Epoch != own.Epoch
 }

@@ -108,7 +108,7 @@ func (s *Store) updateLogStatus() {
 	}
 	s.Status = next
 	if next.LeaseLost != old.LeaseLost {
-		s.leaseLostAt = s.at.Now
+		s.Lease.lostAt = s.at.Now
 	}
 	if next.QuorumReads != old.QuorumReads {
 		s.dirty.Replies, s.dirty.Cluster = true, true
@@ -132,7 +132,7 @@ type placement struct {
 
 // readPlacement reads the node's place from the configuration.
 func (s *Store) readPlacement() placement {
-	own, _ := s.cluster.State().ShardOf(s.cluster.ID())
+	own := s.ownShard()
 	// The data log may be ahead of the configuration. If the node is a member of that other shard,
 	// its data must stay as they are at that position, so no key may expire.
 	at := s.entries.recovered.Place

@@ -5,8 +5,6 @@ import (
 
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/core/wire"
 )
 
 // This file takes a node out of its shard's way when it shuts down or its disk fails:
@@ -17,12 +15,12 @@ import (
 // its node log has failed.
 
 // fitness returns how far the node can do its work as a member of its shard.
-func (s *Store) fitness() replication.Fitness {
-	nodeLogFailed := s.cluster.LogFailure() != nil
+func (f *Failovers) fitness() replication.Fitness {
+	nodeLogFailed := f.cluster.LogFailure() != nil
 	switch {
-	case s.Status.LogFailed, nodeLogFailed && !s.canAck():
+	case f.Status.LogFailed, nodeLogFailed && !f.data.canAck():
 		return replication.Stalled
-	case s.leaving:
+	case f.leaving:
 		return replication.Stopping
 	case nodeLogFailed:
 		return replication.Impaired
@@ -32,42 +30,35 @@ func (s *Store) fitness() replication.Fitness {
 
 // reportFitness passes the node's fitness to the machine, and makes a primary resign if it cannot
 // accept or commit writes.
-func (s *Store) reportFitness() {
-	fitness := s.fitness()
-	s.machine.SetFitness(fitness)
-	if s.Status.Primary && fitness == replication.Stalled {
-		s.marks.HitIf(s.Resign("its disk has failed") == nil, marks.FailedDiskResigned)
+func (f *Failovers) reportFitness() {
+	fitness := f.fitness()
+	f.machine.SetFitness(fitness)
+	if f.Status.Primary && fitness == replication.Stalled {
+		f.marks.HitIf(f.Resign("its disk has failed") == nil, marks.FailedDiskResigned)
 	}
 }
 
 // Resign makes a primary hand over to its best replica; see replication.Machine.Resign. It does not
 // begin without a majority of the voters, because the primary would give up its lease in vain.
-func (s *Store) Resign(why string) error {
-	if s.machine == nil || !s.HasQuorum() {
+func (f *Failovers) Resign(why string) error {
+	if f.machine == nil || !f.HasQuorum() {
 		return replication.ErrNotDecidable
 	}
-	return s.machine.Resign(s.at.Now, why)
-}
-
-// HasQuorum reports whether a majority of the voters can vote, as far as this node knows.
-func (s *Store) HasQuorum() bool {
-	return s.cluster.State().HasQuorum(func(id wire.NodeID) bool {
-		return s.cluster.Health(id) != topology.Failed && (id != s.cluster.ID() || s.cluster.LogFailure() == nil)
-	})
+	return f.machine.Resign(f.at.Now, why)
 }
 
 // SetLeaving sets whether the node is about to shut down.
-func (s *Store) SetLeaving(leaving bool) { s.leaving = leaving }
+func (f *Failovers) SetLeaving(leaving bool) { f.leaving = leaving }
 
 // StepAside takes a leaving node's next step. It reports whether the node should wait, because its
 // shard still depends on it and that can change.
-func (s *Store) StepAside() bool {
-	if s.machine == nil || !s.cluster.BootDurable() || !s.HasQuorum() {
+func (f *Failovers) StepAside() bool {
+	if f.machine == nil || !f.cluster.BootDurable() || !f.HasQuorum() {
 		return false
 	}
-	if s.machine.PrimaryTerm() == 0 {
-		return s.machine.AwaitsRemoval() || s.machine.TakesOver()
+	if f.machine.PrimaryTerm() == 0 {
+		return f.machine.AwaitsRemoval() || f.machine.TakesOver()
 	}
-	err := s.Resign("it is shutting down")
+	err := f.Resign("it is shutting down")
 	return err == nil || errors.Is(err, replication.ErrNotInSync)
 }

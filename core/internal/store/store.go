@@ -8,7 +8,6 @@ import (
 	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
-	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/replication"
@@ -16,7 +15,6 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/step"
-	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -54,17 +52,14 @@ type Options struct {
 
 // Store makes a node's keys durable and replicates them. It must not be copied after Init.
 type Store struct {
-	// Status is read-only for the host.
-	Status Status
+	member
 	// role, placement and progress are the inputs of Status that come from the shard.
 	role      Role
 	placement placement
 	progress  progress
 	// stopping is set by RecordShutdown.
 	stopping bool
-	// held is set while a primary's suspended script holds the log's open record; see Hold.
-	held   bool
-	script suspension
+	script   suspension
 	// applyingEntry is set while a mutation from the primary is applied.
 	applyingEntry bool
 
@@ -83,25 +78,22 @@ type Store struct {
 	Discards DiscardGuard
 	// Dumps describes the keys for an RDB file.
 	Dumps Dumps
+	// Lease times out a lost lease.
+	Lease Lease
+	// Failovers changes the primary on purpose.
+	Failovers Failovers
+	// Links frames the messages between the shard's members.
+	Links Links
+	// Offsets exchanges replication offsets with other shards.
+	Offsets Offsets
+	// Reads says for which slots a replica answers reads.
+	Reads ReplicaReads
 
-	// machine is nil if the shard has had no other member since this boot.
-	machine *replication.Machine
 	// machineID is the node ID for which machine was created. A hard reset changes the node's.
 	machineID wire.NodeID
 	// primaryTerm is the machine's primary term at the last updateReplication.
 	primaryTerm uint64
-	// leaseLostAt is when commands began to wait for the lease, not counting the time spent
-	// loading.
-	leaseLostAt time.Duration
-	// wallAhead is the wall clock minus the monotonic clock at the last step.
-	wallAhead    time.Duration
-	entries      entryLog
-	links        memberLinks
-	offsets      offsetExchange
-	replicaReads replicaReads
-	failovers    []failoverRequest
-	// leaving is set while the node prepares to shut down.
-	leaving bool
+	entries     entryLog
 	// page is scratch space for the mutations of a full sync page.
 	page []keyspace.Mutation
 	// entryWindow is scratch space for the mutations of an entry.
@@ -112,7 +104,6 @@ type Store struct {
 	at       *step.Current
 	settings *settings.Settings
 	space    *keyspace.Space
-	cluster  *membership.Node
 	replies  *replies.Out
 	counters *env.Counters
 	dirty    *env.Dirty
@@ -125,27 +116,29 @@ type Store struct {
 // Options.DataLog the store is then loading.
 func (s *Store) Init(e *env.Env, host Host, options Options) {
 	*s = Store{
-		host: host, options: options, at: e.At, settings: e.Settings, space: e.Space, cluster: e.Cluster,
+		host: host, options: options, at: e.At, settings: e.Settings, space: e.Space,
 		replies: e.Replies, counters: e.Counters, dirty: e.Dirty, random: e.Random, marks: e.Marks, points: e.Points,
 	}
+	s.member = member{timing: &s.options.Replication, at: e.At, settings: e.Settings, cluster: e.Cluster}
 	s.initLog()
+	s.Lease = Lease{member: &s.member}
+	s.Failovers = Failovers{member: &s.member, data: &s.dataLog, dirty: e.Dirty, marks: e.Marks}
+	s.Links = Links{member: &s.member, counters: e.Counters}
+	s.Offsets = Offsets{member: &s.member, counters: e.Counters, shares: options.ShareOffsets}
+	s.Reads = ReplicaReads{member: &s.member, space: e.Space}
 	s.Commits = newCommits(e, host, &s.log, &s.Status, &s.held)
 	s.Acks = AckWaits{store: s}
 	s.Securer = Securer{store: s}
 	s.Status = s.currentStatus()
-	s.replicaReads.onConfig(s.cluster.State(), s.cluster.ID())
+	s.Reads.onConfig()
 }
 
-// Start is called in the node's first step.
-func (s *Store) Start() { s.OnConfig(s.cluster.State()) }
-
-// OnConfig is called with each configuration that the node applies.
-func (s *Store) OnConfig(state *topology.State) {
+// OnConfig is called in the node's first step, and with each configuration that it applies.
+func (s *Store) OnConfig() {
 	s.updateReplication()
-	own, _ := state.ShardOf(s.cluster.ID())
-	s.log.SetEpoch(own.Epoch)
+	s.log.SetEpoch(s.ownShard().Epoch)
 	s.Reconcile()
-	s.replicaReads.onConfig(state, s.cluster.ID())
+	s.Reads.onConfig()
 }
 
 // OnServingChanged is called when the configuration may have registered this boot.
@@ -172,24 +165,24 @@ func (s *Store) EndStep(serving, migrating bool) {
 	if s.machine != nil {
 		s.trackEnd()
 		s.advanceReplication(serving, migrating)
-		s.shareOffset()
+		s.Offsets.share()
 	}
 }
 
 // Advance does the work that waits for the cluster or for a timeout.
 func (s *Store) Advance() {
-	s.advanceFailovers()
+	s.Failovers.advance()
 	s.Commits.checkStall(s.DecisionTimeout())
 }
 
 // AdvanceDeadline returns when Advance must run next, or Never.
 func (s *Store) AdvanceDeadline() time.Duration {
-	return min(s.failoverDeadline(), s.Commits.stallDeadline())
+	return min(s.Failovers.deadline(), s.Commits.stallDeadline())
 }
 
 // NextDeadline returns when the store needs a step, or Never. See also AckWaits.Deadline.
 func (s *Store) NextDeadline() time.Duration {
-	deadline := s.leaseTimeoutAt()
+	deadline := s.Lease.timeoutAt()
 	if !s.held && !s.rewriteWaits() {
 		deadline = min(deadline, s.Rewriter.machine.Deadline(s.counters.Commands))
 	}
