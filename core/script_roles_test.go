@@ -308,3 +308,33 @@ func TestExternalMigrateFailsOnADeposedPrimary(t *testing.T) {
 		t.Errorf("MIGRATE returned %q", got)
 	}
 }
+
+// The transaction was admitted with two members in sync, and writes after the replica has gone.
+func TestScriptCannotOutlastMinInSync(t *testing.T) {
+	g := newReplicatedGroup(t, slicedScripts)
+	g.must(0, "CONFIG SET min-in-sync 2", replyOK)
+	g.suspend(0, request("MULTI")+longRead+request("INCR", "a")+request("EXEC"))
+	g.mute[1] = true
+	g.ask(2, 1, "CLUSTER FORGET "+nodeName(1))
+	if got := g.scriptOutcome(0); strings.HasSuffix(got, ":1\r\n:1\r\n") {
+		t.Errorf("a write on one node was acknowledged: %q", got)
+	}
+}
+
+// The script writes while no write has to wait for a replica.
+func TestReadWaitsForAScriptDuringWhichAReplicaRejoined(t *testing.T) {
+	g := newReplicatedGroup(t, slicedScripts)
+	g.mute[1] = true
+	g.awaitInSync(1)
+	g.pass(1)
+	g.suspend(0, eval("redis.call('set', KEYS[1], 'new') "+longLoop, "1", "a"))
+	g.unmute(1)
+	g.awaitInSync(2)
+	h := g.nodes[0]
+	g.waitFor("the script's last slice is near", func() bool { return h.clock.Now-h.node.scripts.Running.Began() > 7500*time.Millisecond })
+	g.unreplicated = true
+	g.waitFor("the script ends", func() bool { return !h.node.ScriptSuspended() })
+	if got := g.do(0, "GET a"); got != "" {
+		t.Errorf("GET returned %q before the replica had the write", got)
+	}
+}

@@ -164,7 +164,13 @@ func (l *Log) endMutations(kind Kind) {
 
 // Hold keeps the open record open across steps until it is called with false, so that a suspended
 // script's mutations stay atomic.
-func (l *Log) Hold(held bool) { l.held = held }
+func (l *Log) Hold(held bool) {
+	if l.held && !held && l.waits {
+		// Writes may have begun to wait meanwhile, so the index may lack the script's first keys.
+		l.writes.all = max(l.writes.all, l.Last())
+	}
+	l.held = held
+}
 
 // Seal ends the current step's record, if there is one.
 func (l *Log) Seal() {
