@@ -284,5 +284,5 @@ func (m *Machine) canJoin(f *follower) bool {
 		// node saw as one revision. Only its answer to a later message shows that.
 		return false
 	}
-	return f.awaited && f.durable >= max(m.committed, m.primary.tail)
+	return f.awaited && f.durable >= max(m.committed, m.primary.tail, m.primary.soleUntil)
 }

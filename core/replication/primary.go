@@ -18,6 +18,9 @@ type primaryState struct {
 	from time.Duration
 	// tail is the last entry that the node inherited. It serves once that is committed. (R6)
 	tail uint64
+	// soleUntil is the last entry before commits began to wait for replicas. The node commits those
+	// by its own disk, which may be ahead of what it has passed to Persisted. (R7)
+	soleUntil uint64
 	// committedAt is when the commit point last advanced.
 	committedAt time.Duration
 	// origin is the position after which this epoch's entries begin.
@@ -402,6 +405,9 @@ func (m *Machine) advancePrimary() {
 // this node may have been the one that was paused.
 func (m *Machine) beat() {
 	m.Marks.HitIf(m.Serves() && !m.Leased(m.now), marks.LeaseLost)
+	if !m.NeedsAcks() { // until await ends that
+		m.primary.soleUntil = m.log.last().Number
+	}
 	for _, f := range m.primary.others {
 		f.missed++
 		f.heard.expire()

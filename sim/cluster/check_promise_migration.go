@@ -143,7 +143,10 @@ func (m *monitor) durable(w writeTime) bool { return m.onDisk(w) && m.replicasHa
 // replicasHave reports whether all in-sync replicas have a mutation. Those of earlier terms are
 // left to checkServes.
 func (m *monitor) replicasHave(w writeTime) bool {
-	return m.alone() || w.term != m.now.term || m.history.Committed(w.entry)
+	lacks := func(id wire.NodeID) bool {
+		return id != m.d.node.ID() && m.peer(id, m.now.shard.Epoch).durable < w.entry.Number
+	}
+	return m.alone() || w.term != m.now.term || m.history.Committed(w.entry) || !slices.ContainsFunc(m.now.shard.InSync, lacks)
 }
 
 // checkMigrationMessage checks a message to the other end of a migration.
