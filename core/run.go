@@ -5,6 +5,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
+	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/slots"
 )
@@ -161,6 +162,10 @@ func (n *Node) runTimed(spec *command.Spec, args [][]byte) {
 	if n.stopwatch.Grouped() > 0 {
 		n.stopwatch.EndGroup()
 	}
+	if writesOversized(spec, args) { // no such command is grouped
+		reply.Error(errOversized.Error())
+		return
+	}
 	// The time spent admitting the command is charged to it.
 	began, continued := n.stopwatch.Last(), len(n.continued)
 	spec.Run(ctx)
@@ -180,6 +185,21 @@ func (n *Node) runTimed(spec *command.Spec, args [][]byte) {
 	}
 	ctx.Statistics.Took(&execution, &n.settings)
 	ctx.Statistics.Measure(&execution, len(reply.Buf)-start, &n.settings)
+}
+
+const errOversized command.Error = "ERR string exceeds maximum allowed size (512 MiB)"
+
+// writesOversized reports whether a write has an argument that is too long to be stored, whatever
+// proto-max-bulk-len allows. The payload of RESTORE is not stored, and its parser limits each string.
+func writesOversized(spec *command.Spec, args [][]byte) bool {
+	for i, arg := range args {
+		if len(arg) > keyspace.MaxStringLength && spec.Flags.Has(command.Write) {
+			if isPayload := i == 3 && (spec.Name == "restore" || spec.Name == "restore-asking"); !isPayload {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // trackKeys records the keys that a command read, for CLIENT TRACKING. A script's own keys are

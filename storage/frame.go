@@ -6,8 +6,11 @@ import (
 	"math"
 )
 
-// MaxRecord is the maximum size of a record in bytes.
+// MaxRecord is the maximum size of a record in bytes, unless LogOptions.MaxRecord raises it.
 const MaxRecord = 1 << 30
+
+// largestRecord is the largest value of LogOptions.MaxRecord. Every log is read up to this size.
+const largestRecord = 2<<30 - 1<<20
 
 // frameSize is the size of a frame without its record.
 const frameSize = 32
@@ -86,7 +89,7 @@ func decodeFrame(data []byte, seed uint32, offset int64) (frame, bool) {
 // frame can make recovery do.
 func (f frame) plausible() bool {
 	if f.kind == frameRecord {
-		return f.length <= MaxRecord && f.position < math.MaxUint64 && f.durable < f.position
+		return f.length <= largestRecord && f.position < math.MaxUint64 && f.durable < f.position
 	}
 	return f.length == 0 && f.position < math.MaxUint64 && f.durable <= f.position
 }

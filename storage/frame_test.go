@@ -24,7 +24,7 @@ func TestImplausibleFramesAreRefused(t *testing.T) {
 	for _, f := range []frame{
 		{kind: 0, position: 1},
 		{kind: 4, position: 1},
-		{kind: frameRecord, length: MaxRecord + 1, position: 1},
+		{kind: frameRecord, length: largestRecord + 1, position: 1},
 		{kind: frameRecord, position: 1, durable: 1},
 		{kind: frameRecord, position: 1<<64 - 1},
 		{kind: frameMark, position: 1, durable: 2},

@@ -27,8 +27,8 @@ type LogOptions struct {
 	// SegmentSize is the size in bytes at which the next Sync starts a new segment. The default is
 	// DefaultSegmentSize.
 	SegmentSize int64
-	// MaxRecord is the size limit in bytes for appended records. The default and maximum is the
-	// constant MaxRecord.
+	// MaxRecord is the size limit in bytes for appended records. The default is the constant
+	// MaxRecord, and the maximum 2047 MiB.
 	MaxRecord int
 	// Reserve is the number of bytes to keep preallocated after the end of the log (see
 	// File.Reserve) while syncs are small. The default is 0.
@@ -59,7 +59,7 @@ func (o LogOptions) withDefaults() (LogOptions, error) {
 	if o.MaxRecord == 0 {
 		o.MaxRecord = MaxRecord
 	}
-	if o.SegmentSize < 0 || o.MaxRecord < 0 || o.MaxRecord > MaxRecord || o.Reserve < 0 || o.Room < 0 {
+	if o.SegmentSize < 0 || o.MaxRecord < 0 || o.MaxRecord > largestRecord || o.Reserve < 0 || o.Room < 0 {
 		return o, fmt.Errorf("storage: log options out of range: SegmentSize %d, MaxRecord %d, Reserve %d, Room %d",
 			o.SegmentSize, o.MaxRecord, o.Reserve, o.Room)
 	}

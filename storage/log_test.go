@@ -77,7 +77,7 @@ func TestOptionsAreChecked(t *testing.T) {
 		{Name: "a/b"},
 		{},
 		{Name: "test", SegmentSize: -1},
-		{Name: "test", MaxRecord: storage.MaxRecord + 1},
+		{Name: "test", MaxRecord: 2047<<20 + 1},
 		{Name: "test", Reserve: -1},
 	} {
 		if _, err := storage.OpenLog(newDisk(1), options); err == nil {

@@ -204,7 +204,7 @@ func (c *Context) restoreValue(key []byte, value *rdb.Value, expireAt int64, fou
 	case keyspace.Stream:
 		for _, change := range value.Changes {
 			if len(change) > 0 {
-				c.Apply(keyspace.Mutation{Kind: keyspace.ChangeStream, Slot: c.Slot, Key: key, Value: change})
+				c.Apply(keyspace.Mutation{Kind: keyspace.ChangeStream, Slot: c.Slot, Key: key, Value: c.applyExcess(key, change)})
 			}
 		}
 	case keyspace.List:

@@ -1,6 +1,9 @@
 package command
 
-import "github.com/ember-cluster/ember/core/rdb"
+import (
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/rdb"
+)
 
 // Functions is a Server that supports function libraries.
 type Functions interface {
@@ -149,6 +152,20 @@ func (c *Context) libraries() Functions {
 	return c.functions()
 }
 
+const errLibrariesTooLarge Error = "ERR The function libraries would exceed their maximum total size (512 MiB)"
+
+// libraryOverhead is at least what precedes a library's code where it is stored.
+const libraryOverhead = 16
+
+// librariesFit reports whether more bytes of code fit into the one mutation that holds all libraries.
+func librariesFit(libraries []Library, more int) bool {
+	room := keyspace.MaxStringLength - libraryOverhead
+	for i := range libraries {
+		room -= len(libraries[i].Code) + libraryOverhead
+	}
+	return more <= room
+}
+
 func functionLoad(c *Context) {
 	replace, args := false, c.Args[2:]
 	for len(args) > 1 {
@@ -160,6 +177,10 @@ func functionLoad(c *Context) {
 	}
 	functions := c.libraries()
 	if functions == nil {
+		return
+	}
+	if !librariesFit(functions.Libraries(), len(args[0])) {
+		c.fail(errLibrariesTooLarge)
 		return
 	}
 	name, err := functions.LoadLibrary(args[0], replace)
@@ -289,6 +310,14 @@ func functionRestore(c *Context) {
 		return
 	}
 	if functions := c.libraries(); functions != nil {
+		size := 0
+		for _, code := range codes {
+			size += len(code) + libraryOverhead
+		}
+		if !librariesFit(functions.Libraries(), size) {
+			c.fail(errLibrariesTooLarge)
+			return
+		}
 		if err := functions.RestoreLibraries(codes, isWord(policy, "flush"), isWord(policy, "replace")); err != nil {
 			c.fail(err)
 			return

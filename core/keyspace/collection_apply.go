@@ -59,17 +59,17 @@ func (s *Space) editElements(mutation *Mutation, at place, found bool) {
 		var first, second cell
 		switch e.kind {
 		case Hash:
-			field := elements.Prefixed(MaxStringLength)
+			field := elements.Prefixed(maxText)
 			if e.times != 0 {
 				e.clearTime(field)
 			}
 			first.set(field)
-			second.set(elements.Prefixed(MaxStringLength))
+			second.set(elements.Prefixed(maxText))
 		case PlainSet:
-			first.set(elements.Prefixed(MaxStringLength))
+			first.set(elements.Prefixed(maxText))
 		case SortedSet:
 			second.code, second.number = encodeScore(Score(elements.Uint64()))
-			first.set(elements.Prefixed(MaxStringLength))
+			first.set(elements.Prefixed(maxText))
 		}
 		if many && e.large {
 			e.setLater(&first, &second)
@@ -92,7 +92,7 @@ func (s *Space) removeElements(mutation *Mutation) {
 	e.open(s, mutation.Slot, mutation.Key, kind)
 	elements := wire.NewReader(mutation.Value)
 	for elements.Len() > 0 && e.count() > 0 {
-		text := elements.Prefixed(MaxStringLength)
+		text := elements.Prefixed(maxText)
 		if e.times != 0 {
 			e.clearTime(text)
 		}
@@ -157,9 +157,9 @@ func checkElements(mutation *Mutation, reader *wire.Reader) {
 		if kind == SortedSet && !Score(elements.Uint64()).valid() {
 			elements.Fail(wire.Malformed)
 		}
-		elements.Prefixed(MaxStringLength)
+		elements.Prefixed(maxText)
 		if kind == Hash {
-			elements.Prefixed(MaxStringLength)
+			elements.Prefixed(maxText)
 		}
 	}
 	if elements.Err() != nil {

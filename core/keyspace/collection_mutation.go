@@ -33,7 +33,7 @@ func (e *Mutation) decodeChange(reader *wire.Reader) {
 // Elements returns the number of elements in a Remove.
 func (e *Mutation) Elements() (count int) {
 	for elements := wire.NewReader(e.Value); elements.Len() > 0; count++ {
-		elements.Prefixed(MaxStringLength)
+		elements.Prefixed(maxText)
 	}
 	return count
 }
@@ -84,7 +84,7 @@ func (e *Mutation) describeChange() string {
 		case e.Kind == ExpireFields:
 			text += fmt.Sprintf(" %d", elements.Uint64())
 		}
-		text += fmt.Sprintf(" %q", elements.Prefixed(MaxStringLength))
+		text += fmt.Sprintf(" %q", elements.Prefixed(maxText))
 	}
 	return text
 }

@@ -91,7 +91,7 @@ func (s *Space) expireFields(mutation *Mutation) {
 	}
 	fields := wire.NewReader(mutation.Value)
 	for fields.Len() > 0 {
-		at, field := int64(fields.Uint64()), cellOf(fields.Prefixed(MaxStringLength))
+		at, field := int64(fields.Uint64()), cellOf(fields.Prefixed(maxText))
 		if e.has(&field) {
 			e.setTime(&field, at)
 		}
@@ -116,7 +116,7 @@ func (e *Mutation) readFieldTimes(reader *wire.Reader) {
 	fields := wire.NewReader(e.Value)
 	for first := uint64(0); ; {
 		at := fields.Uint64()
-		fields.Prefixed(MaxStringLength)
+		fields.Prefixed(maxText)
 		if fields.Err() != nil || at > MaxFieldTime {
 			reader.Fail(wire.Malformed)
 			return

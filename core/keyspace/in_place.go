@@ -31,7 +31,7 @@ func (s *Space) setOne(mutation *Mutation, at place) bool {
 // setField implements setOne for a hash.
 func (s *Space) setField(mutation *Mutation, at place, h header) bool {
 	elements := wire.NewReader(mutation.Value[1:])
-	field, value := cellOf(elements.Prefixed(MaxStringLength)), cellOf(elements.Prefixed(MaxStringLength))
+	field, value := cellOf(elements.Prefixed(maxText)), cellOf(elements.Prefixed(maxText))
 	if elements.Len() > 0 || max(field.code, value.code) >= codeLongText {
 		return false
 	}
@@ -62,7 +62,7 @@ func (s *Space) setField(mutation *Mutation, at place, h header) bool {
 // setMember implements setOne for a small sorted set.
 func (s *Space) setMember(mutation *Mutation, at place, h header) bool {
 	elements := wire.NewReader(mutation.Value[1:])
-	score, text := Score(elements.Uint64()), elements.Prefixed(MaxStringLength)
+	score, text := Score(elements.Uint64()), elements.Prefixed(maxText)
 	member, second := cellOf(text), scoreCell(score)
 	ref := *at.reference()
 	r := s.store.runIn(s.store.arena.at(ref), h)

@@ -94,16 +94,6 @@ type Mutation struct {
 	ExpireAt int64
 }
 
-// MaxStringLength is the maximum length of a key or value: Redis's proto-max-bulk-len, 512 MiB.
-const MaxStringLength = 512 << 20
-
-// maxElements is the maximum size of the Value of a collection or stream mutation. It allows a
-// field and a value of maximum length, preceded by small elements.
-const maxElements = 2*MaxStringLength + 1<<20
-
-// maxStaged is the maximum size of the Value of a Stage: one such mutation with its key.
-const maxStaged = maxElements + MaxStringLength + 1<<20
-
 // Append appends the mutation's binary encoding to dst. The encoding has the fields that the kind
 // uses, in this order:
 //
@@ -233,12 +223,12 @@ func DecodeMutation(data []byte) (e Mutation, size int, err error) {
 		reader.Fail(wire.Malformed)
 	}
 	if e.Kind.hasKey() {
-		if e.Key = reader.Prefixed(MaxStringLength); !e.Standalone {
+		if e.Key = reader.Prefixed(maxText); !e.Standalone {
 			e.Slot = slots.Of(e.Key)
 		}
 	}
 	if e.Kind.hasValue() {
-		most := MaxStringLength
+		most := maxText
 		switch e.Kind {
 		case Add, Remove, Insert, ExpireFields, ChangeStream, RemoveRange:
 			most = maxElements

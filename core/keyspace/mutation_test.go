@@ -110,14 +110,14 @@ func TestDecodeMutationRejectsMalformedInput(t *testing.T) {
 		"far beyond a list":    {"\x0d\x00\x00\x80\x80\x80\x80\x10", wire.TooLarge},
 		"no key":               {"\x03", wire.Truncated},
 		"key cut":              {"\x03\x05key", wire.Truncated},
-		"key too long":         {"\x03\x81\x80\x80\x80\x02", wire.TooLarge},
+		"key too long":         {"\x03\x81\x80\x80\x80\x04", wire.TooLarge},
 		"no value":             {"\x02\x03key", wire.Truncated},
 		"no expiry":            {"\x01\x00\x00", wire.Truncated},
 		"never expiring":       {"\x04\x00\x00", wire.Malformed},
 		"negative expiry":      {"\x04\x00\x80\x80\x80\x80\x80\x80\x80\x80\x80\x01", wire.Malformed},
 		"slot 16384":           {"\x06\x40\x00", wire.Malformed},
 		"no offset":            {"\x08\x03key\x04over", wire.Truncated},
-		"string too long":      {"\x08\x03key\x04over\xfd\xff\xff\xff\x01", wire.TooLarge},
+		"string too long":      {"\x08\x03key\x04over\xfd\xff\xff\xff\x03", wire.TooLarge},
 		"long form of a count": {"\x03\x80\x00", wire.Malformed},
 	} {
 		e, size, err := DecodeMutation([]byte(c.data))
@@ -173,6 +173,45 @@ func TestDecodeMutationAcceptsTheLargestElements(t *testing.T) {
 			if !errors.As(err, &failure) || failure.Kind != want {
 				t.Errorf("kind %d, elements of %d bytes: %v, want %v", kind, length, err, want)
 			}
+		}
+	}
+}
+
+// Earlier releases logged strings above MaxStringLength. The test never touches their bytes, so
+// they take no memory.
+func TestDecodeMutationAcceptsWhatEarlierReleasesLogged(t *testing.T) {
+	const length = MaxStringLength + 1<<20
+	data := make([]byte, length+32)
+	element := wire.AppendUvarint(nil, length)
+	for name, head := range map[string][]byte{
+		"string":    append([]byte{byte(Set), 1, 'k'}, element...),
+		"element":   append(wire.AppendUvarint([]byte{byte(Insert), 1, 'k'}, uint64(len(element)+length)), element...),
+		"last part": wire.AppendUvarint([]byte{byte(Overwrite), 1, 'k', 1, 'v'}, length),
+	} {
+		clear(data[:32])
+		copy(data, head)
+		if _, _, err := DecodeMutation(data); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestStreamChangeIsCutBetweenRecords(t *testing.T) {
+	var change StreamChange
+	var ends []int
+	for _, group := range []string{"first", "second", "third"} {
+		change.Acknowledge([]byte(group), []StreamID{{1, 1}, {2, 2}})
+		ends = append(ends, len(change))
+	}
+	for limit := range len(change) + 1 {
+		want := ends[0]
+		for _, end := range ends {
+			if end <= limit {
+				want = end
+			}
+		}
+		if first, rest := change.Cut(limit); len(first) != want || len(rest) != len(change)-want {
+			t.Errorf("limit %d: parts of %d and %d bytes, want the first to have %d", limit, len(first), len(rest), want)
 		}
 	}
 }

@@ -9,10 +9,10 @@ import (
 // and to every replica, as a Set would.
 
 // decodeOffset decodes the offset of an Overwrite whose value has the given length. It rejects an
-// offset that would exceed MaxStringLength, so that Apply never allocates such a string.
+// offset that would exceed maxText, so that Apply never allocates such a string.
 func decodeOffset(reader *wire.Reader, length int) uint32 {
 	offset := reader.Uvarint()
-	if offset > uint64(MaxStringLength-length) {
+	if offset > uint64(maxText-length) {
 		reader.Fail(wire.TooLarge)
 		return 0
 	}

@@ -31,8 +31,8 @@ type memberRange struct{ low, high Bound }
 
 func readRange(value []byte) (r memberRange) {
 	bounds := wire.NewReader(value)
-	r.low = Bound{order: byScoreAndMember, score: Score(bounds.Uint64()), member: bounds.Prefixed(MaxStringLength)}
-	r.high = Bound{order: byScoreAndMember, inclusive: true, score: Score(bounds.Uint64()), member: bounds.Prefixed(MaxStringLength)}
+	r.low = Bound{order: byScoreAndMember, score: Score(bounds.Uint64()), member: bounds.Prefixed(maxText)}
+	r.high = Bound{order: byScoreAndMember, inclusive: true, score: Score(bounds.Uint64()), member: bounds.Prefixed(maxText)}
 	return r
 }
 
@@ -42,7 +42,7 @@ func checkRange(e *Mutation, reader *wire.Reader) {
 		if !Score(bounds.Uint64()).valid() {
 			bounds.Fail(wire.Malformed)
 		}
-		bounds.Prefixed(MaxStringLength)
+		bounds.Prefixed(maxText)
 	}
 	if bounds.Finish() != nil {
 		reader.Fail(wire.Malformed)

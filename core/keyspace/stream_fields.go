@@ -66,7 +66,7 @@ func (e StreamEntry) Elements() iter.Seq[[]byte] {
 		if e.verbatim {
 			fields := wire.NewReader(e.values)
 			fields.Uvarint()
-			for fields.Len() > 0 && yield(fields.Prefixed(MaxStringLength)) {
+			for fields.Len() > 0 && yield(fields.Prefixed(maxText)) {
 			}
 			return
 		}
@@ -146,8 +146,8 @@ func (e *streamEditor) pack(fields []byte) []byte {
 	}
 	packed, names := append(s.fieldScratch[:0], 0), s.nameScratch[:0]
 	for r := wire.NewReader(fields); r.Len() > 0; {
-		names = appendText(names, r.Prefixed(MaxStringLength))
-		packed = appendText(packed, r.Prefixed(MaxStringLength))
+		names = appendText(names, r.Prefixed(maxText))
+		packed = appendText(packed, r.Prefixed(maxText))
 	}
 	s.fieldScratch, s.nameScratch = packed, names
 	if len(names) <= maxNamesBytes {
@@ -162,7 +162,7 @@ func (e *streamEditor) pack(fields []byte) []byte {
 func (e *streamEditor) packInterleaved(fields []byte) []byte {
 	packed := append(e.space.store.fieldScratch[:0], 0)
 	for r := wire.NewReader(fields); r.Len() > 0; {
-		packed = appendText(packed, r.Prefixed(MaxStringLength))
+		packed = appendText(packed, r.Prefixed(maxText))
 	}
 	e.space.store.fieldScratch = packed
 	return packed

@@ -127,6 +127,25 @@ func (c *StreamChange) Acknowledge(group []byte, ids []StreamID) {
 	}
 }
 
+// Cut splits the change after the last record that ends within limit bytes, but not before the end
+// of the first one. Applying both parts in order equals applying the whole.
+func (c StreamChange) Cut(limit int) (first, rest StreamChange) {
+	if len(c) <= limit {
+		return c, nil
+	}
+	end := 0
+	for records := (streamRecords{reader: wire.NewReader(c)}); records.next(); {
+		at := len(c) - records.reader.Len()
+		if at > limit && end > 0 {
+			break
+		}
+		if records.left == 0 {
+			end = at
+		}
+	}
+	return c[:end], c[end:]
+}
+
 // Wakes reports whether the change must wake clients blocked on the stream, because it adds or
 // releases an entry, or removes a group.
 func (c StreamChange) Wakes() bool {
@@ -191,7 +210,7 @@ func (r *streamRecords) next() bool {
 	case removalRecord, trimRecord:
 		r.id = readID(&r.reader)
 	case setGroupRecord, removeGroupRecord, setConsumerRecord, removeConsumerRecord, pendingRecord, acknowledgedRecord:
-		r.group = r.reader.Prefixed(MaxStringLength)
+		r.group = r.reader.Prefixed(maxText)
 		r.readGroup()
 	default:
 		r.reader.Fail(wire.Malformed)
@@ -207,7 +226,7 @@ func (r *streamRecords) readGroup() {
 		r.read = r.numberOrNone()
 		return
 	case setConsumerRecord, removeConsumerRecord, pendingRecord:
-		r.consumer = r.reader.Prefixed(MaxStringLength)
+		r.consumer = r.reader.Prefixed(maxText)
 	}
 	switch r.kind {
 	case setConsumerRecord:
@@ -250,12 +269,12 @@ func (r *streamRecords) numberOrNone() int64 {
 
 func (r *streamRecords) readFields() {
 	before := r.reader
-	if r.fields = r.reader.Prefixed(MaxStringLength); len(r.fields) >= r.scale.Of(verbatimFrom) {
+	if r.fields = r.reader.Prefixed(maxText); len(r.fields) >= r.scale.Of(verbatimFrom) {
 		r.verbatim = before.Bytes(before.Len() - r.reader.Len())
 	}
 	count, fields := 0, wire.NewReader(r.fields)
 	for ; fields.Len() > 0; count++ {
-		fields.Prefixed(MaxStringLength)
+		fields.Prefixed(maxText)
 	}
 	if fields.Err() != nil || count == 0 || count%2 != 0 || r.id.IsZero() {
 		r.reader.Fail(wire.Malformed)
@@ -283,7 +302,7 @@ func (r *streamRecord) String() string {
 	case entryRecord:
 		text := fmt.Sprintf("entry %v", r.id)
 		for fields := wire.NewReader(r.fields); fields.Len() > 0; {
-			text += fmt.Sprintf(" %q", fields.Prefixed(MaxStringLength))
+			text += fmt.Sprintf(" %q", fields.Prefixed(maxText))
 		}
 		return text
 	case removalRecord:

@@ -127,10 +127,14 @@ func (r *reader) number() uint64 {
 	return 0
 }
 
-// length reads a length of at most keyspace.MaxStringLength.
+// maxTextInFile is the longest string of a file. A dump may have one above
+// keyspace.MaxStringLength, because earlier releases stored those. A client's payload may not.
+const maxTextInFile = 1 << 30
+
+// length reads the length of a string.
 func (r *reader) length() int {
 	number := r.number()
-	if number > keyspace.MaxStringLength {
+	if number > keyspace.MaxStringLength && (r.source == nil || number > maxTextInFile) {
 		r.fail()
 		return 0
 	}

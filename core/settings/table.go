@@ -309,7 +309,8 @@ var table = []struct {
 	}, {
 		Name: "proto-max-bulk-len", Default: "512mb",
 		kind: memorySize(1<<20, func(s *Settings) *int64 { return &s.MaxBulk }),
-		Help: `Maximum size of a command argument or a string value. The minimum is 1mb.`,
+		Help: `Maximum size of a command argument or a string value. The minimum is 1mb. No key, string or element is
+			stored above 512mb, so a larger limit serves only for arguments such as the payload of RESTORE.`,
 	}, {
 		Name: "tracking-table-max-keys", Default: formatInt(session.DefaultTrackedKeys),
 		kind: number("COUNT", func(s *Settings) *int64 { return &s.TrackedKeys }),

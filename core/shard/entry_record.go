@@ -11,7 +11,7 @@ import (
 const EntryRoom = maxHeader + 3*10
 
 // maxEntryParts is how many times the part size an entry may have and still be one record. With the
-// default part size that is just below what the storage takes in one record, 1 GiB.
+// default part size that is just below 1 GiB, the largest record of earlier releases.
 const maxEntryParts = 63
 
 // AddEntry appends a record of kind KindEntry, as Add does. An entry that is too large for one

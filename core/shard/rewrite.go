@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -145,6 +146,9 @@ func (r *Rewrite) Step(now time.Duration, commands uint64) {
 	body := r.page[maxHeader:]
 	r.ahead += len(body)
 	switch {
+	case len(body) > cmp.Or(r.log.partSize, defaultPartSize)*maxEntryParts:
+		r.addPageParts(body)
+		r.page = nil
 	case len(body) > maxChunk: // a large element, which is not copied again
 		r.lastPage, r.page = r.log.addInPlace(Page, nil, r.page, maxHeader), nil
 	case len(body) > 0:
@@ -152,6 +156,19 @@ func (r *Rewrite) Step(now time.Duration, commands uint64) {
 	}
 	r.pace.note(now, due, commands, r.log.total)
 	r.end()
+}
+
+// addPageParts writes a page that is too large for one record as one page for each mutation. Every
+// mutation repeats its key, so a long key can make a page several times as large as its value.
+func (r *Rewrite) addPageParts(body []byte) {
+	for len(body) > 0 {
+		_, size, err := keyspace.DecodeMutation(body)
+		if err != nil {
+			panic("shard: a page that was just copied cannot be read: " + err.Error())
+		}
+		r.lastPage = r.log.add(Page, body[:size])
+		body = body[size:]
+	}
 }
 
 // Deadline returns when the next page is due at the latest, or Never if the rewrite is idle or

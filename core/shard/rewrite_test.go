@@ -289,3 +289,27 @@ func TestALogMayBeginAnywhereBeforeAFinishedRewrite(t *testing.T) {
 		}
 	}
 }
+
+// Each mutation of a page repeats the key. With the default sizes, this is a key of 512 MiB.
+func TestPageWithALongKeyIsSplitIntoRecords(t *testing.T) {
+	m := newJournalMachine(1)
+	key := bytes.Repeat([]byte("k"), m.log.partSize*maxEntryParts/2)
+	m.change(keyspace.Mutation{Kind: keyspace.Set, Key: key, Value: bytes.Repeat([]byte("v"), 1000), ExpireAt: 1 << 50})
+	m.endStep()
+	m.rewrite.Begin(false)
+	for m.rewrite.cursor != nil {
+		m.endStep()
+	}
+	replay := NewReplay(keyspace.New(2))
+	for position := m.rewrite.begun; position <= m.last; position++ {
+		if size := len(m.disk[position]); size > m.log.partSize*maxEntryParts {
+			t.Errorf("record %d has %d bytes", position, size)
+		}
+		if err := replay.Read(position, m.disk[position]); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if value, _ := replay.space.Peek(slots.Of(key), key); value.Len() != 1000 || value.ExpireAt() != 1<<50 {
+		t.Errorf("the replay has a value of %d bytes that expires at %d", value.Len(), value.ExpireAt())
+	}
+}

@@ -38,11 +38,15 @@ const (
 	DataReserve = 1 << 20
 )
 
+// maxDataRecord leaves room for the largest mutation: a key, a field and a value of 512 MiB each.
+const maxDataRecord = 2047 << 20
+
 // DataLogOptions returns the options of the data log. It needs no guard against older programs,
 // because those had no data log.
 func DataLogOptions() storage.LogOptions {
 	return storage.LogOptions{
 		Name: DataLogName, Salt: NewSalt(), SegmentSize: storage.DefaultSegmentSize, Reserve: DataReserve, Unguarded: true,
+		MaxRecord: maxDataRecord,
 	}
 }
 
