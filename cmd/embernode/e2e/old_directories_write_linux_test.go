@@ -122,7 +122,7 @@ func (r release) fillCluster(c *cluster) {
 	c.expectFacts()
 	if r.hasBackups {
 		backup := t.TempDir()
-		c.must("Backed up", first.program, "backup-cluster", "--host", hostIP(first.host), "--port", strconv.Itoa(clientPort), backup)
+		c.backUp(first, backup)
 		pack(t, backup, r.archive("-backup"))
 	}
 	for i, primary := range c.nodes[:2] {
@@ -169,11 +169,17 @@ func (r release) writeStandalone(t *testing.T) {
 
 	all, c := t.TempDir(), &cluster{t: t}
 	c.must("", n.program, "backup", "--dir", n.dir, filepath.Join(all, "copy"))
-	c.must("Backed up", n.program, "backup-cluster", "--host", hostIP(n.host), "--port", strconv.Itoa(clientPort), filepath.Join(all, "backup"))
+	c.backUp(n, filepath.Join(all, "backup"))
 	n.recordDigest(all)
 	n.kill()
 	n.copyDirectory(filepath.Join(all, "node"))
 	pack(t, all, r.archive("-standalone"))
+}
+
+// backUp runs backup-cluster with a node's own program.
+func (c *cluster) backUp(n *node, to string) {
+	c.t.Helper()
+	c.must("Backed up", n.program, "backup-cluster", "--host", hostIP(n.host), "--port", strconv.Itoa(clientPort), to)
 }
 
 // rewriteLog makes the node rewrite its data log for the first time.

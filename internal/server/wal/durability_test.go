@@ -137,6 +137,13 @@ func (l *simulatedLog) expectPersisted(position uint64) {
 	}
 }
 
+// state returns whether the log is down, and how often it has failed.
+func (l *simulatedLog) state() (down bool, failures int) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	return l.down, l.failures
+}
+
 // pass lets the bubble's time pass.
 func pass(d time.Duration) {
 	<-time.After(d)
@@ -241,11 +248,11 @@ func TestFailedLogRejectsRecordsUntilItIsRetried(t *testing.T) {
 				}
 				l.disk.SetFaults(disksim.Faults{})
 				pass(time.Hour)
-				if !l.down {
-					t.Fatal("the log has not reported the failure, or has reopened by itself")
+				if _, works := l.End(); works || l.add(10) == nil {
+					t.Fatal("the failed log accepts records")
 				}
-				if _, works := l.End(); works || l.add(10) == nil || l.failures != 1 {
-					t.Errorf("the failed log accepts records, or has reported %d failures", l.failures)
+				if down, failures := l.state(); !down || failures != 1 {
+					t.Fatalf("the log has reported %d failures, and is down: %v", failures, down)
 				}
 				l.expectPersisted(1)
 				l.Retry()
@@ -272,7 +279,7 @@ func TestLogIsDurableWhenReopenedAfterAFailedRemoval(t *testing.T) {
 		pass(90 * time.Second) // into the next sync, after which the segment is removed
 		l.mustAdd(10)
 		pass(time.Hour)
-		if !l.down {
+		if down, _ := l.state(); !down {
 			t.Fatal("the log has not failed")
 		}
 		l.disk.FailRemoves(nil)
@@ -290,6 +297,7 @@ func TestCrashKeepsWhatWasReportedAsDurable(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			l := startSimulatedLog(t, servertest.NewSimulatedDisk(seed), SyncPolicy(seed%3))
 			l.runRandomly(seed)
+			l.Finish()
 			failures, releases = failures+l.failures, releases+len(l.releases)
 			if t.Failed() {
 				t.Logf("seed %d", seed)
@@ -313,13 +321,14 @@ func (l *simulatedLog) runRandomly(seed uint64) {
 	retried := 0
 	for range 200 {
 		pass(time.Duration(choices.Int64N(int64(40 * time.Millisecond))))
+		down, failures := l.state()
 		switch choice := choices.IntN(20); {
 		case l.t.Failed():
 			return
-		case l.down && retried < l.failures:
-			retried = l.failures
+		case down && retried < failures:
+			retried = failures
 			l.Retry()
-		case l.down:
+		case down:
 			pass(time.Second)
 		case choice == 0:
 			l.SetPolicy(SyncPolicy(choices.IntN(3)))
