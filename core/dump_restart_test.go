@@ -183,3 +183,19 @@ func TestUnfinishedFullSyncDoesNotReplaceADump(t *testing.T) {
 	g.must(1, "REPLCONF capa eof rdb-only 1", replyOK)
 	g.expect(1, "SYNC", loading)
 }
+
+func TestReplicaShutsDownWhileItsPrimaryKeepsWriting(t *testing.T) {
+	g := newReplicatedGroup(t, func() Options {
+		options := withoutLog()
+		options.SaveDump, options.Settings.Save = func() {}, "3600 1"
+		return options
+	})
+	replica, stopped := g.nodes[1], false
+	replica.stopped = func(command.StopOptions) { stopped = true }
+	g.do(1, "SHUTDOWN NOW")
+	g.must(0, "SET a 1", replyOK)
+	g.pass(1)
+	if replica.step(&DumpSaved{}); !stopped {
+		t.Error("the replica has saved its keys, but does not stop")
+	}
+}

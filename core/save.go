@@ -42,7 +42,10 @@ func (n *Node) Export(ctx *command.Context) {
 		return
 	default:
 		staged, origin := n.store.Dumps.Describe()
-		n.exports.Begin(ctx, slots.All().Subtract(staged).Subtract(n.migration.Staged()), origin)
+		if origin == nil { // no label says which keys are staged
+			staged = staged.Union(n.migration.Staged())
+		}
+		n.exports.Begin(ctx, slots.All().Subtract(staged), origin)
 	}
 	n.updateObserved()
 }

@@ -21,6 +21,8 @@ type stop struct {
 	departure *departure
 	// saving is set once writes are paused for the last save.
 	saving bool
+	// lastBegun is set once a save has begun after that.
+	lastBegun bool
 	// byDriver is set if the driver has asked for it. Only a failed save cancels it then.
 	byDriver bool
 	// emitted is set once it has ended in a Stop effect.
@@ -131,7 +133,10 @@ func (s *Saver) continueStop() {
 	case s.stop == nil || !s.stop.saving || s.dumping:
 	case s.unsaved() == 0, s.failed && s.stop.options.Force, !s.store.Dumps.Possible():
 		s.emitStop()
+	case s.stop.lastBegun && s.store.Status.Replica(): // its primary's writes are not paused
+		s.emitStop()
 	default:
+		s.stop.lastBegun = true
 		if err := s.beginDump(); err != nil {
 			s.cancelStop()
 		}
