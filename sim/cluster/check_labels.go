@@ -33,6 +33,9 @@ type labelCheck struct {
 	offset int
 	// continuous is set if the next step continues the log that gave those labels.
 	continuous bool
+	// inherited is set while the labels are those of a dump from the node's previous shard, whose
+	// log the node does not continue.
+	inherited bool
 	// history has the labels of the epochs in which this boot was the primary.
 	history map[shardEpoch][]labelSpan
 	// agreed is the last pair of a replica's and its primary's labels that were found equal.
@@ -53,6 +56,9 @@ func (d *driver) checkLabels() error {
 	defer func() { l.offset = len(d.ledger.bytes) }()
 	l.labels, l.continuous = labels, !d.node.Loading() && (repl == nil || !repl.Incomplete())
 	if !labels.Same(before) && !d.node.Loading() {
+		if continuous && l.inherited {
+			continuous, l.inherited = false, false
+		}
 		if err := d.checkDroppedSlots(); err != nil {
 			return err
 		}

@@ -40,6 +40,8 @@ type diskAccount struct {
 	// that the previous boot had lost nothing.
 	loaded mirror.View
 	intact bool
+	// afterLoading is the last record of the step in which loading ended.
+	afterLoading uint64
 	// loadedGaps counts the gaps in the loaded records.
 	loadedGaps int
 	// opened is the record after which the log was last opened, and reopenings counts how often
@@ -124,6 +126,24 @@ func (m *monitor) load(e *core.DataRecords) {
 		a.persisted, a.loaded, a.written = e.Last, a.log.Written, a.log.Written
 		a.opened, a.loadedGaps = e.Last, a.log.Gaps
 		a.intact = keepsData(m.d.data.policy) && m.claimsIntact(&a.loaded, m.d.node.Boot()-1, a.loaded.Boot.System == uint64(m.d.data.powerLosses)+1)
+		m.checkStillIntact()
+	}
+}
+
+// checkStillIntact checks that a boot that never replicated has not cost the node its intact log.
+// That holds if the disk has what the boot wrote when it had loaded, and nothing disturbed the log.
+func (m *monitor) checkStillIntact() {
+	a, before := &m.disk, m.d.previous
+	damaged := m.d.cluster.diskDamaged(m.d.index) || m.d.cluster.lostSynced(m.d.index)
+	if a.intact || before == nil || damaged || !keepsData(m.d.data.policy) {
+		return
+	}
+	was := &before.monitor.disk
+	idle := was.intact && before.node.Replication() == nil && before.node.Boot()+1 == m.d.node.Boot()
+	undisturbed := before.monitor.changes == 0 && was.reopenings == 0 && before.data.failure == nil && before.logFailure == nil
+	keptAll := before.data.policy == FsyncAlways || before.data.powerLosses == m.d.data.powerLosses
+	if idle && undisturbed && keptAll && a.loaded.Record >= was.afterLoading {
+		m.fail("intact log", "may have lost entries by its boot record %+v, but its last boot was intact and acknowledged none", a.loaded.Boot)
 	}
 }
 
@@ -166,6 +186,9 @@ func (m *monitor) checkRecoverable() {
 	}
 	// A replica that moves to another shard does not log the last entries that it has applied.
 	a.abandoned = m.now.incomplete && !m.hit(marks.FullSyncErased) && (a.abandoned || m.reconfigured())
+	if a.afterLoading == 0 && !node.Loading() {
+		a.afterLoading = node.DataLog().Last()
+	}
 	v := &a.log.Written
 	if a.written = *v; !m.logOpen() || a.failed || m.d.data.failure != nil || node.ScriptSuspended() && !m.d.isReplica() || node.DataLog().Last() != v.Record {
 		return

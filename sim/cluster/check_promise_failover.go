@@ -103,19 +103,18 @@ func (m *monitor) checkRestartedPrimary() {
 	if !m.hit(marks.LongestLogChosen) {
 		return
 	}
-	// the longest of the logs that it has certainly seen, and of those that it may have seen
-	var longest, reported replication.Position
+	// the longest of the logs that it has certainly seen, and whether it may have seen any but dumps
+	var longest replication.Position
+	sawLog := false
 	if !now.incomplete {
-		longest, reported = now.end, now.end
+		longest, sawLog = m.d.orDump(now.end), now.end.Epoch > 0
 	}
 	for _, id := range now.shard.Members {
 		p := m.peer(id, now.shard.Epoch)
 		if shorter(longest, p.last.End) {
 			longest = p.last.End
 		}
-		if shorter(reported, p.end) {
-			reported = p.end
-		}
+		sawLog = sawLog || p.hasLog
 		if boot := listedBoot(&now.shard, id); p.last.Boot > 0 && boot > 0 && p.last.Since <= boot {
 			m.fail("promotion", "chose the longest log, although the in-sync replica %s has lost nothing", m.nameOf(id))
 		}
@@ -125,7 +124,7 @@ func (m *monitor) checkRestartedPrimary() {
 	}
 	restored := node.Boot() >= listedBoot(&now.shard, node.ID())+restoredGap
 	for _, id := range now.shard.Members {
-		if !m.replica.forced && (awaited(id) || unheard(id) && (slices.Contains(now.shard.InSync, id) || reported.Epoch == 0 || restored)) {
+		if !m.replica.forced && (awaited(id) || unheard(id) && (slices.Contains(now.shard.InSync, id) || !sawLog || restored)) {
 			m.fail("promotion", "chose the longest log without having heard %s, which may have a longer one", m.nameOf(id))
 		}
 	}
@@ -217,7 +216,7 @@ func (c *Cluster) checkPromoted(change *topology.Reconfigure, was *topology.Shar
 	if old == nil || old.monitor.now.epoch > 0 || m.replica.forced {
 		return
 	}
-	if a := &old.monitor.primary.restart; a.chose && a.longest.Epoch > 0 && shorter(m.now.end, a.longest) {
+	if a := &old.monitor.primary.restart; a.chose && a.longest.Epoch > 0 && shorter(m.d.orDump(m.now.end), a.longest) {
 		m.fail("promotion", "was chosen for the longest log, but its log ends at %v and another at %v", m.now.end, a.longest)
 	}
 }

@@ -21,8 +21,8 @@ type fromReplica struct {
 	answered bool
 	// durable, applied and synced are the highest numbers that the replica has acknowledged.
 	durable, applied, synced uint64
-	// end is the longest log that it has reported.
-	end replication.Position
+	// hasLog is set if it has reported a position that is not that of a dump.
+	hasLog bool
 	// last is the latest state message that the primary has certainly handled, at heardAt.
 	last    tap.Message
 	heardAt time.Duration
@@ -79,9 +79,7 @@ func (m *monitor) receiveFromReplica(p *peer, message *tap.Message, handled bool
 	if message.Matched {
 		p.durable, p.applied = max(p.durable, message.Durable), max(p.applied, message.Applied.Number)
 	}
-	if shorter(p.end, message.End) {
-		p.end = message.End
-	}
+	p.hasLog = p.hasLog || message.Applied.Epoch > 0
 	if handled && message.Boot >= p.last.Boot {
 		p.last, p.heardAt = *message, m.d.host.Now()
 	}

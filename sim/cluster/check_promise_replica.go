@@ -18,6 +18,8 @@ import (
 
 // fromPrimary is what a replica has received from a primary.
 type fromPrimary struct {
+	// boot is the primary's latest boot that has sent a message.
+	boot uint64
 	// echoed is the highest stamp that the replica has answered.
 	echoed time.Duration
 	// yielded is set once the primary has yielded. The stamps up to released promise nothing.
@@ -77,6 +79,7 @@ func (m *monitor) beginReplication() {
 func (m *monitor) receiveFromPrimary(p *peer, message *tap.Message) {
 	a, now := &m.replica, m.d.host.Now()
 	a.heardAt, a.quiet = now, 0
+	p.boot = max(p.boot, message.Boot)
 	switch message.Kind {
 	case tap.Sync:
 	case tap.Yield:
@@ -112,9 +115,13 @@ func (m *monitor) checkAck(ack *tap.Message) {
 			m.replica.promised, m.replica.promisedAt = true, p.stampAt
 		}
 	}
+	end := now.end
+	if restarted := p.boot > listedBoot(&now.shard, now.shard.Primary); restarted && ack.End != end {
+		end = m.d.orDump(end)
+	}
 	switch {
-	case now.incomplete && ack.End != replication.Position{}, !now.incomplete && (ack.Applied != m.nextRead() || ack.End != now.end):
-		m.fail("acknowledged entry", "reported %v applied of %v, but has %v of %v, incomplete: %t", ack.Applied, ack.End, now.applied, now.end, now.incomplete)
+	case now.incomplete && ack.End != replication.Position{}, !now.incomplete && (ack.Applied != m.nextRead() || ack.End != end):
+		m.fail("acknowledged entry", "reported %v applied of %v, but has %v of %v, incomplete: %t", ack.Applied, ack.End, now.applied, end, now.incomplete)
 	case now.repl.IntactSince(topology.InSyncReplica{Boot: ack.Since - 1}) && ack.Since > 0 || !now.repl.IntactSince(topology.InSyncReplica{Boot: ack.Since}):
 		m.fail("intact log", "told its primary that it has lost nothing since boot %d, which is not what it found at its start", ack.Since)
 	}

@@ -19,6 +19,8 @@ import (
 type dataLosses struct {
 	// ledgers has the ledger of the latest boot that finished loading.
 	ledgers []*ledger
+	// dumps has the last dump that the node has saved, or nil.
+	dumps []*dumpFile
 	// synced has the last record that the disk must keep: it was synced, found on opening the log,
 	// or written before a kill without power loss.
 	synced []uint64
@@ -33,7 +35,9 @@ type dataLosses struct {
 }
 
 func newDataLosses(nodes int) dataLosses {
-	return dataLosses{ledgers: make([]*ledger, nodes), synced: make([]uint64, nodes), unasked: make([]slots.Set, nodes)}
+	return dataLosses{
+		ledgers: make([]*ledger, nodes), dumps: make([]*dumpFile, nodes), synced: make([]uint64, nodes), unasked: make([]slots.Set, nodes),
+	}
 }
 
 // recordSynced records that the data log is durable up to record, unless the disk may be lying by
@@ -77,6 +81,10 @@ func (c *Cluster) stopOnBadData(d *driver, reason error) {
 // checkLoaded checks the data that a node has just loaded. It records whether they lack writes that
 // clients may have seen.
 func (c *Cluster) checkLoaded(d *driver) {
+	if d.savesDumps() {
+		c.checkLoadedDump(d)
+		return
+	}
 	last := d.data.persisted
 	if err := c.checkSynced(d, last); err != nil {
 		c.World.Fail(sim.Violation, "durable data", err.Error())

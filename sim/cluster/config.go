@@ -114,6 +114,9 @@ type Config struct {
 	QuorumReads bool
 	// Lease is the primary's lease. The grace period is 1.5 times as long.
 	Lease time.Duration
+	// SavePoint, if not 0, makes nodes with FsyncOff save a dump this many seconds after a change,
+	// on BGSAVE and on SHUTDOWN, and restart from it. It needs cluster mode and labels.
+	SavePoint int64
 	// ShutdownTimeout is shutdown-timeout, in seconds. With 0, SHUTDOWN hands nothing over.
 	ShutdownTimeout int64
 	// Async sets replication-ack to async on all nodes, so a failover may lose acknowledged writes.
@@ -374,6 +377,8 @@ func (c *Config) validate() error {
 		return errors.New("cluster: no node has a share of the slots")
 	case c.ReplyBurst < 0 || c.QueryBuffer < 0 || c.StreamIdle < 0 || c.LogSegment < 0 || c.ExpiryInterval < 0 || c.Lease < 0 || c.ShutdownTimeout < 0 || c.ScriptPause < 0:
 		return errors.New("cluster: the nodes' limits and timeouts cannot be negative")
+	case c.SavePoint < 0, c.SavePoint > 0 && (c.Databases > 0 || c.HoldUpgrade > 0):
+		return errors.New("cluster: the save point cannot be negative, and excludes standalone mode and hold-upgrade")
 	case c.MinInSync < 0 || c.MinInSync > 16:
 		return errors.New("cluster: min-in-sync must be from 0 to 16")
 	case c.NodeTimeout != 0 && (c.NodeTimeout < 60*time.Millisecond || c.NodeTimeout > time.Hour):

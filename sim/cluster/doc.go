@@ -66,6 +66,7 @@
 //	check_databases.go        databases
 //	check_decoding.go         understanding
 //	check_deletion.go         deletion
+//	check_dump.go             dump
 //	check_expiry.go           expiry
 //	check_function.go         functions
 //	check_granted_slots.go    granted slots

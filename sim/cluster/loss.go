@@ -216,6 +216,9 @@ func (d *driver) newestState() *topology.State {
 
 // recordRestart records whether a node lost records between two boots.
 func (c *Cluster) recordRestart(before, d *driver) {
+	if before != nil && before.node != nil && c.allowed.rolledBack[d.index] == "" {
+		d.previous = before
+	}
 	switch {
 	case before == nil || before.node == nil || d.node == nil || c.Config.Unchecked:
 	case c.allowed.rolledBack[d.index] != "":
@@ -344,18 +347,19 @@ func (c *Cluster) isUnaware(shard *topology.Shard, id topology.NodeID) bool {
 
 // longerLog describes a member whose log is longer than that of the chosen primary, or returns "".
 // A member outside the in-sync set does not count if it was considered failed, unless the chosen
-// one has no data at all.
+// one has no data at all, or no member has more than a dump.
 func (c *Cluster) longerLog(shard *topology.Shard, chosen topology.NodeID) string {
 	chooser, winner := c.latestBoot(shard.Primary), c.latestBoot(chosen)
 	best, known := winner.logEnd()
 	if chooser == nil || !known {
 		return ""
 	}
+	awaitsAll := best.Epoch == 0 || c.hasOnlyDumps(shard)
 	for _, id := range shard.Members {
 		member := c.latestBoot(id)
 		end, _ := member.logEnd()
 		_, inSync := shard.InSyncReplica(id)
-		if end.Epoch > 0 && precedes(best, end) && (inSync || best.Epoch == 0 || !slices.Contains(chooser.losses.sawFailed, id)) {
+		if end.Epoch > 0 && precedes(best, end) && (inSync || awaitsAll || !slices.Contains(chooser.losses.sawFailed, id)) {
 			return fmt.Sprintf("at %v %s became the primary with a log up to %v, but %s had one up to %v", c.World.Now(), winner.host.Name(), best, member.host.Name(), end)
 		}
 	}
@@ -382,7 +386,7 @@ func (d *driver) logEnd() (end replication.Position, known bool) {
 		return end, false
 	}
 	if repl := d.node.Replication(); !repl.Incomplete() {
-		end = repl.End()
+		end = d.orDump(repl.End())
 	}
 	return end, true
 }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"time"
@@ -141,6 +142,9 @@ func (d *driver) openDataFiles(found func(position uint64, record []byte)) error
 // configureData handles a change of appendonly or appendfsync, just before the node applies it.
 func (d *driver) configureData(changed *settings.Settings) error {
 	l := &d.data
+	if changed.AppendOnly && d.savesDumps() {
+		return errors.New("a simulated node that saves dumps cannot keep a data log")
+	}
 	had := keepsData(l.policy)
 	// The earlier commands of this step were answered without an fsync.
 	if had && l.policy != FsyncAlways && !l.loading {
@@ -226,7 +230,8 @@ func (d *driver) load() {
 	}
 	event.Read = l.read
 	if event.End {
-		event.Last, l.loading = l.persisted, false
+		event.Last, l.loading = max(l.persisted, d.dump.last), false
+		event.DumpPosition = d.dump.position
 	}
 	l.unloaded, l.first = l.unloaded[count:], l.first+uint64(count)
 	d.step(event)

@@ -45,6 +45,8 @@ const (
 	tokenShutdown  // begin a clean shutdown
 	tokenDiscarded // the data that a full sync will erase are saved
 	tokenLate      // deliver old messages again
+	tokenDump      // fetch a dump
+	tokenDumpEnds  // the dump is saved, or has failed
 )
 
 // saveTime is how long a node takes to save the data that a full sync will erase. No file is
@@ -103,11 +105,14 @@ type driver struct {
 	// logFailure is the node log's first error, until the log is reopened.
 	logFailure error
 	data       dataLog
+	dump       dumpSaver
 	// recovery are the records that RECOVER appends to the node log before the next boot.
 	recovery [][]byte
 
 	// The remaining fields belong to the checks and to the injection of duplicates.
 
+	// previous is the node's last boot, unless that failed to start or its directory was replaced.
+	previous    *driver
 	ledger      ledger
 	monitor     *monitor
 	logged      logPositions
@@ -206,6 +211,9 @@ func (d *driver) open() error {
 	options.ShareOffsets = d.cluster.Config.ShareOffsets
 	options.Reconfigure = d.configureData
 	options.SaveDiscarded = func() { d.host.After(saveTime, tokenDiscarded) }
+	if d.savesDumps() {
+		options.SaveDump = func() { d.host.After(0, tokenDump) }
+	}
 	options.MaxDatagram = min(options.MaxDatagram, d.bus.MaxDatagram())
 	if !d.cluster.Config.Unchecked {
 		d.observe(&options)
@@ -222,7 +230,7 @@ func (d *driver) open() error {
 		d.cluster.ids[d.index] = d.node.ID()
 		d.cluster.identified++
 	}
-	return nil
+	return d.openDump()
 }
 
 // recoverLog opens a node log and reads its records.
@@ -293,6 +301,10 @@ func (d *driver) timer(token uint64) {
 		d.lookUpSeeds()
 	case tokenDiscarded:
 		d.step(&core.DiscardedSaved{Failed: d.data.failure != nil})
+	case tokenDump:
+		d.beginDump()
+	case tokenDumpEnds:
+		d.endDump()
 	case tokenLate:
 		d.deliverLate()
 	case tokenDuplicate:
@@ -445,6 +457,9 @@ func (d *driver) carryOut(effect *core.Effect) {
 		return
 	}
 	d.cluster.features.effects[effect.Kind] = true
+	if d.receiveDump(effect) {
+		return
+	}
 	if d.data.dropsReplies && (effect.Kind == core.Reply || effect.Kind == core.ReplyAndDrain) {
 		d.data.unanswered = append(d.data.unanswered, effect.Client)
 		return
@@ -454,8 +469,7 @@ func (d *driver) carryOut(effect *core.Effect) {
 		d.clients.SendStream(d.conns.stream(effect.Client), effect.Bytes)
 	case core.ReplyAndDrain:
 		d.clients.SendStream(d.conns.stream(effect.Client), effect.Bytes)
-		d.drained = append(d.drained, effect.Client)
-		d.host.After(d.wakes.At(d.cluster.World.Now()).Exponential(100*time.Microsecond), tokenDrained)
+		d.drainLater(effect.Client)
 	case core.CloseClient:
 		stream := d.conns.stream(effect.Client)
 		d.conns.close(stream)
@@ -509,6 +523,12 @@ func (d *driver) failLog(err error) {
 	if d.logFailure == nil {
 		d.logFailure = err
 	}
+}
+
+// drainLater schedules the report that a client's output has drained.
+func (d *driver) drainLater(client core.ClientID) {
+	d.drained = append(d.drained, client)
+	d.host.After(d.wakes.At(d.cluster.World.Now()).Exponential(100*time.Microsecond), tokenDrained)
 }
 
 // forgetDrain removes a disconnected client from drained, because its ID may be reused.

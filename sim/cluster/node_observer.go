@@ -33,6 +33,7 @@ func (d *driver) observe(options *core.Options) {
 // Executed implements core.Observer.
 func (d *driver) Executed(client core.ClientID, ordinal uint64) {
 	d.monitor.executed(client, ordinal)
+	d.recordDump(client, ordinal)
 	// otherwise the command had been blocked
 	if log := d.logOf(client); slices.Contains(d.drained, client) && (log == nil || log.command(ordinal).executed == 0) {
 		d.cluster.World.Fail(sim.Violation, "held client", fmt.Sprintf("%s executed a command of a client whose output has not drained", d.host.Name()))

@@ -101,6 +101,9 @@ func (c *Config) nodeSettings() *settings.Settings {
 			settings.Eviction.Policy = keyspace.EvictionPolicy(i)
 		}
 	}
+	if c.savesDumps() { // clients do not expect MISCONF after FLUSHALL has aborted a save
+		settings.Save, settings.StopWrites = strconv.FormatInt(c.SavePoint, 10)+" 1", false
+	}
 	if keepsData(c.AppendFsync) {
 		settings.AppendOnly, settings.AppendFsync = true, c.AppendFsync
 		settings.RewriteMinSize = cmp.Or(c.RewriteMinSize, settings.RewriteMinSize)

@@ -17,6 +17,9 @@ func (d *driver) stop(reason error) {
 		d.cluster.stopOnBadData(d, reason)
 	case !d.stopping:
 		d.stopping = true
+		if reason == nil {
+			d.checkLastDump()
+		}
 		d.cluster.recordStop(d)
 		d.host.After(0, tokenShutdown)
 	}

@@ -103,7 +103,7 @@ func (c *Config) groups() []group {
 			duration("hold-upgrade", &c.HoldUpgrade), integer("inherited-open-slot", &c.InheritedOpenSlot), integer("inherited-migration", &c.InheritedMigration),
 			integer("held-format", &c.HeldFormat),
 			integer("databases", &c.Databases), flag("share-offsets", &c.ShareOffsets),
-			integer("record-bytes", &c.RecordBytes), integer("shutdown-timeout", &c.ShutdownTimeout),
+			integer("record-bytes", &c.RecordBytes), integer("shutdown-timeout", &c.ShutdownTimeout), integer("save-point", &c.SavePoint),
 			integer("tracking-table-max-keys", &c.TrackedKeys), flag("sealed", &c.Sealed), integer("repeats", &c.Repeats),
 			integer("hesitations", &c.Hesitations), integer("heirs", &c.Heirs), integer("scripts", &c.Scripts),
 			integer("functions", &c.Functions), integer("undeclared-keys", &c.UndeclaredKeys),

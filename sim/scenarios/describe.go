@@ -48,6 +48,9 @@ func describeNodes(config *cluster.Config) string {
 	if cmp.Or(config.AppendFsync, cluster.FsyncOff) == cluster.FsyncOff {
 		persistence = "appendonly no"
 	}
+	if config.SavePoint > 0 {
+		persistence += ", with dumps"
+	}
 	if config.Databases > 0 {
 		persistence += "; standalone mode"
 	}

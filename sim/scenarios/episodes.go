@@ -48,6 +48,7 @@ func (s *builder) drawEpisodes() {
 		{"any restore", onlyIf(keepsLog(s.config.AppendFsync) && s.config.MinInSync == 0 && s.dense(), 110_000), 7 * time.Second, true, (*episode).restoreAny},
 		{"lost replica", onlyIf(s.dense(), 60_000), 15 * time.Second, true, (*episode).loseReplica},
 		{"slow rejoin", onlyIf(keepsLog(s.config.AppendFsync) && s.dense(), 100_000), 10 * time.Second, true, (*episode).rejoinSlowly},
+		{"restarts", onlyIf(keepsLog(s.config.AppendFsync), 100_000), 15 * time.Second, true, (*episode).restartUnregistered},
 		{"round trip", 120_000, 5 * time.Second, true, (*episode).leaveAndReturn},
 	} {
 		source := random.Derive(s.options.Seed, "episodes/"+kind.name)

@@ -99,6 +99,23 @@ func (e *episode) loseReplica() {
 	e.strike(primary, sim.Fault{Kind: sim.FaultCrash, For: e.source.Duration(time.Millisecond, time.Second)})
 }
 
+// restartUnregistered restarts a node several times while it cannot reach the voters. Its primary
+// may be down too, so that the shard needs it when it is back.
+func (e *episode) restartUnregistered() {
+	node := e.any("node")
+	const restart = 150 * time.Millisecond
+	times := 2 + e.source.IntN(2)
+	away := time.Duration(times) * restart
+	if e.source.Chance(500_000) {
+		e.strike("primary"+node[len("node"):], sim.Fault{Kind: sim.FaultKill, For: away + 3*e.config.Lease})
+	}
+	e.strike(node, sim.Fault{Kind: sim.FaultPartition, For: away})
+	for range times {
+		e.strike(node, sim.Fault{Kind: oneOf(e.source, sim.FaultKill, sim.FaultKill, sim.FaultCrash), For: 10 * time.Millisecond})
+		e.at += restart
+	}
+}
+
 // forgetOrphan forgets a replica that has not heard its primary for more than five seconds, and has
 // not taken over. It may have the only copy of the keys.
 func (e *episode) forgetOrphan() {

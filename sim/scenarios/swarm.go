@@ -65,6 +65,7 @@ func drawSwarm(s *builder, clients int) {
 	s.drawHandovers()
 	s.drawLabelSwitch()
 	s.adaptToStandalone()
+	s.drawDumps()
 	s.boundDisks(replicated)
 	if s.config.Operators == 0 {
 		s.workload.Weights[cluster.FamilyProposal] = 0 // the configuration never changes

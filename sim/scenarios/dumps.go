@@ -1,0 +1,50 @@
+package scenarios
+
+import (
+	"time"
+
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster"
+)
+
+// drawDumps lets the nodes of most runs without a data log save dumps, and restart from them.
+//
+// A dump of a cluster without labels has no position, and one of a standalone node does not keep the
+// slots of the databases, by which the checks name keys. Those runs save nothing.
+func (s *builder) drawDumps() {
+	config, source := &s.config, random.Derive(s.options.Seed, "dumps")
+	if config.AppendFsync != cluster.FsyncOff || config.Databases > 0 || config.HoldUpgrade > 0 || !source.Chance(800_000) {
+		return
+	}
+	config.SavePoint = oneOf[int64](source, 1, 1, 2, 3600)
+	if !s.withOperators || s.focus == onQuiet {
+		return
+	}
+	operator, pause := s.newOperator(), s.scale(10*time.Second)
+	for at := source.Duration(0, pause); at < s.options.Duration; at += source.Exponential(pause) {
+		(&episode{builder: s, source: source, operator: operator, at: at}).restartFromDumps()
+	}
+}
+
+// restartFromDumps makes the members of a shard save at different times, and restarts the primary
+// or all of them. The replica may have been cut off, so that it is older than the primary's dump.
+func (e *episode) restartFromDumps() {
+	primary, replica := e.shardMembers()
+	if e.source.Chance(400_000) {
+		e.strike(replica, sim.Fault{Kind: sim.FaultPartition, For: e.source.Duration(2*e.config.Lease, 5*e.config.Lease) + time.Second})
+		e.at += 2 * e.config.Lease
+	}
+	for range 2 {
+		e.send(oneOf(e.source, primary, replica), "BGSAVE")
+		e.wait(time.Second)
+	}
+	switch e.source.IntN(3) {
+	case 0:
+		e.send(primary, "SHUTDOWN", "NOW")
+	case 1:
+		e.inject(primary, sim.FaultKill, time.Second)
+	default:
+		e.inject("shard"+primary[len("primary"):], sim.FaultKill, time.Second)
+	}
+}
