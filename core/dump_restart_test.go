@@ -64,6 +64,9 @@ func TestRestartedPrimaryKeepsADumpThatIsNewerThanItsReplica(t *testing.T) {
 		}
 		g.unmute(1)
 		g.expectKeys(101)
+		if offset := g.nodes[0].node.Replication().End().Number; offset <= 100 {
+			t.Errorf("the offset has gone back to %d", offset)
+		}
 	}
 }
 

@@ -144,6 +144,9 @@ func (m *Machine) beginEpoch() {
 func (m *Machine) beginHistory() {
 	m.Marks.Hit(marks.HistoryBegun)
 	m.coverage = coverage{sinceEpoch: m.shard.Epoch, fork: m.log.last(), began: true}
+	if end := m.ownEnd(); end != m.log.last() { // the offsets continue from those of a dump
+		m.log.reset(Position{Number: end.Number})
+	}
 	m.beginEpoch()
 	m.log.reset(m.applied)
 }

@@ -137,6 +137,18 @@ func (f *dumpFile) check() error {
 	if named != f.position {
 		return fmt.Errorf("it names the position %v, but its keys are those at %v", named, f.position)
 	}
+	labeled := keyspace.New(1)
+	if origin.Labels.Kind != keyspace.SetLabels {
+		return fmt.Errorf("it has no labels")
+	}
+	labeled.Apply(origin.Labels)
+	for r, was := range f.labels.In(allSlots) {
+		for part, is := range labeled.Labels().In(r) {
+			if is != was && was.State != keyspace.Staged {
+				return fmt.Errorf("it labels the slots %v as %v, but they are %v", part, is, was)
+			}
+		}
+	}
 	return compareSnapshot(contents, f.ledger.at(f.offset), &f.slots, f.wall)
 }
 
