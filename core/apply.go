@@ -30,7 +30,7 @@ func (n *Node) Apply(mutation *keyspace.Mutation) {
 	}
 	if mutation.ExpireAt != 0 { // this key may be the next to expire
 		if n.expiry.cycleSize > 0 {
-			n.expiry.newTTLs++
+			n.expiry.countTTLs(mutation)
 		}
 		n.expiry.next = min(n.expiry.next, n.expiry.cycleAfter(mutation.ExpireAt))
 	}

@@ -68,7 +68,8 @@ func checkReleases(n *Node) error {
 		return nil
 	}
 	status := &n.store.Status
-	paused := n.pause.mode != notPaused || status.LeaseLost && !status.LeaseTimedOut || status.BacklogFull || status.WritesPaused
+	paused := n.pause.mode != notPaused || status.LeaseLost && !status.LeaseTimedOut || status.BacklogFull || status.WritesPaused ||
+		n.memory.Behind
 	var problem string
 	switch {
 	case !paused && n.clients.CountHeld(clients.HeldByPause) > 0:

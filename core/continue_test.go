@@ -93,3 +93,29 @@ func TestPushesDuringKEYS(t *testing.T) {
 		t.Errorf("%.50q … %.100q, %v", got, got[size:], err)
 	}
 }
+
+// While keys come and go and the tables grow, KEYS returns each key that exists throughout exactly
+// once, and none that never existed while it ran.
+func TestKEYSKeepsThePromiseOfSCAN(t *testing.T) {
+	const lasting, perStep = 5000, 500
+	h := standaloneHarness(t, standaloneOptions())
+	h.send(0, request(append([]string{"MSET", "gone", "v"}, numberedWords("lasting", lasting, "v")...)...)+request("DEL", "gone"))
+	h.send(1, request("KEYS", "*"))
+	steps := 0
+	for ; h.replies[1] == ""; steps++ {
+		added, deleted := numberedWords(fmt.Sprint("new", steps, ":"), perStep, "v"), numberedWords(fmt.Sprint("new", steps-2, ":"), perStep/2)
+		h.send(0, request(append([]string{"MSET"}, added...)...)+request(append([]string{"DEL"}, deleted...)...))
+	}
+	listed := map[string]int{}
+	for word := range strings.FieldsSeq(h.take(1)) {
+		listed[word]++
+	}
+	for _, key := range numberedWords("lasting", lasting) {
+		if listed[key] != 1 {
+			t.Fatalf("%s is listed %d times", key, listed[key])
+		}
+	}
+	if listed["gone"] > 0 || steps < 3 {
+		t.Errorf("a deleted key is listed %d times, after %d steps", listed["gone"], steps)
+	}
+}

@@ -43,7 +43,18 @@ func (n *Node) makeRoom() bool {
 		return true
 	}
 	defer n.clients.ResumeCommand(n.clients.InterruptCommand())
-	return n.memory.EvictDown()
+	found := n.memory.EvictDown()
+	n.gates.mayBlock = n.gates.mayBlock || n.memory.Behind
+	return found
+}
+
+// continueEviction does one piece of pending eviction.
+func (n *Node) continueEviction() {
+	n.memory.EvictionPending = false
+	n.makeRoom()
+	if n.memory.CaughtUp() {
+		n.updateGates()
+	}
 }
 
 // makeRoomForImport is makeRoom for keys that arrive from another node. They also arrive while the

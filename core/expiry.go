@@ -44,7 +44,7 @@ type activeExpiry struct {
 	interval time.Duration
 	// cycleSize is how many keys the next cycle examines, or 0 if the last one left none over.
 	cycleSize int
-	// newTTLs counts the TTLs set since the last cycle, if that left keys over.
+	// newTTLs counts the TTLs of keys and fields set since the last cycle, if that left keys over.
 	newTTLs int
 	// wallAhead is the least lead of the wall clock over the monotonic clock since its last jump.
 	wallAhead time.Duration
@@ -52,6 +52,17 @@ type activeExpiry struct {
 	at      *step.Current
 	options *Options
 	space   *keyspace.Space
+}
+
+// minFieldTimeBytes is the least that a field takes in an ExpireFields: its time and its length.
+const minFieldTimeBytes = 9
+
+// countTTLs counts the TTLs that a mutation sets. For fields it is an upper bound.
+func (e *activeExpiry) countTTLs(mutation *keyspace.Mutation) {
+	e.newTTLs++
+	if mutation.Kind == keyspace.ExpireFields {
+		e.newTTLs += len(mutation.Value) / minFieldTimeBytes
+	}
 }
 
 // expiryCycle runs one cycle and schedules the next.
@@ -89,7 +100,7 @@ func (n *Node) expire(wall int64, limit int) (removed int) {
 // mayExpireNow reports whether a key seems to have expired and may be deleted now.
 func (e *activeExpiry) mayExpireNow() bool {
 	wall, found := e.space.NextExpiry()
-	return found && wall <= e.at.Wall && !e.off && !e.space.Working()
+	return found && wall <= e.at.Wall && !e.off
 }
 
 // schedule sets the time of the next cycle.
@@ -97,17 +108,13 @@ func (e *activeExpiry) schedule() {
 	e.next = Never
 	e.followFloor()
 	wall, found := e.space.NextExpiry()
-	if found && wall <= e.at.Wall && !e.space.Working() {
+	if found && wall <= e.at.Wall {
 		e.options.Marks.Hit(marks.ExpiryBatchFull)
 		e.cycleSize = min(2*max(e.cycleSize, expiryBatch), e.at.Scale.Of(maxExpiryBatch))
 		e.next = e.at.Now + expiryPause
 		return
 	}
 	e.cycleSize = 0
-	// Expiry waits for lazy freeing, which each large collection that it deletes starts again.
-	if found && wall <= e.at.Wall {
-		e.next = min(e.next, e.at.Now+expiryPause)
-	}
 	if found {
 		e.next = min(e.next, e.cycleAfter(wall-1))
 	}

@@ -33,7 +33,7 @@ func (n *Node) computeGates() gates {
 			n.saves.RefusesWrites() || n.cluster.Resetting(),
 		noActiveExpiry: cannotWrite || shouldNotWrite || n.store.Status.Stopping,
 		noLazyExpiry:   cannotWrite || shouldNotWrite && n.State().Labeled(),
-		mayBlock: paused || n.store.Status.BacklogFull || n.store.Status.LeaseLost ||
+		mayBlock: paused || n.memory.Behind || n.store.Status.BacklogFull || n.store.Status.LeaseLost ||
 			n.store.Status.WritesPaused || n.store.Status.Role == store.Promoting || n.blockedSlots.any() ||
 			n.exports.Len() > 0 || n.scripts.Suspended() || n.starting(),
 	}

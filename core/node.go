@@ -378,8 +378,7 @@ func (n *Node) doBackgroundWork() {
 		n.reclaim.LimitUnsynced(n.memory.Limit)
 	}
 	if n.memory.EvictionPending && !n.gates.noActiveExpiry {
-		n.memory.EvictionPending = false
-		n.makeRoom()
+		n.continueEviction()
 	}
 	n.continueCommands()
 }

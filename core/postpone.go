@@ -23,7 +23,7 @@ func (h clientHost) Condition(reason clients.Hold) clients.Condition {
 	n := h.node
 	switch reason {
 	case clients.HeldByPause: // a change of the configuration may redirect the command
-		return clients.Condition{Pause: uint8(n.pause.mode), Store: n.store.Status, Changes: n.slots.Updates}
+		return clients.Condition{Pause: uint8(n.pause.mode), Store: n.store.Status, Changes: n.slots.Updates + n.memory.CatchUps}
 	case clients.HeldByConfig:
 		return clients.Condition{Changes: n.slots.Updates}
 	case clients.HeldByMigration:
@@ -66,7 +66,7 @@ func (n *Node) postpone(c *clients.Client, p *clients.Request) bool {
 	if n.store.Status.LeaseLost && n.usesData(c, p) {
 		mode = allPaused
 	}
-	if n.store.Status.BacklogFull || n.store.Status.WritesPaused {
+	if n.store.Status.BacklogFull || n.store.Status.WritesPaused || n.memory.Behind {
 		mode = max(mode, writesPaused)
 	}
 	if mode == notPaused || p.Err != nil {

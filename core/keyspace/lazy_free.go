@@ -5,15 +5,18 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// Flushing a slot takes constant time: its table is detached, and the unreachable entries are freed
-// lazily, a few at a time. Compaction and active expiry pause until then, because they would
-// encounter those entries.
+// Flushing a slot and deleting a collection take constant time: the table or the tree is detached,
+// and freed lazily. Freeing keeps up with any load, because each mutation frees more entries and
+// nodes than it adds. Compaction pauses until all is freed, because it would encounter those blocks.
+// Active expiry waits only for flushed entries that are in its index, and helps to free them.
 
 const (
 	// droppedPerMutation is the number of entries that each mutation frees on average.
 	// A mutation adds at most one entry, so freeing keeps up. The number is small because a
 	// migration applies hundreds of mutations in one Step while clients wait. Work frees the rest.
 	droppedPerMutation = 2
+	// garbagePerNode is the number of tree nodes that a mutation frees for each one that it adds.
+	garbagePerNode = 2
 	// droppedPerWork is the number of entries that one call of Work frees, in about 100 µs.
 	droppedPerWork = 256
 )
@@ -76,6 +79,8 @@ func (s *Space) Work() { s.freeDropped(droppedPerWork) }
 func (s *Space) upkeep() {
 	switch {
 	case s.Working():
+		s.store.freeGarbage(garbagePerNode * s.store.nodes.added)
+		s.store.nodes.added = 0
 		if s.freedAhead -= droppedPerMutation; s.freedAhead < 0 {
 			s.freedAhead = s.freeDropped(droppedPerMutation)
 		}

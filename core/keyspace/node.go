@@ -30,6 +30,8 @@ type nodeTable struct {
 	sharers map[uint32]uint32
 	// garbage lists the roots of unreachable subtrees that await lazy freeing.
 	garbage pages[uint32]
+	// added counts the nodes that were created while garbage was queued, until upkeep pays for them.
+	added int
 }
 
 const (
@@ -63,6 +65,9 @@ func (s *store) makeNode(enc encoding, content []byte) uint32 {
 func (s *store) newNodeID() uint32 {
 	s.pathCache.forget()
 	t := &s.nodes
+	if t.garbage.length > 0 {
+		t.added++
+	}
 	node := t.free
 	if node != 0 {
 		t.free = uint32(*t.references.at(int(node)))

@@ -171,8 +171,8 @@ func (s *Space) Occupied() slots.Set { return s.occupied }
 func (s *Space) Bytes() int64 { return s.bytes }
 
 // NextExpiry returns a wall time, in Unix milliseconds, before which Expirations yields nothing. It
-// returns false if no key will ever expire. Expirations yields a key at that time, unless Working
-// is true or the key's expiry time was extended.
+// returns false if no key will ever expire. Expirations yields a key at that time, unless its slot
+// was flushed or its expiry time was extended.
 func (s *Space) NextExpiry() (wall int64, ok bool) {
 	item, ok := s.expiry.earliest()
 	// A key expires after the millisecond of its expiry time, so MaxInt64 never expires.
@@ -185,23 +185,25 @@ func (s *Space) NextExpiry() (wall int64, ok bool) {
 // Expirations implements active expiry. It yields a Delete for each expired key and a Remove for
 // expired hash fields, in (time, slot, key) order. The caller must apply each mutation before it
 // continues; otherwise the iteration stops. Unlike borrowed data, the mutation's key survives Apply
-// and is valid until the next iteration. Nothing is yielded while Working is true.
+// and is valid until the next iteration.
 //
 // Expirations examines at most limit keys and fields, including keys whose expiry time turns out to
-// have been extended. More may remain if NextExpiry is then still at or before wall.
+// have been extended, and those of flushed slots, which it frees first. More may remain if
+// NextExpiry is then still at or before wall.
 func (s *Space) Expirations(wall int64, limit int) iter.Seq[Mutation] {
 	return func(yield func(Mutation) bool) {
 		s.restorePostponed()
 		var last []byte
-		first := true
+		first, lastSlot := true, slots.Slot(0)
 		lastFields := 0 // the number of expiring fields in the previous key
 		for ; limit > 0; limit-- {
-			if s.Working() {
-				return
-			}
 			item, ok := s.expiry.earliest()
 			if !ok || item.at >= wall {
 				return
+			}
+			if s.droppedExpiring > 0 { // the item may belong to a flushed slot
+				limit -= s.freeDropped(1)
+				continue
 			}
 			if s.hidden.Contains(item.slot) || item.slot == stagingSlot {
 				s.expiry.postpone(wall + hiddenExpiryDelay)
@@ -216,10 +218,10 @@ func (s *Space) Expirations(wall int64, limit int) iter.Seq[Mutation] {
 				fields = times.count()
 			}
 			key := s.store.key(item.ref)
-			if !first && bytes.Equal(key, last) && fields == lastFields {
+			if !first && item.slot == lastSlot && bytes.Equal(key, last) && fields == lastFields {
 				return
 			}
-			first, lastFields = false, fields
+			first, lastSlot, lastFields = false, item.slot, fields
 			last = append(last[:0], key...)
 			mutation := Mutation{Kind: Delete, Slot: item.slot, Key: last}
 			if fields > 0 {

@@ -26,6 +26,13 @@ type Limiter struct {
 	peak int64
 	// EvictionPending is set when eviction must continue without a command that triggers it.
 	EvictionPending bool
+	// Behind is set while writes wait, because they have added memory faster than eviction has freed
+	// it. EvictDown sets it, and only CaughtUp clears it.
+	Behind bool
+	// CatchUps counts how often Behind has been cleared.
+	CatchUps uint64
+	// lowest is the least usage since eviction became pending, or 0.
+	lowest int64
 	// deletion is the mutation that evict applies. A local variable would be allocated per key.
 	deletion keyspace.Mutation
 
@@ -50,7 +57,7 @@ func (m *Limiter) SettingsChanged() {
 	if m.ceiling > 0 && (m.Limit == 0 || m.ceiling < m.Limit) {
 		m.Limit = m.ceiling
 	}
-	m.EvictionPending = m.Limit > 0
+	m.EvictionPending = m.Limit > 0 || m.Behind
 }
 
 // Peak records a usage that was measured, and returns the highest so far.
@@ -119,6 +126,28 @@ func (m *Limiter) EvictDown() bool {
 		m.evict(slot, key)
 	}
 	m.EvictionPending = true
+	used := m.Used()
+	if m.lowest == 0 || used < m.lowest {
+		m.lowest = used
+	}
+	m.Behind = m.Behind || used > m.lowest+m.Limit/growthDivisor
+	return true
+}
+
+// While eviction is pending, usage may grow by 1/growthDivisor of the limit before writes wait. They
+// wait for growth and not for the excess, so that lowering maxmemory does not stop them.
+const growthDivisor = 64
+
+// CaughtUp is called after each piece of pending eviction. It reports whether it has cleared Behind.
+func (m *Limiter) CaughtUp() bool {
+	if !m.EvictionPending {
+		m.lowest = 0
+	}
+	if !m.Behind || m.EvictionPending && m.Used() > m.lowest {
+		return false
+	}
+	m.Behind = false
+	m.CatchUps++
 	return true
 }
 
