@@ -76,6 +76,19 @@ func TestRejectedWriteIsShownOnlyOnceTheLogHasIt(t *testing.T) {
 	g.awaitReply(0, "GET a", "$3\r\nnew\r\n")
 }
 
+// Under replication-ack async the reply waits only for the confirmation of its read, so the driver
+// cannot drop it.
+func TestParkedReplyWaitsForARejectedWrite(t *testing.T) {
+	g := newReplicatedGroup(t, everySecondSync)
+	g.must(0, "CONFIG SET replication-ack async read-consistency quorum", replyOK)
+	g.pass(1)
+	g.nodes[0].reject(1, "INCR", "a")
+	g.pass(1)
+	if got := g.nodes[0].take(1); got != "" {
+		t.Errorf("INCR is answered %q", got)
+	}
+}
+
 func TestAcknowledgedWriteStaysReadableWhenASyncFails(t *testing.T) {
 	g := newUnreplicatedGroup(t, everySecondSync)
 	h := g.nodes[0]

@@ -116,6 +116,21 @@ func (c *Commits) MayHaveRejected(dropped bool) {
 	}
 }
 
+// holdParked is called when the data log has failed. The previous step's replies did not wait for
+// its records. The driver has dropped those that were sent, and those that were parked for another
+// reason must now wait for the log.
+func (c *Commits) holdParked() {
+	if !c.acknowledged {
+		return
+	}
+	rejected := c.log.Written()
+	for _, q := range c.replies.Waiting() {
+		until := q.Until
+		q.Renumber(func(position uint64) uint64 { return max(position, rejected) })
+		q.Until = until
+	}
+}
+
 // acknowledges is called for each record that a step appends. It reports whether the step's replies
 // may show the record's writes, so that the driver must drop them if the log rejects it.
 func (c *Commits) acknowledges(record []byte) bool {

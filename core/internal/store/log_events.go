@@ -105,6 +105,7 @@ func (s *Store) Failed(reason string) {
 	}
 	s.marks.Hit(marks.DataLogFailed)
 	s.log.Fail(reason)
+	s.Commits.holdParked()
 	s.integrity.fail(s.syncsAlways())
 	s.saveFlag()
 	s.updateLogStatus()
