@@ -43,6 +43,9 @@ type migrationAccount struct {
 	refusedAt map[slots.Slot]time.Duration
 	// arrived is the last mutation by which a transfer has added data.
 	arrived uint64
+	// begun is the key whose copy a transfer has last begun, at begunAt.
+	begun   string
+	begunAt time.Duration
 	// accepted is set if an answer in this step accounts for such mutations.
 	accepted bool
 }
@@ -149,6 +152,31 @@ func (m *monitor) replicasHave(w writeTime) bool {
 	return m.alone() || w.term != m.now.term || m.history.Committed(w.entry) || !slices.ContainsFunc(m.now.shard.InSync, lacks)
 }
 
+// checkReplicasSynced checks a node that confirms keys of which w is the last mutation.
+func (m *monitor) checkReplicasSynced(w writeTime) {
+	if m.alone() || w.term != m.now.term || m.d.node.State().Format() < topology.Format4 || m.reconfigured() {
+		return
+	}
+	for _, id := range m.now.shard.InSync {
+		if p := m.peer(id, m.now.shard.Epoch); id != m.d.node.ID() && p.synced < w.entry.Number && !p.declined {
+			m.fail("durable keys", "confirmed migrated keys, but its replica %s has not synced entry %v", m.nameOf(id), w.entry)
+		}
+	}
+}
+
+// checkWholeKey checks that a transfer builds each key in one step, which is one record of the log.
+func (m *monitor) checkWholeKey(mutation *keyspace.Mutation) {
+	a, now := &m.migrations, m.d.cluster.World.Now()
+	switch mutation.Kind {
+	case keyspace.Delete:
+		a.begun, a.begunAt = string(mutation.Key), now
+	case keyspace.Overwrite, keyspace.Add, keyspace.Insert, keyspace.ChangeStream:
+		if a.begun != string(mutation.Key) || a.begunAt != now {
+			m.fail("whole key", "adds a part to the key %q, which a transfer has begun in an earlier step", mutation.Key)
+		}
+	}
+}
+
 // checkMigrationMessage checks a message to the other end of a migration.
 func (m *monitor) checkMigrationMessage(to wire.NodeID, message *tap.Message) {
 	a := &m.migrations
@@ -198,6 +226,7 @@ func (m *monitor) checkImportState(i *importAccount, state *tap.Message) {
 	if last := later(i.staged, i.before); !m.durable(last) {
 		m.fail("durable keys", "told a migration's source that it is ready, but %s", m.whyNotDurable(last))
 	}
+	m.checkReplicasSynced(later(i.staged, i.before))
 	record.Name, record.Attempt = state.Name, state.Number
 	c.promises.ready = append(c.promises.ready, readyAttempt{record, node.Boot()})
 }
@@ -244,6 +273,7 @@ func (m *monitor) checkKeysAnswer(arrival *arrivalAccount, answer *tap.Message) 
 		if arrival.taken = true; !m.durable(arrival.last) {
 			m.fail("durable keys", "told the sender that it has taken keys of slot %d, but %s", arrival.slot, m.whyNotDurable(arrival.last))
 		}
+		m.checkReplicasSynced(arrival.last)
 	}
 }
 
@@ -349,6 +379,7 @@ func (m *monitor) checkMigratingSlot(byClient bool, mutation *keyspace.Mutation,
 		m.recordMove(slot, false, at)
 	} else if at.moved {
 		m.recordMove(slot, !deletes, at)
+		m.checkWholeKey(mutation)
 	}
 	// Expiry and eviction go on at both ends, and the source forwards its own even after the seal.
 	removes := deletes || mutation.Kind == keyspace.Remove

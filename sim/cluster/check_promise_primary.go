@@ -23,6 +23,8 @@ type fromReplica struct {
 	durable, applied, synced uint64
 	// hasLog is set if it has reported a position that is not that of a dump.
 	hasLog bool
+	// declined is set once it has answered that it keeps no data log to sync.
+	declined bool
 	// last is the latest state message that the primary has certainly handled, at heardAt.
 	last    tap.Message
 	heardAt time.Duration
@@ -72,7 +74,7 @@ const ampleBytes = 16 << 20
 
 func (m *monitor) receiveFromReplica(p *peer, message *tap.Message, handled bool) {
 	if message.Kind == tap.Synced {
-		p.synced = max(p.synced, message.Synced)
+		p.synced, p.declined = max(p.synced, message.Synced), p.declined || message.Synced == 0
 		return
 	}
 	p.answered, p.stamp = true, max(p.stamp, message.Stamp)

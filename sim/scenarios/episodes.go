@@ -50,6 +50,8 @@ func (s *builder) drawEpisodes() {
 		{"slow rejoin", onlyIf(keepsLog(s.config.AppendFsync) && s.dense(), 100_000), 10 * time.Second, true, (*episode).rejoinSlowly},
 		{"restarts", onlyIf(keepsLog(s.config.AppendFsync), 100_000), 15 * time.Second, true, (*episode).restartUnregistered},
 		{"round trip", 120_000, 5 * time.Second, true, (*episode).leaveAndReturn},
+		{"lost purge", onlyIf(keepsLog(s.config.AppendFsync) && !s.replicated(), 200_000), 15 * time.Second, false, (*episode).losePurge},
+		{"large key", onlyIf(s.config.Scale > 0, 500_000), 4 * time.Second, false, (*episode).interruptLargeKey},
 	} {
 		source := random.Derive(s.options.Seed, "episodes/"+kind.name)
 		if !source.Chance(s.focus.episodeShare(kind.name, kind.share)) || kind.replicated && !s.replicated() {
