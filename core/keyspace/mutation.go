@@ -89,8 +89,8 @@ type Mutation struct {
 	// Count is the number of elements that Cut removes.
 	Count uint32
 	// ExpireAt is the key's expiry time in Unix milliseconds. It is positive, except that 0 in a
-	// Set means no expiry. In ExpireFields it is the earliest time in Value, or 0 if there is none,
-	// and is not encoded.
+	// Set means no expiry. In ExpireFields and Stage it is the earliest time in Value, or 0 if
+	// there is none, and is not encoded.
 	ExpireAt int64
 }
 
@@ -258,7 +258,7 @@ func DecodeMutation(data []byte) (e Mutation, size int, err error) {
 	case ChangeStream:
 		checkStream(&e, &reader)
 	case Stage:
-		checkStaged(e.Value, &reader)
+		e.readStaged(&reader)
 	case SetLabels:
 		if _, err := decodeLabelChange(e.Value); err != nil {
 			reader.Fail(wire.Malformed)

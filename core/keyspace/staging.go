@@ -23,7 +23,7 @@ const stagingSlot slots.Slot = slots.Count
 // StageOf returns the mutation that applies e to the staged value with the given name. e must
 // change only its own key, which is ignored.
 func StageOf(name []byte, e *Mutation) Mutation {
-	return Mutation{Kind: Stage, Slot: slots.Of(name), Key: name, Value: e.Append(nil)}
+	return Mutation{Kind: Stage, Slot: slots.Of(name), Key: name, Value: e.Append(nil), ExpireAt: e.ExpireAt}
 }
 
 // Staged returns a staged value.
@@ -43,17 +43,21 @@ func (k MutationKind) mayBeStaged() bool {
 	return k.hasKey() && k != Rename && k != Copy && k != Stage && k != Publish
 }
 
-// checkStaged fails reader unless a Stage's Value is a sequence of mutations that may be staged.
-func checkStaged(value []byte, reader *wire.Reader) {
-	for len(value) > 0 {
+// readStaged derives a Stage's ExpireAt from its Value. It fails reader unless that is a sequence
+// of mutations that may be staged.
+func (e *Mutation) readStaged(reader *wire.Reader) {
+	for value := e.Value; len(value) > 0; {
 		if !MutationKind(value[0]).mayBeStaged() { // first, so that decoding cannot recurse
 			reader.Fail(wire.Malformed)
 			return
 		}
-		_, size, err := DecodeMutation(value)
+		part, size, err := DecodeMutation(value)
 		if err != nil {
 			reader.Fail(wire.Malformed)
 			return
+		}
+		if part.ExpireAt != 0 && (e.ExpireAt == 0 || part.ExpireAt < e.ExpireAt) {
+			e.ExpireAt = part.ExpireAt
 		}
 		value = value[size:]
 	}

@@ -106,7 +106,7 @@ func (m *Machine) announceCommit() {
 // askForSync accompanies each beacon, so that a lost request is repeated.
 func (m *Machine) askForSync(f *follower) {
 	switch p := m.primary; {
-	case max(f.synced, f.declined) < p.secureWanted:
+	case f.matched && max(f.synced, f.declined) < p.secureWanted:
 		m.send(f.id, &message{kind: messageSync, stamp: p.stamp, synced: max(p.secureWanted, p.syncWanted), urgent: true})
 	case f.synced < p.syncWanted:
 		m.send(f.id, &message{kind: messageSync, stamp: p.stamp, synced: p.syncWanted})

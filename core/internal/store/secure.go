@@ -6,11 +6,12 @@ import "github.com/ember-cluster/ember/core/topology"
 // appendfsync says. Migrated keys can be old, so a failover and a power loss must not take them as
 // they may take recent writes. It makes one request at a time.
 type Securer struct {
-	// wanted is the last position given to Secure, and reached the last that the replicas synced.
-	wanted, reached uint64
-	// asked is the request in progress. Its position is 0 if there is none.
-	asked syncRequest
-	store *Store
+	// wanted is the last position given to Secure.
+	wanted uint64
+	// asked is the latest request, and answered the one before it. Either may be zero. The latest
+	// stands for the rest of the term, so that a replica that joins the in-sync set syncs too.
+	asked, answered syncRequest
+	store           *Store
 }
 
 // syncRequest is a position in the data log, and the entry that ends there in one primary term.
@@ -38,25 +39,28 @@ func (r *Securer) awaitsReplicas() bool {
 
 // syncedByReplicas returns the last position that all in-sync replicas are known to have synced.
 func (r *Securer) syncedByReplicas() uint64 {
-	s := r.store
-	if r.asked.position > 0 && r.asked.term == s.machine.PrimaryTerm() && s.machine.Secured(r.asked.number) {
-		return r.asked.position
+	machine := r.store.machine
+	for _, request := range [...]syncRequest{r.asked, r.answered} {
+		if request.term == machine.PrimaryTerm() && machine.Secured(request.number) {
+			return request.position
+		}
 	}
-	return r.reached
+	return 0
 }
 
 // advance returns the entry that the replicas must sync, or 0. It runs after the step's writes
 // were replicated.
 func (r *Securer) advance() (number uint64) {
 	s := r.store
-	if r.followLog(); r.wanted <= r.reached || !r.awaitsReplicas() {
+	if r.wanted == 0 || !r.awaitsReplicas() {
 		return 0
 	}
-	if r.reached = r.syncedByReplicas(); r.reached >= r.asked.position || r.asked.term != s.machine.PrimaryTerm() {
+	if r.followLog(); r.asked.term != s.machine.PrimaryTerm() {
 		r.asked = syncRequest{}
 	}
-	if r.asked.position == 0 && r.wanted > r.reached && !s.log.HasUnsent() {
-		r.asked = syncRequest{s.log.Last(), s.machine.End().Number, s.machine.PrimaryTerm()}
+	idle := r.asked.position == 0 || s.machine.Secured(r.asked.number)
+	if idle && r.wanted > r.asked.position && !s.log.HasUnsent() {
+		r.answered, r.asked = r.asked, syncRequest{s.log.Last(), s.machine.End().Number, s.machine.PrimaryTerm()}
 		if s.machine.Secured(r.asked.number) { // no answer will come
 			s.dirty.Cluster, s.dirty.WakeNow = true, true
 		}
@@ -66,7 +70,7 @@ func (r *Securer) advance() (number uint64) {
 
 // followLog forgets the positions of a log that was turned off, if the next one is shorter.
 func (r *Securer) followLog() {
-	if last := r.store.log.Last(); max(r.wanted, r.reached, r.asked.position) > last {
+	if last := r.store.log.Last(); max(r.wanted, r.asked.position) > last {
 		r.restartAt(last)
 	}
 }
@@ -74,6 +78,6 @@ func (r *Securer) followLog() {
 // restartAt is called when the data log is renumbered. Migrations then wait for its end.
 func (r *Securer) restartAt(last uint64) {
 	if r.wanted > 0 {
-		r.wanted, r.reached, r.asked = last, 0, syncRequest{}
+		r.wanted, r.asked, r.answered = last, syncRequest{}, syncRequest{}
 	}
 }
