@@ -1,5 +1,7 @@
 package model
 
+import "github.com/ember-cluster/ember/core/keyspace"
+
 // Digest returns a hash of the value and its expiry time. It is 0 only for a nil value, which
 // stands for a missing key.
 func (v *Value) Digest() uint64 {
@@ -11,7 +13,10 @@ func (v *Value) Digest() uint64 {
 	}
 	hash := hashText(mix(mix(0xcbf29ce484222325, uint64(v.kind)), uint64(v.ExpireAt)), v.value)
 	for i := range v.elements {
-		e := &v.elements[i]
+		e := v.elements[i]
+		if v.kind == keyspace.Stream && e.text[0] == 'c' {
+			e.value = e.value[:8] // a dump has a consumer's seen time, but not its active time
+		}
 		hash = mix(mix(hashText(hashText(hash, e.text), e.value), uint64(e.score)), uint64(e.expireAt))
 	}
 	v.digest = hash | 1
