@@ -40,7 +40,7 @@ func (n *Node) checkCaches() error {
 		checkCache("observed", n.observed, n.computeObserved()),
 		checkCache("view.Outdated", n.view.Outdated, n.viewOutdated()),
 		checkCache("serving", n.serving, n.view.Serving() && !n.Joining()),
-		n.slots.Check(n.store.UnusableSlots()),
+		n.slots.Check(n.store.Copies.Unusable()),
 	)
 }
 

@@ -59,7 +59,7 @@ func (e slotExport) announce(ctx *command.Context) (slots.Set, error) {
 // offer returns the requested slots that the node can export, and which of their keys it has.
 func (e slotExport) offer(request *session.SyncOptions) (offered slots.Set, part string) {
 	offered, _ = slots.ParseSet(request.Slots) // REPLCONF has checked it
-	offered = offered.Subtract(e.migration.Frozen).Subtract(e.migration.Doubtful).Subtract(*e.store.UnusableSlots())
+	offered = offered.Subtract(e.migration.Frozen).Subtract(e.migration.Doubtful).Subtract(*e.store.Copies.Unusable())
 	slot, found := offered.Next(0)
 	if !request.OpenSlot || !found {
 		return offered.Intersect(e.slots.Stable), "whole"

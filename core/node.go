@@ -304,7 +304,7 @@ func (n *Node) advance() {
 
 // advanceCluster runs gossip, raft and slot migration.
 func (n *Node) advanceCluster() {
-	n.store.Reconcile()
+	n.store.Copies.Reconcile()
 	n.reshard.AdvanceOpenSlots()
 	n.upgrade.Advance()
 	n.cluster.Advance()

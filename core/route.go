@@ -60,7 +60,7 @@ func (n *Node) redirectOwned(c *clients.Client, p *clients.Request, owner *topol
 	case shardChannel:
 	case n.store.Status.LacksKeys() && (n.slots.Migrating.Contains(p.Slot) || n.slots.Importing.Contains(p.Slot) && asks(c, p.Spec)):
 		return nil // which keys are present is not known yet; see admitSlow
-	case n.store.UnusableSlots().Contains(p.Slot) && !n.store.Status.LacksKeys() && (owner.ID == n.ID() || n.slots.Importing.Contains(p.Slot) && asks(c, p.Spec)):
+	case n.store.Copies.Unusable().Contains(p.Slot) && !n.store.Status.LacksKeys() && (owner.ID == n.ID() || n.slots.Importing.Contains(p.Slot) && asks(c, p.Spec)):
 		n.counters.Unserved++
 		return errCopyMissing
 	case p.Spec == migrateSpec && (n.slots.Migrating.Contains(p.Slot) || n.slots.Importing.Contains(p.Slot)):

@@ -75,7 +75,7 @@ func (n *Node) endScript() {
 	}
 	n.scripts.Admission = nil
 	n.store.Release()
-	n.store.Reconcile()
+	n.store.Copies.Reconcile()
 	n.updateGates()
 	n.scripts.ReceiveDeferredLibraries()
 	n.reshard.Follow()

@@ -31,8 +31,8 @@ func (n *Node) updateView() {
 // updateUsableSlots excludes the slots without a usable copy from the fast path and from
 // migrations.
 func (n *Node) updateUsableSlots() {
-	n.migration.Unusable = *n.store.UnusableSlots()
-	n.slots.SetUnusable(n.store.UnusableSlots())
+	n.migration.Unusable = *n.store.Copies.Unusable()
+	n.slots.SetUnusable(n.store.Copies.Unusable())
 }
 
 // updateServing recomputes serving after a change of the configuration or of a member's health. A

@@ -91,9 +91,9 @@ func (r *Reporter) infoCluster() []command.Field {
 		number("cluster_slot_labels", labeled),
 		number("cluster_format_level", uint64(r.cluster.State().Format())),
 		number("cluster_newest_format_level", uint64(topology.NewestFormat())),
-		{Name: "cluster_orphaned_slots", Value: r.parts.Store.Orphans().String()},
-		number("cluster_orphaned_keys", uint64(r.parts.Store.OrphanedKeys())),
-		{Name: "cluster_missing_slots", Value: r.parts.Store.Missing().String()},
+		{Name: "cluster_orphaned_slots", Value: r.parts.Store.Copies.Orphans().String()},
+		number("cluster_orphaned_keys", uint64(r.parts.Store.Copies.OrphanedKeys())),
+		{Name: "cluster_missing_slots", Value: r.parts.Store.Copies.Missing().String()},
 	}, r.parts.Placement.Info()...)
 }
 

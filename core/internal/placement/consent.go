@@ -34,7 +34,7 @@ func (m *Manager) Objection(change topology.Command) error {
 	case topology.Forget:
 		leaver, failed = c.Node, false
 	case topology.BeginMigration:
-		if !m.store.Orphans().Empty() || !m.store.Missing().Empty() {
+		if !m.store.Copies.Orphans().Empty() || !m.store.Copies.Missing().Empty() {
 			return errNeedsRepair
 		}
 	}

@@ -61,7 +61,7 @@ func (d *Dumps) Describe() (staged slots.Set, origin *rdb.Origin) {
 	}
 	cluster := labels.Cluster()
 	if labels.IsZero() {
-		cluster = s.copies.record.Cluster
+		cluster = s.Copies.record.Cluster
 	}
 	if cluster != state.Cluster || !state.Labeled() {
 		return staged, nil

@@ -1,14 +1,15 @@
 package store
 
 import (
+	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// entryLog owns the records that tie the data log to the replication log: the entries that a
-// replica has received, and the position up to which they are applied. A restarted node resumes
-// replication from them.
+// entryLog applies what the primary sends, and owns the records that tie the data log to the
+// replication log: the entries that a replica has received, and the position up to which they are
+// applied. A restarted node resumes replication from them.
 type entryLog struct {
 	// applied is the last applied position that was logged.
 	applied shard.AppliedPosition
@@ -22,6 +23,17 @@ type entryLog struct {
 	unsynced []logPosition
 	// tracked is the last position added to unsynced.
 	tracked replication.Position
+	// applying is set while a mutation from the primary is applied.
+	applying bool
+	// page and window are scratch space for the mutations of a full sync page and of an entry.
+	page   []keyspace.Mutation
+	window shard.Window
+
+	*member
+	host  Host
+	data  *dataLog
+	links *Links
+	space *keyspace.Space
 }
 
 // logPosition pairs a data log record with the replication position that it contains.
@@ -38,109 +50,135 @@ func (h replicationHost) Keep(after replication.Position, e replication.Entry) {
 		s.script.kept += uint64(len(e.Data))
 	}
 	if s.log.IsOpen() && !s.machine.Incomplete() {
-		s.writeEntry(after, e)
+		s.entries.write(after, e)
 	}
 }
 
-func (s *Store) writeEntry(after replication.Position, e replication.Entry) {
+func (l *entryLog) write(after replication.Position, e replication.Entry) {
 	entry := shard.Entry{Epoch: e.Epoch, Number: e.Number, After: after.Number, Data: e.Data}
-	s.log.AddEntry(&entry, s.Links.joined)
+	l.data.log.AddEntry(&entry, l.links.joined)
 }
 
 // Apply implements replication.Node.
-func (h replicationHost) Apply(e replication.Entry) {
-	h.store.entries.alreadyLogged, h.store.entries.applyingBytes = !h.store.machine.Incomplete(), len(e.Data)
-	h.store.applyEntry(e.Data)
-	h.store.entries.alreadyLogged, h.store.entries.applyingBytes = false, 0
-}
+func (h replicationHost) Apply(e replication.Entry) { h.store.entries.applyEntry(e.Data) }
 
-func (s *Store) applyEntry(effects []byte) {
-	if _, err := s.entryWindow.Apply(s.space, effects, s.applyReplicated); err != nil {
+func (l *entryLog) applyEntry(mutations []byte) {
+	l.alreadyLogged, l.applyingBytes = !l.machine.Incomplete(), len(mutations)
+	if _, err := l.window.Apply(l.space, mutations, l.apply); err != nil {
 		panic("core: the primary sent invalid mutations: " + err.Error())
 	}
+	l.alreadyLogged, l.applyingBytes = false, 0
+}
+
+// applyPage applies a page of a full sync. It decodes all mutations first, so that the keyspace can
+// size its tables.
+func (l *entryLog) applyPage(page []byte) {
+	for rest := page; len(rest) > 0; {
+		mutation, size, err := keyspace.DecodeMutation(rest)
+		if err != nil {
+			panic("core: the primary sent invalid mutations: " + err.Error())
+		}
+		l.page, rest = append(l.page, mutation), rest[size:]
+	}
+	for i := range l.page {
+		l.space.ExpectRun(l.page, i)
+		l.apply(&l.page[i])
+	}
+	clear(l.page)
+	l.page = l.page[:0]
+}
+
+// apply applies a mutation that came from the primary.
+func (l *entryLog) apply(mutation *keyspace.Mutation) {
+	l.applying = true
+	l.host.Apply(mutation)
+	l.applying = false
 }
 
 // recordApplied logs the applied position, unless it follows from the records already logged.
-func (s *Store) recordApplied() {
-	if s.machine == nil || !s.log.IsOpen() || s.held {
+func (l *entryLog) recordApplied() {
+	if l.machine == nil || !l.data.log.IsOpen() || l.held {
 		return
 	}
-	if applied := s.appliedPosition(); applied != s.entries.applied && (applied.Next == 0 || applied.Next != s.entries.applied.Next || applied.Shard != s.entries.applied.Shard) {
-		s.entries.applied = applied
-		s.log.Add(shard.KindApplied, 0, applied.Append)
+	applied, logged := l.appliedPosition(), &l.applied
+	// A primary's position follows from its mutations, as long as it stays in one epoch.
+	implied := applied.Next != 0 && applied.Next == logged.Next && applied.Shard == logged.Shard
+	if applied != *logged && !implied {
+		l.applied = applied
+		l.data.log.Add(shard.KindApplied, 0, applied.Append)
 	}
 }
 
-func (s *Store) appliedPosition() shard.AppliedPosition {
-	if s.machine.Incomplete() {
+func (l *entryLog) appliedPosition() shard.AppliedPosition {
+	if l.machine.Incomplete() {
 		return shard.AppliedPosition{}
 	}
-	own := s.ownShard()
-	at := s.machine.Applied()
+	own := l.ownShard()
+	at := l.machine.Applied()
 	if at.Epoch == 0 {
 		return shard.AppliedPosition{}
 	}
-	return shard.AppliedPosition{Shard: own.ID, Epoch: at.Epoch, Number: at.Number, Next: s.machine.Epoch()}
+	return shard.AppliedPosition{Shard: own.ID, Epoch: at.Epoch, Number: at.Number, Next: l.machine.Epoch()}
 }
 
-// discardEntries logs that the data have no position, because a full sync begins. The record is
+// discard logs that the data have no position, because a full sync begins. The record is
 // needed even if the last one said the same: entries may have been logged since, and a restart
 // would apply them to the new data.
-func (s *Store) discardEntries() {
-	if s.entries.applied = (shard.AppliedPosition{}); s.log.IsOpen() {
-		s.log.Add(shard.KindApplied, 0, s.entries.applied.Append)
+func (l *entryLog) discard() {
+	l.applied = shard.AppliedPosition{}
+	if l.data.log.IsOpen() {
+		l.data.log.Add(shard.KindApplied, 0, l.applied.Append)
 	}
 }
 
-// discardForeignEntries discards the position that loading found if it is in another shard's log. A
+// discardForeign discards the position that loading found if it is in another shard's log. A
 // node that is alone in its shard changes its data without a replication machine. If it returned to
 // that other shard, the position would claim data that it no longer has.
-func (s *Store) discardForeignEntries() {
-	at := s.entries.recovered.Place
-	if at.Epoch == 0 || s.Status.Loading || !s.cluster.BootRegistered() {
+func (l *entryLog) discardForeign() {
+	at := l.recovered.Place
+	if at.Epoch == 0 || l.Status.Loading || !l.cluster.BootRegistered() {
 		return
 	}
-	if own := s.ownShard(); own.ID != at.Shard {
-		s.entries.recovered = shard.RecoveredEntries{}
-		s.discardEntries()
+	if own := l.ownShard(); own.ID != at.Shard {
+		l.recovered = shard.RecoveredEntries{}
+		l.discard()
 	}
 }
 
-// rewriteApplied logs the applied position and the unapplied entries again, because older records
+// rewrite logs the applied position and the unapplied entries again, because older records
 // are about to be released.
-func (s *Store) rewriteApplied() {
-	s.entries.applied = shard.AppliedPosition{}
-	if s.machine == nil {
-		s.rewriteRecovered()
+func (l *entryLog) rewrite() {
+	l.applied = shard.AppliedPosition{}
+	if l.machine == nil {
+		l.rewriteRecovered()
 		return
 	}
-	s.recordApplied()
-	if !s.machine.Incomplete() {
-		s.machine.EachPending(s.writeEntry)
+	l.recordApplied()
+	if !l.machine.Incomplete() {
+		l.machine.EachPending(l.write)
 	}
 }
 
 // rewriteRecovered logs the position and the unapplied entries that loading found again. The log
 // may have been turned off and on since, and replication applies those entries without logging
 // them.
-func (s *Store) rewriteRecovered() {
-	recovered := &s.entries.recovered
+func (l *entryLog) rewriteRecovered() {
+	recovered := &l.recovered
 	if recovered.Place.Epoch == 0 {
 		return
 	}
-	s.log.Add(shard.KindApplied, 0, recovered.Place.Append)
+	l.data.log.Add(shard.KindApplied, 0, recovered.Place.Append)
 	for i := range recovered.Tail {
-		s.log.AddEntry(&recovered.Tail[i], nil)
+		l.data.log.AddEntry(&recovered.Tail[i], nil)
 	}
 }
 
-// restoreEntries sets the starting position and entries from the loaded log, if that log belongs to
+// restore sets the starting position and entries from the loaded log, if that log belongs to
 // the node's current shard.
-func (s *Store) restoreEntries(start *replication.Start) {
-	own := s.ownShard()
-	start.Dumped = s.Dumps.loadedIn(own.ID)
-	recovered := s.entries.recovered
-	s.entries.recovered = shard.RecoveredEntries{}
+func (l *entryLog) restore(start *replication.Start) {
+	own := l.ownShard()
+	recovered := l.recovered
+	l.recovered = shard.RecoveredEntries{}
 	if recovered.Place.Epoch == 0 || recovered.Place.Shard != own.ID || start.Void {
 		return
 	}
@@ -158,23 +196,29 @@ func (s *Store) restoreEntries(start *replication.Start) {
 
 // trackEnd remembers which record contains the last entry, under appendfsync always. While the log
 // has a gap, no record makes an entry durable.
-func (s *Store) trackEnd() {
-	if end := s.machine.End(); end != s.entries.tracked && s.syncsAlways() && !s.integrity.rewritesGap() {
-		s.entries.tracked = end
-		s.entries.unsynced = append(s.entries.unsynced, logPosition{s.log.Last(), end})
-		s.reportPersisted()
+func (l *entryLog) trackEnd() {
+	if end := l.machine.End(); end != l.tracked && l.data.syncsAlways() && !l.data.integrity.rewritesGap() {
+		l.tracked = end
+		l.unsynced = append(l.unsynced, logPosition{l.data.log.Last(), end})
+		l.reportPersisted()
 	}
 }
 
+// forgetUnsynced is called when the tracked positions no longer mean what they did.
+func (l *entryLog) forgetUnsynced() {
+	l.unsynced = nil
+	l.tracked = replication.Position{}
+}
+
 // reportPersisted tells the replication machine which entries are durable.
-func (s *Store) reportPersisted() {
+func (l *entryLog) reportPersisted() {
 	had := 0
-	for had < len(s.entries.unsynced) && s.entries.unsynced[had].record <= s.log.LastPersisted() {
+	for had < len(l.unsynced) && l.unsynced[had].record <= l.data.log.LastPersisted() {
 		had++
 	}
-	if had > 0 && s.machine != nil {
-		s.machine.Persisted(s.at.Now, s.entries.unsynced[had-1].at)
-		s.entries.unsynced = s.entries.unsynced[had:]
+	if had > 0 && l.machine != nil {
+		l.machine.Persisted(l.at.Now, l.unsynced[had-1].at)
+		l.unsynced = l.unsynced[had:]
 	}
 }
 
@@ -183,9 +227,9 @@ func (s *Store) reportPersisted() {
 // Otherwise it returns 0.
 func (s *Store) ReplicatedBuffer() int {
 	switch {
-	case !s.applyingEntry:
+	case !s.entries.applying:
 		return 0
-	case len(s.page) > 0:
+	case len(s.entries.page) > 0:
 		return len(s.Links.joined)
 	}
 	return s.entries.applyingBytes

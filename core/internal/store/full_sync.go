@@ -64,8 +64,8 @@ func (g *DiscardGuard) Saved(failed bool) {
 // dropData deletes the data of a replica that has left its shard, as Redis does on CLUSTER RESET.
 // They would otherwise be served again in its next cluster.
 func (s *Store) dropData() {
-	s.applyReplicated(&keyspace.Mutation{Kind: keyspace.FlushAll})
-	s.applyReplicated(&keyspace.Mutation{Kind: keyspace.SetLibraries})
+	s.entries.apply(&keyspace.Mutation{Kind: keyspace.FlushAll})
+	s.entries.apply(&keyspace.Mutation{Kind: keyspace.SetLibraries})
 	s.SyncNow()
 }
 
@@ -104,40 +104,24 @@ func (h replicationHost) Load(p replication.Page) {
 		s.logKeys(step.FullSyncLoading, "keys_discarded")
 		s.Discards.attempt = discardAttempt{}
 		s.Rewriter.machine.Abandon()
-		s.discardEntries()
+		s.entries.discard()
 		// The machine has forgotten what is durable, and the new data may have the old position.
-		s.entries.unsynced = nil
-		s.entries.tracked = replication.Position{}
+		s.entries.forgetUnsynced()
 		s.recordBoot()
-		s.applyReplicated(&keyspace.Mutation{Kind: keyspace.FlushAll})
-		s.dropLabels()
+		s.entries.apply(&keyspace.Mutation{Kind: keyspace.FlushAll})
+		if !s.space.Labels().IsZero() {
+			none := keyspace.Labels{}.Restore()
+			s.entries.apply(&none)
+		}
+		own := s.ownShard()
+		s.Copies.advanceRecord(&own)   // the keys that follow are this cluster's
 		if s.integrity.rewritesGap() { // a restart ignores all after an open gap
 			s.Rewriter.begin(s.held)
 		}
 	}
-	h.applyPage(p.Data)
+	s.entries.applyPage(p.Data)
 	if p.Last {
 		s.logKeys(step.FullSyncLoaded, "keys")
-		s.copies.compared = comparison{} // the keys of orphans have arrived
+		s.Copies.compared = comparison{} // the keys of orphans have arrived
 	}
-}
-
-// applyPage applies a page of a full sync. It decodes all mutations first, so that the keyspace can
-// size its tables.
-func (h replicationHost) applyPage(page []byte) {
-	s := h.store
-	s.page = s.page[:0]
-	for rest := page; len(rest) > 0; {
-		mutation, size, err := keyspace.DecodeMutation(rest)
-		if err != nil {
-			panic("core: the primary sent invalid mutations: " + err.Error())
-		}
-		s.page, rest = append(s.page, mutation), rest[size:]
-	}
-	for i := range s.page {
-		s.space.ExpectRun(s.page, i)
-		s.applyReplicated(&s.page[i])
-	}
-	clear(s.page)
-	s.page = s.page[:0]
 }

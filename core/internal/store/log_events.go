@@ -4,7 +4,6 @@ import (
 	"errors"
 
 	"github.com/ember-cluster/ember/core/marks"
-	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/step"
@@ -51,12 +50,12 @@ func (s *Store) Open(last uint64, accept func() error) error {
 	}
 	s.endLoading(last, &numbers)
 	s.entries.recovered = numbers.Past
-	s.copies.record = numbers.Tie
-	s.updateLogStatus()
+	s.Copies.record = numbers.Tie
+	s.updateStatus()
 	s.OnConfig()
 	s.recordBoot()
-	if s.copies.recordAt == 0 {
-		s.writeOwnership() // LinkLogs trusts a position only once this boot has synced it
+	if s.Copies.recordAt == 0 {
+		s.Copies.writeRecord() // LinkLogs trusts a position only once this boot has synced it
 	}
 	s.LinkLogs()
 	return nil
@@ -86,7 +85,7 @@ func (s *Store) Persisted(position uint64, written bool) {
 		s.synced = max(s.synced, position)
 	}
 	s.log.Persisted(position)
-	s.reportPersisted()
+	s.entries.reportPersisted()
 	s.LinkLogs()
 	s.Rewriter.finish()
 	s.integrity.sync(s.synced)
@@ -108,7 +107,7 @@ func (s *Store) Failed(reason string) {
 	s.Commits.holdParked()
 	s.integrity.fail(s.syncsAlways())
 	s.saveFlag()
-	s.updateLogStatus()
+	s.updateStatus()
 	s.at.Log(step.LogEvent{Event: step.DataFailed, Details: []step.LogField{{Name: "error", Value: reason}}})
 	s.updateBacklog() // writers held by the backlog are refused now
 }
@@ -124,7 +123,7 @@ func (s *Store) Reopened(last uint64) bool {
 		s.log.Reopen(last)
 		s.integrity.reopen(s.log.Last())
 		s.at.Log(step.LogEvent{Event: step.DataBack})
-		s.updateLogStatus()
+		s.updateStatus()
 		// The disk may hold more than was reported, and no Persisted event will follow for it.
 		s.Persisted(last, false)
 		s.SyncSoon()
@@ -175,13 +174,12 @@ func (s *Store) onDataLogChanged() {
 	if !s.integrity.loading() {
 		s.saveFlag()
 	}
-	s.entries.unsynced = nil
-	s.entries.tracked = replication.Position{}
+	s.entries.forgetUnsynced()
 	s.Acks.syncing = logPosition{}
 	s.applySettings()
-	s.updateStatus()
+	s.updateRole()
 	s.recordBoot()
-	s.updateLogStatus()
+	s.updateStatus()
 }
 
 // recordBoot appends a boot record if it has changed.
@@ -198,7 +196,7 @@ func (s *Store) recordBoot() {
 // RecordShutdown records a clean shutdown, after which the data log has every entry.
 func (s *Store) RecordShutdown() {
 	s.stopping = true
-	s.updateLogStatus()
+	s.updateStatus()
 	s.replicate()
 	s.recordBoot()
 }
@@ -206,7 +204,7 @@ func (s *Store) RecordShutdown() {
 // writePreamble writes all records that are not keys again, because a rewrite releases the start of
 // the log.
 func (s *Store) writePreamble() {
-	s.writeOwnership()
+	s.Copies.writeRecord()
 	if libraries := s.space.Libraries(); libraries != nil {
 		s.log.Add(shard.KindLibraries, len(libraries), func(dst []byte) []byte { return append(dst, libraries...) })
 	}
@@ -214,7 +212,7 @@ func (s *Store) writePreamble() {
 		s.integrity.replicate(s.machine.Incomplete())
 	}
 	s.writeBootRecord(s.Status.Stopping, true)
-	s.rewriteApplied()
+	s.entries.rewrite()
 }
 
 // rewriteWaits reports whether a rewrite may neither start nor continue.
@@ -234,7 +232,7 @@ func (s *Store) rewriteWaits() bool {
 // updateBacklog is called when the backlog passes its threshold and when records are persisted.
 func (s *Store) updateBacklog() {
 	if s.backlog.update() {
-		s.updateLogStatus()
+		s.updateStatus()
 	}
 }
 
@@ -247,7 +245,7 @@ func (s *Store) LinkLogs() {
 	if s.integrity.loading() || !s.options.DataLog || s.cluster.LogFailure() != nil || s.held {
 		return
 	}
-	switch record := &s.copies.record; {
+	switch record := &s.Copies.record; {
 	case !s.log.IsOpen():
 		s.link.setID(noLogID)
 	case s.link.saved.ID == noLogID:
@@ -259,9 +257,9 @@ func (s *Store) LinkLogs() {
 	case record.Log != s.link.saved.ID:
 		if s.cluster.RecordDurable() {
 			record.Log = s.link.saved.ID
-			s.writeOwnership()
+			s.Copies.writeRecord()
 		}
-	case s.copies.recordAt <= s.synced:
+	case s.Copies.recordAt <= s.synced:
 		s.link.setPosition(s.synced)
 	}
 }

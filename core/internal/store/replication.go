@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/step"
@@ -32,13 +31,6 @@ func (h replicationHost) Propose(change topology.Command, done func(topology.Res
 	return h.store.cluster.ProposeOwn(change, done)
 }
 
-// applyReplicated applies a mutation that came from the primary.
-func (s *Store) applyReplicated(mutation *keyspace.Mutation) {
-	s.applyingEntry = true
-	s.host.Apply(mutation)
-	s.applyingEntry = false
-}
-
 // updateReplication passes the current configuration to the replication machine, and handles a
 // change of role. The machine starts only once the configuration has this boot, because an older
 // one may wrongly show the node as the shard's only member.
@@ -50,7 +42,7 @@ func (s *Store) updateReplication() {
 			s.host.Abandon(true)
 			s.Acks.abandon()
 		}
-		s.updateStatus()
+		s.updateRole()
 		return
 	}
 	if s.script.onReplica && s.placement.primary {
@@ -60,9 +52,9 @@ func (s *Store) updateReplication() {
 	if redundant && !s.placement.replicated {
 		defer s.dropData() // as its own primary, the node first applies the rest of its log
 	}
-	s.discardForeignEntries()
+	s.entries.discardForeign()
 	if !s.placement.replicated && s.machine == nil || s.Status.Loading || !s.cluster.BootRegistered() {
-		s.updateStatus()
+		s.updateRole()
 		return
 	}
 	alone := s.machine == nil // if so, parked replies wait only for the local disk
@@ -79,9 +71,9 @@ func (s *Store) updateReplication() {
 	}
 	s.logTakeover(takeovers)
 	if begins && s.log.IsOpen() {
-		s.rewriteApplied() // with the unapplied entries, whose old records may be released
+		s.entries.rewrite() // with the unapplied entries, whose old records may be released
 	} else {
-		s.recordApplied()
+		s.entries.recordApplied()
 	}
 	if term := s.machine.PrimaryTerm(); term != s.primaryTerm {
 		if !alone {
@@ -99,7 +91,7 @@ func (s *Store) updateReplication() {
 		s.log.SetNeedsAcks(needsAcks)
 	}
 	s.recordBoot()
-	s.updateStatus()
+	s.updateRole()
 	s.dirty.Replies, s.dirty.WakeNow = true, true
 }
 
@@ -119,9 +111,9 @@ func (s *Store) startReplication() {
 	start := replication.Start{
 		Now: s.at.Now, Self: s.cluster.ID(), Boot: s.cluster.Boot(),
 		Since: s.integrity.since, Void: s.integrity.contents == contentsIncomplete,
-		Healths: s.cluster, MayDiscard: s.Discards.allows, Report: s.report,
+		Healths: s.cluster, MayDiscard: s.Discards.allows, Report: s.report, Dumped: s.Dumps.loadedIn(s.ownShard().ID),
 	}
-	s.restoreEntries(&start)
+	s.entries.restore(&start)
 	machine, err := replication.New(replicationHost{&s.Links, s}, options, start)
 	if err != nil {
 		panic("core: validated replication options were rejected: " + err.Error())
@@ -175,7 +167,7 @@ func (s *Store) Receive(envelope *wire.Envelope, reliable bool) error {
 		s.dirty.Replies, s.dirty.Cluster = true, true
 	}
 	s.Commits.advance()
-	s.updateStatus()
+	s.updateRole()
 	return err
 }
 
@@ -185,12 +177,12 @@ func (s *Store) BeginStep() {
 	s.Lease.watchClock()
 	s.Links.dropStalledMessage()
 	s.Commits.advance()
-	s.updateStatus()
+	s.updateRole()
 	if s.Lease.timesOut() {
 		s.marks.Hit(marks.LeaseLapsed)
 		s.host.Abandon(false)
 		s.role = s.role.after(waitedTooLong)
-		s.updateLogStatus()
+		s.updateStatus()
 	}
 }
 
@@ -212,7 +204,7 @@ func (s *Store) advanceReplication(serving, migrating bool) {
 		s.maybeMigrateReplica()
 	}
 	if s.log.IsOpen() && s.machine.Incomplete() != s.integrity.logged.Void {
-		s.recordApplied()
+		s.entries.recordApplied()
 		s.recordBoot() // a full sync has completed
 		// If the two still differ, a script is suspended, and Release writes the record.
 		s.dirty.WakeNow = s.dirty.WakeNow || s.machine.Incomplete() == s.integrity.logged.Void
@@ -221,7 +213,7 @@ func (s *Store) advanceReplication(serving, migrating bool) {
 	switch {
 	case s.Commits.needsAcks():
 		if s.log.SetNeedsAcks(true) {
-			s.updateLogStatus()
+			s.updateStatus()
 		}
 	case s.log.NeedsAcks():
 		s.dirty.WakeNow = s.dirty.WakeNow || !s.held // see Commits.advance

@@ -65,8 +65,8 @@ func (s *Store) Release() {
 	if ended.termDeferred {
 		s.updateReplication()
 	}
-	if s.copies.recordDeferred {
-		s.writeOwnership()
+	if s.Copies.recordDeferred {
+		s.Copies.writeRecord()
 	}
 	s.recordBoot()
 }

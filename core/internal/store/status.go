@@ -100,8 +100,8 @@ func (s *Store) currentStatus() Status {
 	return deriveStatus(s.role, log, s.progress, s.settings)
 }
 
-// updateLogStatus is called when an input of deriveStatus may have changed. It alone assigns Status.
-func (s *Store) updateLogStatus() {
+// updateStatus is called when an input of deriveStatus may have changed. It alone assigns Status.
+func (s *Store) updateStatus() {
 	old, next := s.Status, s.currentStatus()
 	if next == old {
 		return
@@ -117,7 +117,7 @@ func (s *Store) updateLogStatus() {
 		s.dirty.Cluster = true
 	}
 	if old.Recovering && !next.Recovering {
-		s.Reconcile() // before the host serves anything
+		s.Copies.Reconcile() // before the host serves anything
 	}
 	s.host.StatusChanged(old)
 }
@@ -164,12 +164,12 @@ func (s *Store) observe() roleEvent {
 	return lacksEntries
 }
 
-// updateStatus updates the role from the replication machine, and then the status.
-func (s *Store) updateStatus() {
+// updateRole updates the role from the replication machine, and then the status.
+func (s *Store) updateRole() {
 	s.role = s.role.after(s.observe())
 	s.progress = progress{}
 	if m := s.machine; m != nil && s.placement.primary && s.placement.replicated {
 		s.progress = progress{known: true, paused: m.WritesPaused(), enough: m.Enough(int(s.settings.MinReplicas) + 1)}
 	}
-	s.updateLogStatus()
+	s.updateStatus()
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/replies"
 	"github.com/ember-cluster/ember/core/settings"
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -35,7 +34,7 @@ type Host interface {
 	LogRestarted(last uint64)
 	// LogClosed is called when appendonly has been turned off.
 	LogClosed()
-	// CopiesChanged is called when UnusableSlots may have changed.
+	// CopiesChanged is called when Copies.Unusable may have changed.
 	CopiesChanged()
 }
 
@@ -60,12 +59,12 @@ type Store struct {
 	// stopping is set by RecordShutdown.
 	stopping bool
 	script   suspension
-	// applyingEntry is set while a mutation from the primary is applied.
-	applyingEntry bool
 
 	dataLog
 	backlog backlog
-	copies  copies
+	entries entryLog
+	// Copies decides which slots' keys the shard keeps.
+	Copies Copies
 	// Commits says which writes are committed.
 	Commits Commits
 	// Acks serves WAIT and WAITAOF.
@@ -93,11 +92,6 @@ type Store struct {
 	machineID wire.NodeID
 	// primaryTerm is the machine's primary term at the last updateReplication.
 	primaryTerm uint64
-	entries     entryLog
-	// page is scratch space for the mutations of a full sync page.
-	page []keyspace.Mutation
-	// entryWindow is scratch space for the mutations of an entry.
-	entryWindow shard.Window
 
 	host     Host
 	options  Options
@@ -121,6 +115,8 @@ func (s *Store) Init(e *env.Env, host Host, options Options) {
 	}
 	s.member = member{timing: &s.options.Replication, at: e.At, settings: e.Settings, cluster: e.Cluster}
 	s.initLog()
+	s.entries = entryLog{member: &s.member, host: host, data: &s.dataLog, links: &s.Links, space: e.Space}
+	s.Copies = Copies{member: &s.member, host: host, log: &s.log, space: e.Space}
 	s.Lease = Lease{member: &s.member}
 	s.Failovers = Failovers{member: &s.member, data: &s.dataLog, dirty: e.Dirty, marks: e.Marks}
 	s.Links = Links{member: &s.member, counters: e.Counters}
@@ -137,7 +133,7 @@ func (s *Store) Init(e *env.Env, host Host, options Options) {
 func (s *Store) OnConfig() {
 	s.updateReplication()
 	s.log.SetEpoch(s.ownShard().Epoch)
-	s.Reconcile()
+	s.Copies.Reconcile()
 	s.Reads.onConfig()
 }
 
@@ -159,11 +155,11 @@ func (s *Store) OnCommitted() {
 func (s *Store) EndStep(serving, migrating bool) {
 	s.replicate()
 	if s.log.IsOpen() {
-		s.recordApplied()
+		s.entries.recordApplied()
 		s.appendData()
 	}
 	if s.machine != nil {
-		s.trackEnd()
+		s.entries.trackEnd()
 		s.advanceReplication(serving, migrating)
 		s.Offsets.share()
 	}
@@ -194,7 +190,7 @@ func (s *Store) NextDeadline() time.Duration {
 
 // MayChangeData reports whether a mutation may be applied now. A replica changes its data only by
 // its primary's entries.
-func (s *Store) MayChangeData() bool { return !s.Status.Replica() || s.applyingEntry }
+func (s *Store) MayChangeData() bool { return !s.Status.Replica() || s.entries.applying }
 
 // Logs reports whether a mutation must be passed to Write before it is applied.
 func (s *Store) Logs() bool { return s.log.TakesMutations() && !s.entries.alreadyLogged }
@@ -212,5 +208,5 @@ func (s *Store) Check() error {
 	if current := s.currentStatus(); current != s.Status {
 		return fmt.Errorf("core: the store's status is cached as %+v, but is %+v", s.Status, current)
 	}
-	return errors.Join(s.checkLog(), s.checkOwnership())
+	return errors.Join(s.checkLog(), s.Copies.check())
 }
