@@ -37,7 +37,8 @@
 //	What does a primary without a lease do?        internal/store/lease.go
 //	When is the data log rewritten?                internal/store/rewrite.go
 //	When are the keys of a lost slot deleted?      internal/store/ownership.go
-//	Why does a command wait?                       postpone.go
+//	Why does a command wait, and until when?       postpone.go
+//	What if the role changes during a script?      script_keys.go, internal/store/script.go
 //	When does a replica apply a write?             replication/doc.go
 //	What does a restarted primary do?              replication/restart.go
 //	How does a node join a cluster?                membership/meet.go, membership/join.go

@@ -10,26 +10,39 @@
 //
 // A step calls BeginStep first if the shard is replicated, and EndStep last.
 //
-// # Where to look
+// # The parts
 //
-//	role.go           the node's roles, and the table of their transitions
-//	status.go         what the command path reads, and the function that derives it
+// Store itself only passes each event to its components in the right order. A component has its own
+// state, and the node calls the exported ones directly.
+//
+//	store.go          Store, Host, and the start and end of a step
+//	role.go           Role: what the node is in its shard, and the table of transitions
+//	status.go         Status: what the command path reads, and the function that derives it
 //	script.go         what waits while a script is suspended
-//	data_log.go       the data log; log_events.go has its loading, persistence and failure
-//	integrity.go      what the data log would be worth after a restart
-//	backlog.go        backpressure from a slow disk
-//	rewrite.go        when the log is rewritten
-//	identity.go       how the node log recognizes its data log
-//	ownership.go      when stale keys are deleted and labels are written
-//	commit.go         when writes are committed, and when they are abandoned
-//	acks.go           WAIT and WAITAOF
-//	replication.go    changes of role, and the replication machine's part of a step
-//	failover.go       CLUSTER FAILOVER
-//	step_aside.go     a node that shuts down or whose disk has failed; also stall.go
-//	entries.go        replication entries in the data log
-//	full_sync.go      sending and receiving a full sync
-//	dumps.go          the position and the labels in an RDB file
-//	lease.go          a primary without a lease
-//	replica_reads.go  the slots for which a replica answers reads
-//	messages.go       the framing of messages between members; also busy.go
+//	member.go         what all components may read
+//
+// The data log:
+//
+//	log_events.go     loading, persistence, failure and settings
+//	data_log.go       dataLog: the log and its synced position
+//	integrity.go      integrity: what the log would be worth after a restart
+//	identity.go       logLink: how the node log recognizes its data log
+//	backlog.go        backlog: backpressure from a slow disk
+//	rewrite.go        Rewriter: when the log is rewritten
+//	dumps.go          Dumps: the position and the labels in an RDB file
+//	ownership.go      Copies: when stale keys are deleted and labels are written
+//
+// Replication:
+//
+//	replication.go    configurations, messages and steps for the replication machine
+//	commit.go         Commits: when writes are committed, and when they are abandoned; also stall.go
+//	acks.go           AckWaits: WAIT and WAITAOF
+//	secure.go         Securer: syncing a migration's records on every in-sync member
+//	entries.go        entryLog: the primary's entries, in the data log and in the keys
+//	full_sync.go      sending and receiving a full sync; DiscardGuard
+//	lease.go          Lease: a primary without a lease
+//	failover.go       Failovers: CLUSTER FAILOVER; step_aside.go for a shutdown or a failed disk
+//	replica_reads.go  ReplicaReads: the slots for which a replica answers reads
+//	messages.go       Links: the framing of messages between members; also busy.go
+//	offsets.go        Offsets: the replication offsets of other shards
 package store

@@ -1,0 +1,140 @@
+package store
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/ember-cluster/ember/core/command"
+)
+
+func (n *testNode) expectRoles(t *testing.T, want ...Role) {
+	t.Helper()
+	if !slices.Equal(n.roles, want) {
+		t.Errorf("the roles were %v, want %v", n.roles, want)
+	}
+}
+
+func TestWriteCommitsOnceTheReplicaHasIt(t *testing.T) {
+	p, primary, replica := newReplicatedPair(t)
+	p.step(primary, func() { primary.set("a") })
+	written := primary.Log().Last()
+	if !primary.Commits.Withholds(written) {
+		t.Fatal("the write is committed before the replica has it")
+	}
+	p.until("the write commits", func() bool { return !primary.Commits.Withholds(written) })
+	p.until("the replica applies it", func() bool { return replica.space.Len() == 1 })
+}
+
+func TestPrimaryRegainsItsLeaseWithoutASilentReplica(t *testing.T) {
+	p, primary, _ := newReplicatedPair(t)
+	p.cut = true
+	p.until("the replica is out of sync", func() bool { return len(primary.ownShard().InSync) == 1 })
+	primary.expectRoles(t, LeaseLost, Serving)
+}
+
+func TestLeaseTimesOutIfTheReplicaMustStayInSync(t *testing.T) {
+	p, primary, _ := newReplicatedPair(t)
+	p.step(primary, func() {
+		primary.settings.MinInSync = 2
+		primary.SettingsChanged()
+	})
+	p.cut = true
+	p.until("the lease times out", func() bool { return primary.Status.LeaseTimedOut })
+	if primary.abandoned != 1 || primary.Lease.WhyDown() == "" {
+		t.Errorf("replies were abandoned %d times, and the reason is %q", primary.abandoned, primary.Lease.WhyDown())
+	}
+	primary.expectRoles(t, LeaseLost, LeaseTimedOut)
+}
+
+func TestHandoverPausesWritesAndSwapsTheRoles(t *testing.T) {
+	p, primary, replica := newReplicatedPair(t)
+	p.step(replica, func() {
+		if err := replica.Failovers.Begin(command.Coordinated); err != nil {
+			t.Fatal(err)
+		}
+	})
+	paused := false
+	p.until("the replica serves", func() bool {
+		paused = paused || primary.Status.WritesPaused
+		return replica.Status.Role == Serving
+	})
+	if !paused || !primary.Status.Replica() {
+		t.Errorf("writes were paused: %t, and the former primary is %v", paused, primary.Status.Role)
+	}
+}
+
+func TestHeldReplicaAcknowledgesWithoutApplying(t *testing.T) {
+	p, primary, replica := newReplicatedPair(t)
+	p.step(replica, replica.Hold)
+	p.step(primary, func() { primary.set("a") })
+	end := primary.machine.End().Number
+	p.until("the replica knows of the commit", func() bool { return replica.machine.Committed() == end })
+	if replica.space.Len() != 0 {
+		t.Error("the replica's data have changed during Hold")
+	}
+	if p.step(replica, replica.Release); replica.space.Len() != 1 {
+		t.Error("Release has not applied the committed entry")
+	}
+}
+
+func TestHeldWritesBecomeOneEntry(t *testing.T) {
+	p, primary, replica := newReplicatedPair(t)
+	p.step(primary, func() {
+		primary.set("a")
+		primary.Hold()
+	})
+	end := p.clock.Now + 3*primary.timing.Grace
+	p.until("several leases have passed", func() bool { return p.clock.Now > end })
+	if replica.space.Len() != 0 {
+		t.Error("the replica has half of a script")
+	}
+	p.step(primary, func() {
+		primary.set("b")
+		primary.Release()
+	})
+	p.until("the replica has keys", func() bool { return replica.space.Len() > 0 })
+	if keys := replica.space.Len(); keys != 2 {
+		t.Errorf("the replica has applied %d of 2 writes", keys)
+	}
+	primary.expectRoles(t)
+}
+
+func TestDeposedPrimaryDiscardsItsHeldWrites(t *testing.T) {
+	p, primary, replica := newReplicatedPair(t)
+	p.step(primary, func() {
+		primary.set("a")
+		primary.Hold()
+	})
+	p.step(replica, func() {
+		if err := replica.Failovers.Begin(command.Takeover); err != nil {
+			t.Fatal(err)
+		}
+	})
+	p.until("the primary is deposed", func() bool { return primary.Status.Role == Deposed })
+	p.step(primary, func() {
+		primary.set("b")
+		primary.Release()
+	})
+	p.until("it is in sync again", func() bool { return len(replica.ownShard().InSync) == 2 })
+	if keys := primary.space.Len() + replica.space.Len(); keys != 0 {
+		t.Errorf("%d keys of the script are left", keys)
+	}
+	primary.expectRoles(t, Deposed, Replica)
+}
+
+func TestReplicationBeginsAfterHeldWrites(t *testing.T) {
+	p := newPair(t)
+	primary, replica := p.nodes[0], p.nodes[1]
+	p.step(primary, func() {
+		primary.set("a")
+		primary.Hold()
+	})
+	p.addReplica()
+	p.until("the primary knows of its replica", func() bool { return primary.Status.Replicated })
+	p.step(primary, func() {
+		primary.set("b")
+		primary.Release()
+	})
+	p.until("the replica has both keys", func() bool { return replica.space.Len() == 2 })
+	primary.expectRoles(t, Alone, Finishing, Serving)
+}
