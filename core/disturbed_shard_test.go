@@ -1,0 +1,348 @@
+package core
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/points"
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/internal/longtest"
+)
+
+// Random write commands go to a replicated shard and to a single node, the reference. The shard
+// suffers rewrites, full syncs, restarts, failovers and migrations meanwhile. Its replies, the keys
+// of all its members and their replayed logs must equal the reference's. With maxmemory the shard
+// may evict any key, so its members are only compared with each other.
+func TestDisturbedShardEqualsAnUndisturbedNode(t *testing.T) {
+	for seed := range longtest.Pick[uint64](3, 30) {
+		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
+			t.Parallel()
+			d := newDisturbedShard(t, seed)
+			for i := range longtest.Pick(300, 1500) {
+				d.disturb(i)
+				d.sendCommand()
+				if i%150 == 149 {
+					d.compareKeys()
+				}
+			}
+		})
+	}
+}
+
+// disturbedShard is the state of one such run. The wall clock moves only between commands, and is
+// the same on all nodes.
+type disturbedShard struct {
+	*testGroup
+	commands   commandGrammar
+	standalone bool
+	// reference is nil if the shard evicts keys.
+	reference *harness
+	// lastClient is the connection of the last request. Each has its own, because the nodes close
+	// connections in a failover.
+	lastClient ClientID
+}
+
+func newDisturbedShard(t *testing.T, seed uint64) *disturbedShard {
+	d := &disturbedShard{standalone: seed%2 == 1}
+	d.commands = commandGrammar{Stream: random.New(seed), specs: grammarSpecs(command.Specs(), d.standalone)}
+	scale, small := []points.Scale{0, 35, 50, 65}[d.commands.IntN(4)], d.commands.IntN(2) == 0
+	options := func() Options {
+		o := dataOptions(settings.FsyncEverySecond)
+		o.Scale, o.SmallCollections, o.System = scale, small, 1
+		o.Replication.Backlog, o.Replication.Frame = 1<<10, 1<<10
+		o.Settings.MaxBulk = 1 << 20
+		if d.standalone {
+			o.Databases = 16
+		}
+		return o
+	}
+	if d.standalone {
+		d.testGroup, d.reference = newStandaloneShard(t, options), standaloneHarness(t, standaloneOptions())
+	} else {
+		d.testGroup, d.reference = newUnreplicatedGroupOf(t, 4, options), dataHarness(t, settings.FsyncEverySecond)
+		d.must(1, "CLUSTER REPLICATE "+nodeName(0), replyOK)
+		d.must(3, "CLUSTER REPLICATE "+nodeName(2), replyOK)
+		d.pass(5)
+	}
+	d.reference.expect(0, "CONFIG SET proto-max-bulk-len 1mb", replyOK)
+	if seed%5 == 2 {
+		d.reference = nil
+	}
+	d.commands.wall = d.nodes[0].clock.Wall/1000*1000 + 1000
+	return d
+}
+
+// newStandaloneShard returns a primary with two in-sync replicas, in standalone mode.
+func newStandaloneShard(t *testing.T, optionsOfEach func() Options) *testGroup {
+	spec := topology.ShardSpec{ID: topology.ShardID{1}, Epoch: 1, Slots: slots.All()}
+	for i := range uint16(3) {
+		spec.Nodes = append(spec.Nodes, topology.Node{ID: wire.NodeID{byte(i + 1)}, Host: "127.0.0.1", ClientPort: 7001 + i, BusPort: 17001 + i})
+	}
+	state, err := topology.Build(wire.ClusterID{9}, spec)
+	if err != nil {
+		t.Fatal(err)
+	}
+	everyone := func(topology.NodeID) topology.Fitness { return topology.Fit }
+	state, _ = state.Apply(topology.SetVoters{Voters: topology.ChooseVoters(state, everyone)})
+	state = state.WithDatabases(16).WithFormat(topology.NewestFormat())
+	g := &testGroup{t: t, links: map[streamEnd]streamEnd{}, mute: map[int]bool{}, prompt: true}
+	for i, node := range spec.Nodes {
+		options := optionsOfEach()
+		options.Random = random.New(uint64(groupSeed + i))
+		options.Announce.ClientPort, options.Announce.BusPort = node.ClientPort, node.BusPort
+		records := FoundingLog(node.ID, 0, state)
+		h := bootHarness(t, options, Recovered{Position: uint64(len(records)), Records: records})
+		h.step(&DataRecords{End: true})
+		g.nodes = append(g.nodes, h)
+		g.advance(2 * options.Consensus.HeartbeatInterval)
+	}
+	g.pass(10)
+	g.awaitInSync(3)
+	return g
+}
+
+// tick advances only the monotonic clocks.
+func (d *disturbedShard) tick(by time.Duration) {
+	for _, h := range d.nodes {
+		h.clock.Now += by
+		h.clock.Wall = d.commands.wall
+	}
+}
+
+// runUntil runs the nodes until a condition holds, and no further.
+func (d *disturbedShard) runUntil(what string, holds func() bool) {
+	d.t.Helper()
+	for round := 0; !holds(); round++ {
+		if round > 5000 {
+			d.t.Fatalf("never: %.200s", what)
+		}
+		if !d.round() {
+			d.tick(time.Duration(1+round/20) * time.Millisecond)
+		}
+	}
+}
+
+// primary returns the primary of the keys' slot in the newest configuration.
+func (d *disturbedShard) primary() int {
+	newest := slices.MaxFunc(d.nodes, func(a, b *harness) int { return int(a.node.State().Version) - int(b.node.State().Version) })
+	primary, _ := newest.node.State().PrimaryOf(slotOfA)
+	return int(primary.ID[0]) - 1
+}
+
+func (d *disturbedShard) serves() bool {
+	machine := d.nodes[d.primary()].node.Replication()
+	return machine != nil && machine.Serves()
+}
+
+var endOfRequest = request("ECHO", "end of request")
+
+// answered drains a node's output, and reports whether a client has all replies or is closed.
+func answered(h *harness, client ClientID) bool {
+	for len(h.drains) > 0 {
+		drained := h.drains[0]
+		h.drains = h.drains[1:]
+		h.step(&ClientDrained{Client: drained})
+	}
+	return h.closed[client] || strings.HasSuffix(h.replies[client], "end of request\r\n")
+}
+
+// request sends input to a node on a new connection, and returns the replies.
+func (d *disturbedShard) request(node int, input string) string {
+	h := d.nodes[node]
+	d.lastClient = d.lastClient%20 + 1
+	client := d.lastClient
+	if h.node.clients.Get(client) != nil {
+		h.step(&ClientClosed{Client: client})
+	}
+	h.closed[client] = false
+	h.take(client)
+	h.open(client)
+	h.send(client, input+endOfRequest)
+	d.runUntil(input, func() bool { return answered(h, client) })
+	return h.take(client)
+}
+
+// disturbanceInterval is the number of commands between two disturbances, which is short enough
+// for most of them to overlap.
+const disturbanceInterval = 25
+
+// disturb runs before each command. It does not wait for the end of what it begins.
+func (d *disturbedShard) disturb(command int) {
+	draw := d.commands
+	if draw.IntN(16) == 0 {
+		d.commands.wall += 100
+	}
+	d.tick(draw.Duration(0, 1500*time.Microsecond))
+	if command%disturbanceInterval != 0 {
+		return
+	}
+	primary := d.primary()
+	replica := slices.IndexFunc(d.nodes, func(h *harness) bool {
+		return h != d.nodes[primary] && slices.Contains(d.ownShard(primary).Members, h.node.ID())
+	})
+	either := []int{primary, replica}[draw.IntN(2)]
+	if len(d.mute) > 0 {
+		d.reconnect(primary, replica)
+		return
+	}
+	switch draw.IntN(6) {
+	case 0:
+		d.request(either, request("BGREWRITEAOF"))
+	case 1:
+		d.runUntil("the primary serves", d.serves)
+		d.mute[replica] = true
+		d.runUntil("the replica is out of sync", func() bool { return !slices.Contains(d.ownShard(primary).InSync, d.nodes[replica].node.ID()) })
+	case 2:
+		old := d.nodes[either]
+		d.restart(either).loadFrom(old.data, old.dataReleased)
+		d.nodes[either].dataReleased = old.dataReleased
+		d.runUntil("the node is back", func() bool { return d.nodes[either].node.Replication() != nil && d.serves() })
+	case 3:
+		d.request(replica, request("CLUSTER", "FAILOVER"))
+	default:
+		d.migrateOrEvict(primary)
+	}
+}
+
+// reconnect ends a replica's partition, and returns as soon as its full sync has begun.
+func (d *disturbedShard) reconnect(primary, replica int) {
+	d.unmute(replica)
+	d.runUntil("the replica catches up", func() bool {
+		own := d.ownShard(primary)
+		return d.nodes[replica].node.Replication().Incomplete() || len(own.InSync) == len(own.Members)
+	})
+}
+
+func (d *disturbedShard) migrateOrEvict(primary int) {
+	draw := d.commands
+	if d.reference == nil {
+		policy := draw.oneOf("allkeys-lru", "volatile-ttl", "allkeys-random")
+		limit := draw.oneOf("0", fmt.Sprint(d.nodes[primary].node.space.Memory().Total()))
+		d.request(primary, request("CONFIG", "SET", "maxmemory-policy", policy, "maxmemory", limit))
+	}
+	for target := range d.nodes {
+		if target != primary && d.isPrimary(target) && !d.standalone {
+			d.request(primary, request("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "15495", "15495", "NODE", nodeName(target)))
+			return
+		}
+	}
+}
+
+// drawInput returns a command or a transaction. A blocking command is always in one, so that it
+// does not block.
+func (d *disturbedShard) drawInput() string {
+	words, blocks := d.commands.draw()
+	input := request(words...)
+	if blocks || d.commands.IntN(10) == 0 {
+		second, _ := d.commands.draw()
+		input = request("MULTI") + input + request(second...) + request("EXEC")
+	}
+	if d.standalone {
+		input = request("SELECT", d.commands.oneOf("0", "0", "0", "1", "2")) + input
+	}
+	return input
+}
+
+// mustRetry reports whether a request was not executed.
+func mustRetry(reply string) bool {
+	refusals := []string{"-MOVED", "-CLUSTERDOWN", "-LOADING", "-READONLY", "-TRYAGAIN", "-MASTERDOWN"}
+	return reply == "" || slices.ContainsFunc(refusals, func(code string) bool { return strings.Contains(reply, code) })
+}
+
+// sendCommand sends a random input to the shard and to the reference, and compares the replies.
+func (d *disturbedShard) sendCommand() {
+	input := d.drawInput()
+	got := d.request(d.primary(), input)
+	for try := 0; mustRetry(got); try++ {
+		if try > 400 {
+			d.t.Fatalf("%.300q is still answered with %q", input, got)
+		}
+		d.tick(20 * time.Millisecond)
+		d.settle()
+		got = d.request(d.primary(), input)
+	}
+	h := d.reference
+	if h == nil {
+		return
+	}
+	h.clock.Wall = d.commands.wall
+	h.send(0, input+endOfRequest)
+	for !answered(h, 0) {
+		h.clock.Now += time.Millisecond
+		h.step(&DeadlineReached{})
+	}
+	// Equal replies may list their elements in another order.
+	sorted := func(reply string) []string { return slices.Sorted(strings.Lines(reply)) }
+	if want := h.take(0); !slices.Equal(sorted(got), sorted(want)) {
+		d.t.Fatalf("%.300q:\ngot  %.300q\nwant %.300q", input, got, want)
+	}
+}
+
+// digests describes the keys that the commands have written.
+func digests(space *keyspace.Space) (lines []string) {
+	occupied := space.Occupied()
+	for slot, ok := occupied.Next(0); ok; slot, ok = occupied.Next(slot + 1) {
+		if space.Standalone() || slot == slotOfA {
+			lines = append(lines, fmt.Sprintf("database %d: %d keys, digest %x", space.Database(slot), space.Count(slot), space.DigestSlot(slot)))
+		}
+	}
+	slices.Sort(lines)
+	return lines
+}
+
+// replayed returns the keys that a restart would load.
+func (d *disturbedShard) replayed(h *harness) *keyspace.Space {
+	space, last := keyspace.New(1), uint64(len(h.data))
+	replay := shard.NewReplay(space)
+	for position := max(h.dataReleased, 1); position <= last; position++ {
+		if err := replay.Read(position, []byte(h.data[position-1])); err != nil {
+			d.t.Fatal(err)
+		}
+	}
+	if _, err := replay.End(last); err != nil {
+		d.t.Fatal(err)
+	}
+	return space
+}
+
+// compareKeys lets all disturbances end and all due keys expire, and then compares every copy.
+func (d *disturbedShard) compareKeys() {
+	for node := range d.nodes {
+		d.unmute(node)
+	}
+	d.runUntil("the shard is quiet", func() bool {
+		own, n := d.ownShard(d.primary()), d.nodes[d.primary()].node
+		return len(own.InSync) == len(own.Members) && d.serves() && !n.migration.Busy() && !n.space.MayHaveExpired(d.commands.wall)
+	})
+	for range 8 { // until the replicas have applied everything
+		d.tick(100 * time.Millisecond)
+		d.settle()
+	}
+	want := digests(d.nodes[d.primary()].node.space)
+	if h := d.reference; h != nil {
+		h.clock.Wall = d.commands.wall
+		for h.node.space.MayHaveExpired(h.clock.Wall) {
+			h.clock.Now += time.Second
+			h.step(&DeadlineReached{})
+		}
+		want = digests(h.node.space)
+	}
+	for i, h := range d.nodes {
+		if !slices.Contains(d.ownShard(d.primary()).Members, h.node.ID()) {
+			continue
+		}
+		if live, logged := digests(h.node.space), digests(d.replayed(h)); !slices.Equal(live, want) || !slices.Equal(logged, want) {
+			d.t.Fatalf("node %d has %q and its log %q, want %q", i, live, logged, want)
+		}
+	}
+}
