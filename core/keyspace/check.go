@@ -89,6 +89,16 @@ type totals struct {
 	live           uint64 // in arena units
 }
 
+// droppedSlot returns the slot that a dropped key was in. In standalone mode that is a database,
+// which only the key's expiry item still records.
+func (s *Space) droppedSlot(ref reference) slots.Slot {
+	b := s.store.arena.at(ref)
+	if s.Standalone() && b.header().hasExpiry() && b.heapIndex() < s.expiry.size() {
+		return s.expiry.items.at(b.heapIndex()).slot
+	}
+	return slots.Of(s.store.key(ref))
+}
+
 // checkDropped checks the entries that await lazy freeing.
 func (s *Space) checkDropped(seen *inventory) error {
 	before := seen.totals
@@ -101,7 +111,7 @@ func (s *Space) checkDropped(seen *inventory) error {
 		var err error
 		d.references(func(ref reference) {
 			if err == nil {
-				err = s.checkEntry(slots.Of(s.store.key(ref)), ref, seen)
+				err = s.checkEntry(s.droppedSlot(ref), ref, seen)
 			}
 		})
 		if err != nil {
