@@ -24,9 +24,10 @@ import (
 // of all its members and their replayed logs must equal the reference's. With maxmemory the shard
 // may evict any key, so its members are only compared with each other.
 func TestDisturbedShardEqualsAnUndisturbedNode(t *testing.T) {
+	defer func(interval int) { checkInterval = interval }(checkInterval)
+	checkInterval = 32 // the keys are many and large
 	for seed := range longtest.Pick[uint64](3, 30) {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
-			t.Parallel()
 			d := newDisturbedShard(t, seed)
 			for i := range longtest.Pick(300, 1500) {
 				d.disturb(i)
@@ -227,7 +228,7 @@ func (d *disturbedShard) migrateOrEvict(primary int) {
 	draw := d.commands
 	if d.reference == nil {
 		policy := draw.oneOf("allkeys-lru", "volatile-ttl", "allkeys-random")
-		limit := draw.oneOf("0", fmt.Sprint(d.nodes[primary].node.space.Memory().Total()))
+		limit := fmt.Sprint(d.nodes[primary].node.space.Memory().Total() * draw.Between(8, 11) / 10)
 		d.request(primary, request("CONFIG", "SET", "maxmemory-policy", policy, "maxmemory", limit))
 	}
 	for target := range d.nodes {
