@@ -62,7 +62,13 @@ func Start(ctx context.Context, options Options) (*Member, error) {
 	case <-m.runner.Done():
 		return nil, m.Close()
 	case <-ctx.Done():
-		return nil, errors.Join(fmt.Errorf("member: found no cluster with a majority of its voters (seeds %v): %w", options.Seeds, ctx.Err()), m.Close())
+		obstacle := "the context has ended first"
+		_ = m.runner.Do(func(running sim.Process) { // Close returns the error
+			if p := running.(publisher); !p.stopped && p.view == nil {
+				obstacle = p.obstacle()
+			}
+		})
+		return nil, errors.Join(fmt.Errorf("member: found no cluster (seeds %v): %s: %w", options.Seeds, obstacle, ctx.Err()), m.Close())
 	}
 }
 
@@ -168,13 +174,14 @@ func (m *Member) HandOver(ctx context.Context, to ID, ranges ...Range) error {
 }
 
 // Remove removes a member that is gone for good. It must own no slots. If it is still running, it
-// joins again through its seeds.
+// joins again.
 func (m *Member) Remove(ctx context.Context, id ID) error {
 	return m.change(ctx, func(p *Process, done func(error)) { p.Remove(id, done) })
 }
 
 // Leave hands this member's slots over to the live member that has the fewest, removes it from the
-// cluster, and closes it. After an error the member is still running.
+// cluster, and closes it. After an error the member is still running. If it starts again with the
+// same directory, it joins the cluster again.
 func (m *Member) Leave(ctx context.Context) error {
 	if err := m.change(ctx, (*Process).Leave); err != nil {
 		return err

@@ -58,3 +58,37 @@ func TestRestartKeepsIdentityAndSlots(t *testing.T) {
 		t.Errorf("owners and identities: %v", owners)
 	}
 }
+
+func TestDirectoryRemembersItsCluster(t *testing.T) {
+	first, err := member.Start(t.Context(), member.Options{Address: "127.0.0.1:0", Dir: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer first.Close()
+	options := member.Options{Address: "127.0.0.1:0", Dir: t.TempDir(), Seeds: []string{first.View().Members[0].Address.String()}}
+	m, err := member.Start(t.Context(), options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := m.Close(); err != nil {
+		t.Fatal(err)
+	}
+	other := options
+	other.Cluster = member.ClusterID(strings.Repeat("a", 32))
+	if _, err := member.Start(t.Context(), other); err == nil || !strings.Contains(err.Error(), "belongs to cluster") {
+		t.Errorf("a start with another cluster's ID gave %v", err)
+	}
+
+	if m, err = member.Start(t.Context(), options); err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(m.Leave(t.Context()), first.Close()); err != nil {
+		t.Fatal(err)
+	}
+	options.Seeds = nil
+	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+	defer cancel()
+	if _, err := member.Start(ctx, options); err == nil || !strings.Contains(err.Error(), "has left cluster "+string(first.View().Cluster)) {
+		t.Errorf("a start after Leave gave %v", err)
+	}
+}

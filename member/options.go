@@ -11,6 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
 )
 
 // MaxMetadata is the size limit of a member's metadata, in bytes.
@@ -26,8 +27,13 @@ type Options struct {
 	// be given the same list. Without seeds, a new member forms a cluster of its own. Start
 	// resolves host names once.
 	Seeds []string
+	// Cluster, if not empty, is the only cluster that the member joins, and the member never forms
+	// one. Set it to [View.Cluster] once the cluster exists: a member that has lost its directory
+	// and can reach no other cannot tell by itself that it is not the first.
+	Cluster ClusterID
 	// Dir holds the member's identity and raft log. Start requires it, and Boot uses the host's
-	// disk instead. A member that has lost its directory joins as a new member.
+	// disk instead. A member that has lost its directory joins as a new member. A directory that
+	// has been in a cluster never forms another.
 	Dir string
 	// Metadata is shown to all members, for example the address of your service.
 	Metadata string
@@ -48,6 +54,17 @@ func encodeMetadata(metadata string) (string, error) {
 		return "", fmt.Errorf("member: %d bytes of metadata exceed the limit of %d", len(metadata), MaxMetadata)
 	}
 	return metadataEncoding.EncodeToString([]byte(metadata)), nil
+}
+
+// cluster returns Cluster, or zero if that is empty.
+func (o *Options) cluster() (id wire.ClusterID, err error) {
+	if o.Cluster == "" {
+		return id, nil
+	}
+	if id, err = wire.ParseClusterID(string(o.Cluster)); err != nil || id.IsZero() {
+		return id, fmt.Errorf("member: Cluster %q is not the ID of a cluster", o.Cluster)
+	}
+	return id, nil
 }
 
 // port returns the port of Address.
@@ -86,7 +103,7 @@ func (o *Options) membership(at netip.AddrPort, maxDatagram int, source *random.
 		Gossip:   gossip.DefaultConfig(), Consensus: membership.DefaultConsensus(), MaxDatagram: maxDatagram,
 		VoterReplacement: time.Minute, Streams: 4096, StreamIdle: 15 * time.Second, Random: source,
 		ClusterInit: &membership.ClusterInit{Delay: listenTime},
-		Consult:     func(_ topology.Command, done func(error)) { done(nil) },
+		Recruits:    true,
 	}
 	if port, _ := o.port(); port == 0 {
 		options.ClusterInit.Delay = 0 // no cluster expects a member at this port

@@ -34,9 +34,19 @@ type Process struct {
 	settings settings.Settings
 	at       step.Current
 	counters membership.Counters
+	bootedAt time.Duration
 	// toBus and toNode map the node's stream IDs to the bus's, and back.
 	toBus  map[step.StreamID]transport.StreamID
 	toNode map[transport.StreamID]step.StreamID
+
+	// required is Options.Cluster, or zero.
+	required wire.ClusterID
+	last     lastCluster
+	// stored is the configuration that last was updated from.
+	stored *topology.State
+	seeds  seeds
+	// raising is set while the proposal of raiseFirstEpoch is pending.
+	raising bool
 
 	// view is nil until the member is ready. healthChanged is set if it may be out of date although
 	// the configuration is the same.
@@ -60,6 +70,12 @@ func Boot(h *sim.Host, options Options) (*Process, error) {
 	if p.settings, err = options.settings(); err != nil {
 		return nil, err
 	}
+	if p.required, err = options.cluster(); err != nil {
+		return nil, err
+	}
+	if p.last, err = readLastCluster(h.Disk()); err != nil {
+		return nil, fmt.Errorf("member: %w", err)
+	}
 	source := random.New(h.Random("member").Uint64())
 	var recovered membership.Recovered
 	p.log, err = storage.OpenLog(h.Disk(), storage.LogOptions{Name: "member", Salt: source.Uint64(), Recover: func(_ uint64, record []byte) error {
@@ -75,10 +91,17 @@ func Boot(h *sim.Host, options Options) (*Process, error) {
 	if err != nil {
 		return nil, err
 	}
+	o.Ignores = p.ignores
+	o.Consult = func(_ topology.Command, done func(error)) { done(p.mayForm()) }
+	p.seeds.fixed = o.SeedPeers
 	if p.node, err = membership.New(o, &p.settings, &p.at, &p.counters, nodeHost{p}, recovered); err != nil {
 		return nil, fmt.Errorf("member: %w", err)
 	}
+	if state := p.node.State(); isFormed(state) && !p.required.IsZero() && state.Cluster != p.required {
+		return nil, fmt.Errorf("member: the directory belongs to cluster %v, but Cluster is %v", state.Cluster, p.required)
+	}
 	p.at.EnableLog(false)
+	p.bootedAt = h.Now()
 	p.step(p.node.Resume)
 	return p, nil
 }
@@ -92,7 +115,7 @@ func (p *Process) NextDeadline() time.Duration {
 	if p.stopped {
 		return sim.Never
 	}
-	return max(p.node.NextDeadline(), p.at.Now)
+	return max(min(p.node.NextDeadline(), p.seeds.nextAt), p.at.Now)
 }
 
 // Handle implements [sim.Process]. It ignores the events that are not meant for the member.
@@ -127,6 +150,7 @@ func (p *Process) step(act func()) {
 		}
 		p.at.Begin(step.Clock{Now: p.host.Now(), Wall: p.host.Wall()})
 		act()
+		p.greetSeeds()
 		p.node.Advance()
 		p.node.Watch(true, "")
 		before := p.log.Last()
@@ -136,13 +160,15 @@ func (p *Process) step(act func()) {
 			durable, err = p.log.Sync()
 			act = func() { p.node.Persisted(durable) }
 		}
+		if !appended && err == nil {
+			err = p.updateView()
+		}
 		if err != nil {
 			p.stopped = true
 			p.host.Crash("member: " + err.Error())
 			return
 		}
 	}
-	p.updateView()
 	for len(p.outcomes) > 0 {
 		next := p.outcomes[0]
 		p.outcomes = p.outcomes[1:]
@@ -174,25 +200,44 @@ func (p *Process) carryOut() (err error) {
 			panic(fmt.Sprintf("member: unexpected effect %v", e.Kind))
 		}
 	}
-	if fenced := p.node.Conflict(); err == nil && fenced != nil {
-		err = errors.New("another cluster has a member at this address: restore this member's directory, or give it that cluster's members as seeds")
+	if err == nil && p.node.Conflict() != nil && !p.node.Joining() && (p.view != nil || p.at.Now >= p.bootedAt+conflictTime) {
+		err = errAddressTaken
 	}
 	return err
 }
+
+var errAddressTaken = errors.New(
+	"another cluster has a member at this address: restore this member's directory, or give it that cluster's members as seeds")
+
+// conflictTime is how long a starting member at the address of another cluster's member has to join
+// that cluster, which ends the conflict.
+const conflictTime = 10 * time.Second
 
 func (p *Process) forget(stream step.StreamID) {
 	delete(p.toNode, p.toBus[stream])
 	delete(p.toBus, stream)
 }
 
-func (p *Process) updateView() {
-	if p.view == nil && !p.node.Ready() || p.view != nil && p.view.state == p.node.State() && !p.healthChanged {
-		return
+// updateView makes the node's configuration visible, after it has stored the cluster's ID.
+func (p *Process) updateView() error {
+	state := p.node.State()
+	if p.view != nil && p.view.state == state && !p.healthChanged {
+		return nil
+	}
+	if isFormed(state) && state != p.stored {
+		if err := p.last.update(p.host.Disk(), state, p.node.ID()); err != nil {
+			return err
+		}
+		p.stored = state
+	}
+	if p.view == nil && (!p.node.Ready() || !isFormed(state)) || !p.raiseFirstEpoch() {
+		return nil
 	}
 	p.healthChanged = false
 	if view := newView(p.node); p.view == nil || view.state != p.view.state || !slices.Equal(view.Members, p.view.Members) {
 		p.view = view
 	}
+	return nil
 }
 
 // close announces that the member stops, so that the others need not wait for a timeout.

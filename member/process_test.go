@@ -49,15 +49,20 @@ type cluster struct {
 	*sim.World
 	names     []string
 	succeeded int
+	// options are those of each member at its next boot.
+	options member.Options
 }
 
+// newCluster adds the hosts m1, m2 and so on. The first three are the seeds.
 func newCluster(seed uint64, size int) *cluster {
 	c := &cluster{World: sim.New(sim.Config{Seed: seed})}
-	seeds := []string{"10.0.0.1:7946", "10.0.0.2:7946", "10.0.0.3:7946"}
+	c.options = member.Options{Address: ":7946", Seeds: []string{"10.0.0.1:7946", "10.0.0.2:7946", "10.0.0.3:7946"}}
 	for i := range size {
 		c.names = append(c.names, fmt.Sprint("m", i+1))
 		c.AddHost(c.names[i], sim.ProgramFunc(func(h *sim.Host) sim.Process {
-			p, err := member.Boot(h, member.Options{Address: ":7946", Seeds: seeds, Metadata: h.Name()})
+			options := c.options
+			options.Metadata = h.Name()
+			p, err := member.Boot(h, options)
 			if err != nil {
 				h.Crash(err.Error())
 				return idle{}
@@ -80,7 +85,8 @@ func (c *cluster) agrees(names ...string) bool {
 		if c.member(name) == nil || c.member(name).View() == nil {
 			return false
 		}
-		view, text, alive := c.member(name).View(), "", 0
+		view, alive := c.member(name).View(), 0
+		text := string(view.Cluster)
 		for _, m := range view.Members {
 			text += fmt.Sprint(m, view.SlotsOf(m.ID))
 			if m.Health != member.Failed {
@@ -104,6 +110,22 @@ func (c *cluster) await(t *testing.T, names ...string) {
 		if c.Now() > end || c.Ended() {
 			t.Fatalf("seed %d: %v do not agree: %+v", c.Report("").Seed, names, c.Failure())
 		}
+	}
+}
+
+// fault applies a fault to some hosts. If it has no duration, it lasts until Heal.
+func (c *cluster) fault(t *testing.T, kind sim.FaultKind, duration time.Duration, hosts ...string) {
+	t.Helper()
+	if err := c.Apply(sim.Fault{Kind: kind, Hosts: hosts, For: duration}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// must runs a change that has to succeed.
+func (c *cluster) must(t *testing.T, begin func(done func(error))) {
+	t.Helper()
+	if err := c.do(begin); err != nil {
+		t.Fatal(err)
 	}
 }
 

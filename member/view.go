@@ -43,7 +43,8 @@ type Owner struct {
 	Info
 	Slot int
 	// Epoch is a fencing token. It is higher than that of every earlier owner of the slot. It can
-	// also rise while the owner stays the same.
+	// also rise while the owner stays the same. It is 0 only if there is no owner. Epochs of
+	// different clusters cannot be compared.
 	Epoch uint64
 }
 
@@ -52,6 +53,8 @@ type Owner struct {
 type View struct {
 	// Self is the member whose view this is.
 	Self ID
+	// Cluster is the cluster that the member is in. It is empty if it has left or been removed.
+	Cluster ClusterID
 	// Members lists all members in the order of their IDs. The caller must not modify it.
 	Members []Info
 
@@ -60,14 +63,21 @@ type View struct {
 
 func newView(node *membership.Node) *View {
 	v := &View{Self: ID(node.ID().String()), state: node.State()}
+	if isFormed(v.state) {
+		v.Cluster = ClusterID(v.state.Cluster.String())
+	}
 	for _, n := range v.state.Nodes() {
-		address, _ := netip.ParseAddr(n.Host) // members announce IP addresses
 		metadata, _ := metadataEncoding.DecodeString(n.Hostname)
 		v.Members = append(v.Members, Info{
-			ID: ID(n.ID.String()), Address: netip.AddrPortFrom(address, n.BusPort), Metadata: string(metadata), Health: healths[node.Health(n.ID)],
+			ID: ID(n.ID.String()), Address: addressOf(&n), Metadata: string(metadata), Health: healths[node.Health(n.ID)],
 		})
 	}
 	return v
+}
+
+func addressOf(n *topology.Node) netip.AddrPort {
+	address, _ := netip.ParseAddr(n.Host) // members announce IP addresses
+	return netip.AddrPortFrom(address, n.BusPort)
 }
 
 // Owner returns the owner of a key's slot. Keys map to slots as in Redis Cluster, so keys with the

@@ -161,9 +161,10 @@ func (n *Node) trySeeds(at []netip.AddrPort) {
 	}
 	meets, discovers := !n.discovery.inEstablishedCluster(n.state), n.hasFailedMember()
 	for _, peer := range at {
-		if meets {
+		if meets || n.options.Recruits {
 			n.meetings.meetSeed(peer, wire.NodeID{})
-		} else if discovers {
+		}
+		if !meets && discovers {
 			n.sendDiscoveryRequest(peer)
 		}
 	}
@@ -254,7 +255,7 @@ func (n *Node) advanceMeeting(m *meeting, target party, answer *wire.Envelope, f
 		n.meetings.end(m, err)
 		return
 	}
-	switch meeting := topology.Meet(n.join.party(n.view()).Party, target.Party); meeting {
+	switch meeting := n.options.meet(n.join.party(n.view()).Party, target.Party); meeting {
 	case topology.Together:
 		if m.seeded && target.Node == n.self && len(n.state.Nodes()) == 1 && len(n.options.SeedPeers) > 0 && n.meetings.seed%len(n.options.SeedPeers) != 0 {
 			n.meetings.seedAt = n.at.Now // this node is on its own seed list: try the next one now
@@ -281,6 +282,15 @@ func (n *Node) advanceMeeting(m *meeting, target party, answer *wire.Envelope, f
 		}
 	case topology.ReceiverWaits: // until this node's own attempt has ended
 	}
+}
+
+// meet is topology.Meet with the exception for Options.Recruits.
+func (o *Options) meet(receiver, target topology.Party) topology.Meeting {
+	meeting := topology.Meet(receiver, target)
+	if o.Recruits && meeting == topology.ReceiverJoins && receiver.Slots && !target.Slots && !receiver.Joining {
+		return topology.TargetJoins
+	}
+	return meeting
 }
 
 func (n *Node) meetingDeadline() time.Duration {

@@ -224,6 +224,10 @@ func (n *Node) receiveMeet(envelope *wire.Envelope, from netip.AddrPort, reliabl
 		n.countMisdirected() // this node now has its host's former address
 		return nil
 	}
+	hasParty := m.kind == meetHello || m.kind == meetParty || m.kind == meetInvite
+	if hasParty && n.options.Ignores != nil && envelope.Sender != n.self && n.options.Ignores(m.party.Party, from) {
+		return nil
+	}
 	n.join.heardHost(n.at.Now, envelope, from, reliable)
 	n.recordObservedHost(envelope.Sender, m.seen)
 	if member, ok := n.state.Node(envelope.Sender); ok && envelope.Cluster == n.state.Cluster && envelope.Sender != n.self && !reliable {
@@ -276,7 +280,7 @@ func (n *Node) meetAnswered(m *meetMessage, envelope *wire.Envelope, from netip.
 
 // handleInvite starts to join the sender's cluster if topology.Meet agrees with the invitation.
 func (n *Node) handleInvite(host *party, from netip.AddrPort) {
-	if host.databases == n.options.Databases && topology.Meet(host.Party, n.join.party(n.view()).Party) == topology.TargetJoins {
+	if host.databases == n.options.Databases && n.options.meet(host.Party, n.join.party(n.view()).Party) == topology.TargetJoins {
 		n.options.Marks.Hit(marks.Invited)
 		n.beginAttempt(host, from)
 	}

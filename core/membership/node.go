@@ -68,6 +68,11 @@ type Options struct {
 	// Consult asks the members whether they object to a change, and calls done with the first
 	// objection or nil. ClusterInit requires it.
 	Consult func(change topology.Command, done func(error))
+	// Recruits makes a node whose cluster has slots keep meeting the addresses given to SetSeeds.
+	// It invites a node without slots even if it is alone itself, so the cluster keeps its ID.
+	Recruits bool
+	// Ignores reports whether to drop a hello, an answer to one or an invitation. Optional.
+	Ignores func(other topology.Party, from netip.AddrPort) bool
 }
 
 // Observer is notified of each committed configuration change; see core.Observer. If it has a
