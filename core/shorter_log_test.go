@@ -121,6 +121,17 @@ func TestReplicaStaysIntactThroughBootsThatAreNeverRegistered(t *testing.T) {
 	}
 }
 
+func TestReplicaStaysIntactThroughBootsThatEndWhileLoading(t *testing.T) {
+	g := newReplicatedGroup(t, alwaysSync)
+	g.must(0, "SET a 1", replyOK)
+	g.mute[0] = true
+	data := g.nodes[1].data
+	g.restart(1)
+	g.restart(1)
+	g.restart(1).load(data)
+	g.awaitReply(1, "GET a", "$1\r\n1\r\n")
+}
+
 // newSyncingGroup returns a cluster in which node 1 has received a full sync that is not on its
 // disk.
 func newSyncingGroup(t *testing.T) *testGroup {

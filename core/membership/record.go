@@ -153,7 +153,7 @@ func (r *Record) Append(dst []byte) []byte {
 	dst = appendRetired(dst, r.retired)
 	dst = wire.AppendPrefixed(dst, r.State.Append(nil))
 	if r.dataLog.ID != [16]byte{} {
-		dst = r.dataLog.append(dst)
+		dst = r.dataLog.append(dst, r.State.Format())
 	}
 	return dst
 }
@@ -217,13 +217,30 @@ type DataLogID struct {
 	// Cut is set if the log may have lost its tail: its disk failed for a while, so it may lack
 	// entries that the node has acknowledged.
 	Cut bool
+	// UnloadedBoots counts the latest boots, up to that of the record, that have not finished
+	// loading the log, and so have acknowledged nothing. It is stored only from topology.Format4 on.
+	UnloadedBoots uint64
 }
 
-// append appends the binary form: ID (16), position as a uvarint, and a 1 if Cut is set.
-func (d *DataLogID) append(dst []byte) []byte {
+// The bits of the byte that may follow the position of a DataLogID.
+const (
+	dataLogCut = 1 << iota
+	unloadedBootsFollow
+)
+
+// append appends the binary form: ID (16), position as a uvarint, a byte of those bits unless it
+// is 0, and UnloadedBoots as a uvarint if they say so.
+func (d *DataLogID) append(dst []byte, format topology.Format) []byte {
 	dst = wire.AppendUvarint(append(dst, d.ID[:]...), d.Position)
+	bits := byte(0)
 	if d.Cut {
-		dst = append(dst, 1)
+		bits = dataLogCut
+	}
+	switch {
+	case d.UnloadedBoots > 0 && format >= topology.Format4:
+		return wire.AppendUvarint(append(dst, bits|unloadedBootsFollow), d.UnloadedBoots)
+	case bits != 0:
+		return append(dst, bits)
 	}
 	return dst
 }
@@ -231,8 +248,16 @@ func (d *DataLogID) append(dst []byte) []byte {
 func readDataLogID(r *wire.Reader) (d DataLogID) {
 	copy(d.ID[:], r.Bytes(len(d.ID)))
 	d.Position = r.Uvarint()
-	if d.Cut = r.Len() > 0; d.Cut && r.Uint8() != 1 {
+	if r.Len() == 0 {
+		return d
+	}
+	bits := r.Uint8()
+	if bits == 0 || bits > dataLogCut|unloadedBootsFollow {
 		r.Fail(wire.Malformed)
+	}
+	d.Cut = bits&dataLogCut != 0
+	if bits&unloadedBootsFollow != 0 {
+		d.UnloadedBoots = r.Uvarint()
 	}
 	return d
 }

@@ -101,6 +101,7 @@ func (l *lineage) versions(key string) *keyVersions {
 	k := l.keys[key]
 	if k == nil {
 		k = newKeyVersions()
+		k.dumped = l.cluster.data.dumped[key]
 		l.keys[key] = k
 	}
 	return k
@@ -278,8 +279,12 @@ func (l *lineage) allow(e *event) {
 				if e.loss.partial {
 					k.addPartial(data[key])
 				}
-				k.rollBack(data[key].Digest(), e.loss, e.loss.open.Contains(slot))
-				if data[key] != nil && e.loss.open.Contains(slot) && k.findLive(data[key].Digest()) != nil {
+				survivor := data[key].Digest()
+				if latestWith(k.all, survivor) == nil {
+					survivor = k.saved(survivor)
+				}
+				k.rollBack(survivor, e.loss, e.loss.open.Contains(slot))
+				if data[key] != nil && e.loss.open.Contains(slot) && k.findLive(survivor) != nil {
 					k.revived = e
 				}
 			}

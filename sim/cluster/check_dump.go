@@ -174,6 +174,17 @@ func (d *driver) compareWithDump(f *dumpFile) (err error) {
 	if err := d.ledger.check(d.node.Space()); err != nil {
 		return err
 	}
+	saved, dumped := f.ledger.at(f.offset), d.cluster.data.dumped
+	//unordered: each key is handled independently
+	for key, loaded := range d.ledger.base {
+		if loaded.Digest() == saved[key].Digest() {
+			continue
+		}
+		if dumped[key] == nil {
+			dumped[key] = map[uint64]uint64{}
+		}
+		dumped[key][loaded.Digest()] = saved[key].Digest()
+	}
 	// A primary that is alone may already have brought the labels up to date. It must then have
 	// deleted the keys of each copy that has ended.
 	occupied, labels := d.node.Space().Occupied(), d.node.Space().Labels()

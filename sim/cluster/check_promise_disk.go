@@ -4,6 +4,7 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/mirror"
@@ -42,6 +43,8 @@ type diskAccount struct {
 	intact bool
 	// afterLoading is the last record of the step in which loading ended.
 	afterLoading uint64
+	// found is what the node log said about the data log when the node started.
+	found membership.DataLogID
 	// loadedGaps counts the gaps in the loaded records.
 	loadedGaps int
 	// opened is the record after which the log was last opened, and reopenings counts how often
@@ -71,6 +74,9 @@ func (m *monitor) syncsAlways() bool { return m.logOpen() && m.d.data.policy == 
 // diskEvent records what the driver is about to tell the node about its data log.
 func (m *monitor) diskEvent(event core.Event) {
 	a := &m.disk
+	if _, ok := event.(*core.Start); ok {
+		a.found = m.d.durable.memory.DataLog()
+	}
 	if records, ok := event.(*core.DataRecords); ok && m.d.data.log != nil {
 		m.load(records)
 	}
@@ -125,7 +131,8 @@ func (m *monitor) load(e *core.DataRecords) {
 		a.log.Sync(e.Last)
 		a.persisted, a.loaded, a.written = e.Last, a.log.Written, a.log.Written
 		a.opened, a.loadedGaps = e.Last, a.log.Gaps
-		a.intact = keepsData(m.d.data.policy) && m.claimsIntact(&a.loaded, m.d.node.Boot()-1, a.loaded.Boot.System == uint64(m.d.data.powerLosses)+1)
+		keptPageCache := a.loaded.Boot.System == uint64(m.d.data.powerLosses)+1
+		a.intact = keepsData(m.d.data.policy) && provesIntact(&a.loaded, a.found, m.d.node.Boot()-1, keptPageCache)
 		m.checkStillIntact()
 	}
 }
@@ -217,11 +224,15 @@ func (m *monitor) checkRecoverable() {
 // claimsIntact reports whether the boot after the given one would conclude from a view, and from
 // the synced node log, that it has every entry that the node has acknowledged.
 func (m *monitor) claimsIntact(v *mirror.View, boot uint64, keptPageCache bool) bool {
-	if v.Gap || v.Boot.Boot != boot || !v.Boot.Whole || !(v.Boot.Synced || v.Boot.Ended || keptPageCache) {
+	return provesIntact(v, m.d.durable.memory.DataLog(), boot, keptPageCache)
+}
+
+// provesIntact is claimsIntact for a node log that says id about the data log.
+func provesIntact(v *mirror.View, id membership.DataLogID, boot uint64, keptPageCache bool) bool {
+	if v.Gap || v.Boot.Boot+id.UnloadedBoots != boot || !v.Boot.Whole {
 		return false
 	}
-	id := m.d.durable.memory.DataLog()
-	return !id.Cut && id.ID != [16]byte{}
+	return (v.Boot.Synced || v.Boot.Ended || keptPageCache) && !id.Cut && id.ID != [16]byte{}
 }
 
 // checkStored checks the disk when the node acknowledges an entry to its primary, or commits it as

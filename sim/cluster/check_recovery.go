@@ -21,6 +21,8 @@ type dataLosses struct {
 	ledgers []*ledger
 	// dumps has the last dump that the node has saved, or nil.
 	dumps []*dumpFile
+	// dumped has keyVersions.dumped for each key.
+	dumped map[string]map[uint64]uint64
 	// synced has the last record that the disk must keep: it was synced, found on opening the log,
 	// or written before a kill without power loss.
 	synced []uint64
@@ -37,6 +39,7 @@ type dataLosses struct {
 func newDataLosses(nodes int) dataLosses {
 	return dataLosses{
 		ledgers: make([]*ledger, nodes), dumps: make([]*dumpFile, nodes), synced: make([]uint64, nodes), unasked: make([]slots.Set, nodes),
+		dumped: map[string]map[uint64]uint64{},
 	}
 }
 

@@ -47,6 +47,9 @@ const neverImplied = math.MaxInt64
 
 // keyVersions has the versions of one key.
 type keyVersions struct {
+	// dumped maps the digest of a value in a dump to that of the value that was saved, if they
+	// differ. The file lacks the expired fields of hashes.
+	dumped map[uint64]uint64
 	// all has every version, oldest first.
 	all []*version
 	// live has the versions that the key may have now: the last one that a reply has shown,
@@ -104,6 +107,9 @@ func (k *keyVersions) find(held *model.Value, e *event) *version {
 	digest := held.Digest()
 	if v := k.findLive(digest); v != nil {
 		return v
+	}
+	if v := k.findLive(k.saved(digest)); v != nil {
+		return k.derive(&version{digest: digest, expireAt: held.Deadline(), parent: v, impliedFrom: neverImplied})
 	}
 	if held == nil { // a migration leaves expired keys behind without deleting them
 		for _, v := range slices.Backward(k.live) {
@@ -190,4 +196,18 @@ func (k *keyVersions) modelReaches(v *version, wall int64) bool {
 		}
 	}
 	return true
+}
+
+// saved returns the digest of the version from which dumps have made a value that is not
+// live. It returns any other digest unchanged.
+func (k *keyVersions) saved(digest uint64) uint64 {
+	for range len(k.dumped) {
+		if k.dumped[digest] == 0 || k.findLive(digest) != nil {
+			break
+		}
+		if digest = k.dumped[digest]; latestWith(k.all, digest) != nil {
+			break
+		}
+	}
+	return digest
 }

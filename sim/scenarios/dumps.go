@@ -3,6 +3,7 @@ package scenarios
 import (
 	"time"
 
+	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
@@ -10,8 +11,8 @@ import (
 
 // drawDumps lets the nodes of most runs without a data log save dumps, and restart from them.
 //
-// A dump of a cluster without labels has no position, and one of a standalone node does not keep the
-// slots of the databases, by which the checks name keys. Those runs save nothing.
+// A dump of a cluster without labels has no position, and one of a standalone node does not keep
+// the slots of the databases, by which the checks name keys. Those runs save nothing.
 func (s *builder) drawDumps() {
 	config, source := &s.config, random.Derive(s.options.Seed, "dumps")
 	if config.AppendFsync != cluster.FsyncOff || config.Databases > 0 || config.HoldUpgrade > 0 || !source.Chance(800_000) {
@@ -34,6 +35,9 @@ func (e *episode) restartFromDumps() {
 	if e.source.Chance(400_000) {
 		e.strike(replica, sim.Fault{Kind: sim.FaultPartition, For: e.source.Duration(2*e.config.Lease, 5*e.config.Lease) + time.Second})
 		e.at += 2 * e.config.Lease
+	}
+	if e.source.Chance(300_000) {
+		e.send("after", marks.FullSyncErased.String(), "0s", "node-marked", "BGSAVE")
 	}
 	for range 2 {
 		e.send(oneOf(e.source, primary, replica), "BGSAVE")

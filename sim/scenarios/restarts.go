@@ -112,6 +112,10 @@ func (e *episode) restartUnregistered() {
 	e.strike(node, sim.Fault{Kind: sim.FaultPartition, For: away})
 	for range times {
 		e.strike(node, sim.Fault{Kind: oneOf(e.source, sim.FaultKill, sim.FaultKill, sim.FaultCrash), For: 10 * time.Millisecond})
+		if e.source.Chance(300_000) { // while it loads
+			e.at += 10*time.Millisecond + e.source.Duration(0, 10*time.Millisecond)
+			continue
+		}
 		e.at += restart
 	}
 }

@@ -60,7 +60,7 @@ func (d *dataLog) endLoading(last uint64, numbers *shard.Numbers) {
 	d.replay = nil
 	d.integrity = recoverIntegrity(findings{
 		boot: d.integrity.boot, system: d.integrity.system, appendOnly: d.settings.AppendOnly,
-		link: d.link.saved, record: numbers.Life, endsInGap: numbers.Void,
+		link: d.link.found, record: numbers.Life, endsInGap: numbers.Void,
 	})
 	if d.settings.AppendOnly {
 		d.log.Open(last, *numbers)
@@ -101,7 +101,7 @@ func (d *dataLog) saveFlag() { d.link.setFlag(d.integrity.flag()) }
 
 // canAck is false from when the data log may lack acknowledged entries until the node log has
 // recorded that, because a restart in between would wrongly assume that nothing was lost.
-func (d *dataLog) canAck() bool { return d.link.flagDurable() }
+func (d *dataLog) canAck() bool { return d.link.durable() }
 
 // fullSyncAwaitsDisk reports whether a full sync has arrived whole and is not durable yet. It is
 // called at the end of each step, and asks for the fsync.

@@ -24,8 +24,8 @@ import (
 // It also carries the flag of [integrity] to the node log.
 type logLink struct {
 	node nodeLog
-	// saved is what node records say about the data log.
-	saved membership.DataLogID
+	// saved is what node records say about the data log, and found what the previous boot's did.
+	saved, found membership.DataLogID
 	// skipToBoot, if not 0, is the boot number that node records have in place of the current one.
 	skipToBoot uint64
 	// positionSaved is set once a node record has the data log's position since this boot and
@@ -33,6 +33,9 @@ type logLink struct {
 	positionSaved bool
 	// flagPending is set from when the flag is raised until it is durable.
 	flagPending bool
+	// loadedPending is set from the end of loading until the node log no longer says that this
+	// boot has acknowledged nothing.
+	loadedPending bool
 }
 
 // nodeLog is the part of membership.Node that a logLink uses.
@@ -65,6 +68,17 @@ func (l *logLink) verify(id [16]byte, last uint64) error {
 	return nil
 }
 
+// onBoot is called before the boot's first node record. If counted is set, node records say until
+// onLoaded that the boot has acknowledged nothing, so that it does no harm if it ends that early.
+func (l *logLink) onBoot(counted bool) {
+	l.saved = l.found
+	l.saved.UnloadedBoots = 0
+	if counted {
+		l.saved.UnloadedBoots = l.found.UnloadedBoots + 1
+	}
+	l.save(false)
+}
+
 // onLoaded lowers the flag, which was about an earlier boot. unnamed says that the log has no ID,
 // and so is not the one whose position the node knew.
 func (l *logLink) onLoaded(unnamed bool) {
@@ -72,8 +86,10 @@ func (l *logLink) onLoaded(unnamed bool) {
 	if replaced {
 		l.saved.Position = 0
 	}
+	l.loadedPending = l.saved.UnloadedBoots > 0
+	l.saved.UnloadedBoots = 0
 	l.saved.Cut = false
-	l.save(replaced)
+	l.save(replaced || l.loadedPending)
 }
 
 // save passes the store's part to the node log, which writes it now or with its next record.
@@ -111,12 +127,18 @@ func (l *logLink) setFlag(raised bool) {
 	}
 }
 
-// flagDurable is false while the flag is raised only in memory.
-func (l *logLink) flagDurable() bool {
-	if l.flagPending && l.node.LogFailure() == nil && l.node.RecordDurable() {
+// checkDurable notices that the node log has synced what was pending.
+func (l *logLink) checkDurable() {
+	if (l.flagPending || l.loadedPending) && l.node.LogFailure() == nil && l.node.RecordDurable() {
 		l.flagPending = false
+		l.loadedPending = false
 	}
-	return !l.flagPending
+}
+
+// durable is false while the node log on disk would make a restart trust the data log too much.
+func (l *logLink) durable() bool {
+	l.checkDurable()
+	return !l.flagPending && !l.loadedPending
 }
 
 // skipTo makes the next boot follow this boot number.

@@ -128,7 +128,7 @@ type findings struct {
 	// boot and system identify the new boot of the node and of its operating system.
 	boot, system uint64
 	appendOnly   bool
-	// link is what the node log says about the data log.
+	// link is what the node log said about the data log when the boot began.
 	link membership.DataLogID
 	// record is the last boot record in the data log, or zero.
 	record shard.BootRecord
@@ -149,7 +149,9 @@ func recoverIntegrity(f findings) integrity {
 	// A log without an ID in the node log was turned off after its last boot record.
 	withdrawn := f.link.ID == [16]byte{} || f.link.Cut || f.endsInGap
 	if !withdrawn {
-		i.since = f.record.SinceAt(f.boot, f.system)
+		record := f.record
+		record.Boot += f.link.UnloadedBoots // those boots have left the log as it was
+		i.since = record.SinceAt(f.boot, f.system)
 	}
 	// A boot record speaks only to the next boot. This one passes on what it has found, because it
 	// may end before the voters have registered it and replication has started.

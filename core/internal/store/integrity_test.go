@@ -79,6 +79,7 @@ func TestFirstStateOfABoot(t *testing.T) {
 		{"kill", func(f *findings) { f.record.Synced, f.record.System = false, 70 }, logIntact, 2, true},
 		{"clean shutdown", func(f *findings) { f.record.Synced, f.record.Ended = false, true }, logIntact, 2, true},
 		{"record of an earlier boot", func(f *findings) { f.record.Boot = 3 }, logIntact, 5, false},
+		{"boots that ended while loading", func(f *findings) { f.record.Boot, f.link.UnloadedBoots = 2, 2 }, logIntact, 2, true},
 		{"no record", func(f *findings) { f.record = shard.BootRecord{} }, logIntact, 5, false},
 		{"flag", func(f *findings) { f.link.Cut = true }, logIntact, 5, false},
 		{"log was turned off", func(f *findings) { f.link.ID = noLogID }, logIntact, 5, false},
@@ -217,5 +218,20 @@ func TestNodeAcknowledgesOnlyOnceTheFlagIsDurable(t *testing.T) {
 	}
 	if node.err = nil; !d.canAck() {
 		t.Fatal("the node does not acknowledge although the flag is durable")
+	}
+}
+
+func TestNodeAcknowledgesOnlyOnceItsBootNoLongerCountsAsUnloaded(t *testing.T) {
+	found := membership.DataLogID{ID: [16]byte{1}, UnloadedBoots: 2}
+	node := &fakeNodeLog{written: found, durable: found}
+	d := dataLog{link: logLink{node: node, found: found}}
+	if d.link.onBoot(true); d.link.saved.UnloadedBoots != 3 {
+		t.Errorf("the node record is %+v while loading", d.link.saved)
+	}
+	if d.link.onLoaded(false); d.canAck() || node.written.UnloadedBoots != 0 {
+		t.Fatalf("canAck is %t with the node record %+v", d.canAck(), node.written)
+	}
+	if node.durable = node.written; !d.canAck() {
+		t.Fatal("the node does not acknowledge although its record is durable")
 	}
 }

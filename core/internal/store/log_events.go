@@ -7,18 +7,20 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/topology"
 )
 
 // This file passes what happens to the data log to the parts of the store, in the right order.
 
 // initLog prepares the data log and the parts that depend only on it.
 func (s *Store) initLog() {
-	s.dataLog = dataLog{at: s.at, settings: s.settings, link: logLink{node: s.cluster, saved: s.cluster.DataLog}}
+	s.dataLog = dataLog{at: s.at, settings: s.settings, link: logLink{node: s.cluster, found: s.cluster.DataLog}}
 	s.integrity = recoverIntegrity(findings{boot: s.cluster.Boot(), system: s.options.System})
 	if s.options.DataLog {
 		s.integrity.state = logLoading
 		s.replay = shard.NewReplay(s.space)
 	}
+	s.link.onBoot(s.options.DataLog && s.link.found.ID != noLogID && s.cluster.State().Format() >= topology.Format4)
 	s.log.SetPartSize(s.options.RecordBytes)
 	s.Rewriter = Rewriter{
 		machine: shard.NewRewrite(&s.log, s.space), data: &s.dataLog, preamble: s.writePreamble, points: s.points, marks: s.marks,
@@ -242,6 +244,7 @@ func (s *Store) Congested() bool { return s.backlog.level != noBacklog && !s.int
 
 // LinkLogs takes the next step in recording the data log's ID and position; see logLink.
 func (s *Store) LinkLogs() {
+	s.link.checkDurable()
 	if s.integrity.loading() || !s.options.DataLog || s.cluster.LogFailure() != nil || s.held {
 		return
 	}
