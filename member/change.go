@@ -1,11 +1,12 @@
 package member
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
+	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 )
@@ -67,7 +68,7 @@ func (p *Process) leave(finish func(error)) {
 			finish(errors.New("member: no other member is alive to take the slots"))
 			return
 		}
-		p.transfer(&transfer{to: heir.ID, rest: owned, seen: p.node.State()}, func(err error) {
+		p.transfer(p.newTransfer(heir.ID, owned, p.node.State()), func(err error) {
 			if err != nil && !errors.Is(err, ErrConflict) {
 				finish(err)
 				return
@@ -156,18 +157,28 @@ func outcome(refusal, failure error) error {
 	return nil
 }
 
-// A transfer moves slots to a member, with one proposal for each of their owners.
+// A transfer moves slots to a member.
 type transfer struct {
 	to   topology.ShardID
 	rest slots.Set
 	// seen is the configuration in which the caller has seen the slots' owners.
 	seen *topology.State
-	// refusals counts the proposals that were refused.
-	refusals int
+	// retryUntil is when the transfer stops repeating a proposal that another change has overtaken.
+	retryUntil time.Duration
 }
 
-// maxRefusals bounds the retries of a transfer whose proposals keep losing races.
-const maxRefusals = 32
+const (
+	// retryTime bounds a transfer in a cluster that never stops changing.
+	retryTime = time.Minute
+	// maxSources is the number of owners whose slots fit into one proposal: each takes two commands,
+	// after the guard and the new epoch.
+	maxSources = (topology.MaxBatch - 2) / 2
+)
+
+// newTransfer returns a transfer that retries.
+func (p *Process) newTransfer(to topology.ShardID, set slots.Set, seen *topology.State) *transfer {
+	return &transfer{to: to, rest: set, seen: seen, retryUntil: p.at.Now + retryTime}
+}
 
 func (p *Process) beginTransfer(to ID, ranges []Range, finish func(error)) {
 	set, err := toSet(ranges)
@@ -178,68 +189,80 @@ func (p *Process) beginTransfer(to ID, ranges []Range, finish func(error)) {
 	case !known:
 		finish(fmt.Errorf("member: there is no member %q", to))
 	default:
-		p.transfer(&transfer{to: target.ID, rest: set, seen: p.view.state}, finish)
+		p.transfer(p.newTransfer(target.ID, set, p.view.state), finish)
 	}
 }
 
 // transfer proposes the next part of a transfer, and continues when that has an outcome.
+//
+// A proposal applies only to the configuration that it was made for, and has no effect otherwise.
+// Of several that race, one therefore always succeeds, and the others try again.
 func (p *Process) transfer(t *transfer, finish func(error)) {
 	state := p.node.State()
 	t.rest = t.rest.Subtract(state.SlotsOf(t.to))
-	first, more := t.rest.Next(0)
-	if !more {
+	if t.rest.Empty() {
 		finish(nil)
 		return
 	}
-	source, _ := t.seen.Owner(first)
-	moved := t.rest.Intersect(t.seen.SlotsOf(source.ID))
-	if _, member := state.Shard(t.to); !member || moved.Empty() || !moved.Subtract(state.SlotsOf(source.ID)).Empty() {
+	change, moved, ok := t.nextChange(state, p.host.Random("member"))
+	if !ok {
 		finish(ErrConflict)
 		return
 	}
-	var name topology.MigrationName
-	p.host.Random("member").Fill(name[:])
-	err := p.node.Propose(move(state, name, source.ID, t.to, moved), func(result topology.Result, err error) {
-		refusal := result.Err
-		if len(result.Each) > 2 {
-			refusal = cmp.Or(result.Each[1].Err, result.Each[2].Err)
-		}
-		if refusal != nil {
-			t.refusals++
-		}
-		if err != nil || t.refusals > maxRefusals {
-			finish(outcome(refusal, err))
-			return
-		}
-		if refusal == nil {
+	err := p.node.Propose(change, func(result topology.Result, err error) {
+		refusal, refused := errors.AsType[*topology.Refusal](result.Err)
+		switch {
+		case err != nil || refused && refusal.Reason != topology.StaleVersion:
+			finish(outcome(result.Err, err))
+		case !refused:
 			t.rest = t.rest.Subtract(moved)
+			p.transfer(t, finish)
+		case p.at.Now < t.retryUntil:
+			p.transfer(t, finish)
+		default:
+			finish(fmt.Errorf("%w, or other changes kept coming first", ErrConflict))
 		}
-		p.transfer(t, finish)
 	})
 	if err != nil {
 		finish(outcome(err, nil))
 	}
 }
 
-// move returns the change that gives slots to another shard: a migration that has no keys to copy,
-// so it is begun and committed at once. It first raises the target's epoch above the source's. The
-// migration names both epochs, so raft refuses it unless the new owner's is the higher.
-func move(state *topology.State, name topology.MigrationName, from, to topology.ShardID, set slots.Set) topology.Command {
-	source, _ := state.Shard(from)
-	target, _ := state.Shard(to)
-	bump := topology.BumpEpoch{Shard: to, Epoch: target.Epoch}
+// nextChange returns the change that moves the slots of up to maxSources owners, and those slots. It
+// returns false if one of them has another owner than the caller has seen.
+//
+// The change raises the target's epoch above all others. Then it begins and at once commits a
+// migration from each owner, since there are no keys to copy.
+func (t *transfer) nextChange(state *topology.State, names *random.Stream) (change topology.Batch, moved slots.Set, ok bool) {
+	target, member := state.Shard(t.to)
+	if !member {
+		return change, moved, false
+	}
+	bump := topology.BumpEpoch{Shard: t.to, Epoch: target.Epoch}
+	change = state.Guard(bump)
 	state, _ = state.Apply(bump)
-	target, _ = state.Shard(to)
-	sourceNode, _ := state.Node(source.Primary)
+	target, _ = state.Shard(t.to)
 	targetNode, _ := state.Node(target.Primary)
-	return topology.Batch{Commands: []topology.Command{
-		bump,
-		topology.BeginMigration{
-			Name: name, Attempt: 1, Source: from, SourceEpoch: source.Epoch, SourceBoot: sourceNode.Boot, Target: to, TargetEpoch: target.Epoch, Slots: set,
-		},
-		topology.CommitMigration{Name: name, Attempt: 1, TargetBoot: targetNode.Boot},
-		// One of these removes the record, whether or not the commit was refused.
-		topology.EndMigration{Name: name, Attempt: 1, Committed: true},
-		topology.EndMigration{Name: name, Attempt: 1},
-	}}
+	for range maxSources {
+		rest := t.rest.Subtract(moved)
+		first, more := rest.Next(0)
+		if !more {
+			break
+		}
+		seen, _ := t.seen.Owner(first)
+		set := rest.Intersect(t.seen.SlotsOf(seen.ID))
+		if set.Empty() || !set.Subtract(state.SlotsOf(seen.ID)).Empty() {
+			return change, moved, false
+		}
+		source, _ := state.Shard(seen.ID)
+		sourceNode, _ := state.Node(source.Primary)
+		begin := topology.BeginMigration{
+			Attempt: 1, Slots: set,
+			Source: source.ID, SourceEpoch: source.Epoch, SourceBoot: sourceNode.Boot, Target: t.to, TargetEpoch: target.Epoch,
+		}
+		names.Fill(begin.Name[:])
+		change.Commands = append(change.Commands, begin, topology.CommitMigration{Name: begin.Name, Attempt: 1, TargetBoot: targetNode.Boot})
+		moved = moved.Union(set)
+	}
+	return change, moved, true
 }
