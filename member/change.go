@@ -55,7 +55,13 @@ func (p *Process) Remove(id ID, done func(error)) {
 }
 
 // Leave is [Member.Leave] with a callback. After it has succeeded, the Process does nothing more.
-func (p *Process) Leave(done func(error)) { p.change(done, p.leave) }
+func (p *Process) Leave(done func(error)) {
+	p.leaving++
+	p.change(func(err error) {
+		p.leaving--
+		done(err)
+	}, p.leave)
+}
 
 func (p *Process) leave(finish func(error)) {
 	if len(p.node.State().Nodes()) == 1 {

@@ -1,6 +1,7 @@
 package member_test
 
 import (
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -139,4 +140,19 @@ func TestClusterOfOneKeepsItsIDWhenASeedReturnsEmpty(t *testing.T) {
 	c.options.Seeds = nil // so that m1 has to begin the meeting
 	c.fault(t, sim.FaultWipe, time.Millisecond, "m2")
 	c.expectCluster(t, id, "m2", "m1")
+}
+
+func TestSeedWithoutAnAddressDelaysTheFormation(t *testing.T) {
+	c := newCluster(1, 2)
+	c.options.Seeds = nil
+	c.Run(time.Millisecond)
+	for _, name := range c.names {
+		c.member(name).SetNamedSeeds(nil, "members:7946")
+	}
+	c.expectNoCluster(t, c.names...)
+	for _, name := range c.names {
+		c.member(name).SetNamedSeeds([]netip.AddrPort{netip.MustParseAddrPort("10.0.0.1:7946"), netip.MustParseAddrPort("10.0.0.2:7946")})
+	}
+	c.checkGuarantees()
+	c.await(t, c.names...)
 }

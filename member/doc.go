@@ -9,13 +9,20 @@
 //
 // Every slot has exactly one owner in each committed configuration. The cluster's first
 // configuration gives all slots to one member. Slots move only when a member calls Claim, HandOver
-// or Leave: your service decides what to do about a failed member, and moves its own data.
+// or Leave, or has set [Options.Balance]. Your service moves its own data.
 //
 // A change needs a majority of the voters, which are up to five members that the cluster chooses.
 // Reading a [View] needs no message, so a view can be out of date, and a member that is partitioned
 // or paused may believe that it owns a slot that it has lost. Each new owner of a slot has a higher
 // epoch than all earlier ones. Pass [Owner.Epoch] to the resource that the slot protects, and make
 // the resource refuse epochs below the highest that it has seen for that slot.
+//
+// To answer reads from memory, set [Options.Lease] and ask [Member.Holds]. No two members hold a
+// slot at once, as long as the rates of their clocks differ by at most 10%.
+//
+// All of this holds within one cluster. A directory that has been in a cluster never forms another.
+// A member without one can, if it is its own only seed and no other member reaches it.
+// [Options.Cluster] rules that out.
 //
 // Health is each member's own opinion, from SWIM with Lifeguard.
 package member

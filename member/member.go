@@ -6,9 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"net"
-	"net/netip"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -26,6 +23,10 @@ import (
 type Member struct {
 	runner *process.Runner
 	latest atomic.Pointer[published]
+	// lease is nil if the member uses none or has stopped.
+	lease atomic.Pointer[lease]
+	// host provides the clocks, which any goroutine may read.
+	host *sim.Host
 }
 
 // published is a view, with a channel that is closed when there is a newer one.
@@ -37,15 +38,30 @@ type published struct {
 // Start starts a member, and returns once it has joined or formed a cluster. After a restart, that
 // needs a majority of the voters. The context limits only this wait.
 func Start(ctx context.Context, options Options) (*Member, error) {
-	runnerOptions, err := options.resolve(ctx)
+	if options.Dir == "" {
+		return nil, errors.New("member: Dir is required")
+	}
+	seeds := options.Seeds
+	listen, names, err := options.resolve(ctx)
 	if err != nil {
 		return nil, err
+	}
+	named, err := names.lookUp(ctx)
+	if err != nil && len(named.found)+len(options.Seeds) == 0 {
+		return nil, fmt.Errorf("member: no seed has an address: %w", err)
+	}
+	runnerOptions := process.Options{Address: listen, Directory: options.Dir}
+	if options.Secret != "" {
+		if runnerOptions.Bus, err = sealedBus(options.Secret); err != nil {
+			return nil, err
+		}
 	}
 	m := &Member{}
 	starting := &published{replaced: make(chan struct{})}
 	m.latest.Store(starting)
 	m.runner, err = process.Start(sim.ProgramFunc(func(h *sim.Host) sim.Process {
-		p, err := Boot(h, options)
+		m.host = h
+		p, err := boot(h, options, named)
 		if err != nil {
 			h.Crash(err.Error())
 			p = &Process{stopped: true}
@@ -55,6 +71,9 @@ func Start(ctx context.Context, options Options) (*Member, error) {
 	}), runnerOptions)
 	if err != nil {
 		return nil, fmt.Errorf("member: %w", err)
+	}
+	if len(names.names) > 0 {
+		go m.followSeeds(names)
 	}
 	select {
 	case <-starting.replaced:
@@ -68,40 +87,8 @@ func Start(ctx context.Context, options Options) (*Member, error) {
 				obstacle = p.obstacle()
 			}
 		})
-		return nil, errors.Join(fmt.Errorf("member: found no cluster (seeds %v): %s: %w", options.Seeds, obstacle, ctx.Err()), m.Close())
+		return nil, errors.Join(fmt.Errorf("member: found no cluster (seeds %v): %s: %w", seeds, obstacle, ctx.Err()), m.Close())
 	}
-}
-
-// resolve replaces the seeds by their IP addresses, and returns the options for package process.
-func (o *Options) resolve(ctx context.Context) (process.Options, error) {
-	address, err := netip.ParseAddrPort(o.Address)
-	if err != nil || address.Addr().IsUnspecified() {
-		return process.Options{}, fmt.Errorf("member: Address %q must be an IP address that the other members can reach, and a port", o.Address)
-	}
-	if o.Dir == "" {
-		return process.Options{}, errors.New("member: Dir is required")
-	}
-	network := "ip6"
-	if address.Addr().Is4() {
-		network = "ip4"
-	}
-	o.Seeds = slices.Clone(o.Seeds)
-	for i, seed := range o.Seeds {
-		host, port, err := net.SplitHostPort(seed)
-		if err != nil {
-			return process.Options{}, fmt.Errorf("member: seed: %w", err)
-		}
-		found, err := net.DefaultResolver.LookupNetIP(ctx, network, host)
-		if err != nil {
-			return process.Options{}, fmt.Errorf("member: seed: %w", err)
-		}
-		o.Seeds[i] = net.JoinHostPort(found[0].Unmap().String(), port)
-	}
-	options := process.Options{Address: address.Addr(), Directory: o.Dir}
-	if o.Secret != "" {
-		options.Bus, err = sealedBus(o.Secret)
-	}
-	return options, err
 }
 
 // sealedBus returns a function that opens an encrypted bus.
@@ -135,6 +122,7 @@ func (p publisher) Handle(e sim.Event) {
 }
 
 func (m *Member) publish(p *Process) {
+	m.lease.Store(p.lease())
 	if old := m.latest.Load(); old.view != p.view {
 		m.latest.Store(&published{p.view, make(chan struct{})})
 		close(old.replaced)
@@ -143,6 +131,15 @@ func (m *Member) publish(p *Process) {
 
 // View returns what the member knows now. It does not block.
 func (m *Member) View() *View { return m.latest.Load().view }
+
+// Holds reports whether this member owns a key's slot and has a lease on it, and returns its epoch.
+// It needs no message and does not block. It always returns false unless Options.Lease is set.
+//
+// No two members hold a slot at the same instant, as long as no member's monotonic clock runs more
+// than 10% faster than another's. If two calls return the same epoch, no other member has held the
+// slot in between. So if your service calls Holds for every request, it may answer a read from what
+// it has stored in memory under that epoch.
+func (m *Member) Holds(key string) (epoch uint64, ok bool) { return m.lease.Load().holds(key, m.host) }
 
 // Watch yields the current view and then each newer one, until the context ends or the member
 // stops. A slow caller skips views, but always gets the latest.
@@ -224,7 +221,11 @@ func (m *Member) Done() <-chan struct{} { return m.runner.Done() }
 // failed until it starts again. Close returns the error that has stopped the member, if any.
 func (m *Member) Close() error {
 	// it may have stopped
-	_ = m.runner.Do(func(running sim.Process) { running.(publisher).close() })
+	_ = m.runner.Do(func(running sim.Process) {
+		p := running.(publisher).Process
+		p.close()
+		m.publish(p)
+	})
 	err := m.runner.Stop()
 	if crash, ok := errors.AsType[*process.CrashError](err); ok {
 		return errors.New(crash.Reason)

@@ -18,7 +18,10 @@ func TestStartNamesTheMistake(t *testing.T) {
 	defer running.Close()
 	taken := running.View().Members[0].Address.String()
 	for want, o := range map[string]member.Options{
-		"can reach":       {Address: "0.0.0.0:0", Dir: t.TempDir()},
+		"invalid port":    {Address: "127.0.0.1:70000", Dir: t.TempDir()},
+		"Advertise":       {Address: "127.0.0.1:0", Dir: t.TempDir(), Advertise: "127.0.0.1"},
+		"Lease":           {Address: "127.0.0.1:0", Dir: t.TempDir(), Lease: 2},
+		"ID of a cluster": {Address: "127.0.0.1:0", Dir: t.TempDir(), Cluster: "production"},
 		"Dir is required": {Address: "127.0.0.1:0"},
 		"missing port":    {Address: "127.0.0.1:0", Dir: t.TempDir(), Seeds: []string{"127.0.0.1"}},
 		"metadata":        {Address: "127.0.0.1:0", Dir: t.TempDir(), Metadata: strings.Repeat("x", 1000)},
@@ -90,5 +93,22 @@ func TestDirectoryRemembersItsCluster(t *testing.T) {
 	defer cancel()
 	if _, err := member.Start(ctx, options); err == nil || !strings.Contains(err.Error(), "has left cluster "+string(first.View().Cluster)) {
 		t.Errorf("a start after Leave gave %v", err)
+	}
+}
+
+func TestHoldsEndsWithClose(t *testing.T) {
+	m := startAt(t, member.Options{Address: "127.0.0.1:0", Lease: time.Minute})
+	epoch, held := m.Holds("key")
+	for tick := time.Tick(time.Millisecond); !held; <-tick {
+		epoch, held = m.Holds("key")
+	}
+	if want := m.View().Owner("key").Epoch; epoch != want {
+		t.Errorf("the key is held in epoch %d, want %d", epoch, want)
+	}
+	if err := m.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if _, held := m.Holds("key"); held {
+		t.Error("the key is held after Close")
 	}
 }

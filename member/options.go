@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
 	"net/netip"
@@ -19,13 +20,19 @@ const MaxMetadata = topology.MaxHost * 3 / 4
 
 // Options configures a member.
 type Options struct {
-	// Address is the IP address and port at which the other members reach this one, by both TCP and
-	// UDP. Port 0 selects a free port. Boot uses only the port, and accepts ":7946".
+	// Address is the host and port on which the member listens, for both TCP and UDP. With an empty
+	// host, as in ":7946", it listens on all interfaces. Port 0 selects a free port. Start resolves
+	// a host name once, and Boot uses only the port.
 	Address string
+	// Advertise is the host and port at which the other members reach this one, if that is not
+	// Address, as behind NAT. An empty host or port 0 stands for that of Address. A member that
+	// listens on all interfaces and advertises no host uses the one that its peers see. Start
+	// resolves a host name once.
+	Advertise string
 	// Seeds are the addresses of other members. A new member joins the first cluster that it finds
 	// there. If all seeds answer and none has a cluster, they form one together, so all members may
 	// be given the same list. Without seeds, a new member forms a cluster of its own. Start
-	// resolves host names once.
+	// resolves host names every few seconds, and each address of a name is a seed.
 	Seeds []string
 	// Cluster, if not empty, is the only cluster that the member joins, and the member never forms
 	// one. Set it to [View.Cluster] once the cluster exists: a member that has lost its directory
@@ -43,6 +50,13 @@ type Options struct {
 	// Secret, of at least 16 bytes, encrypts and authenticates the members' traffic. Without one,
 	// any host that can reach Address can change the cluster. Boot ignores it.
 	Secret string
+	// Balance makes the member claim an equal share of the slots, including those of failed members.
+	// Set it on all members. It undoes the effect of Claim and HandOver on the shares.
+	Balance bool
+	// Lease enables [Member.Holds]. It is how long an owner that is cut off goes on holding its
+	// slots, so a slot that moves has no holder for a little longer than that. Each owner commits a
+	// raft entry three times in a Lease. The default of 0 means no leases.
+	Lease time.Duration
 }
 
 // metadataEncoding stores metadata in the hostname of the member's entry in the configuration. It
@@ -69,15 +83,32 @@ func (o *Options) cluster() (id wire.ClusterID, err error) {
 
 // port returns the port of Address.
 func (o *Options) port() (uint16, error) {
-	address := o.Address
-	if address != "" && address[0] == ':' {
+	parsed, err := parseHostPort(o.Address)
+	if err != nil {
+		return 0, fmt.Errorf("member: Address: %w", err)
+	}
+	return parsed.port, nil
+}
+
+// advertised returns Advertise. Its IP address is unspecified and its port 0 if they are not given.
+func (o *Options) advertised() (netip.AddrPort, error) {
+	address := cmp.Or(o.Advertise, ":0")
+	if address[0] == ':' {
 		address = "0.0.0.0" + address
 	}
 	parsed, err := netip.ParseAddrPort(address)
 	if err != nil {
-		return 0, fmt.Errorf("member: Address %q is not an IP address and a port", o.Address)
+		return parsed, fmt.Errorf("member: Advertise %q is not an IP address and a port", o.Advertise)
 	}
-	return parsed.Port(), nil
+	return parsed, nil
+}
+
+// hostOf returns the host to announce for an address, or "" if that is unspecified.
+func hostOf(at netip.AddrPort) string {
+	if at.Addr().IsUnspecified() {
+		return ""
+	}
+	return at.Addr().String()
 }
 
 func (o *Options) settings() (s settings.Settings, err error) {
@@ -88,6 +119,14 @@ func (o *Options) settings() (s settings.Settings, err error) {
 		}
 		s.NodeTimeout = o.FailureTimeout.Milliseconds()
 	}
+	if o.Lease != 0 && (o.Lease < 100*time.Millisecond || o.Lease > time.Hour) {
+		return s, fmt.Errorf("member: Lease %v is not between 100ms and 1h", o.Lease)
+	}
+	advertised, err := o.advertised()
+	if err != nil {
+		return s, err
+	}
+	s.AnnounceIP, s.AnnounceBusPort = hostOf(advertised), int64(advertised.Port())
 	s.AnnounceHostname, err = encodeMetadata(o.Metadata)
 	return s, err
 }
@@ -99,7 +138,7 @@ const listenTime = 1500 * time.Millisecond
 // membership returns the options for a member that is reached at an address.
 func (o *Options) membership(at netip.AddrPort, maxDatagram int, source *random.Stream) (membership.Options, error) {
 	options := membership.Options{
-		Announce: membership.Announce{Host: at.Addr().String(), ClientPort: at.Port(), BusPort: at.Port()},
+		Announce: membership.Announce{Host: hostOf(at), ClientPort: at.Port(), BusPort: at.Port()},
 		Gossip:   gossip.DefaultConfig(), Consensus: membership.DefaultConsensus(), MaxDatagram: maxDatagram,
 		VoterReplacement: time.Minute, Streams: 4096, StreamIdle: 15 * time.Second, Random: source,
 		ClusterInit: &membership.ClusterInit{Delay: listenTime},

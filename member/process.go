@@ -47,6 +47,10 @@ type Process struct {
 	seeds  seeds
 	// raising is set while the proposal of raiseFirstEpoch is pending.
 	raising bool
+	// leaving counts the calls of Leave that are in progress.
+	leaving  int
+	balancer balancer
+	leasing  leasing
 
 	// view is nil until the member is ready. healthChanged is set if it may be out of date although
 	// the configuration is the same.
@@ -61,7 +65,10 @@ type Process struct {
 
 // Boot starts a member on a host. Call it from your program's Boot. After a disk error it returns
 // that error, and the program should crash and try again.
-func Boot(h *sim.Host, options Options) (*Process, error) {
+func Boot(h *sim.Host, options Options) (*Process, error) { return boot(h, options, resolution{}) }
+
+// boot is Boot with further seeds, which were given by name.
+func boot(h *sim.Host, options Options, named resolution) (*Process, error) {
 	p := &Process{host: h, toBus: map[step.StreamID]transport.StreamID{}, toNode: map[transport.StreamID]step.StreamID{}}
 	var err error
 	if p.port, err = options.port(); err != nil {
@@ -93,7 +100,8 @@ func Boot(h *sim.Host, options Options) (*Process, error) {
 	}
 	o.Ignores = p.ignores
 	o.Consult = func(_ topology.Command, done func(error)) { done(p.mayForm()) }
-	p.seeds.fixed = o.SeedPeers
+	p.seeds = seeds{fixed: o.SeedPeers, named: named}
+	p.balancer.enabled, p.leasing.duration = options.Balance, options.Lease
 	if p.node, err = membership.New(o, &p.settings, &p.at, &p.counters, nodeHost{p}, recovered); err != nil {
 		return nil, fmt.Errorf("member: %w", err)
 	}
@@ -115,7 +123,7 @@ func (p *Process) NextDeadline() time.Duration {
 	if p.stopped {
 		return sim.Never
 	}
-	return max(min(p.node.NextDeadline(), p.seeds.nextAt), p.at.Now)
+	return max(min(p.node.NextDeadline(), p.seeds.nextAt, p.balanceDeadline(), p.renewalDeadline()), p.at.Now)
 }
 
 // Handle implements [sim.Process]. It ignores the events that are not meant for the member.
@@ -151,6 +159,8 @@ func (p *Process) step(act func()) {
 		p.at.Begin(step.Clock{Now: p.host.Now(), Wall: p.host.Wall()})
 		act()
 		p.greetSeeds()
+		p.balance()
+		p.renewLease()
 		p.node.Advance()
 		p.node.Watch(true, "")
 		before := p.log.Last()
@@ -232,6 +242,9 @@ func (p *Process) updateView() error {
 	}
 	if p.view == nil && (!p.node.Ready() || !isFormed(state)) || !p.raiseFirstEpoch() {
 		return nil
+	}
+	if p.leasing.duration > 0 {
+		p.updateLease()
 	}
 	p.healthChanged = false
 	if view := newView(p.node); p.view == nil || view.state != p.view.state || !slices.Equal(view.Members, p.view.Members) {

@@ -9,33 +9,47 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/member"
 	"github.com/ember-cluster/ember/sim"
 )
 
-// A service is a member that obeys inputs: "claim FIRST LAST" and "give FIRST LAST".
+// A service is a member that obeys inputs: "VERB FIRST LAST", where the verb is claim, give, remove
+// or leave. FIRST also selects the other member.
 type service struct {
 	*member.Process
-	succeeded *int
+	host    *sim.Host
+	cluster *cluster
 }
 
 func (s service) Handle(e sim.Event) {
 	s.Process.Handle(e)
+	if s.cluster.plant != nil {
+		s.cluster.plant(s.Process)
+	}
 	if e.Kind != sim.EventInput || s.View() == nil {
 		return
 	}
 	first, _ := strconv.Atoi(e.Args[1])
 	last, _ := strconv.Atoi(e.Args[2])
-	ranges, done := []member.Range{{First: first, Last: last}}, func(err error) {
-		if err == nil {
-			*s.succeeded++
+	verb, ranges := e.Args[0], []member.Range{{First: first, Last: last}}
+	other := s.View().Members[first%len(s.View().Members)].ID
+	done := func(err error) {
+		if err != nil {
+			return
+		}
+		if s.cluster.succeeded[verb]++; verb == "leave" {
+			s.host.Crash("it has left") // and its supervisor starts it again
 		}
 	}
-	if members := s.View().Members; e.Args[0] == "give" {
-		s.HandOver(members[first%len(members)].ID, ranges, done)
-	} else {
+	switch verb {
+	case "claim":
 		s.Claim(ranges, done)
+	case "give":
+		s.HandOver(other, ranges, done)
+	case "remove":
+		s.Remove(other, done)
+	case "leave":
+		s.Leave(done)
 	}
 }
 
@@ -47,15 +61,18 @@ func (idle) NextDeadline() time.Duration { return sim.Never }
 
 type cluster struct {
 	*sim.World
-	names     []string
-	succeeded int
+	names []string
+	// succeeded counts the inputs that have succeeded, by verb.
+	succeeded map[string]int
+	// plant, if not nil, plants a bug after each event of a member.
+	plant func(*member.Process)
 	// options are those of each member at its next boot.
 	options member.Options
 }
 
 // newCluster adds the hosts m1, m2 and so on. The first three are the seeds.
 func newCluster(seed uint64, size int) *cluster {
-	c := &cluster{World: sim.New(sim.Config{Seed: seed})}
+	c := &cluster{World: sim.New(sim.Config{Seed: seed}), succeeded: map[string]int{}}
 	c.options = member.Options{Address: ":7946", Seeds: []string{"10.0.0.1:7946", "10.0.0.2:7946", "10.0.0.3:7946"}}
 	for i := range size {
 		c.names = append(c.names, fmt.Sprint("m", i+1))
@@ -67,7 +84,7 @@ func newCluster(seed uint64, size int) *cluster {
 				h.Crash(err.Error())
 				return idle{}
 			}
-			return service{p, &c.succeeded}
+			return service{p, h, c}
 		}), sim.HostOptions{RestartDelay: time.Second})
 	}
 	return c
@@ -136,67 +153,6 @@ func (c *cluster) do(begin func(done func(error))) error {
 	begin(func(err error) { result, ended = err, true })
 	c.RunUntil(c.Now()+time.Minute, func() bool { return ended })
 	return result
-}
-
-func TestEpochsFenceEarlierOwnersUnderFaults(t *testing.T) {
-	keys := []string{"a", "b", "c", "d"}
-	handovers := 0
-	for seed := range uint64(longtest.Pick(6, 100)) {
-		c := newCluster(seed, 3+int(seed%3))
-		const chaos = 20 * time.Second
-		plan := sim.Plan{Faults: sim.DefaultFaultMix().Draw(seed, sim.FaultTargets{Hosts: c.names, Until: chaos})}
-		source := random.New(seed)
-		for at := time.Duration(0); at < chaos; at += source.Exponential(100 * time.Millisecond) {
-			first := source.IntN(member.Slots)
-			plan.Inputs = append(plan.Inputs, sim.Input{At: at, Host: c.names[source.IntN(len(c.names))], Args: []string{
-				[]string{"claim", "give"}[source.IntN(2)], strconv.Itoa(first), strconv.Itoa(first + source.IntN(member.Slots-first)),
-			}})
-		}
-		type term struct {
-			key   string
-			epoch uint64
-		}
-		owners := map[term]member.ID{}
-		for _, name := range c.names {
-			var last *member.View
-			c.Host(name).OnEvent("fencing", func() error {
-				if c.member(name) == nil {
-					last = nil
-					return nil
-				}
-				view := c.member(name).View()
-				if view == nil || view == last {
-					return nil
-				}
-				for _, key := range keys {
-					owner := view.Owner(key)
-					if other, seen := owners[term{key, owner.Epoch}]; owner.ID == "" || seen && other != owner.ID {
-						return fmt.Errorf("%s is owned by %q and %q in epoch %d", key, other, owner.ID, owner.Epoch)
-					}
-					owners[term{key, owner.Epoch}] = owner.ID
-					if last != nil && last.Owner(key).ID != owner.ID {
-						if handovers++; owner.Epoch <= last.Owner(key).Epoch {
-							return fmt.Errorf("%s went from %+v to %+v", key, last.Owner(key), owner)
-						}
-					}
-				}
-				last = view
-				return nil
-			})
-		}
-		if err := c.Load(plan); err != nil {
-			t.Fatal(err)
-		}
-		c.Run(chaos)
-		c.Heal()
-		c.await(t, c.names...)
-		if err := c.do(func(done func(error)) { c.member("m1").Claim([]member.Range{{First: 7, Last: 7}}, done) }); err != nil && !errors.Is(err, member.ErrConflict) {
-			t.Errorf("seed %d: a claim after the faults: %v", seed, err)
-		}
-	}
-	if handovers < 100 {
-		t.Errorf("the members saw only %d changes of owner", handovers)
-	}
 }
 
 func TestOneOfTwoClaimsWins(t *testing.T) {

@@ -11,15 +11,24 @@ import (
 // seeds are the addresses at which a member looks for its cluster, and for members that have lost
 // it.
 type seeds struct {
+	// fixed are the seeds that are given as IP addresses.
 	fixed []netip.AddrPort
+	named resolution
 	// nextAt is when the member next greets them.
 	nextAt time.Duration
+}
+
+// A resolution is the result of looking up the seeds that are given by name.
+type resolution struct {
+	found []netip.AddrPort
+	// unresolved are the names without an address. They keep a member from forming a cluster.
+	unresolved []string
 }
 
 // seedInterval is how long package membership greets an address that it has been given.
 const seedInterval = 1500 * time.Millisecond
 
-func (s *seeds) all() []netip.AddrPort { return s.fixed }
+func (s *seeds) all() []netip.AddrPort { return slices.Concat(s.fixed, s.named.found) }
 
 // greetSeeds tells the node which addresses to greet besides the fixed seeds of a new member.
 //
@@ -32,10 +41,11 @@ func (p *Process) greetSeeds() {
 	p.seeds.nextAt = p.at.Now + seedInterval
 	state := p.node.State()
 	if !isFormed(state) {
-		p.node.SetSeeds(p.last.peers)
+		p.node.SetUnresolvedSeeds(p.seeds.named.unresolved)
+		p.node.SetSeeds(slices.Concat(p.seeds.named.found, p.last.peers))
 		return
 	}
-	absent := slices.DeleteFunc(slices.Clone(p.seeds.all()), func(seed netip.AddrPort) bool {
+	absent := slices.DeleteFunc(p.seeds.all(), func(seed netip.AddrPort) bool {
 		return slices.ContainsFunc(state.Nodes(), func(n topology.Node) bool {
 			return addressOf(&n) == seed && p.node.Health(n.ID) == topology.Alive
 		})

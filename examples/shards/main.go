@@ -1,6 +1,6 @@
 // Command shards is a service that is sharded with package member. It counts the requests for each
 // key in the memory of the key's owner, and redirects requests that arrive elsewhere. When a
-// process fails, the others take over its slots, whose counts begin again.
+// process fails, the others take over its slots. A count begins again in each epoch.
 package main
 
 import (
@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"log"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -25,45 +24,51 @@ func main() {
 	flag.Parse()
 
 	m, err := member.Start(context.Background(), member.Options{
-		Address: *address, Seeds: strings.Split(*seeds, ","), Dir: *dir, Metadata: *listen, FailureTimeout: 2 * time.Second,
+		Address: *address, Seeds: strings.Split(*seeds, ","), Dir: *dir, Metadata: *listen,
+		FailureTimeout: 2 * time.Second, Balance: true, Lease: time.Second,
 	})
 	if err != nil {
 		log.Fatal(err)
 	}
-	go balance(m)
-	server := &http.Server{Addr: *listen, Handler: &counter{member: m, counts: map[string]int{}}, ReadHeaderTimeout: time.Minute}
+	go func() {
+		<-m.Done() // its disk has failed
+		log.Fatal(m.Close())
+	}()
+	server := &http.Server{Addr: *listen, Handler: &counter{member: m, counts: map[string]count{}}, ReadHeaderTimeout: time.Minute}
 	log.Fatal(server.ListenAndServe())
-}
-
-// balance makes each live member claim an equal range of the slots.
-func balance(m *member.Member) {
-	for view := range m.Watch(context.Background()) {
-		live := slices.DeleteFunc(slices.Clone(view.Members), func(i member.Info) bool { return i.Health == member.Failed })
-		rank := slices.IndexFunc(live, func(i member.Info) bool { return i.ID == view.Self })
-		share := member.Range{First: rank * member.Slots / len(live), Last: (rank+1)*member.Slots/len(live) - 1}
-		if err := m.Claim(context.Background(), share); err != nil {
-			log.Print(err) // the next view will try again
-		}
-	}
-	log.Fatal(m.Close())
 }
 
 type counter struct {
 	member *member.Member
 	mutex  sync.Mutex
-	counts map[string]int
+	counts map[string]count
+}
+
+// A count is valid only in its epoch, because another member may have had the key since.
+type count struct {
+	epoch    uint64
+	requests int
 }
 
 func (c *counter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	key, view := r.URL.Path, c.member.View()
 	owner := view.Owner(key)
-	if owner.ID != view.Self {
+	if owner.ID != view.Self && owner.ID != "" {
 		http.Redirect(w, r, "http://"+owner.Metadata+r.URL.RequestURI(), http.StatusTemporaryRedirect)
 		return
 	}
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
-	c.counts[key]++
+	epoch, held := c.member.Holds(key)
+	if !held {
+		http.Error(w, "the key has no holder at the moment", http.StatusServiceUnavailable)
+		return
+	}
+	next := count{epoch, 1}
+	if last := c.counts[key]; last.epoch == epoch {
+		next.requests += last.requests
+	}
+	c.counts[key] = next
 	// A service that writes to a database would send the epoch along, as a fencing token.
-	fmt.Fprintf(w, "%d from %s in epoch %d\n", c.counts[key], owner.Metadata, owner.Epoch)
+	fmt.Fprintf(w, "%d from %s in epoch %d\n", next.requests, owner.Metadata, epoch)
 }

@@ -45,6 +45,9 @@ func awaitServers(t *testing.T, through string, count int) {
 			}
 			body, _ := io.ReadAll(response.Body)
 			response.Body.Close()
+			if response.StatusCode != http.StatusOK {
+				return 0
+			}
 			_, server, _ := strings.Cut(string(body), " from ")
 			server, _, _ = strings.Cut(server, " ")
 			seen[server] = true
