@@ -2,7 +2,7 @@ package ember
 
 import "log/slog"
 
-// Config describes a node. Only Dir is required.
+// Config describes a node. Dir is required, and a new node needs Init or Seeds to serve keys.
 type Config struct {
 	// Dir holds the node's identity and keys. It is created if necessary, and locked while the node
 	// runs.

@@ -1,8 +1,10 @@
 package ember
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 
 	"github.com/ember-cluster/ember/internal/embedded"
 )
@@ -12,7 +14,11 @@ type Node struct{ node *embedded.Node }
 
 // Start starts a node and returns when it serves: its keys are loaded and, with Init or Seeds, it
 // is in a cluster that has assigned slots. If ctx ends first, Start stops the node and returns an
-// error that wraps ctx's. Once Start has returned, ctx has no effect; call Close.
+// error that wraps ctx's and says what the node was waiting for. Once Start has returned, ctx has no
+// effect; call Close.
+//
+// A new node with neither Init nor Seeds has no slots. It answers CLUSTERDOWN until it is sent
+// CLUSTER MEET or CLUSTER ADDSLOTS, and Start logs a warning, to slog.Default if there is no Logger.
 //
 // A node that restarts in a cluster of several nodes serves only when a majority of the voters is
 // running. Start such nodes concurrently, and likewise nodes that have both Init and Seeds.
@@ -20,6 +26,11 @@ func Start(ctx context.Context, c Config) (*Node, error) {
 	node, err := embedded.Start(ctx, embedded.Config(c), embedded.Options{})
 	if err != nil {
 		return nil, fmt.Errorf("ember: %w", err)
+	}
+	if state := node.Configuration().State; state.AssignedSlots() == 0 && len(state.Nodes()) == 1 {
+		// This cannot be an error, because the program may go on with CLUSTER MEET or ADDSLOTS.
+		cmp.Or(c.Logger, slog.Default()).Warn("ember: the node has no slots and answers CLUSTERDOWN: "+
+			"set Config.Init to form a cluster, or Config.Seeds to join one", "dir", c.Dir)
 	}
 	return &Node{node}, nil
 }

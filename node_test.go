@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"log/slog"
 	"net"
 	"os"
@@ -119,12 +120,27 @@ func TestStartEndsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	dir, peer := t.TempDir(), silent.LocalAddr().String()
-	log := slog.New(slog.NewTextHandler(cancelOn{"listening", cancel}, nil))
-	_, err = ember.Start(ctx, ember.Config{Dir: dir, Seeds: []string{peer + "@" + peer}, Logger: log})
-	if !errors.Is(err, context.Canceled) {
+	logger := slog.New(slog.NewTextHandler(cancelOn{"listening", cancel}, nil))
+	_, err = ember.Start(ctx, ember.Config{Dir: dir, Seeds: []string{peer + "@" + peer}, Logger: logger})
+	if !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "check that the seeds ["+peer) {
 		t.Fatalf("Start returned %v", err)
 	}
+	t.Log(err)
 	start(t, ember.Config{Dir: dir}) // the directory is unlocked
+}
+
+func TestNodeWithoutSlotsWarnsAndCanBeGivenSome(t *testing.T) {
+	var output strings.Builder
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&output) // that of slog.Default
+	dir := t.TempDir()
+	n, c := start(t, ember.Config{Dir: dir})
+	c.Expect("OK", "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+	stop(t, n)
+	start(t, ember.Config{Dir: dir})
+	if strings.Count(output.String(), "set Config.Init") != 1 {
+		t.Errorf("want a warning at the first start only, got %q", output.String())
+	}
 }
 
 func TestShutdownClosesDone(t *testing.T) {

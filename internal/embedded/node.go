@@ -5,8 +5,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync/atomic"
+	"time"
 
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/server"
@@ -65,8 +67,9 @@ func Start(ctx context.Context, c Config, options Options) (*Node, error) {
 	if options.ListenOnly {
 		hooks.Listening = report
 	}
+	inspector := &server.Inspector{}
 	s, err := server.Open(parsed, server.Options{
-		Log: log, Hooks: hooks, StopIfSaveFails: true, WallOffset: options.WallOffset, Unsynced: options.Unsynced,
+		Log: log, Hooks: hooks, Inspector: inspector, StopIfSaveFails: true, WallOffset: options.WallOffset, Unsynced: options.Unsynced,
 	})
 	if err != nil {
 		return nil, err
@@ -83,8 +86,22 @@ func Start(ctx context.Context, c Config, options Options) (*Node, error) {
 	case <-n.done:
 		return nil, cmp.Or(n.Close(), errors.New("the node was shut down before it served"))
 	case <-ctx.Done():
-		return nil, errors.Join(ctx.Err(), n.Close())
+		return nil, errors.Join(fmt.Errorf("%s: %w", n.whyNotServing(ctx, inspector, c.Seeds), ctx.Err()), n.Close())
 	}
+}
+
+// whyNotServing says what a node whose start has been cancelled is waiting for.
+func (n *Node) whyNotServing(ctx context.Context, inspector *server.Inspector, seeds []string) string {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	reason, err := inspector.WhyNotReady(ctx)
+	if err != nil || reason == "" {
+		reason = "the node is still starting"
+	}
+	if c := n.Configuration(); len(seeds) > 0 && c != nil && len(c.State.Nodes()) == 1 {
+		reason += fmt.Sprintf(" (it is alone: check that the seeds %v run and that their bus ports are reachable)", seeds)
+	}
+	return reason
 }
 
 // Configuration returns the latest configuration that the node has applied.
