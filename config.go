@@ -26,6 +26,7 @@ type Config struct {
 	// directives that another field replaces, and those that affect the whole process.
 	Settings map[string]string
 
-	// Logger receives the node's messages. If it is nil, they are discarded.
+	// Logger receives the node's messages. If it is nil, they are discarded, except for the warning
+	// that [Start] describes.
 	Logger *slog.Logger
 }

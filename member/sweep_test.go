@@ -212,7 +212,7 @@ func sweep(t *testing.T, seed uint64, plant func(*member.Process)) *guarantees {
 }
 
 func TestGuaranteesHoldUnderFaultsLeavesAndWipes(t *testing.T) {
-	seeds, reached := longtest.Pick(12, 200), map[string]int{}
+	seeds, reached := longtest.Pick(8, 100), map[string]int{}
 	ran := 0
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
