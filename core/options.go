@@ -39,7 +39,8 @@ type Options struct {
 	// Consensus tunes raft. The node sets Generation and MaxState itself.
 	Consensus consensus.Config
 	// VoterReplacement is how long a voter must have been failed before another node replaces it.
-	// Self-repair waits as long before it gives a failed replica's place to another node.
+	// Self-repair waits as long before it gives a failed replica's place to another node. Any
+	// value but the default overrides cluster-replacement-delay at the start.
 	VoterReplacement time.Duration
 	// ExpiryInterval is the minimum time between two cycles of active expiry when few keys expire,
 	// so that one cycle handles several.

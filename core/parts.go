@@ -62,7 +62,7 @@ func (n *Node) connectParts() {
 		Memory: &n.memory, Store: &n.store, Saves: &n.saves, Placement: &n.placement,
 	}, info.Options{Process: o.Process, Port: o.Announce.ClientPort, Queued: o.Queued})
 	n.upgrade = ownership.NewUpgrade(e, n.store.ReadyForLabels)
-	n.placement = placement.New(e, &n.store, placement.Options{Flags: o.Placement, Delay: o.VoterReplacement})
+	n.placement = placement.New(e, &n.store, placement.Options{Flags: o.Placement})
 	n.blockedSlots = blockedSlots{at: &n.at, migration: n.migration, store: &n.store}
 	n.proposer = propose.New(e, &n.clients, &n.upgrade, &n.store, &n.scripts)
 }

@@ -157,8 +157,10 @@ func (m *planModel) expectPolicy() {
 	switch {
 	case short && spares > 0:
 		m.t.Fatalf("a shard lacks a replica beside a spare\n%v", m.state)
+	case len(sizes) > policy.Shards:
+		m.t.Fatalf("%d shards are too many\n%v", len(sizes), m.state)
 	case short:
-	case len(sizes) > policy.Shards || len(sizes) < policy.Shards && spares >= policy.Members:
+	case len(sizes) < policy.Shards && spares >= policy.Members:
 		m.t.Fatalf("%d shards and %d spares\n%v", len(sizes), spares, m.state)
 	case 50*(slices.Max(sizes)-slices.Min(sizes)) > slots.Count/len(sizes):
 		m.t.Fatalf("the shards have %v slots", sizes)
@@ -262,4 +264,20 @@ func TestPlannerCountsALostMemberThatIsInSync(t *testing.T) {
 	if change := placement.Next(m.state, m.condition); change != nil {
 		t.Errorf("%s\n%v", change.Text, m.state)
 	}
+}
+
+// Two spares go to two of three shards. The third is then dissolved, whichever has the fewest slots.
+func TestPlannerChangesShardsAndReplicasTogether(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(t *rapid.T) {
+		nodes := make([]topology.Node, 8)
+		for i := range nodes {
+			nodes[i] = topology.Node{Zone: fmt.Sprint(i % 3), Host: fmt.Sprint("10.0.0.", i+1)}
+		}
+		m := newPlanModel(t, topology.Policy{Shards: 3, Members: 2}, rapid.Permutation(nodes).Draw(t, "order"))
+		m.converge(true)
+		m.setPolicy(topology.Policy{Shards: 2, Members: 3})
+		m.converge(rapid.Bool().Draw(t, "eager"))
+		m.expectPolicy()
+	})
 }

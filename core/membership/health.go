@@ -130,6 +130,7 @@ func (o *Options) gossipConfig(s *settings.Settings) gossip.Config {
 // Reconfigure applies changed settings.
 func (n *Node) Reconfigure() {
 	n.registration.accurateIn = nil // the announced addresses may have changed
+	n.voting.reviewAt = n.at.Now    // and so may the replacement delay
 	if n.gossip != nil {
 		n.gossip.Reconfigure(n.options.gossipConfig(n.settings))
 	}

@@ -155,6 +155,7 @@ type Node struct {
 // counters with the Node. Call Resume next; host is not called before then.
 func New(options Options, settings *settings.Settings, at *step.Current, counters *Counters, host Host, log Recovered) (*Node, error) {
 	n := &Node{options: options, settings: settings, at: at, counters: counters, host: host}
+	n.adoptReplacementDelay()
 	n.log = nodeLog{at: at, appended: log.Position, persisted: log.Position}
 	n.streams = streamTable{at: at, options: &n.options, counters: counters}
 	n.monitor = monitor{at: at}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -33,7 +34,9 @@ type voting struct {
 
 // silentVoter is an entry of voting.silent with its expiry time.
 type silentVoter struct {
-	node  wire.NodeID
+	node wire.NodeID
+	// boot is the node's boot at that time. A restart ends the penalty.
+	boot  uint64
 	until time.Duration
 }
 
@@ -45,8 +48,8 @@ const (
 	// soleVoterSettleTime replaces it while there is only one voter, as in a new cluster, because
 	// the cluster cannot survive that voter's loss.
 	soleVoterSettleTime = 500 * time.Millisecond
-	// silencePenalty is how long a node stays in voting.silent, in multiples of VoterReplacement.
-	// It is long enough to try all other candidates.
+	// silencePenalty is how long a node stays in voting.silent, in multiples of the replacement
+	// delay. It is long enough to try all other candidates.
 	silencePenalty = 20
 )
 
@@ -56,7 +59,7 @@ func (n *Node) chooseVoters() {
 		return
 	}
 	n.voting.reviewAt = n.at.Now + voterReviewInterval
-	n.voting.recordSilent(n.at.Now, &n.options, n.view(), &n.raft)
+	n.recordSilent()
 	choice := topology.ChooseVoters(n.state, n.fitness)
 	if !slices.Equal(choice, n.voting.choice) || n.voting.chosenFor != n.state.VotersEpoch() {
 		n.voting.choice, n.voting.chosenAt, n.voting.chosenFor = choice, n.at.Now, n.state.VotersEpoch()
@@ -64,11 +67,14 @@ func (n *Node) chooseVoters() {
 	settled := slices.Equal(choice, n.state.Voters())
 	if settled && !slices.ContainsFunc(choice, func(id wire.NodeID) bool { return n.fitness(id) != topology.Fit }) {
 		// or earlier, if something changes
-		n.voting.reviewAt = n.raft.silenceDeadline(n.self, choice)
+		n.voting.reviewAt = n.silenceDeadline(choice)
 	}
 	settleTime := voterSettleTime
 	if len(n.state.Voters()) == 1 {
 		settleTime = soleVoterSettleTime
+	}
+	if slices.ContainsFunc(n.state.Voters(), func(id wire.NodeID) bool { return n.fitness(id) == topology.Replaced }) {
+		settleTime = 0 // that voter will not return, and the next node may be about to stop
 	}
 	if settled || n.voting.proposing {
 		return
@@ -86,7 +92,7 @@ func (n *Node) chooseVoters() {
 // second matters because a node whose log has failed stays alive but cannot vote.
 func (n *Node) fitness(id wire.NodeID) topology.Fitness {
 	if n.Health(id) == topology.Alive {
-		if n.raft.isSilent(id) {
+		if n.isSilent(id) {
 			return topology.Unfit
 		}
 		if !slices.Contains(n.state.Voters(), id) && slices.ContainsFunc(n.voting.silent, func(s silentVoter) bool { return s.node == id }) {
@@ -94,48 +100,73 @@ func (n *Node) fitness(id wire.NodeID) topology.Fitness {
 		}
 		return topology.Fit
 	}
-	if n.state.Policy().Members > 0 {
-		if _, replaced := n.state.Successor(id, n.Health); replaced {
-			return topology.Replaced
-		}
+	if successor, ok := n.state.Successor(id, n.Health); ok && n.Health(successor) == topology.Alive {
+		return topology.Replaced
 	}
-	if n.gossip.HealthSince(id)+n.options.VoterReplacement <= n.at.Now {
+	if n.gossip.HealthSince(id)+n.settings.ReplacementDelay <= n.at.Now {
 		return topology.Unfit
 	}
 	return topology.Doubtful
 }
 
-// isSilent reports whether a raft member has not answered this leader for VoterReplacement.
-func (g *raftGroup) isSilent(id wire.NodeID) bool {
-	at, member := g.machine.AnsweredAt(id)
-	return member && at+g.options.VoterReplacement <= g.at.Now
+// silentAt returns when a live raft member counts as silent unless it answers this leader. Time
+// during which it was down does not count, or a voter that has just returned would be penalized.
+func (n *Node) silentAt(id wire.NodeID) (at time.Duration, member bool) {
+	answered, member := n.raft.machine.AnsweredAt(id)
+	if !member {
+		return 0, false
+	}
+	return max(answered, n.gossip.HealthSince(id)) + n.settings.ReplacementDelay, true
+}
+
+// isSilent reports whether a live raft member has not answered for the replacement delay.
+func (n *Node) isSilent(id wire.NodeID) bool {
+	at, member := n.silentAt(id)
+	return member && at <= n.at.Now
 }
 
 // recordSilent updates the list of live but silent voters.
-func (v *voting) recordSilent(now time.Duration, options *Options, view clusterView, raft *raftGroup) {
-	v.silent = slices.DeleteFunc(v.silent, func(s silentVoter) bool { return s.until <= now })
-	for _, id := range view.state.Voters() {
-		if !raft.isSilent(id) || view.health(id) != topology.Alive {
+func (n *Node) recordSilent() {
+	v := &n.voting
+	v.silent = slices.DeleteFunc(v.silent, func(s silentVoter) bool {
+		node, _ := n.state.Node(s.node)
+		return s.until <= n.at.Now || node.Boot != s.boot
+	})
+	for _, id := range n.state.Voters() {
+		if n.Health(id) != topology.Alive || !n.isSilent(id) {
 			continue
 		}
+		node, _ := n.state.Node(id)
 		v.silent = slices.DeleteFunc(v.silent, func(s silentVoter) bool { return s.node == id })
-		v.silent = append(v.silent, silentVoter{id, now + silencePenalty*options.VoterReplacement})
+		v.silent = append(v.silent, silentVoter{id, node.Boot, n.at.Now + silencePenalty*n.settings.ReplacementDelay})
 	}
 }
 
-// silenceDeadline returns when the first of the voters counts as silent if none answers again.
-func (g *raftGroup) silenceDeadline(self wire.NodeID, voters []wire.NodeID) time.Duration {
+// silenceDeadline returns when the first of the voters counts as silent if none answers again, or
+// the first penalty ends.
+func (n *Node) silenceDeadline(voters []wire.NodeID) time.Duration {
 	deadline := step.Never
 	for _, id := range voters {
-		at, member := g.machine.AnsweredAt(id)
+		at, member := n.silentAt(id)
 		switch {
 		case member:
-			deadline = min(deadline, at+g.options.VoterReplacement)
-		case id != self: // it is about to become a raft member
-			deadline = min(deadline, g.at.Now+g.options.VoterReplacement)
+			deadline = min(deadline, at)
+		case id != n.self: // it is about to become a raft member
+			deadline = min(deadline, n.at.Now+n.settings.ReplacementDelay)
 		}
 	}
+	for _, s := range n.voting.silent {
+		deadline = min(deadline, s.until)
+	}
 	return deadline
+}
+
+// adoptReplacementDelay lets Options.VoterReplacement override the setting, unless the option has
+// its default value.
+func (n *Node) adoptReplacementDelay() {
+	if n.options.VoterReplacement != settings.Default().ReplacementDelay || n.settings.ReplacementDelay == 0 {
+		n.settings.ReplacementDelay = n.options.VoterReplacement
+	}
 }
 
 // voterDeadline returns the time of the leader's next review.

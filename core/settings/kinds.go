@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/ember-cluster/ember/core/topology"
 )
@@ -73,6 +74,16 @@ func between(syntax string, low, high int64, f field[int64]) kind {
 	return parsed(syntax, f, formatInt, func(value string) (int64, error) {
 		n, err := parseInteger(value)
 		return within(low, high, n, err)
+	})
+}
+
+// milliseconds is a duration from low to high.
+func milliseconds(low, high time.Duration, f field[time.Duration]) kind {
+	format := func(d time.Duration) string { return formatInt(d.Milliseconds()) }
+	return parsed("MILLISECONDS", f, format, func(value string) (time.Duration, error) {
+		n, err := parseInteger(value)
+		n, err = within(low.Milliseconds(), high.Milliseconds(), n, err)
+		return time.Duration(n) * time.Millisecond, err
 	})
 }
 

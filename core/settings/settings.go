@@ -3,6 +3,7 @@ package settings
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/topology"
@@ -80,6 +81,8 @@ type ReplicationSettings struct {
 	HoldUpgrade      bool   // cluster-hold-upgrade
 	Voter            bool   // cluster-voter
 	ShutdownTimeout  int64  // shutdown-timeout, in seconds
+
+	ReplacementDelay time.Duration // cluster-replacement-delay
 }
 
 // TypeSettings are Redis's thresholds for compact encodings. Except for HyperLogLogSparse and

@@ -2,6 +2,7 @@ package settings
 
 import (
 	"math"
+	"time"
 
 	"github.com/ember-cluster/ember/core/session"
 )
@@ -109,6 +110,11 @@ var table = []struct {
 		Name: "cluster-voter", Default: "yes",
 		kind: yesNo(func(s *Settings) *bool { return &s.Voter }),
 		Help: `Whether the cluster may choose this node as a raft voter.`,
+	}, {
+		Name: "cluster-replacement-delay", Default: "60000",
+		kind: milliseconds(time.Second, 7*24*time.Hour, func(s *Settings) *time.Duration { return &s.ReplacementDelay }),
+		Help: `How long a voter or a replica must be down before another node takes its place, from one second to
+			one week. The raft leader's value applies, so give all nodes the same.`,
 	}, {
 		Name: "cluster-node-timeout", Default: formatInt(DefaultNodeTimeout),
 		kind: between("MILLISECONDS", 60, 60*60*1000, func(s *Settings) *int64 { return &s.NodeTimeout }),

@@ -88,8 +88,8 @@ func TestCrossingMeetings(t *testing.T) {
 	})
 }
 
-// ChooseVoters returns the right number of nodes, never prefers an unfit node to a fit one, and is
-// stable.
+// ChooseVoters returns the right number of nodes, gives no vote to one that does not respond, never
+// prefers an unfit node to a fit one, and is stable.
 func TestChosenVoters(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawState(t)
@@ -104,12 +104,27 @@ func TestChosenVoters(t *testing.T) {
 			return ChooseVoters(s, func(id NodeID) Fitness { return fitness[id] })
 		}
 		chosen := choose(s)
-		want, inDomain := VoterCount(len(s.Nodes())), map[Domain]int{}
+		able, inDomain := 0, map[Domain]int{}
 		for _, n := range s.Nodes() {
-			inDomain[n.Domain()]++
+			if fitness[n.ID] == Fit || fitness[n.ID] == Doubtful && contains(s.voters, n.ID) {
+				able++
+				inDomain[n.Domain()]++
+			}
 		}
-		if sizes := slices.Sorted(maps.Values(inDomain)); len(sizes) == 3 && sizes[1] == 1 {
-			want = 3 // of five, the largest domain would have a majority
+		if able == 0 {
+			t.Skip("no node can propose a choice")
+		}
+		for _, id := range chosen {
+			if fitness[id] != Fit && !contains(s.voters, id) || fitness[id] == Unfit && able >= 3 {
+				t.Fatalf("%v is chosen and is %d, with %d able nodes", id, fitness[id], able)
+			}
+		}
+		want := VoterCount(able)
+		unfitVoters := len(slices.DeleteFunc(slices.Clone(s.voters), func(id NodeID) bool { return fitness[id] != Unfit }))
+		sizes := slices.Sorted(maps.Values(inDomain))
+		lopsided := len(sizes) == 3 && sizes[1] == 1 // of five, the largest domain would have a majority
+		if lopsided || able < 3 && able+unfitVoters >= 3 {
+			want = 3
 		}
 		if count := len(chosen); count != want || count%2 == 0 {
 			t.Fatalf("%d voters of %d nodes", count, len(s.Nodes()))

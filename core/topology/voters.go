@@ -29,18 +29,30 @@ func VoterCount(nodes int) int { return min(oddFloor(nodes), ManyVoters) }
 
 func oddFloor(nodes int) int { return max(1, nodes-(nodes+1)%2) }
 
-// ChooseVoters returns the nodes that should vote, sorted by ID. It prefers fit nodes, then an even
-// spread over failure domains and over the hosts in each, then current voters. The result depends
-// only on s and fitness.
+// fewVoters is the smallest number of voters that survives a failure.
+const fewVoters = 3
+
+// ChooseVoters returns the nodes that should vote, sorted by ID. It prefers an even spread over
+// failure domains and over the hosts in each, then current voters. The result depends only on s and
+// fitness.
+//
+// A node that does not respond is not given a vote, and an unfit one does not count toward the
+// number of voters. An unfit voter stays only as one of the last three: a sole voter would have the
+// only copy of the raft log, and the return of the third node could not make up for its loss.
 func ChooseVoters(s *State, fitness func(NodeID) Fitness) []NodeID {
 	candidates := s.candidates(fitness)
-	count := countVoters(s.Policy(), candidates)
+	if len(candidates) == 0 { // a new cluster in which no node is fit
+		candidates = s.candidates(func(NodeID) Fitness { return Fit })
+	}
+	able := slices.DeleteFunc(slices.Clone(candidates), func(c candidate) bool { return !c.able })
+	count := max(countVoters(s.Policy(), able), min(countVoters(s.Policy(), candidates), fewVoters))
 	inDomain, onHost := map[Domain]int{}, map[Domain]int{}
 	var chosen []NodeID
 	for range count {
 		best := slices.MinFunc(candidates, func(a, b candidate) int {
 			return cmp.Or(
-				cmp.Compare(a.rank, b.rank), cmp.Compare(inDomain[a.domain], inDomain[b.domain]), cmp.Compare(onHost[a.host], onHost[b.host]),
+				trueFirst(a.able, b.able),
+				cmp.Compare(inDomain[a.domain], inDomain[b.domain]), cmp.Compare(onHost[a.host], onHost[b.host]),
 				// A sole voter should be a primary, which then keeps serving if its replica fails.
 				trueFirst(count == 1 && a.serves, count == 1 && b.serves),
 				trueFirst(a.votes, b.votes), a.id.Compare(b.id))
@@ -58,13 +70,14 @@ type candidate struct {
 	id NodeID
 	// host includes the zone, because nodes on one host may claim different zones.
 	domain, host Domain
-	rank         int
+	// able is set for a fit node, and for a doubtful voter.
+	able bool
 	// serves is set for the primary of a shard with slots.
 	votes, serves bool
 }
 
-// candidates returns the nodes that may vote. Excluded and replaced nodes are among them only if no
-// other node is fit, because the cluster needs a voter.
+// candidates returns the able nodes and the current voters. Excluded and replaced nodes are among
+// them only if no other node is able, because the cluster needs a voter.
 func (s *State) candidates(fitness func(NodeID) Fitness) []candidate {
 	var all, eligible []candidate
 	for i := range s.nodes {
@@ -75,18 +88,15 @@ func (s *State) candidates(fitness func(NodeID) Fitness) []candidate {
 			votes: contains(s.voters, node.ID), serves: s.shards[shard].Primary == node.ID && s.owned[shard] > 0,
 		}
 		fit := fitness(node.ID)
-		switch {
-		case fit == Fit || fit == Doubtful && c.votes:
-		case fit == Doubtful:
-			c.rank = 1
-		default:
-			c.rank = 2
+		c.able = fit == Fit || fit == Doubtful && c.votes
+		if !c.able && !c.votes {
+			continue
 		}
 		if all = append(all, c); fit != Replaced && !s.Excluded(node.ID) {
 			eligible = append(eligible, c)
 		}
 	}
-	if slices.ContainsFunc(eligible, func(c candidate) bool { return c.rank == 0 }) {
+	if slices.ContainsFunc(eligible, func(c candidate) bool { return c.able }) {
 		return eligible
 	}
 	return all
@@ -105,7 +115,7 @@ func countVoters(policy Policy, candidates []candidate) int {
 		}
 	}
 	if len(inDomain) >= 3 && placeable < ManyVoters {
-		return 3
+		return fewVoters
 	}
 	return VoterCount(len(candidates))
 }

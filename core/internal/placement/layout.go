@@ -20,8 +20,9 @@ type Condition struct {
 
 // layout is the configuration and the nodes' conditions, arranged for planning.
 type layout struct {
-	state  *topology.State
-	policy topology.Policy
+	state      *topology.State
+	policy     topology.Policy
+	conditions func(topology.NodeID) Condition
 	// nodes and shards are sorted by ID.
 	nodes  []*node
 	shards []*shard
@@ -59,7 +60,10 @@ type shard struct {
 }
 
 func newLayout(state *topology.State, conditions func(topology.NodeID) Condition) *layout {
-	l := &layout{state: state, policy: state.Policy(), sparesIn: map[topology.Domain]int{}, primariesIn: map[topology.Domain]int{}}
+	l := &layout{
+		state: state, policy: state.Policy(), conditions: conditions,
+		sparesIn: map[topology.Domain]int{}, primariesIn: map[topology.Domain]int{},
+	}
 	for i := range state.Shards() {
 		l.shards = append(l.shards, &shard{Shard: &state.Shards()[i]})
 	}

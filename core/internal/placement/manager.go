@@ -20,8 +20,6 @@ import (
 type Options struct {
 	// Flags is the policy that the node was started with.
 	Flags topology.Policy
-	// Delay is how long a node must be down before it counts as lost.
-	Delay time.Duration
 }
 
 // Manager is one node's part in placement. Every node reports warnings, registers whether it may
@@ -39,6 +37,7 @@ type Manager struct {
 	// registerAt is the earliest time to propose SetExcluded, or step.Never while that is pending.
 	registerAt time.Duration
 	repair     repair
+	readiness  readiness
 
 	options  Options
 	at       *step.Current
@@ -78,6 +77,9 @@ func (m *Manager) Advance() {
 		return
 	}
 	if state := m.cluster.State(); state != m.seen || m.healthChanged {
+		if m.seen != nil && m.seen.Cluster != state.Cluster {
+			m.readiness = readiness{joined: true, joinedAt: m.at.Now}
+		}
 		m.seen, m.healthChanged = state, false
 		m.onChanged()
 	}
@@ -132,7 +134,7 @@ func (m *Manager) health(id topology.NodeID) topology.Health {
 func (m *Manager) condition(id topology.NodeID) Condition {
 	since, down := m.downSince[id]
 	c := Condition{Health: m.health(id), Pinned: m.at.Now < m.repair.pins[id].until}
-	c.Lost = down && c.Health != topology.Alive && since+m.options.Delay <= m.at.Now
+	c.Lost = down && c.Health != topology.Alive && since+m.settings.ReplacementDelay <= m.at.Now
 	return c
 }
 

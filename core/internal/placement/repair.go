@@ -129,8 +129,8 @@ func (m *Manager) pin(id topology.NodeID, change *Change, reason string) {
 		p.reason = reason
 		m.at.Log(step.LogEvent{Event: step.RepairRefused, Node: id, Details: []step.LogField{{Name: "change", Value: change.Text}, {Name: "reason", Value: reason}}})
 	}
-	// The limit follows Options.Delay, so that a cluster that is tuned to react fast does.
-	p.length = min(max(2*p.length, shortestPin), longestPin, 5*m.options.Delay)
+	// The limit follows the replacement delay, so that a cluster that is tuned to react fast does.
+	p.length = min(max(2*p.length, shortestPin), longestPin, 5*m.settings.ReplacementDelay)
 	p.until = m.at.Now + p.length
 	r.pins[id] = p
 }

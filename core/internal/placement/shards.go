@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -49,13 +50,17 @@ func (l *layout) balance() *Change {
 	for l.policy.Members == 1 && len(targets) < l.policy.Shards && len(l.spares) > 0 {
 		targets = append(targets, l.takePrimary())
 	}
-	slices.SortStableFunc(targets, func(a, b *shard) int { return b.slots - a.slots })
-	source, last := targets[0], targets[len(targets)-1]
+	// Slots never move to a shard with fewer copies, so the shards with the fewest are dissolved.
+	// Any other choice could wait for the very nodes that it would free.
+	size := func(s *shard) int { return min(len(s.members), l.policy.Members) }
+	slices.SortStableFunc(targets, func(a, b *shard) int { return cmp.Or(size(b)-size(a), b.slots-a.slots) })
+	last, dissolves := targets[len(targets)-1], len(targets) > l.policy.Shards
 	targets = targets[:min(len(targets), l.policy.Shards)]
-	target := targets[len(targets)-1]
+	slices.SortStableFunc(targets, func(a, b *shard) int { return b.slots - a.slots })
+	source, target := targets[0], targets[len(targets)-1]
 	least, most := slots.Count/len(targets), (slots.Count+len(targets)-1)/len(targets)
 	excess := source.slots - least
-	if last != target {
+	if dissolves {
 		source, excess = last, last.slots
 	} else if source.slots-target.slots <= max(1, least*tolerance/100) {
 		return nil

@@ -22,32 +22,30 @@ const (
 
 // status returns the value of cluster_placement_state. It uses up the layout, as next does.
 func (l *layout) status() string {
+	for _, n := range l.nodes {
+		if n.pinned { // a change that the leader has put off is still to be made
+			return l.withoutPins().status()
+		}
+	}
 	syncing := func(n *node) bool { return n.up && !n.synced && n.shard.primary.up }
 	switch {
 	case l.policy.Members == 0:
 		return manual
 	case l.state.Migrating() || slices.ContainsFunc(l.nodes, syncing) || l.votersPending() || l.next() != nil:
 		return repairing
-	case len(l.lackingReplicas()) > 0 || l.lacksShards():
+	case len(l.lackingReplicas()) > 0 || l.lacksShards() || l.hasExtraShards():
 		return degraded
 	}
 	return settled
 }
 
-// votersPending reports whether the raft leader is about to choose voters that make a difference.
-func (l *layout) votersPending() bool {
-	voters := l.state.Voters()
-	choice := topology.ChooseVoters(l.state, func(id topology.NodeID) topology.Fitness {
-		switch n := l.node(id); {
-		case n.successor != nil:
-			return topology.Replaced
-		case !n.up:
-			return topology.Doubtful
-		}
-		return topology.Fit
+// withoutPins returns the layout as the nodes other than the leader see it.
+func (l *layout) withoutPins() *layout {
+	return newLayout(l.state, func(id topology.NodeID) Condition {
+		c := l.conditions(id)
+		c.Pinned = false
+		return c
 	})
-	replaced := func(id topology.NodeID) bool { return l.node(id).successor != nil }
-	return len(choice) != len(voters) || slices.ContainsFunc(voters, replaced) || len(l.criticalDomains(voters)) > 0 && len(l.criticalDomains(choice)) == 0
 }
 
 // criticalDomains returns the domains without which the live voters are no majority.
@@ -85,6 +83,8 @@ func (l *layout) lackingReplicas() (names []string) {
 func (l *layout) lacksShards() bool {
 	return len(l.active) == 0 || l.policy.Shards != topology.AutoShards && len(l.active) < l.policy.Shards
 }
+
+func (l *layout) hasExtraShards() bool { return l.policy.Shards > 0 && len(l.active) > l.policy.Shards }
 
 // warnings returns at most one sentence of each kind. A single node without a policy has none,
 // because its operator knows what it can survive.
@@ -133,6 +133,10 @@ func (l *layout) warnings() (all []string) {
 	}
 	if l.policy.Members > 0 && l.lacksShards() {
 		all = append(all, fmt.Sprintf("The cluster has %d of its %d shards, which need %d nodes in all.", len(l.active), l.policy.Shards, l.policy.Shards*l.policy.Members))
+	}
+	if l.policy.Members > 0 && l.hasExtraShards() {
+		all = append(all, fmt.Sprintf("The cluster still has %d shards with slots instead of %d, so remove no node yet; "+
+			"CLUSTER GETSLOTMIGRATIONS at the primaries shows any migration that fails.", len(l.active), l.policy.Shards))
 	}
 	warn(failed, "These members are not up; remove any that is gone for good with CLUSTER FORGET: %s.")
 	warn(excluded, "These nodes vote despite cluster-voter no, until another node can: %s.")

@@ -1,0 +1,125 @@
+package placement
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+// A node is not ready while the cluster is about to become safer by using it, so that a rolling
+// update waits for that. The failure of one node must not make the others unready, because they
+// would all leave their load balancer. Only a new node therefore waits for a change that does not
+// involve it.
+
+// readiness is what a node remembers in order to tell whether it is ready.
+type readiness struct {
+	// joined is set if the node has joined its cluster during this boot, at joinedAt. It may then
+	// be the replacement of a member whose failure nobody has noticed yet.
+	joined   bool
+	joinedAt time.Duration
+	// spare is set once the cluster has had no use for this empty node.
+	spare bool
+}
+
+// detectionTimeouts is the number of node timeouts within which a failure becomes known. A node of
+// a large cluster needs much longer to probe every member itself.
+const detectionTimeouts = 4
+
+// unconfirmed reports whether a member counts as alive although it may have died before this node
+// joined.
+func (m *Manager) unconfirmed(id topology.NodeID) bool {
+	patience := detectionTimeouts * time.Duration(m.settings.NodeTimeout) * time.Millisecond
+	return m.neverAnswered(id) && m.cluster.Health(id) != topology.Failed && m.at.Now < m.readiness.joinedAt+patience
+}
+
+// neverAnswered reports whether this node is new, and has had no answer from a member.
+func (m *Manager) neverAnswered(id topology.NodeID) bool {
+	return m.readiness.joined && id != m.cluster.ID() && m.cluster.PongReceived(id) == 0
+}
+
+// WhyNotReady returns what the cluster has yet to do with this node before another may be stopped,
+// or "".
+func (m *Manager) WhyNotReady() string {
+	l := m.layout()
+	self := l.node(m.cluster.ID())
+	if reason := m.whyVotersNotReady(l, self); reason != "" {
+		return reason
+	}
+	if len(self.shard.Members) == 1 && !self.shard.active {
+		if reason := m.whySpareNotReady(l, self); reason != "" {
+			return reason
+		}
+	}
+	if l.policy.Members > 0 && l.state.Labeled() {
+		if change := l.fill(); change != nil && change.Subject == self.ID {
+			return "the node is about to become a replica of a shard that needs it"
+		}
+	}
+	return ""
+}
+
+func (m *Manager) whyVotersNotReady(l *layout, self *node) string {
+	voters := l.state.Voters()
+	votes := slices.Contains(voters, self.ID)
+	choice := l.chooseVoters(nil)
+	switch {
+	case slices.ContainsFunc(voters, func(id topology.NodeID) bool { return l.node(id).successor == self }):
+		return "the node's predecessor, which had the same name, is still a voter"
+	case slices.ContainsFunc(voters, m.unconfirmed):
+		return "the node is new, and has not heard from every voter yet"
+	case m.readiness.joined && !votes && m.replacesDeadVoter(l):
+		return "the node is new, and a voter that is down has not been replaced yet"
+	case !votes && slices.Contains(choice, self.ID) && l.safer(choice):
+		return "the cluster needs the node as a voter, and has not chosen it yet"
+	case votes && l.tolerates(voters) > noMajority && !m.votesInRaft():
+		return "the node is becoming a voter"
+	}
+	return ""
+}
+
+// replacesDeadVoter reports whether the cluster will be safer once it has replaced the voters that
+// have been down since before this node joined.
+func (m *Manager) replacesDeadVoter(l *layout) bool {
+	dead := func(id topology.NodeID) bool { return !l.node(id).up && m.neverAnswered(id) }
+	return slices.ContainsFunc(l.state.Voters(), dead) && l.safer(l.chooseVoters(dead))
+}
+
+// votesInRaft reports whether raft has finished adding this node to its voters.
+func (m *Manager) votesInRaft() bool {
+	group, self := m.cluster.Consensus().Status(), m.cluster.ID()
+	return slices.Contains(group.Voters, self) && (len(group.Outgoing) == 0 || slices.Contains(group.Outgoing, self))
+}
+
+// whySpareNotReady holds back a node without slots while it may have to become a replica. It may be
+// a node that has lost its disk, and the next one to stop may have the last copy of its data. A
+// spare stays ready when another node fails later.
+func (m *Manager) whySpareNotReady(l *layout, self *node) string {
+	if l.tolerates(l.state.Voters()) == noMajority {
+		return "the node does not reach a majority of the voters"
+	}
+	if l.policy.Members == 0 {
+		if slices.ContainsFunc(l.nodes, func(n *node) bool { return n.shard.active && m.succeeds(l, self, n) }) {
+			return "the node is empty, and its predecessor's shard lacks a copy: send CLUSTER REPLICATE or CLUSTER FORGET"
+		}
+		return ""
+	}
+	if !m.readiness.spare {
+		m.readiness.spare = !slices.ContainsFunc(m.cluster.MemberIDs(), m.unconfirmed) && m.layout().status() == settled
+	}
+	if !m.readiness.spare {
+		return "the node is empty, and the cluster may need it for a shard that is incomplete"
+	}
+	return ""
+}
+
+// succeeds reports whether this node is the successor of another, or will be if that is dead.
+func (m *Manager) succeeds(l *layout, self, other *node) bool {
+	successor, ok := l.state.Successor(other.ID, func(id topology.NodeID) topology.Health {
+		if m.unconfirmed(id) {
+			return topology.Failed
+		}
+		return m.health(id)
+	})
+	return ok && successor == self.ID
+}

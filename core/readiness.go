@@ -1,0 +1,52 @@
+package core
+
+import (
+	"cmp"
+
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+// WhyNotReady returns why a rolling update must not stop the next node yet, or "" if this node does
+// its part in the cluster. Unlike Ready, that can change back and forth. It ignores other shards,
+// because otherwise one lost shard would take every node out of its load balancer. Call it between
+// steps, or from Options.Process.
+func (n *Node) WhyNotReady() string {
+	switch {
+	case n.Loading():
+		return "the node is loading its keys"
+	case !n.Ready():
+		return cmp.Or(n.View().FailReason, "the node waits for a majority of the voters to commit its start")
+	case n.Joining():
+		return "the node has not joined a cluster that has slots"
+	}
+	shard, _ := n.State().ShardOf(n.ID())
+	if shard.Primary != n.ID() {
+		return cmp.Or(n.whyReplicaNotReady(), n.placement.WhyNotReady())
+	}
+	return cmp.Or(n.whyPrimaryNotReady(&shard), n.placement.WhyNotReady())
+}
+
+func (n *Node) whyReplicaNotReady() string {
+	switch m := n.Replication(); {
+	case m == nil || m.Incomplete():
+		return "the replica has not finished its full sync"
+	case !m.Hears():
+		return "the replica does not hear its primary"
+	case !m.InSync():
+		return "the replica is not in sync"
+	}
+	return ""
+}
+
+func (n *Node) whyPrimaryNotReady(shard *topology.Shard) string {
+	neverReplicated, empty := shard.Revision == 0, n.State().SlotsOf(shard.ID).Empty()
+	switch m := n.Replication(); {
+	case len(shard.Members) == 1 && (neverReplicated || empty):
+	case m == nil || !m.Serves():
+		return "the primary waits for the other members of its shard"
+	case n.View().Outdated, n.settings.ReadConsistency != settings.ReadQuorum && !n.HoldsLease(0):
+		return "the primary has no lease"
+	}
+	return ""
+}

@@ -1,0 +1,134 @@
+package core
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// manualNetwork returns a cluster without a policy in three zones, whose node 0 has all slots.
+func manualNetwork(t *testing.T, count int) (*network, func(i int) Options) {
+	options := func(i int) Options {
+		options := placedOptions(i, count, Policy{})
+		if options.VoterReplacement = time.Minute; i > 0 {
+			options.ClusterInit = nil
+		}
+		return options
+	}
+	n := newNetwork(t, count)
+	for i := range count {
+		n.replace(i, options(i))
+	}
+	n.awaitInfo(0, fmt.Sprint("cluster_voters:", min(count, 5)))
+	n.await("has slots", func() bool { return n.nodes[0].node.State().AssignedSlots() > 0 })
+	return n, options
+}
+
+// awaitReady runs until a node has joined the cluster and is ready.
+func (n *network) awaitReady(i int) {
+	n.t.Helper()
+	n.await(fmt.Sprint("ready: ", i), func() bool {
+		node := n.nodes[i].node
+		return node.State().AssignedSlots() > 0 && node.WhyNotReady() == ""
+	})
+}
+
+// raftVoters returns the nodes that vote in raft according to node i. A former node is -1.
+func (n *network) raftVoters(i int) (voters []int) {
+	for _, id := range n.nodes[i].node.Consensus().Status().Voters {
+		voters = append(voters, slices.IndexFunc(n.nodes, func(h *harness) bool { return h.node.ID() == id }))
+	}
+	slices.Sort(voters)
+	return voters
+}
+
+func TestWipedNodeVotesBeforeItIsReady(t *testing.T) {
+	t.Parallel()
+	n, options := manualNetwork(t, 3)
+	for _, i := range []int{1, 2, 1, 2} {
+		began := n.nodes[0].node.at.Now
+		n.replace(i, options(i))
+		n.awaitReady(i)
+		if voters := n.raftVoters(i); !slices.Equal(voters, []int{0, 1, 2}) {
+			t.Fatalf("node %d is ready, and the voters are %v", i, voters)
+		}
+		if took := n.nodes[0].node.at.Now - began; took > 30*time.Second {
+			t.Errorf("node %d waited %v for its vote", i, took)
+		}
+	}
+}
+
+func TestNewNodeWithAnotherNameWaitsForTheDeadVoter(t *testing.T) {
+	t.Parallel()
+	n, options := manualNetwork(t, 3)
+	for i := range 3 {
+		n.expect(i, "CONFIG SET cluster-replacement-delay 20000", replyOK)
+	}
+	renamed := options(2)
+	renamed.Announce.Hostname = "other"
+	began := n.nodes[0].node.at.Now
+	n.replace(2, renamed)
+	n.awaitReady(2)
+	if voters := n.raftVoters(2); !slices.Equal(voters, []int{0, 1, 2}) {
+		t.Errorf("the node is ready, and the voters are %v", voters)
+	}
+	if took := n.nodes[0].node.at.Now - began; took < 20*time.Second || took > 50*time.Second {
+		t.Errorf("the voter was replaced after %v", took)
+	}
+}
+
+func TestWipedReplicaIsNotReadyUntilTheOperatorDecides(t *testing.T) {
+	t.Parallel()
+	n, options := manualNetwork(t, 3)
+	replicate := "CLUSTER REPLICATE " + n.nodes[0].node.ID().String()
+	n.expect(1, replicate, replyOK)
+	n.awaitReady(1)
+	n.replace(1, options(1))
+	n.await("asked for the operator", func() bool { return strings.Contains(n.nodes[1].node.WhyNotReady(), "CLUSTER REPLICATE") })
+	n.expect(1, replicate, replyOK)
+	n.awaitReady(1)
+}
+
+// The zone may return at any time after the delay, even before the leader has replaced its voters.
+func TestVotersSpreadAgainWhenAZoneReturns(t *testing.T) {
+	t.Parallel()
+	for away := 10 * time.Second; away <= 22*time.Second; away += 3 * time.Second {
+		n, _ := manualNetwork(t, 6)
+		for i := range 6 {
+			n.expect(i, "CONFIG SET cluster-replacement-delay 10000", replyOK)
+		}
+		n.cut[1], n.cut[4] = true, true
+		n.run(away)
+		n.cut[1], n.cut[4] = false, false
+		n.run(15 * time.Second)
+		var inZone [3]int
+		for _, i := range n.raftVoters(slices.IndexFunc(n.nodes, func(h *harness) bool { return h.node.Consensus().Leader() == h.node.ID() })) {
+			inZone[i%3]++
+		}
+		if slices.Sort(inZone[:]); inZone != [3]int{1, 2, 2} {
+			t.Errorf("after %v away, the zones have %v voters", away, inZone)
+		}
+	}
+}
+
+func TestFailedShrinkIsNeverSettled(t *testing.T) {
+	t.Parallel()
+	n := placedNetwork(t, 3, Policy{Shards: 3, Members: 1})
+	for i := range 3 {
+		for key := range 30 {
+			n.do(i, fmt.Sprint("SET key", key, " value")) // the node that has the slot accepts it
+		}
+		n.expect(i, "CONFIG SET maxmemory 1", replyOK)
+	}
+	n.expect(0, "CLUSTER PLACEMENT SHARDS 2", replyOK)
+	for range 50 {
+		n.run(200 * time.Millisecond)
+		for i := range 3 {
+			if info := n.do(i, "INFO cluster"); !strings.Contains(info, "state:repairing") || !strings.Contains(info, "remove no node") {
+				t.Fatalf("node %d: %s", i, info)
+			}
+		}
+	}
+}
