@@ -1,0 +1,80 @@
+package cluster
+
+import (
+	"fmt"
+	"net/netip"
+	"time"
+
+	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/transport"
+)
+
+// caller is a host that sends one command at a time for code outside the world.
+type caller struct {
+	host   *sim.Host
+	bus    transport.Bus
+	to     transport.Address
+	stream transport.StreamID
+	buffer []byte
+	// reply is nil while a call is in progress.
+	reply *callReply
+}
+
+// callReply is the outcome of a call. The zero value stands for no reply.
+type callReply struct {
+	ok   bool
+	text string
+}
+
+const callTimeout = time.Second
+
+func newCaller(world *sim.World) *caller {
+	c := &caller{}
+	boot := func(h *sim.Host) sim.Process {
+		c.bus = h.Listen(1)
+		return c
+	}
+	c.host = world.AddHost("caller", program{boot}, sim.HostOptions{Address: netip.AddrFrom4([4]byte{10, 0, 3, 1})})
+	world.Run(world.Now()) // boots all hosts
+	return c
+}
+
+// call sends a command, and runs the world until the reply or the timeout.
+func (c *caller) call(to transport.Address, words ...string) callReply {
+	world := c.host.World()
+	c.to, c.reply = to, nil
+	if err := world.Load(sim.Plan{Inputs: []sim.Input{{At: world.Now(), Host: c.host.Name(), Args: words}}}); err != nil {
+		panic("cluster: " + err.Error())
+	}
+	if !world.RunUntil(world.Now()+callTimeout, func() bool { return c.reply != nil }) {
+		return callReply{}
+	}
+	return *c.reply
+}
+
+// Handle implements sim.Process.
+func (c *caller) Handle(e sim.Event) {
+	switch {
+	case e.Kind == sim.EventInput:
+		if c.stream != 0 {
+			c.bus.CloseStream(c.stream)
+		}
+		c.stream, c.buffer, c.reply = c.bus.OpenStream(c.to), nil, nil
+		c.bus.SendStream(c.stream, resp.AppendCommand(nil, e.Args...))
+	case e.Stream != c.stream:
+	case e.Kind == sim.EventStreamClosed:
+		c.stream, c.reply = 0, &callReply{}
+	case e.Kind == sim.EventStreamData:
+		c.buffer = append(c.buffer, e.Data...)
+		value, size, err := new(resp.ValueParser).Next(c.buffer)
+		if err != nil {
+			c.host.World().Fail(sim.Violation, "reply", fmt.Sprintf("a node sent the malformed reply %q", c.buffer))
+		} else if size > 0 {
+			c.reply = &callReply{ok: value.Kind != resp.KindError, text: string(value.Str)}
+		}
+	}
+}
+
+// NextDeadline implements sim.Process.
+func (c *caller) NextDeadline() time.Duration { return sim.Never }
