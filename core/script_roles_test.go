@@ -338,3 +338,19 @@ func TestReadWaitsForAScriptDuringWhichAReplicaRejoined(t *testing.T) {
 		t.Errorf("GET returned %q before the replica had the write", got)
 	}
 }
+
+func TestHandoverWaitsForAScriptThatHasWritten(t *testing.T) {
+	g := newReplicatedGroup(t, func() Options {
+		options := slicedScripts()
+		options.ScriptPause = 200 * time.Millisecond
+		return options
+	})
+	g.suspend(0, eval("redis.call('incr', KEYS[1]) "+longLoop+"return redis.call('incr', KEYS[1])", "1", "a"))
+	if got := g.ask(1, 1, "CLUSTER FAILOVER"); got != replyOK {
+		t.Fatalf("CLUSTER FAILOVER returned %q", got)
+	}
+	if got := g.scriptOutcome(0); got != ":2\r\n" {
+		t.Errorf("the script returned %q", got)
+	}
+	g.expect(1, "GET a", "$1\r\n2\r\n")
+}

@@ -111,6 +111,7 @@ func (n *Node) executeRest(run *scripting.Run) {
 	}
 	c.Session.Asking = false
 	n.clients.EndCommand(c)
+	n.out.Flush() // now, because a long reply makes the client's next command wait
 }
 
 // holdForScript holds a client while a script is suspended, or sets its refusal to BUSY. A command
