@@ -426,6 +426,9 @@ func (d *driver) reopenData() {
 	if isDamage(err) {
 		return
 	}
+	if err == nil && l.log.Durable() < l.log.Last() { // only a Release had failed, so Reopen synced nothing
+		_, err = l.log.Sync()
+	}
 	if err != nil {
 		d.host.After(reopenAfter, tokenDataReopen)
 		return
