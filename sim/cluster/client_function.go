@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/transport"
 )
 
 // A function that only calls one command is recorded as that command, like a script. As real
@@ -48,4 +49,16 @@ func (c *client) functionAnswered(conn *connection, t *task, reply *resp.Value) 
 		c.retry(t)
 	}
 	return missing
+}
+
+// reviseLibrary loads the current library again with another comment, on a connection of its own, so
+// that a read of the libraries at the same time finds a change that is not committed yet. It does
+// nothing in a run that has called no function.
+func (c *client) reviseLibrary(address transport.Address) {
+	if len(c.cluster.functionCalls.found) == 0 {
+		return
+	}
+	now := c.cluster.World.Now()
+	code := fmt.Sprintf(libraryCode, libraryAt(now)) + "\n-- " + now.String()
+	c.exclusiveConnection(address).write(c, c.encode("FUNCTION", "LOAD", "REPLACE", code), nil)
 }

@@ -43,6 +43,9 @@ func (k *keylessRead) next(c *client, t *task) {
 	switch k.client = c.number; {
 	case k.args[0] != "EXEC":
 		k.conn = c.connectionTo(c.target(t))
+		if k.args[0] == "FUNCTION" {
+			c.reviseLibrary(k.conn.address)
+		}
 	case k.conn == nil:
 		k.conn, k.watching = c.exclusiveConnection(c.target(t)), true
 		k.conn.inUse = true
