@@ -163,6 +163,7 @@ func (m *monitor) beginStep(event core.Event) {
 		m.hits[i] = m.d.cluster.marks.Hits(mark)
 	}
 	m.writes.beginStep()
+	m.recordAccepted()
 	m.replica.flushed = 0
 	now := m.d.host.Now()
 	m.lastStep = min(now-m.steppedAt, m.options.Lease/beatsPerLease)

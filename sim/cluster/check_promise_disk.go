@@ -71,6 +71,14 @@ func (m *monitor) logOpen() bool { return m.disk.log != nil && m.d.node.DataLog(
 // syncsAlways reports whether the node must sync a write before it acknowledges it.
 func (m *monitor) syncsAlways() bool { return m.logOpen() && m.d.data.policy == FsyncAlways }
 
+// recordAccepted is called before each step. Unless an append has failed, the log has accepted all
+// earlier records.
+func (m *monitor) recordAccepted() {
+	if a := &m.disk; a.log != nil && !a.failed && !m.d.data.rejected {
+		a.accepted, a.acceptedView = m.writes.last.count, a.log.Written
+	}
+}
+
 // diskEvent records what the driver is about to tell the node about its data log.
 func (m *monitor) diskEvent(event core.Event) {
 	a := &m.disk
@@ -85,9 +93,6 @@ func (m *monitor) diskEvent(event core.Event) {
 	}
 	if a.log == nil {
 		return
-	}
-	if !a.failed && !m.d.data.rejected {
-		a.accepted, a.acceptedView = m.writes.last.count, a.log.Written
 	}
 	switch e := event.(type) {
 	case *core.Persisted:

@@ -195,6 +195,9 @@ func (m *monitor) executed(client core.ClientID, ordinal uint64) {
 	for _, key := range r.keys {
 		r.shows = later(r.shows, m.writes.of(r.slot, key))
 	}
+	if m.d.isReplica() && r.usesData {
+		r.shows.record = 0 // the shard has committed it, whatever this node's log has
+	}
 	m.recordHiding(r, client, ordinal)
 	// A blocking command that times out is reported again, with or without a lease.
 	if !r.usesData || r.executions > 1 || !m.d.cluster.reconfigures() {
@@ -317,7 +320,7 @@ func (m *monitor) keptOnDisk(w writeTime) bool {
 // driver drops the step's replies if the log then rejects it.
 func (m *monitor) logHas(w writeTime) bool {
 	if m.disk.failed {
-		return w.count <= m.disk.accepted
+		return w.count <= m.disk.accepted || w.record <= m.disk.log.Synced.Record // a reopened log may have it
 	}
 	return w.record <= m.disk.log.Written.Record || m.d.data.failure != nil
 }
