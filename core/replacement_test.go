@@ -132,3 +132,25 @@ func TestFailedShrinkIsNeverSettled(t *testing.T) {
 		}
 	}
 }
+
+// A new node takes all the dead members at the address of a live one for alive, until it has probed
+// each. It must reach the live one meanwhile, and must not give the others a vote.
+func TestNewLeaderIgnoresDeadPredecessors(t *testing.T) {
+	t.Parallel()
+	n, options := manualNetwork(t, 3)
+	for round := range 12 {
+		n.replace(1+round%2, options(1+round%2))
+		n.awaitReady(1 + round%2)
+	}
+	n.cut[0] = true
+	n.run(4 * time.Second)
+	n.expect(2, "CLUSTER PLACEMENT VOTERS 5", replyOK)
+	for range 50 {
+		n.run(200 * time.Millisecond)
+		for _, i := range []int{1, 2} {
+			if voters := n.nodes[i].node.State().Voters(); len(voters) != 3 {
+				t.Fatalf("the voters are %v", voters)
+			}
+		}
+	}
+}

@@ -164,7 +164,8 @@ func (n *Node) addrTaken(at netip.AddrPort, by wire.NodeID) bool {
 		if _, elsewhere := n.observed.find(nodes[i].ID); elsewhere || n.Health(nodes[i].ID) != topology.Alive {
 			continue
 		}
-		if configured, ok := listensAt(&nodes[i]); ok && configured == at {
+		// A member that has never been heard may be a dead predecessor at the same address.
+		if configured, ok := listensAt(&nodes[i]); ok && configured == at && (n.HasHeard(nodes[i].ID) || !n.HasHeard(by)) {
 			return true
 		}
 	}

@@ -46,6 +46,9 @@ func (n *Node) recordStamp(from wire.NodeID, boot uint64, stamp topology.Stamp) 
 	i, known := n.peerVersions.find(from)
 	if !known {
 		n.peerVersions.members = slices.Insert(n.peerVersions.members, i, peerVersion{node: from})
+		if n.voting.awaitsContact {
+			n.voting.reviewAt = n.at.Now
+		}
 	}
 	if m := &n.peerVersions.members[i]; boot > m.boot || boot == m.boot && stamp.Newer(m.has) {
 		m.boot, m.has = boot, stamp
@@ -56,6 +59,14 @@ func (n *Node) recordStamp(from wire.NodeID, boot uint64, stamp topology.Stamp) 
 	if stamp.Newer(n.stamp) && stamp.Newer(n.peerVersions.newer.has) {
 		n.peerVersions.newer = peerVersion{node: from, has: stamp}
 	}
+}
+
+// HasHeard reports whether a member is this node, or has sent it a message since it started. The
+// failure detector takes all members for alive at first, even those that died long ago, and it needs
+// a whole round of probes to learn better.
+func (n *Node) HasHeard(id wire.NodeID) bool {
+	_, known := n.peerVersions.find(id)
+	return known || id == n.self
 }
 
 // pullNewer pulls the newest configuration seen in this step, if the node still lacks it.

@@ -27,6 +27,8 @@ type voting struct {
 	chosenFor uint64
 	// proposing is set while a change of the voters is pending.
 	proposing bool
+	// awaitsContact is set if the last review passed over a node that has not been heard yet.
+	awaitsContact bool
 	// silent lists live nodes that stopped answering in raft while they were voters. Nothing shows
 	// when they could vote again, so for a while they are chosen only as a last resort.
 	silent []silentVoter
@@ -60,7 +62,15 @@ func (n *Node) chooseVoters() {
 	}
 	n.voting.reviewAt = n.at.Now + voterReviewInterval
 	n.recordSilent()
-	choice := topology.ChooseVoters(n.state, n.fitness)
+	n.voting.awaitsContact = false
+	choice := topology.ChooseVoters(n.state, func(id wire.NodeID) topology.Fitness {
+		fitness := n.fitness(id)
+		if fitness == topology.Fit && !n.HasHeard(id) { // it may have died before this node started
+			n.voting.awaitsContact = true
+			return topology.Doubtful
+		}
+		return fitness
+	})
 	if !slices.Equal(choice, n.voting.choice) || n.voting.chosenFor != n.state.VotersEpoch() {
 		n.voting.choice, n.voting.chosenAt, n.voting.chosenFor = choice, n.at.Now, n.state.VotersEpoch()
 	}
@@ -100,13 +110,24 @@ func (n *Node) fitness(id wire.NodeID) topology.Fitness {
 		}
 		return topology.Fit
 	}
-	if successor, ok := n.state.Successor(id, n.Health); ok && n.Health(successor) == topology.Alive {
+	if n.hasSuccessor(id) {
 		return topology.Replaced
 	}
 	if n.gossip.HealthSince(id)+n.settings.ReplacementDelay <= n.at.Now {
 		return topology.Unfit
 	}
 	return topology.Doubtful
+}
+
+// hasSuccessor reports whether a live node has taken the name or the address of a failed one.
+func (n *Node) hasSuccessor(id wire.NodeID) bool {
+	successor, ok := n.state.Successor(id, func(other wire.NodeID) topology.Health {
+		if other != id && !n.HasHeard(other) {
+			return topology.Failed // an earlier predecessor, for all that this node knows
+		}
+		return n.Health(other)
+	})
+	return ok && n.Health(successor) == topology.Alive
 }
 
 // silentAt returns when a live raft member counts as silent unless it answers this leader. Time

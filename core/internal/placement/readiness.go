@@ -22,20 +22,16 @@ type readiness struct {
 	spare bool
 }
 
-// detectionTimeouts is the number of node timeouts within which a failure becomes known. A node of
-// a large cluster needs much longer to probe every member itself.
+// detectionTimeouts is the number of node timeouts within which a failure becomes known.
 const detectionTimeouts = 4
 
 // unconfirmed reports whether a member counts as alive although it may have died before this node
-// joined.
+// joined. In a large cluster the node would need very long to hear from every member, so it stops
+// doubting once the cluster has had time to replace a dead one.
 func (m *Manager) unconfirmed(id topology.NodeID) bool {
-	patience := detectionTimeouts * time.Duration(m.settings.NodeTimeout) * time.Millisecond
-	return m.neverAnswered(id) && m.cluster.Health(id) != topology.Failed && m.at.Now < m.readiness.joinedAt+patience
-}
-
-// neverAnswered reports whether this node is new, and has had no answer from a member.
-func (m *Manager) neverAnswered(id topology.NodeID) bool {
-	return m.readiness.joined && id != m.cluster.ID() && m.cluster.PongReceived(id) == 0
+	patience := m.settings.ReplacementDelay + detectionTimeouts*time.Duration(m.settings.NodeTimeout)*time.Millisecond
+	isNew := m.readiness.joined && m.at.Now < m.readiness.joinedAt+patience
+	return isNew && !m.cluster.HasHeard(id) && m.cluster.Health(id) != topology.Failed
 }
 
 // WhyNotReady returns what the cluster has yet to do with this node before another may be stopped,
@@ -62,7 +58,7 @@ func (m *Manager) WhyNotReady() string {
 func (m *Manager) whyVotersNotReady(l *layout, self *node) string {
 	voters := l.state.Voters()
 	votes := slices.Contains(voters, self.ID)
-	choice := l.chooseVoters(nil)
+	choice := l.chooseVoters(func(id topology.NodeID) bool { return !m.cluster.HasHeard(id) && !slices.Contains(voters, id) })
 	switch {
 	case slices.ContainsFunc(voters, func(id topology.NodeID) bool { return l.node(id).successor == self }):
 		return "the node's predecessor, which had the same name, is still a voter"
@@ -81,8 +77,11 @@ func (m *Manager) whyVotersNotReady(l *layout, self *node) string {
 // replacesDeadVoter reports whether the cluster will be safer once it has replaced the voters that
 // have been down since before this node joined.
 func (m *Manager) replacesDeadVoter(l *layout) bool {
-	dead := func(id topology.NodeID) bool { return !l.node(id).up && m.neverAnswered(id) }
-	return slices.ContainsFunc(l.state.Voters(), dead) && l.safer(l.chooseVoters(dead))
+	voters := l.state.Voters()
+	dead := func(id topology.NodeID) bool {
+		return !m.cluster.HasHeard(id) && (!l.node(id).up || !slices.Contains(voters, id))
+	}
+	return slices.ContainsFunc(voters, dead) && l.safer(l.chooseVoters(dead))
 }
 
 // votesInRaft reports whether raft has finished adding this node to its voters.

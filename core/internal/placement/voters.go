@@ -43,16 +43,16 @@ func (l *layout) tolerates(voters []topology.NodeID) tolerated {
 }
 
 // chooseVoters predicts the raft leader's choice. Voters that are down keep their votes, unless they
-// have a successor or gone is true for them. gone may be nil.
+// have a successor. Nodes for which gone is true count as unfit. gone may be nil.
 func (l *layout) chooseVoters(gone func(topology.NodeID) bool) []topology.NodeID {
 	return topology.ChooseVoters(l.state, func(id topology.NodeID) topology.Fitness {
 		switch n := l.node(id); {
 		case n.successor != nil:
 			return topology.Replaced
-		case n.up:
-			return topology.Fit
 		case gone != nil && gone(id):
 			return topology.Unfit
+		case n.up:
+			return topology.Fit
 		}
 		return topology.Doubtful
 	})
