@@ -14,11 +14,12 @@ type Node struct{ node *embedded.Node }
 
 // Start starts a node and returns when it serves: its keys are loaded and, with Init or Seeds, it
 // is in a cluster that has assigned slots. If ctx ends first, Start stops the node and returns an
-// error that wraps ctx's and says what the node was waiting for. Once Start has returned, ctx has no
-// effect; call Close.
+// error that wraps ctx's and says what the node was waiting for. Once Start has returned, ctx has
+// no effect; call Close.
 //
 // A new node with neither Init nor Seeds has no slots. It answers CLUSTERDOWN until it is sent
-// CLUSTER MEET or CLUSTER ADDSLOTS, and Start logs a warning, to slog.Default if there is no Logger.
+// CLUSTER MEET or CLUSTER ADDSLOTS, and Start logs a warning, to slog.Default if there is no
+// Logger.
 //
 // A node that restarts in a cluster of several nodes serves only when a majority of the voters is
 // running. Start such nodes concurrently, and likewise nodes that have both Init and Seeds.

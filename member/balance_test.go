@@ -8,7 +8,8 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// expectBalance fails unless the named members share all slots equally, and have stopped moving them.
+// expectBalance fails unless the named members share all slots equally, and have stopped moving
+// them.
 func (c *cluster) expectBalance(t *testing.T, names ...string) {
 	t.Helper()
 	c.await(t, names...)
@@ -69,6 +70,20 @@ func TestOneBalancerTakesAllSlotsOfAFailedMember(t *testing.T) {
 	c.fault(t, sim.FaultCrash, 0, "m3")
 	c.Run(c.Now() + 30*time.Second)
 	if view := c.member("m1").View(); slotCount(view, view.Self) != member.Slots {
+		t.Errorf("m1 has %d slots", slotCount(view, view.Self))
+	}
+}
+
+func TestBalancerThatWasCutOffTakesNothingFromLiveMembers(t *testing.T) {
+	c := newCluster(1, 3)
+	c.await(t, c.names...)
+	c.must(t, func(done func(error)) { c.member("m3").Claim([]member.Range{all}, done) })
+	c.options.Balance = true
+	c.fault(t, sim.FaultKill, time.Millisecond, "m1")
+	c.Run(c.Now() + 10*time.Second)
+	c.fault(t, sim.FaultPartition, 25*time.Second, "m1")
+	c.Run(c.Now() + time.Minute)
+	if view := c.member("m1").View(); slotCount(view, view.Self) != member.Slots/3 {
 		t.Errorf("m1 has %d slots", slotCount(view, view.Self))
 	}
 }

@@ -176,8 +176,8 @@ type transfer struct {
 const (
 	// retryTime bounds a transfer in a cluster that never stops changing.
 	retryTime = time.Minute
-	// maxSources is the number of owners whose slots fit into one proposal: each takes two commands,
-	// after the guard and the new epoch.
+	// maxSources is the number of owners whose slots fit into one proposal: each takes two
+	// commands, after the guard and the new epoch.
 	maxSources = (topology.MaxBatch - 2) / 2
 )
 
@@ -234,8 +234,8 @@ func (p *Process) transfer(t *transfer, finish func(error)) {
 	}
 }
 
-// nextChange returns the change that moves the slots of up to maxSources owners, and those slots. It
-// returns false if one of them has another owner than the caller has seen.
+// nextChange returns the change that moves the slots of up to maxSources owners, and those slots.
+// It returns false if one of them has another owner than the caller has seen.
 //
 // The change raises the target's epoch above all others. Then it begins and at once commits a
 // migration from each owner, since there are no keys to copy.
@@ -267,7 +267,8 @@ func (t *transfer) nextChange(state *topology.State, names *random.Stream) (chan
 			Source: source.ID, SourceEpoch: source.Epoch, SourceBoot: sourceNode.Boot, Target: t.to, TargetEpoch: target.Epoch,
 		}
 		names.Fill(begin.Name[:])
-		change.Commands = append(change.Commands, begin, topology.CommitMigration{Name: begin.Name, Attempt: 1, TargetBoot: targetNode.Boot})
+		commit := topology.CommitMigration{Name: begin.Name, Attempt: 1, TargetBoot: targetNode.Boot}
+		change.Commands = append(change.Commands, begin, commit)
 		moved = moved.Union(set)
 	}
 	return change, moved, true

@@ -24,8 +24,8 @@ type ClusterID string
 type lastCluster struct {
 	// id is zero if the member has never been in a cluster.
 	id wire.ClusterID
-	// peers are the addresses of some other members. A member that is its own only seed has no other
-	// way back.
+	// peers are the addresses of some other members. A member that is its own only seed has no
+	// other way back.
 	peers []netip.AddrPort
 }
 

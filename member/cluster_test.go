@@ -156,3 +156,22 @@ func TestSeedWithoutAnAddressDelaysTheFormation(t *testing.T) {
 	c.checkGuarantees()
 	c.await(t, c.names...)
 }
+
+// The seed that answers comes last, so the member learns of the conflict before it can join.
+func TestWipedMemberJoinsAlthoughItsAddressIsTaken(t *testing.T) {
+	c, id := withOneSeed(t, 3)
+	c.options.Seeds = []string{"10.0.0.8:7946", "10.0.0.9:7946", "10.0.0.1:7946"}
+	c.fault(t, sim.FaultWipe, 10*time.Second, "m3")
+	c.expectCluster(t, id, "m3")
+}
+
+func TestWipedMemberWithoutSeedsStops(t *testing.T) {
+	c, _ := withOneSeed(t, 3)
+	c.options.Seeds = nil
+	c.fault(t, sim.FaultWipe, 10*time.Second, "m3")
+	c.RunUntil(c.Now()+time.Minute, func() bool { return c.member("m3") != nil })
+	m := c.member("m3")
+	if stopped := c.RunUntil(c.Now()+time.Minute, func() bool { return c.member("m3") != m }); !stopped || m.View() != nil {
+		t.Errorf("stopped: %t, with the view %+v", stopped, m.View())
+	}
+}

@@ -53,7 +53,8 @@ func takeOver(t *testing.T, fault sim.FaultKind, plant func(*member.Process)) *s
 				t.Fatal(err)
 			}
 		}
-		c.Run(c.Now() + 2*time.Second + time.Duration(seed)*170*time.Millisecond) // at any point of a renewal
+		// Each seed strikes at another point between two renewals.
+		c.Run(c.Now() + 2*time.Second + time.Duration(seed)*170*time.Millisecond)
 		c.fault(t, fault, 0, "m1")
 		c.member("m2").Claim([]member.Range{all}, func(error) {})
 		c.awaitHolder(t, "m2")

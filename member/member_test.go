@@ -91,7 +91,8 @@ func TestDirectoryRemembersItsCluster(t *testing.T) {
 	options.Seeds = nil
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
-	if _, err := member.Start(ctx, options); err == nil || !strings.Contains(err.Error(), "has left cluster "+string(first.View().Cluster)) {
+	want := "has left cluster " + string(first.View().Cluster)
+	if _, err := member.Start(ctx, options); err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("a start after Leave gave %v", err)
 	}
 }

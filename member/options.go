@@ -50,8 +50,8 @@ type Options struct {
 	// Secret, of at least 16 bytes, encrypts and authenticates the members' traffic. Without one,
 	// any host that can reach Address can change the cluster. Boot ignores it.
 	Secret string
-	// Balance makes the member claim an equal share of the slots, including those of failed members.
-	// Set it on all members. It undoes the effect of Claim and HandOver on the shares.
+	// Balance makes the member claim an equal share of the slots, including those of failed
+	// members. Set it on all members. It undoes the effect of Claim and HandOver on the shares.
 	Balance bool
 	// Lease enables [Member.Holds]. It is how long an owner that is cut off goes on holding its
 	// slots, so a slot that moves has no holder for a little longer than that. Each owner commits a

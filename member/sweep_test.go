@@ -120,7 +120,8 @@ func (c *cluster) holderOf(key string) string {
 }
 
 // sweepFaults returns the default faults with clocks that go to the limits of the lease's
-// assumptions: rates differ by up to 10%, and a machine is either suspended or its wall clock jumps.
+// assumptions: rates differ by up to 10%, and a machine is either suspended or its wall clock
+// jumps.
 func sweepFaults(suspends bool) sim.FaultMix {
 	mix := sim.DefaultFaultMix().Without(sim.FaultDrift)
 	if suspends {
@@ -140,7 +141,8 @@ func (c *cluster) storm(t *testing.T, source *random.Stream, mix sim.FaultMix, w
 	for _, name := range c.names {
 		drift := int64(source.IntN(3)-1) * 47_000
 		if drift != 0 {
-			plan.Faults = append(plan.Faults, sim.Fault{At: from, For: until - from, Kind: sim.FaultDrift, Hosts: []string{name}, Amount: drift})
+			fault := sim.Fault{At: from, For: until - from, Kind: sim.FaultDrift, Hosts: []string{name}, Amount: drift}
+			plan.Faults = append(plan.Faults, fault)
 		}
 	}
 	if wipes {
@@ -203,7 +205,8 @@ func sweep(t *testing.T, seed uint64, plant func(*member.Process)) *guarantees {
 	if len(c.options.Seeds) == 1 {
 		c.options.Cluster = g.id // as the manual demands of a cluster with one seed
 	}
-	c.options.Lease = time.Duration(1+source.IntN(4)) * 500 * time.Millisecond // for those that restart
+	// The members that restart get another lease than the rest.
+	c.options.Lease = time.Duration(1+source.IntN(4)) * 500 * time.Millisecond
 	c.storm(t, source, mix, true, moves...)
 	c.repair(t)
 	c.storm(t, source, mix, true, leaves...)

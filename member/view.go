@@ -33,8 +33,8 @@ var healths = [...]Health{topology.Alive: Alive, topology.Suspected: Suspected, 
 // Info describes a member.
 type Info struct {
 	ID ID
-	// Address is where the members reach it. It has no IP address while a member that listens on all
-	// interfaces and advertises no host is alone.
+	// Address is where the members reach it. It has no IP address while a member that listens on
+	// all interfaces and advertises no host is alone.
 	Address  netip.AddrPort
 	Metadata string
 	Health   Health
