@@ -49,8 +49,10 @@ func (p *Process) balance() {
 	live := slices.DeleteFunc(p.node.MemberIDs(), isFailed)
 	settled := slices.Equal(live, b.live)
 	b.live = live
-	// A member that is cut off sees all others as failed. Its claim could be committed later.
-	hasMajority := 2*len(slices.DeleteFunc(slices.Clone(state.Voters()), isFailed)) > len(state.Voters())
+	// A member that is cut off declares the others failed, one by one. Its claim could be committed
+	// when it is back.
+	isSilent := func(id topology.NodeID) bool { return p.node.Health(id) != topology.Alive }
+	hasMajority := 2*len(slices.DeleteFunc(slices.Clone(state.Voters()), isSilent)) > len(state.Voters())
 	if !settled || !hasMajority {
 		b.orphanRounds = 0
 		return

@@ -75,15 +75,20 @@ func TestOneBalancerTakesAllSlotsOfAFailedMember(t *testing.T) {
 }
 
 func TestBalancerThatWasCutOffTakesNothingFromLiveMembers(t *testing.T) {
-	c := newCluster(1, 3)
-	c.await(t, c.names...)
-	c.must(t, func(done func(error)) { c.member("m3").Claim([]member.Range{all}, done) })
-	c.options.Balance = true
-	c.fault(t, sim.FaultKill, time.Millisecond, "m1")
-	c.Run(c.Now() + 10*time.Second)
-	c.fault(t, sim.FaultPartition, 25*time.Second, "m1")
-	c.Run(c.Now() + time.Minute)
-	if view := c.member("m1").View(); slotCount(view, view.Self) != member.Slots/3 {
-		t.Errorf("m1 has %d slots", slotCount(view, view.Self))
+	for seed := range uint64(4) {
+		c := newCluster(seed, 3)
+		c.await(t, c.names...)
+		c.must(t, func(done func(error)) { c.member("m3").Claim([]member.Range{all}, done) })
+		c.options.Balance = true
+		c.fault(t, sim.FaultKill, time.Millisecond, "m1")
+		c.Run(c.Now() + 10*time.Second)
+		c.fault(t, sim.FaultPartition, 0, "m1")
+		c.await(t, "m1")                                        // it sees the others as failed
+		c.Run(c.Now() + time.Duration(2+seed%2*60)*time.Second) // gossip gives up after 30 s
+		c.Heal()
+		c.Run(c.Now() + 20*time.Second)
+		if view := c.member("m1").View(); slotCount(view, view.Self) != member.Slots/3 {
+			t.Errorf("seed %d: m1 has %d slots", seed, slotCount(view, view.Self))
+		}
 	}
 }

@@ -158,5 +158,5 @@ func (p *Process) obstacle() string {
 	case p.mayForm() != nil:
 		return p.mayForm().Error()
 	}
-	return strings.Replace(p.node.FailReason(), "cluster-init is waiting", "it cannot form one", 1)
+	return strings.Replace(p.node.FailReason(), "cluster-init is waiting", "it cannot form one yet", 1)
 }
