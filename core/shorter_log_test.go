@@ -170,6 +170,23 @@ func TestIncompleteFullSyncNeverServes(t *testing.T) {
 	g.expectKeys(101)
 }
 
+func TestTakeoverWithPartOfAFullSyncServesOnlyWholeKeys(t *testing.T) {
+	g := newUnreplicatedGroup(t, func() Options { return dataOptions(settings.FsyncNever) })
+	g.must(0, "SETRANGE a 300000 end", ":300003\r\n") // its slot is after that of the other key
+	g.must(1, "CLUSTER REPLICATE "+nodeName(0), replyOK)
+	g.awaitInSync(2)
+	g.mute[0] = true
+	g.waitFor("the replica takes over", func() bool { return g.nodes[1].node.store.Status.Primary })
+	data := g.nodes[1].data // the disk loses what it had synced
+	firstPart := slices.IndexFunc(data, func(record string) bool { return len(record) > 20_000 })
+	g.restart(1).load(slices.Clone(data[:firstPart+2]))
+	g.pass(20)
+	g.awaitReply(1, "CLUSTER FAILOVER TAKEOVER", "OK")
+	g.awaitReply(1, "GET before", "$1\r\n1")
+	g.expect(1, "STRLEN a", ":0\r\n")
+	g.expectNothingStaged(1)
+}
+
 // A replica must not acknowledge under a weaker policy while a restart would still find the old
 // one.
 func TestWeakerPersistenceIsLoggedBeforeItApplies(t *testing.T) {

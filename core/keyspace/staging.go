@@ -124,7 +124,10 @@ func (p *page) stage(name []byte, fill func(*page)) {
 	start := len(p.data)
 	p.data = AppendElement(append(p.data, byte(Stage)), name)
 	at := len(p.data)
-	if fill(p); len(p.data) == at {
+	standalone := p.standalone
+	p.standalone = false // a staged value is in no database
+	fill(p)
+	if p.standalone = standalone; len(p.data) == at {
 		p.data = p.data[:start]
 		return
 	}

@@ -3,6 +3,7 @@ package migration
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
@@ -13,6 +14,9 @@ import (
 // which is logged and replicated but invisible, and publishes it with one mutation. So the key is
 // whole or missing at every position of the log. Nobody continues a staged value after a restart
 // or a failover: the stream starts over, and the primary deletes what no stream is building.
+
+// The prefixes of the names of the staged values that belong to migrations.
+const stagedKeyPrefix, suspectsPrefix = "key-", "suspects-"
 
 // stagesKeys reports whether all members can read the mutations of staged values.
 func (m *Machine) stagesKeys() bool { return m.state.Format() >= topology.Format4 }
@@ -35,7 +39,7 @@ func (m *Machine) applyReceived(staged *stagedKey, mutation *keyspace.Mutation) 
 	}
 	if staged.name == nil {
 		m.lastStaged++
-		staged.name = fmt.Appendf(nil, "key-%x-%d-%d", m.self[:8], m.boot, m.lastStaged)
+		staged.name = fmt.Appendf(nil, "%s%x-%d-%d", stagedKeyPrefix, m.self[:8], m.boot, m.lastStaged)
 	}
 	if _, exists := m.space.Staged(staged.name); exists != staged.exists || staged.lost {
 		staged.lost = true
@@ -63,7 +67,8 @@ func (m *Machine) dropStaged(name []byte) {
 // before Advance if it serves as the primary in its current boot.
 func (m *Machine) ReconcileStaged() {
 	for _, name := range m.space.StagedNames() {
-		if !m.needsStaged(name) {
+		ours := strings.HasPrefix(name, stagedKeyPrefix) || strings.HasPrefix(name, suspectsPrefix)
+		if ours && !m.needsStaged(name) {
 			m.marks.Hit(marks.StagedKeyDropped)
 			m.dropStaged([]byte(name))
 		}

@@ -29,7 +29,7 @@ type suspects struct {
 
 // suspectsName returns the name of the staged set.
 func suspectsName(openSlot topology.OpenSlot) []byte {
-	return fmt.Appendf(nil, "suspects-%d-%d", openSlot.Slot, openSlot.Version)
+	return fmt.Appendf(nil, "%s%d-%d", suspectsPrefix, openSlot.Slot, openSlot.Version)
 }
 
 // suspectsOf returns the suspects of a slot, or nil if it has never had any.

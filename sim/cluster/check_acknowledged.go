@@ -288,7 +288,7 @@ func (l *lineage) allow(e *event) {
 					k.revived = e
 				}
 			}
-			if e.loss.slotsGivenUp || e.loss.stale.Contains(slot) || e.loss.total && e.loss.staged.Contains(slot) {
+			if e.loss.slotsGivenUp || e.loss.fragments || e.loss.stale.Contains(slot) || e.loss.total && e.loss.staged.Contains(slot) {
 				k.rollBack(0, e.loss, e.loss.open.Contains(slot))
 			}
 		}

@@ -43,12 +43,19 @@ func (gone *deletion) check(maxMemory int64, policy string) error {
 	return nil
 }
 
+// hasFragments reports whether the node lists keys that an unfinished full sync may have left
+// incomplete. It deletes them before it serves.
+func (d *driver) hasFragments() bool {
+	_, listed := d.node.Space().Staged([]byte("fragments"))
+	return listed
+}
+
 // recordNodeDeletion checks a mutation that a primary is about to make without a command. It
 // returns the mutation's event, or nil if it purges stale keys or changes staged ones.
 func (d *driver) recordNodeDeletion(mutation *keyspace.Mutation) *event {
 	c, space := d.cluster, d.node.Space()
 	fields := mutation.Kind == keyspace.Remove && !space.Hides(mutation.Slot)
-	if !fields && mutation.Kind != keyspace.Delete {
+	if !fields && mutation.Kind != keyspace.Delete || d.hasFragments() {
 		return nil
 	}
 	value, _ := space.Peek(mutation.Slot, mutation.Key)

@@ -59,9 +59,11 @@ type allowedLoss struct {
 	// Below format level 4 only the primary syncs the keys of a migration, so its successor may
 	// lose those that came before with its unsynced records.
 	failedOver time.Duration
-	// partial is set if a surviving key may be a part of a value, because an atomic migration below
-	// format level 4 has sent it in parts.
+	// partial is set if a surviving key may be a part of a value, because an atomic migration or a
+	// full sync below format level 4 has sent it in parts.
 	partial bool
+	// fragments is set if the node will delete keys that an unfinished full sync has left.
+	fragments bool
 	// slotsGivenUp is set if no key of the slots survives.
 	slotsGivenUp bool
 	// refusal, if not empty, says why the loss is not allowed after all.
@@ -164,6 +166,7 @@ func (d *driver) allowLoss(loss allowedLoss) {
 		loss.staged = d.node.Space().Hidden().Union(d.node.Undecided())
 		loss.stale = staleCopies(d.node.Space().Labels(), d.newestState(), loss.shard)
 	}
+	loss.fragments = loss.total && d.hasFragments()
 	loss.partial = c.allowed.oldFormatAt > 0 && (loss.total || loss.unsynced && loss.failedOver > 0)
 	if loss.total {
 		c.allowed.totalIn = append(c.allowed.totalIn, loss.shard)

@@ -4,6 +4,7 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/slots"
 )
 
@@ -28,6 +29,8 @@ type entryLog struct {
 	// page and window are scratch space for the mutations of a full sync page and of an entry.
 	page   []keyspace.Mutation
 	window shard.Window
+	// fragments follows a full sync.
+	fragments fragments
 
 	*member
 	host  Host
@@ -64,16 +67,28 @@ func (h replicationHost) Apply(e replication.Entry) { h.store.entries.applyEntry
 
 func (l *entryLog) applyEntry(mutations []byte) {
 	l.alreadyLogged, l.applyingBytes = !l.machine.Incomplete(), len(mutations)
-	if _, err := l.window.Apply(l.space, mutations, l.apply); err != nil {
+	apply := l.apply
+	if l.listsFragments() && l.fragments.space != nil { // the first page erases all else
+		apply = func(mutation *keyspace.Mutation) {
+			l.fragments.beforeEntry(mutation)
+			l.apply(mutation)
+		}
+	}
+	if _, err := l.window.Apply(l.space, mutations, apply); err != nil {
 		panic("core: the primary sent invalid mutations: " + err.Error())
 	}
 	l.alreadyLogged, l.applyingBytes = false, 0
 }
 
+// listsFragments reports whether a full sync is running, in a cluster that can log staged values.
+func (l *entryLog) listsFragments() bool {
+	return l.machine.Incomplete() && l.cluster.State().Format() >= topology.Format4
+}
+
 // applyPage applies a page of a full sync. It decodes all mutations first, so that the keyspace can
 // size its tables.
-func (l *entryLog) applyPage(page []byte) {
-	for rest := page; len(rest) > 0; {
+func (l *entryLog) applyPage(page replication.Page) {
+	for rest := page.Data; len(rest) > 0; {
 		mutation, size, err := keyspace.DecodeMutation(rest)
 		if err != nil {
 			panic("core: the primary sent invalid mutations: " + err.Error())
@@ -83,6 +98,14 @@ func (l *entryLog) applyPage(page []byte) {
 	for i := range l.page {
 		l.space.ExpectRun(l.page, i)
 		l.apply(&l.page[i])
+	}
+	if page.First {
+		l.fragments = fragments{space: l.space, apply: l.apply}
+	}
+	if page.Last {
+		l.fragments.forget()
+	} else if l.listsFragments() {
+		l.fragments.afterPage(l.page)
 	}
 	clear(l.page)
 	l.page = l.page[:0]

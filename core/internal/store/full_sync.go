@@ -119,7 +119,7 @@ func (h replicationHost) Load(p replication.Page) {
 			s.Rewriter.begin(s.held)
 		}
 	}
-	s.entries.applyPage(p.Data)
+	s.entries.applyPage(p)
 	if p.Last {
 		s.logKeys(step.FullSyncLoaded, "keys")
 		s.Copies.compared = comparison{} // the keys of orphans have arrived

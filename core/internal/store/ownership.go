@@ -83,6 +83,7 @@ func (c *Copies) Reconcile() {
 	}
 	plan, foreign := c.plan(&own)
 	if acts {
+		(&fragments{space: c.space, apply: c.host.Apply}).deleteAll()
 		c.carryOut(&plan)
 	}
 	if acts || !foreign && (c.space.Len() == 0 || c.Status.Replica() && c.cluster.BootRegistered()) {

@@ -1,0 +1,67 @@
+package store
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/slots"
+)
+
+// Sets grow, are deleted and are renamed during a full sync, which stops at any point.
+func TestKeysThatAreNoFragmentsAreWhole(t *testing.T) {
+	kept := 0
+	for seed := range uint64(300) {
+		draw, primary, replica := random.New(seed), keyspace.New(1), keyspace.New(2)
+		primary.SetScale(50)
+		f := fragments{space: replica, apply: replica.ApplyBorrowed}
+		key := func() []byte { return fmt.Appendf(nil, "{a}%d", draw.IntN(8)) }
+		slot := slots.Of([]byte("a"))
+		mutate := func() *keyspace.Mutation {
+			e := &keyspace.Mutation{Kind: keyspace.Add, Slot: slot, Key: key(), Value: keyspace.BeginAdd(nil, keyspace.PlainSet)}
+			switch draw.IntN(12) {
+			case 0:
+				e.Kind, e.Value = keyspace.Delete, nil
+			case 1:
+				e.Kind, e.Value = keyspace.Rename, key()
+			default:
+				e.Value = keyspace.AppendElement(e.Value, fmt.Append(nil, "member", draw.Uint64()))
+			}
+			primary.ApplyBorrowed(e)
+			return e
+		}
+		for range 100 {
+			mutate()
+		}
+		cursor := primary.CopyAll()
+		for left := draw.IntN(40); left > 0 && !cursor.Done(); left-- {
+			if draw.IntN(2) == 0 {
+				e := mutate()
+				f.beforeEntry(e)
+				replica.ApplyBorrowed(e)
+				continue
+			}
+			var page []keyspace.Mutation
+			if _, err := shard.EachMutation(cursor.Page(nil, 150), func(e *keyspace.Mutation) {
+				replica.ApplyBorrowed(e)
+				page = append(page, *e)
+			}); err != nil {
+				t.Fatal(err)
+			}
+			f.afterPage(page)
+		}
+		f.deleteAll()
+		for name := range replica.Keys(slot, 8) {
+			got, _ := replica.Peek(slot, name)
+			if want, found := primary.Peek(slot, name); !found || got.Count() != want.Count() {
+				t.Fatalf("seed %d: the replica keeps a part of %q", seed, name)
+			}
+			kept++
+		}
+	}
+	if kept < 300 {
+		t.Errorf("only %d keys were kept", kept)
+	}
+}
