@@ -121,8 +121,8 @@ type Config struct {
 	ShutdownTimeout int64
 	// Async sets replication-ack to async on all nodes, so a failover may lose acknowledged writes.
 	Async bool
-	// HoldUpgrade, if not 0, makes the cluster begin at an old format level, as after an upgrade from
-	// an earlier release. A node that starts before this time has cluster-hold-upgrade set.
+	// HoldUpgrade, if not 0, makes the cluster begin at an old format level, as after an upgrade
+	// from an earlier release. A node that starts before this time has cluster-hold-upgrade set.
 	HoldUpgrade time.Duration
 	// HeldFormat is the format level with which such a cluster begins, or 0 for level 2.
 	HeldFormat int

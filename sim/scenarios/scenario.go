@@ -80,7 +80,9 @@ func All() []Scenario {
 		crashEverywhere, powerLoss, restartStorm, rewriteCrash, longScripts,
 		bootstrap, formation, meetings, joinStorm, configRace, returns,
 		failover, partitionPrimary, doubleFailure, lastReplica, orphan, failoverRace, reshardFailover, rejoinDiverged, slowReplica, clockDrift, pauseBetween, quorumReads, rollingRestart,
-		reshard, reshardCrash, reshardResume, reshardReturn, reshardPartition, migrateUnknown, purgeLost, atomic, atomicCrash, backAndForth, reshardCancel, ttlInFlight, bigValue, drainNode, takenOver, slotReturns, recovered, leaderCrash, quorumLoss, voterReplace, selfRepair, lifetime, scale, detection,
+		reshard, reshardCrash, reshardResume, reshardReturn, reshardPartition, migrateUnknown, purgeLost,
+		atomic, atomicCrash, backAndForth, reshardCancel, ttlInFlight, bigValue, drainNode, takenOver, slotReturns, recovered,
+		leaderCrash, quorumLoss, voterReplace, selfRepair, lifetime, scale, detection,
 	}
 }
 

@@ -4,8 +4,8 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/shard"
-	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
 )
 
 // entryLog applies what the primary sends, and owns the records that tie the data log to the

@@ -83,8 +83,9 @@ func (c *Copies) Reconcile() {
 	}
 	plan, foreign := c.plan(&own)
 	if acts {
-		(&fragments{space: c.space, apply: c.host.Apply}).deleteAll()
 		c.carryOut(&plan)
+		incomplete := fragments{space: c.space, apply: c.host.Apply}
+		incomplete.deleteAll()
 	}
 	if acts || !foreign && (c.space.Len() == 0 || c.Status.Replica() && c.cluster.BootRegistered()) {
 		c.advanceRecord(&own)
