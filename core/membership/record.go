@@ -218,7 +218,7 @@ type DataLogID struct {
 	// entries that the node has acknowledged.
 	Cut bool
 	// UnloadedBoots counts the latest boots, up to that of the record, that have not finished
-	// loading the log, and so have acknowledged nothing. It is stored only from topology.Format4 on.
+	// loading the log, and so have acknowledged nothing. It is stored only from format 4 on.
 	UnloadedBoots uint64
 }
 

@@ -155,7 +155,7 @@ func (m *monitor) checkStillIntact() {
 	undisturbed := before.monitor.changes == 0 && was.reopenings == 0 && before.data.failure == nil && before.logFailure == nil
 	keptAll := before.data.policy == FsyncAlways || before.data.powerLosses == m.d.data.powerLosses
 	if idle && undisturbed && keptAll && a.loaded.Record >= was.afterLoading {
-		m.fail("intact log", "may have lost entries by its boot record %+v, but its last boot was intact and acknowledged none", a.loaded.Boot)
+		m.fail("intact log", "distrusts its boot record %+v, but its last boot was intact and acknowledged nothing", a.loaded.Boot)
 	}
 }
 

@@ -103,7 +103,7 @@ func (m *monitor) checkRestartedPrimary() {
 	if !m.hit(marks.LongestLogChosen) {
 		return
 	}
-	// the longest of the logs that it has certainly seen, and whether it may have seen any but dumps
+	// the longest of the logs that it has certainly seen, and whether it may have seen a real one
 	var longest replication.Position
 	sawLog := false
 	if !now.incomplete {

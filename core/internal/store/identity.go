@@ -58,7 +58,8 @@ func (l *logLink) verify(id [16]byte, last uint64) error {
 	case known.ID == noLogID, id == noLogID && (last > 0 || known.Position == 0):
 		return nil
 	case last == 0:
-		return fmt.Errorf("%w: the data log is empty, but record %d was on disk: its files were deleted or moved", ErrDataLost, known.Position)
+		return fmt.Errorf("%w: the data log is empty, but record %d was on disk: its files were deleted or moved",
+			ErrDataLost, known.Position)
 	case id != known.ID:
 		return fmt.Errorf("%w: the data log belongs to another node", ErrDataLost)
 	case last < known.Position:

@@ -88,6 +88,8 @@ func (p *replicaPair) expectKeys() {
 			strings.Contains(first, "ember_in_sync_replicas:1") && strings.Contains(first+second, "ember_replica_lag:0")
 	})
 	for _, node := range []*process{p.primary, p.replica} {
+		// A replica answers only once its primary has committed the end of the full sync.
+		servertest.Await(p.t, "the node answers", func() bool { return !strings.HasPrefix(p.call(node, "DBSIZE"), "MASTERDOWN") })
 		if keys := p.call(node, "DBSIZE"); keys != "300" {
 			p.t.Errorf("%s keys, want 300:\n%s", keys, node.log)
 		}
@@ -105,6 +107,18 @@ func TestWriteIsReadableOnReplicaAfterWait(t *testing.T) {
 		primary.Expect("1", "WAIT", "1", "0")
 		replica.Expect(strconv.Itoa(i), "GET", "k")
 	}
+}
+
+func TestNewerDumpOfAReplicaWinsOverItsPrimarys(t *testing.T) {
+	t.Parallel()
+	p := newReplicaPair(t, "--appendonly", "no")
+	p.await(p.primary, "OK", "SAVE")
+	p.fill()
+	p.await(p.replica, "OK", "SAVE")
+	p.replica.stop(syscall.SIGKILL)
+	p.primary.stop(syscall.SIGKILL)
+	p.primary, p.replica = p.restart(p.primary), p.restart(p.replica)
+	p.expectKeys()
 }
 
 func TestRecoveredPrimaryDoesNotEraseItsReplica(t *testing.T) {
