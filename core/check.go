@@ -15,7 +15,10 @@ func (n *Node) Owned() slots.Set { return n.slots.Owned }
 // Check verifies the invariants of the node and its parts, and that every cached value is current.
 // It visits all state, so it is meant for tests and simulations.
 func (n *Node) Check() error {
-	if err := errors.Join(n.cluster.Check(), n.proposer.Check(), n.store.Check(), n.reshard.Check(), n.blocking.Check(n.scripts.Suspended()), n.clients.Check(n.scripts.Suspended()), n.exports.Check(), n.batch.Check()); err != nil {
+	suspended := n.scripts.Suspended()
+	err := errors.Join(n.cluster.Check(), n.proposer.Check(), n.store.Check(), n.reshard.Check(),
+		n.blocking.Check(suspended), n.clients.Check(suspended), n.exports.Check(), n.batch.Check())
+	if err != nil {
 		return err
 	}
 	if n.Joining() && n.serving {
@@ -54,7 +57,8 @@ func checkCache[T comparable](name string, cached, current T) error {
 // checkHolds checks that every held client has a reason to be.
 func (n *Node) checkHolds() error {
 	for _, c := range n.clients.ByID {
-		if c != nil && (c.Held&clients.HeldByCommand != 0) != slices.ContainsFunc(n.continued, func(rest continued) bool { return rest.client == c }) {
+		continues := slices.ContainsFunc(n.continued, func(rest continued) bool { return rest.client == c })
+		if c != nil && (c.Held&clients.HeldByCommand != 0) != continues {
 			return fmt.Errorf("core: client %d is held for %b, which disagrees with the long-running commands", c.ID, c.Held)
 		}
 	}

@@ -87,7 +87,8 @@ func newDisturbedShard(t *testing.T, seed uint64) *disturbedShard {
 func newStandaloneShard(t *testing.T, optionsOfEach func() Options) *testGroup {
 	spec := topology.ShardSpec{ID: topology.ShardID{1}, Epoch: 1, Slots: slots.All()}
 	for i := range uint16(3) {
-		spec.Nodes = append(spec.Nodes, topology.Node{ID: wire.NodeID{byte(i + 1)}, Host: "127.0.0.1", ClientPort: 7001 + i, BusPort: 17001 + i})
+		node := topology.Node{ID: wire.NodeID{byte(i + 1)}, Host: "127.0.0.1", ClientPort: 7001 + i, BusPort: 17001 + i}
+		spec.Nodes = append(spec.Nodes, node)
 	}
 	state, err := topology.Build(wire.ClusterID{9}, spec)
 	if err != nil {
@@ -202,7 +203,8 @@ func (d *disturbedShard) disturb(command int) {
 	case 1:
 		d.runUntil("the primary serves", d.serves)
 		d.mute[replica] = true
-		d.runUntil("the replica is out of sync", func() bool { return !slices.Contains(d.ownShard(primary).InSync, d.nodes[replica].node.ID()) })
+		id := d.nodes[replica].node.ID()
+		d.runUntil("the replica is out of sync", func() bool { return !slices.Contains(d.ownShard(primary).InSync, id) })
 	case 2:
 		old := d.nodes[either]
 		d.restart(either).loadFrom(old.data, old.dataReleased)
@@ -294,7 +296,7 @@ func digests(space *keyspace.Space) (lines []string) {
 	occupied := space.Occupied()
 	for slot, ok := occupied.Next(0); ok; slot, ok = occupied.Next(slot + 1) {
 		if space.Standalone() || slot == slotOfA {
-			lines = append(lines, fmt.Sprintf("database %d: %d keys, digest %x", space.Database(slot), space.Count(slot), space.DigestSlot(slot)))
+			lines = append(lines, fmt.Sprintf("db %d: %d keys, %x", space.Database(slot), space.Count(slot), space.DigestSlot(slot)))
 		}
 	}
 	slices.Sort(lines)

@@ -69,7 +69,7 @@ func (b *blockedSlots) touchesFrozen(c *clients.Client, spec *command.Spec, keys
 // holdForMigration holds a client whose next command is on a slot or key that is changing owner. A
 // command inside MULTI waits at EXEC, unless it would be redirected when queued.
 func (n *Node) holdForMigration(c *clients.Client, p *clients.Request) bool {
-	if !n.blockedSlots.any() || p.Err != nil || p.Spec == nil || p.Spec.Flags.Has(command.PubSub) || !c.Session.Admitted(n.access.users) {
+	if !n.blockedSlots.any() || !n.mayRun(c, p) || p.Spec.Flags.Has(command.PubSub) {
 		return false
 	}
 	slot, keys := p.Slot, p.Keys
@@ -77,6 +77,7 @@ func (n *Node) holdForMigration(c *clients.Client, p *clients.Request) bool {
 	if p.Spec == execSpec {
 		slot, keys = c.QueueSlot, c.QueueKeys
 	}
+	anySlot := keys == clients.Keyless || (n.space.Standalone() && spansDatabases(p.Spec))
 	end := Never
 	until, lookup := time.Duration(0), false
 	if keys == clients.OneSlot && n.migration.Unsure.Contains(slot) {
@@ -100,8 +101,7 @@ func (n *Node) holdForMigration(c *clients.Client, p *clients.Request) bool {
 		end = n.at.Now + reshard.MigrateTimeout(p.Args)
 	case lookup:
 		end = until
-	// it may write to any slot
-	case (keys == clients.Keyless || n.space.Standalone() && spansDatabases(p.Spec)) && !queued && n.blockedSlots.anyKeys() && c.MayWrite(p.Spec):
+	case anySlot && !queued && n.blockedSlots.anyKeys() && c.MayWrite(p.Spec):
 	case keys == clients.OneSlot && n.migration.Awaited.Contains(slot) && !c.HasWaited,
 		keys == clients.Keyless && !queued && !n.migration.Awaited.Empty() && c.MayWrite(p.Spec) && !c.HasWaited:
 		end = n.at.Now + configTimeout
@@ -154,7 +154,9 @@ func (n *Node) awaitsKeyLookup(c *clients.Client, p *clients.Request, slot slots
 // awaitsKeys reports whether a command must wait until it is known which node has one of its keys.
 // A command inside MULTI waits only for absent keys.
 func (n *Node) awaitsKeys(c *clients.Client, p *clients.Request, slot slots.Slot, queued bool) bool {
-	if !n.migration.HeldKeys.Contains(slot) && !n.migration.Doubtful.Contains(slot) || !n.slots.Owned.Contains(slot) && !asks(c, p.Spec) && p.Spec != migrateSpec {
+	inTransit := n.migration.HeldKeys.Contains(slot) || n.migration.Doubtful.Contains(slot)
+	routedHere := n.slots.Owned.Contains(slot) || asks(c, p.Spec) || p.Spec == migrateSpec
+	if !inTransit || !routedHere {
 		return false
 	}
 	writes := c.MayWrite(p.Spec)

@@ -332,7 +332,8 @@ func (n *Node) NextDeadline() time.Duration {
 	if n.dirty.WakeNow || n.hasBackgroundWork() || n.exports.Len() > 0 && n.exports.Urgent() {
 		return n.at.Now
 	}
-	deadline := min(n.clusterDue, n.publisher.NextDeadline(), n.pause.end, n.blocking.NextTimeout, n.clients.NextDeadline(), n.scripts.NextDeadline(), n.store.NextDeadline())
+	deadline := min(n.clusterDue, n.publisher.NextDeadline(), n.pause.end, n.blocking.NextTimeout,
+		n.clients.NextDeadline(), n.scripts.NextDeadline(), n.store.NextDeadline())
 	if n.reclaim.Pending() {
 		deadline = min(deadline, n.reclaim.NextDeadline(n.scripts.Suspended()))
 	}

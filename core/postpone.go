@@ -49,7 +49,10 @@ func (n *Node) postpone(c *clients.Client, p *clients.Request) bool {
 	if n.scripts.Suspended() {
 		return n.holdForScript(c, p)
 	}
-	if c.HoldForProposals(p) || n.holdForBoot(c, p) || n.holdForPromotion(c, p) || n.holdForOpenSlot(c, p) || n.holdForMigration(c, p) || n.exports.Hold(c, p) {
+	if c.HoldForProposals(p) || n.holdForBoot(c, p) || n.holdForPromotion(c, p) {
+		return true
+	}
+	if n.holdForOpenSlot(c, p) || n.holdForMigration(c, p) || n.exports.Hold(c, p) {
 		return true
 	}
 	if n.clients.PushesFull() {
@@ -93,8 +96,8 @@ func (n *Node) usesData(c *clients.Client, p *clients.Request) bool {
 	case spec == execSpec:
 		slot, keys = c.QueueSlot, c.QueueKeys
 		if keys == clients.Keyless {
-			return c.Session.Watches(func(string, bool) bool { return true }) ||
-				slices.ContainsFunc(c.Queue, func(q clients.Queued) bool { return clients.MayReadData(q.Spec, n.store.Status.LeaseTimedOut) })
+			reads := func(q clients.Queued) bool { return clients.MayReadData(q.Spec, n.store.Status.LeaseTimedOut) }
+			return c.Session.Watches(func(string, bool) bool { return true }) || slices.ContainsFunc(c.Queue, reads)
 		}
 	case spec.Flags.Has(command.PubSub):
 		return false
@@ -112,6 +115,12 @@ const configTimeout = time.Second
 // majority of the voters is up, they have elected a leader by then.
 const bootTimeout = 2 * time.Second
 
+// mayRun reports whether a command is known and its client has authenticated. Any other is refused
+// without waiting.
+func (n *Node) mayRun(c *clients.Client, p *clients.Request) bool {
+	return p.Err == nil && p.Spec != nil && c.Session.Admitted(n.access.users)
+}
+
 // starting reports whether the node has yet to learn which slots it owns.
 func (n *Node) starting() bool { return !n.cluster.BootRegistered() || n.cluster.Bootstrapping() }
 
@@ -119,10 +128,11 @@ func (n *Node) starting() bool { return !n.cluster.BootRegistered() || n.cluster
 // write such as FLUSHALL, because the node may not know yet that a target has copies of its keys.
 func (n *Node) holdForBoot(c *clients.Client, p *clients.Request) bool {
 	end := n.startedAt + bootTimeout
-	if !n.starting() || p.Err != nil || p.Spec == nil || n.at.Now >= end || !c.Session.Admitted(n.access.users) {
+	if !n.starting() || n.at.Now >= end || !n.mayRun(c, p) {
 		return false
 	}
-	flushes := p.Keys == clients.Keyless && c.MayWrite(p.Spec) && !n.cluster.BootRegistered() && n.space.Len() > 0 && len(n.State().Shards()) > 1
+	mayHaveSentKeys := !n.cluster.BootRegistered() && n.space.Len() > 0 && len(n.State().Shards()) > 1
+	flushes := p.Keys == clients.Keyless && c.MayWrite(p.Spec) && mayHaveSentKeys
 	if p.Keys != clients.OneSlot && !flushes {
 		return false
 	}
@@ -135,7 +145,10 @@ func (n *Node) holdForBoot(c *clients.Client, p *clients.Request) bool {
 // become its primary. The old primary may already know that, and would redirect the client back
 // here.
 func (n *Node) holdForPromotion(c *clients.Client, p *clients.Request) bool {
-	if n.store.Status.Role != store.Promoting || p.Err != nil || p.Spec == nil || p.Keys != clients.OneSlot || !n.slots.InShardOf(p.Slot) || n.servesReplicaRead(c, p) || !c.Session.Admitted(n.access.users) {
+	if n.store.Status.Role != store.Promoting || !n.mayRun(c, p) {
+		return false
+	}
+	if p.Keys != clients.OneSlot || !n.slots.InShardOf(p.Slot) || n.servesReplicaRead(c, p) {
 		return false
 	}
 	if c.HasWaited {
@@ -153,7 +166,8 @@ func (n *Node) holdForOpenSlot(c *clients.Client, p *clients.Request) bool {
 	if len(n.slots.Intents) == 0 || p.Keys != clients.OneSlot || !asks(c, p.Spec) || n.slots.Importing.Contains(p.Slot) {
 		return false
 	}
-	_, intends := slices.BinarySearchFunc(n.slots.Intents, p.Slot, func(m topology.OpenSlot, slot slots.Slot) int { return int(m.Slot) - int(slot) })
+	bySlot := func(m topology.OpenSlot, slot slots.Slot) int { return int(m.Slot) - int(slot) }
+	_, intends := slices.BinarySearchFunc(n.slots.Intents, p.Slot, bySlot)
 	if !intends || c.HasWaited {
 		c.HasWaited = false
 		return false

@@ -56,11 +56,12 @@ const errCopyMissing redirect.Error = "CLUSTERDOWN This node does not have the k
 // redirectOwned is the rest of redirect, for an assigned slot in a serving cluster.
 func (n *Node) redirectOwned(c *clients.Client, p *clients.Request, owner *topology.Node) error {
 	shardChannel := p.Spec.Flags.Has(command.PubSub)
+	askedHere := n.slots.Importing.Contains(p.Slot) && asks(c, p.Spec)
 	switch {
 	case shardChannel:
-	case n.store.Status.LacksKeys() && (n.slots.Migrating.Contains(p.Slot) || n.slots.Importing.Contains(p.Slot) && asks(c, p.Spec)):
+	case n.store.Status.LacksKeys() && (n.slots.Migrating.Contains(p.Slot) || askedHere):
 		return nil // which keys are present is not known yet; see admitSlow
-	case n.store.Copies.Unusable().Contains(p.Slot) && !n.store.Status.LacksKeys() && (owner.ID == n.ID() || n.slots.Importing.Contains(p.Slot) && asks(c, p.Spec)):
+	case n.store.Copies.Unusable().Contains(p.Slot) && !n.store.Status.LacksKeys() && (owner.ID == n.ID() || askedHere):
 		n.counters.Unserved++
 		return errCopyMissing
 	case p.Spec == migrateSpec && (n.slots.Migrating.Contains(p.Slot) || n.slots.Importing.Contains(p.Slot)):

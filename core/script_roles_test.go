@@ -236,7 +236,7 @@ func TestScriptKeepsAKeyThatItDeletesInAnOpenSlot(t *testing.T) {
 		"undeclared":           eval(pop + push),
 		"declared and slow":    eval(pop+longLoop+push, "1", "a"),
 		"undeclared and slow":  eval(pop + longLoop + push),
-		"deleted by its MULTI": request("MULTI") + request("DEL", "a") + eval("local job = 'job' "+longLoop+push, "1", "a") + request("EXEC"),
+		"deleted by its MULTI": "MULTI\r\nDEL a\r\n" + eval("local job = 'job' "+longLoop+push, "1", "a") + request("EXEC"),
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := newUnreplicatedGroup(t, slicedScripts)
@@ -270,7 +270,8 @@ func TestScriptOutlivesARestartOfItsSlotsTarget(t *testing.T) {
 func TestTimeStandsStillInATransactionWithALongScript(t *testing.T) {
 	g := newUnreplicatedGroup(t, slicedScripts)
 	g.must(0, "SET a 5 PX 500", replyOK)
-	g.suspend(0, request("MULTI")+longRead+request("INCR", "a")+eval(longLoop+"return redis.call('pttl', KEYS[1])", "1", "a")+request("EXEC"))
+	timeLeft := eval(longLoop+"return redis.call('pttl', KEYS[1])", "1", "a")
+	g.suspend(0, request("MULTI")+longRead+request("INCR", "a")+timeLeft+request("EXEC"))
 	if got := g.scriptOutcome(0); !strings.HasSuffix(got, "*3\r\n:1\r\n:6\r\n:500\r\n") {
 		t.Errorf("the transaction returned %q", got)
 	}

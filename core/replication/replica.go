@@ -124,7 +124,7 @@ func (m *Machine) appendEntries(message *message) {
 	}
 	r.matched, r.match = true, max(r.match, at.Number)
 	r.matchStamp = max(r.matchStamp, message.stamp)
-	if m.incomplete && !m.deferring { // no client reads the data during a full sync, so apply at once
+	if m.incomplete && !m.deferring { // a full sync shows no data, so apply at once
 		m.apply(at.Number)
 	}
 }

@@ -18,8 +18,8 @@ const (
 	// interimValue is what longScript keeps in its key while it is suspended.
 	interimValue = "half of a script"
 	// longScript runs the command, and then keeps a value in its first key for several slices. No
-	// client may ever see that value, not even after a crash. The node may refuse that write, but not
-	// because the key has left.
+	// client may ever see that value, not even after a crash. The node may refuse that write, but
+	// not because the key has left.
 	longScript = `
 local reply, key = redis.pcall(unpack(ARGV)), KEYS[1]
 local value = redis.pcall('set', key, '` + interimValue + `', 'keepttl', 'get')

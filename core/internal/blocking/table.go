@@ -64,7 +64,10 @@ type Table struct {
 
 // NewTable returns an empty table. migrating are the slots that leave the node key by key.
 func NewTable(e *env.Env, host Host, table *clients.Table, sw *stopwatch.Stopwatch, m *migration.Machine, migrating *slots.Set) Table {
-	return Table{NextTimeout: step.Never, host: host, clients: table, stopwatch: sw, migration: m, migrating: migrating, at: e.At, space: e.Space, dirty: e.Dirty}
+	return Table{
+		NextTimeout: step.Never, host: host, clients: table, stopwatch: sw, migration: m, migrating: migrating,
+		at: e.At, space: e.Space, dirty: e.Dirty,
+	}
 }
 
 // awaitedKey is a key on which clients are blocked.
@@ -248,7 +251,8 @@ func (b *Table) Check(scriptSuspended bool) error {
 		}
 	}
 	if blocked != b.Count || entries != 0 || len(b.ready) > 0 && !scriptSuspended {
-		return fmt.Errorf("core: %d clients are blocked, counted as %d, with %d surplus list entries and %d ready keys", blocked, b.Count, entries, len(b.ready))
+		return fmt.Errorf("core: %d clients are blocked, counted as %d, with %d surplus list entries and %d ready keys",
+			blocked, b.Count, entries, len(b.ready))
 	}
 	if first := b.timeouts.first(); b.NextTimeout != first {
 		return fmt.Errorf("core: blocking.nextTimeout is cached as %v, but is %v", b.NextTimeout, first)

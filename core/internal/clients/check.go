@@ -31,7 +31,8 @@ func (t *Table) checkSessions() error {
 		}
 	}
 	if queued != t.queued || t.sessions.Len() != t.connected {
-		return fmt.Errorf("core: %d bytes are queued, counted %d; %d sessions of %d clients", queued, t.queued, t.sessions.Len(), t.connected)
+		return fmt.Errorf("core: %d bytes are queued, counted %d; %d sessions of %d clients",
+			queued, t.queued, t.sessions.Len(), t.connected)
 	}
 	return t.sessions.Check()
 }

@@ -52,8 +52,11 @@ const MaxProposals = 64
 // HoldForProposals holds a client whose next command may depend on its pending changes. Commands
 // that are proposals themselves do not wait, so that many can be committed together.
 func (c *Client) HoldForProposals(p *Request) bool {
-	switch {
-	case len(c.Changes) == 0 && c.RepliesOwed == 0, len(c.Changes) < MaxProposals && c.RepliesOwed+c.Asking == 0 && p.Spec != nil && p.Spec.Proposes:
+	if len(c.Changes) == 0 && c.RepliesOwed == 0 {
+		return false
+	}
+	mayProposeMore := len(c.Changes) < MaxProposals && c.RepliesOwed+c.Asking == 0
+	if mayProposeMore && p.Spec != nil && p.Spec.Proposes {
 		return false
 	}
 	c.Held |= HeldByProposal

@@ -6,9 +6,9 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// A script, or a transaction with scripts, is admitted once, because it cannot be rolled back. Until
-// it ends, its wall time stands still and its keys stay on this node, whatever it does to them and
-// whatever happens to the configuration.
+// A script, or a transaction with scripts, is admitted once, because it cannot be rolled back.
+// Until it ends, its wall time stands still and its keys stay on this node, whatever it does to
+// them and whatever happens to the configuration.
 
 // unit is what takes effect at one instant: a script, or a transaction that contains scripts.
 type unit struct {

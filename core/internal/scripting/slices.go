@@ -18,9 +18,9 @@ import (
 //
 // While a script is suspended the node keeps up gossip and raft. To keep the script atomic, no
 // other client's command runs, no key expires or is evicted, and the script's mutations stay in one
-// unsealed record. A slot may begin to migrate, but no other node gets its keys or learns about them
-// until the script ends (admission.go). Clients wait for busy-reply-threshold. After that they get
-// BUSY, and may kill the script if it has not written.
+// unsealed record. A slot may begin to migrate, but no other node gets its keys or learns about
+// them until the script ends (admission.go). Clients wait for busy-reply-threshold. After that they
+// get BUSY, and may kill the script if it has not written.
 
 // suspendedScript is what a script needs to continue in a later step.
 type suspendedScript struct {
@@ -57,8 +57,8 @@ const sliceWork = 300_000
 const (
 	ErrBusyScript   command.Error = "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE."
 	ErrBusyFunction command.Error = "BUSY Redis is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE."
-	errUnkillable   command.Error = "UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script " +
-		"termination or kill the server in a hard way using the SHUTDOWN NOSAVE command."
+	errUnkillable   command.Error = "UNKILLABLE Sorry the script already executed write commands against the dataset. " +
+		"You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command."
 	errKilled = "ERR Script killed by user with SCRIPT KILL..."
 )
 

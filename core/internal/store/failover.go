@@ -44,15 +44,17 @@ type failoverRequest struct {
 const (
 	errNoQuorum command.Error = "ERR A failover needs a majority of the voters, and too many of them have failed. " +
 		"Start them, or if they are lost for good, stop the other nodes and run 'embernode recover'"
-	errNotInSync  command.Error = "ERR This replica is not in sync. Wait until it is, or accept the loss of writes with CLUSTER FAILOVER TAKEOVER"
+	errNotInSync command.Error = "ERR This replica is not in sync. Wait until it is, " +
+		"or accept the loss of writes with CLUSTER FAILOVER TAKEOVER"
 	errStarting   command.Error = "ERR This replica has just started, and the voters have not registered that yet. Try again"
 	errIncomplete command.Error = "ERR This replica has not finished its full sync, so it has no complete copy of the data"
 	errNoProposal command.Error = "ERR This replica cannot propose a failover now. Try again"
 	errLeaving    command.Error = "ERR This replica is shutting down, or its disk has failed"
 	errOvertaken  command.Error = "ERR Another node has become the primary, or this node has left the shard"
 	errRevised    command.Error = "ERR The shard's in-sync set has changed meanwhile, so its primary may be alive"
-	errNoHandover command.Error = "ERR The failover has timed out, but may still complete. If the primary does not answer, use CLUSTER FAILOVER FORCE"
-	errUndecided  command.Error = "ERR The failover has timed out, but may still complete. It needs a majority of the voters. " +
+	errNoHandover command.Error = "ERR The failover has timed out, but may still complete. " +
+		"If the primary does not answer, use CLUSTER FAILOVER FORCE"
+	errUndecided command.Error = "ERR The failover has timed out, but may still complete. It needs a majority of the voters. " +
 		"If they are lost for good, stop the other nodes and run 'embernode recover'"
 )
 

@@ -2,7 +2,7 @@ package store
 
 import "fmt"
 
-// Role is what a node is in its shard. A node has one role at a time, which only Role.after changes.
+// Role is what a node is in its shard. It has one role at a time, which only Role.after changes.
 //
 //	Alone ─a replica joins─┐
 //	                       ▼
