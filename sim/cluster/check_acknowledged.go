@@ -34,6 +34,9 @@ type lineage struct {
 	attempts map[time.Duration]countedAttempt
 	// answered has the instants of the single commands that got a reply, such as FLUSHALL.
 	answered map[time.Duration]bool
+	// unfinished has the instants of the scripts and transactions whose node ended while they were
+	// suspended. They make no version, because nobody may ever see their writes.
+	unfinished map[time.Duration]bool
 	// clocks has the wall times at which each operation was executed, by ID.
 	clocks []wallRange
 	// reverts are the operations that the history needs in addition to the clients'.
@@ -65,8 +68,14 @@ func (c *Cluster) traceLineage(operations []linearizability.Operation) *lineage 
 	l := &lineage{
 		cluster: c, operations: operations, keys: map[string]*keyVersions{}, attempts: make(map[time.Duration]countedAttempt, len(h.Operations)),
 		answered: map[time.Duration]bool{}, clocks: make([]wallRange, len(h.Operations)), lost: map[*Operation]bool{},
+		unfinished: map[time.Duration]bool{},
 	}
 	for _, op := range h.Operations {
+		for i := range op.Attempts {
+			if did := op.Attempts[i].command(); did.unfinished {
+				l.unfinished[did.executed] = true
+			}
+		}
 		attempt := op.lastExecuted()
 		if op.Outcome != Answered {
 			attempt = op.applied()
@@ -126,7 +135,7 @@ func (l *lineage) replay(e *event) {
 	if prefix, listed := l.cluster.history.listed[e.at]; listed {
 		l.hideUnlisted(e, prefix)
 	}
-	if counted.op == nil && e.from == e.to {
+	if l.unfinished[e.at] || (counted.op == nil && e.from == e.to) {
 		return
 	}
 	data := e.by.ledger.at(e.from)
