@@ -88,9 +88,9 @@ type Persisted struct {
 // some may be found when the log is reopened.
 //
 // If the log rejected a record of a step, LogFailed must be the next event, because the next step
-// assumes that all appended records were written. If both logs did, DataLog comes first. Until LogReopened, the node ignores Persisted,
-// appended records are lost, and LogFailed is not repeated. The node keeps doing what needs no log
-// and refuses the rest.
+// assumes that all appended records were written. If both logs did, DataLog comes first. Until
+// LogReopened, the node ignores Persisted, appended records are lost, and LogFailed is not
+// repeated. The node keeps doing what needs no log and refuses the rest.
 type LogFailed struct {
 	Log LogID
 	// Reason is the operating system's error text, such as "No space left on device". Clients see

@@ -16,7 +16,8 @@ func TestWriteWithOversizedArgumentIsRefusedBeforeItIsLogged(t *testing.T) {
 	h := dataHarness(t, settings.FsyncEverySecond)
 	h.expect(0, "CONFIG SET proto-max-bulk-len 1gb", replyOK)
 	h.expect(0, "CONFIG SET slowlog-log-slower-than -1", replyOK)
-	for _, words := range []string{"SET k ?", "MSET k 1 {k}2 ?", "APPEND k ?", "HSET k f 1 ? v", "RPUSH k 1 ?", "ZADD k 1 ?", "FUNCTION LOAD ?"} {
+	writes := []string{"SET k ?", "MSET k 1 {k}2 ?", "APPEND k ?", "HSET k f 1 ? v", "RPUSH k 1 ?", "ZADD k 1 ?", "FUNCTION LOAD ?"}
+	for _, words := range writes {
 		logged := len(h.data)
 		h.expect(0, "MULTI", replyOK)
 		h.expect(0, words, "+QUEUED\r\n")

@@ -7,8 +7,8 @@ import (
 )
 
 // This file decides when a reply may be sent. A command runs at once, but its reply is parked
-// (package replies) until every write that it reveals is committed (store.Commits). A client's later
-// replies wait in order after a parked one. A reply depends on
+// (package replies) until every write that it reveals is committed (store.Commits). A client's
+// later replies wait in order after a parked one. A reply depends on
 //
 //   - its own writes, recorded by Apply,
 //   - the last writes to the keys among its arguments, recorded when they are admitted,
@@ -21,7 +21,8 @@ import (
 // lost lease times out, and when the shard falls below min-in-sync. Commands that had not run yet
 // are redirected with MOVED, and so are blocked clients.
 
-// lastWriteSeen returns the position of the last uncommitted write to any of a command's keys, or 0.
+// lastWriteSeen returns the position of the last uncommitted write to any of a command's keys, or
+// 0.
 func lastWriteSeen(c *clients.Client, log *shard.Log, spec *command.Spec, args [][]byte) (position uint64) {
 	if spec == nil {
 		return 0
@@ -70,7 +71,8 @@ func (n *Node) needsCommit(c *clients.Client, p *clients.Request) bool {
 	for _, read := range reads {
 		keys, _ := read.Spec.KeyPositions(read.Args)
 		lists := listsKeys(read.Spec)
-		if (lists || keys.Count == 0 && read.Spec.UsesData()) && n.store.Commits.Newest() > 0 || lists && n.space.MayHaveExpired(n.at.Wall) {
+		readsAll := lists || keys.Count == 0 && read.Spec.UsesData()
+		if readsAll && n.store.Commits.Newest() > 0 || lists && n.space.MayHaveExpired(n.at.Wall) {
 			return true
 		}
 	}

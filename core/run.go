@@ -190,7 +190,8 @@ func (n *Node) runTimed(spec *command.Spec, args [][]byte) {
 const errOversized command.Error = "ERR string exceeds maximum allowed size (512 MiB)"
 
 // writesOversized reports whether a write has an argument that is too long to be stored, whatever
-// proto-max-bulk-len allows. The payload of RESTORE is not stored, and its parser limits each string.
+// proto-max-bulk-len allows. The payload of RESTORE is not stored, and its parser limits each
+// string.
 func writesOversized(spec *command.Spec, args [][]byte) bool {
 	for i, arg := range args {
 		if len(arg) > keyspace.MaxStringLength && spec.Flags.Has(command.Write) {

@@ -157,7 +157,8 @@ const errLibrariesTooLarge Error = "ERR The function libraries would exceed thei
 // libraryOverhead is at least what precedes a library's code where it is stored.
 const libraryOverhead = 16
 
-// librariesFit reports whether more bytes of code fit into the one mutation that holds all libraries.
+// librariesFit reports whether more bytes of code fit into the one mutation that holds all
+// libraries.
 func librariesFit(libraries []Library, more int) bool {
 	room := keyspace.MaxStringLength - libraryOverhead
 	for i := range libraries {

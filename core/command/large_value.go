@@ -51,3 +51,16 @@ func (c *Context) DroppedBuffer(m *keyspace.Mutation) []byte {
 	}
 	return c.dropped
 }
+
+// applyExcess applies the leading records of a change until the rest fits into one mutation, and
+// returns that rest. Each record repeats the names of its group and consumer, which may be long.
+func (c *Context) applyExcess(key []byte, change keyspace.StreamChange) keyspace.StreamChange {
+	for {
+		first, rest := change.Cut(keyspace.MaxStringLength)
+		if len(rest) == 0 {
+			return change
+		}
+		c.Apply(keyspace.Mutation{Kind: keyspace.ChangeStream, Slot: c.Slot, Key: key, Value: first})
+		change = rest
+	}
+}

@@ -167,7 +167,8 @@ func (c *Context) evaluate(call ScriptCall) {
 		c.fail(errNegativeKeys)
 	default:
 		if scripts := c.scripts(); scripts != nil {
-			if call.Function && count == 0 { // a change of the libraries counts as a write to every key
+			// A change of the libraries counts as a write to every key.
+			if call.Function && count == 0 {
 				c.allData()
 			}
 			call.Script, call.Keys, call.Args = c.Args[1], rest[:count], rest[count:]

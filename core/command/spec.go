@@ -132,8 +132,8 @@ func (s *Spec) elementPosition() int {
 	return 0
 }
 
-// UsesData reports whether the command itself reads or changes keys or function libraries, so that a
-// primary needs its lease for it. That is not so for EVAL, whose commands count one by one.
+// UsesData reports whether the command itself reads or changes keys or function libraries, so that
+// a primary needs its lease for it. That is not so for EVAL, whose commands count one by one.
 func (s *Spec) UsesData() bool {
 	return s.readsData || s.Flags&(ReadOnly|Write) != 0 && !s.Flags.Has(NoMandatoryKeys)
 }

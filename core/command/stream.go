@@ -29,19 +29,6 @@ func (c *Context) applyStream(key []byte, change keyspace.StreamChange) {
 	c.applyElements(keyspace.ChangeStream, key, c.applyExcess(key, change), 0)
 }
 
-// applyExcess applies the leading records of a change until the rest fits into one mutation, and
-// returns that rest. Each record repeats the names of its group and consumer, which may be long.
-func (c *Context) applyExcess(key []byte, change keyspace.StreamChange) keyspace.StreamChange {
-	for {
-		first, rest := change.Cut(keyspace.MaxStringLength)
-		if len(rest) == 0 {
-			return change
-		}
-		c.Apply(keyspace.Mutation{Kind: keyspace.ChangeStream, Slot: c.Slot, Key: key, Value: first})
-		change = rest
-	}
-}
-
 // beginStream returns an empty change, to be applied by applyStream.
 func (c *Context) beginStream() keyspace.StreamChange { return keyspace.StreamChange(c.elements[:0]) }
 

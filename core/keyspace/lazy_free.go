@@ -7,8 +7,9 @@ import (
 
 // Flushing a slot and deleting a collection take constant time: the table or the tree is detached,
 // and freed lazily. Freeing keeps up with any load, because each mutation frees more entries and
-// nodes than it adds. Compaction pauses until all is freed, because it would encounter those blocks.
-// Active expiry waits only for flushed entries that are in its index, and helps to free them.
+// nodes than it adds. Compaction pauses until all is freed, because it would encounter those
+// blocks. Active expiry waits only for flushed entries that are in its index, and helps to free
+// them.
 
 const (
 	// droppedPerMutation is the number of entries that each mutation frees on average.

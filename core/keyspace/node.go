@@ -30,7 +30,8 @@ type nodeTable struct {
 	sharers map[uint32]uint32
 	// garbage lists the roots of unreachable subtrees that await lazy freeing.
 	garbage pages[uint32]
-	// added counts the nodes that were created while garbage was queued, until upkeep pays for them.
+	// added counts the nodes that were created while garbage was queued, until upkeep pays for
+	// them.
 	added int
 }
 

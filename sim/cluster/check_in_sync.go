@@ -27,7 +27,8 @@ func (c *Cluster) checkInSync(d *driver) error {
 	if own.Revision == 0 || at.Epoch <= c.allowed.lostEpoch[own.ID] || at.Number <= c.acknowledged[own.ID].Number {
 		return c.checkInSyncNode(d)
 	}
-	// A sole member's commit point includes entries that its log rejects, but nobody learns of them.
+	// A sole member's commit point includes entries that its log rejects, but nobody learns of
+	// them.
 	if d.data.failure != nil && len(own.InSync) == 1 {
 		return c.checkInSyncNode(d)
 	}

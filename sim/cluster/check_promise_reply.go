@@ -320,7 +320,8 @@ func (m *monitor) keptOnDisk(w writeTime) bool {
 // driver drops the step's replies if the log then rejects it.
 func (m *monitor) logHas(w writeTime) bool {
 	if m.disk.failed {
-		return w.count <= m.disk.accepted || w.record <= m.disk.log.Synced.Record // a reopened log may have it
+		// A log that was reopened may have found a record that it had rejected.
+		return w.count <= m.disk.accepted || w.record <= m.disk.log.Synced.Record
 	}
 	return w.record <= m.disk.log.Written.Record || m.d.data.failure != nil
 }

@@ -51,9 +51,9 @@ func (c *client) functionAnswered(conn *connection, t *task, reply *resp.Value) 
 	return missing
 }
 
-// reviseLibrary loads the current library again with another comment, on a connection of its own, so
-// that a read of the libraries at the same time finds a change that is not committed yet. It does
-// nothing in a run that has called no function.
+// reviseLibrary loads the current library again with another comment, on a connection of its own,
+// so that a read of the libraries at the same time finds a change that is not committed yet. It
+// does nothing in a run that has called no function.
 func (c *client) reviseLibrary(address transport.Address) {
 	if len(c.cluster.functionCalls.found) == 0 {
 		return

@@ -426,7 +426,8 @@ func (d *driver) reopenData() {
 	if isDamage(err) {
 		return
 	}
-	if err == nil && l.log.Durable() < l.log.Last() { // only a Release had failed, so Reopen synced nothing
+	// If only a Release had failed, Reopen has synced nothing.
+	if err == nil && l.log.Durable() < l.log.Last() {
 		_, err = l.log.Sync()
 	}
 	if err != nil {

@@ -26,8 +26,8 @@ type Limiter struct {
 	peak int64
 	// EvictionPending is set when eviction must continue without a command that triggers it.
 	EvictionPending bool
-	// Behind is set while writes wait, because they have added memory faster than eviction has freed
-	// it. EvictDown sets it, and only CaughtUp clears it.
+	// Behind is set while writes wait, because they have added memory faster than eviction has
+	// freed it. EvictDown sets it, and only CaughtUp clears it.
 	Behind bool
 	// CatchUps counts how often Behind has been cleared.
 	CatchUps uint64
@@ -134,11 +134,12 @@ func (m *Limiter) EvictDown() bool {
 	return true
 }
 
-// While eviction is pending, usage may grow by 1/growthDivisor of the limit before writes wait. They
-// wait for growth and not for the excess, so that lowering maxmemory does not stop them.
+// While eviction is pending, usage may grow by 1/growthDivisor of the limit before writes wait.
+// They wait for growth and not for the excess, so that lowering maxmemory does not stop them.
 const growthDivisor = 64
 
-// CaughtUp is called after each piece of pending eviction. It reports whether it has cleared Behind.
+// CaughtUp is called after each piece of pending eviction. It reports whether it has cleared
+// Behind.
 func (m *Limiter) CaughtUp() bool {
 	if !m.EvictionPending {
 		m.lowest = 0

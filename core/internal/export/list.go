@@ -74,7 +74,8 @@ func (l *List) Begin(ctx *command.Context, wanted slots.Set, origin *rdb.Origin)
 	snapshot := format.NewSnapshotFrom(origin, l.space, wanted, l.at.Wall, command.Version)
 	e := &export{client: c, delimiter: hex.EncodeToString(random[:]), snapshot: snapshot}
 	ctx.Reply.Raw([]byte("$EOF:" + e.delimiter + "\r\n"))
-	if l.log.Failure() == "" || c.Session.Sync.Slots != "" { // a dump must be able to rescue a node's memory
+	// A plain dump does not wait for a failed log, so that it can rescue what is in memory.
+	if l.log.Failure() == "" || c.Session.Sync.Slots != "" {
 		c.Out.Until = max(c.Out.Until, l.log.Written())
 	}
 	c.Held |= clients.HeldByExport
