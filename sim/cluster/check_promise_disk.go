@@ -234,7 +234,8 @@ func (m *monitor) claimsIntact(v *mirror.View, boot uint64, keptPageCache bool) 
 
 // provesIntact is claimsIntact for a node log that says id about the data log.
 func provesIntact(v *mirror.View, id membership.DataLogID, boot uint64, keptPageCache bool) bool {
-	if v.Gap || v.Boot.Boot+id.UnloadedBoots != boot || !v.Boot.Whole {
+	current := v.Boot.Boot <= boot && boot <= v.Boot.Boot+id.UnloadedBoots
+	if v.Gap || !current || !v.Boot.Whole {
 		return false
 	}
 	return (v.Boot.Synced || v.Boot.Ended || keptPageCache) && !id.Cut && id.ID != [16]byte{}

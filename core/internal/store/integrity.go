@@ -149,8 +149,12 @@ func recoverIntegrity(f findings) integrity {
 	// A log without an ID in the node log was turned off after its last boot record.
 	withdrawn := f.link.ID == [16]byte{} || f.link.Cut || f.endsInGap
 	if !withdrawn {
+		// The unloaded boots have acknowledged nothing. One of them may have written the record, if
+		// it ended before its node log had reset the count.
 		record := f.record
-		record.Boot += f.link.UnloadedBoots // those boots have left the log as it was
+		if record.Boot < f.boot {
+			record.Boot = min(record.Boot+f.link.UnloadedBoots, f.boot-1)
+		}
 		i.since = record.SinceAt(f.boot, f.system)
 	}
 	// A boot record speaks only to the next boot. This one passes on what it has found, because it

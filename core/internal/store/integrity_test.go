@@ -80,6 +80,8 @@ func TestFirstStateOfABoot(t *testing.T) {
 		{"clean shutdown", func(f *findings) { f.record.Synced, f.record.Ended = false, true }, logIntact, 2, true},
 		{"record of an earlier boot", func(f *findings) { f.record.Boot = 3 }, logIntact, 5, false},
 		{"boots that ended while loading", func(f *findings) { f.record.Boot, f.link.UnloadedBoots = 2, 2 }, logIntact, 2, true},
+		{"record of a boot that counts as unloaded", func(f *findings) { f.link.UnloadedBoots = 1 }, logIntact, 2, true},
+		{"record from before an uncounted boot", func(f *findings) { f.record.Boot, f.link.UnloadedBoots = 2, 1 }, logIntact, 5, false},
 		{"no record", func(f *findings) { f.record = shard.BootRecord{} }, logIntact, 5, false},
 		{"flag", func(f *findings) { f.link.Cut = true }, logIntact, 5, false},
 		{"log was turned off", func(f *findings) { f.link.ID = noLogID }, logIntact, 5, false},
