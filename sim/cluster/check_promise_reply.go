@@ -184,7 +184,7 @@ func (m *monitor) executed(client core.ClientID, ordinal uint64) {
 	m.replica.forced, m.replica.reset = m.replica.forced || r.forces, m.replica.reset || r.name() == "cluster|reset"
 	m.recordOperatorCommand(r)
 	if r.usesAll && m.d.isReplica() && (r.name() == "sync" || r.name() == "exec") {
-		r.usesData = false // a dump describes the node, and a transaction's commands fail one by one
+		r.usesData = false // a dump describes the node, and queued commands fail one by one
 	}
 	if strings.HasPrefix(r.name(), "fcall") || r.usesData && strings.HasPrefix(r.name(), "function|") {
 		r.shows = m.clients.librariesAt
