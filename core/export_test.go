@@ -142,3 +142,22 @@ func TestSavingWritesADump(t *testing.T) {
 		}
 	}
 }
+
+// The export's reader has stalled, so the node has nothing to do until it continues.
+func TestFlushOfALargeDatabaseWaitsIdlyForAnExport(t *testing.T) {
+	h := standaloneHarness(t, standaloneOptions())
+	h.send(1, eval("for i = 1, 2000 do redis.call('set', i, string.rep('v', 500)) end"))
+	h.runScript(1)
+	h.askForFile(3)
+	h.send(1, "FLUSHDB\r\n")
+	for range 10 {
+		h.step(&DeadlineReached{})
+	}
+	if got := h.take(1); got != "" || h.node.NextDeadline() <= h.clock.Now {
+		t.Fatalf("FLUSHDB returned %q, and the next step is due in %v", got, h.node.NextDeadline()-h.clock.Now)
+	}
+	h.step(&ClientClosed{Client: 3})
+	if got := h.take(1); got != replyOK {
+		t.Errorf("the export has ended, but FLUSHDB returned %q", got)
+	}
+}

@@ -29,7 +29,7 @@ func (h clientHost) Condition(reason clients.Hold) clients.Condition {
 	case clients.HeldByMigration:
 		return clients.Condition{Over: !n.blockedSlots.any(), Changes: n.blockedSlots.changes}
 	case clients.HeldByValue:
-		return clients.Condition{Over: !n.exports.Urgent()}
+		return clients.Condition{Over: n.exports.Len() == 0, Changes: n.exports.Rounds}
 	case clients.HeldByScript:
 		return clients.Condition{Over: !n.scripts.Suspended()}
 	case clients.HeldByYield:

@@ -19,6 +19,10 @@ import (
 
 // List owns the running exports.
 type List struct {
+	// Rounds counts the calls of Continue that have left no value awaited. After each, the commands
+	// that Hold has held may be able to run.
+	Rounds uint64
+
 	list []*export
 
 	clients *clients.Table
@@ -83,7 +87,12 @@ func (l *List) Begin(ctx *command.Context, wanted slots.Set, origin *rdb.Origin)
 }
 
 // Continue advances all exports.
-func (l *List) Continue() { l.list = slices.DeleteFunc(l.list, l.continueExport) }
+func (l *List) Continue() {
+	l.list = slices.DeleteFunc(l.list, l.continueExport)
+	if !l.Urgent() {
+		l.Rounds++
+	}
+}
 
 // continueExport sends the next piece once the previous one has drained. It reports whether the
 // export has ended.
