@@ -64,6 +64,10 @@ func (c *Cluster) checkInSyncNode(d *driver) error {
 	if d.node.Boot() < c.allowed.intactSince[d.index] {
 		return nil
 	}
+	// A member that was chosen for its dump has no log until it learns of that.
+	if dumped := d.orDump(repl.End()); dumped != repl.End() && !precedes(dumped, c.acknowledged[shard.ID]) {
+		return nil
+	}
 	if acknowledged := c.acknowledged[shard.ID]; !repl.Passed(acknowledged) {
 		return fmt.Errorf("%s is in sync in epoch %d, but its log ends at %v and lacks the committed entry %v", d.host.Name(), shard.Epoch, repl.End(), acknowledged)
 	}

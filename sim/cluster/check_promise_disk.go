@@ -150,6 +150,9 @@ func (m *monitor) checkStillIntact() {
 	if a.intact || before == nil || damaged || !keepsData(m.d.data.policy) {
 		return
 	}
+	if a.found.ID == [16]byte{} {
+		return // RECOVER has written a node record that names no data log
+	}
 	was := &before.monitor.disk
 	idle := was.intact && before.node.Replication() == nil && before.node.Boot()+1 == m.d.node.Boot()
 	undisturbed := before.monitor.changes == 0 && was.reopenings == 0 && before.data.failure == nil && before.logFailure == nil
