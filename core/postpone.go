@@ -23,7 +23,7 @@ func (h clientHost) Condition(reason clients.Hold) clients.Condition {
 	n := h.node
 	switch reason {
 	case clients.HeldByPause: // a change of the configuration may redirect the command
-		return clients.Condition{Pause: uint8(n.pause.mode), Store: n.store.Status, Changes: n.slots.Updates + n.memory.CatchUps}
+		return clients.Condition{Pause: uint8(n.pause.mode), Store: n.store.StatusChanges, Changes: n.slots.Updates + n.memory.CatchUps}
 	case clients.HeldByConfig:
 		return clients.Condition{Changes: n.slots.Updates}
 	case clients.HeldByMigration:

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/internal/store"
 	"github.com/ember-cluster/ember/core/step"
 )
 
@@ -45,11 +44,12 @@ const listed = HeldByPause | HeldByYield | HeldByConfig | HeldByMigration | Held
 type Condition struct {
 	// Over is set if no client needs to wait for this reason.
 	Over bool
-	// Changes counts the changes of the configuration, or of the slots that migrate.
+	// Changes counts the changes of the configuration, of migrating slots, or of exports.
 	Changes uint64
 	// Pause is the mode of CLIENT PAUSE.
 	Pause uint8
-	Store store.Status
+	// Store counts the changes of the store's status, such as its role and its lease.
+	Store uint64
 }
 
 type wait struct {

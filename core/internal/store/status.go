@@ -107,6 +107,7 @@ func (s *Store) updateStatus() {
 		return
 	}
 	s.Status = next
+	s.StatusChanges++
 	if next.LeaseLost != old.LeaseLost {
 		s.Lease.lostAt = s.at.Now
 	}

@@ -52,6 +52,8 @@ type Options struct {
 // Store makes a node's keys durable and replicates them. It must not be copied after Init.
 type Store struct {
 	member
+	// StatusChanges counts the changes of Status.
+	StatusChanges uint64
 	// role, placement and progress are the inputs of Status that come from the shard.
 	role      Role
 	placement placement
