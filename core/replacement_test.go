@@ -29,8 +29,13 @@ func manualNetwork(t *testing.T, count int) (*network, func(i int) Options) {
 // awaitReady runs until a node has joined the cluster and is ready.
 func (n *network) awaitReady(i int) {
 	n.t.Helper()
-	n.await(fmt.Sprint("ready: ", i), func() bool {
-		node := n.nodes[i].node
+	node := n.nodes[i].node
+	defer func() {
+		if n.t.Failed() {
+			n.t.Logf("node %d is not ready: %s", i, node.WhyNotReady())
+		}
+	}()
+	n.await("ready", func() bool {
 		return node.State().AssignedSlots() > 0 && node.WhyNotReady() == ""
 	})
 }
@@ -54,7 +59,7 @@ func TestWipedNodeVotesBeforeItIsReady(t *testing.T) {
 		if voters := n.raftVoters(i); !slices.Equal(voters, []int{0, 1, 2}) {
 			t.Fatalf("node %d is ready, and the voters are %v", i, voters)
 		}
-		if took := n.nodes[0].node.at.Now - began; took > 30*time.Second {
+		if took := n.nodes[0].node.at.Now - began; took > 5*time.Second {
 			t.Errorf("node %d waited %v for its vote", i, took)
 		}
 	}
@@ -91,24 +96,30 @@ func TestWipedReplicaIsNotReadyUntilTheOperatorDecides(t *testing.T) {
 	n.awaitReady(1)
 }
 
-// The zone may return at any time after the delay, even before the leader has replaced its voters.
+// A voter that is silent because of an outage is not taken for one whose disk has failed: neither
+// before the outage is detected, nor while it catches up afterwards.
 func TestVotersSpreadAgainWhenAZoneReturns(t *testing.T) {
 	t.Parallel()
-	for away := 10 * time.Second; away <= 22*time.Second; away += 3 * time.Second {
+	for _, c := range []struct{ delay, away time.Duration }{
+		{2 * time.Second, 20 * time.Second}, {20 * time.Second, 21 * time.Second}, {20 * time.Second, 40 * time.Second},
+	} {
 		n, _ := manualNetwork(t, 6)
 		for i := range 6 {
-			n.expect(i, "CONFIG SET cluster-replacement-delay 10000", replyOK)
+			n.expect(i, fmt.Sprint("CONFIG SET cluster-replacement-delay ", c.delay.Milliseconds()), replyOK)
 		}
 		n.cut[1], n.cut[4] = true, true
-		n.run(away)
-		n.cut[1], n.cut[4] = false, false
-		n.run(15 * time.Second)
+		n.expect(0, "CLUSTER PLACEMENT VOTERS 5", replyOK) // an entry for them to catch up on
+		n.run(c.away)
+		n.cut[1], n.cut[4], n.slow = false, false, map[int]bool{1: true, 4: true}
+		n.run(c.delay / 4)
+		n.slow = nil
+		n.run(10 * time.Second)
 		var inZone [3]int
 		for _, i := range n.raftVoters(slices.IndexFunc(n.nodes, func(h *harness) bool { return h.node.Consensus().Leader() == h.node.ID() })) {
 			inZone[i%3]++
 		}
 		if slices.Sort(inZone[:]); inZone != [3]int{1, 2, 2} {
-			t.Errorf("after %v away, the zones have %v voters", away, inZone)
+			t.Errorf("%+v: the zones have %v voters", c, inZone)
 		}
 	}
 }

@@ -164,8 +164,8 @@ func (n *Node) addrTaken(at netip.AddrPort, by wire.NodeID) bool {
 		if _, elsewhere := n.observed.find(nodes[i].ID); elsewhere || n.Health(nodes[i].ID) != topology.Alive {
 			continue
 		}
-		// A member that has never been heard may be a dead predecessor at the same address.
-		if configured, ok := listensAt(&nodes[i]); ok && configured == at && (n.HasHeard(nodes[i].ID) || !n.HasHeard(by)) {
+		// Of two members with one address, the one that was heard last has it.
+		if configured, ok := listensAt(&nodes[i]); ok && configured == at && !n.heardAfter(by, nodes[i].ID) {
 			return true
 		}
 	}

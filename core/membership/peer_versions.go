@@ -2,6 +2,7 @@ package membership
 
 import (
 	"slices"
+	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/topology"
@@ -29,6 +30,8 @@ type peerVersion struct {
 	has topology.Stamp
 	// sent is the newest configuration that the member has or was sent.
 	sent topology.Stamp
+	// firstHeard and lastHeard are the times of the member's first and latest message.
+	firstHeard, lastHeard time.Duration
 }
 
 // maxPushBytes is the size of the largest update that is pushed without a request.
@@ -45,11 +48,12 @@ func (n *Node) recordStamp(from wire.NodeID, boot uint64, stamp topology.Stamp) 
 	n.propagation.memberApplied(from, stamp)
 	i, known := n.peerVersions.find(from)
 	if !known {
-		n.peerVersions.members = slices.Insert(n.peerVersions.members, i, peerVersion{node: from})
+		n.peerVersions.members = slices.Insert(n.peerVersions.members, i, peerVersion{node: from, firstHeard: n.at.Now})
 		if n.voting.awaitsContact {
 			n.voting.reviewAt = n.at.Now
 		}
 	}
+	n.peerVersions.members[i].lastHeard = n.at.Now
 	if m := &n.peerVersions.members[i]; boot > m.boot || boot == m.boot && stamp.Newer(m.has) {
 		m.boot, m.has = boot, stamp
 		if stamp.Newer(m.sent) {
@@ -67,6 +71,25 @@ func (n *Node) recordStamp(from wire.NodeID, boot uint64, stamp topology.Stamp) 
 func (n *Node) HasHeard(id wire.NodeID) bool {
 	_, known := n.peerVersions.find(id)
 	return known || id == n.self
+}
+
+// heard returns the times of a member's first and latest message, which are negative if there has
+// been none. For this node they are its start and the present.
+func (n *Node) heard(id wire.NodeID) (first, last time.Duration) {
+	if id == n.self {
+		return 0, n.at.Now
+	}
+	if i, known := n.peerVersions.find(id); known {
+		return n.peerVersions.members[i].firstHeard, n.peerVersions.members[i].lastHeard
+	}
+	return -1, -1
+}
+
+// heardAfter reports whether a member's latest message came after that of another.
+func (n *Node) heardAfter(id, other wire.NodeID) bool {
+	_, last := n.heard(id)
+	_, otherLast := n.heard(other)
+	return last > otherLast
 }
 
 // pullNewer pulls the newest configuration seen in this step, if the node still lacks it.

@@ -37,7 +37,7 @@ type voting struct {
 // silentVoter is an entry of voting.silent with its expiry time.
 type silentVoter struct {
 	node wire.NodeID
-	// boot is the node's boot at that time. A restart ends the penalty.
+	// boot is the node's boot at that time. A restart or an outage ends the penalty.
 	boot  uint64
 	until time.Duration
 }
@@ -62,15 +62,7 @@ func (n *Node) chooseVoters() {
 	}
 	n.voting.reviewAt = n.at.Now + voterReviewInterval
 	n.recordSilent()
-	n.voting.awaitsContact = false
-	choice := topology.ChooseVoters(n.state, func(id wire.NodeID) topology.Fitness {
-		fitness := n.fitness(id)
-		if fitness == topology.Fit && !n.HasHeard(id) { // it may have died before this node started
-			n.voting.awaitsContact = true
-			return topology.Doubtful
-		}
-		return fitness
-	})
+	choice := n.bestVoters()
 	if !slices.Equal(choice, n.voting.choice) || n.voting.chosenFor != n.state.VotersEpoch() {
 		n.voting.choice, n.voting.chosenAt, n.voting.chosenFor = choice, n.at.Now, n.state.VotersEpoch()
 	}
@@ -98,6 +90,37 @@ func (n *Node) chooseVoters() {
 	n.voting.proposing = n.Propose(change, func(topology.Result, error) { n.voting.proposing = false }) == nil
 }
 
+// bestVoters returns the leader's choice. It does not rely on the failure detector alone, which is
+// slow in a cluster with many dead members.
+func (n *Node) bestVoters() []wire.NodeID {
+	var superseded []wire.NodeID
+	rate := func(id wire.NodeID) topology.Fitness {
+		fitness := n.fitness(id)
+		switch {
+		case slices.Contains(superseded, id):
+			return topology.Replaced
+		case fitness == topology.Fit && !n.HasHeard(id): // it may have died before this node started
+			n.voting.awaitsContact = true
+			return topology.Doubtful
+		}
+		return fitness
+	}
+	dead := func(id wire.NodeID) bool { return n.Health(id) != topology.Alive && n.fitness(id) == topology.Unfit }
+	n.voting.awaitsContact = false
+	for { // only chosen nodes are examined, because each takes a pass over all members
+		choice := topology.ChooseVoters(n.state, rate)
+		i := slices.IndexFunc(choice, func(id wire.NodeID) bool { return !slices.Contains(superseded, id) && n.isSuperseded(id) })
+		switch {
+		case i >= 0:
+			superseded = append(superseded, choice[i])
+		case len(n.voting.silent) > 0 && slices.ContainsFunc(choice, dead):
+			n.voting.silent = nil // a live node deserves another try
+		default:
+			return choice
+		}
+	}
+}
+
 // fitness rates a node as a voter, by its health over time and by whether it answers in raft. The
 // second matters because a node whose log has failed stays alive but cannot vote.
 func (n *Node) fitness(id wire.NodeID) topology.Fitness {
@@ -110,7 +133,8 @@ func (n *Node) fitness(id wire.NodeID) topology.Fitness {
 		}
 		return topology.Fit
 	}
-	if n.hasSuccessor(id) {
+	successor, succeeded := n.state.Successor(id, n.Health)
+	if succeeded && n.Health(successor) == topology.Alive || n.Health(id) == topology.Failed && n.isSuperseded(id) {
 		return topology.Replaced
 	}
 	if n.gossip.HealthSince(id)+n.settings.ReplacementDelay <= n.at.Now {
@@ -119,15 +143,18 @@ func (n *Node) fitness(id wire.NodeID) topology.Fitness {
 	return topology.Doubtful
 }
 
-// hasSuccessor reports whether a live node has taken the name or the address of a failed one.
-func (n *Node) hasSuccessor(id wire.NodeID) bool {
-	successor, ok := n.state.Successor(id, func(other wire.NodeID) topology.Health {
-		if other != id && !n.HasHeard(other) {
-			return topology.Failed // an earlier predecessor, for all that this node knows
+// isSuperseded reports whether a member has been quiet ever since a live node with its name or
+// address appeared. A live voter refutes that long before voterSettleTime has passed.
+func (n *Node) isSuperseded(id wire.NodeID) bool {
+	_, quietSince := n.heard(id)
+	// There may be several, if the first successor has died too and that is not known yet.
+	namesake, _ := n.state.Successor(id, func(other wire.NodeID) topology.Health {
+		if appeared, _ := n.heard(other); other == id || appeared <= quietSince || n.Health(other) != topology.Alive {
+			return topology.Failed
 		}
-		return n.Health(other)
+		return topology.Alive
 	})
-	return ok && n.Health(successor) == topology.Alive
+	return !namesake.IsZero()
 }
 
 // silentAt returns when a live raft member counts as silent unless it answers this leader. Time
@@ -151,7 +178,7 @@ func (n *Node) recordSilent() {
 	v := &n.voting
 	v.silent = slices.DeleteFunc(v.silent, func(s silentVoter) bool {
 		node, _ := n.state.Node(s.node)
-		return s.until <= n.at.Now || node.Boot != s.boot
+		return s.until <= n.at.Now || node.Boot != s.boot || n.Health(s.node) == topology.Failed
 	})
 	for _, id := range n.state.Voters() {
 		if n.Health(id) != topology.Alive || !n.isSilent(id) {

@@ -131,7 +131,8 @@ func (d Domain) String() string {
 
 // Successor returns the node that has taken the place of a failed one: the only live member that
 // announces the same client ports and the same hostname or, if both have none, the same IP address.
-// It usually is the same machine with an empty disk.
+// It usually is the same machine with an empty disk. If there are several such members, it returns
+// one of them and false.
 func (s *State) Successor(id NodeID, health func(NodeID) Health) (successor NodeID, ok bool) {
 	failed, member := s.Node(id)
 	if !member || health(id) != Failed {
