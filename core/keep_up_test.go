@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/settings"
 )
 
 // These tests give a node one step for each batch of commands, as under full load, and count what
@@ -149,4 +150,35 @@ func TestEvictionKeepsUpWithLargeWrites(t *testing.T) {
 			t.Fatalf("the node uses %d bytes more than its limit", used-limit)
 		}
 	}
+}
+
+// Each script is followed at once by the next one, so some script is nearly always suspended.
+func TestKeysExpireBetweenLongScripts(t *testing.T) {
+	g := newUnreplicatedGroup(t, slicedScripts)
+	g.must(0, "SET a 1 PX 500", replyOK)
+	g.suspend(0, strings.Repeat(longRead, 3))
+	g.pass(12)
+	if n := g.nodes[0].node; !n.ScriptSuspended() || n.counters.ExpiredKeys != 1 {
+		t.Errorf("%d keys have expired, and a script is suspended: %t", n.counters.ExpiredKeys, n.ScriptSuspended())
+	}
+}
+
+// A replica evicts nothing, so it would never catch up.
+func TestDeposedPrimaryHoldsNoClientForEviction(t *testing.T) {
+	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncEverySecond) })
+	h := g.nodes[0]
+	h.send(0, eval("for i = 1, 5000 do redis.call('set', '{a}'..i, 1, 'ex', 1000) end"))
+	g.pass(1)
+	h.take(0)
+	g.must(0, fmt.Sprint("CONFIG SET maxmemory-policy volatile-random maxmemory ", h.node.memory.Used()+1000), replyOK)
+	h.open(1)
+	h.send(1, strings.Repeat(request("SETRANGE", "a", "500000", "x")+request("SETRANGE", "{a}b", "500000", "x"), 2))
+	h.send(0, request("CLIENT", "PAUSE", "3000", "WRITE"))
+	g.ask(1, 1, "CLUSTER FAILOVER TAKEOVER")
+	g.pass(5)
+	if !h.node.memory.Behind || !h.node.store.Status.Replica() {
+		t.Fatalf("the node is %v, and behind with eviction: %t", h.node.store.Status.Role, h.node.memory.Behind)
+	}
+	h.take(0)
+	g.expect(0, "PUBLISH channel message", ":0\r\n")
 }

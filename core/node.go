@@ -278,7 +278,9 @@ func (n *Node) advance() {
 	if n.expiry.next <= n.at.Now && !n.expiry.off && !n.gates.noActiveExpiry {
 		n.expiryCycle()
 	}
+	wasSuspended := n.scripts.Suspended()
 	n.doBackgroundWork()
+	scriptEnded := wasSuspended && !n.scripts.Suspended()
 	if n.blocking.Recheck {
 		n.redirectWaiters()
 	}
@@ -293,7 +295,9 @@ func (n *Node) advance() {
 	if n.exports.Len() > 0 {
 		n.continueExports()
 	}
-	if n.clients.AnyHeld() {
+	// After a script, held clients resume in the next step. One of them may begin the next script,
+	// and expiry, eviction, migrations and rewrites would then never run.
+	if n.clients.AnyHeld() && !scriptEnded {
 		n.clients.Retest()
 	}
 	n.releaseCommitted() // resumed clients may have changed what others wait for

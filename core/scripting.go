@@ -62,7 +62,7 @@ func (n *Node) abortScript(why string) {
 }
 
 // endScript runs the rest of a script's transaction. Unless another script is suspended then, it
-// does what was deferred. The other clients resume at the end of the step.
+// does what was deferred. The other clients resume in the next step.
 func (n *Node) endScript() {
 	run, admission := n.scripts.Running, n.scripts.Admission
 	n.scripts.Running = nil
