@@ -10,8 +10,9 @@ import (
 	"github.com/ember-cluster/ember/internal/longtest"
 )
 
-// The test runs .ci/run on a machine that has a shell's usual programs, but cannot install others.
-func TestCIPassesOnlyWhatItRan(t *testing.T) {
+// bareMachine returns a directory with Go and a shell's usual programs. With it as the PATH,
+// .ci/run cannot install others.
+func bareMachine(t *testing.T) string {
 	programs := strings.Fields("bash cat dirname go grep id mktemp rm tail tee touch")
 	longtest.External(t, programs...)
 	bin := t.TempDir()
@@ -21,6 +22,22 @@ func TestCIPassesOnlyWhatItRan(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	return bin
+}
+
+// expectCIFailure runs some sections of .ci/run with the programs in bin.
+func expectCIFailure(t *testing.T, bin, only, want string) {
+	t.Helper()
+	run := exec.CommandContext(t.Context(), filepath.Join(repository, ".ci", "run"))
+	run.Env = append(os.Environ(), "PATH="+bin, "CI_ONLY="+only, "GOCACHE="+filepath.Join(t.TempDir(), "go"))
+	output, err := run.CombinedOutput()
+	if err == nil || !strings.Contains(string(output), want) || strings.Contains(string(output), "all passed") {
+		t.Errorf("CI_ONLY=%q: got %v, want a failure with %q:\n%s", only, err, want, output)
+	}
+}
+
+func TestCIPassesOnlyWhatItRan(t *testing.T) {
+	bin := bareMachine(t)
 	for _, test := range []struct{ only, want string }{
 		{"lnit", "there is no section lnit"},
 		{"format lnit", "there is no section lnit"},
@@ -29,11 +46,37 @@ func TestCIPassesOnlyWhatItRan(t *testing.T) {
 		{"bench", "bench SKIPPED"},
 		{"format", "format FAILED"}, // gofmt is missing
 	} {
-		run := exec.CommandContext(t.Context(), filepath.Join(repository, ".ci", "run"))
-		run.Env = append(os.Environ(), "PATH="+bin, "CI_ONLY="+test.only, "GOCACHE="+filepath.Join(t.TempDir(), "go"))
-		output, err := run.CombinedOutput()
-		if err == nil || !strings.Contains(string(output), test.want) || strings.Contains(string(output), "all passed") {
-			t.Errorf("CI_ONLY=%q: got %v, want a failure with %q:\n%s", test.only, err, test.want, output)
+		expectCIFailure(t, bin, test.only, test.want)
+	}
+}
+
+// fakePrograms puts a bash script into bin under each of the names.
+func fakePrograms(t *testing.T, bin, names, script string) {
+	t.Helper()
+	for name := range strings.FieldsSeq(names) {
+		path := filepath.Join(bin, name)
+		if err := os.RemoveAll(path); err != nil { // it may be a link to the real program
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, []byte("#!/usr/bin/env bash\n"+script+"\n"), 0o700); err != nil {
+			t.Fatal(err)
 		}
 	}
+}
+
+// With an empty list of packages, go test would test only the root package, and pass.
+func TestCIFailsIfThePackagesCannotBeListed(t *testing.T) {
+	bin := bareMachine(t)
+	fakePrograms(t, bin, "redis-server redis-cli redis-benchmark chromium ip nft unshare", "")
+	fakePrograms(t, bin, "go", `case $* in "env GOHOSTOS") echo linux ;; env*) echo amd64 ;; list*) exit 1 ;; esac`)
+	expectCIFailure(t, bin, "test", "test FAILED")
+}
+
+// The subshell that runs the simulations begins with renice, which kills it here. Once another
+// section has run, bash has forgotten that exit status.
+func TestCIFailsIfASectionLeavesNoResult(t *testing.T) {
+	bin := bareMachine(t)
+	fakePrograms(t, bin, "renice", `kill -KILL "$PPID"`)
+	fakePrograms(t, bin, "go", "")
+	expectCIFailure(t, bin, "sweep examples", "FAILED without a result")
 }
