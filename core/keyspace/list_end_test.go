@@ -7,11 +7,12 @@ import (
 
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/internal/longtest"
 )
 
 // The fast path for list ends produces the same elements in the same blocks as an editor.
 func TestChangeEndMatchesEditor(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range longtest.Pick[uint64](2, 4) {
 		draws := random.New(seed)
 		quick, edited := New(1), New(1)
 		atEnds := 0

@@ -8,6 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/internal/longtest"
 )
 
 // ParsePayloadFor converts a list to mutations with the elements that ParsePayload returns, and
@@ -65,7 +66,7 @@ func TestListInsertsMatchElements(t *testing.T) {
 func TestFileBuffersAreRecycledBetweenKeys(t *testing.T) {
 	draws, e := random.New(1), Encoder{}
 	file, want := []byte("REDIS0010"), []byte(nil)
-	for i := range 6000 {
+	for i := range longtest.Pick(3000, 6000) {
 		key, value := fmt.Append(nil, i), make([]byte, draws.IntN(1<<draws.IntN(12+i%50/49*9)))
 		for j := range value[:len(value)*(i%3)/2] { // the rest is compressible
 			value[j] = byte(draws.IntN(256))

@@ -56,6 +56,9 @@ func External(t testing.TB, programs ...string) {
 // QuickRapidChecks sets how many cases each rapid property test of the package tries at the small
 // size, instead of rapid's default of 100. Call it from an init function in a test file.
 // RAPID_CHECKS and -rapid.checks take precedence.
+//
+// One of the package's tests must also call [Pick]. The go command does not see which variables
+// init reads, so it would reuse the cached result of the small size for the large one.
 func QuickRapidChecks(n int) {
 	if Enabled() || os.Getenv("RAPID_CHECKS") != "" {
 		return
