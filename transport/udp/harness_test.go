@@ -6,6 +6,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/transport"
 	"github.com/ember-cluster/ember/transport/transporttest"
 	"github.com/ember-cluster/ember/transport/udp"
@@ -89,20 +90,26 @@ func (l locked) StreamClosed(id transport.StreamID, reason error) {
 	l.call(func() { l.receiver.StreamClosed(id, reason) })
 }
 
-// loopbacks returns this machine's loopback addresses, including IPv6 if it is available.
-func loopbacks() []string {
-	addresses := []string{"127.0.0.1"}
-	if listener, err := net.Listen("tcp", "[::1]:0"); err == nil {
-		listener.Close()
-		addresses = append(addresses, "::1")
-	}
-	return addresses
-}
-
-func TestContract(t *testing.T) {
-	for _, address := range loopbacks() {
+// forEachAddress runs a test once with each address. It skips IPv6 if the machine has none.
+func forEachAddress(t *testing.T, addresses []string, test func(t *testing.T, address string)) {
+	for _, address := range addresses {
 		t.Run(address, func(t *testing.T) {
-			transporttest.Run(t, func(t *testing.T) transporttest.Harness { return newHarness(t, address) })
+			if netip.MustParseAddr(address).Is6() {
+				listener, err := net.Listen("tcp", "[::1]:0")
+				if err != nil {
+					longtest.Skip(t, "this host has no IPv6: %v", err)
+				}
+				listener.Close()
+			}
+			test(t, address)
 		})
 	}
+}
+
+var loopbacks = []string{"127.0.0.1", "::1"}
+
+func TestContract(t *testing.T) {
+	forEachAddress(t, loopbacks, func(t *testing.T, address string) {
+		transporttest.Run(t, func(t *testing.T) transporttest.Harness { return newHarness(t, address) })
+	})
 }

@@ -63,11 +63,9 @@ func (h *sealedHarness) listen(receiver transport.Receiver) *seal.Bus {
 }
 
 func TestSealedContract(t *testing.T) {
-	for _, address := range loopbacks() {
-		t.Run(address, func(t *testing.T) {
-			transporttest.Run(t, func(t *testing.T) transporttest.Harness { return newSealedHarness(t, address) })
-		})
-	}
+	forEachAddress(t, loopbacks, func(t *testing.T, address string) {
+		transporttest.Run(t, func(t *testing.T) transporttest.Harness { return newSealedHarness(t, address) })
+	})
 }
 
 // awaitRefusals waits until a bus has counted the given number of rejections of a kind.

@@ -89,11 +89,7 @@ func TestListenNeedsBothSockets(t *testing.T) {
 // A bus that listens on all interfaces is reachable over IPv4 and reports plain IPv4 peer
 // addresses.
 func TestListenOnEveryInterface(t *testing.T) {
-	everywhere := []string{"0.0.0.0"}
-	if slices.Contains(loopbacks(), "::1") {
-		everywhere = append(everywhere, "::")
-	}
-	for _, listen := range everywhere {
+	forEachAddress(t, []string{"0.0.0.0", "::"}, func(t *testing.T, listen string) {
 		all, one := newHarness(t, listen), newHarness(t, "127.0.0.1")
 		var atAll, atOne log
 		wide, narrow := all.listen(&atAll), one.listen(&atOne)
@@ -109,7 +105,7 @@ func TestListenOnEveryInterface(t *testing.T) {
 		}
 		wide.SendDatagram(narrow.LocalAddress(), []byte("back"))
 		one.Run(func() bool { return len(atOne.datagrams) == 1 })
-	}
+	})
 }
 
 func TestLongDatagramsAreDropped(t *testing.T) {

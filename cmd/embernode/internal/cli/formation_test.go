@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -60,10 +61,11 @@ func TestClusterInit(t *testing.T) {
 func TestClusterBySeedPeers(t *testing.T) {
 	t.Parallel()
 	ports := servertest.FreePorts(t, 3)
-	seeds := fmt.Sprintf("127.0.0.1:%d,127.0.0.1:%d", ports[0], ports[1])
-	if addresses, err := net.LookupHost("localhost"); err == nil && slices.Contains(addresses, "127.0.0.1") {
-		seeds = fmt.Sprintf("no.such.name.invalid:1,localhost:%d", ports[0])
+	if addresses, err := net.LookupHost("localhost"); err != nil || !slices.Contains(addresses, "127.0.0.1") {
+		longtest.Skip(t, "localhost is not 127.0.0.1: %v, %v", addresses, err)
 	}
+	// The resolver rejects a name with an empty label without asking a name server.
+	seeds := fmt.Sprintf("no..such.name:1,localhost:%d", ports[0])
 	args := [][]string{{"--cluster-init"}, {"--seed-peers", fmt.Sprintf("127.0.0.1:%d,127.0.0.1:%d", ports[0], ports[1])}, {"--seed-peers", seeds}}
 	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
 	for range 2 {
