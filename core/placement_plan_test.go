@@ -266,7 +266,7 @@ func TestPlannerCountsALostMemberThatIsInSync(t *testing.T) {
 	}
 }
 
-// Two spares go to two of three shards. The third is then dissolved, whichever has the fewest slots.
+// Two spares go to two of three shards. The third is then dissolved, even if it has most slots.
 func TestPlannerChangesShardsAndReplicasTogether(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

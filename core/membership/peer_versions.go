@@ -66,8 +66,8 @@ func (n *Node) recordStamp(from wire.NodeID, boot uint64, stamp topology.Stamp) 
 }
 
 // HasHeard reports whether a member is this node, or has sent it a message since it started. The
-// failure detector takes all members for alive at first, even those that died long ago, and it needs
-// a whole round of probes to learn better.
+// failure detector takes all members for alive at first, even those that died long ago, and it
+// needs a whole round of probes to learn better.
 func (n *Node) HasHeard(id wire.NodeID) bool {
 	_, known := n.peerVersions.find(id)
 	return known || id == n.self

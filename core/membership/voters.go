@@ -99,7 +99,7 @@ func (n *Node) bestVoters() []wire.NodeID {
 		switch {
 		case slices.Contains(superseded, id):
 			return topology.Replaced
-		case fitness == topology.Fit && !n.HasHeard(id): // it may have died before this node started
+		case fitness == topology.Fit && !n.HasHeard(id): // it may be long dead
 			n.voting.awaitsContact = true
 			return topology.Doubtful
 		}

@@ -122,7 +122,8 @@ func TestChosenVoters(t *testing.T) {
 		want := VoterCount(able)
 		unfitVoters := len(slices.DeleteFunc(slices.Clone(s.voters), func(id NodeID) bool { return fitness[id] != Unfit }))
 		sizes := slices.Sorted(maps.Values(inDomain))
-		lopsided := len(sizes) == 3 && sizes[1] == 1 // of five, the largest domain would have a majority
+		// Of five voters, the largest domain would have a majority.
+		lopsided := len(sizes) == 3 && sizes[1] == 1
 		if lopsided || able < 3 && able+unfitVoters >= 3 {
 			want = 3
 		}

@@ -34,6 +34,7 @@
 //	operator*.go            the simulated operator, which sends CLUSTER commands
 //	history*.go             what clients sent and received, and what nodes executed
 //	check*.go               the checks; each file begins with its invariant
+//	lifetime*.go            a run of another kind, whose operator reacts to the nodes' readiness
 //	loss*.go                when acknowledged writes may be lost
 //	report_*.go             timelines, traces, state dumps and the HTML view
 //	features.go             what a run produced, for the gaps of a sweep

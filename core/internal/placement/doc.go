@@ -1,5 +1,6 @@
 // Package placement keeps the shards, replicas and slots of a cluster as its topology.Policy asks,
-// and warns when one failure domain can take down the cluster or a shard.
+// and warns when one failure domain can take down the cluster or a shard. It also tells
+// whether the cluster has yet to use this node before another may be stopped (readiness.go).
 //
 // [Next] is a pure function from the configuration and the nodes' conditions to one change. The
 // raft leader's [Manager] asks the nodes concerned whether they object, and proposes the change as

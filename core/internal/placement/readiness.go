@@ -29,8 +29,8 @@ const detectionTimeouts = 4
 // joined. In a large cluster the node would need very long to hear from every member, so it stops
 // doubting once the cluster has had time to replace a dead one.
 func (m *Manager) unconfirmed(id topology.NodeID) bool {
-	patience := m.settings.ReplacementDelay + detectionTimeouts*time.Duration(m.settings.NodeTimeout)*time.Millisecond
-	isNew := m.readiness.joined && m.at.Now < m.readiness.joinedAt+patience
+	timeout := m.settings.ReplacementDelay + detectionTimeouts*time.Duration(m.settings.NodeTimeout)*time.Millisecond
+	isNew := m.readiness.joined && m.at.Now < m.readiness.joinedAt+timeout
 	return isNew && !m.cluster.HasHeard(id) && m.cluster.Health(id) != topology.Failed
 }
 
@@ -64,7 +64,7 @@ func (m *Manager) whyVotersNotReady(l *layout, self *node) string {
 		return "the node's predecessor, which had the same name, is still a voter"
 	case slices.ContainsFunc(voters, m.unconfirmed):
 		return "the node is new, and has not heard from every voter yet"
-	case m.readiness.joined && !votes && m.replacesDeadVoter(l):
+	case m.readiness.joined && m.replacesDeadVoter(l):
 		return "the node is new, and a voter that is down has not been replaced yet"
 	case !votes && slices.Contains(choice, self.ID) && l.safer(choice):
 		return "the cluster needs the node as a voter, and has not chosen it yet"

@@ -42,8 +42,8 @@ func (l *layout) tolerates(voters []topology.NodeID) tolerated {
 	return anyDomain
 }
 
-// chooseVoters predicts the raft leader's choice. Voters that are down keep their votes, unless they
-// have a successor. Nodes for which gone is true count as unfit. gone may be nil.
+// chooseVoters predicts the raft leader's choice. Voters that are down keep their votes, unless
+// they have a successor. Nodes for which gone is true count as unfit. gone may be nil.
 func (l *layout) chooseVoters(gone func(topology.NodeID) bool) []topology.NodeID {
 	return topology.ChooseVoters(l.state, func(id topology.NodeID) topology.Fitness {
 		switch n := l.node(id); {
