@@ -120,6 +120,45 @@ func TestLogThatLostRecordsIsRewritten(t *testing.T) {
 	again.expect(0, "GET b", "$1\r\n2\r\n")
 }
 
+// loseLastRecord makes a node's data log fail, and reopens it without its last record.
+func (h *harness) loseLastRecord() {
+	h.step(&LogFailed{Log: DataLog, Reason: "Input/output error"})
+	h.data = h.data[:len(h.data)-1]
+	h.step(&LogReopened{Log: DataLog, Position: uint64(len(h.data))})
+}
+
+// A restart would ignore all records since the loss, until the rewrite has ended.
+func TestWritesWaitForTheRepairOfALog(t *testing.T) {
+	h := dataHarness(t, settings.FsyncNever)
+	h.open(1)
+	h.open(2)
+	h.expect(0, "SET a 1", replyOK)
+	h.expect(0, "SET a 2", replyOK)
+	h.persistData()
+	h.loseLastRecord()
+	h.expect(1, "SET b 1", "")
+	h.expect(2, "GET b", "")
+	h.expect(0, "GET a", "$1\r\n2\r\n")
+	h.endRewrite()
+	if got := h.take(1) + h.take(2); got != replyOK+"$1\r\n1\r\n" {
+		t.Errorf("after the repair, the clients got %q", got)
+	}
+}
+
+func TestReplicaIsOutOfSyncDuringTheRepairOfItsLog(t *testing.T) {
+	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncNever) })
+	g.must(0, "SET a 1", replyOK)
+	g.prompt, g.slow = false, true
+	g.nodes[1].loseLastRecord()
+	g.awaitInSync(1)
+	g.pass(3)
+	if g.must(0, "SET a 2", replyOK); len(g.ownShard(0).InSync) != 1 {
+		t.Error("the replica has rejoined before the repair")
+	}
+	g.prompt, g.slow = true, false
+	g.awaitInSync(2)
+}
+
 // When a log is reopened at an earlier position, replies stop waiting for the lost positions,
 // because the rewrite covers them.
 func TestRepliesDoNotWaitForLostRecords(t *testing.T) {

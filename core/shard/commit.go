@@ -28,6 +28,27 @@ func (l *Log) lastAccepted() uint64 { return max(l.accepted.position, l.committe
 // hasRejected reports whether the disk has failed and may lack mutations.
 func (l *Log) hasRejected() bool { return l.failure != "" && l.next > l.accepted.next }
 
+// BeginRepair is Begin for a log whose failure has lost records. A restart would ignore all that
+// follows the gap, so none of it commits until EndRepair.
+func (l *Log) BeginRepair(last uint64) {
+	uncommitted := l.hasRejected() || l.Repairing()
+	l.Begin(last)
+	l.unrepaired = last + 1
+	l.updateWaits()
+	if uncommitted {
+		l.forgetWrites()
+	}
+}
+
+// EndRepair records that the disk has the rewrite that closes the gap.
+func (l *Log) EndRepair() {
+	l.unrepaired = 0
+	l.updateWaits()
+}
+
+// Repairing reports whether the log is between BeginRepair and EndRepair.
+func (l *Log) Repairing() bool { return l.unrepaired > 0 }
+
 // Awaits reports whether the record at a position, which may be the open one, is uncommitted.
 //
 // While the disk works, a record counts as accepted from the start, so that its replies need not
@@ -35,7 +56,8 @@ func (l *Log) hasRejected() bool { return l.failure != "" && l.next > l.accepted
 func (l *Log) Awaits(position uint64) bool {
 	return l.waits && (l.always && l.open && position > l.committed ||
 		l.needsAcks && l.awaitsAcks(position) ||
-		l.hasRejected() && position > l.lastAccepted())
+		l.hasRejected() && position > l.lastAccepted() ||
+		l.Repairing() && position >= l.unrepaired)
 }
 
 // Committed returns the commit point: the last sealed record for which Awaits is false.
@@ -50,13 +72,18 @@ func (l *Log) Committed() uint64 {
 	if first := l.firstUnacked(); first > 0 {
 		committed = min(committed, first-1)
 	}
+	if l.Repairing() {
+		committed = min(committed, l.unrepaired-1)
+	}
 	return committed
 }
 
 // Waits reports whether an appended record can be uncommitted, so that replies may have to wait.
 func (l *Log) Waits() bool { return l.waits }
 
-func (l *Log) updateWaits() { l.waits = l.always && l.open || l.needsAcks || l.failure != "" }
+func (l *Log) updateWaits() {
+	l.waits = l.always && l.open || l.needsAcks || l.failure != "" || l.Repairing()
+}
 
 // LastWrite returns the position of a key's last write if that is uncommitted, and otherwise 0. It
 // may return a later position than necessary.

@@ -19,6 +19,8 @@ type Log struct {
 	waits bool
 	// accepted is the last complete step that the disk is known to have accepted, synced or not.
 	accepted acceptedStep
+	// unrepaired is the first record that a restart would ignore during a repair, or 0.
+	unrepaired uint64
 	// held keeps the open record open across steps. See Hold.
 	held bool
 	// epoch is the shard's epoch, and next the number of its next mutation.
@@ -56,6 +58,7 @@ func (l *Log) Open(last uint64, numbers Numbers) {
 	withheld := l.withholdAll()
 	l.cursors = cursors{last, last, last, last}
 	l.open, l.failure, l.next = true, "", max(numbers.Next, 1)
+	l.unrepaired = 0
 	l.epoch, l.accepted = max(l.epoch, numbers.Epoch), acceptedStep{last, l.next}
 	l.updateWaits()
 	l.memory.reset()
@@ -76,7 +79,7 @@ func (l *Log) Begin(last uint64) { l.Open(last, Numbers{Epoch: l.epoch, Next: l.
 func (l *Log) Close() {
 	l.withholdAll()
 	l.cursors = cursors{l.appended, l.appended, l.appended, l.appended}
-	l.open, l.failure = false, ""
+	l.open, l.failure, l.unrepaired = false, "", 0
 	l.updateWaits()
 	l.memory.reset()
 	l.forgetWrites()

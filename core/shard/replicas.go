@@ -221,7 +221,7 @@ func (l *Log) rebase(withheld uint64) {
 // just written.
 func (l *Log) forgetWrites() {
 	l.writes = lastWrites{}
-	if l.firstUnacked() > 0 {
+	if l.firstUnacked() > 0 || l.Repairing() {
 		l.writes.all = l.appended + 1
 	}
 	l.indexRejected()

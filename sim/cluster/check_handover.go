@@ -77,7 +77,7 @@ func (m *monitor) askedToLeave(p *peer) bool {
 
 // mayBeStalled reports whether a failed log can keep the node from storing entries.
 func (m *monitor) mayBeStalled() bool {
-	return m.d.logFailure != nil || m.d.data.failure != nil
+	return m.d.logFailure != nil || m.d.data.failure != nil || m.d.node.DataLog().Repairing()
 }
 
 // checkStanding checks that a replica asks to leave only with a reason, and only once no member can

@@ -22,8 +22,9 @@ import (
 //	own disk   accepted: Accepted, at the next step   synced: shard.Log.Persisted
 //	replicas   the same on their disks: advance, from replication.Machine.Committed
 //
-// A member whose data log has failed stores nothing. A replica then leaves the in-sync set, and a
-// primary commits nothing until it has handed over or its disk has recovered.
+// A member whose data log has failed stores nothing, until any records that it has lost are
+// rewritten. A replica then leaves the in-sync set, and a primary commits nothing until it has
+// handed over or its log has recovered.
 type Commits struct {
 	// machine is the store's, or nil.
 	machine *replication.Machine
@@ -146,12 +147,18 @@ func (c *Commits) reportWritten() {
 		c.written = 0
 		c.machine.Written(replication.NoDisk)
 		return
-	case c.log.Failure() == "":
+	case storesEntries(c.log, c.machine):
 		c.written = c.machine.End().Number
 	case c.machine.PrimaryTerm() == 0:
 		c.written = 0 // other entries may take the numbers of those that were written
 	}
 	c.machine.Written(c.written)
+}
+
+// storesEntries reports whether a restart would find the entries that an open log is given now. A
+// full sync goes on during a repair, because the rewrite waits for its end.
+func storesEntries(log *shard.Log, machine *replication.Machine) bool {
+	return log.Failure() == "" && (!log.Repairing() || machine.Incomplete())
 }
 
 // needsAcks reports whether a write commits only after the in-sync replicas acknowledge it.
@@ -179,14 +186,18 @@ func (c *Commits) advance() {
 }
 
 // parkUntilRenumbered is called before the data log is renumbered. It parks the replies that await
-// replica acks at the maximum position, until clampPositions gives them a new one.
+// replicas or a failed disk at the maximum position, until clampPositions gives them a new one.
 func (c *Commits) parkUntilRenumbered() {
-	if !c.log.Replicates() {
+	failed := c.log.Failure() != ""
+	if !c.log.Replicates() && !failed {
 		return
 	}
 	c.host.Renumber(func(until uint64) uint64 {
-		if c.log.Awaits(until) {
+		switch {
+		case c.log.Awaits(until):
 			return math.MaxUint64
+		case failed:
+			return 0 // committed, so it must not wait for the repair
 		}
 		return until
 	})

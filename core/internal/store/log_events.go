@@ -90,6 +90,11 @@ func (s *Store) Persisted(position uint64, written bool) {
 	s.entries.reportPersisted()
 	s.LinkLogs()
 	s.Rewriter.finish()
+	if s.log.Repairing() && !s.integrity.rewritesGap() {
+		s.log.EndRepair()
+		s.updateStatus()
+		s.dirty.Replies = true
+	}
 	s.integrity.sync(s.synced)
 	s.saveFlag()
 	s.host.Persisted()
@@ -134,7 +139,11 @@ func (s *Store) Reopened(last uint64) bool {
 		s.replicate()
 		s.dirty.Replies = s.dirty.Replies || s.integrity.failed() // they have waited for the log
 		s.Commits.parkUntilRenumbered()
-		s.log.Begin(last)
+		if s.integrity.failed() {
+			s.log.BeginRepair(last)
+		} else {
+			s.log.Begin(last)
+		}
 		s.synced = last
 		s.integrity.restart()
 		s.link.logEndsAt(last)

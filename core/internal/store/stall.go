@@ -28,7 +28,8 @@ func (c *Commits) checkStall(timeout time.Duration) {
 		c.host.Abandon(false)
 		c.stall = stall{}
 	}
-	if c.stall.position == 0 && c.status.LogFailed && len(c.replies.Waiting()) > 0 {
+	stalled := c.status.LogFailed || c.log.Repairing()
+	if c.stall.position == 0 && stalled && len(c.replies.Waiting()) > 0 {
 		c.stall = stall{c.log.Written(), c.at.Now + timeout}
 	}
 }

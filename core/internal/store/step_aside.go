@@ -18,7 +18,7 @@ import (
 func (f *Failovers) fitness() replication.Fitness {
 	nodeLogFailed := f.cluster.LogFailure() != nil
 	switch {
-	case f.Status.LogFailed, nodeLogFailed && !f.data.canAck():
+	case !storesEntries(&f.data.log, f.machine), nodeLogFailed && !f.data.canAck():
 		return replication.Stalled
 	case f.leaving:
 		return replication.Stopping
