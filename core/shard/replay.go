@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/ember-cluster/ember/core/internal/fragments"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -48,6 +49,8 @@ type Replay struct {
 	window            Window
 	// owned is set while the replay reads a record that it may keep.
 	owned bool
+	// fragments is nil unless the replay is a salvage.
+	fragments *fragments.List
 }
 
 // replayState describes the data at some point of the replay.
@@ -105,6 +108,10 @@ func (r *Replay) readRecord(record *Record) error {
 	case Page:
 		if r.state == complete {
 			return nil
+		}
+		if r.salvages() {
+			_, err := r.salvage(record.Body, true)
+			return err
 		}
 		_, err := r.apply(record.Body, r.owned)
 		return err
@@ -173,6 +180,9 @@ func (r *Replay) readMutations(record *Record) error {
 // keyspace keeps a large element that fills it. It does not keep a string, because it would change
 // that in place, and the body may become an entry of the replication log.
 func (r *Replay) apply(body []byte, owned bool) (count uint64, err error) {
+	if r.salvages() {
+		return r.salvage(body, r.loadsDump())
+	}
 	if !owned || len(body) <= maxChunk {
 		return r.window.Apply(r.space, body, r.space.ApplyBorrowed)
 	}
@@ -221,6 +231,9 @@ func (r *Replay) endRewrite(record *Record) error {
 	if keys != uint64(r.space.Len()) {
 		return fmt.Errorf("there were %d keys at the end of a rewrite, but the replay has %d", keys, r.space.Len())
 	}
+	if r.salvages() {
+		r.fragments.Forget()
+	}
 	r.ended, r.begun = r.begun, 0
 	r.size -= r.start
 	r.base = r.size
@@ -264,6 +277,12 @@ func (r *Replay) End(last uint64) (Numbers, error) {
 			return Numbers{}, err
 		}
 		r.numbers.Void = true
+	}
+	if r.salvages() {
+		r.fragments.DeleteAll()
+		if r.loadsDump() {
+			return Numbers{}, errors.New("shard: the log ends inside the dump with which it begins")
+		}
 	}
 	if r.state != complete {
 		return Numbers{}, errors.New("shard: the log's first records are missing, and the rest contains no finished rewrite")

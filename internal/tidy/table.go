@@ -32,6 +32,7 @@ var dependencies = []row{
 	{packages: "core/internal/slotmap", ours: []string{"core/slots", "core/wire"}},
 	{packages: "core/topology", ours: []string{"core/internal/slotmap", "core/slots", "core/wire", "core/resp"}},
 	{packages: "core/keyspace", ours: []string{"core/internal/slotmap", "core/internal/preempt", "core/slots", "core/wire", "core/random", "core/marks", "core/points"}},
+	{packages: "core/internal/fragments", ours: []string{"core/keyspace", "core/slots"}},
 	{packages: "core/rdb", ours: []string{"core/keyspace", "core/slots"}},
 	{packages: "core/acl"},
 	{packages: "core/session", ours: []string{"core/resp", "core/acl"}},
@@ -47,7 +48,9 @@ var dependencies = []row{
 	{packages: "core/membership", ours: []string{"core/consensus", "core/gossip", "core/command", "core/settings", "core/topology", "core/step", "core/slots", "core/wire", "core/random", "core/marks", "core/points"}},
 	{packages: "core/replication", ours: []string{"core/marks", "core/points", "core/topology", "core/step", "core/wire"}},
 	{packages: "core/migration", ours: []string{"core/internal/preempt", "core/keyspace", "core/topology", "core/step", "core/slots", "core/wire", "core/marks", "core/points"}},
-	{packages: "core/shard", ours: []string{"core/internal/preempt", "core/keyspace", "core/step", "core/slots", "core/wire"}},
+	{packages: "core/shard", ours: []string{
+		"core/internal/fragments", "core/internal/preempt", "core/keyspace", "core/step", "core/slots", "core/wire",
+	}},
 	{packages: "core/script", ours: []string{"core/lua", "core/resp"}},
 	{packages: "core/replies", ours: []string{"core/resp", "core/session", "core/step", "core/marks"}},
 
@@ -60,7 +63,7 @@ var dependencies = []row{
 	{packages: "core/internal/publish", ours: component("env")},
 	{packages: "core/internal/roles", ours: component("env")},
 	{packages: "core/internal/stopwatch", ours: component("env")},
-	{packages: "core/internal/store", ours: component("env", "ownership")},
+	{packages: "core/internal/store", ours: component("env", "fragments", "ownership")},
 	{packages: "core/internal/batch", ours: component("env", "clients")},
 	{packages: "core/internal/blocking", ours: component("env", "clients", "stopwatch")},
 	{packages: "core/internal/save", ours: component("env", "clients", "store")},

@@ -88,6 +88,9 @@ func (c *exportCommand) readKeys(directory storage.Directory) (*keyspace.Space, 
 	if numbers.Void {
 		return nil, slots.Set{}, errKeysIncomplete
 	}
+	if numbers.Life.Void {
+		return nil, slots.Set{}, fmt.Errorf("the node in %s has only a part of a full sync: export from another member of its shard", c.Dir)
+	}
 	staged := numbers.Tie.Staged // only until labels are enabled
 	for r, label := range space.Labels().In(slots.Range{Last: slots.Count - 1}) {
 		if label.State == keyspace.Staged {

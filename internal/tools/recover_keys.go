@@ -20,7 +20,8 @@ type salvage struct {
 	space *keyspace.Space
 	// loss is why the node would reject the log, or nil if it is intact.
 	loss error
-	// consistent is set if space is a complete snapshot of some moment. Otherwise keys are missing.
+	// consistent is set if space is a complete snapshot of some moment. Otherwise keys are missing,
+	// but none is a part of its value.
 	consistent bool
 	// last is the position of the last readable record.
 	last uint64
@@ -125,7 +126,7 @@ func (r *survivor) checkDataLog() (refusal, err error) {
 // error.
 func readKeys(directory storage.Directory) (*salvage, error) {
 	left := &salvage{space: keyspace.New(rand.Uint64())}
-	replay := shard.NewReplay(left.space)
+	replay := shard.NewSalvage(left.space)
 	size, err := storage.LogSize(directory, wal.DataLogName)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"github.com/ember-cluster/ember/core/internal/fragments"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/shard"
@@ -29,8 +30,8 @@ type entryLog struct {
 	// page and window are scratch space for the mutations of a full sync page and of an entry.
 	page   []keyspace.Mutation
 	window shard.Window
-	// fragments follows a full sync.
-	fragments fragments
+	// fragments follows a full sync, or is nil before this boot's first.
+	fragments *fragments.List
 
 	*member
 	host  Host
@@ -38,6 +39,10 @@ type entryLog struct {
 	links *Links
 	space *keyspace.Space
 }
+
+// fragmentsName names the logged list of the keys that a full sync has yet to complete. A node that
+// is made to serve such data with TAKEOVER deletes these keys first.
+const fragmentsName = "fragments"
 
 // logPosition pairs a data log record with the replication position that it contains.
 type logPosition struct {
@@ -68,9 +73,9 @@ func (h replicationHost) Apply(e replication.Entry) { h.store.entries.applyEntry
 func (l *entryLog) applyEntry(mutations []byte) {
 	l.alreadyLogged, l.applyingBytes = !l.machine.Incomplete(), len(mutations)
 	apply := l.apply
-	if l.listsFragments() && l.fragments.space != nil { // the first page erases all else
+	if l.listsFragments() && l.fragments != nil { // the first page erases all else
 		apply = func(mutation *keyspace.Mutation) {
-			l.fragments.beforeEntry(mutation)
+			l.fragments.BeforeMutation(mutation)
 			l.apply(mutation)
 		}
 	}
@@ -100,12 +105,12 @@ func (l *entryLog) applyPage(page replication.Page) {
 		l.apply(&l.page[i])
 	}
 	if page.First {
-		l.fragments = fragments{space: l.space, apply: l.apply}
+		l.fragments = fragments.New(fragmentsName, l.space, l.apply)
 	}
 	if page.Last {
-		l.fragments.forget()
+		l.fragments.Forget()
 	} else if l.listsFragments() {
-		l.fragments.afterPage(l.page)
+		l.fragments.AfterPage(l.page)
 	}
 	clear(l.page)
 	l.page = l.page[:0]

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/fragments"
 	"github.com/ember-cluster/ember/core/internal/ownership"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
@@ -84,8 +85,7 @@ func (c *Copies) Reconcile() {
 	plan, foreign := c.plan(&own)
 	if acts {
 		c.carryOut(&plan)
-		incomplete := fragments{space: c.space, apply: c.host.Apply}
-		incomplete.deleteAll()
+		fragments.New(fragmentsName, c.space, c.host.Apply).DeleteAll()
 	}
 	if acts || !foreign && (c.space.Len() == 0 || c.Status.Replica() && c.cluster.BootRegistered()) {
 		c.advanceRecord(&own)

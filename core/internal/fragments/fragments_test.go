@@ -1,4 +1,4 @@
-package store
+package fragments
 
 import (
 	"fmt"
@@ -6,7 +6,6 @@ import (
 
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
 )
 
@@ -16,7 +15,7 @@ func TestKeysThatAreNoFragmentsAreWhole(t *testing.T) {
 	for seed := range uint64(300) {
 		draw, primary, replica := random.New(seed), keyspace.New(1), keyspace.New(2)
 		primary.SetScale(50)
-		f := fragments{space: replica, apply: replica.ApplyBorrowed}
+		f := New("list", replica, replica.ApplyBorrowed)
 		key := func() []byte { return fmt.Appendf(nil, "{a}%d", draw.IntN(8)) }
 		slot := slots.Of([]byte("a"))
 		mutate := func() *keyspace.Mutation {
@@ -39,20 +38,22 @@ func TestKeysThatAreNoFragmentsAreWhole(t *testing.T) {
 		for left := draw.IntN(40); left > 0 && !cursor.Done(); left-- {
 			if draw.IntN(2) == 0 {
 				e := mutate()
-				f.beforeEntry(e)
+				f.BeforeMutation(e)
 				replica.ApplyBorrowed(e)
 				continue
 			}
 			var page []keyspace.Mutation
-			if _, err := shard.EachMutation(cursor.Page(nil, 150), func(e *keyspace.Mutation) {
-				replica.ApplyBorrowed(e)
-				page = append(page, *e)
-			}); err != nil {
-				t.Fatal(err)
+			for rest := cursor.Page(nil, 150); len(rest) > 0; {
+				e, size, err := keyspace.DecodeMutation(rest)
+				if err != nil {
+					t.Fatal(err)
+				}
+				replica.ApplyBorrowed(&e)
+				page, rest = append(page, e), rest[size:]
 			}
-			f.afterPage(page)
+			f.AfterPage(page)
 		}
-		f.deleteAll()
+		f.DeleteAll()
 		for name := range replica.Keys(slot, 8) {
 			got, _ := replica.Peek(slot, name)
 			if want, found := primary.Peek(slot, name); !found || got.Count() != want.Count() {

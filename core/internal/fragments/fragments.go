@@ -1,4 +1,8 @@
-package store
+// Package fragments finds the keys of an unfinished copy (keyspace.CopyCursor) that may hold only a
+// part of their value: the key that is being copied in parts, and those that a concurrent mutation
+// has created before their page. They must be deleted before anyone uses such a copy, as after a
+// TAKEOVER during a full sync, or when a log is damaged inside its only snapshot.
+package fragments
 
 import (
 	"bytes"
@@ -8,28 +12,28 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// fragments lists the keys of an unfinished full sync that may hold only a part of their value: the
-// key that is being copied in parts, and those that an entry has created before their page. An
-// operator can make a node serve such data with TAKEOVER, and the node then deletes these keys.
-//
-// The list is a staged set, so it is logged with the keys. A member is a slot (2) and a key.
-type fragments struct {
+// List lists those keys in a staged set, which can be logged with the keys. A member is a slot (2)
+// and a key.
+type List struct {
 	// last is the member of the key with which the last page has ended, or nil.
 	last []byte
 
+	name  []byte
 	space *keyspace.Space
 	apply func(*keyspace.Mutation)
 }
 
-// fragmentsName is the name of the staged set.
-const fragmentsName = "fragments"
+// New returns the list that is staged in space under a name. It changes space only through apply.
+func New(name string, space *keyspace.Space, apply func(*keyspace.Mutation)) *List {
+	return &List{name: []byte(name), space: space, apply: apply}
+}
 
 func fragmentOf(slot slots.Slot, key []byte) []byte {
 	return append(binary.BigEndian.AppendUint16(nil, uint16(slot)), key...)
 }
 
-// beforeEntry is called before a mutation of an entry is applied.
-func (f *fragments) beforeEntry(e *keyspace.Mutation) {
+// BeforeMutation is called before a concurrent mutation is applied.
+func (f *List) BeforeMutation(e *keyspace.Mutation) {
 	switch e.Kind {
 	case keyspace.Append, keyspace.Overwrite, keyspace.Add, keyspace.Insert, keyspace.ChangeStream:
 		if _, found := f.space.Peek(e.Slot, e.Key); !found {
@@ -43,16 +47,16 @@ func (f *fragments) beforeEntry(e *keyspace.Mutation) {
 }
 
 // addReplaced adds a key that gets the value of another, which may be a fragment.
-func (f *fragments) addReplaced(member []byte) {
+func (f *List) addReplaced(member []byte) {
 	if bytes.Equal(member, f.last) { // the next page will not continue it
 		f.last = nil
 	}
 	f.add(member)
 }
 
-// afterPage is called when a page other than the last has been applied. All its keys are whole,
+// AfterPage is called when a page other than the last has been applied. All its keys are whole,
 // except perhaps the one with which it ends.
-func (f *fragments) afterPage(page []keyspace.Mutation) {
+func (f *List) AfterPage(page []keyspace.Mutation) {
 	last := len(page) - 1
 	if last < 0 || page[last].Kind.IsMetadata() { // the keys follow all metadata
 		return
@@ -70,47 +74,47 @@ func (f *fragments) afterPage(page []keyspace.Mutation) {
 	f.add(ending)
 }
 
-func (f *fragments) isListed() bool {
-	_, found := f.space.Staged([]byte(fragmentsName))
+func (f *List) isListed() bool {
+	_, found := f.space.Staged(f.name)
 	return found
 }
 
-func (f *fragments) has(member []byte) bool {
-	set, found := f.space.Staged([]byte(fragmentsName))
+func (f *List) has(member []byte) bool {
+	set, found := f.space.Staged(f.name)
 	if found {
 		_, found = set.Find(member)
 	}
 	return found
 }
 
-func (f *fragments) add(member []byte) {
+func (f *List) add(member []byte) {
 	if !f.has(member) {
 		f.change(keyspace.Add, keyspace.AppendElement(keyspace.BeginAdd(nil, keyspace.PlainSet), member))
 	}
 }
 
-func (f *fragments) remove(member []byte) {
+func (f *List) remove(member []byte) {
 	if f.has(member) {
 		f.change(keyspace.Remove, keyspace.AppendElement(nil, member))
 	}
 }
 
-func (f *fragments) change(kind keyspace.MutationKind, value []byte) {
-	stage := keyspace.StageOf([]byte(fragmentsName), &keyspace.Mutation{Kind: kind, Value: value})
+func (f *List) change(kind keyspace.MutationKind, value []byte) {
+	stage := keyspace.StageOf(f.name, &keyspace.Mutation{Kind: kind, Value: value})
 	stage.Slot = 0 // standalone mode encodes it, and has fewer slots
 	f.apply(&stage)
 }
 
-// forget deletes the list.
-func (f *fragments) forget() {
+// Forget deletes the list.
+func (f *List) Forget() {
 	if f.last = nil; f.isListed() {
 		f.change(keyspace.Delete, nil)
 	}
 }
 
-// deleteAll deletes the listed keys, and then the list.
-func (f *fragments) deleteAll() {
-	set, found := f.space.Staged([]byte(fragmentsName))
+// DeleteAll deletes the listed keys, and then the list.
+func (f *List) DeleteAll() {
+	set, found := f.space.Staged(f.name)
 	if !found {
 		return
 	}
@@ -124,5 +128,5 @@ func (f *fragments) deleteAll() {
 			f.apply(&deletion)
 		}
 	}
-	f.forget()
+	f.Forget()
 }
