@@ -122,16 +122,17 @@ func (c *CopyCursor) copyStaged(p *page) {
 // may be very large.
 func (p *page) stage(name []byte, fill func(*page)) {
 	start := len(p.data)
-	p.data = AppendElement(append(p.data, byte(Stage)), name)
+	stage := Mutation{Kind: Stage, Standalone: p.standalone} // slot 0 exists in either mode
+	p.data = AppendElement(append(p.data, stage.kindByte()), name)
 	at := len(p.data)
-	standalone := p.standalone
 	p.standalone = false // a staged value is in no database
 	fill(p)
-	if p.standalone = standalone; len(p.data) == at {
+	if p.standalone = stage.Standalone; len(p.data) == at {
 		p.data = p.data[:start]
 		return
 	}
 	p.data = slices.Insert(p.data, at, wire.AppendUvarint(nil, uint64(len(p.data)-at))...)
+	p.data = stage.appendSlot(p.data)
 }
 
 // StageLargeValues makes the cursor copy a value that needs parts with Stage and Publish, so that

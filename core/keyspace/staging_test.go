@@ -134,3 +134,20 @@ func TestStageContainsOnlyChangesOfOneKey(t *testing.T) {
 		}
 	}
 }
+
+// A replica logs each mutation of a page with its slot, and standalone mode has fewer slots.
+func TestCopyOfAStagedValueCanBeLoggedInStandaloneMode(t *testing.T) {
+	s := New(1)
+	s.SetStandalone()
+	s.Apply(StageOf([]byte("a"), &Mutation{Kind: Set, Value: []byte("v")}))
+	cursor := s.CopyAll()
+	defer cursor.Close()
+	e, _, err := DecodeMutation(cursor.Page(nil, 1000))
+	if err != nil || e.Kind != Stage {
+		t.Fatalf("the page begins with %v: %v", e, err)
+	}
+	e.Standalone = true
+	if _, _, err := DecodeMutation(e.Append(nil)); err != nil {
+		t.Error(err)
+	}
+}
