@@ -192,6 +192,17 @@ func TestMigrationDoesNotWaitForAReplicaWithoutALog(t *testing.T) {
 	}
 }
 
+// The replica's driver never reports that it has opened the log, because the disk has failed.
+func TestMigrationDoesNotWaitForAReplicaThatCannotOpenItsLog(t *testing.T) {
+	g, _ := newGroupWithLargeKey(t, settings.FsyncNever, "string")
+	g.must(3, "CLUSTER REPLICATE "+nodeName(2), replyOK)
+	g.must(3, "CONFIG SET appendonly no", replyOK)
+	g.pass(5)
+	g.must(3, "CONFIG SET appendonly yes", replyOK)
+	migrationKinds["key by key"](g)
+	g.awaitArrivalOfA()
+}
+
 // newGroupAfterAPurge returns a group in which both ends of an open slot had key a, until the
 // restarted source made the target purge it. It also returns the target's log from before that.
 func newGroupAfterAPurge(t *testing.T) (g *testGroup, unpurged []string) {

@@ -152,7 +152,7 @@ func (a *AckWaits) request() {
 // is done.
 func (a *AckWaits) reportSynced() {
 	s := a.store
-	if s.machine.AnswerUrgentSync(s.settings.AppendOnly) {
+	if s.machine.AnswerUrgentSync(s.log.IsOpen()) {
 		s.SyncNow()
 	}
 	if !s.log.IsOpen() || s.HasGap() {
