@@ -39,18 +39,39 @@ func (g *testGroup) dump(node int, before string) string {
 func (g *testGroup) restartFrom(node int, file string) {
 	g.t.Helper()
 	h := g.restart(node)
+	var records []string
 	c := dumplog.Converter{
 		Reader: rdb.NewFileReader(strings.NewReader(file), int64(len(file))), State: h.node.State(), Node: h.node.ID(),
-		Write: func(position uint64, record []byte) error {
-			h.step(&DataRecords{First: position, Records: [][]byte{record}})
+		Write: func(_ uint64, record []byte) error {
+			records = append(records, string(record))
 			return nil
 		},
 	}
 	if err := c.Convert(h.clock.Wall); err != nil {
 		g.t.Fatal(err)
 	}
-	last, _ := c.End()
-	h.step(&DataRecords{End: true, Last: last, DumpPosition: c.Position})
+	if _, err := c.End(); err != nil {
+		g.t.Fatal(err)
+	}
+	h.load(records)
+	if !h.node.settings.AppendOnly {
+		h.data = nil
+	}
+}
+
+// The operator has set appendonly to yes, so the second start reads the log and not the dump.
+func TestLogThatWasMadeFromADumpKeepsItsPosition(t *testing.T) {
+	g := newReplicatedGroup(t, withoutLog)
+	g.dropReplica()
+	g.writeKeys("v")
+	file := g.dump(0, "")
+	g.nodes[0].node.options.Settings = dataOptions(settings.FsyncAlways).Settings
+	g.restartFrom(0, file)
+	g.pass(2)
+	g.reload(0)
+	g.pass(2)
+	g.unmute(1)
+	g.expectKeys(101)
 }
 
 func TestRestartedPrimaryKeepsADumpThatIsNewerThanItsReplica(t *testing.T) {
@@ -156,6 +177,7 @@ func TestOldDumpDoesNotReviveKeysOfASlotThatWasAway(t *testing.T) {
 	g.restartFrom(0, old)
 	g.awaitReply(0, "GET before", "$1\r\n1\r\n")
 	g.expect(0, "GET a", "$-1\r\n")
+	tells(t, g.nodes[0].logLines, fmt.Sprintf("deletes keys=1 slots=%d", slot))
 }
 
 func TestDumpKeepsTheKeysOfAnImportingSlot(t *testing.T) {

@@ -2,8 +2,6 @@ package core
 
 import (
 	"net/netip"
-
-	"github.com/ember-cluster/ember/core/shard"
 )
 
 // Event is one input of Node.Step. Events are pointers so that a driver can reuse them. The node
@@ -127,10 +125,6 @@ type DataRecords struct {
 	// or 0 if it never held a record.
 	End  bool
 	Last uint64
-	// DumpPosition goes with End if the records were converted from a dump that a member of this
-	// cluster wrote. It is the position that the dump names, which decides whose keys a shard keeps
-	// when its members have restarted from dumps.
-	DumpPosition shard.AppliedPosition
 }
 
 // DeadlineReached reports that the time returned by NextDeadline has come.

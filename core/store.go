@@ -126,7 +126,6 @@ func (n *Node) loadData(e *DataRecords) {
 		err = n.store.Open(e.Last, func() error {
 			n.info.Load.Keys = n.space.Len()
 			n.saves.Loaded(n.space.Len())
-			n.store.Dumps.Loaded(e.DumpPosition)
 			if len(n.space.Libraries()) == 0 {
 				return nil
 			}

@@ -32,6 +32,9 @@ const (
 	auxLabels   = "ember-labels"
 )
 
+// maxNumber bounds the Number of an Origin, because a shard continues to count from it.
+const maxNumber = 1 << 62
+
 func (s *Snapshot) addOrigin(o *Origin) {
 	s.addAux(auxCluster, hex.EncodeToString(o.Cluster[:]))
 	s.addAux(auxShard, hex.EncodeToString(o.Shard[:]))
@@ -52,7 +55,7 @@ func (f *FileReader) readOrigin(name string, value []byte) {
 		valid = decodeID(o.Node[:], value)
 	case auxPosition:
 		_, err := fmt.Sscanf(string(value), "%d/%d", &o.Epoch, &o.Number)
-		valid = err == nil
+		valid = err == nil && o.Number <= maxNumber
 	case auxLabels:
 		o.Labels, valid = decodeLabels(value)
 	}

@@ -29,6 +29,9 @@ func TestOriginIsReadBackOrRejected(t *testing.T) {
 	if got, err := read(func(*Snapshot) {}); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("read %+v, want %+v: %v", got, want, err)
 	}
+	if _, err := read(func(s *Snapshot) { s.addAux(auxPosition, "1/18446744073709551615") }); err == nil {
+		t.Error("a position is accepted that the next write would overflow")
+	}
 	for _, name := range []string{auxCluster, auxShard, auxNode, auxPosition, auxLabels} {
 		for _, value := range []string{"", "00", "not hex"} {
 			var damaged *FileError

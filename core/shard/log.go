@@ -97,6 +97,8 @@ type Numbers struct {
 	Life BootRecord
 	// Past is the shard's replication history, as far as the log has it.
 	Past RecoveredEntries
+	// Dumped is the position of the dump from which the log was made, if no key has changed since.
+	Dumped AppliedPosition
 }
 
 // IsOpen reports whether mutations are written to disk.

@@ -180,6 +180,7 @@ func (r *Replay) readMutations(record *Record) error {
 // keyspace keeps a large element that fills it. It does not keep a string, because it would change
 // that in place, and the body may become an entry of the replication log.
 func (r *Replay) apply(body []byte, owned bool) (count uint64, err error) {
+	r.numbers.Dumped = AppliedPosition{}
 	if r.salvages() {
 		return r.salvage(body, r.loadsDump())
 	}
@@ -219,7 +220,7 @@ func (r *Replay) beginRewrite(record *Record) error {
 	return nil
 }
 
-func (r *Replay) endRewrite(record *Record) error {
+func (r *Replay) endRewrite(record *Record) (err error) {
 	reader := wire.NewReader(record.Body)
 	keys := reader.Uvarint()
 	if err := reader.Err(); err != nil {
@@ -230,6 +231,12 @@ func (r *Replay) endRewrite(record *Record) error {
 	}
 	if keys != uint64(r.space.Len()) {
 		return fmt.Errorf("there were %d keys at the end of a rewrite, but the replay has %d", keys, r.space.Len())
+	}
+	r.numbers.Dumped = AppliedPosition{}
+	if reader.Len() > 0 {
+		if r.numbers.Dumped, err = DecodeAppliedPosition(reader.Bytes(reader.Len())); err != nil {
+			return err
+		}
 	}
 	if r.salvages() {
 		r.fragments.Forget()
@@ -278,7 +285,7 @@ func (r *Replay) End(last uint64) (Numbers, error) {
 		}
 		r.numbers.Void = true
 	}
-	if r.salvages() {
+	if r.fragments != nil {
 		r.fragments.DeleteAll()
 		if r.loadsDump() {
 			return Numbers{}, errors.New("shard: the log ends inside the dump with which it begins")

@@ -16,7 +16,8 @@ const (
 	// Page holds mutations that recreate some keys, or the labels. They are not numbered, because
 	// recovery skips them if its data are already complete.
 	Page Kind = 3
-	// KindRewriteEnd holds the number of keys as a uvarint.
+	// KindRewriteEnd holds the number of keys as a uvarint. If the keys are from a dump that names
+	// its position, an AppliedPosition follows, which earlier releases ignore.
 	KindRewriteEnd Kind = 4
 	// KindRewriteAbort ends a rewrite with a gap that a crash interrupted. The data revert to those
 	// from before the gap.

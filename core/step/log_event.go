@@ -113,6 +113,8 @@ const (
 	PlacementCleared
 	RepairCommitted
 	RepairRefused
+	// Events about loaded keys.
+	StaleKeysDeleted
 
 	logEventKinds
 )
@@ -169,6 +171,8 @@ var logMessages = [logEventKinds]struct {
 	UpgradeComplete: {LogNotice, "the format level has risen: earlier releases can no longer open this directory"},
 	SlotsNeedOperator: {LogWarning, "the recovered configuration disagrees with this shard's keys: assign each slot to the shard that has it " +
 		"as an orphan, or delete the orphan with CLUSTER FLUSHSLOT"},
+	StaleKeysDeleted: {LogWarning, "this primary deletes keys of slots that have left its shard since it got them: if they are from " +
+		"a dump that you want, load that file into a new node"},
 
 	Promoted:          {LogNotice, "this node is promoted to primary"},
 	Demoted:           {LogNotice, "this node is demoted to replica"},

@@ -27,7 +27,7 @@ type Converter struct {
 
 	// Own is set if the dump is the node's own.
 	Own bool
-	// Position is the value for core.DataRecords.DumpPosition.
+	// Position is the position that the node's own dump names. The last record holds it.
 	Position shard.AppliedPosition
 
 	log shard.Log
@@ -56,8 +56,11 @@ func (c *Converter) Convert(wall int64) error {
 
 // End writes the record that completes the log, and returns its position.
 func (c *Converter) End() (last uint64, err error) {
-	keys := uint64(c.Reader.Survey.Keys)
-	last = c.log.Add(shard.KindRewriteEnd, 1, func(dst []byte) []byte { return wire.AppendUvarint(dst, keys) })
+	body := wire.AppendUvarint(nil, uint64(c.Reader.Survey.Keys))
+	if c.Own {
+		body = c.Position.Append(body)
+	}
+	last = c.log.Add(shard.KindRewriteEnd, len(body), func(dst []byte) []byte { return append(dst, body...) })
 	return last, c.flush()
 }
 

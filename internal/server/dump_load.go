@@ -103,7 +103,6 @@ func (d *dumpLoad) read() {
 		ld.loop.mail.post(d.logSummary)
 		last := ld.filling
 		last.event.End, last.event.Last = true, d.last
-		last.event.DumpPosition = d.converter.Position
 		ld.submit()
 	case errors.Is(err, errStopped):
 	default:

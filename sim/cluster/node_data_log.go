@@ -231,7 +231,6 @@ func (d *driver) load() {
 	event.Read = l.read
 	if event.End {
 		event.Last, l.loading = max(l.persisted, d.dump.last), false
-		event.DumpPosition = d.dump.position
 	}
 	l.unloaded, l.first = l.unloaded[count:], l.first+uint64(count)
 	d.step(event)

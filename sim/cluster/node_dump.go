@@ -6,7 +6,6 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/rdb"
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/internal/dumplog"
 	"github.com/ember-cluster/ember/transport"
 )
@@ -21,9 +20,8 @@ type dumpSaver struct {
 	received []byte
 	// next is the dump that is being saved, and loaded the one that this boot has started from.
 	next, loaded *dumpFile
-	// last and position are for the event that ends loading.
-	last     uint64
-	position shard.AppliedPosition
+	// last is for the event that ends loading.
+	last uint64
 }
 
 // dumpFile is a dump, and what the checks know about it.
@@ -130,7 +128,6 @@ func (d *driver) openDump() error {
 	if err == nil {
 		d.dump.last, err = converter.End()
 	}
-	d.dump.position = converter.Position
 	d.dump.loaded, file.loadedAt = file, d.host.Wall()
 	return err
 }

@@ -20,8 +20,8 @@ type Dumps struct {
 	store *Store
 }
 
-// Loaded records the position of the dump that the node has just loaded.
-func (d *Dumps) Loaded(position shard.AppliedPosition) {
+// onLoaded records the position of the dump whose keys the node has just loaded.
+func (d *Dumps) onLoaded(position shard.AppliedPosition) {
 	d.loaded = position
 	d.changes = d.store.counters.Changes
 }

@@ -52,6 +52,7 @@ func (s *Store) Open(last uint64, accept func() error) error {
 	}
 	s.endLoading(last, &numbers)
 	s.entries.recovered = numbers.Past
+	s.Dumps.onLoaded(numbers.Dumped)
 	s.Copies.record = numbers.Tie
 	s.updateStatus()
 	s.OnConfig()

@@ -25,6 +25,8 @@ type Copies struct {
 	orphans slots.Set
 	// compared is the input of the last comparison.
 	compared comparison
+	// served is set once this boot has carried out a plan.
+	served bool
 	// logged is what logRecovery has logged last.
 	logged []step.LogField
 	// flushedAt is the data log position of the last deletion of stale keys.
@@ -83,6 +85,10 @@ func (c *Copies) Reconcile() {
 		return
 	}
 	plan, foreign := c.plan(&own)
+	if acts && !c.served {
+		c.served = true
+		c.logStaleKeys(&plan)
+	}
 	if acts {
 		c.carryOut(&plan)
 		fragments.New(fragmentsName, c.space, c.host.Apply).DeleteAll()
@@ -128,6 +134,15 @@ func (c *Copies) carryOut(plan *ownership.Plan) {
 	}
 }
 
+// logStaleKeys logs what a boot's first plan deletes, because an operator may have restored these
+// keys on purpose.
+func (c *Copies) logStaleKeys(plan *ownership.Plan) {
+	if keys := c.keysIn(&plan.Flush); keys > 0 {
+		details := []step.LogField{{Name: "keys", Value: strconv.Itoa(keys)}, {Name: "slots", Value: plan.Flush.String()}}
+		c.at.Log(step.LogEvent{Event: step.StaleKeysDeleted, Details: details})
+	}
+}
+
 // hide hides the staged keys and the orphans from clients.
 func (c *Copies) hide(plan *ownership.Plan, primary bool) {
 	hidden := plan.Orphans
@@ -161,9 +176,10 @@ func (c *Copies) logRecovery(plan *ownership.Plan, acts bool) {
 }
 
 // OrphanedKeys returns the number of keys in Orphans.
-func (c *Copies) OrphanedKeys() (keys int) {
-	orphans := &c.orphans
-	for slot, ok := orphans.Next(0); ok; slot, ok = orphans.Next(slot + 1) {
+func (c *Copies) OrphanedKeys() int { return c.keysIn(&c.orphans) }
+
+func (c *Copies) keysIn(set *slots.Set) (keys int) {
+	for slot, ok := set.Next(0); ok; slot, ok = set.Next(slot + 1) {
 		keys += c.space.Count(slot)
 	}
 	return keys
