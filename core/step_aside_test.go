@@ -263,3 +263,22 @@ func TestFailoverOfReplicaThatHasJustStarted(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+// The write makes the successor lag so far that it leaves the in-sync set, and cannot take over.
+func TestHandoverEndsWhenItsSuccessorIsOutOfSync(t *testing.T) {
+	g := newReplicatedGroup(t, func() Options {
+		options := dataOptions(settings.FsyncEverySecond)
+		options.Replication.Lag = 10_000
+		return options
+	})
+	g.pass(2)
+	g.nodes[0].send(0, request("SET", "a", strings.Repeat("x", 20_000)))
+	if err := g.nodes[0].node.Replication().HandOver(g.nodes[1].node.ID()); err != nil {
+		t.Fatal(err)
+	}
+	g.advance(time.Second / 2)
+	if shard := g.ownShard(0); len(shard.InSync) != 1 || !g.isPrimary(0) {
+		t.Fatalf("the shard is %+v", shard)
+	}
+	g.expect(0, "SET a 1", replyOK+replyOK)
+}

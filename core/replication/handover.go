@@ -105,8 +105,12 @@ func (m *Machine) advanceHandOver() {
 	if p.successor.IsZero() {
 		return
 	}
-	if m.now >= p.giveUpAt {
-		m.report(step.HandoverFailed, p.successor, reasonField("it timed out"))
+	if _, inSync := m.shard.InSyncReplica(p.successor); m.now >= p.giveUpAt || !inSync {
+		why := "it timed out"
+		if !inSync {
+			why = "the replica has left the in-sync set"
+		}
+		m.report(step.HandoverFailed, p.successor, reasonField(why))
 		p.successor, p.yielded = wire.NodeID{}, false // answers to new beacons renew the lease
 		p.resignAt = m.now + handoverBeats*m.options.beat()
 		return
