@@ -442,11 +442,13 @@ const maxAskDelay = 3 * time.Second
 // delayAsk decides whether to follow an ASK late, and schedules it if so. By then the slot may have
 // migrated elsewhere and be migrating to the same target again.
 func (c *client) delayAsk(t *task) bool {
-	if c.cluster.Config.Hesitations == 0 {
+	// If a slot stays open, the delays alone could use up the time that the cluster has to settle.
+	config := &c.cluster.Config
+	if config.Hesitations == 0 || c.cluster.World.Now() > config.Chaos+config.Settle/2 {
 		return false
 	}
 	source := c.random.At(c.cluster.World.Now())
-	if !source.Chance(c.cluster.Config.Hesitations) {
+	if !source.Chance(config.Hesitations) {
 		return false
 	}
 	c.retries = append(c.retries, retry{at: c.host.Now() + source.Duration(0, maxAskDelay), task: t})
