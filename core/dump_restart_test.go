@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/rdb"
@@ -27,6 +28,9 @@ func (g *testGroup) dump(node int, before string) string {
 	h.open(client)
 	h.send(client, before+"REPLCONF capa eof\r\nREPLCONF rdb-only 1\r\nSYNC\r\n")
 	for g.settle(); !h.closed[client]; g.settle() {
+		if g.mute[1] { // the file waits until its writes are committed without the replica
+			g.advance(100 * time.Millisecond)
+		}
 		h.step(&ClientDrained{Client: client})
 	}
 	delete(h.closed, client)
@@ -189,6 +193,24 @@ func TestDumpKeepsTheKeysOfAnImportingSlot(t *testing.T) {
 	g.restartFrom(2, g.dump(2, ""))
 	g.pass(3)
 	g.expect(2, fmt.Sprintf("CLUSTER COUNTKEYSINSLOT %d", slot), ":1\r\n")
+}
+
+// The dump wins over the replica's shorter log, so it must have all that this log has.
+func TestDumpKeepsTheKeysOfAnAtomicMigration(t *testing.T) {
+	g := newReplicatedGroup(t, withoutLog)
+	g.must(0, migrateA+nodeName(2), replyOK)
+	g.pass(3)
+	g.must(2, "SET a 1", replyOK)
+	g.nodes[2].send(0, migrateA+nodeName(0)+"\r\n")
+	g.stepUntil("the replica has staged the key", func() bool { return g.nodes[1].node.space.Count(slotOfA) > 0 })
+	g.mute[1] = true
+	file := g.dump(0, "SET late 1\r\n")
+	g.awaitReply(0, "GET a", "$1\r\n1\r\n")
+	g.restartFrom(0, file)
+	g.unmute(1)
+	g.pass(10)
+	g.expect(0, "GET late", "$1\r\n1\r\n")
+	g.expect(0, "GET a", "$1\r\n1\r\n")
 }
 
 func TestUnfinishedFullSyncDoesNotReplaceADump(t *testing.T) {

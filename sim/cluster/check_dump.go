@@ -52,8 +52,9 @@ func (d *driver) recordDump(client core.ClientID, ordinal uint64) {
 		node: node.ID(), cluster: node.State().Cluster, shard: own.ID, labels: node.Space().Labels(), slots: slots.All(),
 		position: d.dumpedIn(own.ID), unsent: node.Withholds(), ledger: &d.ledger, offset: len(d.ledger.bytes), wall: node.Wall(),
 	}
+	keepsStaged := !keepsData(d.data.policy) && node.State().Format() >= topology.Format4
 	for r, label := range s.labels.In(allSlots) {
-		if label.State == keyspace.Staged {
+		if label.State == keyspace.Staged && !keepsStaged {
 			var staged slots.Set
 			staged.AddRange(r)
 			s.slots = s.slots.Subtract(staged)
@@ -144,7 +145,7 @@ func (f *dumpFile) check() error {
 	labeled.Apply(origin.Labels)
 	for r, was := range f.labels.In(allSlots) {
 		for part, is := range labeled.Labels().In(r) {
-			if is != was && was.State != keyspace.Staged {
+			if is != was && f.slots.Contains(part.First) {
 				return fmt.Errorf("it labels the slots %v as %v, but they are %v", part, is, was)
 			}
 		}

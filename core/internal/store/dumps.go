@@ -47,13 +47,18 @@ func (d *Dumps) Possible() bool {
 // Describe returns the slots that a dump of the present keys leaves out because a migration has
 // only staged them, and its origin. That is nil if the keys do not belong to this cluster yet, or
 // if the cluster has no labels.
+//
+// A node that restarts from its dump leaves out nothing. The migration may commit meanwhile, and
+// the dump's position wins over shorter logs that have those keys. Below Format4 a staged slot may
+// hold parts of values, which no file may show.
 func (d *Dumps) Describe() (staged slots.Set, origin *rdb.Origin) {
 	s := d.store
 	state, labels := s.cluster.State(), s.space.Labels()
 	kept := keyspace.LabelChange{Cluster: state.Cluster, Reset: true}
+	keepsStaged := !s.settings.AppendOnly && state.Format() >= topology.Format4
 	for r, label := range labels.In(slots.Range{Last: slots.Count - 1}) {
 		switch {
-		case label.State == keyspace.Staged:
+		case label.State == keyspace.Staged && !keepsStaged:
 			staged.AddRange(r)
 		case label != keyspace.Label{}:
 			kept.Set(r, label)
