@@ -121,6 +121,38 @@ func TestReplicaStaysIntactThroughBootsThatAreNeverRegistered(t *testing.T) {
 	}
 }
 
+// The copy's boot number catches up with the one that the voters know, and passes it.
+func TestOldCopyIsNotIntactAfterIdleBoots(t *testing.T) {
+	for node := range 2 {
+		for _, boots := range []int{2, 3, 4} {
+			t.Run(fmt.Sprintf("node %d, %d boots", node, boots), func(t *testing.T) {
+				g := newReplicatedGroup(t, alwaysSync)
+				records, data := slices.Clone(g.nodes[node].records), slices.Clone(g.nodes[node].data)
+				for range 2 {
+					g.reload(node)
+					g.pass(3)
+				}
+				g.must(0, "SET a 1", replyOK)
+				g.mute[0], g.mute[1] = true, true
+				g.nodes[node].records, g.nodes[node].data = records, data
+				for range boots {
+					g.reload(node)
+				}
+				g.unmute(node)
+				for range 150 {
+					if g.advance(100 * time.Millisecond); errors.Is(g.nodes[node].refusal, ErrBootReused) {
+						g.reload(node)
+					}
+				}
+				g.expect(node, "GET a", clusterDown)
+				g.unmute(1 - node)
+				g.pass(5)
+				g.expectKeys(2)
+			})
+		}
+	}
+}
+
 func TestReplicaStaysIntactThroughBootsThatEndWhileLoading(t *testing.T) {
 	g := newReplicatedGroup(t, alwaysSync)
 	g.must(0, "SET a 1", replyOK)

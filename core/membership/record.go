@@ -217,19 +217,19 @@ type DataLogID struct {
 	// Cut is set if the log may have lost its tail: its disk failed for a while, so it may lack
 	// entries that the node has acknowledged.
 	Cut bool
-	// UnloadedBoots counts the latest boots, up to that of the record, that have not finished
-	// loading the log, and so have acknowledged nothing. It is stored only from format 4 on.
-	UnloadedBoots uint64
+	// IdleBoots counts the latest boots, up to that of the record, that have not begun to
+	// replicate, and so have acknowledged nothing. It is stored only from format 4 on.
+	IdleBoots uint64
 }
 
 // The bits of the byte that may follow the position of a DataLogID.
 const (
 	dataLogCut = 1 << iota
-	unloadedBootsFollow
+	idleBootsFollow
 )
 
 // append appends the binary form: ID (16), position as a uvarint, a byte of those bits unless it
-// is 0, and UnloadedBoots as a uvarint if they say so.
+// is 0, and IdleBoots as a uvarint if they say so.
 func (d *DataLogID) append(dst []byte, format topology.Format) []byte {
 	dst = wire.AppendUvarint(append(dst, d.ID[:]...), d.Position)
 	bits := byte(0)
@@ -237,8 +237,8 @@ func (d *DataLogID) append(dst []byte, format topology.Format) []byte {
 		bits = dataLogCut
 	}
 	switch {
-	case d.UnloadedBoots > 0 && format >= topology.Format4:
-		return wire.AppendUvarint(append(dst, bits|unloadedBootsFollow), d.UnloadedBoots)
+	case d.IdleBoots > 0 && format >= topology.Format4:
+		return wire.AppendUvarint(append(dst, bits|idleBootsFollow), d.IdleBoots)
 	case bits != 0:
 		return append(dst, bits)
 	}
@@ -252,12 +252,12 @@ func readDataLogID(r *wire.Reader) (d DataLogID) {
 		return d
 	}
 	bits := r.Uint8()
-	if bits == 0 || bits > dataLogCut|unloadedBootsFollow {
+	if bits == 0 || bits > dataLogCut|idleBootsFollow {
 		r.Fail(wire.Malformed)
 	}
 	d.Cut = bits&dataLogCut != 0
-	if bits&unloadedBootsFollow != 0 {
-		d.UnloadedBoots = r.Uvarint()
+	if bits&idleBootsFollow != 0 {
+		d.IdleBoots = r.Uvarint()
 	}
 	return d
 }

@@ -48,12 +48,12 @@ func TestRecordKeepsLostTailFlag(t *testing.T) {
 }
 
 // Release 995fe231 cannot read the count.
-func TestRecordHasUnloadedBootsOnlyFromFormat4(t *testing.T) {
+func TestRecordHasIdleBootsOnlyFromFormat4(t *testing.T) {
 	solo := topology.Solo(wire.ClusterID{3}, topology.Node{ID: wire.NodeID{1}, Boot: 2, ClientPort: 1, BusPort: 2}, topology.ShardID{4})
 	for format, want := range map[topology.Format]uint64{topology.Format3: 0, topology.Format4: 7} {
 		record := Record{Node: wire.NodeID{1}, Boot: 9, State: solo.WithFormat(format)}
-		record.dataLog = DataLogID{ID: [16]byte{5}, Cut: true, UnloadedBoots: 7}
-		if read, err := DecodeRecord(record.Append(nil)); err != nil || !read.dataLog.Cut || read.dataLog.UnloadedBoots != want {
+		record.dataLog = DataLogID{ID: [16]byte{5}, Cut: true, IdleBoots: 7}
+		if read, err := DecodeRecord(record.Append(nil)); err != nil || !read.dataLog.Cut || read.dataLog.IdleBoots != want {
 			t.Errorf("format %d: read %+v: %v", format, read.dataLog, err)
 		}
 	}

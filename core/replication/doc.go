@@ -63,7 +63,9 @@
 //     before a full sync erases its data, and rejoins only when the full sync is on its disk.
 //   - R8. Membership in the set belongs to one boot. A later boot that may have lost the tail of
 //     its log is not in sync, whatever the configuration says. A primary in that state says so at
-//     once, and a replica takes over. Every node waits a grace period after it starts.
+//     once, and a replica takes over. Every node waits a grace period after it starts. The
+//     primary counts the acknowledgements of an intact later boot only once it has renewed the
+//     entry, so a log whose last boot is older than the entry is a copy that lacks them.
 //   - R9. If every in-sync member is gone, the shard does not serve, and only an operator can
 //     accept the loss ([Machine.TakeOver]). If they are all back but each may have lost its tail,
 //     the member with the longest log becomes the primary, so nothing is lost if any log is in fact

@@ -129,6 +129,9 @@ func (m *Machine) handleState(from wire.NodeID, boot uint64, answer *message) {
 	if answer.match > f.match {
 		f.batching.onAck(max(m.now-answer.stamp, 0))
 	}
+	if listed, ok := m.shard.InSyncReplica(f.id); ok && !f.matched && listed.Boot < f.boot {
+		m.primary.beatAt = m.now // writes wait for its entry, so review the set at once
+	}
 	f.matched = true
 	f.match, f.durable = max(f.match, answer.match), max(f.durable, answer.durable)
 	f.sent, f.applied = max(f.sent, f.match), max(f.applied, answer.applied.Number)

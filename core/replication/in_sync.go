@@ -65,9 +65,9 @@ func (m *Machine) wanted() (next, joining []topology.InSyncReplica) {
 		// R8: it lacks entries that it should have
 		case f.needsFullSync || f.boot > 0 && listed.Boot < f.since:
 		case m.releases(f), f.silent() || m.log.lag(f.match) > m.options.Lag && f.matched:
-			lagging = append(lagging, listed)
+			lagging = append(lagging, f.renew(listed))
 		default:
-			next = append(next, listed)
+			next = append(next, f.renew(listed))
 		}
 	}
 	if len(next) < m.options.Minimum {
@@ -77,6 +77,14 @@ func (m *Machine) wanted() (next, joining []topology.InSyncReplica) {
 	}
 	slices.SortFunc(next, func(a, b topology.InSyncReplica) int { return a.Node.Compare(b.Node) })
 	return next, joining
+}
+
+// renew returns the entry of a member that has lost nothing, for the boot that answers now. (R8)
+func (f *follower) renew(listed topology.InSyncReplica) topology.InSyncReplica {
+	if f.matched && !f.silent() {
+		listed.Boot = max(listed.Boot, f.boot)
+	}
+	return listed
 }
 
 // proposeInSync proposes a set. Joining members count from now on, because the proposal may commit

@@ -262,8 +262,8 @@ func (m *Machine) commit() {
 	}
 	for _, f := range p.others {
 		listed, counts := m.counted(f.id)
-		// R8: it may have lost acknowledged entries, so wait until it is out of the set.
-		if counts && (!f.matched || listed.Boot < f.since) {
+		// R8: it has restarted, so wait until it is out of the set or its entry is renewed.
+		if counts && (!f.matched || listed.Boot < f.since || listed.Boot != f.boot) {
 			return
 		}
 		if counts || f.awaited {

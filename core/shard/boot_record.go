@@ -8,7 +8,10 @@ const KindBoot Kind = 18
 // BootRecord describes one boot (one run of the process) of a member of a replicated shard. After a
 // restart it shows whether the log may have lost entries that the node had acknowledged.
 type BootRecord struct {
-	// Boot is the number of the boot. Since is the earliest boot since which the log has lost no
+	// Boot is the number of the boot. One that has not begun to replicate repeats the number that
+	// it has found.
+	//
+	// Since is the earliest boot since which the log has lost no
 	// acknowledged entry.
 	Boot, Since uint64
 	// System identifies the OS boot, or is 0 if unknown. If it is unchanged after a restart,

@@ -45,6 +45,8 @@ type diskAccount struct {
 	afterLoading uint64
 	// found is what the node log said about the data log when the node started.
 	found membership.DataLogID
+	// countsIdle is set if the boot began at a format level that counts idle boots.
+	countsIdle bool
 	// loadedGaps counts the gaps in the loaded records.
 	loadedGaps int
 	// opened is the record after which the log was last opened, and reopenings counts how often
@@ -84,6 +86,7 @@ func (m *monitor) diskEvent(event core.Event) {
 	a := &m.disk
 	if _, ok := event.(*core.Start); ok {
 		a.found = m.d.durable.memory.DataLog()
+		a.countsIdle = m.d.node.State().Format() >= topology.Format4
 	}
 	if records, ok := event.(*core.DataRecords); ok && m.d.data.log != nil {
 		m.load(records)
@@ -154,7 +157,7 @@ func (m *monitor) checkStillIntact() {
 		return // RECOVER has written a node record that names no data log
 	}
 	was := &before.monitor.disk
-	idle := was.intact && before.node.Replication() == nil && before.node.Boot()+1 == m.d.node.Boot()
+	idle := was.intact && was.countsIdle && before.node.Replication() == nil && before.node.Boot()+1 == m.d.node.Boot()
 	undisturbed := before.monitor.changes == 0 && was.reopenings == 0 && before.data.failure == nil && before.logFailure == nil
 	keptAll := before.data.policy == FsyncAlways || before.data.powerLosses == m.d.data.powerLosses
 	if idle && undisturbed && keptAll && a.loaded.Record >= was.afterLoading {
@@ -237,7 +240,7 @@ func (m *monitor) claimsIntact(v *mirror.View, boot uint64, keptPageCache bool) 
 
 // provesIntact is claimsIntact for a node log that says id about the data log.
 func provesIntact(v *mirror.View, id membership.DataLogID, boot uint64, keptPageCache bool) bool {
-	current := v.Boot.Boot <= boot && boot <= v.Boot.Boot+id.UnloadedBoots
+	current := v.Boot.Boot <= boot && boot <= v.Boot.Boot+id.IdleBoots
 	if v.Gap || !current || !v.Boot.Whole {
 		return false
 	}

@@ -66,7 +66,7 @@ func (d *dataLog) endLoading(last uint64, numbers *shard.Numbers) {
 		d.log.Open(last, *numbers)
 		d.synced = last
 	}
-	d.link.onLoaded(d.settings.AppendOnly && numbers.Tie.Log == noLogID)
+	d.link.onLoaded(d.settings.AppendOnly && numbers.Tie.Log == noLogID, d.integrity.idle())
 }
 
 // emitRecords emits the step's records. They go first among the effects, so that a driver writes

@@ -33,9 +33,9 @@ type logLink struct {
 	positionSaved bool
 	// flagPending is set from when the flag is raised until it is durable.
 	flagPending bool
-	// loadedPending is set from the end of loading until the node log no longer says that this
+	// activePending is set from onActive until the node log no longer says that this
 	// boot has acknowledged nothing.
-	loadedPending bool
+	activePending bool
 }
 
 // nodeLog is the part of membership.Node that a logLink uses.
@@ -70,27 +70,37 @@ func (l *logLink) verify(id [16]byte, last uint64) error {
 }
 
 // onBoot is called before the boot's first node record. If counted is set, node records say until
-// onLoaded that the boot has acknowledged nothing, so that it does no harm if it ends that early.
+// onActive that the boot has acknowledged nothing, so that it does no harm if it ends that early.
 func (l *logLink) onBoot(counted bool) {
 	l.saved = l.found
-	l.saved.UnloadedBoots = 0
+	l.saved.IdleBoots = 0
 	if counted {
-		l.saved.UnloadedBoots = l.found.UnloadedBoots + 1
+		l.saved.IdleBoots = l.found.IdleBoots + 1
 	}
 	l.save(false)
 }
 
 // onLoaded lowers the flag, which was about an earlier boot. unnamed says that the log has no ID,
-// and so is not the one whose position the node knew.
-func (l *logLink) onLoaded(unnamed bool) {
+// and so is not the one whose position the node knew. idle says that onActive will follow later.
+func (l *logLink) onLoaded(unnamed, idle bool) {
 	replaced := unnamed && l.saved.Position > 0
 	if replaced {
 		l.saved.Position = 0
 	}
-	l.loadedPending = l.saved.UnloadedBoots > 0
-	l.saved.UnloadedBoots = 0
 	l.saved.Cut = false
-	l.save(replaced || l.loadedPending)
+	if !idle {
+		l.onActive()
+	}
+	l.save(replaced)
+}
+
+// onActive resets the count of idle boots, because this one is about to acknowledge entries.
+func (l *logLink) onActive() {
+	if l.saved.IdleBoots > 0 {
+		l.saved.IdleBoots = 0
+		l.activePending = true
+		l.save(true)
+	}
 }
 
 // save passes the store's part to the node log, which writes it now or with its next record.
@@ -130,16 +140,16 @@ func (l *logLink) setFlag(raised bool) {
 
 // checkDurable notices that the node log has synced what was pending.
 func (l *logLink) checkDurable() {
-	if (l.flagPending || l.loadedPending) && l.node.LogFailure() == nil && l.node.RecordDurable() {
+	if (l.flagPending || l.activePending) && l.node.LogFailure() == nil && l.node.RecordDurable() {
 		l.flagPending = false
-		l.loadedPending = false
+		l.activePending = false
 	}
 }
 
 // durable is false while the node log on disk would make a restart trust the data log too much.
 func (l *logLink) durable() bool {
 	l.checkDurable()
-	return !l.flagPending && !l.loadedPending
+	return !l.flagPending && !l.activePending
 }
 
 // skipTo makes the next boot follow this boot number.

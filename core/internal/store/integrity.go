@@ -33,6 +33,9 @@ type integrity struct {
 	boot, system uint64
 	// since is the earliest boot since which the log has lost no acknowledged entry.
 	since uint64
+	// active is the last boot that may have acknowledged entries with this log. It is an earlier
+	// one while this boot is idle, that is, while it only passes on that boot's claim.
+	active uint64
 	// claims is set if this boot keeps a boot record. A node that never replicated needs none.
 	claims bool
 	// logged is the last boot record of this boot.
@@ -138,7 +141,7 @@ type findings struct {
 
 // recoverIntegrity returns the first state of a boot.
 func recoverIntegrity(f findings) integrity {
-	i := integrity{state: logOff, boot: f.boot, system: f.system, since: f.boot}
+	i := integrity{state: logOff, boot: f.boot, system: f.system, since: f.boot, active: f.boot}
 	if f.record.Void {
 		i.contents = contentsIncomplete
 	}
@@ -149,18 +152,33 @@ func recoverIntegrity(f findings) integrity {
 	// A log without an ID in the node log was turned off after its last boot record.
 	withdrawn := f.link.ID == [16]byte{} || f.link.Cut || f.endsInGap
 	if !withdrawn {
-		// The unloaded boots have acknowledged nothing. One of them may have written the record, if
-		// it ended before its node log had reset the count.
+		// The idle boots have acknowledged nothing. The record may name one of them, if that ended
+		// before its node log had reset the count.
 		record := f.record
 		if record.Boot < f.boot {
-			record.Boot = min(record.Boot+f.link.UnloadedBoots, f.boot-1)
+			record.Boot = min(record.Boot+f.link.IdleBoots, f.boot-1)
 		}
 		i.since = record.SinceAt(f.boot, f.system)
 	}
-	// A boot record speaks only to the next boot. This one passes on what it has found, because it
-	// may end before the voters have registered it and replication has started.
-	i.claims = i.since < f.boot || f.record.Void
+	// This boot passes on what it has found, because it may end before the voters have registered
+	// it and replication has started.
+	if i.since < f.boot {
+		i.active = f.record.Boot
+	}
+	i.claims = i.idle() || f.record.Void
 	return i
+}
+
+func (i *integrity) idle() bool { return i.active < i.boot }
+
+// activate is called before replication starts. listed is the boot in the node's in-sync entry, or
+// 0. An entry names only a boot that has replicated, so one after active ran on another copy of the
+// directory, and this log lacks what it acknowledged.
+func (i *integrity) activate(listed uint64) {
+	if listed > i.active {
+		i.since = i.boot
+	}
+	i.active = i.boot
 }
 
 // handle makes a transition.
@@ -289,7 +307,7 @@ func (i *integrity) bootRecord(always, stopping bool) shard.BootRecord {
 		return shard.BootRecord{}
 	}
 	return shard.BootRecord{
-		Boot: i.boot, Since: i.since, System: i.system,
+		Boot: i.active, Since: i.since, System: i.system,
 		Whole: true, Synced: always, Ended: stopping, Void: i.contents == contentsIncomplete,
 	}
 }

@@ -79,9 +79,9 @@ func TestFirstStateOfABoot(t *testing.T) {
 		{"kill", func(f *findings) { f.record.Synced, f.record.System = false, 70 }, logIntact, 2, true},
 		{"clean shutdown", func(f *findings) { f.record.Synced, f.record.Ended = false, true }, logIntact, 2, true},
 		{"record of an earlier boot", func(f *findings) { f.record.Boot = 3 }, logIntact, 5, false},
-		{"boots that ended while loading", func(f *findings) { f.record.Boot, f.link.UnloadedBoots = 2, 2 }, logIntact, 2, true},
-		{"record of a boot that counts as unloaded", func(f *findings) { f.link.UnloadedBoots = 1 }, logIntact, 2, true},
-		{"record from before an uncounted boot", func(f *findings) { f.record.Boot, f.link.UnloadedBoots = 2, 1 }, logIntact, 5, false},
+		{"boots that ended while loading", func(f *findings) { f.record.Boot, f.link.IdleBoots = 2, 2 }, logIntact, 2, true},
+		{"record of a boot that counts as idle", func(f *findings) { f.link.IdleBoots = 1 }, logIntact, 2, true},
+		{"record from before an uncounted boot", func(f *findings) { f.record.Boot, f.link.IdleBoots = 2, 1 }, logIntact, 5, false},
 		{"no record", func(f *findings) { f.record = shard.BootRecord{} }, logIntact, 5, false},
 		{"flag", func(f *findings) { f.link.Cut = true }, logIntact, 5, false},
 		{"log was turned off", func(f *findings) { f.link.ID = noLogID }, logIntact, 5, false},
@@ -108,9 +108,14 @@ func TestBootWithoutReplicationPassesOnWhatItFound(t *testing.T) {
 		found.record = i.bootRecord(true, false)
 		found.boot++
 		found.system++
+		found.link.IdleBoots++
 	}
-	if since := recoverIntegrity(found).since; since != 2 {
-		t.Errorf("the log is intact since boot %d, want 2", since)
+	// Boot 4 was the last that replicated with this log.
+	for listed, want := range map[uint64]uint64{2: 2, 4: 2, 5: found.boot, 7: found.boot} {
+		i := recoverIntegrity(found)
+		if i.activate(listed); i.since != want {
+			t.Errorf("with boot %d in sync, the log is intact since boot %d, want %d", listed, i.since, want)
+		}
 	}
 }
 
@@ -223,14 +228,14 @@ func TestNodeAcknowledgesOnlyOnceTheFlagIsDurable(t *testing.T) {
 	}
 }
 
-func TestNodeAcknowledgesOnlyOnceItsBootNoLongerCountsAsUnloaded(t *testing.T) {
-	found := membership.DataLogID{ID: [16]byte{1}, UnloadedBoots: 2}
+func TestNodeAcknowledgesOnlyOnceItsBootNoLongerCountsAsIdle(t *testing.T) {
+	found := membership.DataLogID{ID: [16]byte{1}, IdleBoots: 2}
 	node := &fakeNodeLog{written: found, durable: found}
 	d := dataLog{link: logLink{node: node, found: found}}
-	if d.link.onBoot(true); d.link.saved.UnloadedBoots != 3 {
+	if d.link.onBoot(true); d.link.saved.IdleBoots != 3 {
 		t.Errorf("the node record is %+v while loading", d.link.saved)
 	}
-	if d.link.onLoaded(false); d.canAck() || node.written.UnloadedBoots != 0 {
+	if d.link.onLoaded(false, false); d.canAck() || node.written.IdleBoots != 0 {
 		t.Fatalf("canAck is %t with the node record %+v", d.canAck(), node.written)
 	}
 	if node.durable = node.written; !d.canAck() {

@@ -108,10 +108,14 @@ func (s *Store) applySettings() {
 func (s *Store) startReplication() {
 	options := s.options.Replication
 	options.Scale = s.at.Scale
+	own := s.ownShard()
+	listed, _ := own.InSyncReplica(s.cluster.ID())
+	s.integrity.activate(listed.Boot)
+	s.link.onActive()
 	start := replication.Start{
 		Now: s.at.Now, Self: s.cluster.ID(), Boot: s.cluster.Boot(),
 		Since: s.integrity.since, Void: s.integrity.contents == contentsIncomplete,
-		Healths: s.cluster, MayDiscard: s.Discards.allows, Report: s.report, Dumped: s.Dumps.loadedIn(s.ownShard().ID),
+		Healths: s.cluster, MayDiscard: s.Discards.allows, Report: s.report, Dumped: s.Dumps.loadedIn(own.ID),
 	}
 	s.entries.restore(&start)
 	machine, err := replication.New(replicationHost{&s.Links, s}, options, start)
