@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log"
+	"log" //nolint:depguard // slog.Default writes to it
 	"log/slog"
 	"net"
 	"os"

@@ -103,7 +103,8 @@ func TestKEYSKeepsThePromiseOfSCAN(t *testing.T) {
 	h.send(1, request("KEYS", "*"))
 	steps := 0
 	for ; h.replies[1] == ""; steps++ {
-		added, deleted := numberedWords(fmt.Sprint("new", steps, ":"), perStep, "v"), numberedWords(fmt.Sprint("new", steps-2, ":"), perStep/2)
+		added := numberedWords(fmt.Sprint("new", steps, ":"), perStep, "v")
+		deleted := numberedWords(fmt.Sprint("new", steps-2, ":"), perStep/2)
 		h.send(0, request(append([]string{"MSET"}, added...)...)+request(append([]string{"DEL"}, deleted...)...))
 	}
 	listed := map[string]int{}

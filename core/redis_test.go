@@ -23,8 +23,8 @@ func startRedis(t *testing.T) (address string) {
 	t.Helper()
 	longtest.External(t, "redis-server")
 	port := freePort(t)
-	process := exec.Command("redis-server", "--port", port, "--bind", "127.0.0.1", "--dir", t.TempDir(), "--cluster-enabled", "yes", "--save", "",
-		"--cluster-port", freePort(t), "--enable-debug-command", "yes", "--proto-max-bulk-len", "1mb")
+	process := exec.Command("redis-server", "--port", port, "--bind", "127.0.0.1", "--dir", t.TempDir(), "--cluster-enabled", "yes",
+		"--save", "", "--cluster-port", freePort(t), "--enable-debug-command", "yes", "--proto-max-bulk-len", "1mb")
 	if err := process.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -115,7 +115,8 @@ func TestVotersSpreadAgainWhenAZoneReturns(t *testing.T) {
 		n.slow = nil
 		n.run(10 * time.Second)
 		var inZone [3]int
-		for _, i := range n.raftVoters(slices.IndexFunc(n.nodes, func(h *harness) bool { return h.node.Consensus().Leader() == h.node.ID() })) {
+		leader := slices.IndexFunc(n.nodes, func(h *harness) bool { return h.node.Consensus().Leader() == h.node.ID() })
+		for _, i := range n.raftVoters(leader) {
 			inZone[i%3]++
 		}
 		if slices.Sort(inZone[:]); inZone != [3]int{1, 2, 2} {

@@ -109,7 +109,8 @@ func TestStagedValueIsOutOfSightUntilItIsPublished(t *testing.T) {
 	}
 	s.Apply(Mutation{Kind: FlushSlot, Slot: slots.Of(other)})
 	expired := slices.Collect(s.Expirations(10, 10))
-	if got := fmt.Sprint(s.Len(), s.Expiring(), s.Occupied().Empty(), expired, s.StagedNames(), s.Check()); got != "0 0 true [] [name] <nil>" {
+	got := fmt.Sprint(s.Len(), s.Expiring(), s.Occupied().Empty(), expired, s.StagedNames(), s.Check())
+	if got != "0 0 true [] [name] <nil>" {
 		t.Errorf("while it is staged: %s", got)
 	}
 	for s.Working() {

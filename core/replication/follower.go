@@ -232,7 +232,10 @@ func (m *Machine) sendNext(f *follower) bool {
 func (m *Machine) sendEntries(f *follower, end uint64) {
 	f.batching.onEntriesSent(m.now, m.primary.committedAt)
 	after, _ := m.log.at(f.sent)
-	frame := message{kind: messageEntries, stamp: m.primary.stamp, committed: m.commitNotice(), syncID: f.syncID, pages: f.pages, after: after, data: m.entries[:0]}
+	frame := message{
+		kind: messageEntries, stamp: m.primary.stamp, committed: m.commitNotice(),
+		syncID: f.syncID, pages: f.pages, after: after, data: m.entries[:0],
+	}
 	for i := m.log.indexAfter(f.sent); i < len(m.log.entries) && m.log.entries[i].Number <= end; i++ {
 		e := &m.log.entries[i].Entry
 		if large := m.log.largeAt(e.Number); large != nil {

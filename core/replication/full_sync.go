@@ -114,7 +114,10 @@ func (m *Machine) sendPage(f *follower) bool {
 	}
 	m.sendCovered(f)
 	last := c.done && f.pages == c.first+uint64(len(c.pages))-1
-	frame := message{kind: messagePage, stamp: m.primary.stamp, committed: m.commitNotice(), syncID: f.syncID, pages: f.pages, after: page.after, last: last}
+	frame := message{
+		kind: messagePage, stamp: m.primary.stamp, committed: m.commitNotice(),
+		syncID: f.syncID, pages: f.pages, after: page.after, last: last,
+	}
 	if len(page.data) > m.log.largeBytes() {
 		m.sendData(f, &frame, [][]byte{page.data})
 	} else {

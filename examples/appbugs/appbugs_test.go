@@ -39,7 +39,7 @@ func connect(t *testing.T, c *embertest.Sim, host string) *redis.ClusterClient {
 func duringChaos(work func(i int)) {
 	for i, end := 0, time.Now().Add(chaos); time.Now().Before(end); i++ {
 		work(i)
-		time.Sleep(20 * time.Millisecond)
+		time.Sleep(20 * time.Millisecond) //nolint:forbidigo // virtual time
 	}
 }
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log"
+	"log" //nolint:depguard // raft.DefaultLogger takes its Logger
 	"time"
 
 	"go.etcd.io/raft/v3"

@@ -7,7 +7,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"log"
+	"log" //nolint:depguard // for log.Fatal
 	"net/http"
 	"strings"
 	"sync"

@@ -118,7 +118,9 @@ func TestExportRefusesAnUnfinishedFullSync(t *testing.T) {
 	log.Open(0, shard.Numbers{})
 	boot := shard.BootRecord{Boot: 1, Since: 1, Whole: true, Void: true}
 	log.Add(shard.KindBoot, 0, boot.Append)
-	log.Write(&keyspace.Mutation{Kind: keyspace.Overwrite, Slot: slots.Of([]byte("a")), Key: []byte("a"), Offset: 99_999, Value: []byte("x")})
+	log.Write(&keyspace.Mutation{
+		Kind: keyspace.Overwrite, Slot: slots.Of([]byte("a")), Key: []byte("a"), Offset: 99_999, Value: []byte("x"),
+	})
 	log.Seal()
 	var records [][]byte
 	for _, record, ok := log.Next(); ok; _, record, ok = log.Next() {

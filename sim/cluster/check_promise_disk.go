@@ -208,7 +208,10 @@ func (m *monitor) checkRecoverable() {
 		a.afterLoading = node.DataLog().Last()
 	}
 	v := &a.log.Written
-	if a.written = *v; !m.logOpen() || a.failed || m.d.data.failure != nil || node.ScriptSuspended() && !m.d.isReplica() || node.DataLog().Last() != v.Record {
+	a.written = *v
+	works := m.logOpen() && !a.failed && m.d.data.failure == nil
+	held := node.ScriptSuspended() && !m.d.isReplica()
+	if !works || held || node.DataLog().Last() != v.Record {
 		return
 	}
 	if v.Gap {

@@ -121,7 +121,8 @@ func (m *monitor) checkAck(ack *tap.Message) {
 	}
 	switch {
 	case now.incomplete && ack.End != replication.Position{}, !now.incomplete && (ack.Applied != m.nextRead() || ack.End != end):
-		m.fail("acknowledged entry", "reported %v applied of %v, but has %v of %v, incomplete: %t", ack.Applied, ack.End, now.applied, end, now.incomplete)
+		m.fail("acknowledged entry", "reported %v applied of %v, but has %v of %v, incomplete: %t",
+			ack.Applied, ack.End, now.applied, end, now.incomplete)
 	case now.repl.IntactSince(topology.InSyncReplica{Boot: ack.Since - 1}) && ack.Since > 0 || !now.repl.IntactSince(topology.InSyncReplica{Boot: ack.Since}):
 		m.fail("intact log", "told its primary that it has lost nothing since boot %d, which is not what it found at its start", ack.Since)
 	}

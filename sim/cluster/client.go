@@ -343,7 +343,8 @@ func isRefusal(text []byte) bool {
 		return true // the command that the script called was refused
 	}
 	code, _, _ := bytes.Cut(text, []byte(" "))
-	return slices.Contains([]string{"CLUSTERDOWN", "TRYAGAIN", "LOADING", "OOM", "MISCONF", "NOREPLICAS", "BUSY", "MASTERDOWN"}, string(code))
+	refusals := []string{"CLUSTERDOWN", "TRYAGAIN", "LOADING", "OOM", "MISCONF", "NOREPLICAS", "BUSY", "MASTERDOWN"}
+	return slices.Contains(refusals, string(code))
 }
 
 // handleRefusal follows a redirect, schedules a retry, or gives the task up.

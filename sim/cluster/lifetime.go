@@ -170,7 +170,8 @@ func (l *lifetime) changePolicy() {
 		return l.caller.call(l.addresses[0], words...).ok && !slices.ContainsFunc(l.nodes, func(d *driver) bool { return !known(d) })
 	})
 	if l.policy.Voters == 1 || l.source.Chance(500_000) {
-		l.require("policy", "the cluster is still repairing", readyWithin, func() bool { return !l.shows("cluster_placement_state", "repairing") })
+		repaired := func() bool { return !l.shows("cluster_placement_state", "repairing") }
+		l.require("policy", "the cluster is still repairing", readyWithin, repaired)
 	}
 }
 
@@ -290,7 +291,8 @@ func (l *lifetime) write(key string) bool {
 	}
 	// An attempt that got no reply may have written the next value already.
 	if old, _ := strconv.Atoi(reply.text); old < l.written-1 {
-		l.World.Fail(sim.Violation, "survival", fmt.Sprintf("after %s the key %s is %q instead of %d", l.event, key, reply.text, l.written-1))
+		detail := fmt.Sprintf("after %s the key %s is %q instead of %d", l.event, key, reply.text, l.written-1)
+		l.World.Fail(sim.Violation, "survival", detail)
 	}
 	return true
 }

@@ -70,14 +70,6 @@ type allowedLoss struct {
 	refusal string
 }
 
-// primaryTerm returns the node's term as primary, or 0.
-func (d *driver) primaryTerm() uint64 {
-	if repl := d.node.Replication(); repl != nil {
-		return repl.PrimaryTerm()
-	}
-	return 0
-}
-
 // covers reports whether the loss may undo an event's mutations.
 func (a *allowedLoss) covers(e *event) bool {
 	return a.total || a.unsynced && e.at < a.failedOver || e.shard == a.shard && (a.async && e.to <= e.by.losses.asyncUntil || a.unsynced && (a.replicated || e.to <= e.by.ledger.committed))

@@ -21,7 +21,8 @@ var purgeLost = clusterScenario("purge-lost", "the target of an open slot loses 
 		s.command(3*time.Second, 1, 2, "MOVEKEYS", p.number, "@"+target[0], "10", "500")
 		s.command(3*time.Second, 1, 3, "CONFIG", "SET", "appendonly", "no")
 		s.fault(sim.Fault{At: 4 * time.Second, Kind: sim.FaultKill, Hosts: source, For: time.Millisecond})
-		s.fault(sim.Fault{At: 8 * time.Second, Kind: sim.FaultPartition, Hosts: target, Peers: without(names, target), For: 3 * time.Second})
+		others := without(names, target)
+		s.fault(sim.Fault{At: 8 * time.Second, Kind: sim.FaultPartition, Hosts: target, Peers: others, For: 3 * time.Second})
 		s.fault(sim.Fault{At: 8100 * time.Millisecond, Kind: sim.FaultKill, Hosts: target, For: time.Millisecond})
 		p.ask(9*time.Second, "DEL")
 		if s.random.Chance(500_000) {

@@ -24,7 +24,9 @@ import (
 func (r *Resharder) abortImport(open topology.OpenSlot, done membership.Outcome) {
 	attempt, _ := r.begin(open)
 	// Keys without the label of this import are orphans, which the source must not get.
-	if !attempt.returned && !r.store.Copies.Unusable().Contains(open.Slot) && (r.space.Count(open.Slot) > 0 || r.machine.Unresolved(open.Slot)) {
+	orphaned := r.store.Copies.Unusable().Contains(open.Slot)
+	mayHaveKeys := r.space.Count(open.Slot) > 0 || r.machine.Unresolved(open.Slot)
+	if !attempt.returned && !orphaned && mayHaveKeys {
 		attempt.waiting = append(attempt.waiting, done)
 		if !r.machine.Returns(open.Slot) {
 			r.machine.Return(r.Clock(), open, func(err error) { r.keysReturned(open, err) })

@@ -13,7 +13,8 @@ import (
 // tool runs a Redis program against a node and returns its output.
 func tool(t *testing.T, name string, p *process, args ...string) string {
 	t.Helper()
-	out, err := exec.CommandContext(t.Context(), name, append([]string{"-h", "127.0.0.1", "-p", fmt.Sprint(p.port)}, args...)...).CombinedOutput()
+	address := []string{"-h", "127.0.0.1", "-p", fmt.Sprint(p.port)}
+	out, err := exec.CommandContext(t.Context(), name, append(address, args...)...).CombinedOutput()
 	if err != nil {
 		t.Errorf("%s %v: %v\n%s", name, args, err, out)
 	}
