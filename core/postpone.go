@@ -69,7 +69,8 @@ func (n *Node) postpone(c *clients.Client, p *clients.Request) bool {
 	if n.store.Status.LeaseLost && n.usesData(c, p) {
 		mode = allPaused
 	}
-	evicting := n.memory.Behind && !n.gates.noActiveExpiry // a node that may not evict never catches up
+	// A node that may not evict never catches up.
+	evicting := n.memory.Behind && !n.gates.noActiveExpiry
 	if n.store.Status.BacklogFull || n.store.Status.WritesPaused || evicting {
 		mode = max(mode, writesPaused)
 	}

@@ -43,7 +43,8 @@ func payloadOf(m keyspace.Mutation) string {
 
 // A large write replicates, migrates both ways and loads after a restart, without a failover and
 // in at most three times its size. Only the large size bounds the memory, because the small one is
-// lost in a node's other allocations. The race detector's own memory would count, so it is left out.
+// lost in a node's other allocations. The race detector's own memory would count, so it is left
+// out.
 func TestLargeWrites(t *testing.T) {
 	const slot = "3300"
 	megabytes := longtest.Pick(4, 64)
