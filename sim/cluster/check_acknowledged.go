@@ -285,7 +285,7 @@ func (l *lineage) allow(e *event) {
 		default:
 			k.allowReturn()
 			if !e.loss.slotsGivenUp {
-				if e.loss.partial {
+				if e.loss.partial[key] {
 					k.addPartial(data[key])
 				}
 				survivor := data[key].Digest()
@@ -297,7 +297,8 @@ func (l *lineage) allow(e *event) {
 					k.revived = e
 				}
 			}
-			if e.loss.slotsGivenUp || e.loss.fragments || e.loss.stale.Contains(slot) || e.loss.total && e.loss.staged.Contains(slot) {
+			fragment := slices.Contains(e.loss.fragments, key)
+			if e.loss.slotsGivenUp || fragment || e.loss.stale.Contains(slot) || e.loss.total && e.loss.staged.Contains(slot) {
 				k.rollBack(0, e.loss, e.loss.open.Contains(slot))
 			}
 		}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
@@ -43,11 +45,21 @@ func (gone *deletion) check(maxMemory int64, policy string) error {
 	return nil
 }
 
-// hasFragments reports whether the node lists keys that an unfinished full sync may have left
+// fragments returns the keys that the node lists because an unfinished full sync may have left them
 // incomplete. It deletes them before it serves.
-func (d *driver) hasFragments() bool {
-	_, listed := d.node.Space().Staged([]byte("fragments"))
-	return listed
+func (d *driver) fragments() (names []string) {
+	space := d.node.Space()
+	list, found := space.Staged([]byte("fragments"))
+	if !found {
+		return nil
+	}
+	for row := range list.Rows(0) {
+		member := row.Element().Append(nil) // a slot (2) and a key
+		slot := slots.Slot(binary.BigEndian.Uint16(member))
+		deletion := keyspace.Mutation{Kind: keyspace.Delete, Standalone: space.Standalone(), Slot: slot, Key: member[2:]}
+		names = append(names, string(model.Named(&deletion).Key))
+	}
+	return names
 }
 
 // recordNodeDeletion checks a mutation that a primary is about to make without a command. It
@@ -55,7 +67,10 @@ func (d *driver) hasFragments() bool {
 func (d *driver) recordNodeDeletion(mutation *keyspace.Mutation) *event {
 	c, space := d.cluster, d.node.Space()
 	fields := mutation.Kind == keyspace.Remove && !space.Hides(mutation.Slot)
-	if !fields && mutation.Kind != keyspace.Delete || d.hasFragments() {
+	if !fields && mutation.Kind != keyspace.Delete {
+		return nil
+	}
+	if !fields && slices.Contains(d.fragments(), string(model.Named(mutation).Key)) {
 		return nil
 	}
 	value, _ := space.Peek(mutation.Slot, mutation.Key)

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 )
 
 // This file decides when acknowledged writes may be lost, following docs/guarantees.md. A loss is
@@ -59,11 +61,11 @@ type allowedLoss struct {
 	// Below format level 4 only the primary syncs the keys of a migration, so its successor may
 	// lose those that came before with its unsynced records.
 	failedOver time.Duration
-	// partial is set if a surviving key may be a part of a value, because an atomic migration or a
-	// full sync below format level 4 has sent it in parts.
-	partial bool
-	// fragments is set if the node will delete keys that an unfinished full sync has left.
-	fragments bool
+	// partial has the keys that may survive as a part of a value, because a migration or a full
+	// sync below format level 4 has copied them.
+	partial map[string]bool
+	// fragments has the keys that the node will delete because an unfinished full sync left them.
+	fragments []string
 	// slotsGivenUp is set if no key of the slots survives.
 	slotsGivenUp bool
 	// refusal, if not empty, says why the loss is not allowed after all.
@@ -100,6 +102,8 @@ type allowedLosses struct {
 	failedOver map[topology.ShardID]time.Duration
 	// oldFormatAt is when a node last applied a mutation below format level 4, or 0.
 	oldFormatAt time.Duration
+	// copiedInParts has the keys that a migration or a full sync has copied below format level 4.
+	copiedInParts map[string]bool
 	// async is set once a node has acknowledged writes without waiting for replicas.
 	async bool
 	// times has the instants of all allowed losses.
@@ -114,8 +118,8 @@ type allowedLosses struct {
 func newAllowedLosses(nodes int) allowedLosses {
 	return allowedLosses{
 		intactSince: make([]uint64, nodes), unaware: make([]uint64, nodes), cause: make([]string, nodes), rolledBack: make([]string, nodes), takeover: make([]bool, nodes), lostEpoch: map[topology.ShardID]uint64{},
-		undetected: make([]bool, nodes),
-		pending:    map[topology.ShardID]*allowedLoss{}, lastServed: map[topology.ShardID]*driver{}, failedOver: map[topology.ShardID]time.Duration{},
+		undetected: make([]bool, nodes), copiedInParts: map[string]bool{},
+		pending: map[topology.ShardID]*allowedLoss{}, lastServed: map[topology.ShardID]*driver{}, failedOver: map[topology.ShardID]time.Duration{},
 	}
 }
 
@@ -133,6 +137,29 @@ type bootLosses struct {
 	servedTerm uint64
 	// sawFailed has the members that the node considered failed while it chose the next primary.
 	sawFailed []topology.NodeID
+	// oldFullSync is set during a full sync that began below format level 4.
+	oldFullSync bool
+}
+
+// recordOldFormat records what a mutation below format level 4 allows a later loss to do.
+func (d *driver) recordOldFormat(mutation *keyspace.Mutation) {
+	c, state, repl := d.cluster, d.node.State(), d.node.Replication()
+	old := state.Format() < topology.Format4 && c.Config.HoldUpgrade > 0
+	d.losses.oldFullSync = repl != nil && repl.Incomplete() && (old || d.losses.oldFullSync)
+	copied := d.losses.oldFullSync
+	if old {
+		c.allowed.oldFormatAt = c.World.Now()
+		_, isOpen := state.OpenSlotOf(mutation.Slot)
+		copied = copied || isOpen || d.node.Space().Labels().At(mutation.Slot).State == keyspace.Staged || d.node.Space().Hides(mutation.Slot)
+	}
+	if !copied {
+		return
+	}
+	named := model.Named(mutation)
+	c.allowed.copiedInParts[string(named.Key)] = true
+	if named.Kind == keyspace.Rename || named.Kind == keyspace.Copy {
+		c.allowed.copiedInParts[string(named.Value)] = true
+	}
 }
 
 // mayHaveLost reports whether a loss of acknowledged writes was allowed between two times, in any
@@ -158,9 +185,11 @@ func (d *driver) allowLoss(loss allowedLoss) {
 		loss.staged = d.node.Space().Hidden().Union(d.node.Undecided())
 		loss.stale = staleCopies(d.node.Space().Labels(), d.newestState(), loss.shard)
 	}
-	loss.fragments = loss.total && d.hasFragments()
-	loss.partial = c.allowed.oldFormatAt > 0 && (loss.total || loss.unsynced && loss.failedOver > 0)
+	if loss.total || loss.unsynced && loss.failedOver > 0 {
+		loss.partial = maps.Clone(c.allowed.copiedInParts)
+	}
 	if loss.total {
+		loss.fragments = d.fragments()
 		c.allowed.totalIn = append(c.allowed.totalIn, loss.shard)
 	}
 	d.addEvent(eventLoss, c.history.instant(loss.at)).loss = &loss

@@ -7,7 +7,6 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/settings"
-	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 )
@@ -92,9 +91,7 @@ func (d *driver) recordSuspension() {
 func (d *driver) Applied(client core.ClientID, ordinal uint64, mutation *keyspace.Mutation) {
 	d.traceMutation(mutation, ordinal)
 	d.monitor.applied(client, ordinal, mutation)
-	if d.node.State().Format() < topology.Format4 && d.cluster.Config.HoldUpgrade > 0 {
-		d.cluster.allowed.oldFormatAt = d.cluster.World.Now()
-	}
+	d.recordOldFormat(mutation)
 	d.recordMidStep()
 	d.recordReplicated()
 	d.recordExpiryTime(mutation.ExpireAt)
