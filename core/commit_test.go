@@ -174,3 +174,30 @@ func TestDeposedPrimaryDoesNotShowItsUncommittedWrites(t *testing.T) {
 	g.pass(1)
 	h.expect(1, "KEYS a", "*0\r\n")
 }
+
+// CLUSTER FLUSHSLOT deletes keys although it lacks the write flag.
+func TestFlushSlotIsRefusedLikeAWrite(t *testing.T) {
+	for refusal, cause := range map[string]func(g *testGroup){
+		"MISCONF": func(g *testGroup) {
+			g.nodes[0].step(&LogFailed{Log: DataLog, Reason: diskFull})
+		},
+		"NOREPLICAS": func(g *testGroup) { g.must(0, "CONFIG SET min-in-sync 2", replyOK) },
+	} {
+		for form, commands := range map[string]string{
+			"alone":       "CLUSTER FLUSHSLOT 15495\r\n",
+			"transaction": "MULTI\r\nCLUSTER FLUSHSLOT 15495\r\nEXEC\r\n",
+		} {
+			t.Run(refusal+"/"+form, func(t *testing.T) {
+				g := newUnreplicatedGroup(t, everySecondSync)
+				g.must(0, "SET a 1", replyOK)
+				cause(g)
+				g.pass(1)
+				g.nodes[0].send(0, commands)
+				g.settle()
+				if got := g.nodes[0].take(0); !strings.Contains(got, refusal) || g.digestOfA(0) == 0 {
+					t.Errorf("the reply is %q, and the key remains: %t", got, g.digestOfA(0) != 0)
+				}
+			})
+		}
+	}
+}

@@ -33,7 +33,7 @@ func (n *Node) executeQueue(queue []clients.Queued, migrates bool) {
 			ctx.Reply.Error(errKeyBeingMigrated.Error())
 			continue
 		}
-		if n.gates.slowAdmit && n.cluster.Resetting() && queue[i].Spec.Flags.Has(command.Write) {
+		if n.gates.slowAdmit && n.cluster.Resetting() && n.clients.Current.ChangesData(queue[i].Spec) {
 			ctx.Reply.Error(redirect.ClusterDown.Error())
 			continue
 		}

@@ -80,10 +80,15 @@ func (c *Client) FirstKeyOf(p *Request) []byte {
 // ChangesData reports whether a command, or a command that EXEC would run, is a write.
 func (c *Client) ChangesData(spec *command.Spec) bool {
 	if spec == execSpec {
-		return slices.ContainsFunc(c.Queue, func(q Queued) bool { return q.Spec.Flags.Has(command.Write) })
+		return slices.ContainsFunc(c.Queue, func(q Queued) bool { return isWrite(q.Spec) })
 	}
-	return spec.Flags.Has(command.Write)
+	return isWrite(spec)
 }
+
+// flushSlotSpec is the one command that deletes live keys without the Write flag.
+var flushSlotSpec = command.Resolve([][]byte{[]byte("cluster"), []byte("flushslot")})
+
+func isWrite(spec *command.Spec) bool { return spec.Flags.Has(command.Write) || spec == flushSlotSpec }
 
 // MayWrite reports whether a command may change data or publish a message.
 func (c *Client) MayWrite(spec *command.Spec) bool {
