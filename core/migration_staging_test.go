@@ -176,6 +176,30 @@ func TestMigratedKeySurvivesAFailoverAndAPowerLoss(t *testing.T) {
 	}
 }
 
+func TestReplicaJoinsOnlyOnceItHasSyncedMigratedKeys(t *testing.T) {
+	for how, begin := range migrationKinds {
+		t.Run(how, func(t *testing.T) {
+			g := newUnreplicatedGroupOf(t, 5, func() Options { return dataOptions(settings.FsyncNever) })
+			g.must(0, "SET a old", replyOK)
+			g.must(3, "CLUSTER REPLICATE "+nodeName(2), replyOK)
+			g.pass(5)
+			inSync := func() bool { return len(g.ownShard(2).InSync) == 2 }
+			g.mute[3] = true
+			g.waitFor("the replica has left the in-sync set", func() bool { return !inSync() })
+			begin(g)
+			g.awaitArrivalOfA()
+			g.pass(1)
+			g.prompt, g.slow = false, true
+			g.unmute(3)
+			if g.pass(5); g.digestOfA(3) == 0 || inSync() {
+				t.Fatalf("before its fsync, the replica has the key: %t, and is in sync: %t", g.digestOfA(3) != 0, inSync())
+			}
+			g.slow = false
+			g.waitFor("the replica has joined", inSync)
+		})
+	}
+}
+
 func TestMigrationDoesNotWaitForAReplicaWithoutALog(t *testing.T) {
 	for how, begin := range migrationKinds {
 		t.Run(how, func(t *testing.T) {

@@ -45,14 +45,17 @@ func (m *Machine) Lags(number uint64, disk bool) bool {
 	})
 }
 
-// Secured reports whether every in-sync replica has synced the mutations up to a number, or has
-// them and keeps no data log.
+// Secured reports whether every replica that is in sync, or may be at any moment, has synced the
+// mutations up to a number, or has them and keeps no data log.
 func (m *Machine) Secured(number uint64) bool {
 	return m.primary != nil && !slices.ContainsFunc(m.primary.others, func(f *follower) bool {
-		_, inSync := m.shard.InSyncReplica(f.id)
-		return inSync && (!f.matched || f.match < number || max(f.synced, f.declined) < number)
+		_, counted := m.counted(f.id)
+		return counted && (!f.matched || f.match < number || f.secured() < number)
 	})
 }
+
+// secured returns the last entry that the member has synced, or has answered that it cannot.
+func (f *follower) secured() uint64 { return max(f.synced, f.declined) }
 
 // WantSynced makes the primary ask its replicas to sync the mutations up to a number. Zero stops
 // asking.
@@ -63,11 +66,12 @@ func (m *Machine) WantSynced(number uint64) {
 	}
 }
 
-// WantSecured is WantSynced for a migration. The cluster must have format level 4.
-func (m *Machine) WantSecured(number uint64) {
+// WantSecured is WantSynced for a migration. The cluster must have format level 4. No replica
+// joins the in-sync set before it has answered, or while more says that a later request will come.
+func (m *Machine) WantSecured(number uint64, more bool) {
 	if p := m.primary; p != nil {
 		p.beaconWanted = p.beaconWanted || number > p.secureWanted
-		p.secureWanted = number
+		p.secureWanted, p.secureMore = number, more
 	}
 }
 
@@ -106,7 +110,7 @@ func (m *Machine) announceCommit() {
 // askForSync accompanies each beacon, so that a lost request is repeated.
 func (m *Machine) askForSync(f *follower) {
 	switch p := m.primary; {
-	case f.matched && max(f.synced, f.declined) < p.secureWanted:
+	case f.matched && f.secured() < p.secureWanted:
 		m.send(f.id, &message{kind: messageSync, stamp: p.stamp, synced: max(p.secureWanted, p.syncWanted), urgent: true})
 	case f.synced < p.syncWanted:
 		m.send(f.id, &message{kind: messageSync, stamp: p.stamp, synced: p.syncWanted})

@@ -290,5 +290,9 @@ func (m *Machine) canJoin(f *follower) bool {
 		// node saw as one revision. Only its answer to a later message shows that.
 		return false
 	}
+	if m.primary.secureMore || f.secured() < m.primary.secureWanted {
+		// Once promoted, it could lose migrated keys of any age in a power loss.
+		return false
+	}
 	return f.awaited && f.durable >= max(m.committed, m.primary.tail, m.primary.soleUntil)
 }

@@ -57,6 +57,8 @@ type primaryState struct {
 	syncWanted uint64
 	// secureWanted is the entry that a migration needs them to sync at once, or 0.
 	secureWanted uint64
+	// secureMore is set if migrated keys lie beyond that entry.
+	secureMore bool
 	// fullSyncs counts the full syncs begun.
 	fullSyncs uint64
 	// paused is set while writes wait because too many bytes are uncommitted.

@@ -144,7 +144,8 @@ func (a *AckWaits) request() {
 		applied = applied || !w.Disks
 	}
 	s.machine.WantSynced(wanted)
-	s.machine.WantSecured(s.Securer.advance())
+	secured := s.Securer.advance()
+	s.machine.WantSecured(secured, s.Securer.hasUnasked())
 	s.machine.WantApplied(applied)
 }
 

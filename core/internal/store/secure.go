@@ -68,6 +68,16 @@ func (r *Securer) advance() (number uint64) {
 	return r.asked.number
 }
 
+// hasUnasked reports whether the replicas have yet to be asked for records given to Secure. A sole
+// primary asks only once a replica is about to join.
+func (r *Securer) hasUnasked() bool {
+	s := r.store
+	if r.wanted == 0 || s.cluster.State().Format() < topology.Format4 {
+		return false
+	}
+	return !s.machine.NeedsAcks() || r.wanted > r.asked.position
+}
+
 // followLog forgets the positions of a log that was turned off, if the next one is shorter.
 func (r *Securer) followLog() {
 	if last := r.store.log.Last(); max(r.wanted, r.asked.position) > last {
