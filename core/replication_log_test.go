@@ -149,10 +149,12 @@ func (g *testGroup) expectSameData() {
 func TestReplicaGetsAWholeScript(t *testing.T) {
 	for _, test := range []struct {
 		name      string
+		reply     string
 		meanwhile func(*harness)
 	}{
-		{"persisted", (*harness).persistData},
-		{"lost", func(h *harness) {
+		{"persisted", "$-1\r\n", (*harness).persistData},
+		// The primary hands over during the repair, and closes the connection without a reply.
+		{"lost", "", func(h *harness) {
 			h.step(&LogFailed{Log: DataLog, Reason: "Input/output error"})
 			h.data = nil
 			h.step(&LogReopened{Log: DataLog})
@@ -174,9 +176,10 @@ func TestReplicaGetsAWholeScript(t *testing.T) {
 			for range 1000 {
 				g.advance(time.Millisecond)
 			}
-			if got := h.take(1); got != "$-1\r\n" {
-				t.Errorf("the script: %q", got)
+			if got := h.take(1); got != test.reply || h.closed[1] != (got == "") {
+				t.Errorf("the script returns %q, and its connection is closed: %t", got, h.closed[1])
 			}
+			g.expect(g.primary(), "EXISTS {k}a {k}b {k}c", ":3\r\n")
 			g.expectSameData()
 		})
 	}
