@@ -3,6 +3,7 @@ package simulator
 import (
 	"bufio"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -15,7 +16,7 @@ import (
 // runOptions are the flags that control how a run is checked, traced and printed.
 type runOptions struct {
 	Check  bool   `help:"Run twice and compare the runs event by event."`
-	Trace  string `help:"Write a line per event to this file." placeholder:"FILE"`
+	Trace  string `help:"Write a line per event to this file, or to standard output if FILE is -." placeholder:"FILE"`
 	Hashes bool   `help:"Prefix each trace line with the hash of the run so far, for diverge."`
 	JSON   bool   `help:"Print one JSON object instead of text." name:"json"`
 }
@@ -25,11 +26,17 @@ type runFunc func(watch Watch) (*Outcome, error)
 
 // execute executes a run with a trace and a progress bar. With --check it executes it twice.
 func (o *runOptions) execute(s *Session, run runFunc) (outcome *Outcome, err error) {
-	trace, closeTrace, err := openTrace(o.Trace)
+	if o.Trace == "-" && o.JSON {
+		return nil, errors.New("--trace - and --json both need standard output: write the trace to a file")
+	}
+	trace, closeTrace, err := openTrace(o.Trace, s.Out)
 	if err != nil {
 		return nil, err
 	}
-	bar := s.NewBar("running", 0)
+	var bar Bar
+	if o.Trace != "-" { // on a terminal, the bar would overwrite lines of the trace
+		bar = s.NewBar("running", 0)
+	}
 	watch := o.watch(trace)
 	watch.Progress = func(virtual time.Duration) { bar.Describe(fmt.Sprintf("virtual time %v", virtual)) }
 	begun := time.Now()
@@ -94,10 +101,14 @@ func (o *runOptions) report(s *Session, outcome *Outcome, summary, reproduce str
 }
 
 // openTrace creates the trace file and returns it with a function that closes it. The writer is nil
-// if path is empty.
-func openTrace(path string) (io.Writer, func() error, error) {
-	if path == "" {
+// if path is empty, and writes to stdout if path is "-".
+func openTrace(path string, stdout io.Writer) (io.Writer, func() error, error) {
+	switch path {
+	case "":
 		return nil, func() error { return nil }, nil
+	case "-":
+		buffered := bufio.NewWriter(stdout)
+		return buffered, buffered.Flush, nil
 	}
 	file, err := os.Create(path)
 	if err != nil {

@@ -61,7 +61,10 @@ func (s *sized) Resolve() (Scenario, error) {
 		Draw: func(seed uint64) (sim.Script, error) {
 			return sim.Script{Program: "fake", Version: "1", Scenario: "odd", Seed: seed, Hosts: []sim.Setting{{Name: "a"}}}, nil
 		},
-		Run: func(seed uint64, _ Watch) (*Outcome, error) {
+		Run: func(seed uint64, watch Watch) (*Outcome, error) {
+			if watch.Trace != nil {
+				fmt.Fprintln(watch.Trace, "an event")
+			}
 			o := s.protocol.outcome(s.protocol.run(seed))
 			o.Marks = map[string]uint64{"rare": 1}
 			return o, nil
@@ -242,5 +245,20 @@ func TestInterruptedShrinkSavesSmallestRun(t *testing.T) {
 	}
 	if text, err := os.ReadFile(output); err != nil || !strings.Contains(string(text), "once upon a time") {
 		t.Errorf("the saved run: %v\n%.200s", err, text)
+	}
+}
+
+func TestTraceToADashGoesToStandardOutput(t *testing.T) {
+	t.Chdir(t.TempDir())
+	code, out, errors := execute(failing, "run", "--seed", "2", "--trace", "-")
+	if code != ExitOK || !strings.HasPrefix(out, "an event\nscenario") {
+		t.Errorf("exit code %d, output %q, errors %q; want the trace and then the outcome", code, out, errors)
+	}
+	code, out, errors = execute(failing, "run", "--seed", "2", "--trace", "-", "--json")
+	if code != ExitUsage || out != "" || !strings.Contains(errors, "both need standard output") {
+		t.Errorf("with --json: exit code %d, output %q, errors %q; want a refusal", code, out, errors)
+	}
+	if files, err := os.ReadDir("."); err != nil || len(files) > 0 {
+		t.Errorf("the runs have left the files %v (%v)", files, err)
 	}
 }
