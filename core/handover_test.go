@@ -58,6 +58,8 @@ func TestHandoverDoesNotBounceClients(t *testing.T) {
 	if g.owns(2, 3) {
 		t.Fatal("the target is not late")
 	}
+	// A message that the target sends before it knows of the change does not end the handover.
+	clusterHost{source.node}.Heard(target.node.cluster.ID(), target.node.State().Stamp())
 	source.expect(1, "GET "+key, "-ASK 5 127.0.0.1:7003\r\n")
 	source.expect(1, "SSUBSCRIBE "+key, "-MOVED 5 127.0.0.1:7003\r\n")
 	target.expect(1, "ASKING", replyOK)

@@ -18,6 +18,8 @@ type bug struct {
 	scenario string
 	// test is a package whose tests should catch the bug, and because says why the simulator can't.
 	test, because string
+	// run selects the tests, as go test's flag does. If it is empty, all of the package's tests run.
+	run string
 	// lacks says what the simulator is missing, for a bug that nothing catches yet. Such a bug is
 	// still tried.
 	lacks string
@@ -91,6 +93,8 @@ func (b *bug) parseHeader(line string) error {
 		b.scenario = value
 	case "test":
 		b.test = value
+	case "run":
+		b.run = value
 	case "lacks":
 		b.lacks = value
 	case "because":
@@ -114,6 +118,8 @@ func (b *bug) validate() error {
 		return fmt.Errorf("%s: exactly one of caught-by, test and lacks is required", b.name)
 	case (b.test == "") != (b.because == ""):
 		return fmt.Errorf("%s: test and because must be given together", b.name)
+	case b.run != "" && b.test == "":
+		return fmt.Errorf("%s: run requires test", b.name)
 	}
 	return nil
 }

@@ -95,27 +95,34 @@ type baselines struct {
 	outcomes map[baselineKey]outcome
 }
 
+// baselineKey identifies a simulated run or a selection of tests.
 type baselineKey struct {
-	scenario string
-	seed     uint64
+	scenario  string
+	seed      uint64
+	test, run string
+}
+
+// get returns the cached outcome, or calls run for it.
+func (c *baselines) get(key baselineKey, run func() (outcome, error)) (outcome, error) {
+	c.mutex.Lock()
+	result, known := c.outcomes[key]
+	c.mutex.Unlock()
+	if known {
+		return result, nil
+	}
+	result, err := run()
+	if err == nil {
+		c.mutex.Lock()
+		c.outcomes[key] = result
+		c.mutex.Unlock()
+	}
+	return result, err
 }
 
 // runBaseline runs one seed of the bug's scenario without any bug.
 func (r runner) runBaseline(b *bug, seed uint64) (outcome, error) {
-	run := baselineKey{b.scenario, seed}
-	r.baselines.mutex.Lock()
-	result, known := r.baselines.outcomes[run]
-	r.baselines.mutex.Unlock()
-	if known {
-		return result, nil
-	}
-	result, err := r.run(r.shared, b, "", seed)
-	if err == nil {
-		r.baselines.mutex.Lock()
-		r.baselines.outcomes[run] = result
-		r.baselines.mutex.Unlock()
-	}
-	return result, err
+	key := baselineKey{scenario: b.scenario, seed: seed}
+	return r.baselines.get(key, func() (outcome, error) { return r.run(r.shared, b, "", seed) })
 }
 
 // run runs one seed with the bug named planted switched on, or none if planted is empty. A timeout
@@ -147,30 +154,50 @@ func (r runner) run(program string, b *bug, planted string, seed uint64) (outcom
 	return outcome{}, fmt.Errorf("%s, seed %d: %w: %s", b.name, seed, err, stderr.String())
 }
 
-// huntByTests runs the tests of the package that should catch the bug.
+// huntByTests runs the tests that should catch the bug. If they fail without the bug too, it
+// returns an error along with the finding.
 func (r runner) huntByTests(b *bug) (*finding, error) {
 	overlay, err := r.overlay(b)
 	if err != nil {
 		return nil, err
 	}
-	f := &finding{Bug: b.name, Description: b.description, Expected: "tests"}
-	if out, err := r.command("go", "vet", "-overlay", overlay, b.test).CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("%s does not compile: %w\n%s", b.name, err, out)
-	}
 	begun := time.Now()
-	test := r.command("go", "test", "-count=1", "-failfast", "-overlay", overlay, b.test)
+	result, err := r.runTests(b, overlay)
+	if err != nil {
+		return nil, err
+	}
+	f := &finding{Bug: b.name, Description: b.description, Expected: "tests", Wall: time.Since(begun), CPU: result.cpu}
+	if result.Verdict == "ok" {
+		return f, nil
+	}
+	without, err := r.baselines.get(baselineKey{test: b.test, run: b.run}, func() (outcome, error) { return r.runTests(b, "") })
+	if err != nil {
+		return f, err
+	}
+	if without.Verdict != "ok" {
+		return f, fmt.Errorf("%s: the tests of %s fail without the bug too: %s", b.name, b.test, without.Detail)
+	}
+	f.Caught, f.outcome = true, result
+	return f, nil
+}
+
+// runTests runs the bug's tests with an overlay, or on the unchanged source if overlay is empty.
+func (r runner) runTests(b *bug, overlay string) (outcome, error) {
+	test := r.command("go", "test", "-count=1", "-failfast", "-vet=off", "-overlay="+overlay, "-run="+b.run, b.test)
 	if r.largeTests {
 		test.Env = append(os.Environ(), "EMBER_LONG_TESTS=1")
 	}
-	out, err := test.CombinedOutput()
-	f.Wall = time.Since(begun)
-	if state := test.ProcessState; state != nil {
-		f.CPU = state.UserTime() + state.SystemTime()
+	output, err := test.CombinedOutput()
+	out := string(output)
+	notBuilt := strings.Contains(out, " [build failed]\n") || strings.Contains(out, " [setup failed]\n")
+	if err != nil && (notBuilt || !strings.Contains(out, "FAIL")) {
+		return outcome{}, fmt.Errorf("%s: the tests of %s do not build: %w\n%s", b.name, b.test, err, out)
 	}
+	cpu := test.ProcessState.UserTime() + test.ProcessState.SystemTime()
 	if err != nil {
-		f.Caught, f.outcome = true, outcome{Verdict: "violation", Check: "tests", Detail: failedTest(string(out))}
+		return outcome{"violation", "tests", failedTest(out), cpu}, nil
 	}
-	return f, nil
+	return outcome{Verdict: "ok", cpu: cpu}, nil
 }
 
 // failedTest returns the name of the first failed test in the output of go test.

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -132,8 +133,10 @@ func named(bugs []bug, names []string) ([]bug, error) {
 
 // hunt tries the bugs in parallel and prints each result as soon as it is known.
 func (c *cli) hunt(r runner, bugs []bug, out io.Writer) (survivors int, err error) {
-	if err := r.build(bugs); err != nil {
-		return 0, err
+	if slices.ContainsFunc(bugs, func(b bug) bool { return b.test == "" }) {
+		if err := r.build(bugs); err != nil {
+			return 0, err
+		}
 	}
 	var mutex sync.Mutex
 	var workers sync.WaitGroup
