@@ -62,7 +62,7 @@ const (
 	// logStalled means that the log has failed under appendfsync always. The node acknowledges
 	// nothing meanwhile, so the log stays intact.
 	logStalled
-	// logFailed means that the log has failed, and that entries are acknowledged from memory.
+	// logFailed means that the log has failed while acknowledged entries may not be synced.
 	logFailed
 	// logFailedInGap means that the log has failed in logGap.
 	logFailedInGap
