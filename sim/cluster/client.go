@@ -409,17 +409,20 @@ func (c *client) follow(conn *connection, t *task, to redirect.Redirect) {
 		return
 	}
 	if t.blocking && t.lastAttempt().command().executed > 0 {
-		t.redirects = 0 // it blocked at the owner until the slot migrated
+		t.beforeBlocking = t.redirects // it blocked at the owner until the slot migrated
 	}
 	t.redirects++
 	t.asked = t.asked || to.Kind == redirect.KindAsk
-	if most := c.cluster.mostRedirects(); t.redirects > most && (most == 1 || !t.asked) {
+	inARow := t.redirects - t.beforeBlocking
+	if most := c.cluster.mostRedirects(); inARow > most && (most == 1 || !t.asked) {
 		c.cluster.World.Fail(sim.Violation, "redirects", fmt.Sprintf("%q was redirected %d times, last from %v to %v, although the nodes should agree on the slot's owner",
-			t.op.Args, t.redirects, conn.address, address))
+			t.op.Args, inARow, conn.address, address))
 		return
 	}
 	if t.redirects > maxRedirects {
-		c.cluster.checkRedirects(t)
+		if inARow > maxRedirects {
+			c.cluster.checkRedirects(t)
+		}
 		c.retry(t)
 		return
 	}
@@ -498,6 +501,7 @@ func (c *client) retryUpTo(t *task, retries int) {
 // because the slot cache may have changed.
 func (c *client) scheduleRetry(t *task) {
 	t.redirects, t.asked = 0, false
+	t.beforeBlocking = 0
 	wait := c.random.At(c.cluster.World.Now()).Duration(retryBackoff/2, retryBackoff) << min(t.retries, 5)
 	c.retries = append(c.retries, retry{at: c.host.Now() + wait, task: t})
 }

@@ -19,7 +19,10 @@ type task struct {
 	keyed     bool // slot is valid
 	redirects int
 	asked     bool // one of the redirects was an ASK
-	retries   int
+	// beforeBlocking counts the redirects before the command last blocked. Only checks may use it,
+	// because a client cannot know that, and an unchecked run does not record it.
+	beforeBlocking int
+	retries        int
 	// target overrides the slot cache for the next attempt.
 	target transport.Address
 	// asking makes the next attempt start with ASKING.
