@@ -217,3 +217,13 @@ func TestTransactionsAreOptimisticAndAtomic(t *testing.T) {
 		}
 	})
 }
+
+func TestExpiryOfAWatchedKeyAbortsATransaction(t *testing.T) {
+	h := openHarness(t, testOptions())
+	h.expect(0, "SET k v PX 1000", "+OK\r\n")
+	h.expect(0, "WATCH k", "+OK\r\n")
+	h.expect(0, "MULTI", "+OK\r\n")
+	h.expect(0, "PING", "+QUEUED\r\n")
+	h.clock.Wall += 1001 // nothing deletes the key before EXEC
+	h.expect(0, "EXEC", "*-1\r\n")
+}

@@ -33,6 +33,16 @@ func TestIdempotentIDsExpireAndAreRemoved(t *testing.T) {
 	n.check(t)
 }
 
+func TestIDOfADeletedEntryIsNotReused(t *testing.T) {
+	n := newTestNode()
+	n.run("XADD s 5-1 f v")
+	last := n.run("XADD s 5-* f v")
+	n.mustRun(t, "XDEL s 5-2", ":1\r\n")
+	if next := n.run("XADD s 5-* f v"); next == last {
+		t.Errorf("two entries have got the ID %q", next)
+	}
+}
+
 func TestReservedStateSurvivesDumpAndStaysHidden(t *testing.T) {
 	n := newTestNode()
 	id := n.run("XADD s IDMP p a * f v")

@@ -73,6 +73,28 @@ func TestEvictionPrefersColdKeys(t *testing.T) {
 	}
 }
 
+func TestCandidateThatHasLostItsTTLIsNotEvicted(t *testing.T) {
+	s := New(1)
+	s.SetEviction(Eviction{Policy: VolatileLRU, Samples: 10})
+	for i := range 10 {
+		s.Apply(set(fmt.Sprint("old", i), "value", 1<<40))
+	}
+	if _, _, ok := s.Victim(); !ok { // the other keys of its sample remain candidates
+		t.Fatal("no key to evict")
+	}
+	for i := range 10 {
+		key := fmt.Append(nil, "old", i)
+		s.Apply(Mutation{Kind: Persist, Slot: slots.Of(key), Key: key})
+	}
+	s.SetTime(60_000)
+	s.Apply(set("new", "value", 1<<40))
+	for range 3 {
+		if _, victim, _ := s.Victim(); string(victim) != "new" {
+			t.Fatalf("the victim is %q", victim)
+		}
+	}
+}
+
 // Random eviction treats all keys alike.
 func TestRandomEvictionIsFair(t *testing.T) {
 	for _, policy := range []EvictionPolicy{AllKeysRandom, VolatileRandom} {

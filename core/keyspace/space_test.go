@@ -143,6 +143,19 @@ func TestScanFromAnywhere(t *testing.T) {
 	}
 }
 
+// The slot of a cursor may have become empty. Its position means nothing in the next slot.
+func TestScanFromAnEmptySlotSkipsNoKey(t *testing.T) {
+	s := New(1)
+	for i := range 40 {
+		s.Apply(set(fmt.Sprintf("{tag}%d", i), "value", 0))
+	}
+	visited := 0
+	s.Scan(makeCursor(slots.Of([]byte("tag"))-1, math.MaxUint64), 100, func([]byte, Value) { visited++ })
+	if visited != s.Len() {
+		t.Errorf("visited %d of %d keys", visited, s.Len())
+	}
+}
+
 func TestKeysStopAtTheLimit(t *testing.T) {
 	s := filled()
 	slot := slots.Of([]byte("{tag}"))
