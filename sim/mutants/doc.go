@@ -29,8 +29,8 @@
 //
 //   - "scenario: NAME" runs that scenario instead of the simulator's default.
 //   - "test: ./package", instead of caught-by, runs a package's tests. It needs "because: ...",
-//     which explains why no simulated run can show the bug. The bug counts as caught only if the
-//     tests pass without it.
+//     which explains why simulated runs show the bug rarely or never. The bug counts as caught only
+//     if the tests pass without it.
 //   - "run: REGEXP", with test, runs only the tests that match, like "go test -run".
 //   - "lacks: ...", instead of caught-by, marks a bug that nothing catches yet and says what the
 //     simulator is missing.
