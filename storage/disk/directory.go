@@ -121,6 +121,9 @@ func failure(operation, name string, err error) error {
 
 // Close releases the lock. Open files stay open.
 func (d *Directory) Close() error {
+	if d.lock != nil {
+		unlockFile(d.lock)
+	}
 	var first error
 	for _, f := range []*os.File{d.lock, d.handle} {
 		if f == nil {

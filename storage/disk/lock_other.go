@@ -13,3 +13,5 @@ import (
 func lockFile(*os.File) error {
 	return fmt.Errorf("real directories cannot be locked on %s: %w", runtime.GOOS, errors.ErrUnsupported)
 }
+
+func unlockFile(*os.File) {}

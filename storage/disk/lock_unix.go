@@ -18,3 +18,9 @@ func lockFile(f *os.File) error {
 	}
 	return err
 }
+
+// unlockFile releases the lock. Closing f is not enough, because a child that another goroutine has
+// just forked shares the lock until it executes its program.
+func unlockFile(f *os.File) {
+	_ = syscall.Flock(int(f.Fd()), syscall.LOCK_UN) // if this fails, closing f still releases it
+}
