@@ -3,7 +3,7 @@
 version: "2"
 
 run:
-  timeout: 15m
+  timeout: 45m # .ci/run gives the linter only idle time
   tests: true
   build-tags: [external]
 
