@@ -18,7 +18,8 @@ type bug struct {
 	scenario string
 	// test is a package whose tests should catch the bug, and because says why the simulator can't.
 	test, because string
-	// run selects the tests, as go test's flag does. If it is empty, all of the package's tests run.
+	// run selects the tests, as go test's flag does. If it is empty, all of the package's tests
+	// run.
 	run string
 	// lacks says what the simulator is missing, for a bug that nothing catches yet. Such a bug is
 	// still tried.
