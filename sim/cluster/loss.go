@@ -119,7 +119,8 @@ func newAllowedLosses(nodes int) allowedLosses {
 	return allowedLosses{
 		intactSince: make([]uint64, nodes), unaware: make([]uint64, nodes), cause: make([]string, nodes), rolledBack: make([]string, nodes), takeover: make([]bool, nodes), lostEpoch: map[topology.ShardID]uint64{},
 		undetected: make([]bool, nodes), copiedInParts: map[string]bool{},
-		pending: map[topology.ShardID]*allowedLoss{}, lastServed: map[topology.ShardID]*driver{}, failedOver: map[topology.ShardID]time.Duration{},
+		pending: map[topology.ShardID]*allowedLoss{}, lastServed: map[topology.ShardID]*driver{},
+		failedOver: map[topology.ShardID]time.Duration{},
 	}
 }
 
@@ -150,7 +151,8 @@ func (d *driver) recordOldFormat(mutation *keyspace.Mutation) {
 	if old {
 		c.allowed.oldFormatAt = c.World.Now()
 		_, isOpen := state.OpenSlotOf(mutation.Slot)
-		copied = copied || isOpen || d.node.Space().Labels().At(mutation.Slot).State == keyspace.Staged || d.node.Space().Hides(mutation.Slot)
+		staged := d.node.Space().Labels().At(mutation.Slot).State == keyspace.Staged
+		copied = copied || isOpen || staged || d.node.Space().Hides(mutation.Slot)
 	}
 	if !copied {
 		return
