@@ -31,6 +31,8 @@ type Options struct {
 	// a switch of threads for every message. The Receiver's StreamData is then called only from the
 	// poller, and its other methods must not wait for the poller. It needs a Unix system.
 	Poller Poller
+	// TLS, if set, makes the bus run on TLS. It cannot be combined with Poller.
+	TLS *TLS
 }
 
 // A Poller is an event loop that waits for sockets.
@@ -79,6 +81,9 @@ type Bus struct {
 	// written is closed when writeDatagrams returns.
 	written chan struct{}
 
+	// security is nil without Options.TLS.
+	security atomic.Pointer[security]
+
 	// queues recycles the streams' send queues.
 	queues queues
 	// polled is the buffer into which Options.Poller reads.
@@ -97,8 +102,10 @@ type Bus struct {
 	mutex   sync.Mutex
 	streams map[transport.StreamID]*stream
 	last    transport.StreamID
-	// inbound is the number of inbound streams.
+	// inbound is the number of inbound streams and tunnels.
 	inbound int
+	// tunnels holds the outbound tunnels by peer.
+	tunnels map[transport.Address]*tunnel
 	closed  bool
 
 	datagramsDropped, datagramsTooLong, streamsTooSlow, streamsTooMany atomic.Uint64
@@ -107,6 +114,13 @@ type Bus struct {
 // Listen opens a bus at an address. Port 0 selects a port that is free for both UDP and TCP. An
 // error is one line that names the address and what failed.
 func Listen(address transport.Address, receiver transport.Receiver, options Options) (*Bus, error) {
+	var security *security
+	if options.TLS != nil {
+		if options.Poller != nil {
+			return nil, fmt.Errorf("bus %s: Options.TLS cannot be combined with Options.Poller", address)
+		}
+		security = newSecurity(*options.TLS)
+	}
 	packets, listener, err := bind(address)
 	if err != nil {
 		return nil, err
@@ -121,7 +135,9 @@ func Listen(address transport.Address, receiver transport.Receiver, options Opti
 		written:  make(chan struct{}),
 		receiver: receiver,
 		streams:  map[transport.StreamID]*stream{},
+		tunnels:  map[transport.Address]*tunnel{},
 	}
+	b.security.Store(security)
 	if options.Poller != nil {
 		b.polled = make([]byte, readSize)
 	}
@@ -205,10 +221,13 @@ func (b *Bus) deliver(call func(transport.Receiver)) {
 
 // pause waits briefly after a socket error that may be temporary, such as a lack of memory or file
 // descriptors.
-func (b *Bus) pause() {
+func (b *Bus) pause() { b.pauseFor(20 * time.Millisecond) }
+
+// pauseFor waits for the given time, or until the bus is closed.
+func (b *Bus) pauseFor(d time.Duration) {
 	select {
 	case <-b.stopping.Done():
-	case <-time.After(20 * time.Millisecond):
+	case <-time.After(d):
 	}
 }
 

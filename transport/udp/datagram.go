@@ -45,6 +45,12 @@ func (b *Bus) writeDatagrams() {
 }
 
 func (b *Bus) writeDatagram(datagram outgoing) {
+	if b.security.Load().sendsTLS() {
+		if !b.tunnelDatagram(datagram) {
+			b.datagramsDropped.Add(1)
+		}
+		return
+	}
 	if _, err := b.packets.WriteToUDPAddrPort(datagram.data, datagram.to); err != nil {
 		b.datagramsDropped.Add(1)
 	}
@@ -60,6 +66,10 @@ func (b *Bus) readDatagrams() {
 			continue
 		case n > transport.MaxDatagram:
 			b.datagramsTooLong.Add(1)
+			continue
+		}
+		if security := b.security.Load(); !security.acceptsPlain() {
+			security.report(unmap(from), errPlain)
 			continue
 		}
 		b.deliver(func(r transport.Receiver) { r.Datagram(unmap(from), buffer[:n]) })

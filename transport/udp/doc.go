@@ -19,4 +19,7 @@
 //
 // An orderly close sends the queued bytes and a FIN, and then reads until the peer's FIN. Closing a
 // socket with unread bytes would send a reset, which can overtake earlier data.
+//
+// With [Options.TLS], streams are TLS connections, and datagrams travel through TLS connections
+// too.
 package udp

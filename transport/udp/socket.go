@@ -1,6 +1,7 @@
 package udp
 
 import (
+	"io"
 	"net"
 	"syscall"
 	"time"
@@ -27,17 +28,27 @@ const readSize = 64 << 10
 type netSocket struct {
 	*net.TCPConn
 	raw syscall.RawConn
+	// first holds the bytes that were read to see whether the peer uses TLS.
+	first []byte
 }
 
 func newNetSocket(connection *net.TCPConn) *netSocket {
 	raw, _ := connection.SyscallConn() // fails only for a nil connection
-	return &netSocket{connection, raw}
+	return &netSocket{TCPConn: connection, raw: raw}
 }
 
 func (s *netSocket) receive(deliver func([]byte)) error {
+	if len(s.first) > 0 {
+		deliver(s.first)
+	}
+	return readAll(s.TCPConn, deliver)
+}
+
+// readAll passes what it reads to deliver, and returns the error that ends it.
+func readAll(from io.Reader, deliver func([]byte)) error {
 	buffer := make([]byte, readSize)
 	for {
-		n, err := s.Read(buffer)
+		n, err := from.Read(buffer)
 		if n > 0 {
 			deliver(buffer[:n])
 		}

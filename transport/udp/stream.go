@@ -191,7 +191,7 @@ func (s *stream) abort(reason error) {
 
 // open dials and then runs as the stream's reader.
 func (s *stream) open() {
-	connection, err := s.dial()
+	connection, err := s.bus.dial(s.dialing, s.peer)
 	if err != nil {
 		s.end(err)
 		return
@@ -199,16 +199,40 @@ func (s *stream) open() {
 	s.run(connection)
 }
 
-// attach gives the stream its socket.
-func (s *stream) attach(connection *net.TCPConn) (err error) {
-	var attached socket = newNetSocket(connection)
-	if s.bus.options.Poller != nil {
-		attached, err = s.bus.newPolledSocket(connection)
+// newSocket makes a connection the kind of socket that the bus's options ask for.
+func (s *stream) newSocket(connection *net.TCPConn) (made socket, err error) {
+	b := s.bus
+	security := b.security.Load()
+	switch {
+	case b.options.Poller != nil:
+		defer connection.Close()
+		return b.newPolledSocket(connection)
+	case s.inbound && security != nil:
+		made, err = b.acceptTLS(s.dialing, connection, security)
+	case security.sendsTLS():
+		made, err = b.dialTLS(s.dialing, connection, security.dialStream)
+	default:
+		return newNetSocket(connection), nil
+	}
+	if err != nil {
 		connection.Close()
-		if err != nil {
-			return fmt.Errorf("%w: %w", transport.ErrReset, err)
+		// A health check connects and says nothing, which is no failure of TLS.
+		if silent := errors.Is(err, io.EOF) || isTimeout(err); !silent && s.dialing.Err() == nil {
+			security.report(s.peer, err)
 		}
 	}
+	return made, err
+}
+
+// attach gives the stream its socket.
+func (s *stream) attach(connection *net.TCPConn) error {
+	attached, err := s.newSocket(connection)
+	if isTimeout(err) {
+		return fmt.Errorf("%w: %w", transport.ErrTimeout, err)
+	} else if err != nil {
+		return fmt.Errorf("%w: %w", transport.ErrReset, err)
+	}
+	defer s.resetIfForbidden() // SetTLS may have run meanwhile
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	s.connection = attached
@@ -220,15 +244,15 @@ func (s *stream) attach(connection *net.TCPConn) (err error) {
 	return nil
 }
 
-// dial makes the connection. Its error is the reason for StreamClosed.
-func (s *stream) dial() (*net.TCPConn, error) {
-	dialer := net.Dialer{Timeout: s.bus.options.ConnectTimeout}
-	if local := s.bus.local.Addr(); !local.IsUnspecified() {
+// dial makes a connection. Its error is the reason for StreamClosed.
+func (b *Bus) dial(ctx context.Context, peer transport.Address) (*net.TCPConn, error) {
+	dialer := net.Dialer{Timeout: b.options.ConnectTimeout}
+	if local := b.local.Addr(); !local.IsUnspecified() {
 		// On a host with several addresses, connect from the one that the bus listens on.
 		dialer.LocalAddr = net.TCPAddrFromAddrPort(netip.AddrPortFrom(local, 0))
 		dialer.Control = deferPortChoice
 	}
-	connection, err := dialer.DialContext(s.dialing, "tcp", s.peer.String())
+	connection, err := dialer.DialContext(ctx, "tcp", peer.String())
 	switch {
 	case err == nil:
 	case isTimeout(err):
@@ -276,6 +300,12 @@ func (s *stream) run(connection *net.TCPConn) {
 		} else {
 			s.end(err)
 		}
+		return
+	}
+	if encrypted, ok := s.connection.(*tlsSocket); ok && encrypted.protocol == datagramProtocol {
+		s.bus.receiveTunnel(encrypted, s.peer.Addr())
+		s.abort(nil)
+		s.bus.remove(s)
 		return
 	}
 	s.bus.deliver(func(r transport.Receiver) {

@@ -1,0 +1,215 @@
+package udp
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/binary"
+	"io"
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/ember-cluster/ember/transport"
+)
+
+// A tunnel is a TLS connection that carries datagrams to one peer. The first datagram opens it, and
+// the next one after a failure opens it again.
+//
+//	sender:   source port (2 bytes), length (2 bytes), datagram, length, datagram, … ──►
+//	          ◄── one byte for each datagram                                  : receiver
+//
+// The sender gives up a tunnel whose datagrams are not acknowledged within ConnectTimeout. TCP
+// alone would retransmit ever more slowly, and keep a partition going long after it has healed.
+type tunnel struct {
+	bus   *Bus
+	peer  transport.Address
+	queue chan []byte
+
+	// socket is nil until the handshake is complete.
+	socket *tlsSocket
+	// mutex orders the changes of the socket's read deadline.
+	mutex sync.Mutex
+	// waiting is set while an acknowledgement is due.
+	waiting bool
+}
+
+const (
+	// tunnelQueue is the number of datagrams that can wait for one tunnel.
+	tunnelQueue = 128
+	// tunnelIdle is how long a sender keeps a tunnel without datagrams. The receiver waits twice as
+	// long.
+	tunnelIdle = 5 * time.Minute
+	// handshakePause is the time after a failed handshake in which the sender does not try again,
+	// because a handshake costs both sides far more than a datagram.
+	handshakePause = 500 * time.Millisecond
+)
+
+// tunnelDatagram queues a datagram for its peer's tunnel, and reports whether there was room.
+func (b *Bus) tunnelDatagram(datagram outgoing) bool {
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	t := b.tunnels[datagram.to]
+	if t == nil {
+		if b.closed || len(b.tunnels) == b.options.MaxInbound {
+			return false
+		}
+		t = &tunnel{bus: b, peer: datagram.to, queue: make(chan []byte, tunnelQueue)}
+		b.tunnels[t.peer] = t
+		b.running.Go(t.run)
+	}
+	select {
+	case t.queue <- datagram.data:
+		return true
+	default:
+		return false
+	}
+}
+
+// run is the tunnel's goroutine.
+func (t *tunnel) run() {
+	b := t.bus
+	defer t.remove()
+	connection, err := b.dial(b.stopping, t.peer)
+	if err != nil {
+		return
+	}
+	defer connection.Close()
+	security := b.security.Load()
+	t.socket, err = b.dialTLS(b.stopping, connection, security.dialTunnel)
+	if err == nil {
+		err = t.carry(cmp.Or(security.SourcePort, b.local.Port()))
+	}
+	if err != nil && b.stopping.Err() == nil && !isTimeout(err) {
+		security.report(t.peer, err)
+		b.pauseFor(handshakePause)
+	}
+}
+
+// remove unregisters the tunnel, and counts the datagrams that it did not send.
+func (t *tunnel) remove() {
+	b := t.bus
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	delete(b.tunnels, t.peer)
+	b.datagramsDropped.Add(uint64(len(t.queue)))
+}
+
+// carry sends datagrams until the connection ends. It returns an error only if the peer
+// acknowledged none, because in TLS 1.3 that is how a client learns that its certificate was
+// rejected.
+func (t *tunnel) carry(sourcePort uint16) (rejected error) {
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		rejected = t.readAcknowledgements()
+		_ = t.socket.Close()
+	}()
+	// When the bus closes, the queued datagrams have flushTimeout to be sent.
+	unregister := context.AfterFunc(t.bus.stopping, func() {
+		time.AfterFunc(flushTimeout, func() { _ = t.socket.Close() })
+	})
+	defer unregister()
+	t.write(binary.BigEndian.AppendUint16(nil, sourcePort), ended)
+	// Let the peer close first, because closing with unread acknowledgements would send a reset.
+	t.expectAcknowledgement()
+	_ = t.socket.CloseWrite()
+	<-ended
+	return rejected
+}
+
+// write sends header, and then datagrams until the tunnel fails, is idle or is closed with the bus.
+func (t *tunnel) write(header []byte, ended <-chan struct{}) {
+	idle := time.NewTimer(tunnelIdle)
+	defer idle.Stop()
+	buffer := header
+	for last := false; !last; {
+		select {
+		case data := <-t.queue:
+			buffer = appendDatagram(buffer, data)
+		case <-t.bus.written:
+			last = true
+		case <-idle.C:
+			return
+		case <-ended:
+			return
+		}
+		for range len(t.queue) {
+			buffer = appendDatagram(buffer, <-t.queue)
+		}
+		t.expectAcknowledgement()
+		// If this fails, so does Write.
+		_ = t.socket.SetWriteDeadline(time.Now().Add(t.bus.options.ConnectTimeout))
+		if _, err := t.socket.Write(buffer); err != nil {
+			return
+		}
+		buffer = buffer[:0]
+		idle.Reset(tunnelIdle)
+	}
+}
+
+func appendDatagram(buffer, data []byte) []byte {
+	buffer = binary.BigEndian.AppendUint16(buffer, uint16(len(data)))
+	return append(buffer, data...)
+}
+
+// expectAcknowledgement makes the reader fail unless the peer sends something within
+// ConnectTimeout.
+func (t *tunnel) expectAcknowledgement() {
+	t.mutex.Lock()
+	defer t.mutex.Unlock()
+	if !t.waiting {
+		t.waiting = true
+		t.socket.expireAt(time.Now().Add(t.bus.options.ConnectTimeout))
+	}
+}
+
+// readAcknowledgements reads until the connection ends. It returns the cause if nothing arrived.
+func (t *tunnel) readAcknowledgements() error {
+	buffer := make([]byte, tunnelQueue)
+	for acknowledged := false; ; acknowledged = true {
+		if _, err := t.socket.Read(buffer); err != nil {
+			if acknowledged {
+				return nil
+			}
+			return err
+		}
+		t.mutex.Lock()
+		t.waiting = false
+		t.socket.expireAt(time.Time{})
+		t.mutex.Unlock()
+	}
+}
+
+// receiveTunnel delivers the datagrams of an inbound tunnel until it ends.
+func (b *Bus) receiveTunnel(socket *tlsSocket, host netip.Addr) {
+	buffer := make([]byte, transport.MaxDatagram)
+	reader := bufio.NewReaderSize(socket, len(buffer))
+	readNumber := func() (uint16, error) {
+		_ = socket.SetDeadline(time.Now().Add(2 * tunnelIdle)) // if this fails, so does the read
+		_, err := io.ReadFull(reader, buffer[:2])
+		return binary.BigEndian.Uint16(buffer), err
+	}
+	port, err := readNumber()
+	if err != nil {
+		return
+	}
+	from := netip.AddrPortFrom(host, port)
+	for {
+		length, err := readNumber()
+		if err != nil {
+			return
+		}
+		if length > transport.MaxDatagram {
+			b.datagramsTooLong.Add(1)
+			return
+		}
+		data := buffer[:length]
+		if _, err := io.ReadFull(reader, data); err != nil {
+			return
+		}
+		// A sender that has gone may have left more datagrams to read.
+		_, _ = socket.Write([]byte{0})
+		b.deliver(func(r transport.Receiver) { r.Datagram(from, data) })
+	}
+}
