@@ -146,6 +146,9 @@ func (c *check[V]) pass(partitions []*partition, steps int) []*partition {
 	last := steps == c.options.StepBudget
 	var undecided []*partition
 	for _, p := range partitions {
+		if object, ok := c.object.(pruner); ok {
+			object.prune(p, steps)
+		}
 		verdict, found, taken := c.decide(p, steps)
 		c.report.Steps += taken
 		switch {

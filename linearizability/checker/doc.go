@@ -33,9 +33,11 @@
 //
 // # Cost
 //
-// The search is exponential in the worst case, and unknown outcomes make it explode on illegal
-// histories, so resolve them first if you can. If you know when the operations probably took
-// effect, set Options.Witness: a partition that the witness explains needs no search.
+// The search is exponential in the worst case. Unknown outcomes cost little if writes overwrite the
+// state, as in a register: with a Model, the checker first removes those that no reply can have
+// seen. They cost most if their order shows, as in a list, so resolve them first if you can. If you
+// know when the operations probably took effect, set Options.Witness: a partition that the witness
+// explains needs no search.
 //
 // The first search is porcupine's (github.com/anishathalye/porcupine), which follows Lowe, "Testing
 // for linearizability", 2017. If it finds no order, a second search, the sweep, tracks all orders

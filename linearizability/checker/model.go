@@ -85,22 +85,41 @@ type modelled[S, I, O any] struct {
 	// numbers gives each distinct state a number to use as its hash, if states are compared with
 	// ==.
 	numbers map[any]uint64
+	// scratch holds the results of the current attempt.
+	scratch []S
 }
 
 func (m *modelled[S, I, O]) Start() S { return m.Model.Start }
 
 func (m *modelled[S, I, O]) Do(a *Attempt, world []S, after *Worlds[S]) {
-	o, state := &m.history[a.Number], world[a.Places[0]]
-	can := func(next S, output O) {
-		if !a.Answered || m.equalOutput(output, o.Output) {
-			after.Add([]S{next})
-		}
+	m.scratch = m.results(m.scratch[:0], a, world[a.Places[0]])
+	for _, next := range m.scratch {
+		after.Add([]S{next})
 	}
+}
+
+// results appends to states those that an attempt can leave when it is applied to state.
+func (m *modelled[S, I, O]) results(states []S, a *Attempt, state S) []S {
+	o := &m.history[a.Number]
 	if m.Branch != nil {
-		m.Branch(state, o.Input, can)
-	} else {
-		can(m.Step(state, o.Input))
+		return m.branches(states, a, state)
 	}
+	next, output := m.Step(state, o.Input)
+	if a.Answered && !m.equalOutput(output, o.Output) {
+		return states
+	}
+	return append(states, next)
+}
+
+// branches is results for a nondeterministic object.
+func (m *modelled[S, I, O]) branches(states []S, a *Attempt, state S) []S {
+	o := &m.history[a.Number]
+	m.Branch(state, o.Input, func(next S, output O) {
+		if !a.Answered || m.equalOutput(output, o.Output) {
+			states = append(states, next)
+		}
+	})
+	return states
 }
 
 func (m *modelled[S, I, O]) equalOutput(a, b O) bool {

@@ -117,3 +117,18 @@ func TestComparisonsWithoutHashUseBudget(t *testing.T) {
 		t.Errorf("%v after %d comparisons", r.String(), compared)
 	}
 }
+
+// The page builds a tooltip from HTML that contains the state.
+func TestPageShowsStatesAsText(t *testing.T) {
+	const value = "<img>"
+	r := registers.Check([]Invocation[request, string]{
+		invocation(0, 0, request{value: value}, "done"), invocation(1, 0, request{}, "other"),
+	}, Options{})
+	var page strings.Builder
+	if err := r.WriteHTML(&page); err != nil {
+		t.Fatal(err)
+	}
+	if want := `"StateDescription":"\u0026lt;img\u0026gt;`; !strings.Contains(page.String(), want) {
+		t.Errorf("the page lacks %s", want)
+	}
+}

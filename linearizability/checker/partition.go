@@ -13,6 +13,9 @@ type call struct {
 	// begins and returns bound the instant at which the call takes effect. They are the operation's
 	// Call and its Return (or Never), unless narrow has set both to the witness's instant.
 	begins, returns time.Duration
+	// class is the same for optional calls that do the same, or 0. A sweep applies those in the
+	// order in which they began, because any other order has the same results.
+	class int
 }
 
 // partition is a part of a history that can be checked by itself, because no operation uses keys
@@ -22,6 +25,8 @@ type partition struct {
 	keys []string
 	// calls are sorted by begins, then by operation ID.
 	calls []*call
+	// pruned is set once the unknown writes that nobody has seen are removed from calls.
+	pruned bool
 }
 
 // split returns the partitions of a history, ordered by their first key. It omits failed operations

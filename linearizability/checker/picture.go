@@ -2,6 +2,7 @@ package checker
 
 import (
 	"errors"
+	"html"
 	"io"
 	"slices"
 	"time"
@@ -74,7 +75,10 @@ func (w *window[V]) picture() picture {
 		DescribeOperation: func(input, _ any) string {
 			return describe(x.object, []*call{input.(*call)})[0].format()
 		},
-		DescribeState: func(s any) string { return s.(*frontier[V]).describe(w.keys, w.positions, w.calls) },
+		// The page inserts a state into its tooltip as HTML.
+		DescribeState: func(s any) string {
+			return html.EscapeString(s.(*frontier[V]).describe(w.keys, w.positions, w.calls))
+		},
 	}}
 }
 

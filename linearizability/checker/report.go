@@ -16,7 +16,8 @@ type Report struct {
 	Partitions, Steps int
 	// Keys are the keys of the illegal partition or, if there is none, of the first undecided one.
 	Keys []string
-	// Operations are the operations of that partition, ordered by call time.
+	// Operations are the operations of that partition, ordered by call time. Those that cannot
+	// matter, such as unknown writes that no reply has seen, may be left out.
 	Operations []Operation
 	// window locates the violation in an illegal partition. It is nil if finding it exceeded the
 	// budget.

@@ -88,15 +88,19 @@ func (x *search[V]) hash(s *state[V]) uint64 {
 	if !s.hashed {
 		s.sum = 0
 		for _, world := range s.worlds {
-			hash := uint64(0)
-			for pos, value := range world {
-				hash ^= mix(x.object.Hash(value) + uint64(pos+1)*0x9e3779b97f4a7c15)
-			}
-			s.sum ^= mix(hash)
+			s.sum ^= x.hashWorld(world)
 		}
 		s.hashed = true
 	}
 	return s.sum
+}
+
+func (x *search[V]) hashWorld(world []V) uint64 {
+	hash := uint64(0)
+	for pos, value := range world {
+		hash ^= mix(x.object.Hash(value) + uint64(pos+1)*0x9e3779b97f4a7c15)
+	}
+	return mix(hash)
 }
 
 // equal reports whether two states are equal. It returns false if the budget does not cover the

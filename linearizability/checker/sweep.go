@@ -105,10 +105,18 @@ func (s *sweep[V]) finish(number int) *frontier[V] {
 	for _, c := range s.front.configs {
 		reached.add(c.done, c.state)
 	}
+	hasOptional := slices.ContainsFunc(s.open, func(i int) bool { return s.calls[i].optional() })
+	undominated := minimal[V]{sweep: s, kept: map[uint64][]keptWorld[V]{}}
 	for size := 0; size <= len(s.open); size++ {
 		for i := 0; i < len(reached.configs); i++ {
 			c := reached.configs[i]
 			if len(c.done) != size {
+				continue
+			}
+			if hasOptional {
+				c.state = undominated.filter(c)
+			}
+			if c.state == nil {
 				continue
 			}
 			if slices.Contains(c.done, number) {
@@ -141,9 +149,14 @@ func shareKey(a, b *call) bool {
 
 // extend adds to reached each configuration that follows from c by applying one more of calls.
 func (s *sweep[V]) extend(reached *frontier[V], c config[V], calls []int) {
+	var classes []int
 	for _, next := range calls {
-		if slices.Contains(c.done, next) {
+		class := s.calls[next].class
+		if _, done := slices.BinarySearch(c.done, next); done || slices.Contains(classes, class) {
 			continue
+		}
+		if class != 0 {
+			classes = append(classes, class)
 		}
 		if after := s.search.after(c.state, s.calls[next]); after != nil {
 			reached.add(withIndex(c.done, next), after)

@@ -425,7 +425,7 @@ func TestHTML(t *testing.T) {
 	if err := report.WriteHTML(&page, checker.Note{Tag: "faults", At: 2 * time.Second, Until: 3 * time.Second, Text: "n2 crashes"}); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"<html", `SET k new → OK`, "n2 crashes", `k=\"new\"`} {
+	for _, want := range []string{"<html", `SET k new → OK`, "n2 crashes", `k=\u0026#34;new\u0026#34;`} {
 		if !strings.Contains(page.String(), want) {
 			t.Errorf("the page lacks %q", want)
 		}

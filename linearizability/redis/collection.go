@@ -27,7 +27,8 @@ const errWrongType = "WRONGTYPE Operation against a key holding the wrong kind o
 
 func init() {
 	for _, more := range []map[string]spec{
-		hashSpecs, setSpecs, listSpecs, sortedSetSpecs, blockingSpecs, streamSpecs, streamGroupSpecs, streamReferenceSpecs, conditionalSpecs,
+		hashSpecs, setSpecs, listSpecs, sortedSetSpecs, sortedRangeSpecs, blockingSpecs,
+		streamSpecs, streamGroupSpecs, streamReferenceSpecs, conditionalSpecs,
 	} {
 		maps.Copy(specs, more)
 	}
@@ -138,4 +139,33 @@ func (k collectionKind) unordered(width int, look func(elements, args []string) 
 // count implements HLEN and similar commands, for collections whose items occupy width strings.
 func count(width int) func(elements, args []string) Reply {
 	return func(elements, _ []string) Reply { return integerReply(int64(len(elements) / width)) }
+}
+
+// each turns a lookup of one argument into one of all arguments, such as HMGET.
+func each(look func(elements, args []string) Reply) func(elements, args []string) Reply {
+	return func(elements, args []string) Reply {
+		reply := Reply{Kind: Array}
+		for i := range args {
+			reply.Items = append(reply.Items, look(elements, args[i:]))
+		}
+		return reply
+	}
+}
+
+// someItems is a value for command.changed.
+func someItems(r Reply) bool { return len(r.Items) > 0 }
+
+// popCount parses the optional count after a key. It returns the text of an error, or "".
+func popCount(args []string, tooMany string) (count int64, failure string) {
+	if len(args) == 1 {
+		return 1, ""
+	}
+	count, ok := parseInteger(args[1])
+	switch {
+	case len(args) > 2:
+		return 0, tooMany
+	case !ok || count < 0:
+		return 0, "ERR value is out of range, must be positive"
+	}
+	return count, ""
 }

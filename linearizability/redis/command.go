@@ -70,6 +70,9 @@ var specs = map[string]spec{
 	"BITPOS":   {-3, parseBitPos},
 	"BITOP":    {-4, parseBitOp},
 	"OBJECT":   {-2, parseObject},
+	"SUBSTR":   {4, parseGetRange},
+	"UNLINK":   {-2, parseDel},
+	"TOUCH":    {-2, parseExists},
 }
 
 // arityError reports a command that Redis rejects for its number of arguments.

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"math"
 	"strconv"
 	"strings"
@@ -35,9 +36,13 @@ func strlen(x *step, w world, pos int) {
 func typeOf(x *step, w world, pos int) {
 	if w[pos] == nil {
 		x.emit(statusReply("none"), w)
-	} else {
-		x.emit(statusReply("string"), w)
+		return
 	}
+	names := map[collectionKind]string{
+		hashKind: "hash", setKind: "set", listKind: "list", sortedSetKind: "zset", streamKind: "stream",
+	}
+	value := w[pos].value
+	x.emit(statusReply(cmp.Or(names[collectionKind(value[:min(len(value), 2)])], "string")), w)
 }
 
 func getDel(x *step, w world, pos int) { x.emit(valueReply(w[pos]), x.arena.with(w, pos, nil)) }

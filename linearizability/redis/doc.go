@@ -1,6 +1,7 @@
 // Package redis models Redis commands so that package [checker] can check histories of them. It
 // covers strings with expiry, hashes, lists, sets, sorted sets, streams with consumer groups,
-// blocking commands and transactions. It is part of Ember's supported API.
+// blocking commands and transactions. For a command or an option that it lacks, such as a score
+// that is no integer, [Check] reports an error. It is part of Ember's supported API.
 //
 //	options := checker.Options{MaxClockError: time.Millisecond}
 //	report := redis.Check(redis.Resolve(history, applied), options)

@@ -14,11 +14,15 @@ var hashSpecs = map[string]spec{
 	"HSET":    {-4, hashKind.writing(positiveReply, hashSet)},
 	"HSETNX":  {4, hashKind.writing(positiveReply, hashSetNew)},
 	"HGET":    {3, hashKind.reading(hashGet)},
-	"HMGET":   {-3, hashKind.reading(hashMultiGet)},
+	"HMGET":   {-3, hashKind.reading(each(hashGet))},
 	"HDEL":    {-3, hashKind.writing(positiveReply, hashDelete)},
 	"HLEN":    {2, hashKind.reading(count(2))},
 	"HGETALL": {2, hashKind.unordered(2, hashGetAll)},
 	"HINCRBY": {4, parseHashIncrement},
+	"HEXISTS": {3, hashKind.reading(hashHas)},
+	"HSTRLEN": {3, hashKind.reading(hashValueLength)},
+	"HKEYS":   {2, hashKind.unordered(1, func(elements, _ []string) Reply { return arrayReply(membersOf(elements)) })},
+	"HVALS":   {2, hashKind.unordered(1, hashValues)},
 
 	"HEXPIRE":  {-6, hashKind.writing(changedFields, expireFields)},
 	"HPEXPIRE": {-6, parseHashPExpire},
@@ -47,16 +51,27 @@ func isModelled(name string, args []string) bool {
 		return isModelledHExpire(args, farSeconds)
 	case "HPEXPIRE":
 		return isModelledHExpire(args, 1)
+	case "ZADD":
+		return isModelledSortedAdd(args)
+	case "ZINCRBY":
+		_, ok := parseInteger(args[2])
+		return ok
 	case "SORT":
 		return isModelledSort(args)
 	case "XADD", "XTRIM":
-		return !isApproximate(args) && !hasOption(args[2:3], "IDMPAUTO")
+		return !isApproximate(args) && !hasOption(args[2:], "IDMPAUTO")
 	case "SET":
-		return len(args) == 3 || !hasOption(args[3:], "IFDEQ", "IFDNE")
+		return len(args) == 3 || !hasOption(args[3:], "IFDEQ", "IFDNE", "EXAT", "PXAT")
+	case "OBJECT":
+		return !hasOption(args[1:2], "FREQ", "IDLETIME")
+	case "COPY":
+		return !hasOption(args[3:], "DB")
+	case "BITCOUNT", "BITPOS":
+		return !hasOption(args[2:], "BYTE", "BIT")
 	case "DELEX":
 		return !hasOption(args[2:3], "IFDEQ", "IFDNE")
 	case "MSETEX":
-		return isModelledMSetEx(args)
+		return isModelledMSetEx(args) && !hasOption(args[2+2*mustParseInt(args[1]):], "EXAT", "PXAT")
 	case "INCREX":
 		return new(boundedIncrement).parse(args[2:])
 	case "XDELEX", "XACKDEL", "XNACK", "XREADGROUP":
@@ -177,12 +192,24 @@ func hashGet(elements, args []string) Reply {
 	return Reply{Kind: Nil}
 }
 
-func hashMultiGet(elements, args []string) Reply {
-	reply := Reply{Kind: Array}
-	for i := range args {
-		reply.Items = append(reply.Items, hashGet(elements, args[i:]))
+func hashHas(elements, args []string) Reply {
+	if _, found := findField(elements, args[0]); found {
+		return integerReply(1)
 	}
-	return reply
+	return integerReply(0)
+}
+
+func hashValueLength(elements, args []string) Reply {
+	return integerReply(int64(len(hashGet(elements, args).Text)))
+}
+
+func hashValues(elements, _ []string) Reply {
+	var values []string
+	for pair := range slices.Chunk(elements, 2) {
+		values = append(values, plainValue(pair[1]))
+	}
+	slices.Sort(values)
+	return arrayReply(values)
 }
 
 func hashDelete(elements, args []string) (Reply, []string) {

@@ -9,8 +9,13 @@ import (
 var listSpecs = map[string]spec{
 	"LPUSH":     {-3, listKind.writing(anyReply, listPushLeft)},
 	"RPUSH":     {-3, listKind.writing(anyReply, listPushRight)},
-	"LPOP":      {2, listKind.writing(someReply, func(elements, _ []string) (Reply, []string) { return pop(elements, true) })},
-	"RPOP":      {2, listKind.writing(someReply, func(elements, _ []string) (Reply, []string) { return pop(elements, false) })},
+	"LPUSHX":    {-3, listKind.writing(positiveReply, ifExists(listPushLeft))},
+	"RPUSHX":    {-3, listKind.writing(positiveReply, ifExists(listPushRight))},
+	"LPOP":      {-2, listPop("lpop", true)},
+	"RPOP":      {-2, listPop("rpop", false)},
+	"LINDEX":    {3, listKind.reading(listIndex)},
+	"LINSERT":   {5, parseListInsert},
+	"LREM":      {4, parseListRemove},
 	"LLEN":      {2, listKind.reading(count(1))},
 	"LRANGE":    {4, parseListRange},
 	"LSET":      {4, parseListSet},
@@ -41,6 +46,96 @@ func pop(elements []string, left bool) (Reply, []string) {
 		return bulkReply(elements[0]), elements[1:]
 	}
 	return bulkReply(elements[last]), elements[:last]
+}
+
+// ifExists makes a push do nothing to a missing list.
+func ifExists(push func(elements, args []string) (Reply, []string)) func(elements, args []string) (Reply, []string) {
+	return func(elements, args []string) (Reply, []string) {
+		if len(elements) == 0 {
+			return integerReply(0), nil
+		}
+		return push(elements, args)
+	}
+}
+
+// listPop returns the parser of LPOP or RPOP.
+func listPop(name string, left bool) func([]string) command {
+	return func(args []string) command {
+		count, failure := popCount(args, "ERR wrong number of arguments for '"+name+"' command")
+		if failure != "" {
+			return rejected(args[:1], failure)
+		}
+		if len(args) == 1 {
+			return listKind.writing(someReply, func(elements, _ []string) (Reply, []string) { return pop(elements, left) })(args)
+		}
+		return listKind.writing(someItems, func(elements, _ []string) (Reply, []string) {
+			if len(elements) == 0 {
+				return Reply{Kind: Nil}, nil
+			}
+			reply := Reply{Kind: Array}
+			for range min(count, int64(len(elements))) {
+				var popped Reply
+				popped, elements = pop(elements, left)
+				reply.Items = append(reply.Items, popped)
+			}
+			return reply, elements
+		})(args)
+	}
+}
+
+func listIndex(elements, args []string) Reply {
+	at, ok := parseInteger(args[0])
+	if at < 0 {
+		at += int64(len(elements))
+	}
+	switch {
+	case !ok && len(elements) > 0:
+		return errorReply(errNotInteger)
+	case at < 0 || at >= int64(len(elements)):
+		return Reply{Kind: Nil}
+	}
+	return bulkReply(elements[at])
+}
+
+func parseListInsert(args []string) command {
+	if !hasOption(args[1:2], "BEFORE", "AFTER") {
+		return rejected(args[:1], errSyntax)
+	}
+	return listKind.writing(positiveReply, ifExists(func(elements, args []string) (Reply, []string) {
+		at := slices.Index(elements, args[1])
+		if at < 0 {
+			return integerReply(-1), elements
+		}
+		if hasOption(args[:1], "AFTER") {
+			at++
+		}
+		return integerReply(int64(len(elements) + 1)), slices.Insert(elements, at, args[2])
+	}))(args)
+}
+
+func parseListRemove(args []string) command {
+	count, ok := parseInteger(args[1])
+	if !ok {
+		return rejected(args[:1], errNotInteger)
+	}
+	return listKind.writing(positiveReply, func(elements, args []string) (Reply, []string) {
+		if count < 0 {
+			slices.Reverse(elements)
+		}
+		var kept []string
+		removed := int64(0)
+		for _, element := range elements {
+			if element == args[1] && (count == 0 || removed != max(count, -count)) {
+				removed++
+			} else {
+				kept = append(kept, element)
+			}
+		}
+		if count < 0 {
+			slices.Reverse(kept)
+		}
+		return integerReply(removed), kept
+	})(args)
 }
 
 func parseListRange(args []string) command {

@@ -4,13 +4,14 @@ import "slices"
 
 // setSpecs holds the set commands. The elements are sorted.
 var setSpecs = map[string]spec{
-	"SADD":      {-3, setKind.writing(positiveReply, setAdd)},
-	"SREM":      {-3, setKind.writing(positiveReply, setRemove)},
-	"SISMEMBER": {3, setKind.reading(setHas)},
-	"SCARD":     {2, setKind.reading(count(1))},
-	"SMEMBERS":  {2, setKind.unordered(1, func(elements, _ []string) Reply { return arrayReply(elements) })},
-	"SPOP":      {2, parseSetPop},
-	"SMOVE":     {4, parseSetMove},
+	"SADD":       {-3, setKind.writing(positiveReply, setAdd)},
+	"SREM":       {-3, setKind.writing(positiveReply, setRemove)},
+	"SISMEMBER":  {3, setKind.reading(setHas)},
+	"SMISMEMBER": {-3, setKind.reading(each(setHas))},
+	"SCARD":      {2, setKind.reading(count(1))},
+	"SMEMBERS":   {2, setKind.unordered(1, func(elements, _ []string) Reply { return arrayReply(elements) })},
+	"SPOP":       {2, parseSetPop},
+	"SMOVE":      {4, parseSetMove},
 
 	"SUNION":      {-2, replying(union)},
 	"SINTER":      {-2, replying(intersection)},

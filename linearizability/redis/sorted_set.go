@@ -15,10 +15,9 @@ var sortedSetSpecs = map[string]spec{
 	"ZRANK":   {3, sortedSetKind.reading(sortedRank)},
 	"ZCARD":   {2, sortedSetKind.reading(count(2))},
 	"ZINCRBY": {4, parseSortedIncrement},
-	"ZRANGE":  {-4, parseSortedRange},
-	"ZPOPMIN": {2, sortedSetKind.writing(func(r Reply) bool { return len(r.Items) > 0 }, sortedPop)},
-
-	"ZREMRANGEBYRANK": {4, parseSortedRemoveRange},
+	"ZPOPMIN": {-2, sortedPop(false)},
+	"ZPOPMAX": {-2, sortedPop(true)},
+	"ZMSCORE": {-3, sortedSetKind.reading(each(sortedScore))},
 }
 
 func findMember(elements []string, member string) int {
@@ -47,25 +46,65 @@ func putMember(elements []string, member string, score int64) ([]string, bool) {
 	return slices.Insert(elements, pos, member, strconv.FormatInt(score, 10)), at < 0
 }
 
-// parseSortedAdd parses ZADD without options.
-func parseSortedAdd(args []string) command {
-	scores := make([]int64, 0, len(args)/2)
-	for i := 1; i < len(args); i += 2 {
-		score, ok := parseInteger(args[i])
-		if !ok || i+1 == len(args) {
-			return rejected(args[:1], errSyntax)
-		}
-		scores = append(scores, score)
+// sortedAddOptions are the options of ZADD.
+var sortedAddOptions = []string{"NX", "XX", "GT", "LT", "CH", "INCR"}
+
+// splitSortedAdd returns the options of ZADD, and the scores and members after them.
+func splitSortedAdd(args []string) (has map[string]bool, pairs []string) {
+	has, pairs = map[string]bool{}, args[1:]
+	for len(pairs) > 0 && hasOption(pairs[:1], sortedAddOptions...) {
+		has[strings.ToUpper(pairs[0])], pairs = true, pairs[1:]
 	}
-	return sortedSetKind.writing(positiveReply, func(elements, args []string) (Reply, []string) {
-		added := int64(0)
-		for i, score := range scores {
-			var fresh bool
-			if elements, fresh = putMember(elements, args[2*i+1], score); fresh {
-				added++
-			}
+	return has, pairs
+}
+
+// isModelledSortedAdd reports whether all scores of a ZADD are integers.
+func isModelledSortedAdd(args []string) bool {
+	_, pairs := splitSortedAdd(args[1:])
+	for pair := range slices.Chunk(pairs, 2) {
+		if _, ok := parseInteger(pair[0]); !ok && len(pairs)%2 == 0 {
+			return false
 		}
-		return integerReply(added), elements
+	}
+	return true
+}
+
+func parseSortedAdd(args []string) command {
+	has, pairs := splitSortedAdd(args)
+	switch compares := has["GT"] || has["LT"]; {
+	case len(pairs) == 0 || len(pairs)%2 != 0:
+		return rejected(args[:1], errSyntax)
+	case has["NX"] && has["XX"]:
+		return rejected(args[:1], "ERR XX and NX options at the same time are not compatible")
+	case (has["NX"] && compares) || (has["GT"] && has["LT"]):
+		return rejected(args[:1], "ERR GT, LT, and/or NX options at the same time are not compatible")
+	case has["INCR"] && len(pairs) > 2:
+		return rejected(args[:1], "ERR INCR option supports a single increment-element pair")
+	}
+	return sortedSetKind.writing(positiveReply, func(elements, _ []string) (Reply, []string) {
+		counted, last := int64(0), Reply{Kind: Nil}
+		for pair := range slices.Chunk(pairs, 2) {
+			score, at, old := mustParseInt(pair[0]), findMember(elements, pair[1]), int64(0)
+			if at >= 0 {
+				old = mustParseInt(elements[at+1])
+			}
+			if has["INCR"] {
+				score += old
+			}
+			keeps := has["NX"] || (has["GT"] && score <= old) || (has["LT"] && score >= old)
+			if (at < 0 && has["XX"]) || (at >= 0 && keeps) {
+				continue
+			}
+			if at < 0 || (has["CH"] && score != old) {
+				counted++
+			}
+			elements, _ = putMember(elements, pair[1], score)
+			last = bulkReply(strconv.FormatInt(score, 10))
+		}
+		if has["INCR"] {
+			return last, elements
+		}
+		return integerReply(counted), elements
 	})(args)
 }
 
@@ -95,11 +134,7 @@ func sortedRank(elements, args []string) Reply {
 }
 
 func parseSortedIncrement(args []string) command {
-	by, ok := parseInteger(args[1])
-	if !ok {
-		return rejected(args[:1], errSyntax)
-	}
-	changed := anyReply
+	by, changed := mustParseInt(args[1]), anyReply
 	if by == 0 {
 		changed = noReply
 	}
@@ -114,49 +149,21 @@ func parseSortedIncrement(args []string) command {
 	})(args)
 }
 
-// parseSortedRange parses ZRANGE by rank, with optional WITHSCORES.
-func parseSortedRange(args []string) command {
-	start, ok := parseInteger(args[1])
-	end, alsoOK := parseInteger(args[2])
-	withScores := len(args) == 4 && strings.EqualFold(args[3], "withscores")
-	switch {
-	case len(args) > 3 && !withScores:
-		return rejected(args[:1], errSyntax)
-	case !ok || !alsoOK:
-		return rejected(args[:1], errNotInteger)
-	}
-	return sortedSetKind.reading(func(elements, _ []string) Reply {
-		part := between(elements, start, end, 2)
-		if withScores {
-			return arrayReply(part)
+// sortedPop returns the parser of ZPOPMIN or ZPOPMAX.
+func sortedPop(highest bool) func([]string) command {
+	return func(args []string) command {
+		count, failure := popCount(args, errSyntax)
+		if failure != "" {
+			return rejected(args[:1], failure)
 		}
-		reply := Reply{Kind: Array}
-		for at := 0; at < len(part); at += 2 {
-			reply.Items = append(reply.Items, bulkReply(part[at]))
-		}
-		return reply
-	})(args)
-}
-
-func parseSortedRemoveRange(args []string) command {
-	start, ok := parseInteger(args[1])
-	end, alsoOK := parseInteger(args[2])
-	if !ok || !alsoOK {
-		return rejected(args[:1], errNotInteger)
+		return sortedSetKind.writing(someItems, func(elements, _ []string) (Reply, []string) {
+			r := sortedRange{by: "BYSCORE", from: "-inf", to: "+inf", count: count}
+			if highest {
+				r.reverse, r.from, r.to = true, r.to, r.from
+			}
+			popped := r.of(elements)
+			_, rest := sortedRemove(elements, membersOf(popped))
+			return arrayReply(popped), rest
+		})(args)
 	}
-	return sortedSetKind.writing(positiveReply, func(elements, _ []string) (Reply, []string) {
-		part := between(elements, start, end, 2)
-		if len(part) == 0 {
-			return integerReply(0), elements
-		}
-		at := findMember(elements, part[0])
-		return integerReply(int64(len(part) / 2)), slices.Delete(elements, at, at+len(part))
-	})(args)
-}
-
-func sortedPop(elements, _ []string) (Reply, []string) {
-	if len(elements) == 0 {
-		return Reply{Kind: Array}, nil
-	}
-	return arrayReply(elements[:2]), elements[2:]
 }

@@ -61,13 +61,13 @@ func (g *StreamGroup) deliver(d StreamDelivery) {
 func isModelledGroupCommand(name string, args []string) bool {
 	switch name {
 	case "XCLAIM":
-		return args[4] == "0" && !slices.ContainsFunc(args[5:], func(arg string) bool { return strings.EqualFold(arg, "lastid") })
+		return args[4] == "0" && !hasOption(args[5:], "LASTID", "IDLE", "TIME", "RETRYCOUNT", "FORCE")
 	case "XAUTOCLAIM":
 		return args[4] == "0"
 	case "XPENDING":
 		return len(args) == 3 || !strings.EqualFold(args[3], "idle")
 	case "XGROUP": // consumers without pending entries are not modelled
-		return !strings.EqualFold(args[1], "createconsumer")
+		return !strings.EqualFold(args[1], "createconsumer") && !hasOption(args[min(5, len(args)):], "ENTRIESREAD")
 	}
 	return true
 }
