@@ -1,6 +1,10 @@
 package sim
 
-import "github.com/ember-cluster/ember/storage"
+import (
+	"io"
+
+	"github.com/ember-cluster/ember/storage"
+)
 
 // directory is a host's disk as its process sees it. It adds every change to the hash and the
 // trace.
@@ -28,7 +32,9 @@ func (d directory) opened(name string) func(storage.File, error) (storage.File, 
 		if err != nil {
 			return nil, err
 		}
-		return &file{File: f, disk: d, appended: "append to " + name, truncated: "truncate " + name, synced: "sync " + name}, nil
+		return &file{
+			File: f, disk: d, name: name, appended: "append to " + name, truncated: "truncate " + name, synced: "sync " + name,
+		}, nil
 	}
 }
 
@@ -58,6 +64,7 @@ func (d directory) Sync() error {
 type file struct {
 	storage.File
 	disk directory
+	name string
 	// appended, truncated and synced are the file's trace texts, built once.
 	appended, truncated, synced string
 }
@@ -79,4 +86,16 @@ func (f *file) Sync() error {
 	f.disk.record(f.synced, 0, nil)
 	f.disk.host.chargeSync()
 	return f.File.Sync()
+}
+
+// WriteAt implements io.WriterAt, for package goroutines.
+func (f *file) WriteAt(p []byte, offset int64) (int, error) {
+	f.disk.record("write to "+f.name, offset, p)
+	return f.File.(io.WriterAt).WriteAt(p, offset)
+}
+
+// Resize shortens or extends the file, for package goroutines.
+func (f *file) Resize(size int64) error {
+	f.disk.record(f.truncated, size, nil)
+	return f.File.(interface{ Resize(size int64) error }).Resize(size)
 }

@@ -50,16 +50,12 @@
 // prints all of them. Package view records a run through Config.Observe and writes an interactive
 // HTML page.
 //
-// # Why processes are step functions
+// # Step functions and ordinary Go
 //
-// Ordinary Go code with goroutines, net.Conn and package time is not deterministic, even in a
-// testing/synctest bubble. With Go 1.26, a small service made of goroutines, tickers and pipes
-// produced 26 to 45 different histories in 200 runs. It still produced 24 to 33 when each message
-// was delivered only after all goroutines had blocked. The runtime breaks ties between ready select
-// cases and between simultaneous timers with randomness that cannot be seeded. Runs agreed only if
-// no two things were ever ready at once, which cannot be verified in advance. A bubble also has one
-// clock for all hosts and cannot stop the goroutines of a crashed host, which rules out the most
-// productive faults.
+// A step function needs nothing from Go's runtime, so its runs are the same on every platform, many
+// worlds fit in one process, and an invariant can inspect all hosts after each event. Package
+// goroutines runs ordinary Go, with goroutines, package net and package os, as a Process. For that
+// it patches the runtime, works only on Linux, and needs one process for each run.
 //
 // # Usage
 //

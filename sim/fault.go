@@ -2,7 +2,10 @@ package sim
 
 import (
 	"fmt"
+	"strings"
 	"time"
+
+	"github.com/ember-cluster/ember/internal/spelling"
 )
 
 // FaultKind is the type of a [Fault].
@@ -139,12 +142,18 @@ func (k FaultKind) String() string {
 
 // ParseFaultKind returns the kind with the given name.
 func ParseFaultKind(name string) (FaultKind, error) {
+	var names []string
 	for kind := FaultKind(1); kind < faultKinds; kind++ {
 		if faultTraits[kind].name == name {
 			return kind, nil
 		}
+		names = append(names, faultTraits[kind].name)
 	}
-	return 0, fmt.Errorf("sim: unknown fault kind %q", name)
+	advice := spelling.Hint(name, "%q", names)
+	if advice == "" {
+		advice = ": the kinds are " + strings.Join(names, ", ")
+	}
+	return 0, fmt.Errorf("sim: unknown fault kind %q%s", name, advice)
 }
 
 // FaultKinds returns all kinds except FaultPoint, which needs support in the protocol's code.

@@ -78,7 +78,7 @@ func newHost(w *World, name string, program Program, options HostOptions) *Host 
 		Minimum: cmp.Or(options.DiskLatency, disksim.DefaultTiming.Minimum),
 		Mean:    cmp.Or(options.DiskJitter, disksim.DefaultTiming.Mean),
 	}
-	return &Host{
+	h := &Host{
 		world: w, name: name, index: int32(len(w.hosts)), network: w.network.Host(options.Address),
 		program: program, options: options,
 		disk: disksim.NewTimed(func(use string) *random.Moments {
@@ -89,6 +89,8 @@ func newHost(w *World, name string, program Program, options HostOptions) *Host 
 		deadline:  deadline{at: Never},
 		timers:    timers{free: -1},
 	}
+	h.disk.SetAtomicSectors(options.AtomicSectors)
+	return h
 }
 
 // validName reports whether name can appear in plans and traces.
@@ -176,8 +178,9 @@ func (h *Host) Disk() storage.Directory {
 func (h *Host) SimulatedDisk() *disksim.Disk { return h.disk }
 
 // DiskLatency draws the duration of a sync that starts now. Simulated syncs return immediately, so
-// a process that wants to model their latency waits this long with [Host.After] before it calls
-// Sync.
+// a process that wants to model their latency waits with [Host.After]. It should call Sync at a
+// random moment of that time, and act on the result at its end. A Sync at the end would also cover
+// what was written meanwhile, which a real one need not, and that hides bugs.
 //
 // A process that never calls DiskLatency is instead blocked by its syncs while a FaultDiskSlow is
 // active: it handles no further event until their time has passed.

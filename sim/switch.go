@@ -64,7 +64,7 @@ func (s *FaultSwitch) UnmarshalText(text []byte) error {
 	case "on":
 	default:
 		if parsed.Every, err = time.ParseDuration(setting); err != nil || parsed.Every < time.Millisecond {
-			return fmt.Errorf("sim: %q must be off, on or a mean time between faults of at least a millisecond", setting)
+			return fmt.Errorf("sim: %q must end in =off, =on or a mean time between faults of at least 1ms, such as =2s", text)
 		}
 	}
 	*s = parsed

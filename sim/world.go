@@ -124,6 +124,10 @@ type HostOptions struct {
 	// DiskJitter is the mean of an exponentially distributed time that is added to DiskLatency. The
 	// default comes from disksim.DefaultTiming.
 	DiskJitter time.Duration
+	// AtomicSectors gives the host a disk that writes each sector of 512 bytes completely or not at
+	// all, as many databases assume. By default a power loss can end a write at any byte, and can
+	// garble what the write covered.
+	AtomicSectors bool
 	// BootDelay is the virtual time from AddHost to the first boot.
 	BootDelay time.Duration
 	// RestartDelay is the virtual time from [Host.Crash] to the next boot. If it is 0, the host

@@ -113,6 +113,12 @@ func (c *Client[I, O]) Operation(number int) view.Operation {
 // Check fails the world unless the history is linearizable under the model, and attaches the
 // operations that show the violation. It does nothing if the world has already failed.
 func Check[S, I, O any](world *sim.World, h *History[I, O], model checker.Model[S, I, O], options checker.Options) {
+	CheckFunc(world, h, func(seen []checker.Invocation[I, O]) checker.Report { return model.Check(seen, options) })
+}
+
+// CheckFunc is like [Check] for any checker, such as that of package linearizability/redis. In its
+// report, the ID of an operation must be the index of its invocation.
+func CheckFunc[I, O any](world *sim.World, h *History[I, O], check func([]checker.Invocation[I, O]) checker.Report) {
 	if world.Failure() != nil {
 		return
 	}
@@ -120,7 +126,7 @@ func Check[S, I, O any](world *sim.World, h *History[I, O], model checker.Model[
 	for i, o := range h.operations {
 		seen[i] = o.seen
 	}
-	report := model.Check(seen, options)
+	report := check(seen)
 	switch report.Verdict {
 	case checker.Legal:
 		return

@@ -61,7 +61,7 @@ func Shrink(script sim.Script, options Options) (Result, error) {
 		return Result{}, err
 	}
 	if report.Signature() == "" {
-		return Result{}, fmt.Errorf("shrink: the run does not fail, so there is nothing to shrink")
+		return Result{}, fmt.Errorf("shrink: the run does not fail, so there is nothing to shrink; a sweep finds runs that fail")
 	}
 	if options.First == nil {
 		options.First = firstSequential

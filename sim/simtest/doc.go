@@ -13,8 +13,9 @@
 // for stepping through the run. It prints both paths. The saved script makes the test fail until
 // the bug is fixed, and remains as a regression test.
 //
-// The environment variables SIM_FOR and SIM_SEEDS override the options of all such tests:
+// These environment variables override the options of all such tests:
 //
 //	SIM_FOR=10m go test ./...                        sweep for longer
 //	SIM_SEEDS=7 go test -run TestRegister ./...      run one seed, or a range such as 1000..2000
+//	SIM_SHRINK_FOR=5m go test ./...                  shrink a failure for longer
 package simtest

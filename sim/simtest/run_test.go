@@ -123,9 +123,10 @@ func TestNondeterminismFailsTheTest(t *testing.T) {
 
 func TestEnvironmentOverridesOptions(t *testing.T) {
 	for setting, want := range map[string]string{
-		"SIM_SEEDS=5..9":  "5 runs passed",
-		"SIM_SEEDS=9..5":  `SIM_SEEDS: "9..5" is not a range of seeds`,
-		"SIM_FOR=a while": `SIM_FOR: "a while" is not a duration such as 10m`,
+		"SIM_SHRINK_FOR=0": `SIM_SHRINK_FOR: "0" is not a duration such as 10m`,
+		"SIM_SEEDS=5..9":   "5 runs passed",
+		"SIM_SEEDS=9..5":   `SIM_SEEDS: "9..5" is not a range of seeds`,
+		"SIM_FOR=a while":  `SIM_FOR: "a while" is not a duration such as 10m`,
 	} {
 		if passed, output := test(t, "", t.TempDir(), setting); passed == strings.Contains(want, "is not") || !strings.Contains(output, want) {
 			t.Errorf("%s: passed %t\n%s", setting, passed, output)

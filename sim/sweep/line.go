@@ -37,6 +37,8 @@ type Run struct {
 	Marks   map[string]uint64 `json:"marks,omitempty"`
 	// Features lists what the run produced, of Plan.Features.
 	Features []string `json:"features,omitempty"`
+	// Checks has the cases of the checks that something can excuse, by name.
+	Checks map[string]Cases `json:"checks,omitempty"`
 	// Mix holds the fault switches that an Explorer chose.
 	Mix Mix `json:"mix,omitempty"`
 }

@@ -24,6 +24,7 @@ type Tally struct {
 	seen     map[uint64]int // number of runs by seed
 	marks    map[string]MarkCount
 	features featureRuns
+	shares   map[string]shareSum
 }
 
 // MarkCount counts the hits of a mark.
@@ -47,6 +48,7 @@ func (t *Tally) begin(p *Plan) error {
 	if t.seen == nil {
 		t.Plan = *p
 		t.Verdicts, t.seen, t.marks = map[string]int{}, map[uint64]int{}, map[string]MarkCount{}
+		t.shares = map[string]shareSum{}
 		return nil
 	}
 	ours, theirs := t.Plan.Seeds, p.Seeds
@@ -70,6 +72,7 @@ func (t *Tally) Add(r Run) {
 	t.Virtual += r.Virtual
 	t.seen[r.Seed]++
 	t.features.add(r.Features)
+	t.addCases(r.Checks)
 	//unordered: sums do not depend on the order
 	for name, hits := range r.Marks {
 		count := t.marks[name]

@@ -144,7 +144,10 @@ func testLanes(t *testing.T, page *browsertest.Page, chunk view.Chunk) {
 		const y = page.rows.middle(lane.host) + 5;
 		if (y > page.timeline.height - 10) return false;
 		const found = new Set();
-		for (let x = page.viewport.left + 40; x < page.viewport.right - 60; x += 3) found.add(`+pixel+`(x, y).join());
+		for (let x = page.viewport.left + 40; x < page.viewport.right - 60; x += 3) {
+			// The bars of a quiet host reach only the lower row.
+			for (const row of [y, y + 3]) found.add(`+pixel+`(x, row).join());
+		}
 		return found.size < 2;
 	}).map((lane) => page.run.hosts[lane.host])`)
 	if len(empty) > 0 {

@@ -100,6 +100,23 @@ func TestMessagesPairSendsWithReceives(t *testing.T) {
 	}
 }
 
+// A node stays under its first shard, although the operators of swarm reset and move nodes.
+func TestNodesKeepTheirFirstShard(t *testing.T) {
+	_, chunk := record(t, "swarm", 42, 0)
+	shards := map[int]string{}
+	for _, group := range chunk.Groups {
+		if first := shards[group.Host]; first != "" {
+			t.Errorf("%s is listed under %q, and then under %q", chunk.Hosts[group.Host], first, group.Name)
+		}
+		if group.Name != "without slots" {
+			shards[group.Host] = group.Name
+		}
+	}
+	if len(shards) == 0 {
+		t.Error("no node is listed under a shard")
+	}
+}
+
 // At the end of a run, one voter is the raft leader and the others follow it.
 func TestFactsShowRaftRoles(t *testing.T) {
 	_, chunk := record(t, "steady", 1, 0)

@@ -45,31 +45,58 @@ func (r *Request) String() string {
 type moment struct {
 	at   time.Duration
 	text string
+	// gist is the text without its times. Lines with the same gist are repetitions.
+	gist string
 }
 
-// Timeline formats a finished run of script as text, in time order: its faults, its requests with
-// their replies, and its result. It is meant for short runs, such as shrunk ones.
+// Timeline formats a finished run of script as text, in time order: its faults, its inputs, its
+// requests with their replies, and its result. It omits an input that a request repeats, and folds
+// repeated lines. It is meant for short runs, such as shrunk ones.
 func Timeline(world *sim.World, script *sim.Script) string {
 	var moments []moment
 	for _, f := range script.Plan.Faults {
-		moments = append(moments, moment{f.At, withoutTime(f.String())})
+		text := withoutTime(f.String())
+		moments = append(moments, moment{f.At, text, text})
 	}
 	requests := Requests(world)
 	for _, in := range script.Plan.Inputs {
-		if !slices.ContainsFunc(requests, func(r Request) bool { return r.Host == in.Host }) {
-			moments = append(moments, moment{in.At, withoutTime(in.String())})
+		if !slices.ContainsFunc(requests, func(r Request) bool { return r.repeats(in) }) {
+			text := withoutTime(in.String())
+			moments = append(moments, moment{in.At, text, text})
 		}
 	}
-	for i := range requests {
-		moments = append(moments, moment{requests[i].Call, requests[i].String()})
+	for _, r := range requests {
+		moments = append(moments, moment{r.Call, r.String(), fmt.Sprintln(r.Host, r.Request, r.Outcome, r.Reply)})
 	}
 	slices.SortStableFunc(moments, func(a, b moment) int { return cmp.Compare(a.at, b.at) })
-	var text strings.Builder
-	for _, m := range moments {
-		fmt.Fprintf(&text, "%12v  %s\n", m.at, m.text)
-	}
 	report := world.Report(script.Scenario)
-	return text.String() + report.Ending()
+	return formatMoments(moments) + report.Ending()
+}
+
+// repeats reports whether the request shows everything about an input.
+func (r *Request) repeats(in sim.Input) bool {
+	missing := func(arg string) bool { return !strings.Contains(r.Request, arg) }
+	return r.Host == in.Host && r.Call == in.At && !slices.ContainsFunc(in.Args, missing)
+}
+
+// formatMoments returns a line for each moment, but only two lines for a series of repetitions.
+func formatMoments(moments []moment) string {
+	var text strings.Builder
+	for len(moments) > 0 {
+		first := moments[0]
+		fmt.Fprintf(&text, "%12v  %s\n", first.at, first.text)
+		count := 1
+		for count < len(moments) && moments[count].gist == first.gist {
+			count++
+		}
+		if count > 2 {
+			fmt.Fprintf(&text, "%12s  and %d more times, until %v\n", "", count-1, moments[count-1].at)
+		} else {
+			count = 1
+		}
+		moments = moments[count:]
+	}
+	return text.String()
 }
 
 // withoutTime removes the leading time from a line of a plan.

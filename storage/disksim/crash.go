@@ -22,6 +22,10 @@ func (d *Disk) Crash() {
 	}
 }
 
+// SetAtomicSectors sets whether a write reaches each sector completely or not at all. By default a
+// crash can tear a write at any byte, and can garble it.
+func (d *Disk) SetAtomicSectors(atomic bool) { d.atomicSectors = atomic }
+
 // CrashPoints returns the number of distinct arguments to CrashAt, which start at 0. It is the
 // number of unsynced units plus one.
 func (d *Disk) CrashPoints() int {
@@ -59,9 +63,13 @@ func (d *Disk) CrashAt(units int) {
 			}
 			continue
 		}
-		if n := min(units, step.write.units()); n > 0 {
+		n := min(units, step.write.units())
+		units -= n
+		if d.atomicSectors {
+			n = step.write.wholeSectors(n)
+		}
+		if n > 0 {
 			step.node.durable = step.write.apply(step.node.durable, n)
-			units -= n
 		}
 	}
 	d.reboot()
@@ -103,7 +111,7 @@ func (d *Disk) crashAnywhere() {
 		c.apply(&d.durable)
 	}
 	for _, n := range d.dirty {
-		n.lose(d.crashes.draw())
+		n.lose(d.crashes.draw(), d.atomicSectors)
 	}
 	d.reboot()
 }

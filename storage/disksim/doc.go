@@ -23,7 +23,8 @@
 //     the old data or garbage.
 //
 // POSIX allows all of these, and real file systems produce them (Pillai et al., "All File Systems
-// Are Not Created Equal", OSDI 2014).
+// Are Not Created Equal", OSDI 2014). SetAtomicSectors rules out garbage, and tears within a
+// sector.
 //
 // CrashAt is the deterministic form: it keeps a prefix of the operations, torn at a given byte.
 // Calling it on clones of a disk for each of the CrashPoints visits every state that a crash can

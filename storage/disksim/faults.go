@@ -51,7 +51,7 @@ func (d *Disk) Faults() Faults {
 }
 
 // Latency draws the duration of a sync that starts now. Disk operations take no time themselves, so
-// the caller should let this much simulated time pass before calling Sync.
+// the caller should let this much simulated time pass, and call Sync at a random moment of it.
 func (d *Disk) Latency() time.Duration {
 	latency := d.timing.Minimum + d.latencies.draw().Exponential(d.timing.Mean)
 	return latency * time.Duration(max(d.faults.Slow, 1))

@@ -77,8 +77,8 @@ func (f *file) room() int64 {
 	if f.disk.faults.Capacity == 0 {
 		return 1<<63 - 1
 	}
-	reserved := int64(len(f.node.visible)) - f.end
-	return max(f.disk.faults.Capacity-f.disk.used(), 0) + reserved
+	reserved := int64(len(f.node.visible)) - f.end // negative if WriteAt leaves a gap
+	return max(max(f.disk.faults.Capacity-f.disk.used(), 0)+reserved, 0)
 }
 
 // Size implements storage.File.
@@ -129,7 +129,7 @@ func (f *file) Sync() error {
 		return nil
 	case f.disk.fails(f.disk.faults.SyncErrors):
 		f.disk.counters.Failures++
-		f.node.lose(f.disk.failures.draw())
+		f.node.lose(f.disk.failures.draw(), f.disk.atomicSectors)
 		f.disk.clean(f.node)
 		return failure("sync", f.name, ErrFault)
 	}

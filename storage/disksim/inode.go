@@ -32,7 +32,7 @@ func (n *inode) unshare() {
 // write performs a write and records it as unsynced.
 func (n *inode) write(w write) {
 	if end := int64(len(n.visible)); !n.unshared && w.kind == writeData && w.offset == end {
-		n.visible = append(n.visible, w.data...)
+		n.visible = append(grow(n.visible, len(w.data)), w.data...)
 		w.data = slices.Clip(n.visible[end:])
 	} else {
 		n.unshare()
@@ -67,6 +67,14 @@ func (w write) units() int {
 	return 1
 }
 
+// wholeSectors rounds n units down, so that they end with a sector or with the write.
+func (w write) wholeSectors(n int) int {
+	if n == w.units() {
+		return n
+	}
+	return max(n-int((w.offset+int64(n))%sectorSize), 0)
+}
+
 // apply returns the content after the write. A writeData stores only its first n bytes.
 func (w write) apply(content []byte, n int) []byte {
 	switch w.kind {
@@ -77,7 +85,16 @@ func (w write) apply(content []byte, n int) []byte {
 	}
 	content = zeroTo(content, w.offset)
 	kept := copy(content[w.offset:], w.data[:n])
-	return append(content, w.data[kept:n]...)
+	return append(grow(content, n-kept), w.data[kept:n]...)
+}
+
+// grow returns content with room for n more bytes. It doubles the capacity, because append adds
+// only a quarter to a large slice, and would copy a log many times.
+func grow(content []byte, n int) []byte {
+	if n <= cap(content)-len(content) {
+		return content
+	}
+	return append(make([]byte, 0, 2*len(content)+n), content...)
 }
 
 // zeroTo returns content extended with zeros to at least size.
@@ -89,8 +106,8 @@ func zeroTo(content []byte, size int64) []byte {
 }
 
 // scatter returns the content after a random part of the write. Each sector of a writeData is kept,
-// lost or garbled independently.
-func (w write) scatter(content []byte, source *random.Stream) []byte {
+// lost or garbled independently. An atomic sector is never garbled.
+func (w write) scatter(content []byte, source *random.Stream, atomicSectors bool) []byte {
 	if w.kind != writeData {
 		if source.Chance(random.Million / 2) {
 			return w.apply(content, 0)
@@ -102,7 +119,7 @@ func (w write) scatter(content []byte, source *random.Stream) []byte {
 		to := min(len(w.data), from+int(sectorSize-at%sectorSize))
 		part := write{kind: writeData, offset: at, data: w.data[from:to]}
 		switch draw := source.IntN(16); {
-		case draw == 0: // the crash hit this sector mid-write
+		case draw == 0 && !atomicSectors: // the crash hit this sector mid-write
 			garbage := make([]byte, to-from)
 			source.Fill(garbage)
 			part.data = garbage
@@ -134,10 +151,10 @@ func (n *inode) reread() {
 }
 
 // lose makes a random part of the unsynced writes durable and forgets the rest.
-func (n *inode) lose(source *random.Stream) {
+func (n *inode) lose(source *random.Stream, atomicSectors bool) {
 	n.unshare() // visible may now differ from durable until the next crash
 	for _, w := range n.unsynced {
-		n.durable = w.scatter(n.durable, source)
+		n.durable = w.scatter(n.durable, source, atomicSectors)
 	}
 	n.unsynced = nil
 }

@@ -1,5 +1,12 @@
 "use strict";
 
+// clientKinds matches the names of the hosts that only send requests.
+const clientKinds = /^(client|operator|prober|lifetime)/;
+const mapWidth = 380, ringHeight = 204, rowStart = 78, rowPitch = 22;
+
+// kindOf returns a host's name without its number.
+function kindOf(name) { return name.replace(/-\d+$/, ""); }
+
 // A HostMap shows the current state of the hosts and their links. Clicking a link cuts or heals it.
 // Clicking a host or a link also shows the faults available for it.
 class HostMap {
@@ -19,20 +26,21 @@ class HostMap {
     this.element.replaceChildren();
   }
 
-  // begin draws the hosts of a run, with servers in the inner ring and clients in the outer one.
+  // begin draws the hosts of a run: servers in a ring, and each kind of client in a row below it.
   begin() {
-    const {run} = this.page, svg = shape("svg", {viewBox: "0 0 380 250", role: "group", "aria-label": "Hosts and links"});
-    this.clients = run.hosts.map((name) => name.startsWith("client"));
+    const {run} = this.page, svg = shape("svg", {role: "group", "aria-label": "Hosts and links"});
+    this.clients = run.hosts.map((name) => clientKinds.test(name));
     this.chosen = -1;
     this.pair = null;
     this.places = [];
-    for (const client of [false, true]) {
-      const ring = run.hosts.map((_, host) => host).filter((host) => this.clients[host] === client);
-      ring.forEach((host, i) => {
-        const angle = 2 * Math.PI * (i + (client ? 0.5 : 0)) / ring.length - Math.PI / 2;
-        this.places[host] = {x: 190 + (client ? 170 : 95) * Math.cos(angle), y: 125 + (client ? 106 : 66) * Math.sin(angle)};
-      });
+    const hosts = run.hosts.map((_, host) => host);
+    this.placeRing(hosts.filter((host) => !this.clients[host]));
+    let y = ringHeight;
+    for (const [kind, row] of Map.groupBy(hosts.filter((host) => this.clients[host]), (host) => kindOf(run.hosts[host]))) {
+      svg.append(shape("text", {class: "kind", x: 4, y: y + 14}, row.length > 1 ? kind + "s" : kind));
+      y = this.placeRow(row, y);
     }
+    svg.setAttribute("viewBox", `0 0 ${mapWidth} ${y + 2}`);
     this.links = [];
     for (let a = 0; a < run.hosts.length; a++) {
       for (let b = a + 1; b < run.hosts.length; b++) {
@@ -45,10 +53,30 @@ class HostMap {
     this.draw();
   }
 
+  // placeRing spreads hosts over an ellipse, and makes them small enough not to touch.
+  placeRing(hosts) {
+    const across = 140, down = 72, radius = Math.min(16, 0.9 * down * Math.sin(Math.PI / Math.max(hosts.length, 2)));
+    const oneKind = new Set(hosts.map((host) => kindOf(this.page.run.hosts[host]))).size === 1;
+    hosts.forEach((host, i) => {
+      const angle = 2 * Math.PI * i / hosts.length - Math.PI / 2, name = this.page.run.hosts[host];
+      const number = name.slice(kindOf(name).length + 1), label = oneKind && number ? number : name[0] + (number || name.slice(1, 3));
+      this.places[host] = {x: mapWidth / 2 + across * Math.cos(angle), y: 94 + down * Math.sin(angle), radius, label};
+    });
+  }
+
+  // placeRow puts hosts side by side from the given height on, and returns the height below them.
+  placeRow(hosts, top) {
+    const perLine = Math.floor((mapWidth - rowStart) / rowPitch);
+    hosts.forEach((host, i) => {
+      const name = this.page.run.hosts[host], label = name.slice(kindOf(name).length + 1);
+      this.places[host] = {x: rowStart + rowPitch * (i % perLine), y: top + 10 + rowPitch * Math.floor(i / perLine), radius: 9, label};
+    });
+    return top + rowPitch * Math.ceil(hosts.length / perLine);
+  }
+
   addLink(svg, a, b) {
     const {run} = this.page, from = this.places[a], to = this.places[b], ends = {x1: from.x, y1: from.y, x2: to.x, y2: to.y};
     const line = shape("line", {...ends, class: "link"});
-    if (this.clients[a] || this.clients[b]) line.style.opacity = 0.35;
     svg.append(line);
     if (!this.clients[a] && !this.clients[b]) {
       const grip = shape("line", {...ends, class: "grip", tabindex: 0, role: "button", "aria-label": `link between ${run.hosts[a]} and ${run.hosts[b]}`});
@@ -60,10 +88,10 @@ class HostMap {
   }
 
   addHost(svg, name, host) {
-    const {x, y} = this.places[host], client = this.clients[host];
+    const {x, y, radius, label} = this.places[host];
     const group = shape("g", {class: "host", tabindex: 0, role: "button", "aria-label": name, transform: `translate(${x} ${y})`});
-    const state = shape("text", {class: "state", y: client ? 20 : 28});
-    group.append(shape("circle", {r: client ? 8 : 16}), shape("text", {y: client ? 3 : 4}, name.replace(/^.*-/, "")), state);
+    const state = shape("text", {class: "state", y: radius + 12});
+    group.append(shape("circle", {r: radius}), shape("text", {y: 4}, label), state);
     group.append(shape("title", {}, name));
     onPress(group, () => this.choose(host, null));
     svg.append(group);
@@ -110,7 +138,7 @@ class HostMap {
     for (const {a, b, line} of this.links) {
       const cut = this.cuts(a, b).length > 0, lively = (this.lively.get(a * 1000 + b) || 0) > now;
       const chosen = this.pair && this.pair[0] === a && this.pair[1] === b;
-      const look = "link" + (cut ? " cut" : lively ? " lively" : "") + (chosen ? " chosen" : "");
+      const look = (this.clients[a] || this.clients[b] ? "link client" : "link") + (cut ? " cut" : lively ? " lively" : "") + (chosen ? " chosen" : "");
       if (line.getAttribute("class") !== look) line.setAttribute("class", look);
     }
     this.nodes.forEach(({group, state}, host) => {
@@ -118,7 +146,7 @@ class HostMap {
       const tone = role ? run.fact(role, Infinity).tone : 0, looks = ["host", condition === "up" ? ["", "leading", "", "wrong"][tone] : condition];
       if (host === this.chosen) looks.push("chosen");
       group.setAttribute("class", looks.join(" "));
-      state.textContent = condition === "up" ? "" : condition;
+      state.textContent = condition === "up" || this.clients[host] ? "" : condition;
     });
     this.controls.draw(this.chosen, this.pair);
   }

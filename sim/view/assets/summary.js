@@ -20,14 +20,16 @@ class Summary {
 
   draw() {
     const {run} = this.page, parts = [];
+    let name = ""; // of the previous row, which is not repeated
     for (const line of run.meta.lines || []) {
-      const row = /^([a-z]+): (.*)$/.exec(line);
+      const row = /^([a-z]+(?: [a-z]+)?): (.*)$/.exec(line);
       if (!row) {
         parts.push(element("p", {}, line));
         continue;
       }
       if (parts.at(-1)?.tagName !== "DL") parts.push(element("dl", {}));
-      parts.at(-1).append(element("dt", {}, row[1]), element("dd", {}, row[2]));
+      parts.at(-1).append(element("dt", {}, row[1] === name ? "" : row[1]), element("dd", {}, row[2]));
+      name = row[1];
     }
     if (run.milestones.length) parts.push(element("h2", {}, "What happened"));
     for (const milestone of run.milestones.toSorted((a, b) => a.end - b.end)) {

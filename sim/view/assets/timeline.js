@@ -11,7 +11,8 @@ class Timeline {
     this.stale = false;
     this.frames = 0;
     this.slowest = 0;
-    new ResizeObserver(() => this.resize()).observe(this.element);
+    // Resizing clears the canvases, so draw at once, or the browser paints a blank frame.
+    new ResizeObserver(() => { this.resize(); this.draw(); }).observe(this.element);
     this.pointer = new Pointer(page, this);
     this.resize();
   }

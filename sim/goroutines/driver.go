@@ -1,0 +1,227 @@
+package goroutines
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
+	"github.com/ember-cluster/ember/sim/internal/harness"
+)
+
+// A driver is a harness.Runner that starts a worker for each run.
+type driver struct {
+	name string // of the test
+	test *Test
+	// temporary is the TMPDIR of the workers, so that one that dies leaves no files.
+	temporary string
+	// called and returned are set once any run has hit markCalled and markReturned.
+	called, returned atomic.Bool
+}
+
+func (d *driver) Draw(seed uint64) sim.Script { return d.test.draw(d.name, seed) }
+
+func (d *driver) Attempt(script sim.Script, most uint64) (sim.Report, error) {
+	answer, err := d.ask(request{Script: script, Until: most})
+	if answer.Report.Marks[markCalled] > 0 {
+		d.called.Store(true)
+	}
+	if answer.Report.Marks[markReturned] > 0 {
+		d.returned.Store(true)
+	}
+	return answer.Report, err
+}
+
+func (d *driver) Explain(script sim.Script, title string) (harness.Story, error) {
+	answer, err := d.ask(request{Script: script, Title: title})
+	return answer.Story, err
+}
+
+func (d *driver) CheckDeterminism(script sim.Script) error {
+	var runs [2]response
+	for i := range runs {
+		var err error
+		if runs[i], err = d.ask(request{Script: script, Trace: true}); err != nil {
+			return err
+		}
+	}
+	// A run that spins ends at a moment of real time.
+	if runs[0].Report.Hash == runs[1].Report.Hash || runs[0].Report.Check == kernel.CheckSpinning {
+		return nil
+	}
+	return fmt.Errorf("seed %d is not deterministic: the program depends on something outside the simulation, "+
+		"such as an address in memory, or a file that the test read before Run.\n%v",
+		script.Seed, diverge(runs[0].Records, runs[1].Records))
+}
+
+// diverge returns the first event at which two traces differ.
+func diverge(first, second []record) *sim.Divergence {
+	at := 0
+	for at < min(len(first), len(second)) && first[at].Hash == second[at].Hash {
+		at++
+	}
+	d := &sim.Divergence{}
+	for _, trace := range [][]record{first, second} {
+		if at < len(trace) {
+			d.Event = min(trace[at].Event, cmp.Or(d.Event, trace[at].Event))
+		}
+	}
+	lines := func(trace []record) (lines []string) {
+		for i, r := range trace {
+			if r.Event == d.Event || i == at {
+				lines = append(lines, r.Line)
+			}
+		}
+		return lines
+	}
+	d.First, d.Second = lines(first), lines(second)
+	return d
+}
+
+// ask performs a run in a new worker.
+func (d *driver) ask(asked request) (answer response, err error) {
+	output, decoding, exit := d.runWorker(&asked, &answer)
+	_, exited := errors.AsType[*exec.ExitError](exit)
+	switch {
+	case exit != nil && !exited:
+		return answer, fmt.Errorf("goroutines: %w", exit)
+	case answer.Error != "":
+		return answer, fmt.Errorf("goroutines: seed %d: %s", asked.Script.Seed, answer.Error)
+	case raceReport.MatchString(output):
+		answer.fail(&asked.Script, sim.Violation, "data race", simulatorFrames.ReplaceAllString(raceReport.FindString(output), "$1"))
+	case decoding != nil && fatalReport.MatchString(output):
+		match := fatalReport.FindStringSubmatch(output)
+		answer.fail(&asked.Script, sim.Crashed, match[1], match[0])
+	case decoding == nil && exit != nil && answer.Report.Verdict == sim.OK:
+		return answer, fmt.Errorf("goroutines: the run of seed %d passed, but its process did not (%v). Simulated code may have "+
+			"failed another test than that of Run, or a cleanup may wait for a simulated goroutine. Its output was:\n%s",
+			asked.Script.Seed, exit, output)
+	case decoding != nil:
+		return answer, fmt.Errorf("goroutines: the process for seed %d ended (%v) without a result. "+
+			"The test must reach Run each time it is started. Its output was:\n%s", asked.Script.Seed, cmp.Or(exit, decoding), output)
+	}
+	return answer, nil
+}
+
+// These match the failures that the runtime prints itself, up to the end of the first stack.
+var (
+	raceReport  = regexp.MustCompile(`(?s)WARNING: DATA RACE\n.*?\n==================`)
+	fatalReport = regexp.MustCompile(`(?ms)^(fatal error: [^\n]*)(.*?\ngoroutine .*?(\n\n|\z))?`)
+)
+
+// simulatorFrames matches the end of a stack in a race report, from where the kernel calls Main.
+var simulatorFrames = regexp.MustCompile(`(?s)  \S+/kernel\.\(\*Kernel\)\.Boot\.func.*?\n([\n=])`)
+
+// fail replaces the result of a run with a failure that its world could not see.
+func (r *response) fail(script *sim.Script, verdict sim.Verdict, check, detail string) {
+	r.Report.Seed, r.Report.Verdict, r.Report.Check, r.Report.Detail = script.Seed, verdict, check, detail
+	if r.Report.Hash == "" { // the worker died at an unknown time
+		r.Report.VirtualTime, _ = healTime(script)
+	}
+	r.Story.Timeline = script.Plan.String() + r.Report.Ending()
+}
+
+// runWorker returns the worker's output, the error from decoding its answer, and that from running
+// it.
+func (d *driver) runWorker(asked *request, answer *response) (output string, decoding, exit error) {
+	var input, printed bytes.Buffer
+	if err := gob.NewEncoder(&input).Encode(asked); err != nil {
+		return "", nil, err
+	}
+	binary, err := os.Executable()
+	if err != nil {
+		return "", nil, err
+	}
+	args, coverage := workerArguments(d.name, os.Args[1:])
+	if coverage != "" {
+		// A test binary reads all counters in its directory, so each worker needs its own.
+		own, err := os.MkdirTemp(coverage, "worker")
+		if err != nil {
+			return "", nil, err
+		}
+		defer func() { exit = cmp.Or(moveCounters(own, coverage), exit) }()
+		args = append([]string{coverageFlag + own}, args...)
+	}
+	reader, writer, err := os.Pipe()
+	if err != nil {
+		return "", nil, err
+	}
+	defer reader.Close()
+
+	worker := exec.Command(binary, args...)
+	worker.Env = append(os.Environ(), replayVariable+"="+workerSubject, testVariable+"="+d.name, "TMPDIR="+d.temporary)
+	// One thread is fastest, because only one goroutine runs at a time.
+	worker.Env = append(worker.Env, "GOMAXPROCS=1")
+	// A run is short, so it can trade memory for time.
+	worker.Env = append(worker.Env, "GOGC="+cmp.Or(os.Getenv("GOGC"), "400"))
+	// The race detector would sleep for a second at each exit.
+	worker.Env = append(worker.Env, "GORACE=atexit_sleep_ms=0 "+os.Getenv("GORACE"))
+	worker.Dir, worker.Stdin, worker.Stdout, worker.Stderr = packageDirectory, &input, &printed, &printed
+	worker.ExtraFiles = []*os.File{writer}
+	// The worker would be killed if the thread that starts it ended.
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	kernel.EndWithParent(worker)
+	if err := errors.Join(worker.Start(), writer.Close()); err != nil {
+		return "", nil, err
+	}
+	decoding = gob.NewDecoder(reader).Decode(answer)
+	// The test's cleanups run now, and would wait for ever for a simulated goroutine.
+	limit := time.AfterFunc(exitLimit, func() { _ = worker.Process.Kill() })
+	defer limit.Stop()
+	exit = worker.Wait()
+	return printed.String(), decoding, exit
+}
+
+// exitLimit is the real time that a worker has to exit after its answer.
+const exitLimit = time.Minute
+
+// packageDirectory is the working directory in which the tests started, or empty if that is
+// unknown.
+var packageDirectory, _ = os.Getwd()
+
+const coverageFlag = "-test.gocoverdir="
+
+// workerArguments returns the arguments that select only the named test, followed by the user's own
+// flags. It also returns the directory for coverage counters, if there is one.
+func workerArguments(name string, own []string) (args []string, coverage string) {
+	levels := strings.Split(name, "/")
+	for i, level := range levels {
+		levels[i] = "^" + regexp.QuoteMeta(level) + "$"
+	}
+	// Under -test.v, t.Error prints at once, which is how the worker learns its message.
+	args = []string{"-test.run=" + strings.Join(levels, "/"), "-test.v"}
+	for _, arg := range own {
+		if directory, found := strings.CutPrefix(arg, coverageFlag); found {
+			coverage = directory
+		} else if !strings.HasPrefix(arg, "-test.") || strings.HasPrefix(arg, "-test.short") {
+			args = append(args, arg)
+		}
+	}
+	return args, coverage
+}
+
+// moveCounters moves a worker's coverage counters to where the test binary will find them, and
+// removes its directory.
+func moveCounters(from, to string) error {
+	entries, err := os.ReadDir(from)
+	for _, entry := range entries {
+		if strings.HasPrefix(entry.Name(), "covcounters.") {
+			// The name ends with the process ID and the time, which stands still in a worker.
+			name := entry.Name() + strings.TrimPrefix(filepath.Base(from), "worker")
+			err = cmp.Or(err, os.Rename(filepath.Join(from, entry.Name()), filepath.Join(to, name)))
+		}
+	}
+	return cmp.Or(err, os.RemoveAll(from))
+}

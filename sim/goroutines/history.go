@@ -1,0 +1,105 @@
+package goroutines
+
+import (
+	"strings"
+
+	"github.com/ember-cluster/ember/linearizability/checker"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
+	"github.com/ember-cluster/ember/sim/history"
+	"github.com/ember-cluster/ember/sim/view"
+)
+
+// The marks with which a sweep notices that no operation ever returned.
+const (
+	markCalled   = "operation called"
+	markReturned = "operation returned"
+)
+
+// A History records operations with inputs I and outputs O. At the end of a run they must be
+// linearizable. The page and the timeline show them with fmt.Sprint.
+//
+// Any simulated goroutine may use a History. A run can have only one, so use Model.Key for
+// independent objects.
+type History[I, O any] struct {
+	operations history.History[I, O]
+	checkModel func(world *sim.World)
+}
+
+// recorder is a History of any type.
+type recorder interface {
+	check(world *sim.World)
+	count(h *sim.Host) int
+	operation(h *sim.Host, number int) view.Operation
+}
+
+// NewHistory returns an empty history that will be checked against the model.
+func NewHistory[S, I, O any](model checker.Model[S, I, O], options checker.Options) *History[I, O] {
+	return NewHistoryFunc(func(seen []checker.Invocation[I, O]) checker.Report { return model.Check(seen, options) })
+}
+
+// NewHistoryFunc is like [NewHistory] for any checker. See [history.CheckFunc].
+func NewHistoryFunc[I, O any](check func([]checker.Invocation[I, O]) checker.Report) *History[I, O] {
+	h := &History[I, O]{}
+	h.checkModel = func(world *sim.World) { history.CheckFunc(world, &h.operations, check) }
+	return h
+}
+
+func (h *History[I, O]) check(world *sim.World) { h.checkModel(world) }
+
+func (h *History[I, O]) count(host *sim.Host) int { return h.operations.Client(host).Operations() }
+
+func (h *History[I, O]) operation(host *sim.Host, number int) view.Operation {
+	shown := h.operations.Client(host).Operation(number)
+	if _, isWords := any(h).(*History[[]string, O]); isWords { // show them as the plan does
+		shown.Request = strings.TrimSpace(shown.Request[1 : len(shown.Request)-1])
+	}
+	return shown
+}
+
+// An Operation is one request. Until Return or Refuse is called its outcome is unknown: it may take
+// effect at any time after its call, or never. So call neither after a timeout.
+type Operation[I, O any] struct{ recorded *history.Operation[I, O] }
+
+// Call records the start of an operation. It panics outside a simulation.
+func (h *History[I, O]) Call(input I) *Operation[I, O] {
+	o := &Operation[I, O]{}
+	enter(func(host *sim.Host) {
+		if current.history != nil && current.history != recorder(h) {
+			panic("goroutines: a run can have only one History")
+		}
+		if current.history == nil {
+			h.numberClients(host.World())
+		}
+		current.history = h
+		o.recorded = h.operations.Client(host).Call(input)
+		host.Mark(markCalled)
+	})
+	return o
+}
+
+// numberClients makes the checker's report call the host client-N "client N". The numbers start at
+// 0, in the order of first use.
+func (h *History[I, O]) numberClients(world *sim.World) {
+	h.operations.Client(nil)
+	for _, name := range current.test.clientNames() {
+		h.operations.Client(world.Host(name))
+	}
+}
+
+// Return records the operation's reply.
+func (o *Operation[I, O]) Return(output O) {
+	enter(func(host *sim.Host) {
+		o.recorded.Return(output)
+		host.Mark(markReturned)
+	})
+}
+
+// Refuse records that the operation has had no effect and never will.
+func (o *Operation[I, O]) Refuse() { enter(func(*sim.Host) { o.recorded.Refuse() }) }
+
+func enter(f func(h *sim.Host)) {
+	if !kernel.Enter(f) {
+		panic("goroutines: a History was used outside the simulation")
+	}
+}

@@ -1,0 +1,136 @@
+//go:build linux && (amd64 || arm64)
+
+package kernel
+
+import (
+	"slices"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	// lowestDescriptor is far above the real descriptors, so that a simulated one that escapes from
+	// the simulation names nothing.
+	lowestDescriptor = 1 << 20
+	// maxDescriptors is the limit of a process. Each has its own range of numbers, so that the
+	// kernel notices a descriptor that hosts share through a global variable.
+	maxDescriptors = 1 << 14
+)
+
+// A descriptor refers to either a file or a socket, which its duplicates share.
+type descriptor struct {
+	file   *file
+	socket *socket
+	poller poller
+}
+
+// descriptor returns the open descriptor with the given number, or nil.
+func (p *process) descriptor(fd int) *descriptor {
+	if i := fd - p.firstDescriptor; i >= 0 && i < len(p.descriptors) {
+		return p.descriptors[i]
+	}
+	return nil
+}
+
+// install gives d the lowest free number.
+func (p *process) install(d *descriptor) (int, unix.Errno) {
+	i := slices.Index(p.descriptors, nil)
+	if i < 0 {
+		if i = len(p.descriptors); i == maxDescriptors {
+			return 0, unix.EMFILE
+		}
+		p.descriptors = append(p.descriptors, nil)
+	}
+	p.descriptors[i] = d
+	return p.firstDescriptor + i, 0
+}
+
+// descriptorCall answers the calls whose first argument is a descriptor.
+func (p *process) descriptorCall(c *call) (int, unix.Errno) {
+	fd := c.int(0)
+	d := p.descriptor(fd)
+	switch {
+	case c.number == unix.SYS_IOCTL:
+		return 0, unix.ENOTTY
+	case fd >= unix.Stdin && fd <= unix.Stderr:
+		return p.standardStreamCall(c)
+	case d == nil && (fd < 0 || fd >= p.firstDescriptor && fd < p.firstDescriptor+maxDescriptors):
+		return 0, unix.EBADF
+	case d == nil:
+		p.unsupported("shared descriptor", "the file or connection was opened by another host, an earlier boot or the test's setup, "+
+			"and is probably in a global variable")
+		return 0, unix.EBADF
+	case c.number == unix.SYS_CLOSE:
+		p.close(fd)
+		return 0, 0
+	case c.number == unix.SYS_DUP:
+		return p.install(&descriptor{file: d.file, socket: d.socket})
+	case c.number == unix.SYS_FCNTL:
+		return p.control(d, c)
+	case d.file != nil:
+		return p.fileCall(d.file, c)
+	case c.number >= pollOpen:
+		return d.poller.request(d.socket, c), 0
+	}
+	return p.socketCall(d.socket, c)
+}
+
+// standardStreamCall treats the standard streams as /dev/null. Writes do not get here.
+func (p *process) standardStreamCall(c *call) (int, unix.Errno) {
+	switch c.number {
+	case unix.SYS_FSYNC, unix.SYS_CLOSE, unix.SYS_FCNTL:
+		return 0, 0
+	case unix.SYS_READ, unix.SYS_FSTAT, pollOpen:
+		return p.fileCall(&file{node: &inode{mode: unix.S_IFCHR, device: deviceNull}}, c)
+	}
+	return p.unsupportedCall(c)
+}
+
+func (p *process) close(fd int) {
+	d := p.descriptor(fd)
+	p.descriptors[fd-p.firstDescriptor] = nil
+	duplicate := func(other *descriptor) bool { return other != nil && other.file == d.file && other.socket == d.socket }
+	switch {
+	case slices.ContainsFunc(p.descriptors, duplicate):
+	case d.socket != nil:
+		p.closeSocket(d.socket)
+	default:
+		d.file.unlock()
+	}
+}
+
+// control answers fcntl.
+func (p *process) control(d *descriptor, c *call) (int, unix.Errno) {
+	switch c.int(1) {
+	case unix.F_DUPFD, unix.F_DUPFD_CLOEXEC:
+		return p.install(&descriptor{file: d.file, socket: d.socket})
+	case unix.F_GETFL:
+		switch {
+		case d.file != nil:
+			return d.file.flags, 0
+		case d.socket.nonblocking:
+			return unix.O_RDWR | unix.O_NONBLOCK, 0
+		}
+		return unix.O_RDWR, 0
+	case unix.F_SETFL:
+		if d.socket != nil {
+			d.socket.nonblocking = c.int(2)&unix.O_NONBLOCK != 0
+		}
+	case unix.F_GETFD, unix.F_SETFD, unix.F_SETPIPE_SZ:
+	case unix.F_SETLK, unix.F_SETLKW: // these locks never conflict within one process
+	case unix.F_GETLK:
+		(*unix.Flock_t)(c.pointer(2)).Type = unix.F_UNLCK
+	case unix.F_OFD_SETLK, unix.F_OFD_SETLKW:
+		if d.file == nil {
+			return 0, unix.EINVAL
+		}
+		lock := (*unix.Flock_t)(c.pointer(2))
+		if lock.Start != 0 || lock.Len != 0 {
+			return 0, p.unsupported("range lock", "only locks on whole files are simulated")
+		}
+		return 0, p.lock(d.file, lock.Type, c.int(1) == unix.F_OFD_SETLKW)
+	default:
+		return p.unsupportedCall(c)
+	}
+	return 0, 0
+}

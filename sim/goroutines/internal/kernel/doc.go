@@ -1,0 +1,14 @@
+// Package kernel runs ordinary Go as a sim.Process, in a program that was built with package
+// overlay. It is a small Linux: it answers the system calls of simulated goroutines with the
+// network, disk and clocks of their sim.Host.
+//
+//	world ──Handle──► process.step ──► goroutines, one at a time ──► system call
+//	                       ▲                                            │
+//	                       └─ all are blocked         sim.Host ◄── sockets, files
+//
+// The kernel runs on the goroutine that called it, while the world's goroutine waits for the step
+// to end. Virtual time stands still during a step.
+//
+// A process that is killed is simply never stepped again, so it runs no deferred call. Its
+// goroutines are not freed, because the program ends with the run.
+package kernel

@@ -1,0 +1,109 @@
+//go:build linux && (amd64 || arm64)
+
+package kernel
+
+import (
+	"fmt"
+	"path"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/ember-cluster/ember/sim"
+	"golang.org/x/sys/unix"
+)
+
+// fail ends the run. The stack is not part of the hash.
+func (p *process) fail(verdict sim.Verdict, check, detail string, stack []uintptr) {
+	p.die()
+	world := p.host.World()
+	if world.Failure() != nil {
+		return
+	}
+	world.Fail(verdict, check, detail)
+	for _, frame := range programFrames(stack) {
+		world.Failure().Stack += fmt.Sprintf("%s\n\t%s:%d\n", frame.Function, frame.File, frame.Line)
+	}
+}
+
+// panicked fails the run for a panic that the calling goroutine did not recover from.
+func (p *process) panicked(value any) {
+	stack := callers()
+	p.fail(sim.Crashed, culprit(stack), fmt.Sprint("panic: ", value), stack)
+}
+
+// handlerPanic names a panic that a server of net/http has recovered from.
+const handlerPanic = "handler panic"
+
+// handlerPanicked is panicked for the function in which the server recovers.
+func (p *process) handlerPanicked(value any) {
+	if slices.Contains(p.kernel.options.Tolerate, handlerPanic) {
+		return
+	}
+	stack := callers()
+	isPanic := func(pc uintptr) bool { return runtime.FuncForPC(pc-1).Name() == "runtime.gopanic" }
+	stack = stack[slices.IndexFunc(stack, isPanic)+1:]
+	detail := fmt.Sprintf("panic: %v. net/http has recovered from it; to allow that, add %q to Test.Tolerate.", value, handlerPanic)
+	p.fail(sim.Crashed, culprit(stack), detail, stack)
+}
+
+// unsupported fails the run, unless the test tolerates the name.
+func (p *process) unsupported(name, detail string) unix.Errno {
+	if !slices.Contains(p.kernel.options.Tolerate, name) {
+		p.fail(Unsupported, name, fmt.Sprintf("%s. If the program does not need it, add %q to Test.Tolerate.", detail, name), callers())
+	}
+	return unix.ENOSYS
+}
+
+// unsupportedCall is unsupported for the current system call, which it names after its wrapper.
+func (p *process) unsupportedCall(c *call) (int, unix.Errno) {
+	name := culprit(callers())
+	return 0, p.unsupported(name, fmt.Sprintf("system call %d is not simulated, or not with these arguments", c.number))
+}
+
+func callers() []uintptr {
+	stack := make([]uintptr, 64)
+	return stack[:runtime.Callers(1, stack)]
+}
+
+var hiddenFrames = []string{
+	"kernel.", "runtime.", "syscall.Syscall", "syscall.RawSyscall", "unix.SyscallNoError", "unix.RawSyscallNoError",
+}
+
+// programFrames returns a stack without the frames of the simulator, the runtime and the entry
+// points of system calls. It is empty for the world's goroutine.
+func programFrames(stack []uintptr) (all []runtime.Frame) {
+	frames := runtime.CallersFrames(stack)
+	for more := len(stack) > 0; more; {
+		var frame runtime.Frame
+		frame, more = frames.Next()
+		name := path.Base(frame.Function)
+		if name == "sim.(*World).step" {
+			return nil
+		}
+		hidden := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
+		if !slices.ContainsFunc(hiddenFrames, hidden) {
+			all = append(all, frame)
+		}
+	}
+	return all
+}
+
+// culprit returns the name of the program's innermost function, such as "unix.EpollCreate1". It
+// skips a logger's Panic and what that calls, or all such panics would look like the same failure.
+func culprit(stack []uintptr) string {
+	frames := programFrames(stack)
+	for i, frame := range slices.Backward(frames) {
+		if loggerPanic.MatchString(frame.Function) {
+			frames = frames[i+1:]
+			break
+		}
+	}
+	if len(frames) == 0 {
+		return "runtime"
+	}
+	return path.Base(frames[0].Function)
+}
+
+var loggerPanic = regexp.MustCompile(`\.Panic(f|ln|w)?$`)

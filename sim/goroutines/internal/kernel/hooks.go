@@ -1,0 +1,34 @@
+package kernel
+
+import (
+	"runtime"
+	"unsafe"
+
+	"github.com/ember-cluster/ember/sim"
+)
+
+// patchedRuntime has the methods that the overlay adds to *runtime.Frames. They are documented in
+// overlay/added/scheduler.go.txt.
+type patchedRuntime interface {
+	EmberNewProcess(syscall func(uintptr, [6]uintptr, [6]unsafe.Pointer) (uintptr, uintptr), call func(string, any) any) any
+	EmberCall(request string, argument any) (simulated bool)
+	EmberBarrier()
+	EmberInterrupt()
+	EmberCrossed() (goroutine, timer bool)
+	EmberEndSetup()
+}
+
+var hooks, _ = any((*runtime.Frames)(nil)).(patchedRuntime)
+
+// Available reports whether the program was built with the overlay.
+func Available() bool { return hooks != nil }
+
+// EndSetup is called when the test's setup has ended. Until then, the patched runtime keeps the
+// names of temporary files and the order of maps repeatable outside the simulation too.
+func EndSetup() { hooks.EmberEndSetup() }
+
+// Enter calls f with the host of the calling goroutine, which f may use as a step function would.
+// If the caller is not simulated, Enter does nothing and returns false.
+func Enter(f func(h *sim.Host)) (simulated bool) {
+	return Available() && hooks.EmberCall("enter", f)
+}

@@ -1,0 +1,102 @@
+//go:build linux && (amd64 || arm64)
+
+package kernel
+
+import (
+	"fmt"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/transport"
+)
+
+// A Kernel is the operating system of all hosts in one world.
+type Kernel struct {
+	options Options
+	initial []initialFile
+	// mutex is held while the kernel runs. Only one goroutine runs at a time anyway, but the race
+	// detector does not know that, and condition variables need a lock.
+	mutex    sync.Mutex
+	machines []*machine
+	boots    int           // of all hosts
+	steps    atomic.Uint64 // for the watchdog
+	buffer   []byte        // see borrow
+
+	// dialers lets the accepting end of a stream find the dialing end. See stream.go.
+	dialers map[transport.StreamID]*socket
+	// largeDatagrams holds the datagrams that do not fit in a packet. See datagram.go.
+	largeDatagrams map[uint64][]byte
+}
+
+// A machine is the state of a host that outlives its process.
+type machine struct {
+	host    *sim.Host
+	files   fileSystem
+	process *process // the latest, which may be dead
+}
+
+// New returns a Kernel without hosts. The program must have been built with the overlay.
+func New(options Options) (*Kernel, error) {
+	// Let the setup's goroutines block, because the runtime notices simulated code that wakes one,
+	// but not a value that waits in a channel's buffer. One yield may return before the others run.
+	for range 3 {
+		runtime.Gosched()
+	}
+	initial, err := readTemporaryFiles()
+	if err != nil {
+		return nil, fmt.Errorf("reading the setup's temporary files: %w", err)
+	}
+	k := &Kernel{options: options, initial: initial, dialers: map[transport.StreamID]*socket{}, largeDatagrams: map[uint64][]byte{}}
+	go k.watch(time.Tick(options.SpinLimit / 8))
+	return k, nil
+}
+
+// Boot starts a program on a host. It is for the Boot method of a sim.Program.
+func (k *Kernel) Boot(h *sim.Host, program Program) sim.Process {
+	k.options.Event(h.World().Events())
+	// A program sets global variables when it starts. Real processes do not share them, so that is
+	// no race with other hosts or earlier boots.
+	hooks.EmberBarrier()
+	defer hooks.EmberBarrier()
+
+	k.mutex.Lock()
+	m := k.machine(h)
+	m.files.mount(h, k.initial)
+	m.files.ordered = program.OrderedDirectories
+	k.boots++
+	p := newProcess(k, m, program)
+	m.process = p
+	k.mutex.Unlock()
+
+	p.step(func() {
+		go func() {
+			program.Main()
+			hooks.EmberCall("exit", 0)
+		}()
+	})
+	return p
+}
+
+func (k *Kernel) machine(h *sim.Host) *machine {
+	for _, m := range k.machines {
+		if m.host == h {
+			return m
+		}
+	}
+	m := &machine{host: h}
+	k.machines = append(k.machines, m)
+	return m
+}
+
+// wakeOthers schedules a step for each process in which another process has woken a goroutine.
+func (k *Kernel) wakeOthers() {
+	for _, m := range k.machines {
+		if p := m.process; m.host.Up() && !p.waking && p.goroutines.Runnable() {
+			p.waking = true
+			m.host.After(0, 0)
+		}
+	}
+}

@@ -1,0 +1,25 @@
+//go:build !linux || !(amd64 || arm64)
+
+package kernel
+
+import (
+	"errors"
+	"os/exec"
+
+	"github.com/ember-cluster/ember/sim"
+)
+
+// A Kernel cannot run on this system, for which there is no overlay.
+type Kernel struct{}
+
+// New returns a Kernel.
+func New(Options) (*Kernel, error) { return &Kernel{}, nil }
+
+// IsolateTemporaryFiles fails.
+func IsolateTemporaryFiles() (string, error) { return "", errors.ErrUnsupported }
+
+// Boot panics.
+func (*Kernel) Boot(*sim.Host, Program) sim.Process { panic("kernel: unsupported system") }
+
+// EndWithParent does nothing.
+func EndWithParent(*exec.Cmd) {}

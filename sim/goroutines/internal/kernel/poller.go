@@ -1,0 +1,81 @@
+//go:build linux && (amd64 || arm64)
+
+package kernel
+
+import "time"
+
+// Requests to the poller, which overlay/added/poll.go.txt sends as system calls.
+const (
+	pollOpen = 1<<16 + iota
+	pollReset
+	pollWait
+	pollSetDeadline
+	pollUnblock
+)
+
+// The results that package internal/poll expects.
+const (
+	pollReady = iota
+	pollClosing
+	pollTimedOut
+)
+
+// A poller stands in for the runtime's network poller on one descriptor. Like that, it is
+// edge-triggered.
+type poller struct {
+	reading, writing direction
+	closing          bool
+}
+
+type direction struct {
+	seen     uint64 // socket.changes at the last reset or wait
+	deadline time.Time
+}
+
+// request answers a request, whose arguments are the descriptor, the mode and a timeout.
+func (p *poller) request(s *socket, c *call) int {
+	mode := c.int(1)
+	switch c.number {
+	case pollUnblock:
+		p.closing = true
+		s.changed.Broadcast()
+	case pollSetDeadline:
+		var deadline time.Time
+		if timeout := time.Duration(c.int(2)); timeout != 0 {
+			deadline = time.Now().Add(timeout)
+		}
+		if mode != 'w' {
+			p.reading.deadline = deadline
+		}
+		if mode != 'r' {
+			p.writing.deadline = deadline
+		}
+		s.changed.Broadcast()
+	case pollReset, pollWait:
+		if mode == 'w' {
+			return p.wait(s, &p.writing, c.number == pollWait)
+		}
+		return p.wait(s, &p.reading, c.number == pollWait)
+	}
+	return pollReady
+}
+
+func (p *poller) wait(s *socket, d *direction, block bool) int {
+	for {
+		switch {
+		case p.closing:
+			return pollClosing
+		case !d.deadline.IsZero() && time.Until(d.deadline) <= 0:
+			return pollTimedOut
+		case !block || d.seen != s.changes:
+			d.seen = s.changes
+			return pollReady
+		case d.deadline.IsZero():
+			s.changed.Wait()
+		default:
+			timer := time.AfterFunc(time.Until(d.deadline), s.changed.Broadcast)
+			s.changed.Wait()
+			timer.Stop()
+		}
+	}
+}

@@ -1,0 +1,199 @@
+//go:build linux && (amd64 || arm64)
+
+package kernel
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/transport"
+	"golang.org/x/sys/unix"
+)
+
+// scheduler is the result of EmberNewProcess.
+type scheduler interface {
+	Step(monotonic, wall int64, seed, preemption uint64, prepare func()) (spinning []uintptr)
+	Kill()
+	Runnable() bool
+	Deadline() int64
+}
+
+const (
+	// uptime is added to the monotonic clock, because package time takes 0 to mean none.
+	uptime = time.Hour
+	// preemption is the chance of yielding under PointPreempt, in parts per million.
+	preemption = 250_000
+	processID  = 1000
+)
+
+// A process is one boot of a program.
+type process struct {
+	kernel     *Kernel
+	host       *sim.Host
+	goroutines scheduler
+	draws      *random.Moments
+	input      func(args []string)
+	globals    globals
+
+	// waking is set from Kernel.wakeOthers until the next step.
+	waking bool
+	// dead is set once the process has exited, failed or lost power during the current step.
+	dead bool
+	// unwinding is a panic of the simulator, which is how the power fails during an event.
+	unwinding any
+
+	environment []string
+	signals     signals
+	umask       int
+	lastOutput  []byte
+
+	firstDescriptor int
+	descriptors     []*descriptor
+	files           *fileSystem
+	directory       *inode // the working directory
+
+	listen   func(port uint16) transport.Bus
+	buses    map[uint16]transport.Bus
+	bound    []*socket        // the listeners, and the UDP sockets that have a port
+	looped   []loopedDatagram // are on their way over the loopback interface
+	streams  map[transport.StreamID]*socket
+	lastPort uint16
+}
+
+func newProcess(k *Kernel, m *machine, program Program) *process {
+	p := &process{
+		kernel: k, host: m.host, draws: m.host.Moments("goroutines"), input: program.Input,
+		globals:         newGlobals(append([]string{m.host.Name()}, program.Args...)),
+		umask:           0o022,
+		environment:     slices.Clone(program.Env),
+		firstDescriptor: lowestDescriptor + k.boots*maxDescriptors,
+		files:           &m.files, directory: m.files.root,
+		buses: map[uint16]transport.Bus{}, streams: map[transport.StreamID]*socket{},
+	}
+	if p.listen = program.Listen; p.listen == nil {
+		p.listen = m.host.Listen
+	}
+	p.goroutines = hooks.EmberNewProcess(p.syscall, p.request).(scheduler)
+	return p
+}
+
+// Handle implements sim.Process.
+func (p *process) Handle(e sim.Event) {
+	p.kernel.options.Event(p.host.World().Events())
+	p.step(func() {
+		switch e.Kind {
+		case sim.EventDatagram:
+			p.datagramArrived(&e)
+		case sim.EventStreamOpened, sim.EventStreamData, sim.EventStreamClosed:
+			p.streamChanged(&e)
+		case sim.EventTimer:
+			if e.Token == loopbackToken {
+				p.loopedDatagramArrived()
+			}
+		case sim.EventInput:
+			p.inputArrived(e.Args)
+		}
+	})
+}
+
+// NextDeadline implements sim.Process.
+func (p *process) NextDeadline() time.Duration {
+	if at := p.goroutines.Deadline(); at != 0 && time.Duration(at) != sim.Never {
+		return time.Duration(at) - uptime
+	}
+	return sim.Never
+}
+
+func (p *process) inputArrived(args []string) {
+	switch {
+	case p.input != nil:
+		p.input(args)
+	case slices.Equal(args, []string{InputTerminate}):
+		p.signal(unix.SIGTERM)
+	default:
+		p.fail(Unsupported, "input", fmt.Sprintf("%s is not a client, so its only input is %s", p.host.Name(), InputTerminate), nil)
+	}
+}
+
+// step calls prepare, which may wake goroutines, and runs the process until all are blocked.
+func (p *process) step(prepare func()) {
+	mutex := &p.kernel.mutex
+	chance := uint64(0)
+	if p.host.Point(PointPreempt) {
+		chance = preemption
+	}
+	p.waking = false
+	p.kernel.steps.Add(1)
+
+	p.globals.swap()
+	spinning := p.goroutines.Step(int64(p.monotonic()), p.wall(), p.random().Uint64(), chance, func() {
+		mutex.Lock()
+		defer mutex.Unlock()
+		prepare()
+	})
+	p.globals.swap()
+
+	mutex.Lock()
+	defer mutex.Unlock()
+	outsideGoroutine, outsideTimer := hooks.EmberCrossed()
+	switch {
+	case p.unwinding != nil:
+		panic(p.unwinding)
+	case spinning != nil:
+		p.fail(sim.Stalled, CheckSpinning, "goroutines keep running, and virtual time passes only while all are blocked", spinning)
+	case outsideGoroutine:
+		p.unsupported("outside goroutine", "simulated code has synchronized with a goroutine that was started outside the simulation")
+	}
+	if outsideTimer {
+		p.unsupported("outside timer", "simulated code has used a timer, or a context with a deadline, that was created before Run "+
+			"and runs on real time")
+	}
+	p.kernel.wakeOthers()
+}
+
+func (p *process) random() *random.Stream { return p.draws.At(p.host.World().Now()) }
+
+func (p *process) monotonic() time.Duration { return uptime + p.host.Now() }
+
+// wall returns the wall clock in Unix nanoseconds. The host's has only milliseconds.
+func (p *process) wall() int64 {
+	return p.host.Wall()*int64(time.Millisecond) + int64(p.host.World().Now()%time.Millisecond)
+}
+
+// leave is deferred by a goroutine that has entered the kernel and locked its mutex. It never
+// returns if the process is dead, unless the call has no effect outside the process: its caller may
+// hold a lock that all hosts share, such as that of package log.
+func (p *process) leave(local bool) {
+	if cause := recover(); cause != nil {
+		p.unwinding = cause
+		p.die()
+	}
+	blocks := p.dead && !local
+	p.kernel.mutex.Unlock()
+	if blocks {
+		select {}
+	}
+}
+
+// sleep blocks the calling goroutine in the kernel.
+func (p *process) sleep(d time.Duration) {
+	p.kernel.mutex.Unlock()
+	time.Sleep(d) //nolint:forbidigo // virtual time
+	p.kernel.mutex.Lock()
+}
+
+func (p *process) die() {
+	p.dead = true
+	p.goroutines.Kill()
+}
+
+func (p *process) exitWith(status int) { p.exit(status&0xff, fmt.Sprint("status ", status)) }
+
+func (p *process) exit(status int, reason string) {
+	p.die()
+	p.kernel.options.Exit(p.host, status, reason, string(p.lastOutput))
+	p.host.Crash(reason)
+}

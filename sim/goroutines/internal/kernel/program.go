@@ -1,0 +1,51 @@
+package kernel
+
+import (
+	"time"
+
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/transport"
+)
+
+// A Program is what a host runs.
+type Program struct {
+	// Main runs in a goroutine at each boot. The process exits when it returns.
+	Main func()
+	// Args are the arguments after the program's name, which is that of the host.
+	Args []string
+	// Env is the initial environment, as "key=value".
+	Env []string
+	// OrderedDirectories is as in goroutines.Host.
+	OrderedDirectories bool
+	// Input receives the inputs of the plan, and must not block. If it is nil, the only input is
+	// InputTerminate.
+	Input func(args []string)
+	// Listen, if not nil, replaces sim.Host.Listen.
+	Listen func(port uint16) transport.Bus
+}
+
+// Options configures a [Kernel].
+type Options struct {
+	// Tolerate lists the unsupported calls that return ENOSYS instead of failing the run.
+	Tolerate []string
+	// SpinLimit is the real CPU time after which a step fails the run as spinning.
+	SpinLimit time.Duration
+	// Output receives what simulated code writes to standard output.
+	Output func(text string)
+	// Exit is called when a process exits, with the last thing that it printed. The status is
+	// negative for a signal.
+	Exit func(h *sim.Host, status int, reason, lastOutput string)
+	// Event is called before a process handles an event.
+	Event func(number uint64)
+}
+
+const (
+	// Unsupported is the verdict of a run that used something that is not simulated.
+	Unsupported sim.Verdict = "unsupported"
+	// CheckSpinning is the check that fails if a step was interrupted.
+	CheckSpinning = "spinning"
+	// PointPreempt is the buggify point under which goroutines yield at locks and atomic writes.
+	PointPreempt = "preempt"
+	// InputTerminate is the input that sends SIGTERM.
+	InputTerminate = "SIGTERM"
+)

@@ -1,0 +1,103 @@
+//go:build linux && (amd64 || arm64)
+
+package kernel
+
+import (
+	"fmt"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/ember-cluster/ember/sim"
+	"golang.org/x/sys/unix"
+)
+
+// request answers the calls of runtime.EmberCall in package overlay, which are not system calls.
+func (p *process) request(name string, argument any) any {
+	final := name == "enter" || name == "exit" || name == "panic" || name == handlerPanic || name == "unsupported"
+	p.kernel.mutex.Lock()
+	defer p.leave(!final)
+	if p.dead && final {
+		return nil
+	}
+	switch name {
+	case "enter":
+		argument.(func(*sim.Host))(p.host)
+	case "exit":
+		p.exitWith(argument.(int))
+	case "panic":
+		p.panicked(argument)
+	case handlerPanic:
+		p.handlerPanicked(argument)
+	case "unsupported":
+		p.unsupported(argument.(string), fmt.Sprint("the program uses what is not simulated: ", argument))
+	case "getenv":
+		if i := p.findVariable(argument.(string)); i >= 0 {
+			_, value, _ := strings.Cut(p.environment[i], "=")
+			return value
+		}
+	case "setenv":
+		pair := argument.([2]string)
+		return p.setVariable(pair[0], pair[1])
+	case "unsetenv":
+		p.unsetVariable(argument.(string))
+	case "clearenv":
+		p.environment = nil
+	case "environ":
+		return slices.Clone(p.environment)
+	case "notify":
+		pair := argument.([2]any)
+		p.signals.notify(pair[0].(chan<- os.Signal), pair[1].([]os.Signal))
+	case "stop":
+		p.signals.stop(argument.(chan<- os.Signal))
+	case "ignore":
+		p.signals.reset(argument.([]os.Signal))
+		p.signals.notify(nil, argument.([]os.Signal))
+	case "reset":
+		p.signals.reset(argument.([]os.Signal))
+	case "address":
+		return p.host.Address().String()
+	case "lookup":
+		if address, found := p.lookUp(argument.(string)); found {
+			return address.String()
+		}
+	case "reverse":
+		for _, h := range p.host.World().Hosts() {
+			if h.Address().String() == argument {
+				return h.Name() + "."
+			}
+		}
+	default:
+		panic("kernel: unknown request " + name)
+	}
+	return nil
+}
+
+// lookUp resolves a name. It takes no time and is not subject to faults.
+func (p *process) lookUp(name string) (netip.Addr, bool) {
+	name = strings.TrimSuffix(name, ".")
+	for _, h := range p.host.World().Hosts() {
+		if strings.EqualFold(h.Name(), name) {
+			return h.Address(), true
+		}
+	}
+	return loopback, strings.EqualFold(name, "localhost")
+}
+
+func (p *process) findVariable(key string) int {
+	return slices.IndexFunc(p.environment, func(pair string) bool { return strings.HasPrefix(pair, key+"=") })
+}
+
+func (p *process) setVariable(key, value string) error {
+	if key == "" || strings.ContainsAny(key, "=\x00") || strings.Contains(value, "\x00") {
+		return unix.EINVAL
+	}
+	p.unsetVariable(key)
+	p.environment = append(p.environment, key+"="+value)
+	return nil
+}
+
+func (p *process) unsetVariable(key string) {
+	p.environment = slices.DeleteFunc(p.environment, func(pair string) bool { return strings.HasPrefix(pair, key+"=") })
+}

@@ -1,0 +1,66 @@
+//go:build linux && (amd64 || arm64)
+
+package kernel
+
+import (
+	"os"
+	"slices"
+
+	"golang.org/x/sys/unix"
+)
+
+// signals holds what a process has asked of package os/signal.
+type signals struct{ handlers []handler }
+
+// A handler sends one signal to a channel. If the channel is nil, the signal is ignored.
+type handler struct {
+	channel chan<- os.Signal
+	signal  os.Signal
+}
+
+// orAll returns list, or all signals if it is empty.
+func orAll(list []os.Signal) []os.Signal {
+	if len(list) > 0 {
+		return list
+	}
+	for number := unix.SIGHUP; number <= unix.SIGSYS; number++ {
+		list = append(list, number)
+	}
+	return list
+}
+
+func (s *signals) notify(channel chan<- os.Signal, list []os.Signal) {
+	for _, signal := range orAll(list) {
+		s.handlers = slices.DeleteFunc(s.handlers, func(h handler) bool {
+			return h.signal == signal && (h.channel == channel || h.channel == nil)
+		})
+		s.handlers = append(s.handlers, handler{channel, signal})
+	}
+}
+
+func (s *signals) stop(channel chan<- os.Signal) {
+	s.handlers = slices.DeleteFunc(s.handlers, func(h handler) bool { return h.channel == channel })
+}
+
+func (s *signals) reset(list []os.Signal) {
+	list = orAll(list)
+	s.handlers = slices.DeleteFunc(s.handlers, func(h handler) bool { return slices.Contains(list, h.signal) })
+}
+
+// signal delivers a signal with the default behaviour of a Go program.
+func (p *process) signal(signal unix.Signal) {
+	handled := false
+	for _, h := range p.signals.handlers {
+		if h.signal == signal && signal != unix.SIGKILL {
+			handled = true
+			select {
+			case h.channel <- signal:
+			default:
+			}
+		}
+	}
+	fatal := []unix.Signal{unix.SIGHUP, unix.SIGINT, unix.SIGQUIT, unix.SIGABRT, unix.SIGKILL, unix.SIGTERM}
+	if !handled && slices.Contains(fatal, signal) {
+		p.exit(-1, "signal: "+signal.String())
+	}
+}

@@ -1,0 +1,137 @@
+// Package overlay patches the standard library of the user's Go toolchain, through go build
+// -overlay, so that package kernel can schedule goroutines and answer their system calls.
+//
+// The directory added has the files that the overlay adds, and edits.go has the changes to existing
+// files. No edit adds a line, so stack traces keep their line numbers. A change to either makes the
+// go command compile the whole standard library again, so logic belongs in package kernel.
+package overlay
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"go/version"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+)
+
+// releases lists the Go releases that the edits were tested with. Others are refused, because an
+// edit can match and still be incomplete.
+var releases = []string{"go1.26", "go1.27"}
+
+// Supported returns an error, with advice, unless the overlay works for the given Go version,
+// operating system and architecture.
+func Supported(goVersion, system, architecture string) error {
+	if system != "linux" || architecture != "amd64" && architecture != "arm64" {
+		return fmt.Errorf("simulated goroutines need linux/amd64 or linux/arm64, not %s/%s. Run the test in a container:\n"+
+			"\tdocker run --rm -v \"$PWD\":/src -w /src golang:1.26 go test ./...", system, architecture)
+	}
+	goVersion, _, _ = strings.Cut(goVersion, " ") // experiments follow
+	if !slices.Contains(releases, version.Lang(goVersion)) {
+		return fmt.Errorf("simulated goroutines need %s, not %s. Update Ember, or choose a toolchain:\n"+
+			"\tGOTOOLCHAIN=go1.27.3 go test ./...", strings.Join(releases, " or "), goVersion)
+	}
+	return nil
+}
+
+// Command returns the command "go verb -overlay FILE args", for the toolchain that built the
+// running program. It writes the overlay to the user's cache directory.
+func Command(verb string, args ...string) (*exec.Cmd, error) {
+	root, modules, err := findToolchain()
+	if err != nil {
+		return nil, err
+	}
+	files, err := patch(os.DirFS(filepath.Join(root, "src")))
+	if err != nil {
+		return nil, fmt.Errorf("cannot patch the Go in %s:\n%w", root, err)
+	}
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return nil, err
+	}
+	cache = filepath.Join(cache, "ember-goroutines")
+	if err := os.MkdirAll(cache, 0o755); err != nil {
+		return nil, err
+	}
+	// GOTOOLCHAIN downloads into the module cache, which the go command refuses to overlay.
+	if strings.HasPrefix(root, modules+string(filepath.Separator)) {
+		link := filepath.Join(cache, "goroot-"+digest(root))
+		if err := os.Symlink(root, link); err != nil && !errors.Is(err, fs.ErrExist) {
+			return nil, err
+		}
+		root = link
+	}
+	index, err := storeOverlay(cache, root, files)
+	if err != nil {
+		return nil, err
+	}
+	command := exec.Command(filepath.Join(root, "bin", "go"), append([]string{verb, "-overlay", index, unixFlags}, args...)...)
+	command.Env = append(os.Environ(), "GOROOT="+root, "GOTOOLCHAIN=local")
+	return command, nil
+}
+
+// findToolchain returns GOROOT and GOMODCACHE.
+func findToolchain() (root, modules string, err error) {
+	output, err := exec.Command("go", "env", "-json", "GOROOT", "GOMODCACHE", "GOVERSION").Output()
+	if err != nil {
+		return "", "", fmt.Errorf("go env: %w", err)
+	}
+	var env struct{ GOROOT, GOMODCACHE, GOVERSION string }
+	if err := json.Unmarshal(output, &env); err != nil {
+		return "", "", fmt.Errorf("go env: %w", err)
+	}
+	if !strings.HasPrefix(runtime.Version(), env.GOVERSION) {
+		return "", "", fmt.Errorf("the test was built with %s, but the go command in PATH is %s", runtime.Version(), env.GOVERSION)
+	}
+	return env.GOROOT, env.GOMODCACHE, nil
+}
+
+// storeOverlay writes the files and their index, and returns the path of the index.
+func storeOverlay(cache, root string, files map[string]string) (string, error) {
+	index := struct{ Replace map[string]string }{map[string]string{}}
+	// The flag of Command overrides one in GOFLAGS, with which a tool may have planted a bug.
+	for flag := range strings.FieldsSeq(os.Getenv("GOFLAGS")) {
+		if path, found := strings.CutPrefix(flag, "-overlay="); found && path != "" {
+			text, err := os.ReadFile(path)
+			if err != nil {
+				return "", err
+			}
+			if err := json.Unmarshal(text, &index); err != nil {
+				return "", fmt.Errorf("%s: %w", path, err)
+			}
+		}
+	}
+	for name, text := range files {
+		path, err := store(cache, text)
+		if err != nil {
+			return "", err
+		}
+		index.Replace[filepath.Join(root, "src", name)] = path
+	}
+	text, err := json.Marshal(index)
+	if err != nil {
+		return "", err
+	}
+	return store(cache, string(text))
+}
+
+// store writes a file that is named after its content. Several processes may do so at once.
+func store(directory, text string) (string, error) {
+	path := filepath.Join(directory, digest(text))
+	if stored, err := os.ReadFile(path); err == nil && string(stored) == text {
+		return path, nil
+	}
+	temporary := fmt.Sprint(path, ".", os.Getpid())
+	if err := os.WriteFile(temporary, []byte(text), 0o644); err != nil {
+		return "", err
+	}
+	return path, os.Rename(temporary, path)
+}
+
+func digest(text string) string { return fmt.Sprintf("%.12x", sha256.Sum256([]byte(text))) }

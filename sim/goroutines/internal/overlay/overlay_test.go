@@ -1,0 +1,49 @@
+package overlay
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+func TestEditsKeepLineNumbers(t *testing.T) {
+	root, _, err := findToolchain()
+	if err != nil {
+		t.Fatal(err)
+	}
+	original := os.DirFS(filepath.Join(root, "src"))
+	files, err := patch(original)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, text := range files {
+		if before, err := fs.ReadFile(original, name); err == nil && strings.Count(text, "\n") != strings.Count(string(before), "\n") {
+			t.Errorf("the edits change the number of lines in %s", name)
+		}
+	}
+}
+
+func TestEditThatDoesNotMatchIsAnError(t *testing.T) {
+	_, err := patch(fstest.MapFS{"runtime/proc.go": {Data: []byte("package runtime\n")}})
+	if err == nil || !strings.Contains(err.Error(), `runtime/proc.go has no "gdestroy(gp)"`) {
+		t.Error(err)
+	}
+}
+
+func TestSupported(t *testing.T) {
+	for _, c := range []struct{ version, system, architecture, advice string }{
+		{"go1.26.8", "linux", "amd64", ""},
+		{"go1.27.3 X:jsonv2", "linux", "arm64", ""},
+		{"go1.28.0", "linux", "amd64", "GOTOOLCHAIN="},
+		{"go1.26.8", "darwin", "arm64", "container"},
+		{"go1.26.8", "linux", "386", "container"},
+	} {
+		err := Supported(c.version, c.system, c.architecture)
+		if (err == nil) != (c.advice == "") || err != nil && !strings.Contains(err.Error(), c.advice) {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}

@@ -1,0 +1,90 @@
+package goroutines
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"testing"
+
+	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/overlay"
+)
+
+// Environment variables. The overlay also reads replayVariable.
+const (
+	replayVariable  = "SIM_REPLAY"  // a seed or the path of a script, or "-" in a worker
+	breakVariable   = "SIM_BREAK"   // the event before which a replay stops in the debugger
+	binaryVariable  = "SIM_BINARY"  // where Main keeps the patched test binary
+	rebuiltVariable = "SIM_REBUILT" // set for the patched test binary
+	testVariable    = "SIM_TEST"    // in a worker, the name of the test whose run it performs
+)
+
+// Main runs the tests of a package and exits. A package that calls [Run] needs this line:
+//
+//	func TestMain(m *testing.M) { goroutines.Main(m) }
+//
+// Main builds the test binary again with a patched standard library, and runs that instead, so it
+// needs the go command and the module's source. Tests that do not call Run behave as before. If
+// [Supported] returns an error, Main runs the tests without the patches, and Run fails with that
+// error.
+func Main(m *testing.M) {
+	status, err := runTests(m)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "goroutines:", err)
+		os.Exit(1)
+	}
+	os.Exit(status)
+}
+
+func runTests(m *testing.M) (status int, err error) {
+	if !kernel.Available() && Supported() == nil {
+		err := runPatched()
+		if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() {
+			return exit.ExitCode(), nil
+		}
+		return 0, err
+	}
+	if kernel.Available() && os.Getenv(replayVariable) != "" {
+		directory, err := kernel.IsolateTemporaryFiles()
+		if err != nil {
+			return 0, fmt.Errorf("creating a temporary directory: %w", err)
+		}
+		defer os.RemoveAll(directory)
+	}
+	return m.Run(), nil
+}
+
+// Supported returns an error, with advice, if [Run] cannot work with this release of Go or on this
+// system. A test can use it to skip itself.
+func Supported() error { return overlay.Supported(runtime.Version(), runtime.GOOS, runtime.GOARCH) }
+
+// runPatched builds the patched test binary, and runs it with the arguments of this one.
+func runPatched() error {
+	if os.Getenv(rebuiltVariable) == os.Args[0] {
+		return errors.New("the rebuilt test binary lacks the patches")
+	}
+	binary := os.Getenv(binaryVariable)
+	if binary == "" {
+		directory, err := os.MkdirTemp("", "goroutines")
+		if err != nil {
+			return err
+		}
+		defer os.RemoveAll(directory)
+		binary = filepath.Join(directory, filepath.Base(os.Args[0]))
+	}
+	binary, err := filepath.Abs(binary)
+	if err != nil {
+		return err
+	}
+	if err := buildPatched(binary); err != nil {
+		return err
+	}
+	tests := exec.Command(binary, os.Args[1:]...)
+	tests.Env = append(os.Environ(), rebuiltVariable+"="+binary)
+	tests.Stdin, tests.Stdout, tests.Stderr = os.Stdin, os.Stdout, os.Stderr
+	kernel.EndWithParent(tests)
+	return tests.Run()
+}

@@ -1,0 +1,199 @@
+package goroutines
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
+	"github.com/ember-cluster/ember/sim/internal/harness"
+	"github.com/ember-cluster/ember/sim/shrink"
+	"github.com/ember-cluster/ember/sim/simtest"
+)
+
+// A Test describes a system, its workload and its faults. Only Hosts is required.
+//
+// A run has two phases. For Duration, faults strike the hosts and inputs reach the clients. Then
+// all faults end, the clients finish, Recovered must succeed, and the hosts must stay up.
+type Test struct {
+	// Hosts are the machines under test.
+	Hosts []Host
+
+	// Input draws one input for a client, as a list of words, using only r. The number n counts the
+	// inputs of a run from 1, which helps to write unique values. Inputs are drawn before the run,
+	// so that they can be saved and shrunk.
+	Input func(r *random.Stream, n int) []string
+	// Client runs once on each of the hosts client-1, client-2 and so on, which never crash. It
+	// performs the inputs, and must return soon after the channel is closed.
+	Client func(inputs <-chan []string)
+	// Clients is the number of clients. The default is 3.
+	Clients int
+	// Every is the mean time between two inputs. The default is 200 ms.
+	Every time.Duration
+
+	// Duration is the virtual time during which faults and inputs occur. The default is 20 seconds.
+	Duration time.Duration
+	// Faults is the mix from which each seed draws its faults. If it is nil, [DefaultFaults]
+	// applies. An empty mix draws none.
+	Faults sim.FaultMix
+	// Allow, if not nil, limits the faults. See [sim.FaultTargets] and [sim.AtMostStopped].
+	Allow func(f sim.Fault, overlapping []sim.Fault) bool
+
+	// Recovered, if not nil, checks that the system works after the faults. It runs on the host
+	// "checker" when the clients have returned, and again each second until it returns nil.
+	Recovered func() error
+	// RecoveryTime is the virtual time that the clients have to return, and then Recovered to
+	// succeed. The default is one minute.
+	RecoveryTime time.Duration
+
+	// Tolerate lists things that are not simulated but that the program can do without, by the
+	// names in the verdict "unsupported". Such a system call then returns ENOSYS instead of failing
+	// the run. "handler panic" allows a panic that net/http recovers from, and "keeps exiting" a
+	// host that does not stay up after the faults.
+	Tolerate []string
+	// Options configures the sweep and the shrinking.
+	Options simtest.Options
+
+	// simulation, if not nil, replaces the hosts, the workload and the faults.
+	simulation *Simulation
+}
+
+// A Host is a machine with its own address, disk and clocks.
+type Host struct {
+	// Name is the result of os.Hostname, and resolves to the host's address on all hosts. It
+	// consists of letters, digits, '.', '-' and '_'.
+	Name string
+	// Main is the program. It runs at each boot. The process exits when Main returns or calls
+	// os.Exit, and the host then boots again after Options.RestartDelay.
+	Main func()
+	// Args is os.Args without its first element, which is Name. Each process has its own
+	// flag.CommandLine.
+	Args []string
+	// Env is the environment of the process, as "key=value". It inherits nothing from the test.
+	Env []string
+	// OrderedDirectories gives the host a file system with a journal, which many programs assume:
+	// changes of directories become durable in order, at the latest with the next sync of any file.
+	// By default each needs a sync of its own directory, which is all that POSIX promises.
+	OrderedDirectories bool
+	// Options sets the address, the clocks and the disk. RestartDelay defaults to one second, and
+	// DiskLatency and DiskJitter to one millisecond.
+	Options sim.HostOptions
+}
+
+// pointTerminate is a buggify point in name only: drawing turns its faults into inputs.
+const pointTerminate = "sigterm"
+
+// DefaultFaults returns the faults of [sim.DefaultFaultMix] except corrupted datagrams, upgrades
+// and disks that are full or fail. It adds a [sim.PointClass] with two points: under "preempt",
+// goroutines also yield before locks and atomic writes, and "sigterm" sends that signal.
+func DefaultFaults() sim.FaultMix {
+	mix := sim.DefaultFaultMix().Without(sim.FaultCorrupt, sim.FaultUpgrade,
+		sim.FaultDiskFull, sim.FaultDiskReadError, sim.FaultDiskWriteError, sim.FaultDiskSyncError)
+	return append(mix, sim.PointClass(kernel.PointPreempt, pointTerminate))
+}
+
+// started holds the tests that have called Run.
+var started sync.Map
+
+// Run replays the test's saved runs, checks that a seed repeats, and sweeps seeds on all cores. It
+// shrinks a failing run, prints it, and saves it with its page in testdata. Package simtest
+// describes this, and the environment variables SIM_FOR, SIM_SEEDS and SIM_SHRINK_FOR.
+//
+// A test or subtest may call Run only once. The code before the call is executed again for each
+// run.
+//
+// If SIM_REPLAY is a seed or the path of a saved run, Run performs only that run, and prints each
+// of its events and the output of its hosts.
+func Run(t *testing.T, test Test) {
+	t.Helper()
+	if err := Supported(); err != nil {
+		t.Fatal("goroutines: ", err)
+	}
+	if !kernel.Available() {
+		t.Fatal("goroutines: the package needs this line:\n\tfunc TestMain(m *testing.M) { goroutines.Main(m) }")
+	}
+	subject := os.Getenv(replayVariable)
+	if subject == workerSubject && os.Getenv(testVariable) != t.Name() {
+		return // a worker also executes the parents and the subtests of its test
+	}
+	kernel.EndSetup()
+	if _, again := started.LoadOrStore(t, true); again {
+		t.Fatal("goroutines: a test may call Run only once; use subtests")
+	}
+	test.setDefaults()
+	if err := test.check(); err != nil {
+		t.Fatal("goroutines: ", err)
+	}
+	switch subject {
+	case "":
+		options := harness.Options(test.Options)
+		options.Shrink.Reductions = append([]shrink.Reduction{shorterRuns}, options.Shrink.Reductions...)
+		d := &driver{name: t.Name(), test: &test, temporary: t.TempDir()}
+		harness.Run(t, d, options)
+		if !t.Failed() && d.called.Load() && !d.returned.Load() {
+			t.Errorf("goroutines: no operation returned in any run, so the history proves nothing. To see why:\n"+
+				"\t%s=1 go test -run '^%s$'", replayVariable, t.Name())
+		}
+	case workerSubject:
+		work(t, &test)
+	default:
+		replay(t, &test, subject)
+	}
+}
+
+func (test *Test) setDefaults() {
+	if test.Client != nil {
+		test.Clients = cmp.Or(test.Clients, 3)
+	}
+	if test.Faults == nil {
+		test.Faults = DefaultFaults()
+	}
+	test.Every = cmp.Or(test.Every, 200*time.Millisecond)
+	test.Duration = cmp.Or(test.Duration, 20*time.Second)
+	test.RecoveryTime = cmp.Or(test.RecoveryTime, time.Minute)
+}
+
+func (test *Test) check() error {
+	switch {
+	case test.simulation != nil:
+		return test.simulation.check()
+	case len(test.Hosts) == 0:
+		return errors.New("the test has no hosts")
+	case test.Client == nil && (test.Input != nil || test.Clients != 0):
+		return errors.New("the test has Input or Clients, but no Client")
+	case test.Clients < 0 || test.Every < 0 || test.Duration < 0 || test.RecoveryTime < 0:
+		return errors.New("the test has a negative number or duration")
+	}
+	names := append(test.clientNames(), checkerName)
+	for _, h := range test.Hosts {
+		if h.Main == nil {
+			return fmt.Errorf("the host %q has no Main", h.Name)
+		}
+		if slices.Contains(names, h.Name) {
+			return fmt.Errorf("the host name %q is in use", h.Name)
+		}
+		if (sim.Fault{Kind: sim.FaultKill, Hosts: []string{h.Name}}).Check() != nil {
+			return fmt.Errorf("the host name %q does not consist of letters, digits, '.', '-' and '_'", h.Name)
+		}
+		names = append(names, h.Name)
+	}
+	return nil
+}
+
+func (test *Test) clientNames() (names []string) {
+	for i := range test.Clients {
+		names = append(names, fmt.Sprint("client-", i+1))
+	}
+	return names
+}
+
+// Mark increments a coverage counter, like [sim.Host.Mark]. Options.Marks makes a sweep fail unless
+// it hits a mark. Outside a simulation, Mark does nothing.
+func Mark(name string) { kernel.Enter(func(h *sim.Host) { h.Mark(name) }) }

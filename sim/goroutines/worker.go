@@ -1,0 +1,145 @@
+package goroutines
+
+import (
+	"bytes"
+	"encoding/gob"
+	"fmt"
+	"os"
+	"runtime"
+	"strconv"
+	"testing"
+
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/internal/harness"
+)
+
+// A worker is a process that performs one run for the driver. It reads a request from standard
+// input and writes a response to responseDescriptor.
+const (
+	workerSubject      = "-"
+	responseDescriptor = 3
+)
+
+type request struct {
+	Script sim.Script
+	Until  uint64 // see sim.Config
+	// Title, if not empty, asks for the story.
+	Title string
+	// Trace asks for the records.
+	Trace bool
+}
+
+type response struct {
+	Error   string // why the script could not be run
+	Report  sim.Report
+	Story   harness.Story
+	Records []record
+}
+
+// A record is a line of the trace.
+type record struct {
+	Event uint64
+	Hash  uint64 // of the run so far
+	Line  string
+}
+
+// work is Run in a worker. It ends the test, because the code after Run is meant for the driver.
+func work(t *testing.T, test *Test) {
+	var asked request
+	if err := gob.NewDecoder(os.Stdin).Decode(&asked); err != nil {
+		t.Fatal("goroutines: reading the request: ", err)
+	}
+	answer, err := (&run{t: t, test: test}).answer(&asked)
+	if err != nil {
+		answer.Error = err.Error()
+	}
+	if err := gob.NewEncoder(os.NewFile(responseDescriptor, "response")).Encode(answer); err != nil {
+		t.Fatal("goroutines: writing the response: ", err)
+	}
+	t.SkipNow() //nolint:forbidigo // the driver reports the result
+}
+
+func (r *run) answer(asked *request) (answer response, err error) {
+	config := sim.Config{Until: asked.Until, Window: -1}
+	if asked.Trace {
+		config.Observe = func(rec *sim.Record) {
+			// Output may differ, for example in addresses.
+			if rec.Action != sim.ActionNote && r.world != nil {
+				answer.Records = append(answer.Records, record{rec.Event, r.world.Hash(), rec.String()})
+			}
+		}
+	}
+	if asked.Title != "" {
+		answer.Story, err = harness.Explain(asked.Script, asked.Title, r.perform)
+	} else {
+		_, err = r.perform(config, asked.Script)
+	}
+	if err != nil {
+		return answer, err
+	}
+	answer.Report = r.world.Report(asked.Script.Scenario)
+	if s := r.test.simulation; s != nil && s.Timeline != nil && asked.Title != "" {
+		answer.Story.Timeline = s.Timeline() + answer.Report.Ending()
+	}
+	if stack := r.stack(); stack != "" {
+		answer.Report.Detail += "\n" + stack
+		answer.Story.Timeline += "\n" + stack
+	}
+	return answer, nil
+}
+
+// stack returns the stack of the goroutine that failed the run, if there is one.
+func (r *run) stack() string {
+	if failure := r.world.Failure(); failure != nil {
+		return failure.Stack
+	}
+	return ""
+}
+
+// replay is Run under SIM_REPLAY. It performs the run in this process, where a debugger can see it.
+func replay(t *testing.T, test *Test, subject string) {
+	t.Helper()
+	script, err := test.findScript(t.Name(), subject)
+	if err != nil {
+		t.Fatalf("goroutines: %s: %v", replayVariable, err)
+	}
+	var stopAt uint64
+	if text := os.Getenv(breakVariable); text != "" {
+		if stopAt, err = strconv.ParseUint(text, 10, 64); err != nil {
+			t.Fatalf("goroutines: %s: %q is not the number of an event", breakVariable, text)
+		}
+	}
+	// The trace is printed between events, because a simulated goroutine that prints holds the lock
+	// of os.Stdout while its line is traced.
+	var trace bytes.Buffer
+	flush := func() { fmt.Fprintf(os.Stdout, "%s", trace.Next(trace.Len())) }
+	r := &run{t: t, test: test, onEvent: func(number uint64) {
+		flush()
+		if stopAt != 0 && number >= stopAt {
+			stopAt = 0
+			runtime.Breakpoint()
+		}
+	}}
+	world, err := r.perform(sim.Config{Observe: func(rec *sim.Record) { fmt.Fprintf(&trace, "%6d %v\n", rec.Event, rec) }}, script)
+	flush()
+	if err != nil {
+		t.Fatal("goroutines: ", err)
+	}
+	report := world.Report(script.Scenario)
+	if report.Verdict != sim.OK {
+		t.Errorf("%s\n%s\n%s", report.Signature(), report.Detail, r.stack())
+	}
+	t.Logf("%d events, hash %s", report.Events, report.Hash)
+}
+
+// findScript returns the script for a seed, or the one in a file.
+func (test *Test) findScript(name, subject string) (sim.Script, error) {
+	if seed, err := strconv.ParseUint(subject, 10, 64); err == nil {
+		return test.draw(name, seed), nil
+	}
+	text, err := os.ReadFile(subject)
+	if err != nil {
+		return sim.Script{}, err
+	}
+	return sim.ParseScript(string(text))
+}

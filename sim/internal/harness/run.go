@@ -1,0 +1,223 @@
+// Package harness is the Go test that packages simtest and goroutines share. It replays saved
+// scripts, sweeps seeds, and shrinks and saves a failure, wherever the runs are performed.
+package harness
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/parallel"
+	"github.com/ember-cluster/ember/sim/shrink"
+	"github.com/ember-cluster/ember/sim/sweep"
+)
+
+// A Runner performs the runs of a simulation. Its methods are called concurrently.
+type Runner interface {
+	// Draw generates the script for a seed.
+	Draw(seed uint64) sim.Script
+	// Attempt is [sim.Simulation.Attempt].
+	Attempt(script sim.Script, most uint64) (sim.Report, error)
+	// CheckDeterminism runs a script twice and returns an error if the runs differ.
+	CheckDeterminism(script sim.Script) error
+	// Explain runs a script and describes the run.
+	Explain(script sim.Script, title string) (Story, error)
+}
+
+// Options has the fields of simtest.Options, which documents them.
+type Options struct {
+	For       time.Duration
+	Seeds     sweep.Range
+	ShrinkFor time.Duration
+	Shrink    shrink.Options
+	Marks     []string
+	Directory string
+	Scenario  string
+}
+
+// endless is a seed that no sweep reaches.
+const endless = 1<<31 - 2
+
+// withDefaults applies the environment variables and the defaults.
+func (o Options) withDefaults(name string, lookup func(string) (string, bool)) (Options, error) {
+	if text, set := lookup("SIM_SEEDS"); set {
+		if err := o.Seeds.UnmarshalText([]byte(text)); err != nil {
+			return o, fmt.Errorf("SIM_SEEDS: %w", err)
+		}
+		o.For = 0
+	}
+	for variable, limit := range map[string]*time.Duration{"SIM_FOR": &o.For, "SIM_SHRINK_FOR": &o.ShrinkFor} {
+		if text, set := lookup(variable); set {
+			var err error
+			if *limit, err = time.ParseDuration(text); err != nil || *limit <= 0 {
+				return o, fmt.Errorf("%s: %q is not a duration such as 10m", variable, text)
+			}
+		}
+	}
+	if o.Seeds == (sweep.Range{}) {
+		o.Seeds = sweep.Range{First: 1, Last: endless}
+		o.For = cmp.Or(o.For, 5*time.Second)
+	}
+	o.ShrinkFor = cmp.Or(o.ShrinkFor, 30*time.Second)
+	o.Directory = cmp.Or(o.Directory, filepath.Join("testdata", filepath.FromSlash(name)))
+	return o, nil
+}
+
+// Run replays saved scripts, checks determinism and sweeps seeds, as the documentation of package
+// simtest describes.
+func Run(t *testing.T, s Runner, options Options) {
+	t.Helper()
+	options, err := options.withDefaults(t.Name(), os.LookupEnv)
+	if err != nil {
+		t.Fatal(err)
+	}
+	paths, err := filepath.Glob(filepath.Join(options.Directory, "*.sim"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range paths {
+		t.Run(strings.TrimSuffix(filepath.Base(path), ".sim"), func(t *testing.T) { replay(t, s, path) })
+	}
+	if t.Failed() {
+		return // a sweep would find the same bug again
+	}
+	if err := s.CheckDeterminism(options.draw(s, options.Seeds.First)); err != nil {
+		t.Fatal(err)
+	}
+	script, err := search(t, s, &options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if script != nil {
+		saveFailure(t, s, script, &options)
+	}
+}
+
+// draw returns the script of a seed, with the seed and the scenario, which Draw may omit.
+func (o *Options) draw(s Runner, seed uint64) sim.Script {
+	script := s.Draw(seed)
+	script.Seed, script.Scenario = seed, cmp.Or(script.Scenario, o.Scenario)
+	return script
+}
+
+// replay runs a saved script.
+func replay(t *testing.T, s Runner, path string) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	script, err := sim.ParseScript(string(text))
+	if err != nil {
+		t.Fatalf("%s: %v", path, err)
+	}
+	report, err := s.Attempt(script, 0)
+	if err != nil {
+		t.Fatalf("%s: %v", path, err)
+	}
+	if report.Verdict != sim.OK {
+		t.Errorf("%s: %s\n%s", path, report.Signature(), report.Detail)
+	}
+}
+
+// search sweeps seeds and returns the script of the lowest one that fails, or nil.
+func search(t *testing.T, s Runner, options *Options) (*sim.Script, error) {
+	t.Helper()
+	begun := time.Now()
+	tally := sweep.NewTally(sweep.Plan{Scenario: t.Name(), Seeds: &options.Seeds})
+	var (
+		mutex  sync.Mutex // guards tally, failed and broken
+		failed *sim.Script
+		broken error
+	)
+	parallel.First(int(options.Seeds.Count()), runtime.GOMAXPROCS(0), func(i int) bool {
+		if options.For > 0 && time.Since(begun) >= options.For {
+			return true // end the sweep
+		}
+		script := options.draw(s, options.Seeds.First+uint64(i))
+		report, err := s.Attempt(script, 0)
+		mutex.Lock()
+		defer mutex.Unlock()
+		if err != nil {
+			broken = err
+			return true
+		}
+		tally.Add(sweep.Run{
+			Seed: script.Seed, Verdict: string(report.Verdict), Events: report.Events, Virtual: report.VirtualTime, Marks: report.Marks,
+		})
+		if report.Verdict == sim.OK {
+			return false
+		}
+		if failed == nil || script.Seed < failed.Seed {
+			failed = &script
+		}
+		return true
+	})
+	if broken == nil && failed == nil {
+		t.Logf("%d runs passed: %d events, %v of virtual time, in %v", tally.Runs(), tally.Events, tally.Virtual.Round(time.Second),
+			time.Since(begun).Round(time.Millisecond))
+		if unhit := tally.Unhit(options.Marks); len(unhit) > 0 {
+			t.Errorf("no run hit these marks: %s. Add faults or inputs that reach them, or sweep for longer.", strings.Join(unhit, ", "))
+		}
+	}
+	return failed, broken
+}
+
+// saveFailure shrinks a failing script, saves it with a page, and fails the test.
+func saveFailure(t *testing.T, s Runner, script *sim.Script, options *Options) {
+	t.Helper()
+	if err := s.CheckDeterminism(*script); err != nil {
+		t.Fatal(err)
+	}
+	begun := time.Now()
+	o := options.Shrink
+	o.Run = s.Attempt
+	o.First = func(n int, holds func(i int) bool) int { return parallel.First(n, runtime.GOMAXPROCS(0), holds) }
+	o.Stop = func() bool { return time.Since(begun) >= options.ShrinkFor }
+	small, err := shrink.Shrink(*script, o)
+	if err != nil {
+		t.Fatalf("seed %d failed in the sweep, but when it was run again: %v", script.Seed, err)
+	}
+	story, err := s.Explain(small.Script, t.Name())
+	if err != nil {
+		t.Fatal(err)
+	}
+	timeline := story.Timeline
+	if !small.Complete {
+		timeline += fmt.Sprintf("\nShrinking ran out of time after %v (SIM_SHRINK_FOR), so a smaller run may fail too.\n",
+			options.ShrinkFor)
+	}
+	small.Script.Note = fmt.Sprintf("seed %d, shrunk from %d faults and %d inputs to %d and %d\nfails: %s\n\n%s", script.Seed,
+		len(script.Plan.Faults), len(script.Plan.Inputs), len(small.Script.Plan.Faults), len(small.Script.Plan.Inputs),
+		small.Report.Signature(), timeline)
+	base := filepath.Join(options.Directory, fmt.Sprintf("seed-%d", script.Seed))
+	files := map[string]string{base + ".sim": small.Script.String()}
+	advice := fmt.Sprintf("The run is saved in %s.sim; go test -run '^%s$' replays it.", base, t.Name())
+	if story.Page != "" {
+		files[base+".html"] = story.Page
+		advice += fmt.Sprintf("\nOpen %s.html to step through it.", base)
+	}
+	if err := write(options.Directory, files); err != nil {
+		t.Error(err) // still report the failure
+	}
+	t.Errorf("seed %d fails: %s\n\n%s\n%s", script.Seed, small.Report.Signature(), timeline, advice)
+}
+
+// write writes files, creating directory if necessary.
+func write(directory string, files map[string]string) error {
+	if err := os.MkdirAll(directory, 0o755); err != nil {
+		return err
+	}
+	for path, text := range files {
+		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,44 @@
+package view_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/history"
+	"github.com/ember-cluster/ember/sim/view"
+)
+
+// reader makes one request for the input "get", and none for other inputs.
+type reader struct {
+	*history.Client[string, string]
+}
+
+func (reader) NextDeadline() time.Duration { return sim.Never }
+
+func (r reader) Handle(e sim.Event) {
+	if e.Args[0] == "get" {
+		r.Call("get").Return("1")
+	}
+}
+
+func TestTimelineShowsOtherInputsAndFoldsRepetitions(t *testing.T) {
+	plan, err := sim.ParsePlan("1s input a transfer b\n2s input a get\n3s input a get\n4s input a get")
+	if err != nil {
+		t.Fatal(err)
+	}
+	world, h := sim.New(sim.Config{}), &history.History[string, string]{}
+	world.AddHost("a", sim.ProgramFunc(func(host *sim.Host) sim.Process { return reader{h.Client(host)} }), sim.HostOptions{})
+	if err := world.Load(plan); err != nil {
+		t.Fatal(err)
+	}
+	world.Run(5 * time.Second)
+	const want = `          1s  input a transfer b
+          2s  a get → 1, at 2s
+              and 2 more times, until 4s
+          5s  passed
+`
+	if got := view.Timeline(world, &sim.Script{Plan: plan}); got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
