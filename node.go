@@ -17,21 +17,25 @@ type Node struct{ node *embedded.Node }
 // error that wraps ctx's and says what the node was waiting for. Once Start has returned, ctx has
 // no effect; call Close.
 //
-// A new node with neither Init nor Seeds has no slots. It answers CLUSTERDOWN until it is sent
-// CLUSTER MEET or CLUSTER ADDSLOTS, and Start logs a warning, to slog.Default if there is no
-// Logger.
+// A new node with neither Init nor Seeds has no slots until it is sent CLUSTER MEET or CLUSTER
+// ADDSLOTS. Until then its CLUSTERDOWN error names these fields. Start also logs a warning, to
+// slog.Default if there is no Logger.
 //
 // A node that restarts in a cluster of several nodes serves only when a majority of the voters is
 // running. Start such nodes concurrently, and likewise nodes that have both Init and Seeds.
 func Start(ctx context.Context, c Config) (*Node, error) {
-	node, err := embedded.Start(ctx, embedded.Config(c), embedded.Options{})
+	const advice = "set Config.Init to form a cluster, or Config.Seeds to join one"
+	var options embedded.Options
+	if !c.Init && len(c.Seeds) == 0 {
+		options.NoClusterHint = "this embedded Ember node has no slots; " + advice
+	}
+	node, err := embedded.Start(ctx, embedded.Config(c), options)
 	if err != nil {
 		return nil, fmt.Errorf("ember: %w", err)
 	}
 	if state := node.Configuration().State; state.AssignedSlots() == 0 && len(state.Nodes()) == 1 {
 		// This cannot be an error, because the program may go on with CLUSTER MEET or ADDSLOTS.
-		cmp.Or(c.Logger, slog.Default()).Warn("ember: the node has no slots and answers CLUSTERDOWN: "+
-			"set Config.Init to form a cluster, or Config.Seeds to join one", "dir", c.Dir)
+		cmp.Or(c.Logger, slog.Default()).Warn("ember: the node has no slots and answers CLUSTERDOWN: "+advice, "dir", c.Dir)
 	}
 	return &Node{node}, nil
 }

@@ -135,7 +135,13 @@ func TestNodeWithoutSlotsWarnsAndCanBeGivenSome(t *testing.T) {
 	log.SetOutput(&output) // that of slog.Default
 	dir := t.TempDir()
 	n, c := start(t, ember.Config{Dir: dir})
-	c.Expect("OK", "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+	const plain = "CLUSTERDOWN Hash slot not served"
+	if got := c.Call("SET", "key", "value"); !strings.HasPrefix(got, plain) || !strings.Contains(got, "set Config.Init") {
+		t.Errorf("SET: %q", got)
+	}
+	c.Expect("OK", "CLUSTER", "ADDSLOTS", "0")
+	c.Expect(plain, "SET", "key", "value")
+	c.Expect("OK", "CLUSTER", "ADDSLOTSRANGE", "1", "16383")
 	stop(t, n)
 	start(t, ember.Config{Dir: dir})
 	if strings.Count(output.String(), "set Config.Init") != 1 {

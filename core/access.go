@@ -2,6 +2,7 @@ package core
 
 import (
 	"encoding/binary"
+	"strings"
 
 	"github.com/ember-cluster/ember/core/acl"
 	"github.com/ember-cluster/ember/core/command"
@@ -22,6 +23,8 @@ type access struct {
 	users *acl.List
 	// password is the requirepass that was last applied to the default user.
 	password string
+	// sentinelUsers are those of the Sentinel port, or nil if it has the same as the other ports.
+	sentinelUsers *acl.List
 
 	options  *Options
 	settings *settings.Settings
@@ -39,11 +42,43 @@ func newAccess(options *Options, settings *settings.Settings) access {
 // requirepass changes.
 func (n *Node) onAccessSettingsChanged() {
 	n.access.users.EveryChannel = n.settings.NewUserChannels == settings.AllChannels
+	n.access.sentinelUsers = newSentinelUsers(&n.settings)
+	n.renewSentinelLogins()
 	if n.access.password != n.settings.RequirePass {
 		n.access.password = n.settings.RequirePass
 		n.access.users.SetDefaultPassword(n.access.password)
 		n.UsersChanged()
 	}
+}
+
+// renewSentinelLogins makes the Sentinel clients that have not logged in need the current password.
+// The others stay logged in, as they do when requirepass changes.
+func (n *Node) renewSentinelLogins() {
+	for s := range n.sessions.All() {
+		if s.Sentinel && !s.Authenticated {
+			s.Users = n.access.sentinelUsers
+			s.LogOut(n.access.users)
+		}
+	}
+}
+
+// sentinelRules give the Sentinel port's own user no power over the applications' connections.
+const sentinelRules = `-@all +sentinel +ping +info +role +hello +auth +command +quit +reset +subscribe +unsubscribe +psubscribe
+	+punsubscribe +client|setname +client|getname +client|setinfo +client|id +client|info`
+
+// newSentinelUsers returns the users of the Sentinel port, or nil if it has none of its own.
+func newSentinelUsers(s *settings.Settings) *acl.List {
+	if s.SentinelPass == "" && s.SentinelAuth {
+		return nil
+	}
+	users, rules := command.NewUsers(s.SentinelPass), strings.Fields(sentinelRules)
+	if s.SentinelPass == "" {
+		rules = append(rules, "-sentinel|failover")
+	}
+	if _, err := users.Set(acl.DefaultName, rules); err != nil {
+		panic(err)
+	}
+	return users
 }
 
 // UsersChanged implements command.AccessKeeper.

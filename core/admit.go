@@ -38,7 +38,9 @@ func (n *Node) admit(c *clients.Client, p *clients.Request) error {
 			return command.NotInTransaction()
 		}
 		if p.Spec == execSpec {
-			p.Slot, p.Keys = c.QueueSlot, c.QueueKeys // EXEC is routed by the queued commands
+			// EXEC is routed by the queued commands.
+			p.Slot = c.QueueSlot
+			p.Keys = c.QueueKeys
 		}
 	}
 	if p.Keys != clients.Keyless && !(p.Keys == clients.OneSlot && n.slots.Stable.Contains(p.Slot) && n.serving) {
@@ -96,6 +98,9 @@ func (n *Node) admitSlow(c *clients.Client, p *clients.Request) error {
 		}
 		return command.WritesReplica()
 	}
+	if n.store.Status.ReserveReached && c.ChangesData(p.Spec) && !onlyDeletes(c, p.Spec) {
+		return errDiskReserve
+	}
 	if n.Loading() && !allowedWhileLoading(p.Spec) {
 		if c.Session.Subscribed() || c.Session.Monitor {
 			if err := command.AdmitListener(&c.Session, p.Spec); err != nil {
@@ -129,5 +134,6 @@ func (n *Node) writesRefused() error {
 // allows, and the CLUSTER commands that do not depend on keys. CLUSTER MEET does, because the node
 // may have to bring its keys into the other cluster.
 func allowedWhileLoading(spec *command.Spec) bool {
-	return spec.Flags.Has(command.Loading) || strings.HasPrefix(spec.Name, "cluster|") && !spec.UsesData() && spec.Name != "cluster|meet"
+	needsKeys := spec.UsesData() || spec.Name == "cluster|meet"
+	return spec.Flags.Has(command.Loading) || (strings.HasPrefix(spec.Name, "cluster|") && !needsKeys)
 }

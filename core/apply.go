@@ -49,8 +49,23 @@ func (n *Node) applyAs(event command.Event, mutation *keyspace.Mutation) {
 	n.context.SetEvent(event)
 	events.Record(mutation)
 	n.Apply(mutation)
-	events.Publish()
+	n.publishIfOwn(events, mutation)
 	n.context.Wall = wall
+}
+
+// publishIfOwn publishes the events of a change that no command made. If the source of an open slot
+// may still have the key, they wait for its answer, as a command would.
+func (n *Node) publishIfOwn(events *command.Events, mutation *keyspace.Mutation) {
+	if !n.migration.Elsewhere(mutation.Slot, mutation.Key) {
+		events.Publish()
+		return
+	}
+	publish := events.Defer()
+	n.migration.Withhold(mutation.Slot, mutation.Key, func() {
+		n.waitForWrite() // the change may still be uncommitted
+		publish()
+	})
+	n.dirty.Cluster = true
 }
 
 // observe is called before a mutation is applied. It passes the mutation to running exports, slot
@@ -64,7 +79,8 @@ func (n *Node) observe(mutation *keyspace.Mutation) {
 		n.dirty.Cluster = true // the migration forwards it at the end of the step
 	}
 	if !n.gates.mayBlock && n.blockedSlots.anyKeys() { // a key was deleted from a migrating slot
-		n.gates.mayBlock, n.dirty.Cluster = true, true
+		n.gates.mayBlock = true
+		n.dirty.Cluster = true
 	}
 	if n.clients.Current != nil && n.context.Events != nil {
 		n.context.Events.Record(mutation)

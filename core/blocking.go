@@ -48,7 +48,9 @@ func (h blockingHost) Retry(w *blocking.Waiter) {
 				n.options.Observer.Executed(c.ID, c.Ordinal)
 			}
 			ctx := &n.context
-			ctx.Args, ctx.Row, ctx.Slot = p.Args, p.Spec, p.Slot
+			ctx.Args = p.Args
+			ctx.Row = p.Spec
+			ctx.Slot = p.Slot
 			start := len(ctx.Reply.Buf)
 			n.runTimed(p.Spec, p.Args)
 			if ctx.Events != nil {
@@ -59,7 +61,8 @@ func (h blockingHost) Retry(w *blocking.Waiter) {
 				n.trackKeys(p.Spec, p.Args)
 			}
 		}
-		n.blocking.Retrying, c.Session.Asking = nil, false
+		n.blocking.Retrying = nil
+		c.Session.Asking = false
 	})
 }
 
@@ -71,9 +74,13 @@ func (n *Node) answerWaiter(w *blocking.Waiter, write func()) {
 	n.clients.Current = c
 	n.sessions.Begin(&c.Session)
 	ctx := &n.context
-	ctx.Session, ctx.Wall, ctx.Reply, ctx.Replica = &c.Session, n.at.Wall, &n.out.Writer, n.gates.noLazyExpiry
+	ctx.Session = &c.Session
+	ctx.Wall = n.at.Wall
+	ctx.Reply = &n.out.Writer
+	ctx.Replica = n.gates.noLazyExpiry
 	if w.Muted {
-		n.muted.Buf, n.muted.Protocol = n.muted.Buf[:0], c.Session.Protocol
+		n.muted.Buf = n.muted.Buf[:0]
+		n.muted.Protocol = c.Session.Protocol
 		ctx.Reply = &n.muted
 	}
 	write()
@@ -101,7 +108,10 @@ func (h blockingHost) Finish(w *blocking.Waiter, err error) {
 			}
 			n.context.Reply.NullArray()
 		}
-		n.context.Statistics.Took(&command.Execution{Row: w.Request.Spec, Args: w.Request.Args, Session: &w.Client.Session, Wall: n.at.Wall, Duration: w.Spent}, &n.settings)
+		execution := command.Execution{
+			Row: w.Request.Spec, Args: w.Request.Args, Session: &w.Client.Session, Wall: n.at.Wall, Duration: w.Spent,
+		}
+		n.context.Statistics.Took(&execution, &n.settings)
 		n.countCall(w.Request.Spec, start)
 	})
 }
@@ -111,8 +121,12 @@ func (h blockingHost) Finish(w *blocking.Waiter, err error) {
 func (n *Node) redirectWaiters() {
 	n.blocking.Recheck = false
 	for _, w := range n.blocking.InOrder() {
-		if n.blocking.Of(w.Client) != w || n.serving && (n.slots.Stable.Contains(w.Request.Slot) || n.Imports(w.Request.Slot)) {
-			continue // already answered while handling an earlier waiter, or still served here
+		if n.blocking.Of(w.Client) != w {
+			continue // it was answered together with an earlier waiter
+		}
+		servedHere := n.slots.Stable.Contains(w.Request.Slot) || n.Imports(w.Request.Slot)
+		if n.serving && servedHere {
+			continue
 		}
 		p := w.Request
 		if err := n.redirect(w.Client, &p); err != nil {

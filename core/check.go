@@ -72,8 +72,9 @@ func checkReleases(n *Node) error {
 		return nil
 	}
 	status := &n.store.Status
-	paused := n.pause.mode != notPaused || status.LeaseLost && !status.LeaseTimedOut || status.BacklogFull || status.WritesPaused ||
-		n.memory.Behind
+	awaitsLease := status.LeaseLost && !status.LeaseTimedOut
+	backpressure := status.BacklogFull || status.WritesPaused || n.memory.Behind
+	paused := n.pause.mode != notPaused || awaitsLease || backpressure
 	var problem string
 	switch {
 	case !paused && n.clients.CountHeld(clients.HeldByPause) > 0:

@@ -21,6 +21,7 @@ func (n *Node) clientClosed(e *ClientClosed) {
 		if e.Overrun {
 			n.counters.OutputOverruns++
 		}
+		n.clients.Return(c)
 		n.clients.Remove(c)
 	}
 }

@@ -18,9 +18,10 @@ import (
 func (n *Node) initCluster(log Recovered) (err error) {
 	o := &n.options
 	options := membership.Options{
-		Announce: o.Announce, Gossip: o.Gossip, MaxDatagram: o.MaxDatagram, Consensus: o.Consensus, VoterReplacement: o.VoterReplacement,
-		SeedPeers: o.SeedPeers, Random: o.Random, Marks: o.Marks, News: o.News, Streams: o.Limits.Streams, StreamIdle: o.Limits.StreamIdle,
-		Points: o.Points, ClusterInit: o.ClusterInit, Consult: n.proposer.Consult, Databases: o.Databases,
+		Announce: o.Announce, SeedPeers: o.SeedPeers, ClusterInit: o.ClusterInit, Databases: o.Databases,
+		Gossip: o.Gossip, Consensus: o.Consensus, VoterReplacement: o.VoterReplacement, Consult: n.proposer.Consult,
+		MaxDatagram: o.MaxDatagram, Streams: o.Limits.Streams, StreamIdle: o.Limits.StreamIdle,
+		Random: o.Random, Marks: o.Marks, Points: o.Points, News: o.News,
 	}
 	if o.ClusterInit != nil && o.Placement != (topology.Policy{}) {
 		founding := *o.ClusterInit
@@ -42,13 +43,14 @@ type clusterHost struct{ node *Node }
 func (h clusterHost) Installed(before *topology.State) {
 	n := h.node
 	n.reviewScript()
-	migrating, importing, owned, makes := n.slots.Migrating, n.slots.Importing, n.slots.Owned, n.slots.Creatable()
+	migrating, importing, owned := n.slots.Migrating, n.slots.Importing, n.slots.Owned
+	creatable := n.slots.Creatable()
 	if n.space.Standalone() {
 		onPrimaryChanged(n, before)
 	}
 	n.store.OnConfig()
 	n.updateView()
-	if left := makes.Subtract(n.slots.Creatable()); !left.Empty() {
+	if left := creatable.Subtract(n.slots.Creatable()); !left.Empty() {
 		n.sessions.Disowned(func(key string) bool { return left.Contains(slots.Of([]byte(key))) })
 	}
 	if n.sessions.CachesKeys() && !n.slots.CreatableInShard(before).Subtract(n.slots.CreatableInShard(n.State())).Empty() {
@@ -86,6 +88,8 @@ func (h clusterHost) Receive(message *wire.Envelope, reliable bool) (known bool,
 		return true, nil
 	case message.Kind == wire.KindReplication:
 		return true, h.node.store.Receive(message, reliable)
+	case message.Kind == wire.KindSentinel:
+		return true, h.node.sentinel.receiveHello(message)
 	case message.Kind == wire.KindOffset:
 		return true, h.node.store.Offsets.Receive(message)
 	}

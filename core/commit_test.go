@@ -201,3 +201,14 @@ func TestFlushSlotIsRefusedLikeAWrite(t *testing.T) {
 		}
 	}
 }
+
+func TestPFCountIsAnsweredBelowMinInSync(t *testing.T) {
+	g := newReplicatedGroup(t, everySecondSync)
+	g.must(0, "PFADD a x y", ":1\r\n")
+	for node := range g.nodes {
+		g.must(node, "CONFIG SET min-in-sync 2", replyOK)
+	}
+	g.nodes[1].step(&LogFailed{Log: DataLog, Reason: diskFull})
+	g.pass(3)
+	g.expect(0, "PFCOUNT a", ":2\r\n")
+}

@@ -31,7 +31,7 @@ func (n *Node) continueCommands() {
 	if script {
 		at = len(n.continued) - 1
 	}
-	if len(n.continued) == 0 || script && n.scripts.NextDeadline() > n.at.Now {
+	if len(n.continued) == 0 || (script && n.scripts.NextDeadline() > n.at.Now) {
 		return
 	}
 	if !script && !n.store.Commits.Readable() {
@@ -41,7 +41,8 @@ func (n *Node) continueCommands() {
 	var parts [][]byte
 	if !n.continued[at].client.Closed || script {
 		var done bool
-		if parts, done = n.stopwatch.TimePiece(n.continued[at].next, &n.continued[at].execution); !done {
+		parts, done = n.stopwatch.TimePiece(n.continued[at].next, &n.continued[at].execution)
+		if !done {
 			return
 		}
 	}

@@ -26,8 +26,17 @@
 //     the node and answered by a later Step.
 //   - Effects and their bytes are valid until the next Step.
 //   - A driver sends DeadlineReached no earlier than NextDeadline. Later is always safe.
-//   - While a Step or its effects take long, a driver should send the node's BusySignal. Otherwise
-//     the rest of the shard considers the node dead.
+//   - While a Step or its effects take long, a driver should send the node's BusySignal, from a
+//     second goroutine. Otherwise the rest of the shard considers the node dead. It should send
+//     none while a write to the disk is blocked.
+//
+// A driver that serves real clients should also:
+//
+//   - set Options.ClusterInit, report Seeds.Unresolved and wait for [Node.Ready], to found a
+//     cluster safely;
+//   - set Options.CollectGarbage, for example to debug.FreeOSMemory, or a huge element of a
+//     collection can take one more copy's worth of memory;
+//   - set DataRecords.Kept where it can, to avoid copying large values while it loads the data log.
 //
 // # Where to look
 //
@@ -42,7 +51,7 @@
 //	When does a replica apply a write?             replication/doc.go
 //	What does a restarted primary do?              replication/restart.go
 //	How does a node join a cluster?                membership/meet.go, membership/join.go
-//	What differs in standalone mode?               standalone.go, keyspace/databases.go
+//	What differs in standalone mode?               standalone.go, primary_port.go, keyspace/databases.go
 //	When do keys expire, when are they evicted?    expiry*.go, internal/eviction
 //
 // # The path of a command
@@ -57,11 +66,23 @@
 //
 // run_fast.go skips most of these steps for ordinary commands, guided by the flags in gates.go.
 //
+// # The path of an acknowledgement
+//
+// One step handles a replica's acknowledgement and sends the replies that waited for it:
+//
+//	cluster.go                     clusterHost.Receive gets it from the bus
+//	internal/store/replication.go  Store.Receive passes it to the replication machine
+//	replication/follower.go        handleState records what the replica has
+//	replication/primary.go         commit finds the last entry that all in-sync members have
+//	internal/store/commit.go       Commits.advance marks that entry's log records as committed
+//	replies.go                     releaseCommitted sends their replies, and resumes the clients
+//
 // # The parts
 //
 // node.go lists the parts of a Node, and parts.go connects them. Most are components in the
 // packages under internal. A component has its own state, shares what is in internal/env, and calls
-// the node only through its Host interface. The file in the last column implements that.
+// the node through its Host interface, or through a function that it was given. The file in the
+// last column implements those.
 //
 //	clients    connections, their input, and why they wait   client.go
 //	batch      parsing and prefetching                       window.go

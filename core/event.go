@@ -22,6 +22,25 @@ type ClientOpened struct {
 	TLS bool
 	// Trusted is set for the driver's own connections, which have all permissions without AUTH.
 	Trusted bool
+	// PrimaryPort is set for a client that must talk only to the primary, in standalone mode (see
+	// Node.Primary). A driver that sets it must carry out RecallClient and ReturnClient effects.
+	PrimaryPort bool
+	// Relay is the driver's number for the node through which such a client has come, or 0 if it
+	// has connected to this one.
+	Relay uint64
+	// Session continues such a client after a change of primary. It holds the bytes of a
+	// ReturnClient effect, followed by any input that the driver has read since.
+	Session string
+}
+
+// RelayStopping reports that the node through which some clients of the primary port have come is
+// about to stop. Each is closed together with its next reply.
+type RelayStopping struct {
+	// Relay is as in ClientOpened.
+	Relay uint64
+	// Now ends that wait. The clients execute no more commands, and each is closed once it has the
+	// replies to those that it has executed.
+	Now bool
 }
 
 // ClientBatch holds what the driver read from all ready connections in one iteration. How the input
@@ -110,6 +129,16 @@ type LogReopened struct {
 	Position uint64
 }
 
+// DiskMeasured reports the bytes of the file system that has the DataLog. A driver should send it
+// about once a second, so that the node can keep a reserve (aof-disk-reserve). Free must reflect
+// every Append and Release so far, so a driver sends it again when it has carried out a Release.
+type DiskMeasured struct {
+	Free, Total int64
+	// WasReached says that the previous boot ended with Node.DiskReserveReached. Without it, a node
+	// that starts with less than its reserve keeps none until it has the room.
+	WasReached bool
+}
+
 // DataRecords carries the next records of the DataLog. A driver that keeps one delivers them after
 // Start and before it appends to that log. Clients get LOADING until the last one.
 type DataRecords struct {
@@ -177,6 +206,7 @@ type End struct {
 
 func (*Start) event()           {}
 func (*ClientOpened) event()    {}
+func (*RelayStopping) event()   {}
 func (*ClientBatch) event()     {}
 func (*ClientDrained) event()   {}
 func (*ClientClosed) event()    {}
@@ -187,6 +217,7 @@ func (*StreamClosed) event()    {}
 func (*Persisted) event()       {}
 func (*LogFailed) event()       {}
 func (*LogReopened) event()     {}
+func (*DiskMeasured) event()    {}
 func (*DataRecords) event()     {}
 func (*DeadlineReached) event() {}
 func (*Meet) event()            {}

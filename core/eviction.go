@@ -60,31 +60,23 @@ func (n *Node) continueEviction() {
 // makeRoomForImport is makeRoom for keys that arrive from another node. They also arrive while the
 // node may not evict, so then only a policy that can evict later lets them pass the limit.
 func (n *Node) makeRoomForImport() bool {
-	if n.gates.noActiveExpiry && n.memory.Exceeded() && !n.space.Working() {
-		_, _, found := n.space.Victim()
-		return found
+	if n.store.Status.ReserveReached {
+		return false // the keys would use up the room for a rewrite
+	}
+	if n.gates.noActiveExpiry {
+		return !n.memory.Full()
 	}
 	return n.makeRoom()
 }
 
-// admitMemory makes room, and if there is none refuses a command that needs memory. Queuing any
-// command needs memory.
+// admitMemory makes room, and if there is none refuses a command that needs memory. Other
+// commands may be queued, as in Redis 8, because client-query-buffer-limit bounds the queue.
 func (n *Node) admitMemory(c *clients.Client, spec *command.Spec) error {
 	if n.makeRoom() {
 		return nil
 	}
-	if c.Session.Transaction.Open && !endsTransaction(spec) || c.MayGrow(spec) {
+	if c.MayGrow(spec) {
 		return command.OutOfMemory()
 	}
 	return nil
 }
-
-// endsTransaction reports whether a command ends MULTI instead of being queued.
-func endsTransaction(spec *command.Spec) bool {
-	return spec == execSpec || spec == discardSpec || spec == resetSpec || spec == quitSpec
-}
-
-var (
-	discardSpec = command.Lookup([]byte("discard"))
-	quitSpec    = command.Lookup([]byte("quit"))
-)

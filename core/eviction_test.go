@@ -59,7 +59,10 @@ const outOfMemory = "-OOM command not allowed when used memory > 'maxmemory'.\r\
 
 func TestKeysAreEvicted(t *testing.T) {
 	t.Parallel()
-	for _, policy := range []string{"allkeys-lru", "allkeys-lfu", "allkeys-random", "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl"} {
+	for _, policy := range []string{
+		"allkeys-lru", "allkeys-lfu", "allkeys-lrm", "allkeys-random",
+		"volatile-lru", "volatile-lfu", "volatile-lrm", "volatile-random", "volatile-ttl",
+	} {
 		h, log := boundedHarness(t, policy, 40_000)
 		const keys = 1000
 		for i := range keys {
@@ -93,7 +96,8 @@ func TestWritesAreRefusedIfNothingIsEvictable(t *testing.T) {
 			{"GET key", "$5\r\nvalue\r\n"},
 			{"EXPIREAT missing 1", ":0\r\n"},
 			{"MULTI", "+OK\r\n"},
-			{"GET key", outOfMemory},
+			{"GET key", "+QUEUED\r\n"},
+			{"SET key value", outOfMemory},
 			{"DISCARD", "+OK\r\n"},
 			{"MULTI", "+OK\r\n"},
 			{"EXEC", "*0\r\n"},

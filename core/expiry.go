@@ -7,6 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
 )
 
@@ -48,6 +49,9 @@ type activeExpiry struct {
 	newTTLs int
 	// wallAhead is the least lead of the wall clock over the monotonic clock since its last jump.
 	wallAhead time.Duration
+
+	// pinned selects the keys that a migration is handing over.
+	pinned func(slots.Slot, []byte) bool
 
 	at      *step.Current
 	options *Options

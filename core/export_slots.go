@@ -10,8 +10,8 @@ import (
 
 // This file decides which slots a snapshot for a backup contains. It has a slot only if the node
 // would answer a read of any of its keys at that instant, so a client that collects each slot once,
-// from whichever node offers it, has neither a stale copy nor a partial one. A line before the file
-// says what it contains:
+// from whichever node offers it, has neither a stale copy nor a partial one. Other shards may be
+// down, as under cluster-allow-reads-when-down. A line before the file says what it contains:
 //
 //	+SLOTS cluster whole 0-100 200        all keys of these slots
 //	+SLOTS cluster migrating@version 7    the keys that the source of an open slot still has
@@ -35,7 +35,7 @@ type slotExport struct{ *Node }
 func (e slotExport) announce(ctx *command.Context) (slots.Set, error) {
 	status := &e.store.Status
 	switch {
-	case e.Joining() || e.view.Outdated || !e.serving && !e.settings.ReadsWhenDown:
+	case e.Joining() || e.view.Outdated:
 		return slots.Set{}, errExportDown
 	case status.Replica() || status.LeaseLost || status.LacksKeys():
 		return slots.Set{}, errExportNoLease

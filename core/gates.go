@@ -21,21 +21,31 @@ type gates struct {
 }
 
 // updateGates recomputes the gates.
-func (n *Node) updateGates() { n.gates = n.computeGates() }
+func (n *Node) updateGates() {
+	n.gates = n.computeGates()
+	n.context.NoCaching = n.store.Status.BelowMinInSync
+}
 
 func (n *Node) computeGates() gates {
-	logFailed, paused := n.store.Status.LogFailed, n.pause.mode != notPaused
-	cannotWrite := n.Loading() || n.scripts.Suspended() || n.store.Status.LeaseLost || n.store.Status.Replica()
-	shouldNotWrite := logFailed || paused
+	status := &n.store.Status
+	paused := n.pause.mode != notPaused
+
+	cannotWrite := n.Loading() || n.scripts.Suspended() || status.LeaseLost || status.Replica()
+	shouldNotWrite := status.LogFailed || paused
+
+	mayLackRoom := n.memory.Limit > 0 || status.ReserveReached
+	cannotStore := status.LogFailed || status.BelowMinInSync || n.saves.RefusesWrites()
+	cannotServe := n.Loading() || status.LeaseTimedOut || status.Replica() || n.cluster.Resetting()
+
+	backpressure := n.memory.Behind || status.BacklogFull || status.WritesPaused
+	roleUnknown := status.LeaseLost || status.Role == store.Promoting || n.starting()
+	keysInUse := n.blockedSlots.any() || n.exports.Len() > 0 || n.scripts.Suspended()
+
 	return gates{
-		slowAdmit: n.memory.Limit > 0 || n.Loading() || logFailed || n.store.Status.LeaseTimedOut ||
-			n.store.Status.BelowMinInSync || n.store.Status.Replica() || n.store.Status.QuorumReads ||
-			n.saves.RefusesWrites() || n.cluster.Resetting(),
-		noActiveExpiry: cannotWrite || shouldNotWrite || n.store.Status.Stopping,
-		noLazyExpiry:   cannotWrite || shouldNotWrite && n.State().Labeled(),
-		mayBlock: paused || n.memory.Behind || n.store.Status.BacklogFull || n.store.Status.LeaseLost ||
-			n.store.Status.WritesPaused || n.store.Status.Role == store.Promoting || n.blockedSlots.any() ||
-			n.exports.Len() > 0 || n.scripts.Suspended() || n.starting(),
+		slowAdmit:      mayLackRoom || cannotStore || cannotServe || status.QuorumReads,
+		noActiveExpiry: cannotWrite || shouldNotWrite || status.Stopping || n.mayHaveHandedOver(),
+		noLazyExpiry:   cannotWrite || (shouldNotWrite && n.State().Labeled()),
+		mayBlock:       paused || backpressure || roleUnknown || keysInUse,
 	}
 }
 

@@ -42,10 +42,11 @@ type streamEnd struct {
 	stream StreamID
 }
 
-// groupSeed makes the first of three nodes the raft leader.
+// groupSeed is the seed of the first node's random source.
 const groupSeed = 70
 
-// newTestGroup returns a cluster with a leader, in which each node has an equal share of the slots.
+// newTestGroup returns a cluster in which each node has an equal share of the slots, and the first
+// is the raft leader.
 func newTestGroup(t testing.TB, size int) *testGroup {
 	t.Helper()
 	return newTestGroupOf(t, size, testOptions)
@@ -91,7 +92,6 @@ func newTestGroupFrom(t testing.TB, specs []topology.ShardSpec, optionsOfEach fu
 		g.nodes = append(g.nodes, h)
 		g.settle()
 		h.open(0)
-		// so that one of the first two leads
 		g.advance(2 * testOptions().Consensus.HeartbeatInterval)
 	}
 	for range 100 {
@@ -102,7 +102,26 @@ func newTestGroupFrom(t testing.TB, specs []topology.ShardSpec, optionsOfEach fu
 			t.Fatalf("node %d: boot %d", i, self.Boot)
 		}
 	}
+	g.electFirstNode()
 	return g
+}
+
+// electFirstNode makes the other nodes resign until the first is the raft leader, so that no test
+// depends on who wins an election.
+func (g *testGroup) electFirstNode() {
+	g.t.Helper()
+	first := g.nodes[0].node
+	for range 10 {
+		if first.Consensus().Leader() == first.ID() {
+			return
+		}
+		for _, h := range g.nodes[1:] {
+			h.node.Consensus().Resign(h.clock.Now, func(wire.NodeID) bool { return true })
+			h.step(&DeadlineReached{})
+		}
+		g.advance(100 * time.Millisecond)
+	}
+	g.t.Fatalf("%v leads", first.Consensus().Leader())
 }
 
 // settle delivers messages and persists records until nothing is left to do at the current time.

@@ -14,6 +14,11 @@ import (
 
 // harness drives one node. The test decides when records become durable.
 type harness struct {
+	// recalled are the clients of RecallClient effects, and returned the bytes of the last
+	// ReturnClient.
+	recalled []ClientID
+	returned string
+
 	t       testing.TB
 	node    *Node
 	clock   Clock
@@ -117,6 +122,10 @@ func (h *harness) step(event Event) {
 			}
 		case CloseClient:
 			h.closed[effect.Client] = true
+		case RecallClient:
+			h.recalled = append(h.recalled, effect.Client)
+		case ReturnClient:
+			h.returned = string(effect.Bytes)
 		case Stop:
 			if effect.Err != nil {
 				h.refusal = effect.Err

@@ -80,7 +80,8 @@ func (i Inspector) LacksKeys() bool { return i.node.store.Status.LacksKeys() }
 func (i Inspector) Blocks(slot slots.Slot, key []byte, writes bool) bool {
 	n := i.node
 	_, here := n.space.Peek(slot, key)
-	return n.gates.mayBlock && (n.migration.HeldKeys.Contains(slot) || n.migration.Doubtful.Contains(slot)) && n.migration.Waits(slot, key, here, writes)
+	inTransit := n.migration.HeldKeys.Contains(slot) || n.migration.Doubtful.Contains(slot)
+	return n.gates.mayBlock && inTransit && n.migration.Waits(slot, key, here, writes)
 }
 
 // WaitsForKeys reports whether a client is blocked in the command with the given ordinal, such as
@@ -94,7 +95,11 @@ func (i Inspector) WaitsForKeys(client ClientID, ordinal uint64) bool {
 // fewer than the given number of commands. A parked reply resumes its client when it is sent.
 func (i Inspector) IgnoresInput(client ClientID, commands uint64) bool {
 	c := i.node.clients.ByID[client]
-	return c != nil && len(c.Pending) > 0 && c.Ordinal < commands && !c.Waits() && c.Out.Len() == 0 && !c.Closed
+	if c == nil || c.Closed {
+		return false
+	}
+	waits := c.Waits() || c.Out.Len() > 0
+	return !waits && len(c.Pending) > 0 && c.Ordinal < commands
 }
 
 // HoldsWrites reports whether writes wait for the disk, a replica or a handover.
@@ -115,7 +120,7 @@ func (i Inspector) ServesMisses(slot slots.Slot) bool {
 // outcome of a proposal.
 func (i Inspector) AwaitsProposal() bool {
 	repl := i.node.Replication()
-	return repl != nil && repl.AwaitsProposal() || i.node.reshard.AwaitsProposal()
+	return (repl != nil && repl.AwaitsProposal()) || i.node.reshard.AwaitsProposal()
 }
 
 // Fenced reports whether the node refuses keys because another cluster has a member at its address.

@@ -342,6 +342,52 @@ func TestRaftMemberIsNotForgottenAtOnce(t *testing.T) {
 	}
 }
 
+// A Forget reaches a sole voter while it leads its own removal, and its successor misses the commit
+// of that removal. The successor still needs the old voter, which must therefore keep its log.
+func TestForgottenVoterOutlastsItsRemoval(t *testing.T) {
+	n := newNetwork(t, 2)
+	n.expect(1, meetWords(0), "+OK\r\n")
+	n.run(10 * time.Second)
+	old, successor := n.nodes[0].node, n.nodes[1].node
+	propose := func(change topology.Command) {
+		if err := old.cluster.Propose(change, func(topology.Result, error) {}); err != nil {
+			t.Fatal(err)
+		}
+		n.nodes[0].step(&DeadlineReached{})
+	}
+	awaitJoint := func(joint bool) {
+		n.slow = map[int]bool{1: true} // or the whole change could pass within a millisecond
+		defer clear(n.slow)
+		for range 5000 {
+			n.run(time.Millisecond)
+			if isJoint := len(old.Consensus().Status().Outgoing) > 0; isJoint == joint {
+				return
+			}
+			if h := n.nodes[1]; h.base+uint64(len(h.records)) > h.durable {
+				h.persist()
+			}
+		}
+		t.Fatalf("raft: %+v", old.Consensus().Status())
+	}
+	propose(topology.SetVoters{Epoch: old.State().VotersEpoch(), Voters: []wire.NodeID{old.ID()}})
+	n.run(10 * time.Second)
+	if status := old.Consensus().Status(); status.Role != consensus.Leader || len(status.Voters) != 1 {
+		t.Fatalf("node 0 is not the sole voter: %+v", status)
+	}
+	propose(topology.SetVoters{Epoch: old.State().VotersEpoch(), Voters: []wire.NodeID{successor.ID()}})
+	awaitJoint(true)
+	shard, _ := old.State().ShardOf(old.ID())
+	propose(topology.Forget{Node: old.ID(), Shard: shard.ID, Epoch: shard.Epoch})
+	awaitJoint(false)
+	n.cut[0] = true
+	n.run(100 * time.Millisecond)
+	n.cut[0] = false
+	n.run(10 * time.Second)
+	if status := successor.Consensus().Status(); status.Role != consensus.Leader {
+		t.Errorf("the successor does not lead: %+v", status)
+	}
+}
+
 // A committed configuration is durable on the voters, so a node that receives it does not wait for
 // its own disk. If it crashes, it serves nothing until it has learned the configuration again.
 func TestReceivedConfigurationAppliesAtOnce(t *testing.T) {

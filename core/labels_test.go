@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/settings"
@@ -288,6 +289,19 @@ func TestLabelsAreEnabledWhenAllMembersConfirm(t *testing.T) {
 	}
 	g.must(0, migrateA+nodeName(2), replyOK)
 	g.awaitReply(2, "INCR a", ":2")
+}
+
+func TestLostProbeDelaysTheUpgradeOnlyBriefly(t *testing.T) {
+	g := newTestGroupOf(t, 3, heldOptions)
+	cutOff := slices.IndexFunc(g.nodes, func(h *harness) bool { return h.node.Consensus().Leader() != h.node.ID() })
+	g.mute[cutOff] = true
+	for node := range g.nodes {
+		g.must(node, "CONFIG SET cluster-hold-upgrade no", replyOK)
+	}
+	g.advance(100 * time.Millisecond)
+	g.unmute(cutOff)
+	g.pass(3)
+	g.expectInfo(cutOff, "cluster_format_level:4")
 }
 
 // A slot that an earlier release has left half migrated can be finished or aborted, with its keys.

@@ -69,3 +69,33 @@ func TestMigrateToExternalServer(t *testing.T) {
 		}
 	}
 }
+
+func TestExternalMigrateSendsOnlyCommittedValues(t *testing.T) {
+	begin := func() *testGroup {
+		g := newReplicatedGroup(t, everySecondSync)
+		g.writeUncommitted()
+		g.nodes[0].open(1)
+		g.nodes[0].send(1, request("MIGRATE", "redis.example", "6379", "a", "0", "5000"))
+		if g.settle(); len(g.nodes[0].calls) > 0 {
+			t.Fatal("the key was sent before its commit")
+		}
+		return g
+	}
+	g := begin()
+	g.unmute(0)
+	g.pass(1)
+	if call := g.nodes[0].takeCall(); !strings.Contains(string(call.Request), "uncommitted") {
+		t.Errorf("after the commit, the request is %q", call.Request)
+	}
+
+	g = begin()
+	g.waitFor("the replica takes over", func() bool { return g.nodes[1].node.store.Status.Primary })
+	g.unmute(0)
+	g.pass(2)
+	if len(g.nodes[0].calls) > 0 {
+		t.Error("a deposed primary has sent the key")
+	}
+	if !g.nodes[0].node.migration.HeldKeys.Empty() {
+		t.Error("the key is still held")
+	}
+}

@@ -601,6 +601,41 @@ func TestTransactionTakesASlot(t *testing.T) {
 	g.expect(1, "CLUSTER ADDSLOTS 5", "-ERR Slot 5 is already busy\r\n")
 }
 
+// A transaction cannot take a slot from an owner that it has only just proposed.
+func TestTransactionCannotTakeASlotThatItAssigns(t *testing.T) {
+	g := newTestGroup(t, 3)
+	g.expect(0, "CLUSTER DELSLOTS 5", replyOK)
+	g.expect(2, "MULTI", replyOK)
+	for _, words := range []string{"SETSLOT 5 NODE " + nodeName(1), "DELSLOTS 5", "ADDSLOTS 5"} {
+		g.expect(2, "CLUSTER "+words, "+QUEUED\r\n")
+	}
+	g.expect(2, "EXEC", "*3\r\n+OK\r\n+OK\r\n-ERR Slot 5 is already busy\r\n")
+	if got := g.owners(5); got != "111" {
+		t.Errorf("owners %s", got)
+	}
+}
+
+// The transaction is answered even if its node applies the migration's beginning and end at once.
+func TestTransactionLearnsOfAMigrationThatItsNodeMissed(t *testing.T) {
+	g := newTestGroup(t, 3)
+	h := g.nodes[2]
+	g.expect(2, "MULTI", replyOK)
+	g.expect(2, "CLUSTER DELSLOTS 5", "+QUEUED\r\n")
+	g.expect(2, "CLUSTER ADDSLOTS 5", "+QUEUED\r\n")
+	// The node is cut off once it has sent its proposal.
+	g.heard = func(from, _ int, _ []byte) { g.mute[2] = g.mute[2] || from == 2 }
+	got := g.do(2, "EXEC")
+	g.heard = nil
+	g.do(0, "CLUSTER CANCELSLOTMIGRATIONS")
+	g.unmute(2)
+	for range 100 {
+		g.advance(100 * time.Millisecond)
+	}
+	if got += h.take(0); got != "*2\r\n+OK\r\n-ERR The owner of the slots has kept them\r\n" {
+		t.Errorf("it says %q", got)
+	}
+}
+
 // When a lost target is forgotten, its keys are given up, and the source serves the key that was in
 // transfer again.
 func TestForgottenTargetLosesItsKeys(t *testing.T) {

@@ -22,6 +22,8 @@ func (h migrationHost) Room() error {
 		return redirect.ClusterDown
 	case h.node.store.Status.BelowMinInSync:
 		return command.TooFewReplicas()
+	case h.node.store.Status.ReserveReached:
+		return errDiskReserve
 	}
 	if reason := h.node.store.Log().Failure(); reason != "" {
 		return command.LogFailed(reason)
@@ -40,6 +42,7 @@ func (h migrationHost) Delete(mutation *keyspace.Mutation) {
 // Changed implements reshard.Host.
 func (h migrationHost) Changed() {
 	h.node.updateObserved()
+	h.node.space.Pin(h.node.expiry.pinned)
 	h.node.blockedSlots.freezeDeadline()
 	h.node.blockedSlots.changes++
 }

@@ -178,25 +178,41 @@ func TestMigratedKeySurvivesAFailoverAndAPowerLoss(t *testing.T) {
 
 func TestReplicaJoinsOnlyOnceItHasSyncedMigratedKeys(t *testing.T) {
 	for how, begin := range migrationKinds {
-		t.Run(how, func(t *testing.T) {
-			g := newUnreplicatedGroupOf(t, 5, func() Options { return dataOptions(settings.FsyncNever) })
-			g.must(0, "SET a old", replyOK)
-			g.must(3, "CLUSTER REPLICATE "+nodeName(2), replyOK)
-			g.pass(5)
-			inSync := func() bool { return len(g.ownShard(2).InSync) == 2 }
-			g.mute[3] = true
-			g.waitFor("the replica has left the in-sync set", func() bool { return !inSync() })
-			begin(g)
-			g.awaitArrivalOfA()
-			g.pass(1)
-			g.prompt, g.slow = false, true
-			g.unmute(3)
-			if g.pass(5); g.digestOfA(3) == 0 || inSync() {
-				t.Fatalf("before its fsync, the replica has the key: %t, and is in sync: %t", g.digestOfA(3) != 0, inSync())
-			}
-			g.slow = false
-			g.waitFor("the replica has joined", inSync)
-		})
+		for primary, change := range map[string]func(g *testGroup){
+			"same primary": func(*testGroup) {},
+			"failover": func(g *testGroup) {
+				g.mute[2] = true
+				g.waitFor("the failover", func() bool { return g.isPrimary(4) })
+			},
+			"restart": func(g *testGroup) { g.reload(2) },
+		} {
+			t.Run(how+"/"+primary, func(t *testing.T) {
+				g := newUnreplicatedGroupOf(t, 5, func() Options { return dataOptions(settings.FsyncNever) })
+				g.must(0, "SET a old", replyOK)
+				g.must(3, "CLUSTER REPLICATE "+nodeName(2), replyOK)
+				g.must(4, "CLUSTER REPLICATE "+nodeName(2), replyOK)
+				g.pass(5)
+				inSync := func() bool {
+					own := g.ownShard(4)
+					_, listed := own.InSyncReplica(g.nodes[3].node.ID())
+					return listed
+				}
+				g.mute[3] = true
+				g.waitFor("the replica has left the in-sync set", func() bool { return !inSync() })
+				begin(g)
+				g.awaitArrivalOfA()
+				g.pass(1)
+				change(g)
+				g.pass(5)
+				g.prompt, g.slow = false, true
+				g.unmute(3)
+				if g.pass(5); g.digestOfA(3) == 0 || inSync() {
+					t.Fatalf("before its fsync, the replica has the key: %t, and is in sync: %t", g.digestOfA(3) != 0, inSync())
+				}
+				g.slow = false
+				g.waitFor("the replica has joined", inSync)
+			})
+		}
 	}
 }
 

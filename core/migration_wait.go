@@ -48,7 +48,8 @@ func (b *blockedSlots) anyKeys() bool {
 // whenever the set changes.
 func (b *blockedSlots) freezeDeadline() (end time.Duration) {
 	if b.frozen != b.migration.Frozen {
-		b.frozen, b.frozenAt = b.migration.Frozen, b.at.Now
+		b.frozen = b.migration.Frozen
+		b.frozenAt = b.at.Now
 	}
 	return b.frozenAt + b.store.DecisionTimeout()
 }
@@ -59,11 +60,17 @@ func (b *blockedSlots) touchesFrozen(c *clients.Client, spec *command.Spec, keys
 	switch {
 	case frozen.Empty():
 		return false
-	case keys == clients.OneSlot && frozen.Contains(slot), keys == clients.Keyless && c.MayWrite(spec):
+	case keys == clients.OneSlot && frozen.Contains(slot), writesAnySlot(c, spec, keys):
 		return true
 	}
 	// The target may already own the slot and change keys that this client watches.
-	return spec == execSpec && c.Session.Watches(func(key string, _ bool) bool { return frozen.Contains(slots.Of([]byte(key))) })
+	isFrozen := func(key string, _ bool) bool { return frozen.Contains(slots.Of([]byte(key))) }
+	return spec == execSpec && c.Session.Watches(isFrozen)
+}
+
+// writesAnySlot reports whether a command may change slots that its keys do not name.
+func writesAnySlot(c *clients.Client, spec *command.Spec, keys clients.KeyState) bool {
+	return (keys == clients.Keyless && c.MayWrite(spec)) || (spec == execSpec && c.QueuesKeylessWrite())
 }
 
 // holdForMigration holds a client whose next command is on a slot or key that is changing owner. A
@@ -75,9 +82,11 @@ func (n *Node) holdForMigration(c *clients.Client, p *clients.Request) bool {
 	slot, keys := p.Slot, p.Keys
 	queued := c.Session.Transaction.Open && p.Spec != execSpec
 	if p.Spec == execSpec {
-		slot, keys = c.QueueSlot, c.QueueKeys
+		slot = c.QueueSlot
+		keys = c.QueueKeys
 	}
-	anySlot := keys == clients.Keyless || (n.space.Standalone() && spansDatabases(p.Spec))
+	anySlot := !queued && writesAnySlot(c, p.Spec, keys)
+	anyDatabase := !queued && n.space.Standalone() && spansDatabases(p.Spec) && c.MayWrite(p.Spec)
 	end := Never
 	until, lookup := time.Duration(0), false
 	if keys == clients.OneSlot && n.migration.Unsure.Contains(slot) {
@@ -85,8 +94,11 @@ func (n *Node) holdForMigration(c *clients.Client, p *clients.Request) bool {
 	}
 	switch {
 	case !queued && n.blockedSlots.touchesFrozen(c, p.Spec, keys, slot):
-		if end = n.blockedSlots.freezeDeadline(); end <= n.at.Now {
-			p.Refusal, c.HasWaited = redirect.ClusterDown, false // the slots stay frozen
+		end = n.blockedSlots.freezeDeadline()
+		if end <= n.at.Now {
+			// Only the command gives up. The slots stay frozen until the outcome is known.
+			p.Refusal = redirect.ClusterDown
+			c.HasWaited = false
 			return false
 		}
 	case keys == clients.OneSlot && n.blockedSlots.anyKeys() && n.awaitsKeys(c, p, slot, queued):
@@ -95,15 +107,17 @@ func (n *Node) holdForMigration(c *clients.Client, p *clients.Request) bool {
 		}
 		// An earlier MIGRATE of the keys may wait for a target that never answers.
 		if c.HasWaited {
-			p.Refusal, c.HasWaited = reshard.ErrMigrateReading, false
+			p.Refusal = reshard.ErrMigrateReading
+			c.HasWaited = false
 			return false
 		}
 		end = n.at.Now + reshard.MigrateTimeout(p.Args)
 	case lookup:
 		end = until
-	case anySlot && !queued && n.blockedSlots.anyKeys() && c.MayWrite(p.Spec):
+	case (anySlot || anyDatabase) && n.blockedSlots.anyKeys():
+		// The command may change a key that is in transit, so it waits without a timeout.
 	case keys == clients.OneSlot && n.migration.Awaited.Contains(slot) && !c.HasWaited,
-		keys == clients.Keyless && !queued && !n.migration.Awaited.Empty() && c.MayWrite(p.Spec) && !c.HasWaited:
+		anySlot && !n.migration.Awaited.Empty() && !c.HasWaited:
 		end = n.at.Now + configTimeout
 	default:
 		c.HasWaited = false
@@ -119,18 +133,22 @@ const maxKeyLookups = 100
 
 // awaitsKeyLookup reports whether, and until when, a command after ASKING must wait for the source
 // to say whether it has the keys. That includes keys that are present here, because a key that has
-// just arrived is void if the source crashes before deleting it. A command on several keys does not
-// wait if one is absent or the source has one; it gets TRYAGAIN.
+// just arrived is stale if the source crashes before deleting it. A command on several keys does
+// not wait if one is absent or the source has one; it gets TRYAGAIN.
 func (n *Node) awaitsKeyLookup(c *clients.Client, p *clients.Request, slot slots.Slot) (until time.Duration, lookup bool) {
 	refused := !n.serving && (!n.settings.ReadsWhenDown || p.Spec.Flags.Has(command.Write))
-	if !n.Imports(slot) || n.Loading() || refused || !asks(c, p.Spec) || p.Spec == migrateSpec {
+	askedHere := n.Imports(slot) && asks(c, p.Spec) && p.Spec != migrateSpec
+	if !askedHere || n.Loading() || refused {
 		return 0, false
 	}
-	first, number, several, absent := c.FirstKeyOf(p), 0, false, false
+	first := c.FirstKeyOf(p)
+	var number int
+	var several, absent bool
 	for key := range c.KeysOf(p) {
 		value, found := n.space.Peek(slot, key)
 		number++
-		several, absent = several || !bytes.Equal(key, first), absent || !found || value.Expired(n.at.Wall)
+		several = several || !bytes.Equal(key, first)
+		absent = absent || !found || value.Expired(n.at.Wall)
 	}
 	if several && (absent || number > maxKeyLookups) {
 		return 0, false
@@ -140,7 +158,8 @@ func (n *Node) awaitsKeyLookup(c *clients.Client, p *clients.Request, slot slots
 		end, waits := n.migration.Locate(n.reshard.Clock(), slot, key)
 		switch {
 		case waits:
-			until, lookup = min(until, end), true
+			until = min(until, end)
+			lookup = true
 		case n.migration.Elsewhere(slot, key):
 			return 0, false
 		}
@@ -162,7 +181,11 @@ func (n *Node) awaitsKeys(c *clients.Client, p *clients.Request, slot slots.Slot
 	writes := c.MayWrite(p.Spec)
 	for key := range c.KeysOf(p) {
 		value, found := n.space.Peek(slot, key)
-		if here := found && !value.Expired(n.scripts.Wall()); !(here && queued) && n.migration.Waits(slot, key, here, writes) {
+		here := found && !value.Expired(n.scripts.Wall())
+		if here && queued {
+			continue
+		}
+		if n.migration.Waits(slot, key, here, writes) {
 			return true
 		}
 	}

@@ -146,6 +146,7 @@ func TestClientFilters(t *testing.T) {
 	for filter, want := range map[string]string{
 		"IDLE 2": "old", "MAXAGE 4": "", "NAME busy": "busy", "NOT-NAME busy": "old", "LIB-NAME go": "old", "CAPA r": "old", "FLAGS T": "busy",
 		"NOT-FLAGS T IP 127.0.0.1": "old", "ID 3 2 DB 0": "busy old", "NOT-ID 2 9": "busy", "NOT-TYPE normal": "",
+		"ID 3 ID 2": "busy old", "NOT-ID 2 NOT-ID 3": "",
 	} {
 		var names []string
 		for _, field := range strings.Fields(h.inline(0, "CLIENT LIST "+filter+" SKIPME yes")) {
@@ -169,4 +170,27 @@ func TestMigrateSlotsAcceptsTheKeywordOfValkeyCli(t *testing.T) {
 func (h *harness) advance(d time.Duration) {
 	h.clock.Now, h.clock.Wall = h.clock.Now+d, h.clock.Wall+d.Milliseconds()
 	h.step(&DeadlineReached{})
+}
+
+func TestReplicaServesWatchAndScriptsWithoutFlags(t *testing.T) {
+	g := newReplicatedGroup(t, testOptions)
+	g.must(0, "SET a 1", replyOK)
+	g.must(1, "READONLY", replyOK)
+	g.advance(time.Second)
+	g.nodes[1].expectPart(0, `EVAL "return redis.call('GET', KEYS[1])" 1 a`, "$1\r\n1\r\n")
+	g.nodes[1].expectPart(0, `EVAL "return redis.call('DEL', KEYS[1])" 1 a`, "-READONLY")
+	g.must(1, "WATCH a", replyOK)
+	g.must(0, "SET a 2", replyOK)
+	g.advance(time.Second)
+	g.must(1, "MULTI", replyOK)
+	g.must(1, "GET a", "+QUEUED\r\n")
+	g.must(1, "EXEC", "*-1\r\n")
+}
+
+func TestReplicaWarnsAboveMaxmemory(t *testing.T) {
+	g := newReplicatedGroup(t, testOptions)
+	g.must(1, "CONFIG SET maxmemory 100000", replyOK)
+	g.must(0, "SETRANGE a 200000 x", ":200001\r\n")
+	g.advance(time.Second)
+	tells(t, g.nodes[1].logLines, "exceed maxmemory limit=100000")
 }

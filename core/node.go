@@ -97,6 +97,7 @@ type Node struct {
 	proposer  propose.Proposer
 	publisher publish.Publisher
 	placement placement.Manager
+	sentinel  sentinel
 
 	// Slot migration.
 
@@ -154,6 +155,10 @@ func New(options Options, log Recovered) (*Node, error) {
 		BeforeFlush: n.reshard.BeforeFlush, BeforeUndeclaredRead: n.waitForWrite, Databases: options.Databases,
 		AbortStop: n.saves.AbortStop, AwaitFailover: func() { n.store.Failovers.Await(n.proposer.PromiseReply()) },
 	}
+	n.sentinel.node = n
+	if options.Databases > 0 {
+		n.context.Sentinel = &n.sentinel
+	}
 	if options.Statistics == nil {
 		n.context.Statistics = command.NewStatistics()
 	}
@@ -189,6 +194,9 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 	}
 	if n.info.Rates.Next <= at.Now {
 		n.info.Rates.Sample()
+		if n.store.Status.Replica() {
+			n.memory.WarnIfDataExceed()
+		}
 	}
 	switch event.(type) {
 	case *ClientBatch:
@@ -201,7 +209,9 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 	case *Start:
 		n.start()
 	case *ClientOpened:
-		n.clients.Open(clients.Opened(*e))
+		n.clientOpened(e)
+	case *RelayStopping:
+		n.clients.RelayStops(e.Relay, e.Now)
 	case *ClientBatch:
 		n.clientBatch(e)
 	case *ClientDrained:
@@ -221,8 +231,11 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 		n.logFailed(e)
 	case *LogReopened:
 		n.logReopened(e)
+	case *DiskMeasured:
+		n.store.DiskMeasured(e.Free, e.Total, e.WasReached)
 	case *DataRecords:
 		n.loadData(e)
+		n.memory.WarnIfDataExceed()
 	case *DeadlineReached:
 	case *Meet:
 		n.cluster.Meet(e.At, nil)
@@ -253,9 +266,11 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 // start handles the Start event.
 func (n *Node) start() {
 	n.started = true
-	n.startedAt, n.info.Load.Began = n.at.Now, n.at.Now
+	n.startedAt = n.at.Now
+	n.info.Load.Began = n.at.Now
 	n.saves.Start()
-	n.expiry.next, n.pause.end = Never, Never
+	n.expiry.next = Never
+	n.pause.end = Never
 	n.store.OnConfig()
 	n.reshard.Follow()
 	n.cluster.Resume()
@@ -301,6 +316,9 @@ func (n *Node) advance() {
 		n.clients.Retest()
 	}
 	n.releaseCommitted() // resumed clients may have changed what others wait for
+	if n.clients.HasLeavers() && !n.scripts.Suspended() {
+		n.clients.CloseAnswered()
+	}
 	if due || n.dirty.Cluster {
 		n.clusterDue = n.clusterDeadline()
 	}
@@ -321,19 +339,22 @@ func (n *Node) advanceCluster() {
 	}
 	n.cluster.Watch(n.serving, n.store.Lease.WhyDown())
 	n.store.Acks.Answer()
+	if n.space.Standalone() {
+		n.sentinel.advance()
+	}
 	n.releaseCommitted()
 }
 
 // clusterDeadline returns when advanceCluster has something to do next.
 func (n *Node) clusterDeadline() time.Duration {
-	return min(n.cluster.NextDeadline(), n.reshard.NextDeadline(), n.upgrade.Deadline(), n.placement.Deadline(), n.store.Acks.Deadline(),
-		n.store.AdvanceDeadline(), n.saves.StopDeadline(), n.slots.FailoverDeadline)
+	return min(n.cluster.NextDeadline(), n.reshard.NextDeadline(), n.upgrade.Deadline(), n.placement.Deadline(),
+		n.store.Acks.Deadline(), n.store.AdvanceDeadline(), n.saves.StopDeadline(), n.slots.FailoverDeadline)
 }
 
 // NextDeadline returns when the node needs a DeadlineReached event, or Never. It may be in the
 // past.
 func (n *Node) NextDeadline() time.Duration {
-	if n.dirty.WakeNow || n.hasBackgroundWork() || n.exports.Len() > 0 && n.exports.Urgent() {
+	if n.dirty.WakeNow || n.hasBackgroundWork() || (n.exports.Len() > 0 && n.exports.Urgent()) {
 		return n.at.Now
 	}
 	deadline := min(n.clusterDue, n.publisher.NextDeadline(), n.pause.end, n.blocking.NextTimeout,
@@ -390,5 +411,6 @@ func (n *Node) doBackgroundWork() {
 
 // hasBackgroundWork reports whether eviction or a long-running command must continue.
 func (n *Node) hasBackgroundWork() bool {
-	return n.memory.EvictionPending && !n.gates.noActiveExpiry || len(n.continued) > 0 && !n.scripts.Suspended()
+	evicts := n.memory.EvictionPending && !n.gates.noActiveExpiry
+	return evicts || (len(n.continued) > 0 && !n.scripts.Suspended())
 }

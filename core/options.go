@@ -63,6 +63,8 @@ type Options struct {
 	Databases int
 	// SentinelPort is the local port of the connections that see the node as a Sentinel. Optional.
 	SentinelPort uint16
+	// TLSSentinelPort is a second such port, for clients that use TLS. Optional.
+	TLSSentinelPort uint16
 	// Placement holds the counts of shards, replicas and voters that the node commits if it founds
 	// the cluster. A member of a cluster with other counts warns about the difference. Optional.
 	Placement Policy
@@ -111,6 +113,9 @@ type Options struct {
 	// ShareOffsets makes a primary send its replication offset to the nodes of other shards, for
 	// CLUSTER SHARDS.
 	ShareOffsets bool
+	// NoClusterHint is appended to the CLUSTERDOWN error of a node that is alone and has no slots.
+	// It tells the user how to get a cluster, and must be one line.
+	NoClusterHint string
 	// Elapsed reads a clock that advances during a step. It is used only for the durations in the
 	// slow log, LATENCY and INFO. Optional: all durations are 0, as in a simulation.
 	Elapsed func() time.Duration
@@ -139,8 +144,8 @@ type Options struct {
 	// until the data log is synced.
 	SaveDump func()
 	// SaveDiscarded makes the driver write all keys into a new file, like SaveDump, and report the
-	// outcome with DiscardedSaved. A replica calls it before a full sync erases committed data that
-	// its primary may lack. If it is nil, the data are erased.
+	// outcome with DiscardedSaved. The node calls it before it deletes all its keys although they
+	// may be the last copy. If it is nil, the node just deletes them.
 	SaveDiscarded func()
 	// TableHomes makes hash tables split early, so that simulations exercise splitting. Values from
 	// 1 to 64 split at about 10 to 700 keys per slot. 0 selects the default.

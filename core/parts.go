@@ -39,12 +39,13 @@ func (n *Node) connectParts() {
 	n.migration.MakeRoom = n.makeRoomForImport
 	n.access = newAccess(&n.options, &n.settings)
 	n.clients = clients.NewTable(e, clientHost{n}, n.access.users, clients.Options{
-		QueryBuffers: o.Limits.QueryBuffers, Queued: o.Queued, Unread: o.Unread, SentinelPort: o.SentinelPort,
+		QueryBuffers: o.Limits.QueryBuffers, Queued: o.Queued, Unread: o.Unread,
+		SentinelPorts: [2]uint16{o.SentinelPort, o.TLSSentinelPort},
 	})
 	n.batch = batch.New(e, &n.clients, &n.slots.Owned, o.Names)
 	n.stopwatch = stopwatch.New(e, o.Elapsed)
 	n.blocking = blocking.NewTable(e, blockingHost{n}, &n.clients, &n.stopwatch, n.migration, &n.slots.Migrating)
-	n.expiry = activeExpiry{at: &n.at, options: &n.options, space: n.space}
+	n.expiry = activeExpiry{pinned: n.migration.Pins, at: &n.at, options: &n.options, space: n.space}
 	n.memory = eviction.New(e, evictionHost{n}, &n.clients, n.migration, o.MemoryLimit)
 	n.store.Init(e, storeHost{n}, store.Options{
 		DataLog: o.DataLog, RecordBytes: o.RecordBytes, Unpersisted: o.Limits.Unpersisted, System: o.System,

@@ -35,7 +35,8 @@ func (n *Node) Pause(all bool, duration time.Duration) {
 	if n.pause.mode != notPaused {
 		end = max(end, n.pause.end)
 	}
-	n.pause.mode, n.pause.end = max(n.pause.mode, mode), end
+	n.pause.mode = max(n.pause.mode, mode)
+	n.pause.end = end
 	n.updateGates()
 }
 
@@ -51,6 +52,7 @@ func (n *Node) Unpause() {
 
 // endPause ends CLIENT PAUSE.
 func (n *Node) endPause() {
-	n.pause.mode, n.pause.end = notPaused, Never
+	n.pause.mode = notPaused
+	n.pause.end = Never
 	n.updateGates()
 }

@@ -248,6 +248,49 @@ func TestPlannerExchangesASpareForAReplica(t *testing.T) {
 	}
 }
 
+// Two shards lose a replica. The first new node returns to its predecessor's shard, even while that
+// node is only suspected. In the other shard it would stay beside a primary in its own zone.
+func TestPlannerKeepsASuccessorForItsShard(t *testing.T) {
+	t.Parallel()
+	for _, health := range []topology.Health{topology.Suspected, topology.Failed} {
+		var nodes []topology.Node
+		for i, name := range []string{"c1", "b1", "a1", "c2", "c2"} {
+			nodes = append(nodes, topology.Node{Zone: name[:1], Hostname: name, Host: fmt.Sprint("10.0.0.", i+1)})
+		}
+		m := newPlanModel(t, topology.Policy{Shards: 2, Members: 2}, nodes)
+		m.apply(topology.AddMember{Shard: topology.ShardID{1}, Epoch: 1, Node: topology.NodeID{2}, NodeEpoch: 2})
+		m.apply(topology.AddMember{Shard: topology.ShardID{3}, Epoch: 3, Node: topology.NodeID{4}, NodeEpoch: 4})
+		m.converge(false)
+		m.conditions[topology.NodeID{2}] = placement.Condition{Health: topology.Failed, Lost: true}
+		for _, health := range []topology.Health{health, topology.Failed} {
+			m.conditions[topology.NodeID{4}] = placement.Condition{Health: health}
+			m.converge(false)
+		}
+		if shard, _ := m.state.ShardOf(topology.NodeID{5}); shard.ID != (topology.ShardID{3}) {
+			t.Errorf("%v: the successor is in shard %v\n%v", health, shard.ID, m.state)
+		}
+	}
+}
+
+// A node that has predecessors in two shards joins one of them.
+func TestPlannerUsesASuccessorOfTwoNodes(t *testing.T) {
+	t.Parallel()
+	var nodes []topology.Node
+	for _, host := range []int{1, 3, 2, 3, 3} {
+		nodes = append(nodes, topology.Node{Host: fmt.Sprint("10.0.0.", host)})
+	}
+	m := newPlanModel(t, topology.Policy{Shards: 2, Members: 2}, nodes)
+	m.apply(topology.AddMember{Shard: topology.ShardID{1}, Epoch: 1, Node: topology.NodeID{2}, NodeEpoch: 2})
+	m.apply(topology.AddMember{Shard: topology.ShardID{3}, Epoch: 3, Node: topology.NodeID{4}, NodeEpoch: 4})
+	m.converge(false)
+	m.conditions[topology.NodeID{2}] = placement.Condition{Health: topology.Failed}
+	m.conditions[topology.NodeID{4}] = placement.Condition{Health: topology.Failed}
+	m.converge(false)
+	if shard, _ := m.state.ShardOf(topology.NodeID{5}); !m.state.HasCopies(shard.ID) {
+		t.Errorf("the successor is still a spare\n%v", m.state)
+	}
+}
+
 // A replica that only the planner's node cannot reach stays in sync, and is still a copy.
 func TestPlannerCountsALostMemberThatIsInSync(t *testing.T) {
 	t.Parallel()

@@ -23,7 +23,8 @@ func (h clientHost) Condition(reason clients.Hold) clients.Condition {
 	n := h.node
 	switch reason {
 	case clients.HeldByPause: // a change of the configuration may redirect the command
-		return clients.Condition{Pause: uint8(n.pause.mode), Store: n.store.StatusChanges, Changes: n.slots.Updates + n.memory.CatchUps}
+		changes := n.slots.Updates + n.memory.CatchUps
+		return clients.Condition{Pause: uint8(n.pause.mode), Store: n.store.StatusChanges, Changes: changes}
 	case clients.HeldByConfig:
 		return clients.Condition{Changes: n.slots.Updates}
 	case clients.HeldByMigration:
@@ -81,10 +82,13 @@ func (n *Node) postpone(c *clients.Client, p *clients.Request) bool {
 		return false
 	}
 	until, read := c.Out.Until, c.Out.Read
-	if p.Refusal = n.admit(c, p); p.Refusal != nil {
+	p.Refusal = n.admit(c, p)
+	if p.Refusal != nil {
 		return false
 	}
-	c.Out.Until, c.Out.Read = until, read // nothing is revealed yet, and it may still be refused
+	// The command has revealed nothing yet, and may still be refused after the pause.
+	c.Out.Until = until
+	c.Out.Read = read
 	n.clients.Hold(clients.HeldByPause, c, Never)
 	return true
 }
@@ -93,10 +97,11 @@ func (n *Node) postpone(c *clients.Client, p *clients.Request) bool {
 func (n *Node) usesData(c *clients.Client, p *clients.Request) bool {
 	spec, slot, keys := p.Spec, p.Slot, p.Keys
 	switch {
-	case spec == nil || spec != execSpec && c.Session.Transaction.Open:
+	case spec == nil || (spec != execSpec && c.Session.Transaction.Open):
 		return false
 	case spec == execSpec:
-		slot, keys = c.QueueSlot, c.QueueKeys
+		slot = c.QueueSlot
+		keys = c.QueueKeys
 		if keys == clients.Keyless {
 			reads := func(q clients.Queued) bool { return clients.MayReadData(q.Spec, n.store.Status.LeaseTimedOut) }
 			return c.Session.Watches(func(string, bool) bool { return true }) || slices.ContainsFunc(c.Queue, reads)
@@ -165,7 +170,10 @@ func (n *Node) holdForPromotion(c *clients.Client, p *clients.Request) bool {
 // holdForOpenSlot holds a client that ASK sent here for a slot that this node intends to import but
 // does not import yet.
 func (n *Node) holdForOpenSlot(c *clients.Client, p *clients.Request) bool {
-	if len(n.slots.Intents) == 0 || p.Keys != clients.OneSlot || !asks(c, p.Spec) || n.slots.Importing.Contains(p.Slot) {
+	if len(n.slots.Intents) == 0 || p.Keys != clients.OneSlot {
+		return false
+	}
+	if !asks(c, p.Spec) || n.slots.Importing.Contains(p.Slot) {
 		return false
 	}
 	bySlot := func(m topology.OpenSlot, slot slots.Slot) int { return int(m.Slot) - int(slot) }

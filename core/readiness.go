@@ -35,6 +35,8 @@ func (n *Node) whyReplicaNotReady() string {
 		return "the replica does not hear its primary"
 	case !m.InSync():
 		return "the replica is not in sync"
+	case n.store.Reads.Outdated(): // it may have left the in-sync set
+		return "the replica has an older configuration than its primary"
 	}
 	return ""
 }

@@ -23,6 +23,7 @@ var ownValues = map[string]string{
 	"hz":                         "is brought into Redis's range there",
 	"logfile":                    "is protected here and immutable in Redis",
 	"loglevel":                   "has Valkey's words too",
+	"maxmemory-policy":           "has policies of later releases",
 	"min-replicas-to-write":      "has no more than a shard has members",
 	"min-slaves-to-write":        "has no more than a shard has members",
 	"notify-keyspace-events":     "has events of later releases",
@@ -31,10 +32,10 @@ var ownValues = map[string]string{
 	"requirepass":                "changing it would end the test",
 	"shutdown-on-sigint":         "has Valkey's words too",
 	"shutdown-on-sigterm":        "has Valkey's words too",
-	"tls-cluster":                "is refused for another reason",
+	"tls-cluster":                "needs certificates",
 	"tls-key-file-pass":          "is refused",
 	"tls-port":                   "is the process's",
-	"tls-replication":            "is refused for another reason",
+	"tls-replication":            "needs certificates",
 	"unixsocket":                 "is the process's",
 }
 

@@ -126,7 +126,7 @@ func TestRandomCommandsMatchRedis(t *testing.T) {
 		r.both(1, "HELLO", rapid.SampledFrom([]string{"2", "3"}).Draw(t, "protocol"))
 		for range rapid.IntRange(1, 40).Draw(t, "commands") {
 			words := drawAnyCommand(t, rows)
-			if depends(words) || storesInStore(words) {
+			if depends(words) || storesInStore(words) || r.hasInvalidBitRange(words) {
 				continue
 			}
 			node, redis := r.both(1, words...)
@@ -144,6 +144,18 @@ func TestRandomCommandsMatchRedis(t *testing.T) {
 // depends reports whether a command's effect depends on the exact millisecond.
 func depends(words []string) bool {
 	return slices.ContainsFunc(words, func(word string) bool { return strings.EqualFold(word, "gt") || strings.EqualFold(word, "lt") })
+}
+
+// hasInvalidBitRange reports whether a command is a BITCOUNT or BITPOS with an invalid range. Ember
+// checks the range before it looks at the key, like Redis 8. Redis 7.0 does it the other way round.
+func (r *serverPair) hasInvalidBitRange(words []string) bool {
+	hasRange := words[0] == "bitcount" || words[0] == "bitpos"
+	if !hasRange || len(words) < 3 {
+		return false
+	}
+	// Another client asks, because the first may be in a transaction.
+	node, redis := r.both(2, append([]string{words[0], "absent"}, words[2:]...)...)
+	return strings.HasPrefix(node, "-ERR") && strings.HasPrefix(redis, ":")
 }
 
 // storesInStore reports whether a destination is named "store". Redis mistakes that for the option,

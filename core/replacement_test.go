@@ -166,3 +166,46 @@ func TestNewLeaderIgnoresDeadPredecessors(t *testing.T) {
 		}
 	}
 }
+
+// A replica that is cut off proposes itself, and has by then left the in-sync set without knowing.
+func TestCutOffReplicaStaysUnready(t *testing.T) {
+	t.Parallel()
+	n, _ := manualNetwork(t, 3)
+	n.expect(1, "CLUSTER REPLICATE "+n.nodes[0].node.ID().String(), replyOK)
+	n.awaitReady(1)
+	n.cut[1] = true
+	n.run(1300 * time.Millisecond)
+	for i := range 150 { // until the proposal has failed and been repeated
+		if n.nodes[1].node.WhyNotReady() == "" || strings.Contains(n.do(1, "INFO replication"), "master_link_status:up") {
+			t.Fatalf("the replica is ready or reports a link at check %d", i)
+		}
+		n.run(100 * time.Millisecond)
+	}
+	n.cut[1] = false
+	n.awaitReady(1)
+}
+
+// namedNetwork is manualNetwork with one client port for all nodes, and the given hostnames.
+func namedNetwork(t *testing.T, names ...string) (*network, func(i int) Options) {
+	n, distinct := manualNetwork(t, len(names))
+	options := func(i int) Options {
+		options := distinct(i)
+		options.Announce.Hostname, options.Announce.ClientPort = names[i], 6379
+		return options
+	}
+	for i := range names {
+		n.restartWith(i, options(i))
+		n.awaitReady(i)
+	}
+	return n, options
+}
+
+func TestNamesakeOfAFailedVoterLeavesThreeVoters(t *testing.T) {
+	t.Parallel()
+	n, _ := namedNetwork(t, "first", "shared", "shared")
+	n.cut[2] = true
+	n.run(20 * time.Second)
+	if voters, reason := n.raftVoters(0), n.nodes[1].node.WhyNotReady(); len(voters) != 3 || reason != "" {
+		t.Errorf("the voters are %v, and the namesake is not ready because %q", voters, reason)
+	}
+}

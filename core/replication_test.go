@@ -1,6 +1,7 @@
 package core
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -108,7 +109,8 @@ func replicaTakesOver(t *testing.T, g *testGroup) {
 }
 
 // The failed primary was also the raft leader. Its replica does not vote and sees no election, but
-// still takes over as soon as the grace period ends, because it finds the new leader.
+// still takes over as soon as the grace period and the election end, because it finds the new
+// leader.
 func TestReplicaOfLeaderTakesOver(t *testing.T) {
 	g := newUnreplicatedGroupOf(t, 4, testOptions)
 	replica := g.nonVoter()
@@ -118,14 +120,18 @@ func TestReplicaOfLeaderTakesOver(t *testing.T) {
 	g.expect(replica, "CLUSTER REPLICATE "+g.nodes[0].node.ID().String(), "+OK\r\n")
 	g.awaitInSync(2)
 	g.mute[0] = true
-	took := time.Duration(0)
+	leads := func(h *harness) bool { return h.node.Consensus().Leader() == h.node.ID() }
+	var took, election time.Duration
 	for ; !strings.Contains(g.do(replica, "SET a 1"), "+OK"); took += 10 * time.Millisecond {
+		if !slices.ContainsFunc(g.nodes[1:], leads) {
+			election = took
+		}
 		if took > 10*time.Second {
 			t.Fatalf("no write is accepted\n%v", g.nodes[replica].node.store.Replication())
 		}
 		g.advance(10 * time.Millisecond)
 	}
-	if most := replication.DefaultOptions().Grace + 400*time.Millisecond; took > most {
+	if most := max(replication.DefaultOptions().Grace, election) + 400*time.Millisecond; took > most {
 		t.Errorf("a write is accepted after %v, want at most %v", took, most)
 	}
 }

@@ -71,8 +71,11 @@ func (n *Node) needsCommit(c *clients.Client, p *clients.Request) bool {
 	for _, read := range reads {
 		keys, _ := read.Spec.KeyPositions(read.Args)
 		lists := listsKeys(read.Spec)
-		readsAll := lists || keys.Count == 0 && read.Spec.UsesData()
-		if readsAll && n.store.Commits.Newest() > 0 || lists && n.space.MayHaveExpired(n.at.Wall) {
+		readsAll := lists || (keys.Count == 0 && read.Spec.UsesData())
+		if readsAll && n.store.Commits.Newest() > 0 {
+			return true
+		}
+		if lists && n.space.MayHaveExpired(n.at.Wall) {
 			return true
 		}
 	}
@@ -106,7 +109,9 @@ func (n *Node) uncommittedAtReplica(spec *command.Spec) error {
 	return command.ErrLoading
 }
 
-// releaseCommitted sends the replies and published messages that no longer have to wait.
+// releaseCommitted sends the replies and published messages that no longer have to wait. It runs
+// when the step's event has been handled, because the clients resume and execute commands. Those
+// can make more replies sendable, so it repeats.
 func (n *Node) releaseCommitted() {
 	for n.dirty.Replies {
 		n.dirty.Replies = false

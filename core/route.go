@@ -25,6 +25,10 @@ func (n *Node) redirect(c *clients.Client, p *clients.Request) error {
 		if n.space.Standalone() { // the node is starting, and clients retry after this error
 			return command.ErrLoading
 		}
+		inNoCluster := len(n.State().Nodes()) == 1 && n.State().AssignedSlots() == 0
+		if hint := n.options.NoClusterHint; hint != "" && inNoCluster {
+			return redirect.SlotNotServed + ": " + redirect.Error(hint)
+		}
 		return redirect.SlotNotServed
 	}
 	if p.Keys == clients.CrossSlot {
@@ -71,7 +75,7 @@ func (n *Node) redirectOwned(c *clients.Client, p *clients.Request, owner *topol
 	case n.Imports(p.Slot) && asks(c, p.Spec):
 		return n.routeImporting(c, p)
 	}
-	if owner.ID == n.ID() || shardChannel && n.slots.InShardOf(p.Slot) || n.servesReplicaRead(c, p) {
+	if owner.ID == n.ID() || (shardChannel && n.slots.InShardOf(p.Slot)) || n.servesReplicaRead(c, p) {
 		return nil
 	}
 	return n.redirectTo(c, p, owner)
@@ -93,8 +97,11 @@ func (n *Node) servesReplicaRead(c *clients.Client, p *clients.Request) bool {
 			}
 		}
 	}
-	return p.Spec.Flags.Has(command.ReadOnly) || n.scripts.NoWrites(p) || p.Spec == execSpec && !c.ChangesData(p.Spec)
+	readingExec := p.Spec == execSpec && !c.ChangesData(p.Spec)
+	return p.Spec.Flags.Has(command.ReadOnly) || p.Spec == watchSpec || readingExec || n.scripts.RunsAtReplica(p)
 }
+
+var watchSpec = command.Lookup([]byte("watch"))
 
 // redirectTo redirects a command to its slot's owner: with ASK during a handover, except for shard
 // channels, and otherwise with MOVED.
@@ -103,7 +110,7 @@ func (n *Node) redirectTo(c *clients.Client, p *clients.Request, owner *topology
 		n.counters.Unserved++
 		return errPrimaryDown
 	}
-	if n.view.Replaces(owner) || asks(c, p.Spec) && replacesTarget(&n.view, p.Slot) {
+	if n.view.Replaces(owner) || (asks(c, p.Spec) && replacesTarget(&n.view, p.Slot)) {
 		n.counters.Unserved++
 		return redirect.SlotNotServed
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/slots"
 )
@@ -52,15 +53,19 @@ func (n *Node) beginCommand(c *clients.Client, p *clients.Request) {
 	s := &c.Session
 	n.clients.Current = c
 	n.sessions.Begin(s)
-	s.UsedWall, s.LastCommand = n.at.Wall, ""
+	s.UsedWall = n.at.Wall
+	s.LastCommand = ""
 	if p.Spec != nil {
 		s.LastCommand = p.Spec.Name
 	}
 	ctx := &n.context
-	ctx.Session, ctx.Wall, ctx.Reply = s, n.at.Wall, &n.out.Writer
+	ctx.Session = s
+	ctx.Wall = n.at.Wall
+	ctx.Reply = &n.out.Writer
 	ctx.Replica = n.gates.noLazyExpiry
 	if s.Replies != session.ReplyOn && s.Muted() && !(p.Spec != nil && p.Spec.PushReply) {
-		n.muted.Buf, n.muted.Protocol = n.muted.Buf[:0], s.Protocol
+		n.muted.Buf = n.muted.Buf[:0]
+		n.muted.Protocol = s.Protocol
 		ctx.Reply = &n.muted
 	}
 }
@@ -106,11 +111,7 @@ func (n *Node) afterCommand(c *clients.Client) {
 		return
 	}
 	if c.Session.CloseAfterReply {
-		if n.out.Flush(); c.Out.Len() == 0 {
-			n.clients.Close(c)
-		} else {
-			c.Out.End()
-		}
+		n.clients.CloseOnceAnswered(c)
 		return
 	}
 	if n.out.Full() {
@@ -121,13 +122,17 @@ func (n *Node) afterCommand(c *clients.Client) {
 // run executes an admitted command, which came from a client, a transaction or a script.
 func (n *Node) run(spec *command.Spec, args [][]byte, slot slots.Slot) {
 	ctx := &n.context
-	ctx.Args, ctx.Row, ctx.Slot = args, spec, slot
+	ctx.Args = args
+	ctx.Row = spec
+	ctx.Slot = slot
 	if ctx.Databases > 0 { // a SELECT or SWAPDB may have run since the command was queued
 		ctx.Slot = n.space.DatabaseSlot(ctx.Session.Database)
 	}
 	start := len(ctx.Reply.Buf)
 	if err := n.uncommittedAtReplica(spec); err != nil {
 		ctx.Reply.Error(err.Error())
+	} else if n.gates.noActiveExpiry && n.showsUndecidedExpiry(spec) {
+		ctx.Reply.Error(redirect.ClusterDown.Error())
 	} else {
 		n.runTimed(spec, args)
 	}
@@ -153,7 +158,8 @@ func (n *Node) runTimed(spec *command.Spec, args [][]byte) {
 	ctx := &n.context
 	reply, start := ctx.Reply, len(ctx.Reply.Buf)
 	if n.stopwatch.Groups(spec, args) {
-		if spec.Run(ctx); len(reply.Buf)-start > command.SmallCommand {
+		spec.Run(ctx)
+		if len(reply.Buf)-start > command.SmallCommand {
 			n.stopwatch.MeasureReply(spec, args, len(reply.Buf)-start)
 		}
 		n.stopwatch.AddToGroup(spec, args, 1)
@@ -172,7 +178,7 @@ func (n *Node) runTimed(spec *command.Spec, args [][]byte) {
 	n.stopwatch.EndGroup() // the commands that it ran itself
 	execution := command.Execution{Row: spec, Args: args, Session: ctx.Session, Wall: n.at.Wall, Duration: n.stopwatch.Last() - began}
 	if len(n.continued) > continued {
-		execution.Keep()
+		execution.KeepWithin(&n.settings)
 		n.continued[continued].execution = execution // its later pieces add to the duration
 		return
 	}

@@ -14,9 +14,13 @@ import (
 
 // allowsFastPath reports whether the node and the client are eligible for the fast path.
 func (n *Node) allowsFastPath(c *clients.Client) bool {
+	if n.gates.slowAdmit || n.gates.noActiveExpiry || !n.serving || n.mayPostpone(c) {
+		return false
+	}
 	s := &c.Session
-	return !n.gates.slowAdmit && !n.gates.noActiveExpiry && n.serving && n.context.Events == nil && !n.mayPostpone(c) && n.sessions.AllowsFastPath() && s.AllowsFastPath() && s.Unrestricted &&
-		s.Replies == session.ReplyOn && len(c.Queue) == 0 && !n.stopwatch.TimesEach()
+	unobserved := n.context.Events == nil && n.sessions.AllowsFastPath() && !n.stopwatch.TimesEach()
+	clientIsOrdinary := s.AllowsFastPath() && s.Unrestricted && s.Replies == session.ReplyOn && len(c.Queue) == 0
+	return unobserved && clientIsOrdinary
 }
 
 // executeFast executes a client's eligible commands from window[first] on, and returns how many.
@@ -26,17 +30,22 @@ func (n *Node) executeFast(r *batch.Input, first int) (executed int) {
 	n.out.To(&c.Out)
 	n.clients.Current = c
 	n.sessions.Begin(s)
-	ctx.Session, ctx.Wall, ctx.Reply, ctx.Replica = s, n.at.Wall, &n.out.Writer, false
+	ctx.Session = s
+	ctx.Wall = n.at.Wall
+	ctx.Reply = &n.out.Writer
+	ctx.Replica = false
 	for {
 		series, brief := n.nextSeries(r, index, n.batch.Window[first+executed:])
 		done := n.executeSeries(r, series, brief)
-		if executed += done; done == 0 || n.interrupts(c) {
+		executed += done
+		if done == 0 || n.interrupts(c) {
 			break
 		}
 	}
 	n.counters.Commands += uint64(executed)
 	if executed > 0 {
-		s.UsedWall, s.LastCommand = n.at.Wall, n.batch.Window[first+executed-1].Spec.Name
+		s.UsedWall = n.at.Wall
+		s.LastCommand = n.batch.Window[first+executed-1].Spec.Name
 	}
 	n.clients.Current = nil
 	n.sessions.End()
@@ -83,7 +92,8 @@ func (n *Node) executeSeries(r *batch.Input, series []clients.Request, brief boo
 			n.waitForKeys(r.Client, p)
 		}
 		start := len(n.out.Writer.Buf)
-		n.context.Args, n.context.Slot = p.Args, p.Slot
+		n.context.Args = p.Args
+		n.context.Slot = p.Slot
 		if brief {
 			p.Spec.Run(&n.context)
 		} else {

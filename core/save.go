@@ -52,7 +52,8 @@ func (n *Node) Export(ctx *command.Context) {
 
 // continueExports advances all exports.
 func (n *Node) continueExports() {
-	if n.exports.Continue(); n.exports.Len() == 0 {
+	n.exports.Continue()
+	if n.exports.Len() == 0 {
 		n.updateObserved()
 	}
 }

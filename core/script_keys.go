@@ -32,7 +32,8 @@ func (h scriptHost) AdmitKeys(p *clients.Request) error {
 	n, run := h.node, h.node.scripts.Running
 	serving, stable := n.serving, &n.slots.Stable
 	if a := n.scripts.Admission; a != nil {
-		serving, stable = a.Serving, &a.Stable
+		serving = a.Serving
+		stable = &a.Stable
 	}
 	switch {
 	case p.Keys == clients.CrossSlot:
@@ -66,7 +67,7 @@ func (n *Node) routeUndeclared(p *clients.Request) error {
 			return scripting.ErrKeyElsewhere
 		}
 	}
-	if n.migration.Frozen.Contains(p.Slot) || n.blockedSlots.anyKeys() && n.awaitsKeys(c, p, p.Slot, false) {
+	if n.migration.Frozen.Contains(p.Slot) || (n.blockedSlots.anyKeys() && n.awaitsKeys(c, p, p.Slot, false)) {
 		return scripting.ErrKeyElsewhere
 	}
 	return n.redirect(c, p)

@@ -305,7 +305,7 @@ func TestExternalMigrateFailsOnADeposedPrimary(t *testing.T) {
 	h.send(0, request("MIGRATE", "redis.example", "6379", "before", "0", "5000"))
 	g.ask(1, 1, "CLUSTER FAILOVER")
 	h.step(&ServerAnswered{Number: h.takeCall().Number, Replies: [][]byte{[]byte("+OK"), []byte("+OK")}})
-	if got := h.take(0); !strings.HasPrefix(got, "-READONLY") {
+	if got := h.take(0); !strings.HasPrefix(got, "-IOERR") {
 		t.Errorf("MIGRATE returned %q", got)
 	}
 }
@@ -354,4 +354,19 @@ func TestHandoverWaitsForAScriptThatHasWritten(t *testing.T) {
 		t.Errorf("the script returned %q", got)
 	}
 	g.expect(1, "GET a", "$1\r\n2\r\n")
+}
+
+// The script gets Redis's error, which no client retries. It must not create the key at the source.
+func TestScriptCannotUseAnUndeclaredKeyThatHasLeft(t *testing.T) {
+	g := newUnreplicatedGroup(t, slicedScripts)
+	g.must(0, "MSET a 1 {a}gone 1", replyOK)
+	g.must(0, "CLUSTER SETSLOT 15495 MIGRATING "+nodeName(2), replyOK)
+	g.ask(0, 1, toNode2+"{a}gone 0 1000")
+	g.nodes[0].open(scriptClient)
+	g.nodes[0].send(scriptClient, eval("redis.call('incr', KEYS[1]) return redis.call('incr', '{a}gone')", "1", "a"))
+	if got := g.scriptOutcome(0); !strings.HasPrefix(got, "-ERR Script attempted to access a non local key") {
+		t.Errorf("the script returned %q", got)
+	}
+	g.expect(0, "GET a", "$1\r\n2\r\n")
+	g.expect(0, "CLUSTER COUNTKEYSINSLOT 15495", ":1\r\n")
 }

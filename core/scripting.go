@@ -47,6 +47,9 @@ func (h scriptHost) WritesRefused() error {
 	if h.node.store.Status.BelowMinInSync {
 		return command.TooFewReplicas()
 	}
+	if h.node.store.Status.ReserveReached {
+		return errDiskReserve
+	}
 	return h.node.writesRefused()
 }
 
@@ -66,7 +69,8 @@ func (n *Node) abortScript(why string) {
 func (n *Node) endScript() {
 	run, admission := n.scripts.Running, n.scripts.Admission
 	n.scripts.Running = nil
-	n.dirty.Cluster, n.dirty.Replies = true, true
+	n.dirty.Cluster = true
+	n.dirty.Replies = true
 	if len(run.Rest) > 0 {
 		n.executeRest(run)
 	}
@@ -96,7 +100,8 @@ func (n *Node) executeRest(run *scripting.Run) {
 	n.beginCommand(c, &clients.Request{Spec: execSpec})
 	run.Restore(&n.context)
 	if run.Muted || c.Closed {
-		n.muted.Buf, n.muted.Protocol = n.muted.Buf[:0], c.Session.Protocol
+		n.muted.Buf = n.muted.Buf[:0]
+		n.muted.Protocol = c.Session.Protocol
 		n.context.Reply = &n.muted
 	}
 	if c.Closed {
@@ -117,17 +122,18 @@ func (n *Node) executeRest(run *scripting.Run) {
 // holdForScript holds a client while a script is suspended, or sets its refusal to BUSY. A command
 // that would be refused anyway is refused at once.
 func (n *Node) holdForScript(c *clients.Client, p *clients.Request) bool {
-	if p.Err != nil || p.Spec != nil && p.Spec.Flags.Has(command.AllowBusy) {
+	if p.Err != nil || (p.Spec != nil && p.Spec.Flags.Has(command.AllowBusy)) {
 		return false
 	}
 	// A redirect may have to wait for a migration, which in turn waits for the script. In an open
 	// slot it depends on the keys, which the script may have changed.
 	if !n.blockedSlots.any() && n.slots.Migrating.Empty() && n.slots.Importing.Empty() {
-		if p.Refusal = n.admit(c, p); p.Refusal != nil {
+		p.Refusal = n.admit(c, p)
+		if p.Refusal != nil {
 			return false
 		}
 	}
-	end := n.scripts.Running.Began() + time.Duration(n.settings.BusyReplyThreshold)*time.Millisecond
+	end := n.scripts.Running.Began() + time.Duration(min(n.settings.BusyReplyThreshold, century.Milliseconds()))*time.Millisecond
 	if end <= n.at.Now {
 		p.Refusal = n.scripts.Running.Busy()
 		return false
@@ -135,3 +141,6 @@ func (n *Node) holdForScript(c *clients.Client, p *clients.Request) bool {
 	n.clients.Hold(clients.HeldByScript, c, end)
 	return true
 }
+
+// century bounds busy-reply-threshold, so that the deadline does not overflow.
+const century = 100 * 365 * 24 * time.Hour

@@ -12,9 +12,11 @@ import (
 
 // View implements command.Server.
 func (n *Node) View() *topology.View {
-	n.view.Wall, n.view.FailReason = n.at.Wall, n.cluster.FailReason()
+	n.view.Wall = n.at.Wall
+	n.view.FailReason = n.cluster.FailReason()
 	reason := n.store.Log().Failure()
-	if n.view.Unwritable = reason != "" && !n.slots.Owned.Empty(); n.view.Unwritable {
+	n.view.Unwritable = reason != "" && !n.slots.Owned.Empty()
+	if n.view.Unwritable {
 		n.view.FailReason = "this primary refuses writes, because its data log has failed: " + reason
 	}
 	n.view.Messages = n.cluster.MessageCounts()

@@ -4,7 +4,7 @@ import "github.com/ember-cluster/ember/core/command"
 
 // RunScript implements command.Scripts.
 func (n *Node) RunScript(ctx *command.Context, call *command.ScriptCall) {
-	n.scripts.RunScript(ctx, call, n.memory.Exceeded, ctx.Reply == &n.muted)
+	n.scripts.RunScript(ctx, call, n.memory.Full, ctx.Reply == &n.muted)
 }
 
 // LoadScript implements command.Scripts.

@@ -13,7 +13,8 @@ func (o *Options) settings() settings.Settings {
 	if o.Settings != nil {
 		s = *o.Settings
 	}
-	s.FullCoverage, s.ReadsWhenDown = o.RequireFullCoverage, o.AllowReadsWhenDown
+	s.FullCoverage = o.RequireFullCoverage
+	s.ReadsWhenDown = o.AllowReadsWhenDown
 	s.QueryBuffer = int64(o.Limits.QueryBuffer)
 	return s
 }
@@ -70,4 +71,7 @@ func (n *Node) ResetCounters() { n.info.ResetCounters() }
 
 // SetActiveExpiry implements command.Server. Turning it on runs a cycle at once, because the wall
 // clock may have jumped since the next one was scheduled.
-func (n *Node) SetActiveExpiry(on bool) { n.expiry.off, n.expiry.next = !on, n.at.Now }
+func (n *Node) SetActiveExpiry(on bool) {
+	n.expiry.off = !on
+	n.expiry.next = n.at.Now
+}

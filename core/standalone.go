@@ -20,24 +20,49 @@ func onPrimaryChanged(n *Node, before *topology.State) {
 	old, had := before.PrimaryOf(0)
 	now, has := n.State().PrimaryOf(0)
 	if had && has && before.Cluster == n.State().Cluster {
-		command.AnnouncePrimary(&n.context, &old, &now)
+		n.sentinel.onPrimaryChanged(&old, &now)
 	}
 	// A node that has yet to join calls itself a primary too.
 	if own, _ := before.ShardOf(n.ID()); own.Primary == n.ID() && has && now.ID != n.ID() {
-		closeApplications(&n.clients)
+		n.closeApplications()
+	}
+}
+
+// clientOpened adds a client, and closes it at once if this node would mislead it.
+func (n *Node) clientOpened(e *ClientOpened) {
+	c := n.clients.Open(clients.Opened(*e))
+	switch s := &c.Session; {
+	case !n.space.Standalone() || s.Internal() || s.Unix:
+	case s.PrimaryPort:
+		n.primaryClientOpened(c, e.Session)
+	case s.Sentinel && !n.sentinel.InTouch():
+		// Some clients ask only the first Sentinel whose handshake succeeds.
+		n.clients.Close(c)
+	case s.Sentinel:
+		s.Users = n.access.sentinelUsers
+		s.LogOut(n.access.users)
+	case n.saves.HasHandedOver():
+		// A proxy takes the node for the primary until its next check, and a client would get
+		// READONLY.
+		n.clients.Close(c)
 	}
 }
 
 // closeApplications closes the connections of clients that use the node as their primary. They do
-// not follow redirects, so only a closed connection makes them ask for the primary again.
-func closeApplications(table *clients.Table) {
-	for _, c := range table.ByID {
+// not follow redirects, so only a closed connection makes them ask for the primary again. The
+// clients of the primary port move to the next primary instead.
+func (n *Node) closeApplications() {
+	for _, c := range n.clients.ByID {
+		if c != nil && c.Session.PrimaryPort {
+			n.moveClient(c)
+			continue
+		}
 		if c == nil || c.Session.Internal() || command.UsesSentinel(&c.Session) {
 			continue
 		}
 		// An operator gets the reply to a change of the configuration, and the rest of a backup.
 		if len(c.Changes) == 0 && c.Session.LastCommand != "cluster|meet" && c.Held&clients.HeldByExport == 0 {
-			table.Close(c)
+			n.clients.Close(c)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package core
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -239,7 +240,8 @@ func standaloneNetwork(t *testing.T, count int, seeds ...int) *network {
 	n := newNetwork(t, count)
 	for i := range count {
 		options := initOptions(i, seeds...)
-		options.Databases = 16
+		options.Databases, options.SentinelPort = 16, uint16(26000+i)
+		options.Announce.TLSPort, options.TLSSentinelPort = 7100, uint16(27000+i)
 		n.replace(i, options)
 	}
 	n.run(2 * testInitDelay)
@@ -308,7 +310,9 @@ func TestStandaloneFailover(t *testing.T) {
 		t.Error("a primary without a lease keeps its clients")
 	}
 	n.nodes[next].open(2)
-	n.nodes[next].expect(2, ask, "*-1\r\n")
+	if n.nodes[next].converse("2 " + ask + " =>"); !n.nodes[next].closed[2] {
+		t.Error("a node that is out of touch does not look like a Sentinel that is down")
+	}
 }
 
 // A primary whose lease times out closes its clients, but not the one whose ClientClosed is the
@@ -327,5 +331,58 @@ func TestClosedClientIsNotClosedAgain(t *testing.T) {
 	h.clock.Now += time.Minute
 	if h.step(&ClientClosed{Client: 1}); !h.closed[0] || h.closed[1] {
 		t.Errorf("closed connections: %v", h.closed)
+	}
+}
+
+// A forgotten node's first seed peer may be an empty node that is about to join the cluster.
+func TestForgottenStandaloneNodeFoundsNoSecondCluster(t *testing.T) {
+	t.Run("running", func(t *testing.T) { meetForgottenNode(t, false) })
+	t.Run("restarted during the join", func(t *testing.T) { meetForgottenNode(t, true) })
+}
+
+func meetForgottenNode(t *testing.T, restart bool) {
+	n := standaloneNetwork(t, 5, 0, 1, 2, 3, 4)
+	n.mustAgree(0, 1, 2, 3, 4)
+	n.run(3 * time.Second)
+	shard, _ := n.nodes[0].node.State().Owner(0)
+	primary := slices.IndexFunc(n.nodes, func(h *harness) bool { return h.node.ID() == shard.Primary })
+	forgotten, empty := (primary+1)%5, (primary+2)%5
+	n.expect(primary, "SET a 1", replyOK)
+	n.run(time.Second)
+	n.cut[forgotten] = true
+	n.run(15 * time.Second)
+	n.expect(primary, "CLUSTER FORGET "+n.nodes[forgotten].node.ID().String(), replyOK)
+	n.cut[forgotten] = false
+	n.run(10 * time.Second)
+	if h := n.nodes[forgotten]; len(h.node.State().Nodes()) != 1 || h.node.Space().Len() != 1 {
+		t.Fatalf("it must be alone with its key: %v", h.node)
+	}
+
+	for i := range n.nodes {
+		n.cut[i] = i != forgotten && i != empty
+	}
+	options := n.nodes[empty].node.options
+	options.SeedPeers = []netip.AddrPort{busOf(primary)}
+	n.replace(empty, options)
+	if restart {
+		for waited := 0; !n.nodes[forgotten].node.cluster.Joining(); waited++ {
+			if waited == 100_000 {
+				t.Fatal("the forgotten node does not join")
+			}
+			n.run(100 * time.Microsecond)
+		}
+		n.restartWith(forgotten, n.nodes[forgotten].node.options)
+	}
+	n.run(10 * time.Second)
+	if state := n.nodes[forgotten].node.State(); state.AssignedSlots() > 0 {
+		t.Fatalf("it serves its old keys: %v", state)
+	}
+	clear(n.cut)
+	n.run(15 * time.Second)
+	if cluster := n.nodes[empty].node.State().Cluster; cluster != n.nodes[primary].node.State().Cluster {
+		t.Errorf("the empty node is in %v", n.nodes[empty].node.State())
+	}
+	if keys := n.nodes[forgotten].node.Space().Len(); keys != 1 {
+		t.Errorf("the forgotten node has %d keys", keys)
 	}
 }

@@ -45,6 +45,8 @@ const (
 	Log           = step.Log
 	Sync          = step.Sync
 	CallServer    = step.CallServer
+	RecallClient  = step.RecallClient
+	ReturnClient  = step.ReturnClient
 )
 
 // The outcomes of a Call.

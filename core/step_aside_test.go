@@ -72,10 +72,13 @@ func TestStoppingPrimaryHandsOver(t *testing.T) {
 		g.settle()
 		g.expect(1, "SET a 1", "+OK\r\n")
 		g.expect(0, "SET a 1", "-MOVED 15495 127.0.0.1:7002\r\n")
-		if inSync := g.ownShard(1).InSync; len(inSync) != 1 || stopped[0] {
-			t.Fatalf("in sync: %v, stopped: %t", inSync, stopped[0])
+		if stopped[0] {
+			t.Fatal("the former primary does not stay to redirect its clients")
 		}
 		g.within(500*time.Millisecond, "node 0 stops", func() bool { return stopped[0] })
+		if inSync := g.ownShard(1).InSync; len(inSync) != 1 {
+			t.Errorf("in sync: %v", inSync)
+		}
 		if leader := g.nodes[1].node.Consensus().Leader(); leader.IsZero() || g.nodes[0].node.Consensus().Role() == consensus.Leader {
 			t.Errorf("the raft leader is %v", leader)
 		}
@@ -86,10 +89,31 @@ func TestStoppingReplicaLeaves(t *testing.T) {
 	g := newReplicatedGroup(t, testOptions)
 	stopped, stopNodes := g.watchStops()
 	g.expect(1, "SHUTDOWN", "")
-	if stopNodes(); !stopped[1] {
-		t.Fatal("the replica still runs")
-	}
 	g.expect(0, "SET a 1", "+OK\r\n")
+	g.within(250*time.Millisecond, "the replica stops", func() bool { return stopped[1] })
+	stopNodes()
+	g.expect(0, "SET a 2", "+OK\r\n")
+}
+
+// A signal to the whole cluster reaches one member of a shard before the other. Each must be able
+// to serve without the other afterwards.
+func TestShardThatStopsWithinAMomentStaysInSync(t *testing.T) {
+	for first := range 2 {
+		g := newReplicatedGroup(t, testOptions)
+		stopped, stopNodes := g.watchStops()
+		g.nodes[first].step(&End{HandOver: true})
+		g.settle()
+		g.advance(100 * time.Millisecond)
+		g.nodes[1-first].step(&End{HandOver: true})
+		g.within(2*time.Second, "both stop", func() bool {
+			stopNodes()
+			return stopped[0] && stopped[1]
+		})
+		shard, _ := g.nodes[2].node.State().ShardOf(g.nodes[0].node.ID())
+		if len(shard.InSync) != 2 {
+			t.Errorf("node %d stops first: in sync: %v", first, shard.InSync)
+		}
+	}
 }
 
 func TestSuccessorRespectsPriority(t *testing.T) {
@@ -281,4 +305,77 @@ func TestHandoverEndsWhenItsSuccessorIsOutOfSync(t *testing.T) {
 		t.Fatalf("the shard is %+v", shard)
 	}
 	g.expect(0, "SET a 1", replyOK+replyOK)
+}
+
+// newHangingGroup returns a shard whose primary, node 0, has sent its replica a write of client 1
+// that its own disk does not sync. pass advances time while only the replica's disk works.
+func newHangingGroup(t *testing.T, setUp func(*testGroup)) (g *testGroup, pass func(time.Duration)) {
+	g = newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncAlways) })
+	setUp(g)
+	g.prompt, g.slow, g.stuck = false, true, g.nodes[0]
+	g.nodes[0].open(1)
+	g.nodes[0].send(1, request("SET", "a", "1"))
+	return g, func(d time.Duration) {
+		for range d / (50 * time.Millisecond) {
+			g.advance(50 * time.Millisecond)
+			g.nodes[1].persistData()
+		}
+		g.settle()
+	}
+}
+
+// Node 0 is also the raft leader.
+func TestReplicaReplacesAPrimaryWhoseSyncHangs(t *testing.T) {
+	g, pass := newHangingGroup(t, func(*testGroup) {})
+	pass(1500 * time.Millisecond)
+	g.expect(0, "SET a 2", "")
+	pass(1500 * time.Millisecond)
+	if shard := g.ownShard(1); !g.isPrimary(1) || len(shard.InSync) != 1 {
+		t.Fatalf("the shard is %+v", shard)
+	}
+	g.expect(1, "GET a", "$1\r\n1\r\n")
+	if h := g.nodes[0]; !h.closed[1] || !strings.HasPrefix(h.take(0), "-MOVED") {
+		t.Errorf("the first write must lose its connection (%t), and the second be redirected", h.closed[1])
+	}
+}
+
+func TestPrimaryGoesOnIfItsSyncReturnsInTime(t *testing.T) {
+	g, pass := newHangingGroup(t, func(*testGroup) {})
+	pass(2400 * time.Millisecond)
+	g.prompt, g.slow, g.stuck = true, false, nil
+	pass(3 * time.Second)
+	if got, shard := g.nodes[0].take(1), g.ownShard(1); got != replyOK || !g.isPrimary(0) || len(shard.InSync) != 2 {
+		t.Errorf("the write got %q, and the shard is %+v", got, shard)
+	}
+}
+
+// The writes from before the change have committed without a sync.
+func TestIdlePrimaryStaysAfterAChangeToAlways(t *testing.T) {
+	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncEverySecond) })
+	g.prompt, g.slow = false, true
+	g.expect(0, "SET a 1", replyOK)
+	g.nodes[0].send(0, request("CONFIG", "SET", "appendfsync", "always"))
+	for range 80 {
+		g.advance(50 * time.Millisecond)
+	}
+	if !g.isPrimary(0) {
+		t.Error("the primary was replaced, although no write waited for its disk")
+	}
+}
+
+func TestPrimaryWhoseSyncHangsServesReadsIfNoReplicaCanReplaceIt(t *testing.T) {
+	for name, setUp := range map[string]func(*testGroup){
+		"priority":    func(g *testGroup) { g.expect(1, "CONFIG SET replica-priority 0", replyOK) },
+		"min-in-sync": func(g *testGroup) { g.expect(0, "CONFIG SET min-in-sync 2", replyOK) },
+		"voters": func(g *testGroup) {
+			g.expect(0, "CONFIG SET cluster-require-full-coverage no", replyOK)
+			g.fail(2)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g, pass := newHangingGroup(t, setUp)
+			pass(4 * time.Second)
+			g.expect(0, "GET {a}other", "$-1\r\n")
+		})
+	}
 }

@@ -56,7 +56,7 @@ func (h storeHost) StatusChanged(old store.Status) {
 	}
 	if old.LeaseTimedOut != status.LeaseTimedOut {
 		if status.LeaseTimedOut && n.space.Standalone() { // another node may be the primary by now
-			closeApplications(&n.clients)
+			n.closeApplications()
 		}
 		n.updateServing()
 	}
@@ -120,7 +120,8 @@ func (n *Node) loadData(e *DataRecords) {
 	if !n.Loading() {
 		panic("core: DataRecords after loading has ended")
 	}
-	n.info.Load.Read, n.info.Load.Size = e.Read, e.Size
+	n.info.Load.Read = e.Read
+	n.info.Load.Size = e.Size
 	err := n.store.Replay(e.First, e.Records, e.Kept)
 	if err == nil && e.End {
 		err = n.store.Open(e.Last, func() error {

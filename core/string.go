@@ -28,7 +28,8 @@ func (n *Node) writeKeys(b *strings.Builder) {
 	shown := 0
 	for cursor := uint64(0); ; {
 		cursor = n.space.Scan(cursor, shownKeys, func(key []byte, value keyspace.Value) {
-			if shown++; shown <= shownKeys {
+			shown++
+			if shown <= shownKeys {
 				fmt.Fprintf(b, "key %.60q = %s, expires at %d\n", key, value.Describe(), value.ExpireAt())
 			}
 		})

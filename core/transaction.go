@@ -17,10 +17,11 @@ func (n *Node) Execute(ctx *command.Context) {
 	queue, own, ownArgs := n.clients.Current.Queue, ctx.Row, ctx.Args
 	ctx.Reply.Array(len(queue))
 	if slices.ContainsFunc(queue, clients.Queued.MayTakeLong) {
-		n.scripts.Begin(n.clients.Current.ChangesData(execSpec))
+		n.scripts.Begin(n.clients.Current.ChangesData(execSpec), n.memory.Full())
 	}
 	n.executeQueue(queue, false)
-	ctx.Row, ctx.Args = own, ownArgs
+	ctx.Row = own
+	ctx.Args = ownArgs
 }
 
 // executeQueue executes queued commands. If a script is suspended, endScript runs the rest.
@@ -46,12 +47,14 @@ func (n *Node) executeQueue(queue []clients.Queued, migrates bool) {
 		}
 		n.run(queue[i].Spec, queue[i].Args, queue[i].Slot)
 		if n.scripts.Suspended() {
-			n.scripts.Running.Rest, n.scripts.Running.AfterMigrate = queue[i+1:], migrates
+			n.scripts.Running.Rest = queue[i+1:]
+			n.scripts.Running.AfterMigrate = migrates
 			break
 		}
 	}
 	n.proposer.ProposeDraft()
-	ctx.InTransaction, n.disclaimed = false, slots.Set{}
+	ctx.InTransaction = false
+	n.disclaimed = slots.Set{}
 }
 
 // refuse answers a command that was not admitted. Inside MULTI it makes the later EXEC abort; a

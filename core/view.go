@@ -21,7 +21,8 @@ func (n *Node) connectView() {
 
 // updateView recomputes everything that routing derives from the configuration.
 func (n *Node) updateView() {
-	n.view.State, n.view.Self = n.State(), n.ID()
+	n.view.State = n.State()
+	n.view.Self = n.ID()
 	n.slots.Update()
 	n.reshard.OnRolesChanged()
 	n.updateUsableSlots()

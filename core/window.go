@@ -34,7 +34,8 @@ func (n *Node) parse(index int) {
 		var err error
 		if !n.batch.ParseAlike(index, most) {
 			var taken bool
-			if taken, err = n.batch.ParseNext(index); !taken {
+			taken, err = n.batch.ParseNext(index)
+			if !taken {
 				return
 			}
 		}
@@ -78,7 +79,7 @@ func (n *Node) executeWindow() {
 		}
 		// Another client's command may have closed or held this client.
 		r.Stopped = r.Stopped || r.Client.Waits() || r.Client.Closed
-		if r.Stopped || n.mayPostpone(r.Client) && n.postpone(r.Client, p) {
+		if r.Stopped || (n.mayPostpone(r.Client) && n.postpone(r.Client, p)) {
 			r.Stopped = true
 			continue
 		}

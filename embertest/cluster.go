@@ -47,8 +47,9 @@ type backend interface {
 func (c *Cluster) Addrs() []string { return slices.Clone(c.addrs) }
 
 // Dial connects to a node. It has the signature of [net.Dialer.DialContext], which most clients
-// accept as their dialer. Simulated nodes cannot be reached in any other way. In a simulation, the
-// connection comes from the host "app".
+// accept as their dialer. Without goroutines.Main, simulated nodes cannot be reached in any other
+// way. In a simulation, the connection comes from the host "app", or from the caller's machine if
+// [Sim.Boot] has started that.
 func (c *Cluster) Dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	return c.dial(ctx, network, addr)
 }

@@ -5,13 +5,17 @@
 // migrate slots and expire keys.
 //
 // [Run] and [Sweep] give it a simulated cluster instead, a [Sim], which has the same methods and
-// adds faults of networks and machines. The application is ordinary Go code. It runs in a
-// testing/synctest bubble, so its sleeps and timeouts take no real time, and it connects with
-// [Cluster.Dial].
+// adds faults of networks and machines. The application is ordinary Go code, whose sleeps and
+// timeouts take no real time. With this line it is simulated too, so that it can crash, and a
+// failure repeats exactly and shrinks:
+//
+//	func TestMain(m *testing.M) { goroutines.Main(m) }
+//
+// Without the line it runs in a testing/synctest bubble, and connects with [Cluster.Dial].
 //
 // A node is named by its address for clients, as in [Cluster.Addrs]. Methods report errors with
 // t.Fatal, so call them from the test's goroutine. Only dialing is safe from any goroutine.
 //
-// docs/embertest.md in Ember's repository is the guide, with the client options that a simulation
+// docs/embertest.md in Ember's repository is the guide, with the client options that a bubble
 // needs.
 package embertest

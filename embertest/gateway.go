@@ -19,7 +19,8 @@ type receiver interface {
 	opened(conn int)
 	// received must copy data.
 	received(conn int, data []byte)
-	closed(conn int, cause error)
+	// closed takes the reason of sim.EventStreamClosed.
+	closed(conn int, reason error)
 }
 
 // The inputs of a gateway. Their arguments are the name, the connection's number and an operand.
@@ -29,21 +30,24 @@ const (
 	inputClose = "close"
 )
 
-// gateway is the simulated process on a machine of the application. It carries out the
-// application's socket calls, which reach it as inputs, and follows the conversation on each
-// connection in order to lose replies and to record requests.
+// gateway follows the conversation on each connection of a machine of the application, in order to
+// lose replies and to record requests. For an application in a bubble it is the machine's process,
+// and carries out the socket calls that reach it as inputs.
 type gateway struct {
 	world    *world
 	host     *sim.Host
-	bus      transport.Bus
+	receiver receiver
 	byNumber map[int]*stream
 	byID     map[transport.StreamID]*stream
 	requests []*request
+	// dialing is the bus on which the input inputOpen opens its stream.
+	dialing transport.Bus
 }
 
 // stream is the simulated end of a connection.
 type stream struct {
 	conn int
+	bus  transport.Bus
 	id   transport.StreamID
 	node string
 	// unparsed is the start of an incomplete request, and undelivered that of an incomplete reply.
@@ -58,8 +62,27 @@ type stream struct {
 	opaque bool
 }
 
-func newGateway(w *world, h *sim.Host) *gateway {
-	return &gateway{world: w, host: h, bus: h.Listen(1), byNumber: map[int]*stream{}, byID: map[transport.StreamID]*stream{}}
+func newGateway(w *world, h *sim.Host, r receiver) *gateway {
+	g := &gateway{world: w, host: h, receiver: r, byNumber: map[int]*stream{}, byID: map[transport.StreamID]*stream{}}
+	for _, earlier := range w.requests {
+		if earlier.host != h.Name() {
+			continue
+		}
+		if earlier.Outcome == view.Pending {
+			earlier.end(earlier.Call, view.Unknown, "no reply: the application crashed")
+		}
+		g.requests = append(g.requests, earlier)
+	}
+	return g
+}
+
+// gateways returns the machines of an application in a bubble.
+func gateways(r receiver) application {
+	return func(w *world, h *sim.Host) sim.Process {
+		g := newGateway(w, h, r)
+		g.dialing = h.Listen(1)
+		return g
+	}
 }
 
 // NextDeadline implements sim.Process.
@@ -75,12 +98,12 @@ func (g *gateway) Handle(e sim.Event) {
 	switch {
 	case s == nil:
 	case e.Kind == sim.EventStreamOpened:
-		g.world.receiver.opened(s.conn)
+		g.receiver.opened(s.conn)
 	case e.Kind == sim.EventStreamData:
 		g.receive(s, e.Data)
 	case e.Kind == sim.EventStreamClosed:
-		g.world.receiver.received(s.conn, s.undelivered)
-		g.world.receiver.closed(s.conn, socketError(e.Reason))
+		g.receiver.received(s.conn, s.undelivered)
+		g.receiver.closed(s.conn, e.Reason)
 		g.forget(s, "no reply: the connection broke")
 	}
 }
@@ -103,18 +126,26 @@ func (g *gateway) handleInput(name, number, operand string) {
 	s := g.byNumber[conn]
 	switch {
 	case name == inputOpen:
-		s = &stream{conn: conn, id: g.bus.OpenStream(netip.MustParseAddrPort(operand)), node: g.world.hostName(operand)}
-		s.opaque = g.host.Name() == adminHost
-		s.requests.SetAuthenticated(true) // otherwise the parser accepts only short commands
-		g.byNumber[conn], g.byID[s.id] = s, s
+		g.follow(conn, g.dialing, g.dialing.OpenStream(netip.MustParseAddrPort(operand)), operand)
 	case s == nil: // the node has closed the connection
 	case name == inputWrite:
-		g.bus.SendStream(s.id, []byte(operand))
+		s.bus.SendStream(s.id, []byte(operand))
 		g.recordRequests(s, operand)
 	case name == inputClose:
-		g.bus.CloseStream(s.id)
-		g.forget(s, "no reply: the client closed the connection")
+		g.close(s)
 	}
+}
+
+// follow begins to follow a stream that has been opened to addr.
+func (g *gateway) follow(conn int, bus transport.Bus, id transport.StreamID, addr string) {
+	s := &stream{conn: conn, bus: bus, id: id, node: g.world.hostName(addr), opaque: g.host.Name() == adminHost}
+	s.requests.SetAuthenticated(true) // otherwise the parser accepts only short commands
+	g.byNumber[conn], g.byID[id] = s, s
+}
+
+func (g *gateway) close(s *stream) {
+	s.bus.CloseStream(s.id)
+	g.forget(s, "no reply: the client closed the connection")
 }
 
 func (g *gateway) forget(s *stream, why string) {
@@ -158,13 +189,13 @@ func (g *gateway) receive(s *stream, data []byte) {
 				return
 			}
 			if g.recordReply(s, &reply) {
-				g.world.receiver.closed(s.conn, syscall.ECONNRESET)
-				g.bus.CloseStream(s.id)
+				g.receiver.closed(s.conn, transport.ErrReset)
+				s.bus.CloseStream(s.id)
 				g.forget(s, "no reply: the connection broke")
 				return
 			}
 		}
-		g.world.receiver.received(s.conn, s.undelivered[:size])
+		g.receiver.received(s.conn, s.undelivered[:size])
 		s.undelivered = s.undelivered[size:]
 	}
 }

@@ -11,7 +11,8 @@ import (
 	"github.com/ember-cluster/ember/internal/server/config"
 )
 
-// Options describe a cluster. The zero value is a single node.
+// Options describe a cluster. The zero value is a single node in cluster mode, so a command whose
+// keys are in different slots gets CROSSSLOT. Set Standalone for a plain Redis server.
 type Options struct {
 	// Shards is the number of primaries, which share the slots equally. The default is 1.
 	Shards int
@@ -31,6 +32,11 @@ type Options struct {
 	// Seed determines the timing and the random faults of a simulation. For Sweep it is the first
 	// seed. The default is 1. Start ignores it.
 	Seed uint64
+	// AllowGoroutines lets goroutines outlive the function of Run, such as those that a library
+	// never stops. They are not run any further. With goroutines.Main that is always allowed.
+	AllowGoroutines bool
+	// Tolerate is goroutines.Test.Tolerate. It matters only with goroutines.Main.
+	Tolerate []string
 }
 
 // maxNodes limits the size of a cluster, so that a mistake gives an error instead of exhausting the
@@ -72,3 +78,7 @@ func (o *Options) parse(defaults map[string]string) (*config.Config, error) {
 	}
 	return parsed, err
 }
+
+// crossSlotHint is logged when a test fails after a single shard has replied CROSSSLOT.
+const crossSlotHint = "a node has replied CROSSSLOT, because it is in cluster mode. " +
+	"For a server that takes any keys, as miniredis does, set Options.Standalone."

@@ -58,7 +58,7 @@ var errEnded = errors.New("the simulation has ended")
 // startPump builds a world and runs it until stop is called.
 func startPump(b *blueprint, progress *atomic.Uint64) (p *pump, err error) {
 	p = &pump{began: b.began, wake: make(chan struct{}, 1), done: make(chan struct{}), progress: progress, conns: map[int]*conn{}}
-	if p.world, err = b.build(p, nil); err != nil {
+	if p.world, err = b.build(gateways(p), sim.Config{}); err != nil {
 		return nil, err
 	}
 	go p.run()
@@ -204,8 +204,13 @@ func (p *pump) received(number int, data []byte) {
 }
 
 // closed implements receiver.
-func (p *pump) closed(number int, cause error) {
+func (p *pump) closed(number int, reason error) {
 	if c := p.conns[number]; c != nil {
-		c.fail(cause)
+		c.fail(socketError(reason))
 	}
+}
+
+// boot implements driver.
+func (p *pump) boot(string, func()) error {
+	return errors.New("the application can crash only if its package has this line:\n\tfunc TestMain(m *testing.M) { goroutines.Main(m) }")
 }

@@ -1,6 +1,7 @@
 package embertest
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/bootstrap"
 	"github.com/ember-cluster/ember/internal/embedded"
+	"github.com/ember-cluster/ember/sim/goroutines"
 )
 
 // Start starts real nodes in this process, on free ports of 127.0.0.1 and in temporary directories.
@@ -26,35 +28,106 @@ import (
 // Real nodes need a Unix system. On Windows, Start fails the test.
 func Start(t testing.TB, options Options) *Cluster {
 	t.Helper()
-	parsed, err := options.parse(realDefaults)
-	if err != nil {
-		t.Fatalf("embertest: Start: %v", err)
-	}
-	nodes, err := startRealNodes(t.TempDir(), &options, parsed.Databases())
-	// Another process can take a port between its choice and the start of its node.
-	for retries := 3; errors.Is(err, syscall.EADDRINUSE) && retries > 0; retries-- {
-		nodes, err = startRealNodes(t.TempDir(), &options, parsed.Databases())
-	}
+	shared, err := startCluster(t.TempDir(), &options)
 	if err != nil {
 		t.Fatalf("embertest: Start: %v", err)
 	}
 	t.Cleanup(func() {
-		if err := nodes.each(nodes.stop); err != nil {
+		if err := shared.nodes.each(shared.nodes.stop); err != nil {
 			t.Errorf("embertest: %v", err)
 		}
 	})
-	dial := new(net.Dialer).DialContext
-	c := &Cluster{
-		t: t, nodes: nodes, dial: dial, stopped: make([]bool, options.nodes()),
-		admin: admin{dial: dial, password: parsed.Settings.RequirePass, statusTimeout: commandTimeout},
+	return shared.Cluster(t)
+}
+
+// A Shared is a cluster of real nodes that outlives a test.
+type Shared struct {
+	dir      string
+	nodes    *realNodes
+	cluster  Cluster // without a test
+	oneShard bool
+}
+
+// StartShared is like [Start] for a cluster that several tests use, and needs no test. Call it in
+// TestMain, and call Close when the tests have run.
+func StartShared(options Options) (*Shared, error) {
+	if goroutines.Enabled() && os.Getenv("SIM_REPLAY") != "" {
+		return nil, errors.New("embertest: StartShared: real nodes cannot run in the process of a simulation; use another package")
 	}
+	dir, err := os.MkdirTemp("", "embertest")
+	if err != nil {
+		return nil, fmt.Errorf("embertest: StartShared: %w", err)
+	}
+	shared, err := startCluster(dir, &options)
+	if err != nil {
+		return nil, fmt.Errorf("embertest: StartShared: %w", errors.Join(err, os.RemoveAll(dir)))
+	}
+	return shared, nil
+}
+
+// Addrs is [Cluster.Addrs].
+func (s *Shared) Addrs() []string { return s.cluster.Addrs() }
+
+// Cluster returns the cluster, whose methods then fail the given test. Keys and stopped nodes stay
+// as the test leaves them, so tests that steer the cluster must not run in parallel.
+func (s *Shared) Cluster(t testing.TB) *Cluster {
+	c := s.cluster
+	c.t = t
 	// On a busy machine a replica may have left the in-sync set, and could then not take over.
 	c.beforeStop = c.settle
-	for _, config := range nodes.configs {
-		c.addrs = append(c.addrs, config.Addr)
+	t.Cleanup(func() {
+		if t.Failed() && s.oneShard && c.repliedCrossSlot() {
+			t.Log("embertest: " + crossSlotHint)
+		}
+	})
+	return &c
+}
+
+// Close stops the nodes and removes their directories.
+func (s *Shared) Close() error { return errors.Join(s.nodes.each(s.nodes.stop), os.RemoveAll(s.dir)) }
+
+// startCluster starts nodes under dir and waits until they are ready. After an error, none runs.
+func startCluster(dir string, options *Options) (*Shared, error) {
+	parsed, err := options.parse(realDefaults)
+	if err != nil {
+		return nil, err
 	}
-	c.must("Start", c.awaitReady())
-	return c
+	var nodes *realNodes
+	// Another process can take a port between its choice and the start of its node.
+	for attempt := 1; attempt == 1 || attempt <= 4 && errors.Is(err, syscall.EADDRINUSE); attempt++ {
+		own := filepath.Join(dir, strconv.Itoa(attempt))
+		if err = os.Mkdir(own, 0o700); err == nil {
+			nodes, err = startRealNodes(own, options, parsed.Databases())
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	dial := new(net.Dialer).DialContext
+	s := &Shared{dir: dir, nodes: nodes, oneShard: options.shards() == 1, cluster: Cluster{
+		nodes: nodes, dial: dial, stopped: make([]bool, options.nodes()),
+		admin: admin{dial: dial, password: parsed.Settings.RequirePass, statusTimeout: commandTimeout},
+	}}
+	for _, config := range nodes.configs {
+		s.cluster.addrs = append(s.cluster.addrs, config.Addr)
+	}
+	if err := s.cluster.awaitReady(); err != nil {
+		return nil, errors.Join(err, nodes.each(nodes.stop))
+	}
+	return s, nil
+}
+
+// repliedCrossSlot reports whether a running node has sent that error.
+func (c *Cluster) repliedCrossSlot() bool {
+	for i, addr := range c.addrs {
+		if c.stopped[i] {
+			continue
+		}
+		if info, err := c.admin.do(addr, "INFO", "errorstats"); err == nil && bytes.Contains(info.Str, []byte("errorstat_CROSSSLOT")) {
+			return true
+		}
+	}
+	return false
 }
 
 // realDefaults shortens the lease, because a replica joins the in-sync set only after it has

@@ -39,7 +39,7 @@ func runPattern(test string) string {
 
 // replay runs the world's side of the run again, from the log of actions.
 func (r *run) replay(observe func(*sim.Record)) (*world, error) {
-	w, err := r.blueprint.build(nobody{}, observe)
+	w, err := r.blueprint.build(gateways(nobody{}), sim.Config{Observe: observe})
 	if err != nil {
 		return nil, err
 	}

@@ -5,9 +5,12 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/ember-cluster/ember/embertest"
 )
@@ -55,6 +58,25 @@ var failures = map[string]struct {
 		func(*testing.T, *embertest.Sim) { go func() { select {} }() },
 		[]string{`have not ended with the test(?s:.*)report_test.go`},
 	},
+	"scripts and slots": {
+		func(t *testing.T, c *embertest.Sim) {
+			client := connect(t, c.Addrs(), c.Dial)
+			redis.NewScript("return 1").Run(t.Context(), client, []string{"a"})
+			t.Fatal(direct(t, c.Cluster, c.Addrs()[0], "").MGet(t.Context(), "a", "b").Err())
+		},
+		[]string{`seed 1 failed\s+\S+s  app → node-1  EVAL "return 1"`, `hint: .* set Options.Standalone`},
+	},
+	"allowed leak": {
+		func(t *testing.T, _ *embertest.Sim) {
+			go func() { select {} }()
+			t.Error("its own failure")
+		},
+		[]string{`its own failure(?s:.*)seed 1 failed`},
+	},
+	"boot": {
+		func(_ *testing.T, c *embertest.Sim) { c.Boot("worker", func() {}) },
+		[]string{`Boot: the application can crash only if(?s:.*)goroutines.Main`},
+	},
 	"fault": {
 		func(_ *testing.T, c *embertest.Sim) { c.Fault("crash hosts=app") },
 		[]string{`report_test.go:\d+: embertest: Fault: the fault crash can affect only nodes`},
@@ -70,14 +92,14 @@ func getLocked(mutex *sync.Mutex, get func()) {
 func TestFailures(t *testing.T) {
 	if name := *selected; name != "" {
 		embertest.SetCheckInterval(20 * time.Millisecond)
-		embertest.Sweep(t, 5, embertest.Options{}, failures[name].run)
+		embertest.Sweep(t, 5, embertest.Options{AllowGoroutines: name == "allowed leak"}, failures[name].run)
 		return
 	}
 	for name, failure := range failures {
 		t.Run(name, func(t *testing.T) {
 			child := exec.Command(os.Args[0], "-test.run", "^TestFailures$", "-failure="+name)
 			child.Env = append(os.Environ(), "TMPDIR="+t.TempDir(), "SIM_SEEDS=", "EMBERTEST_REPORT=")
-			if name != "report" {
+			if !strings.Contains(strings.Join(failure.want, ""), "seed 1 failed") {
 				child.Env = append(child.Env, "EMBERTEST_REPORT=off")
 			}
 			output, err := child.CombinedOutput()

@@ -46,6 +46,11 @@ func (r *request) end(now time.Duration, outcome view.Outcome, reply string) {
 	r.Return, r.Outcome, r.Reply = now, outcome, reply
 }
 
+// failedWith reports whether the reply was an error with the given code.
+func (r *request) failedWith(code string) bool {
+	return r.failed && strings.HasPrefix(r.Reply, code+" ")
+}
+
 // housekeeping reports whether a client library sends the command on its own.
 func (r *request) housekeeping() bool {
 	return slices.Contains([]string{"ASKING", "AUTH", "CLIENT", "CLUSTER", "COMMAND", "HELLO", "INFO", "PING", "READONLY", "SELECT"}, r.name)

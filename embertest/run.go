@@ -7,16 +7,29 @@ import (
 	"os"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/ember-cluster/ember/sim/goroutines"
 	"github.com/ember-cluster/ember/sim/sweep"
 )
 
-// Run calls f with a simulated cluster that is ready, inside a testing/synctest bubble. The rules
-// of [synctest.Test] apply: f must not call t.Run or t.Parallel or use real sockets, and must end
-// all goroutines that it starts, for example by closing its clients.
+// Run calls f with a simulated cluster that is ready. It has two ways to run the application.
+//
+// # With goroutines.Main
+//
+// If the package's TestMain calls [goroutines.Main], then f runs on the simulated machine "app".
+// Clients need no dialer, a seed repeats exactly, and a failure is shrunk and saved. As for
+// [goroutines.Run], f runs in another process, and a test or subtest may call Run or Sweep only
+// once.
+//
+// # Without it
+//
+// Otherwise f runs inside a testing/synctest bubble. The rules of [synctest.Test] apply: f must not
+// call t.Run or t.Parallel or use real sockets, and must end all goroutines that it starts, for
+// example by closing its clients.
 //
 // If f fails, Run logs a timeline, the seed and the path of an HTML page for stepping through the
 // run. It also runs the test ten more times in a child process and logs how often it fails, because
@@ -29,6 +42,10 @@ import (
 func Run(t *testing.T, options Options, f func(t *testing.T, c *Sim)) {
 	t.Helper()
 	options.Seed = cmp.Or(options.Seed, 1)
+	if goroutines.Enabled() {
+		runHosted(t, sweep.Range{First: options.Seed, Last: options.Seed}, options, f)
+		return
+	}
 	node, err := options.parse(simulatedDefaults)
 	if err != nil {
 		t.Fatalf("embertest: %v", err)
@@ -49,6 +66,8 @@ func Run(t *testing.T, options Options, f func(t *testing.T, c *Sim)) {
 // Sweep calls [Run] with the given number of consecutive seeds, each in a subtest such as "seed=7",
 // and ends the test at the first that fails. The environment variable SIM_SEEDS overrides the
 // seeds, with one seed or a range such as 1000..2000.
+//
+// With goroutines.Main, the seeds run on all cores and have no subtests.
 func Sweep(t *testing.T, seeds int, options Options, f func(t *testing.T, c *Sim)) {
 	t.Helper()
 	if seeds < 1 {
@@ -56,6 +75,10 @@ func Sweep(t *testing.T, seeds int, options Options, f func(t *testing.T, c *Sim
 	}
 	first := cmp.Or(options.Seed, 1)
 	all := sweep.Range{First: first, Last: first + uint64(seeds) - 1}
+	if goroutines.Enabled() {
+		runHosted(t, all, options, f)
+		return
+	}
 	if text := os.Getenv(seedsVariable); text != "" {
 		if err := all.UnmarshalText([]byte(text)); err != nil {
 			t.Fatalf("embertest: %s: %v", seedsVariable, err)
@@ -80,6 +103,8 @@ type run struct {
 	watchdog  watchdog
 	pump      *pump
 	passed    bool
+	// returned is set when the function and its cleanups have ended.
+	returned atomic.Bool
 }
 
 // oneAtATime is held during a simulation, because it uses process-wide state.
@@ -94,7 +119,13 @@ func (r *run) execute(t *testing.T, f func(*testing.T, *Sim)) (hang string) {
 	seedGlobalRand(r.blueprint.options.Seed)
 	ended := make(chan string, 1)
 	go func() {
-		defer func() { ended <- r.watchdog.explainPanic(recover()) }()
+		defer func() {
+			leak := r.watchdog.explainPanic(recover())
+			if leak != "" && r.blueprint.options.AllowGoroutines && r.returned.Load() {
+				leak, r.passed = "", !t.Failed()
+			}
+			ended <- leak
+		}()
 		synctest.Test(t, func(t *testing.T) { f(t, r.start(t)) }) // ends this goroutine if f fails
 		r.passed = true
 	}()
@@ -112,18 +143,16 @@ func (r *run) start(t *testing.T) *Sim {
 	r.pump = p
 	t.Cleanup(func() {
 		p.stop()
+		r.returned.Store(true)
 		if failure := p.world.Failure(); failure != nil {
 			t.Errorf("embertest: the simulated cluster has failed, which is a bug in Ember: %v\n%s", failure, failure.Stack)
 		}
 		// Time stops when this goroutine ends, and a closed client may still have some that sleep.
-		time.Sleep(time.Hour) //nolint:forbidigo // virtual time
+		if !r.blueprint.options.AllowGoroutines {
+			time.Sleep(time.Hour) //nolint:forbidigo // virtual time
+		}
 	})
-	c := &Cluster{
-		t: t, nodes: simulatedNodes{p}, dial: p.dialer(appHost), addrs: p.world.addrs, stopped: make([]bool, len(p.world.addrs)),
-		admin: admin{dial: p.dialer(adminHost), password: r.blueprint.node.Settings.RequirePass, statusTimeout: 500 * time.Millisecond},
-	}
-	c.must("starting the cluster", c.awaitReady())
-	return &Sim{c, p}
+	return newSim(t, p, &r.blueprint, p.world.addrs)
 }
 
 // emptyPools empties every sync.Pool, which takes two collections. go-redis pools its timers, and

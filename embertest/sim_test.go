@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -71,6 +72,21 @@ func TestHealKeepsTheClockForward(t *testing.T) {
 			t.Errorf("the node's clock is %v ahead, want %v", ahead, years)
 		}
 	})
+}
+
+func TestAllowedGoroutinesOutliveTheTest(t *testing.T) {
+	var ticks atomic.Int32
+	embertest.Run(t, embertest.Options{AllowGoroutines: true}, func(*testing.T, *embertest.Sim) {
+		go func() {
+			for range time.Tick(time.Second) {
+				ticks.Add(1)
+			}
+		}()
+		<-time.After(1500 * time.Millisecond)
+	})
+	if ticks.Load() != 1 {
+		t.Errorf("the goroutine has run %d times, want once", ticks.Load())
+	}
 }
 
 // quiet discards go-redis's messages about the faults that the tests cause.

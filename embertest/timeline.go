@@ -81,6 +81,9 @@ func (w *world) timeline() string {
 		}
 	}
 	skipTo(requests)
+	if w.oneShard && slices.ContainsFunc(w.requests, func(r *request) bool { return r.failedWith("CROSSSLOT") }) {
+		lines = append(lines, "hint: "+crossSlotHint)
+	}
 	return strings.Join(lines, "\n")
 }
 
@@ -95,7 +98,8 @@ func (w *world) events() []event {
 	type command struct{ host, text string }
 	inDoubt := map[command]bool{}
 	for _, r := range w.requests {
-		if r.housekeeping() && !r.lost {
+		// A script library sends EVALSHA first, and EVAL if the node lacks the script.
+		if r.housekeeping() && !r.lost || r.failedWith("NOSCRIPT") {
 			continue
 		}
 		e := event{note: note{r.Call, fmt.Sprintf("%s → %s  %s: %s", r.host, r.node, r.Request, r.Reply)}, isRequest: true}

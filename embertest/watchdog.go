@@ -80,7 +80,8 @@ func explainLock(waiter goroutine, all []goroutine) string {
 	if strings.Contains(waiter.String(), "go-redis") {
 		text += "With go-redis, disable maintenance notifications and send one command before the client is used concurrently.\n"
 	}
-	return text + "Do not hold a mutex across a round trip or a sleep; a channel works as a lock in a simulation. Or use embertest.Start."
+	return text + "Do not hold a mutex across a round trip or a sleep; a channel works as a lock in a simulation. " +
+		"Or call goroutines.Main in TestMain, or use embertest.Start."
 }
 
 // explainPanic returns the cause if synctest has panicked because goroutines outlive the test, and
@@ -93,7 +94,8 @@ func (w *watchdog) explainPanic(value any) string {
 	if !strings.HasPrefix(fmt.Sprint(value), "deadlock") || len(left) == 0 {
 		panic(value)
 	}
-	return fmt.Sprintf("%d goroutines of the application have not ended with the test. Close every client. One is here:\n%v", len(left), left[0])
+	return fmt.Sprintf("%d goroutines of the application have not ended with the test. "+
+		"Close every client, or set Options.AllowGoroutines. One is here:\n%v", len(left), left[0])
 }
 
 // goroutine is one entry of a stack dump.

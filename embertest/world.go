@@ -39,10 +39,12 @@ type world struct {
 	cluster *cluster.Cluster
 	// nodes has the host names of the nodes, and addrs their client addresses.
 	nodes, addrs []string
+	oneShard     bool
 	// clients has the host names of the application's machines.
 	clients []string
-	// receiver gets what arrives for the application.
-	receiver receiver
+	// crashable has those of the clients that may crash.
+	crashable   []string
+	application application
 
 	// repliesToLose has the command names from LoseReply, in upper case.
 	repliesToLose []string
@@ -56,21 +58,26 @@ type world struct {
 	notes    []note
 }
 
+// An application returns the process of one of its machines, at each boot.
+type application func(w *world, h *sim.Host) sim.Process
+
 // An action changes a world from outside. It must depend on nothing else that can change.
 type action func(*world) error
 
-// build returns a new world. The caller must call cluster.End on it.
-func (b *blueprint) build(receiver receiver, observe func(*sim.Record)) (*world, error) {
+// build returns a new world. It uses only Observe and Until of run. The caller must call
+// cluster.End on the world.
+func (b *blueprint) build(application application, run sim.Config) (*world, error) {
 	shards := b.options.shards()
 	config := cluster.DefaultConfig(b.options.Seed, b.options.nodes(), 0)
 	// Ember's own checks know only the commands of the simulator's own clients.
-	config.Unchecked, config.Observe, config.AppendFsync = true, observe, cluster.FsyncOff
+	config.Unchecked, config.AppendFsync = true, cluster.FsyncOff
+	config.Observe, config.Until = run.Observe, run.Until
 	if b.node.Settings.AppendOnly {
 		config.AppendFsync = b.node.Settings.AppendFsync
 	}
 	config.Described, config.Databases = true, b.node.Databases()
 	// The nodes' wall clocks must match the application's, which may send absolute expiry times.
-	wallOffset := b.began.Sub(time.UnixMilli(sim.New(sim.Config{}).Epoch()))
+	wallOffset := b.began.Sub(worldEpoch())
 	for i := range config.Nodes {
 		node := &config.Nodes[i]
 		node.WallOffset = wallOffset
@@ -83,13 +90,16 @@ func (b *blueprint) build(receiver receiver, observe func(*sim.Record)) (*world,
 		return nil, err
 	}
 	c.Customize = b.customize
-	w := &world{World: c.World, cluster: c, nodes: config.NodeNames(), receiver: receiver}
+	w := &world{World: c.World, cluster: c, nodes: config.NodeNames(), oneShard: shards == 1, application: application}
 	for _, name := range w.nodes {
 		w.addrs = append(w.addrs, netip.AddrPortFrom(w.Host(name).Address(), cluster.ClientPort).String())
 	}
-	w.addGateway(adminHost)
+	w.addMachine(adminHost)
 	return w, w.addClient(appHost)
 }
+
+// worldEpoch returns what a host's wall clock shows at virtual time 0.
+func worldEpoch() time.Time { return time.UnixMilli(sim.New(sim.Config{}).Epoch()) }
 
 // customize gives a simulated node the settings that a real one would have.
 func (b *blueprint) customize(options *core.Options) {
@@ -112,15 +122,16 @@ func (w *world) addClient(name string) error {
 	if (sim.Fault{Kind: sim.FaultPause, Hosts: []string{name}}).Check() != nil || w.Host(name) != nil {
 		return fmt.Errorf("the host name %q is invalid or reserved", name)
 	}
-	w.addGateway(name)
+	w.addMachine(name)
 	w.clients = append(w.clients, name)
 	return nil
 }
 
-func (w *world) addGateway(name string) {
+func (w *world) addMachine(name string) {
 	number := len(w.Hosts()) - len(w.nodes) + 1
 	address := netip.AddrFrom4([4]byte{10, 9, byte(number >> 8), byte(number)})
-	w.AddHost(name, sim.ProgramFunc(func(h *sim.Host) sim.Process { return newGateway(w, h) }), sim.HostOptions{Address: address})
+	program := sim.ProgramFunc(func(h *sim.Host) sim.Process { return w.application(w, h) })
+	w.AddHost(name, program, sim.HostOptions{Address: address, RestartDelay: time.Second})
 }
 
 // hostName replaces the addresses of nodes in text with their host names.
@@ -137,8 +148,8 @@ func (w *world) inject(f sim.Fault) error {
 		return fmt.Errorf("the fault %v is not supported, because a node is named by its address", f.Kind)
 	}
 	for _, host := range f.Hosts {
-		if f.Kind.Down() && w.Host(host) != nil && !slices.Contains(w.nodes, host) {
-			return fmt.Errorf("the fault %v can affect only nodes, not %s", f.Kind, host)
+		if f.Kind.Down() && w.Host(host) != nil && !slices.Contains(w.nodes, host) && !slices.Contains(w.crashable, host) {
+			return fmt.Errorf("the fault %v can affect only nodes, not %s, unless Boot has started it", f.Kind, host)
 		}
 	}
 	if err := w.Load(sim.Plan{Faults: []sim.Fault{f}}); err != nil {
@@ -185,7 +196,8 @@ func (w *world) jumpWall(d time.Duration) error {
 
 func (w *world) heal() error {
 	w.Heal()
-	w.repliesToLose, w.chaos.until = nil, 0
+	w.repliesToLose = nil
+	w.chaos.end(w.Now())
 	w.notes = slices.DeleteFunc(w.notes, func(n note) bool { return n.at > w.Now() })
 	w.note("all faults end")
 	return w.jumpWall(w.wallAhead)

@@ -1,6 +1,7 @@
 package member_test
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/ember-cluster/ember/member"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/storage"
 )
 
 // leased returns a cluster in which m1 holds all slots, with a lease of its own length.
@@ -108,4 +110,50 @@ func TestOwnerKeepsHoldingWhileOtherSlotsMove(t *testing.T) {
 	if c.Failure() != nil {
 		t.Error(c.Failure())
 	}
+}
+
+// An operator may start a snapshot of the disk of a member that seems dead, and is only cut off.
+func TestOnlyTheLatestStartOfADirectoryHolds(t *testing.T) {
+	c := leased(t, 1, time.Second, time.Second)
+	c.fault(t, sim.FaultPartition, 0, "m1")
+	c.addHost("copy")
+	copyFiles(t, c.Host("m1").Disk(), c.Host("copy").Disk())
+	c.Run(c.Now())
+	c.awaitHolder(t, "copy")
+	c.Heal()
+	holds := func(name string) bool {
+		if c.member(name) == nil {
+			return false
+		}
+		_, held := c.member(name).Holds("a")
+		return held
+	}
+	if c.RunUntil(c.Now()+20*time.Second, func() bool { return holds("m1") && holds("copy") }) || c.Failure() != nil {
+		t.Errorf("both processes hold the key at %v, or a check has failed: %v", c.Now(), c.Failure())
+	}
+}
+
+func copyFiles(t *testing.T, from, to storage.Directory) {
+	t.Helper()
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	names, err := from.List()
+	check(err)
+	for _, name := range names {
+		source, err := from.Open(name)
+		check(err)
+		size, err := source.Size()
+		check(err)
+		content := make([]byte, size)
+		_, err = source.ReadAt(content, 0)
+		check(err)
+		target, err := to.Create(name)
+		check(err)
+		check(errors.Join(target.Append(content), target.Sync(), target.Close(), source.Close()))
+	}
+	check(to.Sync())
 }

@@ -75,19 +75,23 @@ func newCluster(seed uint64, size int) *cluster {
 	c := &cluster{World: sim.New(sim.Config{Seed: seed}), succeeded: map[string]int{}}
 	c.options = member.Options{Address: ":7946", Seeds: []string{"10.0.0.1:7946", "10.0.0.2:7946", "10.0.0.3:7946"}}
 	for i := range size {
-		c.names = append(c.names, fmt.Sprint("m", i+1))
-		c.AddHost(c.names[i], sim.ProgramFunc(func(h *sim.Host) sim.Process {
-			options := c.options
-			options.Metadata = h.Name()
-			p, err := member.Boot(h, options)
-			if err != nil {
-				h.Crash(err.Error())
-				return idle{}
-			}
-			return service{p, h, c}
-		}), sim.HostOptions{RestartDelay: time.Second})
+		c.addHost(fmt.Sprint("m", i+1))
 	}
 	return c
+}
+
+func (c *cluster) addHost(name string) {
+	c.names = append(c.names, name)
+	c.AddHost(name, sim.ProgramFunc(func(h *sim.Host) sim.Process {
+		options := c.options
+		options.Metadata = h.Name()
+		p, err := member.Boot(h, options)
+		if err != nil {
+			h.Crash(err.Error())
+			return idle{}
+		}
+		return service{p, h, c}
+	}), sim.HostOptions{RestartDelay: time.Second})
 }
 
 func (c *cluster) member(name string) *member.Process {

@@ -35,7 +35,6 @@ func TestTheManualShowsWhatCommandsPrint(t *testing.T) {
 	page := string(text)
 	t.Chdir(t.TempDir()) // view writes its page here
 	for _, sample := range []shown{
-		{"list", "$ go run ./cmd/embersim list\n", "```"},
 		{"run --seed 42", "$ go run ./cmd/embersim run --seed 42\n", "```"},
 		{"demo", "$ go run ./cmd/embersim demo\n", "```"},
 		{"run --seed 42 --json", "```json\n", "```"},

@@ -26,7 +26,8 @@ func TestRunPrintsResultAndReproduceLine(t *testing.T) {
 		t.Fatalf("exit %d, stderr %q", code, errors)
 	}
 	for _, words := range []string{
-		"scenario    steady", "seed        7", "3 primaries", "0 failovers", " 0 excused", " 0 lost", "embersim view --seed 7 ", "faults      none", "operations ", " MOVED", "hash ", "verdict     ok",
+		"scenario    steady", "seed        7", "3 primaries", "0 failovers", "all judged", " 0 lost",
+		"embersim view --seed 7 ", "faults      none", "operations ", " MOVED", "hash ", "verdict     ok",
 		"reproduce   go run ./cmd/embersim run --seed 7 --scenario steady --nodes 3 --duration 2s\n",
 	} {
 		if !strings.Contains(out, words) {
@@ -98,6 +99,21 @@ func TestUsageErrors(t *testing.T) {
 		code, out, errors := execute(args...)
 		if code != simulator.ExitUsage || !strings.HasPrefix(errors, "embersim: ") || out != "" {
 			t.Errorf("%v: exit %d, stdout %q, stderr %q", args, code, out, errors)
+		}
+	}
+}
+
+func TestMistakesGetAdvice(t *testing.T) {
+	for line, want := range map[string]string{
+		"":                     "\n  demo ",
+		"run --scenario swam":  `did you mean "swarm"?`,
+		"run --faults crsh":    `did you mean "crash"?` + "\n",
+		"run --scenario xyzzy": "embersim list",
+		"run --faults xyzzy":   "the kinds are ",
+		"run --faults crash":   `"crash" must end in =off`,
+	} {
+		if _, _, errors := execute(strings.Fields(line)...); !strings.Contains(errors, want) {
+			t.Errorf("embersim %s prints %q, want %q in it", line, errors, want)
 		}
 	}
 }

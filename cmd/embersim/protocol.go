@@ -10,6 +10,7 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster"
 	"github.com/ember-cluster/ember/sim/scenarios"
 	"github.com/ember-cluster/ember/sim/shrink"
+	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // protocol implements simulator.Protocol for Ember.
@@ -79,11 +80,12 @@ func watchOf(w simulator.Watch) cluster.Watch {
 	return cluster.Watch{Trace: w.Trace, Observe: w.Observe, Journal: w.Journal, Until: w.Until, Progress: w.Progress}
 }
 
-// markedOutcome is an outcome with its marks and features, as sweep --json prints it.
+// markedOutcome is an outcome with its marks, features and checks, as sweep --json prints it.
 type markedOutcome struct {
 	*scenarios.Outcome
-	Marks    map[string]uint64 `json:"marks,omitempty"`
-	Features []string          `json:"features,omitempty"`
+	Marks    map[string]uint64      `json:"marks,omitempty"`
+	Features []string               `json:"features,omitempty"`
+	Checks   map[string]sweep.Cases `json:"checks,omitempty"`
 }
 
 // convertOutcome converts the result of a scenario for package simulator.
@@ -96,7 +98,8 @@ func convertOutcome(o *scenarios.Outcome, err error) (*simulator.Outcome, error)
 	}
 	if o.Result != nil { // a scenario with clients
 		outcome.Features = o.Result.Features()
-		outcome.Line = markedOutcome{o, o.Marks, outcome.Features}
+		outcome.Checks = cases(&o.Result.Audit)
+		outcome.Line = markedOutcome{o, o.Marks, outcome.Features, outcome.Checks}
 		outcome.Counts, outcome.Passed = func() []simulator.Count { return counts(o.Result) }, passed(o.Result)
 		outcome.Meta, outcome.Timeline, outcome.Dump = o.Result.ViewMeta, o.Result.Timeline, o.Result.Cluster.Dump
 	}

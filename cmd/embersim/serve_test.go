@@ -44,6 +44,7 @@ func start(seed, scenario string) string {
 func TestLivePage(t *testing.T) {
 	page := serveLive(t)
 	t.Run("same hash as native", func(t *testing.T) { matchesNativeRun(t, page.In(t)) })
+	t.Run("map", func(t *testing.T) { mapIsReadable(t, page.In(t)) })
 	t.Run("fault at a busy instant", func(t *testing.T) { faultAtBusyInstant(t, page.In(t)) })
 	t.Run("manual faults", func(t *testing.T) { manualFaults(t, page.In(t)) })
 	t.Run("every fault button", func(t *testing.T) { everyFaultButton(t, page.In(t)) })
@@ -75,6 +76,27 @@ func matchesNativeRun(t *testing.T, page *browsertest.Page) {
 	}
 	if verdict := browsertest.Evaluate[string](page, `byID("verdict").textContent`); verdict != string(native.Verdict) {
 		t.Errorf("in the browser the verdict is %q, natively %q", verdict, native.Verdict)
+	}
+}
+
+// mapIsReadable checks that the circles and labels of a run with many hosts lie inside the map, and
+// that no two circles overlap.
+func mapIsReadable(t *testing.T, page *browsertest.Page) {
+	browsertest.Evaluate[string](page, start("42", "swarm"))
+	page.Await(`document.querySelectorAll("#map circle").length > 10`)
+	flaws := browsertest.Evaluate[[]string](page, `(() => {
+		const frame = document.querySelector("#map svg").getBoundingClientRect(), flaws = [];
+		const boxes = (selector) => [...document.querySelectorAll(selector)].map((e) => e.getBoundingClientRect());
+		const overlap = (a, b) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
+		const inside = (a) => a.left >= frame.left && a.right <= frame.right && a.top >= frame.top && a.bottom <= frame.bottom;
+		boxes("#map circle").forEach((a, i, all) => {
+			if (all.slice(0, i).some((b) => overlap(a, b))) flaws.push(page.run.hosts[i] + " overlaps another host");
+		});
+		if (!boxes("#map circle, #map text").every((a) => a.width === 0 || inside(a))) flaws.push("a host or a label is clipped");
+		return flaws;
+	})()`)
+	if len(flaws) > 0 {
+		t.Error(flaws)
 	}
 }
 

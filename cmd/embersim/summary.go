@@ -2,24 +2,59 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/ember-cluster/ember/internal/simulator"
 	"github.com/ember-cluster/ember/sim/cluster"
+	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // counts returns the statistics of a run.
 func counts(r *cluster.Result) []simulator.Count {
 	ops, audit := r.Operations, &r.Audit
-	return []simulator.Count{
+	lines := []simulator.Count{
 		{Name: "cluster", Text: fmt.Sprintf("%s, %s moved in %s",
 			plural(r.Changes.Failovers, "failover"), plural(r.Changes.SlotsMoved, "slot"), plural(r.Changes.Migrations, "migration"))},
 		{Name: "operations", Text: fmt.Sprintf("%d ok, %d failed, %d unknown", ops.OK, ops.Failed, ops.Unknown)},
 		{Name: "redirects", Text: fmt.Sprintf("%d MOVED, %d ASK", r.Redirects.Moved, r.Redirects.Ask)},
-		{Name: "checked", Text: fmt.Sprintf("%d of %d operations, %d excused%s",
-			audit.Judged, ops.OK+ops.Failed+ops.Unknown, audit.Excused.Total(), reasons(audit.Excused))},
+		{Name: "checked", Text: fmt.Sprintf("%d of %d operations%s", audit.Judged, ops.OK+ops.Failed+ops.Unknown, reasons(audit.Excused))},
 		{Name: "writes", Text: fmt.Sprintf("%d acknowledged, %d lost%s", audit.Acknowledged, audit.Lost.Total(), reasons(audit.Lost))},
+		{Name: "promise", Text: promise(audit)},
 	}
+	var judged []string
+	for _, check := range audit.Checks {
+		if excused := check.Excused.Total(); excused == 0 {
+			judged = append(judged, fmt.Sprint(check.Check, " ", check.Judged))
+		} else {
+			text := fmt.Sprintf("%s: %d of %d%s", check.Check, excused, excused+check.Judged, reasons(check.Excused))
+			lines = append(lines, simulator.Count{Name: "excused", Text: text})
+		}
+	}
+	for some := range slices.Chunk(judged, 4) {
+		lines = append(lines, simulator.Count{Name: "all judged", Text: strings.Join(some, ", ")})
+	}
+	return lines
+}
+
+func promise(audit *cluster.Audit) string {
+	if audit.Outside == "" {
+		return "inside the main promise: nothing may be lost"
+	}
+	return "outside the main promise: " + audit.Outside
+}
+
+// cases returns what the checks have judged and excused. The run itself is the one case of
+// "main promise".
+func cases(audit *cluster.Audit) map[string]sweep.Cases {
+	checks := map[string]sweep.Cases{"main promise": {Judged: 1}}
+	if audit.Outside != "" {
+		checks["main promise"] = sweep.Cases{Excused: 1}
+	}
+	for _, check := range audit.Checks {
+		checks[check.Check] = sweep.Cases{Judged: check.Judged, Excused: check.Excused.Total()}
+	}
+	return checks
 }
 
 // passed says what the verdict "ok" means.

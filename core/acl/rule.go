@@ -35,6 +35,7 @@ const (
 	errNoPassword  Error = "The password you are trying to remove from the user does not exist"
 	errHash        Error = "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters"
 	errSubArgument Error = "Allowing first-arg of a subcommand is not supported"
+	errDatabases   Error = "Ember cannot restrict a user to some databases, as Valkey does. Use key patterns instead"
 	errTooMany     Error = "A user has at most 4096 passwords and selectors, and a selector as many patterns"
 )
 
@@ -58,7 +59,9 @@ func (s *Selector) apply(rule string) error {
 		s.resetCommands(true)
 	case word == "nocommands", word == "-@all":
 		s.resetCommands(false)
-	case word == "alldbs": // Valkey's rule for all databases; there is only one
+	case word == "alldbs": // Valkey's rule for all databases; every user has them
+	case strings.HasPrefix(word, "db="), word == "resetdbs":
+		return errDatabases
 	case rule[0] == '~', rule[0] == '%':
 		return s.addKeys(rule)
 	case rule[0] == '&':

@@ -25,17 +25,15 @@ const ErrNoAccessFile Error = "ERR This Redis instance is not configured to use 
 // ErrAccessFile is the error of ACL SAVE if the file cannot be written.
 const ErrAccessFile Error = "ERR There was an error trying to save the ACLs. Please check the server logs for more information"
 
-// absentCommands lists Redis commands that Ember does not implement, with their categories. Rules
-// may name them, because ACL files written for Redis do.
-var absentCommands = []struct {
-	names      string
-	categories Categories
-}{
-	{"failover replicaof slaveof", AdminCategory | DangerousCategory | SlowCategory},
-	{"script|debug", ScriptingCategory | SlowCategory},
-	{"trimslots", KeyspaceCategory | WriteCategory | SlowCategory | DangerousCategory},
-	{"xidmprecord", WriteCategory | StreamCategory | FastCategory},
-}
+// Rules may name the commands and categories of Redis and Valkey that Ember does not implement,
+// because ACL files written for those servers do. The categories are those of arrays and of the
+// modules that ship with Redis.
+const (
+	absentCommands = `failover replicaof slaveof script|debug trimslots cluster|syncslots
+		arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring arscan
+		arseek arset vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim`
+	absentCategories = "array bloom cms cuckoo json search tdigest timeseries topk"
+)
 
 // accessCommands indexes the commands for ACL rules, by Spec.number. It is built after the command
 // table.
@@ -46,16 +44,14 @@ func newAccessCommands() *acl.Commands {
 	for _, spec := range commands.numbered {
 		all = append(all, acl.Command{Name: spec.Name, Categories: uint32(spec.AllCategories()), Exempt: spec.Flags.Has(NoAuth)})
 	}
-	for _, group := range absentCommands {
-		for _, name := range strings.Fields(group.names) {
-			all = append(all, acl.Command{Name: name, Categories: uint32(group.categories)})
-		}
+	for name := range strings.FieldsSeq(absentCommands) {
+		all = append(all, acl.Command{Name: name})
 	}
 	categories := make([]string, len(categoryNames))
 	for i, name := range categoryNames {
 		categories[i] = name[1:]
 	}
-	return acl.NewCommands(categories, all, matchChannel)
+	return acl.NewCommands(append(categories, strings.Fields(absentCategories)...), all, matchChannel)
 }
 
 // NewUsers returns an access control list with only the default user. If password is empty, that
@@ -200,7 +196,7 @@ func (c *Context) denialText(denial acl.Denial, spec *Spec) string {
 
 // logIn authenticates the client. It records a failure in ACL LOG.
 func (c *Context) logIn(name, password []byte) bool {
-	user := c.Users.Authenticate(string(name), password)
+	user := c.Session.UsersOr(c.Users).Authenticate(string(name), password)
 	if user == nil {
 		c.recordDenial(acl.DeniedLogin, string(c.Args[0]), string(name), c.topLevel())
 		return false
@@ -213,7 +209,7 @@ func (c *Context) logIn(name, password []byte) bool {
 // subscription which is no longer allowed.
 func (c *Context) enforceUsers(narrowed *acl.User) {
 	for s := range c.Sessions.All() {
-		if s.User != nil && (!c.Users.Has(s.User) || s.User == narrowed && s.HasForbiddenSubscription()) {
+		if s.User != nil && (!s.UsersOr(c.Users).Has(s.User) || s.User == narrowed && s.HasForbiddenSubscription()) {
 			s.LogOut(c.Users) // in case the connection stays open briefly
 			c.disconnect(s)
 		}

@@ -36,7 +36,8 @@ func randomKey(c *Context) {
 		if c.Space.Hides(slot) {
 			continue
 		}
-		if c.Space.Expired(slot, key, c.Wall) && !(c.Replica && draws == maxReplicaDraws) {
+		expired := c.Space.Expired(slot, key, c.Wall) && !c.Space.Pinned(slot, key)
+		if expired && !(c.Replica && draws == maxReplicaDraws) {
 			c.expire(slot, bytes.Clone(key)) // the deletion frees the key's bytes
 			continue
 		}

@@ -34,7 +34,7 @@ func auth(c *Context) {
 		return
 	case len(c.Args) == 3:
 		user, password = c.Args[1], c.Args[2]
-	case c.Users.Default().AnyPassword():
+	case c.Session.UsersOr(c.Users).Default().AnyPassword():
 		c.fail(errNoPassword)
 		return
 	}

@@ -1,6 +1,11 @@
 package command
 
-import "strings"
+import (
+	"encoding/binary"
+	"strings"
+
+	"github.com/ember-cluster/ember/core/keyspace"
+)
 
 var bitopSpec = &Spec{
 	Name: "bitop", Arity: -4, Flags: Write | DenyOOM, Event: "set", Categories: BitmapCategory,
@@ -66,28 +71,41 @@ func exactlyOne() func(accumulated, other []byte) {
 	}
 }
 
+// foldWords combines other into accumulated, eight bytes at a time. It leaves out the last
+// len(other)%8 bytes.
+func foldWords(accumulated, other []byte, operator func(a, b uint64) uint64) {
+	for at := 0; at+8 <= len(other); at += 8 {
+		word := accumulated[at : at+8 : at+8]
+		binary.LittleEndian.PutUint64(word, operator(binary.LittleEndian.Uint64(word), binary.LittleEndian.Uint64(other[at:at+8:at+8])))
+	}
+}
+
 // andBytes treats other as padded with zeros.
 func andBytes(accumulated, other []byte) {
-	for i, b := range other {
-		accumulated[i] &= b
+	foldWords(accumulated, other, func(a, b uint64) uint64 { return a & b })
+	for i := len(other) &^ 7; i < len(other); i++ {
+		accumulated[i] &= other[i]
 	}
 	clear(accumulated[len(other):])
 }
 
 func orBytes(accumulated, other []byte) {
-	for i, b := range other {
-		accumulated[i] |= b
+	foldWords(accumulated, other, func(a, b uint64) uint64 { return a | b })
+	for i := len(other) &^ 7; i < len(other); i++ {
+		accumulated[i] |= other[i]
 	}
 }
 
 func xorBytes(accumulated, other []byte) {
-	for i, b := range other {
-		accumulated[i] ^= b
+	foldWords(accumulated, other, func(a, b uint64) uint64 { return a ^ b })
+	for i := len(other) &^ 7; i < len(other); i++ {
+		accumulated[i] ^= other[i]
 	}
 }
 
 func notBytes(text []byte) {
-	for i := range text {
+	foldWords(text, text, func(a, _ uint64) uint64 { return ^a })
+	for i := len(text) &^ 7; i < len(text); i++ {
 		text[i] = ^text[i]
 	}
 }
@@ -126,7 +144,9 @@ func bitOperation(c *Context) {
 	c.chargeBytes(longest * (len(sources) + 1))
 	result := c.combine(operator, sources, longest)
 	c.replace(destination, nil, 0)
-	c.extend(destination, result) // as in Redis, the result has the raw encoding
+	// Appending gives the result the raw encoding, as in Redis.
+	c.mutation = keyspace.Mutation{Kind: keyspace.Append, Slot: c.Slot, Key: destination, Value: result}
+	c.applyDropping()
 	c.Reply.Int(int64(longest))
 }
 

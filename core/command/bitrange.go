@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"math"
 	"math/bits"
+
+	"github.com/ember-cluster/ember/core/keyspace"
 )
 
 // bitUnit documents the choice between counting bytes and counting bits.
@@ -46,9 +48,6 @@ const errBitArgument Error = "ERR The bit argument must be 1 or 0."
 // bitRange is an inclusive range of bits.
 type bitRange struct{ first, last int64 }
 
-// wholeOf returns the range of all bits in text. last is -1 if it is empty.
-func wholeOf(text []byte) bitRange { return bitRange{0, int64(len(text))*8 - 1} }
-
 // parseBitUnit reports whether a range counts bits rather than bytes.
 func parseBitUnit(word []byte) (isBit, ok bool) {
 	isBit = isWord(word, "bit")
@@ -66,47 +65,53 @@ func bitRangeOf(start, end int64, isBit bool, text []byte) (bitRange, bool) {
 	return bitRange{first * 8, last*8 + 7}, ok
 }
 
-// bitCount implements BITCOUNT. Like Redis, it parses the arguments only if the key exists, and the
-// unit last.
+// bitIndexes are the optional arguments of BITCOUNT and BITPOS.
+type bitIndexes struct {
+	start, end int64
+	isBit      bool
+}
+
+// parseBitIndexes parses a start, an end and a unit, or as many of them as there are, or writes an
+// error reply.
+func (c *Context) parseBitIndexes(args [][]byte) (x bitIndexes, ok bool) {
+	x.end, ok = -1, true
+	if len(args) > 3 {
+		c.fail(errSyntax)
+		return x, false
+	}
+	if len(args) > 0 {
+		x.start, ok = c.integer(args[0])
+	}
+	if ok && len(args) > 1 {
+		x.end, ok = c.integer(args[1])
+	}
+	if ok && len(args) > 2 {
+		if x.isBit, ok = parseBitUnit(args[2]); !ok {
+			c.fail(errSyntax)
+		}
+	}
+	return x, ok
+}
+
 func bitCount(c *Context) {
+	if len(c.Args) == 3 { // a start needs an end
+		c.fail(errSyntax)
+		return
+	}
+	x, ok := c.parseBitIndexes(c.Args[2:])
+	if !ok {
+		return
+	}
 	value, found, ok := c.readString(c.Args[1])
 	switch {
 	case !ok:
 		return
-	case !found:
+	case !found, x.start < 0 && x.end < 0 && x.start > x.end:
 		c.Reply.Int(0)
 		return
 	}
 	text := value.Bytes(&c.scratch)
-	part := wholeOf(text)
-	switch len(c.Args) {
-	case 2:
-		ok = len(text) > 0
-	case 4, 5:
-		start, parsed := c.integer(c.Args[2])
-		if !parsed {
-			return
-		}
-		end, parsed := c.integer(c.Args[3])
-		if !parsed {
-			return
-		}
-		if start < 0 && end < 0 && start > end {
-			c.Reply.Int(0)
-			return
-		}
-		isBit := false
-		if len(c.Args) == 5 {
-			if isBit, parsed = parseBitUnit(c.Args[4]); !parsed {
-				c.fail(errSyntax)
-				return
-			}
-		}
-		part, ok = bitRangeOf(start, end, isBit, text)
-	default:
-		c.fail(errSyntax)
-		return
-	}
+	part, ok := bitRangeOf(x.start, x.end, x.isBit, text)
 	if !ok {
 		c.Reply.Int(0)
 		return
@@ -120,6 +125,10 @@ func (r bitRange) count(text []byte) int64 {
 	count := 0
 	part := text[r.first>>3 : r.last>>3+1]
 	rest := part
+	for ; len(rest) >= 32; rest = rest[32:] {
+		count += bits.OnesCount64(binary.LittleEndian.Uint64(rest)) + bits.OnesCount64(binary.LittleEndian.Uint64(rest[8:])) +
+			bits.OnesCount64(binary.LittleEndian.Uint64(rest[16:])) + bits.OnesCount64(binary.LittleEndian.Uint64(rest[24:]))
+	}
 	for ; len(rest) >= 8; rest = rest[8:] {
 		count += bits.OnesCount64(binary.BigEndian.Uint64(rest))
 	}
@@ -146,6 +155,17 @@ func bitPosition(c *Context) {
 		c.fail(errBitArgument)
 		return
 	}
+	if len(c.Args) == 6 { // Redis checks the unit before the end
+		_, hasStart := keyspace.ParseInteger(c.Args[3])
+		if _, hasUnit := parseBitUnit(c.Args[5]); hasStart && !hasUnit {
+			c.fail(errSyntax)
+			return
+		}
+	}
+	x, ok := c.parseBitIndexes(c.Args[3:])
+	if !ok {
+		return
+	}
 	value, found, ok := c.readString(c.Args[1])
 	switch {
 	case !ok:
@@ -155,11 +175,8 @@ func bitPosition(c *Context) {
 		return
 	}
 	text := value.Bytes(&c.scratch)
-	part, ok, failed := c.searchRange(c.Args[3:], text)
-	switch {
-	case failed:
-		return
-	case !ok:
+	part, ok := bitRangeOf(x.start, x.end, x.isBit, text)
+	if !ok {
 		c.Reply.Int(-1)
 		return
 	}
@@ -176,37 +193,6 @@ func bitPosition(c *Context) {
 	default:
 		c.Reply.Int(-1)
 	}
-}
-
-// searchRange parses the range of BITPOS. ok is false if the range is empty, and failed is set
-// after an error reply. Like Redis, it checks the unit before the end.
-func (c *Context) searchRange(args [][]byte, text []byte) (part bitRange, ok, failed bool) {
-	part = wholeOf(text)
-	switch {
-	case len(args) == 0:
-		return part, len(text) > 0, false
-	case len(args) > 3:
-		c.fail(errSyntax)
-		return part, false, true
-	}
-	start, parsed := c.integer(args[0])
-	if !parsed {
-		return part, false, true
-	}
-	isBit, end := false, int64(len(text))-1
-	if len(args) == 3 {
-		if isBit, parsed = parseBitUnit(args[2]); !parsed {
-			c.fail(errSyntax)
-			return part, false, true
-		}
-	}
-	if len(args) >= 2 {
-		if end, parsed = c.integer(args[1]); !parsed {
-			return part, false, true
-		}
-	}
-	part, ok = bitRangeOf(start, end, isBit, text)
-	return part, ok, false
 }
 
 // find returns the position of the first bit in the range that is set, or clear.

@@ -62,6 +62,7 @@ func (f *clientFilter) matching(c *Context) (found []*session.Session) {
 // parse parses the options. badID is the error for an ID that is not a number.
 func (f *clientFilter) parse(c *Context, options [][]byte, badID Error) (err error) {
 	f.tests = map[string]clientTest{}
+	var excluded []int64
 	for len(options) > 0 {
 		if len(options) == 1 {
 			return errSyntax
@@ -75,11 +76,13 @@ func (f *clientFilter) parse(c *Context, options [][]byte, badID Error) (err err
 			if err != nil {
 				return err
 			}
-			if taken = 1 + len(ids); !negated {
-				f.ids = ids
+			taken = 1 + len(ids)
+			list := &f.ids // the IDs of repeated options add up
+			if negated {
+				list = &excluded
 			}
-			sorted := slices.Sorted(slices.Values(ids))
-			test = func(s *session.Session) bool { _, found := slices.BinarySearch(sorted, s.ID); return found }
+			*list = append(*list, ids...)
+			test = isAmong(list)
 		case option == "skipme" && (isWord(value, "yes") || isWord(value, "no")):
 			f.skipSelf, options = isWord(value, "yes"), options[2:]
 			continue
@@ -94,6 +97,18 @@ func (f *clientFilter) parse(c *Context, options [][]byte, badID Error) (err err
 		f.tests[option], options = func(s *session.Session) bool { return test(s) != negated }, options[taken:]
 	}
 	return nil
+}
+
+// isAmong returns a test for a list of IDs, which may grow until the test is first used.
+func isAmong(ids *[]int64) clientTest {
+	var sorted []int64
+	return func(s *session.Session) bool {
+		if sorted == nil {
+			sorted = slices.Sorted(slices.Values(*ids))
+		}
+		_, found := slices.BinarySearch(sorted, s.ID)
+		return found
+	}
 }
 
 // parseClientIDs parses IDs up to the next option.

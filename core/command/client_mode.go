@@ -109,12 +109,15 @@ func clientPause(c *Context) {
 	}
 	milliseconds, ok := keyspace.ParseInteger(c.Args[2])
 	switch {
-	case !ok || milliseconds > math.MaxInt64/int64(time.Millisecond):
+	case !ok:
 		c.fail(errTimeout)
+	case milliseconds > math.MaxInt64-c.Wall:
+		c.fail(Error("ERR timeout is out of range"))
 	case milliseconds < 0:
 		c.fail(errTimeoutNegative)
 	default:
-		c.Server.Pause(all, time.Duration(milliseconds)*time.Millisecond)
+		const longest = math.MaxInt64 / int64(time.Millisecond)
+		c.Server.Pause(all, time.Duration(min(milliseconds, longest))*time.Millisecond)
 		c.ok()
 	}
 }

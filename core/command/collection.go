@@ -209,7 +209,7 @@ func scanElements(c *Context) {
 		c.fail(errSyntax)
 		return
 	}
-	var rows []keyspace.Row
+	rows := make([]keyspace.Row, 0, 256) // on the stack, and enough for most calls
 	expired := value.ExpiredFields(c.Wall)
 	next := value.ScanElements(cursor, options.count, func(row keyspace.Row) {
 		c.Work += scanWork

@@ -125,6 +125,9 @@ func (c *Context) encodingNumber(value keyspace.Value) uint8 {
 // recorded.
 func (r *encodingRules) isListpack(list keyspace.Value) bool {
 	count, size := 0, 7 // the listpack's header and terminator
+	if least := size + 2*list.Count(); !r.holdsList(list.Count(), least) {
+		return false
+	}
 	for row := range list.Rows(0) {
 		count++
 		if size += rdb.ListpackSize(row.Element()); !r.holdsList(count, size) {

@@ -92,10 +92,10 @@ func (s *Statistics) measure(e *Execution, reply int, settings *settings.Setting
 		request += headerSize(len(arg)) + len(arg) + len("\r\n")
 	}
 	if uint64(request) > uint64(settings.LargeRequest) {
-		s.largeRequests.add(e, int64(request), settings.LargeRequestsKept)
+		s.largeRequests.add(e, int64(request), settings.LargeRequestsKept, settings)
 	}
 	if uint64(max(reply, 0)) > uint64(settings.LargeReply) {
-		s.largeReplies.add(e, int64(reply), settings.LargeRepliesKept)
+		s.largeReplies.add(e, int64(reply), settings.LargeRepliesKept, settings)
 	}
 	if s.hot != nil {
 		s.hot.record(e, int64(request+max(reply, 0)))

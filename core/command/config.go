@@ -154,7 +154,9 @@ func configSet(c *Context) {
 		return
 	}
 	changed := *c.Settings
+	var names []string
 	for i := 0; i < len(pairs); i += 2 {
+		names = append(names, settings.CanonicalName(string(pairs[i])))
 		if err := c.change(&changed, pairs[i], string(pairs[i+1])); err != nil {
 			c.fail(setFailed(pairs[i], err.Error()))
 			return
@@ -164,6 +166,7 @@ func configSet(c *Context) {
 			return
 		}
 	}
+	changed.LastSet = strings.Join(names, " ")
 	if err := c.Server.Reconfigure(&changed); err != nil {
 		c.fail(err)
 		return

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/ember-cluster/ember/core/acl"
+	"github.com/ember-cluster/ember/core/internal/errorreply"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/rdb"
@@ -38,6 +39,8 @@ type Context struct {
 	Session *session.Session
 	// Sessions holds all open sessions, including Session.
 	Sessions *session.Registry
+	// Sentinel is set in standalone mode.
+	Sentinel Sentinel
 	// Users is the access control list.
 	Users *acl.List
 	// Settings are the values that CONFIG SET changes.
@@ -51,6 +54,9 @@ type Context struct {
 	Unmuted *resp.Writer
 	// Replica is set if the node must not delete expired keys itself. Commands then only hide them.
 	Replica bool
+	// NoCaching is set while a write may never commit. PFCOUNT then does not store its result,
+	// because its reply would wait for that.
+	NoCaching bool
 	// MaxStringLength limits the strings that commands create, in bytes (proto-max-bulk-len). 0
 	// means Redis's default of 512 MiB, which is also the maximum.
 	MaxStringLength int
@@ -81,6 +87,8 @@ type Context struct {
 	// dropped is the buffer of a large mutation's Value; see DroppedBuffer. While the Value is
 	// being built, its length is the offset at which the Value starts.
 	dropped []byte
+	// scriptCall is the running EVAL or FCALL. It lives here to avoid an allocation.
+	scriptCall ScriptCall
 	// request is reused for ACL checks.
 	request acl.Request
 	// keys collects the keys that SCAN and CLUSTER GETKEYSINSLOT find. It is empty between
@@ -91,6 +99,8 @@ type Context struct {
 	mutation keyspace.Mutation
 	// elements is the buffer for the elements of a collection mutation.
 	elements []byte
+	// registers is the buffer in which a HyperLogLog is changed.
+	registers []byte
 	// lastID is the stream ID that was written last.
 	lastID formattedID
 	// encoder encodes DUMP payloads.
@@ -190,9 +200,7 @@ func CountReply(count int, err error) []byte {
 const ErrLoading Error = "LOADING Redis is loading the dataset in memory"
 
 // LogFailed returns the error for a command that needs the data log after it has failed.
-func LogFailed(reason string) error {
-	return Error("MISCONF Errors writing to the AOF file: " + reason)
-}
+func LogFailed(reason string) error { return errorreply.LogFailed(reason) }
 
 const errSaveFailed Error = "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to persist to disk. Commands that may modify the data set are disabled, " +
 	"because this instance is configured to report errors during writes if RDB snapshotting fails (stop-writes-on-bgsave-error option). Please check the Redis logs for " +

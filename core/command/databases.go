@@ -40,18 +40,26 @@ var slotCommands = []string{
 	"cluster|setslot", "cluster|migrateslots", "cluster|getslotmigrations", "cluster|cancelslotmigrations", "cluster|migration",
 }
 
-// restrictSlotCommands makes slotCommands fail in standalone mode.
+// restrictSlotCommands makes slotCommands fail in standalone mode. The primary port refuses all of
+// CLUSTER, because other clients detect the mode with CLUSTER NODES.
 func restrictSlotCommands() {
 	for _, name := range slotCommands {
-		spec := byFullName([]byte(name))
-		run := spec.Run
-		spec.Run = func(c *Context) {
-			if c.standalone() {
-				c.fail(errClusterDisabled)
-				return
-			}
-			run(c)
+		byFullName([]byte(name)).disableClusterIf((*Context).standalone)
+	}
+	for _, spec := range byFullName([]byte("cluster")).Subcommands {
+		spec.disableClusterIf(func(c *Context) bool { return c.Session.PrimaryPort })
+	}
+}
+
+// disableClusterIf makes a command fail as in Redis without cluster support, if disabled says so.
+func (s *Spec) disableClusterIf(disabled func(*Context) bool) {
+	run := s.Run
+	s.Run = func(c *Context) {
+		if disabled(c) {
+			c.fail(errClusterDisabled)
+			return
 		}
+		run(c)
 	}
 }
 
@@ -132,7 +140,7 @@ func moveKey(c *Context) {
 		return
 	}
 	_, found := c.find(key)
-	moved := found && c.copyToDatabase(key, database, key, false)
+	moved := found && c.copyToDatabase(key, database, key, false, eventUnnamed)
 	if moved {
 		c.Apply(keyspace.Mutation{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
 		c.addEvent("move_from", key)
@@ -145,11 +153,7 @@ func moveKey(c *Context) {
 func (c *Context) copyKeyTo(database int, replace bool) {
 	key, name := c.Args[1], c.Args[2]
 	_, found := c.read(key)
-	copied := found && c.copyToDatabase(key, database, name, replace)
-	if copied {
-		c.inDatabase(database, func() { c.addEvent("copy_to", name) })
-	}
-	c.writeBit(copied)
+	c.writeBit(found && c.copyToDatabase(key, database, name, replace, "copy_to"))
 }
 
 // inDatabase calls f with the slot of another database as the command's slot.
@@ -166,13 +170,15 @@ const copiedPage = 64 << 10
 // copyToDatabase copies a key that exists. It reports false if the name is taken and replace is not
 // set. The value is copied in ordinary mutations, as in a full sync, because a mutation that spans
 // two slots would break the cursors that are copying one of them.
-func (c *Context) copyToDatabase(key []byte, database int, name []byte, replace bool) (copied bool) {
+func (c *Context) copyToDatabase(key []byte, database int, name []byte, replace bool, event Event) (copied bool) {
 	from := c.Slot
 	name = bytes.Clone(name) // the Space recognizes a prefetched key by its address
 	c.inDatabase(database, func() {
-		if _, taken := c.find(name); taken && !replace {
+		old, taken := c.find(name)
+		if taken && !replace {
 			return
 		}
+		oldType := old.Type()
 		c.SetEvent(eventUnnamed)
 		value, _ := c.Space.Peek(from, key)
 		c.chargeValue(value)
@@ -184,6 +190,10 @@ func (c *Context) copyToDatabase(key []byte, database int, name []byte, replace 
 		value, _ = c.Space.Peek(from, key)
 		c.Space.CopyAccess(c.Slot, name, value)
 		c.addEvent(eventCreated, name)
+		c.addEvent(event, name)
+		if taken {
+			c.addOverwriteEvents(name, oldType, value.Type())
+		}
 		copied = true
 	})
 	return copied

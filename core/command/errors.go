@@ -3,13 +3,12 @@ package command
 import (
 	"bytes"
 	"strings"
+
+	"github.com/ember-cluster/ember/core/internal/errorreply"
 )
 
 // Error is the text of an error reply, without the leading '-' and the line end.
-type Error string
-
-// Error returns the text.
-func (e Error) Error() string { return string(e) }
+type Error = errorreply.Error
 
 // Error replies that several commands use.
 const (

@@ -2,7 +2,9 @@ package command
 
 import (
 	"bytes"
+	"cmp"
 	"strconv"
+	"strings"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/settings"
@@ -30,10 +32,18 @@ const (
 	eventFieldsExpired Event = "hexpired"
 	eventCreated       Event = "new"
 	eventMissed        Event = "keymiss"
+	eventOverwritten   Event = "overwritten"
+	eventTypeChanged   Event = "type_changed"
 	// eventReplaced is the deletion of a value that the same command replaces. It is not published.
 	eventReplaced Event = "replaced"
 	// eventUnnamed is a change for which the command adds its own events.
 	eventUnnamed Event = "unnamed"
+)
+
+// The classes o and c, which use the bits that package settings leaves free.
+const (
+	overwrittenEvents = settings.MissedKeyEvents << (iota + 1)
+	typeChangedEvents
 )
 
 // eventNames are the events of each class.
@@ -51,6 +61,7 @@ var eventNames = map[settings.EventClasses][]Event{
 		"xadd", "xdel", "xtrim", "xsetid", "xgroup-create", "xgroup-setid", "xgroup-destroy", "xgroup-createconsumer", "xgroup-delconsumer",
 	},
 	settings.ExpiredEvents: {EventExpired}, settings.EvictedEvents: {EventEvicted}, settings.NewKeyEvents: {eventCreated}, settings.MissedKeyEvents: {eventMissed},
+	overwrittenEvents: {eventOverwritten}, typeChangedEvents: {eventTypeChanged},
 }
 
 // eventTraits are the properties of an event.
@@ -63,6 +74,8 @@ type eventTraits struct {
 	deletes bool
 	// creates is set if Redis treats the key as new even if the name existed.
 	creates bool
+	// stores is set if the event replaces the whole value of a key that exists.
+	stores bool
 }
 
 var traitsOfEvents = func() map[Event]eventTraits {
@@ -84,14 +97,22 @@ var traitsOfEvents = func() map[Event]eventTraits {
 	for _, name := range []Event{"copy_to", "restore"} {
 		traits[name] = eventTraits{class: traits[name].class, creates: true}
 	}
+	for _, name := range []Event{
+		"set", "sortstore", "sinterstore", "sunionstore", "sdiffstore", "zrangestore", "zinterstore", "zunionstore", "zdiffstore",
+		"geosearchstore", "georadiusstore",
+	} {
+		traits[name] = eventTraits{class: traits[name].class, stores: true}
+	}
 	return traits
 }()
 
 // Events records a command's changes until Publish sends them to subscribers.
 type Events struct {
-	context  *Context
-	classes  settings.EventClasses
-	recorded []recordedChange
+	context *Context
+	classes settings.EventClasses
+	// fieldChannels has the letters of the enabled channels for fields; see events_fields.go.
+	fieldChannels string
+	recorded      []recordedChange
 }
 
 // recordedChange is one command's change of one key.
@@ -101,16 +122,28 @@ type recordedChange struct {
 	key   []byte
 	// before is set if the key existed before the change.
 	before bool
+	// kind is the type that the key had before.
+	kind keyspace.Type
+	// fields are the changed fields of a hash, if a channel for them is enabled.
+	fields [][]byte
 	// explicit is set for an event that the command added itself. It is published whatever happens
 	// to the key.
 	explicit bool
 }
 
 // Listen enables keyspace notifications for the given classes, or disables them if there are none.
+// It takes the classes of Redis 8 from the settings.
 func (c *Context) Listen(classes settings.EventClasses) {
 	c.event, c.Events = "", nil
-	if classes.Enabled() {
-		c.Events = &Events{context: c, classes: classes}
+	newer := cmp.Or(c.Settings, &defaultSettings).NewerEvents
+	if strings.Contains(newer, "o") {
+		classes |= overwrittenEvents
+	}
+	if strings.Contains(newer, "c") {
+		classes |= typeChangedEvents
+	}
+	if fieldChannels := strings.Trim(newer, "aoc"); classes.Enabled() || fieldChannels != "" {
+		c.Events = &Events{context: c, classes: classes, fieldChannels: fieldChannels}
 	}
 }
 
@@ -125,6 +158,14 @@ func (c *Context) SetEvent(event Event) (before Event) {
 func (c *Context) addEvent(event Event, key []byte) {
 	if c.Events != nil {
 		c.Events.recorded = append(c.Events.recorded, recordedChange{event: event, slot: c.Slot, key: bytes.Clone(key), explicit: true})
+	}
+}
+
+// addOverwriteEvents records that a value of type after has replaced one of type before.
+func (c *Context) addOverwriteEvents(key []byte, before, after keyspace.Type) {
+	c.addEvent(eventOverwritten, key)
+	if before != after {
+		c.addEvent(eventTypeChanged, key)
 	}
 }
 
@@ -147,12 +188,17 @@ func (e *Events) Record(mutation *keyspace.Mutation) {
 			change.event = eventFieldsExpired
 		}
 	}
+	if found {
+		change.kind = value.Type()
+	}
+	change.fields = e.changedFields(change.event, mutation, value)
 	if last := len(e.recorded) - 1; last >= 0 && e.recorded[last].slot == change.slot && bytes.Equal(e.recorded[last].key, change.key) {
 		switch was := &e.recorded[last]; {
 		case was.event == eventReplaced:
 			was.event = change.event
 			return
 		case was.event == change.event && mutation.Kind != keyspace.Set:
+			was.fields = append(was.fields, change.fields...)
 			return
 		}
 	}
@@ -161,31 +207,72 @@ func (e *Events) Record(mutation *keyspace.Mutation) {
 }
 
 // Publish publishes the recorded events in Redis's order, and resets the event name.
-func (e *Events) Publish() {
+func (e *Events) Publish() { e.flush(e.publish) }
+
+// Defer is Publish, except that it returns a function that sends the events.
+func (e *Events) Defer() (publish func()) {
+	var events []func()
+	e.flush(func(class settings.EventClasses, event Event, change *recordedChange) {
+		kept := *change
+		events = append(events, func() { e.publish(class, event, &kept) })
+	})
+	return func() {
+		for _, publish := range events {
+			publish()
+		}
+	}
+}
+
+// flush passes the events of the recorded changes to publish, and forgets the changes.
+func (e *Events) flush(publish func(settings.EventClasses, Event, *recordedChange)) {
 	e.context.event = ""
-	for _, change := range e.recorded {
+	for i := range e.recorded {
+		change := &e.recorded[i]
 		if change.event == eventUnnamed {
 			continue
 		}
 		traits := traitsOfEvents[change.event]
 		if change.explicit {
-			e.publish(traits.class, change.event, &change)
+			publish(traits.class, change.event, change)
 			continue
 		}
-		_, after := e.context.Space.Peek(change.slot, change.key)
-		gone := change.before && !after
+		value, after := e.context.Space.Peek(change.slot, change.key)
+		gone := change.before && !after && !e.outlives(i)
 		if after && (!change.before || traits.creates) {
-			e.publish(settings.NewKeyEvents, eventCreated, &change)
+			publish(settings.NewKeyEvents, eventCreated, change)
+		}
+		overwritten := func() {
+			publish(overwrittenEvents, eventOverwritten, change)
+			if value.Type() != change.kind {
+				publish(typeChangedEvents, eventTypeChanged, change)
+			}
+		}
+		kept := change.before && after
+		if kept && traits.stores {
+			overwritten()
 		}
 		if !gone || traits.removes {
-			e.publish(traits.class, change.event, &change)
+			publish(traits.class, change.event, change)
+		}
+		if kept && traits.creates {
+			overwritten()
 		}
 		if gone && !traits.deletes {
-			e.publish(settings.GenericEvents, EventDeleted, &change)
+			publish(settings.GenericEvents, EventDeleted, change)
 		}
 	}
 	clear(e.recorded)
 	e.recorded = e.recorded[:0]
+}
+
+// outlives reports whether the key of a recorded change still existed at the next change, as when a
+// command expires one field and then deletes the last.
+func (e *Events) outlives(i int) bool {
+	if i+1 == len(e.recorded) {
+		return false
+	}
+	change, next := &e.recorded[i], &e.recorded[i+1]
+	return next.before && next.slot == change.slot && bytes.Equal(next.key, change.key)
 }
 
 func (e *Events) publish(class settings.EventClasses, event Event, change *recordedChange) {
@@ -198,5 +285,8 @@ func (e *Events) publish(class settings.EventClasses, event Event, change *recor
 	}
 	if e.classes&settings.KeyEventChannels != 0 {
 		Deliver(e.context.Sessions, false, []byte("__keyevent@"+database+"__:"+string(event)), key)
+	}
+	if class == settings.HashEvents && len(change.fields) > 0 {
+		e.publishFields(database, string(event), change)
 	}
 }

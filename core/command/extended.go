@@ -174,11 +174,14 @@ func addExtended(a, b *big.Float) (*big.Float, bool) {
 
 // appendExtended formats a finite number like C's "%.17Lf", without trailing zeros.
 func appendExtended(dst []byte, number *big.Float) []byte {
-	text := number.Append(nil, 'f', extendedDecimals)
-	text = bytes.TrimRight(text, "0")
-	text = bytes.TrimSuffix(text, []byte("."))
+	return append(dst, trimDecimals(number.Append(nil, 'f', extendedDecimals))...)
+}
+
+// trimDecimals removes the trailing zeros of a number that has a point, and the sign of zero.
+func trimDecimals(text []byte) []byte {
+	text = bytes.TrimSuffix(bytes.TrimRight(text, "0"), []byte("."))
 	if string(text) == "-0" {
-		text = text[1:]
+		return text[1:]
 	}
-	return append(dst, text...)
+	return text
 }

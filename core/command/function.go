@@ -158,13 +158,9 @@ const errLibrariesTooLarge Error = "ERR The function libraries would exceed thei
 const libraryOverhead = 16
 
 // librariesFit reports whether more bytes of code fit into the one mutation that holds all
-// libraries.
-func librariesFit(libraries []Library, more int) bool {
-	room := keyspace.MaxStringLength - libraryOverhead
-	for i := range libraries {
-		room -= len(libraries[i].Code) + libraryOverhead
-	}
-	return more <= room
+// libraries, which now has the given size.
+func librariesFit(stored, more int) bool {
+	return more <= keyspace.MaxStringLength-libraryOverhead-stored
 }
 
 func functionLoad(c *Context) {
@@ -180,7 +176,7 @@ func functionLoad(c *Context) {
 	if functions == nil {
 		return
 	}
-	if !librariesFit(functions.Libraries(), len(args[0])) {
+	if !librariesFit(len(c.Space.Libraries()), len(args[0])) {
 		c.fail(errLibrariesTooLarge)
 		return
 	}
@@ -315,7 +311,7 @@ func functionRestore(c *Context) {
 		for _, code := range codes {
 			size += len(code) + libraryOverhead
 		}
-		if !librariesFit(functions.Libraries(), size) {
+		if !librariesFit(len(c.Space.Libraries()), size) {
 			c.fail(errLibrariesTooLarge)
 			return
 		}

@@ -4,16 +4,17 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/rdb"
 )
 
 func TestLibrariesMustFitIntoOneMutationTogether(t *testing.T) {
 	const size = 1 << 20
-	library := Library{Code: string(make([]byte, size))}
-	var libraries []Library
-	for librariesFit(libraries, size) {
-		libraries = append(libraries, library)
+	each := len(rdb.AppendLibrary(nil, string(make([]byte, size))))
+	count := 0
+	for librariesFit(count*each, size) {
+		count++
 	}
-	if want := keyspace.MaxStringLength/size - 1; len(libraries) != want {
-		t.Errorf("%d libraries of 1 MiB fit, want %d", len(libraries), want)
+	if want := keyspace.MaxStringLength/size - 1; count != want {
+		t.Errorf("%d libraries of 1 MiB fit, want %d", count, want)
 	}
 }

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"math/big"
 	"strconv"
 
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -129,14 +128,18 @@ func geoDistance(c *Context) {
 		c.Reply.Null()
 		return
 	}
-	c.distance(positionOf(a).distance(positionOf(b)) / unit)
+	c.distance(positionOf(a), positionOf(b), unit)
 }
 
-// distance writes a distance, with four decimals.
+// distance writes the distance between two points in a unit, with four decimals.
 //
 // float: formatted for the client only
-func (c *Context) distance(distance float64) {
-	c.Reply.BulkString(strconv.FormatFloat(distance, 'f', 4, 64))
+func (c *Context) distance(from, to position, unit float64) {
+	distance, ok := roundedDistance(from, to, unit)
+	if !ok {
+		distance = from.distance(to) / unit
+	}
+	c.Reply.Bulk(strconv.AppendFloat(c.scratch[:0], distance, 'f', 4, 64))
 }
 
 // coordinates writes a longitude and a latitude.
@@ -144,8 +147,9 @@ func (c *Context) distance(distance float64) {
 // float: formatted for the client only
 func (c *Context) coordinates(p position) {
 	c.Reply.Array(2)
+	var room [32]byte
 	for _, number := range [...]float64{p.longitude, p.latitude} {
-		text := appendExtended(nil, new(big.Float).SetFloat64(number))
+		text := trimDecimals(strconv.AppendFloat(room[:0], number, 'f', extendedDecimals, 64))
 		if c.Reply.Protocol == 3 {
 			c.Reply.Raw(append(append([]byte{','}, text...), "\r\n"...))
 		} else {

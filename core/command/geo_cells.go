@@ -37,11 +37,26 @@ func cellAt(p position, steps uint, highest float64) cell {
 }
 
 // bits returns the cell's geohash.
-func (c cell) bits() (number uint64) {
-	for i := range 32 {
-		number |= uint64(c.row>>i&1)<<(2*i) | uint64(c.column>>i&1)<<(2*i+1)
-	}
-	return number
+func (c cell) bits() uint64 { return spreadBits(c.row) | spreadBits(c.column)<<1 }
+
+// spreadBits moves each bit to twice its position.
+func spreadBits(number uint32) uint64 {
+	x := uint64(number)
+	x = (x | x<<16) & 0x0000ffff0000ffff
+	x = (x | x<<8) & 0x00ff00ff00ff00ff
+	x = (x | x<<4) & 0x0f0f0f0f0f0f0f0f
+	x = (x | x<<2) & 0x3333333333333333
+	return (x | x<<1) & 0x5555555555555555
+}
+
+// gatherBits is the inverse of spreadBits. It ignores the odd bits.
+func gatherBits(x uint64) uint32 {
+	x &= 0x5555555555555555
+	x = (x | x>>1) & 0x3333333333333333
+	x = (x | x>>2) & 0x0f0f0f0f0f0f0f0f
+	x = (x | x>>4) & 0x00ff00ff00ff00ff
+	x = (x | x>>8) & 0x0000ffff0000ffff
+	return uint32(x | x>>16)
 }
 
 // cellOfScore returns the smallest cell for a score.
@@ -52,10 +67,7 @@ func cellOfScore(score keyspace.Score) cell {
 	if value := score.Float(); value >= 0 && value < 1<<63 {
 		number = uint64(value)
 	}
-	for i := range 32 {
-		c.row |= uint32(number>>(2*i)&1) << i
-		c.column |= uint32(number>>(2*i+1)&1) << i
-	}
+	c.row, c.column = gatherBits(number), gatherBits(number>>1)
 	return c
 }
 
@@ -105,27 +117,6 @@ type area struct {
 	isBox                 bool
 	// polygon, if set, replaces the circle and the box.
 	polygon polygon
-}
-
-// distance returns p's distance from the centre, and whether p is inside the area.
-//
-// float: see position.distance
-func (a *area) distance(p position) (metres float64, inside bool) {
-	if a.polygon != nil {
-		if !a.polygon.contains(p) {
-			return 0, false
-		}
-		return a.center.distance(p), true
-	}
-	if a.isBox {
-		if latitudeDistance(p.latitude, a.center.latitude) > a.height/2 ||
-			p.distance(position{a.center.longitude, p.latitude}) > a.width/2 {
-			return 0, false
-		}
-		return a.center.distance(p), true
-	}
-	metres = a.center.distance(p)
-	return metres, metres <= a.radius
 }
 
 // corners returns the south-west and north-east corners of the area's bounding box.

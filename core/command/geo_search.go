@@ -2,7 +2,7 @@ package command
 
 import (
 	"cmp"
-	"slices"
+	"math"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 )
@@ -43,10 +43,32 @@ type geoQuery struct {
 //
 // float: coordinates are floating-point numbers
 type geoMatch struct {
-	member   []byte
-	score    keyspace.Score
-	point    position
-	distance float64 // in the unit of the search
+	member keyspace.Element
+	score  keyspace.Score
+	// distance is from the centre, and number counts the matches before this one.
+	distance estimate
+	number   int
+}
+
+// distance returns a member's exact distance from the centre, in the unit of the search.
+//
+// float: distances are defined on floating-point numbers
+func (s *geoQuery) distance(m *geoMatch) float64 {
+	return s.area.center.distance(cellOfScore(m.score).center()) / s.unit
+}
+
+// compare orders two matches by distance, and otherwise in the order in which they were found.
+//
+// float: distances are defined on floating-point numbers
+func (s *geoQuery) compare(a, b geoMatch) int {
+	order := a.distance.compare(b.distance)
+	if order == 0 && a.score != b.score {
+		order = cmp.Compare(s.distance(&a), s.distance(&b))
+	}
+	if s.descending {
+		order = -order
+	}
+	return cmp.Or(order, a.number-b.number)
 }
 
 // geoSearch implements GEOSEARCH, GEORADIUS and their variants. key and options are argument
@@ -236,34 +258,28 @@ func (s *geoQuery) flag(word []byte) bool {
 // find returns the matching members in the requested order.
 //
 // float: distances are defined on floating-point numbers
-func (s *geoQuery) find(c *Context, set keyspace.Value) (matches []geoMatch) {
-	enough := func() bool { return s.any && int64(len(matches)) >= s.count }
+func (s *geoQuery) find(c *Context, set keyspace.Value) []geoMatch {
+	sorts := s.ascending || s.descending || s.count > 0 && !s.any
+	matches := selection[geoMatch]{limit: int(min(s.count, math.MaxInt32)), compare: s.compare}
+	g, found := newGauge(&s.area), 0
 	for _, cell := range s.area.cells() {
 		from, to := cell.scores()
 		for row := range set.Rows(set.Rank(keyspace.BeforeScore(from))) {
-			if row.Score() >= to || enough() {
+			score := row.Score()
+			if score >= to || s.any && int64(found) >= s.count {
 				break
 			}
 			c.Work += distanceWork + len(s.area.polygon)
-			point := positionOf(row)
-			if distance, inside := s.area.distance(point); inside {
-				member := row.Element().Bytes(new([keyspace.MaxIntegerLength]byte))
-				matches = append(matches, geoMatch{slices.Clone(member), row.Score(), point, distance / s.unit})
+			if distance, inside := g.measure(cellOfScore(score).center()); inside {
+				matches.add(geoMatch{row.Element(), score, distance, found})
+				found++
 			}
 		}
 	}
-	if s.ascending || s.descending || s.count > 0 && !s.any {
-		slices.SortStableFunc(matches, func(a, b geoMatch) int {
-			if s.descending {
-				return cmp.Compare(b.distance, a.distance)
-			}
-			return cmp.Compare(a.distance, b.distance)
-		})
+	if !sorts {
+		return matches.items
 	}
-	if s.count > 0 {
-		matches = matches[:min(int64(len(matches)), s.count)]
-	}
-	return matches
+	return matches.sorted()
 }
 
 // writeMatchingMembers writes the members with the requested details.
@@ -282,15 +298,15 @@ func (c *Context) writeMatchingMembers(s *geoQuery, matches []geoMatch) {
 		if details > 1 {
 			c.Reply.Array(details)
 		}
-		c.Reply.Bulk(p.member)
+		c.Reply.Bulk(p.member.Bytes(&c.scratch))
 		if s.withDistance {
-			c.distance(p.distance)
+			c.distance(s.area.center, cellOfScore(p.score).center(), s.unit)
 		}
 		if s.withHash {
 			c.Reply.Int(int64(cellOfScore(p.score).bits()))
 		}
 		if s.withCoordinates {
-			c.coordinates(p.point)
+			c.coordinates(cellOfScore(p.score).center())
 		}
 	}
 }
@@ -304,9 +320,10 @@ func (c *Context) storeMatchingMembers(s *geoQuery, matches []geoMatch) {
 	for _, p := range matches {
 		score := p.score
 		if s.storeDistances {
-			score = keyspace.ScoreOf(p.distance)
+			score = keyspace.ScoreOf(s.distance(&p))
 		}
-		r.members.list, r.scores = append(r.members.list, p.member), append(r.scores, score)
+		r.members.add(p.member)
+		r.scores = append(r.scores, score)
 	}
 	c.storeAt(s.target, r.sorted())
 }

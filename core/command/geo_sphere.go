@@ -77,8 +77,11 @@ func seriesRatios() (sine, arcsine []pair) {
 // float: see above
 func series(x pair, ratios []pair) pair {
 	square, one := x.times(x), pair{high: 1}
-	sum := one
-	for i := len(ratios) - 1; i >= 0; i-- {
+	sum, terms := one, len(ratios)
+	if _, exponent := math.Frexp(square.high); exponent < 0 { // leave out the terms below 2^-120
+		terms = min(terms, 120/-exponent+1)
+	}
+	for i := terms - 1; i >= 0; i-- {
 		sum = one.plus(square.times(ratios[i]).times(sum))
 	}
 	return x.times(sum)

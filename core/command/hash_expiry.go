@@ -1,26 +1,11 @@
 package command
 
-import (
-	"math"
-	"slices"
-
-	"github.com/ember-cluster/ember/core/keyspace"
-)
+import "github.com/ember-cluster/ember/core/keyspace"
 
 // Hash fields can have their own expiry, as in Redis 7.4 and 8.0. An expired field is never
 // visible, although it may remain stored for a while.
 
-const (
-	errFieldsWord    Error = "ERR Mandatory argument FIELDS is missing or not at the right position"
-	errFieldsCount   Error = "ERR Number of fields must be a positive integer"
-	errFieldsAbove   Error = "ERR Parameter `numFields` should be greater than 0"
-	errFieldsMatch   Error = "ERR The `numfields` parameter must match the number of arguments"
-	errFieldsInvalid Error = "ERR invalid number of fields"
-	errNegativeTime  Error = "ERR invalid expire time, must be >= 0"
-	errNoTime        Error = "ERR missing expire time"
-	errFieldNXXX     Error = "ERR Only one of FXX or FNX arguments can be specified"
-	errFieldUnits    Error = "ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified"
-)
+const errNegativeTime Error = "ERR invalid expire time, must be >= 0"
 
 // The per-field replies of the HEXPIRE family.
 const (
@@ -65,46 +50,6 @@ func (c *Context) findField(hash keyspace.Value, field []byte) (keyspace.Row, bo
 		return keyspace.Row{}, false
 	}
 	return row, found
-}
-
-// fieldsAt parses the trailing FIELDS numfields field … at position at, or writes an error reply.
-func (c *Context) fieldsAt(at int, notCount Error) ([][]byte, bool) {
-	if at >= len(c.Args) || !isWord(c.Args[at], "fields") {
-		c.fail(errFieldsWord)
-		return nil, false
-	}
-	if at+1 == len(c.Args) {
-		c.fail(errFieldsMatch)
-		return nil, false
-	}
-	fields := c.Args[at+2:]
-	switch count, ok := keyspace.ParseInteger(c.Args[at+1]); {
-	case !ok || count < 1:
-		c.fail(notCount)
-		return nil, false
-	case count != int64(len(fields)):
-		c.fail(errFieldsMatch)
-		return nil, false
-	}
-	return fields, true
-}
-
-// moveFieldsLast moves the options that follow FIELDS and its list in front of them, because Redis
-// 8.4 accepts either order. Options begin at position from, and each field takes width arguments.
-func (c *Context) moveFieldsLast(from, width int) {
-	at := from + slices.IndexFunc(c.Args[from:], func(word []byte) bool { return isWord(word, "fields") })
-	if at < from || at+1 == len(c.Args) {
-		return
-	}
-	count, ok := keyspace.ParseInteger(c.Args[at+1])
-	if !ok || count < 1 || count > int64((len(c.Args)-at-3)/width) {
-		return
-	}
-	end := at + 2 + int(count)*width
-	isOption := func(option string) bool { return isWord(c.Args[end], option) }
-	if parseExpiryUnit(c.Args[end]).set || slices.ContainsFunc([]string{"nx", "xx", "gt", "lt", "fnx", "fxx", "persist", "keepttl"}, isOption) {
-		c.Args = slices.Concat(c.Args[:at], c.Args[end:], c.Args[at:end])
-	}
 }
 
 // fieldTime parses the expiry time for fields, or writes an error reply.
@@ -189,15 +134,8 @@ func (f *fieldChanges) current(c *Context, hash keyspace.Value) keyspace.Value {
 	return hash
 }
 
-// parseFieldCondition parses the optional condition of HEXPIRE.
-func parseFieldCondition(word []byte) (o expiryOptions, given bool) {
-	o = expiryOptions{none: isWord(word, "nx"), some: isWord(word, "xx"), later: isWord(word, "gt"), sooner: isWord(word, "lt")}
-	return o, o != expiryOptions{}
-}
-
 // expireFields implements HEXPIRE, HPEXPIRE, HEXPIREAT and HPEXPIREAT.
 func (c *Context) expireFields(unit expiryUnit) {
-	c.moveFieldsLast(3, 1)
 	key := c.Args[1]
 	hash, _, ok := c.findCollection(key, keyspace.Hash)
 	if !ok {
@@ -207,12 +145,7 @@ func (c *Context) expireFields(unit expiryUnit) {
 	if !ok {
 		return
 	}
-	first := 3
-	condition, given := parseFieldCondition(c.Args[first])
-	if given {
-		first++
-	}
-	fields, ok := c.fieldsAt(first, errFieldsAbove)
+	fields, condition, ok := c.parseExpireFields()
 	if !ok {
 		return
 	}
@@ -240,7 +173,7 @@ func persistFields(c *Context) {
 	if !ok {
 		return
 	}
-	fields, ok := c.fieldsAt(2, errFieldsCount)
+	fields, ok := c.parseFields()
 	if !ok {
 		return
 	}
@@ -267,7 +200,7 @@ func (c *Context) fieldTimes(unit expiryUnit) {
 	if !ok {
 		return
 	}
-	fields, ok := c.fieldsAt(2, errFieldsCount)
+	fields, ok := c.parseFields()
 	if !ok {
 		return
 	}
@@ -293,32 +226,22 @@ func (c *Context) fieldTimes(unit expiryUnit) {
 
 // hashGetExpire implements HGETEX.
 func hashGetExpire(c *Context) {
-	c.moveFieldsLast(2, 1)
-	key, first := c.Args[1], 2
+	key := c.Args[1]
 	hash, _, ok := c.findCollection(key, keyspace.Hash)
 	if !ok {
 		return
 	}
-	at, changes := int64(0), isWord(c.Args[2], "persist")
-	if unit := parseExpiryUnit(c.Args[2]); unit.set {
-		if at, ok = c.fieldTime(unit, c.Args[3]); !ok {
-			return
-		}
-		first, changes = 4, true
-	} else if changes {
-		first = 3
-	}
-	fields, ok := c.fieldsAt(first, errFieldsCount)
+	fields, ttl, ok := c.parseGetExpire()
 	if !ok {
 		return
 	}
 	c.SetEvent("hexpire")
-	if at == 0 {
+	if ttl.word {
 		c.SetEvent("hpersist")
 	}
 	c.takeFields(key, hash, fields, func(change *fieldChanges, field []byte, before int64) {
-		if changes && (at != 0 || before != 0) {
-			change.expire(c, field, at)
+		if ttl.at != 0 || ttl.word && before != 0 {
+			change.expire(c, field, ttl.at)
 		}
 	})
 }
@@ -329,7 +252,7 @@ func hashGetDelete(c *Context) {
 	if !ok {
 		return
 	}
-	fields, ok := c.fieldsAt(2, errFieldsCount)
+	fields, ok := c.parseFields()
 	if !ok {
 		return
 	}
@@ -354,82 +277,8 @@ func (c *Context) takeFields(key []byte, hash keyspace.Value, fields [][]byte, c
 	changes.apply(c)
 }
 
-// setExpireOptions are the parsed arguments of HSETEX.
-type setExpireOptions struct {
-	mustExist, mustNotExist, keep bool
-	// needsKey and needsNoKey are XX and NX, which apply to the key instead of the fields.
-	needsKey, needsNoKey bool
-	unit                 expiryUnit
-	// at is the expiry time, if unit is set.
-	at int64
-	// pairs are the fields with their values.
-	pairs [][]byte
-}
-
-func (c *Context) parseSetExpire() (o setExpireOptions, ok bool) {
-	for i := 2; i < len(c.Args); i++ {
-		word := c.Args[i]
-		switch unit := parseExpiryUnit(word); {
-		case isWord(word, "fields"):
-			o.pairs, ok = c.fieldPairs(i)
-			return o, ok
-		case (unit.set || isWord(word, "keepttl")) && (o.unit.set || o.keep):
-			c.fail(errFieldUnits)
-			return o, false
-		case unit.set && i+1 == len(c.Args):
-			c.fail(errNoTime)
-			return o, false
-		case unit.set:
-			i++
-			if o.at, ok = c.fieldTime(unit, c.Args[i]); !ok {
-				return o, false
-			}
-			o.unit = unit
-		case isWord(word, "keepttl"):
-			o.keep = true
-		case (isWord(word, "fxx") || isWord(word, "fnx")) && (o.mustExist || o.mustNotExist):
-			c.fail(errFieldNXXX)
-			return o, false
-		case (isWord(word, "xx") || isWord(word, "nx")) && (o.needsKey || o.needsNoKey):
-			c.fail(errSyntax)
-			return o, false
-		case isWord(word, "xx"), isWord(word, "nx"):
-			o.needsKey, o.needsNoKey = isWord(word, "xx"), isWord(word, "nx")
-		case isWord(word, "fxx"):
-			o.mustExist = true
-		case isWord(word, "fnx"):
-			o.mustNotExist = true
-		default:
-			c.fail(Error("ERR unknown argument: " + string(quotable(word, len(word)))))
-			return o, false
-		}
-	}
-	c.fail(errFieldsWord)
-	return o, false
-}
-
-// fieldPairs parses the trailing FIELDS numfields field value … at position at, or writes an error
-// reply.
-func (c *Context) fieldPairs(at int) ([][]byte, bool) {
-	if at+3 >= len(c.Args) {
-		c.fail(WrongArity(c.Row))
-		return nil, false
-	}
-	pairs := c.Args[at+2:]
-	switch count, ok := keyspace.ParseInteger(c.Args[at+1]); {
-	case !ok || count < 1 || count > math.MaxInt32:
-		c.fail(errFieldsInvalid)
-		return nil, false
-	case len(pairs)%2 != 0 || count != int64(len(pairs)/2):
-		c.fail(WrongArity(c.Row))
-		return nil, false
-	}
-	return pairs, true
-}
-
 // hashSetExpire implements HSETEX.
 func hashSetExpire(c *Context) {
-	c.moveFieldsLast(2, 2)
 	key := c.Args[1]
 	o, ok := c.parseSetExpire()
 	if !ok {
@@ -450,27 +299,41 @@ func hashSetExpire(c *Context) {
 		if _, found := c.findField(hash, field); o.mustExist && !found || o.mustNotExist && found {
 			c.Reply.Int(0)
 			return
-		} else if at := hash.FieldExpireAt(field); o.keep && found && at != 0 {
+		} else if at := hash.FieldExpireAt(field); o.ttl.word && found && at != 0 {
 			changes.times.AddFieldTime(at, field)
 		}
 		fields = append(fields, field)
 	}
-	if o.unit.set && o.at <= c.Wall {
-		c.SetEvent("hdel")
-		c.removeAll(key, fields)
+	if o.ttl.at != 0 && o.ttl.at <= c.Wall {
+		c.setExpiredFields(key, fields, exists)
 		c.Reply.Int(1)
 		return
 	}
 	c.SetEvent("hset")
 	c.addElements(key, keyspace.Hash, o.pairs)
-	if o.unit.set {
+	if o.ttl.at != 0 {
 		c.SetEvent("hexpire")
 		for _, field := range fields {
-			changes.expire(c, field, o.at)
+			changes.expire(c, field, o.ttl.at)
 		}
 	}
 	changes.apply(c)
 	c.Reply.Int(1)
+}
+
+// setExpiredFields implements HSETEX with a time in the past. It only removes the fields, but
+// publishes the events of Redis, which sets them first.
+func (c *Context) setExpiredFields(key []byte, fields [][]byte, exists bool) {
+	if !exists {
+		c.addEvent(eventCreated, key)
+	}
+	c.SetEvent(eventUnnamed)
+	c.removeAll(key, fields)
+	c.addFieldEvent("hset", key, fields)
+	c.addFieldEvent("hdel", key, fields)
+	if _, found := c.Space.Peek(c.Slot, key); !found {
+		c.addEvent(EventDeleted, key)
+	}
 }
 
 // setField sets a field's value and keeps its expiry.

@@ -103,7 +103,7 @@ func (c *Context) describeServer() {
 	w.BulkString("server")
 	w.BulkString("redis")
 	w.BulkString("version")
-	w.BulkString(Version)
+	w.BulkString(c.version())
 	w.BulkString("proto")
 	w.Int(int64(w.Protocol))
 	w.BulkString("id")

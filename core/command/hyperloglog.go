@@ -105,7 +105,7 @@ func hyperLogLogAdd(c *Context) {
 			if ok && before >= rank {
 				continue
 			}
-			h = slices.Clone(borrowed)
+			h = c.editable(borrowed)
 		}
 		if h, ok = h.raise(index, rank, c.sparseLimit()); !ok {
 			c.fail(errCorruptRegisters)
@@ -117,6 +117,15 @@ func hyperLogLogAdd(c *Context) {
 		c.rewrite(key, value, found, h)
 	}
 	c.writeBit(h != nil)
+}
+
+// editable returns a copy of h that is valid until the next call.
+func (c *Context) editable(h hyperLogLog) hyperLogLog {
+	if len(h) > denseLength { // not worth keeping
+		return slices.Clone(h)
+	}
+	c.registers = append(c.registers[:0], h...)
+	return c.registers
 }
 
 // rewrite replaces a key's value with text and keeps its expiry. The mutations hold only the blocks
@@ -173,7 +182,7 @@ func hyperLogLogCount(c *Context) {
 			return
 		}
 		count = counted.estimate()
-		if !c.Replica {
+		if !c.Replica && !c.NoCaching {
 			c.overwrite(key, cachedCountAt, binary.LittleEndian.AppendUint64(c.scratch[:0], count))
 		}
 	}
@@ -195,10 +204,7 @@ func (c *Context) countUnion() {
 			return
 		}
 	}
-	var counted ranks
-	for _, rank := range registers {
-		counted[rank]++
-	}
+	counted := ranksOf(&registers)
 	c.Reply.Int(int64(counted.estimate()))
 }
 
@@ -223,15 +229,18 @@ func hyperLogLogMerge(c *Context) {
 	value, found := c.find(key)
 	merged := newHyperLogLog()
 	if found {
-		merged = slices.Clone(value.Bytes(&c.scratch))
+		merged = c.editable(value.Bytes(&c.scratch))
 	}
 	if dense {
 		merged, _ = merged.dense() // cannot fail: the registers were validated above
 	}
-	for index, rank := range registers {
-		if rank > 0 {
+	for index := 0; index < registerCount && !merged.isDense(); index++ {
+		if rank := registers[index]; rank > 0 {
 			merged, _ = merged.raise(index, rank, c.sparseLimit())
 		}
+	}
+	if merged.isDense() { // registers include those of the destination
+		merged.setRegisters(&registers)
 	}
 	merged[staleAt] |= staleBit
 	if found { // Redis publishes the event even if nothing changes

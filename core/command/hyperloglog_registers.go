@@ -250,22 +250,67 @@ func (h hyperLogLog) raiseEach(registers *[registerCount]uint8) bool {
 			}
 		})
 	}
-	for i := range registers {
-		registers[i] = max(registers[i], h.register(i))
+	const high = 0x8080808080808080
+	dense := (*[denseLength]byte)(h)
+	for at, end := 0, hyperLogLogHeader+6; at < registerCount && end <= denseLength; at, end = at+8, end+6 {
+		own := binary.LittleEndian.Uint64(registers[at : at+8])
+		other := unpackRegisters(binary.LittleEndian.Uint64(dense[end-8:end]) >> 16)
+		// A byte of the difference keeps its high bit if own is at least other.
+		keep := ((own | high) - other) & high >> 7 * 0xff
+		binary.LittleEndian.PutUint64(registers[at:at+8], own&keep|other&^keep)
 	}
 	return true
+}
+
+// unpackRegisters gives each of the eight dense registers in the low 48 bits of x its own byte.
+func unpackRegisters(x uint64) uint64 {
+	x = x&0x0000000000ffffff | x<<8&0x00ffffff00000000
+	x = x&0x00000fff00000fff | x<<4&0x0fff00000fff0000
+	return x&0x003f003f003f003f | x<<2&0x3f003f003f003f00
+}
+
+// packRegisters is the inverse of unpackRegisters.
+func packRegisters(x uint64) uint64 {
+	x = x&0x003f003f003f003f | x&0x3f003f003f003f00>>2
+	x = x&0x00000fff00000fff | x&0x0fff00000fff0000>>4
+	return x&0x0000000000ffffff | x&0x00ffffff00000000>>8
+}
+
+// setRegisters replaces all dense registers.
+func (h hyperLogLog) setRegisters(registers *[registerCount]uint8) {
+	packed := h[hyperLogLogHeader:]
+	for eight := registers[:]; len(eight) >= 8 && len(packed) >= 6; eight, packed = eight[8:], packed[6:] {
+		x := packRegisters(binary.LittleEndian.Uint64(eight))
+		binary.LittleEndian.PutUint32(packed, uint32(x))
+		binary.LittleEndian.PutUint16(packed[4:], uint16(x>>32))
+	}
 }
 
 // ranks is a histogram of register values.
 type ranks [1 << registerBits]int
 
+// ranksOf returns the histogram of registers. It keeps four partial ones, because neighbours often
+// have the same rank, and an increment would then wait for the previous one.
+func ranksOf(registers *[registerCount]uint8) (counted ranks) {
+	var parts [4][256]uint16
+	for four := registers[:]; len(four) >= 4; four = four[4:] {
+		parts[0][four[0]]++
+		parts[1][four[1]]++
+		parts[2][four[2]]++
+		parts[3][four[3]]++
+	}
+	for rank := range counted {
+		counted[rank] = int(parts[0][rank] + parts[1][rank] + parts[2][rank] + parts[3][rank])
+	}
+	return counted
+}
+
 // count returns the histogram of the registers. It reports false if h is corrupt.
 func (h hyperLogLog) count() (counted ranks, ok bool) {
 	if h.isDense() {
-		for i := range registerCount {
-			counted[h.register(i)]++
-		}
-		return counted, true
+		var registers [registerCount]uint8
+		h.raiseEach(&registers)
+		return ranksOf(&registers), true
 	}
 	counted[0] = registerCount
 	ok = h.eachRun(func(_ int, rank uint8, length int) {

@@ -1,9 +1,6 @@
 package command
 
-import (
-	"fmt"
-	"strings"
-)
+import "fmt"
 
 var infoSpec = &Spec{
 	Name: "info", Arity: -1, Flags: Loading | Stale, Categories: DangerousCategory,
@@ -38,22 +35,35 @@ var infoSections = []infoSection{
 	{"keyspace", "Keyspace", true},
 }
 
+// sentinelSections are those of the Sentinel port.
+var sentinelSections = []infoSection{
+	{"server", "Server", true}, {"clients", "Clients", true}, {"stats", "Stats", true}, {"cpu", "CPU", true},
+	{"sentinel", "Sentinel", true},
+}
+
 // info writes each selected section once, in a fixed order. It ignores unknown names.
 func info(c *Context) {
-	var text strings.Builder
-	for _, section := range infoSections {
+	const usualFields, usualBytes = 100, 6 << 10
+	fields, text := make([]Field, 0, usualFields), make([]byte, 0, usualBytes)
+	sections := infoSections
+	if c.Session.Sentinel && c.Sentinel != nil {
+		sections = sentinelSections
+	}
+	for _, section := range sections {
 		if !section.chosen(c.Args[1:]) {
 			continue
 		}
-		if text.Len() > 0 {
-			text.WriteString("\r\n")
+		if len(text) > 0 {
+			text = append(text, "\r\n"...)
 		}
-		text.WriteString("# " + section.title + "\r\n")
-		for _, field := range arrange(section.name, append(c.ownInfo(section.name), c.Server.Info(section.name)...)) {
-			text.WriteString(field.Name + ":" + field.Value + "\r\n")
+		text = append(text, "# "+section.title+"\r\n"...)
+		fields = arrange(fields, section.name, c.ownInfo(section.name), c.Server.Info(section.name))
+		for _, field := range fields {
+			text = append(append(text, field.Name...), ':')
+			text = append(append(text, field.Value...), "\r\n"...)
 		}
 	}
-	c.Reply.Verbatim("txt", text.String())
+	c.Reply.Verbatim("txt", string(text))
 }
 
 func (s *infoSection) chosen(names [][]byte) bool {
@@ -74,11 +84,15 @@ func (c *Context) ownInfo(section string) []Field {
 	switch section {
 	case "server":
 		return []Field{
-			{"redis_version", Version}, {"redis_git_sha1", "00000000"}, {"redis_git_dirty", "0"}, {"redis_build_id", "0000000000000000"},
-			{"redis_mode", c.mode()},
+			{"redis_version", c.version()}, {"redis_git_sha1", "00000000"}, {"redis_git_dirty", "0"},
+			{"redis_build_id", "0000000000000000"}, {"redis_mode", c.mode()},
 		}
+	case "sentinel":
+		return c.sentinelFields()
 	case "memory":
 		return c.memoryFields()
+	case "stats":
+		return c.Statistics.slowFields()
 	case "commandstats":
 		return c.Statistics.commandFields()
 	case "latencystats":

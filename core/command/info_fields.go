@@ -47,28 +47,43 @@ func infoLayout(section string) string {
 	return ""
 }
 
+// parsedLayout is a parsed infoLayout.
+type parsedLayout struct {
+	// fields have the values that stand in for missing ones.
+	fields  []Field
+	indexOf map[string]int
+}
+
+// parsedLayouts holds the layout of each section.
+var parsedLayouts = func() map[string]parsedLayout {
+	layouts := map[string]parsedLayout{}
+	for _, section := range infoSections {
+		layout := parsedLayout{indexOf: map[string]int{}}
+		for word := range strings.FieldsSeq(infoLayout(section.name)) {
+			name, value, ok := strings.Cut(word, "=")
+			if !ok {
+				value = "0"
+			}
+			layout.indexOf[name] = len(layout.fields)
+			layout.fields = append(layout.fields, Field{name, value})
+		}
+		layouts[section.name] = layout
+	}
+	return layouts
+}()
+
 // arrange puts a section's fields in Redis's order and adds the missing ones. Ember's own fields
-// come last.
-func arrange(section string, fields []Field) []Field {
-	var arranged []Field
-	known := make(map[string]int, len(fields))
-	for i, field := range fields {
-		known[field.Name] = i
-	}
-	taken := make([]bool, len(fields))
-	for name := range strings.FieldsSeq(infoLayout(section)) {
-		name, value, ok := strings.Cut(name, "=")
-		if !ok {
-			value = "0"
-		}
-		if i, given := known[name]; given {
-			taken[i], value = true, fields[i].Value
-		}
-		arranged = append(arranged, Field{name, value})
-	}
-	for i, field := range fields {
-		if !taken[i] {
-			arranged = append(arranged, field)
+// come last. The result reuses the memory of room.
+func arrange(room []Field, section string, lists ...[]Field) []Field {
+	layout := parsedLayouts[section]
+	arranged := append(room[:0], layout.fields...)
+	for _, fields := range lists {
+		for _, field := range fields {
+			if i, known := layout.indexOf[field.Name]; known {
+				arranged[i] = field
+			} else {
+				arranged = append(arranged, field)
+			}
 		}
 	}
 	return arranged

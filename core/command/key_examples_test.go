@@ -83,6 +83,7 @@ XGROUP CREATE @stream h 0; XGROUP CREATE @stream h 0 MKSTREAM; XGROUP SETID @str
 XGROUP DESTROY @stream g; XGROUP CREATECONSUMER @stream g d; XGROUP DELCONSUMER @stream g c
 XDELEX @stream ACKED IDS 1 1-1; XACKDEL @stream g DELREF IDS 1 1-1; XNACK @stream g FAIL IDS 1 1-1
 XCFGSET @stream IDMP-MAXSIZE 5
+XIDMPRECORD @stream p i 1-1
 XINFO STREAM @stream; XINFO GROUPS @stream; XINFO CONSUMERS @stream g
 ` + newerOptions
 

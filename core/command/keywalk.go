@@ -6,6 +6,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/core/slots"
 )
 
 // Continuation is the remainder of a long-running command. Each call does a bounded amount of work;
@@ -68,7 +69,9 @@ func (w *keyWalk) next(wall int64) (reply [][]byte, done bool) {
 func (w *keyWalk) step(wall int64, keys int) (done bool) {
 	all := string(w.pattern) == "*" // the only pattern that also matches the empty key
 	w.cursor = scanDatabase(w.space, w.database, w.cursor, keys, func(key []byte, value keyspace.Value) {
-		if !value.Expired(wall) && (all || globMatch(w.pattern, key, false)) {
+		// No key is pinned in standalone mode, where the slot is another.
+		present := !value.Expired(wall) || w.space.Pinned(slots.Of(key), key)
+		if present && (all || globMatch(w.pattern, key, false)) {
 			w.take(key)
 		}
 	})

@@ -406,20 +406,18 @@ func listInsert(c *Context) {
 		c.Reply.Int(0)
 		return
 	}
-	number := 0
-	for row := range list.Rows(0) {
-		if c.isElement(row, c.Args[3]) {
-			length := list.Count()
-			if after {
-				number++
-			}
-			c.insertElements(c.Args[1], number, c.Args[4:])
-			c.Reply.Int(int64(length + 1))
-			return
-		}
+	length := list.Count()
+	pivots := c.matches(list, c.Args[3], false, 1, length)
+	if len(pivots) == 0 {
+		c.Reply.Int(-1)
+		return
+	}
+	number := pivots[0]
+	if after {
 		number++
 	}
-	c.Reply.Int(-1)
+	c.insertElements(c.Args[1], number, c.Args[4:])
+	c.Reply.Int(int64(length + 1))
 }
 
 // parseEnd parses LEFT or RIGHT.
@@ -541,13 +539,17 @@ func (c *Context) popCount(options [][]byte) (int64, bool) {
 	switch {
 	case len(options) == 0:
 		return 1, true
-	case len(options) != 2 || !isWord(options[0], "count"):
+	case len(options) < 2 || !isWord(options[0], "count"):
 		c.fail(errSyntax)
 		return 0, false
 	}
 	count, ok := keyspace.ParseInteger(options[1])
 	if !ok || count <= 0 {
 		c.fail(errPopCount)
+		return 0, false
+	}
+	if len(options) > 2 {
+		c.fail(errSyntax)
 		return 0, false
 	}
 	return count, true

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"bytes"
 	"math"
 	"slices"
 
@@ -14,13 +13,6 @@ const (
 	errNegativeCount Error = "ERR COUNT can't be negative"
 	errNegativeMax   Error = "ERR MAXLEN can't be negative"
 )
-
-// isElement reports whether a row equals element.
-func (c *Context) isElement(row keyspace.Row, element []byte) bool {
-	text := row.Text(&c.scratch)
-	c.chargeScan(min(len(text), len(element)))
-	return bytes.Equal(text, element)
-}
 
 func listRemove(c *Context) {
 	count, ok := c.integer(c.Args[2])
@@ -63,21 +55,17 @@ func listRemove(c *Context) {
 // matches returns the indexes of up to limit elements that equal element. It examines at most among
 // elements, from the front or from the back.
 func (c *Context) matches(list keyspace.Value, element []byte, backward bool, limit, among int) (numbers []int) {
-	rows, number, step := list.Rows(0), 0, 1
-	if backward {
-		number, step = list.Count()-1, -1
-		rows = list.RowsBackward(number)
-	}
-	for row := range rows {
-		if among == 0 || len(numbers) == limit {
-			break
+	examined := among
+	for number := range list.Indexes(element, backward, among) {
+		if numbers = append(numbers, number); len(numbers) < limit {
+			continue
 		}
-		if c.isElement(row, element) {
-			numbers = append(numbers, number)
+		if examined = number + 1; backward {
+			examined = list.Count() - number
 		}
-		number += step
-		among--
+		break
 	}
+	c.Work += examined * (scanWork + len(element)/bytesPerWork)
 	return numbers
 }
 

@@ -9,6 +9,7 @@ import (
 
 var evictionPolicies = []string{
 	"volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl", "allkeys-lru", "allkeys-lfu", "allkeys-random", "noeviction",
+	"volatile-lrm", "allkeys-lrm",
 }
 
 // evict evicts keys as a node does above maxmemory, and checks the access data of the remaining

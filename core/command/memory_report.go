@@ -26,9 +26,15 @@ type MemoryReport struct {
 	// Scripts is the number of cached scripts, and ScriptBytes their size. LuaBytes is the size of
 	// the Lua values.
 	Scripts, ScriptBytes, LuaBytes int64
+	// Functions describes the function libraries.
+	Functions FunctionMemory
 	// Freeing is set while deleted keys still hold memory.
 	Freeing bool
 }
+
+// FunctionMemory counts the libraries and their functions. CodeBytes is the size of their code, and
+// LuaBytes that of their Lua values.
+type FunctionMemory struct{ Libraries, Functions, CodeBytes, LuaBytes int64 }
 
 // overhead returns the memory that is not data.
 func (m *MemoryReport) overhead() int64 { return m.Space.Tables + m.Space.Expiry + m.Clients + m.Links }
@@ -48,7 +54,7 @@ func (m *MemoryReport) resident() int64 {
 // memoryFields returns the lines of INFO memory.
 func (c *Context) memoryFields() []Field {
 	m := c.Server.Memory()
-	var l fieldList
+	l := make(fieldList, 0, 64)
 	l.size("used_memory", m.Used)
 	l.size("used_memory_rss", m.resident())
 	l.size("used_memory_peak", m.Peak)
@@ -66,12 +72,12 @@ func (c *Context) memoryFields() []Field {
 	l.add("used_memory_lua_human", HumanBytes(m.LuaBytes))
 	l.number("used_memory_scripts_eval", m.ScriptBytes)
 	l.number("number_of_cached_scripts", m.Scripts)
-	l.number("number_of_functions", 0)
-	l.number("number_of_libraries", 0)
-	l.number("used_memory_vm_functions", 0)
-	l.size("used_memory_vm_total", m.LuaBytes)
-	l.number("used_memory_functions", 0)
-	l.size("used_memory_scripts", m.ScriptBytes)
+	l.number("number_of_functions", m.Functions.Functions)
+	l.number("number_of_libraries", m.Functions.Libraries)
+	l.number("used_memory_vm_functions", m.Functions.LuaBytes)
+	l.size("used_memory_vm_total", m.LuaBytes+m.Functions.LuaBytes)
+	l.number("used_memory_functions", m.Functions.CodeBytes)
+	l.size("used_memory_scripts", m.ScriptBytes+m.Functions.CodeBytes)
 	l.size("maxmemory", cmp.Or(m.Bound, c.Settings.MaxMemory))
 	l.add("maxmemory_policy", c.Settings.PolicyName())
 	l.add("allocator_frag_ratio", ratio(m.held(), m.Used))

@@ -29,5 +29,5 @@ var lolwutSpec = &Spec{
 	Name: "lolwut", Arity: -1, Flags: ReadOnly | Fast,
 	Group: "server", Since: "5.0.0", Summary: "Returns the version of Redis that the server reports.", Complexity: "O(1)",
 	Arguments: []Argument{{Name: "version", Type: IntegerArgument, Token: "VERSION", Optional: true}},
-	Run:       func(c *Context) { c.Reply.Verbatim("txt", "Redis ver. "+Version+"\n") },
+	Run:       func(c *Context) { c.Reply.Verbatim("txt", "Redis ver. "+c.version()+"\n") },
 }

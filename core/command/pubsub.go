@@ -103,6 +103,10 @@ func Deliver(sessions *session.Registry, shard bool, channel, message []byte) in
 
 // publish replies with the number of subscribers on this node only, as Redis Cluster does.
 func publish(c *Context) {
+	if c.standalone() && string(c.Args[1]) == switchChannel {
+		c.fail(errSwitchChannel)
+		return
+	}
 	delivered := Deliver(c.Sessions, false, c.Args[1], c.Args[2])
 	c.Server.Broadcast(false, c.Args[1], c.Args[2])
 	c.Reply.Int(int64(delivered))

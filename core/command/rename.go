@@ -86,20 +86,25 @@ func (c *Context) rename(replace bool) (renamed, ok bool) {
 	if string(key) == string(name) {
 		return replace, true
 	}
-	if value.Type() != keyspace.String {
-		return c.renameCollection(key, name, replace), true
+	if value.Type() != keyspace.String || value.Len() > maxCopiedString {
+		return c.renameInPlace(key, name, value.Type(), replace), true
 	}
 	c.SetEvent(eventUnnamed)
 	c.chargeValue(value) // a string is copied
 	expireAt := value.ExpireAt()
 	text := value.Append(nil) // copy, because looking up name may invalidate value
-	if _, taken := c.find(name); taken && !replace {
+	old, taken := c.find(name)
+	if taken && !replace {
 		return false, true
 	}
+	oldType := old.Type()
 	c.set(name, text, expireAt)
 	c.Space.CopyAccess(c.Slot, name, value)
 	c.Apply(keyspace.Mutation{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
 	c.addRenameEvents(key, name)
+	if taken {
+		c.addOverwriteEvents(name, oldType, keyspace.String)
+	}
 	return true, true
 }
 
@@ -111,11 +116,16 @@ func (c *Context) addRenameEvents(key, name []byte) {
 	c.addEvent("rename_to", name)
 }
 
-// renameCollection renames a collection in constant time. It reports false if the new name exists
-// and replace is not set.
-func (c *Context) renameCollection(key, name []byte, replace bool) bool {
+// maxCopiedString is the length of the longest string that RENAME copies.
+const maxCopiedString = 256
+
+// renameInPlace renames a key in constant time. It reports false if the new name exists and replace
+// is not set.
+func (c *Context) renameInPlace(key, name []byte, kind keyspace.Type, replace bool) bool {
 	c.SetEvent(eventUnnamed)
-	if _, taken := c.find(name); taken {
+	old, taken := c.find(name)
+	oldType := old.Type()
+	if taken {
 		if !replace {
 			return false
 		}
@@ -123,6 +133,9 @@ func (c *Context) renameCollection(key, name []byte, replace bool) bool {
 	}
 	c.Apply(keyspace.Mutation{Kind: keyspace.Rename, Slot: c.Slot, Key: key, Value: name})
 	c.addRenameEvents(key, name)
+	if taken {
+		c.addOverwriteEvents(name, oldType, kind)
+	}
 	return true
 }
 

@@ -23,7 +23,7 @@ func role(c *Context) {
 		for _, replica := range status.Replicas {
 			c.Reply.Array(3)
 			c.Reply.BulkString(replica.Node.Host)
-			c.Reply.BulkString(strconv.Itoa(int(replica.Node.ClientPort)))
+			c.Reply.BulkString(strconv.Itoa(int(dataPort(c.Session, &replica.Node))))
 			c.Reply.BulkString(strconv.FormatUint(replica.Offset, 10))
 		}
 		return
@@ -41,7 +41,7 @@ func role(c *Context) {
 	c.Reply.Array(5)
 	c.Reply.BulkString("slave")
 	c.Reply.BulkString(primary.Host)
-	c.Reply.Int(int64(primary.ClientPort))
+	c.Reply.Int(int64(dataPort(c.Session, &primary)))
 	c.Reply.BulkString(state)
 	c.Reply.Int(int64(status.Offset))
 }

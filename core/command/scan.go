@@ -44,7 +44,7 @@ func (c *Context) scanKey(options *scanOptions, key []byte, value keyspace.Value
 	c.chargeScan(len(key))
 	switch {
 	case options.pattern != nil && !globMatch(options.pattern, key, false):
-	case value.Expired(c.Wall):
+	case value.Expired(c.Wall) && !c.Space.Pinned(c.keySlot(key), key):
 		return append(expired, bytes.Clone(key))
 	case options.typeName != nil && !isWord(options.typeName, value.Type().String()):
 	default:

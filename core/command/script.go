@@ -172,7 +172,9 @@ func (c *Context) evaluate(call ScriptCall) {
 				c.allData()
 			}
 			call.Script, call.Keys, call.Args = c.Args[1], rest[:count], rest[count:]
-			scripts.RunScript(c, &call)
+			c.scriptCall = call
+			scripts.RunScript(c, &c.scriptCall)
+			c.scriptCall = ScriptCall{}
 		}
 	}
 }

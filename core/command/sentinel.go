@@ -24,6 +24,7 @@ var sentinelSpecs = []*Spec{{
 		sentinelSpec("slaves", "Describes the replicas.", true, sentinelReplicas),
 		sentinelSpec("sentinels", "Describes the other nodes, which answer these commands too.", true, sentinelPeers),
 		sentinelSpec("failover", "Starts a coordinated failover to an in-sync replica.", true, sentinelFailover),
+		sentinelSpec("ckquorum", "Checks that enough nodes are reachable for a failover.", true, sentinelQuorum),
 		sentinelSpec("myid", "Returns the ID of this node.", false, func(s *sentinelView) { s.Reply.BulkString(s.view.Self.String()) }),
 		helpSpec("sentinel", "sentinel", "6.2.0", 0),
 	},
@@ -33,16 +34,36 @@ const (
 	errNoSentinel    Error = "ERR SENTINEL is available only in standalone mode"
 	errNoSuchPrimary Error = "ERR No such master with that name"
 	errNoGoodReplica Error = "NOGOODSLAVE No suitable replica to promote"
-	// switchChannel is the channel on which a node announces a new primary.
-	switchChannel = "+switch-master"
+	errOutOfTouch    Error = "IDONTKNOW This node is out of touch with the others"
 )
 
-// sentinelView is the shard as one Sentinel command sees it.
+// Sentinel is what a node knows about its shard in standalone mode, besides the configuration.
+type Sentinel interface {
+	// PrimaryUp reports whether the node has reason to believe that the primary serves.
+	PrimaryUp() bool
+	// InTouch reports whether the node would learn of a failover: the primary is up, or a majority
+	// of the voters is usable.
+	InTouch() bool
+	// UsableVoters returns the number of voters that the node reaches, including itself.
+	UsableVoters() int
+	// Port returns another member's plain or TLS Sentinel port, or 0 if none is known.
+	Port(id topology.NodeID, tls bool) uint16
+}
+
+// sentinelView is the shard as one client sees it.
 type sentinelView struct {
 	*Context
+	client  *session.Session
 	view    *topology.View
 	shard   topology.Shard
 	primary topology.Node
+}
+
+func newSentinelView(c *Context, client *session.Session) *sentinelView {
+	s := &sentinelView{Context: c, client: client, view: c.Server.View()}
+	s.shard, _ = s.view.State.ShardOf(s.view.Self)
+	s.primary, _ = s.view.State.Node(s.shard.Primary)
+	return s
 }
 
 // sentinelSpec returns a subcommand of SENTINEL. If named is set, it takes the primary's name.
@@ -58,31 +79,39 @@ func sentinelSpec(name, summary string, named bool, run func(*sentinelView)) *Sp
 		spec.Flags = Admin | NoScript | Stale
 	}
 	spec.Run = func(c *Context) {
-		s := sentinelView{Context: c, view: c.Server.View()}
-		s.shard, _ = s.view.State.ShardOf(s.view.Self)
-		s.primary, _ = s.view.State.Node(s.shard.Primary)
+		// Some clients take nil for the final answer, and ask another Sentinel only if this one is
+		// down.
+		mustBeCurrent := name == "get-master-addr-by-name" || c.Session.Sentinel && name != "ckquorum" && name != "myid"
 		switch unknown := named && string(c.Args[2]) != c.Settings.SentinelName; {
-		case !c.standalone():
+		case !c.standalone() || c.Sentinel == nil:
 			c.fail(errNoSentinel)
+		// Some clients take whatever answers SENTINEL MASTERS for a Sentinel.
+		case c.Session.PrimaryPort:
+			c.fail(Error(fmt.Sprintf("ERR unknown command '%s': this is the primary port", cString(c.Args[0]))))
 		case unknown && name == "get-master-addr-by-name":
 			c.Reply.NullArray()
 		case unknown:
 			c.fail(errNoSuchPrimary)
+		case mustBeCurrent && !c.Sentinel.InTouch() && c.InTransaction:
+			c.fail(errOutOfTouch)
+		case mustBeCurrent && !c.Sentinel.InTouch():
+			c.Session.CloseAfterReply = true
 		default:
-			run(&s)
+			run(newSentinelView(c, c.Session))
 		}
 	}
 	return spec
 }
 
-// confirmed reports whether the node has reason to believe that the primary serves: it is the
-// primary and has not given up on its lease, or it is a replica that hears the primary. Otherwise
-// the node may be cut off from a failover, and clients must ask another one.
-func (s *sentinelView) confirmed() bool {
-	if owner, _ := s.view.State.Owner(0); owner.ID != s.shard.ID || s.view.Outdated {
-		return false
+// primaryUp reports whether the primary is shown without the flag s_down.
+func (s *sentinelView) primaryUp() bool { return s.Sentinel.InTouch() && s.Sentinel.PrimaryUp() }
+
+// dataPort returns a node's client port of the same kind as a client's connection, if it has one.
+func dataPort(client *session.Session, node *topology.Node) uint16 {
+	if client.TLS && node.TLSPort != 0 {
+		return node.TLSPort
 	}
-	return s.shard.Primary == s.view.Self || s.Server.Copies().Linked
+	return node.ClientPort
 }
 
 // sentinelHost returns the host at which clients reach a node. It is empty only for a single node
@@ -98,21 +127,38 @@ func sentinelHost(view *topology.View, node *topology.Node) string {
 func (s *sentinelView) address(node *topology.Node) (host, port string) {
 	if host = sentinelHost(s.view, node); host == "" {
 		host = "127.0.0.1"
-		if local, err := netip.ParseAddrPort(s.Session.LocalAddress); err == nil {
+		if local, err := netip.ParseAddrPort(s.client.LocalAddress); err == nil {
 			host = local.Addr().Unmap().String()
 		}
 	}
-	if s.Session.TLS {
-		return host, strconv.Itoa(int(node.TLSPort))
-	}
-	return host, strconv.Itoa(int(node.ClientPort))
+	return host, strconv.Itoa(int(dataPort(s.client, node)))
 }
 
-func sentinelAddress(s *sentinelView) {
-	if !s.confirmed() {
-		s.Reply.NullArray()
-		return
+// peerPort returns the port at which the client can use another node as it uses this one, or "".
+func (s *sentinelView) peerPort(node *topology.Node) string {
+	port := dataPort(s.client, node)
+	if s.client.Sentinel {
+		port = s.Sentinel.Port(node.ID, s.client.TLS)
 	}
+	if port == 0 || node.ID == s.view.Self {
+		return ""
+	}
+	return strconv.Itoa(int(port))
+}
+
+// peers returns the nodes that have a peerPort.
+func (s *sentinelView) peers() (peers []topology.Node) {
+	for _, id := range s.shard.Members {
+		if node, _ := s.view.State.Node(id); s.peerPort(&node) != "" {
+			peers = append(peers, node)
+		}
+	}
+	return peers
+}
+
+func (s *sentinelView) quorum() int { return len(s.view.State.Voters())/2 + 1 }
+
+func sentinelAddress(s *sentinelView) {
 	host, port := s.address(&s.primary)
 	s.Reply.Array(2)
 	s.Reply.BulkString(host)
@@ -122,6 +168,9 @@ func sentinelAddress(s *sentinelView) {
 // writeNode describes a node with the fields that all kinds have, and then with more.
 func (s *sentinelView) writeNode(node *topology.Node, name, flags string, more ...string) {
 	host, port := s.address(node)
+	if strings.Contains(flags, "sentinel") {
+		port = s.peerPort(node)
+	}
 	if name == "" {
 		name = host + ":" + port
 	}
@@ -144,9 +193,9 @@ func downUnless(up bool, role string) string {
 }
 
 func (s *sentinelView) writePrimary() {
-	s.writeNode(&s.primary, s.Settings.SentinelName, downUnless(s.confirmed(), "master"),
+	s.writeNode(&s.primary, s.Settings.SentinelName, downUnless(s.primaryUp(), "master"),
 		"role-reported", "master", "config-epoch", strconv.FormatUint(s.shard.Epoch, 10), "num-slaves", strconv.Itoa(len(s.shard.Members)-1),
-		"num-other-sentinels", strconv.Itoa(len(s.shard.Members)-1), "quorum", strconv.Itoa(len(s.view.State.Voters())/2+1))
+		"num-other-sentinels", strconv.Itoa(len(s.peers())), "quorum", strconv.Itoa(s.quorum()))
 }
 
 // sentinelReplicas shows a replica that is not in sync as down, so that clients do not read there.
@@ -165,13 +214,37 @@ func sentinelReplicas(s *sentinelView) {
 	}
 }
 
-// sentinelPeers lists the client ports, because the configuration has no Sentinel ports.
 func sentinelPeers(s *sentinelView) {
-	s.Reply.Array(len(s.shard.Members) - 1)
-	for _, id := range s.shard.Members {
-		if node, _ := s.view.State.Node(id); id != s.view.Self {
-			s.writeNode(&node, id.String(), downUnless(s.view.Reaches(id), "sentinel"))
-		}
+	peers := s.peers()
+	s.Reply.Array(len(peers))
+	for _, node := range peers {
+		s.writeNode(&node, node.ID.String(), downUnless(s.view.Reaches(node.ID), "sentinel"))
+	}
+}
+
+// sentinelQuorum counts the voters, because they decide a failover.
+func sentinelQuorum(s *sentinelView) {
+	usable := s.Sentinel.UsableVoters()
+	if usable < s.quorum() {
+		s.fail(Error(fmt.Sprintf("NOQUORUM %d usable Sentinels. "+
+			"Not enough available Sentinels to reach the majority and authorize a failover", usable)))
+		return
+	}
+	s.Reply.Simple(fmt.Sprintf("OK %d usable Sentinels. Quorum and failover authorization can be reached", usable))
+}
+
+// sentinelFields returns INFO sentinel.
+func (c *Context) sentinelFields() []Field {
+	s, status := newSentinelView(c, c.Session), "sdown"
+	if s.primaryUp() {
+		status = "ok"
+	}
+	host, port := s.address(&s.primary)
+	return []Field{
+		{"sentinel_masters", "1"}, {"sentinel_tilt", "0"}, {"sentinel_tilt_since_seconds", "-1"}, {"sentinel_running_scripts", "0"},
+		{"sentinel_scripts_queue_length", "0"}, {"sentinel_simulate_failure_flags", "0"},
+		{"master0", fmt.Sprintf("name=%s,status=%s,address=%s:%s,slaves=%d,sentinels=%d",
+			c.Settings.SentinelName, status, host, port, len(s.shard.Members)-1, len(s.peers())+1)},
 	}
 }
 
@@ -185,16 +258,6 @@ func sentinelFailover(s *sentinelView) {
 		return
 	}
 	s.ok()
-}
-
-// AnnouncePrimary publishes +switch-master to the node's own subscribers if the primary's address
-// has changed.
-func AnnouncePrimary(c *Context, old, now *topology.Node) {
-	view := c.Server.View()
-	from, to := fmt.Sprint(sentinelHost(view, old), " ", old.ClientPort), fmt.Sprint(sentinelHost(view, now), " ", now.ClientPort)
-	if from != to && sentinelHost(view, old) != "" {
-		Deliver(c.Sessions, false, []byte(switchChannel), []byte(c.Settings.SentinelName+" "+from+" "+to))
-	}
 }
 
 // UsesSentinel reports whether a client uses the node as a Sentinel and not for data.

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"net/netip"
 
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -10,9 +11,14 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// Version is the Redis version that HELLO and INFO report and whose behaviour the commands follow.
-// Clients choose features by it: some assume that version 8 has commands that Redis 7 lacks.
+// Version is the Redis version that an RDB file names as its writer. The setting redis-version
+// determines what HELLO and INFO report.
 const Version = "7.2.11"
+
+// version returns the Redis version that clients see.
+func (c *Context) version() string {
+	return cmp.Or(c.Settings.RedisVersion, settings.DefaultRedisVersion)
+}
 
 // Server is the interface through which commands use the node that runs them.
 type Server interface {

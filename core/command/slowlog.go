@@ -1,10 +1,13 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/settings"
 )
 
 // diagnosticSpecs are the commands for monitoring, debugging and shutting down the server.
@@ -54,15 +57,12 @@ type slowEntry struct {
 	address, named string
 }
 
-// The limits on the number and length of the arguments in an entry.
-const (
-	maxSlowArguments = 32
-	maxSlowArgument  = 128
-)
+// defaultSettings apply where a caller gives none.
+var defaultSettings = settings.Default()
 
-func (l *slowLog) add(e *Execution, amount, maxLength int64) {
+func (l *slowLog) add(e *Execution, amount, maxLength int64, limits *settings.Settings) {
 	l.entries = append(l.entries, slowEntry{
-		id: l.lastID, seconds: e.Wall / 1000, amount: amount, args: e.shownArguments(),
+		id: l.lastID, seconds: e.Wall / 1000, amount: amount, args: e.shownArguments(limits),
 		address: e.Session.Address, named: e.Session.Name,
 	})
 	l.lastID++
@@ -72,14 +72,16 @@ func (l *slowLog) add(e *Execution, amount, maxLength int64) {
 }
 
 // shownArguments truncates the arguments for the slow log, and marks where it did.
-func shownArguments(args [][]byte) []string {
-	shown := make([]string, 0, min(len(args), maxSlowArguments))
+func shownArguments(args [][]byte, limits *settings.Settings) []string {
+	most := int(cmp.Or(limits.SlowlogArguments, defaultSettings.SlowlogArguments))
+	longest := int(min(cmp.Or(limits.SlowlogArgumentLength, defaultSettings.SlowlogArgumentLength), math.MaxInt32))
+	shown := make([]string, 0, min(len(args), most))
 	for i, arg := range args {
 		switch {
-		case len(args) > maxSlowArguments && i == maxSlowArguments-1:
+		case len(args) > most && i == most-1:
 			return append(shown, fmt.Sprintf("... (%d more arguments)", len(args)-i))
-		case len(arg) > maxSlowArgument:
-			shown = append(shown, fmt.Sprintf("%s... (%d more bytes)", arg[:maxSlowArgument], len(arg)-maxSlowArgument))
+		case len(arg) > longest:
+			shown = append(shown, fmt.Sprintf("%s... (%d more bytes)", arg[:longest], len(arg)-longest))
 		default:
 			shown = append(shown, string(arg))
 		}

@@ -146,7 +146,7 @@ func sortElements(c *Context) {
 		}
 	case o.unsorted && o.target == nil && !(c.InScript && c.standalone()):
 	default: // a set has no order of its own, so it is sorted before it is stored
-		if !c.sort(&o, sorted) {
+		if sorted, ok = c.sort(&o, sorted); !ok {
 			c.fail(errNotScores)
 			return
 		}
@@ -169,44 +169,64 @@ func sortElements(c *Context) {
 	}
 }
 
-// sort sorts elements. It reports false if they must be numbers and are not.
-func (c *Context) sort(o *sortOptions, elements [][]byte) bool {
-	type scored struct {
-		score keyspace.Score
-		// weight is what BY selects, for ALPHA.
-		weight, text []byte
+// sortItem is an element with what it is sorted by.
+type sortItem struct {
+	score keyspace.Score
+	// weight is what BY selects, for ALPHA.
+	weight, text []byte
+}
+
+func (o *sortOptions) compare(a, b sortItem) int {
+	order := cmp.Compare(a.score, b.score)
+	if order == 0 && o.by != nil {
+		order = bytes.Compare(a.weight, b.weight)
 	}
-	all := make([]scored, len(elements))
-	for i, text := range elements {
-		all[i].text = text
+	if order == 0 {
+		order = bytes.Compare(a.text, b.text)
+	}
+	if o.descending {
+		return -order
+	}
+	return order
+}
+
+// sort returns elements in order, at least up to the end of LIMIT. It reports false if they must be
+// numbers and are not.
+func (c *Context) sort(o *sortOptions, elements [][]byte) ([][]byte, bool) {
+	first, total := selection[sortItem]{compare: o.compare}, int64(len(elements))
+	if end := min(max(o.offset, 0), total) + min(o.count, total); o.count > 0 && end < total {
+		first.limit = int(end)
+	} else {
+		first.items = make([]sortItem, 0, len(elements))
+	}
+	for _, text := range elements {
+		item := sortItem{text: text}
 		if o.by != nil && !o.unsorted {
 			if text = c.lookUpPattern(o.by, text); o.alphabetic {
-				all[i].weight = text
+				item.weight = text
 			}
 		}
 		if !o.alphabetic && !o.unsorted {
 			var ok bool
-			if all[i].score, ok = sortScore(text); !ok {
-				return false
+			if item.score, ok = sortScore(text); !ok {
+				return nil, false
 			}
 		}
+		first.add(item)
 	}
-	slices.SortFunc(all, func(a, b scored) int {
-		order := cmp.Or(cmp.Compare(a.score, b.score), bytes.Compare(a.weight, b.weight), bytes.Compare(a.text, b.text))
-		if o.descending {
-			return -order
-		}
-		return order
-	})
-	for i := range all {
-		elements[i] = all[i].text
+	elements = elements[:0]
+	for _, item := range first.sorted() {
+		elements = append(elements, item.text)
 	}
-	return true
+	return elements, true
 }
 
 // sortScore parses a number like C's strtod: it allows leading whitespace, and an empty string is
 // 0.
 func sortScore(text []byte) (keyspace.Score, bool) {
+	if score, ok := parseScore(text); ok {
+		return score, true
+	}
 	if end := bytes.IndexByte(text, 0); end >= 0 {
 		text = text[:end]
 	}

@@ -31,6 +31,37 @@ type callCount struct {
 	spent                   time.Duration
 	// histogram is nil until a duration is recorded.
 	histogram *histogram
+	slow      slowCount
+}
+
+// slowCount sums up the executions that have entered the slow log.
+type slowCount struct {
+	count          uint64
+	total, longest time.Duration
+}
+
+func (s *slowCount) add(more slowCount) {
+	s.count += more.count
+	s.total += more.total
+	s.longest = max(s.longest, more.longest)
+}
+
+// slowFields returns the fields of INFO stats about the slow log.
+func (s *Statistics) slowFields() []Field {
+	var all slowCount
+	for i := range s.calls {
+		all.add(s.calls[i].slow)
+	}
+	return []Field{
+		{"slowlog_commands_count", strconv.FormatUint(all.count, 10)},
+		{"slowlog_commands_time_ms_max", formatMilliseconds(all.longest)},
+		{"slowlog_commands_time_ms_sum", formatMilliseconds(all.total)},
+	}
+}
+
+// formatMilliseconds formats a duration with two decimals.
+func formatMilliseconds(d time.Duration) string {
+	return fmt.Sprintf("%d.%02d", d.Milliseconds(), d.Microseconds()/10%100)
 }
 
 // errorCount is one error code's line in INFO errorstats.
@@ -65,14 +96,20 @@ type Execution struct {
 }
 
 // Keep copies what is needed from Args, for an execution that outlives its arguments.
-func (e *Execution) Keep() { e.kept, e.Args = e.shownArguments(), nil }
+// It truncates them as the default settings do.
+func (e *Execution) Keep() { e.KeepWithin(&defaultSettings) }
+
+// KeepWithin is Keep with the given limits of the slow log.
+func (e *Execution) KeepWithin(limits *settings.Settings) {
+	e.kept, e.Args = e.shownArguments(limits), nil
+}
 
 // shownArguments returns what the slow log shows of the arguments.
-func (e *Execution) shownArguments() []string {
+func (e *Execution) shownArguments(limits *settings.Settings) []string {
 	if e.kept != nil {
 		return e.kept
 	}
-	return shownArguments(e.Row.redacted(e.Args))
+	return shownArguments(e.Row.redacted(e.Args), limits)
 }
 
 // Executed counts an execution, and whether it replied with an error. Took or TookTogether records
@@ -100,7 +137,8 @@ func (s *Statistics) Postponed(spec *Spec) { s.calls[spec.number].calls-- }
 func (s *Statistics) Took(e *Execution, settings *settings.Settings) {
 	s.took(e.Row, e.Duration, 1)
 	if settings.SlowlogSlowerThan >= 0 && e.Duration.Microseconds() >= settings.SlowlogSlowerThan && !e.Row.Flags.Has(SkipSlowlog) {
-		s.slow.add(e, e.Duration.Microseconds(), settings.SlowlogMaxLength)
+		s.slow.add(e, e.Duration.Microseconds(), settings.SlowlogMaxLength, settings)
+		s.calls[e.Row.number].slow.add(slowCount{1, e.Duration, e.Duration})
 	}
 	s.recordSpike(e, settings)
 }
@@ -205,6 +243,10 @@ func (s *Statistics) commandFields() []Field {
 			fmt.Sprintf("calls=%d,usec=%d,usec_per_call=%d.%02d,rejected_calls=%d,failed_calls=%d",
 				c.calls, micros, hundredths/100, hundredths%100, c.rejected, c.failed),
 		})
+		if slow := c.slow; slow.count > 0 {
+			fields[len(fields)-1].Value += fmt.Sprintf(",slowlog_count=%d,slowlog_time_ms_sum=%s,slowlog_time_ms_max=%s",
+				slow.count, formatMilliseconds(slow.total), formatMilliseconds(slow.longest))
+		}
 	}
 	return fields
 }

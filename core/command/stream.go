@@ -218,7 +218,7 @@ func (c *Context) parseAdd() (o addOptions, fields [][]byte, ok bool) {
 		c.fail(err)
 		return o, nil, false
 	}
-	if o.once.producer != nil && !o.anyID {
+	if o.once.producer != nil && !o.anyID && !c.replaysAOF() {
 		c.fail(errIdempotenceID)
 		return o, nil, false
 	}
@@ -252,7 +252,7 @@ func streamAdd(c *Context) {
 		if o.once.iid == nil {
 			o.once.iid = contentID(fields)
 		}
-		if c.answerDuplicate(key, stream, &o.once) {
+		if o.anyID && c.answerDuplicate(key, stream, &o.once) {
 			return
 		}
 	}

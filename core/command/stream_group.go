@@ -101,7 +101,7 @@ func groupCreate(c *Context) {
 	if !found {
 		change.State(keyspace.StreamState{})
 	}
-	change.Group(name, id, o.read)
+	change.Group(name, id, min(o.read, int64(stream.Added)))
 	c.applyStream(key, change)
 	c.ok()
 }
@@ -126,7 +126,7 @@ func groupSetID(c *Context) {
 		}
 	}
 	change := c.beginStream()
-	change.Group(c.Args[3], id, o.read)
+	change.Group(c.Args[3], id, min(o.read, int64(stream.Added)))
 	c.applyStream(c.Args[2], change)
 	c.ok()
 }

@@ -49,6 +49,18 @@ var (
 		},
 		Run: configureStream,
 	}
+	recordAddSpec = &Spec{
+		Name: "xidmprecord", Arity: 5, Flags: Write | DenyOOM | Fast, Categories: StreamCategory, Keys: oneKey("RW update"),
+		Group: "stream", Since: "8.6.2", Summary: "Makes a stream remember an idempotent ID for an entry that it has.",
+		Complexity: "O(log(N)) in the number of entries",
+		Arguments: []Argument{
+			{Name: "key", Type: KeyArgument},
+			{Name: "pid", Type: StringArgument},
+			{Name: "iid", Type: StringArgument},
+			{Name: "stream-id", Type: StringArgument},
+		},
+		Run: recordAdd,
+	}
 )
 
 const (
@@ -57,6 +69,11 @@ const (
 	errNoAutoProducer   Error = "ERR syntax error, IDMPAUTO requires a non-empty producer ID"
 	errNoProducer       Error = "ERR syntax error, IDMP requires a non-empty producer ID"
 	errNoIdempotentID   Error = "ERR syntax error, IDMP requires a non-empty idempotent ID"
+	errEmptyProducer    Error = "ERR producer ID must be non-empty"
+	errEmptyIID         Error = "ERR idempotent ID must be non-empty"
+	errNoSuchEntry      Error = "ERR No such message in stream"
+	errIIDTaken         Error = "ERR IID already exists for this producer with a different stream ID"
+	errEntryHasIID      Error = "ERR the entry already has another IID of this producer"
 	errNoStreamSetting  Error = "ERR At least one parameter must be specified"
 	errDurationTwice    Error = "ERR IDMP-DURATION specified multiple times"
 	errDurationRange    Error = "ERR IDMP-DURATION must be between 1 and 86400 seconds"
@@ -133,28 +150,94 @@ func (s *idempotence) expired(e keyspace.PendingEntry, wall int64) bool {
 	return wall-e.Delivered >= 1000*s.seconds
 }
 
-// answerDuplicate replies with the ID of the earlier entry, if the stream remembers the IID.
-func (c *Context) answerDuplicate(key []byte, stream keyspace.StreamView, a *idempotentAdd) bool {
+// earlierAdd returns the ID of the entry that an IID has added, if the stream remembers it.
+func (c *Context) earlierAdd(stream keyspace.StreamView, a *idempotentAdd) (id keyspace.StreamID, found bool) {
 	producer, found := stream.Group(a.producer)
 	if !found {
-		return false
+		return id, false
 	}
 	consumer, found := producer.Consumer(a.iid)
 	if !found {
-		return false
+		return id, false
 	}
 	s := c.idempotenceOf(stream)
 	for e := range consumer.Pending(keyspace.StreamID{}) {
 		if !s.expired(e, c.Wall) {
-			c.writeID(e.ID)
-			change := c.beginStream()
-			change.Consumer(idempotenceGroup, duplicateName, s.duplicate+1, -1)
-			c.SetEvent(eventUnnamed)
-			c.applyStream(key, change)
-			return true
+			return e.ID, true
 		}
 	}
-	return false
+	return id, false
+}
+
+// answerDuplicate replies with the ID of the earlier entry, if the stream remembers the IID.
+func (c *Context) answerDuplicate(key []byte, stream keyspace.StreamView, a *idempotentAdd) bool {
+	id, found := c.earlierAdd(stream, a)
+	if found {
+		c.writeID(id)
+		change := c.beginStream()
+		change.Consumer(idempotenceGroup, duplicateName, c.idempotenceOf(stream).duplicate+1, -1)
+		c.SetEvent(eventUnnamed)
+		c.applyStream(key, change)
+	}
+	return found
+}
+
+// replaysAOF reports whether the command comes from an AOF of Redis. There, XADD IDMP has the ID
+// that it generated, and is never a duplicate.
+func (c *Context) replaysAOF() bool {
+	_, replays := c.Server.(interface{ ReplaysAOF() })
+	return replays
+}
+
+// recordAdd implements XIDMPRECORD, with which a rewritten AOF of Redis restores the IIDs.
+func recordAdd(c *Context) {
+	key, a := c.Args[1], idempotentAdd{producer: append([]byte(producerPrefix), c.Args[2]...), iid: c.Args[3]}
+	id, ok := c.streamID(c.Args[4], 0)
+	switch {
+	case !ok:
+		return
+	case len(c.Args[2]) == 0:
+		c.fail(errEmptyProducer)
+		return
+	case len(a.iid) == 0:
+		c.fail(errEmptyIID)
+		return
+	}
+	stream, found, ok := c.findStream(key)
+	if !ok {
+		return
+	} else if !found {
+		c.fail(errNoKey)
+		return
+	}
+	earlier, known := c.earlierAdd(stream, &a)
+	switch at := stream.CountBefore(id); {
+	case at == stream.Len() || stream.At(at) != id:
+		c.fail(errNoSuchEntry)
+	case known && earlier != id:
+		c.fail(errIIDTaken)
+	case known:
+		c.ok()
+	case c.hasIID(stream, a.producer, id):
+		c.fail(errEntryHasIID) // an entry can be pending for only one consumer
+	default:
+		change := c.beginStream()
+		c.rememberAdd(&change, stream, &a, id)
+		c.SetEvent(eventUnnamed)
+		c.applyStream(key, change)
+		c.ok()
+	}
+}
+
+// hasIID reports whether a producer has an unexpired IID for an entry.
+func (c *Context) hasIID(stream keyspace.StreamView, name []byte, id keyspace.StreamID) bool {
+	producer, found := stream.Group(name)
+	if !found {
+		return false
+	}
+	s := c.idempotenceOf(stream)
+	e, found := producer.PendingEntry(id)
+	return found && !s.expired(e, c.Wall)
 }
 
 // rememberAdd adds to a change that an IID has added an entry.
@@ -191,7 +274,10 @@ func (c *Context) pruneProducers(change *keyspace.StreamChange, stream keyspace.
 			if left--; left < 0 || !isProducer(producer) {
 				break
 			}
-			if last, _ := producer.PendingEntry(producer.LastPending()); s.expired(last, c.Wall) && !bytes.Equal(producer.Name, own) {
+			if bytes.Equal(producer.Name, own) {
+				continue
+			}
+			if last, _ := producer.PendingEntry(producer.LastPending()); s.expired(last, c.Wall) {
 				change.RemoveGroup(producer.Name)
 			}
 		}

@@ -61,7 +61,7 @@ func streamInfo(c *Context) {
 	c.Reply.Map(fields)
 	nodes := int64(0)
 	if entries := max(c.Settings.StreamNodeEntries, 1); stream.Len() > 0 {
-		nodes = (int64(stream.Len()) + entries - 1) / entries
+		nodes = (int64(stream.Len())-1)/entries + 1
 	}
 	c.fieldInt("length", stream.Len())
 	c.fieldInt("radix-tree-keys", int(nodes))
@@ -188,7 +188,7 @@ func (c *Context) writeProgress(stream keyspace.StreamView, group keyspace.Strea
 	case read == keyspace.UnknownRead:
 		c.Reply.Null()
 	default:
-		c.Reply.Int(added - read)
+		c.Reply.Int(max(added-read, 0)) // XSETID can lower added
 	}
 }
 

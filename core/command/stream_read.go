@@ -221,7 +221,7 @@ func (r *streamRead) read(c *Context, i int) bool {
 	}
 	var claimed []keyspace.PendingEntry
 	if r.claims && r.newer[i] {
-		claimed = r.claimable(c, stream, group)
+		claimed = r.claimable(c, key, stream, group)
 	}
 	if history := r.ofGroup && !r.newer[i]; !history && len(claimed) == 0 && (stream.Len() == 0 || stream.TopID().Compare(from) <= 0) {
 		if r.ofGroup {

@@ -2,6 +2,7 @@ package command
 
 import (
 	"slices"
+	"sort"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 )
@@ -221,17 +222,72 @@ func (c *Context) trimByPolicy(key []byte, t *trimming) int {
 			end = group.LastID
 		}
 	}
-	var ids []keyspace.StreamID
+	// The entries are checked in batches, which lets each group be read in order.
+	var ids, batch []keyspace.StreamID
+	size := 1
 	for entry := range stream.Entries(keyspace.StreamID{}, end, false) {
 		if int64(len(ids)) >= excess || t.byID && entry.ID.Compare(t.minID) >= 0 {
 			break
 		}
-		if c.chargeElements(1); !c.isReferenced(groups, entry.ID, nil) {
-			ids = append(ids, entry.ID)
+		if batch = append(batch, entry.ID); len(batch) == size {
+			ids, batch = append(ids, c.withoutPending(groups, batch)...), batch[:0]
+			size = min(2*size, maxTrimBatch)
 		}
 	}
+	ids = append(ids, c.withoutPending(groups, batch)...)
+	ids = ids[:min(int64(len(ids)), max(excess, 0))]
 	if t.policy == deleteReferences {
 		c.acknowledgeEverywhere(key, ids)
+	}
+	c.removeOldest(key, ids)
+	return len(ids)
+}
+
+const maxTrimBatch = 1024
+
+// withoutPending removes from ascending IDs those that are pending in one of the groups.
+func (c *Context) withoutPending(groups []keyspace.StreamGroup, ids []keyspace.StreamID) []keyspace.StreamID {
+	c.chargeElements(len(ids) * (1 + len(groups)))
+	for _, group := range groups {
+		kept, rest := ids[:0], ids
+		for len(rest) > 0 {
+			kept, rest = skipPending(group, kept, rest)
+		}
+		ids = kept
+	}
+	return ids
+}
+
+// skipPending moves the first IDs of rest to kept, except for those that are pending in a group. It
+// stops after many pending entries that are not among the IDs, so that the caller searches again.
+func skipPending(group keyspace.StreamGroup, kept, rest []keyspace.StreamID) (_, _ []keyspace.StreamID) {
+	const maxOthers = 16
+	others := 0
+	for e := range group.Pending(rest[0]) {
+		for len(rest) > 0 && rest[0].Compare(e.ID) < 0 {
+			kept, rest = append(kept, rest[0]), rest[1:]
+		}
+		if len(rest) > 0 && rest[0] == e.ID {
+			rest = rest[1:]
+		} else {
+			others++
+		}
+		if len(rest) == 0 || others > maxOthers {
+			return kept, rest
+		}
+	}
+	return append(kept, rest...), nil
+}
+
+// removeOldest removes entries with ascending IDs. It trims those before the first entry that
+// stays, which takes a single record.
+func (c *Context) removeOldest(key []byte, ids []keyspace.StreamID) {
+	stream := c.currentStream(key)
+	if leading := sort.Search(len(ids), func(i int) bool { return stream.At(i) != ids[i] }); leading > 0 {
+		change := c.beginStream()
+		trimTo(&change, stream, leading, keyspace.StreamID{})
+		c.applyStream(key, change)
+		ids = ids[leading:]
 	}
 	for part := range slices.Chunk(ids, c.mutationElements()) {
 		change := c.beginStream()
@@ -240,5 +296,4 @@ func (c *Context) trimByPolicy(key []byte, t *trimming) int {
 		}
 		c.applyStream(key, change)
 	}
-	return len(ids)
 }

@@ -3,7 +3,6 @@ package command
 import (
 	"cmp"
 	"math"
-	"slices"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 )
@@ -144,39 +143,53 @@ func streamRelease(c *Context) {
 	}
 }
 
-// claimable returns the pending entries that XREADGROUP CLAIM delivers, longest idle first. It also
-// records in r when the next of the others becomes idle.
-func (r *streamRead) claimable(c *Context, stream keyspace.StreamView, group keyspace.StreamGroup) (entries []keyspace.PendingEntry) {
-	oldest := func() {
-		slices.SortFunc(entries, func(a, b keyspace.PendingEntry) int {
-			return cmp.Or(cmp.Compare(a.Delivered, b.Delivered), a.ID.Compare(b.ID))
-		})
-		if r.limit > 0 && int64(len(entries)) > r.limit {
-			entries = entries[:r.limit]
+// claimable returns the pending entries that XREADGROUP CLAIM delivers, longest idle first. If
+// there are none, it records in r when the next of the others becomes idle.
+func (r *streamRead) claimable(c *Context, key []byte, stream keyspace.StreamView, group keyspace.StreamGroup) []keyspace.PendingEntry {
+	// Few entries are needed if none is idle, and more than the limit if some have been deleted.
+	const growth = 16
+	limit := int(min(cmp.Or(r.limit, math.MaxInt32), math.MaxInt32))
+	for count := min(limit, growth); ; {
+		oldest := c.Space.OldestPending(c.Slot, key, group, count)
+		c.chargeElements(len(oldest))
+		entries, complete := r.claimableAmong(c, stream, group, oldest)
+		if complete || len(oldest) == group.PendingCount() {
+			return entries
+		}
+		if count < limit {
+			count = min(growth*count, limit)
+		} else {
+			count *= growth
 		}
 	}
-	newest := int64(math.MaxInt64) // an entry from this time on is not among the oldest
-	for e := range group.Pending(keyspace.StreamID{}) {
-		c.Work += scanWork
+}
+
+// claimableAmong is claimable for the oldest pending entries. complete is set if later ones cannot
+// change the result.
+func (r *streamRead) claimableAmong(
+	c *Context, stream keyspace.StreamView, group keyspace.StreamGroup, oldest []keyspace.PendingEntry,
+) (entries []keyspace.PendingEntry, complete bool) {
+	released, waits := 0, false // a released entry is idle whatever its time
+	if consumer, found := group.Consumer(releasedConsumer); found {
+		released = consumer.PendingCount()
+	}
+	for _, e := range oldest {
+		if isReleased(e.Consumer) {
+			released--
+		}
 		if !c.isIdle(e, r.minIdle) {
 			if left := r.minIdle - max(c.Wall-e.Delivered, 0); r.idleIn == 0 || left < r.idleIn {
 				r.idleIn = left
 			}
-			continue
-		}
-		if e.Delivered >= newest && newest != math.MaxInt64 {
-			continue
-		}
-		if _, there := stream.Entry(e.ID); there {
+			waits = true
+		} else if _, there := stream.Entry(e.ID); there {
 			entries = append(entries, e)
 		}
-		if r.limit > 0 && int64(len(entries)/2) >= r.limit {
-			oldest()
-			newest = entries[len(entries)-1].Delivered
+		if waits && released == 0 || r.limit > 0 && int64(len(entries)) == r.limit {
+			return entries, true
 		}
 	}
-	oldest()
-	return entries
+	return entries, false
 }
 
 // writeDelivery writes an entry for XREADGROUP CLAIM, with its idle time and its deliveries so far.

@@ -29,7 +29,7 @@ var (
 )
 
 var streamSpecs = []*Spec{
-	deleteEntriesSpec, acknowledgeAndDeleteSpec, releaseSpec, configureStreamSpec,
+	deleteEntriesSpec, acknowledgeAndDeleteSpec, releaseSpec, configureStreamSpec, recordAddSpec,
 	{
 		Name: "xadd", Arity: -5, Flags: Write | DenyOOM | Fast, Categories: StreamCategory,
 		Keys:  KeySpec{First: 1, Last: 1, Step: 1, Flags: "RW update", Notes: "UPDATE instead of INSERT because of the optional trimming feature"},

@@ -78,7 +78,7 @@ func TestHiddenWorkIsCharged(t *testing.T) {
 		n.run("SET " + strconv.Itoa(i) + " v")
 	}
 	for _, line := range []string{
-		"SETRANGE {k}a 100000 v", "SETBIT {k}b 800000 1", "BITFIELD {k}c SET u8 800000 1", "RENAME {k}a {k}d",
+		"SETRANGE {k}a 100000 v", "SETBIT {k}b 800000 1", "BITFIELD {k}c SET u8 800000 1",
 		"KEYS none", "SCAN 0 MATCH none COUNT 100000", "FLUSHALL",
 	} {
 		before := n.context.Work

@@ -120,14 +120,25 @@ var one = keyspace.IntegerScore(1)
 
 // score returns a member's weighted score.
 func (s *source) score(row keyspace.Row) keyspace.Score {
-	score := one
-	if s.Type() == keyspace.SortedSet && !s.counted {
-		score = row.Score()
-	}
+	score := s.unweighted(row)
 	if s.weight == one {
 		return score
 	}
 	return multiplyScores(score, s.weight)
+}
+
+func (s *source) unweighted(row keyspace.Row) keyspace.Score {
+	if s.Type() == keyspace.SortedSet && !s.counted {
+		return row.Score()
+	}
+	return one
+}
+
+// undefined reports whether a member's weighted score is infinity times zero.
+//
+// float: whether a product is NaN does not depend on rounding
+func (s *source) undefined(row keyspace.Row) bool {
+	return math.IsNaN(s.unweighted(row).Float() * s.weight.Float())
 }
 
 // aggregate combines two scores.
@@ -148,15 +159,21 @@ func higherScore(a, b keyspace.Score) keyspace.Score { return max(a, b) }
 type combination struct {
 	sources   []source
 	aggregate aggregate
+	// selects is set if aggregate is MIN or MAX.
+	selects bool
 	// limit is the maximum number of members in the result.
 	limit int64
+	// onlyCounts is set if the members of the result are not needed.
+	onlyCounts bool
 
 	members elementCopies
 	scores  []keyspace.Score
 }
 
 func (r *combination) add(row keyspace.Row, score keyspace.Score) {
-	r.members.add(row.Element())
+	if !r.onlyCounts {
+		r.members.add(row.Element())
+	}
 	r.scores = append(r.scores, score)
 }
 
@@ -179,7 +196,12 @@ func (c *Context) intersectSorted(r *combination) {
 				everywhere = false
 				break
 			}
-			score = r.aggregate(score, other.score(found))
+			// As in Redis, an undefined score makes a sum 0, and MIN and MAX ignore it.
+			if !other.undefined(found) {
+				score = r.aggregate(score, other.score(found))
+			} else if !r.selects {
+				score = keyspace.IntegerScore(0)
+			}
 		}
 		if everywhere {
 			if r.add(row, score); int64(len(r.scores)) == r.limit {
@@ -192,7 +214,9 @@ func (c *Context) intersectSorted(r *combination) {
 func (c *Context) unionSorted(r *combination) {
 	r.sortBySize()
 	var scratch [keyspace.MaxIntegerLength]byte
+	largest := r.sources[len(r.sources)-1].Count()
 	numbers := map[string]int{}
+	r.members, r.scores = *newElementCopies(largest), make([]keyspace.Score, 0, largest)
 	for i := range r.sources {
 		for row := range r.sources[i].Rows(0) {
 			score := r.sources[i].score(row)
@@ -202,7 +226,9 @@ func (c *Context) unionSorted(r *combination) {
 				r.scores[number] = r.aggregate(r.scores[number], score)
 				continue
 			}
-			numbers[string(member)] = len(r.scores)
+			if i < len(r.sources)-1 { // nothing looks up the members of the last source
+				numbers[string(member)] = len(r.scores)
+			}
 			r.add(row, score)
 		}
 	}
@@ -219,21 +245,25 @@ func (c *Context) subtractSorted(r *combination) {
 	}
 }
 
-// sorted returns the result in the order of a sorted set.
+// sorted returns the result in the order of a sorted set. It uses up the combination.
 func (r *combination) sorted() *rdb.Value {
-	order := make([]int, len(r.scores))
-	for i := range order {
-		order[i] = i
+	type ranked struct {
+		score  keyspace.Score
+		member int
 	}
-	slices.SortFunc(order, func(a, b int) int {
-		if byScore := cmp.Compare(r.scores[a], r.scores[b]); byScore != 0 {
-			return byScore
+	order := make([]ranked, len(r.scores))
+	for i, score := range r.scores {
+		order[i] = ranked{score, i}
+	}
+	slices.SortFunc(order, func(a, b ranked) int {
+		if a.score != b.score {
+			return cmp.Compare(a.score, b.score)
 		}
-		return bytes.Compare(r.members.list[a], r.members.list[b])
+		return bytes.Compare(r.members.list[a.member], r.members.list[b.member])
 	})
-	result := &rdb.Value{Kind: keyspace.SortedSet}
-	for _, i := range order {
-		result.Elements, result.Scores = append(result.Elements, r.members.list[i]), append(result.Scores, r.scores[i])
+	result := &rdb.Value{Kind: keyspace.SortedSet, Elements: make([][]byte, len(order)), Scores: r.scores}
+	for i, next := range order {
+		result.Elements[i], result.Scores[i] = r.members.list[next.member], next.score
 	}
 	return result
 }
@@ -252,7 +282,7 @@ func (c *Context) combineSorted(combine func(*combination), at int) {
 		return
 	}
 	keys, options := c.Args[at+1:at+1+int(count)], c.Args[at+1+int(count):]
-	r := &combination{aggregate: sumScores, limit: math.MaxInt64}
+	r := &combination{aggregate: sumScores, limit: math.MaxInt64, onlyCounts: c.Row.Name == "zintercard"}
 	if !c.readSources(r, keys) {
 		return
 	}
@@ -262,7 +292,7 @@ func (c *Context) combineSorted(combine func(*combination), at int) {
 	}
 	combine(r)
 	switch {
-	case c.Row.Name == "zintercard":
+	case r.onlyCounts:
 		c.Reply.Int(int64(len(r.scores)))
 	case c.Row.Flags.Has(Write):
 		c.store(r.sorted())
@@ -306,6 +336,7 @@ func (c *Context) combinationOptions(r *combination, args [][]byte) (withScores,
 				c.fail(errSyntax)
 				return false, false
 			}
+			r.selects = isWord(args[1], "min") || isWord(args[1], "max")
 			for i := range r.sources {
 				r.sources[i].counted = isWord(args[1], "count")
 			}

@@ -12,7 +12,8 @@ func RaftIDsOf(payload []byte) (from, to uint64, ok bool) {
 	r := wire.NewReader(payload)
 	kind := packetKind(r.Uint8())
 	r.Uvarint() // generation
-	from, to = r.Uvarint(), r.Uvarint()
+	from = r.Uvarint()
+	to = r.Uvarint()
 	return from, to, r.Err() == nil && (kind == packetRaft || kind == packetChunk || kind == packetChunkAck)
 }
 

@@ -25,6 +25,14 @@ func (m *Machine) apply(message *pb.Message) {
 	}
 }
 
+// ApplyUncommitted applies the rest of the log, as if this node had become the leader and committed
+// it. It is for rebuilding a group that has lost its quorum. The machine must not be used again.
+func (m *Machine) ApplyUncommitted() {
+	for _, e := range m.durable.log.from(m.applied + 1) {
+		m.applyEntry(e)
+	}
+}
+
 func (m *Machine) applyEntry(e *pb.Entry) {
 	if e.GetIndex() != m.applied+1 {
 		panic(fmt.Sprintf("consensus: cannot apply entry %d after entry %d", e.GetIndex(), m.applied))
@@ -107,7 +115,8 @@ func decodeChange(data []byte) (*pb.ConfChangeV2, []Member, error) {
 		return nil, nil, &Error{Kind: BadConfiguration}
 	}
 	for _, c := range change.GetChanges() {
-		known := c.GetType() == pb.ConfChangeAddNode || c.GetType() == pb.ConfChangeAddLearnerNode || c.GetType() == pb.ConfChangeRemoveNode
+		known := c.GetType() == pb.ConfChangeAddNode || c.GetType() == pb.ConfChangeAddLearnerNode ||
+			c.GetType() == pb.ConfChangeRemoveNode
 		if id := c.GetNodeId(); !known || id == 0 || id >= MaxIndex {
 			return nil, nil, &Error{Kind: BadConfiguration}
 		}
@@ -136,7 +145,8 @@ func (g *group) accepts(change *pb.ConfChangeV2, added []Member) bool {
 func changedConf(conf *pb.ConfState, change *pb.ConfChangeV2) (*pb.ConfState, error) {
 	changer := confchange.Changer{Tracker: tracker.MakeProgressTracker(1, 0)}
 	var err error
-	if changer.Tracker.Config, changer.Tracker.Progress, err = confchange.Restore(changer, conf); err != nil {
+	changer.Tracker.Config, changer.Tracker.Progress, err = confchange.Restore(changer, conf)
+	if err != nil {
 		return nil, err
 	}
 	autoLeave, joint := change.EnterJoint()

@@ -19,7 +19,8 @@ func (m *Machine) checkPositions() error {
 	for i := range m.parked {
 		p := &m.parked[i]
 		if p.position < position || p.position > m.appended {
-			return fmt.Errorf("consensus: parked position %d is not between %d and %d", p.position, position, m.appended)
+			return fmt.Errorf("consensus: parked position %d is not between %d and %d",
+				p.position, position, m.appended)
 		}
 		position = p.position
 	}
@@ -38,11 +39,13 @@ func (m *Machine) checkRaft() error {
 	case status.Applied > status.Commit:
 		return fmt.Errorf("consensus: applied %d, committed %d", status.Applied, status.Commit)
 	case status.Term < m.highestTerm || status.Commit < m.highestCommit:
-		return fmt.Errorf("consensus: term %d and commit %d regressed from %d and %d", status.Term, status.Commit, m.highestTerm, m.highestCommit)
+		return fmt.Errorf("consensus: term %d and commit %d regressed from %d and %d",
+			status.Term, status.Commit, m.highestTerm, m.highestCommit)
 	case status.Role == Leader && status.Leader != m.self:
 		return fmt.Errorf("consensus: this node is the leader but reports %v as the leader", status.Leader)
 	}
-	m.highestTerm, m.highestCommit = status.Term, status.Commit
+	m.highestTerm = status.Term
+	m.highestCommit = status.Commit
 	return m.checkQuorum(status)
 }
 
@@ -64,9 +67,11 @@ func (m *Machine) checkQuorum(status Status) error {
 
 func (m *Machine) checkBounds() error {
 	if len(m.proposals) > m.config.MaxPending || len(m.reads) > m.config.MaxPending {
-		return fmt.Errorf("consensus: %d proposals and %d reads are pending; the limit is %d", len(m.proposals), len(m.reads), m.config.MaxPending)
+		return fmt.Errorf("consensus: %d proposals and %d reads are pending; the limit is %d",
+			len(m.proposals), len(m.reads), m.config.MaxPending)
 	}
-	if len(m.inflight.order) > m.config.MaxPending || len(m.inflight.order) != len(m.inflight.byID) || len(m.confirmations) > m.config.MaxPending {
+	if len(m.inflight.order) > m.config.MaxPending || len(m.inflight.order) != len(m.inflight.byID) ||
+		len(m.confirmations) > m.config.MaxPending {
 		return fmt.Errorf("consensus: %d proposals and %d reads are in flight; the limit is %d",
 			len(m.inflight.order), len(m.confirmations), m.config.MaxPending)
 	}
@@ -80,15 +85,18 @@ func (l *entryLog) check() error {
 	index, term := l.before, l.beforeTerm
 	for _, e := range l.entries {
 		if e.GetIndex() != index+1 || e.GetTerm() < term {
-			return fmt.Errorf("consensus: entry %d of term %d follows entry %d of term %d", e.GetIndex(), e.GetTerm(), index, term)
+			return fmt.Errorf("consensus: entry %d of term %d follows entry %d of term %d",
+				e.GetIndex(), e.GetTerm(), index, term)
 		}
-		index, term = e.GetIndex(), e.GetTerm()
+		index = e.GetIndex()
+		term = e.GetTerm()
 	}
 	if s := l.snapshotIndex(); s < l.before || s > index {
 		return fmt.Errorf("consensus: snapshot of index %d in a log from %d to %d", s, l.before, index)
 	}
 	if hard := l.hard; hard.GetCommit() > index || hard.GetCommit() < l.snapshotIndex() || hard.GetTerm() < term {
-		return fmt.Errorf("consensus: commit %d in term %d, with a log to entry %d of term %d", hard.GetCommit(), hard.GetTerm(), index, term)
+		return fmt.Errorf("consensus: commit %d in term %d, with a log to entry %d of term %d",
+			hard.GetCommit(), hard.GetTerm(), index, term)
 	}
 	return nil
 }
@@ -99,7 +107,7 @@ func (g *group) check() error {
 	}
 	mentioned := 0
 	for i, m := range g.members {
-		if m.ID == 0 || m.ID >= g.nextID || i > 0 && m.ID <= g.members[i-1].ID {
+		if m.ID == 0 || m.ID >= g.nextID || (i > 0 && m.ID <= g.members[i-1].ID) {
 			return fmt.Errorf("consensus: members are not sorted below %d: %v", g.nextID, g.members)
 		}
 		if g.memberOf(m.Node) != m.ID {
@@ -132,7 +140,7 @@ func checkConf(conf *pb.ConfState) error {
 	voters, learners, outgoing, next := lists[0], lists[1], lists[2], lists[3]
 	for _, ids := range lists {
 		for i, id := range ids {
-			if id == 0 || id > MaxIndex || i > 0 && id <= ids[i-1] {
+			if id == 0 || id > MaxIndex || (i > 0 && id <= ids[i-1]) {
 				return fmt.Errorf("consensus: raft IDs are not sorted: %v", ids)
 			}
 		}

@@ -125,7 +125,8 @@ func (c Config) Validate() error {
 		}
 	}
 	if c.ElectionTimeout%c.HeartbeatInterval != 0 {
-		return fmt.Errorf("consensus: ElectionTimeout %v is not a multiple of HeartbeatInterval %v", c.ElectionTimeout, c.HeartbeatInterval)
+		return fmt.Errorf("consensus: ElectionTimeout %v is not a multiple of HeartbeatInterval %v",
+			c.ElectionTimeout, c.HeartbeatInterval)
 	}
 	return nil
 }

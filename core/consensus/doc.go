@@ -71,6 +71,9 @@
 // however late it is retried and through whichever leader, and a timely retry gets the original
 // result. If no result arrives within Config.ProposalTimeout, the outcome is reported as unknown.
 //
+// A node can be cut off from a leader that keeps its majority. Any other voter therefore relays a
+// proposal to the leader, and reports its result.
+//
 // # Membership changes
 //
 // SetVoters sets the desired voters. The leader adds new ones as learners and, once they have

@@ -69,7 +69,8 @@ func (m *Machine) resetElectionTimer() {
 func (m *Machine) adjustTimers() {
 	switch m.role {
 	case Leader:
-		m.election.forgetAt, m.election.campaignAt = never, never
+		m.election.forgetAt = never
+		m.election.campaignAt = never
 		return
 	case Observer, Learner, Leaving:
 		m.election.campaignAt = never
@@ -124,7 +125,7 @@ func (m *Machine) advanceElection() {
 // diskStalled reports whether the disk has failed, or a write has been waiting for it for two
 // election timeouts. Such a node can neither vote nor acknowledge entries.
 func (m *Machine) diskStalled() bool {
-	return m.diskFailed || len(m.parked) > 0 && m.now-m.parked[0].since >= 2*m.config.ElectionTimeout
+	return m.diskFailed || (len(m.parked) > 0 && m.now-m.parked[0].since >= 2*m.config.ElectionTimeout)
 }
 
 // transferIfStalled transfers leadership if this leader's disk has stalled. The group could commit

@@ -25,7 +25,8 @@ import (
 //	propose node=a [id=7] [items…]  makes one proposal per item
 //	read node=a number=1
 //	crash node=a | restart node=a | hold-disk node=a | release-disk node=a | wipe node=a as=f
-//	cut groups=(ab,c) | heal | network [loss=30] [duplicate=20] [reorder=20]   (percent)
+//	cut groups=(ab,c) | heal     a node reaches those that are in a group with it
+//	network [loss=30] [duplicate=20] [reorder=20]   (percent)
 //	voters (a,b,c)
 //	state [node=a] | items
 func TestGolden(t *testing.T) {
@@ -182,10 +183,11 @@ func (s *script) wipe(d *datadriven.TestData) {
 func (s *script) cut(d *datadriven.TestData) {
 	var groups []string
 	d.ScanArgs(s.t, "groups", &groups)
-	side := func(i int) int {
-		return slices.IndexFunc(groups, func(names string) bool { return strings.IndexByte(names, s.g.hosts[i].id[0]) >= 0 })
+	has := func(names string, host int) bool { return strings.IndexByte(names, s.g.hosts[host].id[0]) >= 0 }
+	s.g.cut = func(from, to int) bool {
+		together := func(names string) bool { return has(names, from) && has(names, to) }
+		return !slices.ContainsFunc(groups, together)
 	}
-	s.g.cut = func(from, to int) bool { return side(from) != side(to) }
 }
 
 func (s *script) network(d *datadriven.TestData) {

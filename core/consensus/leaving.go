@@ -30,6 +30,16 @@ import (
 //   - Otherwise it must vote for a node that has the entry, so it must not regard the removed
 //     member as the leader.
 
+// A dismisser is a StateMachine with proposals that make a former member discard its log without
+// waiting for those confirmations. The leader appends one only when it has applied every change of
+// members in its log. The entry then travels with a commit index that covers the node's removal.
+//
+// Invariant: when such an entry commits, a majority of the voters knows that the removal has.
+type dismisser interface {
+	// Dismisses reports whether data is such a proposal.
+	Dismisses(data []byte) bool
+}
+
 // leave is the state of a member that is leaving the group.
 type leave struct {
 	// leaving is set once this node knows that it has been removed.
@@ -54,7 +64,11 @@ func (m *Machine) observing() bool { return m.raft == nil || m.leave.leaving }
 // durablyRemoved reports whether this node has durably recorded that id was a member and no longer
 // is.
 func (m *Machine) durablyRemoved(id uint64) bool {
-	return m.raft != nil && id > 0 && id < m.group.nextID && !m.group.isMember(id) && m.persisted >= m.confPosition && !m.observing()
+	if m.raft == nil || m.observing() {
+		return false
+	}
+	wasMember := id > 0 && id < m.group.nextID
+	return wasMember && !m.group.isMember(id) && m.persisted >= m.confPosition
 }
 
 // beginLeave is called when this node applies its own removal or learns of it from a voter.
@@ -66,7 +80,8 @@ func (m *Machine) beginLeave(voters []wire.NodeID, index uint64) {
 		}
 	}
 	if index > m.leave.index {
-		m.leave.voters, m.leave.index = voters, index
+		m.leave.voters = voters
+		m.leave.index = index
 	}
 }
 
@@ -131,7 +146,9 @@ func (m *Machine) handleCommitted(p *packet) {
 // sendGone notifies a node that its raft ID has been removed.
 func (m *Machine) sendGone(to wire.NodeID, id uint64) {
 	voters := slices.Concat(m.nodesOf(m.group.conf.GetVoters()), m.nodesOf(m.group.conf.GetVotersOutgoing()))
-	m.send(to, packet{kind: packetGone, to: id, index: m.applied, nodes: voters[:min(len(voters), maxVotersToAsk)]}, false)
+	m.send(to, packet{
+		kind: packetGone, to: id, index: m.applied, nodes: voters[:min(len(voters), maxVotersToAsk)],
+	}, false)
 }
 
 // stepDown deposes a leader that learns of its removal before it learns of its successor, because a

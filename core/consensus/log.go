@@ -36,7 +36,9 @@ type entryLog struct {
 }
 
 func emptySnapshot() *pb.Snapshot {
-	return &pb.Snapshot{Metadata: &pb.SnapshotMetadata{Index: new(uint64(0)), Term: new(uint64(0)), ConfState: &pb.ConfState{}}}
+	return &pb.Snapshot{Metadata: &pb.SnapshotMetadata{
+		Index: new(uint64(0)), Term: new(uint64(0)), ConfState: &pb.ConfState{},
+	}}
 }
 
 func newEntryLog() *entryLog { return &entryLog{snapshot: emptySnapshot()} }
@@ -81,14 +83,17 @@ func (l *entryLog) add(entries []*pb.Entry) {
 
 // install replaces the whole log with a snapshot.
 func (l *entryLog) install(snapshot *pb.Snapshot) {
-	l.snapshot, l.stale = snapshot, false
-	l.before, l.beforeTerm = snapshot.GetMetadata().GetIndex(), snapshot.GetMetadata().GetTerm()
+	l.snapshot = snapshot
+	l.stale = false
+	l.before = snapshot.GetMetadata().GetIndex()
+	l.beforeTerm = snapshot.GetMetadata().GetTerm()
 	l.entries = nil
 }
 
 // checkpoint compacts the log up to the snapshot's index, except for the last keep entries.
 func (l *entryLog) checkpoint(snapshot *pb.Snapshot, keep int) {
-	l.snapshot, l.stale = snapshot, false
+	l.snapshot = snapshot
+	l.stale = false
 	index := snapshot.GetMetadata().GetIndex()
 	if index-l.before > uint64(keep) {
 		drop := index - l.before - uint64(keep)

@@ -273,7 +273,10 @@ func (m *Machine) beginCall(now time.Duration) {
 	m.now = max(m.now, now)
 	if m.taken {
 		m.taken = false
-		m.sends, m.records, m.answers, m.done = nil, nil, nil, nil
+		m.sends = nil
+		m.records = nil
+		m.answers = nil
+		m.done = nil
 	}
 }
 
@@ -335,7 +338,8 @@ func (m *Machine) retire() {
 func (m *Machine) adopt(id uint64) {
 	m.leaveRaft()
 	m.durable = newDurable(m.config.Generation)
-	m.durable.id, m.durable.highestID = id, id
+	m.durable.id = id
+	m.durable.highestID = id
 	m.durable.log.hard = &pb.HardState{Term: new(uint64(0)), Vote: new(uint64(0)), Commit: new(uint64(0))}
 	m.writeBase(m.durable.checkpointRecord())
 	m.startRaft()
@@ -343,7 +347,10 @@ func (m *Machine) adopt(id uint64) {
 
 // leaveRaft discards all volatile state of the current membership.
 func (m *Machine) leaveRaft() {
-	m.raft, m.parked, m.incoming, m.transfers = nil, nil, nil, nil
+	m.raft = nil
+	m.parked = nil
+	m.incoming = nil
+	m.transfers = nil
 	m.knownCommit = max(m.knownCommit, m.applied)
 	if hint, ok := m.group.node(m.leader); ok && hint != m.self {
 		m.hint = hint
@@ -352,10 +359,19 @@ func (m *Machine) leaveRaft() {
 		m.peers = voters
 	}
 	m.group = newGroup()
-	m.applied, m.confCommit, m.durableTo, m.contacts = 0, 0, 0, nil
-	m.leave, m.confPosition = leave{askAt: never}, 0
-	m.role, m.term, m.leader, m.leaderFrom, m.changing = Observer, 0, 0, 0, 0
-	m.highestTerm, m.highestCommit = 0, 0
+	m.applied = 0
+	m.confCommit = 0
+	m.durableTo = 0
+	m.contacts = nil
+	m.leave = leave{askAt: never}
+	m.confPosition = 0
+	m.role = Observer
+	m.term = 0
+	m.leader = 0
+	m.leaderFrom = 0
+	m.changing = 0
+	m.highestTerm = 0
+	m.highestCommit = 0
 	m.election = election{campaignAt: never, forgetAt: never, tickAt: never}
 	m.dropInflight()
 }

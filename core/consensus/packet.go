@@ -110,18 +110,27 @@ func decodePacket(data []byte) (*packet, error) {
 	p := &packet{kind: packetKind(r.Uint8()), generation: r.Uvarint()}
 	switch p.kind {
 	case packetRaft:
-		p.from, p.to = readBounded(&r), readBounded(&r)
+		p.from = readBounded(&r)
+		p.to = readBounded(&r)
 		p.raft = readRaftMessage(&r, p.from, p.to)
 	case packetChunk:
-		p.from, p.to, p.term = readBounded(&r), readBounded(&r), readBounded(&r)
-		p.index, p.total, p.offset = readBounded(&r), readBounded(&r), readBounded(&r)
+		p.from = readBounded(&r)
+		p.to = readBounded(&r)
+		p.term = readBounded(&r)
+		p.index = readBounded(&r)
+		p.total = readBounded(&r)
+		p.offset = readBounded(&r)
 		p.data = slices.Clone(r.Bytes(r.Len()))
 	case packetChunkAck:
-		p.from, p.to, p.index, p.offset = readBounded(&r), readBounded(&r), readBounded(&r), readBounded(&r)
+		p.from = readBounded(&r)
+		p.to = readBounded(&r)
+		p.index = readBounded(&r)
+		p.offset = readBounded(&r)
 	case packetLeaving:
 		p.from = readBounded(&r)
 	case packetGone:
-		p.to, p.index = readBounded(&r), readBounded(&r)
+		p.to = readBounded(&r)
+		p.index = readBounded(&r)
 		for range r.Count(maxVotersToAsk, len(wire.NodeID{})) {
 			p.nodes = append(p.nodes, r.NodeID())
 		}
@@ -140,9 +149,12 @@ func decodePacket(data []byte) (*packet, error) {
 	case packetRead:
 		p.number = r.Uvarint()
 	case packetReadAnswer:
-		p.number, p.index = r.Uvarint(), readBounded(&r)
+		p.number = r.Uvarint()
+		p.index = readBounded(&r)
 	case packetCommitted:
-		p.from, p.term, p.index = readBounded(&r), readBounded(&r), readBounded(&r)
+		p.from = readBounded(&r)
+		p.term = readBounded(&r)
+		p.index = readBounded(&r)
 	default:
 		r.Fail(wire.BadVersion)
 	}
@@ -174,12 +186,22 @@ type decodedMessage struct {
 
 func readRaftMessage(r *wire.Reader, from, to uint64) *pb.Message {
 	d := &decodedMessage{kind: pb.MessageType(r.Uint8()), from: from, to: to}
-	d.term, d.logTerm, d.index, d.commit = readBounded(r), readBounded(r), readBounded(r), readBounded(r)
-	d.reject, d.rejectHint = r.Bool(), readBounded(r)
+	d.term = readBounded(r)
+	d.logTerm = readBounded(r)
+	d.index = readBounded(r)
+	d.commit = readBounded(r)
+	d.reject = r.Bool()
+	d.rejectHint = readBounded(r)
 	message := &d.message
-	message.Type, message.From, message.To = &d.kind, &d.from, &d.to
-	message.Term, message.LogTerm, message.Index, message.Commit = &d.term, &d.logTerm, &d.index, &d.commit
-	message.Reject, message.RejectHint = &d.reject, &d.rejectHint
+	message.Type = &d.kind
+	message.From = &d.from
+	message.To = &d.to
+	message.Term = &d.term
+	message.LogTerm = &d.logTerm
+	message.Index = &d.index
+	message.Commit = &d.commit
+	message.Reject = &d.reject
+	message.RejectHint = &d.rejectHint
 	if context := r.Prefixed(maxContext); len(context) > 0 {
 		message.Context = slices.Clone(context)
 	}

@@ -83,5 +83,6 @@ func (m *Memory) Keeps(p Promise) bool {
 // String returns a one-line summary.
 func (m *Memory) String() string {
 	hard := m.durable.log.hard
-	return fmt.Sprintf("id=%d highest-id=%d term=%d vote=%d last=%d", m.durable.id, m.durable.highestID, hard.GetTerm(), hard.GetVote(), m.Last())
+	return fmt.Sprintf("id=%d highest-id=%d term=%d vote=%d last=%d",
+		m.durable.id, m.durable.highestID, hard.GetTerm(), hard.GetVote(), m.Last())
 }

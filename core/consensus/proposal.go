@@ -24,14 +24,18 @@ type proposal struct {
 	// redirected is set once a hint has caused this attempt to be resent, so that two nodes cannot
 	// bounce it between them.
 	redirected bool
+	// detourAt is when a member begins to send the proposal through other voters too, and detoured
+	// is set once it has.
+	detourAt time.Duration
+	detoured bool
 }
 
 // Answer is the outcome of one of this node's proposals.
 type Answer struct {
 	ID ProposalID
 	// Applied is set if the proposal was applied, exactly once. On a member, the local state
-	// machine already reflects it. If Applied is false the outcome is unknown: the proposal may
-	// have been applied or may be applied later.
+	// machine already reflects it, unless another voter had to relay it. If Applied is false the
+	// outcome is unknown: the proposal may have been applied or may be applied later.
 	Applied bool
 	Index   uint64 // log index at which it was applied
 	Result  []byte // returned by StateMachine.Apply
@@ -62,7 +66,9 @@ func (m *Machine) propose(now time.Duration, id ProposalID, data []byte, timeout
 	case m.findProposal(id) >= 0:
 		return ErrUnderWay
 	}
-	m.proposals = append(m.proposals, proposal{id: id, data: slices.Clone(data), retryAt: m.now + timeout, deadline: m.now + timeout})
+	m.proposals = append(m.proposals, proposal{
+		id: id, data: slices.Clone(data), retryAt: m.now + timeout, deadline: m.now + timeout, detourAt: m.now + m.retryInterval(),
+	})
 	if send {
 		m.attempt(&m.proposals[len(m.proposals)-1])
 	}
@@ -99,7 +105,8 @@ func (m *Machine) attempt(p *proposal) {
 		p.retryAt = m.now + m.retryInterval()
 	}
 	if !p.hasBase {
-		p.base, p.hasBase = max(m.knownCommit, m.applied), max(m.knownCommit, m.applied) > 0
+		p.base = max(m.knownCommit, m.applied)
+		p.hasBase = max(m.knownCommit, m.applied) > 0
 	}
 	if m.role == Leader {
 		m.submit(m.self, p.id, p.base, p.data)
@@ -155,9 +162,27 @@ func (m *Machine) advanceProposals() {
 			m.forgetHint()
 			p.redirected = false
 			m.attempt(p)
+			m.detour(p)
 		}
 		i++
 	}
+}
+
+// detour sends a member's overdue proposal to the next of the other voters, which relays it. The
+// member may be cut off from a leader that the others still hear, so no election would help it.
+// An observer needs no detour, because it tries its peers in turn anyway.
+func (m *Machine) detour(p *proposal) {
+	electing := m.leader == 0 && (m.role == Follower || m.role == Candidate)
+	if m.now < p.detourAt || m.observing() || m.role == Leader || electing {
+		return
+	}
+	relays := slices.DeleteFunc(m.otherVoters(), func(node wire.NodeID) bool { return node == m.Leader() })
+	if len(relays) == 0 || !p.hasBase {
+		return
+	}
+	m.peerCursor = (m.peerCursor + 1) % len(relays)
+	p.detoured = true
+	m.send(relays[m.peerCursor], packet{kind: packetPropose, id: p.id, base: p.base, data: p.data}, true)
 }
 
 // forgetHint drops a leader hint that got no reply. An observer then asks its peers in turn, that
@@ -243,18 +268,50 @@ func (m *Machine) proposeDrafts() {
 func (m *Machine) proposeEntries(drafts []draft) bool {
 	entries := make([]*pb.Entry, len(drafts))
 	for i := range drafts {
+		if m.mustWaitForMembers(drafts[i].data) {
+			return false
+		}
 		entries[i] = &pb.Entry{Data: drafts[i].data}
 	}
 	return m.raft.Step(&pb.Message{Type: pb.MsgProp.Enum(), From: new(m.durable.id), Entries: entries}) == nil
+}
+
+// mustWaitForMembers reports whether an entry dismisses a node while the leader may have a change
+// of members that it has not applied; see dismisser.
+func (m *Machine) mustWaitForMembers(entry []byte) bool {
+	changing := m.leaderFrom == 0 || m.applied < m.leaderFrom || m.group.joint() || m.changing > m.applied
+	state, dismisses := m.state.(dismisser)
+	if !changing || !dismisses {
+		return false
+	}
+	_, _, data, err := readProposal(entry)
+	return err == nil && state.Dismisses(data)
 }
 
 // handlePropose handles a proposal forwarded by another node.
 func (m *Machine) handlePropose(from wire.NodeID, p *packet) {
 	if m.role != Leader {
 		m.sendHint(from)
+		m.relay(from, p)
 		return
 	}
 	m.submit(from, p.id, p.base, p.data)
+}
+
+// relay passes another node's proposal on to the leader, which that node may be unable to reach. It
+// keeps no state: the proposer retries, and gets the result from any member that has applied it.
+// A proposal cannot circle, because a former leader names only a leader of a later term.
+func (m *Machine) relay(proposer wire.NodeID, p *packet) {
+	if m.observing() {
+		return
+	}
+	if _, applied := m.group.find(p.id); applied {
+		m.sendResult(proposer, p.id)
+		return
+	}
+	if leader := m.Leader(); !leader.IsZero() && leader != proposer {
+		m.send(leader, packet{kind: packetPropose, id: p.id, base: p.base, data: p.data}, true)
+	}
 }
 
 // sendHint sends a node the current leader.
@@ -328,12 +385,16 @@ func (m *Machine) sendResult(node wire.NodeID, id ProposalID) {
 	}
 }
 
-// handleResult handles a proposal's result from the leader. A member ignores it until it has
-// applied the entry itself.
-func (m *Machine) handleResult(p *packet) {
+// handleResult handles a proposal's result. A member ignores it until it has applied the entry
+// itself, unless it comes by a detour: the leader's entries may then never arrive.
+func (m *Machine) handleResult(from wire.NodeID, p *packet) {
 	m.knownCommit = max(m.knownCommit, p.index)
 	i := m.findProposal(p.id)
-	if i < 0 || !m.observing() && m.applied < p.index {
+	if i < 0 {
+		return
+	}
+	relayed := m.proposals[i].detoured && from != m.Leader() && from != m.hint
+	if !m.observing() && m.applied < p.index && !relayed {
 		return
 	}
 	m.answers = append(m.answers, Answer{ID: p.id, Applied: true, Index: p.index, Result: p.data})

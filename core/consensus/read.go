@@ -138,7 +138,8 @@ func (m *Machine) readConfirmed(state raft.ReadState) {
 func (m *Machine) handleReadAnswer(p *packet) {
 	m.knownCommit = max(m.knownCommit, p.index)
 	if i := m.findRead(p.number); i >= 0 && !m.reads[i].answered {
-		m.reads[i].answered, m.reads[i].index = true, p.index
+		m.reads[i].answered = true
+		m.reads[i].index = p.index
 		m.finishReads()
 	}
 }

@@ -66,7 +66,7 @@ func (m *Machine) store(message *pb.Message) {
 		m.trackLeaderEntries(entries)
 	}
 	// A change of only the commit index needs no record. The next record includes it, and a node
-	// that loses it learns it again.
+	// that loses it learns it again. If the quorum is lost too, see ApplyUncommitted.
 	voted := m.takeHardState(message)
 	switch snapshot := message.GetSnapshot(); {
 	case !raft.IsEmptySnap(snapshot):
@@ -82,7 +82,8 @@ func (m *Machine) store(message *pb.Message) {
 	case voted:
 		m.write(m.durable.appendRecord(log.last()+1, nil), false)
 	}
-	step.position, step.last = m.appended, log.last()
+	step.position = m.appended
+	step.last = log.last()
 	step.sends = make([][]Send, len(step.responses))
 	for i, response := range step.responses {
 		if to := response.GetTo(); to != m.durable.id {
@@ -177,7 +178,7 @@ func (m *Machine) sendRaft(message *pb.Message) {
 // logs would not know yet that they are voters.
 func (m *Machine) isOwnQuorum() bool {
 	outgoing := m.group.conf.GetVotersOutgoing()
-	return m.soleVoter() || len(outgoing) == 1 && outgoing[0] == m.durable.id
+	return m.soleVoter() || (len(outgoing) == 1 && outgoing[0] == m.durable.id)
 }
 
 // appendRaftSend encodes a raft message and appends it to sends. It drops the message if the

@@ -50,7 +50,7 @@ func (m *Machine) dispatch(from wire.NodeID, p *packet) {
 	case packetPropose:
 		m.handlePropose(from, p)
 	case packetResult:
-		m.handleResult(p)
+		m.handleResult(from, p)
 	case packetAsk:
 		m.handleAsk(from)
 	case packetHint:
@@ -105,7 +105,8 @@ func (m *Machine) validate(from wire.NodeID, p *packet) (ErrorKind, bool) {
 // come from an unknown ID, because this node's configuration may be out of date. A leader may also
 // address this node by a newer ID than it has.
 func (m *Machine) validatePeer(from wire.NodeID, p *packet, answer, fromLeader bool) (ErrorKind, bool) {
-	if p.from == 0 || p.to == 0 || p.from >= MaxIndex || p.to >= MaxIndex || p.from == p.to {
+	inRange := min(p.from, p.to) > 0 && max(p.from, p.to) < MaxIndex
+	if !inRange || p.from == p.to {
 		return Impostor, false
 	}
 	if known, ok := m.group.node(p.from); ok && known != from {
@@ -161,7 +162,7 @@ func isResponse(kind pb.MessageType) bool {
 // leader can never repair it. A new leader probes the member's log from scratch.
 func (m *Machine) lostMatchedEntries(message *pb.Message) (lost bool) {
 	rejects := message.GetType() == pb.MsgAppResp && message.GetReject() && message.GetTerm() == m.term
-	if m.role != Leader || !rejects && message.GetType() != pb.MsgPreVote {
+	if m.role != Leader || (!rejects && message.GetType() != pb.MsgPreVote) {
 		return false
 	}
 	m.raft.WithProgress(func(id uint64, _ raftProgressType, progress tracker.Progress) {
@@ -196,7 +197,8 @@ func (m *Machine) stepRaft(from wire.NodeID, message *pb.Message) {
 	}
 	after := m.raft.BasicStatus()
 	granted := after.GetVote() != vote && after.GetVote() == message.GetFrom()
-	heard := isLeaderMessage(message.GetType()) && after.Lead == message.GetFrom() && after.GetTerm() == message.GetTerm()
+	heard := isLeaderMessage(message.GetType()) && after.Lead == message.GetFrom() &&
+		after.GetTerm() == message.GetTerm()
 	if granted || heard {
 		m.resetElectionTimer()
 	}

@@ -63,7 +63,9 @@ func (d *durable) commitAll() {
 			break
 		}
 	}
-	d.log.hard = &pb.HardState{Term: d.log.hard.Term, Vote: d.log.hard.Vote, Commit: new(max(commit, d.log.hard.GetCommit()))}
+	d.log.hard = &pb.HardState{
+		Term: d.log.hard.Term, Vote: d.log.hard.Vote, Commit: new(max(commit, d.log.hard.GetCommit())),
+	}
 }
 
 func appendHard(dst []byte, hard *pb.HardState) []byte {
@@ -106,7 +108,9 @@ func readEntries(r *wire.Reader, first uint64, maxCount int) []*pb.Entry {
 		if kind != pb.EntryNormal && kind != pb.EntryConfChangeV2 {
 			r.Fail(wire.Malformed)
 		}
-		entries[i] = &pb.Entry{Term: new(term), Index: new(first + uint64(i)), Type: kind.Enum(), Data: slices.Clone(data)}
+		entries[i] = &pb.Entry{
+			Term: new(term), Index: new(first + uint64(i)), Type: kind.Enum(), Data: slices.Clone(data),
+		}
 	}
 	return entries
 }
@@ -177,7 +181,8 @@ func replay(config Config, records [][]byte) (*durable, error) {
 	}
 	switch {
 	case d.generation > config.Generation:
-		return nil, fmt.Errorf("consensus: the log has generation %d, newer than the configured %d", d.generation, config.Generation)
+		return nil, fmt.Errorf("consensus: the log has generation %d, newer than the configured %d",
+			d.generation, config.Generation)
 	case d.generation < config.Generation:
 		return newDurable(config.Generation), nil
 	}
@@ -206,7 +211,7 @@ func (d *durable) replayRecord(config Config, record []byte) error {
 func (d *durable) replayAppend(r *wire.Reader) {
 	hard, first := readHard(r), r.Uvarint()
 	entries := readEntries(r, first, maxEntriesInRecord)
-	if len(entries) > 0 && (first <= d.log.snapshotIndex() || first > d.log.last()+1) || d.id == 0 {
+	if (len(entries) > 0 && (first <= d.log.snapshotIndex() || first > d.log.last()+1)) || d.id == 0 {
 		r.Fail(wire.Malformed)
 	}
 	if r.Err() != nil {

@@ -12,10 +12,10 @@ import (
 func (m *Machine) Resign(now time.Duration, live func(wire.NodeID) bool) bool {
 	m.beginCall(now)
 	remains := func(node wire.NodeID) bool { return node != m.self && live(node) }
-	if m.role != Leader && m.role != Candidate || !m.Quorum(remains) {
+	if (m.role != Leader && m.role != Candidate) || !m.Quorum(remains) {
 		return false
 	}
-	if node, ok := m.group.node(m.raft.BasicStatus().LeadTransferee); m.role == Candidate || ok && live(node) {
+	if node, ok := m.group.node(m.raft.BasicStatus().LeadTransferee); m.role == Candidate || (ok && live(node)) {
 		return true
 	}
 	best := uint64(0)
@@ -36,7 +36,8 @@ func (m *Machine) Resign(now time.Duration, live func(wire.NodeID) bool) bool {
 // SetDiskFailed sets whether the node's log has failed. The node then behaves at once as it does
 // when its disk has stalled: it gives up the leadership and does not campaign.
 func (m *Machine) SetDiskFailed(failed bool) {
-	if m.diskFailed = failed; failed && m.role == Leader {
+	m.diskFailed = failed
+	if failed && m.role == Leader {
 		m.election.tickAt = m.now
 	}
 }

@@ -31,7 +31,9 @@ type Safety struct {
 // Observe checks a machine after a Take. up holds the machines of all running nodes.
 func (s *Safety) Observe(m *Machine, up []*Machine) error {
 	if s.leaders == nil {
-		s.leaders, s.committed, s.results = map[uint64]wire.NodeID{}, map[uint64]uint64{}, map[uint64]string{}
+		s.leaders = map[uint64]wire.NodeID{}
+		s.committed = map[uint64]uint64{}
+		s.results = map[uint64]string{}
 		s.committedIn = map[uint64]uint64{}
 	}
 	status := m.Status()
@@ -75,10 +77,13 @@ func observeDurability(m *Machine, status Status, up []*Machine) error {
 		return nil
 	}
 	durable := func(id uint64) bool {
-		return !slices.ContainsFunc(up, func(other *Machine) bool { return other.durable.id == id && other.durableTo < status.Commit })
+		return !slices.ContainsFunc(up, func(other *Machine) bool {
+			return other.durable.id == id && other.durableTo < status.Commit
+		})
 	}
 	if have, of, ok := m.group.quorum(durable); !ok {
-		return fmt.Errorf("consensus: %v has committed index %d, which the disks of %d of %d voters lack", m.self, status.Commit, of-have, of)
+		return fmt.Errorf("consensus: %v has committed index %d, which the disks of %d of %d voters lack",
+			m.self, status.Commit, of-have, of)
 	}
 	return nil
 }
@@ -93,10 +98,12 @@ func (s *Safety) observeCommitted(m *Machine, status Status) error {
 		before, known := s.committed[index]
 		switch {
 		case !known:
-			s.committed[index], s.committedIn[index] = term, status.Term
+			s.committed[index] = term
+			s.committedIn[index] = status.Term
 			s.highest = max(s.highest, index)
 		case before != term:
-			return fmt.Errorf("consensus: %v has committed entry %d of term %d, another node that of term %d", m.self, index, term, before)
+			return fmt.Errorf("consensus: %v has committed entry %d of term %d, another node that of term %d",
+				m.self, index, term, before)
 		}
 	}
 	return nil

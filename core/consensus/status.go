@@ -57,8 +57,13 @@ func (m *Machine) Status() Status {
 		return s
 	}
 	basic := m.raft.BasicStatus()
-	s.Term, s.Vote, s.Commit = basic.GetTerm(), basic.GetVote(), basic.GetCommit()
-	s.First, s.Last, s.Durable, s.Applied = m.durable.log.before+1, m.durable.log.last(), m.durableTo, m.applied
+	s.Term = basic.GetTerm()
+	s.Vote = basic.GetVote()
+	s.Commit = basic.GetCommit()
+	s.First = m.durable.log.before + 1
+	s.Last = m.durable.log.last()
+	s.Durable = m.durableTo
+	s.Applied = m.applied
 	s.Voters = m.nodesOf(m.group.conf.GetVoters())
 	s.Outgoing = m.nodesOf(m.group.conf.GetVotersOutgoing())
 	s.Learners = m.nodesOf(m.group.conf.GetLearners())
@@ -110,7 +115,7 @@ func (m *Machine) AnsweredAt(node wire.NodeID) (time.Duration, bool) {
 func (m *Machine) matchesLog(id uint64) bool {
 	all := false
 	m.raft.WithProgress(func(of uint64, _ raftProgressType, progress tracker.Progress) {
-		all = all || of == id && progress.Match >= m.durable.log.last()
+		all = all || (of == id && progress.Match >= m.durable.log.last())
 	})
 	return all
 }
@@ -170,7 +175,8 @@ func (m *Machine) syncRaftState() {
 	}
 	basic := m.raft.BasicStatus()
 	before, beforeTerm, beforeLeader := m.role, m.term, m.leader
-	m.term, m.leader = basic.GetTerm(), basic.Lead
+	m.term = basic.GetTerm()
+	m.leader = basic.Lead
 	switch basic.RaftState {
 	case raft.StateLeader:
 		m.role = Leader
@@ -194,10 +200,13 @@ func (m *Machine) syncRaftState() {
 		}
 		return
 	}
-	m.leaderFrom, m.changing, m.readContext = 0, 0, 0
+	m.leaderFrom = 0
+	m.changing = 0
+	m.readContext = 0
 	m.transfers = nil
 	m.dropInflight()
-	m.answeredAt, m.leaderSince = nil, m.now
+	m.answeredAt = nil
+	m.leaderSince = m.now
 	m.resetElectionTimer()
 	if m.role == Leader {
 		m.election.tickAt = m.now + m.config.HeartbeatInterval

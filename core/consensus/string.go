@@ -30,7 +30,8 @@ func (m *Machine) String() string {
 		})
 	}
 	for _, member := range m.group.members {
-		fmt.Fprintf(&b, "  %d %s %s%s\n", member.ID, short(member.Node), m.group.describeMember(member.ID), progress[member.ID])
+		fmt.Fprintf(&b, "  %d %s %s%s\n",
+			member.ID, short(member.Node), m.group.describeMember(member.ID), progress[member.ID])
 	}
 	m.writeWaiting(&b)
 	return b.String()
@@ -91,7 +92,8 @@ func Describe(payload []byte) string {
 	case packetRaft:
 		return describeRaft(p.raft)
 	case packetChunk:
-		return fmt.Sprintf("snapshot %d→%d term=%d index=%d bytes=%d+%d/%d", p.from, p.to, p.term, p.index, p.offset, len(p.data), p.total)
+		return fmt.Sprintf("snapshot %d→%d term=%d index=%d bytes=%d+%d/%d",
+			p.from, p.to, p.term, p.index, p.offset, len(p.data), p.total)
 	case packetChunkAck:
 		return fmt.Sprintf("snapshot-ack %d→%d index=%d offset=%d", p.from, p.to, p.index, p.offset)
 	case packetLeaving:
@@ -116,7 +118,8 @@ func Describe(payload []byte) string {
 
 func describeRaft(m *pb.Message) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s %d→%d term=%d", strings.TrimPrefix(m.GetType().String(), "Msg"), m.GetFrom(), m.GetTo(), m.GetTerm())
+	fmt.Fprintf(&b, "%s %d→%d term=%d",
+		strings.TrimPrefix(m.GetType().String(), "Msg"), m.GetFrom(), m.GetTo(), m.GetTerm())
 	switch m.GetType() {
 	case pb.MsgApp, pb.MsgVote, pb.MsgPreVote:
 		fmt.Fprintf(&b, " prev=%d/%d", m.GetIndex(), m.GetLogTerm())

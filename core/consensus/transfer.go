@@ -55,7 +55,8 @@ func (m *Machine) endTransfer(to uint64) {
 // may have been compacted further by now, so it makes raft probe the receiver again.
 func (m *Machine) endStaleTransfer(answer *pb.Message) {
 	arrived := func(t transfer) bool {
-		return t.to == answer.GetFrom() && !answer.GetReject() && answer.GetTerm() == t.term && answer.GetIndex() >= t.index
+		return t.to == answer.GetFrom() && !answer.GetReject() && answer.GetTerm() == t.term &&
+			answer.GetIndex() >= t.index
 	}
 	if slices.ContainsFunc(m.transfers, arrived) {
 		m.endTransfer(answer.GetFrom())
@@ -103,7 +104,8 @@ func (m *Machine) handleChunkAck(p *packet) {
 		m.raft.ReportSnapshot(p.from, raft.SnapshotFinish)
 		return
 	}
-	t.offset, t.tries = p.offset, 0
+	t.offset = p.offset
+	t.tries = 0
 	m.sendChunk(t)
 }
 
@@ -132,14 +134,21 @@ func (m *Machine) validateChunk(p *packet) (ErrorKind, bool) {
 	return 0, true
 }
 
+// includes reports whether a chunk belongs to the snapshot, which may be nil.
+func (a *incomingSnapshot) includes(p *packet) bool {
+	if a == nil {
+		return false
+	}
+	return a.from == p.from && a.term == p.term && a.index == p.index && a.total == p.total
+}
+
 // isNextChunk reports whether a chunk starts a snapshot or continues the incoming one.
 func (m *Machine) isNextChunk(p *packet) bool {
 	if p.offset == 0 {
 		return true
 	}
 	a := m.incoming
-	return p.to == m.durable.id && a != nil && a.from == p.from && a.term == p.term && a.index == p.index && a.total == p.total &&
-		uint64(len(a.body)) == p.offset
+	return p.to == m.durable.id && a.includes(p) && uint64(len(a.body)) == p.offset
 }
 
 // openSnapshot decodes a complete snapshot and validates both the group and the state machine's
@@ -188,7 +197,7 @@ func (m *Machine) handleChunk(from wire.NodeID, p *packet) {
 // sendChunkAck requests the next offset of a snapshot from the leader.
 func (m *Machine) sendChunkAck(from wire.NodeID, p *packet) {
 	next := uint64(0)
-	if a := m.incoming; a != nil && a.from == p.from && a.term == p.term && a.index == p.index && a.total == p.total {
+	if a := m.incoming; a.includes(p) {
 		next = uint64(len(a.body))
 	}
 	m.send(from, packet{kind: packetChunkAck, from: p.to, to: p.from, index: p.index, offset: next}, true)

@@ -67,7 +67,7 @@ func (m *Machine) validateRaft(p *packet) (ErrorKind, bool) {
 		return m.validateAppendResponse(message)
 	case pb.MsgHeartbeatResp:
 		if context := message.GetContext(); len(context) > 0 && (len(context) != readContextSize ||
-			message.GetTerm() >= m.term && readContextNumber(context) > m.readContext) {
+			(message.GetTerm() >= m.term && readContextNumber(context) > m.readContext)) {
 			return BadContext, false
 		}
 	}

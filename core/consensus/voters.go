@@ -34,7 +34,9 @@ func (m *Machine) SetVoters(nodes []wire.NodeID) {
 
 // changeMembers proposes the next configuration change, if one is due, and reports whether it did.
 func (m *Machine) changeMembers() bool {
-	if m.role != Leader || m.leaderFrom == 0 || m.applied < m.leaderFrom || m.group.joint() || len(m.wanted) == 0 {
+	// Until a new leader has applied its own entry, an earlier leader's change may be pending.
+	established := m.role == Leader && m.leaderFrom > 0 && m.applied >= m.leaderFrom
+	if !established || m.group.joint() || len(m.wanted) == 0 {
 		return false
 	}
 	if m.changing > m.applied || m.raft.BasicStatus().LeadTransferee != 0 {
@@ -87,7 +89,7 @@ func (m *Machine) transferLeadership(to []wire.NodeID) bool {
 				next = id
 			}
 		}
-		passed = passed || id == m.transferTarget && id != 0
+		passed = passed || (id == m.transferTarget && id != 0)
 	}
 	if next == 0 {
 		next = first
@@ -148,7 +150,8 @@ func (m *Machine) caughtUp(id uint64) bool {
 	ready := false
 	m.raft.WithProgress(func(of uint64, _ raftProgressType, progress tracker.Progress) {
 		if of == id {
-			ready = progress.State == tracker.StateReplicate && progress.Match+uint64(m.config.CatchUpEntries) >= m.durable.log.last()
+			ready = progress.State == tracker.StateReplicate &&
+				progress.Match+uint64(m.config.CatchUpEntries) >= m.durable.log.last()
 		}
 	})
 	return ready

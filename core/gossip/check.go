@@ -54,7 +54,8 @@ func (m *Machine) checkMembers() error {
 		}
 	}
 	if len(t.living) != sizes[Alive]+sizes[Suspect] || len(t.absent) != sizes[Dead]+sizes[Left] {
-		return fmt.Errorf("%d living and %d absent members are listed, but the counts by health are %v", len(t.living), len(t.absent), sizes)
+		return fmt.Errorf("%d living and %d absent members are listed, but the counts by health are %v",
+			len(t.living), len(t.absent), sizes)
 	}
 	return nil
 }
@@ -81,15 +82,18 @@ func (m *Machine) checkRumours() error {
 		for s := q.lists[sends].first; s != none; s = q.all[s].next {
 			r := &q.all[s]
 			if int(r.sends) != sends || r.previous != before || m.members.slots[s].health == Unknown {
-				return fmt.Errorf("the rumour about slot %d, sent %d times, is among those sent %d times", s, r.sends, sends)
+				return fmt.Errorf("the rumour about slot %d, sent %d times, is among those sent %d times",
+					s, r.sends, sends)
 			}
-			if listed++; listed > len(m.members.slots) {
+			listed++
+			if listed > len(m.members.slots) {
 				return errors.New("the rumour queue has a cycle")
 			}
 			before = s
 		}
 		if q.lists[sends].last != before {
-			return fmt.Errorf("the list of rumours sent %d times ends at %d, not %d", sends, before, q.lists[sends].last)
+			return fmt.Errorf("the list of rumours sent %d times ends at %d, not %d",
+				sends, before, q.lists[sends].last)
 		}
 	}
 	queued := 0
@@ -132,8 +136,10 @@ func (m *Machine) checkSuspicions() error {
 		if member.health == Suspect {
 			suspects++
 		}
-		if member.health != Unknown && (member.health == Suspect) != (member.suspicion != none && member.accuser != none) {
-			return fmt.Errorf("%v is %v with suspicion %d by slot %d", member.id, member.health, member.suspicion, member.accuser)
+		if member.health != Unknown &&
+			(member.health == Suspect) != (member.suspicion != none && member.accuser != none) {
+			return fmt.Errorf("%v is %v with suspicion %d by slot %d",
+				member.id, member.health, member.suspicion, member.accuser)
 		}
 	}
 	if suspects != len(p.heap) {
@@ -150,7 +156,8 @@ func (m *Machine) checkDeathNotices() error {
 		}
 	}
 	for i, c := range m.deathNotices {
-		if !m.members.slots[c.slot].noticeQueued || slices.ContainsFunc(m.deathNotices[:i], func(o deathNotice) bool { return o.slot == c.slot }) {
+		if !m.members.slots[c.slot].noticeQueued ||
+			slices.ContainsFunc(m.deathNotices[:i], func(o deathNotice) bool { return o.slot == c.slot }) {
 			return fmt.Errorf("the death notice for slot %d is unmarked or duplicated", c.slot)
 		}
 	}
@@ -168,7 +175,7 @@ func (m *Machine) checkProbe() error {
 	if p.sequence%2 != 0 || m.relays.first%2 != 1 {
 		return fmt.Errorf("probe %d is odd or relay %d even", p.sequence, m.relays.first)
 	}
-	if m.localHealth < 0 || m.localHealth > m.config.LocalHealthMax || !m.config.LHAProbe && m.localHealth != 0 {
+	if m.localHealth < 0 || m.localHealth > m.config.LocalHealthMax || (!m.config.LHAProbe && m.localHealth != 0) {
 		return fmt.Errorf("local health %d of %d", m.localHealth, m.config.LocalHealthMax)
 	}
 	return nil
@@ -177,12 +184,13 @@ func (m *Machine) checkProbe() error {
 func (m *Machine) checkRelays() error {
 	q := &m.relays
 	if len(q.queue) > m.config.MaxRelays || q.noNack < 0 || q.noNack > len(q.queue) {
-		return fmt.Errorf("%d relays, %d of them without a pending nack, at most %d allowed", len(q.queue), q.noNack, m.config.MaxRelays)
+		return fmt.Errorf("%d relays, %d of them without a pending nack, at most %d allowed",
+			len(q.queue), q.noNack, m.config.MaxRelays)
 	}
 	perMember := make([]int, len(m.members.slots))
 	for i := range q.queue {
 		r := &q.queue[i]
-		if i > 0 && r.expiry < q.queue[i-1].expiry || i < q.noNack && r.nack != never {
+		if (i > 0 && r.expiry < q.queue[i-1].expiry) || (i < q.noNack && r.nack != never) {
 			return fmt.Errorf("relay %d is out of order", i)
 		}
 		if r.requester != none {
@@ -202,8 +210,9 @@ func (m *Machine) checkDeadlines() error {
 		return nil
 	}
 	hasRecipient := len(m.members.living) > 0
-	if m.gossipAt == never && (m.hasNews() && hasRecipient || len(m.deathNotices) > 0) {
-		return fmt.Errorf("%d rumours and %d death notices, but no gossip round is scheduled", m.rumours.count, len(m.deathNotices))
+	if m.gossipAt == never && ((m.hasNews() && hasRecipient) || len(m.deathNotices) > 0) {
+		return fmt.Errorf("%d rumours and %d death notices, but no gossip round is scheduled",
+			m.rumours.count, len(m.deathNotices))
 	}
 	if m.reconnectAt == never && len(m.members.absent) > 0 {
 		return fmt.Errorf("%d absent members, but no reconnect is scheduled", len(m.members.absent))

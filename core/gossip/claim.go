@@ -109,7 +109,8 @@ func (m *Machine) adopt(c claim, first bool) {
 	m.marks.HitIf(before == Suspect && c.health == Alive, marks.SuspicionRefuted)
 	m.endSuspicion(c.slot)
 	m.members.setHealth(c.slot, c.health)
-	member.incarnation, member.accuser = c.incarnation, none
+	member.incarnation = c.incarnation
+	member.accuser = none
 	if c.health == Suspect {
 		member.accuser = c.by
 		m.startSuspicion(c.slot, c.by)

@@ -43,5 +43,5 @@ func (h Health) String() string {
 // incarnation overrides it. Only the subject can raise its incarnation, by refuting or restarting.
 // Left(i) overrides Dead(i), because the subject's own announcement explains its silence.
 func supersedes(claimed Health, i uint64, held Health, j uint64) bool {
-	return i > j || i == j && claimed > held
+	return i > j || (i == j && claimed > held)
 }

@@ -198,6 +198,21 @@ func TestLifeguard_IV_B_SmallGroups(t *testing.T) {
 	}
 }
 
+// Three live members detect a failure as fast as if the group had no dead ones.
+func TestDeadMembersDelayNoVerdict(t *testing.T) {
+	d := drive(t, 5, DefaultConfig().With(Lifeguard))
+	slotOf := func(peer int) slot { s, _ := d.members.lookup(nodeID(peer)); return s }
+	for _, peer := range []int{3, 4} {
+		d.applyClaim(claim{slot: slotOf(peer), health: Dead, by: self})
+	}
+	for i, accuser := range []slot{self, slotOf(2)} {
+		d.applyClaim(claim{slot: slotOf(1), health: Suspect, by: accuser})
+		if got, want := d.suspicions.next(), []time.Duration{30 * time.Second, 5 * time.Second}[i]; got != want {
+			t.Errorf("with %d accusers the suspicion is due at %v, want %v", i+1, got, want)
+		}
+	}
+}
+
 // "… the first K independent suspicions are re-gossiped", later ones and repetitions are not.
 func TestLifeguard_IV_B_FirstKConfirmationsAreRegossiped(t *testing.T) {
 	d := drive(t, 20, DefaultConfig().With(Lifeguard))

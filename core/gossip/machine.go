@@ -91,7 +91,9 @@ func (m *Machine) beginCall(now time.Duration) {
 		return
 	}
 	m.taken = false
-	m.sends, m.changes, m.buffer = m.sends[:0], m.changes[:0], m.buffer[:0]
+	m.sends = m.sends[:0]
+	m.changes = m.changes[:0]
+	m.buffer = m.buffer[:0]
 	if cap(m.buffer) > retainedBuffer {
 		m.buffer = nil
 	}

@@ -142,7 +142,8 @@ func (t *memberTable) remove(s slot, set *[]slot) {
 
 func (t *memberTable) swap(set []slot, i, j int) {
 	set[i], set[j] = set[j], set[i]
-	t.slots[set[i]].position, t.slots[set[j]].position = int32(i), int32(j)
+	t.slots[set[i]].position = int32(i)
+	t.slots[set[j]].position = int32(j)
 }
 
 // sampleLiving returns up to k distinct live members, chosen uniformly at random. The result is

@@ -67,7 +67,8 @@ func (m *Machine) removeAllBut(ids []wire.NodeID) {
 func (m *Machine) forgetProbes(gone func(slot) bool) {
 	p := &m.probe
 	if p.stage != idle && gone(p.target) {
-		p.stage, p.target = idle, none
+		p.stage = idle
+		p.target = none
 	}
 	for i := range p.asked {
 		if p.helpers[i] != none && gone(p.helpers[i]) {
@@ -119,6 +120,8 @@ func (m *Machine) startTimers() {
 // stopTimers stops the protocol when no other member is left.
 func (m *Machine) stopTimers() {
 	m.probe = probe{target: none, end: never}
-	m.gossipAt, m.exchangeAt, m.reconnectAt = never, never, never
+	m.gossipAt = never
+	m.exchangeAt = never
+	m.reconnectAt = never
 	m.dropRumour(self)
 }

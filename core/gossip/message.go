@@ -100,7 +100,7 @@ func checkClaim(r *wire.Reader) error {
 	if c.health < Alive || c.health > Left {
 		return &Error{Kind: BadHealth}
 	}
-	if c.incarnation > MaxIncarnation || c.health != Alive && c.incarnation == MaxIncarnation {
+	if c.incarnation > MaxIncarnation || (c.health != Alive && c.incarnation == MaxIncarnation) {
 		return &Error{Kind: BadIncarnation}
 	}
 	return nil

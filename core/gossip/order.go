@@ -35,7 +35,8 @@ func (o *probeOrder) filter(keep func(slot) bool) {
 			at--
 		}
 	}
-	o.list, o.at = kept, at
+	o.list = kept
+	o.at = at
 }
 
 // next returns the next member for which wanted returns true, or none. It visits each member at

@@ -66,7 +66,9 @@ func (m *Machine) startProbe() {
 	if target == none {
 		return
 	}
-	p.stage, p.target, p.sent = direct, target, m.now
+	p.stage = direct
+	p.target = target
+	p.sent = m.now
 	p.timeout = m.now + m.scaleByLocalHealth(m.config.ProbeTimeout)
 	p.incarnation = m.members.slots[target].incarnation
 	p.sequence = m.nextSequence()
@@ -146,13 +148,14 @@ func (m *Machine) handleAck(sender slot, sequence uint32) {
 		return
 	}
 	p := &m.probe
-	if p.stage == idle || sequence != p.sequence || sender != p.target && m.helper(sender) < 0 {
+	if p.stage == idle || sequence != p.sequence || (sender != p.target && m.helper(sender) < 0) {
 		m.marks.Hit(marks.AckUnexpected)
 		return
 	}
 	m.marks.HitIf(sender != p.target, marks.IndirectAck)
 	m.members.times[p.target].lastAck = m.now
-	p.stage, p.target = idle, none
+	p.stage = idle
+	p.target = none
 	m.adjustLocalHealth(-1)
 }
 

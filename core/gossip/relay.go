@@ -44,7 +44,9 @@ func (m *Machine) handlePingReq(sender slot, msg *message) {
 		m.marks.Hit(marks.RelayRefused)
 		return
 	}
-	r := relay{requester: sender, target: target, sequence: msg.sequence, nack: never, expiry: m.now + m.config.ProbeInterval}
+	r := relay{
+		requester: sender, target: target, sequence: msg.sequence, nack: never, expiry: m.now + m.config.ProbeInterval,
+	}
 	if m.config.LHAProbe {
 		r.nack = m.now + m.config.ProbeTimeout*4/5
 	}
@@ -69,7 +71,8 @@ func (m *Machine) relayAck(sender slot, sequence uint32) {
 
 func (m *Machine) endRelay(r *relay) {
 	m.members.slots[r.requester].relays--
-	r.requester, r.nack = none, never
+	r.requester = none
+	r.nack = never
 }
 
 // nackDeadline returns when the next nack is due. Relays end in any order, so it first skips those

@@ -32,7 +32,7 @@ func (m *Machine) gossipRound() {
 	}
 	// If there was no member to send to, the news waits. The first member to recover triggers the
 	// next round.
-	if sent && m.hasNews() || len(m.deathNotices) > 0 {
+	if (sent && m.hasNews()) || len(m.deathNotices) > 0 {
 		m.scheduleGossip()
 	}
 }
@@ -40,7 +40,7 @@ func (m *Machine) gossipRound() {
 // Quiet reports whether the machine has nothing left to gossip: every rumour has reached its
 // retransmission limit, or there is no other member. A stable group becomes quiet, apart from
 // probes and state exchanges.
-func (m *Machine) Quiet() bool { return m.alone() || !m.hasNews() && len(m.deathNotices) == 0 }
+func (m *Machine) Quiet() bool { return m.alone() || (!m.hasNews() && len(m.deathNotices) == 0) }
 
 func (m *Machine) hasNews() bool { return m.rumours.count > 0 || m.versionSends > 0 }
 

@@ -119,7 +119,8 @@ func (m *Machine) appendRumours(start int, skip slot) {
 			m.buffer = c.append(m.buffer)
 			if len(m.buffer)-start > m.config.MaxPayload {
 				m.marks.Hit(marks.RumoursDoNotFit)
-				m.buffer, full = m.buffer[:before], true
+				m.buffer = m.buffer[:before]
+				full = true
 				break
 			}
 			m.picked = append(m.picked, s)

@@ -52,7 +52,7 @@ func (m *Machine) sendAccused(to slot, msg message, accusation *wireClaim) {
 // member carries that claim; this is how partitions heal.
 func (m *Machine) accusation(to slot, kind messageKind) *wireClaim {
 	health := m.members.slots[to].health
-	if health > Suspect || health == Suspect && kind == ping && m.config.Buddy {
+	if health > Suspect || (health == Suspect && kind == ping && m.config.Buddy) {
 		c := m.currentClaim(to)
 		return &c
 	}
@@ -77,7 +77,8 @@ func (m *Machine) compose(to slot, msg message, accusation *wireClaim, reliable 
 // returns its offset.
 func (m *Machine) begin(msg *message) (start int) {
 	start = len(m.buffer)
-	msg.incarnation, msg.version = m.members.slots[self].incarnation, m.version
+	msg.incarnation = m.members.slots[self].incarnation
+	msg.version = m.version
 	m.buffer = msg.append(m.buffer)
 	return start
 }

@@ -11,7 +11,8 @@ import (
 func (m *Machine) String() string {
 	var b strings.Builder
 	own := &m.members.slots[self]
-	fmt.Fprintf(&b, "%s %v incarnation=%d version=%d local-health=%d", short(own.id), own.health, own.incarnation, m.version, m.localHealth)
+	fmt.Fprintf(&b, "%s %v incarnation=%d version=%d local-health=%d",
+		short(own.id), own.health, own.incarnation, m.version, m.localHealth)
 	if m.probe.stage != idle {
 		fmt.Fprintf(&b, " probing=%s", short(m.members.slots[m.probe.target].id))
 	}

@@ -64,6 +64,16 @@ func suspicionTimeouts(dst []time.Duration, c *Config, n int) []time.Duration {
 	return dst
 }
 
+// suspicionTimeout returns the timeout of a suspicion with that many accusers. Dead members stay in
+// the group but confirm nothing, so it is Min once every other member has accused the suspect.
+func (m *Machine) suspicionTimeout(accusers int) time.Duration {
+	timeouts := m.suspicions.timeouts
+	if accusers >= len(m.members.living) { // which has the suspect, and lacks this node
+		return timeouts[len(timeouts)-1]
+	}
+	return timeouts[accusers-1]
+}
+
 // startSuspicion starts the timer for a member that has just become Suspect.
 func (m *Machine) startSuspicion(s, accuser slot) {
 	m.marks.Hit(marks.SuspicionStarted)
@@ -76,7 +86,9 @@ func (m *Machine) startSuspicion(s, accuser slot) {
 		i = int32(len(p.all))
 		p.all = append(p.all, suspicion{})
 	}
-	p.all[i] = suspicion{slot: s, started: m.now, due: m.now + p.timeouts[0], position: int32(len(p.heap)), count: 1}
+	p.all[i] = suspicion{
+		slot: s, started: m.now, due: m.now + m.suspicionTimeout(1), position: int32(len(p.heap)), count: 1,
+	}
 	p.all[i].accusers[0] = accuser
 	p.heap = append(p.heap, i)
 	p.up(len(p.heap) - 1)
@@ -98,8 +110,8 @@ func (m *Machine) confirm(s, accuser slot) {
 	}
 	m.marks.Hit(marks.SuspicionConfirmed)
 	suspected.accusers[suspected.count] = accuser
-	suspected.due = suspected.started + m.suspicions.timeouts[suspected.count]
 	suspected.count++
+	suspected.due = suspected.started + m.suspicionTimeout(int(suspected.count))
 	m.suspicions.fix(int(suspected.position))
 	member.accuser = accuser
 	m.spread(s)
@@ -136,7 +148,8 @@ func (m *Machine) expireSuspicions(deadline time.Duration) {
 			return
 		}
 		// The machine's deadline may be far in the past.
-		deadline, p.graceUntil = max(deadline, p.graceUntil), 0
+		deadline = max(deadline, p.graceUntil)
+		p.graceUntil = 0
 	}
 	switch late := m.config.ForgivePauses && m.now-deadline > m.config.ProbeTimeout; {
 	case late && p.graces < maxGraces:
@@ -167,7 +180,8 @@ func (m *Machine) Suspects() bool { return len(m.suspicions.heap) > 0 }
 // between two of them.
 func (m *Machine) Woken(now, wanted time.Duration) {
 	timeout := m.config.ProbeTimeout
-	if m.config.ForgivePauses && now-wanted > timeout && now-m.NextDeadline() <= timeout && m.suspicions.graces < maxGraces {
+	if m.config.ForgivePauses && now-wanted > timeout && now-m.NextDeadline() <= timeout &&
+		m.suspicions.graces < maxGraces {
 		m.beginCall(now)
 		m.startGrace()
 	}
@@ -185,12 +199,13 @@ func (p *suspicions) next() time.Duration {
 // contents.
 func (p *suspicions) less(i, j int) bool {
 	a, b := &p.all[p.heap[i]], &p.all[p.heap[j]]
-	return a.due < b.due || a.due == b.due && a.slot < b.slot
+	return a.due < b.due || (a.due == b.due && a.slot < b.slot)
 }
 
 func (p *suspicions) swap(i, j int) {
 	p.heap[i], p.heap[j] = p.heap[j], p.heap[i]
-	p.all[p.heap[i]].position, p.all[p.heap[j]].position = int32(i), int32(j)
+	p.all[p.heap[i]].position = int32(i)
+	p.all[p.heap[j]].position = int32(j)
 }
 
 // fix restores the heap order after the due time of entry i has changed.

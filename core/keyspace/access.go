@@ -24,6 +24,8 @@ import (
 type access struct {
 	// byFrequency selects the LFU format.
 	byFrequency bool
+	// ignoresReads is set under an LRM policy, which uses the LRU format for the last modification.
+	ignoresReads bool
 	// logFactor slows the counter's growth (lfu-log-factor). The counter of an unused key drops by
 	// one every decayMinutes, or never if that is 0 (lfu-decay-time).
 	logFactor, decayMinutes int64
@@ -93,7 +95,7 @@ func (a *access) frequency(record uint32) int64 {
 // idle returns the seconds since a record's last access.
 func (a *access) idle(record uint32) int64 { return int64((a.second - record) & accessMask) }
 
-// Use is like Peek, but records an access to the key.
+// Use is like Peek, but records an access to the key, unless only modifications count.
 func (s *Space) Use(slot slots.Slot, key []byte) (Value, bool) {
 	_, p, found := s.find(slot, key)
 	if !found {
@@ -101,7 +103,7 @@ func (s *Space) Use(slot slots.Slot, key []byte) (Value, bool) {
 	}
 	ref := *p.reference()
 	h := s.store.arena.header(ref)
-	if to := s.access.used(h); to != h {
+	if to := s.access.used(h); to != h && !s.access.ignoresReads {
 		s.store.arena.at(ref).setHeader(to)
 		h = to
 	}
@@ -125,9 +127,11 @@ func (s *Space) Idle(v Value) int64 { return s.access.idle(v.header.access()) }
 // policy.
 func (s *Space) Frequency(v Value) int64 { return s.access.frequency(v.header.access()) }
 
-// CopyAccess gives key the access record of from's key.
+// CopyAccess gives key the access record of from's key, unless only modifications count.
 func (s *Space) CopyAccess(slot slots.Slot, key []byte, from Value) {
-	s.setAccess(slot, key, from.header.access())
+	if !s.access.ignoresReads {
+		s.setAccess(slot, key, from.header.access())
+	}
 }
 
 // SetIdle records that key was last accessed the given number of seconds ago.

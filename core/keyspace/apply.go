@@ -299,5 +299,6 @@ func (s *Space) reset() {
 	s.expiry = expiryIndex{store: &s.store}
 	s.population, s.dropped, s.droppedExpiring = population{}, nil, 0
 	s.candidates.clear()
+	s.oldest = nil
 	s.bytes, s.tableBytes = 0, 0
 }

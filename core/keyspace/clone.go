@@ -121,6 +121,7 @@ func (s *Space) copy(e *Mutation) {
 	}
 	s.notifyCursors(e, 0)
 	s.remove(e.Slot, e.Value)
+	s.oldest.forget(e.Slot, e.Value)
 	_, p, found := s.find(e.Slot, e.Key)
 	if !found || s.store.arena.at(*p.reference()).header().kind() == String {
 		return

@@ -101,6 +101,7 @@ func (s *Space) rename(e *Mutation) {
 // moveValue gives a value another key, without copying trees or external data.
 func (s *Space) moveValue(slot slots.Slot, key []byte, toSlot slots.Slot, to []byte) {
 	s.remove(toSlot, to)
+	s.oldest.forget(toSlot, to)
 	_, p, found := s.find(slot, key)
 	if !found {
 		return

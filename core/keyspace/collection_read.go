@@ -10,43 +10,64 @@ import (
 // element. Like a Value, it is valid until the next Apply.
 type Row struct {
 	store *store
-	// data is the run that contains the row.
-	data []byte
-	row  row
+	// codes has the code of each element, and their data follow within its capacity. That keeps a
+	// Row at four words, the most that the compiler holds in registers. Copying a larger struct
+	// that was just written stalls the CPU.
+	codes []byte
+}
+
+// first returns the code of the first element, and the bytes from its data on.
+func (r Row) first() (code uint8, data []byte) {
+	if len(r.codes) == 0 {
+		return 0, nil
+	}
+	return r.codes[0], r.codes[len(r.codes):cap(r.codes)]
+}
+
+// second is like first for the second element. A row that has none gives an empty string.
+func (r Row) second() (code uint8, data []byte) {
+	if len(r.codes) < 2 {
+		return 0, nil
+	}
+	data = r.codes[2:cap(r.codes)]
+	return r.codes[1], data[dataSize(r.codes[0], data, 0):]
 }
 
 // Element returns the field, member or list element.
-func (r Row) Element() Element { return Element{r.store.cellAt(r.row.code, r.data, r.row.data())} }
+func (r Row) Element() Element {
+	code, data := r.first()
+	return Element{r.store.cellAt(code, data, 0)}
+}
 
 // Value returns the value of a field.
 func (r Row) Value() Element {
-	return Element{r.store.cellAt(r.row.secondCode, r.data, r.row.secondData)}
+	code, data := r.second()
+	return Element{r.store.cellAt(code, data, 0)}
 }
 
 // Text is a faster equivalent of Element().Bytes(scratch).
 func (r Row) Text(scratch *[MaxIntegerLength]byte) []byte {
-	if code := int(r.row.code); code <= maxShortText {
-		return r.data[r.row.data() : r.row.data()+code]
-	}
-	return r.Element().Bytes(scratch)
+	code, data := r.first()
+	return r.store.textOf(code, data, scratch)
 }
 
 // ValueText is a faster equivalent of Value().Bytes(scratch).
 func (r Row) ValueText(scratch *[MaxIntegerLength]byte) []byte {
-	if code := int(r.row.secondCode); code <= maxShortText {
-		return r.data[r.row.secondData : r.row.secondData+code]
-	}
-	return r.Value().Bytes(scratch)
+	code, data := r.second()
+	return r.store.textOf(code, data, scratch)
 }
 
 // Score returns the score of a member of a sorted set.
 func (r Row) Score() Score {
-	score := r.Value().cell
-	return score.score()
+	code, data := r.second()
+	if code <= maxShortText { // the row has no score
+		return IntegerScore(0)
+	}
+	return scoreFrom(code, readNumber(code, data, 0))
 }
 
 // asRow returns the exported form of a row.
-func (r *run) asRow(w row) Row { return Row{store: r.store, data: r.data, row: w} }
+func (r *run) asRow(w row) Row { return Row{store: r.store, codes: r.data[w.at:w.data()]} }
 
 // meta returns the meta of a large collection.
 func (v Value) meta() meta { return readMeta(v.store.arena.at(v.ref).inlineText(v.header)) }
@@ -96,7 +117,8 @@ func (v Value) Find(element []byte) (Row, bool) {
 	if v.store == nil {
 		return Row{}, false
 	}
-	c := cellOf(element)
+	var c cell
+	c.set(element)
 	var r run
 	hash := uint64(0)
 	if v.isLarge() {
@@ -174,7 +196,7 @@ func (r *run) texts(at, count int, scratch *[MaxIntegerLength]byte, visit func(t
 			visit(data[start:next:next])
 		} else {
 			next = start + dataSize(code, data, start)
-			visit(r.longText(code, start, scratch))
+			visit(r.store.longTextOf(code, data[start:], scratch))
 		}
 		if codes == 2 {
 			if code = data[at+1]; code < codeLongText {
@@ -186,11 +208,6 @@ func (r *run) texts(at, count int, scratch *[MaxIntegerLength]byte, visit func(t
 		at = next
 	}
 	return count
-}
-
-// longText returns the bytes of an element that is not a short string.
-func (r *run) longText(code uint8, at int, scratch *[MaxIntegerLength]byte) []byte {
-	return Element{r.store.cellAt(code, r.data, at)}.Bytes(scratch)
 }
 
 // each yields the rows from a byte offset on. It returns false if yield stopped it.
@@ -315,7 +332,7 @@ func (v Value) ScanElements(cursor uint64, limit int, visit func(Row)) (next uin
 // visitFrom visits the rows whose hash is at least from and returns their number.
 func (r *run) visitFrom(from uint64, visit func(Row)) (visited int) {
 	r.each(r.start(), func(row Row) bool {
-		if element := r.element(&row.row); from == 0 || r.store.hashCell(&element) >= from {
+		if code, data := row.first(); from == 0 || r.store.hashElement(code, data, 0) >= from {
 			visit(row)
 			visited++
 		}

@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"encoding/binary"
 	"iter"
+	"math"
 )
 
 // dictionary is a tree that maps byte strings to values, in lexicographic order. Streams are built
-// from dictionaries. Rows are pairs, as in a hash, but never use the integer encoding. The
-// separator between two leaves is the first eight bytes of the right leaf's first string.
+// from dictionaries. Rows are pairs, as in a hash, but never use the integer encoding, so
+// reading them needs no scratch buffer. The separator between two leaves is the first eight bytes
+// of the right leaf's first string.
 type dictionary struct {
 	tree
 	// nests is set if each value starts with the roots of two trees that it owns.
@@ -32,9 +34,7 @@ func textPrefix(text []byte) uint64 {
 	if len(text) >= 8 {
 		return binary.BigEndian.Uint64(text)
 	}
-	var padded [8]byte
-	copy(padded[:], text)
-	return binary.BigEndian.Uint64(padded[:])
+	return bigEndian(text) << (64 - 8*len(text))
 }
 
 // textBound returns the position before text or, if inclusive, after it.
@@ -42,9 +42,25 @@ func textBound(text []byte, inclusive bool) Bound {
 	return Bound{order: byText, score: Score(textPrefix(text)), member: text, inclusive: inclusive}
 }
 
+// skipPrefixes is a fast path for findText. It skips rows whose textPrefix is less than the given
+// one, though not always all of them, and returns the offset reached.
+func (r *run) skipPrefixes(prefix uint64) (at int) {
+	data := r.data
+	for at = r.start(); at+10 <= len(data); {
+		row := data[at : at+10 : at+10]
+		first, second := int(row[0]), int(row[1])
+		beyond := uint64(math.MaxUint64) >> (8 * first) // the bytes after a short string
+		if max(first, second) > maxShortText || binary.BigEndian.Uint64(row[2:])&^beyond >= prefix {
+			break
+		}
+		at += 2 + first + second
+	}
+	return at
+}
+
 // findText returns the row of text or, if there is none, the position at which to insert it.
 func (r *run) findText(text []byte) (w row, found bool) {
-	for at := r.start(); at < len(r.data); at = w.next {
+	for at := r.skipPrefixes(textPrefix(text)); at < len(r.data); at = w.next {
 		w = r.row(at)
 		element := r.element(&w)
 		if order := bytes.Compare(element.text, text); order >= 0 {
@@ -88,6 +104,10 @@ func (d *dictionary) set(text, value []byte) bool {
 		d.insert(&leaf, w.at, &first, &second)
 		d.put(&p, &leaf, added)
 		return true
+	}
+	if int(w.secondCode) == len(value) && len(value) <= maxShortText && leaf.inPlace {
+		copy(leaf.data[w.secondData:], value)
+		return false
 	}
 	first = leaf.element(&w) // keep the string's external index
 	if w.secondCode == codeExternal {

@@ -202,6 +202,23 @@ func (s *store) cellAt(code uint8, data []byte, at int) (c cell) {
 	return c
 }
 
+// textOf returns the element whose data begin at data[0]. An integer is formatted into scratch.
+func (s *store) textOf(code uint8, data []byte, scratch *[MaxIntegerLength]byte) []byte {
+	if code <= maxShortText {
+		return data[:code:code]
+	}
+	return s.longTextOf(code, data, scratch)
+}
+
+// longTextOf is textOf for an element that is not a short string. It builds no cell for an integer,
+// because copying one would cost more than the formatting.
+func (s *store) longTextOf(code uint8, data []byte, scratch *[MaxIntegerLength]byte) []byte {
+	if code < codeScore {
+		return strconv.AppendInt(scratch[:0], int64(readNumber(code, data, 0)), 10)
+	}
+	return s.cellAt(code, data, 0).text
+}
+
 // Element is a borrowed element of a collection. It is valid until the next Apply.
 type Element struct{ cell cell }
 

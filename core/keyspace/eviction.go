@@ -20,6 +20,9 @@ const (
 	VolatileRandom
 	// VolatileTTL evicts the key that expires soonest.
 	VolatileTTL
+	// AllKeysLRM and VolatileLRM evict the least recently modified key.
+	AllKeysLRM
+	VolatileLRM
 )
 
 // ByFrequency reports whether p is an LFU policy.
@@ -32,7 +35,7 @@ func (p EvictionPolicy) ByUse() bool {
 
 // volatile reports whether p evicts only keys with an expiry time.
 func (p EvictionPolicy) volatile() bool {
-	return p == VolatileLRU || p == VolatileLFU || p == VolatileRandom || p == VolatileTTL
+	return p == VolatileLRU || p == VolatileLFU || p == VolatileRandom || p == VolatileTTL || p == VolatileLRM
 }
 
 // Eviction holds the eviction settings.
@@ -55,6 +58,7 @@ func (s *Space) SetEviction(e Eviction) {
 	s.candidates.clear()
 	a := &s.access
 	a.byFrequency, a.logFactor, a.decayMinutes = e.Policy.ByFrequency(), e.LogFactor, e.DecayMinutes
+	a.ignoresReads = e.Policy == AllKeysLRM || e.Policy == VolatileLRM
 	a.refresh()
 }
 

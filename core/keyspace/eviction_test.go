@@ -52,6 +52,14 @@ func TestEvictionPrefersColdKeys(t *testing.T) {
 			}
 		}
 	}
+	// The keys are read in the opposite order, which must not count.
+	byWrite := func(s *Space, i int) {
+		s.SetTime(int64(i) * 1000)
+		s.Apply(set(string(spread(i)), "other", 1<<40))
+		if i >= 2000 {
+			s.Use(slots.Of(spread(3999-i)), spread(3999-i))
+		}
+	}
 	for _, test := range []struct {
 		name  string
 		by    Eviction
@@ -65,6 +73,8 @@ func TestEvictionPrefersColdKeys(t *testing.T) {
 		{"LRU of volatile keys", Eviction{Policy: VolatileLRU, Samples: 5}, spread, byTime(spread), 90},
 		{"LFU", Eviction{Policy: AllKeysLFU, Samples: 5, DecayMinutes: 1}, spread, byCount(spread), 90},
 		{"LFU of volatile keys", Eviction{Policy: VolatileLFU, Samples: 5, DecayMinutes: 1}, spread, byCount(spread), 90},
+		{"LRM", Eviction{Policy: AllKeysLRM, Samples: 5}, spread, byWrite, 90},
+		{"LRM of volatile keys", Eviction{Policy: VolatileLRM, Samples: 5}, spread, byWrite, 90},
 		{"soonest to expire", Eviction{Policy: VolatileTTL}, spread, byTime(spread), 100},
 	} {
 		if share := evictHalf(t, test.by, test.key, test.use); share < test.least {

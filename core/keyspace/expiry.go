@@ -22,10 +22,12 @@ type expiryIndex struct {
 	items pages[expiryItem]
 	// postponed is set once an item may have a later time than its entry.
 	postponed bool
-	// postponedKeys are the keys whose items restorePostponed must correct once their slots are
-	// visible, and postponedSlots are those slots.
+	// postponedKeys are the keys whose items restorePostponed must correct once they are neither
+	// hidden nor pinned. postponedSlots are the slots of the hidden ones.
 	postponedKeys  []postponedKey
 	postponedSlots slots.Set
+	// released is set if some of them may no longer be pinned.
+	released bool
 	// floor is the expiry floor, or 0.
 	floor int64
 }
@@ -99,11 +101,14 @@ func (x *expiryIndex) refreshFront() bool {
 }
 
 // postpone moves the front item to a time after its entry's, which delays the key's active expiry.
-func (x *expiryIndex) postpone(to int64) {
+// hidden says that the key's slot is hidden.
+func (x *expiryIndex) postpone(to int64, hidden bool) {
 	item := *x.items.at(0)
 	listed := item.at > x.store.value(item.ref).nextExpiry()
 	if !listed && item.slot != stagingSlot { // Publish indexes a staged value again
 		x.postponedKeys = append(x.postponedKeys, postponedKey{item.slot, bytes.Clone(x.store.key(item.ref))})
+	}
+	if hidden {
 		x.postponedSlots.Add(item.slot)
 	}
 	item.at = to

@@ -20,34 +20,38 @@ func (s *Space) AppendFloor(dst []byte) []byte {
 	return (&Mutation{Kind: SetFloor, ExpireAt: s.expiry.floor}).Append(dst)
 }
 
-// MayHaveExpired reports whether a key or field outside the hidden slots may have expired at the
-// given wall time. If it returns false, none has.
+// MayHaveExpired reports whether a key or field that is neither hidden nor pinned may have expired
+// at the given wall time. If it returns false, none has.
 func (s *Space) MayHaveExpired(wall int64) bool {
 	s.restorePostponed()
 	item, ok := s.expiry.earliest()
 	return ok && item.at < wall
 }
 
-// postponedKey is a key whose active expiry was postponed because its slot was hidden.
+// postponedKey is a key whose active expiry was postponed because it was hidden or pinned.
 type postponedKey struct {
 	slot slots.Slot
 	key  []byte
 }
 
-// restorePostponed returns the postponed keys that have become visible to their place in the expiry
+// restorePostponed returns the postponed keys that may expire again to their place in the expiry
 // index.
 func (s *Space) restorePostponed() {
 	x := &s.expiry
 	if len(x.postponedKeys) == 0 {
 		return
 	}
-	stillHidden := x.postponedSlots.Intersect(s.hidden)
-	if stillHidden == x.postponedSlots {
+	if !x.released && x.postponedSlots.Intersect(s.hidden) == x.postponedSlots {
 		return
 	}
-	x.postponedSlots = stillHidden
+	x.postponedSlots = slots.Set{}
+	x.released = false
 	x.postponedKeys = slices.DeleteFunc(x.postponedKeys, func(p postponedKey) bool {
 		if s.hidden.Contains(p.slot) {
+			x.postponedSlots.Add(p.slot)
+			return false
+		}
+		if s.Pinned(p.slot, p.key) {
 			return false
 		}
 		if value, found := s.Peek(p.slot, p.key); found && value.header.hasExpiry() {

@@ -7,8 +7,8 @@ import "github.com/ember-cluster/ember/core/slots"
 // expire.
 func (s *Space) Hide(hidden slots.Set) { s.hidden = hidden }
 
-// hiddenExpiryDelay is how long Expirations postpones an expired hidden key, in milliseconds. It
-// bounds the delay of active expiry after the slot becomes visible.
+// hiddenExpiryDelay is how long Expirations postpones an expired key that is hidden or pinned, in
+// milliseconds. It bounds the delay of active expiry after that has ended.
 const hiddenExpiryDelay = 1000
 
 // Hidden returns the slots that are hidden.

@@ -41,6 +41,8 @@ type Space struct {
 	bytes, tableBytes int64
 	// hidden is the set of slots that clients must not see; see Hide.
 	hidden slots.Set
+	// pinned selects the keys that must not expire now, or is nil; see Pin.
+	pinned func(slots.Slot, []byte) bool
 	// cursors lists the open copy cursors, which Apply notifies of some mutations.
 	cursors []*CopyCursor
 	// beforeLargePage is the function given to BeforeLargePage, or nil.
@@ -51,6 +53,8 @@ type Space struct {
 	labels Labels
 	// databases is the state of standalone mode.
 	databases databases
+	// oldest speeds up OldestPending.
+	oldest oldestDeliveries
 	// nextChecked is the slot at which checkEmpty continues.
 	nextChecked slots.Slot
 }
@@ -205,8 +209,8 @@ func (s *Space) Expirations(wall int64, limit int) iter.Seq[Mutation] {
 				limit -= s.freeDropped(1)
 				continue
 			}
-			if s.hidden.Contains(item.slot) || item.slot == stagingSlot {
-				s.expiry.postpone(wall + hiddenExpiryDelay)
+			if item.slot == stagingSlot || s.hidden.Contains(item.slot) || s.Pinned(item.slot, s.store.key(item.ref)) {
+				s.expiry.postpone(wall+hiddenExpiryDelay, s.hidden.Contains(item.slot))
 				continue
 			}
 			if s.expiry.refreshFront() {
@@ -247,10 +251,12 @@ func (s *Space) Detach() *Space {
 }
 
 // Attach replaces s's keys with those of a Space returned by Detach. s keeps its current time,
-// eviction settings, hidden slots and cursors.
+// eviction settings, hidden slots, pins and cursors.
 func (s *Space) Attach(detached *Space) {
 	access, eviction, hidden, cursors := s.access, s.eviction, s.hidden, s.cursors
+	pinned := s.pinned
 	*s = *detached
 	s.expiry.store = &s.store
 	s.access, s.eviction, s.hidden, s.cursors = access, eviction, hidden, cursors
+	s.Pin(pinned)
 }

@@ -140,7 +140,7 @@ func (s *store) nested(data []byte) (roots []uint32) {
 		return nil
 	}
 	r.each(r.start(), func(row Row) bool {
-		value := row.Value().cell.text
+		value := row.ValueText(nil)
 		for at := 0; at < nestedBytes; at += 4 {
 			if root := binary.LittleEndian.Uint32(value[at:]); root != 0 {
 				roots = append(roots, root)

@@ -124,7 +124,7 @@ func (e *streamEditor) trim(id StreamID) {
 // groupEditor changes a group of the stream that is being edited.
 type groupEditor struct {
 	store *store
-	// name is nil if no group is open.
+	// name is borrowed from the mutation. It is nil if no group is open.
 	name []byte
 	groupRecord
 	held int64
@@ -139,11 +139,11 @@ func (e *streamEditor) openGroup(name []byte, create bool) *groupEditor {
 	e.closeGroup()
 	groups, record := e.groups(), groupRecord{}
 	if row, found := groups.find(name); found {
-		record = readGroup(row.Value().cell.text)
+		record = readGroup(row.ValueText(nil))
 	} else if !create {
 		return nil
 	}
-	e.group = groupEditor{store: &e.space.store, name: append([]byte{}, name...), groupRecord: record, held: e.space.store.held()}
+	e.group = groupEditor{store: &e.space.store, name: name, groupRecord: record, held: e.space.store.held()}
 	return &e.group
 }
 
@@ -169,7 +169,7 @@ func (e *streamEditor) removeGroup(name []byte) {
 	if !found {
 		return
 	}
-	g := readGroup(row.Value().cell.text)
+	g := readGroup(row.ValueText(nil))
 	e.space.store.freeLater(g.consumers)
 	e.space.store.freeLater(g.pending)
 	e.disowned += g.bytes
@@ -189,7 +189,7 @@ func (g *groupEditor) consumer(name []byte) (c consumerRecord, ok bool) {
 	consumers := g.consumerTable()
 	row, ok := consumers.find(name)
 	if ok {
-		c = readConsumer(row.Value().cell.text)
+		c = readConsumer(row.ValueText(nil))
 	}
 	return c, ok
 }
@@ -216,7 +216,7 @@ func (g *groupEditor) setPending(name []byte, id StreamID, delivered int64, deli
 	}
 	key := id.key()
 	if owner, found := g.owner(key.bytes()); found && string(owner) != string(name) {
-		g.removeFrom(owner, key.bytes())
+		g.removeFrom(owner, []StreamID{id})
 	}
 	s := g.store
 	own := s.dictionary(c.pending, false)
@@ -236,15 +236,15 @@ func (g *groupEditor) owner(key []byte) (name []byte, found bool) {
 		return nil, false
 	}
 	scratch := &g.store.fieldScratch
-	*scratch = append((*scratch)[:0], row.Value().cell.text[pendingBytes:]...)
+	*scratch = append((*scratch)[:0], row.ValueText(nil)[pendingBytes:]...)
 	return *scratch, true
 }
 
-// removeFrom removes an entry from a consumer's pending entries.
-func (g *groupEditor) removeFrom(name, key []byte) {
+// removeFrom removes entries from a consumer's pending entries.
+func (g *groupEditor) removeFrom(name []byte, ids []StreamID) {
 	c, _ := g.consumer(name)
 	own := g.store.dictionary(c.pending, false)
-	own.remove(key)
+	own.removeIDs(ids)
 	g.movePending(name, &c, own.root)
 }
 
@@ -256,17 +256,59 @@ func (g *groupEditor) movePending(name []byte, c *consumerRecord, root uint32) {
 	}
 }
 
-// acknowledge removes a pending entry.
-func (g *groupEditor) acknowledge(id StreamID) {
-	key := id.key()
-	owner, found := g.owner(key.bytes())
-	if !found {
-		return
+// acknowledge removes pending entries.
+func (g *groupEditor) acknowledge(ids []StreamID) {
+	pending, owner := g.pendingTable(), &g.store.fieldScratch
+	for len(ids) > 0 {
+		first := true
+		removed := pending.removeAdjacent(ids, func(value []byte) bool {
+			if first {
+				*owner, first = append((*owner)[:0], value[pendingBytes:]...), false
+			}
+			return string(*owner) == string(value[pendingBytes:])
+		})
+		if removed > 0 {
+			g.removeFrom(*owner, ids[:removed])
+		}
+		ids = ids[max(removed, 1):]
 	}
-	g.removeFrom(owner, key.bytes())
-	pending := g.pendingTable()
-	pending.remove(key.bytes())
 	g.pending = pending.root
+}
+
+// removeIDs removes the rows of some IDs.
+func (d *dictionary) removeIDs(ids []StreamID) {
+	for len(ids) > 0 {
+		removed := d.removeAdjacent(ids, func([]byte) bool { return true })
+		ids = ids[max(removed, 1):]
+	}
+}
+
+// removeAdjacent removes the row of the first ID, and those of the next ones for as long as they
+// follow it in its leaf and accept takes their values. It returns the number of rows removed.
+func (d *dictionary) removeAdjacent(ids []StreamID, accept func(value []byte) bool) (removed int) {
+	if d.root == 0 {
+		return 0
+	}
+	key := ids[0].key()
+	bound := textBound(key.bytes(), true)
+	p := d.toBound(&bound)
+	leaf := d.leaf(&p)
+	first, _ := leaf.findText(key.bytes())
+	end := first.at
+	for ; removed < len(ids) && end < len(leaf.data); removed++ {
+		w := leaf.row(end)
+		if idOf(leaf.element(&w).text) != ids[removed] || !accept(leaf.second(&w).text) {
+			break
+		}
+		end = w.next
+	}
+	if removed > 0 {
+		leaf = d.edit(&p)
+		leaf.releaseRows(first.at, end)
+		leaf.splice(first.at, end, nil, -removed, 0)
+		d.put(&p, &leaf, inMiddle)
+	}
+	return removed
 }
 
 // removeConsumer removes a consumer and its pending entries.
@@ -276,12 +318,14 @@ func (g *groupEditor) removeConsumer(name []byte) {
 		return
 	}
 	own, pending := g.store.dictionary(c.pending, false), g.pendingTable()
-	for own.root != 0 {
-		r, w := own.first(own.root)
-		key := append([]byte(nil), r.element(&w).text...)
-		own.remove(key)
-		pending.remove(key)
+	ids := make([]StreamID, 0, own.count())
+	for row := range own.from(nil) {
+		ids = append(ids, idOf(row.Text(nil)))
 	}
+	if own.root != 0 {
+		g.store.freeTree(own.root)
+	}
+	pending.removeIDs(ids)
 	g.pending = pending.root
 	consumers := g.consumerTable()
 	consumers.remove(name)

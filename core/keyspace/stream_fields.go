@@ -42,12 +42,15 @@ func appendText(dst, text []byte) []byte {
 // into scratch.
 func textAt(data []byte, at int, scratch *[MaxIntegerLength]byte) (text []byte, next int) {
 	code := data[at]
-	if at++; code == codeExternal {
+	if at++; code <= maxShortText {
+		return within(data, at, int(code)), at + int(code)
+	}
+	if code == codeExternal {
 		length, size := binary.Uvarint(data[at:])
 		return within(data, at+size, int(length)), at + size + int(length)
 	}
-	e := Element{(*store)(nil).cellAt(code, data, at)} // only external strings need a store
-	return e.Bytes(scratch), at + dataSize(code, data, at)
+	text = (*store)(nil).longTextOf(code, data[at:], scratch) // only external strings need a store
+	return text, at + dataSize(code, data, at)
 }
 
 // StreamEntry is a borrowed entry of a stream.
@@ -104,6 +107,30 @@ func (e StreamEntry) Count() (count int) {
 		count *= 2
 	}
 	return count
+}
+
+// Size returns the total length of the fields and values. It is faster than Elements, because it
+// formats no integers.
+func (e StreamEntry) Size() (size int) {
+	if e.verbatim {
+		for element := range e.Elements() {
+			size += len(element)
+		}
+		return size
+	}
+	for _, data := range [...][]byte{e.names, e.values} {
+		for at := 0; at < len(data); {
+			if code := data[at]; code > maxShortText && code < codeLongText {
+				size += decimalLength(int64(readNumber(code, data, at+1)))
+				at += 1 + int(dataSizes[code])
+				continue
+			}
+			var text []byte
+			text, at = textAt(data, at, nil)
+			size += len(text)
+		}
+	}
+	return size
 }
 
 // SameFields reports whether two entries have the same fields in the same order.
@@ -173,8 +200,8 @@ func (e *streamEditor) packInterleaved(fields []byte) []byte {
 func (e *streamEditor) nameList(names []byte) uint8 {
 	lists, last := e.names(), uint8(0)
 	for row := range lists.from(nil) {
-		last = row.Element().cell.text[0]
-		if bytes.Equal(row.Value().cell.text, names) {
+		last = row.Text(nil)[0]
+		if bytes.Equal(row.ValueText(nil), names) {
 			return last
 		}
 	}
@@ -198,14 +225,14 @@ func (s StreamView) entryReader() entryReader {
 }
 
 func (r *entryReader) entry(row Row) StreamEntry {
-	packed := row.Value().cell.text
-	e := StreamEntry{ID: idOf(row.Element().cell.text), values: packed[1:]}
+	packed := row.ValueText(nil)
+	e := StreamEntry{ID: idOf(row.Text(nil)), values: packed[1:]}
 	if number := packed[0]; number > maxNames {
 		e.values, e.verbatim = packed, true
 	} else if number != 0 {
 		if number != r.number {
 			list, _ := r.lists.find(packed[:1])
-			r.number, r.names = number, list.Value().cell.text
+			r.number, r.names = number, list.ValueText(nil)
 		}
 		e.names = r.names
 	}

@@ -119,8 +119,8 @@ type StreamGroup struct {
 func (s StreamView) groups() dictionary { return s.store.dictionary(s.meta.members, true) }
 
 func (s StreamView) groupOf(row Row) StreamGroup {
-	g := readGroup(row.Value().cell.text)
-	return StreamGroup{Name: row.Element().cell.text, LastID: g.lastID, Read: g.read, store: s.store, record: g}
+	g := readGroup(row.ValueText(nil))
+	return StreamGroup{Name: row.Text(nil), LastID: g.lastID, Read: g.read, store: s.store, record: g}
 }
 
 // GroupCount returns the number of groups.
@@ -173,8 +173,8 @@ type StreamConsumer struct {
 func (g StreamGroup) consumers() dictionary { return g.store.dictionary(g.record.consumers, true) }
 
 func (g StreamGroup) consumerOf(row Row) StreamConsumer {
-	c := readConsumer(row.Value().cell.text)
-	return StreamConsumer{Name: row.Element().cell.text, Seen: c.seen, Active: c.active, group: g, pending: c.pending}
+	c := readConsumer(row.ValueText(nil))
+	return StreamConsumer{Name: row.Text(nil), Seen: c.seen, Active: c.active, group: g, pending: c.pending}
 }
 
 // ConsumerCount returns the number of consumers.
@@ -220,9 +220,9 @@ type PendingEntry struct {
 func (g StreamGroup) pending() dictionary { return g.store.dictionary(g.record.pending, false) }
 
 func pendingOf(row Row) PendingEntry {
-	value := row.Value().cell.text
+	value := row.ValueText(nil)
 	return PendingEntry{
-		ID: idOf(row.Element().cell.text), Consumer: value[pendingBytes:],
+		ID: idOf(row.Text(nil)), Consumer: value[pendingBytes:],
 		Delivered: int64(binary.LittleEndian.Uint64(value)), Deliveries: binary.LittleEndian.Uint64(value[8:]),
 	}
 }
@@ -259,7 +259,7 @@ func (g StreamGroup) Pending(from StreamID) iter.Seq[PendingEntry] {
 func (g StreamGroup) LastPending() (last StreamID) {
 	pending, key := g.pending(), MaxStreamID.key()
 	for row := range pending.backFrom(key.bytes()) {
-		return idOf(row.Element().cell.text)
+		return idOf(row.Text(nil))
 	}
 	return last
 }
@@ -275,7 +275,7 @@ func (c StreamConsumer) Pending(from StreamID) iter.Seq[PendingEntry] {
 	return func(yield func(PendingEntry) bool) {
 		pending, key := c.group.store.dictionary(c.pending, false), from.key()
 		for row := range pending.from(key.bytes()) {
-			if e, _ := c.group.PendingEntry(idOf(row.Element().cell.text)); !yield(e) {
+			if e, _ := c.group.PendingEntry(idOf(row.Text(nil))); !yield(e) {
 				return
 			}
 		}

@@ -351,6 +351,10 @@ func (s *Space) changeStream(mutation *Mutation) {
 func (e *streamEditor) applyRecords(change []byte) {
 	records := streamRecords{scale: e.space.Scale(), reader: wire.NewReader(change)}
 	for records.next() {
+		if records.kind == acknowledgedRecord {
+			e.acknowledge(&records)
+			continue
+		}
 		e.apply(&records.streamRecord)
 		if records.kind == entryRecord {
 			change = e.appendEntries(change[len(change)-records.reader.Len():])
@@ -361,6 +365,18 @@ func (e *streamEditor) applyRecords(change []byte) {
 		panic(fmt.Sprintf("keyspace: malformed stream change: %v", err))
 	}
 	e.closeGroup()
+}
+
+// acknowledge applies the current entry of an acknowledgedRecord together with the next ones.
+func (e *streamEditor) acknowledge(records *streamRecords) {
+	var room [64]StreamID
+	ids := append(room[:0], records.id)
+	for records.left > 0 && len(ids) < len(room) && records.next() {
+		ids = append(ids, records.id)
+	}
+	if g := e.openGroup(records.group, false); g != nil {
+		g.acknowledge(ids)
+	}
 }
 
 func (e *streamEditor) apply(r *streamRecord) {
@@ -401,7 +417,8 @@ func (e *streamEditor) applyToGroup(r *streamRecord) {
 		g.removeConsumer(r.consumer)
 	case pendingRecord:
 		g.setPending(r.consumer, r.id, r.delivered, r.deliveries)
-	case acknowledgedRecord:
-		g.acknowledge(r.id)
+		if len(e.space.oldest) > 0 {
+			e.space.oldest.onDelivery(groupName{e.slot, string(e.key), string(r.group)}, delivery{r.delivered, r.id})
+		}
 	}
 }

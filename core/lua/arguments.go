@@ -44,6 +44,11 @@ func (c *Call) Any(number int) Value {
 
 // Text returns a string argument. A number is converted to a string.
 func (c *Call) Text(number int) string {
+	if number <= len(c.Args) {
+		if s, ok := c.Args[number-1].ref.(*String); ok {
+			return s.text
+		}
+	}
 	v := c.Arg(number)
 	text, ok := toText(&v)
 	if !ok {
@@ -56,6 +61,9 @@ func (c *Call) Text(number int) string {
 //
 // float: Lua numbers are doubles
 func (c *Call) Number(number int) float64 {
+	if number <= len(c.Args) && c.Args[number-1].IsNumber() {
+		return c.Args[number-1].num
+	}
 	v := c.Arg(number)
 	n, ok := c.Machine.toNumber(&v)
 	if !ok {

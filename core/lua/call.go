@@ -15,6 +15,8 @@ type Call struct {
 	// arguments.
 	spare []Value
 	next  next
+	// discarded is set if the caller ignores the results.
+	discarded bool
 	// err is the error for the first invalid argument.
 	err error
 }
@@ -42,7 +44,14 @@ const (
 )
 
 // Push appends values to the results.
-func (c *Call) Push(values ...Value) { c.results = append(c.results, values...) }
+func (c *Call) Push(values ...Value) {
+	for i := range values { //nolint:staticcheck // faster than a bulk copy for the usual one or two
+		c.results = append(c.results, values[i])
+	}
+}
+
+// Discarded reports whether the caller ignores the results, so that they need not be built.
+func (c *Call) Discarded() bool { return c.discarded }
 
 // Return is Push for use in a return statement. It always returns nil.
 func (c *Call) Return(values ...Value) error {
@@ -78,22 +87,30 @@ func (c *Call) Pause(then Builtin) error {
 	return nil
 }
 
-// run calls a builtin or one of its continuations. If the builtin asks for a further action, run
-// pushes a frame that waits for the outcome.
-func (m *Machine) run(c *Coroutine, function *Function, builtin Builtin, args []Value, f frame) error {
+// run calls a builtin or one of its continuations. base, results and wanted are as in a frame.
+func (m *Machine) run(c *Coroutine, function *Function, builtin Builtin, args []Value, base, results, wanted int) error {
 	call := &m.call
-	call.Args, call.results, call.spare, call.next, call.err = args, call.spare[:0], call.results, next{}, nil
+	call.Args, call.results, call.spare, call.discarded = args, call.spare[:0], call.results, wanted == 0
+	if call.next.kind != nextReturn || call.err != nil {
+		call.next, call.err = next{}, nil
+	}
 	err := builtin(call)
 	m.work -= (len(args) + len(call.results)) / 2
-	if err != nil {
+	switch {
+	case err != nil:
 		return err
-	} else if call.err != nil {
+	case call.err != nil:
 		return call.err
+	case call.next.kind == nextReturn:
+		return m.deliver(c, results, wanted, call.results)
 	}
-	then := &call.next
-	if then.kind == nextReturn {
-		return m.deliver(c, f.results, f.wanted, call.results)
-	}
+	return m.await(c, function, frame{base: base, results: results, wanted: wanted})
+}
+
+// await takes the action that a builtin has asked for, and pushes a frame that waits for the
+// outcome.
+func (m *Machine) await(c *Coroutine, function *Function, f frame) error {
+	then := &m.call.next
 	if c.builtins >= maxBuiltins {
 		return m.failed("C stack overflow")
 	}
@@ -122,7 +139,7 @@ const builtinWork = 4
 // resume continues the builtin whose frame is on top.
 func (m *Machine) resume(c *Coroutine, values []Value) error {
 	f := c.pop()
-	return m.run(c, f.function, f.then, values, frame{base: f.base, results: f.results, wanted: f.wanted})
+	return m.run(c, f.function, f.then, values, f.base, f.results, f.wanted)
 }
 
 // pop removes the top frame and returns it.

@@ -79,9 +79,12 @@ const (
 
 // reserve grows the stack to at least size values.
 func (c *Coroutine) reserve(m *Machine, size int) {
-	if size <= len(c.stack) {
-		return
+	if size > len(c.stack) {
+		c.grow(m, size)
 	}
+}
+
+func (c *Coroutine) grow(m *Machine, size int) {
 	size = max(size, 2*len(c.stack), 64)
 	stack := make([]Value, size)
 	copy(stack, c.stack)
@@ -108,24 +111,26 @@ func (m *Machine) enter(c *Coroutine, at, args, results, wanted int) error {
 	}
 	if function.proto == nil {
 		m.work -= builtinWork
-		return m.run(c, function, function.builtin, c.stack[at+1:at+1+args:at+1+args], frame{base: at + 1 + args, results: results, wanted: wanted})
+		return m.run(c, function, function.builtin, c.stack[at+1:at+1+args:at+1+args], at+1+args, results, wanted)
 	}
 	if len(c.frames) >= maxFrames {
 		return m.failed("stack overflow")
 	}
-	f := frame{proto: function.proto, function: function, start: at, base: at + 1, results: results, wanted: wanted}
-	parameters := function.proto.parameters
+	base, extra, parameters := at+1, 0, function.proto.parameters
 	if function.proto.vararg {
-		f.base, f.extra = at+1+args, max(0, args-parameters)
+		base, extra = at+1+args, max(0, args-parameters)
 	}
-	c.reserve(m, f.base+max(function.proto.registers, parameters)+spareRegisters)
+	c.reserve(m, base+max(function.proto.registers, parameters)+spareRegisters)
 	if function.proto.vararg {
-		copy(c.stack[f.base:], c.stack[at+1:at+1+min(args, parameters)])
+		copy(c.stack[base:], c.stack[at+1:at+1+min(args, parameters)])
 	}
 	for i := args; i < parameters; i++ {
-		c.stack[f.base+i] = Nil
+		c.stack[base+i] = Nil
 	}
-	c.frames = append(c.frames, f)
+	c.frames = append(c.frames, frame{})
+	f := &c.frames[len(c.frames)-1] // filled in place, which saves a copy
+	f.proto, f.function, f.start, f.base, f.extra = function.proto, function, at, base, extra
+	f.results, f.wanted = results, wanted
 	return nil
 }
 
@@ -137,7 +142,7 @@ const spareRegisters = 4
 func (m *Machine) leave(c *Coroutine, results []Value) error {
 	f := &c.frames[len(c.frames)-1]
 	at, wanted := f.results, f.wanted
-	*f = frame{}
+	f.proto, f.function = nil, nil // the frame of a Lua function has no other references
 	c.frames = c.frames[:len(c.frames)-1]
 	return m.deliver(c, at, wanted, results)
 }
@@ -158,6 +163,10 @@ func (m *Machine) deliver(c *Coroutine, at, wanted int, results []Value) error {
 	case forTest, forOpposite:
 		f := &c.frames[len(c.frames)-1]
 		f.branch(&f.proto.code[f.pc-1], (len(results) > 0 && results[0].Truth()) == (wanted == forTest))
+		return nil
+	}
+	if wanted == 1 && len(results) > 0 {
+		c.stack[at] = results[0]
 		return nil
 	}
 	given := copy(c.stack[at:at+wanted], results)

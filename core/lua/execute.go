@@ -54,14 +54,31 @@ func (m *Machine) execute(c *Coroutine, f *frame) error {
 					continue
 				}
 			}
+		case opSetIndex:
+			t, ok := operand(registers, constants, i.a).ref.(*Table)
+			if key := operand(registers, constants, i.b); ok && key.IsNumber() && t.meta == nil && !t.readOnly {
+				if at := int(key.num); float64(at) == key.num && uint(at-1) < uint(len(t.list)) {
+					t.list[at-1] = *operand(registers, constants, i.c)
+					continue
+				}
+			}
+		case opMethod:
+			if object := *operand(registers, constants, i.b); object.IsText() {
+				if method := m.stringMethod(constants[i.c].ref.(*String)); method != nil && method.ref != nil {
+					registers[i.a], registers[i.a+1] = *method, object
+					continue
+				}
+			}
 		case opGetUpvalue:
 			registers[i.a] = f.function.upvalues[i.b].value
 			continue
 		case opAdd, opSubtract, opMultiply, opDivide, opModulo, opPower:
 			x, y := operand(registers, constants, i.b), operand(registers, constants, i.c)
 			if x.IsNumber() && y.IsNumber() {
-				registers[i.a] = Number(calculate(i.op, x.num, y.num))
-				continue
+				if result := calculateQuickly(i.op, x.num, y.num); !math.IsNaN(result) {
+					registers[i.a] = Number(result)
+					continue
+				}
 			}
 		case opLess, opLessEqual:
 			x, y := operand(registers, constants, i.b), operand(registers, constants, i.c)
@@ -71,6 +88,26 @@ func (m *Machine) execute(c *Coroutine, f *frame) error {
 				}
 				continue
 			}
+		case opCall:
+			f.pc = pc
+			first := f.base + int(i.a)
+			return m.enter(c, first, c.arguments(i, first), first, int(i.c))
+		case opReturn:
+			values := c.stack[f.base+int(i.a):]
+			if f.pc = pc; i.b >= 0 {
+				return m.leave(c, values[:i.b])
+			}
+			return m.leave(c, values[:c.top-f.base-int(i.a)])
+		case opForEach:
+			if m.iterate(registers[i.a:], int(i.c)) {
+				continue
+			}
+		case opForEachTest:
+			if registers[i.a+3].ref != nil {
+				registers[i.a+2] = registers[i.a+3]
+				pc = int(i.d)
+			}
+			continue
 		case opForLoop:
 			step := registers[i.a+2].num
 			next := registers[i.a].num + step
@@ -87,6 +124,57 @@ func (m *Machine) execute(c *Coroutine, f *frame) error {
 		}
 		pc = f.pc
 	}
+}
+
+// iterate performs opForEach without a call, if the iterator is that of pairs or ipairs and the
+// loop has at most two variables. It reports whether it did. loop begins at the iterator.
+//
+// float: Lua numbers are doubles
+func (m *Machine) iterate(loop []Value, variables int) bool {
+	iterator, t := loop[0].AsFunction(), loop[1].AsTable()
+	if t == nil || variables > 2 {
+		return false
+	}
+	var key, value Value
+	switch {
+	case iterator == m.nextPair:
+		var ok bool
+		if key, value, ok = t.Next(loop[2]); !ok {
+			return false
+		}
+	case iterator == m.nextElement && loop[2].IsNumber() && loop[2].num >= 0 && loop[2].num < float64(len(t.list)):
+		index := int(loop[2].num)
+		if value = t.list[index]; value.ref != nil {
+			key = Int(index + 1)
+		}
+	default:
+		return false
+	}
+	m.work -= builtinWork + 2
+	loop[3] = key
+	if variables == 2 {
+		loop[4] = value
+	}
+	return true
+}
+
+// calculateQuickly is the part of calculate that can be inlined. It returns NaN for the rest.
+//
+// float: see calculate
+func calculateQuickly(op opcode, x, y float64) float64 {
+	switch op {
+	case opAdd:
+		return x + y
+	case opSubtract:
+		return x - y
+	case opMultiply:
+		return x * y
+	case opDivide:
+		return x / y
+	case opModulo:
+		return x - float64(math.Floor(x/y)*y)
+	}
+	return notANumber
 }
 
 // calculate performs an arithmetic operation. The explicit conversion prevents fused multiply-add,

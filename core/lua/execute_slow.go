@@ -34,15 +34,6 @@ func (m *Machine) perform(c *Coroutine, f *frame, i *instruction, registers, con
 		return true, m.compare(c, f, i, x, y)
 	case opClosure:
 		registers[i.a] = m.closure(f, f.proto.functions[i.b], registers)
-	case opReturn:
-		values := c.stack[f.base+int(i.a):]
-		if i.b >= 0 {
-			return true, m.leave(c, values[:i.b])
-		}
-		return true, m.leave(c, values[:c.top-f.base-int(i.a)])
-	case opCall:
-		first := f.base + int(i.a)
-		return true, m.enter(c, first, c.arguments(i, first), first, int(i.c))
 	case opNewTable:
 		registers[i.a] = Value{ref: m.NewTable(int(i.b), int(i.c))}
 	case opSetIndex:
@@ -95,11 +86,6 @@ func (m *Machine) performSlowly(c *Coroutine, f *frame, i *instruction, register
 		first := f.base + int(i.a)
 		copy(c.stack[first+3:], c.stack[first:first+3])
 		return m.enter(c, first+3, 2, first+3, int(i.c))
-	case opForEachTest:
-		if registers[i.a+3].ref != nil {
-			registers[i.a+2] = registers[i.a+3]
-			f.pc = int(i.d)
-		}
 	}
 	return nil
 }

@@ -65,8 +65,7 @@ func (m *Machine) raise(err error) {
 				continue
 			}
 			caught := failure
-			err := m.run(c, f.function, func(call *Call) error { return f.caught(call, caught) }, nil,
-				frame{base: f.base, results: f.results, wanted: f.wanted})
+			err := m.run(c, f.function, func(call *Call) error { return f.caught(call, caught) }, nil, f.base, f.results, f.wanted)
 			if err == nil {
 				return
 			}

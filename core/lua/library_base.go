@@ -11,6 +11,7 @@ func (m *Machine) openBase() {
 	m.Globals.SetField("_VERSION", m.NewString("Lua 5.1"))
 	next := m.Builtin(baseNext)
 	step := m.Builtin(stepList)
+	m.nextPair, m.nextElement = next.AsFunction(), step.AsFunction()
 	m.Library(m.Globals, []Entry{
 		{"assert", baseAssert}, {"collectgarbage", collectGarbage}, {"error", baseError}, {"gcinfo", gcInfo}, {"getmetatable", getMetatable},
 		{"load", load}, {"loadstring", loadString}, {"pcall", protectedCall}, {"rawequal", rawEqual}, {"rawget", rawGet}, {"rawset", rawSet},
@@ -217,8 +218,7 @@ func (m *Machine) Show(v Value) Value {
 	case *String:
 		return v
 	case numeric:
-		text, _ := toText(&v)
-		return m.NewString(text)
+		return m.Built(appendText(m.Buffer(), &v))
 	case userdata:
 		return m.NewString("userdata: " + string(x))
 	case *Table:
@@ -233,7 +233,7 @@ func (m *Machine) Show(v Value) Value {
 	return m.NewString(v.Type() + ": 0x" + strings.Repeat("0", width-2-len(digits)) + digits)
 }
 
-func baseType(c *Call) error { return c.ReturnText(c.Any(1).Type()) }
+func baseType(c *Call) error { return c.Return(c.Machine.NewSubstring(c.Any(1).Type())) }
 
 // maxUnpacked is the number of values that a builtin may return in Lua 5.1.
 const maxUnpacked = 8000

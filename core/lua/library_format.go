@@ -16,7 +16,7 @@ const formatFlags = "-+ #0"
 
 func stringFormat(c *Call) error {
 	format := c.Text(1)
-	var out []byte
+	out := c.Machine.Buffer()
 	c.Machine.work -= len(format) / 16
 	for argument := 2; ; argument++ {
 		// Copy the text up to the next conversion. "%%" is a percent sign.
@@ -24,7 +24,7 @@ func stringFormat(c *Call) error {
 			at := strings.IndexByte(format, '%')
 			if at < 0 || c.Bad() {
 				out = append(out, format...)
-				return c.ReturnText(string(out))
+				return c.Return(c.Machine.Built(out))
 			}
 			out = append(out, format[:at]...)
 			format = format[at+1:]
@@ -57,6 +57,9 @@ func stringFormat(c *Call) error {
 
 // parseDirective parses flags, width and precision. problem is an error message, or "".
 func parseDirective(format string) (d directive, rest, problem string) {
+	if format != "" && isLetter(format[0]) {
+		return directive{precision: -1}, format, ""
+	}
 	rest = strings.TrimLeft(format, formatFlags)
 	flags := format[:len(format)-len(rest)]
 	if len(flags) > len(formatFlags) {
@@ -93,6 +96,9 @@ func (c *Call) format(out []byte, d *directive, letter byte, argument int) ([]by
 		return d.pad(out, "", string([]byte{byte(c.Int(argument))})), true
 	case 'd', 'i':
 		n := Truncate(c.Number(argument))
+		if *d == (directive{precision: -1}) {
+			return strconv.AppendInt(out, n, 10), true
+		}
 		magnitude := uint64(n)
 		if n < 0 {
 			magnitude = -magnitude

@@ -3,7 +3,14 @@ package lua
 import "strings"
 
 // isLiteral reports whether a pattern has no special characters.
-func isLiteral(pattern string) bool { return !strings.ContainsAny(pattern, "^$*+?.([%-") }
+func isLiteral(pattern string) bool {
+	for i := range len(pattern) {
+		if isSpecial[pattern[i]] {
+			return false
+		}
+	}
+	return true
+}
 
 func stringFind(c *Call) error  { return search(c, true) }
 func stringMatch(c *Call) error { return search(c, false) }
@@ -27,24 +34,28 @@ func search(c *Call, find bool) error {
 		c.Machine.work -= (len(source) - start) / 16
 		return c.Return(Nil)
 	}
-	x := newMatcher(source, pattern, start)
-	var proceed Builtin
-	proceed = func(c *Call) error {
-		result, err := x.find(&c.Machine.work)
-		switch {
-		case err != nil:
-			return c.Fail(err.Error())
-		case result == outOfWork:
-			return c.Pause(proceed)
-		case result == failed:
-			return c.Return(Nil)
-		}
+	return c.continueSearch(c.Machine.newMatcher(source, pattern, start), find)
+}
+
+// continueSearch takes the matcher by value, so that it is allocated only if the slice ends.
+func (c *Call) continueSearch(x matcher, find bool) error {
+	result, err := x.find(&c.Machine.work)
+	switch {
+	case err != nil:
+		return c.Fail(err.Error())
+	case result == outOfWork:
+		paused := x
+		return c.Pause(func(c *Call) error { return c.continueSearch(paused, find) })
+	case result == failed:
+		c.Push(Nil)
+	default:
 		if find {
 			c.Push(Int(x.start+1), Int(x.at))
 		}
-		return c.returnCaptures(x, !find)
+		err = c.returnCaptures(&x, !find)
 	}
-	return proceed(c)
+	c.Machine.release(&x)
+	return err
 }
 
 // fromEnd resolves a negative string index, which counts from the end.
@@ -105,34 +116,38 @@ func stringGmatch(c *Call) error {
 		return nil
 	}
 	c.Machine.work -= len(pattern) / 16
-	x := newMatcher(source, pattern, 0)
+	x := &iteration{c.Machine.newMatcher(source, pattern, 0)}
 	if x.anchored { // in gmatch, '^' is an ordinary character
 		x.anchored, x.pattern = false, "^"+x.pattern
 	}
-	var next Builtin
-	next = func(c *Call) error {
-		result, err := x.find(&c.Machine.work)
-		switch {
-		case err != nil:
-			return c.Fail(err.Error())
-		case result == outOfWork:
-			return c.Pause(next)
-		case result == failed:
-			return c.Return(Nil)
-		}
-		err = c.returnCaptures(x, true)
-		if x.at == x.start {
-			x.at++ // advance after an empty match
-		}
-		x.start = x.at
-		return err
+	return c.Return(c.Machine.capturing(x.next, c.Args[:2]...))
+}
+
+// iteration is the state of an iterator of string.gmatch.
+type iteration struct{ matcher }
+
+func (x *iteration) next(c *Call) error {
+	result, err := x.find(&c.Machine.work)
+	switch {
+	case err != nil:
+		return c.Fail(err.Error())
+	case result == outOfWork:
+		return c.Pause(x.next)
+	case result == failed:
+		c.Machine.release(&x.matcher)
+		return c.Return(Nil)
 	}
-	return c.Return(c.Machine.capturing(next, c.Args[:2]...))
+	err = c.returnCaptures(&x.matcher, true)
+	if x.at == x.start {
+		x.at++ // advance after an empty match
+	}
+	x.start = x.at
+	return err
 }
 
 // substitution is the state of a call to string.gsub.
 type substitution struct {
-	*matcher
+	matcher
 	replacement Value
 	result      []byte
 	count, most int
@@ -152,7 +167,7 @@ func stringGsub(c *Call) error {
 		return nil
 	}
 	c.Machine.work -= len(pattern) / 16
-	s := &substitution{matcher: newMatcher(source, pattern, 0), replacement: replacement, most: most}
+	s := &substitution{matcher: c.Machine.newMatcher(source, pattern, 0), replacement: replacement, result: c.Machine.Buffer(), most: most}
 	return s.proceed(c)
 }
 
@@ -160,6 +175,9 @@ func stringGsub(c *Call) error {
 // ends.
 func (s *substitution) proceed(c *Call) error {
 	for s.count < s.most {
+		skipped := s.hopeless(&c.Machine.work)
+		s.result = append(s.result, s.source[s.start:s.start+skipped]...)
+		s.start += skipped
 		result, err := s.match(&c.Machine.work)
 		switch {
 		case err != nil:
@@ -177,7 +195,8 @@ func (s *substitution) proceed(c *Call) error {
 		}
 	}
 	s.result = append(s.result, s.source[min(s.start, len(s.source)):]...)
-	return c.Return(c.Machine.NewString(string(s.result)), Int(s.count))
+	c.Machine.release(&s.matcher)
+	return c.Return(c.Machine.Built(s.result), Int(s.count))
 }
 
 // advance moves past a match, or by one character. It reports false at the end.
@@ -199,7 +218,7 @@ func (s *substitution) advance(found bool) bool {
 func (s *substitution) replace(c *Call) (calls bool, err error) {
 	switch r := s.replacement.ref.(type) {
 	case *Table:
-		key, err := c.capture(s.matcher, 0)
+		key, err := c.capture(&s.matcher, 0)
 		if err != nil {
 			return false, err
 		}
@@ -213,7 +232,7 @@ func (s *substitution) replace(c *Call) (calls bool, err error) {
 		return true, c.thenKeeping(len(s.result), s.onReplacement, handler, receiver, key)
 	case *Function:
 		before := len(c.results)
-		if err := c.returnCaptures(s.matcher, true); err != nil {
+		if err := c.returnCaptures(&s.matcher, true); err != nil {
 			return false, err
 		}
 		args := append([]Value(nil), c.results[before:]...)
@@ -277,7 +296,7 @@ func (s *substitution) expand(c *Call, text string) error {
 				return err
 			}
 		case isDigit(sign):
-			value, err := c.capture(s.matcher, int(sign-'1'))
+			value, err := c.capture(&s.matcher, int(sign-'1'))
 			if err != nil {
 				return err
 			}

@@ -25,13 +25,13 @@ func (m *Machine) StringMetatable() *Table { return m.strings }
 // flipCase returns text with the case of the letters from first to last flipped.
 func (c *Call) flipCase(text string, first, last byte) error {
 	c.Machine.work -= len(text) / 16
-	changed := []byte(text)
+	changed := append(c.Machine.Buffer(), text...)
 	for i, letter := range changed {
 		if letter >= first && letter <= last {
 			changed[i] ^= 0x20
 		}
 	}
-	return c.ReturnText(string(changed))
+	return c.Return(c.Machine.Built(changed))
 }
 
 func stringByte(c *Call) error {

@@ -1,10 +1,12 @@
 package lua
 
 import (
+	"cmp"
 	_ "embed"
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 //go:embed sort.lua
@@ -44,7 +46,7 @@ func tableConcat(c *Call) error {
 		return nil
 	}
 	last := c.IntOr(4, t.Len())
-	var text []byte
+	text := c.Machine.Buffer()
 	for i := first; i <= last; i++ {
 		v := t.Element(i)
 		length, ok := textLength(&v)
@@ -62,7 +64,7 @@ func tableConcat(c *Call) error {
 			text = append(text, separator...)
 		}
 	}
-	return c.ReturnText(string(text))
+	return c.Return(c.Machine.Built(text))
 }
 
 func tableForeach(c *Call) error {
@@ -173,7 +175,7 @@ func tableMaxn(c *Call) error {
 	if c.Bad() {
 		return nil
 	}
-	for key, _, _ := t.Next(Nil); key.ref != nil; key, _, _ = t.Next(key) {
+	for key := range t.All() {
 		if key.IsNumber() {
 			most = math.Max(most, key.num)
 		}
@@ -197,15 +199,7 @@ func tableSort(c *Call, quicksort, invalid Value) error {
 	length := t.Len()
 	c.Machine.work -= length
 	if order.ref == nil && !t.readOnly && length <= len(t.list) && uniform(t.list[:length]) {
-		slices.SortFunc(t.list[:length], func(a, b Value) int {
-			c.Machine.work -= 2 + comparisonWork(&a, &b)
-			if less, _ := before(&a, &b, false); less {
-				return -1
-			} else if less, _ = before(&b, &a, false); less {
-				return 1
-			}
-			return 0
-		})
+		c.Machine.sortUniform(t.list[:length])
 		return nil
 	}
 	done := func(*Call) error { return nil }
@@ -215,6 +209,24 @@ func tableSort(c *Call, quicksort, invalid Value) error {
 		}
 		return f
 	}, quicksort, c.Args[0], Int(length), order, invalid)
+}
+
+// sortUniform sorts values for which uniform is true.
+//
+// float: Lua numbers are doubles
+func (m *Machine) sortUniform(values []Value) {
+	if len(values) > 0 && values[0].IsText() {
+		slices.SortFunc(values, func(a, b Value) int {
+			x, y := a.ref.(*String).text, b.ref.(*String).text
+			m.work -= 2 + min(len(x), len(y))/bytesPerWork
+			return strings.Compare(x, y)
+		})
+		return
+	}
+	slices.SortFunc(values, func(a, b Value) int {
+		m.work -= 2
+		return cmp.Compare(a.num, b.num)
+	})
 }
 
 // uniform reports whether the values are all numbers (but not NaN) or all strings, and so are

@@ -19,6 +19,15 @@ type Machine struct {
 	// call is reused for every builtin.
 	call   Call
 	lastID uint32
+	// recent, buffer, spareNodes and spareMatcher save allocations. Scripts cannot observe them.
+	recent       recentStrings
+	buffer       []byte
+	spareNodes   [maxSparePower + 1][]node
+	spareMatcher matcher
+	// nextPair and nextElement are the iterators that pairs and ipairs return.
+	nextPair, nextElement *Function
+	// stopped is set from Stop until the next run.
+	stopped bool
 	memory
 	random
 }
@@ -55,8 +64,8 @@ func (m *Machine) Load(chunk *Chunk) Value {
 // Start prepares a call of function. It abandons any previous run.
 func (m *Machine) Start(function Value, args ...Value) {
 	m.Stop()
-	m.main = &Coroutine{stack: m.main.stack, frames: m.main.frames[:0], status: running}
-	m.running = m.main
+	*m.main = Coroutine{stack: m.main.stack, frames: m.main.frames, status: running}
+	m.stopped = false
 	m.finished, m.results, m.failure = false, m.results[:0], nil
 	m.main.reserve(m, len(args)+1)
 	m.main.stack[0] = function
@@ -72,6 +81,9 @@ const keptStack = 1 << 10
 
 // Stop abandons the run. Lua code cannot intercept or delay that.
 func (m *Machine) Stop() {
+	if m.stopped {
+		return
+	}
 	if len(m.main.stack) > keptStack {
 		m.main.stack = nil
 	}
@@ -81,7 +93,7 @@ func (m *Machine) Stop() {
 	}
 	clear(m.main.frames)
 	m.main.frames = m.main.frames[:0]
-	m.running, m.finished = m.main, true
+	m.running, m.finished, m.stopped = m.main, true, true
 }
 
 // Run continues the run for the given units of work, and reports whether it has finished.

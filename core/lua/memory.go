@@ -1,7 +1,5 @@
 package lua
 
-import "strings"
-
 // memory estimates the bytes that a machine's values use. Go's collector frees them; the estimate
 // exists to enforce a limit identically on every platform. It grows with each allocation. Only when
 // it reaches the limit does the machine walk the reachable values to discount garbage.
@@ -64,18 +62,6 @@ func (m *Machine) Reserve(bytes int) error {
 	}
 	return nil
 }
-
-const stringBytes = 40
-
-// NewString returns a string value and accounts for its memory.
-func (m *Machine) NewString(text string) Value {
-	m.charge(stringBytes + len(text))
-	return Value{ref: &String{text: text}}
-}
-
-// NewSubstring is NewString for a part of a longer string. It copies the part, because the part
-// would otherwise keep the whole string alive without being charged for it.
-func (m *Machine) NewSubstring(part string) Value { return m.NewString(strings.Clone(part)) }
 
 // count sets allocated to the size of the reachable values. It visits each value once.
 func (m *Machine) count() {
@@ -170,9 +156,11 @@ func (p *proto) chargeTo(loaded *loadedChunk) {
 // capturing is Builtin for a Go function that refers to values, which then count as reachable.
 func (m *Machine) capturing(run Builtin, values ...Value) Value {
 	f := m.Builtin(run)
-	for _, v := range values {
-		f.AsFunction().upvalues = append(f.AsFunction().upvalues, &cell{value: v})
+	cells, upvalues := make([]cell, len(values)), make([]*cell, len(values))
+	for i, v := range values {
+		cells[i].value, upvalues[i] = v, &cells[i]
 	}
+	f.AsFunction().upvalues = upvalues
 	m.charge(functionBytes)
 	return f
 }

@@ -1,6 +1,9 @@
 package lua
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // maxChain limits the length of a chain of __index or __newindex tables.
 const maxChain = 100
@@ -22,6 +25,17 @@ func (m *Machine) metamethod(v *Value, event string) Value {
 		return meta.Field(event)
 	}
 	return Nil
+}
+
+// indexEvent is only read, so machines can share it.
+var indexEvent = String{text: "__index", hash: hashOf("__index")}
+
+// stringMethod is the fast path of index for a string. It returns the method's slot, or nil.
+func (m *Machine) stringMethod(name *String) *Value {
+	if library := m.strings.field(&indexEvent); library != nil && library.AsTable() != nil {
+		return library.AsTable().field(name)
+	}
+	return nil
 }
 
 // index evaluates object[key]. It returns either the value, or an __index function that the caller
@@ -193,12 +207,12 @@ func (m *Machine) concatenate(c *Coroutine, f *frame, i *instruction) error {
 		if err := m.Reserve(size); err != nil {
 			return err
 		}
-		text := make([]byte, 0, size)
+		text := slices.Grow(m.Buffer(), size)
 		for at := last - texts + 1; at <= last; at++ {
 			text = appendText(text, &r[at])
 		}
 		last -= texts - 1
-		r[last] = m.NewString(string(text))
+		r[last] = m.Built(text)
 	}
 	r[i.a] = r[first]
 	return nil

@@ -59,13 +59,13 @@ const blanks = " \t\n\v\f\r"
 //
 // float: Lua numbers are doubles
 func parseNumber(text string) (float64, bool) {
+	if n, ok := parseDigits(text); ok {
+		return n, true
+	}
 	if end := strings.IndexByte(text, 0); end >= 0 {
 		text = text[:end]
 	}
 	text = strings.Trim(text, blanks)
-	if whole, ok := parseDigits(text); ok {
-		return whole, true
-	}
 	unsigned := strings.TrimLeft(text, "+-")
 	if unsigned == "" || len(text)-len(unsigned) > 1 || strings.IndexByte(text, '_') >= 0 {
 		return 0, false
@@ -83,21 +83,29 @@ func parseNumber(text string) (float64, bool) {
 	return number, err == nil
 }
 
-// parseDigits is the fast path of parseNumber for up to 15 decimal digits.
+// parseDigits is the fast path of parseNumber for up to 15 decimal digits, which may have a point
+// between them. The digits and the power of ten are exact, so the division rounds correctly.
 //
 // float: Lua numbers are doubles
 func parseDigits(text string) (float64, bool) {
 	if len(text) == 0 || len(text) > 15 {
 		return 0, false
 	}
-	value := int64(0)
+	value, divisor := int64(0), int64(0) // divisor is 0 before the point
 	for i := range len(text) {
-		if !isDigit(text[i]) {
+		switch c := text[i]; {
+		case isDigit(c):
+			value, divisor = value*10+int64(c-'0'), divisor*10
+		case c == '.' && divisor == 0 && i > 0:
+			divisor = 1
+		default:
 			return 0, false
 		}
-		value = value*10 + int64(text[i]-'0')
 	}
-	return float64(value), true
+	if divisor == 0 {
+		return float64(value), true
+	}
+	return float64(value) / float64(divisor), true
 }
 
 // toNumber returns v as a number, converting a numeric string.

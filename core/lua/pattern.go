@@ -46,16 +46,26 @@ const (
 )
 
 // newMatcher returns a matcher that begins at start. The pattern ends at a zero byte, as in C.
-func newMatcher(source, pattern string, start int) *matcher {
+func (m *Machine) newMatcher(source, pattern string, start int) matcher {
 	if end := strings.IndexByte(pattern, 0); end >= 0 {
 		pattern = pattern[:end]
 	}
-	x := &matcher{source: source, pattern: pattern, start: start}
-	if strings.HasPrefix(pattern, "^") {
-		x.anchored, x.pattern = true, pattern[1:]
-	}
+	x := m.spareMatcher
+	m.spareMatcher = matcher{}
+	x.source, x.start = source, start
+	x.pattern, x.anchored = strings.CutPrefix(pattern, "^")
 	return x
 }
+
+// release lets the next matcher use the stacks of one that has finished.
+func (m *Machine) release(x *matcher) {
+	if cap(x.choices) <= maxSpareChoices {
+		m.spareMatcher = matcher{captures: x.captures, choices: x.choices}
+	}
+	x.captures, x.choices = nil, nil
+}
+
+const maxSpareChoices = 64
 
 type outcome uint8
 
@@ -69,6 +79,7 @@ const (
 // continue.
 func (x *matcher) find(work *int) (outcome, error) {
 	for x.start <= len(x.source) {
+		x.start += x.hopeless(work)
 		result, err := x.match(work)
 		if result != failed || err != nil || x.anchored {
 			return result, err
@@ -77,6 +88,26 @@ func (x *matcher) find(work *int) (outcome, error) {
 	}
 	return failed, nil
 }
+
+// hopeless returns the number of positions from x.start on at which no match begins, because the
+// pattern begins with a character that is not there.
+func (x *matcher) hopeless(work *int) int {
+	if x.begun || x.anchored || x.pattern == "" || isSpecial[x.pattern[0]] || x.pattern[0] == ')' {
+		return 0
+	}
+	if len(x.pattern) > 1 && (x.pattern[1] == '*' || x.pattern[1] == '?' || x.pattern[1] == '-') {
+		return 0
+	}
+	count := strings.IndexByte(x.source[x.start:], x.pattern[0])
+	if count < 0 {
+		count = len(x.source) - x.start
+	}
+	*work -= count / 16
+	return count
+}
+
+// isSpecial has the characters that make a pattern more than a literal.
+var isSpecial = [256]bool{'^': true, '$': true, '*': true, '+': true, '?': true, '.': true, '(': true, '[': true, '%': true, '-': true}
 
 // match tries the pattern at x.start.
 func (x *matcher) match(work *int) (outcome, error) {

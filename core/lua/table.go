@@ -1,6 +1,7 @@
 package lua
 
 import (
+	"iter"
 	"math"
 	"math/bits"
 )
@@ -41,22 +42,73 @@ const (
 
 // NewTable returns a table with room for the given numbers of elements and fields.
 func (m *Machine) NewTable(elements, fields int) *Table {
-	t := &Table{owner: m, id: m.nextID()}
+	t := newTable(elements)
+	t.owner, t.id = m, m.nextID()
 	m.charge(tableBytes)
-	if elements > 0 {
-		t.resizeList(elements)
-	}
+	m.charge(len(t.list) * valueBytes)
 	t.makeNodes(fields)
 	return t
 }
 
+// maxRenewed is the most room for elements that RenewTable keeps.
+const maxRenewed = 64
+
+// RenewTable is NewTable without fields. It reuses the memory of old, which nothing may refer to
+// afterwards, if that has enough room.
+func (m *Machine) RenewTable(old *Table, elements int) *Table {
+	if elements > cap(old.list) || cap(old.list) > maxRenewed {
+		return m.NewTable(elements, 0)
+	}
+	clear(old.list)
+	*old = Table{owner: m, id: m.nextID(), list: old.list[:elements]}
+	m.charge(tableBytes)
+	m.charge(elements * valueBytes)
+	return old
+}
+
+// shortList is the longest list that is allocated together with its table.
+const shortList = 4
+
+func newTable(elements int) *Table {
+	switch {
+	case elements <= 0:
+		return &Table{}
+	case elements <= shortList/2:
+		both := &struct {
+			Table
+			room [shortList / 2]Value
+		}{}
+		both.list = both.room[:elements]
+		return &both.Table
+	case elements <= shortList:
+		both := &struct {
+			Table
+			room [shortList]Value
+		}{}
+		both.list = both.room[:elements]
+		return &both.Table
+	}
+	return &Table{list: make([]Value, elements)}
+}
+
+// maxSparePower bounds the hash parts that are reused when a table outgrows them, which it does at
+// every power of two.
+const maxSparePower = 4
+
 func (t *Table) makeNodes(count int) {
 	t.nodes, t.free = nil, 0
-	if count > 0 {
-		size := 1 << bits.Len(uint(count-1))
-		t.nodes, t.free = make([]node, size), int32(size)
-		t.owner.charge(size * nodeBytes)
+	if count <= 0 {
+		return
 	}
+	power := bits.Len(uint(count - 1))
+	if power <= maxSparePower {
+		t.nodes, t.owner.spareNodes[power] = t.owner.spareNodes[power], nil
+	}
+	if t.nodes == nil {
+		t.nodes = make([]node, 1<<power)
+	}
+	t.free = int32(len(t.nodes))
+	t.owner.charge(len(t.nodes) * nodeBytes)
 }
 
 // field returns the slot of a string key, or nil.
@@ -164,7 +216,14 @@ func (t *Table) Get(key Value) Value {
 }
 
 // Field is Get for a string key.
-func (t *Table) Field(name string) Value { return t.Get(Text(name)) }
+func (t *Table) Field(name string) Value {
+	if len(t.nodes) > 0 {
+		if found := t.field(&String{text: name}); found != nil {
+			return *found
+		}
+	}
+	return Nil
+}
 
 // Element is Get for an integer key.
 func (t *Table) Element(index int) Value {
@@ -298,11 +357,16 @@ func (t *Table) resize(elements, fields int) {
 				t.SetElement(i+1, list[i])
 			}
 		}
+		clear(list) // it may share the table's allocation
 	}
 	for i := len(nodes) - 1; i >= 0; i-- {
 		if nodes[i].value.ref != nil {
 			t.Set(nodes[i].key, nodes[i].value)
 		}
+	}
+	if len(nodes) > 0 && len(nodes) <= 1<<maxSparePower {
+		clear(nodes)
+		t.owner.spareNodes[bits.Len(uint(len(nodes)-1))] = nodes
 	}
 }
 
@@ -310,6 +374,9 @@ func (t *Table) resizeList(size int) {
 	t.owner.charge(size * valueBytes)
 	list := make([]Value, size)
 	copy(list, t.list)
+	if cap(t.list) <= shortList {
+		clear(t.list) // it may share the table's allocation
+	}
 	t.list = list
 }
 
@@ -375,6 +442,20 @@ func (t *Table) Next(key Value) (next, value Value, ok bool) {
 	next, value, end := t.entryFrom(at)
 	t.owner.work -= 1 + (end-at)/8 // a table that was emptied has many unused slots to skip
 	return next, value, true
+}
+
+// All iterates over the entries in the order of Next. The table must not change meanwhile.
+func (t *Table) All() iter.Seq2[Value, Value] {
+	return func(yield func(key, value Value) bool) {
+		for at := 0; ; {
+			key, value, end := t.entryFrom(at)
+			t.owner.work -= 1 + (end-at)/8
+			if key.ref == nil || !yield(key, value) {
+				return
+			}
+			at = end + 1
+		}
+	}
 }
 
 // entryFrom returns the first entry at or after a position, and the position where the search

@@ -148,16 +148,20 @@ func equal(a, b *Value) bool {
 	return a.ref == b.ref && a.num == b.num
 }
 
-// hashed returns the hash of the string. It samples at most 32 bytes, starting from the end.
+// hashed returns the hash of the string.
 func (s *String) hashed() uint32 {
-	if s.hash != 0 {
-		return s.hash
+	if s.hash == 0 {
+		s.hash = hashOf(s.text)
 	}
-	hash, stride := uint32(len(s.text)), len(s.text)>>5+1
-	for at := len(s.text); at >= stride; at -= stride {
-		hash ^= hash<<5 + hash>>2 + uint32(s.text[at-1])
+	return s.hash
+}
+
+// hashOf samples at most 32 bytes, starting from the end.
+func hashOf[Text string | []byte](text Text) uint32 {
+	hash, stride := uint32(len(text)), len(text)>>5+1
+	for at := len(text); at >= stride; at -= stride {
+		hash ^= hash<<5 + hash>>2 + uint32(text[at-1])
 	}
-	s.hash = hash
 	return hash
 }
 

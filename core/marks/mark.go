@@ -147,6 +147,8 @@ const (
 	NoticeDelayed
 	KeyPublished
 	StagedKeyDropped
+	ReplicaOnProbation
+	PrimaryStandsAside
 
 	// Count is the number of marks.
 	Count
@@ -290,6 +292,8 @@ var rows = [Count]struct{ name, meaning string }{
 	KeysArrived:           {"keys-arrived", "migrating or returning keys have arrived, and their sender does not know it yet"},
 	EntriesBatched:        {"entries-batched", "entries wait until a nearby replica has acknowledged the previous ones"},
 	NoticeDelayed:         {"notice-delayed", "a commit notice waits for the next entry"},
+	ReplicaOnProbation:    {"replica-on-probation", "a replica stalls again soon after a stall, so it rejoins the in-sync set later"},
+	PrimaryStandsAside:    {"primary-stands-aside", "a primary whose sync hangs falls silent, so that a replica takes over"},
 }
 
 // TableResizesInSteps is the former name of TableDivides.

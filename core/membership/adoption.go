@@ -49,7 +49,7 @@ func (n *Node) adopt(state *topology.State) {
 	if n.log.err == nil {
 		n.adoption.position = n.WriteRecord()
 	}
-	if n.log.err != nil || !n.adoption.founding && sameGroup(state, n.state) {
+	if n.log.err != nil || (!n.adoption.founding && sameGroup(state, n.state)) {
 		n.finishAdoption()
 	}
 }
@@ -69,7 +69,8 @@ func (n *Node) adoptIfDurable() {
 // finishAdoption applies the adopted configuration.
 func (n *Node) finishAdoption() {
 	state := n.adoption.state
-	n.adoption.state, n.conflict.fence = nil, n.conflict.fenceIn(n.state, state, n.Resetting())
+	n.conflict.fence = n.conflict.fenceIn(n.state, state, n.Resetting())
+	n.adoption.state = nil
 	switch {
 	case n.adoption.founding:
 		n.foundCluster(state)
@@ -88,7 +89,8 @@ func (n *Node) finishAdoption() {
 // foundCluster makes the node the only member of a new cluster.
 func (n *Node) foundCluster(state *topology.State) {
 	newID := n.self != n.adoption.foundingAs
-	n.adoption.founding, n.self = false, n.adoption.foundingAs
+	n.adoption.founding = false
+	n.self = n.adoption.foundingAs
 	if n.join.attempt != nil && n.join.attempt.ended {
 		n.join.attempt = nil
 	}
@@ -102,7 +104,8 @@ func (n *Node) foundCluster(state *topology.State) {
 
 func (a *adoption) check(current *topology.State) error {
 	if a.state != nil && !a.founding && sameGroup(a.state, current) {
-		return fmt.Errorf("membership: version %d waits for the log, though version %d is of the same raft group", a.state.Version, current.Version)
+		return fmt.Errorf("membership: version %d waits for the log, though version %d is of the same raft group",
+			a.state.Version, current.Version)
 	}
 	return nil
 }

@@ -22,7 +22,8 @@ type Announce struct {
 
 // Override returns a with the cluster-announce-* settings applied.
 func (a Announce) Override(s *settings.Settings) Announce {
-	a.Host, a.Hostname = cmp.Or(s.AnnounceIP, a.Host), cmp.Or(s.AnnounceHostname, a.Hostname)
+	a.Host = cmp.Or(s.AnnounceIP, a.Host)
+	a.Hostname = cmp.Or(s.AnnounceHostname, a.Hostname)
 	a.ClientPort = cmp.Or(uint16(s.AnnouncePort), a.ClientPort)
 	a.TLSPort = cmp.Or(uint16(s.AnnounceTLSPort), a.TLSPort)
 	a.BusPort = cmp.Or(uint16(s.AnnounceBusPort), a.BusPort)

@@ -30,6 +30,9 @@ type ClusterInit struct {
 	SeedNames []string
 	// Settings are cluster-wide settings that the node commits together with the slots.
 	Settings []topology.Setting
+	// LoadedDump reports whether this boot has loaded the node's keys from a file, which still has
+	// them. It may be nil.
+	LoadedDump func() bool
 }
 
 // bootstrap is the progress of ClusterInit.
@@ -38,7 +41,8 @@ type bootstrap struct {
 	pending bool
 	// proposing is set while the node's proposal to take the slots is pending.
 	proposing bool
-	// stayed is set if the configuration had the node at its present address when it started.
+	// stayed is set if the configuration had the node at its present address when it started. A
+	// node that does not know its own IP address cannot tell, and counts as moved.
 	stayed bool
 	// nextAt is the time of the next attempt. It is 0 until the node begins to listen.
 	nextAt time.Duration
@@ -67,15 +71,24 @@ const seedPollTime = 5 * time.Second
 // Bootstrapping reports whether the node still intends to take all slots; see ClusterInit.
 func (n *Node) Bootstrapping() bool { return n.bootstrap.pending && n.conflict.fence == nil }
 
+// holdsOnlyDump reports whether the node's keys are those of a dump and have never been served.
+func (n *Node) holdsOnlyDump() bool {
+	init := n.options.ClusterInit
+	return n.bootstrap.pending && init.LoadedDump != nil && init.LoadedDump()
+}
+
 // Ready reports whether the node has finished starting: the configuration has this boot, and the
 // node is neither fenced nor waiting to take the slots.
 func (n *Node) Ready() bool {
 	return n.canSend && n.BootRegistered() && n.Fenced() == nil && !n.bootstrap.pending
 }
 
-// FailReason returns why the node serves no keys if ClusterInit is the cause, and otherwise "".
+// FailReason returns why the node serves no keys if it cannot join a cluster or ClusterInit is the
+// cause, and otherwise "".
 func (n *Node) FailReason() string {
-	switch {
+	switch obstacle := n.joinObstacle(); {
+	case obstacle != "":
+		return obstacle
 	case n.conflict.fence != nil:
 		return n.conflict.fence.reason()
 	case n.bootstrap.pending:
@@ -87,7 +100,8 @@ func (n *Node) FailReason() string {
 // SetUnresolvedSeeds records which of ClusterInit.SeedNames have no address at present.
 func (n *Node) SetUnresolvedSeeds(names []string) { n.bootstrap.unresolved = slices.Clone(names) }
 
-// beginBootstrap decides at the start what ClusterInit means for the recovered configuration.
+// beginBootstrap is called by New. With ClusterInit the node intends to take the slots and watches
+// for a conflict, unless the recovered configuration already rules either out.
 func (n *Node) beginBootstrap() {
 	if n.options.ClusterInit == nil {
 		return
@@ -107,11 +121,14 @@ func (n *Node) onBootstrapStateChanged() {
 	b, c := &n.bootstrap, &n.conflict
 	if b.pending && n.state.AssignedSlots() > 0 {
 		// A node that has the slots from an earlier boot is watched only at its old address. At a
-		// new one it would be fenced by the cluster of whichever node was there before.
-		b.pending, c.watching = false, b.stayed || n.canSend
+		// new one it would be fenced by the cluster of whichever node was there before. If canSend
+		// is set, the slots were assigned during this boot.
+		b.pending = false
+		c.watching = b.stayed || n.canSend
 	}
-	if n.leaving.resetting != nil || c.watching && n.discovery.inEstablishedCluster(n.state) {
-		b.pending, c.watching = false, false
+	if n.leaving.resetting != nil || (c.watching && n.discovery.inEstablishedCluster(n.state)) {
+		b.pending = false
+		c.watching = false
 	}
 }
 
@@ -157,13 +174,15 @@ func (n *Node) pollSeeds() bool {
 	own, _ := listensAt(&self) // not always reachable from the node itself
 	var missing []string
 	for i, at := range peers {
-		if p.confirmed[i] = p.confirmed[i] || at == own; !p.confirmed[i] {
+		p.confirmed[i] = p.confirmed[i] || at == own
+		if !p.confirmed[i] {
 			missing = append(missing, at.String())
 			n.sendMeet(at, &meetMessage{kind: meetHello, number: p.number + uint64(i), party: n.join.party(n.view())})
 		}
 	}
 	if len(missing) > 0 && !begins {
-		n.bootstrap.reportObstacle(n.at, "these seed peers may have a cluster and have not said otherwise: "+strings.Join(missing, ","))
+		n.bootstrap.reportObstacle(n.at, "these seed peers may have a cluster and have not said otherwise: "+
+			strings.Join(missing, ","))
 	}
 	return len(missing) == 0
 }
@@ -191,7 +210,8 @@ func (n *Node) takeAllSlots() {
 	change := topology.AddSlots{Shard: shard.ID, Epoch: shard.Epoch}.AsOf(n.state)
 	change.Slots.AddRange(slots.Range{First: 0, Last: slots.Count - 1})
 	done := func(result topology.Result, err error) {
-		b.proposing, b.nextAt = false, n.at.Now+helloInterval
+		b.proposing = false
+		b.nextAt = n.at.Now + helloInterval
 		if err == nil {
 			err = result.Err
 		}
@@ -211,7 +231,8 @@ func (n *Node) takeAllSlots() {
 	b.proposing = true
 	n.options.Consult(change, func(err error) {
 		if err == nil && n.mayTakeSlots() && n.state.Cluster == cluster {
-			if err = n.Propose(n.options.ClusterInit.founding(n.state, change), done); err == nil {
+			err = n.Propose(n.options.ClusterInit.founding(n.state, change), done)
+			if err == nil {
 				return
 			}
 		}

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/errorreply"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -78,15 +78,18 @@ func (n *Node) Conflict() error {
 	if n.conflict.fence == nil {
 		return nil
 	}
-	return command.Error("CLUSTERDOWN " + n.conflict.fence.reason())
+	return errorreply.Error("CLUSTERDOWN " + n.FailReason())
 }
 
 // checkConflict examines a message from another cluster.
 func (n *Node) checkConflict(envelope *wire.Envelope, from netip.AddrPort, reliable bool) {
 	c, now := &n.conflict, n.at.Now
+	if !c.watching || c.fence != nil || n.join.attempt != nil {
+		return
+	}
 	// Discovery messages also go to addresses of non-members, and a stream's source port is not the
 	// sender's bus port. A cluster that this node has left may have members that do not know yet.
-	if !c.watching || c.fence != nil || n.join.attempt != nil || envelope.Kind == wire.KindDiscovery || reliable || n.retired.hasCluster(envelope.Cluster) {
+	if envelope.Kind == wire.KindDiscovery || reliable || n.retired.hasCluster(envelope.Cluster) {
 		return
 	}
 	s := &c.suspect
@@ -102,7 +105,8 @@ func (n *Node) checkConflict(envelope *wire.Envelope, from netip.AddrPort, relia
 		if s.cluster != envelope.Cluster || now >= s.until {
 			*s = suspect{cluster: envelope.Cluster, number: n.options.Random.Uint64() | 1}
 		}
-		s.askAt, s.until = now+helloInterval/2, now+4*helloInterval
+		s.askAt = now + helloInterval/2
+		s.until = now + 4*helloInterval
 		n.sendMeet(from, &meetMessage{kind: meetHello, number: s.number, party: n.join.party(n.view())})
 	}
 }
@@ -113,8 +117,10 @@ func (c *conflict) suspectAnswered(now time.Duration, options *Options, m *meetM
 	if s.number == 0 || m.number != s.number {
 		return false
 	}
-	s.number, s.until = 0, 0
-	if s.hasSlots = m.party.Cluster == s.cluster && m.party.Slots; s.hasSlots {
+	s.number = 0
+	s.until = 0
+	s.hasSlots = m.party.Cluster == s.cluster && m.party.Slots
+	if s.hasSlots {
 		// Nodes of earlier versions send no notices, only gossip's attempts to reconnect.
 		s.until = now + 2*options.Gossip.ReconnectInterval
 	}
@@ -123,7 +129,9 @@ func (c *conflict) suspectAnswered(now time.Duration, options *Options, m *meetM
 
 func (c *conflict) logFence(at *step.Current) {
 	if f := c.fence; f != nil {
-		at.Log(step.LogEvent{Event: step.AddressConflict, Details: []step.LogField{{Name: "reason", Value: f.reason()}}})
+		at.Log(step.LogEvent{
+			Event: step.AddressConflict, Details: []step.LogField{{Name: "reason", Value: f.reason()}},
+		})
 	}
 }
 

@@ -72,7 +72,10 @@ func (n *Node) needsDiscovery() bool {
 	if len(n.state.Nodes()) == 1 || n.join.attempt != nil || !n.canSend {
 		return false
 	}
-	return n.registration.accurateIn != n.state || n.registration.hostUnknown || n.raft.machine.Role() != consensus.Observer && n.raft.machine.Leader().IsZero()
+	if n.registration.accurateIn != n.state || n.registration.hostUnknown {
+		return true
+	}
+	return n.raft.machine.Role() != consensus.Observer && n.raft.machine.Leader().IsZero()
 }
 
 // advanceDiscovery sends discovery requests periodically while they are needed.
@@ -94,7 +97,7 @@ func (n *Node) advanceDiscovery() {
 	for _, seed := range n.discovery.seedPeers(n.options.SeedPeers) {
 		n.sendDiscoveryRequest(seed)
 	}
-	// another member may have the address now
+	// Another member may now have the address that this node has left.
 	if at, left := n.recordedAddr(); left && !n.identity.loopsBack {
 		n.sendDiscoveryRequest(at)
 	}
@@ -269,7 +272,8 @@ func (d *discovery) seedPeers(configured []netip.AddrPort) []netip.AddrPort {
 // them.
 func (d *discovery) inEstablishedCluster(state *topology.State) bool {
 	if d.establishedIn != state {
-		d.establishedIn, d.established = state, isEstablished(state)
+		d.established = isEstablished(state)
+		d.establishedIn = state
 	}
 	return d.established
 }
@@ -287,5 +291,7 @@ func (n *Node) Seeking() bool {
 // hasFailedMember reports whether a member has failed. That member may only have moved and know no
 // valid address, in which case a seed peer's name may resolve to it.
 func (n *Node) hasFailedMember() bool {
-	return n.canSend && slices.ContainsFunc(n.state.Nodes(), func(member topology.Node) bool { return n.Health(member.ID) == topology.Failed })
+	return n.canSend && slices.ContainsFunc(n.state.Nodes(), func(member topology.Node) bool {
+		return n.Health(member.ID) == topology.Failed
+	})
 }

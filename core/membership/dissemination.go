@@ -73,11 +73,13 @@ type updateSource struct {
 // that version is already waiting for the log.
 func (n *Node) pullFrom(peer wire.NodeID, version uint64) {
 	newest := n.adoption.newest(n.state)
-	if peer.IsZero() || peer == n.self || !n.pull.peer.IsZero() || newest != n.state && newest.Version >= version {
+	arrived := newest != n.state && newest.Version >= version
+	if peer.IsZero() || peer == n.self || !n.pull.peer.IsZero() || arrived {
 		return
 	}
 	n.options.Marks.Hit(marks.ConfigurationPulled)
-	n.pull.peer, n.pull.assembly = peer, topology.Assembly{}
+	n.pull.peer = peer
+	n.pull.assembly = topology.Assembly{}
 	n.requestPart()
 }
 
@@ -86,12 +88,13 @@ func (n *Node) pullFrom(peer wire.NodeID, version uint64) {
 // that node. They may all have left while this node was away, so it pulls from the sender once one
 // of them has failed.
 func pullFromNewMember(n *Node, envelope *wire.Envelope, from netip.AddrPort, reliable bool) bool {
+	idle := n.pull.peer.IsZero() && n.adoption.state == nil
 	switch pulling := envelope.Sender == n.pull.peer; {
 	case pulling && reliable && envelope.Kind == wire.KindConfiguration:
 		return n.counters.countUnreadable(n.receiveConfiguration(envelope.Sender, envelope.Payload))
 	case pulling:
 		return isRetried(envelope.Kind) // the update may arrive on this stream
-	case !reliable && n.pull.peer.IsZero() && n.adoption.state == nil && envelope.Stamp.Newer(n.stamp) && n.hasFailedMember():
+	case !reliable && idle && envelope.Stamp.Newer(n.stamp) && n.hasFailedMember():
 		n.streams.dial(envelope.Sender, from) // Send knows no address for it
 		n.pullFrom(envelope.Sender, envelope.Stamp.Version)
 	}
@@ -101,7 +104,8 @@ func pullFromNewMember(n *Node, envelope *wire.Envelope, from netip.AddrPort, re
 // pullFromHost pulls the full configuration of the cluster that the node has just joined.
 func (n *Node) pullFromHost() {
 	if n.pull.peer.IsZero() {
-		n.pull.peer, n.pull.assembly = n.join.attempt.host, topology.Assembly{}
+		n.pull.peer = n.join.attempt.host
+		n.pull.assembly = topology.Assembly{}
 		n.requestPart()
 	}
 }
@@ -130,7 +134,9 @@ func (n *Node) requestPart() {
 
 // end stops the pull and discards its parts.
 func (p *pull) end() {
-	p.peer, p.deadline, p.assembly = wire.NodeID{}, step.Never, topology.Assembly{}
+	p.peer = wire.NodeID{}
+	p.deadline = step.Never
+	p.assembly = topology.Assembly{}
 }
 
 // receiveConfiguration handles a request, part or notice. The error is a *wire.Error.
@@ -184,7 +190,9 @@ func (n *Node) sendPart(to wire.NodeID, has, want topology.Stamp, offset uint64)
 // from returns the update from has to state, whose stamp is current.
 func (u *updateSource) from(state *topology.State, current, has topology.Stamp) []byte {
 	if u.cached == nil || u.cachedTo != current || u.cachedFrom != has {
-		u.cached, u.cachedTo, u.cachedFrom = u.archive.AppendUpdate(nil, has, state), current, has
+		u.cached = u.archive.AppendUpdate(nil, has, state)
+		u.cachedTo = current
+		u.cachedFrom = has
 	}
 	return u.cached
 }

@@ -34,7 +34,7 @@ func (n *Node) mayLeave() bool {
 	if n.state.AssignedSlots() > 0 || n.leaving.resetting != nil || n.raft.machine.Restoring() {
 		return false
 	}
-	if held, _ := n.host.Held(); !held.Empty() {
+	if held, _ := n.host.Held(); !held.Empty() && !n.keepsOnlyUnlistedKeys() {
 		return false
 	}
 	for _, p := range n.proposals.pending {
@@ -48,6 +48,14 @@ func (n *Node) mayLeave() bool {
 		}
 	}
 	return true
+}
+
+// keepsOnlyUnlistedKeys reports whether this node is a primary whose keys belong to no copy that
+// the configuration lists. It has then brought them along, as a forgotten node does, and may take
+// them to the next cluster like a node that is alone.
+func (n *Node) keepsOnlyUnlistedKeys() bool {
+	shard, _ := n.state.ShardOf(n.self)
+	return n.state.Labeled() && shard.Primary == n.self && !n.state.HasCopies(shard.ID)
 }
 
 // assignsSlots reports whether a change can give slots to a cluster that has none.

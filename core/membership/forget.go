@@ -57,7 +57,8 @@ const removalInterval = 200 * time.Millisecond
 func (n *Node) ForgetNode(node wire.NodeID, done func(topology.Result, error)) {
 	_, member := n.state.Node(node)
 	n.leaving.removals = append(n.leaving.removals, &removal{
-		node: node, member: member, since: n.state.Version, done: done, tryAt: n.at.Now, deadline: n.at.Now + n.options.Consensus.ProposalTimeout,
+		node: node, member: member, since: n.state.Version, done: done, tryAt: n.at.Now,
+		deadline: n.at.Now + n.options.Consensus.ProposalTimeout,
 	})
 }
 
@@ -65,7 +66,8 @@ func (n *Node) ForgetNode(node wire.NodeID, done func(topology.Result, error)) {
 func (n *Node) advanceRemovals() {
 	for i := 0; i < len(n.leaving.removals); i++ {
 		r := n.leaving.removals[i]
-		if _, stays := n.state.Node(r.node); r.member && (!stays || n.state.JoinedSince(r.node, r.since)) && r.tryAt != step.Never {
+		if _, stays := n.state.Node(r.node); r.member && (!stays || n.state.JoinedSince(r.node, r.since)) &&
+			r.tryAt != step.Never {
 			n.endRemoval(r, topology.Result{}, nil)
 		} else if r.tryAt <= n.at.Now {
 			r.tryAt = step.Never
@@ -76,7 +78,10 @@ func (n *Node) advanceRemovals() {
 
 // retryableRefusals are the refusals after which a removal is retried: the node is still a voter,
 // or the proposal was based on an outdated configuration.
-var retryableRefusals = []topology.Reason{topology.NodeVotes, topology.StaleVoters, topology.StaleEpoch, topology.UnknownShard, topology.NotMember, topology.StaleVersion}
+var retryableRefusals = []topology.Reason{
+	topology.NodeVotes, topology.StaleVoters, topology.StaleEpoch, topology.UnknownShard, topology.NotMember,
+	topology.StaleVersion,
+}
 
 func (n *Node) advanceRemoval(r *removal) {
 	change, err := n.nextRemovalChange(r.node)
@@ -88,9 +93,12 @@ func (n *Node) advanceRemoval(r *removal) {
 	if last && r.stillVotes {
 		// Raft removes a voter only when its replacement has caught up, which a failed one does
 		// not.
-		live := slices.DeleteFunc(slices.Clone(n.state.Voters()), func(id wire.NodeID) bool { return n.Health(id) == topology.Failed })
+		live := slices.DeleteFunc(slices.Clone(n.state.Voters()), func(id wire.NodeID) bool {
+			return n.Health(id) == topology.Failed
+		})
 		if len(live) >= 2 && len(live) < len(n.state.Voters()) {
-			change, last = topology.SetVoters{Epoch: n.state.VotersEpoch(), Voters: live}, false
+			change = topology.SetVoters{Epoch: n.state.VotersEpoch(), Voters: live}
+			last = false
 		}
 	}
 	err = n.Propose(change, func(result topology.Result, err error) {
@@ -169,7 +177,9 @@ func (v clusterView) abandonedImports(node wire.NodeID) topology.Command {
 		return nil
 	}
 	known, _ := v.state.Node(node)
-	return topology.CloseImports{Target: shard.ID, Epoch: shard.Epoch, Boot: known.Boot, Version: v.state.Version, Slots: imported}
+	return topology.CloseImports{
+		Target: shard.ID, Epoch: shard.Epoch, Boot: known.Boot, Version: v.state.Version, Slots: imported,
+	}
 }
 
 // detachReplicas returns a change that makes a shard's replicas empty primaries, so that its
@@ -224,7 +234,9 @@ func (n *Node) MayReset() error {
 // Reset makes the node give up its slots, leave its cluster and become a single-node cluster. A
 // hard reset also gives it a new node ID.
 func (n *Node) Reset(hard bool, answer func(error)) {
-	n.leaving.resetting = &resetting{hard: hard, deadline: n.at.Now + n.options.Consensus.ProposalTimeout, answer: answer}
+	n.leaving.resetting = &resetting{
+		hard: hard, deadline: n.at.Now + n.options.Consensus.ProposalTimeout, answer: answer,
+	}
 	if len(n.state.Nodes()) > 1 {
 		n.proposeLeaving()
 	}
@@ -255,11 +267,13 @@ func (n *Node) proposeLeaving() {
 	if hadReplicas {
 		owned = slots.Set{}
 	}
-	err := n.Propose(topology.DeleteSlots{Shard: shard.ID, Epoch: shard.Epoch, Slots: owned}, func(result topology.Result, err error) {
+	err := n.Propose(topology.DeleteSlots{
+		Shard: shard.ID, Epoch: shard.Epoch, Slots: owned,
+	}, func(result topology.Result, err error) {
 		switch now, _ := n.state.ShardOf(n.self); {
 		case err != nil: // the outcome is unknown, so wait for the reset's deadline
-		// it has timed out, and the node may have accepted writes since
 		case n.leaving.resetting == nil:
+			// The reset has timed out, and the node may have accepted writes since.
 		case result.Err != nil:
 			n.leaving.endReset(result.Err)
 		case !hadReplicas:
@@ -297,7 +311,8 @@ func (n *Node) advanceReset() {
 // becomeSolo makes the node a single-node cluster without slots, as soon as that is durable.
 func (n *Node) becomeSolo() {
 	n.options.Marks.Hit(marks.BecameSolo)
-	n.adoption.founding, n.adoption.foundingAs = true, n.self
+	n.adoption.founding = true
+	n.adoption.foundingAs = n.self
 	if n.leaving.resetting != nil && n.leaving.resetting.hard {
 		n.options.Random.Fill(n.adoption.foundingAs[:])
 	}
@@ -318,7 +333,9 @@ func (n *Node) notifyForgotten(envelope *wire.Envelope, from netip.AddrPort, rel
 	}
 	if !reliable {
 		n.counters.DatagramsSent++
-		n.at.Emit(step.Effect{Kind: step.SendDatagram, To: from, Bytes: n.Seal(wire.KindConfiguration, []byte{configurationNotice})})
+		n.at.Emit(step.Effect{
+			Kind: step.SendDatagram, To: from, Bytes: n.Seal(wire.KindConfiguration, []byte{configurationNotice}),
+		})
 	}
 	return true
 }

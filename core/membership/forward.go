@@ -1,12 +1,12 @@
 package membership
 
 import (
-	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/errorreply"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-const errNoPeerToForwardTo command.Error = "ERR No other node is available to propose the change"
+const errNoPeerToForwardTo errorreply.Error = "ERR No other node is available to propose the change"
 
 // ProposeOwn is Propose for a change that only this node can know to be right, such as its address,
 // its boot number or the imports that it has closed. A node whose log has failed cannot take part
@@ -20,9 +20,10 @@ func (n *Node) ProposeOwn(change topology.Command, done func(topology.Result, er
 		return errNoPeerToForwardTo
 	}
 	n.requests.forwardCursor++
-	n.SendRequest(peers[n.requests.forwardCursor%len(peers)], actionForward, topology.AppendCommand(nil, change), func(_ uint64, err error) {
-		done(topology.Result{}, err)
-	})
+	n.SendRequest(peers[n.requests.forwardCursor%len(peers)], actionForward, topology.AppendCommand(nil, change),
+		func(_ uint64, err error) {
+			done(topology.Result{}, err)
+		})
 	return nil
 }
 

@@ -50,7 +50,9 @@ func (n *Node) Links() []topology.Link {
 	var links []topology.Link
 	for _, id := range n.MemberIDs() {
 		if created := n.monitor.linkedAt[id]; id != n.self && created != 0 {
-			links = append(links, topology.Link{Node: id, CreatedWall: created}, topology.Link{Node: id, Inbound: true, CreatedWall: created})
+			links = append(links, topology.Link{Node: id, CreatedWall: created}, topology.Link{
+				Node: id, Inbound: true, CreatedWall: created,
+			})
 		}
 	}
 	return links

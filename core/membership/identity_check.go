@@ -105,7 +105,9 @@ func (n *Node) advanceIdentityCheck() {
 		return
 	}
 	if n.identity.claimed != at {
-		n.identity.claimed, n.identity.claimAt, n.identity.claimEnd = at, n.at.Now, n.at.Now+claimTime
+		n.identity.claimed = at
+		n.identity.claimAt = n.at.Now
+		n.identity.claimEnd = n.at.Now + claimTime
 		if n.identity.nonce == 0 {
 			n.identity.nonce = n.options.Random.Uint64() | 1<<8
 		}
@@ -125,11 +127,14 @@ func (n *Node) advanceIdentityCheck() {
 // endClaim ends a check that found no other node.
 func (n *Node) endClaim(loopsBack bool) {
 	if n.identity.claimed == n.identity.reported {
-		n.identity.cleared, n.identity.reported = n.identity.reported, netip.AddrPort{}
+		n.identity.cleared = n.identity.reported
+		n.identity.reported = netip.AddrPort{}
 	} else {
-		n.identity.vacant, n.identity.loopsBack = n.identity.claimed, loopsBack
+		n.identity.vacant = n.identity.claimed
+		n.identity.loopsBack = loopsBack
 	}
-	n.identity.claimed, n.registration.accurateIn = netip.AddrPort{}, nil
+	n.identity.claimed = netip.AddrPort{}
+	n.registration.accurateIn = nil
 }
 
 func (c *identityCheck) deadline() time.Duration {
@@ -179,5 +184,9 @@ func (n *Node) logCopiedIdentity(other string, at netip.AddrPort) {
 	if err != nil {
 		host = netip.IPv4Unspecified()
 	}
-	n.at.Log(step.LogEvent{Event: step.IdentityCopied, Details: []step.LogField{{Name: other, Value: at.String()}, {Name: "this", Value: netip.AddrPortFrom(host, own.BusPort).String()}}})
+	n.at.Log(step.LogEvent{
+		Event: step.IdentityCopied, Details: []step.LogField{
+			{Name: other, Value: at.String()}, {Name: "this", Value: netip.AddrPortFrom(host, own.BusPort).String()},
+		},
+	})
 }

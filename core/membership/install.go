@@ -116,9 +116,11 @@ func (n *Node) configurationDeadline() time.Duration {
 	case n.raft.dirty: // a proposal was made after raft last ran, and clients may be waiting for it
 		return n.at.Now
 	}
-	deadline := min(n.raft.machine.NextDeadline(), n.pull.deadline, n.proposals.deadline(), n.propagation.deadline(), n.requests.deadline(), n.registration.deadline(n.at.Now), n.identity.deadline())
+	deadline := min(n.raft.machine.NextDeadline(), n.pull.deadline, n.proposals.deadline(), n.propagation.deadline(),
+		n.requests.deadline(), n.registration.deadline(n.at.Now), n.identity.deadline())
 	if n.canSend {
-		deadline = min(deadline, n.voterDeadline(), n.joinDeadline(), n.leaving.deadline(n.adoption.state != nil), n.discoveryDeadline(),
+		deadline = min(deadline, n.voterDeadline(), n.joinDeadline(), n.leaving.deadline(n.adoption.state != nil),
+			n.discoveryDeadline(),
 			n.bootstrapDeadline(), n.conflict.noticeDeadline())
 	}
 	return deadline

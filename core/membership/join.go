@@ -5,9 +5,9 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/errorreply"
 	"github.com/ember-cluster/ember/core/marks"
-	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -71,9 +71,9 @@ type attempt struct {
 }
 
 const (
-	joinInterval               = time.Second
-	maxPulls                   = 3
-	errJoining   command.Error = "ERR This node is about to join another cluster"
+	joinInterval                  = time.Second
+	maxPulls                      = 3
+	errJoining   errorreply.Error = "ERR This node is about to join another cluster"
 )
 
 // append appends the binary form: token (16), host (20), the host's address, its cluster (16), and
@@ -94,7 +94,8 @@ func readAttempt(r *wire.Reader, short bool) *attempt {
 	a.host = r.NodeID()
 	a.at = readAddress(r)
 	if !short {
-		a.search.cluster, a.search.others = r.ClusterID(), readAddresses(r)
+		a.search.cluster = r.ClusterID()
+		a.search.others = readAddresses(r)
 	}
 	return a
 }
@@ -142,14 +143,37 @@ func (n *Node) Fenced() error {
 // Joining reports whether the node is joining another cluster. It serves no keys meanwhile.
 func (n *Node) Joining() bool { return n.join.attempt != nil }
 
+// joinObstacle returns what keeps the node from joining a cluster, if an operator may have to act.
+// Otherwise it returns "".
+func (n *Node) joinObstacle() string {
+	switch a := n.join.attempt; {
+	case a != nil && a.joinRequests > requestsBeforeSeeds && !a.joined && !a.aborting:
+		return fmt.Sprintf("this node waits for cluster %v, at %v, to admit it, which needs a majority of that cluster's voters: "+
+			"start them, or run embernode recover if they are lost", a.search.cluster, a.at)
+	case a == nil && n.state.AssignedSlots() == 0:
+		return n.seedCheck.disagreement
+	}
+	return ""
+}
+
+func (n *Node) logJoinObstacle() {
+	if obstacle := n.joinObstacle(); obstacle != "" {
+		n.at.Log(step.LogEvent{Event: step.JoinWaits, Details: []step.LogField{{Name: "reason", Value: obstacle}}})
+	}
+}
+
 // beginAttempt starts to join the host's cluster. It does nothing if other work must finish first,
 // which is safe because the meeting retries.
 func (n *Node) beginAttempt(host *party, at netip.AddrPort) {
 	alone := len(n.state.Nodes()) == 1
-	if n.join.attempt != nil || n.adoption.state != nil || n.log.err != nil || host.Node == n.self || alone && len(n.proposals.pending) > 0 || !alone && !n.mayLeave() {
+	if n.join.attempt != nil || n.adoption.state != nil || n.log.err != nil || host.Node == n.self {
+		return
+	}
+	if (alone && len(n.proposals.pending) > 0) || (!alone && !n.mayLeave()) {
 		return
 	}
 	n.options.Marks.Hit(marks.JoinBegun)
+	n.seedCheck = seedCheck{}
 	n.join.attempt = &attempt{host: host.Node, at: at, search: hostSearch{cluster: host.Cluster, heardAt: n.at.Now}}
 	n.join.adoptHints()
 	n.options.Random.Fill(n.join.attempt.token[:])
@@ -166,9 +190,7 @@ func (n *Node) beginAttempt(host *party, at netip.AddrPort) {
 func (n *Node) advanceJoin() {
 	n.advanceMeetings()
 	a := n.join.attempt
-	if a == nil || a.recordAt > n.log.persisted || n.join.abortPosition > 0 || n.adoption.state != nil || n.at.Now < a.requestAt || n.log.err != nil && !a.joined || !n.hasLoaded() {
-		// A node whose log has failed can promise nothing, but can still pull the configuration
-		// after a committed join. A request must also wait until the node knows which keys it has.
+	if a == nil || n.at.Now < a.requestAt || !n.maySendRequest(a) {
 		return
 	}
 	a.requestAt = n.at.Now + joinInterval
@@ -176,7 +198,8 @@ func (n *Node) advanceJoin() {
 	switch {
 	case a.joined && a.pulls == maxPulls && n.state.AssignedSlots() == 0:
 		// The host may have moved on to another cluster, which must admit this node too.
-		a.joined, a.requestAt = false, n.at.Now
+		a.joined = false
+		a.requestAt = n.at.Now
 	case a.joined:
 		a.pulls++
 		n.pullFromHost()
@@ -184,10 +207,23 @@ func (n *Node) advanceJoin() {
 		n.sendMeet(a.at, &meetMessage{kind: meetAbort, token: a.token})
 	default:
 		n.sendMeet(a.at, &meetMessage{kind: meetJoin, join: topology.AppendCommand(nil, n.joinCommand())})
-		if a.joinRequests++; a.joinRequests > requestsBeforeSeeds {
+		a.joinRequests++
+		if a.joinRequests > requestsBeforeSeeds {
 			n.sendSeedsToHost()
 		}
+		if a.joinRequests == requestsBeforeSeeds+1 {
+			n.logJoinObstacle()
+		}
 	}
+}
+
+// maySendRequest reports whether an attempt waits for nothing but the time of its next request.
+func (n *Node) maySendRequest(a *attempt) bool {
+	awaitsDisk := a.recordAt > n.log.persisted || n.join.abortPosition > 0 || n.adoption.state != nil
+	// A node whose log has failed can promise nothing, but can still pull the configuration after a
+	// committed join. A request must also wait until the node knows which keys it has.
+	cannotPromise := n.log.err != nil && !a.joined
+	return !awaitsDisk && !cannotPromise && n.hasLoaded()
 }
 
 // joinCommand returns the command for the host to propose. The claimed slots do not change between
@@ -196,37 +232,52 @@ func (n *Node) joinCommand() topology.Join {
 	known, _ := n.state.Node(n.self)
 	shard, _ := n.state.Shard(known.Shard)
 	join := topology.Join{
-		Token: n.join.attempt.token, Node: n.address(known.Host).Describe(known), Shard: shard.ID, Epoch: shard.Epoch, Claims: n.state.SlotsOf(shard.ID),
+		Token: n.join.attempt.token, Node: n.address(known.Host).Describe(known), Shard: shard.ID, Epoch: shard.Epoch,
+		Claims: n.state.SlotsOf(shard.ID),
 	}
 	join.Node.Boot = n.boot
 	held, _ := n.host.Held()
-	if n.options.Databases > 0 && !held.Empty() {
-		join.Claims = slots.All() // without slots it would become a replica, and lose its keys
-	}
 	join.WithKeys = held.Intersect(join.Claims)
+	// In standalone mode the node would lose its keys as a replica, so it names them even if it has
+	// no slots, and a cluster with slots refuses it. It claims nothing for them, because a host
+	// without slots does not prove that the seed peers have no cluster. If they have none,
+	// ClusterInit gives the slots to the node that holds keys.
+	if n.options.Databases > 0 && !n.holdsOnlyDump() {
+		join.WithKeys = held
+	}
 	return join
 }
 
 // handleJoinOutcome handles the host's reply to a join or abort request.
 func (n *Node) handleJoinOutcome(envelope *wire.Envelope, m *meetMessage) {
 	a := n.join.attempt
-	if a == nil || m.token != a.token || envelope.Sender != a.host || a.joined || n.join.abortPosition > 0 {
-		return // a late reply
+	if a == nil || m.token != a.token || envelope.Sender != a.host {
+		return // a reply to an earlier attempt, or from an earlier host
+	}
+	if a.joined || n.join.abortPosition > 0 {
+		return // the outcome is known already
 	}
 	switch m.outcome {
 	case outcomeJoined:
 		n.options.Marks.Hit(marks.Joined)
-		a.joined, a.cluster, a.pulls, a.requestAt = true, envelope.Cluster, 0, n.at.Now
+		a.joined = true
+		a.cluster = envelope.Cluster
+		a.pulls = 0
+		a.requestAt = n.at.Now
 	case outcomeAborted:
 		n.options.Marks.Hit(marks.JoinAborted)
 		n.endAttempt()
 	case outcomeRefused:
-		a.aborting, a.refusal, a.requestAt = true, command.Error(m.text), n.at.Now
+		a.refusal = errorreply.Error(m.text)
+		a.aborting = true
+		a.requestAt = n.at.Now
 	case outcomeBusy:
 		n.beginCycleCheck(m.party.Host, m.party.hostAt)
 	case outcomeRedirect: // any member of the cluster can be the host
 		n.options.Marks.Hit(marks.HostReplaced)
-		a.host, a.at, a.requestAt = m.party.Host, m.party.hostAt, n.at.Now+joinInterval
+		a.host = m.party.Host
+		a.requestAt = n.at.Now + joinInterval
+		a.at = m.party.hostAt
 	}
 }
 
@@ -242,7 +293,8 @@ func (n *Node) finishAbortIfDurable() {
 		return
 	}
 	a := n.join.attempt
-	n.join.attempt, n.join.abortPosition = nil, 0
+	n.join.attempt = nil
+	n.join.abortPosition = 0
 	n.host.ServingChanged()
 	if a.refusal != nil {
 		n.meetings.endWith(a.host, a.refusal)
@@ -258,7 +310,7 @@ func (n *Node) joinedCluster() {
 
 func (n *Node) joinDeadline() time.Duration {
 	deadline := n.meetingDeadline()
-	if a := n.join.attempt; a != nil && a.recordAt <= n.log.persisted && n.join.abortPosition == 0 && n.adoption.state == nil && (n.log.err == nil || a.joined) && n.hasLoaded() {
+	if a := n.join.attempt; a != nil && n.maySendRequest(a) {
 		deadline = min(deadline, a.requestAt)
 	}
 	return deadline
@@ -267,7 +319,8 @@ func (n *Node) joinDeadline() time.Duration {
 func (j *joining) check(state *topology.State, founding bool) error {
 	switch {
 	case j.attempt != nil && len(state.Nodes()) > 1 && !founding:
-		return fmt.Errorf("membership: a member of a cluster of %d nodes is joining another cluster", len(state.Nodes()))
+		return fmt.Errorf("membership: a member of a cluster of %d nodes is joining another cluster",
+			len(state.Nodes()))
 	case j.attempt == nil && j.abortPosition > 0:
 		return fmt.Errorf("membership: record %d aborts a join, but there is no attempt", j.abortPosition)
 	}

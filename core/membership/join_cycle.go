@@ -48,7 +48,8 @@ func (n *Node) followHost(next wire.NodeID, at netip.AddrPort) {
 	if next == n.self {
 		if !a.aborting && topology.StaysHost(a.cycle.nodes) == n.self {
 			n.options.Marks.Hit(marks.RingBroken)
-			a.aborting, a.requestAt = true, n.at.Now
+			a.aborting = true
+			a.requestAt = n.at.Now
 		}
 		return
 	}

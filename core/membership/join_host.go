@@ -31,17 +31,23 @@ func (n *Node) handleJoin(from wire.NodeID, encoded []byte, at netip.AddrPort) e
 	case n.forgetRejoining(from):
 	case misfit != nil:
 		n.meetings.endWith(from, misfit)
-		n.sendMeet(at, &meetMessage{kind: meetOutcome, token: join.Token, outcome: outcomeRefused, text: misfit.Error()})
+		n.sendMeet(at, &meetMessage{
+			kind: meetOutcome, token: join.Token, outcome: outcomeRefused, text: misfit.Error(),
+		})
 	case n.join.attempt != nil:
 		n.options.Marks.Hit(marks.HostBusy)
-		n.sendMeet(at, &meetMessage{kind: meetOutcome, token: join.Token, outcome: outcomeBusy, party: n.join.party(n.view())})
+		n.sendMeet(at, &meetMessage{
+			kind: meetOutcome, token: join.Token, outcome: outcomeBusy, party: n.join.party(n.view()),
+		})
 	case n.conflict.fence != nil: // two clusters of several nodes could not be merged later
 		n.sendMeet(at, &meetMessage{kind: meetOutcome, token: join.Token, outcome: outcomeRefused, text: errHostFenced})
 	default:
 		n.proposeJoinOutcome(join.Token, join, func(result topology.Result) {
 			if result.Err != nil {
 				n.meetings.endWith(from, result.Err)
-				n.sendMeet(at, &meetMessage{kind: meetOutcome, token: join.Token, outcome: outcomeRefused, text: result.Err.Error()})
+				n.sendMeet(at, &meetMessage{
+					kind: meetOutcome, token: join.Token, outcome: outcomeRefused, text: result.Err.Error(),
+				})
 			}
 			n.sendJoinOutcome(join.Token, at)
 			if result.Changed {
@@ -73,8 +79,13 @@ func grantReleased(n *Node, join *topology.Join, at netip.AddrPort, retries int)
 		if err != nil && retries > 0 {
 			grantReleased(n, join, at, retries-1)
 		} else if err != nil {
-			reason := "the node has joined without its slots " + change.Slots.String() + ": " + strings.TrimPrefix(err.Error(), "ERR ")
-			n.at.Log(step.LogEvent{Event: step.MeetFailed, Details: []step.LogField{{Name: "address", Value: at.String()}, {Name: "reason", Value: reason}}})
+			reason := "the node has joined without its slots " + change.Slots.String() + ": " +
+				strings.TrimPrefix(err.Error(), "ERR ")
+			n.at.Log(step.LogEvent{
+				Event: step.MeetFailed, Details: []step.LogField{
+					{Name: "address", Value: at.String()}, {Name: "reason", Value: reason},
+				},
+			})
 		}
 	}
 	n.options.Consult(change, func(err error) {
@@ -93,7 +104,9 @@ func (n *Node) handleAbort(from wire.NodeID, token topology.JoinToken, at netip.
 	if n.sendJoinOutcome(token, at) || n.redirectJoiner(token, at) {
 		return
 	}
-	n.proposeJoinOutcome(token, topology.AbortJoin{Token: token, Node: from}, func(topology.Result) { n.sendJoinOutcome(token, at) })
+	n.proposeJoinOutcome(token, topology.AbortJoin{Token: token, Node: from}, func(topology.Result) {
+		n.sendJoinOutcome(token, at)
+	})
 }
 
 // proposeJoinOutcome proposes a join or its abort, unless a proposal for that attempt is pending.
@@ -102,7 +115,8 @@ func (n *Node) proposeJoinOutcome(token topology.JoinToken, change topology.Comm
 		return
 	}
 	err := n.Propose(change, func(result topology.Result, err error) {
-		n.join.hosting = slices.DeleteFunc(n.join.hosting, func(other topology.JoinToken) bool { return other == token })
+		n.join.hosting = slices.DeleteFunc(n.join.hosting,
+			func(other topology.JoinToken) bool { return other == token })
 		if err == nil {
 			committed(result)
 		}
@@ -122,7 +136,8 @@ func (n *Node) redirectJoiner(token topology.JoinToken, at netip.AddrPort) bool 
 		other := others[n.options.Random.IntN(len(others))]
 		if address, ok := n.busAddress(other); ok {
 			n.sendMeet(at, &meetMessage{
-				kind: meetOutcome, token: token, outcome: outcomeRedirect, party: party{Party: topology.Party{Host: other}, hostAt: address},
+				kind: meetOutcome, token: token, outcome: outcomeRedirect,
+				party: party{Party: topology.Party{Host: other}, hostAt: address},
 			})
 		}
 	}

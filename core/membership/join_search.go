@@ -76,7 +76,8 @@ func (j *joining) heardHost(now time.Duration, envelope *wire.Envelope, from net
 	if a == nil || a.host != envelope.Sender {
 		return
 	}
-	a.search.heardAt, a.search.cluster = now, envelope.Cluster
+	a.search.heardAt = now
+	a.search.cluster = envelope.Cluster
 	if !reliable {
 		a.at = from // the host may have moved
 	}
@@ -119,7 +120,9 @@ func (j *joining) searchAnswered(now time.Duration, hits *marks.Set, found *part
 	}
 	if found.Node != a.host {
 		hits.Hit(marks.HostReplaced)
-		a.host, a.at = found.Node, from
+		a.host = found.Node
+		a.at = from
 	}
-	a.search.heardAt, a.requestAt = now, now
+	a.search.heardAt = now
+	a.requestAt = now
 }

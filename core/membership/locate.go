@@ -27,7 +27,8 @@ func (l Locator) Request(to netip.AddrPort) []byte {
 // without those from before State. It returns false if the datagram is not such an answer.
 func (l Locator) Reply(datagram []byte) (addresses []netip.AddrPort, ok bool) {
 	envelope, err := wire.OpenDatagram(datagram)
-	if err != nil || envelope.Kind != wire.KindDiscovery || envelope.Cluster != l.State.Cluster || envelope.Sender == l.Member {
+	if err != nil || envelope.Kind != wire.KindDiscovery || envelope.Cluster != l.State.Cluster ||
+		envelope.Sender == l.Member {
 		return nil, false
 	}
 	r := wire.NewReader(envelope.Payload)

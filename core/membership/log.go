@@ -3,7 +3,7 @@ package membership
 import (
 	"fmt"
 
-	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/errorreply"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/step"
 )
@@ -49,7 +49,8 @@ const maxSinceRestart = 64
 // peers until the record is durable, because the node must not reveal a node ID or boot number that
 // a crash could take back.
 func (n *Node) Resume() {
-	n.started, n.streams.nextSweep = true, step.Never
+	n.started = true
+	n.streams.nextSweep = step.Never
 	n.WriteRecord()
 	n.resumeRaft()
 	n.log.bootPosition = n.log.appended
@@ -72,7 +73,8 @@ func (n *Node) maybeStartSending() {
 	if len(n.state.Nodes()) == 1 && !n.Joining() && len(n.registrationChanges()) > 0 && n.registration.nextAt == 0 {
 		return
 	}
-	n.canSend, n.raft.dirty = true, true
+	n.canSend = true
+	n.raft.dirty = true
 	n.startGossip()
 	n.conflict.logFence(n.at)
 	// A node at a new address may be a copy. It must not get its address committed before the peers
@@ -93,7 +95,10 @@ func (l *nodeLog) append(write func(dst []byte) []byte) uint64 {
 // WriteRecord appends a node record with all that the node needs at its next boot, and returns the
 // record's position.
 func (n *Node) WriteRecord() uint64 {
-	record := Record{Node: n.self, Boot: max(n.boot, n.SkipToBoot), retired: n.retired, dataLog: n.DataLog, State: n.adoption.newest(n.state)}
+	record := Record{
+		Node: n.self, Boot: max(n.boot, n.SkipToBoot), retired: n.retired, dataLog: n.DataLog,
+		State: n.adoption.newest(n.state),
+	}
 	record.fence = n.conflict.fenceIn(n.state, record.State, n.Resetting())
 	if n.join.attempt != nil && !n.join.attempt.ended {
 		record.attempt = n.join.attempt
@@ -103,7 +108,8 @@ func (n *Node) WriteRecord() uint64 {
 	}
 	n.log.nodeRecord = n.log.append(record.Append)
 	if n.log.restart > 0 {
-		if n.log.sinceRestart++; n.log.sinceRestart >= n.at.Scale.Of(maxSinceRestart) {
+		n.log.sinceRestart++
+		if n.log.sinceRestart >= n.at.Scale.Of(maxSinceRestart) {
 			n.log.sinceRestart = 0
 			n.raft.compact()
 		}
@@ -179,13 +185,13 @@ func (n *Node) LogFailed(reason string) {
 		panic("membership: LogFailed on a log that has already failed: " + reason)
 	}
 	n.options.Marks.Hit(marks.LogFailed)
-	n.log.err = command.LogFailed(reason)
+	n.log.err = errorreply.LogFailed(reason)
 	if !n.canSend {
 		n.at.Emit(step.Effect{Kind: step.Stop})
 		return
 	}
 	n.raft.machine.SetDiskFailed(true)
-	n.proposals.failAll(command.Error(n.log.err.Error() + ". The change may still be made"))
+	n.proposals.failAll(errorreply.Error(n.log.err.Error() + ". The change may still be made"))
 	n.adoptIfDurable()
 	n.host.Release()
 }
@@ -203,8 +209,12 @@ func (n *Node) LogReopened(position uint64) {
 	n.options.Marks.Hit(marks.LogReopened)
 	n.log.err = nil
 	n.raft.machine.SetDiskFailed(false)
-	n.log.appended, n.log.persisted, n.log.released = position, position, min(n.log.released, position)
-	n.log.unsynced, n.log.restart, n.log.sinceRestart = nil, 0, 0
+	n.log.appended = position
+	n.log.persisted = position
+	n.log.released = min(n.log.released, position)
+	n.log.unsynced = nil
+	n.log.restart = 0
+	n.log.sinceRestart = 0
 	record := n.WriteRecord()
 	if n.join.attempt != nil {
 		n.join.attempt.recordAt = record
@@ -220,13 +230,15 @@ func (l *nodeLog) check() error {
 		return fmt.Errorf("membership: record %d is durable, %d is the last one appended", l.persisted, l.appended)
 	}
 	if l.nodeRecord > l.appended || l.restart > l.appended || l.released > l.persisted {
-		return fmt.Errorf("membership: records %d and %d are needed of a log that was released up to %d, is durable to %d and ends at %d",
+		return fmt.Errorf("membership: records %d and %d are needed of a log that was released up to %d, "+
+			"is durable to %d and ends at %d",
 			l.nodeRecord, l.restart, l.released, l.persisted, l.appended)
 	}
 	var last raftRecordPosition
 	for _, w := range l.unsynced {
-		if w.position <= max(last.position, l.persisted) && l.err == nil || w.number <= last.number {
-			return fmt.Errorf("membership: raft record %d at position %d follows record %d at %d", w.number, w.position, last.number, last.position)
+		if (w.position <= max(last.position, l.persisted) && l.err == nil) || w.number <= last.number {
+			return fmt.Errorf("membership: raft record %d at position %d follows record %d at %d",
+				w.number, w.position, last.number, last.position)
 		}
 		last = w
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/errorreply"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
@@ -64,6 +64,8 @@ type meeting struct {
 	answer func(err error)
 	// seeded is set for a meeting with a seed peer, whose failure is logged only once.
 	seeded bool
+	// checksSeeds is set once it has waited for the other seed peers; see seedCheck.
+	checksSeeds bool
 	// member is the member that this node looks for on its own, in case it has left for another
 	// cluster. It is zero for CLUSTER MEET and for a seed peer.
 	member wire.NodeID
@@ -76,9 +78,10 @@ const (
 	replyTime          = 5 * time.Second
 	meetingTime        = 15 * time.Second
 	seedInterval       = 3 * helloInterval
-	errTooManyMeetings = command.Error("ERR Too many CLUSTER MEET requests are in progress")
-	errMeetUnanswered  = command.Error("ERR No node answered in time at that address and cluster bus port. One may still answer, so the outcome is unknown")
-	errTwoClusters     = command.Error("ERR Both nodes belong to clusters of several nodes, which cannot be merged")
+	errTooManyMeetings = errorreply.Error("ERR Too many CLUSTER MEET requests are in progress")
+	errMeetUnanswered  = errorreply.Error("ERR No node answered in time at that address and cluster bus port. " +
+		"One may still answer, so the outcome is unknown")
+	errTwoClusters = errorreply.Error("ERR Both nodes belong to clusters of several nodes, which cannot be merged")
 )
 
 // MayMeet returns the reason why no further meeting can begin, or nil.
@@ -135,13 +138,16 @@ func (n *Node) meetSeeds() {
 func (ms *meetings) meetSeed(at netip.AddrPort, member wire.NodeID) {
 	if len(ms.active) < maxMeetings {
 		m := ms.begin(at)
-		m.end, m.seeded, m.member = ms.at.Now+seedInterval, true, member
+		m.end = ms.at.Now + seedInterval
+		m.seeded = true
+		m.member = member
 	}
 }
 
 // seeksCluster reports whether the node should keep meeting its seed peers.
 func (n *Node) seeksCluster() bool {
-	return (len(n.options.SeedPeers) > 0 || len(n.state.Nodes()) > 1) && n.join.attempt == nil && !n.discovery.inEstablishedCluster(n.state)
+	return (len(n.options.SeedPeers) > 0 || len(n.state.Nodes()) > 1) && n.join.attempt == nil &&
+		!n.discovery.inEstablishedCluster(n.state)
 }
 
 // SetSeeds records the addresses that the seed peers' names resolve to now, and tries them.
@@ -202,7 +208,8 @@ func (m *meeting) timeoutError() error {
 func (m *meeting) reply(err error) {
 	if m.answer != nil {
 		m.answer(err)
-		m.answer, m.replyAt = nil, step.Never
+		m.answer = nil
+		m.replyAt = step.Never
 	}
 }
 
@@ -212,7 +219,12 @@ func (ms *meetings) end(m *meeting, err error) {
 		if m.seeded && len(ms.failedSeeds) < maxMeetings {
 			ms.failedSeeds = append(ms.failedSeeds, m.at)
 		}
-		ms.at.Log(step.LogEvent{Event: step.MeetFailed, Details: []step.LogField{{Name: "address", Value: m.at.String()}, {Name: "reason", Value: strings.TrimPrefix(err.Error(), "ERR ")}}})
+		ms.at.Log(step.LogEvent{
+			Event: step.MeetFailed, Details: []step.LogField{
+				{Name: "address", Value: m.at.String()},
+				{Name: "reason", Value: strings.TrimPrefix(err.Error(), "ERR ")},
+			},
+		})
 	}
 	for i, other := range ms.active {
 		if other == m {
@@ -237,7 +249,9 @@ func (ms *meetings) endWith(node wire.NodeID, err error) {
 func (j *joining) party(view clusterView) party {
 	p := party{Party: topology.PartyOf(view.state, view.self), databases: view.state.Databases()}
 	if j.attempt != nil {
-		p.Joining, p.Host, p.hostAt = true, j.attempt.host, j.attempt.at
+		p.Joining = true
+		p.Host = j.attempt.host
+		p.hostAt = j.attempt.at
 	}
 	return p
 }
@@ -257,7 +271,9 @@ func (n *Node) advanceMeeting(m *meeting, target party, answer *wire.Envelope, f
 	}
 	switch meeting := n.options.meet(n.join.party(n.view()).Party, target.Party); meeting {
 	case topology.Together:
-		if m.seeded && target.Node == n.self && len(n.state.Nodes()) == 1 && len(n.options.SeedPeers) > 0 && n.meetings.seed%len(n.options.SeedPeers) != 0 {
+		metItself := m.seeded && target.Node == n.self && len(n.state.Nodes()) == 1
+		moreSeeds := len(n.options.SeedPeers) > 0 && n.meetings.seed%len(n.options.SeedPeers) != 0
+		if metItself && moreSeeds {
 			n.meetings.seedAt = n.at.Now // this node is on its own seed list: try the next one now
 		}
 		// Keep waiting if the target's new address is not committed yet, or if this node may have
@@ -268,7 +284,9 @@ func (n *Node) advanceMeeting(m *meeting, target party, answer *wire.Envelope, f
 	case topology.Refused:
 		n.meetings.end(m, errTwoClusters)
 	case topology.ReceiverJoins:
-		n.beginAttempt(&target, from)
+		if !m.seeded || n.seedsAllow(m, &target, from) {
+			n.beginAttempt(&target, from)
+		}
 	case topology.TargetJoins:
 		if !m.member.IsZero() && !n.BootRegistered() {
 			return // the member may have been forgotten while this node was down
@@ -276,9 +294,11 @@ func (n *Node) advanceMeeting(m *meeting, target party, answer *wire.Envelope, f
 		n.sendOthers(from, &target)
 		n.sendMeet(from, &meetMessage{kind: meetInvite, party: n.join.party(n.view())})
 	case topology.TargetRedirects:
-		if m.redirects++; m.redirects <= maxRedirects {
+		m.redirects++
+		if m.redirects <= maxRedirects {
 			n.options.Marks.Hit(marks.MeetingRedirected)
-			m.to, m.helloAt = target.hostAt, n.at.Now
+			m.to = target.hostAt
+			m.helloAt = n.at.Now
 		}
 	case topology.ReceiverWaits: // until this node's own attempt has ended
 	}
@@ -287,7 +307,8 @@ func (n *Node) advanceMeeting(m *meeting, target party, answer *wire.Envelope, f
 // meet is topology.Meet with the exception for Options.Recruits.
 func (o *Options) meet(receiver, target topology.Party) topology.Meeting {
 	meeting := topology.Meet(receiver, target)
-	if o.Recruits && meeting == topology.ReceiverJoins && receiver.Slots && !target.Slots && !receiver.Joining {
+	onlyReceiverHasSlots := receiver.Slots && !target.Slots
+	if o.Recruits && meeting == topology.ReceiverJoins && onlyReceiverHasSlots && !receiver.Joining {
 		return topology.TargetJoins
 	}
 	return meeting

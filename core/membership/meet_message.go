@@ -70,8 +70,9 @@ type party struct {
 	databases int
 }
 
-// The flags of a party. partyUnusual marks a cluster of several nodes without slots, or a single
-// node with slots.
+// The flags of a party. The byte was once a boolean for partyJoining, so the other flags are 0 in
+// the common case: a cluster has slots if and only if it has several nodes. partyUnusual marks the
+// exceptions, a cluster of several nodes without slots and a single node with slots.
 const (
 	partyJoining byte = 1 << iota
 	partyUnusual
@@ -142,7 +143,8 @@ func decodeMeet(payload []byte) (*meetMessage, error) {
 	case meetHello, meetParty, meetInvite, meetJoin:
 		if seen := r.Prefixed(16); len(seen) > 0 {
 			var ok bool
-			if m.seen, ok = netip.AddrFromSlice(seen); !ok {
+			m.seen, ok = netip.AddrFromSlice(seen)
+			if !ok {
 				r.Fail(wire.Malformed)
 			}
 		}
@@ -153,7 +155,8 @@ func decodeMeet(payload []byte) (*meetMessage, error) {
 	}
 	switch m.kind {
 	case meetHello, meetParty:
-		m.number, m.party = r.Uint64(), readParty(&r)
+		m.number = r.Uint64()
+		m.party = readParty(&r)
 	case meetInvite:
 		m.party = readParty(&r)
 	case meetJoin:
@@ -170,7 +173,8 @@ func (m *meetMessage) readOutcome(r *wire.Reader) {
 		r.Fail(wire.Malformed)
 	}
 	if m.outcome >= outcomeBusy {
-		m.party.Host, m.party.hostAt = r.NodeID(), readAddress(r)
+		m.party.Host = r.NodeID()
+		m.party.hostAt = readAddress(r)
 	}
 	m.text = string(r.Bytes(r.Len()))
 }
@@ -182,13 +186,16 @@ func readParty(r *wire.Reader) party {
 		r.Fail(wire.Malformed)
 		return p
 	}
-	p.Nodes, p.Joining = int(nodes), flags&partyJoining != 0
+	p.Nodes = int(nodes)
+	p.Joining = flags&partyJoining != 0
 	p.Slots = (p.Nodes > 1) != (flags&partyUnusual != 0)
 	if p.Joining {
-		p.Host, p.hostAt = r.NodeID(), readAddress(r)
+		p.Host = r.NodeID()
+		p.hostAt = readAddress(r)
 	}
 	if flags&partyStandalone != 0 {
-		if p.databases = int(r.Uint16()); p.databases == 0 {
+		p.databases = int(r.Uint16())
+		if p.databases == 0 {
 			r.Fail(wire.Malformed)
 		}
 	}
@@ -197,7 +204,8 @@ func readParty(r *wire.Reader) party {
 
 // sendMeet sends a message to an address, as a datagram if it fits and otherwise on a new stream.
 func (n *Node) sendMeet(to netip.AddrPort, m *meetMessage) {
-	m.port, m.seen = n.announced().BusPort, to.Addr()
+	m.port = n.announced().BusPort
+	m.seen = to.Addr()
 	payload := m.append(nil)
 	if len(payload) <= n.options.datagramRoom() {
 		n.counters.DatagramsSent++
@@ -219,7 +227,8 @@ func (n *Node) receiveMeet(envelope *wire.Envelope, from netip.AddrPort, reliabl
 	if reliable { // a stream's source port is not the peer's bus port
 		from = netip.AddrPortFrom(from.Addr(), m.port)
 	}
-	m.party.Node, m.party.Cluster = envelope.Sender, envelope.Cluster
+	m.party.Node = envelope.Sender
+	m.party.Cluster = envelope.Cluster
 	if envelope.Sender == n.self && m.kind != meetHello && m.kind != meetParty {
 		n.countMisdirected() // this node now has its host's former address
 		return nil
@@ -230,7 +239,8 @@ func (n *Node) receiveMeet(envelope *wire.Envelope, from netip.AddrPort, reliabl
 	}
 	n.join.heardHost(n.at.Now, envelope, from, reliable)
 	n.recordObservedHost(envelope.Sender, m.seen)
-	if member, ok := n.state.Node(envelope.Sender); ok && envelope.Cluster == n.state.Cluster && envelope.Sender != n.self && !reliable {
+	if member, ok := n.state.Node(envelope.Sender); ok && envelope.Cluster == n.state.Cluster &&
+		envelope.Sender != n.self && !reliable {
 		n.observeAddr(&member, envelope.Boot, from)
 	}
 	switch m.kind {
@@ -242,7 +252,8 @@ func (n *Node) receiveMeet(envelope *wire.Envelope, from netip.AddrPort, reliabl
 	case meetInvite:
 		n.handleInvite(&m.party, from)
 	case meetOthers:
-		n.join.hintsFrom, n.join.hints = envelope.Sender, m.others
+		n.join.hintsFrom = envelope.Sender
+		n.join.hints = m.others
 		if n.join.adoptHints() && n.adoption.state == nil && n.log.err == nil {
 			n.WriteRecord()
 		}
@@ -259,7 +270,8 @@ func (n *Node) receiveMeet(envelope *wire.Envelope, from netip.AddrPort, reliabl
 
 // meetAnswered passes the answer to a hello to the protocol that sent the hello.
 func (n *Node) meetAnswered(m *meetMessage, envelope *wire.Envelope, from netip.AddrPort) {
-	if n.bootstrap.seedAnswered(n.at.Now, m) || n.conflict.suspectAnswered(n.at.Now, &n.options, m) {
+	if n.bootstrap.seedAnswered(n.at.Now, m) || n.conflict.suspectAnswered(n.at.Now, &n.options, m) ||
+		n.seedChecked(m) {
 		return
 	}
 	if n.join.attempt != nil && m.number == n.join.attempt.cycle.number {
@@ -280,7 +292,8 @@ func (n *Node) meetAnswered(m *meetMessage, envelope *wire.Envelope, from netip.
 
 // handleInvite starts to join the sender's cluster if topology.Meet agrees with the invitation.
 func (n *Node) handleInvite(host *party, from netip.AddrPort) {
-	if host.databases == n.options.Databases && n.options.meet(host.Party, n.join.party(n.view()).Party) == topology.TargetJoins {
+	if host.databases == n.options.Databases &&
+		n.options.meet(host.Party, n.join.party(n.view()).Party) == topology.TargetJoins {
 		n.options.Marks.Hit(marks.Invited)
 		n.beginAttempt(host, from)
 	}

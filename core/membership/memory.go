@@ -26,7 +26,8 @@ func (m *Memory) Add(record []byte) error {
 		return err
 	}
 	if kind == recordKindNode {
-		m.node, m.record = append(m.node[:0], record...), nil
+		m.node = append(m.node[:0], record...)
+		m.record = nil
 		return nil
 	}
 	reader := wire.NewReader(record[2:])

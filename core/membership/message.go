@@ -39,7 +39,8 @@ func (c *Counters) countDamage(err error) {
 // from other clusters and from non-members are counted and dropped.
 func (n *Node) dispatch(envelope *wire.Envelope, from netip.AddrPort, reliable bool) bool {
 	counters := n.counters
-	if envelope.Kind == wire.KindDiscovery && envelope.Sender == n.self && !reliable && n.log.persisted >= n.log.bootPosition {
+	if envelope.Kind == wire.KindDiscovery && envelope.Sender == n.self && !reliable &&
+		n.log.persisted >= n.log.bootPosition {
 		return n.counters.countUnreadable(n.receiveOwn(envelope.Payload, from))
 	}
 	if !n.canSend {
@@ -93,7 +94,8 @@ func (n *Node) dispatch(envelope *wire.Envelope, from netip.AddrPort, reliable b
 		err = n.receiveDiscovery(&sender, envelope.Payload, from)
 	default:
 		var known bool
-		if known, err = n.host.Receive(envelope, reliable); !known {
+		known, err = n.host.Receive(envelope, reliable)
+		if !known {
 			counters.UnknownKind++
 			return false
 		}
@@ -119,7 +121,8 @@ func (c *Counters) countUnreadable(err error) bool {
 
 // fromNewCluster reports whether a message carries the configuration that a joining node waits for.
 func (j *joining) fromNewCluster(envelope *wire.Envelope, reliable bool) bool {
-	return j.awaitsCluster(envelope.Cluster) && envelope.Sender == j.attempt.host && envelope.Kind == wire.KindConfiguration && reliable
+	return j.awaitsCluster(envelope.Cluster) && envelope.Sender == j.attempt.host &&
+		envelope.Kind == wire.KindConfiguration && reliable
 }
 
 // awaitsCluster reports whether this node has joined a cluster but lacks its configuration. That
@@ -173,6 +176,8 @@ func (n *Node) Seal(kind wire.Kind, payload []byte) []byte {
 	if n.join.attempt != nil && n.join.attempt.joined && kind == wire.KindConfiguration {
 		cluster = n.join.attempt.cluster
 	}
-	envelope := wire.Envelope{Kind: kind, Cluster: cluster, Sender: n.self, Boot: n.boot, Stamp: n.stamp, Payload: payload}
+	envelope := wire.Envelope{
+		Kind: kind, Cluster: cluster, Sender: n.self, Boot: n.boot, Stamp: n.stamp, Payload: payload,
+	}
 	return n.at.AppendToArena(envelope.Append)
 }

@@ -31,7 +31,8 @@ const (
 // messageTypeNames uses Redis's names for the types that Redis has.
 var messageTypeNames = [messageTypes]string{
 	PingMessage: "ping", PongMessage: "pong", GossipMessage: "gossip", MeetMessage: "meet", PublishMessage: "publish",
-	PublishShardMessage: "publishshard", UpdateMessage: "update", ConsensusMessage: "consensus", SlotMessage: "slot", OtherMessage: "other",
+	PublishShardMessage: "publishshard", UpdateMessage: "update", ConsensusMessage: "consensus", SlotMessage: "slot",
+	OtherMessage: "other",
 }
 
 // String returns the type's name in CLUSTER INFO.

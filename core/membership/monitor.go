@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/gossip"
+	"github.com/ember-cluster/ember/core/internal/errorreply"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
@@ -90,26 +90,38 @@ func (m *monitor) deadline() time.Duration {
 func (m *monitor) watchDisk(log *nodeLog) {
 	d := &m.disk
 	if failed := log.err != nil; failed != d.failed {
-		d.failed, d.position, d.slow = failed, 0, false
+		d.failed = failed
+		d.position = 0
+		d.slow = false
 		if failed {
-			m.at.Log(step.LogEvent{Event: step.DiskFailed, Details: []step.LogField{{Name: "error", Value: strings.TrimPrefix(log.err.Error(), command.LogFailed("").Error())}}})
+			m.at.Log(step.LogEvent{
+				Event: step.DiskFailed, Details: []step.LogField{
+					{Name: "error", Value: strings.TrimPrefix(log.err.Error(), errorreply.LogFailed("").Error())},
+				},
+			})
 		} else {
 			m.at.Log(step.LogEvent{Event: step.DiskBack})
 		}
 	}
 	if d.position > 0 && log.persisted >= d.position {
 		if d.slow {
-			m.at.Log(step.LogEvent{Event: step.DiskCaughtUp, Details: []step.LogField{{Name: "took", Value: roughly(m.at.Now - d.since)}}})
+			m.at.Log(step.LogEvent{
+				Event: step.DiskCaughtUp, Details: []step.LogField{{Name: "took", Value: roughly(m.at.Now - d.since)}},
+			})
 		}
-		d.position, d.slow = 0, false
+		d.position = 0
+		d.slow = false
 	}
 	switch {
 	case d.failed:
 	case d.position == 0 && log.persisted < log.appended:
-		d.position, d.since = log.appended, m.at.Now
+		d.position = log.appended
+		d.since = m.at.Now
 	case d.position > 0 && !d.slow && m.at.Now-d.since >= slowDisk:
 		d.slow = true
-		m.at.Log(step.LogEvent{Event: step.DiskSlow, Details: []step.LogField{{Name: "waiting", Value: roughly(m.at.Now - d.since)}}})
+		m.at.Log(step.LogEvent{
+			Event: step.DiskSlow, Details: []step.LogField{{Name: "waiting", Value: roughly(m.at.Now - d.since)}},
+		})
 	}
 }
 
@@ -137,11 +149,14 @@ func (m *monitor) watchMembers(view clusterView) {
 		m.ledAt = m.at.Now // the clock need not have started at 0
 	case before.Cluster != view.state.Cluster && len(view.state.Nodes()) > 1:
 		m.at.Log(step.LogEvent{Event: step.ClusterJoined, Details: []step.LogField{
-			{Name: "cluster", Value: view.state.Cluster.String()}, {Name: "nodes", Value: strconv.Itoa(len(view.state.Nodes()))},
+			{Name: "cluster", Value: view.state.Cluster.String()},
+			{Name: "nodes", Value: strconv.Itoa(len(view.state.Nodes()))},
 		}})
 	case before.Cluster != view.state.Cluster:
 		if len(before.Nodes()) > 1 {
-			m.at.Log(step.LogEvent{Event: step.ClusterLeft, Details: []step.LogField{{Name: "cluster", Value: before.Cluster.String()}}})
+			m.at.Log(step.LogEvent{
+				Event: step.ClusterLeft, Details: []step.LogField{{Name: "cluster", Value: before.Cluster.String()}},
+			})
 		}
 	default:
 		m.compareMembers(view.self, before.Nodes(), view.state.Nodes())
@@ -152,13 +167,19 @@ func (m *monitor) watchMembers(view clusterView) {
 func (m *monitor) compareMembers(self wire.NodeID, before, after []topology.Node) {
 	for len(before)+len(after) > 0 {
 		switch {
-		case len(after) == 0 || len(before) > 0 && before[0].ID.Compare(after[0].ID) < 0:
+		case len(after) == 0 || (len(before) > 0 && before[0].ID.Compare(after[0].ID) < 0):
 			delete(m.unhealthy, before[0].ID)
 			delete(m.linkedAt, before[0].ID)
-			m.at.Log(step.LogEvent{Event: step.MemberForgotten, Node: before[0].ID, Details: []step.LogField{{Name: "address", Value: addressOf(&before[0])}}})
+			m.at.Log(step.LogEvent{
+				Event: step.MemberForgotten, Node: before[0].ID,
+				Details: []step.LogField{{Name: "address", Value: addressOf(&before[0])}},
+			})
 			before = before[1:]
 		case len(before) == 0 || before[0].ID.Compare(after[0].ID) > 0:
-			m.at.Log(step.LogEvent{Event: step.MemberJoined, Node: after[0].ID, Details: []step.LogField{{Name: "address", Value: addressOf(&after[0])}}})
+			m.at.Log(step.LogEvent{
+				Event: step.MemberJoined, Node: after[0].ID,
+				Details: []step.LogField{{Name: "address", Value: addressOf(&after[0])}},
+			})
 			after = after[1:]
 		default:
 			if after[0].ID != self && moved(&before[0], &after[0]) {
@@ -166,14 +187,16 @@ func (m *monitor) compareMembers(self wire.NodeID, before, after []topology.Node
 					{Name: "from", Value: addressOf(&before[0])}, {Name: "to", Value: addressOf(&after[0])},
 				}})
 			}
-			before, after = before[1:], after[1:]
+			before = before[1:]
+			after = after[1:]
 		}
 	}
 }
 
 // moved reports whether addressOf differs for two entries of a node.
 func moved(from, to *topology.Node) bool {
-	return from.Host != to.Host || from.Hostname != to.Hostname || from.ClientPort != to.ClientPort || from.BusPort != to.BusPort
+	return from.Host != to.Host || from.Hostname != to.Hostname || from.ClientPort != to.ClientPort ||
+		from.BusPort != to.BusPort
 }
 
 // addressOf formats a node's address as CLUSTER NODES does: host:port@busport[,hostname].
@@ -191,17 +214,21 @@ func addressOf(node *topology.Node) string {
 
 // healthEvents maps a member's new health to its log event.
 var healthEvents = map[gossip.Health]step.LogEventKind{
-	gossip.Suspect: step.MemberSuspected, gossip.Dead: step.MemberFailed, gossip.Left: step.MemberStopped, gossip.Alive: step.MemberBack,
+	gossip.Suspect: step.MemberSuspected, gossip.Dead: step.MemberFailed, gossip.Left: step.MemberStopped,
+	gossip.Alive: step.MemberBack,
 }
 
 // watchHealth logs a change in a member's health.
 func (m *monitor) watchHealth(view clusterView, change *gossip.Change) {
 	node, member := view.state.Node(change.Node)
 	before := m.unhealthy[change.Node]
-	if !member || before == change.Health || before == gossip.Unknown && change.Health == gossip.Alive {
+	if !member || before == change.Health || (before == gossip.Unknown && change.Health == gossip.Alive) {
 		return
 	}
-	event := step.LogEvent{Event: healthEvents[change.Health], Node: change.Node, Details: []step.LogField{{Name: "address", Value: addressOf(&node)}}}
+	event := step.LogEvent{
+		Event: healthEvents[change.Health], Node: change.Node,
+		Details: []step.LogField{{Name: "address", Value: addressOf(&node)}},
+	}
 	if change.Health == gossip.Alive {
 		if before == gossip.Suspect {
 			event.Event = step.MemberAnswers
@@ -251,18 +278,27 @@ func formatSlots(set slots.Set) string {
 func (m *monitor) watchLeader(view clusterView, machine *consensus.Machine) {
 	leader := machine.Leader()
 	if len(view.state.Nodes()) == 1 || machine.Role() == consensus.Observer {
-		m.leader, m.ledAt, m.leaderless = leader, m.at.Now, false
+		m.leader = leader
+		m.ledAt = m.at.Now
+		m.leaderless = false
 		return
 	}
 	switch {
 	case !leader.IsZero():
 		if leader != m.leader || m.leaderless {
-			m.at.Log(step.LogEvent{Event: step.LeaderChanged, Node: leader, Details: []step.LogField{{Name: "term", Value: strconv.FormatUint(machine.Status().Term, 10)}}})
+			m.at.Log(step.LogEvent{
+				Event: step.LeaderChanged, Node: leader,
+				Details: []step.LogField{{Name: "term", Value: strconv.FormatUint(machine.Status().Term, 10)}},
+			})
 		}
-		m.leader, m.ledAt, m.leaderless = leader, m.at.Now, false
+		m.leader = leader
+		m.ledAt = m.at.Now
+		m.leaderless = false
 	case !m.leaderless && m.at.Now-m.ledAt >= leaderlessTime:
 		m.leaderless = true
-		m.at.Log(step.LogEvent{Event: step.LeaderMissing, Details: []step.LogField{{Name: "voters", Value: view.liveVoters()}}})
+		m.at.Log(step.LogEvent{
+			Event: step.LeaderMissing, Details: []step.LogField{{Name: "voters", Value: view.liveVoters()}},
+		})
 	}
 }
 
@@ -319,7 +355,9 @@ func (v clusterView) whyDown(reason string) []step.LogField {
 	}
 	if len(failed) > 0 {
 		details = append(details, step.LogField{Name: "slots_of_failed_nodes", Value: formatSlots(lost)},
-			step.LogField{Name: "failed_nodes", Value: strconv.Itoa(len(failed))}, step.LogField{Name: "such_as", Value: strings.Join(failed[:min(len(failed), maxShownNodes)], ",")})
+			step.LogField{Name: "failed_nodes", Value: strconv.Itoa(len(failed))}, step.LogField{
+				Name: "such_as", Value: strings.Join(failed[:min(len(failed), maxShownNodes)], ","),
+			})
 	}
 	return details
 }

@@ -139,6 +139,7 @@ type Node struct {
 	bootstrap bootstrap
 	conflict  conflict
 	meetings  meetings
+	seedCheck seedCheck
 	join      joining
 	leaving   leaving
 	retired   retiredIDs
@@ -175,9 +176,13 @@ func New(options Options, settings *settings.Settings, at *step.Current, counter
 			return nil, err
 		}
 		options.Marks.Hit(marks.RebootFromRecord)
-		n.self, n.boot = last.Node, last.Boot
-		n.state, n.join.attempt, n.retired = last.State, last.attempt, last.retired
-		n.DataLog, n.conflict.fence = last.dataLog, last.fence
+		n.self = last.Node
+		n.boot = last.Boot
+		n.state = last.State
+		n.join.attempt = last.attempt
+		n.retired = last.retired
+		n.DataLog = last.dataLog
+		n.conflict.fence = last.fence
 	}
 	n.boot++
 	if err := n.raft.restore(n.view(), records); err != nil {
@@ -267,7 +272,8 @@ func (n *Node) checkCached() error {
 // String returns a multi-line description for debugging.
 func (n *Node) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "log: %d records appended, %d durable, %d proposals pending\n", n.log.appended, n.log.persisted, len(n.proposals.pending))
+	fmt.Fprintf(&b, "log: %d records appended, %d durable, %d proposals pending\n", n.log.appended, n.log.persisted,
+		len(n.proposals.pending))
 	fmt.Fprintf(&b, "%v\n", n.raft.machine)
 	b.WriteString(n.state.String())
 	if n.gossip != nil {

@@ -49,13 +49,15 @@ func listensAt(node *topology.Node) (netip.AddrPort, bool) {
 // observeAddr records the source of a member's datagram, unless that is from an earlier boot.
 func (n *Node) observeAddr(member *topology.Node, boot uint64, from netip.AddrPort) {
 	i, seen := n.observed.find(member.ID)
-	if boot < member.Boot || seen && boot < n.observed.addrs[i].boot || boot < n.Incarnation(member.ID)>>bootBits {
+	if boot < member.Boot || (seen && boot < n.observed.addrs[i].boot) || boot < n.Incarnation(member.ID)>>bootBits {
 		return
 	}
 	if configured, ok := listensAt(member); ok && configured == from {
 		// Another member that was observed here has left. It may never send again, and addrTaken
 		// would forbid dialing this member for ever.
-		n.observed.addrs = slices.DeleteFunc(n.observed.addrs, func(s observedAddr) bool { return s.node == member.ID || s.at == from })
+		n.observed.addrs = slices.DeleteFunc(n.observed.addrs, func(s observedAddr) bool {
+			return s.node == member.ID || s.at == from
+		})
 		return
 	}
 	if seen && n.observed.addrs[i].at == from {
@@ -78,7 +80,9 @@ func (n *Node) observeAddr(member *topology.Node, boot uint64, from netip.AddrPo
 // wrong node.
 func (t *streamTable) closeStale(id wire.NodeID, boot uint64, at netip.AddrPort) {
 	for _, s := range slices.Clone(t.open) {
-		if s.peer == id && s.boot < boot && s.remote != at || s.peer != id && s.remote == at && s.id&step.InboundStream == 0 {
+		ofEarlierBoot := s.peer == id && s.boot < boot && s.remote != at
+		reachesWrongNode := s.peer != id && s.remote == at && s.id&step.InboundStream == 0
+		if ofEarlierBoot || reachesWrongNode {
 			t.close(s)
 		}
 	}
@@ -127,7 +131,7 @@ func (n *Node) busAddresses(id wire.NodeID) (first, second netip.AddrPort) {
 	s := &n.observed.addrs[i]
 	// Prefer the observed address if the member has not registered its current boot. Otherwise the
 	// configured address is the one that the member itself announces.
-	if moved := s.boot > member.Boot; moved && s.unanswered != s.at || s.unanswered == first || !first.IsValid() {
+	if moved := s.boot > member.Boot; (moved && s.unanswered != s.at) || s.unanswered == first || !first.IsValid() {
 		return s.at, first
 	}
 	return first, s.at
@@ -145,7 +149,7 @@ func (n *Node) busAddress(id wire.NodeID) (netip.AddrPort, bool) {
 
 // addrTaken reports whether an address belongs to a member other than by.
 func (n *Node) addrTaken(at netip.AddrPort, by wire.NodeID) bool {
-	// a joining node dials only its host, which may have this node's old address
+	// A joining node dials only its host, which may have this node's old address.
 	if n.join.attempt != nil {
 		return false
 	}
@@ -158,7 +162,7 @@ func (n *Node) addrTaken(at netip.AddrPort, by wire.NodeID) bool {
 	_, left := n.recordedAddr() // this node may have moved, and the member may have its old address
 	nodes := n.state.Nodes()
 	for i := range nodes {
-		if nodes[i].BusPort != at.Port() || nodes[i].ID == by || left && nodes[i].ID == n.self {
+		if nodes[i].BusPort != at.Port() || nodes[i].ID == by || (left && nodes[i].ID == n.self) {
 			continue
 		}
 		if _, elsewhere := n.observed.find(nodes[i].ID); elsewhere || n.Health(nodes[i].ID) != topology.Alive {
@@ -214,9 +218,12 @@ func (n *Node) HeardAt(id wire.NodeID) (at netip.AddrPort, boot uint64, elsewher
 
 func (o *observedAddrs) check(self wire.NodeID) error {
 	for i, s := range o.addrs {
-		if s.node == self || i > 0 && o.addrs[i-1].node.Compare(s.node) >= 0 || !s.at.IsValid() {
+		if s.node == self || (i > 0 && o.addrs[i-1].node.Compare(s.node) >= 0) || !s.at.IsValid() {
 			return fmt.Errorf("membership: invalid observed address of node %v: %v at index %d", s.node, s.at, i)
 		}
 	}
 	return nil
 }
+
+// BusAddress returns the address at which a member's bus is dialed, or false if there is none.
+func (n *Node) BusAddress(id wire.NodeID) (netip.AddrPort, bool) { return n.busAddress(id) }

@@ -38,7 +38,9 @@ type peerVersion struct {
 const maxPushBytes = 16 << 10
 
 func (s *peerVersions) find(node wire.NodeID) (int, bool) {
-	return slices.BinarySearchFunc(s.members, node, func(m peerVersion, node wire.NodeID) int { return m.node.Compare(node) })
+	return slices.BinarySearchFunc(s.members, node, func(m peerVersion, node wire.NodeID) int {
+		return m.node.Compare(node)
+	})
 }
 
 // recordStamp records the stamp on a member's message. If it is newer, the node pulls the
@@ -54,8 +56,9 @@ func (n *Node) recordStamp(from wire.NodeID, boot uint64, stamp topology.Stamp) 
 		}
 	}
 	n.peerVersions.members[i].lastHeard = n.at.Now
-	if m := &n.peerVersions.members[i]; boot > m.boot || boot == m.boot && stamp.Newer(m.has) {
-		m.boot, m.has = boot, stamp
+	if m := &n.peerVersions.members[i]; boot > m.boot || (boot == m.boot && stamp.Newer(m.has)) {
+		m.boot = boot
+		m.has = stamp
 		if stamp.Newer(m.sent) {
 			m.sent = stamp
 		}

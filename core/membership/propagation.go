@@ -67,7 +67,8 @@ func allMembers() (all memberRange) {
 // AfterPropagation calls done when the live members have applied the current configuration, or
 // after one second.
 func (n *Node) AfterPropagation(done func()) {
-	if last := len(n.propagation.waits) - 1; last >= 0 && n.propagation.waits[last].version == n.state.Version && n.propagation.waits[last].end == n.at.Now+propagationTimeout {
+	if last := len(n.propagation.waits) - 1; last >= 0 && n.propagation.waits[last].version == n.state.Version &&
+		n.propagation.waits[last].end == n.at.Now+propagationTimeout {
 		n.propagation.waits[last].done = append(n.propagation.waits[last].done, done)
 		return
 	}
@@ -86,7 +87,8 @@ func (n *Node) propagate(members memberRange, timeout time.Duration, done func()
 	n.propagation.waits = append(n.propagation.waits, s)
 	parts := propagationFanout
 	if len(rest) <= maxDirect {
-		parts, s.direct = len(rest), true
+		parts = len(rest)
+		s.direct = true
 	}
 	for ; parts > 0 && len(rest) > 0; parts-- {
 		size := (len(rest) + parts - 1) / parts
@@ -101,7 +103,8 @@ func (n *Node) propagate(members memberRange, timeout time.Duration, done func()
 func (p *propagation) membersToAwait(view clusterView, current topology.Stamp, versions *peerVersions, members memberRange) (ids []wire.NodeID) {
 	for _, id := range view.livePeers() {
 		late := slices.ContainsFunc(p.late, func(l lateMember) bool { return l.node == id })
-		if !late && !versions.hasApplied(current, id) && id.Compare(members.first) >= 0 && id.Compare(members.last) <= 0 {
+		if !late && !versions.hasApplied(current, id) && id.Compare(members.first) >= 0 &&
+			id.Compare(members.last) <= 0 {
 			ids = append(ids, id)
 		}
 	}
@@ -155,7 +158,9 @@ func (p *propagation) memberApplied(node wire.NodeID, stamp topology.Stamp) {
 		}
 	}
 	if len(p.late) > 0 {
-		p.late = slices.DeleteFunc(p.late, func(l lateMember) bool { return l.node == node && l.version <= stamp.Version })
+		p.late = slices.DeleteFunc(p.late, func(l lateMember) bool {
+			return l.node == node && l.version <= stamp.Version
+		})
 	}
 }
 
@@ -184,7 +189,8 @@ func (p *propagation) deadline() time.Duration {
 func (p *propagation) check() error {
 	for _, s := range p.waits {
 		if len(s.done) == 0 || len(s.missing) > maxDirect {
-			return fmt.Errorf("membership: the wait for version %d has %d callbacks and %d missing members", s.version, len(s.done), len(s.missing))
+			return fmt.Errorf("membership: the wait for version %d has %d callbacks and %d missing members",
+				s.version, len(s.done), len(s.missing))
 		}
 	}
 	return nil

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/consensus"
+	"github.com/ember-cluster/ember/core/internal/errorreply"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/step"
@@ -44,10 +44,11 @@ type proposal struct {
 }
 
 const (
-	errUnknownOutcome command.Error = "ERR The configuration change was not committed in time but still may be: its outcome is unknown"
-	errNotApplied     command.Error = "ERR The configuration change is committed, but this node has not applied it yet"
-	errTooManyPending command.Error = "ERR Too many configuration changes are in progress"
-	errChangeTooLarge command.Error = "ERR The configuration change is too large"
+	errUnknownOutcome errorreply.Error = "ERR The configuration change was not committed in time but still may be: " +
+		"its outcome is unknown"
+	errNotApplied     errorreply.Error = "ERR The configuration change is committed, but this node has not applied it yet"
+	errTooManyPending errorreply.Error = "ERR Too many configuration changes are in progress"
+	errChangeTooLarge errorreply.Error = "ERR The configuration change is too large"
 )
 
 // Propose submits a change to raft. If it returns an error, the change was not submitted. Otherwise
@@ -62,9 +63,11 @@ func (n *Node) Propose(change topology.Command, done func(topology.Result, error
 		if err := n.raft.submit(p); err != nil {
 			return err
 		}
-	} else if p.committed = true; len(n.proposals.pending) == 0 {
+	} else if len(n.proposals.pending) == 0 {
 		done(topology.Result{}, nil)
 		return nil
+	} else {
+		p.committed = true // a barrier has nothing to commit
 	}
 	n.proposals.pending = append(n.proposals.pending, p)
 	return nil
@@ -101,12 +104,14 @@ func (n *Node) proposalAnswered(answer *consensus.Answer) {
 	}
 	p := n.proposals.pending[i]
 	var err error
-	if p.version, p.result, err = readOutcome(answer); err != nil {
+	p.version, p.result, err = readOutcome(answer)
+	if err != nil {
 		n.options.Marks.Hit(marks.ProposalUnknown)
 		n.proposals.complete(i, topology.Result{}, errUnknownOutcome)
 		return
 	}
-	p.committed, p.deadline = true, n.at.Now+n.options.Consensus.ProposalTimeout
+	p.committed = true
+	p.deadline = n.at.Now + n.options.Consensus.ProposalTimeout
 	if n.state.Version < p.version {
 		n.options.Marks.Hit(marks.DecidedElsewhere)
 		n.pullFrom(n.raft.machine.Leader(), p.version)
@@ -133,7 +138,8 @@ func (n *Node) completeProposals() {
 	for i := 0; i < len(n.proposals.pending); {
 		p := n.proposals.pending[i]
 		barrier := CommandCount(p.change) == 0
-		if !p.committed || barrier && i > 0 || n.state.Version < p.version && n.at.Now < p.deadline {
+		awaitsVersion := n.state.Version < p.version && n.at.Now < p.deadline
+		if !p.committed || (barrier && i > 0) || awaitsVersion {
 			i++
 			continue
 		}

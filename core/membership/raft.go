@@ -3,6 +3,7 @@ package membership
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core/consensus"
@@ -70,6 +71,21 @@ func (a *stateMachine) Apply(_ uint64, data []byte) []byte {
 		a.observer.Decided(change, before, a.state)
 	}
 	return topology.AppendResult(wire.AppendUvarint(nil, a.state.Version), result)
+}
+
+// Dismisses reports whether a proposal forgets a node, which then discards its raft log. Package
+// consensus holds such a proposal back while the members change.
+func (a *stateMachine) Dismisses(data []byte) bool {
+	change, err := topology.DecodeCommand(data)
+	return err == nil && forgetsNode(change)
+}
+
+func forgetsNode(change topology.Command) bool {
+	if batch, ok := change.(topology.Batch); ok {
+		return slices.ContainsFunc(batch.Commands, forgetsNode)
+	}
+	_, forgets := change.(topology.Forget)
+	return forgets
 }
 
 // forgetsMember reports whether a command would forget a member of the raft group.
@@ -148,7 +164,9 @@ func (g *raftGroup) restore(view clusterView, records [][]byte) error {
 
 // newer reports whether a configuration is newer than another of the same cluster.
 func newer(a, b *topology.State) bool {
-	return topology.Stamp{Generation: a.Generation, Version: a.Version}.Newer(topology.Stamp{Generation: b.Generation, Version: b.Version})
+	return topology.Stamp{
+		Generation: a.Generation, Version: a.Version,
+	}.Newer(topology.Stamp{Generation: b.Generation, Version: b.Version})
 }
 
 // enterGroup makes the node an observer of the raft group of another cluster or generation.
@@ -159,7 +177,8 @@ func (n *Node) enterGroup(state *topology.State) {
 	if raftID := n.retired.highest(state.Cluster, state.Generation); raftID > 0 {
 		records = append(records, consensus.ObserverRecord(state.Generation, raftID))
 	}
-	machine, err := consensus.New(n.options.raftConfig(state.Generation), n.at.Now, n.self, n.raft.committed, n.options.Random, records)
+	machine, err := consensus.New(n.options.raftConfig(state.Generation), n.at.Now, n.self, n.raft.committed,
+		n.options.Random, records)
 	if err != nil {
 		panic("membership: raft refuses an observer record: " + err.Error())
 	}
@@ -173,13 +192,18 @@ func (n *Node) enterGroup(state *topology.State) {
 func (n *Node) foundGroup(state *topology.State) {
 	n.proposals.failAll(errUnknownOutcome)
 	n.raft.committed = n.options.newStateMachine(state)
-	n.replaceMachine(consensus.Bootstrap(n.options.raftConfig(state.Generation), n.at.Now, n.self, n.raft.committed, n.options.Random))
+	n.replaceMachine(consensus.Bootstrap(n.options.raftConfig(state.Generation), n.at.Now, n.self, n.raft.committed,
+		n.options.Random))
 }
 
 // replaceMachine switches to a new raft machine. The old one's records are no longer needed.
 func (n *Node) replaceMachine(machine *consensus.Machine) {
-	n.raft.machine, n.raft.committed.machine = machine, machine
-	n.log.unsynced, n.log.restart, n.log.sinceRestart = nil, 0, 0
+	n.raft.machine = machine
+	n.raft.committed.machine = machine
+	n.raftPeers = raftPeers{}
+	n.log.unsynced = nil
+	n.log.restart = 0
+	n.log.sinceRestart = 0
 	n.raft.dirty = true
 }
 
@@ -253,7 +277,8 @@ func (n *Node) appendRaftRecord(record *consensus.Record) {
 		return appendConsensusRecord(dst, n.raft.committed.state.Cluster, record.Bytes)
 	})
 	if record.Restart {
-		n.log.restart, n.log.sinceRestart = position, 0
+		n.log.restart = position
+		n.log.sinceRestart = 0
 	}
 	n.log.unsynced = append(n.log.unsynced, raftRecordPosition{position: position, number: record.Position})
 }
@@ -291,7 +316,6 @@ func (n *Node) sendRaftMessage(send *consensus.Send) {
 // and its backlog of records would only grow. So does a node that is founding a new cluster,
 // because its record already lists the raft IDs under which it has made promises.
 func (n *Node) receiveRaft(from wire.NodeID, payload []byte) error {
-	n.raftPeers.record(from, payload)
 	if n.log.err != nil || n.adoption.founding {
 		return nil
 	}
@@ -301,6 +325,9 @@ func (n *Node) receiveRaft(from wire.NodeID, payload []byte) error {
 		n.options.Marks.Hit(marks.ConsensusRefused)
 		n.counters.ConsensusRefused++
 		return nil
+	}
+	if err == nil {
+		n.raftPeers.record(from, payload)
 	}
 	n.raft.dirty = true
 	return err
@@ -318,15 +345,20 @@ func (n *Node) AppliedFromLog() bool {
 // Idle reports whether the node has no configuration change to propose, wait for or apply. A node
 // whose log has failed has nothing to propose.
 func (n *Node) Idle() bool {
-	return len(n.proposals.pending) == 0 && n.adoption.state == nil && n.join.attempt == nil && (n.log.err != nil || len(n.registrationChanges()) == 0)
+	if len(n.proposals.pending) > 0 || n.adoption.state != nil || n.join.attempt != nil {
+		return false
+	}
+	return n.log.err != nil || len(n.registrationChanges()) == 0
 }
 
 func (g *raftGroup) check(state *topology.State, founding bool) error {
 	if g.committed.state.Cluster != state.Cluster {
-		return fmt.Errorf("membership: raft has the state of cluster %v, but the node is in %v", g.committed.state.Cluster, state.Cluster)
+		return fmt.Errorf("membership: raft has the state of cluster %v, but the node is in %v",
+			g.committed.state.Cluster, state.Cluster)
 	}
 	if newer(g.committed.state, state) && !founding {
-		return fmt.Errorf("membership: version %d is committed, but %d is current", g.committed.state.Version, state.Version)
+		return fmt.Errorf("membership: version %d is committed, but %d is current",
+			g.committed.state.Version, state.Version)
 	}
 	return g.machine.Check()
 }

@@ -19,6 +19,9 @@ import (
 //	addressed   receiver (20), a message of package consensus (the rest)
 
 // raftPeers records the raft ID that each member last sent under, sorted by node.
+//
+// Invariant: the current raft machine has accepted those messages. Every generation uses the same
+// raft IDs again, so an ID from another one does not show that the member knows it in this one.
 type raftPeers struct{ senders []raftPeer }
 
 type raftPeer struct {
@@ -29,7 +32,9 @@ type raftPeer struct {
 const receiverSize = len(wire.NodeID{})
 
 func (p *raftPeers) find(node wire.NodeID) (int, bool) {
-	return slices.BinarySearchFunc(p.senders, node, func(s raftPeer, node wire.NodeID) int { return s.node.Compare(node) })
+	return slices.BinarySearchFunc(p.senders, node, func(s raftPeer, node wire.NodeID) int {
+		return s.node.Compare(node)
+	})
 }
 
 // addressTo returns the kind and payload for a raft message, prefixed with the receiver's node ID
@@ -37,7 +42,7 @@ func (p *raftPeers) find(node wire.NodeID) (int, bool) {
 func (p *raftPeers) addressTo(to wire.NodeID, payload []byte) (wire.Kind, []byte) {
 	_, id, hasIDs := consensus.RaftIDsOf(payload)
 	i, known := p.find(to)
-	if !hasIDs || known && p.senders[i].id == id || len(payload) > wire.MaxFrame-wire.Overhead-receiverSize {
+	if !hasIDs || (known && p.senders[i].id == id) || len(payload) > wire.MaxFrame-wire.Overhead-receiverSize {
 		return wire.KindConsensus, payload
 	}
 	return wire.KindAddressed, append(append(make([]byte, 0, receiverSize+len(payload)), to[:]...), payload...)

@@ -82,7 +82,8 @@ func FoundingLog(node wire.NodeID, boot uint64, state *topology.State) [][]byte 
 	records := [][]byte{record.Append(nil)}
 	config := DefaultConsensus()
 	config.Generation = state.Generation
-	if founding := consensus.FoundingRecord(config, state.Voters(), node, &stateMachine{state: state}); founding != nil {
+	if founding := consensus.FoundingRecord(config, state.Voters(), node,
+		&stateMachine{state: state}); founding != nil {
 		records = append(records, appendConsensusRecord(nil, state.Cluster, founding))
 	}
 	return records
@@ -130,7 +131,7 @@ func recordKind(data []byte) (kind byte, err error) {
 	if reader.Err() != nil {
 		return 0, fmt.Errorf("membership: log record: %w", reader.Err())
 	}
-	if version != recordVersion || kind != recordKindNode && kind != recordKindConsensus {
+	if version != recordVersion || (kind != recordKindNode && kind != recordKindConsensus) {
 		return 0, fmt.Errorf("membership: log record of kind %d, version %d: this version reads kinds %d and %d, version %d only",
 			kind, version, recordKindNode, recordKindConsensus, recordVersion)
 	}

@@ -39,7 +39,9 @@ func (n *Node) register() {
 	if n.registration.accurateIn == n.state && n.registration.accurateFor == n.registration.observedHost {
 		return
 	}
-	if !n.started || n.log.persisted < n.log.bootPosition || n.registration.proposing || n.at.Now < n.registration.nextAt || n.Joining() {
+	bootLogged := n.started && n.log.persisted >= n.log.bootPosition
+	due := !n.registration.proposing && n.at.Now >= n.registration.nextAt
+	if !bootLogged || !due || n.Joining() {
 		return
 	}
 	if !n.identityVerified() {
@@ -47,14 +49,17 @@ func (n *Node) register() {
 	}
 	changes := n.registrationChanges()
 	if len(changes) == 0 {
-		n.registration.accurateIn, n.registration.accurateFor = n.state, n.registration.observedHost
+		n.registration.accurateIn = n.state
+		n.registration.accurateFor = n.registration.observedHost
 		known, _ := n.state.Node(n.self)
-		n.registration.hostUnknown = n.registration.observedHost == "" && n.announced().Host == "" && !n.reachableAt(known.Host)
+		n.registration.hostUnknown = n.registration.observedHost == "" && n.announced().Host == "" &&
+			!n.reachableAt(known.Host)
 		return
 	}
 	n.registration.proposing = true
 	done := func(result topology.Result, err error) {
-		n.registration.proposing, n.registration.nextAt = false, n.at.Now
+		n.registration.proposing = false
+		n.registration.nextAt = n.at.Now
 		if err != nil || !result.Changed {
 			n.registration.nextAt += registerInterval
 		}
@@ -73,7 +78,8 @@ func (n *Node) registrationChanges() []topology.Command {
 	shard, _ := n.state.Shard(known.Shard)
 	var changes []topology.Command
 	address := n.address(known.Host)
-	address.Node, address.Epoch = n.self, shard.Epoch
+	address.Node = n.self
+	address.Epoch = shard.Epoch
 	if address != (topology.SetAddress{
 		Node: n.self, Epoch: shard.Epoch, Host: known.Host, Hostname: known.Hostname, Zone: known.Zone,
 		ClientPort: known.ClientPort, BusPort: known.BusPort, TLSPort: known.TLSPort,
@@ -97,7 +103,8 @@ func (n *Node) address(known string) topology.SetAddress {
 		host = n.chooseHost(known)
 	}
 	return topology.SetAddress{
-		Host: host, Hostname: announce.Hostname, Zone: announce.Zone, ClientPort: announce.ClientPort, BusPort: announce.BusPort, TLSPort: announce.TLSPort,
+		Host: host, Hostname: announce.Hostname, Zone: announce.Zone, ClientPort: announce.ClientPort,
+		BusPort: announce.BusPort, TLSPort: announce.TLSPort,
 	}
 }
 
@@ -107,7 +114,7 @@ func (n *Node) address(known string) topology.SetAddress {
 func (n *Node) chooseHost(known string) string {
 	at, _ := n.recordedAddr()
 	movedAlone := len(n.state.Nodes()) == 1 && n.identity.vacant == at && !n.identity.loopsBack
-	if n.registration.observedHost == "" && !movedAlone || n.reachableAt(known) {
+	if (n.registration.observedHost == "" && !movedAlone) || n.reachableAt(known) {
 		return known
 	}
 	return n.registration.observedHost
@@ -132,12 +139,18 @@ func (n *Node) reachableAt(known string) bool {
 func (n *Node) recordObservedHost(peer wire.NodeID, seen netip.Addr) {
 	before, err := netip.ParseAddr(n.registration.observedHost)
 	reported := seen.String()
-	if !seen.IsValid() || seen.IsUnspecified() || reported == n.registration.observedHost || err == nil && peer != n.registration.observedBy && (!before.IsLoopback() || seen.IsLoopback()) {
+	if !seen.IsValid() || seen.IsUnspecified() || reported == n.registration.observedHost {
 		return
 	}
-	n.registration.observedHost, n.registration.observedBy = reported, peer
+	fromOtherPeer := err == nil && peer != n.registration.observedBy
+	replacesLoopback := before.IsLoopback() && !seen.IsLoopback()
+	if fromOtherPeer && !replacesLoopback {
+		return
+	}
+	n.registration.observedHost = reported
+	n.registration.observedBy = peer
 	if n.announced().Host == "" {
-		// check again whether the recorded address reaches this node
+		// Check again whether the recorded address reaches this node.
 		n.identity.vacant = netip.AddrPort{}
 	}
 	n.register()

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/errorreply"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
@@ -102,7 +102,7 @@ const (
 )
 
 // ErrUnanswered is the outcome of a request that has timed out.
-const ErrUnanswered command.Error = "ERR The node that has to agree has not answered in time: the outcome is unknown"
+const ErrUnanswered errorreply.Error = "ERR The node that has to agree has not answered in time: the outcome is unknown"
 
 // Request sends a slot request to a member.
 func (n *Node) Request(to wire.NodeID, r SlotRequest, done Outcome) {
@@ -156,7 +156,8 @@ func (n *Node) receiveRequest(from wire.NodeID, payload []byte) error {
 		return n.proposeForwarded(from, number, reader.Bytes(reader.Len()))
 	}
 	r := incomingRequest{from: from, number: number, end: n.at.Now + n.options.Consensus.ProposalTimeout}
-	switch r.Action = action; action {
+	r.Action = action
+	switch action {
 	case actionPropagate:
 		r.version = reader.Uvarint()
 		r.members = memberRange{reader.NodeID(), reader.NodeID()}
@@ -164,7 +165,8 @@ func (n *Node) receiveRequest(from wire.NodeID, payload []byte) error {
 	case ObjectionCheck:
 		r.version = reader.Uvarint()
 		var err error
-		if r.change, err = topology.DecodeCommand(reader.Bytes(reader.Len())); err != nil {
+		r.change, err = topology.DecodeCommand(reader.Bytes(reader.Len()))
+		if err != nil {
 			return err
 		}
 	case Assignment, Stabilization:
@@ -222,7 +224,7 @@ func (t *requestTable) answered(state *topology.State, from wire.NodeID, number,
 	switch {
 	case i < 0: // the request has already ended
 	case text != "":
-		t.end(state, i, command.Error(text))
+		t.end(state, i, errorreply.Error(text))
 	default:
 		t.outgoing[i].version = max(version, 1)
 	}

@@ -4,14 +4,14 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/errorreply"
 	"github.com/ember-cluster/ember/core/topology"
 )
 
 // This file keeps the nodes of cluster mode and those of standalone mode apart. A node's mode never
 // changes: it is that of its first configuration, and the node joins only clusters of that mode.
 
-const errJoinsWithKeys command.Error = "ERR The joining node has keys, which it would lose as a replica: empty it first"
+const errJoinsWithKeys errorreply.Error = "ERR The joining node has keys, which it would lose as a replica: empty it first"
 
 // checkMode returns an error if the mode in the options is not that of the recovered configuration.
 func checkMode(state *topology.State, databases int) error {
@@ -19,9 +19,11 @@ func checkMode(state *topology.State, databases int) error {
 	case databases:
 		return nil
 	case 0:
-		return errors.New("the node was created in cluster mode, which cannot change: remove the setting standalone, or use an empty directory")
+		return errors.New("the node was created in cluster mode, which cannot change: " +
+			"remove the setting standalone, or use an empty directory")
 	default:
-		return fmt.Errorf("the node was created in %s, which cannot change: set standalone yes and databases %d, or use an empty directory",
+		return fmt.Errorf("the node was created in %s, which cannot change: set standalone yes and databases %d, "+
+			"or use an empty directory",
 			topology.DescribeMode(own), own)
 	}
 }
@@ -31,7 +33,8 @@ func otherMode(one, other int) error {
 	if one == other {
 		return nil
 	}
-	return command.Error(fmt.Sprintf("ERR A node in %s cannot join one in %s", topology.DescribeMode(one), topology.DescribeMode(other)))
+	return errorreply.Error(fmt.Sprintf("ERR A node in %s cannot join one in %s",
+		topology.DescribeMode(one), topology.DescribeMode(other)))
 }
 
 // refuseJoin returns why a join does not fit the mode of the host's cluster, or nil. The host need

@@ -53,7 +53,9 @@ type busStream struct {
 }
 
 func (t *streamTable) find(id step.StreamID) (int, bool) {
-	return slices.BinarySearchFunc(t.open, id, func(s *busStream, id step.StreamID) int { return cmp.Compare(s.id, id) })
+	return slices.BinarySearchFunc(t.open, id, func(s *busStream, id step.StreamID) int {
+		return cmp.Compare(s.id, id)
+	})
 }
 
 func (t *streamTable) get(id step.StreamID) *busStream {
@@ -81,7 +83,8 @@ func (t *streamTable) remove(id step.StreamID) {
 // time, or nil. It prefers the one that was sent on last, so that messages stay in order.
 func (t *streamTable) toPeer(peer wire.NodeID, since time.Duration) (last *busStream) {
 	for _, s := range t.open {
-		if s.peer == peer && !s.stale && s.active >= since && (last == nil || s.sent > last.sent) {
+		usable := s.peer == peer && !s.stale && s.active >= since
+		if usable && (last == nil || s.sent > last.sent) {
 			last = s
 		}
 	}
@@ -171,8 +174,11 @@ func (n *Node) receiveFrame(s *busStream, envelope *wire.Envelope) bool {
 		n.observed.streamAnswered(s)
 	}
 	// The answer goes back on this stream, so the peer must be known before the message is handled.
-	s.peer, s.boot = envelope.Sender, envelope.Boot
-	s.active, s.heard, s.stale = n.at.Now, n.counters.FramesReceived, false
+	s.peer = envelope.Sender
+	s.boot = envelope.Boot
+	s.active = n.at.Now
+	s.heard = n.counters.FramesReceived
+	s.stale = false
 	if !n.dispatch(envelope, s.remote, true) {
 		return false
 	}
@@ -208,7 +214,8 @@ func (n *Node) SendSealed(to wire.NodeID, sealed []byte) {
 	// message.
 	s := n.streams.toPeer(to, n.at.Now-n.options.StreamIdle/2)
 	if s == nil {
-		if s = n.openStream(to); s == nil {
+		s = n.openStream(to)
+		if s == nil {
 			return
 		}
 	}
@@ -344,7 +351,8 @@ func (t *streamTable) sweep() {
 func (t *streamTable) check() error {
 	for _, s := range t.open {
 		if end := s.active + t.options.StreamIdle; end < t.nextSweep {
-			return fmt.Errorf("membership: stream %d times out at %v, before the next sweep at %v", s.id, end, t.nextSweep)
+			return fmt.Errorf("membership: stream %d times out at %v, before the next sweep at %v",
+				s.id, end, t.nextSweep)
 		}
 	}
 	return nil

@@ -64,18 +64,21 @@ func (n *Node) chooseVoters() {
 	n.recordSilent()
 	choice := n.bestVoters()
 	if !slices.Equal(choice, n.voting.choice) || n.voting.chosenFor != n.state.VotersEpoch() {
-		n.voting.choice, n.voting.chosenAt, n.voting.chosenFor = choice, n.at.Now, n.state.VotersEpoch()
+		n.voting.chosenFor = n.state.VotersEpoch()
+		n.voting.choice = choice
+		n.voting.chosenAt = n.at.Now
 	}
 	settled := slices.Equal(choice, n.state.Voters())
 	if settled && !slices.ContainsFunc(choice, func(id wire.NodeID) bool { return n.fitness(id) != topology.Fit }) {
-		// or earlier, if something changes
+		// A new configuration or a change of health brings the review forward.
 		n.voting.reviewAt = n.silenceDeadline(choice)
 	}
 	settleTime := voterSettleTime
 	if len(n.state.Voters()) == 1 {
 		settleTime = soleVoterSettleTime
 	}
-	if slices.ContainsFunc(n.state.Voters(), func(id wire.NodeID) bool { return n.fitness(id) == topology.Replaced }) {
+	replaced := func(id wire.NodeID) bool { return !slices.Contains(choice, id) && n.fitness(id) == topology.Replaced }
+	if slices.ContainsFunc(n.state.Voters(), replaced) {
 		settleTime = 0 // that voter will not return, and the next node may be about to stop
 	}
 	if settled || n.voting.proposing {
@@ -105,11 +108,13 @@ func (n *Node) bestVoters() []wire.NodeID {
 		}
 		return fitness
 	}
-	dead := func(id wire.NodeID) bool { return n.Health(id) != topology.Alive && n.fitness(id) == topology.Unfit }
+	dead := func(id wire.NodeID) bool { return n.Health(id) != topology.Alive && n.fitness(id) >= topology.Unfit }
 	n.voting.awaitsContact = false
 	for { // only chosen nodes are examined, because each takes a pass over all members
 		choice := topology.ChooseVoters(n.state, rate)
-		i := slices.IndexFunc(choice, func(id wire.NodeID) bool { return !slices.Contains(superseded, id) && n.isSuperseded(id) })
+		i := slices.IndexFunc(choice, func(id wire.NodeID) bool {
+			return !slices.Contains(superseded, id) && n.isSuperseded(id)
+		})
 		switch {
 		case i >= 0:
 			superseded = append(superseded, choice[i])
@@ -128,13 +133,15 @@ func (n *Node) fitness(id wire.NodeID) topology.Fitness {
 		if n.isSilent(id) {
 			return topology.Unfit
 		}
-		if !slices.Contains(n.state.Voters(), id) && slices.ContainsFunc(n.voting.silent, func(s silentVoter) bool { return s.node == id }) {
+		if !slices.Contains(n.state.Voters(), id) &&
+			slices.ContainsFunc(n.voting.silent, func(s silentVoter) bool { return s.node == id }) {
 			return topology.Doubtful
 		}
 		return topology.Fit
 	}
 	successor, succeeded := n.state.Successor(id, n.Health)
-	if succeeded && n.Health(successor) == topology.Alive || n.Health(id) == topology.Failed && n.isSuperseded(id) {
+	succeeded = succeeded && n.Health(successor) == topology.Alive && n.HasHeard(successor)
+	if succeeded || (n.Health(id) == topology.Failed && n.isSuperseded(id)) {
 		return topology.Replaced
 	}
 	if n.gossip.HealthSince(id)+n.settings.ReplacementDelay <= n.at.Now {

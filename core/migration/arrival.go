@@ -67,7 +67,9 @@ func (m *Machine) receiveKeys(from wire.NodeID, boot uint64, keys *keysMessage) 
 		return nil // for an earlier boot, or stale
 	}
 	m.forgetOrigins(func(o origin) bool { return o.node == from && o.boot < boot })
-	if i := slices.IndexFunc(m.declined, func(d declined) bool { return d.from == from && d.answer.number == keys.number }); i >= 0 {
+	if i := slices.IndexFunc(m.declined, func(d declined) bool {
+		return d.from == from && d.answer.number == keys.number
+	}); i >= 0 {
 		m.sendAnswer(from, &m.declined[i].answer)
 		return nil
 	}
@@ -97,7 +99,9 @@ func (m *Machine) receiveKeys(from wire.NodeID, boot uint64, keys *keysMessage) 
 		}
 		openSlot, _ := m.state.OpenSlotOf(keys.slot)
 		i = len(m.arrivals)
-		m.arrivals = append(m.arrivals, &arrival{kind: keys.kind, openSlot: openSlot, from: from, boot: boot, number: keys.number})
+		m.arrivals = append(m.arrivals, &arrival{
+			kind: keys.kind, openSlot: openSlot, from: from, boot: boot, number: keys.number,
+		})
 	}
 	a := m.arrivals[i]
 	var err error
@@ -132,17 +136,19 @@ func (m *Machine) isCurrent(from wire.NodeID, boot uint64, keys *keysMessage) bo
 		m.floors = append(m.floors, floor{node: from})
 	}
 	f := &m.floors[i]
-	if boot < f.boot || boot == f.boot && keys.number < f.number {
+	if boot < f.boot || (boot == f.boot && keys.number < f.number) {
 		return false
 	}
 	if boot == f.boot && keys.floor <= f.number {
 		return true
 	}
-	m.declined = slices.DeleteFunc(m.declined, func(d declined) bool { return d.from == from && (boot != f.boot || d.answer.number < keys.floor) })
+	m.declined = slices.DeleteFunc(m.declined, func(d declined) bool {
+		return d.from == from && (boot != f.boot || d.answer.number < keys.floor)
+	})
 	*f = floor{from, boot, keys.floor}
 	for _, a := range slices.Clone(m.arrivals) {
 		switch {
-		case a.from != from || a.boot == boot && a.number >= keys.floor:
+		case a.from != from || (a.boot == boot && a.number >= keys.floor):
 		case a.ended && a.kind == returning:
 			// The configuration decides, because the sender's proposal to close the slot can
 			// commit even after it has restarted. These keys are then the only copy.
@@ -159,7 +165,9 @@ func (m *Machine) isCurrent(from wire.NodeID, boot uint64, keys *keysMessage) bo
 // Accepting them could revive keys that clients have deleted here since.
 func (m *Machine) isOutdated(from wire.NodeID, boot uint64, keys *keysMessage) bool {
 	return keys.kind == returning && slices.ContainsFunc(m.outdated, func(o outdated) bool {
-		return o.openSlot.Slot == keys.slot && o.openSlot.Version == keys.openVersion && o.node == from && o.boot == boot && keys.number < o.number
+		sameOpenSlot := o.openSlot.Slot == keys.slot && o.openSlot.Version == keys.openVersion
+		sameSender := o.node == from && o.boot == boot
+		return sameOpenSlot && sameSender && keys.number < o.number
 	})
 }
 
@@ -172,10 +180,12 @@ func (m *Machine) admitKeys(from wire.NodeID, boot uint64, keys *keysMessage) (r
 	}
 	shard, _ := m.state.Shard(sender)
 	self, _ := m.state.Node(m.self)
+	starting := self.Boot != m.boot || m.node.Loading()
 	switch {
-	case !open || openSlot.Version != keys.openVersion || shard.Primary != from || !m.isOpen(openSlot, keys.kind == returning):
+	case !open || openSlot.Version != keys.openVersion || shard.Primary != from ||
+		!m.isOpen(openSlot, keys.kind == returning):
 		return "ERR The slot is not on its way any more", false
-	case self.Boot != m.boot || m.node.Loading() || keys.kind == returning && (m.sends(keys.slot) || m.node.Assigns(keys.slot)):
+	case starting, keys.kind == returning && (m.sends(keys.slot) || m.node.Assigns(keys.slot)):
 		return "", true
 	case keys.kind == returning && m.mayHaveLostPurge(keys.slot, from, boot):
 		return "", true
@@ -200,7 +210,8 @@ func (m *Machine) applyKeys(a *arrival, kind byte, body []byte) error {
 	case a.staged.lost: // in an earlier item of the same message
 		return nil
 	case kind == itemPagesEnd && len(body) == 0 && !a.ended:
-		a.ended, a.end = true, m.node.Secure()
+		a.end = m.node.Secure()
+		a.ended = true
 		m.marks.HitIf(a.kind != purging, marks.KeysArrived)
 		if a.kind == purging {
 			a.deletedAt = m.lastTransfer
@@ -219,6 +230,7 @@ func (m *Machine) applyKeys(a *arrival, kind byte, body []byte) error {
 	defer func() { m.Applying = false }()
 	for i := range mutations {
 		if mutation := &mutations[i]; a.kind == purging || m.isWanted(a, mutation) {
+			m.dropWithheld(mutation.Slot, mutation.Key)
 			m.applyReceived(&a.staged, mutation)
 		}
 	}
@@ -263,7 +275,7 @@ func (m *Machine) holdArrived(a *arrival) {
 	switch hold := a.kind == returning || !a.ended; {
 	case hold && a.kind != purging:
 		for _, key := range a.keys {
-			m.hold(key)
+			m.pin(key)
 		}
 		a.holding = true
 	case a.holding:
@@ -284,8 +296,9 @@ func (m *Machine) senderOf(a *arrival) topology.Node {
 	return m.primaryOf(from)
 }
 
-// drop forgets an arrival and deletes the keys that this node does not own yet. The sender still
-// has them.
+// drop forgets an arrival and deletes its keys, which the sender still has. That includes stale
+// copies that they have replaced. It keeps migrated keys once all have arrived, because the sender
+// may have deleted its own.
 func (m *Machine) drop(a *arrival) {
 	keys := a.keys
 	m.forget(a)
@@ -293,7 +306,8 @@ func (m *Machine) drop(a *arrival) {
 		return
 	}
 	m.delete(a.openSlot.Slot, keys)
-	// If a crash brought them back, they would count as authoritative.
+	// These are returned keys, at the source. If a crash brought them back, they would override the
+	// target's, so the deletion must be durable before a client is redirected.
 	if m.leaving.Contains(a.openSlot.Slot) {
 		m.recordRemoval(a.openSlot.Slot)
 	}

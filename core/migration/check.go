@@ -26,7 +26,8 @@ func (m *Machine) checkAtomic() error {
 		case e.phase != waiting && m.primaryOf(record.Target).ID != e.target:
 			return fmt.Errorf("migration: the export %v goes to a former primary", e.record.Name)
 		case (e.phase == waiting) != (e.cursor == nil) || (e.phase == waiting) != (e.ending || e.again):
-			return fmt.Errorf("migration: the export %v is in phase %d, but ending is %t and again is %t", e.record.Name, e.phase, e.ending, e.again)
+			return fmt.Errorf("migration: the export %v is in phase %d, but ending is %t and again is %t",
+				e.record.Name, e.phase, e.ending, e.again)
 		case e.phase >= sealed && !e.frozen, e.frozen && !m.Frozen.Overlaps(record.Slots):
 			return fmt.Errorf("migration: the export %v is sealed, but its slots are not frozen", e.record.Name)
 		case e.phase == sealed && e.resendAt == 0:
@@ -39,9 +40,11 @@ func (m *Machine) checkAtomic() error {
 		case record.Attempt != i.record.Attempt || record.Committed || m.primaryOf(record.Target).ID != m.self:
 			return fmt.Errorf("migration: attempt %d of the import %v is over", i.record.Attempt, i.record.Name)
 		case max(i.pages, i.seal) > m.node.Logged().Newest:
-			return fmt.Errorf("migration: the import %v waits for a position after the end of the data log", i.record.Name)
+			return fmt.Errorf("migration: the import %v waits for a position after the end of the data log",
+				i.record.Name)
 		case i.flushed && !i.failed, i.ready && !m.Awaited.Overlaps(record.Slots):
-			return fmt.Errorf("migration: the import %v goes on although it is cancelled, or is ready but not awaited", i.record.Name)
+			return fmt.Errorf("migration: the import %v goes on although it is cancelled, or is ready but not awaited",
+				i.record.Name)
 		}
 	}
 	return nil
@@ -52,8 +55,9 @@ func (m *Machine) checkOpenSlots() error {
 	for _, open := range m.state.OpenSlots() {
 		empty := slices.ContainsFunc(m.emptySources, func(o origin) bool { return o.openSlot == open })
 		switch source, target := m.isOpen(open, true), m.isOpen(open, false); {
-		case source != m.leaving.Contains(open.Slot) || source && !slices.Contains(m.checked, open):
-			return fmt.Errorf("migration: the source of slot %d is this node: %t, but the machine has missed that", open.Slot, source)
+		case source != m.leaving.Contains(open.Slot) || (source && !slices.Contains(m.checked, open)):
+			return fmt.Errorf("migration: the source of slot %d is this node: %t, but the machine has missed that",
+				open.Slot, source)
 		case target && !empty && !m.Unsure.Contains(open.Slot):
 			return fmt.Errorf("migration: the source of slot %d may have keys, but would not be asked", open.Slot)
 		}
@@ -70,12 +74,14 @@ func (m *Machine) checkOpenSlots() error {
 	}
 	for i := range m.owed {
 		if openSlot := m.owed[i].openSlot; !m.isOpen(openSlot, true) {
-			return fmt.Errorf("migration: a lookup reply waits for slot %d, which no longer migrates from here", openSlot.Slot)
+			return fmt.Errorf("migration: a lookup reply waits for slot %d, which no longer migrates from here",
+				openSlot.Slot)
 		}
 	}
 	for _, r := range m.removals {
 		if r.position > m.node.Logged().Newest || !m.Doubtful.Contains(r.slot) {
-			return fmt.Errorf("migration: a removal in slot %d blocks nothing, or is after the end of the data log", r.slot)
+			return fmt.Errorf("migration: a removal in slot %d blocks nothing, or is after the end of the data log",
+				r.slot)
 		}
 	}
 	return nil
@@ -95,7 +101,8 @@ func (m *Machine) checkTransfers() error {
 		case !finished && (receiver.ID != t.to || receiver.Boot != t.boot):
 			return fmt.Errorf("migration: a transfer in slot %d goes to a former primary or boot", slot)
 		case t.deletion > m.node.Logged().Newest:
-			return fmt.Errorf("migration: a transfer in slot %d waits for a position after the end of the data log", slot)
+			return fmt.Errorf("migration: a transfer in slot %d waits for a position after the end of the data log",
+				slot)
 		case t.kind == migrating && !(m.holdsAll(t.keys) && m.HeldKeys.Contains(slot)):
 			return fmt.Errorf("migration: commands on the keys that leave slot %d do not wait", slot)
 		case t.kind == purging && !(m.Copied.Contains(slot) && m.Doubtful.Contains(slot)):
@@ -110,12 +117,14 @@ func (m *Machine) checkTransfers() error {
 func (m *Machine) checkArrivals() error {
 	for _, a := range m.arrivals {
 		slot, sender := a.openSlot.Slot, m.senderOf(a)
+		mustHold := a.kind == returning || (a.kind == migrating && !a.ended)
 		switch {
 		case !m.isOpen(a.openSlot, a.kind == returning) || sender.ID != a.from || sender.Boot > a.boot:
 			return fmt.Errorf("migration: an arrival in slot %d has outlived the open slot or its sender", slot)
 		case a.end > m.node.Logged().Newest:
-			return fmt.Errorf("migration: an arrival in slot %d waits for a position after the end of the data log", slot)
-		case (a.kind == returning || a.kind == migrating && !a.ended) && !(m.holdsAll(a.keys) && m.HeldKeys.Contains(slot)),
+			return fmt.Errorf("migration: an arrival in slot %d waits for a position after the end of the data log",
+				slot)
+		case mustHold && !(m.holdsAll(a.keys) && m.HeldKeys.Contains(slot)),
 			a.kind == returning && !m.Doubtful.Contains(slot):
 			return fmt.Errorf("migration: commands on the keys that arrive in slot %d do not wait", slot)
 		}

@@ -26,7 +26,8 @@ const maxCompared = 128 << 10
 func (m *Machine) digest(set slots.Set) digest {
 	past, bytes := slots.Slot(0), int64(0)
 	for slot, ok := set.Next(0); ok; slot, ok = set.Next(slot + 1) {
-		if bytes += m.space.SlotBytes(slot); bytes > int64(m.space.Scale().Of(maxCompared)) {
+		bytes += m.space.SlotBytes(slot)
+		if bytes > int64(m.space.Scale().Of(maxCompared)) {
 			break
 		}
 		past = slot + 1
@@ -56,6 +57,8 @@ func (c digest) append(dst []byte) []byte {
 
 func decodeDigest(body []byte) (digest, error) {
 	reader := wire.NewReader(body)
-	c := digest{keys: reader.Uint64(), counts: reader.Uint64(), past: slots.Slot(reader.Uint16()), content: reader.Uint64()}
+	c := digest{
+		keys: reader.Uint64(), counts: reader.Uint64(), past: slots.Slot(reader.Uint16()), content: reader.Uint64(),
+	}
 	return c, reader.Finish()
 }

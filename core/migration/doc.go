@@ -35,7 +35,8 @@
 // CLUSTER SETSLOT and MIGRATE move a slot one batch of keys at a time, as in Redis. The protocol is
 // described in key_by_key.go. Its sender is in transfer.go and its receiver in arrival.go.
 //
-// In both kinds, the receiver builds a large key out of sight (staging.go).
+// In both kinds, the receiver builds a large key out of sight (staging.go), and no key expires
+// while it is handed over (pin.go, withheld.go).
 //
 // A [Machine] is driven by the steps of its node, which it reaches through [Node].
 package migration

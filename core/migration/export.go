@@ -44,8 +44,10 @@ type export struct {
 	began, frozenAt time.Duration
 	// overrun is backpressure: commands wait until the target has caught up with the backlog.
 	overrun bool
-	// ending is set if the migration is to be aborted, and again if a new attempt is to begin.
-	ending, again bool
+	// ending is set if the migration is to be aborted.
+	ending bool
+	// again is set if a new attempt is to begin.
+	again bool
 	// proposing is set while a proposal is pending.
 	proposing bool
 	// proposeAt is the earliest time for the next one.
@@ -100,7 +102,9 @@ func (m *Machine) updateExports(records []topology.Migration) {
 			e = &export{job: m.jobOf(&record, false)}
 			// An earlier proposal may have committed since the job ended.
 			e.ending = e.job.State == stateCancelled || e.job.State == stateFailed
-			at, _ := slices.BinarySearchFunc(m.exports, record.Name, func(e *export, name topology.MigrationName) int { return compareNames(e.record.Name, name) })
+			at, _ := slices.BinarySearchFunc(m.exports, record.Name, func(e *export, name topology.MigrationName) int {
+				return compareNames(e.record.Name, name)
+			})
 			m.exports = slices.Insert(m.exports, at, e)
 		}
 		if e.record.Attempt != record.Attempt {
@@ -118,7 +122,10 @@ func (m *Machine) beginAttempt(e *export, record topology.Migration) {
 	m.stop(e)
 	target, _ := m.state.Shard(record.Target)
 	resumes := record.Attempt > 1 && !e.afresh
-	*e = export{job: e.job, record: record, target: target.Primary, ending: e.ending, proposing: e.proposing, flow: flow{heard: m.at.Now}, pace: newPace()}
+	*e = export{
+		job: e.job, record: record, target: target.Primary, ending: e.ending, proposing: e.proposing,
+		flow: flow{heard: m.at.Now}, pace: newPace(),
+	}
 	e.job.Retries = int64(record.Attempt - 1)
 	// An earlier boot or primary began it.
 	if source, _ := m.state.Shard(record.Source); record.SourceBoot != m.boot || record.SourceEpoch != source.Epoch {
@@ -133,7 +140,9 @@ func (m *Machine) beginAttempt(e *export, record topology.Migration) {
 		return
 	}
 	m.marks.Hit(marks.MigrationBegun)
-	e.phase, e.wait, e.began = copying, firstWait, m.at.Now
+	e.phase = copying
+	e.wait = firstWait
+	e.began = m.at.Now
 	if resumes {
 		m.resume(e)
 	} else {
@@ -150,7 +159,10 @@ func (m *Machine) stop(e *export) {
 	if e.cursor != nil {
 		e.cursor.Close()
 	}
-	e.cursor, e.manifest, e.out, e.phase = nil, nil, outbound{}, waiting
+	e.cursor = nil
+	e.manifest = nil
+	e.out = outbound{}
+	e.phase = waiting
 }
 
 // exportEnded handles a migration that the configuration has committed or removed.
@@ -255,13 +267,16 @@ func (m *Machine) copy(e *export) {
 	e.out.begin(itemMutations)
 	before := len(e.out.bytes)
 	e.out.bytes = e.cursor.Page(e.out.bytes, size)
-	e.bandwidth, e.bandwidthAt = m.Bandwidth, 0
+	e.bandwidth = m.Bandwidth
+	e.bandwidthAt = 0
 	if m.Bandwidth > 0 { // shared by all exports
-		e.bandwidthAt = m.at.Now + time.Duration(int64(len(e.out.bytes)-before)*int64(len(m.exports))*int64(time.Second)/m.Bandwidth)
+		charged := int64(len(e.out.bytes)-before) * int64(len(m.exports))
+		e.bandwidthAt = m.at.Now + time.Duration(charged*int64(time.Second)/m.Bandwidth)
 	}
 	if e.cursor.Done() {
 		e.out.begin(itemPagesEnd)
-		e.phase, e.manifest = following, nil
+		e.phase = following
+		e.manifest = nil
 		m.marks.HitIf(e.cursor.Kept() > 0, marks.MigrationResumed)
 		m.update(e.job, "replicating", "")
 	}
@@ -313,7 +328,9 @@ func (m *Machine) maySeal(e *export) bool {
 // node crashes.
 func (m *Machine) seal(e *export) {
 	m.marks.Hit(marks.MigrationFrozen)
-	e.phase, e.frozen, e.frozenAt = sealed, true, m.at.Now
+	e.phase = sealed
+	e.frozen = true
+	e.frozenAt = m.at.Now
 	e.out.begin(itemSeal)
 	e.out.bytes = m.digest(e.record.Slots).append(e.out.bytes)
 	m.update(e.job, "failover-paused", "")
@@ -373,7 +390,7 @@ func (m *Machine) isOfAttempt(e *export, boot uint64) bool {
 // exportDeadline returns when advanceExport must be called next.
 func (m *Machine) exportDeadline(e *export) time.Duration {
 	if e.ending || e.again || e.phase == committing {
-		if self, _ := m.state.Node(m.self); e.proposing || e.again && self.Boot != m.boot {
+		if self, _ := m.state.Node(m.self); e.proposing || (e.again && self.Boot != m.boot) {
 			return Never
 		}
 		return e.proposeAt
@@ -398,7 +415,8 @@ func (m *Machine) restart(e *export, reason string) {
 	if !e.frozen {
 		e.proposeAt = max(e.proposeAt, m.at.Now+restartPause)
 	}
-	if e.again = e.record.Attempt < maxAttempts; e.again {
+	e.again = e.record.Attempt < maxAttempts
+	if e.again {
 		m.update(e.job, "connecting", reason)
 	} else {
 		m.fail(e, reason)
@@ -408,7 +426,8 @@ func (m *Machine) restart(e *export, reason string) {
 // fail aborts the migration.
 func (m *Machine) fail(e *export, reason string) {
 	m.stop(e)
-	e.ending, e.again = true, false
+	e.ending = true
+	e.again = false
 	m.update(e.job, stateFailed, reason)
 }
 
@@ -425,8 +444,8 @@ func (m *Machine) proposeNext(e *export) {
 		return
 	}
 	m.propose(e, topology.BeginMigration{
-		Name: e.record.Name, Attempt: e.record.Attempt + 1, Source: source.ID, SourceEpoch: source.Epoch, SourceBoot: m.boot,
-		Target: target.ID, TargetEpoch: target.Epoch, Slots: e.record.Slots,
+		Name: e.record.Name, Attempt: e.record.Attempt + 1, Source: source.ID, SourceEpoch: source.Epoch,
+		SourceBoot: m.boot, Target: target.ID, TargetEpoch: target.Epoch, Slots: e.record.Slots,
 	})
 }
 
@@ -435,11 +454,14 @@ func (m *Machine) propose(e *export, change topology.Command) {
 	if e.proposing || m.at.Now < e.proposeAt {
 		return
 	}
-	e.proposing, e.proposeAt = true, m.at.Now+proposePause
+	e.proposing = true
+	e.proposeAt = m.at.Now + proposePause
 	attempt := e.record.Attempt
 	err := m.node.Propose(change, func(result topology.Result, err error) {
 		e.proposing = false
-		if refusal, refused := errors.AsType[*topology.Refusal](result.Err); refused && err == nil && e.record.Attempt == attempt && m.exportNamed(e.record.Name) == e {
+		refusal, refused := errors.AsType[*topology.Refusal](result.Err)
+		current := e.record.Attempt == attempt && m.exportNamed(e.record.Name) == e
+		if refused && err == nil && current {
 			m.refused(e, change, refusal)
 		}
 	})

@@ -31,7 +31,9 @@ func (m *Machine) ensureFenced(openSlot topology.OpenSlot) bool {
 		shard = target // a bump leaves the cluster's highest epoch unchanged
 	}
 	m.fences = append(m.fences, fence{openSlot: openSlot})
-	err := m.node.Propose(topology.BumpEpoch{Shard: shard.ID, Epoch: shard.Epoch}, func(_ topology.Result, err error) { m.onFenceDone(openSlot, err) })
+	err := m.node.Propose(topology.BumpEpoch{Shard: shard.ID, Epoch: shard.Epoch}, func(_ topology.Result, err error) {
+		m.onFenceDone(openSlot, err)
+	})
 	if err != nil {
 		m.onFenceDone(openSlot, err)
 	}
@@ -56,9 +58,11 @@ func (m *Machine) awaitsFence(t *transfer) bool {
 	if m.known > 0 {
 		fenced := m.hasOwnEpoch() || slices.Contains(m.fences, fence{openSlot: t.openSlot, done: true})
 		if !fenced && t.fenceAt <= m.at.Now {
-			fenced, t.fenceAt = m.ensureFenced(t.openSlot), m.at.Now+proposePause
+			fenced = m.ensureFenced(t.openSlot)
+			t.fenceAt = m.at.Now + proposePause
 		}
-		t.unfenced, m.released = !fenced, m.released || fenced
+		t.unfenced = !fenced
+		m.released = m.released || fenced
 	}
 	return t.unfenced
 }

@@ -38,7 +38,8 @@ func (f *flow) isLate(now time.Duration) bool { return now >= f.resendAt && f.re
 
 // rewind schedules all unacknowledged bytes for retransmission and backs off.
 func (f *flow) rewind() {
-	f.out.sent, f.probing = 0, true
+	f.out.sent = 0
+	f.probing = true
 	f.wait = min(2*f.wait, lastWait)
 	f.resendAt = 0
 }
@@ -73,7 +74,9 @@ func (f *flow) answered(now time.Duration, offset uint64) bool {
 	if !f.out.received(offset) {
 		return false
 	}
-	f.heard, f.wait, f.probing = now, firstWait, false
+	f.heard = now
+	f.wait = firstWait
+	f.probing = false
 	f.resendAt = now + f.wait
 	return true
 }
@@ -101,7 +104,8 @@ func (o *outbound) begin(kind byte) {
 		return
 	}
 	o.end()
-	o.item, o.writing = len(o.bytes), true
+	o.item = len(o.bytes)
+	o.writing = true
 	o.bytes = append(o.bytes, kind, 0, 0, 0, 0)
 }
 
@@ -132,9 +136,12 @@ func (o *outbound) received(offset uint64) bool {
 		return false
 	}
 	if cap(o.bytes) != cap(o.memory)-o.skipped { // append has moved them
-		o.memory, o.skipped = o.bytes, 0
+		o.memory = o.bytes
+		o.skipped = 0
 	}
-	o.bytes, o.acknowledged, o.sent = o.bytes[count:], offset, max(o.sent-count, 0)
+	o.bytes = o.bytes[count:]
+	o.acknowledged = offset
+	o.sent = max(o.sent-count, 0)
 	o.item -= count
 	o.skipped += count
 	o.reuse()
@@ -146,9 +153,12 @@ func (o *outbound) received(offset uint64) bool {
 func (o *outbound) reuse() {
 	switch {
 	case len(o.bytes) == 0 && cap(o.memory) > maxKept:
-		o.bytes, o.memory, o.skipped = nil, nil, 0
+		o.bytes = nil
+		o.memory = nil
+		o.skipped = 0
 	case o.skipped >= len(o.bytes):
-		o.bytes, o.skipped = append(o.memory[:0], o.bytes...), 0
+		o.bytes = append(o.memory[:0], o.bytes...)
+		o.skipped = 0
 	}
 }
 

@@ -56,12 +56,15 @@ func (m *Machine) updateImports(records []topology.Migration) {
 		i := m.importNamed(record.Name)
 		if i == nil {
 			i = &incoming{job: m.jobOf(&record, true)}
-			at, _ := slices.BinarySearchFunc(m.imports, record.Name, func(i *incoming, name topology.MigrationName) int { return compareNames(i.record.Name, name) })
+			at, _ := slices.BinarySearchFunc(m.imports, record.Name,
+				func(i *incoming, name topology.MigrationName) int { return compareNames(i.record.Name, name) })
 			m.imports = slices.Insert(m.imports, at, i)
 		}
 		if i.record.Attempt != record.Attempt {
 			source, _ := m.state.Shard(record.Source)
-			*i = incoming{job: i.job, source: source.Primary, failed: i.flushed, flushed: i.flushed, proposing: i.proposing}
+			*i = incoming{
+				job: i.job, source: source.Primary, failed: i.flushed, flushed: i.flushed, proposing: i.proposing,
+			}
 			if !i.flushed {
 				m.update(i.job, "receiving-snapshot", "")
 			}
@@ -89,9 +92,12 @@ func (m *Machine) take(i *incoming, data *message) error {
 	if self, _ := m.state.Node(m.self); self.Boot != m.boot {
 		return nil
 	}
-	if i.failed = i.failed || m.Unusable.Overlaps(i.record.Slots); !i.failed {
+	i.failed = i.failed || m.Unusable.Overlaps(i.record.Slots)
+	if !i.failed {
 		sealed := i.hasSeal
-		if err := i.take(data.offset, data.data, func(kind byte, body []byte) error { return m.takeItem(i, kind, body) }); err != nil {
+		if err := i.take(data.offset, data.data, func(kind byte, body []byte) error {
+			return m.takeItem(i, kind, body)
+		}); err != nil {
 			i.failed = true
 			m.sendState(i)
 			return err
@@ -117,7 +123,8 @@ func (m *Machine) takeItem(i *incoming, kind byte, body []byte) error {
 		return nil
 	}
 	if !i.begun {
-		if i.begun = true; kind == itemResume {
+		i.begun = true
+		if kind == itemResume {
 			i.manifest = &manifestSender{cursor: m.space.Manifest(i.record.Slots), pace: step.Pace{Pause: pagePause}}
 			return nil
 		}
@@ -128,7 +135,8 @@ func (m *Machine) takeItem(i *incoming, kind byte, body []byte) error {
 		return m.applyMutations(i, body)
 	case itemPagesEnd:
 		i.manifest = nil
-		i.pages, i.hasPages = m.node.Secure(), true
+		i.pages = m.node.Secure()
+		i.hasPages = true
 		m.update(i.job, "waiting-for-paused", "")
 		return nil
 	case itemSeal:
@@ -136,7 +144,8 @@ func (m *Machine) takeItem(i *incoming, kind byte, body []byte) error {
 		if err != nil {
 			return err
 		}
-		i.seal, i.hasSeal = m.node.Secure(), true
+		i.seal = m.node.Secure()
+		i.hasSeal = true
 		i.failed = said != m.digestBefore(i.record.Slots, said.past)
 		m.marks.HitIf(i.failed, marks.MigrationDiffers)
 		m.update(i.job, "failover-requested", "")
@@ -149,7 +158,8 @@ func (m *Machine) takeItem(i *incoming, kind byte, body []byte) error {
 // another slot.
 func (m *Machine) applyMutations(i *incoming, body []byte) error {
 	mutations, err := m.decodeMutations(body, func(e *keyspace.Mutation) bool {
-		return e.Kind == keyspace.FlushAll || i.record.Slots.Contains(e.Slot) && (!e.Kind.IsMetadata() || e.Kind == keyspace.Stage)
+		return e.Kind == keyspace.FlushAll || (i.record.Slots.Contains(e.Slot) &&
+			(!e.Kind.IsMetadata() || e.Kind == keyspace.Stage))
 	})
 	defer func() { clear(mutations) }()
 	if err != nil {
@@ -177,7 +187,8 @@ func (m *Machine) decodeMutations(body []byte, expected func(*keyspace.Mutation)
 			return mutations, err
 		}
 		// Checked in place, because a pointer to the variable would allocate.
-		if mutations = append(mutations, mutation); !expected(&mutations[len(mutations)-1]) {
+		mutations = append(mutations, mutation)
+		if !expected(&mutations[len(mutations)-1]) {
 			return mutations, &wire.Error{Kind: wire.Malformed}
 		}
 		body = body[size:]
@@ -192,7 +203,9 @@ func (m *Machine) sendState(i *incoming) {
 	if !m.Congested {
 		i.acked = i.received
 	}
-	state := message{kind: messageState, name: i.record.Name, attempt: i.record.Attempt, offset: i.acked, flags: i.flags}
+	state := message{
+		kind: messageState, name: i.record.Name, attempt: i.record.Attempt, offset: i.acked, flags: i.flags,
+	}
 	if i.full {
 		state.offset = outOfMemory
 	}
@@ -219,13 +232,14 @@ func (m *Machine) advanceImport(i *incoming) {
 	if i.manifest != nil {
 		m.sendManifest(i)
 	}
-	if m.flagsOf(i) != i.flags || !m.Congested && i.acked < i.received {
+	if m.flagsOf(i) != i.flags || (!m.Congested && i.acked < i.received) {
 		m.sendState(i)
 	}
 	if !i.flushed || i.proposing || m.at.Now < i.proposeAt {
 		return
 	}
-	i.proposing, i.proposeAt = true, m.at.Now+proposePause
+	i.proposing = true
+	i.proposeAt = m.at.Now + proposePause
 	change := topology.EndMigration{Name: i.record.Name, Attempt: i.record.Attempt}
 	if err := m.node.Propose(change, func(topology.Result, error) { i.proposing = false }); err != nil {
 		i.proposing = false
@@ -237,7 +251,8 @@ func (m *Machine) advanceImport(i *incoming) {
 func (m *Machine) Evicting(slot slots.Slot) {
 	for _, i := range m.imports {
 		if i.record.Slots.Contains(slot) && !i.hasSeal {
-			i.failed, i.full = true, true
+			i.failed = true
+			i.full = true
 		}
 	}
 }
@@ -247,11 +262,13 @@ func (m *Machine) Evicting(slot slots.Slot) {
 // may already be committed.
 func (m *Machine) CancelImports() bool {
 	self, _ := m.state.Node(m.self)
-	if !m.Awaited.Empty() || len(m.imports) > 0 && self.Boot != m.boot {
+	if !m.Awaited.Empty() || (len(m.imports) > 0 && self.Boot != m.boot) {
 		return false
 	}
 	for _, i := range m.imports {
-		i.failed, i.flushed, i.manifest = true, true, nil
+		i.failed = true
+		i.flushed = true
+		i.manifest = nil
 		m.update(i.job, stateCancelled, "Cancelled by FLUSHALL")
 	}
 	return true

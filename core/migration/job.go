@@ -130,7 +130,10 @@ func (m *Machine) jobOf(record *topology.Migration, isImport bool) *Job {
 }
 
 func (m *Machine) update(job *Job, state, message string) {
-	job.State, job.Message, job.Updated, job.Ended = state, message, m.at.Wall, -1
+	job.State = state
+	job.Message = message
+	job.Updated = m.at.Wall
+	job.Ended = -1
 	if state == stateSuccess || state == stateFailed || state == stateCancelled {
 		job.Ended = m.at.Wall
 	}

@@ -39,7 +39,8 @@ import (
 //     restarts or fails over, because the target may have lost the purge with the end of its log
 //     (see suspects).
 //   - A client may reach the target late, or after a redirect for another key. The target serves it
-//     only once the source has confirmed that it lacks the key (see keyLookups).
+//     only once the source has confirmed that it lacks the key (see keyLookups). Until then it
+//     does not publish the key's expiry either (see withheldEvents).
 //   - The source serves returned keys once the slot is closed. That succeeds only if the target has
 //     not restarted since it stopped accepting keys.
 type keyByKey struct {
@@ -62,6 +63,8 @@ type keyByKey struct {
 	primaries []primaries
 	// held is the set of keys on which commands wait.
 	held map[string]bool
+	// pinned are those of them that must not expire (pin.go).
+	pinned map[string]bool
 	// holds are the calls of Hold that are not released yet.
 	holds []*Hold
 	// HeldKeys are the slots that have held keys. Doubtful are the slots in which a command waits
@@ -131,13 +134,17 @@ func (m *Machine) Waits(slot slotset.Slot, key []byte, here, writes bool) bool {
 	if m.unfenced.Contains(slot) {
 		return true
 	}
-	return m.held[string(key)] || !here && m.Doubtful.Contains(slot) || writes && m.Copied.Contains(slot)
+	doubtfulMiss := !here && m.Doubtful.Contains(slot)
+	writesCopied := writes && m.Copied.Contains(slot)
+	return m.held[string(key)] || doubtfulMiss || writesCopied
 }
 
 // Unresolved reports whether a slot has incoming keys, or outgoing keys that the receiver may not
 // have yet.
 func (m *Machine) Unresolved(slot slotset.Slot) bool {
-	return m.receives(slot) || slices.ContainsFunc(m.transfers, func(t *transfer) bool { return t.openSlot.Slot == slot && !t.deleted && !t.isBarrier() })
+	return m.receives(slot) || slices.ContainsFunc(m.transfers, func(t *transfer) bool {
+		return t.openSlot.Slot == slot && !t.deleted && !t.isBarrier()
+	})
 }
 
 // sends reports whether a slot has an outgoing transfer.
@@ -148,7 +155,9 @@ func (m *Machine) sends(slot slotset.Slot) bool {
 // receives reports whether a slot has an unfinished incoming transfer. Returned keys count until
 // the slot is closed.
 func (m *Machine) receives(slot slotset.Slot) bool {
-	return slices.ContainsFunc(m.arrivals, func(a *arrival) bool { return a.openSlot.Slot == slot && (!a.ended || a.kind == returning) })
+	return slices.ContainsFunc(m.arrivals, func(a *arrival) bool {
+		return a.openSlot.Slot == slot && (!a.ended || a.kind == returning)
+	})
 }
 
 // Hold is a set of keys of one slot on which commands wait.
@@ -187,6 +196,7 @@ func (m *Machine) hold(key string) {
 func (m *Machine) release(keys []string) {
 	for _, key := range keys {
 		delete(m.held, key)
+		delete(m.pinned, key)
 	}
 	m.released = m.released || len(keys) > 0
 }
@@ -194,7 +204,8 @@ func (m *Machine) release(keys []string) {
 // mayRemove reports whether a mutation may delete a key, for example by removing its last element.
 func mayRemove(kind keyspace.MutationKind) bool {
 	switch kind {
-	case keyspace.Set, keyspace.Append, keyspace.Overwrite, keyspace.Add, keyspace.Insert, keyspace.Replace, keyspace.ExpireAt, keyspace.Persist, keyspace.ChangeStream:
+	case keyspace.Set, keyspace.Append, keyspace.Overwrite, keyspace.Add, keyspace.Insert, keyspace.Replace,
+		keyspace.ExpireAt, keyspace.Persist, keyspace.ChangeStream:
 		return false
 	}
 	return true
@@ -242,7 +253,10 @@ func (m *Machine) delete(slot slotset.Slot, keys []string) {
 
 // updateKeyGates recomputes the slots in which commands on keys may wait.
 func (m *Machine) updateKeyGates() {
-	m.HeldKeys, m.Doubtful, m.Copied, m.unfenced = slotset.Set{}, slotset.Set{}, slotset.Set{}, slotset.Set{}
+	m.HeldKeys = slotset.Set{}
+	m.Doubtful = slotset.Set{}
+	m.Copied = slotset.Set{}
+	m.unfenced = slotset.Set{}
 	for _, t := range m.transfers {
 		switch t.kind {
 		case migrating:
@@ -273,7 +287,9 @@ func (m *Machine) updateKeyGates() {
 	}
 }
 
-// updateOpenSlots reacts to a new configuration or to the end of loading.
+// updateOpenSlots reacts to a new configuration or to the end of loading. It ends the transfers of
+// closed slots, restarts those whose other end has changed, and forgets what it knew about closed
+// slots. Once the keys are loaded, it begins the purges that outgoing slots need.
 func (m *Machine) updateOpenSlots() {
 	for _, t := range slices.Clone(m.transfers) {
 		switch receiver := m.receiverOf(t); {
@@ -288,7 +304,8 @@ func (m *Machine) updateOpenSlots() {
 		case !m.isOpen(a.openSlot, a.kind == returning):
 			m.marks.HitIf(a.kind == returning && a.ended, marks.KeysReturned)
 			m.forget(a) // the keys are complete if this node owns the slot now, and stale otherwise
-		case sender.ID != a.from || sender.Boot > a.boot: // drop it before the sender starts over
+		case sender.ID != a.from || sender.Boot > a.boot:
+			// The sender has restarted or failed over, and will not continue this transfer.
 			m.drop(a)
 		}
 	}
@@ -301,7 +318,7 @@ func (m *Machine) updateOpenSlots() {
 	own, _ := m.state.ShardOf(m.self)
 	wasPrimary := m.isPrimary
 	m.isPrimary = own.Primary == m.self
-	if self, _ := m.state.Node(m.self); self.Boot == m.boot && (m.known == 0 || m.isPrimary && !wasPrimary) {
+	if self, _ := m.state.Node(m.self); self.Boot == m.boot && (m.known == 0 || (m.isPrimary && !wasPrimary)) {
 		m.known = m.state.Version
 	}
 	before := m.leaving
@@ -373,6 +390,7 @@ func (m *Machine) advanceKeys() {
 		m.released = m.released || len(m.removals) < pending
 	}
 	m.sendOwed()
+	m.advanceWithheld()
 	for _, t := range slices.Clone(m.transfers) {
 		m.advanceTransfer(t)
 	}
@@ -385,10 +403,10 @@ func (m *Machine) advanceKeys() {
 
 // flushes reports whether a mutation deletes all keys of a slot.
 func flushes(mutation *keyspace.Mutation, slot slotset.Slot) bool {
-	return mutation.Kind == keyspace.FlushAll || mutation.Kind == keyspace.FlushSlot && mutation.Slot == slot
+	return mutation.Kind == keyspace.FlushAll || (mutation.Kind == keyspace.FlushSlot && mutation.Slot == slot)
 }
 
-// wroteKeys is Wrote for key-by-key migration. A key in transit can still be evicted or expire.
+// wroteKeys is Wrote for key-by-key migration. A key in transit can still be evicted.
 func (m *Machine) wroteKeys(mutation *keyspace.Mutation) (forwarded bool) {
 	for _, t := range m.transfers {
 		if t.kind == returning && !t.returned && flushes(mutation, t.openSlot.Slot) {
@@ -411,7 +429,7 @@ func (m *Machine) wroteKeys(mutation *keyspace.Mutation) (forwarded bool) {
 	}
 	if mutation.Kind == keyspace.Delete && m.held[string(mutation.Key)] {
 		for _, a := range m.arrivals {
-			a.broken = a.broken || !a.ended && slices.Contains(a.keys, string(mutation.Key))
+			a.broken = a.broken || (!a.ended && slices.Contains(a.keys, string(mutation.Key)))
 		}
 	}
 	return forwarded

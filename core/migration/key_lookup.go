@@ -37,6 +37,8 @@ type keyLookups struct {
 	// owed are this node's replies, as a source, that wait for the disk. Invariant: their slots are
 	// open, and this node is the primary of their source. Another primary may lack the deletions.
 	owed []owedReply
+	// withheld are the keyspace events that wait for lookups. The invariant of lookups holds.
+	withheld []*withheldEvents
 }
 
 // origin is one boot of the source of an open slot.
@@ -77,7 +79,12 @@ func (m *Machine) Locate(at Clock, slot slotset.Slot, key []byte) (until time.Du
 	if !m.Unsure.Contains(slot) {
 		return 0, false
 	}
-	wanted := prefixOf(key)
+	return m.locate(slot, prefixOf(key))
+}
+
+// locate is Locate for a slot in Unsure.
+func (m *Machine) locate(slot slotset.Slot, wanted keyPrefix) (until time.Duration, waits bool) {
+	at := m.at
 	i := slices.IndexFunc(m.lookups, func(q lookup) bool { return q.openSlot.Slot == slot && q.keyPrefix == wanted })
 	// The key may have left the source since.
 	if i >= 0 && m.lookups[i].result == here && m.lookups[i].foundAt < at.Now {
@@ -91,24 +98,32 @@ func (m *Machine) Locate(at Clock, slot slotset.Slot, key []byte) (until time.Du
 		openSlot, _ := m.state.OpenSlotOf(slot)
 		m.lastLookup++
 		i = len(m.lookups)
-		m.lookups = append(m.lookups, lookup{origin: m.originOf(openSlot), keyPrefix: wanted, number: m.lastLookup, repeatAt: at.Now, wait: firstWait})
+		m.lookups = append(m.lookups, lookup{
+			origin: m.originOf(openSlot), keyPrefix: wanted, number: m.lastLookup, repeatAt: at.Now, wait: firstWait,
+		})
 	}
 	q := &m.lookups[i]
 	if q.result != unknown {
 		return 0, false
 	}
 	if q.repeatAt <= at.Now {
-		request := lookupRequest{number: q.number, boot: q.boot, openVersion: q.openSlot.Version, slot: slot, keyPrefix: q.keyPrefix}
+		request := lookupRequest{
+			number: q.number, boot: q.boot, openVersion: q.openSlot.Version, slot: slot, keyPrefix: q.keyPrefix,
+		}
 		m.node.Send(q.node, request.append(nil))
-		q.repeatAt, q.wait = at.Now+q.wait, min(2*q.wait, lastWait)
+		q.repeatAt = at.Now + q.wait
+		q.wait = min(2*q.wait, lastWait)
 	}
 	return q.repeatAt, true
 }
 
 // Elsewhere reports whether the source of an IMPORTING slot may have a key.
 func (m *Machine) Elsewhere(slot slotset.Slot, key []byte) bool {
+	if !m.Unsure.Contains(slot) {
+		return false
+	}
 	wanted := prefixOf(key)
-	return m.Unsure.Contains(slot) && !slices.ContainsFunc(m.lookups, func(q lookup) bool {
+	return !slices.ContainsFunc(m.lookups, func(q lookup) bool {
 		return q.openSlot.Slot == slot && q.keyPrefix == wanted && q.result == absent
 	})
 }
@@ -117,7 +132,7 @@ func (m *Machine) Elsewhere(slot slotset.Slot, key []byte) bool {
 // one.
 func (m *Machine) evictLookup() bool {
 	i := slices.IndexFunc(m.lookups, func(q lookup) bool {
-		return q.result != unknown && q.foundAt < m.at.Now || q.result == unknown && q.repeatAt+lastWait < m.at.Now
+		return (q.result != unknown && q.foundAt < m.at.Now) || (q.result == unknown && q.repeatAt+lastWait < m.at.Now)
 	})
 	if i >= 0 {
 		m.lookups = slices.Delete(m.lookups, i, i+1)
@@ -136,6 +151,7 @@ func (m *Machine) originOf(openSlot topology.OpenSlot) origin {
 func (m *Machine) updateOrigins() {
 	m.forgetOrigins(func(o origin) bool { return !m.isOpen(o.openSlot, false) || m.originOf(o.openSlot) != o })
 	m.owed = slices.DeleteFunc(m.owed, func(answer owedReply) bool { return !m.isOpen(answer.openSlot, true) })
+	m.updateWithheld()
 	m.Unsure = slotset.Set{}
 	for _, openSlot := range m.state.OpenSlots() {
 		if m.isOpen(openSlot, false) {
@@ -163,13 +179,17 @@ func (m *Machine) forgetOrigins(over func(origin) bool) {
 
 // handleLookupReply processes a reply from the given boot of a source.
 func (m *Machine) handleLookupReply(from wire.NodeID, boot uint64, answer *lookupReply) {
-	i := slices.IndexFunc(m.lookups, func(q lookup) bool { return q.number == answer.number && q.node == from && q.boot == boot })
+	i := slices.IndexFunc(m.lookups, func(q lookup) bool {
+		return q.number == answer.number && q.node == from && q.boot == boot
+	})
 	if i < 0 || answer.boot != m.boot || m.lookups[i].result != unknown {
 		return
 	}
 	m.released = true
+	m.publishAbsent(&m.lookups[i], answer.result)
 	if answer.result != slotEmpty {
-		m.lookups[i].result, m.lookups[i].foundAt = answer.result, m.at.Now
+		m.lookups[i].result = answer.result
+		m.lookups[i].foundAt = m.at.Now
 		m.marks.HitIf(answer.result == here, marks.KeyElsewhere)
 		return
 	}
@@ -185,10 +205,16 @@ func (m *Machine) handleLookup(from wire.NodeID, boot uint64, request *lookupReq
 	openSlot, _ := m.state.OpenSlotOf(request.slot)
 	target, _ := m.state.Shard(openSlot.Target)
 	self, _ := m.state.Node(m.self)
-	if request.boot != m.boot || self.Boot != m.boot || openSlot.Version != request.openVersion || !m.isOpen(openSlot, true) || target.Primary != from {
+	sameBoot := request.boot == m.boot && self.Boot == m.boot
+	sameOpenSlot := openSlot.Version == request.openVersion && m.isOpen(openSlot, true)
+	if !sameBoot || !sameOpenSlot || target.Primary != from {
 		return
 	}
-	answer := owedReply{openSlot: openSlot, to: from, lookupReply: lookupReply{number: request.number, boot: boot, result: m.find(request)}}
+	answer := owedReply{
+		openSlot: openSlot, to: from, lookupReply: lookupReply{
+			number: request.number, boot: boot, result: m.find(request),
+		},
+	}
 	if answer.result != here {
 		if m.purges(request.slot) || m.mayHaveLostPurge(request.slot, from, boot) {
 			return // the target may have a stale copy
@@ -212,7 +238,8 @@ func (m *Machine) find(request *lookupRequest) lookupResult {
 	count, sending := m.space.Count(request.slot), false
 	for _, t := range m.transfers {
 		if t.kind == migrating && t.openSlot.Slot == request.slot && !t.deleted {
-			if sending = true; slices.ContainsFunc(t.keys, request.matches) {
+			sending = true
+			if slices.ContainsFunc(t.keys, request.matches) {
 				return here
 			}
 		}

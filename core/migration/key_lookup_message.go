@@ -65,7 +65,8 @@ func decodeLookupRequest(reader *wire.Reader) (m lookupRequest, err error) {
 	for _, number := range [...]*uint64{&m.number, &m.boot, &m.openVersion} {
 		*number = reader.Uvarint()
 	}
-	m.slot, m.size = slots.Slot(reader.Uint16()), reader.Uvarint()
+	m.slot = slots.Slot(reader.Uint16())
+	m.size = reader.Uvarint()
 	if !m.slot.Valid() || uint64(reader.Len()) != min(m.size, frameBytes) {
 		reader.Fail(wire.Malformed)
 	}
@@ -85,7 +86,9 @@ func (m *lookupReply) append(dst []byte) []byte {
 
 // decodeLookupReply decodes the rest of a reply after its kind.
 func decodeLookupReply(reader *wire.Reader) (m lookupReply, err error) {
-	m.number, m.boot, m.result = reader.Uvarint(), reader.Uvarint(), lookupResult(reader.Uint8())
+	m.number = reader.Uvarint()
+	m.boot = reader.Uvarint()
+	m.result = lookupResult(reader.Uint8())
 	if m.result == unknown || m.result >= lookupResults {
 		reader.Fail(wire.Malformed)
 	}

@@ -72,7 +72,9 @@ func decodeKeys(reader *wire.Reader) (m keysMessage, err error) {
 	for _, number := range [...]*uint64{&m.number, &m.floor, &m.boot, &m.version, &m.openVersion} {
 		*number = reader.Uvarint()
 	}
-	m.kind, m.slot, m.offset = transferKind(reader.Uint8()), slots.Slot(reader.Uint16()), reader.Uvarint()
+	m.kind = transferKind(reader.Uint8())
+	m.slot = slots.Slot(reader.Uint16())
+	m.offset = reader.Uvarint()
 	if m.kind < migrating || m.kind >= transferKinds || !m.slot.Valid() || m.floor > m.number {
 		reader.Fail(wire.Malformed)
 	}
@@ -97,8 +99,10 @@ func (a *keysAnswer) append(dst []byte) []byte {
 
 // decodeKeysAnswer decodes the rest of an answer after its kind.
 func decodeKeysAnswer(reader *wire.Reader) (a keysAnswer, err error) {
-	a.number, a.outcome, a.received = reader.Uvarint(), outcome(reader.Uint8()), reader.Uvarint()
-	if a.outcome >= outcomes || reader.Len() > maxReason || reader.Len() > 0 && a.outcome != refused {
+	a.number = reader.Uvarint()
+	a.outcome = outcome(reader.Uint8())
+	a.received = reader.Uvarint()
+	if a.outcome >= outcomes || reader.Len() > maxReason || (reader.Len() > 0 && a.outcome != refused) {
 		reader.Fail(wire.Malformed)
 	}
 	a.reason = string(reader.Bytes(reader.Len()))

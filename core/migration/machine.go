@@ -109,13 +109,18 @@ func New(node Node, space *keyspace.Space, set *marks.Set) *Machine {
 
 // Busy reports whether a migration is active, so that the node must call Wrote for each mutation.
 func (m *Machine) Busy() bool {
-	return len(m.exports)+len(m.transfers) > 0 || !m.leaving.Empty() || slices.ContainsFunc(m.arrivals, func(a *arrival) bool { return !a.ended })
+	// An arriving purge holds no keys, so no mutation concerns it, and Advance does not report it.
+	receivesKeys := func(a *arrival) bool { return !a.ended && a.kind != purging }
+	return len(m.exports)+len(m.transfers) > 0 || !m.leaving.Empty() || slices.ContainsFunc(m.arrivals, receivesKeys)
 }
 
 // Follow applies a new configuration and the node's identity. The node also calls it when it has
 // finished loading.
 func (m *Machine) Follow(at Clock, state *topology.State, self wire.NodeID, boot uint64) {
-	m.at, m.state, m.self, m.boot = at, state, self, boot
+	m.at = at
+	m.state = state
+	m.self = self
+	m.boot = boot
 	m.updateOpenSlots()
 	if len(state.Migrations())+len(m.exports)+len(m.imports) == 0 {
 		m.updateGates()
@@ -139,7 +144,8 @@ func (m *Machine) Follow(at Clock, state *topology.State, self wire.NodeID, boot
 
 // updateGates recomputes the slots on which commands wait.
 func (m *Machine) updateGates() {
-	m.Frozen, m.Awaited = slotset.Set{}, slotset.Set{}
+	m.Frozen = slotset.Set{}
+	m.Awaited = slotset.Set{}
 	for _, e := range m.exports {
 		if e.frozen || e.overrun || m.uncertain(&e.record) {
 			m.Frozen = m.Frozen.Union(e.record.Slots)
@@ -158,7 +164,8 @@ func (m *Machine) updateGates() {
 // reach a later one, and an earlier one no longer stands for what the replicas have.
 func (m *Machine) LogEndsAt(last uint64) {
 	for _, i := range m.imports {
-		i.pages, i.seal = last, last
+		i.pages = last
+		i.seal = last
 	}
 	for _, t := range m.transfers {
 		if t.deleted {
@@ -187,7 +194,8 @@ func (m *Machine) Staged() (staged slotset.Set) {
 // Advance runs the timers that are due and sends pending messages. It reports whether waiting
 // commands must be checked again.
 func (m *Machine) Advance(at Clock) (gated bool) {
-	if len(m.exports)+len(m.imports)+len(m.transfers)+len(m.arrivals)+len(m.early)+len(m.removals)+len(m.owed) == 0 && !m.released {
+	keyWork := len(m.transfers) + len(m.arrivals) + len(m.early) + len(m.removals) + len(m.owed) + len(m.withheld)
+	if len(m.exports)+len(m.imports)+keyWork == 0 && !m.released {
 		return false
 	}
 	m.at = at
@@ -202,7 +210,9 @@ func (m *Machine) Advance(at Clock) (gated bool) {
 	m.updateGates()
 	released := m.released
 	m.released = false
-	return released || frozen != m.Frozen || awaited != m.Awaited || held != m.HeldKeys || doubtful != m.Doubtful || copied != m.Copied
+	slotGatesChanged := frozen != m.Frozen || awaited != m.Awaited
+	keyGatesChanged := held != m.HeldKeys || doubtful != m.Doubtful || copied != m.Copied
+	return released || slotGatesChanged || keyGatesChanged
 }
 
 // NextDeadline returns when Advance must be called next.
@@ -219,6 +229,9 @@ func (m *Machine) NextDeadline() time.Duration {
 	}
 	for _, t := range m.transfers {
 		deadline = min(deadline, m.transferDeadline(t))
+	}
+	for _, w := range m.withheld {
+		deadline = min(deadline, w.askAt)
 	}
 	return deadline
 }
@@ -256,7 +269,8 @@ func (m *Machine) Receive(at Clock, from wire.NodeID, boot uint64, payload []byt
 			i.manifest.arrived(&message)
 		}
 	}
-	if e := m.exportNamed(message.name); e != nil && e.record.Attempt == message.attempt && e.target == from && e.phase != waiting {
+	if e := m.exportNamed(message.name); e != nil && e.record.Attempt == message.attempt && e.target == from &&
+		e.phase != waiting {
 		switch {
 		case message.kind == messageState && message.flags&flagFailed != 0 && message.offset == outOfMemory:
 			m.fail(e, reasonOutOfMemory) // another attempt would end the same way

@@ -30,7 +30,8 @@ func (m *Machine) fits() bool { return m.MakeRoom == nil || m.MakeRoom() }
 func (m *Machine) checkMemory(i *incoming) {
 	hasKeys := i.staged.exists || i.record.Slots.Overlaps(m.space.Occupied())
 	if hasKeys && (!m.fits() || i.full) {
-		i.failed, i.full = true, true
+		i.failed = true
+		i.full = true
 		m.dropStaged(i.staged.name)
 		m.clear(i)
 	}

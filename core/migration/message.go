@@ -80,16 +80,19 @@ func decodeMessage(payload []byte) (message, error) {
 	reader := wire.NewReader(payload)
 	m := message{kind: reader.Uint8()}
 	copy(m.name[:], reader.Bytes(len(m.name)))
-	m.attempt, m.offset = reader.Uvarint(), reader.Uvarint()
+	m.attempt = reader.Uvarint()
+	m.offset = reader.Uvarint()
 	switch m.kind {
 	case messageData, messageManifest:
 		m.data = reader.Bytes(reader.Len())
 	case messageState:
-		if m.flags = reader.Uint8(); m.flags >= flagFailed<<1 {
+		m.flags = reader.Uint8()
+		if m.flags >= flagFailed<<1 {
 			reader.Fail(wire.Malformed)
 		}
 	case messageManifestAck:
-		if m.flags = reader.Uint8(); m.flags > flagAgain {
+		m.flags = reader.Uint8()
+		if m.flags > flagAgain {
 			reader.Fail(wire.Malformed)
 		}
 	default:

@@ -38,5 +38,6 @@ func (p *pace) owed(bytes int64) int {
 // made records that a page, due at the given time, is copied now.
 func (p *pace) made(at Clock, due time.Duration, bytes int64) {
 	p.Made(at.Now, due, at.Commands)
-	p.bytes, p.ahead = bytes, 0
+	p.bytes = bytes
+	p.ahead = 0
 }

@@ -39,5 +39,7 @@ func (m *Machine) updatePrimaries() {
 
 // predatesPrimaries reports whether a message may have been sent in an earlier term of either end.
 func (m *Machine) predatesPrimaries(keys *keysMessage) bool {
-	return slices.ContainsFunc(m.primaries, func(p primaries) bool { return p.openSlot.Slot == keys.slot && keys.version < p.since })
+	return slices.ContainsFunc(m.primaries, func(p primaries) bool {
+		return p.openSlot.Slot == keys.slot && keys.version < p.since
+	})
 }

@@ -63,7 +63,9 @@ func (m *Machine) sendManifest(i *incoming) {
 		l.out.end()
 	}
 	for offset, data := range l.frames(m.space.Scale()) {
-		frame := message{kind: messageManifest, name: i.record.Name, attempt: i.record.Attempt, offset: offset, data: data}
+		frame := message{
+			kind: messageManifest, name: i.record.Name, attempt: i.record.Attempt, offset: offset, data: data,
+		}
 		m.sendBuffer = frame.append(m.sendBuffer[:0])
 		m.node.Send(i.source, m.sendBuffer)
 	}
@@ -91,7 +93,8 @@ func (m *Machine) takeManifest(e *export, boot uint64, frame *message) error {
 	if h == nil || !m.isOfAttempt(e, boot) || !h.isNew(frame.offset, frame.data) {
 		return nil
 	}
-	h.askAt, h.wait = m.at.Now+firstWait, firstWait
+	h.askAt = m.at.Now + firstWait
+	h.wait = firstWait
 	err := h.take(frame.offset, frame.data, func(kind byte, body []byte) error {
 		switch kind {
 		case itemManifest:
@@ -116,11 +119,13 @@ func (m *Machine) acknowledgeManifest(e *export) {
 	switch {
 	case e.cursor.Starved() && m.at.Now >= h.askAt:
 		m.marks.Hit(marks.MigrationResent)
-		ack.flags, h.wait = flagAgain, min(2*h.wait, lastWait)
+		ack.flags = flagAgain
+		h.wait = min(2*h.wait, lastWait)
 	case h.acked == h.received || e.cursor.Uncompared() >= window:
 		return
 	}
-	h.acked, h.askAt = h.received, m.at.Now+h.wait
+	h.acked = h.received
+	h.askAt = m.at.Now + h.wait
 	m.node.Send(e.target, ack.append(nil))
 }
 

@@ -54,7 +54,8 @@ func (m *Machine) addSuspect(openSlot topology.OpenSlot, key []byte) {
 		m.suspects = append(m.suspects, s)
 	}
 	if !s.keys[string(key)] {
-		s.keys[string(key)], s.logged = true, false
+		s.keys[string(key)] = true
+		s.logged = false
 	}
 }
 

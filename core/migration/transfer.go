@@ -36,6 +36,8 @@ type transfer struct {
 	stages bool
 	// swept is set once the keys hold nothing that was shown as expired.
 	swept bool
+	// pins is set if the keys are pinned from then on.
+	pins bool
 	// ended is set once all keys are in the stream.
 	ended bool
 	flow
@@ -100,7 +102,9 @@ func (t *transfer) isBarrier() bool { return t.kind == purging && len(t.deletion
 
 // Returns reports whether the keys of a slot are being returned.
 func (m *Machine) Returns(slot slotset.Slot) bool {
-	return slices.ContainsFunc(m.transfers, func(t *transfer) bool { return t.kind == returning && t.openSlot.Slot == slot })
+	return slices.ContainsFunc(m.transfers, func(t *transfer) bool {
+		return t.kind == returning && t.openSlot.Slot == slot
+	})
 }
 
 func (m *Machine) begin(t *transfer) {
@@ -129,14 +133,18 @@ func (m *Machine) primaryOf(id topology.ShardID) topology.Node {
 func (m *Machine) open(t *transfer) {
 	m.stopCopy(t)
 	receiver := m.receiverOf(t)
-	t.supported = t.supported && t.to == receiver.ID || slices.Contains(m.responders, receiver.ID)
+	t.supported = (t.supported && t.to == receiver.ID) || slices.Contains(m.responders, receiver.ID)
 	m.lastTransfer = max(m.lastTransfer, wire.RequestIDBase(m.boot)) + 1
-	t.to, t.boot, t.number, t.ended = receiver.ID, receiver.Boot, m.lastTransfer, false
+	t.to = receiver.ID
+	t.boot = receiver.Boot
+	t.number = m.lastTransfer
+	t.ended = false
 	t.flow = flow{heard: t.heard, wait: firstWait}
 	switch t.kind {
 	case migrating:
 		t.cursor = m.space.CopyKeys(t.openSlot.Slot, t.keys)
-		if t.stages = m.stagesKeys(); t.stages {
+		t.stages = m.stagesKeys()
+		if t.stages {
 			t.cursor.StageLargeValues()
 		}
 	case returning:
@@ -251,13 +259,14 @@ func (m *Machine) fill(t *transfer) {
 	if m.keysDeadline(t) > m.at.Now {
 		return
 	}
-	// A receiver whose wall clock lags would revive what was shown as expired. Once the copy has
-	// begun, commands on the keys wait, so they show nothing more.
+	// A receiver whose wall clock lags would revive what was shown as expired.
 	if t.kind != purging && !t.swept {
-		if t.swept = m.node.ExpireHidden(); !t.swept {
+		t.swept = m.node.ExpireHidden()
+		if !t.swept {
 			t.pageAt = m.at.Now + pagePause
 			return
 		}
+		m.pinSent(t)
 	}
 	t.copied = true
 	t.out.begin(itemMutations)
@@ -266,11 +275,13 @@ func (m *Machine) fill(t *transfer) {
 	} else {
 		t.out.bytes = t.cursor.Page(t.out.bytes, m.pageSize())
 	}
-	t.pageAt, t.commands = m.at.Now, m.at.Commands
+	t.pageAt = m.at.Now
+	t.commands = m.at.Commands
 	if t.isWriting() {
 		return
 	}
-	if t.ended = t.cursor == nil || t.cursor.Done(); t.ended {
+	t.ended = t.cursor == nil || t.cursor.Done()
+	if t.ended {
 		t.out.begin(itemPagesEnd)
 	}
 	t.out.end()
@@ -286,7 +297,9 @@ func (t *transfer) isWriting() bool {
 // wrote forwards a mutation if the receiver needs it. It needs none until the first key has
 // been copied, and gets none before it is known to support transfers.
 func (t *transfer) wrote(mutation *keyspace.Mutation) bool {
-	if t.ended || t.cursor == nil || t.deleted || !t.supported || !t.copied {
+	begun := t.supported && t.copied
+	finished := t.ended || t.cursor == nil || t.deleted
+	if !begun || finished {
 		return false
 	}
 	// Keys in transit change only by expiry and eviction.
@@ -315,7 +328,8 @@ func (m *Machine) sendKeys(t *transfer, offset uint64, data []byte) {
 		}
 	}
 	keys := keysMessage{
-		number: t.number, floor: floor, boot: t.boot, version: m.state.Version, openVersion: t.openSlot.Version, kind: t.kind, slot: t.openSlot.Slot, offset: offset, data: data,
+		number: t.number, floor: floor, boot: t.boot, version: m.state.Version, openVersion: t.openSlot.Version,
+		kind: t.kind, slot: t.openSlot.Slot, offset: offset, data: data,
 	}
 	m.sendBuffer = keys.append(m.sendBuffer[:0])
 	m.node.Send(t.to, m.sendBuffer)
@@ -328,7 +342,9 @@ func (m *Machine) transferAnswered(from wire.NodeID, boot uint64, answer *keysAn
 	if !slices.Contains(m.responders, from) {
 		m.responders = append(m.responders, from)
 	}
-	i := slices.IndexFunc(m.transfers, func(t *transfer) bool { return t.number == answer.number && t.to == from && t.boot == boot })
+	i := slices.IndexFunc(m.transfers, func(t *transfer) bool {
+		return t.number == answer.number && t.to == from && t.boot == boot
+	})
 	if i < 0 {
 		return
 	}
@@ -336,7 +352,8 @@ func (m *Machine) transferAnswered(from wire.NodeID, boot uint64, answer *keysAn
 	if t.deleted || t.returned {
 		return
 	}
-	t.heard, t.supported = m.at.Now, true
+	t.heard = m.at.Now
+	t.supported = true
 	switch answer.outcome {
 	case taken:
 		m.taken(t, answer)
@@ -353,7 +370,8 @@ func (m *Machine) transferAnswered(from wire.NodeID, boot uint64, answer *keysAn
 func (m *Machine) reopen(t *transfer) {
 	m.marks.Hit(marks.MigrationRestarted)
 	m.open(t)
-	t.pageAt, t.commands = m.at.Now+restartPause, 0
+	t.pageAt = m.at.Now + restartPause
+	t.commands = 0
 }
 
 // keysRefused handles a refusal. The receiver may still have copies from an earlier boot or
@@ -400,14 +418,20 @@ func (m *Machine) purge(openSlot topology.OpenSlot, keys iter.Seq[[]byte], unfen
 // purges reports whether a purge of the slot is pending. No key may be migrated until it ends,
 // because the purge could delete it.
 func (m *Machine) purges(slot slotset.Slot) bool {
-	return slices.ContainsFunc(m.transfers, func(t *transfer) bool { return t.kind == purging && t.openSlot.Slot == slot })
+	return slices.ContainsFunc(m.transfers, func(t *transfer) bool {
+		return t.kind == purging && t.openSlot.Slot == slot
+	})
 }
 
 // keysDeadline returns when the next page may be copied.
 func (m *Machine) keysDeadline(t *transfer) time.Duration {
-	switch {
-	case t.ended || !t.supported || len(t.out.bytes) >= window && !t.isWriting() || t.kind == returning && m.receives(t.openSlot.Slot) || t.kind == migrating && m.purges(t.openSlot.Slot):
+	switch slot := t.openSlot.Slot; {
+	case t.ended || !t.supported:
 		return Never
+	case len(t.out.bytes) >= window && !t.isWriting():
+		return Never
+	case t.kind == returning && m.receives(slot), t.kind == migrating && m.purges(slot):
+		return Never // that transfer may still change the keys at either end
 	case t.commands != m.at.Commands:
 		return t.pageAt + pagePause
 	}
@@ -417,7 +441,7 @@ func (m *Machine) keysDeadline(t *transfer) time.Duration {
 // transferDeadline returns when advanceTransfer must be called next.
 func (m *Machine) transferDeadline(t *transfer) time.Duration {
 	switch {
-	case t.deleted || t.returned || t.unfenced && m.known == 0:
+	case t.deleted || t.returned || (t.unfenced && m.known == 0):
 		return Never
 	case t.unfenced:
 		return t.fenceAt

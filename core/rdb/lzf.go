@@ -1,6 +1,10 @@
 package rdb
 
-import "math"
+import (
+	"encoding/binary"
+	"math"
+	"math/bits"
+)
 
 // RDB compresses strings with LZF. A compressed string is a sequence of
 //
@@ -151,6 +155,11 @@ func matchLength(text []byte, before, position int) int {
 		most = max(most, lzfMinMatch)
 	}
 	length := lzfMinMatch
+	for ; length+8 <= most; length += 8 {
+		if differs := binary.LittleEndian.Uint64(text[before+length:]) ^ binary.LittleEndian.Uint64(text[position+length:]); differs != 0 {
+			return length + bits.TrailingZeros64(differs)/8
+		}
+	}
 	for length < most && text[before+length] == text[position+length] {
 		length++
 	}

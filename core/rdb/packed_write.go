@@ -41,7 +41,7 @@ func (w *listpackWriter) integer(number int64) {
 	case 2:
 		w.data = append(w.data, 0xc0|byte(number>>8)&0x1f, byte(number))
 	default:
-		w.data = append(w.data, map[int]byte{3: 0xf1, 4: 0xf2, 5: 0xf3, 9: 0xf4}[size])
+		w.data = append(w.data, [...]byte{3: 0xf1, 4: 0xf2, 5: 0xf3, 9: 0xf4}[size])
 		for range size - 1 {
 			w.data = append(w.data, byte(number))
 			number >>= 8
@@ -66,7 +66,7 @@ func (w *listpackWriter) end(start int) {
 
 // finish returns the listpack with its header and terminator.
 func (w *listpackWriter) finish() []byte {
-	whole := binary.LittleEndian.AppendUint32(nil, uint32(len(w.data)+7))
+	whole := binary.LittleEndian.AppendUint32(make([]byte, 0, len(w.data)+7), uint32(len(w.data)+7))
 	whole = binary.LittleEndian.AppendUint16(whole, uint16(min(w.count, math.MaxUint16)))
 	return append(append(whole, w.data...), endOfPack)
 }

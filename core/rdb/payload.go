@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
-	"hash/crc64"
 	"math"
 
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -33,13 +32,6 @@ var (
 func knownVersion(number int) bool {
 	return number <= newestVersion || number >= valkeyVersion && number <= newestValkeyVersion
 }
-
-// crcTable is of the polynomial 0xad93d23594c935a9 (Jones), reflected.
-var crcTable = crc64.MakeTable(0x95ac9329ac4bc9b5)
-
-// addChecksum extends the CRC-64 sum, initially 0, with data. Unlike hash/crc64, Redis inverts
-// neither the initial nor the final value.
-func addChecksum(sum uint64, data []byte) uint64 { return ^crc64.Update(^sum, crcTable, data) }
 
 // AppendFooter appends the footer of a payload that begins at the start of dst.
 func AppendFooter(dst []byte) []byte { return Redis70.appendFooter(dst) }

@@ -16,6 +16,8 @@ type streamWriter struct {
 	packs int
 	// group and consumer are the names of the last ones begun, or nil.
 	group, consumer []byte
+	// room is the buffer of the previous listpack.
+	room []byte
 }
 
 type streamStage uint8
@@ -135,9 +137,7 @@ func packFrom(stream keyspace.StreamView, from keyspace.StreamID, visit func(key
 			return entry.ID
 		}
 		count++
-		for element := range entry.Elements() {
-			size += len(element)
-		}
+		size += entry.Size()
 		visit(entry)
 	}
 	return keyspace.StreamID{}
@@ -148,10 +148,13 @@ func (w *streamWriter) appendPack(e *Encoder, dst []byte, stream keyspace.Stream
 	w.from = packFrom(stream, w.from, func(entry keyspace.StreamEntry) {
 		if pack.count == 0 {
 			dst = appendRawID(append(dst, rawIDBytes), entry.ID)
-			pack = newStreamPack(entry)
+			pack = newStreamPack(entry, w.room)
 		}
 		pack.add(entry)
 	})
+	if cap(pack.elements.data) <= 2*maxPackedBytes {
+		w.room = pack.elements.data
+	}
 	return e.appendText(dst, pack.finish())
 }
 
@@ -163,8 +166,8 @@ type streamPack struct {
 }
 
 // newStreamPack starts a listpack for the given first entry.
-func newStreamPack(entry keyspace.StreamEntry) streamPack {
-	p := streamPack{first: entry}
+func newStreamPack(entry keyspace.StreamEntry, room []byte) streamPack {
+	p := streamPack{first: entry, elements: listpackWriter{data: room[:0]}}
 	p.elements.integer(0)
 	p.elements.integer(int64(entry.Count() / 2))
 	p.addFields(entry)

@@ -24,7 +24,7 @@ func (m *Machine) Acks(number uint64) (have, synced int) {
 		return 0, 0
 	}
 	for _, f := range m.primary.others {
-		if f.matched && f.fullSync == nil && !f.needsFullSync && f.match >= number {
+		if f.has(number) && f.fullSync == nil && !f.needsFullSync {
 			if f.applied >= number {
 				have++
 			}
@@ -41,7 +41,11 @@ func (m *Machine) Acks(number uint64) (have, synced int) {
 func (m *Machine) Lags(number uint64, disk bool) bool {
 	return m.primary != nil && slices.ContainsFunc(m.primary.others, func(f *follower) bool {
 		_, inSync := m.shard.InSyncReplica(f.id)
-		return inSync && (!f.matched || f.match < number || disk && f.synced < number || !disk && f.applied < number)
+		reached := f.applied
+		if disk {
+			reached = f.synced
+		}
+		return inSync && (!f.has(number) || reached < number)
 	})
 }
 
@@ -50,12 +54,23 @@ func (m *Machine) Lags(number uint64, disk bool) bool {
 func (m *Machine) Secured(number uint64) bool {
 	return m.primary != nil && !slices.ContainsFunc(m.primary.others, func(f *follower) bool {
 		_, counted := m.counted(f.id)
-		return counted && (!f.matched || f.match < number || f.secured() < number)
+		return counted && (!f.has(number) || f.secured() < number)
 	})
 }
 
 // secured returns the last entry that the member has synced, or has answered that it cannot.
 func (f *follower) secured() uint64 { return max(f.synced, f.declined) }
+
+// mustSecure returns the entry that a member must sync at once, or 0. A primary does not know which
+// of the entries that it has inherited brought migrated keys, so a member that is about to join
+// syncs them all. One that is in sync has synced those keys before, and a full sync ends on disk.
+func (m *Machine) mustSecure(f *follower) uint64 {
+	p := m.primary
+	if _, inSync := m.shard.InSyncReplica(f.id); inSync || f.syncID != 0 || !m.urgentSyncs {
+		return p.secureWanted
+	}
+	return max(p.secureWanted, p.tail)
+}
 
 // WantSynced makes the primary ask its replicas to sync the mutations up to a number. Zero stops
 // asking.
@@ -67,11 +82,13 @@ func (m *Machine) WantSynced(number uint64) {
 }
 
 // WantSecured is WantSynced for a migration. The cluster must have format level 4. No replica
-// joins the in-sync set before it has answered, or while more says that a later request will come.
+// joins the in-sync set before it has answered. more says that migrated keys lie beyond the number,
+// and keeps all replicas from joining until a later call covers those keys.
 func (m *Machine) WantSecured(number uint64, more bool) {
 	if p := m.primary; p != nil {
 		p.beaconWanted = p.beaconWanted || number > p.secureWanted
-		p.secureWanted, p.secureMore = number, more
+		p.secureWanted = number
+		p.secureMore = more
 	}
 }
 
@@ -90,10 +107,12 @@ func (m *Machine) announceCommit() {
 	p := m.primary
 	for _, f := range p.others {
 		applicable := min(m.commitNotice(), f.match)
+		follows := f.matched && f.fullSync == nil && !f.silent()
 		switch {
-		case !f.matched || f.fullSync != nil || f.silent() || p.yielded || applicable <= f.applied:
+		case !follows || p.yielded || applicable <= f.applied:
 		case p.applyWanted && f.prompted < applicable:
-			f.announced, f.prompted = m.commitNotice(), applicable
+			f.announced = m.commitNotice()
+			f.prompted = applicable
 			m.send(f.id, &message{kind: messageBeacon, stamp: p.stamp, committed: m.commitNotice()})
 		case f.announced >= applicable:
 		case !f.batching.noticeDue(m.now) || f.sent != f.match:
@@ -109,27 +128,35 @@ func (m *Machine) announceCommit() {
 
 // askForSync accompanies each beacon, so that a lost request is repeated.
 func (m *Machine) askForSync(f *follower) {
-	switch p := m.primary; {
-	case f.matched && f.secured() < p.secureWanted:
-		m.send(f.id, &message{kind: messageSync, stamp: p.stamp, synced: max(p.secureWanted, p.syncWanted), urgent: true})
+	switch p, secure := m.primary, m.mustSecure(f); {
+	case f.matched && f.secured() < secure:
+		m.send(f.id, &message{kind: messageSync, stamp: p.stamp, synced: max(secure, p.syncWanted), urgent: true})
 	case f.synced < p.syncWanted:
 		m.send(f.id, &message{kind: messageSync, stamp: p.stamp, synced: p.syncWanted})
 	}
 }
 
 // handleSynced records how far a replica has synced.
-func (p *primaryState) handleSynced(from wire.NodeID, boot uint64, answer *message) {
+func (m *Machine) handleSynced(from wire.NodeID, boot uint64, answer *message) {
+	p := m.primary
 	if f := p.follower(from); f != nil && p.owned && boot == f.boot && answer.syncID == f.syncID {
-		if f.synced = max(f.synced, answer.synced); answer.synced == 0 {
-			f.declined = max(f.declined, p.secureWanted)
+		f.synced = max(f.synced, answer.synced)
+		if answer.synced == 0 {
+			f.declined = max(f.declined, m.mustSecure(f))
 		}
 	}
+}
+
+// matchesUpTo reports whether the node is a replica with complete data, whose log is known to match
+// the primary's up to a number.
+func (m *Machine) matchesUpTo(number uint64) bool {
+	return m.primary == nil && !m.incomplete && m.replica.matched && m.replica.match >= number
 }
 
 // SyncWanted returns the end of a replica's matching log, if the primary has asked it to sync.
 func (m *Machine) SyncWanted() (Position, bool) {
 	r := &m.replica
-	if m.primary != nil || m.incomplete || r.syncWanted == 0 || !r.matched || r.match < r.syncWanted {
+	if r.syncWanted == 0 || !m.matchesUpTo(r.syncWanted) {
 		return Position{}, false
 	}
 	return m.log.at(r.match)
@@ -145,7 +172,8 @@ func (m *Machine) AnswerUrgentSync(keepsLog bool) (sync bool) {
 	if _, ready := m.SyncWanted(); !ready {
 		return false
 	}
-	if r.syncUrgent = false; !keepsLog {
+	r.syncUrgent = false
+	if !keepsLog {
 		m.send(m.shard.Primary, &message{kind: messageSynced, stamp: r.stamp, syncID: r.syncID})
 	}
 	return keepsLog
@@ -155,7 +183,7 @@ func (m *Machine) AnswerUrgentSync(keepsLog bool) (sync bool) {
 // unless the log no longer contains it.
 func (m *Machine) Synced(p Position) {
 	r := &m.replica
-	if m.primary != nil || m.incomplete || !r.matched || p.Number > r.match || !m.log.has(p) {
+	if !m.matchesUpTo(p.Number) || !m.log.has(p) {
 		return
 	}
 	if r.syncWanted <= p.Number {

@@ -34,7 +34,8 @@ type batching struct {
 
 // onAck records the round trip of a message with entries.
 func (b *batching) onAck(roundTrip time.Duration) {
-	if b.latest = roundTrip; b.fastest == 0 || roundTrip < b.fastest {
+	b.latest = roundTrip
+	if b.fastest == 0 || roundTrip < b.fastest {
 		b.fastest = roundTrip
 	}
 }
@@ -44,7 +45,9 @@ func (b *batching) onBeat() { b.fastest = b.latest }
 
 // onEntriesSent records a message with entries, which carries the commit point too.
 func (b *batching) onEntriesSent(now, committedAt time.Duration) {
-	b.sentAt, b.backToBack, b.noticeAt = now, now-committedAt < b.noticeDelay(), 0
+	b.backToBack = now-committedAt < b.noticeDelay()
+	b.sentAt = now
+	b.noticeAt = 0
 }
 
 // entriesWait reports whether unsent entries of the given size wait for the acknowledgement of
@@ -61,7 +64,8 @@ func (b *batching) noticeDelay() time.Duration { return min(b.latest, nearby) }
 // waited long enough for the next entry.
 func (b *batching) noticeDue(now time.Duration) bool {
 	if b.noticeAt == 0 {
-		if b.noticeAt = now; b.backToBack {
+		b.noticeAt = now
+		if b.backToBack {
 			b.noticeAt += b.noticeDelay()
 		}
 	}

@@ -26,7 +26,10 @@ func (m *Machine) Busy(now time.Duration, from wire.NodeID, boot uint64) bool {
 	}
 	// The replica has yet to read what it was sent, so resending would only fill the stream's
 	// queue. If it is not in sync, commits stop waiting for it at the next beat.
-	f.missed, f.steady, f.resendAt = 0, 0, now+m.options.beat()
+	f.resendAt = now + m.options.beat()
+	f.missed = 0
+	f.steady = 0
+	f.stalls.onStored()
 	return true
 }
 

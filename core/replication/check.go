@@ -22,7 +22,8 @@ func (m *Machine) CheckStep() error {
 		return fmt.Errorf("replication: the applied position %v is not in the log: %v", m.applied, m)
 	}
 	if m.committed > last.Number || m.durable > last.Number {
-		return fmt.Errorf("replication: the log ends at %v, %d is committed and %d durable", last, m.committed, m.durable)
+		return fmt.Errorf("replication: the log ends at %v, %d is committed and %d durable",
+			last, m.committed, m.durable)
 	}
 	p := m.primary
 	if p == nil {
@@ -31,18 +32,20 @@ func (m *Machine) CheckStep() error {
 	switch {
 	case m.shard.Primary != m.start.Self:
 		return fmt.Errorf("replication: %v serves, the primary is %v", m.start.Self, m.shard.Primary)
-	case m.applied != last || m.incomplete && m.entitled():
+	case m.applied != last || (m.incomplete && m.entitled()):
 		return fmt.Errorf("replication: the primary has applied %v of %v, incomplete %t", m.applied, last, m.incomplete)
 	}
 	if len(p.others) != len(m.shard.Members)-1 {
-		return fmt.Errorf("replication: the primary follows %d of %d other members", len(p.others), len(m.shard.Members)-1)
+		return fmt.Errorf("replication: the primary follows %d of %d other members",
+			len(p.others), len(m.shard.Members)-1)
 	}
 	for _, f := range p.others {
 		if _, counts := m.counted(f.id); counts && f.fullSync != nil {
 			return fmt.Errorf("replication: member %v gets a full sync, but counts as in sync", f.id)
 		}
 		if f.matched && (f.durable > f.match || f.match > f.sent || f.sent > last.Number) {
-			return fmt.Errorf("replication: member %v has durable %d, match %d, sent %d of %v", f.id, f.durable, f.match, f.sent, last)
+			return fmt.Errorf("replication: member %v has durable %d, match %d, sent %d of %v",
+				f.id, f.durable, f.match, f.sent, last)
 		}
 	}
 	return nil
@@ -53,7 +56,7 @@ func (m *Machine) AwaitsProposal() bool {
 	if m.primary != nil {
 		return m.primary.proposing
 	}
-	return m.replica.proposing && !m.bootReused || m.migration.proposing
+	return (m.replica.proposing && !m.bootReused) || m.migration.proposing
 }
 
 // Shard returns the node's shard in the last configuration given to Follow. The caller must not
@@ -71,7 +74,8 @@ func (m *Machine) CommittedAt() Position {
 // the in-memory log, it can compare only the number.
 func (m *Machine) Passed(p Position) bool {
 	base := m.log.base
-	return !m.incomplete && (p.Number < base.Number || p.Number == base.Number && base.Epoch == 0 || m.log.has(p))
+	beforeLog := p.Number < base.Number || (p.Number == base.Number && base.Epoch == 0)
+	return !m.incomplete && (beforeLog || m.log.has(p))
 }
 
 // IntactSince reports whether this boot still has everything that the node acknowledged in the boot
@@ -84,19 +88,24 @@ func (m *Machine) IntactSince(listed topology.InSyncReplica) bool {
 func (m *Machine) String() string {
 	var b strings.Builder
 	last := m.log.last()
-	fmt.Fprintf(&b, "member %s boot %d, intact since %d: epoch %d revision %d, log %v to %v, applied %v, committed %d, durable %d, incomplete %t\n", short(m.start.Self), m.start.Boot,
-		m.start.Since, m.shard.Epoch, m.shard.Revision, m.log.base, last, m.applied, m.committed, m.stored(last.Number), m.incomplete)
+	fmt.Fprintf(&b, "member %s boot %d, intact since %d: epoch %d revision %d, log %v to %v, applied %v, "+
+		"committed %d, durable %d, incomplete %t\n", short(m.start.Self), m.start.Boot,
+		m.start.Since, m.shard.Epoch, m.shard.Revision, m.log.base, last, m.applied, m.committed, m.stored(last.Number),
+		m.incomplete)
 	p := m.primary
 	if p == nil {
 		r := &m.replica
-		fmt.Fprintf(&b, "  replica of %s: matched %t up to %d, full sync %d page %d, quiet for %d beats, yielded %t, proposing itself %t\n", short(m.shard.Primary), r.matched, r.match,
+		fmt.Fprintf(&b, "  replica of %s: matched %t up to %d, full sync %d page %d, quiet for %d beats, "+
+			"yielded %t, proposing itself %t\n", short(m.shard.Primary), r.matched, r.match,
 			r.syncID, r.pages, r.quiet, r.yielded, r.proposing)
 		return b.String()
 	}
-	fmt.Fprintf(&b, "  primary: serves %t, owns its epoch %t, in sync %s, joining %s, proposing %t, writes paused %t\n", m.Serves(), p.owned, inSyncNames(m.inSyncSet()), inSyncNames(p.adding),
+	fmt.Fprintf(&b, "  primary: serves %t, owns its epoch %t, in sync %s, joining %s, proposing %t, writes paused %t\n",
+		m.Serves(), p.owned, inSyncNames(m.inSyncSet()), inSyncNames(p.adding),
 		p.proposing, m.WritesPaused())
 	for _, f := range p.others {
-		fmt.Fprintf(&b, "  member %s boot %d: probed %t, matched %t, match %d, durable %d, sent %d, in full sync %t, needs full sync %t, missed %d\n", short(f.id), f.boot, f.probed, f.matched,
+		fmt.Fprintf(&b, "  member %s boot %d: probed %t, matched %t, match %d, durable %d, sent %d, "+
+			"in full sync %t, needs full sync %t, missed %d\n", short(f.id), f.boot, f.probed, f.matched,
 			f.match, f.durable, f.sent, f.fullSync != nil, f.needsFullSync, f.missed)
 	}
 	return b.String()

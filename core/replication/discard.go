@@ -9,8 +9,8 @@ package replication
 type coverage struct {
 	// sinceEpoch is the earliest epoch from which it has them all, or 0 while it is not in sync.
 	sinceEpoch uint64
-	// fork is the position at which it last began a new history, or may have. It has everything up
-	// to there.
+	// fork is the position at which it last began a new history, or may have. Of that position's
+	// epoch it has only the entries up to there.
 	fork Position
 	// began is set if this boot began that history.
 	began bool
@@ -18,16 +18,18 @@ type coverage struct {
 
 // covers reports whether the history has every committed entry of a log that ends at p.
 func (c coverage) covers(p Position) bool {
-	return p.Epoch > 0 && (c.sinceEpoch > 0 && p.Epoch >= c.sinceEpoch ||
-		p.Epoch == c.fork.Epoch && p.Number <= c.fork.Number)
+	inCoveredEpoch := c.sinceEpoch > 0 && p.Epoch >= c.sinceEpoch
+	beforeFork := p.Epoch == c.fork.Epoch && p.Number <= c.fork.Number
+	return p.Epoch > 0 && (inCoveredEpoch || beforeFork)
 }
 
-// updateCoverage is called after each new configuration.
+// updateCoverage is called after each new configuration. A member's coverage begins when it is
+// complete, stays the same while it is, and ends when it is not.
 func (m *Machine) updateCoverage() {
 	switch last := m.log.last(); {
 	case !m.complete():
 		m.coverage = coverage{}
-	case m.coverage.sinceEpoch > 0:
+	case m.coverage.sinceEpoch > 0: // it has been complete ever since
 	case len(m.shard.InSync) == 1 && last.Epoch > 0:
 		// An earlier boot may have been chosen with a short log, and have ended before it began the
 		// new history. Other members may then have more of the log's last epoch.
@@ -40,12 +42,17 @@ func (m *Machine) updateCoverage() {
 // sendCovered precedes the first page of a full sync if the primary covers the replica's data.
 func (m *Machine) sendCovered(f *follower) {
 	if f.pages == 0 && m.coverage.covers(f.reported) {
-		m.send(f.id, &message{kind: messageSync, stamp: m.primary.stamp, syncID: f.syncID, synced: m.primary.syncWanted})
+		m.send(f.id, &message{
+			kind: messageSync, stamp: m.primary.stamp, syncID: f.syncID, synced: m.primary.syncWanted,
+		})
 	}
 }
 
 // mayDiscard reports whether the replica may erase its data for the full sync with this number.
 func (m *Machine) mayDiscard(syncID uint64) bool {
-	return m.incomplete || m.applied.Epoch == m.shard.Epoch || m.replica.covered == syncID ||
-		m.start.MayDiscard == nil || m.start.MayDiscard()
+	primaryHasData := m.applied.Epoch == m.shard.Epoch || m.replica.covered == syncID
+	if m.incomplete || primaryHasData {
+		return true
+	}
+	return m.start.MayDiscard == nil || m.start.MayDiscard()
 }

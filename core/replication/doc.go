@@ -60,7 +60,8 @@
 //     earlier boot or epoch do not count, and the member must have answered since the shard's
 //     revision last changed. When the member has kept up for a while, commits start to wait for it,
 //     because it could otherwise never catch up under constant writes. A member leaves the set
-//     before a full sync erases its data, and rejoins only when the full sync is on its disk.
+//     before a full sync erases its data, and rejoins only when the full sync is on its disk. One
+//     that catches up by entries first syncs those that may have brought migrated keys.
 //   - R8. Membership in the set belongs to one boot. A later boot that may have lost the tail of
 //     its log is not in sync, whatever the configuration says. A primary in that state says so at
 //     once, and a replica takes over. Every node waits a grace period after it starts. The
@@ -111,6 +112,8 @@
 //	primary.go            the primary: commit point, lease, beacons
 //	follower.go           the primary's progress of each replica, and what it sends
 //	in_sync.go            changes to the in-sync set
+//	stalls.go             a replica whose disk hangs, or that falls silent repeatedly
+//	hanging_sync.go       a primary whose disk hangs
 //	handover.go           manual failover; a primary that stops or cannot write
 //	standing.go           a replica that stops or cannot write
 //	full_sync.go          sending the whole dataset

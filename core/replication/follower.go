@@ -62,19 +62,25 @@ type follower struct {
 	// reach the commit point and join. (R7)
 	awaited bool
 	// heard is what the member last said about itself.
-	heard heardStanding
+	heard  heardStanding
+	stalls stalls
 }
 
 func (f *follower) silent() bool { return f.missed > beats }
 
+// has reports whether the member is known to have the entries up to a number.
+func (f *follower) has(number uint64) bool { return f.matched && f.match >= number }
+
 // waits reports whether an acknowledgement is outstanding.
 func (f *follower) waits() bool {
-	return f.probed && (!f.matched || f.sent > f.match || f.fullSync != nil && f.pages > f.fullSync.first)
+	pagesInFlight := f.fullSync != nil && f.pages > f.fullSync.first
+	return f.probed && (!f.matched || f.sent > f.match || pagesInFlight)
 }
 
 // followerDeadline returns when the primary next has something to send to a member.
 func (m *Machine) followerDeadline(f *follower) time.Duration {
-	if f.silent() || f.parted != nil { // the next answer makes room for more parts
+	// The next answer makes room for more parts.
+	if f.silent() || f.parted != nil || m.primary.ownSync.aside {
 		return Never
 	}
 	deadline := m.pageDue(f)
@@ -90,19 +96,24 @@ func (m *Machine) followerDeadline(f *follower) time.Duration {
 // handleState processes a replica's state message, which is its acknowledgement.
 func (m *Machine) handleState(from wire.NodeID, boot uint64, answer *message) {
 	f := m.primary.follower(from)
-	if f == nil || boot < f.boot || boot == f.boot && answer.moves < f.moves {
+	if f == nil || boot < f.boot || (boot == f.boot && answer.moves < f.moves) {
 		return
 	}
 	if !m.primary.owned {
 		m.recordMemberLog(f, boot, answer)
 		return
 	}
-	// R7: earlier acknowledgements no longer count. A member that forgets having matched has
-	// restarted under the same boot number, from an older copy of its directory.
-	if boot > f.boot || answer.moves > f.moves || f.matched && !answer.matched && answer.stamp > f.confirmed {
+	// A member that forgets having matched has restarted under the same boot number, from an older
+	// copy of its directory.
+	forgotMatch := f.matched && !answer.matched && answer.stamp > f.confirmed
+	if boot > f.boot || answer.moves > f.moves || forgotMatch {
+		// R7: earlier acknowledgements no longer count.
 		m.Marks.HitIf(f.boot > 0, marks.ReplicaRestarted)
 		f.stopFullSync()
-		*f = follower{id: f.id, boot: boot, since: answer.since, moves: answer.moves, confirmed: f.confirmed, heard: f.heard.since(boot)}
+		*f = follower{
+			id: f.id, boot: boot, since: answer.since, moves: answer.moves, confirmed: f.confirmed,
+			heard: f.heard.since(boot),
+		}
 	}
 	f.missed = 0
 	f.confirmed = max(f.confirmed, answer.stamp)
@@ -120,10 +131,17 @@ func (m *Machine) handleState(from wire.NodeID, boot uint64, answer *message) {
 		m.probe(f, answer)
 		return
 	}
-	if _, known := m.log.at(answer.match); !answer.matched || answer.match < f.match || !known || answer.durable > answer.match {
-		return // a stale or impossible answer
+	_, known := m.log.at(answer.match)
+	stale := !answer.matched || answer.match < f.match
+	impossible := !known || answer.durable > answer.match
+	if !stale && !impossible {
+		m.handleAck(f, answer)
 	}
-	if answer.match > f.match || f.fullSync != nil && answer.pages > f.fullSync.first {
+}
+
+// handleAck records the progress of a replica whose log matches, and advances the commit point.
+func (m *Machine) handleAck(f *follower, answer *message) {
+	if answer.match > f.match || (f.fullSync != nil && answer.pages > f.fullSync.first) {
 		f.resendAt = m.now + m.options.beat()
 	}
 	if answer.match > f.match {
@@ -132,11 +150,17 @@ func (m *Machine) handleState(from wire.NodeID, boot uint64, answer *message) {
 	if listed, ok := m.shard.InSyncReplica(f.id); ok && !f.matched && listed.Boot < f.boot {
 		m.primary.beatAt = m.now // writes wait for its entry, so review the set at once
 	}
+	if answer.durable > f.durable {
+		f.stalls.onStored()
+	}
 	f.matched = true
-	f.match, f.durable = max(f.match, answer.match), max(f.durable, answer.durable)
-	f.sent, f.applied = max(f.sent, f.match), max(f.applied, answer.applied.Number)
+	f.match = max(f.match, answer.match)
+	f.durable = max(f.durable, answer.durable)
+	f.sent = max(f.sent, f.match)
+	f.applied = max(f.applied, answer.applied.Number)
 	sending := f.fullSync
-	if f.received(answer.pages, m.log.largeBytes()); f.fullSync != sending {
+	f.received(answer.pages, m.log.largeBytes())
+	if f.fullSync != sending {
 		m.reportFullSyncSent(f, sending)
 	}
 	m.commit()
@@ -151,14 +175,17 @@ func (m *Machine) probe(f *follower, answer *message) {
 	}
 	switch {
 	case m.log.has(answer.end):
-		f.probed, f.sent = true, answer.end.Number
+		f.probed = true
+		f.sent = answer.end.Number
 	case m.log.has(answer.applied):
-		f.probed, f.sent = true, answer.applied.Number
+		f.probed = true
+		f.sent = answer.applied.Number
 	default:
 		f.needsFullSync = true
 		return
 	}
-	f.match, f.resendAt = f.sent, m.now // send at once, to learn whether its log matches
+	f.match = f.sent
+	f.resendAt = m.now // send at once, to learn whether its log matches
 	m.report(step.PartialSync, f.id, numberField("replica_offset", f.sent), numberField("offset", m.log.last().Number))
 }
 
@@ -168,16 +195,21 @@ func (m *Machine) replicateTo(f *follower) {
 	if c := f.fullSync; c != nil && c.first == 0 && len(c.pages) == 0 {
 		// The first page will include these entries. The replica ignores them until then, so they
 		// would fill the window and keep that page from ever being produced.
-		f.match, f.sent = m.log.last().Number, m.log.last().Number
+		f.match = m.log.last().Number
+		f.sent = f.match
 	}
-	// It was away for too long.
-	if _, known := m.log.at(f.match); f.probed && !known || f.fullSync != nil && f.silent() {
+	_, inBacklog := m.log.at(f.match)
+	leftBehind := f.probed && !inBacklog
+	syncStalled := f.fullSync != nil && f.silent()
+	if leftBehind || syncStalled {
 		m.Marks.HitIf(f.fullSync != nil, marks.FullSyncAbandoned)
 		if f.fullSync != nil {
 			m.reportFullSyncAbandoned(f)
 		}
 		f.stopFullSync()
-		f.probed, f.needsFullSync, f.parted = false, true, nil
+		f.probed = false
+		f.needsFullSync = true
+		f.parted = nil
 	}
 	if f.silent() {
 		f.parted = nil
@@ -194,7 +226,8 @@ func (m *Machine) replicateTo(f *follower) {
 	}
 	if f.waits() && m.now >= f.resendAt {
 		m.Marks.HitIf(f.sent > f.match, marks.EntriesResent)
-		f.sent, f.resendAt = f.match, m.now+m.options.beat()
+		f.resendAt = m.now + m.options.beat()
+		f.sent = f.match
 		if f.fullSync != nil {
 			f.pages = f.fullSync.first
 		}
@@ -243,7 +276,8 @@ func (m *Machine) sendEntries(f *follower, end uint64) {
 				break
 			}
 			frame.data = appendEntryHeader(frame.data, after, e.Position, large.size)
-			f.sent, f.announced = e.Number, m.commitNotice()
+			f.announced = m.commitNotice()
+			f.sent = e.Number
 			m.sendData(f, &frame, large.pieces)
 			return
 		}
@@ -251,15 +285,19 @@ func (m *Machine) sendEntries(f *follower, end uint64) {
 			break
 		}
 		frame.data = appendEntry(frame.data, after, e)
-		after, f.sent = e.Position, e.Number
+		after = e.Position
+		f.sent = e.Number
 	}
-	m.entries, f.announced = frame.data, m.commitNotice()
+	f.announced = m.commitNotice()
+	m.entries = frame.data
 	m.sendData(f, &frame, nil)
 }
 
 // keepsUp reports whether a replica's log has matched in this epoch and lags only a little. (R7)
 func (m *Machine) keepsUp(f *follower) bool {
-	return f.matched && f.fullSync == nil && !f.silent() && !f.heard.leaves() && m.log.since(f.match) <= m.options.Lag/8
+	follows := f.matched && f.fullSync == nil
+	fit := !f.stalled() && !f.heard.leaves()
+	return follows && fit && m.log.since(f.match) <= m.options.Lag/8
 }
 
 const (
@@ -273,8 +311,10 @@ const (
 // await decides whether commits wait for a replica that is about to join the set. Otherwise, under
 // constant writes, the commit point would always be ahead of its last acknowledgement.
 func (m *Machine) await(f *follower) {
-	f.awaited = f.steady >= steadyBeats && f.missed <= awaitedBeats && m.log.since(f.match) <= uint64(m.options.Scale.Of(awaitedLag)) && len(m.shard.InSync) < topology.MaxInSync
-	f.awaited = f.awaited && !m.acksSuspended // it cannot join then: see canJoin
+	steady := f.steady >= steadyBeats && f.missed <= awaitedBeats
+	nearEnd := m.log.since(f.match) <= uint64(m.options.Scale.Of(awaitedLag))
+	mayJoin := len(m.shard.InSync) < topology.MaxInSync && !m.acksSuspended // see canJoin
+	f.awaited = steady && nearEnd && mayJoin && !m.onProbation(f)
 }
 
 // canJoin reports whether a replica has every committed entry and so may join the set. Until a new
@@ -290,7 +330,7 @@ func (m *Machine) canJoin(f *follower) bool {
 		// node saw as one revision. Only its answer to a later message shows that.
 		return false
 	}
-	if m.primary.secureMore || f.secured() < m.primary.secureWanted {
+	if m.primary.secureMore || f.secured() < m.mustSecure(f) {
 		// Once promoted, it could lose migrated keys of any age in a power loss.
 		return false
 	}

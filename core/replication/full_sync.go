@@ -52,7 +52,8 @@ func (m *Machine) beginFullSync(f *follower) {
 	m.primary.fullSyncs++
 	last := m.log.last().Number
 	*f = follower{
-		id: f.id, boot: f.boot, since: f.since, moves: f.moves, confirmed: f.confirmed, missed: f.missed, reported: f.reported, probed: true, match: last, sent: last, resendAt: m.now + m.options.beat(),
+		id: f.id, boot: f.boot, since: f.since, moves: f.moves, confirmed: f.confirmed, missed: f.missed,
+		reported: f.reported, probed: true, match: last, sent: last, resendAt: m.now + m.options.beat(),
 		syncID: m.primary.fullSyncs, fullSync: &fullSync{pace: step.Pace{Pause: pagePause}, began: m.now},
 	}
 }
@@ -68,10 +69,12 @@ func (f *follower) stopFullSync() {
 // unacknowledged, and while entries are unsent, so that pages never make the replica lag.
 func (m *Machine) pageDue(f *follower) time.Duration {
 	c := f.fullSync
-	if m.withholds {
+	if m.withholds || c == nil || c.done {
 		return Never
 	}
-	if c == nil || c.done || f.pages < c.first+uint64(len(c.pages)) || c.full(m.options.Window/2) || f.sent < m.log.last().Number || m.log.since(f.match) > uint64(m.options.Window) {
+	pagesWait := f.pages < c.first+uint64(len(c.pages)) || c.full(m.options.Window/2)
+	entriesWait := f.sent < m.log.last().Number || m.log.since(f.match) > uint64(m.options.Window)
+	if pagesWait || entriesWait {
 		return Never
 	}
 	return c.pace.Due(m.commands)
@@ -102,7 +105,8 @@ func (m *Machine) sendPage(f *follower) bool {
 			c.cursor = m.node.Copy()
 		}
 		page := syncPage{after: m.log.last(), data: c.cursor.Page(c.room(), m.options.Frame)}
-		c.pages, c.done = append(c.pages, page), c.cursor.Done()
+		c.done = c.cursor.Done()
+		c.pages = append(c.pages, page)
 		if c.done {
 			c.cursor.Close()
 			c.cursor = nil
@@ -131,7 +135,8 @@ func (m *Machine) sendPage(f *follower) bool {
 // room returns a spare page buffer, or nil.
 func (c *fullSync) room() (room []byte) {
 	if last := len(c.spare) - 1; last >= 0 {
-		room, c.spare = c.spare[last], c.spare[:last]
+		room = c.spare[last]
+		c.spare = c.spare[:last]
 	}
 	return room
 }
@@ -156,7 +161,8 @@ func (f *follower) received(pages uint64, largeBytes int) {
 			c.spare = append(c.spare, data[:0])
 		}
 		c.pages[0] = syncPage{}
-		c.pages, c.first = c.pages[1:], c.first+1
+		c.pages = c.pages[1:]
+		c.first++
 	}
 	f.pages = max(f.pages, c.first)
 	if c.done && len(c.pages) == 0 {

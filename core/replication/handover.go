@@ -32,11 +32,10 @@ func (m *Machine) HandOver(successor wire.NodeID) error {
 		return ErrNotPrimary
 	}
 	f := m.primary.follower(successor)
-	listed, ok := m.shard.InSyncReplica(successor)
 	switch {
 	case !m.primary.successor.IsZero():
 		return ErrBusy
-	case f == nil || !ok || !f.matched || listed.Boot < f.since || f.heard.leaves():
+	case f == nil || !m.isIntact(f) || f.heard.leaves():
 		return ErrNotInSync
 	}
 	m.beginHandOver(successor, "the replica asked for it")
@@ -46,7 +45,8 @@ func (m *Machine) HandOver(successor wire.NodeID) error {
 func (m *Machine) beginHandOver(successor wire.NodeID, why string) {
 	m.Marks.Hit(marks.HandoverBegun)
 	m.report(step.HandingOver, successor, reasonField(why))
-	m.primary.successor, m.primary.giveUpAt = successor, m.now+handoverBeats*m.options.beat()
+	m.primary.giveUpAt = m.now + handoverBeats*m.options.beat()
+	m.primary.successor = successor
 }
 
 // Resign hands over to the best replica, as HandOver does, and logs why. It returns nil if a
@@ -69,12 +69,11 @@ func (m *Machine) Resign(now time.Duration, why string) error {
 	var best *follower
 	err := ErrNoSuccessor
 	for _, f := range p.others {
-		if f.silent() || f.heard.fitness != Fit || f.heard.rank == unranked || m.hasFailed(f.id) {
+		if !m.isWilling(f) {
 			continue
 		}
 		err = ErrNotInSync
-		listed, ok := m.shard.InSyncReplica(f.id)
-		if ok && f.matched && listed.Boot >= f.since && (best == nil || f.succeedsBefore(best)) {
+		if m.isIntact(f) && (best == nil || f.succeedsBefore(best)) {
 			best = f
 		}
 	}
@@ -84,6 +83,17 @@ func (m *Machine) Resign(now time.Duration, why string) error {
 	}
 	m.beginHandOver(best.id, why)
 	return nil
+}
+
+// isWilling reports whether a replica is alive and fit, and takes over automatically.
+func (m *Machine) isWilling(f *follower) bool {
+	return !f.silent() && f.heard.fitness == Fit && f.heard.rank != unranked && !m.hasFailed(f.id)
+}
+
+// isIntact reports whether a replica is in sync, and has lost nothing since it joined the set.
+func (m *Machine) isIntact(f *follower) bool {
+	listed, ok := m.shard.InSyncReplica(f.id)
+	return ok && f.matched && listed.Boot >= f.since
 }
 
 // succeedsBefore reports whether a replica is a better successor than another.
@@ -111,7 +121,9 @@ func (m *Machine) advanceHandOver() {
 			why = "the replica has left the in-sync set"
 		}
 		m.report(step.HandoverFailed, p.successor, reasonField(why))
-		p.successor, p.yielded = wire.NodeID{}, false // answers to new beacons renew the lease
+		// Answers to new beacons renew the lease.
+		p.successor = wire.NodeID{}
+		p.yielded = false
 		p.resignAt = m.now + handoverBeats*m.options.beat()
 		return
 	}
@@ -123,14 +135,15 @@ func (m *Machine) advanceHandOver() {
 	}
 	// The primary first commits its log, so that every client gets its reply. A stalled one cannot.
 	// Its successor commits those entries instead, and their clients see an unknown outcome.
-	uncommitted := m.withholds || m.committed < m.log.last().Number && m.fitness != Stalled
+	uncommitted := m.withholds || (m.committed < m.log.last().Number && m.fitness != Stalled)
 	if f == nil || f.match < m.log.last().Number || uncommitted {
 		return
 	}
 	m.Marks.HitIf(!p.yielded, marks.HandoverYielded)
 	// Each yield gives up the lease again, because the answers to an entry that the node itself has
 	// made since the last one, such as a purge, may have renewed it.
-	p.yielded, p.leaseFloor = true, p.stamp
+	p.yielded = true
+	p.leaseFloor = p.stamp
 	m.send(f.id, &message{kind: messageYield, stamp: m.primary.stamp, since: m.start.Since})
 }
 

@@ -20,7 +20,7 @@ func (p Position) String() string { return fmt.Sprintf("%d/%d", p.Epoch, p.Numbe
 // before reports whether a log that ends at p is less up to date than one that ends at other.
 // Epochs are compared first, because each epoch begins with everything committed in earlier ones.
 func (p Position) before(other Position) bool {
-	return p.Epoch < other.Epoch || p.Epoch == other.Epoch && p.Number < other.Number
+	return p.Epoch < other.Epoch || (p.Epoch == other.Epoch && p.Number < other.Number)
 }
 
 // Entry holds the mutations of one step of the primary. A Machine treats them as opaque bytes.
@@ -92,7 +92,10 @@ func (h *history) bytes() uint64 { return h.end() - h.baseEnd }
 // reset drops all entries and continues the history after base.
 func (h *history) reset(base Position) {
 	h.baseEnd = h.end()
-	h.base, h.entries, h.block, h.large = base, nil, nil, nil
+	h.base = base
+	h.entries = nil
+	h.block = nil
+	h.large = nil
 }
 
 func (h *history) largeBytes() int { return h.scale.Of(largeBytes) }
@@ -206,7 +209,8 @@ func (h *history) since(number uint64) uint64 {
 func (h *history) trim(number, bytes uint64) {
 	first := 0
 	for first < len(h.entries) && h.entries[first].Number <= number && h.end()-h.baseEnd > bytes {
-		h.base, h.baseEnd = h.entries[first].Position, h.entries[first].end
+		h.base = h.entries[first].Position
+		h.baseEnd = h.entries[first].end
 		h.entries[first] = logEntry{}
 		first++
 	}
@@ -226,7 +230,8 @@ func (h *history) check() error {
 		if e.Number <= before.Number || e.end != end+size+entryCost {
 			return fmt.Errorf("replication: entry %v cannot follow %v", e.Position, before)
 		}
-		before, end = e.Position, e.end
+		before = e.Position
+		end = e.end
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ import (
 // reviewInSync proposes a new in-sync set if one is needed. It runs at each beat.
 func (m *Machine) reviewInSync() {
 	p := m.primary
-	if p.proposing || p.yielded || len(p.others) == 0 && m.entitled() {
+	if p.proposing || p.yielded || (len(p.others) == 0 && m.entitled()) {
 		return
 	}
 	if !p.owned {
@@ -62,9 +62,9 @@ func (m *Machine) wanted() (next, joining []topology.InSyncReplica) {
 				joining = append(joining, listed)
 				next = append(next, listed)
 			}
-		// R8: it lacks entries that it should have
-		case f.needsFullSync || f.boot > 0 && listed.Boot < f.since:
-		case m.releases(f), f.silent() || m.log.lag(f.match) > m.options.Lag && f.matched:
+		// R8: it lacks entries that it should have, so it leaves the set however few remain.
+		case f.needsFullSync || (f.boot > 0 && listed.Boot < f.since):
+		case m.releases(f), f.stalled() || (m.log.lag(f.match) > m.options.Lag && f.matched):
 			lagging = append(lagging, f.renew(listed))
 		default:
 			next = append(next, f.renew(listed))
@@ -95,11 +95,14 @@ func (m *Machine) proposeInSync(next, joining []topology.InSyncReplica) {
 	p := m.primary
 	before := p.adding
 	for _, listed := range joining {
-		p.adding = slices.DeleteFunc(slices.Clone(p.adding), func(c topology.InSyncReplica) bool { return c.Node == listed.Node })
+		p.adding = slices.DeleteFunc(slices.Clone(p.adding), func(c topology.InSyncReplica) bool {
+			return c.Node == listed.Node
+		})
 		p.adding = append(p.adding, listed)
 	}
 	p.proposing = true
 	if !m.propose(m.self(), next, false, func(bool) { p.proposing = false }) {
-		p.proposing, p.adding = false, before
+		p.proposing = false
+		p.adding = before
 	}
 }

@@ -44,7 +44,8 @@ func (m *Machine) estimateLoss() {
 // recordLoss counts the estimated loss if the new epoch makes this node the primary.
 func (m *Machine) recordLoss() {
 	if m.risked != nil && m.shard.Primary == m.start.Self {
-		m.takeovers, m.lastLoss = m.takeovers+1, *m.risked
+		m.takeovers++
+		m.lastLoss = *m.risked
 	}
 	m.risked = nil
 }

@@ -100,6 +100,8 @@ type Machine struct {
 	options Options
 	now     time.Duration
 	start   Start
+	// config is the current configuration, or nil.
+	config *topology.State
 	// shard is the node's shard in the current configuration. Its ID is zero until there is one.
 	shard topology.Shard
 	// log holds the entries that other members may need, and the tail that is not applied yet.
@@ -153,9 +155,13 @@ type Machine struct {
 	// passive disables automatic takeover.
 	passive bool
 	fitness Fitness
+	// required is the argument of SetRequired.
+	required int
 	// labeled is set once the cluster has enabled labels. Before that a member may run an earlier
 	// release, which neither sends nor understands a standing.
 	labeled bool
+	// urgentSyncs is set from format level 4 on, when every member answers an urgent sync request.
+	urgentSyncs bool
 	// term numbers this node's uninterrupted spells as primary.
 	term uint64
 	// proposal numbers the proposals, so that the outcome of a superseded one is ignored.
@@ -172,7 +178,9 @@ func New(node Node, options Options, start Start) (*Machine, error) {
 	if err := options.Check(); err != nil {
 		return nil, err
 	}
-	m := &Machine{node: node, options: options, now: start.Now, start: start, applied: start.Applied, incomplete: start.Void}
+	m := &Machine{
+		node: node, options: options, now: start.Now, start: start, applied: start.Applied, incomplete: start.Void,
+	}
 	m.log.scale = options.Scale
 	m.promised = start.Now // it may have answered a beacon just before the restart (R8)
 	if len(start.Log) == 0 {
@@ -186,7 +194,8 @@ func New(node Node, options Options, start Start) (*Machine, error) {
 	}
 	m.log.owns = false
 	m.start.Log = nil
-	m.durable, m.written = m.log.last().Number, NoDisk
+	m.durable = m.log.last().Number
+	m.written = NoDisk
 	return m, nil
 }
 
@@ -194,7 +203,8 @@ func New(node Node, options Options, start Start) (*Machine, error) {
 // because after a restart the node must not act on an older one in which it was alone.
 func (m *Machine) Follow(now time.Duration, state *topology.State) {
 	m.now = now
-	if m.checkBoot(state); m.bootReused {
+	m.checkBoot(state)
+	if m.bootReused {
 		m.stepDown()
 		m.shard = topology.Shard{}
 		return
@@ -202,7 +212,10 @@ func (m *Machine) Follow(now time.Duration, state *topology.State) {
 	defer m.updateCoverage()
 	shard, _ := state.ShardOf(m.start.Self)
 	before := m.shard
-	m.shard, m.labeled = shard, state.Labeled()
+	m.labeled = state.Labeled()
+	m.config = state
+	m.shard = shard
+	m.urgentSyncs = state.Format() >= topology.Format4
 	m.reportChanges(&before)
 	switch {
 	case shard.ID != before.ID && !before.ID.IsZero():
@@ -224,7 +237,8 @@ func (m *Machine) Follow(now time.Duration, state *topology.State) {
 	m.stepDown()
 	// A new primary's first beacon may have arrived before this configuration, and been dropped.
 	// The primary does not serve until it has an answer, so do not wait for its next beat.
-	m.replica = replica{beatAt: now + m.options.beat(), ackDue: shard.ID == before.ID && shard.Primary != before.Primary && m.inSync()}
+	failedOver := shard.ID == before.ID && shard.Primary != before.Primary
+	m.replica = replica{beatAt: now + m.options.beat(), ackDue: failedOver && m.inSync()}
 }
 
 // onShardChanged handles a move to another shard. The node discards its data, unless it is that
@@ -241,7 +255,10 @@ func (m *Machine) onShardChanged() {
 
 // forget drops the log and marks the data as incomplete.
 func (m *Machine) forget() {
-	m.incomplete, m.applied, m.committed, m.durable = true, Position{}, 0, 0
+	m.incomplete = true
+	m.applied = Position{}
+	m.committed = 0
+	m.durable = 0
 	m.start.Dumped = Position{}
 	m.log.reset(Position{})
 }
@@ -253,7 +270,9 @@ func (m *Machine) onRevised(before uint64) {
 		m.replica.proposing = false
 		m.Marks.HitIf(m.primary != nil, marks.InSyncChanged)
 		if m.primary != nil {
-			m.primary.proposing, m.primary.quorumSeen, m.primary.adding = false, true, nil
+			m.primary.proposing = false
+			m.primary.quorumSeen = true
+			m.primary.adding = nil
 			m.primary.revised = m.primary.stamp
 		}
 	}
@@ -312,7 +331,7 @@ func (m *Machine) Receive(now time.Duration, from wire.NodeID, boot uint64, payl
 		}
 	case message.kind == messageSynced:
 		if m.primary != nil {
-			m.primary.handleSynced(from, boot, &message)
+			m.handleSynced(from, boot, &message)
 		}
 	case message.kind == messageStanding:
 		if m.primary != nil {
@@ -329,12 +348,15 @@ func (m *Machine) Receive(now time.Duration, from wire.NodeID, boot uint64, payl
 func (m *Machine) Persisted(now time.Duration, p Position) {
 	m.now = now
 	known, ok := m.log.at(p.Number)
-	if p.Number <= m.durable || p.Number > m.log.last().Number || p.Epoch > 0 && (!ok || known != p) {
-		return // already known, or truncated since
+	replaced := p.Epoch > 0 && (!ok || known != p)
+	truncated := p.Number > m.log.last().Number || replaced
+	if p.Number <= m.durable || truncated {
+		return
 	}
 	m.durable = p.Number
 	m.replica.ackDue = true
 	if m.primary != nil {
+		m.primary.onOwnSync()
 		m.commit()
 	}
 }
@@ -400,7 +422,8 @@ func (m *Machine) SetMinimum(members int) { m.options.Minimum = min(max(members,
 // SetTakeover sets how many extra beats the node waits before an automatic takeover, and whether it
 // takes over automatically at all.
 func (m *Machine) SetTakeover(beats int, takesOver bool) {
-	m.takeoverDelay, m.passive = beats, !takesOver
+	m.takeoverDelay = beats
+	m.passive = !takesOver
 }
 
 // SetAlways sets whether a member acknowledges an entry only after syncing it (appendfsync always).
@@ -416,7 +439,7 @@ func (m *Machine) Written(number uint64) { m.written = number }
 // Congest applies backpressure to a full sync while the disk lags. A congested replica stops
 // acknowledging pages, and the primary sends at most maxPages beyond the acknowledged ones.
 func (m *Machine) Congest(congested bool) {
-	m.replica.ackDue = m.replica.ackDue || m.congested && !congested && m.replica.ackedPages < m.replica.pages
+	m.replica.ackDue = m.replica.ackDue || (m.congested && !congested && m.replica.ackedPages < m.replica.pages)
 	m.congested = congested
 }
 
@@ -438,13 +461,15 @@ func (m *Machine) Incomplete() bool { return m.incomplete }
 
 // Hears reports whether the node is a replica that has recently heard from its primary.
 func (m *Machine) Hears() bool {
-	return m.primary == nil && !m.shard.ID.IsZero() && m.replica.quiet <= beats && m.replica.stamp > 0
+	r := &m.replica
+	heardRecently := r.stamp > 0 && r.quiet <= beats && !r.abandoned
+	return m.primary == nil && !m.shard.ID.IsZero() && heardRecently
 }
 
 // Redundant reports whether the node is a replica whose data are incomplete, or whose primary has
 // them all and was alive a moment ago.
 func (m *Machine) Redundant() bool {
-	return m.primary == nil && (m.incomplete || m.replica.matched && m.now < m.announcedAt+redundantFor)
+	return m.primary == nil && (m.incomplete || (m.replica.matched && m.now < m.announcedAt+redundantFor))
 }
 
 // redundantFor is long enough for a replica to learn that it was forgotten, after which its primary
@@ -471,7 +496,8 @@ func (m *Machine) TakesOver() bool {
 // Follower is the primary's view of another member.
 type Follower struct {
 	Node wire.NodeID
-	// Has is the match index: the last mutation that the member is known to have.
+	// Has is the match index: the last mutation that the member is known to have. Unless Follows is
+	// set, it is only the position after which the primary sends entries.
 	Has uint64
 	// Follows is set if the member's log has matched and it is not in a full sync.
 	Follows bool
@@ -486,7 +512,12 @@ func (m *Machine) Followers() (followers []Follower) {
 	}
 	for _, f := range m.primary.others {
 		if f.boot > 0 && !f.silent() {
-			followers = append(followers, Follower{f.id, f.match, f.matched && f.fullSync == nil, m.now - min(max(f.confirmed, m.start.Now), m.now)})
+			// confirmed is longAgo before the first answer, and a stamp may be ahead of the clock.
+			heardAt := min(max(f.confirmed, m.start.Now), m.now)
+			follows := f.matched && f.fullSync == nil
+			followers = append(followers, Follower{
+				Node: f.id, Has: f.match, Follows: follows, Silence: m.now - heardAt,
+			})
 		}
 	}
 	return followers
@@ -514,7 +545,8 @@ func (m *Machine) send(to wire.NodeID, message *message) {
 	m.out = message.append(m.out[:0])
 	m.node.Send(to, m.out)
 	if max(cap(m.out), cap(m.entries)) > maxKept {
-		m.out, m.entries = nil, nil
+		m.out = nil
+		m.entries = nil
 	}
 }
 
@@ -529,7 +561,8 @@ func (m *Machine) propose(primary topology.InSyncReplica, inSync []topology.InSy
 	m.recordReasons(inSync, unclean)
 	number := m.proposal
 	change := topology.Reconfigure{
-		Shard: m.shard.ID, Epoch: m.shard.Epoch, Revision: m.shard.Revision, Primary: primary.Node, Since: m.start.Since, InSync: inSync, Unclean: unclean,
+		Shard: m.shard.ID, Epoch: m.shard.Epoch, Revision: m.shard.Revision, Primary: primary.Node,
+		Since: m.start.Since, InSync: inSync, Unclean: unclean,
 	}
 	return m.node.Propose(change, func(result topology.Result, err error) {
 		if number == m.proposal {
@@ -555,6 +588,7 @@ func (m *Machine) self() topology.InSyncReplica {
 // complete reports whether the data have all acknowledged writes: the node is in sync and has lost
 // nothing since it joined the set, or no other member has ever had any data. (R8)
 func (m *Machine) complete() bool {
-	own, ok := m.shard.InSyncReplica(m.start.Self)
-	return ok && !m.incomplete && (own.Boot >= m.start.Since || len(m.shard.InSync) == 1 && m.shard.Revision == 0)
+	own, inSync := m.shard.InSyncReplica(m.start.Self)
+	neverReplicated := len(m.shard.InSync) == 1 && m.shard.Revision == 0
+	return inSync && !m.incomplete && (m.IntactSince(own) || neverReplicated)
 }

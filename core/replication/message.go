@@ -124,21 +124,31 @@ func decodeMessage(payload []byte) (message, error) {
 	case messageYield:
 		m.since = r.Uvarint()
 	case messageSync, messageSynced:
-		m.syncID, m.synced = r.Uvarint(), r.Uvarint()
-		if m.urgent = m.kind == messageSync && r.Len() > 0; m.urgent && r.Uint8() != 1 {
+		m.syncID = r.Uvarint()
+		m.synced = r.Uvarint()
+		m.urgent = m.kind == messageSync && r.Len() > 0
+		if m.urgent && r.Uint8() != 1 {
 			r.Fail(wire.Malformed)
 		}
 	case messageStanding:
-		if m.standing = (standing{Fitness(r.Uint8()), r.Uint8()}); m.standing.fitness > Stalled {
+		m.standing = standing{Fitness(r.Uint8()), r.Uint8()}
+		if m.standing.fitness > Stalled {
 			r.Fail(wire.Malformed)
 		}
 	case messageState:
-		m.since, m.moves, m.matched = r.Uvarint(), r.Uvarint(), r.Bool()
-		m.syncID, m.pages = r.Uvarint(), r.Uvarint()
-		m.match, m.durable = r.Uvarint(), r.Uvarint()
-		m.applied, m.end = readPosition(&r), readPosition(&r)
+		m.since = r.Uvarint()
+		m.moves = r.Uvarint()
+		m.matched = r.Bool()
+		m.syncID = r.Uvarint()
+		m.pages = r.Uvarint()
+		m.match = r.Uvarint()
+		m.durable = r.Uvarint()
+		m.applied = readPosition(&r)
+		m.end = readPosition(&r)
 	case messageEntries, messagePage:
-		m.committed, m.syncID, m.pages = r.Uvarint(), r.Uvarint(), r.Uvarint()
+		m.committed = r.Uvarint()
+		m.syncID = r.Uvarint()
+		m.pages = r.Uvarint()
 		m.after = readPosition(&r)
 		if m.kind == messagePage {
 			m.last = r.Bool()

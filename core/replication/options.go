@@ -58,7 +58,8 @@ func (o Options) Check() error {
 	// The primary's clock may run as slow as 1-ρ during the lease, and a replica's as fast as 1+ρ
 	// during the grace period, so Grace/(1+ρ) >= Lease/(1-ρ) must hold.
 	if least := o.leastGrace(); o.Grace < least {
-		return fmt.Errorf("replication: with a lease of %v and clocks that drift by %d parts per million the grace must be at least %v, not %v", o.Lease, o.Drift, least, o.Grace)
+		return fmt.Errorf("replication: with a lease of %v and clocks that drift by %d parts per million the grace "+
+			"must be at least %v, not %v", o.Lease, o.Drift, least, o.Grace)
 	}
 	return nil
 }

@@ -61,9 +61,11 @@ func (m *Machine) sendData(f *follower, frame *message, more [][]byte) {
 		return
 	}
 	p := &partedMessage{pieces: pieces, size: totalBytes(pieces)}
-	p.partBytes, p.burstBytes = min(m.options.Frame, largeBytes), max(m.options.Window/4, 1)
-	if size <= m.log.largeBytes() { // the simulator's small messages take three bursts
-		p.partBytes, p.burstBytes = p.size/3+1, p.size/3+1
+	p.partBytes = min(m.options.Frame, largeBytes)
+	p.burstBytes = max(m.options.Window/4, 1)
+	if size <= m.log.largeBytes() { // points.MessageInParts splits it into three bursts
+		p.partBytes = p.size/3 + 1
+		p.burstBytes = p.size/3 + 1
 	}
 	f.parted = p
 }
@@ -78,7 +80,9 @@ func (m *Machine) sendParts(f *follower) (complete bool) {
 				sender.BeginParts(f.id, p.size)
 			}
 			if part := p.next(); !sender.SendPart(f.id, part, p.sent == p.size) {
-				p.sent, p.piece, p.offset = 0, 0, 0
+				p.sent = 0
+				p.piece = 0
+				p.offset = 0
 				break
 			}
 		}
@@ -89,24 +93,27 @@ func (m *Machine) sendParts(f *follower) (complete bool) {
 	if p.sent < p.size {
 		return false
 	}
-	f.parted, f.resendAt = nil, m.now+m.options.beat()
+	f.resendAt = m.now + m.options.beat()
+	f.parted = nil
 	return true
 }
 
 // awaitsParts reports whether parts are still to be sent or on their way, so that the primary must
 // not take the missing acknowledgement for a loss.
 func (f *follower) awaitsParts() bool {
-	return f.parted != nil || f.bursts[1] != 0 && f.confirmed < f.bursts[1]
+	return f.parted != nil || (f.bursts[1] != 0 && f.confirmed < f.bursts[1])
 }
 
 // next returns the next part and counts it as sent.
 func (p *partedMessage) next() []byte {
 	for p.offset == len(p.pieces[p.piece]) {
-		p.piece, p.offset = p.piece+1, 0
+		p.piece++
+		p.offset = 0
 	}
 	part := p.pieces[p.piece][p.offset:]
 	part = part[:min(len(part), p.partBytes)]
-	p.sent, p.offset = p.sent+len(part), p.offset+len(part)
+	p.sent += len(part)
+	p.offset += len(part)
 	return part
 }
 

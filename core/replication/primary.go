@@ -18,8 +18,8 @@ type primaryState struct {
 	from time.Duration
 	// tail is the last entry that the node inherited. It serves once that is committed. (R6)
 	tail uint64
-	// soleUntil is the last entry before commits began to wait for replicas. The node commits those
-	// by its own disk, which may be ahead of what it has passed to Persisted. (R7)
+	// soleUntil is the last entry that the node made while commits waited for no replica. Clients
+	// may have seen those entries although committed is lower, so a member needs them to join. (R7)
 	soleUntil uint64
 	// committedAt is when the commit point last advanced.
 	committedAt time.Duration
@@ -48,8 +48,10 @@ type primaryState struct {
 	// quorumSeen is set if a change of the set has committed since all in-sync replicas fell
 	// silent. It also makes Advance review the set without waiting for the next beat.
 	quorumSeen bool
-	// reviewDue does the latter once, because a replica has asked to leave.
+	// reviewDue makes the next Advance review the set, because a replica has asked to leave.
 	reviewDue bool
+	// releaseAt is when a stopping replica may leave the in-sync set, or 0 if it may now.
+	releaseAt time.Duration
 	// stamp is the latest stamp sent. A requested beacon gets a higher one, even if the clock has
 	// not advanced.
 	stamp time.Duration
@@ -73,6 +75,7 @@ type primaryState struct {
 	yielded bool
 	// leaseFloor revokes the lease: answers to stamps up to it no longer extend it.
 	leaseFloor time.Duration
+	ownSync    ownSync
 }
 
 const (
@@ -93,9 +96,10 @@ func (m *Machine) becomePrimary(before *topology.Shard) {
 	own, _ := m.shard.InSyncReplica(m.start.Self)
 	// A node in a new shard of its own starts afresh.
 	m.incomplete = m.incomplete && m.shard.Revision > 0
-	p := &primaryState{owned: m.shard.Revision > 0 && own.Boot == m.start.Boot && !m.incomplete, from: m.promised + m.options.Grace, beatAt: m.now, leaseFloor: longAgo}
+	owned := m.shard.Revision > 0 && own.Boot == m.start.Boot && !m.incomplete
+	p := &primaryState{owned: owned, from: m.promised + m.options.Grace, beatAt: m.now, leaseFloor: longAgo}
 	m.apply(m.log.last().Number) // commands must see the whole log
-	first := m.shard.Revision == 0 || before.Revision == 0 && before.Primary == m.start.Self
+	first := m.shard.Revision == 0 || (before.Revision == 0 && before.Primary == m.start.Self)
 	if first {
 		m.committed = m.log.last().Number // there has never been a replica that could lack it
 	}
@@ -104,7 +108,8 @@ func (m *Machine) becomePrimary(before *topology.Shard) {
 	serving := m.primary != nil
 	continues := serving && m.Serves()
 	m.stepDown()
-	m.primary, p.origin = p, m.log.last()
+	m.primary = p
+	p.origin = m.log.last()
 	listed, ok := before.InSyncReplica(m.start.Self)
 	switch {
 	case !p.owned:
@@ -115,7 +120,8 @@ func (m *Machine) becomePrimary(before *topology.Shard) {
 	}
 	switch {
 	case continues:
-		p.from, p.tail = longAgo, m.committed
+		p.from = longAgo
+		p.tail = m.committed
 	case first:
 		p.tail = m.committed
 		if !serving { // otherwise it was the only member, and its term continues
@@ -141,8 +147,9 @@ func (m *Machine) beginEpoch() {
 	m.applied = e.Position
 }
 
-// beginHistory is beginEpoch that also drops the earlier entries. They must not be sent, because
-// other members may hold different data under the same numbers.
+// beginHistory is beginEpoch for a primary that may lack committed entries, or whose last writes
+// were not replicated. Its data are then not known to continue those of any other member. It drops
+// the earlier entries, so that no member's position is in its log and each gets a full sync.
 func (m *Machine) beginHistory() {
 	m.Marks.Hit(marks.HistoryBegun)
 	m.coverage = coverage{sinceEpoch: m.shard.Epoch, fork: m.log.last(), began: true}
@@ -212,7 +219,8 @@ func (m *Machine) counted(id wire.NodeID) (topology.InSyncReplica, bool) {
 
 // NeedsAcks reports whether an entry commits only after other members acknowledge it.
 func (m *Machine) NeedsAcks() bool {
-	return m.primary != nil && (!m.alone() || slices.ContainsFunc(m.primary.others, func(f *follower) bool { return f.awaited }))
+	return m.primary != nil && (!m.alone() || slices.ContainsFunc(m.primary.others,
+		func(f *follower) bool { return f.awaited }))
 }
 
 // alone reports whether no other member can become the primary, so that neither a lease nor
@@ -251,12 +259,12 @@ func (m *Machine) Append(now time.Duration, data []byte, mutations uint64) Posit
 // tail, so that the primary can serve reads while the writes wait for another member.
 func (m *Machine) commit() {
 	p := m.primary
-	if m.now < p.from || !m.entitled() || m.acksSuspended && m.NeedsAcks() {
+	if m.now < p.from || !m.entitled() || (m.acksSuspended && m.NeedsAcks()) {
 		return
 	}
 	to := m.stored(m.log.last().Number)
 	needsAcks := m.NeedsAcks()
-	if needsAcks || m.fitness == Stalled && m.committed < p.tail {
+	if needsAcks || (m.fitness == Stalled && m.committed < p.tail) {
 		to = min(to, m.written)
 	}
 	if needsAcks && len(m.shard.InSync) < m.options.Minimum {
@@ -273,7 +281,8 @@ func (m *Machine) commit() {
 		}
 	}
 	if to > m.committed {
-		m.committed, p.committedAt = to, m.now
+		m.committed = to
+		p.committedAt = m.now
 		m.trim()
 	}
 }
@@ -321,7 +330,8 @@ func (m *Machine) Confirmed() time.Duration {
 // may have stopped, because another member may have served in the meantime.
 func (m *Machine) ExpireLease(now time.Duration) {
 	if m.primary != nil {
-		m.primary.leaseFloor, m.primary.beaconWanted = max(now, m.primary.stamp), true
+		m.primary.leaseFloor = max(now, m.primary.stamp)
+		m.primary.beaconWanted = true
 	}
 }
 
@@ -345,8 +355,8 @@ func (m *Machine) Confirms(read time.Duration) bool {
 	return m.primary != nil && (m.alone() || m.Confirmed() > read)
 }
 
-// WritesPaused reports whether writes must wait, as backpressure from lagging replicas or during a
-// handover.
+// WritesPaused reports whether writes must wait: as backpressure from lagging replicas, during a
+// handover, or while the primary stands aside.
 func (m *Machine) WritesPaused() bool {
 	p := m.primary
 	if p == nil {
@@ -358,7 +368,7 @@ func (m *Machine) WritesPaused() bool {
 	case uncommitted <= m.options.Lag:
 		p.paused = false
 	}
-	return p.paused || !p.successor.IsZero()
+	return p.paused || !p.successor.IsZero() || p.ownSync.aside
 }
 
 // Enough reports whether the in-sync members that can store entries number at least wanted and at
@@ -382,6 +392,7 @@ func (m *Machine) advancePrimary() {
 		p.stamp++
 	}
 	p.stamp = max(p.stamp, m.now, noAnswer+1)
+	p.endReleaseDelay(m.now)
 	if m.now >= p.beatAt {
 		p.beatAt = m.now + m.options.beat()
 		m.beat()
@@ -396,7 +407,7 @@ func (m *Machine) advancePrimary() {
 		}
 	}
 	p.reviewDue = false
-	if p.owned {
+	if p.owned && !p.ownSync.aside {
 		for _, f := range p.others {
 			m.replicateTo(f)
 		}
@@ -410,13 +421,17 @@ func (m *Machine) advancePrimary() {
 // this node may have been the one that was paused.
 func (m *Machine) beat() {
 	m.Marks.HitIf(m.Serves() && !m.Leased(m.now), marks.LeaseLost)
-	if !m.NeedsAcks() { // until await ends that
+	// This comes before await, which may make commits wait for a replica from now on.
+	if !m.NeedsAcks() {
 		m.primary.soleUntil = m.log.last().Number
 	}
 	for _, f := range m.primary.others {
-		f.missed++
+		if !m.primary.ownSync.aside { // otherwise the member had nothing to answer
+			f.missed++
+		}
 		f.heard.expire()
 		f.batching.onBeat()
+		m.watchStalls(f)
 		if m.keepsUp(f) {
 			f.steady++
 		} else {
@@ -424,10 +439,12 @@ func (m *Machine) beat() {
 		}
 		m.await(f)
 	}
+	m.watchOwnSync()
 	if m.allSilent() {
 		m.primary.unheard++
 	} else {
-		m.primary.unheard, m.primary.quorumSeen = 0, false
+		m.primary.unheard = 0
+		m.primary.quorumSeen = false
 	}
 }
 
@@ -450,13 +467,14 @@ func (m *Machine) allSilent() bool {
 // periodically, because the replicas may be unable to take over.
 func (p *primaryState) muted() bool { return p.unheard%callingBeats >= speakingBeats }
 
-// sendBeacons sends each member a beacon, or a query if the primary has restarted.
+// sendBeacons sends each member a beacon, or a query if the primary has restarted. A primary that
+// wants a replica to take over sends nothing, because a beacon restarts the grace period.
 func (m *Machine) sendBeacons() {
 	p := m.primary
 	p.beaconWanted = false
 	for _, f := range p.others {
 		switch {
-		case p.yielded, p.muted():
+		case p.yielded, p.muted(), p.ownSync.aside:
 		case p.owned:
 			f.announced = m.commitNotice()
 			m.send(f.id, &message{kind: messageBeacon, stamp: m.primary.stamp, committed: m.commitNotice()})
@@ -477,6 +495,9 @@ func (p *primaryState) deadline(m *Machine) time.Duration {
 	}
 	if p.from > m.now {
 		deadline = min(deadline, p.from)
+	}
+	if p.releaseAt > 0 {
+		deadline = min(deadline, p.releaseAt)
 	}
 	return deadline
 }

@@ -34,6 +34,9 @@ type replica struct {
 	covered uint64
 	// quiet counts the beats since the last beacon.
 	quiet int
+	// abandoned is set from a takeover of a silent primary until the next beacon, because a
+	// takeover changes quiet.
+	abandoned bool
 	// beatAt is the time of the next beat.
 	beatAt time.Duration
 	// yielded is set if the primary has given up its role and its lease. primaryLostLog is set if
@@ -70,7 +73,8 @@ func (m *Machine) handlePrimary(boot uint64, message *message) {
 		return
 	}
 	if message.kind == messageSync {
-		r.syncWanted, r.covered = message.synced, max(r.covered, message.syncID)
+		r.syncWanted = message.synced
+		r.covered = max(r.covered, message.syncID)
 		r.syncUrgent = r.syncUrgent || message.urgent
 		return
 	}
@@ -81,8 +85,14 @@ func (m *Machine) handlePrimary(boot uint64, message *message) {
 	if r.stamp == 0 {
 		r.told = standing{} // it may have arrived before the primary knew of this epoch
 	}
-	r.stamp, r.ackDue, r.quiet, r.yielded = max(r.stamp, message.stamp), true, 0, false
-	m.promised, m.announced, m.announcedAt = m.now, message.committed, m.now
+	r.stamp = max(r.stamp, message.stamp)
+	r.ackDue = true
+	r.quiet = 0
+	r.yielded = false
+	r.abandoned = false
+	m.promised = m.now
+	m.announced = message.committed
+	m.announcedAt = m.now
 	m.announcements++
 	switch message.kind {
 	case messageEntries:
@@ -122,7 +132,8 @@ func (m *Machine) appendEntries(message *message) {
 	if !matched {
 		return
 	}
-	r.matched, r.match = true, max(r.match, at.Number)
+	r.matched = true
+	r.match = max(r.match, at.Number)
 	r.matchStamp = max(r.matchStamp, message.stamp)
 	if m.incomplete && !m.deferring { // a full sync shows no data, so apply at once
 		m.apply(at.Number)
@@ -163,7 +174,11 @@ func (m *Machine) loadPage(message *message) {
 		m.forget()
 		m.applied = message.after
 		m.log.reset(message.after)
-		r.syncID, r.pages, r.ackedPages, r.matched, r.match = message.syncID, 0, 0, true, message.after.Number
+		r.syncID = message.syncID
+		r.pages = 0
+		r.ackedPages = 0
+		r.matched = true
+		r.match = message.after.Number
 	case r.syncID != message.syncID || r.pages != message.pages || m.log.last() != message.after:
 		return
 	}
@@ -171,7 +186,8 @@ func (m *Machine) loadPage(message *message) {
 	r.pages++
 	m.Marks.HitIf(message.last, marks.FullSyncLoaded)
 	if message.last {
-		m.incomplete, m.lastPageHeld = false, true
+		m.incomplete = false
+		m.lastPageHeld = true
 	}
 }
 
@@ -235,7 +251,8 @@ func (m *Machine) advanceReplica() {
 	if r.ackDue && !m.acksSuspended && (m.labeled || m.fitness != Stalled) {
 		waited := r.unwritten
 		// Wait one step at most, so that a steady stream of entries cannot starve the answer.
-		if r.unwritten = m.written < r.match && m.fitness != Stalled; !r.unwritten || waited {
+		r.unwritten = m.written < r.match && m.fitness != Stalled
+		if !r.unwritten || waited {
 			r.ackDue = r.unwritten
 			m.answer()
 		}
@@ -257,10 +274,12 @@ func (m *Machine) answer() {
 	r := &m.replica
 	m.spoke = true
 	if !m.congested {
-		r.ackedPages, m.lastPageHeld = r.pages, false
+		r.ackedPages = r.pages
+		m.lastPageHeld = false
 	}
 	answer := message{
-		kind: messageState, stamp: r.stamp, since: m.start.Since, moves: m.moves, matched: r.matched, syncID: r.syncID, pages: r.ackedPages, match: r.match, durable: min(m.stored(r.match), m.written),
+		kind: messageState, stamp: r.stamp, since: m.start.Since, moves: m.moves, matched: r.matched, syncID: r.syncID,
+		pages: r.ackedPages, match: r.match, durable: min(m.stored(r.match), m.written),
 	}
 	// R7: the primary of a later epoch knows nothing of the full sync, and would add this node to
 	// the set as soon as its log matched.
@@ -268,7 +287,8 @@ func (m *Machine) answer() {
 		answer.matched = false
 	}
 	if !m.incomplete {
-		answer.applied, answer.end = m.visible(), m.log.last()
+		answer.applied = m.visible()
+		answer.end = m.log.last()
 	}
 	// Only a restarted primary learns of a dump. One that serves would send the entries after it.
 	if serving, _ := m.shard.InSyncReplica(m.shard.Primary); r.primaryBoot > serving.Boot {
@@ -282,7 +302,7 @@ func (m *Machine) answer() {
 func (m *Machine) handleYield(boot uint64, message *message) {
 	r := &m.replica
 	serving, _ := m.shard.InSyncReplica(m.shard.Primary)
-	if boot < serving.Boot || boot == serving.Boot && message.stamp < r.stamp {
+	if boot < serving.Boot || (boot == serving.Boot && message.stamp < r.stamp) {
 		return // stale: this node has answered a later beacon
 	}
 	if !m.complete() {
@@ -297,7 +317,9 @@ func (m *Machine) handleYield(boot uint64, message *message) {
 	if boot == serving.Boot || m.CommittedAt().Epoch == m.shard.Epoch {
 		m.promised = longAgo
 	}
-	r.yielded, r.primaryLostLog, r.beatAt = true, message.since > serving.Boot, m.now
+	r.yielded = true
+	r.primaryLostLog = message.since > serving.Boot
+	r.beatAt = m.now
 	m.Marks.HitIf(r.primaryLostLog, marks.RestartYielded)
 }
 
@@ -316,11 +338,13 @@ func (m *Machine) takeOver() {
 			rest = append(rest, all[i])
 		}
 	}
-	if r.primaryLostLog || !r.yielded && len(rest) >= m.options.Minimum {
+	if r.primaryLostLog || (!r.yielded && len(rest) >= m.options.Minimum) {
 		all = rest
 	}
 	m.Marks.HitIf(!r.forcing, marks.TakeoverProposed)
-	r.quiet, r.proposing = 0, true
+	r.abandoned = r.abandoned || r.quiet > beats
+	r.quiet = 0
+	r.proposing = true
 	m.estimateLoss()
 	proposed := m.propose(m.self(), all, false, func(committed bool) {
 		r.proposing = false

@@ -54,9 +54,14 @@ func (m *Machine) MaybeMigrateReplica(now time.Duration, state *topology.State, 
 	r.nextAt = now + orphanCheckInterval
 	orphan := orphanOf(state, healths)
 	if orphan.ID != r.orphan {
-		r.orphan, r.since = orphan.ID, now
+		r.orphan = orphan.ID
+		r.since = now
 	}
-	if orphan.ID.IsZero() || now < r.since+orphanAge || !m.Hears() || m.TakesOver() || !m.complete() || spareReplica(state, healths, max(keep, 1)) != m.start.Self {
+	if orphan.ID.IsZero() || now < r.since+orphanAge {
+		return false
+	}
+	healthy := m.Hears() && !m.TakesOver() && m.complete()
+	if !healthy || spareReplica(state, healths, max(keep, 1)) != m.start.Self {
 		return false
 	}
 	own, _ := state.ShardOf(m.start.Self)
@@ -70,7 +75,7 @@ func (m *Machine) MaybeMigrateReplica(now time.Duration, state *topology.State, 
 // orphanOf returns the shard that needs a replica. Its ID is zero if there is none.
 func orphanOf(state *topology.State, healths Healths) topology.Shard {
 	for _, shard := range state.Shards() {
-		if shard.Revision == 0 && len(shard.Members) == 1 || healths.Health(shard.Primary) == topology.Failed {
+		if (shard.Revision == 0 && len(shard.Members) == 1) || healths.Health(shard.Primary) == topology.Failed {
 			continue // it never had a replica, or has no primary to sync from
 		}
 		alone := true
@@ -95,13 +100,15 @@ func spareReplica(state *topology.State, healths Healths, keep int) (spare wire.
 		count, first := 0, wire.NodeID{}
 		for _, id := range shard.InSync { // sorted by ID
 			if id != shard.Primary && healths.Health(id) == topology.Alive {
-				if count++; count == 1 {
+				count++
+				if count == 1 {
 					first = id
 				}
 			}
 		}
-		if count > most || count == most && !spare.IsZero() && first.Compare(spare) < 0 {
-			most, spare = count, first
+		if count > most || (count == most && !spare.IsZero() && first.Compare(spare) < 0) {
+			most = count
+			spare = first
 		}
 	}
 	return spare

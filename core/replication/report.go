@@ -86,12 +86,24 @@ func (m *Machine) whyRemove(f *follower, listed topology.InSyncReplica) string {
 		return "it is shutting down"
 	case f.heard.fitness == Stalled:
 		return "its disk has failed"
-	case f.silent():
-		return "it did not answer for " + m.options.Lease.String()
+	case f.stalled():
+		return m.describeStall(f)
 	case f.needsFullSync:
 		return "it needs a full sync"
 	}
 	return "it lags by " + strconv.FormatUint(m.log.lag(f.match), 10) + " bytes"
+}
+
+func (m *Machine) describeStall(f *follower) string {
+	why := "it did not answer for " + m.options.Lease.String()
+	if !f.silent() {
+		why = "its disk synced nothing for " + m.options.Lease.String()
+	}
+	if f.stalls.count > 1 {
+		why += "; it has stalled before, and rejoins after " + (probationLeases * m.options.Lease).String() +
+			" without a stall"
+	}
+	return why
 }
 
 // reportChanges reports how the shard differs from the one in the previous configuration. It runs
@@ -128,6 +140,8 @@ func (m *Machine) whyDemoted() string {
 	switch p := m.primary; {
 	case p != nil && p.yielded:
 		return "this node handed over"
+	case p != nil && p.ownSync.aside:
+		return "this node's disk hangs"
 	case p != nil && !p.owned:
 		return "this node restarted, and a replica took over"
 	}
@@ -169,18 +183,22 @@ func (m *Machine) reportFullSync(f *follower) {
 	kind, why := step.FullSyncReplaces, "its log has diverged from the primary's"
 	switch {
 	case f.reported == Position{}:
-		kind, why = step.FullSyncBegun, "it has no complete copy of this shard's data"
+		kind = step.FullSyncBegun
+		why = "it has no complete copy of this shard's data"
 	case m.coverage.began && f.reported.Epoch < m.coverage.sinceEpoch:
 		why = "the primary began a new history, because it may have lost writes"
 	case f.reported.Number < m.log.base.Number:
 		why = "the backlog no longer has the writes that it missed"
 	}
-	m.report(kind, f.id, numberField("replica_offset", f.reported.Number), numberField("offset", m.log.last().Number), reasonField(why))
+	m.report(kind, f.id, numberField("replica_offset", f.reported.Number), numberField("offset", m.log.last().Number),
+		reasonField(why))
 }
 
 // reportFullSyncSent reports that a replica has acknowledged the last page of a full sync.
 func (m *Machine) reportFullSyncSent(f *follower, sent *fullSync) {
-	m.report(step.FullSyncSent, f.id, step.LogField{Name: "took", Value: (m.now - sent.began).Round(time.Millisecond).String()})
+	m.report(step.FullSyncSent, f.id, step.LogField{
+		Name: "took", Value: (m.now - sent.began).Round(time.Millisecond).String(),
+	})
 }
 
 func (m *Machine) reportFullSyncAbandoned(f *follower) {

@@ -41,7 +41,10 @@ func (m *Machine) queryMember(f *follower) {
 
 // recordMemberLog records a member's answer to queryMember.
 func (m *Machine) recordMemberLog(f *follower, boot uint64, answer *message) {
-	f.boot, f.since, f.moves, f.end = boot, answer.since, answer.moves, answer.end
+	f.boot = boot
+	f.since = answer.since
+	f.moves = answer.moves
+	f.end = answer.end
 	f.reported = answer.applied
 	if last := m.log.last(); last.Epoch > 0 && last.before(answer.applied) {
 		m.start.Since = m.start.Boot
@@ -109,10 +112,12 @@ func (m *Machine) hasIntactReplica() bool {
 // longestLog returns the member with the longest log among those heard, and where that log ends. A
 // log loses only a suffix, so if any member still has every acknowledged write, this one does.
 func (m *Machine) longestLog() (longest topology.InSyncReplica, end Position) {
-	longest, end = m.self(), m.ownEnd()
+	longest = m.self()
+	end = m.ownEnd()
 	for _, f := range m.primary.others {
 		if f.end.Epoch > 0 && end.before(f.end) {
-			longest, end = topology.InSyncReplica{Node: f.id, Boot: f.boot}, f.end
+			longest = topology.InSyncReplica{Node: f.id, Boot: f.boot}
+			end = f.end
 		}
 	}
 	return longest, end
@@ -134,11 +139,13 @@ func (m *Machine) stopWaiting() error {
 	if m.entitled() {
 		return ErrIsPrimary
 	}
-	m.primary.forced, m.primary.beatAt = true, m.now
+	m.primary.forced = true
+	m.primary.beatAt = m.now
 	m.estimateLoss()
 	if m.incomplete { // the operator accepts an incomplete dataset, which has no position
 		m.forget()
-		m.incomplete, m.start.Since = false, m.start.Boot
+		m.incomplete = false
+		m.start.Since = m.start.Boot
 		if own, _ := m.shard.InSyncReplica(m.start.Self); own.Boot == m.start.Boot {
 			m.becomePrimary(&topology.Shard{})
 		}
@@ -152,8 +159,10 @@ func (m *Machine) checkBoot(state *topology.State) {
 	node, _ := state.Node(m.start.Self)
 	shard, _ := state.ShardOf(m.start.Self)
 	own, _ := shard.InSyncReplica(m.start.Self)
-	m.bootReused = m.bootReused || node.Boot > m.start.Boot ||
-		!m.spoke && m.start.Boot > 1 && own.Boot >= m.start.Boot
+	listedBeforeSpeaking := !m.spoke && m.start.Boot > 1 && own.Boot >= m.start.Boot
+	if node.Boot > m.start.Boot || listedBeforeSpeaking {
+		m.bootReused = true
+	}
 }
 
 // BootReused reports whether the node runs on an older copy of its directory. The machine then

@@ -1,6 +1,10 @@
 package replication
 
-import "github.com/ember-cluster/ember/core/marks"
+import (
+	"time"
+
+	"github.com/ember-cluster/ember/core/marks"
+)
 
 // A replica tells its primary when it differs from an ordinary one: it is shutting down, its disk
 // has failed, or its replica-priority makes it a worse successor. The primary uses that to remove
@@ -10,14 +14,14 @@ import "github.com/ember-cluster/ember/core/marks"
 // The replica repeats the message at each beat, and the primary forgets it after a lease. An
 // ordinary replica therefore sends nothing.
 
-// Fitness says how far a member can do its work.
+// Fitness says whether a member can store entries and succeed the primary.
 type Fitness uint8
 
 const (
 	// Fit is a member without trouble.
 	Fit Fitness = iota
-	// Impaired is a member whose node log has failed. It still stores entries and stays in sync,
-	// but is not chosen as a successor.
+	// Impaired is a member whose node log has failed or whose disk is nearly full. It still stores
+	// entries and stays in sync, but is not chosen as a successor.
 	Impaired
 	// Stopping is a member that is about to shut down. It leaves the in-sync set, and acknowledges
 	// entries until it has.
@@ -51,7 +55,7 @@ type heardStanding struct {
 	age  int
 }
 
-// SetFitness sets how far this node can do its work.
+// SetFitness sets this node's Fitness.
 func (m *Machine) SetFitness(fitness Fitness) { m.fitness = fitness }
 
 // delayBeats returns the number of extra beats that the node waits before an automatic takeover.
@@ -68,7 +72,7 @@ func (m *Machine) sendStanding() {
 	if m.passive {
 		own.rank = unranked
 	}
-	if m.labeled && (own != r.told || own != standing{} && m.now >= r.beatAt) {
+	if m.labeled && (own != r.told || (own != standing{} && m.now >= r.beatAt)) {
 		r.told = own
 		m.send(m.shard.Primary, &message{kind: messageStanding, standing: own})
 	}
@@ -81,14 +85,22 @@ func (m *Machine) handleStanding(f *follower, boot uint64, told standing) {
 	}
 	if told.leaves() && !f.heard.leaves() {
 		m.Marks.Hit(marks.ReplicaLeaves)
-		f.awaited, m.primary.reviewDue = false, true
+		f.awaited = false
+		m.primary.reviewDue = true
+		if told.fitness == Stopping && m.primary.releaseAt == 0 {
+			m.primary.releaseAt = m.now + min(releaseDelay, m.options.beat())
+		}
+	}
+	if told.fitness == Stalled && f.heard.fitness == Stopping {
+		m.primary.reviewDue = true
 	}
 	f.heard = heardStanding{standing: told, boot: boot}
 }
 
 // expire forgets a standing that the member has not repeated for a lease.
 func (h *heardStanding) expire() {
-	if h.age++; h.age > beats {
+	h.age++
+	if h.age > beats {
 		*h = heardStanding{}
 	}
 }
@@ -101,15 +113,32 @@ func (h heardStanding) since(boot uint64) heardStanding {
 	return h
 }
 
+// releaseDelay is how long a primary keeps a stopping replica in the in-sync set. A signal to a
+// whole cluster does not reach all nodes at once, and this primary's may be on its way. Writes do
+// not wait, because the replica still acknowledges them.
+const releaseDelay = 200 * time.Millisecond
+
+// endReleaseDelay makes the primary review the in-sync set when releaseDelay has passed.
+func (p *primaryState) endReleaseDelay(now time.Duration) {
+	if p.releaseAt > 0 && now >= p.releaseAt {
+		p.releaseAt = 0
+		p.reviewDue = true
+	}
+}
+
 // releases reports whether the primary lets a member leave the in-sync set. If both are stopping,
 // the member stays, so that either can serve when the shard starts again.
 func (m *Machine) releases(f *follower) bool {
-	return f.heard.fitness == Stalled || f.heard.fitness == Stopping && m.fitness != Stopping
+	staysUp := m.fitness != Stopping && m.primary.releaseAt == 0
+	return f.heard.fitness == Stalled || (f.heard.fitness == Stopping && staysUp)
 }
 
 // AwaitsRemoval reports whether this node is an in-sync replica whose primary can remove it from
 // the set at its request.
 func (m *Machine) AwaitsRemoval() bool {
-	return m.primary == nil && m.labeled && m.inSync() && len(m.shard.InSync) > m.options.Minimum &&
-		m.replica.quiet <= beats && !m.hasFailed(m.shard.Primary)
+	if m.primary != nil || !m.labeled || !m.inSync() {
+		return false
+	}
+	primaryLives := m.replica.quiet <= beats && !m.hasFailed(m.shard.Primary)
+	return primaryLives && len(m.shard.InSync) > m.options.Minimum
 }

@@ -65,7 +65,9 @@ func New(at *step.Current, gate Gate, limits Limits, counters *Counters, marks *
 // Begin starts a step and reuses the buffer of the previous one. A buffer larger than step.MaxArena
 // is not reused, which is why its effects have Effect.Kept set.
 func (o *Out) Begin() {
-	o.Writer.Buf, o.written, o.to = o.Writer.Buf[:0], 0, nil
+	o.Writer.Buf = o.Writer.Buf[:0]
+	o.written = 0
+	o.to = nil
 	if cap(o.Writer.Buf) > o.at.Scale.Of(step.MaxArena) {
 		o.Writer.Buf = nil
 	}
@@ -93,7 +95,7 @@ func (o *Out) Flush() {
 		return
 	}
 	q := o.to
-	if o.Waits(q, q.Until) || q.Read > 0 && o.gate.Doubts(q.Read) {
+	if o.Waits(q, q.Until) || (q.Read > 0 && o.gate.Doubts(q.Read)) {
 		r := &Reply{ready: true, waitPosition: q.Until, read: q.Read}
 		r.bytes = append(r.short[:0], bytes...)
 		o.enqueue(q, r)
@@ -191,7 +193,8 @@ func (o *Out) Release(q *Queue) (empty bool) {
 	for len(q.waiting) > 0 && o.sendable(q.waiting[0]) {
 		o.marks.Hit(marks.ParkedReplySent)
 		bytes := q.waiting[0].bytes
-		if q.waiting[0] = nil; len(q.waiting) == 1 {
+		q.waiting[0] = nil
+		if len(q.waiting) == 1 {
 			q.waiting = q.waiting[:0] // the next reply reuses the memory
 		} else {
 			q.waiting = q.waiting[1:]
@@ -201,7 +204,9 @@ func (o *Out) Release(q *Queue) (empty bool) {
 	if len(q.waiting) > 0 {
 		return false
 	}
-	if q.size, q.held = 0, q.held&^full; cap(q.waiting) > 1 {
+	q.size = 0
+	q.held &^= full
+	if cap(q.waiting) > 1 {
 		q.waiting = nil
 	}
 	return true
@@ -211,7 +216,8 @@ func (o *Out) Release(q *Queue) (empty bool) {
 // confirmed.
 func (o *Out) sendable(r *Reply) bool {
 	if r.ready && r.reads { // a promised reply may have read data at any time until now
-		r.reads, r.read = false, o.gate.Reading()
+		r.reads = false
+		r.read = o.gate.Reading()
 	}
 	return r.ready && !o.gate.Withholds(r.waitPosition) && (r.read == 0 || !o.gate.Doubts(r.read))
 }

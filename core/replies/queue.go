@@ -53,7 +53,10 @@ func (q *Queue) Holds() bool { return q.held != 0 }
 func (q *Queue) Draining() bool { return q.held&draining != 0 }
 
 // Drained records that all output sent to the client has drained.
-func (q *Queue) Drained() { q.held, q.unread = q.held&^draining, 0 }
+func (q *Queue) Drained() {
+	q.held &^= draining
+	q.unread = 0
+}
 
 // End stops the execution of the client's commands. The parked replies are its last.
 func (q *Queue) End() { q.held |= full }
@@ -88,7 +91,8 @@ func (q *Queue) Renumber(position func(old uint64) uint64) {
 // AnswerInParts completes a promised reply without copying. The first part becomes the reply
 // itself, and the others are parked after it.
 func (q *Queue) AnswerInParts(r *Reply, until uint64, parts [][]byte) {
-	if r.complete(until); r.muted {
+	r.complete(until)
+	if r.muted {
 		return
 	}
 	r.bytes = parts[0]
@@ -119,13 +123,16 @@ type Reply struct {
 
 // Answer completes a promised reply, which depends on the log up to until.
 func (r *Reply) Answer(bytes []byte, until uint64) {
-	if r.complete(until); !r.muted {
+	r.complete(until)
+	if !r.muted {
 		r.bytes = bytes
 	}
 }
 
 func (r *Reply) complete(until uint64) {
-	if r.ready, r.waitPosition = true, until; r.answered != nil {
+	r.ready = true
+	r.waitPosition = until
+	if r.answered != nil {
 		*r.answered = true
 	}
 }

@@ -3,6 +3,8 @@ package script
 import (
 	"slices"
 	"strings"
+
+	"github.com/ember-cluster/ember/core/lua"
 )
 
 // Script is a cached script.
@@ -11,12 +13,16 @@ type Script struct {
 	Flags          Flags
 	// loaded is set for a script from SCRIPT LOAD, which stays until SCRIPT FLUSH.
 	loaded bool
+	// chunk is nil until the script is compiled.
+	chunk *lua.Chunk
 }
 
 // cache holds scripts by SHA-1. As in Redis 7.4, scripts that were only ever sent with EVAL are
 // evicted in LRU order.
 type cache struct {
 	sources map[string]*Script
+	// bySource has the same scripts, so that EVAL need not compute a digest.
+	bySource map[string]*Script
 	// evaluated holds the digests of the evictable scripts, least recently used first.
 	evaluated []string
 	bytes     int
@@ -40,7 +46,7 @@ func (e *Engine) Add(source string, loaded bool) (*Script, error) {
 	if _, err := e.compile(s); err != nil {
 		return nil, err
 	}
-	e.sources[digest] = s
+	e.sources[digest], e.bySource[source] = s, s
 	e.bytes += len(source)
 	if loaded {
 		s.loaded = true
@@ -71,8 +77,8 @@ func (c *cache) touch(s *Script, loaded bool) {
 
 func (e *Engine) drop(digest string) {
 	e.bytes -= len(e.sources[digest].Source)
+	delete(e.bySource, e.sources[digest].Source)
 	delete(e.sources, digest)
-	delete(e.chunks, digest)
 }
 
 // Find returns the script with a digest, ignoring case, or nil.
@@ -84,6 +90,23 @@ func (e *Engine) Find(digest string) *Script {
 	return s
 }
 
+// Resolve is Find for the argument of EVALSHA if isDigest is set, and otherwise Add for that of
+// EVAL. It does not copy the argument of a cached script.
+func (e *Engine) Resolve(text []byte, isDigest bool) (*Script, error) {
+	index := e.bySource
+	if isDigest {
+		index = e.sources
+	}
+	switch s := index[string(text)]; {
+	case s != nil:
+		e.touch(s, false)
+		return s, nil
+	case isDigest:
+		return e.Find(string(text)), nil
+	}
+	return e.Add(string(text), false)
+}
+
 // Peek is Find without counting a use.
 func (e *Engine) Peek(digest string) *Script { return e.sources[strings.ToLower(digest)] }
 
@@ -93,7 +116,7 @@ func (e *Engine) Has(digest string) bool { return e.Peek(digest) != nil }
 // Flush empties the cache.
 func (e *Engine) Flush() {
 	clear(e.sources)
-	clear(e.chunks)
+	clear(e.bySource)
 	e.evaluated, e.bytes = nil, 0
 }
 

@@ -3,7 +3,6 @@ package script
 import (
 	"math"
 	"strconv"
-	"strings"
 
 	"github.com/ember-cluster/ember/core/lua"
 )
@@ -116,12 +115,12 @@ func (j *json) encode(c *lua.Call) error {
 		return c.ArgumentError(1, "expected 1 argument")
 	}
 	j.memory = budget{machine: j.machine}
-	text, err := j.append(nil, c.Args[0], 0)
+	text, err := j.append(c.Machine.Buffer(), c.Args[0], 0)
 	c.Machine.Charge(len(text) / 2)
 	if err != nil {
 		return c.Fail(err.Error())
 	}
-	return c.ReturnText(string(text))
+	return c.Return(c.Machine.Built(text))
 }
 
 func cannotSerialise(what, why string) error { return Error("Cannot serialise " + what + ": " + why) }
@@ -195,7 +194,7 @@ func isMarkedArray(t *lua.Table) bool {
 // float: Lua keys can be doubles
 func (j *json) arrayLength(t *lua.Table) (int, error) {
 	length, items := 0, 0
-	for key, _, _ := t.Next(lua.Nil); !key.IsNil(); key, _, _ = t.Next(key) {
+	for key := range t.All() {
 		n, ok := key.AsNumber()
 		if !ok || n < 1 || n != math.Floor(n) {
 			return 0, nil
@@ -216,7 +215,7 @@ func (j *json) arrayLength(t *lua.Table) (int, error) {
 func (j *json) appendObject(dst []byte, t *lua.Table, depth int) ([]byte, error) {
 	dst = append(dst, '{')
 	first := true
-	for key, value, _ := t.Next(lua.Nil); !key.IsNil(); key, value, _ = t.Next(key) {
+	for key, value := range t.All() {
 		if !first {
 			dst = append(dst, ',')
 		}
@@ -242,7 +241,7 @@ func (j *json) appendObject(dst []byte, t *lua.Table, depth int) ([]byte, error)
 const hexDigits = "0123456789abcdef"
 
 // jsonEscapes maps characters to their short escapes.
-var jsonEscapes = map[byte]byte{'"': '"', '\\': '\\', '/': '/', '\b': 'b', '\t': 't', '\n': 'n', '\f': 'f', '\r': 'r'}
+var jsonEscapes = [256]byte{'"': '"', '\\': '\\', '/': '/', '\b': 'b', '\t': 't', '\n': 'n', '\f': 'f', '\r': 'r'}
 
 func (j *json) appendString(dst []byte, text string) ([]byte, error) {
 	dst = append(dst, '"')
@@ -250,13 +249,16 @@ func (j *json) appendString(dst []byte, text string) ([]byte, error) {
 		if err := j.memory.reach(2 * len(dst)); err != nil { // an escape takes up to six bytes
 			return dst, err
 		}
-		at := strings.IndexFunc(text[start:], func(r rune) bool { return r < ' ' || r == '"' || r == '\\' || r == '/' || r == 0x7f })
-		if at < 0 {
+		at := 0
+		for rest := text[start:]; at < len(rest) && rest[at] >= ' ' && rest[at] != 0x7f && jsonEscapes[rest[at]] == 0; {
+			at++
+		}
+		if start+at == len(text) {
 			return append(append(dst, text[start:]...), '"'), nil
 		}
 		dst = append(dst, text[start:start+at]...)
 		c := text[start+at]
-		if short, ok := jsonEscapes[c]; ok {
+		if short := jsonEscapes[c]; short != 0 {
 			dst = append(dst, '\\', short)
 		} else {
 			dst = append(dst, '\\', 'u', '0', '0', hexDigits[c>>4], hexDigits[c&15])

@@ -61,13 +61,15 @@ func unexpected(wanted string, found *jsonToken) error {
 	return Error("Expected " + wanted + " but found " + found.kind + " at character " + strconv.Itoa(found.at+1))
 }
 
-var jsonPunctuation = map[byte]string{
+var jsonPunctuation = [256]string{
 	'{': "T_OBJ_BEGIN", '}': "T_OBJ_END", '[': "T_ARR_BEGIN", ']': "T_ARR_END", ',': "T_COMMA", ':': "T_COLON", 0: "T_END",
 }
 
+var jsonBlanks = [256]bool{' ': true, '\t': true, '\n': true, '\r': true}
+
 // next reads a token. The kind of an invalid token is the error message.
 func (r *jsonReader) next() jsonToken {
-	for r.at < len(r.text) && strings.IndexByte(" \t\n\r", r.text[r.at]) >= 0 {
+	for r.at < len(r.text) && jsonBlanks[r.text[r.at]] {
 		r.at++
 	}
 	token := jsonToken{at: r.at}
@@ -77,7 +79,7 @@ func (r *jsonReader) next() jsonToken {
 	}
 	c := r.text[r.at]
 	rest := r.text[r.at:]
-	if sign, ok := jsonPunctuation[c]; ok {
+	if sign := jsonPunctuation[c]; sign != "" {
 		token.kind = sign
 		r.at++
 		return token
@@ -105,7 +107,7 @@ func (r *jsonReader) next() jsonToken {
 }
 
 func hasWord(text, word string) bool {
-	return len(text) >= len(word) && strings.EqualFold(text[:len(word)], word)
+	return len(text) >= len(word) && text[0]|0x20 == word[0]|0x20 && strings.EqualFold(text[:len(word)], word)
 }
 
 // readNumber consumes as much as C's strtod would.
@@ -129,18 +131,17 @@ func numberLength(text string) int {
 	if strings.HasPrefix(text, "-") {
 		at++
 	}
-	for _, word := range []string{"infinity", "inf", "nan"} {
+	for _, word := range [...]string{"infinity", "inf", "nan"} {
 		if hasWord(text[at:], word) {
 			return at + len(word)
 		}
 	}
-	isDigit, exponent := func(c byte) bool { return c >= '0' && c <= '9' }, byte('e')
-	if hasWord(text[at:], "0x") {
-		at += 2
-		isDigit, exponent = func(c byte) bool { return c >= '0' && c <= '9' || c|0x20 >= 'a' && c|0x20 <= 'f' }, 'p'
+	hexadecimal, exponent := hasWord(text[at:], "0x"), byte('e')
+	if hexadecimal {
+		at, exponent = at+2, 'p'
 	}
 	digits := func() {
-		for at < len(text) && isDigit(text[at]) {
+		for at < len(text) && (text[at] >= '0' && text[at] <= '9' || hexadecimal && text[at]|0x20 >= 'a' && text[at]|0x20 <= 'f') {
 			at++
 		}
 	}
@@ -155,8 +156,7 @@ func numberLength(text string) int {
 			end++
 		}
 		if end < len(text) && text[end] >= '0' && text[end] <= '9' {
-			isDigit = func(c byte) bool { return c >= '0' && c <= '9' }
-			at = end
+			at, hexadecimal = end, false
 			digits()
 		}
 	}
@@ -166,7 +166,7 @@ func numberLength(text string) int {
 // readString reads a string. An invalid escape is reported at its backslash.
 func (r *jsonReader) readString(token *jsonToken) {
 	r.at++
-	var text []byte
+	text := r.machine.Buffer()
 	for {
 		if r.at >= len(r.text) || r.text[r.at] == 0 {
 			token.kind, token.at = "unexpected end of string", r.at
@@ -177,7 +177,7 @@ func (r *jsonReader) readString(token *jsonToken) {
 		case '"':
 			r.at++
 			r.memory.used += stringBytes + len(text)
-			token.kind, token.value = "T_STRING", r.machine.NewString(string(text))
+			token.kind, token.value = "T_STRING", r.machine.Built(text)
 			return
 		case '\\':
 			decoded, size, problem := unescape(r.text[r.at:])
@@ -188,8 +188,12 @@ func (r *jsonReader) readString(token *jsonToken) {
 			text = append(text, decoded...)
 			r.at += size
 		default:
-			text = append(text, c)
-			r.at++
+			rest, plain := r.text[r.at:], 1
+			for plain < len(rest) && rest[plain] != '"' && rest[plain] != '\\' && rest[plain] != 0 {
+				plain++
+			}
+			text = append(text, rest[:plain]...)
+			r.at += plain
 		}
 	}
 }
@@ -204,10 +208,8 @@ func unescape(text string) (decoded string, size int, problem string) {
 	if letter == 'u' {
 		return unescapeUnicode(text)
 	}
-	for c, short := range jsonEscapes { //unordered: each escape stands for one character
-		if letter == short {
-			return string(rune(c)), 2, ""
-		}
+	if at := strings.IndexByte(`"\/btnfr`, letter); at >= 0 {
+		return "\"\\/\b\t\n\f\r"[at : at+1], 2, ""
 	}
 	return "", 0, "invalid escape code"
 }

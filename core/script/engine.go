@@ -14,7 +14,7 @@ import (
 // Host is the server that scripts run in.
 type Host interface {
 	// Call executes a command for the script and writes the reply in the writer's protocol version.
-	// The host may keep args.
+	// The host may keep args, unless it has called LendArguments.
 	Call(args [][]byte, reply *resp.Writer)
 	// Log writes a line to the server log. The levels are Redis's, from 0 (debug) to 3 (warning).
 	Log(level int, line string)
@@ -29,8 +29,9 @@ type Engine struct {
 	version string
 	machine *lua.Machine
 	cache
-	// chunks are the compiled scripts, by their SHA-1.
-	chunks map[string]*lua.Chunk
+	// keysName and argsName are "KEYS" and "ARGV".
+	keysName, argsName lua.Value
+	arguments          argumentRoom
 	// running is the SHA-1 of the current or last script, or the name of the function.
 	running string
 	// protocol is the RESP version of the replies that the script receives: see redis.setresp.
@@ -44,8 +45,8 @@ type Engine struct {
 
 // New returns an engine. version is the Redis version that scripts see, and seed seeds math.random.
 func New(host Host, version string, seed uint32) *Engine {
-	e := &Engine{host: host, version: version, chunks: map[string]*lua.Chunk{}}
-	e.cache.sources = map[string]*Script{}
+	e := &Engine{host: host, version: version, keysName: lua.Text("KEYS"), argsName: lua.Text("ARGV")}
+	e.cache.sources, e.cache.bySource = map[string]*Script{}, map[string]*Script{}
 	e.machine = lua.New()
 	e.SetMemoryLimit(0)
 	e.machine.Seed(seed)
@@ -69,8 +70,8 @@ const userScript = "user_script"
 
 // compile returns the compiled chunk of a script.
 func (e *Engine) compile(s *Script) (*lua.Chunk, error) {
-	if chunk := e.chunks[s.Digest]; chunk != nil {
-		return chunk, nil
+	if s.chunk != nil {
+		return s.chunk, nil
 	}
 	body := s.Source
 	if strings.HasPrefix(body, "#!") {
@@ -80,7 +81,7 @@ func (e *Engine) compile(s *Script) (*lua.Chunk, error) {
 	if err != nil {
 		return nil, Error("ERR Error compiling script (new function): " + err.Error())
 	}
-	e.chunks[s.Digest] = chunk
+	s.chunk = chunk
 	return chunk, nil
 }
 
@@ -96,16 +97,28 @@ func (e *Engine) Start(s *Script, keys, args [][]byte) error {
 		return err
 	}
 	e.running, e.protocol = s.Digest, 2
-	e.machine.Globals.SetField("KEYS", e.list(keys))
-	e.machine.Globals.SetField("ARGV", e.list(args))
+	e.arguments.recycle()
+	e.setList(e.keysName, keys)
+	e.setList(e.argsName, args)
 	e.machine.Start(e.machine.Load(chunk))
 	return nil
 }
 
+// setList sets KEYS or ARGV. It reuses the previous script's table, because the sandbox has no
+// place in which that script could have kept it.
+func (e *Engine) setList(name lua.Value, texts [][]byte) {
+	globals := e.machine.Globals
+	t := e.machine.RenewTable(globals.Get(name).AsTable(), len(texts))
+	globals.Set(name, e.fill(t, texts))
+}
+
 func (e *Engine) list(texts [][]byte) lua.Value {
-	t := e.machine.NewTable(len(texts), 0)
+	return e.fill(e.machine.NewTable(len(texts), 0), texts)
+}
+
+func (e *Engine) fill(t *lua.Table, texts [][]byte) lua.Value {
 	for i, text := range texts {
-		t.SetElement(i+1, e.machine.NewString(string(text)))
+		t.SetElement(i+1, e.machine.NewBytes(text))
 	}
 	return t.Value()
 }

@@ -229,6 +229,7 @@ func (f *Functions) Restore(codes []string, flush, replace bool) error {
 // StartFunction prepares a run of a function.
 func (f *Functions) StartFunction(function *Function, keys, args [][]byte) {
 	f.running, f.protocol = function.Name, 2
+	f.arguments.recycle()
 	f.machine.Start(function.callback, f.list(keys), f.list(args))
 }
 

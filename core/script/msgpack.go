@@ -31,7 +31,7 @@ func packMessages(c *lua.Call) error {
 	if len(c.Args) == 0 {
 		return c.ArgumentError(0, "MessagePack pack needs input.")
 	}
-	var out []byte
+	out := c.Machine.Buffer()
 	w := messageWriter{memory: budget{machine: c.Machine}}
 	for _, v := range c.Args {
 		out = w.append(out, v, 0)
@@ -125,7 +125,7 @@ func appendMessageSize(out []byte, size int, code byte) []byte {
 // float: Lua keys can be doubles
 func (w *messageWriter) appendTable(out []byte, t *lua.Table, depth int) []byte {
 	count, array, most := 0, true, 0.0
-	for key, _, _ := t.Next(lua.Nil); !key.IsNil(); key, _, _ = t.Next(key) {
+	for key := range t.All() {
 		n, ok := key.AsNumber()
 		array = array && ok && n > 0 && n == math.Floor(n)
 		most = max(most, n)
@@ -147,7 +147,7 @@ func (w *messageWriter) appendTable(out []byte, t *lua.Table, depth int) []byte 
 	} else {
 		out = appendMessageSize(out, count, 0xde)
 	}
-	for key, value, _ := t.Next(lua.Nil); !key.IsNil(); key, value, _ = t.Next(key) {
+	for key, value := range t.All() {
 		out = w.append(w.append(out, key, depth), value, depth)
 	}
 	return out

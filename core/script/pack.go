@@ -144,7 +144,7 @@ func finish(c *lua.Call, out []byte, err error) error {
 	if err != nil {
 		return err
 	}
-	return c.ReturnText(string(out))
+	return c.Return(c.Machine.Built(out))
 }
 
 func (l *layout) appendInteger(out []byte, value uint64) []byte {

@@ -66,15 +66,9 @@ func (e *Engine) call(c *lua.Call, raise bool) error {
 	if err := e.chargeArguments(c); err != nil {
 		return err
 	}
-	args := make([][]byte, len(c.Args))
-	for i, arg := range c.Args {
-		if text, ok := arg.AsText(); ok {
-			args[i] = []byte(text)
-		} else if n, ok := arg.AsNumber(); ok { //float: formatted exactly
-			args[i] = lua.AppendNumber(nil, n, exactDigits)
-		} else {
-			return refuse("ERR Lua redis lib command arguments must be strings or integers")
-		}
+	args, ok := e.arguments.convert(c.Args)
+	if !ok {
+		return refuse("ERR Lua redis lib command arguments must be strings or integers")
 	}
 	e.reply.Buf, e.reply.Protocol = e.reply.Buf[:0], e.protocol
 	e.host.Call(args, &e.reply)
@@ -87,6 +81,9 @@ func (e *Engine) call(c *lua.Call, raise bool) error {
 	}
 	if len(e.reply.Buf) > e.limit { // fail before the values take several times as much
 		return e.machine.Reserve(len(e.reply.Buf))
+	}
+	if c.Discarded() {
+		return nil
 	}
 	v, _ := e.value(e.reply.Buf)
 	return c.Return(v)

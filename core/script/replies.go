@@ -1,7 +1,6 @@
 package script
 
 import (
-	"bytes"
 	"math"
 	"strconv"
 	"strings"
@@ -132,7 +131,7 @@ func oneLine(r rune) rune {
 }
 
 func (e *Engine) writePairs(w *resp.Writer, t *lua.Table, values bool, depth int) bool {
-	for key, value, _ := t.Next(lua.Nil); !key.IsNil(); key, value, _ = t.Next(key) {
+	for key, value := range t.All() {
 		if !e.write(w, key, depth+1) || values && !e.write(w, value, depth+1) {
 			return false
 		}
@@ -144,21 +143,24 @@ func (e *Engine) writePairs(w *resp.Writer, t *lua.Table, values bool, depth int
 //
 // float: Lua numbers are doubles
 func (e *Engine) value(data []byte) (v lua.Value, rest []byte) {
-	line, rest, _ := bytes.Cut(data[1:], []byte("\r\n"))
+	end := 1
+	for data[end] != '\r' || data[end+1] != '\n' { // most lines are too short for a faster search
+		end++
+	}
+	line, rest := data[1:end], data[end+2:]
 	switch kind := data[0]; kind {
 	case '+':
-		return e.tagged("ok", e.machine.NewString(string(line))), rest
+		return e.tagged("ok", e.machine.NewBytes(line)), rest
 	case '-':
 		return e.errorTable(string(line)), rest
 	case ':':
-		n, _ := strconv.ParseInt(string(line), 10, 64)
-		return lua.Number(float64(n)), rest
+		return lua.Number(float64(integerOf(line))), rest
 	case '$':
 		text, rest := bulk(line, rest)
 		if text == nil {
 			return lua.False, rest
 		}
-		return e.machine.NewString(string(text)), rest
+		return e.machine.NewBytes(text), rest
 	case '=':
 		text, rest := bulk(line, rest)
 		inner := e.machine.NewTable(0, 2)
@@ -183,14 +185,25 @@ func (e *Engine) value(data []byte) (v lua.Value, rest []byte) {
 		}
 		return e.tagged("double", lua.Number(n)), rest
 	case '(':
-		return e.tagged("big_number", e.machine.NewString(string(line))), rest
+		return e.tagged("big_number", e.machine.NewBytes(line)), rest
 	}
 	panic("script: invalid reply from a command: " + strconv.Quote(string(data[:min(len(data), 64)])))
 }
 
+// integerOf parses an integer that the server has formatted.
+func integerOf(line []byte) (n int64) {
+	if line[0] == '-' {
+		return -integerOf(line[1:])
+	}
+	for _, digit := range line {
+		n = 10*n + int64(digit-'0')
+	}
+	return n
+}
+
 // bulk returns the payload of a bulk string whose length is in line, or nil for a null.
 func bulk(line, data []byte) (text, rest []byte) {
-	size, _ := strconv.Atoi(string(line))
+	size := int(integerOf(line))
 	if size < 0 {
 		return nil, data
 	}
@@ -198,7 +211,7 @@ func bulk(line, data []byte) (text, rest []byte) {
 }
 
 func (e *Engine) array(line, data []byte) (v lua.Value, rest []byte) {
-	count, _ := strconv.Atoi(string(line))
+	count := int(integerOf(line))
 	if count < 0 {
 		return lua.False, data
 	}
@@ -212,7 +225,7 @@ func (e *Engine) array(line, data []byte) (v lua.Value, rest []byte) {
 
 // pairs reads a map, or a set whose members become the keys of a table.
 func (e *Engine) pairs(kind byte, line, data []byte) (v lua.Value, rest []byte) {
-	count, _ := strconv.Atoi(string(line))
+	count := int(integerOf(line))
 	t := e.machine.NewTable(0, count)
 	for range count {
 		var key lua.Value
@@ -234,7 +247,7 @@ func (e *Engine) pairs(kind byte, line, data []byte) (v lua.Value, rest []byte) 
 // tagged returns a table with a single field, whose name is a RESP type.
 func (e *Engine) tagged(name string, v lua.Value) lua.Value {
 	t := e.machine.NewTable(0, 1)
-	t.SetField(name, v)
+	t.Set(e.machine.NewSubstring(name), v)
 	return t.Value()
 }
 

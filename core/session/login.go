@@ -1,6 +1,10 @@
 package session
 
-import "github.com/ember-cluster/ember/core/acl"
+import (
+	"cmp"
+
+	"github.com/ember-cluster/ember/core/acl"
+)
 
 // Login is a client's authentication state.
 type Login struct {
@@ -12,11 +16,16 @@ type Login struct {
 	// Unrestricted is set if the client may use every command, key and channel, so that its
 	// commands need no ACL check.
 	Unrestricted bool
+	// Users replaces the node's users for this client, if it is not nil.
+	Users *acl.List
 }
+
+// UsersOr returns the users as which the client can log in, given the node's.
+func (l *Login) UsersOr(users *acl.List) *acl.List { return cmp.Or(l.Users, users) }
 
 // LogIn authenticates the client as user.
 func (l *Login) LogIn(user *acl.User) {
-	*l = Login{User: user, Authenticated: true, Unrestricted: user == nil || user.Unrestricted()}
+	*l = Login{User: user, Authenticated: true, Unrestricted: user == nil || user.Unrestricted(), Users: l.Users}
 }
 
 // Internal reports whether the client is the node's own process, which has no user.
@@ -25,13 +34,15 @@ func (l *Login) Internal() bool { return l.Authenticated && l.User == nil }
 // LogOut resets the client to the default user, like a new connection. If that user has a password,
 // the client must authenticate again.
 func (l *Login) LogOut(users *acl.List) {
-	l.LogIn(users.Default())
+	l.LogIn(l.UsersOr(users).Default())
 	l.Authenticated = l.User.Open()
 	l.Unrestricted = l.Unrestricted && l.Authenticated
 }
 
 // Admitted reports whether the client may run commands without sending AUTH first.
-func (l *Login) Admitted(users *acl.List) bool { return l.Authenticated || users.Default().Open() }
+func (l *Login) Admitted(users *acl.List) bool {
+	return l.Authenticated || l.UsersOr(users).Default().Open()
+}
 
 // RefreshPermissions recomputes Unrestricted for every session after ACL rules have changed.
 func (r *Registry) RefreshPermissions(users *acl.List) {

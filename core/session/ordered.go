@@ -1,17 +1,26 @@
 package session
 
-import "iter"
+import (
+	"iter"
+	"slices"
+)
 
 // ordered is a map that iterates in insertion order. Lookup, insertion and removal take amortized
 // constant time. The zero value is an empty map.
 type ordered[K comparable, V any] struct {
-	// index maps a key to its position in entries. It is never ranged over.
+	// index maps a key to base plus its position in entries. It is never ranged over. It is nil
+	// until there are more than unindexed entries, because most maps have one, and an index would
+	// be most of their memory.
 	index map[K]int
 	// entries are in insertion order, and include tombstones for removed keys. Invariant:
-	// len(entries) <= 2*len(index)+slack.
+	// len(entries) <= 2*count+slack.
 	entries []orderedEntry[K, V]
 	// first is a position before which there are only tombstones.
 	first int
+	// base is the number of leading tombstones that compaction has dropped.
+	base int
+	// count is the number of keys.
+	count int
 }
 
 type orderedEntry[K comparable, V any] struct {
@@ -20,13 +29,31 @@ type orderedEntry[K comparable, V any] struct {
 	present bool
 }
 
-// slack is the number of tombstones that are always tolerated before compaction.
-const slack = 16
+const (
+	// slack is the number of tombstones that are always tolerated before compaction.
+	slack = 16
+	// unindexed is the most entries that are searched one by one.
+	unindexed = 8
+)
 
-func (o *ordered[K, V]) len() int { return len(o.index) }
+func (o *ordered[K, V]) len() int { return o.count }
+
+// find returns the position of a key in entries.
+func (o *ordered[K, V]) find(key K) (at int, ok bool) {
+	if o.index != nil {
+		at, ok = o.index[key]
+		return at - o.base, ok
+	}
+	for at := range o.entries {
+		if e := &o.entries[at]; e.present && e.key == key {
+			return at, true
+		}
+	}
+	return 0, false
+}
 
 func (o *ordered[K, V]) get(key K) (value V, ok bool) {
-	at, ok := o.index[key]
+	at, ok := o.find(key)
 	if !ok {
 		return value, false
 	}
@@ -34,47 +61,69 @@ func (o *ordered[K, V]) get(key K) (value V, ok bool) {
 }
 
 func (o *ordered[K, V]) has(key K) bool {
-	_, ok := o.index[key]
+	_, ok := o.find(key)
 	return ok
 }
 
 // put sets the value of a key. An existing key keeps its position.
 func (o *ordered[K, V]) put(key K, value V) {
-	if at, ok := o.index[key]; ok {
+	if at, ok := o.find(key); ok {
 		o.entries[at].value = value
 		return
 	}
-	if o.index == nil {
+	o.add(key, value)
+}
+
+// add is put for a key that is not in the map.
+func (o *ordered[K, V]) add(key K, value V) {
+	if o.index == nil && len(o.entries) == unindexed {
 		o.index = map[K]int{}
+		for at, e := range o.entries {
+			if e.present {
+				o.index[e.key] = o.base + at
+			}
+		}
 	}
-	o.index[key] = len(o.entries)
+	if o.index != nil {
+		o.index[key] = o.base + len(o.entries)
+	}
+	if len(o.entries) == cap(o.entries) { // append would copy a long list many times
+		o.entries = slices.Grow(o.entries, len(o.entries))
+	}
 	o.entries = append(o.entries, orderedEntry[K, V]{key: key, value: value, present: true})
+	o.count++
 }
 
 // remove removes a key and reports whether it was present.
 func (o *ordered[K, V]) remove(key K) bool {
-	at, ok := o.index[key]
+	at, ok := o.find(key)
 	if !ok {
 		return false
 	}
 	delete(o.index, key)
 	o.entries[at] = orderedEntry[K, V]{}
+	o.count--
 	for o.first < len(o.entries) && !o.entries[o.first].present {
 		o.first++
 	}
-	if len(o.entries) > 2*len(o.index)+slack {
+	if len(o.entries) > 2*o.count+slack {
 		o.compact()
 	}
 	return true
 }
 
+// compact drops the tombstones. Those at the front cost no update of the index.
 func (o *ordered[K, V]) compact() {
-	left := make([]orderedEntry[K, V], 0, len(o.index))
-	for _, e := range o.entries[o.first:] {
-		if e.present {
-			o.index[e.key] = len(left)
-			left = append(left, e)
+	left := make([]orderedEntry[K, V], 0, o.count)
+	o.base += o.first
+	for at, e := range o.entries[o.first:] {
+		if !e.present {
+			continue
 		}
+		if at != len(left) {
+			o.index[e.key] = o.base + len(left)
+		}
+		left = append(left, e)
 	}
 	o.entries, o.first = left, 0
 }

@@ -35,10 +35,10 @@ func (r *Registry) Subscribe(s *Session, kind Kind, name string) bool {
 	ch, ok := r.channels[kind].get(name)
 	if !ok {
 		ch = &channel{name: name}
-		r.channels[kind].put(name, ch)
+		r.channels[kind].add(name, ch)
 	}
-	ch.subscribers.put(s.ID, s)
-	s.subscriptions[kind].put(name, ch)
+	ch.subscribers.add(s.ID, s)
+	s.subscriptions[kind].add(ch.name, ch)
 	r.retain(s, len(name)+entryOverhead)
 	return true
 }
@@ -86,13 +86,41 @@ func (r *Registry) PublishShard(name, text []byte) int {
 	return r.deliver(ch, func(w *resp.Writer) { writePush(w, "smessage", name, text) })
 }
 
-func (r *Registry) deliver(ch *channel, write func(*resp.Writer)) int {
+// deliver skips the Sentinel port, which hears only what is announced.
+func (r *Registry) deliver(ch *channel, write func(*resp.Writer)) (delivered int) {
 	m := message{registry: r, write: write}
 	for _, s := range ch.subscribers.all() {
-		m.push(s)
+		if !s.Sentinel {
+			m.push(s)
+			delivered++
+		}
 	}
-	r.Deliveries += uint64(ch.subscribers.len())
-	return ch.subscribers.len()
+	r.Deliveries += uint64(delivered)
+	return delivered
+}
+
+// Announce is Publish for one of Sentinel's events. It skips the primary port, which is only for
+// applications, and the sessions for which text returns "".
+func (r *Registry) Announce(name string, match func(pattern string, name []byte) bool, text func(to *Session) string) {
+	announce := func(ch *channel, kind string, parts ...[]byte) {
+		for _, s := range ch.subscribers.all() {
+			if s.PrimaryPort {
+				continue
+			}
+			if event := text(s); event != "" {
+				m := message{registry: r, write: func(w *resp.Writer) { writePush(w, kind, append(parts, []byte(event))...) }}
+				m.push(s)
+			}
+		}
+	}
+	if ch, ok := r.channels[Channel].get(name); ok {
+		announce(ch, "message", []byte(name))
+	}
+	for pattern, ch := range r.channels[Pattern].all() {
+		if match(pattern, []byte(name)) {
+			announce(ch, "pmessage", []byte(pattern), []byte(name))
+		}
+	}
 }
 
 func writePush(w *resp.Writer, kind string, parts ...[]byte) {

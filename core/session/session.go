@@ -23,6 +23,10 @@ type Session struct {
 	TLS bool
 	// Sentinel is set for a connection to the Sentinel port.
 	Sentinel bool
+	// PrimaryPort is set for a connection to the primary port. Relay is 0 if that is this node's,
+	// and otherwise identifies the other node.
+	PrimaryPort bool
+	Relay       uint64
 	// Database is set by SELECT. It is 0 in cluster mode.
 	Database int
 	// CreatedWall is the time of the connection and UsedWall that of its last command, in Unix
@@ -71,7 +75,7 @@ type Session struct {
 // Local reports whether the client connected from the server's own host.
 func (s *Session) Local() bool {
 	address, err := netip.ParseAddrPort(s.Address)
-	return s.Unix || err == nil && address.Addr().Unmap().IsLoopback()
+	return s.Unix || err == nil && s.Relay == 0 && address.Addr().Unmap().IsLoopback()
 }
 
 // SyncOptions are a client's options for SYNC.

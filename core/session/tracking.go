@@ -57,6 +57,8 @@ type trackedKey struct {
 	name string
 	// sessions are sorted by ID. Invariant: not empty unless removed is set.
 	sessions []*Session
+	// room saves the allocation of sessions while there is only one.
+	room [1]*Session
 	// removed is set once the key has left the table.
 	removed bool
 }
@@ -119,13 +121,16 @@ func (r *Registry) Remember(s *Session, name []byte) {
 	key, ok := r.tracking.keys.get(string(name))
 	if !ok {
 		key = &trackedKey{name: string(name)}
-		r.tracking.keys.put(key.name, key)
+		key.sessions = key.room[:0]
+		r.tracking.keys.add(key.name, key)
 	}
 	at, found := key.find(s)
 	if found {
 		return
 	}
-	key.sessions = slices.Insert(key.sessions, at, s)
+	if key.sessions = slices.Insert(key.sessions, at, s); cap(key.sessions) > len(key.room) {
+		key.room[0] = nil // it would outlive its session
+	}
 	r.tracking.items++
 	s.Tracking.keys = append(s.Tracking.keys, key)
 	s.Tracking.live++
@@ -223,11 +228,10 @@ func (r *Registry) invalidateAll() {
 		} else {
 			r.sendFlush(s)
 		}
+		s.Tracking.keys, s.Tracking.live = nil, 0
 	}
-	for _, name := range r.tracking.keys.keys() {
-		key, _ := r.tracking.keys.get(name)
-		r.removeTracked(key)
-	}
+	r.tracking.keys.clear()
+	r.tracking.items = 0
 }
 
 // flushInvalidations sends the invalidations that were deferred to the end of the command.

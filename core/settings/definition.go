@@ -95,7 +95,21 @@ func (s *Settings) Set(name, value string) error {
 	if !d.Changeable() {
 		return fmt.Errorf("there is no setting %q", name)
 	}
+	if err := CheckLength(value); err != nil {
+		return err
+	}
 	return d.kind.set(s, value)
+}
+
+// maxLength limits the value of every parameter. The node keeps each, and logs or reports most.
+const maxLength = 64 << 10
+
+// CheckLength returns an error if a value is too long for any parameter.
+func CheckLength(value string) error {
+	if len(value) > maxLength {
+		return fmt.Errorf("argument must be at most %d bytes long", maxLength)
+	}
+	return nil
 }
 
 // Parameter is a name, in lower case, and a value as CONFIG GET reports it.
@@ -191,3 +205,13 @@ func Names() []string {
 }
 
 func compareParameter(p Parameter, name string) int { return strings.Compare(p.Name, name) }
+
+// misspelled is a name that appeared in a release. It is accepted but not listed.
+var misspelled = alias{"cluster-replica-no-failiver", "cluster-replica-no-failover"}
+
+// Reasons why CONFIG SET cannot change a setting.
+const (
+	clusterWide    = "it belongs to the whole cluster. Use CLUSTER PLACEMENT"
+	leaseMustMatch = "a replaced primary could serve stale reads while the members of a shard have different values. " +
+		"Restart all of them with the new value"
+)

@@ -49,18 +49,43 @@ func (e EventClasses) String() string {
 	return letters.String()
 }
 
-// parseEventClasses parses class letters, in any order.
-func parseEventClasses(value string) (classes EventClasses, err error) {
-	for _, letter := range []byte(value) {
-		bit := strings.IndexByte(eventLetters, letter)
-		switch {
-		case letter == 'A':
-			classes |= mostEvents
-		case bit < 0:
-			return 0, errors.New("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.")
-		default:
-			classes |= 1 << bit
+// The letters of Settings.NewerEvents: arrays, overwritten keys, changed types, and the four
+// channels for the fields of hashes.
+const newerEventLetters = "aocSTIV"
+
+// keyspaceEvents parses class letters in any order, and reports them in the order of Redis.
+var keyspaceEvents = kind{
+	syntax: "CLASSES",
+	format: func(s *Settings) string {
+		letters := s.KeyspaceEvents.String() + s.NewerEvents
+		if s.KeyspaceEvents&mostEvents == mostEvents {
+			letters = strings.ReplaceAll(letters, "a", "")
 		}
-	}
-	return classes, nil
+		return selectLetters("Ag$lshzxetdanocKEmSTIV", letters)
+	},
+	set: func(s *Settings, value string) error {
+		var classes EventClasses
+		for _, letter := range []byte(value) {
+			switch bit := strings.IndexByte(eventLetters, letter); {
+			case letter == 'A':
+				classes |= mostEvents
+			case bit >= 0:
+				classes |= 1 << bit
+			case strings.IndexByte(newerEventLetters, letter) < 0:
+				return errors.New("Invalid event class character. Use 'Ag$lshzxeKEtmdnocaSTIV'.")
+			}
+		}
+		s.KeyspaceEvents, s.NewerEvents = classes, selectLetters(newerEventLetters, value)
+		return nil
+	},
+}
+
+// selectLetters returns those of the ordered letters that occur in given.
+func selectLetters(ordered, given string) string {
+	return strings.Map(func(letter rune) rune {
+		if strings.ContainsRune(given, letter) {
+			return letter
+		}
+		return -1
+	}, ordered)
 }

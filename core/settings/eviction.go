@@ -16,9 +16,11 @@ var evictionPolicies = []struct {
 	{"volatile-lfu", keyspace.VolatileLFU},
 	{"volatile-random", keyspace.VolatileRandom},
 	{"volatile-ttl", keyspace.VolatileTTL},
+	{"volatile-lrm", keyspace.VolatileLRM},
 	{"allkeys-lru", keyspace.AllKeysLRU},
 	{"allkeys-lfu", keyspace.AllKeysLFU},
 	{"allkeys-random", keyspace.AllKeysRandom},
+	{"allkeys-lrm", keyspace.AllKeysLRM},
 	{"noeviction", keyspace.NoEviction},
 }
 

@@ -81,7 +81,11 @@ func (f *Foreign) Take(values []string) (normalized string, different bool, err 
 	if len(values) == 0 || len(values) > 1 && !slices.Contains(foreignLists, f.Name) {
 		return "", false, errors.New("wrong number of arguments")
 	}
-	normalized, err = f.validate(strings.Join(values, " "))
+	value := strings.Join(values, " ")
+	if err := CheckLength(value); err != nil {
+		return "", false, err
+	}
+	normalized, err = f.validate(value)
 	switch {
 	case err != nil:
 		return "", false, err

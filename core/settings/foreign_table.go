@@ -78,7 +78,7 @@ var foreignTable = []struct {
 		{"repl-backlog-size", "1mb", size(1, unlimited)},
 		{"repl-backlog-ttl", "3600", integer(0, unlimited)},
 		{"repl-disable-tcp-nodelay", "no", yesOrNo},
-		{"repl-diskless-load", "disabled", oneWord("disabled", "on-empty-db", "swapdb", "flush-before-load")},
+		{"repl-diskless-load", "disabled", oneWord("disabled", "on-empty-db", "swapdb", "flush-before-load", "flushdb")},
 		{"repl-diskless-sync", "yes", yesOrNo},
 		{"repl-diskless-sync-delay", "5", integer(0, math.MaxInt32)},
 		{"repl-diskless-sync-max-replicas", "0", integer(0, math.MaxInt32)},
@@ -191,10 +191,6 @@ var foreignTable = []struct {
 		{"syslog-facility", "local0", oneWord("user", "local0", "local1", "local2", "local3", "local4", "local5", "local6", "local7")},
 		{"syslog-ident", "redis", anyText},
 	}},
-	{"nodes do not use TLS between each other: use cluster-secret-file instead", rejected, []foreignRow{
-		{"tls-cluster", "no", yesOrNo},
-		{"tls-replication", "no", yesOrNo},
-	}},
 	{ownBus, ignored, []foreignRow{
 		{"bind-source-addr", "", anyText},
 		{"cluster-announce-client-ipv4", "", address("IPv4", netip.Addr.Is4)},
@@ -214,10 +210,8 @@ var foreignTable = []struct {
 		{"rdma-completion-vector", "-1", integer(-1, 1024)},
 		{"rdma-port", "0", integer(0, math.MaxUint16)},
 		{"rdma-rx-size", "1048576", integer(65536, 16777216)},
-		{"slot-migration-max-failover-repl-bytes", "0", size(0, unlimited)},
+		{"slot-migration-max-failover-repl-bytes", "0", sizeOrNone},
 		{"socket-mark-id", "0", integer(0, math.MaxUint32)},
-		{"tls-client-cert-file", "", anyText},
-		{"tls-client-key-file", "", anyText},
 		{"tls-client-key-file-pass", "", anyText},
 	}},
 	{ownBus, unlisted, []foreignRow{
@@ -233,7 +227,6 @@ var foreignTable = []struct {
 		{"tls-key-file-pass", "", anyText},
 	}},
 	{ownTLS, ignored, []foreignRow{
-		{"tls-auto-reload-interval", "0", integer(0, math.MaxInt32)},
 		{"tls-ciphers", "", anyText},
 		{"tls-ciphersuites", "", anyText},
 		{"tls-dh-params-file", "", anyText},
@@ -257,14 +250,13 @@ var foreignTable = []struct {
 	}},
 	{ownStatistics, unlisted, []foreignRow{
 		{"key-memory-histograms", "no", yesOrNo},
-		{"slowlog-entry-max-argc", "32", integer(0, unlimited)},
-		{"slowlog-entry-max-string-len", "128", integer(0, unlimited)},
 	}},
 	{noTests, ignored, []foreignRow{
 		{"extended-redis-compatibility", "no", yesOrNo},
 		{"propagation-error-behavior", "ignore", oneWord("ignore", "panic", "panic-on-replicas")},
 	}},
 	{"", consulted, []foreignRow{
+		{"aof-load-corrupt-tail-max-size", "0", integer(0, unlimited)},
 		{"aof-load-truncated", "yes", yesOrNo},
 		{"appenddirname", "appendonlydir", notEmpty},
 		{"appendfilename", "appendonly.aof", notEmpty},

@@ -156,3 +156,14 @@ func dumpFileName(value string) (string, error) {
 	}
 	return value, nil
 }
+
+// version accepts three numbers that fit into a byte each, because clients pack them into one.
+func version(value string) (string, error) {
+	parts := strings.Split(value, ".")
+	for _, part := range parts {
+		if n, err := parseInteger(part); err != nil || n < 0 || n > math.MaxUint8 || len(parts) != 3 {
+			return "", errors.New("argument must be three numbers up to 255, such as " + DefaultRedisVersion)
+		}
+	}
+	return value, nil
+}

@@ -12,6 +12,8 @@ import (
 // Settings holds the values that CONFIG SET can change. The comment on each field names its entry
 // in table.go, which describes it. Sizes are in bytes.
 type Settings struct {
+	SentinelPass string // sentinel-requirepass
+	SentinelAuth bool   // sentinel-auth
 	// SentinelName is the name of the primary for the SENTINEL commands.
 	SentinelName          string
 	Endpoint              string // cluster-preferred-endpoint-type
@@ -39,11 +41,17 @@ type Settings struct {
 	QueryBuffer        int64             // client-query-buffer-limit
 	AppendSettings
 	ReplicationSettings
-	TrackedKeys    int64          // tracking-table-max-keys
-	ClientMemory   int64          // maxmemory-clients; if negative, a percentage of MaxMemory
-	MoveBandwidth  int64          // cluster-slot-migration-max-bandwidth, in bytes per second
-	KeyspaceEvents EventClasses   // notify-keyspace-events
-	Foreign        *ForeignValues // the foreign parameters that were given a value
+	TrackedKeys    int64        // tracking-table-max-keys
+	ClientMemory   int64        // maxmemory-clients; if negative, a percentage of MaxMemory
+	MoveBandwidth  int64        // cluster-slot-migration-max-bandwidth, in bytes per second
+	KeyspaceEvents EventClasses // notify-keyspace-events
+	// NewerEvents holds the letters of notify-keyspace-events that Redis 8 has added, for which
+	// EventClasses has no room.
+	NewerEvents           string
+	RedisVersion          string         // redis-version
+	SlowlogArguments      int64          // slowlog-entry-max-argc
+	SlowlogArgumentLength int64          // slowlog-entry-max-string-len
+	Foreign               *ForeignValues // the foreign parameters that were given a value
 	TypeSettings
 	ProcessSettings
 }
@@ -64,6 +72,7 @@ type AppendSettings struct {
 	AppendFsync       string // appendfsync: FsyncAlways, FsyncEverySecond or FsyncNever
 	RewritePercentage int64  // auto-aof-rewrite-percentage
 	RewriteMinSize    int64  // auto-aof-rewrite-min-size
+	DiskReserve       bool   // aof-disk-reserve
 	Save              string // save; see Settings.SavePoints
 	StopWrites        bool   // stop-writes-on-bgsave-error
 }
@@ -104,6 +113,7 @@ type TypeSettings struct {
 
 // ProcessSettings are implemented by the server that runs the node, not by the node itself.
 type ProcessSettings struct {
+	Bind              string       // bind
 	MaxClients        int64        // maxclients
 	Timeout           int64        // timeout, in seconds
 	TCPKeepalive      int64        // tcp-keepalive, in seconds
@@ -120,16 +130,27 @@ type ProcessSettings struct {
 	TLSSettings
 	// ProtectedModeGiven is set once protected-mode has been set explicitly, to either value.
 	ProtectedModeGiven bool
+	// LastSet holds the canonical names of the parameters of the latest CONFIG SET, separated by
+	// spaces. A client names a file again in order to reload it, so the values alone do not show
+	// what it has asked for.
+	LastSet string
 }
 
-// TLSSettings configure the TLS port.
+// TLSSettings configure the TLS port, and TLS between nodes.
 type TLSSettings struct {
-	CertFile    string // tls-cert-file
-	KeyFile     string // tls-key-file
-	CACertFile  string // tls-ca-cert-file
-	CACertDir   string // tls-ca-cert-dir
-	AuthClients string // tls-auth-clients
-	Protocols   string // tls-protocols
+	CertFile       string // tls-cert-file
+	KeyFile        string // tls-key-file
+	CACertFile     string // tls-ca-cert-file
+	CACertDir      string // tls-ca-cert-dir
+	AuthClients    string // tls-auth-clients
+	Protocols      string // tls-protocols
+	ReloadInterval int64  // tls-auto-reload-interval
+
+	BusTLS         bool   // tls-cluster
+	ReplicationTLS bool   // tls-replication
+	BusTLSMode     string // tls-cluster-mode
+	ClientCertFile string // tls-client-cert-file
+	ClientKeyFile  string // tls-client-key-file
 }
 
 // The values of AppendFsync.
@@ -158,6 +179,9 @@ const (
 	// clocks.
 	ReadQuorum = "quorum"
 )
+
+// DefaultRedisVersion is the default of RedisVersion, and the version that scripts see.
+const DefaultRedisVersion = "7.4.6"
 
 // AllChannels is the value of NewUserChannels that gives new users access to all channels.
 const AllChannels = "allchannels"

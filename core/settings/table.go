@@ -28,7 +28,8 @@ var table = []struct {
 		Help: `TCP port for clients. 0 picks a free port and logs it or, if tls-port is set, disables the plain
 			port.`,
 	}, {
-		Name: "bind", Default: "* -::*", Common: true, List: true, kind: startOnly("ADDRESS ..."),
+		Name: "bind", Default: "* -::*", Common: true, List: true,
+		kind: text("ADDRESS ...", func(s *Settings) *string { return &s.Bind }),
 		Help: `Addresses to listen on. They apply to clients and to the cluster bus. * is every IPv4 address and
 			::* every IPv6 address. An address prefixed with - is skipped if the host does not have it.`,
 	}, {
@@ -50,13 +51,12 @@ var table = []struct {
 	}}},
 	{"Cluster", []Definition{{
 		Name: "cluster-init", Default: "no", Common: true, kind: startOnly("yes|no"),
-		Help: `Create a cluster: take all slots if none are assigned. With seed-peers, the node joins their cluster
-			if it has slots, and takes the slots only after every peer has reported that it has none. The flag
-			without a value means yes.`,
+		Help: `Create a cluster: take all slots if none are assigned. With seed-peers, the node takes them only
+			after every peer has reported that its cluster has none. The flag without a value means yes.`,
 	}, {
 		Name: "seed-peers", Common: true, List: true, kind: startOnly("HOST:PORT,..."),
-		Help: `Nodes of the cluster to join, by client port. At least one must respond. Write HOST:PORT@BUSPORT if
-			the cluster port is not the client port + 10000. A node that already has peers ignores the list.`,
+		Help: `Nodes of the cluster to join, by client port. Write HOST:PORT@BUSPORT if the cluster port is not the
+			client port + 10000. A member uses the list only to find members that have moved or failed.`,
 	}, {
 		Name: "cluster-port", Default: "0", Common: true, kind: startOnly("PORT"),
 		Help: `Port of the cluster bus; 0 means port + 10000. The bus uses both UDP and TCP.`,
@@ -142,9 +142,16 @@ var table = []struct {
 	{"Standalone mode", []Definition{{
 		Name: "standalone", Default: "no", Common: true, kind: startOnly("yes|no"),
 		Help: `Appear to clients as one Redis server with replicas and Sentinel, without slots. It implies
-			cluster-init, and nodes that join become replicas. The directive databases, from 1 to 1024 and 16
-			by default, applies only in this mode. Neither can change after a node's first start. The flag
-			without a value means yes.`,
+			cluster-init, and enables the directive databases (1 to 1024, by default 16). Neither can change
+			later. The flag without a value means yes.`,
+	}, {
+		Name: "primary-port", Default: "0", kind: startOnly("PORT"),
+		Help: `Additional TCP port on which a client always talks to the primary, whichever node it connects to.
+			0 means none. Clients are relayed over the cluster bus, so that must be authenticated, unless the
+			node binds only to loopback addresses.`,
+	}, {
+		Name: "tls-primary-port", Default: "0", kind: startOnly("PORT"),
+		Help: `Like primary-port, for clients that use TLS.`,
 	}, {
 		Name: "sentinel-master-name", Default: "mymaster",
 		kind: checked("NAME", humanName, func(s *Settings) *string { return &s.SentinelName }),
@@ -153,6 +160,19 @@ var table = []struct {
 		Name: "sentinel-port", Default: "0", kind: startOnly("PORT"),
 		Help: `Additional TCP port on which the node appears as a Sentinel, for clients that check that. 0 means
 			none. The client port answers the SENTINEL commands too.`,
+	}, {
+		Name: "tls-sentinel-port", Default: "0", kind: startOnly("PORT"),
+		Help: `Like sentinel-port, for clients that use TLS.`,
+	}, {
+		Name: "sentinel-requirepass", secret: true,
+		kind: text("PASSWORD", func(s *Settings) *string { return &s.SentinelPass }),
+		Help: `Password of the Sentinel ports, for new connections. It gives no access to data. The environment
+			variable EMBER_SENTINEL_REQUIREPASS gives the default.`,
+	}, {
+		Name: "sentinel-auth", Default: "yes",
+		kind: yesNo(func(s *Settings) *bool { return &s.SentinelAuth }),
+		Help: `Without sentinel-requirepass, the Sentinel ports have the users and passwords of the other ports.
+			With no, they need no password instead, and refuse SENTINEL FAILOVER.`,
 	}}},
 	{"Replication", []Definition{{
 		Name: "replication-ack", Default: AckInSync, Common: true,
@@ -169,8 +189,8 @@ var table = []struct {
 		Name: "min-in-sync", Default: "1", Common: true,
 		kind: between("COUNT", 1, MaxReplicas+1, func(s *Settings) *int64 { return &s.MinInSync }),
 		Help: `Nodes that must have each write, counting the primary. With fewer in sync, writes are rejected. An
-			unreachable replica stays in the in-sync set if removing it would go below this number. It could
-			then take over, so reads wait for it too.`,
+			unreachable replica that is needed for this number stays in the in-sync set and could take over, so
+			reads wait for it too.`,
 	}, {
 		Name: "min-replicas-to-write", Default: "0", Aliases: []string{"min-slaves-to-write"},
 		kind: between("COUNT", 0, MaxReplicas, func(s *Settings) *int64 { return &s.MinReplicas }),
@@ -227,8 +247,7 @@ var table = []struct {
 		Name: "appendonly", Default: "no", ServerDefault: "yes", Common: true,
 		kind: yesNo(func(s *Settings) *bool { return &s.AppendOnly }),
 		Help: `Write every change to the data log. With no, a restart keeps only the keys in the last snapshot.
-			Unlike Redis, a node has it on by default so that a restart loses no keys; the bare core has it off
-			because it needs a data log from its caller.`,
+			Unlike in Redis, it is on by default.`,
 	}, {
 		Name: "appendfsync", Default: FsyncEverySecond, Common: true,
 		kind: oneOf([]string{FsyncEverySecond, FsyncAlways, FsyncNever}, func(s *Settings) *string { return &s.AppendFsync }),
@@ -244,6 +263,11 @@ var table = []struct {
 		kind: memorySize(0, func(s *Settings) *int64 { return &s.RewriteMinSize }),
 		Help: `Size below which the data log is not rewritten automatically.`,
 	}, {
+		Name: "aof-disk-reserve", Default: "yes",
+		kind: yesNo(func(s *Settings) *bool { return &s.DiskReserve }),
+		Help: `Keep enough of the disk free to rewrite the data log. When only that is left, reject all writes but
+			deletions.`,
+	}, {
 		Name: "dbfilename", Default: "dump.rdb",
 		kind: checked("NAME", dumpFileName, func(s *Settings) *string { return &s.DumpFile }),
 		Help: `RDB file in the data directory that SAVE and BGSAVE write. A node without a data log loads it at
@@ -256,9 +280,9 @@ var table = []struct {
 	}, {
 		Name: "save", List: true,
 		kind: checked("SECONDS CHANGES ...", savePoints, func(s *Settings) *string { return &s.Save }),
-		Help: `With appendonly no, write a snapshot when SECONDS have passed and there have been at least CHANGES
-			writes. Repeated directives add up, and "" clears them. A node that has a configuration file,
-			appendonly no and no save directive uses Redis's default, 3600 1 300 100 60 10000.`,
+		Help: `With appendonly no, write a snapshot after SECONDS if there have been CHANGES writes. Repeated
+			directives add up, and "" clears them. A configuration file without this directive gets Redis's
+			default, 3600 1 300 100 60 10000.`,
 	}, {
 		Name: "stop-writes-on-bgsave-error", Default: "yes",
 		kind: yesNo(func(s *Settings) *bool { return &s.StopWrites }),
@@ -271,8 +295,9 @@ var table = []struct {
 			writes, depending on maxmemory-policy.`,
 	}, {
 		Name: "maxmemory-policy", Default: "noeviction", Common: true, kind: evictionPolicy,
-		Help: `Which keys to evict at the limit. One of noeviction, allkeys-lru, allkeys-lfu, allkeys-random,
-			volatile-lru, volatile-lfu, volatile-random and volatile-ttl.`,
+		Help: `Which keys to evict at the limit. One of noeviction, allkeys-lru, allkeys-lfu, allkeys-lrm,
+			allkeys-random, volatile-lru, volatile-lfu, volatile-lrm, volatile-random and volatile-ttl. lrm means
+			least recently modified.`,
 	}, {
 		Name: "maxmemory-samples", Default: "5",
 		kind: between("COUNT", 1, math.MaxInt32, func(s *Settings) *int64 { return &s.Eviction.Samples }),
@@ -330,10 +355,14 @@ var table = []struct {
 		kind: memorySize(1<<20, func(s *Settings) *int64 { return &s.ScriptMemory }),
 		Help: `Maximum memory for the values of a script or function, and for its reply. The minimum is 1mb.`,
 	}, {
-		Name: "notify-keyspace-events",
-		kind: parsed("CLASSES", func(s *Settings) *EventClasses { return &s.KeyspaceEvents }, EventClasses.String, parseEventClasses),
+		Name: "redis-version", Default: DefaultRedisVersion,
+		kind: checked("MAJOR.MINOR.PATCH", version, func(s *Settings) *string { return &s.RedisVersion }),
+		Help: `Version of Redis that INFO and HELLO report. Clients choose features by it. It changes no command,
+			and scripts always see the default, so that a function library loads on every node.`,
+	}, {
+		Name: "notify-keyspace-events", kind: keyspaceEvents,
 		Help: `Keyspace notifications to publish, as Redis's class letters, such as KEA or Ex. They are off unless
-			the value includes K or E.`,
+			the value includes K or E or, for the fields of hashes, S, T, I or V.`,
 	}}},
 	{"Security", []Definition{{
 		Name: "requirepass", Common: true, secret: true,
@@ -361,8 +390,8 @@ var table = []struct {
 		Name: "cluster-secret", secret: true,
 		kind: text("SECRET", func(s *Settings) *string { return &s.ClusterSecret }),
 		Help: `Shared secret that authenticates and encrypts the cluster bus. To rotate it, give two in one quoted
-			value: the node sends with the first and accepts both. Prefer cluster-secret-file or the
-			environment variable EMBER_CLUSTER_SECRET, because other users can see a command line.`,
+			value. Prefer cluster-secret-file or the environment variable EMBER_CLUSTER_SECRET, because other
+			users can see a command line.`,
 	}, {
 		Name: "cluster-secret-file", Common: true,
 		kind: text("PATH", func(s *Settings) *string { return &s.ClusterSecretFile }),
@@ -388,7 +417,7 @@ var table = []struct {
 	}, {
 		Name: "tls-ca-cert-file",
 		kind: text("PATH", func(s *Settings) *string { return &s.CACertFile }),
-		Help: `CA certificates that verify clients, in PEM format.`,
+		Help: `CA certificates that verify clients and other nodes, in PEM format.`,
 	}, {
 		Name: "tls-ca-cert-dir",
 		kind: text("PATH", func(s *Settings) *string { return &s.CACertDir }),
@@ -401,6 +430,32 @@ var table = []struct {
 		Name: "tls-protocols",
 		kind: text("VERSIONS", func(s *Settings) *string { return &s.Protocols }),
 		Help: `TLS versions to allow, in one quoted value. Empty means "TLSv1.2 TLSv1.3".`,
+	}, {
+		Name: "tls-auto-reload-interval", Default: "0",
+		kind: number32("SECONDS", func(s *Settings) *int64 { return &s.ReloadInterval }),
+		Help: `How often to read the certificate files again. With 0, only CONFIG SET does.`,
+	}, {
+		Name: "tls-cluster", Default: "no",
+		kind: yesNo(func(s *Settings) *bool { return &s.BusTLS }),
+		Help: `Use TLS with mutual authentication for all traffic between nodes, and for MIGRATE to another
+			server. Turning it on or off needs a restart.`,
+	}, {
+		Name: "tls-replication", Default: "no",
+		kind: yesNo(func(s *Settings) *bool { return &s.ReplicationTLS }),
+		Help: `The same as tls-cluster, except for MIGRATE to another server.`,
+	}, {
+		Name: "tls-cluster-mode", Default: "require",
+		kind: oneOf([]string{"require", "prefer", "accept"}, func(s *Settings) *string { return &s.BusTLSMode }),
+		Help: `For adding TLS to a running cluster: set all nodes to accept (send plain, receive both), then to
+			prefer (send with TLS, receive both), then to require.`,
+	}, {
+		Name: "tls-client-cert-file",
+		kind: text("PATH", func(s *Settings) *string { return &s.ClientCertFile }),
+		Help: `Certificate with which this node connects to others. Empty means tls-cert-file.`,
+	}, {
+		Name: "tls-client-key-file",
+		kind: text("PATH", func(s *Settings) *string { return &s.ClientKeyFile }),
+		Help: `Private key of that certificate, in PEM format and not encrypted.`,
 	}}},
 	{"Logging", []Definition{{
 		Name: "loglevel", Default: "notice", Common: true,
@@ -413,8 +468,8 @@ var table = []struct {
 			moved away.`,
 	}, {
 		Name: "log-format", Default: "logfmt",
-		kind: oneOf([]string{"logfmt", "legacy"}, func(s *Settings) *string { return &s.LogFormat }),
-		Help: `Format of log lines: name=value pairs, or the format of Redis.`,
+		kind: oneOf([]string{"logfmt", "legacy", "json"}, func(s *Settings) *string { return &s.LogFormat }),
+		Help: `Format of log lines: name=value pairs, the format of Redis, or JSON objects with the same names.`,
 	}, {
 		Name: "slowlog-log-slower-than", Default: "10000", Aliases: []string{"commandlog-execution-slower-than"},
 		kind: between("MICROSECONDS", -1, math.MaxInt64, func(s *Settings) *int64 { return &s.SlowlogSlowerThan }),
@@ -423,6 +478,14 @@ var table = []struct {
 		Name: "slowlog-max-len", Default: "128", Aliases: []string{"commandlog-slow-execution-max-len"},
 		kind: number("COUNT", func(s *Settings) *int64 { return &s.SlowlogMaxLength }),
 		Help: `Maximum number of entries in the slow log.`,
+	}, {
+		Name: "slowlog-entry-max-argc", Default: "32",
+		kind: between("COUNT", 2, math.MaxInt32, func(s *Settings) *int64 { return &s.SlowlogArguments }),
+		Help: `Maximum number of arguments in an entry of the slow log, counting the command's name.`,
+	}, {
+		Name: "slowlog-entry-max-string-len", Default: "128",
+		kind: between("BYTES", 1, math.MaxInt64, func(s *Settings) *int64 { return &s.SlowlogArgumentLength }),
+		Help: `Length at which the slow log truncates an argument.`,
 	}, {
 		Name: "commandlog-request-larger-than", Default: "1048576",
 		kind: between("BYTES", -1, math.MaxInt64, func(s *Settings) *int64 { return &s.LargeRequest }),
@@ -463,8 +526,8 @@ var table = []struct {
 			handles their requests in larger batches. That saves CPU time and adds to their latency.`,
 	}, {
 		Name: "io-threads", Default: "1", ProcessWide: true, kind: startOnly("COUNT"),
-		Help: `Threads that run at once (GOMAXPROCS). One executes commands. More help with garbage collection and
-			very many clients, but use more CPU. The epoll driver uses at least two.`,
+		Help: `Threads that run at once (GOMAXPROCS), up to 1024. One executes commands. More help with garbage
+			collection and very many clients, but use more CPU. The epoll driver uses at least two.`,
 	}, {
 		Name: "disable-thp", Default: "no", ProcessWide: true, kind: startOnly("yes|no"),
 		Help: `Do not request transparent huge pages for data. They speed up access, and Ember never forks, so they
@@ -528,11 +591,3 @@ var table = []struct {
 		Help: `XTRIM and XADD with ~ remove entries in multiples of this number.`,
 	}}},
 }
-
-const clusterWide = "it belongs to the whole cluster. Use CLUSTER PLACEMENT"
-
-const leaseMustMatch = "a replaced primary could serve stale reads while the members of a shard have different values. " +
-	"Restart all of them with the new value"
-
-// misspelled is a name that appeared in a release. It is accepted but not listed.
-var misspelled = alias{"cluster-replica-no-failiver", "cluster-replica-no-failover"}

@@ -133,6 +133,14 @@ func size(low, high int64) validator {
 	}
 }
 
+// sizeOrNone accepts an amount of memory, or -1.
+func sizeOrNone(value string) (string, error) {
+	if value == "-1" {
+		return value, nil
+	}
+	return size(0, unlimited)(value)
+}
+
 // address accepts an IP address of one family, or the empty string.
 func address(family string, belongs func(netip.Addr) bool) validator {
 	return func(value string) (string, error) {

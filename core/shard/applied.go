@@ -45,7 +45,9 @@ func (p *AppliedPosition) Append(dst []byte) []byte {
 func DecodeAppliedPosition(body []byte) (p AppliedPosition, err error) {
 	reader := wire.NewReader(body)
 	copy(p.Shard[:], reader.Bytes(len(p.Shard)))
-	p.Epoch, p.Number, p.Next = reader.Uvarint(), reader.Uvarint(), reader.Uvarint()
+	p.Epoch = reader.Uvarint()
+	p.Number = reader.Uvarint()
+	p.Next = reader.Uvarint()
 	return p, reader.Finish()
 }
 
@@ -98,7 +100,7 @@ func (r *Replay) readEntry(record *Record) error {
 	if err != nil {
 		return err
 	}
-	recovered := &r.numbers.Past
+	recovered := &r.found.entries
 	recovered.Tail = slices.DeleteFunc(recovered.Tail, func(old Entry) bool { return old.Number > e.After })
 	recovered.Tail = append(recovered.Tail, e)
 	return nil
@@ -110,9 +112,10 @@ func (r *Replay) readApplied(record *Record) error {
 	if err != nil {
 		return err
 	}
-	recovered := &r.numbers.Past
+	recovered := &r.found.entries
 	if applied.Epoch == 0 || applied.Shard != recovered.Place.Shard {
-		recovered.Recent, recovered.recentBytes = nil, 0
+		recovered.Recent = nil
+		recovered.recentBytes = 0
 	}
 	if applied.Epoch == 0 {
 		recovered.Tail = nil
@@ -135,13 +138,15 @@ func (p *RecoveredEntries) advance(bodies [][]byte, count uint64, limit int) {
 	switch applied := &p.Place; {
 	case applied.Next > 0:
 		e := Entry{Epoch: applied.Next, Number: applied.Number + count, After: applied.Number}
-		applied.Epoch, applied.Number = e.Epoch, e.Number
+		applied.Epoch = e.Epoch
+		applied.Number = e.Number
 		size := 0
 		for _, body := range bodies {
 			size += len(body)
 		}
 		if size > limit { // it would displace all entries, including itself
-			p.Recent, p.recentBytes = nil, 0
+			p.Recent = nil
+			p.recentBytes = 0
 			return
 		}
 		e.Data = slices.Concat(bodies...)
@@ -153,7 +158,8 @@ func (p *RecoveredEntries) advance(bodies [][]byte, count uint64, limit int) {
 
 func (p *RecoveredEntries) remember(e Entry, limit int) {
 	if last := len(p.Recent) - 1; last >= 0 && p.Recent[last].Number != e.After {
-		p.Recent, p.recentBytes = nil, 0
+		p.Recent = nil
+		p.recentBytes = 0
 	}
 	p.Recent = append(p.Recent, e)
 	p.recentBytes += len(e.Data)

@@ -11,8 +11,7 @@ type BootRecord struct {
 	// Boot is the number of the boot. One that has not begun to replicate repeats the number that
 	// it has found.
 	//
-	// Since is the earliest boot since which the log has lost no
-	// acknowledged entry.
+	// Since is the earliest boot since which the log has lost no acknowledged entry.
 	Boot, Since uint64
 	// System identifies the OS boot, or is 0 if unknown. If it is unchanged after a restart,
 	// unsynced writes survived in the page cache.
@@ -50,7 +49,10 @@ func DecodeBootRecord(body []byte) (BootRecord, error) {
 	reader := wire.NewReader(body)
 	b := BootRecord{Boot: reader.Uvarint(), Since: reader.Uvarint(), System: reader.Uvarint()}
 	flags := reader.Uint8()
-	b.Whole, b.Synced, b.Ended, b.Void = flags&bootWhole != 0, flags&bootSynced != 0, flags&bootEnded != 0, flags&bootIncomplete != 0
+	b.Whole = flags&bootWhole != 0
+	b.Synced = flags&bootSynced != 0
+	b.Ended = flags&bootEnded != 0
+	b.Void = flags&bootIncomplete != 0
 	if flags >= bootIncomplete<<1 {
 		reader.Fail(wire.Malformed)
 	}
@@ -63,7 +65,9 @@ func DecodeBootRecord(body []byte) (BootRecord, error) {
 // SinceAt returns the value of Since for the next boot, given that boot's number and OS boot. It is
 // the new boot itself unless the record proves that nothing was lost.
 func (b *BootRecord) SinceAt(boot, system uint64) uint64 {
-	if b.Boot+1 == boot && b.Whole && (b.Synced || b.Ended || b.System != 0 && b.System == system) {
+	keptPageCache := b.System != 0 && b.System == system
+	keptTail := b.Synced || b.Ended || keptPageCache
+	if b.Boot+1 == boot && b.Whole && keptTail {
 		return b.Since
 	}
 	return boot

@@ -54,10 +54,16 @@ func (l *Log) Repairing() bool { return l.unrepaired > 0 }
 // While the disk works, a record counts as accepted from the start, so that its replies need not
 // wait for another step. The driver writes it before it sends them, and drops them if it cannot.
 func (l *Log) Awaits(position uint64) bool {
-	return l.waits && (l.always && l.open && position > l.committed ||
-		l.needsAcks && l.awaitsAcks(position) ||
-		l.hasRejected() && position > l.lastAccepted() ||
-		l.Repairing() && position >= l.unrepaired)
+	return l.waits && l.uncommitted(position)
+}
+
+// uncommitted is Awaits for a log in which records can wait.
+func (l *Log) uncommitted(position uint64) bool {
+	unsynced := l.always && l.open && position > l.committed
+	unacked := l.needsAcks && l.awaitsAcks(position)
+	rejected := l.hasRejected() && position > l.lastAccepted()
+	afterGap := l.Repairing() && position >= l.unrepaired
+	return unsynced || unacked || rejected || afterGap
 }
 
 // Committed returns the commit point: the last sealed record for which Awaits is false.
@@ -82,7 +88,8 @@ func (l *Log) Committed() uint64 {
 func (l *Log) Waits() bool { return l.waits }
 
 func (l *Log) updateWaits() {
-	l.waits = l.always && l.open || l.needsAcks || l.failure != "" || l.Repairing()
+	awaitsSync := l.always && l.open
+	l.waits = awaitsSync || l.needsAcks || l.failure != "" || l.Repairing()
 }
 
 // LastWrite returns the position of a key's last write if that is uncommitted, and otherwise 0. It

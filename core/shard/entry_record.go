@@ -52,11 +52,14 @@ func (e *Entry) header() []byte {
 func (l *Log) addEntryParts(e *Entry, partSize int) {
 	l.endMutations(KindEntry)
 	record := Record{Kind: KindEntry, Epoch: l.epoch, First: l.next, Body: e.header()}
-	for rest := e.Data; len(rest) > 0; record.Continues, record.Body = true, nil {
+	for rest := e.Data; len(rest) > 0; {
 		size := min(len(rest), partSize)
 		l.reserve(size + EntryRoom)
-		l.chunk, rest = append(record.Append(l.chunk), rest[:size]...), rest[size:]
+		l.chunk = append(record.Append(l.chunk), rest[:size]...)
+		rest = rest[size:]
 		l.seal(len(rest) > 0)
+		record.Continues = true
+		record.Body = nil // only the first part has the entry's header
 	}
 }
 

@@ -23,7 +23,7 @@ func TestEntryRecords(t *testing.T) {
 			log.AddEntry(&Entry{Epoch: 7, Number: 9, After: 8, Data: buffer[EntryRoom:]}, c.buffer)
 			replay := NewReplay(keyspace.New(1))
 			for i := range c.records {
-				if tail := replay.numbers.Past.Tail; len(tail) > 0 {
+				if tail := replay.found.entries.Tail; len(tail) > 0 {
 					t.Fatalf("the entry counts after %d of %d records", i, c.records)
 				}
 				position, record, _ := log.Next()
@@ -34,7 +34,7 @@ func TestEntryRecords(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if tail := replay.numbers.Past.Tail; len(tail) != 1 || tail[0].Number != 9 || !bytes.Equal(tail[0].Data, data) {
+			if tail := replay.found.entries.Tail; len(tail) != 1 || tail[0].Number != 9 || !bytes.Equal(tail[0].Data, data) {
 				t.Errorf("%d entries recovered, or wrong data", len(tail))
 			}
 			if err := log.Check(); err != nil {

@@ -33,7 +33,9 @@ func (l *Log) WriteShared(e *keyspace.Mutation, buffer []byte) (shared []byte, w
 	return shared, waits
 }
 
-// adopt makes buffer the chunk, with an open record whose next mutation goes to offset start.
+// adopt makes buffer the chunk, with an open record whose next mutation goes to offset start. It
+// overwrites up to maxHeader bytes before start with the record's header. The step's earlier
+// mutations stay in the old chunk, as an earlier part.
 func (l *Log) adopt(buffer []byte, start int) {
 	header := Record{Kind: KindMutations, Continues: len(l.chunk) > l.start, Epoch: l.epoch, First: l.next}
 	if header.Continues {
@@ -43,6 +45,7 @@ func (l *Log) adopt(buffer []byte, start int) {
 		l.full = append(l.full, fullChunk{l.chunk, l.appended})
 	}
 	start -= len(header.Append(nil))
-	l.chunk, l.start = header.Append(buffer[start:start]), 0
+	l.chunk = header.Append(buffer[start:start])
+	l.start = 0
 	l.room = cap(l.chunk)
 }

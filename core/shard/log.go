@@ -57,14 +57,17 @@ func (l *Log) SetPartSize(bytes int) { l.partSize = bytes }
 func (l *Log) Open(last uint64, numbers Numbers) {
 	withheld := l.withholdAll()
 	l.cursors = cursors{last, last, last, last}
-	l.open, l.failure, l.next = true, "", max(numbers.Next, 1)
+	l.open = true
+	l.failure = ""
+	l.next = max(numbers.Next, 1)
 	l.unrepaired = 0
-	l.epoch, l.accepted = max(l.epoch, numbers.Epoch), acceptedStep{last, l.next}
+	l.epoch = max(l.epoch, numbers.Epoch)
+	l.accepted = acceptedStep{last, l.next}
 	l.updateWaits()
 	l.memory.reset()
 	l.rebase(withheld)
 	l.forgetWrites()
-	if numbers.Void {
+	if endsInGap := numbers.Void; endsInGap {
 		l.add(KindRewriteAbort, nil)
 	}
 }
@@ -79,26 +82,12 @@ func (l *Log) Begin(last uint64) { l.Open(last, Numbers{Epoch: l.epoch, Next: l.
 func (l *Log) Close() {
 	l.withholdAll()
 	l.cursors = cursors{l.appended, l.appended, l.appended, l.appended}
-	l.open, l.failure, l.unrepaired = false, "", 0
+	l.open = false
+	l.failure = ""
+	l.unrepaired = 0
 	l.updateWaits()
 	l.memory.reset()
 	l.forgetWrites()
-}
-
-// Numbers is the state recovered from a log, with which the writer continues it.
-type Numbers struct {
-	// Epoch is the highest epoch seen, and Next the number of the next mutation.
-	Epoch, Next uint64
-	// Void is set if the log ends in an unfinished rewrite with a gap, which recovery discarded.
-	Void bool
-	// Tie is the last ownership record.
-	Tie Ownership
-	// Life is the last boot record.
-	Life BootRecord
-	// Past is the shard's replication history, as far as the log has it.
-	Past RecoveredEntries
-	// Dumped is the position of the dump from which the log was made, if no key has changed since.
-	Dumped AppliedPosition
 }
 
 // IsOpen reports whether mutations are written to disk.
@@ -198,7 +187,9 @@ func (l *Log) seal(more bool) {
 	l.appendRecord(bytes, more)
 	if cap(l.chunk) > maxChunk {
 		// A later record that outgrew this chunk would move all of it, and keep it alive.
-		l.chunk, l.start, l.room = nil, 0, 0
+		l.chunk = nil
+		l.start = 0
+		l.room = 0
 	}
 }
 
@@ -249,9 +240,11 @@ func (l *Log) Failure() string { return l.failure }
 // later ones again.
 func (l *Log) Reopen(last uint64) {
 	if last < l.persisted || last > l.appended {
-		panic(fmt.Sprintf("shard: the reopened log ends at %d, but records %d to %d are buffered", last, l.persisted+1, l.appended))
+		panic(fmt.Sprintf("shard: the reopened log ends at %d, but records %d to %d are buffered",
+			last, l.persisted+1, l.appended))
 	}
-	l.failure, l.given = "", last
+	l.failure = ""
+	l.given = last
 	l.updateWaits()
 }
 
@@ -269,7 +262,8 @@ func (l *Log) Last() uint64 {
 // Check verifies the invariants.
 func (l *Log) Check() error {
 	c := l.cursors
-	if c.committed > c.persisted || c.persisted > c.appended || l.failure == "" && (c.persisted > c.given || c.given > c.appended) {
+	givenMisplaced := l.failure == "" && (c.persisted > c.given || c.given > c.appended)
+	if c.committed > c.persisted || c.persisted > c.appended || givenMisplaced {
 		return fmt.Errorf("shard: the log's positions are out of order: %+v", c)
 	}
 	if len(l.chunk) != l.start && !l.held {
@@ -280,6 +274,7 @@ func (l *Log) Check() error {
 
 // String describes the log's state.
 func (l *Log) String() string {
-	return fmt.Sprintf("data log: open %v, epoch %d, next mutation %d, record %d appended, %d persisted, %d committed, %d bytes buffered, failure %q",
+	return fmt.Sprintf("data log: open %v, epoch %d, next mutation %d, record %d appended, %d persisted, "+
+		"%d committed, %d bytes buffered, failure %q",
 		l.open, l.epoch, l.next, l.appended, l.persisted, l.Committed(), l.kept, l.failure)
 }

@@ -77,7 +77,8 @@ func (l *Log) reserve(size int) {
 		if l.start > 0 {
 			l.full = append(l.full, fullChunk{l.chunk[:l.start], l.appended})
 		}
-		l.chunk, l.start = next, 0
+		l.chunk = next
+		l.start = 0
 	}
 	l.room = min(cap(l.chunk), l.start+max(l.partSize, len(l.chunk)-l.start+size))
 }
@@ -88,7 +89,8 @@ func (m *memory) take(open, more int) []byte {
 	if last := len(m.free) - 1; last >= 0 && cap(m.free[last]) >= open+more {
 		chunk := m.free[last]
 		m.free[last] = nil
-		m.free, m.unused = m.free[:last], min(m.unused, last)
+		m.free = m.free[:last]
+		m.unused = min(m.unused, last)
 		return chunk[:0]
 	}
 	usual := min(max(2*cap(m.chunk), firstChunk), maxChunk)
@@ -133,7 +135,11 @@ func (m *memory) release(persisted uint64) (whole uint64) {
 }
 
 // rewind reuses the current chunk from its start.
-func (m *memory) rewind() { m.chunk, m.start, m.room = m.chunk[:0], 0, 0 }
+func (m *memory) rewind() {
+	m.chunk = m.chunk[:0]
+	m.start = 0
+	m.room = 0
+}
 
 func (m *memory) reset() { *m = memory{} }
 
@@ -159,7 +165,8 @@ func (m *memory) check(persisted, appended uint64) error {
 		kept += len(m.records[i].bytes)
 	}
 	if position != appended || kept != m.kept {
-		return fmt.Errorf("shard: records %d to %d of %d bytes are buffered, expected up to %d of %d", persisted+1, position, kept, appended, m.kept)
+		return fmt.Errorf("shard: records %d to %d of %d bytes are buffered, expected up to %d of %d",
+			persisted+1, position, kept, appended, m.kept)
 	}
 	return nil
 }

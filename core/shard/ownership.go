@@ -54,8 +54,10 @@ func DecodeOwnership(body []byte) (o Ownership, err error) {
 	reader := wire.NewReader(body)
 	copy(o.Log[:], reader.Bytes(len(o.Log)))
 	o.Cluster = reader.ClusterID()
-	o.Generation, o.Version = reader.Uvarint(), reader.Uvarint()
-	o.Owned, o.Imported = readSet(&reader), readSet(&reader)
+	o.Generation = reader.Uvarint()
+	o.Version = reader.Uvarint()
+	o.Owned = readSet(&reader)
+	o.Imported = readSet(&reader)
 	if reader.Len() > 0 {
 		o.Staged = readSet(&reader)
 	}

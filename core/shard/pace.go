@@ -35,5 +35,6 @@ func (p *pace) due(commands, written uint64) time.Duration {
 // note records that a page, due at the given time, is written now.
 func (p *pace) note(now, due time.Duration, commands, written uint64) {
 	p.Made(now, due, commands)
-	p.last, p.written = now, written
+	p.last = now
+	p.written = written
 }

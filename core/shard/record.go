@@ -74,13 +74,16 @@ func DecodeRecord(data []byte) (Record, error) {
 	r := Record{Kind: Kind(reader.Uint8())}
 	version, parts := reader.Uint8(), reader.Uint8()
 	if reader.Err() == nil && version != recordVersion {
-		return Record{}, fmt.Errorf("shard: a record of version %d: this program reads version %d", version, recordVersion)
+		return Record{}, fmt.Errorf("shard: a record of version %d: this program reads version %d",
+			version, recordVersion)
 	}
-	r.Continues, r.GoesOn = parts&continues != 0, parts&goesOn != 0
+	r.Continues = parts&continues != 0
+	r.GoesOn = parts&goesOn != 0
 	if parts&^(continues|goesOn) != 0 {
 		reader.Fail(wire.Malformed)
 	}
-	r.Epoch, r.First = reader.Uvarint(), reader.Uvarint()
+	r.Epoch = reader.Uvarint()
+	r.First = reader.Uvarint()
 	r.Body = reader.Bytes(reader.Len())
 	if err := reader.Err(); err != nil {
 		return Record{}, err
@@ -94,7 +97,8 @@ func EachMutation(body []byte, apply func(*keyspace.Mutation)) (count uint64, er
 	var mutation keyspace.Mutation
 	for len(body) > 0 {
 		var size int
-		if mutation, size, err = keyspace.DecodeMutation(body); err != nil {
+		mutation, size, err = keyspace.DecodeMutation(body)
+		if err != nil {
 			return count, err
 		}
 		apply(&mutation)

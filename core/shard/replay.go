@@ -30,14 +30,14 @@ type Replay struct {
 	state replayState
 	// aside holds the data from before a gap, or is nil if there was none.
 	aside *keyspace.Space
-	// asideNumbers is the state that goes with aside.
-	asideNumbers Numbers
+	// foundAside is the state that goes with aside.
+	foundAside logState
 	// parts holds the bodies of a step whose last part has not been read yet.
 	parts [][]byte
 	// partMutations counts the mutations in parts.
 	partMutations uint64
-	// numbers is the state after the last complete step.
-	numbers Numbers
+	// found is the state after the last complete step.
+	found logState
 	// last is the position of the last record read, or 0.
 	last uint64
 	// begun is where the rewrite being read began, or 0 outside a rewrite. ended is where the last
@@ -67,7 +67,7 @@ const (
 
 // NewReplay returns a replay into an empty space.
 func NewReplay(space *keyspace.Space) *Replay {
-	return &Replay{space: space, numbers: Numbers{Next: 1}}
+	return &Replay{space: space, found: logState{next: 1}}
 }
 
 // Read applies the next record, which is borrowed for the call. The record has passed the storage's
@@ -96,12 +96,14 @@ func (r *Replay) readRecord(record *Record) error {
 		return nil
 	}
 	if !record.Continues {
-		r.parts, r.partMutations = nil, 0 // any parts are from a step that a crash interrupted
+		// Any parts are from a step that a crash interrupted.
+		r.parts = nil
+		r.partMutations = 0
 	}
-	if expected := r.numbers.Next + r.partMutations; record.First != expected && !record.Kind.unnumbered() {
+	if expected := r.found.next + r.partMutations; record.First != expected && !record.Kind.unnumbered() {
 		return fmt.Errorf("it begins with mutation %d, expected %d", record.First, expected)
 	}
-	r.numbers.Epoch = max(r.numbers.Epoch, record.Epoch)
+	r.found.epoch = max(r.found.epoch, record.Epoch)
 	switch record.Kind {
 	case KindMutations:
 		return r.readMutations(record)
@@ -127,13 +129,13 @@ func (r *Replay) readRecord(record *Record) error {
 	case KindOwnership:
 		ownership, err := DecodeOwnership(record.Body)
 		if err == nil {
-			r.numbers.Tie = ownership
+			r.found.ownership = ownership
 		}
 		return err
 	case KindBoot:
 		boot, err := DecodeBootRecord(record.Body)
 		if err == nil {
-			r.numbers.Life = boot
+			r.found.boot = boot
 		}
 		return err
 	case KindEntry:
@@ -160,19 +162,22 @@ func (r *Replay) readMutations(record *Record) error {
 	}
 	if record.GoesOn {
 		count, err := EachMutation(record.Body, func(*keyspace.Mutation) {})
-		r.parts, r.partMutations = append(r.parts, r.own(record.Body)), r.partMutations+count
+		r.parts = append(r.parts, r.own(record.Body))
+		r.partMutations += count
 		return err
 	}
-	bodies, before := append(r.parts, record.Body), r.numbers.Next
+	bodies, before := append(r.parts, record.Body), r.found.next
 	for i, body := range bodies {
 		count, err := r.apply(body, r.owned || i < len(r.parts))
 		if err != nil {
 			return err
 		}
-		r.numbers.Next += count
+		r.found.next += count
 	}
-	r.numbers.Past.advance(bodies, r.numbers.Next-before, r.space.Scale().Of(maxRecent))
-	r.parts, r.partMutations, r.numbers.Life.Ended = nil, 0, false
+	r.found.entries.advance(bodies, r.found.next-before, r.space.Scale().Of(maxRecent))
+	r.parts = nil
+	r.partMutations = 0
+	r.found.boot.Ended = false
 	return nil
 }
 
@@ -180,7 +185,7 @@ func (r *Replay) readMutations(record *Record) error {
 // keyspace keeps a large element that fills it. It does not keep a string, because it would change
 // that in place, and the body may become an entry of the replication log.
 func (r *Replay) apply(body []byte, owned bool) (count uint64, err error) {
-	r.numbers.Dumped = AppliedPosition{}
+	r.found.dumped = AppliedPosition{}
 	if r.salvages() {
 		return r.salvage(body, r.loadsDump())
 	}
@@ -202,21 +207,26 @@ func (r *Replay) beginRewrite(record *Record) error {
 	if err := reader.Err(); err != nil {
 		return err
 	}
-	r.begun, r.start = r.last, r.size
+	r.begun = r.last
+	r.start = r.size
 	if r.state == complete && !gap {
-		if record.First != r.numbers.Next {
-			return fmt.Errorf("a rewrite begins after mutation %d, but the last one is %d", record.First-1, r.numbers.Next-1)
+		if record.First != r.found.next {
+			return fmt.Errorf("a rewrite begins after mutation %d, but the last one is %d",
+				record.First-1, r.found.next-1)
 		}
 		return nil
 	}
 	if r.state == complete {
-		r.aside, r.asideNumbers = r.space.Detach(), r.numbers
+		r.aside = r.space.Detach()
+		r.foundAside = r.found
 	}
 	r.space.Apply(keyspace.Mutation{Kind: keyspace.FlushAll}) // an unfinished rewrite's keys
 	r.space.Apply(keyspace.Labels{}.Restore())
 	r.space.Apply(keyspace.Mutation{Kind: keyspace.SetLibraries}) // a rewrite omits an empty set
 	// Entries from before the gap must not be applied to the rewrite's keys.
-	r.state, r.numbers.Next, r.numbers.Past = copying, record.First, RecoveredEntries{}
+	r.state = copying
+	r.found.next = record.First
+	r.found.entries = RecoveredEntries{}
 	return nil
 }
 
@@ -232,19 +242,22 @@ func (r *Replay) endRewrite(record *Record) (err error) {
 	if keys != uint64(r.space.Len()) {
 		return fmt.Errorf("there were %d keys at the end of a rewrite, but the replay has %d", keys, r.space.Len())
 	}
-	r.numbers.Dumped = AppliedPosition{}
+	r.found.dumped = AppliedPosition{}
 	if reader.Len() > 0 {
-		if r.numbers.Dumped, err = DecodeAppliedPosition(reader.Bytes(reader.Len())); err != nil {
+		r.found.dumped, err = DecodeAppliedPosition(reader.Bytes(reader.Len()))
+		if err != nil {
 			return err
 		}
 	}
 	if r.salvages() {
 		r.fragments.Forget()
 	}
-	r.ended, r.begun = r.begun, 0
+	r.ended = r.begun
+	r.begun = 0
 	r.size -= r.start
 	r.base = r.size
-	r.state, r.aside = complete, nil
+	r.state = complete
+	r.aside = nil
 	return nil
 }
 
@@ -253,15 +266,21 @@ func (r *Replay) abortRewrite() error {
 	switch {
 	case r.aside != nil:
 	case r.state == copying: // those data were released, because a later rewrite finished
-		r.state, r.begun = truncated, 0
+		r.state = truncated
+		r.begun = 0
 		return nil
 	default:
 		return errors.New("it aborts a rewrite with a gap, but there is none")
 	}
 	r.space.Attach(r.aside)
-	r.numbers.Next, r.numbers.Tie, r.numbers.Life, r.numbers.Past = r.asideNumbers.Next, r.asideNumbers.Tie, r.asideNumbers.Life, r.asideNumbers.Past
-	r.numbers.Life.Whole = false // that boot went on after its log had stopped
-	r.state, r.aside, r.begun = complete, nil, 0
+	r.found.next = r.foundAside.next
+	r.found.ownership = r.foundAside.ownership
+	r.found.boot = r.foundAside.boot
+	r.found.entries = r.foundAside.entries
+	r.found.boot.Whole = false // that boot went on after its log had stopped
+	r.state = complete
+	r.aside = nil
+	r.begun = 0
 	return nil
 }
 
@@ -283,7 +302,7 @@ func (r *Replay) End(last uint64) (Numbers, error) {
 		if err := r.abortRewrite(); err != nil {
 			return Numbers{}, err
 		}
-		r.numbers.Void = true
+		r.found.endsInGap = true
 	}
 	if r.fragments != nil {
 		r.fragments.DeleteAll()
@@ -294,5 +313,5 @@ func (r *Replay) End(last uint64) (Numbers, error) {
 	if r.state != complete {
 		return Numbers{}, errors.New("shard: the log's first records are missing, and the rest contains no finished rewrite")
 	}
-	return r.numbers, nil
+	return r.found.numbers(), nil
 }

@@ -76,7 +76,8 @@ func (l *Log) Unsent() (mutations []byte, count uint64) {
 // set, the pieces never change, so the caller may keep them. Otherwise there is at most one piece,
 // which is borrowed until the next mutation is written.
 func (l *Log) UnsentPieces() (pieces [][]byte, count uint64, owned bool) {
-	if count = l.next - l.sentNext; count == 0 {
+	count = l.next - l.sentNext
+	if count == 0 {
 		return nil, 0, false
 	}
 	l.Seal()
@@ -144,7 +145,10 @@ func (l *Log) withholdAll() (count uint64) {
 // number.
 func (l *Log) Sent(number uint64) {
 	l.unacked = append(l.unacked, sentStep{l.sentUntil + 1, number})
-	l.sentUntil, l.sentNext, l.withheld, l.one[0] = l.appended, l.next, nil, nil
+	l.sentUntil = l.appended
+	l.sentNext = l.next
+	l.withheld = nil
+	l.one[0] = nil
 	l.releaseIfClosed()
 }
 
@@ -211,7 +215,8 @@ func (l *Log) awaitsAcks(position uint64) bool {
 // unacknowledged steps and the withheld mutations, whose number is given, precede every future
 // record.
 func (l *Log) rebase(withheld uint64) {
-	l.sentUntil, l.sentNext = l.appended, l.next-withheld
+	l.sentUntil = l.appended
+	l.sentNext = l.next - withheld
 	if last := len(l.unacked) - 1; last >= 0 {
 		l.unacked = []sentStep{{l.appended + 1, l.unacked[last].number}}
 	}

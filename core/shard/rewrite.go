@@ -78,7 +78,10 @@ const (
 
 // NewRewrite returns an idle Rewrite that copies the keys of space into log.
 func NewRewrite(log *Log, space *keyspace.Space) *Rewrite {
-	return &Rewrite{log: log, space: space, pageBytes: space.Scale().Of(pageBytes), pace: pace{Pace: step.Pace{Pause: rewritePause}}}
+	return &Rewrite{
+		log: log, space: space, pageBytes: space.Scale().Of(pageBytes),
+		pace: pace{Pace: step.Pace{Pause: rewritePause}},
+	}
 }
 
 // SetPageBytes sets the approximate size of a page.
@@ -115,7 +118,11 @@ func (r *Rewrite) Abandon() {
 	if r.cursor != nil {
 		r.cursor.Close()
 	}
-	r.cursor, r.page, r.begun, r.ended, r.ahead = nil, nil, 0, 0, 0
+	r.cursor = nil
+	r.page = nil
+	r.begun = 0
+	r.ended = 0
+	r.ahead = 0
 }
 
 // Running reports whether a rewrite has begun and its end is not persisted yet.
@@ -151,7 +158,8 @@ func (r *Rewrite) Step(now time.Duration, commands uint64) {
 		r.addPageParts(body)
 		r.page = nil
 	case len(body) > maxChunk: // a large element, which is not copied again
-		r.lastPage, r.page = r.log.addInPlace(Page, nil, r.page, maxHeader), nil
+		r.lastPage = r.log.addInPlace(Page, nil, r.page, maxHeader)
+		r.page = nil
 	case len(body) > 0:
 		r.lastPage = r.log.add(Page, body)
 	}
@@ -202,7 +210,8 @@ func (r *Rewrite) end() {
 		return
 	}
 	r.cursor.Close()
-	r.cursor, r.page = nil, nil
+	r.cursor = nil
+	r.page = nil
 	r.ended = r.log.add(KindRewriteEnd, wire.AppendUvarint(nil, uint64(r.space.Len())))
 }
 
@@ -213,14 +222,17 @@ func (r *Rewrite) Persisted() (release uint64, ok bool) {
 		return 0, false
 	}
 	release = r.begun
-	r.origin, r.base = r.start, int64(r.log.total)-r.start
-	r.begun, r.ended = 0, 0
+	r.origin = r.start
+	r.base = int64(r.log.total) - r.start
+	r.begun = 0
+	r.ended = 0
 	return release, true
 }
 
 // Resume takes the log's size from its replay.
 func (r *Rewrite) Resume(replay *Replay) {
-	r.origin, r.base = int64(r.log.total)-replay.Size(), replay.base
+	r.origin = int64(r.log.total) - replay.Size()
+	r.base = replay.base
 }
 
 // Size returns the log's size in bytes from the start of the last finished rewrite, and its size
@@ -230,8 +242,11 @@ func (r *Rewrite) Size() (size, base int64) { return int64(r.log.total) - r.orig
 // Due reports whether the log is larger than least and has grown by the given percentage since the
 // last rewrite. A percentage of 0 disables automatic rewrites.
 func (r *Rewrite) Due(percentage, least int64) bool {
+	if percentage <= 0 || r.Running() || !r.log.IsOpen() {
+		return false
+	}
 	size, base := r.Size()
-	return percentage > 0 && !r.Running() && r.log.IsOpen() && size > least && (size-base)/max(base/100, 1) >= percentage
+	return size > least && (size-base)/max(base/100, 1) >= percentage
 }
 
 // WriteSnapshot writes the keys of space as a new log that holds a single rewrite, starting at

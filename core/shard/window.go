@@ -24,7 +24,8 @@ func (w *Window) Apply(space *keyspace.Space, body []byte, apply func(*keyspace.
 				return count, err
 			}
 			space.Expect(e.Slot, e.Key)
-			together, body = append(together, e), body[size:]
+			together = append(together, e)
+			body = body[size:]
 		}
 		space.Prefetch()
 		for i := range together {

@@ -47,12 +47,18 @@ const (
 	// CallServer sends the request in Call to an external server, as a client would. A
 	// ServerAnswered event follows.
 	CallServer
+	// RecallClient stops reading from Client, which came through the primary port. The driver
+	// passes on what it has read already, and then sends ClientClosed.
+	RecallClient
+	// ReturnClient answers that ClientClosed. The driver writes the client's remaining output,
+	// keeps its connection open, and leads it to the next primary with the session in Bytes.
+	ReturnClient
 )
 
 var effectNames = [...]string{
 	Reply: "reply", ReplyAndDrain: "reply-and-drain", CloseClient: "close-client", SendDatagram: "send-datagram",
 	OpenStream: "open-stream", SendStream: "send-stream", CloseStream: "close-stream", Append: "append", Release: "release",
-	Stop: "stop", Log: "tell", Sync: "sync", CallServer: "call-server",
+	Stop: "stop", Log: "tell", Sync: "sync", CallServer: "call-server", RecallClient: "recall-client", ReturnClient: "return-client",
 }
 
 // String returns the name of the effect in traces.

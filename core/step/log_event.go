@@ -115,7 +115,22 @@ const (
 	RepairRefused
 	// Events about loaded keys.
 	StaleKeysDeleted
+	// Events about deleting all keys.
+	KeysSaving
+	KeysDropped
+	// Events about joining a cluster.
+	JoinWaits
+	// Events about the free space of the disk.
+	DiskReserveReached
+	DiskReserveLeft
+	DiskReserveMissing
 
+	// Events about limits.
+	QueryBufferExceeded
+	DataExceedMemory
+
+	// SyncHangs is logged by a primary that stands aside.
+	SyncHangs
 	logEventKinds
 )
 
@@ -160,6 +175,7 @@ var logMessages = [logEventKinds]struct {
 
 	ClusterFounded:   {LogNotice, "this node begins a cluster: it serves all slots, until others join and take some"},
 	ClusterInitWaits: {LogWarning, "this node cannot begin a cluster yet"},
+	JoinWaits:        {LogWarning, "this node cannot join a cluster yet"},
 	AddressConflict:  {LogWarning, "this node serves no keys, because another cluster has a member at its address"},
 
 	PlacementWarning: {LogWarning, "the cluster's placement needs attention"},
@@ -173,6 +189,8 @@ var logMessages = [logEventKinds]struct {
 		"as an orphan, or delete the orphan with CLUSTER FLUSHSLOT"},
 	StaleKeysDeleted: {LogWarning, "this primary deletes keys of slots that have left its shard since it got them: if they are from " +
 		"a dump that you want, load that file into a new node"},
+	KeysSaving:  {LogWarning, "this node must delete its keys, which may be the last copy, and saves them first"},
+	KeysDropped: {LogNotice, "this node deletes its keys"},
 
 	Promoted:          {LogNotice, "this node is promoted to primary"},
 	Demoted:           {LogNotice, "this node is demoted to replica"},
@@ -189,6 +207,17 @@ var logMessages = [logEventKinds]struct {
 	FullSyncAbandoned: {LogWarning, "a full sync to a replica is abandoned"},
 	FullSyncLoading:   {LogNotice, "a full sync from the primary begins"},
 	FullSyncLoaded:    {LogNotice, "a full sync from the primary is complete"},
+
+	DiskReserveReached: {LogWarning,
+		"the disk is nearly full: only deletions are accepted, until keys are deleted or the disk is enlarged"},
+	QueryBufferExceeded: {LogWarning, "closing a client whose input has reached client-query-buffer-limit, or the limit for all clients"},
+	DataExceedMemory:    {LogWarning, "the data of this node exceed maxmemory: as a primary, it evicts keys or refuses writes"},
+
+	SyncHangs: {LogWarning, "the disk hangs: this primary pauses writes and falls silent, so that a replica takes over"},
+
+	DiskReserveLeft: {LogNotice, "the disk has room again"},
+	DiskReserveMissing: {LogWarning,
+		"the disk has no room for aof-disk-reserve: enlarge it or delete keys now, because a full disk refuses deletions too"},
 }
 
 const scriptMessage = "a script says"
@@ -225,8 +254,11 @@ func (n *LogEvent) String() string {
 // AppendQuoted appends untrusted text as a single word of a log line. Unless the text is a plain
 // word, it is quoted and escaped.
 func AppendQuoted(dst []byte, text string) []byte {
-	plain := func(r rune) bool { return r > ' ' && r != '"' && r != '=' && r != utf8.RuneError && unicode.IsPrint(r) }
-	if text != "" && strings.IndexFunc(text, func(r rune) bool { return !plain(r) }) < 0 {
+	needsQuotes := func(r rune) bool {
+		separates := r == ' ' || r == '"' || r == '='
+		return separates || r == utf8.RuneError || !unicode.IsPrint(r)
+	}
+	if text != "" && !strings.ContainsFunc(text, needsQuotes) {
 		return append(dst, text...)
 	}
 	return strconv.AppendQuote(dst, text)

@@ -53,7 +53,8 @@ func (p *Pace) Hold() { p.held = true }
 
 // Made records that a page was produced at now, having been due at due.
 func (p *Pace) Made(now, due time.Duration, commands uint64) {
-	if p.quiet++; commands != p.commands {
+	p.quiet++
+	if commands != p.commands {
 		p.quiet = 0
 	}
 	late := max(now-due-timerDelay, 0)
@@ -63,5 +64,7 @@ func (p *Pace) Made(now, due time.Duration, commands uint64) {
 	elapsed := min(max(now-p.last, time.Millisecond), time.Second)
 	busy := time.Duration(min(commands-p.commands, busyRate)) * (time.Second / busyRate)
 	p.pause = min(max(p.Pause, p.BusyPause*min(busy, elapsed)/elapsed)+latenessFactor*late, longestPause)
-	p.last, p.commands, p.held = now, commands, false
+	p.last = now
+	p.commands = commands
+	p.held = false
 }

@@ -24,7 +24,10 @@ func logRate() ratelimit.Rate { return ratelimit.Rate{Burst: logBurst, Interval:
 
 // EnableLog sets whether the driver accepts Log effects. It must be called before the first step.
 // If logging is disabled, Log does nothing.
-func (c *Current) EnableLog(enabled bool) { c.enabled, c.nextFlush = enabled, Never }
+func (c *Current) EnableLog(enabled bool) {
+	c.enabled = enabled
+	c.nextFlush = Never
+}
 
 // Log emits a Log effect for the operator. If the event's kind is over its rate limit, the event is
 // delayed, and a later one of the same kind may replace it.

@@ -29,7 +29,8 @@ func invalidAddress(n *Node, alone bool) string {
 func onlyNameBytes(name, extra string) bool {
 	for i := 0; i < len(name); i++ {
 		c := name[i]
-		if 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' {
+		letter := ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z')
+		if letter || ('0' <= c && c <= '9') {
 			continue
 		}
 		if strings.IndexByte(extra, c) < 0 {

@@ -92,7 +92,7 @@ func (c AddSlots) apply(s *State) (*State, *Refusal) {
 			return nil, &Refusal{Reason: SlotBusy, Slot: slot}
 		}
 		p := s.placements.At(slot)
-		elsewhere := !p.Home.Shard.IsZero() && p.Home.Shard != c.Shard || !p.Incoming.Shard.IsZero()
+		elsewhere := (!p.Home.Shard.IsZero() && p.Home.Shard != c.Shard) || !p.Incoming.Shard.IsZero()
 		if elsewhere && p.ReleasedAt > c.Version {
 			return nil, &Refusal{Reason: SlotReassigned, Slot: slot}
 		}
@@ -136,7 +136,8 @@ func (s *State) withOwner(set slots.Set, owner uint16) *State {
 		table[slot] = owner
 	}
 	next.owners = &table
-	next.openSlots, next.migrations = s.openSlotsWithout(set), s.migrationsAfter(set, owner)
+	next.openSlots = s.openSlotsWithout(set)
+	next.migrations = s.migrationsAfter(set, owner)
 	if owner > 0 {
 		next.place(set, func(p *Placement) { p.assign(s.shards[owner-1].ID, s.Generation) })
 	}
@@ -162,8 +163,12 @@ func (c SetAddress) apply(s *State) (*State, *Refusal) {
 
 // Describe returns node with its addresses replaced by the command's.
 func (c SetAddress) Describe(node Node) Node {
-	node.Host, node.Hostname, node.Zone = c.Host, c.Hostname, c.Zone
-	node.ClientPort, node.BusPort, node.TLSPort = c.ClientPort, c.BusPort, c.TLSPort
+	node.Host = c.Host
+	node.Hostname = c.Hostname
+	node.Zone = c.Zone
+	node.ClientPort = c.ClientPort
+	node.BusPort = c.BusPort
+	node.TLSPort = c.TLSPort
 	return node
 }
 

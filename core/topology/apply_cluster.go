@@ -76,7 +76,9 @@ func (c BumpEpoch) apply(s *State) (*State, *Refusal) {
 	if refusal != nil {
 		return nil, refusal
 	}
-	alone := !slices.ContainsFunc(s.shards, func(other Shard) bool { return other.ID != c.Shard && other.Epoch >= c.Epoch })
+	alone := !slices.ContainsFunc(s.shards, func(other Shard) bool {
+		return other.ID != c.Shard && other.Epoch >= c.Epoch
+	})
 	if alone && c.Epoch == s.epoch && c.Epoch > 0 {
 		return s, nil
 	}
@@ -112,7 +114,8 @@ func (s *State) NextGeneration(voter NodeID) *State {
 	next := s.copy()
 	next.Generation++
 	next.Version++
-	next.voters, next.votersEpoch = []NodeID{voter}, s.votersEpoch+1
+	next.voters = []NodeID{voter}
+	next.votersEpoch = s.votersEpoch + 1
 	next.shards = slices.Clone(s.shards)
 	for i := range next.shards {
 		next.epoch++

@@ -59,7 +59,9 @@ func (c MarkMigrating) apply(s *State) (*State, *Refusal) {
 		case isOpen && open.Target != c.Target, s.MigrationOf(slot) != nil:
 			return nil, &Refusal{Reason: SlotMigrating, Slot: slot}
 		case !isOpen:
-			openSlots = append(openSlots, OpenSlot{Slot: slot, Source: c.Source, Target: c.Target, Version: s.Version + 1})
+			openSlots = append(openSlots, OpenSlot{
+				Slot: slot, Source: c.Source, Target: c.Target, Version: s.Version + 1,
+			})
 			opened.Add(slot)
 		}
 	}

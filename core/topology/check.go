@@ -91,7 +91,8 @@ func (s *State) checkCluster() error {
 	if !sortedUnique(s.excluded, NodeID.Compare) || slices.ContainsFunc(s.excluded, unknown) {
 		return broken("excluded nodes are not sorted, not unique or not members: %v", s.excluded)
 	}
-	if len(s.settings) > MaxSettings || !sortedUnique(s.settings, func(a, b Setting) int { return strings.Compare(a.Name, b.Name) }) {
+	if len(s.settings) > MaxSettings ||
+		!sortedUnique(s.settings, func(a, b Setting) int { return strings.Compare(a.Name, b.Name) }) {
 		return broken("settings are not sorted, not unique or too many")
 	}
 	for _, set := range s.settings {
@@ -110,10 +111,12 @@ func (s *State) checkCluster() error {
 
 // checkHistory verifies the join records and tombstones.
 func (s *State) checkHistory() error {
-	if len(s.joins) > MaxJoins || !sortedUnique(s.joins, func(a, b JoinRecord) int { return bytes.Compare(a.Token[:], b.Token[:]) }) {
+	if len(s.joins) > MaxJoins ||
+		!sortedUnique(s.joins, func(a, b JoinRecord) int { return bytes.Compare(a.Token[:], b.Token[:]) }) {
 		return broken("joins are not sorted, not unique or too many")
 	}
-	if len(s.tombstones) > MaxTombstones || !sortedUnique(s.tombstones, func(a, b Tombstone) int { return a.Node.Compare(b.Node) }) {
+	if len(s.tombstones) > MaxTombstones ||
+		!sortedUnique(s.tombstones, func(a, b Tombstone) int { return a.Node.Compare(b.Node) }) {
 		return broken("tombstones are not sorted, not unique or too many")
 	}
 	for i := range s.joins {
@@ -123,7 +126,8 @@ func (s *State) checkHistory() error {
 	}
 	for _, t := range s.tombstones {
 		if _, ok := s.nodeIndex(t.Node); ok || t.Version > s.Version {
-			return broken("invalid tombstone for node %v: version %d of %d, still a member: %t", t.Node, t.Version, s.Version, ok)
+			return broken("invalid tombstone for node %v: version %d of %d, still a member: %t",
+				t.Node, t.Version, s.Version, ok)
 		}
 	}
 	return nil
@@ -136,17 +140,21 @@ func (s *State) CheckSuccessor(before *State) error {
 	switch {
 	case s.Cluster != before.Cluster:
 		return broken("cluster %v comes after cluster %v", s.Cluster, before.Cluster)
-	case s.Generation < before.Generation || s.Generation == before.Generation && s.Version < before.Version:
+	case s.Generation < before.Generation || (s.Generation == before.Generation && s.Version < before.Version):
 		return broken("version %d.%d comes after %d.%d", s.Generation, s.Version, before.Generation, before.Version)
 	case s.epoch < before.epoch || s.votersEpoch < before.votersEpoch:
-		return broken("epochs fell from %d and %d to %d and %d", before.epoch, before.votersEpoch, s.epoch, s.votersEpoch)
+		return broken("epochs fell from %d and %d to %d and %d",
+			before.epoch, before.votersEpoch, s.epoch, s.votersEpoch)
 	case s.Generation == before.Generation && s.Version == before.Version && s.Hash() != before.Hash():
 		return broken("version %d.%d has two contents", s.Generation, s.Version)
 	}
 	for i := range before.shards {
 		old := &before.shards[i]
-		if shard, ok := s.Shard(old.ID); ok && (shard.Epoch < old.Epoch || shard.Epoch == old.Epoch && (shard.Primary != old.Primary || shard.Revision < old.Revision)) {
-			return broken("shard %v went from %v at epoch %d to %v at epoch %d", old.ID, old.Primary, old.Epoch, shard.Primary, shard.Epoch)
+		shard, ok := s.Shard(old.ID)
+		changedInEpoch := shard.Epoch == old.Epoch && (shard.Primary != old.Primary || shard.Revision < old.Revision)
+		if ok && (shard.Epoch < old.Epoch || changedInEpoch) {
+			return broken("shard %v went from %v at epoch %d to %v at epoch %d",
+				old.ID, old.Primary, old.Epoch, shard.Primary, shard.Epoch)
 		}
 	}
 	for i := range before.nodes {
@@ -211,7 +219,8 @@ func (s *State) checkOwners() error {
 func (s *State) checkIndex() error {
 	fresh := &State{nodes: s.nodes, shards: s.shards, owners: s.owners}
 	fresh.index()
-	if !slices.Equal(fresh.primaries, s.primaries) || !slices.Equal(fresh.owned, s.owned) || !slices.Equal(fresh.runs, s.runs) {
+	if !slices.Equal(fresh.primaries, s.primaries) || !slices.Equal(fresh.owned, s.owned) ||
+		!slices.Equal(fresh.runs, s.runs) {
 		return broken("index is stale: primaries %v, owned %v, runs %v, want %v, %v, %v",
 			s.primaries, s.owned, s.runs, fresh.primaries, fresh.owned, fresh.runs)
 	}

@@ -43,14 +43,17 @@ func DecodeChunk(data []byte) (Chunk, error) {
 	r := wire.NewReader(data)
 	c := Chunk{Stamp: r.Stamp()}
 	total, offset := r.Uvarint(), r.Uvarint()
-	if r.Err() == nil && (total == 0 || total > uint64(MaxUpdateBytes) || offset >= total || uint64(r.Len()) > total-offset || r.Len() == 0) {
+	size := uint64(r.Len())
+	inRange := total <= uint64(MaxUpdateBytes) && offset < total && size <= total-offset
+	if r.Err() == nil && (!inRange || size == 0) {
 		r.Fail(wire.Malformed)
 	}
 	c.Data = r.Bytes(r.Len())
 	if err := r.Finish(); err != nil {
 		return Chunk{}, err
 	}
-	c.Total, c.Offset = int(total), int(offset)
+	c.Total = int(total)
+	c.Offset = int(offset)
 	return c, nil
 }
 

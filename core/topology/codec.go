@@ -103,9 +103,7 @@ func (s *State) Append(dst []byte) []byte {
 	dst = wire.AppendUint64(dst, s.epoch)
 	var body []byte
 	for number := sectionNodes; number <= sectionLevel; number++ {
-		if number == sectionMigrations && len(s.migrations) == 0 || number == sectionRevisions && !s.hasRevisions() ||
-			number == sectionPlacements && !s.Labeled() || number == sectionExcluded && len(s.excluded) == 0 ||
-			number == sectionLevel && s.format <= Format3 {
+		if s.omits(number) {
 			continue
 		}
 		body = s.appendSection(body[:0], number)
@@ -113,6 +111,23 @@ func (s *State) Append(dst []byte) []byte {
 		dst = wire.AppendPrefixed(dst, body)
 	}
 	return dst
+}
+
+// omits reports whether the encoding leaves out an optional section, because it would be empty.
+func (s *State) omits(number section) bool {
+	switch number {
+	case sectionMigrations:
+		return len(s.migrations) == 0
+	case sectionRevisions:
+		return !s.hasRevisions()
+	case sectionPlacements:
+		return !s.Labeled()
+	case sectionExcluded:
+		return len(s.excluded) == 0
+	case sectionLevel:
+		return s.format <= Format3
+	}
+	return false
 }
 
 func (s *State) appendSection(dst []byte, number section) []byte {
@@ -220,12 +235,14 @@ func Decode(data []byte) (*State, error) {
 		d.section(s, number)
 	}
 	if d.follows(data, sectionMigrations) {
-		if d.section(s, sectionMigrations); len(s.migrations) == 0 {
+		d.section(s, sectionMigrations)
+		if len(s.migrations) == 0 {
 			d.Fail(wire.Malformed)
 		}
 	}
 	if d.follows(data, sectionRevisions) {
-		if d.section(s, sectionRevisions); !s.hasRevisions() {
+		d.section(s, sectionRevisions)
+		if !s.hasRevisions() {
 			d.Fail(wire.Malformed)
 		}
 	}
@@ -390,7 +407,9 @@ func (d *decoder) address(n *Node) {
 	n.Host = string(d.Prefixed(MaxHost))
 	n.Hostname = string(d.Prefixed(MaxHost))
 	n.Zone = string(d.Prefixed(MaxZone))
-	n.ClientPort, n.BusPort, n.TLSPort = d.Uint16(), d.Uint16(), d.Uint16()
+	n.ClientPort = d.Uint16()
+	n.BusPort = d.Uint16()
+	n.TLSPort = d.Uint16()
 }
 
 // The limits fit in an int on every architecture.

@@ -51,7 +51,9 @@ func (d *decoder) command(kind CommandKind) Command {
 		}
 		return c
 	case KindDeleteSlots, kindAbandonSlots:
-		return DeleteSlots{Shard: d.shardID(), Epoch: d.Uvarint(), Slots: d.slotSet(), Abandon: kind == kindAbandonSlots}
+		return DeleteSlots{
+			Shard: d.shardID(), Epoch: d.Uvarint(), Slots: d.slotSet(), Abandon: kind == kindAbandonSlots,
+		}
 	case KindEnableLabels:
 		return EnableLabels{Version: d.Uvarint()}
 	case kindRaiseFormat:
@@ -60,7 +62,12 @@ func (d *decoder) command(kind CommandKind) Command {
 		c := SetAddress{Node: d.NodeID(), Epoch: d.Uvarint()}
 		var n Node
 		d.address(&n)
-		c.Host, c.Hostname, c.Zone, c.ClientPort, c.BusPort, c.TLSPort = n.Host, n.Hostname, n.Zone, n.ClientPort, n.BusPort, n.TLSPort
+		c.Host = n.Host
+		c.Hostname = n.Hostname
+		c.Zone = n.Zone
+		c.ClientPort = n.ClientPort
+		c.BusPort = n.BusPort
+		c.TLSPort = n.TLSPort
 		return c
 	case KindSetBoot:
 		return SetBoot{Node: d.NodeID(), Epoch: d.Uvarint(), Boot: d.Uvarint()}

@@ -12,7 +12,9 @@ func (d *decoder) clusterCommand(kind CommandKind) Command {
 			Version: d.Uvarint(), Slots: d.slotSet(),
 		}
 	case KindCloseImports:
-		return CloseImports{Target: d.shardID(), Epoch: d.Uvarint(), Boot: d.Uvarint(), Version: d.Uvarint(), Slots: d.slotSet()}
+		return CloseImports{
+			Target: d.shardID(), Epoch: d.Uvarint(), Boot: d.Uvarint(), Version: d.Uvarint(), Slots: d.slotSet(),
+		}
 	case KindMarkMigrating:
 		return MarkMigrating{Source: d.shardID(), Epoch: d.Uvarint(), Target: d.shardID(), Slots: d.slotSet()}
 	case KindSetSetting:

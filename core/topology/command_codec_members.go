@@ -11,7 +11,8 @@ func (d *decoder) memberCommand(kind CommandKind) Command {
 	case KindJoin:
 		c := Join{Token: d.joinToken(), Shard: d.shardID(), Epoch: d.Uvarint()}
 		c.Node = d.node()
-		c.Claims, c.WithKeys = d.slotSet(), d.slotSet()
+		c.Claims = d.slotSet()
+		c.WithKeys = d.slotSet()
 		return c
 	case KindAbortJoin:
 		return AbortJoin{Token: d.joinToken(), Node: d.NodeID()}

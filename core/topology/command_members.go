@@ -21,7 +21,8 @@ type Join struct {
 	Shard ShardID
 	// Epoch is the shard's epoch before the join.
 	Epoch uint64
-	// Claims are the slots that the node owned. WithKeys are those in which it has keys.
+	// Claims are the slots that the node owned. WithKeys are those in which it has keys, and in
+	// standalone mode also any others with keys.
 	Claims, WithKeys slots.Set
 }
 

@@ -73,7 +73,7 @@ func (c BeginMigration) apply(s *State) (*State, *Refusal) {
 			return nil, &Refusal{Reason: SlotNotOwned, Slot: slot}
 		case source == target:
 			return nil, &Refusal{Reason: SlotOwned, Slot: slot}
-		case isOpen || other != nil && other.Name != c.Name:
+		case isOpen || (other != nil && other.Name != c.Name):
 			return nil, &Refusal{Reason: SlotMigrating, Slot: slot}
 		}
 	}
@@ -81,7 +81,10 @@ func (c BeginMigration) apply(s *State) (*State, *Refusal) {
 	// otherwise the attempt resumes the copy
 	if known.Target != c.Target || known.Slots != c.Slots {
 		begun.place(known.Slots, (*Placement).clearIncoming)
-		begun.place(c.Slots, func(p *Placement) { p.Incoming, p.Staged = p.newCopy(c.Target, s.Generation), true })
+		begun.place(c.Slots, func(p *Placement) {
+			p.Incoming = p.newCopy(c.Target, s.Generation)
+			p.Staged = true
+		})
 	}
 	return begun, nil
 }
@@ -159,16 +162,19 @@ func (c EndMigration) appendBody(dst []byte) []byte {
 
 // String returns the command on one line, for traces.
 func (c BeginMigration) String() string {
-	return fmt.Sprintf("begin attempt %d of migration %s: slots %s from shard %s at epoch %d to shard %s at epoch %d", c.Attempt, c.Name.String()[:shortDigits],
+	return fmt.Sprintf("begin attempt %d of migration %s: slots %s from shard %s at epoch %d to shard %s at epoch %d",
+		c.Attempt, c.Name.String()[:shortDigits],
 		joinRanges(c.Slots.Ranges()), shortShard(c.Source), c.SourceEpoch, shortShard(c.Target), c.TargetEpoch)
 }
 
 // String returns the command on one line, for traces.
 func (c CommitMigration) String() string {
-	return fmt.Sprintf("commit attempt %d of migration %s into boot %d", c.Attempt, c.Name.String()[:shortDigits], c.TargetBoot)
+	return fmt.Sprintf("commit attempt %d of migration %s into boot %d",
+		c.Attempt, c.Name.String()[:shortDigits], c.TargetBoot)
 }
 
 // String returns the command on one line, for traces.
 func (c EndMigration) String() string {
-	return fmt.Sprintf("end attempt %d of migration %s, committed %t", c.Attempt, c.Name.String()[:shortDigits], c.Committed)
+	return fmt.Sprintf("end attempt %d of migration %s, committed %t",
+		c.Attempt, c.Name.String()[:shortDigits], c.Committed)
 }

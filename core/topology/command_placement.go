@@ -61,7 +61,8 @@ func (c SetExcluded) apply(s *State) (*State, *Refusal) {
 		return s, nil
 	}
 	next := s.copy()
-	if next.excluded = without(s.excluded, c.Node); c.Excluded {
+	next.excluded = without(s.excluded, c.Node)
+	if c.Excluded {
 		next.excluded = insertSorted(s.excluded, c.Node, NodeID.Compare)
 	}
 	return next, nil

@@ -46,10 +46,13 @@ func (c Reconfigure) apply(s *State) (*State, *Refusal) {
 		return nil, &Refusal{Reason: StaleRevision, Shard: c.Shard, Expected: c.Revision, Actual: before.Revision}
 	}
 	next := *before
-	next.Revision, next.Primary = c.Revision+1, c.Primary
-	next.InSync, next.Starts = make([]NodeID, len(c.InSync)), make([]uint64, len(c.InSync))
+	next.Revision = c.Revision + 1
+	next.Primary = c.Primary
+	next.InSync = make([]NodeID, len(c.InSync))
+	next.Starts = make([]uint64, len(c.InSync))
 	for i, replica := range c.InSync {
-		next.InSync[i], next.Starts[i] = replica.Node, replica.Boot
+		next.InSync[i] = replica.Node
+		next.Starts[i] = replica.Boot
 		if refusal := s.refuseInSync(before, replica); refusal != nil {
 			return nil, refusal
 		}
@@ -92,7 +95,7 @@ func (c Reconfigure) refusePromotion(before *Shard) *Refusal {
 	own, ok := before.InSyncReplica(c.Primary)
 	// The only in-sync replica may continue even if it has lost writes, because no other member has
 	// more.
-	if !ok || own.Boot < c.Since && len(before.InSync) > 1 {
+	if !ok || (own.Boot < c.Since && len(before.InSync) > 1) {
 		return &Refusal{Reason: NotInSync, Node: c.Primary}
 	}
 	for _, replica := range c.InSync {
@@ -131,7 +134,8 @@ func (c Reconfigure) String() string {
 	for i, replica := range c.InSync {
 		words[i] = fmt.Sprintf("%s/%d", shortNode(replica.Node), replica.Boot)
 	}
-	text := fmt.Sprintf("reconfigure shard %s at epoch %d, revision %d: primary %s, whole since boot %d, in sync %s", shortShard(c.Shard), c.Epoch, c.Revision,
+	text := fmt.Sprintf("reconfigure shard %s at epoch %d, revision %d: primary %s, whole since boot %d, in sync %s",
+		shortShard(c.Shard), c.Epoch, c.Revision,
 		shortNode(c.Primary), c.Since, strings.Join(words, ","))
 	if c.Unclean {
 		text += ", unclean"

@@ -16,9 +16,9 @@ func (b Batch) String() string {
 
 // String returns the command on one line, for traces.
 func (c Join) String() string {
-	return fmt.Sprintf("join of node %s by token %x: shard %s from epoch %d, claims %s, with keys %s, address %s", shortNode(c.Node.ID),
-		c.Token[:4], shortShard(c.Shard), c.Epoch, joinRanges(c.Claims.Ranges()), joinRanges(c.WithKeys.Ranges()),
-		addressString(&c.Node))
+	return fmt.Sprintf("join of node %s by token %x: shard %s from epoch %d, claims %s, with keys %s, address %s",
+		shortNode(c.Node.ID), c.Token[:4], shortShard(c.Shard), c.Epoch,
+		joinRanges(c.Claims.Ranges()), joinRanges(c.WithKeys.Ranges()), addressString(&c.Node))
 }
 
 // String returns the command on one line, for traces.
@@ -36,12 +36,14 @@ func (c Forget) String() string {
 
 // String returns the command on one line, for traces.
 func (c Promote) String() string {
-	return fmt.Sprintf("promote node %s of boot %d in shard %s at epoch %d", shortNode(c.Node), c.Boot, shortShard(c.Shard), c.Epoch)
+	return fmt.Sprintf("promote node %s of boot %d in shard %s at epoch %d",
+		shortNode(c.Node), c.Boot, shortShard(c.Shard), c.Epoch)
 }
 
 // String returns the command on one line, for traces.
 func (c AddInSync) String() string {
-	return fmt.Sprintf("in sync: node %s of boot %d in shard %s at epoch %d", shortNode(c.Node), c.Boot, shortShard(c.Shard), c.Epoch)
+	return fmt.Sprintf("in sync: node %s of boot %d in shard %s at epoch %d",
+		shortNode(c.Node), c.Boot, shortShard(c.Shard), c.Epoch)
 }
 
 // String returns the command on one line, for traces.
@@ -51,7 +53,8 @@ func (c RemoveInSync) String() string {
 
 // String returns the command on one line, for traces.
 func (c AddMember) String() string {
-	return fmt.Sprintf("add node %s from a shard at epoch %d to shard %s at epoch %d", shortNode(c.Node), c.NodeEpoch, shortShard(c.Shard), c.Epoch)
+	return fmt.Sprintf("add node %s from a shard at epoch %d to shard %s at epoch %d",
+		shortNode(c.Node), c.NodeEpoch, shortShard(c.Shard), c.Epoch)
 }
 
 // String returns the command on one line, for traces.
@@ -61,18 +64,21 @@ func (c Detach) String() string {
 
 // String returns the command on one line, for traces.
 func (c TransferSlots) String() string {
-	return fmt.Sprintf("transfer slots %s from shard %s at epoch %d to shard %s at epoch %d, as of version %d", joinRanges(c.Slots.Ranges()),
-		shortShard(c.Source), c.SourceEpoch, shortShard(c.Target), c.TargetEpoch, c.Version)
+	return fmt.Sprintf("transfer slots %s from shard %s at epoch %d to shard %s at epoch %d, as of version %d",
+		joinRanges(c.Slots.Ranges()), shortShard(c.Source), c.SourceEpoch,
+		shortShard(c.Target), c.TargetEpoch, c.Version)
 }
 
 // String returns the command on one line, for traces.
 func (c MarkMigrating) String() string {
-	return fmt.Sprintf("migrating slots %s from shard %s at epoch %d to shard %s", joinRanges(c.Slots.Ranges()), shortShard(c.Source), c.Epoch, shortShard(c.Target))
+	return fmt.Sprintf("migrating slots %s from shard %s at epoch %d to shard %s",
+		joinRanges(c.Slots.Ranges()), shortShard(c.Source), c.Epoch, shortShard(c.Target))
 }
 
 // String returns the command on one line, for traces.
 func (c CloseImports) String() string {
-	return fmt.Sprintf("close imports of slots %s into shard %s at epoch %d, boot %d, as of version %d", joinRanges(c.Slots.Ranges()), shortShard(c.Target), c.Epoch, c.Boot, c.Version)
+	return fmt.Sprintf("close imports of slots %s into shard %s at epoch %d, boot %d, as of version %d",
+		joinRanges(c.Slots.Ranges()), shortShard(c.Target), c.Epoch, c.Boot, c.Version)
 }
 
 // String returns the command on one line, for traces.

@@ -38,7 +38,8 @@ func (s *State) Format() Format { return s.format }
 func (s *State) WithFormat(level Format) *State {
 	next := s.copy()
 	if !s.Labeled() && level >= Format3 {
-		next.placements, next.migrations = s.impliedPlacements(), nil
+		next.placements = s.impliedPlacements()
+		next.migrations = nil
 	}
 	next.format = max(s.format, level)
 	return next

@@ -9,7 +9,8 @@ func (s *State) Hash() uint64 {
 	if !s.hashed {
 		h := fnv.New64a()
 		_, _ = h.Write(s.Append(nil)) // writing to a hash never fails
-		s.hash, s.hashed = h.Sum64(), true
+		s.hash = h.Sum64()
+		s.hashed = true
 	}
 	return s.hash
 }

@@ -98,7 +98,7 @@ func TestChosenVoters(t *testing.T) {
 		}
 		fitness := map[NodeID]Fitness{}
 		for _, n := range s.Nodes() {
-			fitness[n.ID] = Fitness(rapid.IntRange(0, 2).Draw(t, "fitness"))
+			fitness[n.ID] = Fitness(rapid.IntRange(int(Fit), int(Replaced)).Draw(t, "fitness"))
 		}
 		choose := func(s *State) []NodeID {
 			return ChooseVoters(s, func(id NodeID) Fitness { return fitness[id] })
@@ -115,12 +115,12 @@ func TestChosenVoters(t *testing.T) {
 			t.Skip("no node can propose a choice")
 		}
 		for _, id := range chosen {
-			if fitness[id] != Fit && !contains(s.voters, id) || fitness[id] == Unfit && able >= 3 {
+			if fitness[id] != Fit && !contains(s.voters, id) || fitness[id] >= Unfit && able >= 3 {
 				t.Fatalf("%v is chosen and is %d, with %d able nodes", id, fitness[id], able)
 			}
 		}
 		want := VoterCount(able)
-		unfitVoters := len(slices.DeleteFunc(slices.Clone(s.voters), func(id NodeID) bool { return fitness[id] != Unfit }))
+		unfitVoters := len(slices.DeleteFunc(slices.Clone(s.voters), func(id NodeID) bool { return fitness[id] < Unfit }))
 		sizes := slices.Sorted(maps.Values(inDomain))
 		// Of five voters, the largest domain would have a majority.
 		lopsided := len(sizes) == 3 && sizes[1] == 1

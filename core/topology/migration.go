@@ -81,7 +81,9 @@ func (s *State) MigrationOf(slot slots.Slot) *Migration {
 }
 
 func (s *State) migrationIndex(name MigrationName) (int, bool) {
-	return slices.BinarySearchFunc(s.migrations, name, func(m Migration, name MigrationName) int { return bytes.Compare(m.Name[:], name[:]) })
+	return slices.BinarySearchFunc(s.migrations, name, func(m Migration, name MigrationName) int {
+		return bytes.Compare(m.Name[:], name[:])
+	})
 }
 
 // migrationsAfter returns the migrations that remain once the slots in set have a new owner,
@@ -100,7 +102,8 @@ func (s *State) migrationsAfter(set slots.Set, owner uint16) []Migration {
 		case !m.Committed:
 			continue
 		case owner > 0 && s.shards[owner-1].ID != m.Target:
-			if m.Slots = m.Slots.Subtract(set); m.Slots.Empty() {
+			m.Slots = m.Slots.Subtract(set)
+			if m.Slots.Empty() {
 				continue
 			}
 		}
@@ -129,7 +132,8 @@ func (s *State) pruneMigrations() {
 		_, source := s.shardIndex(m.Source)
 		_, target := s.shardIndex(m.Target)
 		if !source && m.Committed {
-			m.Source, source = m.Target, true
+			m.Source = m.Target
+			source = true
 		}
 		if source && target {
 			kept = append(kept, m)
@@ -139,7 +143,8 @@ func (s *State) pruneMigrations() {
 }
 
 func (s *State) checkMigrations() error {
-	if len(s.migrations) > MaxMigrations || !sortedUnique(s.migrations, func(a, b Migration) int { return bytes.Compare(a.Name[:], b.Name[:]) }) {
+	if len(s.migrations) > MaxMigrations ||
+		!sortedUnique(s.migrations, func(a, b Migration) int { return bytes.Compare(a.Name[:], b.Name[:]) }) {
 		return broken("migrations are not sorted, not unique or too many")
 	}
 	var moving slots.Set
@@ -151,7 +156,8 @@ func (s *State) checkMigrations() error {
 		if m.Committed {
 			owner = target
 		}
-		if !isSource || !isTarget || source == target && !m.Committed || m.Attempt == 0 || m.Slots.Empty() || !m.Slots.Intersect(moving).Empty() {
+		validEnds := isSource && isTarget && (source != target || m.Committed)
+		if !validEnds || m.Attempt == 0 || m.Slots.Empty() || !m.Slots.Intersect(moving).Empty() {
 			return broken("migration %v has invalid fields", m.Name)
 		}
 		moving = moving.Union(m.Slots)
@@ -187,12 +193,16 @@ func (d *decoder) migrations(s *State) {
 	for range d.Count(MaxMigrations, minMigrationBytes) {
 		m := Migration{Name: d.migrationName(), Attempt: d.Uvarint()}
 		source, target := d.below(len(s.shards)), d.below(len(s.shards))
-		m.SourceEpoch, m.TargetEpoch, m.SourceBoot = d.Uvarint(), d.Uvarint(), d.Uvarint()
-		m.Committed, m.Slots = d.Bool(), d.slotSet()
+		m.SourceEpoch = d.Uvarint()
+		m.TargetEpoch = d.Uvarint()
+		m.SourceBoot = d.Uvarint()
+		m.Committed = d.Bool()
+		m.Slots = d.slotSet()
 		if d.Err() != nil {
 			return
 		}
-		m.Source, m.Target = s.shards[source].ID, s.shards[target].ID
+		m.Source = s.shards[source].ID
+		m.Target = s.shards[target].ID
 		s.migrations = append(s.migrations, m)
 	}
 }

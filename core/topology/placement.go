@@ -91,7 +91,10 @@ func (s *State) impliedPlacements() slotmap.Map[Placement] {
 	all := slotmap.Map[Placement]{}.With(homes).With(open)
 	for i := range s.migrations {
 		if m := &s.migrations[i]; !m.Committed {
-			all = all.Update(m.Slots, func(p *Placement) { p.Incoming.Shard, p.Staged = m.Target, true })
+			all = all.Update(m.Slots, func(p *Placement) {
+				p.Incoming.Shard = m.Target
+				p.Staged = true
+			})
 		}
 	}
 	return all
@@ -104,7 +107,10 @@ func (s *State) place(set slots.Set, change func(*Placement)) {
 	}
 }
 
-func (p *Placement) clearIncoming() { p.Incoming, p.Staged = SlotCopy{}, false }
+func (p *Placement) clearIncoming() {
+	p.Incoming = SlotCopy{}
+	p.Staged = false
+}
 
 // newCopy returns a copy with an epoch that the slot has never had.
 func (p *Placement) newCopy(shard ShardID, generation uint64) SlotCopy {
@@ -122,7 +128,8 @@ func (p *Placement) assign(shard ShardID, generation uint64) {
 	default:
 		p.Home = p.newCopy(shard, generation)
 	}
-	p.AssignedIn, p.ReleasedAt = generation, 0
+	p.AssignedIn = generation
+	p.ReleasedAt = 0
 	p.clearIncoming()
 }
 
@@ -155,12 +162,15 @@ func (s *State) checkPlacements() error {
 			switch latest := (slots.Epoch{Generation: s.Generation, Number: p.Latest}); {
 			case !exists(p.Home.Shard) || !exists(p.Incoming.Shard):
 				return broken("slots %v are placed in an unknown shard", part)
-			case latest.Before(p.Home.Epoch) || latest.Before(p.Incoming.Epoch) || p.AssignedIn > s.Generation || p.ReleasedAt > s.Version:
+			case latest.Before(p.Home.Epoch) || latest.Before(p.Incoming.Epoch) || p.AssignedIn > s.Generation ||
+				p.ReleasedAt > s.Version:
 				return broken("the placement of slots %v is newer than the configuration", part)
-			case incoming && (p.Home.Shard.IsZero() || p.Home.Shard == p.Incoming.Shard || !p.Home.Epoch.Before(p.Incoming.Epoch)),
+			case incoming &&
+				(p.Home.Shard.IsZero() || p.Home.Shard == p.Incoming.Shard || !p.Home.Epoch.Before(p.Incoming.Epoch)),
 				!incoming && !p.Incoming.Epoch.IsZero():
 				return broken("slots %v have an invalid incoming copy", part)
-			case p.Staged != implied.Staged, assigned && (p.Home.Shard != implied.Home.Shard || p.Incoming.Shard != implied.Incoming.Shard):
+			case p.Staged != implied.Staged,
+				assigned && (p.Home.Shard != implied.Home.Shard || p.Incoming.Shard != implied.Incoming.Shard):
 				return broken("the placement of slots %v disagrees with their owner or migration", part)
 			}
 		}
@@ -200,7 +210,8 @@ func (d *decoder) placements(s *State, base slotmap.Map[Placement]) {
 	patch := slotmap.ReadPatch(&d.Reader, func() Placement {
 		return Placement{Home: readCopy(), Incoming: readCopy(), Staged: d.Bool(), Latest: d.Uvarint(), AssignedIn: d.Uvarint(), ReleasedAt: d.Uvarint()}
 	})
-	s.format, s.placements = max(s.format, Format3), base.With(patch)
+	s.format = max(s.format, Format3)
+	s.placements = base.With(patch)
 	if !slices.Equal(patch, s.placements.Diff(base)) { // the encoding is canonical
 		d.Fail(wire.Malformed)
 	}

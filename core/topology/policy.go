@@ -131,20 +131,30 @@ func (d Domain) String() string {
 
 // Successor returns the node that has taken the place of a failed one: the only live member that
 // announces the same client ports and the same hostname or, if both have none, the same IP address.
-// It usually is the same machine with an empty disk. If there are several such members, it returns
-// one of them and false.
+// It usually is the same machine with an empty disk. Of several that share a hostname, it is the
+// one that also has the same IP address. If that does not decide it, Successor returns one and
+// false.
 func (s *State) Successor(id NodeID, health func(NodeID) Health) (successor NodeID, ok bool) {
 	failed, member := s.Node(id)
 	if !member || health(id) != Failed {
 		return successor, false
 	}
-	namesakes := 0
+	var namesakes, atAddress []NodeID
 	for i := range s.nodes {
 		n := &s.nodes[i]
 		if n.ClientPort == failed.ClientPort && n.TLSPort == failed.TLSPort &&
 			cmp.Or(n.Hostname, n.Host) == cmp.Or(failed.Hostname, failed.Host) && health(n.ID) != Failed {
-			successor, namesakes = n.ID, namesakes+1
+			namesakes = append(namesakes, n.ID)
+			if n.Host == failed.Host {
+				atAddress = append(atAddress, n.ID)
+			}
 		}
 	}
-	return successor, namesakes == 1
+	if len(atAddress) > 0 {
+		namesakes = atAddress
+	}
+	if len(namesakes) == 0 {
+		return successor, false
+	}
+	return namesakes[0], len(namesakes) == 1
 }

@@ -90,3 +90,34 @@ func TestExcludedNodesAreDistributed(t *testing.T) {
 		s = next
 	}
 }
+
+func TestSuccessorAmongNodesWithOneHostname(t *testing.T) {
+	s := &State{}
+	for i, host := range []string{"10.0.0.1", "10.0.0.2", "10.0.0.1", "10.0.0.3", "10.0.0.4"} {
+		s.nodes = append(s.nodes, Node{ID: NodeID{byte(i)}, Hostname: "shared", Host: host, ClientPort: 6379})
+	}
+	health := func(id NodeID) Health {
+		if id[0] < 2 {
+			return Failed
+		}
+		return Alive
+	}
+	if successor, ok := s.Successor(NodeID{0}, health); !ok || successor != (NodeID{2}) {
+		t.Errorf("the node at the same address is not the successor: %v, %t", successor, ok)
+	}
+	if successor, ok := s.Successor(NodeID{1}, health); ok {
+		t.Errorf("%v is the successor of a node at another address", successor)
+	}
+}
+
+func TestFewerVotersDropTheDoubtfulOnes(t *testing.T) {
+	five := SetVoters{Voters: []NodeID{{1}, {2}, {3}, {4}, {5}}}
+	s, result := placedState(t, "/1 /2 /3 /4 /5").Apply(Batch{Commands: []Command{five, SetSetting{votersSetting, "3"}}})
+	if result.Err != nil {
+		t.Fatal(result.Err)
+	}
+	fitness := map[NodeID]Fitness{{1}: Doubtful, {2}: Doubtful, {3}: Fit, {4}: Fit, {5}: Fit}
+	if got := ChooseVoters(s, func(id NodeID) Fitness { return fitness[id] }); !slices.Equal(got, five.Voters[2:]) {
+		t.Errorf("the voters are %v", got)
+	}
+}

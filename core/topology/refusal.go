@@ -107,11 +107,14 @@ func (r *Refusal) Error() string {
 	}
 	switch r.Reason {
 	case StaleEpoch:
-		return fmt.Sprintf("ERR Shard %v is at epoch %d, the command was made for epoch %d", r.Shard, r.Actual, r.Expected)
+		return fmt.Sprintf("ERR Shard %v is at epoch %d, the command was made for epoch %d",
+			r.Shard, r.Actual, r.Expected)
 	case StaleRevision:
-		return fmt.Sprintf("ERR Shard %v is at revision %d, the command was made for revision %d", r.Shard, r.Actual, r.Expected)
+		return fmt.Sprintf("ERR Shard %v is at revision %d, the command was made for revision %d",
+			r.Shard, r.Actual, r.Expected)
 	case StaleVersion:
-		return fmt.Sprintf("ERR The configuration is at version %d, the command was made for version %d", r.Actual, r.Expected)
+		return fmt.Sprintf("ERR The configuration is at version %d, the command was made for version %d",
+			r.Actual, r.Expected)
 	case UnknownShard:
 		return fmt.Sprintf("ERR Unknown shard %v", r.Shard)
 	case ClusterFull:
@@ -151,7 +154,8 @@ func (r *Refusal) slotText() (string, bool) {
 	case SlotNotMigrating:
 		return fmt.Sprintf("ERR Slot %d is not migrating to that node", r.Slot), true
 	case SlotReassigned:
-		return fmt.Sprintf("ERR Slot %d was still served when the nodes were asked for its keys, or has been since: nothing was changed", r.Slot), true
+		return fmt.Sprintf("ERR Slot %d was still served when the nodes were asked for its keys, or has been since: nothing was changed",
+			r.Slot), true
 	case SlotClaimed:
 		return fmt.Sprintf("ERR Slot %d holds keys here and belongs to node %v there", r.Slot, r.Node), true
 	}
@@ -161,7 +165,8 @@ func (r *Refusal) slotText() (string, bool) {
 func (r *Refusal) nodeText() (string, bool) {
 	switch r.Reason {
 	case StaleBoot:
-		return fmt.Sprintf("ERR Node %v is at boot %d, the command was made for boot %d", r.Node, r.Actual, r.Expected), true
+		return fmt.Sprintf("ERR Node %v is at boot %d, the command was made for boot %d",
+			r.Node, r.Actual, r.Expected), true
 	case UnknownNode:
 		return fmt.Sprintf("ERR Unknown node %v", r.Node), true
 	case InvalidAddress:

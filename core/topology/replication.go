@@ -64,7 +64,8 @@ func (shard *Shard) checkRevision() error {
 	case shard.Revision == 0 && len(shard.Starts) > 0:
 		return broken("shard %v has boot numbers but no revision", shard.ID)
 	case shard.Revision > 0 && len(shard.Starts) != len(shard.InSync):
-		return broken("shard %v has %d in-sync members but %d boot numbers", shard.ID, len(shard.InSync), len(shard.Starts))
+		return broken("shard %v has %d in-sync members but %d boot numbers",
+			shard.ID, len(shard.InSync), len(shard.Starts))
 	}
 	return nil
 }
@@ -124,7 +125,8 @@ func (d *decoder) revisions(s *State) {
 			return
 		}
 		shard := &s.shards[at]
-		shard.Revision, shard.Starts = revision, make([]uint64, len(shard.InSync))
+		shard.Revision = revision
+		shard.Starts = make([]uint64, len(shard.InSync))
 		for i := range shard.Starts {
 			shard.Starts[i] = d.Uvarint()
 		}

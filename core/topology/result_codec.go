@@ -127,7 +127,8 @@ func (d *decoder) refusal() *Refusal {
 		r.Node = d.NodeID()
 	}
 	if fields&refusalNumbers != 0 {
-		r.Expected, r.Actual = d.Uvarint(), d.Uvarint()
+		r.Expected = d.Uvarint()
+		r.Actual = d.Uvarint()
 	}
 	if fields&refusalDetail != 0 {
 		r.Detail = string(d.Prefixed(maxDetail))

@@ -50,7 +50,9 @@ func (s *State) withOneShard() *State {
 	for range 2 { // a primary can leave its shard only after its replicas
 		for _, node := range s.nodes {
 			own, _ := s.ShardOf(node.ID)
-			if next, refusal := (AddMember{Shard: owner.ID, Epoch: owner.Epoch, Node: node.ID, NodeEpoch: own.Epoch}).apply(s); refusal == nil && next != s {
+			add := AddMember{Shard: owner.ID, Epoch: owner.Epoch, Node: node.ID, NodeEpoch: own.Epoch}
+			next, refusal := add.apply(s)
+			if refusal == nil && next != s {
 				s = next
 				s.index()
 			}

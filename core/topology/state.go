@@ -93,7 +93,9 @@ func (s *State) OpenSlots() []OpenSlot { return s.openSlots }
 
 // OpenSlotOf returns a slot's key-by-key migration, or false if it has none.
 func (s *State) OpenSlotOf(slot slots.Slot) (OpenSlot, bool) {
-	i, ok := slices.BinarySearchFunc(s.openSlots, slot, func(m OpenSlot, slot slots.Slot) int { return int(m.Slot) - int(slot) })
+	i, ok := slices.BinarySearchFunc(s.openSlots, slot, func(m OpenSlot, slot slots.Slot) int {
+		return int(m.Slot) - int(slot)
+	})
 	if !ok {
 		return OpenSlot{}, false
 	}
@@ -111,7 +113,9 @@ func (s *State) Settings() []Setting { return s.settings }
 
 // Setting returns a cluster-wide setting, or false if it is not set.
 func (s *State) Setting(name string) (string, bool) {
-	i, ok := slices.BinarySearchFunc(s.settings, name, func(set Setting, name string) int { return strings.Compare(set.Name, name) })
+	i, ok := slices.BinarySearchFunc(s.settings, name, func(set Setting, name string) int {
+		return strings.Compare(set.Name, name)
+	})
 	if !ok {
 		return "", false
 	}
@@ -130,11 +134,15 @@ func (s *State) JoinOf(token JoinToken) (JoinRecord, bool) {
 
 // JoinedSince reports whether a retained join record shows that a node joined after version.
 func (s *State) JoinedSince(id NodeID, version uint64) bool {
-	return slices.ContainsFunc(s.joins, func(j JoinRecord) bool { return j.Node == id && !j.Aborted && j.Version > version })
+	return slices.ContainsFunc(s.joins, func(j JoinRecord) bool {
+		return j.Node == id && !j.Aborted && j.Version > version
+	})
 }
 
 func (s *State) joinIndex(token JoinToken) (int, bool) {
-	return slices.BinarySearchFunc(s.joins, token, func(j JoinRecord, token JoinToken) int { return bytes.Compare(j.Token[:], token[:]) })
+	return slices.BinarySearchFunc(s.joins, token, func(j JoinRecord, token JoinToken) int {
+		return bytes.Compare(j.Token[:], token[:])
+	})
 }
 
 // Forgotten reports whether a node has a tombstone.
@@ -317,7 +325,8 @@ func (s *State) index() {
 		s.primaries[i] = uint16(primary)
 	}
 	if s.runsOf != s.owners {
-		s.runs, s.runsOf = findRuns(s.owners), s.owners
+		s.runs = findRuns(s.owners)
+		s.runsOf = s.owners
 	}
 	for _, run := range s.runs {
 		if run.shard >= 0 {

@@ -16,11 +16,13 @@ func shortShard(id ShardID) string { return id.String()[:shortDigits] }
 // String formats the state for traces, with abbreviated IDs.
 func (s *State) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "cluster %s generation %d version %d epoch %d\n", s.Cluster.String()[:shortDigits], s.Generation, s.Version, s.epoch)
+	fmt.Fprintf(&b, "cluster %s generation %d version %d epoch %d\n",
+		s.Cluster.String()[:shortDigits], s.Generation, s.Version, s.epoch)
 	ranges := s.rangesByShard()
 	for i := range s.shards {
 		shard := &s.shards[i]
-		fmt.Fprintf(&b, "shard %s epoch %d primary %s members %s in-sync %s slots %s\n", shortShard(shard.ID), shard.Epoch,
+		fmt.Fprintf(&b, "shard %s epoch %d primary %s members %s in-sync %s slots %s\n",
+			shortShard(shard.ID), shard.Epoch,
 			shortNode(shard.Primary), joinNodes(shard.Members), joinNodes(shard.InSync), joinRanges(ranges[i]))
 		if shard.Revision > 0 {
 			fmt.Fprintf(&b, "shard %s revision %d starts %v\n", shortShard(shard.ID), shard.Revision, shard.Starts)
@@ -42,7 +44,8 @@ func (s *State) writeCluster(b *strings.Builder) {
 	}
 	for i := range s.migrations {
 		m := &s.migrations[i]
-		fmt.Fprintf(b, "migration %s attempt %d: slots %s from %s to %s, committed %t\n", m.Name.String()[:shortDigits], m.Attempt,
+		fmt.Fprintf(b, "migration %s attempt %d: slots %s from %s to %s, committed %t\n",
+			m.Name.String()[:shortDigits], m.Attempt,
 			joinRanges(m.Slots.Ranges()), shortShard(m.Source), shortShard(m.Target), m.Committed)
 	}
 	if s.votersEpoch > 0 {
@@ -55,7 +58,8 @@ func (s *State) writeCluster(b *strings.Builder) {
 		fmt.Fprintf(b, "setting %s %q\n", set.Name, set.Value)
 	}
 	for i := range s.joins {
-		fmt.Fprintf(b, "join %x of %s aborted %t in version %d\n", s.joins[i].Token[:4], shortNode(s.joins[i].Node), s.joins[i].Aborted, s.joins[i].Version)
+		fmt.Fprintf(b, "join %x of %s aborted %t in version %d\n",
+			s.joins[i].Token[:4], shortNode(s.joins[i].Node), s.joins[i].Aborted, s.joins[i].Version)
 	}
 	for _, t := range s.tombstones {
 		fmt.Fprintf(b, "forgotten %s in version %d\n", shortNode(t.Node), t.Version)
@@ -98,12 +102,14 @@ func addressString(n *Node) string {
 
 // String returns the command on one line, for traces.
 func (c AddSlots) String() string {
-	return fmt.Sprintf("add slots %s to shard %s at epoch %d", joinRanges(c.Slots.Ranges()), shortShard(c.Shard), c.Epoch)
+	return fmt.Sprintf("add slots %s to shard %s at epoch %d",
+		joinRanges(c.Slots.Ranges()), shortShard(c.Shard), c.Epoch)
 }
 
 // String returns the command on one line, for traces.
 func (c DeleteSlots) String() string {
-	return fmt.Sprintf("delete slots %s from shard %s at epoch %d", joinRanges(c.Slots.Ranges()), shortShard(c.Shard), c.Epoch)
+	return fmt.Sprintf("delete slots %s from shard %s at epoch %d",
+		joinRanges(c.Slots.Ranges()), shortShard(c.Shard), c.Epoch)
 }
 
 // String returns the command on one line, for traces.

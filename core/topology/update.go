@@ -99,7 +99,8 @@ func (s *State) appendDelta(dst []byte, base *State) []byte {
 	dst = s.appendOwnerDelta(dst, base)
 	for number := sectionOpenSlots; number < sectionEnd; number++ {
 		section := s.appendSection(nil, number)
-		same := slices.Equal(section, base.appendSection(nil, number)) && number != sectionOpenSlots && number != sectionVoters
+		same := slices.Equal(section, base.appendSection(nil, number)) && number != sectionOpenSlots &&
+			number != sectionVoters
 		dst = wire.AppendBool(dst, !same)
 		if !same {
 			dst = append(dst, section...)
@@ -194,7 +195,8 @@ func (s *State) appendOwnerDelta(dst []byte, base *State) []byte {
 			length += int(last-first) + 1
 		} else {
 			dst = appendOwnerRun(dst, length, code)
-			length, code = int(last-first)+1, c
+			length = int(last-first) + 1
+			code = c
 		}
 		if next[0].Last == last {
 			next = next[1:]
@@ -210,7 +212,8 @@ func (s *State) appendOwnerDelta(dst []byte, base *State) []byte {
 // ownerCode returns the delta code for slots that were in run before and are in run now.
 func ownerCode(s *State, now run, base *State, before run) uint64 {
 	switch {
-	case now.shard < 0 && before.shard < 0, now.shard >= 0 && before.shard >= 0 && s.shards[now.shard].ID == base.shards[before.shard].ID:
+	case now.shard < 0 && before.shard < 0,
+		now.shard >= 0 && before.shard >= 0 && s.shards[now.shard].ID == base.shards[before.shard].ID:
 		return 0
 	case now.shard < 0:
 		return 1

@@ -33,11 +33,14 @@ func (d *decoder) delta(base *State) (*State, error) {
 		return nil, ErrWrongBase
 	}
 	s := &State{}
-	s.Generation, s.Version, s.epoch = d.Uint64(), d.Uint64(), d.Uint64()
+	s.Generation = d.Uint64()
+	s.Version = d.Uint64()
+	s.epoch = d.Uint64()
 	if d.Err() != nil {
 		return nil, d.Err()
 	}
-	s.Cluster, s.format = base.Cluster, base.format
+	s.Cluster = base.Cluster
+	s.format = base.format
 	d.nodeDelta(s, base)
 	d.shardDelta(s, base)
 	d.ownerDelta(s, base)
@@ -68,7 +71,8 @@ func (d *decoder) delta(base *State) (*State, error) {
 	}
 	s.index()
 	if s.Hash() != hash {
-		return nil, fmt.Errorf("topology: the result of the delta has the wrong hash: %w", &wire.Error{Kind: wire.Malformed})
+		return nil, fmt.Errorf("topology: the result of the delta has the wrong hash: %w",
+			&wire.Error{Kind: wire.Malformed})
 	}
 	return s, nil
 }
@@ -79,7 +83,8 @@ func (s *State) inherit(base *State, number section) {
 	case sectionOpenSlots:
 		s.openSlots = base.openSlots
 	case sectionVoters:
-		s.voters, s.votersEpoch = base.voters, base.votersEpoch
+		s.voters = base.voters
+		s.votersEpoch = base.votersEpoch
 	case sectionSettings:
 		s.settings = base.settings
 	case sectionJoins:
@@ -173,7 +178,9 @@ func (d *decoder) ownerDelta(s, base *State) {
 			return
 		}
 		if same && length == slots.Count && code == 0 {
-			s.owners, s.runs, s.runsOf = base.owners, base.runs, base.runsOf
+			s.owners = base.owners
+			s.runs = base.runs
+			s.runsOf = base.runsOf
 			return
 		}
 		if slot == 0 {

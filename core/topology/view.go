@@ -122,7 +122,8 @@ func (v *View) Serving() bool {
 	}
 	served := 0
 	for i, owned := range v.State.owned {
-		if primary := v.State.shards[i].Primary; v.health(primary) != Failed || slices.Contains(v.FailingOver, primary) {
+		primary := v.State.shards[i].Primary
+		if v.health(primary) != Failed || slices.Contains(v.FailingOver, primary) {
 			served += int(owned)
 		}
 	}

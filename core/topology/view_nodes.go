@@ -84,10 +84,11 @@ func (v *View) appendOpenSlots(dst []byte, id ShardID) []byte {
 	for _, m := range openSlots {
 		other, arrow := m.Target, "->-"
 		if m.Target == id {
-			other, arrow = m.Source, "-<-"
+			other = m.Source
+			arrow = "-<-"
 		}
 		shard, ok := v.State.Shard(other)
-		if !ok || m.Source != id && m.Target != id {
+		if !ok || (m.Source != id && m.Target != id) {
 			continue
 		}
 		dst = fmt.Appendf(dst, " [%d%s", m.Slot, arrow)

@@ -32,7 +32,7 @@ func (v *View) WriteSlots(w *resp.Writer) {
 func (v *View) availableNodes(shard *Shard) []*Node {
 	var nodes []*Node
 	for _, id := range primaryFirst(shard) {
-		if id == shard.Primary || v.health(id) != Failed && !v.loading(shard, id) {
+		if id == shard.Primary || (v.health(id) != Failed && !v.loading(shard, id)) {
 			nodes = append(nodes, &v.State.nodes[v.State.nodePosition(id)])
 		}
 	}

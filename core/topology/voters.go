@@ -18,7 +18,7 @@ const (
 	Doubtful
 	// Unfit: the node has not responded for so long that it should be replaced.
 	Unfit
-	// Replaced: the node has a Successor. It does not count as a node of the cluster.
+	// Replaced: the node has a Successor, so it is unfit at once, and the least likely to return.
 	Replaced
 )
 
@@ -38,7 +38,8 @@ const fewVoters = 3
 //
 // A node that does not respond is not given a vote, and an unfit one does not count toward the
 // number of voters. An unfit voter stays only as one of the last three: a sole voter would have the
-// only copy of the raft log, and the return of the third node could not make up for its loss.
+// only copy of the raft log, and the return of the third node could not make up for its loss. That
+// also holds for a replaced one, whose successor may be unable to vote or may be a voter already.
 func ChooseVoters(s *State, fitness func(NodeID) Fitness) []NodeID {
 	candidates := s.candidates(fitness)
 	if len(candidates) == 0 { // a new cluster in which no node is fit
@@ -48,10 +49,14 @@ func ChooseVoters(s *State, fitness func(NodeID) Fitness) []NodeID {
 	count := max(countVoters(s.Policy(), able), min(countVoters(s.Policy(), candidates), fewVoters))
 	inDomain, onHost := map[Domain]int{}, map[Domain]int{}
 	var chosen []NodeID
+	// A doubtful voter keeps its vote while the number stays. Among fewer voters it would use up
+	// the margin for the next failure, which may have happened unnoticed.
+	shrinks := count < len(s.voters)
 	for range count {
 		best := slices.MinFunc(candidates, func(a, b candidate) int {
 			return cmp.Or(
-				trueFirst(a.able, b.able),
+				trueFirst(a.able, b.able), trueFirst(!a.replaced, !b.replaced),
+				trueFirst(shrinks && a.fit, shrinks && b.fit),
 				cmp.Compare(inDomain[a.domain], inDomain[b.domain]), cmp.Compare(onHost[a.host], onHost[b.host]),
 				// A sole voter should be a primary, which then keeps serving if its replica fails.
 				trueFirst(count == 1 && a.serves, count == 1 && b.serves),
@@ -71,13 +76,13 @@ type candidate struct {
 	// host includes the zone, because nodes on one host may claim different zones.
 	domain, host Domain
 	// able is set for a fit node, and for a doubtful voter.
-	able bool
+	able, fit, replaced bool
 	// serves is set for the primary of a shard with slots.
 	votes, serves bool
 }
 
-// candidates returns the able nodes and the current voters. Excluded and replaced nodes are among
-// them only if no other node is able, because the cluster needs a voter.
+// candidates returns the able nodes and the current voters. Excluded nodes are among them only if
+// no other node is able, because the cluster needs a voter.
 func (s *State) candidates(fitness func(NodeID) Fitness) []candidate {
 	var all, eligible []candidate
 	for i := range s.nodes {
@@ -88,11 +93,14 @@ func (s *State) candidates(fitness func(NodeID) Fitness) []candidate {
 			votes: contains(s.voters, node.ID), serves: s.shards[shard].Primary == node.ID && s.owned[shard] > 0,
 		}
 		fit := fitness(node.ID)
-		c.able = fit == Fit || fit == Doubtful && c.votes
+		c.able = fit == Fit || (fit == Doubtful && c.votes)
+		c.replaced = fit == Replaced
+		c.fit = fit == Fit
 		if !c.able && !c.votes {
 			continue
 		}
-		if all = append(all, c); fit != Replaced && !s.Excluded(node.ID) {
+		all = append(all, c)
+		if !s.Excluded(node.ID) {
 			eligible = append(eligible, c)
 		}
 	}
@@ -110,7 +118,8 @@ func countVoters(policy Policy, candidates []candidate) int {
 	}
 	inDomain, placeable := map[Domain]int{}, 0
 	for _, c := range candidates {
-		if inDomain[c.domain]++; inDomain[c.domain] <= ManyVoters/2 {
+		inDomain[c.domain]++
+		if inDomain[c.domain] <= ManyVoters/2 {
 			placeable++
 		}
 	}

@@ -36,12 +36,14 @@ const (
 	KindLibrary Kind = 11
 	// KindOffset carries a shard's replication offset to a node of another shard.
 	KindOffset Kind = 12
+	// KindSentinel carries a node's Sentinel ports to the other members of its shard.
+	KindSentinel Kind = 13
 )
 
 var kindNames = [...]string{
 	KindGossip: "gossip", KindPublish: "publish", KindConsensus: "consensus", KindConfiguration: "configuration", KindMeet: "meet", KindSlot: "slot",
 	KindDiscovery: "whereabouts", KindAddressed: "consensus", KindMigration: "migration", KindReplication: "replication", KindLibrary: "library",
-	KindOffset: "offset",
+	KindOffset: "offset", KindSentinel: "sentinel",
 }
 
 // String returns the kind's name.

@@ -25,10 +25,13 @@ type Conversion struct {
 	// AllowTruncated lets the last file end inside a command or a transaction, which is then
 	// ignored (aof-load-truncated).
 	AllowTruncated bool
+	// MaxDamaged lets the last file end with fewer bytes than this that are not commands, which are
+	// then ignored (aof-load-corrupt-tail-max-size).
+	MaxDamaged int64
 	// Progress is called now and then with the number of bytes read, and can stop the conversion.
 	Progress func(read, size int64) error
 
-	// Commands counts the commands replayed. Ignored is the size of the truncated end.
+	// Commands counts the commands replayed. Ignored is the size of the truncated or damaged end.
 	Commands, Ignored int64
 
 	replay *replay
@@ -87,6 +90,7 @@ func (c *Conversion) readFile(path string, size int64, last bool) error {
 	r.from = bufio.NewReaderSize(io.NewSectionReader(file, r.offset, size-r.offset), chunkSize)
 	complete, err := c.readCommands(&r)
 	switch {
+	case errors.Is(err, errNotCommand) && last && size-complete < c.MaxDamaged:
 	case err != nil || complete == size:
 		return err
 	case !last:
@@ -135,7 +139,7 @@ func (c *Conversion) readCommands(r *commandReader) (complete int64, err error) 
 		case errors.Is(err, io.EOF):
 			return complete, nil
 		case err != nil:
-			return 0, fmt.Errorf("at byte %d: %w", next.offset, err)
+			return complete, fmt.Errorf("at byte %d: %w", next.offset, err)
 		case next.args == nil:
 		case bytes.EqualFold(next.args[0], []byte("multi")):
 			inTransaction = true
@@ -166,6 +170,8 @@ func (c *Conversion) readCommands(r *commandReader) (complete int64, err error) 
 type commandReader struct {
 	from         *bufio.Reader
 	offset, size int64
+	// room is the unused part of an allocation that short arguments share.
+	room []byte
 }
 
 var errNotCommand = errors.New("the file is damaged; redis-check-aof --fix truncates it there")
@@ -181,6 +187,7 @@ func (r *commandReader) next() (args [][]byte, err error) {
 	if err == nil && count == 0 {
 		return nil, errNotCommand
 	}
+	args = make([][]byte, 0, min(count, 16))
 	for ; err == nil && count > 0; count-- {
 		var length int64
 		if length, err = r.number('$'); err != nil {
@@ -189,13 +196,22 @@ func (r *commandReader) next() (args [][]byte, err error) {
 		if length > r.size-r.offset-2 {
 			return nil, io.EOF
 		}
-		arg := make([]byte, length+2)
+		arg := r.allocate(length + 2)
 		if _, err = io.ReadFull(r.from, arg); err == nil && !bytes.HasSuffix(arg, []byte("\r\n")) {
 			err = errNotCommand
 		}
 		args, r.offset = append(args, arg[:length]), r.offset+length+2
 	}
 	return args, err
+}
+
+func (r *commandReader) allocate(size int64) []byte {
+	if size > int64(len(r.room)) {
+		r.room = make([]byte, max(size, 16<<10))
+	}
+	taken := r.room[:size:size]
+	r.room = r.room[size:]
+	return taken
 }
 
 func (r *commandReader) line() ([]byte, error) {
@@ -213,6 +229,9 @@ func (r *commandReader) number(prefix byte) (int64, error) {
 		return 0, errNotCommand
 	} else if err != nil {
 		return 0, err
+	}
+	if number, ok := keyspace.ParseInteger(line[1:max(1, len(line)-2)]); ok && number >= 0 && line[len(line)-2] == '\r' {
+		return number, nil
 	}
 	number, err := strconv.ParseInt(string(bytes.TrimSpace(line[1:])), 10, 64)
 	if err != nil || number < 0 {

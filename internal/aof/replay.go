@@ -58,6 +58,9 @@ func (r *replay) Apply(m *keyspace.Mutation) {
 	r.context.Space.ApplyBorrowed(m)
 }
 
+// ReplaysAOF makes commands accept the forms that Redis writes only to an AOF.
+func (r *replay) ReplaysAOF() {}
+
 // Random implements command.Server.
 func (r *replay) Random() *random.Stream { return r.random }
 

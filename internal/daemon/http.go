@@ -52,14 +52,14 @@ func serveHTTP(address config.ListenAddr, node inspector, log *slog.Logger) (*ht
 		return nil, fmt.Errorf("http-address: %w", err)
 	}
 	log.Info("serving probes and metrics over HTTP", "address", listener.Addr())
-	s.Handler = newHandler(node)
+	s.Handler = newHandler(node, log)
 	go func() {
 		_ = s.Serve(listener) // it ends when the server is closed
 	}()
 	return s, nil
 }
 
-func newHandler(node inspector) http.Handler {
+func newHandler(node inspector, log *slog.Logger) http.Handler {
 	mux := http.NewServeMux()
 	// A node that opens its directory or syncs it at the end is alive, because killing it then
 	// would only lose that work.
@@ -76,6 +76,7 @@ func newHandler(node inspector) http.Handler {
 		}
 		return err
 	}))
+	mux.Handle("GET /prestop", preStop{node, log})
 	mux.Handle("GET /metrics", newMetricsHandler(node))
 	return mux
 }

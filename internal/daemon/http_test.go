@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -24,7 +25,7 @@ func (n *fakeNode) Snapshot(context.Context) (*server.Snapshot, error) { return 
 
 func get(node inspector, path string) (status int, body string) {
 	response := httptest.NewRecorder()
-	newHandler(node).ServeHTTP(response, httptest.NewRequest(http.MethodGet, path, nil))
+	newHandler(node, slog.New(slog.DiscardHandler)).ServeHTTP(response, httptest.NewRequest(http.MethodGet, path, nil))
 	return response.Code, response.Body.String()
 }
 

@@ -25,6 +25,11 @@ var infoMetrics = []infoMetric{
 	{"cluster_redirections", "", "redirections_total", "Commands redirected to another node."},
 	{"cluster_bus_dropped", "", "bus_dropped_total", "Bus messages that were received and discarded."},
 	{"cluster_bus_refused", "", "bus_refused_total", "Bus messages that the cluster secret's checks rejected."},
+	{"cluster_bus_tls_failures", "", "bus_tls_failures_total", "Failed TLS handshakes between nodes, and refused plain messages."},
+	{"relay_clients", "", "relay_clients", "Clients of the primary port that the node relays, or that wait for a primary."},
+	{"relay_moves", "", "relay_moves_total", "Clients of the primary port that have moved to a new primary."},
+	{"relay_timeouts", "", "relay_timeouts_total", "Clients of the primary port that were closed because they found no primary."},
+	{"relay_protocol_errors", "", "relay_protocol_errors_total", "Links of the primary port that were closed because of invalid bytes."},
 
 	{"ember_in_sync_replicas", "", "shard_in_sync_replicas", "In-sync replicas of the node's shard."},
 	{"ember_shard_epoch", "", "shard_epoch", "Epoch of the node's shard, which rises with each failover."},

@@ -25,6 +25,8 @@ type scavenger struct {
 	idle [2]uint64
 	// peak is the most that the node has held since the last release.
 	peak uint64
+	// shrinking is set from a release after a shrink until the node stops shrinking.
+	shrinking bool
 	// last is the previous sample.
 	last heapSample
 	// garbage is the most that the node has recently discarded between two samples.
@@ -121,8 +123,11 @@ func (s *scavenger) wasteful(l heapSample) bool {
 	s.idle[0], s.idle[1] = s.idle[1], l.free
 	s.peak = max(s.peak, l.held)
 	shrunk := s.peak > max(l.held, s.last.held)+max(l.held/shrinkDivisor, minShrink)
+	// The end of a gradual shrink may be too small to count by itself, so it gets one more release.
+	stopped := s.shrinking && l.held >= s.last.held
+	s.shrinking = shrunk || (s.shrinking && !stopped)
 	s.last = l
-	return shrunk || l.overhead() > s.overhead+slackFor(l.held) || least > slackFor(l.held)
+	return shrunk || stopped || l.overhead() > s.overhead+slackFor(l.held) || least > slackFor(l.held)
 }
 
 // tune adjusts the GC percent if the target has changed by more than a quarter.

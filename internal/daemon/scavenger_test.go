@@ -2,6 +2,24 @@ package daemon
 
 import "testing"
 
+// The end of a shrink gets one more release, however little the node has freed since the last.
+func TestScavengerReleasesTheEndOfAShrink(t *testing.T) {
+	const mega = 1 << 20
+	s := &scavenger{overhead: 100 * mega}
+	got := ""
+	for _, held := range []uint64{60, 50, 49, 48, 48, 48, 47, 47} {
+		if !s.wasteful(heapSample{held: held * mega, objects: 61 * mega}) {
+			got += "."
+			continue
+		}
+		got += "!"
+		s.peak = held * mega // as release does
+	}
+	if want := "..!.!..."; got != want {
+		t.Errorf("%s, want %s", got, want)
+	}
+}
+
 // Large amounts of garbage or long-free memory are waste. The process's own overhead is not.
 func TestScavengerDetectsWaste(t *testing.T) {
 	const mega = 1 << 20

@@ -6,14 +6,14 @@ import (
 	"github.com/ember-cluster/ember/internal/server/config"
 )
 
-// threads returns the value for GOMAXPROCS. TLS gets extra threads so that the event loop does not
-// delay it.
+// threads returns the value for GOMAXPROCS. TLS and the relay get extra threads so that the event
+// loop does not delay them.
 func threads(c *config.Config) int {
 	threads := int(c.IOThreads)
 	if c.Loop == config.LoopEpoll {
 		threads = max(threads, minEpollThreads)
 	}
-	if c.TLSPort != 0 {
+	if c.UsesTLSForClients() || c.HasPrimaryPort() {
 		threads = max(threads, min(runtime.NumCPU(), maxTLSThreads))
 	}
 	return threads

@@ -14,7 +14,7 @@ import (
 	"github.com/ember-cluster/ember/internal/server"
 )
 
-// Options are what tests need beyond Config.
+// Options are what the packages ember and embertest need beyond Config.
 type Options struct {
 	// WallOffset is server.Options.WallOffset.
 	WallOffset *atomic.Int64
@@ -23,6 +23,8 @@ type Options struct {
 	// ListenOnly makes Start return once the node answers commands, even if it does not serve keys
 	// yet because other nodes are down.
 	ListenOnly bool
+	// NoClusterHint is server.Options.NoClusterHint.
+	NoClusterHint string
 }
 
 // Node is a running node. Its methods are safe for concurrent use.
@@ -70,6 +72,7 @@ func Start(ctx context.Context, c Config, options Options) (*Node, error) {
 	inspector := &server.Inspector{}
 	s, err := server.Open(parsed, server.Options{
 		Log: log, Hooks: hooks, Inspector: inspector, StopIfSaveFails: true, WallOffset: options.WallOffset, Unsynced: options.Unsynced,
+		NoClusterHint: options.NoClusterHint,
 	})
 	if err != nil {
 		return nil, err

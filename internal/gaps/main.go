@@ -1,7 +1,8 @@
 // Command gaps sweeps the default scenario and fails if the simulator exercises less than it did.
 // It measures the features that no run produced (see cluster.Features), the pairs of features that
-// never met in one run, and the statement coverage of the core. It compares them with
-// accepted.txt. Like any sweep, it also fails if a run fails or a reachable mark is not hit.
+// never met in one run, the share of each check's cases that was excused, and the statement
+// coverage of the core. It compares them with accepted.txt. Like any sweep, it also fails if a run
+// fails or a reachable mark is not hit.
 //
 //	go run ./internal/gaps                    compare
 //	go run ./internal/gaps --accept           rewrite accepted.txt, to be committed

@@ -2,7 +2,13 @@ package main
 
 import (
 	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/ember-cluster/ember/sim/sweep"
 )
 
 // The margins. A feature that 10 runs produced is absent by chance from one sweep in 20,000, and a
@@ -17,6 +23,9 @@ const (
 	// A package's coverage may fall by packagePoints percentage points or by packageStatements,
 	// whichever is more, and that of the whole core by totalPoints.
 	packagePoints, packageStatements, totalPoints = 3, 25, 0.75
+	// A check's excused share may rise by shareDeviations standard deviations, plus what shareRuns
+	// runs can add. At most half of the runs may be outside the main promise.
+	shareDeviations, shareRuns = 3, 2
 )
 
 // accepted is the content of the accepted file.
@@ -25,12 +34,15 @@ type accepted struct {
 	// absent has the features that were rare or never produced.
 	absent map[string]bool
 	apart  map[[2]string]bool
+	// excused has each check's excused share, in parts per million.
+	excused map[string]int
 }
 
 const header = `# What the simulator does not exercise. Rewrite with: go run ./internal/gaps --accept
 # Measured on seeds %s of the default scenario.
 #
 # coverage PACKAGE RUN ALL   statements that some run executed, and all statements
+# excused SHARE CHECK        millionths of its cases that a check let pass, averaged over the runs
 # never FEATURE              no run produced it
 # rare FEATURE               fewer than %d runs produced it
 # apart FEATURE FEATURE...   no run had the first together with any of the others
@@ -43,6 +55,10 @@ func (m *measurement) accept(seeds string) string {
 	fmt.Fprintf(&text, header, seeds, rareRuns)
 	for _, name := range m.coverage.packages() {
 		fmt.Fprintf(&text, "coverage %s %d %d\n", name, m.coverage[name].run, m.coverage[name].all)
+	}
+	text.WriteString("\n")
+	for _, share := range m.tally.Shares() {
+		fmt.Fprintf(&text, "excused %d %s\n", share.Excused, share.Check)
 	}
 	text.WriteString("\n")
 	for _, feature := range m.tally.Plan.Features {
@@ -65,7 +81,7 @@ func (m *measurement) accept(seeds string) string {
 
 // parse reads an accepted file.
 func parse(text string) (accepted, error) {
-	a := accepted{coverage: coverage{}, absent: map[string]bool{}, apart: map[[2]string]bool{}}
+	a := accepted{coverage: coverage{}, absent: map[string]bool{}, apart: map[[2]string]bool{}, excused: map[string]int{}}
 	for line := range strings.Lines(text) {
 		switch words := strings.Fields(line); {
 		case len(words) == 0 || words[0] == "#":
@@ -75,6 +91,12 @@ func parse(text string) (accepted, error) {
 			for _, other := range words[2:] {
 				a.apart[[2]string{words[1], other}] = true
 			}
+		case len(words) > 2 && words[0] == "excused":
+			share, err := strconv.Atoi(words[1])
+			if err != nil {
+				return a, fmt.Errorf("invalid line %q", line)
+			}
+			a.excused[strings.Join(words[2:], " ")] = share
 		default:
 			var name string
 			var s statements
@@ -107,6 +129,28 @@ func (m *measurement) compare(a accepted) (worse []string) {
 		}
 		if now.percent() < before.percent()-margin {
 			worse = append(worse, fmt.Sprintf("the coverage of %s fell from %.1f%% to %.1f%%", name, before.percent(), now.percent()))
+		}
+	}
+	return append(worse, m.compareShares(a)...)
+}
+
+// compareShares returns a line for each check that judges less than was accepted.
+func (m *measurement) compareShares(a accepted) (worse []string) {
+	shares := m.tally.Shares()
+	for _, share := range shares {
+		now, before := float64(share.Excused)/1e6, float64(a.excused[share.Check])/1e6
+		// A run's share is between 0 and 1, which bounds the variance of the mean.
+		limit := before + shareDeviations*math.Sqrt(now*(1-now)/float64(share.Runs)) + shareRuns/float64(share.Runs)
+		if share.Check == "main promise" {
+			limit = min(limit, 0.5)
+		}
+		if now > limit {
+			worse = append(worse, fmt.Sprintf("%s is excused in %.1f%% of its cases instead of %.1f%%", share.Check, 100*now, 100*before))
+		}
+	}
+	for _, check := range slices.Sorted(maps.Keys(a.excused)) {
+		if !slices.ContainsFunc(shares, func(share sweep.Share) bool { return share.Check == check }) {
+			worse = append(worse, check+" has had no case")
 		}
 	}
 	return worse

@@ -58,3 +58,34 @@ func TestAcceptedFileParses(t *testing.T) {
 		t.Errorf("%v, or the file lacks the coverage of the core", err)
 	}
 }
+
+func TestExcusedSharesMayNotGrow(t *testing.T) {
+	// excusing returns a sweep in which a check is excused in some of 600 runs.
+	excusing := func(check string, runs int) *measurement {
+		m := &measurement{tally: *sweep.NewTally(sweep.Plan{})}
+		for seed := range 600 {
+			cases := sweep.Cases{Judged: 7}
+			if seed < runs {
+				cases = sweep.Cases{Excused: 1 + seed}
+			}
+			m.tally.Add(sweep.Run{Seed: uint64(seed), Verdict: "ok", Checks: map[string]sweep.Cases{check: cases}})
+		}
+		return m
+	}
+	for _, c := range []struct {
+		before, after *measurement
+		want          []string
+	}{
+		{excusing("lag", 60), excusing("lag", 75), nil},
+		{excusing("lag", 60), excusing("lag", 120), []string{"lag is excused in 20.0% of its cases instead of 10.0%"}},
+		{excusing("lag", 60), excusing("other", 0), []string{"lag has had no case"}},
+		{excusing("main promise", 294), excusing("main promise", 306), []string{
+			"main promise is excused in 51.0% of its cases instead of 49.0%",
+		}},
+	} {
+		accepted, err := parse(c.before.accept("1..600"))
+		if got := c.after.compareShares(accepted); err != nil || !slices.Equal(got, c.want) {
+			t.Errorf("got %q, %v, want %q", got, err, c.want)
+		}
+	}
+}

@@ -86,3 +86,23 @@ func TestTruncatedAOF(t *testing.T) {
 		t.Errorf("the whole transaction gives %s", got)
 	}
 }
+
+func TestAOFWithIdempotentAdds(t *testing.T) {
+	commands := "XADD s IDMP shop order 1-1 n 1;XADD s IDMP shop order 2-1 n 2;XADD s IDMPAUTO shop 3-1 n 3;XIDMPRECORD s till a 2-1"
+	if got := convertFiles(t, map[string]string{"a": aofOf(commands)}); got != "[0/s@0]" {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestDamagedEndOfAOF(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "a"), []byte(aofOf("SET a 1")+"garbage\r\n"), 0o666); err != nil {
+		t.Fatal(err)
+	}
+	for limit, loads := range map[int64]bool{0: false, 9: false, 10: true} {
+		c := aof.Conversion{Path: aof.Find(dir, ".", "a"), MaxDamaged: limit, Progress: func(_, _ int64) error { return nil }}
+		if err := c.WriteRDB(new(bytes.Buffer)); (err == nil) != loads || loads && c.Ignored != 9 {
+			t.Errorf("limit %d: ignored %d bytes, error %v", limit, c.Ignored, err)
+		}
+	}
+}

@@ -75,6 +75,7 @@ func unusedBackup(recovered core.Recovered) (_ membership.Locator, isBackup bool
 		// The raft records may have a newer configuration.
 		options := core.DefaultOptions()
 		options.Announce, options.Random = core.Announce{ClientPort: 1, BusPort: 1}, random.New(entropy())
+		options.Databases = record.State.Databases()
 		node, err := core.New(options, recovered)
 		if err != nil {
 			break // the real start reports it
@@ -92,7 +93,15 @@ func (s *Server) locateOriginal(locator membership.Locator) ([]netip.AddrPort, e
 	if err != nil {
 		return nil, err
 	}
+	nodeTLS, err := busTLS(&s.settings)
+	if err != nil {
+		return nil, err
+	}
 	peers, inbox := newBus(), make(datagramInbox, 256)
+	if nodeTLS != nil {
+		nodeTLS.SourcePort = 0 // the replies must not go to the original
+		peers.setTLS(nodeTLS)
+	}
 	defer func() { _ = peers.close() }() // only probes were sent
 	for _, bind := range busAddresses(s.config.Bind) {
 		// An address that cannot be used is reported when the real ports are opened.

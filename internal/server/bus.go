@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/internal/server/clientio"
@@ -20,6 +21,10 @@ type bus struct {
 	// sockets are the raw ports, and sealed are their wrappers if a cluster secret is set.
 	sockets []*udp.Bus
 	sealed  []*seal.Bus
+	// tls is nil unless nodes use TLS between each other. Any goroutine may use these three.
+	tls            atomic.Pointer[udp.TLS]
+	tlsFailures    atomic.Uint64
+	lastTLSFailure atomic.Pointer[tlsFailure]
 	// poller reads the streams on the loop. If it is nil, each has a goroutine that reads it.
 	poller clientio.StreamPoller
 	// toNode and toPort translate between the ports' stream IDs and the node's.
@@ -151,6 +156,7 @@ func (r busReceiver) StreamOpened(id transport.StreamID, peer transport.Address,
 		return // the node already has an ID for it, and may have sent on it
 	}
 	r.post(func() {
+		r.loop.primary.streamOpened(portStream{r.port, id}, peer)
 		r.loop.step(&core.StreamOpened{Stream: r.loop.bus.inbound(portStream{r.port, id}), Peer: peer})
 	})
 }
@@ -185,7 +191,7 @@ var streamInputs sync.Pool // of *streamInput
 
 func (in *streamInput) deliver() {
 	var open bool
-	if in.event.Stream, open = in.loop.bus.toNode[in.from]; open {
+	if in.event.Stream, open = in.loop.bus.toNode[in.from]; !in.loop.primary.receive(in.from, in.event.Bytes) && open {
 		in.loop.step(&in.event)
 	}
 	in.loop = nil
@@ -195,6 +201,7 @@ func (in *streamInput) deliver() {
 // StreamClosed implements transport.Receiver.
 func (r busReceiver) StreamClosed(id transport.StreamID, _ error) {
 	r.post(func() {
+		r.loop.primary.streamClosed(portStream{r.port, id})
 		if node, ok := r.loop.bus.forget(portStream{r.port, id}); ok {
 			r.loop.step(&core.StreamClosed{Stream: node})
 		}

@@ -42,7 +42,7 @@ func (l *loop) openBus(s *config.Flags, secrets *seal.Ring, mode seal.Mode) (por
 // listen opens one port, and seals it if there are secrets.
 func (b *bus) listen(at transport.Address, receiver transport.Receiver, secrets *seal.Ring, mode seal.Mode) (transport.Bus, error) {
 	var socket *udp.Bus
-	var limits udp.Options
+	limits := udp.Options{TLS: b.tls.Load()}
 	if poller, polls := receiver.(udp.Poller); polls && b.poller != nil {
 		limits.Poller = poller
 	}

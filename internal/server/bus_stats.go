@@ -25,6 +25,9 @@ func (b *bus) stats() []command.Field {
 		busField("streams_too_many", sockets.StreamsTooMany),
 		busField("sealed", uint64(min(len(b.sealed), 1))),
 	}
+	if b.tls.Load() != nil {
+		fields = append(fields, busField("tls_failures", b.tlsFailures.Load()))
+	}
 	if len(b.sealed) == 0 {
 		return fields
 	}

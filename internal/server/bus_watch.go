@@ -10,10 +10,11 @@ import (
 // refusalInterval is how often rejected bus messages are logged.
 const refusalInterval = 10 * time.Second
 
-// watchBus logs the messages that a sealed bus rejects, so that an operator can spot a node with a
-// wrong or missing secret. It runs in its own goroutine until ctx ends.
+// watchBus logs the messages that a protected bus rejects, so that an operator can spot a node with
+// a wrong or missing secret or certificate. It runs in its own goroutine until ctx ends.
 func (s *Server) watchBus(ctx context.Context) {
-	if len(s.loop.bus.sealed) == 0 {
+	bus := s.loop.bus
+	if len(bus.sealed) == 0 && bus.tls.Load() == nil {
 		return
 	}
 	tick := time.NewTicker(refusalInterval)
@@ -24,11 +25,14 @@ func (s *Server) watchBus(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			now := s.loop.bus.refusals()
+			now := bus.refusals()
 			if report := reportRefusals(&before, &now); report != nil {
 				s.log.Warn("rejected messages on the cluster port", report...)
 			}
 			before = now
+			if last := bus.lastTLSFailure.Swap(nil); last != nil {
+				s.log.Warn("TLS between nodes has failed", "peer", last.peer.String(), "error", last.err, "total", bus.tlsFailures.Load())
+			}
 		}
 	}
 }

@@ -6,17 +6,21 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/storage"
 )
 
 // busySender sends the node's core.BusySignal from a goroutine of its own while the loop is in a
 // long step. A process that has crashed or was stopped sends nothing, so its failover is not
-// delayed. All methods but run belong to the loop.
+// delayed. Nor does one that is blocked in a write to its disk, because the shard is better off
+// without it. All methods but run belong to the loop.
 type busySender struct {
 	// signal is what to send, or nil if the shard has no other member.
 	signal atomic.Pointer[core.BusySignal]
 	// began is when the current step began, in nanoseconds since origin, or 0 between steps.
-	began  atomic.Int64
-	origin time.Time
+	began atomic.Int64
+	// writeDue is when the current write to the disk counts as blocked, or 0 between writes.
+	writeDue atomic.Int64
+	origin   time.Time
 	// done ends the goroutine. It is nil until the goroutine is started by the first signal.
 	done    chan struct{}
 	running sync.WaitGroup
@@ -27,6 +31,39 @@ func (b *busySender) beginStep(now time.Time) {
 	if b.done != nil {
 		b.began.Store(max(int64(now.Sub(b.origin)), 1))
 	}
+}
+
+// slowestWrite is the rate in bytes per second at which a working disk is assumed to accept writes.
+const slowestWrite = 16 << 20
+
+// beginWrite records that the step begins to write to the disk. The signal continues only for as
+// long as that many bytes may take.
+func (b *busySender) beginWrite(bytes int) {
+	if b.done == nil {
+		return
+	}
+	due := time.Duration(1) // at once, without reading the clock
+	if bytes >= storage.LargeRecord {
+		due = time.Since(b.origin) + time.Duration(bytes)*time.Second/slowestWrite
+	}
+	b.writeDue.Store(int64(due))
+}
+
+// endWrite records that the write has ended.
+func (b *busySender) endWrite() {
+	if b.done != nil {
+		b.writeDue.Store(0)
+	}
+}
+
+// due reports whether the signal must be sent at a time since origin.
+func (b *busySender) due(now time.Duration, signal *core.BusySignal) bool {
+	began, writeDue := time.Duration(b.began.Load()), time.Duration(b.writeDue.Load())
+	if began == 0 || signal == nil {
+		return false
+	}
+	took, blocked := now-began, writeDue != 0 && now >= writeDue
+	return took >= signal.Interval && took <= signal.Limit && !blocked
 }
 
 // endStep records that the step has ended, and takes the signal for the next one.
@@ -53,8 +90,8 @@ func (b *busySender) run(interval time.Duration, out *bus) {
 			return
 		case <-ticker.C:
 		}
-		began, signal := time.Duration(b.began.Load()), b.signal.Load()
-		if took := time.Since(b.origin) - began; began == 0 || signal == nil || took < interval || took > signal.Limit {
+		signal := b.signal.Load()
+		if !b.due(time.Since(b.origin), signal) {
 			continue
 		}
 		for i := range signal.Datagrams {

@@ -38,14 +38,14 @@ func clusterSecrets(s *settings.Settings) (*seal.Ring, error) {
 }
 
 // changedSecrets loads the secrets for CONFIG SET. It rereads the file even if the name is the
-// same. If the secret settings are unchanged and the file is unusable, it returns nil so that the
-// old secrets stay in use.
+// same. If the file is unusable and the client has named no setting of the secret, it returns nil
+// so that the old secrets stay in use.
 func (s *Server) changedSecrets(changed *settings.Settings) (*seal.Ring, error) {
 	before := &s.settings
 	secrets, err := clusterSecrets(changed)
 	same := changed.ClusterSecret == before.ClusterSecret && changed.ClusterSecretFile == before.ClusterSecretFile
 	switch {
-	case err != nil && same:
+	case err != nil && !asksFor(changed, "cluster-secret"):
 		s.log.Warn("cannot reload the cluster secrets, keeping the old ones", "error", err)
 		return nil, nil
 	case err != nil:
@@ -78,15 +78,21 @@ func (s *Server) warnIfBusExposed() {
 		}
 	}
 	file, mode := s.settings.ClusterSecretFile, s.settings.ClusterSecretMode
+	sealed, encrypted := len(s.loop.bus.sealed) > 0, usesBusTLS(&s.settings.TLSSettings)
+	protected := (sealed && sealModes[mode] == seal.Require) || (encrypted && s.settings.BusTLSMode == "require")
 	switch {
-	case len(s.loop.bus.sealed) > 0 && sealModes[mode] != seal.Require:
+	case !protected && encrypted:
+		s.log.Warn("the cluster port is not protected yet, because tls-cluster-mode is not require",
+			"tls_cluster_mode", s.settings.BusTLSMode)
+	case !protected && sealed:
 		s.log.Warn("the cluster port is not protected yet, because cluster-secret-mode is not require", "cluster_secret_mode", mode)
-	case len(s.loop.bus.sealed) == 0 && len(open) > 0:
+	case !protected && len(open) > 0:
 		s.log.Warn("THE CLUSTER PORT IS UNPROTECTED: anyone who can reach it can read and change the cluster's data. Give all nodes the same "+
-			"--cluster-secret-file, bind them to the loopback interface, or block the port with a firewall",
+			"--cluster-secret-file or --tls-cluster yes, bind them to the loopback interface, or block the port with a firewall",
 			"addresses", strings.Join(open, " "), "cluster_port", s.busPort)
 	case file != "":
-		if info, err := os.Stat(file); err == nil && info.Mode()&0o077 != 0 {
+		// The group may read it, because that is how root shares a file with a service.
+		if info, err := os.Stat(file); err == nil && info.Mode()&0o027 != 0 {
 			s.log.Warn("the cluster secret file is accessible to other users", "file", file, "mode", info.Mode().Perm().String())
 		}
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/internal/logdriver"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/storage"
 )
@@ -13,7 +14,7 @@ import (
 // settings, so opening the log is deferred through the mailbox.
 func (l *loop) configureData(changed *settings.AppendSettings) {
 	data := l.logs[core.DataLog].Log
-	data.SetPolicy(wal.SyncPolicies[changed.AppendFsync])
+	data.SetPolicy(logdriver.Policies[changed.AppendFsync])
 	if turnedOn := changed.AppendOnly && !l.loader.appendOnly; turnedOn && l.loader.done {
 		l.mail.post(l.resumeDataLog)
 	}
@@ -53,14 +54,17 @@ func (l *loop) onDataLogOpened(err error) {
 		return
 	}
 	l.log.Error("cannot open the data log: the keys are only in memory", "error", wal.DescribeError(l.loader.dir, err))
-	time.AfterFunc(wal.MaxRetryDelay, func() { l.mail.post(l.resumeDataLog) })
+	time.AfterFunc(logdriver.MaxRetryDelay, func() { l.mail.post(l.resumeDataLog) })
 }
 
 // openDataLog returns the data log. If appendonly is on and there is nothing to load, the log is
 // opened now so that a new node can serve immediately. Otherwise the loader opens it, or creates it
 // from a dump, while the node runs.
 func (s *Server) openDataLog(directory storage.Directory) (*wal.Log, error) {
-	dataLog := wal.New(directory, wal.DataLogOptions(), wal.SyncPolicies[s.settings.AppendFsync])
+	dataLog := wal.New(directory, wal.DataLogOptions(), logdriver.Policies[s.settings.AppendFsync])
+	if space, ok := s.measureDisk(s.config.Dir); ok {
+		dataLog.FitDisk(space.Total)
+	}
 	if err := wal.ClearUnfinishedDump(directory); err != nil {
 		return nil, err
 	}

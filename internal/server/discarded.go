@@ -10,8 +10,8 @@ import (
 	"github.com/ember-cluster/ember/core"
 )
 
-// Before a full sync erases committed keys that the new primary may lack, the node saves them in
-// its directory as discarded-TIME.rdb.
+// Before the node deletes all its keys although they may be the last copy, it saves them in its
+// directory as discarded-TIME.rdb.
 const (
 	discardedPrefix = "discarded-"
 	// maxDiscarded is how many of these files the node keeps. It removes the oldest.
@@ -25,10 +25,9 @@ func (s *Server) saveDiscarded() {
 	s.saving.Go(func() {
 		size, err := s.writeDump(path)
 		if err != nil {
-			s.log.Error("cannot save this replica's keys, which the primary may lack: "+
-				"the full sync is postponed until they are saved", "file", path, "error", err)
+			s.log.Error("cannot save this node's keys, so it keeps them for now", "file", path, "error", err)
 		} else {
-			s.log.Warn("the primary may lack committed keys of this replica, so they were saved before the full sync: "+
+			s.log.Warn("this node has saved the keys that it must delete: "+
 				"to read them, copy the file to dump.rdb in an empty directory and start embernode --cluster-init there",
 				"file", path, "bytes", size)
 			s.pruneDiscarded(name)

@@ -22,7 +22,7 @@ func TestWritesResumeAfterFullDisk(t *testing.T) {
 	for _, policy := range []string{"always", "everysec", "no"} {
 		t.Run(policy, func(t *testing.T) {
 			s, disk := openOnFaultyDisk(t, "--cluster-init", "--appendfsync", policy)
-			s.loop.logs[core.DataLog].RetryDelay = 10 * time.Millisecond
+			s.loop.logs[core.DataLog].SetRetryDelay(10 * time.Millisecond)
 			ended := make(chan error)
 			go func() { ended <- s.Run(context.Background()) }()
 			address := netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), s.clientPort).String()

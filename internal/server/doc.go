@@ -2,8 +2,8 @@
 // process-wide state, so several servers can share a process. Open recovers the node and opens its
 // ports, and Run serves until its context ends. Packages daemon and ember are its two callers.
 //
-// Its parts are config (start-up settings), clientio (client connections), wal (the two logs on
-// disk) and logging.
+// Its parts are config (start-up settings), clientio (client connections), relay (the primary
+// port), wal (the two logs on disk) and logging.
 //
 // # The event loop
 //

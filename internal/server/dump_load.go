@@ -11,6 +11,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/rdb"
+	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/dumplog"
 	"github.com/ember-cluster/ember/internal/server/wal"
@@ -58,6 +59,7 @@ func (ld *loader) findDump(size int64) *dumpLoad {
 			"file", path)
 		return nil
 	}
+	ld.dump, ld.mayFound = path, node.State().AssignedSlots() == 0
 	d := &dumpLoad{loader: ld, path: path}
 	d.converter = dumplog.Converter{State: node.State(), Node: node.ID(), Write: d.write}
 	if ld.unlogged = !ld.appendOnly; ld.appendOnly {
@@ -88,6 +90,16 @@ func (d *dumpLoad) loadFile() (err error) {
 	d.converter.Reader, ld.size = rdb.NewFileReader(file, info.Size()), info.Size()
 	ld.log.Info("loading keys from a dump", "file", path, "bytes", info.Size(), "written", info.ModTime().Format(time.RFC3339))
 	return d.load()
+}
+
+// namesOtherCluster reports whether a record of the data log ties its keys to another cluster.
+func namesOtherCluster(data []byte, own topology.ClusterID) bool {
+	record, err := shard.DecodeRecord(data)
+	if err != nil || record.Kind != shard.KindOwnership {
+		return false
+	}
+	ownership, err := shard.DecodeOwnership(record.Body)
+	return err == nil && ownership.Cluster != own && ownership.Cluster != topology.ClusterID{}
 }
 
 func shardOf(node *core.Node) topology.ShardID {
@@ -196,6 +208,18 @@ func (d *dumpLoad) logSummary() {
 	log.Info("dump loaded", details...)
 	if survey.Elsewhere > 0 {
 		log.Warn("skipped keys of the dump whose slots belong to other nodes: those nodes can load the same file", "keys", survey.Elsewhere)
+	}
+}
+
+// warnIfDumpUnused warns if a node that has loaded a dump in order to found a cluster has joined
+// one instead. It is called when the node begins to serve.
+func (s *Server) warnIfDumpUnused() {
+	ld, node := s.loop.loader, s.loop.node
+	own, _ := node.State().ShardOf(node.ID())
+	ownsSlots := own.Primary == node.ID() && !node.State().SlotsOf(own.ID).Empty()
+	if ld.dump != "" && ld.mayFound && node.State().AssignedSlots() > 0 && !ownsSlots {
+		s.log.Warn("not using the keys of the dump, because this node has joined a cluster whose slots belong to other nodes: "+
+			"load the file into a new cluster", "file", ld.dump)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/ember-cluster/ember/core/settings"
@@ -18,6 +19,8 @@ type dumpSources struct {
 	dump, aof string
 	// allowTruncated is the value of aof-load-truncated.
 	allowTruncated bool
+	// maxDamaged is the value of aof-load-corrupt-tail-max-size.
+	maxDamaged int64
 }
 
 // convertedName is the temporary RDB file to which an AOF is converted.
@@ -29,9 +32,11 @@ func (s *Server) findDumpSources() dumpSources {
 	value := func(name string) string {
 		return parameters[slices.IndexFunc(parameters, func(p settings.Parameter) bool { return p.Name == name })].Value
 	}
+	// The value was validated when it was set.
+	maxDamaged, _ := strconv.ParseInt(value("aof-load-corrupt-tail-max-size"), 10, 64)
 	return dumpSources{
 		dump: s.dumpToLoad(), aof: aof.Find(s.config.Dir, value("appenddirname"), value("appendfilename")),
-		allowTruncated: value("aof-load-truncated") == "yes",
+		allowTruncated: value("aof-load-truncated") == "yes", maxDamaged: maxDamaged,
 	}
 }
 
@@ -66,6 +71,7 @@ func (ld *loader) convertAOF() (path string, err error) {
 		return path, err
 	}
 	conversion := aof.Conversion{Path: ld.sources.aof, Wall: time.Now().UnixMilli(), AllowTruncated: ld.sources.allowTruncated}
+	conversion.MaxDamaged = ld.sources.maxDamaged
 	conversion.Progress = func(read, size int64) error {
 		ld.reportProgress(read, size)
 		return ld.skip(0, nil)

@@ -24,14 +24,12 @@ func listenForClients(s *config.Flags) (listeners []net.Listener, port uint16, e
 		}
 		port = clientio.AddrPort(listeners[0].Addr()).Port()
 	}
-	if s.SentinelPort != 0 {
-		sentinel, err := listenOn(uint16(s.SentinelPort), s)
-		if err != nil {
-			clientio.CloseListeners(listeners)
-			return nil, 0, fmt.Errorf("sentinel-port %d: %w", s.SentinelPort, err)
-		}
-		listeners = append(listeners, sentinel...)
+	sentinel, err := listenOnAll(s, namedPort{"sentinel-port", s.SentinelPort})
+	if err != nil {
+		clientio.CloseListeners(listeners)
+		return nil, 0, err
 	}
+	listeners = append(listeners, sentinel...)
 	if s.UnixSocket != "" {
 		local, err := listenUnix(s)
 		if err != nil {
@@ -41,6 +39,28 @@ func listenForClients(s *config.Flags) (listeners []net.Listener, port uint16, e
 		listeners = append(listeners, local)
 	}
 	return listeners, port, nil
+}
+
+// namedPort is a port and the name of its setting.
+type namedPort struct {
+	name   string
+	number config.PortNumber
+}
+
+// listenOnAll opens those of the ports that are not 0.
+func listenOnAll(s *config.Flags, ports ...namedPort) (listeners []net.Listener, err error) {
+	for _, port := range ports {
+		if port.number == 0 {
+			continue
+		}
+		more, err := listenOn(uint16(port.number), s)
+		if err != nil {
+			clientio.CloseListeners(listeners)
+			return nil, fmt.Errorf("%s %d: %w", port.name, port.number, err)
+		}
+		listeners = append(listeners, more...)
+	}
+	return listeners, nil
 }
 
 // listenOn opens a port on every bind address. With port 0, the system chooses it for the first

@@ -4,9 +4,11 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/storage"
 )
@@ -28,8 +30,18 @@ type loader struct {
 	appendOnly bool
 	// sources are the files to load if the node has no keys.
 	sources dumpSources
-	// joins is set if the node will join an existing cluster.
+	// joins is set if the node will join an existing cluster, and cannot found one.
 	joins bool
+	// dump is the path of the dump or AOF that this boot loads, or "".
+	dump string
+	// onlyDump is set if the keys are those of a dump that an earlier boot has loaded: the file is
+	// there, the node's cluster has no slots, and the data log names no other cluster, as that of a
+	// forgotten node does.
+	onlyDump atomic.Bool
+	// cluster is the node's cluster when loading began.
+	cluster topology.ClusterID
+	// mayFound is set if the node's cluster had no slots when it chose that file.
+	mayFound bool
 	// unlogged is set if the keys come from a dump and are not written to a log. appendonly cannot
 	// be turned on until they are loaded.
 	unlogged bool
@@ -103,6 +115,9 @@ func (ld *loader) begin() {
 		return
 	}
 	ld.size = size
+	state, hasFile := ld.loop.node.State(), ld.sources.dump != "" || ld.sources.aof != ""
+	ld.cluster = state.Cluster
+	ld.onlyDump.Store(hasFile && state.AssignedSlots() == 0)
 	ld.startReading(ld.readLog)
 }
 
@@ -159,6 +174,9 @@ func (ld *loader) add(position uint64, record []byte) error {
 // addFromLog is add for a record of the data log. A large record is not copied, but sent to the
 // node as a batch of its own.
 func (ld *loader) addFromLog(position uint64, record []byte) error {
+	if ld.onlyDump.Load() && namesOtherCluster(record, ld.cluster) {
+		ld.onlyDump.Store(false)
+	}
 	if len(record) <= storage.LargeRecord {
 		return ld.add(position, record)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/internal/logdriver"
 	"github.com/ember-cluster/ember/internal/oserror"
 	"github.com/ember-cluster/ember/internal/server/clientio"
 	"github.com/ember-cluster/ember/internal/server/logging"
@@ -24,11 +25,13 @@ type loop struct {
 	clients clientio.Driver
 	// splitter divides a batch whose replies are large.
 	splitter batchSplitter
-	// proxy serves TLS clients. It is nil without tls-port.
+	// proxy serves TLS clients. It is nil without a TLS port.
 	proxy *tlsProxy
-	bus   *bus
-	mail  *mailbox
-	log   *slog.Logger
+	// primary leads the clients of the primary port to the primary.
+	primary *primaryPort
+	bus     *bus
+	mail    *mailbox
+	log     *slog.Logger
 	// eventLog takes the node's log events. It has no rate limit, because the node applies its own.
 	eventLog *slog.Logger
 	// call sends a request to another server from a new goroutine.
@@ -36,10 +39,10 @@ type loop struct {
 	// logs is indexed by core.LogID.
 	logs   [2]nodeLog
 	loader *loader
-	// dropsReplies is set for the rest of a step once the data log has rejected a record that its
-	// replies acknowledge. unanswered has their clients until the failure is reported.
-	dropsReplies bool
-	unanswered   []core.ClientID
+	// released tells watchDiskSpace that the data log is about to shrink.
+	released chan struct{}
+	// replies decides which replies to drop after a log has rejected a record.
+	replies logdriver.Replies
 	// busy tells the other members of the shard that the node is alive during a long step.
 	busy busySender
 	// clock is the node's monotonic clock.
@@ -95,8 +98,8 @@ func (l *loop) run() error {
 	l.step(&core.Start{})
 	l.loader.begin()
 	var yieldAt time.Duration
-	for left := false; !l.stopping; {
-		deadline := l.node.NextDeadline()
+	for left := false; !l.stopping || l.primary.delaysExit(); {
+		deadline := min(l.node.NextDeadline(), l.primary.deadline)
 		if left {
 			deadline = 0
 		}
@@ -110,11 +113,14 @@ func (l *loop) run() error {
 		if l.node.NextDeadline() <= l.clock.now() {
 			l.step(&core.DeadlineReached{})
 		}
+		if l.primary.standalone {
+			l.primary.follow(polled)
+		}
 		if polled >= yieldAt {
 			yieldAt = polled + yieldInterval
 			runtime.Gosched()
 		}
-		if l.stopRequested && !l.stopping && !l.replacingStaleLog() {
+		if l.stopRequested && !l.stopping && !l.replacingStaleLog() && l.primary.drained() {
 			l.stopRequested, l.finalSave = false, true
 			l.step(&core.End{HandOver: true})
 		}
@@ -159,6 +165,7 @@ func (l *loop) end() error {
 		l.proxy.closeListeners()
 	}
 	l.clients.Shutdown(shutdownGrace)
+	l.primary.relay.Close(shutdownGrace)
 	if l.proxy != nil {
 		l.proxy.close(shutdownGrace)
 	}
@@ -203,7 +210,7 @@ func (l *loop) step(event core.Event) {
 			effects = effects[1:]
 		}
 	}
-	l.dropsReplies = false
+	l.replies.EndStep()
 	l.clients.Flush()
 	l.busy.endStep(l.node.BusySignal(), l.bus)
 	for _, id := range [...]core.LogID{core.DataLog, core.NodeLog} {
@@ -224,12 +231,17 @@ func (l *loop) step(event core.Event) {
 // appendLeading executes the appends to one log with which effects begins, and returns the other
 // effects. It writes the records together, to save system calls.
 func (l *loop) appendLeading(effects []core.Effect) (rest []core.Effect) {
-	n, log, acknowledged := 0, &l.logs[effects[0].Log], false
+	n, size, log, acknowledged := 0, 0, &l.logs[effects[0].Log], false
 	for ; n < len(effects) && effects[n].Kind == core.Append && effects[n].Log == effects[0].Log; n++ {
 		log.records, acknowledged = append(log.records, effects[n].Bytes), acknowledged || effects[n].Acknowledged
+		size += len(effects[n].Bytes)
 	}
+	l.busy.beginWrite(size)
 	log.appendErr = log.Append(effects[n-1].Position, log.records...)
-	l.dropsReplies = l.dropsReplies || acknowledged && log.appendErr != nil
+	l.busy.endWrite()
+	if log.appendErr != nil {
+		l.replies.Rejected(acknowledged)
+	}
 	clear(log.records)
 	log.records = log.records[:0]
 	return effects[n:]
@@ -238,8 +250,7 @@ func (l *loop) appendLeading(effects []core.Effect) (rest []core.Effect) {
 func (l *loop) execute(effect *core.Effect) {
 	switch effect.Kind {
 	case core.Reply, core.ReplyAndDrain:
-		if l.dropsReplies {
-			l.unanswered = append(l.unanswered, effect.Client)
+		if l.replies.Drop(effect.Client) {
 			return
 		}
 		l.clients.Send(effect.Client, effect.Bytes, effect.Kept)
@@ -252,6 +263,11 @@ func (l *loop) execute(effect *core.Effect) {
 		} else {
 			l.clients.Finish(effect.Client)
 		}
+	case core.RecallClient:
+		l.clients.Recall(effect.Client)
+		l.primary.onRecall()
+	case core.ReturnClient:
+		l.clients.Return(effect.Client, effect.Bytes)
 	case core.SendDatagram:
 		l.bus.sendDatagram(effect.To, effect.Bytes)
 	case core.OpenStream:
@@ -262,6 +278,12 @@ func (l *loop) execute(effect *core.Effect) {
 		l.bus.closeStream(effect.Stream)
 	case core.Release:
 		l.logs[effect.Log].ReleaseBefore(effect.Position)
+		if effect.Log == core.DataLog {
+			select {
+			case l.released <- struct{}{}:
+			default: // a measurement is due already
+			}
+		}
 	case core.Sync:
 		l.logs[effect.Log].RequestSync()
 	case core.Stop:
@@ -272,7 +294,9 @@ func (l *loop) execute(effect *core.Effect) {
 	case core.CallServer:
 		l.call(effect.Call)
 	case core.Log:
+		l.busy.beginWrite(0) // the log file may be on the same disk
 		logging.LogEvent(l.eventLog, effect.News)
+		l.busy.endWrite()
 	default:
 		panic(fmt.Sprintf("embernode: unknown effect %v", effect.Kind))
 	}
@@ -308,9 +332,7 @@ func (l *loop) onLogFailed(id core.LogID, err error) {
 		return // already reported
 	}
 	l.logs[id].failure = fmt.Errorf("%s: %w", logNames[id], err)
-	unanswered := l.unanswered
-	l.unanswered = nil
-	l.step(&core.LogFailed{Log: id, Reason: oserror.Reason(err), Unanswered: &unanswered})
+	l.step(&core.LogFailed{Log: id, Reason: oserror.Reason(err), Unanswered: l.replies.TakeUnanswered()})
 	l.logs[id].Retry()
 }
 

@@ -65,18 +65,18 @@ func TestMailboxBoundsTheBus(t *testing.T) {
 		t.Errorf("woken %d times, want once by begin and once by the first task", woken.Load())
 	}
 	count := int32(before/(1000+taskOverhead)) + 1
-	m.run()
+	m.runAll()
 	if got := taken.Load(); got < count || got > count+1 {
 		t.Errorf("%d tasks ran, want %d", got, count)
 	}
 	<-posted
-	m.run()
+	m.runAll()
 	if got := taken.Load(); got != count+1 {
 		t.Errorf("%d tasks ran, want %d", got, count+1)
 	}
 	m.close()
 	m.postWait(maxMailbox+1, task) // must not block after the loop has ended
-	m.run()
+	m.runAll()
 	if got := taken.Load(); got != count+1 {
 		t.Errorf("a closed mailbox runs tasks")
 	}

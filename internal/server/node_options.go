@@ -20,8 +20,12 @@ func (s *Server) nodeOptions(clientPort, busPort uint16) core.Options {
 	options := core.DefaultOptions()
 	options.Announce = c.Announce(clientPort, busPort)
 	options.SeedPeers, options.ClusterInit = c.SeedPeers.Addresses(), clusterInit(c)
-	options.Databases, options.SentinelPort = c.Databases(), uint16(c.SentinelPort)
-	options.Placement = c.Placement()
+	if options.ClusterInit != nil {
+		options.ClusterInit.LoadedDump = func() bool { return s.loop.loader.dump != "" || s.loop.loader.onlyDump.Load() }
+	}
+	options.Databases = c.Databases()
+	options.SentinelPort, options.TLSSentinelPort = uint16(c.SentinelPort), uint16(c.TLSSentinelPort)
+	options.Placement, options.NoClusterHint = c.Placement(), s.options.NoClusterHint
 	options.Settings = &s.settings
 	if c.Names.Any() {
 		options.Names = &c.Names

@@ -42,6 +42,7 @@ func (s *Server) openNode(directory nodeDirectory) error {
 	if s.options.Unsynced {
 		logs = wal.Unsynced(directory)
 	}
+	s.dropBallastIfFull()
 	nodeWAL, recovered, err := wal.OpenNodeLog(logs, c.Dir)
 	if err != nil {
 		return err
@@ -70,6 +71,9 @@ func (s *Server) openNode(directory nodeDirectory) error {
 
 func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (err error) {
 	c, log := s.config, s.log
+	if c.HasPrimaryPort() && !busAuthenticated(c.Bind, &s.settings) {
+		return errOpenBus
+	}
 	var undo []func()
 	defer func() {
 		for _, step := range slices.Backward(undo) {
@@ -78,7 +82,8 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 			}
 		}
 	}()
-	listeners, clientPort, err := listenForClients(&c.Flags)
+	flags := s.clientFlags(&s.settings)
+	listeners, clientPort, err := listenForClients(flags)
 	if err != nil {
 		return err
 	}
@@ -90,13 +95,21 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 		return err
 	}
 	undo = append(undo, func() { l.clients.Shutdown(0) })
-	l.bus.poller, _ = l.clients.(clientio.StreamPoller)
+	nodeTLS, err := busTLS(&s.settings)
+	if err != nil {
+		return err
+	}
+	l.bus.setTLS(nodeTLS)
+	s.reloadSeconds.Store(s.settings.ReloadInterval)
+	if nodeTLS == nil { // crypto/tls needs a goroutine for each connection
+		l.bus.poller, _ = l.clients.(clientio.StreamPoller)
+	}
 	l.wallOffset, l.onConfigured = cmp.Or(s.options.WallOffset, new(atomic.Int64)), s.options.Hooks.Configured
 	l.logs[core.NodeLog].Log, l.logs[core.DataLog].Log = nodeWAL, data
 	l.loader = newLoader(l, c.Dir, s.settings.AppendOnly)
-	l.loader.sources, l.loader.joins = s.findDumpSources(), len(c.SeedPeers) > 0 && bool(!c.ClusterInit || c.Standalone)
-	if c.TLSPort != 0 {
-		if l.proxy, err = openTLSProxy(c, &s.settings, log); err != nil {
+	l.loader.sources, l.loader.joins = s.findDumpSources(), len(c.SeedPeers) > 0 && bool(!c.ClusterInit && !c.Standalone)
+	if c.UsesTLSForClients() {
+		if l.proxy, err = openTLSProxy(flags, &s.settings, log); err != nil {
 			return err
 		}
 		undo = append(undo, l.proxy.closeListeners)
@@ -113,6 +126,10 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 		l.mail.close()
 		_ = l.bus.close() // nothing was sent
 	})
+	if l.primary, err = s.openPrimaryPort(l); err != nil {
+		return err
+	}
+	undo = append(undo, func() { l.primary.relay.Close(0) })
 	options := s.nodeOptions(cmp.Or(clientPort, uint16(c.TLSPort)), busPort)
 	s.loop, s.clientPort, s.busPort = l, clientPort, busPort
 	options.MaxDatagram, options.DataLog = l.bus.maxDatagram(), true
@@ -121,8 +138,9 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 		return wal.ExplainNodeLogError(c.Dir, len(recovered.Records), err)
 	}
 	l.mail.begin(l.clients.Wake)
+	l.primary.relay.Start()
 	if l.proxy != nil {
-		l.proxy.start(l.clients)
+		l.proxy.start(l.clients, l.primary.relay)
 	}
 	return nil
 }
@@ -140,7 +158,7 @@ func (s *Server) connect(options *core.Options) {
 	options.Unread = func() int { return s.loop.clients.TotalQueued() }
 	options.Process.Refused = func() uint64 { return s.loop.clients.Rejected() }
 	options.Process.Info = s.processInfo
-	options.Process.Stats = func() []command.Field { return s.loop.bus.stats() }
+	options.Process.Stats = func() []command.Field { return append(s.loop.bus.stats(), s.loop.primary.stats()...) }
 	if s.config.ConfigFile != "" {
 		options.Rewrite = s.rewriteConfig
 	}

@@ -24,8 +24,10 @@ type Options struct {
 	WallOffset *atomic.Int64
 	// Unsynced turns off all syncs of the logs, for a node that lives only as long as a test.
 	Unsynced bool
-	Host     Host
-	Hooks    Hooks
+	// NoClusterHint is core.Options.NoClusterHint.
+	NoClusterHint string
+	Host          Host
+	Hooks         Hooks
 	// Inspector, if not nil, can read the state of the server while it runs.
 	Inspector *Inspector
 }

@@ -38,6 +38,7 @@ func (s *Server) announceListening() {
 
 // announceServing reports the second stage.
 func (s *Server) announceServing() {
+	s.warnIfDumpUnused()
 	s.logIdentity("serving")
 	if hook := s.options.Hooks.Serving; hook != nil {
 		hook(s.status())

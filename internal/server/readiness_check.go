@@ -23,6 +23,8 @@ func (s *Server) whyNotReady() string {
 	case node.Loading():
 	case s.loop.logs[core.NodeLog].failure != nil || s.loop.logs[core.DataLog].failure != nil || node.DataLog().Failure() != "":
 		return "the disk has failed"
+	case node.DiskReserveReached():
+		return "the disk is nearly full: delete keys or enlarge it"
 	case node.Ready() && !s.ready():
 		return "the node has not joined a cluster that has slots"
 	}

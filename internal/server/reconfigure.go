@@ -3,6 +3,7 @@ package server
 import (
 	"fmt"
 	"math"
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
@@ -23,6 +24,13 @@ func (s *Server) reconfigure(changed *settings.Settings) error {
 	if loader := s.loop.loader; changed.AppendOnly && loader.unlogged && !loader.done {
 		return command.SettingRefused("appendonly", loader.sources.dump+" is still being loaded, try again later")
 	}
+	if s.config.HasPrimaryPort() && !busAuthenticated(s.config.Bind, changed) {
+		name := "cluster-secret-mode"
+		if changed.BusTLSMode != s.settings.BusTLSMode {
+			name = "tls-cluster-mode"
+		}
+		return command.SettingRefused(name, errOpenBus.Error())
+	}
 	secrets, err := s.changedSecrets(changed)
 	if err != nil {
 		return err
@@ -31,7 +39,12 @@ func (s *Server) reconfigure(changed *settings.Settings) error {
 	if err != nil {
 		return err
 	}
-	if err := s.reconfigureTLS(changed); err != nil {
+	if err = s.rebind(changed); err == nil {
+		if err = s.reconfigureTLS(changed); err != nil && changed.Bind != s.settings.Bind {
+			s.restoreListeners()
+		}
+	}
+	if err != nil {
 		if logFile != nil {
 			_ = logFile.Close()
 		}
@@ -41,29 +54,15 @@ func (s *Server) reconfigure(changed *settings.Settings) error {
 	s.loop.configureData(&changed.AppendSettings)
 	s.loop.bus.setSecrets(secrets, sealModes[changed.ClusterSecretMode])
 	s.settings = *changed
+	s.configurePrimaryPort(s.loop.primary)
 	s.loop.clients.Configure(s.driverOptions())
 	return nil
 }
 
-// reconfigureTLS reloads the certificates even if the file names are the same, because that is how
-// they are renewed. If the TLS settings are unchanged and the files are unusable, the old
-// certificates stay in use.
-func (s *Server) reconfigureTLS(changed *settings.Settings) error {
-	proxy := s.loop.proxy
-	if proxy == nil {
-		return nil
-	}
-	config, err := tlsConfig(&changed.TLSSettings)
-	if err != nil {
-		s.log.Warn("cannot apply the TLS configuration", "error", err)
-		if changed.TLSSettings == s.settings.TLSSettings {
-			return nil
-		}
-		return command.SettingRefused("tls-cert-file", "Unable to update TLS configuration. Check server logs.")
-	}
-	proxy.config.Store(config)
-	proxy.keepAlive.Store(changed.TCPKeepalive * int64(time.Second))
-	return nil
+// asksFor reports whether CONFIG SET has named a parameter that begins with prefix, even if its
+// value stays the same.
+func asksFor(changed *settings.Settings, prefix string) bool {
+	return strings.Contains(" "+changed.LastSet, " "+prefix)
 }
 
 // usersChanged updates protected mode. open is true if the default user needs no password.
@@ -74,9 +73,8 @@ func (s *Server) usersChanged(open bool) {
 	}
 }
 
-// changedLog opens the configured log file, even if it is the current one. If reopening the current
-// file fails while other settings change, it keeps the old file, because the client did not ask to
-// change the log.
+// changedLog opens the configured log file, even if it is the current one. If that fails and the
+// client has not named logfile, it keeps the old file.
 func (s *Server) changedLog(changed *settings.Settings) (*logging.File, error) {
 	if s.options.Output == nil {
 		if changed.LogFile != s.settings.LogFile {
@@ -85,8 +83,7 @@ func (s *Server) changedLog(changed *settings.Settings) (*logging.File, error) {
 		return nil, nil
 	}
 	file, err := logging.OpenFile(changed.LogFile)
-	before := &s.settings
-	if err == nil || changed.LogFile == before.LogFile && *changed != *before {
+	if err == nil || !asksFor(changed, "logfile") {
 		return file, nil
 	}
 	return nil, command.SettingRefused("logfile", "Can't open the log file: "+oserror.Reason(err))

@@ -3,9 +3,11 @@ package server
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/acl"
@@ -31,11 +33,15 @@ type Server struct {
 	firstBoot bool
 	// bootIDFile identifies the boot of the operating system. Tests replace it.
 	bootIDFile string
+	// measureDisk is the function of that name. Tests replace it.
+	measureDisk diskMeasure
 
 	loop *loop
 	// log writes to options.Log through limiter.
 	log     *slog.Logger
 	limiter *logging.Limiter
+	// reloadSeconds is tls-auto-reload-interval, for the goroutine that waits for it.
+	reloadSeconds atomic.Int64
 	// clientPort and busPort are the ports that the server listens on.
 	clientPort, busPort uint16
 	directory           nodeDirectory
@@ -63,6 +69,7 @@ func newServer(c *config.Config, options Options) *Server {
 	return &Server{
 		config: c, options: options, settings: c.Settings, users: users, passwordless: users.Default().AnyPassword(),
 		log: slog.New(limiter), limiter: limiter, statistics: command.NewStatistics(), bootIDFile: linuxBootIDFile,
+		measureDisk: measureDisk,
 	}
 }
 
@@ -94,15 +101,23 @@ func (s *Server) serve(stop context.Context, mayRestart bool) error {
 	// Background goroutines run until the loop has ended, which may be long after stop.
 	ctx, cancel := context.WithCancel(context.WithoutCancel(stop))
 	var background sync.WaitGroup
+	s.loop.released = make(chan struct{}, 1)
 	s.loop.onBootDurable = func() {
 		background.Go(func() { s.watchBus(ctx) })
+		background.Go(func() { s.watchDiskSpace(ctx) })
+		background.Go(func() { s.reloadCertificates(ctx) })
 		if watch := s.options.Host.WatchMemory; watch != nil {
 			background.Go(func() { watch(ctx, s.loop.heldMemory) })
 		}
 	}
 	s.loop.call = func(call *core.Call) {
+		var secure *tls.Config
+		if s.settings.BusTLS { // as in Redis, tls-replication does not apply to MIGRATE
+			secure = s.loop.bus.clientTLS()
+		}
 		background.Go(func() {
-			callServer(ctx, call, func(answer *core.ServerAnswered) { s.loop.mail.post(func() { s.loop.step(answer) }) })
+			answer := callServer(ctx, call, secure)
+			s.loop.mail.post(func() { s.loop.step(answer) })
 		})
 	}
 	listening := sync.OnceFunc(func() {

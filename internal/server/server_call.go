@@ -3,6 +3,7 @@ package server
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"errors"
 	"net"
 	"time"
@@ -17,19 +18,22 @@ const (
 	maxReplyLine = 4 << 10
 )
 
-// callServer sends a request to another server, for MIGRATE, and passes the result to answered. It
+// callServer sends a request to another server, for MIGRATE, over TLS unless secure is nil. It
 // gives up when ctx ends.
-func callServer(ctx context.Context, call *core.Call, answered func(*core.ServerAnswered)) {
+func callServer(ctx context.Context, call *core.Call, secure *tls.Config) *core.ServerAnswered {
 	answer := &core.ServerAnswered{Number: call.Number}
-	defer answered(answer)
-	dialer := net.Dialer{Timeout: call.Timeout}
-	connection, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(call.Host, call.Port))
+	dialer := &net.Dialer{Timeout: call.Timeout}
+	dial := dialer.DialContext
+	if secure != nil {
+		dial = (&tls.Dialer{NetDialer: dialer, Config: secure}).DialContext
+	}
+	connection, err := dial(ctx, "tcp", net.JoinHostPort(call.Host, call.Port))
 	if err != nil {
 		answer.Failure = core.RequestUnsent
 		if _, unknown := errors.AsType[*net.DNSError](err); unknown {
 			answer.Failure = core.HostUnknown
 		}
-		return
+		return answer
 	}
 	defer connection.Close()
 	unregister := context.AfterFunc(ctx, func() { connection.Close() })
@@ -39,7 +43,7 @@ func callServer(ctx context.Context, call *core.Call, answered func(*core.Server
 		_ = connection.SetDeadline(time.Now().Add(call.Timeout))
 		if _, err := connection.Write(chunk); err != nil {
 			answer.Failure = core.RequestUnsent
-			return
+			return answer
 		}
 		rest = rest[len(chunk):]
 	}
@@ -49,8 +53,9 @@ func callServer(ctx context.Context, call *core.Call, answered func(*core.Server
 		line, partial, err := lines.ReadLine()
 		if err != nil || partial {
 			answer.Failure = core.RepliesMissing
-			return
+			return answer
 		}
 		answer.Replies = append(answer.Replies, append([]byte(nil), line...))
 	}
+	return answer
 }

@@ -175,7 +175,7 @@ func TestConnectionsComeAndGo(t *testing.T) {
 func TestLogFailure(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		s, disk := openOnFaultyDisk(t, "--loop", loop, "--cluster-require-full-coverage", "no")
-		s.loop.logs[core.NodeLog].RetryDelay = time.Hour // never reopen
+		s.loop.logs[core.NodeLog].SetRetryDelay(time.Hour) // never reopen
 		ended := make(chan error)
 		go func() { ended <- s.Run(context.Background()) }()
 		address := netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), s.clientPort).String()
@@ -202,7 +202,7 @@ func TestLogFailure(t *testing.T) {
 // A failed node log is reopened, and later changes survive a restart.
 func TestLogIsOpenedAgain(t *testing.T) {
 	s, disk := openOnFaultyDisk(t, "--cluster-require-full-coverage", "no")
-	s.loop.logs[core.NodeLog].RetryDelay = 10 * time.Millisecond
+	s.loop.logs[core.NodeLog].SetRetryDelay(10 * time.Millisecond)
 	ended := make(chan error)
 	go func() { ended <- s.Run(context.Background()) }()
 	c := servertest.Dial(t, netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), s.clientPort).String())

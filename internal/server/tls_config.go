@@ -15,14 +15,9 @@ import (
 
 // tlsConfig loads the configured certificates. An error is one line.
 func tlsConfig(s *settings.TLSSettings) (*tls.Config, error) {
-	if s.CertFile == "" || s.KeyFile == "" {
-		return nil, errors.New("tls-cert-file and tls-key-file must both be set")
-	}
-	chain, chainErr := readPEM(s.CertFile)
-	key, keyErr := readPEM(s.KeyFile)
-	certificate, err := tls.X509KeyPair(chain, key)
-	if err = cmp.Or(chainErr, keyErr, err); err != nil {
-		return nil, fmt.Errorf("tls-cert-file, tls-key-file: %w", err)
+	certificate, err := loadCertificate("tls-cert-file", s.CertFile, "tls-key-file", s.KeyFile)
+	if err != nil {
+		return nil, err
 	}
 	config := &tls.Config{Certificates: []tls.Certificate{certificate}}
 	if config.MinVersion, config.MaxVersion, err = tlsVersions(s.Protocols); err != nil {
@@ -37,6 +32,20 @@ func tlsConfig(s *settings.TLSSettings) (*tls.Config, error) {
 	}
 	config.ClientCAs, err = clientCAs(s)
 	return config, err
+}
+
+// loadCertificate loads a certificate and its key from the files that two settings name.
+func loadCertificate(certSetting, certFile, keySetting, keyFile string) (tls.Certificate, error) {
+	if certFile == "" || keyFile == "" {
+		return tls.Certificate{}, fmt.Errorf("%s and %s must both be set", certSetting, keySetting)
+	}
+	chain, chainErr := readPEM(certFile)
+	key, keyErr := readPEM(keyFile)
+	certificate, err := tls.X509KeyPair(chain, key)
+	if err = cmp.Or(chainErr, keyErr, err); err != nil {
+		return tls.Certificate{}, fmt.Errorf("%s, %s: %w", certSetting, keySetting, err)
+	}
+	return certificate, nil
 }
 
 // maxPEMBytes is the size limit of a file of certificates or keys.

@@ -2,9 +2,6 @@ package server
 
 import (
 	"crypto/tls"
-	"errors"
-	"fmt"
-	"io"
 	"log/slog"
 	"net"
 	"sync"
@@ -14,6 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/internal/server/clientio"
 	"github.com/ember-cluster/ember/internal/server/config"
+	"github.com/ember-cluster/ember/internal/server/relay"
 )
 
 // tlsProxy terminates TLS outside the loop. Each client has goroutines that decrypt its input and
@@ -24,9 +22,12 @@ import (
 // So limits, backpressure and graceful closing apply to TLS clients too.
 type tlsProxy struct {
 	listeners []net.Listener
-	clients   clientio.Driver
-	log       *slog.Logger
-	config    atomic.Pointer[tls.Config]
+	// primaryPort is tls-primary-port, whose clients go to relay instead of clients.
+	primaryPort uint16
+	relay       *relay.Relay
+	clients     clientio.Driver
+	log         *slog.Logger
+	config      atomic.Pointer[tls.Config]
 	// keepAlive is tcp-keepalive for new connections, in nanoseconds.
 	keepAlive atomic.Int64
 	// handshakes is a semaphore that limits concurrent handshakes.
@@ -45,25 +46,37 @@ const (
 	maxHandshakes = 512
 )
 
-// openTLSProxy opens the TLS port. No client is accepted before start.
-func openTLSProxy(c *config.Config, current *settings.Settings, log *slog.Logger) (*tlsProxy, error) {
+// openTLSProxy opens the TLS ports. No client is accepted before start.
+func openTLSProxy(flags *config.Flags, current *settings.Settings, log *slog.Logger) (*tlsProxy, error) {
 	config, err := tlsConfig(&current.TLSSettings)
 	if err != nil {
 		return nil, err
 	}
 	p := &tlsProxy{log: log, handshakes: make(chan struct{}, maxHandshakes), open: map[*tls.Conn]struct{}{}}
-	if p.listeners, err = listenOn(uint16(c.TLSPort), &c.Flags); err != nil {
-		return nil, fmt.Errorf("tls-port %d: %w", c.TLSPort, err)
+	p.primaryPort = uint16(flags.TLSPrimaryPort)
+	if p.listeners, err = listenForTLS(flags); err != nil {
+		return nil, err
 	}
 	p.config.Store(config)
 	p.keepAlive.Store(current.TCPKeepalive * int64(time.Second))
 	return p, nil
 }
 
+func listenForTLS(f *config.Flags) ([]net.Listener, error) {
+	ports := []namedPort{{"tls-port", f.TLSPort}, {"tls-primary-port", f.TLSPrimaryPort}, {"tls-sentinel-port", f.TLSSentinelPort}}
+	return listenOnAll(f, ports...)
+}
+
 // start begins accepting clients.
-func (p *tlsProxy) start(clients clientio.Driver) {
-	p.clients = clients
-	for _, listener := range p.listeners {
+func (p *tlsProxy) start(clients clientio.Driver, relay *relay.Relay) {
+	p.clients, p.relay = clients, relay
+	p.accept(p.listeners)
+}
+
+// accept serves the listeners. The previous ones must be closed.
+func (p *tlsProxy) accept(listeners []net.Listener) {
+	p.listeners = listeners
+	for _, listener := range listeners {
 		p.ended.Go(func() {
 			clientio.AcceptLoop(listener, p.log, func(socket net.Conn) {
 				p.handshakes <- struct{}{}
@@ -89,16 +102,20 @@ func (p *tlsProxy) serve(socket *net.TCPConn) {
 		p.log.Debug("client closed: TLS handshake failed", "remote", socket.RemoteAddr().String(), "error", err)
 		return
 	}
+	from := clientio.OriginOf(socket)
+	from.TLS = true
+	if from.Local.Port() == p.primaryPort {
+		p.relay.Serve(connection, from)
+		return
+	}
 	inner, outer, err := clientio.SocketPair()
 	if err != nil {
 		p.log.Warn("cannot accept a client", "error", err)
 		return
 	}
 	defer inner.Close()
-	from := clientio.OriginOf(socket)
-	from.TLS = true
 	p.clients.Adopt(outer, from)
-	p.relay(connection, inner)
+	p.copyBoth(connection, inner)
 }
 
 func handshake(connection *tls.Conn) error {
@@ -111,14 +128,14 @@ func handshake(connection *tls.Conn) error {
 	return connection.SetDeadline(time.Time{})
 }
 
-// relay copies in both directions until both have ended.
-func (p *tlsProxy) relay(connection *tls.Conn, inner *net.UnixConn) {
+// copyBoth copies in both directions until both have ended.
+func (p *tlsProxy) copyBoth(connection *tls.Conn, inner *net.UnixConn) {
 	var input sync.WaitGroup
 	input.Go(func() {
-		_ = copyBytes(inner, connection) // an error also ends the input
+		_ = clientio.Copy(inner, connection) // an error also ends the input
 		_ = inner.CloseWrite()
 	})
-	if copyBytes(connection, inner) == nil && connection.CloseWrite() == nil {
+	if clientio.Copy(connection, inner) == nil && connection.CloseWrite() == nil {
 		// The client may still be sending, so give it time to see the close.
 		_ = connection.SetReadDeadline(time.Now().Add(clientio.LingerTime))
 	} else {
@@ -126,36 +143,6 @@ func (p *tlsProxy) relay(connection *tls.Conn, inner *net.UnixConn) {
 		inner.Close()
 	}
 	input.Wait()
-}
-
-const (
-	// minRelay is the buffer size of an idle connection, and maxRelay that of a busy one.
-	minRelay = 2 << 10
-	maxRelay = 64 << 10
-)
-
-// copyBytes copies until EOF. It resizes its buffer to the traffic, so that idle connections use
-// little memory.
-func copyBytes(to io.Writer, from io.Reader) error {
-	buffer := make([]byte, minRelay)
-	for {
-		n, err := from.Read(buffer)
-		if n > 0 {
-			if _, err := to.Write(buffer[:n]); err != nil {
-				return err
-			}
-		}
-		switch {
-		case errors.Is(err, io.EOF):
-			return nil
-		case err != nil:
-			return err
-		case n == len(buffer) && n < maxRelay:
-			buffer = make([]byte, maxRelay)
-		case n < minRelay && len(buffer) > minRelay:
-			buffer = make([]byte, minRelay)
-		}
-	}
 }
 
 // track registers a connection. It reports false if the proxy is closed.
@@ -174,6 +161,15 @@ func (p *tlsProxy) untrack(connection *tls.Conn) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	delete(p.open, connection)
+}
+
+// closePrimaryPort stops accepting clients on tls-primary-port.
+func (p *tlsProxy) closePrimaryPort() {
+	for _, listener := range p.listeners {
+		if clientio.AddrPort(listener.Addr()).Port() == p.primaryPort {
+			listener.Close() // no data is at stake
+		}
+	}
 }
 
 // closeListeners stops accepting clients.

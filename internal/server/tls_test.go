@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 	"testing"
 
@@ -18,7 +19,7 @@ func TestTLS(t *testing.T) {
 		plain, c := servertest.Dial(t, address), a.Dial(port, true)
 		c.Expect("OK", "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
 		value := strings.Repeat("0123456789abcdef", 1<<18)
-		for _, size := range []int{0, 1, minRelay, 16 << 10, maxRelay + 1, len(value)} {
+		for _, size := range []int{0, 1, 2 << 10, 16 << 10, 64<<10 + 1, len(value)} {
 			c.Expect("OK", "SET", "key", value[:size])
 			c.Expect(value[:size], "GET", "key")
 		}
@@ -100,5 +101,27 @@ func TestTLSVersions(t *testing.T) {
 		if _, _, err := tlsVersions(list); err == nil {
 			t.Errorf("%q is accepted", list)
 		}
+	}
+}
+
+// Naming a file again reloads it. If it is unusable, that fails, but other settings can change.
+func TestReloadOfAnUnusableFileIsRefused(t *testing.T) {
+	a, ports := servertest.NewAuthority(t), servertest.FreePorts(t, 2)
+	secret := servertest.WriteConfig(t, strings.Repeat("5e", 32))
+	_, address := serveInProcess(t, nil, append(a.Flags(ports[0]), "--port", fmt.Sprint(ports[1]), "--cluster-secret-file", secret)...)
+	c := servertest.Dial(t, address)
+	for _, file := range [][2]string{{"tls-cert-file", a.Path("server.crt")}, {"cluster-secret-file", secret}} {
+		name, path := file[0], file[1]
+		c.Expect("OK", "CONFIG", "SET", name, path)
+		if err := os.WriteFile(path, []byte("?"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		got := c.Call("CONFIG", "SET", "timeout", "1000", strings.ToUpper(name), path)
+		if !strings.HasPrefix(got, "ERR CONFIG SET failed") {
+			t.Errorf("%s: %s", name, got)
+		}
+		c.Expect("timeout 0", "CONFIG", "GET", "timeout")
+		c.Expect("OK", "CONFIG", "SET", "timeout", "0")
+		a.Dial(ports[0], true).Expect("PONG", "PING")
 	}
 }

@@ -63,6 +63,10 @@ func (s *Simulator) Execute(args []string, out, errors io.Writer, terminal bool)
 	if err != nil {
 		panic(s.Name + ": invalid command definition: " + err.Error())
 	}
+	if len(args) == 0 {
+		listCommands(errors, parser.Model)
+		return ExitUsage
+	}
 	context, err := parser.Parse(args)
 	if exited >= 0 { // kong has handled --help or --version
 		return exited
@@ -76,6 +80,14 @@ func (s *Simulator) Execute(args []string, out, errors io.Writer, terminal bool)
 		return ExitUsage
 	}
 	return session.exit
+}
+
+// listCommands answers a command line without a command. Kong would name only the first five.
+func listCommands(w io.Writer, program *kong.Application) {
+	fmt.Fprintf(w, "%s: give one of these commands, or see %[1]s --help\n\n", program.Name)
+	for _, command := range program.Children {
+		fmt.Fprintf(w, "  %-9s %s\n", command.Name, command.Help)
+	}
 }
 
 // givenScenario returns the value of --scenario, or "" if the user has not given the flag.
@@ -99,10 +111,10 @@ func excerpt(text string) string {
 	return fmt.Sprintf("%s [… %d bytes …] %s", first, len(text)-begin-end, last)
 }
 
-// explain adds a pointer to --help to a parse error.
+// explain adds a pointer to --help to a parse error, unless that already suggests a correction.
 func (s *Simulator) explain(err error) error {
 	var parse *kong.ParseError
-	if errors.As(err, &parse) {
+	if errors.As(err, &parse) && !strings.HasSuffix(err.Error(), "?") {
 		return fmt.Errorf("%w; see %s --help", err, s.Name)
 	}
 	return err

@@ -9,6 +9,7 @@ import (
 // reportCommand combines the results of a sweep that ran on several machines.
 type reportCommand struct {
 	Files []string `arg:"" help:"Files with the output of sweep --json." type:"existingfile" placeholder:"FILE"`
+	Marks bool     `help:"List the marks, with the number of runs that hit each."`
 	Gaps  bool     `help:"List the features that no run produced, and the pairs that never met."`
 }
 
@@ -20,7 +21,7 @@ func (c *reportCommand) Run(s *Session) error {
 			return err
 		}
 	}
-	printTally(s, &t, c.Gaps)
+	printTally(s, &t, c.Marks, c.Gaps)
 	s.exit = exitOf(&t)
 	return nil
 }

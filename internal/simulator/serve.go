@@ -50,8 +50,10 @@ func (c *serveCommand) Run(s *Session) error {
 		return err
 	}
 	defer listener.Close()
-	fmt.Fprintf(s.Err, "building the simulator for the browser\n")
+	fmt.Fprintln(s.Err, "Building the simulator for the browser. The first build can take two minutes; later ones use Go's cache.")
+	stopCounting := s.countSeconds("building")
 	handler, err := s.simulator.LivePage(interrupted)
+	stopCounting()
 	if err != nil {
 		return err
 	}
@@ -165,4 +167,26 @@ func wasmSupport(ctx context.Context) ([]byte, error) {
 		return nil, fmt.Errorf("go env GOROOT: %w", err)
 	}
 	return os.ReadFile(filepath.Join(strings.TrimSpace(string(root)), "lib", "wasm", "wasm_exec.js"))
+}
+
+// countSeconds shows a spinner and the time that has passed, until the returned function is called.
+func (s *Session) countSeconds(description string) (stop func()) {
+	bar, began := s.NewBar(description, 0), time.Now()
+	stopping, stopped := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(stopped)
+		defer bar.Finish()
+		for second := time.Tick(time.Second); ; {
+			select {
+			case <-second:
+				bar.Describe(fmt.Sprintf("%s for %v", description, time.Since(began).Round(time.Second)))
+			case <-stopping:
+				return
+			}
+		}
+	}()
+	return func() {
+		close(stopping)
+		<-stopped
+	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/shrink"
+	"github.com/ember-cluster/ember/sim/sweep"
 	"github.com/ember-cluster/ember/sim/view"
 )
 
@@ -109,6 +110,8 @@ type Outcome struct {
 	Marks map[string]uint64
 	// Features lists what the run produced, of Scenario.Features.
 	Features []string
+	// Checks has the cases of the checks that something can excuse, by name.
+	Checks map[string]sweep.Cases
 	// Setting describes the configuration of the run, in lines of text.
 	Setting []string
 	// Findings describes what the run measured, in lines of text.

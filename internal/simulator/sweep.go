@@ -25,6 +25,7 @@ type sweepCommand struct {
 	Shard         *sweep.Shard  `help:"Run only every n-th seed, starting with the i-th (default: from the job scheduler's environment variables)." placeholder:"i/n"`
 	StopOnFailure bool          `help:"Start no more runs after the first failure."`
 	RequireMarks  bool          `help:"Fail unless the sweep hits every mark (rare path) in the ${marked} that the scenario is known to reach."`
+	Marks         bool          `help:"List the marks, with the number of runs that hit each."`
 	Gaps          bool          `help:"List the commands, settings, faults and other features that no run produced, and the pairs that never met."`
 	Explore       bool          `help:"Vary the fault mix between runs, favouring mixes that reached rare paths. To reproduce a run, use the printed command: the seed alone is not enough."`
 	JSON          bool          `help:"Print a line of JSON per run, for report." name:"json"`
@@ -137,7 +138,7 @@ func (c *sweepCommand) sweep(s *Session, scenario Scenario, shard sweep.Shard) e
 		if err != nil {
 			return err
 		}
-		printTally(s, w.tally, c.Gaps)
+		printTally(s, w.tally, c.Marks, c.Gaps)
 		for _, line := range lines {
 			fmt.Fprintf(s.Out, "a requested fault never occurred: %s\n", line)
 		}
@@ -236,7 +237,8 @@ func (w *sweeper) record(number uint64, outcome *Outcome, mix sweep.Mix, err err
 	}
 	run := sweep.Run{
 		Seed: outcome.Seed, Verdict: string(outcome.Verdict), Check: outcome.Check, Detail: outcome.Detail,
-		Virtual: outcome.VirtualTime, Events: outcome.Events, Marks: outcome.Marks, Features: outcome.Features, Mix: mix,
+		Virtual: outcome.VirtualTime, Events: outcome.Events, Marks: outcome.Marks, Features: outcome.Features,
+		Checks: outcome.Checks, Mix: mix,
 	}
 	if w.explore != nil {
 		w.explore.ended[number] = exploredRun{mix, run}

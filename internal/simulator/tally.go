@@ -13,9 +13,9 @@ import (
 // severity lists the verdicts, the worst first. A sweep exits with the code of its worst verdict.
 var severity = []sim.Verdict{sim.Violation, sim.Crashed, sim.Nondeterministic, sim.Stalled, sim.Unknown, sim.OK}
 
-// printTally prints the failures and the totals of a sweep. With gaps set, it lists the features
-// that no run produced.
-func printTally(s *Session, t *sweep.Tally, gaps bool) {
+// printTally prints the failures and the totals of a sweep. On request it lists the marks, and the
+// features that no run produced.
+func printTally(s *Session, t *sweep.Tally, marks, gaps bool) {
 	t.Sort()
 	for i := range t.Failures {
 		f := &t.Failures[i]
@@ -30,7 +30,8 @@ func printTally(s *Session, t *sweep.Tally, gaps bool) {
 	fmt.Fprintf(s.Out, "%s: %d runs: %s; %d events, %v virtual in %v (%.0f times real time)\n",
 		t.Plan.Scenario, t.Runs(), strings.Join(counts, ", "), t.Events, t.Virtual.Round(time.Second), t.Wall.Round(time.Millisecond),
 		float64(t.Virtual)/float64(max(t.Wall, 1)))
-	printMarks(s, t)
+	printShares(s, t)
+	printMarks(s, t, marks)
 	printFeatures(s, t, gaps)
 	printMissingSeeds(s, t)
 }
@@ -44,9 +45,21 @@ func reproduceRun(t *sweep.Tally, seed uint64, mix sweep.Mix) string {
 	return line
 }
 
-// printMarks prints how many runs hit each mark, and which marks were missed. A scenario that hits
-// none, such as one without nodes, gets no list of missed marks unless it demands them.
-func printMarks(s *Session, t *sweep.Tally) {
+// printShares prints how much of what each check could judge was excused.
+func printShares(s *Session, t *sweep.Tally) {
+	var shares []string
+	for _, share := range t.Shares() {
+		shares = append(shares, fmt.Sprintf("%s %.1f%% of %d", share.Check, float64(share.Excused)/10_000, share.Cases))
+	}
+	if len(shares) > 0 {
+		fmt.Fprint(s.Out, wrap("excused: ", shares))
+	}
+}
+
+// printMarks prints how many marks were hit. With all set, it prints how many runs hit each, and
+// which were missed. A scenario that hits none, such as one without nodes, gets only the list of
+// those that it demands.
+func printMarks(s *Session, t *sweep.Tally, all bool) {
 	var never, hit []string
 	for _, mark := range t.Marks() {
 		if mark.Hits == 0 {
@@ -55,11 +68,14 @@ func printMarks(s *Session, t *sweep.Tally) {
 			hit = append(hit, fmt.Sprintf("%s %d", mark.Name, mark.Runs))
 		}
 	}
-	if len(hit) > 0 {
+	switch {
+	case len(hit) == 0:
+	case !all:
+		fmt.Fprintf(s.Out, "marks: %d of %d hit (--marks lists them)\n", len(hit), len(hit)+len(never))
+	case len(never) == 0:
 		fmt.Fprint(s.Out, wrap("marks, by the runs that hit them: ", hit))
-	}
-	if len(never) > 0 && len(hit) > 0 {
-		fmt.Fprint(s.Out, wrap("marks that were never hit: ", never))
+	default:
+		fmt.Fprint(s.Out, wrap("marks, by the runs that hit them: ", hit), wrap("marks that were never hit: ", never))
 	}
 	if unhit := t.Unhit(t.Plan.Demands); len(unhit) > 0 {
 		fmt.Fprint(s.Out, wrap("FAILED, these marks have to be hit: ", unhit))

@@ -33,6 +33,9 @@
 //   - tier: the first paragraph of an importable package's documentation says whether the package
 //     is part of the supported API.
 //   - embedding: the structs in structure.go embed nothing.
+//   - packed: in the packages that packing.go lists, a statement has one effect, a condition has at
+//     most four terms, and && stands inside || only in parentheses.
+//   - table-cell: a cell of a Markdown table has at most 40 words.
 //
 // # Marks
 //

@@ -41,6 +41,8 @@ const (
 	RuleCommentWidth Rule = "comment-width"
 	RuleTier         Rule = "tier"
 	RuleEmbedding    Rule = "embedding"
+	RulePacked       Rule = "packed"
+	RuleTableCell    Rule = "table-cell"
 )
 
 // Rules lists the rules that [Check] applies.

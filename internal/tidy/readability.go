@@ -2,6 +2,7 @@ package tidy
 
 import (
 	"go/ast"
+	"os"
 	"path"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 const (
 	maxCommentColumns = 100
 	tabColumns        = 4
+	maxCellWords      = 40
 )
 
 // CheckReadability applies the readability rules to the module at root and to the modules nested in
@@ -29,12 +31,18 @@ func CheckReadability(root string) ([]Finding, error) {
 		if len(p.source) > 0 {
 			c.checkTier(p)
 			c.checkStructure(p)
+			c.checkPacking(p)
 		}
 	}
 	err = m.walkTexts(func(name string) error {
 		switch path.Ext(name) {
 		case ".md":
-			return c.checkMarkdownWords(name, frozen)
+			text, err := os.ReadFile(m.absolute(name))
+			if err != nil {
+				return err
+			}
+			c.checkWords(name, 1, string(text), frozen)
+			c.checkTableCells(name, string(text))
 		case ".go":
 			file, err := m.parse(name)
 			if err != nil {
@@ -46,6 +54,27 @@ func CheckReadability(root string) ([]Finding, error) {
 		return nil
 	})
 	return c.sorted(), err
+}
+
+// checkTableCells checks the length of each cell in the tables of a Markdown page.
+func (c *checker) checkTableCells(name, page string) {
+	inCodeBlock := false
+	for i, line := range strings.Split(page, "\n") {
+		line = strings.TrimSpace(line)
+		if strings.HasPrefix(line, "```") {
+			inCodeBlock = !inCodeBlock
+		}
+		if inCodeBlock || !strings.HasPrefix(line, "|") {
+			continue
+		}
+		row := strings.ReplaceAll(line, `\|`, "") // an escaped bar does not end a cell
+		for cell := range strings.SplitSeq(row, "|") {
+			if words := len(strings.Fields(cell)); words > maxCellWords {
+				c.report(name, i+1, RuleTableCell,
+					"a table cell has %d words: shorten it to %d, or move the rest below the table", words, maxCellWords)
+			}
+		}
+	}
 }
 
 func (c *checker) checkCommentWidth(file *goFile) {
@@ -83,7 +112,7 @@ func canWrap(text string) bool {
 // their events and effects are, which its documentation says.
 var supported = []string{
 	".", "embertest", "member", "core", "core/random", "linearizability/**", "process",
-	"sim", "sim/history", "sim/message", "sim/program", "sim/scenarios", "sim/shrink", "sim/simtest", "sim/view",
+	"sim", "sim/goroutines", "sim/history", "sim/message", "sim/program", "sim/scenarios", "sim/shrink", "sim/simtest", "sim/view",
 	"storage", "transport", "transport/netsim", "transport/udp",
 }
 

@@ -21,6 +21,7 @@ var dependencies = []row{
 	{packages: "core/wire", ours: []string{"core/internal/preempt"}},
 	{packages: "core/resp", ours: []string{"core/internal/preempt"}},
 	{packages: "core/redirect"},
+	{packages: "core/internal/errorreply"},
 	{packages: "core/random"},
 	{packages: "core/marks"},
 	{packages: "core/points"},
@@ -38,6 +39,7 @@ var dependencies = []row{
 	{packages: "core/session", ours: []string{"core/resp", "core/acl"}},
 	{packages: "core/settings", ours: []string{"core/keyspace", "core/session", "core/topology"}},
 	{packages: "core/command", ours: []string{
+		"core/internal/errorreply",
 		"core/acl", "core/keyspace", "core/rdb", "core/topology", "core/session", "core/settings", "core/slots", "core/resp", "core/redirect", "core/step",
 		"core/wire", "core/random", "core/marks"}, others: []string{"github.com/zeebo/xxh3"}},
 
@@ -45,7 +47,10 @@ var dependencies = []row{
 	// gossip. core combines all of them.
 	{packages: "core/gossip", ours: []string{"core/wire", "core/random", "core/marks"}},
 	{packages: "core/consensus", ours: []string{"core/wire", "core/random"}, others: []string{raft, "google.golang.org/protobuf"}},
-	{packages: "core/membership", ours: []string{"core/consensus", "core/gossip", "core/command", "core/settings", "core/topology", "core/step", "core/slots", "core/wire", "core/random", "core/marks", "core/points"}},
+	{packages: "core/membership", ours: []string{
+		"core/consensus", "core/gossip", "core/internal/errorreply", "core/settings", "core/topology", "core/step",
+		"core/slots", "core/wire", "core/random", "core/marks", "core/points",
+	}},
 	{packages: "core/replication", ours: []string{"core/marks", "core/points", "core/topology", "core/step", "core/wire"}},
 	{packages: "core/migration", ours: []string{"core/internal/preempt", "core/keyspace", "core/topology", "core/step", "core/slots", "core/wire", "core/marks", "core/points"}},
 	{packages: "core/shard", ours: []string{
@@ -90,8 +95,9 @@ var dependencies = []row{
 	{packages: "linearizability/checker", others: []string{"github.com/anishathalye/porcupine"}},
 	{packages: "linearizability/redis", ours: []string{"linearizability/checker"}},
 	{packages: "linearizability", ours: []string{"linearizability/checker", "linearizability/redis"}},
+	{packages: "internal/spelling"},
 	{packages: "sim", ours: []string{
-		"core/random", "storage", "storage/disksim", "transport", "transport/netsim"}},
+		"internal/spelling", "core/random", "storage", "storage/disksim", "transport", "transport/netsim"}},
 	{packages: "sim/shrink", ours: []string{"sim"}},
 	{packages: "sim/view", ours: []string{"sim", "transport", "transport/netsim"}},
 	{packages: "sim/message", ours: []string{"sim", "transport"}},
@@ -99,18 +105,43 @@ var dependencies = []row{
 	{packages: "sim/live", ours: []string{"sim", "sim/view"}},
 	{packages: "sim/sweep", ours: []string{"core/random"}},
 	{packages: "sim/parallel"},
-	{packages: "sim/simtest", ours: []string{"sim", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view"}},
+	{packages: "sim/internal/harness", ours: []string{"sim", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view"}},
+	// The specification imports no protocol, so that the product cannot excuse itself.
+	{packages: "sim/internal/spec", ours: []string{"core/slots", "sim"}},
+	{packages: "sim/simtest", ours: []string{"sim", "sim/internal/harness", "sim/shrink", "sim/sweep"}},
+	{packages: "sim/goroutines/internal/overlay"},
+	{packages: "sim/goroutines/internal/kernel", ours: []string{
+		"core/random", "sim", "storage", "storage/disksim", "transport", "transport/netsim"}, others: []string{"golang.org/x/sys"}},
+	{packages: "sim/goroutines", ours: []string{
+		"core/random", "linearizability/checker", "sim", "sim/goroutines/internal/**", "sim/history", "sim/internal/harness",
+		"sim/shrink", "sim/simtest", "sim/view", "transport"}},
 	{packages: "internal/dumplog", ours: []string{"core/**"}},
+	{packages: "internal/logdriver", ours: []string{"core/settings", "core/step", "storage"}},
 	{packages: "sim/cluster/internal/model", ours: []string{"core/keyspace", "core/slots", "core/wire", "linearizability", "linearizability/redis"}},
 	{packages: "sim/cluster/internal/ancestry", ours: []string{"core/replication"}},
 	{packages: "sim/cluster/internal/mirror", ours: []string{"core/keyspace", "core/replication", "core/shard", "core/slots"}},
 	{packages: "sim/cluster/internal/tap", ours: []string{"core/replication", "core/resp", "core/slots", "core/topology", "core/wire"}},
-	{packages: "sim/cluster/internal/workload", ours: []string{"sim", "core/random", "core/settings", "core/slots", "linearizability"}},
+	{packages: "sim/cluster/internal/compose", ours: []string{
+		"core/command", "core/keyspace", "core/random", "core/resp", "core/session", "core/settings", "core/slots", "linearizability",
+		"sim/cluster/internal/model"}},
+	{packages: "sim/cluster/internal/workload", ours: []string{
+		"sim", "core/random", "core/settings", "core/slots", "linearizability", "sim/cluster/internal/compose"}},
+	// The checks and the actors of sim/cluster meet only in facts. Of the checks, sim/cluster may
+	// import nothing but the package that subscribes them.
+	{packages: "sim/cluster/internal/facts/**", ours: []string{
+		"core/**", "linearizability", "sim", "sim/internal/spec", "transport/netsim",
+		"sim/cluster/internal/facts", "sim/cluster/internal/compose", "sim/cluster/internal/model", "sim/cluster/internal/workload"}},
+	{packages: "sim/cluster/internal/check/**", ours: []string{
+		"core/**", "linearizability", "sim", "sim/internal/spec", "sim/cluster/internal/**"}},
 	{packages: "sim/cluster", ours: []string{
-		"sim/cluster/internal/**",
+		"sim/cluster/internal/check", "sim/cluster/internal/facts", "sim/cluster/internal/compose", "sim/cluster/internal/model",
+		"sim/cluster/internal/workload", "sim/cluster/internal/ancestry", "sim/cluster/internal/mirror", "sim/cluster/internal/tap",
+		"sim/internal/spec",
 		"sim", "sim/shrink", "sim/view", "core/**", "storage", "storage/disksim", "transport", "transport/netsim", "transport/seal",
-		"linearizability", "internal/dumplog"}},
-	{packages: "sim/scenarios", ours: []string{"sim", "sim/cluster", "core/gossip", "core/marks", "core/points", "core/random", "core/slots", "core/wire", "transport"}},
+		"linearizability", "internal/dumplog", "internal/logdriver"}},
+	{packages: "sim/scenarios", ours: []string{
+		"sim", "sim/cluster", "sim/internal/spec", "internal/spelling",
+		"core/gossip", "core/marks", "core/points", "core/random", "core/slots", "core/wire", "transport"}},
 
 	// Shared by all programs.
 	{packages: "internal/version"},
@@ -120,13 +151,17 @@ var dependencies = []row{
 	{packages: "internal/simulator", ours: []string{
 		"sim", "sim/live", "sim/parallel", "sim/shrink", "sim/sweep", "sim/view", "internal/textfile", "internal/version"},
 		others: []string{"github.com/alecthomas/kong", "github.com/schollz/progressbar", "golang.org/x/term"}},
-	{packages: "sim/program", ours: []string{"sim", "sim/shrink", "sim/view", "internal/simulator"}},
+	{packages: "sim/program", ours: []string{"sim", "sim/shrink", "sim/view", "internal/simulator", "internal/spelling"}},
 
 	// Runs a simulated protocol on real sockets and disks.
 	{packages: "process", ours: []string{"core/random", "sim", "storage", "storage/disk", "transport", "transport/udp"}},
 
-	// Membership and slot ownership for other services.
-	{packages: "member", ours: []string{"core/**", "process", "sim", "storage", "transport", "transport/seal", "transport/udp"}},
+	// Membership and slot ownership for other services. It needs neither the commands nor the
+	// simulator's tools. It imports sim because a member is a sim.Process, on real sockets too.
+	{packages: "member", ours: []string{
+		"core/gossip", "core/membership", "core/random", "core/settings", "core/slots", "core/step", "core/topology", "core/wire",
+		"process", "sim", "storage", "transport", "transport/seal", "transport/udp",
+	}},
 
 	// Builds and runs the simulator with planted bugs, so it does not import it.
 	{packages: "sim/mutants", ours: []string{"sim/sweep"}, others: []string{"github.com/alecthomas/kong"}},
@@ -136,20 +171,22 @@ var dependencies = []row{
 	{packages: "internal/aof", ours: []string{"core/**"}},
 	{packages: "internal/respclient", ours: []string{"core/resp"}},
 	{packages: "internal/server/servertest", ours: []string{"core/random", "core/resp", "storage", "storage/disk", "storage/disksim"}},
-	{packages: "internal/server/config", ours: []string{"core/**", "internal/oserror", "internal/textfile"}},
+	{packages: "internal/server/config", ours: []string{"core/**", "internal/oserror", "internal/spelling", "internal/textfile"}},
 	{packages: "internal/server/logging", ours: []string{"core", "internal/ratelimit"}},
-	{packages: "internal/server/wal", ours: []string{"core/**", "storage", "internal/oserror"}},
+	{packages: "internal/server/wal", ours: []string{"core/**", "storage", "internal/logdriver", "internal/oserror"}},
 	{packages: "internal/server/clientio", ours: []string{"core", "core/settings", "internal/server/config"},
 		others: []string{"golang.org/x/sys"}},
+	{packages: "internal/server/relay", ours: []string{"core/wire", "internal/server/clientio"}},
 	{packages: "internal/server", ours: []string{
 		"core/**", "storage", "storage/disk", "transport", "transport/seal", "transport/udp", "internal/aof", "internal/oserror", "internal/respclient",
-		"internal/dumplog", "internal/server/clientio", "internal/server/config", "internal/server/logging", "internal/server/wal"},
+		"internal/dumplog", "internal/server/clientio", "internal/server/config", "internal/server/logging", "internal/server/relay",
+		"internal/logdriver", "internal/server/wal"},
 		others: []string{"golang.org/x/sys"}},
 	{packages: "internal/bootstrap", ours: []string{"core/**", "storage", "storage/disk", "internal/server/wal"}},
 	{packages: "internal/embedded", ours: []string{"core/settings", "core/topology", "internal/server", "internal/server/config"}},
 	{packages: ".", ours: []string{"core/redirect", "core/slots", "core/topology", "core/wire", "internal/embedded"}},
 	{packages: "embertest", ours: []string{
-		"core/**", "sim", "sim/cluster", "sim/sweep", "sim/view", "transport",
+		"core/**", "sim", "sim/cluster", "sim/goroutines", "sim/shrink", "sim/sweep", "sim/view", "transport",
 		"internal/bootstrap", "internal/embedded", "internal/respclient", "internal/server/config"}},
 	{packages: "internal/daemon", ours: []string{
 		"core", "core/command", "core/settings", "internal/server", "internal/server/config", "internal/server/logging", "internal/version"},
@@ -159,22 +196,25 @@ var dependencies = []row{
 		others: []string{"github.com/alecthomas/kong", "github.com/schollz/progressbar", "golang.org/x/term"}},
 
 	// Commands and tools.
-	{packages: "cmd/embersim", ours: []string{"sim", "sim/cluster", "sim/scenarios", "sim/shrink", "core", "core/marks", "internal/simulator"}},
+	{packages: "cmd/embersim", ours: []string{
+		"sim", "sim/cluster", "sim/scenarios", "sim/shrink", "sim/sweep", "core", "core/marks", "internal/simulator"}},
 	{packages: "cmd/embernode/internal/cli", ours: []string{"internal/daemon", "internal/tools"}},
 	{packages: "cmd/embernode", ours: []string{"cmd/embernode/internal/cli"}},
 	{packages: "cmd/embernode/e2e"}, // tests
 	{packages: "bench/internal/floor", ours: []string{"core/resp"}, others: []string{"golang.org/x/sys"}},
-	{packages: "bench/server", ours: []string{"core/resp"}},
+	{packages: "bench/server", ours: []string{"core/resp"}, others: []string{"golang.org/x/sys"}},
+	{packages: "bench/internal/commands", ours: []string{"bench/server"}},
 	{packages: "bench/load", ours: []string{"bench/server", "core/resp", "core/slots"}, others: []string{"golang.org/x/sys"}},
-	{packages: "bench/profile", ours: []string{"bench/load", "bench/server"}},
+	{packages: "bench/profile", ours: []string{"bench/internal/commands", "bench/load", "bench/server"}},
 	{packages: "bench/instructions", ours: []string{"bench/server", "core", "core/random", "core/settings"}},
-	{packages: "bench", ours: []string{"bench/load", "bench/server"}},
+	{packages: "bench", ours: []string{"bench/internal/commands", "bench/load", "bench/server"}},
 	{packages: "internal/tidy"},
 	{packages: "internal/api"},
 	{packages: "internal/gaps", ours: []string{"sim/sweep"}},
 	{packages: "internal/longtest"},
-	{packages: "internal/manual"},   // tests
-	{packages: "internal/portable"}, // tests
+	{packages: "internal/manual"},    // tests
+	{packages: "internal/portable"},  // tests
+	{packages: "internal/simulated"}, // tests
 	{packages: "internal/browsertest", ours: []string{"internal/longtest"}, others: []string{"github.com/chromedp/chromedp"}},
 	{packages: "internal/determinism", others: []string{"github.com/tetratelabs/wazero"}},
 }
@@ -217,6 +257,7 @@ type scope struct {
 // deterministic lists the packages that take part in a simulated run.
 var deterministic = []scope{
 	{packages: "core/**"},
+	{packages: "internal/logdriver"},
 	{packages: "internal/ratelimit"},
 	{packages: "sim/**"},
 	{packages: "storage", also: []string{"sync"}}, // a real node syncs the log in another goroutine
@@ -230,7 +271,9 @@ var deterministic = []scope{
 }
 
 // tools are inside a deterministic tree but exempt, because they drive runs from outside.
-var tools = []string{"sim/mutants", "sim/parallel", "sim/simtest"}
+var tools = []string{
+	"sim/cluster/internal/facts/factstest", "sim/goroutines/**", "sim/internal/harness", "sim/mutants", "sim/parallel", "sim/simtest",
+}
 
 // harmless lists the standard packages that deterministic packages may import. They use no entropy,
 // goroutine, socket or file, and their results depend on neither addresses nor map order. The clock

@@ -62,12 +62,6 @@ func frozenNames(root string) (map[string]bool, error) {
 	return frozen, nil
 }
 
-func (c *checker) checkMarkdownWords(name string, frozen map[string]bool) error {
-	text, err := os.ReadFile(c.module.absolute(name))
-	c.checkWords(name, 1, string(text), frozen)
-	return err
-}
-
 func (c *checker) checkGoWords(file *goFile, frozen map[string]bool) {
 	base := path.Base(file.name)
 	if base == "deprecated.go" || base == "deprecated_test.go" ||

@@ -49,10 +49,7 @@ func (c *backupCommand) run(out io.Writer) (err error) {
 		}
 	}()
 	began := time.Now()
-	if err := copyNodeLog(source, target, c.Dir); err != nil {
-		return err
-	}
-	survey, err := copyDataLog(source, target, c.Dir)
+	survey, err := copyNode(source, target, c.Dir)
 	if err != nil {
 		return err
 	}
@@ -61,6 +58,14 @@ func (c *backupCommand) run(out io.Writer) (err error) {
 		fmt.Fprintln(out, "The backup contains no keys. With appendonly no, a node keeps its keys only in memory.")
 	}
 	return nil
+}
+
+// copyNode copies both logs of the node in dir, and syncs the copies.
+func copyNode(source, target storage.Directory, dir string) (dataSurvey, error) {
+	if err := copyNodeLog(source, target, dir); err != nil {
+		return dataSurvey{}, err
+	}
+	return copyDataLog(source, target, dir)
 }
 
 // viewNode opens the directory of a possibly running node for reading.

@@ -18,18 +18,29 @@ import (
 // slots that the backup still lacks. A primary includes only those that it serves at that instant
 // and names them, so the slot map is merely a hint, and the command repeats until none is missing.
 type backupClusterCommand struct {
-	Target  string `arg:"" name:"target" help:"New or empty directory for the backup."`
-	remote  `embed:""`
-	Slots   string        `name:"slots" default:"0-16383" placeholder:"RANGES" help:"Back up only these slots, such as \"0-99 200\". Default: all."`
-	Timeout time.Duration `name:"timeout" default:"1m" placeholder:"DURATION" help:"How long to wait for slots that no node serves. Default: 1m."`
+	Target   string `arg:"" name:"target" help:"New or empty directory for the backup."`
+	contacts `embed:""`
+	Slots    string        `name:"slots" default:"0-16383" placeholder:"RANGES" help:"Only these slots, as in \"0-99 200\". Default: all."`
+	Timeout  time.Duration `name:"timeout" default:"1m" placeholder:"DURATION" help:"How long to wait for unserved slots. Default: 1m."`
+	Partial  bool          `name:"partial" help:"After --timeout, leave out the slots that no node serves. The exit status is then 2."`
+	Keep     uint          `name:"keep" placeholder:"COUNT" help:"Add the backup to a series in the target, and keep this many."`
+	// leftOut are the slots that Partial has left out.
+	leftOut slots.Set
 }
+
+// partialStatus is the exit status of a backup from which --partial has left out slots.
+const partialStatus = 2
 
 // BackupCluster runs `embernode backup-cluster` and returns the exit status.
 func BackupCluster(args []string, stdout, stderr io.Writer) int {
 	var c backupClusterCommand
-	return runSubcommand("backup-cluster", &c, args, stdout, stderr,
+	status := runSubcommand("backup-cluster", &c, args, stdout, stderr,
 		"Back up the keys and functions of a running cluster over the network. The backup contains every write acknowledged before this "+
 			"command started. Slots may migrate and shards may fail over meanwhile.")
+	if status == 0 && !c.leftOut.Empty() {
+		return partialStatus
+	}
+	return status
 }
 
 // openSlotTimeout is how long a backup waits for a key-by-key migration to end, before it takes
@@ -50,16 +61,23 @@ type clusterBackup struct {
 }
 
 func (c *backupClusterCommand) run(out io.Writer) (err error) {
-	wanted, err := slots.ParseSet(c.Slots)
-	if err != nil || wanted.Empty() {
-		return fmt.Errorf("--slots: %q is not a list of slots and ranges from 0 to %d", c.Slots, slots.Count-1)
+	wanted, err := parseSlotsFlag(c.Slots)
+	if err != nil {
+		return err
+	}
+	if c.Keep > 0 {
+		c.Target = nextInSeries(c.Target)
 	}
 	if err := checkEmpty(c.Target); err != nil {
 		return err
 	}
-	b := &clusterBackup{backupClusterCommand: c, nodes: newConnections(&c.remote), out: out, missing: wanted}
-	defer b.nodes.close()
-	b.manifest = manifest{Format: manifestFormat, Started: time.Now().UTC(), Slots: wanted.String()}
+	nodes, err := c.findCluster()
+	if err != nil {
+		return err
+	}
+	defer nodes.close()
+	b := &clusterBackup{backupClusterCommand: c, nodes: nodes, out: out, missing: wanted}
+	b.manifest = manifest{Format: manifestFormat, Started: time.Now().UTC()}
 	primaries, err := b.nodes.primaries()
 	if err != nil {
 		return err
@@ -68,7 +86,14 @@ func (c *backupClusterCommand) run(out io.Writer) (err error) {
 		return err
 	}
 	if err = b.collect(primaries); err == nil {
-		b.manifest.Finished = time.Now().UTC()
+		c.leftOut = b.missing
+		b.manifest.Finished, b.manifest.Slots = time.Now().UTC(), wanted.Subtract(c.leftOut).String()
+		excludesOutage := slices.ContainsFunc(primaries, func(m *member) bool {
+			return m.disconnected && !m.slots.Subtract(wanted).Empty()
+		})
+		if excludesOutage || !c.leftOut.Empty() {
+			b.manifest.Format = partialFormat
+		}
 		err = cmp.Or(b.manifest.checkCoverage(), b.manifest.write(c.Target))
 	}
 	if err != nil {
@@ -78,12 +103,27 @@ func (c *backupClusterCommand) run(out io.Writer) (err error) {
 		return err
 	}
 	fmt.Fprintf(out, "Backed up %v, to %s in %.1f s.\n", &b.manifest, c.Target, time.Since(b.manifest.Started).Seconds())
+	if b.manifest.Format == partialFormat {
+		lacking := slots.All().Subtract(b.manifest.covered())
+		fmt.Fprintf(out, "The backup is PARTIAL: it lacks the slots %s. Keep the last whole backup.\n", lacking)
+	}
+	if c.Keep > 0 {
+		return pruneSeries(out, c.Target, &b.manifest, c.Keep)
+	}
 	return nil
+}
+
+func parseSlotsFlag(text string) (slots.Set, error) {
+	set, err := slots.ParseSet(text)
+	if err != nil || set.Empty() {
+		return set, fmt.Errorf("--slots: %q is not a list of slots and ranges from 0 to %d", text, slots.Count-1)
+	}
+	return set, nil
 }
 
 func snapshotName(number int) string { return fmt.Sprintf("keys-%03d.rdb", number) }
 
-// collect takes snapshots until no slot is missing.
+// collect takes snapshots until no slot is missing, or --partial lets it give up on the rest.
 func (b *clusterBackup) collect(primaries []*member) error {
 	for progress := time.Now(); ; <-time.After(pollInterval) {
 		before := b.missing
@@ -96,14 +136,25 @@ func (b *clusterBackup) collect(primaries []*member) error {
 			return err
 		case b.missing != before:
 			progress, b.obstacle = time.Now(), nil
-		case time.Since(progress) > b.Timeout:
-			return fmt.Errorf("no node has served slots %s for %v: %w", brief(b.missing), b.Timeout,
-				cmp.Or(b.obstacle, errors.New("they are unassigned; --slots leaves them out")))
+		case time.Since(progress) <= b.Timeout:
+		case b.Partial && len(b.manifest.Files) > 0:
+			return nil
+		default:
+			return b.explainTimeout()
 		}
 		if newer, err := b.nodes.primaries(); err == nil { // otherwise another node is asked next
 			primaries = newer
 		}
 	}
+}
+
+func (b *clusterBackup) explainTimeout() error {
+	cause := cmp.Or(b.obstacle, errors.New("they are unassigned"))
+	err := fmt.Errorf("no node has served slots %s for %v: %w", brief(b.missing), b.Timeout, cause)
+	if len(b.manifest.Files) > 0 {
+		return fmt.Errorf("%w. --partial backs up the other slots", err)
+	}
+	return err
 }
 
 // takeWholeSlots asks all primaries at once, so that the snapshots are close in time.

@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"github.com/ember-cluster/ember/core/slots"
@@ -19,6 +20,9 @@ import (
 const (
 	manifestName   = "manifest.json"
 	manifestFormat = 1
+	// partialFormat marks a backup that lacks slots that were down. It has the same fields, but is
+	// a format of its own so that earlier releases refuse it instead of taking it for the whole.
+	partialFormat = 2
 )
 
 // manifest describes the backup of a cluster. It is written last, so a directory without one is an
@@ -81,8 +85,25 @@ func (m *manifest) write(dir string) error {
 	if err := cmp.Or(syncPath(path+".tmp"), syncPath(dir)); err != nil {
 		return err
 	}
-	return cmp.Or(os.Rename(path+".tmp", path), syncPath(dir), syncPath(filepath.Join(dir, "..")))
+	return cmp.Or(os.Rename(path+".tmp", path), syncPath(dir), syncPath(filepath.Join(dir, "..")), syncAncestors(dir))
 }
+
+// syncAncestors syncs the directories above dir's parent, because this or an interrupted backup may
+// have created any of them. It stops at one that the command cannot have changed.
+func syncAncestors(dir string) error {
+	dir, err := filepath.Abs(filepath.Join(dir, ".."))
+	for err == nil && dir != filepath.Dir(dir) {
+		dir = filepath.Dir(dir)
+		err = syncPath(dir)
+	}
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) || errors.Is(err, syscall.EINVAL) {
+		return nil
+	}
+	return err
+}
+
+// syncFile is a variable so that a test can see the syncs.
+var syncFile = (*os.File).Sync
 
 // syncPath syncs a file or a directory.
 func syncPath(path string) error {
@@ -90,11 +111,11 @@ func syncPath(path string) error {
 	if err != nil {
 		return err
 	}
-	return cmp.Or(file.Sync(), file.Close())
+	return cmp.Or(syncFile(file), file.Close())
 }
 
-// openBackup reads the manifest of a backup, and verifies it and all files.
-func openBackup(dir string) (*manifest, error) {
+// openBackup reads the manifest of a backup, and verifies it and the files that have wanted slots.
+func openBackup(dir string, wanted slots.Set) (*manifest, error) {
 	encoded, err := os.ReadFile(filepath.Join(dir, manifestName))
 	if _, statErr := os.Stat(dir); errors.Is(err, fs.ErrNotExist) && statErr == nil {
 		return nil, fmt.Errorf("%s is not a complete backup of a cluster: it lacks %s, which embernode backup-cluster writes last", dir, manifestName)
@@ -102,12 +123,12 @@ func openBackup(dir string) (*manifest, error) {
 		return nil, cmp.Or(statErr, err)
 	}
 	m := &manifest{}
-	if err = json.Unmarshal(encoded, m); err == nil && m.Format > manifestFormat {
-		return nil, fmt.Errorf("the backup in %s has format %d, but this release reads only format %d", dir, m.Format, manifestFormat)
+	if err = json.Unmarshal(encoded, m); err == nil && m.Format > partialFormat {
+		return nil, fmt.Errorf("the backup in %s has format %d, but this release reads formats up to %d", dir, m.Format, partialFormat)
 	} else if err != nil {
 		err = fmt.Errorf("%s: %w", manifestName, err)
 	} else {
-		err = m.verify(dir)
+		err = m.verify(dir, wanted)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("the backup in %s is damaged: %w", dir, err)
@@ -115,7 +136,7 @@ func openBackup(dir string) (*manifest, error) {
 	return m, nil
 }
 
-func (m *manifest) verify(dir string) error {
+func (m *manifest) verify(dir string, wanted slots.Set) error {
 	if m.SHA256 != m.checksum() {
 		return fmt.Errorf("%s does not match its own checksum", manifestName)
 	}
@@ -123,6 +144,9 @@ func (m *manifest) verify(dir string) error {
 		return err
 	}
 	for i := range m.Files {
+		if !m.Files[i].covered().Overlaps(wanted) {
+			continue
+		}
 		if err := m.Files[i].verify(dir); err != nil {
 			return err
 		}
@@ -182,6 +206,23 @@ func (m *manifest) String() string {
 	for _, f := range m.Files {
 		keys, bytes = keys+f.Keys, bytes+f.Bytes
 	}
-	covered, _ := slots.ParseSet(m.Slots) // checkCoverage has parsed it
-	return fmt.Sprintf("%d keys of %d slots, %d bytes", keys, covered.Len(), bytes)
+	return fmt.Sprintf("%d keys of %d slots, %d bytes", keys, m.covered().Len(), bytes)
+}
+
+func (m *manifest) covered() slots.Set {
+	set, _ := slots.ParseSet(m.Slots) // checkCoverage has parsed it
+	return set
+}
+
+func (f *backupFile) covered() slots.Set {
+	set, _ := slots.ParseSet(f.Slots) // checkCoverage has parsed it
+	return set
+}
+
+// lastDatabase returns the highest database that has keys.
+func (m *manifest) lastDatabase() (last int) {
+	for _, f := range m.Files {
+		last = max(last, f.LastDatabase)
+	}
+	return last
 }

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/ember-cluster/ember/core/slots"
 )
 
 // A backup that is incomplete or damaged is refused with the cause.
@@ -29,7 +31,7 @@ func TestDamagedBackupIsRefused(t *testing.T) {
 		"b has 3 bytes instead of 4":    replace("b", content[:3]),
 		"c does not match its checksum": replace("c", []byte("KEYS")),
 		"unexpected end of JSON input":  replace(manifestName, []byte("{")),
-		"has format 2":                  rewrite(func(m *manifest) { m.Format++ }),
+		"has format 3":                  rewrite(func(m *manifest) { m.Format = partialFormat + 1 }),
 		"no file has slots 7":           rewrite(func(m *manifest) { m.Files = m.Files[:2] }),
 		"b has slots 7 again":           rewrite(func(m *manifest) { m.Files[0].Slots = "0-7" }),
 		"c does not continue the file":  rewrite(func(m *manifest) { m.Files[2].Part = wholePart }),
@@ -54,8 +56,31 @@ func TestDamagedBackupIsRefused(t *testing.T) {
 		if err := damage(dir, m); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := openBackup(dir); !strings.Contains(fmt.Sprint(err), want) {
+		if _, err := openBackup(dir, slots.All()); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("the error is %v, want %q", err, want)
+		}
+	}
+}
+
+// A power loss must not remove a finished backup, even if the command has created its parents.
+func TestBackupSyncsItsAncestors(t *testing.T) {
+	root := t.TempDir()
+	dir := filepath.Join(root, "a", "b", "c")
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	synced := map[string]bool{}
+	defer func(original func(*os.File) error) { syncFile = original }(syncFile)
+	syncFile = func(file *os.File) error {
+		synced[file.Name()] = true
+		return nil
+	}
+	if err := (&manifest{Format: manifestFormat}).write(dir); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{root, filepath.Join(root, "a"), filepath.Join(root, "a", "b"), dir} {
+		if !synced[want] {
+			t.Errorf("%s was not synced", want)
 		}
 	}
 }

@@ -62,7 +62,7 @@ func (s *snapshot) download(r *remote, dir, option string, wanted slots.Set) {
 		s.outage = isOutage(s.err)
 	default:
 		s.SHA256 = hex.EncodeToString(sum.Sum(nil))
-		s.err = cmp.Or(file.Sync(), s.survey(file))
+		s.err = cmp.Or(syncFile(file), s.survey(file))
 	}
 }
 
@@ -111,14 +111,18 @@ func (s *snapshot) readHeader(from *bufio.Reader) (mark []byte, err error) {
 	return bytes.TrimPrefix(bytes.TrimSpace(mark), []byte("$EOF:")), err
 }
 
-// survey reads the file back and counts its contents, so that no backup is unreadable.
-func (s *snapshot) survey(file *os.File) error {
+// survey reads the file back and counts its contents, so that no backup is unreadable. It refuses
+// half-restored slots, because such a backup would displace the one that they come from.
+func (s *snapshot) survey(file *os.File) (unfinished error) {
 	libraries, err := rdb.ReadEntries(file, s.Bytes, func(e *rdb.Entry) error {
 		s.Keys, s.LastDatabase = s.Keys+1, max(s.LastDatabase, e.Database)
+		if bytes.HasPrefix(e.Key, []byte(markerPrefix)) {
+			unfinished = fmt.Errorf("%s is in the middle of a restore-cluster: finish it, or delete the key %q", s.Node, e.Key)
+		}
 		return nil
 	})
 	if s.Libraries = len(libraries); err != nil {
 		return fmt.Errorf("the snapshot from %s is unreadable: %w", s.Node, err)
 	}
-	return nil
+	return unfinished
 }

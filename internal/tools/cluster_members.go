@@ -17,7 +17,9 @@ type member struct {
 	address string
 	failed  bool
 	replica bool
-	slots   slots.Set
+	// disconnected is set if it is suspected or has failed.
+	disconnected bool
+	slots        slots.Set
 	// weight is its relative share of the slots, in thousandths.
 	weight int
 	// leaving is set if it is being drained.
@@ -43,7 +45,7 @@ func parseAllMembers(text, asked string) (members []*member, err error) {
 		}
 		flags := strings.Split(fields[2], ",")
 		m := &member{id: fields[0], weight: weightUnit, failed: slices.Contains(flags, "fail") || slices.Contains(flags, "noaddr")}
-		m.replica = !slices.Contains(flags, "master")
+		m.replica, m.disconnected = !slices.Contains(flags, "master"), fields[7] == "disconnected"
 		m.address, _, _ = strings.Cut(fields[1], "@")
 		if host, port, err := splitLast(m.address); err != nil {
 			return nil, err

@@ -1,6 +1,7 @@
 package tools
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -59,16 +60,44 @@ func (c *connections) use(address string, exchange func(*respclient.Client) erro
 	return nil
 }
 
+// pipeline sends commands at once, and returns their replies or the first error.
+func (c *connections) pipeline(address string, commands ...[]string) (replies []resp.Value, err error) {
+	var encoded []byte
+	for _, args := range commands {
+		encoded = resp.AppendCommand(encoded, args...)
+	}
+	err = c.use(address, func(client *respclient.Client) (firstError error) {
+		if err := client.Send(encoded); err != nil {
+			return err
+		}
+		for range commands {
+			reply, err := client.Receive()
+			if err != nil && errorCode(err) == "" {
+				return err
+			}
+			replies = append(replies, reply)
+			firstError = cmp.Or(firstError, err)
+		}
+		return firstError
+	})
+	return replies, err
+}
+
+// members asks a node for all members of its cluster.
+func (c *connections) members(asked string) ([]*member, error) {
+	reply, err := c.call(asked, "CLUSTER", "NODES")
+	if err != nil {
+		return nil, err
+	}
+	return parseAllMembers(string(reply.Str), asked)
+}
+
 // primaries asks a node for the primaries. The nodes take turns, because any of them may be down
 // or have an outdated configuration.
 func (c *connections) primaries() ([]*member, error) {
 	asked := c.known[0]
 	c.known = append(c.known[1:], asked)
-	reply, err := c.call(asked, "CLUSTER", "NODES")
-	if err != nil {
-		return nil, err
-	}
-	nodes, err := parseAllMembers(string(reply.Str), asked)
+	nodes, err := c.members(asked)
 	for _, m := range nodes {
 		if !m.failed && !slices.Contains(c.known, m.address) {
 			c.known = append(c.known, m.address)

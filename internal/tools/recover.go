@@ -1,17 +1,16 @@
 package tools
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
-	"math/rand/v2"
 	"os"
 	"slices"
 	"strings"
+	"time"
 
-	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/internal/server/wal"
@@ -25,208 +24,251 @@ type recoverCommand struct {
 	Dirs    []string `arg:"" name:"dir" help:"Directories of the surviving nodes, which must be stopped. The first node becomes the only voter, with the newest configuration found in any of them."`
 	Yes     bool     `name:"yes" help:"Make the changes. Without this flag, the command only prints its plan."`
 	Damaged bool     `name:"damaged" help:"Recover the readable part of damaged logs. If only the data log is damaged, the cluster configuration is not changed. A node with a damaged node log does not count as a surviving voter."`
+
+	Export    bool     `name:"export" help:"Only print what each node, even a running one, knows of the cluster, for --survivors."`
+	Survivors []string `name:"survivors" sep:"none" placeholder:"FILE" help:"Output of --export on other hosts; - is the standard input."`
 }
 
 // errUnchanged ends a run without --yes.
 var errUnchanged = errors.New("nothing was changed: add --yes to proceed")
 
-// survivor is the state of a node, as read from its directory.
-type survivor struct {
-	dir       string
-	directory *disk.Directory
-	// damage is the damage to the node log, or nil if it is intact.
-	damage error
-	node   wire.NodeID
-	boot   uint64
-	state  *topology.State
-	// recovered holds the readable records of the node log.
-	recovered core.Recovered
-}
+// errIntact keeps a repair that is run twice, or on the wrong host, from forcing a configuration.
+var errIntact = errors.New("nothing is damaged, so nothing was changed. To recover from the loss of most voters, leave out --damaged")
 
 // Recover runs `embernode recover` and returns the exit status.
 func Recover(args []string, stdout, stderr io.Writer) int {
 	var c recoverCommand
 	return runSubcommand("recover", &c, args, stdout, stderr,
 		"Recover a cluster that has permanently lost a majority of its raft voters, including their disks. "+
-			"Committed configuration changes that none of the given nodes has applied are lost. With --damaged, recover a node whose directory is damaged.")
+			"Configuration changes that none of the given nodes has are lost. With --damaged, recover a node whose directory is damaged.")
 }
 
 func (c *recoverCommand) run(out io.Writer) (err error) {
-	var survivors []*survivor
+	if c.Export {
+		return c.export(out)
+	}
+	var locked []*disk.Directory
 	defer func() {
-		for _, r := range survivors {
-			if closing := r.directory.Close(); err == nil {
-				err = closing
-			}
+		for i, directory := range locked {
+			err = cmp.Or(err, directory.Close(), returnToOwner(c.Dirs[i]))
 		}
 	}()
+	var local []*nodeDirectory
 	for _, dir := range c.Dirs {
-		r, err := openSurvivor(dir, c.Damaged)
+		directory, err := lockNode(dir)
 		if err != nil {
 			return err
 		}
-		survivors = append(survivors, r)
-	}
-	if c.Damaged {
-		damaged, err := c.recoverKeys(out, survivors)
-		if err != nil || damaged && !slices.ContainsFunc(survivors, func(r *survivor) bool { return r.damage != nil }) {
+		locked = append(locked, directory)
+		r, err := readDirectory(dir, directory, storage.ReadLog, c.Damaged)
+		if err != nil {
 			return err
 		}
+		local = append(local, r)
 	}
-	newest, err := newestOf(survivors)
+	return c.repair(out, local)
+}
+
+// lockNode opens a node's directory. It fails if the node is running.
+func lockNode(dir string) (*disk.Directory, error) {
+	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("there is no node in %s", dir) // disk.Open would create it
+	}
+	return disk.Open(dir)
+}
+
+// repair prints the plan for the directories, and carries it out if Yes is set.
+func (c *recoverCommand) repair(out io.Writer, local []*nodeDirectory) error {
+	exported, err := c.readSurvivors(local)
 	if err != nil {
 		return err
 	}
-	voter := survivors[0]
-	next := newest.NextGeneration(voter.node).PromoteSurvivors(bootsOf(survivors))
-	if err := next.Check(); err != nil {
-		panic("embernode: the next generation is invalid: " + err.Error())
+	warnOfOldExports(out, exported)
+	if c.Damaged {
+		keysDamaged, err := c.recoverKeys(out, local)
+		nodeLogDamaged := slices.ContainsFunc(local, func(r *nodeDirectory) bool { return r.Damage != "" })
+		switch {
+		case err != nil:
+			return err
+		case nodeLogDamaged || len(c.Survivors) > 0:
+		case !keysDamaged:
+			return errIntact
+		case !c.Yes:
+			return errUnchanged
+		default:
+			return nil
+		}
 	}
-	c.printPlan(out, survivors, newest, next)
-	printShards(out, survivors, newest, next)
+	var survivors []*survivor
+	for _, r := range local {
+		survivors = append(survivors, &r.survivor)
+	}
+	plan, err := planRecovery(append(survivors, exported...))
+	if err != nil {
+		return err
+	}
+	plan.print(out)
 	if !c.Yes {
 		return errUnchanged
 	}
-	if err := voter.write(next); err != nil {
-		return wal.ExplainNodeLogError(voter.dir, 0, err)
+	voter := local[0]
+	if err := voter.write(plan.next); err != nil {
+		return wal.ExplainNodeLogError(voter.Source, 0, err)
 	}
 	fmt.Fprintf(out, `
 DONE. %s is now the only voter, in generation %d.
 
-Start it first, then the other surviving nodes, which adopt its configuration. Lost nodes stay in the
-configuration until you remove them with CLUSTER FORGET, and adopt it too if they come back.
-Then check INFO cluster on each primary for orphaned and missing slots (docs/cluster.md).
+Do not recover any other directory. Start this node first, then the other surviving nodes, which adopt its
+configuration. Lost nodes stay in the configuration until you remove them with CLUSTER FORGET, and adopt it
+too if they come back. Then check INFO cluster on each primary for orphaned and missing slots (docs/recovery.md).
 Never start a majority of the old voters where they cannot reach this node.
-`, voter.node, next.Generation)
+`, voter.Node, plan.next.Generation)
 	return nil
 }
 
-// openSurvivor reads a directory without changing it. It fails if the node is running, because the
-// directory is locked.
-func openSurvivor(dir string, damaged bool) (*survivor, error) {
-	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("there is no node in %s", dir) // disk.Open would create it
-	}
-	directory, err := disk.Open(dir)
-	if err != nil {
-		return nil, err
-	}
-	r := &survivor{dir: dir, directory: directory}
-	if err := r.read(damaged); err != nil {
-		_ = directory.Close() // nothing was written
-		return nil, err
-	}
-	return r, nil
-}
-
-// read recovers the node's identity and configuration from the node log.
-func (r *survivor) read(damaged bool) error {
-	var recovered core.Recovered
-	last, err := storage.ReadLog(r.directory, storage.LogOptions{Name: wal.NodeLogName, Recover: wal.CollectRecords(&recovered)})
-	if err != nil {
-		if _, ok := errors.AsType[*storage.DamageError](err); !ok || !damaged || len(recovered.Records) == 0 {
-			return wal.ExplainNodeLogError(r.dir, len(recovered.Records), err)
+// readSurvivors returns the exported survivors, except those whose directories are at hand.
+//
+// It refuses a new voter that has an export other than the first. The same command on every host
+// would otherwise make a cluster of each.
+func (c *recoverCommand) readSurvivors(local []*nodeDirectory) (exported []*survivor, err error) {
+	for _, path := range c.Survivors {
+		more, err := readExportFile(path)
+		if err != nil {
+			return nil, err
 		}
-		r.damage = wal.DescribeError(r.dir, err)
+		exported = append(exported, more...)
 	}
-	recovered.Position = last
-	if last == 0 {
-		return fmt.Errorf("there is no node in %s", r.dir)
+	if slices.IndexFunc(exported, func(r *survivor) bool { return r.Node == local[0].Node }) > 0 {
+		return nil, fmt.Errorf("only one directory may be recovered, and the first export is that of %s. "+
+			"Run this command there, or move the export of %s to the front", exported[0].Source, local[0].Source)
 	}
-	r.recovered = recovered
-	node, err := r.start(core.DefaultOptions())
-	if err != nil {
-		return wal.ExplainNodeLogError(r.dir, len(recovered.Records), err)
-	}
-	r.node, r.boot, r.state = node.ID(), node.Boot()-1, node.State()
-	if r.damage != nil {
-		r.boot += wal.BootSkip
-	}
-	return nil
+	return slices.DeleteFunc(exported, func(r *survivor) bool {
+		return slices.ContainsFunc(local, func(own *nodeDirectory) bool { return own.Node == r.Node })
+	}), nil
 }
 
-// start starts the node in memory so that it applies its log. Its effects are discarded.
-func (r *survivor) start(options core.Options) (*core.Node, error) {
-	options.Announce = core.Announce{ClientPort: 1, BusPort: 1}
-	options.Random = random.New(rand.Uint64())
-	node, err := core.New(options, r.recovered)
-	if err == nil {
-		node.Step(core.Clock{}, &core.Start{})
+// warnOfOldExports names the exports that may be left from an earlier recovery or a drill.
+func warnOfOldExports(out io.Writer, exported []*survivor) {
+	for _, r := range exported {
+		if time.Since(r.Exported) > time.Hour {
+			fmt.Fprintf(out, "WARNING: %s is more than an hour old. Export it again, or leave it out if that node is lost.\n\n", r.Source)
+		}
 	}
-	return node, err
 }
 
-// newestOf returns the newest configuration of the survivors. It fails unless they belong to one
-// cluster that has lost its quorum.
-func newestOf(survivors []*survivor) (*topology.State, error) {
-	newest := survivors[0].state
+// recoveryPlan is the way from the survivors' logs to a new generation.
+type recoveryPlan struct {
+	// survivors begins with the new voter.
+	survivors []*survivor
+	// committed is the newest configuration that is known to be committed.
+	committed *topology.State
+	// later are the changes after it in the newest raft log. They may be committed too.
+	later []loggedChange
+	// newest is the configuration after them, and next is the first of the new generation.
+	newest, next *topology.State
+}
+
+// planRecovery fails unless the survivors belong to one cluster that has lost its quorum.
+func planRecovery(survivors []*survivor) (*recoveryPlan, error) {
+	voter := survivors[0]
+	p := &recoveryPlan{survivors: survivors, committed: voter.Committed.State}
 	for _, r := range survivors[1:] {
-		if r.state.Cluster != newest.Cluster {
-			return nil, fmt.Errorf("%s and %s belong to different clusters", survivors[0].dir, r.dir)
+		state := r.Committed.State
+		if state.Cluster != p.committed.Cluster {
+			return nil, fmt.Errorf("%s and %s belong to different clusters", voter.Source, r.Source)
 		}
-		if r.state.Stamp().Newer(newest.Stamp()) {
-			newest = r.state
-		}
-	}
-	if _, member := newest.Node(survivors[0].node); !member {
-		return nil, fmt.Errorf("the node in %s was removed from its cluster", survivors[0].dir)
-	}
-	left := 0
-	for _, voter := range newest.Voters() {
-		if slices.ContainsFunc(survivors, func(r *survivor) bool { return r.node == voter && r.damage == nil }) {
-			left++
+		if state.Stamp().Newer(p.committed.Stamp()) {
+			p.committed = state
 		}
 	}
-	if all := len(newest.Voters()); 2*left > all {
-		return nil, fmt.Errorf("no recovery is needed: %d of %d voters survive, which is a majority: start them", left, all)
+	p.addLaterChanges()
+	if _, member := p.newest.Node(voter.Node); !member {
+		return nil, fmt.Errorf("the node in %s was removed from its cluster", voter.Source)
 	}
-	return newest, nil
+	if voters := p.committed.Voters(); p.majoritySurvives(voters) && p.raftHasQuorum() {
+		left := p.surviving(voters)
+		return nil, fmt.Errorf("no recovery is needed: %d of %d voters survive, which is a majority: start them", left, len(voters))
+	}
+	p.next = p.newest.NextGeneration(voter.Node).PromoteSurvivors(p.boots())
+	if err := p.next.Check(); err != nil {
+		panic("embernode: the next generation is invalid: " + err.Error())
+	}
+	return p, nil
 }
 
-// bootsOf returns the latest boots of the survivors that can start: those with an intact node log,
+// addLaterChanges sets later and newest. A log that does not lead through the committed
+// configuration is too short, or has entries that another leader has replaced.
+func (p *recoveryPlan) addLaterChanges() {
+	p.newest = p.committed
+	best := &raftLog{}
+	for _, r := range p.survivors {
+		// A log without later changes counts too, because it may have replaced those of another.
+		isCurrent := r.Raft.Index > 0 && r.Committed.State.Generation == p.committed.Generation
+		if isCurrent && r.Raft.newerThan(best) {
+			best = &r.Raft
+		}
+	}
+	if p.later = best.after(p.committed); len(p.later) > 0 {
+		p.newest = best.End.State
+	}
+}
+
+// raftHasQuorum reports whether the survivors can elect a leader. Raft's voters differ from the
+// configuration's while the voters are being changed.
+func (p *recoveryPlan) raftHasQuorum() bool {
+	latest := &raftLog{}
+	for _, r := range p.survivors {
+		if r.Committed.State.Generation == p.committed.Generation && r.Raft.Commit > latest.Commit {
+			latest = &r.Raft
+		}
+	}
+	return p.majoritySurvives(latest.Voters) && (len(latest.Outgoing) == 0 || p.majoritySurvives(latest.Outgoing))
+}
+
+func (p *recoveryPlan) majoritySurvives(voters []wire.NodeID) bool {
+	return 2*p.surviving(voters) > len(voters)
+}
+
+// surviving counts the voters that have an intact node log.
+func (p *recoveryPlan) surviving(voters []wire.NodeID) (count int) {
+	for _, voter := range voters {
+		if slices.ContainsFunc(p.survivors, func(r *survivor) bool { return r.Node == voter && r.Damage == "" }) {
+			count++
+		}
+	}
+	return count
+}
+
+// boots returns the latest boots of the survivors that can start: those with an intact node log,
 // and the first, whose log is rewritten.
-func bootsOf(survivors []*survivor) (boots []topology.InSyncReplica) {
-	for i, r := range survivors {
-		if i == 0 || r.damage == nil {
-			boots = append(boots, topology.InSyncReplica{Node: r.node, Boot: r.boot})
+func (p *recoveryPlan) boots() (boots []topology.InSyncReplica) {
+	for i, r := range p.survivors {
+		if i == 0 || r.Damage == "" {
+			boots = append(boots, topology.InSyncReplica{Node: r.Node, Boot: r.Boot})
 		}
 	}
 	return boots
 }
 
-// write makes state the node's configuration, with the node as the only voter. It truncates a
-// damaged log to its readable part.
-func (r *survivor) write(state *topology.State) (err error) {
-	log, err := storage.OpenLog(r.directory, storage.LogOptions{Name: wal.NodeLogName, Salt: wal.NewSalt(), CutDamage: r.damage != nil})
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if closing := log.Close(); err == nil {
-			err = closing
-		}
-	}()
-	for _, record := range core.FoundingLog(r.node, r.boot, state) {
-		if _, err := log.Append(record); err != nil {
-			return err
-		}
-	}
-	_, err = log.Sync()
-	return err
-}
-
-func (c *recoverCommand) printPlan(out io.Writer, survivors []*survivor, newest, next *topology.State) {
-	fmt.Fprintf(out, "FORCING A NEW CONFIGURATION FOR CLUSTER %s\n\n", newest.Cluster)
-	for _, r := range survivors {
-		fmt.Fprintf(out, "  %s has version %d of generation %d: node %s\n", r.dir, r.state.Version, r.state.Generation, r.node)
-		if r.damage != nil {
+func (p *recoveryPlan) print(out io.Writer) {
+	fmt.Fprintf(out, "FORCING A NEW CONFIGURATION FOR CLUSTER %s\n\n", p.newest.Cluster)
+	for _, r := range p.survivors {
+		state := r.Committed.State
+		fmt.Fprintf(out, "  %s has version %d of generation %d: node %s\n", r.Source, state.Version, state.Generation, r.Node)
+		if r.Damage != "" {
 			fmt.Fprintf(out, `    That is only the readable part, because %v.
     If the other nodes still have a quorum, start a new node in an empty directory instead, and remove this one with CLUSTER FORGET.
-`, r.damage)
+`, r.Damage)
 		}
 	}
+	if len(p.later) > 0 {
+		fmt.Fprint(out, "\nThe raft log has later changes. They are kept, because they may have been committed:\n\n")
+	}
+	for _, change := range p.later {
+		fmt.Fprintf(out, "  version %d: %s\n", change.Before.Version+1, change.Text)
+	}
 	var voters []string
-	for _, voter := range newest.Voters() {
+	for _, voter := range p.committed.Voters() {
 		voters = append(voters, voter.String())
 	}
 	fmt.Fprintf(out, `
@@ -236,22 +278,23 @@ func (c *recoverCommand) printPlan(out io.Writer, survivors []*survivor, newest,
 
 Do this only if a majority of the voters is PERMANENTLY lost. Changes committed after version %[6]d are lost.
 If those voters are still running somewhere, the result is a split brain: two clusters with the same ID.
-`, strings.Join(voters, " "), survivors[0].node, next.Generation, next.Version, newest.Generation, newest.Version)
+`, strings.Join(voters, " "), p.survivors[0].Node, p.next.Generation, p.next.Version, p.newest.Generation, p.newest.Version)
+	p.printShards(out)
 }
 
 // printShards describes the shards whose primary is not among the survivors.
-func printShards(out io.Writer, survivors []*survivor, newest, next *topology.State) {
-	for _, was := range newest.Shards() {
-		owned := newest.SlotsOf(was.ID)
-		if owned.Empty() || slices.ContainsFunc(survivors, func(r *survivor) bool { return r.node == was.Primary }) {
+func (p *recoveryPlan) printShards(out io.Writer) {
+	for _, was := range p.newest.Shards() {
+		owned := p.newest.SlotsOf(was.ID)
+		if owned.Empty() || slices.ContainsFunc(p.survivors, func(r *survivor) bool { return r.Node == was.Primary }) {
 			continue
 		}
-		shard, _ := next.Shard(was.ID)
+		shard, _ := p.next.Shard(was.ID)
 		switch {
 		case shard.Primary == was.Primary:
 			fmt.Fprintf(out, `
-Slots %v have no member among these directories. They stay down until one starts.
-If all are lost, give up the keys: CLUSTER DELSLOTSRANGE, then ADDSLOTSRANGE on a surviving primary.
+Slots %v have no member among these survivors. They stay down until one starts.
+If all are lost, wait until they are flagged fail, and restore or give up the keys (docs/recovery.md).
 `, owned)
 		case slices.Contains(was.InSync, shard.Primary):
 			fmt.Fprintf(out, "\nSlots %v: the in-sync replica %s replaces the primary %s.\n", owned, shard.Primary, was.Primary)

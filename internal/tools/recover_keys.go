@@ -31,33 +31,30 @@ type salvage struct {
 
 // recoverKeys truncates each damaged data log to its readable part, and reports whether it found
 // any.
-func (c *recoverCommand) recoverKeys(out io.Writer, survivors []*survivor) (damaged bool, err error) {
-	for _, r := range survivors {
+func (c *recoverCommand) recoverKeys(out io.Writer, local []*nodeDirectory) (damaged bool, err error) {
+	for _, r := range local {
 		left, err := readKeys(r.directory)
 		if err == nil && left.loss == nil {
 			left.loss, err = r.checkDataLog()
 		}
 		if err != nil {
-			return damaged, fmt.Errorf("cannot read the keys in %s: %w", r.dir, err)
+			return damaged, fmt.Errorf("cannot read the keys in %s: %w", r.Source, err)
 		}
 		if left.loss == nil {
 			continue
 		}
 		damaged = true
-		left.print(out, r.dir)
+		left.print(out, r.Source)
 		if !c.Yes {
 			continue
 		}
 		if err := r.skipBoot(); err != nil {
-			return damaged, wal.ExplainNodeLogError(r.dir, 0, err)
+			return damaged, wal.ExplainNodeLogError(r.Source, 0, err)
 		}
 		if err := left.write(r.directory); err != nil {
-			return damaged, fmt.Errorf("cannot write the recovered keys in %s: %w", r.dir, err)
+			return damaged, fmt.Errorf("cannot write the recovered keys in %s: %w", r.Source, err)
 		}
-		fmt.Fprintf(out, "\nDONE. The node in %s can be started.\n", r.dir)
-	}
-	if damaged && !c.Yes {
-		return damaged, errUnchanged
+		fmt.Fprintf(out, "\nDONE. The node in %s can be started.\n", r.Source)
 	}
 	return damaged, nil
 }
@@ -66,24 +63,18 @@ func (c *recoverCommand) recoverKeys(out io.Writer, survivors []*survivor) (dama
 // previous boot wrote it, so from now on it asks the other members of its shard whether they have
 // more. This must be durable before the data log is cut. A damaged node log gets a higher boot
 // number anyway.
-func (r *survivor) skipBoot() (err error) {
-	if r.damage != nil {
+func (r *nodeDirectory) skipBoot() (err error) {
+	if r.Damage != "" {
 		return nil
 	}
-	var newest core.Record
-	for _, data := range r.recovered.Records {
-		if record, err := core.DecodeRecord(data); err == nil {
-			newest = record
-		}
-	}
-	newest.Boot++
-	r.boot++
+	r.record.Boot++
+	r.Boot++
 	log, err := storage.OpenLog(r.directory, wal.NodeLogOptions())
 	if err != nil {
 		return err
 	}
 	defer func() { err = cmp.Or(err, log.Close()) }()
-	if _, err := log.Append(newest.Append(nil)); err != nil {
+	if _, err := log.Append(r.record.Append(nil)); err != nil {
 		return err
 	}
 	_, err = log.Sync()
@@ -91,7 +82,7 @@ func (r *survivor) skipBoot() (err error) {
 }
 
 // checkDataLog returns why the node would reject a readable data log, or nil if it accepts it.
-func (r *survivor) checkDataLog() (refusal, err error) {
+func (r *nodeDirectory) checkDataLog() (refusal, err error) {
 	settings := settings.Default()
 	settings.AppendOnly = true
 	options := core.DefaultOptions()

@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/rdb"
@@ -26,6 +27,10 @@ type keyWriter struct {
 	batch    []*keyCommand
 	size     int
 	database int
+	// keepsExisting makes it skip a key that exists, instead of failing. kept counts those whose
+	// entry has not expired.
+	keepsExisting bool
+	kept          int
 }
 
 // keyCommand is an encoded command on one key.
@@ -36,8 +41,16 @@ type keyCommand struct {
 	asked string
 	// sent is set if the node may have executed the command although it did not reply.
 	sent bool
-	// err is the outcome of the last attempt.
-	err error
+	// expired is set for a RESTORE whose expiry time has passed.
+	expired bool
+	// err is the outcome of the last attempt, and result its reply if that is an integer.
+	err    error
+	result int64
+}
+
+// newKeyCommand returns a command whose first argument is its key.
+func newKeyCommand(args ...string) *keyCommand {
+	return &keyCommand{key: args[1], encoded: resp.AppendCommand(nil, args...)}
 }
 
 const (
@@ -68,9 +81,13 @@ func (w *keyWriter) write(e *rdb.Entry) error {
 		return w.writeLarge(e)
 	}
 	payload, err := e.Payload()
-	w.add(restoreCommand(e.Key, e.ExpireAt, payload))
+	c := restoreCommand(e.Key, e.ExpireAt, payload)
+	c.expired = hasExpired(e)
+	w.add(c)
 	return err
 }
+
+func hasExpired(e *rdb.Entry) bool { return e.ExpireAt != 0 && e.ExpireAt <= time.Now().UnixMilli() }
 
 func restoreCommand(key []byte, expireAt int64, payload []byte) *keyCommand {
 	return &keyCommand{
@@ -90,7 +107,7 @@ func (w *keyWriter) takeBatch() (batch []*keyCommand) {
 
 func (w *keyWriter) flush() error { return w.deliver(w.takeBatch()) }
 
-// deliver repeats RESTORE commands until each has created its key.
+// deliver repeats commands until each has succeeded.
 func (w *keyWriter) deliver(left []*keyCommand) error {
 	for progress := time.Now(); len(left) > 0; {
 		if w.primaries == nil {
@@ -105,7 +122,7 @@ func (w *keyWriter) deliver(left []*keyCommand) error {
 			w.send(address, commands)
 		}
 		before := len(left)
-		left = slices.DeleteFunc(left, func(c *keyCommand) bool { return c.err == nil || c.sent && errorCode(c.err) == "BUSYKEY" })
+		left = slices.DeleteFunc(left, w.finish)
 		if len(left) < before {
 			progress = time.Now()
 		}
@@ -114,6 +131,17 @@ func (w *keyWriter) deliver(left []*keyCommand) error {
 		}
 	}
 	return nil
+}
+
+// finish reports whether a command needs no further attempt, and counts a key that is kept.
+func (w *keyWriter) finish(c *keyCommand) bool {
+	if errorCode(c.err) != "BUSYKEY" {
+		return c.err == nil
+	}
+	if w.keepsExisting && !c.sent && !c.expired {
+		w.kept++
+	}
+	return c.sent || w.keepsExisting
 }
 
 // prepareRetry returns the error of a command that cannot succeed, or waits before the next
@@ -181,7 +209,8 @@ func (w *keyWriter) send(address string, commands []*keyCommand) {
 			if c.asked != "" {
 				_, _ = client.Receive() // if ASKING fails, so does the command
 			}
-			if _, c.err = client.Receive(); c.err != nil && errorCode(c.err) == "" {
+			reply, err := client.Receive()
+			if c.result, c.err = reply.Int, err; c.err != nil && errorCode(c.err) == "" {
 				return c.err
 			} else if c.err != nil {
 				c.err = fmt.Errorf("%s replied: %w", address, c.err)
@@ -199,35 +228,23 @@ var emptyString = rdb.AppendFooter([]byte{0, 0})
 
 // writeLarge creates a key in parts. It first claims the name with a RESTORE, which fails if the
 // key exists. The parts cannot be repeated singly, so it starts over after an outage.
+//
+// With keepsExisting it builds the value under another name and then renames it, because a later
+// run would keep an unfinished value as if a client had written it.
 func (w *keyWriter) writeLarge(e *rdb.Entry) error {
-	claim := restoreCommand(e.Key, 0, emptyString)
+	built := *e
+	if w.keepsExisting {
+		built.Key = []byte(workKey(valuePrefix, slots.Of(e.Key)))
+	}
+	claim := restoreCommand(built.Key, 0, emptyString)
+	claim.sent = w.keepsExisting // an earlier run may have left the key
 	for firstFailure := (time.Time{}); ; claim.sent = true {
 		if err := w.deliver([]*keyCommand{claim}); err != nil {
 			return err
 		}
-		address := w.nodeFor(claim)
-		var failed *keyCommand
-		sendBatch := func() error {
-			batch := w.takeBatch()
-			w.send(address, batch)
-			if at := slices.IndexFunc(batch, func(c *keyCommand) bool { return c.err != nil }); at >= 0 {
-				failed = batch[at]
-				return failed.err
-			}
-			return nil
-		}
-		add := func(args [][]byte) error {
-			if w.full() {
-				if err := sendBatch(); err != nil {
-					return err
-				}
-			}
-			w.add(&keyCommand{key: claim.key, asked: claim.asked, encoded: resp.AppendCommand(nil, args...)})
-			return nil
-		}
-		err := cmp.Or(add([][]byte{[]byte("DEL"), e.Key}), e.Commands(add))
-		if err == nil {
-			err = sendBatch()
+		failed, err := w.sendParts(claim, &built)
+		if failed == nil && err == nil && w.keepsExisting {
+			failed = w.rename(claim, e)
 		}
 		if failed == nil {
 			return err
@@ -235,6 +252,68 @@ func (w *keyWriter) writeLarge(e *rdb.Entry) error {
 		firstFailure, claim.asked = cmp.Or(firstFailure, time.Now()), ""
 		if err := w.prepareRetry([]*keyCommand{failed}, firstFailure); err != nil {
 			return err
+		}
+	}
+}
+
+// sendParts replaces a claimed key with an entry's value. It returns the command that has failed,
+// or else the error of reading the value.
+func (w *keyWriter) sendParts(claim *keyCommand, e *rdb.Entry) (failed *keyCommand, err error) {
+	address := w.nodeFor(claim)
+	sendBatch := func() error {
+		batch := w.takeBatch()
+		w.send(address, batch)
+		if at := slices.IndexFunc(batch, func(c *keyCommand) bool { return c.err != nil }); at >= 0 {
+			failed = batch[at]
+			return failed.err
+		}
+		return nil
+	}
+	add := func(args [][]byte) error {
+		if w.full() {
+			if err := sendBatch(); err != nil {
+				return err
+			}
+		}
+		w.add(&keyCommand{key: claim.key, asked: claim.asked, encoded: resp.AppendCommand(nil, args...)})
+		return nil
+	}
+	err = cmp.Or(add([][]byte{[]byte("DEL"), e.Key}), e.Commands(add))
+	if err == nil {
+		err = sendBatch()
+	}
+	return failed, err
+}
+
+// rename gives a claimed key the entry's name, or deletes it if that name is taken. It returns the
+// command that has failed, or nil.
+func (w *keyWriter) rename(claim *keyCommand, e *rdb.Entry) (failed *keyCommand) {
+	rename, remove := newKeyCommand("RENAMENX", claim.key, string(e.Key)), newKeyCommand("DEL", claim.key)
+	rename.asked, remove.asked = claim.asked, claim.asked
+	w.send(w.nodeFor(claim), []*keyCommand{rename, remove})
+	switch {
+	// Else it has expired.
+	case rename.err != nil && !strings.HasSuffix(rename.err.Error(), "no such key"):
+		return rename
+	case remove.err != nil:
+		return remove
+	case rename.err == nil && rename.result == 0 && !hasExpired(e):
+		w.kept++
+	}
+	return nil
+}
+
+// While it runs, a restore has a marker, and under --slots a key for a value that it is building.
+const (
+	markerPrefix = "embernode-restore:unfinished:"
+	valuePrefix  = "embernode-restore:value:"
+)
+
+// workKey returns the name of such a key in a slot.
+func workKey(prefix string, slot slots.Slot) string {
+	for number := 0; ; number++ {
+		if tag := strconv.Itoa(number); slots.Of([]byte(tag)) == slot {
+			return prefix + "{" + tag + "}"
 		}
 	}
 }

@@ -2,19 +2,16 @@ package tools
 
 import (
 	"errors"
-	"fmt"
 	"io"
-	"net"
 	"time"
 )
 
 // statusCommand is `embernode status`.
 type statusCommand struct {
-	remote    `embed:""`
-	Addresses []string      `arg:"" optional:"" name:"host:port" help:"Nodes to ask, in place of --host and --port. One that answers is enough."`
-	Timeout   time.Duration `name:"timeout" default:"2s" placeholder:"DURATION" help:"How long a node may take to answer. Default: 2s."`
-	Wait      time.Duration `name:"wait" placeholder:"DURATION" help:"Wait up to this long for the exit status 0 or 1, such as 5m."`
-	All       bool          `name:"all" help:"In a large cluster, also list the shards that have no problem."`
+	contacts `embed:""`
+	Timeout  time.Duration `name:"timeout" default:"2s" placeholder:"DURATION" help:"How long a node may take to answer. Default: 2s."`
+	Wait     time.Duration `name:"wait" placeholder:"DURATION" help:"Wait up to this long for the exit status 0 or 1, such as 5m."`
+	All      bool          `name:"all" help:"In a large cluster, also list the shards that have no problem."`
 	// verdict is the outcome of run.
 	verdict verdict
 }
@@ -50,21 +47,16 @@ func Status(args []string, stdout, stderr io.Writer) int {
 const statusInterval = 250 * time.Millisecond
 
 func (c *statusCommand) run(out io.Writer) error {
-	switch {
-	case c.Timeout <= 0:
+	if c.Timeout <= 0 {
 		return errors.New("--timeout must be positive")
-	case len(c.Addresses) == 0:
-		c.Addresses = []string{c.address()}
-	case c.Host != "" || c.Port != 0:
-		return errors.New("give either addresses or --host and --port")
 	}
-	for _, address := range c.Addresses {
-		if _, _, err := net.SplitHostPort(address); err != nil {
-			return fmt.Errorf("%q is not HOST:PORT", address)
-		}
+	addresses, err := c.addresses()
+	if err != nil {
+		return err
 	}
+	ask := func(address string) *answer { return c.ask(address, c.Timeout) }
 	for end := time.Now().Add(c.Wait); ; <-time.After(statusInterval) {
-		cluster, err := survey(c.Addresses, c.ask)
+		cluster, err := survey(addresses, ask)
 		last := !time.Now().Before(end)
 		if err != nil && last {
 			return err

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/ember-cluster/ember/core/slots"
 )
 
 // finding is a problem of a cluster, in plain words.
@@ -34,14 +32,13 @@ func (f findings) verdict() verdict {
 
 // diagnose returns all problems of a cluster.
 func diagnose(c *surveyedCluster) (f findings) {
-	unassigned := slots.All()
 	for _, shard := range c.shards {
-		unassigned = unassigned.Subtract(shard[0].slots)
 		f.checkShard(shard)
 	}
-	if !unassigned.Empty() {
+	if unassigned := c.unassigned(); !unassigned.Empty() {
 		f.add(down, nil, "No shard owns the slots %s.", brief(unassigned))
 	}
+	f.adviseOnFailedPrimaries(c)
 	f.checkVoters(c)
 	for _, shard := range c.shards {
 		for _, n := range shard {
@@ -79,16 +76,30 @@ func (f *findings) checkShard(shard []*surveyedNode) {
 	}
 }
 
-// checkVoters goes by the voters that answer, because a voter that does not cannot say that it is
-// one.
-func (f *findings) checkVoters(c *surveyedCluster) {
-	voters, answering := int(c.source.number("cluster_voters")), 0
-	for _, n := range c.nodes {
-		if answering += int(n.number("cluster_voter")); n.number("cluster_voter") == 1 {
-			// only raft's members know whom it has added
-			voters = min(voters, int(n.number("cluster_voters")))
+// adviseOnFailedPrimaries says how to bring back the slots whose primary has failed.
+func (f *findings) adviseOnFailedPrimaries(c *surveyedCluster) {
+	hasKeys := func(n *surveyedNode) bool { return n.answers() && keysOf(n) != "0" }
+	for _, shard := range c.shards {
+		primary := shard[0]
+		if !primary.failed || primary.answers() || primary.slots.Empty() {
+			continue
+		}
+		if at := slices.IndexFunc(shard, hasKeys); at >= 0 {
+			f.add(down, primary, "If no replica takes over and %s has lost its disk, send CLUSTER FAILOVER TAKEOVER to %s. "+
+				"That can lose writes.", primary, shard[at])
+		} else if c.standalone() {
+			f.add(down, primary, "No node that answers has keys. If the others have lost their disks, start all nodes "+
+				"with empty directories and run: embernode restore-cluster BACKUP %s", c.source.address)
 		}
 	}
+	if silent := c.slotsOfSilentShards(); !silent.Empty() {
+		f.add(down, nil, "No member answers for the slots %s. If all have lost their disks, start them with empty directories "+
+			"and run: embernode restore-cluster --slots %q BACKUP %s", brief(silent), silent, c.source.address)
+	}
+}
+
+func (f *findings) checkVoters(c *surveyedCluster) {
+	voters, answering := c.countVoters()
 	switch majority := voters/2 + 1; {
 	case answering > voters:
 		f.add(degraded, nil, "The cluster is still adding voters: raft has %d of %d.", voters, answering)
@@ -125,6 +136,9 @@ func (f *findings) checkNode(n *surveyedNode) {
 	}
 	if n.number("ember_unclean_takeovers") > 0 {
 		f.add(atRisk, n, "%s has taken over without being in sync, so acknowledged writes may be lost.", n)
+	}
+	if n.marker != "" {
+		f.add(atRisk, n, "%s", describeUnfinishedRestore(n.marker))
 	}
 	if keys := n.number("cluster_orphaned_keys"); keys > 0 && n.primary == "" {
 		f.add(atRisk, n, "%s hides %d orphaned keys of the slots %s. Adopt or delete them.", n, keys, n.field("cluster_orphaned_slots"))

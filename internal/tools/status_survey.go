@@ -28,6 +28,8 @@ type answer struct {
 	zones map[string]string
 	// exports are its running atomic migrations.
 	exports []runningExport
+	// marker is the value of the marker of an unfinished restore, or "".
+	marker string
 }
 
 type runningExport struct{ slots, target, state, message string }
@@ -49,13 +51,13 @@ func part(field, name string) int64 {
 }
 
 // ask asks one node, and gives up after the timeout.
-func (c *statusCommand) ask(address string) *answer {
+func (r *remote) ask(address string, timeout time.Duration) *answer {
 	done := make(chan *answer, 1)
 	go func() {
 		a := &answer{address: address}
-		client, err := c.dial(address)
+		client, err := r.dial(address)
 		if err == nil {
-			client.Timeout = c.Timeout
+			client.Timeout = timeout
 			err = a.read(client)
 			client.Close()
 		}
@@ -65,8 +67,8 @@ func (c *statusCommand) ask(address string) *answer {
 	select {
 	case a := <-done:
 		return a
-	case <-time.After(c.Timeout):
-		return &answer{address: address, err: fmt.Errorf("%s does not answer within %v", address, c.Timeout)}
+	case <-time.After(timeout):
+		return &answer{address: address, err: fmt.Errorf("%s does not answer within %v", address, timeout)}
 	}
 }
 
@@ -88,6 +90,7 @@ func (a *answer) read(client *respclient.Client) error {
 			a.exports = append(a.exports, runningExport{fieldOf(job, "slot_ranges"), fieldOf(job, "target_node"), fieldOf(job, "state"), fieldOf(job, "message")})
 		}
 	}
+	a.marker = a.readMarker(client)
 	return nil
 }
 
@@ -109,15 +112,23 @@ func zonesOf(shards *resp.Value) map[string]string {
 // surveyedNode is a line of CLUSTER NODES together with that node's own answer.
 type surveyedNode struct {
 	id, host, address, zone string
+	// name is the hostname, or else the host, with the port.
+	name string
+	// successor is the member that has taken the place of a node that does not answer, or nil.
+	successor *surveyedNode
 	// primary is the ID of a replica's primary, and empty on a primary.
 	primary string
 	// failed is set if the cluster has flagged it as failed.
 	failed bool
-	slots  slots.Set
+	// displaced is set if another node answers at its address.
+	displaced bool
+	slots     slots.Set
 	*answer
 }
 
 func (n *surveyedNode) String() string { return n.address }
+
+func (n *surveyedNode) answers() bool { return n.err == nil }
 
 // surveyedCluster is the newest configuration that any node has, with the answers of all nodes.
 type surveyedCluster struct {
@@ -126,6 +137,42 @@ type surveyedCluster struct {
 	nodes  []*surveyedNode
 	// shards lists each primary with its replicas, in the order of their slots.
 	shards [][]*surveyedNode
+}
+
+func (c *surveyedCluster) standalone() bool { return c.source.field("redis_mode") == "standalone" }
+
+// unassigned returns the slots that no shard owns.
+func (c *surveyedCluster) unassigned() slots.Set {
+	unassigned := slots.All()
+	for _, shard := range c.shards {
+		unassigned = unassigned.Subtract(shard[0].slots)
+	}
+	return unassigned
+}
+
+// slotsOfSilentShards returns the slots whose primary has failed or is displaced, and whose
+// replicas do not answer.
+func (c *surveyedCluster) slotsOfSilentShards() (set slots.Set) {
+	for _, shard := range c.shards {
+		if (shard[0].failed || shard[0].displaced) && !slices.ContainsFunc(shard, (*surveyedNode).answers) {
+			set = set.Union(shard[0].slots)
+		}
+	}
+	return set
+}
+
+// countVoters returns the number of voters, and how many of them answer. It goes by those that
+// answer, because a voter that does not cannot say that it is one.
+func (c *surveyedCluster) countVoters() (voters, answering int) {
+	voters = int(c.source.number("cluster_voters"))
+	for _, n := range c.nodes {
+		if n.number("cluster_voter") == 1 {
+			answering++
+			// Only raft's members know whom it has added.
+			voters = min(voters, int(n.number("cluster_voters")))
+		}
+	}
+	return voters, answering
 }
 
 // survey asks the given nodes, and then all members that it learns of. It goes by the newest
@@ -158,9 +205,28 @@ func survey(addresses []string, ask func(address string) *answer) (*surveyedClus
 			}
 		}
 		if newest == source {
+			findSuccessors(nodes)
 			return &surveyedCluster{source: source, nodes: nodes, shards: groupByShard(nodes)}, nil
 		}
 		source = newest
+	}
+}
+
+// findSuccessors follows the rule of topology.State.Successor: a successor has the same name, and
+// also the same address if several members share that name.
+func findSuccessors(nodes []*surveyedNode) {
+	for _, n := range nodes {
+		if n.answers() {
+			continue
+		}
+		namesakes := slices.DeleteFunc(slices.Clone(nodes), func(other *surveyedNode) bool {
+			return !other.answers() || other.name != n.name
+		})
+		for _, other := range namesakes {
+			if len(namesakes) == 1 || other.address == n.address {
+				n.successor = other
+			}
+		}
 	}
 }
 
@@ -178,7 +244,13 @@ func (n *surveyedNode) setAnswer(a, source *answer) {
 	case n.id == source.field("run_id"):
 		a = source // it may have been reached at another address than it announces
 	case a.err == nil && id != n.id:
-		a = &answer{err: fmt.Errorf("another node, %.8s, answers at %s", id, n.address)}
+		n.displaced = true
+		err := fmt.Errorf("another node, %.8s, answers at %s", id, n.address)
+		// They may be the last copy of the shard, so the operator must not take the node for empty.
+		if keys := keysOf(&surveyedNode{answer: a}); keys != "0" {
+			err = fmt.Errorf("%w and has %s keys", err, keys)
+		}
+		a = &answer{err: err}
 	}
 	n.answer, n.zone = a, cmp.Or(source.zones[n.id], a.field("availability_zone"))
 }
@@ -215,6 +287,8 @@ func parseNodes(a *answer) (nodes []*surveyedNode, err error) {
 		if n.host, n.address = host, net.JoinHostPort(host, port); host == "" {
 			n.address = a.address
 		}
+		_, hostname, _ := strings.Cut(fields[1], ",")
+		n.name = net.JoinHostPort(cmp.Or(hostname, host), port)
 		owned := slices.DeleteFunc(fields[8:], func(word string) bool { return strings.HasPrefix(word, "[") })
 		if n.slots, err = slots.ParseSet(strings.Join(owned, " ")); err != nil {
 			return nil, err

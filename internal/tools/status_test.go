@@ -31,6 +31,16 @@ func (c fakeCluster) set(host string, fields ...string) {
 	c[host+":1"].info = strings.Join(fields, "\r\n") + "\r\n" + c[host+":1"].info
 }
 
+// fail stops nodes, and makes the others flag them.
+func (c fakeCluster) fail(hosts ...string) {
+	for _, host := range hosts {
+		delete(c, host+":1")
+		for _, a := range c {
+			a.nodes = strings.Replace(a.nodes, " "+host+":1@2 ", " "+host+":1@2 fail,", 1)
+		}
+	}
+}
+
 func (c fakeCluster) ask(address string) *answer {
 	if a := c[address]; a != nil {
 		return a
@@ -78,9 +88,11 @@ func TestStatusFindsProblems(t *testing.T) {
 	}{
 		{func(c fakeCluster) { delete(c, "a:1") }, unknown, "connection refused"},
 		{func(c fakeCluster) { delete(c, "b:1") }, down, "The primary of the slots 100-16383, b:1, cannot be reached."},
+		{func(c fakeCluster) { c.fail("b") }, down, `run: embernode restore-cluster --slots "100-16383" BACKUP a:1`},
 		{func(c fakeCluster) { delete(c, "c:1") }, degraded, "Only 2 of 3 voters can be reached. If one more"},
 		{func(c fakeCluster) { c.set("b", "cluster_voters:1") }, degraded, "still adding voters: raft has 1 of 3"},
-		{func(c fakeCluster) { c.set("c", "run_id:dd") }, degraded, "another node, dd, answers at c:1"},
+		{func(c fakeCluster) { c.set("c", "run_id:dd") }, degraded, "another node, dd, answers at c:1 and has 7 keys"},
+		{func(c fakeCluster) { c.set("b", "run_id:dd") }, down, `restore-cluster --slots "100-16383"`},
 		{func(c fakeCluster) { c.set("c", "ember_ready:0", "ember_not_ready_reason:why\x1b") }, degraded, "c:1 is not ready: why?."},
 		{func(c fakeCluster) { c.set("a", "ember_in_sync_replicas:0") }, degraded, "No replica of a:1 is in sync"},
 		{func(c fakeCluster) { c.set("b", "maxmemory:2100", "maxmemory_policy:noeviction") }, atRisk, "b:1 uses 97% of its memory"},
@@ -102,5 +114,19 @@ func TestStatusFindsProblems(t *testing.T) {
 		if verdict, got := c.status(t, "a:1"); verdict != test.verdict || !strings.Contains(got, test.text) {
 			t.Errorf("verdict %d, want %d and %q:\n%s", verdict, test.verdict, test.text, got)
 		}
+	}
+}
+
+// A backup is the last resort, so status names it only if no member that answers has keys.
+func TestStatusPrefersAReplicaToABackup(t *testing.T) {
+	c := newFakeCluster()
+	c.fail("a")
+	if _, got := c.status(t, "b:1"); !strings.Contains(got, "TAKEOVER to c:1") || strings.Contains(got, "restore-cluster") {
+		t.Errorf("with a replica that has keys:\n%s", got)
+	}
+	c["c:1"].info = "run_id:cc\r\n"
+	c.set("b", "redis_mode:standalone")
+	if _, got := c.status(t, "b:1"); !strings.Contains(got, "run: embernode restore-cluster BACKUP b:1") {
+		t.Errorf("with an empty replica in standalone mode:\n%s", got)
 	}
 }

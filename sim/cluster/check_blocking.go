@@ -41,14 +41,17 @@ func (m *monitor) checkTimeouts() {
 			continue
 		}
 		if core.Inspect(node).IgnoresInput(core.ClientID(client), conn.answered+uint64(len(conn.requests))) {
-			m.fail("waiting", "has not executed %s, although its client waits for nothing", conn.requests[len(conn.requests)-1].name())
+			m.fail("waiting", "has not executed %s, although its client waits for nothing",
+				conn.requests[len(conn.requests)-1].name())
 		}
 		r := &conn.requests[0]
-		if r.timeout == 0 || r.executions == 0 || node.ScriptSuspended() || !core.Inspect(node).WaitsForKeys(core.ClientID(client), conn.answered+1) {
+		if r.timeout == 0 || r.executions == 0 || node.ScriptSuspended() ||
+			!core.Inspect(node).WaitsForKeys(core.ClientID(client), conn.answered+1) {
 			continue
 		}
 		if late := node.NextDeadline() - r.executedAt - r.timeout; late > timeoutSlack {
-			m.fail("waiting", "keeps a client blocked in %s %q until at least %v after its timeout of %v", r.name(), r.keys, late, r.timeout)
+			m.fail("waiting", "keeps a client blocked in %s %q until at least %v after its timeout of %v",
+				r.name(), r.keys, late, r.timeout)
 		}
 	}
 }

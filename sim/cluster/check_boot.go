@@ -5,6 +5,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // Invariant: a node sends nothing before its boot record is durable, and never uses a boot number
@@ -40,11 +41,12 @@ func (d *driver) checkBootNumber() {
 	}
 	d.hasSent = true
 	c := d.cluster
-	if d.node.ID() != c.ids[d.index] || c.lostSynced(d.index) {
+	if d.node.ID() != c.ids[d.index] || d.excuses(spec.NodeLog) {
 		return
 	}
 	if boot := d.node.Boot(); boot <= c.usedBoots[d.index] {
-		c.World.Fail(sim.Violation, "boot number", fmt.Sprintf("%s sent a message as boot %d after it already used boot %d", d.host.Name(), boot, c.usedBoots[d.index]))
+		c.World.Fail(sim.Violation, "boot number", fmt.Sprintf("%s sent a message as boot %d after it already used boot %d",
+			d.host.Name(), boot, c.usedBoots[d.index]))
 	}
 	c.usedBoots[d.index] = d.node.Boot()
 }

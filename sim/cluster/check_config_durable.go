@@ -8,6 +8,8 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // Invariant: a node sends nothing that a crash would make it forget. Its raft votes, the entries
@@ -29,7 +31,8 @@ type durableState struct {
 	applied uint64
 	// onDisk is the configuration that a restart would find now.
 	onDisk *topology.State
-	// checked equals state until onDisk changes.
+	// checked is the configuration that checkConfigDurable has last examined. It is reset to nil
+	// when onDisk changes, so that the check runs again.
 	checked *topology.State
 	// unlogged is the configuration that the node applied while its log had failed. It and later
 	// versions of its group are exempt until the next sync.
@@ -38,11 +41,6 @@ type durableState struct {
 
 // learnedFromPeers is higher than any log index.
 const learnedFromPeers = math.MaxUint64
-
-// sameGroup reports whether two configurations belong to the same raft group.
-func sameGroup(a, b *topology.State) bool {
-	return a.Cluster == b.Cluster && a.Generation == b.Generation
-}
 
 type pendingRecord struct {
 	position uint64
@@ -75,7 +73,8 @@ func (r *durableState) synced(position uint64) error {
 	kept, err := r.memory.State()
 	if kept != r.onDisk {
 		// a restart would now find another configuration, so check again
-		r.onDisk, r.checked = kept, nil
+		r.onDisk = kept
+		r.checked = nil
 	}
 	return err
 }
@@ -109,12 +108,16 @@ func (d *driver) checkPromise(message []byte) error {
 // may forget that an entry is committed, but not the entry itself.
 func (d *driver) checkConfigDurable() error {
 	state := d.node.State()
-	if state == d.durable.checked || !d.node.BootDurable() || d.diskUnreliable() || d.durable.unlogged != nil && sameGroup(d.durable.unlogged, state) {
+	if state == d.durable.checked || !d.node.BootDurable() || d.diskUnreliable() {
+		return nil
+	}
+	if d.durable.unlogged != nil && facts.SameGroup(d.durable.unlogged, state) {
 		return nil
 	}
 	d.durable.checked = state
 	if state != d.durable.state {
-		d.durable.state, d.durable.applied = state, learnedFromPeers
+		d.durable.state = state
+		d.durable.applied = learnedFromPeers
 		if d.node.Decided() {
 			d.durable.applied = d.node.Consensus().Applied()
 		}
@@ -130,12 +133,12 @@ func (d *driver) checkConfigDurable() error {
 		return fmt.Errorf("%s is active, but its disk has no configuration", d.host.Name())
 	case kept.Cluster == state.Cluster && kept.Generation > state.Generation:
 		// The node logs a new generation before it applies it, so a crash reverts nothing.
-	case !sameGroup(kept, state):
-		return fmt.Errorf("%s has applied version %d.%d of cluster %v, but its disk has version %d.%d of %v", d.host.Name(),
-			state.Generation, state.Version, state.Cluster, kept.Generation, kept.Version, kept.Cluster)
+	case !facts.SameGroup(kept, state):
+		return fmt.Errorf("%s has applied version %d.%d of cluster %v, but its disk has version %d.%d of %v",
+			d.host.Name(), state.Generation, state.Version, state.Cluster, kept.Generation, kept.Version, kept.Cluster)
 	}
 	return nil
 }
 
 // diskUnreliable reports whether the node's log has failed or its disk has lost synced records.
-func (d *driver) diskUnreliable() bool { return d.logFailure != nil || d.cluster.lostSynced(d.index) }
+func (d *driver) diskUnreliable() bool { return d.nodeLog.failure != nil || d.excuses(spec.NodeLog) }

@@ -78,7 +78,8 @@ func (c *Cluster) newExpectation() *expectation {
 			continue
 		}
 		shard, _ := e.state.ShardOf(c.ids[i])
-		if e.stuck[i] = !c.canServe(e, shard); !e.stuck[i] {
+		e.stuck[i] = !c.canServe(e, shard)
+		if !e.stuck[i] {
 			e.served = e.served.Union(e.state.SlotsOf(shard.ID))
 		}
 	}
@@ -89,11 +90,14 @@ func (c *Cluster) newExpectation() *expectation {
 	return e
 }
 
-// canServe reports whether the healed nodes can serve a shard of which they include a member. With
-// a raft quorum, one in-sync member suffices, unless it has restarted and another may have more
-// data, or it would have to take over and its replica-priority is 0. Without a quorum the shard
-// must continue as configured, so no member may be missing, have restarted or have proposed itself
-// as the primary.
+// canServe reports whether the healed nodes can serve a shard in which they have a member.
+//
+// With a raft quorum, they can if all in-sync members are among them. Otherwise they need an
+// in-sync member that has not restarted, because a missing member may have more data than a
+// restarted one. If the primary is missing, that member's settings must also let it take over.
+//
+// Without a quorum the configuration cannot change. No member may then be missing, have restarted,
+// or wait for the outcome of its proposal to take over.
 func (c *Cluster) canServe(e *expectation, shard topology.Shard) bool {
 	if !c.partlyHealed && !slices.ContainsFunc(c.Config.Nodes, func(n NodeConfig) bool { return n.Unhealed }) {
 		return true
@@ -121,11 +125,14 @@ func (c *Cluster) canServe(e *expectation, shard topology.Shard) bool {
 		}
 	}
 	if c.hasQuorum(e) {
-		return !slices.ContainsFunc(shard.InSync, missing) || slices.ContainsFunc(shard.InSync, func(id topology.NodeID) bool {
-			return unchanged(id) && (!missing(shard.Primary) || c.driverOf(id).takesOver())
-		})
+		return !slices.ContainsFunc(shard.InSync, missing) ||
+			slices.ContainsFunc(shard.InSync, func(id topology.NodeID) bool {
+				return unchanged(id) && (!missing(shard.Primary) || c.driverOf(id).takesOver())
+			})
 	}
-	return !slices.ContainsFunc(shard.Members, func(id topology.NodeID) bool { return !unchanged(id) || c.driverOf(id).proposesItself() })
+	return !slices.ContainsFunc(shard.Members, func(id topology.NodeID) bool {
+		return !unchanged(id) || c.driverOf(id).proposesItself()
+	})
 }
 
 // proposesItself reports whether a replica awaits the outcome of its takeover. It renews no lease
@@ -137,21 +144,22 @@ func (d *driver) proposesItself() bool {
 
 // takesOver reports whether a node's settings let it replace a silent primary.
 func (d *driver) takesOver() bool {
-	_, automatic := d.settings.Takeover()
+	_, automatic := d.facts.Settings.Takeover()
 	return automatic || d.cluster.Config.Unchecked // an unchecked run does not follow the settings
 }
 
 // needsTakeover reports whether a restarted primary has only part of a full sync, and no other
 // member has any log. Only an operator may accept those data.
 func (c *Cluster) needsTakeover(d *driver) bool {
-	if d == nil || d.node == nil || !d.host.Up() {
+	if !d.isUp() {
 		return false
 	}
 	repl := d.node.Replication()
-	return repl != nil && repl.PrimaryTerm() > 0 && repl.Incomplete() && !slices.ContainsFunc(repl.Shard().Members, func(id topology.NodeID) bool {
-		end, known := c.latestBoot(id).logEnd()
-		return !known || end.Epoch > 0
-	})
+	return repl != nil && repl.PrimaryTerm() > 0 && repl.Incomplete() &&
+		!slices.ContainsFunc(repl.Shard().Members, func(id topology.NodeID) bool {
+			end, known := c.latestBoot(id).logEnd()
+			return !known || end.Epoch > 0
+		})
 }
 
 // leftOut reports whether a new node is excused from joining, because its log has failed, it was
@@ -168,11 +176,14 @@ func (c *Cluster) leftOut(index int, state *topology.State) bool {
 // removed or has lost its disk, and has no seed peers that would lead it out again.
 func (c *Cluster) joinedFormerMember(index int, state *topology.State) bool {
 	d := c.nodes[index]
-	if d == nil || d.node == nil || d.node.State().Cluster == state.Cluster || len(c.Config.Nodes[index].Seeds) > 0 {
+	if !d.hasNode() || d.node.State().Cluster == state.Cluster || len(c.Config.Nodes[index].Seeds) > 0 {
 		return false
 	}
 	return slices.ContainsFunc(c.nodes, func(other *driver) bool {
-		if other == nil || other.node == nil || other == d || !c.leaving[other.index] && !c.gone(other.index) {
+		if !other.hasNode() || other == d {
+			return false
+		}
+		if !c.leaving[other.index] && !c.gone(other.index) {
 			return false
 		}
 		_, member := d.node.State().Node(other.node.ID())
@@ -188,11 +199,11 @@ func (c *Cluster) healed(index int) bool { return !c.Config.Nodes[index].Unheale
 func (c *Cluster) gone(index int) bool {
 	d := c.nodes[index]
 	refused := c.startErrors[index] != nil && isDamage(c.startErrors[index])
-	reborn := d != nil && d.node != nil && d.host.Up() && d.node.ID() != c.ids[index]
+	reborn := d.isUp() && d.node.ID() != c.ids[index]
 	return (refused || reborn) && c.diskDamaged(index)
 }
 
-// isGone is gone for a node's ID.
+// isGone is like gone, but takes a node's ID.
 func (c *Cluster) isGone(id topology.NodeID) bool {
 	index := slices.Index(c.ids, id)
 	return index >= 0 && c.gone(index)
@@ -207,6 +218,9 @@ func isDamage(refusal error) bool {
 // heal ends the chaos phase for all clients and operators, and for all nodes but the unhealed ones.
 func (c *Cluster) heal() {
 	core := append(c.Config.ClientNames(), c.Config.OperatorNames()...)
+	if c.prober != nil {
+		core = append(core, proberHost)
+	}
 	for i, h := range c.hosts {
 		if c.healed(i) {
 			core = append(core, h.Name())
@@ -214,6 +228,7 @@ func (c *Cluster) heal() {
 	}
 	if len(core) == len(c.World.Hosts()) {
 		c.World.Heal()
+		c.oracle.Heal(c.World.Now())
 		c.partlyHealed = c.replicated() && c.hasFault(sim.FaultWipe)
 		return
 	}
@@ -224,7 +239,7 @@ func (c *Cluster) heal() {
 // worthTrying reports whether an operation that starts now can be answered. Clients skip the
 // others, because each would cost many timeouts.
 func (c *Cluster) worthTrying(t *task) bool {
-	if c.dropsBacklog() || t.keyed && c.stuckOpen(t.slot) {
+	if c.dropsBacklog() || (t.keyed && c.stuckOpen(t.slot)) {
 		return false
 	}
 	if !c.partlyHealed && !c.hasOrphanedSlots() {
@@ -253,7 +268,8 @@ func (c *Cluster) hasOrphanedSlots() bool {
 	if c.World.Now() < c.Config.Chaos {
 		return false
 	}
-	if e := c.expect(); c.reconfigures() && c.operatorsDone() && e.state != nil && e.state.AssignedSlots() < slots.Count {
+	e := c.expect()
+	if c.reconfigures() && c.operatorsDone() && e.state != nil && e.state.AssignedSlots() < slots.Count {
 		return true
 	}
 	if c.Config.AppendFsync == "" {
@@ -284,7 +300,7 @@ func (c *Cluster) stuckOpen(slot slots.Slot) bool {
 	shard, _ := e.state.Shard(open.Target)
 	target := slices.Index(c.ids, shard.Primary)
 	present := target >= 0 && e.together[target]
-	if !c.canServe(e, shard) || !present && len(shard.Members) == 1 {
+	if !c.canServe(e, shard) || (!present && len(shard.Members) == 1) {
 		return true
 	}
 	return !c.hasQuorum(e) && present && c.nodes[target].node != nil && !c.nodes[target].node.Imports(slot)
@@ -292,7 +308,9 @@ func (c *Cluster) stuckOpen(slot slots.Slot) bool {
 
 // operatorsDone reports whether the world is healed and all operators have finished.
 func (c *Cluster) operatorsDone() bool {
-	return c.World.Now() >= c.Config.Chaos && !slices.ContainsFunc(c.operators, func(o *operator) bool { return o == nil || !o.idle() })
+	return c.World.Now() >= c.Config.Chaos && !slices.ContainsFunc(c.operators, func(o *operator) bool {
+		return o == nil || !o.idle()
+	})
 }
 
 // whyNotConverged describes how a node falls short of the expectation, or returns "".
@@ -303,7 +321,7 @@ func (c *Cluster) whyNotConverged(e *expectation, index int) string {
 		return "has lost its disk and has not fenced itself, although its old cluster still sends to it"
 	case !e.nodes[index]:
 		return ""
-	case d == nil || d.node == nil || !d.host.Up():
+	case !d.isUp():
 		return "is down"
 	case d.host.Paused():
 		return "is paused"
@@ -330,14 +348,17 @@ func (c *Cluster) whyNotConverged(e *expectation, index int) string {
 	return c.disagreement(e, d)
 }
 
-// shouldFence reports whether a node with cluster-init runs on an empty disk at the address of a
-// member.
+// shouldFence reports whether a node must fence itself. It has lost its disk, has started again
+// with cluster-init, and is now alone in a new cluster. Its old cluster still lists it, and keeps
+// sending to its address.
 func (c *Cluster) shouldFence(e *expectation, index int) bool {
-	if !c.Config.Nodes[index].Init || !c.gone(index) || c.startErrors[index] != nil || e.state == nil || c.hasFault(sim.FaultMove) {
+	foundsAgain := c.Config.Nodes[index].Init && c.gone(index) && c.startErrors[index] == nil
+	if !foundsAgain || e.state == nil || c.hasFault(sim.FaultMove) {
 		return false
 	}
 	_, member := e.state.Node(c.ids[index])
-	return member && e.state.AssignedSlots() > 0 && slices.Contains(e.together, true) && len(c.nodes[index].node.State().Nodes()) == 1
+	return member && e.state.AssignedSlots() > 0 && slices.Contains(e.together, true) &&
+		len(c.nodes[index].node.State().Nodes()) == 1
 }
 
 // isForgotten reports whether a node still considers itself a member of a cluster that has
@@ -348,7 +369,8 @@ func (c *Cluster) isForgotten(e *expectation, index int) bool {
 	}
 	state := c.nodes[index].node.State()
 	_, member := e.state.Node(c.ids[index])
-	return !member && state.Cluster == e.state.Cluster && !state.Stamp().Newer(e.state.Stamp()) && c.canFindMember(e, index)
+	return !member && state.Cluster == e.state.Cluster && !state.Stamp().Newer(e.state.Stamp()) &&
+		c.canFindMember(e, index)
 }
 
 // canFindMember reports whether a node has seed peers, or knows an address at which a healthy
@@ -370,14 +392,17 @@ func (c *Cluster) canFindMember(e *expectation, index int) bool {
 func (c *Cluster) disagreement(e *expectation, d *driver) string {
 	for i, other := range c.nodes {
 		if e.together[i] && other != nil && other.node != nil && other.node.State().Stamp() != d.node.State().Stamp() {
-			return fmt.Sprintf("has configuration version %d, but %s has %d", d.node.State().Version, other.host.Name(), other.node.State().Version)
+			return fmt.Sprintf("has configuration version %d, but %s has %d",
+				d.node.State().Version, other.host.Name(), other.node.State().Version)
 		}
 	}
-	if leader := c.driverOf(d.node.Consensus().Leader()); c.restarts.voters[d.index] && d.inRaftGroup() && c.hasQuorum(e) &&
-		(leader == nil || d.node.Consensus().Applied() < leader.node.Consensus().Applied()) {
+	leader := c.driverOf(d.node.Consensus().Leader())
+	behindLeader := leader == nil || d.node.Consensus().Applied() < leader.node.Consensus().Applied()
+	if c.restarts.voters[d.index] && d.inRaftGroup() && c.hasQuorum(e) && behindLeader {
 		return "was restored, and has not caught up with the raft leader"
 	}
-	// Any other voter whose disk has lost acknowledged entries may have broken raft's guarantees.
+	// A node whose disk has lost synced records is exempt, because raft guarantees nothing once a
+	// voter has forgotten entries that it acknowledged.
 	if !d.node.Idle() && !c.lostSynced(d.index) && !c.logFailed(d.index) && c.hasQuorum(e) {
 		return "has a pending configuration change"
 	}
@@ -404,7 +429,7 @@ func (c *Cluster) hasQuorum(e *expectation) bool {
 	}
 	members := 0
 	for i, d := range c.nodes {
-		if !e.together[i] || d == nil || d.node == nil || d.node.Consensus().Role() == consensus.Observer {
+		if !e.together[i] || !d.hasNode() || d.node.Consensus().Role() == consensus.Observer {
 			continue
 		}
 		members++
@@ -426,8 +451,10 @@ func (c *Cluster) wrongAddress(e *expectation, d *driver) string {
 		if !e.together[i] || c.lostSynced(i) || c.logFailed(i) {
 			continue
 		}
-		if node, _ := d.node.State().Node(id); node.Host != c.hosts[i].Address().String() && (node.Host != "" || !c.mustLearnAddress(i)) {
-			return fmt.Sprintf("has %s at address %s instead of %v", c.hosts[i].Name(), node.Host, c.hosts[i].Address())
+		address := c.announced(i, BusPort).Addr()
+		node, _ := d.node.State().Node(id)
+		if node.Host != address.String() && (node.Host != "" || !c.mustLearnAddress(i)) {
+			return fmt.Sprintf("has %s at address %s instead of %v", c.hosts[i].Name(), node.Host, address)
 		}
 	}
 	return ""
@@ -450,7 +477,8 @@ func (c *Cluster) divergedReplica() string {
 			continue
 		}
 		// This runs after each event, so it computes the digests only if the sizes agree.
-		if primary, replica := c.nodes[at].node.Space(), d.node.Space(); primary.Len() != replica.Len() || primary.Digest() != replica.Digest() {
+		primary, replica := c.nodes[at].node.Space(), d.node.Space()
+		if primary.Len() != replica.Len() || primary.Digest() != replica.Digest() {
 			return d.host.Name() + " has different data than its primary"
 		}
 	}

@@ -189,7 +189,7 @@ func TestVotersWithFailedLogsAreNoQuorum(t *testing.T) {
 			t.Fatal("three healthy nodes have no quorum")
 		}
 		for _, d := range c.nodes[:2] {
-			d.failLog(errors.New("no space left on device"))
+			d.nodeLog.deliver(d.nodeLog.machine.AppendFailed(0, errors.New("no space left on device")))
 		}
 		if c.hasQuorum(e) == explained {
 			t.Errorf("explained by a fault %v, quorum %v", explained, c.hasQuorum(e))

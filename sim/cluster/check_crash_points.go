@@ -7,6 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 	"github.com/ember-cluster/ember/storage/disksim"
 )
 
@@ -29,11 +30,16 @@ type crashCheck struct {
 // checkCrashPoints tries a node's new crash points.
 func (c *Cluster) checkCrashPoints(index int) error {
 	r, disk := &c.crashChecks[index], c.hosts[index].SimulatedDisk()
-	if c.World.Now() >= c.Config.Chaos || !c.hosts[index].Up() || c.diskDamaged(index) || disk.Counters() == r.seen && c.usedBoots[index] == r.usedBoot {
+	if c.World.Now() >= c.Config.Chaos || !c.hosts[index].Up() ||
+		(disk.Counters() == r.seen && c.usedBoots[index] == r.usedBoot) {
+		return nil
+	}
+	if c.oracle.Excuses(spec.SyncedData, c.nodeCase(index)) {
 		return nil
 	}
 	synced := disk.Counters().Syncs != r.seen.Syncs
-	r.seen, r.usedBoot = disk.Counters(), c.usedBoots[index]
+	r.seen = disk.Counters()
+	r.usedBoot = c.usedBoots[index]
 	if synced {
 		r.units = -1 // the sync has renumbered the units
 	}
@@ -51,7 +57,8 @@ func (c *Cluster) checkCrashPoints(index int) error {
 			clone.CrashAt(point)
 			r.trials++
 			if err := c.checkRecovers(index, clone); err != nil {
-				return fmt.Errorf("after a crash that keeps %d of %d unsynced units: %w", point, boundaries[len(boundaries)-1], err)
+				return fmt.Errorf("after a crash that keeps %d of %d unsynced units: %w",
+					point, boundaries[len(boundaries)-1], err)
 			}
 		}
 	}
@@ -66,7 +73,9 @@ func (c *Cluster) checkRecovers(index int, disk *disksim.Disk) error {
 		return err
 	}
 	options, revived := c.nodeOptions(index), &ledger{}
-	options.Random, options.Marks, options.Observer = random.New(1), nil, revived
+	options.Random = random.New(1)
+	options.Marks = nil
+	options.Observer = revived
 	node, err := core.New(options, recovered)
 	switch {
 	case err != nil:
@@ -109,7 +118,7 @@ func (c *Cluster) checkDataRecovers(index int, disk *disksim.Disk, node *core.No
 			return effect.Err
 		}
 	}
-	if _, _, _, err := d.ledger.match(event.Last, revived.bytes, node.Space()); err != nil {
+	if _, _, _, err := d.ledger.match(event.Last, revived.Bytes, node.Space()); err != nil {
 		return fmt.Errorf("with its data log ending at record %d: %w", event.Last, err)
 	}
 	return nil
@@ -121,7 +130,7 @@ func (c *Cluster) checkDataRecovers(index int, disk *disksim.Disk, node *core.No
 func (l *ledger) Executed(core.ClientID, uint64) {}
 
 // Applied implements core.Observer.
-func (l *ledger) Applied(_ core.ClientID, _ uint64, mutation *keyspace.Mutation) { l.add(mutation) }
+func (l *ledger) Applied(_ core.ClientID, _ uint64, mutation *keyspace.Mutation) { l.Add(mutation) }
 
 // Decided implements core.Observer.
 func (l *ledger) Decided(topology.Command, *topology.State, *topology.State) {}

@@ -1,9 +1,7 @@
 package cluster
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core"
@@ -12,13 +10,14 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
-	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
 )
 
-// Invariant: a node that shuts down or whose disk has failed gets out of the way, if what it has
-// heard from its peers shows that it can. No client waits for a failed disk without bound, and a
-// shard that is failing over does not take the others down.
+// Invariant: a node that is shutting down, or whose disk has failed, gives up its roles as the
+// primary, as an in-sync replica and as the raft leader, if its peers' messages show that it can.
+// No client waits for a failed disk without bound. A failover in one shard does not make the other
+// shards refuse commands.
 
 // handoverAccount is the monitor's account of the roles that the node must give up.
 type handoverAccount struct {
@@ -29,8 +28,9 @@ type handoverAccount struct {
 	urged bool
 	// retryAt is when the last handover and the pause after it have certainly ended.
 	retryAt time.Duration
-	// The node has had no reason to hand over up to soundAt, and none to remove a replica up to
-	// keptAt. Both are readings of monitor.ran.
+	// soundAt is the last time at which the node did not have to hand over, and keptAt the last at
+	// which it did not have to remove a replica. Both are readings of monitor.ran. checkHandover
+	// fails if either falls more than half a lease behind.
 	soundAt, keptAt time.Duration
 	// stalled is set if writes have waited since the data log failed at stalledAt, with the commit
 	// position at committed.
@@ -43,9 +43,11 @@ type handoverAccount struct {
 	coveredAt time.Duration
 }
 
-// heardStanding is what a replica has said about itself in an epoch.
+// heardStanding sums up a replica's Standing messages in one epoch. With those, a replica tells its
+// primary how fit it is to take over, or that it wants to leave the in-sync set.
 type heardStanding struct {
-	// unfit is set if it has ever said that it is no ordinary replica.
+	// unfit is set once any such message has arrived. The monitor then no longer expects the
+	// primary to hand over to this replica.
 	unfit bool
 	// leftAt is monitor.ran when it last asked to leave the in-sync set, if leaves is set.
 	leaves bool
@@ -58,15 +60,18 @@ func (m *monitor) recordOperatorCommand(r *request) {
 	a := &m.handover
 	a.urged = a.urged || r.urges
 	if r.name() == "shutdown" && !a.stops {
-		a.stops, a.stopAt = true, m.d.host.Now()
+		a.stops = true
+		a.stopAt = m.d.host.Now()
 	}
 }
 
 func (m *monitor) receiveStanding(message *tap.Message) {
 	s := &m.peer(message.Sender, message.Epoch).standing
-	s.unfit, s.last = true, *message
+	s.unfit = true
+	s.last = *message
 	if message.Code >= tap.Stopping {
-		s.leaves, s.leftAt = true, m.ran
+		s.leaves = true
+		s.leftAt = m.ran
 	}
 }
 
@@ -77,11 +82,12 @@ func (m *monitor) askedToLeave(p *peer) bool {
 
 // mayBeStalled reports whether a failed log can keep the node from storing entries.
 func (m *monitor) mayBeStalled() bool {
-	return m.d.logFailure != nil || m.d.data.failure != nil || m.d.node.DataLog().Repairing()
+	return m.d.nodeLog.failure != nil || m.d.data.failure != nil || m.d.node.DataLog().Repairing()
 }
 
-// checkStanding checks that a replica asks to leave only with a reason, and only once no member can
-// run a release that would close the stream.
+// checkStanding checks a Standing message that the node sends. The node may ask to leave the
+// in-sync set only if it is stopping or its log has failed. It may send the message only once the
+// cluster has enabled labels, because an earlier release closes the stream on receiving it.
 func (m *monitor) checkStanding(message *tap.Message) {
 	switch {
 	case !m.d.node.State().Labeled():
@@ -94,7 +100,8 @@ func (m *monitor) checkStanding(message *tap.Message) {
 // checkHandover is called after each step.
 func (m *monitor) checkHandover(effects []core.Effect) {
 	a, lease := &m.handover, m.options.Lease
-	if m.d.data.failure == nil || !m.d.data.failureReported || !m.knowsLogFailed() || !m.couldHandOver() || m.needsEveryMember() {
+	logFailed := m.d.data.failure != nil && m.d.data.failureReported && m.knowsLogFailed()
+	if !logFailed || !m.couldHandOver() || m.needsEveryMember() {
 		a.soundAt = m.ran
 	} else if m.ran-a.soundAt > lease/2 {
 		m.fail("failed disk", "remains the primary with a failed data log, although a healthy replica is in sync")
@@ -107,7 +114,9 @@ func (m *monitor) checkHandover(effects []core.Effect) {
 	m.checkStalledWrite()
 	m.checkCoverage()
 	for i := range effects {
-		if e := &effects[i]; e.Kind == core.Stop && a.stops && e.Err == nil && !e.Stop.Now && !m.d.node.ScriptSuspended() {
+		e := &effects[i]
+		stopsAsPlanned := e.Kind == core.Stop && a.stops && e.Err == nil && !e.Stop.Now
+		if stopsAsPlanned && !m.d.node.ScriptSuspended() {
 			m.checkStop()
 		}
 	}
@@ -126,11 +135,12 @@ func (m *monitor) decisionTimeout() time.Duration {
 
 func (m *monitor) considersLive(id wire.NodeID) bool { return m.d.node.Health(id) != topology.Failed }
 
-// canDecide reports whether the node must expect a proposal that gives up a role to commit.
+// canDecide reports whether the node has to expect that raft would commit its proposal: a majority
+// of the voters looks alive to it, counting itself only if its node log works.
 func (m *monitor) canDecide() bool {
 	node := m.d.node
 	return node.State().Labeled() && node.BootDurable() && node.State().HasQuorum(func(id wire.NodeID) bool {
-		return m.considersLive(id) && (id != node.ID() || m.d.logFailure == nil)
+		return m.considersLive(id) && (id != node.ID() || m.d.nodeLog.failure == nil)
 	})
 }
 
@@ -138,13 +148,17 @@ func (m *monitor) canDecide() bool {
 // in-sync replica, and is not between two attempts.
 func (m *monitor) couldHandOver() bool {
 	now := &m.now
-	if now.epoch == 0 || !now.repl.Serves() || m.ran < m.handover.retryAt || m.awaitsScript() || m.reconfigured() || !m.canDecide() {
+	if now.epoch == 0 || !now.repl.Serves() {
+		return false
+	}
+	if m.ran < m.handover.retryAt || m.awaitsScript() || m.reconfigured() || !m.canDecide() {
 		return false
 	}
 	return slices.ContainsFunc(now.shard.InSync, func(id wire.NodeID) bool {
 		p := m.peer(id, now.epoch)
-		return p.last.Matched && p.last.Boot == listedBoot(&now.shard, id) && !p.diverged && !p.standing.unfit &&
-			m.d.host.Now()-p.heardAt < m.options.Lease/2 && m.considersLive(id)
+		follows := p.last.Matched && p.last.Boot == facts.ListedBoot(&now.shard, id) && !p.diverged
+		justHeard := m.d.host.Now()-p.heardAt < m.options.Lease/2
+		return follows && !p.standing.unfit && justHeard && m.considersLive(id)
 	})
 }
 
@@ -158,12 +172,16 @@ func (m *monitor) needsEveryMember() bool {
 // keeps asking for it, but has proposed nothing.
 func (m *monitor) keepsLeaver() bool {
 	now := &m.now
-	if now.epoch == 0 || m.primary.proposed || m.handover.stops || m.handsOver() || m.settings.MinInSync > 1 || m.awaitsScript() {
+	if now.epoch == 0 || m.settings.MinInSync > 1 {
+		return false
+	}
+	if m.primary.proposed || m.handover.stops || m.handsOver() || m.awaitsScript() {
 		return false
 	}
 	return slices.ContainsFunc(now.shard.InSync, func(id wire.NodeID) bool {
 		p := m.peer(id, now.epoch)
-		return p.standing.last.Code >= tap.Stopping && p.standing.last.Boot >= p.last.Boot && m.ran-p.standing.leftAt < m.options.Lease/4
+		return p.standing.last.Code >= tap.Stopping && p.standing.last.Boot >= p.last.Boot &&
+			m.ran-p.standing.leftAt < m.options.Lease/4
 	})
 }
 
@@ -180,7 +198,9 @@ func (m *monitor) checkStalledWrite() {
 		})
 	switch committed := node.DataLog().Committed(); {
 	case !waits || !a.stalled || committed != a.committed:
-		a.stalled, a.stalledAt, a.committed = waits && m.knowsLogFailed(), m.ran, committed
+		a.stalled = waits && m.knowsLogFailed()
+		a.stalledAt = m.ran
+		a.committed = committed
 	case m.ran-a.stalledAt > m.decisionTimeout()+m.options.Lease/2:
 		m.fail("stalled write", "has kept a client waiting for its failed data log for %v", m.ran-a.stalledAt)
 	}
@@ -188,7 +208,7 @@ func (m *monitor) checkStalledWrite() {
 
 // checkStop checks a node that stops after SHUTDOWN without NOW.
 func (m *monitor) checkStop() {
-	node, now, waited := m.d.node, &m.now, m.d.host.Now()-m.handover.stopAt
+	node, waited := m.d.node, m.d.host.Now()-m.handover.stopAt
 	if waited >= time.Duration(m.settings.ShutdownTimeout)*time.Second || !m.canDecide() {
 		return
 	}
@@ -196,9 +216,7 @@ func (m *monitor) checkStop() {
 	switch {
 	case m.couldHandOver() && !(m.mayBeStalled() && m.needsEveryMember()):
 		m.fail("planned stop", "stops as the primary, although a healthy replica is in sync")
-	// A takeover that is proposed after the decision to stop resets the count of silent beats.
-	case now.repl != nil && now.term == 0 && slices.Contains(now.shard.InSync, node.ID()) && len(now.shard.InSync) > int(m.settings.MinInSync) &&
-		m.peer(now.shard.Primary, now.shard.Epoch).echoed > 0 && now.repl.Hears() && !m.hit(marks.TakeoverProposed) && m.considersLive(now.shard.Primary):
+	case m.couldLeaveInSyncSet():
 		m.fail("planned stop", "stops while it is in the in-sync set, although its primary is alive")
 	case waited < time.Second && node.Consensus().Role() == consensus.Leader && node.Consensus().Quorum(others):
 		m.fail("planned stop", "stops as the raft leader, although the other voters have a majority")
@@ -209,14 +227,19 @@ func (m *monitor) checkStop() {
 func (m *monitor) checkCoverage() {
 	a, node, clock := &m.handover, m.d.node, m.d.host.Now()
 	state, served := node.State(), a.served
-	if a.served = node.Serving(); a.served {
-		if clock >= a.coveredAt+progressInterval && !slices.ContainsFunc(state.Shards(), func(s topology.Shard) bool { return !m.considersLive(s.Primary) }) {
+	a.served = node.Serving()
+	if a.served {
+		if clock >= a.coveredAt+progressInterval &&
+			!slices.ContainsFunc(state.Shards(), func(s topology.Shard) bool { return !m.considersLive(s.Primary) }) {
 			a.coveredAt = clock
 		}
 		return
 	}
-	if !served || a.coveredAt == 0 || clock >= a.coveredAt+m.decisionTimeout() || node.Joining() || node.View().Outdated ||
-		state.AssignedSlots() < slots.Count || !state.HasQuorum(m.considersLive) {
+	justCovered := served && a.coveredAt > 0 && clock < a.coveredAt+m.decisionTimeout()
+	if !justCovered || node.Joining() || node.View().Outdated {
+		return
+	}
+	if state.AssignedSlots() < slots.Count || !state.HasQuorum(m.considersLive) {
 		return
 	}
 	if !slices.ContainsFunc(state.Shards(), func(s topology.Shard) bool { return !slices.ContainsFunc(s.InSync, m.considersLive) }) {
@@ -224,39 +247,16 @@ func (m *monitor) checkCoverage() {
 	}
 }
 
-// redirectedFor is how long a primary that has handed over must keep redirecting its clients.
-const redirectedFor = 200 * time.Millisecond
-
-// checkDowntime checks the operations since the first SHUTDOWN against Config.LongestWrite. A write
-// may find its primary gone only if the client has sent that node nothing while it redirected.
-func (c *Cluster) checkDowntime() error {
-	if c.Config.LongestWrite == 0 {
-		return nil
+// couldLeaveInSyncSet reports whether the node is an in-sync replica that the set can spare, and
+// whose primary is alive and would remove it on request.
+func (m *monitor) couldLeaveInSyncSet() bool {
+	now := &m.now
+	inSyncReplica := now.repl != nil && now.term == 0 && slices.Contains(now.shard.InSync, m.d.node.ID())
+	if !inSyncReplica || len(now.shard.InSync) <= int(m.settings.MinInSync) {
+		return false
 	}
-	commands, shutdownAt, redirectedAt := c.history.commands, sim.Never, map[int]time.Duration{}
-	for _, op := range c.history.Operations {
-		for ; len(commands) > 0 && commands[0].at <= op.Call; commands = commands[1:] {
-			if strings.EqualFold(commands[0].args[0], "SHUTDOWN") {
-				shutdownAt = commands[0].at
-			}
-		}
-		if shutdownAt == sim.Never {
-			continue
-		}
-		for _, attempt := range op.Attempts {
-			if strings.HasPrefix(attempt.Refusal, "CLUSTERDOWN") {
-				return fmt.Errorf("%q got %q at %v", op.Args, attempt.Refusal, attempt.At)
-			} else if attempt.Harmless {
-				redirectedAt[op.Client] = attempt.At
-			}
-		}
-		switch {
-		case op.readOnly || op.blocking:
-		case op.Outcome == Answered && op.Return-op.Call > c.Config.LongestWrite:
-			return fmt.Errorf("%q, sent at %v, took %v", op.Args, op.Call, op.Return-op.Call)
-		case op.Outcome != Answered && (redirectedAt[op.Client] >= shutdownAt || op.Call < shutdownAt+redirectedFor):
-			return fmt.Errorf("%q, sent at %v, was not answered", op.Args, op.Call)
-		}
-	}
-	return nil
+	// A node may decide to stop and then propose a takeover in the same step. The proposal resets
+	// its count of silent beats, so Hears is true although it has not heard its primary.
+	hearsPrimary := now.repl.Hears() && !m.hit(marks.TakeoverProposed)
+	return m.peer(now.shard.Primary, now.shard.Epoch).echoed > 0 && hearsPrimary && m.considersLive(now.shard.Primary)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
 // Invariants of slot labels:
@@ -19,11 +20,8 @@ import (
 //     deletes keys by the configuration of a later generation than their label's.
 //   - No key outlives its copy: none is left in a slot whose label gets another epoch.
 //   - Two members of a shard have the same labels at the same log position.
-//   - A copy that has left the configuration never returns to it.
 //
 // They need no model of the clients, and fail at the faulty step rather than at a later read.
-
-var allSlots = slots.Range{Last: slots.Count - 1}
 
 // labelCheck is what the check remembers of one boot.
 type labelCheck struct {
@@ -37,7 +35,7 @@ type labelCheck struct {
 	// log the node does not continue.
 	inherited bool
 	// history has the labels of the epochs in which this boot was the primary.
-	history map[shardEpoch][]labelSpan
+	history map[facts.ShardEpoch][]labelSpan
 	// agreed is the last pair of a replica's and its primary's labels that were found equal.
 	agreed [2]keyspace.Labels
 }
@@ -53,17 +51,22 @@ type labelSpan struct {
 func (d *driver) checkLabels() error {
 	l, labels, repl := &d.labels, d.node.Space().Labels(), d.node.Replication()
 	before, continuous := l.labels, l.continuous
-	defer func() { l.offset = len(d.ledger.bytes) }()
-	l.labels, l.continuous = labels, !d.node.Loading() && (repl == nil || !repl.Incomplete())
+	defer func() { l.offset = d.ledger.Len() }()
+	l.labels = labels
+	l.continuous = !d.node.Loading() && (repl == nil || !repl.Incomplete())
 	if !labels.Same(before) && !d.node.Loading() {
 		if continuous && l.inherited {
-			continuous, l.inherited = false, false
+			continuous = false
+			l.inherited = false
 		}
 		if err := d.checkDroppedSlots(); err != nil {
 			return err
 		}
-		// A replica may have had a full sync, and is compared with its primary instead.
-		if state := d.newestState(); continuous && !d.isReplica() && labels.Cluster() == state.Cluster && (before.IsZero() || before.Cluster() == state.Cluster) {
+		state := d.facts.Newest()
+		sameCluster := labels.Cluster() == state.Cluster && (before.IsZero() || before.Cluster() == state.Cluster)
+		// Only a primary's changes are checked here. A replica may have had a full sync, so
+		// compareLabels compares it with its primary instead.
+		if continuous && !d.facts.IsReplica() && sameCluster {
 			if err := d.checkRelabeled(before, labels, state); err != nil {
 				return fmt.Errorf("%s %w", d.host.Name(), err)
 			}
@@ -74,17 +77,17 @@ func (d *driver) checkLabels() error {
 	}
 	self, _ := d.node.State().Node(d.node.ID())
 	switch at := repl.Applied(); {
-	case d.isReplica():
-		return d.compareLabels(shardEpoch{self.Shard, at.Epoch}, at.Number)
+	case d.facts.IsReplica():
+		return d.compareLabels(facts.ShardEpoch{Shard: self.Shard, Epoch: at.Epoch}, at.Number)
 	case repl.PrimaryTerm() > 0 && !d.node.Withholds():
-		l.record(shardEpoch{self.Shard, repl.Epoch()}, repl.End().Number)
+		l.record(facts.ShardEpoch{Shard: self.Shard, Epoch: repl.Epoch()}, repl.End().Number)
 	}
 	return nil
 }
 
 func (d *driver) checkDroppedSlots() error {
 	occupied := d.node.Space().Occupied()
-	for r, label := range d.node.Space().Labels().In(allSlots) {
+	for r, label := range d.node.Space().Labels().In(facts.AllSlots) {
 		if slot, ok := occupied.Next(r.First); ok && slot <= r.Last && label.State == keyspace.Dropped {
 			return fmt.Errorf("%s has keys in slot %d, whose label is %v", d.host.Name(), slot, label)
 		}
@@ -98,9 +101,11 @@ func (d *driver) checkFlushed(slot slots.Slot) error {
 	switch {
 	case d.node.Space().Count(slot) == 0:
 	case label.State == keyspace.Dropped:
-		return fmt.Errorf("%s has dropped slot %d before its keys, so a crash could separate the two", d.host.Name(), slot)
+		return fmt.Errorf("%s has dropped slot %d before its keys, so a crash could separate the two",
+			d.host.Name(), slot)
 	case label.Recoveries+1 < state.Generation && d.node.Replication() == nil:
-		return fmt.Errorf("%s deletes the keys of slot %d, which is %v, under a configuration of generation %d", d.host.Name(), slot, label, state.Generation)
+		return fmt.Errorf("%s deletes the keys of slot %d, which is %v, under a configuration of generation %d",
+			d.host.Name(), slot, label, state.Generation)
 	}
 	return nil
 }
@@ -108,17 +113,20 @@ func (d *driver) checkFlushed(slot slots.Slot) error {
 // checkRelabeled checks the label changes of one step of a primary.
 func (d *driver) checkRelabeled(before, after keyspace.Labels, newest *topology.State) error {
 	own, member := newest.ShardOf(d.node.ID())
-	for changed, now := range after.In(allSlots) {
+	for changed, now := range after.In(facts.AllSlots) {
 		for r, was := range before.In(changed) {
 			ended := was.State != keyspace.Dropped && (now.State == keyspace.Dropped || now.Epoch != was.Epoch)
 			switch {
 			case now == was || now.Recoveries > was.Recoveries:
-			case now.Recoveries < was.Recoveries || now.Epoch.Before(was.Epoch) || now.Epoch == was.Epoch && was.State == keyspace.Dropped:
+			case now.Recoveries < was.Recoveries || now.Epoch.Before(was.Epoch) ||
+				(now.Epoch == was.Epoch && was.State == keyspace.Dropped):
 				return fmt.Errorf("has relabeled slots %v from %v to %v", r, was, now)
 			case ended && member && lists(newest, r, topology.SlotCopy{Shard: own.ID, Epoch: was.Epoch}):
-				return fmt.Errorf("has relabeled slots %v from %v to %v, although version %d lists that copy", r, was, now, newest.Version)
+				return fmt.Errorf("has relabeled slots %v from %v to %v, although version %d lists that copy",
+					r, was, now, newest.Version)
 			// a node that joins may bring keys from its own cluster
-			case now.Epoch != was.Epoch && (was != keyspace.Label{} || !d.cluster.Config.Nodes[d.index].Empty && !d.cluster.leaving[d.index]):
+			case now.Epoch != was.Epoch &&
+				(was != keyspace.Label{} || (!d.cluster.Config.Nodes[d.index].Empty && !d.cluster.leaving[d.index])):
 				if key, found := d.survivor(r); found {
 					return fmt.Errorf("has relabeled slots %v from %v to %v, and kept key %q", r, was, now, key)
 				}
@@ -134,9 +142,9 @@ func (d *driver) survivor(r slots.Range) (key string, found bool) {
 	if slot, ok := occupied.Next(r.First); !ok || slot > r.Last {
 		return "", false
 	}
-	held := d.ledger.at(d.labels.offset).Clone()
+	held := d.ledger.At(d.labels.offset).Clone()
 	keys := slices.Sorted(maps.Keys(held))
-	for mutation := range d.ledger.mutations(d.labels.offset, len(d.ledger.bytes)) {
+	for _, mutation := range d.ledger.Mutations(d.labels.offset, d.ledger.Len()) {
 		held.Apply(mutation)
 		keys = slices.DeleteFunc(keys, func(key string) bool { return held[key] == nil })
 	}
@@ -159,9 +167,9 @@ func lists(state *topology.State, r slots.Range, c topology.SlotCopy) bool {
 }
 
 // record records a primary's labels at the end of its log.
-func (l *labelCheck) record(epoch shardEpoch, end uint64) {
+func (l *labelCheck) record(epoch facts.ShardEpoch, end uint64) {
 	if l.history == nil {
-		l.history = map[shardEpoch][]labelSpan{}
+		l.history = map[facts.ShardEpoch][]labelSpan{}
 	}
 	if spans := l.history[epoch]; len(spans) > 0 && spans[len(spans)-1].labels.Same(l.labels) {
 		spans[len(spans)-1].last = end
@@ -171,7 +179,7 @@ func (l *labelCheck) record(epoch shardEpoch, end uint64) {
 }
 
 // compareLabels compares a replica's labels with those of the primary that wrote its position.
-func (d *driver) compareLabels(epoch shardEpoch, number uint64) error {
+func (d *driver) compareLabels(epoch facts.ShardEpoch, number uint64) error {
 	primary := d.cluster.epochs[epoch]
 	if primary == nil {
 		return nil
@@ -187,63 +195,8 @@ func (d *driver) compareLabels(epoch shardEpoch, number uint64) error {
 	}
 	d.labels.agreed = [2]keyspace.Labels{own, want}
 	if a, b := own.Restore(), want.Restore(); string(a.Value) != string(b.Value) {
-		return fmt.Errorf("at entry %d of epoch %d, %s has the labels (%v), but %s had (%v)", number, epoch.epoch, d.host.Name(), a, primary.host.Name(), b)
-	}
-	return nil
-}
-
-// checkPlacements checks what a committed change has done to the copies of the slots.
-func checkPlacements(change topology.Command, before, after *topology.State) error {
-	if !before.Labeled() {
-		return nil
-	}
-	for a, now := range after.Placements() {
-		for b, was := range before.Placements() {
-			if now != was && a.First <= b.Last && b.First <= a.Last {
-				if err := checkPlacement(change, &was, &now); err != nil {
-					return fmt.Errorf("slot %d: %w", max(a.First, b.First), err)
-				}
-			}
-		}
-	}
-	return checkLateCommits(after)
-}
-
-func checkPlacement(change topology.Command, was, now *topology.Placement) error {
-	for _, c := range [...]topology.SlotCopy{now.Home, now.Incoming} {
-		known := c.Shard.IsZero() || c == was.Home || c == was.Incoming || was.Home == topology.SlotCopy{Epoch: c.Epoch}
-		if !known && c.Epoch.Number <= was.Latest || now.Latest < was.Latest {
-			return fmt.Errorf("%v lists a copy at shard %v under the used epoch %v", change, c.Shard, c.Epoch)
-		}
-	}
-	if now.Home == was.Home || was.Home.Shard.IsZero() {
-		return nil
-	}
-	switch c := change.(type) {
-	case topology.DeleteSlots:
-		return fmt.Errorf("%v makes the keys stale", change)
-	case topology.AddSlots:
-		if was.ReleasedAt > c.Version {
-			return fmt.Errorf("%v makes the keys stale, although their shard has served them since it was asked", change)
-		}
-	}
-	return nil
-}
-
-// checkLateCommits checks that no migration can be committed once its source has restarted, because
-// the source then serves the slots again. Its earlier boot may have proposed the commit.
-func checkLateCommits(state *topology.State) error {
-	for _, m := range state.Migrations() {
-		source, _ := state.Shard(m.Source)
-		target, _ := state.Shard(m.Target)
-		from, _ := state.Node(source.Primary)
-		to, _ := state.Node(target.Primary)
-		if from.Boot == m.SourceBoot {
-			continue
-		}
-		if _, result := state.Apply(topology.CommitMigration{Name: m.Name, Attempt: m.Attempt, TargetBoot: to.Boot}); result.Changed {
-			return fmt.Errorf("migration %v can be committed although its source has restarted", m.Name)
-		}
+		return fmt.Errorf("at entry %d of epoch %d, %s has the labels (%v), but %s had (%v)",
+			number, epoch.Epoch, d.host.Name(), a, primary.host.Name(), b)
 	}
 	return nil
 }

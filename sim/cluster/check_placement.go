@@ -1,76 +1,16 @@
 package cluster
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
-// Invariant: self-repair makes no shard less safe than the policy allows, and forgets only a node
-// that has a namesake and whose shard has enough other copies. Liveness: after the heal, the
-// cluster comes as close to its policy as its healthy nodes allow.
-
-// checkRepair checks a committed change if it is one of self-repair's. It records a forgotten node
-// as leaving.
-func (c *Cluster) checkRepair(change topology.Command, before, after *topology.State) error {
-	batch, _ := change.(topology.Batch)
-	if !batch.Guarded() {
-		return nil
-	}
-	if planned := batch.Commands[0].(topology.ExpectVersion).Version; planned != before.Version {
-		return fmt.Errorf("%v took effect at version %d", change, before.Version)
-	}
-	members := before.Policy().Members
-	for _, was := range before.Shards() {
-		is, _ := after.Shard(was.ID)
-		if before.HasCopies(was.ID) && (len(is.InSync) < min(len(was.InSync), members) || len(domainsOf(before, is.InSync)) < min(len(domainsOf(before, was.InSync)), members)) {
-			return fmt.Errorf("%v leaves shard %v with %d of its %d copies, in the domains %v", change, was.ID, len(is.InSync), len(was.InSync), domainsOf(before, is.InSync))
-		}
-	}
-	switch step := batch.Commands[len(batch.Commands)-1].(type) {
-	case topology.BeginMigration:
-		source, _ := before.Shard(step.Source)
-		if target, _ := before.Shard(step.Target); len(target.InSync) < min(len(source.InSync), members) {
-			return fmt.Errorf("%v moves slots from a shard with %d copies to one with %d", change, len(source.InSync), len(target.InSync))
-		}
-	case topology.Forget:
-		if i := slices.Index(c.ids, step.Node); i >= 0 {
-			c.leaving[i], c.expected = true, nil
-		}
-		shard, _ := before.ShardOf(step.Node)
-		if len(namesakes(before, step.Node)) == 0 {
-			return fmt.Errorf("%v forgets a node that no other has replaced", change)
-		}
-		if before.HasCopies(shard.ID) && (slices.Contains(shard.InSync, step.Node) || len(shard.InSync) < min(members, 2)) {
-			return fmt.Errorf("%v forgets a node that may have the only spare copy: the in-sync set is %v", change, shard.InSync)
-		}
-	}
-	return nil
-}
-
-// domainsOf returns the distinct failure domains of some nodes.
-func domainsOf(state *topology.State, ids []topology.NodeID) (domains []topology.Domain) {
-	for _, id := range ids {
-		if node, _ := state.Node(id); !slices.Contains(domains, node.Domain()) {
-			domains = append(domains, node.Domain())
-		}
-	}
-	return domains
-}
-
-// namesakes returns the other members that announce a node's hostname or, without one, its address.
-func namesakes(state *topology.State, id topology.NodeID) (ids []topology.NodeID) {
-	node, _ := state.Node(id)
-	for _, other := range state.Nodes() {
-		if other.ID != id && cmp.Or(other.Hostname, other.Host) == cmp.Or(node.Hostname, node.Host) {
-			ids = append(ids, other.ID)
-		}
-	}
-	return ids
-}
+// Invariant (liveness): after the heal, the cluster comes as close to its policy as its healthy
+// nodes allow.
 
 // misplacement describes what the healed cluster has yet to do for its policy, or returns "".
 func (c *Cluster) misplacement(e *expectation) string {
@@ -80,15 +20,18 @@ func (c *Cluster) misplacement(e *expectation) string {
 	p := healedPlacement{state: e.state, policy: e.state.Policy(), live: map[topology.NodeID]*driver{}}
 	for i, d := range c.nodes {
 		// A wiped node may have joined again under its new ID, and self-repair then counts on it.
-		id, reborn := c.ids[i], c.healed(i) && c.gone(i) && d != nil && d.node != nil && d.host.Up()
+		id := c.ids[i]
+		reborn := c.healed(i) && c.gone(i) && d.isUp()
 		if reborn {
 			id = d.node.ID()
 		}
-		if _, member := e.state.Node(id); !member || !e.nodes[i] && !reborn {
+		if _, member := e.state.Node(id); !member || (!e.nodes[i] && !reborn) {
 			continue
 		}
-		// What such a node is or can do is not known.
-		if !e.together[i] && (!reborn || d.node.State().Cluster != e.state.Cluster) || c.logFailed(i) || d.data.failure != nil {
+		inCluster := e.together[i] || (reborn && d.node.State().Cluster == e.state.Cluster)
+		// If a member is outside the cluster or has a failed log, the check cannot tell what
+		// self-repair should do with it, and accepts any placement.
+		if !inCluster || c.logFailed(i) || d.data.failure != nil {
 			return ""
 		}
 		p.live[id] = d
@@ -105,8 +48,13 @@ func (c *Cluster) misplacement(e *expectation) string {
 		}
 	}
 	// A migration may never end for lack of bandwidth, or always fail for lack of memory.
-	throttled := slices.ContainsFunc(c.nodes, func(d *driver) bool { return d != nil && d.settings.MoveBandwidth > 0 })
-	if !healthy || throttled || c.Config.MaxMemory > 0 || p.policy.Shards == 0 || len(e.state.OpenSlots()) > 0 || e.state.AssignedSlots() < slots.Count {
+	throttled := slices.ContainsFunc(c.nodes, func(d *driver) bool {
+		return d != nil && d.facts.Settings.MoveBandwidth > 0
+	})
+	if !healthy || throttled || c.Config.MaxMemory > 0 {
+		return ""
+	}
+	if p.policy.Shards == 0 || len(e.state.OpenSlots()) > 0 || e.state.AssignedSlots() < slots.Count {
 		return ""
 	}
 	return p.slots()
@@ -140,11 +88,11 @@ func (p *healedPlacement) voters() string {
 		if p.live[node.ID] == nil {
 			return ""
 		}
-		if p.live[node.ID].settings.Voter {
+		if p.live[node.ID].facts.Settings.Voter {
 			eligible++
 		}
 	}
-	switch excluded := func(id topology.NodeID) bool { return !p.live[id].settings.Voter }; {
+	switch excluded := func(id topology.NodeID) bool { return !p.live[id].facts.Settings.Voter }; {
 	case eligible == 0:
 	case slices.ContainsFunc(voters, excluded):
 		return "sees a voter that has cluster-voter no"
@@ -158,20 +106,22 @@ func (p *healedPlacement) voters() string {
 func (p *healedPlacement) replicas(shard *topology.Shard, primary *driver) string {
 	live, want, active := p.liveOf(shard.Members), p.policy.Members, p.state.HasCopies(shard.ID)
 	for _, id := range shard.Members {
-		if p.live[id] == nil && len(p.liveOf(namesakes(p.state, id))) == 1 && (!active || len(live) >= want) {
+		if p.live[id] == nil && len(p.liveOf(facts.Namesakes(p.state, id))) == 1 && (!active || len(live) >= want) {
 			return fmt.Sprintf("still has node %v, which another has replaced", id)
 		}
 	}
 	if !active {
 		return ""
 	}
-	domains := domainsOf(p.state, live)
+	domains := facts.DomainsOf(p.state, live)
 	for _, spare := range p.spares() {
-		if node, _ := p.state.Node(spare); len(live) < want || len(domains) < want && !slices.Contains(domains, node.Domain()) {
-			return fmt.Sprintf("sees shard %v with %d of %d members, in %v, although %s is a spare", shard.ID, len(live), want, domains, p.live[spare].host.Name())
+		node, _ := p.state.Node(spare)
+		if len(live) < want || (len(domains) < want && !slices.Contains(domains, node.Domain())) {
+			return fmt.Sprintf("sees shard %v with %d of %d members, in %v, although %s is a spare",
+				shard.ID, len(live), want, domains, p.live[spare].host.Name())
 		}
 	}
-	if len(live) > max(want, int(primary.settings.MinInSync), int(primary.settings.MinReplicas)+1) {
+	if len(live) > max(want, int(primary.facts.Settings.MinInSync), int(primary.facts.Settings.MinReplicas)+1) {
 		return fmt.Sprintf("sees shard %v with %d members instead of %d", shard.ID, len(live), want)
 	}
 	return ""
@@ -189,9 +139,10 @@ func (p *healedPlacement) slots() string {
 		}
 		shares = append(shares, p.state.SlotsOf(shard.ID).Len())
 	}
-	if len(shares) > p.policy.Shards || len(shares) < p.policy.Shards && len(p.spares()) >= p.policy.Members ||
+	if len(shares) > p.policy.Shards || (len(shares) < p.policy.Shards && len(p.spares()) >= p.policy.Members) ||
 		50*(slices.Max(shares)-slices.Min(shares)) > slots.Count/len(shares) {
-		return fmt.Sprintf("sees shards with %v slots and %d spares, but the cluster asks for %d shards of %d", shares, len(p.spares()), p.policy.Shards, p.policy.Members)
+		return fmt.Sprintf("sees shards with %v slots and %d spares, but the cluster asks for %d shards of %d",
+			shares, len(p.spares()), p.policy.Shards, p.policy.Members)
 	}
 	return ""
 }

@@ -16,7 +16,9 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // Invariant: whatever a node tells a client or a peer is true at that moment.
@@ -47,8 +49,8 @@ type monitor struct {
 	changes  int
 	options  replication.Options
 	raft     consensus.Config
-	// ran is how long the node has run up to steppedAt, and lastStep what the current step has
-	// added to that. A pause counts as one beat, as it does for the node.
+	// ran is how long the node has run up to its latest step, at steppedAt. lastStep is what that
+	// step added. It is at most one beat, because the node too counts a pause as a single beat.
 	ran, lastStep, steppedAt time.Duration
 
 	streams map[core.StreamID]*tappedStream
@@ -73,9 +75,8 @@ type monitor struct {
 	handover   handoverAccount
 	floor      floorAccount
 	readiness  readinessAccount
-	// unsent are the published messages that the node may still hold.
-	unsent []*singleCommand
-	// forwards is set once the node log has failed.
+	// forwards is set once the node log has failed. From then on the node may send its proposals
+	// through a peer, and checkProposals cannot see whether one is pending.
 	forwards bool
 }
 
@@ -92,15 +93,14 @@ type member struct {
 	incomplete, takesOver bool
 }
 
-// peer is what a node has received from another member of its shard in one epoch. The node may have
-// dropped some of it, so each field errs on the side that fails no check.
+// peer is what a node has received from another member of its shard in one epoch. The monitor sees
+// every message that arrives, but the node may have dropped some. Each field is therefore a bound
+// that holds in either case.
 type peer struct {
 	id    wire.NodeID
 	epoch uint64
 	// stamp is the highest stamp received, and stampAt when it first arrived.
 	stamp, stampAt time.Duration
-	// ranAt is monitor.ran when the last message arrived.
-	ranAt time.Duration
 	fromReplica
 	fromPrimary
 	standing heardStanding
@@ -123,7 +123,7 @@ var watchedMarks = [...]marks.Mark{
 // newMonitor returns the monitor of a node that is about to be created with these options.
 func newMonitor(d *driver, options *core.Options) *monitor {
 	return &monitor{
-		d: d, settings: &d.settings, options: options.Replication, raft: options.Consensus,
+		d: d, settings: &d.facts.Settings, options: options.Replication, raft: options.Consensus,
 		streams: map[core.StreamID]*tappedStream{}, history: &shardHistory{},
 	}
 }
@@ -158,7 +158,8 @@ func (m *monitor) beginStep(event core.Event) {
 	if m == nil {
 		return
 	}
-	m.received, m.sent = m.received[:0], m.sent[:0]
+	m.received = m.received[:0]
+	m.sent = m.sent[:0]
 	for i, mark := range watchedMarks {
 		m.hits[i] = m.d.cluster.marks.Hits(mark)
 	}
@@ -167,7 +168,8 @@ func (m *monitor) beginStep(event core.Event) {
 	m.replica.flushed = 0
 	now := m.d.host.Now()
 	m.lastStep = min(now-m.steppedAt, m.options.Lease/beatsPerLease)
-	m.ran, m.steppedAt = m.ran+m.lastStep, now
+	m.ran += m.lastStep
+	m.steppedAt = now
 	switch e := event.(type) {
 	case *core.StreamData:
 		m.received = m.stream(e.Stream).in.Feed(m.received, e.Bytes)
@@ -185,10 +187,14 @@ func (m *monitor) beginStep(event core.Event) {
 		}
 	case *core.ClientOpened:
 		m.clients.open(e.Client)
+		if e.Session != "" { // its input begins at another node
+			m.clients.close(e.Client)
+		}
 	case *core.ClientClosed:
 		m.clients.close(e.Client)
 	case *core.DiscardedSaved:
-		m.replica.saved, m.replica.savedAt = !e.Failed, m.writes.last.count
+		m.replica.saved = !e.Failed
+		m.replica.savedAt = m.writes.last.count
 	default:
 		m.diskEvent(event)
 	}
@@ -212,7 +218,7 @@ func (m *monitor) awaitsScript() bool {
 	}
 	own, _ := node.State().ShardOf(node.ID())
 	repl := node.Replication()
-	return repl == nil || repl.PrimaryTerm() > 0 && (repl.Shard().ID != own.ID || repl.Shard().Epoch != own.Epoch)
+	return repl == nil || (repl.PrimaryTerm() > 0 && (repl.Shard().ID != own.ID || repl.Shard().Epoch != own.Epoch))
 }
 
 // receive records a message. Unless handled is set, the node may drop it.
@@ -226,7 +232,6 @@ func (m *monitor) receive(message *tap.Message, handled bool) {
 		return
 	}
 	p := m.peer(message.Sender, message.Epoch)
-	p.ranAt = m.ran
 	if message.Kind == tap.State || message.Kind == tap.Synced {
 		m.receiveFromReplica(p, message, handled && message.Epoch == m.now.shard.Epoch)
 	} else {
@@ -245,9 +250,10 @@ func (m *monitor) receiveBusy(datagram []byte) {
 		return
 	}
 	p := m.peer(envelope.Sender, m.now.shard.Epoch)
-	m.replica.quiet, p.ranAt = 0, m.ran
-	if listedBoot(&m.now.shard, envelope.Sender) == envelope.Boot && !m.now.takesOver {
-		p.busyAt, p.busy = m.d.host.Now(), true
+	m.replica.quiet = 0
+	if facts.ListedBoot(&m.now.shard, envelope.Sender) == envelope.Boot && !m.now.takesOver {
+		p.busyAt = m.d.host.Now()
+		p.busy = true
 	}
 }
 
@@ -293,7 +299,6 @@ func (m *monitor) endStep(effects []core.Effect) {
 	m.checkReadiness()
 	m.checkProposals()
 	m.checkTimeouts()
-	m.trackMessages()
 	m.checkProgress()
 	m.before = m.now
 }
@@ -306,7 +311,8 @@ func (m *monitor) checkEffect(effect *core.Effect) {
 		m.clients.close(effect.Client)
 	case core.OpenStream:
 		c := m.d.cluster
-		if i := slices.IndexFunc(c.hosts, func(h *sim.Host) bool { return h.Address() == effect.To.Addr() }); i >= 0 {
+		i := slices.IndexFunc(c.hosts, func(h *sim.Host) bool { return h.Address() == route(effect.To).Addr() })
+		if i >= 0 {
 			m.stream(effect.Stream).to = c.ids[i]
 		}
 	case core.SendStream:
@@ -324,7 +330,8 @@ func (m *monitor) checkEffect(effect *core.Effect) {
 const frameSlack = wire.Overhead + 128
 
 func (m *monitor) checkSent(s *tappedStream, frame []byte) {
-	if limit := points.Scale(m.d.cluster.Config.Scale).Of(wire.MaxFrame) + frameSlack; wire.KindOf(frame) == wire.KindReplication && len(frame) > limit {
+	limit := points.Scale(m.d.cluster.Config.Scale).Of(wire.MaxFrame) + frameSlack
+	if wire.KindOf(frame) == wire.KindReplication && len(frame) > limit {
 		m.fail("message size", "sent a replica %d bytes in one message, but the bus takes only %d", len(frame), limit)
 	}
 	first := len(m.sent)
@@ -355,11 +362,17 @@ func (m *monitor) updateMember() {
 	if repl == nil {
 		return
 	}
-	if now.shard = *repl.Shard(); m.reconfigured() {
-		m.history = m.d.cluster.promises.historyOf(node.State(), now.shard.ID)
+	now.shard = *repl.Shard()
+	if m.reconfigured() {
+		m.history = m.d.cluster.historyOf(node.State(), now.shard.ID)
 	}
-	now.term, now.epoch, now.applied, now.end = repl.PrimaryTerm(), repl.Epoch(), repl.Applied(), repl.End()
-	now.committed, now.incomplete, now.takesOver = repl.Committed(), repl.Incomplete(), repl.TakesOver()
+	now.term = repl.PrimaryTerm()
+	now.epoch = repl.Epoch()
+	now.applied = repl.Applied()
+	now.end = repl.End()
+	now.committed = repl.Committed()
+	now.incomplete = repl.Incomplete()
+	now.takesOver = repl.TakesOver()
 	if now.repl != repl {
 		now.repl = repl
 		m.beginReplication()
@@ -372,36 +385,72 @@ func (m *monitor) updateMember() {
 // reconfigured reports whether the node's shard has changed in this step.
 func (m *monitor) reconfigured() bool {
 	now, before := &m.now.shard, &m.before.shard
-	return now.ID != before.ID || now.Epoch != before.Epoch || now.Revision != before.Revision || len(now.Members) != len(before.Members)
+	return now.ID != before.ID || now.Epoch != before.Epoch || now.Revision != before.Revision ||
+		len(now.Members) != len(before.Members)
 }
 
 // trusted reports whether the positions in the shard's log are comparable. They are not once a disk
-// of that shard has lost synced records, because a member may then reuse an epoch or deny what it
-// acknowledged.
+// of that shard may have lost synced records, because a member may then reuse an epoch or deny what
+// it acknowledged.
 func (m *monitor) trusted() bool {
 	c := m.d.cluster
-	if !m.history.damaged {
-		m.history.damaged = c.diskDamaged(m.d.index) || c.lostSyncedIn(&m.now.shard)
+	if c.oracle.Outside() != "" && m.now.repl != nil && !m.history.damaged && m.hasDamagedMember() {
+		m.distrust("a member's disk lost synced data")
 	}
-	return !m.history.damaged
+	here := c.nodeCase(m.d.index)
+	here.Shard = m.now.shard.ID
+	return !c.oracle.Excuses(spec.LogPositions, here)
 }
 
-// writeTime says when a mutation was applied, in terms of each log that must come to hold it.
+// hasDamagedMember reports whether a loss of synced records concerns the node's shard. A disk that
+// has lied or rotted concerns all shards, because a voter may have forgotten a configuration.
+func (m *monitor) hasDamagedMember() bool {
+	c := m.d.cluster
+	if c.diskDamaged(m.d.index) {
+		return true
+	}
+	if !c.oracle.Holds(spec.LostRecords, spec.Case{To: c.World.Now()}) {
+		return false
+	}
+	for i, id := range c.ids {
+		if slices.Contains(m.now.shard.Members, id) && c.lostSynced(i) {
+			return true
+		}
+	}
+	return c.hasFault(sim.FaultDiskBitRot, sim.FaultDiskLyingSync)
+}
+
+// distrust records that the positions in the shard's log are no longer comparable.
+func (m *monitor) distrust(reason string) {
+	m.history.damaged = true
+	m.d.cluster.distrust(m.now.shard.ID, reason)
+}
+
+func (c *Cluster) distrust(shard topology.ShardID, reason string) {
+	c.oracle.Grant(&spec.Excuse{
+		Ground: spec.LostHistory, Reason: reason, Shard: shard, From: c.World.Now(), To: sim.Never,
+	})
+}
+
+// writeTime locates a mutation in the data log and in the shard's log, so that a check can tell
+// whether the mutation is synced and whether it is committed.
 type writeTime struct {
 	// count numbers the boot's mutations from 1. It is 0 for no mutation.
 	count uint64
-	// record is the earliest record of the data log that can hold the mutation, unless the log has
-	// had more than gaps gaps since. It is 0 if the node did not log the mutation as its own.
+	// record is the earliest record of the data log that can hold the mutation. It is 0 on a
+	// replica, and if the log is off. gaps is the log's number of gaps at that time: each later gap
+	// renumbers the records, and makes record meaningless.
 	record uint64
 	gaps   int
-	// entry lies in the replication entry that holds the mutation. It is zero unless the node made
-	// that entry, in the given primary term.
+	// entry is a position within the entry that replicates the mutation, and term is the primary
+	// term in which the node wrote that entry. Both are zero if it wrote none, as on a replica.
 	entry replication.Position
 	term  uint64
 	// moved is set if the mutation belongs to a transfer of keys, and expired if it removes what
 	// has expired.
 	moved, expired bool
-	// arrived is set if the key is as a transfer left it, except for fields that have expired.
+	// arrived is set if a transfer made the key's last change, not counting the removal of expired
+	// fields.
 	arrived bool
 }
 
@@ -436,7 +485,8 @@ func (w *writeTimes) of(slot slots.Slot, key string) writeTime {
 
 func (w *writeTimes) add(mutation *keyspace.Mutation, at writeTime) {
 	if w.keys == nil {
-		w.keys, w.flushed = map[string]*writeTime{}, map[slots.Slot]writeTime{}
+		w.keys = map[string]*writeTime{}
+		w.flushed = map[slots.Slot]writeTime{}
 	}
 	w.last = at
 	switch mutation.Kind {
@@ -470,10 +520,12 @@ func (m *monitor) applied(client core.ClientID, ordinal uint64, mutation *keyspa
 	repl := node.Replication()
 	own := repl == nil || repl.PrimaryTerm() > 0
 	if own && m.logOpen() {
-		at.record, at.gaps = m.disk.log.Written.Record+1, m.disk.log.Gaps
+		at.record = m.disk.log.Written.Record + 1
+		at.gaps = m.disk.log.Gaps
 	}
 	if repl != nil && repl.Epoch() > 0 {
-		at.entry, at.term = replication.Position{Epoch: repl.Epoch(), Number: repl.End().Number + 1}, repl.PrimaryTerm()
+		at.entry = replication.Position{Epoch: repl.Epoch(), Number: repl.End().Number + 1}
+		at.term = repl.PrimaryTerm()
 	}
 	if mutation.Kind == keyspace.Delete || mutation.Kind == keyspace.Remove {
 		value, _ := node.Space().Peek(mutation.Slot, mutation.Key)
@@ -482,13 +534,15 @@ func (m *monitor) applied(client core.ClientID, ordinal uint64, mutation *keyspa
 	if ordinal == 0 {
 		m.countFlushed(mutation)
 	}
-	at.arrived = at.moved || mutation.Kind == keyspace.Remove && at.expired && m.writes.of(mutation.Slot, string(mutation.Key)).arrived
+	at.arrived = at.moved ||
+		(mutation.Kind == keyspace.Remove && at.expired && m.writes.of(mutation.Slot, string(mutation.Key)).arrived)
 	if own && m.d.cluster.reconfigures() {
 		m.checkMigratingSlot(ordinal > 0, mutation, at)
 	}
 	m.writes.add(mutation, at)
 	m.disk.uncompared += int64(len(mutation.Value)) + mutationWeight
 	if r := m.clients.request(client, ordinal); r != nil && !node.ScriptSuspended() {
-		r.shows, r.wrote = at, r.wrote || !at.expired
+		r.shows = at
+		r.wrote = r.wrote || !at.expired
 	}
 }

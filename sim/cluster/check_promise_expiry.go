@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/slots"
@@ -12,17 +13,17 @@ import (
 )
 
 // Invariant: when a primary reports a key as expired and keeps it, the expiry floor covers the key,
-// and the reply waits for the floor like for a write. The floor stays until nothing under it is
-// left, and no key under it goes to another shard.
+// and the reply waits for the floor as it would for a write. The floor stays until no key under it
+// is left, and no such key goes to another shard. No key expires while it is handed over.
 //
-// check_expiry.go judges what clients see, which takes a clock that is behind and a read at the
-// right time. These checks need neither.
+// internal/check/history/expiry.go checks the same from the clients' side. It fires only if a
+// node's clock is behind and a client reads the key at the right time. These checks need neither.
 
 // floorAccount is the monitor's account of the expiry floor.
 type floorAccount struct {
 	// floor and earlier are the node's floor after this step and after the previous one.
 	floor, earlier int64
-	// raised is the last write that has raised the floor, from below.
+	// raised locates the last write that raised the floor, and below is the floor before it.
 	raised writeTime
 	below  int64
 	// idle has, for each open slot, the floor when the node last had no keys of it in transit.
@@ -50,15 +51,19 @@ func (m *monitor) recordHiding(r *request, client core.ClientID, ordinal uint64)
 func (m *monitor) checkFloor() {
 	a, node := &m.floor, m.d.node
 	before, hiding := a.floor, a.hiding
-	a.earlier, a.floor, a.hiding = before, node.Space().Floor(), hiding[:0]
+	a.earlier = before
+	a.floor = node.Space().Floor()
+	a.hiding = hiding[:0]
 	if node.Loading() {
 		a.floor = 0
 	}
-	if a.floor == before && len(hiding) == 0 || m.now.term != m.before.term || m.d.isReplica() || !node.State().Labeled() {
+	unchanged := a.floor == before && len(hiding) == 0
+	if unchanged || m.now.term != m.before.term || m.d.facts.IsReplica() || !node.State().Labeled() {
 		return
 	}
 	if a.floor > before {
-		a.raised, a.below = m.firstWriteOfStep(), before
+		a.raised = m.firstWriteOfStep()
+		a.below = before
 	}
 	if a.floor < before && node.Space().MayHaveExpired(before) {
 		m.fail("expiry floor", "lowered its expiry floor from %d to %d, but still has a key under it", before, a.floor)
@@ -69,8 +74,10 @@ func (m *monitor) checkFloor() {
 			continue
 		}
 		for _, key := range r.keys {
-			if value, _ := node.Space().Peek(r.slot, []byte(key)); value.Expired(node.Wall()) && m.writes.of(r.slot, key).count <= r.shows.count {
-				if r.revivable = r.revivable || !value.Expired(a.floor); !value.Expired(a.below) {
+			value, _ := node.Space().Peek(r.slot, []byte(key))
+			if value.Expired(node.Wall()) && m.writes.of(r.slot, key).count <= r.shows.count {
+				r.revivable = r.revivable || !value.Expired(a.floor)
+				if !value.Expired(a.below) {
 					r.hidden = a.raised
 				}
 			}
@@ -78,15 +85,19 @@ func (m *monitor) checkFloor() {
 	}
 }
 
-// firstWriteOfStep returns the earliest time of a mutation in this step that no observer sees.
+// firstWriteOfStep returns a lower bound for where this step has logged a change that core.Observer
+// does not report, such as one of the expiry floor or of the function libraries.
 func (m *monitor) firstWriteOfStep() writeTime {
 	at := writeTime{count: m.writes.last.count}
 	if m.logOpen() {
-		at.record, at.gaps = m.disk.log.Written.Record+1, m.disk.log.Gaps
+		at.record = m.disk.log.Written.Record + 1
+		at.gaps = m.disk.log.Gaps
 	}
 	if m.before.epoch > 0 && m.before.epoch == m.now.epoch {
-		// The log may end in an earlier epoch, because a bumped one begins without an entry.
-		at.entry, at.term = replication.Position{Epoch: m.now.epoch, Number: m.before.end.Number + 1}, m.now.term
+		// The epoch is the node's own, and not that of the log's end: after CLUSTER BUMPEPOCH, the
+		// log ends in the earlier epoch until the next write.
+		at.entry = replication.Position{Epoch: m.now.epoch, Number: m.before.end.Number + 1}
+		at.term = m.now.term
 	}
 	return at
 }
@@ -94,7 +105,8 @@ func (m *monitor) firstWriteOfStep() writeTime {
 // checkHidden checks the reply to a command that has only hidden an expired key.
 func (m *monitor) checkHidden(r *request) {
 	if r.revivable {
-		m.fail("expiry floor", "answered %s %q as expired, but neither deleted the key nor raised the expiry floor", r.name(), r.keys)
+		m.fail("expiry floor", "answered %s %q as expired, but neither deleted the key nor raised the expiry floor",
+			r.name(), r.keys)
 	}
 	if r.hidden.count > 0 {
 		m.checkShown(&request{spec: r.spec, keys: r.keys, shows: r.hidden})
@@ -134,7 +146,16 @@ func (m *monitor) checkSlotSwept(slot slots.Slot, floor int64) {
 	space := m.d.node.Space()
 	for key := range space.Keys(slot, math.MaxInt) {
 		if value, _ := space.Peek(slot, key); value.AnyExpired(floor) && !m.writes.of(slot, string(key)).arrived {
-			m.fail("expiry floor", "hands over slot %d, whose key %q it has reported as expired but not deleted", slot, key)
+			m.fail("expiry floor", "hands over slot %d, whose key %q it has reported as expired but not deleted",
+				slot, key)
 		}
+	}
+}
+
+// checkPinned checks that a source lets no key expire that its target may already own. Eviction may
+// still take such a key.
+func (m *monitor) checkPinned(mutation *keyspace.Mutation, at writeTime) {
+	if at.expired && !at.moved && m.settings.MaxMemory == 0 && m.mayHaveLeft(mutation.Slot, true) {
+		m.fail("expiry floor", "lets the key %q expire, although its migration can commit at any moment", mutation.Key)
 	}
 }

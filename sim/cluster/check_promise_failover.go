@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim/cluster/internal/ancestry"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
 // Invariant: a member has every committed entry when it joins the in-sync set or becomes the
@@ -23,8 +23,9 @@ type promiseAccounts struct {
 	acknowledged []acknowledgement
 	// ready has the attempts at atomic migrations whose target has said that it has all keys.
 	ready     []readyAttempt
-	progress  progressAccount
 	proposals proposalAccount
+	// nextProgress is when checkProgress looks at the nodes again.
+	nextProgress time.Duration
 }
 
 func newPromiseAccounts(nodes int) promiseAccounts {
@@ -53,13 +54,18 @@ type shardHistory struct {
 	moves   []slotMove
 }
 
-func (a *promiseAccounts) historyOf(state *topology.State, shard topology.ShardID) *shardHistory {
-	name := historyName{shard, state.Generation}
-	if a.histories[name] == nil {
-		// after a recovery, the members start from logs of which the account knows nothing
-		a.histories[name] = &shardHistory{damaged: a.histories[historyName{shard, state.Generation - 1}] != nil}
+// historyOf returns the account of a shard's log in a configuration's generation.
+func (c *Cluster) historyOf(state *topology.State, shard topology.ShardID) *shardHistory {
+	histories, name := c.promises.histories, historyName{shard, state.Generation}
+	if histories[name] == nil {
+		histories[name] = &shardHistory{}
+		// The shard has lived through `embernode recover`. Its members keep their logs, but the
+		// account of the new generation starts empty, so it cannot compare their positions.
+		if histories[historyName{shard, state.Generation - 1}] != nil {
+			c.distrust(shard, "embernode recover")
+		}
 	}
-	return a.histories[name]
+	return histories[name]
 }
 
 // restartAccount is the account of a primary that has restarted and needs a new epoch.
@@ -67,10 +73,12 @@ type restartAccount struct {
 	// began is when replication began, and members were the shard's members then.
 	began   time.Duration
 	members []wire.NodeID
-	// asked is set once the node has waited long enough for a primary with an intact log.
+	// asked is set once a restarted primary may continue with its own log: each live member has
+	// answered it, or it has waited for intactWait leases, or an operator has sent TAKEOVER.
 	asked bool
-	// longest is a log that the node knew of at each choice of a primary that may still commit, if
-	// chose is set.
+	// chose is set while a choice of the longest log that this node proposed may still commit.
+	// longest is a position that the winner's log must reach. If the node has made several choices,
+	// it is the lowest of theirs, because any of them may commit.
 	chose   bool
 	longest replication.Position
 }
@@ -89,43 +97,53 @@ func (m *monitor) checkRestartedPrimary() {
 	awaited := func(id wire.NodeID) bool {
 		return unheard(id) && node.Health(id) != topology.Failed && slices.Contains(now.shard.Members, id)
 	}
-	a.asked = a.asked || m.replica.forced || m.d.host.Now() >= a.began+intactWait*m.options.Lease || !slices.ContainsFunc(a.members, awaited)
-	if before := &m.before; now.end.Epoch == 0 && before.end.Epoch > 0 && before.shard.ID == now.shard.ID && !m.replica.forced {
-		m.fail("epoch", "changed its data in the epoch of an earlier boot, and so gave up its position %v in the shard's log", before.end)
+	a.asked = a.asked || m.replica.forced || m.d.host.Now() >= a.began+intactWait*m.options.Lease ||
+		!slices.ContainsFunc(a.members, awaited)
+	before := &m.before
+	if now.end.Epoch == 0 && before.end.Epoch > 0 && before.shard.ID == now.shard.ID && !m.replica.forced {
+		m.fail("epoch", "changed its data in the epoch of an earlier boot, and so gave up its position %v in the shard's log",
+			before.end)
 	}
 	if m.reconfigured() {
-		// The member with that log may have left. A choice can commit until the epoch or the
-		// revision changes, even if the node has made a better one since.
+		// The shard has changed, and the member with the longest log may have left it, so longest
+		// no longer binds the winner. An earlier choice can still commit until the epoch or the
+		// revision changes.
 		pending := a.chose && m.before.shard.Epoch == now.shard.Epoch && m.before.shard.Revision == now.shard.Revision
-		a.chose, a.longest = pending || m.hit(marks.LongestLogChosen), replication.Position{}
+		a.chose = pending || m.hit(marks.LongestLogChosen)
+		a.longest = replication.Position{}
 		return
 	}
 	if !m.hit(marks.LongestLogChosen) {
 		return
 	}
-	// the longest of the logs that it has certainly seen, and whether it may have seen a real one
+	// longest is the longest log that the node has certainly heard of. sawLog is set if it may have
+	// heard of any position that is not just that of a dump.
 	var longest replication.Position
 	sawLog := false
 	if !now.incomplete {
-		longest, sawLog = m.d.orDump(now.end), now.end.Epoch > 0
+		longest = m.d.orDump(now.end)
+		sawLog = now.end.Epoch > 0
 	}
 	for _, id := range now.shard.Members {
 		p := m.peer(id, now.shard.Epoch)
-		if shorter(longest, p.last.End) {
+		if facts.Precedes(longest, p.last.End) {
 			longest = p.last.End
 		}
 		sawLog = sawLog || p.hasLog
-		if boot := listedBoot(&now.shard, id); p.last.Boot > 0 && boot > 0 && p.last.Since <= boot {
+		if boot := facts.ListedBoot(&now.shard, id); p.last.Boot > 0 && boot > 0 && p.last.Since <= boot {
 			m.fail("promotion", "chose the longest log, although the in-sync replica %s has lost nothing", m.nameOf(id))
 		}
 	}
-	if !a.chose || shorter(longest, a.longest) {
-		a.chose, a.longest = true, longest
+	if !a.chose || facts.Precedes(longest, a.longest) {
+		a.chose = true
+		a.longest = longest
 	}
-	restored := node.Boot() >= listedBoot(&now.shard, node.ID())+restoredGap
+	restored := node.Boot() >= facts.ListedBoot(&now.shard, node.ID())+restoredGap
 	for _, id := range now.shard.Members {
-		if !m.replica.forced && (awaited(id) || unheard(id) && (slices.Contains(now.shard.InSync, id) || !sawLog || restored)) {
-			m.fail("promotion", "chose the longest log without having heard %s, which may have a longer one", m.nameOf(id))
+		mustHear := slices.Contains(now.shard.InSync, id) || !sawLog || restored
+		if !m.replica.forced && (awaited(id) || (unheard(id) && mustHear)) {
+			m.fail("promotion", "chose the longest log without having heard %s, which may have a longer one",
+				m.nameOf(id))
 		}
 	}
 }
@@ -134,26 +152,31 @@ func (m *monitor) checkRestartedPrimary() {
 func (c *Cluster) checkDecided(change topology.Command, before, after *topology.State) {
 	for _, shard := range after.Shards() {
 		was, _ := before.Shard(shard.ID)
-		if shard.Revision == 0 || shard.Revision == was.Revision && shard.Epoch == was.Epoch {
+		if shard.Revision == 0 || (shard.Revision == was.Revision && shard.Epoch == was.Epoch) {
 			continue
 		}
-		h := c.promises.historyOf(after, shard.ID)
+		h := c.historyOf(after, shard.ID)
 		h.newest = shard
 		reconfigure, ok := change.(topology.Reconfigure)
-		promoted := listedBoot(&shard, shard.Primary) != listedBoot(&was, was.Primary) || shard.Primary != was.Primary
+		promoted := facts.ListedBoot(&shard, shard.Primary) != facts.ListedBoot(&was, was.Primary) ||
+			shard.Primary != was.Primary
 		if promoted && ok && was.Revision > 0 {
 			c.checkPromoted(&reconfigure, &was, h)
 		}
-		// A sole member acknowledges writes that a failure of its data log may lose.
+		// After this promotion the shard may lack committed entries, so the account starts again.
+		// That is so if the promotion is unclean or is not a Reconfigure, or if the in-sync set had
+		// one member, which acknowledges writes that a failure of its data log may lose.
 		if promoted && (!ok || reconfigure.Unclean || len(was.InSync) == 1) {
-			h.committed, h.lossEpoch = replication.Position{}, shard.Epoch
+			h.committed = replication.Position{}
+			h.lossEpoch = shard.Epoch
 		}
 		for _, id := range shard.InSync {
-			m := c.monitorOf(id, listedBoot(&shard, id))
+			m := c.monitorOf(id, facts.ListedBoot(&shard, id))
 			joins := !slices.Contains(was.InSync, id) && id != shard.Primary
 			switch {
-			case m == nil || m.history != h || !m.trusted() || !joins && !(promoted && id == shard.Primary):
-			case m.now.incomplete && joins || !h.Contains(m.now.end, h.committed):
+			case m == nil || m.history != h || !m.trusted():
+			case !joins && !(promoted && id == shard.Primary):
+			case (m.now.incomplete && joins) || !h.Contains(m.now.end, h.committed):
 				m.fail("promotion", "joined the in-sync set or became the primary in epoch %d, but its log ends at %v and lacks the committed entry %v", shard.Epoch, m.now.end, h.committed)
 			case joins && !m.fullSyncOnDisk():
 				m.fail("stored entry", "joined the in-sync set before its full sync was on its disk")
@@ -161,31 +184,6 @@ func (c *Cluster) checkDecided(change topology.Command, before, after *topology.
 		}
 	}
 	c.checkMigrationDecided(change, before)
-}
-
-// checkReconfigure checks a change of a shard's primary or in-sync set that has taken effect, or
-// would if it committed late.
-func checkReconfigure(change *topology.Reconfigure, before, after *topology.State) error {
-	was, _ := before.Shard(change.Shard)
-	is, _ := after.Shard(change.Shard)
-	if was.Revision != change.Revision || was.Epoch != change.Epoch || is.Revision <= was.Revision {
-		return fmt.Errorf("%v took effect at epoch %d and revision %d, and gave revision %d", change, was.Epoch, was.Revision, is.Revision)
-	}
-	promotes := is.Primary != was.Primary || listedBoot(&is, is.Primary) != listedBoot(&was, was.Primary)
-	if promotes && is.Epoch <= was.Epoch {
-		return fmt.Errorf("%v gives the epoch %d to a second primary or boot", change, is.Epoch)
-	}
-	for _, listed := range change.InSync {
-		known, inSync := was.InSyncReplica(listed.Node)
-		switch node, _ := before.Node(listed.Node); {
-		case inSync && known == listed:
-		case node.Shard != was.ID || node.Boot > listed.Boot:
-			return fmt.Errorf("%v lists a node that has left the shard or has restarted", change)
-		case promotes && !change.Unclean && (!inSync || listed.Node != is.Primary || known.Boot < change.Since && len(was.InSync) > 1):
-			return fmt.Errorf("%v promotes or adds a member that may lack committed entries", change)
-		}
-	}
-	return nil
 }
 
 // monitorOf returns the monitor of a boot of a replicating node, or nil if that boot has ended.
@@ -199,14 +197,17 @@ func (c *Cluster) monitorOf(id wire.NodeID, boot uint64) *monitor {
 // checkPromoted checks the grounds on which a change gives a shard a new primary, or a new boot of
 // the same one.
 func (c *Cluster) checkPromoted(change *topology.Reconfigure, was *topology.Shard, h *shardHistory) {
-	at := slices.IndexFunc(change.InSync, func(listed topology.InSyncReplica) bool { return listed.Node == change.Primary })
+	at := slices.IndexFunc(change.InSync, func(listed topology.InSyncReplica) bool {
+		return listed.Node == change.Primary
+	})
 	m := c.monitorOf(change.Primary, change.InSync[at].Boot)
 	if m == nil || m.history != h {
 		return
 	}
 	if !change.Unclean {
-		if listed := listedBoot(was, change.Primary); change.Since > listed {
-			m.fail("promotion", "continues as the primary as if nothing were lost, although it may have lost entries since boot %d", listed)
+		if listed := facts.ListedBoot(was, change.Primary); change.Since > listed {
+			m.fail("promotion", "continues as the primary as if nothing were lost, although it may have lost entries since boot %d",
+				listed)
 		} else if change.Primary == was.Primary && !m.primary.restart.asked {
 			m.fail("promotion", "continues as the primary after a restart without having asked its replicas where their logs end")
 		}
@@ -216,7 +217,9 @@ func (c *Cluster) checkPromoted(change *topology.Reconfigure, was *topology.Shar
 	if old == nil || old.monitor.now.epoch > 0 || m.replica.forced {
 		return
 	}
-	if a := &old.monitor.primary.restart; a.chose && a.longest.Epoch > 0 && shorter(m.d.orDump(m.now.end), a.longest) {
-		m.fail("promotion", "was chosen for the longest log, but its log ends at %v and another at %v", m.now.end, a.longest)
+	a := &old.monitor.primary.restart
+	if a.chose && a.longest.Epoch > 0 && facts.Precedes(m.d.orDump(m.now.end), a.longest) {
+		m.fail("promotion", "was chosen for the longest log, but its log ends at %v and another at %v",
+			m.now.end, a.longest)
 	}
 }

@@ -39,14 +39,17 @@ type migrationAccount struct {
 	active bool
 	// moved has the last mutation of a transfer in each slot, and removed the last deletion.
 	moved, removed map[slots.Slot]writeTime
-	// refusedAt has the last time at which the node refused to import each open slot.
-	refusedAt map[slots.Slot]time.Duration
-	// arrived is the last mutation by which a transfer has added data.
+	// movedEarlier has, for each slot, the value of moved before the last step that changed it.
+	movedEarlier map[slots.Slot]writeTime
+	// advanced are the transfers of which the step has acknowledged new bytes, in that order, and
+	// taken those that it has reported as taken.
+	advanced, taken []*arrivalAccount
+	// arrived is the count of the last mutation by which a transfer added data.
 	arrived uint64
 	// begun is the key whose copy a transfer has last begun, at begunAt.
 	begun   string
 	begunAt time.Duration
-	// accepted is set if an answer in this step accounts for such mutations.
+	// accepted is set if the node has acknowledged new bytes of a transfer in this step.
 	accepted bool
 }
 
@@ -58,8 +61,8 @@ type attemptName struct {
 type importAccount struct {
 	// sent counts the bytes of the stream that have arrived.
 	sent uint64
-	// staged is the last mutation of the stream, and before the last one of any kind before its
-	// latest bytes arrived. A target is ready when its whole log up to the seal is durable.
+	// staged is the last mutation that the stream caused. before is the node's last mutation of any
+	// kind when the latest bytes arrived. Both must be durable before the target says it is ready.
 	staged, before writeTime
 	ready          bool
 	// overLimit counts the steps in a row that have taken more of the stream above maxmemory.
@@ -98,7 +101,9 @@ type readyAttempt struct {
 func (m *monitor) receiveMigration(message *tap.Message) {
 	a := &m.migrations
 	if a.imports == nil {
-		a.imports, a.arrivals, a.lookups = map[attemptName]*importAccount{}, map[messageName]*arrivalAccount{}, map[messageName]tap.Message{}
+		a.imports = map[attemptName]*importAccount{}
+		a.arrivals = map[messageName]*arrivalAccount{}
+		a.lookups = map[messageName]tap.Message{}
 	}
 	switch message.Kind {
 	case tap.MigrationData:
@@ -107,7 +112,8 @@ func (m *monitor) receiveMigration(message *tap.Message) {
 			a.imports[name] = &importAccount{}
 		}
 		if i := a.imports[name]; message.Offset > i.sent && !m.sealed(message.Name) {
-			i.sent, i.before = message.Offset, m.writes.last
+			i.sent = message.Offset
+			i.before = m.writes.last
 		} else {
 			message.Kind = 0 // it adds nothing that must be durable
 		}
@@ -143,13 +149,14 @@ func (m *monitor) sealed(name topology.MigrationName) bool {
 // durable reports whether a mutation survives both a power loss and a failover.
 func (m *monitor) durable(w writeTime) bool { return m.onDisk(w) && m.replicasHave(w) }
 
-// replicasHave reports whether all in-sync replicas have a mutation. Those of earlier terms are
-// left to checkServes.
+// replicasHave reports whether all in-sync replicas have a mutation. It accepts one of an earlier
+// term, because checkServes checks that a primary commits those before it serves.
 func (m *monitor) replicasHave(w writeTime) bool {
 	lacks := func(id wire.NodeID) bool {
 		return id != m.d.node.ID() && m.peer(id, m.now.shard.Epoch).durable < w.entry.Number
 	}
-	return m.alone() || w.term != m.now.term || m.history.Committed(w.entry) || !slices.ContainsFunc(m.now.shard.InSync, lacks)
+	return m.alone() || w.term != m.now.term || m.history.Committed(w.entry) ||
+		!slices.ContainsFunc(m.now.shard.InSync, lacks)
 }
 
 // checkReplicasSynced checks a node that confirms keys of which w is the last mutation.
@@ -159,7 +166,8 @@ func (m *monitor) checkReplicasSynced(w writeTime) {
 	}
 	for _, id := range m.now.shard.InSync {
 		if p := m.peer(id, m.now.shard.Epoch); id != m.d.node.ID() && p.synced < w.entry.Number && !p.declined {
-			m.fail("durable keys", "confirmed migrated keys, but its replica %s has not synced entry %v", m.nameOf(id), w.entry)
+			m.fail("durable keys", "confirmed migrated keys, but its replica %s has not synced entry %v",
+				m.nameOf(id), w.entry)
 		}
 	}
 }
@@ -169,10 +177,12 @@ func (m *monitor) checkWholeKey(mutation *keyspace.Mutation) {
 	a, now := &m.migrations, m.d.cluster.World.Now()
 	switch mutation.Kind {
 	case keyspace.Delete:
-		a.begun, a.begunAt = string(mutation.Key), now
+		a.begun = string(mutation.Key)
+		a.begunAt = now
 	case keyspace.Overwrite, keyspace.Add, keyspace.Insert, keyspace.ChangeStream:
 		if a.begun != string(mutation.Key) || a.begunAt != now {
-			m.fail("whole key", "adds a part to the key %q, which a transfer has begun in an earlier step", mutation.Key)
+			m.fail("whole key", "adds a part to the key %q, which a transfer has begun in an earlier step",
+				mutation.Key)
 		}
 	}
 }
@@ -181,10 +191,14 @@ func (m *monitor) checkWholeKey(mutation *keyspace.Mutation) {
 func (m *monitor) checkMigrationMessage(to wire.NodeID, message *tap.Message) {
 	a := &m.migrations
 	answers := slices.ContainsFunc(m.received, func(data tap.Message) bool { return data.Kind == tap.MigrationData })
-	// What an earlier boot has proposed may commit until the configuration has this one.
-	if self, _ := m.d.node.State().Node(m.d.node.ID()); self.Boot < m.d.node.Boot() && (message.Kind == tap.LookupReply ||
-		message.Kind == tap.MigrationState && (message.Code&tap.Failed == 0 || answers) || message.Kind == tap.KeysAnswer && message.Code <= tap.Taken) {
-		m.fail("staged keys", "takes part in a migration as boot %d, but the configuration has boot %d", m.d.node.Boot(), self.Boot)
+	// A node must not take part until the configuration has its current boot. Until then, a
+	// proposal of its previous boot may still commit, and end the migration.
+	self, _ := m.d.node.State().Node(m.d.node.ID())
+	reportsState := message.Kind == tap.MigrationState && (message.Code&tap.Failed == 0 || answers)
+	takesKeys := message.Kind == tap.KeysAnswer && message.Code <= tap.Taken
+	if self.Boot < m.d.node.Boot() && (message.Kind == tap.LookupReply || reportsState || takesKeys) {
+		m.fail("staged keys", "takes part in a migration as boot %d, but the configuration has boot %d",
+			m.d.node.Boot(), self.Boot)
 	}
 	switch message.Kind {
 	case tap.MigrationState:
@@ -205,7 +219,8 @@ func (m *monitor) checkMigrationMessage(to wire.NodeID, message *tap.Message) {
 	case tap.Lookup:
 		m.checkLookup(to, message)
 	case tap.LookupReply:
-		if request := a.lookups[messageName{to, message.ToBoot, message.Number}]; request.Kind != 0 && message.Code >= tap.Absent {
+		request := a.lookups[messageName{to, message.ToBoot, message.Number}]
+		if request.Kind != 0 && message.Code >= tap.Absent {
 			m.checkAbsent(&request, message.Code == tap.SlotEmpty)
 		}
 	}
@@ -214,9 +229,13 @@ func (m *monitor) checkMigrationMessage(to wire.NodeID, message *tap.Message) {
 func (m *monitor) checkImportState(i *importAccount, state *tap.Message) {
 	c, node := m.d.cluster, m.d.node
 	record, _ := node.State().MigrationNamed(state.Name)
-	if limit := m.settings.MaxMemory; i.staged.count > m.writes.beforeStep && limit > 0 && m.settings.Eviction.Policy == 0 && node.Space().Bytes() > limit &&
-		record.Slots.Overlaps(node.Space().Occupied()) && !slices.ContainsFunc(m.received, func(message tap.Message) bool { return message.Offset > state.Offset }) {
-		m.fail("staged keys", "goes on with a migration that has taken it to %d bytes, above its maxmemory of %d", node.Space().Bytes(), limit)
+	limit := m.settings.MaxMemory
+	overLimit := limit > 0 && m.settings.Eviction.Policy == 0 && node.Space().Bytes() > limit
+	justStaged := i.staged.count > m.writes.beforeStep && record.Slots.Overlaps(node.Space().Occupied())
+	unanswered := func(message tap.Message) bool { return message.Offset > state.Offset }
+	if overLimit && justStaged && !slices.ContainsFunc(m.received, unanswered) {
+		m.fail("staged keys", "goes on with a migration that has taken it to %d bytes, above its maxmemory of %d",
+			node.Space().Bytes(), limit)
 	}
 	m.checkImportFits(i, state)
 	if i.ready || state.Code&tap.Ready == 0 {
@@ -227,7 +246,8 @@ func (m *monitor) checkImportState(i *importAccount, state *tap.Message) {
 		m.fail("durable keys", "told a migration's source that it is ready, but %s", m.whyNotDurable(last))
 	}
 	m.checkReplicasSynced(later(i.staged, i.before))
-	record.Name, record.Attempt = state.Name, state.Number
+	record.Name = state.Name
+	record.Attempt = state.Number
 	c.promises.ready = append(c.promises.ready, readyAttempt{record, node.Boot()})
 }
 
@@ -239,12 +259,15 @@ func (m *monitor) checkImportFits(i *importAccount, state *tap.Message) {
 		return
 	}
 	record, _ := m.d.node.State().MigrationNamed(state.Name)
-	if i.overLimit++; m.settings.Eviction.Policy != 0 || space.Working() || space.Memory().Used() <= limit || i.staged.count != m.writes.last.count ||
-		state.Code&tap.Failed != 0 || !record.Slots.Overlaps(space.Occupied()) {
+	i.overLimit++
+	mayFit := m.settings.Eviction.Policy != 0 || space.Working() || space.Memory().Used() <= limit
+	goesOn := state.Code&tap.Failed == 0 && record.Slots.Overlaps(space.Occupied())
+	if mayFit || !goesOn || i.staged.count != m.writes.last.count {
 		i.overLimit = 0
 	}
 	if i.overLimit > 1 {
-		m.fail("staged keys", "goes on with a migration that has taken it to %d bytes, above its maxmemory of %d", space.Memory().Used(), limit)
+		m.fail("staged keys", "goes on with a migration that has taken it to %d bytes, above its maxmemory of %d",
+			space.Memory().Used(), limit)
 	}
 }
 
@@ -258,8 +281,9 @@ func (m *monitor) whyNotDurable(w writeTime) string {
 func (m *monitor) checkKeysAnswer(arrival *arrivalAccount, answer *tap.Message) {
 	a := &m.migrations
 	accepts := answer.Code <= tap.Taken
-	if arrival.toBoot != m.d.node.Boot() || accepts && arrival.declined {
-		m.fail("transfer", "answers a transfer in slot %d that is meant for boot %d, or accepts one that it has declined", arrival.slot, arrival.toBoot)
+	if arrival.toBoot != m.d.node.Boot() || (accepts && arrival.declined) {
+		m.fail("transfer", "answers a transfer in slot %d that is meant for boot %d, or accepts one that it has declined",
+			arrival.slot, arrival.toBoot)
 	}
 	arrival.declined = !accepts
 	received := answer.Offset
@@ -267,14 +291,39 @@ func (m *monitor) checkKeysAnswer(arrival *arrivalAccount, answer *tap.Message) 
 		received = arrival.sent
 	}
 	if received > arrival.received && !arrival.taken {
-		arrival.received, arrival.last, a.accepted = received, a.moved[arrival.slot], true
+		arrival.received = received
+		a.accepted = true
+		a.advanced = append(a.advanced, arrival)
 	}
 	if answer.Code == tap.Taken && !arrival.taken {
-		if arrival.taken = true; !m.durable(arrival.last) {
-			m.fail("durable keys", "told the sender that it has taken keys of slot %d, but %s", arrival.slot, m.whyNotDurable(arrival.last))
+		arrival.taken = true
+		a.taken = append(a.taken, arrival)
+	}
+}
+
+// checkTaken checks the transfers that the step has reported as taken.
+//
+// A mutation does not say which transfer caused it. If a step advances several transfers of one
+// slot, its mutations count for the last: an earlier one may be a purge that found nothing to
+// delete, and was rightly answered before the next was read.
+func (m *monitor) checkTaken() {
+	a := &m.migrations
+	for i, arrival := range a.advanced {
+		sameSlot := func(other *arrivalAccount) bool { return other != arrival && other.slot == arrival.slot }
+		arrival.last = a.moved[arrival.slot]
+		if arrival.last.count > m.writes.beforeStep && slices.ContainsFunc(a.advanced[i+1:], sameSlot) {
+			arrival.last = a.movedEarlier[arrival.slot]
+		}
+	}
+	for _, arrival := range a.taken {
+		if !m.durable(arrival.last) {
+			m.fail("durable keys", "told the sender that it has taken keys of slot %d, but %s",
+				arrival.slot, m.whyNotDurable(arrival.last))
 		}
 		m.checkReplicasSynced(arrival.last)
 	}
+	a.advanced = nil
+	a.taken = nil
 }
 
 // checkAbsent checks a source's reply that it lacks a key, or all keys of a slot.
@@ -282,7 +331,8 @@ func (m *monitor) checkAbsent(request *tap.Message, all bool) {
 	space := m.d.node.Space()
 	m.checkPurged(request.Slot, "told the target that it lacks a key")
 	for key := range space.Keys(request.Slot, math.MaxInt) {
-		// a key that has returned since the request is held until the slot is closed
+		// A key that the target has sent back since the request may be present. The source holds
+		// commands on it until the slot is closed.
 		if (all || string(key) == request.Key) && m.writes.of(request.Slot, string(key)).count <= request.Offset {
 			m.fail("absent key", "told the target of slot %d that it lacks the key %q, but has it", request.Slot, key)
 		}
@@ -291,33 +341,15 @@ func (m *monitor) checkAbsent(request *tap.Message, all bool) {
 	if all {
 		gone = later(gone, m.migrations.removed[request.Slot])
 	}
-	if _, open := m.d.node.State().OpenSlotOf(request.Slot); open && gone.count > 0 && gone.count <= request.Offset && !m.durableRemoval(gone) {
-		m.fail("durable keys", "told the target of slot %d that the key %q is gone, but %s", request.Slot, request.Key, m.whyNotDurable(gone))
+	_, open := m.d.node.State().OpenSlotOf(request.Slot)
+	if open && gone.count > 0 && gone.count <= request.Offset && !m.durableRemoval(gone) {
+		m.fail("durable keys", "told the target of slot %d that the key %q is gone, but %s",
+			request.Slot, request.Key, m.whyNotDurable(gone))
 	}
 }
 
-// checkAsk checks an ASK for keys of an open slot. It ignores the keys that have changed since the
-// command arrived, because the reply may have been decided before that.
-func (m *monitor) checkAsk(r *request) {
-	node := m.d.node
-	own, _ := node.State().ShardOf(node.ID())
-	if open, ok := node.State().OpenSlotOf(r.slot); !ok || open.Source != own.ID || own.Primary != node.ID() || r.after < m.writes.beforeStep || r.executions > 0 || r.name() == "exec" {
-		return
-	}
-	for _, key := range r.keys {
-		w := m.writes.of(r.slot, key)
-		switch value, found := node.Space().Peek(r.slot, []byte(key)); {
-		case w.count > r.after || w.expired:
-		case found && !value.Expired(node.Wall()) && !w.moved:
-			m.fail("absent key", "answered %s with ASK, but has the key %q", r.name(), key)
-		case !found && w.count > 0 && !m.durableRemoval(w):
-			m.fail("durable keys", "answered %s with ASK for the key %q, but %s", r.name(), key, m.whyNotDurable(w))
-		}
-	}
-}
-
-// durableRemoval is durable for a removal that the node may have found durable long ago, when it
-// kept no data log or before that log had a gap.
+// durableRemoval is like durable, but ignores the disk if the data log was off or has had a gap
+// since the removal. The node may rightly have found the removal durable before that.
 func (m *monitor) durableRemoval(w writeTime) bool {
 	if m.logOpen() && (w.record == 0 || w.gaps != m.disk.log.Gaps || m.disk.log.Written.Gap) {
 		return m.replicasHave(w)
@@ -325,8 +357,9 @@ func (m *monitor) durableRemoval(w writeTime) bool {
 	return m.durable(w)
 }
 
-// mayHaveLeft reports whether an atomic migration of a slot, from or else to this node, has
-// committed or can commit without any further word from the node.
+// mayHaveLeft reports whether the target of a slot's atomic migration has said that it is ready,
+// and the commit would succeed now. The node must be the source if source is set, or else the
+// target.
 func (m *monitor) mayHaveLeft(slot slots.Slot, source bool) bool {
 	c, state := m.d.cluster, m.d.node.State()
 	for i := range c.promises.ready {
@@ -334,7 +367,7 @@ func (m *monitor) mayHaveLeft(slot slots.Slot, source bool) bool {
 		if !ready.Slots.Contains(slot) {
 			continue
 		}
-		end, newest := ready.Target, c.commitsOf(state).state
+		end, newest := ready.Target, c.facts.LastCommitted(state)
 		if source {
 			end = ready.Source
 		}
@@ -369,7 +402,9 @@ func (c *Cluster) checkMigrationDecided(change topology.Command, before *topolog
 func (m *monitor) checkMigratingSlot(byClient bool, mutation *keyspace.Mutation, at writeTime) {
 	a, node, slot := &m.migrations, m.d.node, mutation.Slot
 	if a.moved == nil {
-		a.moved, a.removed = map[slots.Slot]writeTime{}, map[slots.Slot]writeTime{}
+		a.moved = map[slots.Slot]writeTime{}
+		a.movedEarlier = map[slots.Slot]writeTime{}
+		a.removed = map[slots.Slot]writeTime{}
 	}
 	deletes := mutation.Kind == keyspace.Delete
 	if deletes {
@@ -381,17 +416,21 @@ func (m *monitor) checkMigratingSlot(byClient bool, mutation *keyspace.Mutation,
 		m.recordMove(slot, !deletes, at)
 		m.checkWholeKey(mutation)
 	}
-	// Expiry and eviction go on at both ends, and the source forwards its own even after the seal.
+	m.checkPinned(mutation, at)
+	// Expiry and eviction go on at both ends, even after the seal, so the checks below skip them.
 	removes := deletes || mutation.Kind == keyspace.Remove
-	if mutation.Kind == keyspace.FlushAll || !at.moved && (at.expired || removes && !byClient) {
+	expiresOrEvicts := at.expired || (removes && !byClient)
+	if mutation.Kind == keyspace.FlushAll || (!at.moved && expiresOrEvicts) {
 		return
 	}
 	if m.mayHaveLeft(slot, false) {
-		m.fail("staged keys", "changed slot %d after it said that it is ready, while that migration can still commit", slot)
+		m.fail("staged keys", "changed slot %d after it said that it is ready, while that migration can still commit",
+			slot)
 	}
 	for i := range m.received {
 		if data := &m.received[i]; data.Kind == tap.MigrationData && !byClient {
-			if record := node.State().MigrationOf(slot); record != nil && record.Name == data.Name && record.Attempt == data.Number {
+			record := node.State().MigrationOf(slot)
+			if record != nil && record.Name == data.Name && record.Attempt == data.Number {
 				a.imports[attemptName{data.Name, data.Number}].staged = at
 				m.recordMove(slot, true, at)
 			}
@@ -401,7 +440,11 @@ func (m *monitor) checkMigratingSlot(byClient bool, mutation *keyspace.Mutation,
 	switch {
 	case !isOpen:
 	case at.moved:
-		if a.moved[slot] = at; !deletes {
+		if a.moved[slot].count <= m.writes.beforeStep {
+			a.movedEarlier[slot] = a.moved[slot]
+		}
+		a.moved[slot] = at
+		if !deletes {
 			a.arrived = at.count
 			m.checkAccepts(open)
 		} else if own, _ := node.State().ShardOf(node.ID()); own.ID == open.Source {
@@ -433,11 +476,14 @@ func (m *monitor) checkAccepts(open topology.OpenSlot) {
 func (m *monitor) checkHandedOver(deletion *keyspace.Mutation) {
 	taken := func(answer tap.Message) bool {
 		sent := m.migrations.sending[answer.Number]
-		return answer.Kind == tap.KeysAnswer && answer.Code == tap.Taken && sent.Code == tap.Migrating && sent.Slot == deletion.Slot
+		return answer.Kind == tap.KeysAnswer && answer.Code == tap.Taken && sent.Code == tap.Migrating &&
+			sent.Slot == deletion.Slot
 	}
-	// A returned collection begins with a deletion, and the node may drop returned keys again.
+	// The source also deletes a key that the target sends back: before it rebuilds a collection, or
+	// to drop the returned copy again. Neither needs an answer from the target.
 	_, found := m.d.node.Space().Peek(deletion.Slot, deletion.Key)
-	if returned := m.writes.of(deletion.Slot, string(deletion.Key)).arrived; found && !returned && !slices.ContainsFunc(m.received, taken) {
+	returned := m.writes.of(deletion.Slot, string(deletion.Key)).arrived
+	if found && !returned && !slices.ContainsFunc(m.received, taken) {
 		m.fail("durable keys", "deleted the migrating key %q before the target said that it has taken it", deletion.Key)
 	}
 }
@@ -450,7 +496,8 @@ func (m *monitor) checkSoleCopy(open topology.OpenSlot, mutation *keyspace.Mutat
 		return
 	}
 	if value, found := d.node.Space().Peek(open.Slot, mutation.Key); found && !value.Expired(d.node.Wall()) {
-		m.fail("sole copy", "lets a client write the key %q in the open slot %d, but %s has it too", mutation.Key, open.Slot, d.host.Name())
+		m.fail("sole copy", "lets a client write the key %q in the open slot %d, but %s has it too",
+			mutation.Key, open.Slot, d.host.Name())
 	}
 }
 
@@ -458,7 +505,7 @@ func (m *monitor) checkSoleCopy(open topology.OpenSlot, mutation *keyspace.Mutat
 // with the newest configuration on the slot and have their shards' keys.
 func (m *monitor) otherEnd(open topology.OpenSlot) *driver {
 	c, state := m.d.cluster, m.d.node.State()
-	newest := c.commitsOf(state).state
+	newest := c.facts.LastCommitted(state)
 	if newest == nil {
 		return nil
 	}
@@ -468,13 +515,20 @@ func (m *monitor) otherEnd(open topology.OpenSlot) *driver {
 		other, _ = newest.Shard(open.Source)
 	}
 	d := c.driverOf(other.Primary)
-	if still, _ := newest.OpenSlotOf(open.Slot); still != open || own.Primary != m.d.node.ID() || d == nil || core.Inspect(d.node).LacksKeys() || !d.keptKeys() || !m.d.keptKeys() {
+	if still, _ := newest.OpenSlotOf(open.Slot); still != open || own.Primary != m.d.node.ID() {
 		return nil
 	}
-	if there, _ := d.node.State().OpenSlotOf(open.Slot); there != open || d.monitor.now.repl != nil && !d.monitor.now.repl.Serves() || other.Revision > 0 && d.monitor.now.repl == nil {
+	if d == nil || core.Inspect(d.node).LacksKeys() || !d.keptKeys() || !m.d.keptKeys() {
 		return nil
 	}
-	if p := newest.Placement(open.Slot); newest.Labeled() && p.Incoming.Shard == other.ID && d.node.Space().Labels().At(open.Slot).Epoch != p.Incoming.Epoch {
+	repl := d.monitor.now.repl
+	serves := (repl == nil && other.Revision == 0) || (repl != nil && repl.Serves())
+	if there, _ := d.node.State().OpenSlotOf(open.Slot); there != open || !serves {
+		return nil
+	}
+	p := newest.Placement(open.Slot)
+	if newest.Labeled() && p.Incoming.Shard == other.ID &&
+		d.node.Space().Labels().At(open.Slot).Epoch != p.Incoming.Epoch {
 		return nil // its keys are those of an earlier copy, which it drops before it imports any
 	}
 	return d
@@ -487,31 +541,42 @@ func (m *monitor) endMigrationStep() {
 		m.fail("transfer", "applied keys of a transfer without acknowledging any new bytes, so it has applied them twice")
 	}
 	a.accepted = false
+	m.checkTaken()
 	m.trackInherited()
-	m.recordRefusedImports()
 }
 
 // trackInherited records the open slots in which the node had keys when it took over.
 func (m *monitor) trackInherited() {
 	a, node := &m.migrations, m.d.node
-	was, before := a.active, m.d.observed.state // as of the previous step
+	was, before := a.active, m.d.facts.Configured // as of the previous step
 	own, _ := node.State().ShardOf(node.ID())
 	if own.Primary != node.ID() && was {
 		a.purged = slots.Set{}
 	}
-	if a.active = own.Primary == node.ID() && node.BootRegistered(); !a.active {
+	a.active = own.Primary == node.ID() && node.BootRegistered()
+	if !a.active {
 		a.inherited = nil
 	} else if !was && before != nil {
-		a.inherited = slices.DeleteFunc(slices.Clone(before.OpenSlots()), func(open topology.OpenSlot) bool { return open.Source != own.ID })
+		a.inherited = slices.DeleteFunc(slices.Clone(before.OpenSlots()), func(open topology.OpenSlot) bool {
+			return open.Source != own.ID
+		})
 	}
-	if len(a.inherited) > 0 && !node.Loading() && (own.Revision == 0 || m.now.repl != nil && m.now.repl.Serves()) {
-		a.inherited = slices.DeleteFunc(a.inherited, func(open topology.OpenSlot) bool { return node.Space().Count(open.Slot) == 0 })
+	if len(a.inherited) == 0 || node.Loading() {
+		return
+	}
+	if own.Revision == 0 || (m.now.repl != nil && m.now.repl.Serves()) {
+		a.inherited = slices.DeleteFunc(a.inherited, func(open topology.OpenSlot) bool {
+			return node.Space().Count(open.Slot) == 0
+		})
 	}
 }
 
 // checkPurged checks that the target of an inherited open slot has purged its copies.
 func (m *monitor) checkPurged(slot slots.Slot, did string) {
-	if open, _ := m.d.node.State().OpenSlotOf(slot); slices.Contains(m.migrations.inherited, open) && !m.migrations.purged.Contains(slot) && m.d.node.Space().Count(slot) > 0 {
-		m.fail("sole copy", "%s of slot %d, which was open when it took over, before the target purged its copies", did, slot)
+	open, _ := m.d.node.State().OpenSlotOf(slot)
+	if slices.Contains(m.migrations.inherited, open) && !m.migrations.purged.Contains(slot) &&
+		m.d.node.Space().Count(slot) > 0 {
+		m.fail("sole copy", "%s of slot %d, which was open when it took over, before the target purged its copies",
+			did, slot)
 	}
 }

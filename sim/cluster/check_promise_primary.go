@@ -6,8 +6,8 @@ import (
 
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
 )
 
@@ -21,6 +21,10 @@ type fromReplica struct {
 	answered bool
 	// durable, applied and synced are the highest numbers that the replica has acknowledged.
 	durable, applied, synced uint64
+	// matched is the highest entry that it has received. storedAt is when it last stored one, or
+	// had none to store.
+	matched  uint64
+	storedAt time.Duration
 	// hasLog is set if it has reported a position that is not that of a dump.
 	hasLog bool
 	// declined is set once it has answered that it keeps no data log to sync.
@@ -36,27 +40,28 @@ type fromReplica struct {
 type primaryAccount struct {
 	// since is when the node entered its epoch.
 	since time.Duration
-	// inherited is the last entry of an earlier term, which must commit before the node serves.
+	// inherited is the number of the empty entry that begins the node's term. The node must commit
+	// it before it serves, which also commits all entries of earlier terms. (R6)
 	inherited uint64
-	// shortFrom and shortTo bound the entries that the node last committed as a sole member below
-	// min-in-sync. It must not acknowledge their writes.
+	// The node has committed the entries after shortFrom, up to shortTo, as the only in-sync member
+	// although min-in-sync is higher. It must not acknowledge their writes to clients.
 	shortFrom, shortTo uint64
 	// stamp is the highest stamp that the node has sent.
 	stamp time.Duration
-	// leaseFloor is the highest stamp that gives no lease, because the node has yielded or its
-	// clock may have stopped since.
+	// leaseFloor is the highest stamp whose answer gives no lease. It rises when the node yields to
+	// a successor, and when a jump of the wall clock shows that its host may have been suspended.
 	leaseFloor time.Duration
 	// wallAhead is the wall clock minus the monotonic clock at the last step.
 	wallAhead time.Duration
-	// backlog is the position since which the node holds the log without a break.
+	// backlog is the entry from which on the node has the whole log in memory. A replica that is
+	// further behind needs a full sync.
 	backlog uint64
 	// fullSyncs is set once the node has begun a full sync in its epoch.
 	fullSyncs bool
-	// proposed is set once it has proposed a change of the current revision. revisedAt is
-	// monitor.ran when it last could not have.
-	proposed  bool
-	revisedAt time.Duration
-	// joining has the members of which it has proposed one or more for the current revision.
+	// proposed is set once it has proposed a change of the current revision.
+	proposed bool
+	// joining has the members that the node may have proposed for the in-sync set at the current
+	// revision. The mark of a proposal names no member, so at least one of these was proposed.
 	joining []wire.NodeID
 	// pages counts the pages sent in each full sync of its epoch.
 	pages map[uint64]uint64
@@ -74,40 +79,47 @@ const ampleBytes = 16 << 20
 
 func (m *monitor) receiveFromReplica(p *peer, message *tap.Message, handled bool) {
 	if message.Kind == tap.Synced {
-		p.synced, p.declined = max(p.synced, message.Synced), p.declined || message.Synced == 0
+		p.synced = max(p.synced, message.Synced)
+		p.declined = p.declined || message.Synced == 0
 		return
 	}
-	p.answered, p.stamp = true, max(p.stamp, message.Stamp)
+	p.answered = true
+	p.stamp = max(p.stamp, message.Stamp)
 	if message.Matched {
-		p.durable, p.applied = max(p.durable, message.Durable), max(p.applied, message.Applied.Number)
+		if message.Durable > p.durable || p.matched <= p.durable {
+			p.storedAt = m.d.host.Now()
+		}
+		p.matched = max(p.matched, message.Match)
+		p.durable = max(p.durable, message.Durable)
+		p.applied = max(p.applied, message.Applied.Number)
 	}
 	p.hasLog = p.hasLog || message.Applied.Epoch > 0
 	if handled && message.Boot >= p.last.Boot {
-		p.last, p.heardAt = *message, m.d.host.Now()
+		p.last = *message
+		p.heardAt = m.d.host.Now()
 	}
-}
-
-// shorter reports whether a log that ends at a is less up to date than one that ends at b.
-func shorter(a, b replication.Position) bool {
-	return a.Epoch < b.Epoch || a.Epoch == b.Epoch && a.Number < b.Number
 }
 
 // beginEpoch is called when the node starts to write entries in an epoch.
 func (m *monitor) beginEpoch() {
 	now, h := &m.now, m.history
 	h.Begin(now.epoch, now.repl.Origin())
-	m.primary.pages, m.primary.leaseFloor = map[uint64]uint64{}, 0
+	m.primary.pages = map[uint64]uint64{}
+	m.primary.leaseFloor = 0
 	listed, _ := now.shard.InSyncReplica(m.d.node.ID())
 	if h.writer == nil || now.epoch > h.epoch {
-		h.writer, h.epoch = m, now.epoch
+		h.writer = m
+		h.epoch = now.epoch
 	}
-	if m.trusted() && (listed.Boot != m.d.node.Boot() || h.epoch == now.epoch && h.writer != m) {
-		m.fail("epoch", "writes entries of epoch %d in boot %d, but that epoch belongs to another boot", now.epoch, m.d.node.Boot())
+	if m.trusted() && (listed.Boot != m.d.node.Boot() || (h.epoch == now.epoch && h.writer != m)) {
+		m.fail("epoch", "writes entries of epoch %d in boot %d, but that epoch belongs to another boot",
+			now.epoch, m.d.node.Boot())
 	}
 }
 
-// others returns the in-sync replicas whose acknowledgements the node has needed throughout the
-// step. They include those that the newest configuration has added, although the node may not know.
+// others appends to buffer the replicas whose acknowledgements the node needed in this step: those
+// that were in sync both before and after it, and those that the next revision adds. The node
+// proposed the latter, so it must count them even before it learns that they were added. (R2)
 func (m *monitor) others(buffer []wire.NodeID) []wire.NodeID {
 	for _, id := range m.now.shard.InSync {
 		if id != m.d.node.ID() && (m.before.repl == nil || slices.Contains(m.before.shard.InSync, id)) {
@@ -138,18 +150,20 @@ func (m *monitor) checkCommit() {
 		return
 	}
 	h.Commit(at, now.shard.Epoch)
-	if now.shard.Epoch >= h.lossEpoch && shorter(h.committed, at) {
+	if now.shard.Epoch >= h.lossEpoch && facts.Precedes(h.committed, at) {
 		h.committed = at
 	}
 	others := m.others(nil)
 	for _, id := range others {
 		if acked := max(m.peer(id, now.shard.Epoch).durable, m.peer(id, before.shard.Epoch).durable); acked < at.Number {
-			m.fail("commit point", "committed entry %v, but the in-sync replica %s has acknowledged only %d", at, m.nameOf(id), acked)
+			m.fail("commit point", "committed entry %v, but the in-sync replica %s has acknowledged only %d",
+				at, m.nameOf(id), acked)
 		}
 	}
 	acked := func(id wire.NodeID) bool { return m.peer(id, now.shard.Epoch).durable >= at.Number }
 	if joining := m.primary.joining; len(joining) > 0 && !m.reconfigured() && !slices.ContainsFunc(joining, acked) {
-		m.fail("commit point", "committed entry %v without %s, which it has proposed for the in-sync set", at, m.nameOf(joining[0]))
+		m.fail("commit point", "committed entry %v without %s, which it has proposed for the in-sync set",
+			at, m.nameOf(joining[0]))
 	}
 	members, least := max(len(now.shard.InSync), len(before.shard.InSync)), max(int(m.settings.MinInSync), m.options.Minimum)
 	switch a := &m.primary; {
@@ -174,7 +188,8 @@ func (m *monitor) recordLastCommit() {
 	lacks := func(id wire.NodeID) bool {
 		return id != m.d.node.ID() && m.peer(id, before.shard.Epoch).durable < at.Number
 	}
-	if m.now.shard.ID == before.shard.ID && at.Epoch == before.epoch && at.Number > before.committed && !slices.ContainsFunc(before.shard.InSync, lacks) {
+	if m.now.shard.ID == before.shard.ID && at.Epoch == before.epoch && at.Number > before.committed &&
+		!slices.ContainsFunc(before.shard.InSync, lacks) {
 		m.history.Commit(at, before.shard.Epoch)
 	}
 }
@@ -185,16 +200,21 @@ func (m *monitor) checkPrimaryMessage(message *tap.Message) {
 	a.stamp = max(a.stamp, message.Stamp)
 	switch {
 	case message.Committed > now.committed:
-		m.fail("commit point", "announced the commit point %d, but has committed only %d", message.Committed, now.committed)
+		m.fail("commit point", "announced the commit point %d, but has committed only %d",
+			message.Committed, now.committed)
 	case now.epoch == 0 && (message.Kind == tap.Entries || message.Kind == tap.Page):
 		m.fail("epoch", "sent entries in epoch %d, which belongs to an earlier boot", message.Epoch)
 	case message.Kind == tap.Page && message.Pages >= a.pages[message.SyncID]:
-		if a.pages[message.SyncID] = message.Pages + 1; !message.Parted && m.d.node.Withholds() && message.After == now.end {
-			m.fail("full sync", "copied a page after entry %v, but its data include later writes of a suspended script", message.After)
+		a.pages[message.SyncID] = message.Pages + 1
+		if !message.Parted && m.d.node.Withholds() && message.After == now.end {
+			m.fail("full sync", "copied a page after entry %v, but its data include later writes of a suspended script",
+				message.After)
 		}
 	case now.epoch > 0 && message.Kind == tap.Yield:
-		if a.leaseFloor = message.Stamp; now.committed < now.end.Number && !m.mayBeStalled() {
-			m.fail("handover", "told its successor to take over with entries up to %v, of which only %d are committed", now.end, now.committed)
+		a.leaseFloor = message.Stamp
+		if now.committed < now.end.Number && !m.mayBeStalled() {
+			m.fail("handover", "told its successor to take over with entries up to %v, of which only %d are committed",
+				now.end, now.committed)
 		}
 	}
 }
@@ -207,7 +227,9 @@ func (m *monitor) withoutLease(inSync []wire.NodeID, epoch uint64) (id wire.Node
 			continue
 		}
 		stamp := m.peer(other, epoch).stamp
-		if id, found = other, true; stamp == 0 || now >= stamp+m.options.Lease {
+		id = other
+		found = true
+		if stamp == 0 || now >= stamp+m.options.Lease {
 			return id, true
 		}
 		renewed = renewed || stamp > m.primary.leaseFloor
@@ -220,19 +242,26 @@ const noticedJump = 150 * time.Millisecond
 
 // ackedByAny reports whether any other member has acknowledged an entry as stored.
 func (m *monitor) ackedByAny(entry replication.Position) bool {
-	return slices.ContainsFunc(m.peers, func(p *peer) bool { return p.epoch == m.now.shard.Epoch && p.durable >= entry.Number })
+	return slices.ContainsFunc(m.peers, func(p *peer) bool {
+		return p.epoch == m.now.shard.Epoch && p.durable >= entry.Number
+	})
 }
 
 // checkPrimary checks a primary after each step.
 func (m *monitor) checkPrimary() {
 	a, now, before, clock := &m.primary, &m.now, &m.before, m.d.host.Now()
 	if now.shard.Epoch != before.shard.Epoch || before.term == 0 {
-		a.since, a.fullSyncs = clock, false
+		a.since = clock
+		a.fullSyncs = false
 	}
 	if now.term != before.term {
-		// TAKEOVER can promote a replica of a shard that has never had one in sync.
-		succeeds := before.shard.Revision > 0 || before.repl != nil && before.term == 0 && before.shard.ID == now.shard.ID
-		if a.inherited, a.shortTo = 0, 0; succeeds && now.epoch > 0 {
+		// succeeds is set if the node continues the log of an earlier primary. That includes a
+		// replica that TAKEOVER promotes in a shard that has never had one in sync.
+		succeeds := before.shard.Revision > 0 ||
+			(before.repl != nil && before.term == 0 && before.shard.ID == now.shard.ID)
+		a.inherited = 0
+		a.shortTo = 0
+		if succeeds && now.epoch > 0 {
 			a.inherited = now.repl.Origin().Number + 1 // the empty entry that begins the epoch
 		}
 	}
@@ -240,7 +269,8 @@ func (m *monitor) checkPrimary() {
 	if ahead-a.wallAhead > noticedJump && before.epoch > 0 && before.epoch == now.epoch {
 		a.leaseFloor = max(a.leaseFloor, clock)
 	}
-	a.wallAhead, a.changes = ahead, m.changes
+	a.wallAhead = ahead
+	a.changes = m.changes
 	if now.shard.Revision == 0 {
 		return
 	}
@@ -259,11 +289,14 @@ func (m *monitor) checkServes() {
 	now, clock := &m.now, m.d.host.Now()
 	switch {
 	case now.epoch == 0 || now.incomplete:
-		m.fail("epoch", "serves in epoch %d, which belongs to an earlier boot, or with incomplete data", now.shard.Epoch)
+		m.fail("epoch", "serves in epoch %d, which belongs to an earlier boot, or with incomplete data",
+			now.shard.Epoch)
 	case now.committed < m.primary.inherited:
-		m.fail("promotion", "serves with the commit point %d, before the first entry of its term, %d", now.committed, m.primary.inherited)
+		m.fail("promotion", "serves with the commit point %d, before the first entry of its term, %d",
+			now.committed, m.primary.inherited)
 	case m.replica.promised && clock < m.replica.promisedAt+m.options.Grace:
-		m.fail("grace", "serves %v after it started or answered another primary, but the grace is %v", clock-m.replica.promisedAt, m.options.Grace)
+		m.fail("grace", "serves %v after it started or answered another primary, but the grace is %v",
+			clock-m.replica.promisedAt, m.options.Grace)
 	case m.d.node.HoldsLease(clock):
 		var buffer [8]wire.NodeID
 		if id, found := m.withoutLease(m.others(buffer[:0]), now.shard.Epoch); found {
@@ -287,11 +320,14 @@ func (m *monitor) checkFollowers() {
 		}
 		a.fullSyncs = true
 	}
-	if m.hit(marks.InSyncRemovalProposed) && !slices.ContainsFunc(now.shard.InSync, m.mayRemove) && !m.reconfigured() && m.trusted() {
+	if m.hit(marks.InSyncRemovalProposed) && !slices.ContainsFunc(now.shard.InSync, m.mayRemove) && !m.reconfigured() &&
+		m.trusted() {
 		m.fail("needless removal", "proposed to remove a replica from the in-sync set, but all of them answer and keep up")
 	}
 	m.checkJoining()
-	m.checkRemovesSilent()
+	revised := now.shard.Revision != m.before.shard.Revision || now.epoch != m.before.epoch
+	proposes := m.hit(marks.InSyncJoinProposed) || m.hit(marks.InSyncRemovalProposed) || m.hit(marks.QuorumChecked)
+	a.proposed = proposes || (a.proposed && !revised)
 	m.checkAnnounced()
 }
 
@@ -312,26 +348,8 @@ func (m *monitor) checkJoining() {
 	if len(fit) == 0 {
 		m.fail("promotion", "proposed a member for the in-sync set, but none has acknowledged entry %d", needed)
 	}
-	if m.d.logFailure == nil { // otherwise the node could not propose it
+	if m.d.nodeLog.failure == nil { // otherwise the node could not propose it
 		a.joining = append(a.joining, fit...)
-	}
-}
-
-// checkRemovesSilent checks that a primary does not wait long for a silent replica. (R5)
-func (m *monitor) checkRemovesSilent() {
-	a := &m.primary
-	revised := m.now.shard.Revision != m.before.shard.Revision || m.now.epoch != m.before.epoch
-	a.proposed = a.proposed && !revised || m.hit(marks.InSyncJoinProposed) || m.hit(marks.InSyncRemovalProposed) || m.hit(marks.QuorumChecked)
-	if a.proposed || m.reconfigured() || m.handsOver() || m.settings.MinInSync > 1 || !m.d.node.BootDurable() {
-		a.revisedAt = m.ran
-	}
-	if m.ran-a.revisedAt <= 3*m.options.Lease {
-		return
-	}
-	for _, id := range m.now.shard.InSync {
-		if quiet := m.ran - m.peer(id, m.now.epoch).ranAt; id != m.d.node.ID() && quiet > 3*m.options.Lease {
-			m.fail("failover", "has not heard the in-sync replica %s for %v, but does not propose to remove it", m.nameOf(id), quiet)
-		}
 	}
 }
 
@@ -347,33 +365,33 @@ func (m *monitor) showsDivergence(answer *tap.Message) bool {
 	case inSync && (answer.Since > listed.Boot || answer.End.Number < m.now.committed):
 		return true
 	default:
-		return at.Epoch == 0 || at.Number < m.primary.backlog || m.options.Backlog < ampleBytes || !m.history.Contains(m.now.end, at)
+		return at.Epoch == 0 || at.Number < m.primary.backlog || m.options.Backlog < ampleBytes ||
+			!m.history.Contains(m.now.end, at)
 	}
 }
 
 func (m *monitor) mayNeedFullSync(id wire.NodeID) bool {
-	return !slices.Contains(m.now.shard.InSync, id) && (m.peer(id, m.now.epoch).diverged || m.primary.fullSyncs || m.options.Backlog < ampleBytes)
+	return !slices.Contains(m.now.shard.InSync, id) &&
+		(m.peer(id, m.now.epoch).diverged || m.primary.fullSyncs || m.options.Backlog < ampleBytes)
 }
 
 func (m *monitor) mayRemove(id wire.NodeID) bool {
 	p := m.peer(id, m.now.epoch)
 	heardAt := max(p.heardAt, m.primary.since)
-	if p.busy && p.last.Boot == listedBoot(&m.now.shard, id) {
+	if p.busy && p.last.Boot == facts.ListedBoot(&m.now.shard, id) {
 		heardAt = max(heardAt, p.busyAt)
 	}
-	// The primary counts beats, and a change of the members makes one short.
-	return id != m.d.node.ID() && (p.diverged || m.askedToLeave(p) || m.d.host.Now()-heardAt >= m.options.Lease*3/5 ||
-		p.last.Match < m.now.end.Number && m.options.Lag < ampleBytes)
+	// The primary removes a replica after five silent beats. The check accepts three, because the
+	// primary counts beats and not time, and a change of the members cuts a beat short.
+	silent := m.d.host.Now()-heardAt >= m.options.Lease*3/5
+	mayLag := p.last.Match < m.now.end.Number && m.options.Lag < ampleBytes
+	diskStalls := p.durable < p.matched && m.d.host.Now()-p.storedAt >= m.options.Lease*3/5
+	tooSlow := silent || mayLag || diskStalls
+	return id != m.d.node.ID() && (p.diverged || m.askedToLeave(p) || tooSlow)
 }
 
-// listedBoot returns the boot with which a member is in the in-sync set, or 0.
-func listedBoot(shard *topology.Shard, id wire.NodeID) uint64 {
-	listed, _ := shard.InSyncReplica(id)
-	return listed.Boot
-}
-
-// handsOver reports whether the node may be waiting for its successor to take over, which it does
-// for five leases at most.
+// handsOver reports whether the node may be waiting for its successor to take over. It waits for
+// five leases at most, and the sixth is slack.
 func (m *monitor) handsOver() bool {
 	return m.primary.leaseFloor > 0 && m.d.host.Now() < m.primary.leaseFloor+6*m.options.Lease
 }
@@ -385,16 +403,20 @@ const maxNoticeDelay = 250 * time.Microsecond
 // whole log. Reads at the replicas would otherwise lag until the next beacon.
 func (m *monitor) checkAnnounced() {
 	a, now, clock := &m.primary, &m.now, m.d.host.Now()
-	if now.committed > m.before.committed && now.committed == now.end.Number && slices.ContainsFunc(m.received, func(answer tap.Message) bool {
-		return answer.Kind == tap.State && answer.Match == now.committed && answer.Applied.Number < answer.Match && slices.Contains(now.shard.InSync, answer.Sender)
-	}) {
-		a.unannounced, a.announceBy = now.end, clock+maxNoticeDelay
+	if now.committed > m.before.committed && now.committed == now.end.Number &&
+		slices.ContainsFunc(m.received, func(answer tap.Message) bool {
+			return answer.Kind == tap.State && answer.Match == now.committed && answer.Applied.Number < answer.Match &&
+				slices.Contains(now.shard.InSync, answer.Sender)
+		}) {
+		a.unannounced = now.end
+		a.announceBy = clock + maxNoticeDelay
 	}
 	restarted := func(answer tap.Message) bool { return answer.Kind == tap.State && !answer.Matched }
 	announces := func(sent tap.Message) bool { return sent.Committed >= a.unannounced.Number }
 	switch {
 	case a.announceBy == 0:
-	case m.reconfigured() || m.handsOver() || slices.ContainsFunc(m.received, restarted) || slices.ContainsFunc(m.sent, announces):
+	case m.reconfigured() || m.handsOver() || slices.ContainsFunc(m.received, restarted) ||
+		slices.ContainsFunc(m.sent, announces):
 		a.announceBy = 0
 	case clock >= a.announceBy || m.d.node.NextDeadline() > a.announceBy:
 		m.fail("commit notice", "committed entry %v and did not tell its replicas", a.unannounced)

@@ -5,6 +5,8 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // Invariant: as long as a proposed change can still commit, the nodes behave as if it might. A
@@ -38,19 +40,23 @@ func (d *driver) Proposed(change topology.Command) {
 		return
 	}
 	a := &d.cluster.promises.proposals
-	a.pending, a.triedOn = append(a.pending, change), nil
+	a.pending = append(a.pending, change)
+	a.triedOn = nil
 }
 
 // checkRenewal checks a restarted primary that proposes to continue with its log. It must not if a
 // replica has applied more, because its directory is then an older copy. (R8)
 func (m *monitor) checkRenewal(change *topology.Reconfigure) {
 	now := &m.now
-	if change.Unclean || change.Primary != m.d.node.ID() || now.term == 0 || now.epoch > 0 || now.end.Epoch == 0 || change.Epoch != now.shard.Epoch {
+	renews := !change.Unclean && change.Primary == m.d.node.ID() && change.Epoch == now.shard.Epoch
+	restartedWithLog := now.term > 0 && now.epoch == 0 && now.end.Epoch > 0
+	if !renews || !restartedWithLog {
 		return
 	}
 	for _, id := range now.shard.Members {
-		if applied := m.peer(id, now.shard.Epoch).last.Applied; shorter(now.end, applied) {
-			m.fail("intact log", "continues as the primary at %v, although %s has answered that it has applied %v", now.end, m.nameOf(id), applied)
+		if applied := m.peer(id, now.shard.Epoch).last.Applied; facts.Precedes(now.end, applied) {
+			m.fail("intact log", "continues as the primary at %v, although %s has answered that it has applied %v",
+				now.end, m.nameOf(id), applied)
 		}
 	}
 }
@@ -59,13 +65,14 @@ func (m *monitor) checkRenewal(change *topology.Reconfigure) {
 func (m *monitor) checkProposals() {
 	node, a := m.d.node, &m.d.cluster.promises.proposals
 	// A node whose log has failed forwards its proposals, and Idle does not count those.
-	if m.forwards = m.forwards || m.d.logFailure != nil; !m.forwards && core.Inspect(node).AwaitsProposal() && node.Idle() {
+	m.forwards = m.forwards || m.d.nodeLog.failure != nil
+	if !m.forwards && core.Inspect(node).AwaitsProposal() && node.Idle() {
 		m.fail("pending proposal", "waits for the outcome of a proposal, but has none pending")
 	}
-	if len(a.pending) == 0 || m.now.repl != nil && m.now.term == 0 {
+	if len(a.pending) == 0 || (m.now.repl != nil && m.now.term == 0) {
 		return
 	}
-	newest := m.d.cluster.commitsOf(node.State()).state
+	newest := m.d.cluster.facts.LastCommitted(node.State())
 	own, _ := node.State().ShardOf(node.ID())
 	if newest == nil || newest.AssignedSlots() == 0 { // the node has left the cluster
 		return
@@ -99,15 +106,18 @@ func (m *monitor) checkProposals() {
 // checkProposedMembers checks a primary whose proposal to add members can still commit. (R2)
 func (m *monitor) checkProposedMembers(change *topology.Reconfigure) {
 	now := &m.now
-	if change.Unclean || change.Shard != now.shard.ID || change.Epoch != now.epoch || change.Revision != now.shard.Revision {
+	if change.Unclean || change.Shard != now.shard.ID || change.Epoch != now.epoch ||
+		change.Revision != now.shard.Revision {
 		return
 	}
 	for _, listed := range change.InSync {
 		if slices.Contains(now.shard.InSync, listed.Node) || !slices.Contains(now.shard.Members, listed.Node) {
 			continue
 		}
-		if p := m.peer(listed.Node, now.epoch); now.committed > p.durable || now.repl.Confirmed() > p.stamp || !now.repl.NeedsAcks() {
-			m.fail("pending proposal", "commits or keeps its lease without %s, although %v can still commit", m.nameOf(listed.Node), change)
+		p := m.peer(listed.Node, now.epoch)
+		if now.committed > p.durable || now.repl.Confirmed() > p.stamp || !now.repl.NeedsAcks() {
+			m.fail("pending proposal", "commits or keeps its lease without %s, although %v can still commit",
+				m.nameOf(listed.Node), change)
 		}
 	}
 }
@@ -116,7 +126,6 @@ func (m *monitor) checkProposedMembers(change *topology.Reconfigure) {
 // was durable.
 func (d *driver) keptKeys() bool {
 	own, _ := d.node.State().ShardOf(d.node.ID())
-	allowed := &d.cluster.allowed
-	pending := allowed.pending[own.ID]
-	return d.monitor.trusted() && !slices.Contains(allowed.totalIn, own.ID) && (pending == nil || !pending.total)
+	return d.monitor.trusted() &&
+		!d.cluster.oracle.Excuses(spec.SoleCopy, spec.Case{Shard: own.ID, To: d.cluster.World.Now()})
 }

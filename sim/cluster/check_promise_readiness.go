@@ -18,8 +18,8 @@ import (
 
 // readinessAccount is the monitor's account for these checks.
 type readinessAccount struct {
-	// newest has the end of the data log after each step with a mutation, until the node takes it
-	// for durable. The positions belong to era.
+	// newest has, for each step with a mutation, the end of the data log and the last mutation. An
+	// element stays until the node takes its position for durable. All are dropped if era changes.
 	newest []loggedWrite
 	era    logEra
 	// vanished has, for each slot, the key that has disappeared last.
@@ -53,7 +53,8 @@ type slotMove struct {
 // recordMove records a mutation that a primary makes for a migration.
 func (m *monitor) recordMove(slot slots.Slot, arrives bool, at writeTime) {
 	h, move := m.history, slotMove{slot, arrives, at.entry, m.d.node.State().Stamp()}
-	if i := slices.IndexFunc(h.moves, func(old slotMove) bool { return old.slot == slot && old.arrives == arrives }); i >= 0 {
+	i := slices.IndexFunc(h.moves, func(old slotMove) bool { return old.slot == slot && old.arrives == arrives })
+	if i >= 0 {
 		h.moves[i] = move
 	} else {
 		h.moves = append(h.moves, move)
@@ -64,7 +65,8 @@ func (m *monitor) recordMove(slot slots.Slot, arrives bool, at writeTime) {
 func (m *monitor) checkReadiness() {
 	node, a := m.d.node, &m.readiness
 	from := a.offset
-	if a.offset = len(m.d.ledger.bytes); node.Loading() {
+	a.offset = m.d.ledger.Len()
+	if node.Loading() {
 		return
 	}
 	m.checkSyncedRecords()
@@ -77,7 +79,7 @@ func (m *monitor) checkReadiness() {
 	if !m.d.cluster.reconfigures() {
 		return
 	}
-	for mutation := range m.d.ledger.mutations(from, a.offset) {
+	for _, mutation := range m.d.ledger.Mutations(from, a.offset) {
 		if _, found := node.Space().Peek(mutation.Slot, mutation.Key); !found && len(mutation.Key) > 0 {
 			if a.vanished == nil {
 				a.vanished = map[slots.Slot][]byte{}
@@ -97,10 +99,13 @@ func (m *monitor) checkSyncedRecords() {
 	}
 	log := m.disk.log
 	if synced := core.Inspect(m.d.node).Synced(); synced != log.Synced.Record {
-		m.fail("synced records", "takes its data log for synced up to record %d, but the disk has synced %d", synced, log.Synced.Record)
+		m.fail("synced records", "takes its data log for synced up to record %d, but the disk has synced %d",
+			synced, log.Synced.Record)
 	}
-	if committed := m.d.node.DataLog().Committed(); m.syncsAlways() && committed > m.disk.opened && !log.Ends(committed) {
-		m.fail("synced records", "takes record %d for committed, but a restart would discard it without the rest of its step", committed)
+	committed := m.d.node.DataLog().Committed()
+	if m.syncsAlways() && committed > m.disk.opened && !log.Ends(committed) {
+		m.fail("synced records", "takes record %d for committed, but a restart would discard it without the rest of its step",
+			committed)
 	}
 }
 
@@ -109,16 +114,20 @@ func (m *monitor) checkSyncedRecords() {
 func (m *monitor) checkDurableRecords() {
 	a, at := &m.readiness, core.Inspect(m.d.node).Positions()
 	if era := (logEra{m.changes, m.disk.reopenings, m.now.term}); era != a.era {
-		a.newest, a.era = nil, era
+		a.newest = nil
+		a.era = era
 	} else if m.writes.last.count > m.writes.beforeStep && at.Newest > 0 {
 		a.newest = append(a.newest, loggedWrite{at.Newest, m.writes.last})
 	}
-	if log := m.disk.log; at.Durable > 0 && m.logOpen() && log.Gaps > m.disk.loadedGaps && log.Synced.Record < log.Whole {
-		m.fail("durable keys", "takes record %d for durable, but a restart would ignore it because of a gap", at.Durable)
+	log := m.disk.log
+	if at.Durable > 0 && m.logOpen() && log.Gaps > m.disk.loadedGaps && log.Synced.Record < log.Whole {
+		m.fail("durable keys", "takes record %d for durable, but a restart would ignore it because of a gap",
+			at.Durable)
 	}
 	var last writeTime
 	for len(a.newest) > 0 && a.newest[0].position <= at.Durable {
-		last, a.newest = a.newest[0].write, a.newest[1:]
+		last = a.newest[0].write
+		a.newest = a.newest[1:]
 	}
 	if last.count > 0 && !m.durable(last) {
 		m.fail("durable keys", "takes record %d for durable, but %s", at.Durable, m.whyNotDurable(last))
@@ -132,7 +141,8 @@ func (m *monitor) checkReadable() {
 		return
 	}
 	if now.incomplete || !h.Committed(now.applied) {
-		m.fail("fresh reply", "would serve reads at entry %v, which is not committed, or from incomplete data", now.applied)
+		m.fail("fresh reply", "would serve reads at entry %v, which is not committed, or from incomplete data",
+			now.applied)
 	}
 	inspector, stamp := core.Inspect(node), node.State().Stamp()
 	if !m.readiness.heardPrimary && now.applied.Number < h.committed.Number {
@@ -152,9 +162,11 @@ func (m *monitor) checkReadable() {
 		switch {
 		case applied == known || move.entry.Epoch == 0 || move.arrives != known || !inspector.ServesMisses(move.slot):
 		case move.arrives && h.Contains(h.committed, move.entry):
-			m.fail("replica read", "would report keys of slot %d as missing that a migration has brought in entry %v, after its %v", move.slot, move.entry, now.applied)
+			m.fail("replica read", "would report keys of slot %d as missing that a migration has brought in entry %v, after its %v",
+				move.slot, move.entry, now.applied)
 		case !move.arrives && h.Contains(now.applied, move.entry):
-			m.fail("replica read", "would report keys of slot %d as missing that left in entry %v, by a migration that it does not know", move.slot, move.entry)
+			m.fail("replica read", "would report keys of slot %d as missing that left in entry %v, by a migration that it does not know",
+				move.slot, move.entry)
 		}
 	}
 }
@@ -167,20 +179,24 @@ func (d *driver) servesKeys() bool {
 	}
 	own, _ := node.State().ShardOf(node.ID())
 	repl := node.Replication()
-	return own.Primary == node.ID() && (repl == nil && own.Revision == 0 || repl != nil && repl.Serves())
+	if own.Primary != node.ID() {
+		return false
+	}
+	return (repl == nil && own.Revision == 0) || (repl != nil && repl.Serves())
 }
 
 // checkOpenSlots checks the open slots of which the node is the source or the target.
 func (m *monitor) checkOpenSlots(wrote bool) {
 	state := m.d.node.State()
 	own, _ := state.ShardOf(m.d.node.ID())
-	changed := wrote || state != m.d.observed.state || slices.ContainsFunc(m.received, func(message tap.Message) bool { return message.Kind > tap.Synced })
+	changed := wrote || state != m.d.facts.Configured ||
+		slices.ContainsFunc(m.received, func(message tap.Message) bool { return message.Kind > tap.Synced })
 	for _, open := range state.OpenSlots() {
 		if open.Source == own.ID {
 			m.checkVanished(open.Slot, m.readiness.vanished[open.Slot])
 			m.checkVanished(open.Slot, nil) // a flush has the empty key
 		}
-		if !changed || open.Source != own.ID && open.Target != own.ID {
+		if !changed || (open.Source != own.ID && open.Target != own.ID) {
 			continue
 		}
 		switch other := m.otherEnd(open); {
@@ -200,8 +216,10 @@ func (m *monitor) checkVanished(slot slots.Slot, key []byte) {
 	if _, found := m.d.node.Space().Peek(slot, key); found || w.count == 0 || m.durableRemoval(w) {
 		return
 	}
-	if inspector := core.Inspect(m.d.node); !inspector.Blocks(slot, key, false) || !w.moved && inspector.Migration().Departed(slot) {
-		m.fail("durable keys", "would say that the key %q of the open slot %d is gone, but %s", key, slot, m.whyNotDurable(w))
+	inspector := core.Inspect(m.d.node)
+	if !inspector.Blocks(slot, key, false) || (!w.moved && inspector.Migration().Departed(slot)) {
+		m.fail("durable keys", "would say that the key %q of the open slot %d is gone, but %s",
+			key, slot, m.whyNotDurable(w))
 	}
 }
 
@@ -217,10 +235,12 @@ func checkOneServer(source, target *driver, slot slots.Slot) {
 			continue
 		}
 		if value, found := target.node.Space().Peek(slot, key); found && !value.Expired(target.node.Wall()) && !from.Blocks(slot, key, true) {
-			source.monitor.fail("sole copy", "would let a client write the key %q in the open slot %d, but %s has it too", key, slot, target.host.Name())
+			source.monitor.fail("sole copy", "would let a client write the key %q in the open slot %d, but %s has it too",
+				key, slot, target.host.Name())
 		}
 		if target.node.Imports(slot) && !to.Migration().Elsewhere(slot, key) && !source.node.Sends(slot, key) {
-			target.monitor.fail("sole copy", "would serve the key %q in the open slot %d, but %s has it", key, slot, source.host.Name())
+			target.monitor.fail("sole copy", "would serve the key %q in the open slot %d, but %s has it",
+				key, slot, source.host.Name())
 		}
 	}
 }

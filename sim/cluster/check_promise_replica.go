@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
 )
 
@@ -36,8 +37,9 @@ type fromPrimary struct {
 
 // replicaAccount is the monitor's account of the node as a replica.
 type replicaAccount struct {
-	// promisedAt is when the node started or received the last beacon that it answered. Unless
-	// promised is false, another member may hold a lease until a grace period after that.
+	// If promised is set, the node must neither take over nor serve until a grace period after
+	// promisedAt, because another member may hold a lease until then. promisedAt is when
+	// replication began, or when the last beacon that the node answered arrived.
 	promised   bool
 	promisedAt time.Duration
 	// heardAt is when the last message of a primary arrived.
@@ -46,8 +48,9 @@ type replicaAccount struct {
 	quiet time.Duration
 	// proposedAt is monitor.ran when the node last proposed itself or had no such proposal.
 	proposedAt time.Duration
-	// erased is the first record after the node erased its data for a full sync, or 0. It is valid
-	// while monitor.changes and the log's gaps add up to era.
+	// erased is the end of the data log after the step in which a full sync erased the data, or 0.
+	// era is the sum of monitor.changes and the log's gaps then. If that sum changes, the records
+	// may have been renumbered, and erased is meaningless.
 	erased uint64
 	era    int
 	// saved is set if the data were saved to a file after savedAt mutations.
@@ -63,36 +66,45 @@ type replicaAccount struct {
 
 // beginReplication is called when the node creates its replication machine.
 func (m *monitor) beginReplication() {
-	// The configuration lists a boot only after that boot has spoken.
-	if boot := m.d.node.Boot(); m.before.repl == nil && boot > 1 && listedBoot(&m.now.shard, m.d.node.ID()) >= boot {
+	boot := m.d.node.Boot()
+	// A boot enters the in-sync set only after it has replicated. If the set already lists this
+	// number or a higher one, an earlier run has used it.
+	if m.before.repl == nil && boot > 1 && facts.ListedBoot(&m.now.shard, m.d.node.ID()) >= boot {
 		m.fail("boot number", "replicates as boot %d, which an earlier run has used", boot)
 	}
 	m.checkRecovered()
 	a, now := &m.replica, m.d.host.Now()
 	// The primary's yield may arrive in the step in which replication starts.
 	yielded := slices.ContainsFunc(m.received, func(message tap.Message) bool { return message.Kind == tap.Yield })
-	a.promised, a.promisedAt = m.now.shard.Revision > 0 && !yielded, now
+	a.promised = m.now.shard.Revision > 0 && !yielded
+	a.promisedAt = now
 	m.before = member{committed: m.now.committed}
-	m.primary.backlog, m.primary.restart = m.now.applied.Number, restartAccount{began: now, members: m.now.shard.Members}
+	m.primary.backlog = m.now.applied.Number
+	m.primary.restart = restartAccount{began: now, members: m.now.shard.Members}
 }
 
 func (m *monitor) receiveFromPrimary(p *peer, message *tap.Message) {
 	a, now := &m.replica, m.d.host.Now()
-	a.heardAt, a.quiet = now, 0
+	a.heardAt = now
+	a.quiet = 0
 	p.boot = max(p.boot, message.Boot)
 	switch message.Kind {
 	case tap.Sync:
 	case tap.Yield:
-		restarted := message.Epoch != m.now.shard.Epoch || message.Boot > listedBoot(&m.now.shard, message.Sender)
+		restarted := message.Epoch != m.now.shard.Epoch || message.Boot > facts.ListedBoot(&m.now.shard, message.Sender)
 		if restarted || message.Stamp >= p.echoed {
-			p.yielded, p.released, a.promised = true, max(p.stamp, message.Stamp), false
+			p.yielded = true
+			p.released = max(p.stamp, message.Stamp)
+			a.promised = false
 		}
 	default:
 		if message.Stamp > p.stamp {
-			p.stamp, p.stampAt = message.Stamp, now
+			p.stamp = message.Stamp
+			p.stampAt = now
 		}
 		if message.Kind == tap.Page && message.Pages == 0 && message.SyncID > p.syncID {
-			p.syncID, p.pages = message.SyncID, 0
+			p.syncID = message.SyncID
+			p.pages = 0
 		}
 		if message.Kind == tap.Page && message.SyncID == p.syncID && message.Pages == p.pages {
 			p.pages++
@@ -111,30 +123,39 @@ func (m *monitor) checkAck(ack *tap.Message) {
 		m.fail("epoch", "answered a beacon of %v, which its primary has not sent it in epoch %d", ack.Stamp, ack.Epoch)
 	}
 	if ack.Stamp > p.echoed {
-		if p.echoed = ack.Stamp; ack.Stamp == p.stamp && ack.Stamp > p.released {
-			m.replica.promised, m.replica.promisedAt = true, p.stampAt
+		p.echoed = ack.Stamp
+		if ack.Stamp == p.stamp && ack.Stamp > p.released {
+			m.replica.promised = true
+			m.replica.promisedAt = p.stampAt
 		}
 	}
 	end := now.end
-	if restarted := p.boot > listedBoot(&now.shard, now.shard.Primary); restarted && ack.End != end {
+	if restarted := p.boot > facts.ListedBoot(&now.shard, now.shard.Primary); restarted && ack.End != end {
 		end = m.d.orDump(end)
 	}
 	switch {
 	case now.incomplete && ack.End != replication.Position{}, !now.incomplete && (ack.Applied != m.nextRead() || ack.End != end):
 		m.fail("acknowledged entry", "reported %v applied of %v, but has %v of %v, incomplete: %t",
 			ack.Applied, ack.End, now.applied, end, now.incomplete)
-	case now.repl.IntactSince(topology.InSyncReplica{Boot: ack.Since - 1}) && ack.Since > 0 || !now.repl.IntactSince(topology.InSyncReplica{Boot: ack.Since}):
-		m.fail("intact log", "told its primary that it has lost nothing since boot %d, which is not what it found at its start", ack.Since)
+	case (now.repl.IntactSince(topology.InSyncReplica{Boot: ack.Since - 1}) && ack.Since > 0) ||
+		!now.repl.IntactSince(topology.InSyncReplica{Boot: ack.Since}):
+		m.fail("intact log", "told its primary that it has lost nothing since boot %d, which is not what it found at its start",
+			ack.Since)
 	}
 	if !ack.Matched || !m.trusted() {
 		return
 	}
-	if match, known := h.At(ack.Epoch, ack.Match); known && !h.Contains(now.end, match) || ack.Durable > ack.Match {
-		m.fail("acknowledged entry", "acknowledged entry %v, and %d as stored, but its log ends at %v", match, ack.Durable, now.end)
+	if match, known := h.At(ack.Epoch, ack.Match); (known && !h.Contains(now.end, match)) || ack.Durable > ack.Match {
+		m.fail("acknowledged entry", "acknowledged entry %v, and %d as stored, but its log ends at %v",
+			match, ack.Durable, now.end)
 	}
 	for i := range m.received {
-		if page := &m.received[i]; page.Kind == tap.Page && page.Epoch == ack.Epoch && page.SyncID == ack.SyncID && page.Pages < ack.Pages && now.end.Number < page.After.Number {
-			m.fail("acknowledged entry", "acknowledged a page that follows entry %v, but its log ends at %v", page.After, now.end)
+		page := &m.received[i]
+		acknowledged := page.Kind == tap.Page && page.Epoch == ack.Epoch && page.SyncID == ack.SyncID &&
+			page.Pages < ack.Pages
+		if acknowledged && now.end.Number < page.After.Number {
+			m.fail("acknowledged entry", "acknowledged a page that follows entry %v, but its log ends at %v",
+				page.After, now.end)
 		}
 	}
 	if now.incomplete {
@@ -171,7 +192,8 @@ func (m *monitor) checkSyncedAck(ack *tap.Message) {
 	if !m.logOpen() {
 		m.fail("stored entry", "reported entry %v as synced, but keeps no data log", entry)
 	} else if v := &m.disk.log.Synced; known && m.trusted() && (!m.onDisk(writeTime{}) || !m.history.Contains(v.End, entry)) {
-		m.fail("stored entry", "reported entry %v as synced, but its synced log ends at %v, gap: %t", entry, v.End, v.Gap)
+		m.fail("stored entry", "reported entry %v as synced, but its synced log ends at %v, gap: %t",
+			entry, v.End, v.Gap)
 	}
 }
 
@@ -187,7 +209,9 @@ func (m *monitor) checkReplica() {
 	}
 	last := &m.d.cluster.promises.acknowledged[m.d.index]
 	kept := last.by != nil && last.by.history == m.history && m.history.Contains(before.end, last.entry)
-	if last.by == m && (erased || now.incomplete) || (last.by == m || kept) && !m.history.Contains(now.end, last.entry) {
+	startsOver := last.by == m && (erased || now.incomplete)
+	truncated := (last.by == m || kept) && !m.history.Contains(now.end, last.entry)
+	if startsOver || truncated {
 		last.entry = replication.Position{} // a later primary has released it from that promise
 	}
 	if before.repl != nil && before.term == 0 {
@@ -223,9 +247,11 @@ func (m *monitor) checkLog() {
 	}
 	switch {
 	case now.end != before.end && !slices.ContainsFunc(m.received, sentEntries):
-		m.fail("epoch", "changed the end of its log from %v to %v without entries from the primary of epoch %d", before.end, now.end, now.shard.Epoch)
+		m.fail("epoch", "changed the end of its log from %v to %v without entries from the primary of epoch %d",
+			before.end, now.end, now.shard.Epoch)
 	case now.committed > now.applied.Number && !m.d.node.ScriptSuspended():
-		m.fail("applied entry", "has advanced its commit point to %d, but has applied only %v of %v", now.committed, now.applied, now.end)
+		m.fail("applied entry", "has advanced its commit point to %d, but has applied only %v of %v",
+			now.committed, now.applied, now.end)
 	case !m.trusted():
 	case now.applied != before.applied && !h.Committed(now.applied):
 		m.fail("applied entry", "applied entry %v, which is not committed", now.applied)
@@ -243,26 +269,34 @@ func (m *monitor) checkSyncOrder() {
 	if !m.reconfigured() && !slices.ContainsFunc(m.received, func(message tap.Message) bool {
 		return message.Kind == tap.Entries && (message.SyncID != p.syncID || message.Pages <= p.pages)
 	}) {
-		m.fail("full sync", "took the entries up to %v, although it lacks page %d, which precedes them", m.now.end, p.pages)
+		m.fail("full sync", "took the entries up to %v, although it lacks page %d, which precedes them",
+			m.now.end, p.pages)
 	}
 }
 
 // checkErased checks a step in which a full sync has erased the node's data. (R7)
 func (m *monitor) checkErased() {
 	a, now, before, h := &m.replica, &m.now, &m.before, m.history
-	if a.erased = 0; m.logOpen() {
-		a.erased, a.era = m.disk.log.Written.Record, m.changes+m.disk.log.Gaps
+	a.erased = 0
+	if m.logOpen() {
+		a.erased = m.disk.log.Written.Record
+		a.era = m.changes + m.disk.log.Gaps
 	}
 	if id := m.d.node.ID(); slices.Contains(now.shard.InSync, id) && slices.Contains(before.shard.InSync, id) {
 		m.fail("erased data", "erased its data for a full sync while it is in the in-sync set")
 	}
-	if before.incomplete || before.shard.ID != now.shard.ID || a.keys == 0 || a.saved && a.savedAt == m.writes.beforeStep || !m.trusted() {
+	hadKeys := !before.incomplete && before.shard.ID == now.shard.ID && a.keys > 0
+	savedThem := a.saved && a.savedAt == m.writes.beforeStep
+	if !hadKeys || savedThem || !m.trusted() {
 		return
 	}
-	// A deposed primary cannot know what a later one has committed.
+	// The node must save its keys if its primary lacks committed entries of them. Commits of later
+	// epochs do not count: the primary has then been deposed, and cannot know of them.
 	committed := h.LastCommitted(before.applied, now.shard.Epoch)
-	if kept, known := h.At(now.shard.Epoch, committed.Number); before.applied.Epoch == 0 || known && committed.Epoch > 0 && kept != committed {
-		m.fail("erased data", "erased %d keys at position %v without saving them, although its primary lacks committed entries of them", a.keys, before.applied)
+	kept, known := h.At(now.shard.Epoch, committed.Number)
+	if before.applied.Epoch == 0 || (known && committed.Epoch > 0 && kept != committed) {
+		m.fail("erased data", "erased %d keys at position %v without saving them, although its primary lacks committed entries of them",
+			a.keys, before.applied)
 	}
 }
 
@@ -270,21 +304,23 @@ func (m *monitor) checkErased() {
 // still has the data.
 const forgottenAfter = 5 * time.Second
 
-// hasObsoleteCopy reports whether a replica that leaves its shard may delete a slot's keys however
-// long its primary has been silent: their migration is unfinished, or the node stays in a cluster
-// whose configuration lists the slot's copies, and none in the node's new shard.
+// hasObsoleteCopy reports whether a replica that leaves its shard may delete a slot's keys even if
+// its primary has long been silent. It may if the keys were staged by an unfinished migration. It
+// also may if it stays in the cluster, and the configuration places the slot in another shard than
+// the node's new one.
 func (m *monitor) hasObsoleteCopy(slot slots.Slot) bool {
 	node := m.d.node
-	before, state := m.d.observed.state, node.State()
+	before, state := m.d.facts.Configured, node.State()
 	own, _ := state.ShardOf(node.ID())
 	home := state.Placement(slot).Home.Shard
-	return node.Space().Labels().At(slot).State == keyspace.Staged ||
-		before != nil && before.Cluster == state.Cluster && !home.IsZero() && home != own.ID
+	sameCluster := before != nil && before.Cluster == state.Cluster
+	listedElsewhere := sameCluster && !home.IsZero() && home != own.ID
+	return node.Space().Labels().At(slot).State == keyspace.Staged || listedElsewhere
 }
 
 // countFlushed counts the keys that a mutation without a command is about to flush. Deletions of
-// single keys do not count, because recordNodeDeletion checks that each is an expiry or an
-// eviction.
+// single keys do not count, because checkDeletion in package history checks that each is an expiry
+// or an eviction.
 func (m *monitor) countFlushed(mutation *keyspace.Mutation) {
 	switch space, repl := m.d.node.Space(), m.d.node.Replication(); {
 	case repl != nil && repl.Applied().Number < repl.End().Number: // an entry from its primary
@@ -302,8 +338,11 @@ func (m *monitor) checkLeft() {
 	if m.now.term == 0 && !m.now.shard.ID.IsZero() && !m.now.incomplete && !m.hit(marks.FullSyncErased) {
 		m.fail("full sync", "has moved to another shard, but takes the data of its old one for complete")
 	}
-	if unheard := m.d.host.Now() - a.heardAt; alone && a.keys > 0 && a.flushed > 0 && m.d.node.Space().Len() == 0 && !m.before.incomplete && !a.reset && unheard > forgottenAfter {
-		m.fail("erased data", "was forgotten and deleted %d keys, although it has not heard its primary for %v", a.flushed, unheard)
+	unheard := m.d.host.Now() - a.heardAt
+	deletedCopy := a.keys > 0 && a.flushed > 0 && m.d.node.Space().Len() == 0 && !m.before.incomplete
+	if alone && deletedCopy && !a.reset && unheard > forgottenAfter {
+		m.fail("erased data", "was forgotten and deleted %d keys, although it has not heard its primary for %v",
+			a.flushed, unheard)
 	}
 }
 
@@ -311,11 +350,14 @@ func (m *monitor) checkLeft() {
 // timed out, because it ignores its primary meanwhile. (R6)
 func (m *monitor) checkProposalEnds() {
 	a, now := &m.replica, &m.now
-	// A node whose boot number was used before leaves its shard and stops.
-	if !now.takesOver || now.repl.BootReused() || a.forced || m.handover.urged || m.peer(now.shard.Primary, now.shard.Epoch).yielded {
+	asked := a.forced || m.handover.urged
+	// The wait has no limit if an operator or the primary has asked for the takeover. Nor has it if
+	// the node's boot number was used before, because the node then leaves its shard and stops.
+	if !now.takesOver || now.repl.BootReused() || asked || m.peer(now.shard.Primary, now.shard.Epoch).yielded {
 		a.proposedAt = m.ran
 	} else if now.shard.Revision != m.before.shard.Revision || m.ran-a.proposedAt > 2*m.raft.ProposalTimeout {
-		m.fail("failover", "still waits for its proposal to take over, which is %v old, at revision %d", m.ran-a.proposedAt, now.shard.Revision)
+		m.fail("failover", "still waits for its proposal to take over, which is %v old, at revision %d",
+			m.ran-a.proposedAt, now.shard.Revision)
 	}
 }
 
@@ -329,21 +371,25 @@ func (m *monitor) checkTakeover() {
 	eligible := now.term == 0 && inSync && !now.incomplete && now.repl.IntactSince(listed)
 	if !m.hit(marks.TakeoverProposed) {
 		m.checkProposalEnds()
-		if !eligible || !automatic || now.takesOver || m.before.takesOver || m.reconfigured() || !m.d.node.BootDurable() {
+		proposing := now.takesOver || m.before.takesOver
+		mayPropose := eligible && automatic && m.d.node.BootDurable()
+		if !mayPropose || proposing || m.reconfigured() {
 			a.quiet = 0
 		} else if a.quiet > 2*(m.options.Grace+time.Duration(delay+2)*beat) {
 			m.fail("failover", "is in sync and has not heard its primary for %v, but does not take over", a.quiet)
 		}
 		return
 	}
-	a.quiet, a.proposedAt = 0, m.ran
+	a.quiet = 0
+	a.proposedAt = m.ran
 	switch p := m.peer(now.shard.Primary, now.shard.Epoch); {
 	case now.term > 0: // it is the only voter
 	case !eligible:
 		m.fail("promotion", "proposed itself as the primary, although it is not in sync or may have lost entries")
 	case p.yielded && !a.promised:
 	case a.promised && clock < a.promisedAt+m.options.Grace:
-		m.fail("grace", "proposed itself %v after it started or answered its primary, but the grace is %v", clock-a.promisedAt, m.options.Grace)
+		m.fail("grace", "proposed itself %v after it started or answered its primary, but the grace is %v",
+			clock-a.promisedAt, m.options.Grace)
 	case p.busy && clock < p.busyAt+m.options.Grace-beat && !p.yielded:
 		m.fail("grace", "proposed itself %v after its primary said that it is in a long step", clock-p.busyAt)
 	case !automatic && !p.yielded:

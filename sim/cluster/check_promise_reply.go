@@ -24,9 +24,9 @@ import (
 type clientAccount struct {
 	// connections is indexed by client ID. An element is nil if the connection is not followed.
 	connections []*tappedConnection
-	// Replies need not wait for the disk on account of the first unsynced mutations, nor for
-	// replicas on account of the first unreplicated ones, because the settings or the in-sync set
-	// did not require it when they were applied.
+	// A reply need not wait for the disk for mutations whose count is at most unsynced, nor for
+	// replicas for those up to unreplicated. The settings or the in-sync set did not require that
+	// wait when the node applied them.
 	unsynced, unreplicated uint64
 	// libraries are the node's function libraries, and librariesAt is when it changed them.
 	libraries   []byte
@@ -72,12 +72,13 @@ type request struct {
 	revivable bool
 	// stale says why the node must not have read its data, or is empty.
 	stale string
-	// confirmers must answer a later stamp than stamp, under read-consistency quorum.
+	// confirmers are the in-sync members under read-consistency quorum. Before the node replies,
+	// each replica among them must have answered a beacon that is later than stamp.
 	confirmers []wire.NodeID
 	stamp      time.Duration
 	// changes is the count of changes of the settings.
 	changes int
-	// suspected is set if the client seemed to be left behind at the last checkBlocked.
+	// suspected is set if the last checkBlocked found a reason to answer the command.
 	suspected bool
 }
 
@@ -118,11 +119,17 @@ func (m *monitor) readRequests(client core.ClientID, data []byte) {
 		case name == "multi":
 			conn.queued = request{}
 		case name == "exec":
-			r.keys, r.slot, r.usesData, r.usesAll = conn.queued.keys, conn.queued.slot, conn.queued.usesData, conn.queued.usesAll
+			r.keys = conn.queued.keys
+			r.slot = conn.queued.slot
+			r.usesData = conn.queued.usesData
+			r.usesAll = conn.queued.usesAll
 		case r.usesData && len(conn.queued.keys) < maxQueuedKeys:
 			q := &conn.queued
-			if q.usesData, q.usesAll = true, q.usesAll || r.usesAll; len(r.keys) > 0 {
-				q.keys, q.slot = append(q.keys, r.keys...), r.slot
+			q.usesData = true
+			q.usesAll = q.usesAll || r.usesAll
+			if len(r.keys) > 0 {
+				q.keys = append(q.keys, r.keys...)
+				q.slot = r.slot
 			}
 		}
 		r.after = m.writes.last.count
@@ -134,7 +141,8 @@ func (m *monitor) readRequests(client core.ClientID, data []byte) {
 const maxQueuedKeys = 64
 
 func requestOf(args [][]byte) (r request) {
-	if r.spec = command.Resolve(args); r.spec == nil {
+	r.spec = command.Resolve(args)
+	if r.spec == nil {
 		return r
 	}
 	r.timeout = timeoutOf(r.spec, args)
@@ -145,11 +153,15 @@ func requestOf(args [][]byte) (r request) {
 		r.usesData = true // the libraries are replicated
 		return r
 	}
+	if r.spec.Name == "clusterscan" && len(args) > 1 && string(args[1]) == "0" {
+		return r // the reply is only the first cursor
+	}
 	if r.spec.Name == "sync" {
-		r.usesData, r.usesAll = true, true
+		r.usesData = true
+		r.usesAll = true
 		return r
 	}
-	if r.spec.Flags.Has(command.PubSub) || r.spec.Flags&(command.ReadOnly|command.Write) == 0 && !script {
+	if r.spec.Flags.Has(command.PubSub) || (r.spec.Flags&(command.ReadOnly|command.Write) == 0 && !script) {
 		return r
 	}
 	keys, _ := r.spec.KeyPositions(args)
@@ -160,7 +172,8 @@ func requestOf(args [][]byte) (r request) {
 		r.slot = slots.Of(args[keys.First])
 	}
 	r.usesAll = keys.Count == 0 && !script
-	r.usesData = keys.Count > 0 || !strings.HasPrefix(r.spec.Name, "eval") || len(args) > 1 && bytes.Contains(args[1], []byte("redis.call"))
+	r.usesData = keys.Count > 0 || !strings.HasPrefix(r.spec.Name, "eval") ||
+		(len(args) > 1 && bytes.Contains(args[1], []byte("redis.call")))
 	return r
 }
 
@@ -180,13 +193,17 @@ func (m *monitor) executed(client core.ClientID, ordinal uint64) {
 	if r.executions == 0 {
 		r.executedAt = m.d.host.Now()
 	}
-	r.executions, r.changes, r.suspected, r.confirmers = r.executions+1, m.changes, false, nil
-	m.replica.forced, m.replica.reset = m.replica.forced || r.forces, m.replica.reset || r.name() == "cluster|reset"
+	r.executions++
+	r.changes = m.changes
+	r.suspected = false
+	r.confirmers = nil
+	m.replica.forced = m.replica.forced || r.forces
+	m.replica.reset = m.replica.reset || r.name() == "cluster|reset"
 	m.recordOperatorCommand(r)
-	if r.usesAll && m.d.isReplica() && (r.name() == "sync" || r.name() == "exec") {
+	if r.usesAll && m.d.facts.IsReplica() && (r.name() == "sync" || r.name() == "exec") {
 		r.usesData = false // a dump describes the node, and queued commands fail one by one
 	}
-	if strings.HasPrefix(r.name(), "fcall") || r.usesData && strings.HasPrefix(r.name(), "function|") {
+	if strings.HasPrefix(r.name(), "fcall") || (r.usesData && strings.HasPrefix(r.name(), "function|")) {
 		r.shows = m.clients.librariesAt
 	}
 	if r.usesAll || r.name() == "wait" || r.name() == "waitaof" {
@@ -195,11 +212,12 @@ func (m *monitor) executed(client core.ClientID, ordinal uint64) {
 	for _, key := range r.keys {
 		r.shows = later(r.shows, m.writes.of(r.slot, key))
 	}
-	if m.d.isReplica() && r.usesData {
+	if m.d.facts.IsReplica() && r.usesData {
 		r.shows.record = 0 // the shard has committed it, whatever this node's log has
 	}
 	m.recordHiding(r, client, ordinal)
-	// A blocking command that times out is reported again, with or without a lease.
+	// Only the first execution must have a lease. The node also reports a blocking command as
+	// executed when it times out, which it may do without one.
 	if !r.usesData || r.executions > 1 || !m.d.cluster.reconfigures() {
 		return
 	}
@@ -214,13 +232,14 @@ func (m *monitor) executed(client core.ClientID, ordinal uint64) {
 	case own.Primary != node.ID():
 		if _, open := node.State().OpenSlotOf(r.slot); len(r.keys) > 0 && open {
 			r.stale = "it is a replica and the slot is migrating key by key"
-		} else if m.showsData(r) && (repl == nil || repl.Incomplete() || m.trusted() && !m.history.Committed(repl.Applied())) {
+		} else if m.showsData(r) && m.mustRefuseReads() {
 			r.stale = "it is a replica whose data are incomplete or not committed"
 		}
 	case repl == nil || !repl.Serves():
 		r.stale = "it does not serve yet"
 	case m.settings.ReadConsistency == settings.ReadQuorum:
-		r.confirmers, r.stamp = repl.Shard().InSync, m.primary.stamp
+		r.confirmers = repl.Shard().InSync
+		r.stamp = m.primary.stamp
 	default:
 		if id, found := m.withoutLease(repl.Shard().InSync, repl.Shard().Epoch); found {
 			r.stale = "it has no lease from " + m.nameOf(id)
@@ -237,20 +256,30 @@ func (m *monitor) showsData(r *request) bool {
 	return r.spec.UsesData() && space.Len()+len(space.Libraries()) > 0
 }
 
-// recordLibraries notes a change of the function libraries, which no observer sees.
+// recordLibraries records a change of the function libraries, which core.Observer does not report.
 func (m *monitor) recordLibraries() {
 	a := &m.clients
 	if libraries := m.d.node.Space().Libraries(); !bytes.Equal(libraries, a.libraries) {
-		a.libraries, a.librariesAt = bytes.Clone(libraries), writeTime{}
-		if m.now.term == m.before.term && !m.d.isReplica() && !m.d.data.loading {
+		a.libraries = bytes.Clone(libraries)
+		a.librariesAt = writeTime{}
+		if m.now.term == m.before.term && !m.d.facts.IsReplica() && !m.d.data.loading {
 			a.librariesAt = m.firstWriteOfStep()
 		}
 	}
 }
 
+// mustRefuseReads reports whether a replica's data are incomplete, or have an entry that is not
+// committed.
+func (m *monitor) mustRefuseReads() bool {
+	repl := m.d.node.Replication()
+	return repl == nil || repl.Incomplete() || (m.trusted() && !m.history.Committed(repl.Applied()))
+}
+
 // alone reports whether the node has been a primary without in-sync replicas in this step.
 func (m *monitor) alone() bool {
-	return m.now.repl == nil || m.now.term > 0 && len(m.now.shard.InSync) == 1 || m.before.term > 0 && len(m.before.shard.InSync) == 1
+	isAlone := m.now.term > 0 && len(m.now.shard.InSync) == 1
+	wasAlone := m.before.term > 0 && len(m.before.shard.InSync) == 1
+	return m.now.repl == nil || isAlone || wasAlone
 }
 
 // waive records the mutations for which replies need not wait.
@@ -258,7 +287,7 @@ func (m *monitor) waive() {
 	if !m.syncsAlways() {
 		m.clients.unsynced = m.writes.last.count
 	}
-	if m.settings.ReplicationAck != settings.AckInSync || m.alone() && m.settings.MinInSync <= 1 {
+	if m.settings.ReplicationAck != settings.AckInSync || (m.alone() && m.settings.MinInSync <= 1) {
 		m.clients.unreplicated = m.writes.last.count
 	}
 }
@@ -271,7 +300,8 @@ func (m *monitor) readReplies(client core.ClientID, data []byte) {
 	}
 	if last := len(conn.requests) - 1; last >= 0 && conn.requests[last].name() == "sync" {
 		var file bool
-		if data, _, file = bytes.Cut(data, []byte("$EOF:")); file {
+		data, _, file = bytes.Cut(data, []byte("$EOF:"))
+		if file {
 			defer m.clients.close(client) // the rest is not RESP
 		}
 	}
@@ -282,7 +312,8 @@ func (m *monitor) readReplies(client core.ClientID, data []byte) {
 			answered++
 		}
 	})
-	conn.requests, conn.answered = slices.Delete(conn.requests, 0, answered), conn.answered+uint64(answered)
+	conn.requests = slices.Delete(conn.requests, 0, answered)
+	conn.answered += uint64(answered)
 }
 
 func (m *monitor) checkReply(r *request, reply *resp.Value) {
@@ -291,11 +322,12 @@ func (m *monitor) checkReply(r *request, reply *resp.Value) {
 		m.checkAsk(r)
 	// A blocked XREADGROUP has recorded its consumer, which a later error does not acknowledge.
 	case reply.IsError() && name == "xreadgroup":
-	case r.executions == 0 || reply.IsError() && !r.wrote || name == "exec" && reply.Kind == resp.KindNull:
+	case r.executions == 0, reply.IsError() && !r.wrote, name == "exec" && reply.Kind == resp.KindNull:
 	case name == "wait" && reply.Kind == resp.KindInteger:
 		m.checkWait(r, reply.Int, false)
 	case name == "waitaof" && len(reply.Array) == 2:
-		if m.checkWait(r, reply.Array[1].Int, true); reply.Array[0].Int > 0 && r.changes == m.changes && !(m.logOpen() && m.keptOnDisk(r.shows)) {
+		m.checkWait(r, reply.Array[1].Int, true)
+		if reply.Array[0].Int > 0 && r.changes == m.changes && !(m.logOpen() && m.keptOnDisk(r.shows)) {
 			m.fail("wait", "answered WAITAOF, but its disk has not synced the earlier writes")
 		}
 	case name == "cluster|reset":
@@ -311,7 +343,8 @@ func (m *monitor) checkReply(r *request, reply *resp.Value) {
 	}
 }
 
-// keptOnDisk is onDisk for a reply that may have been decided before the log's latest gap.
+// keptOnDisk is like onDisk, but accepts a mutation that was not logged or precedes the log's
+// latest gap. The node may have decided on its reply before that gap.
 func (m *monitor) keptOnDisk(w writeTime) bool {
 	return w.record == 0 || w.gaps != m.disk.log.Gaps || m.onDisk(w)
 }
@@ -320,7 +353,8 @@ func (m *monitor) keptOnDisk(w writeTime) bool {
 // driver drops the step's replies if the log then rejects it.
 func (m *monitor) logHas(w writeTime) bool {
 	if m.disk.failed {
-		// A log that was reopened may have found a record that it had rejected.
+		// The log rejected a record, was reopened, and found that record on disk after all. It then
+		// counts as synced, although accepted does not include it.
 		return w.count <= m.disk.accepted || w.record <= m.disk.log.Synced.Record
 	}
 	return w.record <= m.disk.log.Written.Record || m.d.data.failure != nil
@@ -333,17 +367,22 @@ func (m *monitor) checkShown(r *request) {
 		if w.count > m.clients.unsynced && log.Synced.Record < w.record {
 			m.fail("committed reply", "answered %s %q under appendfsync always, but has synced record %d and the last write is in %d or later", r.name(), r.keys, log.Synced.Record, w.record)
 		} else if !m.logHas(w) && r.name() != "sync" { // a dump describes the node
-			m.fail("committed reply", "answered %s %q, but its data log has not accepted the last write", r.name(), r.keys)
+			m.fail("committed reply", "answered %s %q, but its data log has not accepted the last write",
+				r.name(), r.keys)
 		}
 	}
-	if w.count <= m.clients.unreplicated || !r.wrote && (m.alone() || w.term != m.now.term && m.now.term > 0) {
+	ofEarlierTerm := w.term != m.now.term && m.now.term > 0
+	if w.count <= m.clients.unreplicated || (!r.wrote && (m.alone() || ofEarlierTerm)) {
 		return
 	}
 	short := w.term == m.now.term && w.entry.Number > m.primary.shortFrom && w.entry.Number <= m.primary.shortTo
-	if (w.entry.Epoch == 0 || short) && r.wrote && m.settings.MinInSync > 1 && r.changes == m.changes {
-		m.fail("committed reply", "answered %s %q without a replica, but min-in-sync is %d", r.name(), r.keys, m.settings.MinInSync)
+	tooFewCopies := w.entry.Epoch == 0 || short
+	if tooFewCopies && r.wrote && m.settings.MinInSync > 1 && r.changes == m.changes {
+		m.fail("committed reply", "answered %s %q without a replica, but min-in-sync is %d",
+			r.name(), r.keys, m.settings.MinInSync)
 	} else if !m.history.Committed(w.entry) {
-		m.fail("committed reply", "answered %s %q, but the last write, in entry %v, is not committed", r.name(), r.keys, w.entry)
+		m.fail("committed reply", "answered %s %q, but the last write, in entry %v, is not committed",
+			r.name(), r.keys, w.entry)
 	}
 }
 
@@ -354,8 +393,10 @@ func (m *monitor) checkConfirmed(r *request) {
 	}
 	for _, id := range r.confirmers {
 		stamp := max(m.peer(id, m.now.shard.Epoch).stamp, m.peer(id, m.before.shard.Epoch).stamp)
-		if stamp <= r.stamp && id != m.d.node.ID() && slices.Contains(m.now.shard.InSync, id) && slices.Contains(m.before.shard.InSync, id) {
-			m.fail("fresh reply", "answered %s %q under read-consistency quorum, but %s has answered no beacon since the read", r.name(), r.keys, m.nameOf(id))
+		if stamp <= r.stamp && id != m.d.node.ID() && slices.Contains(m.now.shard.InSync, id) &&
+			slices.Contains(m.before.shard.InSync, id) {
+			m.fail("fresh reply", "answered %s %q under read-consistency quorum, but %s has answered no beacon since the read",
+				r.name(), r.keys, m.nameOf(id))
 		}
 	}
 }
@@ -371,11 +412,13 @@ func (m *monitor) checkWait(r *request, count int64, synced bool) {
 		if synced {
 			number = p.synced
 		}
-		if m.history.Contains(replication.Position{Epoch: p.epoch, Number: number}, r.shows.entry) && !slices.Contains(have, p.id) {
+		if m.history.Contains(replication.Position{Epoch: p.epoch, Number: number}, r.shows.entry) &&
+			!slices.Contains(have, p.id) {
 			have = append(have, p.id)
 		}
 	}
 	if count > int64(len(have)) {
-		m.fail("wait", "answered %s with %d replicas, but only %d have confirmed entry %v", r.name(), count, len(have), r.shows.entry)
+		m.fail("wait", "answered %s with %d replicas, but only %d have confirmed entry %v",
+			r.name(), count, len(have), r.shows.entry)
 	}
 }

@@ -18,7 +18,8 @@ func (m *monitor) checkRouting(r *request) {
 	node := m.d.node
 	open, isOpen := node.State().OpenSlotOf(r.slot)
 	own, _ := node.State().ShardOf(node.ID())
-	if !isOpen || len(r.keys) == 0 || own.Primary != node.ID() || r.name() == "migrate" || r.name() == "exec" {
+	exempt := r.name() == "migrate" || r.name() == "exec"
+	if !isOpen || len(r.keys) == 0 || own.Primary != node.ID() || exempt {
 		return
 	}
 	if own.ID == open.Target && !slices.ContainsFunc(r.keys, func(key string) bool { return key != r.keys[0] }) {
@@ -33,6 +34,28 @@ func (m *monitor) checkRouting(r *request) {
 	}
 }
 
+// checkAsk checks an ASK for keys of an open slot. It ignores the keys that have changed since the
+// command arrived, because the reply may have been decided before that.
+func (m *monitor) checkAsk(r *request) {
+	node := m.d.node
+	own, _ := node.State().ShardOf(node.ID())
+	open, ok := node.State().OpenSlotOf(r.slot)
+	isSource := ok && open.Source == own.ID && own.Primary == node.ID()
+	if !isSource || r.after < m.writes.beforeStep || r.executions > 0 || r.name() == "exec" {
+		return
+	}
+	for _, key := range r.keys {
+		w := m.writes.of(r.slot, key)
+		switch value, found := node.Space().Peek(r.slot, []byte(key)); {
+		case w.count > r.after || w.expired:
+		case found && !value.Expired(node.Wall()) && !w.moved:
+			m.fail("absent key", "answered %s with ASK, but has the key %q", r.name(), key)
+		case !found && w.count > 0 && !m.durableRemoval(w):
+			m.fail("durable keys", "answered %s with ASK for the key %q, but %s", r.name(), key, m.whyNotDurable(w))
+		}
+	}
+}
+
 // checkLookup checks a question to the source of an open slot, unless the configuration has changed
 // in this step.
 func (m *monitor) checkLookup(to wire.NodeID, lookup *tap.Message) {
@@ -40,10 +63,11 @@ func (m *monitor) checkLookup(to wire.NodeID, lookup *tap.Message) {
 	open, _ := state.OpenSlotOf(lookup.Slot)
 	shard, _ := state.Shard(open.Source)
 	source, _ := state.Node(shard.Primary)
-	// The receiver is known by its address.
-	misaddressed := to != source.ID && !to.IsZero() && !m.d.cluster.hostsMove
-	if state == m.d.observed.state && (misaddressed || lookup.ToBoot != source.Boot) {
-		m.fail("key lookup", "asks boot %d of %s about a key of slot %d, but the source is boot %d of %s", lookup.ToBoot, m.nameOf(to), lookup.Slot, source.Boot, m.nameOf(source.ID))
+	// The monitor knows the receiver only by its address, which proves nothing if hosts move.
+	misaddressed := to != source.ID && !to.IsZero() && !m.d.cluster.facts.HostsMove
+	if state == m.d.facts.Configured && (misaddressed || lookup.ToBoot != source.Boot) {
+		m.fail("key lookup", "asks boot %d of %s about a key of slot %d, but the source is boot %d of %s",
+			lookup.ToBoot, m.nameOf(to), lookup.Slot, source.Boot, m.nameOf(source.ID))
 	}
 }
 
@@ -60,8 +84,10 @@ func (c *Cluster) checkSlotsTransferred(change topology.Command, before *topolog
 	}
 	for _, open := range d.node.State().OpenSlots() {
 		gone := d.monitor.migrations.removed[open.Slot]
-		if same, _ := before.OpenSlotOf(open.Slot); same == open && transfer.Slots.Contains(open.Slot) && gone.count > 0 && !d.monitor.durableRemoval(gone) {
-			d.monitor.fail("durable keys", "has given the open slot %d away, but %s", open.Slot, d.monitor.whyNotDurable(gone))
+		same, _ := before.OpenSlotOf(open.Slot)
+		if same == open && transfer.Slots.Contains(open.Slot) && gone.count > 0 && !d.monitor.durableRemoval(gone) {
+			d.monitor.fail("durable keys", "has given the open slot %d away, but %s",
+				open.Slot, d.monitor.whyNotDurable(gone))
 		}
 	}
 }

@@ -46,7 +46,8 @@ func (c *Cluster) quiesce() {
 		}
 		for range c.nodes {
 			if e.together[at] {
-				if why = c.pendingWorkOf(e, c.nodes[at], limit-c.World.Now()); why != (pendingWork{}) {
+				why = c.pendingWorkOf(e, c.nodes[at], limit-c.World.Now())
+				if why != (pendingWork{}) {
 					return false
 				}
 			}
@@ -65,7 +66,8 @@ func (c *Cluster) quiesce() {
 		quiet = c.World.RunUntil(limit, atRest)
 	}
 	if !quiet && !c.World.Ended() {
-		c.World.Fail(sim.Stalled, "rest", fmt.Sprintf("%v after the cluster converged: %s %v", limit-from, c.nodes[at].host.Name(), why))
+		c.World.Fail(sim.Stalled, "rest", fmt.Sprintf("%v after the cluster converged: %s %v",
+			limit-from, c.nodes[at].host.Name(), why))
 	}
 }
 
@@ -79,7 +81,8 @@ func (c *Cluster) pendingWorkOf(e *expectation, d *driver, left time.Duration) p
 	if !d.node.Quiet() && !slices.Contains(e.nodes, false) { // unhealthy nodes cause gossip forever
 		return pendingWork{gossip: true}
 	}
-	if core.Inspect(d.node).HoldsWrites() && !slices.Contains(e.nodes, false) && !e.stuck[d.index] && d.data.failure == nil {
+	if core.Inspect(d.node).HoldsWrites() && !slices.Contains(e.nodes, false) && !e.stuck[d.index] &&
+		d.data.failure == nil {
 		return pendingWork{problem: "still makes writes wait"}
 	}
 	// The leader may replace a voter that has been unavailable for long enough.
@@ -92,14 +95,17 @@ func (c *Cluster) pendingWorkOf(e *expectation, d *driver, left time.Duration) p
 	if problem := cmp.Or(c.badVoter(e, d), c.staleKeys(d), c.misplacement(e)); problem != "" {
 		return pendingWork{problem: problem}
 	}
-	// A node that sleeps until a key expires notices a jump of the wall clock only when it wakes
-	// up.
-	if end, any := d.node.Space().NextExpiry(); any && !c.hasFault(sim.FaultWallJump) && !d.isReplica() && !e.stuck[d.index] {
+	if end, any := d.node.Space().NextExpiry(); any && !d.facts.IsReplica() && !e.stuck[d.index] {
 		until, late := time.Duration(end-d.host.Wall())*time.Millisecond, maxExpiryDelay+c.Config.ExpiryInterval
 		// A primary expires keys only once it serves.
 		from := max(d.losses.servedFrom, d.expiry.from)
+		// A node that sleeps notices a jump of its wall clock only when it wakes up.
+		if d.wallJumped() {
+			from = c.World.Now()
+		}
 		if hidden := d.node.Space().Hidden(); until+late < 0 && c.World.Now() > from+late && hidden.Empty() {
-			c.World.Fail(sim.Violation, "expiry", fmt.Sprintf("%s still has a key that expired %v ago", d.host.Name(), -until))
+			c.World.Fail(sim.Violation, "expiry", fmt.Sprintf("%s still has a key that expired %v ago",
+				d.host.Name(), -until))
 		}
 		if c.Config.DropBacklog {
 			left -= quiesceTime - briefExpiryWait - late
@@ -111,8 +117,8 @@ func (c *Cluster) pendingWorkOf(e *expectation, d *driver, left time.Duration) p
 	return pendingWork{}
 }
 
-// expiryWatch records when a node last got keys that had expired before it could know, because the
-// delay of active expiry counts from then.
+// expiryWatch records when a node last came to have keys that had already expired, by a migration
+// or a jump of its wall clock. The time allowed for active expiry counts from then.
 type expiryWatch struct {
 	from time.Duration
 	// wallAhead is the wall clock minus the monotonic clock after the latest step.
@@ -129,17 +135,25 @@ func (d *driver) recordExpiryTime(at int64) {
 
 // recordWallClock is called after each step. The wall clock goes on while a host is suspended.
 func (d *driver) recordWallClock() {
-	ahead := time.Duration(d.host.Wall())*time.Millisecond - d.host.Now()
-	if ahead-d.expiry.wallAhead > maxExpiryDelay/10 {
+	if d.wallJumped() {
 		d.expiry.from = d.cluster.World.Now()
 	}
-	d.expiry.wallAhead = ahead
+	d.expiry.wallAhead = d.wallAhead()
 }
+
+// wallAhead returns the node's wall clock minus its monotonic clock.
+func (d *driver) wallAhead() time.Duration {
+	return time.Duration(d.host.Wall())*time.Millisecond - d.host.Now()
+}
+
+// wallJumped reports whether the wall clock has jumped ahead since the node's last step.
+func (d *driver) wallJumped() bool { return d.wallAhead()-d.expiry.wallAhead > maxExpiryDelay/10 }
 
 // zoneImbalance describes a zone that has too many voters, or returns "". While some nodes are
 // unhealthy, any placement is accepted.
 func (c *Cluster) zoneImbalance(e *expectation) string {
-	if c.Config.Zones < 2 && !c.Config.repairs() || e.state == nil || slices.Contains(e.together, false) || !c.hasQuorum(e) {
+	hasZones := c.Config.Zones >= 2 || c.Config.repairs()
+	if !hasZones || e.state == nil || slices.Contains(e.together, false) || !c.hasQuorum(e) {
 		return ""
 	}
 	voters, others := map[string]int{}, map[string]int{}
@@ -153,7 +167,8 @@ func (c *Cluster) zoneImbalance(e *expectation) string {
 	for _, full := range slices.Sorted(maps.Keys(voters)) {
 		for _, empty := range slices.Sorted(maps.Keys(others)) {
 			if voters[full] > voters[empty]+1 {
-				return fmt.Sprintf("sees %d voters in %s but only %d in %s, which has other candidates", voters[full], full, voters[empty], empty)
+				return fmt.Sprintf("sees %d voters in %s but only %d in %s, which has other candidates",
+					voters[full], full, voters[empty], empty)
 			}
 		}
 	}
@@ -170,13 +185,14 @@ func (c *Cluster) badVoter(e *expectation, by *driver) string {
 	state := by.node.State()
 	committed := uint64(0)
 	for _, d := range c.nodes {
-		if d != nil && d.node != nil {
+		if d.hasNode() {
 			committed = max(committed, d.node.Consensus().Applied())
 		}
 	}
 	var idle, able string
 	for i, id := range c.ids {
-		unable := !c.hosts[i].Up() || c.hosts[i].Paused() || c.logFailed(i) && c.nodes[i].node.Consensus().Status().Durable < committed
+		unable := !c.hosts[i].Up() || c.hosts[i].Paused() ||
+			(c.logFailed(i) && c.nodes[i].node.Consensus().Status().Durable < committed)
 		switch _, member := state.Node(id); {
 		case !member:
 		case slices.Contains(state.Voters(), id) && unable:
@@ -222,8 +238,9 @@ func (c *Cluster) staleKeys(d *driver) string {
 	}
 	foreign := d.node.Space().Occupied().Subtract(state.SlotsOf(own.ID))
 	for _, migration := range state.Migrations() {
-		// Only a source that serves can end a migration, and the target cannot tell that it never
-		// will again.
+		// A target may keep the staged keys of a migration that cannot end. Only a source that
+		// serves ends a migration, and the target cannot know that its source will never serve
+		// again.
 		source, _ := state.Shard(migration.Source)
 		if migration.Target == own.ID && (c.isGone(source.Primary) || !c.canServe(e, source) || !c.hasQuorum(e)) {
 			foreign = foreign.Subtract(migration.Slots)
@@ -233,7 +250,8 @@ func (c *Cluster) staleKeys(d *driver) string {
 		_, isOpen := state.OpenSlotOf(slot)
 		orphan := d.node.Space().Labels().At(slot).Recoveries+1 < state.Generation
 		if owner, assigned := state.Owner(slot); assigned && !isOpen && !orphan {
-			return fmt.Sprintf("has %d stale keys in slot %d, which shard %v owns", d.node.Space().Count(slot), slot, owner.ID)
+			return fmt.Sprintf("has %d stale keys in slot %d, which shard %v owns",
+				d.node.Space().Count(slot), slot, owner.ID)
 		}
 	}
 	return ""

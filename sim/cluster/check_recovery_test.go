@@ -12,6 +12,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
 // fakeBoot is one boot of a node whose ledger and data the test builds.
@@ -29,7 +30,8 @@ func begin(t *testing.T, before *ledger, record uint64) *fakeBoot {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &fakeBoot{ledger: ledger{base: base, logTrail: logTrail{checkpoints: []checkpoint{{record, 0}}, before: before}}, last: record}
+	trail := logTrail{checkpoints: []checkpoint{{record, 0}}, before: before}
+	h := &fakeBoot{ledger: ledger{Ledger: facts.Ledger{Base: base}, logTrail: trail}, last: record}
 	h.data = h.dataAt(t, record)
 	return h
 }
@@ -45,11 +47,11 @@ func (h *fakeBoot) set(key, value string, records uint64) {
 
 func (h *fakeBoot) step(mutations []keyspace.Mutation, records uint64) {
 	for _, e := range mutations {
-		h.add(&e)
+		h.Add(&e)
 		h.data.Apply(e)
 	}
 	h.last += records
-	h.addCheckpoint(h.last, len(h.bytes))
+	h.addCheckpoint(h.last, h.Len())
 }
 
 func setMutation(key, value string) keyspace.Mutation {
@@ -146,8 +148,8 @@ func TestALogCanEndWithinAScript(t *testing.T) {
 	boot.set("a", "4", 1)
 	boot.wrote(4, true)
 	check(map[uint64]string{1: "1", 2: "1", 3: "1", 4: "4"})
-	if boot.commit(4); boot.committed != len(boot.bytes) {
-		t.Errorf("clients may see %d bytes of mutations after a script, want %d", boot.committed, len(boot.bytes))
+	if boot.commit(4); boot.committed != boot.Len() {
+		t.Errorf("clients may see %d bytes of mutations after a script, want %d", boot.committed, boot.Len())
 	}
 }
 
@@ -245,7 +247,7 @@ func TestKeysOfAFailedNodeAreLostWithTheirSlot(t *testing.T) {
 				{At: 4 * time.Second, Host: operatorName(1), Args: []string{nodeName(heir), "CLUSTER", "ADDSLOTS", number}},
 			},
 		})
-		gone := slices.Equal(r.Audit.Lost, Tally{{lossReassigned, 1}})
+		gone := slices.Equal(r.Audit.Lost, Tally{{"the slots of a failed node were reassigned", 1}})
 		if last := r.History.Operations[len(r.History.Operations)-1]; r.Verdict != sim.OK || !gone || last.Args[0] != "GET" || last.Outcome != Answered {
 			t.Errorf("with %d replicas %s: %s; the key is known to be gone: %v; in the end %+v", replicas, r.Verdict, r.Detail, gone, last)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // restart kills and restarts a node.
@@ -33,7 +34,7 @@ func TestLostRecordsAreFound(t *testing.T) {
 func TestOnlyActualDiskLossesAreExcused(t *testing.T) {
 	for _, loses := range []bool{false, true} {
 		r := tampered(t, func(c *Cluster) {
-			c.damagedAt[2] = 0
+			c.grantFromNow(spec.DamagedDisk, 2, "a test")
 			if loses {
 				c.nodes[2].boot.durable += 100
 			}

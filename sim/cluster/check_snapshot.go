@@ -1,15 +1,13 @@
 package cluster
 
 import (
-	"bytes"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
-	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/rdb"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 )
 
@@ -19,7 +17,7 @@ import (
 
 // snapshotSource is a node's state when it began a snapshot.
 type snapshotSource struct {
-	commandSnapshot
+	facts.Snapshot
 	// parts has the slots that the node may name, for each word with which it may describe them.
 	parts map[string]slots.Set
 	// databases has the slot of each database. It is nil in cluster mode.
@@ -29,12 +27,10 @@ type snapshotSource struct {
 // record notes the state in which d executes a command.
 func (s *snapshotSource) record(d *driver) {
 	node := d.node
-	s.commandSnapshot, s.parts = commandSnapshot{by: d, before: len(d.ledger.bytes), wall: node.Wall()}, map[string]slots.Set{}
+	s.Snapshot = facts.Snapshot{By: d.facts, Before: d.ledger.Len(), Wall: node.Wall()}
+	s.parts = map[string]slots.Set{}
 	state := node.State()
-	s.databases = nil
-	for database := range state.Databases() {
-		s.databases = append(s.databases, node.Space().DatabaseSlot(database))
-	}
+	s.databases = d.databaseSlots()
 	own, _ := state.ShardOf(node.ID())
 	if own.Primary != node.ID() || !node.BootRegistered() || node.Joining() || node.Loading() {
 		return
@@ -65,7 +61,7 @@ func (c *Cluster) checkSnapshots() error {
 	for _, e := range c.history.sideTasks {
 		if s, ok := e.sideTask.(*slotSnapshot); ok && s.header != "" {
 			if err := s.check(); err != nil {
-				return fmt.Errorf("%s from %s: %w", s.describe(), s.node.by.host.Name(), err)
+				return fmt.Errorf("%s from %s: %w", s.describe(), s.node.By.Name, err)
 			}
 		}
 	}
@@ -85,27 +81,11 @@ func (s *slotSnapshot) check() error {
 	if !complete {
 		return nil
 	}
-	var mutations []byte
-	reader := rdb.NewFileReader(bytes.NewReader(file), int64(len(file)))
-	reader.Wanted, reader.Databases = slots.All(), len(s.node.databases)
-	err = reader.Read(func(m *keyspace.Mutation) error {
-		if m.Standalone = reader.Databases > 0; m.Kind != keyspace.SetLibraries {
-			named := *m
-			if m.Standalone {
-				named.Slot = s.node.databases[m.Slot]
-			}
-			mutations = model.Named(&named).Append(mutations)
-		}
-		return nil
-	})
+	got, _, err := readDump(file, slots.All(), 0, s.node.databases)
 	if err != nil {
 		return err
 	}
-	got := model.Contents{}
-	if err := got.Replay(mutations); err != nil {
-		return err
-	}
-	return compareSnapshot(got, s.node.by.ledger.at(s.node.before), &named, s.node.wall)
+	return compareSnapshot(got, s.node.By.Ledger.At(s.node.Before), &named, s.node.Wall)
 }
 
 // compareSnapshot compares the keys of a file with those that its node had in some slots.
@@ -120,8 +100,9 @@ func compareSnapshot(got, had model.Contents, named *slots.Set, wall int64) erro
 		switch saved := got[key]; {
 		case saved == nil:
 			return fmt.Errorf("the file lacks %q", key)
-		case saved.ExpireAt != value.ExpireAt || !partial && saved.Text(0) != value.Text(0):
-			return fmt.Errorf("%q is %.200q until %d in the file, but was %.200q until %d", key, saved.Text(0), saved.ExpireAt, value.Text(0), value.ExpireAt)
+		case saved.ExpireAt != value.ExpireAt || (!partial && saved.Text(0) != value.Text(0)):
+			return fmt.Errorf("%q is %.200q until %d in the file, but was %.200q until %d",
+				key, saved.Text(0), saved.ExpireAt, value.Text(0), value.ExpireAt)
 		}
 		delete(got, key)
 	}

@@ -8,10 +8,8 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
 )
 
@@ -44,44 +42,6 @@ func dropEverything(c *Cluster) {
 	}
 }
 
-func TestLostWritesAreNotLinearizable(t *testing.T) {
-	r := tampered(t, dropEverything)
-	if report := r.Cluster.checkHistory(r.Cluster.evidence()); report.Verdict != linearizability.Illegal {
-		t.Errorf("the checker says %v", report.Verdict)
-	}
-}
-
-// restoreOldValue resets a key that was set twice to its first value.
-func restoreOldValue(t *testing.T, c *Cluster) {
-	first := map[string]string{}
-	for _, op := range c.history.Operations {
-		if op.Outcome != Answered || op.Args[0] != "SET" || len(op.Args) != 3 {
-			continue
-		}
-		value, again := first[op.Args[1]]
-		if !again {
-			first[op.Args[1]] = op.Args[2]
-			continue
-		}
-		key := []byte(op.Args[1])
-		owner, _ := c.initial.PrimaryOf(slots.Of(key))
-		for i, id := range c.ids {
-			if id == owner.ID {
-				c.nodes[i].node.Space().Apply(keyspace.Mutation{Kind: keyspace.Set, Slot: slots.Of(key), Key: key, Value: []byte(value)})
-			}
-		}
-		return
-	}
-	t.Fatal("no key has been set twice")
-}
-
-func TestStaleReadsAreNotLinearizable(t *testing.T) {
-	r := tampered(t, func(c *Cluster) { restoreOldValue(t, c) })
-	if report := r.Cluster.checkHistory(r.Cluster.evidence()); report.Verdict != linearizability.Illegal {
-		t.Errorf("the checker says %v", report.Verdict)
-	}
-}
-
 func TestUnreportedMutationsAreFound(t *testing.T) {
 	expectVerdict(t, tampered(t, dropEverything), sim.Violation, "replaying the mutations gives")
 }
@@ -91,7 +51,7 @@ func TestAnAcknowledgedWriteWithoutAMutationIsFound(t *testing.T) {
 		for _, op := range c.history.Operations {
 			if op.Outcome == Answered && op.Args[0] == "SET" && len(op.Args) == 3 {
 				last := op.Attempts[len(op.Attempts)-1]
-				last.log.command(last.Ordinal).effective = false
+				last.log.Record(last.Ordinal).Effective = false
 				return
 			}
 		}
@@ -171,10 +131,10 @@ func TestDivergedConfigurationsAreFound(t *testing.T) {
 		for boot := uint64(77); record.State.Version < d.node.State().Version; boot++ {
 			record.State, _ = record.State.Apply(topology.SetBoot{Node: c.ids[2], Epoch: shard.Epoch, Boot: boot})
 		}
-		if _, err := d.log.Append(record.Append(nil)); err != nil {
+		if _, err := d.nodeLog.log.Append(record.Append(nil)); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := d.log.Sync(); err != nil {
+		if _, err := d.nodeLog.log.Sync(); err != nil {
 			t.Fatal(err)
 		}
 		if err := c.World.Apply(sim.Fault{Kind: sim.FaultKill, Hosts: []string{nodeName(3)}, For: time.Millisecond}); err != nil {
@@ -229,19 +189,6 @@ func TestOneSeedOneHistory(t *testing.T) {
 	}
 }
 
-// loseHalf makes a node lose the last write of a transaction and keep the others.
-func loseHalf(t *testing.T, c *Cluster) {
-	args := strings.Fields("MULTI ; SET {t0}a whole ; SET {t0}b whole ; EXEC")
-	c.perform(t, args)
-	slot := slots.Of([]byte("{t0}b"))
-	owner, _ := c.initial.PrimaryOf(slot)
-	for i, id := range c.ids {
-		if id == owner.ID {
-			c.nodes[i].node.Space().Apply(keyspace.Mutation{Kind: keyspace.Delete, Slot: slot, Key: []byte("{t0}b")})
-		}
-	}
-}
-
 // perform runs one more operation to its end.
 func (c *Cluster) perform(t *testing.T, args []string) {
 	t.Helper()
@@ -251,13 +198,6 @@ func (c *Cluster) perform(t *testing.T, args []string) {
 	count := len(c.history.Operations)
 	if !c.World.RunUntil(c.World.Now()+time.Minute, func() bool { return len(c.history.Operations) > count && c.idle() }) {
 		t.Fatalf("%q is never answered", args)
-	}
-}
-
-func TestHalfATransactionIsNotLinearizable(t *testing.T) {
-	r := tampered(t, func(c *Cluster) { loseHalf(t, c) })
-	if report := r.Cluster.checkHistory(r.Cluster.evidence()); report.Verdict != linearizability.Illegal {
-		t.Errorf("the checker says %v", report.Verdict)
 	}
 }
 
@@ -275,28 +215,6 @@ func TestSendingBeforeTheBootIsDurableIsFound(t *testing.T) {
 	expectVerdict(t, r, sim.Violation, "node-2 sent output (reply) before its boot record was durable")
 }
 
-func TestImpossibleIncarnationsAreFound(t *testing.T) {
-	r := tampered(t, func(c *Cluster) {
-		c.nodes[1].peers.known[2]++
-		c.nodes[1].gossipSeen = gossipSnapshot{}
-		c.World.Run(c.World.Now() + 5*time.Second)
-	})
-	expectVerdict(t, r, sim.Violation, "the incarnation of node-3 known to node-2 decreased")
-	r = tampered(t, func(c *Cluster) {
-		c.incarnations[2], c.nodes[2].node = 0, nil
-		c.nodes[1].gossipSeen = gossipSnapshot{}
-		c.World.Run(c.World.Now() + 5*time.Second)
-	})
-	expectVerdict(t, r, sim.Violation, "whose highest incarnation is 0")
-}
-
-func TestUndecodableMessagesAreFound(t *testing.T) {
-	r := tampered(t, func(c *Cluster) { c.nodes[0].node.Counters().Bus.Unreadable++ })
-	expectVerdict(t, r, sim.Violation, "node-1 could not decode 1 peer messages")
-	r = tampered(t, func(c *Cluster) { c.nodes[0].node.Counters().ProtocolErrors++ })
-	expectVerdict(t, r, sim.Violation, "node-1 could not parse 1 client commands")
-}
-
 func TestIgnoredBackpressureIsFound(t *testing.T) {
 	r := tampered(t, func(c *Cluster) { c.nodes[0].drained = []core.ClientID{0, 1, 2, 3} })
 	expectVerdict(t, r, sim.Violation, "node-1 executed a command of a client whose output has not drained")
@@ -312,67 +230,4 @@ func TestACrossSlotCommandWithAnEffectIsFound(t *testing.T) {
 		}
 	})
 	expectVerdict(t, r, sim.Violation, "has keys in several slots, but was executed")
-}
-
-// After a pause, a node must read its messages before it declares a peer failed.
-func TestAFailureDeclaredAfterAPauseIsFound(t *testing.T) {
-	r := tampered(t, func(c *Cluster) {
-		d := c.nodes[0]
-		d.pause.resumedAt, d.pause.repeated, c.failuresDeclared = d.host.Now(), false, 0
-		c.marks.Hit(marks.SuspicionExpired)
-		if err := d.checkAfterPause(); err == nil {
-			t.Error("a failure declared right after a pause was not reported")
-		}
-		if err := d.checkAfterPause(); err != nil {
-			t.Error(err)
-		}
-	})
-	expectVerdict(t, r, sim.OK, "")
-}
-
-// A suspicion needs a failed probe of the peer's current incarnation.
-func TestAnUnfoundedAccusationIsFound(t *testing.T) {
-	r := tampered(t, func(c *Cluster) {
-		d := c.nodes[0]
-		pause := sim.Fault{Kind: sim.FaultPause, Hosts: []string{c.hosts[1].Name()}, For: time.Minute}
-		c.plan.Faults = append(c.plan.Faults, pause) // so that alwaysConnected is false
-		if err := c.World.Apply(pause); err != nil {
-			t.Fatal(err)
-		}
-		for end := c.World.Now() + time.Minute; !d.node.Accuses(c.ids[1]) && c.World.Now() < end; {
-			c.World.Run(c.World.Now() + 10*time.Millisecond)
-		}
-		d.peers.learnedAt[1] = d.host.Now()
-		if err := d.checkAccusations(); err == nil {
-			t.Error("a suspicion of a new incarnation was not reported")
-		}
-		d.peers.learnedAt[1] = d.host.Now() - c.Config.Gossip.ProbeInterval
-		if err := d.checkAccusations(); err != nil {
-			t.Error(err)
-		}
-	})
-	expectVerdict(t, r, sim.OK, "")
-}
-
-// Assigning a slot in which another node has keys would lose acknowledged writes.
-func TestAssigningASlotWithForeignKeysIsFound(t *testing.T) {
-	config, _ := smallRun(3)
-	c, err := New(config, sim.Plan{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.chaos()
-	owned := c.nodes[1].node.Owned()
-	slot, _ := owned.Next(0)
-	c.nodes[1].node.Space().Apply(keyspace.Mutation{Kind: keyspace.Set, Slot: slot, Key: []byte("k"), Value: []byte("v")})
-	var set slots.Set
-	set.Add(slot)
-	shard, _ := c.initial.ShardOf(c.ids[0])
-	if c.checkAdded(topology.AddSlots{Shard: shard.ID, Slots: set}, c.initial, "node-1") == nil {
-		t.Error("the assignment of a slot with another node's key was not reported")
-	}
-	shard, _ = c.initial.ShardOf(c.ids[1])
-	if err := c.checkAdded(topology.AddSlots{Shard: shard.ID, Slots: set}, c.initial, "node-1"); err != nil {
-		t.Error(err)
-	}
 }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/history"
 	"net/netip"
 	"strconv"
 	"strings"
@@ -205,6 +206,7 @@ func naiveHistory(t *testing.T, seed uint64, b bug) *History {
 	}), sim.HostOptions{})
 	c.addresses = []transport.Address{netip.AddrPortFrom(host.Address(), ClientPort)}
 	c.initial = mustBuild(t, c)
+	c.facts = c.newFacts()
 	for i := range clients {
 		c.Config.Clients = append(c.Config.Clients, ClientConfig{Number: i + 1, Depth: 2, Cache: CacheRight})
 		c.World.AddHost(clientName(i+1), c.bootClient(i), sim.HostOptions{})
@@ -226,8 +228,8 @@ func TestBrokenTransactionsAreNotLinearizable(t *testing.T) {
 	for b := range bugCount {
 		illegal := 0
 		for seed := range uint64(seeds) {
-			history := naiveHistory(t, seed, b)
-			report := linearizability.Check(history.model(), linearizability.Options{})
+			h := naiveHistory(t, seed, b)
+			report := linearizability.Check(history.Model(h.facts(0)), linearizability.Options{})
 			switch report.Verdict {
 			case linearizability.Illegal:
 				illegal++

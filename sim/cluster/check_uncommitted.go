@@ -17,13 +17,13 @@ type uncommittedKeys struct {
 	offset int
 }
 
-// checkUncommitted checks the keys that the step has written, and the oldest and the newest of the
-// earlier ones.
+// checkUncommitted checks that a read would wait for each key that this step has written. Of the
+// keys of earlier steps it checks only the oldest and the newest, to bound the cost.
 func (d *driver) checkUncommitted() {
 	m, u := d.monitor, &d.uncommitted
 	from := u.offset
-	u.offset = len(d.ledger.bytes)
-	if m == nil || d.isReplica() || d.data.loading {
+	u.offset = d.ledger.Len()
+	if m == nil || d.facts.IsReplica() || d.data.loading {
 		u.keys = nil
 		return
 	}
@@ -31,7 +31,7 @@ func (d *driver) checkUncommitted() {
 		u.keys = u.keys[1:]
 	}
 	fresh := len(u.keys)
-	for mutation := range d.ledger.mutations(from, u.offset) {
+	for _, mutation := range d.ledger.Mutations(from, u.offset) {
 		if mutation.Kind == keyspace.Rename || mutation.Kind == keyspace.Copy {
 			u.keys = append(u.keys, mutation.Value)
 		}
@@ -49,11 +49,12 @@ func (d *driver) checkUncommitted() {
 func (m *monitor) mustWait(key []byte) bool {
 	w, log := m.writes.of(slots.Of(key), string(key)), m.disk.log
 	if w.record > 0 && m.logOpen() && w.gaps == log.Gaps {
-		if w.count > m.clients.unsynced && log.Synced.Record < w.record || m.disk.failed && !m.logHas(w) {
+		if (w.count > m.clients.unsynced && log.Synced.Record < w.record) || (m.disk.failed && !m.logHas(w)) {
 			return true
 		}
 	}
-	return w.count > m.clients.unreplicated && w.term > 0 && w.term == m.now.term && !m.alone() && !m.history.Committed(w.entry)
+	needsReplicas := w.count > m.clients.unreplicated && w.term > 0 && w.term == m.now.term && !m.alone()
+	return needsReplicas && !m.history.Committed(w.entry)
 }
 
 // checkGap checks that the node is closing the gap in its data log, if there is one.
@@ -63,6 +64,7 @@ func (d *driver) checkGap() {
 		return
 	}
 	if v := &m.disk.log.Written; v.Gap && v.Record == d.node.DataLog().Last() && !d.node.Outdated() {
-		m.fail("recoverable", "has no rewrite under way, but a restart would ignore its data log from a gap up to record %d", v.Record)
+		m.fail("recoverable", "has no rewrite under way, but a restart would ignore its data log from a gap up to record %d",
+			v.Record)
 	}
 }

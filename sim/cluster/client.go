@@ -47,6 +47,8 @@ type client struct {
 	cache   slotCache
 	// home is where a client without a slot map sends commands. It is invalid until chosen.
 	home transport.Address
+	// primaryPort is set if the client sends its operations to the primary port.
+	primaryPort bool
 	// depth limits the operations in flight. Operations on one connection are pipelined.
 	depth       int
 	inFlight    int
@@ -86,11 +88,12 @@ func (c *Cluster) bootClient(index int) sim.Program {
 			timeout: cmp.Or(settings.Timeout, replyTimeout),
 		}
 		if c.standalone() {
-			p.gate = &gatedBus{p.bus, map[transport.StreamID][]byte{}}
+			p.gate = &gatedBus{p.bus, map[transport.StreamID][]byte{}, map[transport.StreamID]*leg{}}
 			p.bus = p.gate
+			p.primaryPort = settings.PrimaryPort
 		}
 		if c.initialSlots == nil && c.initial != nil {
-			c.initialSlots = slotsOf(c.initial, netip.Addr{})
+			c.initialSlots = slotsOf(c.initial)
 		}
 		p.cache.fill(settings.Cache, c.initialSlots, c.members)
 		c.clients[index] = p
@@ -106,7 +109,7 @@ func (c *client) Handle(e sim.Event) {
 	case sim.EventStreamData:
 		c.data(e.Stream, e.Data)
 	case sim.EventStreamClosed:
-		if conn := c.byStream(e.Stream); conn != nil {
+		if conn := c.byStream(e.Stream); conn != nil && !c.followPrimary(conn, e.Reason) {
 			c.drop(conn)
 		}
 	case sim.EventDeadline:
@@ -143,7 +146,8 @@ func (c *client) NextDeadline() time.Duration {
 // replyDeadline returns when the first outstanding reply times out.
 func (c *client) replyDeadline() time.Duration {
 	if c.stale {
-		c.deadline, c.stale = sim.Never, false
+		c.deadline = sim.Never
+		c.stale = false
 		for _, conn := range c.connections {
 			if len(conn.waiting) > 0 {
 				c.deadline = min(c.deadline, conn.waiting[0].deadline)
@@ -176,6 +180,9 @@ func (c *client) work() {
 // send sends a task's next command to the right node.
 func (c *client) send(t *task) {
 	switch {
+	case t.op != nil && t.op.composed != nil:
+		c.sendComposed(t)
+		return
 	case t.transaction != nil:
 		c.sendTransaction(t)
 		return
@@ -194,7 +201,8 @@ func (c *client) send(t *task) {
 	if t.asking {
 		conn.write(c, askingCommand, nil)
 	}
-	t.target, t.asking = transport.Address{}, false
+	t.target = transport.Address{}
+	t.asking = false
 	if t.op == nil {
 		conn.write(c, slotsCommand, t)
 		return
@@ -227,6 +235,9 @@ func (c *client) startOn(conn *connection, args []string) *Operation {
 func (c *client) target(t *task) transport.Address {
 	if t.target.IsValid() {
 		return t.target
+	}
+	if c.primaryPort && t.op != nil && !c.cluster.reading {
+		return balancer
 	}
 	if !c.keepsMap() {
 		return c.homeNode()
@@ -269,7 +280,8 @@ func (c *client) migrationTarget(slot slots.Slot) (address transport.Address, ea
 		return address, false
 	}
 	for _, migration := range state.Migrations() {
-		if migration.Slots.Contains(slot) && !migration.Committed && c.random.At(c.cluster.World.Now()).Chance(c.cluster.Config.Heirs) {
+		if migration.Slots.Contains(slot) && !migration.Committed &&
+			c.random.At(c.cluster.World.Now()).Chance(c.cluster.Config.Heirs) {
 			if target := c.cluster.primaryOf(migration.Target); target != nil {
 				return c.cluster.addresses[target.index], true
 			}
@@ -289,19 +301,29 @@ func (c *client) answered(conn *connection, t *task, reply *resp.Value) {
 		return
 	}
 	if t.op == nil {
-		if c.refreshing = false; conn.sentinel {
+		c.refreshing = false
+		if conn.sentinel {
 			c.sentinelAnswered(conn, reply)
 			return
 		}
 		if !c.cache.load(reply, conn.address) && reply.Kind != resp.KindError {
-			c.cluster.World.Fail(sim.Violation, "cluster slots", fmt.Sprintf("%v sent a malformed reply to CLUSTER SLOTS: %v", conn.address, reply))
+			c.cluster.World.Fail(sim.Violation, "cluster slots", fmt.Sprintf("%v sent a malformed reply to CLUSTER SLOTS: %v",
+				conn.address, reply))
 			return
 		}
-		c.cluster.checkSlotMap(&c.cache, conn, reply.Kind)
+		// A node that has moved may have answered for another address.
+		n := conn.log.By
+		if n != nil && reply.Kind != resp.KindError && c.cluster.announced(n.Index, ClientPort) == conn.address {
+			n.SlotMapLoaded.Emit(c.cache.slotMap())
+		}
 		return
 	}
 	if t.transaction != nil {
 		c.transactionReply(conn, t, reply)
+		return
+	}
+	if t.op.composed != nil {
+		c.composedAnswered(conn, t, c.cluster.history.replies.model(reply))
 		return
 	}
 	if t.function && c.functionAnswered(conn, t, reply) {
@@ -327,7 +349,8 @@ func (c *client) answered(conn *connection, t *task, reply *resp.Value) {
 			c.finishWith(t, c.cluster.history.replies.model(reply))
 			return
 		}
-		c.cluster.World.Fail(sim.Violation, "cross slot", fmt.Sprintf("%q has keys in several slots, but %v replied %v", t.op.Args, conn.address, reply))
+		c.cluster.World.Fail(sim.Violation, "cross slot", fmt.Sprintf("%q has keys in several slots, but %v replied %v",
+			t.op.Args, conn.address, reply))
 		return
 	}
 	c.finishWith(t, c.cluster.history.replies.model(reply))
@@ -380,7 +403,8 @@ func (t *task) lastAttempt() *Attempt { return &t.op.Attempts[len(t.op.Attempts)
 // markRefused records that the node refused the latest attempt without executing it.
 func (t *task) markRefused(refusal []byte) {
 	attempt := t.lastAttempt()
-	attempt.Harmless, attempt.Refusal = true, string(refusal)
+	attempt.Harmless = true
+	attempt.Refusal = string(refusal)
 }
 
 // endpointOf returns the address in a redirect from source, or false if it is malformed.
@@ -396,7 +420,8 @@ func endpointOf(to redirect.Redirect, source transport.Address) (transport.Addre
 func (c *client) follow(conn *connection, t *task, to redirect.Redirect) {
 	address, ok := endpointOf(to, conn.address)
 	if !ok {
-		c.cluster.World.Fail(sim.Violation, "redirect", fmt.Sprintf("%v redirected to the invalid address %q", conn.address, to.Endpoint))
+		c.cluster.World.Fail(sim.Violation, "redirect", fmt.Sprintf("%v redirected to the invalid address %q",
+			conn.address, to.Endpoint))
 		return
 	}
 	if to.Kind == redirect.KindMoved && address == conn.address {
@@ -408,7 +433,7 @@ func (c *client) follow(conn *connection, t *task, to redirect.Redirect) {
 		c.cluster.World.Fail(sim.Violation, "redirect", fmt.Sprintf("%v redirected %q to itself", address, t.op.Args))
 		return
 	}
-	if t.blocking && t.lastAttempt().command().executed > 0 {
+	if t.blocking && t.lastAttempt().command().Executed > 0 {
 		t.beforeBlocking = t.redirects // it blocked at the owner until the slot migrated
 	}
 	t.redirects++
@@ -421,7 +446,7 @@ func (c *client) follow(conn *connection, t *task, to redirect.Redirect) {
 	}
 	if t.redirects > maxRedirects {
 		if inARow > maxRedirects {
-			c.cluster.checkRedirects(t)
+			c.cluster.reportRedirectLoop(t)
 		}
 		c.retry(t)
 		return
@@ -429,7 +454,8 @@ func (c *client) follow(conn *connection, t *task, to redirect.Redirect) {
 	c.applyRedirect(to, address)
 	if to.Kind == redirect.KindAsk {
 		c.cluster.history.asked++
-		t.target, t.asking = address, true
+		t.target = address
+		t.asking = true
 		if c.delayAsk(t) {
 			return
 		}
@@ -465,9 +491,9 @@ func (c *client) delayAsk(t *task) bool {
 // has stopped importing it.
 func (c *Cluster) mostRedirects() int {
 	switch {
-	case c.stable || !c.reconfigures() && !c.hasFault(sim.FaultMove):
+	case c.stable || (!c.reconfigures() && !c.hasFault(sim.FaultMove)):
 		return 1
-	case c.faultless():
+	case c.facts.MustBePrompt():
 		return maxRedirects
 	}
 	return math.MaxInt
@@ -500,7 +526,8 @@ func (c *client) retryUpTo(t *task, retries int) {
 // scheduleRetry sends the task again after an exponential backoff. The task is routed again,
 // because the slot cache may have changed.
 func (c *client) scheduleRetry(t *task) {
-	t.redirects, t.asked = 0, false
+	t.redirects = 0
+	t.asked = false
 	t.beforeBlocking = 0
 	wait := c.random.At(c.cluster.World.Now()).Duration(retryBackoff/2, retryBackoff) << min(t.retries, 5)
 	c.retries = append(c.retries, retry{at: c.host.Now() + wait, task: t})
@@ -515,7 +542,7 @@ func (c *client) replyLost(t *task) {
 		t.side.lost(c, t)
 	case t.op == nil:
 		c.refreshing = false
-	case t.op.readOnly || t.transaction != nil && t.transaction.isAhead:
+	case t.op.readOnly || (t.transaction != nil && t.transaction.isAhead):
 		c.retry(t)
 	default:
 		c.finish(t, Unknown)
@@ -533,7 +560,8 @@ func (c *client) finish(t *task, outcome Outcome) {
 	if t.op.Outcome != Pending {
 		panic(fmt.Sprintf("cluster: operation %d finished twice", t.op.ID))
 	}
-	t.op.Outcome, t.op.Return = outcome, c.cluster.World.Now()
+	t.op.Outcome = outcome
+	t.op.Return = c.cluster.World.Now()
 	if t.inBackground() {
 		c.background--
 	} else {

@@ -5,7 +5,8 @@ package cluster
 // migration, and the target must then find out whether the source has the key.
 func (c *client) askTarget(t *task) {
 	share := c.cluster.Config.Askers
-	if share == 0 || !t.keyed || t.op == nil || len(t.op.Attempts) > 0 || c.cluster.World.Now() >= c.cluster.Config.Chaos {
+	isNew := t.keyed && t.op != nil && len(t.op.Attempts) == 0
+	if share == 0 || !isNew || c.cluster.World.Now() >= c.cluster.Config.Chaos {
 		return
 	}
 	state := c.cluster.reference()
@@ -14,7 +15,9 @@ func (c *client) askTarget(t *task) {
 	}
 	if open, ok := state.OpenSlotOf(t.slot); ok && c.random.At(c.cluster.World.Now()).Chance(share) {
 		if target := c.cluster.primaryOf(open.Target); target != nil {
-			t.target, t.asking, t.asked = c.cluster.addresses[target.index], true, true
+			t.target = c.cluster.addresses[target.index]
+			t.asking = true
+			t.asked = true
 		}
 	}
 }

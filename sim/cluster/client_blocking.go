@@ -46,7 +46,8 @@ func (c *client) connectionFor(t *task, address transport.Address) *connection {
 	}
 	conn := c.exclusiveConnection(address)
 	conn.inUse = true
-	t.op.blocking, t.op.timeout = true, t.timeout
+	t.op.blocking = true
+	t.op.timeout = t.timeout
 	return conn
 }
 
@@ -87,7 +88,7 @@ type unblock struct {
 }
 
 func parseUnblock(args []string) (sideTask, error) {
-	if len(args) != 3 || args[2] != "TIMEOUT" && args[2] != "ERROR" {
+	if len(args) != 3 || (args[2] != "TIMEOUT" && args[2] != "ERROR") {
 		return nil, errors.New("CLIENT UNBLOCK takes TIMEOUT or ERROR")
 	}
 	return &unblock{how: args[2]}, nil
@@ -101,7 +102,9 @@ func (u *unblock) next(c *client, t *task) {
 		if conn.id == 0 || len(conn.waiting) != 1 || conn.waiting[0].task == nil || !conn.waiting[0].task.blocking {
 			continue
 		}
-		u.address, u.id, u.until = conn.address, conn.id, sim.Never
+		u.address = conn.address
+		u.id = conn.id
+		u.until = sim.Never
 		c.cluster.unblocks = append(c.cluster.unblocks, u)
 		c.connectionTo(conn.address).write(c, c.encode("CLIENT", "UNBLOCK", strconv.FormatInt(conn.id, 10), u.how), t)
 		return
@@ -110,7 +113,8 @@ func (u *unblock) next(c *client, t *task) {
 }
 
 func (u *unblock) answered(c *client, t *task, reply *resp.Value) {
-	if u.answer = c.cluster.history.replies.model(reply).String(); reply.Kind != resp.KindInteger {
+	u.answer = c.cluster.history.replies.model(reply).String()
+	if reply.Kind != resp.KindInteger {
 		c.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("unexpected reply %q to CLIENT UNBLOCK", u.answer))
 	}
 	u.until = c.cluster.World.Now()
@@ -120,7 +124,10 @@ func (u *unblock) answered(c *client, t *task, reply *resp.Value) {
 // mayHaveUnblocked reports whether a CLIENT UNBLOCK may have ended the command sent on conn at the
 // given time.
 func (c *Cluster) mayHaveUnblocked(conn *connection, sent time.Duration) bool {
-	return slices.ContainsFunc(c.unblocks, func(u *unblock) bool { return u.address == conn.address && u.id == conn.id && u.until >= sent })
+	return slices.ContainsFunc(c.unblocks, func(u *unblock) bool {
+		// The ID of a connection to the primary port changes with the primary.
+		return ((u.address == conn.address && u.id == conn.id) || conn.leg != nil) && u.until >= sent
+	})
 }
 
 func (u *unblock) lost(c *client, t *task) { c.endSideTask(t, nil) }

@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -16,9 +18,11 @@ type connection struct {
 	// name is the name set by HELLO. It is unique in the run, so a name and an ordinal identify a
 	// command.
 	name    string
-	log     *connectionLog
+	log     *facts.Connection
 	address transport.Address
 	stream  transport.StreamID
+	// leg is set for a connection to the primary port. Its stream and log change with the primary.
+	leg *leg
 	// id is the connection's CLIENT ID, or 0 until the node has answered HELLO.
 	id int64
 	// exclusive is set if only one task at a time may use the connection, and inUse while one does.
@@ -73,24 +77,31 @@ func (c *client) exclusiveConnection(address transport.Address) *connection {
 }
 
 func (c *client) open(address transport.Address) *connection {
-	// even clients use RESP2, odd ones RESP3
-	return c.openWithProtocol(address, "23"[c.number%2:][:1])
+	return c.openWithProtocol(address, strconv.Itoa(protocolOf(c.number)))
 }
+
+// protocolOf returns the version of RESP that the client with a number uses.
+func protocolOf(client int) int { return 2 + client%2 }
 
 // openFor opens a RESP3 connection whose push messages go to l.
 func (c *client) openFor(l listener, address transport.Address) *connection {
 	conn := c.openWithProtocol(address, "3")
-	conn.exclusive, conn.inUse, conn.listener = true, true, l
+	conn.exclusive = true
+	conn.inUse = true
+	conn.listener = l
 	return conn
 }
 
 func (c *client) openWithProtocol(address transport.Address, protocol string) *connection {
 	c.opened++
-	conn := &connection{
-		name: fmt.Sprintf("%s/%d", c.host.Name(), c.opened), address: address, stream: c.bus.OpenStream(address),
+	conn := &connection{name: fmt.Sprintf("%s/%d", c.host.Name(), c.opened), address: address}
+	if address == balancer {
+		c.openLeg(conn, c.cluster.nodeAt(c.randomMember()), "")
+	} else {
+		conn.stream = c.bus.OpenStream(route(address))
+		conn.log = c.cluster.history.log(conn.name)
+		conn.log.To = address
 	}
-	conn.log = c.cluster.history.log(conn.name)
-	conn.log.to = address
 	c.connections = append(c.connections, conn)
 	conn.write(c, c.encode("HELLO", protocol, "SETNAME", conn.name), nil)
 	c.awaitRole(conn)
@@ -126,7 +137,8 @@ func (conn *connection) await(c *client, t *task) {
 	}
 	switch {
 	case c.awaited == 0:
-		c.deadline, c.stale = deadline, false
+		c.deadline = deadline
+		c.stale = false
 	case !c.stale:
 		c.deadline = min(c.deadline, deadline)
 	}
@@ -147,27 +159,32 @@ func (c *client) data(stream transport.StreamID, data []byte) {
 	}
 	for len(rest) > 0 {
 		if conn.file != nil {
-			*conn.file, rest = append(*conn.file, rest...), nil
+			*conn.file = append(*conn.file, rest...)
+			rest = nil
 			break
 		}
 		reply := &c.reply
 		var size int
 		var err error
 		*reply, size, err = conn.parser.Next(rest)
-		if err == nil && size > 0 && reply.Kind == resp.KindPush && conn.listener != nil && (len(conn.waiting) == 0 || !isSubscribeReply(reply)) {
+		pushed := err == nil && size > 0 && reply.Kind == resp.KindPush && conn.listener != nil
+		if pushed && (len(conn.waiting) == 0 || !isSubscribeReply(reply)) {
 			rest = rest[size:]
 			conn.listener.pushed(c, reply)
 			continue
 		}
-		if err != nil || len(conn.waiting) == 0 && (size > 0 || conn.listener == nil) {
-			c.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("%v sent a malformed or unrequested reply: %q (%v)", conn.address, rest, err))
+		if err != nil || (len(conn.waiting) == 0 && (size > 0 || conn.listener == nil)) {
+			c.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("%v sent a malformed or unrequested reply: %q (%v)",
+				conn.address, rest, err))
 			return
 		}
 		if size == 0 {
 			break
 		}
 		rest = rest[size:]
-		if conn.id == 0 {
+		if conn.leg != nil {
+			c.checkNotReplica(conn, reply)
+		} else if conn.id == 0 {
 			conn.id = clientID(reply)
 		}
 		next := conn.waiting[0].task
@@ -221,7 +238,11 @@ func (c *client) drop(conn *connection) {
 		}
 	}
 	// there may have been a failover
-	if last != nil && (last.op != nil || last.side != nil && c.gate != nil) && c.keepsMap() && c.cluster.replicated() {
+	lostRequest := last != nil && (last.op != nil || (last.side != nil && c.gate != nil))
+	if lostRequest && c.keepsMap() && c.cluster.replicated() {
 		c.refresh(c.randomMember())
 	}
 }
+
+// last identifies the last command that was sent on the connection.
+func (conn *connection) last() facts.Sent { return facts.Sent{Log: conn.log, Ordinal: conn.sent} }

@@ -2,36 +2,28 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 )
 
 // databaseTask is the side task for workload.InputDatabases.
 type databaseTask struct {
-	client   int
-	commands [][]string
-	// log and ordinal identify the EXEC.
-	log     *connectionLog
-	ordinal uint64
-	// refused is set if the transaction certainly did not run.
-	refused bool
-	// before and after are the databases as the transaction read them, and replies are those to its
-	// commands. replies is nil unless the client got them.
-	before, after databaseContents
-	replies       []string
+	facts.DatabaseTask
+	client int
 }
 
 func parseDatabaseTask(args []string) (sideTask, error) {
-	task, trial := &databaseTask{}, databaseModel{}
+	task := &databaseTask{}
 	for _, text := range args[1:] {
-		words := strings.Split(text, ",")
-		if trial.run(words) == "" {
+		task.Commands = append(task.Commands, strings.Split(text, ","))
+		if replies, _ := task.Before.Run(task.Commands); slices.Contains(replies, "") {
 			return nil, fmt.Errorf("%s does not support %q, or needs a SELECT before it", workload.InputDatabases, text)
 		}
-		task.commands = append(task.commands, words)
 	}
 	return task, nil
 }
@@ -54,7 +46,7 @@ func (d *databaseTask) next(c *client, t *task) {
 	}
 	p.add("MULTI")
 	readAll()
-	for _, words := range d.commands {
+	for _, words := range d.Commands {
 		p.add(words...)
 	}
 	readAll()
@@ -63,29 +55,33 @@ func (d *databaseTask) next(c *client, t *task) {
 	}
 	p.add("EXEC")
 	conn.write(c, p.encoded, t)
-	d.client, d.log, d.ordinal = c.number, conn.log, conn.sent
+	d.client = c.number
+	d.Log = conn.log
+	d.Ordinal = conn.sent
 	conn.write(c, c.encode("SELECT", "0"), nil)
 }
 
 func (d *databaseTask) answered(c *client, t *task, reply *resp.Value) {
 	defer c.endSideTask(t, nil)
 	const reads = workload.Databases * readsPerDatabase
-	if d.refused = len(reply.Array) != 2*reads+len(d.commands); d.refused {
+	d.Refused = len(reply.Array) != 2*reads+len(d.Commands)
+	if d.Refused {
 		return
 	}
-	d.before, d.after = contentsOf(reply.Array), contentsOf(reply.Array[reads+len(d.commands):])
-	d.replies = []string{}
-	for _, v := range reply.Array[reads:][:len(d.commands)] {
+	d.Before = contentsOf(reply.Array)
+	d.After = contentsOf(reply.Array[reads+len(d.Commands):])
+	d.Replies = []string{}
+	for _, v := range reply.Array[reads:][:len(d.Commands)] {
 		if v.Kind == resp.KindInteger {
-			d.replies = append(d.replies, strconv.FormatInt(v.Int, 10))
+			d.Replies = append(d.Replies, strconv.FormatInt(v.Int, 10))
 		} else {
-			d.replies = append(d.replies, string(v.Str))
+			d.Replies = append(d.Replies, string(v.Str))
 		}
 	}
 }
 
 // contentsOf converts the replies to the reads of all databases.
-func contentsOf(replies []resp.Value) (contents databaseContents) {
+func contentsOf(replies []resp.Value) (contents workload.DatabaseContents) {
 	for i := range contents {
 		reads := replies[i*readsPerDatabase:]
 		for key, value := range reads[1].Array {
@@ -101,8 +97,9 @@ func contentsOf(replies []resp.Value) (contents databaseContents) {
 func (d *databaseTask) lost(c *client, t *task) { c.endSideTask(t, nil) }
 
 func (d *databaseTask) describe() string {
-	if d.replies == nil {
-		return fmt.Sprintf("%s sends %v → no result", clientName(d.client), d.commands)
+	if d.Replies == nil {
+		return fmt.Sprintf("%s sends %v → no result", clientName(d.client), d.Commands)
 	}
-	return fmt.Sprintf("%s finds the databases %q and sends %v → %q, leaving %q", clientName(d.client), d.before, d.commands, d.replies, d.after)
+	return fmt.Sprintf("%s finds the databases %q and sends %v → %q, leaving %q",
+		clientName(d.client), d.Before, d.Commands, d.Replies, d.After)
 }

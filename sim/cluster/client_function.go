@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -41,7 +42,7 @@ func functionCall(op *Operation, now time.Duration) []string {
 func (c *client) functionAnswered(conn *connection, t *task, reply *resp.Value) (retried bool) {
 	missing := reply.Kind == resp.KindError && bytes.HasPrefix(reply.Str, []byte("ERR Function not found"))
 	if missing || reply.Kind != resp.KindError {
-		c.cluster.recordFunctionCall(t.op, missing)
+		c.cluster.recordFunctionCall(t, missing)
 	}
 	if missing {
 		t.markRefused(reply.Str)
@@ -55,10 +56,24 @@ func (c *client) functionAnswered(conn *connection, t *task, reply *resp.Value) 
 // so that a read of the libraries at the same time finds a change that is not committed yet. It
 // does nothing in a run that has called no function.
 func (c *client) reviseLibrary(address transport.Address) {
-	if len(c.cluster.functionCalls.found) == 0 {
+	if !c.cluster.calledFunction {
 		return
 	}
 	now := c.cluster.World.Now()
 	code := fmt.Sprintf(libraryCode, libraryAt(now)) + "\n-- " + now.String()
 	c.exclusiveConnection(address).write(c, c.encode("FUNCTION", "LOAD", "REPLACE", code), nil)
+}
+
+// recordFunctionCall reports whether the latest attempt of a task found its function.
+func (c *Cluster) recordFunctionCall(t *task, missing bool) {
+	attempt := t.lastAttempt()
+	n := attempt.log.By
+	if n == nil || c.Config.Unchecked {
+		return
+	}
+	c.calledFunction = c.calledFunction || (!missing && facts.OwnsStably(n.State(), n.ID(), t.op.slot))
+	c.facts.FunctionCalled.Emit(&facts.FunctionCall{
+		Sent:    facts.Sent{Log: attempt.log, Ordinal: attempt.Ordinal},
+		Library: libraryAt(attempt.At), Slot: t.op.slot, SentAt: attempt.At, Missing: missing,
+	})
 }

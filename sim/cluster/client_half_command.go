@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 )
 
@@ -20,6 +21,9 @@ func validateInstruction(args []string) error {
 		return validateHalfCommand(args[1:])
 	case workload.InputScan:
 		return validateScan(args[1:])
+	case compose.Input:
+		_, err := compose.Parse(args)
+		return err
 	}
 	if args[0] == workload.InputSized {
 		return validateSized(args[1:])

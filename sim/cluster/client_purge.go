@@ -33,7 +33,8 @@ const (
 
 func parsePurge(args []string) (sideTask, error) {
 	if len(args) != 4 || !slices.Contains(workload.PurgeOrders, args[2]) {
-		return nil, fmt.Errorf("%s takes a number of keys, an order (%s) and a key", workload.InputPurge, strings.Join(workload.PurgeOrders, ", "))
+		return nil, fmt.Errorf("%s takes a number of keys, an order (%s) and a key",
+			workload.InputPurge, strings.Join(workload.PurgeOrders, ", "))
 	}
 	most, err := parseCount(args[1], maxPurged)
 	return &purge{left: most, order: args[2], key: args[3]}, err
@@ -69,7 +70,8 @@ func (p *purge) answered(c *client, t *task, reply *resp.Value) {
 	}
 	if reply.Kind != resp.KindArray {
 		if !isRefusal(reply.Str) {
-			c.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("a node replied %v to CLUSTER GETKEYSINSLOT", reply))
+			c.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("a node replied %v to CLUSTER GETKEYSINSLOT",
+				reply))
 		}
 		c.endSideTask(t, nil)
 		return
@@ -100,5 +102,6 @@ func (p *purge) answered(c *client, t *task, reply *resp.Value) {
 func (p *purge) lost(c *client, t *task) { c.endSideTask(t, nil) }
 
 func (p *purge) describe() string {
-	return fmt.Sprintf("%s deletes %d keys of slot %d, order %s", clientName(p.client), p.keys, slots.Of([]byte(p.key)), p.order)
+	return fmt.Sprintf("%s deletes %d keys of slot %d, order %s",
+		clientName(p.client), p.keys, slots.Of([]byte(p.key)), p.order)
 }

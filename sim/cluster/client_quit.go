@@ -26,7 +26,8 @@ func parseQuit(args []string) (sideTask, error) {
 	switch {
 	case len(args) < 2:
 		return nil, errors.New("quit takes a command to send before QUIT")
-	case args[1] == workload.InputScan || args[1] == workload.InputHalfCommand || args[1] == workload.InputQuit || args[1] == workload.InputCache || args[1] == workload.InputListen:
+	case args[1] == workload.InputScan, args[1] == workload.InputHalfCommand, args[1] == workload.InputQuit,
+		args[1] == workload.InputCache, args[1] == workload.InputListen:
 		return nil, fmt.Errorf("%q cannot be sent before QUIT", args[1:])
 	}
 	return &quit{args: args[1:]}, validateInstruction(args[1:])
@@ -37,19 +38,22 @@ func (q *quit) routingKey() string { return "" }
 // next sends both commands. It then reserves the connection, so that other tasks open a new one.
 func (q *quit) next(c *client, t *task) {
 	first := c.newTask(q.args)
-	first.target = c.target(first)
-	q.client, q.conn = c.number, c.connectionTo(first.target)
+	first.target = c.target(&task{slot: first.slot, keyed: first.keyed}) // never the primary port
+	q.client = c.number
+	q.conn = c.connectionTo(first.target)
 	c.inFlight++
 	c.cluster.history.start(first, c.cluster.World.Now())
 	c.send(first)
 	q.conn.write(c, c.encode("QUIT"), t)
-	q.conn.exclusive, q.conn.inUse = true, true
+	q.conn.exclusive = true
+	q.conn.inUse = true
 }
 
 // answered makes the client wait for the connection to close.
 func (q *quit) answered(c *client, t *task, reply *resp.Value) {
 	if q.answeredAt > 0 || string(reply.Str) != "OK" {
-		c.cluster.World.Fail(sim.Violation, "quit", fmt.Sprintf("%v sent the unexpected reply %v to or after QUIT", q.conn.address, reply))
+		c.cluster.World.Fail(sim.Violation, "quit", fmt.Sprintf("%v sent the unexpected reply %v to or after QUIT",
+			q.conn.address, reply))
 		return
 	}
 	q.answeredAt = c.cluster.World.Now()

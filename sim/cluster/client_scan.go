@@ -12,34 +12,23 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 )
 
 // scan is one iteration over the keys of a node.
 type scan struct {
+	facts.Scan
 	client    int
 	call, end time.Duration
 	// near is the key that selects the node.
 	near string
 	// options are those of SCAN.
 	options []string
-	// prefix is the MATCH pattern without its final *. No other patterns are supported.
-	prefix string
 	// cursor is the cursor for the next call.
 	cursor string
 	// conn is the scan's exclusive connection.
 	conn *connection
-	// steps are the calls that were answered.
-	steps []scanStep
-	// complete is set when the cursor has returned to 0.
-	complete bool
-}
-
-// scanStep is one call of SCAN that was answered.
-type scanStep struct {
-	log     *connectionLog
-	ordinal uint64
-	keys    []string
 }
 
 // parseScan parses a key and the options COUNT, TYPE string, and MATCH with a prefix.
@@ -63,7 +52,7 @@ func parseScan(args []string) (*scan, error) {
 			if !ok || strings.ContainsAny(prefix, `*?[\`) {
 				return nil, fmt.Errorf("a scan's pattern must be a prefix followed by *, not %q", value)
 			}
-			s.prefix = prefix
+			s.Prefix = prefix
 		default:
 			return nil, fmt.Errorf("unsupported scan option %q", s.options[i])
 		}
@@ -92,7 +81,7 @@ func (c *client) sendScan(t *task) {
 	if !slices.Contains(c.connections, s.conn) { // the connection may have closed between calls
 		s.conn = c.exclusiveConnection(c.target(t))
 		s.conn.inUse = true
-		s.conn.log.snapshotting = true
+		s.conn.log.Snapshotting = true
 		t.target = s.conn.address
 	}
 	s.conn.write(c, c.encode(append([]string{"SCAN", s.cursor}, s.options...)...), t)
@@ -109,14 +98,14 @@ func (c *client) scanned(t *task, reply *resp.Value) {
 		c.cluster.World.Fail(sim.Violation, "scan reply", fmt.Sprintf("%v replied %v to SCAN", s.conn.address, reply))
 		return
 	}
-	step := scanStep{log: s.conn.log, ordinal: s.conn.sent}
+	step := facts.ScanStep{Sent: s.conn.last()}
 	for i := range reply.Array[1].Array {
-		step.keys = append(step.keys, string(reply.Array[1].Array[i].Str))
+		step.Keys = append(step.Keys, string(reply.Array[1].Array[i].Str))
 	}
-	s.steps = append(s.steps, step)
+	s.Steps = append(s.Steps, step)
 	s.cursor = string(reply.Array[0].Str)
 	if s.cursor == "0" {
-		s.complete = true
+		s.Complete = true
 		c.endScan(t)
 		return
 	}
@@ -136,7 +125,8 @@ func (c *client) continueScan(t *task) {
 // scanLost retries with the last cursor, which is valid on any connection.
 func (c *client) scanLost(t *task) {
 	t.scan.conn = nil
-	if t.retries++; t.retries > maxRetries {
+	t.retries++
+	if t.retries > maxRetries {
 		c.endScan(t)
 		return
 	}
@@ -146,7 +136,8 @@ func (c *client) scanLost(t *task) {
 func (c *client) endScan(t *task) {
 	s := t.scan
 	if s.conn != nil {
-		s.conn.inUse, s.conn = false, nil
+		s.conn.inUse = false
+		s.conn = nil
 	}
 	s.end = c.cluster.World.Now()
 	c.inFlight--
@@ -155,13 +146,13 @@ func (c *client) endScan(t *task) {
 // describe returns a line for the timeline.
 func (s *scan) describe() string {
 	keys := 0
-	for i := range s.steps {
-		keys += len(s.steps[i].keys)
+	for i := range s.Steps {
+		keys += len(s.Steps[i].Keys)
 	}
 	outcome := "gave up"
-	if s.complete {
+	if s.Complete {
 		outcome = fmt.Sprintf("complete, at %v", s.end)
 	}
 	return fmt.Sprintf("%s %s %s %s → %d keys in %d calls, %s",
-		clientName(s.client), workload.InputScan, s.near, strings.Join(s.options, " "), keys, len(s.steps), outcome)
+		clientName(s.client), workload.InputScan, s.near, strings.Join(s.options, " "), keys, len(s.Steps), outcome)
 }

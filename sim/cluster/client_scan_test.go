@@ -27,10 +27,10 @@ func expectScan(t *testing.T, c *Cluster, whole bool, keys ...string) {
 		t.Fatalf("%d scans", len(c.history.scans))
 	}
 	var got []string
-	for _, step := range c.history.scans[0].steps {
-		got = append(got, step.keys...)
+	for _, step := range c.history.scans[0].Steps {
+		got = append(got, step.Keys...)
 	}
-	if s := c.history.scans[0]; s.complete != whole || strings.Join(got, " ") != strings.Join(keys, " ") {
+	if s := c.history.scans[0]; s.Complete != whole || strings.Join(got, " ") != strings.Join(keys, " ") {
 		t.Errorf("%s: keys %q, want %q, whole %v", s.describe(), got, keys, whole)
 	}
 }
@@ -39,9 +39,9 @@ func TestAScanContinuesUntilTheCursorIsZero(t *testing.T) {
 	c, log := clientWorld(t, [][]string{{"scan", "foo", "COUNT", "7"}}, pages("a", "b", "c"))
 	expectLog(t, log, "1: SCAN 0 COUNT 7", "1: SCAN 1 COUNT 7", "1: SCAN 2 COUNT 7")
 	expectScan(t, c, true, "a", "b", "c")
-	for i, step := range c.history.scans[0].steps {
-		if step.ordinal != uint64(i+2) { // after HELLO
-			t.Errorf("call %d has the ordinal %d", i+1, step.ordinal)
+	for i, step := range c.history.scans[0].Steps {
+		if step.Ordinal != uint64(i+2) { // after HELLO
+			t.Errorf("call %d has the ordinal %d", i+1, step.Ordinal)
 		}
 	}
 }
@@ -59,7 +59,7 @@ func TestAScanContinuesAfterALostReply(t *testing.T) {
 	})
 	expectLog(t, log, "1: SCAN 0", "1: SCAN 1", "1: SCAN 1")
 	expectScan(t, c, true, "a", "b")
-	if steps := c.history.scans[0].steps; steps[0].log == steps[1].log {
+	if steps := c.history.scans[0].Steps; steps[0].Log == steps[1].Log {
 		t.Error("both calls are attributed to one connection")
 	}
 }
@@ -84,8 +84,7 @@ func TestScansOfARunAreChecked(t *testing.T) {
 	r := mustRun(t, config, plan)
 	scans := 0
 	for _, s := range r.History.scans {
-		check, ok := newScanCheck(s)
-		if ok && s.complete && len(check.snapshots) > 1 {
+		if s.Complete && len(s.Steps) > 1 {
 			scans++
 		}
 	}
@@ -94,13 +93,11 @@ func TestScansOfARunAreChecked(t *testing.T) {
 	}
 	// The same scans fail the check once their keys are removed.
 	for _, s := range r.History.scans {
-		for i := range s.steps {
-			s.steps[i].keys = nil
+		for i := range s.Steps {
+			s.Steps[i].Keys = nil
 		}
 	}
-	if err := r.Cluster.checkScans(); err == nil || !strings.Contains(err.Error(), "did not return") {
-		t.Errorf("scans without keys: %v", err)
-	}
+	expectVerdict(t, r.Cluster.result("test"), sim.Violation, "did not return")
 }
 
 func TestHalfCommandsAreNotExecuted(t *testing.T) {
@@ -112,6 +109,24 @@ func TestHalfCommandsAreNotExecuted(t *testing.T) {
 		}
 		if len(c.history.Operations) != 1 || c.history.Operations[0].Outcome != Answered {
 			t.Errorf("%d operations", len(c.history.Operations))
+		}
+	}
+}
+
+func TestInvalidInputsAreRefused(t *testing.T) {
+	for _, args := range [][]string{
+		{"scan"}, {"scan", "a", "COUNT"}, {"scan", "a", "COUNT", "0"}, {"scan", "a", "COUNT", "x"}, {"scan", "a", "MATCH", "a"},
+		{"scan", "a", "MATCH", "[a]*"}, {"scan", "a", "TYPE", "hash"}, {"scan", "a", "LIMIT", "1"},
+		{"half-command"}, {"half-command", "0"}, {"half-command", "x"}, {"half-command", "1", "2"}, {"half-command", "2000000"},
+	} {
+		if validateInstruction(args) == nil {
+			t.Errorf("%q was accepted", args)
+		}
+	}
+	for _, args := range [][]string{{"scan", "a"}, {"scan", "a", "COUNT", "3", "MATCH", "{t*", "TYPE", "string"}, {"half-command", "1"},
+		{"GET", "a"}} {
+		if err := validateInstruction(args); err != nil {
+			t.Error(err)
 		}
 	}
 }

@@ -20,8 +20,10 @@ const (
 	// longScript runs the command, and then keeps a value in its first key for several slices. No
 	// client may ever see that value, not even after a crash. The node may refuse that write, but
 	// not because the key has left.
-	longScript = `
-local reply, key = redis.pcall(unpack(ARGV)), KEYS[1]
+	longScript = "\nlocal reply, key = redis.pcall(unpack(ARGV)), KEYS[1]" + keepInterim
+	// interimScript is longScript without a command, for a transaction.
+	interimScript = "local reply, key = nil, KEYS[1]" + keepInterim
+	keepInterim   = `
 local value = redis.pcall('set', key, '` + interimValue + `', 'keepttl', 'get')
 if type(value) == 'table' then
 	if string.find(value.err, 'non local') then return redis.error_reply('ERR the script has lost its key') end
@@ -95,9 +97,20 @@ func (c *client) asScript(op *Operation) (words []string, script bool) {
 	return append(words, op.Args...), true
 }
 
-// drawIdleScript returns before which of a transaction's commands the client queues idleScript, or
-// -1 for none.
-func (c *client) drawIdleScript(commands int) int {
+// scriptBefore returns a long script that leaves a transaction's outcome as it is, to be queued
+// before one of its commands. If that command writes, so does the script.
+func scriptBefore(args []string) []string {
+	if spec := specOf(args); spec != nil && spec.Flags.Has(command.Write) && spec.ArityFits(len(args)) {
+		if keys := keysAmong(spec, args); keys.Count > 0 {
+			return []string{"EVAL", interimScript, "1", args[keys.First]}
+		}
+	}
+	return []string{"EVAL_RO", idleScript, "0"}
+}
+
+// drawScriptAt returns before which of a transaction's commands the client queues a script, or -1
+// for none.
+func (c *client) drawScriptAt(commands int) int {
 	share := c.cluster.Config.Scripts / 2
 	if source := c.random.At(c.cluster.World.Now()); share > 0 && commands > 0 && source.Chance(share) {
 		return source.IntN(commands)
@@ -105,16 +118,16 @@ func (c *client) drawIdleScript(commands int) int {
 	return -1
 }
 
-// removeIdleScript removes the reply of idleScript from the reply to EXEC, because the history
+// removeScript removes the reply of scriptBefore from the reply to EXEC, because the history
 // records the transaction without it. It returns the error if the node has aborted the script, and
 // with it the transaction.
-func (x *transaction) removeIdleScript(reply *resp.Value) (aborted []byte) {
-	if x.idleAt < 0 || reply.Kind != resp.KindArray || x.idleAt >= len(reply.Array) {
+func (x *transaction) removeScript(reply *resp.Value) (aborted []byte) {
+	if x.scriptAt < 0 || reply.Kind != resp.KindArray || x.scriptAt >= len(reply.Array) {
 		return nil
 	}
-	if own := &reply.Array[x.idleAt]; own.Kind == resp.KindError {
+	if own := &reply.Array[x.scriptAt]; own.Kind == resp.KindError {
 		return bytes.Clone(own.Str)
 	}
-	reply.Array = slices.Delete(reply.Array, x.idleAt, x.idleAt+1)
+	reply.Array = slices.Delete(reply.Array, x.scriptAt, x.scriptAt+1)
 	return nil
 }

@@ -19,10 +19,15 @@ import (
 type gatedBus struct {
 	transport.Bus
 	held map[transport.StreamID][]byte
+	// legs record what is sent to the primary port.
+	legs map[transport.StreamID]*leg
 }
 
 // SendStream implements transport.Bus.
 func (b *gatedBus) SendStream(id transport.StreamID, data []byte) {
+	if l := b.legs[id]; l != nil {
+		l.sent = append(l.sent, data...)
+	}
 	if held, closed := b.held[id]; closed {
 		b.held[id] = append(held, data...)
 	} else {
@@ -32,8 +37,9 @@ func (b *gatedBus) SendStream(id transport.StreamID, data []byte) {
 
 // awaitRole holds back the commands that follow HELLO, in standalone mode.
 func (c *client) awaitRole(conn *connection) {
-	if c.gate != nil {
-		conn.unconfirmed, c.gate.held[conn.stream] = true, nil
+	if c.gate != nil && conn.leg == nil {
+		conn.unconfirmed = true
+		c.gate.held[conn.stream] = nil
 	}
 }
 
@@ -43,12 +49,14 @@ func (c *client) confirmRole(conn *connection, hello *resp.Value) {
 	held := c.gate.held[conn.stream]
 	delete(c.gate.held, conn.stream)
 	_, listens := conn.listener.(*subscription)
-	if !listens && !conn.readOnly && !conn.sentinel && !slices.ContainsFunc(hello.Array, func(v resp.Value) bool { return string(v.Str) == "master" }) {
+	if !listens && !conn.readOnly && !conn.sentinel &&
+		!slices.ContainsFunc(hello.Array, func(v resp.Value) bool { return string(v.Str) == "master" }) {
 		c.findPrimary(conn.address)
 		c.closeConnection(conn)
 		return
 	}
-	if conn.unconfirmed = false; len(held) > 0 {
+	conn.unconfirmed = false
+	if len(held) > 0 {
 		c.bus.SendStream(conn.stream, held)
 	}
 }
@@ -63,11 +71,15 @@ var sentinelCommand = resp.AppendCommand(nil, "SENTINEL", "GET-MASTER-ADDR-BY-NA
 
 // askSentinel takes the place of CLUSTER SLOTS.
 func (c *client) askSentinel(t *task, address transport.Address) {
-	at := slices.IndexFunc(c.connections, func(conn *connection) bool { return conn.sentinel && conn.address == address })
+	at := slices.IndexFunc(c.connections, func(conn *connection) bool {
+		return conn.sentinel && conn.address == address
+	})
 	if at < 0 {
 		at = len(c.connections)
 		conn := c.open(address)
-		conn.exclusive, conn.inUse, conn.sentinel = true, true, true
+		conn.exclusive = true
+		conn.inUse = true
+		conn.sentinel = true
 	}
 	c.connections[at].write(c, sentinelCommand, t)
 }
@@ -82,7 +94,8 @@ func (c *client) sentinelAnswered(conn *connection, reply *resp.Value) {
 		primary, _ = netip.ParseAddrPort(string(reply.Array[0].Str) + ":" + string(reply.Array[1].Str))
 	}
 	if !primary.IsValid() {
-		c.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("%v replied %v when asked for the primary", conn.address, reply))
+		c.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("%v replied %v when asked for the primary",
+			conn.address, reply))
 		return
 	}
 	number := c.cache.number(primary)

@@ -8,6 +8,8 @@ import (
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/transport"
 )
@@ -46,12 +48,14 @@ var sideTaskParsers = map[string]func(words []string) (sideTask, error){
 
 	workload.InputKeyless:   parseKeylessRead,
 	workload.InputDatabases: parseDatabaseTask,
+	compose.Inspection:      parseInspection,
 	inputSnapshot:           parseSnapshot,
 }
 
 // set here to avoid an initialization cycle
 func init() {
-	sideTaskParsers[workload.InputQuit], sideTaskParsers[workload.InputReadReplicas] = parseQuit, parseReplicaRound
+	sideTaskParsers[workload.InputQuit] = parseQuit
+	sideTaskParsers[workload.InputReadReplicas] = parseReplicaRound
 }
 
 // parseSideTask parses an input. It returns nil if the input is not a side task.
@@ -67,7 +71,8 @@ func parseSideTask(args []string) (sideTask, error) {
 func (c *client) newSideTask(e sideTask) *task {
 	t := &task{side: e}
 	if key := e.routingKey(); key != "" {
-		t.slot, t.keyed = slots.Of([]byte(key)), true
+		t.slot = slots.Of([]byte(key))
+		t.keyed = true
 	}
 	return t
 }
@@ -78,7 +83,7 @@ func (t *task) inBackground() bool {
 	case listener, *replicaRound, *slotSnapshot:
 		return true
 	case *keylessRead:
-		return side.args[0] == "EXEC"
+		return side.Args[0] == "EXEC"
 	}
 	return t.blocking
 }
@@ -138,5 +143,5 @@ func parseFlush(args []string) (sideTask, error) {
 	if len(args) != 2 {
 		return nil, fmt.Errorf("%s takes a key", workload.InputFlush)
 	}
-	return &singleCommand{args: []string{"FLUSHALL"}, key: args[1]}, nil
+	return &singleCommand{SingleCommand: facts.SingleCommand{Args: []string{"FLUSHALL"}}, key: args[1]}, nil
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
 // withSideTasks runs a cluster with every kind of side task, calls alter before the final checks,
@@ -62,27 +63,21 @@ func findSideTask[T sideTask](t *testing.T, c *Cluster, fits func(T) bool) T {
 
 func TestSideTasksPassOnACorrectCluster(t *testing.T) {
 	r := withSideTasks(t, func(c *Cluster) {
-		findSideTask(t, c, func(x *tracking) bool { return x.left == 0 && slices.ContainsFunc(x.events, invalidation) })
-		findSideTask(t, c, func(l *subscription) bool { return l.command == "SUBSCRIBE" && len(l.received) == 16 })
-		findSideTask(t, c, func(l *subscription) bool { return l.command == "SSUBSCRIBE" && len(l.received) == 16 })
+		findSideTask(t, c, func(x *tracking) bool { return x.left == 0 && slices.ContainsFunc(x.Events, invalidation) })
+		findSideTask(t, c, func(l *subscription) bool { return l.command == "SUBSCRIBE" && len(l.Received) == 16 })
+		findSideTask(t, c, func(l *subscription) bool { return l.command == "SSUBSCRIBE" && len(l.Received) == 16 })
 		findSideTask(t, c, func(p *purge) bool { return p.keys > 0 })
 		findSideTask(t, c, func(q *quit) bool { return q.answeredAt > 0 && !q.late })
-		if len(c.evidence().lineage.reverts) == 0 {
-			t.Error("FLUSHALL deleted nothing")
-		}
-		if len(c.history.pauses()) == 0 {
-			t.Error("no node was paused")
-		}
 	})
 	expectVerdict(t, r, sim.OK, "")
 }
 
-func invalidation(event cacheEvent) bool { return event.ordinal == 0 }
+func invalidation(event facts.CacheEvent) bool { return event.Ordinal == 0 }
 
 func TestAMissingInvalidationIsFound(t *testing.T) {
 	r := withSideTasks(t, func(c *Cluster) {
-		x := findSideTask(t, c, func(x *tracking) bool { return slices.ContainsFunc(x.events, invalidation) })
-		x.events = slices.DeleteFunc(x.events, invalidation)
+		x := findSideTask(t, c, func(x *tracking) bool { return slices.ContainsFunc(x.Events, invalidation) })
+		x.Events = slices.DeleteFunc(x.Events, invalidation)
 	})
 	expectVerdict(t, r, sim.Violation, "sent no invalidation")
 }
@@ -98,8 +93,8 @@ func TestMisdeliveredMessagesAreFound(t *testing.T) {
 		{"which was published after it on the same connection", func(heard []string) []string { slices.Reverse(heard); return heard }},
 	} {
 		r := withSideTasks(t, func(c *Cluster) {
-			l := findSideTask(t, c, func(l *subscription) bool { return l.command == "SUBSCRIBE" && len(l.received) == 16 })
-			l.received = example.alter(l.received)
+			l := findSideTask(t, c, func(l *subscription) bool { return l.command == "SUBSCRIBE" && len(l.Received) == 16 })
+			l.Received = example.alter(l.Received)
 		})
 		expectVerdict(t, r, sim.Violation, example.wrong)
 	}
@@ -107,11 +102,12 @@ func TestMisdeliveredMessagesAreFound(t *testing.T) {
 
 func TestAWriteDuringAPauseIsFound(t *testing.T) {
 	r := withSideTasks(t, func(c *Cluster) {
-		for _, a := range c.history.singleCommands() {
-			if at, executed := a.executed(); executed && a.args[0] == "CLIENT" {
+		for _, a := range c.endFacts(nil).Singles {
+			if at := a.Executed(); at > 0 && a.Args[0] == "CLIENT" {
 				for _, op := range c.history.Operations {
-					if last := op.Attempts[len(op.Attempts)-1]; op.Args[0] == "SET" && last.To() == a.log.to && last.command().executed < at {
-						last.log.command(last.Ordinal).executed = at + time.Millisecond
+					if last := op.Attempts[len(op.Attempts)-1]; op.Args[0] == "SET" && last.To() == a.Log.To &&
+						last.command().Executed < at {
+						last.log.Record(last.Ordinal).Executed = at + time.Millisecond
 						return
 					}
 				}
@@ -127,17 +123,6 @@ func TestAConnectionThatOutlivesQuitIsFound(t *testing.T) {
 		findSideTask(t, c, func(q *quit) bool { return q.answeredAt > 0 }).late = true
 	})
 	expectVerdict(t, r, sim.Violation, "had to close the connection")
-}
-
-func TestADeletionDuringAPauseIsFound(t *testing.T) {
-	r := withSideTasks(t, func(c *Cluster) {
-		for node, pauses := range c.history.pauses() {
-			c.history.deletions = append(c.history.deletions, deletion{by: node, at: pauses[0].from + 1})
-			return
-		}
-		t.Fatal("no node was paused")
-	})
-	expectVerdict(t, r, sim.Violation, "despite")
 }
 
 func TestInvalidSideTasksAreRefused(t *testing.T) {

@@ -1,11 +1,14 @@
 package cluster
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -89,7 +92,8 @@ func slotEntry(entry *resp.Value, source transport.Address) (first, last int, ow
 		return 0, 0, owner, false
 	}
 	low, high, node := &entry.Array[0], &entry.Array[1], &entry.Array[2]
-	if low.Kind != resp.KindInteger || high.Kind != resp.KindInteger || node.Kind != resp.KindArray || len(node.Array) < 4 {
+	if low.Kind != resp.KindInteger || high.Kind != resp.KindInteger || node.Kind != resp.KindArray ||
+		len(node.Array) < 4 {
 		return 0, 0, owner, false
 	}
 	if low.Int < 0 || high.Int < low.Int || high.Int >= slots.Count {
@@ -121,7 +125,8 @@ var cacheStarts = []CacheStart{CacheEmpty, CacheRight, CacheWrong}
 func (c *slotCache) fill(start CacheStart, truth *slotCache, nodes []transport.Address) {
 	switch start {
 	case CacheRight:
-		c.nodes, c.owners = slices.Clone(truth.nodes), truth.owners
+		c.nodes = slices.Clone(truth.nodes)
+		c.owners = truth.owners
 	case CacheWrong:
 		var wrong [maxCachedNodes + 1]uint16 // indexed by the values in truth.owners
 		for i, owner := range truth.nodes {
@@ -133,18 +138,39 @@ func (c *slotCache) fill(start CacheStart, truth *slotCache, nodes []transport.A
 	}
 }
 
-// difference returns the first slot on which two caches differ, or false.
-func (c *slotCache) difference(other *slotCache) (slots.Slot, bool) {
-	var there [maxCachedNodes + 1]int // maps values in c.owners to those in other.owners, or to -1
-	for i, node := range c.nodes {
-		if there[i+1] = slices.Index(other.nodes, node) + 1; there[i+1] == 0 {
-			there[i+1] = -1
+// addressOf converts a host and port from the configuration to an address.
+func addressOf(host string, port uint16) transport.Address {
+	parsed, err := netip.ParseAddr(host)
+	if err != nil {
+		panic(fmt.Sprintf("cluster: a node's host %q is not an IP address", host))
+	}
+	return netip.AddrPortFrom(parsed, port)
+}
+
+// slotsOf returns the slot map of a configuration.
+func slotsOf(state *topology.State) *slotCache {
+	c := &slotCache{}
+	for _, shard := range state.Shards() {
+		primary, _ := state.Node(shard.Primary)
+		for _, r := range state.SlotsOf(shard.ID).Ranges() {
+			c.setRange(r, addressOf(primary.Host, primary.ClientPort))
 		}
 	}
-	for slot, owner := range c.owners {
-		if there[owner] != int(other.owners[slot]) {
-			return slots.Slot(slot), true
+	return c
+}
+
+// slotMap returns the cache as a fact.
+func (c *slotCache) slotMap() (owners facts.SlotMap) {
+	first := 0
+	for slot, owner := range &c.owners {
+		if slot+1 < slots.Count && c.owners[slot+1] == owner {
+			continue
 		}
+		if owner > 0 {
+			r := slots.Range{First: slots.Slot(first), Last: slots.Slot(slot)}
+			owners = owners.Append(facts.SlotOwner{Range: r, Address: c.nodes[owner-1]})
+		}
+		first = slot + 1
 	}
-	return 0, false
+	return owners
 }

@@ -37,15 +37,20 @@ func (s *slotSnapshot) routingKey() string { return "" }
 
 func (s *slotSnapshot) next(c *client, t *task) {
 	address, option, wanted := c.snapshotRequest()
-	s.client, s.conn = c.number, c.open(address)
-	s.conn.exclusive, s.conn.inUse, s.conn.log.snapshot = true, true, s
+	s.client = c.number
+	s.conn = c.open(address)
+	s.conn.exclusive = true
+	s.conn.inUse = true
+	c.cluster.history.snapshots[s.conn.log] = s
 	s.conn.write(c, c.encode("REPLCONF", "capa", "eof", "rdb-only", "1", option, wanted), nil)
 	s.conn.write(c, c.encode("SYNC"), t)
 }
 
 // snapshotRequest chooses a node, and the option of REPLCONF with its value.
 func (c *client) snapshotRequest() (address transport.Address, option, wanted string) {
-	address, option, wanted = c.randomMember(), "slots", slots.All().String()
+	address = c.randomMember()
+	option = "slots"
+	wanted = slots.All().String()
 	state, draw := c.cluster.reference(), c.random.At(c.cluster.World.Now()+time.Nanosecond)
 	if state == nil || draw.IntN(4) == 0 {
 		return address, option, wanted
@@ -53,11 +58,13 @@ func (c *client) snapshotRequest() (address transport.Address, option, wanted st
 	var d *driver
 	if open := state.OpenSlots(); len(open) > 0 {
 		slot := open[draw.IntN(len(open))]
-		if d = c.cluster.primaryOf(slot.Source); draw.IntN(3) == 0 {
+		d = c.cluster.primaryOf(slot.Source)
+		if draw.IntN(3) == 0 {
 			d = c.cluster.primaryOf(slot.Target)
 		}
 		if draw.IntN(2) == 0 {
-			option, wanted = "open-slot", slot.Slot.String()
+			option = "open-slot"
+			wanted = slot.Slot.String()
 		}
 	} else if moving := state.Migrations(); len(moving) > 0 {
 		d = c.cluster.primaryOf(moving[draw.IntN(len(moving))].Source)
@@ -73,7 +80,8 @@ func (s *slotSnapshot) answered(c *client, t *task, reply *resp.Value) {
 		c.endSideTask(t, s.conn)
 		return
 	}
-	s.header, s.conn.file = string(reply.Str), &s.received
+	s.header = string(reply.Str)
+	s.conn.file = &s.received
 	s.conn.await(c, t) // the node closes the connection after the file
 }
 

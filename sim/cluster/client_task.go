@@ -7,6 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/linearizability"
+	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/transport"
 )
@@ -55,7 +56,8 @@ func (q *taskQueue) len() int { return len(q.tasks) - q.begun }
 
 func (q *taskQueue) push(t *task) {
 	if q.len() == 0 {
-		q.tasks, q.begun = q.tasks[:0], 0
+		q.tasks = q.tasks[:0]
+		q.begun = 0
 	}
 	q.tasks = append(q.tasks, t)
 }
@@ -63,7 +65,8 @@ func (q *taskQueue) push(t *task) {
 // pushFirst puts a task at the front.
 func (q *taskQueue) pushFirst(t *task) {
 	if q.begun == 0 {
-		q.tasks, q.begun = append([]*task{nil}, q.tasks...), 1
+		q.tasks = append([]*task{nil}, q.tasks...)
+		q.begun = 1
 	}
 	q.begun--
 	q.tasks[q.begun] = t
@@ -80,6 +83,9 @@ func (q *taskQueue) pop() *task {
 func (c *client) newTask(args []string) *task {
 	if args[0] == workload.InputScan {
 		return c.newScan(args[1:])
+	}
+	if args[0] == compose.Input {
+		return c.newComposed(args)
 	}
 	if args[0] == workload.InputSized {
 		args = sized(args[1:])
@@ -104,7 +110,9 @@ func (c *client) newTask(args []string) *task {
 	if keys := keysAmong(spec, args); keys.Count > 0 {
 		var crossSlot bool
 		t.slot, crossSlot = c.cluster.history.touch(args, keys)
-		t.keyed, t.op.crossSlot, t.op.slot = true, crossSlot && !c.cluster.standalone(), t.slot
+		t.keyed = true
+		t.op.crossSlot = crossSlot && !c.cluster.standalone()
+		t.op.slot = t.slot
 	}
 	return t
 }

@@ -71,6 +71,7 @@ func styledWorld(t *testing.T, style Style, inputs [][]string, answers ...func(a
 	c.Config.Clients = []ClientConfig{{Depth: 1, Cache: CacheRight, Style: style}}
 	// with a fault, nodes may disagree on owners
 	c.plan.Faults = []sim.Fault{{Kind: sim.FaultLoss, Hosts: []string{nodeName(1)}}}
+	c.oracle = newOracle(&c.Config, c.plan)
 	c.World = sim.New(sim.Config{Seed: 1, Network: netsim.DefaultProfile()})
 	for i, answer := range answers {
 		host := c.World.AddHost(nodeName(i+1), sim.ProgramFunc(func(h *sim.Host) sim.Process {
@@ -89,6 +90,7 @@ func styledWorld(t *testing.T, style Style, inputs [][]string, answers ...func(a
 	}
 	c.members = c.addresses
 	c.initial = mustBuild(t, c)
+	c.facts = c.newFacts()
 	c.World.AddHost(clientName(1), c.bootClient(0), sim.HostOptions{})
 	var plan sim.Plan
 	for i, args := range inputs {

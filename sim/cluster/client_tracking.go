@@ -10,32 +10,19 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/transport"
 )
 
 // tracking is the side task for workload.InputCache.
 type tracking struct {
+	facts.Cache
 	client int
-	keys   []string
-	noLoop bool
 	left   int // commands still to send
 	conn   *connection
-	log    *connectionLog
 	// asked is the unanswered command.
-	asked cacheEvent
-	// events are the replies and invalidations, in order of arrival.
-	events []cacheEvent
-}
-
-// cacheEvent is a reply or an invalidation.
-type cacheEvent struct {
-	// ordinal is that of the answered command, or 0 for an invalidation.
-	ordinal uint64
-	// read has the keys that the command read.
-	read []string
-	// invalidated has the invalidated keys. nil means all keys.
-	invalidated []string
+	asked facts.CacheEvent
 }
 
 const (
@@ -47,25 +34,26 @@ const (
 func parseTracking(args []string) (sideTask, error) {
 	x := &tracking{}
 	if len(args) > 2 {
-		x.keys = args[2:]
-		if x.noLoop = args[2] == workload.NoLoop; x.noLoop {
-			x.keys = args[3:]
+		x.Keys = args[2:]
+		x.NoLoop = args[2] == workload.NoLoop
+		if x.NoLoop {
+			x.Keys = args[3:]
 		}
 	}
-	if len(x.keys) == 0 {
+	if len(x.Keys) == 0 {
 		return nil, fmt.Errorf("%s takes a number of commands and some keys", workload.InputCache)
 	}
 	var err error
 	x.left, err = parseCount(args[1], maxCacheReads)
-	for i, key := range x.keys {
-		if slots.Of([]byte(key)) != slots.Of([]byte(x.keys[0])) || slices.Contains(x.keys[:i], key) {
-			err = fmt.Errorf("cached keys must be distinct and in one slot, not %q", x.keys)
+	for i, key := range x.Keys {
+		if slots.Of([]byte(key)) != slots.Of([]byte(x.Keys[0])) || slices.Contains(x.Keys[:i], key) {
+			err = fmt.Errorf("cached keys must be distinct and in one slot, not %q", x.Keys)
 		}
 	}
 	return x, err
 }
 
-func (x *tracking) routingKey() string { return x.keys[0] }
+func (x *tracking) routingKey() string { return x.Keys[0] }
 
 // next turns tracking on. Later calls continue with sendNext.
 func (x *tracking) next(c *client, t *task) {
@@ -78,20 +66,21 @@ func (x *tracking) next(c *client, t *task) {
 		}
 		return
 	}
-	x.client, x.conn = c.number, c.openFor(x, c.target(t))
-	x.log = x.conn.log
-	x.log.snapshotting = true
+	x.client = c.number
+	x.conn = c.openFor(x, c.target(t))
+	x.Log = x.conn.log
+	x.Log.Snapshotting = true
 	t.target = transport.Address{}
 	args := []string{"CLIENT", "TRACKING", "ON"}
-	if x.noLoop {
+	if x.NoLoop {
 		args = append(args, workload.NoLoop)
 	}
-	x.send(c, t, cacheEvent{}, args...)
+	x.send(c, t, facts.CacheEvent{}, args...)
 }
 
 // send sends one command of the side task.
-func (x *tracking) send(c *client, t *task, event cacheEvent, args ...string) {
-	event.ordinal = x.conn.sent + 1
+func (x *tracking) send(c *client, t *task, event facts.CacheEvent, args ...string) {
+	event.Ordinal = x.conn.sent + 1
 	x.asked = event
 	x.conn.write(c, c.encode(args...), t)
 }
@@ -100,18 +89,18 @@ func (x *tracking) send(c *client, t *task, event cacheEvent, args ...string) {
 func (x *tracking) sendNext(c *client, t *task) {
 	draw := c.random.At(c.cluster.World.Now())
 	// before its first read, the client may be at the wrong node
-	changes := len(x.events) > 1 && x.left > 1
+	changes := len(x.Events) > 1 && x.left > 1
 	if changes && draw.Chance(random.Million/10) {
 		x.change(c, draw)
 	}
-	key := x.keys[draw.IntN(len(x.keys))]
+	key := x.Keys[draw.IntN(len(x.Keys))]
 	switch draw.IntN(6) {
 	case 0, 1:
-		x.send(c, t, cacheEvent{}, "PING")
+		x.send(c, t, facts.CacheEvent{}, "PING")
 	case 2:
-		x.send(c, t, cacheEvent{read: x.keys}, append([]string{"MGET"}, x.keys...)...)
+		x.send(c, t, facts.CacheEvent{Read: x.Keys}, append([]string{"MGET"}, x.Keys...)...)
 	default:
-		x.send(c, t, cacheEvent{read: []string{key}}, "GET", key)
+		x.send(c, t, facts.CacheEvent{Read: []string{key}}, "GET", key)
 	}
 	if changes && draw.Chance(random.Million/10) {
 		x.change(c, draw)
@@ -120,27 +109,30 @@ func (x *tracking) sendNext(c *client, t *task) {
 
 // change writes one of the keys.
 func (x *tracking) change(c *client, draw *random.Stream) {
-	key, value := x.keys[draw.IntN(len(x.keys))], fmt.Sprintf("%s.%d,", x.conn.name, x.conn.sent)
+	key, value := x.Keys[draw.IntN(len(x.Keys))], fmt.Sprintf("%s.%d,", x.conn.name, x.conn.sent)
 	c.startOn(x.conn, workload.Choose(draw, [][]string{{"SET", key, value}, {"SET", key, value}, {"APPEND", key, value}, {"DEL", key}}))
 }
 
 func (x *tracking) answered(c *client, t *task, reply *resp.Value) {
 	// the first read went to the wrong node
-	if len(x.events) == 1 && c.followMoved(x.log.to, t, reply) {
+	if len(x.Events) == 1 && c.followMoved(x.Log.To, t, reply) {
 		c.closeConnection(x.conn)
-		x.conn, x.events = nil, nil
+		x.conn = nil
+		x.Events = nil
 		x.next(c, t)
 		return
 	}
 	if err := errorOf(reply); err != nil {
 		if !isRefusal(reply.Str) {
-			c.cluster.World.Fail(sim.Violation, "tracking", fmt.Sprintf("%v replied %v to a client that caches %q", x.log.to, err, x.keys))
+			c.cluster.World.Fail(sim.Violation, "tracking", fmt.Sprintf("%v replied %v to a client that caches %q",
+				x.Log.To, err, x.Keys))
 		}
 		c.endSideTask(t, x.conn)
 		return
 	}
-	x.events = append(x.events, x.asked)
-	if x.left--; x.left <= 0 {
+	x.Events = append(x.Events, x.asked)
+	x.left--
+	if x.left <= 0 {
 		c.endSideTask(t, x.conn)
 		return
 	}
@@ -151,27 +143,29 @@ func (x *tracking) lost(c *client, t *task) { c.endSideTask(t, nil) }
 
 func (x *tracking) pushed(c *client, push *resp.Value) {
 	if len(push.Array) != 2 || string(push.Array[0].Str) != "invalidate" {
-		c.cluster.World.Fail(sim.Violation, "tracking", fmt.Sprintf("%v sent a caching client the unexpected push %v", x.log.to, push))
+		c.cluster.World.Fail(sim.Violation, "tracking", fmt.Sprintf("%v sent a caching client the unexpected push %v",
+			x.Log.To, push))
 		return
 	}
-	event := cacheEvent{}
+	event := facts.CacheEvent{}
 	if push.Array[1].Kind != resp.KindNull {
-		event.invalidated = make([]string, 0, len(push.Array[1].Array))
+		event.Invalidated = make([]string, 0, len(push.Array[1].Array))
 		for i := range push.Array[1].Array {
-			event.invalidated = append(event.invalidated, string(push.Array[1].Array[i].Str))
+			event.Invalidated = append(event.Invalidated, string(push.Array[1].Array[i].Str))
 		}
 	}
-	x.events = append(x.events, event)
+	x.Events = append(x.Events, event)
 }
 
 func (x *tracking) describe() string {
 	reads, told := 0, 0
-	for _, event := range x.events {
-		if event.ordinal > 0 {
+	for _, event := range x.Events {
+		if event.Ordinal > 0 {
 			reads++
 		} else {
 			told++
 		}
 	}
-	return fmt.Sprintf("%s caches %s: %d commands, %d invalidations", clientName(x.client), strings.Join(x.keys, " "), reads, told)
+	return fmt.Sprintf("%s caches %s: %d commands, %d invalidations",
+		clientName(x.client), strings.Join(x.Keys, " "), reads, told)
 }

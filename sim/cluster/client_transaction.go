@@ -37,8 +37,8 @@ type transaction struct {
 	// multiKeyWatch is set if the transaction uses WATCH and has several keys. ASK locates the keys
 	// of only one command, so such a transaction waits for the migration to end.
 	multiKeyWatch bool
-	// idleAt is the index of idleScript among the queued commands, or -1.
-	idleAt int
+	// scriptAt is the index of scriptBefore among the queued commands, or -1.
+	scriptAt int
 	// read is the reply to the read after WATCH.
 	read linearizability.Reply
 	// refusal is the first error for which isRefusal is true.
@@ -64,7 +64,8 @@ func (c *client) newTransaction(args []string) (*task, error) {
 	}
 	x := &transaction{}
 	t := c.taskOf(args)
-	t.transaction, t.op.readOnly = x, true
+	t.transaction = x
+	t.op.readOnly = true
 	runs := !split.Discarded
 	add := func(p *pipeline, args []string) {
 		spec := c.recordKeys(t, args)
@@ -87,10 +88,10 @@ func (c *client) newTransaction(args []string) (*task, error) {
 	x.block.encoded = make([]byte, 0, 64*(2+len(split.Commands)))
 	x.block.ends = make([]int, 0, 2+len(split.Commands))
 	x.block.add("MULTI")
-	x.idleAt = c.drawIdleScript(len(split.Commands))
+	x.scriptAt = c.drawScriptAt(len(split.Commands))
 	for i, args := range split.Commands {
-		if i == x.idleAt {
-			x.block.add("EVAL_RO", idleScript, "0")
+		if i == x.scriptAt {
+			x.block.add(scriptBefore(args)...)
 		}
 		add(&x.block, args)
 	}
@@ -129,7 +130,9 @@ func (c *client) recordKeys(t *task, args []string) *command.Spec {
 	if keys := keysAmong(spec, args); keys.Count > 0 {
 		slot, several := c.cluster.history.touch(args, keys)
 		if !t.keyed {
-			t.slot, t.keyed, t.op.slot = slot, true, slot
+			t.slot = slot
+			t.keyed = true
+			t.op.slot = slot
 		}
 		t.op.crossSlot = !c.cluster.standalone() && (t.op.crossSlot || several || slot != t.slot)
 	}
@@ -139,9 +142,12 @@ func (c *client) recordKeys(t *task, args []string) *command.Spec {
 // sendTransaction sends a transaction from its beginning.
 func (c *client) sendTransaction(t *task) {
 	x := t.transaction
-	x.isAhead, x.asking, x.refusal = x.ahead.ends != nil, t.asking, nil
+	x.isAhead = x.ahead.ends != nil
+	x.asking = t.asking
+	x.refusal = nil
 	target := c.target(t)
-	t.target, t.asking = transport.Address{}, false
+	t.target = transport.Address{}
+	t.asking = false
 	if !x.isAhead {
 		c.sendPart(c.connectionTo(target), t, &x.block)
 		return
@@ -250,7 +256,8 @@ func (c *client) readAhead(conn *connection, t *task, reply *resp.Value, refused
 	x := t.transaction
 	if x.refusal != nil {
 		attempt := t.lastAttempt()
-		attempt.Harmless, attempt.Refusal = refused, string(x.refusal)
+		attempt.Harmless = refused
+		attempt.Refusal = string(x.refusal)
 		conn.write(c, c.encode("UNWATCH"), nil)
 		x.release()
 		c.retryTransaction(conn, t)
@@ -281,12 +288,18 @@ func (c *client) transactionEnded(conn *connection, t *task, reply *resp.Value, 
 		c.retryTransaction(conn, t)
 		return
 	}
-	if x.refusal = x.removeIdleScript(reply); x.refusal != nil {
-		attempt.Idle, attempt.Refusal = true, string(x.refusal)
+	x.refusal = x.removeScript(reply)
+	if x.refusal != nil {
+		attempt.Idle = true
+		attempt.Refusal = string(x.refusal)
 		c.retryTransaction(conn, t)
 		return
 	}
 	end, args := c.cluster.history.replies.model(reply), t.op.Args
+	if t.op.composed != nil {
+		c.composedAnswered(conn, t, end)
+		return
+	}
 	if x.ahead.ends == nil {
 		c.finishWith(t, end)
 		return
@@ -303,16 +316,20 @@ func (c *client) transactionEnded(conn *connection, t *task, reply *resp.Value, 
 // have run, even if one node owns all those slots.
 func (c *client) crossSlotEnded(conn *connection, t *task, reply *resp.Value) {
 	if reply.Kind == resp.KindArray {
-		c.cluster.World.Fail(sim.Violation, "cross slot", fmt.Sprintf("%v ran %q, which has keys in several slots", conn.address, t.op.Args))
+		c.cluster.World.Fail(sim.Violation, "cross slot", fmt.Sprintf("%v ran %q, which has keys in several slots",
+			conn.address, t.op.Args))
 	}
 	attempt := t.lastAttempt()
-	attempt.Harmless, attempt.Idle, attempt.Refusal = false, true, "" // it is not retried
+	attempt.Harmless = false
+	attempt.Idle = true
+	attempt.Refusal = "" // it is not retried
 	c.finishWith(t, c.cluster.history.replies.model(reply))
 }
 
 // retryTransaction handles a refused transaction.
 func (c *client) retryTransaction(conn *connection, t *task) {
-	if to, ok := redirect.Parse(t.transaction.refusal); ok && to.Kind == redirect.KindAsk && t.transaction.multiKeyWatch {
+	to, ok := redirect.Parse(t.transaction.refusal)
+	if ok && to.Kind == redirect.KindAsk && t.transaction.multiKeyWatch {
 		c.retryUpTo(t, maxSplitRetries)
 		return
 	}
@@ -322,6 +339,7 @@ func (c *client) retryTransaction(conn *connection, t *task) {
 // release releases the transaction's exclusive connection.
 func (x *transaction) release() {
 	if x.conn != nil {
-		x.conn.inUse, x.conn = false, nil
+		x.conn.inUse = false
+		x.conn = nil
 	}
 }

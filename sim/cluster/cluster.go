@@ -8,10 +8,12 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/check"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -44,8 +46,11 @@ type Cluster struct {
 	expected  *expectation
 	clients   []*client
 	operators []*operator
-	// granted has the slots that each node got by an acknowledged ADDSLOTS.
-	granted []slots.Set
+	// lifetime is nil unless the plan has its steps.
+	lifetime *lifetime
+	// prober is nil unless Config.HoldFaults is set. It has delayed the heal by heldFor.
+	prober  *caller
+	heldFor time.Duration
 	// leaving is set for nodes that were named in CLUSTER RESET or CLUSTER FORGET.
 	leaving []bool
 	// abandoned is set for nodes about which an operator gave up a command, and for new nodes that
@@ -53,10 +58,6 @@ type Cluster struct {
 	abandoned []bool
 	// addresses are the client ports of all nodes.
 	addresses []transport.Address
-	// hostsMove is set if the plan changes nodes' addresses.
-	hostsMove bool
-	// suspends is set if the plan suspends nodes.
-	suspends bool
 	// oldAddresses are the addresses that nodes have left, oldest first.
 	oldAddresses []oldAddress
 	// members are the client ports of the initial members, which clients know from the start.
@@ -73,41 +74,32 @@ type Cluster struct {
 	// what Config says, so it needs Config.Unchecked.
 	Customize func(*core.Options)
 
+	// legs are the streams that clients have opened to a primary port.
+	legs []*leg
+
+	// facts is all that the checks get to know.
+	facts *facts.Run
+
 	// The remaining fields belong to the checks.
 
+	oracle *spec.Oracle
 	// unblocks are the CLIENT UNBLOCK commands sent so far.
 	unblocks []*unblock
-	// replicaReads and functionCalls are what clients saw of replicas and of functions.
-	replicaReads  replicaReads
-	functionCalls functionCalls
+	// calledFunction is set once a client has called a function on a slot that was not migrating.
+	calledFunction bool
 	// usedBoots has the latest boot number under which each node sent a message.
-	usedBoots  []uint64
-	claims     []claim
-	agreements agreements
-	restarts   restarts
-	data       dataLosses
-	allowed    allowedLosses
+	usedBoots []uint64
+	restarts  restarts
+	data      dataLosses
+	allowed   allowedLosses
 	// syncsEnd is when all started syncs will have ended. A sync on a slow disk outlasts the fault.
 	syncsEnd     time.Duration
-	epochs       map[shardEpoch]*driver                    // the primary of each epoch
+	epochs       map[facts.ShardEpoch]*driver              // the primary of each epoch
 	acknowledged map[topology.ShardID]replication.Position // see checkInSync
 
 	eavesdropper eavesdropper
 	promises     promiseAccounts
-	commits      map[groupName]*commitHistory
 	crashChecks  []crashCheck // one for each node
-	// incarnations has the highest incarnation of each node so far.
-	incarnations []uint64
-	// identified counts the node IDs that became known when an empty node started.
-	identified int
-	// damagedAt has, for each node, the time of the first fault that can destroy synced data.
-	damagedAt []time.Duration
-	steps     uint64
-	// propagationTimedOut is set once a node may have stopped waiting for a peer to apply a
-	// configuration change.
-	propagationTimedOut bool
-	// failuresDeclared counts the expired suspicions, and suspicions the started or confirmed ones.
-	failuresDeclared, suspicions uint64
 }
 
 // nodeAddress returns the address of a node's host.
@@ -134,7 +126,7 @@ func (c *Cluster) BusBytes() []int64 {
 // keep that index between calls for the same version.
 func (c *Cluster) Outdated(version uint64, from *int) bool {
 	for ; *from < len(c.nodes); *from++ {
-		if d := c.nodes[*from]; d == nil || d.node == nil || d.node.State().Version < version {
+		if d := c.nodes[*from]; !d.hasNode() || d.node.State().Version < version {
 			return true
 		}
 	}
@@ -145,7 +137,7 @@ func (c *Cluster) Outdated(version uint64, from *int) bool {
 func (c *Cluster) HighestVersion() uint64 {
 	highest := uint64(0)
 	for _, d := range c.nodes {
-		if d != nil && d.node != nil {
+		if d.hasNode() {
 			highest = max(highest, d.node.State().Version)
 		}
 	}
@@ -162,8 +154,11 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 	if err := validatePlan(plan); err != nil {
 		return nil, err
 	}
+	if err := config.validateLifetime(plan); err != nil {
+		return nil, err
+	}
 	plan.Faults = betweenSteps(plan.Faults)
-	c := &Cluster{Config: config, plan: plan, history: newHistory(len(plan.Inputs)), agreements: newAgreements(), commits: map[groupName]*commitHistory{},
+	c := &Cluster{Config: config, plan: plan, history: newHistory(len(plan.Inputs)),
 		acknowledged: map[topology.ShardID]replication.Position{},
 		restarts:     newRestarts(len(config.Nodes)), data: newDataLosses(len(config.Nodes)), allowed: newAllowedLosses(len(config.Nodes))}
 	c.World = sim.New(sim.Config{
@@ -171,15 +166,13 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 		Trace: config.Trace, Observe: config.Observe, Journal: config.Journal, Until: config.Until,
 	})
 	c.nodes = make([]*driver, len(config.Nodes))
-	c.epochs, c.history.drift = map[shardEpoch]*driver{}, c.driftBound()
+	c.epochs = map[facts.ShardEpoch]*driver{}
 	c.promises = newPromiseAccounts(len(config.Nodes))
 	c.startErrors = make([]error, len(config.Nodes))
-	c.claims = make([]claim, len(config.Nodes))
 	c.usedBoots = make([]uint64, len(config.Nodes))
-	c.incarnations = make([]uint64, len(config.Nodes))
 	c.clients = make([]*client, len(config.Clients))
 	c.operators = make([]*operator, config.Operators)
-	c.granted, c.leaving = make([]slots.Set, len(config.Nodes)), make([]bool, len(config.Nodes))
+	c.leaving = make([]bool, len(config.Nodes))
 	c.abandoned = make([]bool, len(config.Nodes))
 	for i, node := range config.Nodes {
 		host := c.World.AddHost(nodeName(node.Number), c.bootNode(i), sim.HostOptions{
@@ -188,13 +181,12 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 			ClockOffset:  node.ClockOffset, ClockDrift: node.ClockDrift, WallOffset: node.WallOffset, DiskLatency: node.DiskLatency,
 		})
 		c.hosts = append(c.hosts, host)
-		c.addresses = append(c.addresses, netip.AddrPortFrom(host.Address(), ClientPort))
+		c.addresses = append(c.addresses, c.announced(i, ClientPort))
 		if !node.Empty {
 			c.members = append(c.members, c.addresses[i])
 		}
 	}
-	c.damagedAt, c.hostsMove = c.firstDamage(), !config.Unchecked && c.hasFault(sim.FaultMove)
-	c.suspends = c.hasFault(sim.FaultSuspend)
+	c.oracle = newOracle(&config, plan)
 	c.backups = map[int]*backup{}
 	c.crashChecks = make([]crashCheck, len(config.Nodes))
 	for i, host := range c.hosts {
@@ -210,9 +202,17 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 	for i, name := range config.OperatorNames() {
 		c.World.AddHost(name, c.bootOperator(i), sim.HostOptions{Address: operatorAddress(i + 1)})
 	}
+	if slices.ContainsFunc(plan.Inputs, isLifetimeStep) {
+		c.lifetime = &lifetime{Cluster: c, caller: newCaller(c.World, lifetimeHost), policy: config.Placement}
+	} else if config.HoldFaults {
+		c.prober = newCaller(c.World, proberHost)
+	}
 	if err := c.layOut(); err != nil {
 		return nil, err
 	}
+	c.facts = c.newFacts()
+	check.Watch(c.facts)
+	c.facts.Committed.Subscribe(c.onCommitted)
 	for i, host := range c.hosts {
 		if config.Nodes[i].Empty {
 			c.abandoned[i] = !c.willJoin(i)
@@ -263,7 +263,7 @@ func (c *Cluster) reference() *topology.State {
 	}
 	best := c.initial
 	for i, d := range c.nodes {
-		if d == nil || d.node == nil || !d.host.Up() || !c.healed(i) || c.leaving[i] {
+		if !d.isUp() || !c.healed(i) || c.leaving[i] {
 			continue
 		}
 		state := d.node.State()
@@ -290,7 +290,7 @@ func outweighs(a, b *topology.State) bool {
 // driverOf returns the node with the given ID, or nil if it is down.
 func (c *Cluster) driverOf(id topology.NodeID) *driver {
 	for i, d := range c.nodes {
-		if c.ids[i] == id && d != nil && d.node != nil && d.host.Up() {
+		if c.ids[i] == id && d.isUp() {
 			return d
 		}
 	}

@@ -146,6 +146,9 @@ type Config struct {
 	// RewriteMinSize and RewritePercentage are auto-aof-rewrite-min-size, in bytes, and
 	// auto-aof-rewrite-percentage. Small values cause frequent rewrites.
 	RewriteMinSize, RewritePercentage int64
+	// DiskSize, if not 0, is the size in bytes that each node's disk claims to have until the heal,
+	// so that the node keeps a reserve. Writes beyond it still succeed.
+	DiskSize int64
 	// RecordBytes is core.Options.RecordBytes. A small value splits a rewrite into many records,
 	// between which clients change keys.
 	RecordBytes int
@@ -161,6 +164,9 @@ type Config struct {
 	// DropBacklog shortens the time after the heal. Clients and operators skip the inputs that they
 	// have not started by then, and the run does not wait for keys with a long TTL to expire.
 	DropBacklog bool
+	// HoldFaults delays the heal, with the outages that last beyond Chaos, until a client has
+	// written to each shard that must serve in spite of them.
+	HoldFaults bool
 	// StepBudget limits the linearizability check, in steps of the model.
 	StepBudget int
 	// Lossless makes every loss of an acknowledged write a violation, even one that the settings
@@ -236,6 +242,8 @@ type ClientConfig struct {
 	Style Style
 	// Timeout is how long the client waits for a reply. 0 means 3 seconds.
 	Timeout time.Duration
+	// PrimaryPort makes the client send its operations to the primary port, in standalone mode.
+	PrimaryPort bool
 }
 
 // nodeName and clientName return host names.
@@ -256,7 +264,8 @@ func cutNumber(name string) (kind string, number int) {
 
 // number assigns numbers to the hosts that have none.
 func (c *Config) number() {
-	c.Nodes, c.Clients = slices.Clone(c.Nodes), slices.Clone(c.Clients)
+	c.Nodes = slices.Clone(c.Nodes)
+	c.Clients = slices.Clone(c.Clients)
 	last := 0
 	for i := range c.Nodes {
 		c.Nodes[i].Number = cmp.Or(c.Nodes[i].Number, last+1)
@@ -339,7 +348,8 @@ func defaultNode() NodeConfig { return NodeConfig{Share: 1, DiskLatency: 200 * t
 
 // validate returns an error if the configuration is invalid.
 func (c *Config) validate() error {
-	if min(c.InheritedOpenSlot, c.InheritedMigration) < 0 || max(c.InheritedOpenSlot, c.InheritedMigration) >= slots.Count {
+	if min(c.InheritedOpenSlot, c.InheritedMigration) < 0 ||
+		max(c.InheritedOpenSlot, c.InheritedMigration) >= slots.Count {
 		return errors.New("cluster: an inherited migration must name a slot")
 	}
 	shares, healed, empty := 0, 0, 0
@@ -368,39 +378,43 @@ func (c *Config) validate() error {
 		ascending(c.Clients, func(c ClientConfig) int { return c.Number })
 	switch {
 	case len(c.Nodes) == 0 || !numbered:
-		return fmt.Errorf("cluster: a run needs at least one node, and node and client numbers must be in ascending order, from 1 to %d", maxHosts)
+		return fmt.Errorf("cluster: a run needs at least one node, and node and client numbers must be in ascending order, from 1 to %d",
+			maxHosts)
 	case healed == 0:
 		return errors.New("cluster: at least one node must be healed")
 	case c.Operators < 0 || c.Operators > maxHosts || c.VoterReplacement < 0:
 		return errors.New("cluster: the number of operators or the voter replacement time is out of range")
 	case shares == 0 && empty < len(c.Nodes):
 		return errors.New("cluster: no node has a share of the slots")
-	case c.ReplyBurst < 0 || c.QueryBuffer < 0 || c.StreamIdle < 0 || c.LogSegment < 0 || c.ExpiryInterval < 0 || c.Lease < 0 || c.ShutdownTimeout < 0 || c.ScriptPause < 0:
+	case min(c.ReplyBurst, c.QueryBuffer) < 0, c.LogSegment < 0, c.ShutdownTimeout < 0,
+		min(c.StreamIdle, c.ExpiryInterval, c.Lease, c.ScriptPause) < 0:
 		return errors.New("cluster: the nodes' limits and timeouts cannot be negative")
-	case c.SavePoint < 0, c.SavePoint > 0 && (c.Databases > 0 || c.HoldUpgrade > 0):
-		return errors.New("cluster: the save point cannot be negative, and excludes standalone mode and hold-upgrade")
+	case c.SavePoint < 0:
+		return errors.New("cluster: the save point cannot be negative")
 	case c.MinInSync < 0 || c.MinInSync > 16:
 		return errors.New("cluster: min-in-sync must be from 0 to 16")
 	case c.NodeTimeout != 0 && (c.NodeTimeout < 60*time.Millisecond || c.NodeTimeout > time.Hour):
 		return errors.New("cluster: node-timeout must be from 60ms to 1h")
 	case c.ElectionTimeout != 0 && (c.ElectionTimeout < 10*time.Millisecond || c.ElectionTimeout > time.Minute):
 		return errors.New("cluster: election-timeout must be from 10ms to 1m")
-	case c.Zones < 0 || c.TableHomes < 0 || c.TableHomes > keyspace.MaxTableHomes || c.MaxMemory < 0 || c.TrackedKeys < 0:
+	case c.Zones < 0, c.TableHomes < 0 || c.TableHomes > keyspace.MaxTableHomes, c.MaxMemory < 0, c.TrackedKeys < 0:
 		return errors.New("cluster: zones, table-homes, maxmemory or tracking-table-max-keys is out of range")
 	case min(c.Functions, c.UndeclaredKeys) < 0 || max(c.Functions, c.UndeclaredKeys) > random.Million:
 		return errors.New("cluster: functions and undeclared-keys must be from 0 to 1000000")
 	case c.HeldFormat < 0 || c.HeldFormat > int(topology.NewestFormat()):
 		return fmt.Errorf("cluster: there is no format level %d", c.HeldFormat)
-	case c.Databases < 0 || c.Databases > keyspace.MaxDatabases || c.Databases > 0 && (len(c.Spares()) < len(c.Nodes)-1 || c.HoldUpgrade > 0):
+	case c.Databases < 0 || c.Databases > keyspace.MaxDatabases,
+		c.Databases > 0 && (len(c.Spares()) < len(c.Nodes)-1 || c.HoldUpgrade > 0):
 		return errors.New("cluster: databases must be from 0 to 1024, and needs a single shard with slot labels")
 	case c.Scale < 0 || c.Scale > 100:
 		return errors.New("cluster: scale must be from 0 to 100")
 	case c.ChunkUnits != 0 && (c.ChunkUnits < keyspace.MinChunkUnits || c.ChunkUnits > keyspace.MaxChunkUnits):
 		return errors.New("cluster: chunk-units is out of range")
-	case c.Repeats < 0 || c.Repeats > maxRepeats || c.Hesitations < 0 || c.Hesitations > random.Million ||
-		c.Heirs < 0 || c.Heirs > random.Million || c.Scripts < 0 || c.Scripts > random.Million:
+	case c.Repeats < 0 || c.Repeats > maxRepeats,
+		min(c.Hesitations, c.Heirs, c.Scripts) < 0 || max(c.Hesitations, c.Heirs, c.Scripts) > random.Million:
 		return errors.New("cluster: repeats, hesitations, heirs and scripts must be from 0 to 1000000")
-	case c.Askers < 0 || c.Askers > random.Million || min(c.RepeatedFrames, c.LostFrames) < 0 || max(c.RepeatedFrames, c.LostFrames) > random.Million/migrationRepeats/2:
+	case c.Askers < 0 || c.Askers > random.Million || min(c.RepeatedFrames, c.LostFrames) < 0 ||
+		max(c.RepeatedFrames, c.LostFrames) > random.Million/migrationRepeats/2:
 		return errors.New("cluster: askers must be from 0 to 1000000, and repeated-frames and lost-frames from 0 to 50000")
 	case !slices.Contains(fsyncPolicies, c.AppendFsync):
 		return fmt.Errorf("cluster: invalid appendfsync %q, want one of %q", c.AppendFsync, fsyncPolicies)
@@ -418,12 +432,18 @@ func (c *Config) validate() error {
 			return err
 		}
 	}
-	return cmp.Or(c.Placement.Check(), c.Network.Check())
+	return cmp.Or(c.Placement.Check(), c.validateMachines(), c.Network.Check())
 }
 
 // validatePlan returns an error if an input is invalid. It does not check that the hosts exist.
 func validatePlan(plan sim.Plan) error {
 	for _, in := range plan.Inputs {
+		if isLifetimeStep(in) && len(in.Args) > 0 {
+			if _, err := parseLifetimeStep(in.Args); err != nil {
+				return fmt.Errorf("cluster: %q: %w", in, err)
+			}
+			continue
+		}
 		if strings.HasPrefix(in.Host, "operator-") && len(in.Args) > 0 {
 			if err := validateOperatorInput(in.Args); err != nil {
 				return fmt.Errorf("cluster: %q: %w", in, err)

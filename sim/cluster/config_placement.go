@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"strconv"
 
 	"github.com/ember-cluster/ember/core"
@@ -16,12 +17,15 @@ type NodePlacement struct {
 	// Name, if not 0, gives the node a hostname. A node takes the place of a failed one with the
 	// same name.
 	Name int
+	// Machine, if not 0, makes the node share its IP address with the others on that machine. All
+	// nodes or none must have one. Such nodes cannot be moved, and the run can have no operators.
+	Machine int
 	// NonVoter sets cluster-voter to no.
 	NonVoter bool
 }
 
 func (p *NodePlacement) fields() []field {
-	return []field{integer("zone", &p.Zone), integer("name", &p.Name), flag("non-voter", &p.NonVoter)}
+	return []field{integer("zone", &p.Zone), integer("name", &p.Name), integer("machine", &p.Machine), flag("non-voter", &p.NonVoter)}
 }
 
 func (p *NodePlacement) apply(options *core.Options) {
@@ -40,6 +44,18 @@ func (p *NodePlacement) apply(options *core.Options) {
 		}
 		options.Settings.Voter = false
 	}
+}
+
+func (c *Config) validateMachines() error {
+	shared := c.Nodes[0].Placement.Machine != 0
+	for _, node := range c.Nodes {
+		machine := node.Placement.Machine
+		inRange := 0 <= machine && machine <= maxMachines
+		if !inRange || (machine != 0) != shared || (shared && c.Operators > 0) {
+			return errors.New("cluster: all nodes or none must have a machine, from 1 to 255, and machines exclude operators")
+		}
+	}
+	return nil
 }
 
 func policyGroup(p *core.Policy) group {

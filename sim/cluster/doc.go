@@ -33,13 +33,17 @@
 //	client*.go              the simulated client, with a file for each kind of input
 //	operator*.go            the simulated operator, which sends CLUSTER commands
 //	history*.go             what clients sent and received, and what nodes executed
-//	check*.go               the checks; each file begins with its invariant
-//	lifetime*.go            a run of another kind, whose operator reacts to the nodes' readiness
-//	loss*.go                when acknowledged writes may be lost
+//	facts.go                what the checks get to know of all that
+//	check*.go               the checks that still read the drivers; each begins with its invariant
+//	lifetime*.go            an operator that takes its next step as soon as all nodes are ready
+//	oracle.go, loss*.go     what package spec needs to know to allow a loss or to excuse a check
 //	report_*.go             timelines, traces, state dumps and the HTML view
 //	features.go             what a run produced, for the gaps of a sweep
 //	shrink*.go              shrinking of a failing run
+//	internal/facts          the facts that the actors emit, and a read-only view of a node
+//	internal/check          the other checks, which know only those
 //	internal/workload       generates the clients' inputs
+//	internal/compose        draws some of them from the command table, and judges those
 //	internal/tap            decodes a node's messages and replies
 //	internal/mirror         a copy of a node's data log, replayed as it grows
 //	internal/ancestry       relates the positions in a shard's log
@@ -47,66 +51,39 @@
 //
 // # Checks
 //
-// A failing run reports the name of its check in Result.Check. These files define them:
+// A failing run reports the name of its check in Result.Check. Package internal/check lists its
+// own, and these files define the others:
 //
-//	check.go                  node state, ledger, complete log
-//	check_accuracy.go         accuracy, accusation
-//	check_acknowledged.go     acknowledged write
-//	check_address.go          (the check on observed peer addresses)
-//	check_agreement.go        agreement, configuration versions, consensus
-//	check_attempts.go         harmless refusal, idle transaction, cross slot, one effect
 //	check_blocking.go         waiting
 //	check_boot.go             boot record, boot number
 //	check_borrowed.go         (makes other checks fail if a borrowed buffer is kept)
-//	check_config_applied.go   acknowledged change
-//	check_config_change.go    expected epoch, open slot, forgotten voter, late change,
-//	                          added keys, joined keys
 //	check_config_durable.go   durable promise, durable configuration
 //	check_convergence.go      convergence
 //	check_crash_points.go     crash points
-//	check_databases.go        databases
-//	check_decoding.go         understanding
-//	check_deletion.go         deletion
 //	check_dump.go             dump
-//	check_expiry.go           expiry
-//	check_function.go         functions
-//	check_granted_slots.go    granted slots
-//	check_handover.go         planned stop, failed disk, standing, stalled write, coverage, downtime
+//	check_handover.go         planned stop, failed disk, standing, stalled write, coverage
 //	check_in_sync.go          copies in sync
-//	check_incarnation.go      incarnations
-//	check_keyless.go          keyless read
-//	check_lease.go            one primary
-//	check_linearizability.go  linearizability
-//	check_operator_reply.go   unanswered command, unknown outcome
-//	check_pause.go            pause
-//	check_placement.go        self-repair, rest
-//	check_probes.go           probes
-//	check_progress.go         failover, blocked client, redirects
+//	check_liveness.go         liveness
+//	check_placement.go        rest
+//	check_progress.go         blocked client
 //	check_promise*.go         recoverable, stored entry, intact log, acknowledged entry,
 //	                          applied entry, commit point, commit notice, epoch, lease, grace,
 //	                          promotion, handover, erased data, full sync, needless full sync,
 //	                          needless removal, committed reply, fresh reply, wait, reset,
 //	                          durable keys, staged keys, absent key, sole copy, transfer, key lookup,
 //	                          synced records, pending proposal, expiry floor, message size
-//	check_pubsub.go           messages
 //	check_quiescence.go       rest, expiry
-//	check_quit.go             quit
 //	check_recovery.go         durable data, loaded data, refused data
 //	check_replica_data.go     replica data
-//	check_replica_read.go     replica read, replica lag, wait, waitaof
 //	check_restart.go          durable log, restart
-//	check_scan.go             scan
-//	check_slot_map.go         cluster slots
-//	check_slot_owner.go       one server per slot, import, slot written
 //	check_snapshot.go         snapshot
-//	check_staging.go          staging
-//	check_storm.go            storm
 //	check_uncommitted.go      committed reply, recoverable
-//	check_tracking.go         tracking
 //
 // A few checks are single assertions in the code that handles the event:
 //
-//	client*.go                reply, redirect, redirects, scan reply, transaction reply
+//	client*.go                reply, redirect, redirects, scan reply, transaction reply,
+//	                          primary port
+//	lifetime.go               survival, readiness, policy, cleanup
 //	node_*.go                 data log, lent record, log records, held client, seal
 //	run.go                    unanswered operations, final reads
 package cluster

@@ -69,7 +69,8 @@ func (a *aim) argsFor(number int) []string {
 // addAim makes an input wait for its mark.
 func (c *Cluster) addAim(operator string, args []string) {
 	a, _ := parseAim(args) // validatePlan has checked it
-	a.operator, a.hits = operator, c.marks.Hits(a.mark)
+	a.operator = operator
+	a.hits = c.marks.Hits(a.mark)
 	c.aims = append(c.aims, a)
 }
 
@@ -102,7 +103,7 @@ func (c *Cluster) fireAims(d *driver) {
 
 // parseFaultInput returns the fault of a FAULT input. Its only host is the unresolved name.
 func parseFaultInput(args []string) (sim.Fault, error) {
-	if kind, _ := cutNumber(args[0]); kind != "shard" && !isNodeName(args[0]) || len(args) < 3 {
+	if kind, _ := cutNumber(args[0]); (kind != "shard" && !isNodeName(args[0])) || len(args) < 3 {
 		return sim.Fault{}, errors.New(faultCommand + " follows a node or a shard, and takes a kind of fault")
 	}
 	f, err := sim.ParseFault(fmt.Sprintf("0s %s hosts=%s %s", args[2], args[0], strings.Join(args[3:], " ")))
@@ -117,12 +118,13 @@ func parseFaultInput(args []string) (sim.Fault, error) {
 // nothing if no node has the role, or if the fault is outside the fault model.
 func (c *Cluster) inject(args []string, delay time.Duration) {
 	f, _ := parseFaultInput(args) // validatePlan has checked it
-	f.At, f.Hosts = c.World.Now()+delay, nil
+	f.At = c.World.Now() + delay
+	f.Hosts = nil
 	kind, number := cutNumber(args[0])
 	shard, _ := c.shardOf(number)
 	named := c.indexOf(args[0])
 	for i, host := range c.hosts {
-		if i == named || kind == "shard" && slices.Contains(shard.Members, c.ids[i]) {
+		if i == named || (kind == "shard" && slices.Contains(shard.Members, c.ids[i])) {
 			f.Hosts = append(f.Hosts, host.Name())
 		} else if f.Kind.Network() {
 			f.Peers = append(f.Peers, host.Name())
@@ -144,10 +146,8 @@ func (c *Cluster) injectFault(f sim.Fault) bool {
 // addFault tells the checks about a fault that was not in the plan.
 func (c *Cluster) addFault(f sim.Fault) {
 	c.plan.Faults = append(slices.Clip(c.plan.Faults), f)
-	c.suspends = c.hasFault(sim.FaultSuspend)
-	for i, at := range c.firstDamage() {
-		c.damagedAt[i] = min(c.damagedAt[i], at)
-	}
+	c.facts.Suspends = c.hasFault(sim.FaultSuspend)
+	c.oracle.AddFault(f)
 }
 
 // load schedules a plan that the run has made itself, and that is therefore valid.

@@ -11,6 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
 )
 
 // features records what the nodes of a run did; see [Features].
@@ -26,12 +27,15 @@ type features struct {
 // watchBoot makes a node that is about to start report to f.
 func (f *features) watchBoot(d *driver, options *core.Options) {
 	options.Statistics = command.NewStatistics()
-	f.boots, f.calls = append(f.boots, d), append(f.calls, options.Statistics)
+	f.boots = append(f.boots, d)
+	f.calls = append(f.calls, options.Statistics)
 	initial := settings.Default()
 	if options.Settings != nil {
 		initial = *options.Settings
 	}
-	initial.FullCoverage, initial.ReadsWhenDown, initial.QueryBuffer = options.RequireFullCoverage, options.AllowReadsWhenDown, int64(options.Limits.QueryBuffer)
+	initial.FullCoverage = options.RequireFullCoverage
+	initial.ReadsWhenDown = options.AllowReadsWhenDown
+	initial.QueryBuffer = int64(options.Limits.QueryBuffer)
 	f.settings = append(f.settings, initial)
 	reconfigure, take := options.Reconfigure, options.Points
 	options.Reconfigure = func(changed *settings.Settings) error {
@@ -80,11 +84,13 @@ func commandSpecs() (all []*command.Spec) {
 //	fault:crash            a fault of this kind began
 //	mark:keys-moved        a node hit the mark
 //	mutation:rename        a node applied this kind of mutation
+//	nesting:multi+db       a composed operation succeeded within these wrappers
+//	option:zadd|GT         one of its commands succeeded with this keyword
 //	point:small-page       a node took the rare branch at the buggify point
 //	setting:maxmemory      a node had the setting at a value other than the default
 //	setting:appendonly=no  a node had the setting at this value
 func Features() []string {
-	var all []string
+	all := compose.Features()
 	add := func(kind string, names ...string) {
 		for _, name := range names {
 			all = append(all, kind+":"+name)
@@ -96,7 +102,7 @@ func Features() []string {
 	for _, spec := range commandSpecs() {
 		add("command", spec.Name)
 	}
-	for kind := core.Reply; kind <= core.CallServer; kind++ {
+	for kind := core.Reply; kind <= core.ReturnClient; kind++ {
 		add("effect", kind.String())
 	}
 	for _, kind := range sim.FaultKinds() {
@@ -135,7 +141,16 @@ func (r *Result) Features() []string {
 		}
 	}
 	for _, spec := range commandSpecs() {
-		produced["command:"+spec.Name] = slices.ContainsFunc(f.calls, func(s *command.Statistics) bool { return s.Calls(spec) > 0 })
+		produced["command:"+spec.Name] = slices.ContainsFunc(f.calls, func(s *command.Statistics) bool {
+			return s.Calls(spec) > 0
+		})
+	}
+	for _, op := range r.History.Operations {
+		if op.composed != nil && op.Outcome == Answered {
+			for _, name := range op.composed.Features(op.composed.Results) {
+				produced[name] = true
+			}
+		}
 	}
 	f.addMutations(produced)
 	f.addSettings(produced)
@@ -145,7 +160,7 @@ func (r *Result) Features() []string {
 func (f *features) addMutations(produced map[string]bool) {
 	var seen [256]bool
 	for _, d := range f.boots {
-		for mutation := range d.ledger.mutations(0, len(d.ledger.bytes)) {
+		for _, mutation := range d.ledger.Mutations(0, d.ledger.Len()) {
 			if name, named := mutationNames[mutation.Kind]; named && !seen[mutation.Kind] {
 				produced["mutation:"+name] = true
 			}

@@ -8,6 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/linearizability"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -48,6 +49,8 @@ type Operation struct {
 	crossSlot bool
 	// slot is the slot of the first key, if there is one.
 	slot slots.Slot
+	// composed is set for an operation of package compose.
+	composed *facts.Composed
 }
 
 // Attempt is one transmission of an operation.
@@ -55,7 +58,7 @@ type Attempt struct {
 	// At is when it was sent, in virtual time.
 	At time.Duration
 	// log records what the node did with the connection's commands.
-	log *connectionLog
+	log *facts.Connection
 	// Ordinal is the command's number on the connection, from 1. For a transaction it is that of
 	// EXEC.
 	Ordinal uint64
@@ -86,22 +89,13 @@ type History struct {
 	memory  []Operation
 	replies replyMemory
 	// logs has the log of each connection, by name. It is never iterated.
-	logs         map[string]*connectionLog
+	logs         map[string]*facts.Connection
 	moved, asked int
-	// listed has the prefix of each KEYS command that got a reply, by the instant of its execution.
-	listed    map[time.Duration]string
+	// snapshots has the side task of each connection that asks for a snapshot.
+	snapshots map[*facts.Connection]*slotSnapshot
 	scans     []*scan
 	sideTasks []startedSideTask
-	deletions []deletion
 	commands  []sentCommand
-	// events has what the primaries did, in order.
-	events []event
-	// drift bounds how fast a node's clock runs, in parts per million.
-	drift time.Duration
-	// highestWall is the highest wall time that any node has had.
-	highestWall int64
-	// latest is the last result of instant.
-	latest time.Duration
 }
 
 // startedSideTask is a side task with its start time.
@@ -110,93 +104,33 @@ type startedSideTask struct {
 	call time.Duration
 }
 
-// instant returns a timestamp for an execution: at least now, and later than all earlier ones. The
-// commands of a batch execute at the same virtual time, so this preserves their order. It leaves a
-// nanosecond free for a revert. The added nanoseconds are less than any reply takes.
-func (h *History) instant(now time.Duration) time.Duration {
-	h.latest = max(now, h.latest+2)
-	return h.latest
-}
-
 // newHistory returns a history with room for the expected number of operations.
 func newHistory(expected int) *History {
 	return &History{
-		Operations: make([]*Operation, 0, expected+expected/16), slots: map[string]slots.Slot{}, logs: map[string]*connectionLog{},
-		listed: map[time.Duration]string{},
+		Operations: make([]*Operation, 0, expected+expected/16), slots: map[string]slots.Slot{},
+		logs:      map[string]*facts.Connection{},
+		snapshots: map[*facts.Connection]*slotSnapshot{},
 	}
-}
-
-// connectionLog records what a node did with the commands of one connection, by ordinal from 1.
-type connectionLog struct {
-	// name is the connection's name, which is unique in the run.
-	name string
-	// to is the node's client port.
-	to       transport.Address
-	commands []commandLog
-	// by is the boot that executed the commands, or nil if none has.
-	by *driver
-	// snapshotting makes the node add an entry to snapshots for each command.
-	snapshotting bool
-	snapshots    []commandSnapshot
-	// snapshot is the task that uses the connection for SYNC, or nil.
-	snapshot *slotSnapshot
-	// messages has the PUBLISH commands, by ordinal.
-	messages map[uint64]*singleCommand
-}
-
-// commandLog records the execution of one command.
-type commandLog struct {
-	// executed is the time of execution, or 0.
-	executed time.Duration
-	// wall is the node's wall clock at that time.
-	wall int64
-	// blockedAt and blockedWall describe the previous execution of a blocking command, if the node
-	// held no lease at the last one.
-	blockedAt   time.Duration
-	blockedWall int64
-	// effective is set if the command changed data.
-	effective bool
-	// unfinished is set while the command is suspended in a script. If its node ends meanwhile, it
-	// must have had no effect.
-	unfinished bool
-	// effect is the offset of its last mutation in the node's ledger.
-	effect uint32
-}
-
-// command returns the entry for an ordinal.
-func (l *connectionLog) command(ordinal uint64) *commandLog {
-	if l.commands == nil {
-		l.commands = make([]commandLog, 0, 16)
-	}
-	for uint64(len(l.commands)) < ordinal {
-		l.commands = append(l.commands, commandLog{})
-	}
-	return &l.commands[ordinal-1]
 }
 
 // log returns the log of a connection, and creates it if necessary.
-func (h *History) log(connection string) *connectionLog {
+func (h *History) log(connection string) *facts.Connection {
 	log := h.logs[connection]
 	if log == nil {
-		log = &connectionLog{name: connection}
+		log = &facts.Connection{Name: connection}
 		h.logs[connection] = log
 	}
 	return log
 }
 
 // To returns the client port of the node that the attempt was sent to.
-func (a *Attempt) To() transport.Address { return a.log.to }
+func (a *Attempt) To() transport.Address { return a.log.To }
 
 // Connection returns the name that the client gave to its connection, unique in the run.
-func (a *Attempt) Connection() string { return a.log.name }
+func (a *Attempt) Connection() string { return a.log.Name }
 
 // command returns what the node did with the attempt.
-func (a *Attempt) command() commandLog {
-	if uint64(len(a.log.commands)) < a.Ordinal {
-		return commandLog{}
-	}
-	return a.log.commands[a.Ordinal-1]
-}
+func (a *Attempt) command() facts.Command { return a.log.Command(a.Ordinal) }
 
 // start records that a client starts a task.
 func (h *History) start(t *task, now time.Duration) {
@@ -222,7 +156,8 @@ func (h *History) newOperation(client int, args []string) *Operation {
 	}
 	op := &h.memory[0]
 	h.memory = h.memory[1:]
-	op.Client, op.Args = client, args
+	op.Client = client
+	op.Args = args
 	return op
 }
 
@@ -236,7 +171,8 @@ func (op *Operation) attempted(a Attempt) {
 
 // begin adds an operation with the call time now.
 func (h *History) begin(op *Operation, now time.Duration) {
-	op.ID, op.Call = len(h.Operations), now
+	op.ID = len(h.Operations)
+	op.Call = now
 	h.Operations = append(h.Operations, op)
 }
 
@@ -258,43 +194,13 @@ func (h *History) of(client int) []*Operation {
 // Applied returns when an attempt of the operation first changed data. It ignores the read before a
 // transaction, which may delete an expired key.
 func (h *History) Applied(op *Operation) (at time.Duration, ok bool) {
-	first := op.applied()
-	if first == nil {
-		return 0, false
-	}
-	return first.command().executed, true
-}
-
-// applied returns the first attempt that changed data and ran to its end, or nil.
-func (op *Operation) applied() (first *Attempt) {
-	for i := range op.Attempts {
-		attempt := &op.Attempts[i]
-		did := attempt.command()
-		if !attempt.Ahead && did.effective && !did.unfinished && (first == nil || did.executed < first.command().executed) {
-			first = attempt
-		}
-	}
-	return first
+	return new(op.facts(0, nil)).Applied().Instant()
 }
 
 // Executed returns the time of the operation's last executed attempt. For a transaction that did
 // nothing, that is the read before it.
 func (h *History) Executed(op *Operation) (at time.Duration, ok bool) {
-	last := op.lastExecuted()
-	if last == nil {
-		return 0, false
-	}
-	return last.command().executed, true
-}
-
-// lastExecuted returns the attempt of which Executed returns the time, or nil.
-func (op *Operation) lastExecuted() (last *Attempt) {
-	for i := range op.Attempts {
-		if attempt := &op.Attempts[i]; attempt.command().executed > 0 && !attempt.Harmless && (last == nil || !attempt.Idle || !last.Ahead) {
-			last = attempt
-		}
-	}
-	return last
+	return new(op.facts(0, nil)).LastExecuted().Instant()
 }
 
 // touch records a command's keys. It returns the first key's slot, and whether any key is in

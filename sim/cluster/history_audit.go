@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/linearizability"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
 // Audit says how much of a run's history the checks have judged, and how many acknowledged writes
@@ -19,6 +20,17 @@ type Audit struct {
 	// Lost counts those of them that were rolled back, by reason. Writes that together left a key
 	// as it was, such as a SET and a DEL, cannot be told from none and are not counted.
 	Lost Tally `json:"lost,omitempty"`
+	// Outside says why the run is outside the main promise. If it is empty, nothing may be lost.
+	Outside string `json:"outside,omitempty"`
+	// Checks has the checks that something can excuse, if they have had a case.
+	Checks []CheckCount `json:"-"`
+}
+
+// CheckCount says how many cases a check has judged, and how many it has had to let pass.
+type CheckCount struct {
+	Check   string
+	Judged  int
+	Excused Tally
 }
 
 // Tally has a count for each reason, in order of first occurrence.
@@ -43,16 +55,26 @@ func (t Tally) Total() (total int) {
 func (t *Tally) add(reason string) {
 	at := slices.IndexFunc(*t, func(row ReasonCount) bool { return row.Reason == reason })
 	if at < 0 {
-		at, *t = len(*t), append(*t, ReasonCount{Reason: reason})
+		at = len(*t)
+		*t = append(*t, ReasonCount{Reason: reason})
 	}
 	(*t)[at].Count++
 }
 
 // audit counts the operations of a run that has ended.
-func (c *Cluster) audit(r *Result) {
+func (c *Cluster) audit(r *Result, operations []facts.Operation) {
 	a := &r.Audit
-	for _, op := range c.history.Operations {
-		if op.Outcome == Answered && !op.readOnly && op.applied() != nil {
+	a.Outside = c.oracle.Outside()
+	for _, count := range c.oracle.Counts() {
+		check := CheckCount{Check: count.Check, Judged: count.Judged}
+		for _, excused := range count.Excused {
+			check.Excused = append(check.Excused, ReasonCount(excused))
+		}
+		a.Checks = append(a.Checks, check)
+	}
+	for i := range operations {
+		op := &operations[i]
+		if op.IsAcknowledgedWrite() {
 			a.Acknowledged++
 		}
 		switch {
@@ -62,7 +84,7 @@ func (c *Cluster) audit(r *Result) {
 			a.Excused.add("the run failed before its history was checked")
 		case r.Judgement.Verdict == linearizability.Undecided:
 			a.Excused.add("the checker ran out of steps")
-		case op.Outcome != Answered && op.Outcome != Refused && op.readOnly:
+		case !op.Answered && !op.Refused && op.ReadOnly:
 			a.Excused.add("a read got no reply")
 		default:
 			a.Judged++

@@ -1,6 +1,11 @@
 package cluster
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/linearizability"
+)
 
 // replyMemory allocates the strings of replies, which are numerous and live until the run ends.
 type replyMemory struct{ texts strings.Builder }
@@ -20,4 +25,28 @@ func (m *replyMemory) text(p []byte) string {
 	start := m.texts.Len()
 	m.texts.Write(p)
 	return m.texts.String()[start:]
+}
+
+// model converts a reply to the checker's type, which does not distinguish RESP2 from RESP3.
+func (m *replyMemory) model(v *resp.Value) linearizability.Reply {
+	switch v.Kind {
+	case resp.KindNull:
+		return linearizability.Reply{Kind: linearizability.Nil}
+	case resp.KindSimple:
+		return linearizability.Reply{Kind: linearizability.Status, Text: m.text(v.Str)}
+	case resp.KindError:
+		return linearizability.Reply{Kind: linearizability.Error, Text: m.text(v.Str)}
+	case resp.KindInteger, resp.KindBool:
+		return linearizability.Reply{Kind: linearizability.Integer, Int: v.Int}
+	case resp.KindArray, resp.KindSet, resp.KindMap:
+		reply := linearizability.Reply{Kind: linearizability.Array}
+		if len(v.Array) > 0 {
+			reply.Items = make([]linearizability.Reply, len(v.Array))
+		}
+		for i := range v.Array {
+			reply.Items[i] = m.model(&v.Array[i])
+		}
+		return reply
+	}
+	return linearizability.Reply{Kind: linearizability.Bulk, Text: m.text(v.Str)}
 }

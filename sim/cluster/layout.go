@@ -26,8 +26,9 @@ func (c *Cluster) layOut() error {
 		identity := host.Random("identity")
 		identity.Fill(spec.ID[:])
 		identity.Fill(c.ids[i][:])
+		bus := c.announced(i, BusPort)
 		spec.Nodes = []topology.Node{{
-			ID: c.ids[i], Host: host.Address().String(), ClientPort: ClientPort, BusPort: BusPort,
+			ID: c.ids[i], Host: bus.Addr().String(), ClientPort: c.addresses[i].Port(), BusPort: bus.Port(),
 		}}
 		if c.Config.Described {
 			spec.Nodes[0].Boot = 1
@@ -42,7 +43,8 @@ func (c *Cluster) layOut() error {
 	if err != nil {
 		return err
 	}
-	if state, err = c.addReplicas(state); err != nil {
+	state, err = c.addReplicas(state)
+	if err != nil {
 		return err
 	}
 	state = c.Config.withPolicy(state)
@@ -51,7 +53,8 @@ func (c *Cluster) layOut() error {
 	if result.Err != nil {
 		return result.Err
 	}
-	if c.initial = state.WithFormat(topology.NewestFormat()).WithDatabases(c.Config.Databases); c.Config.HoldUpgrade > 0 {
+	c.initial = state.WithFormat(topology.NewestFormat()).WithDatabases(c.Config.Databases)
+	if c.Config.HoldUpgrade > 0 {
 		c.initial = c.Config.inheritMigrations(state.WithFormat(topology.Format(c.Config.HeldFormat)))
 	}
 	return nil
@@ -131,7 +134,9 @@ func (c *Cluster) addReplicas(state *topology.State) (*topology.State, error) {
 		}
 		shard, _ := state.ShardOf(c.ids[of])
 		own, _ := state.ShardOf(c.ids[i])
-		next, result := state.Apply(topology.AddMember{Shard: shard.ID, Epoch: shard.Epoch, Node: c.ids[i], NodeEpoch: own.Epoch})
+		next, result := state.Apply(topology.AddMember{
+			Shard: shard.ID, Epoch: shard.Epoch, Node: c.ids[i], NodeEpoch: own.Epoch,
+		})
 		if result.Err != nil {
 			return nil, result.Err
 		}

@@ -18,7 +18,9 @@ func (c *Config) inheritMigrations(state *topology.State) *topology.State {
 		var set slots.Set
 		set.Add(slot)
 		from, _ := state.Node(source.Primary)
-		var change topology.Command = topology.MarkMigrating{Source: source.ID, Epoch: source.Epoch, Target: target.ID, Slots: set}
+		var change topology.Command = topology.MarkMigrating{
+			Source: source.ID, Epoch: source.Epoch, Target: target.ID, Slots: set,
+		}
 		if i > 0 {
 			change = topology.BeginMigration{
 				Attempt: 1, Source: source.ID, SourceEpoch: source.Epoch, SourceBoot: from.Boot, Target: target.ID, TargetEpoch: target.Epoch, Slots: set,

@@ -9,33 +9,31 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/consensus"
-	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
 // Invariant: whenever every node is ready, the cluster survives the loss of any one node, and with
-// three zones of any one zone, unless it warns that a shard is confined to one. Liveness: after
-// each event every node becomes ready again.
+// three failure domains of any one domain, unless it warns that a shard is confined to one.
+// Liveness: after each step every node becomes ready again.
 //
-// An operator waits until every node is ready, and at once causes the next event. After a loss it
-// requires a raft leader, and that every shard accepts a write and has the previous one. It acts on
-// what it sees, so the run has no plan. The other checks are off, because they know only one node
-// ID for each host.
+// An operator waits until every node is ready, and in that instant takes the next step of the plan
+// (lifetime_step.go). After a loss it requires a raft leader, and that every shard accepts a write
+// and has the previous one.
 
-// lifetime is the operator of a run of RunLifetime.
+// lifetime is the operator of a run whose plan has inputs for lifetimeHost.
 type lifetime struct {
 	*Cluster
-	source *random.Stream
 	caller *caller
 	policy core.Policy
-	// forgets is set if the operator removes dead members.
-	forgets bool
-	// lost are the indexes of the nodes that the latest event has taken away.
+	// lost are the indexes of the nodes that the latest step has taken away.
 	lost []int
-	// event describes the latest event, and events counts each kind.
-	event  string
-	events map[string]int
+	// destroyed is the node that was destroyed last.
+	destroyed topology.NodeID
+	// step describes the latest step.
+	step string
 	// written is the value that all keys have.
 	written int
 }
@@ -43,207 +41,235 @@ type lifetime struct {
 const (
 	// readyWithin and servesWithin limit the waits for readiness and for service after a loss.
 	readyWithin, servesWithin = 3 * time.Minute, 15 * time.Second
-	// lifetimePoll is the time between two checks of a condition.
-	lifetimePoll = 20 * time.Millisecond
+	// lifetimePoll is the time between two checks of a condition other than readiness.
+	lifetimePoll = 50 * time.Millisecond
 )
 
 // lifetimeKeys are in different eighths of the slots.
 var lifetimeKeys = func() (keys [8]string) {
 	for i := 0; slices.Contains(keys[:], ""); i++ {
-		key := "key" + strconv.Itoa(i)
+		key := "lifetime" + strconv.Itoa(i)
 		keys[int(slots.Of([]byte(key)))*len(keys)/slots.Count] = key
 	}
 	return keys
 }()
 
-// RunLifetime runs a cluster through replacements of nodes, outages and changes of its policy, one
-// after another, until Config.Chaos. It returns the number of events of each kind. The nodes need
-// data logs and seed peers, and each shard needs a replica.
-func RunLifetime(scenario string, config Config) (sim.Report, map[string]int, error) {
-	config.Unchecked = true
-	c, err := New(config, sim.Plan{})
-	if err != nil {
-		return sim.Report{}, nil, err
-	}
-	defer c.End()
-	l := &lifetime{
-		Cluster: c, source: c.World.Random("lifetime"), caller: newCaller(c.World), policy: config.Placement,
-		event: "the start", events: map[string]int{},
-	}
-	l.forgets = l.source.Chance(500_000)
+// live takes the steps that can begin before Config.Chaos, and then forgets the destroyed members.
+// It extends the chaos phase as far as that needs.
+func (l *lifetime) live() {
+	end := l.Config.Chaos
+	l.Config.Chaos = sim.Never
+	defer func() { l.Config.Chaos = max(end, l.World.Now()) }()
 	// The first configuration is made up: it has no zones, and its policy is not met.
-	l.until(readyWithin, func() bool { return l.unready() == "" && !l.shows("cluster_placement_state", "repairing") })
+	l.step = "the start"
+	l.World.Run(time.Second)
+	l.awaitRepair()
+	l.awaitReady()
 	l.expectService()
-	for l.awaitReady() && c.World.Now() < config.Chaos {
-		if config.Progress != nil {
-			config.Progress(c.World.Now())
+	for l.awaitReady() && l.World.Now() < end && len(l.caller.steps) > 0 {
+		if l.Config.Progress != nil {
+			l.Config.Progress(l.World.Now())
 		}
-		l.nextEvent()
+		args := l.caller.steps[0]
+		l.caller.steps = l.caller.steps[1:]
+		l.take(args)
 	}
-	return c.World.Report(scenario), l.events, nil
+	l.require("cleanup", "destroyed members cannot be forgotten", readyWithin, l.forgetDead)
 }
 
-func (l *lifetime) nextEvent() {
-	node := l.source.IntN(len(l.hosts))
-	switch kind := l.source.IntN(10); {
-	case kind < 2 || l.policy.Voters == 1: // a sole voter covers no loss
-		l.changePolicy()
-	case kind < 4 && l.Config.Zones >= 3 && !l.shows("cluster_placement_warning_", "all their copies in one failure domain"):
-		var zone []int
-		for i := node % l.Config.Zones; i < len(l.hosts); i += l.Config.Zones {
-			zone = append(zone, i)
+// take takes a step, unless it is a loss that the cluster need not survive.
+func (l *lifetime) take(args []string) {
+	s, _ := parseLifetimeStep(args) // validatePlan has checked it
+	if s.node != "" {
+		l.lost = l.coveredLoss(&s)
+		if len(l.lost) == 0 {
+			return
 		}
-		l.outage("zone outage", zone)
-	case kind < 5:
-		l.outage("node outage", []int{node})
-	case kind < 6 && l.forgets:
+	}
+	l.step = fmt.Sprintf("%q at %v", strings.Join(args, " "), l.World.Now())
+	l.World.Tracef("step %s", l.step)
+	switch s.verb {
+	case "OUTAGE", "DOMAIN-OUTAGE":
+		l.outage(&s)
+	case "REPLACE":
+		l.replace(&s)
+	case "POLICY":
+		l.changePolicy(s.policy)
+	case "REPAIR":
+		l.awaitRepair()
+	case "FORGET":
 		l.forgetDead()
-	default:
-		l.replace(node)
 	}
 }
 
-func (l *lifetime) begin(kind, detail string) {
-	l.events[kind]++
-	l.event = fmt.Sprintf("the %s (%s) at %v", kind, detail, l.World.Now())
-	l.World.Tracef("%s", l.event)
+// coveredLoss returns the nodes that a step takes away, or nil if the cluster need not survive it.
+func (l *lifetime) coveredLoss(s *lifetimeStep) (lost []int) {
+	named := l.indexOf(s.node)
+	if named < 0 || l.policy.Voters == 1 {
+		return nil
+	}
+	if s.verb != "DOMAIN-OUTAGE" {
+		return []int{named}
+	}
+	state := l.nodes[named].node.State()
+	own, _ := state.Node(l.ids[named])
+	for i, id := range l.ids {
+		if node, _ := state.Node(id); node.Domain() == own.Domain() {
+			lost = append(lost, i)
+		}
+	}
+	if len(facts.DomainsOf(state, l.ids)) < 3 ||
+		l.shows("cluster_placement_warning_", "all their copies in one failure domain") {
+		return nil
+	}
+	return lost
 }
 
-// takeAway applies a fault to some nodes, and returns it.
-func (l *lifetime) takeAway(nodes []int, kind sim.FaultKind, length time.Duration) sim.Fault {
+// apply applies a fault to the lost nodes, and returns it.
+func (l *lifetime) apply(kind sim.FaultKind, length time.Duration) sim.Fault {
 	f := sim.Fault{At: l.World.Now(), Kind: kind, For: length}
-	for _, i := range nodes {
+	for _, i := range l.lost {
 		f.Hosts = append(f.Hosts, l.hosts[i].Name())
 	}
 	if err := l.World.Apply(f); err != nil {
 		panic("cluster: " + err.Error())
 	}
-	l.lost = nodes
 	return f
 }
 
-// outage takes nodes away until the others serve, and often until they have been replaced.
-func (l *lifetime) outage(kind string, nodes []int) {
-	f := l.takeAway(nodes, []sim.FaultKind{sim.FaultCrash, sim.FaultPartition}[l.source.IntN(2)], 0)
-	l.begin(kind, f.String())
+// outage takes nodes away until the others serve, and then for the step's time.
+func (l *lifetime) outage(s *lifetimeStep) {
+	f := l.apply(s.fault, 0)
+	l.addFault(f)
+	recorded := len(l.plan.Faults) - 1
 	l.expectService()
-	l.World.Run(l.World.Now() + l.source.Duration(0, 2*l.Config.VoterReplacement))
+	l.World.Run(l.World.Now() + s.length)
 	if err := l.World.Lift(f); err != nil {
 		panic("cluster: " + err.Error())
 	}
+	l.plan.Faults[recorded].For = l.World.Now() - f.At
 	l.World.Run(l.World.Now())
 }
 
-// replace destroys a node. Its replacement has the same address, the same name, or neither.
-func (l *lifetime) replace(node int) {
-	placement, down := &l.Config.Nodes[node].Placement, l.source.Duration(time.Millisecond, 3*time.Second)
-	named := placement.Name != 0
-	moves, renames := l.source.Chance(500_000), named && l.source.Chance(300_000)
+// replace destroys a node. Its replacement has the same address, the same name, both or neither.
+func (l *lifetime) replace(s *lifetimeStep) {
+	index := l.lost[0]
+	placement := &l.Config.Nodes[index].Placement
+	moves, renames := s.moves && placement.Machine == 0, s.renames && placement.Name != 0
 	if !l.standalone() && !l.Config.repairs() { // only a successor asks for CLUSTER REPLICATE
-		moves, renames = moves && named, false
+		moves = moves && l.hasOwnName(index)
+		renames = false
 	}
-	l.begin("replacement", fmt.Sprintf("%s, new address %t, new name %t", l.hosts[node].Name(), moves, renames))
 	if renames {
-		placement.Name += len(l.hosts)
+		placement.Name = maxHosts + len(l.plan.Faults) + 1 // each replacement adds a fault
 	}
-	l.takeAway([]int{node}, sim.FaultWipe, down)
+	// To the checks the node is down, and then a new one. They would excuse losses after a wipe.
+	f := l.apply(sim.FaultWipe, s.length)
+	f.Kind = sim.FaultCrash
+	l.addFault(f)
+	l.destroyed = l.ids[index]
+	l.retire(index)
 	if moves {
-		l.takeAway([]int{node}, sim.FaultMove, down)
+		l.addFault(l.apply(sim.FaultMove, s.length))
+		l.facts.HostsMove = !l.Config.Unchecked
 	}
 	l.expectService()
+	l.World.Run(f.At + f.For)
 }
 
-// changePolicy sets new counts for which there are enough nodes.
-func (l *lifetime) changePolicy() {
-	l.policy.Voters = []int{0, 0, 1, 3, 5}[l.source.IntN(5)]
-	if l.Config.repairs() && !l.standalone() {
-		l.policy.Members = 2 + l.source.IntN(2)
-		l.policy.Shards = 1 + l.source.IntN(len(l.hosts)/l.policy.Members)
-	}
+// hasOwnName reports whether a node has a hostname that no other has.
+func (l *lifetime) hasOwnName(index int) bool {
+	own := &l.Config.Nodes[index]
+	shares := func(n NodeConfig) bool { return n.Number != own.Number && n.Placement.Name == own.Placement.Name }
+	return own.Placement.Name != 0 && !slices.ContainsFunc(l.Config.Nodes, shares)
+}
+
+func (l *lifetime) changePolicy(policy core.Policy) {
+	l.policy = policy
 	words := []string{"CLUSTER", "PLACEMENT"}
-	for _, set := range l.policy.Settings() {
+	for _, set := range policy.Settings() {
 		words = append(words, strings.TrimPrefix(set.Name, "cluster-"), set.Value)
 	}
-	l.begin("change of policy", strings.Join(words[2:], " "))
-	known := func(d *driver) bool { return d.node.State().Policy() == l.policy }
+	outdated := func(d *driver) bool { return d.node.State().Policy() != policy }
 	l.require("policy", "the policy has not changed", readyWithin, func() bool {
-		return l.caller.call(l.addresses[0], words...).ok && !slices.ContainsFunc(l.nodes, func(d *driver) bool { return !known(d) })
+		return l.call(0, words...).ok && !slices.ContainsFunc(l.nodes, outdated)
 	})
-	if l.policy.Voters == 1 || l.source.Chance(500_000) {
-		repaired := func() bool { return !l.shows("cluster_placement_state", "repairing") }
-		l.require("policy", "the cluster is still repairing", readyWithin, repaired)
+	if policy.Voters == 1 { // readiness does not show that the cluster is about to become less safe
+		sole := func() bool { return len(l.nodes[0].node.State().Voters()) == 1 }
+		l.require("policy", "there are still several voters", readyWithin, sole)
 	}
 }
 
-// forgetDead sends CLUSTER FORGET for the members that have been destroyed.
-func (l *lifetime) forgetDead() {
-	l.begin("cleanup", "CLUSTER FORGET")
+func (l *lifetime) awaitRepair() {
+	repaired := func() bool { return !l.shows("cluster_placement_state", "repairing") }
+	l.require("policy", "the cluster is still repairing", readyWithin, repaired)
+}
+
+// forgetDead sends CLUSTER FORGET for the members that have been destroyed. It reports whether
+// there were none.
+func (l *lifetime) forgetDead() (none bool) {
+	none = true
 	for _, member := range l.nodes[0].node.State().Nodes() {
-		if !slices.ContainsFunc(l.nodes, func(d *driver) bool { return d.node.ID() == member.ID }) {
-			l.caller.call(l.addresses[0], "CLUSTER", "FORGET", member.ID.String())
+		if !slices.Contains(l.ids, member.ID) {
+			none = false
+			l.call(0, "CLUSTER", "FORGET", member.ID.String())
 		}
 	}
+	return none
 }
 
-// until runs until a condition holds, and reports whether it did within the limit.
-func (l *lifetime) until(limit time.Duration, holds func() bool) bool {
-	for end := l.World.Now() + limit; !l.World.Ended() && l.World.Now() < end; l.World.Run(l.World.Now() + lifetimePoll) {
-		if holds() {
-			return true
-		}
-	}
-	return false
+func (l *lifetime) call(index int, words ...string) callReply {
+	return l.caller.call(route(l.addresses[index]), words...)
 }
 
-// require is like until, but fails the run.
+// require runs until a condition holds, and fails the run if it does not within the limit.
 func (l *lifetime) require(check, problem string, limit time.Duration, holds func() bool) {
-	if !l.until(limit, holds) && !l.World.Ended() {
-		l.World.Fail(sim.Violation, check, fmt.Sprintf("%v after %s %s", limit, l.event, problem))
+	for end := l.World.Now() + limit; !l.World.Ended() && !holds(); l.World.Run(l.World.Now() + lifetimePoll) {
+		if l.World.Now() >= end && !l.World.Ended() {
+			l.World.Fail(sim.Violation, check, fmt.Sprintf("%v after %s %s", limit, l.step, problem))
+		}
 	}
 }
 
 // awaitReady runs until every node is ready, and reports whether the run goes on.
 func (l *lifetime) awaitReady() bool {
 	l.lost = nil
-	ready := l.until(readyWithin, func() bool {
-		l.assignReplicas()
-		return l.unready() == ""
-	})
-	if !ready && !l.World.Ended() {
-		l.World.Fail(sim.Stalled, "readiness", fmt.Sprintf("%v after %s %s", readyWithin, l.event, l.unready()))
+	limit := l.World.Now() + readyWithin
+	for index, reason := l.unready(0); reason != "" && !l.World.Ended(); index, reason = l.unready(index) {
+		if strings.Contains(reason, "CLUSTER REPLICATE") {
+			l.assignReplica(index)
+		}
+		// Asking is slow, and the answer changes only in a step of that node.
+		asked := l.World.Now()
+		hasStepped := func() bool { return l.nodes[index] != nil && l.nodes[index].facts.SteppedAt > asked }
+		if !l.World.RunUntil(limit, hasStepped) && !l.World.Ended() {
+			detail := fmt.Sprintf("%v after %s %s is not ready: %s", readyWithin, l.step, l.hosts[index].Name(), reason)
+			l.World.Fail(sim.Stalled, "readiness", detail)
+		}
 	}
-	return ready
+	return !l.World.Ended()
 }
 
-// unready describes the first node that is not ready, or returns "".
-func (l *lifetime) unready() string {
-	for i, d := range l.nodes {
-		name := l.hosts[i].Name()
+// unready returns a node that is not ready and the reason, or "". It begins at the index from.
+func (l *lifetime) unready(from int) (index int, reason string) {
+	for i := range l.nodes {
+		index = (from + i) % len(l.nodes)
+		d := l.nodes[index]
 		if d == nil || !d.host.Up() || d.node.State().AssignedSlots() == 0 {
-			return name + " is down or has not joined"
+			return index, "it is down or has not joined"
 		}
-		if reason := d.node.WhyNotReady(); reason != "" {
-			return name + " is not ready: " + reason
+		reason = d.node.WhyNotReady()
+		if reason != "" {
+			return index, reason
 		}
 	}
-	return ""
+	return 0, ""
 }
 
-// assignReplicas puts each node that asks for it back into its first shard.
-func (l *lifetime) assignReplicas() {
-	if l.standalone() || l.Config.repairs() {
-		return
-	}
-	for i, d := range l.nodes {
-		if !d.host.Up() || !strings.Contains(d.node.WhyNotReady(), "CLUSTER REPLICATE") {
-			continue
-		}
-		shard, _ := l.initial.ShardOf(l.ids[i])
-		owned := l.initial.SlotsOf(shard.ID)
-		slot, _ := owned.Next(0)
-		primary, _ := d.node.State().PrimaryOf(slot)
-		l.caller.call(l.addresses[i], "CLUSTER", "REPLICATE", primary.ID.String())
-	}
+// assignReplica puts a new node into the shard of the one that it replaces.
+func (l *lifetime) assignReplica(index int) {
+	shard, _ := l.nodes[index].node.State().ShardOf(l.destroyed)
+	l.call(index, "CLUSTER", "REPLICATE", shard.Primary.String())
 }
 
 // shows reports whether a field of some node's INFO cluster, whose name has a prefix, has a text.
@@ -260,7 +286,9 @@ func (l *lifetime) shows(prefix, text string) bool {
 
 // survivor returns the first node that is not lost and meets a condition, or -1.
 func (l *lifetime) survivor(meets func(*core.Node) bool) int {
-	return slices.IndexFunc(l.nodes, func(d *driver) bool { return !slices.Contains(l.lost, d.index) && meets(d.node) })
+	return slices.IndexFunc(l.nodes, func(d *driver) bool {
+		return d != nil && !slices.Contains(l.lost, d.index) && meets(d.node)
+	})
 }
 
 // expectService requires that the nodes that are not lost write every key, and have a raft leader.
@@ -285,14 +313,32 @@ func (l *lifetime) write(key string) bool {
 	if owner < 0 {
 		return false
 	}
-	reply := l.caller.call(l.addresses[owner], "SET", key, strconv.Itoa(l.written), "GET")
+	reply := l.call(owner, "SET", key, strconv.Itoa(l.written), "GET")
 	if !reply.ok {
 		return false
 	}
 	// An attempt that got no reply may have written the next value already.
 	if old, _ := strconv.Atoi(reply.text); old < l.written-1 {
-		detail := fmt.Sprintf("after %s the key %s is %q instead of %d", l.event, key, reply.text, l.written-1)
+		detail := fmt.Sprintf("after %s the key %s is %q instead of %d", l.step, key, reply.text, l.written-1)
 		l.World.Fail(sim.Violation, "survival", detail)
 	}
 	return true
+}
+
+// retire makes the checks forget a node whose disk is wiped, and take the next one that starts on
+// its host for a new node.
+func (c *Cluster) retire(index int) {
+	c.abandonSyncs(index)
+	c.nodes[index] = nil
+	c.ids[index] = topology.NodeID{}
+	c.expected = nil
+	c.usedBoots[index] = 0
+	c.restarts.latest[index] = nil
+	c.crashChecks[index] = crashCheck{}
+	c.promises.acknowledged[index] = acknowledgement{}
+	c.data.ledgers[index] = nil
+	c.data.synced[index] = 0
+	c.allowed.nodes[index] = nodeLosses{}
+	c.facts.Nodes[index] = nil
+	c.facts.Retired.Emit(index)
 }

@@ -10,8 +10,12 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// caller is a host that sends one command at a time for code outside the world.
+// caller is the process of lifetimeHost or proberHost. It collects the steps, and sends one command
+// at a time for code that runs outside the world.
 type caller struct {
+	// steps are the inputs from the plan that the operator has not taken yet.
+	steps [][]string
+
 	host   *sim.Host
 	bus    transport.Bus
 	to     transport.Address
@@ -27,24 +31,29 @@ type callReply struct {
 	text string
 }
 
-const callTimeout = time.Second
+const (
+	callTimeout = time.Second
+	// callInput begins the inputs that call makes.
+	callInput = "CALL"
+)
 
-func newCaller(world *sim.World) *caller {
+func newCaller(world *sim.World, name string) *caller {
 	c := &caller{}
 	boot := func(h *sim.Host) sim.Process {
 		c.bus = h.Listen(1)
 		return c
 	}
-	c.host = world.AddHost("caller", program{boot}, sim.HostOptions{Address: netip.AddrFrom4([4]byte{10, 0, 3, 1})})
-	world.Run(world.Now()) // boots all hosts
+	c.host = world.AddHost(name, program{boot}, sim.HostOptions{Address: netip.AddrFrom4([4]byte{10, 0, 3, 1})})
 	return c
 }
 
 // call sends a command, and runs the world until the reply or the timeout.
 func (c *caller) call(to transport.Address, words ...string) callReply {
 	world := c.host.World()
-	c.to, c.reply = to, nil
-	if err := world.Load(sim.Plan{Inputs: []sim.Input{{At: world.Now(), Host: c.host.Name(), Args: words}}}); err != nil {
+	c.to = to
+	c.reply = nil
+	input := sim.Input{At: world.Now(), Host: c.host.Name(), Args: append([]string{callInput}, words...)}
+	if err := world.Load(sim.Plan{Inputs: []sim.Input{input}}); err != nil {
 		panic("cluster: " + err.Error())
 	}
 	if !world.RunUntil(world.Now()+callTimeout, func() bool { return c.reply != nil }) {
@@ -56,15 +65,20 @@ func (c *caller) call(to transport.Address, words ...string) callReply {
 // Handle implements sim.Process.
 func (c *caller) Handle(e sim.Event) {
 	switch {
+	case e.Kind == sim.EventInput && e.Args[0] != callInput:
+		c.steps = append(c.steps, e.Args)
 	case e.Kind == sim.EventInput:
 		if c.stream != 0 {
 			c.bus.CloseStream(c.stream)
 		}
-		c.stream, c.buffer, c.reply = c.bus.OpenStream(c.to), nil, nil
-		c.bus.SendStream(c.stream, resp.AppendCommand(nil, e.Args...))
+		c.stream = c.bus.OpenStream(c.to)
+		c.buffer = nil
+		c.reply = nil
+		c.bus.SendStream(c.stream, resp.AppendCommand(nil, e.Args[1:]...))
 	case e.Stream != c.stream:
 	case e.Kind == sim.EventStreamClosed:
-		c.stream, c.reply = 0, &callReply{}
+		c.stream = 0
+		c.reply = &callReply{}
 	case e.Kind == sim.EventStreamData:
 		c.buffer = append(c.buffer, e.Data...)
 		value, size, err := new(resp.ValueParser).Next(c.buffer)

@@ -2,12 +2,13 @@ package cluster
 
 import (
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
 )
+
+const lossAsync = "failover under replication-ack async"
 
 // cutOffWrites returns a run in which node 1 acknowledges one write, is cut off from its replica
 // and the voters, gets two more, and is replaced.
@@ -38,55 +39,4 @@ func TestAFailoverLosesAcknowledgedWritesOnlyUnderAsync(t *testing.T) {
 	}
 	config.Lossless = true
 	expectVerdict(t, mustRun(t, config, plan), sim.Violation, lossAsync)
-}
-
-// A loss excuses one rollback of the writes that it covers, and nothing else.
-func TestALossAllowsOneRollback(t *testing.T) {
-	config, plan := cutOffWrites()
-	config.Async = true
-	for name, change := range map[string]func(c *Cluster, loss *event){
-		"no loss":                  func(_ *Cluster, loss *event) { loss.loss.slots = loss.loss.open },
-		"a loss of another kind":   func(_ *Cluster, loss *event) { loss.loss.async = false },
-		"writes that did wait":     func(c *Cluster, _ *event) { c.nodes[0].losses.asyncUntil = 0 },
-		"a longer log was ignored": func(_ *Cluster, loss *event) { loss.loss.refusal = "no" },
-		"another survivor":         func(_ *Cluster, loss *event) { loss.from = 0 },
-	} {
-		r := mustRun(t, config, plan)
-		for i := range r.History.events {
-			if e := &r.History.events[i]; e.kind == eventLoss {
-				change(r.Cluster, e)
-			}
-		}
-		if err := r.Cluster.evidence().lineage.err; err == nil || !strings.Contains(err.Error(), "was lost") {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
-}
-
-// Once a reply has shown one version, neither its parent nor an abandoned branch may return.
-func TestShownVersionsAreFinal(t *testing.T) {
-	k := newKeyVersions()
-	write := func(parent *version, digest uint64) *version {
-		return k.derive(&version{digest: digest, parent: parent, event: &event{}})
-	}
-	first := write(k.live[0], 1)
-	k.show(first)
-	abandoned := write(first, 2)
-	if !k.isLive(first) || !k.isLive(abandoned) {
-		t.Fatal("a write that nobody has seen must be optional")
-	}
-	k.show(first)
-	if k.isLive(abandoned) || k.isLive(write(abandoned, 3)) {
-		t.Error("a write may return after a reply without it")
-	}
-	second := write(first, 4)
-	k.show(second)
-	k.rollBack(1, &allowedLoss{total: true}, false)
-	if survivor := k.findLive(1); survivor == nil || !slices.Equal(survivor.lost, []*version{second}) || k.findLive(0) != nil {
-		t.Errorf("after a loss the survivor is %+v", survivor)
-	}
-	k.rollBack(9, &allowedLoss{total: true}, false)
-	if k.show(second); k.findLive(1) != nil || k.findLive(9) != nil {
-		t.Error("a loss outlasts the next reply, or invents a value")
-	}
 }

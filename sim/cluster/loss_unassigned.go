@@ -6,18 +6,20 @@ import (
 
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // recordUnasked is called when the node executes a command that assigns unowned slots. It records
 // the failed peers, which the node cannot ask whether they have keys there. They may be back when
 // the change commits, so the new owner may never see them as failed.
-func (d *driver) recordUnasked(words [][]byte) {
+func (d *driver) recordUnasked(words []string) {
 	var wanted slots.Set
 	switch {
-	case len(words) > 2 && strings.HasPrefix(strings.ToUpper(string(words[1])), "ADDSLOTS"):
-		wanted = slotsNamed(words)
-	case len(words) > 3 && strings.EqualFold(string(words[1]), "SETSLOT") && strings.EqualFold(string(words[3]), "NODE"):
-		wanted = slotsNamed(words[:3])
+	case len(words) > 2 && strings.HasPrefix(strings.ToUpper(words[1]), "ADDSLOTS"):
+		wanted = facts.SlotsNamed(words)
+	case len(words) > 3 && strings.EqualFold(words[1], "SETSLOT") && strings.EqualFold(words[3], "NODE"):
+		wanted = facts.SlotsNamed(words[:3])
 	default:
 		return
 	}
@@ -43,7 +45,7 @@ func (d *driver) occupied(some slots.Set) slots.Set {
 	if d.node == nil || d.data.loading {
 		return some
 	}
-	if own, _ := d.newestState().ShardOf(d.node.ID()); own.Primary == d.node.ID() && !d.hasShardsKeys() {
+	if own, _ := d.facts.Newest().ShardOf(d.node.ID()); own.Primary == d.node.ID() && !d.facts.HasShardsKeys() {
 		return some
 	}
 	return some.Intersect(d.node.Space().Occupied())
@@ -78,16 +80,13 @@ func (c *Cluster) recordForgottenKeys(before, after *topology.State) {
 		}
 		var homed slots.Set
 		for r, p := range before.Placements() {
-			if p.Home.Shard == own.ID || p.Home.Shard.IsZero() && !before.Labeled() {
+			if p.Home.Shard == own.ID || (p.Home.Shard.IsZero() && !before.Labeled()) {
 				homed.AddRange(r)
 			}
 		}
 		c.data.givenUp = c.data.givenUp.Union(d.occupied(homed))
 	}
 }
-
-// lossUnlabeled is the reason for a loss to an abandonedCopy.
-const lossUnlabeled = "a migration without labels left keys in an unassigned slot"
 
 // abandonedCopy is what the target of an atomic migration has staged, if the slots were unassigned
 // meanwhile. In a cluster without labels, nothing tells those keys from the owner's.
@@ -106,7 +105,8 @@ func (a *abandonedCopy) record(before, after *topology.State) {
 	}
 	for _, migration := range before.Migrations() {
 		if left := withoutOwner(migration.Slots, after); !left.Empty() {
-			a.target, a.slots = migration.Target, left
+			a.target = migration.Target
+			a.slots = left
 		}
 	}
 }
@@ -125,7 +125,7 @@ func (d *driver) dropUnaskedKeys(before, state *topology.State) {
 		return
 	}
 	if stale := c.data.abandoned.slots.Intersect(gained); c.data.abandoned.target == own.ID && !stale.Empty() {
-		d.allowLoss(allowedLoss{reason: lossUnlabeled, slots: stale, total: true})
+		d.recovers(spec.Recovery{Unlabeled: true}, &allowedLoss{Loss: facts.Loss{Slots: stale}})
 	}
 	lost := c.data.givenUp.Intersect(gained)
 	c.data.givenUp = c.data.givenUp.Subtract(gained)
@@ -135,6 +135,6 @@ func (d *driver) dropUnaskedKeys(before, state *topology.State) {
 		}
 	}
 	if !lost.Empty() {
-		d.allowLoss(allowedLoss{reason: lossReassigned, slots: lost, total: true, slotsGivenUp: true})
+		d.recovers(spec.Recovery{Reassigned: true}, &allowedLoss{Loss: facts.Loss{Slots: lost, SlotsGivenUp: true}})
 	}
 }

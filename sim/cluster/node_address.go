@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"net/netip"
 	"slices"
 
 	"github.com/ember-cluster/ember/sim"
@@ -16,7 +15,7 @@ type oldAddress struct {
 
 // updateAddress tells clients and operators the address of a node that has started, as DNS would.
 func (c *Cluster) updateAddress(index int) {
-	address := netip.AddrPortFrom(c.hosts[index].Address(), ClientPort)
+	address := c.announced(index, ClientPort)
 	before := c.addresses[index]
 	if address == before {
 		return

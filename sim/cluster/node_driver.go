@@ -8,9 +8,9 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/core/settings"
-	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/internal/logdriver"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/storage"
 	"github.com/ember-cluster/ember/transport"
 )
@@ -28,15 +28,12 @@ const (
 	tokenSyncBegins            // the node log's sync begins
 	tokenDrained               // some clients' output buffers have drained
 	tokenClose                 // close bus streams
-	tokenReopen                // reopen the failed node log
+	tokenLogDue                // other work of the node log's syncer is due
 
-	// Timers of the data log; see dataTimer.
-	tokenLoad
-	tokenDataDue
-	tokenDataWritten
-	tokenDataSyncBegins
-	tokenDataSync
-	tokenDataReopen
+	tokenLoad           // pass the next recovered records to the node
+	tokenDataDue        // work of the data log's syncer is due
+	tokenDataSyncBegins // the data log's sync begins
+	tokenDataSync       // the data log's sync ends
 
 	tokenDuplicate // deliver duplicated datagrams
 	tokenDataBegin // resume the data log after it was off
@@ -47,6 +44,11 @@ const (
 	tokenLate      // deliver old messages again
 	tokenDump      // fetch a dump
 	tokenDumpEnds  // the dump is saved, or has failed
+	tokenMeasure   // report the free space of the disk
+
+	tokenGuests     // look at the clients that wait for a primary
+	tokenRecalled   // end the input of the recalled clients
+	tokenRelayStops // report that a relay is about to stop
 )
 
 // saveTime is how long a node takes to save the data that a full sync will erase. No file is
@@ -60,18 +62,15 @@ type driver struct {
 	host    *sim.Host
 	node    *core.Node
 	began   time.Duration // when this boot began
-	log     *storage.Log
 	clients transport.Bus // the port for clients
 	bus     transport.Bus // the port for other nodes
 	sealed  *sealedPort   // nil unless Config.Sealed is set
 	streams streamNames
 	conns   connectionNames
-	// latestLog belongs to the client whose command began last. It stays the same while a script is
-	// suspended, because the script's client may disconnect and its ID be reused.
-	latestLog *connectionLog
-	// latestAt is the instant at which that command began, and latestOrdinal its number.
-	latestAt      time.Duration
-	latestOrdinal uint64
+	guests  guests
+	// facts is what the checks know about this boot, and current its fact for the running step.
+	facts   *facts.Node
+	current facts.Step
 	// swaps has the slots of the databases after each change, in standalone mode.
 	swaps []databaseSlots
 
@@ -89,10 +88,6 @@ type driver struct {
 	wakes   *random.Moments
 	drained []core.ClientID // clients whose output is still draining
 	called  []uint64        // pending calls to external servers, which do not exist here
-	sync    logSync
-	disk    *slowDisk // the node log's disk
-	// lastSync is the sync of either log that ends last.
-	lastSync runningSync
 	// closing has the streams that the node has closed but the driver has not. Their input still
 	// reaches the node.
 	closing []transport.StreamID
@@ -100,12 +95,10 @@ type driver struct {
 	hasSent bool
 	// stopping is set during a clean shutdown.
 	stopping bool
-	// steppedAt is the virtual time of the latest step.
-	steppedAt time.Duration
-	// logFailure is the node log's first error, until the log is reopened.
-	logFailure error
-	data       dataLog
-	dump       dumpSaver
+	nodeLog  syncer
+	data     dataLog
+	replies  logdriver.Replies
+	dump     dumpSaver
 	// recovery are the records that RECOVER appends to the node log before the next boot.
 	recovery [][]byte
 
@@ -115,39 +108,27 @@ type driver struct {
 	previous    *driver
 	ledger      ledger
 	monitor     *monitor
-	logged      logPositions
 	replica     replicaCheck
 	uncommitted uncommittedKeys
 	labels      labelCheck
 	losses      bootLosses
-	settings    settings.Settings // the node's current settings
 	durable     durableState
 	boot        bootRecord
-	pause       pauseState
 	expiry      expiryWatch
-	// received has the state of each operator's connection.
-	received  map[core.ClientID]*receivedCommand
-	deletions deletions
-	observed  observedConfig
+	deletions   deletions
 	// busBytes counts the bytes that this boot has sent and received on the bus.
-	busBytes      int64
-	busLoad       busLoad
-	peers         peerIncarnations
-	gossipSeen    gossipSnapshot
-	probing       probing
-	duplicates    duplicates
-	repeated      []repeatedFrame
-	late          lateFrames
-	observedBoots observedBoots
-	// configurations counts the distinct slot maps that this boot has had.
-	configurations int
-	// slots is the latest of those slot maps.
-	slots *slotCache
-	// slotsConfig is the configuration that slots was last compared with.
-	slotsConfig *topology.State
-	// importsIn is the configuration for which checkImports last ran.
-	importsIn *topology.State
+	busBytes   int64
+	duplicates duplicates
+	repeated   []repeatedFrame
+	late       lateFrames
 }
+
+// hasNode reports whether the boot has created its node, which may have stopped since. The driver
+// is nil before a host's first boot.
+func (d *driver) hasNode() bool { return d != nil && d.node != nil }
+
+// isUp reports whether the boot has a node, and its host is up.
+func (d *driver) isUp() bool { return d.hasNode() && d.host.Up() }
 
 // bootNode returns the program of a node's host.
 func (c *Cluster) bootNode(index int) sim.Program {
@@ -155,7 +136,11 @@ func (c *Cluster) bootNode(index int) sim.Program {
 		c.abandonSyncs(index)
 		c.restoreDirectory(index)
 		d := &driver{cluster: c, index: index, host: h, began: c.World.Now(), asleep: true, wakes: h.Moments("wakes")}
-		d.clients, d.bus = h.Listen(ClientPort), h.Listen(BusPort)
+		d.clients = h.Listen(ClientPort)
+		d.bus = h.Listen(BusPort)
+		if c.standalone() {
+			d.clients = bothPorts{d.clients, h.Listen(primaryPort)}
+		}
 		if c.Config.Sealed {
 			d.sealPort()
 		}
@@ -168,12 +153,16 @@ func (c *Cluster) bootNode(index int) sim.Program {
 		}
 		c.recordRestart(c.nodes[index], d)
 		c.nodes[index] = d
+		c.facts.Add(d.facts)
 		c.updateAddress(index)
 		d.step(&core.Start{})
 		if d.data.loading {
 			d.host.After(0, tokenLoad)
 		}
 		d.lookUpSeeds()
+		if c.Config.DiskSize > 0 {
+			d.host.After(0, tokenMeasure)
+		}
 		return d
 	}}
 }
@@ -181,8 +170,8 @@ func (c *Cluster) bootNode(index int) sim.Program {
 // abandonSyncs ends the syncs that a node's latest boot left unfinished.
 func (c *Cluster) abandonSyncs(index int) {
 	if d := c.nodes[index]; d != nil {
-		d.sync.close()
-		d.data.close()
+		d.nodeLog.running.close()
+		d.data.running.close()
 	}
 }
 
@@ -191,11 +180,12 @@ func (d *driver) open() error {
 	if err := d.writeRecovery(); err != nil {
 		return err
 	}
+	d.nodeLog = d.newSyncer(core.NodeLog, logdriver.SyncAlways, d.wakes)
 	recovered, log, err := d.openLog()
 	if err != nil {
 		return err
 	}
-	d.log = log
+	d.nodeLog.opened(log)
 	if err := d.durable.recovered(recovered.Records); err != nil {
 		return err
 	}
@@ -215,6 +205,7 @@ func (d *driver) open() error {
 		options.SaveDump = func() { d.host.After(0, tokenDump) }
 	}
 	options.MaxDatagram = min(options.MaxDatagram, d.bus.MaxDatagram())
+	d.facts = d.newFacts(&options)
 	if !d.cluster.Config.Unchecked {
 		d.observe(&options)
 	}
@@ -222,13 +213,15 @@ func (d *driver) open() error {
 	if customize := d.cluster.Customize; customize != nil {
 		customize(&options)
 	}
-	if d.node, err = core.New(options, recovered); err != nil {
+	d.node, err = core.New(options, recovered)
+	if err != nil {
 		return err
 	}
+	d.facts.View = facts.ViewOf(d.node)
 	// an ID that the node never used in a message may be replaced
-	if empty := d.cluster.Config.Nodes[d.index].Empty; empty && d.cluster.usedBoots[d.index] == 0 {
+	empty := d.cluster.Config.Nodes[d.index].Empty
+	if (empty && d.cluster.usedBoots[d.index] == 0) || d.cluster.ids[d.index].IsZero() {
 		d.cluster.ids[d.index] = d.node.ID()
-		d.cluster.identified++
 	}
 	return d.openDump()
 }
@@ -258,7 +251,8 @@ func (d *driver) NextDeadline() time.Duration {
 	}
 	if !d.dueKnown {
 		// a deadline in the past would look like a pause
-		d.due, d.dueKnown = max(d.node.NextDeadline(), d.host.Now()), true
+		d.due = max(d.node.NextDeadline(), d.host.Now())
+		d.dueKnown = true
 	}
 	return d.due
 }
@@ -276,6 +270,8 @@ func (d *driver) Handle(e sim.Event) {
 		if !d.dropsDeletion(&e) {
 			d.clientEvent(&e)
 		}
+	case e.Port == primaryPort:
+		d.guestEvent(&e)
 	case e.Port == BusPort:
 		d.busEvent(&e)
 	default:
@@ -287,16 +283,14 @@ func (d *driver) timer(token uint64) {
 	switch token {
 	case tokenWake:
 		d.wake()
-	case tokenSync:
-		d.synced()
-	case tokenSyncBegins:
-		d.syncBegins()
 	case tokenDrained:
 		d.reportDrained()
 	case tokenClose:
 		d.closeStreams()
-	case tokenReopen:
-		d.reopenLog()
+	case tokenLoad:
+		d.load()
+	case tokenDataBegin:
+		d.beginData()
 	case tokenSeeds:
 		d.lookUpSeeds()
 	case tokenDiscarded:
@@ -305,6 +299,10 @@ func (d *driver) timer(token uint64) {
 		d.beginDump()
 	case tokenDumpEnds:
 		d.endDump()
+	case tokenMeasure:
+		d.measureDisk()
+	case tokenGuests, tokenRecalled, tokenRelayStops:
+		d.guestTimer(token)
 	case tokenLate:
 		d.deliverLate()
 	case tokenDuplicate:
@@ -316,9 +314,14 @@ func (d *driver) timer(token uint64) {
 			d.step(&core.ServerAnswered{Number: number, Failure: core.HostUnknown})
 		}
 	default:
-		d.dataTimer(token)
+		if !d.logTimer(token) {
+			panic(fmt.Sprintf("cluster: unknown timer %d", token))
+		}
 	}
 }
+
+// logTimer handles a timer of either log's syncer, and returns false for any other.
+func (d *driver) logTimer(token uint64) bool { return d.nodeLog.timer(token) || d.data.timer(token) }
 
 // clientEvent batches client input. It flushes the batch before it reports an opened or closed
 // connection, to keep the order.
@@ -364,7 +367,7 @@ func (d *driver) wake() {
 }
 
 func (d *driver) busEvent(e *sim.Event) {
-	d.checkStorm()
+	d.facts.BusEvent.Emit(struct{}{})
 	if d.sealed != nil {
 		d.sealed.arrives(e)
 		return
@@ -375,6 +378,7 @@ func (d *driver) busEvent(e *sim.Event) {
 // fromPeer passes a bus event to the node.
 func (d *driver) fromPeer(e *sim.Event) {
 	d.busBytes += int64(len(e.Data))
+	e.From = d.cluster.source(e.From)
 	switch e.Kind {
 	case sim.EventDatagram:
 		d.maybeDuplicate(e)
@@ -403,52 +407,42 @@ func (d *driver) step(event core.Event) {
 	if d.node == nil {
 		return
 	}
-	d.recordPause()
-	d.dueKnown, d.steppedAt = false, d.cluster.World.Now()
-	if !d.cluster.Config.Unchecked && d.cluster.reconfigures() {
-		d.receive(event) // before the node executes it
-	}
+	step := d.beginStep(event)
 	d.monitor.beginStep(event)
 	effects := d.node.Step(core.Clock{Now: d.host.Now(), Wall: d.host.Wall()}, event)
-	if !d.cluster.Config.Unchecked && carriesGossip(event) && d.gossipChanged() {
-		if err := d.cluster.checkIncarnations(d); err != nil {
-			d.cluster.World.Fail(sim.Violation, "incarnations", err.Error())
-		}
-	}
-	if _, heard := event.(*core.Datagram); heard && d.cluster.hostsMove {
-		if err := d.checkObservedAddresses(); err != nil {
-			d.cluster.World.Fail(sim.Violation, "whereabouts", err.Error())
-		}
-	}
-	d.recordSuspension()
+	step.Effects = effects
+	d.facts.RecordSuspension()
 	d.traceMarks()
 	d.inspect(event, effects)
 	d.monitor.endStep(effects)
+	d.facts.StepReturns.Emit(step)
 	for i := range effects {
 		d.carryOut(&effects[i])
 	}
-	d.data.dropsReplies = false
+	d.replies.EndStep()
 	d.reclaimBuffers(event, effects)
 	d.cluster.afterStep(d)
+	d.facts.EndStep(step)
 	d.cluster.fireAims(d)
 	d.cluster.stopReplacedPrimary(d)
 	// checked separately, because each report is a step in which the other log may fail
-	if d.data.failure != nil && !d.data.failureReported {
-		d.reportDataFailure()
-	}
-	if d.logFailure != nil && !d.sync.failureReported {
-		d.reportLogFailure()
-	}
+	d.data.reportFailure()
+	d.nodeLog.reportFailure()
 }
 
-// carriesGossip reports whether an event may change the incarnations that a node knows.
-func carriesGossip(event core.Event) bool {
-	switch event.(type) {
-	// the last two can start gossip
-	case *core.Datagram, *core.StreamData, *core.Persisted, *core.DeadlineReached:
-		return true
+// beginStep emits the fact of a step that is about to begin, and returns it.
+func (d *driver) beginStep(event core.Event) *facts.Step {
+	d.current = facts.Step{Event: event}
+	if opened, ok := event.(*core.ClientOpened); ok {
+		d.current.Operator = isOperatorAddress(opened.Remote.Addr())
 	}
-	return false
+	if d.dueKnown {
+		d.current.Late = d.host.Now() - d.due
+	}
+	d.dueKnown = false
+	d.facts.SteppedAt = d.cluster.World.Now()
+	d.facts.StepBegins.Emit(&d.current)
+	return &d.current
 }
 
 func (d *driver) carryOut(effect *core.Effect) {
@@ -456,12 +450,12 @@ func (d *driver) carryOut(effect *core.Effect) {
 		d.cluster.World.Fail(sim.Violation, check, err.Error())
 		return
 	}
+	d.facts.Outputs.Emit(effect)
 	d.cluster.features.effects[effect.Kind] = true
 	if d.receiveDump(effect) {
 		return
 	}
-	if d.data.dropsReplies && (effect.Kind == core.Reply || effect.Kind == core.ReplyAndDrain) {
-		d.data.unanswered = append(d.data.unanswered, effect.Client)
+	if (effect.Kind == core.Reply || effect.Kind == core.ReplyAndDrain) && d.replies.Drop(effect.Client) {
 		return
 	}
 	switch effect.Kind {
@@ -475,14 +469,18 @@ func (d *driver) carryOut(effect *core.Effect) {
 		d.conns.close(stream)
 		d.forgetDrain(effect.Client)
 		d.clients.CloseStream(stream)
+	case core.RecallClient:
+		d.recall(effect.Client)
+	case core.ReturnClient:
+		d.returnClient(effect)
 	case core.SendDatagram:
 		d.checkBootNumber()
 		d.busBytes += int64(len(effect.Bytes))
-		d.bus.SendDatagram(effect.To, effect.Bytes)
+		d.bus.SendDatagram(route(effect.To), effect.Bytes)
 		d.releaseDuplicates(effect.To, effect.Bytes)
 	case core.OpenStream:
 		d.checkBootNumber()
-		d.streams.outbound(effect.Stream, d.bus.OpenStream(effect.To))
+		d.streams.outbound(effect.Stream, d.bus.OpenStream(route(effect.To)))
 	case core.SendStream:
 		d.busBytes += int64(len(effect.Bytes))
 		d.sendFrame(effect)
@@ -492,20 +490,16 @@ func (d *driver) carryOut(effect *core.Effect) {
 			d.host.After(d.wakes.At(d.cluster.World.Now()).Exponential(100*time.Microsecond), tokenClose)
 		}
 	case core.Append:
-		if effect.Log == core.DataLog {
-			d.appendData(effect)
-			d.data.dropsReplies = d.data.dropsReplies || effect.Acknowledged && d.data.failure != nil
-		} else {
-			d.append(effect)
+		if !d.append(effect) {
+			d.replies.Rejected(effect.Acknowledged)
 		}
 	case core.Release:
-		if effect.Log == core.DataLog {
-			d.releaseData(effect.Position)
-		} else {
-			d.releaseLog(effect.Position)
+		if effect.Log == core.DataLog && d.data.failure == nil {
+			d.ledger.closeGaps(d.data.asked)
 		}
+		d.syncerOf(effect.Log).release(effect.Position)
 	case core.Sync:
-		d.syncData()
+		d.syncerOf(effect.Log).requestSync()
 	case core.Stop:
 		d.stop(effect.Err)
 	case core.CallServer: // the simulation has no external servers
@@ -518,11 +512,12 @@ func (d *driver) carryOut(effect *core.Effect) {
 	}
 }
 
-// failLog records the node log's first error.
-func (d *driver) failLog(err error) {
-	if d.logFailure == nil {
-		d.logFailure = err
+// append executes an Append effect, and reports whether the log has accepted the record.
+func (d *driver) append(effect *core.Effect) bool {
+	if effect.Log == core.DataLog {
+		return d.appendData(effect)
 	}
+	return d.appendNodeLog(effect)
 }
 
 // drainLater schedules the report that a client's output has drained.

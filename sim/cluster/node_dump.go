@@ -50,8 +50,10 @@ func (c *Config) savesDumps() bool { return c.SavePoint > 0 && c.AppendFsync == 
 // beginDump asks the node for its keys.
 func (d *driver) beginDump() {
 	s := &d.dump
-	s.client, s.fetching = d.conns.open(dumpStream), true
-	s.received, s.next = nil, &dumpFile{}
+	s.client = d.conns.open(dumpStream)
+	s.fetching = true
+	s.received = nil
+	s.next = &dumpFile{}
 	d.step(&core.ClientOpened{Client: s.client, Trusted: true})
 	if d.monitor != nil {
 		d.monitor.clients.close(s.client) // a dump describes its node, even a deposed primary
@@ -128,6 +130,8 @@ func (d *driver) openDump() error {
 	if err == nil {
 		d.dump.last, err = converter.End()
 	}
-	d.dump.loaded, file.loadedAt = file, d.host.Wall()
+	d.dump.loaded = file
+	file.loadedAt = d.host.Wall()
+	file.taken = file.slotsTaken(d.node.State())
 	return err
 }

@@ -42,7 +42,9 @@ func (d *driver) maybeDuplicate(e *sim.Event) {
 	if !draw.Chance(rate) {
 		return
 	}
-	again := duplicate{at: d.host.Now(), from: e.From, bytes: slices.Clone(e.Data), waits: draw.Chance(random.Million / 2)}
+	again := duplicate{
+		at: d.host.Now(), from: e.From, bytes: slices.Clone(e.Data), waits: draw.Chance(random.Million / 2),
+	}
 	if !again.waits {
 		late := draw.Duration(0, maxDuplicateDelay)
 		again.at += late
@@ -55,7 +57,8 @@ func (d *driver) maybeDuplicate(e *sim.Event) {
 func (d *driver) releaseDuplicates(to transport.Address, bytes []byte) {
 	for i := range d.duplicates {
 		r := &d.duplicates[i]
-		if r.waits && r.from == to && wire.KindOf(r.bytes) == wire.KindOf(bytes) && d.wakes.At(d.cluster.World.Now()).Chance(random.Million/2) {
+		if r.waits && r.from == to && wire.KindOf(r.bytes) == wire.KindOf(bytes) &&
+			d.wakes.At(d.cluster.World.Now()).Chance(random.Million/2) {
 			r.waits = false
 			d.host.After(0, tokenDuplicate)
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -12,7 +13,7 @@ type connectionNames struct {
 	clients map[transport.StreamID]core.ClientID
 	streams []transport.StreamID // by client ID; 0 if the ID is free
 	free    []core.ClientID
-	logs    []*connectionLog // by client ID; nil until the connection has a name
+	logs    []*facts.Connection // by client ID; nil until the connection has a name
 }
 
 func (n *connectionNames) init() { n.clients = map[transport.StreamID]core.ClientID{} }
@@ -25,7 +26,8 @@ func (n *connectionNames) open(stream transport.StreamID) core.ClientID {
 	}
 	client := n.free[len(n.free)-1]
 	n.free = n.free[:len(n.free)-1]
-	n.clients[stream], n.streams[client] = client, stream
+	n.clients[stream] = client
+	n.streams[client] = stream
 	return client
 }
 
@@ -33,7 +35,8 @@ func (n *connectionNames) close(stream transport.StreamID) (core.ClientID, bool)
 	client, ok := n.clients[stream]
 	if ok {
 		delete(n.clients, stream)
-		n.streams[client], n.logs[client] = 0, nil
+		n.streams[client] = 0
+		n.logs[client] = nil
 		n.free = append(n.free, client)
 	}
 	return client, ok
@@ -69,7 +72,8 @@ func (n *streamNames) inbound(bus transport.StreamID) core.StreamID {
 func (n *streamNames) outbound(node core.StreamID, bus transport.StreamID) { n.pair(node, bus) }
 
 func (n *streamNames) pair(node core.StreamID, bus transport.StreamID) core.StreamID {
-	n.toNode[bus], n.toBus[node] = node, bus
+	n.toNode[bus] = node
+	n.toBus[node] = bus
 	return node
 }
 

@@ -60,7 +60,8 @@ func (d *driver) keepFrame(e *sim.Event) {
 	l, waiting := &d.late, len(d.late.due)
 	l.latest = slices.DeleteFunc(l.latest, func(f keptFrame) bool {
 		outdated := f.sender == envelope.Sender && (f.boot < envelope.Boot || envelope.Stamp.Newer(f.stamp))
-		if outdated && (f.boot < envelope.Boot || d.host.Moments("late frames").At(now+time.Duration(f.message)).Chance(share)) {
+		if outdated &&
+			(f.boot < envelope.Boot || d.host.Moments("late frames").At(now+time.Duration(f.message)).Chance(share)) {
 			l.due = append(l.due, f)
 		}
 		return outdated && (f.boot < envelope.Boot || len(l.due) > waiting)
@@ -72,7 +73,8 @@ func (d *driver) keepFrame(e *sim.Event) {
 		return f.sender == envelope.Sender && f.kind == envelope.Kind && f.message == message
 	})
 	if at < 0 {
-		at, l.latest = len(l.latest), append(l.latest, keptFrame{})
+		at = len(l.latest)
+		l.latest = append(l.latest, keptFrame{})
 	}
 	l.latest[at] = keptFrame{envelope.Sender, envelope.Boot, envelope.Stamp, envelope.Kind, message, append(l.latest[at].bytes[:0], e.Data[:size]...)}
 }
@@ -82,6 +84,7 @@ func (d *driver) keepFrame(e *sim.Event) {
 func (d *driver) deliverLate() {
 	due := d.late.due
 	d.late.due = nil
+	d.recordLostFrame()
 	for _, f := range due {
 		d.late.streams++
 		stream := core.InboundStream | lateStreams | core.StreamID(d.late.streams)
@@ -100,11 +103,14 @@ func (d *driver) losesSyncFrame(frame []byte) bool {
 		return false
 	}
 	if frame[wire.Overhead] != 0 { // a part, of which a message has many
-		return frame[wire.Overhead] == 1 && d.host.Moments("lost pages").At(now+time.Duration(frame[len(frame)-1])).Chance(share/20)
+		return frame[wire.Overhead] == 1 &&
+			d.host.Moments("lost pages").At(now+time.Duration(frame[len(frame)-1])).Chance(share/20)
 	}
 	r := wire.NewReader(frame[wire.Overhead+1:])
 	kind, _, _, _, syncID, pages := r.Uint8(), r.Uvarint(), r.Uvarint(), r.Uvarint(), r.Uvarint(), r.Uvarint()
-	if kind != page && (kind != entries || syncID == 0 || !d.sendsFullSync()) || kind == page && syncID == 1 && pages == 0 {
+	inFullSync := kind == page || (kind == entries && syncID > 0 && d.sendsFullSync())
+	firstPage := kind == page && syncID == 1 && pages == 0
+	if !inFullSync || firstPage {
 		return false // the first page of an epoch is mostly that of an empty shard
 	}
 	return d.host.Moments("lost pages").At(now + time.Duration(pages)).Chance(share)

@@ -8,6 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 )
 
 // randomMutation draws a mutation on one of a few keys.
@@ -74,12 +75,12 @@ func TestLedgerAgreesWithTheData(t *testing.T) {
 		if source.IntN(2) == 0 {
 			e = randomCollectionMutation(source)
 		}
-		l.add(&e)
+		l.Add(&e)
 		data.Apply(e)
-		if err := l.check(data); err != nil {
+		if err := l.Compare(data); err != nil {
 			t.Fatal(err)
 		}
-		if len(l.bytes) > 2000 {
+		if l.Len() > 2000 {
 			data, l = keyspace.New(1), ledger{}
 		}
 	}
@@ -94,11 +95,44 @@ func TestLedgerDisagreesWithTheData(t *testing.T) {
 	} {
 		data, l := keyspace.New(1), ledger{}
 		known := keyspace.Mutation{Kind: keyspace.Set, Slot: slots.Of([]byte("k")), Key: []byte("k"), Value: []byte("v"), ExpireAt: 5}
-		l.add(&known)
+		l.Add(&known)
 		data.Apply(known)
 		data.Apply(hidden)
-		if err := l.check(data); err == nil || !strings.Contains(err.Error(), want) {
+		if err := l.Compare(data); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
 		}
+	}
+}
+
+// The model's key table agrees with a correct keyspace.
+func TestTheKeyTableFollowsTheMutations(t *testing.T) {
+	config, plan := smallRun(5)
+	c, err := New(config, plan)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.chaos()
+	total := 0
+	for _, d := range c.nodes {
+		keys := model.KeyTable{}
+		for rest := d.ledger.Bytes; len(rest) > 0; {
+			mutation, size, err := keyspace.DecodeMutation(rest)
+			if err != nil {
+				t.Fatal(err)
+			}
+			keys.Apply(&mutation)
+			rest = rest[size:]
+		}
+		if total += len(keys); len(keys) != d.node.Space().Len() {
+			t.Errorf("%s: %d keys, the node has %d", d.host.Name(), len(keys), d.node.Space().Len())
+		}
+		d.node.Space().Scan(0, 1<<20, func(key []byte, value keyspace.Value) {
+			if end, there := keys[string(key)]; !there || end != value.ExpireAt() {
+				t.Errorf("%s: %q exists %v and expires at %d, the node says %d", d.host.Name(), key, there, end, value.ExpireAt())
+			}
+		})
+	}
+	if total == 0 {
+		t.Error("no node has a key")
 	}
 }

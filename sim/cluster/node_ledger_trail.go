@@ -91,7 +91,10 @@ func (t *logTrail) endAt(record uint64) {
 }
 
 // off records that the log is turned off at the given offset.
-func (t *logTrail) off(offset int) { t.offAt, t.hasBeenOff = offset, true }
+func (t *logTrail) off(offset int) {
+	t.offAt = offset
+	t.hasBeenOff = true
+}
 
 // wasOff reports whether the log was off at any time since the given offset.
 func (t *logTrail) wasOff(offset int) bool { return t.hasBeenOff && t.offAt >= offset }
@@ -169,12 +172,30 @@ func (l *ledger) of(record uint64) *ledger {
 func (d *driver) recordStepEnd() {
 	d.ledger.endAt(d.data.asked) // a log that is turned off drops the records of that step
 	// A replica that moves to another shard does not log the last entries that it has applied.
-	if stops := d.ledger.checkpoints; d.monitor != nil && d.monitor.disk.abandoned && len(stops) > 0 && stops[len(stops)-1].record < d.data.asked {
+	stops := d.ledger.checkpoints
+	if d.monitor != nil && d.monitor.disk.abandoned && len(stops) > 0 && stops[len(stops)-1].record < d.data.asked {
 		d.ledger.entries = append(d.ledger.entries, d.data.asked)
 	}
-	d.ledger.addCheckpoint(d.data.asked, len(d.ledger.bytes))
+	d.ledger.addCheckpoint(d.data.asked, d.ledger.Len())
 	if d.data.policy != FsyncAlways { // replies do not wait for the log
-		d.ledger.commitOffset(len(d.ledger.bytes))
+		d.ledger.commitOffset(d.ledger.Len())
+	}
+}
+
+// recordPersisted records that the replies that wait for the data log may now show its records up
+// to position.
+func (d *driver) recordPersisted(position uint64) {
+	if d.data.policy == FsyncAlways && d.data.failure == nil {
+		d.ledger.commit(position)
+	}
+}
+
+// recordUnsyncedReplies is called before the settings change. The earlier commands of the step may
+// have been answered without an fsync.
+func (d *driver) recordUnsyncedReplies() {
+	if d.data.policy != FsyncAlways {
+		d.ledger.commitOffset(d.ledger.Len())
+		d.losses.relied = max(d.losses.relied, d.node.DataLog().Last())
 	}
 }
 
@@ -187,12 +208,14 @@ func (d *driver) recordMidStep() {
 	}
 	position, ok := d.node.DataLog().Whole()
 	// a replica logs an entry before it applies it, so that no record is open
-	entry := !ok && d.isReplica() && !d.node.Replication().Incomplete()
+	entry := !ok && d.facts.IsReplica() && !d.node.Replication().Incomplete()
 	// The earlier parts of a step may hold only metadata. This is then the first sign of the
 	// records that precede them.
-	ok = ok || !entry && d.node.DataLog().Last() > position
-	if stops := d.ledger.checkpoints; (ok || entry) && position > d.data.asked && (len(stops) == 0 || stops[len(stops)-1].record < position) {
-		d.ledger.addCheckpoint(position, len(d.ledger.bytes))
+	ok = ok || (!entry && d.node.DataLog().Last() > position)
+	stops := d.ledger.checkpoints
+	isNew := len(stops) == 0 || stops[len(stops)-1].record < position
+	if (ok || entry) && position > d.data.asked && isNew {
+		d.ledger.addCheckpoint(position, d.ledger.Len())
 		if entry {
 			d.ledger.entries = append(d.ledger.entries, position)
 		}

@@ -1,14 +1,14 @@
 package cluster
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/cluster/internal/model"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
 // The driver is its node's core.Observer. It records when each command was executed and which
@@ -16,15 +16,23 @@ import (
 
 // observe makes the driver the observer of the node that will be created with these options.
 func (d *driver) observe(options *core.Options) {
-	options.Observer, d.settings, d.monitor = d, settings.Default(), newMonitor(d, options)
+	options.Observer = d
+	d.facts.Settings = settings.Default()
+	d.monitor = newMonitor(d, options)
 	if options.Settings != nil {
-		d.settings = *options.Settings
+		d.facts.Settings = *options.Settings
 	}
+	d.watchReplicaData()
+	d.facts.Recorded.Subscribe(d.onRecorded)
+	d.facts.Reconfigured.Subscribe(d.onReconfigured)
+	d.facts.Ordered.Subscribe(d.recordUnasked)
+	d.facts.Ordered.Subscribe(d.recordTakeover)
 	reconfigure := options.Reconfigure
 	options.Reconfigure = func(changed *settings.Settings) error {
 		d.trackLosses()
 		d.monitor.beforeNewSettings()
-		d.settings = *changed
+		d.facts.SettingsChange.Emit(changed)
+		d.facts.Settings = *changed
 		return reconfigure(changed)
 	}
 }
@@ -33,57 +41,15 @@ func (d *driver) observe(options *core.Options) {
 func (d *driver) Executed(client core.ClientID, ordinal uint64) {
 	d.monitor.executed(client, ordinal)
 	d.recordDump(client, ordinal)
+	log := d.logOf(client)
 	// otherwise the command had been blocked
-	if log := d.logOf(client); slices.Contains(d.drained, client) && (log == nil || log.command(ordinal).executed == 0) {
-		d.cluster.World.Fail(sim.Violation, "held client", fmt.Sprintf("%s executed a command of a client whose output has not drained", d.host.Name()))
-	}
-	if !d.node.ScriptSuspended() {
-		d.recordSuspension()
-		d.latestLog, d.latestOrdinal = d.logOf(client), ordinal
+	if slices.Contains(d.drained, client) && log.Command(ordinal).Executed == 0 {
+		d.facts.Failf("held client", "executed a command of a client whose output has not drained")
 	}
 	d.trackLosses()
-	if d.node.State() != d.cluster.claims[d.index].state && !d.cluster.Config.Unchecked {
-		if check, err := d.cluster.checkClaims(d); err != nil {
-			d.cluster.World.Fail(sim.Violation, check, err.Error())
-		}
-	}
-	if o := d.received[client]; o != nil {
-		if o.executes(d.node.State()); o.executed == 1 {
-			d.recordUnasked(o.words)
-			d.recordTakeover(o.words)
-		}
-	}
-	e := d.addEvent(eventCommand, d.cluster.history.instant(d.cluster.World.Now()))
-	if !d.node.ScriptSuspended() {
-		d.latestAt = e.at
-	}
-	if log := d.logOf(client); log != nil {
-		did := log.command(ordinal)
-		if did.blockedAt = 0; did.executed > 0 && !d.mayExecute() {
-			did.blockedAt, did.blockedWall = did.executed, did.wall
-		}
-		did.executed, did.wall = e.at, e.wall
-		if a := log.messages[ordinal]; a != nil {
-			d.recordPublish(a)
-		}
-		if log.snapshot != nil {
-			log.snapshot.node.record(d)
-		}
-		if log.snapshotting {
-			at := commandSnapshot{ordinal: ordinal, by: d, before: len(d.ledger.bytes), after: len(d.ledger.bytes), wall: d.node.Wall()}
-			if !d.node.Space().Hidden().Empty() {
-				hidden := d.node.Space().Hidden()
-				at.hidden = &hidden
-			}
-			log.snapshots = append(log.snapshots, at)
-		}
-	}
-}
-
-// recordSuspension records whether the latest command has yet to finish.
-func (d *driver) recordSuspension() {
-	if d.latestLog != nil {
-		d.latestLog.command(d.latestOrdinal).unfinished = d.node.ScriptSuspended()
+	d.facts.Execute(client, ordinal, log)
+	if snapshot := d.cluster.history.snapshots[log]; snapshot != nil {
+		snapshot.node.record(d)
 	}
 }
 
@@ -93,60 +59,78 @@ func (d *driver) Applied(client core.ClientID, ordinal uint64, mutation *keyspac
 	d.monitor.applied(client, ordinal, mutation)
 	d.recordOldFormat(mutation)
 	d.recordMidStep()
-	d.recordReplicated()
-	d.recordExpiryTime(mutation.ExpireAt)
+	var log *facts.Connection
 	if ordinal == 0 && mutation.Kind == keyspace.FlushSlot {
 		if err := d.checkFlushed(mutation.Slot); err != nil {
 			d.cluster.World.Fail(sim.Violation, "labels", err.Error())
 		}
 	}
-	if mutation.Kind == keyspace.Publish {
-		d.recordPublished(mutation)
-		return
+	if ordinal > 0 && !d.node.ScriptSuspended() {
+		log = d.logOf(client)
 	}
-	if ordinal == 0 {
-		d.recordMutation(mutation, 0)
-		return
-	}
-	d.recordMutation(mutation, d.latestAt)
-	if d.isReplica() { // CLUSTER RESET drops a replica's data
-		return
-	}
-	if mutation.Kind != keyspace.FlushAll && mutation.Kind != keyspace.FlushSlot {
-		if err := d.checkWritten(mutation); err != nil {
-			d.cluster.World.Fail(sim.Violation, "slot written", err.Error())
-		}
-	}
-	if log := d.logOfEffect(client); log != nil && !model.IsConsumerActivity(mutation) {
-		did := log.command(ordinal)
-		if did.effective {
-			if err := d.checkWholeCommand(int(did.effect)); err != nil {
-				d.cluster.World.Fail(sim.Violation, "replica data", err.Error())
-			}
-		}
-		did.effective, did.effect = true, uint32(d.ledger.latest)
-		if log.snapshotting {
-			log.snapshots[len(log.snapshots)-1].after = len(d.ledger.bytes)
-		}
-	}
-}
-
-// logOfEffect returns the log of the connection whose command causes the current mutation.
-func (d *driver) logOfEffect(client core.ClientID) *connectionLog {
-	if d.node.ScriptSuspended() {
-		return d.latestLog
-	}
-	return d.logOf(client)
+	d.facts.Apply(client, ordinal, log, mutation)
 }
 
 // logOf returns the log of a client's connection, or nil until the client has named it.
-func (d *driver) logOf(client core.ClientID) *connectionLog {
+func (d *driver) logOf(client core.ClientID) *facts.Connection {
 	log := &d.conns.logs[client]
 	if *log == nil {
 		if name := d.node.ClientName(client); name != "" {
 			*log = d.cluster.history.log(name)
-			(*log).by = d
+			(*log).By = d.facts
 		}
 	}
 	return *log
+}
+
+// Decided implements core.Observer.
+func (d *driver) Decided(command topology.Command, before, after *topology.State) {
+	if d.node == nil || after == before {
+		return
+	}
+	change := &facts.Change{By: d.facts, Command: command, Before: before, After: after}
+	d.facts.Decides.Emit(change)
+	d.cluster.facts.Commit(change)
+}
+
+// onCommitted follows a configuration change that the first node applies.
+func (c *Cluster) onCommitted(change *facts.Change) {
+	command, before, after := change.Command, change.Before, change.After
+	c.checkDecided(command, before, after)
+	if batch, _ := command.(topology.Batch); batch.Guarded() { // self-repair
+		forget, ok := batch.Commands[len(batch.Commands)-1].(topology.Forget)
+		if i := slices.Index(c.ids, forget.Node); ok && i >= 0 {
+			c.leaving[i] = true
+			c.expected = nil
+		}
+	}
+	c.onInSyncChanged(command, before)
+	c.stable = c.stable && !isFailover(command, before)
+	c.recordUnaskedKeys(before, after)
+	c.recordForgottenKeys(before, after)
+	c.data.abandoned.record(before, after)
+}
+
+// onReconfigured follows a step that has changed the node's configuration.
+func (d *driver) onReconfigured(before *topology.State) {
+	state := d.node.State()
+	d.cluster.milestones.observe(d.cluster, state)
+	if before != nil && before.Cluster == state.Cluster {
+		d.dropUnaskedKeys(before, state)
+	}
+}
+
+// isFailover reports whether a change gives a shard another primary.
+func isFailover(change topology.Command, before *topology.State) bool {
+	changed, ok := change.(topology.Reconfigure)
+	shard, _ := before.Shard(changed.Shard)
+	return ok && changed.Primary != shard.Primary
+}
+
+// onRecorded follows a mutation that has entered the ledger.
+func (d *driver) onRecorded(m *facts.Mutation) {
+	d.recordExpiryTime(m.ExpireAt)
+	if m.At > 0 && !d.node.MovesKeys() && !d.facts.IsReplica() {
+		d.ledger.commands = append(d.ledger.commands, commandPart{m.At, m.From})
+	}
 }

@@ -15,10 +15,10 @@ import (
 // nodeOptions returns a node's options, without its random source.
 func (c *Cluster) nodeOptions(index int) core.Options {
 	options := core.DefaultOptions()
-	options.Announce = core.Announce{
-		Host: c.hosts[index].Address().String(), ClientPort: ClientPort, BusPort: BusPort,
-	}
-	options.Marks, options.Databases = &c.marks, c.Config.Databases
+	clients, bus := c.announced(index, ClientPort), c.announced(index, BusPort)
+	options.Announce = core.Announce{Host: bus.Addr().String(), ClientPort: clients.Port(), BusPort: bus.Port()}
+	options.Marks = &c.marks
+	options.Databases = c.Config.Databases
 	host := c.hosts[index]
 	options.Points = func(p points.Point) bool { return host.Point(p.String()) }
 	config := c.configOf(c.hosts[index])
@@ -26,16 +26,20 @@ func (c *Cluster) nodeOptions(index int) core.Options {
 	if c.World.Now() < config.HoldUpgrade {
 		options.Settings.HoldUpgrade = true
 	}
-	options.DataLog, options.RecordBytes = config.AppendFsync != "", config.RecordBytes
+	options.DataLog = config.AppendFsync != ""
+	options.RecordBytes = config.RecordBytes
 	options.System = uint64(c.hosts[index].PowerLosses()) + 1
 	if c.Config.Lease > 0 {
-		options.Replication.Lease, options.Replication.Grace = c.Config.Lease, c.Config.Lease*3/2
+		options.Replication.Lease = c.Config.Lease
+		options.Replication.Grace = c.Config.Lease * 3 / 2
 	}
 	if c.Config.Nodes[index].Init {
 		options.ClusterInit = &membership.ClusterInit{Delay: 24 * time.Hour}
 	}
 	options.SeedPeers = c.seedAddresses(index)
-	options.TableHomes, options.ChunkUnits, options.SmallCollections = c.Config.TableHomes, c.Config.ChunkUnits, c.Config.SmallCollections
+	options.TableHomes = c.Config.TableHomes
+	options.ChunkUnits = c.Config.ChunkUnits
+	options.SmallCollections = c.Config.SmallCollections
 	if c.Config.Zones > 0 {
 		options.Announce.Zone = "zone-" + strconv.Itoa(1+index%c.Config.Zones)
 	}
@@ -46,7 +50,9 @@ func (c *Cluster) nodeOptions(index int) core.Options {
 	if election := config.ElectionTimeout; election > 0 {
 		raft := &options.Consensus
 		beats, proposal := raft.ElectionTimeout/raft.HeartbeatInterval, raft.ProposalTimeout/raft.ElectionTimeout
-		raft.HeartbeatInterval, raft.ElectionTimeout, raft.ProposalTimeout = election/beats, election/beats*beats, election*proposal
+		raft.HeartbeatInterval = election / beats
+		raft.ElectionTimeout = election / beats * beats
+		raft.ProposalTimeout = election * proposal
 	}
 	if config.HastyProposals {
 		options.Consensus.ProposalTimeout = options.Consensus.ElectionTimeout
@@ -66,7 +72,8 @@ func (c *Cluster) nodeOptions(index int) core.Options {
 		options.Limits.ReplyBurst = config.ReplyBurst
 	}
 	if config.QueryBuffer > 0 {
-		options.Limits.QueryBuffer, options.Limits.QueryBuffers = config.QueryBuffer, 2*config.QueryBuffer
+		options.Limits.QueryBuffer = config.QueryBuffer
+		options.Limits.QueryBuffers = 2 * config.QueryBuffer
 	}
 	if config.StreamIdle > 0 {
 		options.Limits.StreamIdle = config.StreamIdle
@@ -77,7 +84,7 @@ func (c *Cluster) nodeOptions(index int) core.Options {
 // evictionPolicies returns the values of maxmemory-policy, after "" for the default.
 func evictionPolicies() []string {
 	words := []string{""}
-	for policy := keyspace.EvictionPolicy(0); policy <= keyspace.VolatileTTL; policy++ {
+	for policy := keyspace.EvictionPolicy(0); policy <= keyspace.VolatileLRM; policy++ {
 		settings := settings.Settings{Eviction: keyspace.Eviction{Policy: policy}}
 		words = append(words, settings.PolicyName())
 	}
@@ -88,11 +95,13 @@ func evictionPolicies() []string {
 func (c *Config) nodeSettings() *settings.Settings {
 	settings := settings.Default()
 	settings.ShutdownTimeout = c.ShutdownTimeout
-	settings.MinInSync, settings.NodeTimeout = cmp.Or(c.MinInSync, settings.MinInSync), cmp.Or(c.NodeTimeout.Milliseconds(), settings.NodeTimeout)
+	settings.MinInSync = cmp.Or(c.MinInSync, settings.MinInSync)
+	settings.NodeTimeout = cmp.Or(c.NodeTimeout.Milliseconds(), settings.NodeTimeout)
 	if c.Async {
 		settings.ReplicationAck = "async"
 	}
-	settings.MaxMemory, settings.TrackedKeys = c.MaxMemory, cmp.Or(c.TrackedKeys, settings.TrackedKeys)
+	settings.MaxMemory = c.MaxMemory
+	settings.TrackedKeys = cmp.Or(c.TrackedKeys, settings.TrackedKeys)
 	if c.QuorumReads {
 		settings.ReadConsistency = "quorum"
 	}
@@ -102,10 +111,12 @@ func (c *Config) nodeSettings() *settings.Settings {
 		}
 	}
 	if c.savesDumps() { // clients do not expect MISCONF after FLUSHALL has aborted a save
-		settings.Save, settings.StopWrites = strconv.FormatInt(c.SavePoint, 10)+" 1", false
+		settings.Save = strconv.FormatInt(c.SavePoint, 10) + " 1"
+		settings.StopWrites = false
 	}
 	if keepsData(c.AppendFsync) {
-		settings.AppendOnly, settings.AppendFsync = true, c.AppendFsync
+		settings.AppendOnly = true
+		settings.AppendFsync = c.AppendFsync
 		settings.RewriteMinSize = cmp.Or(c.RewriteMinSize, settings.RewriteMinSize)
 		settings.RewritePercentage = cmp.Or(c.RewritePercentage, settings.RewritePercentage)
 	}

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -16,9 +15,9 @@ func TestEvictionsExplainMissingKeys(t *testing.T) {
 	config.MaxMemory, config.Eviction = 400, "allkeys-random"
 	r := mustRun(t, config, plan)
 	expectVerdict(t, r, sim.OK, "")
-	r.History.events = slices.DeleteFunc(r.History.events, func(e event) bool { return e.kind == eventEviction })
-	if err := r.Cluster.evidence().lineage.err; err == nil || !strings.Contains(err.Error(), "was lost") {
-		t.Errorf("without the evictions the check says %v", err)
+	isEviction := func(c CheckCount) bool { return c.Check == "linearizability" && c.Excused.Total() > 0 }
+	if !slices.ContainsFunc(r.Audit.Checks, isEviction) {
+		t.Errorf("no eviction was needed to explain the history: %+v", r.Audit)
 	}
 }
 

@@ -33,6 +33,7 @@ const migrationRepeats = 10
 func (d *driver) sendFrame(effect *core.Effect) {
 	config, now := &d.cluster.Config, d.cluster.World.Now()
 	if d.losesSyncFrame(effect.Bytes) {
+		d.recordLostFrame()
 		return
 	}
 	if config.RepeatedFrames+config.LostFrames == 0 || now >= config.Chaos {
@@ -46,11 +47,14 @@ func (d *driver) sendFrame(effect *core.Effect) {
 	case kind == wire.KindReplication && effect.Bytes[wire.Overhead] == 0: // only whole messages
 		weight = 1
 	}
-	repeats := len(d.repeated) < maxRepeatedFrames && len(effect.Bytes) <= maxRepeatedSize && weight > 0 && draw.Chance(weight*config.RepeatedFrames)
+	repeats := len(d.repeated) < maxRepeatedFrames && len(effect.Bytes) <= maxRepeatedSize && weight > 0 &&
+		draw.Chance(weight*config.RepeatedFrames)
 	if repeats {
 		d.repeated = append(d.repeated, repeatedFrame{effect.Stream, now + time.Millisecond<<draw.IntN(11), bytes.Clone(effect.Bytes)})
 	}
-	if weight*config.LostFrames == 0 || !draw.Chance(weight*config.LostFrames) {
+	if weight*config.LostFrames > 0 && draw.Chance(weight*config.LostFrames) {
+		d.recordLostFrame()
+	} else {
 		d.bus.SendStream(d.streams.ofNode(effect.Stream), effect.Bytes)
 	}
 	d.repeated = slices.DeleteFunc(d.repeated, func(f repeatedFrame) bool {

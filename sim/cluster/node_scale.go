@@ -23,5 +23,6 @@ func applyScale(options *core.Options, scale points.Scale) {
 	} {
 		*size = scale.Of(*size)
 	}
-	repl.Backlog, repl.Lag = uint64(scale.Of(int(repl.Backlog))), uint64(scale.Of(int(repl.Lag)))
+	repl.Backlog = uint64(scale.Of(int(repl.Backlog)))
+	repl.Lag = uint64(scale.Of(int(repl.Lag)))
 }

@@ -113,9 +113,11 @@ func (b tappedBus) SendDatagram(to transport.Address, data []byte) {
 	sender, receiver := sessionsOf(data)
 	b.port.session = sender
 	if sender == receiver {
-		c.World.Fail(sim.Violation, "seal", fmt.Sprintf("%s sealed a datagram to %v for its own session", b.port.driver.host.Name(), to))
+		c.World.Fail(sim.Violation, "seal", fmt.Sprintf("%s sealed a datagram to %v for its own session",
+			b.port.driver.host.Name(), to))
 	}
-	if b.port.sent = append(b.port.sent, t); len(b.port.sent) > maxOwnReplays {
+	b.port.sent = append(b.port.sent, t)
+	if len(b.port.sent) > maxOwnReplays {
 		b.port.sent = b.port.sent[1:]
 	}
 	if len(e.latest) < maxOverheard {
@@ -148,7 +150,8 @@ func (p *sealedPort) arrives(e *sim.Event) {
 func (p *sealedPort) replay() {
 	e, draw := &p.driver.cluster.eavesdropper, p.draws.At(p.driver.cluster.World.Now())
 	rate := replayRate
-	if p.arrived++; p.arrived <= newcomerArrivals {
+	p.arrived++
+	if p.arrived <= newcomerArrivals {
 		rate = random.Million / 2
 	}
 	if len(e.latest) == 0 || !draw.Chance(rate) {
@@ -174,7 +177,8 @@ func (p *sealedPort) datagram(from transport.Address, packet []byte) {
 	}
 	switch _, receiver := sessionsOf(heard.bytes); {
 	case heard.opened:
-		c.World.Fail(sim.Violation, "seal", fmt.Sprintf("%s accepted a replayed datagram from %v", p.driver.host.Name(), heard.from))
+		c.World.Fail(sim.Violation, "seal", fmt.Sprintf("%s accepted a replayed datagram from %v",
+			p.driver.host.Name(), heard.from))
 	case p.session != seal.Session{} && receiver != p.session:
 		c.World.Fail(sim.Violation, "seal", fmt.Sprintf("%s accepted a datagram that %v sealed for another boot or node at %v",
 			p.driver.host.Name(), heard.from, heard.to))

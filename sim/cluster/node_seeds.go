@@ -39,7 +39,7 @@ func (d *driver) lookUpSeeds() {
 	var at []netip.AddrPort
 	for _, seed := range node.Seeds {
 		if i := d.cluster.indexOf(nodeName(seed)); i >= 0 && i != d.index {
-			at = append(at, netip.AddrPortFrom(d.cluster.hosts[i].Address(), BusPort))
+			at = append(at, d.cluster.announced(i, BusPort))
 		}
 	}
 	slices.SortFunc(at, netip.AddrPort.Compare)

@@ -27,21 +27,17 @@ func (d *driver) stop(reason error) {
 
 // handleStopping handles an event while the node shuts down.
 func (d *driver) handleStopping(e *sim.Event) {
-	data := &d.data
 	switch {
 	case e.Kind != sim.EventTimer:
 		return
 	case e.Token == tokenShutdown:
 		d.step(&core.Shutdown{})
-		if data.log != nil && data.failure == nil && !data.loading {
-			d.syncData()
-		}
-	case slices.Contains([]uint64{tokenSync, tokenSyncBegins, tokenDataDue, tokenDataWritten, tokenDataSyncBegins, tokenDataSync}, e.Token):
-		d.timer(e.Token)
-	default:
+		d.nodeLog.finish()
+		d.data.finish()
+	case !d.logTimer(e.Token):
 		return
 	}
-	if (d.logFailure != nil || !d.sync.syncing) && (data.failure != nil || !data.due) {
+	if d.nodeLog.done() && d.data.done() {
 		d.host.Crash("stopped")
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"iter"
 
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/internal/logdriver"
 	"github.com/ember-cluster/ember/storage"
 )
 
@@ -74,40 +75,34 @@ type slowFile struct {
 // Sync implements storage.File.
 func (f slowFile) Sync() error { return f.disk.take(f.File.Sync) }
 
-// logSync is the state of a log's syncs. They all run in one coroutine, so that its stack grows
-// only once.
-type logSync struct {
-	syncing bool
-	// resume starts or resumes a Sync, and reports whether it suspended. It is nil before the first
-	// Sync.
+// slowSync runs a log's syncs. They all run in one coroutine, so that its stack grows only once.
+type slowSync struct {
+	// resume starts or resumes a sync, and reports whether it suspended. It is nil before the first
+	// sync.
 	resume func() (stopped, alive bool)
 	// abandon ends the coroutine.
 	abandon func()
-	// running is the log being synced, or nil, and below is its disk.
-	running *storage.Log
-	below   *slowDisk
+	// log is the log being synced, or nil, and disk is its disk.
+	log  *storage.Log
+	disk *slowDisk
+	// release is the position before which the sync removes records.
+	release uint64
 	stopped bool
 
 	position uint64
 	err      error
-	// release is the position of a deferred Release, or 0. It must wait because Sync needs
-	// exclusive use of the log.
-	release uint64
-	// failureReported is set from when a failure is reported to the node until the log is reopened,
-	// so that each failure causes one report and one reopen.
-	failureReported bool
 }
 
-// begin starts a Sync of log.
-func (s *logSync) begin(log *storage.Log, disk *slowDisk, source *random.Stream) {
-	if s.busy() {
-		return
-	}
-	disk.early, disk.quick = source.Chance(random.Million/2), 0
+// begin starts logdriver.SyncAndRelease.
+func (s *slowSync) begin(log *storage.Log, release uint64, disk *slowDisk, source *random.Stream) {
+	disk.early = source.Chance(random.Million / 2)
+	disk.quick = 0
 	if source.Chance(random.Million / 4) {
 		disk.quick = 1 + source.IntN(5)
 	}
-	s.running, s.below = log, disk
+	s.log = log
+	s.release = release
+	s.disk = disk
 	if s.resume == nil {
 		s.resume, s.abandon = iter.Pull(s.run)
 	}
@@ -115,42 +110,31 @@ func (s *logSync) begin(log *storage.Log, disk *slowDisk, source *random.Stream)
 }
 
 // run is the coroutine.
-func (s *logSync) run(yield func(stopped bool) bool) {
+func (s *slowSync) run(yield func(stopped bool) bool) {
 	for alive := true; alive; alive = yield(false) {
-		s.below.wait = func() bool { return yield(true) }
-		s.position, s.err = s.running.Sync()
-		s.below.wait = nil
+		s.disk.wait = func() bool { return yield(true) }
+		s.position, s.err = logdriver.SyncAndRelease(s.log, s.release)
+		s.disk.wait = nil
 	}
 }
 
-// end completes the Sync and returns the durable position.
-func (s *logSync) end(log *storage.Log) (position uint64, err error) {
-	s.syncing = false
-	if !s.finish() { // another log's Sync was running when this one should have begun
-		return log.Sync()
-	}
-	return s.position, s.err
-}
+// busy reports whether a sync is running.
+func (s *slowSync) busy() bool { return s.log != nil }
 
-// busy reports whether a Sync is running.
-func (s *logSync) busy() bool { return s.running != nil }
-
-// finish completes a running Sync, and reports whether there was one.
-func (s *logSync) finish() bool {
-	if !s.busy() {
-		return false
-	}
+// end completes the running sync and returns its results.
+func (s *slowSync) end() (position uint64, err error) {
 	for s.stopped {
 		s.stopped, _ = s.resume()
 	}
-	s.running, s.below = nil, nil
-	return true
+	s.log = nil
+	s.disk = nil
+	return s.position, s.err
 }
 
 // close ends the coroutine after the process has died.
-func (s *logSync) close() {
+func (s *slowSync) close() {
 	if s.abandon != nil {
 		s.abandon()
-		*s = logSync{}
+		*s = slowSync{}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -146,7 +147,9 @@ func (o *operator) Handle(e sim.Event) {
 		}
 	case sim.EventDeadline:
 		if o.host.Now() >= o.deadline {
-			o.checkAnswered()
+			if o.asked {
+				o.report(facts.OperatorReply{TimedOut: operatorTimeout})
+			}
 			o.retry()
 			o.deadline = sim.Never
 		}
@@ -168,21 +171,25 @@ func (o *operator) work() {
 	if o.stream == 0 { // an open stream stays with its node, even if another has that role by now
 		next.node = o.cluster.indexOf(next.host)
 	}
-	if next.node < 0 || o.cluster.namesUnknownNode(next) || o.cluster.dropsBacklog() && next.isOptional() {
+	if next.node < 0 || o.cluster.namesUnknownNode(next) || (o.cluster.dropsBacklog() && next.isOptional()) {
 		o.done()
 		o.work()
 		return
 	}
-	if o.cluster.partlyHealed && !o.cluster.healed(next.node) || o.cluster.isFutile(next, o.tried) {
+	if (o.cluster.partlyHealed && !o.cluster.healed(next.node)) || o.cluster.isFutile(next, o.tried) {
 		o.cluster.abandon(next)
 		o.done()
 		o.work()
 		return
 	}
 	if o.stream == 0 {
-		o.stream, o.due, o.buffer, o.parser = o.bus.OpenStream(o.cluster.addresses[next.node]), nil, nil, resp.ValueParser{}
+		o.stream = o.bus.OpenStream(o.cluster.addresses[next.node])
+		o.due = nil
+		o.buffer = nil
+		o.parser = resp.ValueParser{}
 		if o.needsRightNode(next) {
-			o.connecting, o.deadline = true, o.host.Now()+operatorTimeout
+			o.connecting = true
+			o.deadline = o.host.Now() + operatorTimeout
 			return
 		}
 	}
@@ -194,7 +201,8 @@ func (o *operator) work() {
 	for i, arg := range args {
 		words[i] = []byte(o.cluster.resolve(arg))
 	}
-	o.asked, o.deadline = true, o.host.Now()+operatorTimeout
+	o.asked = true
+	o.deadline = o.host.Now() + operatorTimeout
 	if !o.checking {
 		next.attempts++
 		o.tried = o.cluster.World.Now() >= o.cluster.Config.Chaos
@@ -262,7 +270,8 @@ func (o *operator) reached(at netip.Addr) {
 	case o.cluster.hosts[o.queue[0].node].Address() != at, o.connecting && o.cluster.gone(o.queue[0].node):
 		o.retry()
 	case o.connecting:
-		o.connecting, o.deadline = false, sim.Never
+		o.connecting = false
+		o.deadline = sim.Never
 	}
 }
 
@@ -272,7 +281,9 @@ func (o *operator) retry() {
 		o.bus.CloseStream(o.stream)
 		o.stream = 0
 	}
-	o.asked, o.connecting, o.deadline = false, false, o.host.Now()+cmp.Or(o.cluster.Config.ElectionTimeout, time.Second)/2
+	o.asked = false
+	o.connecting = false
+	o.deadline = o.host.Now() + cmp.Or(o.cluster.Config.ElectionTimeout, time.Second)/2
 	if len(o.queue) > 0 && o.queue[0].attempts >= operatorAttempts {
 		o.done()
 	}
@@ -285,7 +296,9 @@ func (o *operator) done() {
 		o.stream = 0
 	}
 	o.queue = o.queue[1:]
-	o.asked, o.checking, o.deadline = false, false, sim.Never
+	o.asked = false
+	o.checking = false
+	o.deadline = sim.Never
 }
 
 func (o *operator) received(data []byte) {
@@ -293,18 +306,21 @@ func (o *operator) received(data []byte) {
 	for o.stream != 0 {
 		reply, size, err := o.parser.Next(o.buffer)
 		if err != nil {
-			o.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("a node sent an operator the malformed reply %q", o.buffer))
+			o.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("a node sent an operator the malformed reply %q",
+				o.buffer))
 			return
 		}
 		if size == 0 {
 			return
 		}
 		if len(o.due) == 0 {
-			o.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("a node sent an operator the unrequested reply %v", &reply))
+			o.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("a node sent an operator the unrequested reply %v",
+				&reply))
 			return
 		}
 		ping := o.due[0]
-		o.buffer, o.due = o.buffer[size:], o.due[1:]
+		o.buffer = o.buffer[size:]
+		o.due = o.due[1:]
 		if !ping {
 			o.answered(&reply)
 		}
@@ -312,9 +328,11 @@ func (o *operator) received(data []byte) {
 }
 
 func (o *operator) answered(reply *resp.Value) {
-	o.asked, o.deadline = false, sim.Never
+	o.asked = false
+	o.deadline = sim.Never
 	if !o.checking {
-		o.cluster.history.commands[o.given].reply = fmt.Sprintf("%v, at %v", o.cluster.history.replies.model(reply), o.cluster.World.Now())
+		o.cluster.history.commands[o.given].reply = fmt.Sprintf("%v, at %v",
+			o.cluster.history.replies.model(reply), o.cluster.World.Now())
 	}
 	o.handleReply(reply)
 }
@@ -332,11 +350,12 @@ func (o *operator) handleReply(reply *resp.Value) {
 	case next.movesKeys():
 		o.handleKeysReply(next, reply)
 	case reply.Kind == resp.KindError:
-		o.checkOutcomeKnown(text)
+		o.report(facts.OperatorReply{Error: text})
 		if isFinalError(text) {
 			// no earlier attempt can have had an effect
 			if next.leaver != nil && next.attempts == 1 && refusesRemoval(text) {
-				*next.leaver, o.cluster.expected = false, nil
+				*next.leaver = false
+				o.cluster.expected = nil
 			}
 			o.done()
 		} else {
@@ -345,7 +364,7 @@ func (o *operator) handleReply(reply *resp.Value) {
 	case isMeet(next.args):
 		o.checking = true
 	default:
-		o.cluster.recordGranted(next)
+		o.report(facts.OperatorReply{})
 		o.done()
 	}
 }
@@ -363,7 +382,9 @@ var transientErrors = []string{
 
 // refusesRemoval reports whether an error proves that CLUSTER RESET or FORGET had no effect.
 func refusesRemoval(text string) bool {
-	return slices.ContainsFunc([]string{"an't forget", "still owns slots", "containing keys"}, func(part string) bool { return strings.Contains(text, part) })
+	return slices.ContainsFunc([]string{"an't forget", "still owns slots", "containing keys"}, func(part string) bool {
+		return strings.Contains(text, part)
+	})
 }
 
 // isFinalError reports whether an error is permanent, so that a retry is pointless.
@@ -408,16 +429,22 @@ func (c *Cluster) isFutile(o *operatorCommand, tried bool) bool {
 	if c.gone(o.node) || c.logFailed(o.node) {
 		return true
 	}
-	if o.attempts > 3 && c.partlyHealed && slices.Contains(c.expect().stuck, true) && !slices.Contains(o.args, "FORGET") {
+	if o.attempts > 3 && c.partlyHealed && slices.Contains(c.expect().stuck, true) &&
+		!slices.Contains(o.args, "FORGET") {
 		return true // it may need a shard that waits for a member that will not return
 	}
-	if c.partlyHealed && (len(o.args) > 2 && o.args[1] == "SETSLOT" && c.lacksAnEnd(o.args[2]) || o.movesKeys() && c.lacksAnEnd(o.args[1])) {
+	setsSlot := len(o.args) > 2 && o.args[1] == "SETSLOT"
+	if c.partlyHealed && setsSlot && c.lacksAnEnd(o.args[2]) {
+		return true
+	}
+	if c.partlyHealed && o.movesKeys() && c.lacksAnEnd(o.args[1]) {
 		return true
 	}
 	if tried && !c.hasQuorum(c.expect()) {
 		return true // nothing can commit any more
 	}
-	if o.attempts > 3 && slices.ContainsFunc(c.nodes, func(d *driver) bool { return d != nil && c.logFailed(d.index) }) {
+	if o.attempts > 3 &&
+		slices.ContainsFunc(c.nodes, func(d *driver) bool { return d != nil && c.logFailed(d.index) }) {
 		return true // a replacement voter's log has failed, and no other node knows it
 	}
 	return !slices.Contains(o.args, "FORGET") && slices.ContainsFunc(o.args, func(arg string) bool {
@@ -448,7 +475,9 @@ func (c *Cluster) onCommandSent(o *operatorCommand, words [][]byte) {
 	case "CLUSTER RESET":
 		node = o.node
 	case "CLUSTER FORGET":
-		node = slices.IndexFunc(c.ids, func(id wire.NodeID) bool { return len(words) > 2 && id.String() == string(words[2]) })
+		node = slices.IndexFunc(c.ids, func(id wire.NodeID) bool {
+			return len(words) > 2 && id.String() == string(words[2])
+		})
 	}
 	if node < 0 {
 		return
@@ -461,27 +490,13 @@ func (c *Cluster) onCommandSent(o *operatorCommand, words [][]byte) {
 	if !c.leaving[node] {
 		o.leaver = &c.leaving[node]
 	}
-	c.leaving[node], c.expected = true, nil
+	c.leaving[node] = true
+	c.expected = nil
 }
 
-// slotsNamed returns the slots in a command's arguments.
-func slotsNamed(words [][]byte) (set slots.Set) {
-	ranges := strings.HasSuffix(strings.ToUpper(string(words[1])), "RANGE")
-	numbers := make([]int, 0, len(words))
-	for _, word := range words[2:] {
-		if number, err := strconv.Atoi(string(word)); err == nil && number >= 0 && number < slots.Count {
-			numbers = append(numbers, number)
-		}
-	}
-	for i := 0; i < len(numbers); i++ {
-		last := numbers[i]
-		if ranges && i+1 < len(numbers) {
-			last = numbers[i+1]
-		}
-		set.AddRange(slots.Range{First: slots.Slot(numbers[i]), Last: slots.Slot(max(last, numbers[i]))})
-		if ranges {
-			i++
-		}
-	}
-	return set
+// report emits the outcome of an attempt at the first command in the queue.
+func (o *operator) report(outcome facts.OperatorReply) {
+	outcome.Node = o.queue[0].node
+	outcome.Args = o.queue[0].args
+	o.cluster.facts.OperatorAnswered.Emit(&outcome)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 	"github.com/ember-cluster/ember/storage/disksim"
 )
 
@@ -27,9 +28,6 @@ import (
 // BACKUP ANY and COPY ANY allow more. They restore a raft member at a moment when raft can spare
 // what it forgets, and a plain copy from the node's current boot, which only a peer can detect.
 const backupCommand, copyCommand, restoreCommand = "BACKUP", "COPY", "RESTORE"
-
-// lossRestored is the reason for a loss that a restored directory causes.
-const lossRestored = "an older directory was restored"
 
 // backupBootSkip is how far embernode backup advances the boot number of its copy.
 const backupBootSkip = 1000
@@ -75,18 +73,21 @@ func (c *Cluster) changeDirectory(args []string) {
 		return
 	}
 	saved, votes := c.backups[index], d.node.Consensus().Role() != consensus.Observer
-	anyNode := args[len(args)-1] == "ANY" || args[1] == restoreCommand && saved != nil && saved.anyNode
+	anyNode := args[len(args)-1] == "ANY" || (args[1] == restoreCommand && saved != nil && saved.anyNode)
 	if votes && !(anyNode && c.raftAtRest(d)) {
 		return
 	}
 	switch own, _ := d.node.State().ShardOf(d.node.ID()); {
 	case args[1] != restoreCommand:
 		c.backUp(d, args[1] == copyCommand, anyNode)
-	case saved == nil || anyNode && saved.raftID != d.node.Consensus().ID():
-	case saved.boot == 0 || len(own.Members) > 1 && (saved.boot+1 < d.node.Boot() || anyNode && saved.boot == d.node.Boot()):
+	case saved == nil || (anyNode && saved.raftID != d.node.Consensus().ID()):
+	case saved.boot == 0,
+		len(own.Members) > 1 && (saved.boot+1 < d.node.Boot() || (anyNode && saved.boot == d.node.Boot())):
 		c.restarts.voters[index] = votes
 		down, _ := parseDirectoryInput(args) // validatePlan has checked it
-		saved.restoring = c.injectFault(sim.Fault{At: c.World.Now(), For: down, Kind: sim.FaultKill, Hosts: []string{d.host.Name()}})
+		saved.restoring = c.injectFault(sim.Fault{
+			At: c.World.Now(), For: down, Kind: sim.FaultKill, Hosts: []string{d.host.Name()},
+		})
 	}
 }
 
@@ -99,7 +100,8 @@ func (c *Cluster) raftAtRest(d *driver) bool {
 	}
 	return !slices.ContainsFunc(own.Voters, func(id topology.NodeID) bool {
 		voter := c.driverOf(id)
-		if voter == nil || voter.logFailure != nil || c.backups[voter.index] != nil && c.backups[voter.index].restoring {
+		if voter == nil || voter.nodeLog.failure != nil ||
+			(c.backups[voter.index] != nil && c.backups[voter.index].restoring) {
 			return true
 		}
 		s := voter.node.Consensus().Status()
@@ -109,7 +111,7 @@ func (c *Cluster) raftAtRest(d *driver) bool {
 
 // backUp copies a running node's directory.
 func (c *Cluster) backUp(d *driver, plain, anyNode bool) {
-	if d.node.Outdated() || d.logFailure != nil || d.data.failure != nil {
+	if d.node.Outdated() || d.nodeLog.failure != nil || d.data.failure != nil {
 		return
 	}
 	saved := &backup{disk: d.host.SimulatedDisk().Clone(), mark: c.markDisk(d.index), anyNode: anyNode, raftID: d.node.Consensus().ID()}
@@ -157,11 +159,12 @@ func (c *Cluster) restoreDirectory(index int) {
 	if err := copyFiles(saved.disk, disk); err != nil {
 		panic(fmt.Sprintf("cluster: restoring the directory of %s: %v", c.hosts[index].Name(), err))
 	}
-	c.damagedAt[index] = min(c.damagedAt[index], c.World.Now())
-	c.restarts.latest[index], c.restarts.lost[index] = nil, true
-	c.agreements.forget(index)
-	c.allowed.undetected[index] = saved.boot == c.nodes[index].node.Boot()
-	c.rollBackDisk(index, saved.mark, lossRestored)
+	c.grantFromNow(spec.DamagedDisk, index, "a restored directory")
+	c.grantFromNow(spec.LostRecords, index, "a restored directory")
+	c.restarts.latest[index] = nil
+	c.facts.RolledBack.Emit(index)
+	c.allowed.nodes[index].undetected = saved.boot == c.nodes[index].node.Boot()
+	c.rollBackDisk(index, saved.mark)
 }
 
 // copyFiles copies all files to an empty disk, durably.

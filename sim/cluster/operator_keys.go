@@ -23,7 +23,8 @@ func (o *operatorCommand) movesKeys() bool { return o.args[0] == moveKeysCommand
 // validateMoveKeys returns an error if the arguments of MOVEKEYS are malformed.
 func validateMoveKeys(args []string) error {
 	if len(args) != 5 && (len(args) != 6 || args[5] != "ONCE") {
-		return fmt.Errorf("%s takes a slot, a node, a number of keys, a timeout in milliseconds, and optionally ONCE", moveKeysCommand)
+		return fmt.Errorf("%s takes a slot, a node, a number of keys, a timeout in milliseconds, and optionally ONCE",
+			moveKeysCommand)
 	}
 	slot, err := strconv.Atoi(args[1])
 	if err != nil || slot < 0 || slot >= slots.Count {
@@ -59,7 +60,8 @@ func (o *operator) handleKeysReply(next *operatorCommand, reply *resp.Value) {
 	case reply.Kind == resp.KindError, !sent && len(reply.Array) == 0, sent && len(next.args) == 6:
 		o.done()
 	case sent:
-		next.keys, next.attempts = nil, 0
+		next.keys = nil
+		next.attempts = 0
 	default:
 		for i := range reply.Array {
 			next.keys = append(next.keys, string(reply.Array[i].Str))

@@ -8,13 +8,19 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
 // isNodeName reports whether name has one of the forms that indexOf accepts.
 func isNodeName(name string) bool {
 	kind, number := cutNumber(name)
-	return name == "leader" || name == "observer" || name == "observer-replica" || (kind == "owner" || kind == "other") && number < slots.Count ||
-		slices.Contains([]string{"node", "primary", "replica", "successor", "partner"}, kind)
+	switch kind {
+	case "owner", "other":
+		return number < slots.Count
+	case "node", "primary", "replica", "successor", "partner":
+		return true
+	}
+	return name == "leader" || name == "observer" || name == "observer-replica"
 }
 
 // indexOf returns the index of the node that a name stands for now, or -1 if there is none:
@@ -46,7 +52,7 @@ func (c *Cluster) indexOf(name string) int {
 			role = consensus.Observer
 		}
 		return slices.IndexFunc(c.nodes, func(d *driver) bool {
-			return d != nil && d.node != nil && d.host.Up() && !c.leaving[d.index] && d.node.Consensus().Role() == role
+			return d.isUp() && !c.leaving[d.index] && d.node.Consensus().Role() == role
 		})
 	case !isNodeName(name) || c.reference() == nil:
 		return -1
@@ -65,7 +71,9 @@ func (c *Cluster) indexOf(name string) int {
 	case kind == "partner":
 		return c.partnerOf(shard.ID)
 	case shard.Primary == c.ids[node]:
-		node = slices.IndexFunc(c.ids, func(id topology.NodeID) bool { return id != shard.Primary && slices.Contains(shard.Members, id) })
+		node = slices.IndexFunc(c.ids, func(id topology.NodeID) bool {
+			return id != shard.Primary && slices.Contains(shard.Members, id)
+		})
 	}
 	if kind == "successor" && node >= 0 && c.servesWithout(&shard, c.ids[node]) {
 		return -1
@@ -76,7 +84,8 @@ func (c *Cluster) indexOf(name string) int {
 // servesWithout reports whether a shard's primary is running, and needs no lease from a replica.
 func (c *Cluster) servesWithout(shard *topology.Shard, replica topology.NodeID) bool {
 	d := c.driverOf(shard.Primary)
-	return d != nil && !slices.Contains(shard.InSync, replica) && (shard.Revision == 0 || listedBoot(shard, shard.Primary) == d.node.Boot())
+	return d != nil && !slices.Contains(shard.InSync, replica) &&
+		(shard.Revision == 0 || facts.ListedBoot(shard, shard.Primary) == d.node.Boot())
 }
 
 // stopReplacedPrimary is called after each step of a node. An operator may have chosen that node
@@ -104,7 +113,8 @@ func (c *Cluster) stopReplacedPrimary(d *driver) {
 // shardOf returns the shard and the index of the node with the given number. The index is -1 if
 // the node is not in the cluster.
 func (c *Cluster) shardOf(number int) (shard topology.Shard, node int) {
-	if node = c.indexOf(nodeName(number)); node >= 0 && c.reference() != nil {
+	node = c.indexOf(nodeName(number))
+	if node >= 0 && c.reference() != nil {
 		if shard, ok := c.reference().ShardOf(c.ids[node]); ok {
 			return shard, node
 		}
@@ -149,7 +159,7 @@ func (c *Cluster) partnerOf(shard topology.ShardID) int {
 
 // resolve replaces an argument such as "@node-1" or "#node-1" with the address or ID.
 func (c *Cluster) resolve(arg string) string {
-	if len(arg) < 2 || arg[0] != '@' && arg[0] != '#' {
+	if len(arg) < 2 || (arg[0] != '@' && arg[0] != '#') {
 		return arg
 	}
 	i := c.indexOf(arg[1:])

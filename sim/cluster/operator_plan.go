@@ -8,6 +8,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
 // willJoin reports whether the plan connects a new node to the initial members or, if all nodes are
@@ -57,7 +58,10 @@ func (c *Cluster) meetGroups() []int {
 	slices.SortStableFunc(inputs, func(a, b sim.Input) int { return cmp.Compare(a.At, b.At) })
 	for _, in := range inputs {
 		told, met := c.indexOf(in.Args[0]), c.indexOf(strings.TrimLeft(in.Args[3], "@#"))
-		if told < 0 || met < 0 || groups[told] == groups[met] || size(groups[told]) > 1 && size(groups[met]) > 1 {
+		if told < 0 || met < 0 || groups[told] == groups[met] {
+			continue
+		}
+		if size(groups[told]) > 1 && size(groups[met]) > 1 {
 			continue
 		}
 		from, to := groups[told], groups[met]
@@ -78,14 +82,12 @@ func (c *Cluster) isOperator(host string) bool {
 // It counts only commands sent to the given node, or all commands if node is -1.
 func (c *Cluster) plannedSlots(command string, node int) (set slots.Set) {
 	for _, in := range c.plan.Inputs {
-		if len(in.Args) < 3 || len(in.Args[2]) < len(command) || !strings.EqualFold(in.Args[2][:len(command)], command) || node >= 0 && c.indexOf(in.Args[0]) != node {
+		named := len(in.Args) >= 3 && len(in.Args[2]) >= len(command) &&
+			strings.EqualFold(in.Args[2][:len(command)], command)
+		if !named || (node >= 0 && c.indexOf(in.Args[0]) != node) {
 			continue
 		}
-		words := make([][]byte, 0, len(in.Args))
-		for _, arg := range in.Args[1:] {
-			words = append(words, []byte(arg))
-		}
-		set = set.Union(slotsNamed(words))
+		set = set.Union(facts.SlotsNamed(in.Args[1:]))
 	}
 	return set
 }
@@ -103,7 +105,8 @@ func (c *Cluster) reachableBySeeds() []bool {
 		reaches[i] = !node.Empty
 	}
 	begun := slices.IndexFunc(c.plan.Inputs, func(in sim.Input) bool {
-		return len(in.Args) > 2 && strings.HasPrefix(strings.ToUpper(in.Args[2]), "ADDSLOTS") && c.indexOf(in.Args[0]) >= 0
+		return len(in.Args) > 2 && strings.HasPrefix(strings.ToUpper(in.Args[2]), "ADDSLOTS") &&
+			c.indexOf(in.Args[0]) >= 0
 	})
 	if begins := begun >= 0; begins == slices.Contains(reaches, true) {
 		return reaches
@@ -136,8 +139,10 @@ func (c *Config) canRediscover(plan sim.Plan) bool {
 	}
 	names, told := c.NodeNames(), map[string]bool{}
 	for _, in := range plan.Inputs {
-		if in.At >= last && len(in.Args) > 3 && strings.EqualFold(in.Args[2], "MEET") && slices.Contains(names, in.Args[0]) {
-			told[in.Args[0]], told[strings.TrimPrefix(in.Args[3], "@")] = true, true
+		if in.At >= last && len(in.Args) > 3 && strings.EqualFold(in.Args[2], "MEET") &&
+			slices.Contains(names, in.Args[0]) {
+			told[in.Args[0]] = true
+			told[strings.TrimPrefix(in.Args[3], "@")] = true
 		}
 	}
 	all := true
@@ -160,7 +165,7 @@ func (c *Config) lowersMinimum(plan sim.Plan) bool {
 	for _, in := range plan.Inputs {
 		if len(in.Args) == 5 && in.Args[3] == "min-in-sync" {
 			// a restart undoes it
-			raised[in.Args[0]] = in.Args[4] != "1" || in.At < c.Chaos && c.MinInSync > 1
+			raised[in.Args[0]] = in.Args[4] != "1" || (in.At < c.Chaos && c.MinInSync > 1)
 		}
 	}
 	return !slices.ContainsFunc(c.NodeNames(), func(name string) bool { return raised[name] })

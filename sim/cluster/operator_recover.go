@@ -7,6 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // recoverCommand is an operator's input that kills a node and runs `embernode recover` on its
@@ -24,16 +25,17 @@ const recoverCommand = "RECOVER"
 // recoverFrom carries out a RECOVER input. It does nothing unless the node is up.
 func (c *Cluster) recoverFrom(name string, voters bool) {
 	i := c.indexOf(name)
-	if i < 0 || c.nodes[i] == nil || c.nodes[i].node == nil || !c.hosts[i].Up() || c.World.Now() >= c.Config.Chaos {
+	if i < 0 || !c.nodes[i].isUp() || c.World.Now() >= c.Config.Chaos {
 		return
 	}
 	state, stopped := c.nodes[i].node.State(), []*driver{c.nodes[i]}
 	if voters {
-		if state.Stamp() != c.nodes[i].newestState().Stamp() || state.Migrating() || !state.Labeled() || state.Generation > 1 {
+		if state.Stamp() != c.nodes[i].facts.Newest().Stamp() || state.Migrating() || !state.Labeled() ||
+			state.Generation > 1 {
 			return
 		}
 		for _, d := range c.nodes {
-			if d == nil || d.node == nil || !d.host.Up() || d.node.State().Stamp() != state.Stamp() || d.host.Paused() {
+			if !d.isUp() || d.node.State().Stamp() != state.Stamp() || d.host.Paused() {
 				return // it may be a voter that nobody else takes for one
 			}
 			if d != c.nodes[i] && d.node.Consensus().Role() != consensus.Observer {
@@ -57,7 +59,7 @@ func (c *Cluster) recoverFrom(name string, voters bool) {
 // operator decides about them.
 func (c *Cluster) ownerHasOrphan(slot slots.Slot) bool {
 	state := c.reference()
-	if state == nil || !c.mayHaveLost(0, c.World.Now()) {
+	if state == nil {
 		return false
 	}
 	home := state.Placement(slot).Home
@@ -66,7 +68,8 @@ func (c *Cluster) ownerHasOrphan(slot slots.Slot) bool {
 		return false
 	}
 	label := d.node.Space().Labels().At(slot)
-	return label.Recoveries+1 < state.Generation && label.Epoch.Before(home.Epoch) && d.node.Space().Count(slot) > 0
+	orphan := label.Recoveries+1 < state.Generation && label.Epoch.Before(home.Epoch) && d.node.Space().Count(slot) > 0
+	return orphan && c.oracle.Excuses(spec.FinalReads, spec.Case{Slot: slot, To: c.World.Now()})
 }
 
 // writeRecovery appends the records of a pending RECOVER to the node log, before the node starts.

@@ -39,7 +39,7 @@ func (c *Cluster) strandedPair() (one, other int, found bool) {
 	e := c.expect()
 	var rest []int
 	for i, d := range c.nodes {
-		if e.together[i] && e.state != nil && d != nil && d.node != nil && d.node.State().Cluster == e.state.Cluster {
+		if e.together[i] && e.state != nil && d.hasNode() && d.node.State().Cluster == e.state.Cluster {
 			rest = append(rest, i)
 		}
 	}
@@ -67,12 +67,13 @@ func (c *Cluster) strandedPair() (one, other int, found bool) {
 func (c *Cluster) knowsAddress(index, other int) bool {
 	node, config, at := c.nodes[index].node, &c.Config.Nodes[index], c.hosts[other].Address()
 	for _, seed := range config.Seeds {
-		if config.SeedNames && c.indexOf(nodeName(seed)) == other || !config.SeedNames && nodeAddress(seed) == at {
+		if (config.SeedNames && c.indexOf(nodeName(seed)) == other) || (!config.SeedNames && nodeAddress(seed) == at) {
 			return true
 		}
 	}
 	for _, peer := range node.State().Nodes() {
-		if observed, _, elsewhere := node.ObservedAddr(peer.ID); at.String() == peer.Host || elsewhere && at == observed.Addr() {
+		observed, _, elsewhere := node.ObservedAddr(peer.ID)
+		if at.String() == peer.Host || (elsewhere && at == observed.Addr()) {
 			return true
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
 // "owner-N" names the node that owns the slot when the command is sent.
@@ -38,30 +39,6 @@ func TestOperatorCommandsGoToTheCurrentOwner(t *testing.T) {
 	}
 	if _, err := New(config, sim.Plan{Inputs: []sim.Input{order("owner-16384", "CLUSTER", "INFO")}}); err == nil {
 		t.Error("a command for an invalid slot was accepted")
-	}
-}
-
-// A granted slot must stay with its node, unless the plan removes it or also gives it to another.
-func TestALostSlotIsFound(t *testing.T) {
-	for words, lost := range map[string]bool{
-		"node-1 CLUSTER INFO": true, "node-1 CLUSTER ADDSLOTS 867": true, "node-1 CLUSTER ADDSLOTS 866": false, "node-1 CLUSTER ADDSLOTSRANGE 800 900": false,
-		"node-1 CLUSTER DELSLOTS 866": false, "owner-866 CLUSTER DELSLOTS 866": false,
-	} {
-		config := DefaultConfig(1, 3, 0)
-		config.Operators = 1
-		// node-1 owns slot 866
-		c, err := New(config, sim.Plan{Inputs: []sim.Input{{At: time.Hour, Host: operatorName(1), Args: strings.Fields(words)}}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		c.World.Run(5 * time.Second)
-		if err := c.checkGranted(); err != nil {
-			t.Errorf("%s: no slot was granted: %v", words, err)
-		}
-		c.granted[1].Add(866) // as if node-2 had been given it
-		if err := c.checkGranted(); (err != nil) != lost {
-			t.Errorf("%s: %v", words, err)
-		}
 	}
 }
 
@@ -109,7 +86,7 @@ func TestRecognizedErrorsExistInCore(t *testing.T) {
 		}
 		all.WriteString(strings.ToLower(strings.Join(errorText.FindAllString(string(source), -1), "\n")))
 	}
-	for _, part := range append([]string{notAppliedError[1:]}, transientErrors...) {
+	for _, part := range append([]string{facts.NotAppliedError[1:]}, transientErrors...) {
 		if !strings.Contains(all.String(), strings.ToLower(part)) {
 			t.Errorf("no error in core contains %q", part)
 		}

@@ -28,7 +28,7 @@ func (c *Cluster) dumpNode(b *strings.Builder, index int) {
 	h, d := c.hosts[index], c.nodes[index]
 	fmt.Fprintf(b, "%s at %v: started %d times, up %v, paused %v, monotonic clock %v, wall clock %d ms\n",
 		h.Name(), c.World.Now(), h.Boots(), h.Up(), h.Paused(), h.Now(), h.Wall())
-	if d == nil || d.node == nil {
+	if !d.hasNode() {
 		b.WriteString("no process\n")
 		return
 	}
@@ -45,7 +45,8 @@ func (c *client) dump(b *strings.Builder) {
 	fmt.Fprintf(b, "%s at %v: %d operations in flight, %d queued, %d awaiting a retry, refreshing slot map %v\n",
 		c.host.Name(), c.cluster.World.Now(), c.inFlight, c.queue.len(), len(c.retries), c.refreshing)
 	for _, conn := range c.connections {
-		fmt.Fprintf(b, "connection %s to %v: %d commands sent, %d unanswered\n", conn.name, conn.address, conn.sent, len(conn.waiting))
+		fmt.Fprintf(b, "connection %s to %v: %d commands sent, %d unanswered\n",
+			conn.name, conn.address, conn.sent, len(conn.waiting))
 		for _, w := range conn.waiting {
 			if w.task != nil {
 				fmt.Fprintf(b, "  %s\n", w.task.describe())

@@ -30,6 +30,8 @@ type milestones struct {
 	begun map[slots.Slot]time.Duration
 	// shards numbers the shards for display, in order of first appearance.
 	shards map[topology.ShardID]int
+	// firstShards names the first shard with slots that each node has been in, by the node's index.
+	firstShards map[int]string
 }
 
 // observe records what has changed if state is the newest configuration of its cluster.
@@ -39,12 +41,13 @@ func (m *milestones) observe(c *Cluster, state *topology.State) {
 		return
 	}
 	if m.latest == nil {
-		m.latest, m.begun = map[topology.ClusterID]*topology.State{}, map[slots.Slot]time.Duration{}
+		m.latest = map[topology.ClusterID]*topology.State{}
+		m.begun = map[slots.Slot]time.Duration{}
 	}
 	m.latest[state.Cluster] = state
 	if before == nil {
 		for _, id := range c.ids {
-			if shard, ok := state.ShardOf(id); ok {
+			if shard, ok := state.ShardOf(id); ok && !state.SlotsOf(shard.ID).Empty() {
 				m.shardName(shard.ID)
 			}
 		}
@@ -104,7 +107,8 @@ func ownedBy(state *topology.State, slot slots.Slot, shard topology.ShardID) boo
 func (m *milestones) endMove(now time.Duration, ended *move, state *topology.State) {
 	count, what, how := 1, fmt.Sprint("slot ", ended.first), "key by key"
 	if ended.set != nil {
-		count, how = ended.set.Len(), "atomically"
+		count = ended.set.Len()
+		how = "atomically"
 	}
 	if count > 1 {
 		what = fmt.Sprint(count, " slots")
@@ -116,9 +120,12 @@ func (m *milestones) endMove(now time.Duration, ended *move, state *topology.Sta
 		m.Migrations++
 		m.SlotsMoved += count
 	} else {
-		label, text = what+", aborted", fmt.Sprintf("the migration of %s from %s to %s is aborted", what, source, target)
+		label = what + ", aborted"
+		text = fmt.Sprintf("the migration of %s from %s to %s is aborted", what, source, target)
 	}
-	m.all = append(m.all, view.Milestone{Start: m.begun[ended.first], End: now, Kind: "migration", Label: label, Text: text})
+	m.all = append(m.all, view.Milestone{
+		Start: m.begun[ended.first], End: now, Kind: "migration", Label: label, Text: text,
+	})
 	delete(m.begun, ended.first)
 }
 

@@ -58,7 +58,7 @@ func describeSlots(set slots.Set) string {
 
 // faultLines returns the lines for the start and end of each fault, and for the heal.
 func (c *Cluster) faultLines() []timelineLine {
-	healed := min(c.Config.Chaos, c.World.Now())
+	healed := min(c.Config.Chaos+c.heldFor, c.World.Now())
 	lines := []timelineLine{{healed, "the world is healed"}}
 	for _, f := range c.plan.Faults {
 		if f.At > healed {

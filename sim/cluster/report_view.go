@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -35,11 +36,31 @@ func (d *driver) Facts(f *view.Facts) {
 	d.consensusFact(f)
 	d.votersFact(f)
 	f.Detail("suspects", d.unhealthyPeers(), d.healthTone())
-	f.Group(d.cluster.milestones.shardName(own.ID))
+	d.shardFacts(f, own.ID)
 	f.Milestones(d.cluster.milestones.all)
 	if !d.host.Paused() && !d.leaseLost(&own) {
 		f.Share(d.sharedRanges())
 	}
+}
+
+// shardFacts lists the node under the first shard with slots that it has been in, so that the page
+// agrees with the run's initial layout. If the node is in another such shard now, it names that.
+func (d *driver) shardFacts(f *view.Facts, own topology.ShardID) {
+	m := &d.cluster.milestones
+	current := ""
+	if !d.node.State().SlotsOf(own).Empty() {
+		current = m.shardName(own)
+	}
+	if m.firstShards == nil {
+		m.firstShards = map[int]string{}
+	}
+	first := cmp.Or(m.firstShards[d.index], current)
+	m.firstShards[d.index] = first
+	f.Group(cmp.Or(first, "without slots"))
+	if current == first {
+		current = ""
+	}
+	f.Set("moved to", current, view.Plain)
 }
 
 // role describes the node's part in its shard, by the node's own configuration.

@@ -39,7 +39,8 @@ func (d *driver) votersFact(f *view.Facts) {
 	}
 	text := d.namesOf(voters)
 	if len(status.Outgoing) > 0 {
-		text, tone = text+", replacing "+d.namesOf(status.Outgoing), view.Worried
+		text += ", replacing " + d.namesOf(status.Outgoing)
+		tone = view.Worried
 	}
 	if len(status.Learners) > 0 {
 		text += ", learners: " + d.namesOf(status.Learners)

@@ -8,8 +8,11 @@ import (
 )
 
 func TestAViolationIsShownWithItsOperations(t *testing.T) {
-	r := tampered(t, func(c *Cluster) { restoreOldValue(t, c) })
-	r.Judgement = r.Cluster.checkHistory(r.Cluster.evidence())
+	r := tampered(t, func(c *Cluster) {
+		c.perform(t, []string{"SET", "s1", "new"})
+		c.perform(t, []string{"GET", "s1"})
+		c.history.Operations[len(c.history.Operations)-1].Reply.Text = "never written"
+	})
 	meta, err := r.ViewMeta()
 	if err != nil {
 		t.Fatal(err)

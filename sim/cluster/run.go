@@ -8,7 +8,10 @@ import (
 
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // Result is the outcome of a run.
@@ -50,6 +53,10 @@ func Run(scenario string, config Config, plan sim.Plan) (*Result, error) {
 		return nil, err
 	}
 	c.chaos()
+	if c.prober != nil && c.initial != nil && !c.World.Ended() {
+		c.checkLiveness()
+		c.heldFor = c.World.Now() - c.Config.Chaos
+	}
 	if !c.World.Ended() {
 		c.heal()
 		c.settle()
@@ -64,6 +71,9 @@ func Run(scenario string, config Config, plan sim.Plan) (*Result, error) {
 
 // chaos runs the first phase.
 func (c *Cluster) chaos() {
+	if c.lifetime != nil {
+		c.lifetime.live()
+	}
 	for c.World.Now() < c.Config.Chaos && !c.World.Ended() {
 		if c.Config.Progress != nil {
 			c.Config.Progress(c.World.Now())
@@ -90,12 +100,16 @@ func (c *Cluster) settle() {
 		c.stable = len(e.state.OpenSlots()) == 0 && len(e.state.Migrations()) == 0 && !c.Config.repairs()
 	}
 	c.World.Run(c.World.Now() + finalReadTime)
-	if !c.await(limit, c.idle) || c.replicated() && !c.await(limit, func() bool { return c.divergedReplica() == "" }) {
+	if !c.await(limit, c.idle) ||
+		(c.replicated() && !c.await(limit, func() bool { return c.divergedReplica() == "" })) {
 		return
 	}
 	for _, op := range c.history.Operations[final:] {
-		if op.Outcome != Answered && !c.partlyHealed && !c.ownerHasOrphan(op.slot) {
-			detail := fmt.Sprintf("%q was not served in %d attempts after the cluster converged", op.Args, len(op.Attempts))
+		if op.Outcome == Answered {
+			c.oracle.Record(spec.FinalReads, "")
+		} else if !c.partlyHealed && !c.ownerHasOrphan(op.slot) {
+			detail := fmt.Sprintf("%q was not served in %d attempts after the cluster converged",
+				op.Args, len(op.Attempts))
 			if last := len(op.Attempts) - 1; last >= 0 && op.Attempts[last].Refusal != "" {
 				detail += ": " + op.Attempts[last].Refusal // keeps a shrunk run on the same cause
 			}
@@ -160,12 +174,14 @@ func (c *Cluster) describeStall() (check, detail string) {
 	check = "unanswered operations"
 	for _, p := range c.clients {
 		if p != nil && !p.idle() {
-			all = append(all, fmt.Sprintf("%s has %d unfinished operations", p.host.Name(), p.inFlight+p.background+p.queue.len()))
+			all = append(all, fmt.Sprintf("%s has %d unfinished operations",
+				p.host.Name(), p.inFlight+p.background+p.queue.len()))
 		}
 	}
 	for _, o := range c.operators {
 		if o != nil && !o.idle() {
-			all = append(all, fmt.Sprintf("%s has %d unfinished commands, starting with %q", o.host.Name(), len(o.queue), o.queue[0].args))
+			all = append(all, fmt.Sprintf("%s has %d unfinished commands, starting with %q",
+				o.host.Name(), len(o.queue), o.queue[0].args))
 		}
 	}
 	if diverged := c.divergedReplica(); diverged != "" {
@@ -196,30 +212,31 @@ func (c *Cluster) finalReads() sim.Plan {
 		if slot := c.history.slot(key); !e.served.Contains(slot) || c.stuckOpen(slot) {
 			continue
 		}
-		plan.Inputs = append(plan.Inputs, sim.Input{
-			At:   c.World.Now() + time.Duration(i)*time.Microsecond%finalReadTime,
-			Host: clientName(c.Config.Clients[i%len(c.clients)].Number),
-			Args: workload.ReadAll(key),
-		})
+		reads := [][]string{workload.ReadAll(key)}
+		if compose.Owns(key) {
+			reads = compose.FinalReads(key, c.Config.Databases >= compose.Databases)
+		}
+		for _, read := range reads {
+			plan.Inputs = append(plan.Inputs, sim.Input{
+				At:   c.World.Now() + time.Duration(i)*time.Microsecond%finalReadTime,
+				Host: clientName(c.Config.Clients[i%len(c.clients)].Number),
+				Args: read,
+			})
+		}
 	}
 	return plan
 }
 
 // finalChecks checks the nodes and the history of a run that has converged.
-func (c *Cluster) finalChecks(r *Result) {
-	e := c.evidence()
-	r.Audit.Lost = e.lineage.tally
-	if check, err := c.checkEnd(e); err != nil {
-		c.World.Fail(sim.Violation, check, err.Error())
-		return
+func (c *Cluster) finalChecks(r *Result, operations []facts.Operation) {
+	end := c.endFacts(operations)
+	if err := c.checkSnapshots(); err != nil {
+		c.World.Fail(sim.Violation, "snapshot", err.Error())
 	}
-	r.Judgement = c.checkHistory(e)
-	if e.lineage.err != nil {
-		c.World.Fail(sim.Violation, "acknowledged write", e.lineage.err.Error())
-	} else if e.lineage.expiryErr != nil {
-		c.World.Fail(sim.Violation, "expiry", e.lineage.expiryErr.Error())
-	} else if verdict, detail := verdictOf(r.Judgement); verdict != sim.OK {
-		c.World.Fail(verdict, "linearizability", detail)
+	c.facts.Ended.Emit(end)
+	r.Judgement = end.Judgement
+	for _, reason := range end.Lost {
+		r.Audit.Lost.add(reason)
 	}
 }
 
@@ -235,13 +252,15 @@ func (c *Cluster) End() {
 func (c *Cluster) result(scenario string) *Result {
 	r := &Result{History: c.history, Cluster: c}
 	defer c.End()
+	operations := c.history.facts(c.facts.Drift)
 	if !c.World.Ended() && !c.Config.Unchecked {
-		c.finalChecks(r)
+		c.finalChecks(r, operations)
 	}
 	r.Report = c.World.Report(scenario)
 	r.Operations.OK, r.Operations.Failed, r.Operations.Unknown = c.history.count()
-	c.audit(r)
-	r.Marks, r.Changes = c.marks.ByName(), c.milestones.Changes
+	c.audit(r, operations)
+	r.Marks = c.marks.ByName()
+	r.Changes = c.milestones.Changes
 	r.Redirects = Redirects{Moved: c.history.moved, Ask: c.history.asked}
 	return r
 }

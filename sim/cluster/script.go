@@ -45,22 +45,26 @@ func NewScript(scenario string, config Config, plan sim.Plan) (sim.Script, error
 // node nor a client.
 func FromScript(script sim.Script) (Config, sim.Plan, error) {
 	if script.Program != programName {
-		return Config{}, sim.Plan{}, fmt.Errorf("cluster: the script is for program %q, not %s", script.Program, programName)
+		return Config{}, sim.Plan{}, fmt.Errorf("cluster: the script is for program %q, not %s",
+			script.Program, programName)
 	}
 	config := defaultConfig(script.Seed)
 	groups := config.groups()
 	for _, setting := range script.Settings {
 		at := slices.IndexFunc(groups, func(g group) bool { return g.name == setting.Name })
 		if at < 0 {
-			return Config{}, sim.Plan{}, fmt.Errorf("cluster: Ember %s has no setting %q (the script is from version %s)", core.Version, setting.Name, script.Version)
+			return Config{}, sim.Plan{}, fmt.Errorf("cluster: Ember %s has no setting %q (the script is from version %s)",
+				core.Version, setting.Name, script.Version)
 		}
 		if err := groups[at].load(setting); err != nil {
-			return Config{}, sim.Plan{}, fmt.Errorf("%w (the script is from version %s, this is %s)", err, script.Version, core.Version)
+			return Config{}, sim.Plan{}, fmt.Errorf("%w (the script is from version %s, this is %s)",
+				err, script.Version, core.Version)
 		}
 	}
 	for _, host := range script.Hosts {
 		if err := config.addHost(host); err != nil {
-			return Config{}, sim.Plan{}, fmt.Errorf("%w (the script is from version %s, this is %s)", err, script.Version, core.Version)
+			return Config{}, sim.Plan{}, fmt.Errorf("%w (the script is from version %s, this is %s)",
+				err, script.Version, core.Version)
 		}
 	}
 	return config, script.Plan, config.validate()
@@ -86,7 +90,7 @@ func (c *Config) groups() []group {
 	return []group{
 		{runGroup, []field{
 			duration("chaos", &c.Chaos), duration("settle", &c.Settle), integer("step-budget", &c.StepBudget),
-			flag("drop-backlog", &c.DropBacklog),
+			flag("drop-backlog", &c.DropBacklog), flag("hold-faults", &c.HoldFaults),
 			flag("lossless", &c.Lossless), duration("longest-write", &c.LongestWrite),
 		}},
 		{"cluster", []field{
@@ -103,6 +107,7 @@ func (c *Config) groups() []group {
 			duration("hold-upgrade", &c.HoldUpgrade), integer("inherited-open-slot", &c.InheritedOpenSlot), integer("inherited-migration", &c.InheritedMigration),
 			integer("held-format", &c.HeldFormat),
 			integer("databases", &c.Databases), flag("share-offsets", &c.ShareOffsets),
+			integer("disk-size", &c.DiskSize),
 			integer("record-bytes", &c.RecordBytes), integer("shutdown-timeout", &c.ShutdownTimeout), integer("save-point", &c.SavePoint),
 			integer("tracking-table-max-keys", &c.TrackedKeys), flag("sealed", &c.Sealed), integer("repeats", &c.Repeats),
 			integer("hesitations", &c.Hesitations), integer("heirs", &c.Heirs), integer("scripts", &c.Scripts),
@@ -134,7 +139,7 @@ func (n *NodeConfig) group() group {
 func (c *ClientConfig) group() group {
 	return group{clientName(c.Number), []field{
 		integer("depth", &c.Depth), choice("cache", &c.Cache, cacheStarts), enumerated("style", &c.Style, styleNames),
-		duration("timeout", &c.Timeout),
+		duration("timeout", &c.Timeout), flag("primary-port", &c.PrimaryPort),
 	}}
 }
 

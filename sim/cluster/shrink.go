@@ -19,8 +19,9 @@ func limitsOf(config *Config, plan sim.Plan) limits {
 
 // exceededBy reports whether a smaller script has lost one of the properties.
 func (b limits) exceededBy(smaller limits) bool {
-	return b.tolerated && !smaller.tolerated || b.rediscoverable && !smaller.rediscoverable ||
-		b.lowersMinimum && !smaller.lowersMinimum
+	lost := func(had, has bool) bool { return had && !has }
+	return lost(b.tolerated, smaller.tolerated) || lost(b.rediscoverable, smaller.rediscoverable) ||
+		lost(b.lowersMinimum, smaller.lowersMinimum)
 }
 
 // Shrink reduces a failing run. It overrides the options Run, Same, Reductions and Defaults. If the
@@ -31,7 +32,9 @@ func Shrink(script sim.Script, options shrink.Options) (shrink.Result, error) {
 		return shrink.Result{}, err
 	}
 	original := limitsOf(&config, plan)
-	options.Reductions, options.Defaults, options.Same = Reductions(), Defaults, sameFailure
+	options.Reductions = Reductions()
+	options.Defaults = Defaults
+	options.Same = sameFailure
 	options.Run = func(script sim.Script, most uint64) (sim.Report, error) { return runUntil(script, most, original) }
 	return shrink.Shrink(script, options)
 }

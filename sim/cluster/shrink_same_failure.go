@@ -19,7 +19,9 @@ func sameFailure(original, smaller *sim.Report) bool {
 		return true
 	}
 	known := messageShapes(original.Detail)
-	return !slices.ContainsFunc(messageShapes(smaller.Detail), func(c string) bool { return !slices.Contains(known, c) })
+	return !slices.ContainsFunc(messageShapes(smaller.Detail), func(c string) bool {
+		return !slices.Contains(known, c)
+	})
 }
 
 // messageShapes splits a detail at semicolons, and removes names, numbers and quoted text from each

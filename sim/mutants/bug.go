@@ -26,6 +26,8 @@ type bug struct {
 	lacks string
 	// file is relative to the module's root. It contains old exactly once, which new replaces.
 	file, old, new string
+	// saved has the paths of the saved runs that must fail with the bug.
+	saved []string
 }
 
 // anyCheck is the check of a bug whose author does not know the checks.

@@ -5,6 +5,7 @@
 //	go run ./sim/mutants --only stale-read   one bug
 //	go run ./sim/mutants --shard 3/10        the third of every ten bugs
 //	go run ./sim/mutants --shrink            also shrink the failing runs
+//	go run ./sim/mutants --saved             replay the saved runs with the bugs that they name
 //	go run ./sim/mutants --seeds 1..60 --limit 1m
 //
 // For your own protocol, whose simulator is built with package sim/program, run this in its module:

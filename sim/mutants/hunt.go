@@ -40,6 +40,7 @@ type outcome struct {
 	Check   string `json:"check,omitempty"`
 	Detail  string `json:"detail,omitempty"`
 	cpu     time.Duration
+	output  string // of failed tests
 }
 
 // hunt tries seeds until one catches the bug, or the seeds or the time run out. It returns an error
@@ -125,10 +126,19 @@ func (r runner) runBaseline(b *bug, seed uint64) (outcome, error) {
 	return r.baselines.get(key, func() (outcome, error) { return r.run(r.shared, b, "", seed) })
 }
 
-// run runs one seed with the bug named planted switched on, or none if planted is empty. A timeout
-// or a fatal runtime error counts as a failure.
+// run runs one seed with the bug named planted switched on, or none if planted is empty.
 func (r runner) run(program string, b *bug, planted string, seed uint64) (outcome, error) {
-	command := r.command(program, append([]string{"run", "--json", "--seed", strconv.FormatUint(seed, 10)}, b.scenarioFlag()...)...)
+	args := append([]string{"run", "--json", "--seed", strconv.FormatUint(seed, 10)}, b.scenarioFlag()...)
+	result, err := r.simulate(program, planted, args...)
+	if err != nil {
+		return result, fmt.Errorf("%s, seed %d: %w", b.name, seed, err)
+	}
+	return result, nil
+}
+
+// simulate runs the simulator once. A timeout or a fatal runtime error counts as a failure.
+func (r runner) simulate(program, planted string, args ...string) (outcome, error) {
+	command := r.command(program, args...)
 	var out, stderr strings.Builder
 	command.Env = append(os.Environ(), bugVariable+"="+planted, "GOMAXPROCS=1")
 	command.Stdout, command.Stderr = &out, &stderr
@@ -139,19 +149,19 @@ func (r runner) run(program string, b *bug, planted string, seed uint64) (outcom
 	err := command.Wait()
 	cpu := command.ProcessState.UserTime() + command.ProcessState.SystemTime()
 	if !watch.Stop() {
-		return outcome{hung, "time limit", fmt.Sprintf("the run did not end within %v", runLimit), cpu}, nil
+		return outcome{Verdict: hung, Check: "time limit", Detail: fmt.Sprintf("the run did not end within %v", runLimit), cpu: cpu}, nil
 	}
 	switch {
 	case out.Len() > 0:
 		result := outcome{cpu: cpu}
 		if err := json.Unmarshal([]byte(out.String()), &result); err != nil {
-			return outcome{}, fmt.Errorf("%s, seed %d: %w in %q", b.name, seed, err, out.String())
+			return outcome{}, fmt.Errorf("%w in %q", err, out.String())
 		}
 		return result, nil
 	case strings.Contains(stderr.String(), "goroutine "):
-		return outcome{"crashed", "fatal error", stderr.String(), cpu}, nil
+		return outcome{Verdict: "crashed", Check: "fatal error", Detail: stderr.String(), cpu: cpu}, nil
 	}
-	return outcome{}, fmt.Errorf("%s, seed %d: %w: %s", b.name, seed, err, stderr.String())
+	return outcome{}, fmt.Errorf("%w: %s", err, stderr.String())
 }
 
 // huntByTests runs the tests that should catch the bug. If they fail without the bug too, it
@@ -175,7 +185,7 @@ func (r runner) huntByTests(b *bug) (*finding, error) {
 		return f, err
 	}
 	if without.Verdict != "ok" {
-		return f, fmt.Errorf("%s: the tests of %s fail without the bug too: %s", b.name, b.test, without.Detail)
+		return f, fmt.Errorf("%s: the tests of %s fail without the bug too: %s\n%s", b.name, b.test, without.Detail, without.output)
 	}
 	f.Caught, f.outcome = true, result
 	return f, nil
@@ -184,18 +194,26 @@ func (r runner) huntByTests(b *bug) (*finding, error) {
 // runTests runs the bug's tests with an overlay, or on the unchanged source if overlay is empty.
 func (r runner) runTests(b *bug, overlay string) (outcome, error) {
 	test := r.command("go", "test", "-count=1", "-failfast", "-vet=off", "-overlay="+overlay, "-run="+b.run, b.test)
+	test.Env = os.Environ()
+	if overlay != "" && !strings.ContainsAny(overlay, " \t") {
+		// Package sim/goroutines builds the tests again, and sees only the flags in GOFLAGS.
+		test.Env = append(test.Env, "GOFLAGS="+os.Getenv("GOFLAGS")+" -overlay="+overlay)
+	}
 	if r.largeTests {
-		test.Env = append(os.Environ(), "EMBER_LONG_TESTS=1")
+		// The name tells a sweep that it is hunting, with or without the bug.
+		test.Env = append(test.Env, "EMBER_LONG_TESTS=1", bugVariable+"="+b.name)
 	}
 	output, err := test.CombinedOutput()
 	out := string(output)
-	notBuilt := strings.Contains(out, " [build failed]\n") || strings.Contains(out, " [setup failed]\n")
+	// Package sim/goroutines refuses an overlay that is not in GOFLAGS, with or without a bug.
+	refused := strings.Contains(out, "does not reach the patched build")
+	notBuilt := refused || strings.Contains(out, " [build failed]\n") || strings.Contains(out, " [setup failed]\n")
 	if err != nil && (notBuilt || !strings.Contains(out, "FAIL")) {
 		return outcome{}, fmt.Errorf("%s: the tests of %s do not build: %w\n%s", b.name, b.test, err, out)
 	}
 	cpu := test.ProcessState.UserTime() + test.ProcessState.SystemTime()
 	if err != nil {
-		return outcome{"violation", "tests", failedTest(out), cpu}, nil
+		return outcome{Verdict: "violation", Check: "tests", Detail: failedTest(out), cpu: cpu, output: out}, nil
 	}
 	return outcome{Verdict: "ok", cpu: cpu}, nil
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"sync"
@@ -30,6 +31,8 @@ type cli struct {
 	Keep   string        `help:"Save the shrunk runs in this directory." type:"existingdir" placeholder:"DIR"`
 	JSON   bool          `help:"Print one JSON object per bug instead of a table." name:"json"`
 	Build  bool          `help:"Only check that the bugs compile."`
+	Saved  bool          `help:"Only check that each saved run fails with the bug that it names. May be combined with --build."`
+	Emit   string        `help:"Only build a simulator with one bug, as this file." placeholder:"FILE"`
 	List   bool          `help:"List the bugs and exit."`
 }
 
@@ -75,10 +78,35 @@ func (c *cli) run(out io.Writer) (survivors int, err error) {
 	if r.jobs <= 0 {
 		r.jobs = runtime.GOMAXPROCS(0)
 	}
-	if c.Build {
+	switch {
+	case c.Emit != "":
+		return 0, r.emit(bugs, c.Emit)
+	case c.Saved:
+		return 0, c.checkSaved(r, bugs, out)
+	case c.Build:
 		return 0, r.compileAll(bugs)
 	}
 	return c.hunt(r, bugs, out)
+}
+
+// checkSaved replays the saved runs that name one of the bugs.
+func (c *cli) checkSaved(r runner, bugs []bug, out io.Writer) error {
+	saved, err := readSavedRuns(filepath.Join(r.root, savedRuns))
+	if err != nil {
+		return err
+	}
+	for i := range bugs {
+		bugs[i].saved = saved[bugs[i].name]
+	}
+	if c.Build {
+		err = r.compileAll(bugs)
+	} else {
+		err = r.build(withSavedRuns(bugs))
+	}
+	if err != nil {
+		return err
+	}
+	return r.replaySaved(bugs, out)
 }
 
 // choose returns the bugs that the command line selects.

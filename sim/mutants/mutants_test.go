@@ -1,8 +1,11 @@
 package main
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -79,7 +82,7 @@ func TestParseBug(t *testing.T) {
 		name: "sample", description: "A description.", check: "linearizability", file: "core/node.go",
 		old: "\ta := 1", new: "\ta := 2",
 	}
-	if b != want {
+	if !reflect.DeepEqual(b, want) {
 		t.Errorf("got %+v\nwant %+v", b, want)
 	}
 	got, err := b.apply("func f() {\n\ta := 1\n}\n")
@@ -158,5 +161,19 @@ func TestSwitchedBugs(t *testing.T) {
 		if !strings.Contains(got, part) {
 			t.Errorf("%s\nis not in\n%s", part, got)
 		}
+	}
+}
+
+func TestSavedRunsNameBugsThatExist(t *testing.T) {
+	root, err := moduleRoot()
+	if err != nil {
+		t.Fatal(err)
+	}
+	saved, err := readSavedRuns(filepath.Join(root, savedRuns))
+	if err != nil || len(saved) == 0 {
+		t.Fatalf("no saved run names a bug: %v", err)
+	}
+	if _, err := (&cli{Only: slices.Sorted(maps.Keys(saved))}).choose(); err != nil {
+		t.Error(err)
 	}
 }

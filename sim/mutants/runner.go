@@ -74,7 +74,7 @@ func (r runner) writeOverlay(name string, replace map[string]string) (string, er
 func (r *runner) build(bugs []bug) error {
 	s := switched{root: r.root, edits: map[string][]insertion{}, bugs: map[string]bool{}}
 	for i := range bugs {
-		if bugs[i].test != "" {
+		if bugs[i].test != "" && len(bugs[i].saved) == 0 {
 			continue
 		}
 		if _, err := s.plant(&bugs[i]); err != nil {
@@ -95,7 +95,7 @@ func (r *runner) build(bugs []bug) error {
 }
 
 // compileAll returns an error for each bug that does not compile.
-func (r runner) compileAll(bugs []bug) error {
+func (r *runner) compileAll(bugs []bug) error {
 	err := r.build(bugs)
 	for i := range bugs {
 		b := &bugs[i]
@@ -128,11 +128,15 @@ func (r runner) simulator(b *bug) (string, error) {
 // compile builds the simulator and returns the program's path.
 func (r runner) compile(name, overlay string) (string, error) {
 	program := filepath.Join(r.scratch, name)
+	return program, r.compileTo(program, overlay)
+}
+
+func (r runner) compileTo(program, overlay string) error {
 	args := []string{"build", "-pgo=off", "-overlay", overlay, "-o", program, r.main}
 	if out, err := r.command("go", args...).CombinedOutput(); err != nil {
-		return "", fmt.Errorf("%s does not build: %w\n%s", name, err, out)
+		return fmt.Errorf("%s does not build: %w\n%s", filepath.Base(program), err, out)
 	}
-	return program, nil
+	return nil
 }
 
 func (r runner) command(program string, args ...string) *exec.Cmd {

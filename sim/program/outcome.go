@@ -40,7 +40,7 @@ func count(requests []view.Request) []simulator.Count {
 
 // describe summarizes the configuration of a run.
 func describe(world *sim.World, script *sim.Script) []string {
-	lines := []string{fmt.Sprintf("%d hosts, %d operations", len(world.Hosts()), len(script.Plan.Inputs))}
+	lines := []string{plural(len(world.Hosts()), "host") + ", " + plural(len(script.Plan.Inputs), "operation")}
 	for i := range script.Settings {
 		lines = append(lines, script.Settings[i].String())
 	}
@@ -60,11 +60,18 @@ func (protocol) Size(script *sim.Script) any {
 }
 
 func (s size) String() string {
-	text := fmt.Sprintf("%d faults, %d operations", s.Faults, s.Operations)
+	text := plural(s.Faults, "fault") + ", " + plural(s.Operations, "operation")
 	if s.Hosts > 0 {
-		text += fmt.Sprintf(", %d hosts", s.Hosts)
+		text += ", " + plural(s.Hosts, "host")
 	}
 	return text
+}
+
+func plural(count int, noun string) string {
+	if count != 1 {
+		noun += "s"
+	}
+	return fmt.Sprint(count, " ", noun)
 }
 
 // dump formats the facts that a host's process reports.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/internal/simulator"
+	"github.com/ember-cluster/ember/internal/spelling"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/shrink"
 )
@@ -59,11 +60,14 @@ func (p *Program) scenarioOf(script *sim.Script) (*Scenario, error) {
 
 // find returns the scenario with the given name.
 func (p *Program) find(name string) (*Scenario, error) {
-	at := slices.IndexFunc(p.Scenarios, func(s Scenario) bool { return s.Name == name })
-	if at < 0 {
-		return nil, fmt.Errorf("there is no scenario %q", name)
+	var names []string
+	for i := range p.Scenarios {
+		if p.Scenarios[i].Name == name {
+			return &p.Scenarios[i], nil
+		}
+		names = append(names, p.Scenarios[i].Name)
 	}
-	return &p.Scenarios[at], nil
+	return nil, fmt.Errorf("there is no scenario %q%s", name, spelling.Hint(name, "%q", names))
 }
 
 // settings holds the flags that configure a run.

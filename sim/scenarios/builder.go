@@ -27,6 +27,7 @@ type builder struct {
 	speed time.Duration
 	// focus is what a dense run concentrates on.
 	focus focus
+	side  side
 	// usesMix is set once faults have been drawn from a mix.
 	usesMix bool
 	// err is an error in the options that was found while drawing.
@@ -46,6 +47,7 @@ func clusterScenario(name, summary string, sizes defaults, draw func(*builder)) 
 		s := newBuilder(name, options, sizes)
 		draw(s)
 		s.drawOperations()
+		s.keepPromise()
 		return s, s.switchFaults()
 	}
 	return Scenario{

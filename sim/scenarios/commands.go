@@ -24,3 +24,17 @@ func (s *builder) drawExtras() {
 		}
 	}
 }
+
+// drawComposed gives half of the runs, and all in standalone mode, operations from the command
+// table's grammar. They are an eighth to a third of such a run's operations.
+func (s *builder) drawComposed() {
+	source, w := random.Derive(s.options.Seed, "composed"), &s.workload
+	if source.Chance(500_000) && s.config.Databases == 0 {
+		return
+	}
+	others := w.Extras.Rearrange + w.Extras.Conditional + w.Extras.References
+	for _, weight := range w.Weights {
+		others += weight
+	}
+	w.Extras.Composed = 1 + others/(2+source.IntN(6))
+}

@@ -10,12 +10,9 @@ import (
 )
 
 // drawDumps lets the nodes of most runs without a data log save dumps, and restart from them.
-//
-// A dump of a cluster without labels has no position, and one of a standalone node does not keep
-// the slots of the databases, by which the checks name keys. Those runs save nothing.
 func (s *builder) drawDumps() {
 	config, source := &s.config, random.Derive(s.options.Seed, "dumps")
-	if config.AppendFsync != cluster.FsyncOff || config.Databases > 0 || config.HoldUpgrade > 0 || !source.Chance(800_000) {
+	if config.AppendFsync != cluster.FsyncOff || !source.Chance(800_000) {
 		return
 	}
 	config.SavePoint = oneOf[int64](source, 1, 1, 2, 3600)

@@ -20,9 +20,10 @@ func (s *builder) drawEpisodes() {
 	if s.replicated() {
 		s.drawMinimum()
 	}
-	if source := random.Derive(s.options.Seed, "wipe"); s.removesNodes() && source.Chance(400_000) {
+	if source := random.Derive(s.options.Seed, "wipe"); s.removesNodes() && source.Chance(s.risky(400_000)) {
 		(&episode{builder: s, source: source, operator: s.newOperator()}).wipe()
 	}
+	restores := keepsLog(s.config.AppendFsync) && s.config.MinInSync == 0
 	for _, kind := range []struct {
 		name  string
 		share int // of the runs, in parts per million
@@ -34,18 +35,18 @@ func (s *builder) drawEpisodes() {
 		{"failover", 600_000, 8 * time.Second, true, (*episode).failOver},
 		{"replicate", 300_000, 15 * time.Second, true, (*episode).replicate},
 		{"removal", onlyIf(s.removesNodes(), random.Million), 30 * time.Second, true, (*episode).remove},
-		{"takeover", 120_000, 20 * time.Second, true, (*episode).takeOver},
-		{"restore", onlyIf(keepsLog(s.config.AppendFsync) && s.config.MinInSync == 0, 300_000), 20 * time.Second, false, (*episode).restore},
+		{"takeover", s.risky(120_000), 20 * time.Second, true, (*episode).takeOver},
+		{"restore", onlyIf(restores, s.risky(300_000)), 20 * time.Second, false, (*episode).restore},
 		{"setting", 500_000, 4 * time.Second, false, (*episode).changeSetting},
 		{"shutdown", onlyIf(s.config.MinInSync == 0, 200_000), 15 * time.Second, false, (*episode).shutDown},
 		{"power loss", 250_000, 20 * time.Second, false, (*episode).losePower},
 		{"absence", 250_000, 20 * time.Second, false, (*episode).missConfigurations},
 		{"failed log", onlyIf(keepsLog(s.config.AppendFsync), 200_000), 15 * time.Second, false, (*episode).interruptRewrite},
 		{"return", 300_000, 8 * time.Second, false, (*episode).returnSlot},
-		{"reassignment", onlyIf(!s.removesNodes(), 200_000), 10 * time.Second, false, (*episode).reassign},
+		{"reassignment", onlyIf(!s.removesNodes(), s.risky(200_000)), 10 * time.Second, false, (*episode).reassign},
 		{"slow migration", 250_000, 15 * time.Second, false, (*episode).migrateSlowly},
-		{"gap", onlyIf(keepsLog(s.config.AppendFsync), 150_000), 8 * time.Second, false, (*episode).openGap},
-		{"any restore", onlyIf(keepsLog(s.config.AppendFsync) && s.config.MinInSync == 0 && s.dense(), 110_000), 7 * time.Second, true, (*episode).restoreAny},
+		{"gap", onlyIf(keepsLog(s.config.AppendFsync), s.risky(150_000)), 8 * time.Second, false, (*episode).openGap},
+		{"any restore", onlyIf(restores && s.dense(), s.risky(110_000)), 7 * time.Second, true, (*episode).restoreAny},
 		{"lost replica", onlyIf(s.dense(), 60_000), 15 * time.Second, true, (*episode).loseReplica},
 		{"slow rejoin", onlyIf(keepsLog(s.config.AppendFsync) && s.dense(), 100_000), 10 * time.Second, true, (*episode).rejoinSlowly},
 		{"restarts", onlyIf(keepsLog(s.config.AppendFsync), 100_000), 15 * time.Second, true, (*episode).restartUnregistered},

@@ -19,8 +19,8 @@ func (s *builder) drawLabelSwitch() {
 	if s.config.Operators == 0 {
 		return
 	}
-	if !source.Chance(150_000) {
-		if !source.Chance(120_000) {
+	if !source.Chance(s.risky(120_000)) {
+		if !source.Chance(s.risky(120_000)) {
 			return
 		}
 		s.config.HeldFormat = 3

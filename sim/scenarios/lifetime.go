@@ -1,78 +1,124 @@
 package scenarios
 
 import (
-	"cmp"
 	"errors"
-	"fmt"
-	"maps"
-	"slices"
 	"time"
 
-	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
 )
 
 // lifetime compresses the years of a cluster: as soon as every node is ready, the next node is
-// destroyed, a zone is lost, or the policy changes. See cluster.RunLifetime.
-var lifetime = Scenario{
-	Name:    "lifetime",
-	Summary: "dozens of replacements, outages and changes of policy; each loss comes as soon as all nodes are ready, and is survived",
-	Run:     runLifetime,
-}
+// destroyed, a zone or a machine is lost, or the policy changes.
+var lifetime = clusterScenario("lifetime",
+	"dozens of replacements, outages and changes of policy; each loss comes as soon as all nodes are ready, and is survived",
+	defaults{clients: 2, duration: 10 * time.Minute},
+	func(s *builder) {
+		if s.options.Nodes > 0 && s.options.Nodes < 3 {
+			s.err = errors.New("this scenario needs at least three nodes")
+			return
+		}
+		s.drawLifetimeCluster()
+		s.workload = cluster.Workload{Strings: 8, Counters: 4, Tags: 6, Pause: time.Second}
+		for _, family := range []cluster.Family{cluster.FamilyGet, cluster.FamilySet, cluster.FamilyCounter, cluster.FamilyCollections} {
+			s.workload.Weights[family] = 1
+		}
+		forgets := s.random.Chance(500_000)
+		// These are more steps than there is time for.
+		for range max(s.options.Duration/(2*time.Second), 1) {
+			s.drawLifetimeStep(forgets)
+		}
+	}).requiring(marks.VotersReplaced)
 
-const lifetimeDuration = 15 * time.Minute
-
-func runLifetime(options Options) (*Outcome, error) {
-	if len(options.Faults) > 0 {
-		return nil, errors.New("this scenario has no faults to switch")
-	}
-	if options.Nodes > 0 && options.Nodes < 3 {
-		return nil, errors.New("this scenario needs at least three nodes")
-	}
-	config := drawLifetime(options)
-	report, events, err := cluster.RunLifetime("lifetime", config)
-	if err != nil {
-		return nil, err
-	}
-	outcome := &Outcome{Report: report, Setting: describe(&config)}
-	for _, kind := range slices.Sorted(maps.Keys(events)) {
-		outcome.Findings = append(outcome.Findings, fmt.Sprintf("%s: %d", kind, events[kind]))
-	}
-	return outcome, nil
-}
-
-// drawLifetime draws a cluster in either mode, with or without self-repair, zones and hostnames.
-func drawLifetime(options Options) cluster.Config {
-	source := random.Derive(options.Seed, "scenario/lifetime")
-	standalone, repairs, named := source.Chance(400_000), source.Chance(600_000), source.Chance(600_000)
-	nodes := oneOf(source, 3, 4, 6, 6, 7, 8)
+// drawLifetimeCluster draws a cluster in either mode, with or without self-repair and zones. Its
+// nodes may share machines, and have hostnames of their own, one for all, or none.
+func (s *builder) drawLifetimeCluster() {
+	config, source := &s.config, s.random
+	standalone, repairs := source.Chance(400_000), source.Chance(600_000)
+	nodes, shards := oneOf(source, 3, 4, 6, 6, 7, 8), 1
 	if standalone {
-		nodes = oneOf(source, 3, 3, 4, 5)
+		nodes, config.Databases = oneOf(source, 3, 3, 4, 5), 16
 	}
-	nodes = cmp.Or(options.Nodes, nodes)
-	config := cluster.DefaultConfig(options.Seed, nodes, 0)
-	config.Watch, config.Chaos = options.Watch, cmp.Or(options.Duration, lifetimeDuration)
-	config.AppendFsync, config.Zones = "always", oneOf(source, 0, 2, 3, 3, 3)
-	config.VoterReplacement = oneOf(source, 10*time.Second, 20*time.Second, time.Minute)
-	shards := nodes / 2
-	if standalone {
-		config.Databases, shards = 16, 1
+	if s.options.Nodes > 0 {
+		nodes = s.options.Nodes
+	}
+	if !standalone {
+		shards = nodes / 2
 	}
 	if repairs {
 		config.Placement.Shards, config.Placement.Members = shards, nodes/shards
+	}
+	config.Nodes = cluster.DefaultConfig(0, nodes, 0).Nodes
+	config.AppendFsync, config.Zones = oneOf(source, "always", "everysec"), oneOf(source, 0, 0, 2, 3, 3)
+	config.VoterReplacement = oneOf(source, 10*time.Second, 10*time.Second, 20*time.Second, time.Minute)
+	config.Lossless, config.DropBacklog = true, true
+	machines, names := 0, oneOf(source, 0, 0, 1, nodes, nodes)
+	if source.Chance(300_000) {
+		// Zones and machines are both assigned in turn, so each machine lies in one zone.
+		if machines = config.Zones * oneOf(source, 1, 1, 2); machines == 0 {
+			machines = oneOf(source, 1, 2, 3, 3, 4)
+		}
 	}
 	for i := range config.Nodes {
 		node := &config.Nodes[i]
 		if primary := min(i/2, shards-1) * 2; primary != i {
 			node.Share, node.Follows = 0, primary+1
 		}
-		if named {
-			node.Placement.Name = i + 1
+		if names > 0 {
+			node.Placement.Name = 1 + i%names
+		}
+		if machines > 0 {
+			node.Placement.Machine = 1 + i%machines
 		}
 		node.SeedNames = true
 		for seed := range nodes {
 			node.Seeds = append(node.Seeds, seed+1)
 		}
 	}
-	return config
+}
+
+func (s *builder) drawLifetimeStep(forgets bool) {
+	source := s.random
+	step := func(args ...string) {
+		at := time.Duration(len(s.plan.Inputs)) * time.Microsecond // it only gives the order
+		s.plan.Inputs = append(s.plan.Inputs, sim.Input{At: at, Host: "lifetime", Args: args})
+	}
+	// A short absence ends before it is detected, and a long one after the node has been replaced.
+	longest := oneOf(source, 3*time.Second, 3*time.Second, 10*time.Second, 2*s.config.VoterReplacement)
+	absence := source.Duration(time.Millisecond, longest).Round(time.Millisecond).String()
+	node, fault := oneOf(source, s.config.NodeNames()...), oneOf(source, "crash", "kill", "partition")
+	switch kind := source.IntN(10); {
+	case kind < 2:
+		if source.Chance(200_000) { // a sole voter covers no loss, so it does not last
+			step(s.drawLifetimePolicy(1)...)
+		}
+		step(s.drawLifetimePolicy(oneOf(source, 0, 0, 3, 5))...)
+		if source.Chance(500_000) {
+			step("REPAIR")
+		}
+	case kind < 4:
+		step("DOMAIN-OUTAGE", node, fault, absence)
+	case kind < 5:
+		step("OUTAGE", node, fault, absence)
+	case kind < 6 && forgets:
+		step("FORGET")
+	default:
+		options := oneOf(source, nil, nil, nil, []string{"MOVE"}, []string{"MOVE"}, []string{"RENAME"}, []string{"MOVE", "RENAME"})
+		step(append([]string{"REPLACE", node, absence}, options...)...)
+	}
+}
+
+// drawLifetimePolicy returns a step that sets counts for which there are enough nodes.
+func (s *builder) drawLifetimePolicy(voters int) []string {
+	policy := s.config.Placement
+	if policy.Voters = voters; policy.Members > 0 && s.config.Databases == 0 {
+		policy.Members = 2 + s.random.IntN(2)
+		policy.Shards = 1 + s.random.IntN(len(s.config.Nodes)/policy.Members)
+	}
+	args := []string{"POLICY"}
+	for _, set := range policy.Settings() {
+		args = append(args, set.Value)
+	}
+	return args
 }

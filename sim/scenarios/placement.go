@@ -50,7 +50,7 @@ func (s *builder) drawPlacement() {
 	if source.Chance(400_000) {
 		e.loseZone(1 + source.IntN(zones))
 	}
-	if source.Chance(600_000) {
+	if source.Chance(max(s.risky(600_000), 300_000)) {
 		e.operator = s.newOperator()
 		e.replaceNode()
 	}

@@ -91,8 +91,8 @@ func (s *builder) primaryName(node int) string {
 func (s *builder) drawReplicationSettings() {
 	source := random.Derive(s.options.Seed, "replication settings")
 	s.config.QuorumReads = source.Chance(200_000)
-	s.config.Async = random.Derive(s.options.Seed, "async").Chance(150_000)
-	if source.Chance(300_000) {
+	s.config.Async = random.Derive(s.options.Seed, "async").Chance(s.risky(150_000))
+	if source.Chance(s.risky(250_000)) {
 		for i := range s.config.Nodes {
 			s.config.Nodes[i].AppendFsync = oneOf(source, cluster.FsyncAlways, cluster.FsyncEverySecond, cluster.FsyncNever, cluster.FsyncOff)
 			// clients can turn on only a log that the node began with

@@ -87,7 +87,7 @@ func (e *episode) restoreLonePrimary() {
 // restoresLonePrimary reports whether the run has that episode, and no other, which would spoil it.
 func (s *builder) restoresLonePrimary() bool {
 	return s.focus == onRestarts && s.config.Databases == 0 && s.options.Nodes == 0 && !s.removesNodes() &&
-		random.Derive(s.options.Seed, "lone primary").Chance(400_000)
+		random.Derive(s.options.Seed, "lone primary").Chance(s.risky(400_000))
 }
 
 // loseReplica cuts the power of a shard, and only its primary returns soon. The replica may have
@@ -220,15 +220,15 @@ func (e *episode) resetWhileWritten() {
 // drawRestarts adds the episodes of this file that happen at most once in a run.
 func (s *builder) drawRestarts() {
 	source := random.Derive(s.options.Seed, "restarts")
-	if !s.focus.migrates() && !s.removesNodes() && source.Chance(120_000) {
+	if !s.focus.migrates() && !s.removesNodes() && source.Chance(s.risky(120_000)) {
 		e := episode{builder: s, source: source, operator: s.newOperator(), at: s.options.Duration / 2}
 		for range 5 { // until it meets a moment at which the nodes agree
 			e.wait(2 * time.Second)
 			e.send(e.any("node"), "RECOVER", "VOTERS")
 		}
 	}
-	if source := random.Derive(s.options.Seed, "restored voter"); source.Chance(200_000) && s.replicated() && keepsLog(s.config.AppendFsync) &&
-		s.config.MinInSync == 0 && s.config.Databases == 0 && !s.removesNodes() {
+	if source := random.Derive(s.options.Seed, "restored voter"); source.Chance(s.risky(200_000)) && s.replicated() &&
+		keepsLog(s.config.AppendFsync) && s.config.MinInSync == 0 && s.config.Databases == 0 && !s.removesNodes() {
 		(&episode{builder: s, source: source, operator: s.newOperator()}).restoreVoter()
 	}
 	if s.focus != onRestarts || !s.removesNodes() {

@@ -7,10 +7,12 @@
 package scenarios
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/internal/spelling"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
 )
@@ -128,10 +130,13 @@ func (s Scenario) Reachable() []marks.Mark {
 // Find returns the scenario with the given name. Besides those of [All] it finds "async-failover",
 // whose runs are meant to fail.
 func Find(name string) (Scenario, error) {
+	var names []string
 	for _, scenario := range append(All(), asyncFailover) {
 		if scenario.Name == name {
 			return scenario, nil
 		}
+		names = append(names, scenario.Name)
 	}
-	return Scenario{}, fmt.Errorf("there is no scenario %q", name)
+	advice := cmp.Or(spelling.Hint(name, "%q", names), "; embersim list describes them all")
+	return Scenario{}, fmt.Errorf("there is no scenario %q%s", name, advice)
 }

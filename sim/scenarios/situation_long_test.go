@@ -1,10 +1,13 @@
 package scenarios
 
 import (
+	"errors"
 	"flag"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,7 +18,8 @@ import (
 )
 
 // With -repair the test varies the seed and the timing of each plan that misses its situation, and
-// rewrites the plan if a variant reaches it:
+// rewrites the plan if a variant reaches it. If the plan names planted bugs, it and any variant
+// must also fail with each of them:
 //
 //	go test ./sim/scenarios -run TestSavedRunsReachTheirSituations -repair 2000000
 var repairEvents = flag.Uint64("repair", 0, "repair saved plans, simulating at most this many events for each")
@@ -42,10 +46,8 @@ func TestSavedRunsReachTheirSituations(t *testing.T) {
 				t.Fatal(err)
 			}
 			reached, _ := s.try(t, script)
-			if reached < len(s.steps) && *repairEvents > 0 {
-				if reached = s.repair(t, path, script, reached); reached == len(s.steps) {
-					return
-				}
+			if *repairEvents > 0 {
+				reached = s.repair(t, path, script, reached)
 			}
 			// A lapsed plan may reach its situation by chance, which is no reason to fail.
 			if reached < len(s.steps) && !s.lapsed {
@@ -68,13 +70,42 @@ func (s *situation) try(t *testing.T, script sim.Script) (int, *Outcome) {
 
 var lapsedLine = regexp.MustCompile(`(?m)^lapsed: .*\n`)
 
-// repair searches for a variant that reaches all steps, by hill climbing, and saves it. It returns
-// the most steps that a variant reached. A variant that fails a check is a finding of its own.
+// plantBugs builds a simulator with each of the plan's bugs. It returns a function that reports
+// whether a script fails in all of them.
+func (s *situation) plantBugs(t *testing.T) (catches func(sim.Script) bool) {
+	t.Helper()
+	directory := t.TempDir()
+	for _, bug := range s.bugs {
+		build := exec.Command("go", "run", "../mutants", "--only", bug, "--emit", filepath.Join(directory, bug))
+		if out, err := build.CombinedOutput(); err != nil {
+			t.Fatalf("planting %s: %v\n%s", bug, err, out)
+		}
+	}
+	return func(script sim.Script) bool {
+		variant := filepath.Join(directory, "variant.sim")
+		if err := os.WriteFile(variant, []byte(script.String()), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return !slices.ContainsFunc(s.bugs, func(bug string) bool {
+			const violation, crashed = 2, 4 // exit statuses
+			exit, failed := errors.AsType[*exec.ExitError](exec.Command(filepath.Join(directory, bug), "replay", variant).Run())
+			return !failed || exit.ExitCode() < violation || exit.ExitCode() > crashed
+		})
+	}
+}
+
+// repair searches by hill climbing for a variant that reaches all steps and catches the plan's
+// bugs, and saves it, unless the plan itself does. It returns the most steps that a variant
+// reached. A variant that fails a check is a finding of its own.
 func (s *situation) repair(t *testing.T, path string, original sim.Script, reached int) int {
 	t.Helper()
-	source, best := random.New(original.Seed), original
+	catches := s.plantBugs(t)
+	if reached == len(s.steps) && catches(original) {
+		return reached
+	}
+	source, best, repaired := random.New(original.Seed), original, false
 	// current drifts among the variants that are as good as best, and sometimes starts over.
-	for events, current := uint64(0), best; events < *repairEvents && reached < len(s.steps); {
+	for events, current := uint64(0), best; events < *repairEvents && !repaired; {
 		if source.IntN(10) == 0 {
 			current = best
 		}
@@ -86,13 +117,18 @@ func (s *situation) repair(t *testing.T, path string, original sim.Script, reach
 			failing := filepath.Join(os.TempDir(), filepath.Base(path))
 			t.Errorf("a variant, saved in %s (%v), fails: %s", failing, os.WriteFile(failing, []byte(variant.String()), 0o600), outcome.Detail)
 			return reached
+		case steps == len(s.steps) && catches(variant):
+			best, reached, repaired = variant, steps, true
 		case steps > reached:
 			best, current, reached = variant, variant, steps
 		case steps == reached:
 			current = variant
 		}
 	}
-	if reached == len(s.steps) {
+	if reached == len(s.steps) && !repaired {
+		t.Errorf("no variant that reaches the situation catches %v", s.bugs)
+	}
+	if repaired {
 		best.Note = lapsedLine.ReplaceAllString(best.Note, "")
 		if err := os.WriteFile(path, []byte(best.String()), 0o644); err != nil {
 			t.Fatal(err)

@@ -19,11 +19,16 @@ import (
 // Each is a regular expression for a line without its time and with single spaces. A "without" must
 // match no line between the two steps around it. The line "# lapsed: REASON" marks a plan that is
 // known not to reach its situation.
+//
+// The line "# catches: BUG" names a planted bug with which the plan must fail.
+// "go run ./sim/mutants --saved" checks that, and -repair keeps it so.
 
 // situation is the steps that a plan's comment lists.
 type situation struct {
 	steps  []situationStep
 	lapsed bool
+	// bugs are the planted bugs that the plan catches.
+	bugs []string
 }
 
 type situationStep struct {
@@ -39,6 +44,8 @@ func parseSituation(note string) (s situation, err error) {
 		switch word {
 		case "lapsed":
 			s.lapsed = true
+		case "catches":
+			s.bugs = append(s.bugs, pattern)
 		case "without":
 			without, err = regexp.Compile(pattern)
 		case "reaches":

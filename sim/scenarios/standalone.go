@@ -17,7 +17,7 @@ func (s *builder) drawStandalone() {
 	if s.focus == unfocused || s.focus.migrates() || !s.replicated() || !source.Chance(250_000) {
 		return
 	}
-	s.config.Databases = oneOf(source, 4, 16)
+	s.config.Databases = oneOf(source, 6, 16)
 	if s.options.Nodes == 0 {
 		s.config.Nodes = s.config.Nodes[:oneOf(source, 3, 3, 4)]
 	}
@@ -35,8 +35,9 @@ func (s *builder) adaptToStandalone() {
 	config, w, source := &s.config, &s.workload, random.Derive(s.options.Seed, "databases")
 	config.HoldUpgrade, config.InheritedMigration, config.InheritedOpenSlot = 0, 0, 0
 	config.QueryBuffer, config.Upgrade.QueryBuffer = 0, 0 // the transactions on databases are long
+	ports := random.Derive(s.options.Seed, "primary port")
 	for i := range config.Clients {
-		config.Clients[i].Style = cluster.StyleGoRedis
+		config.Clients[i].Style, config.Clients[i].PrimaryPort = cluster.StyleGoRedis, ports.Chance(500_000)
 	}
 	w.Extras.Databases, w.Weights[cluster.FamilyPurge] = 3+source.IntN(20), 0
 	w.Strings = max(w.Strings, 2)

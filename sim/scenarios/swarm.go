@@ -18,8 +18,10 @@ var swarm = clusterScenario("swarm", "draws its own mix of cluster, faults and o
 	defaults{},
 	func(s *builder) {
 		s.withOperators, s.config.DropBacklog = true, true
+		s.side = drawSide(s.options.Seed)
 		s.drawLength()
 		drawSwarm(s, 0)
+		s.drawHeldFaults()
 	})
 
 // drawSwarm draws a swarm run. If clients is 0, it also draws the number of clients.
@@ -35,7 +37,7 @@ func drawSwarm(s *builder, clients int) {
 	s.drawExtras()
 	s.drawNewerCommands()
 	s.drawStaleMessages()
-	if source := random.Derive(s.options.Seed, "changed settings"); keepsLog(s.config.AppendFsync) && source.Chance(300_000) {
+	if source := random.Derive(s.options.Seed, "changed settings"); keepsLog(s.config.AppendFsync) && source.Chance(s.risky(300_000)) {
 		s.workload.Weights[cluster.FamilySettings] = 1 + source.IntN(5)
 	}
 	// These policies need many keys with a TTL, and room for the others.
@@ -65,8 +67,13 @@ func drawSwarm(s *builder, clients int) {
 	s.drawHandovers()
 	s.drawLabelSwitch()
 	s.adaptToStandalone()
+	s.drawComposed()
 	s.drawDumps()
 	s.boundDisks(replicated)
+	if source := random.Derive(s.options.Seed, "disk size"); keepsLog(s.config.AppendFsync) && source.Chance(100_000) {
+		s.config.DiskSize = 16 << 10 << source.IntN(6)
+		s.config.LogSegment = s.config.DiskSize / 64
+	}
 	if s.config.Operators == 0 {
 		s.workload.Weights[cluster.FamilyProposal] = 0 // the configuration never changes
 	}
@@ -81,11 +88,37 @@ func drawSwarm(s *builder, clients int) {
 		})
 	}
 	s.drawAddressReuse()
+	if replicated {
+		s.drawStallingDisk()
+	}
 	s.drawSnapshots()
 	s.config.ShareOffsets = replicated && random.Derive(s.options.Seed, "offsets").Chance(500_000)
 	if s.config.Operators > 0 || s.focus != unfocused {
 		s.drawAims()
 	}
+}
+
+// drawHeldFaults checks in most runs with replicas that the shards serve while the last faults go
+// on. Half of those runs end with a partition that is partial, or cuts only one direction.
+func (s *builder) drawHeldFaults() {
+	source, nodes := random.Derive(s.options.Seed, "held faults"), s.config.NodeNames()
+	if !s.replicated() || s.focus == onQuiet || !source.Chance(800_000) {
+		return
+	}
+	s.config.HoldFaults = true
+	if source.Chance(500_000) {
+		return
+	}
+	source.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+	f := sim.Fault{
+		At:    s.options.Duration - source.Duration(1, s.options.Duration/20),
+		Kind:  oneOf(source, sim.FaultPartition, sim.FaultPartitionOneWay),
+		Hosts: nodes[:1], Peers: nodes[1:oneOf(source, len(nodes), 2+source.IntN(len(nodes)-1))],
+	}
+	if source.Chance(500_000) {
+		f.Hosts, f.Peers = f.Peers, f.Hosts
+	}
+	s.fault(f)
 }
 
 // drawAddressReuse makes a node take over another's address in a few runs, so that it receives the
@@ -103,6 +136,27 @@ func (s *builder) drawAddressReuse() {
 	s.fault(sim.Fault{At: at, Kind: sim.FaultMove, Hosts: []string{one}, Amount: address, For: time.Millisecond})
 	s.fault(sim.Fault{At: later, Kind: sim.FaultMove, Hosts: []string{one}, For: s.scale(time.Second)})
 	s.fault(sim.Fault{At: later, Kind: sim.FaultMove, Hosts: []string{other}, Amount: address, For: time.Millisecond})
+}
+
+// drawStallingDisk gives one node a disk that stalls again and again, as a throttled volume does.
+// A blocked write stops the event loop and the busy signal, so it is a pause. A blocked sync stops
+// only the log.
+func (s *builder) drawStallingDisk() {
+	source, nodes := random.Derive(s.options.Seed, "stalling disk"), s.config.NodeNames()
+	if !source.Chance(150_000) || s.focus == onQuiet {
+		return
+	}
+	node := source.IntN(len(nodes))
+	f := sim.Fault{Kind: sim.FaultPause, Hosts: []string{nodes[node]}, For: s.scale(source.Duration(1200*time.Millisecond, 4*time.Second))}
+	if latency := s.config.Nodes[node].DiskLatency; latency > 0 && source.Chance(400_000) {
+		f.Kind, f.Amount = sim.FaultDiskSlow, min(max(int64(f.For/latency), 2), 1_000)
+	}
+	period := f.For + s.scale(source.Duration(200*time.Millisecond, 2*time.Second))
+	f.At = source.Duration(0, s.options.Duration/2)
+	for stalls := 2 + source.IntN(4); stalls > 0 && f.At+f.For < s.options.Duration; stalls-- {
+		s.fault(f)
+		f.At += period
+	}
 }
 
 // allows reports whether the cluster must tolerate a fault. Node 1 keeps its address, so that the
@@ -129,6 +183,13 @@ func (s *builder) drawDurability() {
 	config, source := &s.config, random.Derive(s.options.Seed, "durability")
 	policies := []string{
 		cluster.FsyncOff, cluster.FsyncAlways, cluster.FsyncAlways, cluster.FsyncEverySecond, cluster.FsyncEverySecond, cluster.FsyncNever, cluster.FsyncAlways,
+	}
+	switch s.side {
+	case inside:
+		policies = []string{cluster.FsyncAlways}
+	case outside:
+		policies = append(policies,
+			cluster.FsyncOff, cluster.FsyncOff, cluster.FsyncEverySecond, cluster.FsyncEverySecond, cluster.FsyncNever)
 	}
 	config.AppendFsync = policies[source.IntN(len(policies))]
 	s.drawRewriting(source)
@@ -220,8 +281,11 @@ func (s *builder) drawBounds(source *random.Stream) {
 	if source.Chance(200_000) { // one or two files per record
 		config.LogSegment = source.Between(1, 300)
 	}
-	if source.Chance(250_000) {
-		policies := []string{"noeviction", "allkeys-lru", "allkeys-lfu", "allkeys-random", "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl"}
+	if source.Chance(s.risky(200_000)) {
+		policies := []string{
+			"noeviction", "allkeys-lru", "allkeys-lfu", "allkeys-random", "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl",
+			"allkeys-lrm", "volatile-lrm",
+		}
 		config.MaxMemory, config.Eviction = source.Between(300, 1_000)<<source.IntN(5), policies[source.IntN(len(policies))]
 	}
 	if source.Chance(500_000) { // a few hundred keys trigger compaction

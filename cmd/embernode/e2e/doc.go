@@ -19,6 +19,9 @@
 //	│ host0 ├──┤ switch ├──┤ host1 │ …   the switch drops packets to make a partition
 //	└───────┘  └────────┘  └───────┘
 //
+// TestDeployKubernetes runs the Helm chart under a real control plane. Its files begin with
+// kubernetes_, and include stand-ins for the kubelet, volumes and DNS.
+//
 // The namespaces disappear when the tests end, and need no privileges if Linux allows user
 // namespaces. If it does not, or if ip(8) or nft(8) is missing, the tests are skipped.
 package e2e

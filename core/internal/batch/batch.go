@@ -107,7 +107,8 @@ func (b *Batch) End() {
 // DroppedInput returns the size of the buffer that holds the command that a client is executing, if
 // that buffer is not reused afterwards (see clients.Table.SetPending). Otherwise it returns 0.
 func (b *Batch) DroppedInput(c *clients.Client) int {
-	if cap(c.Pending) >= b.at.Scale.Of(clients.LargeInput) && c.Input >= 0 && len(c.Pending) > 0 && &b.Inputs[c.Input].Buf[0] == &c.Pending[0] {
+	large := cap(c.Pending) >= b.at.Scale.Of(clients.LargeInput) && len(c.Pending) > 0
+	if large && c.Input >= 0 && &b.Inputs[c.Input].Buf[0] == &c.Pending[0] {
 		return cap(c.Pending)
 	}
 	return 0

@@ -14,7 +14,8 @@ func (b *Batch) prepareInDatabase(p *clients.Request, keys command.KeyRange, ele
 	if keys.Count == 0 {
 		return
 	}
-	p.Slot, p.Keys = b.space.DatabaseSlot(b.Inputs[p.Input].Client.Session.Database), clients.OneSlot
+	p.Slot = b.space.DatabaseSlot(b.Inputs[p.Input].Client.Session.Database)
+	p.Keys = clients.OneSlot
 	if keys.Count == 1 && element > 0 && b.space.ExpectsElements() {
 		b.space.ExpectElement(p.Slot, p.Args[keys.First], p.Args[element])
 		return
@@ -39,4 +40,21 @@ func (b *Batch) FollowDatabases(next int) {
 		}
 		p.Slot = slot
 	}
+}
+
+// Requeue returns the request for a command that a client had queued on the previous primary. It
+// reports false if this node has no such command.
+func (b *Batch) Requeue(c *clients.Client, args [][]byte) (p clients.Request, known bool) {
+	if len(args) == 0 {
+		return p, false
+	}
+	p = clients.Request{Args: args, Spec: b.Resolve(args), Slot: b.space.DatabaseSlot(c.Session.Database)}
+	if p.Spec == nil || !p.Spec.ArityFits(len(args)) || p.Spec.Immediate || p.Spec.Flags.Has(command.NoMulti) {
+		return p, false
+	}
+	keys, known := p.Spec.KeyPositions(args)
+	if keys.Count > 0 {
+		p.Keys = clients.OneSlot
+	}
+	return p, known
 }

@@ -26,7 +26,10 @@ func (b *Batch) ParseNext(index int) (taken bool, err error) {
 		}
 		b.Window = b.Window[:len(b.Window)+1]
 		p := &b.Window[len(b.Window)-1]
-		p.Input, p.End, p.Args, p.Err = index, r.parsed, args, err
+		p.Input = index
+		p.End = r.parsed
+		p.Args = args
+		p.Err = err
 		if err == nil {
 			b.prepare(p, request)
 		}
@@ -84,11 +87,15 @@ func fill(window []clients.Request, like clients.Request, ends []int, arguments 
 		return
 	}
 	ends = ends[:len(window)] // saves a bounds check per command
-	for i, start := 0, 0; i < len(window); i, start = i+1, start+size {
+	start := 0
+	for i := range window {
 		p := &window[i]
-		p.Input, p.Spec, p.Keys = like.Input, like.Spec, like.Keys
+		p.Input = like.Input
+		p.Spec = like.Spec
+		p.Keys = like.Keys
 		p.End = like.End + ends[i]
 		p.Args = arguments[start : start+size : start+size]
+		start += size
 	}
 }
 
@@ -128,7 +135,8 @@ func (b *Batch) prepareOnlyKeys(window []clients.Request) {
 	for i := range window {
 		p := &window[i]
 		slot := b.slotFinder.Of(p.Args[1])
-		if p.Slot = slot; b.owned.Contains(slot) {
+		p.Slot = slot
+		if b.owned.Contains(slot) {
 			b.space.Expect(slot, p.Args[1])
 		}
 	}
@@ -138,7 +146,8 @@ func (b *Batch) prepareOnlyKeys(window []clients.Request) {
 func (b *Batch) prepareElements(window []clients.Request, element int) {
 	for i := range window {
 		p := &window[i]
-		if p.Slot = b.slotFinder.Of(p.Args[1]); b.owned.Contains(p.Slot) {
+		p.Slot = b.slotFinder.Of(p.Args[1])
+		if b.owned.Contains(p.Slot) {
 			b.space.ExpectElement(p.Slot, p.Args[1], p.Args[element])
 		}
 	}

@@ -73,7 +73,7 @@ func (b *Table) onSwap(mutation *keyspace.Mutation) {
 
 func (b *Table) makeReady(name []byte, gone bool) {
 	key := b.keys[string(name)]
-	if key == nil || key.ready || gone && key.gone == 0 {
+	if key == nil || key.ready || (gone && key.gone == 0) {
 		return
 	}
 	key.ready = true
@@ -105,7 +105,9 @@ func (b *Table) Serve() bool {
 		key.ready = false
 		b.serveWaiters(key)
 	}
-	b.unblocked, b.ready, b.serving = nil, nil, false
+	b.unblocked = nil
+	b.ready = nil
+	b.serving = false
 	return true
 }
 
@@ -119,10 +121,10 @@ func (b *Table) serveWaiters(key *awaitedKey) {
 		w := element.Value.(*Waiter)
 		element = element.Next()
 		value, found := b.space.Lookup(slot, name, b.at.Wall)
-		if !found && key.gone == 0 || b.migration.Waits(slot, name, found, true) {
+		if (!found && key.gone == 0) || b.migration.Waits(slot, name, found, true) {
 			return
 		}
-		if found && value.Type() == w.wanted || w.orGone {
+		if (found && value.Type() == w.wanted) || w.orGone {
 			b.host.Retry(w)
 		}
 	}
@@ -142,7 +144,8 @@ func (b *Table) TimeOut(mayWrite bool) {
 		}
 		w.deadline = min(w.timeout, b.after(retryPause))
 		heap.Fix(&b.timeouts, w.index)
-		if b.NextTimeout = b.timeouts.first(); mayWrite {
+		b.NextTimeout = b.timeouts.first()
+		if mayWrite {
 			for _, p := range w.entries {
 				b.makeReady([]byte(p.key.key), false)
 			}

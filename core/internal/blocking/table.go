@@ -109,6 +109,11 @@ type Waiter struct {
 	unblocked, failed bool
 }
 
+// Command returns what another node needs to continue the wait.
+func (w *Waiter) Command() clients.Blocked {
+	return clients.Blocked{Args: w.Request.Args, Timeout: w.timeout}
+}
+
 type waiterEntry struct {
 	key     *awaitedKey
 	element *list.Element
@@ -130,7 +135,10 @@ func (b *Table) Block(ctx *command.Context, wait command.Wait, muted bool) {
 		Muted: muted, Asking: ctx.Session.Asking, wanted: wait.Type, orGone: wait.OrGone, timeout: step.Never, index: -1,
 	}
 	if before := b.Retrying; before != nil {
-		w.Request.Args, w.size, w.timeout, w.arrival = before.Request.Args, before.size, before.timeout, before.arrival
+		w.Request.Args = before.Request.Args
+		w.size = before.size
+		w.timeout = before.timeout
+		w.arrival = before.arrival
 	} else {
 		w.Request.Args = clients.CloneArguments(wait.Args)
 		w.size = clients.QueuedOverhead * (1 + len(wait.Args))
@@ -138,6 +146,9 @@ func (b *Table) Block(ctx *command.Context, wait command.Wait, muted bool) {
 			w.size += len(arg)
 		}
 		w.timeout = b.after(wait.Timeout)
+		if c := w.Client; c.BlockedUntil > 0 && c.Ordinal == 1 {
+			w.timeout = c.BlockedUntil
+		}
 		b.arrivals++
 		w.arrival = b.arrivals
 	}
@@ -180,7 +191,8 @@ func (b *Table) enqueue(w *Waiter, name string) {
 		b.keys[name] = key
 	}
 	if w.orGone {
-		if key.gone++; key.gone == 1 {
+		key.gone++
+		if key.gone == 1 {
 			b.gone++
 		}
 	}
@@ -192,7 +204,8 @@ func (b *Table) Remove(w *Waiter) {
 	for _, p := range w.entries {
 		p.key.waiters.Remove(p.element)
 		if w.orGone {
-			if p.key.gone--; p.key.gone == 0 {
+			p.key.gone--
+			if p.key.gone == 0 {
 				b.gone--
 			}
 		}
@@ -216,7 +229,8 @@ func (b *Table) Unblock(c *clients.Client, failed bool) bool {
 	if w == nil || w.unblocked {
 		return false
 	}
-	w.unblocked, w.failed = true, failed
+	w.unblocked = true
+	w.failed = failed
 	b.unblocked = append(b.unblocked, w)
 	b.dirty.PendingWork = true
 	return true
@@ -250,7 +264,7 @@ func (b *Table) Check(scriptSuspended bool) error {
 			entries -= len(b.Of(c).entries)
 		}
 	}
-	if blocked != b.Count || entries != 0 || len(b.ready) > 0 && !scriptSuspended {
+	if blocked != b.Count || entries != 0 || (len(b.ready) > 0 && !scriptSuspended) {
 		return fmt.Errorf("core: %d clients are blocked, counted as %d, with %d surplus list entries and %d ready keys",
 			blocked, b.Count, entries, len(b.ready))
 	}

@@ -16,7 +16,8 @@ func (t timeouts) Less(i, j int) bool {
 }
 func (t timeouts) Swap(i, j int) {
 	t[i], t[j] = t[j], t[i]
-	t[i].index, t[j].index = i, j
+	t[i].index = i
+	t[j].index = j
 }
 func (t *timeouts) Push(x any) {
 	w := x.(*Waiter)

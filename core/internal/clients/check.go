@@ -43,7 +43,7 @@ func (t *Table) checkSession(c *Client) error {
 	switch {
 	case t.sessions.Find(s.ID) != s || t.ByID[s.Connection] != c:
 		return fmt.Errorf("core: the session of client %d is not its own", c.ID)
-	case len(c.Queue) != multi.Commands || c.queueBytes != multi.Bytes || len(c.Queue) > 0 && !multi.Open:
+	case len(c.Queue) != multi.Commands || c.queueBytes != multi.Bytes || (len(c.Queue) > 0 && !multi.Open):
 		return fmt.Errorf("core: client %d has queued %d commands of %d bytes, its session %+v", c.ID, len(c.Queue), c.queueBytes, *multi)
 	case c.Held&HeldByProposal != 0 && len(c.Changes)+c.RepliesOwed == 0:
 		return fmt.Errorf("core: client %d waits for a proposal but has none", c.ID)

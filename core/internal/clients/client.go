@@ -32,6 +32,7 @@ type Client struct {
 	Closing bool
 	transaction
 	proposals
+	move
 }
 
 // proposals holds a client's configuration changes whose outcome is still open.

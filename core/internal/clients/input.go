@@ -5,6 +5,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/internal/preempt"
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/step"
 )
 
 // This file buffers client input that cannot be executed yet, within the query buffer limits.
@@ -32,6 +33,7 @@ func (t *Table) ExceedsQueryBuffer(c *Client, pending int) bool {
 func (t *Table) CloseOverrun(c *Client) {
 	t.marks.Hit(marks.QueryBufferOverrun)
 	t.counters.QueryBufferOverruns++
+	t.at.Log(step.LogEvent{Event: step.QueryBufferExceeded, Details: []step.LogField{{Name: "client", Value: c.Session.Address}}})
 	t.Close(c)
 }
 
@@ -44,7 +46,8 @@ func (t *Table) reserve(c *Client, more int) {
 		// The spare room is for pipelined commands that arrive with the end of the argument.
 		room, spare := max(more, needs), min(needs/16, 1<<20)
 		if t.unexecuted+t.reserved+room > t.options.QueryBuffers {
-			room, spare = max(more, min(needs, len(c.Pending)+more)), 0
+			room = max(more, min(needs, len(c.Pending)+more))
+			spare = 0
 		}
 		c.Pending = preempt.Append(make([]byte, 0, len(c.Pending)+room+spare), c.Pending)
 		t.setReserved(c, room)

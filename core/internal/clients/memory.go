@@ -28,7 +28,8 @@ func (t *Table) Evict(maxMemory int64) {
 		for _, c := range t.ByID {
 			if c != nil && !c.Session.NoEvict {
 				if kept := t.memoryOf(c); kept > most {
-					largest, most = c, kept
+					largest = c
+					most = kept
 				}
 			}
 		}
@@ -59,7 +60,8 @@ func (t *Table) unreadBy(c *Client) int {
 func (t *Table) SetBlocked(c *Client, size int) {
 	t.queued += size - c.Session.Waiting
 	c.Session.Waiting = size
-	if c.Held |= HeldByKeys; size == 0 {
+	c.Held |= HeldByKeys
+	if size == 0 {
 		c.Held &^= HeldByKeys
 	}
 }

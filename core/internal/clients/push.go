@@ -6,7 +6,10 @@ import "github.com/ember-cluster/ember/core/session"
 // lines. It also closes clients after the current command, mostly for not reading them.
 
 // BeginStep resets the limit on the pushes of a step.
-func (t *Table) BeginStep() { t.room, t.WaitPosition = t.at.Scale.Of(MaxFanOut), 0 }
+func (t *Table) BeginStep() {
+	t.room = t.at.Scale.Of(MaxFanOut)
+	t.WaitPosition = 0
+}
 
 // PushesFull reports whether further commands must wait for the next step; see MaxFanOut.
 func (t *Table) PushesFull() bool { return t.room <= 0 }

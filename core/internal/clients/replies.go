@@ -39,6 +39,16 @@ func (t *Table) ReleaseTo(c *Client) {
 	}
 }
 
+// CloseOnceAnswered closes a client that has CloseAfterReply set, after its parked replies.
+func (t *Table) CloseOnceAnswered(c *Client) {
+	t.out.Flush()
+	if c.Out.Len() == 0 {
+		t.Close(c)
+	} else {
+		c.Out.End()
+	}
+}
+
 // CloseWaiting closes the clients with a reply that waits for a position for which awaits is true,
 // or for the confirmation of a read.
 func (t *Table) CloseWaiting(awaits func(position uint64) bool) {

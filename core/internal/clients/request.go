@@ -39,7 +39,8 @@ func (p *Request) FindSlot(keys command.KeyRange) {
 	if keys.Count == 0 {
 		return
 	}
-	p.Slot, p.Keys = slots.Of(p.Args[keys.First]), OneSlot
+	p.Slot = slots.Of(p.Args[keys.First])
+	p.Keys = OneSlot
 	for i := 1; i < keys.Count; i++ {
 		if slots.Of(p.Args[keys.At(i)]) != p.Slot {
 			p.Keys = CrossSlot
@@ -83,6 +84,14 @@ func (c *Client) ChangesData(spec *command.Spec) bool {
 		return slices.ContainsFunc(c.Queue, func(q Queued) bool { return isWrite(q.Spec) })
 	}
 	return isWrite(spec)
+}
+
+// QueuesKeylessWrite reports whether EXEC would run a write that names no key, such as FLUSHALL.
+func (c *Client) QueuesKeylessWrite() bool {
+	return slices.ContainsFunc(c.Queue, func(q Queued) bool {
+		keys, _ := q.Spec.KeyPositions(q.Args)
+		return keys.Count == 0 && isWrite(q.Spec)
+	})
 }
 
 // flushSlotSpec is the one command that deletes live keys without the Write flag.
@@ -132,5 +141,5 @@ func CloneArguments(args [][]byte) [][]byte {
 // so it waits for the lease. Once the lease has timed out, a script runs instead, and the node
 // refuses those of its commands that really use data.
 func MayReadData(spec *command.Spec, leaseTimedOut bool) bool {
-	return spec.UsesData() || spec.Flags.Has(command.NoMandatoryKeys) && !leaseTimedOut
+	return spec.UsesData() || (spec.Flags.Has(command.NoMandatoryKeys) && !leaseTimedOut)
 }

@@ -16,7 +16,8 @@ const maxSpareBytes = 4 << 20
 
 // put keeps a buffer. It drops the oldest ones, so that the sizes follow the requests.
 func (s *spareBuffers) put(buffer []byte) {
-	s.buffers, s.bytes = append(s.buffers, buffer[:0]), s.bytes+cap(buffer)
+	s.buffers = append(s.buffers, buffer[:0])
+	s.bytes += cap(buffer)
 	for s.bytes > maxSpareBytes {
 		s.remove(0)
 	}

@@ -3,6 +3,7 @@ package clients
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/ember-cluster/ember/core/acl"
@@ -28,10 +29,10 @@ type Host interface {
 
 // Options configure a table. core.Options and core.Limits document them.
 type Options struct {
-	QueryBuffers int
-	Queued       func(step.ClientID) int
-	Unread       func() int
-	SentinelPort uint16
+	QueryBuffers  int
+	Queued        func(step.ClientID) int
+	Unread        func() int
+	SentinelPorts [2]uint16
 }
 
 // Table owns the connections of a node.
@@ -70,6 +71,8 @@ type Table struct {
 	deferred [][]byte
 	// closing are the clients to close after the current command.
 	closing []*Client
+	// leavers are the clients whose relay is about to stop.
+	leavers []leaver
 	// room is how many more pushes clients may cause in this step.
 	room int
 
@@ -101,10 +104,13 @@ type Opened struct {
 	Remote, Local netip.AddrPort
 	Path          string
 	TLS, Trusted  bool
+	PrimaryPort   bool
+	Relay         uint64
+	Session       string
 }
 
 // Open adds a client.
-func (t *Table) Open(e Opened) {
+func (t *Table) Open(e Opened) *Client {
 	for int(e.Client) >= len(t.ByID) {
 		t.ByID = append(t.ByID, nil)
 	}
@@ -117,7 +123,7 @@ func (t *Table) Open(e Opened) {
 	c := &Client{ID: e.Client, Input: -1}
 	c.Session = session.Session{
 		ID: t.lastSession, Connection: uint32(e.Client), Protocol: 2, CreatedWall: t.at.Wall, UsedWall: t.at.Wall,
-		TLS: e.TLS,
+		TLS: e.TLS, PrimaryPort: e.PrimaryPort, Relay: e.Relay,
 	}
 	if e.Trusted {
 		c.Session.LogIn(nil)
@@ -128,17 +134,20 @@ func (t *Table) Open(e Opened) {
 	c.Out = replies.NewQueue(e.Client, &c.Session)
 	c.Parser.Limits.MaxBulk = t.MaxBulk()
 	if e.Path != "" {
-		c.Session.Address, c.Session.LocalAddress, c.Session.Unix = e.Path+":0", e.Path+":0", true
+		c.Session.Address = e.Path + ":0"
+		c.Session.LocalAddress = e.Path + ":0"
+		c.Session.Unix = true
 	}
 	if e.Remote.IsValid() {
 		c.Session.Address = e.Remote.String()
 	}
 	if e.Local.IsValid() {
 		c.Session.LocalAddress = e.Local.String()
-		c.Session.Sentinel = t.options.SentinelPort != 0 && e.Local.Port() == t.options.SentinelPort
+		c.Session.Sentinel = !e.PrimaryPort && e.Local.Port() != 0 && slices.Contains(t.options.SentinelPorts[:], e.Local.Port())
 	}
 	t.ByID[e.Client] = c
 	t.sessions.Open(&c.Session)
+	return c
 }
 
 // Get returns an open client, or nil, because a driver may read input before it carries out a

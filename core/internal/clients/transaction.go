@@ -63,7 +63,8 @@ func (t *Table) Enqueue(c *Client, p *Request, droppedInput int) {
 	switch {
 	case p.Keys == Keyless:
 	case c.QueueKeys == Keyless:
-		c.QueueSlot, c.QueueKeys = p.Slot, OneSlot
+		c.QueueSlot = p.Slot
+		c.QueueKeys = OneSlot
 	case c.QueueSlot != p.Slot && !t.space.Standalone(): // SWAPDB may have come between
 		c.QueueKeys = CrossSlot
 	}

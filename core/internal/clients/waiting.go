@@ -29,6 +29,7 @@ const (
 	HeldByExport                     // it is receiving an RDB file
 	HeldByValue                      // it would change a value that an export needs
 	HeldByScript                     // a script is suspended
+	HeldByMove                       // it is leaving for the next primary
 )
 
 // Waits reports whether the client's next commands must wait, because it is held or has too much

@@ -1,6 +1,8 @@
 package eviction
 
 import (
+	"strconv"
+
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -33,6 +35,8 @@ type Limiter struct {
 	CatchUps uint64
 	// lowest is the least usage since eviction became pending, or 0.
 	lowest int64
+	// warned is set from a warning about the data until they are well within the limit.
+	warned bool
 	// deletion is the mutation that evict applies. A local variable would be allocated per key.
 	deletion keyspace.Mutation
 
@@ -90,6 +94,29 @@ func (m *Limiter) Exceeded() bool {
 	return m.Limit > 0 && (m.Limit < emptyNode || m.Used() > m.Limit)
 }
 
+// Full reports whether the node exceeds its limit and has nothing left to free or evict.
+func (m *Limiter) Full() bool {
+	if !m.Exceeded() || m.space.Working() {
+		return false
+	}
+	_, _, evictable := m.space.Victim()
+	return !evictable
+}
+
+// WarnIfDataExceed logs that the data exceed the limit. It is for data that no command has checked
+// against it: those that were loaded, and those of a replica.
+func (m *Limiter) WarnIfDataExceed() {
+	switch used := m.space.Memory().Used(); {
+	case m.Limit == 0 || used < m.Limit-m.Limit/8:
+		m.warned = false
+	case used > m.Limit && !m.warned:
+		m.warned = true
+		m.at.Log(step.LogEvent{Event: step.DataExceedMemory, Details: []step.LogField{
+			{Name: "used", Value: strconv.FormatInt(used, 10)}, {Name: "limit", Value: strconv.FormatInt(m.Limit, 10)},
+		}})
+	}
+}
+
 // victimDraws is how often victim draws before it settles for a key of a migration.
 const victimDraws = 64
 
@@ -97,7 +124,8 @@ const victimDraws = 64
 // because evicting one fails the migration.
 func (m *Limiter) victim() (slot slots.Slot, key []byte, found bool) {
 	for range victimDraws {
-		if slot, key, found = m.space.Victim(); !found || !m.migration.Needs(slot, key) {
+		slot, key, found = m.space.Victim()
+		if !found || !m.migration.Needs(slot, key) {
 			break
 		}
 	}
@@ -144,7 +172,7 @@ func (m *Limiter) CaughtUp() bool {
 	if !m.EvictionPending {
 		m.lowest = 0
 	}
-	if !m.Behind || m.EvictionPending && m.Used() > m.lowest {
+	if !m.Behind || (m.EvictionPending && m.Used() > m.lowest) {
 		return false
 	}
 	m.Behind = false

@@ -65,7 +65,7 @@ func (r *Reclaimer) workDeadline(borrowed bool) time.Duration {
 	switch {
 	case r.space.WorkIsUrgent(r.at.Wall):
 		return r.at.Now
-	case r.space.Working() || r.space.Fragmented() && !borrowed:
+	case r.space.Working() || (r.space.Fragmented() && !borrowed):
 		return r.pace.Due(r.counters.Commands)
 	}
 	return step.Never

@@ -67,7 +67,8 @@ const exportPiece = 64 << 10
 func (l *List) Begin(ctx *command.Context, wanted slots.Set, origin *rdb.Origin) {
 	c := l.clients.Current
 	if c.Session.Sync.WithoutKeys {
-		wanted, origin = slots.Set{}, nil
+		wanted = slots.Set{}
+		origin = nil
 	}
 	var random [20]byte
 	l.random.Fill(random[:])
@@ -108,7 +109,8 @@ func (l *List) continueExport(e *export) (ended bool) {
 	if e.snapshot.Awaited() {
 		e.snapshot.Work(l.at.Scale.Of(exportPiece))
 	}
-	if l.out.Flush(); c.Out.Draining() || l.out.Waits(&c.Out, c.Out.Until) {
+	l.out.Flush()
+	if c.Out.Draining() || l.out.Waits(&c.Out, c.Out.Until) {
 		return false
 	}
 	piece := e.snapshot.Next(nil, l.at.Scale.Of(exportPiece))
@@ -129,7 +131,11 @@ func (l *List) Urgent() bool {
 // Hold holds a client whose next command would change a large value that an export has yet
 // to write. A command inside MULTI waits at EXEC.
 func (l *List) Hold(c *clients.Client, p *clients.Request) bool {
-	if len(l.list) == 0 || p.Err != nil || !c.MayWrite(p.Spec) || !l.clients.Admitted(c) || c.Session.Transaction.Open && p.Spec != execSpec {
+	if len(l.list) == 0 || p.Err != nil {
+		return false
+	}
+	queued := c.Session.Transaction.Open && p.Spec != execSpec
+	if queued || !c.MayWrite(p.Spec) || !l.clients.Admitted(c) {
 		return false
 	}
 	needed := false

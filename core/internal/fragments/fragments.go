@@ -107,7 +107,8 @@ func (f *List) change(kind keyspace.MutationKind, value []byte) {
 
 // Forget deletes the list.
 func (f *List) Forget() {
-	if f.last = nil; f.isListed() {
+	f.last = nil
+	if f.isListed() {
 		f.change(keyspace.Delete, nil)
 	}
 }

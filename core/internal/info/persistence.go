@@ -11,6 +11,7 @@ import (
 // infoPersistence returns INFO persistence. A save is any moment at which all data were on disk.
 func (r *Reporter) infoPersistence() []command.Field {
 	rewrite, saves := r.parts.Store.Rewriter.Progress(), r.parts.Saves.Progress()
+	logFailed := r.cluster.LogFailure() != nil || r.parts.Store.Log().Failure() != ""
 	fields := []command.Field{
 		oneIf("loading", r.parts.Store.Status.Loading),
 		number("current_save_keys_processed", uint64(rewrite.Processed)),
@@ -29,7 +30,7 @@ func (r *Reporter) infoPersistence() []command.Field {
 		seconds("aof_last_rewrite_time_sec", rewrite.Took, rewrite.Count > 0),
 		seconds("aof_current_rewrite_time_sec", r.at.Now-rewrite.Began, rewrite.Running),
 		number("aof_rewrites", rewrite.Count),
-		status("aof_last_write_status", r.cluster.LogFailure() != nil || r.parts.Store.Log().Failure() != ""),
+		status("aof_last_write_status", logFailed || r.parts.Store.Status.ReserveReached),
 	}
 	if r.parts.Store.Status.Loading {
 		fields = append(fields, r.infoLoading()...)

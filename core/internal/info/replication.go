@@ -7,6 +7,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/topology"
 )
 
 // infoReplication returns INFO replication.
@@ -32,7 +33,7 @@ func (r *Reporter) infoReplication() []command.Field {
 				state = "online"
 			}
 			fields = append(fields, command.Field{Name: "slave" + strconv.Itoa(i), Value: fmt.Sprintf("ip=%s,port=%d,state=%s,offset=%d,lag=%d",
-				replica.Node.Host, replica.Node.ClientPort, state, replica.Offset, replica.Silence/time.Second)})
+				replica.Node.Host, r.portOf(&replica.Node), state, replica.Offset, replica.Silence/time.Second)})
 		}
 		return fields
 	}
@@ -45,7 +46,8 @@ func (r *Reporter) infoReplication() []command.Field {
 		syncing = 1
 	}
 	fields = append(fields,
-		command.Field{Name: "master_host", Value: primary.Host}, number("master_port", uint64(primary.ClientPort)), command.Field{Name: "master_link_status", Value: link},
+		command.Field{Name: "master_host", Value: primary.Host}, number("master_port", uint64(r.portOf(&primary))),
+		command.Field{Name: "master_link_status", Value: link},
 		number("master_sync_in_progress", syncing), number("slave_read_repl_offset", status.Offset), number("slave_repl_offset", status.Offset),
 		number("slave_priority", uint64(r.settings.ReplicaPriority)), number("slave_read_only", 1), number("replica_announced", 1))
 	machine := r.parts.Store.Replication()
@@ -57,6 +59,14 @@ func (r *Reporter) infoReplication() []command.Field {
 		fields = append(fields, seconds("master_link_down_since_seconds", machine.Silence(), true))
 	}
 	return append(fields, oneIf("ember_in_sync", machine.InSync()), number("ember_replica_lag", machine.KnownEnd()-status.Offset))
+}
+
+// portOf returns a node's port of the same kind as the asking client's connection, if it has one.
+func (r *Reporter) portOf(node *topology.Node) uint16 {
+	if c := r.parts.Clients.Current; c != nil && c.PortFor(node) != 0 {
+		return c.PortFor(node)
+	}
+	return node.ClientPort
 }
 
 // infoBacklog describes the entries that the node keeps in memory. Offsets count changes, and sizes

@@ -110,7 +110,8 @@ func (r *Reporter) Describe(s *session.Session) command.Buffers {
 	}
 	if c.Input >= 0 { // its input is being executed
 		in := &r.parts.Batch.Inputs[c.Input]
-		b.Input, b.InputRoom = len(in.Buf)-in.Executed, cap(c.Pending)
+		b.Input = len(in.Buf) - in.Executed
+		b.InputRoom = cap(c.Pending)
 	}
 	if c == r.parts.Clients.Current {
 		for _, arg := range r.context.Args {

@@ -84,6 +84,7 @@ func (r *Reporter) infoCluster() []command.Field {
 	}
 	return append([]command.Field{
 		{Name: "cluster_enabled", Value: enabled},
+		{Name: "cluster_id", Value: r.cluster.State().Cluster.String()},
 		number("cluster_config_generation", r.cluster.State().Generation),
 		number("cluster_config_version", r.cluster.State().Version),
 		number("cluster_voters", uint64(r.countVoters())),
@@ -116,7 +117,8 @@ func (r *Reporter) infoClients() []command.Field {
 	input, output := 0, 0
 	for s := range r.sessions.All() {
 		buffers := r.Describe(s)
-		input, output = max(input, buffers.Input+buffers.InputRoom), max(output, buffers.Output, s.LargestSent)
+		input = max(input, buffers.Input+buffers.InputRoom)
+		output = max(output, buffers.Output, s.LargestSent)
 	}
 	return []command.Field{
 		number("connected_clients", uint64(r.parts.Clients.Len())),
@@ -147,7 +149,10 @@ func (r *Reporter) Memory() command.MemoryReport {
 		report.Resident = int64(read())
 	}
 	scripts, bytes, lua := r.parts.Scripts.Memory()
-	report.Scripts, report.ScriptBytes, report.LuaBytes = int64(scripts), int64(bytes), int64(lua)
+	report.Scripts = int64(scripts)
+	report.ScriptBytes = int64(bytes)
+	report.LuaBytes = int64(lua)
+	report.Functions = r.parts.Scripts.FunctionMemory()
 	return report
 }
 
@@ -186,6 +191,8 @@ func (r *Reporter) infoStats() []command.Field {
 		number("acl_access_denied_channel", r.context.Users.Denials(acl.DeniedChannel)),
 		number("client_query_buffer_limit_disconnections", c.QueryBufferOverruns-since.QueryBufferOverruns),
 		number("client_output_buffer_limit_disconnections", c.OutputOverruns-since.OutputOverruns),
+		number("expired_keys_active", c.ExpiredKeys-since.ExpiredKeys),
+		number("expired_subkeys_active", c.ExpiredFields-since.ExpiredFields),
 		number("client_protocol_errors", c.ProtocolErrors-since.ProtocolErrors),
 		number("cluster_redirections", c.Redirects-since.Redirects),
 		number("cluster_bus_dropped", c.Bus.Dropped()-since.Bus.Dropped()),

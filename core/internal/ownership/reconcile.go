@@ -43,13 +43,15 @@ func Reconcile(state *topology.State, h *Holdings) (plan Plan) {
 		for r, label := range h.Labels.In(placed) {
 			for part, hasKeys := range splitByKeys(r, &h.Occupied, state.Generation > 1) {
 				next, action := decide(label, hasKeys, &want)
+				current := label
 				if h.Foreign {
 					next, action = decideForeign(label, hasKeys, &want)
+					current = keyspace.Label{} // the plan resets all labels first
 					plan.Pending.AddRange(part)
 				}
 				// Earlier releases cannot read labels. All epochs are zero while they may be
 				// members.
-				if state.Labeled() && (h.Foreign && next != keyspace.Label{} || !h.Foreign && next != label) {
+				if state.Labeled() && next != current {
 					plan.Labels.Set(part, next)
 					plan.Pending.AddRange(part)
 				}
@@ -103,7 +105,8 @@ func listingOf(state *topology.State, p *topology.Placement, shard topology.Shar
 	}
 	want.required = want.home || p.Incoming.Shard == shard
 	if p.Incoming.Shard == shard {
-		if want.label.Epoch = p.Incoming.Epoch; p.Staged {
+		want.label.Epoch = p.Incoming.Epoch
+		if p.Staged {
 			want.label.State = keyspace.Staged
 		}
 	}
@@ -164,8 +167,10 @@ func splitByKeys(r slots.Range, occupied *slots.Set, needed bool) iter.Seq2[slot
 	return func(yield func(slots.Range, bool) bool) {
 		for part := (slots.Range{First: r.First}); part.First <= r.Last; part.First = part.Last + 1 {
 			hasKeys := true
-			if part.Last = r.Last; needed {
-				hasKeys, part.Last = occupied.Contains(part.First), part.First
+			part.Last = r.Last
+			if needed {
+				hasKeys = occupied.Contains(part.First)
+				part.Last = part.First
 				for part.Last < r.Last && occupied.Contains(part.Last+1) == hasKeys {
 					part.Last++
 				}
@@ -179,5 +184,8 @@ func splitByKeys(r slots.Range, occupied *slots.Set, needed bool) iter.Seq2[slot
 
 // HasHomeCopy reports whether a label is that of the copy that a slot's owner serves.
 func HasHomeCopy(state *topology.State, slot slots.Slot, label keyspace.Label) bool {
-	return !state.Labeled() || label == keyspace.Label{Epoch: state.Placement(slot).Home.Epoch, Recoveries: state.Generation - 1}
+	if !state.Labeled() {
+		return true
+	}
+	return label == keyspace.Label{Epoch: state.Placement(slot).Home.Epoch, Recoveries: state.Generation - 1}
 }

@@ -26,7 +26,8 @@ func NextRecord(record *shard.Ownership, state *topology.State, own topology.Sha
 		}
 		changed = !openedSince(record, state, own).Empty()
 	}
-	return next, changed || next.Cluster != record.Cluster || next.Owned != record.Owned || next.Imported != record.Imported || next.Staged != record.Staged
+	sameSlots := next.Owned == record.Owned && next.Imported == record.Imported && next.Staged == record.Staged
+	return next, changed || next.Cluster != record.Cluster || !sameSlots
 }
 
 // StaleByRecord returns the slots whose keys Reconcile would keep although the record proves them

@@ -26,8 +26,6 @@ import (
 // labels could tell a second copy of a slot from the first. So that level also waits until no slot
 // is migrating, and a node that is asked to begin a migration makes an attempt of its own.
 type Upgrade struct {
-	// running counts the attempts in progress.
-	running int
 	// nextAt is the earliest time for the leader's next attempt.
 	nextAt time.Duration
 	// blocker is the member that last failed to confirm. It is asked first, so that a long upgrade
@@ -43,7 +41,8 @@ type Upgrade struct {
 	cluster  *membership.Node
 }
 
-// retryInterval is the time between two attempts of the leader.
+// retryInterval is the time between two attempts of the leader. It does not wait for the end of an
+// attempt, because a lost probe takes much longer to time out.
 const retryInterval = time.Second
 
 // probe returns the question that asks a member to confirm a level. An earlier release closes the
@@ -72,7 +71,7 @@ func NewUpgrade(e *env.Env, ready func() error) Upgrade {
 func (u *Upgrade) Deadline() time.Duration {
 	c := u.cluster
 	complete := c.State().Format() == topology.NewestFormat()
-	if complete || u.running > 0 || u.settings.HoldUpgrade || c.Consensus().Leader() != c.ID() || !c.BootDurable() {
+	if complete || u.settings.HoldUpgrade || c.Consensus().Leader() != c.ID() || !c.BootDurable() {
 		return step.Never
 	}
 	return u.nextAt
@@ -108,12 +107,15 @@ func (u *Upgrade) Require(done func(error)) {
 
 // attempt tries to raise the level by one, and calls done with the obstacle, or "" if it succeeded.
 func (u *Upgrade) attempt(done func(obstacle string)) {
-	u.running++
+	u.nextAt = u.at.Now + retryInterval
+	level := u.cluster.State().Format() + 1
 	finish := func(obstacle string) {
-		u.running, u.nextAt = u.running-1, u.at.Now+retryInterval
+		if u.cluster.State().Format() >= level { // perhaps by a later attempt
+			obstacle = ""
+		}
+		u.nextAt = u.at.Now + retryInterval
 		done(obstacle)
 	}
-	level := u.cluster.State().Format() + 1
 	var first []wire.NodeID
 	if _, member := u.cluster.State().Node(u.blocker); member {
 		first = append(first, u.blocker)
@@ -151,10 +153,12 @@ func (u *Upgrade) ask(members []wire.NodeID, level topology.Format, refused func
 		switch {
 		case missing == 0:
 		case err != errConfirmed:
-			missing, u.blocker = 0, id
+			missing = 0
+			u.blocker = id
 			refused(fmt.Sprintf("node %v %s", id, describe(err)))
 		default:
-			if missing--; missing == 0 {
+			missing--
+			if missing == 0 {
 				confirmed()
 			}
 		}

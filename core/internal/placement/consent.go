@@ -28,11 +28,14 @@ func (m *Manager) Objection(change topology.Command) error {
 	var leaver topology.NodeID
 	switch c := batch.Commands[len(batch.Commands)-1].(type) {
 	case topology.AddMember:
-		leaver, failed = c.Node, failed && c.Node == m.cluster.ID()
+		failed = failed && c.Node == m.cluster.ID()
+		leaver = c.Node
 	case topology.Detach:
-		leaver, failed = c.Node, false
+		leaver = c.Node
+		failed = false
 	case topology.Forget:
-		leaver, failed = c.Node, false
+		leaver = c.Node
+		failed = false
 	case topology.BeginMigration:
 		if !m.store.Copies.Orphans().Empty() || !m.store.Copies.Missing().Empty() {
 			return errNeedsRepair
@@ -59,7 +62,8 @@ func (m *Manager) objectionTo(leaver topology.NodeID) error {
 	// A primary that has restarted may be waiting for that very node's log.
 	case status.LacksKeys() || status.LeaseLost || !m.cluster.BootRegistered():
 		return errNotServing
-	case slices.Contains(own.InSync, leaver) && int64(len(own.InSync)) <= max(m.settings.MinInSync, m.settings.MinReplicas+1):
+	case slices.Contains(own.InSync, leaver) &&
+		int64(len(own.InSync)) <= max(m.settings.MinInSync, m.settings.MinReplicas+1):
 		return errBelowMin
 	}
 	return nil

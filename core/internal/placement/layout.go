@@ -47,6 +47,9 @@ type node struct {
 	// successor has taken the place of this node, and this node that of predecessor. Either may be
 	// nil.
 	successor, predecessor *node
+	// heirOf are the members that are not up, and whose successor this node is or will be once they
+	// are flagged as failed.
+	heirOf []*node
 }
 
 type shard struct {
@@ -69,7 +72,8 @@ func newLayout(state *topology.State, conditions func(topology.NodeID) Condition
 	}
 	for r, p := range state.Placements() {
 		if home := l.shard(p.Home.Shard); home != nil {
-			home.active, home.slots = true, home.slots+r.Len()
+			home.slots += r.Len()
+			home.active = true
 		}
 		if target := l.shard(p.Incoming.Shard); target != nil {
 			target.active = true
@@ -78,7 +82,11 @@ func newLayout(state *topology.State, conditions func(topology.NodeID) Condition
 	for i := range state.Nodes() {
 		n := &node{Node: &state.Nodes()[i]}
 		c := conditions(n.ID)
-		n.domain, n.shard, n.up, n.lost, n.pinned = n.Domain(), l.shard(n.Shard), c.Health == topology.Alive && !c.Lost, c.Lost, c.Pinned
+		n.domain = n.Domain()
+		n.shard = l.shard(n.Shard)
+		n.up = c.Health == topology.Alive && !c.Lost
+		n.lost = c.Lost
+		n.pinned = c.Pinned
 		n.synced = n.up && slices.Contains(n.shard.InSync, n.ID)
 		l.nodes = append(l.nodes, n)
 	}
@@ -88,7 +96,8 @@ func newLayout(state *topology.State, conditions func(topology.NodeID) Condition
 		if n.up {
 			live[n.domain] = true
 		} else if id, replaced := state.Successor(n.ID, health); replaced {
-			n.lost, n.successor = true, l.node(id)
+			n.successor = l.node(id)
+			n.lost = true
 			n.successor.predecessor = n
 		}
 		if n.ID == n.shard.Primary {
@@ -99,8 +108,28 @@ func newLayout(state *topology.State, conditions func(topology.NodeID) Condition
 		}
 	}
 	l.domains = len(live)
+	l.findHeirs()
 	l.classify()
 	return l
+}
+
+// findHeirs sets heirOf.
+func (l *layout) findHeirs() {
+	for _, old := range l.nodes {
+		if old.up {
+			continue
+		}
+		onceFailed := func(id topology.NodeID) topology.Health {
+			if id == old.ID {
+				return topology.Failed
+			}
+			return l.conditions(id).Health
+		}
+		if id, ok := l.state.Successor(old.ID, onceFailed); ok {
+			heir := l.node(id)
+			heir.heirOf = append(heir.heirOf, old)
+		}
+	}
 }
 
 // classify finds the active and the forming shards, and the spares.
@@ -132,7 +161,8 @@ func (l *layout) kept() []*shard { return slices.Concat(l.active, l.forming) }
 
 // shard returns the shard with an ID, or nil.
 func (l *layout) shard(id topology.ShardID) *shard {
-	if i, ok := slices.BinarySearchFunc(l.shards, id, func(s *shard, id topology.ShardID) int { return s.ID.Compare(id) }); ok {
+	if i, ok := slices.BinarySearchFunc(l.shards, id,
+		func(s *shard, id topology.ShardID) int { return s.ID.Compare(id) }); ok {
 		return l.shards[i]
 	}
 	return nil

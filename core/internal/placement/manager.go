@@ -49,7 +49,7 @@ type Manager struct {
 
 const (
 	// logDelay is the time from a change until its warnings are logged, so that those of a short
-	// transition never are.
+	// transition rarely are. Further changes do not extend it.
 	logDelay = 5 * time.Second
 	// retryInterval is the time between two attempts at a change that has failed or has to wait.
 	retryInterval = time.Second
@@ -57,7 +57,10 @@ const (
 
 // New returns a node's Manager.
 func New(e *env.Env, store *store.Store, options Options) Manager {
-	return Manager{logAt: step.Never, options: options, at: e.At, settings: e.Settings, space: e.Space, cluster: e.Cluster, store: store}
+	return Manager{
+		logAt: step.Never, options: options, at: e.At, settings: e.Settings, space: e.Space, cluster: e.Cluster,
+		store: store,
+	}
 }
 
 // OnHealthChanged is called when a member's health may have changed.
@@ -79,8 +82,11 @@ func (m *Manager) Advance() {
 	if state := m.cluster.State(); state != m.seen || m.healthChanged {
 		if m.seen != nil && m.seen.Cluster != state.Cluster {
 			m.readiness = readiness{joined: true, joinedAt: m.at.Now}
+		} else if m.seen != nil {
+			m.recordVoters(m.seen.Voters(), state.Voters())
 		}
-		m.seen, m.healthChanged = state, false
+		m.seen = state
+		m.healthChanged = false
 		m.onChanged()
 	}
 	if m.logAt <= m.at.Now {
@@ -106,7 +112,8 @@ func (m *Manager) onChanged() {
 // recordHealth updates downSince, which only self-repair needs.
 func (m *Manager) recordHealth() {
 	before := m.downSince
-	if m.downSince = nil; !m.repair.enabled {
+	m.downSince = nil
+	if !m.repair.enabled {
 		return
 	}
 	m.downSince = map[topology.NodeID]time.Duration{}
@@ -156,13 +163,16 @@ func (m *Manager) logWarnings() {
 	warnings := m.warnings(m.layout())
 	for _, text := range warnings {
 		if !slices.Contains(m.logged, text) {
-			m.at.Log(step.LogEvent{Event: step.PlacementWarning, Details: []step.LogField{{Name: "warning", Value: text}}})
+			m.at.Log(step.LogEvent{
+				Event: step.PlacementWarning, Details: []step.LogField{{Name: "warning", Value: text}},
+			})
 		}
 	}
 	if len(warnings) == 0 && len(m.logged) > 0 {
 		m.at.Log(step.LogEvent{Event: step.PlacementCleared})
 	}
-	m.logAt, m.logged = step.Never, warnings
+	m.logAt = step.Never
+	m.logged = warnings
 }
 
 // Info returns the fields for INFO cluster.
@@ -200,7 +210,9 @@ func (m *Manager) registerDeadline() time.Duration {
 func (m *Manager) register() {
 	done := func(topology.Result, error) { m.registerAt = m.at.Now + retryInterval }
 	m.registerAt = step.Never
-	if err := m.cluster.ProposeOwn(topology.SetExcluded{Node: m.cluster.ID(), Excluded: !m.settings.Voter}, done); err != nil {
+	if err := m.cluster.ProposeOwn(topology.SetExcluded{
+		Node: m.cluster.ID(), Excluded: !m.settings.Voter,
+	}, done); err != nil {
 		done(topology.Result{}, err)
 	}
 }

@@ -60,7 +60,8 @@ func change(command topology.Command, subject *node, text string, shards ...*sha
 // freshID returns an ID for a shard or a migration. It is unique, because only one change is
 // committed for each version.
 func (l *layout) freshID() [20]byte {
-	return sha1.Sum(wire.AppendUint64(wire.AppendUint64(slices.Clone(l.state.Cluster[:]), l.state.Generation), l.state.Version))
+	return sha1.Sum(wire.AppendUint64(wire.AppendUint64(slices.Clone(l.state.Cluster[:]), l.state.Generation),
+		l.state.Version))
 }
 
 // forget removes a node that has a successor. A failed node without one is never forgotten, because
@@ -88,5 +89,8 @@ func (l *layout) dispensable(n *node) bool {
 	// With too few nodes the shard is never complete. A successor that has never restarted has had
 	// no other address, so it is a new node, and the shard has all that it can get.
 	copies, heir := len(s.copies()), n.successor
-	return copies >= l.policy.Members || copies >= 2 && heir.shard == s && heir.synced && heir.Boot == 1
+	if copies >= l.policy.Members {
+		return true
+	}
+	return copies >= 2 && heir.shard == s && heir.synced && heir.Boot == 1
 }

@@ -18,12 +18,29 @@ type readiness struct {
 	// be the replacement of a member whose failure nobody has noticed yet.
 	joined   bool
 	joinedAt time.Duration
+	// votersSettleAt is when raft should have removed the dead voter that this node has waited for.
+	votersSettleAt time.Duration
 	// spare is set once the cluster has had no use for this empty node.
 	spare bool
 }
 
 // detectionTimeouts is the number of node timeouts within which a failure becomes known.
 const detectionTimeouts = 4
+
+// voterChangeTime allows for the few commits in which raft follows a choice of voters, and for the
+// new voters to learn of it. From then on, one that still has to catch up is not ready itself.
+const voterChangeTime = time.Second
+
+// recordVoters is called with each new configuration. A node that gets a vote sees when raft has
+// finished the change, and any other must allow some time for that.
+func (m *Manager) recordVoters(before, after []topology.NodeID) {
+	self := m.cluster.ID()
+	droppedDead := func(id topology.NodeID) bool { return !slices.Contains(after, id) && !m.cluster.HasHeard(id) }
+	getsVote := !slices.Contains(before, self) && slices.Contains(after, self)
+	if m.readiness.joined && !getsVote && slices.ContainsFunc(before, droppedDead) {
+		m.readiness.votersSettleAt = m.at.Now + voterChangeTime
+	}
+}
 
 // unconfirmed reports whether a member counts as alive although it may have died before this node
 // joined. In a large cluster the node would need very long to hear from every member, so it stops
@@ -58,13 +75,18 @@ func (m *Manager) WhyNotReady() string {
 func (m *Manager) whyVotersNotReady(l *layout, self *node) string {
 	voters := l.state.Voters()
 	votes := slices.Contains(voters, self.ID)
-	choice := l.chooseVoters(func(id topology.NodeID) bool { return !m.cluster.HasHeard(id) && !slices.Contains(voters, id) })
+	choice := l.chooseVoters(func(id topology.NodeID) bool {
+		return !m.cluster.HasHeard(id) && !slices.Contains(voters, id)
+	})
+	yieldsToSelf := func(id topology.NodeID) bool {
+		return l.node(id).successor == self && !slices.Contains(choice, id)
+	}
 	switch {
-	case slices.ContainsFunc(voters, func(id topology.NodeID) bool { return l.node(id).successor == self }):
+	case slices.ContainsFunc(voters, yieldsToSelf):
 		return "the node's predecessor, which had the same name, is still a voter"
 	case slices.ContainsFunc(voters, m.unconfirmed):
 		return "the node is new, and has not heard from every voter yet"
-	case m.readiness.joined && m.replacesDeadVoter(l):
+	case m.readiness.joined && m.replacesDeadVoter(l), m.at.Now < m.readiness.votersSettleAt:
 		return "the node is new, and a voter that is down has not been replaced yet"
 	case !votes && slices.Contains(choice, self.ID) && l.safer(choice):
 		return "the cluster needs the node as a voter, and has not chosen it yet"

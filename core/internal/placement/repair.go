@@ -61,12 +61,16 @@ func (m *Manager) advanceRepair() {
 	l := m.layout()
 	r.planAt = m.at.Now + retryInterval
 	waiting := func(n *node) bool {
-		return n.pinned || !n.synced && n.up || !n.up && !n.lost || slices.Contains(r.sick, n.ID)
+		syncing := n.up && !n.synced
+		mayReturn := !n.up && !n.lost
+		return n.pinned || syncing || mayReturn || slices.Contains(r.sick, n.ID)
 	}
 	if change := l.next(); change != nil {
 		m.begin(l.state, change)
 	} else if !slices.ContainsFunc(l.nodes, waiting) && r.migration == nil {
-		r.planAt, r.pins = step.Never, nil // time alone changes nothing
+		// No timeout can make a change due, so wait for a new configuration or change of health.
+		r.planAt = step.Never
+		r.pins = nil
 	}
 }
 
@@ -78,7 +82,9 @@ func (m *Manager) begin(state *topology.State, change *Change) {
 		if err != nil || !result.Changed {
 			return
 		}
-		m.at.Log(step.LogEvent{Event: step.RepairCommitted, Details: []step.LogField{{Name: "change", Value: change.Text}}})
+		m.at.Log(step.LogEvent{
+			Event: step.RepairCommitted, Details: []step.LogField{{Name: "change", Value: change.Text}},
+		})
 		if _, migrates := change.Command.(topology.BeginMigration); migrates {
 			r.migration = change
 		}
@@ -90,10 +96,12 @@ func (m *Manager) begin(state *topology.State, change *Change) {
 			if own, _ := state.ShardOf(change.Subject); own.Primary == id {
 				id = change.Subject
 			}
-			objected, r.planAt = true, m.at.Now
+			objected = true
+			r.planAt = m.at.Now
 			m.pin(id, change, strings.TrimPrefix(objection.Error(), "ERR "))
 		}
-		if missing--; missing > 0 {
+		missing--
+		if missing > 0 {
 			return
 		}
 		if objected || m.cluster.State() != state || m.cluster.Propose(guarded, done) != nil {
@@ -127,9 +135,12 @@ func (m *Manager) pin(id topology.NodeID, change *Change, reason string) {
 	p := r.pins[id]
 	if p.length > 0 && p.reason != reason {
 		p.reason = reason
-		m.at.Log(step.LogEvent{Event: step.RepairRefused, Node: id, Details: []step.LogField{{Name: "change", Value: change.Text}, {Name: "reason", Value: reason}}})
+		m.at.Log(step.LogEvent{
+			Event: step.RepairRefused, Node: id,
+			Details: []step.LogField{{Name: "change", Value: change.Text}, {Name: "reason", Value: reason}},
+		})
 	}
-	// The limit follows the replacement delay, so that a cluster that is tuned to react fast does.
+	// A cluster with a short replacement delay is meant to react fast, so its pins stay short too.
 	p.length = min(max(2*p.length, shortestPin), longestPin, 5*m.settings.ReplacementDelay)
 	p.until = m.at.Now + p.length
 	r.pins[id] = p
@@ -146,7 +157,8 @@ func (m *Manager) checkMigration() {
 	if _, running := state.MigrationNamed(move.Name); running {
 		return
 	}
-	if m.repair.migration = nil; !move.Slots.Overlaps(state.SlotsOf(move.Target)) {
+	m.repair.migration = nil
+	if !move.Slots.Overlaps(state.SlotsOf(move.Target)) {
 		m.pin(change.Subject, change, "the migration has failed or was cancelled; see CLUSTER GETSLOTMIGRATIONS at the source")
 	}
 }

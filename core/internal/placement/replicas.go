@@ -35,15 +35,19 @@ func (l *layout) fillShard(s *shard) *Change {
 	urgent := s.active && l.short(s) // any copy now is better than the best one later
 	var free []*node
 	for _, n := range l.nodes {
-		if n.shard != s && l.available(n, s) && (!urgent || mayLeaveNow(n)) {
+		if n.shard == s || !l.available(n, s) {
+			continue
+		}
+		if !urgent || (mayLeaveNow(n) && !neededAtHome(n, s)) {
 			free = append(free, n)
 		}
 	}
 	n := best(free, func(n *node) []int {
 		return []int{
 			rank(!covers(s.members, n.domain)), rank(mayLeaveNow(n)),
-			rank(n.predecessor != nil && n.predecessor.shard == s), rank(n.predecessor == nil), rank(len(n.shard.Members) == 1),
-			rank(!slices.ContainsFunc(s.members, func(m *node) bool { return m.Host == n.Host })),
+			rank(n.predecessor != nil && n.predecessor.shard == s), rank(n.predecessor == nil),
+			rank(len(n.shard.Members) == 1), rank(!slices.ContainsFunc(s.members,
+				func(m *node) bool { return m.Host == n.Host })),
 			// Leave spares in as many domains as possible, and in those that have few primaries.
 			-l.sparesIn[n.domain], -l.primariesIn[n.domain],
 		}
@@ -65,6 +69,27 @@ func (l *layout) fillShard(s *shard) *Change {
 		return nil
 	}
 	return replicate(n, s)
+}
+
+// neededAtHome reports whether a node is about to succeed a member of another shard, which needs it
+// at least as much as s does.
+//
+// Nodes that return together join, and their predecessors are flagged, in any order. If they took
+// each other's places, a shard could end up in one domain, and without a spare it would stay there.
+func neededAtHome(n *node, s *shard) (needed bool) {
+	for _, old := range n.heirOf {
+		home := old.shard
+		if home == s {
+			return false // or two shards in which it has predecessors would wait for each other
+		}
+		remaining := len(home.members)
+		if !old.lost {
+			remaining--
+		}
+		fillable := home != n.shard && home.active && home.primary.up
+		needed = needed || (fillable && remaining <= len(s.members))
+	}
+	return needed
 }
 
 // available reports whether a node could become a replica of another shard.
@@ -129,7 +154,7 @@ func (l *layout) release() *Change {
 			if n.up && s.stable() && l.surplus(s.members, n) {
 				unneeded = append(unneeded, n)
 			}
-		case l.policy.Shards > 0 && (n.up || n.lost && s.primary.up): // the shard is dissolved
+		case l.policy.Shards > 0 && (n.up || (n.lost && s.primary.up)): // the shard is dissolved
 			unneeded = append(unneeded, n)
 		}
 	}
@@ -138,5 +163,6 @@ func (l *layout) release() *Change {
 		return nil
 	}
 	detach := topology.Detach{Node: n.ID, Epoch: n.shard.Epoch, NewShard: l.freshID()}
-	return change(detach, n, fmt.Sprintf("%v becomes a spare, because the shard of %v does not need it", n, n.shard.primary), n.shard)
+	return change(detach, n, fmt.Sprintf("%v becomes a spare, because the shard of %v does not need it",
+		n, n.shard.primary), n.shard)
 }

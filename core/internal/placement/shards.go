@@ -13,7 +13,8 @@ import (
 // shard and no existing shard is waiting for one.
 func (l *layout) form() *Change {
 	waits := func(s *shard) bool { return (s.primary.up || s.forming) && l.short(s) }
-	if kept := l.kept(); l.policy.Members == 1 || len(kept) >= l.policy.Shards || len(l.spares) < l.policy.Members || slices.ContainsFunc(kept, waits) {
+	if kept := l.kept(); l.policy.Members == 1 || len(kept) >= l.policy.Shards || len(l.spares) < l.policy.Members ||
+		slices.ContainsFunc(kept, waits) {
 		return nil
 	}
 	return l.fillShard(l.takePrimary())
@@ -43,7 +44,8 @@ const tolerance = 2
 // restarting or syncing.
 func (l *layout) balance() *Change {
 	unstable := func(s *shard) bool { return !s.stable() }
-	if l.policy.Shards == 0 || l.state.Migrating() || l.state.AssignedSlots() < slots.Count || slices.ContainsFunc(l.kept(), unstable) {
+	if l.policy.Shards == 0 || l.state.Migrating() || l.state.AssignedSlots() < slots.Count ||
+		slices.ContainsFunc(l.kept(), unstable) {
 		return nil
 	}
 	targets := slices.Concat(l.active, slices.DeleteFunc(slices.Clone(l.forming), l.short))
@@ -61,7 +63,8 @@ func (l *layout) balance() *Change {
 	least, most := slots.Count/len(targets), (slots.Count+len(targets)-1)/len(targets)
 	excess := source.slots - least
 	if dissolves {
-		source, excess = last, last.slots
+		source = last
+		excess = last.slots
 	} else if source.slots-target.slots <= max(1, least*tolerance/100) {
 		return nil
 	}
@@ -72,9 +75,11 @@ func (l *layout) balance() *Change {
 	}
 	move := topology.BeginMigration{
 		Name: l.freshID(), Attempt: 1, Source: source.ID, SourceEpoch: source.Epoch, SourceBoot: source.primary.Boot,
-		Target: target.ID, TargetEpoch: target.Epoch, Slots: highest(l.state.SlotsOf(source.ID), min(excess, most-target.slots)),
+		Target: target.ID, TargetEpoch: target.Epoch,
+		Slots: highest(l.state.SlotsOf(source.ID), min(excess, most-target.slots)),
 	}
-	return change(move, target.primary, fmt.Sprintf("%d slots migrate from %v to %v", move.Slots.Len(), source.primary, target.primary), source)
+	return change(move, target.primary, fmt.Sprintf("%d slots migrate from %v to %v",
+		move.Slots.Len(), source.primary, target.primary), source)
 }
 
 // highest returns the count highest slots of a set.

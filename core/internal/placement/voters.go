@@ -27,7 +27,8 @@ func (l *layout) tolerates(voters []topology.NodeID) tolerated {
 		host := n.Zone + " " + n.Host // nodes on one host may claim different zones
 		onHost[host]++
 		inDomain[n.domain]++
-		mostOnHost, mostInDomain = max(mostOnHost, onHost[host]), max(mostInDomain, inDomain[n.domain])
+		mostOnHost = max(mostOnHost, onHost[host])
+		mostInDomain = max(mostInDomain, inDomain[n.domain])
 	}
 	switch {
 	case !survives(0):
@@ -68,6 +69,6 @@ func (l *layout) safer(choice []topology.NodeID) bool {
 // votersPending reports whether the raft leader is about to choose voters that make a difference.
 func (l *layout) votersPending() bool {
 	voters, choice := l.state.Voters(), l.chooseVoters(nil)
-	replaced := func(id topology.NodeID) bool { return l.node(id).successor != nil }
+	replaced := func(id topology.NodeID) bool { return l.node(id).successor != nil && !slices.Contains(choice, id) }
 	return len(choice) != len(voters) || slices.ContainsFunc(voters, replaced) || l.safer(choice)
 }

@@ -20,7 +20,8 @@ const (
 	degraded = "degraded"
 )
 
-// status returns the value of cluster_placement_state. It uses up the layout, as next does.
+// status returns the value of cluster_placement_state. Like next, it may change the layout's
+// spares, so the caller must not plan with the layout afterwards.
 func (l *layout) status() string {
 	for _, n := range l.nodes {
 		if n.pinned { // a change that the leader has put off is still to be made
@@ -81,7 +82,7 @@ func (l *layout) lackingReplicas() (names []string) {
 }
 
 func (l *layout) lacksShards() bool {
-	return len(l.active) == 0 || l.policy.Shards != topology.AutoShards && len(l.active) < l.policy.Shards
+	return len(l.active) == 0 || (l.policy.Shards != topology.AutoShards && len(l.active) < l.policy.Shards)
 }
 
 func (l *layout) hasExtraShards() bool { return l.policy.Shards > 0 && len(l.active) > l.policy.Shards }
@@ -89,7 +90,7 @@ func (l *layout) hasExtraShards() bool { return l.policy.Shards > 0 && len(l.act
 // warnings returns at most one sentence of each kind. A single node without a policy has none,
 // because its operator knows what it can survive.
 func (l *layout) warnings() (all []string) {
-	if len(l.active) == 0 || len(l.nodes) == 1 && l.policy.Members <= 1 && l.policy.Shards <= 1 {
+	if len(l.active) == 0 || (len(l.nodes) == 1 && l.policy.Members <= 1 && l.policy.Shards <= 1) {
 		return nil
 	}
 	warn := func(items []string, format string) {
@@ -119,24 +120,31 @@ func (l *layout) warnings() (all []string) {
 	voters, first := l.state.Voters(), l.nodes[0].domain
 	switch live := len(l.live(voters)); {
 	case 2*live <= len(voters):
-		all = append(all, fmt.Sprintf("Only %d of the %d voters are up, so no shard can fail over and the configuration cannot change.", live, len(voters)))
+		all = append(all, fmt.Sprintf("Only %d of the %d voters are up, so no shard can fail over and the "+
+			"configuration cannot change.", live, len(voters)))
 	case !slices.ContainsFunc(l.nodes, func(n *node) bool { return n.domain != first }):
-		all, confined = append(all, fmt.Sprintf("All nodes share one failure domain, so the whole cluster is down if %v fails.", first)), nil
+		all = append(all, fmt.Sprintf("All nodes share one failure domain, so the whole cluster is down if %v fails.",
+			first))
+		confined = nil
 	default:
-		warn(l.criticalDomains(voters), "The voters lose their majority if one of these domains fails, and no shard can fail over then: %s.")
+		warn(l.criticalDomains(voters), "The voters lose their majority if one of these domains fails, "+
+			"and no shard can fail over then: %s.")
 	}
 	warn(down, "The shards of these primaries are down, because no node that has all their data is up: %s.")
 	warn(alone, "These nodes have the only up-to-date copy of their shard, which is down if they fail: %s.")
 	warn(confined, "The shards of these primaries have all their copies in one failure domain, and are down if it fails: %s.")
 	if l.policy.Members > 1 {
-		warn(l.lackingReplicas(), fmt.Sprintf("The shards of these primaries have fewer replicas in sync than the %d that the cluster asks for: %%s.", l.policy.Members-1))
+		warn(l.lackingReplicas(), fmt.Sprintf("The shards of these primaries have fewer replicas in sync than the "+
+			"%d that the cluster asks for: %%s.", l.policy.Members-1))
 	}
 	if l.policy.Members > 0 && l.lacksShards() {
-		all = append(all, fmt.Sprintf("The cluster has %d of its %d shards, which need %d nodes in all.", len(l.active), l.policy.Shards, l.policy.Shards*l.policy.Members))
+		all = append(all, fmt.Sprintf("The cluster has %d of its %d shards, which need %d nodes in all.",
+			len(l.active), l.policy.Shards, l.policy.Shards*l.policy.Members))
 	}
 	if l.policy.Members > 0 && l.hasExtraShards() {
 		all = append(all, fmt.Sprintf("The cluster still has %d shards with slots instead of %d, so remove no node yet; "+
-			"CLUSTER GETSLOTMIGRATIONS at the primaries shows any migration that fails.", len(l.active), l.policy.Shards))
+			"CLUSTER GETSLOTMIGRATIONS at the primaries shows any migration that fails.", len(l.active),
+			l.policy.Shards))
 	}
 	warn(failed, "These members are not up; remove any that is gone for good with CLUSTER FORGET: %s.")
 	warn(excluded, "These nodes vote despite cluster-voter no, until another node can: %s.")
@@ -158,7 +166,8 @@ func flagWarnings(flags, policy topology.Policy) (all []string) {
 	for i, flag := range flags.Settings() {
 		if flag != unset[i] && flag != actual[i] {
 			word := strings.ToUpper(strings.TrimPrefix(flag.Name, "cluster-"))
-			all = append(all, fmt.Sprintf("This node has %s %s, but the cluster has %s, which applies: change the flag, or send CLUSTER PLACEMENT %s %s.",
+			all = append(all, fmt.Sprintf("This node has %s %s, but the cluster has %s, which applies: "+
+				"change the flag, or send CLUSTER PLACEMENT %s %s.",
 				flag.Name, flag.Value, actual[i].Value, word, flag.Value))
 		}
 	}

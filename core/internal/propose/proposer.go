@@ -1,6 +1,7 @@
 package propose
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -106,7 +107,8 @@ func (p *Proposer) ProposeDraft() {
 func (p *Proposer) proposeParts(parts []proposalPart) {
 	c := p.clients.Current
 	change := changeOf(parts)
-	c.Changes, c.Ahead = append(c.Changes, &change), nil
+	c.Changes = append(c.Changes, &change)
+	c.Ahead = nil
 	finish := func(result topology.Result, err error) {
 		if err != nil {
 			result = topology.Result{Err: err}
@@ -117,7 +119,8 @@ func (p *Proposer) proposeParts(parts []proposalPart) {
 		} else {
 			p.answerParts(parts, result, made)
 		}
-		c.Changes, c.Ahead = slices.DeleteFunc(c.Changes, func(other *topology.Command) bool { return other == &change }), nil
+		c.Changes = slices.DeleteFunc(c.Changes, func(other *topology.Command) bool { return other == &change })
+		c.Ahead = nil
 		c.ReleaseIfDone()
 	}
 	if err := p.cluster.Fenced(); err != nil {
@@ -126,12 +129,27 @@ func (p *Proposer) proposeParts(parts []proposalPart) {
 		p.cluster.ForgetNode(forget.Node, finish)
 	} else {
 		c.Asking++
-		p.Consult(change, func(err error) {
+		p.prepare(change, func(err error) {
 			c.Asking--
 			p.ProposeUnless(err, change, finish)
 		})
 	}
 	p.clients.ReleaseTo(c) // the outcome may be known already
+}
+
+// prepare is Consult for a client's change, in which a new replica is always this node.
+func (p *Proposer) prepare(change topology.Command, done func(error)) {
+	if !addsReplica(change) {
+		p.Consult(change, done)
+		return
+	}
+	p.store.Discards.BeforeLeaving(func(err error) {
+		if err != nil {
+			done(err)
+			return
+		}
+		p.Consult(change, done)
+	})
 }
 
 // Consult asks the nodes that must consent to a change before it is proposed. If there are none, it
@@ -220,7 +238,8 @@ func (p *Proposer) SeenBy(c *clients.Client) *topology.State {
 	case c == nil || len(c.Changes) == 0:
 		return p.cluster.State()
 	case c.Ahead == nil || c.Basis != p.cluster.State():
-		c.Ahead, c.Basis = p.cluster.State(), p.cluster.State()
+		c.Ahead = p.cluster.State()
+		c.Basis = p.cluster.State()
 		for _, change := range c.Changes {
 			c.Ahead, _ = c.Ahead.Apply(*change)
 		}
@@ -257,9 +276,11 @@ func resultsOf(parts []proposalPart, result topology.Result) []topology.Result {
 		case result.Err != nil:
 			results[i] = topology.Result{Err: result.Err}
 		case batch:
-			results[i], each = topology.Result{Each: each[:count]}, each[count:]
+			results[i] = topology.Result{Each: each[:count]}
+			each = each[count:]
 		default:
-			results[i], each = each[0], each[1:]
+			results[i] = each[0]
+			each = each[1:]
 		}
 	}
 	return results
@@ -282,11 +303,18 @@ func (p *Proposer) ResetCluster(ctx *command.Context, hard bool, changed func())
 		return
 	}
 	reply := p.clients.AnswerLater()
-	p.cluster.Reset(hard, func(err error) {
-		p.answer(reply, err)
+	p.store.Discards.BeforeLeaving(func(err error) {
+		err = cmp.Or(err, p.cluster.MayReset())
+		if err != nil {
+			p.answer(reply, err)
+			return
+		}
+		p.cluster.Reset(hard, func(err error) {
+			p.answer(reply, err)
+			changed()
+		})
 		changed()
 	})
-	changed()
 }
 
 // answer completes a promised reply with OK or an error.

@@ -109,7 +109,8 @@ func (p *Publisher) send(to []wire.NodeID, payload []byte) {
 		case peer.queuedBytes >= maxPublishQueue:
 			p.counters.PublishesHeldUp++
 		default:
-			peer.queue, peer.queuedBytes = append(peer.queue, payload), peer.queuedBytes+len(payload)
+			peer.queue = append(peer.queue, payload)
+			peer.queuedBytes += len(payload)
 			if len(peer.queue) == 1 {
 				p.restartTimeout(peer)
 				p.drain(peer)
@@ -121,7 +122,7 @@ func (p *Publisher) send(to []wire.NodeID, payload []byte) {
 // accepts reports whether a whole message, or else a part, may be sent now. Whole messages do not
 // wait for a peer that has not acknowledged anything, because it may be of an earlier version.
 func (p *Publisher) accepts(peer *publishPeer, whole bool) bool {
-	return peer.sent-peer.acked < uint64(p.at.Scale.Of(Window)) || whole && !peer.acks
+	return peer.sent-peer.acked < uint64(p.at.Scale.Of(Window)) || (whole && !peer.acks)
 }
 
 func (p *Publisher) sendWhole(peer *publishPeer, sealed []byte) {
@@ -152,11 +153,16 @@ func (p *Publisher) drain(peer *publishPeer) {
 		}
 		if whole {
 			p.sendWhole(peer, p.cluster.Seal(wire.KindPublish, payload))
-		} else if p.sendPart(peer, payload); peer.offset < len(payload) {
-			continue
+		} else {
+			p.sendPart(peer, payload)
+			if peer.offset < len(payload) {
+				continue
+			}
 		}
 		peer.queue[0] = nil
-		peer.queue, peer.queuedBytes, peer.offset = peer.queue[1:], peer.queuedBytes-len(payload), 0
+		peer.queue = peer.queue[1:]
+		peer.queuedBytes -= len(payload)
+		peer.offset = 0
 	}
 	peer.queue = nil
 }
@@ -167,11 +173,13 @@ func (p *Publisher) sendPart(peer *publishPeer, payload []byte) {
 	part := wire.AppendUvarint(controlHeader(publishPart, peer.sent), uint64(len(payload)))
 	part = wire.AppendUvarint(part, uint64(peer.offset))
 	p.cluster.Send(peer.node, wire.KindPublish, append(part, data...))
-	peer.offset, peer.probed = peer.offset+len(data), peer.sent
+	peer.offset += len(data)
+	peer.probed = peer.sent
 }
 
 func (p *Publisher) restartTimeout(peer *publishPeer) {
-	peer.probeAt, peer.timeoutAt = p.at.Now+ProbeInterval, p.at.Now+Timeout
+	peer.probeAt = p.at.Now + ProbeInterval
+	peer.timeoutAt = p.at.Now + Timeout
 	p.deadline = min(p.deadline, peer.probeAt)
 }
 
@@ -183,7 +191,9 @@ func (p *Publisher) receive(from wire.NodeID, boot uint64, control []byte) (payl
 	var size, offset uint64
 	var data []byte
 	if kind == publishPart {
-		size, offset, data = r.Uvarint(), r.Uvarint(), r.Bytes(r.Len())
+		size = r.Uvarint()
+		offset = r.Uvarint()
+		data = r.Bytes(r.Len())
 	}
 	if kind < publishPart || kind > publishAck || offset > size || uint64(len(data)) > size-offset {
 		r.Fail(wire.Malformed)
@@ -194,8 +204,10 @@ func (p *Publisher) receive(from wire.NodeID, boot uint64, control []byte) (payl
 	peer := p.peer(from)
 	if kind == publishAck {
 		if position > peer.acked && position <= peer.sent {
-			peer.acked, peer.acks = position, true
-			if p.drain(peer); len(peer.queue) > 0 {
+			peer.acked = position
+			peer.acks = true
+			p.drain(peer)
+			if len(peer.queue) > 0 {
 				p.restartTimeout(peer)
 			}
 		}
@@ -205,15 +217,20 @@ func (p *Publisher) receive(from wire.NodeID, boot uint64, control []byte) (payl
 	if kind == publishProbe {
 		return nil, nil
 	}
-	continues := boot == peer.partialBoot && position-uint64(len(data)) == peer.partialEnd && offset == uint64(len(peer.partial))
+	start := position - uint64(len(data))
+	continues := boot == peer.partialBoot && start == peer.partialEnd && offset == uint64(len(peer.partial))
 	if !continues {
-		if peer.partial = nil; offset > 0 {
+		peer.partial = nil
+		if offset > 0 {
 			return nil, nil // a part was lost with its stream
 		}
 	}
-	peer.partial, peer.partialBoot, peer.partialEnd = append(peer.partial, data...), boot, position
+	peer.partial = append(peer.partial, data...)
+	peer.partialBoot = boot
+	peer.partialEnd = position
 	if uint64(len(peer.partial)) == size {
-		payload, peer.partial = peer.partial, nil
+		payload = peer.partial
+		peer.partial = nil
 		return payload, nil
 	}
 	peer.discardAt = p.at.Now + 2*Timeout
@@ -253,7 +270,9 @@ func (p *Publisher) giveUp(peer *publishPeer) {
 	queued := len(peer.queue)
 	peer.queue = slices.DeleteFunc(peer.queue, p.needsParts)
 	p.counters.PublishesTooLarge += uint64(queued - len(peer.queue))
-	peer.acks, peer.offset = false, 0
+	peer.acks = false
+	peer.offset = 0
 	p.drain(peer)
-	peer.acked, peer.queuedBytes = peer.sent, 0
+	peer.acked = peer.sent
+	peer.queuedBytes = 0
 }

@@ -106,14 +106,16 @@ func (p *Publisher) hold(m heldMessage) {
 		p.counters.PublishesHeldUp++
 		return
 	}
-	p.held, p.heldBytes = append(p.held, m), p.heldBytes+len(m.payload)
+	p.held = append(p.held, m)
+	p.heldBytes += len(m.payload)
 }
 
 // Release sends the messages whose writes are committed, in order.
 func (p *Publisher) Release() {
 	for len(p.held) > 0 && !p.log.Awaits(p.held[0].until) {
 		m := p.held[0]
-		p.held, p.heldBytes = p.held[1:], p.heldBytes-len(m.payload)
+		p.held = p.held[1:]
+		p.heldBytes -= len(m.payload)
 		p.forward(m.shard, []byte(m.channel), m.payload)
 	}
 	if len(p.held) == 0 {
@@ -125,7 +127,10 @@ func (p *Publisher) Release() {
 func (p *Publisher) Holds() bool { return len(p.held) > 0 }
 
 // DropHeld drops the held messages, because the writes that they reveal may never be committed.
-func (p *Publisher) DropHeld() { p.held, p.heldBytes = nil, 0 }
+func (p *Publisher) DropHeld() {
+	p.held = nil
+	p.heldBytes = 0
+}
 
 // Renumber maps the positions that the held messages wait for.
 func (p *Publisher) Renumber(position func(old uint64) uint64) {
@@ -149,7 +154,8 @@ func (p *Publisher) Receive(envelope *wire.Envelope) error {
 	m, err := decodePublished(envelope.Payload)
 	if err == nil && m.isControl() {
 		var payload []byte
-		if payload, err = p.receive(envelope.Sender, envelope.Boot, m.message); payload == nil {
+		payload, err = p.receive(envelope.Sender, envelope.Boot, m.message)
+		if payload == nil {
 			return err
 		}
 		m, err = decodePublished(payload)

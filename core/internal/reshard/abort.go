@@ -35,11 +35,17 @@ func (r *Resharder) abortImport(open topology.OpenSlot, done membership.Outcome)
 		return
 	}
 	own, _ := r.cluster.State().ShardOf(r.cluster.ID())
-	change := topology.CloseImports{Target: own.ID, Epoch: own.Epoch, Boot: r.cluster.Boot(), Version: r.cluster.State().Version, Slots: onlySlot(open.Slot)}
+	change := topology.CloseImports{
+		Target: own.ID, Epoch: own.Epoch, Boot: r.cluster.Boot(), Version: r.cluster.State().Version,
+		Slots: onlySlot(open.Slot),
+	}
 	proposal := r.numberProposal(attempt)
 	err := r.cluster.ProposeOwn(change, func(result topology.Result, err error) {
 		switch {
 		case !r.isLatest(open, proposal):
+		case r.machine.Returns(open.Slot) && !r.Returned(open.Slot):
+			// After this proposal a purge began to arrive, and then another abort began to return
+			// the slot's keys. The attempt is now that abort's, and keysReturned continues it.
 		case err == nil && result.Err != nil && !r.Returned(open.Slot):
 			// It was refused, and earlier proposals will be too.
 			r.drop(open)
@@ -61,10 +67,13 @@ func (r *Resharder) keysReturned(open topology.OpenSlot, err error) {
 		return
 	}
 	waiting := r.attempts[i].waiting
-	r.attempts[i].waiting, r.attempts[i].returned = nil, err == nil
+	r.attempts[i].waiting = nil
+	r.attempts[i].returned = err == nil
 	switch {
 	case err == nil:
-	case r.attempts[i].proposal > 0: // it may still commit
+	case r.attempts[i].proposal > 0:
+		// An earlier abort found no keys and proposed at once. That proposal may still commit, so
+		// the node must not accept keys again.
 		r.retryLater(open)
 	default:
 		r.drop(open)

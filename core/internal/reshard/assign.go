@@ -49,7 +49,8 @@ func (r *Resharder) mayAssign(slot slots.Slot) bool {
 // assignDeferred retries the assignments that waited for mayAssign.
 func (r *Resharder) assignDeferred() {
 	deferred := r.deferred
-	r.deferred, r.deferredDue = nil, false
+	r.deferred = nil
+	r.deferredDue = false
 	for _, d := range deferred {
 		r.assign(d.slot, d.target, d.progress, d.done)
 	}
@@ -81,7 +82,9 @@ func (r *Resharder) assignAfterBarrier(open topology.OpenSlot, done membership.O
 			return
 		}
 		// Deferred, because the machine must not be entered from its own callback.
-		r.deferred = append(r.deferred, deferredAssign{open.Slot, open.Target, assignProgress{opened: true, confirmed: open}, done})
+		r.deferred = append(r.deferred, deferredAssign{
+			open.Slot, open.Target, assignProgress{opened: true, confirmed: open}, done,
+		})
 		r.deferredDue = true
 	})
 	r.host.Changed()
@@ -94,7 +97,8 @@ func (r *Resharder) proposeTransfer(open topology.OpenSlot, done membership.Outc
 	attempt, again := r.begin(open)
 	proposal := r.numberProposal(attempt)
 	change := topology.TransferSlots{
-		Source: source.ID, SourceEpoch: source.Epoch, Target: target.ID, TargetEpoch: target.Epoch, Version: r.cluster.State().Version, Slots: onlySlot(open.Slot),
+		Source: source.ID, SourceEpoch: source.Epoch, Target: target.ID, TargetEpoch: target.Epoch,
+		Version: r.cluster.State().Version, Slots: onlySlot(open.Slot),
 	}
 	err := r.cluster.ProposeOwn(change, func(result topology.Result, err error) {
 		switch {

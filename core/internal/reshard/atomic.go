@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/scripting"
 	"github.com/ember-cluster/ember/core/migration"
 	"github.com/ember-cluster/ember/core/topology"
 )
@@ -13,8 +14,17 @@ import (
 
 const errImportUndecided command.Error = "TRYAGAIN Slots are about to migrate to this node"
 
-// BeforeFlush cancels the atomic migrations to this node before FLUSHALL.
+// BeforeFlush cancels the atomic migrations to this node before FLUSHALL. A client's FLUSHALL has
+// waited for the keys that are being handed over, which a script's cannot. The script may have
+// written, so it gets an error that no client retries.
 func (r *Resharder) BeforeFlush() error {
+	if r.scripts.Running != nil && !r.space.Standalone() {
+		m := r.machine
+		handsOver := !m.Frozen.Empty() || !m.HeldKeys.Empty() || !m.Copied.Empty()
+		if handsOver || !m.CancelImports() {
+			return scripting.ErrKeyElsewhere
+		}
+	}
 	if !r.machine.CancelImports() {
 		return errImportUndecided
 	}
@@ -29,9 +39,9 @@ func (r *Resharder) SlotMigrations() []command.SlotMigration {
 	for i, job := range jobs {
 		all[i] = command.SlotMigration{
 			Name: job.Name.String(), Import: job.Import, Slots: job.Slots, Source: job.Source, Target: job.Target,
-			Created: job.Created, Updated: job.Updated, Acknowledged: job.Acknowledged, Ended: job.Ended, State: job.State,
-			Message: cmp.Or(r.machine.Describe(job), job.Message), LastError: job.Message, Retries: job.Retries, Paused: job.Paused.Milliseconds(),
-			Remaining: r.machine.Remaining(job),
+			Created: job.Created, Updated: job.Updated, Acknowledged: job.Acknowledged, Ended: job.Ended,
+			State: job.State, Message: cmp.Or(r.machine.Describe(job), job.Message), LastError: job.Message,
+			Retries: job.Retries, Paused: job.Paused.Milliseconds(), Remaining: r.machine.Remaining(job),
 		}
 	}
 	return all
@@ -57,12 +67,14 @@ func (r *Resharder) CancelSlotMigrations() bool {
 	return true
 }
 
-// CancelTasks is CancelSlotMigrations for CLUSTER MIGRATION CANCEL.
+// CancelTasks is CancelSlotMigrations for CLUSTER MIGRATION CANCEL. It also cancels imports, only
+// the named migration if name is not empty, and replies with the number that it has aborted.
 func (r *Resharder) CancelTasks(name string) bool {
-	ends, cancelled := r.machine.CancelTasks(r.Clock(), name), 0
+	ends := r.machine.CancelTasks(r.Clock(), name)
 	if len(ends) == 0 {
 		return false
 	}
+	cancelled := 0
 	done := r.proposer.PromiseReplyAs(func(err error) []byte { return command.CountReply(cancelled, err) })
 	r.abortMigrations(ends, func(ended int, err error) {
 		cancelled = ended
@@ -77,7 +89,8 @@ func (r *Resharder) abortMigrations(ends []topology.Command, done func(ended int
 	var failure error
 	finish := func(_ topology.Result, err error) {
 		failure = cmp.Or(failure, err)
-		if missing--; missing > 0 {
+		missing--
+		if missing > 0 {
 			return
 		}
 		ended := 0

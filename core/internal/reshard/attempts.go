@@ -17,9 +17,10 @@ import (
 // still be committed, so the node allows for both outcomes and proposes again until it knows which
 // one happened.
 
+// finishAttempt is the closing of one open slot. The node accepts no keys of the slot meanwhile.
 type finishAttempt struct {
 	topology.OpenSlot
-	// retryAt is when to propose again, or Never while a proposal is in flight.
+	// retryAt is when to propose again, or Never while a proposal or the keys are in flight.
 	retryAt time.Duration
 	// proposal is the number of the latest proposal, or 0 before the first.
 	proposal uint64
@@ -36,10 +37,12 @@ func (r *Resharder) indexOf(slot slots.Slot) int {
 	return slices.IndexFunc(r.attempts, func(attempt finishAttempt) bool { return attempt.Slot == slot })
 }
 
-// begin records that a proposal to close a slot is in flight, and reports whether it is a retry.
+// begin returns the attempt to close a slot, which it creates unless again is true, and cancels its
+// retry. The pointer is valid until the attempts change.
 func (r *Resharder) begin(open topology.OpenSlot) (attempt *finishAttempt, again bool) {
 	i := r.indexOf(open.Slot)
-	if again = i >= 0; !again {
+	again = i >= 0
+	if !again {
 		i = len(r.attempts)
 		r.attempts = append(r.attempts, finishAttempt{OpenSlot: open})
 	}

@@ -23,5 +23,7 @@ func (r *Resharder) CheckStep() error {
 
 // AwaitsProposal reports whether a migration waits for the outcome of a proposal.
 func (r *Resharder) AwaitsProposal() bool {
-	return r.machine.AwaitsProposal() || slices.ContainsFunc(r.attempts, func(a finishAttempt) bool { return a.retryAt == step.Never && len(a.waiting) == 0 })
+	return r.machine.AwaitsProposal() || slices.ContainsFunc(r.attempts, func(a finishAttempt) bool {
+		return a.retryAt == step.Never && len(a.waiting) == 0
+	})
 }

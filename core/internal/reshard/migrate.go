@@ -18,10 +18,12 @@ import (
 // migration). For any other server, see migrate_external.go.
 
 const (
-	errMigrateCopy      command.Error = "ERR MIGRATE COPY would leave the key at two nodes of one cluster, which could then differ: omit COPY to move the key, or use the COPY command with another name"
+	errMigrateCopy command.Error = "ERR MIGRATE COPY would leave the key at two nodes of one cluster, " +
+		"which could then differ: omit COPY to move the key, or use the COPY command with another name"
 	errMigrateSelect    command.Error = "ERR Target instance replied with error: ERR SELECT is not allowed in cluster mode"
-	errMigrateImporting command.Error = "ERR The keys of an importing slot can only be returned together, with CLUSTER SETSLOT STABLE"
-	targetReplied                     = "ERR Target instance replied with error: "
+	errMigrateImporting command.Error = "ERR The keys of an importing slot can only be returned together, " +
+		"with CLUSTER SETSLOT STABLE"
+	targetReplied = "ERR Target instance replied with error: "
 )
 
 // ErrMigrateReading answers a MIGRATE that has timed out.
@@ -52,9 +54,11 @@ func (r *Resharder) MigrateKeys(ctx *command.Context, m *command.KeyMigration) {
 		ctx.Reply.Error(errMigrateSelect.Error())
 	case r.roles.Importing.Contains(ctx.Slot):
 		ctx.Reply.Error(errMigrateImporting.Error())
-	// the reply that the member would give
+	// The member does not import the slot, so in Redis it would answer RESTORE with MOVED.
 	case !r.roles.Migrating.Contains(ctx.Slot) || target.Primary != member.ID:
-		moved := redirect.Moved{Slot: uint16(ctx.Slot), Endpoint: r.view.EndpointOf(&owner), Port: r.clients.Current.PortFor(&owner)}
+		moved := redirect.Moved{
+			Slot: uint16(ctx.Slot), Endpoint: r.view.EndpointOf(&owner), Port: r.clients.Current.PortFor(&owner),
+		}
 		ctx.Reply.Error(targetReplied + moved.Error())
 	case m.Copy:
 		ctx.Reply.Error(errMigrateCopy.Error())
@@ -69,8 +73,10 @@ func (r *Resharder) memberAt(host, port string) (topology.Node, bool) {
 	address, _ := netip.ParseAddr(host)
 	for _, node := range r.cluster.State().Nodes() {
 		at, _ := netip.ParseAddr(node.Host)
-		sameHost := node.Host == host || node.Hostname != "" && node.Hostname == host || at.IsValid() && at.Unmap() == address.Unmap()
-		if ok && sameHost && (number == int64(node.ClientPort) || node.TLSPort != 0 && number == int64(node.TLSPort)) {
+		sameName := node.Host == host || (node.Hostname != "" && node.Hostname == host)
+		sameAddress := at.IsValid() && at.Unmap() == address.Unmap()
+		samePort := number == int64(node.ClientPort) || (node.TLSPort != 0 && number == int64(node.TLSPort))
+		if ok && (sameName || sameAddress) && samePort {
 			return node, true
 		}
 	}

@@ -85,8 +85,9 @@ type Resharder struct {
 // asks where a key is.
 func (r *Resharder) Init(e *env.Env, host Host, p Parts) *migration.Machine {
 	*r = Resharder{
-		host: host, roles: p.Roles, view: p.View, clients: p.Clients, proposer: p.Proposer, upgrade: p.Upgrade, store: p.Store, scripts: p.Scripts,
-		at: e.At, settings: e.Settings, space: e.Space, cluster: e.Cluster, counters: e.Counters, dirty: e.Dirty, random: e.Random,
+		host: host, roles: p.Roles, view: p.View, clients: p.Clients, proposer: p.Proposer, upgrade: p.Upgrade,
+		store: p.Store, scripts: p.Scripts, at: e.At, settings: e.Settings, space: e.Space, cluster: e.Cluster,
+		counters: e.Counters, dirty: e.Dirty, random: e.Random,
 	}
 	r.machine = migration.New(machineHost{host, r}, e.Space, e.Marks)
 	r.machine.Points = e.Points
@@ -106,12 +107,14 @@ func (r *Resharder) Follow() {
 	r.machine.Follow(r.Clock(), r.cluster.State(), r.cluster.ID(), r.cluster.Boot())
 	r.host.Changed()
 	r.checkTakeovers()
+	r.disownCalls()
 }
 
 // Advance runs the migration machine. It waits for loading, because the loaded keys may
 // have come from a migration.
 func (r *Resharder) Advance() {
-	r.machine.Bandwidth, r.machine.Congested = r.settings.MoveBandwidth, r.store.Congested()
+	r.machine.Congested = r.store.Congested()
+	r.machine.Bandwidth = r.settings.MoveBandwidth
 	if r.cluster.BootDurable() && !r.store.Status.LacksKeys() && !r.scripts.Suspended() {
 		if r.store.Status.Primary && r.cluster.BootRegistered() {
 			r.machine.ReconcileStaged()
@@ -120,6 +123,7 @@ func (r *Resharder) Advance() {
 			r.host.Changed()
 		}
 	}
+	r.sendCalls()
 	r.finishExternalCalls()
 }
 

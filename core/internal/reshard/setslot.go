@@ -34,7 +34,8 @@ func errDeadTarget(node wire.NodeID, slot slots.Slot) error {
 }
 
 func errDeadOwner(node wire.NodeID, slot slots.Slot) error {
-	return command.Error(fmt.Sprintf("ERR Node %v, which owns slot %d, has failed: take the slot from it first with CLUSTER DELSLOTS %d", node, slot, slot))
+	return command.Error(fmt.Sprintf("ERR Node %v, which owns slot %d, has failed: "+
+		"take the slot from it first with CLUSTER DELSLOTS %d", node, slot, slot))
 }
 
 func errDeadImporter(node wire.NodeID, slot slots.Slot) error {
@@ -54,7 +55,9 @@ func (r *Resharder) Assign(ctx *command.Context, slot slots.Slot, target topolog
 	case r.view.HasFailed(owner.Primary):
 		ctx.Reply.Error(errDeadOwner(owner.Primary, slot).Error())
 	default:
-		r.cluster.Request(owner.Primary, membership.SlotRequest{Action: membership.Assignment, Slot: slot, Target: target}, r.proposer.PromiseReply())
+		r.cluster.Request(owner.Primary, membership.SlotRequest{
+			Action: membership.Assignment, Slot: slot, Target: target,
+		}, r.proposer.PromiseReply())
 	}
 }
 
@@ -67,7 +70,7 @@ func (r *Resharder) Stabilize(ctx *command.Context, slot slots.Slot) {
 	switch err := r.cluster.Fenced(); {
 	case err != nil:
 		ctx.Reply.Error(err.Error())
-	case !opened || open.Source != own.ID && open.Target != own.ID:
+	case !opened || (open.Source != own.ID && open.Target != own.ID):
 		ctx.Reply.Simple("OK")
 	case ctx.InTransaction:
 		ctx.Reply.Error(errSetSlotInTransaction.Error())
@@ -76,7 +79,9 @@ func (r *Resharder) Stabilize(ctx *command.Context, slot slots.Slot) {
 	case r.view.HasFailed(target.Primary):
 		ctx.Reply.Error(errDeadImporter(target.Primary, slot).Error())
 	default:
-		r.cluster.Request(target.Primary, membership.SlotRequest{Action: membership.Stabilization, Slot: slot, Target: target.ID}, r.proposer.PromiseReply())
+		r.cluster.Request(target.Primary, membership.SlotRequest{
+			Action: membership.Stabilization, Slot: slot, Target: target.ID,
+		}, r.proposer.PromiseReply())
 	}
 }
 
@@ -107,7 +112,9 @@ func (r *Resharder) assign(slot slots.Slot, target topology.ShardID, progress as
 		done(0, errDeadTarget(to.Primary, slot))
 		return
 	case isOpen && open.Target == target && !r.mayAssign(slot):
-		r.deferred = append(r.deferred, deferredAssign{slot, target, assignProgress{confirmed: progress.confirmed}, done})
+		r.deferred = append(r.deferred, deferredAssign{
+			slot, target, assignProgress{confirmed: progress.confirmed}, done,
+		})
 		return
 	case isOpen && open.Target == target && progress.confirmed != open && r.needsBarrier(slot):
 		r.assignAfterBarrier(open, done)
@@ -117,7 +124,9 @@ func (r *Resharder) assign(slot slots.Slot, target topology.ShardID, progress as
 		return
 	case isOpen && !progress.opened: // open toward another target: abort that first
 		former, _ := r.cluster.State().Shard(open.Target)
-		r.cluster.Request(former.Primary, membership.SlotRequest{Action: membership.Stabilization, Slot: slot, Target: open.Target}, func(_ uint64, err error) {
+		r.cluster.Request(former.Primary, membership.SlotRequest{
+			Action: membership.Stabilization, Slot: slot, Target: open.Target,
+		}, func(_ uint64, err error) {
 			if err != nil {
 				done(0, err)
 				return
@@ -164,7 +173,9 @@ func (r *Resharder) stabilize(slot slots.Slot, done membership.Outcome) {
 		done(0, command.ErrLoading)
 		return
 	case self.Boot != r.cluster.Boot(): // it accepts no keys until then anyway
-		done(0, &topology.Refusal{Reason: topology.StaleBoot, Node: r.cluster.ID(), Expected: r.cluster.Boot(), Actual: self.Boot})
+		done(0, &topology.Refusal{
+			Reason: topology.StaleBoot, Node: r.cluster.ID(), Expected: r.cluster.Boot(), Actual: self.Boot,
+		})
 		return
 	}
 	r.abortImport(open, done)
@@ -183,7 +194,9 @@ func (r *Resharder) HandleRequest(request membership.SlotRequest, done membershi
 	case request.Target.IsZero():
 		done(0, ownership.ErrUpgrading) // an earlier release asks this before it opens a slot
 	case r.scripts.Suspended(): // the script may have been admitted after ASKING
-		r.scripts.Admission.DeferredAborts = append(r.scripts.Admission.DeferredAborts, func() { r.stabilize(request.Slot, done) })
+		r.scripts.Admission.DeferredAborts = append(r.scripts.Admission.DeferredAborts, func() {
+			r.stabilize(request.Slot, done)
+		})
 	default:
 		r.stabilize(request.Slot, done)
 	}

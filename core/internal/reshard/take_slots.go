@@ -17,9 +17,10 @@ import (
 //
 //	DELSLOTS ─► ADDSLOTS ─► BeginMigration from the owner ─► … ─► the node owns the slot: OK
 
+// takeover is an atomic migration to this node, for whose end a client of TakeSlots waits.
 type takeover struct {
 	name topology.MigrationName
-	// begun is set once the migration has appeared in the configuration.
+	// begun is set once the node has applied the beginning of the migration.
 	begun bool
 	slots slots.Set
 	done  membership.Outcome
@@ -34,16 +35,24 @@ func (r *Resharder) TakeSlots(set slots.Set) {
 	var moves []takeover
 	for rest := set; !rest.Empty(); {
 		first, _ := rest.Next(0)
-		owner, _ := r.cluster.State().Owner(first)
+		owner, owned := r.cluster.State().Owner(first)
+		if !owned {
+			// The client sees an owner only because of its own change, such as a SETSLOT NODE
+			// earlier in the transaction, which is not committed yet.
+			done(0, &topology.Refusal{Reason: topology.SlotBusy, Slot: first})
+			return
+		}
 		move := takeover{slots: rest.Intersect(r.cluster.State().SlotsOf(owner.ID))}
 		r.random.Fill(move.name[:])
-		moves, rest = append(moves, move), rest.Subtract(move.slots)
+		rest = rest.Subtract(move.slots)
+		moves = append(moves, move)
 	}
 	missing, failure := len(moves), error(nil)
 	for _, move := range moves {
 		move.done = func(_ uint64, err error) {
 			failure = cmp.Or(failure, err)
-			if missing--; missing == 0 {
+			missing--
+			if missing == 0 {
 				done(r.cluster.State().Version, failure)
 			}
 		}
@@ -68,7 +77,8 @@ func (r *Resharder) beginTakeover(move *takeover, tries int) {
 	own, _ := r.cluster.State().ShardOf(r.cluster.ID())
 	source, _ := r.cluster.State().Node(owner.Primary)
 	change := topology.BeginMigration{
-		Name: move.name, Attempt: 1, Source: owner.ID, SourceEpoch: owner.Epoch, SourceBoot: source.Boot, Target: own.ID, TargetEpoch: own.Epoch, Slots: move.slots,
+		Name: move.name, Attempt: 1, Source: owner.ID, SourceEpoch: owner.Epoch, SourceBoot: source.Boot,
+		Target: own.ID, TargetEpoch: own.Epoch, Slots: move.slots,
 	}
 	r.proposer.ProposeUnless(nil, change, func(result topology.Result, err error) {
 		refusal, refused := errors.AsType[*topology.Refusal](result.Err)
@@ -79,8 +89,21 @@ func (r *Resharder) beginTakeover(move *takeover, tries int) {
 			r.beginTakeover(move, tries-1)
 		case refused:
 			r.finishTakeover(move.name, refusal)
+		default:
+			// The node may have applied the migration's beginning and its end at once, so that no
+			// configuration here has listed it.
+			r.markBegun(move.name)
+			r.checkTakeovers()
 		}
 	})
+}
+
+func (r *Resharder) markBegun(name topology.MigrationName) {
+	for i := range r.incoming {
+		if r.incoming[i].name == name {
+			r.incoming[i].begun = true
+		}
+	}
 }
 
 // finishTakeover reports the outcome of a migration to its client.
@@ -101,7 +124,7 @@ func (r *Resharder) checkTakeovers() {
 		case a.slots.Subtract(r.cluster.State().SlotsOf(own.ID)).Empty():
 			r.finishTakeover(a.name, nil)
 		case running:
-			r.incoming[slices.IndexFunc(r.incoming, func(other takeover) bool { return other.name == a.name })].begun = true
+			r.markBegun(a.name)
 		case a.begun:
 			r.finishTakeover(a.name, errNotTaken)
 		}

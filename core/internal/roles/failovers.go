@@ -25,7 +25,9 @@ type failover struct {
 func (r *Roles) UpdateFailovers(now, timeout time.Duration) {
 	state, before := r.cluster.State(), r.failovers
 	live := func(id wire.NodeID) bool { return r.cluster.Health(id) != topology.Failed }
-	r.failovers, r.view.FailingOver, r.FailoverDeadline = nil, nil, step.Never
+	r.failovers = nil
+	r.view.FailingOver = nil
+	r.FailoverDeadline = step.Never
 	shards := state.Shards()
 	for i := range shards {
 		shard := &shards[i]
@@ -36,8 +38,10 @@ func (r *Roles) UpdateFailovers(now, timeout time.Duration) {
 		if at := slices.IndexFunc(before, func(old failover) bool { return old.primary == f.primary }); at >= 0 {
 			f = before[at]
 		}
-		if r.failovers = append(r.failovers, f); now < f.end {
-			r.view.FailingOver, r.FailoverDeadline = append(r.view.FailingOver, f.primary), min(r.FailoverDeadline, f.end)
+		r.failovers = append(r.failovers, f)
+		if now < f.end {
+			r.view.FailingOver = append(r.view.FailingOver, f.primary)
+			r.FailoverDeadline = min(r.FailoverDeadline, f.end)
 		}
 	}
 }

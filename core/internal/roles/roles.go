@@ -64,12 +64,13 @@ func (r *Roles) stableNow(unusable *slots.Set) slots.Set {
 
 // updateOpenSlots recomputes the migrating and importing slots from the configuration.
 func (r *Roles) updateOpenSlots() {
-	r.Migrating, r.Importing = slots.Set{}, slots.Set{}
+	r.Migrating = slots.Set{}
+	r.Importing = slots.Set{}
 	shard, ok := r.cluster.State().ShardOf(r.cluster.ID())
 	r.Intents = slices.DeleteFunc(r.Intents, func(intent topology.OpenSlot) bool {
 		owner, _ := r.cluster.State().Owner(intent.Slot)
 		open, opened := r.cluster.State().OpenSlotOf(intent.Slot)
-		return owner.ID == shard.ID || intent.Target != shard.ID || opened && open.Target == shard.ID
+		return owner.ID == shard.ID || intent.Target != shard.ID || (opened && open.Target == shard.ID)
 	})
 	r.view.Intents = r.Intents
 	if !ok || shard.Primary != r.cluster.ID() {
@@ -91,7 +92,10 @@ func (r *Roles) NotifyPartners(before *topology.State, migrating, importing, own
 	var partners []wire.NodeID
 	add := func(id topology.ShardID) {
 		shard, ok := r.cluster.State().Shard(id)
-		if ok && shard.Primary != r.cluster.ID() && !slices.Contains(partners, shard.Primary) && !slices.Contains(r.cluster.State().Voters(), shard.Primary) {
+		if !ok || shard.Primary == r.cluster.ID() {
+			return
+		}
+		if !slices.Contains(partners, shard.Primary) && !slices.Contains(r.cluster.State().Voters(), shard.Primary) {
 			partners = append(partners, shard.Primary)
 		}
 	}
@@ -172,7 +176,7 @@ func (r *Roles) ownedNow() slots.Set {
 func (r *Roles) Intend(slot slots.Slot, source topology.ShardID) {
 	own, _ := r.cluster.State().ShardOf(r.cluster.ID())
 	r.DropIntent(slot)
-	if open, opened := r.cluster.State().OpenSlotOf(slot); source.IsZero() || opened && open.Target == own.ID {
+	if open, opened := r.cluster.State().OpenSlotOf(slot); source.IsZero() || (opened && open.Target == own.ID) {
 		return // the configuration already shows the import
 	}
 	at, _ := slices.BinarySearchFunc(r.Intents, slot, func(m topology.OpenSlot, slot slots.Slot) int { return int(m.Slot) - int(slot) })

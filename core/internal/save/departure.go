@@ -21,8 +21,7 @@ type departure struct {
 	// end is when shutdown-timeout has passed.
 	end time.Duration
 	// checkAt is when the stages are checked again, unless an event comes first.
-	checkAt    time.Duration
-	wasPrimary bool
+	checkAt time.Duration
 	// lingerEnd and transferEnd bound the second and third stages. They are 0 until those begin.
 	lingerEnd, transferEnd time.Duration
 	// propagated is set once the live members know the successor.
@@ -54,7 +53,8 @@ func (s *Saver) beginDeparture() *departure {
 // departs takes the next step, and reports whether the node must wait.
 func (s *Saver) departs(d *departure) bool {
 	s.store.Failovers.SetLeaving(true)
-	d.checkAt, d.wasPrimary = min(s.at.Now+departureInterval, d.end), d.wasPrimary || s.store.Status.Primary
+	d.checkAt = min(s.at.Now+departureInterval, d.end)
+	s.leavesAsPrimary = s.leavesAsPrimary || s.store.Status.Primary
 	if s.at.Now < d.end {
 		return s.store.Failovers.StepAside() || s.lingers(d) || s.transfersLeadership(d)
 	}
@@ -62,19 +62,24 @@ func (s *Saver) departs(d *departure) bool {
 	return false
 }
 
+// HasHandedOver reports whether the node has ceased to be the primary during its shutdown.
+func (s *Saver) HasHandedOver() bool { return s.leavesAsPrimary && s.store.Status.Replica() }
+
 // lingers reports whether a former primary must stay to redirect clients. A client that still sent
 // it a write after it had exited could not know whether that write was executed.
 func (s *Saver) lingers(d *departure) bool {
-	if !d.wasPrimary || !s.store.Status.Replica() || !s.store.HasQuorum() {
+	if !s.HasHandedOver() || !s.store.HasQuorum() {
 		return false
 	}
 	if d.lingerEnd == 0 {
 		s.marks.Hit(marks.StopHandedOver)
-		d.lingerEnd, d.redirectedAt = s.at.Now+stageTimeout, s.at.Now
+		d.lingerEnd = s.at.Now + stageTimeout
+		d.redirectedAt = s.at.Now
 		s.cluster.AfterPropagation(func() { d.propagated = true })
 	}
 	if d.redirects != s.counters.Redirects {
-		d.redirects, d.redirectedAt = s.counters.Redirects, s.at.Now
+		d.redirects = s.counters.Redirects
+		d.redirectedAt = s.at.Now
 	}
 	return s.at.Now < d.lingerEnd && (!d.propagated || s.at.Now < d.redirectedAt+redirectsQuiet)
 }

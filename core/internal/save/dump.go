@@ -42,7 +42,8 @@ func (s *Saver) DumpSaved(reason string) {
 	}
 	s.dumping = false
 	defer s.continueStop()
-	s.diskWaits, s.dumpWaits = append(s.diskWaits, s.dumpWaits...), nil
+	s.diskWaits = append(s.diskWaits, s.dumpWaits...)
+	s.dumpWaits = nil
 	switch {
 	case reason != "":
 		s.Fail(command.Error("ERR " + reason))

@@ -18,7 +18,8 @@ const (
 
 // SettingsChanged applies the save setting.
 func (s *Saver) SettingsChanged() {
-	s.points, s.NextCheck = s.settings.SavePoints(), step.Never
+	s.points = s.settings.SavePoints()
+	s.NextCheck = step.Never
 	if len(s.points) > 0 && !s.settings.AppendOnly && s.writesDump() {
 		s.NextCheck = s.at.Now
 	}
@@ -39,8 +40,8 @@ func (s *Saver) CheckPoints() {
 	since := s.at.Now - s.began
 	again := s.failed && since >= saveRetry
 	for _, point := range s.points {
-		due := (again || since >= time.Duration(point.Seconds)*time.Second) && s.unsaved() >= max(uint64(point.Changes), 1)
-		if (due || again && s.RefusesWrites()) && !s.dumping {
+		due := (again || int64(since/time.Second) >= point.Seconds) && s.unsaved() >= max(uint64(point.Changes), 1)
+		if (due || (again && s.RefusesWrites())) && !s.dumping {
 			_ = s.beginDump() // if it cannot begin, the next check tries again
 			return
 		}
@@ -49,7 +50,7 @@ func (s *Saver) CheckPoints() {
 
 // PointsDeadline returns when a save point may be due, or Never.
 func (s *Saver) PointsDeadline() time.Duration {
-	if s.NextCheck == step.Never || s.dumping || s.unsaved() == 0 && !s.RefusesWrites() {
+	if s.NextCheck == step.Never || s.dumping || (s.unsaved() == 0 && !s.RefusesWrites()) {
 		return step.Never
 	}
 	return s.NextCheck

@@ -27,6 +27,8 @@ type Host interface {
 
 // Saver owns the saves of a node.
 type Saver struct {
+	// leavesAsPrimary is set once a shutdown has found the node to be the primary.
+	leavesAsPrimary bool
 	// diskWaits are the SAVE commands that wait for the data log.
 	diskWaits []diskWait
 	// until is the data log position for which a save waits, or 0.
@@ -82,7 +84,10 @@ func New(e *env.Env, host Host, store *store.Store, table *clients.Table, saveDu
 }
 
 // Start is called in the node's first step, which counts as a save.
-func (s *Saver) Start() { s.context.LastSave, s.began = s.at.Wall, s.at.Now }
+func (s *Saver) Start() {
+	s.context.LastSave = s.at.Wall
+	s.began = s.at.Now
+}
 
 // Loaded is called when the node has loaded its keys. The dump may lack those from a data log.
 func (s *Saver) Loaded(keys int) {
@@ -119,7 +124,9 @@ func (s *Saver) beginSave() {
 // endSave ends a save. Nothing else sets LASTSAVE, because backup scripts copy the file when it
 // changes.
 func (s *Saver) endSave(failed bool) {
-	s.took, s.until, s.failed = s.at.Now-s.began, 0, failed
+	s.took = s.at.Now - s.began
+	s.until = 0
+	s.failed = failed
 	s.background = false
 	if !failed {
 		s.count++

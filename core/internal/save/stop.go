@@ -31,8 +31,11 @@ type stop struct {
 
 // NeededBeforeStop reports whether the keys must be saved before the node stops.
 func (s *Saver) NeededBeforeStop(options *step.StopOptions) bool {
-	wanted := options.Save || len(s.points) > 0 && !options.NoSave
-	return wanted && !s.settings.AppendOnly && s.writesDump() && s.store.Dumps.Possible() && s.unsaved() > 0
+	wanted := options.Save || (len(s.points) > 0 && !options.NoSave)
+	if !wanted || s.settings.AppendOnly {
+		return false
+	}
+	return s.writesDump() && s.store.Dumps.Possible() && s.unsaved() > 0
 }
 
 // Stop runs SHUTDOWN. While a script is suspended it implies NOW, because the script may never end.
@@ -44,10 +47,12 @@ func (s *Saver) Stop(options command.StopOptions) error {
 		s.stop = &stop{departure: s.beginDeparture()}
 	}
 	pending := s.stop
-	if pending.options = options; options.Now || s.store.Held() {
+	pending.options = options
+	if options.Now || s.store.Held() {
 		pending.departure = nil
 	}
-	if s.advanceStop(); s.stop != nil {
+	s.advanceStop()
+	if s.stop != nil {
 		pending.replies = append(pending.replies, s.clients.AnswerLater())
 	} else if !pending.emitted {
 		return command.ErrShutdown
@@ -89,7 +94,8 @@ func (s *Saver) AdvanceStop() {
 		return
 	}
 	// The data log may have failed while SHUTDOWN waited.
-	if s.stop.departure = nil; !s.stop.byDriver && s.stopRefusal(&s.stop.options) != nil {
+	s.stop.departure = nil
+	if !s.stop.byDriver && s.stopRefusal(&s.stop.options) != nil {
 		s.cancelStop()
 	}
 	s.advanceStop()
@@ -105,7 +111,7 @@ func (s *Saver) StopDeadline() time.Duration {
 
 // advanceStop takes a shutdown as far as it can go in this step.
 func (s *Saver) advanceStop() {
-	if s.stop == nil || s.stop.departure != nil && s.departs(s.stop.departure) {
+	if s.stop == nil || (s.stop.departure != nil && s.departs(s.stop.departure)) {
 		return
 	}
 	s.stop.departure = nil
@@ -175,5 +181,6 @@ func (s *Saver) cancelStop() {
 		s.host.Unpause()
 	}
 	s.stop = nil
+	s.leavesAsPrimary = false
 	s.store.Failovers.SetLeaving(false)
 }

@@ -1,6 +1,8 @@
 package scripting
 
 import (
+	"bytes"
+
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
@@ -16,6 +18,8 @@ type unit struct {
 	changes uint64
 	// writes is set once a write of the unit has been admitted.
 	writes bool
+	// outOfMemory is set if the node had no room when the unit began.
+	outOfMemory bool
 	// leaseTimedOut is set if the unit began without a lease, so that it may use no data.
 	leaseTimedOut bool
 	// wall is the wall time that it sees. It is valid while there is an Admission.
@@ -24,9 +28,9 @@ type unit struct {
 
 // Begin is called before a transaction that contains a script. writes says that the transaction was
 // admitted with a write command.
-func (sr *Runner) Begin(writes bool) {
+func (sr *Runner) Begin(writes, outOfMemory bool) {
 	sr.store.EndRecord()
-	sr.unit = unit{changes: sr.counters.Changes, writes: writes, leaseTimedOut: sr.store.Status.LeaseTimedOut}
+	sr.unit = unit{changes: sr.counters.Changes, writes: writes, outOfMemory: outOfMemory, leaseTimedOut: sr.store.Status.LeaseTimedOut}
 }
 
 // ChangedData reports whether the suspended script, or its transaction, has changed any data.
@@ -65,6 +69,20 @@ type admittedKeys struct {
 type slotKey struct {
 	slot slots.Slot
 	key  string
+}
+
+// maxCompared is the number of declared keys with which original compares a key.
+const maxCompared = 4
+
+// original returns the declared key that equals key, or else key. The keyspace has hashed and
+// prefetched the declared keys, and recognizes them by their addresses.
+func (k *admittedKeys) original(key []byte) []byte {
+	for _, declared := range k.declared[:min(len(k.declared), maxCompared)] {
+		if bytes.Equal(declared, key) {
+			return declared
+		}
+	}
+	return key
 }
 
 func (k *admittedKeys) set() map[slotKey]bool {

@@ -43,15 +43,23 @@ func (h luaHost) Call(args [][]byte, reply *resp.Writer) {
 		return
 	}
 	spec, own, slot, to, inTransaction := ctx.Row, ctx.Args, ctx.Slot, ctx.Reply, ctx.InTransaction
-	ctx.Reply, ctx.InTransaction, ctx.InScript = reply, true, true
+	ctx.Reply = reply
+	ctx.InTransaction = true
+	ctx.InScript = true
 	if p.Spec.Flags.Has(command.Write) {
-		run.Wrote, sr.unit.writes = true, true
+		run.Wrote = true
+		sr.unit.writes = true
 	}
 	run.published = run.published || p.Spec.Flags.Has(command.PubSub)
 	work := ctx.Work
 	sr.host.Execute(&p)
 	sr.Running.engine.Charge(ctx.Work - work)
-	ctx.Row, ctx.Args, ctx.Slot, ctx.Reply, ctx.InTransaction, ctx.InScript = spec, own, slot, to, inTransaction, false
+	ctx.Row = spec
+	ctx.Args = own
+	ctx.Slot = slot
+	ctx.Reply = to
+	ctx.InTransaction = inTransaction
+	ctx.InScript = false
 	if len(reply.Buf) == 0 {
 		reply.Error(errNotInScript.Error())
 	}
@@ -64,18 +72,22 @@ func (sr *Runner) admitCall(p *clients.Request) error {
 		return errUnknownInScript
 	case !p.Spec.ArityFits(len(p.Args)):
 		return errArityInScript
-	case p.Spec.Flags.Has(command.NoScript) && !(sr.Debug && debugsScripts(p)) || needsConsensus(p.Spec):
+	case (p.Spec.Flags.Has(command.NoScript) && !(sr.Debug && debugsScripts(p))) || needsConsensus(p.Spec):
 		return errNotInScript
 	}
 	keys, ok := p.Spec.KeyPositions(p.Args)
 	if !ok {
 		return errArityInScript
 	}
+	if keys.Count > 0 {
+		p.Args[keys.First] = sr.Running.keys.original(p.Args[keys.First])
+	}
 	standalone := sr.space.Standalone()
 	if !standalone {
 		p.FindSlot(keys)
 	} else if keys.Count > 0 {
-		p.Slot, p.Keys = sr.space.DatabaseSlot(sr.context.Session.Database), clients.OneSlot
+		p.Slot = sr.space.DatabaseSlot(sr.context.Session.Database)
+		p.Keys = clients.OneSlot
 	}
 	if err := sr.context.PermitInScript(p.Spec, p.Args); err != nil {
 		return err
@@ -89,7 +101,9 @@ func (sr *Runner) admitCall(p *clients.Request) error {
 		return errReadOnlyScript
 	}
 	if p.Spec.Flags.Has(command.Write) {
-		if sr.store.Status.Replica() && p.Keys != clients.Keyless && !standalone {
+		// Only a client that has sent READONLY means to run the script at a replica of a cluster.
+		misrouted := sr.store.Status.Replica() && !standalone && !sr.context.Session.ReadOnly
+		if misrouted && p.Keys != clients.Keyless {
 			return ErrKeyElsewhere
 		}
 		if err := sr.writesRefused(); err != nil {
@@ -114,10 +128,12 @@ func (sr *Runner) admitCall(p *clients.Request) error {
 		}
 		return ErrKeyElsewhere
 	}
-	if !standalone && run.keyed && p.Slot != run.slot && run.flags.Has(script.Declared) && !run.flags.Has(script.AllowCrossSlotKeys) {
+	otherSlot := !standalone && run.keyed && p.Slot != run.slot
+	if otherSlot && run.flags.Has(script.Declared) && !run.flags.Has(script.AllowCrossSlotKeys) {
 		return errKeyOfOtherSlot
 	}
-	run.slot, run.keyed = p.Slot, true
+	run.slot = p.Slot
+	run.keyed = true
 	return nil
 }
 
@@ -135,8 +151,11 @@ func (sr *Runner) writesRefused() error {
 
 // debugsScripts reports whether a command is one that script tests need.
 func debugsScripts(p *clients.Request) bool {
-	return p.Spec.Name == "client|list" || p.Spec.Name == "debug" && len(p.Args) == 3 &&
-		(strings.EqualFold(string(p.Args[1]), "protocol") || strings.EqualFold(string(p.Args[1]), "sleep"))
+	if p.Spec.Name == "debug" && len(p.Args) == 3 {
+		subcommand := string(p.Args[1])
+		return strings.EqualFold(subcommand, "protocol") || strings.EqualFold(subcommand, "sleep")
+	}
+	return p.Spec.Name == "client|list"
 }
 
 // needsConsensus reports whether a command's reply may wait for other nodes, which a script cannot

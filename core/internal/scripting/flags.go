@@ -34,6 +34,15 @@ func (sr *Runner) flagsOf(spec *command.Spec, args [][]byte) script.Flags {
 	return 0
 }
 
+// RunsAtReplica reports whether a command runs a script that a READONLY client may run at a
+// replica: one with the flag no-writes or, as in Redis, one without a shebang line, whose writes
+// then fail.
+func (sr *Runner) RunsAtReplica(p *clients.Request) bool {
+	flags := sr.flagsOf(p.Spec, p.Args)
+	undeclared := (p.Spec.Name == "eval" || p.Spec.Name == "evalsha") && !flags.Has(script.Declared)
+	return undeclared || flags.Has(script.NoWrites)
+}
+
 // NoWrites reports whether a command runs a script or function with the flag no-writes.
 func (sr *Runner) NoWrites(p *clients.Request) bool {
 	return sr.flagsOf(p.Spec, p.Args).Has(script.NoWrites)

@@ -7,6 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/rdb"
 	"github.com/ember-cluster/ember/core/script"
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -28,22 +29,43 @@ func (sr *Runner) functionEngine() *script.Functions {
 
 // LoadLibraries builds the function engine from the libraries in the keyspace.
 func (sr *Runner) LoadLibraries() error {
-	functions := script.NewFunctions(luaHost{sr}, command.Version, uint32(sr.random.Uint64()))
+	functions := script.NewFunctions(luaHost{sr}, settings.DefaultRedisVersion, uint32(sr.random.Uint64()))
+	functions.LendArguments()
 	codes, _ := rdb.Libraries(sr.space.Libraries())
 	err := functions.Restore(codes, true, true)
 	if err == nil {
 		sr.functions = functions
+		sr.described = nil
 	}
 	return err
 }
 
+// FunctionMemory describes the libraries. It reports none while the data are loading, because the
+// libraries may still change.
+func (sr *Runner) FunctionMemory() (m command.FunctionMemory) {
+	if sr.store.Status.Loading || len(sr.space.Libraries()) == 0 || (sr.functions == nil && sr.LoadLibraries() != nil) {
+		return m
+	}
+	for _, library := range sr.functions.Libraries() {
+		m.Libraries++
+		m.Functions += int64(len(library.Functions))
+		m.CodeBytes += int64(len(library.Code))
+	}
+	m.LuaBytes = int64(sr.functions.Memory())
+	return m
+}
+
 // ForgetFunctions is called when the libraries in the keyspace have been replaced by the primary's.
 // If this node is promoted, it must send them again on streams that carried the old ones.
-func (sr *Runner) ForgetFunctions() { sr.functions, sr.sent = nil, nil }
+func (sr *Runner) ForgetFunctions() {
+	sr.functions = nil
+	sr.sent = nil
+}
 
 // storeLibraries writes the engine's libraries to the keyspace, which logs and replicates them.
 func (sr *Runner) storeLibraries() {
-	body := []byte{}
+	sr.described = nil
+	body := make([]byte, 0, len(sr.space.Libraries()))
 	for _, library := range sr.functions.Libraries() {
 		body = rdb.AppendLibrary(body, library.Code)
 	}
@@ -128,7 +150,8 @@ func (sr *Runner) ReceiveDeferredLibraries() {
 
 // LoadLibrary runs FUNCTION LOAD.
 func (sr *Runner) LoadLibrary(code []byte, replace bool) (name string, err error) {
-	if name, err = sr.functionEngine().Load(string(code), replace); err == nil {
+	name, err = sr.functionEngine().Load(string(code), replace)
+	if err == nil {
 		sr.storeLibraries()
 	}
 	return name, err
@@ -160,9 +183,13 @@ func (sr *Runner) RestoreLibraries(codes []string, flush, replace bool) error {
 	return err
 }
 
-// Libraries describes all libraries (FUNCTION LIST).
+// Libraries describes all libraries (FUNCTION LIST). The caller must not modify the result.
 func (sr *Runner) Libraries() (all []command.Library) {
-	for _, library := range sr.functionEngine().Libraries() {
+	libraries := sr.functionEngine().Libraries()
+	if sr.described != nil {
+		return sr.described
+	}
+	for _, library := range libraries {
 		described := command.Library{Name: library.Name, Code: library.Code}
 		for _, function := range library.Functions {
 			described.Functions = append(described.Functions, command.LibraryFunction{
@@ -171,6 +198,7 @@ func (sr *Runner) Libraries() (all []command.Library) {
 		}
 		all = append(all, described)
 	}
+	sr.described = all
 	return all
 }
 

@@ -1,6 +1,7 @@
 package scripting
 
 import (
+	"cmp"
 	"math"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/script"
 	"github.com/ember-cluster/ember/core/session"
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/wire"
@@ -48,8 +50,12 @@ type Runner struct {
 	eval *script.Engine
 	// functions is the engine for FCALL, or nil if it must be built from the keyspace.
 	functions *script.Functions
+	// described is the result of Libraries, or nil if it must be built from functions.
+	described []command.Library
 	// Running is the current script, or nil.
 	Running *Run
+	// spare is a Run that nothing refers to, or nil.
+	spare *Run
 	// unit describes the latest script, or the transaction that contains it.
 	unit unit
 	// Admission is set from the first suspension of that unit until it ends.
@@ -95,7 +101,7 @@ type Run struct {
 	readOnly bool
 	// Wrote is set once it has tried to.
 	Wrote bool
-	// outOfMemory is set if maxmemory was exceeded when the script began.
+	// outOfMemory is set if the node had no room when the script or its transaction began.
 	outOfMemory bool
 	// slot is the slot of the keys used so far. It is valid if keyed is set.
 	slot  slots.Slot
@@ -127,7 +133,8 @@ const (
 // evalEngine returns the engine for EVAL, creating it on first use.
 func (sr *Runner) evalEngine() *script.Engine {
 	if sr.eval == nil {
-		sr.eval = script.New(luaHost{sr}, command.Version, uint32(sr.random.Uint64()))
+		sr.eval = script.New(luaHost{sr}, settings.DefaultRedisVersion, uint32(sr.random.Uint64()))
+		sr.eval.LendArguments()
 	}
 	return sr.eval
 }
@@ -138,6 +145,7 @@ func (sr *Runner) LoadScript(source []byte) (digest string, err error) {
 	if err != nil {
 		return "", err
 	}
+	noteScript(sr.clients.Current, s)
 	return s.Digest, nil
 }
 
@@ -167,23 +175,36 @@ func (sr *Runner) RunScript(ctx *command.Context, call *command.ScriptCall, outO
 		sr.sessions.Show(command.DescribeCommand(sr.at.Wall, ctx.Session, ctx.Row, ctx.Args))
 	}
 	if !ctx.InTransaction {
-		sr.Begin(false)
+		sr.Begin(false, outOfMemory())
 	}
-	run, start, err := sr.find(call)
+	run := sr.spare
+	sr.spare = nil
+	if run == nil {
+		run = new(Run)
+	}
+	function, cached, err := sr.find(run, call)
 	if err == nil {
-		run.readOnly, run.outOfMemory = call.ReadOnly || run.flags.Has(script.NoWrites), outOfMemory()
-		run.slot, run.keyed, run.Muted = ctx.Slot, len(call.Keys) > 0, muted
+		run.readOnly = call.ReadOnly || run.flags.Has(script.NoWrites)
+		run.outOfMemory = sr.unit.outOfMemory
+		run.slot = ctx.Slot
+		run.keyed = len(call.Keys) > 0
+		run.Muted = muted
 		run.database = ctx.Session.Database
 		run.keys = admittedKeys{slot: ctx.Slot, declared: call.Keys}
 		if sr.space.Standalone() {
 			run.flags &^= script.NoCluster
 		}
-		if err = run.admit(call); err == nil && run.flags&(script.Declared|script.NoWrites) == script.Declared {
+		err = run.admit(call)
+		if err == nil && run.flags&(script.Declared|script.NoWrites) == script.Declared {
 			err = sr.writesRefused()
 		}
 		if err == nil {
 			run.engine.SetMemoryLimit(int(min(ctx.Settings.ScriptMemory, math.MaxInt/4)))
-			err = start()
+			if function != nil {
+				sr.functions.StartFunction(function, call.Keys, call.Args)
+			} else {
+				err = sr.eval.Start(cached, call.Keys, call.Args)
+			}
 		}
 	}
 	if err != nil {
@@ -202,28 +223,26 @@ func (sr *Runner) show(ctx *command.Context, digest []byte) {
 	}
 }
 
-// find looks up a script or function. It returns its run and a function that starts it.
-func (sr *Runner) find(call *command.ScriptCall) (run *Run, start func() error, err error) {
+// find looks up a function or a script, and gives the run its engine and its flags.
+func (sr *Runner) find(run *Run, call *command.ScriptCall) (*script.Function, *script.Script, error) {
 	if call.Function {
 		found := sr.functionEngine().Function(string(call.Script))
 		if found == nil {
 			return nil, nil, command.ErrNoFunction
 		}
-		return &Run{engine: sr.functions.Engine, function: true, flags: found.Flags | script.Declared}, func() error {
-			sr.functions.StartFunction(found, call.Keys, call.Args)
-			return nil
-		}, nil
+		run.engine = sr.functions.Engine
+		run.function = true
+		run.flags = found.Flags | script.Declared
+		return found, nil, nil
 	}
-	var found *script.Script
-	if !call.Kept {
-		found, err = sr.evalEngine().Add(string(call.Script), false)
-	} else if found = sr.evalEngine().Find(string(call.Script)); found == nil {
-		err = command.ErrNoScript
+	found, err := sr.evalEngine().Resolve(call.Script, call.Kept)
+	if found == nil {
+		return nil, nil, cmp.Or(err, error(command.ErrNoScript))
 	}
-	if err != nil {
-		return nil, nil, err
-	}
-	return &Run{engine: sr.eval, flags: found.Flags}, func() error { return sr.eval.Start(found, call.Keys, call.Args) }, nil
+	noteScript(sr.clients.Current, found)
+	run.engine = sr.eval
+	run.flags = found.Flags
+	return nil, found, nil
 }
 
 // admit checks the flags that the script declares in its shebang line.

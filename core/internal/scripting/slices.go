@@ -74,14 +74,21 @@ func (sr *Runner) sliceSize() int {
 // beginScript runs a script's first slice, which is enough for most scripts.
 func (sr *Runner) beginScript(ctx *command.Context, run *Run) {
 	sr.Running = run
-	run.Client, run.wall, run.began = sr.clients.Current, ctx.Wall, sr.at.Now
+	run.Client = sr.clients.Current
+	run.wall = ctx.Wall
+	run.began = sr.at.Now
 	if run.engine.Run(sr.sliceSize()) {
 		run.engine.Reply(ctx.Reply)
+		*run = Run{}
 		sr.Running = nil
+		sr.spare = run
 		return
 	}
-	run.asking, run.hidesExpired = ctx.Session.Asking, ctx.Replica
-	run.Suspended, run.next, run.command = true, sr.at.Now+sr.options.Pause, clients.CloneArguments(ctx.Args)
+	run.asking = ctx.Session.Asking
+	run.hidesExpired = ctx.Replica
+	run.Suspended = true
+	run.next = sr.at.Now + sr.options.Pause
+	run.command = clients.CloneArguments(ctx.Args)
 	run.keys.declared = clients.CloneArguments(run.keys.declared)
 	sr.unit.wall = run.wall
 	sr.store.Hold()
@@ -102,7 +109,9 @@ func (sr *Runner) Wall() int64 {
 
 // Restore gives the context what it had when the script began.
 func (r *Run) Restore(ctx *command.Context) {
-	ctx.Session, ctx.Wall, ctx.Replica = &r.Client.Session, r.wall, r.hidesExpired
+	ctx.Session = &r.Client.Session
+	ctx.Wall = r.wall
+	ctx.Replica = r.hidesExpired
 	ctx.Session.Asking = r.asking
 }
 
@@ -175,7 +184,8 @@ func (sr *Runner) KillScript(function bool) error {
 	case sr.Running.Wrote:
 		return errUnkillable
 	}
-	sr.Running.killed, sr.Running.next = true, sr.at.Now
+	sr.Running.killed = true
+	sr.Running.next = sr.at.Now
 	return nil
 }
 

@@ -88,7 +88,8 @@ func (m Map[V]) Update(set slots.Set, change func(*V)) Map[V] {
 	for _, r := range set.Ranges() {
 		for part, before := range m.In(r) {
 			value := before
-			if change(&value); value != before {
+			change(&value)
+			if value != before {
 				patch.Add(part, value)
 			}
 		}
@@ -116,7 +117,8 @@ func (m Map[V]) With(patch Patch[V]) Map[V] {
 		case len(patch) == 0:
 		case patch[0].First == first:
 			value := patch[0].Value
-			next, patch = run[V]{patch[0].Last, &value}, patch[1:]
+			next = run[V]{patch[0].Last, &value}
+			patch = patch[1:]
 		default:
 			next.last = min(next.last, patch[0].First-1)
 		}
@@ -154,7 +156,8 @@ func (p *Patch[V]) Append(dst []byte, appendValue func([]byte, V) []byte) []byte
 	next := slots.Slot(0)
 	for _, c := range *p {
 		dst = wire.AppendUvarint(wire.AppendUvarint(dst, uint64(c.First-next)), uint64(c.Last-c.First))
-		dst, next = appendValue(dst, c.Value), c.Last+1
+		dst = appendValue(dst, c.Value)
+		next = c.Last + 1
 	}
 	return dst
 }
@@ -171,7 +174,8 @@ func ReadPatch[V comparable](r *wire.Reader, readValue func() V) (patch Patch[V]
 		if r.Err() != nil {
 			return nil
 		}
-		patch, next = append(patch, change), uint64(change.Last)+1
+		patch = append(patch, change)
+		next = uint64(change.Last) + 1
 	}
 	return patch
 }

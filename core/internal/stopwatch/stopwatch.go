@@ -59,7 +59,8 @@ func (sw *Stopwatch) Groups(spec *command.Spec, args [][]byte) bool {
 
 // TimesEach reports whether every command is timed alone.
 func (sw *Stopwatch) TimesEach() bool {
-	return sw.settings.SlowlogSlowerThan >= 0 && sw.settings.SlowlogSlowerThan < exactTimingBelow || sw.context.Statistics.MeasuresAll(sw.settings)
+	threshold := sw.settings.SlowlogSlowerThan
+	return (threshold >= 0 && threshold < exactTimingBelow) || sw.context.Statistics.MeasuresAll(sw.settings)
 }
 
 // AddToGroup records that a command has run several times, the first time with these arguments.
@@ -106,7 +107,8 @@ func (sw *Stopwatch) EndGroup() {
 	if len(sw.group) > 0 {
 		sw.first.Duration = now - sw.last
 		sw.context.Statistics.TookTogether(sw.group, &sw.first, sw.settings)
-		sw.group, sw.first = sw.group[:0], command.Execution{}
+		sw.group = sw.group[:0]
+		sw.first = command.Execution{}
 	}
 	sw.last = now
 }

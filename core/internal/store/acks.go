@@ -44,11 +44,13 @@ func (a *AckWaits) Reply(wanted command.Acks) (reply []byte, complete bool) {
 func (a *AckWaits) Await(wanted command.Acks, reply *replies.Reply, gone func() bool) {
 	s := a.store
 	w := a.newWait(wanted)
-	w.reply, w.gone = reply, gone
+	w.reply = reply
+	w.gone = gone
 	if wanted.Timeout > 0 && wanted.Timeout < int64((step.Never-s.at.Now)/time.Millisecond) {
 		w.deadline = s.at.Now + time.Duration(wanted.Timeout)*time.Millisecond
 	}
-	a.waits, s.dirty.Cluster = append(a.waits, w), true
+	a.waits = append(a.waits, w)
+	s.dirty.Cluster = true
 	if wanted.Local {
 		s.SyncSoon()
 	}
@@ -65,7 +67,8 @@ func (a *AckWaits) newWait(wanted command.Acks) ackWait {
 func (a *AckWaits) number(w *ackWait) {
 	s := a.store
 	if !w.numbered && s.machine != nil && !s.log.HasUnsent() {
-		w.number, w.numbered = s.machine.End().Number, true
+		w.number = s.machine.End().Number
+		w.numbered = true
 	}
 }
 
@@ -77,12 +80,15 @@ func (a *AckWaits) replyTo(w *ackWait) (reply []byte, complete bool) {
 	replicas, coming := 0, s.machine != nil && s.Status.Primary && !s.Status.LeaseTimedOut
 	if w.numbered && s.Status.Primary {
 		have, synced := s.machine.Acks(w.number)
-		if replicas = have; w.Disks {
+		replicas = have
+		if w.Disks {
 			replicas = synced
 		}
 		coming = coming && s.machine.Lags(w.number, w.Disks)
 	}
-	return w.Reply(local, replicas), (local || !w.Local) && (int64(replicas) >= w.Replicas || !coming)
+	localDone := local || !w.Local
+	replicasDone := int64(replicas) >= w.Replicas || !coming
+	return w.Reply(local, replicas), localDone && replicasDone
 }
 
 // Answer replies to the clients that have enough acks or have timed out.
@@ -107,7 +113,9 @@ func (a *AckWaits) Answer() {
 func (a *AckWaits) abandon() {
 	for i := range a.waits {
 		w := &a.waits[i]
-		w.Replicas, w.number, w.numbered = 0, ^uint64(0), true
+		w.Replicas = 0
+		w.number = ^uint64(0)
+		w.numbered = true
 	}
 }
 

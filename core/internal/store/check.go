@@ -39,7 +39,8 @@ func (s *Store) checkRole() error {
 	leads := m.PrimaryTerm() > 0
 	switch {
 	case leads != s.Status.Primary || leads != s.log.Replicates() || m.PrimaryTerm() != s.primaryTerm:
-		return fmt.Errorf("core: replication is in term %d, and the store is %v in %d", m.PrimaryTerm(), s.role, s.primaryTerm)
+		return fmt.Errorf("core: replication is in term %d, and the store is %v in %d",
+			m.PrimaryTerm(), s.role, s.primaryTerm)
 	case s.cluster.BootDurable() && s.Commits.needsAcks() && !s.log.NeedsAcks():
 		return errors.New("core: writes must wait for replicas, but the data log commits them at once")
 	case s.log.HasUnsent() && !s.held:

@@ -60,7 +60,8 @@ func newCommits(e *env.Env, host Host, log *shard.Log, status *Status, held *boo
 
 // attach is called with each new replication machine.
 func (c *Commits) attach(machine *replication.Machine) {
-	c.machine, c.written = machine, 0
+	c.machine = machine
+	c.written = 0
 	c.reportWritten()
 }
 
@@ -95,14 +96,16 @@ func (c *Commits) Newest() uint64 {
 // Readable reports whether the data may be shown. They may not on a replica that cannot wait for
 // their commit: a former primary with writes of its own, or one in a full sync or after a restart.
 func (c *Commits) Readable() bool {
-	return !c.status.Replica() || c.machine != nil && c.machine.Readable()
+	return !c.status.Replica() || (c.machine != nil && c.machine.Readable())
 }
 
 // Accepted begins a step that shows that the data log has accepted all earlier records. That is any
 // step but the one that reports a failed log.
 func (c *Commits) Accepted() {
 	c.log.Accepted()
-	c.unawaited, c.acknowledged, c.outputs = !c.log.Waits(), false, c.counters.Outputs
+	c.unawaited = !c.log.Waits()
+	c.acknowledged = false
+	c.outputs = c.counters.Outputs
 	if c.machine != nil {
 		c.reportWritten()
 	}
@@ -166,23 +169,34 @@ func (c *Commits) needsAcks() bool {
 	return c.machine.NeedsAcks() && c.settings.ReplicationAck == settings.AckInSync
 }
 
-// advance moves the commit point to what the replicas have stored, and stops waiting for replicas
-// once none is in sync. If that leaves fewer members than min-in-sync, it first closes the waiting
-// connections: their writes now commit, but must not be acknowledged.
+// advance moves the data log's commit point to what the replicas have stored.
+//
+// The replies that this frees are not sent from here. Their clients would resume and run commands
+// while the caller, such as the handler of an acknowledgement, is half done. Node.releaseCommitted
+// sends them later in the same step.
 func (c *Commits) advance() {
 	if c.machine == nil {
 		return
 	}
 	alone := c.log.NeedsAcks() && !c.needsAcks()
 	if alone {
-		if c.status.Primary && c.settings.ReplicationAck == settings.AckInSync && !c.machine.Enough(1) {
-			c.host.Abandon(false)
-		}
-		c.log.SetNeedsAcks(*c.held) // a suspended script may still write, and must wait too
+		c.stopAwaitingReplicas()
 	}
-	if c.log.Acked(c.machine.Committed()) || alone && !*c.held {
-		c.dirty.Replies, c.dirty.Cluster = true, true
+	acked := c.log.Acked(c.machine.Committed())
+	if acked || (alone && !*c.held) {
+		c.dirty.Replies = true
+		c.dirty.Cluster = true // WAIT and migrations wait for the commit point too
 	}
+}
+
+// stopAwaitingReplicas lets writes commit without replicas, because none is in sync. If that leaves
+// fewer members than min-in-sync, it first closes the waiting connections: their writes now commit,
+// but must not be acknowledged.
+func (c *Commits) stopAwaitingReplicas() {
+	if c.status.Primary && c.settings.ReplicationAck == settings.AckInSync && !c.machine.Enough(1) {
+		c.host.Abandon(false)
+	}
+	c.log.SetNeedsAcks(*c.held) // a suspended script may still write, and must wait too
 }
 
 // parkUntilRenumbered is called before the data log is renumbered. It parks the replies that await

@@ -55,18 +55,31 @@ func (d *dataLog) Replay(first uint64, records [][]byte, kept bool) error {
 	return nil
 }
 
+// loadedLog is what a replay has found. It gives plain names to the fields of shard.Numbers.
+type loadedLog struct {
+	numbers   shard.Numbers
+	ownership shard.Ownership
+	boot      shard.BootRecord
+	entries   shard.RecoveredEntries
+	endsInGap bool
+}
+
+func nameFields(n shard.Numbers) loadedLog {
+	return loadedLog{numbers: n, ownership: n.Tie, boot: n.Life, entries: n.Past, endsInGap: n.Void}
+}
+
 // endLoading continues the loaded log, which ends at last, unless appendonly is off.
-func (d *dataLog) endLoading(last uint64, numbers *shard.Numbers) {
+func (d *dataLog) endLoading(last uint64, loaded *loadedLog) {
 	d.replay = nil
 	d.integrity = recoverIntegrity(findings{
 		boot: d.integrity.boot, system: d.integrity.system, appendOnly: d.settings.AppendOnly,
-		link: d.link.found, record: numbers.Life, endsInGap: numbers.Void,
+		link: d.link.found, record: loaded.boot, endsInGap: loaded.endsInGap,
 	})
 	if d.settings.AppendOnly {
-		d.log.Open(last, *numbers)
+		d.log.Open(last, loaded.numbers)
 		d.synced = last
 	}
-	d.link.onLoaded(d.settings.AppendOnly && numbers.Tie.Log == noLogID, d.integrity.idle())
+	d.link.onLoaded(d.settings.AppendOnly && loaded.ownership.Log == noLogID, d.integrity.idle())
 }
 
 // emitRecords emits the step's records. They go first among the effects, so that a driver writes
@@ -78,7 +91,9 @@ func (d *dataLog) emitRecords(commits *Commits) {
 			return
 		}
 		acknowledged := commits.acknowledges(bytes)
-		effect := step.Effect{Kind: step.Append, Acknowledged: acknowledged, Log: step.DataLog, Position: position, Bytes: bytes}
+		effect := step.Effect{
+			Kind: step.Append, Acknowledged: acknowledged, Log: step.DataLog, Position: position, Bytes: bytes,
+		}
 		d.at.Effects = slices.Insert(d.at.Effects, first, effect)
 	}
 }
@@ -169,7 +184,8 @@ func (d *dataLog) checkLog() error {
 	case i.open() != d.log.IsOpen(), i.failed() != (d.log.Failure() != ""), i.loading() != (d.replay != nil):
 		return fmt.Errorf("core: the state %q does not describe the %v", i.state, &d.log)
 	case !i.loading() && i.flag() != d.link.saved.Cut:
-		return fmt.Errorf("core: the data log is in the state %q, but the flag in the node log is %t", i.state, d.link.saved.Cut)
+		return fmt.Errorf("core: the data log is in the state %q, but the flag in the node log is %t",
+			i.state, d.link.saved.Cut)
 	}
 	return d.log.Check()
 }

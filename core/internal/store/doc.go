@@ -39,7 +39,8 @@
 //	acks.go           AckWaits: WAIT and WAITAOF
 //	secure.go         Securer: syncing a migration's records on every in-sync member
 //	entries.go        entryLog: the primary's entries, in the data log and in the keys
-//	full_sync.go      sending and receiving a full sync; DiscardGuard
+//	full_sync.go      sending and receiving a full sync
+//	discard.go        DiscardGuard: saving the keys before all are deleted
 //	lease.go          Lease: a primary without a lease
 //	failover.go       Failovers: CLUSTER FAILOVER; step_aside.go for a shutdown or a failed disk
 //	replica_reads.go  ReplicaReads: the slots for which a replica answers reads

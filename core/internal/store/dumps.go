@@ -74,7 +74,8 @@ func (d *Dumps) Describe() (staged slots.Set, origin *rdb.Origin) {
 	own, _ := state.ShardOf(s.cluster.ID())
 	at := d.position(&own)
 	return staged, &rdb.Origin{
-		Cluster: cluster, Shard: own.ID, Node: s.cluster.ID(), Epoch: at.Epoch, Number: at.Number, Labels: kept.Mutation(),
+		Cluster: cluster, Shard: own.ID, Node: s.cluster.ID(), Epoch: at.Epoch, Number: at.Number,
+		Labels: kept.Mutation(),
 	}
 }
 

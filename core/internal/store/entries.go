@@ -71,7 +71,8 @@ func (l *entryLog) write(after replication.Position, e replication.Entry) {
 func (h replicationHost) Apply(e replication.Entry) { h.store.entries.applyEntry(e.Data) }
 
 func (l *entryLog) applyEntry(mutations []byte) {
-	l.alreadyLogged, l.applyingBytes = !l.machine.Incomplete(), len(mutations)
+	l.alreadyLogged = !l.machine.Incomplete()
+	l.applyingBytes = len(mutations)
 	apply := l.apply
 	if l.listsFragments() && l.fragments != nil { // the first page erases all else
 		apply = func(mutation *keyspace.Mutation) {
@@ -82,7 +83,8 @@ func (l *entryLog) applyEntry(mutations []byte) {
 	if _, err := l.window.Apply(l.space, mutations, apply); err != nil {
 		panic("core: the primary sent invalid mutations: " + err.Error())
 	}
-	l.alreadyLogged, l.applyingBytes = false, 0
+	l.alreadyLogged = false
+	l.applyingBytes = 0
 }
 
 // listsFragments reports whether a full sync is running, in a cluster that can log staged values.
@@ -98,7 +100,8 @@ func (l *entryLog) applyPage(page replication.Page) {
 		if err != nil {
 			panic("core: the primary sent invalid mutations: " + err.Error())
 		}
-		l.page, rest = append(l.page, mutation), rest[size:]
+		l.page = append(l.page, mutation)
+		rest = rest[size:]
 	}
 	for i := range l.page {
 		l.space.ExpectRun(l.page, i)
@@ -207,7 +210,8 @@ func (l *entryLog) restore(start *replication.Start) {
 	own := l.ownShard()
 	recovered := l.recovered
 	l.recovered = shard.RecoveredEntries{}
-	if recovered.Place.Epoch == 0 || recovered.Place.Shard != own.ID || start.Void {
+	incomplete := start.Void
+	if recovered.Place.Epoch == 0 || recovered.Place.Shard != own.ID || incomplete {
 		return
 	}
 	start.Applied = replication.Position{Epoch: recovered.Place.Epoch, Number: recovered.Place.Number}
@@ -218,7 +222,9 @@ func (l *entryLog) restore(start *replication.Start) {
 		recovered.Recent = nil
 	}
 	for _, e := range append(recovered.Recent, recovered.Tail...) {
-		start.Log = append(start.Log, replication.Entry{Position: replication.Position{Epoch: e.Epoch, Number: e.Number}, Data: e.Data})
+		start.Log = append(start.Log, replication.Entry{
+			Position: replication.Position{Epoch: e.Epoch, Number: e.Number}, Data: e.Data,
+		})
 	}
 }
 

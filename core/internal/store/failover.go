@@ -89,7 +89,8 @@ func (f *Failovers) Begin(mode command.Failover) error {
 	case err != nil:
 		return err
 	}
-	f.requests, f.dirty.Cluster = append(f.requests, request), true
+	f.requests = append(f.requests, request)
+	f.dirty.Cluster = true
 	return nil
 }
 
@@ -102,10 +103,11 @@ func (f *Failovers) attempt(r *failoverRequest) error {
 	lease := f.timing.Lease
 	r.retryAt = f.at.Now + lease/4
 	switch {
-	case r.mode == command.Takeover && (f.at.Now == r.began || f.Status.Replica() && !f.machine.TakesOver()):
+	case r.mode == command.Takeover && (f.at.Now == r.began || (f.Status.Replica() && !f.machine.TakesOver())):
 		return f.machine.TakeOver()
 	case r.mode == command.Takeover:
-	case r.mode == command.Forced && (f.at.Now >= r.began+lease/2 || f.cluster.Health(r.before.Primary) == topology.Failed):
+	case r.mode == command.Forced && (f.at.Now >= r.began+lease/2 ||
+		f.cluster.Health(r.before.Primary) == topology.Failed):
 		return f.machine.Force()
 	default:
 		f.cluster.Send(r.before.Primary, wire.KindReplication, []byte{handoverRequest})
@@ -122,7 +124,8 @@ func (f *Failovers) advance() {
 			continue
 		}
 		done := f.requests[i].done
-		if f.requests = slices.Delete(f.requests, i, i+1); done != nil {
+		f.requests = slices.Delete(f.requests, i, i+1)
+		if done != nil {
 			done(f.cluster.State().Version, err)
 			f.dirty.Replies = true
 		}
@@ -135,7 +138,8 @@ func (f *Failovers) advanceRequest(r *failoverRequest) (ended bool, err error) {
 	switch {
 	case own.ID != r.before.ID:
 		return true, errOvertaken
-	case restarted && (own.Primary != r.before.Primary || f.machine.Epoch() > 0), !restarted && own.Primary == f.cluster.ID():
+	case restarted && (own.Primary != r.before.Primary || f.machine.Epoch() > 0),
+		!restarted && own.Primary == f.cluster.ID():
 		return true, nil
 	case own.Primary != r.before.Primary:
 		return true, errOvertaken

@@ -63,14 +63,16 @@ func (l *logLink) verify(id [16]byte, last uint64) error {
 	case id != known.ID:
 		return fmt.Errorf("%w: the data log belongs to another node", ErrDataLost)
 	case last < known.Position:
-		return fmt.Errorf("%w: the data log ends at record %d, but record %d was on disk: its last files were deleted, or it is an older copy",
+		return fmt.Errorf("%w: the data log ends at record %d, but record %d was on disk: "+
+			"its last files were deleted, or it is an older copy",
 			ErrDataLost, last, known.Position)
 	}
 	return nil
 }
 
-// onBoot is called before the boot's first node record. If counted is set, node records say until
-// onActive that the boot has acknowledged nothing, so that it does no harm if it ends that early.
+// onBoot is called before the boot's first node record. If counted is set, node records count this
+// boot as idle until onActive. An idle boot has acknowledged nothing, so if it crashes, the next
+// boot may still trust the boot record of an earlier one.
 func (l *logLink) onBoot(counted bool) {
 	l.saved = l.found
 	l.saved.IdleBoots = 0

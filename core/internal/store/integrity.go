@@ -96,21 +96,32 @@ const (
 // logTransitions has the next state for each state and event. Any other pair is impossible.
 // logLoading has no row, because only recoverIntegrity ends it.
 var logTransitions = [logStates]map[logEvent]logState{
-	logOff:         {restarted: logGap},
-	logIntact:      {turnedOff: logOff, writeFailed: logStalled, ackedUnsynced: logTailAtRisk},
-	logTailAtRisk:  {turnedOff: logOff, writeFailed: logFailed, ackedUnsynced: logTailAtRisk, tailSynced: logIntact},
-	logGap:         {turnedOff: logOff, writeFailed: logFailedInGap, ackedUnsynced: logGap, gapSynced: logTailAtRisk},
-	logStalled:     {turnedOff: logOff, writeFailed: logStalled, ackedUnsynced: logFailed, reopened: logIntact, restarted: logGap},
-	logFailed:      {turnedOff: logOff, writeFailed: logFailed, ackedUnsynced: logFailed, reopened: logTailAtRisk, restarted: logGap},
-	logFailedInGap: {turnedOff: logOff, writeFailed: logFailedInGap, ackedUnsynced: logFailedInGap, reopened: logGap, restarted: logGap},
+	logOff:        {restarted: logGap},
+	logIntact:     {turnedOff: logOff, writeFailed: logStalled, ackedUnsynced: logTailAtRisk},
+	logTailAtRisk: {turnedOff: logOff, writeFailed: logFailed, ackedUnsynced: logTailAtRisk, tailSynced: logIntact},
+	logGap:        {turnedOff: logOff, writeFailed: logFailedInGap, ackedUnsynced: logGap, gapSynced: logTailAtRisk},
+	logStalled: {
+		turnedOff: logOff, writeFailed: logStalled, ackedUnsynced: logFailed, reopened: logIntact, restarted: logGap,
+	},
+	logFailed: {
+		turnedOff: logOff, writeFailed: logFailed, ackedUnsynced: logFailed, reopened: logTailAtRisk, restarted: logGap,
+	},
+	logFailedInGap: {
+		turnedOff: logOff, writeFailed: logFailedInGap, ackedUnsynced: logFailedInGap, reopened: logGap,
+		restarted: logGap,
+	},
 }
 
 func (s logState) String() string {
-	return [logStates]string{"off", "loading", "intact", "tail at risk", "gap", "stalled", "failed", "failed in a gap"}[s]
+	return [logStates]string{
+		"off", "loading", "intact", "tail at risk", "gap", "stalled", "failed", "failed in a gap",
+	}[s]
 }
 
 func (e logEvent) String() string {
-	return [logEvents]string{"turned off", "restarted", "write failed", "reopened", "acked unsynced", "gap synced", "tail synced"}[e]
+	return [logEvents]string{
+		"turned off", "restarted", "write failed", "reopened", "acked unsynced", "gap synced", "tail synced",
+	}[e]
 }
 
 // contentState says whether the keys are a state of the shard. It is independent of the logState,
@@ -142,7 +153,7 @@ type findings struct {
 // recoverIntegrity returns the first state of a boot.
 func recoverIntegrity(f findings) integrity {
 	i := integrity{state: logOff, boot: f.boot, system: f.system, since: f.boot, active: f.boot}
-	if f.record.Void {
+	if loggedIncomplete(f.record) {
 		i.contents = contentsIncomplete
 	}
 	if !f.appendOnly {
@@ -165,7 +176,7 @@ func recoverIntegrity(f findings) integrity {
 	if i.since < f.boot {
 		i.active = f.record.Boot
 	}
-	i.claims = i.idle() || f.record.Void
+	i.claims = i.idle() || loggedIncomplete(f.record)
 	return i
 }
 
@@ -290,7 +301,8 @@ func (i *integrity) syncContents(last, synced uint64) (syncNow bool) {
 	case i.contents != contentsUnsynced:
 	case !i.open():
 		i.contents = contentsComplete
-	case i.logged.Void || i.rewritesGap(): // the record that completes it is still to be written
+	case loggedIncomplete(i.logged) || i.rewritesGap():
+		// The record that completes the data is still to be written.
 	case i.contentsEnd == 0:
 		i.contentsEnd = last
 		return true
@@ -300,6 +312,9 @@ func (i *integrity) syncContents(last, synced uint64) (syncNow bool) {
 	}
 	return false
 }
+
+// loggedIncomplete reports whether a boot record says that a full sync has not finished.
+func loggedIncomplete(record shard.BootRecord) bool { return record.Void }
 
 // bootRecord returns the boot record that an open log must end with. It is zero if it needs none.
 func (i *integrity) bootRecord(always, stopping bool) shard.BootRecord {

@@ -49,7 +49,8 @@ func (l *Lease) WhyDown() string {
 	if l.machine != nil {
 		const remedy = "; CLUSTER FAILOVER TAKEOVER on this node continues with the data that it has"
 		if member, waiting := l.machine.AwaitedMember(); waiting {
-			return "this primary has restarted and waits for replica " + member.String() + ", which may have data that it has lost" + remedy
+			return "this primary has restarted and waits for replica " + member.String() +
+				", which may have data that it has lost" + remedy
 		}
 		if l.machine.Incomplete() {
 			return "this primary has only a part of a full sync" + remedy
@@ -61,7 +62,8 @@ func (l *Lease) WhyDown() string {
 // Valid reports whether the node is the primary of a replicated shard and relies on a lease
 // that is valid at now.
 func (l *Lease) Valid(now time.Duration) bool {
-	return l.Status.Replicated && l.Status.Primary && l.machine != nil && !l.Status.QuorumReads && l.machine.Leased(max(now, l.at.Now))
+	reliesOnLease := l.Status.Replicated && l.Status.Primary && !l.Status.QuorumReads
+	return reliesOnLease && l.machine != nil && l.machine.Leased(max(now, l.at.Now))
 }
 
 // watchClock drops the lease if the wall clock has jumped ahead of the monotonic clock since the

@@ -23,22 +23,24 @@ func (s *Store) initLog() {
 	s.link.onBoot(s.options.DataLog && s.link.found.ID != noLogID && s.cluster.State().Format() >= topology.Format4)
 	s.log.SetPartSize(s.options.RecordBytes)
 	s.Rewriter = Rewriter{
-		machine: shard.NewRewrite(&s.log, s.space), data: &s.dataLog, preamble: s.writePreamble, points: s.points, marks: s.marks,
+		machine: shard.NewRewrite(&s.log, s.space), data: &s.dataLog, preamble: s.writePreamble, points: s.points,
+		marks: s.marks, reserve: reserve{data: &s.dataLog, space: s.space},
 	}
 	if s.options.RecordBytes > 0 {
 		s.Rewriter.machine.SetPageBytes(s.options.RecordBytes)
 	}
 	s.backlog = newBacklog(&s.log, s.at, s.options.Unpersisted)
 	s.Dumps = Dumps{store: s}
-	s.Discards = DiscardGuard{save: s.options.SaveDiscarded, at: s.at, space: s.space, counters: s.counters}
+	s.Discards = DiscardGuard{store: s}
 }
 
 // Open ends loading, with a log that ends at last. If the log is complete and is this node's, Open
 // calls accept, which may still reject the loaded data. After an error the node must stop.
 func (s *Store) Open(last uint64, accept func() error) error {
 	numbers, err := s.replay.End(last)
+	loaded := nameFields(numbers)
 	if err == nil && s.settings.AppendOnly {
-		err = s.link.verify(numbers.Tie.Log, last)
+		err = s.link.verify(loaded.ownership.Log, last)
 	}
 	if err == nil {
 		err = accept()
@@ -50,10 +52,10 @@ func (s *Store) Open(last uint64, accept func() error) error {
 	if s.settings.AppendOnly {
 		s.Rewriter.resume(s.replay)
 	}
-	s.endLoading(last, &numbers)
-	s.entries.recovered = numbers.Past
+	s.endLoading(last, &loaded)
+	s.entries.recovered = loaded.entries
 	s.Dumps.onLoaded(numbers.Dumped)
-	s.Copies.record = numbers.Tie
+	s.Copies.record = loaded.ownership
 	s.updateStatus()
 	s.OnConfig()
 	s.recordBoot()

@@ -17,7 +17,7 @@ import (
 //	whole   0 (1), message
 //	size    1 (1), 3 (1), number of the message, its size in bytes
 //	part    1 (1), 2 (1) if it is the last one, else 1, number of the message, index from 0, bytes
-//	wish    2 (1): the sender wants to take the primary's place
+//	request 2 (1): the sender asks the primary to hand over to it
 //	busy    3 (1), in a datagram: see BusySignal
 //
 // Numbers are uvarints unless a width is given. The size precedes the parts, so that the receiver
@@ -106,7 +106,9 @@ func (l *Links) BeginParts(to wire.NodeID, size int) {
 	l.parted++
 	l.sendPart(to, messageSize, l.parted, uint64(size), nil)
 	link := l.linkTo(to)
-	link.number, link.next, link.stream = l.parted, 0, l.cluster.StreamTo(to)
+	link.stream = l.cluster.StreamTo(to)
+	link.number = l.parted
+	link.next = 0
 }
 
 // SendPart implements replication.PartSender. Parts keep their order only within one stream.
@@ -180,7 +182,9 @@ func (p *partialMessage) add(now time.Duration, envelope *wire.Envelope, primary
 	if kind == messageSize || p.number != number || p.next != index {
 		return nil, nil
 	}
-	p.next, p.buffer, p.heardAt = index+1, append(p.buffer, part...), now
+	p.next = index + 1
+	p.buffer = append(p.buffer, part...)
+	p.heardAt = now
 	if kind != lastPart {
 		return nil, nil
 	}

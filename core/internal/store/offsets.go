@@ -65,8 +65,8 @@ func (o *Offsets) Receive(envelope *wire.Envelope) error {
 	}
 	state := o.cluster.State()
 	if shard, _ := state.ShardOf(envelope.Sender); shard.Primary == envelope.Sender {
-		// most of them are gone
-		if o.known == nil || len(o.known) > 2*len(state.Shards()) {
+		mostAreGone := len(o.known) > 2*len(state.Shards())
+		if o.known == nil || mostAreGone {
 			o.known = map[topology.ShardID]uint64{}
 		}
 		o.known[shard.ID] = offset

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/env"
 	"github.com/ember-cluster/ember/core/internal/fragments"
 	"github.com/ember-cluster/ember/core/internal/ownership"
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -37,11 +38,18 @@ type Copies struct {
 	recordAt uint64
 	// recordDeferred is set while a suspended script delays writeRecord.
 	recordDeferred bool
+	// awaitsSave is set while a plan waits until the keys that it deletes are saved. They are
+	// hidden meanwhile, and can only expire.
+	awaitsSave bool
+	// waitingSince is the node's change count when that wait began.
+	waitingSince uint64
 
 	*member
-	host  Host
-	log   *shard.Log
-	space *keyspace.Space
+	host     Host
+	log      *shard.Log
+	space    *keyspace.Space
+	discards *DiscardGuard
+	counters *env.Counters
 }
 
 // comparison is what the result of Reconcile depends on, besides the keys of orphans.
@@ -70,7 +78,8 @@ func (c *Copies) Orphans() slots.Set { return c.orphans.Intersect(c.space.Occupi
 // mayReconcile reports whether the node may act on its configuration. A primary that serves in its
 // current boot has a configuration at least as new as any under which its keys were written.
 func (c *Copies) mayReconcile(own *topology.Shard) bool {
-	return c.cluster.BootRegistered() && own.Primary == c.cluster.ID() && c.Status.Primary && !c.Status.LacksKeys() && !c.held
+	isPrimary := c.cluster.BootRegistered() && own.Primary == c.cluster.ID() && c.Status.Primary
+	return isPrimary && !c.Status.LacksKeys() && !c.held
 }
 
 // Reconcile compares the labels with the configuration if either has changed. A primary that serves
@@ -78,25 +87,35 @@ func (c *Copies) mayReconcile(own *topology.Shard) bool {
 func (c *Copies) Reconcile() {
 	state := c.cluster.State()
 	own, _ := state.ShardOf(c.cluster.ID())
-	acts := c.mayReconcile(&own)
+	c.awaitsSave = c.awaitsSave && own.Primary == c.cluster.ID()
+	acts := c.mayReconcile(&own) && (!c.awaitsSave || c.allowsDeletion())
 	sameInput := c.compared.state == state && c.compared.acts == acts && c.compared.labels.Same(c.space.Labels())
 	sameOrphans := c.orphans.Empty() || c.orphans == c.Orphans()
 	if c.Status.Loading || (sameInput && sameOrphans) {
 		return
 	}
 	plan, foreign := c.plan(&own)
-	if acts && !c.served {
+	if acts && !c.awaitsSave && c.deletesLastCopy(&plan, &own) {
+		c.awaitsSave = true
+		c.waitingSince = c.counters.Changes
+		acts = c.allowsDeletion()
+	}
+	if acts && (!c.served || foreign || c.awaitsSave) {
 		c.served = true
+		c.awaitsSave = false
 		c.logStaleKeys(&plan)
 	}
 	if acts {
 		c.carryOut(&plan)
 		fragments.New(fragmentsName, c.space, c.host.Apply).DeleteAll()
 	}
-	if acts || !foreign && (c.space.Len() == 0 || c.Status.Replica() && c.cluster.BootRegistered()) {
+	// The record advances once no stale key depends on it. A replica's primary deletes them there.
+	followsPrimary := c.Status.Replica() && c.cluster.BootRegistered()
+	if acts || (!foreign && (c.space.Len() == 0 || followsPrimary)) {
 		c.advanceRecord(&own)
 	}
-	c.compared, c.unusable = comparison{state, c.space.Labels(), acts}, plan.Missing
+	c.compared = comparison{state, c.space.Labels(), acts}
+	c.unusable = plan.Missing
 	if !acts {
 		c.unusable = plan.Missing.Union(plan.Pending)
 	}
@@ -106,16 +125,43 @@ func (c *Copies) Reconcile() {
 	c.host.CopiesChanged()
 }
 
+// deletesLastCopy reports whether a plan takes the keys of a shard that has no slots, although no
+// migration has moved them. The node was then forgotten and has joined again, or an operator has
+// given its slots away while it was down.
+func (c *Copies) deletesLastCopy(plan *ownership.Plan, own *topology.Shard) bool {
+	if plan.Flush.Empty() || c.cluster.State().HasCopies(own.ID) {
+		return false
+	}
+	before := c.compared.state
+	if before == nil {
+		return true
+	}
+	for slot, ok := plan.Flush.Next(0); ok; slot, ok = plan.Flush.Next(slot + 1) {
+		if before.Placement(slot).Incoming.Shard.IsZero() {
+			return true
+		}
+	}
+	return false
+}
+
+func (c *Copies) allowsDeletion() bool {
+	return c.discards.allows("their slots belong to other shards", c.waitingSince)
+}
+
 // plan returns what a primary would have to do, and whether the keys are from outside the cluster.
 func (c *Copies) plan(own *topology.Shard) (plan ownership.Plan, foreign bool) {
 	state, labels := c.cluster.State(), c.space.Labels()
-	if foreign = labels.Cluster() != state.Cluster; labels.IsZero() {
+	foreign = labels.Cluster() != state.Cluster
+	if labels.IsZero() {
 		foreign = c.record.Cluster != state.Cluster && c.space.Len() > 0
 	}
-	plan = ownership.Reconcile(state, &ownership.Holdings{Shard: own.ID, Labels: labels, Occupied: c.space.Occupied(), Foreign: foreign})
+	plan = ownership.Reconcile(state, &ownership.Holdings{
+		Shard: own.ID, Labels: labels, Occupied: c.space.Occupied(), Foreign: foreign,
+	})
 	if !state.Labeled() {
 		stale := ownership.StaleByRecord(&c.record, state, own)
-		plan.Flush, plan.Pending = plan.Flush.Union(stale.Intersect(c.space.Occupied())), plan.Pending.Union(stale)
+		plan.Flush = plan.Flush.Union(stale.Intersect(c.space.Occupied()))
+		plan.Pending = plan.Pending.Union(stale)
 	}
 	return plan, foreign
 }
@@ -134,11 +180,13 @@ func (c *Copies) carryOut(plan *ownership.Plan) {
 	}
 }
 
-// logStaleKeys logs what a boot's first plan deletes, because an operator may have restored these
-// keys on purpose.
+// logStaleKeys logs what a plan deletes, for the plans whose keys an operator may have brought here
+// on purpose.
 func (c *Copies) logStaleKeys(plan *ownership.Plan) {
 	if keys := c.keysIn(&plan.Flush); keys > 0 {
-		details := []step.LogField{{Name: "keys", Value: strconv.Itoa(keys)}, {Name: "slots", Value: plan.Flush.String()}}
+		details := []step.LogField{
+			{Name: "keys", Value: strconv.Itoa(keys)}, {Name: "slots", Value: plan.Flush.String()},
+		}
 		c.at.Log(step.LogEvent{Event: step.StaleKeysDeleted, Details: details})
 	}
 }
@@ -146,6 +194,9 @@ func (c *Copies) logStaleKeys(plan *ownership.Plan) {
 // hide hides the staged keys and the orphans from clients.
 func (c *Copies) hide(plan *ownership.Plan, primary bool) {
 	hidden := plan.Orphans
+	if c.awaitsSave {
+		hidden = hidden.Union(plan.Flush)
+	}
 	for r, label := range c.space.Labels().In(slots.Range{Last: slots.Count - 1}) {
 		if label.State == keyspace.Staged {
 			hidden.AddRange(r)
@@ -165,7 +216,8 @@ func (c *Copies) logRecovery(plan *ownership.Plan, acts bool) {
 	var details []step.LogField
 	if !plan.Orphans.Empty() || !plan.Missing.Empty() {
 		details = []step.LogField{
-			{Name: "orphaned_slots", Value: plan.Orphans.String()}, {Name: "orphaned_keys", Value: strconv.Itoa(c.OrphanedKeys())},
+			{Name: "orphaned_slots", Value: plan.Orphans.String()},
+			{Name: "orphaned_keys", Value: strconv.Itoa(c.OrphanedKeys())},
 			{Name: "missing_slots", Value: plan.Missing.String()},
 		}
 	}
@@ -188,7 +240,8 @@ func (c *Copies) keysIn(set *slots.Set) (keys int) {
 // advanceRecord moves the ownership record to the current configuration.
 func (c *Copies) advanceRecord(own *topology.Shard) {
 	var changed bool
-	if c.record, changed = ownership.NextRecord(&c.record, c.cluster.State(), own.ID); changed {
+	c.record, changed = ownership.NextRecord(&c.record, c.cluster.State(), own.ID)
+	if changed {
 		c.writeRecord()
 	}
 }
@@ -234,7 +287,7 @@ func (c *Copies) check() error {
 		}
 	}
 	own := c.ownShard()
-	if !c.mayReconcile(&own) || c.compared.state == nil {
+	if !c.mayReconcile(&own) || c.compared.state == nil || c.awaitsSave {
 		return nil
 	}
 	switch plan, _ := c.plan(&own); {

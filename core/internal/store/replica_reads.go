@@ -65,9 +65,12 @@ func (r *ReplicaReads) onConfig() {
 		r.stable = r.stable.Subtract(migrated)
 	}
 	if added := stable.Subtract(r.stable); !added.Empty() {
-		r.arriving, r.arrivedIn, r.arrivedBy = r.arriving.Union(added), state.Stamp(), 0
+		r.arriving = r.arriving.Union(added)
+		r.arrivedIn = state.Stamp()
+		r.arrivedBy = 0
 	}
-	r.stable, r.ended = stable, ended
+	r.stable = stable
+	r.ended = ended
 }
 
 // endedMigrations returns the number of copies that each slot has had, without an incoming one.
@@ -92,7 +95,8 @@ func (r *ReplicaReads) onPrimaryMessage(stamp wire.Stamp, inParts bool) {
 	if r.announcements == repl.Announcements() {
 		return // the commit point that the replica knows may be older than stamp
 	}
-	if r.announcements = repl.Announcements(); inParts {
+	r.announcements = repl.Announcements()
+	if inParts {
 		return // its commit point is as old as its first part
 	}
 	// A restarted primary announces no commit point until its replicas have answered.
@@ -103,7 +107,8 @@ func (r *ReplicaReads) onPrimaryMessage(stamp wire.Stamp, inParts bool) {
 		r.arrivedBy = end
 	}
 	if repl.Applied().Number >= r.arrivedBy {
-		r.arriving, r.arrivedIn = slots.Set{}, wire.Stamp{}
+		r.arriving = slots.Set{}
+		r.arrivedIn = wire.Stamp{}
 	}
 }
 
@@ -119,6 +124,7 @@ func (r *ReplicaReads) settled(slot slots.Slot) bool {
 }
 
 // TrustsMisses reports whether a key that is missing on this replica is missing in the cluster.
-func (r *ReplicaReads) TrustsMisses() bool {
-	return !r.primaryStamp.Newer(r.cluster.State().Stamp())
-}
+func (r *ReplicaReads) TrustsMisses() bool { return !r.Outdated() }
+
+// Outdated reports whether the primary is known to have a newer configuration than this replica.
+func (r *ReplicaReads) Outdated() bool { return r.primaryStamp.Newer(r.cluster.State().Stamp()) }

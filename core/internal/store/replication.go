@@ -48,12 +48,13 @@ func (s *Store) updateReplication() {
 	if s.script.onReplica && s.placement.primary {
 		panic("core: a replica becomes a primary during a script")
 	}
-	redundant := s.Status.Replica() && (s.cluster.Resetting() || s.machine != nil && s.machine.Redundant())
+	redundant := s.Status.Replica() && (s.cluster.Resetting() || (s.machine != nil && s.machine.Redundant()))
 	if redundant && !s.placement.replicated {
-		defer s.dropData() // as its own primary, the node first applies the rest of its log
+		// As its own primary, the node first applies the rest of its log.
+		defer s.Discards.dropData()
 	}
 	s.entries.discardForeign()
-	if !s.placement.replicated && s.machine == nil || s.Status.Loading || !s.cluster.BootRegistered() {
+	if (!s.placement.replicated && s.machine == nil) || s.Status.Loading || !s.cluster.BootRegistered() {
 		s.updateRole()
 		return
 	}
@@ -92,7 +93,8 @@ func (s *Store) updateReplication() {
 	}
 	s.recordBoot()
 	s.updateRole()
-	s.dirty.Replies, s.dirty.WakeNow = true, true
+	s.dirty.Replies = true
+	s.dirty.WakeNow = true
 }
 
 // applySettings passes the settings to the machine.
@@ -100,6 +102,7 @@ func (s *Store) applySettings() {
 	if s.machine != nil {
 		s.machine.SetAlways(s.syncsAlways())
 		s.machine.SetMinimum(max(int(s.settings.MinInSync), s.options.Replication.Minimum))
+		s.machine.SetRequired(int(s.settings.MinReplicas) + 1)
 		s.machine.SetTakeover(s.settings.Takeover())
 	}
 }
@@ -115,16 +118,18 @@ func (s *Store) startReplication() {
 	start := replication.Start{
 		Now: s.at.Now, Self: s.cluster.ID(), Boot: s.cluster.Boot(),
 		Since: s.integrity.since, Void: s.integrity.contents == contentsIncomplete,
-		Healths: s.cluster, MayDiscard: s.Discards.allows, Report: s.report, Dumped: s.Dumps.loadedIn(own.ID),
+		Healths: s.cluster, MayDiscard: s.Discards.allowsFullSync, Report: s.report, Dumped: s.Dumps.loadedIn(own.ID),
 	}
 	s.entries.restore(&start)
 	machine, err := replication.New(replicationHost{&s.Links, s}, options, start)
 	if err != nil {
 		panic("core: validated replication options were rejected: " + err.Error())
 	}
-	machine.Points, machine.Marks = s.points, s.marks
+	machine.Points = s.points
+	machine.Marks = s.marks
 	machine.DeferApply(s.script.onReplica)
-	s.machine, s.machineID = machine, s.cluster.ID()
+	s.machineID = s.cluster.ID()
+	s.machine = machine
 	s.Commits.attach(machine)
 }
 
@@ -168,7 +173,8 @@ func (s *Store) Receive(envelope *wire.Envelope, reliable bool) error {
 		s.Reads.onPrimaryMessage(envelope.Stamp, !isWhole(envelope))
 	}
 	if s.Status.QuorumReads && len(s.replies.Waiting()) > 0 {
-		s.dirty.Replies, s.dirty.Cluster = true, true
+		s.dirty.Replies = true
+		s.dirty.Cluster = true
 	}
 	s.Commits.advance()
 	s.updateRole()
@@ -198,7 +204,7 @@ func (s *Store) advanceReplication(serving, migrating bool) {
 		return
 	}
 	s.machine.SetCanAck(s.canAck())
-	s.Failovers.reportFitness()
+	s.Failovers.reportFitness(s.Rewriter.machine.Running())
 	s.machine.Executed(s.counters.Commands)
 	s.machine.Congest(s.fullSyncAwaitsDisk(s.machine.Incomplete()) || s.Congested())
 	s.machine.Withhold(s.Log().HasUnsent())
@@ -207,11 +213,11 @@ func (s *Store) advanceReplication(serving, migrating bool) {
 	if serving {
 		s.maybeMigrateReplica()
 	}
-	if s.log.IsOpen() && s.machine.Incomplete() != s.integrity.logged.Void {
+	if s.log.IsOpen() && s.bootRecordOutdated() {
 		s.entries.recordApplied()
 		s.recordBoot() // a full sync has completed
-		// If the two still differ, a script is suspended, and Release writes the record.
-		s.dirty.WakeNow = s.dirty.WakeNow || s.machine.Incomplete() == s.integrity.logged.Void
+		// If it is still outdated, a script is suspended, and Release writes the record.
+		s.dirty.WakeNow = s.dirty.WakeNow || !s.bootRecordOutdated()
 	}
 	s.Acks.reportSynced()
 	switch {
@@ -226,6 +232,11 @@ func (s *Store) advanceReplication(serving, migrating bool) {
 	}
 	regainsLease := s.Status.LeaseLost && s.observe() == hasLease
 	s.dirty.WakeNow = s.dirty.WakeNow || s.log.AckAdvances(s.machine.Committed()) || regainsLease
+}
+
+// bootRecordOutdated reports whether a full sync has begun or ended since the last boot record.
+func (s *Store) bootRecordOutdated() bool {
+	return s.machine.Incomplete() != loggedIncomplete(s.integrity.logged)
 }
 
 // maybeMigrateReplica proposes moving this replica to a primary that has no replicas left.
@@ -260,11 +271,14 @@ func (s *Store) Replicas() command.ReplicationStatus {
 	}
 	own := s.ownShard()
 	status := command.ReplicationStatus{
-		Offset: s.machine.Applied().Number, Linked: s.machine.Hears(), Whole: !s.machine.Incomplete(), InSync: len(own.InSync) - 1,
+		Offset: s.machine.Applied().Number, Linked: s.machine.Hears(), Whole: !s.machine.Incomplete(),
+		InSync: len(own.InSync) - 1,
 	}
 	for _, follower := range s.machine.Followers() {
 		if node, ok := s.cluster.State().Node(follower.Node); ok {
-			replica := command.Replica{Node: node, Offset: follower.Has, Online: follower.Follows, Silence: follower.Silence}
+			replica := command.Replica{
+				Node: node, Offset: follower.Has, Online: follower.Follows, Silence: follower.Silence,
+			}
 			status.Replicas = append(status.Replicas, replica)
 		}
 	}

@@ -31,7 +31,9 @@ func (s *Store) report(event step.LogEvent) {
 // logKeys logs an event of a full sync with the number of keys that the node has.
 func (s *Store) logKeys(kind step.LogEventKind, name string) {
 	own := s.ownShard()
-	s.at.Log(step.LogEvent{Event: kind, Node: own.Primary, Details: []step.LogField{{Name: name, Value: strconv.Itoa(s.space.Len())}}})
+	s.at.Log(step.LogEvent{
+		Event: kind, Node: own.Primary, Details: []step.LogField{{Name: name, Value: strconv.Itoa(s.space.Len())}},
+	})
 }
 
 // BacklogSize returns how many bytes of committed entries a member keeps for replicas.

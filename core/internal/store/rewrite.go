@@ -19,14 +19,15 @@ import (
 //
 //   - when the log is larger than auto-aof-rewrite-min-size and has grown by
 //     auto-aof-rewrite-percentage since the last rewrite (advance);
+//   - earlier than that when the disk is nearly full (reserve.go);
 //   - at the end of the step in which a client sends BGREWRITEAOF (Request);
 //   - when the log lacks earlier changes, because appendonly was just turned on or a failed log has
 //     lost records (Reopened). A full sync that interrupts such a rewrite starts it again, and so
 //     does the end of a script during which it began.
 //
-// The first two are put off while a script is suspended, while a full sync is incomplete, until a
-// restarted node has handed its log to replication, and while a replica has more than
-// maxRewrittenTail bytes of unapplied entries.
+// All but the last are put off while a script is suspended, while a full sync is incomplete, until
+// a restarted node has handed its log to replication, while a replica has more than
+// maxRewrittenTail bytes of unapplied entries, and while the disk has no room for them.
 type Rewriter struct {
 	// machine writes the pages and paces them.
 	machine *shard.Rewrite
@@ -43,6 +44,10 @@ type Rewriter struct {
 	began time.Duration
 	// took is the duration of the last rewrite.
 	took time.Duration
+	// paged is the size of the pages of the current or last rewrite, and lastPaged that of the
+	// last one that this boot has completed.
+	paged, lastPaged int64
+	reserve          reserve
 
 	data *dataLog
 	// preamble logs the records that are not keys.
@@ -58,6 +63,8 @@ func (r *Rewriter) begin(held bool) {
 	r.requested = false
 	r.provisional = held
 	r.began = now
+	r.paged = 0
+	r.reserve.onRewrite()
 	if held {
 		r.machine.Begin(gap)
 		return
@@ -91,20 +98,55 @@ func (r *Rewriter) advance(commands uint64, repl *replication.Machine) {
 		return
 	}
 	due := r.requested || r.machine.Due(settings.RewritePercentage, settings.RewriteMinSize)
-	if due || (r.points.Take(points.EarlyRewrite) && r.machine.Due(1, 0)) {
+	due = due || (r.points.Take(points.EarlyRewrite) && r.machine.Due(1, 0))
+	if r.reserve.active() {
+		due = r.checkRoom(due)
+	}
+	if due {
 		r.begin(false)
 	}
 	if r.skipStep {
 		r.skipStep = false
 		return
 	}
+	before, _ := r.machine.Size()
 	r.machine.Step(at.Now, commands)
+	after, _ := r.machine.Size()
+	r.paged += after - before
+}
+
+// checkRoom abandons a rewrite that is about to fill the disk, and reports whether one must begin.
+// due says whether one would on an ample disk.
+func (r *Rewriter) checkRoom(due bool) bool {
+	log := r.sizes()
+	if r.machine.Running() {
+		// Keys returns 0 once all pages are written. The rewrite then needs no more room. One that
+		// closes a gap must go on, because the log is useless without it.
+		if _, keys := r.machine.Keys(); keys > 0 && !r.machine.Gap() && r.reserve.exhausted(log) {
+			r.machine.Abandon()
+		}
+		return false
+	}
+	early := r.data.settings.RewritePercentage > 0 && r.reserve.wantsRewrite(log)
+	return early || (due && !r.reserve.forbidsRewrite(log))
+}
+
+func (r *Rewriter) sizes() (log logSizes) {
+	log.size, log.base = r.machine.Size()
+	if r.count > 0 { // the writes during that rewrite may have been overwrites
+		log.base = min(log.base, r.lastPaged)
+	}
+	if r.machine.Running() || r.reserve.released > 0 {
+		log.paged = r.paged
+	}
+	return log
 }
 
 // resume restores the rewrite state from the loaded log. It repeats the last Release, which a crash
 // may have prevented.
 func (r *Rewriter) resume(replay *shard.Replay) {
 	r.machine.Resume(replay)
+	r.reserve.onLoaded(r.sizes())
 	if began := replay.RewriteBegan(); began > 0 {
 		r.data.at.Emit(step.Effect{Kind: step.Release, Log: step.DataLog, Position: began})
 	}
@@ -112,10 +154,14 @@ func (r *Rewriter) resume(replay *shard.Replay) {
 
 // finish releases the old records once a rewrite is persisted.
 func (r *Rewriter) finish() {
+	oldSize, _ := r.machine.Size()
 	before, ended := r.machine.Persisted()
 	if !ended {
 		return
 	}
+	size, _ := r.machine.Size()
+	r.reserve.onReleased(oldSize - size)
+	r.lastPaged = r.paged
 	d := r.data
 	if d.integrity.rewritten(d.log.LastPersisted()) {
 		d.SyncSoon()
@@ -127,6 +173,8 @@ func (r *Rewriter) finish() {
 	d.at.Emit(step.Effect{Kind: step.Release, Log: step.DataLog, Position: before})
 }
 
+const errNoRoomForRewrite command.Error = "ERR The disk has no room for a rewrite: delete keys or enlarge it (aof-disk-reserve)"
+
 // Request starts a rewrite at the end of the step (BGREWRITEAOF).
 func (r *Rewriter) Request() error {
 	if err := r.data.Unusable(); err != nil {
@@ -134,6 +182,9 @@ func (r *Rewriter) Request() error {
 	}
 	if r.machine.Running() || r.requested {
 		return command.ErrRewriting
+	}
+	if r.reserve.forbidsRewrite(r.sizes()) {
+		return errNoRoomForRewrite
 	}
 	r.requested = true
 	return nil
@@ -154,7 +205,9 @@ type RewriteProgress struct {
 
 // Progress returns the state of the rewrites.
 func (r *Rewriter) Progress() RewriteProgress {
-	p := RewriteProgress{Running: r.machine.Running(), Requested: r.requested, Count: r.count, Began: r.began, Took: r.took}
+	p := RewriteProgress{
+		Running: r.machine.Running(), Requested: r.requested, Count: r.count, Began: r.began, Took: r.took,
+	}
 	p.Processed, p.Total = r.machine.Keys()
 	p.Size, p.Base = r.machine.Size()
 	return p

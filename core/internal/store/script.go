@@ -53,7 +53,8 @@ func (s *Store) ScriptBlocksEntries() bool { return s.script.kept > s.options.Re
 // Release ends Hold, and does what it has deferred.
 func (s *Store) Release() {
 	ended, held := s.script, s.held
-	s.script, s.held = suspension{}, false
+	s.script = suspension{}
+	s.held = false
 	if ended.onReplica && s.machine != nil {
 		s.machine.DeferApply(false)
 	}

@@ -24,8 +24,10 @@ func (r *Securer) Secure() (position uint64) {
 	s.SyncNow()
 	position = s.Positions().Newest
 	r.followLog()
-	if r.wanted = position; r.awaitsReplicas() {
-		s.dirty.Cluster, s.dirty.WakeNow = true, true
+	r.wanted = position
+	if r.awaitsReplicas() {
+		s.dirty.Cluster = true
+		s.dirty.WakeNow = true
 	}
 	return position
 }
@@ -55,14 +57,17 @@ func (r *Securer) advance() (number uint64) {
 	if r.wanted == 0 || !r.awaitsReplicas() {
 		return 0
 	}
-	if r.followLog(); r.asked.term != s.machine.PrimaryTerm() {
+	r.followLog()
+	if r.asked.term != s.machine.PrimaryTerm() {
 		r.asked = syncRequest{}
 	}
 	idle := r.asked.position == 0 || s.machine.Secured(r.asked.number)
 	if idle && r.wanted > r.asked.position && !s.log.HasUnsent() {
-		r.answered, r.asked = r.asked, syncRequest{s.log.Last(), s.machine.End().Number, s.machine.PrimaryTerm()}
+		r.answered = r.asked
+		r.asked = syncRequest{position: s.log.Last(), number: s.machine.End().Number, term: s.machine.PrimaryTerm()}
 		if s.machine.Secured(r.asked.number) { // no answer will come
-			s.dirty.Cluster, s.dirty.WakeNow = true, true
+			s.dirty.Cluster = true
+			s.dirty.WakeNow = true
 		}
 	}
 	return r.asked.number
@@ -88,6 +93,8 @@ func (r *Securer) followLog() {
 // restartAt is called when the data log is renumbered. Migrations then wait for its end.
 func (r *Securer) restartAt(last uint64) {
 	if r.wanted > 0 {
-		r.wanted, r.asked, r.answered = last, syncRequest{}, syncRequest{}
+		r.wanted = last
+		r.asked = syncRequest{}
+		r.answered = syncRequest{}
 	}
 }

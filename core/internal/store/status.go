@@ -39,6 +39,9 @@ type logStatus struct {
 	Loading bool
 	// LogFailed is set while the data log cannot be written. Writes are refused.
 	LogFailed bool
+	// ReserveReached is set while the disk is so full that only deletions are accepted
+	// (reserve.go).
+	ReserveReached bool
 	// BacklogFull is set while writes wait for the disk (backlog.go).
 	BacklogFull bool
 	// RepliesWait is set if writes commit later than they are executed: when they are synced, or
@@ -91,11 +94,12 @@ func deriveStatus(role Role, log logStatus, replicas progress, set *settings.Set
 // currentStatus returns what Status must be.
 func (s *Store) currentStatus() Status {
 	log := logStatus{
-		Loading:     s.integrity.loading(),
-		LogFailed:   s.integrity.failed(),
-		BacklogFull: s.backlog.level == fullBacklog,
-		RepliesWait: s.log.Waits(),
-		Stopping:    s.stopping,
+		Loading:        s.integrity.loading(),
+		LogFailed:      s.integrity.failed(),
+		ReserveReached: s.Rewriter.reserve.reached,
+		BacklogFull:    s.backlog.level == fullBacklog,
+		RepliesWait:    s.log.Waits(),
+		Stopping:       s.stopping,
 	}
 	return deriveStatus(s.role, log, s.progress, s.settings)
 }
@@ -112,7 +116,8 @@ func (s *Store) updateStatus() {
 		s.Lease.lostAt = s.at.Now
 	}
 	if next.QuorumReads != old.QuorumReads {
-		s.dirty.Replies, s.dirty.Cluster = true, true
+		s.dirty.Replies = true
+		s.dirty.Cluster = true
 	}
 	if next.LeaseTimedOut != old.LeaseTimedOut {
 		s.dirty.Cluster = true
@@ -138,7 +143,9 @@ func (s *Store) readPlacement() placement {
 	// its data must stay as they are at that position, so no key may expire.
 	at := s.entries.recovered.Place
 	ahead := at.Epoch > 0 && at.Shard != own.ID && !s.cluster.BootRegistered()
-	return placement{replicated: own.Revision > 0 || len(own.Members) > 1 || ahead, primary: own.Primary == s.cluster.ID()}
+	return placement{
+		replicated: own.Revision > 0 || len(own.Members) > 1 || ahead, primary: own.Primary == s.cluster.ID(),
+	}
 }
 
 // observe returns the event that describes the node's situation now.
@@ -157,7 +164,7 @@ func (s *Store) observe() roleEvent {
 		return takesOver
 	case !primary:
 		return follows
-	case m != nil && m.Leased(s.at.Now): // first, because it gives Serves the time
+	case m != nil && m.Leased(s.at.Now): // Leased also sets the machine's clock, which Serves reads
 		return hasLease
 	case m != nil && m.Serves():
 		return lacksLease

@@ -11,10 +11,10 @@ import (
 //
 //	primary ─hands over─► in-sync replica ─asks to leave─► replica that no write waits for
 //
-// A node with a failed disk takes the second step only if it cannot store entries: it can if just
-// its node log has failed.
+// A replica with a failed disk asks to leave only if it cannot store entries. If only its node log
+// has failed, it usually can.
 
-// fitness returns how far the node can do its work as a member of its shard.
+// fitness rates the node by its disk and by whether it is shutting down.
 func (f *Failovers) fitness() replication.Fitness {
 	nodeLogFailed := f.cluster.LogFailure() != nil
 	switch {
@@ -22,19 +22,21 @@ func (f *Failovers) fitness() replication.Fitness {
 		return replication.Stalled
 	case f.leaving:
 		return replication.Stopping
-	case nodeLogFailed:
+	case nodeLogFailed, f.Status.ReserveReached:
 		return replication.Impaired
 	}
 	return replication.Fit
 }
 
 // reportFitness passes the node's fitness to the machine, and makes a primary resign if it cannot
-// accept or commit writes.
-func (f *Failovers) reportFitness() {
+// accept or commit writes. rewriting says whether a rewrite may be about to free its disk.
+func (f *Failovers) reportFitness(rewriting bool) {
 	fitness := f.fitness()
 	f.machine.SetFitness(fitness)
 	if f.Status.Primary && fitness == replication.Stalled {
 		f.marks.HitIf(f.Resign("its disk has failed") == nil, marks.FailedDiskResigned)
+	} else if f.Status.Primary && f.Status.ReserveReached && !rewriting {
+		_ = f.Resign("its disk is nearly full") // it stays the primary if no replica has more room
 	}
 }
 

@@ -75,7 +75,7 @@ type Store struct {
 	Securer Securer
 	// Rewriter compacts the data log.
 	Rewriter Rewriter
-	// Discards saves the keys that a full sync would erase.
+	// Discards saves the keys before all are deleted.
 	Discards DiscardGuard
 	// Dumps describes the keys for an RDB file.
 	Dumps Dumps
@@ -118,7 +118,9 @@ func (s *Store) Init(e *env.Env, host Host, options Options) {
 	s.member = member{timing: &s.options.Replication, at: e.At, settings: e.Settings, cluster: e.Cluster}
 	s.initLog()
 	s.entries = entryLog{member: &s.member, host: host, data: &s.dataLog, links: &s.Links, space: e.Space}
-	s.Copies = Copies{member: &s.member, host: host, log: &s.log, space: e.Space}
+	s.Copies = Copies{
+		member: &s.member, host: host, log: &s.log, space: e.Space, discards: &s.Discards, counters: e.Counters,
+	}
 	s.Lease = Lease{member: &s.member}
 	s.Failovers = Failovers{member: &s.member, data: &s.dataLog, dirty: e.Dirty, marks: e.Marks}
 	s.Links = Links{member: &s.member, counters: e.Counters}
@@ -160,6 +162,7 @@ func (s *Store) EndStep(serving, migrating bool) {
 		s.entries.recordApplied()
 		s.appendData()
 	}
+	s.updateReserve()
 	if s.machine != nil {
 		s.entries.trackEnd()
 		s.advanceReplication(serving, migrating)

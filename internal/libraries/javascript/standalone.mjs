@@ -28,6 +28,23 @@ const programs = {
     await Promise.all([worker, events, flows, queue].map((part) => part.close()));
   },
 
+  // Adds jobs until it is killed, and prints the acknowledged ones.
+  async 'bullmq-producer'(url) {
+    const queue = new Queue('jobs', { connection: { url } });
+    queue.on('error', console.error);
+    for (let job = 0; job < 100_000; job++) {
+      await queue.add('report', { job }).then(() => console.log(String(job)), console.error);
+      await setTimeout(20);
+    }
+    await queue.close();
+  },
+
+  // Runs jobs until it is killed, and prints them.
+  async 'bullmq-worker'(url) {
+    const worker = new Worker('jobs', async ({ data }) => console.log(String(data.job)), { connection: { url } });
+    worker.on('error', console.error);
+  },
+
   // Pushes jobs to database 2 until it is killed, and prints the acknowledged ones.
   async ioredis(...addresses) {
     const sentinels = addresses.map((address) => address.split(':')).map(([host, port]) => ({ host, port: Number(port) }));

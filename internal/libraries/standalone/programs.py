@@ -1,4 +1,5 @@
 """The Python programs of standalone_test.go. The first argument names one."""
+import os
 import sys
 import time
 
@@ -21,6 +22,37 @@ def celery(url):
         assert (add.s(1, 2) | add.s(3))().get(timeout=60) == 6
         assert chord(add.s(i, i) for i in range(20))(total.s()).get(timeout=60) == 380
         assert add.apply_async((2, 2), countdown=0.1, priority=6).get(timeout=60) == 4
+
+
+def celery_jobs(url):
+    from celery import Celery
+
+    app = Celery("jobs", broker=url)
+    return app, app.task(name="report")(report)
+
+
+def report(job):
+    os.write(1, b"%d\n" % job)  # a worker redirects sys.stdout to its log
+
+
+def celery_producer(url):
+    """Enqueues jobs until it is killed, and prints the acknowledged ones."""
+    from kombu.exceptions import OperationalError
+
+    _, task = celery_jobs(url)
+    for job in range(100_000):
+        try:
+            task.delay(job)
+            report(job)
+        except OperationalError:
+            pass
+        time.sleep(0.02)
+
+
+def celery_worker(url):
+    """Runs jobs until it is killed, and prints them. Threads end with it, unlike child processes."""
+    app, _ = celery_jobs(url)
+    app.worker_main(["worker", "--pool", "threads", "--concurrency", "1"])
 
 
 def django(url):

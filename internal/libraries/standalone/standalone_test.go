@@ -2,7 +2,7 @@
 // The section standalone of .ci/run installs them and sets these variables:
 //
 //	EMBERNODE         the server program
-//	EMBER_PORT        the first of six free ports
+//	EMBER_PORT        the first of nine free ports
 //	EMBER_PYTHON      a Python with Celery, Django and redis-py
 //	EMBER_JAVASCRIPT  a copy of ../javascript in which "npm ci" has run
 package standalone
@@ -48,9 +48,9 @@ func await(t *testing.T, what string, condition func() bool) {
 
 // server is a primary with two replicas.
 type server struct {
-	// addresses has the client ports, sentinels the Sentinel ports.
-	addresses, sentinels []string
-	processes            []*exec.Cmd
+	// addresses has the client ports, sentinels the Sentinel ports, and primaryPorts the rest.
+	addresses, sentinels, primaryPorts []string
+	processes                          []*exec.Cmd
 }
 
 // start starts three nodes as docs/standalone.md does, and waits until the replicas are in sync.
@@ -61,25 +61,36 @@ func start(t *testing.T) *server {
 	for i := range 3 {
 		s.addresses = append(s.addresses, fmt.Sprint("127.0.0.1:", first+i))
 		s.sentinels = append(s.sentinels, fmt.Sprint("127.0.0.1:", first+3+i))
+		s.primaryPorts = append(s.primaryPorts, fmt.Sprint("127.0.0.1:", first+6+i))
 	}
 	for i := range 3 {
 		node := exec.Command(variable(t, "EMBERNODE"), "--standalone", "--bind", "127.0.0.1", "--dir", t.TempDir(), "--loglevel", "warning",
-			"--port", strconv.Itoa(first+i), "--sentinel-port", strconv.Itoa(first+3+i), "--seed-peers", strings.Join(s.addresses, ","))
-		node.Stdout, node.Stderr = t.Output(), t.Output()
-		if err := node.Start(); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() {
-			_ = node.Process.Kill() // the test may have killed it
-			_ = node.Wait()
-		})
-		s.processes = append(s.processes, node)
+			"--port", strconv.Itoa(first+i), "--sentinel-port", strconv.Itoa(first+3+i), "--primary-port", strconv.Itoa(first+6+i),
+			"--seed-peers", strings.Join(s.addresses, ","))
+		s.processes = append(s.processes, launch(t, node))
 	}
+	s.awaitReplicas(t)
+	return s
+}
+
+// launch starts a node's process, which ends with the test.
+func launch(t *testing.T, node *exec.Cmd) *exec.Cmd {
+	node.Stdout, node.Stderr = t.Output(), t.Output()
+	if err := node.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_ = node.Process.Kill() // the test may have killed it
+		_ = node.Wait()
+	})
+	return node
+}
+
+func (s *server) awaitReplicas(t *testing.T) {
 	client := s.client(t, 0)
 	await(t, "the replicas", func() bool {
 		return client.InfoMap(t.Context(), "replication").Item("Replication", "ember_in_sync_replicas") == "2"
 	})
-	return s
 }
 
 func (s *server) client(t *testing.T, database int) *redis.Client {
@@ -101,11 +112,11 @@ func (s *server) primary(t *testing.T) string {
 func program(t *testing.T, name string, args ...string) *exec.Cmd {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*timeout)
 	t.Cleanup(cancel)
-	words := []string{"ruby", "sidekiq_jobs.rb"}
+	words := []string{"ruby", "sidekiq_jobs.rb", name}
 	switch name {
-	case "celery", "django", "redis-py":
+	case "celery", "celery-producer", "celery-worker", "django", "redis-py":
 		words = []string{variable(t, "EMBER_PYTHON"), "-B", "programs.py", name}
-	case "bullmq", "ioredis":
+	case "bullmq", "bullmq-producer", "bullmq-worker", "ioredis":
 		words = []string{"node", filepath.Join(variable(t, "EMBER_JAVASCRIPT"), "standalone.mjs"), name}
 	}
 	return exec.CommandContext(ctx, words[0], append(words[1:], args...)...)

@@ -36,12 +36,19 @@ type Driver interface {
 	Adopt(socket int, from Origin)
 	// Abort is like Finish but discards the queued output.
 	Abort(client core.ClientID)
+	// Recall stops reading from a client, and lists it in Events.Closed after its last input.
+	Recall(client core.ClientID)
+	// Return passes a client of the current Events.Closed to its Origin.Return once its output is
+	// written, instead of closing it.
+	Return(client core.ClientID, session []byte)
 	// Queued returns the number of unwritten bytes for a client.
 	Queued(client core.ClientID) int
 	// TotalQueued returns the sum of Queued over all clients.
 	TotalQueued() int
 	// Configure changes all options except the functions.
 	Configure(options Options)
+	// Relisten closes the TCP listeners, and takes ownership of the given ones, even if it fails.
+	Relisten(listeners []net.Listener) error
 	// Rejected returns the number of clients rejected because of maxclients.
 	Rejected() uint64
 	// OpenSockets returns the number of connections that count toward maxclients.
@@ -70,17 +77,30 @@ type Events struct {
 
 // Origin describes a client's connection: its two addresses, or the path of a Unix socket.
 type Origin struct {
-	remote, local netip.AddrPort
+	Remote, Local netip.AddrPort
 	Path          string
 	TLS           bool
 	// Trusted is set for this process's own connections, such as the one that writes the dump. The
 	// limits on clients (maxclients, timeout, client-output-buffer-limit) do not apply to them.
 	Trusted bool
+
+	// Return is set for a client of the primary port. The loop calls it to give the connection
+	// back, with its output written, when the client must move to another primary. It must not
+	// block.
+	Return func(socket net.Conn, session []byte)
+	// Relay and Session are as in core.ClientOpened.
+	Relay   uint64
+	Session string
 }
 
-// opened returns the event that announces the client to the node.
+// opened returns the event that announces the client to the node, which takes over Session.
 func (o *Origin) opened(client core.ClientID) core.ClientOpened {
-	return core.ClientOpened{Client: client, Remote: o.remote, Local: o.local, Path: o.Path, TLS: o.TLS, Trusted: o.Trusted}
+	event := core.ClientOpened{
+		Client: client, Remote: o.Remote, Local: o.Local, Path: o.Path, TLS: o.TLS, Trusted: o.Trusted,
+		PrimaryPort: o.Return != nil, Relay: o.Relay, Session: o.Session,
+	}
+	o.Session = ""
+	return event
 }
 
 // weight returns what the connection counts toward maxclients.
@@ -96,7 +116,7 @@ func (o *Origin) String() string {
 	if o.Path != "" {
 		return o.Path
 	}
-	return o.remote.String()
+	return o.Remote.String()
 }
 
 func (r *Events) reset() {
@@ -158,7 +178,7 @@ const (
 // refusal returns the error reply for a new connection, or "" if it is accepted. A connection over
 // a Unix socket has no remote address.
 func (o *Options) refusal(from *Origin, connected int) string {
-	switch remote := from.remote.Addr(); {
+	switch remote := from.Remote.Addr(); {
 	case from.Trusted:
 	case o.LocalOnly && remote.IsValid() && !remote.Unmap().IsLoopback():
 		return protectedMode

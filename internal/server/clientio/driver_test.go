@@ -233,11 +233,11 @@ func TestBufferPool(t *testing.T) {
 func TestRefusals(t *testing.T) {
 	o := Options{LocalOnly: true, MaxClients: 1}
 	for remote, want := range map[string]string{"10.0.0.1": protectedMode, "::ffff:127.0.0.1": "", "::1": "", "fe80::1": protectedMode} {
-		if got := o.refusal(&Origin{remote: netip.AddrPortFrom(netip.MustParseAddr(remote), 1)}, 0); got != want {
+		if got := o.refusal(&Origin{Remote: netip.AddrPortFrom(netip.MustParseAddr(remote), 1)}, 0); got != want {
 			t.Errorf("%s got %q", remote, got)
 		}
 	}
-	if got := o.refusal(&Origin{remote: netip.AddrPortFrom(netip.MustParseAddr("::1"), 1)}, 1); got != tooManyClients {
+	if got := o.refusal(&Origin{Remote: netip.AddrPortFrom(netip.MustParseAddr("::1"), 1)}, 1); got != tooManyClients {
 		t.Errorf("the client beyond maxclients got %q", got)
 	}
 }

@@ -37,6 +37,9 @@ type epollConnection struct {
 	// finishing, the node is done with the connection. While lingering, the driver waits for the
 	// client to close.
 	leaving, finishing, lingering, closed bool
+	// recalled is set by Recall, and session by Return.
+	recalled bool
+	session  []byte
 	// until is the deadline for closing the connection, or 0 if there is none.
 	until time.Duration
 }
@@ -60,7 +63,7 @@ func (d *epollDriver) open(socket int, from Origin) error {
 	}
 	d.connections[id] = &epollConnection{socket: socket, id: id, from: from, active: d.now}
 	d.connected += from.weight()
-	d.events.Opened = append(d.events.Opened, from.opened(id))
+	d.events.Opened = append(d.events.Opened, d.connections[id].from.opened(id))
 	return nil
 }
 
@@ -92,7 +95,7 @@ func (d *epollDriver) read() {
 
 // readOne reads once from a connection and returns how many bytes of buffer it used.
 func (d *epollDriver) readOne(c *epollConnection, buffer []byte) int {
-	if c.closed || c.slowed || c.finishing && !c.lingering {
+	if c.closed || c.slowed || (c.finishing || c.recalled) && !c.lingering {
 		return 0 // afterOutput enqueues it again when it may read
 	}
 	n, state := receive(c.socket, buffer)
@@ -133,6 +136,10 @@ func (d *epollDriver) endInput(c *epollConnection) {
 // lingers first, because closing a socket with unread input resets the connection and the client
 // could lose the last reply.
 func (d *epollDriver) release(c *epollConnection) {
+	if c.session != nil && !c.broken {
+		d.giveBack(c)
+		return
+	}
 	if c.ended || c.broken {
 		d.close(c)
 		return
@@ -141,6 +148,33 @@ func (d *epollDriver) release(c *epollConnection) {
 	_ = unix.Shutdown(c.socket, unix.SHUT_WR) // any error also shows up in the next read
 	d.closeAfter(c, LingerTime)
 	d.enqueue(c)
+}
+
+// Recall implements Driver.
+func (d *epollDriver) Recall(client core.ClientID) {
+	if c := d.connection(client); c != nil {
+		c.recalled = true
+		d.lost = append(d.lost, c)
+	}
+}
+
+// Return implements Driver.
+func (d *epollDriver) Return(client core.ClientID, session []byte) {
+	if c := d.connection(client); c != nil {
+		c.session = session
+	}
+}
+
+// giveBack passes a connection to its Origin.Return.
+func (d *epollDriver) giveBack(c *epollConnection) {
+	d.poller.unwatch(c.socket)
+	d.forget(c)
+	socket, err := connectionOf(c.socket)
+	if err != nil {
+		d.log.Warn("cannot move a client", "error", err)
+		return
+	}
+	c.from.Return(socket, c.session)
 }
 
 // closeAfter sets the deadline for closing the connection.
@@ -158,6 +192,11 @@ func (d *epollDriver) close(c *epollConnection) {
 		return
 	}
 	_ = unix.Close(c.socket) // unwritten output is already abandoned
+	d.forget(c)
+}
+
+// forget frees the ID and the output of a connection whose socket is gone.
+func (d *epollDriver) forget(c *epollConnection) {
 	c.closed = true
 	d.unblock(c)
 	c.drop()

@@ -53,7 +53,8 @@ type epollDriver struct {
 	dirty []*epollConnection
 	// drained lists the connections to report in the next Events.Drained.
 	drained []*epollConnection
-	// lost lists those that failed a write or exceeded a limit, for the next Events.Closed.
+	// lost lists those that failed a write, exceeded a limit or were recalled, for the next
+	// Events.Closed.
 	lost []*epollConnection
 	// unfinished lists the connections whose last write stopped at maxWrite.
 	unfinished []*epollConnection
@@ -101,18 +102,10 @@ func newEpollDriver(listeners []net.Listener, options Options, log *slog.Logger)
 		CloseListeners(listeners)
 		return nil, fmt.Errorf("epoll: %w", err)
 	}
-	for i, listener := range listeners {
-		l, err := newEpollListener(listener, options.KeepAlive)
-		if err == nil {
-			d.listeners = append(d.listeners, l)
-			err = d.poller.watchListener(l.socket, int32(i))
-		}
-		if err != nil {
-			CloseListeners(listeners[i:])
-			d.closeListeners()
-			d.poller.close()
-			return nil, fmt.Errorf("epoll: %w", err)
-		}
+	if err := d.Relisten(listeners); err != nil {
+		d.closeListeners()
+		d.poller.close()
+		return nil, err
 	}
 	if options.IdleTimeout > 0 {
 		d.nextCheck = 0

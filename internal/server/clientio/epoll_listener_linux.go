@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"syscall"
 	"time"
 
@@ -47,6 +48,33 @@ func newEpollListener(listener net.Listener, idle time.Duration) (*epollListener
 	}
 	listener.Close() // the duplicate keeps the socket open
 	return l, nil
+}
+
+// Relisten implements Driver. The poller knows a listener by its index, so closed ones keep their
+// places until new ones take them.
+func (d *epollDriver) Relisten(listeners []net.Listener) error {
+	for _, old := range d.listeners {
+		if old.path == "" && old.socket >= 0 {
+			d.poller.unwatch(old.socket)
+			old.close()
+		}
+	}
+	for i, listener := range listeners {
+		l, err := newEpollListener(listener, d.options.KeepAlive)
+		if err == nil {
+			at := slices.IndexFunc(d.listeners, func(old *epollListener) bool { return old.socket < 0 })
+			if at < 0 {
+				at, d.listeners = len(d.listeners), append(d.listeners, nil)
+			}
+			d.listeners[at] = l
+			err = d.poller.watchListener(l.socket, int32(at))
+		}
+		if err != nil {
+			CloseListeners(listeners[i:])
+			return fmt.Errorf("epoll: %w", err)
+		}
+	}
+	return nil
 }
 
 // configure sets the keepalive time for new connections.
@@ -92,7 +120,7 @@ func (d *epollDriver) accept(l *epollListener) {
 		case nil:
 			from := Origin{Path: l.path}
 			if l.path == "" {
-				from.remote, from.local = addressOfSocket(address), localAddress(socket)
+				from.Remote, from.Local = addressOfSocket(address), localAddress(socket)
 			}
 			d.admit(socket, from)
 		case unix.EAGAIN:

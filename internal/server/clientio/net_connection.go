@@ -51,6 +51,8 @@ type netConnection struct {
 	// done is closed when the loop has released the connection. linger is set before that.
 	done   chan struct{}
 	linger bool
+	// session is set by Return, before done is closed.
+	session []byte
 }
 
 // streamSocket is a TCP or Unix socket connection.
@@ -89,7 +91,7 @@ func OriginOf(socket net.Conn) Origin {
 	if _, local := socket.(*net.UnixConn); local {
 		return Origin{Path: socket.LocalAddr().String()}
 	}
-	return Origin{remote: AddrPort(socket.RemoteAddr()), local: AddrPort(socket.LocalAddr())}
+	return Origin{Remote: AddrPort(socket.RemoteAddr()), Local: AddrPort(socket.LocalAddr())}
 }
 
 // AddrPort returns the IP address and port of a TCP address, and the zero value for any other.
@@ -108,11 +110,15 @@ func (c *netConnection) serve() {
 	err := c.raw.Read(c.readReady)
 	c.driver.readerEnded(c, err)
 	<-c.done
+	defer c.driver.socketClosed(c)
+	if c.session != nil && c.socket.SetDeadline(time.Time{}) == nil {
+		c.from.Return(c.socket, c.session)
+		return
+	}
 	if c.linger {
 		_, _ = io.Copy(io.Discard, c.socket) // until the client closes too, or the deadline
 	}
 	c.socket.Close()
-	c.driver.socketClosed(c)
 }
 
 // readReady reads until the socket would block, and reports whether reading has ended for good. If
@@ -153,13 +159,32 @@ func (c *netConnection) release(linger bool) {
 	c.stop()
 	c.driver.mutex.Unlock()
 	until := time.Unix(1, 0)
-	if linger {
+	if !linger {
+		c.session = nil
+	} else if c.session == nil {
 		until = time.Now().Add(LingerTime)
 		_ = c.socket.CloseWrite() // on error, lingering ends immediately
 	}
 	c.linger = linger
 	c.socket.SetReadDeadline(until)
 	close(c.done)
+}
+
+// Recall implements Driver. The reader reports its end after its last input.
+func (d *netDriver) Recall(client core.ClientID) {
+	if c := d.connections[client]; c != nil {
+		_ = c.socket.SetReadDeadline(time.Unix(1, 0)) // fails only if the reader has ended anyway
+		d.mutex.Lock()
+		defer d.mutex.Unlock()
+		c.stop()
+	}
+}
+
+// Return implements Driver.
+func (d *netDriver) Return(client core.ClientID, session []byte) {
+	if c := d.connections[client]; c != nil {
+		c.session = session
+	}
 }
 
 // acquireBuffer waits until the connection may read and returns a buffer. It reports false if

@@ -21,6 +21,23 @@ func CloseListeners(listeners []net.Listener) {
 	}
 }
 
+// Relisten implements Driver.
+func (d *netDriver) Relisten(listeners []net.Listener) error {
+	var kept []net.Listener
+	for _, old := range d.listeners {
+		if _, local := old.(*net.UnixListener); local {
+			kept = append(kept, old)
+		} else {
+			old.Close() // no data is at stake
+		}
+	}
+	d.listeners = append(kept, listeners...)
+	for _, listener := range listeners {
+		d.accepting.Go(func() { d.accept(listener) })
+	}
+	return nil
+}
+
 // acceptPause is the back-off after an accept error, such as EMFILE.
 const acceptPause = 100 * time.Millisecond
 
@@ -45,11 +62,16 @@ func AcceptLoop(listener net.Listener, log *slog.Logger, admit func(net.Conn)) {
 	}
 }
 
-// Adopt implements Driver.
-func (d *netDriver) Adopt(socket int, from Origin) {
+// connectionOf turns a socket into a connection of Go's poller. It closes the descriptor.
+func connectionOf(socket int) (net.Conn, error) {
 	file := os.NewFile(uintptr(socket), "")
 	defer file.Close() // the connection has a duplicate of the socket
-	connection, err := net.FileConn(file)
+	return net.FileConn(file)
+}
+
+// Adopt implements Driver.
+func (d *netDriver) Adopt(socket int, from Origin) {
+	connection, err := connectionOf(socket)
 	if err != nil {
 		d.log.Warn("cannot accept a client", "error", err)
 		return

@@ -3,9 +3,11 @@
 package clientio
 
 import (
+	"cmp"
 	"net"
-	"os"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
 // readSocket reads without blocking.
@@ -59,9 +61,7 @@ func SocketPair() (inner *net.UnixConn, outer int, err error) {
 	if err != nil {
 		return nil, 0, err
 	}
-	file := os.NewFile(uintptr(pair[0]), "")
-	defer file.Close() // the connection has a duplicate of the socket
-	connection, err := net.FileConn(file)
+	connection, err := connectionOf(pair[0])
 	if err == nil {
 		err = syscall.SetNonblock(pair[1], true)
 	}
@@ -70,4 +70,16 @@ func SocketPair() (inner *net.UnixConn, outer int, err error) {
 		return nil, 0, err
 	}
 	return connection.(*net.UnixConn), pair[1], nil
+}
+
+// SocketOf takes the socket of a connection away from Go's poller, for Driver.Adopt. It closes the
+// connection.
+func SocketOf(connection *net.TCPConn) (socket int, err error) {
+	defer connection.Close() // the duplicate keeps the socket open
+	raw, err := connection.SyscallConn()
+	if err != nil {
+		return 0, err
+	}
+	controlErr := raw.Control(func(fd uintptr) { socket, err = unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0) })
+	return socket, cmp.Or(controlErr, err)
 }

@@ -17,3 +17,6 @@ func hasInput(uintptr) bool { return false }
 
 // SocketPair always fails on Windows.
 func SocketPair() (inner *net.UnixConn, outer int, err error) { return nil, 0, errors.ErrUnsupported }
+
+// SocketOf always fails on Windows.
+func SocketOf(*net.TCPConn) (socket int, err error) { return 0, errors.ErrUnsupported }

@@ -118,6 +118,14 @@ func (c *Config) reset(d *settings.Definition) {
 func defaultOf(d *settings.Definition) string { return cmp.Or(d.ServerDefault, d.Default) }
 
 func (c *Config) set(d *settings.Definition, value string) error {
+	if err := settings.CheckLength(value); err != nil {
+		return err
+	}
+	if d.Name == "bind" { // Flags keeps the value at startup, which the cluster bus uses
+		err := c.Flags.set(d.Name, value)
+		c.Settings.Bind = c.Bind.String()
+		return err
+	}
 	if d.Changeable() {
 		return c.Settings.Set(d.Name, value)
 	}

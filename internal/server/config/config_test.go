@@ -128,6 +128,9 @@ func TestNewUsersAreIndependent(t *testing.T) {
 
 func TestParameters(t *testing.T) {
 	c := parse(t, "--port", "7000", "--client-query-buffer-limit", "2mb", "--bind", "::1,127.0.0.1")
+	if got := c.Settings.Bind; got != "::1 127.0.0.1" {
+		t.Errorf("bind is %q", got)
+	}
 	all := c.Parameters(7000, 17000)
 	values := map[string]string{}
 	for i, p := range all {
@@ -137,7 +140,7 @@ func TestParameters(t *testing.T) {
 		values[p.Name] = p.Value
 	}
 	for name, want := range map[string]string{
-		"port": "7000", "cluster-port": "17000", "bind": "::1 127.0.0.1", "dir": "./", "tcp-backlog": "511",
+		"port": "7000", "cluster-port": "17000", "dir": "./", "tcp-backlog": "511",
 	} {
 		if got, ok := values[name]; !ok || got != want {
 			t.Errorf("%s is %q, want %q", name, got, want)

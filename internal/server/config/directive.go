@@ -2,12 +2,12 @@ package config
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/internal/spelling"
 )
 
 var (
@@ -95,9 +95,5 @@ func suggestion(name, format string, extraNames ...string) string {
 	for _, d := range settings.Definitions() {
 		names = append(append(names, d.Name), d.Aliases...)
 	}
-	nearest := nearestName(name, names)
-	if nearest == "" {
-		return ""
-	}
-	return ": did you mean " + fmt.Sprintf(format, nearest) + "?"
+	return spelling.Hint(name, format, names)
 }

@@ -169,15 +169,6 @@ func TestArbitraryFilesDoNotPanic(t *testing.T) {
 	})
 }
 
-func TestNearestNames(t *testing.T) {
-	names := []string{"port", "maxmemory", "maxmemory-policy", "timeout"}
-	for word, want := range map[string]string{"prot": "port", "maxmemori": "maxmemory", "max-memory-policy": "maxmemory-policy", "tiemout": "timeout", "x": "", "zzzz": ""} {
-		if got := nearestName(word, names); got != want {
-			t.Errorf("nearestName(%q) = %q, want %q", word, got, want)
-		}
-	}
-}
-
 func TestStockRedisConf(t *testing.T) {
 	c := parse(t, "testdata/redis.conf")
 	if c.Port != 6379 || c.Bind.String() != "127.0.0.1 -::1" || c.Dir != "./" || c.Settings.AppendOnly || c.Settings.Save != settings.UsualSavePoints ||

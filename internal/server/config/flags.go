@@ -32,12 +32,15 @@ type Flags struct {
 	Grace            count        `setting:"grace"`
 	ClockDrift       ppm          `setting:"clock-drift-bound"`
 
-	Standalone   toggle     `setting:"standalone"`
-	SentinelPort PortNumber `setting:"sentinel-port"`
+	Standalone      toggle     `setting:"standalone"`
+	PrimaryPort     PortNumber `setting:"primary-port"`
+	TLSPrimaryPort  PortNumber `setting:"tls-primary-port"`
+	SentinelPort    PortNumber `setting:"sentinel-port"`
+	TLSSentinelPort PortNumber `setting:"tls-sentinel-port"`
 
 	Loop          LoopKind     `setting:"loop"`
 	CoalesceInput yesNo        `setting:"coalesce-input"`
-	IOThreads     count        `setting:"io-threads"`
+	IOThreads     threadCount  `setting:"io-threads"`
 	DisableTHP    yesNo        `setting:"disable-thp"`
 	Daemonize     yesNo        `setting:"daemonize"`
 	PidFile       string       `setting:"pidfile"`

@@ -20,7 +20,7 @@ Commands, each with its own --help:
   drain        Move all slots away from a node.
   backup       Copy a node's data directory.
   backup-cluster, restore-cluster
-               Back up all keys of a running cluster, and restore them into another.
+               Back up all keys of a running cluster, and restore it or a lost shard.
   export-rdb   Write a node's keys to an RDB file.
   recover      Recover from the loss of a majority of the voters, or from a damaged log.
 `
@@ -62,8 +62,35 @@ func help(all bool) string {
 			writeWrapped(&b, flag, 36, withDefault(strings.Fields(summary+"."), &d))
 		}
 	}
+	if all {
+		writeConsulted(&b)
+	}
 	b.WriteString(usageEnd)
 	return b.String()
+}
+
+// consultedTopic is the heading of the parameters in consulted.
+const consultedTopic = "Other parameters of Redis that have an effect"
+
+// consulted describes the parameters that Ember reads, but that are not in its own table.
+var consulted = []struct{ name, syntax, help string }{
+	{"enable-debug-command", "no|yes|local", "Which clients may use the subcommands of DEBUG that exist for tests."},
+	{"enable-protected-configs", "no|yes|local", "Which clients may name any file in CONFIG SET."},
+	{"latency-tracking", "yes|no", "Whether INFO reports percentiles of the latency of each command."},
+	{"latency-tracking-info-percentiles", "PERCENT...", "The percentiles that it reports."},
+	{"appenddirname", "NAME", "Directory in which a new node looks for an AOF of Redis to import."},
+	{"appendfilename", "NAME", "Name of that AOF."},
+	{"aof-load-truncated", "yes|no", "Whether an AOF that ends inside a command is imported up to there."},
+	{"aof-load-corrupt-tail-max-size", "BYTES", "Largest damaged end of an AOF that the import ignores."},
+}
+
+func writeConsulted(b *strings.Builder) {
+	fmt.Fprintf(b, "\n%s:\n", consultedTopic)
+	for _, c := range consulted {
+		parameter, _ := settings.FindForeign(c.name)
+		fmt.Fprintf(b, "  --%s %s\n", c.name, c.syntax)
+		writeWrapped(b, "", 6, append(strings.Fields(c.help), "Default: "+parameter.Value))
+	}
 }
 
 func withDefault(words []string, d *settings.Definition) []string {

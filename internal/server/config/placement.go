@@ -46,7 +46,8 @@ func (v *voterCount) UnmarshalText(text []byte) error { return v.set("cluster-vo
 // the secrets, which other users could see on a command line. No other setting has a variable,
 // because Kubernetes defines EMBER_PORT and the like for a service named ember.
 func (c *Config) applyEnvironment() error {
-	for _, name := range []string{"availability-zone", "cluster-announce-hostname", "requirepass", "cluster-secret"} {
+	names := []string{"availability-zone", "cluster-announce-hostname", "requirepass", "sentinel-requirepass", "cluster-secret"}
+	for _, name := range names {
 		variable := "EMBER_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
 		if value := os.Getenv(variable); value != "" {
 			if err := c.apply(name, []string{value}); err != nil {

@@ -173,6 +173,9 @@ func quoteWord(value string) string {
 	return string(append(quoted, '"'))
 }
 
+// syncFile is a variable so that a test can see the syncs.
+var syncFile = (*os.File).Sync
+
 // replaceFile replaces a file's content atomically and durably, and keeps its permissions.
 func replaceFile(path string, content []byte) error {
 	info, err := os.Stat(path)
@@ -205,7 +208,7 @@ func writeAndSync(file *os.File, content []byte, mode os.FileMode) error {
 	if _, err := file.Write(content); err != nil {
 		return err
 	}
-	return file.Sync()
+	return syncFile(file)
 }
 
 func syncDirectory(path string) error {
@@ -214,5 +217,5 @@ func syncDirectory(path string) error {
 		return err
 	}
 	defer dir.Close()
-	return dir.Sync()
+	return syncFile(dir)
 }

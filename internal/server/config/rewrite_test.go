@@ -1,7 +1,11 @@
 package config
 
 import (
+	"fmt"
 	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -17,6 +21,37 @@ func TestRewriteWithoutChangesAddsNoLines(t *testing.T) {
 	}
 	if content, err := os.ReadFile(path); string(content) != "port 7000\nmaxmemory 1073741824\n" || err != nil {
 		t.Errorf("%v:\n%s", err, content)
+	}
+}
+
+// CONFIG REWRITE syncs the new content before it replaces the file, and the directory after that.
+// It reports a failure of either sync.
+func TestRewriteSyncs(t *testing.T) {
+	t.Cleanup(func() { syncFile = (*os.File).Sync })
+	const before, after = "maxmemory 1gb\n", "maxmemory 1073741824\n"
+	describe := func(synced, installed string) string {
+		return fmt.Sprintf("%q while the file has %q", synced, installed)
+	}
+	all := []string{describe(after, before), describe("the directory", after)}
+	for failing := range len(all) + 1 {
+		path := servertest.WriteConfig(t, "maxmemory 1gb", "")
+		var syncs []string
+		syncFile = func(file *os.File) error {
+			installed, _ := os.ReadFile(path)
+			synced, _ := os.ReadFile(file.Name())
+			if file.Name() == filepath.Dir(path) {
+				synced = []byte("the directory")
+			}
+			if syncs = append(syncs, describe(string(synced), string(installed))); len(syncs) == failing+1 {
+				return syscall.EIO
+			}
+			return nil
+		}
+		c := parse(t, path)
+		err := c.Rewrite(c.Settings.Parameters())
+		if want := all[:min(failing+1, len(all))]; !slices.Equal(syncs, want) || (err != nil) != (failing < len(all)) {
+			t.Errorf("with sync %d failing, the error is %v, after the syncs %v; want %v", failing, err, syncs, want)
+		}
 	}
 }
 

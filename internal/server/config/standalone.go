@@ -25,11 +25,19 @@ func (c *Config) Databases() int {
 
 // completeStandalone checks the settings that depend on the mode.
 func (c *Config) completeStandalone() error {
+	taken := map[PortNumber]string{c.Port: "port", c.TLSPort: "tls-port", c.ClusterPort: "cluster-port"}
+	for _, name := range []string{"primary-port", "tls-primary-port", "sentinel-port", "tls-sentinel-port"} {
+		switch port := PortNumber(c.field(name).Uint()); {
+		case port == 0:
+		case !bool(c.Standalone):
+			return errors.New(name + " needs standalone yes")
+		case taken[port] != "":
+			return fmt.Errorf("%s and %s are both %d", taken[port], name, port)
+		default:
+			taken[port] = name
+		}
+	}
 	switch {
-	case c.SentinelPort != 0 && !bool(c.Standalone):
-		return errors.New("sentinel-port needs standalone yes")
-	case c.SentinelPort != 0 && slices.Contains([]PortNumber{c.Port, c.TLSPort, c.ClusterPort}, c.SentinelPort):
-		return fmt.Errorf("sentinel-port %d is also port, tls-port or cluster-port", c.SentinelPort)
 	case c.Databases() > keyspace.MaxDatabases:
 		return fmt.Errorf("databases must be at most %d", keyspace.MaxDatabases)
 	case bool(c.Standalone):
@@ -45,3 +53,11 @@ func (c *Config) standaloneParameters() []settings.Parameter {
 	}
 	return []settings.Parameter{{Name: "cluster-enabled", Value: "no"}, {Name: "databases", Value: strconv.Itoa(c.Databases())}}
 }
+
+// UsesTLSForClients reports whether any port is for clients that use TLS.
+func (f *Flags) UsesTLSForClients() bool {
+	return f.TLSPort != 0 || f.TLSPrimaryPort != 0 || f.TLSSentinelPort != 0
+}
+
+// HasPrimaryPort reports whether the node leads clients to the primary.
+func (f *Flags) HasPrimaryPort() bool { return f.PrimaryPort != 0 || f.TLSPrimaryPort != 0 }

@@ -51,7 +51,7 @@ func TestEarlierReleaseStillWorks(t *testing.T) {
 // TestFlagsAreInTheTable complements newConfig, which panics if an entry has no field.
 func TestFlagsAreInTheTable(t *testing.T) {
 	for field := range reflect.TypeFor[Flags]().Fields() {
-		if d, ok := settings.Lookup(field.Tag.Get("setting")); !ok || d.Changeable() {
+		if d, ok := settings.Lookup(field.Tag.Get("setting")); !ok || d.Changeable() && d.Name != "bind" {
 			t.Errorf("Flags.%s has no startOnly entry in core/settings/table.go", field.Name)
 		}
 	}
@@ -81,6 +81,14 @@ func TestHelp(t *testing.T) {
 	for _, d := range settings.Definitions() {
 		if !strings.Contains(full.String(), "--"+d.Name+" ") || !strings.HasSuffix(d.Help, ".") {
 			t.Errorf("--help-all does not describe %s", d.Name)
+		}
+	}
+	defaults := settings.Default()
+	for _, p := range defaults.ForeignParameters() {
+		f, _ := settings.FindForeign(p.Name)
+		hasEffect := f.Instead == ""
+		if described := strings.Contains(full.String(), "  --"+f.Name+" "); described != hasEffect {
+			t.Errorf("%s has an effect: %t, but --help-all describes it: %t", f.Name, hasEffect, described)
 		}
 	}
 }
@@ -131,6 +139,12 @@ func reference() string {
 			description += " Alias: " + code(alias) + "."
 		}
 		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", code(d.Name+" "+d.Syntax()), code(defaultOf(&d)), toggle(d.Changeable()), description)
+	}
+
+	fmt.Fprintf(&b, "\n## %s\n\n| Parameter | Default | Description |\n|---|---|---|\n", consultedTopic)
+	for _, c := range consulted {
+		f, _ := settings.FindForeign(c.name)
+		fmt.Fprintf(&b, "| %s | %s | %s |\n", code(c.name+" "+c.syntax), code(f.Value), c.help)
 	}
 
 	b.WriteString("\n## Redis parameters without effect\n\n| Why | Parameters |\n|---|---|\n")

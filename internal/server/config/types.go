@@ -86,6 +86,16 @@ func (v *count) UnmarshalText(text []byte) error {
 	return err
 }
 
+// threadCount is a number of threads. The Go runtime allocates memory for each.
+type threadCount int
+
+// UnmarshalText parses a decimal number.
+func (v *threadCount) UnmarshalText(text []byte) error {
+	number, err := parseInteger(text, 1, 1024)
+	*v = threadCount(number)
+	return err
+}
+
 // ppm is a fraction in parts per million.
 type ppm int64
 

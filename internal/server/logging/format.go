@@ -13,8 +13,11 @@ import (
 	"github.com/ember-cluster/ember/core"
 )
 
-// logFormatLegacy is the value of log-format that selects Redis's line format.
-const logFormatLegacy = "legacy"
+// The values of log-format, besides logfmt. logFormatLegacy is Redis's line format.
+const (
+	logFormatLegacy = "legacy"
+	logFormatJSON   = "json"
+)
 
 // logLevels lists the values of loglevel, most verbose first, with the character that marks each in
 // Redis's format.
@@ -41,12 +44,13 @@ func levelOf(name string) slog.Level {
 //
 //	logfmt  time=2026-12-18T03:51:36.123Z level=notice msg=serving node=07c3…
 //	legacy  4711:M 18 Dec 2026 03:51:36.123 * serving node=07c3…
+//	json    {"time":"2026-12-18T03:51:36.123Z","level":"notice","msg":"serving","node":"07c3…"}
 //
 // Values are quoted where necessary, so that untrusted text cannot forge a field or a line.
 type lineHandler struct {
-	output *Output
-	logfmt slog.Handler
-	pid    int
+	output       *Output
+	logfmt, json slog.Handler
+	pid          int
 	// attributes are added to every message.
 	attributes []slog.Attr
 	// prefix is the group prefix of later attribute names.
@@ -54,8 +58,9 @@ type lineHandler struct {
 }
 
 func newLineHandler(output *Output, level slog.Leveler) *lineHandler {
-	logfmt := slog.NewTextHandler(output, &slog.HandlerOptions{Level: level, ReplaceAttr: nameLevels})
-	return &lineHandler{output: output, logfmt: logfmt, pid: os.Getpid()}
+	options := &slog.HandlerOptions{Level: level, ReplaceAttr: nameLevels}
+	logfmt, json := slog.NewTextHandler(output, options), slog.NewJSONHandler(output, options)
+	return &lineHandler{output: output, logfmt: logfmt, json: json, pid: os.Getpid()}
 }
 
 // Enabled implements slog.Handler.
@@ -66,7 +71,7 @@ func (h *lineHandler) Enabled(ctx context.Context, level slog.Level) bool {
 // WithAttrs implements slog.Handler.
 func (h *lineHandler) WithAttrs(attributes []slog.Attr) slog.Handler {
 	with := *h
-	with.logfmt = h.logfmt.WithAttrs(attributes)
+	with.logfmt, with.json = h.logfmt.WithAttrs(attributes), h.json.WithAttrs(attributes)
 	with.attributes = h.attributes[:len(h.attributes):len(h.attributes)]
 	for _, a := range attributes {
 		with.attributes = append(with.attributes, slog.Attr{Key: h.prefix + a.Key, Value: a.Value})
@@ -77,12 +82,16 @@ func (h *lineHandler) WithAttrs(attributes []slog.Attr) slog.Handler {
 // WithGroup implements slog.Handler.
 func (h *lineHandler) WithGroup(name string) slog.Handler {
 	with := *h
-	with.logfmt, with.prefix = h.logfmt.WithGroup(name), h.prefix+name+"."
+	with.logfmt, with.json = h.logfmt.WithGroup(name), h.json.WithGroup(name)
+	with.prefix = h.prefix + name + "."
 	return &with
 }
 
 // Handle implements slog.Handler.
 func (h *lineHandler) Handle(ctx context.Context, record slog.Record) error {
+	if h.output.json.Load() {
+		return h.json.Handle(ctx, record)
+	}
 	if !h.output.legacy.Load() {
 		return h.logfmt.Handle(ctx, record)
 	}

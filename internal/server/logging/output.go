@@ -13,8 +13,8 @@ import (
 // Output is the destination of the log: a file or standard error. It is safe for concurrent use.
 type Output struct {
 	standard io.Writer
-	// legacy selects Redis's line format.
-	legacy atomic.Bool
+	// legacy selects Redis's line format, and json JSON objects.
+	legacy, json atomic.Bool
 	// level is the lowest level that is logged.
 	level slog.LevelVar
 
@@ -116,6 +116,7 @@ func (o *Output) Logger() *slog.Logger { return slog.New(newLineHandler(o, &o.le
 func (o *Output) Configure(level, format string) {
 	o.level.Set(levelOf(level))
 	o.legacy.Store(cmp.Or(format, logFormatLegacy) == logFormatLegacy)
+	o.json.Store(format == logFormatJSON)
 }
 
 // Reopen opens the log file again, if there is one, and logs the outcome.

@@ -70,6 +70,8 @@ func TestLineFormats(t *testing.T) {
 	for format, want := range map[string]string{
 		"legacy": `^\d+:M \d\d [A-Z][a-z]{2} 20\d\d \d\d:\d\d:\d\d\.\d{3} ([*#]) it happens name="x\\r\\n4711:M fake \\x1b\[31m=\\"" count=3 word=plain$`,
 		"logfmt": `^time=\S+ level=(notice|warning) msg="it happens" name="x\\r\\n4711:M fake \\x1b\[31m=\\"" count=3 word=plain$`,
+		"json": `^\{"time":"\S+","level":"(notice|warning)","msg":"it happens",` +
+			`"name":"x\\r\\n4711:M fake \\u001b\[31m=\\"","count":3,"word":"plain"\}$`,
 	} {
 		path := filepath.Join(t.TempDir(), "log")
 		_, log := openTestLog(t, path, format)

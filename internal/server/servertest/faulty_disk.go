@@ -19,6 +19,8 @@ type FaultyDisk struct {
 	failures, syncFailures map[string]error
 	// Slow is the extra delay of each sync, in nanoseconds.
 	Slow atomic.Int64
+	// Writes and Syncs block every write and every sync while they are locked.
+	Writes, Syncs sync.RWMutex
 }
 
 // OpenFaultyDisk opens and locks dir. Nothing fails at first.
@@ -91,6 +93,8 @@ func (f *faultyFile) Append(p []byte) error {
 	if err := f.disk.failure(f.name); err != nil {
 		return err
 	}
+	f.disk.Writes.RLock()
+	defer f.disk.Writes.RUnlock()
 	return f.File.Append(p)
 }
 
@@ -106,6 +110,8 @@ func (f *faultyFile) Sync() error {
 		return err
 	}
 	<-time.After(time.Duration(f.disk.Slow.Load()))
+	f.disk.Syncs.RLock()
+	defer f.disk.Syncs.RUnlock()
 	return f.File.Sync()
 }
 

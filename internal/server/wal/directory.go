@@ -11,6 +11,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/internal/logdriver"
 	"github.com/ember-cluster/ember/storage"
 )
 
@@ -53,7 +54,7 @@ func DataLogOptions() storage.LogOptions {
 // OpenNodeLog opens the node log and returns its records. An error is one line for the operator.
 func OpenNodeLog(directory storage.Directory, dir string) (*Log, core.Recovered, error) {
 	var recovered core.Recovered
-	l := New(directory, NodeLogOptions(), syncAlways)
+	l := New(directory, NodeLogOptions(), logdriver.SyncAlways)
 	if err := l.Open(CollectRecords(&recovered)); err != nil {
 		return nil, core.Recovered{}, ExplainNodeLogError(dir, len(recovered.Records), err)
 	}

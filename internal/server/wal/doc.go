@@ -6,6 +6,6 @@
 // package also names the files in a node's directory, and explains to the operator why a log cannot
 // be read. The file format belongs to package storage.
 //
-// SyncPolicy in log.go says when a Log syncs, and syncer.go does it. The node then receives an
+// Package logdriver decides when a Log syncs, and syncer.go does it. The node then receives an
 // event that reports the records as persisted. Under appendfsync always, its replies wait for that.
 package wal

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/internal/logdriver"
 	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/storage"
@@ -25,6 +26,8 @@ type simulatedLog struct {
 	*Log
 	t    *testing.T
 	disk *servertest.SimulatedDisk
+	// policy is the one with which the log has started.
+	policy logdriver.Policy
 
 	mutex sync.Mutex
 	// records are the records that the log has accepted. The first has position 1.
@@ -46,9 +49,9 @@ func simulatedOptions() storage.LogOptions {
 	return storage.LogOptions{Name: "test", SegmentSize: 4096, Reserve: 1024, Unguarded: true}
 }
 
-func startSimulatedLog(t *testing.T, disk *servertest.SimulatedDisk, policy SyncPolicy) *simulatedLog {
+func startSimulatedLog(t *testing.T, disk *servertest.SimulatedDisk, policy logdriver.Policy) *simulatedLog {
 	t.Helper()
-	l := &simulatedLog{Log: New(disk, simulatedOptions(), policy), t: t, disk: disk}
+	l := &simulatedLog{Log: New(disk, simulatedOptions(), policy), t: t, disk: disk, policy: policy}
 	if err := l.Open(func(_ uint64, record []byte) error { l.records = append(l.records, string(record)); return nil }); err != nil {
 		t.Fatal(err)
 	}
@@ -158,10 +161,10 @@ func slowSyncs(_ string, done bool) {
 }
 
 func forEachPolicy(t *testing.T, test func(*testing.T, *simulatedLog)) {
-	for _, name := range slices.Sorted(maps.Keys(SyncPolicies)) {
+	for _, name := range slices.Sorted(maps.Keys(logdriver.Policies)) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				test(t, startSimulatedLog(t, servertest.NewSimulatedDisk(1), SyncPolicies[name]))
+				test(t, startSimulatedLog(t, servertest.NewSimulatedDisk(1), logdriver.Policies[name]))
 			})
 		})
 	}
@@ -176,7 +179,7 @@ func TestRecordAppendedDuringASyncWaitsForTheNext(t *testing.T) {
 		l.mustAdd(10)
 		l.expectPersisted(0)
 		pass(time.Hour)
-		if l.policy == syncNever {
+		if l.policy == logdriver.SyncNever {
 			l.expectPersisted(1)
 			l.RequestSync()
 			pass(time.Hour)
@@ -196,7 +199,7 @@ func TestRequestedSyncStartsAtOnce(t *testing.T) {
 // Later records must not postpone the sync of the first.
 func TestEverySecondSyncsDuringSteadyWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := startSimulatedLog(t, servertest.NewSimulatedDisk(1), syncEverySecond)
+		l := startSimulatedLog(t, servertest.NewSimulatedDisk(1), logdriver.SyncEverySecond)
 		for second := range uint64(3) {
 			for range 10 {
 				l.mustAdd(10)
@@ -224,9 +227,9 @@ func TestShutdownSyncsEveryRecord(t *testing.T) {
 // The node takes what it reads at a start for durable, also if the last process never synced it.
 func TestRecordsFoundAfterAKillAreDurable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		killed := startSimulatedLog(t, servertest.NewSimulatedDisk(1), syncNever)
+		killed := startSimulatedLog(t, servertest.NewSimulatedDisk(1), logdriver.SyncNever)
 		killed.mustAdd(10)
-		l := startSimulatedLog(t, killed.disk.AfterKill(), syncNever)
+		l := startSimulatedLog(t, killed.disk.AfterKill(), logdriver.SyncNever)
 		if len(l.records) != 1 {
 			t.Fatalf("the log has %d records after a kill, want 1", len(l.records))
 		}
@@ -240,7 +243,7 @@ func TestFailedLogRejectsRecordsUntilItIsRetried(t *testing.T) {
 	for name, faults := range map[string]disksim.Faults{"sync": {SyncErrors: random.Million}, "append": {WriteErrors: random.Million}} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				l := startSimulatedLog(t, servertest.NewSimulatedDisk(1), syncAlways)
+				l := startSimulatedLog(t, servertest.NewSimulatedDisk(1), logdriver.SyncAlways)
 				l.mustAdd(10)
 				l.disk.SetFaults(faults)
 				if err := l.add(10); (err != nil) != (name == "append") {
@@ -256,7 +259,7 @@ func TestFailedLogRejectsRecordsUntilItIsRetried(t *testing.T) {
 				}
 				l.expectPersisted(1)
 				l.Retry()
-				pass(MaxRetryDelay)
+				pass(logdriver.MaxRetryDelay)
 				l.mustAdd(10)
 				l.expectPersisted(uint64(len(l.records)))
 			})
@@ -268,7 +271,7 @@ func TestFailedLogRejectsRecordsUntilItIsRetried(t *testing.T) {
 // recover. The records that were appended during the last sync still need a sync of their own.
 func TestLogIsDurableWhenReopenedAfterAFailedRemoval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := startSimulatedLog(t, servertest.NewSimulatedDisk(1), syncAlways)
+		l := startSimulatedLog(t, servertest.NewSimulatedDisk(1), logdriver.SyncAlways)
 		l.mustAdd(5000) // fills a segment
 		l.mustAdd(10)
 		l.disk.OnSync(slowSyncs)
@@ -295,7 +298,7 @@ func TestCrashKeepsWhatWasReportedAsDurable(t *testing.T) {
 	failures, releases := 0, 0
 	for seed := range longtest.Pick[uint64](8, 60) {
 		synctest.Test(t, func(t *testing.T) {
-			l := startSimulatedLog(t, servertest.NewSimulatedDisk(seed), SyncPolicy(seed%3))
+			l := startSimulatedLog(t, servertest.NewSimulatedDisk(seed), logdriver.Policy(seed%3))
 			l.runRandomly(seed)
 			l.Finish()
 			failures, releases = failures+l.failures, releases+len(l.releases)
@@ -331,7 +334,7 @@ func (l *simulatedLog) runRandomly(seed uint64) {
 		case down:
 			pass(time.Second)
 		case choice == 0:
-			l.SetPolicy(SyncPolicy(choices.IntN(3)))
+			l.SetPolicy(logdriver.Policy(choices.IntN(3)))
 		case choice == 1:
 			l.RequestSync()
 		case choice == 2:

@@ -10,6 +10,12 @@ import (
 	"github.com/ember-cluster/ember/storage"
 )
 
+// IsDamage reports whether err means that a log has lost durable records.
+func IsDamage(err error) bool {
+	_, damaged := errors.AsType[*storage.DamageError](err)
+	return damaged
+}
+
 // ExplainNodeLogError returns a one-line error that says why the node log cannot be used and what
 // to do. readable is the number of records that could be read.
 func ExplainNodeLogError(dir string, readable int, err error) error {

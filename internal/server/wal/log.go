@@ -1,30 +1,24 @@
 package wal
 
 import (
-	"errors"
 	"fmt"
 	"sync"
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
-	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/internal/logdriver"
 	"github.com/ember-cluster/ember/storage"
 )
 
 // Log is one of the node's write-ahead logs. The event loop writes records to the page cache before
 // it sends replies, so a killed process loses nothing. A goroutine, the syncer, waits for the disk.
-// Records written during one sync become durable with the next (group commit).
+// A logdriver.Machine tells it what to do.
 //
 // Writing on the loop is cheaper than handing the write to another goroutine and waiting: 80 KB,
 // the changes of about 800 commands, take 23 µs. A concurrent sync barely delays it: during syncs
 // of 8 to 30 MB the 99th percentile is 73 µs instead of 62, and the longest write 2 ms (ext4 on a
 // virtual disk, 280 MB in 5 s). A write can block when dirty pages exceed vm.dirty_ratio, but the
 // node limits its unsynced data long before that.
-//
-// The syncer reopens a failed log once the loop has acknowledged the failure by calling Retry:
-//
-//	working ──error──► failed ──Retry──► reopening, with backoff ──► working (Events.Reopened)
-//	                                         └──► damaged, until the next start
 type Log struct {
 	// Directory holds the files of the log.
 	Directory storage.Directory
@@ -35,80 +29,26 @@ type Log struct {
 	// work wakes the syncer.
 	work  chan struct{}
 	ended sync.WaitGroup
+	// created is the origin of the machine's clock.
+	created time.Time
 
 	// mutex guards the fields below. It is held during a write, but never during a sync.
-	mutex  sync.Mutex
-	policy SyncPolicy
-	// last is the position of the last record that was written.
-	last uint64
-	// unsynced is the number of bytes written since the last sync began.
-	unsynced int64
-	// durable is the last position known to be synced. wanted is the position up to which the node
-	// has requested a sync regardless of the policy.
-	durable, wanted uint64
-	// reported is the last position reported as persisted or written.
-	reported uint64
-	// firstWaiting is when the first record after reported, or after the last sync, was written.
-	firstWaiting time.Time
-	// policyChanged forces an immediate sync.
-	policyChanged bool
-	// Records before release are no longer needed, and those before released have been removed.
-	release, released uint64
-	// failed is set from a failure until the log is reopened.
-	failed bool
-	// cause is the error of the last failure.
-	cause error
-	// retryAt is the time of the next attempt to reopen. It is zero before Retry is called, and if
-	// the log is damaged.
-	retryAt time.Time
-	// unwritten is the number of bytes that could not be written.
-	unwritten int64
-	// RetryDelay is the delay before the next attempt. It grows until a sync succeeds.
-	RetryDelay time.Duration
-	// syncing is when the current sync began, or zero between syncs.
-	syncing time.Time
+	mutex   sync.Mutex
+	machine logdriver.Machine
+	// appended is the number of bytes written since the log was created.
+	appended int64
+	// syncing is set during a sync.
+	syncing bool
 	// delayed counts the syncs that took longer than SlowSync.
 	delayed int
 	// slowReported is when Events.Slow was last called.
 	slowReported time.Time
-	// closed ends the syncer after a final sync.
-	closed bool
 }
 
-// SyncPolicy decides when a Log syncs.
-type SyncPolicy uint8
-
+// SlowSync is the duration after which a sync is reported as slow, at most once per slowSyncPause.
 const (
-	// syncAlways syncs as soon as a record is written.
-	syncAlways SyncPolicy = iota
-	// syncEverySecond syncs once a second, or earlier after maxUnsynced bytes.
-	syncEverySecond
-	// syncNever syncs only when a segment is full.
-	syncNever
-)
-
-// SyncPolicies maps the values of appendfsync to policies.
-var SyncPolicies = map[string]SyncPolicy{
-	settings.FsyncAlways: syncAlways, settings.FsyncEverySecond: syncEverySecond, settings.FsyncNever: syncNever,
-}
-
-const (
-	// With syncEverySecond, a sync starts after syncInterval or maxUnsynced bytes. The byte limit
-	// exists because the node keeps unsynced records in memory.
-	syncInterval = time.Second
-	maxUnsynced  = 8 << 20
-	// reportInterval is the delay before written records are reported with syncNever.
-	reportInterval = 50 * time.Millisecond
-	// SlowSync is the duration after which a sync is reported as slow, at most once per
-	// slowSyncPause.
 	SlowSync      = time.Second
 	slowSyncPause = time.Minute
-)
-
-// The delay before a failed log is reopened doubles from minRetryDelay up to MaxRetryDelay.
-const (
-	minRetryDelay = time.Second
-	MaxRetryDelay = 5 * time.Second
 )
 
 // RecordOverhead is the approximate size of a record without its payload, on disk and in memory.
@@ -135,9 +75,29 @@ type Events struct {
 }
 
 // New returns a Log that is not yet open.
-func New(directory storage.Directory, options storage.LogOptions, policy SyncPolicy) *Log {
-	return &Log{Directory: directory, options: options, policy: policy, RetryDelay: minRetryDelay, work: make(chan struct{}, 1)}
+func New(directory storage.Directory, options storage.LogOptions, policy logdriver.Policy) *Log {
+	return &Log{
+		Directory: directory, options: options, work: make(chan struct{}, 1), created: time.Now(),
+		machine: logdriver.New(policy, logdriver.DefaultLimits(options.SegmentSize)),
+	}
 }
+
+func (l *Log) now() time.Duration { return time.Since(l.created) }
+
+// FitDisk shrinks the segments and the preallocation of a log on a small disk, because space is
+// freed only in whole segments. It must be called before Open.
+func (l *Log) FitDisk(bytes int64) {
+	l.options.SegmentSize = min(l.options.SegmentSize, max(bytes/segmentsPerDisk, minSegmentSize))
+	l.options.Reserve = min(l.options.Reserve, l.options.SegmentSize/2)
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.machine.Limits = logdriver.DefaultLimits(l.options.SegmentSize)
+}
+
+const (
+	segmentsPerDisk = 64
+	minSegmentSize  = 64 << 10
+)
 
 // Open opens the log and calls recover for each of its records.
 func (l *Log) Open(recover func(position uint64, record []byte) error) (err error) {
@@ -146,8 +106,9 @@ func (l *Log) Open(recover func(position uint64, record []byte) error) (err erro
 	if l.Storage, err = storage.OpenLog(l.Directory, options); err != nil {
 		return err
 	}
-	l.last = l.Storage.Last()
-	l.reported, l.durable = l.last, l.last
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.machine.Opened(l.Storage.Last())
 	return nil
 }
 
@@ -168,26 +129,23 @@ func (l *Log) Append(position uint64, records ...[]byte) error {
 	for _, record := range records {
 		size += int64(len(record)) + RecordOverhead
 	}
-	if l.failed {
-		l.unwritten += size
-		return l.cause
+	if err := l.machine.Admit(size); err != nil {
+		return err
 	}
 	written, err := l.Storage.AppendAll(records...)
 	if err != nil {
-		l.unwritten = size
-		l.fail(err)
+		l.report(l.machine.AppendFailed(size, err))
 		return err
 	}
 	if written != position {
 		panic(fmt.Sprintf("embernode: the log wrote a record at position %d, but the node expected %d", written, position))
 	}
-	before, allReported := l.unsynced, l.reported == l.last
-	l.last, l.unsynced = position, before+size
-	if allReported || before == 0 {
-		l.firstWaiting = time.Now()
-		l.wake()
+	l.appended += size
+	var now time.Duration
+	if l.machine.StartsWait() {
+		now = l.now()
 	}
-	if before < maxUnsynced && l.unsynced >= maxUnsynced {
+	if l.machine.Appended(now, position, size) {
 		l.wake()
 	}
 	return nil
@@ -197,26 +155,33 @@ func (l *Log) Append(position uint64, records ...[]byte) error {
 func (l *Log) ReleaseBefore(position uint64) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	l.release = max(l.release, position)
+	l.machine.Release(position)
 	l.wake()
+}
+
+// Usage returns the bytes that Append has written, the position before which records are to be
+// removed, and whether they have been.
+func (l *Log) Usage() (appended int64, release uint64, removed bool) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	release, removed = l.machine.Released()
+	return l.appended, release, removed
 }
 
 // RequestSync requests a sync of all written records, regardless of the policy.
 func (l *Log) RequestSync() {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	l.wanted = l.last
+	l.machine.RequestSync()
 	l.wake()
 }
 
 // SetPolicy changes the sync policy. A change triggers an immediate sync.
-func (l *Log) SetPolicy(policy SyncPolicy) {
+func (l *Log) SetPolicy(policy logdriver.Policy) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	if policy != l.policy {
-		l.policy, l.policyChanged = policy, true
-		l.wake()
-	}
+	l.machine.SetPolicy(policy)
+	l.wake()
 }
 
 // End returns the last position. It is meaningless if ok is false, which means that the log has
@@ -224,7 +189,7 @@ func (l *Log) SetPolicy(policy SyncPolicy) {
 func (l *Log) End() (position uint64, ok bool) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	return l.last, !l.failed
+	return l.machine.Last(), l.machine.Failure() == nil
 }
 
 // Retry schedules an attempt to reopen a failed log. The caller must append nothing until
@@ -232,16 +197,22 @@ func (l *Log) End() (position uint64, ok bool) {
 func (l *Log) Retry() {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	l.retryAt = time.Now().Add(l.RetryDelay)
-	l.RetryDelay = min(2*l.RetryDelay, max(MaxRetryDelay, l.RetryDelay))
+	l.machine.Retry(l.now())
 	l.wake()
+}
+
+// SetRetryDelay sets the delay of the next Retry, for tests.
+func (l *Log) SetRetryDelay(delay time.Duration) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.machine.RetryDelay = delay
 }
 
 // Finish syncs the remaining records and stops the syncer. The syncer makes no callbacks after
 // Finish returns.
 func (l *Log) Finish() {
 	l.mutex.Lock()
-	l.closed = true
+	l.machine.Finish()
 	l.wake()
 	l.mutex.Unlock()
 	l.ended.Wait()
@@ -255,34 +226,24 @@ func (l *Log) Close() error {
 	return l.Storage.Close()
 }
 
-// fail marks the log as failed and reports that once. The mutex must be held.
-func (l *Log) fail(err error) {
-	if !l.failed {
-		l.failed, l.cause = true, err
-		l.events.Failed(err)
-	}
-}
-
-// IsDamage reports whether err means that a log has lost durable records.
-func IsDamage(err error) bool {
-	_, damaged := errors.AsType[*storage.DamageError](err)
-	return damaged
-}
-
 // Info returns the log's fields for INFO persistence.
 func (l *Log) Info() []command.Field {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	pending := "0"
-	if !l.syncing.IsZero() {
+	if l.syncing {
 		pending = "1"
 	}
 	return []command.Field{
 		{Name: "aof_pending_bio_fsync", Value: pending}, {Name: "aof_delayed_fsync", Value: fmt.Sprint(l.delayed)},
-		{Name: "aof_unsynced_bytes", Value: fmt.Sprint(l.unsynced)},
+		{Name: "aof_unsynced_bytes", Value: fmt.Sprint(l.machine.Unsynced())},
 	}
 }
 
 // SkipTo records that the caller has appended the records up to position directly to Storage. The
 // syncer must not be running.
-func (l *Log) SkipTo(position uint64) { l.last, l.reported = position, position }
+func (l *Log) SkipTo(position uint64) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.machine.SkipTo(position)
+}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/internal/logdriver"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/storage"
 )
@@ -26,7 +27,7 @@ type testLog struct {
 	slow                chan int64
 }
 
-func startTestLog(t *testing.T, dir string, options storage.LogOptions, policy SyncPolicy) *testLog {
+func startTestLog(t *testing.T, dir string, options storage.LogOptions, policy logdriver.Policy) *testLog {
 	t.Helper()
 	options.Name = "test"
 	disk := servertest.OpenFaultyDisk(t, dir)
@@ -35,7 +36,7 @@ func startTestLog(t *testing.T, dir string, options storage.LogOptions, policy S
 		persisted: make(chan uint64, 1000), reopened: make(chan uint64, 10), failed: make(chan error, 10), lost: make(chan error, 10),
 		slow: make(chan int64, 10),
 	}
-	p.RetryDelay = time.Millisecond
+	p.SetRetryDelay(time.Millisecond)
 	if err := p.Open(nil); err != nil {
 		t.Fatal(err)
 	}
@@ -71,22 +72,22 @@ func (p *testLog) awaitPersisted() {
 	}
 }
 
-func (p *testLog) releasedUpTo() uint64 {
-	p.mutex.Lock()
-	defer p.mutex.Unlock()
-	return p.released
+// hasReleased reports whether the log has removed what precedes its last record.
+func (p *testLog) hasReleased() bool {
+	_, release, removed := p.Usage()
+	return removed && release == p.last
 }
 
 // Under every policy, records become persisted and released segments are removed.
 func TestSyncerSyncsAndReleases(t *testing.T) {
-	for name, policy := range SyncPolicies {
+	for name, policy := range logdriver.Policies {
 		t.Run(name, func(t *testing.T) {
 			p := startTestLog(t, t.TempDir(), storage.LogOptions{SegmentSize: 4096}, policy)
 			for range 3 {
 				p.write(strings.Repeat(name, 1500)) // two of them are more than a segment
 				p.awaitPersisted()
 				p.ReleaseBefore(p.last)
-				servertest.Await(t, "it is released", func() bool { return p.releasedUpTo() == p.last })
+				servertest.Await(t, "it is released", p.hasReleased)
 			}
 			names, err := p.disk.List()
 			if err != nil || len(names) == 0 || slices.Contains(names, "test-000001.wal") {
@@ -98,42 +99,42 @@ func TestSyncerSyncsAndReleases(t *testing.T) {
 
 // The policy determines what is durable when a record is reported as persisted.
 func TestSyncerFollowsItsPolicy(t *testing.T) {
-	p := startTestLog(t, t.TempDir(), storage.LogOptions{SegmentSize: 1 << 20}, syncNever)
+	p := startTestLog(t, t.TempDir(), storage.LogOptions{SegmentSize: 1 << 20}, logdriver.SyncNever)
 	p.write("a")
 	if p.awaitPersisted(); p.Storage.Durable() != 0 {
-		t.Error("syncNever synced a record")
+		t.Error("SyncNever synced a record")
 	}
-	p.SetPolicy(syncEverySecond)
+	p.SetPolicy(logdriver.SyncEverySecond)
 	servertest.Await(t, "a policy change triggers a sync", func() bool { return p.Storage.Durable() == 1 })
 	began := time.Now()
 	p.write("b")
-	if p.awaitPersisted(); p.Storage.Durable() != 2 || time.Since(began) < syncInterval/2 {
+	if p.awaitPersisted(); p.Storage.Durable() != 2 || time.Since(began) < logdriver.SyncInterval/2 {
 		t.Errorf("after %v up to record %d is durable", time.Since(began), p.Storage.Durable())
 	}
 	p.write("c")
-	p.SetPolicy(syncAlways)
+	p.SetPolicy(logdriver.SyncAlways)
 	p.awaitPersisted()
 	began = time.Now()
 	p.write("d")
-	if p.awaitPersisted(); p.Storage.Durable() != 4 || time.Since(began) > syncInterval/2 {
+	if p.awaitPersisted(); p.Storage.Durable() != 4 || time.Since(began) > logdriver.SyncInterval/2 {
 		t.Errorf("after %v up to record %d is durable", time.Since(began), p.Storage.Durable())
 	}
 }
 
-// With everysec, maxUnsynced bytes trigger a sync before the second has passed.
+// With everysec, MaxUnsynced bytes trigger a sync before the second has passed.
 func TestSyncerSyncsLargeWritesEarly(t *testing.T) {
-	p := startTestLog(t, t.TempDir(), storage.LogOptions{}, syncEverySecond)
-	p.write(strings.Repeat("x", maxUnsynced/2))
+	p := startTestLog(t, t.TempDir(), storage.LogOptions{}, logdriver.SyncEverySecond)
 	p.mutex.Lock()
-	p.firstWaiting = time.Now().Add(time.Hour)
+	p.machine.Limits.SyncInterval = time.Hour
 	p.mutex.Unlock()
-	p.write(strings.Repeat("x", maxUnsynced/2))
+	p.write(strings.Repeat("x", logdriver.MaxUnsynced/2))
+	p.write(strings.Repeat("x", logdriver.MaxUnsynced/2))
 	p.awaitPersisted()
 }
 
 // A slow sync is reported while it runs, and does not block appends.
 func TestSlowDiskIsReported(t *testing.T) {
-	p := startTestLog(t, t.TempDir(), storage.LogOptions{}, syncAlways)
+	p := startTestLog(t, t.TempDir(), storage.LogOptions{}, logdriver.SyncAlways)
 	p.disk.Slow.Store(int64(SlowSync * 5 / 4))
 	p.write("first")
 	servertest.Await(t, "it is synced", func() bool {
@@ -154,11 +155,11 @@ func TestSlowDiskIsReported(t *testing.T) {
 	}
 }
 
-// With syncNever the disk may lose records that were reported. The older records that they
+// With SyncNever the disk may lose records that were reported. The older records that they
 // superseded must then be kept, because they are the only copy.
 func TestNothingIsReleasedForLostRecords(t *testing.T) {
 	dir := t.TempDir()
-	p := startTestLog(t, dir, storage.LogOptions{SegmentSize: 4096}, syncNever)
+	p := startTestLog(t, dir, storage.LogOptions{SegmentSize: 4096}, logdriver.SyncNever)
 	for full := range uint64(2) {
 		p.write(strings.Repeat("x", 5000))
 		servertest.Await(t, "a file is full", func() bool { return p.Storage.Durable() == full+1 })
@@ -182,20 +183,20 @@ func TestNothingIsReleasedForLostRecords(t *testing.T) {
 	if p.last = <-p.reopened; p.last != 2 {
 		t.Fatalf("the log is open again at %d", p.last)
 	}
-	p.SetPolicy(syncAlways)
+	p.SetPolicy(logdriver.SyncAlways)
 	p.write("more")
 	p.awaitPersisted()
 	if _, err := os.Stat(filepath.Join(dir, "test-000001.wal")); err != nil {
 		t.Error(err)
 	}
 	p.ReleaseBefore(p.last)
-	servertest.Await(t, "old records are released after a sync", func() bool { return p.releasedUpTo() == p.last })
+	servertest.Await(t, "old records are released after a sync", p.hasReleased)
 }
 
 // A failed log is reopened at its last durable position, unless durable records are missing.
 func TestSyncerReopensFailedLog(t *testing.T) {
 	dir := t.TempDir()
-	p := startTestLog(t, dir, storage.LogOptions{SegmentSize: 1 << 20}, syncAlways)
+	p := startTestLog(t, dir, storage.LogOptions{SegmentSize: 1 << 20}, logdriver.SyncAlways)
 	for want := uint64(1); want <= 3; want++ {
 		p.write("record")
 		p.awaitPersisted()
@@ -224,17 +225,5 @@ func TestSyncerReopensFailedLog(t *testing.T) {
 	}
 	if len(p.failed)+len(p.reopened) > 0 {
 		t.Errorf("%d more failures, opened %d times more", len(p.failed), len(p.reopened))
-	}
-}
-
-// The policy can change after the syncer has decided to report the written records. A record that
-// is appended under syncAlways must not be in that report.
-func TestNoReportAfterAChangeOfPolicy(t *testing.T) {
-	p := startTestLog(t, t.TempDir(), storage.LogOptions{SegmentSize: 1 << 20}, syncNever)
-	p.Finish() // the test takes the place of the syncer
-	p.SetPolicy(syncAlways)
-	p.write("a")
-	if p.report(); len(p.persisted) > 0 {
-		t.Error("an unsynced record was reported")
 	}
 }

@@ -63,8 +63,6 @@ func fillLarge(c *servertest.Client) {
 	}
 }
 
-func portOf(p *process) string { return fmt.Sprint(p.port) }
-
 // Every type, TTL and function survives the way from one node to three, and back to one.
 func TestClusterBackupIsRestoredInAnotherLayout(t *testing.T) {
 	t.Parallel()
@@ -233,4 +231,14 @@ func TestRedisCLIBacksUpACluster(t *testing.T) {
 	}
 	_, c := startAndDial(t, dir, "--cluster-init", "--dbfilename", filepath.Base(files[0]))
 	c.Expect("value", "GET", keyOf(t, 0, 3))
+}
+
+func TestStandaloneBackupNextToItsOriginal(t *testing.T) {
+	t.Parallel()
+	original, c := startAndDial(t, t.TempDir(), "--standalone", "yes")
+	c.Expect("OK", "SET", "key", "value")
+	backup := t.TempDir()
+	subcommandOutput(t, "backup", "--dir", original.dir, backup)
+	seed := "127.0.0.1:" + portOf(original) + "@" + strconv.Itoa(original.busPort)
+	expectError(t, startFails(t, backup, "--standalone", "yes", "--seed-peers", seed), "may still be running")
 }

@@ -125,14 +125,16 @@ func TestUnprotectedBusWarning(t *testing.T) {
 		}
 	}
 	file := secretFile(t, filepath.Join(t.TempDir(), "secret"), oldSecret)
-	if err := os.Chmod(file, 0o644); err != nil {
-		t.Fatal(err)
-	}
-	p := start(t, t.TempDir(), "--cluster-secret-file", file)
-	servertest.Dial(t, p.address()).Expect("PONG", "PING")
-	p.kill()
-	if !strings.Contains(p.log.String(), "secret file is accessible to other users") {
-		t.Errorf("no warning about a world-readable secret file:\n%s", p.log)
+	for mode, want := range map[os.FileMode]bool{0o640: false, 0o660: true, 0o644: true} {
+		if err := os.Chmod(file, mode); err != nil {
+			t.Fatal(err)
+		}
+		p := start(t, t.TempDir(), "--cluster-secret-file", file)
+		servertest.Dial(t, p.address()).Expect("PONG", "PING")
+		p.kill()
+		if warned := strings.Contains(p.log.String(), "secret file is accessible to other users"); warned != want {
+			t.Errorf("a secret file of mode %v: warned %v:\n%s", mode, warned, p.log)
+		}
 	}
 }
 

@@ -150,6 +150,60 @@ func TestNodesShareADump(t *testing.T) {
 	_ = d.command.Wait()
 }
 
+// Of new nodes with one command line, the one that has a dump founds the cluster. A node that finds
+// the cluster founded joins it, and says that it does not use its dump.
+func TestSeededNodesLoadADump(t *testing.T) {
+	t.Parallel()
+	for holder, mode := range []string{"--standalone", "--standalone", "--cluster-init"} {
+		t.Run(fmt.Sprint(mode, holder), func(t *testing.T) {
+			t.Parallel()
+			const unused = "not using the keys of the dump"
+			f := newFleet(t, 3, mode)
+			for i := range f.nodes {
+				dir := t.TempDir()
+				if i == holder {
+					writeDump(t, dir, 100)
+				}
+				f.start(i, dir)
+			}
+			f.awaitHealthy()
+			c := f.owner("key:7")
+			c.Expect("100", "DBSIZE")
+
+			dir := t.TempDir()
+			writeDump(t, dir, 300)
+			late := start(t, dir, f.flags...)
+			late.awaitLog(unused)
+			newcomer := servertest.Dial(t, late.address())
+			servertest.Await(t, "the late node drops its keys", func() bool { return newcomer.Call("DBSIZE") != "300" })
+			c.Expect("100", "DBSIZE")
+			if log := f.nodes[holder].log.String(); strings.Contains(log, unused) {
+				t.Errorf("the founder warns:\n%s", log)
+			}
+		})
+	}
+}
+
+// A standalone node that has loaded a dump and restarted still founds no cluster while one of its
+// seed peers is silent, because that peer may have one.
+func TestDumpFoundsNoClusterAfterARestart(t *testing.T) {
+	t.Parallel()
+	f, dir := newFleet(t, 3, "--standalone"), t.TempDir()
+	writeDump(t, dir, 100)
+	f.start(1, dir)
+	f.nodes[1].awaitLog("dump loaded")
+	f.nodes[1].kill()
+	f.start(0, t.TempDir())
+	f.start(1, dir)
+	servertest.Await(t, "the two nodes have met", func() bool { return strings.Count(f.call(1, "CLUSTER", "NODES"), "@") == 2 })
+	if nodes := f.call(1, "CLUSTER", "NODES"); strings.Contains(nodes, "0-16383") {
+		t.Fatalf("two of three nodes have founded a cluster:\n%s", nodes)
+	}
+	f.start(2, t.TempDir())
+	f.awaitHealthy()
+	f.owner("key:7").Expect("100", "DBSIZE")
+}
+
 // SAVE replies with the reason when it cannot write the dump.
 func TestSaveErrors(t *testing.T) {
 	t.Parallel()

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/logdriver"
 	"github.com/ember-cluster/ember/internal/respclient"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/internal/server/wal"
@@ -105,13 +106,13 @@ func dirWithKey(t *testing.T, args ...string) (dir string) {
 // reaches the operating system before the reply, so only a machine failure could lose it.
 func TestKilledNodeKeepsAcknowledgedWrites(t *testing.T) {
 	t.Parallel()
-	for policy := range wal.SyncPolicies {
+	for policy := range logdriver.Policies {
 		t.Run(policy, func(t *testing.T) {
 			dir := t.TempDir()
 			args := []string{"--cluster-init", "--appendfsync", policy}
 			p, _ := startAndDial(t, dir, args...)
 			acked := 0
-			for round := range max(1, *kills/len(wal.SyncPolicies)) {
+			for round := range max(1, *kills/len(logdriver.Policies)) {
 				w := startWriters(t, p, round)
 				w.await(5 + round%10)
 				p.kill()

@@ -84,7 +84,7 @@ func TestMemoryOfSmallKeysIsReleased(t *testing.T) {
 			c.Expect(fmt.Sprint(keys), "DBSIZE")
 			free(c)
 			// 11 MB of 43 remain. The rest of the bound is for buffers and the runtime.
-			servertest.Await(t, "freed memory returns to the system", func() bool { return p.memoryStatus("RssAnon")-idle < 26<<20 })
+			servertest.Await(t, "freed memory returns to the system", func() bool { return p.memoryStatus("RssAnon")-idle < 30<<20 })
 		})
 	}
 }

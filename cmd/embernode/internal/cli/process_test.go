@@ -246,3 +246,5 @@ func awaitServed(t *testing.T, c *servertest.Client) {
 	t.Helper()
 	servertest.Await(t, "all slots are served", func() bool { return strings.Contains(c.Call("CLUSTER", "INFO"), "cluster_state:ok") })
 }
+
+func portOf(p *process) string { return strconv.Itoa(p.port) }

@@ -46,7 +46,7 @@ func TestRecover(t *testing.T) {
 	}
 	nodes[1].kill()
 	nodes[2].kill()
-	if got := c.Call("CLUSTER", "DELSLOTS", "7"); !strings.HasPrefix(got, "ERR The configuration change was not committed") {
+	if got := c.Call("CLUSTER", "DELSLOTS", "8"); !strings.HasPrefix(got, "ERR The configuration change was not committed") {
 		t.Errorf("without a quorum a change got %q", got)
 	}
 	if code := nodes[0].stop(syscall.SIGTERM); code != 0 {

@@ -23,11 +23,17 @@ type replicatedShard struct {
 // startReplicatedShard starts the cluster and waits until the replicas are in sync.
 func startReplicatedShard(t *testing.T, args ...string) *replicatedShard {
 	t.Helper()
+	return startReplicatedShardIn(t, t.TempDir, args...)
+}
+
+// startReplicatedShardIn is startReplicatedShard with the directories that newDir returns.
+func startReplicatedShardIn(t *testing.T, newDir func() string, args ...string) *replicatedShard {
+	t.Helper()
 	ports := servertest.FreePorts(t, 4)
 	nodes, dirs := make([]topology.Node, len(ports)), make([]string, len(ports))
 	for i, port := range ports {
 		nodes[i] = topology.Node{Host: "127.0.0.1", ClientPort: uint16(port), BusPort: uint16(port + config.BusPortOffset)}
-		dirs[i] = t.TempDir()
+		dirs[i] = newDir()
 	}
 	if err := bootstrap.CreateCluster(nodes, dirs, 1); err != nil {
 		t.Fatal(err)

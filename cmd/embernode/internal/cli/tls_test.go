@@ -55,7 +55,8 @@ func TestTLSRefusals(t *testing.T) {
 		{"--tls-cert-file " + crt + " --tls-key-file " + key + " --tls-ca-cert-file /nosuch", "tls-ca-cert-file: open /nosuch"},
 		{"--tls-cert-file " + crt + " --tls-key-file " + key + " --tls-ca-cert-dir /nosuch", "tls-ca-cert-dir: open /nosuch"},
 		{"--tls-cert-file " + crt + " --tls-key-file " + key + " --tls-protocols TLSv2", "tls-protocols: argument must be consecutive versions"},
-		{"--tls-cluster yes", "nodes do not use TLS between each other"},
+		{"--tls-cluster yes", "TLS between nodes needs tls-ca-cert-file or tls-ca-cert-dir"},
+		{"--tls-cluster-mode prefer", "tls-cluster-mode prefer needs tls-cluster yes"},
 		{"--tls-auth-clients maybe", "must be one of the following: no, yes, optional"},
 	} {
 		args := append([]string{"--tls-port", fmt.Sprint(servertest.FreePorts(t, 1)[0])}, strings.Fields(test.args)...)

@@ -73,7 +73,8 @@ func (t *Tree) Commit(p Position, primary uint64) {
 			e.commits = e.commits[:last]
 		}
 		e.commits = append(e.commits, commit{primary, p.Number})
-		e.committed, p = p.Number, e.origin
+		e.committed = p.Number
+		p = e.origin
 	}
 }
 

@@ -34,7 +34,8 @@ func (l *Log) checkRewriteBegan(r *shard.Record) error {
 		l.finished = l.begun
 	}
 	if began := l.replay.RewriteBegan(); began != l.finished {
-		return fmt.Errorf("a restart would release the records before %d, but the last finished rewrite began at %d", began, l.finished)
+		return fmt.Errorf("a restart would release the records before %d, but the last finished rewrite began at %d",
+			began, l.finished)
 	}
 	return nil
 }
@@ -43,7 +44,8 @@ func (l *Log) checkRewriteBegan(r *shard.Record) error {
 func checkTail(past *shard.RecoveredEntries) error {
 	for i := 1; i < len(past.Tail); i++ {
 		if before, e := &past.Tail[i-1], &past.Tail[i]; e.After != before.Number || e.Epoch < before.Epoch {
-			return fmt.Errorf("entry %d/%d, which follows %d, is recovered after entry %d/%d", e.Epoch, e.Number, e.After, before.Epoch, before.Number)
+			return fmt.Errorf("entry %d/%d, which follows %d, is recovered after entry %d/%d",
+				e.Epoch, e.Number, e.After, before.Epoch, before.Number)
 		}
 	}
 	return nil
@@ -56,7 +58,8 @@ func checkEntry(r *shard.Record) error {
 		return nil
 	}
 	e, _ := shard.DecodeEntry(r.Body) // the replay has read it
-	if count, err := shard.EachMutation(e.Data, func(*keyspace.Mutation) {}); err != nil || max(count, 1) != e.Number-e.After {
+	count, err := shard.EachMutation(e.Data, func(*keyspace.Mutation) {})
+	if err != nil || max(count, 1) != e.Number-e.After {
 		return fmt.Errorf("entry %d/%d follows %d, but has %d mutations", e.Epoch, e.Number, e.After, count)
 	}
 	return nil
@@ -98,7 +101,7 @@ func (l *Log) checkCrashes(record []byte) error {
 		l.gap = l.Written.Record
 	case !l.Written.Gap:
 		l.gap = 0
-	case l.gap > 0 && r.Kind == shard.KindApplied || l.gap > 0 && r.Kind == shard.KindMutations:
+	case l.gap > 0 && (r.Kind == shard.KindApplied || r.Kind == shard.KindMutations):
 		return l.checkEndInGap()
 	}
 	if r.Continues && !r.GoesOn && !l.Written.Gap && l.torn < maxTornSteps {
@@ -147,7 +150,8 @@ func (l *Log) checkEndInGap() error {
 	case err != nil:
 		return fmt.Errorf("if it ended within a gap: %w", err)
 	case got != want || !Equal(before, after):
-		return fmt.Errorf("if it ended within a gap, it would give %d keys and %+v instead of %d keys and %+v", after.Len(), got, before.Len(), want)
+		return fmt.Errorf("if it ended within a gap, it would give %d keys and %+v instead of %d keys and %+v",
+			after.Len(), got, before.Len(), want)
 	}
 	return nil
 }
@@ -176,7 +180,7 @@ func (l *Log) checkTornStep() error {
 	switch got, err := load(again, first, records[:len(records)-1], records[start:]); {
 	case err != nil:
 		return fmt.Errorf("if its last step had been torn and repeated: %w", err)
-	case !Equal(again, l.data) || got.Applied != want.Applied && got.Applied.Epoch > 0:
+	case !Equal(again, l.data) || (got.Applied != want.Applied && got.Applied.Epoch > 0):
 		return errors.New("if its last step had been torn and repeated, it would give other data")
 	}
 	return nil

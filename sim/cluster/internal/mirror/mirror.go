@@ -57,9 +57,13 @@ func New(first uint64) *Log {
 }
 
 func (l *Log) restart() {
-	l.replay, l.Whole = shard.NewReplay(emptied(l.data)), 0
-	l.Written, l.begun, l.finished = View{Record: l.first - 1}, 0, 0
-	l.Synced, l.unsynced = l.Written, nil
+	l.replay = shard.NewReplay(emptied(l.data))
+	l.Whole = 0
+	l.Written = View{Record: l.first - 1}
+	l.begun = 0
+	l.finished = 0
+	l.Synced = l.Written
+	l.unsynced = nil
 }
 
 func emptied(space *keyspace.Space) *keyspace.Space {
@@ -105,9 +109,12 @@ func (l *Log) read(record []byte) error {
 	}
 	switch {
 	case r.Kind == shard.KindRewriteBegin && r.Body[0] != 0:
-		v.Gap, l.Gaps, l.Whole = true, l.Gaps+1, math.MaxUint64
+		v.Gap = true
+		l.Gaps++
+		l.Whole = math.MaxUint64
 	case v.Gap && (r.Kind == shard.KindRewriteEnd || r.Kind == shard.KindRewriteAbort):
-		v.Gap, l.Whole = false, v.Record
+		v.Gap = false
+		l.Whole = v.Record
 	}
 	if !v.Gap { // End would abort the rewrite
 		if numbers, err := l.replay.End(v.Record); err == nil {
@@ -136,9 +143,11 @@ func viewOf(record uint64, numbers *shard.Numbers) View {
 
 // Sync records that the disk has synced the records up to a position.
 func (l *Log) Sync(position uint64) {
-	if position = min(position, l.Written.Record); position > l.Synced.Record {
+	position = min(position, l.Written.Record)
+	if position > l.Synced.Record {
 		count := position - l.Synced.Record
-		l.Synced, l.unsynced = l.unsynced[count-1], l.unsynced[count:]
+		l.Synced = l.unsynced[count-1]
+		l.unsynced = l.unsynced[count:]
 	}
 }
 
@@ -182,7 +191,7 @@ func (l *Log) CheckRelease(before, persisted uint64) (View, error) {
 		if err := replay.Read(position, record); err != nil {
 			return View{}, err
 		}
-		rewritten = rewritten || position <= persisted && shard.Kind(record[0]) == shard.KindRewriteEnd
+		rewritten = rewritten || (position <= persisted && shard.Kind(record[0]) == shard.KindRewriteEnd)
 	}
 	if !rewritten {
 		return View{}, fmt.Errorf("no rewrite ends in the persisted records up to %d", persisted)
@@ -195,7 +204,8 @@ func (l *Log) CheckRelease(before, persisted uint64) (View, error) {
 		return View{}, errors.New("the remaining records lack the ownership record")
 	}
 	if !Equal(l.scratch, l.data) {
-		return View{}, fmt.Errorf("the remaining records give other data: %d keys instead of %d", l.scratch.Len(), l.data.Len())
+		return View{}, fmt.Errorf("the remaining records give other data: %d keys instead of %d",
+			l.scratch.Len(), l.data.Len())
 	}
 	return viewOf(l.Written.Record, &short), nil
 }
@@ -203,6 +213,7 @@ func (l *Log) CheckRelease(before, persisted uint64) (View, error) {
 // Equal reports whether two keyspaces have the same keys, values, function libraries, labels and
 // expiry floor.
 func Equal(a, b *keyspace.Space) bool {
-	return a.Len() == b.Len() && a.Floor() == b.Floor() && bytes.Equal(a.Labels().Restore().Value, b.Labels().Restore().Value) &&
-		bytes.Equal(a.Libraries(), b.Libraries()) && a.Digest() == b.Digest()
+	sameMetadata := a.Floor() == b.Floor() && bytes.Equal(a.Libraries(), b.Libraries()) &&
+		bytes.Equal(a.Labels().Restore().Value, b.Labels().Restore().Value)
+	return sameMetadata && a.Len() == b.Len() && a.Digest() == b.Digest()
 }

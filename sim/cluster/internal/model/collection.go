@@ -58,7 +58,9 @@ func (v *Value) changeElements(e *keyspace.Mutation) {
 		}
 	case keyspace.RemoveRange:
 		first, last := v.nextElement(&elements), v.nextElement(&elements)
-		v.elements = slices.DeleteFunc(v.elements, func(e element) bool { return e.compareScores(first) >= 0 && e.compareScores(last) <= 0 })
+		v.elements = slices.DeleteFunc(v.elements, func(e element) bool {
+			return e.compareScores(first) >= 0 && e.compareScores(last) <= 0
+		})
 	case keyspace.Insert:
 		v.kind = keyspace.List
 		for at := int(e.Offset); elements.Len() > 0 && at <= len(v.elements); at++ {
@@ -100,7 +102,8 @@ func (v *Value) compareElements(value keyspace.Value) error {
 		return v.compareStream(value)
 	}
 	if value.Type() != v.kind || value.Count() != len(v.elements) {
-		return fmt.Errorf("the model has a %v of %d elements, the node has a %v of %d", v.kind, len(v.elements), value.Type(), value.Count())
+		return fmt.Errorf("the model has a %v of %d elements, the node has a %v of %d",
+			v.kind, len(v.elements), value.Type(), value.Count())
 	}
 	var first, second [keyspace.MaxIntegerLength]byte
 	for number, want := range v.elements {
@@ -114,12 +117,14 @@ func (v *Value) compareElements(value keyspace.Value) error {
 		same := found && string(row.Text(&first)) == want.text
 		switch {
 		case same && v.kind == keyspace.Hash:
-			same = string(row.ValueText(&second)) == want.value && value.FieldExpireAt([]byte(want.text)) == want.expireAt
+			same = string(row.ValueText(&second)) == want.value &&
+				value.FieldExpireAt([]byte(want.text)) == want.expireAt
 		case same && v.kind == keyspace.SortedSet:
 			same = row.Score() == want.score
 		}
 		if !same {
-			return fmt.Errorf("the model has a %v whose element %q at index %d is missing or different on the node", v.kind, want.text, number)
+			return fmt.Errorf("the model has a %v whose element %q at index %d is missing or different on the node",
+				v.kind, want.text, number)
 		}
 	}
 	return nil
@@ -135,7 +140,7 @@ func (v *Value) Deadline() int64 {
 		}
 		last = max(last, e.expireAt)
 	}
-	if last == 0 || v.ExpireAt != 0 && v.ExpireAt < last {
+	if last == 0 || (v.ExpireAt != 0 && v.ExpireAt < last) {
 		return v.ExpireAt
 	}
 	return last

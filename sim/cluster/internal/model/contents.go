@@ -67,14 +67,14 @@ func (c Contents) Apply(e *keyspace.Mutation) {
 	}
 	held := c[string(e.Key)]
 	switch {
-	case held == nil && (e.Kind == keyspace.ExpireAt || e.Kind == keyspace.Persist || e.Kind == keyspace.Remove || e.Kind == keyspace.Cut ||
-		e.Kind == keyspace.ExpireFields || e.Kind == keyspace.RemoveRange || e.Kind == keyspace.Replace):
+	case held == nil && needsKey(e.Kind):
 		return
 	case held == nil:
 		held = &Value{}
 		c[string(e.Key)] = held
 	}
-	if held.change(e); held.kind != 0 && len(held.elements) == 0 {
+	held.change(e)
+	if held.kind != 0 && len(held.elements) == 0 {
 		delete(c, string(e.Key))
 	}
 }
@@ -85,7 +85,8 @@ func (c Contents) move(e *keyspace.Mutation) {
 	if e.Kind == keyspace.Rename {
 		delete(c, string(e.Key))
 	}
-	if delete(c, string(e.Value)); held != nil {
+	delete(c, string(e.Value))
+	if held != nil {
 		same := *held
 		same.elements = slices.Clone(held.elements)
 		c[string(e.Value)] = &same
@@ -133,12 +134,14 @@ func (c Contents) Compare(data *keyspace.Space) error {
 			}
 			if want.kind != 0 || value.Type() != keyspace.String {
 				if err := want.compareElements(value); err != nil || value.ExpireAt() != want.ExpireAt {
-					return fmt.Errorf("replaying the mutations gives %q a different collection or expiry time than the node has: %w", key, err)
+					return fmt.Errorf("replaying the mutations gives %q a different collection or expiry time than the node has: %w",
+						key, err)
 				}
 				continue
 			}
 			if got := value.Bytes(&scratch); !bytes.Equal(got, want.value) || value.ExpireAt() != want.ExpireAt {
-				return fmt.Errorf("replaying the mutations gives %q the value %q and expiry time %d, the node has %q and %d", key, want.value, want.ExpireAt, got, value.ExpireAt())
+				return fmt.Errorf("replaying the mutations gives %q the value %q and expiry time %d, the node has %q and %d",
+					key, want.value, want.ExpireAt, got, value.ExpireAt())
 			}
 		}
 	}
@@ -164,6 +167,19 @@ func (c Contents) Differences(other Contents) []string {
 	return keys
 }
 
+// needsKey reports whether a kind of mutation has no effect on an absent key.
+func needsKey(kind keyspace.MutationKind) bool {
+	switch kind {
+	case keyspace.ExpireAt, keyspace.Persist, keyspace.ExpireFields,
+		keyspace.Remove, keyspace.RemoveRange, keyspace.Cut, keyspace.Replace:
+		return true
+	}
+	return false
+}
+
 func (v *Value) equal(other *Value) bool {
-	return other != nil && v.ExpireAt == other.ExpireAt && bytes.Equal(v.value, other.value) && v.kind == other.kind && slices.Equal(v.elements, other.elements)
+	if other == nil || v.kind != other.kind || v.ExpireAt != other.ExpireAt {
+		return false
+	}
+	return bytes.Equal(v.value, other.value) && slices.Equal(v.elements, other.elements)
 }

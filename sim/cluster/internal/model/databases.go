@@ -25,7 +25,8 @@ func Named(e *keyspace.Mutation) *keyspace.Mutation {
 		return e
 	}
 	named := *e
-	if named.Key = Name(e.Slot, e.Key); e.Kind == keyspace.Rename || e.Kind == keyspace.Copy {
+	named.Key = Name(e.Slot, e.Key)
+	if e.Kind == keyspace.Rename || e.Kind == keyspace.Copy {
 		named.Value = Name(e.Slot, e.Value)
 	}
 	return &named

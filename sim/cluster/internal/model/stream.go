@@ -79,7 +79,9 @@ func (v *Value) changeStream(change []byte) {
 			v.drop(fact("e", readID(&r)))
 		case recordTrim:
 			before := fact("e", readID(&r))
-			v.elements = slices.DeleteFunc(v.elements, func(e element) bool { return e.text[0] == 'e' && e.text < before })
+			v.elements = slices.DeleteFunc(v.elements, func(e element) bool {
+				return e.text[0] == 'e' && e.text < before
+			})
 		default:
 			v.changeGroup(kind, r.Prefixed(keyspace.MaxStringLength), &r, exists)
 		}
@@ -96,7 +98,8 @@ func (v *Value) changeGroup(kind uint8, group []byte, r *wire.Reader, exists boo
 		}
 	case recordNoGroup:
 		v.elements = slices.DeleteFunc(v.elements, func(e element) bool {
-			return e.text == fact("g", group) || strings.HasPrefix(e.text, fact("c", group)) || strings.HasPrefix(e.text, fact("p", group))
+			return e.text == fact("g", group) || strings.HasPrefix(e.text, fact("c", group)) ||
+				strings.HasPrefix(e.text, fact("p", group))
 		})
 	case recordConsumer:
 		if text, value := fact("c", group, r.Prefixed(keyspace.MaxStringLength)), fact(r.Uvarint(), r.Uvarint()); known {
@@ -105,7 +108,8 @@ func (v *Value) changeGroup(kind uint8, group []byte, r *wire.Reader, exists boo
 	case recordNoConsumer:
 		name := r.Prefixed(keyspace.MaxStringLength)
 		v.elements = slices.DeleteFunc(v.elements, func(e element) bool {
-			return e.text == fact("c", group, name) || strings.HasPrefix(e.text, fact("p", group)) && strings.HasPrefix(e.value, fact(name))
+			return e.text == fact("c", group, name) ||
+				(strings.HasPrefix(e.text, fact("p", group)) && strings.HasPrefix(e.value, fact(name)))
 		})
 	case recordPending:
 		name := r.Prefixed(keyspace.MaxStringLength)

@@ -108,8 +108,8 @@ func (s *Stream) Feed(messages []Message, data []byte) []Message {
 		s.Peer = envelope.Sender
 		requested = requested || envelope.Kind == wire.KindSlot
 		m := Message{Sender: envelope.Sender, Boot: envelope.Boot, AfterRequest: requested}
-		if envelope.Kind == wire.KindReplication && m.readReplication(s.unframe(envelope.Payload)) ||
-			envelope.Kind == wire.KindMigration && m.readMigration(envelope.Payload) {
+		if (envelope.Kind == wire.KindReplication && m.readReplication(s.unframe(envelope.Payload))) ||
+			(envelope.Kind == wire.KindMigration && m.readMigration(envelope.Payload)) {
 			m.Parted = m.Kind <= Synced && envelope.Payload[0] != 0
 			messages = append(messages, m)
 		}
@@ -164,24 +164,37 @@ func (s *Stream) unframe(frame []byte) []byte {
 func (m *Message) readReplication(payload []byte) bool {
 	r := wire.NewReader(payload)
 	position := func() replication.Position { return replication.Position{Epoch: r.Uvarint(), Number: r.Uvarint()} }
-	m.Kind, m.Epoch, m.Stamp = Kind(r.Uint8()), r.Uvarint(), time.Duration(r.Uvarint())
+	m.Kind = Kind(r.Uint8())
+	m.Epoch = r.Uvarint()
+	m.Stamp = time.Duration(r.Uvarint())
 	switch m.Kind {
 	case Beacon:
 		m.Committed = r.Uvarint()
 	case Entries, Page:
-		m.Committed, m.SyncID, m.Pages = r.Uvarint(), r.Uvarint(), r.Uvarint()
+		m.Committed = r.Uvarint()
+		m.SyncID = r.Uvarint()
+		m.Pages = r.Uvarint()
 		m.After = position()
 		m.Last = m.Kind == Page && r.Bool()
 	case Yield:
 		m.Since = r.Uvarint()
 	case State:
-		m.Since, _, m.Matched = r.Uvarint(), r.Uvarint(), r.Bool()
-		m.SyncID, m.Pages, m.Match, m.Durable = r.Uvarint(), r.Uvarint(), r.Uvarint(), r.Uvarint()
-		m.Applied, m.End = position(), position()
+		m.Since = r.Uvarint()
+		_ = r.Uvarint() // moves
+		m.Matched = r.Bool()
+		m.SyncID = r.Uvarint()
+		m.Pages = r.Uvarint()
+		m.Match = r.Uvarint()
+		m.Durable = r.Uvarint()
+		m.Applied = position()
+		m.End = position()
 	case Sync, Synced:
-		m.SyncID, m.Synced = r.Uvarint(), r.Uvarint()
+		m.SyncID = r.Uvarint()
+		m.Synced = r.Uvarint()
 	case Synced + 1:
-		m.Kind, m.Code, m.Number = Standing, r.Uint8(), uint64(r.Uint8())
+		m.Kind = Standing
+		m.Code = r.Uint8()
+		m.Number = uint64(r.Uint8())
 	default:
 		return false
 	}
@@ -190,26 +203,42 @@ func (m *Message) readReplication(payload []byte) bool {
 
 func (m *Message) readMigration(payload []byte) bool {
 	r := wire.NewReader(payload)
-	switch m.Kind = Kind(r.Uint8()) + Synced; m.Kind {
+	m.Kind = Kind(r.Uint8()) + Synced
+	switch m.Kind {
 	case MigrationData, MigrationState:
 		copy(m.Name[:], r.Bytes(len(m.Name)))
-		if m.Number, m.Offset = r.Uvarint(), r.Uvarint(); m.Kind == MigrationState {
+		m.Number = r.Uvarint()
+		m.Offset = r.Uvarint()
+		if m.Kind == MigrationState {
 			m.Code = r.Uint8()
 		}
 		m.Offset += uint64(r.Len())
 	case Keys:
-		m.Number, _, m.ToBoot, _, _ = r.Uvarint(), r.Uvarint(), r.Uvarint(), r.Uvarint(), r.Uvarint()
-		m.Code, m.Slot, m.Offset = r.Uint8(), slots.Slot(r.Uint16()), r.Uvarint()
+		m.Number = r.Uvarint()
+		_ = r.Uvarint() // floor
+		m.ToBoot = r.Uvarint()
+		_ = r.Uvarint() // version
+		_ = r.Uvarint() // openVersion
+		m.Code = r.Uint8()
+		m.Slot = slots.Slot(r.Uint16())
+		m.Offset = r.Uvarint()
 		m.Offset += uint64(r.Len())
 	case KeysAnswer:
-		m.Number, m.Code, m.Offset = r.Uvarint(), r.Uint8(), r.Uvarint()
+		m.Number = r.Uvarint()
+		m.Code = r.Uint8()
+		m.Offset = r.Uvarint()
 	case Lookup:
-		m.Number, m.ToBoot, _, m.Slot = r.Uvarint(), r.Uvarint(), r.Uvarint(), slots.Slot(r.Uint16())
+		m.Number = r.Uvarint()
+		m.ToBoot = r.Uvarint()
+		_ = r.Uvarint() // openVersion
+		m.Slot = slots.Slot(r.Uint16())
 		if size := r.Uvarint(); size == uint64(r.Len()) {
 			m.Key = string(r.Bytes(r.Len()))
 		}
 	case LookupReply:
-		m.Number, m.ToBoot, m.Code = r.Uvarint(), r.Uvarint(), r.Uint8()
+		m.Number = r.Uvarint()
+		m.ToBoot = r.Uvarint()
+		m.Code = r.Uint8()
 	default:
 		return false
 	}

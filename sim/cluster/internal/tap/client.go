@@ -30,7 +30,8 @@ func (c *Connection) Requests(data []byte, do func(args [][]byte)) {
 func (c *Connection) Replies(data []byte, do func(*resp.Value)) {
 	c.output = consume(c.output, data, func(rest []byte) (size int) {
 		var err error
-		if c.reply, size, err = c.replies.Next(rest); err != nil {
+		c.reply, size, err = c.replies.Next(rest)
+		if err != nil {
 			return len(rest) // the client reports it
 		}
 		if size > 0 && c.reply.Kind != resp.KindPush {

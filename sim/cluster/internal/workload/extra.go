@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
 )
 
 // Extras has the weights of the families that are not in Workload.Weights. That array cannot grow,
@@ -25,6 +26,9 @@ type Extras struct {
 	References int
 	// Databases is InputDatabases.
 	Databases int
+	// Composed draws commands from the command table's grammar, and nests them. They use other
+	// databases too if Databases is positive.
+	Composed int
 }
 
 // The families of Extras, in the order of weights.
@@ -37,11 +41,14 @@ const (
 	familyConditional
 	familyReferences
 	familyDatabases
+	familyComposed
 	allFamilies
 )
 
 func (e *Extras) weights() []int {
-	return []int{e.Rearrange, e.FieldExpiry, e.ReplicaReads, e.Keyless, e.LargeMessages, e.Conditional, e.References, e.Databases}
+	return []int{
+		e.Rearrange, e.FieldExpiry, e.ReplicaReads, e.Keyless, e.LargeMessages, e.Conditional, e.References, e.Databases, e.Composed,
+	}
 }
 
 // extraOperation draws an input of one of the families of Extras.
@@ -55,6 +62,8 @@ func (d *drawer) extraOperation(family Family) []string {
 		return d.replicaReads(d.tag().replicated)
 	case familyDatabases:
 		return d.databaseTask()
+	case familyComposed:
+		return d.composedOperation()
 	case familyConditional:
 		return d.conditionalOperation(d.tag())
 	case familyReferences:
@@ -63,6 +72,18 @@ func (d *drawer) extraOperation(family Family) []string {
 		return d.keylessRead(d.tag().key("a"))
 	}
 	return d.largeMessage()
+}
+
+// composedOperation draws an operation in the slot of one of the two tags that migrate most.
+func (d *drawer) composedOperation() []string {
+	moment := compose.Moment{At: d.at, Tag: "{t0}", Value: d.value}
+	if d.workload.Tags > 1 && d.source.Chance(random.Million/5) {
+		moment.Tag = "{t1}"
+	}
+	if d.source.Chance(random.Million / 10) {
+		return d.grammar.DrawInspection(moment)
+	}
+	return d.grammar.Draw(moment)
 }
 
 // rearrangement draws a command that invalidates what a copy in parts has sent of a collection, or

@@ -3,6 +3,8 @@ package workload
 import (
 	"strconv"
 	"strings"
+
+	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
 )
 
 // keyNames caches a workload's key names, because many operations use few keys.
@@ -52,8 +54,8 @@ type tag struct {
 // names.
 var collectionSuffixes = [4]string{":hash", ":set", ":list", ":zset"}
 
-// IsCollection reports whether a key's name is that of a collection.
-func IsCollection(key string) bool { return ReadAll(key)[0] != "GET" }
+// IsCollection reports whether a key with this name may hold a collection.
+func IsCollection(key string) bool { return ReadAll(key)[0] != "GET" || compose.Owns(key) }
 
 // ReadAll returns the command that reads a key's entire value.
 func ReadAll(key string) []string {
@@ -79,7 +81,10 @@ func (k *keyNames) tag(number int) *tag {
 	for len(k.tags) <= number {
 		prefix := "{t" + strconv.Itoa(len(k.tags)) + "}"
 		t := &tag{lock: prefix + "lock", queue: prefix + ":queue", pool: prefix + ":pool", stream: prefix + ":stream", log: prefix + ":log"}
-		t.oldHash, t.oldSorted, t.oldLog, t.replicated = prefix+"old:hash", prefix+"old:zset", prefix+"old:log", prefix+"replicated"
+		t.oldHash = prefix + "old:hash"
+		t.oldSorted = prefix + "old:zset"
+		t.oldLog = prefix + "old:log"
+		t.replicated = prefix + "replicated"
 		for i, suffix := range tagSuffixes {
 			t.keys[i] = prefix + suffix
 		}

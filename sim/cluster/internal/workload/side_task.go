@@ -64,7 +64,8 @@ func (d *drawer) cacheTask(t *tag) []string {
 func (d *drawer) channelTask() []string {
 	channel, command := d.keys.channels.name(d.source.IntN(2)), "PUBLISH"
 	if d.source.Chance(random.Million / 3) {
-		channel, command = d.keys.shardChannels.name(d.source.IntN(2)), "SPUBLISH"
+		channel = d.keys.shardChannels.name(d.source.IntN(2))
+		command = "SPUBLISH"
 	}
 	if !d.source.Chance(random.Million / 20) {
 		return d.args(command, channel, d.value())

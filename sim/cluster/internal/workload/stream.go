@@ -54,7 +54,8 @@ func (d *drawer) recentIDs(args ...string) []string {
 func (d *drawer) streamOperation(t *tag) []string {
 	key, id := t.stream, "*"
 	if d.source.Chance(random.Million / 2) {
-		key, id = t.log, strconv.Itoa(d.drawnID())+"-*"
+		key = t.log
+		id = strconv.Itoa(d.drawnID()) + "-*"
 	}
 	most := strconv.Itoa(5 + d.source.IntN(60))
 	switch name := Choose(d.source, []string{"XADD", "XADD", "XADD", "XADD MAXLEN", "XREAD", "group", "group", "group", "XLEN", "XRANGE", "XDEL", "XTRIM", "DEL"}); name {
@@ -121,7 +122,13 @@ func (d *drawer) groupOperation(t *tag, key string) []string {
 	case "XPENDING RANGE":
 		return d.args("XPENDING", key, group, "-", "+", "10")
 	case "XCLAIM":
-		return d.recentIDs(name, t.log, group, consumer, "0")
+		// Few entries are pending, so name many. Only XPENDING shows how often they were delivered.
+		args := []string{name, t.log, group, consumer, "0"}
+		for id := max(d.drawnID()-12, 1); id <= d.drawnID(); id++ {
+			args = append(args, strconv.Itoa(id)+"-0")
+		}
+		d.next = []string{"XPENDING", t.log, group, "-", "+", "10"}
+		return d.args(args...)
 	case "XAUTOCLAIM":
 		return d.args(name, key, group, consumer, "0", "-", "COUNT", "3")
 	case "CREATE":

@@ -8,6 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
 )
 
 // Workload describes the operations that clients send.
@@ -87,10 +88,17 @@ func Default() Workload {
 	for family := FamilyRename; family < FamilyCount; family++ {
 		w.Weights[family] = 5
 	}
-	w.Weights[FamilyCrowd], w.Weights[FamilyPurge], w.Weights[FamilyProposal], w.Weights[FamilySettings] = 0, 0, 0, 0
-	w.Weights[FamilyGet], w.Weights[FamilySet] = 40, 30
-	w.Weights[FamilyCrossSlot], w.Weights[FamilyHalf], w.Weights[FamilyScan] = 2, 1, 2
-	w.Weights[FamilySeveralSlots], w.Weights[FamilyChannels] = 2, 3
+	w.Weights[FamilyCrowd] = 0
+	w.Weights[FamilyPurge] = 0
+	w.Weights[FamilyProposal] = 0
+	w.Weights[FamilySettings] = 0
+	w.Weights[FamilyGet] = 40
+	w.Weights[FamilySet] = 30
+	w.Weights[FamilyCrossSlot] = 2
+	w.Weights[FamilyHalf] = 1
+	w.Weights[FamilyScan] = 2
+	w.Weights[FamilySeveralSlots] = 2
+	w.Weights[FamilyChannels] = 3
 	return w
 }
 
@@ -134,11 +142,18 @@ func (w *Workload) Draw(source *random.Stream, clients int, until time.Duration)
 	expected := clients * int(until/max(w.Pause, time.Millisecond))
 	inputs := make([]sim.Input, 0, expected+expected/16)
 	keys, families := newKeyNames(), w.families()
+	var grammar *compose.Grammar
+	if w.Extras.Composed > 0 {
+		grammar = compose.New(source)
+		grammar.Standalone = w.Extras.Databases > 0
+		grammar.Largest = w.Largest
+	}
 	for client := range clients {
 		if client == clients-w.Readers {
 			families = []Family{FamilyGet}
 		}
 		d := drawer{workload: w, families: families, source: source, keys: keys, text: strconv.AppendInt(nil, int64(client)+1, 10)}
+		d.grammar = grammar
 		d.text = append(d.text, '.')
 		d.named = len(d.text)
 		// some programs send one command and quit, while the nodes are still starting
@@ -156,7 +171,8 @@ func (w *Workload) Draw(source *random.Stream, clients int, until time.Duration)
 				inputs = append(inputs, sim.Input{At: at, Host: host, Args: d.operation()})
 				if d.concurrent != nil {
 					other := sim.Input{At: at + source.Exponential(10*time.Millisecond), Host: ClientName((client+1)%clients + 1), Args: d.concurrent}
-					inputs, d.concurrent = append(inputs, other), nil
+					inputs = append(inputs, other)
+					d.concurrent = nil
 				}
 			}
 			at += source.Exponential(w.Pause * time.Duration(burst))
@@ -190,6 +206,7 @@ type drawer struct {
 	families   []Family // each family repeated according to its weight
 	source     *random.Stream
 	keys       *keyNames
+	grammar    *compose.Grammar
 	values     int    // counts the unique values drawn
 	text       []byte // scratch space for value; text[:named] is the client's number and a dot
 	named      int

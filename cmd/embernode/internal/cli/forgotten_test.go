@@ -1,0 +1,45 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/ember-cluster/ember/internal/server/servertest"
+)
+
+// A lost primary is given up and forgotten. Its directory turns up again with the last copy of its
+// keys, which an operator then brings back into the cluster.
+func TestForgottenNodeSavesItsKeys(t *testing.T) {
+	t.Parallel()
+	nodes := startCluster(t, 3)
+	c, lost, key := servertest.Dial(t, nodes[0].address()), nodes[2], keyOf(t, 2, 3)
+	servertest.Dial(t, lost.address()).Expect("OK", "SET", key, "last copy")
+	lost.kill()
+	servertest.Await(t, "the node is flagged", func() bool { return flags(c, 2) == "master,fail" })
+	for _, command := range [][]string{
+		{"CLUSTER", "DELSLOTSRANGE", "10922", "16383"}, {"CLUSTER", "ADDSLOTSRANGE", "10922", "16383"},
+		{"CLUSTER", "FORGET", nodeID(2).String()},
+	} {
+		servertest.Await(t, fmt.Sprint(command, " succeeds"), func() bool { return c.Call(command...) == "OK" })
+	}
+
+	back := start(t, lost.dir, "--port", fmt.Sprint(lost.port), "--seed-peers", nodes[0].address())
+	back.awaitLog("this primary deletes keys")
+	files, _ := filepath.Glob(filepath.Join(lost.dir, "discarded-*.rdb"))
+	if len(files) != 1 {
+		t.Fatalf("the saved files are %v:\n%s", files, back.log)
+	}
+	back.awaitLog(files[0])
+
+	dir, backup := t.TempDir(), filepath.Join(t.TempDir(), "rescued")
+	if err := os.Rename(files[0], filepath.Join(dir, "dump.rdb")); err != nil {
+		t.Fatal(err)
+	}
+	rescue, _ := startAndDial(t, dir, "--cluster-init")
+	subcommandOutput(t, "backup-cluster", backup, rescue.address())
+	subcommandFails(t, "--other-cluster", "restore-cluster", "--slots", "10922-16383", backup, nodes[0].address())
+	subcommandOutput(t, "restore-cluster", "--slots", "10922-16383", "--other-cluster", backup, nodes[0].address())
+	c.Expect("last copy", "GET", key)
+}

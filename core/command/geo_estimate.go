@@ -1,0 +1,113 @@
+package command
+
+import (
+	"cmp"
+	"math"
+)
+
+// An exact distance takes about a hundred times as long as one from package math. A search
+// therefore compares estimates, and computes exact distances only if two estimates are too close to
+// decide. The estimates differ between machines in their last bits, but the decisions do not.
+
+// estimate is about the haversine of the angle between two points, which grows with their distance.
+//
+// float: see above
+type estimate float64
+
+// compare compares two estimates. It returns 0 if their errors could change the order. The margins
+// are thousands of times as large as those errors.
+//
+// float: see above
+func (e estimate) compare(other estimate) int {
+	const relative, absolute = 1e-11, 1e-28
+	if math.Abs(float64(e-other)) <= float64(e+other)*relative+absolute {
+		return 0
+	}
+	return cmp.Compare(e, other)
+}
+
+// haversine returns the haversine of an angle.
+//
+// float: see above
+func haversine(angle float64) estimate {
+	half := math.Sin(angle / 2)
+	return estimate(half * half)
+}
+
+// roundedDistance returns the distance between two points in a unit, rounded to four decimals. It
+// returns false if the error of the estimate could change that result.
+//
+// float: see above
+func roundedDistance(p, q position, unit float64) (distance float64, ok bool) {
+	const (
+		scale = 1e4
+		// margin is hundreds of times as large as the relative error.
+		margin = 1e-12
+		// The arcsine magnifies errors without bound as the points become antipodes.
+		farthest = 0.99
+	)
+	shrink := estimate(math.Cos(radians(p.latitude)) * math.Cos(radians(q.latitude)))
+	e := haversine(radians(q.latitude)-radians(p.latitude)) + shrink*haversine(radians(q.longitude)-radians(p.longitude))
+	if e > farthest {
+		return 0, false
+	}
+	scaled := 2 * earthRadius * math.Asin(math.Sqrt(float64(e))) / unit * scale
+	rounded := math.Round(scaled)
+	return rounded / scale, math.Abs(scaled-rounded) < 0.5-scaled*margin
+}
+
+// gauge decides which points are in an area.
+//
+// float: see above
+type gauge struct {
+	*area
+	// reach is the radius of a circle, or half the width of a box. limit is its estimate.
+	reach float64
+	limit estimate
+	// shrink is the cosine of the centre's latitude.
+	shrink estimate
+}
+
+// float: see above
+func newGauge(a *area) gauge {
+	g := gauge{area: a, reach: a.radius, shrink: estimate(math.Cos(radians(a.center.latitude)))}
+	if a.isBox {
+		g.reach = a.width / 2
+	}
+	g.limit = haversine(min(g.reach/earthRadius, math.Pi))
+	return g
+}
+
+// measure reports whether p is inside the area and, if so, estimates its distance from the centre.
+//
+// float: see above
+func (g *gauge) measure(p position) (distance estimate, inside bool) {
+	if g.polygon != nil && !g.polygon.contains(p) || g.isBox && latitudeDistance(p.latitude, g.center.latitude) > g.height/2 {
+		return 0, false
+	}
+	along := haversine(radians(p.latitude) - radians(g.center.latitude))
+	isCircle := g.polygon == nil && !g.isBox
+	if isCircle && along.compare(g.limit) > 0 {
+		return 0, false
+	}
+	shrink := estimate(math.Cos(radians(p.latitude)))
+	across := shrink * haversine(radians(p.longitude)-radians(g.center.longitude))
+	distance = along + g.shrink*across
+	switch {
+	case isCircle:
+		return distance, g.reaches(distance, g.center, p)
+	case g.isBox:
+		return distance, g.reaches(shrink*across, p, position{g.center.longitude, p.latitude})
+	}
+	return distance, true
+}
+
+// reaches reports whether the distance between two points is at most g.reach.
+//
+// float: see above
+func (g *gauge) reaches(distance estimate, from, to position) bool {
+	if order := distance.compare(g.limit); order != 0 {
+		return order < 0
+	}
+	return from.distance(to) <= g.reach
+}

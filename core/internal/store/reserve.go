@@ -1,0 +1,172 @@
+package store
+
+import (
+	"strconv"
+
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/step"
+)
+
+// reserve keeps the disk from filling up. A deletion is a record too, and only a rewrite shrinks
+// the log, so a node with a full disk could never free any of it. The reserve is the room for one
+// rewrite of the current keys, plus a margin for deletions:
+//
+//	free space  0 ──── margin ──── + a rewrite ──── + half as much again ────►
+//	               reached: only deletions      tight: rewrites begin early
+//
+// The driver reports the free space from time to time, and in between the reserve subtracts what
+// the log grows. What a rewrite releases counts as free only when a report shows it, because the
+// driver removes whole segments, and later. Without a report the reserve does nothing. Safety does
+// not depend on it.
+type reserve struct {
+	// capacity is the free space plus the size of the log, at the last report. margin is 0 before
+	// the first.
+	capacity, margin int64
+	// loadedFree is the free space that was reported while the size of the log was unknown.
+	loadedFree int64
+	// guards is set once the disk has had room for the reserve. Until then the node refuses
+	// nothing, so that one whose disk an earlier release has filled keeps working. warned is set
+	// once it has logged that.
+	guards, warned bool
+	// released is the size of what a rewrite has released since the last report. residue is the
+	// part of the last rewrite's that did not become free.
+	released, residue int64
+	// reached is set while only deletions are accepted. rewriteOwed is set from then until a
+	// rewrite begins.
+	reached, rewriteOwed bool
+	// peak is the largest size of the keys since the last rewrite began.
+	peak int64
+
+	data  *dataLog
+	space *keyspace.Space
+}
+
+// maxMargin bounds the margin, which is an eighth of the disk. A restart may have to copy one
+// segment of the log into it.
+const maxMargin = 256 << 20
+
+// logSizes are the sizes in bytes from which the reserve decides.
+type logSizes struct {
+	// size is that of the log, and base that of the keys in the last rewrite.
+	size, base int64
+	// paged is what a rewrite has written that is running or whose release is not reported, or 0.
+	paged int64
+}
+
+// report records the free and the total bytes of the disk.
+func (r *reserve) report(free, total int64, log logSizes) {
+	if r.released > 0 {
+		r.residue = max(r.free(log)+r.released-free, 0)
+		r.released = 0
+	}
+	r.capacity = free + log.size
+	r.loadedFree = free
+	r.margin = min(total/8, maxMargin)
+}
+
+// onReleased is called when a rewrite has made the log smaller by that many bytes.
+func (r *reserve) onReleased(bytes int64) {
+	r.capacity -= bytes
+	r.released += bytes
+}
+
+// onLoaded is called when the size of the log has become known.
+func (r *reserve) onLoaded(log logSizes) { r.capacity = r.loadedFree + log.size }
+
+func (r *reserve) active() bool {
+	return r.margin > 0 && r.data.settings.DiskReserve && r.data.log.IsOpen()
+}
+
+func (r *reserve) free(log logSizes) int64 { return r.capacity - log.size }
+
+// rewriteSize estimates the size of a rewrite. Keys rarely take more room in the log than in
+// memory, and the log already describes them.
+func (r *reserve) rewriteSize(log logSizes) int64 {
+	size := min(r.space.Bytes(), log.size)
+	return size + size/8
+}
+
+// update recomputes reached, and reports whether it has changed.
+func (r *reserve) update(log logSizes) (changed bool) {
+	before := r.reached
+	if !r.active() {
+		r.reached = false
+		return before
+	}
+	free, rewrite := r.free(log), r.rewriteSize(log)
+	r.peak = max(r.peak, r.space.Bytes())
+	r.guards = r.guards || free >= r.margin+rewrite
+	if !r.guards {
+		if !r.warned {
+			r.warned = true
+			r.log(step.DiskReserveMissing, free, r.margin+rewrite)
+		}
+		return false
+	}
+	wanted := r.margin + max(rewrite-log.paged, 0)
+	if r.reached {
+		wanted += r.margin / 8 // so that it does not flap
+	}
+	r.reached = free < wanted
+	if r.reached == before {
+		return false
+	}
+	event := step.DiskReserveLeft
+	if r.reached {
+		event = step.DiskReserveReached
+		r.rewriteOwed = true
+	}
+	r.log(event, free, wanted)
+	return true
+}
+
+func (r *reserve) log(event step.LogEventKind, free, wanted int64) {
+	r.data.at.Log(step.LogEvent{Event: event, Details: []step.LogField{
+		{Name: "free_bytes", Value: strconv.FormatInt(max(free, 0), 10)},
+		{Name: "reserve_bytes", Value: strconv.FormatInt(wanted, 10)},
+	}})
+}
+
+func (r *reserve) fitsRewrite(log logSizes) bool { return r.free(log) >= r.rewriteSize(log)+r.margin/4 }
+
+// forbidsRewrite reports whether no rewrite may begin. One that cannot end would only use up the
+// margin.
+func (r *reserve) forbidsRewrite(log logSizes) bool {
+	return r.active() && r.guards && !r.fitsRewrite(log)
+}
+
+// exhausted reports whether a running rewrite must be abandoned, to leave room for deletions.
+func (r *reserve) exhausted(log logSizes) bool {
+	return r.active() && r.guards && r.free(log) < r.margin/8
+}
+
+// wantsRewrite reports whether space is short and a rewrite may free some of it.
+func (r *reserve) wantsRewrite(log logSizes) bool {
+	if !r.active() || r.released > 0 || !r.fitsRewrite(log) {
+		return false
+	}
+	tight := r.free(log) < (r.rewriteSize(log)+r.margin)*3/2
+	logGrew := log.size+r.residue-log.base >= max(log.base/8, r.margin/4)
+	keysShrank := r.peak-r.space.Bytes() >= max(r.peak/8, r.margin/4)
+	return (tight || r.rewriteOwed) && (logGrew || keysShrank)
+}
+
+// onRewrite is called when a rewrite begins.
+func (r *reserve) onRewrite() {
+	r.peak = r.space.Bytes()
+	r.rewriteOwed = r.reached
+}
+
+// DiskMeasured records the free and the total bytes of the data log's disk. wasReached says
+// that the previous boot ended at the reserve.
+func (s *Store) DiskMeasured(free, total int64, wasReached bool) {
+	s.Rewriter.reserve.guards = s.Rewriter.reserve.guards || wasReached
+	s.Rewriter.reserve.report(free, total, s.Rewriter.sizes())
+}
+
+// updateReserve is called at the end of each step.
+func (s *Store) updateReserve() {
+	if r := &s.Rewriter; r.reserve.margin > 0 && r.reserve.update(r.sizes()) {
+		s.updateStatus()
+	}
+}

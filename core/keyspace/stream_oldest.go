@@ -1,0 +1,119 @@
+package keyspace
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/ember-cluster/ember/core/slots"
+)
+
+// A group's pending entries are ordered by ID, but XREADGROUP CLAIM wants them by delivery time. An
+// index would slow down every delivery of every group. Instead, one pass over a large group finds
+// its oldest deliveries, which then serve many commands.
+
+// delivery is a pending entry as of one delivery. It is stale once the entry has been acknowledged
+// or has another time.
+type delivery struct {
+	at int64
+	id StreamID
+}
+
+func (d delivery) compare(other delivery) int {
+	if d.at != other.at {
+		return cmp.Compare(d.at, other.at)
+	}
+	return d.id.Compare(other.id)
+}
+
+type groupName struct {
+	slot       slots.Slot
+	key, group string
+}
+
+// oldestDeliveries has sorted lists of deliveries. Invariant: a group's list is not empty, and has
+// every pending entry up to the last one in it.
+type oldestDeliveries map[groupName][]delivery
+
+const (
+	// A pass keeps 1/oldestShare of the group in addition to what was asked for, up to maxOldest.
+	oldestShare, maxOldest = 16, 4096
+	// maxOldestGroups limits the number of lists.
+	maxOldestGroups = 128
+)
+
+// onDelivery keeps the invariant when an entry gets a delivery time.
+func (o oldestDeliveries) onDelivery(name groupName, d delivery) {
+	list := o[name]
+	at, found := slices.BinarySearchFunc(list, d, delivery.compare)
+	switch {
+	case found || at == len(list):
+	case len(list) > 2*maxOldest:
+		delete(o, name)
+	default:
+		o[name] = slices.Insert(list, at, d)
+	}
+}
+
+// forget keeps the invariant when a key gets another value at once.
+func (o oldestDeliveries) forget(slot slots.Slot, key []byte) {
+	if len(o) > 0 {
+		//unordered: each list is judged by itself
+		maps.DeleteFunc(o, func(name groupName, _ []delivery) bool { return name.slot == slot && name.key == string(key) })
+	}
+}
+
+// OldestPending returns count pending entries of a group, or all if it has fewer: the first by
+// delivery time, and then by ID. slot and key say where the group is. Over many calls it takes
+// about the time of count lookups each.
+func (s *Space) OldestPending(slot slots.Slot, key []byte, group StreamGroup, count int) []PendingEntry {
+	name, total := groupName{slot, string(key), string(group.Name)}, group.PendingCount()
+	count = min(count, total)
+	entries, list := group.resolve(s.oldest[name], count)
+	if len(entries) < count {
+		entries, list = group.resolve(group.oldestDeliveries(count+min(total/oldestShare, maxOldest)), count)
+	}
+	if delete(s.oldest, name); len(list) > count && len(list) <= 2*maxOldest {
+		if s.oldest == nil || len(s.oldest) >= maxOldestGroups {
+			s.oldest = oldestDeliveries{}
+		}
+		s.oldest[name] = list
+	}
+	return entries
+}
+
+// resolve returns the entries of the first count deliveries that are not stale, and the list
+// without the stale ones among them.
+func (g StreamGroup) resolve(list []delivery, count int) (entries []PendingEntry, rest []delivery) {
+	passed := 0
+	for ; passed < len(list) && len(entries) < count; passed++ {
+		if e, found := g.PendingEntry(list[passed].id); found && e.Delivered == list[passed].at {
+			entries = append(entries, e)
+		}
+	}
+	rest = list[passed-len(entries):]
+	for i, e := range entries {
+		rest[i] = delivery{e.Delivered, e.ID}
+	}
+	return entries, rest
+}
+
+// oldestDeliveries returns the first count deliveries of a group, in order.
+func (g StreamGroup) oldestDeliveries(count int) (list []delivery) {
+	full := false
+	keepFirst := func() {
+		slices.SortFunc(list, delivery.compare)
+		list = list[:min(count, len(list))]
+	}
+	for e := range g.Pending(StreamID{}) {
+		if full && e.Delivered >= list[count-1].at { // on a tie, the earlier ID wins
+			continue
+		}
+		if list = append(list, delivery{e.Delivered, e.ID}); len(list) >= 2*count {
+			keepFirst()
+			full = true
+		}
+	}
+	keepFirst()
+	return list
+}

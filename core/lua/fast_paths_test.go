@@ -1,0 +1,69 @@
+package lua
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+func randomText(r *rand.Rand, letters string, most int) string {
+	text := make([]byte, r.IntN(most+1))
+	for i := range text {
+		text[i] = letters[r.IntN(len(letters))]
+	}
+	return string(text)
+}
+
+func TestShortDecimalsParseExactly(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 1))
+	for range 20_000 {
+		text := randomText(r, "0123456789012345.", 16)
+		want, err := strconv.ParseFloat(text, 64)
+		if got, ok := parseNumber(text); ok != (err == nil) || ok && got != want {
+			t.Fatalf("%q is %v, %v; want %v, %v", text, got, ok, want, err)
+		}
+	}
+}
+
+// A pattern that begins with a character skips ahead to it. One that begins with a set does not.
+func TestSkippingFindsTheSameMatches(t *testing.T) {
+	const program = `local s, p, all = %q, %q, {}
+local function show(...) for i = 1, select('#', ...) do all[#all + 1] = tostring((select(i, ...))) end end
+show(s:find(p, 2)) show(s:match(p)) show(s:gsub(p, '<%%0>')) show(s:gsub(p, string.upper, 2))
+for part in s:gmatch(p) do show(part) end
+return table.concat(all, ' ')`
+	r, m := rand.New(rand.NewPCG(1, 2)), New()
+	rests := []string{"", "*", "+", "?", "-", "b", "(b*)", ".", "$", "-c", "*(.)b"}
+	for range 500 {
+		source, rest := randomText(r, "abc", 12), rests[r.IntN(len(rests))]
+		want := run(t, m, fmt.Sprintf(program, source, "[a]"+rest), 1<<20)
+		if got := run(t, m, fmt.Sprintf(program, source, "a"+rest), 1+r.IntN(20)); got != want {
+			t.Fatalf("a%s in %q gives %s, want %s", rest, source, got, want)
+		}
+	}
+}
+
+// A loop performs the iterators of pairs and ipairs itself, but calls one that is wrapped.
+func TestLoopsAgreeWithTheirIterators(t *testing.T) {
+	const program = `local t, all = {%s}, {}
+local function wrap(f, ...) if %v then return function(...) return f(...) end, ... end return f, ... end
+for k, v in wrap(ipairs(t)) do all[#all + 1] = k .. '=' .. tostring(v) end
+for k in wrap(ipairs(t)) do all[#all + 1] = k end
+for k, v, none in wrap(pairs(t)) do all[#all + 1] = k .. '=' .. tostring(v) .. tostring(none) end
+for k, v in wrap(pairs(t)) do all[#all + 1], t[k] = k .. '=' .. tostring(v), nil end
+return table.concat(all, ' ') .. tostring(next(t))`
+	r, m := rand.New(rand.NewPCG(1, 3)), New()
+	for range 200 {
+		var fields strings.Builder
+		for range r.IntN(12) {
+			choices := []string{"1,", "false,", "nil,", fmt.Sprintf("[%d] = 2,", r.IntN(9)), fmt.Sprintf("f%d = 3,", r.IntN(9))}
+			fields.WriteString(choices[r.IntN(len(choices))])
+		}
+		want := run(t, m, fmt.Sprintf(program, &fields, true), 1<<20)
+		if got := run(t, m, fmt.Sprintf(program, &fields, false), 1<<20); got != want {
+			t.Fatalf("{%s} gives %s, want %s", &fields, got, want)
+		}
+	}
+}

@@ -1,0 +1,51 @@
+package migration
+
+import slotset "github.com/ember-cluster/ember/core/slots"
+
+// While keys are handed over, two nodes have them, and either may end up serving them by its own
+// clock. So neither may show that such a key has expired:
+//
+//	the sender deletes what it has shown as expired ─► the keys are pinned ─► the outcome is known
+//	(Node.ExpireHidden)
+//
+// Commands on a pinned key wait, active expiry skips it, and commands that list keys list it. The
+// node that keeps the key then lets it expire.
+
+// Pins reports whether a key is pinned.
+func (m *Machine) Pins(slot slotset.Slot, key []byte) bool {
+	if m.pinned[string(key)] {
+		return true
+	}
+	for _, e := range m.exports {
+		if e.frozen && e.record.Slots.Contains(slot) {
+			return true
+		}
+	}
+	for _, t := range m.transfers {
+		if t.kind == returning && t.pins && t.openSlot.Slot == slot {
+			return true
+		}
+	}
+	return false
+}
+
+// pinSent pins the keys of a transfer that has just been swept. It does not below format level 4,
+// because an earlier release would let a key expire as it arrives, and ask for it again for ever.
+func (m *Machine) pinSent(t *transfer) {
+	t.pins = m.stagesKeys()
+	if !t.pins {
+		return
+	}
+	for _, key := range t.keys {
+		m.pin(key)
+	}
+}
+
+// pin holds and pins a key until release.
+func (m *Machine) pin(key string) {
+	m.hold(key)
+	if m.pinned == nil {
+		m.pinned = map[string]bool{}
+	}
+	m.pinned[key] = true
+}

@@ -1,0 +1,67 @@
+package replication
+
+import "github.com/ember-cluster/ember/core/marks"
+
+// A replica stalls when it is silent for a lease, or when it answers but its disk syncs nothing for
+// that long. Each stall of an in-sync replica makes writes wait until it has left the set. One that
+// stalls repeatedly, as with a throttled disk, is therefore put on probation: it rejoins only when
+// it has gone probationLeases without a stall. Safety does not depend on any of this.
+
+const (
+	// probationLeases is how long a primary remembers a stall.
+	probationLeases = 20
+	// slowestSync is the rate in bytes per second that a working disk is assumed to reach.
+	slowestSync = 16 << 20
+)
+
+// stalls is the primary's record of the stalls of one boot of a replica.
+type stalls struct {
+	// unsynced counts the beats in which the replica has stored none of the entries that it has
+	// received and that the primary has stored.
+	unsynced int
+	// syncHangs is set once that has lasted longer than a sync of those entries may take.
+	syncHangs bool
+	// count is the number of stalls that the primary remembers, and quiet the beats since the last.
+	count, quiet int
+}
+
+func (f *follower) stalled() bool { return f.silent() || f.stalls.syncHangs }
+
+// onStored records that the replica has stored more entries, or is too busy to say so.
+func (s *stalls) onStored() {
+	s.unsynced = 0
+	s.syncHangs = false
+}
+
+// watchStalls updates a follower's stalls at each beat.
+func (m *Machine) watchStalls(f *follower) {
+	s := &f.stalls
+	if f.matched && f.fullSync == nil && f.durable < m.stored(f.match) {
+		s.unsynced++
+		s.syncHangs = s.unsynced > m.syncBeats(m.log.since(f.durable)-m.log.since(f.match))
+	} else {
+		s.onStored()
+	}
+	switch {
+	case !f.stalled():
+		s.quiet++
+		if s.quiet >= probationLeases*beats {
+			s.count = 0
+		}
+	case s.quiet > 0:
+		s.count++
+		s.quiet = 0
+		m.Marks.HitIf(m.onProbation(f), marks.ReplicaOnProbation)
+	}
+}
+
+// onProbation reports whether a replica must stay out of the in-sync set although it keeps up. It
+// need not if the shard refuses writes without it, or if the primary wants a successor.
+func (m *Machine) onProbation(f *follower) bool {
+	needed := len(m.shard.InSync) < max(m.options.Minimum, m.required) || m.fitness >= Stopping
+	return f.stalls.count > 1 && !needed
+}
+
+// SetRequired sets how many in-sync members the node requires to accept a write
+// (min-replicas-to-write, plus one).
+func (m *Machine) SetRequired(members int) { m.required = members }

@@ -1,0 +1,91 @@
+package server
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+)
+
+// measureInterval is how often the node learns the free space of its disk. In between it counts
+// its own writes.
+const measureInterval = time.Second
+
+// reserveMarker names the file that exists while the node is at its reserve. It tells a restart at
+// the reserve from a first start on a disk that is too full for one.
+const reserveMarker = ".reserve-reached"
+
+// reserveState is what the loop tells watchDiskSpace after each measurement.
+type reserveState struct {
+	// reached is set while the node is at its reserve, and off while it keeps none.
+	reached, off atomic.Bool
+}
+
+// watchDiskSpace reports the free space to the node until ctx ends. It does not run on the loop,
+// because asking a stalled disk may block.
+func (s *Server) watchDiskSpace(ctx context.Context) {
+	marker := filepath.Join(s.config.Dir, reserveMarker)
+	_, err := os.Stat(marker)
+	wasReached := err == nil
+	var reserve reserveState
+	reserve.reached.Store(wasReached)
+	for marked, wait := wasReached, measureInterval; ; {
+		wait = min(2*wait, measureInterval)
+		if s.reportDiskSpace(wasReached, &reserve) {
+			wait = measureInterval
+		}
+		if wait == measureInterval {
+			s.tendBallast(!reserve.off.Load())
+		}
+		switch now := reserve.reached.Load(); {
+		case now && !marked:
+			marked = os.WriteFile(marker, nil, 0o600) == nil
+		case !now && marked:
+			marked = os.Remove(marker) != nil
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.loop.released:
+			wait = time.Millisecond
+		case <-time.After(wait):
+		}
+	}
+}
+
+// reportDiskSpace posts a measurement to the loop, which then updates reserve. It returns false,
+// and measures nothing, while the data log has released segments to remove.
+func (s *Server) reportDiskSpace(wasReached bool, reserve *reserveState) bool {
+	l, data := s.loop, s.loop.logs[core.DataLog].Log
+	appended, release, removed := data.Usage()
+	if !removed {
+		return false
+	}
+	space, ok := s.measureDisk(s.config.Dir)
+	if !ok {
+		return true
+	}
+	if diskIsFull(space) { // the node may begin a rewrite, and gets the room when a write fails
+		space.Free += ballast{s.config.Dir}.held()
+	}
+	l.mail.post(func() {
+		reserve.off.Store(!s.settings.DiskReserve)
+		appendedNow, releaseNow, _ := data.Usage()
+		if releaseNow != release {
+			return // that release causes another measurement
+		}
+		space.Free -= appendedNow - appended
+		space.WasReached = wasReached
+		l.step(&space)
+		if l.loader.done {
+			reserve.reached.Store(l.node.DiskReserveReached())
+		}
+	})
+	return true
+}
+
+// diskMeasure returns the space of the file system that has a directory, or false if it is unknown.
+type diskMeasure func(dir string) (core.DiskMeasured, bool)

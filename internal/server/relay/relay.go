@@ -1,0 +1,437 @@
+package relay
+
+import (
+	"io"
+	"log/slog"
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/internal/server/clientio"
+)
+
+// Host is the server, as the relay sees it.
+type Host struct {
+	// Adopt is clientio.Driver.Adopt.
+	Adopt func(socket int, from clientio.Origin)
+	// Post runs a task on the loop. It never blocks.
+	Post func(task func())
+	// Dial opens a stream for a link, and reports its input and its end to the link. It runs on the
+	// loop.
+	Dial func(to netip.AddrPort, link *Link) Stream
+	// PeerStopping reports that the node at the other end of a link is about to stop. now is as in
+	// core.RelayStopping. It runs on the loop.
+	PeerStopping func(link uint64, now bool)
+	Log          *slog.Logger
+}
+
+// Route says where the primary is: this node if Self is set, or else the one with the address Bus,
+// if that is valid.
+type Route struct {
+	Cluster wire.ClusterID
+	Self    bool
+	Bus     netip.AddrPort
+}
+
+// Limits are the relay's settings.
+type Limits struct {
+	// MaxClients limits the clients of this node that wait or are relayed.
+	MaxClients int
+	// KeepAlive is tcp-keepalive.
+	KeepAlive time.Duration
+	// Wait is how long a client waits for a primary, and how long a link may be silent.
+	Wait time.Duration
+	// QueryBuffer is client-query-buffer-limit. It also limits the session of a client that moves.
+	QueryBuffer int64
+}
+
+// Counters count what has happened since the start.
+type Counters struct {
+	// Moves counts this node's clients that a primary has returned, and Timeouts those that were
+	// closed because they found none.
+	Moves, Timeouts atomic.Int64
+	// ProtocolErrors counts the links that were closed because of invalid bytes.
+	ProtocolErrors atomic.Int64
+}
+
+// Relay leads this node's clients to the primary, and serves those of other nodes, its guests,
+// while this node is the primary. Any goroutine may call its methods.
+type Relay struct {
+	Counters Counters
+
+	host      Host
+	listeners []net.Listener
+	// accepting waits for the listeners' goroutines, and running for all others.
+	accepting, running sync.WaitGroup
+	// dismissed is closed by Dismiss or Close, whichever comes first.
+	dismissed chan struct{}
+	dismiss   sync.Once
+	guests    atomic.Int64
+
+	// mutex guards the following fields. It may be locked while a link's is, but not the reverse.
+	mutex sync.Mutex
+	state state
+	// clients are those that wait or are relayed. It is nil once the relay is closed.
+	clients map[Conn]struct{}
+	// used is set once there has been a client.
+	used     bool
+	links    []*Link
+	lastLink uint64
+}
+
+// state is what the loop has last told the relay.
+type state struct {
+	route  Route
+	limits Limits
+	// outdated is closed when the route changes.
+	outdated chan struct{}
+}
+
+// Error replies for clients that the relay refuses.
+const (
+	tooManyClients = "-ERR max number of clients reached\r\n"
+	noPrimary      = "-CLUSTERDOWN No primary can be reached\r\n"
+)
+
+// redialPause is the time between a link's failure and the next attempt at the same address.
+const redialPause = 100 * time.Millisecond
+
+// New returns a relay that owns the listeners of the primary port.
+func New(listeners []net.Listener, host Host) *Relay {
+	return &Relay{
+		host: host, listeners: listeners, dismissed: make(chan struct{}),
+		state: state{outdated: make(chan struct{})}, clients: map[Conn]struct{}{},
+	}
+}
+
+// Relisten closes the listeners, and accepts clients on the given ones instead. It must not run
+// concurrently with Start, Drain or Close.
+func (r *Relay) Relisten(listeners []net.Listener) {
+	clientio.CloseListeners(r.listeners)
+	r.listeners = listeners
+	r.Start()
+}
+
+// Start begins accepting clients.
+func (r *Relay) Start() {
+	for _, listener := range r.listeners {
+		r.accepting.Go(func() {
+			clientio.AcceptLoop(listener, r.host.Log, func(accepted net.Conn) {
+				socket := accepted.(*net.TCPConn)
+				// Best effort.
+				_ = socket.SetKeepAliveConfig(clientio.KeepAliveConfig(r.current().limits.KeepAlive))
+				go r.Serve(socket, clientio.OriginOf(socket))
+			})
+		})
+	}
+}
+
+// Configure changes the limits.
+func (r *Relay) Configure(limits Limits) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	r.state.limits = limits
+}
+
+// SetRoute says where the primary is now.
+func (r *Relay) SetRoute(route Route) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	close(r.state.outdated)
+	r.state.route, r.state.outdated = route, make(chan struct{})
+}
+
+func (r *Relay) current() state {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	return r.state
+}
+
+// Clients returns the number of this node's clients that wait or are relayed.
+func (r *Relay) Clients() int {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	return len(r.clients)
+}
+
+// HasGuests reports whether clients of other nodes are connected to this one, or wait for it.
+func (r *Relay) HasGuests() bool { return r.guests.Load() > 0 }
+
+// Serve leads a new client to the primary. It returns when it has closed the connection or passed
+// it to the driver.
+func (r *Relay) Serve(connection Conn, from clientio.Origin) { r.serve(connection, from, nil) }
+
+func (r *Relay) serve(connection Conn, from clientio.Origin, session []byte) {
+	defer connection.Close()
+	if refusal := r.track(connection); refusal != "" {
+		refuse(connection, refusal)
+		return
+	}
+	defer r.untrack(connection)
+	for {
+		up := r.connect(connection, from, session)
+		if up == nil {
+			return
+		}
+		if session = pump(client{connection}, up); session == nil {
+			return
+		}
+		r.Counters.Moves.Add(1)
+		if connection.SetReadDeadline(time.Time{}) != nil {
+			return
+		}
+	}
+}
+
+// refuse sends a client an error, and gives it time to read that.
+func refuse(connection Conn, reply string) {
+	_ = connection.SetWriteDeadline(time.Now().Add(clientio.LingerTime))
+	_, _ = io.WriteString(connection, reply) // the client is closed anyway
+	client{connection}.linger()
+	_ = clientio.Copy(io.Discard, connection)
+}
+
+// track registers a client. It returns an error reply if there is no room, or the relay is closed.
+func (r *Relay) track(connection Conn) (refusal string) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	switch {
+	case r.clients == nil:
+		return noPrimary
+	case len(r.clients) >= r.state.limits.MaxClients:
+		return tooManyClients
+	}
+	r.clients[connection], r.used = struct{}{}, true
+	r.running.Add(1)
+	return ""
+}
+
+func (r *Relay) untrack(connection Conn) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	delete(r.clients, connection)
+	r.running.Done()
+}
+
+// connect waits for the primary and opens a client there. It returns nil if it has passed the
+// client's socket to the driver, or has given up.
+func (r *Relay) connect(connection Conn, from clientio.Origin, session []byte) upstream {
+	timeout := time.NewTimer(r.current().limits.Wait)
+	defer timeout.Stop()
+	for timedOut := false; !timedOut && !r.isDismissed(); {
+		now := r.current()
+		if socket, plain := connection.(*net.TCPConn); now.route.Self && plain {
+			r.adopt(socket, from, session)
+			return nil
+		}
+		if now.route.Self {
+			return r.openPair(from, session)
+		}
+		var c *channel
+		var accepted, failed <-chan struct{}
+		if link := r.linkTo(now.route.Bus); link != nil {
+			c = link.open(request{cluster: now.route.Cluster, remote: from.Remote, local: from.Local, tls: from.TLS})
+			accepted, failed = c.ready, c.gone
+		}
+		select {
+		case <-accepted:
+			_ = c.write(frameSession, session) // the pump sees any error too
+			c.link.signal(frameBegin, c.id)
+			return c
+		case <-failed:
+			<-time.After(redialPause)
+		case <-now.outdated:
+		case <-r.dismissed:
+		case <-timeout.C:
+			timedOut = true
+			r.Counters.Timeouts.Add(1)
+			r.host.Log.Warn("closing a client of the primary port: no primary can be reached", "remote", from.String())
+		}
+		if c != nil {
+			_ = c.Close()
+		}
+	}
+	refuse(connection, noPrimary)
+	return nil
+}
+
+func (r *Relay) isDismissed() bool {
+	select {
+	case <-r.dismissed:
+		return true
+	default:
+		return false
+	}
+}
+
+// adopt passes a client's own socket to the driver.
+func (r *Relay) adopt(connection *net.TCPConn, from clientio.Origin, session []byte) {
+	socket, err := clientio.SocketOf(connection)
+	if err != nil {
+		r.host.Log.Warn("cannot accept a client", "error", err)
+		return
+	}
+	adopted := from
+	adopted.Session = string(session)
+	adopted.Return = func(returned net.Conn, session []byte) {
+		r.Counters.Moves.Add(1)
+		go r.serve(returned.(Conn), from, session)
+	}
+	r.host.Adopt(socket, adopted)
+}
+
+// openPair opens a client at the driver through a socket pair. It returns nil if it cannot.
+func (r *Relay) openPair(from clientio.Origin, session []byte) upstream {
+	inner, outer, err := clientio.SocketPair()
+	if err != nil {
+		r.host.Log.Warn("cannot accept a client", "error", err)
+		return nil
+	}
+	p := &pair{UnixConn: inner}
+	from.Session, from.Return = string(session), p.onReturn
+	r.host.Adopt(outer, from)
+	return p
+}
+
+// receiveGuest starts serving a client of another node.
+func (r *Relay) receiveGuest(c *channel, from request) {
+	r.guests.Add(1)
+	r.running.Go(func() {
+		defer r.guests.Add(-1)
+		defer c.Close()
+		r.serveGuest(c, from)
+	})
+}
+
+func (r *Relay) serveGuest(c *channel, from request) {
+	// The client's node may have learnt of this primary before it serves. That node sets the
+	// timeout.
+	for now := r.current(); !now.route.Self || now.route.Cluster != from.cluster; now = r.current() {
+		select {
+		case <-now.outdated:
+		case <-c.gone:
+			return
+		}
+	}
+	c.link.signal(frameAccept, c.id)
+	select {
+	case <-c.ready:
+	case <-c.gone:
+		return
+	}
+	up := r.openPair(clientio.Origin{Remote: from.remote, Local: from.local, TLS: from.tls, Relay: c.link.number}, c.takeSession())
+	if up == nil {
+		return
+	}
+	if session := pump(c, up); session != nil && c.write(frameSession, session) == nil {
+		c.link.signal(frameEnd, c.id)
+		<-c.gone // the node must not exit before the session has arrived
+	}
+}
+
+// linkTo returns the link to an address, which it dials if necessary. It returns nil if the address
+// is invalid or the relay is closed.
+func (r *Relay) linkTo(peer netip.AddrPort) *Link {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if !peer.IsValid() || r.clients == nil {
+		return nil
+	}
+	if i := slices.IndexFunc(r.links, func(l *Link) bool { return l.peer == peer }); i >= 0 {
+		return r.links[i]
+	}
+	l := r.addLink()
+	l.peer, l.remote, l.output = peer, peer, []byte(greeting)
+	r.host.Post(func() {
+		stream := r.host.Dial(peer, l)
+		r.running.Go(func() { l.write(stream) })
+	})
+	return l
+}
+
+// Accept returns the link for a stream that another node has opened. Only the loop may call it.
+func (r *Relay) Accept(stream Stream, from netip.AddrPort) *Link {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	l := r.addLink()
+	l.remote, l.expected = from, greeting
+	r.running.Go(func() { l.write(stream) })
+	return l
+}
+
+// addLink adds a link. The mutex must be held.
+func (r *Relay) addLink() *Link {
+	r.lastLink++
+	l := &Link{
+		relay: r, number: r.lastLink, wake: make(chan struct{}, 1), failed: make(chan struct{}),
+		credit: linkWindow, channels: map[uint64]*channel{},
+	}
+	l.credited.L = &l.mutex
+	r.links = append(r.links, l)
+	return l
+}
+
+func (r *Relay) forgetLink(l *Link) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	r.links = slices.DeleteFunc(r.links, func(other *Link) bool { return other == l })
+}
+
+// Drain stops accepting clients, and tells the primary that this node is about to stop. It reports
+// whether the node has had any client.
+func (r *Relay) Drain() (used bool) {
+	clientio.CloseListeners(r.listeners)
+	for _, l := range r.outboundLinks() {
+		l.signal(frameStopping, 0)
+	}
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	return r.used
+}
+
+// Dismiss follows Drain. It refuses the clients that wait, and makes the primary close the others
+// once they have their replies.
+func (r *Relay) Dismiss() {
+	r.dismiss.Do(func() { close(r.dismissed) })
+	for _, l := range r.outboundLinks() {
+		l.signal(frameDismiss, 0)
+	}
+}
+
+// Relays reports whether another node may still send a reply to a client of this one.
+func (r *Relay) Relays() bool {
+	return slices.ContainsFunc(r.outboundLinks(), func(l *Link) bool { return !l.unused() })
+}
+
+func (r *Relay) outboundLinks() []*Link {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	return slices.DeleteFunc(slices.Clone(r.links), (*Link).inbound)
+}
+
+// Close ends all connections, after the loop and the driver have ended. The output that has reached
+// this node has grace to be sent.
+func (r *Relay) Close(grace time.Duration) {
+	clientio.CloseListeners(r.listeners)
+	r.accepting.Wait()
+	r.mutex.Lock()
+	links, clients := slices.Clone(r.links), slices.Collect(maps.Keys(r.clients))
+	r.clients = nil
+	r.mutex.Unlock()
+	r.dismiss.Do(func() { close(r.dismissed) })
+	for _, l := range links {
+		l.Fail()
+	}
+	late := time.AfterFunc(grace, func() {
+		for _, connection := range clients {
+			connection.Close()
+		}
+	})
+	defer late.Stop()
+	r.running.Wait()
+}

@@ -1,0 +1,117 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/internal/bootstrap"
+	"github.com/ember-cluster/ember/internal/server/config"
+	"github.com/ember-cluster/ember/internal/server/servertest"
+)
+
+// faultyMember is a member of a shard whose disk a test controls.
+type faultyMember struct {
+	*servertest.Client
+	disk *servertest.FaultyDisk
+}
+
+// startFaultyShard starts a primary and two replicas, and waits until they are in sync.
+func startFaultyShard(t *testing.T, args ...string) []faultyMember {
+	t.Helper()
+	ports := servertest.FreePorts(t, 3)
+	nodes, dirs := make([]topology.Node, len(ports)), make([]string, len(ports))
+	for i, port := range ports {
+		nodes[i] = topology.Node{Host: "127.0.0.1", ClientPort: uint16(port), BusPort: uint16(port + config.BusPortOffset)}
+		dirs[i] = t.TempDir()
+	}
+	if err := bootstrap.CreateCluster(nodes, dirs, 2); err != nil {
+		t.Fatal(err)
+	}
+	var members []faultyMember
+	for i, port := range ports {
+		own := []string{"--port", fmt.Sprint(port), "--bind", "127.0.0.1", "--dir", dirs[i], "--shutdown-timeout", "0"}
+		c := parse(t, append(own, args...)...)
+		s, disk := newServer(c, Options{Log: slog.New(slog.DiscardHandler)}), servertest.OpenFaultyDisk(t, dirs[i])
+		if err := s.openNode(disk); err != nil {
+			t.Fatal(err)
+		}
+		var running sync.WaitGroup
+		// A disk may still be failed at the end.
+		running.Go(func() { _ = s.Run(context.Background()) })
+		t.Cleanup(running.Wait)
+		t.Cleanup(s.loop.stop)
+		members = append(members, faultyMember{servertest.Dial(t, fmt.Sprint("127.0.0.1:", port)), disk})
+	}
+	servertest.Await(t, "the replicas are in sync", func() bool { return members[0].inSyncReplicas() == "2" })
+	servertest.Await(t, "the shard serves", func() bool { return members[0].Call("SET", "key", "before") == "OK" })
+	return members
+}
+
+func (m faultyMember) inSyncReplicas() string {
+	return m.InfoField("replication", "ember_in_sync_replicas")
+}
+
+// block stalls an operation of a disk until the test ends.
+func block(t *testing.T, operation *sync.RWMutex) {
+	operation.Lock()
+	t.Cleanup(operation.Unlock)
+}
+
+// These are the cases of "A disk stalls" in docs/recovery.md. A busy signal would outlast the test.
+func TestStalledDisk(t *testing.T) {
+	t.Parallel()
+	run := func(name, policy string, test func(t *testing.T, primary, replica, other faultyMember)) {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			members := startFaultyShard(t, "--cluster-node-timeout", "600000", "--appendfsync", policy)
+			for _, m := range members {
+				_ = m.Conn.SetDeadline(time.Now().Add(time.Minute))
+			}
+			test(t, members[0], members[1], members[2])
+		})
+	}
+	run("writes of a replica", "everysec", func(t *testing.T, primary, replica, _ faultyMember) {
+		block(t, &replica.disk.Writes)
+		primary.Expect("OK", "SET", "key", "after")
+	})
+	run("syncs of a replica", "always", func(t *testing.T, primary, replica, _ faultyMember) {
+		block(t, &replica.disk.Syncs)
+		primary.Expect("OK", "SET", "key", "after")
+	})
+	run("writes of the primary", "everysec", func(t *testing.T, primary, replica, other faultyMember) {
+		block(t, &primary.disk.Writes)
+		primary.Command("SET", "stalled", "value")
+		servertest.Await(t, "a replica has taken over", func() bool {
+			return replica.Call("GET", "key") == "before" || other.Call("GET", "key") == "before"
+		})
+	})
+	run("syncs of the primary", "always", func(t *testing.T, primary, replica, other faultyMember) {
+		block(t, &primary.disk.Syncs)
+		servertest.Dial(t, primary.Conn.RemoteAddr().String()).Command("SET", "stalled", "value")
+		servertest.Await(t, "a replica serves", func() bool {
+			replica, other = other, replica
+			return replica.InfoField("replication", "role") == "master" && replica.Call("SET", "other", "value") == "OK"
+		})
+		replica.Expect("before", "GET", "key")
+	})
+}
+
+func TestBusySignalCoversALargeWrite(t *testing.T) {
+	signal := &core.BusySignal{Interval: time.Millisecond, Limit: time.Hour}
+	b := busySender{origin: time.Now(), done: make(chan struct{})}
+	b.beginStep(b.origin)
+	b.beginWrite(60 * slowestWrite)
+	if !b.due(time.Minute-time.Second, signal) || b.due(2*time.Minute, signal) {
+		t.Error("the signal does not last for as long as the write may take")
+	}
+	b.endWrite()
+	if !b.due(2*time.Minute, signal) {
+		t.Error("the signal does not resume after the write")
+	}
+}

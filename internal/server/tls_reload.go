@@ -1,0 +1,61 @@
+package server
+
+import (
+	"context"
+	"crypto/tls"
+	"time"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/settings"
+)
+
+// reconfigureTLS reloads the certificates even if the file names are the same, because that is how
+// they are renewed. If the files are unusable, the old certificates stay in use. That is an error
+// only if the client has named a TLS setting.
+func (s *Server) reconfigureTLS(changed *settings.Settings) error {
+	bus, proxy := s.loop.bus, s.loop.proxy
+	if usesBusTLS(&changed.TLSSettings) != usesBusTLS(&s.settings.TLSSettings) {
+		return command.SettingRefused("tls-cluster", "enabling or disabling TLS between nodes requires a restart")
+	}
+	var forClients *tls.Config
+	forNodes, err := busTLS(changed)
+	if err == nil && proxy != nil {
+		forClients, err = tlsConfig(&changed.TLSSettings)
+	}
+	if err != nil {
+		s.log.Warn("cannot apply the TLS configuration", "error", err)
+		if !asksFor(changed, "tls-") {
+			return nil
+		}
+		return command.SettingRefused("tls-cert-file", "Unable to update TLS configuration. Check server logs.")
+	}
+	bus.setTLS(forNodes)
+	if proxy != nil {
+		proxy.config.Store(forClients)
+		proxy.keepAlive.Store(changed.TCPKeepalive * int64(time.Second))
+	}
+	s.reloadSeconds.Store(changed.ReloadInterval)
+	return nil
+}
+
+// reloadCertificates implements tls-auto-reload-interval. It runs in its own goroutine until ctx
+// ends.
+func (s *Server) reloadCertificates(ctx context.Context) {
+	if s.loop.proxy == nil && s.loop.bus.tls.Load() == nil {
+		return
+	}
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	for waited := int64(1); ; waited++ {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		if every := s.reloadSeconds.Load(); every > 0 && waited >= every {
+			waited = 0
+			// It logs any error.
+			s.loop.mail.post(func() { _ = s.reconfigureTLS(&s.settings) })
+		}
+	}
+}

@@ -1,0 +1,190 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/linearizability"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/transport"
+)
+
+// newComposed returns the task for an input that begins with compose.Input.
+func (c *client) newComposed(args []string) *task {
+	parsed, err := compose.Parse(args)
+	if err != nil {
+		panic("cluster: validatePlan accepted an invalid input: " + err.Error())
+	}
+	t := c.taskOf(args)
+	t.op.composed = &facts.Composed{Operation: parsed, Protocol: protocolOf(t.op.Client)}
+	t.op.readOnly = parsed.ReadOnly()
+	for _, key := range parsed.Keys() {
+		t.slot = c.cluster.history.slot(key)
+	}
+	t.keyed = true
+	t.op.slot = t.slot
+	if parsed.Multi {
+		t.transaction = &transaction{scriptAt: -1}
+	}
+	return t
+}
+
+// sendComposed sends an attempt. Only the first goes to a replica, or changes the library.
+func (c *client) sendComposed(t *task) {
+	op, retry := t.op.composed, len(t.op.Attempts) > 0
+	var conn *connection
+	if replica, found := c.replicaFor(t); found && !retry {
+		conn = c.readOnlyConnection(replica)
+	} else {
+		c.askTarget(t)
+		conn = c.connectionTo(c.target(t))
+	}
+	asking := t.asking
+	t.target = transport.Address{}
+	t.asking = false
+	if op.Script == compose.Revised && !retry {
+		c.loadLibrary(c.exclusiveConnection(conn.address))
+	}
+	if op.Script == compose.Cached {
+		conn.write(c, c.encode(compose.LoadScript()...), nil)
+	}
+	request := op.Request(retry)
+	if x := t.transaction; x != nil {
+		x.block = pipeline{}
+		x.asking = asking
+		x.refusal = nil
+		for _, args := range slices.Concat([][]string{{"MULTI"}}, request, [][]string{{"EXEC"}}) {
+			x.block.add(args...)
+		}
+		c.sendPart(conn, t, &x.block)
+		return
+	}
+	if asking {
+		conn.write(c, askingCommand, nil)
+	}
+	conn.write(c, c.encode(request[0]...), t)
+	t.op.attempted(Attempt{
+		At: c.cluster.World.Now(), log: conn.log, Ordinal: conn.sent, Script: op.Script != compose.NoScript,
+	})
+}
+
+// replicaFor returns a replica of the task's slot, if the operation asks for one.
+func (c *client) replicaFor(t *task) (address transport.Address, found bool) {
+	state := c.cluster.reference()
+	if !t.op.composed.Replica || state == nil {
+		return address, false
+	}
+	shard, owned := state.Owner(t.slot)
+	if !owned {
+		return address, false
+	}
+	member := shard.Members[c.random.At(c.cluster.World.Now()).IntN(len(shard.Members))]
+	if d := c.cluster.driverOf(member); d != nil && member != shard.Primary {
+		return c.cluster.addresses[d.index], true
+	}
+	return address, false
+}
+
+// composedAnswered handles the reply to an attempt, or to its EXEC. If the node has executed none
+// of the commands, the attempt counts as refused.
+func (c *client) composedAnswered(conn *connection, t *task, reply linearizability.Reply) {
+	op := t.op.composed
+	results, library, err := op.Operation.Results(reply, func(text string) bool {
+		return lacksCode(text) || isRefusal([]byte(text))
+	})
+	if err != nil {
+		c.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("%v answered %q: %v", conn.address, t.op.Args, err))
+		return
+	}
+	if slices.ContainsFunc(results, func(r compose.Result) bool { return !r.Refused }) {
+		op.Results = results
+		op.Version = library
+		c.finishWith(t, reply)
+		return
+	}
+	refusal, attempt := results[0].Reply.Text, t.lastAttempt()
+	attempt.Refusal = refusal
+	attempt.Idle = op.Multi
+	attempt.Harmless = !op.Multi
+	if !lacksCode(refusal) {
+		c.handleRefusal(conn, t, []byte(refusal))
+		return
+	}
+	if op.Calls() {
+		c.loadLibrary(conn)
+	}
+	c.retry(t)
+}
+
+// lacksCode reports whether an error says that a node lacks a script or a function.
+func lacksCode(text string) bool {
+	return strings.HasPrefix(text, "NOSCRIPT ") || strings.HasPrefix(text, "ERR Function not found")
+}
+
+// libraryLoad is a side task that loads a new version of the composed operations' library.
+type libraryLoad struct {
+	facts.LibraryLoad
+	client int
+	conn   *connection
+}
+
+func (c *client) loadLibrary(conn *connection) {
+	load := &libraryLoad{client: c.number, conn: conn}
+	load.Version = 1 + len(c.cluster.history.sideTasks)
+	t := &task{side: load}
+	c.inFlight++
+	c.cluster.history.start(t, c.cluster.World.Now())
+	c.send(t)
+}
+
+func (l *libraryLoad) routingKey() string { return "" }
+
+func (l *libraryLoad) next(c *client, t *task) {
+	l.conn.write(c, c.encode(compose.LoadLibrary(l.Version)...), t)
+	l.Sent = l.conn.last()
+}
+
+func (l *libraryLoad) answered(c *client, t *task, reply *resp.Value) {
+	l.Acknowledged = !reply.IsError()
+	c.endSideTask(t, nil)
+}
+
+func (l *libraryLoad) lost(c *client, t *task) { c.endSideTask(t, nil) }
+
+func (l *libraryLoad) describe() string {
+	return fmt.Sprintf("%s loads version %d of the library at %v → acknowledged: %t",
+		clientName(l.client), l.Version, l.conn.address, l.Acknowledged)
+}
+
+// inspection is the side task for compose.Inspection. Nothing judges what its reply says, but the
+// node must send one well-formed reply, in whatever state it is.
+type inspection struct {
+	client int
+	args   []string
+}
+
+func parseInspection(args []string) (sideTask, error) {
+	if !compose.IsInspection(args[1:]) {
+		return nil, fmt.Errorf("%s takes a command that only describes a node", compose.Inspection)
+	}
+	return &inspection{args: args[1:]}, nil
+}
+
+func (i *inspection) routingKey() string { return "" }
+
+func (i *inspection) next(c *client, t *task) {
+	i.client = c.number
+	c.readOnlyConnection(c.randomMember()).write(c, c.encode(i.args...), t)
+}
+
+func (i *inspection) answered(c *client, t *task, _ *resp.Value) { c.endSideTask(t, nil) }
+
+func (i *inspection) lost(c *client, t *task) { c.endSideTask(t, nil) }
+
+func (i *inspection) describe() string {
+	return fmt.Sprintf("%s sends %s to some node", clientName(i.client), strings.Join(i.args, " "))
+}

@@ -1,0 +1,201 @@
+package cluster
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+)
+
+// This file turns what the actors know into the types of package facts.
+
+// newFacts returns the facts of a run whose hosts and IDs are known. They share the cluster's
+// slices of IDs and of leaving nodes.
+func (c *Cluster) newFacts() *facts.Run {
+	config := &c.Config
+	run := &facts.Run{
+		Setup: facts.Setup{
+			Unchecked: config.Unchecked, Chaos: config.Chaos, Network: config.Network, Gossip: config.Gossip,
+			Replicated: c.replicated(), Reconfigures: c.reconfigures(), Repairs: config.repairs(),
+			HostsMove: c.hasFault(sim.FaultMove), Suspends: c.hasFault(sim.FaultSuspend), HastyProposals: config.HastyProposals,
+			Async: config.Async, HoldsUpgrade: config.HoldUpgrade > 0, SmallTrackingTable: config.TrackedKeys > 0,
+			Drift: c.driftBound(), ReplyTimeout: replyTimeout,
+			Lossless: config.Lossless, Databases: config.Databases, StepBudget: config.StepBudget, LongestWrite: config.LongestWrite,
+		},
+		World: c.World, Oracle: c.oracle, Plan: &c.plan, Marks: &c.marks,
+		IDs: c.ids, Leaving: c.leaving, Nodes: make([]*facts.Node, len(c.hosts)),
+	}
+	run.PrimaryOf = func(shard topology.ShardID) *facts.Node {
+		if d := c.primaryOf(shard); d != nil {
+			return d.facts
+		}
+		return nil
+	}
+	for i, node := range config.Nodes {
+		run.Hosts = append(run.Hosts, c.hosts[i])
+		run.Members = append(run.Members, facts.Member{
+			Empty: node.Empty, Unhealed: node.Unhealed, DiskLatency: node.DiskLatency,
+		})
+	}
+	return run
+}
+
+// newFacts returns the facts of a boot whose node is about to be created with these options.
+func (d *driver) newFacts(options *core.Options) *facts.Node {
+	return &facts.Node{
+		Run: d.cluster.facts, Index: d.index, Name: d.host.Name(), Host: d.host, Driver: driverView{d},
+		Options: options, Gossip: d.cluster.configOf(d.host).Gossip, Began: d.began, Ledger: &d.ledger.Ledger,
+	}
+}
+
+// endFacts describes a run that has converged.
+func (c *Cluster) endFacts(operations []facts.Operation) *facts.End {
+	e := c.expect()
+	end := &facts.End{Healthy: e.nodes, Together: e.together, Deleted: c.plannedSlots("DELSLOTS", -1)}
+	for i := range c.nodes {
+		end.Added = append(end.Added, c.plannedSlots("ADDSLOTS", i))
+	}
+	end.Operations = operations
+	end.ConvertReply = c.history.replies.model
+	c.history.addSideTasks(&end.History)
+	return end
+}
+
+// facts returns the operations as facts. The drift bounds how fast the nodes' clocks run.
+func (h *History) facts(drift time.Duration) []facts.Operation {
+	operations, count := make([]facts.Operation, len(h.Operations)), 0
+	for _, op := range h.Operations {
+		count += len(op.Attempts)
+	}
+	attempts := make([]facts.Attempt, count)
+	for i, op := range h.Operations {
+		operations[i] = op.facts(drift, attempts[:0:len(op.Attempts)])
+		attempts = attempts[len(op.Attempts):]
+	}
+	return operations
+}
+
+// facts returns the operation as it stands. It appends its attempts to a buffer, which may be nil.
+func (op *Operation) facts(drift time.Duration, attempts []facts.Attempt) facts.Operation {
+	for i := range op.Attempts {
+		a := &op.Attempts[i]
+		attempts = append(attempts, facts.Attempt{
+			Command: a.command(), At: a.At, Connection: a.log,
+			Ahead: a.Ahead, Harmless: a.Harmless, Script: a.Script, Idle: a.Idle, Refusal: a.Refusal,
+		})
+	}
+	o := facts.Operation{
+		ID: op.ID, Client: op.Client, Args: op.Args, Call: op.Call, Return: op.Return, Reply: op.Reply,
+		Answered: op.Outcome == Answered, Refused: op.Outcome == Refused, Attempts: attempts,
+		ReadOnly: op.readOnly, Blocking: op.blocking, CrossSlot: op.crossSlot, Composed: op.composed,
+	}
+	if o.Answered {
+		o.MinWait = op.minWait(drift)
+	}
+	return o
+}
+
+// addSideTasks adds what is not an operation to the facts.
+func (h *History) addSideTasks(to *facts.History) {
+	for _, s := range h.scans {
+		to.Scans = append(to.Scans, &s.Scan)
+	}
+	for _, sent := range h.commands {
+		if strings.EqualFold(sent.args[0], "SHUTDOWN") {
+			to.Shutdowns = append(to.Shutdowns, sent.at)
+		}
+	}
+	for _, started := range h.sideTasks {
+		switch t := started.sideTask.(type) {
+		case *singleCommand:
+			to.Singles = append(to.Singles, &t.SingleCommand)
+		case *databaseTask:
+			to.Databases = append(to.Databases, &t.DatabaseTask)
+		case *libraryLoad:
+			to.Loads = append(to.Loads, &t.LibraryLoad)
+		case *replicaRound:
+			to.Rounds = append(to.Rounds, &t.ReplicaRound)
+		case *tracking:
+			if t.Log != nil {
+				to.Caches = append(to.Caches, &t.Cache)
+			}
+		case *subscription:
+			if t.Log != nil {
+				to.Subscriptions = append(to.Subscriptions, &t.Subscription)
+			}
+		case *quit:
+			if at := t.answeredAt; at > 0 {
+				to.Quits = append(to.Quits, &facts.Quit{
+					Client: clientName(t.client), Log: t.conn.log, AnsweredAt: at, Deadline: at + replyTimeout, Late: t.late,
+				})
+			}
+		}
+	}
+}
+
+// reportRedirectLoop reports an operation that has used up its redirects.
+func (c *Cluster) reportRedirectLoop(t *task) {
+	op := t.op
+	if c.Config.Unchecked || t.transaction != nil || len(op.Attempts) <= maxRedirects {
+		return
+	}
+	chain := op.Attempts[len(op.Attempts)-maxRedirects-1:]
+	loop := &facts.RedirectLoop{Args: op.Args, Since: chain[0].At, Refusal: chain[len(chain)-1].Refusal}
+	// The client does not know the keys of every command, so the slot is taken from a redirect.
+	if _, err := fmt.Sscan(loop.Refusal, new(string), &loop.Slot); err != nil {
+		loop.Slot = op.slot
+	}
+	for i := range chain {
+		at := slices.Index(c.addresses, chain[i].To())
+		if at < 0 || at >= len(c.nodes) || c.nodes[at] == nil {
+			return
+		}
+		loop.Nodes = append(loop.Nodes, c.nodes[at].facts)
+	}
+	c.facts.RedirectLoop.Emit(loop)
+}
+
+// driverView implements facts.Driver.
+type driverView struct{ d *driver }
+
+func (v driverView) Stopping() bool                     { return v.d.stopping }
+func (v driverView) Loads() bool                        { return v.d.data.loading }
+func (v driverView) Route(to netip.AddrPort) netip.Addr { return route(to).Addr() }
+
+func (v driverView) AfterPowerLoss() (*keyspace.Space, error) {
+	disk, data := v.d.host.SimulatedDisk().Clone(), keyspace.New(1)
+	disk.CrashAt(0)
+	replay := shard.NewReplay(data)
+	var failure error
+	log, err := openDataLog(disk, v.d.cluster.Config.LogSegment, 1, func(position uint64, record []byte) {
+		if failure == nil {
+			failure = replay.Read(position, record)
+		}
+	})
+	if err != nil || failure != nil {
+		return nil, nil // the copy has the disk's current faults
+	}
+	recovered, err := replay.End(log.Last())
+	if err != nil {
+		return nil, err
+	}
+	for _, entry := range recovered.Past.Tail { // a replica applies these once they are committed
+		for rest := entry.Data; len(rest) > 0; {
+			mutation, size, err := keyspace.DecodeMutation(rest)
+			if err != nil {
+				return nil, err
+			}
+			data.Apply(mutation)
+			rest = rest[size:]
+		}
+	}
+	return data, nil
+}

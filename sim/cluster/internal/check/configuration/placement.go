@@ -1,0 +1,107 @@
+package configuration
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+)
+
+// checkPlacements checks what a change has done to the copies of the slots. A copy that has left
+// the configuration never returns to it, and none leaves while it has the newest keys.
+func checkPlacements(change topology.Command, before, after *topology.State) error {
+	if !before.Labeled() {
+		return nil
+	}
+	for a, now := range after.Placements() {
+		for b, was := range before.Placements() {
+			if now == was || a.First > b.Last || b.First > a.Last {
+				continue
+			}
+			if err := checkPlacement(change, &was, &now); err != nil {
+				return fmt.Errorf("slot %d: %w", max(a.First, b.First), err)
+			}
+		}
+	}
+	return checkLateCommits(after)
+}
+
+func checkPlacement(change topology.Command, was, now *topology.Placement) error {
+	for _, c := range [...]topology.SlotCopy{now.Home, now.Incoming} {
+		known := c.Shard.IsZero() || c == was.Home || c == was.Incoming || was.Home == topology.SlotCopy{Epoch: c.Epoch}
+		reusesEpoch := !known && c.Epoch.Number <= was.Latest
+		if reusesEpoch || now.Latest < was.Latest {
+			return fmt.Errorf("%v lists a copy at shard %v under the used epoch %v", change, c.Shard, c.Epoch)
+		}
+	}
+	if now.Home == was.Home || was.Home.Shard.IsZero() {
+		return nil
+	}
+	switch c := change.(type) {
+	case topology.DeleteSlots:
+		return fmt.Errorf("%v makes the keys stale", change)
+	case topology.AddSlots:
+		if was.ReleasedAt > c.Version {
+			return fmt.Errorf("%v makes the keys stale, although their shard has served them since it was asked", change)
+		}
+	}
+	return nil
+}
+
+// checkRepair checks a change if it is one of self-repair's. It must make no shard less safe than
+// the policy allows, and forget only a node that has a namesake and whose shard has other copies.
+func checkRepair(change topology.Command, before, after *topology.State) error {
+	batch, _ := change.(topology.Batch)
+	if !batch.Guarded() {
+		return nil
+	}
+	if planned := batch.Commands[0].(topology.ExpectVersion).Version; planned != before.Version {
+		return fmt.Errorf("%v took effect at version %d", change, before.Version)
+	}
+	members := before.Policy().Members
+	for _, was := range before.Shards() {
+		is, _ := after.Shard(was.ID)
+		domains := facts.DomainsOf(before, is.InSync)
+		losesCopy := len(is.InSync) < min(len(was.InSync), members)
+		losesDomain := len(domains) < min(len(facts.DomainsOf(before, was.InSync)), members)
+		if before.HasCopies(was.ID) && (losesCopy || losesDomain) {
+			return fmt.Errorf("%v leaves shard %v with %d of its %d copies, in the domains %v",
+				change, was.ID, len(is.InSync), len(was.InSync), domains)
+		}
+	}
+	switch step := batch.Commands[len(batch.Commands)-1].(type) {
+	case topology.BeginMigration:
+		source, _ := before.Shard(step.Source)
+		if target, _ := before.Shard(step.Target); len(target.InSync) < min(len(source.InSync), members) {
+			return fmt.Errorf("%v moves slots from a shard with %d copies to one with %d", change, len(source.InSync), len(target.InSync))
+		}
+	case topology.Forget:
+		shard, _ := before.ShardOf(step.Node)
+		if len(facts.Namesakes(before, step.Node)) == 0 {
+			return fmt.Errorf("%v forgets a node that no other has replaced", change)
+		}
+		if before.HasCopies(shard.ID) && (slices.Contains(shard.InSync, step.Node) || len(shard.InSync) < min(members, 2)) {
+			return fmt.Errorf("%v forgets a node that may have the only spare copy: the in-sync set is %v", change, shard.InSync)
+		}
+	}
+	return nil
+}
+
+// checkLateCommits checks that no migration can be committed once its source has restarted, because
+// the source then serves the slots again. Its earlier boot may have proposed the commit.
+func checkLateCommits(state *topology.State) error {
+	for _, m := range state.Migrations() {
+		source, _ := state.Shard(m.Source)
+		target, _ := state.Shard(m.Target)
+		from, _ := state.Node(source.Primary)
+		to, _ := state.Node(target.Primary)
+		if from.Boot == m.SourceBoot {
+			continue
+		}
+		if _, result := state.Apply(topology.CommitMigration{Name: m.Name, Attempt: m.Attempt, TargetBoot: to.Boot}); result.Changed {
+			return fmt.Errorf("migration %v can be committed although its source has restarted", m.Name)
+		}
+	}
+	return nil
+}

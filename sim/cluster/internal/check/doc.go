@@ -1,0 +1,70 @@
+// Package check has the checks of a simulated cluster, in a package for each subject. They know a
+// run only through package facts. A failing run reports one of these names:
+//
+//	process         node state, ledger, understanding, storm
+//	detection       accuracy, accusation, incarnations, probes, and one on peers' addresses
+//	configuration   configuration versions, agreement, consensus, expected epoch, placements,
+//	                open slot, forgotten voter, late change, added keys, joined keys, self-repair,
+//	                acknowledged change, granted slots, unanswered command, unknown outcome
+//	ownership       one server per slot, one primary, import, slot written, staging, cluster slots
+//	history         acknowledged write, expiry, linearizability, complete log, harmless refusal,
+//	                idle transaction, cross slot, one effect, deletion, composed operation,
+//	                library code
+//	clients         scan, tracking, messages, pause, quit, keyless read, functions, databases,
+//	                replica read, replica lag, wait, waitaof, redirects, downtime
+//
+// The rules below are those of these packages and of the checks in package cluster.
+//
+// # What clients see
+//
+//   - Operations are linearizable per key, or as a whole for transactions and commands with several
+//     keys. Redirected and refused commands have no effect, and no command takes effect twice.
+//     Expiry is judged by the clock of the executing node, within 1 ms.
+//   - When a node answers a command, each key is in the last version that any reply has shown, or
+//     in one derived from it. What was shown as expired is never shown again.
+//   - Functions run the latest code that their shard has committed.
+//   - A blocking command returns nil only after its full timeout, and only if no element was
+//     available. It never blocks past the timeout, which begins when the node executes it. It is
+//     answered within 200 ms once its key has an element or has left the node.
+//   - SCAN returns every key that existed throughout the scan, and no key that did not exist.
+//   - Replicas show only committed writes. WAIT and WAITAOF count only replicas and disks that have
+//     the write.
+//   - A client with CLIENT TRACKING gets an invalidation for each change, after the right reply.
+//   - Published messages arrive once and in order. The exception is a paused node, which may read a
+//     newer bus connection first, because a connection that was silent for 7.5 s is not reused.
+//   - Nodes with the same configuration redirect a command at most five times in a row.
+//
+// # What a node promises
+//
+//   - When a node acknowledges a write or a log entry, joins the in-sync set, or tells a peer that
+//     keys are taken, ready or gone, its durable records and its in-sync replicas back that up. A
+//     node that claims an intact log has lost nothing.
+//   - A lease ends, in true time, before any replica may take over. At most one node serves a slot
+//     at any instant, whichever configuration each node has.
+//   - A replica's data and slot labels equal the primary's at the same log position. No node
+//     deletes a copy of a slot that the newest configuration lists.
+//   - On its own, a node deletes only expired keys, and evicts only while it exceeds maxmemory.
+//   - After a restart, a node has exactly the data of one record of its log, no earlier than the
+//     last synced one.
+//   - A reply that only hides an expired key waits for an expiry floor that covers the key, and no
+//     key under the floor goes to another shard.
+//   - While a proposal can still commit, the nodes act as if it might.
+//
+// # The cluster
+//
+//   - An acknowledged change of the configuration is visible on the other members. Retried against
+//     any later configuration, a recent change applies as intended or changes nothing.
+//   - No node sends under an earlier boot number. A node that all others can reach is not
+//     suspected, and every peer is probed in time.
+//   - With a secret, a node accepts a datagram once, and only if it was sent to its current boot.
+//   - Messages do not multiply: no node receives 150,000 in a second.
+//   - Each change by self-repair keeps the shards as safe as the counts ask, and the healed cluster
+//     meets the counts.
+//   - Most runs with replicas hold their last crashes, pauses and partitions while a client writes
+//     to every shard. If an in-sync member and a majority of the voters can reach each other, the
+//     shard accepts the write within three deadlines. Otherwise the oldest fault ends, and the
+//     client tries again.
+//   - After the faults end, every command is answered, every node is considered alive, every slot
+//     is served, voters that cannot vote are replaced, and expired and stale keys are gone. An
+//     operator sends CLUSTER MEET only if members have moved and know no address of each other.
+package check

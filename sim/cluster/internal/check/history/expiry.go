@@ -1,0 +1,97 @@
+package history
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/model"
+	"github.com/ember-cluster/ember/sim/internal/spec"
+)
+
+// Invariant: once a reply has shown a key or a hash field as expired, no node answers a command on
+// that key at a time when it has not expired, unless it was written again or a loss was allowed.
+//
+// The lineage covers what a command deletes. This check covers what it only hides. It
+// knows nothing of the expiry floor: it compares the nodes' times with the stored expiry times.
+
+// hiddenExpiry is an expiry time that a reply has treated as past.
+type hiddenExpiry struct {
+	model.Expiry
+	by *Event
+}
+
+// hide records that the reply to an event has shown as expired whatever has expired of a key.
+func (k *versions) hide(e *Event, held *model.Value) {
+	if !e.state.Labeled() { // nothing is promised while the cluster is being upgraded
+		return
+	}
+	for _, expiry := range held.Expiries() {
+		if model.Expired(expiry.At, e.wall) && k.hiddenBy(expiry) == nil {
+			k.hidden = append(k.hidden, hiddenExpiry{expiry, e})
+		}
+	}
+}
+
+// hiddenBy returns the event that has hidden an expiry time, or nil.
+func (k *versions) hiddenBy(expiry model.Expiry) *Event {
+	if at := slices.IndexFunc(k.hidden, func(h hiddenExpiry) bool { return h.Expiry == expiry }); at >= 0 {
+		return k.hidden[at].by
+	}
+	return nil
+}
+
+// checkExpiry handles a key on which an operation was answered, as the node held it beforehand.
+func (l *lineage) checkExpiry(e *Event, op *facts.Operation, t touchedKey, held *model.Value) {
+	for _, expiry := range held.Expiries() {
+		if by := t.hiddenBy(expiry); by != nil && !model.Expired(expiry.At, e.wall) && l.expiryErr == nil {
+			what := fmt.Sprintf("key %q", t.name)
+			if expiry.OfField {
+				what = fmt.Sprintf("field %q of %s", expiry.Field, what)
+			}
+			l.expiryErr = fmt.Errorf(
+				"%s came back: %s showed it as expired at %v, but it had %d ms to live when %s answered operation %d %.60q at %v",
+				what, by.By.Name, by.At, expiry.At-e.wall, e.By.Name, op.ID, op.Args, e.At)
+		}
+	}
+	if l.showsExistence(op) {
+		t.hide(e, held)
+	}
+}
+
+// hideUnlisted handles an answered KEYS command, which has shown the expired keys with a prefix as
+// expired. It proves nothing about the keys of a migrating slot, which may just have left.
+func (l *lineage) hideUnlisted(e *Event, prefix string) {
+	//unordered: each key is handled independently
+	for key, held := range e.By.Ledger.At(e.From) {
+		unlisted := model.Expired(held.ExpireAt, e.wall) && strings.HasPrefix(key, prefix)
+		if unlisted && facts.OwnsStably(e.state, e.By.ID(), slots.Of([]byte(key))) {
+			l.versionsOf(key).hide(e, &model.Value{ExpireAt: held.ExpireAt})
+		}
+	}
+}
+
+// forgetHidden handles the mutations of an event that may give a key an expiry time again.
+func (l *lineage) forgetHidden(e *Event) {
+	for _, mutation := range e.Mutations() {
+		switch {
+		case mutation.Kind == keyspace.Rename || mutation.Kind == keyspace.Copy:
+			l.versionsOf(string(mutation.Value)).hidden = nil
+		case mutation.ExpireAt != 0:
+			l.versionsOf(string(mutation.Key)).hidden = nil
+		}
+	}
+}
+
+// allowReturn handles an allowed loss, after which what was hidden may come back.
+func (k *versions) allowReturn() {
+	if len(k.hidden) > 0 {
+		// The checker's model has deleted the expired key, so it needs a revert if the key returns.
+		// Inverting the digest makes the model's version match no other, which forces that revert.
+		k.hidden = nil
+		k.modelled = &spec.Version{Digest: ^k.modelled.Digest}
+	}
+}

@@ -1,0 +1,147 @@
+package history
+
+import (
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/linearizability"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
+	"github.com/ember-cluster/ember/sim/internal/spec"
+)
+
+func start(t *testing.T) (*factstest.Run, *factstest.Node) {
+	run := factstest.New(t, 1).Start(func(run *facts.Run) { run.Ended.Subscribe(Record(run).Judge) })
+	return run, run.Fakes[0]
+}
+
+func set(n *factstest.Node, value string) *facts.Operation {
+	return n.Answer("SET k "+value, "OK", factstest.Set("k", value))
+}
+
+func TestWrongReplyIsNotLinearizable(t *testing.T) {
+	for reply, check := range map[string]string{"2": "", "1": "linearizability", "": "linearizability"} {
+		run, n := start(t)
+		set(n, "1")
+		set(n, "2")
+		n.Answer("GET k", reply)
+		run.Finish()
+		run.Expect(check, "")
+	}
+}
+
+// A loss excuses one rollback of the writes that it covers, to the data that survived.
+func TestLossAllowsOneRollback(t *testing.T) {
+	for name, change := range map[string]func(*factstest.Node, *facts.Loss){
+		"":                         func(*factstest.Node, *facts.Loss) {},
+		"a loss of other slots":    func(_ *factstest.Node, loss *facts.Loss) { loss.Slots = slots.Set{} },
+		"a loss of another kind":   func(_ *factstest.Node, loss *facts.Loss) { loss.Loss = spec.Loss{} },
+		"writes that did wait":     func(n *factstest.Node, _ *facts.Loss) { n.Facts.Settings.ReplicationAck = settings.AckInSync },
+		"a longer log was ignored": func(_ *factstest.Node, loss *facts.Loss) { loss.Refusal = "no" },
+	} {
+		run, n := start(t)
+		loss := &facts.Loss{Slots: slots.All(), Shard: n.Facts.Shard().ID}
+		run.Oracle.Allow(&loss.Loss, spec.Recovery{Shard: loss.Shard, Async: true})
+		n.Facts.Settings.ReplicationAck = "async"
+		change(n, loss)
+		set(n, "1")
+		n.Tick()
+		n = run.Boot(0)
+		n.Facts.LossAllowed.Emit(loss)
+		n.Answer("GET k", "")
+		run.Finish()
+		if name != "" {
+			run.Expect("acknowledged write", "was lost")
+		} else if run.ExpectOK(); len(run.End.Lost) != 1 {
+			t.Errorf("the losses are %q", run.End.Lost)
+		}
+	}
+}
+
+func TestKeyThatComesBackIsFound(t *testing.T) {
+	run, n := start(t)
+	expiring := factstest.Set("k", "1")
+	expiring.ExpireAt = factstest.Epoch + 100
+	n.Answer("SET k 1 PX 99", "OK", expiring)
+	run.Clock = time.Second
+	n.Answer("GET k", "")
+	run.WallOffset = -time.Second
+	n.Answer("GET k", "1")
+	run.Finish()
+	run.Expect("expiry", `key "k" came back`)
+}
+
+func TestRepliesThatContradictTheNodeAreFound(t *testing.T) {
+	for check, change := range map[string]func(*facts.Operation){
+		"harmless refusal": func(op *facts.Operation) { op.Attempts[0].Harmless = true },
+		"idle transaction": func(op *facts.Operation) { op.Attempts[0].Idle = true },
+		"cross slot":       func(op *facts.Operation) { op.CrossSlot = true },
+		"one effect":       func(op *facts.Operation) { op.Attempts = append(op.Attempts, op.Attempts...) },
+		"complete log":     func(op *facts.Operation) { op.Attempts[0].Effective = false },
+	} {
+		run, n := start(t)
+		change(set(n, "1"))
+		run.Finish()
+		run.Expect(check, "")
+	}
+}
+
+// A node may delete only expired keys, and evictable ones while memory is short.
+func TestUnjustifiedDeletionsAreFound(t *testing.T) {
+	const now = factstest.Epoch + 2
+	for _, test := range []struct {
+		policy          keyspace.EvictionPolicy
+		expireAt, limit int64
+		check           string
+	}{
+		{0, now - 1, 0, ""}, {0, now, 1, "deletion"}, {0, 0, 1, "deletion"},
+		{keyspace.AllKeysLRU, 0, 1, ""}, {keyspace.AllKeysLRU, 0, 1 << 30, "deletion"},
+		{keyspace.VolatileLRU, now + 1, 1, ""}, {keyspace.VolatileLRU, 0, 1, "deletion"},
+	} {
+		run, n := start(t)
+		n.Facts.Settings.Eviction.Policy, n.Facts.Settings.MaxMemory = test.policy, test.limit
+		key := factstest.Set("k", "1")
+		key.ExpireAt = test.expireAt
+		n.Answer("SET k 1", "OK", key)
+		n.Apply(0, factstest.Delete("k"))
+		run.Expect(test.check, "")
+		if test.policy == keyspace.AllKeysLRU && test.check == "" {
+			n.Answer("GET k", "")
+			run.Finish()
+			run.ExpectOK()
+		}
+	}
+}
+
+// The ledger shows which member a node popped, even if the reply was lost.
+func TestLostSPOPIsResolvedFromTheLedger(t *testing.T) {
+	n := factstest.New(t, 1).Start().Fakes[0]
+	n.Answer("SPOP s", "", &keyspace.Mutation{Kind: keyspace.Remove, Key: []byte("s"), Value: wire.AppendPrefixed(nil, []byte("b"))})
+	op := *n.Answer("SPOP s", "", &keyspace.Mutation{Kind: keyspace.Remove, Key: []byte("s"), Value: wire.AppendPrefixed(nil, []byte("c"))})
+	op.Answered = false
+	if o := Model([]facts.Operation{op})[0]; o.Outcome != linearizability.OK || o.Reply.Text != "c" {
+		t.Errorf("the checker got %v, %+v", o.Outcome, o.Reply)
+	}
+}
+
+func TestOutdatedLibraryIsFound(t *testing.T) {
+	for version, check := range map[int]string{2: "", 1: "library code"} {
+		run := factstest.New(t, 1)
+		journal := Record(&run.Run)
+		n := run.Start().Fakes[0]
+		loads := []*facts.LibraryLoad{
+			{Sent: n.Execute(n.Connect()), Version: 1, Acknowledged: true}, {Sent: n.Execute(n.Connect()), Version: 2, Acknowledged: true},
+		}
+		calls := map[time.Duration]*facts.Operation{n.Execute(n.Connect()).Executed(): {Composed: &facts.Composed{Version: version}}}
+		checkLibraryCode(&run.Run, loads, journal.eventsByInstant(), calls)
+		run.Expect(check, "")
+		checkComposed(&run.Run, &facts.End{History: facts.History{Operations: []facts.Operation{
+			{Answered: true, Composed: &facts.Composed{}, Attempts: make([]facts.Attempt, 1)},
+		}}}, nil)
+		run.Expect("composed operation", "no node executed it")
+	}
+}

@@ -1,0 +1,203 @@
+// Package ownership checks that at any instant at most one node serves a slot, whichever version of
+// the configuration each has, and that a node writes, imports and announces only what its
+// configuration gives it.
+package ownership
+
+import (
+	"slices"
+
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+)
+
+// Watch subscribes the package's checks to a run.
+func Watch(run *facts.Run) {
+	claims := make([]claim, len(run.IDs))
+	run.Retired.Subscribe(func(index int) { claims[index] = claim{} })
+	run.Booted.Subscribe(func(n *facts.Node) {
+		n.Executes.Subscribe(func(*facts.Execution) {
+			if n.State() != claims[n.Index].state {
+				checkClaim(n, claims)
+			}
+		})
+		n.StepEnds.Subscribe(func(*facts.Step) {
+			checkLease(n)
+			checkClaim(n, claims)
+			// A digest that differs only makes the migration start again, so no client would notice
+			// the bug behind it. It must fail the run, because the digest covers the values only in
+			// slots as small as the simulator's, and would miss the same bug in a large slot.
+			if run.Marks.Hits(marks.MigrationDiffers) > 0 {
+				n.Failf("staging", "has staged keys for a migration that differ from the source's")
+			}
+		})
+		n.Applies.Subscribe(func(m *facts.Mutation) { checkWritten(n, m) })
+		n.Reconfigured.Subscribe(func(*topology.State) { checkImports(n) })
+		if !run.Reconfigures || run.Replicated {
+			watchSlotMap(n)
+		}
+	})
+}
+
+// checkLease checks that no other node of the shard holds a lease while n does, each by its own
+// clock.
+func checkLease(n *facts.Node) {
+	if n.Replication() == nil || !n.HasLease() {
+		return
+	}
+	own := n.Shard()
+	for other := range n.Run.Up {
+		if other != n && other.Shard().ID == own.ID && !other.IsReplica() && other.HasLease() {
+			n.Failf("one primary", "and %s both hold the lease of one shard, in epochs %d and %d",
+				other.Name, own.Epoch, other.Shard().Epoch)
+		}
+	}
+}
+
+// claim is the slots on which a node executes any command.
+type claim struct {
+	standing
+	// undecided has the slots in which the node has keys while it waits to learn their owner, or is
+	// nil if no slot is migrating.
+	undecided *slots.Set
+	serves    slots.Set
+}
+
+// standing is what a claim depends on, besides the undecided slots.
+type standing struct {
+	node                          *facts.Node
+	state                         *topology.State
+	repl                          facts.Replication
+	joining, registered, executes bool
+}
+
+// checkClaim checks that no other node serves the node's slots, if they may have changed.
+func checkClaim(n *facts.Node, claims []claim) {
+	mine := &claims[n.Index]
+	now := standing{n, n.State(), n.Replication(), n.Joining(), n.BootRegistered(), n.MayExecute()}
+	if mine.standing == now && (mine.undecided == nil || *mine.undecided == n.Undecided()) {
+		return
+	}
+	mine.standing = now
+	mine.update()
+	if !now.executes {
+		return
+	}
+	for i := range claims {
+		other := &claims[i]
+		isRival := i != n.Index && other.node != nil && other.node.Host.Up() && other.state.Cluster == now.state.Cluster
+		if isRival && other.node.MayExecute() && other.serves.Overlaps(mine.serves) {
+			n.Failf("one server per slot", "and %s both serve the slots %v, under configuration versions %d and %d",
+				other.node.Name, other.serves.Intersect(mine.serves), now.state.Version, other.state.Version)
+		}
+	}
+}
+
+// update derives the slots from the standing: the owned ones that are neither undecided nor open.
+func (c *claim) update() {
+	n, own := c.node, c.node.Shard()
+	c.undecided = nil
+	if len(c.state.Migrations()) > 0 {
+		c.undecided = new(n.Undecided())
+	}
+	awaitsReplication := c.repl == nil && (own.Revision > 0 || len(own.Members) > 1)
+	if c.joining || !c.registered || awaitsReplication {
+		c.serves = slots.Set{}
+		return
+	}
+	c.serves = n.Owned()
+	if c.undecided != nil {
+		c.serves = c.serves.Subtract(*c.undecided)
+	}
+	for _, open := range c.state.OpenSlots() {
+		c.serves.Remove(open.Slot)
+	}
+	if c.state.Generation > 1 { // after `recover`, an owner refuses a slot that it has dropped
+		for r, label := range n.Space().Labels().In(facts.AllSlots) {
+			if label.State == keyspace.Dropped || n.Loading() {
+				c.serves.RemoveRange(r)
+			}
+		}
+	}
+}
+
+// checkImports checks that a node imports keys only if the configuration has its current boot.
+// Otherwise a proposal from an earlier boot could still commit and end the import, discarding the
+// keys imported since.
+func checkImports(n *facts.Node) {
+	self, member := n.State().Node(n.ID())
+	if !member || self.Boot == n.Boot() {
+		return
+	}
+	for _, open := range n.State().OpenSlots() {
+		if open.Target == self.Shard && n.Imports(open.Slot) {
+			n.Failf("import", "imports slot %d in boot %d, but the configuration has boot %d", open.Slot, n.Boot(), self.Boot)
+		}
+	}
+}
+
+// checkWritten checks that a client's write is in a slot that the node owns or imports key by key.
+// Data staged by an atomic migration do not count until it commits.
+func checkWritten(n *facts.Node, m *facts.Mutation) {
+	if m.Ordinal == 0 || m.Kind == keyspace.Publish || m.Flushes() || n.IsReplica() {
+		return
+	}
+	state := n.State()
+	owner, assigned := state.Owner(m.Slot)
+	if owner.Primary == n.ID() {
+		return
+	}
+	open, isOpen := state.OpenSlotOf(m.Slot)
+	imports := isOpen && open.Target == n.Shard().ID && n.IsPrimary()
+	// A script may finish in a slot that has become unassigned, or on a deposed primary.
+	finishesScript := n.ScriptSuspended() && (!assigned || !n.IsPrimary())
+	// SCAN may delete an expired key in any slot.
+	value, _ := n.Space().Peek(m.Slot, m.Key)
+	expires := m.Kind == keyspace.Delete && value.Expired(n.Wall())
+	if !imports && !finishesScript && !expires {
+		n.Failf("slot written", "executed a write in slot %d, which it neither owns nor imports", m.Slot)
+	}
+}
+
+// slotMap checks that a node's reply to CLUSTER SLOTS matches the configuration by which it
+// redirects. It does so only while the boot has had a single slot map, because the reply may be
+// outdated otherwise.
+type slotMap struct {
+	node *facts.Node
+	// owners is the boot's first map, state the last configuration that was compared with it, and
+	// changed is set once one has differed.
+	owners  facts.SlotMap
+	state   *topology.State
+	changed bool
+}
+
+func watchSlotMap(n *facts.Node) {
+	c := &slotMap{node: n}
+	n.Executes.Subscribe(func(*facts.Execution) { c.update() })
+	n.Reconfigured.Subscribe(func(*topology.State) { c.update() })
+	n.SlotMapLoaded.Subscribe(func(loaded facts.SlotMap) {
+		if c.state != nil && !c.changed && !slices.Equal(loaded, c.owners) {
+			n.Failf("cluster slots", "answered CLUSTER SLOTS with %v, but its configuration has %v", loaded, c.owners)
+		}
+	})
+}
+
+func (c *slotMap) update() {
+	before, state := c.state, c.node.State()
+	c.state = state
+	switch {
+	case before == nil:
+		c.owners = c.node.SlotMap()
+	case state != before && !c.changed && !servedAlike(before, state):
+		c.changed = !slices.Equal(c.node.SlotMap(), c.owners)
+	}
+}
+
+// servedAlike is a cheap test of whether two configurations have the same slot map.
+func servedAlike(a, b *topology.State) bool {
+	samePrimary := func(a, b topology.Shard) bool { return a.Primary == b.Primary }
+	sameAddress := func(a, b topology.Node) bool { return a.ID == b.ID && a.Host == b.Host && a.ClientPort == b.ClientPort }
+	return a.SameOwners(b) && slices.EqualFunc(a.Shards(), b.Shards(), samePrimary) && slices.EqualFunc(a.Nodes(), b.Nodes(), sameAddress)
+}

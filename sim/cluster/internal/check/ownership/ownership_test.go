@@ -1,0 +1,83 @@
+package ownership
+
+import (
+	"net/netip"
+	"testing"
+
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
+)
+
+// transferred returns the configurations in which slot 5 is open, and has moved to the second node.
+func transferred(run *factstest.Run) (opened, moved *topology.State) {
+	source, target, slot := run.Initial.Shards()[0], run.Initial.Shards()[1], factstest.SlotSet(5)
+	opened = run.Apply(run.Initial, topology.MarkMigrating{Source: source.ID, Epoch: source.Epoch, Target: target.ID, Slots: slot})
+	return opened, run.Apply(opened, topology.TransferSlots{
+		Source: source.ID, SourceEpoch: source.Epoch, Target: target.ID, TargetEpoch: target.Epoch, Version: opened.Version, Slots: slot,
+	})
+}
+
+func TestTwoServersOfASlotAreFound(t *testing.T) {
+	run := factstest.New(t, 1, 1).Start(Watch)
+	source, target := run.Fakes[0], run.Fakes[1]
+	source.Config, target.Config = transferred(run)
+	source.Tick()
+	target.Tick()
+	run.ExpectOK()
+	source.Config = run.Initial
+	source.Tick()
+	run.Expect("one server per slot", "both serve the slots 5,")
+}
+
+func TestTwoLeasesAreFound(t *testing.T) {
+	run := factstest.New(t, 2).Start(Watch)
+	for _, n := range run.Fakes {
+		run.ExpectOK()
+		n.Repl, n.Lease = &factstest.Replication{Term: 1}, true
+		n.Tick()
+	}
+	run.Expect("one primary", "node-2 and node-1 both hold the lease")
+}
+
+func TestWriteInAForeignSlotIsFound(t *testing.T) {
+	run := factstest.New(t, 1, 1).Start(Watch)
+	run.Fakes[0].Apply(1, factstest.Set("k", "v"))
+	run.Fakes[1].Apply(0, factstest.Set("k", "v"))
+	run.ExpectOK()
+	run.Fakes[1].Apply(1, factstest.Set("k", "v"))
+	run.Expect("slot written", "neither owns nor imports")
+}
+
+func TestImportOfAnUnregisteredBootIsFound(t *testing.T) {
+	run := factstest.New(t, 1, 1).Start(Watch)
+	target := run.Fakes[1]
+	target.Config, _ = transferred(run)
+	target.Importing.Add(5)
+	target.Tick()
+	run.Expect("import", "in boot 1, but the configuration has boot 0")
+}
+
+func TestDifferentDigestIsFound(t *testing.T) {
+	run := factstest.New(t, 1).Start(Watch)
+	run.Marks.Hit(marks.MigrationDiffers)
+	run.Fakes[0].Tick()
+	run.Expect("staging", "differ from the source's")
+}
+
+func TestWrongSlotMapIsFound(t *testing.T) {
+	run := factstest.New(t, 1, 1)
+	run.Reconfigures = false
+	n := run.Start(Watch).Fakes[0]
+	n.Tick()
+	wrong := facts.SlotMap{{Range: facts.AllSlots, Address: netip.MustParseAddrPort("10.0.0.2:7000")}}
+	n.Facts.SlotMapLoaded.Emit(facts.SlotMap{{Range: facts.AllSlots, Address: netip.MustParseAddrPort("10.0.0.1:7000")}})
+	run.ExpectOK()
+	n.Facts.SlotMapLoaded.Emit(wrong)
+	run.Expect("cluster slots", "10.0.0.2:7000")
+	_, n.Config = transferred(run)
+	n.Tick()
+	n.Facts.SlotMapLoaded.Emit(wrong) // it may be outdated
+	run.ExpectOK()
+}

@@ -1,0 +1,109 @@
+// Package process checks what holds for any node, whatever its role: its own invariants, its
+// ledger, and its traffic.
+package process
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/internal/spec"
+)
+
+// Watch subscribes the package's checks to a run.
+func Watch(run *facts.Run) {
+	states := &state{run: run}
+	run.Booted.Subscribe(func(n *facts.Node) {
+		states.watch(n)
+		n.BusEvent.Subscribe((&storm{node: n}).count)
+	})
+	run.Ended.Subscribe(func(*facts.End) {
+		states.checkEnd()
+		checkDecoding(run)
+	})
+}
+
+// state checks the nodes' own invariants, and that their ledgers are complete.
+type state struct {
+	run   *facts.Run
+	steps uint64
+	// suspicions counts the suspicions that were started or confirmed up to the last step.
+	suspicions uint64
+}
+
+// fullCheckInterval is the number of steps between two checks of a node's entire state.
+const fullCheckInterval = 256
+
+func (s *state) watch(n *facts.Node) {
+	joining := false
+	n.StepEnds.Subscribe(func(*facts.Step) {
+		s.checkStep(n, joining != n.Joining())
+		joining = n.Joining()
+	})
+}
+
+// checkStep checks a node after a step. A rare transition gets a full check.
+func (s *state) checkStep(n *facts.Node, rare bool) {
+	if s.run.Now() < s.run.Chaos { // after the heal, the full check is frequent enough
+		n.Report("node state", n.CheckStep())
+	}
+	s.steps++
+	suspicions := s.run.Marks.Hits(marks.SuspicionStarted) + s.run.Marks.Hits(marks.SuspicionConfirmed)
+	if rare || suspicions != s.suspicions || s.steps%fullCheckInterval == 0 {
+		n.Report("node state", n.Check())
+	}
+	s.suspicions = suspicions
+}
+
+func (s *state) checkEnd() {
+	for n := range s.run.Started {
+		n.Report("node state", n.Check())
+		n.Report("ledger", n.Ledger.Compare(n.Space()))
+	}
+}
+
+// checkDecoding checks that the nodes could decode every message and command, unless the network
+// corrupts bytes. Nodes only count what they drop, so a codec bug would look like packet loss.
+func checkDecoding(run *facts.Run) {
+	if run.Oracle.Excuses(spec.Decoding, spec.Case{To: run.Now()}) {
+		return
+	}
+	for n := range run.Started {
+		counters := n.Counters()
+		dropped := counters.Bus.Dropped()
+		if run.Reconfigures { // late messages from a former member or cluster are expected
+			dropped -= counters.Bus.ForeignCluster + counters.Bus.Strangers
+		}
+		if dropped > 0 {
+			n.Failf("understanding", "could not decode %d peer messages, although none was corrupted: %+v", dropped, counters.Bus)
+		}
+		if counters.ProtocolErrors > 0 {
+			n.Failf("understanding", "could not parse %d client commands", counters.ProtocolErrors)
+		}
+	}
+}
+
+// storm checks that messages do not multiply. If answers cause more requests than they answer,
+// virtual time nearly stops, and the run would never reach the checks of liveness.
+type storm struct {
+	node   *facts.Node
+	second time.Duration
+	events int
+}
+
+// maxBusEvents is the most bus events that a node may receive in one virtual second. It is more
+// than all events of the longest runs of the default scenario.
+const maxBusEvents = 150_000
+
+func (s *storm) count(struct{}) {
+	if second := s.node.Run.Now() / time.Second; second != s.second {
+		*s = storm{node: s.node, second: second}
+	}
+	s.events++
+	if s.events > maxBusEvents {
+		detail := fmt.Sprintf("%s has received more than %d messages in one second", s.node.Name, maxBusEvents)
+		s.node.Run.World.Fail(sim.Stalled, "storm", detail)
+	}
+}

@@ -1,0 +1,59 @@
+package process
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
+)
+
+func TestBrokenStateIsFound(t *testing.T) {
+	run := factstest.New(t, 1).Start(Watch)
+	n := run.Fakes[0]
+	n.Broken = errors.New("broken")
+	for range fullCheckInterval - 1 {
+		n.Tick()
+	}
+	run.ExpectOK()
+	n.Tick()
+	run.Expect("node state", "node-1: broken")
+	n.IsJoining = true
+	n.Tick()
+	run.Expect("node state", "broken")
+}
+
+func TestUnreportedMutationIsFound(t *testing.T) {
+	run := factstest.New(t, 1).Start(Watch)
+	run.Fakes[0].Apply(0, factstest.Set("a", "1"))
+	run.Ended.Emit(&facts.End{})
+	run.ExpectOK()
+	run.Fakes[0].Data.Apply(*factstest.Delete("a"))
+	run.Ended.Emit(&facts.End{})
+	run.Expect("ledger", "replaying the mutations gives")
+}
+
+func TestUndecodableInputIsFound(t *testing.T) {
+	run := factstest.New(t, 1).Start(Watch)
+	counters := &run.Fakes[0].Counted
+	counters.ProtocolErrors++
+	run.Ended.Emit(&facts.End{})
+	run.Expect("understanding", "could not parse 1 client commands")
+	counters.Bus.Unreadable++
+	run.Ended.Emit(&facts.End{})
+	run.Expect("understanding", "could not decode 1 peer messages")
+}
+
+func TestStormIsFound(t *testing.T) {
+	run := factstest.New(t, 1).Start(Watch)
+	for range 2 {
+		run.Clock += time.Second
+		for range maxBusEvents {
+			run.Nodes[0].BusEvent.Emit(struct{}{})
+		}
+	}
+	run.ExpectOK()
+	run.Nodes[0].BusEvent.Emit(struct{}{})
+	run.Expect("storm", "in one second")
+}

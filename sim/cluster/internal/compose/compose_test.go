@@ -1,0 +1,120 @@
+package compose
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/linearizability"
+	"github.com/ember-cluster/ember/sim/cluster/internal/model"
+)
+
+func convert(v *resp.Value) linearizability.Reply {
+	kinds := map[resp.Kind]linearizability.ReplyKind{
+		resp.KindNull: linearizability.Nil, resp.KindSimple: linearizability.Status, resp.KindError: linearizability.Error,
+		resp.KindInteger: linearizability.Integer, resp.KindArray: linearizability.Array, resp.KindBulk: linearizability.Bulk,
+	}
+	reply := linearizability.Reply{Kind: kinds[v.Kind], Text: string(v.Str), Int: v.Int}
+	for i := range v.Array {
+		reply.Items = append(reply.Items, convert(&v.Array[i]))
+	}
+	return reply
+}
+
+// newNode returns a reference that plays a node, and so keeps its keys between operations.
+func newNode() *Reference {
+	node := NewReference(Databases, convert)
+	node.load(&Operation{}, &Execution{Protocol: 2})
+	return node
+}
+
+func (r *Reference) execute(o *Operation, wall int64) *Execution {
+	e := &Execution{Before: r.server.data.Select(o.Names()), Wall: wall, Protocol: 2}
+	r.context.Wall, r.context.Session.Database = wall, o.Database
+	for _, args := range o.Commands {
+		e.Results = append(e.Results, Result{Reply: r.run(args...)})
+	}
+	e.After = r.server.data.Select(o.Names())
+	return e
+}
+
+func mustParse(t *testing.T, words []string) *Operation {
+	t.Helper()
+	o, err := Parse(words)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return o
+}
+
+// The reference and the model accept whatever a correct node does, and the grammar makes the
+// options succeed.
+func TestGrammarReachesTheOptionsAndPassesTheJudges(t *testing.T) {
+	judge, produced := NewReference(Databases, convert), map[string]bool{}
+	for seed := range uint64(longtest.Pick(60, 600)) {
+		node, grammar, values := newNode(), New(random.New(seed)), 0
+		grammar.Standalone, grammar.Largest = true, 3000
+		moment := Moment{Tag: "{t0}", Value: func() string { values++; return "1." + strconv.Itoa(values) + "," }}
+		for ; moment.At < 5*time.Second; moment.At += 50 * time.Millisecond {
+			words := grammar.Draw(moment)
+			o := mustParse(t, words)
+			e := node.execute(o, epoch+moment.At.Milliseconds())
+			if err := judge.Judge(o, e); err != nil {
+				t.Errorf("seed %d: %.700v", seed, err)
+			}
+			for _, feature := range o.Features(e.Results) {
+				produced[feature] = true
+			}
+		}
+	}
+	// A few may be missing by chance. The gaps of a sweep name those that are always missing.
+	if missing := slices.DeleteFunc(Features(), func(feature string) bool { return produced[feature] }); len(missing) > 30 {
+		t.Errorf("never produced: %v", missing)
+	}
+	t.Logf("%d features; the model has judged %d of %d commands", len(Features()), judge.Modelled, judge.Judged)
+}
+
+func TestJudgeFindsWrongRepliesAndEffects(t *testing.T) {
+	o := mustParse(t, strings.Fields("compose multi db=4 ; ZADD {t}~a 1.5 e0 ; ZUNIONSTORE {t}~b 1 {t}~a ; SADD {t}~c e0 e1 ; SPOP {t}~c"))
+	for want, spoil := range map[string]func(*Execution){
+		"a single instance replies": func(e *Execution) { e.Results[1].Reply.Int++ },
+		`left key "@4/{t}~b"`:       func(e *Execution) { delete(e.After, "@4/{t}~b") },
+		`left key "@4/{t}~a"`:       func(e *Execution) { e.After["@4/{t}~a"].ExpireAt = 2 * epoch },
+		"of which the set had 0":    func(e *Execution) { e.Results[3].Reply.Text = "e2" },
+	} {
+		e := newNode().execute(o, epoch)
+		spoil(e)
+		if err := NewReference(Databases, convert).Judge(o, e); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
+		}
+	}
+}
+
+// A bug in a command's code is in the node and in the reference alike.
+func TestModelFindsWhatTheReferenceCannot(t *testing.T) {
+	o, node := mustParse(t, strings.Fields("compose ; APPEND {t}~a abc")), newNode()
+	reply := node.execute(o, epoch).Results[0].Reply
+	if err := node.askModel(o, o.Commands[0], model.Contents{}, reply); err != nil {
+		t.Fatal(err)
+	}
+	node.execute(o, epoch)
+	if node.askModel(o, o.Commands[0], model.Contents{}, reply) == nil {
+		t.Error("the model accepts an APPEND that has appended twice")
+	}
+}
+
+func TestParseRefusesWhatCannotBeJudged(t *testing.T) {
+	for _, input := range []string{
+		"compose", "compose ; PING", "compose ; GET s0", "compose ; GET", "compose db=1 multi ; GET {t}~a", "compose db=4 ; GET {t}~a",
+		"compose ; BLPOP {t}~a 0", "compose replica ; DEL {t}~a", "compose ; GET {t}~a ; GET {t}~a",
+	} {
+		if _, err := Parse(strings.Fields(input)); err == nil {
+			t.Errorf("%q is accepted", input)
+		}
+	}
+}

@@ -1,0 +1,15 @@
+// Package compose makes the operations in which features meet. It draws commands and their options
+// from the grammar in the command table, so a new command or option is drawn without further code,
+// and nests them in scripts, transactions and databases.
+//
+//	grammar.go, values.go  draw an operation
+//	operation.go           its form in a plan, and its keys
+//	request.go             its form on the wire
+//	reference.go           judges its replies and effects, given the keys that it found
+//	model.go               does so again with the linearizability checker's model, where that can
+//	features.go            names its options and its nesting, for the gaps of a sweep
+//
+// The operations have keys of their own, in the slots of the other keys. The simulator's check of
+// acknowledged writes shows that each operation found its keys in their latest versions. Together
+// with the judgement here, that makes the operations linearizable.
+package compose

@@ -1,0 +1,256 @@
+package compose
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/random"
+)
+
+// fillers has the groups of the command table that work on one type of key, each with the commands
+// that give the others something to work on.
+var fillers = map[string][]string{
+	"string": {"set", "append"}, "bitmap": {"setbit"}, "hyperloglog": {"pfadd"}, "hash": {"hset"}, "list": {"rpush"}, "set": {"sadd"},
+	"sorted-set": {"zadd"}, "geo": {"geoadd"}, "stream": {"xadd", "xadd", "xgroup|create", "xreadgroup"},
+}
+
+// generic is the group of the commands that work on any type.
+const generic = "generic"
+
+// drawable reports whether operations may have a command: it works on keys, and on nothing else.
+func drawable(spec *command.Spec) bool {
+	_, typed := fillers[groupOf(spec)]
+	forClients := !spec.Internal && !spec.Flags.Has(command.Admin) && spec.Name != "migrate"
+	hasKeys := spec.Keys.Step > 0 || spec.FindKeys != nil
+	return (typed || groupOf(spec) == generic) && forClients && hasKeys
+}
+
+func groupOf(spec *command.Spec) string {
+	if spec.Name == "memory|usage" {
+		return generic
+	}
+	return spec.Group
+}
+
+// specs has all commands and subcommands by name.
+var specs = func() map[string]*command.Spec {
+	all := map[string]*command.Spec{}
+	for _, spec := range command.Specs() {
+		all[spec.Name] = spec
+		for _, subcommand := range spec.Subcommands {
+			all[subcommand.Name] = subcommand
+		}
+	}
+	return all
+}()
+
+// groups has the drawable commands of each group. A command is repeated according to its number of
+// options.
+var groups = func() map[string][]*command.Spec {
+	all := map[string][]*command.Spec{}
+	for _, name := range slices.Sorted(maps.Keys(specs)) {
+		if spec := specs[name]; drawable(spec) {
+			weight := 1 + len(tokensOf(spec.Arguments))/3
+			all[groupOf(spec)] = append(all[groupOf(spec)], slices.Repeat([]*command.Spec{spec}, weight)...)
+		}
+	}
+	return all
+}()
+
+// A Grammar draws the operations of one run.
+type Grammar struct {
+	// Standalone allows databases other than 0.
+	Standalone bool
+	// Largest limits a large value, in bytes. 0 means no further limit.
+	Largest int
+
+	source *random.Stream
+	// types are the groups that the run uses. They are few, so that their keys fill up.
+	types []string
+	// oneScore gives all members the same score, which ranges by member need.
+	oneScore bool
+}
+
+// New returns the grammar of a run.
+func New(source *random.Stream) *Grammar {
+	// The groups with the most commands and options are drawn most often.
+	all := append(slices.Sorted(maps.Keys(fillers)), "stream", "stream", "sorted-set", "sorted-set", "hash", "geo", "string")
+	g := &Grammar{source: source, oneScore: source.IntN(3) == 0}
+	for range 1 + source.IntN(2) {
+		g.types = append(g.types, choose(source, all...))
+	}
+	return g
+}
+
+// A Moment is what the arguments of an operation depend on.
+type Moment struct {
+	// At is the virtual time at which a client gets the operation.
+	At time.Duration
+	// Tag is the hash tag of its keys, with the braces.
+	Tag string
+	// Value returns a value that is unique in the run and ends with a comma.
+	Value func() string
+}
+
+// Draw returns an operation as an input.
+func (g *Grammar) Draw(m Moment) []string {
+	o, source := &Operation{Replica: g.oneIn(8)}, g.source
+	for range choose(source, 1, 1, 2, 3, 4) {
+		group := choose(source, g.types...)
+		o.Commands = append(o.Commands, g.command(g.spec(group, o.Replica), group, m))
+	}
+	if g.Standalone && g.oneIn(2) {
+		o.Database = choose(source, databases...)
+	}
+	if o.firstValue() != nil && g.oneIn(5) {
+		o.Large = g.size()
+	}
+	if o.needsNesting() || g.oneIn(4) {
+		nesting := source.IntN(5)
+		o.Multi = nesting < 3
+		if nesting >= 2 {
+			o.Script = choose(source, scripts...)
+			o.Slow = g.oneIn(4)
+		}
+	}
+	return o.words()
+}
+
+// size draws the size of a large value, just beyond one at which a node changes how it stores it.
+func (g *Grammar) size() int {
+	if g.Largest == 0 && g.oneIn(100) {
+		return 64<<10 + 1
+	}
+	return choose(g.source, 65, 65, 257, 2<<10+1)
+}
+
+// spec draws a command for the keys of a group.
+func (g *Grammar) spec(group string, reads bool) *command.Spec {
+	for {
+		spec := choose(g.source, groups[group]...)
+		switch kind := g.source.IntN(10); {
+		case kind < 3:
+			spec = specs[choose(g.source, fillers[group]...)]
+		case kind < 5:
+			spec = choose(g.source, groups[generic]...)
+		}
+		if !reads || onlyReads(spec) {
+			return spec
+		}
+	}
+}
+
+// command draws the arguments of a command. It chooses the options first, because a value may
+// depend on a later option, as the bounds of ZRANGE do.
+func (g *Grammar) command(spec *command.Spec, group string, m Moment) []string {
+	c := call{Grammar: g, Moment: m, spec: spec, group: group, repeats: choose(g.source, 1, 1, 2, 2, 3)}
+	if slices.Contains(fillers[group], spec.Name) && spec.FindKeys == nil && g.oneIn(5) {
+		c.repeats = 12
+	}
+	c.words = strings.Split(strings.ToUpper(spec.Name), "|")
+	for i := range spec.Arguments {
+		c.expand(&spec.Arguments[i])
+	}
+	for _, b := range c.blanks {
+		c.words[b.at] = c.value(b.argument)
+	}
+	// A polygon has no centre, although the grammar requires one.
+	if polygon := slices.Index(c.words, "BYPOLYGON"); polygon >= 0 {
+		centre := slices.IndexFunc(c.words, func(word string) bool { return strings.HasPrefix(word, "FROM") })
+		return slices.Delete(c.words, centre, polygon)
+	}
+	return c.words
+}
+
+// call is a command that is being drawn.
+type call struct {
+	*Grammar
+	Moment
+	spec  *command.Spec
+	group string
+	// repeats is the length of all its lists, because they must agree with each other and with
+	// arguments such as numkeys.
+	repeats int
+	words   []string
+	blanks  []blank
+}
+
+// blank is a word that has no value yet.
+type blank struct {
+	at       int
+	argument *command.Argument
+}
+
+// expand adds the words of an argument.
+func (c *call) expand(a *command.Argument) {
+	if a.Optional && !c.takes(a) {
+		return
+	}
+	if a.Token == "BYPOLYGON" {
+		c.repeats = 3
+	}
+	count := 1
+	if a.Multiple {
+		count = c.repeats
+	}
+	for i := range count {
+		if a.Token != "" && (i == 0 || a.MultipleToken) {
+			c.words = append(c.words, a.Token)
+		}
+		switch a.Type {
+		case command.TokenArgument:
+		case command.OneOf:
+			c.expand(&a.Arguments[c.source.IntN(len(a.Arguments))])
+		case command.Block:
+			for i := range a.Arguments {
+				c.expand(&a.Arguments[i])
+			}
+		default:
+			c.blanks = append(c.blanks, blank{len(c.words), a})
+			c.words = append(c.words, "")
+		}
+	}
+}
+
+// takes decides on an optional argument. Some that exclude each other are drawn together, because
+// the grammar does not say so, and the command must then fail without an effect.
+func (c *call) takes(a *command.Argument) bool {
+	if a.Multiple || a.Token == "MKSTREAM" || a.Token == "ALPHA" {
+		return !c.oneIn(4)
+	}
+	return c.oneIn(3)
+}
+
+func (g *Grammar) oneIn(n int) bool { return g.source.IntN(n) == 0 }
+
+func choose[T any](source *random.Stream, from ...T) T { return from[source.IntN(len(from))] }
+
+// Inspection begins an input that sends a command about the server to any node:
+//
+//	1.5s input client-1 inspect CLUSTER SHARDS
+const Inspection = "inspect"
+
+// inspections are the commands that describe a node and change nothing that clients rely on.
+var inspections = strings.Fields(`
+	acl|cat acl|dryrun acl|genpass acl|getuser acl|list acl|log acl|users acl|whoami
+	client|getname client|getredir client|id client|info client|list client|trackinginfo
+	cluster|countkeysinslot cluster|getslotmigrations cluster|info cluster|keyslot cluster|links cluster|myid
+	cluster|myshardid cluster|shards cluster|slot-stats clusterscan commandlog|get commandlog|len config|get function|stats
+	info lastsave latency|doctor latency|histogram latency|history latency|latest memory|doctor memory|stats
+	pubsub|channels pubsub|numpat pubsub|numsub pubsub|shardchannels pubsub|shardnumsub role script|exists
+	sentinel|ckquorum sentinel|master sentinel|masters sentinel|myid sentinel|replicas sentinel|sentinels
+	slowlog|get slowlog|len time`)
+
+// DrawInspection returns an input that begins with Inspection.
+func (g *Grammar) DrawInspection(m Moment) []string {
+	return append([]string{Inspection}, g.command(specs[choose(g.source, inspections...)], g.types[0], m)...)
+}
+
+// IsInspection reports whether an input that begins with Inspection may have a command.
+func IsInspection(args []string) bool {
+	spec := specOf(args)
+	return spec != nil && slices.Contains(inspections, spec.Name)
+}

@@ -1,0 +1,229 @@
+package compose
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/core/session"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/linearizability"
+	"github.com/ember-cluster/ember/sim/cluster/internal/model"
+)
+
+// An Execution is what a node did with an operation.
+type Execution struct {
+	// Before and After have the keys of Operation.Names.
+	Before, After model.Contents
+	// Wall is the node's time, in Unix milliseconds.
+	Wall int64
+	// Protocol is the connection's version of RESP.
+	Protocol int
+	Results  []Result
+}
+
+// A Reference runs an operation's commands one by one on a fresh keyspace, with no log, replica,
+// script, transaction or fault. It has the product's code for the commands, so it finds the bugs of
+// everything around them. Only the model (model.go) can find a bug in a command itself.
+type Reference struct {
+	// Judged counts the commands that the reference has judged, and Modelled those of them that the
+	// model has too.
+	Judged, Modelled int
+
+	server  server
+	context command.Context
+	convert func(*resp.Value) linearizability.Reply
+}
+
+// server is as much of a node as commands on keys use.
+type server struct {
+	command.Server
+	space  *keyspace.Space
+	source *random.Stream
+	// data is the keyspace in the model's form.
+	data model.Contents
+}
+
+func (s *server) Random() *random.Stream { return s.source }
+
+func (s *server) Apply(mutation *keyspace.Mutation) {
+	mutation.Standalone = s.space.Standalone()
+	if err := s.data.Replay(model.Named(mutation).Append(nil)); err != nil {
+		panic("compose: " + err.Error())
+	}
+	s.space.ApplyBorrowed(mutation)
+}
+
+// NewReference returns a reference with a number of databases, which is 0 in cluster mode. It
+// converts replies with the function that the clients use.
+func NewReference(databases int, convert func(*resp.Value) linearizability.Reply) *Reference {
+	r := &Reference{server: server{space: keyspace.New(1), source: random.New(1)}, convert: convert}
+	if databases > 0 {
+		r.server.space.SetStandalone()
+	}
+	defaults := settings.Default()
+	r.context = command.Context{
+		Reply: &resp.Writer{}, Space: r.server.space, Databases: databases, Server: &r.server, Settings: &defaults,
+		Session: &session.Session{}, Sessions: &session.Registry{}, Users: command.NewUsers(""),
+	}
+	r.context.Session.LogOut(r.context.Users)
+	return r
+}
+
+// Judge returns an error if a reply or an effect of an execution is wrong.
+func (r *Reference) Judge(o *Operation, e *Execution) error {
+	r.load(o, e)
+	for i, args := range o.Commands {
+		if e.Results[i].Refused {
+			continue
+		}
+		before := r.server.data.Clone()
+		if isUndefined(o, args, before) {
+			return nil
+		}
+		if err := r.compare(args, e.Results[i].Reply); err != nil {
+			return err
+		}
+		r.Judged++
+		if err := r.askModel(o, args, before, e.Results[i].Reply); err != nil {
+			return err
+		}
+	}
+	for _, name := range o.Names() {
+		// A node may hide what has expired instead of deleting it.
+		got, want := e.After[name].Live(e.Wall), r.server.data[name].Live(e.Wall)
+		if got.Digest() != want.Digest() && !sameHyperLogLog(got, want) {
+			return fmt.Errorf("it left key %q as %v, but a single instance leaves %v", name, got, want)
+		}
+	}
+	return nil
+}
+
+// isUndefined reports whether Redis leaves a command's result open, and so all that follows it: a
+// range by member among different scores, or a sort of a set by weights that are all missing.
+func isUndefined(o *Operation, args []string, data model.Contents) bool {
+	return slices.ContainsFunc(keysOf(args), func(key string) bool {
+		held := data[place{o.Database, key}.name()]
+		byLex := strings.Contains(args[0], "LEX") || slices.Contains(args, "BYLEX")
+		return (byLex && held.ScoresDiffer()) || (slices.Contains(args, "BY") && held.Type() == keyspace.PlainSet)
+	})
+}
+
+// sameHyperLogLog reports whether two values differ only in a HyperLogLog's cached cardinality.
+// PFCOUNT does not store that while a write may never commit.
+func sameHyperLogLog(a, b *model.Value) bool {
+	const cacheFrom, cacheTo = 8, 16
+	if a == nil || b == nil || a.ExpireAt != b.ExpireAt {
+		return false
+	}
+	one, other := a.Text(0), b.Text(0)
+	if len(one) != len(other) || len(one) < cacheTo || !strings.HasPrefix(one, "HYLL") {
+		return false
+	}
+	return one[:cacheFrom] == other[:cacheFrom] && one[cacheTo:] == other[cacheTo:]
+}
+
+// load gives the reference the keys, the time and the connection of an execution.
+func (r *Reference) load(o *Operation, e *Execution) {
+	r.server.data = model.Contents{}
+	r.server.Apply(&keyspace.Mutation{Kind: keyspace.FlushAll})
+	for _, p := range o.places() {
+		for _, mutation := range e.Before[p.name()].Mutations() {
+			mutation.Key = []byte(p.key)
+			mutation.Slot = r.server.space.KeySlot(p.database, mutation.Key)
+			r.server.Apply(&mutation)
+		}
+	}
+	protocol := e.Protocol
+	if o.Script != NoScript {
+		protocol = 2
+	}
+	r.context.Wall = e.Wall
+	r.context.Session.Database = o.Database
+	r.context.Session.Protocol = protocol
+	r.context.Reply.Protocol = protocol
+}
+
+// run executes a command.
+func (r *Reference) run(args ...string) linearizability.Reply {
+	c := &r.context
+	c.Args = bytesOf(args)
+	c.Row = specOf(args)
+	c.Slot = c.Space.KeySlot(c.Session.Database, []byte(keysOf(args)[0]))
+	c.InTransaction = c.Row.Flags.Has(command.Blocking) // so that it does not block
+	c.Reply.Buf = c.Reply.Buf[:0]
+	c.Row.Run(c)
+	var parser resp.ValueParser
+	reply, size, err := parser.Next(c.Reply.Buf)
+	if err != nil || size != len(c.Reply.Buf) {
+		panic(fmt.Sprintf("compose: %q replies %q", args, c.Reply.Buf))
+	}
+	return r.convert(&reply)
+}
+
+// arbitrary are the commands whose reply depends on chance, or on how a node stores a key. Only the
+// type of their reply is judged, and that they change nothing.
+var arbitrary = []string{
+	"srandmember", "hrandfield", "zrandmember", "sscan", "hscan", "zscan", "dump", "memory|usage",
+	"object|encoding", "object|refcount",
+}
+
+// compare executes a command, and returns an error unless its reply is as good as the node's.
+func (r *Reference) compare(args []string, got linearizability.Reply) error {
+	spec := specOf(args)
+	if spec.Name == "spop" && (got.Kind == linearizability.Bulk || len(got.Items) > 0) {
+		return r.pop(args, got)
+	}
+	want := r.run(args...)
+	same := got.Equal(want)
+	switch {
+	case spec.Name == "object|freq" || spec.Name == "object|idletime":
+		// The eviction policy decides which of them fails.
+		same = true
+	case slices.Contains(arbitrary, spec.Name):
+		same = got.Kind == want.Kind
+	case slices.Contains(spec.Tips, "nondeterministic_output_order"):
+		same = got.Kind == want.Kind && slices.Equal(sorted(args, got), sorted(args, want))
+	}
+	if !same {
+		return fmt.Errorf("%.60q got %.300s, but a single instance replies %.300s", args, got, want)
+	}
+	return nil
+}
+
+// pop removes the members that a node has chosen for SPOP. They must exist, and be as many as the
+// command has asked for, or all.
+func (r *Reference) pop(args []string, got linearizability.Reply) error {
+	members, asked := []string{got.Text}, "1"
+	if len(args) > 2 {
+		members = sorted(args, got)[1:]
+		asked = args[2]
+	}
+	removed := r.run(append([]string{"SREM", args[1]}, members...)...).Int
+	count, _ := strconv.Atoi(asked)
+	left := int(r.run("SCARD", args[1]).Int)
+	if int(removed) != len(members) || len(members) != min(count, len(members)+left) {
+		return fmt.Errorf("%.60q got %.300s, of which the set had %d, besides %d other members",
+			args, got, removed, left)
+	}
+	return nil
+}
+
+// sorted returns the items of a reply in order. The values of HGETALL stay with their fields.
+func sorted(args []string, reply linearizability.Reply) []string {
+	items := []string{reply.Text}
+	for i, item := range reply.Items {
+		if args[0] == "HGETALL" && i%2 == 1 {
+			items[len(items)-1] += "=" + item.Text
+		} else {
+			items = append(items, item.Text)
+		}
+	}
+	slices.Sort(items)
+	return items
+}

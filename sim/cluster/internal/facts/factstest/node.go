@@ -1,0 +1,83 @@
+package factstest
+
+import (
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/consensus"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+)
+
+// Node is a facts.View and a facts.Driver that answers from its fields. Where it has no field, it
+// answers like an idle and healthy node. The embedded interface is nil: a test that needs one of
+// its queries embeds the Node in a type of its own.
+type Node struct {
+	facts.View
+	Facts *facts.Node
+	run   *Run
+	// Number is the number of the boot.
+	Number uint64
+	Config *topology.State
+	Data   *keyspace.Space
+	// Repl is nil if the node does not replicate.
+	Repl         *Replication
+	Lease        bool
+	Importing    slots.Set
+	Accused      []topology.NodeID
+	Incarnations map[topology.NodeID]uint64
+	// HeardBoot is the boot in which the node has heard its peers at other addresses, or 0.
+	HeardBoot uint64
+	IsJoining bool
+	Counted   core.Counters
+	// Broken is the result of Check.
+	Broken error
+	Raft   *consensus.Machine
+}
+
+// Step emits the facts of a step in which the node does nothing but return the given effects.
+func (n *Node) Step(event core.Event, effects ...core.Effect) {
+	n.StepWith(event, func() {}, effects...)
+}
+
+// StepWith is Step for a node that calls work during the step.
+func (n *Node) StepWith(event core.Event, work func(), effects ...core.Effect) {
+	step := &facts.Step{Event: event}
+	n.Facts.SteppedAt = n.Facts.Run.Now()
+	n.Facts.StepBegins.Emit(step)
+	work()
+	step.Effects = effects
+	n.Facts.StepReturns.Emit(step)
+	for i := range effects {
+		n.Facts.Outputs.Emit(&effects[i])
+	}
+	n.Facts.EndStep(step)
+}
+
+// Tick is a Step for a deadline.
+func (n *Node) Tick(effects ...core.Effect) { n.Step(&core.DeadlineReached{}, effects...) }
+
+// Set returns the mutation that sets a key.
+func Set(key, value string) *keyspace.Mutation {
+	return &keyspace.Mutation{Kind: keyspace.Set, Slot: slots.Of([]byte(key)), Key: []byte(key), Value: []byte(value)}
+}
+
+// Delete returns the mutation that deletes a key.
+func Delete(key string) *keyspace.Mutation {
+	return &keyspace.Mutation{Kind: keyspace.Delete, Slot: slots.Of([]byte(key)), Key: []byte(key)}
+}
+
+// Apply makes a mutation for the command with an ordinal of client 0, or for the node itself.
+func (n *Node) Apply(ordinal uint64, mutation *keyspace.Mutation) {
+	n.Facts.Apply(0, ordinal, nil, mutation)
+	n.Data.Apply(*mutation)
+}
+
+// Replication is a facts.Replication that answers from its fields.
+type Replication struct {
+	facts.Replication
+	// Term is 0 for a replica.
+	Term, InEpoch uint64
+	Commit        replication.Position
+}

@@ -1,0 +1,289 @@
+package facts
+
+import (
+	"time"
+
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/linearizability"
+	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
+	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
+	"github.com/ember-cluster/ember/sim/internal/spec"
+)
+
+// History is what the clients and operators of a run have sent and received.
+type History struct {
+	// Operations is indexed by ID.
+	Operations    []Operation
+	Singles       []*SingleCommand
+	Scans         []*Scan
+	Caches        []*Cache
+	Subscriptions []*Subscription
+	Quits         []*Quit
+	Databases     []*DatabaseTask
+	Loads         []*LibraryLoad
+	Rounds        []*ReplicaRound
+	// Shutdowns has the times at which operators sent SHUTDOWN.
+	Shutdowns []time.Duration
+}
+
+// Operation is one command of a client, with all its attempts.
+type Operation struct {
+	ID, Client int
+	Args       []string
+	// Return and Reply are meaningless unless it was Answered. If it was Refused, no node executed
+	// it. Otherwise its outcome is unknown.
+	Call, Return      time.Duration
+	Reply             linearizability.Reply
+	Answered, Refused bool
+	Attempts          []Attempt
+	// ReadOnly is set if the command only reads, or if the transaction only reads or will not run.
+	// CrossSlot is set if the cluster must refuse it, because its keys are in several slots.
+	ReadOnly, Blocking, CrossSlot bool
+	// MinWait is how long after its call a blocking command may reply nil at the earliest.
+	MinWait time.Duration
+	// Composed is nil unless the operation is from package compose.
+	Composed *Composed
+}
+
+// Attempt is one transmission of an operation, as in package cluster, and what the node did.
+type Attempt struct {
+	Command
+	At                            time.Duration
+	Connection                    *Connection
+	Ahead, Harmless, Script, Idle bool
+	Refusal                       string
+}
+
+// Composed is an operation of package compose, and what its client has learned.
+type Composed struct {
+	*compose.Operation
+	// Protocol is the client's version of RESP. Results is nil until the operation is answered.
+	Protocol int
+	Results  []compose.Result
+	// Version is that of the library that has run it, or 0.
+	Version int
+}
+
+// Applied returns the first attempt that changed data and ran to its end, or nil. It ignores the
+// read before a transaction, which may delete an expired key.
+func (op *Operation) Applied() (first *Attempt) {
+	for i := range op.Attempts {
+		a := &op.Attempts[i]
+		changed := a.Effective && !a.Ahead && !a.Unfinished
+		if changed && (first == nil || a.Executed < first.Executed) {
+			first = a
+		}
+	}
+	return first
+}
+
+// LastExecuted returns the last attempt that a node executed, or nil. For a transaction that did
+// nothing, that is the read before it.
+func (op *Operation) LastExecuted() (last *Attempt) {
+	for i := range op.Attempts {
+		a := &op.Attempts[i]
+		onlyRead := a.Idle && last != nil && last.Ahead
+		if a.Executed > 0 && !a.Harmless && !onlyRead {
+			last = a
+		}
+	}
+	return last
+}
+
+// Instant returns when the node executed the attempt, and false for a nil attempt.
+func (a *Attempt) Instant() (time.Duration, bool) {
+	if a == nil {
+		return 0, false
+	}
+	return a.Executed, true
+}
+
+// IsAcknowledgedWrite reports whether the operation changed data and was answered.
+func (op *Operation) IsAcknowledgedWrite() bool {
+	return op.Answered && !op.ReadOnly && op.Applied() != nil
+}
+
+// Sent identifies the last command of a side task. Log is nil until that is sent.
+type Sent struct {
+	Log     *Connection
+	Ordinal uint64
+}
+
+// Executed returns the instant at which a node executed the command, or 0.
+func (s Sent) Executed() time.Duration { return s.Log.Command(s.Ordinal).Executed }
+
+// SingleCommand is a command that names no key, such as CLIENT PAUSE, PUBLISH or FLUSHALL.
+type SingleCommand struct {
+	Sent
+	Args []string
+	// End is the time of the reply, or 0.
+	End time.Duration
+}
+
+// Scan is one iteration over the keys of a node.
+type Scan struct {
+	// Prefix is the MATCH pattern without its final *. No other patterns are supported.
+	Prefix string
+	// Steps are the calls that were answered, and Complete is set if the last one ended the scan.
+	Steps    []ScanStep
+	Complete bool
+}
+
+// ScanStep is one call of SCAN that was answered.
+type ScanStep struct {
+	Sent
+	Keys []string
+}
+
+// Cache is a client that uses CLIENT TRACKING.
+type Cache struct {
+	Log    *Connection
+	Keys   []string
+	NoLoop bool
+	// Events are the replies and invalidations, in order of arrival.
+	Events []CacheEvent
+}
+
+// CacheEvent is a reply or an invalidation.
+type CacheEvent struct {
+	// Ordinal is that of the answered command, or 0 for an invalidation.
+	Ordinal uint64
+	// Read has the keys that the command read, and Invalidated the invalidated keys or nil for all.
+	Read, Invalidated []string
+}
+
+// Subscription is a client that listens on a channel.
+type Subscription struct {
+	Log     *Connection
+	Channel string
+	// Began and Ended are the ordinals of SUBSCRIBE and UNSUBSCRIBE, or 0 until they are answered.
+	Began, Ended uint64
+	Received     []string
+	// SlotMoved is set if the node ended the subscription because the channel's slot migrated.
+	SlotMoved bool
+}
+
+// Quit is a QUIT that was answered.
+type Quit struct {
+	// Client is the name of its host.
+	Client string
+	Log    *Connection
+	// The client has waited for the connection to close from AnsweredAt until at most Deadline.
+	// Late is set if that took long.
+	AnsweredAt, Deadline time.Duration
+	Late                 bool
+}
+
+// DatabaseTask is a transaction of workload.InputDatabases.
+type DatabaseTask struct {
+	Sent
+	Commands [][]string
+	// Refused is set if the transaction certainly did not run.
+	Refused bool
+	// Before and After are the databases as the transaction read them, and Replies are those to its
+	// commands. Replies is nil unless the client got them.
+	Before, After workload.DatabaseContents
+	Replies       []string
+}
+
+// LibraryLoad loads a new version of the composed operations' library.
+type LibraryLoad struct {
+	Sent
+	Version      int
+	Acknowledged bool
+}
+
+// FunctionCall is the reply to an FCALL that was no error, or that said that the function is
+// Missing.
+type FunctionCall struct {
+	Sent
+	Library int
+	Slot    slots.Slot
+	SentAt  time.Duration
+	Missing bool
+}
+
+// KeylessRead is a read that names no key. Checks may keep the pointer.
+type KeylessRead struct {
+	Sent
+	Args []string
+	// To is the boot that ran at the address when the client sent the command, or nil.
+	To *Node
+}
+
+// ReplicaRound is a write, a command after it on its connection, and then a read at each replica.
+// Checks may keep the pointer.
+type ReplicaRound struct {
+	Key string
+	// Wait is WAIT, WAITAOF or PING with its arguments. It is nil if there is no write.
+	Wait []string
+	// Value is what the round writes, and is unique. Write returns the SET as it stands.
+	Value string
+	Write func() *Operation
+	// Primary is the node that acknowledged the write, in Epoch.
+	Primary *Node
+	Epoch   uint64
+	// Replicas are the primary's replicas from the write to the reply to Wait, and InSync those
+	// that were in sync at the end.
+	Replicas, InSync []*Node
+	// Counted is the number of replicas in that reply, and Synced is set if WAITAOF has counted the
+	// primary's own disk.
+	Counted int
+	Synced  bool
+	Reads   []*ReplicaRead
+}
+
+// ReplicaRead is a GET at one replica, after READONLY. Checks may keep the pointer.
+type ReplicaRead struct {
+	Round *ReplicaRound
+	// To is the boot that ran when the client planned the command.
+	To  *Node
+	Log *Connection
+	// End is 0 unless the node replied with a value or nil.
+	Call, End time.Duration
+	Reply     linearizability.Reply
+}
+
+// RedirectLoop is an operation that has used up its redirects.
+type RedirectLoop struct {
+	Args []string
+	Slot slots.Slot
+	// Nodes are the latest boots of those that have redirected it, from the time Since on.
+	Nodes   []*Node
+	Since   time.Duration
+	Refusal string
+}
+
+// Loss is one occasion on which keys may go back to the data that a node has now. Checks may keep
+// the pointer.
+type Loss struct {
+	spec.Loss
+	Shard topology.ShardID
+	// Slots are the slots that the shard may have keys of, and Open those that migrate key by key.
+	Slots, Open slots.Set
+	// Staged are the slots whose surviving keys are from an unfinished migration, and may be
+	// purged. Stale are those whose label was lost, so that their keys are of an earlier copy.
+	Staged, Stale slots.Set
+	// Partial has the keys that may survive as a part of a value, because a migration or a full
+	// sync below format level 4 has copied them.
+	Partial map[string]bool
+	// Fragments has the keys that the node will delete because an unfinished full sync left them.
+	Fragments []string
+	// SlotsGivenUp is set if no key of the slots survives.
+	SlotsGivenUp bool
+	// Refusal, if not empty, says why the loss is not allowed after all.
+	Refusal string
+}
+
+// Reloaded says that a dump has turned a key's value into another, because the file lacks the
+// expired fields of hashes. Saved and Loaded are the digests of the two.
+type Reloaded struct {
+	Key           string
+	Saved, Loaded uint64
+}
+
+// KeyCase returns the oracle's case for a key from one time to another.
+func KeyCase(key string, from, to time.Duration) spec.Case {
+	return spec.Case{Key: key, Slot: slots.Of([]byte(key)), From: from, To: to}
+}

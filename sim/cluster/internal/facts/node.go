@@ -1,0 +1,283 @@
+package facts
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/gossip"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/model"
+	"github.com/ember-cluster/ember/sim/internal/spec"
+)
+
+// Node is what is known about one boot of a node. Checks may keep the pointer.
+type Node struct {
+	View
+	Run    *Run
+	Index  int
+	Name   string
+	Host   Host
+	Driver Driver
+	// Options are those with which the node was created.
+	Options *core.Options
+	// Gossip has the intervals of failure detection that the run has given this boot.
+	Gossip gossip.Config
+	// Settings are the node's current settings.
+	Settings settings.Settings
+	// Began is the true time of the boot, and SteppedAt that of its latest step.
+	Began, SteppedAt time.Duration
+	Ledger           *Ledger
+	// Configured is the configuration with which the previous step ended, or nil during the first.
+	Configured *topology.State
+	// own caches the node's shard in ownIn.
+	own   topology.Shard
+	ownIn *topology.State
+	// Entries says where the node's own mutations lie in its shard's log.
+	Entries Entries
+	// latest is the command that began last. It stays the same while a script is suspended.
+	// execution and mutation are reused for facts.
+	latest, execution Execution
+	mutation          Mutation
+
+	// A step emits StepBegins. While the node works, it emits Executes, Applies, Proposes and
+	// Decides. StepReturns follows before any effect is carried out, Outputs before each effect,
+	// and StepEnds after all of them.
+	StepBegins, StepReturns, StepEnds Topic[*Step]
+	Executes                          Topic[*Execution]
+	Applies                           Topic[*Mutation]
+	Proposes                          Topic[topology.Command]
+	Decides                           Topic[*Change]
+	Outputs                           Topic[*core.Effect]
+	// Executed follows Executes once the command has its instant, and Recorded follows Applies once
+	// the mutation is in the ledger. The node has not yet done either.
+	Executed Topic[*Execution]
+	Recorded Topic[*Mutation]
+	// Continued follows Recorded if the command has made a mutation before. It has that offset.
+	Continued Topic[int]
+	// EpochBegins reports an epoch of the node as a primary, before its first mutation in it.
+	EpochBegins Topic[ShardEpoch]
+	// SettingsChange reports the settings that are about to replace Settings.
+	SettingsChange Topic[*settings.Settings]
+	// LossAllowed reports that keys may go back to the data that the node has now.
+	LossAllowed Topic[*Loss]
+	// Reconfigured follows StepEnds if the step has changed Configured. It has the old value.
+	Reconfigured Topic[*topology.State]
+	// Ordered reports the words of an operator's command when the node first executes it.
+	Ordered Topic[[]string]
+	// BusEvent reports that a datagram or an event of a stream has reached the bus port.
+	BusEvent Topic[struct{}]
+	// SlotMapLoaded reports what a client has made of the node's reply to CLUSTER SLOTS.
+	SlotMapLoaded Topic[SlotMap]
+}
+
+// Step is one call of core.Node.Step.
+type Step struct {
+	Event core.Event
+	// Operator is set if the event opens an operator's connection.
+	Operator bool
+	// Late is by how much the node has missed its deadline, by its own clock. It is not positive
+	// for an idle node, or for a further step at the same instant.
+	Late time.Duration
+	// Effects is nil until the step has returned.
+	Effects []core.Effect
+}
+
+// Execution is a command that the node is about to execute. A blocking command is reported on each
+// attempt.
+type Execution struct {
+	Client core.ClientID
+	// Ordinal is the command's number on its connection, from 1.
+	Ordinal uint64
+	// Connection is nil until the client has named it.
+	Connection *Connection
+	// At is the command's instant, and Wall the node's time for expiry. Only Executed has them.
+	At   time.Duration
+	Wall int64
+}
+
+// Mutation is a change that the node is about to make to its data.
+type Mutation struct {
+	*keyspace.Mutation
+	// Client and Ordinal identify the command that makes it. Ordinal is 0 for the node itself.
+	Client  core.ClientID
+	Ordinal uint64
+	// At is that command's instant or 0, and From the offset in the ledger. Only Recorded has them.
+	At   time.Duration
+	From int
+}
+
+// Flushes reports whether the mutation deletes all keys of a slot, or of all slots.
+func (m *Mutation) Flushes() bool { return m.Kind == keyspace.FlushAll || m.Kind == keyspace.FlushSlot }
+
+// SlotMap has the owners of the assigned slots, in order. Adjacent ranges have different owners.
+type SlotMap []SlotOwner
+
+// SlotOwner is the client port of the node that serves some slots.
+type SlotOwner struct {
+	slots.Range
+	Address netip.AddrPort
+}
+
+// String returns the slots and the address.
+func (o SlotOwner) String() string { return fmt.Sprintf("%v at %v", o.Range, o.Address) }
+
+// Append returns the map with the owner of slots that follow all others.
+func (m SlotMap) Append(next SlotOwner) SlotMap {
+	if last := len(m) - 1; last >= 0 && m[last].Address == next.Address && m[last].Last+1 == next.First {
+		m[last].Last = next.Last
+		return m
+	}
+	return append(m, next)
+}
+
+// SlotMap returns the map of the node's configuration. That lacks the node's own address if the
+// node is alone and does not know it.
+func (n *Node) SlotMap() (owners SlotMap) {
+	var ranges []SlotOwner
+	state := n.State()
+	for _, shard := range state.Shards() {
+		primary, _ := state.Node(shard.Primary)
+		host := netip.MustParseAddr(cmp.Or(primary.Host, n.Host.Address().String()))
+		for _, r := range state.SlotsOf(shard.ID).Ranges() {
+			ranges = append(ranges, SlotOwner{r, netip.AddrPortFrom(host, primary.ClientPort)})
+		}
+	}
+	slices.SortFunc(ranges, func(a, b SlotOwner) int { return cmp.Compare(a.First, b.First) })
+	for _, owner := range ranges {
+		owners = owners.Append(owner)
+	}
+	return owners
+}
+
+// EndStep emits the facts that follow a step's effects.
+func (n *Node) EndStep(step *Step) {
+	if n.Run.Unchecked {
+		return
+	}
+	n.Run.HighestWall = max(n.Run.HighestWall, n.Host.Wall())
+	// A suspended script's writes have no position until it ends.
+	if n.Replication() != nil && !n.Withholds() {
+		n.recordEntry()
+	}
+	n.StepEnds.Emit(step)
+	if before, state := n.Configured, n.State(); state != before {
+		n.Configured = state
+		n.Reconfigured.Emit(before)
+	}
+}
+
+// Failf ends the run with a violation. The text continues a sentence that begins with the node's
+// name.
+func (n *Node) Failf(check, format string, args ...any) {
+	n.Run.Failf(check, "%s %s", n.Name, fmt.Sprintf(format, args...))
+}
+
+// Report ends the run with a violation at the node, unless err is nil.
+func (n *Node) Report(check string, err error) {
+	if err != nil {
+		n.Run.Failf(check, "%s: %v", n.Name, err)
+	}
+}
+
+// Excuses reports whether a check must let the node pass now.
+func (n *Node) Excuses(check spec.Check) bool {
+	return n.Run.Oracle.Excuses(check, n.Run.NodeCase(n.Index))
+}
+
+// IsUp reports whether this boot is still running.
+func (n *Node) IsUp() bool { return n.Run.Nodes[n.Index] == n && n.Host.Up() }
+
+// Shard returns the node's shard in its own configuration. The result is valid until that changes.
+func (n *Node) Shard() *topology.Shard {
+	if state := n.State(); state != n.ownIn {
+		n.own, _ = state.ShardOf(n.ID())
+		n.ownIn = state
+	}
+	return &n.own
+}
+
+// IsPrimary reports whether the node's own configuration makes it a primary.
+func (n *Node) IsPrimary() bool { return n.Shard().Primary == n.ID() }
+
+// Newest returns the newest configuration of the node's cluster, even if the node lacks it.
+func (n *Node) Newest() *topology.State { return n.Run.Newest(n.State()) }
+
+// NewestShard returns the node's shard in that configuration.
+func (n *Node) NewestShard() topology.Shard {
+	own, _ := n.Newest().ShardOf(n.ID())
+	return own
+}
+
+// IsReplica reports whether the node's mutations come from a primary. That includes the entries
+// that it applies just before it is promoted.
+func (n *Node) IsReplica() bool {
+	repl := n.Replication()
+	return repl != nil && repl.PrimaryTerm() == 0
+}
+
+// HasLease reports whether the node would serve a read now on the strength of its lease.
+func (n *Node) HasLease() bool {
+	return n.HoldsLease(n.Host.Now()) && !n.Driver.Stopping() && !n.missedSuspension()
+}
+
+// missedSuspension reports whether the host was suspended since the node's last step. The node
+// notices that from its wall clock, but only in its next step.
+func (n *Node) missedSuspension() bool {
+	return n.Run.Suspends && slices.ContainsFunc(n.Run.Plan.Faults, func(f sim.Fault) bool {
+		sinceLastStep := f.At <= n.Run.Now() && (f.For == 0 || n.SteppedAt < f.At+f.For)
+		return f.Kind == sim.FaultSuspend && sinceLastStep && slices.Contains(f.Hosts, n.Name)
+	})
+}
+
+// MayExecute reports whether replication lets the node serve its shard's slots now: the shard never
+// had replicas, or the node holds the lease.
+func (n *Node) MayExecute() bool { return n.Replication() == nil || n.HasLease() }
+
+// PrimaryTerm returns the node's term as a replicating primary, or 0.
+func (n *Node) PrimaryTerm() uint64 {
+	if repl := n.Replication(); repl != nil {
+		return repl.PrimaryTerm()
+	}
+	return 0
+}
+
+// ReplicaEpoch returns the epoch of the node's shard if the node is a replica, and otherwise 0.
+func (n *Node) ReplicaEpoch() uint64 {
+	if n.IsPrimary() {
+		return 0
+	}
+	return n.Shard().Epoch
+}
+
+// HasShardsKeys reports whether a primary's keys are those of its shard. After a restart, a replica
+// may have others and take over.
+func (n *Node) HasShardsKeys() bool {
+	repl := n.Replication()
+	return !n.Driver.Loads() && (n.NewestShard().Revision == 0 || (repl != nil && repl.Serves()))
+}
+
+// Fragments returns the keys that the node lists because an unfinished full sync may have left them
+// incomplete. It deletes them before it serves.
+func (n *Node) Fragments() (names []string) {
+	space := n.Space()
+	list, found := space.Staged([]byte("fragments"))
+	if !found {
+		return nil
+	}
+	for row := range list.Rows(0) {
+		member := row.Element().Append(nil) // a slot (2) and a key
+		slot := slots.Slot(binary.BigEndian.Uint16(member))
+		deletion := keyspace.Mutation{Kind: keyspace.Delete, Standalone: space.Standalone(), Slot: slot, Key: member[2:]}
+		names = append(names, string(model.Named(&deletion).Key))
+	}
+	return names
+}

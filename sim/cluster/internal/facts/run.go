@@ -1,0 +1,261 @@
+package facts
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core/gossip"
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/linearizability"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/internal/spec"
+	"github.com/ember-cluster/ember/transport/netsim"
+)
+
+// Run is what is known about a whole run. Its slices are indexed by node.
+type Run struct {
+	Setup
+	World  World
+	Oracle *spec.Oracle
+	// Plan has the faults and inputs, including the faults that were added during the run.
+	Plan *sim.Plan
+	// Marks has the coverage counters of all nodes together.
+	Marks *marks.Set
+	Hosts []Host
+	IDs   []topology.NodeID
+	// Leaving is set for nodes that were named in CLUSTER RESET or CLUSTER FORGET, or that
+	// self-repair has forgotten.
+	Leaving []bool
+	// Nodes has the latest boot of each node, even if it has ended. It is nil before the first.
+	Nodes []*Node
+	// HighestWall is the highest wall time that any node has had.
+	HighestWall int64
+	// PrimaryOf returns the latest boot of a shard's primary in the dominant cluster, or nil.
+	PrimaryOf func(topology.ShardID) *Node
+	// instant is the last result of Instant.
+	instant time.Duration
+	// committed has the newest configuration that each raft group has committed.
+	committed map[Group]*topology.State
+
+	// Booted reports a boot before its first step. Checks subscribe to its topics then.
+	Booted Topic[*Node]
+	// Committed reports a configuration change when the first node applies it.
+	Committed Topic[*Change]
+	// Retired reports the index of a node whose host will start a new node on an empty disk.
+	Retired Topic[int]
+	// RolledBack reports the index of a node whose node log has lost synced records.
+	RolledBack Topic[int]
+	// OperatorAnswered reports the outcome of an attempt at an operator's command.
+	OperatorAnswered Topic[*OperatorReply]
+	// Clients report their reads without a key when they send them, and when they get a reply that
+	// shows data.
+	KeylessSent, KeylessAnswered Topic[*KeylessRead]
+	// They report a round when they send its write, and when WAITAOF is answered.
+	RoundBegan, WaitAOFAnswered Topic[*ReplicaRound]
+	ReplicaAnswered             Topic[*ReplicaRead]
+	FunctionCalled              Topic[*FunctionCall]
+	RedirectLoop                Topic[*RedirectLoop]
+	Reloaded                    Topic[Reloaded]
+	// Ended reports that the cluster has converged and the final reads are done.
+	Ended Topic[*End]
+}
+
+// Setup has the settings of a run on which checks depend.
+type Setup struct {
+	// Unchecked turns off all checks that cost time.
+	Unchecked bool
+	// Chaos is the time at which the faults end.
+	Chaos   time.Duration
+	Network netsim.Profile
+	Gossip  gossip.Config
+	// Replicated is set if some shard has replicas or may get some, and Reconfigures if failovers
+	// or operators can change the configuration.
+	Replicated, Reconfigures bool
+	// Repairs is set if the cluster moves slots and replicas by itself.
+	Repairs bool
+	// HostsMove is set if the plan changes nodes' addresses, and Suspends if it suspends nodes.
+	HostsMove, Suspends bool
+	// HastyProposals is set if nodes give up their proposals early.
+	HastyProposals bool
+	// Async is set for replication-ack async, HoldsUpgrade if the cluster begins at an old format
+	// level, and SmallTrackingTable if nodes limit the keys that they track.
+	Async, HoldsUpgrade, SmallTrackingTable bool
+	// Drift bounds how fast a node's clock runs, in parts per million.
+	Drift time.Duration
+	// ReplyTimeout is how long a client waits for a reply.
+	ReplyTimeout time.Duration
+	// These are as in cluster.Config.
+	Lossless     bool
+	Databases    int
+	StepBudget   int
+	LongestWrite time.Duration
+	// Members describes each node.
+	Members []Member
+}
+
+// Member is the part of a Setup that concerns one node.
+type Member struct {
+	// Empty is set if the node starts outside the cluster, and Unhealed if its faults never end.
+	Empty, Unhealed bool
+	DiskLatency     time.Duration
+}
+
+// World is the true clock of a run, and the receiver of its verdict.
+type World interface {
+	Now() time.Duration
+	// Epoch returns the wall time of the run's start, in Unix milliseconds.
+	Epoch() int64
+	Fail(verdict sim.Verdict, check, detail string)
+	Ended() bool
+}
+
+// Host is the machine of a node.
+type Host interface {
+	Name() string
+	Address() netip.Addr
+	// Now and Wall read the host's own clocks.
+	Now() time.Duration
+	Wall() int64
+	Up() bool
+	Paused() bool
+}
+
+// Change is a committed configuration change that has had an effect.
+type Change struct {
+	// By is the node that applies it.
+	By            *Node
+	Command       topology.Command
+	Before, After *topology.State
+}
+
+// OperatorReply is the outcome of an attempt at an operator's command.
+type OperatorReply struct {
+	// Node is the index of the node that got the command.
+	Node int
+	Args []string
+	// Error is the text of an error reply, or "".
+	Error string
+	// TimedOut is how long the operator has waited in vain, or 0 if there was a reply.
+	TimedOut time.Duration
+}
+
+// NotAppliedError begins the reply to a change that was committed but not applied in time.
+const NotAppliedError = "-ERR The configuration change is committed, but this node has not applied it"
+
+// End is the state of a run that has converged. Its slices are indexed by node.
+type End struct {
+	History
+	// ConvertReply converts a reply as the clients do.
+	ConvertReply func(*resp.Value) linearizability.Reply
+	// Healthy is set for the nodes that had to be up, and Together for those of them that had to
+	// form one cluster.
+	Healthy, Together []bool
+	// Added has the slots of the plan's ADDSLOTS commands, and Deleted those of all its DELSLOTS.
+	Added   []slots.Set
+	Deleted slots.Set
+
+	// The checks set Lost to the reason for each acknowledged write that was lost, and Judgement to
+	// the linearizability report if they get that far.
+	Lost      []string
+	Judgement *linearizability.Report
+}
+
+// Now returns the true time.
+func (r *Run) Now() time.Duration { return r.World.Now() }
+
+// Failf ends the run with a violation, unless it has failed already.
+func (r *Run) Failf(check, format string, args ...any) {
+	r.World.Fail(sim.Violation, check, fmt.Sprintf(format, args...))
+}
+
+// Add makes a boot the latest of its node.
+func (r *Run) Add(n *Node) {
+	r.Nodes[n.Index] = n
+	r.Booted.Emit(n)
+}
+
+// Started iterates over the latest boots, including those that have ended.
+func (r *Run) Started(yield func(*Node) bool) {
+	for _, n := range r.Nodes {
+		if n != nil && !yield(n) {
+			return
+		}
+	}
+}
+
+// Up iterates over the boots that have not ended.
+func (r *Run) Up(yield func(*Node) bool) {
+	for _, n := range r.Nodes {
+		if n != nil && n.Host.Up() && !yield(n) {
+			return
+		}
+	}
+}
+
+// Latest returns the latest boot of the node with an ID, even if it has ended, or nil.
+func (r *Run) Latest(id topology.NodeID) *Node {
+	if i := slices.Index(r.IDs, id); i >= 0 {
+		return r.Nodes[i]
+	}
+	return nil
+}
+
+// Running returns the node with an ID, or nil if it is down.
+func (r *Run) Running(id topology.NodeID) *Node {
+	if n := r.Latest(id); n != nil && n.Host.Up() {
+		return n
+	}
+	return nil
+}
+
+// NameOf returns the name of the host of the node with an ID.
+func (r *Run) NameOf(id topology.NodeID) string {
+	if i := slices.Index(r.IDs, id); i >= 0 {
+		return r.Hosts[i].Name()
+	}
+	return id.String()
+}
+
+// Commit records a change that a node applies, and emits it as Committed if no node has before.
+func (r *Run) Commit(change *Change) {
+	if newest := r.LastCommitted(change.After); newest != nil && newest.Version >= change.After.Version {
+		return
+	}
+	if r.committed == nil {
+		r.committed = map[Group]*topology.State{}
+	}
+	r.committed[GroupOf(change.After)] = change.After
+	r.Committed.Emit(change)
+}
+
+// LastCommitted returns the newest configuration that the raft group of state has committed in this
+// run, or nil.
+func (r *Run) LastCommitted(state *topology.State) *topology.State {
+	return r.committed[GroupOf(state)]
+}
+
+// Newest returns state, or a later configuration that its raft group has committed.
+func (r *Run) Newest(state *topology.State) *topology.State {
+	if committed := r.LastCommitted(state); committed != nil && committed.Version > state.Version {
+		return committed
+	}
+	return state
+}
+
+// MustBePrompt reports whether no fault has begun so far, so that no timeout may expire.
+func (r *Run) MustBePrompt() bool { return !r.Oracle.Excuses(spec.Promptness, spec.Case{To: r.Now()}) }
+
+// NodeCase returns the oracle's case for a node at present.
+func (r *Run) NodeCase(index int) spec.Case {
+	return spec.Case{Node: r.Hosts[index].Name(), From: r.Now(), To: r.Now()}
+}
+
+// HasFault reports whether the plan has a fault of one of the given kinds.
+func (r *Run) HasFault(kinds ...sim.FaultKind) bool {
+	return slices.ContainsFunc(r.Plan.Faults, func(f sim.Fault) bool { return slices.Contains(kinds, f.Kind) })
+}

@@ -1,0 +1,148 @@
+package facts
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/consensus"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/migration"
+	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+// View has the queries of core.Node and core.Inspector, which document them. It cannot step the
+// node. The keyspace and the machines that it returns are the node's own, and must only be read.
+type View interface {
+	ID() topology.NodeID
+	Boot() uint64
+	BootDurable() bool
+	BootRegistered() bool
+	Wall() int64
+	NextDeadline() time.Duration
+	Counters() *core.Counters
+	// Check checks the node's entire state, and CheckStep only what is cheap to check.
+	Check() error
+	CheckStep() error
+
+	// Membership and the configuration.
+	State() *topology.State
+	Consensus() *consensus.Machine
+	Decided() bool
+	Idle() bool
+	AwaitsProposal() bool
+	Joining() bool
+	Serving() bool
+	// ConfigOutdated reports whether the node knows that there is a newer configuration.
+	ConfigOutdated() bool
+	Health(topology.NodeID) topology.Health
+	Accuses(topology.NodeID) bool
+	Incarnation(topology.NodeID) uint64
+	AppendIncarnations([]uint64) []uint64
+	ObservedAddr(topology.NodeID) (at netip.AddrPort, boot uint64, elsewhere bool)
+
+	// The data and their log.
+	Space() *keyspace.Space
+	HeldMemory() int64
+	Loading() bool
+	LacksKeys() bool
+	Outdated() bool
+	DataLog() DataLog
+	Synced() uint64
+	Positions() migration.Positions
+
+	// Replication returns nil if the node does not replicate.
+	Replication() Replication
+	HoldsLease(now time.Duration) bool
+	Withholds() bool
+	ServesMisses(slots.Slot) bool
+
+	// Slots and their migration.
+	Owned() slots.Set
+	Undecided() slots.Set
+	Migration() *migration.Machine
+	SlotMigrations() []command.SlotMigration
+	MovesKeys() bool
+	Imports(slots.Slot) bool
+	ReturnsKeys(slots.Slot) bool
+	Doubts(slots.Slot) bool
+	Sends(slot slots.Slot, key []byte) bool
+	Blocks(slot slots.Slot, key []byte, writes bool) bool
+
+	// Clients.
+	ScriptSuspended() bool
+	HoldsMessages() bool
+	WaitsForKeys(client core.ClientID, ordinal uint64) bool
+	IgnoresInput(client core.ClientID, commands uint64) bool
+}
+
+// Replication has the queries of replication.Machine.
+type Replication interface {
+	Shard() *topology.Shard
+	PrimaryTerm() uint64
+	Epoch() uint64
+	Origin() replication.Position
+	Applied() replication.Position
+	End() replication.Position
+	Passed(replication.Position) bool
+	Committed() uint64
+	CommittedAt() replication.Position
+	Confirmed() time.Duration
+	Incomplete() bool
+	IntactSince(topology.InSyncReplica) bool
+	BootReused() bool
+	Serves() bool
+	Readable() bool
+	NeedsAcks() bool
+	TakesOver() bool
+	Hears() bool
+}
+
+// DataLog has the queries of shard.Log: what the node believes about its data log.
+type DataLog interface {
+	IsOpen() bool
+	Last() uint64
+	LastPersisted() uint64
+	LastWrite(key []byte) uint64
+	Whole() (position uint64, ok bool)
+	Written() uint64
+	Committed() uint64
+	Failure() string
+	Repairing() bool
+}
+
+// Driver is what the process around a node knows.
+type Driver interface {
+	// Stopping reports whether a clean shutdown has begun.
+	Stopping() bool
+	// Loads reports whether the node has yet to get some of its recovered records.
+	Loads() bool
+	// AfterPowerLoss returns the keys that the node would have if it lost power now, with all
+	// entries applied. They are nil if that is unknown, or with an error if a restart would fail.
+	AfterPowerLoss() (*keyspace.Space, error)
+	// Route returns the address of the host that an announced address leads to.
+	Route(netip.AddrPort) netip.Addr
+}
+
+// ViewOf returns the view of a node.
+func ViewOf(node *core.Node) View { return &view{node, core.Inspect(node)} }
+
+type view struct {
+	*core.Node
+	core.Inspector
+}
+
+func (v *view) Check() error         { return v.Node.Check() }
+func (v *view) CheckStep() error     { return v.Inspector.Check() }
+func (v *view) ConfigOutdated() bool { return v.Node.View().Outdated }
+func (v *view) DataLog() DataLog     { return v.Node.DataLog() }
+
+func (v *view) Replication() Replication {
+	if machine := v.Node.Replication(); machine != nil {
+		return machine
+	}
+	return nil
+}

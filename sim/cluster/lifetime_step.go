@@ -1,0 +1,108 @@
+package cluster
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/sim"
+)
+
+// lifetimeHost is the host whose inputs are the steps of a lifetime:
+//
+//	OUTAGE node kind time               a fault of that kind takes a node away
+//	DOMAIN-OUTAGE node kind time        the same for all nodes in its failure domain
+//	REPLACE node time [MOVE] [RENAME]   a node is destroyed, and an empty one starts
+//	POLICY shards replicas voters       CLUSTER PLACEMENT
+//	REPAIR                              a wait until the cluster has repaired itself
+//	FORGET                              CLUSTER FORGET for the destroyed members
+//
+// The steps are independent, so shrinking may remove any of them.
+const lifetimeHost = "lifetime"
+
+// A lifetimeStep is a parsed input of lifetimeHost.
+type lifetimeStep struct {
+	verb, node string
+	fault      sim.FaultKind
+	// length is how long an outage goes on after the other nodes serve, or how long a replacement
+	// takes to start.
+	length         time.Duration
+	moves, renames bool
+	policy         core.Policy
+}
+
+var outageKinds = []sim.FaultKind{sim.FaultCrash, sim.FaultKill, sim.FaultPartition}
+
+func parseLifetimeStep(args []string) (s lifetimeStep, err error) {
+	s.verb = args[0]
+	switch {
+	case (s.verb == "OUTAGE" || s.verb == "DOMAIN-OUTAGE") && len(args) == 4:
+		i := slices.IndexFunc(outageKinds, func(kind sim.FaultKind) bool { return kind.String() == args[2] })
+		if i < 0 {
+			return s, fmt.Errorf("an outage is one of %v", outageKinds)
+		}
+		s.node = args[1]
+		s.fault = outageKinds[i]
+		s.length, err = parseLength(args[3])
+	case s.verb == "REPLACE" && len(args) >= 3:
+		s.node = args[1]
+		s.moves = slices.Contains(args, "MOVE")
+		s.renames = slices.Contains(args, "RENAME")
+		if slices.ContainsFunc(args[3:], func(word string) bool { return word != "MOVE" && word != "RENAME" }) {
+			return s, errors.New("REPLACE takes only the options MOVE and RENAME")
+		}
+		s.length, err = parseLength(args[2])
+	case s.verb == "POLICY" && len(args) == 4:
+		for i, set := range s.policy.Settings() {
+			err = errors.Join(err, s.policy.Set(set.Name, args[1+i]))
+		}
+	case (s.verb == "REPAIR" || s.verb == "FORGET") && len(args) == 1:
+	default:
+		err = errors.New("there is no such step of a lifetime")
+	}
+	return s, err
+}
+
+func parseLength(text string) (time.Duration, error) {
+	length, err := time.ParseDuration(text)
+	if err != nil || length <= 0 {
+		return 0, fmt.Errorf("%q is not a positive duration", text)
+	}
+	return length, nil
+}
+
+func isLifetimeStep(in sim.Input) bool { return in.Host == lifetimeHost }
+
+// validateLifetime returns an error if the plan has steps of a lifetime, but the cluster is not one
+// that must survive them. That also keeps shrinking from drifting to such a cluster.
+func (c *Config) validateLifetime(plan sim.Plan) error {
+	if !slices.ContainsFunc(plan.Inputs, isLifetimeStep) {
+		return nil
+	}
+	if len(c.Nodes) < 3 || !keepsData(c.AppendFsync) || len(plan.Faults) > 0 || c.Operators > 0 {
+		return errors.New("cluster: a lifetime needs three nodes with data logs, and no other faults or operators")
+	}
+	for _, node := range c.Nodes {
+		hasReplica := slices.ContainsFunc(c.Nodes, func(other NodeConfig) bool { return other.Follows == node.Number })
+		if (node.Share > 0 && !hasReplica) || !node.SeedNames || len(node.Seeds) < len(c.Nodes) {
+			return errors.New("cluster: in a lifetime each shard needs a replica, and each node the names of all nodes as seeds")
+		}
+	}
+	policies := []core.Policy{c.Placement}
+	for _, in := range plan.Inputs {
+		if isLifetimeStep(in) && in.Args[0] == "POLICY" {
+			step, _ := parseLifetimeStep(in.Args) // validatePlan has checked it
+			policies = append(policies, step.policy)
+		}
+	}
+	for _, p := range policies {
+		repairs := p.Members > 0
+		survivable := p.Members >= 2 && p.Shards >= 1 && p.Shards*p.Members <= len(c.Nodes)
+		if repairs != c.repairs() || (repairs && !survivable) {
+			return errors.New("cluster: in a lifetime all policies or none must have counts, with replicas and enough nodes")
+		}
+	}
+	return nil
+}

@@ -1,0 +1,74 @@
+package cluster
+
+import (
+	"cmp"
+
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/internal/spec"
+)
+
+// This file connects a run to its specification, which alone decides what a check must let pass.
+
+// newOracle returns the oracle of a run.
+func newOracle(config *Config, plan sim.Plan) *spec.Oracle {
+	setup := spec.Setup{Upgrading: config.HoldUpgrade > 0, Plan: plan}
+	set := func(name, value string) { setup.Settings = append(setup.Settings, [2]string{name, value}) }
+	for _, node := range config.Nodes {
+		if policy := cmp.Or(node.AppendFsync, config.AppendFsync); config.AppendFsync != "" && keepsData(policy) {
+			set("appendfsync", policy)
+		} else {
+			set("appendonly", "no")
+		}
+	}
+	if config.Async {
+		set("replication-ack", "async")
+	}
+	if config.MaxMemory > 0 && config.Eviction != "" {
+		set("maxmemory-policy", config.Eviction)
+	}
+	oracle, network := spec.New(setup), &config.Network
+	always := func(kind sim.FaultKind, amount int64) {
+		if amount > 0 {
+			oracle.AddFault(sim.Fault{Kind: kind})
+		}
+	}
+	always(sim.FaultLoss, int64(network.Loss))
+	always(sim.FaultReorder, int64(network.Reorder))
+	always(sim.FaultCorrupt, int64(network.Corrupt))
+	always(sim.FaultThrottle, network.Bandwidth)
+	return oracle
+}
+
+// nodeCase returns the case of a node at present.
+func (c *Cluster) nodeCase(index int) spec.Case {
+	return spec.Case{Node: c.hosts[index].Name(), From: c.World.Now(), To: c.World.Now()}
+}
+
+// excuses reports whether a check must let the node pass now.
+func (d *driver) excuses(check spec.Check) bool {
+	return d.cluster.oracle.Excuses(check, d.cluster.nodeCase(d.index))
+}
+
+// grantFromNow records an excuse for a node that lasts until the run ends.
+func (c *Cluster) grantFromNow(ground spec.Ground, index int, reason string) {
+	c.oracle.Grant(&spec.Excuse{
+		Ground: ground, Reason: reason, Node: c.hosts[index].Name(), From: c.World.Now(), To: sim.Never,
+	})
+}
+
+// diskDamaged reports whether a node's disk may lack what it has reported as synced.
+func (c *Cluster) diskDamaged(index int) bool {
+	return c.oracle.Holds(spec.DamagedDisk, c.nodeCase(index))
+}
+
+// lostSynced reports whether a node has started without synced records of its node log.
+func (c *Cluster) lostSynced(index int) bool {
+	return c.oracle.Holds(spec.LostRecords, c.nodeCase(index))
+}
+
+// recordLostFrame tells the oracle that the driver drops a message, or delivers an outdated one.
+func (d *driver) recordLostFrame() {
+	d.cluster.oracle.AddFault(sim.Fault{
+		At: d.cluster.World.Now(), For: 1, Kind: sim.FaultLoss, Hosts: []string{d.host.Name()},
+	})
+}

@@ -1,0 +1,146 @@
+package spec
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/sim"
+)
+
+// AddFault records a fault, which may lie in the future. One without hosts affects all links.
+func (o *Oracle) AddFault(f sim.Fault) {
+	at := len(o.faults)
+	for at > 0 && o.faults[at-1].At > f.At {
+		at--
+	}
+	o.faults = slices.Insert(o.faults, at, f)
+	if !slices.Contains(destructive, f.Kind) {
+		return
+	}
+	for _, host := range f.Hosts {
+		o.Grant(&Excuse{Ground: DamagedDisk, Reason: f.Kind.String(), Node: host, From: f.At, To: sim.Never})
+		if f.Kind != sim.FaultDiskLyingSync {
+			o.Grant(&Excuse{Ground: DestroyedDisk, Reason: f.Kind.String(), Node: host, From: f.At, To: sim.Never})
+		}
+	}
+}
+
+// Heal records that all faults of hosts end now, and that no more begin.
+func (o *Oracle) Heal(now time.Duration) {
+	o.faults = slices.DeleteFunc(o.faults, func(f sim.Fault) bool { return f.At > now })
+	for i := range o.faults {
+		if f := &o.faults[i]; len(f.Hosts) > 0 && end(f) > now {
+			f.For = max(now-f.At, 1)
+		}
+	}
+}
+
+// Lift records that the faults with the kind, the hosts and the peers of f end now.
+func (o *Oracle) Lift(f sim.Fault, now time.Duration) {
+	for i := range o.faults {
+		other := &o.faults[i]
+		same := other.Kind == f.Kind && slices.Equal(other.Hosts, f.Hosts) && slices.Equal(other.Peers, f.Peers)
+		if same && other.At <= now && now < end(other) {
+			other.For = max(now-other.At, 1)
+		}
+	}
+}
+
+// Active returns the faults of hosts that last beyond a time.
+func (o *Oracle) Active(now time.Duration) (active []sim.Fault) {
+	for _, f := range o.faults {
+		if len(f.Hosts) > 0 && f.At <= now && now < end(&f) {
+			active = append(active, f)
+		}
+	}
+	return active
+}
+
+// end returns when a fault ends.
+func end(f *sim.Fault) time.Duration {
+	if f.For == 0 && !f.Kind.Instant() {
+		return sim.Never
+	}
+	return f.At + f.For
+}
+
+// disturbs reports whether a fault affects either of two hosts, or the link between them.
+func disturbs(f *sim.Fault, one, other string) bool {
+	if one == "" || len(f.Hosts) == 0 {
+		return true
+	}
+	a, b := slices.Contains(f.Hosts, one), slices.Contains(f.Hosts, other)
+	switch {
+	case !f.Kind.Network():
+		return a || b
+	case len(f.Peers) == 0:
+		return a != b
+	}
+	return (a && slices.Contains(f.Peers, other)) || (b && slices.Contains(f.Peers, one))
+}
+
+// delaysStreams reports whether a kind of fault can delay or lose the bytes of a stream.
+func delaysStreams(kind sim.FaultKind) bool {
+	if kind == sim.FaultDuplicate || kind == sim.FaultReorder { // they affect only datagrams
+		return false
+	}
+	return kind.Network() || kind.Down() || stalls(kind)
+}
+
+// delaysSyncs reports whether a kind of fault can keep a running node from syncing.
+func delaysSyncs(kind sim.FaultKind) bool { return stalls(kind) || kind == sim.FaultDiskSlow }
+
+func corrupts(kind sim.FaultKind) bool { return kind == sim.FaultCorrupt }
+
+// stalls reports whether a kind of fault holds a running process up.
+func stalls(kind sim.FaultKind) bool {
+	return kind == sim.FaultPause || kind == sim.FaultBusy || kind == sim.FaultSuspend || kind == sim.FaultSlow
+}
+
+// A stream first retransmits after minRetransmission. It then doubles its timeout, but reaches the
+// peer or gives up within maxRetransmission of a fault's end.
+const minRetransmission, maxRetransmission = 200 * time.Millisecond, 7 * time.Second
+
+// recoveryTime returns how long after its end a fault can still disturb its hosts, if they have
+// been disturbed for the given time by then.
+func recoveryTime(kind sim.FaultKind, disturbed time.Duration) time.Duration {
+	switch {
+	case kind.Network():
+		return min(disturbed+2*minRetransmission, maxRetransmission)
+	case kind == sim.FaultPause:
+		return 300 * time.Millisecond
+	case stalls(kind), kind == sim.FaultKill, kind == sim.FaultUpgrade:
+		return time.Second
+	}
+	// The rest are crashes and faults of disks. A slow sync outlasts its fault, and after a power
+	// loss the peers keep writing to streams that they do not yet know to be dead.
+	return 5 * time.Second
+}
+
+// disturbance returns the kind of a fault that disturbs the hosts of a case, or "".
+func (o *Oracle) disturbance(c *Case, matters func(sim.FaultKind) bool, untilRecovered bool) string {
+	// since and until bound the latest series of overlapping faults. Recovery takes longer after a
+	// long series, because a stream doubles its timeout throughout.
+	since, until := time.Duration(0), time.Duration(-1)
+	for i := range o.faults {
+		f := &o.faults[i]
+		if f.At > c.To {
+			break
+		}
+		if f.Kind == c.Despite || !matters(f.Kind) || !disturbs(f, c.Node, c.Peer) {
+			continue
+		}
+		if f.At > until {
+			since = f.At
+		}
+		ends := min(end(f), c.To)
+		if untilRecovered {
+			ends += recoveryTime(f.Kind, ends-since)
+		}
+		until = max(until, ends)
+		if until >= c.From {
+			return f.Kind.String()
+		}
+	}
+	return ""
+}

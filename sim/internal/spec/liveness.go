@@ -1,0 +1,89 @@
+package spec
+
+import (
+	"slices"
+	"time"
+)
+
+// A Service describes a shard to Outage, which decides whether it must accept writes. It names only
+// the hosts that run and can write their logs.
+type Service struct {
+	// Candidates are the in-sync members that may be or become the primary without an operator.
+	Candidates []string
+	// InSync has all in-sync members, of which a write needs MinInSync.
+	InSync    []string
+	MinInSync int
+	// Quorums has the sets of voters of which a change needs a majority: two during a change of the
+	// voters. A voter that does not run has the name "".
+	Quorums [][]string
+	// Moved are the hosts whose address differs from the one in the configuration. They learn each
+	// other's new addresses only from a host that has not moved, so a group needs such a host.
+	Moved []string
+}
+
+// Deadline returns how long a shard may take to serve again once Outage has no reason for it to be
+// down. It allows for two failovers, six raft elections and twenty syncs.
+func Deadline(lease, grace, election, sync time.Duration) time.Duration {
+	return 2*(grace+lease) + 6*election + 20*sync
+}
+
+// Outage returns why a shard may be down now, or "" if it must serve. It must if a candidate,
+// enough in-sync members and a majority of the voters can all reach each other. What the remaining
+// nodes and links do is no excuse, so a node that is cut off in one direction or from some peers
+// must not hold the others up.
+func (o *Oracle) Outage(s *Service, now time.Duration) string {
+	if e := o.find(LostRecords, &Case{To: now}); e != nil {
+		return e.Reason // raft relies on what a voter has synced
+	}
+	if len(s.Candidates) == 0 {
+		return "no in-sync member can take over"
+	}
+	others := slices.Concat(slices.Concat(s.Quorums...), s.InSync)
+	slices.Sort(others)
+	others = slices.Compact(others)
+	for _, candidate := range s.Candidates {
+		if o.reaches(candidate, nil, now) && o.completes(s, []string{candidate}, others, now) {
+			return ""
+		}
+	}
+	return "too few voters or in-sync members are connected"
+}
+
+// completes reports whether group can be extended, by hosts from others that reach all its members,
+// until it has enough voters and in-sync members.
+func (o *Oracle) completes(s *Service, group, others []string, now time.Duration) bool {
+	if s.suffices(group) {
+		return true
+	}
+	for i, host := range others {
+		if host == "" || host == group[0] || !o.reaches(host, group, now) {
+			continue
+		}
+		if o.completes(s, append(slices.Clip(group), host), others[i+1:], now) {
+			return true
+		}
+	}
+	return false
+}
+
+// reaches reports whether no fault disturbs a host, or its link to any host of a group.
+func (o *Oracle) reaches(host string, group []string, now time.Duration) bool {
+	undisturbed := func(peer string) bool {
+		return o.disturbance(&Case{Node: host, Peer: peer, From: now, To: now}, delaysStreams, false) == ""
+	}
+	return undisturbed(host) && !slices.ContainsFunc(group, func(peer string) bool { return !undisturbed(peer) })
+}
+
+func (s *Service) suffices(group []string) bool {
+	count := func(hosts []string) (n int) {
+		for _, host := range hosts {
+			if slices.Contains(group, host) {
+				n++
+			}
+		}
+		return n
+	}
+	lacksMajority := func(voters []string) bool { return len(voters) > 0 && 2*count(voters) <= len(voters) }
+	scattered := len(group) > 1 && count(s.Moved) == len(group)
+	return !scattered && count(s.InSync) >= s.MinInSync && !slices.ContainsFunc(s.Quorums, lacksMajority)
+}

@@ -1,0 +1,233 @@
+package spec
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/sim"
+)
+
+const s = time.Second
+
+func outside() *Oracle { return New(Setup{Upgrading: true}) }
+
+// Each rule quotes the page, and each row of the page's tables of losses has a rule.
+func TestTheRulesAreThoseOfTheGuarantees(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/guarantees.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := strings.Join(strings.Fields(string(page)), " ")
+	for _, rule := range rules {
+		if !strings.Contains(text, rule.Line) {
+			t.Errorf("the page does not say %q, which the rule %q needs", rule.Line, rule.Name)
+		}
+	}
+	// A simulated run may lose nothing by these.
+	withoutRule := []string{"`embernode recover`", "`embernode recover --damaged`", "`--cluster-init`"}
+	rows := 0
+	for section := range strings.SplitSeq(string(page), "\n## ") {
+		if !strings.HasPrefix(section, "When an acknowledged write can be lost") && !strings.HasPrefix(section, "What is outside it") {
+			continue
+		}
+		_, table, _ := strings.Cut(section, "---|\n")
+		table, _, _ = strings.Cut(table, "\n\n")
+		for row := range strings.Lines(table) {
+			rows++
+			if !slices.ContainsFunc(rules, func(rule Rule) bool { return strings.Contains(row, rule.Line) }) &&
+				!slices.ContainsFunc(withoutRule, func(action string) bool { return strings.Contains(row, action) }) {
+				t.Errorf("no rule stands for %s", row)
+			}
+		}
+	}
+	if rows == 0 {
+		t.Error("the page has no tables of losses")
+	}
+}
+
+func TestWhatALossCovers(t *testing.T) {
+	other := ShardID{1}
+	unsynced := Member{Damage: LostUnsynced, SyncedUntil: 5 * s}
+	stopped := Member{Damage: LostUnsynced, StoppedAt: 9 * s}
+	for _, c := range []struct {
+		name     string
+		recovery Recovery
+		write    Write
+		want     string
+	}{
+		{"one member is intact", Recovery{Members: []Member{{}, {Damage: LostDisk}}}, Write{ShownAt: 9 * s}, ""},
+		{"an unsynced write", Recovery{Members: []Member{unsynced}}, Write{ShownAt: 6 * s}, "unsynced writes"},
+		{"a synced write", Recovery{Members: []Member{unsynced, {Damage: LostUnsynced}}}, Write{ShownAt: 4 * s}, ""},
+		{"a write of another shard", Recovery{Members: []Member{unsynced}}, Write{Shard: other, ShownAt: 6 * s}, ""},
+		{"the last second", Recovery{Members: []Member{stopped}}, Write{ShownAt: 8 * s}, "last second"},
+		{"an earlier second", Recovery{Members: []Member{stopped}}, Write{ShownAt: 6 * s}, ""},
+		{"all disks", Recovery{Members: []Member{{Damage: LostDisk, SyncedUntil: 5 * s}}}, Write{Shard: other}, "a disk"},
+		{"one disk is left", Recovery{Members: []Member{{Damage: LostDisk}, unsynced}}, Write{ShownAt: 4 * s}, ""},
+		{"no data log", Recovery{Members: []Member{{Damage: LostMemory}}}, Write{}, "without a data log"},
+		{"a backup", Recovery{Members: []Member{{Damage: Restored}}}, Write{}, "restored"},
+		{"async", Recovery{Async: true}, Write{Async: true}, "async"},
+		{"a write that waited", Recovery{Async: true}, Write{}, ""},
+		{"a takeover", Recovery{Members: []Member{{}}, Takeover: true}, Write{}, "TAKEOVER"},
+		{"keys after the upgrade", Recovery{OldFormatUntil: s}, Write{At: 2 * s}, ""},
+	} {
+		var loss, inside Loss
+		outside().Allow(&loss, c.recovery)
+		if got := loss.Covers(&c.write); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+		if New(Setup{}).Allow(&inside, c.recovery) {
+			t.Errorf("%s: a loss is allowed inside the main promise", c.name)
+		}
+	}
+}
+
+func TestWhatIsOutsideTheMainPromise(t *testing.T) {
+	for input, want := range map[string]string{
+		"operator-1 node-1 CLUSTER FAILOVER FORCE":               "",
+		"operator-1 node-1 CLUSTER FAILOVER TAKEOVER":            "TAKEOVER",
+		"operator-1 after promoted 1ms node-marked FAULT wipe":   "wipe",
+		"operator-1 shard-1 FAULT crash for=1s":                  "",
+		"client-1 CONFIG SET appendfsync always":                 "",
+		"client-1 CONFIG SET appendfsync always appendonly no":   "appendonly no",
+		"client-1 RESTORE key 0 value":                           "",
+		"operator-1 node-1 CONFIG SET replication-ack async":     "replication-ack async",
+		"operator-1 node-1 CONFIG SET maxmemory-policy volatile": "maxmemory-policy volatile",
+	} {
+		words := strings.Fields(input)
+		setup := Setup{Plan: sim.Plan{Inputs: []sim.Input{{Host: words[0], Args: words[1:]}}}}
+		if got := setup.Outside(); got != want {
+			t.Errorf("%s: got %q, want %q", input, got, want)
+		}
+	}
+}
+
+func TestAnExcuseHasOneSubjectAndOneInterval(t *testing.T) {
+	var lost slots.Set
+	lost.Add(7)
+	o := outside()
+	o.Grant(&Excuse{Ground: LostWrites, Reason: "loss", Slots: &lost, From: 2 * s, To: 3 * s})
+	o.Grant(&Excuse{Ground: Evicted, Reason: "eviction", Key: "k", From: 5 * s, To: 5 * s})
+	o.AddFault(sim.Fault{Kind: sim.FaultPartition, Hosts: []string{"a"}, Peers: []string{"b"}, At: 10 * s, For: s})
+	for i, c := range []struct {
+		check Check
+		Case
+		want bool
+	}{
+		{ReplicaRead, Case{Slot: 7, From: s, To: 2 * s}, true},
+		{ReplicaRead, Case{Slot: 8, From: s, To: 4 * s}, false},
+		{ReplicaRead, Case{Slot: 7, From: 4 * s, To: 6 * s}, false},
+		{ReplicaRead, Case{Key: "k", From: 4 * s, To: 6 * s}, true},
+		{ReplicaRead, Case{Key: "k", From: 6 * s, To: 20 * s}, false},
+		{Messages, Case{Node: "b", Peer: "a", From: 8 * s, To: 9 * s}, false},
+		{Messages, Case{Node: "b", Peer: "a", From: 12 * s, To: 13 * s}, true},
+		{Messages, Case{Node: "b", Peer: "a", From: 13 * s, To: 14 * s}, false},
+		{Messages, Case{Node: "c", Peer: "a", From: 10 * s, To: 11 * s}, false},
+		{ReplicaLag, Case{Node: "a", Peer: "b", From: 12 * s, To: 13 * s}, false},
+	} {
+		if got := o.Excuses(c.check, c.Case); got != c.want {
+			t.Errorf("case %d: got %t", i, got)
+		}
+	}
+	if reads := o.Counts()[0]; reads.Judged != 3 || !slices.Equal(reads.Excused, []Excused{{"loss", 1}, {"eviction", 1}}) {
+		t.Errorf("the counts are %+v", reads)
+	}
+}
+
+// Once a reply has shown one version, neither its parent nor an abandoned branch may return.
+func TestShownVersionsAreFinal(t *testing.T) {
+	k := NewKey()
+	write := func(parent *Version, digest uint64) *Version {
+		return k.Derive(&Version{Digest: digest, Parent: parent, Write: &Write{}})
+	}
+	first := write(k.Live[0], 1)
+	k.Show(first, s)
+	abandoned := write(first, 2)
+	if !k.IsLive(first) || !k.IsLive(abandoned) {
+		t.Fatal("a write that nobody has seen must be optional")
+	}
+	k.Show(first, s)
+	if k.IsLive(abandoned) || k.IsLive(write(abandoned, 3)) {
+		t.Error("a write may return after a reply without it")
+	}
+	second := write(first, 4)
+	k.Show(second, s)
+	var loss Loss
+	if k.RollBack(1, &loss, false); Latest(k.Live, 1) != nil {
+		t.Error("a loss that allows nothing has undone a write")
+	}
+	outside().Allow(&loss, Recovery{Takeover: true})
+	k.RollBack(1, &loss, false)
+	if survivor := Latest(k.Live, 1); survivor == nil || !slices.Equal(survivor.Lost, []*Version{second}) || Latest(k.Live, 0) != nil {
+		t.Errorf("after a loss the survivor is %+v", survivor)
+	}
+	k.RollBack(9, &loss, false)
+	if k.Show(second, s); Latest(k.Live, 1) != nil || Latest(k.Live, 9) != nil {
+		t.Error("a loss outlasts the next reply, or invents a value")
+	}
+}
+
+// A deletion is lost, and the key expires again, which no reply can tell from the deletion. A
+// second loss must cover the write after that, but not the deletion.
+func TestAWriteIsLostOnlyOnce(t *testing.T) {
+	k := NewKey()
+	write := func(parent *Version, digest uint64, shownAt time.Duration) *Version {
+		v := k.Derive(&Version{Digest: digest, Parent: parent, Write: &Write{}})
+		k.Show(v, shownAt)
+		return v
+	}
+	losePowerAfter := func(synced time.Duration) *Version {
+		var loss Loss
+		outside().Allow(&loss, Recovery{Members: []Member{{Damage: LostUnsynced, SyncedUntil: synced}}})
+		k.RollBack(1, &loss, false)
+		return Latest(k.Live, 1)
+	}
+	deletion := write(write(k.Live[0], 1, 1*s), 0, 3*s)
+	losePowerAfter(2 * s)
+	last := write(deletion, 2, 5*s)
+	if losePowerAfter(6*s) != nil {
+		t.Error("the second loss has undone a synced write")
+	}
+	if survivor := losePowerAfter(4 * s); survivor == nil || !slices.Equal(survivor.Lost, []*Version{last}) {
+		t.Errorf("after the second loss the survivor is %+v", survivor)
+	}
+}
+
+func TestWhenAShardMustServe(t *testing.T) {
+	cut := func(kind sim.FaultKind, host string, peers ...string) sim.Fault {
+		return sim.Fault{Kind: kind, Hosts: []string{host}, Peers: peers}
+	}
+	for _, c := range []struct {
+		name      string
+		faults    []sim.Fault
+		minInSync int
+		down      bool
+	}{
+		{"a primary that is cut off one way", []sim.Fault{cut(sim.FaultPartitionOneWay, "a")}, 1, false},
+		{"a cut between the members", []sim.Fault{cut(sim.FaultPartition, "a", "b")}, 1, false},
+		{"the same under min-in-sync", []sim.Fault{cut(sim.FaultPartition, "a", "b")}, 2, true},
+		{"no member", []sim.Fault{cut(sim.FaultPause, "a"), cut(sim.FaultCrash, "b")}, 1, true},
+		{"no majority", []sim.Fault{cut(sim.FaultCrash, "a"), cut(sim.FaultClog, "b", "c")}, 1, true},
+	} {
+		o := New(Setup{Plan: sim.Plan{Faults: c.faults}})
+		members := []string{"a", "b"}
+		service := Service{Candidates: members, InSync: members, MinInSync: c.minInSync, Quorums: [][]string{{"a", "b", "c"}}}
+		if reason := o.Outage(&service, s); (reason != "") != c.down {
+			t.Errorf("%s: the excuse is %q", c.name, reason)
+		}
+	}
+}
+
+func TestMovedHostsNeedOneThatHasKeptItsAddress(t *testing.T) {
+	service := Service{Candidates: []string{"a"}, Quorums: [][]string{{"a", "b", "c"}}, Moved: []string{"a", "b"}}
+	if reason := New(Setup{}).Outage(&service, s); reason != "" {
+		t.Errorf("c can introduce a and b, but the excuse is %q", reason)
+	}
+	crash := sim.Fault{Kind: sim.FaultCrash, Hosts: []string{"c"}}
+	if New(Setup{Plan: sim.Plan{Faults: []sim.Fault{crash}}}).Outage(&service, s) == "" {
+		t.Error("a and b must serve, although neither knows where the other is")
+	}
+}
