@@ -5,9 +5,8 @@ go 1.26.0
 require github.com/ember-cluster/ember v0.0.0
 
 require (
-	github.com/klauspost/cpuid/v2 v2.4.0 // indirect
+	github.com/anishathalye/porcupine v1.3.1 // indirect
 	github.com/sigurn/crc16 v0.0.0-20211026045750-20ab5afb07e3 // indirect
-	github.com/zeebo/xxh3 v1.1.0 // indirect
 	go.etcd.io/raft/v3 v3.7.0 // indirect
 	golang.org/x/sys v0.49.0 // indirect
 	google.golang.org/protobuf v1.36.11 // indirect

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ember-cluster/ember/sim/goroutines"
 )
 
 // TestMain lets the test binary act as the service.
@@ -17,7 +19,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv("SHARDS_SERVE") != "" {
 		main()
 	}
-	os.Exit(m.Run())
+	goroutines.Main(m)
 }
 
 func freeAddresses(t *testing.T, count int) (addresses []string) {

@@ -1,0 +1,12 @@
+module example.com/service
+
+go 1.26.0
+
+require github.com/ember-cluster/ember v0.0.0
+
+require (
+	github.com/anishathalye/porcupine v1.3.1 // indirect
+	golang.org/x/sys v0.49.0 // indirect
+)
+
+replace github.com/ember-cluster/ember => ../..
