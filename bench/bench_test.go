@@ -152,6 +152,7 @@ func TestOptions(t *testing.T) {
 	for _, arguments := range [][]string{
 		{"--pipelines", "0"}, {"--pipelines", "1,x"}, {"--pipelines", ""}, {"--tests", ""}, {"--keys", "999"}, {"--repeats", "-1"},
 		{"more"}, {"--nonsense"}, {"--servers", "memcached"}, {"--suite", "speed"}, {"--suite", ""}, {"--seconds", "0"}, {"--large-value", "513"},
+		{"--scale", "2"}, {"--suite", "commands", "--scale", "0"}, {"--suite", "commands", "--rows", "("},
 		{"--rows", "get,put"}, {"--rows", "get", "--suite", "memory"}, {"--peers", t.TempDir()}, {"--client", "no-such-benchmark"},
 	} {
 		var out bytes.Buffer
@@ -159,7 +160,7 @@ func TestOptions(t *testing.T) {
 			t.Errorf("%q is accepted", arguments)
 		}
 	}
-	for list, want := range map[string]int{"quick": 3, "full": 12, "memory": 1, "growth,offered": 2} {
+	for list, want := range map[string]int{"quick": 3, "full": 14, "memory": 1, "growth,offered": 2} {
 		if got, err := findSuites(strings.Split(list, ",")); err != nil || len(got) != want {
 			t.Errorf("%s: %d suites, %v; want %d", list, len(got), err, want)
 		}

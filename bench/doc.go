@@ -6,7 +6,8 @@
 //	go run ./bench --rows replica-one,set-100k --ember ./embernode --repeats 3
 //	go run ./bench --client generator     # a cross-check with package load's generator
 //	go run ./bench --servers redis,redis  # the measurement noise on this machine
-//	go run ./bench --suite quick          # pipelines, cached and commands, about six minutes
+//	go run ./bench --suite commands --scale 0.1 --rows '^scripts:|GEOSEARCH'
+//	go run ./bench --suite quick          # pipelines, cached and common, about six minutes
 //	go run ./bench --suite full           # all suites, about 30 minutes and 5 GB of memory
 //	go run ./bench --suite memory,offered --repeats 5 --json >result.json
 //	go run ./bench --suite migration --keys 50000 --seconds 1 --repeats 1 --large-value 16
@@ -17,15 +18,17 @@
 //	headline     common loads, with and without a replica and the log; --help lists the rows
 //	pipelines    SET and GET of 64-byte values, at pipeline depths 1, 16 and 64
 //	cached       GET with a dataset that fits in the CPU caches
-//	commands     INCR, EXPIRE, EVAL, and MGET and MSET of ten keys with one hash tag
+//	commands     CPU time and stalls of every data command at three sizes, worst first
+//	common       INCR, EXPIRE, EVAL, and MGET and MSET of ten keys with one hash tag
 //	types        commands and memory per element, for large and small collections
-//	offered      open-loop latency at half the baseline's maximum throughput
+//	offered      open-loop latency at 10, 50 and 80% of the baseline's maximum throughput
 //	memory       resident bytes per key: 64-byte values, 8-byte values, with a TTL
 //	collector    embernode's garbage collection under load: CPU share and longest pause
 //	growth       throughput with many keys relative to throughput with few
 //	durability   the cost of persistence, and the time to restart
 //	migration    the speed of slot migration and its impact on clients; needs redis-cli
 //	replication  the cost of a replica, the speed of a full sync, and the failover time
+//	relay        embernode only: the CPU time that the primary port and TLS between nodes cost
 //
 // The number of keys derives from --keys: cached uses a hundredth of it, collector five times it,
 // and growth both a tenth and ten times it. headline uses a tenth, a hundredth for values of 4 kB,
@@ -35,11 +38,13 @@
 // under TMPDIR. Each is a single-node cluster that owns all slots and has no persistence, unless
 // the test needs otherwise. All servers are filled with the same keys first, so every GET is a hit.
 //
+// The commands suite uses standalone servers. Package bench/internal/commands describes its rows.
+//
 // The headline suite takes its load from valkey-benchmark or redis-benchmark, and compares the last
 // server with the best of the others. The other suites compare each server with the first, and show
 // embernode's targets, which were set against Redis 7.0. They take unpipelined load from
-// redis-benchmark, and pipelined load from package load's generator, because redis-benchmark would
-// be the bottleneck.
+// redis-benchmark, except in the offered suite, and pipelined load from package load's generator,
+// because redis-benchmark would be the bottleneck.
 //
 // A shared machine's speed varies from minute to minute. Runs are therefore interleaved (A B A B),
 // and each figure is the median of several runs, shown with their range. Each throughput figure

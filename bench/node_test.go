@@ -8,23 +8,47 @@ import (
 	"testing"
 )
 
-// TestEmbernode runs the suites that need no redis-benchmark on two real nodes, and reads the
-// result as JSON.
+// TestEmbernode runs the suites that need no redis-benchmark on two real nodes.
 func TestEmbernode(t *testing.T) {
 	binary := filepath.Join(t.TempDir(), "embernode")
 	if output, err := exec.CommandContext(t.Context(), "go", "build", "-pgo=off", "-o", binary, "../cmd/embernode").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, output)
 	}
+	t.Run("memory", func(t *testing.T) { checkMemory(t, runSuites(t, binary, "memory,collector", "1")) })
+	t.Run("offered", func(t *testing.T) { checkOffered(t, runSuites(t, binary, "offered", "0.1")) })
+}
+
+// runSuites runs suites on two nodes, and reads the result as JSON.
+func runSuites(t *testing.T, binary, suites, seconds string) (r result) {
 	var out, log bytes.Buffer
-	err := run(t.Context(), []string{"--ember", binary, "--servers", "ember,ember", "--suite", "memory,collector", "--keys", "1000",
-		"--seconds", "1", "--repeats", "1", "--json"}, &out, &log)
+	err := run(t.Context(), []string{"--ember", binary, "--servers", "ember,ember", "--suite", suites, "--keys", "1000",
+		"--seconds", seconds, "--repeats", "1", "--json"}, &out, &log)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, log.String())
 	}
-	var r result
 	if err := json.Unmarshal(out.Bytes(), &r); err != nil {
 		t.Fatal(err)
 	}
+	return r
+}
+
+func checkOffered(t *testing.T, r result) {
+	var judged []string
+	for _, row := range r.Rows {
+		if row.Target == nil {
+			continue
+		}
+		judged = append(judged, row.Test+": "+string(row.Figure))
+		if row.Values[0] == nil || row.Values[1] == nil {
+			t.Errorf("%s, %s: nothing was measured", row.Test, row.Figure)
+		}
+	}
+	if len(judged) != 12 || judged[0] != "SET at 10% of the maximum: p50 ms" || judged[11] != "GET at 80% of the maximum: p99 ms" {
+		t.Errorf("the rows with a target are %q", judged)
+	}
+}
+
+func checkMemory(t *testing.T, r result) {
 	if len(r.Servers) != 2 || r.Servers[1].Name != "ember (2)" || r.Servers[1].Version == "" {
 		t.Errorf("the servers are %+v", r.Servers)
 	}

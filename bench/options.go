@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/bench/internal/commands"
 	"github.com/ember-cluster/ember/bench/server"
 )
 
@@ -34,6 +36,8 @@ type options struct {
 	repeats     int
 	json        bool
 	limit       time.Duration
+
+	commandOptions commands.Options
 }
 
 func parse(arguments []string, stderr io.Writer) (options, error) {
@@ -41,7 +45,11 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	chosen := flags.String("suite", headlineSuite, "suites to run: "+suiteNames()+"; quick (the first three) or full (all)")
-	rows := flags.String("rows", "", "rows of the headline suite to run (default: all): "+headlineNames())
+	rows := flags.String("rows", "", "rows of the headline suite to run (default: all): "+headlineNames()+
+		`; for the commands suite, a regular expression that matches "dataset: row"`)
+	scale := flags.Float64("scale", 1, "factor for the commands suite's large sizes, 50,000 and 500,000 elements")
+	batch := flags.Duration("batch", 10*time.Millisecond, "CPU time of one batch of the commands suite")
+	logged := flags.Bool("logged", false, "run the commands suite with the log, and report the bytes that each row adds to it")
 	flags.StringVar(&o.client, "client", "", "client of the headline suite: a program, or "+generatorName+
 		" for the built-in one (default: valkey-benchmark, else redis-benchmark)")
 	peers := flags.String("peers", os.Getenv(peersVariable), "directory whose redis/bin and valkey/bin are searched before the PATH; "+
@@ -59,7 +67,8 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	flags.IntVar(&o.threads, "client-threads", 0, "redis-benchmark threads; if not 0, pipelined runs also use redis-benchmark instead of the built-in generator")
 	flags.Float64Var(&o.seconds, "seconds", 5, "duration of each run; 0.75 if only the headline suite runs")
 	flags.IntVar(&o.largeValue, "large-value", 256, "size in MiB of the migration suite's large value")
-	flags.IntVar(&o.repeats, "repeats", 3, "number of runs, of which the median is reported; 5 if only the headline suite runs")
+	flags.IntVar(&o.repeats, "repeats", 3,
+		"number of runs, of which the median is reported, or in the commands suite the mean; 5 if only the headline suite runs")
 	flags.BoolVar(&o.json, "json", false, "print JSON instead of Markdown")
 	flags.DurationVar(&o.limit, "limit", time.Hour, "give up after this time")
 	if err := flags.Parse(arguments); err != nil {
@@ -90,11 +99,25 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	if o.suites, err = findSuites(split(*chosen)); err != nil {
 		return o, err
 	}
-	if o.rows, err = findHeadlineLoads(split(*rows)); err != nil {
-		return o, err
+	if o.runs(commandsSuite) {
+		large := int(*scale * 50_000)
+		if large < 20 || *batch <= 0 {
+			return o, errors.New("the scale must be at least 0.0004, and the batch positive")
+		}
+		o.commandOptions = commands.Options{Sizes: []int{10, large, 10 * large}, Batch: *batch, Repeats: o.repeats, Logged: *logged}
+		if o.commandOptions.Rows, err = regexp.Compile(*rows); err != nil {
+			return o, err
+		}
+	} else if given["scale"] || given["batch"] || given["logged"] {
+		return o, errors.New("--scale, --batch and --logged apply only to the commands suite")
 	}
-	if (given["rows"] || given["client"]) && !slices.ContainsFunc(o.suites, func(s suite) bool { return s.name == headlineSuite }) {
-		return o, errors.New("--rows and --client apply only to the headline suite")
+	if o.runs(headlineSuite) {
+		if o.rows, err = findHeadlineLoads(split(*rows)); err != nil {
+			return o, err
+		}
+		o.commandOptions.Rows = regexp.MustCompile("") // --rows has named headline rows
+	} else if given["client"] || given["rows"] && !o.runs(commandsSuite) {
+		return o, errors.New("--client applies only to the headline suite, and --rows also to the commands suite")
 	}
 	for _, text := range split(*pipelines) {
 		pipeline, err := strconv.Atoi(text)
@@ -104,6 +127,11 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 		o.pipelines = append(o.pipelines, pipeline)
 	}
 	return o, o.check(flags.Args())
+}
+
+// runs reports whether a suite is selected.
+func (o options) runs(name string) bool {
+	return slices.ContainsFunc(o.suites, func(s suite) bool { return s.name == name })
 }
 
 // minKeys is enough for every suite to have some keys.

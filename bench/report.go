@@ -9,7 +9,8 @@ import (
 // none fills an empty cell.
 const none = "–"
 
-// writeMarkdown prints one table for the headline suite and one for all other suites.
+// writeMarkdown prints one table for the headline suite, one for the commands suite, and one for
+// all other suites.
 func (r result) writeMarkdown(out io.Writer) error {
 	var headline, others []row
 	for _, row := range r.Rows {
@@ -28,6 +29,12 @@ func (r result) writeMarkdown(out io.Writer) error {
 	}
 	if others != nil {
 		r.writeTable(&text, others)
+	}
+	if r.Commands != nil && r.Rows != nil {
+		text.WriteString("\n")
+	}
+	if r.Commands != nil {
+		r.writeCommands(&text)
 	}
 	_, err := io.WriteString(out, text.String())
 	return err

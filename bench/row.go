@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ember-cluster/ember/bench/internal/commands"
 	"github.com/ember-cluster/ember/bench/server"
 )
 
@@ -22,6 +23,10 @@ type result struct {
 	Repeats     int            `json:"repeats"`
 	Servers     []serverResult `json:"servers"` // the baseline first
 	Rows        []row          `json:"rows"`
+	// Commands has the results of the commands suite, for the numbers of elements in Sizes.
+	Commands       []commands.Result `json:"commands,omitempty"`
+	Sizes          []int             `json:"sizes,omitempty"`
+	commandOptions commands.Options
 }
 
 type serverResult struct {
@@ -35,6 +40,7 @@ func (o *options) newResult() result {
 	r := result{
 		System: runtime.GOOS + "/" + runtime.GOARCH, Processors: runtime.NumCPU(), Model: processorModel(),
 		Connections: o.connections, ValueSize: o.valueSize, Keys: o.keys, Repeats: o.repeats,
+		Sizes: o.commandOptions.Sizes, commandOptions: o.commandOptions,
 	}
 	for i, kind := range o.servers {
 		name := kind

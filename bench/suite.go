@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/bench/internal/commands"
 	"github.com/ember-cluster/ember/bench/server"
 )
 
@@ -21,7 +22,7 @@ type suite struct {
 var suites = []suite{
 	{"pipelines", (*bench).pipelines},
 	{"cached", (*bench).cached},
-	{"commands", (*bench).commands},
+	{"common", (*bench).common},
 	{"types", (*bench).types},
 	{"offered", (*bench).offered},
 	{"memory", (*bench).memory},
@@ -30,6 +31,8 @@ var suites = []suite{
 	{"durability", (*bench).durability},
 	{"migration", (*bench).migration},
 	{"replication", (*bench).replication},
+	{"relay", (*bench).relay},
+	{commandsSuite, (*bench).commands},
 	{headlineSuite, (*bench).headline},
 }
 
@@ -70,6 +73,8 @@ type bench struct {
 	versions map[string]string // by kind of server, once one has been started
 	// clientVersion names the headline suite's client, once that suite has run.
 	clientVersion string
+	// commandResults are the results of the commands suite, once it has run.
+	commandResults []commands.Result
 }
 
 // measure runs the suites one after the other.
@@ -86,7 +91,7 @@ func (b *bench) measure(ctx context.Context) (result, error) {
 		}
 		r.Rows = append(r.Rows, rows...)
 	}
-	r.Client = b.clientVersion
+	r.Client, r.Commands = b.clientVersion, b.commandResults
 	for i, kind := range b.servers {
 		r.Servers[i].Version = b.versions[kind]
 	}

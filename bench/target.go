@@ -1,6 +1,9 @@
 package main
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
 // figure names a measured quantity.
 type figure string
@@ -16,6 +19,7 @@ const (
 	longestPause      figure = "longest pause ms"
 	rateShare         figure = "requests/s, share"
 	p99Share          figure = "p99, share"
+	processorShare    figure = "server CPU, share"
 	memoryShare       figure = "memory, share"
 	startTime         figure = "seconds"
 	moveRate          figure = "keys/s"
@@ -110,9 +114,6 @@ var targets = map[string]map[figure]target{
 	testFullSync:            {fullSyncRate: above(200)},
 	testFullSyncLoaded:      {rateShare: above(0.8), longestWait: below(5), errorReplies: below(0)},
 	testFailover:            {startTime: below(2.5)},
-
-	"SET at equal offered load": {p99: atMost(1)},
-	"GET at equal offered load": {p99: atMost(1)},
 }
 
 // figureTargets apply to every test that has no target of its own for the figure.
@@ -127,6 +128,9 @@ func targetOf(test string, f figure) *target {
 	b, ok := targets[test][f]
 	if !ok && f == rate && isCollectionTest(test) {
 		b, ok = atLeast(1.5), true
+	}
+	if (f == p50 || f == p99) && strings.HasSuffix(test, offeredSuffix) {
+		b, ok = atMost(1), true
 	}
 	if !ok {
 		b, ok = figureTargets[f]

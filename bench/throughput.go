@@ -121,8 +121,8 @@ local left = redis.call('PTTL', KEYS[1])
 if used > tonumber(ARGV[3]) then return {0, left} end
 return {tonumber(ARGV[3]) - used, left}`
 
-// commands starts fresh servers for each dataset, because the commands need different keys.
-func (b *bench) commands(ctx context.Context) ([]row, error) {
+// common starts fresh servers for each dataset, because the commands need different keys.
+func (b *bench) common(ctx context.Context) ([]row, error) {
 	const pipeline = 16
 	groups := server.Groups(b.keys, b.valueSize)
 	tests := []struct {
@@ -164,33 +164,4 @@ func (b *bench) onGroups(pipeline int, name, value string) load.Generator {
 		Command: load.NewCommand(arguments...), Numbers: b.keys / server.GroupSize,
 		Connections: b.connections, Pipeline: pipeline, Duration: b.runLength(),
 	}
-}
-
-// offered measures the baseline's maximum throughput and offers half of it to every server.
-func (b *bench) offered(ctx context.Context) ([]row, error) {
-	servers, err := b.start(ctx, server.Strings(b.keys, b.valueSize, 0))
-	if err != nil {
-		return nil, err
-	}
-	defer server.StopAll(servers)
-	key, value := "key:"+load.RandomNumber, strings.Repeat("y", b.valueSize)
-	var rows []row
-	for _, command := range [][]string{{"SET", key, value}, {"GET", key}} {
-		highest, err := interleave(ctx, servers[:1], b.repeats, b.closedLoop(b.keys, 1, strings.ToLower(command[0])).Run)
-		if err != nil {
-			return nil, err
-		}
-		half := newRow("", rate, pick(highest, func(s load.Sample) float64 { return s.Rate })).Values[0].Median / 2
-		name := command[0] + " at equal offered load"
-		fmt.Fprintf(b.log, "%s: %s requests/s\n", name, thousands(int64(half)))
-		generator := load.Generator{
-			Command: load.NewCommand(command...), Numbers: b.keys, Connections: b.connections, Rate: half, Duration: b.runLength(),
-		}
-		samples, err := interleave(ctx, servers, b.repeats, generator.Run)
-		if err != nil {
-			return nil, err
-		}
-		rows = append(rows, sampleRows(name, samples)...)
-	}
-	return rows, nil
 }

@@ -46,7 +46,7 @@ func measure(ctx context.Context, out string, misses bool) (figures, error) {
 	program, profile := filepath.Join(scratch, "execute"), filepath.Join(out, "callgrind.out")
 	// Build explicitly, because go run strips symbols and the caller's GOFLAGS must not matter.
 	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-pgo=off", "-gcflags=all=-dwarf=false", "-ldflags=-w", "-o", program, packagePath)
-	build.Env = append(os.Environ(), "GOAMD64=v1", "GOFLAGS=", "CGO_ENABLED=0")
+	build.Env = append(os.Environ(), "GOAMD64=v1", "GOFLAGS=", "CGO_ENABLED=0", "GOGC=400")
 	if output, err := build.CombinedOutput(); err != nil {
 		return figures{}, fmt.Errorf("go build: %w\n%s", err, output)
 	}

@@ -35,6 +35,10 @@ type generation struct {
 func (g Generator) run(ctx context.Context, port int) ([]time.Duration, time.Duration, error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
+	// By default the kernel may end a wait 50 µs late, which would count as the server's latency.
+	if err := unix.Prctl(unix.PR_SET_TIMERSLACK, 1, 0, 0, 0); err != nil {
+		return nil, 0, err
+	}
 	// Fixed seeds give every server the same numbers and the same schedule.
 	r := &generation{Generator: g, source: rand.New(rand.NewPCG(1, 1))}
 	if g.Rate > 0 {

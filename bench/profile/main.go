@@ -9,10 +9,12 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"time"
 
+	"github.com/ember-cluster/ember/bench/internal/commands"
 	"github.com/ember-cluster/ember/bench/load"
 	"github.com/ember-cluster/ember/bench/server"
 )
@@ -39,6 +41,10 @@ type options struct {
 	pipeline    int
 	seconds     int
 	replica     bool
+	// rows selects rows of the commands suite to profile instead of commands, or is nil.
+	rows *regexp.Regexp
+	// pgo is the file for the profile of the training mix, or empty.
+	pgo string
 }
 
 // commandList is a repeatable flag.
@@ -71,6 +77,12 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	flags.IntVar(&o.pipeline, "pipeline", 16, "pipeline depth")
 	flags.IntVar(&o.seconds, "seconds", 10, "duration of each profile")
 	flags.BoolVar(&o.replica, "replica", false, "give the node a replica, turn the log on, and profile both nodes")
+	flags.Func("rows", "profile the rows of the commands suite that match a regular expression, with --keys elements",
+		func(text string) (err error) {
+			o.rows, err = regexp.Compile(text)
+			return err
+		})
+	flags.StringVar(&o.pgo, "pgo", "", "run the training mix, and write the profile for profile-guided optimization to this file")
 	if err := flags.Parse(arguments); err != nil {
 		return o, err
 	}
@@ -79,6 +91,9 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	}
 	if min(o.keys, o.valueSize, o.connections, o.pipeline, o.seconds) < 1 {
 		return o, errors.New("keys, value size, connections, pipeline and seconds must be positive")
+	}
+	if o.rows != nil && (o.replica || o.commands != nil) {
+		return o, errors.New("--rows excludes --replica and --command")
 	}
 	if o.commands == nil {
 		key := "key:" + load.RandomNumber
@@ -92,6 +107,9 @@ func run(ctx context.Context, arguments []string, stdout, stderr io.Writer) erro
 	if err != nil {
 		return err
 	}
+	if o.pgo != "" {
+		return o.train(ctx, stdout, stderr)
+	}
 	directory, err := os.MkdirTemp("", "profile-")
 	if err != nil {
 		return err
@@ -102,6 +120,9 @@ func run(ctx context.Context, arguments []string, stdout, stderr io.Writer) erro
 	}
 	fleet := server.NewFleet(directory, o.ember, strings.Fields(o.emberFlags), stderr)
 	defer fleet.Stop()
+	if o.rows != nil {
+		return o.profileRows(ctx, fleet, stdout)
+	}
 	nodes, err := o.start(ctx, fleet)
 	if err != nil {
 		return err
@@ -132,30 +153,58 @@ func (o options) start(ctx context.Context, fleet *server.Fleet) ([]*server.Serv
 
 // profile loads the first node with one command and writes each node's profiles meanwhile.
 func (o options) profile(ctx context.Context, nodes []*server.Server, command []string, stdout io.Writer) error {
-	covered := time.Duration(o.seconds) * time.Second
 	generator := load.Generator{
-		Command: load.NewCommand(command...), Numbers: o.keys, Connections: o.connections, Pipeline: o.pipeline, Duration: covered,
+		Command: load.NewCommand(command...), Numbers: o.keys, Connections: o.connections, Pipeline: o.pipeline, Duration: o.duration(),
 	}
-	base := filepath.Join(o.out, strings.ToUpper(command[0]))
-	errs := make(chan error)
-	var files []string
-	for i, node := range nodes {
-		prefix := base + []string{"", "-replica"}[i]
-		cpu, allocs := prefix+"-cpu.pprof", prefix+"-allocs.pprof"
-		go func() { errs <- writeProfile(ctx, node, "profile", covered, cpu) }()
-		go func() { errs <- writeProfile(ctx, node, "allocs", covered, allocs) }()
-		files = append(files, cpu, allocs)
-	}
+	name := strings.ToUpper(command[0])
+	files, wait := o.record(ctx, nodes, name)
 	sample, err := generator.Run(ctx, nodes[0])
-	for range files {
-		err = errors.Join(err, <-errs)
-	}
-	if err != nil {
+	if err := errors.Join(err, wait()); err != nil {
 		return err
 	}
 	_, err = fmt.Fprintf(stdout, "%s: %.0f requests/s, %v of CPU a request; %s\n",
-		strings.ToUpper(command[0]), sample.Rate, sample.Processor, strings.Join(files, ", "))
+		name, sample.Rate, sample.Processor, strings.Join(files, ", "))
 	return err
+}
+
+// profileRows repeats rows of the commands suite on a standalone node, and writes its profiles
+// meanwhile. They include the setup of the datasets.
+func (o options) profileRows(ctx context.Context, fleet *server.Fleet, stdout io.Writer) error {
+	node, err := fleet.StartSingle(ctx, server.Ember, "--appendonly", "no")
+	if err != nil {
+		return err
+	}
+	nodes := []*server.Server{node}
+	selected := commands.Options{Rows: o.rows, Sizes: []int{o.keys}, Batch: 10 * time.Millisecond, Repeats: 5}
+	files, wait := o.record(ctx, nodes, "rows")
+	for end := time.Now().Add(o.duration()); err == nil && time.Now().Before(end); {
+		_, err = commands.Measure(ctx, nodes, selected, io.Discard)
+	}
+	if err := errors.Join(err, wait()); err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(stdout, "%s: %s\n", o.rows, strings.Join(files, ", "))
+	return err
+}
+
+func (o options) duration() time.Duration { return time.Duration(o.seconds) * time.Second }
+
+// record starts the profiles of each node. The files are complete when wait returns.
+func (o options) record(ctx context.Context, nodes []*server.Server, name string) (files []string, wait func() error) {
+	errs := make(chan error)
+	for i, node := range nodes {
+		prefix := filepath.Join(o.out, name) + []string{"", "-replica"}[i]
+		cpu, allocs := prefix+"-cpu.pprof", prefix+"-allocs.pprof"
+		go func() { errs <- writeProfile(ctx, node, "profile", o.duration(), cpu) }()
+		go func() { errs <- writeProfile(ctx, node, "allocs", o.duration(), allocs) }()
+		files = append(files, cpu, allocs)
+	}
+	return files, func() (err error) {
+		for range files {
+			err = errors.Join(err, <-errs)
+		}
+		return err
+	}
 }
 
 func writeProfile(ctx context.Context, node *server.Server, name string, covered time.Duration, file string) error {

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// TestProfile writes the profiles of a real node and its replica.
+// TestProfile profiles a real node with its replica, and a row of the commands suite.
 func TestProfile(t *testing.T) {
 	binary, out := filepath.Join(t.TempDir(), "embernode"), t.TempDir()
 	if output, err := exec.CommandContext(t.Context(), "go", "build", "-pgo=off", "-o", binary, "../../cmd/embernode").CombinedOutput(); err != nil {
@@ -20,8 +20,13 @@ func TestProfile(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, stderr.String())
 	}
+	err = run(t.Context(), []string{"--ember", binary, "--out", out, "--keys", "100", "--seconds", "1", "--rows", "^keys: GET key"},
+		&stdout, &stderr)
+	if err != nil {
+		t.Fatalf("%v\n%s", err, stderr.String())
+	}
 	gzip := []byte{0x1f, 0x8b}
-	for _, name := range []string{"INCR-cpu.pprof", "INCR-allocs.pprof", "INCR-replica-cpu.pprof"} {
+	for _, name := range []string{"INCR-cpu.pprof", "INCR-allocs.pprof", "INCR-replica-cpu.pprof", "rows-cpu.pprof"} {
 		profile, err := os.ReadFile(filepath.Join(out, name))
 		if err != nil || !bytes.HasPrefix(profile, gzip) {
 			t.Errorf("%s has %d bytes and is no profile, %v", name, len(profile), err)

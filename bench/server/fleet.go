@@ -78,6 +78,27 @@ func (f *Fleet) Start(ctx context.Context, kind string, settings ...string) (*Se
 	return s, nil
 }
 
+// StartSingle is like Start, but the server is not in cluster mode.
+func (f *Fleet) StartSingle(ctx context.Context, kind string, settings ...string) (*Server, error) {
+	mode := []string{"--cluster-enabled", "no"}
+	if kind == Ember {
+		mode = []string{"--standalone"}
+	}
+	s, err := f.launch(ctx, kind, append(mode, settings...))
+	if err != nil {
+		return nil, err
+	}
+	if err := s.await(ctx, "accepted a write", startLimit, func() bool {
+		_, err := s.Call(ctx, "DEL", "probe")
+		return err == nil
+	}); err != nil {
+		return nil, s.Explain(err)
+	}
+	info, err := s.Call(ctx, "INFO", "server")
+	s.Version = versionOf(info)
+	return s, err
+}
+
 // launch starts a server of a kind.
 func (f *Fleet) launch(ctx context.Context, kind string, settings []string) (*Server, error) {
 	binary, arguments, err := f.commandLine(ctx, kind, settings)

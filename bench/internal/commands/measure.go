@@ -1,0 +1,241 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ember-cluster/ember/bench/server"
+)
+
+// Options say what to measure.
+type Options struct {
+	// Rows selects the rows by "dataset: row".
+	Rows *regexp.Regexp
+	// Sizes are the numbers of elements, in ascending order.
+	Sizes []int
+	// Batch is the CPU time that one batch of runs should take on the slowest server.
+	Batch time.Duration
+	// Repeats is the number of batches, of which the mean is reported.
+	Repeats int
+	// Logged is set if the servers have a log, whose growth is then measured too.
+	Logged bool
+}
+
+// Result is what one row costs.
+type Result struct {
+	Dataset string `json:"dataset"`
+	Row     string `json:"row"`
+	// Costs is indexed by size and server. A server that refuses the row has the zero Cost.
+	Costs [][]Cost `json:"costs"`
+}
+
+// Cost is the cost of one run of a row.
+type Cost struct {
+	// CPU is the processor time of all threads, until the server is idle again.
+	CPU time.Duration `json:"cpu_ns"`
+	// Stall is the most CPU time that the server used between two replies to another client. For
+	// a row that is short enough to be pipelined, it is CPU.
+	Stall    time.Duration `json:"stall_ns"`
+	LogBytes int           `json:"log_bytes,omitempty"`
+}
+
+// Measure runs the rows on the servers, which it empties.
+func Measure(ctx context.Context, servers []*server.Server, o Options, log io.Writer) ([]Result, error) {
+	var results []Result
+	for _, d := range datasets() {
+		d.rows = slices.DeleteFunc(d.rows, func(r row) bool { return !o.Rows.MatchString(d.name + ": " + r.text) })
+		if len(d.rows) == 0 {
+			continue
+		}
+		fmt.Fprintln(log, d.name)
+		first := len(results)
+		for _, r := range d.rows {
+			results = append(results, Result{Dataset: d.name, Row: r.text})
+		}
+		for _, size := range o.Sizes {
+			if err := o.measureDataset(ctx, servers, d, size, results[first:]); err != nil {
+				return nil, fmt.Errorf("%s of %d: %w", d.name, size, err)
+			}
+		}
+	}
+	if results == nil {
+		return nil, fmt.Errorf("no row matches %s", o.Rows)
+	}
+	return results, nil
+}
+
+// measureDataset builds a dataset on every server, and appends to the costs of its rows.
+func (o Options) measureDataset(ctx context.Context, servers []*server.Server, d *dataset, size int, results []Result) error {
+	sessions := make([]*session, len(servers))
+	for i, target := range servers {
+		s, err := openSession(ctx, target, size)
+		if err != nil {
+			return err
+		}
+		defer s.close()
+		if err := s.run(ctx, append(parseSteps("FLUSHALL SYNC ; FUNCTION FLUSH"), d.setup...), 1); err == nil {
+			sessions[i] = s
+		} else if !s.lacks(err) {
+			return fmt.Errorf("%s: %w", target.Kind, err)
+		}
+	}
+	for i, r := range d.rows {
+		costs, err := o.measureRow(ctx, slices.Clone(sessions), r)
+		if err != nil {
+			return fmt.Errorf("%s: %w", r.text, err)
+		}
+		results[i].Costs = append(results[i].Costs, costs)
+	}
+	return nil
+}
+
+// lacks reports whether an error means that a peer does not have a command or an option.
+func (s *session) lacks(err error) bool {
+	var refused refusal
+	return s.server.Kind != server.Ember && errors.As(err, &refused)
+}
+
+// maxRuns is the most runs in a batch.
+const maxRuns = 2000
+
+// measureRow runs batches on the servers in turn. It starts again with more runs, the same for all
+// servers, if a batch is much too short. A nil session is skipped.
+func (o Options) measureRow(ctx context.Context, sessions []*session, r row) ([]Cost, error) {
+	samples := make([][]Cost, len(sessions))
+	for runs, batches := 1, 0; batches < o.Repeats; {
+		slowest, most := time.Duration(1), maxRuns
+		for i, s := range sessions {
+			if s == nil {
+				continue
+			}
+			cost, total, err := s.measureBatch(ctx, r, runs, o.Logged)
+			if s.lacks(err) {
+				sessions[i] = nil
+				continue
+			} else if err != nil {
+				return nil, fmt.Errorf("%s: %w", s.server.Kind, err)
+			}
+			samples[i], slowest = append(samples[i], cost), max(slowest, total)
+			if len(s.others) > 0 { // most blocked clients must stay blocked
+				most = max(s.hundredth()/10/o.Repeats, 1)
+			}
+		}
+		fitting := int(min(int64(runs)*int64(o.Batch)/int64(slowest), int64(most)))
+		if batches++; fitting >= 3*runs {
+			runs, batches = fitting, 0
+			clear(samples)
+		}
+	}
+	costs := make([]Cost, len(sessions))
+	for i, taken := range samples {
+		if len(taken) > 0 {
+			costs[i] = mean(taken)
+		}
+	}
+	return costs, nil
+}
+
+// mean returns the mean of each figure. A median would hide the work that only some batches do,
+// such as a garbage collection or the growth of a table.
+func mean(samples []Cost) Cost {
+	var sum Cost
+	for _, c := range samples {
+		sum.CPU += c.CPU
+		sum.Stall += c.Stall
+		sum.LogBytes += c.LogBytes
+	}
+	count := len(samples)
+	return Cost{CPU: sum.CPU / time.Duration(count), Stall: sum.Stall / time.Duration(count), LogBytes: sum.LogBytes / count}
+}
+
+// measureBatch runs a row several times. It returns the cost of one run, and the CPU time of the
+// whole batch with its preparation.
+func (s *session) measureBatch(ctx context.Context, r row, runs int, logged bool) (cost Cost, total time.Duration, err error) {
+	defer func() { s.runs += runs }()
+	// clock returns the server's CPU time once it is idle. It does nothing after an error.
+	clock := func() (used time.Duration) {
+		if err == nil {
+			used, err = s.server.IdleClock(ctx)
+		}
+		return used
+	}
+	logSize := func() (size int) {
+		if err == nil && logged {
+			size, err = s.logSize()
+		}
+		return size
+	}
+	start := clock()
+	err = errors.Join(err, s.run(ctx, r.prepare, runs))
+	requests, logBefore := s.encode(r.measured, runs), logSize()
+	before := clock()
+	if err == nil && runs == 1 {
+		cost.Stall, err = s.exchangeWithProbe(requests)
+	} else if err == nil {
+		_, err = s.main.exchange(requests)
+	}
+	after := clock()
+	cost.CPU, cost.LogBytes = max((after-before)/time.Duration(runs), 1), (logSize()-logBefore)/runs
+	if runs > 1 {
+		cost.Stall = cost.CPU
+	}
+	if strings.Contains(r.text, "w:$i") {
+		_, failure := s.main.exchange(s.encode(parseSteps("DEL w:$i ; SELECT 1 ; DEL w:$i ; SELECT 0"), runs))
+		err = errors.Join(err, failure)
+	}
+	return cost, after - start, err
+}
+
+// probePause is the time between two requests of the probe.
+const probePause = time.Millisecond
+
+// exchangeWithProbe sends requests, while another client asks for a reply again and again. It
+// returns the most CPU time that the server used between two of those replies.
+func (s *session) exchangeWithProbe(requests []byte) (stall time.Duration, err error) {
+	last, err := s.server.Clock()
+	if err != nil {
+		return 0, err
+	}
+	done := make(chan error, 1)
+	go func() {
+		_, err := s.main.exchange(requests)
+		done <- err
+	}()
+	for finished := false; !finished; {
+		select {
+		case err = <-done:
+			finished = true
+		case <-time.After(probePause):
+			if _, err := s.probe.exchange(nil); err != nil {
+				return 0, err
+			}
+		}
+		now, failure := s.server.Clock()
+		if failure != nil {
+			return 0, failure
+		}
+		stall, last = max(stall, now-last), now
+	}
+	return stall, err
+}
+
+var logSizeField = regexp.MustCompile(`aof_current_size:(\d+)`)
+
+func (s *session) logSize() (int, error) {
+	info, err := s.probe.exchange([]byte("INFO persistence\r\n"))
+	if err != nil {
+		return 0, err
+	}
+	field := logSizeField.FindStringSubmatch(info)
+	if field == nil {
+		return 0, errors.New("INFO has no aof_current_size")
+	}
+	return strconv.Atoi(field[1])
+}

@@ -1,0 +1,52 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// Clock returns the CPU time of the server's threads. It is exact while none of them runs, and
+// otherwise lags by up to a tick of the scheduler.
+func (s *Server) Clock() (time.Duration, error) {
+	const schedulerClock = 2 // see clock_getcpuclockid(3)
+	var now unix.Timespec
+	err := unix.ClockGettime(int32(^s.process.id<<3|schedulerClock), &now)
+	return time.Duration(now.Nano()), err
+}
+
+// IdleClock waits until no thread of the server can run, and returns Clock.
+func (s *Server) IdleClock(ctx context.Context) (time.Duration, error) {
+	for {
+		before, err := s.Clock()
+		if err != nil {
+			return 0, err
+		}
+		runnable := s.process.runnable()
+		if after, err := s.Clock(); err != nil || after == before && !runnable {
+			return after, err
+		}
+		select {
+		case <-ctx.Done():
+			return 0, ctx.Err()
+		case <-time.After(200 * time.Microsecond):
+		}
+	}
+}
+
+// runnable reports whether a thread is running or waits for a processor. It ignores errors, which
+// mean that a thread has ended.
+func (p process) runnable() bool {
+	threads, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", p.id))
+	for _, thread := range threads {
+		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/task/%s/stat", p.id, thread.Name()))
+		if _, fields, _ := lastCut(string(stat), ") "); strings.HasPrefix(fields, "R") {
+			return true
+		}
+	}
+	return false
+}
