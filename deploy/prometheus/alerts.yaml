@@ -1,13 +1,34 @@
-# Example alerts for Ember. Only the first depends on the name of the scrape job.
+# Example alerts for Ember. The scrape job may have any name.
 groups:
   - name: ember
     rules:
       - alert: EmberNodeUnreachable
-        expr: up{job="ember"} == 0
+        # A target is a node if it has served Ember's metrics, or if its job says so.
+        expr: up == 0 and (last_over_time(ember_ready[1d]) or up{job="ember"})
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "Prometheus cannot scrape {{ $labels.instance }}."
+      - alert: EmberNoNodes
+        expr: absent(ember_ready)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Prometheus can scrape no node."
+      # Kubernetes removes the target of a pod that is gone, so only the other nodes can report it.
+      - alert: EmberNodeFailed
+        expr: ember_cluster_failed_nodes > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} finds that a member has failed. `embernode status` names it."
+      # Without cluster-require-full-coverage, the other shards go on and ember_cluster_ok stays 1.
+      - alert: EmberShardLost
+        expr: ember_cluster_failed_slots > 0 or (ember_cluster_assigned_slots < 16384 and ember_ready == 1)
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} finds slots whose primary has failed, or that have no owner."
       - alert: EmberSlotsNotServed
         expr: ember_cluster_ok == 0 and ember_ready == 1
         for: 30s

@@ -38,3 +38,44 @@ tests:
         exp_alerts:
           - exp_labels: {instance: bad, severity: warning}
             exp_annotations: {summary: "bad uses over 90% of its memory limit."}
+
+  # A shard is lost without full coverage, and the job has the name that Kubernetes's pods get.
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="pods", instance="lost"}', values: 1 0x9}
+      - {series: 'ember_ready{job="pods", instance="lost"}', values: 1 stale}
+      - {series: 'up{job="pods", instance="another program"}', values: 1 0x9}
+      - {series: 'up{job="ember", instance="never seen"}', values: 0x10}
+
+      - {series: 'up{job="pods", instance="survivor"}', values: 1x10}
+      - {series: 'ember_ready{job="pods", instance="survivor"}', values: 1x10 stale}
+      - {series: 'ember_cluster_ok{job="pods", instance="survivor"}', values: 1x10}
+      - {series: 'ember_cluster_failed_nodes{job="pods", instance="survivor"}', values: 0 2x9}
+      - {series: 'ember_cluster_failed_slots{job="pods", instance="survivor"}', values: 0 5461x4 0x4}
+      - {series: 'ember_cluster_assigned_slots{job="pods", instance="survivor"}', values: 16384x7 10923x2}
+    alert_rule_test:
+      - alertname: EmberNodeUnreachable
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: {job: pods, instance: lost, severity: warning}
+            exp_annotations: {summary: "Prometheus cannot scrape lost."}
+          - exp_labels: {job: ember, instance: never seen, severity: warning}
+            exp_annotations: {summary: "Prometheus cannot scrape never seen."}
+      - alertname: EmberNodeFailed
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: {job: pods, instance: survivor, severity: warning}
+            exp_annotations: {summary: "survivor finds that a member has failed. `embernode status` names it."}
+      - alertname: EmberShardLost
+        eval_time: 3m
+        exp_alerts: &lost
+          - exp_labels: {job: pods, instance: survivor, severity: critical}
+            exp_annotations: {summary: "survivor finds slots whose primary has failed, or that have no owner."}
+      - {alertname: EmberShardLost, eval_time: 7m, exp_alerts: []}
+      - {alertname: EmberShardLost, eval_time: 10m, exp_alerts: *lost}
+      - {alertname: EmberNoNodes, eval_time: 10m, exp_alerts: []}
+      - alertname: EmberNoNodes
+        eval_time: 14m
+        exp_alerts:
+          - exp_labels: {severity: critical}
+            exp_annotations: {summary: "Prometheus can scrape no node."}

@@ -8,9 +8,16 @@ imagePullSecrets: []
 shards: 3
 replicas: 1
 spares: 0
-# An upgrade that removes pods fails unless this is set, because they may hold the only copy of
-# their slots.
+# Standalone mode has 1 + replicas pods, and ignores shards. It cannot change after the installation.
+standalone: false
+# An upgrade to fewer pods fails, because they may hold the only copy of their slots. Name the last
+# pod here to remove only that one, or set allowFewerPods to remove all at once.
+removePod: ""
 allowFewerPods: false
+# Stops all pods, and keeps their volumes.
+stopped: false
+# How long a primary that is to be stopped goes on serving while none of its replicas is in sync.
+stopWaitSeconds: 900
 
 # What Ember spreads copies and voters over: "node", or "zone" if pods have the label
 # topology.kubernetes.io/zone, which Kubernetes 1.35 and later copy from their node.
@@ -21,6 +28,29 @@ antiAffinity: preferred
 # A Secret with the keys password and cluster-secret. If this is empty, the chart generates one.
 # Set it if you use `helm template`, because each rendering would generate new values.
 existingSecret: ""
+
+# A Secret with the key users.acl, which has further ACL users. Leave out the user default.
+aclSecret: ""
+
+tls:
+  # A Secret with the keys tls.crt, tls.key and ca.crt. It turns TLS on, on port 6380.
+  secret: ""
+  # Whether clients need a certificate: true, false or "optional".
+  authClients: true
+  # Whether port 6379 stays open, without TLS.
+  plainPort: false
+  # Whether the nodes use TLS between each other, in addition to the cluster secret.
+  betweenNodes: false
+
+backup:
+  # An existing PersistentVolumeClaim. It turns scheduled backups on.
+  claim: ""
+  schedule: "0 3 * * *"
+  suspend: false
+  keep: 7
+  timeoutSeconds: 21600
+  resources:
+    requests: {cpu: 100m, memory: 128Mi}
 
 # Further settings of docs/settings.md, such as maxmemory-policy: allkeys-lru.
 settings: {}

@@ -8,7 +8,12 @@ metadata:
 spec:
   selector: {{- include "ember.selector" . | nindent 4 }}
   ports:
-    - {name: client, port: 6379, targetPort: client}
+    {{- if or (not (.Values.tls).secret) (.Values.tls).plainPort }}
+    - {name: client, port: 6379, targetPort: {{ if .Values.standalone }}6381{{ else }}client{{ end }}}
+    {{- end }}
+    {{- if (.Values.tls).secret }}
+    - {name: tls, port: 6380, targetPort: {{ if .Values.standalone }}6382{{ else }}tls{{ end }}}
+    {{- end }}
 ---
 # The names of the pods. They must resolve before the pods are ready, because the nodes need each
 # other to become ready.

@@ -1,8 +1,14 @@
-{{- $pods := include "ember.pods" . | int }}
 {{- $running := dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "ember.name" .)) | int }}
-{{- if and (lt $pods $running) (not .Values.allowFewerPods) }}
-{{- fail (printf "this would remove %d pods: move their slots away first, and then set allowFewerPods" (sub $running $pods)) }}
+{{- $excess := sub $running (include "ember.neededPods" .) }}
+{{- $last := printf "%s-%d" (include "ember.name" .) (sub $running 1) }}
+{{- if and (gt $excess 0) (ne (.Values.removePod | default "") $last) (not .Values.allowFewerPods) }}
+{{- fail (printf "this would remove %d pods: see Fewer pods in docs/deployment.md, and then set removePod=%s" $excess $last) }}
 {{- end }}
+{{- if and .Values.standalone (or .Values.spares (eq (int .Values.replicas) 1)) }}
+{{- fail "standalone needs no spares, and replicas=2 or more to fail over (or 0 for one node)" }}
+{{- end }}
+{{- /* With --reuse-values, the values that the previous chart lacked have no defaults. */}}
+{{- $stopWait := .Values.stopWaitSeconds | default 900 | int }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -10,7 +16,7 @@ metadata:
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "ember.labels" . | nindent 4 }}
 spec:
-  replicas: {{ $pods }}
+  replicas: {{ include "ember.runningPods" . }}
   serviceName: {{ include "ember.name" . }}-nodes
   # No node is ready until the others run. Updates still replace one pod at a time.
   podManagementPolicy: Parallel
@@ -23,20 +29,9 @@ spec:
       labels: {{- include "ember.labels" . | nindent 8 }}
       annotations: {{- toYaml .Values.podAnnotations | nindent 8 }}
     spec:
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      # A primary hands over and syncs its logs before it exits.
-      terminationGracePeriodSeconds: 60
-      imagePullSecrets: {{- toYaml .Values.imagePullSecrets | nindent 8 }}
-      nodeSelector: {{- toYaml .Values.nodeSelector | nindent 8 }}
-      tolerations: {{- toYaml .Values.tolerations | nindent 8 }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+      {{- include "ember.pod" . | nindent 6 }}
+      # After the preStop hook, a primary hands over and syncs its logs before it exits.
+      terminationGracePeriodSeconds: {{ add $stopWait 60 }}
       affinity:
         podAntiAffinity:
           {{- if eq .Values.antiAffinity "required" }}
@@ -56,12 +51,13 @@ spec:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: {{ eq .Values.failureDomain "zone" | ternary "DoNotSchedule" "ScheduleAnyway" }}
+          # A zone that is down would count as empty, and no pod could restart in the others.
+          nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels: {{- include "ember.selector" . | nindent 14 }}
       containers:
         - name: ember
-          image: {{ required "set image to the image that you have built from deploy/Dockerfile" .Values.image | quote }}
-          imagePullPolicy: {{ .Values.imagePullPolicy }}
+          {{- include "ember.image" . | nindent 10 }}
           args:
             - --dir=/data
             - --http-address=:9121
@@ -69,9 +65,39 @@ spec:
             - --cluster-announce-hostname=$(POD_NAME).{{ include "ember.domain" . }}
             - --cluster-secret-file=/etc/ember/cluster-secret
             - --cluster-init
-            - --seed-peers={{ include "ember.seedPeers" . }}
+            - --seed-peers=$(SEED_PEERS)
+            {{- if .Values.standalone }}
+            - --standalone
+            {{- if or (not (.Values.tls).secret) (.Values.tls).plainPort }}
+            - --primary-port=6381
+            {{- end }}
+            {{- if (.Values.tls).secret }}
+            - --tls-primary-port=6382
+            {{- end }}
+            {{- else }}
             - --cluster-shards={{ include "ember.shards" . }}
+            {{- end }}
             - --cluster-replicas={{ .Values.replicas }}
+            {{- if .Values.aclSecret }}
+            - --aclfile=/etc/ember/users.acl
+            {{- end }}
+            {{- if (.Values.tls).secret }}
+            - --tls-port=6380
+            - --tls-cert-file=/etc/ember/tls.crt
+            - --tls-key-file=/etc/ember/tls.key
+            - --tls-ca-cert-file=/etc/ember/ca.crt
+            - --tls-auth-clients={{ include "ember.value" .Values.tls.authClients }}
+            - --tls-auto-reload-interval=60
+            {{- if .Values.tls.betweenNodes }}
+            - --tls-cluster=yes
+            {{- end }}
+            # A certificate cannot name the pods' addresses, which change.
+            - --cluster-preferred-endpoint-type=hostname
+            {{- if not (.Values.tls).plainPort }}
+            - --port=0
+            - --cluster-port=16379
+            {{- end }}
+            {{- end }}
             {{- range $name, $value := .Values.settings }}
             - {{ printf "--%s=%s" $name (include "ember.value" $value) | quote }}
             {{- end }}
@@ -80,6 +106,8 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: SEED_PEERS
+              valueFrom: {configMapKeyRef: {name: {{ include "ember.name" . | quote }}, key: seed-peers}}
             - name: EMBER_AVAILABILITY_ZONE
               valueFrom:
                 fieldRef:
@@ -91,6 +119,9 @@ spec:
               valueFrom: {secretKeyRef: {name: {{ include "ember.secret" . | quote }}, key: password}}
           ports:
             - {name: client, containerPort: 6379}
+            {{- if (.Values.tls).secret }}
+            - {name: tls, containerPort: 6380}
+            {{- end }}
             - {name: bus, containerPort: 16379}
             - {name: bus-udp, containerPort: 16379, protocol: UDP}
             - {name: http, containerPort: 9121}
@@ -105,20 +136,29 @@ spec:
             timeoutSeconds: 6
             failureThreshold: 12
           resources: {{- toYaml .Values.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+          # An update stops a pod even while one with a lower number, such as its replica, is down.
+          lifecycle:
+            preStop:
+              httpGet: {path: "/prestop?wait={{ $stopWait }}s", port: http}
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: secret, mountPath: /etc/ember, readOnly: true}
       volumes:
         - name: secret
-          secret:
-            secretName: {{ include "ember.secret" . | quote }}
+          projected:
             defaultMode: 288 # 0440
-            items:
-              - {key: cluster-secret, path: cluster-secret}
+            sources:
+              - secret:
+                  name: {{ include "ember.secret" . | quote }}
+                  items: [{key: cluster-secret, path: cluster-secret}]
+              {{- with .Values.aclSecret }}
+              - secret:
+                  name: {{ . | quote }}
+                  items: [{key: users.acl, path: users.acl}]
+              {{- end }}
+              {{- if (.Values.tls).secret }}
+              - {{- include "ember.tlsSource" . | nindent 16 }}
+              {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data
