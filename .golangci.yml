@@ -145,6 +145,10 @@ linters:
       # A test checks the results that it is about and may ignore the others.
       - path: _test\.go|^internal/server/servertest/
         linters: [errcheck]
+      # These tests sleep in simulated time.
+      - path: ^sim/goroutines/.*_test\.go
+        linters: [forbidigo]
+        text: time\.Sleep
       # These tests check that deprecated names still work.
       - path: deprecated_test\.go
         linters: [staticcheck]
