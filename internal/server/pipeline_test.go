@@ -32,9 +32,8 @@ func TestWholePipelineBeforeFirstRead(t *testing.T) {
 			}
 		}
 		other.Expect("PONG", "PING") // other clients are still served
-		if queued := totalQueued(s); queued < commands*len(value)/2 {
-			t.Errorf("%d bytes are queued", queued)
-		}
+		// The last write returns while the kernel still holds megabytes of the requests.
+		servertest.Await(t, "half of the replies are queued", func() bool { return totalQueued(s) >= commands*len(value)/2 })
 		reply := fmt.Sprintf("$%d\r\n%s\r\n", len(value), value)
 		reader, buffer := bufio.NewReader(c.Conn), make([]byte, len(reply))
 		for i := range commands {
