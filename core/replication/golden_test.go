@@ -23,7 +23,8 @@ import (
 //	cut a              partitions a from all others
 //	deafen a           drops the entries and pages sent to a
 //	isolate a          drops everything sent to a, but not what it sends
-//	heal a             undoes the last three
+//	outdate a          keeps new configurations from a
+//	heal a             undoes the last four
 //	congest a          stalls a's disk, so that a full sync does not reach it
 //	decongest a        undoes that
 //	withhold a         delays the pages of a's full syncs, as a suspended script does
@@ -72,6 +73,7 @@ type actor struct {
 	deaf    bool
 	// isolated drops all its incoming messages, including the outcomes of its proposals.
 	isolated bool
+	outdated bool
 	data     []string
 	log      []Entry
 	waiting  map[string]uint64
@@ -124,8 +126,10 @@ func (s *stage) direct(t *testing.T, d *datadriven.TestData) {
 		who.deaf = true
 	case "isolate":
 		who.isolated = true
+	case "outdate":
+		who.outdated = true
 	case "heal":
-		who.cut, who.deaf, who.isolated = false, false, false
+		who.cut, who.deaf, who.isolated, who.outdated = false, false, false, false
 		s.follow()
 	case "congest", "decongest":
 		who.machine.Congest(d.Cmd == "congest")
@@ -284,7 +288,7 @@ func (s *stage) decide(change topology.Command) topology.Result {
 // follow gives the configuration to every reachable member.
 func (s *stage) follow() {
 	for _, a := range s.actors {
-		if a.machine != nil && !a.cut && !a.isolated {
+		if a.machine != nil && !a.cut && !a.isolated && !a.outdated {
 			a.machine.Follow(s.now, s.state)
 		}
 	}

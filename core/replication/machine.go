@@ -235,10 +235,10 @@ func (m *Machine) Follow(now time.Duration, state *topology.State) {
 	}
 	m.Marks.HitIf(m.primary != nil, marks.Demoted)
 	m.stepDown()
-	// A new primary's first beacon may have arrived before this configuration, and been dropped.
-	// The primary does not serve until it has an answer, so do not wait for its next beat.
-	failedOver := shard.ID == before.ID && shard.Primary != before.Primary
-	m.replica = replica{beatAt: now + m.options.beat(), ackDue: failedOver && m.inSync()}
+	// The epoch's first beacon may have arrived before this configuration, and been dropped. Until
+	// the primary has an answer it sends no entry and commits nothing, even if it was the primary
+	// before, so do not wait for its next beat.
+	m.replica = replica{beatAt: now + m.options.beat(), ackDue: shard.ID == before.ID && m.inSync()}
 }
 
 // onShardChanged handles a move to another shard. The node discards its data, unless it is that
