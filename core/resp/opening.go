@@ -110,7 +110,7 @@ func (p *Parser) AppendAlike(o *Opening, args [][]byte, buf []byte, ends []int) 
 		return args, 0
 	}
 	name := buf[o.name.start:o.name.end:o.name.end] // identical in all these requests
-	args = slices.Grow(args, o.count*min(len(ends), len(buf)/o.size))
+	args = slices.Grow(args, o.count*min(len(ends), len(buf)/minOpening))
 	dst, used := args[len(args):cap(args)], 0
 	at, last, lastWide := 0, len(buf)-second-lineEnd, len(buf)-maxOpening
 	for requests < len(ends) && at <= last {

@@ -65,8 +65,10 @@ func (w *Writer) Bulk(value []byte) {
 	var buf []byte
 	if length := uint(len(value)); length-10 < 90 { // as appendNumber, without the call
 		buf = append(w.Buf, '$', byte('0'+length/10), byte('0'+length%10), '\r', '\n')
+	} else if length < 10 {
+		buf = append(w.Buf, '$', byte('0'+length), '\r', '\n')
 	} else {
-		buf = appendNumber(w.Buf, '$', int64(length))
+		buf = appendLongNumber(w.Buf, '$', int64(length))
 		if length > preempt.Piece {
 			buf, value = preempt.Append(buf, value), nil
 		}

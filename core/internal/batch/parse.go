@@ -46,7 +46,10 @@ func (b *Batch) ParseAlike(index, most int) bool {
 	if k == nil {
 		return false
 	}
-	room := min(max(1, most-len(b.Window)), b.space.WindowRoom()/k.keys.Count+1)
+	room := max(1, most-len(b.Window))
+	if keys := b.space.WindowRoom(); room*k.keys.Count > keys { // saves most divisions
+		room = int(uint32(keys)/uint32(k.keys.Count)) + 1
+	}
 	start := len(b.arguments)
 	arguments, count := r.Client.Parser.AppendAlike(&k.Opening, b.arguments, input, b.requestEnds[:room])
 	if count == 0 {
@@ -82,7 +85,10 @@ func (b *Batch) ParseAlike(index, most int) bool {
 // fill initializes window from the template like. The offsets in ends are relative to like.End, and
 // all commands have the same number of arguments.
 func fill(window []clients.Request, like clients.Request, ends []int, arguments [][]byte) {
-	size := len(arguments) / len(window)
+	size := len(arguments)
+	if len(window) > 1 { // saves a division
+		size /= len(window)
+	}
 	if size < 1 {
 		return
 	}
