@@ -128,7 +128,8 @@ func (s *Space) copy(e *Mutation) {
 	}
 	b := s.store.arena.at(*p.reference())
 	from, expireAt := b.header(), b.expireAt(b.header())
-	value := append([]byte(nil), b.inlineText(from)...)
+	value := append(s.store.runScratch[:0], b.inlineText(from)...)
+	s.store.runScratch = value
 	c := cloner{store: &s.store, texts: map[uint32]uint32{}}
 	c.value(value, from)
 	shape := func(h header) header {

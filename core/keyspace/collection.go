@@ -52,8 +52,11 @@ type collections struct {
 	// fieldScratch and nameScratch hold the fields of a stream entry. fieldScratch also holds the
 	// value of a pending entry, or a consumer's name.
 	fieldScratch, nameScratch []byte
-	// entryKey is the key of the stream entry that is being added. A local one would be allocated.
-	entryKey idKey
+	// entryKey, groupValue and consumerValue are being written to a stream. Local variables would
+	// be allocated.
+	entryKey      idKey
+	groupValue    [groupRecordBytes]byte
+	consumerValue [consumerRecordBytes]byte
 	// groupScratch holds a run that is being grouped.
 	groupScratch []byte
 	// children holds the leaves that result from a split.
@@ -116,11 +119,16 @@ func (h header) withCollection(kind Type, enc encoding, length int) header {
 
 // runIn returns the run of a small collection. It aliases the entry.
 func (s *store) runIn(b block, h header) run {
-	r := run{store: s, kind: h.kind(), data: b.inlineText(h)}
-	if r.hasExternal() {
-		r.data = r.data[:len(r.data)-textsBytes]
+	return run{store: s, kind: h.kind(), data: b.runData(h)}
+}
+
+// runData returns the bytes of a small collection's run.
+func (b block) runData(h header) []byte {
+	data := b.inlineText(h)
+	if binary.LittleEndian.Uint16(data)&flagExternal != 0 {
+		return data[:len(data)-textsBytes]
 	}
-	return r
+	return data
 }
 
 // collectionBytes returns the size of a collection's nodes and external strings.

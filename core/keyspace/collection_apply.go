@@ -55,6 +55,9 @@ func (s *Space) editElements(mutation *Mutation, at place, found bool) {
 		return
 	}
 	many := len(mutation.Value) >= s.store.leafBytes && e.times == 0
+	if !found && e.kind == SortedSet {
+		e.appendAscending(&elements)
+	}
 	for elements.Len() > 0 {
 		var first, second cell
 		switch e.kind {
@@ -81,6 +84,29 @@ func (s *Space) editElements(mutation *Mutation, at place, found bool) {
 		e.flush()
 	}
 	e.close()
+}
+
+// appendAscending is a fast path for a new sorted set, whose members usually arrive in order. It
+// takes members for as long as the set is small.
+func (e *editor) appendAscending(elements *wire.Reader) {
+	var seen [32]uint64 // a Bloom filter, which saves most searches for a repeated member
+	for last := Score(0); elements.Len() > 0 && !e.large; {
+		var member, second cell
+		score := Score(elements.Uint64())
+		second.code, second.number = encodeScore(score)
+		member.set(elements.Prefixed(maxText))
+		hash := e.space.store.hashCell(&member)
+		word, bits := &seen[hash%32], uint64(1)<<(hash>>8%64)|1<<(hash>>16%64)
+		if score > last && *word&bits != bits {
+			e.space.store.storeExternal(&member)
+			e.run.insertRow(len(e.run.data), &member, &second)
+			e.grow()
+		} else {
+			e.setScore(&member, &second)
+		}
+		*word |= bits
+		last = max(last, score)
+	}
 }
 
 func (s *Space) removeElements(mutation *Mutation) {

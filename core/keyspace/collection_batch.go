@@ -92,8 +92,8 @@ func (t *tree) addBatch(b *batch) (added []keyedRow) {
 		}
 		w, all := rows[0], run{store: t.store, kind: t.kind, data: b.data}
 		rows = rows[1:]
-		row := all.row(int(w.from))
-		element := all.element(&row)
+		var element cell
+		element.read(all.rowAt(int(w.from)))
 		if _, found := leaf.find(&element, w.key); found {
 			b.repeated = append(b.repeated, w)
 			continue

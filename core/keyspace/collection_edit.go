@@ -268,7 +268,7 @@ func (r *run) remove(first *cell, hash uint64) bool {
 
 // releaseRows frees the external strings of the rows between two offsets.
 func (r *run) releaseRows(from, to int) {
-	for from < to {
+	for from < to && r.hasExternal() {
 		w := r.row(from)
 		if w.code == codeExternal {
 			r.store.releaseExternal(uint32(readNumber(codeExternal, r.data, w.data())))

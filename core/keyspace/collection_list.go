@@ -132,10 +132,7 @@ func (e *editor) cut(number, count int) {
 // cut removes count rows from a list's run, starting at index number.
 func (r *run) cut(number, count int) {
 	from := r.offset(number)
-	to := from
-	for range count {
-		to = r.row(to).next
-	}
+	to := r.advance(from, count)
 	r.releaseRows(from, to)
 	r.splice(from, to, nil, -count, 0)
 }

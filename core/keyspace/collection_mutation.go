@@ -108,7 +108,8 @@ func (s *Space) moveValue(slot slots.Slot, key []byte, toSlot slots.Slot, to []b
 	}
 	b := s.store.arena.at(*p.reference())
 	from, expireAt := b.header(), b.expireAt(b.header())
-	value := append([]byte(nil), b.inlineText(from)...)
+	value := append(s.store.runScratch[:0], b.inlineText(from)...)
+	s.store.runScratch = value
 	var externalText []byte
 	if from.encoding() == external {
 		data := s.store.outside.at(b.index(from))

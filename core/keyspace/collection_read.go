@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"iter"
+	"slices"
 )
 
 // A Row is a hash's field and value, a set's member, a sorted set's member and score, or a list's
@@ -45,6 +46,15 @@ func (r Row) Value() Element {
 	return Element{r.store.cellAt(code, data, 0)}
 }
 
+// Integer is a faster equivalent of Element().Integer().
+func (r Row) Integer() (int64, bool) {
+	code, data := r.first()
+	if code < codeSmallInteger || code >= codeScore {
+		return 0, false
+	}
+	return int64(readNumber(code, data, 0)), true
+}
+
 // Text is a faster equivalent of Element().Bytes(scratch).
 func (r Row) Text(scratch *[MaxIntegerLength]byte) []byte {
 	code, data := r.first()
@@ -69,6 +79,14 @@ func (r Row) Score() Score {
 // asRow returns the exported form of a row.
 func (r *run) asRow(w row) Row { return Row{store: r.store, codes: r.data[w.at:w.data()]} }
 
+// rowAt returns the exported form of the row at an offset.
+func (r *run) rowAt(at int) Row {
+	if r.kind.isPair() {
+		return Row{store: r.store, codes: r.data[at : at+2]}
+	}
+	return Row{store: r.store, codes: r.data[at : at+1]}
+}
+
 // meta returns the meta of a large collection.
 func (v Value) meta() meta { return readMeta(v.store.arena.at(v.ref).inlineText(v.header)) }
 
@@ -76,7 +94,9 @@ func (v Value) meta() meta { return readMeta(v.store.arena.at(v.ref).inlineText(
 func (v Value) isLarge() bool { return v.header.encoding() == treeEncoding }
 
 // run returns the run of a small collection. It aliases the entry.
-func (v Value) run() run { return v.store.runIn(v.store.arena.at(v.ref), v.header) }
+func (v Value) run() run { return run{store: v.store, kind: v.Type(), data: v.runData()} }
+
+func (v Value) runData() []byte { return v.store.arena.at(v.ref).runData(v.header) }
 
 // tree returns the main tree of a large collection.
 func (v Value) tree() tree { return tree{store: v.store, kind: v.Type(), root: v.meta().root} }
@@ -119,17 +139,16 @@ func (v Value) Find(element []byte) (Row, bool) {
 	}
 	var c cell
 	c.set(element)
-	var r run
-	hash := uint64(0)
+	r, hash := run{store: v.store, kind: v.Type()}, uint64(0)
 	if v.isLarge() {
-		t := v.tree()
-		if t.kind == SortedSet {
-			t = tree{store: v.store, kind: Hash, root: v.meta().members}
+		trees := v.meta()
+		root := trees.root
+		if r.kind == SortedSet {
+			root = trees.members
 		}
 		hash = v.store.hashCell(&c)
-		p := t.toHash(hash)
-		r = t.leaf(&p)
-	} else if r = v.run(); r.grouped() {
+		r.data = v.store.leafOfHash(root, hash)
+	} else if r.data = v.runData(); r.grouped() {
 		hash = v.store.hashCell(&c)
 	}
 	w, found := r.find(&c, hash)
@@ -213,11 +232,15 @@ func (r *run) texts(at, count int, scratch *[MaxIntegerLength]byte, visit func(t
 // each yields the rows from a byte offset on. It returns false if yield stopped it.
 func (r *run) each(at int, yield func(Row) bool) bool {
 	for at < len(r.data) {
-		w := r.row(at)
-		if !yield(r.asRow(w)) {
+		row := r.rowAt(at)
+		at += len(row.codes)
+		at += dataSize(row.codes[0], r.data, at)
+		if len(row.codes) > 1 {
+			at += dataSize(row.codes[1], r.data, at)
+		}
+		if !yield(row) {
 			return false
 		}
-		at = w.next
 	}
 	return true
 }
@@ -245,17 +268,21 @@ func (v Value) RowsBackward(number int) iter.Seq[Row] {
 	}
 }
 
-// eachBackward yields the rows from index number down to 0. It collects their offsets first,
-// because rows can only be parsed forward.
+// eachBackward yields the rows from index number down to 0. Rows can only be parsed forward, so it
+// collects their offsets first: those of the last few, which most callers stop at, and then the
+// rest.
 func (r *run) eachBackward(number int, yield func(Row) bool) bool {
-	var few [64]int
-	offsets := few[:0]
-	for at := r.start(); len(offsets) <= number; at = r.row(at).next {
-		offsets = append(offsets, at)
-	}
-	for i := number; i >= 0; i-- {
-		if !yield(r.asRow(r.row(offsets[i]))) {
-			return false
+	const few = 16
+	offsets := make([]uint16, 0, 256)
+	for from, to := max(number+1-few, 0), number+1; to > 0; from, to = 0, from {
+		offsets = offsets[:0]
+		for at := r.advance(r.start(), from); len(offsets) < to-from; at = r.row(at).next {
+			offsets = append(offsets, uint16(at))
+		}
+		for _, at := range slices.Backward(offsets) {
+			if !yield(r.rowAt(int(at))) {
+				return false
+			}
 		}
 	}
 	return true
@@ -263,10 +290,20 @@ func (r *run) eachBackward(number int, yield func(Row) bool) bool {
 
 // Row returns the row at index number, which must be in range.
 func (v Value) Row(number int) Row {
-	for row := range v.Rows(number) {
-		return row
+	count := v.Count()
+	if number >= count {
+		panic("keyspace: row index out of range")
 	}
-	panic("keyspace: row index out of range")
+	r := run{store: v.store, kind: v.Type()}
+	if v.isLarge() {
+		t := v.tree()
+		p, inLeaf := t.toRow(number, count)
+		r.data, _ = v.store.node(p.leaf)
+		number = inLeaf
+	} else {
+		r.data = v.runData()
+	}
+	return r.rowAt(r.advance(r.start(), number))
 }
 
 // Rank returns the number of a sorted set's members that come before bound.
@@ -320,6 +357,7 @@ func (v Value) ScanElements(cursor uint64, limit int, visit func(Row)) (next uin
 	for {
 		leaf := t.leaf(&p)
 		limit -= leaf.visitFrom(from, visit)
+		from = 0 // all later leaves hold greater hashes
 		if !t.next(&p) {
 			return 0
 		}

@@ -215,7 +215,11 @@ func (c *CopyCursor) recopyKey(p *page, key []byte) {
 // copyValue copies a key, or starts to copy it in parts.
 func (c *CopyCursor) copyValue(p *page, key []byte, value Value) {
 	p.left -= keyCost
-	if value.CopySize() > c.maxWhole {
+	size := value.CopySize()
+	if c.value == nil && value.Type() != String { // append would grow it in many steps
+		c.value = make([]byte, 0, min(size, 4*maxWhole))
+	}
+	if size > c.maxWhole {
 		c.beginParts(p, key, value)
 		return
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"iter"
-	"slices"
 
 	"github.com/ember-cluster/ember/core/internal/preempt"
 	"github.com/ember-cluster/ember/core/marks"
@@ -187,7 +186,7 @@ func (q *partialKey) onListChanged(e *Mutation, inserted int) {
 }
 
 // eachByHash visits the rows of a hash or set whose hash is at least from, in (hash, element)
-// order, until visit returns false.
+// order, until visit returns false. visit must not call eachByHash, which uses scratch space.
 func (v Value) eachByHash(from uint64, visit func(hash uint64, row Row) bool) {
 	if !v.isLarge() {
 		r := v.run()
@@ -206,30 +205,18 @@ func (v Value) eachByHash(from uint64, visit func(hash uint64, row Row) bool) {
 
 // eachByHash implements Value.eachByHash for one run. It returns false if visit stopped it.
 func (r *run) eachByHash(from uint64, visit func(hash uint64, row Row) bool) bool {
-	// at is the row's offset in the run.
-	type hashedRow struct {
-		hash uint64
-		at   int
-	}
-	var few [128]hashedRow
-	rows := few[:0]
-	for at := r.start(); at < len(r.data); {
-		w := r.row(at)
-		element := r.element(&w)
-		if hash := r.store.hashCell(&element); hash >= from {
-			rows = append(rows, hashedRow{hash: hash, at: at})
+	rows := r.sortedByHash()
+	var x, y [MaxIntegerLength]byte
+	for i, w := range rows { // order equal hashes by their elements
+		for ; i > 0 && rows[i-1].key == w.key; i-- {
+			if bytes.Compare(r.rowAt(int(rows[i-1].from)).Text(&x), r.rowAt(int(w.from)).Text(&y)) < 0 {
+				break
+			}
+			rows[i-1], rows[i] = w, rows[i-1]
 		}
-		at = w.next
 	}
-	slices.SortFunc(rows, func(a, b hashedRow) int {
-		if a.hash != b.hash {
-			return cmp.Compare(a.hash, b.hash)
-		}
-		var x, y [MaxIntegerLength]byte
-		return bytes.Compare(r.asRow(r.row(a.at)).Text(&x), r.asRow(r.row(b.at)).Text(&y))
-	})
-	for _, row := range rows {
-		if !visit(row.hash, r.asRow(r.row(row.at))) {
+	for _, w := range rows {
+		if w.key >= from && !visit(w.key, r.rowAt(int(w.from))) {
 			return false
 		}
 	}

@@ -1,10 +1,8 @@
 package keyspace
 
 import (
-	"bytes"
 	"encoding/binary"
 	"iter"
-	"math"
 )
 
 // dictionary is a tree that maps byte strings to values, in lexicographic order. Streams are built
@@ -31,8 +29,11 @@ func textCell(text []byte) cell { return cell{code: textCode(len(text)), text: t
 // textPrefix returns the first eight bytes of text as a number. It preserves order, but different
 // strings may have the same prefix.
 func textPrefix(text []byte) uint64 {
-	if len(text) >= 8 {
+	switch n := len(text); {
+	case n >= 8:
 		return binary.BigEndian.Uint64(text)
+	case n >= 4: // two halves that overlap
+		return uint64(binary.BigEndian.Uint32(text))<<32 | uint64(binary.BigEndian.Uint32(text[n-4:]))<<(64-8*n)
 	}
 	return bigEndian(text) << (64 - 8*len(text))
 }
@@ -42,32 +43,25 @@ func textBound(text []byte, inclusive bool) Bound {
 	return Bound{order: byText, score: Score(textPrefix(text)), member: text, inclusive: inclusive}
 }
 
-// skipPrefixes is a fast path for findText. It skips rows whose textPrefix is less than the given
-// one, though not always all of them, and returns the offset reached.
-func (r *run) skipPrefixes(prefix uint64) (at int) {
-	data := r.data
-	for at = r.start(); at+10 <= len(data); {
-		row := data[at : at+10 : at+10]
-		first, second := int(row[0]), int(row[1])
-		beyond := uint64(math.MaxUint64) >> (8 * first) // the bytes after a short string
-		if max(first, second) > maxShortText || binary.BigEndian.Uint64(row[2:])&^beyond >= prefix {
-			break
-		}
-		at += 2 + first + second
+// texts returns the string and the value of a dictionary's row.
+func (r Row) texts() (text, value []byte) {
+	if first, second := int(r.codes[0]), int(r.codes[1]); max(first, second) <= maxShortText {
+		return within(r.codes, 2, first), within(r.codes, 2+first, second)
 	}
-	return at
+	return r.Text(nil), r.ValueText(nil)
 }
 
-// findText returns the row of text or, if there is none, the position at which to insert it.
-func (r *run) findText(text []byte) (w row, found bool) {
-	for at := r.skipPrefixes(textPrefix(text)); at < len(r.data); at = w.next {
-		w = r.row(at)
-		element := r.element(&w)
-		if order := bytes.Compare(element.text, text); order >= 0 {
-			return w, order == 0
-		}
+// following returns the next row of a dictionary's leaf, if there is one. r must be a result of
+// find or following, whose capacity ends with the leaf, or the zero Row.
+func (r Row) following() (Row, bool) {
+	rest := r.codes[:cap(r.codes)]
+	if len(rest) > 0 {
+		rest = rest[advancePairs(rest, 0, 1):]
 	}
-	return row{at: len(r.data), next: len(r.data)}, false
+	if len(rest) == 0 {
+		return Row{}, false
+	}
+	return Row{store: r.store, codes: rest[:2]}, true
 }
 
 // find returns the row of text.
@@ -75,9 +69,11 @@ func (d *dictionary) find(text []byte) (Row, bool) {
 	if d.root == 0 {
 		return Row{}, false
 	}
-	bound := textBound(text, true)
-	p := d.toBound(&bound)
-	leaf := d.leaf(&p)
+	content, isInner := d.store.node(d.root)
+	if isInner {
+		content = d.leafOfBound(&Bound{order: byText, score: Score(textPrefix(text)), member: text, inclusive: true})
+	}
+	leaf := run{store: d.store, kind: d.kind, data: content}
 	w, found := leaf.findText(text)
 	return leaf.asRow(w), found
 }
@@ -86,12 +82,13 @@ func (d *dictionary) find(text []byte) (Row, bool) {
 func (d *dictionary) set(text, value []byte) bool {
 	first, second := textCell(text), textCell(value)
 	if d.root == 0 {
-		only := run{store: d.store, kind: d.kind}
+		only := run{store: d.store, kind: d.kind, data: d.store.leafScratch}
 		only.clear()
 		if d.nests {
 			only.setHead(only.head() | flagNests)
 		}
 		d.insert(&only, headBytes, &first, &second)
+		d.store.leafScratch = only.data
 		d.tree = newTree(d.store, &only)
 		return true
 	}

@@ -182,8 +182,10 @@ func (s *store) hashElement(code uint8, data []byte, at int) uint64 {
 	if code <= maxShortText { // the common case
 		return s.secret.sum(within(data, at, int(code)))
 	}
-	c := s.cellAt(code, data, at)
-	return s.hashCell(&c)
+	if code < codeLongText {
+		return s.hashCell(&cell{code: code, number: readNumber(code, data, at)})
+	}
+	return s.secret.sum(s.longTextOf(code, data[at:], nil))
 }
 
 // cellAt decodes the element at offset at. The cell's text is borrowed.
@@ -202,6 +204,16 @@ func (s *store) cellAt(code uint8, data []byte, at int) (c cell) {
 	return c
 }
 
+// read sets the cell to the first element of a row. Like set, it avoids copying a cell.
+func (c *cell) read(row Row) {
+	code, data := row.first()
+	if code <= maxShortText {
+		c.code, c.number, c.text = code, 0, data[:code]
+		return
+	}
+	*c = row.store.cellAt(code, data, 0)
+}
+
 // textOf returns the element whose data begin at data[0]. An integer is formatted into scratch.
 func (s *store) textOf(code uint8, data []byte, scratch *[MaxIntegerLength]byte) []byte {
 	if code <= maxShortText {
@@ -214,7 +226,7 @@ func (s *store) textOf(code uint8, data []byte, scratch *[MaxIntegerLength]byte)
 // because copying one would cost more than the formatting.
 func (s *store) longTextOf(code uint8, data []byte, scratch *[MaxIntegerLength]byte) []byte {
 	if code < codeScore {
-		return strconv.AppendInt(scratch[:0], int64(readNumber(code, data, 0)), 10)
+		return formatInteger(int64(readNumber(code, data, 0)), scratch)
 	}
 	return s.cellAt(code, data, 0).text
 }
@@ -233,7 +245,7 @@ func (e Element) Bytes(scratch *[MaxIntegerLength]byte) []byte { return e.cell.b
 
 func (c *cell) bytes(scratch *[MaxIntegerLength]byte) []byte {
 	if c.code >= codeSmallInteger && c.code < codeScore {
-		return strconv.AppendInt(scratch[:0], int64(c.number), 10)
+		return formatInteger(int64(c.number), scratch)
 	}
 	return c.text
 }

@@ -85,11 +85,21 @@ func (o *externalTable) setValue(index uint32, value []byte) {
 	case o.keepFrom > 0 && n >= o.keepFrom:
 		p.value, o.keepFrom = value[:n:n], 0
 	case cap(p.value) < n || cap(p.value) > 2*n:
-		p.value = preempt.Append(make([]byte, 0, n), value)
+		p.value = exactCopy(value)
 	default:
 		p.value = preempt.Append(p.value[:0], value)
 	}
 	o.bytes += p.memory()
+}
+
+// exactCopy returns a copy without spare capacity.
+func exactCopy(value []byte) []byte {
+	if len(value) > preempt.Piece {
+		return preempt.Append(make([]byte, 0, len(value)), value)
+	}
+	copied := make([]byte, len(value)) // the compiler does not clear memory that a copy then fills
+	copy(copied, value)
+	return copied
 }
 
 // dropValue frees a value that is moving into the block.

@@ -65,8 +65,7 @@ func (s *store) earliestExpiry(value []byte) int64 {
 	root, expireAt := readTimes(value)
 	times := tree{store: s, kind: SortedSet, root: root}
 	r, w := times.first(root)
-	score := r.second(&w)
-	earliest := score.score().time()
+	earliest := r.score(&w).time()
 	if expireAt != 0 {
 		earliest = min(earliest, expireAt)
 	}
@@ -135,10 +134,7 @@ func (e *Mutation) readFieldTimes(reader *wire.Reader) {
 func (e *editor) has(field *cell) bool {
 	r, hash := &e.run, e.space.store.hashCell(field)
 	if e.large {
-		t := e.tree()
-		p := t.toHash(hash)
-		leaf := t.leaf(&p)
-		r = &leaf
+		r = &run{store: r.store, kind: Hash, data: r.store.leafOfHash(e.meta.root, hash)}
 	}
 	_, found := r.find(field, hash)
 	return found
@@ -146,7 +142,8 @@ func (e *editor) has(field *cell) bool {
 
 // clearTime removes a field's expiry time.
 func (e *editor) clearTime(field []byte) {
-	c := cellOf(field)
+	var c cell
+	c.set(field)
 	e.setTime(&c, 0)
 }
 
@@ -187,22 +184,20 @@ func (v Value) FieldExpireAt(field []byte) int64 {
 	if !v.header.hasFieldTimes() {
 		return 0
 	}
-	c := cellOf(field)
+	var c cell
+	c.set(field)
 	return v.timeOf(&c)
 }
 
 // timeOf implements FieldExpireAt for a hash with expiring fields.
 func (v Value) timeOf(field *cell) int64 {
 	hash := v.store.hashCell(field)
-	members := tree{store: v.store, kind: Hash, root: v.meta().members}
-	p := members.toHash(hash)
-	leaf := members.leaf(&p)
+	leaf := run{store: v.store, kind: Hash, data: v.store.leafOfHash(v.meta().members, hash)}
 	w, found := leaf.find(field, hash)
 	if !found {
 		return 0
 	}
-	score := leaf.second(&w)
-	return score.score().time()
+	return leaf.score(&w).time()
 }
 
 // times returns the tree of expiring fields, ordered by expiry time.

@@ -88,16 +88,7 @@ func (e *listEnd) element(run []byte) (at, next int) {
 
 // lastElement returns the offset of the last element in a list's run.
 func lastElement(run []byte) int {
-	for at := headBytes; ; {
-		next := at + 1 + int(dataSizes[run[at]])
-		if run[at] == codeLongText {
-			next = at + 1 + dataSize(codeLongText, run, at+1)
-		}
-		if next >= len(run) {
-			return at
-		}
-		at = next
-	}
+	return advanceElements(run, headBytes, int(binary.LittleEndian.Uint16(run)&countMask)-1)
 }
 
 // EndText returns the first or last element of a list, which must not be empty. It caches the
@@ -109,7 +100,7 @@ func (v Value) EndText(front bool, scratch *[MaxIntegerLength]byte) []byte {
 	if code := int(run[at]); code <= maxShortText {
 		return run[at+1 : at+1+code : at+1+code]
 	}
-	return Element{v.store.cellAt(run[at], run, at+1)}.Bytes(scratch)
+	return v.store.longTextOf(run[at], run[at+1:], scratch)
 }
 
 // changeEnd applies an Insert or Cut of a single element at an end of the list in place, if

@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"bytes"
 	"iter"
 	"slices"
 )
@@ -49,21 +50,27 @@ func (v Value) Indexes(element []byte, backward bool, among int) iter.Seq[int] {
 
 // appendIndexes appends the indexes at which a list's run has an element.
 func (r *run) appendIndexes(indexes []int, c *cell) []int {
-	var room [8]byte
-	last := c.text // the stored form ends with these bytes, unless it is external
-	if c.code > maxShortText && c.code < codeLongText {
-		last = c.appendData(room[:0])
+	if !r.mayContain(c) {
+		return indexes
 	}
-	checksLast := len(last) > 0 && c.code != codeExternal
-	data := r.data
+	data, wanted := r.data, signatureOf(c)
 	for at, index := headBytes, 0; at < len(data); index++ {
 		code := data[at]
-		next := at + 1 + dataSize(code, data, at+1)
-		// Compare the last byte first, because elements tend to share a prefix.
-		if code == c.code && (!checksLast || data[next-1] == last[len(last)-1]) && r.store.is(c, data, at+1) {
+		if wanted.matches(code, data, at+1) && r.store.is(c, data, at+1) {
 			indexes = append(indexes, index)
 		}
-		at = next
+		at += 1 + dataSize(code, data, at+1)
 	}
 	return indexes
+}
+
+// mayContain returns false if a list's run lacks one of the bytes of an element's signature. A
+// search for a byte uses vector instructions, so it is many times faster than parsing the rows.
+func (r *run) mayContain(c *cell) bool {
+	for s := signatureOf(c); s.mask != 0; s.bits, s.mask = s.bits>>8, s.mask>>8 {
+		if byte(s.mask) != 0 && bytes.IndexByte(r.data, byte(s.bits)) < 0 {
+			return false
+		}
+	}
+	return true
 }

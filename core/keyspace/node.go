@@ -216,10 +216,11 @@ func (s *store) freeGarbage(limit int) int {
 		s.nodes.garbage.pop()
 		content, isInner := s.node(node)
 		if isInner {
+			s.prefetchChildren(content)
 			for at := 0; at < len(content); at += childBytes {
 				s.nodes.garbage.push(readChild(content, at).node)
 			}
-		} else {
+		} else if binary.LittleEndian.Uint16(content)&(flagExternal|flagNests) != 0 {
 			for _, root := range s.nested(content) {
 				s.freeLater(root)
 			}

@@ -53,10 +53,25 @@ func (s *store) walkBuckets(a *segment, prefixLen uint, from uint64, visit func(
 
 // sort sorts entries by (hash, key).
 func (s *store) sort(entries []hashedRef) {
-	slices.SortFunc(entries, func(x, y hashedRef) int {
-		if order := cmp.Compare(x.hash, y.hash); order != 0 {
-			return order
+	if len(entries) > 16*lanesPerBucket {
+		slices.SortFunc(entries, s.compare)
+		return
+	}
+	// An insertion sort is faster, because most entries are out of order only within their bucket.
+	for i, e := range entries {
+		for ; i > 0 && entries[i-1].hash > e.hash; i-- {
+			entries[i] = entries[i-1]
 		}
-		return bytes.Compare(s.key(x.ref), s.key(y.ref))
-	})
+		for ; i > 0 && entries[i-1].hash == e.hash && s.compare(entries[i-1], e) > 0; i-- {
+			entries[i] = entries[i-1]
+		}
+		entries[i] = e
+	}
+}
+
+func (s *store) compare(x, y hashedRef) int {
+	if order := cmp.Compare(x.hash, y.hash); order != 0 {
+		return order
+	}
+	return bytes.Compare(s.key(x.ref), s.key(y.ref))
 }

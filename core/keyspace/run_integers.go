@@ -20,13 +20,15 @@ func (r *run) findInteger(c *cell) (w row, found bool) {
 		return row{}, false
 	}
 	size := r.integerRow()
-	at := headBytes + size*sort.Search(r.count(), func(i int) bool {
+	reached := func(i int) bool {
 		at := headBytes + size*i
 		return int64(readNumber(r.data[at], r.data, at+1)) >= int64(c.number)
-	})
-	if at == len(r.data) {
-		return row{at: at, next: at}, false
 	}
+	last := r.count() - 1
+	if !reached(last) { // integers are often added in ascending order
+		return row{at: len(r.data), next: len(r.data)}, false
+	}
+	at := headBytes + size*sort.Search(last, reached)
 	w = r.row(at)
 	return w, readNumber(w.code, r.data, w.data()) == c.number
 }

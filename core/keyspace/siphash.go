@@ -23,8 +23,14 @@ func (k hashKey) sum(data []byte) uint64 {
 		v0 ^= word
 	}
 	last := uint64(len(data)) << 56
-	if i < len(data) {
-		last |= tailBytes(data)
+	switch n := len(data); { // the remaining bytes, in loads that overlap
+	case i == n:
+	case n >= 8:
+		last |= binary.LittleEndian.Uint64(data[n-8:]) >> (-8 * n & 63)
+	case n >= 4:
+		last |= uint64(binary.LittleEndian.Uint32(data)) | uint64(binary.LittleEndian.Uint32(data[n-4:]))<<(8*(n-4)&63)
+	default:
+		last |= uint64(data[0]) | uint64(data[n/2])<<(n/2*8&63) | uint64(data[n-1])<<(8*(n-1)&63)
 	}
 	v3 ^= last
 	v0, v1, v2, v3 = sipRound(v0, v1, v2, v3)
@@ -34,18 +40,6 @@ func (k hashKey) sum(data []byte) uint64 {
 	v0, v1, v2, v3 = sipRound(v0, v1, v2, v3)
 	v0, v1, v2, v3 = sipRound(v0, v1, v2, v3)
 	return v0 ^ v1 ^ v2 ^ v3
-}
-
-// tailBytes returns the bytes after the last whole word. There must be at least one.
-func tailBytes(data []byte) (rest uint64) {
-	count := uint(len(data) & 7)
-	if len(data) >= 8 { // load a word that overlaps the previous one
-		return binary.LittleEndian.Uint64(data[len(data)-8:]) >> (64 - 8*count)
-	}
-	for i, b := range data {
-		rest |= uint64(b) << (8 * i)
-	}
-	return rest
 }
 
 // sipRound is one round of SipHash. It is small enough to be inlined, which keeps the state in

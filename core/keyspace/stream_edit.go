@@ -154,9 +154,8 @@ func (e *streamEditor) closeGroup() {
 		return
 	}
 	g.bytes += e.space.store.held() - g.held
-	var value [groupRecordBytes]byte
 	groups := e.groups()
-	groups.set(g.name, g.write(&value))
+	groups.set(g.name, g.write(&g.store.groupValue))
 	e.meta.members = groups.root
 	*g = groupEditor{}
 }
@@ -195,9 +194,8 @@ func (g *groupEditor) consumer(name []byte) (c consumerRecord, ok bool) {
 }
 
 func (g *groupEditor) writeConsumer(name []byte, c *consumerRecord) {
-	var value [consumerRecordBytes]byte
 	consumers := g.consumerTable()
-	consumers.set(name, c.write(&value))
+	consumers.set(name, c.write(&g.store.consumerValue))
 	g.consumers = consumers.root
 }
 
@@ -210,34 +208,29 @@ func (g *groupEditor) setConsumer(name []byte, seen, active int64) {
 
 // setPending marks an entry as pending for a consumer, and removes it from any previous owner.
 func (g *groupEditor) setPending(name []byte, id StreamID, delivered int64, deliveries uint64) {
+	s, key, pending := g.store, &g.store.entryKey, g.pendingTable()
+	key.set(id)
+	row, found := pending.find(key.bytes())
+	old := row.ValueText(nil)
+	sameOwner := found && string(old[pendingBytes:]) == string(name)
+	if sameOwner && len(old) <= maxShortText && len(s.nodes.sharers) == 0 {
+		appendPending(old[:0], delivered, deliveries, nil) // no leaf is shared, so write in place
+		return
+	}
 	c, ok := g.consumer(name)
 	if !ok {
 		return
 	}
-	key := id.key()
-	if owner, found := g.owner(key.bytes()); found && string(owner) != string(name) {
-		g.removeFrom(owner, []StreamID{id})
+	if found && !sameOwner {
+		s.fieldScratch = append(s.fieldScratch[:0], old[pendingBytes:]...)
+		g.removeFrom(s.fieldScratch, []StreamID{id})
 	}
-	s := g.store
 	own := s.dictionary(c.pending, false)
 	own.set(key.bytes(), nil)
 	g.movePending(name, &c, own.root)
-	pending := g.pendingTable()
 	s.fieldScratch = appendPending(s.fieldScratch[:0], delivered, deliveries, name)
 	pending.set(key.bytes(), s.fieldScratch)
 	g.pending = pending.root
-}
-
-// owner returns the name of a pending entry's consumer. The name is in store.fieldScratch.
-func (g *groupEditor) owner(key []byte) (name []byte, found bool) {
-	pending := g.pendingTable()
-	row, found := pending.find(key)
-	if !found {
-		return nil, false
-	}
-	scratch := &g.store.fieldScratch
-	*scratch = append((*scratch)[:0], row.ValueText(nil)[pendingBytes:]...)
-	return *scratch, true
 }
 
 // removeFrom removes entries from a consumer's pending entries.
@@ -297,7 +290,7 @@ func (d *dictionary) removeAdjacent(ids []StreamID, accept func(value []byte) bo
 	end := first.at
 	for ; removed < len(ids) && end < len(leaf.data); removed++ {
 		w := leaf.row(end)
-		if idOf(leaf.element(&w).text) != ids[removed] || !accept(leaf.second(&w).text) {
+		if id, value := leaf.asRow(w).texts(); idOf(id) != ids[removed] || !accept(value) {
 			break
 		}
 		end = w.next

@@ -53,6 +53,15 @@ func textAt(data []byte, at int, scratch *[MaxIntegerLength]byte) (text []byte, 
 	return text, at + dataSize(code, data, at)
 }
 
+// textEnd returns the offset after the string at an offset.
+func textEnd(data []byte, at int) int {
+	if code := data[at]; code < codeLongText {
+		return at + 1 + int(dataSizes[code])
+	}
+	_, next := textAt(data, at, nil)
+	return next
+}
+
 // StreamEntry is a borrowed entry of a stream.
 type StreamEntry struct {
 	ID StreamID
@@ -99,9 +108,8 @@ func (e StreamEntry) Count() (count int) {
 		}
 		return count
 	}
-	var scratch [MaxIntegerLength]byte
 	for at := 0; at < len(e.values); count++ {
-		_, at = textAt(e.values, at, &scratch)
+		at = textEnd(e.values, at)
 	}
 	if e.names != nil {
 		count *= 2
@@ -118,13 +126,20 @@ func (e StreamEntry) Size() (size int) {
 		}
 		return size
 	}
-	for _, data := range [...][]byte{e.names, e.values} {
-		for at := 0; at < len(data); {
-			if code := data[at]; code > maxShortText && code < codeLongText {
-				size += decimalLength(int64(readNumber(code, data, at+1)))
-				at += 1 + int(dataSizes[code])
-				continue
-			}
+	return textsLength(e.names) + textsLength(e.values)
+}
+
+// textsLength returns the total length of a sequence of stored strings.
+func textsLength(data []byte) (size int) {
+	for at := 0; at < len(data); {
+		switch code := data[at]; {
+		case code <= maxShortText:
+			size += int(code)
+			at += 1 + int(code)
+		case code < codeLongText:
+			size += decimalLength(int64(readNumber(code, data, at+1)))
+			at += 1 + int(dataSizes[code])
+		default:
 			var text []byte
 			text, at = textAt(data, at, nil)
 			size += len(text)
@@ -135,12 +150,25 @@ func (e StreamEntry) Size() (size int) {
 
 // SameFields reports whether two entries have the same fields in the same order.
 func (e StreamEntry) SameFields(other StreamEntry) bool {
-	return bytes.Equal(e.fields(), other.fields())
+	if e.names != nil && other.names != nil {
+		return bytes.Equal(e.names, other.names)
+	}
+	var room [2][64]byte
+	return bytes.Equal(e.appendNames(room[0][:0]), other.appendNames(room[1][:0]))
 }
 
-func (e StreamEntry) fields() (names []byte) {
+// appendNames appends the entry's field names in their stored form.
+func (e *StreamEntry) appendNames(names []byte) []byte {
 	if e.names != nil {
-		return e.names
+		return append(names, e.names...)
+	}
+	if !e.verbatim {
+		for at := 0; at < len(e.values); {
+			value := textEnd(e.values, at)
+			names = append(names, e.values[at:value]...)
+			at = textEnd(e.values, value)
+		}
+		return names
 	}
 	isName := true
 	for element := range e.Elements() {
@@ -155,7 +183,7 @@ func (e StreamEntry) fields() (names []byte) {
 // appendFields appends alternating length-prefixed fields and values, as in an entry record.
 func (e StreamEntry) appendFields(dst []byte) []byte {
 	for element := range e.Elements() {
-		dst = wire.AppendPrefixed(dst, element)
+		dst = AppendElement(dst, element)
 	}
 	return dst
 }
@@ -224,9 +252,11 @@ func (s StreamView) entryReader() entryReader {
 	return entryReader{lists: s.store.dictionary(s.names, false)}
 }
 
-func (r *entryReader) entry(row Row) StreamEntry {
-	packed := row.ValueText(nil)
-	e := StreamEntry{ID: idOf(row.Text(nil)), values: packed[1:]}
+// read decodes a row into e. Returning an entry would be slower, because copying a large struct
+// that was just written stalls the CPU.
+func (r *entryReader) read(row Row, e *StreamEntry) {
+	key, packed := row.texts()
+	e.ID, e.names, e.values, e.verbatim = idOf(key), nil, packed[1:], false
 	if number := packed[0]; number > maxNames {
 		e.values, e.verbatim = packed, true
 	} else if number != 0 {
@@ -236,5 +266,4 @@ func (r *entryReader) entry(row Row) StreamEntry {
 		}
 		e.names = r.names
 	}
-	return e
 }

@@ -103,11 +103,11 @@ func (k *idKey) bytes() []byte { return k.data[:k.size] }
 
 // idOf decodes an idKey.
 func idOf(key []byte) (id StreamID) {
-	size := 6
-	if key[0] >= longTime {
-		key, size = key[1:], 8
+	if key[0] < longTime {
+		id.Milliseconds, key = uint64(binary.BigEndian.Uint32(key))<<16|uint64(binary.BigEndian.Uint16(key[4:])), key[6:]
+	} else {
+		id.Milliseconds, key = binary.BigEndian.Uint64(key[1:]), key[9:]
 	}
-	id.Milliseconds, key = bigEndian(key[:size]), key[size:]
 	if len(key) > 1 {
 		key = key[1:]
 	}

@@ -86,6 +86,7 @@ func (s *Space) OldestPending(slot slots.Slot, key []byte, group StreamGroup, co
 // without the stale ones among them.
 func (g StreamGroup) resolve(list []delivery, count int) (entries []PendingEntry, rest []delivery) {
 	passed := 0
+	entries = slices.Grow(entries, min(count, len(list)))
 	for ; passed < len(list) && len(entries) < count; passed++ {
 		if e, found := g.PendingEntry(list[passed].id); found && e.Delivered == list[passed].at {
 			entries = append(entries, e)

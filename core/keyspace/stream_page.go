@@ -52,7 +52,7 @@ func (s StreamView) page(page StreamChange, cursor []byte, limit int) pager {
 			p.tail = entry.values
 		} else {
 			p.fields = entry.appendFields(p.fields[:0])
-			p.page = wire.AppendPrefixed(p.page, p.fields)
+			p.page = AppendElement(p.page, p.fields)
 		}
 	}
 	start := wire.NewReader(nil)

@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"bytes"
 	"encoding/binary"
 	"iter"
 )
@@ -41,7 +42,9 @@ func (s StreamView) Entry(id StreamID) (StreamEntry, bool) {
 		return StreamEntry{}, false
 	}
 	reader := s.entryReader()
-	return reader.entry(row), true
+	var e StreamEntry
+	reader.read(row, &e)
+	return e, true
 }
 
 // Entries iterates over the entries with IDs between from and to, inclusive, in descending order if
@@ -52,10 +55,11 @@ func (s StreamView) Entries(from, to StreamID, backward bool) iter.Seq[StreamEnt
 			return
 		}
 		entries, reader := s.entries(), s.entryReader()
+		var e StreamEntry
 		if backward {
 			key := to.key()
 			for row := range entries.backFrom(key.bytes()) {
-				if e := reader.entry(row); e.ID.Compare(from) < 0 || !yield(e) {
+				if reader.read(row, &e); e.ID.Compare(from) < 0 || !yield(e) {
 					return
 				}
 			}
@@ -63,7 +67,7 @@ func (s StreamView) Entries(from, to StreamID, backward bool) iter.Seq[StreamEnt
 		}
 		key := from.key()
 		for row := range entries.from(key.bytes()) {
-			if e := reader.entry(row); e.ID.Compare(to) > 0 || !yield(e) {
+			if reader.read(row, &e); e.ID.Compare(to) > 0 || !yield(e) {
 				return
 			}
 		}
@@ -73,10 +77,14 @@ func (s StreamView) Entries(from, to StreamID, backward bool) iter.Seq[StreamEnt
 // At returns the ID of the entry at index number, which must be in range.
 func (s StreamView) At(number int) StreamID {
 	entries := s.entries()
-	p, rest := entries.toRow(number, s.Len())
-	leaf := entries.leaf(&p)
-	w := leaf.skip(rest)
-	return idOf(leaf.element(&w).text)
+	return entries.idAt(number, s.Len())
+}
+
+// idAt returns the ID at index number of a dictionary of total IDs.
+func (d *dictionary) idAt(number, total int) StreamID {
+	p, rest := d.toRow(number, total)
+	leaf := d.leaf(&p)
+	return idOf(leaf.rowAt(leaf.offset(rest)).Text(nil))
 }
 
 // FirstID returns the ID of the first entry, or 0-0.
@@ -219,12 +227,11 @@ type PendingEntry struct {
 
 func (g StreamGroup) pending() dictionary { return g.store.dictionary(g.record.pending, false) }
 
-func pendingOf(row Row) PendingEntry {
-	value := row.ValueText(nil)
-	return PendingEntry{
-		ID: idOf(row.Text(nil)), Consumer: value[pendingBytes:],
-		Delivered: int64(binary.LittleEndian.Uint64(value)), Deliveries: binary.LittleEndian.Uint64(value[8:]),
-	}
+func pendingOf(row Row) (e PendingEntry) {
+	key, value := row.texts()
+	e.ID, e.Consumer = idOf(key), value[pendingBytes:]
+	e.Delivered, e.Deliveries = int64(binary.LittleEndian.Uint64(value)), binary.LittleEndian.Uint64(value[8:])
+	return e
 }
 
 // PendingCount returns how many entries are pending.
@@ -257,9 +264,9 @@ func (g StreamGroup) Pending(from StreamID) iter.Seq[PendingEntry] {
 
 // LastPending returns the ID of the last pending entry. There must be one.
 func (g StreamGroup) LastPending() (last StreamID) {
-	pending, key := g.pending(), MaxStreamID.key()
-	for row := range pending.backFrom(key.bytes()) {
-		return idOf(row.Text(nil))
+	pending := g.pending()
+	if count := pending.count(); count > 0 {
+		return pending.idAt(count-1, count)
 	}
 	return last
 }
@@ -274,8 +281,16 @@ func (c StreamConsumer) PendingCount() int {
 func (c StreamConsumer) Pending(from StreamID) iter.Seq[PendingEntry] {
 	return func(yield func(PendingEntry) bool) {
 		pending, key := c.group.store.dictionary(c.pending, false), from.key()
+		ofGroup, found := c.group.pending(), Row{}
 		for row := range pending.from(key.bytes()) {
-			if e, _ := c.group.PendingEntry(idOf(row.Text(nil))); !yield(e) {
+			// Entries that were delivered together are adjacent in the group too.
+			id := row.Text(nil)
+			if next, ok := found.following(); ok && bytes.Equal(next.Text(nil), id) {
+				found = next
+			} else if found, ok = ofGroup.find(id); !ok {
+				panic("keyspace: a consumer's pending entry is missing from its group")
+			}
+			if !yield(pendingOf(found)) {
 				return
 			}
 		}

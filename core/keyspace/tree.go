@@ -64,6 +64,10 @@ func appendChild(inner []byte, c child) []byte {
 	return binary.LittleEndian.AppendUint32(inner, c.count)
 }
 
+func nodeAt(inner []byte, index int) uint32 {
+	return binary.LittleEndian.Uint32(within(inner, index*childBytes+8, 4))
+}
+
 func countAt(inner []byte, index int) int {
 	return int(binary.LittleEndian.Uint32(within(inner, index*childBytes+12, 4)))
 }

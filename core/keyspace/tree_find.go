@@ -2,7 +2,6 @@ package keyspace
 
 import (
 	"bytes"
-	"encoding/binary"
 	"math/bits"
 )
 
@@ -10,7 +9,7 @@ import (
 func (p *path) take(node uint32, inner []byte, index int) uint32 {
 	p.steps[p.height] = step{node: node, child: uint32(index)}
 	p.height++
-	return binary.LittleEndian.Uint32(within(inner, index*childBytes+8, 4))
+	return nodeAt(inner, index)
 }
 
 // toHash returns the path to the leaf where a hash belongs.
@@ -26,6 +25,20 @@ func (t *tree) toHash(hash uint64) (p path) {
 			return p
 		}
 		node = p.take(node, inner, childOfKey(inner, hash))
+	}
+}
+
+// leafOfHash returns the content of the leaf where a hash belongs. It is faster than toHash.
+func (s *store) leafOfHash(node uint32, hash uint64) []byte {
+	if known := s.pathCache.known(node, hash); known != nil {
+		node = known.leaf
+	}
+	for {
+		content, isInner := s.node(node)
+		if !isInner {
+			return content
+		}
+		node = nodeAt(content, childOfKey(content, hash))
 	}
 }
 
@@ -183,7 +196,7 @@ func (b *Bound) isAfter(r *run, w *row) bool {
 		}
 	}
 	var scratch [MaxIntegerLength]byte
-	order := bytes.Compare(Element{r.element(w)}.Bytes(&scratch), b.member)
+	order := bytes.Compare(r.store.textOf(w.code, r.data[w.data():], &scratch), b.member)
 	return order < 0 || order == 0 && b.inclusive
 }
 
@@ -213,12 +226,28 @@ func (t *tree) toBound(b *Bound) (p path) {
 	}
 }
 
+// leafOfBound returns the content of the leaf to which toBound leads. It is faster.
+func (t *tree) leafOfBound(b *Bound) []byte {
+	for node := t.root; ; {
+		content, isInner := t.store.node(node)
+		if !isInner {
+			return content
+		}
+		below := readChild(content, t.childOfBound(b, content)*childBytes)
+		t.store.prefetchLeaf(below)
+		node = below.node
+	}
+}
+
 // childOfBound returns the index of the child with the last row before a bound, or 0.
 func (t *tree) childOfBound(b *Bound, inner []byte) int {
 	low, high := 0, len(inner)/childBytes
 	if b.order != byMember { // only the children with an equal separator need a closer look
 		if high = childOfKey(inner, uint64(b.score)) + 1; keyAt(inner, high-1) != uint64(b.score) {
 			return high - 1
+		}
+		if high > 1 && keyAt(inner, high-2) < uint64(b.score) {
+			low = high - 2
 		}
 	}
 	for high-low > 1 {
@@ -248,45 +277,4 @@ func (t *tree) rank(b *Bound) int {
 	leaf := t.leaf(&p)
 	_, inLeaf := leaf.toBound(b)
 	return t.before(&p) + inLeaf
-}
-
-// skipScores is a fast path for toBound. Starting at offset at, it skips rows whose score is less
-// than the given one, though not always all of them. It returns the offset reached and the number
-// of rows skipped.
-func (r *run) skipScores(at int, score Score) (after, rows int) {
-	data, floor := r.data, score.floor()
-	for at+1 < len(data) {
-		code, second := data[at], data[at+1]
-		start, size := at+2+int(dataSizes[code]), int(dataSizes[second])
-		if code == codeLongText || start+8 > cap(data) {
-			break
-		}
-		word := binary.LittleEndian.Uint64(data[start : start+8 : start+8])
-		number := int64(second - codeSmallInteger)
-		if unused := uint(64-8*size) % 64; size > 0 {
-			number = int64(word<<unused) >> unused // the shifts discard the extra bytes
-		}
-		if second == codeScore && Score(word) >= score || second != codeScore && number >= floor {
-			break
-		}
-		at = start + size
-		rows++
-	}
-	return at, rows
-}
-
-// toBound returns the offset and index of the first row after a bound.
-func (r *run) toBound(b *Bound) (at, before int) {
-	at = r.start()
-	if b.order == byScore || b.order == byScoreAndMember {
-		at, before = r.skipScores(at, b.score)
-	}
-	for ; at < len(r.data); before++ {
-		w := r.row(at)
-		if !b.isAfter(r, &w) {
-			break
-		}
-		at = w.next
-	}
-	return at, before
 }

@@ -93,7 +93,7 @@ func (v Value) Bytes(scratch *[MaxIntegerLength]byte) []byte {
 		return v.store.arena.slice(v.ref, headerBytes+v.header.keyLength(), v.header.valueLength())
 	}
 	if v.isInteger() {
-		return strconv.AppendInt(scratch[:0], v.number(), 10)
+		return formatInteger(v.number(), scratch)
 	}
 	return v.text()
 }

@@ -32,8 +32,7 @@ type window struct {
 	// displaced lists the indexes of the keys that appear to have overflowed their homes.
 	displaced      [windowKeys]uint8
 	displacedCount int
-	// next is the index after the most recently recognized key. Keys before that one are no longer
-	// recognized.
+	// next is the index after the furthest recognized key.
 	next int
 	// moved has the bit of each slot in which a key has been added or removed during the window,
 	// which invalidates the candidates of the slot's keys. Slots share bits; see slotBit.
@@ -194,7 +193,7 @@ func (s *Space) find(slot slots.Slot, key []byte) (hash uint64, at place, found 
 		w.next++
 	} else if w.foundKey != 0 && w.keys[w.foundKey-1].is(key) { // or repeatedly by one command
 		return w.keys[w.foundKey-1].hash, w.found, true
-	} else if number = w.numberOfOther(key); number == 0 {
+	} else if number = w.numberOfOther(slot, key); number == 0 {
 		hash = s.store.hash(key)
 		at, found = s.tables[slot].find(&s.store, hash, key)
 		return hash, at, found
@@ -218,13 +217,17 @@ func (s *Space) find(slot slots.Slot, key []byte) (hash uint64, at place, found 
 	return k.hash, at, found
 }
 
-// numberOfOther searches the previous key and all later keys of the window. It returns the key's
+// recentKeys is how many used keys the window still recognizes, because a command with several keys
+// often returns to its first.
+const recentKeys = 4
+
+// numberOfOther searches the recent keys and all later keys of the window. It returns the key's
 // index plus one, or 0 if it is not among them.
-func (w *window) numberOfOther(key []byte) int {
-	for i := max(w.next-1, 0); i < w.count; i++ {
-		if w.keys[i].is(key) {
-			w.next = i + 1
-			return w.next
+func (w *window) numberOfOther(slot slots.Slot, key []byte) int {
+	for i := max(w.next-recentKeys, 0); i < w.count; i++ {
+		if k := &w.keys[i]; k.is(key) && k.slot == slot {
+			w.next = max(w.next, i+1)
+			return i + 1
 		}
 	}
 	return 0

@@ -20,7 +20,7 @@ func TestExpectedKeysAreHashedOnce(t *testing.T) {
 	if _, ok := s.Peek(slot, []byte("key7")); !ok {
 		t.Error("the same key elsewhere in memory was taken for the expected one")
 	}
-	if _, ok := s.Peek(slots.Of(key[:3]), key[:3]); ok || s.window.numberOfOther(key[:3]) != 0 {
+	if _, ok := s.Peek(slots.Of(key[:3]), key[:3]); ok || s.window.numberOfOther(slot, key[:3]) != 0 {
 		t.Error("a part of the expected key was taken for it")
 	}
 	s.EndWindow()
