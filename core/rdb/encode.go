@@ -1,6 +1,7 @@
 package rdb
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math"
 	"slices"
@@ -75,14 +76,21 @@ func (e *Encoder) packRows(value keyspace.Value, most int) []byte {
 	}
 	e.pack = listpackWriter{data: e.pack.data[:0]}
 	for row := range value.Rows(0) {
-		longest := row.Element().Len()
-		e.pack.text(row.Text(&e.scratch))
+		longest := 0
+		if number, ok := row.Integer(); ok {
+			e.pack.integer(number)
+		} else {
+			text := row.Text(&e.scratch)
+			e.pack.text(text)
+			longest = len(text)
+		}
 		switch value.Type() {
 		case keyspace.List:
 			longest = 0
 		case keyspace.Hash:
-			longest = max(longest, row.Value().Len())
-			e.pack.text(row.ValueText(&e.scratch))
+			text := row.ValueText(&e.scratch)
+			e.pack.text(text)
+			longest = max(longest, len(text))
 		case keyspace.SortedSet:
 			e.packScore(row.Score())
 		}
@@ -90,7 +98,7 @@ func (e *Encoder) packRows(value keyspace.Value, most int) []byte {
 			return nil
 		}
 	}
-	return e.pack.finish()
+	return bytes.Clone(e.pack.finish()) // the Encoder may begin another value first
 }
 
 // packScore adds a score to the listpack as a string.
@@ -100,6 +108,9 @@ func (e *Encoder) packScore(score keyspace.Score) {
 	number := score.Float()
 	text := "inf"
 	switch {
+	case math.Abs(number) < 1e6 && number == math.Trunc(number): // its text would have no exponent
+		e.pack.integer(int64(number))
+		return
 	case math.IsInf(number, -1):
 		text = "-inf"
 	case !math.IsInf(number, 1):
@@ -115,10 +126,10 @@ func (e *Encoder) packIntegers(set keyspace.Value) []byte {
 	if set.Count() > maxIntset {
 		return nil
 	}
-	var numbers []int64
+	numbers := make([]int64, 0, 32)
 	width := 2
 	for row := range set.Rows(0) {
-		number, ok := row.Element().Integer()
+		number, ok := row.Integer()
 		if !ok {
 			return nil
 		}
@@ -131,7 +142,7 @@ func (e *Encoder) packIntegers(set keyspace.Value) []byte {
 		numbers = append(numbers, number)
 	}
 	slices.Sort(numbers)
-	packed := binary.LittleEndian.AppendUint32(nil, uint32(width))
+	packed := binary.LittleEndian.AppendUint32(make([]byte, 0, 8+width*len(numbers)), uint32(width))
 	packed = binary.LittleEndian.AppendUint32(packed, uint32(len(numbers)))
 	for _, number := range numbers {
 		for range width {

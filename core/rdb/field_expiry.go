@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"math"
+	"slices"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 )
@@ -29,7 +30,11 @@ func (r *reader) timedHash(v *Value, kind byte, part func(Value)) {
 			minTime = binary.LittleEndian.Uint64(data)
 		}
 	}
-	for count := r.count(3); count > 0 && !r.failed; count-- {
+	count := r.count(3)
+	if part == nil {
+		v.Elements, v.FieldTimes = slices.Grow(v.Elements, r.likely(2*count)), slices.Grow(v.FieldTimes, r.likely(count))
+	}
+	for ; count > 0 && !r.failed; count-- {
 		at := uint64(0)
 		if kind == typeTimedHash {
 			if at = r.number(); at != 0 {

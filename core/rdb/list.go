@@ -36,6 +36,9 @@ func (r *reader) listInserts(elements, bytes int) (inserts []insert) {
 		if len(pack) > changeBytes {
 			return nil
 		}
+		if last.value == nil {
+			last.value = make([]byte, 0, 2*len(pack))
+		}
 		p.slow.slab.reset()
 		for p.open(pack); p.left() > 0; {
 			if last.count == elements || len(last.value) >= bytes {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 	"math/bits"
+	"slices"
 )
 
 // RDB compresses strings with LZF. A compressed string is a sequence of
@@ -29,6 +30,8 @@ type lzfCompressor struct {
 	// seen holds positions plus base. Values up to base are left over from earlier inputs.
 	seen [1 << lzfHashBits]uint32
 	base uint32
+	// output is the buffer for the result of compress, unless that is large.
+	output []byte
 }
 
 // lzfHash hashes the three bytes at the start of text.
@@ -93,18 +96,24 @@ func (o *lzfOutput) match(distance, length int) {
 }
 
 // compress returns the compressed text, or false if that would exceed limit bytes. Like LibLZF, it
-// already gives up when it comes close to the limit.
+// already gives up when it comes close to the limit. The result is valid until the next call.
 func (z *lzfCompressor) compress(text []byte, limit int) ([]byte, bool) {
 	if uint64(z.base)+uint64(len(text)) > math.MaxUint32 {
 		*z = lzfCompressor{}
 	}
 	defer func() { z.base += uint32(len(text)) }() // invalidates this input's positions
-	out := lzfOutput{bytes: make([]byte, 0, limit+4)}
+	out := lzfOutput{bytes: slices.Grow(z.output, limit+4)}
+	if limit < maxCompressed {
+		z.output = out.bytes
+	}
 	out.openRun()
 	i := 0
 	for i < len(text)-2 {
 		before := z.record(text, i)
-		length := matchLength(text, before, i)
+		length := 0
+		if before != 0 { // saves a call for most literals
+			length = matchLength(text, before, i)
+		}
 		if length == 0 {
 			if len(out.bytes) >= limit {
 				return nil, false
@@ -138,7 +147,7 @@ func (z *lzfCompressor) compress(text []byte, limit int) ([]byte, bool) {
 // matchLength returns the length of the longest encodable match between the bytes at before and at
 // position, or 0 if there is none.
 func matchLength(text []byte, before, position int) int {
-	if before == 0 || position-before > lzfMaxDistance {
+	if position-before > lzfMaxDistance {
 		return 0
 	}
 	if string(text[before:before+lzfMinMatch]) != string(text[position:position+lzfMinMatch]) {

@@ -2,6 +2,7 @@ package rdb
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 )
@@ -33,6 +34,9 @@ var smallIntegers = func() (texts [0x80][]byte) {
 func (r *reader) listpack(elements [][]byte) [][]byte {
 	var p listpackCursor
 	p.slow.slab = r.slab
+	if len(r.data) > 6 { // make room for the header's count, as far as the bytes can have that many
+		elements = slices.Grow(elements, min(int(binary.LittleEndian.Uint16(r.data[4:])), len(r.data)/2))
+	}
 	for p.open(r.data); p.left() > 0; {
 		elements = append(elements, p.text())
 	}
@@ -204,6 +208,7 @@ func (r *reader) intset(elements [][]byte) [][]byte {
 		r.fail()
 		return nil
 	}
+	elements = slices.Grow(elements, int(count))
 	for len(r.data) > 0 {
 		elements = append(elements, r.packedInteger(int(width)))
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 	"math/bits"
+	"slices"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 )
@@ -16,9 +17,11 @@ type listpackWriter struct {
 
 // text adds a string, encoded as an integer if possible.
 func (w *listpackWriter) text(text []byte) {
-	if number, ok := keyspace.ParseInteger(text); ok {
-		w.integer(number)
-		return
+	if mayBeInteger(text) {
+		if number, ok := keyspace.ParseInteger(text); ok {
+			w.integer(number)
+			return
+		}
 	}
 	start := len(w.data)
 	switch length := len(text); {
@@ -34,10 +37,13 @@ func (w *listpackWriter) text(text []byte) {
 }
 
 func (w *listpackWriter) integer(number int64) {
+	if uint64(number) < 1<<7 { // the common case, with its backlen
+		w.data = append(w.data, byte(number), 1)
+		w.count++
+		return
+	}
 	start := len(w.data)
 	switch size := listpackIntegerSize(number); size {
-	case 1:
-		w.data = append(w.data, byte(number))
 	case 2:
 		w.data = append(w.data, 0xc0|byte(number>>8)&0x1f, byte(number))
 	default:
@@ -53,6 +59,11 @@ func (w *listpackWriter) integer(number int64) {
 // end appends the entry's backlen, which allows backward traversal.
 func (w *listpackWriter) end(start int) {
 	entry := len(w.data) - start
+	w.count++
+	if entry < 1<<7 { // the common case
+		w.data = append(w.data, byte(entry))
+		return
+	}
 	size := backlenSize(entry)
 	for i := size - 1; i >= 0; i-- {
 		b := byte(entry>>(7*i)) & 0x7f
@@ -61,14 +72,16 @@ func (w *listpackWriter) end(start int) {
 		}
 		w.data = append(w.data, b)
 	}
-	w.count++
 }
 
-// finish returns the listpack with its header and terminator.
+// finish adds the header and the terminator, and returns the listpack. It uses up the writer, whose
+// memory can be used for the next one.
 func (w *listpackWriter) finish() []byte {
-	whole := binary.LittleEndian.AppendUint32(make([]byte, 0, len(w.data)+7), uint32(len(w.data)+7))
-	whole = binary.LittleEndian.AppendUint16(whole, uint16(min(w.count, math.MaxUint16)))
-	return append(append(whole, w.data...), endOfPack)
+	var header [6]byte
+	binary.LittleEndian.PutUint32(header[:], uint32(len(header)+len(w.data)+1))
+	binary.LittleEndian.PutUint16(header[4:], uint16(min(w.count, math.MaxUint16)))
+	w.data = append(slices.Insert(w.data, 0, header[:]...), endOfPack)
+	return w.data
 }
 
 // ListpackSize returns how many bytes an element takes in a listpack.

@@ -45,7 +45,11 @@ func (f Format) appendFooter(dst []byte) []byte {
 // AppendPayload appends the payload of a value to an empty dst.
 func (e *Encoder) AppendPayload(dst []byte, value keyspace.Value) []byte {
 	w := valueWriter{}
-	if dst = w.appendAll(e, w.appendType(e, dst, value), value); dst[0] == typeStream7 {
+	dst = w.appendType(e, dst, value)
+	if value.Type() == keyspace.Stream {
+		dst = w.appendAllPacks(e, dst, value.Stream())
+	}
+	if dst = w.appendAll(e, dst, value); dst[0] == typeStream7 {
 		dst = appendActiveTimes(dst, value.Stream())
 	}
 	return e.Format.appendFooter(dst)

@@ -90,6 +90,9 @@ type streamReader struct {
 // stream reads a stream.
 func (r *reader) stream(kind byte, part func(Value)) Value {
 	s := streamReader{reader: r, kind: kind, part: part, value: Value{Kind: keyspace.Stream}}
+	if part == nil { // append would grow it in many steps
+		s.change = make([]byte, 0, min(4*len(r.data), changeBytes+maxPackedBytes))
+	}
 	s.change.State(keyspace.StreamState{}) // creates the stream
 	s.head()
 	s.change.State(s.state)
@@ -231,8 +234,9 @@ func (s *streamReader) group(names map[string]bool) {
 	}
 	names[string(name)] = true
 	s.change.Group(name, lastID, read)
-	pending := map[keyspace.StreamID]keyspace.PendingEntry{}
 	count := r.number()
+	const leastBytes = rawIDBytes + 8 + 1 // of a pending entry
+	pending := make(map[keyspace.StreamID]keyspace.PendingEntry, min(count, uint64(len(r.data)/leastBytes)))
 	for ; count > 0 && !r.failed; count-- {
 		e := keyspace.PendingEntry{ID: r.rawID(), Delivered: r.time(0), Deliveries: r.number()}
 		if _, again := pending[e.ID]; again {
@@ -278,7 +282,7 @@ func (s *streamReader) consumer(group []byte, names map[string]bool, pending map
 func (s *streamReader) assign(group, name []byte, count uint64, pending map[keyspace.StreamID]keyspace.PendingEntry) {
 	r := s.reader
 	released := s.kind >= typeStream88 && string(name) == keyspace.ReleasedConsumer
-	var own []keyspace.PendingEntry
+	own := make([]keyspace.PendingEntry, 0, min(count, partElements))
 	flush := func() {
 		if len(own) > 0 {
 			s.change.Pending(group, name, own)

@@ -2,6 +2,7 @@ package rdb
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 )
@@ -16,8 +17,6 @@ type streamWriter struct {
 	packs int
 	// group and consumer are the names of the last ones begun, or nil.
 	group, consumer []byte
-	// room is the buffer of the previous listpack.
-	room []byte
 }
 
 type streamStage uint8
@@ -72,6 +71,19 @@ func (w *streamWriter) appendStream(e *Encoder, dst []byte, stream keyspace.Stre
 		}
 	}
 	return dst, false
+}
+
+// appendAllPacks appends a stream's listpacks at once, and then inserts their number, which saves
+// the first pass. appendStream continues after them.
+func (w *streamWriter) appendAllPacks(e *Encoder, dst []byte, stream keyspace.StreamView) []byte {
+	start, packs := len(dst), 0
+	for more := stream.Len() > 0; more; more = !w.from.IsZero() {
+		dst = w.appendPack(e, dst, stream)
+		packs++
+	}
+	w.stage = writingPacks
+	var room [maxLengthSize]byte
+	return slices.Insert(dst, start, appendLength(room[:0], packs)...)
 }
 
 // nextGroup returns the group after the last one written.
@@ -148,14 +160,15 @@ func (w *streamWriter) appendPack(e *Encoder, dst []byte, stream keyspace.Stream
 	w.from = packFrom(stream, w.from, func(entry keyspace.StreamEntry) {
 		if pack.count == 0 {
 			dst = appendRawID(append(dst, rawIDBytes), entry.ID)
-			pack = newStreamPack(entry, w.room)
+			pack = newStreamPack(entry, e.pack.data)
 		}
 		pack.add(entry)
 	})
-	if cap(pack.elements.data) <= 2*maxPackedBytes {
-		w.room = pack.elements.data
+	packed := pack.finish()
+	if cap(packed) <= 2*maxPacked {
+		e.pack.data = packed
 	}
-	return e.appendText(dst, pack.finish())
+	return e.appendText(dst, packed)
 }
 
 // streamPack is a listpack of entries.
@@ -168,6 +181,7 @@ type streamPack struct {
 // newStreamPack starts a listpack for the given first entry.
 func newStreamPack(entry keyspace.StreamEntry, room []byte) streamPack {
 	p := streamPack{first: entry, elements: listpackWriter{data: room[:0]}}
+	p.elements.integer(0) // the number of entries; see finish
 	p.elements.integer(0)
 	p.elements.integer(int64(entry.Count() / 2))
 	p.addFields(entry)
@@ -210,8 +224,7 @@ func (p *streamPack) add(entry keyspace.StreamEntry) {
 
 // finish returns the listpack, which begins with the number of entries.
 func (p *streamPack) finish() []byte {
-	var whole listpackWriter
-	whole.integer(int64(p.count))
-	whole.data, whole.count = append(whole.data, p.elements.data...), whole.count+p.elements.count
-	return whole.finish()
+	const _ = int8(maxPackedEntries) // fails to compile unless that number takes one byte
+	p.elements.data[0] = byte(p.count)
+	return p.elements.finish()
 }

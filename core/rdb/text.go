@@ -47,7 +47,7 @@ type Encoder struct {
 	work int
 	// compressor is allocated on first use.
 	compressor *lzfCompressor
-	// pack is scratch space for small collections, and scores for a formatted score.
+	// pack is scratch space for a listpack, and scores for a formatted score.
 	pack   listpackWriter
 	scores [32]byte
 }
@@ -55,7 +55,7 @@ type Encoder struct {
 // appendText appends a string in the encoding that Redis would choose.
 func (e *Encoder) appendText(dst, text []byte) []byte {
 	e.work += len(text) + textCost
-	if len(text) <= maxIntegerText {
+	if len(text) <= maxIntegerText && mayBeInteger(text) {
 		if number, ok := keyspace.ParseInteger(text); ok && number >= math.MinInt32 && number <= math.MaxInt32 {
 			return appendInteger(dst, int32(number))
 		}
@@ -73,6 +73,9 @@ func (e *Encoder) appendText(dst, text []byte) []byte {
 	}
 	return append(appendLength(dst, len(text)), text...)
 }
+
+// mayBeInteger rejects most strings that are not integers, without the cost of a call.
+func mayBeInteger(text []byte) bool { return len(text) > 0 && text[0] <= '9' }
 
 func appendInteger(dst []byte, number int32) []byte {
 	switch {

@@ -246,6 +246,7 @@ func (r *reader) packed(v *Value, kind byte) {
 // splitScores moves every second element into Scores.
 func (r *reader) splitScores(v *Value) {
 	members := v.Elements[:0]
+	v.Scores = slices.Grow(v.Scores, len(v.Elements)/2)
 	for i := 0; i+1 < len(v.Elements); i += 2 {
 		score, ok := parseScore(v.Elements[i+1])
 		if !ok {
