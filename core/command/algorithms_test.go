@@ -1,8 +1,10 @@
 package command
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -91,7 +93,7 @@ func TestGeoEstimatesDecideLikeExactDistances(t *testing.T) {
 		}
 		var got []string
 		for _, match := range s.find(&n.context, set) {
-			got = append(got, string(match.member.Append(nil)))
+			got = append(got, string(match.member.Element().Append(nil)))
 		}
 		if want := plainGeoSearch(&s, set); !slices.Equal(got, want) {
 			t.Fatalf("%+v finds %v, want %v", s, got, want)
@@ -315,6 +317,89 @@ func TestAcknowledgingManyEqualsOneByOne(t *testing.T) {
 		}
 		if err := n.context.Space.Check(); err != nil {
 			t.Fatal(err)
+		}
+	}
+}
+
+func TestMemberFinderAgreesWithFind(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 9))
+	for i := range 24 {
+		n, size := newTestNode(), r.IntN(1<<(i/2))
+		member := func() string { return []string{"", "m"}[r.IntN(1+i%3/2)] + strconv.Itoa(r.IntN(2*size+2)) }
+		for range size {
+			n.runf(t, "%s %s", []string{"SADD s", "ZADD s 1"}[i%2], member())
+		}
+		f := memberFinder{Value: n.value("s")}
+		for range 1000 {
+			wanted := []byte(member())
+			_, want := f.Find(wanted)
+			if _, found := f.find(wanted); found != want {
+				t.Fatalf("finding %s gives %t", wanted, found)
+			}
+		}
+		if f.filter == nil {
+			t.Errorf("a set of %d has no filter after %d misses", f.Count(), f.misses)
+		}
+	}
+}
+
+func TestQuickSineIsPrecise(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 10))
+	for range 2000 {
+		x := math.Ldexp(r.Float64()-0.5, -r.IntN(10))
+		if got, want := quickSine(x), sine(x); math.Abs(got-want) > 1e-15*math.Abs(want) {
+			t.Fatalf("the sine of %v is %v, want %v", x, got, want)
+		}
+	}
+}
+
+func TestRanksOfSparseRegisters(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 11))
+	var registers [registerCount]uint8
+	want := ranks{0: registerCount}
+	for range 1000 {
+		register := &registers[r.IntN(registerCount)]
+		want[*register]--
+		*register = uint8(r.IntN(64))
+		want[*register]++
+		if got := ranksOf(&registers); got != want {
+			t.Fatalf("the ranks are %v, want %v", got, want)
+		}
+	}
+}
+
+func TestBitSearchSkipsOnlyOtherBits(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 12))
+	for i := range 4000 {
+		text := bytes.Repeat([]byte{byte(i % 2 * 0xff)}, 1+r.IntN(4*sameBytes))
+		size := int64(8 * len(text))
+		only, a, b := r.Int64N(size), r.Int64N(size), r.Int64N(size)
+		text[only/8] ^= 0x80 >> (only % 8)
+		part := bitRange{min(a, b), max(a, b)}
+		inside := part.first <= only && only <= part.last
+		if got, found := part.find(text, i%2 == 0); found != inside || found && got != only {
+			t.Fatalf("searching %v for bit %d gives %d, %t", part, only, got, found)
+		}
+	}
+}
+
+func TestExactlyOneAgreesWithCountingBits(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 13))
+	for range 100 {
+		fold, got, counts := exactlyOne(), make([]byte, 30), make([]int, 8*30)
+		for range r.IntN(5) {
+			source := make([]byte, r.IntN(len(got)+1))
+			for bit := range 8 * len(source) {
+				set := r.IntN(2)
+				source[bit/8] |= byte(set << (bit % 8))
+				counts[bit] += set
+			}
+			fold(got, source)
+		}
+		for bit, count := range counts {
+			if set := got[bit/8]>>(bit%8)&1 == 1; set != (count == 1) {
+				t.Fatalf("bit %d is set in %d sources, and %t in the result", bit, count, set)
+			}
 		}
 	}
 }

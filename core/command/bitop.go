@@ -64,9 +64,16 @@ func exactlyOne() func(accumulated, other []byte) {
 		if repeated == nil {
 			repeated = make([]byte, len(accumulated))
 		}
-		for i, b := range other {
-			repeated[i] |= accumulated[i] & b
-			accumulated[i] = (accumulated[i] | b) &^ repeated[i]
+		for at := 0; at+8 <= len(other); at += 8 {
+			once, twice := accumulated[at:at+8:at+8], repeated[at:at+8:at+8]
+			a, b := binary.LittleEndian.Uint64(once), binary.LittleEndian.Uint64(other[at:at+8:at+8])
+			again := binary.LittleEndian.Uint64(twice) | a&b
+			binary.LittleEndian.PutUint64(twice, again)
+			binary.LittleEndian.PutUint64(once, (a|b)&^again)
+		}
+		for i := len(other) &^ 7; i < len(other); i++ {
+			repeated[i] |= accumulated[i] & other[i]
+			accumulated[i] = (accumulated[i] | other[i]) &^ repeated[i]
 		}
 	}
 }

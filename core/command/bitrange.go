@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math"
 	"math/bits"
@@ -195,6 +196,10 @@ func bitPosition(c *Context) {
 	}
 }
 
+// sameBytes is the length of the runs of equal bytes that find skips at once. It compares a run
+// with itself one byte later, because bytes.Equal uses vector instructions.
+const sameBytes = 256
+
 // find returns the position of the first bit in the range that is set, or clear.
 func (r bitRange) find(text []byte, set bool) (position int64, found bool) {
 	var flip byte      // turns the wanted bits into ones
@@ -205,6 +210,9 @@ func (r bitRange) find(text []byte, set bool) (position int64, found bool) {
 	before, after := r.outside()
 	firstByte, lastByte := r.first>>3, r.last>>3
 	for i := firstByte; i <= lastByte; i++ {
+		for i+sameBytes < lastByte && text[i] == flip && bytes.Equal(text[i:i+sameBytes], text[i+1:i+1+sameBytes]) {
+			i += sameBytes
+		}
 		for i+8 <= lastByte && binary.BigEndian.Uint64(text[i:]) == nothing {
 			i += 8
 		}

@@ -62,6 +62,9 @@ func (c *Context) timeout(arg []byte) (int64, bool) {
 // timeoutInSeconds parses a timeout in seconds and rounds it up to milliseconds, or writes an error
 // reply.
 func (c *Context) timeoutInSeconds(arg []byte) (int64, bool) {
+	if whole, ok := parseDigits(arg); ok { // the common case
+		return 1000 * whole, c.checkTimeout(1000 * whole)
+	}
 	seconds, ok := parseExtended(arg)
 	if !ok {
 		c.fail(errTimeoutFloat)

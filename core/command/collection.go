@@ -209,35 +209,28 @@ func scanElements(c *Context) {
 		c.fail(errSyntax)
 		return
 	}
-	rows := make([]keyspace.Row, 0, 256) // on the stack, and enough for most calls
-	expired := value.ExpiredFields(c.Wall)
+	expired, start, count := value.ExpiredFields(c.Wall), len(c.Reply.Buf), 0
 	next := value.ScanElements(cursor, options.count, func(row keyspace.Row) {
 		c.Work += scanWork
-		if expired.Has(row) {
+		element := row.Text(&c.scratch)
+		if expired.Has(row) || options.pattern != nil && !globMatch(options.pattern, element, false) {
 			return
 		}
-		if options.pattern == nil || globMatch(options.pattern, row.Text(&c.scratch), false) {
-			rows = append(rows, row)
+		c.Reply.Bulk(element)
+		count++
+		switch {
+		case options.onlyElements:
+		case value.Type() == keyspace.Hash:
+			c.writeValue(row)
+			count++
+		case value.Type() == keyspace.SortedSet:
+			c.Reply.Bulk(appendScore(c.scratch[:0], row.Score()))
+			count++
 		}
 	})
-	c.Reply.Array(2)
-	c.Reply.Bulk(strconv.AppendUint(c.scratch[:0], next, 10))
-	kind := value.Type()
-	if options.onlyElements {
-		kind = keyspace.PlainSet
-	}
-	if kind == keyspace.PlainSet {
-		c.Reply.Array(len(rows))
-	} else {
-		c.Reply.Array(2 * len(rows))
-	}
-	for _, row := range rows {
-		c.writeElement(row)
-		switch kind {
-		case keyspace.Hash:
-			c.writeValue(row)
-		case keyspace.SortedSet:
-			c.Reply.Bulk(appendScore(nil, row.Score()))
-		}
-	}
+	c.insertHeader(start, func() {
+		c.Reply.Array(2)
+		c.Reply.Bulk(strconv.AppendUint(c.scratch[:0], next, 10))
+		c.Reply.Array(count)
+	})
 }

@@ -110,12 +110,12 @@ func (c *Context) encodingNumber(value keyspace.Value) uint8 {
 	if encoding == last {
 		return last
 	}
+	var scratch [keyspace.MaxIntegerLength]byte
 	for row := range value.Rows(0) {
-		element := row.Element()
-		_, isInteger := element.Integer()
-		encoding = max(encoding, rules.encodingOfElement(kind, element.Len(), isInteger))
+		_, isInteger := row.Integer()
+		encoding = max(encoding, rules.encodingOfElement(kind, len(row.Text(&scratch)), isInteger))
 		if kind == keyspace.Hash {
-			encoding = max(encoding, rules.encodingOfElement(kind, row.Value().Len(), false))
+			encoding = max(encoding, rules.encodingOfElement(kind, len(row.ValueText(&scratch)), false))
 		}
 	}
 	return rules.encodingOfCount(kind, encoding, value.Count())

@@ -2,6 +2,7 @@ package command
 
 import (
 	"math"
+	"slices"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 )
@@ -15,10 +16,13 @@ const (
 // client could read an arbitrarily large one.
 const maxRepeated = 1 << 24
 
+// maxListed is the size of the largest collection whose rows are listed to draw from them faster.
+const maxListed = 1 << 16
+
 // drawable holds the rows from which random elements are drawn.
 type drawable struct {
 	collection keyspace.Value
-	// left holds the unexpired fields, if any field has expired.
+	// left holds the unexpired rows, if any field has expired or most rows are drawn repeatedly.
 	left []keyspace.Row
 }
 
@@ -112,6 +116,9 @@ func (c *Context) randomRows(kind keyspace.Type, option string, value func(keysp
 		}
 	}
 	if count < 0 {
+		if drawn.left == nil && size <= min(replies/2, maxListed) {
+			drawn.left = slices.AppendSeq(make([]keyspace.Row, 0, size), collection.Rows(0))
+		}
 		for range replies {
 			write(drawn.row(c.Server.Random().IntN(int(size))))
 		}

@@ -99,6 +99,12 @@ type Context struct {
 	mutation keyspace.Mutation
 	// elements is the buffer for the elements of a collection mutation.
 	elements []byte
+	// copies backs the result of newElementCopies.
+	copies copyMemory
+	// encoded is the buffer for a payload, or for a value that is being copied; see keepEncoded.
+	encoded []byte
+	// sources holds the inputs of a union, intersection or difference. It is zero between commands.
+	sources [fewSets]source
 	// registers is the buffer in which a HyperLogLog is changed.
 	registers []byte
 	// lastID is the stream ID that was written last.
@@ -312,6 +318,26 @@ func (c *Context) maxStringLength() int {
 		return keyspace.MaxStringLength
 	}
 	return min(c.MaxStringLength, keyspace.MaxStringLength)
+}
+
+// keepEncoded keeps a buffer for the next command, unless it is large.
+func (c *Context) keepEncoded(buffer []byte) {
+	const maxKept = 512 << 10
+	if cap(buffer) <= maxKept {
+		c.encoded = buffer[:0]
+	}
+}
+
+// insertHeader moves what write writes to offset start of the reply. It lets a command write
+// elements before it knows their number.
+func (c *Context) insertHeader(start int, write func()) {
+	end := len(c.Reply.Buf)
+	write()
+	var room [64]byte
+	reply := c.Reply.Buf
+	header := append(room[:0], reply[end:]...)
+	copy(reply[start+len(header):], reply[start:end])
+	copy(reply[start:], header)
 }
 
 // ok writes the reply OK.

@@ -182,10 +182,10 @@ func (c *Context) copyToDatabase(key []byte, database int, name []byte, replace 
 		c.SetEvent(eventUnnamed)
 		value, _ := c.Space.Peek(from, key)
 		c.chargeValue(value)
-		var page []byte
 		for cursor := c.Space.CopyKeys(from, []string{string(key)}); !cursor.Done(); {
-			page = cursor.Page(page[:0], c.Space.Scale().Of(copiedPage))
+			page := cursor.Page(c.encoded, c.Space.Scale().Of(copiedPage))
 			c.applyAs(name, page)
+			c.keepEncoded(page)
 		}
 		value, _ = c.Space.Peek(from, key)
 		c.Space.CopyAccess(c.Slot, name, value)

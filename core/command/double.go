@@ -18,7 +18,16 @@ func parseScore(text []byte) (keyspace.Score, bool) {
 	if number, ok := parseDigits(text); ok { // the common case
 		return keyspace.ScoreOf(float64(number)), true
 	}
-	digits := bytes.TrimLeft(text, "+-")
+	switch string(text) { // the common bounds of a range
+	case "+inf":
+		return keyspace.ScoreOf(math.Inf(1)), true
+	case "-inf":
+		return keyspace.ScoreOf(math.Inf(-1)), true
+	}
+	digits := text
+	for len(digits) > 0 && (digits[0] == '+' || digits[0] == '-') {
+		digits = digits[1:]
+	}
 	if len(text)-len(digits) > 1 || bytes.IndexByte(digits, '_') >= 0 {
 		return 0, false // Go accepts these, but C does not
 	}
@@ -98,7 +107,7 @@ func parseLooseScore(text []byte) (keyspace.Score, bool) {
 	if len(text) == 0 {
 		return keyspace.ScoreOf(0), true
 	}
-	text = bytes.TrimLeft(text, " \t\n\v\f\r")
+	text = trimLeadingSpace(text)
 	if score, ok := parseScore(text); ok {
 		return score, true
 	}

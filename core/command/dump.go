@@ -60,13 +60,16 @@ func dump(c *Context) {
 		return
 	}
 	c.chargeValue(value) // compression can make the reply much shorter
-	c.Reply.Bulk(c.payloadOf(value))
+	payload := c.appendPayload(c.encoded, value)
+	c.Reply.Bulk(payload)
+	c.keepEncoded(payload)
 }
 
-// payloadOf returns the payload of a value, in the format that the settings select.
-func (c *Context) payloadOf(value keyspace.Value) []byte {
+// appendPayload appends the payload of a value to an empty dst, in the format that the settings
+// select.
+func (c *Context) appendPayload(dst []byte, value keyspace.Value) []byte {
 	c.encoder.Wall, c.encoder.Format = c.Wall, rdb.Format(c.Settings.DumpFormat)
-	return c.encoder.AppendPayload(nil, value)
+	return c.encoder.AppendPayload(dst, value)
 }
 
 // restoreOptions are the options of RESTORE.

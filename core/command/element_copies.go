@@ -11,27 +11,43 @@ import (
 type elementCopies struct {
 	list [][]byte
 	room []byte
+	// borrowed is set while list is part of a copyMemory.
+	borrowed bool
 }
 
-// copyChunk is the largest shared allocation.
+// copyMemory is where the copies of a command begin, so that a few short ones need no allocation.
+type copyMemory struct {
+	list [64][]byte
+	room [1 << 10]byte
+}
+
+// copyChunk is the size of a shared allocation.
 const copyChunk = 4 << 10
 
-// newElementCopies returns an empty list with room for count elements.
-func newElementCopies(count int) *elementCopies {
-	return &elementCopies{list: make([][]byte, 0, count)}
+// newElementCopies returns an empty list with room for count elements. It is valid until the next
+// call.
+func (c *Context) newElementCopies(count int) elementCopies {
+	if count > len(c.copies.list) {
+		return elementCopies{list: make([][]byte, 0, count)}
+	}
+	return elementCopies{list: c.copies.list[:0], room: c.copies.room[:], borrowed: true}
 }
 
-func (t *elementCopies) add(e keyspace.Element) {
+// add adds the field, member or list element of a row.
+func (t *elementCopies) add(row keyspace.Row) {
 	var scratch [keyspace.MaxIntegerLength]byte
-	t.addText(e.Bytes(&scratch))
+	t.addText(row.Text(&scratch))
 }
 
 func (t *elementCopies) addText(text []byte) {
+	if len(text) > len(t.room) {
+		t.room = make([]byte, max(len(text), copyChunk))
+		if t.borrowed { // the Context must not keep that allocation alive
+			t.list, t.borrowed = slices.Clone(t.list), false
+		}
+	}
 	if n := len(t.list); n == cap(t.list) {
 		t.list = slices.Grow(t.list, 2*n) // append would copy a long list many times
-	}
-	if len(text) > len(t.room) {
-		t.room = make([]byte, max(len(text), min(copyChunk, 64*cap(t.list)+64)))
 	}
 	copied := t.room[:len(text):len(text)]
 	t.room = t.room[copy(copied, text):]

@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 	"math/big"
+	"strconv"
 )
 
 // Redis computes INCRBYFLOAT in C's long double, which on x86-64 is the 80-bit extended format,
@@ -174,6 +175,9 @@ func addExtended(a, b *big.Float) (*big.Float, bool) {
 
 // appendExtended formats a finite number like C's "%.17Lf", without trailing zeros.
 func appendExtended(dst []byte, number *big.Float) []byte {
+	if whole, accuracy := number.Int64(); number.IsInt() && accuracy == big.Exact {
+		return strconv.AppendInt(dst, whole, 10)
+	}
 	return append(dst, trimDecimals(number.Append(nil, 'f', extendedDecimals))...)
 }
 

@@ -23,25 +23,38 @@ func incrementByFloat(c *Context) {
 	if !ok {
 		return
 	}
-	number := zeroExtended()
+	old := zeroText
 	if found {
-		number, ok = parseExtended(value.Bytes(&c.scratch))
+		old = value.Bytes(&c.scratch)
 	}
+	text, ok := c.addFloats(old, c.Args[2], errNotFloat)
 	if !ok {
-		c.fail(errNotFloat)
 		return
 	}
-	increment, ok := parseExtended(c.Args[2])
-	if !ok {
-		c.fail(errNotFloat)
-		return
-	}
-	sum, ok := addExtended(number, increment)
-	if !ok {
-		c.fail(errNaNInfinity)
-		return
-	}
-	text := appendExtended(nil, sum)
 	c.Apply(keyspace.Mutation{Kind: keyspace.Set, Slot: c.Slot, Key: key, Value: text, ExpireAt: value.ExpireAt()})
 	c.Reply.Bulk(text)
+}
+
+// zeroText is the number of an absent key or field.
+var zeroText = []byte("0")
+
+// addFloats returns the sum of two numbers in c.encoded, or writes an error reply, which is invalid
+// if either is not a number.
+func (c *Context) addFloats(first, second []byte, invalid Error) (text []byte, ok bool) {
+	if text, ok = addShortDecimals(c.encoded, first, second); ok {
+		c.keepEncoded(text)
+		return text, true
+	}
+	a, okFirst := parseExtended(first)
+	b, okSecond := parseExtended(second)
+	if !okFirst || !okSecond {
+		c.fail(invalid)
+		return nil, false
+	}
+	sum, ok := addExtended(a, b)
+	if !ok {
+		c.fail(errNaNInfinity)
+		return nil, false
+	}
+	return appendExtended(c.encoded, sum), true
 }

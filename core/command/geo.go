@@ -149,7 +149,12 @@ func (c *Context) coordinates(p position) {
 	c.Reply.Array(2)
 	var room [32]byte
 	for _, number := range [...]float64{p.longitude, p.latitude} {
-		text := trimDecimals(strconv.AppendFloat(room[:0], number, 'f', extendedDecimals, 64))
+		var text []byte
+		if fixed, exact := fixedPointOf(number); exact {
+			text = fixed.append(room[:0])
+		} else {
+			text = trimDecimals(strconv.AppendFloat(room[:0], number, 'f', extendedDecimals, 64))
+		}
 		if c.Reply.Protocol == 3 {
 			c.Reply.Raw(append(append([]byte{','}, text...), "\r\n"...))
 		} else {

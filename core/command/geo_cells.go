@@ -75,8 +75,9 @@ func cellOfScore(score keyspace.Score) cell {
 //
 // float: see cellAt
 func (c cell) bounds() (southWest, northEast position) {
+	side := math.Float64frombits(uint64(1023-c.steps) << 52) // 1/2^steps, without a division
 	edge := func(number uint32, most float64) float64 {
-		return float64(float64(float64(float64(number)/float64(uint64(1)<<c.steps))*float64(2*most)) - most)
+		return float64(float64(float64(float64(number)*side)*float64(2*most)) - most)
 	}
 	return position{edge(c.column, maxLongitude), edge(c.row, maxLatitude)}, position{edge(c.column+1, maxLongitude), edge(c.row+1, maxLatitude)}
 }
@@ -86,10 +87,11 @@ func (c cell) bounds() (southWest, northEast position) {
 // float: see cellAt
 func (c cell) center() position {
 	a, b := c.bounds()
-	return position{
-		longitude: max(-maxLongitude, min(maxLongitude, float64(float64(a.longitude+b.longitude)/2))),
-		latitude:  max(-maxLatitude, min(maxLatitude, float64(float64(a.latitude+b.latitude)/2))),
+	p := position{float64(float64(a.longitude+b.longitude) / 2), float64(float64(a.latitude+b.latitude) / 2)}
+	if p.longitude > maxLongitude || p.latitude > maxLatitude { // the cell is beyond the map
+		return position{min(maxLongitude, p.longitude), min(maxLatitude, p.latitude)}
 	}
+	return p
 }
 
 // neighbour returns the cell at an offset to the east and north. The map wraps around.
@@ -200,6 +202,7 @@ func (a *area) cells() (cells []cell) {
 		middle = cellAt(a.center, steps, maxLatitude)
 	}
 	low, high := middle.bounds()
+	cells = make([]cell, 0, len(around))
 	for _, direction := range around {
 		beyond := direction.north < 0 && low.latitude < southWest.latitude || direction.north > 0 && high.latitude > northEast.latitude ||
 			direction.east < 0 && low.longitude < southWest.longitude || direction.east > 0 && high.longitude > northEast.longitude

@@ -1,9 +1,6 @@
 package command
 
-import (
-	"cmp"
-	"math"
-)
+import "math"
 
 // An exact distance takes about a hundred times as long as one from package math. A search
 // therefore compares estimates, and computes exact distances only if two estimates are too close to
@@ -20,17 +17,31 @@ type estimate float64
 // float: see above
 func (e estimate) compare(other estimate) int {
 	const relative, absolute = 1e-11, 1e-28
-	if math.Abs(float64(e-other)) <= float64(e+other)*relative+absolute {
-		return 0
+	switch margin := (e+other)*relative + absolute; {
+	case e-other > margin:
+		return 1
+	case other-e > margin:
+		return -1
 	}
-	return cmp.Compare(e, other)
+	return 0
+}
+
+// quickSine is as precise as math.Sin, and faster for the small angles of a search.
+//
+// float: see above
+func quickSine(x float64) float64 {
+	square := x * x
+	if square > 1.0/1024 {
+		return math.Sin(x)
+	}
+	return x + x*square*(-1.0/6+square*(1.0/120-square*(1.0/5040)))
 }
 
 // haversine returns the haversine of an angle.
 //
 // float: see above
 func haversine(angle float64) estimate {
-	half := math.Sin(angle / 2)
+	half := quickSine(angle / 2)
 	return estimate(half * half)
 }
 
@@ -64,13 +75,14 @@ type gauge struct {
 	// reach is the radius of a circle, or half the width of a box. limit is its estimate.
 	reach float64
 	limit estimate
-	// shrink is the cosine of the centre's latitude.
-	shrink estimate
+	// shrink and rise are the cosine and the sine of the centre's latitude.
+	shrink, rise estimate
 }
 
 // float: see above
 func newGauge(a *area) gauge {
-	g := gauge{area: a, reach: a.radius, shrink: estimate(math.Cos(radians(a.center.latitude)))}
+	rise, shrink := math.Sincos(radians(a.center.latitude))
+	g := gauge{area: a, reach: a.radius, shrink: estimate(shrink), rise: estimate(rise)}
 	if a.isBox {
 		g.reach = a.width / 2
 	}
@@ -85,12 +97,13 @@ func (g *gauge) measure(p position) (distance estimate, inside bool) {
 	if g.polygon != nil && !g.polygon.contains(p) || g.isBox && latitudeDistance(p.latitude, g.center.latitude) > g.height/2 {
 		return 0, false
 	}
-	along := haversine(radians(p.latitude) - radians(g.center.latitude))
+	north := radians(p.latitude) - radians(g.center.latitude)
+	along := haversine(north)
 	isCircle := g.polygon == nil && !g.isBox
 	if isCircle && along.compare(g.limit) > 0 {
 		return 0, false
 	}
-	shrink := estimate(math.Cos(radians(p.latitude)))
+	shrink := g.shrink*(1-2*along) - g.rise*estimate(quickSine(north)) // the cosine of p's latitude
 	across := shrink * haversine(radians(p.longitude)-radians(g.center.longitude))
 	distance = along + g.shrink*across
 	switch {

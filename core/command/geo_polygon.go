@@ -59,8 +59,9 @@ func (g polygon) center() position {
 	var x, y, z float64
 	for _, p := range g {
 		longitude, latitude := radians(p.longitude), radians(p.latitude)
-		x += float64(cosineAnywhere(latitude) * cosineAnywhere(longitude))
-		y += float64(cosineAnywhere(latitude) * sineAnywhere(longitude))
+		shrink := cosineAnywhere(latitude)
+		x += float64(shrink * cosineAnywhere(longitude))
+		y += float64(shrink * sineAnywhere(longitude))
 		z += sineAnywhere(latitude)
 	}
 	return position{degrees(angleOf(x, y)), degrees(angleOf(hypotenuse(x, y), z))}
@@ -106,6 +107,7 @@ func (g polygon) cells() (cells []cell) {
 		steps--
 	}
 	corner, side := cellAt(southWest, steps, maxLatitude), min(3, 1<<steps)
+	cells = make([]cell, 0, side*side)
 	for i := range side * side {
 		cells = append(cells, corner.neighbour(i%side, i/side))
 	}

@@ -43,7 +43,7 @@ type geoQuery struct {
 //
 // float: coordinates are floating-point numbers
 type geoMatch struct {
-	member keyspace.Element
+	member keyspace.Row
 	score  keyspace.Score
 	// distance is from the centre, and number counts the matches before this one.
 	distance estimate
@@ -68,7 +68,10 @@ func (s *geoQuery) compare(a, b geoMatch) int {
 	if s.descending {
 		order = -order
 	}
-	return cmp.Or(order, a.number-b.number)
+	if order == 0 {
+		return a.number - b.number
+	}
+	return order
 }
 
 // geoSearch implements GEOSEARCH, GEORADIUS and their variants. key and options are argument
@@ -271,7 +274,7 @@ func (s *geoQuery) find(c *Context, set keyspace.Value) []geoMatch {
 			}
 			c.Work += distanceWork + len(s.area.polygon)
 			if distance, inside := g.measure(cellOfScore(score).center()); inside {
-				matches.add(geoMatch{row.Element(), score, distance, found})
+				matches.add(geoMatch{row, score, distance, found})
 				found++
 			}
 		}
@@ -298,7 +301,7 @@ func (c *Context) writeMatchingMembers(s *geoQuery, matches []geoMatch) {
 		if details > 1 {
 			c.Reply.Array(details)
 		}
-		c.Reply.Bulk(p.member.Bytes(&c.scratch))
+		c.Reply.Bulk(p.member.Text(&c.scratch))
 		if s.withDistance {
 			c.distance(s.area.center, cellOfScore(p.score).center(), s.unit)
 		}
@@ -316,14 +319,13 @@ func (c *Context) writeMatchingMembers(s *geoQuery, matches []geoMatch) {
 //
 // float: distances are defined on floating-point numbers
 func (c *Context) storeMatchingMembers(s *geoQuery, matches []geoMatch) {
-	r := combination{}
+	r := combination{members: c.newElementCopies(len(matches))}
 	for _, p := range matches {
 		score := p.score
 		if s.storeDistances {
 			score = keyspace.ScoreOf(s.distance(&p))
 		}
-		r.members.add(p.member)
-		r.scores = append(r.scores, score)
+		r.add(p.member, score)
 	}
 	c.storeAt(s.target, r.sorted())
 }

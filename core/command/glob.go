@@ -17,11 +17,20 @@ func globMatch(pattern, text []byte, ignoreCase bool) bool {
 	star, starText := -1, 0 // the last '*', and where in text its successor is being tried
 	for t < len(text) {
 		if p < len(pattern) && pattern[p] == '*' {
+			if p == len(pattern)-1 {
+				return true
+			}
+			t = nextCandidate(pattern[p+1], text, t, ignoreCase)
 			star, starText = p, t
 			p++
 			continue
 		}
 		if p < len(pattern) {
+			if pattern[p] == text[t] && isLiteral(pattern[p]) { // the common case
+				p++
+				t++
+				continue
+			}
 			if size, ok := matchOne(pattern[p:], text[t], ignoreCase); ok {
 				p += size
 				t++
@@ -31,13 +40,27 @@ func globMatch(pattern, text []byte, ignoreCase bool) bool {
 		if star < 0 {
 			return false
 		}
-		starText++
+		starText = nextCandidate(pattern[star+1], text, starText+1, ignoreCase)
 		p, t = star+1, starText
 	}
 	for p < len(pattern) && pattern[p] == '*' {
 		p++
 	}
 	return p == len(pattern)
+}
+
+// isLiteral reports whether a byte that begins an element of a pattern stands for itself.
+func isLiteral(b byte) bool { return b != '*' && b != '?' && b != '[' && b != '\\' }
+
+// nextCandidate skips the bytes of text, from an offset on, that cannot match the element of a
+// pattern that begins with first.
+func nextCandidate(first byte, text []byte, at int, ignoreCase bool) int {
+	if isLiteral(first) && !ignoreCase {
+		for at < len(text) && text[at] != first {
+			at++
+		}
+	}
+	return at
 }
 
 // matchOne matches one byte against the first element of pattern, which is not '*', and returns the

@@ -321,34 +321,28 @@ func hashIncrement(c *Context) {
 // rounds.
 func hashIncrementByFloat(c *Context) {
 	key, field := c.Args[1], c.Args[2]
-	increment, ok := parseExtended(c.Args[3])
-	switch {
-	case !ok:
-		c.fail(errNotFloat)
-		return
-	case increment.IsInf():
-		c.fail(errInfinite)
-		return
+	if _, short := parseFixedPoint(c.Args[3]); !short { // Redis checks the increment before the key
+		switch increment, ok := parseExtended(c.Args[3]); {
+		case !ok:
+			c.fail(errNotFloat)
+			return
+		case increment.IsInf():
+			c.fail(errInfinite)
+			return
+		}
 	}
 	hash, _, ok := c.findCollection(key, keyspace.Hash)
 	if !ok {
 		return
 	}
-	number := zeroExtended()
+	old := zeroText
 	if row, found := c.findField(hash, field); found {
-		if number, ok = parseExtended(row.ValueText(&c.scratch)); !ok {
-			c.fail(errHashNotFloat)
-			return
-		}
+		old = row.ValueText(&c.scratch)
 	}
-	sum, ok := addExtended(number, increment)
-	if !ok {
-		c.fail(errNaNInfinity)
-		return
+	if text, ok := c.addFloats(old, c.Args[3], errHashNotFloat); ok {
+		c.setField(key, hash, field, text)
+		c.Reply.Bulk(text)
 	}
-	text := appendExtended(nil, sum)
-	c.setField(key, hash, field, text)
-	c.Reply.Bulk(text)
 }
 
 func hashRandomFields(c *Context) {

@@ -339,8 +339,8 @@ func (c *Context) setExpiredFields(key []byte, fields [][]byte, exists bool) {
 // setField sets a field's value and keeps its expiry.
 func (c *Context) setField(key []byte, hash keyspace.Value, field, value []byte) {
 	at := int64(0)
-	if _, found := c.findField(hash, field); found {
-		at = hash.FieldExpireAt(field)
+	if expireAt := hash.FieldExpireAt(field); expireAt >= c.Wall { // an expired field is absent
+		at = expireAt
 	}
 	c.addElements(key, keyspace.Hash, [][]byte{field, value})
 	if at != 0 {

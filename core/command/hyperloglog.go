@@ -234,9 +234,11 @@ func hyperLogLogMerge(c *Context) {
 	if dense {
 		merged, _ = merged.dense() // cannot fail: the registers were validated above
 	}
-	for index := 0; index < registerCount && !merged.isDense(); index++ {
-		if rank := registers[index]; rank > 0 {
-			merged, _ = merged.raise(index, rank, c.sparseLimit())
+	for at := skipZeros(&registers, 0); at < registerCount && !merged.isDense(); at = skipZeros(&registers, at+zeroBlock) {
+		for i, rank := range registers[at : at+zeroBlock] {
+			if rank > 0 {
+				merged, _ = merged.raise(at+i, rank, c.sparseLimit())
+			}
 		}
 	}
 	if merged.isDense() { // registers include those of the destination

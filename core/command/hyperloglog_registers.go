@@ -162,19 +162,32 @@ type runPosition struct {
 
 // find returns the sparse run that holds a register. It reports false if h is corrupt.
 func (h hyperLogLog) find(index int) (runPosition, bool) {
-	p := runPosition{before: hyperLogLogHeader, at: hyperLogLogHeader, offset: index}
-	for p.at < len(h) {
-		p.rank, p.length, p.size = readRun(h[p.at:])
-		if p.size == 0 {
-			break
+	before := hyperLogLogHeader
+	for at := hyperLogLogHeader; at < len(h); {
+		length, size := int(shortRunLengths[h[at]]), 1
+		if length == 0 {
+			if _, length, size = readRun(h[at:]); size == 0 {
+				break
+			}
 		}
-		if p.offset < p.length {
-			return p, true
+		if index < length {
+			rank, _, _ := readRun(h[at:])
+			return runPosition{before: before, at: at, size: size, rank: rank, length: length, offset: index}, true
 		}
-		p.before, p.at, p.offset = p.at, p.at+p.size, p.offset-p.length
+		before, at, index = at, at+size, index-length
 	}
 	return runPosition{}, false
 }
+
+// shortRunLengths has the length of each run of one byte, and 0 for the first byte of another run.
+// A lookup saves a branch on the kind of run, which the CPU cannot predict.
+var shortRunLengths = func() (lengths [256]uint8) {
+	for first := range lengths {
+		_, length, _ := readRun([]byte{byte(first)})
+		lengths[first] = uint8(length)
+	}
+	return lengths
+}()
 
 // rank returns a register in either encoding.
 func (h hyperLogLog) rank(index int) (uint8, bool) {
@@ -286,6 +299,18 @@ func (h hyperLogLog) setRegisters(registers *[registerCount]uint8) {
 	}
 }
 
+// zeroBlock is the number of registers that skipZeros skips at once.
+const zeroBlock = 64
+
+// skipZeros skips whole blocks of registers that are 0, as most are if the inputs were sparse. at
+// is the start of a block.
+func skipZeros(registers *[registerCount]uint8, at int) int {
+	for at < registerCount && *(*[zeroBlock]uint8)(registers[at:]) == [zeroBlock]uint8{} {
+		at += zeroBlock
+	}
+	return at
+}
+
 // ranks is a histogram of register values.
 type ranks [1 << registerBits]int
 
@@ -293,14 +318,19 @@ type ranks [1 << registerBits]int
 // have the same rank, and an increment would then wait for the previous one.
 func ranksOf(registers *[registerCount]uint8) (counted ranks) {
 	var parts [4][256]uint16
-	for four := registers[:]; len(four) >= 4; four = four[4:] {
-		parts[0][four[0]]++
-		parts[1][four[1]]++
-		parts[2][four[2]]++
-		parts[3][four[3]]++
+	for at := skipZeros(registers, 0); at < registerCount; at = skipZeros(registers, at+zeroBlock) {
+		block := (*[zeroBlock]uint8)(registers[at:])
+		for i := 0; i < zeroBlock-3; i += 4 {
+			parts[0][block[i]]++
+			parts[1][block[i+1]]++
+			parts[2][block[i+2]]++
+			parts[3][block[i+3]]++
+		}
 	}
-	for rank := range counted {
+	counted[0] = registerCount
+	for rank := 1; rank < len(counted); rank++ {
 		counted[rank] = int(parts[0][rank] + parts[1][rank] + parts[2][rank] + parts[3][rank])
+		counted[0] -= counted[rank]
 	}
 	return counted
 }

@@ -87,10 +87,17 @@ func (o *incrementOptions) number(text []byte, name string) (*big.Float, error) 
 	return nil, Error("ERR " + name + " is not an integer or out of range")
 }
 
+// Constants of INCREX, which no code modifies.
+var (
+	leastInteger     = zeroExtended().SetInt64(math.MinInt64)
+	greatestInteger  = zeroExtended().SetInt64(math.MaxInt64)
+	defaultIncrement = zeroExtended().SetInt64(1)
+)
+
 // limits returns the least and the greatest number of the type that the options select.
 func (o *incrementOptions) limits() (lower, upper *big.Float) {
 	if !o.fractional {
-		return zeroExtended().SetInt64(math.MinInt64), zeroExtended().SetInt64(math.MaxInt64)
+		return leastInteger, greatestInteger
 	}
 	const maxExponent = 16384
 	upper = zeroExtended().SetUint64(math.MaxUint64)
@@ -100,7 +107,7 @@ func (o *incrementOptions) limits() (lower, upper *big.Float) {
 
 // operands returns the increment and the bounds.
 func (o *incrementOptions) operands() (by, lower, upper *big.Float, err error) {
-	by = zeroExtended().SetInt64(1)
+	by = defaultIncrement
 	lower, upper = o.limits()
 	for _, operand := range [...]struct {
 		name   string

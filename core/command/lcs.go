@@ -110,12 +110,13 @@ func newLCSTable(a, b []byte) *lcsTable {
 	width := len(b) + 1
 	for i := range a {
 		above, row := t.lengths[i*width:][:width], t.lengths[(i+1)*width:][:width]
-		for j := range b {
-			if a[i] == b[j] {
-				row[j+1] = above[j] + 1
-			} else {
-				row[j+1] = max(above[j+1], row[j])
+		above, row = above[1:][:len(b)], row[1:][:len(b)]
+		wanted, left, diagonal := a[i], uint32(0), uint32(0)
+		for j, other := range b {
+			if left = max(left, above[j]); other == wanted {
+				left = diagonal + 1
 			}
+			row[j], diagonal = left, above[j]
 		}
 	}
 	return t

@@ -457,8 +457,8 @@ func (c *Context) move(fromFront, toFront bool) {
 	if !fromFront {
 		number = length - 1
 	}
-	moved := newElementCopies(1)
-	moved.add(source.Row(number).Element())
+	moved := c.newElementCopies(1)
+	moved.add(source.Row(number))
 	// Push before popping, so that rotating a one-element list does not delete the key and its
 	// expiry.
 	c.SetEvent(endEvent(toFront, "lpush", "rpush"))

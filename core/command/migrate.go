@@ -77,7 +77,8 @@ func (c *Context) RestoreRequest(m *KeyMigration) (request []byte, leading int) 
 	for _, key := range m.Keys {
 		value, _ := c.Space.Peek(c.Slot, key)
 		// Send an absolute expiry, so that the transfer time does not extend it.
-		args := [][]byte{[]byte("RESTORE-ASKING"), key, strconv.AppendInt(nil, value.ExpireAt(), 10), c.payloadOf(value), []byte("ABSTTL")}
+		payload := c.appendPayload(nil, value)
+		args := [][]byte{[]byte("RESTORE-ASKING"), key, strconv.AppendInt(nil, value.ExpireAt(), 10), payload, []byte("ABSTTL")}
 		if m.Replace {
 			args = append(args, []byte("REPLACE"))
 		}

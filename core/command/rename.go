@@ -92,7 +92,8 @@ func (c *Context) rename(replace bool) (renamed, ok bool) {
 	c.SetEvent(eventUnnamed)
 	c.chargeValue(value) // a string is copied
 	expireAt := value.ExpireAt()
-	text := value.Append(nil) // copy, because looking up name may invalidate value
+	text := value.Append(c.encoded) // copy, because looking up name may invalidate value
+	c.keepEncoded(text)
 	old, taken := c.find(name)
 	if taken && !replace {
 		return false, true
@@ -192,7 +193,9 @@ func copyKey(c *Context) {
 	value, _ := c.find(key)
 	c.chargeValue(value)
 	if value.Type() == keyspace.String {
-		c.set(name, value.Append(nil), value.ExpireAt())
+		text := value.Append(c.encoded)
+		c.set(name, text, value.ExpireAt())
+		c.keepEncoded(text)
 	} else {
 		c.Apply(keyspace.Mutation{Kind: keyspace.Copy, Slot: c.Slot, Key: key, Value: name})
 	}

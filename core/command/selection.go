@@ -17,6 +17,9 @@ func (s *selection[T]) add(item T) {
 	if s.full && s.compare(item, s.items[s.limit-1]) >= 0 {
 		return
 	}
+	if n := len(s.items); n == cap(s.items) {
+		s.items = slices.Grow(s.items, n+8) // append would grow it in more steps
+	}
 	s.items = append(s.items, item)
 	if s.limit > 0 && len(s.items)/2 >= s.limit {
 		s.items, s.full = s.sorted(), true

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"cmp"
 	"math"
 	"slices"
 
@@ -176,8 +175,7 @@ func setAdd(c *Context) {
 		c.Reply.Int(0)
 		return
 	}
-	c.addElements(c.Args[1], keyspace.PlainSet, c.Args[2:])
-	set, _ = c.Space.Peek(c.Slot, c.Args[1])
+	set = c.addElements(c.Args[1], keyspace.PlainSet, c.Args[2:])
 	c.Reply.Int(int64(set.Count() - before))
 }
 
@@ -245,8 +243,8 @@ func setPop(c *Context) {
 		case !found:
 			c.Reply.Null()
 		default:
-			popped := newElementCopies(1)
-			popped.add(set.Row(c.Server.Random().IntN(set.Count())).Element())
+			popped := c.newElementCopies(1)
+			popped.add(set.Row(c.Server.Random().IntN(set.Count())))
 			c.removeAll(key, popped.list)
 			c.Reply.Bulk(popped.list[0])
 		}
@@ -277,9 +275,9 @@ func setPop(c *Context) {
 		c.Apply(keyspace.Mutation{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
 		return
 	}
-	popped := newElementCopies(size)
+	popped := c.newElementCopies(size)
 	c.distinctRows(drawable{collection: set}, size, func(row keyspace.Row) {
-		popped.add(row.Element())
+		popped.add(row)
 		c.writeElement(row)
 	})
 	c.removeAll(key, popped.list)
@@ -303,46 +301,36 @@ func setRandomMembers(c *Context) {
 	}
 }
 
-// readSets returns the sets at keys. An absent key is an empty set.
-func (c *Context) readSets(keys [][]byte) (sets []keyspace.Value, ok bool) {
+// readSets returns the sets at keys, like sourcesAt, or writes an error reply.
+func (c *Context) readSets(keys [][]byte) (sets []source, ok bool) {
 	for _, key := range keys {
 		if _, _, ok := c.readCollection(key, keyspace.PlainSet); !ok {
 			return nil, false
 		}
 	}
-	// Expiring a key invalidates earlier values, so fetch them only after all keys have been read.
-	for _, key := range keys {
-		set, _ := c.Space.Lookup(c.Slot, key, c.Wall)
-		sets = append(sets, set)
-	}
-	return sets, true
+	return c.sourcesAt(keys), true
 }
 
 // intersect visits the members that are in all sets, until visit returns false.
-func (c *Context) intersect(sets []keyspace.Value, visit func([]byte) bool) {
-	slices.SortStableFunc(sets, func(a, b keyspace.Value) int { return cmp.Compare(a.Count(), b.Count()) })
-	var scratch [keyspace.MaxIntegerLength]byte
+func (c *Context) intersect(sets []source, visit func([]byte) bool) {
+	sortBySize(sets)
 	for row := range sets[0].Rows(0) {
-		member := row.Text(&scratch)
+		member := row.Text(&c.scratch)
 		c.chargeLookups(member, len(sets))
-		if !slices.ContainsFunc(sets[1:], func(set keyspace.Value) bool { _, there := set.Find(member); return !there }) {
-			if !visit(member) {
-				return
-			}
+		if inAll(sets[1:], member) && !visit(member) {
+			return
 		}
 	}
 }
 
 // subtract visits the members that are in the first set only.
-func (c *Context) subtract(sets []keyspace.Value, visit func([]byte) bool) {
-	var scratch [keyspace.MaxIntegerLength]byte
-	for row := range sets[0].Rows(0) {
-		member := row.Text(&scratch)
+func (c *Context) subtract(sets []source, visit func([]byte) bool) {
+	sets[0].Texts(0, sets[0].Count(), &c.scratch, func(member []byte) {
 		c.chargeLookups(member, len(sets))
-		if !slices.ContainsFunc(sets[1:], func(set keyspace.Value) bool { _, there := set.Find(member); return there }) {
+		if !inAny(sets[1:], member) {
 			visit(member)
 		}
-	}
+	})
 }
 
 // fewSets is the number of sets up to which probing the earlier ones is faster than keeping a map
@@ -350,15 +338,14 @@ func (c *Context) subtract(sets []keyspace.Value, visit func([]byte) bool) {
 const fewSets = 6
 
 // union visits the members that are in any set, each once.
-func (c *Context) union(sets []keyspace.Value, visit func([]byte) bool) {
-	var scratch [keyspace.MaxIntegerLength]byte
+func (c *Context) union(sets []source, visit func([]byte) bool) {
 	seen := map[string]struct{}{}
-	for i, set := range sets {
-		set.Texts(0, set.Count(), &scratch, func(member []byte) {
+	for i := range sets {
+		sets[i].Texts(0, sets[i].Count(), &c.scratch, func(member []byte) {
 			c.chargeLookups(member, min(i+1, fewSets))
 			there := false
 			if len(sets) <= fewSets {
-				there = slices.ContainsFunc(sets[:i], func(set keyspace.Value) bool { _, there := set.Find(member); return there })
+				there = inAny(sets[:i], member)
 			} else if _, there = seen[string(member)]; !there {
 				seen[string(member)] = struct{}{}
 			}
@@ -369,12 +356,22 @@ func (c *Context) union(sets []keyspace.Value, visit func([]byte) bool) {
 	}
 }
 
-func setIntersect(c *Context) { c.combineSets(c.intersect) }
-func setUnion(c *Context)     { c.combineSets(c.union) }
-func setSubtract(c *Context)  { c.combineSets(c.subtract) }
+// setOperation selects how sets or sorted sets are combined. It is not a function, because the
+// arguments of an indirect call are allocated.
+type setOperation uint8
+
+const (
+	intersection setOperation = iota
+	union
+	difference
+)
+
+func setIntersect(c *Context) { c.combineSets(intersection) }
+func setUnion(c *Context)     { c.combineSets(union) }
+func setSubtract(c *Context)  { c.combineSets(difference) }
 
 // combineSets writes the result of a set operation, or stores it.
-func (c *Context) combineSets(combine func([]keyspace.Value, func([]byte) bool)) {
+func (c *Context) combineSets(operation setOperation) {
 	keys := c.Args[1:]
 	store := c.Row.Flags.Has(Write)
 	if store {
@@ -384,19 +381,29 @@ func (c *Context) combineSets(combine func([]keyspace.Value, func([]byte) bool))
 	if !ok {
 		return
 	}
-	members := newElementCopies(0)
-	combine(sets, func(member []byte) bool {
-		members.addText(member)
+	defer clear(sets)
+	members, start, count := c.newElementCopies(0), len(c.Reply.Buf), 0
+	visit := func(member []byte) bool {
+		if count++; store {
+			members.addText(member)
+		} else {
+			c.Reply.Bulk(member)
+		}
 		return true
-	})
+	}
+	switch operation {
+	case intersection:
+		c.intersect(sets, visit)
+	case union:
+		c.union(sets, visit)
+	case difference:
+		c.subtract(sets, visit)
+	}
 	if store {
 		c.store(&rdb.Value{Kind: keyspace.PlainSet, Elements: members.list})
 		return
 	}
-	c.Reply.Set(len(members.list))
-	for _, member := range members.list {
-		c.Reply.Bulk(member)
-	}
+	c.insertHeader(start, func() { c.Reply.Set(count) })
 }
 
 // store stores a collection at the command's first key, or deletes the key if the collection is
@@ -438,6 +445,7 @@ func setCountIntersection(c *Context) {
 	if !ok {
 		return
 	}
+	defer clear(sets)
 	count := int64(0)
 	c.intersect(sets, func([]byte) bool {
 		count++

@@ -133,9 +133,9 @@ func sortElements(c *Context) {
 		return
 	}
 	c.chargeValue(value)
-	elements := newElementCopies(value.Count())
+	elements := c.newElementCopies(value.Count())
 	for row := range value.Rows(0) {
-		elements.add(row.Element())
+		elements.add(row)
 	}
 	sorted := elements.list
 	switch {
@@ -233,7 +233,7 @@ func sortScore(text []byte) (keyspace.Score, bool) {
 	if len(text) == 0 {
 		return keyspace.IntegerScore(0), true
 	}
-	return parseScore(bytes.TrimLeft(text, " \t\n\v\f\r"))
+	return parseScore(trimLeadingSpace(text))
 }
 
 // limit applies LIMIT.

@@ -243,7 +243,7 @@ func (s *Spec) KeyPositions(args [][]byte) (KeyRange, bool) {
 // countOfKeys parses numkeys as Redis does when it locates keys: like C's atoi, up to the first
 // non-digit.
 func countOfKeys(text []byte) int {
-	text = bytes.TrimPrefix(bytes.TrimLeft(text, " \t\n\v\f\r"), []byte("+"))
+	text = bytes.TrimPrefix(trimLeadingSpace(text), []byte("+"))
 	count := 0
 	for _, digit := range text {
 		if !isDecimalDigit(digit) {
@@ -279,13 +279,17 @@ func (s *Spec) KeysAmong(arguments int) (KeyRange, bool) {
 	if last < s.Keys.First || last >= arguments {
 		return KeyRange{}, s.Keys.Optional
 	}
-	return KeyRange{First: s.Keys.First, Count: (last-s.Keys.First)/s.Keys.Step + 1, Step: s.Keys.Step}, true
+	further := last - s.Keys.First
+	if s.Keys.Step > 1 { // saves a division
+		further /= s.Keys.Step
+	}
+	return KeyRange{First: s.Keys.First, Count: further + 1, Step: s.Keys.Step}, true
 }
 
 // subcommand returns the named subcommand, ignoring case, or nil.
 func (s *Spec) subcommand(name []byte) *Spec {
 	for _, candidate := range s.Subcommands {
-		if isWord(name, candidate.lastName()) {
+		if isWord(name, candidate.Name[len(s.Name)+len("|"):]) {
 			return candidate
 		}
 	}
@@ -315,4 +319,12 @@ func lower(c byte) byte {
 		return c + 'a' - 'A'
 	}
 	return c
+}
+
+// trimLeadingSpace removes the leading bytes for which C's isspace is true.
+func trimLeadingSpace(text []byte) []byte {
+	for len(text) > 0 && (text[0] == ' ' || text[0] >= '\t' && text[0] <= '\r') {
+		text = text[1:]
+	}
+	return text
 }

@@ -316,56 +316,48 @@ func (c *Context) summarizePending(group keyspace.StreamGroup) {
 		break
 	}
 	c.writeID(group.LastPending())
-	var busy []keyspace.StreamConsumer
+	start, busy := len(c.Reply.Buf), 0
 	for consumer := range consumersOf(group) {
 		c.Work += scanWork
-		if consumer.PendingCount() > 0 {
-			busy = append(busy, consumer)
+		if pending := consumer.PendingCount(); pending > 0 {
+			c.Reply.Array(2)
+			c.Reply.Bulk(consumer.Name)
+			c.Reply.Bulk(strconv.AppendInt(c.scratch[:0], int64(pending), 10))
+			busy++
 		}
 	}
-	c.Reply.Array(len(busy))
-	for _, consumer := range busy {
-		c.Reply.Array(2)
-		c.Reply.Bulk(consumer.Name)
-		c.Reply.Bulk(strconv.AppendInt(c.scratch[:0], int64(consumer.PendingCount()), 10))
-	}
+	c.insertHeader(start, func() { c.Reply.Array(busy) })
 }
 
 func (c *Context) writePending(group keyspace.StreamGroup, r *pendingRange) {
-	pending := group.Pending(r.from)
-	if r.consumer != nil {
-		consumer, found := group.Consumer(r.consumer)
-		if !found || isReleased(consumer.Name) {
-			c.Reply.Array(0)
-			return
+	start, count := len(c.Reply.Buf), 0
+	write := func(e keyspace.PendingEntry) (more bool) {
+		c.Work += scanWork
+		if e.ID.Compare(r.to) > 0 {
+			return false
 		}
-		pending = consumer.Pending(r.from)
-	}
-	var entries []keyspace.PendingEntry
-	if r.count > 0 {
-		for e := range pending {
-			c.Work += scanWork
-			if e.ID.Compare(r.to) > 0 {
-				break
-			}
-			if r.idle != 0 && c.Wall-e.Delivered < r.idle && !isReleased(e.Consumer) {
-				continue
-			}
-			if entries = append(entries, e); int64(len(entries)) == r.count {
-				break
-			}
-		}
-	}
-	c.Reply.Array(len(entries))
-	for _, e := range entries {
-		c.Reply.Array(4)
-		c.writeID(e.ID)
 		idle := max(0, c.Wall-e.Delivered)
 		if isReleased(e.Consumer) {
 			e.Consumer, idle = []byte{}, -1
+		} else if r.idle != 0 && c.Wall-e.Delivered < r.idle {
+			return true
 		}
+		c.Reply.Array(4)
+		c.writeID(e.ID)
 		c.Reply.Bulk(e.Consumer)
 		c.Reply.Int(idle)
 		c.Reply.Int(int64(e.Deliveries))
+		count++
+		return int64(count) < r.count
 	}
+	switch {
+	case r.count <= 0:
+	case r.consumer == nil:
+		group.Pending(r.from)(write)
+	case !isReleased(r.consumer):
+		if consumer, found := group.Consumer(r.consumer); found {
+			consumer.Pending(r.from)(write)
+		}
+	}
+	c.insertHeader(start, func() { c.Reply.Array(count) })
 }

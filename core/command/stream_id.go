@@ -23,7 +23,7 @@ func parseUnsigned(text []byte) (uint64, bool) {
 	if number, ok := keyspace.ParseInteger(text); ok {
 		return uint64(number), number >= 0
 	}
-	text = bytes.TrimLeft(text, " \t\n\v\f\r")
+	text = trimLeadingSpace(text)
 	negative := false
 	if len(text) > 0 && (text[0] == '-' || text[0] == '+') {
 		negative = text[0] == '-'

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/resp"
 )
 
 const (
@@ -201,13 +200,13 @@ func readStreams(c *Context) {
 		return
 	}
 	// Reading one stream can consume the entries of the next, so the count is known only now.
-	header := resp.Writer{Protocol: c.Reply.Protocol}
-	if header.Protocol == 3 {
-		header.Map(count)
-	} else {
-		header.Array(count)
-	}
-	c.Reply.Buf = slices.Insert(c.Reply.Buf, start, header.Buf...)
+	c.insertHeader(start, func() {
+		if c.Reply.Protocol == 3 {
+			c.Reply.Map(count)
+		} else {
+			c.Reply.Array(count)
+		}
+	})
 }
 
 // read writes the entries of one stream, and reports whether it wrote anything.
@@ -279,10 +278,16 @@ func consumerOf(group keyspace.StreamGroup, name []byte) keyspace.StreamConsumer
 
 // addConsumerEvent records the event for creating a consumer, if it does not exist yet.
 func (c *Context) addConsumerEvent(key []byte, group keyspace.StreamGroup, name []byte) {
+	if c.Events == nil {
+		return
+	}
 	if _, found := group.Consumer(name); !found {
 		c.addEvent("xgroup-createconsumer", key)
 	}
 }
+
+// fewEntries is the number of pending entries that a command collects on the stack.
+const fewEntries = 16
 
 // deliver writes the claimed entries and then those that a group has not read yet, and makes them
 // pending for the consumer.
@@ -294,7 +299,10 @@ func (c *Context) deliver(r *streamRead, key []byte, stream keyspace.StreamView,
 		count = countEntries(stream, from, keyspace.MaxStreamID, max(left, 0))
 	}
 	c.Reply.Array(len(claimed) + count)
-	var pending []keyspace.PendingEntry
+	pending := make([]keyspace.PendingEntry, 0, fewEntries)
+	if !r.noAck {
+		pending = slices.Grow(pending, len(claimed)+count)
+	}
 	for _, e := range claimed {
 		entry, _ := stream.Entry(e.ID)
 		if isReleased(e.Consumer) {
@@ -350,7 +358,7 @@ func (c *Context) setPending(key []byte, change keyspace.StreamChange, group, co
 // each. For an entry that is no longer in the stream it writes only the ID.
 func (c *Context) writeHistory(r *streamRead, key []byte, stream keyspace.StreamView, group keyspace.StreamGroup, after keyspace.StreamID) {
 	consumer := consumerOf(group, r.consumer)
-	var entries, again []keyspace.PendingEntry
+	entries := make([]keyspace.PendingEntry, 0, fewEntries)
 	if from, ok := after.Next(); ok && consumer.PendingCount() > 0 {
 		for e := range consumer.Pending(from) {
 			entries = append(entries, e)
@@ -360,6 +368,7 @@ func (c *Context) writeHistory(r *streamRead, key []byte, stream keyspace.Stream
 		}
 	}
 	c.Reply.Array(len(entries))
+	again := entries[:0]
 	for _, e := range entries {
 		entry, found := stream.Entry(e.ID)
 		if !found {

@@ -22,7 +22,7 @@ var sortedCombinationSpecs = []*Spec{
 			{Name: "aggregate", Type: OneOf, Token: "AGGREGATE", Optional: true, Arguments: []Argument{token("SUM", ""), token("MIN", ""), token("MAX", ""), token("COUNT", "8.8.0")}},
 			{Name: "withscores", Type: TokenArgument, Token: "WITHSCORES", Optional: true},
 		},
-		Run: func(c *Context) { c.combineSorted(c.unionSorted, 1) },
+		Run: func(c *Context) { c.combineSorted(union, 1) },
 	},
 	{
 		Name: "zunionstore", Arity: -4, Flags: Write | DenyOOM, Categories: SortedSetCategory,
@@ -37,7 +37,7 @@ var sortedCombinationSpecs = []*Spec{
 			{Name: "weight", Type: IntegerArgument, Token: "WEIGHTS", Optional: true, Multiple: true},
 			{Name: "aggregate", Type: OneOf, Token: "AGGREGATE", Optional: true, Arguments: []Argument{token("SUM", ""), token("MIN", ""), token("MAX", ""), token("COUNT", "8.8.0")}},
 		},
-		Run: func(c *Context) { c.combineSorted(c.unionSorted, 2) },
+		Run: func(c *Context) { c.combineSorted(union, 2) },
 	},
 	{
 		Name: "zinter", Arity: -3, Flags: ReadOnly, Categories: SortedSetCategory, Keys: countedKeys(1, "RO access"),
@@ -50,7 +50,7 @@ var sortedCombinationSpecs = []*Spec{
 			{Name: "aggregate", Type: OneOf, Token: "AGGREGATE", Optional: true, Arguments: []Argument{token("SUM", ""), token("MIN", ""), token("MAX", ""), token("COUNT", "8.8.0")}},
 			{Name: "withscores", Type: TokenArgument, Token: "WITHSCORES", Optional: true},
 		},
-		Run: func(c *Context) { c.combineSorted(c.intersectSorted, 1) },
+		Run: func(c *Context) { c.combineSorted(intersection, 1) },
 	},
 	{
 		Name: "zinterstore", Arity: -4, Flags: Write | DenyOOM, Categories: SortedSetCategory,
@@ -65,7 +65,7 @@ var sortedCombinationSpecs = []*Spec{
 			{Name: "weight", Type: IntegerArgument, Token: "WEIGHTS", Optional: true, Multiple: true},
 			{Name: "aggregate", Type: OneOf, Token: "AGGREGATE", Optional: true, Arguments: []Argument{token("SUM", ""), token("MIN", ""), token("MAX", ""), token("COUNT", "8.8.0")}},
 		},
-		Run: func(c *Context) { c.combineSorted(c.intersectSorted, 2) },
+		Run: func(c *Context) { c.combineSorted(intersection, 2) },
 	},
 	{
 		Name: "zintercard", Arity: -3, Flags: ReadOnly, Categories: SortedSetCategory, Keys: countedKeys(1, "RO access"),
@@ -76,7 +76,7 @@ var sortedCombinationSpecs = []*Spec{
 			{Name: "key", Type: KeyArgument, Multiple: true},
 			{Name: "limit", Type: IntegerArgument, Token: "LIMIT", Optional: true},
 		},
-		Run: func(c *Context) { c.combineSorted(c.intersectSorted, 1) },
+		Run: func(c *Context) { c.combineSorted(intersection, 1) },
 	},
 	{
 		Name: "zdiff", Arity: -3, Flags: ReadOnly, Categories: SortedSetCategory, Keys: countedKeys(1, "RO access"),
@@ -87,7 +87,7 @@ var sortedCombinationSpecs = []*Spec{
 			{Name: "key", Type: KeyArgument, Multiple: true},
 			{Name: "withscores", Type: TokenArgument, Token: "WITHSCORES", Optional: true},
 		},
-		Run: func(c *Context) { c.combineSorted(c.subtractSorted, 1) },
+		Run: func(c *Context) { c.combineSorted(difference, 1) },
 	},
 	{
 		Name: "zdiffstore", Arity: -4, Flags: Write | DenyOOM, Categories: SortedSetCategory,
@@ -100,7 +100,7 @@ var sortedCombinationSpecs = []*Spec{
 			{Name: "numkeys", Type: IntegerArgument},
 			{Name: "key", Type: KeyArgument, KeySpec: 1, Multiple: true},
 		},
-		Run: func(c *Context) { c.combineSorted(c.subtractSorted, 2) },
+		Run: func(c *Context) { c.combineSorted(difference, 2) },
 	},
 }
 
@@ -109,7 +109,7 @@ const errWeight Error = "ERR weight value is not a float"
 // source is an input of a union, intersection or difference. A plain set's members have the score
 // 1.
 type source struct {
-	keyspace.Value
+	memberFinder
 	weight keyspace.Score
 	// counted gives every member the score 1 (AGGREGATE COUNT).
 	counted bool
@@ -139,6 +139,42 @@ func (s *source) unweighted(row keyspace.Row) keyspace.Score {
 // float: whether a product is NaN does not depend on rounding
 func (s *source) undefined(row keyspace.Row) bool {
 	return math.IsNaN(s.unweighted(row).Float() * s.weight.Float())
+}
+
+// sourcesAt returns the values of keys that the command has read. An absent key is empty. Expiring
+// a key invalidates earlier values, so they can be fetched only now. The caller clears the result.
+func (c *Context) sourcesAt(keys [][]byte) []source {
+	sources := slices.Grow(c.sources[:0], len(keys))[:len(keys)]
+	for i, key := range keys {
+		sources[i].Value, _ = c.Space.Lookup(c.Slot, key, c.Wall)
+		sources[i].weight = one
+	}
+	return sources
+}
+
+// sortBySize sorts sources by size, smallest first. Scores are summed in this order.
+func sortBySize(sources []source) {
+	slices.SortStableFunc(sources, func(a, b source) int { return cmp.Compare(a.Count(), b.Count()) })
+}
+
+// inAny reports whether any of the sources has a member.
+func inAny(sources []source, member []byte) bool {
+	for i := range sources {
+		if _, found := sources[i].find(member); found {
+			return true
+		}
+	}
+	return false
+}
+
+// inAll reports whether all of the sources have a member.
+func inAll(sources []source, member []byte) bool {
+	for i := range sources {
+		if _, found := sources[i].find(member); !found {
+			return false
+		}
+	}
+	return true
 }
 
 // aggregate combines two scores.
@@ -172,26 +208,23 @@ type combination struct {
 
 func (r *combination) add(row keyspace.Row, score keyspace.Score) {
 	if !r.onlyCounts {
-		r.members.add(row.Element())
+		r.members.add(row)
+	}
+	if n := len(r.scores); n == cap(r.scores) {
+		r.scores = slices.Grow(r.scores, 2*n+8) // append would copy a long list many times
 	}
 	r.scores = append(r.scores, score)
 }
 
-// sortBySize sorts the sources by size, smallest first. Scores are summed in this order.
-func (r *combination) sortBySize() {
-	slices.SortStableFunc(r.sources, func(a, b source) int { return cmp.Compare(a.Count(), b.Count()) })
-}
-
 func (c *Context) intersectSorted(r *combination) {
-	r.sortBySize()
-	var scratch [keyspace.MaxIntegerLength]byte
+	sortBySize(r.sources)
 	for row := range r.sources[0].Rows(0) {
 		score, everywhere := r.sources[0].score(row), true
-		member := row.Text(&scratch)
+		member := row.Text(&c.scratch)
 		c.chargeLookups(member, len(r.sources))
 		for i := range r.sources[1:] {
 			other := &r.sources[i+1]
-			found, ok := other.Find(member)
+			found, ok := other.find(member)
 			if !ok {
 				everywhere = false
 				break
@@ -212,15 +245,18 @@ func (c *Context) intersectSorted(r *combination) {
 }
 
 func (c *Context) unionSorted(r *combination) {
-	r.sortBySize()
-	var scratch [keyspace.MaxIntegerLength]byte
+	sortBySize(r.sources)
 	largest := r.sources[len(r.sources)-1].Count()
-	numbers := map[string]int{}
-	r.members, r.scores = *newElementCopies(largest), make([]keyspace.Score, 0, largest)
+	earlier := 0 // the size of the second largest source
+	if len(r.sources) > 1 {
+		earlier = r.sources[len(r.sources)-2].Count()
+	}
+	numbers := make(map[string]int, earlier)
+	r.members, r.scores = c.newElementCopies(largest+earlier), make([]keyspace.Score, 0, largest+earlier)
 	for i := range r.sources {
 		for row := range r.sources[i].Rows(0) {
 			score := r.sources[i].score(row)
-			member := row.Text(&scratch)
+			member := row.Text(&c.scratch)
 			c.chargeLookups(member, 1)
 			if number, there := numbers[string(member)]; there {
 				r.scores[number] = r.aggregate(r.scores[number], score)
@@ -235,11 +271,10 @@ func (c *Context) unionSorted(r *combination) {
 }
 
 func (c *Context) subtractSorted(r *combination) {
-	var scratch [keyspace.MaxIntegerLength]byte
 	for row := range r.sources[0].Rows(0) {
-		member := row.Text(&scratch)
+		member := row.Text(&c.scratch)
 		c.chargeLookups(member, len(r.sources))
-		if !slices.ContainsFunc(r.sources[1:], func(s source) bool { _, there := s.Find(member); return there }) {
+		if !inAny(r.sources[1:], member) {
 			r.add(row, r.sources[0].score(row))
 		}
 	}
@@ -247,29 +282,42 @@ func (c *Context) subtractSorted(r *combination) {
 
 // sorted returns the result in the order of a sorted set. It uses up the combination.
 func (r *combination) sorted() *rdb.Value {
+	r.sort()
+	return &rdb.Value{Kind: keyspace.SortedSet, Elements: r.members.list, Scores: r.scores}
+}
+
+func (r *combination) sort() {
 	type ranked struct {
 		score  keyspace.Score
 		member int
+	}
+	members := r.members.list
+	compare := func(a, b ranked) int {
+		if a.score != b.score {
+			return cmp.Compare(a.score, b.score)
+		}
+		return bytes.Compare(members[a.member], members[b.member])
+	}
+	inOrder := true // as a difference of sorted sets always is
+	for i := 1; i < len(members) && inOrder; i++ {
+		inOrder = compare(ranked{r.scores[i-1], i - 1}, ranked{r.scores[i], i}) < 0
+	}
+	if inOrder {
+		return
 	}
 	order := make([]ranked, len(r.scores))
 	for i, score := range r.scores {
 		order[i] = ranked{score, i}
 	}
-	slices.SortFunc(order, func(a, b ranked) int {
-		if a.score != b.score {
-			return cmp.Compare(a.score, b.score)
-		}
-		return bytes.Compare(r.members.list[a.member], r.members.list[b.member])
-	})
-	result := &rdb.Value{Kind: keyspace.SortedSet, Elements: make([][]byte, len(order)), Scores: r.scores}
+	slices.SortFunc(order, compare)
+	r.members.list = make([][]byte, len(order))
 	for i, next := range order {
-		result.Elements[i], result.Scores[i] = r.members.list[next.member], next.score
+		r.members.list[i], r.scores[i] = members[next.member], next.score
 	}
-	return result
 }
 
 // combineSorted implements ZUNION, ZINTER, ZDIFF and their variants. at is the position of numkeys.
-func (c *Context) combineSorted(combine func(*combination), at int) {
+func (c *Context) combineSorted(operation setOperation, at int) {
 	count, ok := c.integer(c.Args[at])
 	switch rest := int64(len(c.Args) - at - 1); {
 	case !ok:
@@ -286,11 +334,20 @@ func (c *Context) combineSorted(combine func(*combination), at int) {
 	if !c.readSources(r, keys) {
 		return
 	}
+	defer clear(r.sources)
+	r.members = c.newElementCopies(0)
 	withScores, ok := c.combinationOptions(r, options)
 	if !ok {
 		return
 	}
-	combine(r)
+	switch operation {
+	case intersection:
+		c.intersectSorted(r)
+	case union:
+		c.unionSorted(r)
+	case difference:
+		c.subtractSorted(r)
+	}
 	switch {
 	case r.onlyCounts:
 		c.Reply.Int(int64(len(r.scores)))
@@ -309,21 +366,17 @@ func (c *Context) readSources(r *combination, keys [][]byte) bool {
 			return false
 		}
 	}
-	// Expiring a key invalidates earlier values, so fetch them only after all keys have been read.
-	for _, key := range keys {
-		value, _ := c.Space.Lookup(c.Slot, key, c.Wall)
-		r.sources = append(r.sources, source{Value: value, weight: one})
-	}
+	r.sources = c.sourcesAt(keys)
 	return true
 }
 
 // combinationOptions parses the options after the keys, or writes an error reply.
 func (c *Context) combinationOptions(r *combination, args [][]byte) (withScores, ok bool) {
-	cardinality, difference := c.Row.Name == "zintercard", c.Row.Name == "zdiff" || c.Row.Name == "zdiffstore"
+	cardinality, subtracts := c.Row.Name == "zintercard", c.Row.Name == "zdiff" || c.Row.Name == "zdiffstore"
 	for len(args) > 0 {
 		word := args[0]
 		switch {
-		case !difference && !cardinality && len(args) > len(r.sources) && isWord(word, "weights"):
+		case !subtracts && !cardinality && len(args) > len(r.sources) && isWord(word, "weights"):
 			for i := range r.sources {
 				if r.sources[i].weight, ok = parseScore(args[i+1]); !ok {
 					c.fail(errWeight)
@@ -331,7 +384,7 @@ func (c *Context) combinationOptions(r *combination, args [][]byte) (withScores,
 				}
 			}
 			args = args[len(r.sources)+1:]
-		case !difference && !cardinality && len(args) > 1 && isWord(word, "aggregate"):
+		case !subtracts && !cardinality && len(args) > 1 && isWord(word, "aggregate"):
 			if r.aggregate, ok = parseAggregate(args[1]); !ok {
 				c.fail(errSyntax)
 				return false, false

@@ -329,9 +329,9 @@ func (c *Context) writeRange(set keyspace.Value, first, count int, o *rangeOptio
 
 func (c *Context) storeRange(set keyspace.Value, first, count int, reverse bool) {
 	stored := rdb.Value{Kind: keyspace.SortedSet, Scores: make([]keyspace.Score, 0, count)}
-	members := newElementCopies(count)
+	members := c.newElementCopies(count)
 	rangeRows(set, first, count, reverse, func(row keyspace.Row) {
-		members.add(row.Element())
+		members.add(row)
 		stored.Scores = append(stored.Scores, row.Score())
 	})
 	stored.Elements = members.list
