@@ -102,8 +102,9 @@ func (s *session) lacks(err error) bool {
 	return s.server.Kind != server.Ember && errors.As(err, &refused)
 }
 
-// maxRuns is the most runs in a batch.
-const maxRuns = 2000
+// maxRuns is the most runs in a batch. It lets even the cheapest row fill some milliseconds,
+// because waking an idle server has a fixed cost, which is the highest for Go's runtime.
+const maxRuns = 20_000
 
 // measureRow runs batches on the servers in turn. It starts again with more runs, the same for all
 // servers, if a batch is much too short. A nil session is skipped.
