@@ -131,12 +131,16 @@ var dependencies = []row{
 	{packages: "sim/cluster/internal/facts/**", ours: []string{
 		"core/**", "linearizability", "sim", "sim/internal/spec", "transport/netsim",
 		"sim/cluster/internal/facts", "sim/cluster/internal/compose", "sim/cluster/internal/model", "sim/cluster/internal/workload"}},
+	// A check imports no other, except for the two that keep accounts.
 	{packages: "sim/cluster/internal/check/**", ours: []string{
-		"core/**", "linearizability", "sim", "sim/internal/spec", "sim/cluster/internal/**"}},
+		"core/**", "linearizability", "sim", "sim/internal/spec", "sim/cluster/internal/facts",
+		"sim/cluster/internal/check/monitor", "sim/cluster/internal/check/history",
+		"sim/cluster/internal/ancestry", "sim/cluster/internal/compose", "sim/cluster/internal/mirror", "sim/cluster/internal/model",
+		"sim/cluster/internal/tap", "sim/cluster/internal/workload"}},
+	{packages: "sim/cluster/internal/check", ours: []string{"sim/cluster/internal/facts", "sim/cluster/internal/check/**"}},
 	{packages: "sim/cluster", ours: []string{
 		"sim/cluster/internal/check", "sim/cluster/internal/facts", "sim/cluster/internal/compose", "sim/cluster/internal/model",
-		"sim/cluster/internal/workload", "sim/cluster/internal/ancestry", "sim/cluster/internal/mirror", "sim/cluster/internal/tap",
-		"sim/internal/spec",
+		"sim/cluster/internal/workload", "sim/internal/spec",
 		"sim", "sim/shrink", "sim/view", "core/**", "storage", "storage/disksim", "transport", "transport/netsim", "transport/seal",
 		"linearizability", "internal/dumplog", "internal/logdriver"}},
 	{packages: "sim/scenarios", ours: []string{

@@ -37,7 +37,7 @@ func withEarlySync(t *testing.T, voters bool) *Result {
 	}
 	c.World.RunUntil(config.Chaos, func() bool {
 		for _, d := range c.nodes {
-			unsynced := d != nil && d.node.BootDurable() && d.nodeLog.log.Last() > d.boot.durable
+			unsynced := d != nil && d.node.BootDurable() && d.nodeLog.log.Last() > d.nodeLog.log.Durable()
 			if unsynced && slices.Contains(names, d.host.Name()) == voters {
 				d.step(&core.Persisted{Position: d.nodeLog.log.Last()})
 			}

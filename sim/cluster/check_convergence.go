@@ -119,7 +119,7 @@ func (c *Cluster) canServe(e *expectation, shard topology.Shard) bool {
 		return false
 	}
 	// A primary with an empty or restored log waits for every member, until an operator steps in.
-	if d := c.driverOf(shard.Primary); d != nil && d.node.Replication() != nil && (c.lostSynced(d.index) || d.node.Replication().End().Epoch == 0) {
+	if d := c.driverOf(shard.Primary); d != nil && d.node.Replication() != nil && (c.facts.LostSynced(d.index) || d.node.Replication().End().Epoch == 0) {
 		if awaited, waits := d.node.Replication().AwaitedMember(); waits && missing(awaited) {
 			return false
 		}
@@ -157,9 +157,18 @@ func (c *Cluster) needsTakeover(d *driver) bool {
 	repl := d.node.Replication()
 	return repl != nil && repl.PrimaryTerm() > 0 && repl.Incomplete() &&
 		!slices.ContainsFunc(repl.Shard().Members, func(id topology.NodeID) bool {
-			end, known := c.latestBoot(id).logEnd()
-			return !known || end.Epoch > 0
+			return c.driverOf(id).mayHaveLog()
 		})
+}
+
+// mayHaveLog reports whether a node has a position in its shard's log, or may find one when it has
+// recovered. The keys of a dump have one until they change.
+func (d *driver) mayHaveLog() bool {
+	if d == nil || d.node.Replication() == nil {
+		return true
+	}
+	repl := d.node.Replication()
+	return !repl.Incomplete() && d.facts.OrDump(repl.End()).Epoch > 0
 }
 
 // leftOut reports whether a new node is excused from joining, because its log has failed, it was
@@ -398,12 +407,12 @@ func (c *Cluster) disagreement(e *expectation, d *driver) string {
 	}
 	leader := c.driverOf(d.node.Consensus().Leader())
 	behindLeader := leader == nil || d.node.Consensus().Applied() < leader.node.Consensus().Applied()
-	if c.restarts.voters[d.index] && d.inRaftGroup() && c.hasQuorum(e) && behindLeader {
+	if c.restoredVoters[d.index] && d.inRaftGroup() && c.hasQuorum(e) && behindLeader {
 		return "was restored, and has not caught up with the raft leader"
 	}
 	// A node whose disk has lost synced records is exempt, because raft guarantees nothing once a
 	// voter has forgotten entries that it acknowledged.
-	if !d.node.Idle() && !c.lostSynced(d.index) && !c.logFailed(d.index) && c.hasQuorum(e) {
+	if !d.node.Idle() && !c.facts.LostSynced(d.index) && !c.logFailed(d.index) && c.hasQuorum(e) {
 		return "has a pending configuration change"
 	}
 	return ""
@@ -448,7 +457,7 @@ func (c *Cluster) wrongAddress(e *expectation, d *driver) string {
 		return ""
 	}
 	for i, id := range c.ids {
-		if !e.together[i] || c.lostSynced(i) || c.logFailed(i) {
+		if !e.together[i] || c.facts.LostSynced(i) || c.logFailed(i) {
 			continue
 		}
 		address := c.announced(i, BusPort).Addr()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
 )
 
 // partitionedRun returns a run whose last node, which owns a third of the slots, stays partitioned.
@@ -60,7 +61,7 @@ func TestALingeringExpiredKeyIsFound(t *testing.T) {
 			t.Fatal(failure)
 		}
 		d := c.nodes[index]
-		e := setMutation(keyOf(d), "v")
+		e := *factstest.Set(keyOf(d), "v")
 		e.ExpireAt = d.host.Wall() + 1000
 		d.node.Space().Apply(e)
 		c.quiesce()

@@ -97,16 +97,7 @@ func (c *Cluster) pendingWorkOf(e *expectation, d *driver, left time.Duration) p
 	}
 	if end, any := d.node.Space().NextExpiry(); any && !d.facts.IsReplica() && !e.stuck[d.index] {
 		until, late := time.Duration(end-d.host.Wall())*time.Millisecond, maxExpiryDelay+c.Config.ExpiryInterval
-		// A primary expires keys only once it serves.
-		from := max(d.losses.servedFrom, d.expiry.from)
-		// A node that sleeps notices a jump of its wall clock only when it wakes up.
-		if d.wallJumped() {
-			from = c.World.Now()
-		}
-		if hidden := d.node.Space().Hidden(); until+late < 0 && c.World.Now() > from+late && hidden.Empty() {
-			c.World.Fail(sim.Violation, "expiry", fmt.Sprintf("%s still has a key that expired %v ago",
-				d.host.Name(), -until))
-		}
+		d.facts.ExpiryAwaited.Emit(late)
 		if c.Config.DropBacklog {
 			left -= quiesceTime - briefExpiryWait - late
 		}
@@ -116,38 +107,6 @@ func (c *Cluster) pendingWorkOf(e *expectation, d *driver, left time.Duration) p
 	}
 	return pendingWork{}
 }
-
-// expiryWatch records when a node last came to have keys that had already expired, by a migration
-// or a jump of its wall clock. The time allowed for active expiry counts from then.
-type expiryWatch struct {
-	from time.Duration
-	// wallAhead is the wall clock minus the monotonic clock after the latest step.
-	wallAhead time.Duration
-}
-
-// recordExpiryTime is called with the expiry time of each mutation. That of a migrated key may have
-// passed.
-func (d *driver) recordExpiryTime(at int64) {
-	if at != 0 && at < d.host.Wall() {
-		d.expiry.from = d.cluster.World.Now()
-	}
-}
-
-// recordWallClock is called after each step. The wall clock goes on while a host is suspended.
-func (d *driver) recordWallClock() {
-	if d.wallJumped() {
-		d.expiry.from = d.cluster.World.Now()
-	}
-	d.expiry.wallAhead = d.wallAhead()
-}
-
-// wallAhead returns the node's wall clock minus its monotonic clock.
-func (d *driver) wallAhead() time.Duration {
-	return time.Duration(d.host.Wall())*time.Millisecond - d.host.Now()
-}
-
-// wallJumped reports whether the wall clock has jumped ahead since the node's last step.
-func (d *driver) wallJumped() bool { return d.wallAhead()-d.expiry.wallAhead > maxExpiryDelay/10 }
 
 // zoneImbalance describes a zone that has too many voters, or returns "". While some nodes are
 // unhealthy, any placement is accepted.

@@ -211,7 +211,7 @@ func TestATransactionThatDidNotRunAndHadAnEffectIsFound(t *testing.T) {
 }
 
 func TestSendingBeforeTheBootIsDurableIsFound(t *testing.T) {
-	r := tampered(t, func(c *Cluster) { c.nodes[1].boot.position = c.nodes[1].boot.durable + 1 })
+	r := tampered(t, func(c *Cluster) { c.nodes[1].facts.NodeLogSynced.Emit(0) })
 	expectVerdict(t, r, sim.Violation, "node-2 sent output (reply) before its boot record was durable")
 }
 

@@ -5,10 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/transport"
@@ -17,27 +15,6 @@ import (
 // A blocking command such as BLPOP gets an exclusive connection, and the client continues with
 // other operations. A nil reply means that nothing was available when the timeout expired, so the
 // history treats the operation as called at that time.
-
-// blockTimeout returns a blocking command's timeout, where 0 means forever. It returns false for
-// any other command.
-func blockTimeout(spec *command.Spec, args []string) (time.Duration, bool) {
-	if !spec.Flags.Has(command.Blocking) {
-		return 0, false
-	}
-	text := args[len(args)-1] + "s"
-	switch spec.Name {
-	case "blmpop", "bzmpop":
-		text = args[1] + "s"
-	case "xread", "xreadgroup":
-		at := slices.IndexFunc(args, func(arg string) bool { return strings.EqualFold(arg, "block") })
-		if at < 0 || at+1 == len(args) {
-			return 0, false
-		}
-		text = args[at+1] + "ms"
-	}
-	timeout, err := time.ParseDuration(text)
-	return timeout, err == nil // otherwise the node rejects the command
-}
 
 // connectionFor returns the connection for a task's next attempt.
 func (c *client) connectionFor(t *task, address transport.Address) *connection {

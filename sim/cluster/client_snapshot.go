@@ -22,8 +22,6 @@ type slotSnapshot struct {
 	header string
 	// received is all that followed the header.
 	received []byte
-	// node is the node's state when it executed the last command, which is SYNC.
-	node snapshotSource
 }
 
 func parseSnapshot(args []string) (sideTask, error) {
@@ -41,7 +39,7 @@ func (s *slotSnapshot) next(c *client, t *task) {
 	s.conn = c.open(address)
 	s.conn.exclusive = true
 	s.conn.inUse = true
-	c.cluster.history.snapshots[s.conn.log] = s
+	s.conn.log.ForBackup = true
 	s.conn.write(c, c.encode("REPLCONF", "capa", "eof", "rdb-only", "1", option, wanted), nil)
 	s.conn.write(c, c.encode("SYNC"), t)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/transport"
 )
@@ -106,7 +107,7 @@ func (c *client) newTask(args []string) *task {
 		return t // the node will reject it
 	}
 	t.op.readOnly = spec.Flags.Has(command.ReadOnly)
-	t.timeout, t.blocking = blockTimeout(spec, args)
+	t.timeout, t.blocking = facts.BlockTimeout(spec, args)
 	if keys := keysAmong(spec, args); keys.Count > 0 {
 		var crossSlot bool
 		t.slot, crossSlot = c.cluster.history.touch(args, keys)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/marks"
-	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim"
@@ -80,8 +79,6 @@ type Cluster struct {
 	// facts is all that the checks get to know.
 	facts *facts.Run
 
-	// The remaining fields belong to the checks.
-
 	oracle *spec.Oracle
 	// unblocks are the CLIENT UNBLOCK commands sent so far.
 	unblocks []*unblock
@@ -89,16 +86,14 @@ type Cluster struct {
 	calledFunction bool
 	// usedBoots has the latest boot number under which each node sent a message.
 	usedBoots []uint64
-	restarts  restarts
-	data      dataLosses
-	allowed   allowedLosses
+	// restoredVoters is set for the raft members whose directory an operator has restored.
+	restoredVoters []bool
+	// dumps has the last dump that each node has saved, or nil.
+	dumps []*dumpFile
 	// syncsEnd is when all started syncs will have ended. A sync on a slow disk outlasts the fault.
-	syncsEnd     time.Duration
-	epochs       map[facts.ShardEpoch]*driver              // the primary of each epoch
-	acknowledged map[topology.ShardID]replication.Position // see checkInSync
+	syncsEnd time.Duration
 
 	eavesdropper eavesdropper
-	promises     promiseAccounts
 	crashChecks  []crashCheck // one for each node
 }
 
@@ -158,16 +153,14 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 		return nil, err
 	}
 	plan.Faults = betweenSteps(plan.Faults)
-	c := &Cluster{Config: config, plan: plan, history: newHistory(len(plan.Inputs)),
-		acknowledged: map[topology.ShardID]replication.Position{},
-		restarts:     newRestarts(len(config.Nodes)), data: newDataLosses(len(config.Nodes)), allowed: newAllowedLosses(len(config.Nodes))}
+	c := &Cluster{Config: config, plan: plan, history: newHistory(len(plan.Inputs))}
 	c.World = sim.New(sim.Config{
 		Seed: config.Seed, Network: config.Network, Window: -1,
 		Trace: config.Trace, Observe: config.Observe, Journal: config.Journal, Until: config.Until,
 	})
 	c.nodes = make([]*driver, len(config.Nodes))
-	c.epochs = map[facts.ShardEpoch]*driver{}
-	c.promises = newPromiseAccounts(len(config.Nodes))
+	c.restoredVoters = make([]bool, len(config.Nodes))
+	c.dumps = make([]*dumpFile, len(config.Nodes))
 	c.startErrors = make([]error, len(config.Nodes))
 	c.usedBoots = make([]uint64, len(config.Nodes))
 	c.clients = make([]*client, len(config.Clients))
@@ -191,7 +184,7 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 	c.crashChecks = make([]crashCheck, len(config.Nodes))
 	for i, host := range c.hosts {
 		if config.Rehearse && !config.Unchecked {
-			host.OnEvent("crash points", func() error { return c.checkCrashPoints(i) })
+			host.OnEvent("crash points", func() error { return c.tryCrashPoints(i) })
 		}
 	}
 	for i, client := range config.Clients {

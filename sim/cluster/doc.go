@@ -29,14 +29,14 @@
 //	config*.go, script*.go  the settings of a run, and their form in a saved run
 //	run.go                  the phases of a run, and its Result
 //	fault_*.go              which faults Ember tolerates, queries about them, and faults aimed at marks
-//	node_*.go               the simulated node: its driver, logs, disk and ledger of mutations
+//	node_*.go               the simulated node: its driver, logs and disk
 //	client*.go              the simulated client, with a file for each kind of input
 //	operator*.go            the simulated operator, which sends CLUSTER commands
 //	history*.go             what clients sent and received, and what nodes executed
 //	facts.go                what the checks get to know of all that
 //	check*.go               the checks that still read the drivers; each begins with its invariant
 //	lifetime*.go            an operator that takes its next step as soon as all nodes are ready
-//	oracle.go, loss*.go     what package spec needs to know to allow a loss or to excuse a check
+//	oracle.go               what package spec needs to know to allow a loss or to excuse a check
 //	report_*.go             timelines, traces, state dumps and the HTML view
 //	features.go             what a run produced, for the gaps of a sweep
 //	shrink*.go              shrinking of a failing run
@@ -54,36 +54,16 @@
 // A failing run reports the name of its check in Result.Check. Package internal/check lists its
 // own, and these files define the others:
 //
-//	check_blocking.go         waiting
-//	check_boot.go             boot record, boot number
-//	check_borrowed.go         (makes other checks fail if a borrowed buffer is kept)
-//	check_config_durable.go   durable promise, durable configuration
 //	check_convergence.go      convergence
-//	check_crash_points.go     crash points
-//	check_dump.go             dump
-//	check_handover.go         planned stop, failed disk, standing, stalled write, coverage
-//	check_in_sync.go          copies in sync
 //	check_liveness.go         liveness
 //	check_placement.go        rest
-//	check_progress.go         blocked client
-//	check_promise*.go         recoverable, stored entry, intact log, acknowledged entry,
-//	                          applied entry, commit point, commit notice, epoch, lease, grace,
-//	                          promotion, handover, erased data, full sync, needless full sync,
-//	                          needless removal, committed reply, fresh reply, wait, reset,
-//	                          durable keys, staged keys, absent key, sole copy, transfer, key lookup,
-//	                          synced records, pending proposal, expiry floor, message size
-//	check_quiescence.go       rest, expiry
-//	check_recovery.go         durable data, loaded data, refused data
-//	check_replica_data.go     replica data
-//	check_restart.go          durable log, restart
-//	check_snapshot.go         snapshot
-//	check_uncommitted.go      committed reply, recoverable
+//	check_quiescence.go       rest
 //
 // A few checks are single assertions in the code that handles the event:
 //
 //	client*.go                reply, redirect, redirects, scan reply, transaction reply,
 //	                          primary port
 //	lifetime.go               survival, readiness, policy, cleanup
-//	node_*.go                 data log, lent record, log records, held client, seal
+//	node_*.go                 data log, lent record, held client, seal
 //	run.go                    unanswered operations, final reads
 package cluster

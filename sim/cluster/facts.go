@@ -9,6 +9,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
@@ -18,7 +19,7 @@ import (
 // This file turns what the actors know into the types of package facts.
 
 // newFacts returns the facts of a run whose hosts and IDs are known. They share the cluster's
-// slices of IDs and of leaving nodes.
+// slices of IDs, of leaving nodes and of used boots.
 func (c *Cluster) newFacts() *facts.Run {
 	config := &c.Config
 	run := &facts.Run{
@@ -27,11 +28,11 @@ func (c *Cluster) newFacts() *facts.Run {
 			Replicated: c.replicated(), Reconfigures: c.reconfigures(), Repairs: config.repairs(),
 			HostsMove: c.hasFault(sim.FaultMove), Suspends: c.hasFault(sim.FaultSuspend), HastyProposals: config.HastyProposals,
 			Async: config.Async, HoldsUpgrade: config.HoldUpgrade > 0, SmallTrackingTable: config.TrackedKeys > 0,
-			Drift: c.driftBound(), ReplyTimeout: replyTimeout,
+			Drift: c.driftBound(), ReplyTimeout: replyTimeout, Scale: points.Scale(config.Scale),
 			Lossless: config.Lossless, Databases: config.Databases, StepBudget: config.StepBudget, LongestWrite: config.LongestWrite,
 		},
 		World: c.World, Oracle: c.oracle, Plan: &c.plan, Marks: &c.marks,
-		IDs: c.ids, Leaving: c.leaving, Nodes: make([]*facts.Node, len(c.hosts)),
+		IDs: c.ids, Leaving: c.leaving, UsedBoots: c.usedBoots, Nodes: make([]*facts.Node, len(c.hosts)),
 	}
 	run.PrimaryOf = func(shard topology.ShardID) *facts.Node {
 		if d := c.primaryOf(shard); d != nil {
@@ -52,7 +53,7 @@ func (c *Cluster) newFacts() *facts.Run {
 func (d *driver) newFacts(options *core.Options) *facts.Node {
 	return &facts.Node{
 		Run: d.cluster.facts, Index: d.index, Name: d.host.Name(), Host: d.host, Driver: driverView{d},
-		Options: options, Gossip: d.cluster.configOf(d.host).Gossip, Began: d.began, Ledger: &d.ledger.Ledger,
+		Options: options, Gossip: d.cluster.configOf(d.host).Gossip, Began: d.began, Ledger: &facts.Ledger{},
 	}
 }
 
@@ -123,6 +124,12 @@ func (h *History) addSideTasks(to *facts.History) {
 			to.Loads = append(to.Loads, &t.LibraryLoad)
 		case *replicaRound:
 			to.Rounds = append(to.Rounds, &t.ReplicaRound)
+		case *slotSnapshot:
+			if t.header != "" {
+				backup := &facts.Backup{Log: t.conn.log, Description: t.describe(), Header: t.header}
+				backup.File, backup.Complete = t.file()
+				to.Backups = append(to.Backups, backup)
+			}
 		case *tracking:
 			if t.Log != nil {
 				to.Caches = append(to.Caches, &t.Cache)
@@ -169,6 +176,22 @@ type driverView struct{ d *driver }
 func (v driverView) Stopping() bool                     { return v.d.stopping }
 func (v driverView) Loads() bool                        { return v.d.data.loading }
 func (v driverView) Route(to netip.AddrPort) netip.Addr { return route(to).Addr() }
+func (v driverView) Fsync() string                      { return v.d.data.policy }
+func (v driverView) SavesDumps() bool                   { return v.d.savesDumps() }
+func (v driverView) LogFailed(id core.LogID) bool       { return v.d.syncerOf(id).failure != nil }
+func (v driverView) LastRecord(id core.LogID) uint64    { return v.d.syncerOf(id).log.Last() }
+
+func (v driverView) Closes(stream core.StreamID) bool {
+	return len(v.d.closing) > 0 && slices.Contains(v.d.closing, v.d.streams.ofNode(stream))
+}
+
+func (v driverView) DataFiles() facts.DataFiles {
+	l := &v.d.data
+	return facts.DataFiles{
+		Asked: l.asked, Persisted: l.persisted, PowerLosses: l.powerLosses,
+		Open: l.log != nil, Rejected: l.rejected, FailureReported: l.failureReported,
+	}
+}
 
 func (v driverView) AfterPowerLoss() (*keyspace.Space, error) {
 	disk, data := v.d.host.SimulatedDisk().Clone(), keyspace.New(1)

@@ -160,7 +160,7 @@ func (r *Result) Features() []string {
 func (f *features) addMutations(produced map[string]bool) {
 	var seen [256]bool
 	for _, d := range f.boots {
-		for _, mutation := range d.ledger.Mutations(0, d.ledger.Len()) {
+		for _, mutation := range d.facts.Ledger.Mutations(0, d.facts.Ledger.Len()) {
 			if name, named := mutationNames[mutation.Kind]; named && !seen[mutation.Kind] {
 				produced["mutation:"+name] = true
 			}

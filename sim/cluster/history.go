@@ -91,11 +91,9 @@ type History struct {
 	// logs has the log of each connection, by name. It is never iterated.
 	logs         map[string]*facts.Connection
 	moved, asked int
-	// snapshots has the side task of each connection that asks for a snapshot.
-	snapshots map[*facts.Connection]*slotSnapshot
-	scans     []*scan
-	sideTasks []startedSideTask
-	commands  []sentCommand
+	scans        []*scan
+	sideTasks    []startedSideTask
+	commands     []sentCommand
 }
 
 // startedSideTask is a side task with its start time.
@@ -108,8 +106,7 @@ type startedSideTask struct {
 func newHistory(expected int) *History {
 	return &History{
 		Operations: make([]*Operation, 0, expected+expected/16), slots: map[string]slots.Slot{},
-		logs:      map[string]*facts.Connection{},
-		snapshots: map[*facts.Connection]*slotSnapshot{},
+		logs: map[string]*facts.Connection{},
 	}
 }
 

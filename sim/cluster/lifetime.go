@@ -333,12 +333,7 @@ func (c *Cluster) retire(index int) {
 	c.ids[index] = topology.NodeID{}
 	c.expected = nil
 	c.usedBoots[index] = 0
-	c.restarts.latest[index] = nil
 	c.crashChecks[index] = crashCheck{}
-	c.promises.acknowledged[index] = acknowledgement{}
-	c.data.ledgers[index] = nil
-	c.data.synced[index] = 0
-	c.allowed.nodes[index] = nodeLosses{}
 	c.facts.Nodes[index] = nil
 	c.facts.Retired.Emit(index)
 }

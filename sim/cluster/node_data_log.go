@@ -10,9 +10,9 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/settings"
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/internal/logdriver"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/storage"
 )
 
@@ -23,7 +23,7 @@ const (
 	FsyncAlways      = settings.FsyncAlways
 	FsyncEverySecond = settings.FsyncEverySecond
 	FsyncNever       = settings.FsyncNever
-	FsyncOff         = "off"
+	FsyncOff         = facts.FsyncOff
 )
 
 var fsyncPolicies = []string{"", FsyncAlways, FsyncEverySecond, FsyncNever, FsyncOff}
@@ -79,8 +79,7 @@ func (d *driver) openData() error {
 	l.machine.Limits.ReportInterval = d.drawReportInterval()
 	d.limitUnsynced()
 	if !keepsData(l.policy) {
-		d.cluster.recordSynced(d, 0) // the node ignores a log from an earlier boot
-		return nil
+		return nil // the node ignores a log from an earlier boot
 	}
 	err := d.openDataFiles(func(position uint64, record []byte) {
 		if len(l.unloaded) == 0 {
@@ -92,7 +91,6 @@ func (d *driver) openData() error {
 	if err != nil {
 		return fmt.Errorf("data: %w", err)
 	}
-	d.cluster.recordKilled(d)
 	return nil
 }
 
@@ -140,9 +138,6 @@ func (d *driver) configureData(changed *settings.Settings) error {
 		return errors.New("a simulated node that saves dumps cannot keep a data log")
 	}
 	had := keepsData(l.policy)
-	if had && !l.loading {
-		d.recordUnsyncedReplies()
-	}
 	switch {
 	case l.policy == "":
 		return nil
@@ -150,9 +145,6 @@ func (d *driver) configureData(changed *settings.Settings) error {
 		l.policy = changed.AppendFsync
 	default:
 		l.policy = FsyncOff
-	}
-	if had && !keepsData(l.policy) {
-		d.ledger.off(d.ledger.Len())
 	}
 	if !had && keepsData(l.policy) && !l.loading {
 		l.beginning = true
@@ -191,7 +183,6 @@ func (d *driver) reportReopened(last uint64) {
 	l.rejected = false
 	if keepsData(l.policy) && (!log.IsOpen() || last < log.LastPersisted()) {
 		l.asked = last
-		d.ledger.beginGap(last)
 	}
 	d.step(&core.LogReopened{Log: core.DataLog, Position: last})
 }
@@ -243,9 +234,6 @@ func (d *driver) appendData(effect *core.Effect) bool {
 			d.host.Name(), effect.Position))
 		return false
 	}
-	if l.failure == nil { // a write that fails may still leave the whole record on the disk
-		d.ledger.wrote(effect.Position, shard.Ends(effect.Bytes))
-	}
 	d.limitUnsynced()
 	l.rejected = !l.append(effect)
 	if !l.rejected && !d.cluster.Config.Unchecked {
@@ -260,7 +248,6 @@ func (d *driver) onDataLogReport(r logdriver.Report) {
 	case logdriver.Written:
 		d.persistedData(r.Position, true)
 	case logdriver.Synced:
-		d.cluster.recordSynced(d, r.Position)
 		d.persistedData(r.Position, false)
 	case logdriver.Reopened:
 		d.reopenedData(r.Position)
@@ -280,7 +267,6 @@ func (d *driver) persistedData(position uint64, written bool) {
 		l.borrowed = l.borrowed[1:]
 	}
 	l.persisted = max(l.persisted, position)
-	d.recordPersisted(position)
 	d.step(&core.Persisted{Log: core.DataLog, Position: position, Written: written})
 }
 
@@ -288,11 +274,6 @@ func (d *driver) persistedData(position uint64, written bool) {
 func (d *driver) reopenedData(last uint64) {
 	d.data.borrowed = nil
 	d.data.persisted = last
-	if err := d.cluster.checkSynced(d, last); err != nil {
-		d.cluster.World.Fail(sim.Violation, "durable data", err.Error())
-		return
-	}
-	d.cluster.recordSynced(d, last)
-	d.ledger.commit(last)
+	d.facts.DataLogRepaired.Emit(last)
 	d.reportReopened(last) // in place of beginData, if the log has just been turned on
 }

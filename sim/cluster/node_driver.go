@@ -71,8 +71,6 @@ type driver struct {
 	// facts is what the checks know about this boot, and current its fact for the running step.
 	facts   *facts.Node
 	current facts.Step
-	// swaps has the slots of the databases after each change, in standalone mode.
-	swaps []databaseSlots
 
 	// batch is the client input since the last wake-up. Its bytes are copied into arena.
 	batch  core.ClientBatch
@@ -102,20 +100,7 @@ type driver struct {
 	// recovery are the records that RECOVER appends to the node log before the next boot.
 	recovery [][]byte
 
-	// The remaining fields belong to the checks and to the injection of duplicates.
-
-	// previous is the node's last boot, unless that failed to start or its directory was replaced.
-	previous    *driver
-	ledger      ledger
-	monitor     *monitor
-	replica     replicaCheck
-	uncommitted uncommittedKeys
-	labels      labelCheck
-	losses      bootLosses
-	durable     durableState
-	boot        bootRecord
-	expiry      expiryWatch
-	deletions   deletions
+	deletions deletions
 	// busBytes counts the bytes that this boot has sent and received on the bus.
 	busBytes   int64
 	duplicates duplicates
@@ -151,7 +136,6 @@ func (c *Cluster) bootNode(index int) sim.Program {
 			h.Crash(err.Error())
 			return d
 		}
-		c.recordRestart(c.nodes[index], d)
 		c.nodes[index] = d
 		c.facts.Add(d.facts)
 		c.updateAddress(index)
@@ -186,7 +170,8 @@ func (d *driver) open() error {
 		return err
 	}
 	d.nodeLog.opened(log)
-	if err := d.durable.recovered(recovered.Records); err != nil {
+	memory, err := memoryOf(recovered.Records)
+	if err != nil {
 		return err
 	}
 	if err := d.openData(); err != nil {
@@ -206,6 +191,7 @@ func (d *driver) open() error {
 	}
 	options.MaxDatagram = min(options.MaxDatagram, d.bus.MaxDatagram())
 	d.facts = d.newFacts(&options)
+	d.facts.Recovered = memory
 	if !d.cluster.Config.Unchecked {
 		d.observe(&options)
 	}
@@ -408,20 +394,16 @@ func (d *driver) step(event core.Event) {
 		return
 	}
 	step := d.beginStep(event)
-	d.monitor.beginStep(event)
 	effects := d.node.Step(core.Clock{Now: d.host.Now(), Wall: d.host.Wall()}, event)
 	step.Effects = effects
 	d.facts.RecordSuspension()
 	d.traceMarks()
-	d.inspect(event, effects)
-	d.monitor.endStep(effects)
 	d.facts.StepReturns.Emit(step)
 	for i := range effects {
 		d.carryOut(&effects[i])
 	}
 	d.replies.EndStep()
 	d.reclaimBuffers(event, effects)
-	d.cluster.afterStep(d)
 	d.facts.EndStep(step)
 	d.cluster.fireAims(d)
 	d.cluster.stopReplacedPrimary(d)
@@ -446,10 +428,6 @@ func (d *driver) beginStep(event core.Event) *facts.Step {
 }
 
 func (d *driver) carryOut(effect *core.Effect) {
-	if check, err := d.checkOutput(effect); err != nil {
-		d.cluster.World.Fail(sim.Violation, check, err.Error())
-		return
-	}
 	d.facts.Outputs.Emit(effect)
 	d.cluster.features.effects[effect.Kind] = true
 	if d.receiveDump(effect) {
@@ -474,12 +452,12 @@ func (d *driver) carryOut(effect *core.Effect) {
 	case core.ReturnClient:
 		d.returnClient(effect)
 	case core.SendDatagram:
-		d.checkBootNumber()
+		d.useBootNumber()
 		d.busBytes += int64(len(effect.Bytes))
 		d.bus.SendDatagram(route(effect.To), effect.Bytes)
 		d.releaseDuplicates(effect.To, effect.Bytes)
 	case core.OpenStream:
-		d.checkBootNumber()
+		d.useBootNumber()
 		d.streams.outbound(effect.Stream, d.bus.OpenStream(route(effect.To)))
 	case core.SendStream:
 		d.busBytes += int64(len(effect.Bytes))
@@ -494,9 +472,6 @@ func (d *driver) carryOut(effect *core.Effect) {
 			d.replies.Rejected(effect.Acknowledged)
 		}
 	case core.Release:
-		if effect.Log == core.DataLog && d.data.failure == nil {
-			d.ledger.closeGaps(d.data.asked)
-		}
 		d.syncerOf(effect.Log).release(effect.Position)
 	case core.Sync:
 		d.syncerOf(effect.Log).requestSync()
@@ -510,6 +485,15 @@ func (d *driver) carryOut(effect *core.Effect) {
 	default:
 		panic(fmt.Sprintf("cluster: unknown effect %v", effect.Kind))
 	}
+}
+
+// useBootNumber records the boot's number at its first message. A node that has lost synced
+// records, or its identity, may have any number.
+func (d *driver) useBootNumber() {
+	if c := d.cluster; !d.hasSent && d.node.ID() == c.ids[d.index] && !c.facts.LostSynced(d.index) {
+		c.usedBoots[d.index] = d.node.Boot()
+	}
+	d.hasSent = true
 }
 
 // append executes an Append effect, and reports whether the log has accepted the record.

@@ -6,7 +6,9 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/rdb"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/dumplog"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -18,16 +20,17 @@ type dumpSaver struct {
 	client   core.ClientID
 	fetching bool
 	received []byte
-	// next is the dump that is being saved, and loaded the one that this boot has started from.
-	next, loaded *dumpFile
+	// next is the dump that is being saved.
+	next *dumpFile
 	// last is for the event that ends loading.
 	last uint64
 }
 
-// dumpFile is a dump, and what the checks know about it.
+// dumpFile is a dump, and the node and the cluster that it is of.
 type dumpFile struct {
-	bytes []byte
-	dumpSource
+	bytes   []byte
+	node    topology.NodeID
+	cluster topology.ClusterID
 }
 
 // dumpStream stands for the driver's connection, which has no stream.
@@ -55,10 +58,13 @@ func (d *driver) beginDump() {
 	s.received = nil
 	s.next = &dumpFile{}
 	d.step(&core.ClientOpened{Client: s.client, Trusted: true})
-	if d.monitor != nil {
-		d.monitor.clients.close(s.client) // a dump describes its node, even a deposed primary
-	}
 	d.step(&core.ClientBatch{Inputs: []core.ClientInput{{Client: s.client, Bytes: []byte(dumpRequest)}}})
+}
+
+// identifyDump records whose keys the next dump has.
+func (d *driver) identifyDump() {
+	d.dump.next.node = d.node.ID()
+	d.dump.next.cluster = d.node.State().Cluster
 }
 
 // receiveDump carries out an effect, and returns true, if it is for the driver's connection.
@@ -106,15 +112,18 @@ func (d *driver) endDump() {
 		return
 	}
 	s.next.bytes = file
-	d.cluster.data.dumps[d.index] = s.next
-	d.checkDump(s.next)
+	d.cluster.dumps[d.index] = s.next
+	if d.cluster.Config.Unchecked { // the driver has not observed the SYNC
+		d.identifyDump()
+	}
+	d.facts.DumpSaved.Emit(file)
 	d.step(&core.DumpSaved{})
 }
 
 // openDump converts the node's dump, if it has one, into the records that it will load. A dump from
 // before a wipe is gone, and the operator deletes one from a cluster that the node has left.
 func (d *driver) openDump() error {
-	file, l := d.cluster.data.dumps[d.index], &d.data
+	file, l := d.cluster.dumps[d.index], &d.data
 	if !d.savesDumps() || file == nil || file.node != d.node.ID() || file.cluster != d.node.State().Cluster {
 		return nil
 	}
@@ -130,8 +139,6 @@ func (d *driver) openDump() error {
 	if err == nil {
 		d.dump.last, err = converter.End()
 	}
-	d.dump.loaded = file
-	file.loadedAt = d.host.Wall()
-	file.taken = file.slotsTaken(d.node.State())
+	d.facts.Dump = &facts.Dump{}
 	return err
 }

@@ -1,11 +1,8 @@
 package cluster
 
 import (
-	"fmt"
-
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/internal/logdriver"
-	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/storage"
 )
 
@@ -14,12 +11,7 @@ func (d *driver) appendNodeLog(effect *core.Effect) bool {
 	if !d.nodeLog.append(effect) {
 		return false
 	}
-	if d.boot.position == 0 {
-		d.boot.position = effect.Position
-	}
-	if !d.cluster.Config.Unchecked {
-		d.durable.appended(effect.Position, effect.Bytes)
-	}
+	d.facts.NodeLogWritten.Emit(effect)
 	return true
 }
 
@@ -27,15 +19,9 @@ func (d *driver) appendNodeLog(effect *core.Effect) bool {
 func (d *driver) onNodeLogReport(r logdriver.Report) {
 	switch r.Kind {
 	case logdriver.Synced:
-		d.boot.durable = r.Position
-		if err := d.durable.synced(r.Position); err != nil {
-			detail := fmt.Sprintf("%s wrote records that it could not recover from: %v", d.host.Name(), err)
-			d.cluster.World.Fail(sim.Violation, "log records", detail)
-			return
-		}
+		d.facts.NodeLogSynced.Emit(r.Position)
 		d.step(&core.Persisted{Position: r.Position})
 	case logdriver.Reopened:
-		d.boot.durable = r.Position
 		d.step(&core.LogReopened{Position: r.Position})
 	}
 }
@@ -47,13 +33,24 @@ func (d *driver) reopenNodeLog() (last uint64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	d.durable = durableState{unlogged: d.node.State()}
-	if err := d.durable.recovered(recovered.Records); err != nil {
+	memory, err := memoryOf(recovered.Records)
+	if err != nil {
 		return 0, err
 	}
 	_ = d.nodeLog.log.Close() // the new log has everything that survived
 	d.nodeLog.log = log
+	d.facts.NodeLogRepaired.Emit(memory)
 	return recovered.Position, nil
+}
+
+// memoryOf returns what the records of a node log hold.
+func memoryOf(records [][]byte) (memory core.Memory, err error) {
+	for _, record := range records {
+		if err := memory.Add(record); err != nil {
+			return memory, err
+		}
+	}
+	return memory, nil
 }
 
 // openLog opens the node log on the host's disk.

@@ -7,7 +7,6 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
@@ -18,19 +17,12 @@ import (
 func (d *driver) observe(options *core.Options) {
 	options.Observer = d
 	d.facts.Settings = settings.Default()
-	d.monitor = newMonitor(d, options)
 	if options.Settings != nil {
 		d.facts.Settings = *options.Settings
 	}
-	d.watchReplicaData()
-	d.facts.Recorded.Subscribe(d.onRecorded)
-	d.facts.Reconfigured.Subscribe(d.onReconfigured)
-	d.facts.Ordered.Subscribe(d.recordUnasked)
-	d.facts.Ordered.Subscribe(d.recordTakeover)
+	d.facts.Reconfigured.Subscribe(func(*topology.State) { d.cluster.milestones.observe(d.cluster, d.node.State()) })
 	reconfigure := options.Reconfigure
 	options.Reconfigure = func(changed *settings.Settings) error {
-		d.trackLosses()
-		d.monitor.beforeNewSettings()
 		d.facts.SettingsChange.Emit(changed)
 		d.facts.Settings = *changed
 		return reconfigure(changed)
@@ -39,32 +31,22 @@ func (d *driver) observe(options *core.Options) {
 
 // Executed implements core.Observer.
 func (d *driver) Executed(client core.ClientID, ordinal uint64) {
-	d.monitor.executed(client, ordinal)
-	d.recordDump(client, ordinal)
+	if d.dump.fetching && client == d.dump.client && ordinal == dumpOrdinal {
+		d.identifyDump()
+		d.facts.DumpBegins.Emit(struct{}{})
+	}
 	log := d.logOf(client)
 	// otherwise the command had been blocked
 	if slices.Contains(d.drained, client) && log.Command(ordinal).Executed == 0 {
 		d.facts.Failf("held client", "executed a command of a client whose output has not drained")
 	}
-	d.trackLosses()
 	d.facts.Execute(client, ordinal, log)
-	if snapshot := d.cluster.history.snapshots[log]; snapshot != nil {
-		snapshot.node.record(d)
-	}
 }
 
 // Applied implements core.Observer.
 func (d *driver) Applied(client core.ClientID, ordinal uint64, mutation *keyspace.Mutation) {
 	d.traceMutation(mutation, ordinal)
-	d.monitor.applied(client, ordinal, mutation)
-	d.recordOldFormat(mutation)
-	d.recordMidStep()
 	var log *facts.Connection
-	if ordinal == 0 && mutation.Kind == keyspace.FlushSlot {
-		if err := d.checkFlushed(mutation.Slot); err != nil {
-			d.cluster.World.Fail(sim.Violation, "labels", err.Error())
-		}
-	}
 	if ordinal > 0 && !d.node.ScriptSuspended() {
 		log = d.logOf(client)
 	}
@@ -83,6 +65,9 @@ func (d *driver) logOf(client core.ClientID) *facts.Connection {
 	return *log
 }
 
+// Proposed is called by the node when it proposes a change.
+func (d *driver) Proposed(change topology.Command) { d.facts.Proposes.Emit(change) }
+
 // Decided implements core.Observer.
 func (d *driver) Decided(command topology.Command, before, after *topology.State) {
 	if d.node == nil || after == before {
@@ -95,29 +80,14 @@ func (d *driver) Decided(command topology.Command, before, after *topology.State
 
 // onCommitted follows a configuration change that the first node applies.
 func (c *Cluster) onCommitted(change *facts.Change) {
-	command, before, after := change.Command, change.Before, change.After
-	c.checkDecided(command, before, after)
-	if batch, _ := command.(topology.Batch); batch.Guarded() { // self-repair
+	if batch, _ := change.Command.(topology.Batch); batch.Guarded() { // self-repair
 		forget, ok := batch.Commands[len(batch.Commands)-1].(topology.Forget)
 		if i := slices.Index(c.ids, forget.Node); ok && i >= 0 {
 			c.leaving[i] = true
 			c.expected = nil
 		}
 	}
-	c.onInSyncChanged(command, before)
-	c.stable = c.stable && !isFailover(command, before)
-	c.recordUnaskedKeys(before, after)
-	c.recordForgottenKeys(before, after)
-	c.data.abandoned.record(before, after)
-}
-
-// onReconfigured follows a step that has changed the node's configuration.
-func (d *driver) onReconfigured(before *topology.State) {
-	state := d.node.State()
-	d.cluster.milestones.observe(d.cluster, state)
-	if before != nil && before.Cluster == state.Cluster {
-		d.dropUnaskedKeys(before, state)
-	}
+	c.stable = c.stable && !isFailover(change.Command, change.Before)
 }
 
 // isFailover reports whether a change gives a shard another primary.
@@ -125,12 +95,4 @@ func isFailover(change topology.Command, before *topology.State) bool {
 	changed, ok := change.(topology.Reconfigure)
 	shard, _ := before.Shard(changed.Shard)
 	return ok && changed.Primary != shard.Primary
-}
-
-// onRecorded follows a mutation that has entered the ledger.
-func (d *driver) onRecorded(m *facts.Mutation) {
-	d.recordExpiryTime(m.ExpireAt)
-	if m.At > 0 && !d.node.MovesKeys() && !d.facts.IsReplica() {
-		d.ledger.commands = append(d.ledger.commands, commandPart{m.At, m.From})
-	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 	"github.com/ember-cluster/ember/storage/disksim"
 )
@@ -35,7 +36,6 @@ const backupBootSkip = 1000
 // backup is a copy of a node's directory.
 type backup struct {
 	disk *disksim.Disk
-	mark diskMark
 	// boot is the number of the boot that was copied by cp -r, or 0 for a proper backup.
 	boot uint64
 	// anyNode is set by the word ANY, and raftID is the node's raft ID in the copy.
@@ -83,7 +83,7 @@ func (c *Cluster) changeDirectory(args []string) {
 	case saved == nil || (anyNode && saved.raftID != d.node.Consensus().ID()):
 	case saved.boot == 0,
 		len(own.Members) > 1 && (saved.boot+1 < d.node.Boot() || (anyNode && saved.boot == d.node.Boot())):
-		c.restarts.voters[index] = votes
+		c.restoredVoters[index] = votes
 		down, _ := parseDirectoryInput(args) // validatePlan has checked it
 		saved.restoring = c.injectFault(sim.Fault{
 			At: c.World.Now(), For: down, Kind: sim.FaultKill, Hosts: []string{d.host.Name()},
@@ -114,7 +114,7 @@ func (c *Cluster) backUp(d *driver, plain, anyNode bool) {
 	if d.node.Outdated() || d.nodeLog.failure != nil || d.data.failure != nil {
 		return
 	}
-	saved := &backup{disk: d.host.SimulatedDisk().Clone(), mark: c.markDisk(d.index), anyNode: anyNode, raftID: d.node.Consensus().ID()}
+	saved := &backup{disk: d.host.SimulatedDisk().Clone(), anyNode: anyNode, raftID: d.node.Consensus().ID()}
 	saved.disk.SetFaults(disksim.Faults{})
 	if plain {
 		saved.boot = d.node.Boot()
@@ -122,6 +122,7 @@ func (c *Cluster) backUp(d *driver, plain, anyNode bool) {
 		return // a fault has damaged the directory
 	}
 	c.backups[d.index] = saved
+	c.facts.Copied.Emit(d.index)
 }
 
 // skipBoots raises the boot number in a directory's node log.
@@ -159,12 +160,10 @@ func (c *Cluster) restoreDirectory(index int) {
 	if err := copyFiles(saved.disk, disk); err != nil {
 		panic(fmt.Sprintf("cluster: restoring the directory of %s: %v", c.hosts[index].Name(), err))
 	}
-	c.grantFromNow(spec.DamagedDisk, index, "a restored directory")
-	c.grantFromNow(spec.LostRecords, index, "a restored directory")
-	c.restarts.latest[index] = nil
+	c.facts.GrantFromNow(spec.DamagedDisk, index, "a restored directory")
+	c.facts.GrantFromNow(spec.LostRecords, index, "a restored directory")
 	c.facts.RolledBack.Emit(index)
-	c.allowed.nodes[index].undetected = saved.boot == c.nodes[index].node.Boot()
-	c.rollBackDisk(index, saved.mark)
+	c.facts.Restored.Emit(facts.Restore{Node: index, SameBoot: saved.boot == c.nodes[index].node.Boot()})
 }
 
 // copyFiles copies all files to an empty disk, durably.

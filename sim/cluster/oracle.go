@@ -39,31 +39,9 @@ func newOracle(config *Config, plan sim.Plan) *spec.Oracle {
 	return oracle
 }
 
-// nodeCase returns the case of a node at present.
-func (c *Cluster) nodeCase(index int) spec.Case {
-	return spec.Case{Node: c.hosts[index].Name(), From: c.World.Now(), To: c.World.Now()}
-}
-
-// excuses reports whether a check must let the node pass now.
-func (d *driver) excuses(check spec.Check) bool {
-	return d.cluster.oracle.Excuses(check, d.cluster.nodeCase(d.index))
-}
-
-// grantFromNow records an excuse for a node that lasts until the run ends.
-func (c *Cluster) grantFromNow(ground spec.Ground, index int, reason string) {
-	c.oracle.Grant(&spec.Excuse{
-		Ground: ground, Reason: reason, Node: c.hosts[index].Name(), From: c.World.Now(), To: sim.Never,
-	})
-}
-
 // diskDamaged reports whether a node's disk may lack what it has reported as synced.
 func (c *Cluster) diskDamaged(index int) bool {
-	return c.oracle.Holds(spec.DamagedDisk, c.nodeCase(index))
-}
-
-// lostSynced reports whether a node has started without synced records of its node log.
-func (c *Cluster) lostSynced(index int) bool {
-	return c.oracle.Holds(spec.LostRecords, c.nodeCase(index))
+	return c.oracle.Holds(spec.DamagedDisk, c.facts.NodeCase(index))
 }
 
 // recordLostFrame tells the oracle that the driver drops a message, or delivers an outdated one.

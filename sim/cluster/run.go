@@ -230,9 +230,6 @@ func (c *Cluster) finalReads() sim.Plan {
 // finalChecks checks the nodes and the history of a run that has converged.
 func (c *Cluster) finalChecks(r *Result, operations []facts.Operation) {
 	end := c.endFacts(operations)
-	if err := c.checkSnapshots(); err != nil {
-		c.World.Fail(sim.Violation, "snapshot", err.Error())
-	}
 	c.facts.Ended.Emit(end)
 	r.Judgement = end.Judgement
 	for _, reason := range end.Lost {

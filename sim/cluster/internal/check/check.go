@@ -4,18 +4,39 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/clients"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/configuration"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/detection"
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/durability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/history"
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/liveness"
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/loss"
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/migration"
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/ownership"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/process"
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/proposals"
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/recovery"
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/replication"
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/replies"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
 // Watch subscribes all checks to a run.
 func Watch(run *facts.Run) {
 	configuration.WatchOperators(run)
+	durability.WatchBoots(run)
 	if run.Unchecked {
 		return
 	}
+	// These come first, because they tell the oracle and the journal what may be lost.
+	monitors := monitor.Watch(run)
+	durability.Watch(monitors)
+	recovery.Watch(monitors)
+	replication.Watch(monitors)
+	replies.Watch(monitors)
+	migration.Watch(monitors)
+	proposals.Watch(monitors)
+	loss.Watch(monitors)
+	liveness.Watch(monitors)
+
 	journal := history.Record(run)
 	detection.Watch(run)
 	ownership.Watch(run)

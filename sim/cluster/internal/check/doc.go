@@ -1,6 +1,21 @@
 // Package check has the checks of a simulated cluster, in a package for each subject. They know a
 // run only through package facts. A failing run reports one of these names:
 //
+//	durability      boot record, boot number, refused data, durable promise, durable configuration,
+//	                durable log, restart, recoverable, stored entry, intact log, synced records
+//	recovery        durable data, loaded data, crash points, dump, snapshot
+//	replication     commit point, commit notice, epoch, lease, grace, promotion, failover,
+//	                acknowledged entry, applied entry, stored entry, intact log, erased data,
+//	                full sync, needless full sync, needless removal, message size, boot number,
+//	                handover, planned stop, failed disk, standing, coverage, replica data
+//	replies         committed reply, fresh reply, wait, reset, expiry floor, absent key,
+//	                durable keys, waiting, blocked client, stalled write
+//	migration       durable keys, staged keys, absent key, sole copy, whole key, transfer,
+//	                key lookup, labels, expiry floor, replica read, fresh reply
+//	proposals       pending proposal
+//	loss            copies in sync; it also tells package spec what nodes and shards have lost
+//	liveness        expiry
+//	monitor         log records, recoverable; it keeps the account that the packages above share
 //	process         node state, ledger, understanding, storm
 //	detection       accuracy, accusation, incarnations, probes, and one on peers' addresses
 //	configuration   configuration versions, agreement, consensus, expected epoch, placements,
@@ -13,7 +28,7 @@
 //	clients         scan, tracking, messages, pause, quit, keyless read, functions, databases,
 //	                replica read, replica lag, wait, waitaof, redirects, downtime
 //
-// The rules below are those of these packages and of the checks in package cluster.
+// The rules below include those of the actors in package cluster.
 //
 // # What clients see
 //

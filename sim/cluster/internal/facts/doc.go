@@ -18,6 +18,9 @@ type Topic[F any] struct{ subscribers []func(F) }
 // Subscribe makes the topic call observe with each fact from now on.
 func (t *Topic[F]) Subscribe(observe func(F)) { t.subscribers = append(t.subscribers, observe) }
 
+// Call is Subscribe for a function that needs only the moment, and not the fact.
+func (t *Topic[F]) Call(observe func()) { t.Subscribe(func(F) { observe() }) }
+
 // Emit passes a fact to all subscribers.
 func (t *Topic[F]) Emit(fact F) {
 	for _, observe := range t.subscribers {

@@ -1,8 +1,11 @@
 package facts
 
 import (
+	"slices"
+	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/linearizability"
@@ -23,6 +26,7 @@ type History struct {
 	Databases     []*DatabaseTask
 	Loads         []*LibraryLoad
 	Rounds        []*ReplicaRound
+	Backups       []*Backup
 	// Shutdowns has the times at which operators sent SHUTDOWN.
 	Shutdowns []time.Duration
 }
@@ -194,6 +198,16 @@ type LibraryLoad struct {
 	Acknowledged bool
 }
 
+// Backup is a snapshot of a node's slots that a client has asked for, and the node has begun.
+type Backup struct {
+	Log *Connection
+	// Description names the client and its request, and Header says what the file contains.
+	Description, Header string
+	// File is the RDB file, if it is Complete.
+	File     []byte
+	Complete bool
+}
+
 // FunctionCall is the reply to an FCALL that was no error, or that said that the function is
 // Missing.
 type FunctionCall struct {
@@ -286,4 +300,25 @@ type Reloaded struct {
 // KeyCase returns the oracle's case for a key from one time to another.
 func KeyCase(key string, from, to time.Duration) spec.Case {
 	return spec.Case{Key: key, Slot: slots.Of([]byte(key)), From: from, To: to}
+}
+
+// BlockTimeout returns a blocking command's timeout, where 0 means forever. It returns false for
+// any other command.
+func BlockTimeout(spec *command.Spec, args []string) (time.Duration, bool) {
+	if !spec.Flags.Has(command.Blocking) {
+		return 0, false
+	}
+	text := args[len(args)-1] + "s"
+	switch spec.Name {
+	case "blmpop", "bzmpop":
+		text = args[1] + "s"
+	case "xread", "xreadgroup":
+		at := slices.IndexFunc(args, func(arg string) bool { return strings.EqualFold(arg, "block") })
+		if at < 0 || at+1 == len(args) {
+			return 0, false
+		}
+		text = args[at+1] + "ms"
+	}
+	timeout, err := time.ParseDuration(text)
+	return timeout, err == nil // otherwise the node rejects the command
 }

@@ -3,6 +3,7 @@ package facts
 import (
 	"cmp"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/gossip"
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
@@ -36,6 +38,10 @@ type Node struct {
 	// Began is the true time of the boot, and SteppedAt that of its latest step.
 	Began, SteppedAt time.Duration
 	Ledger           *Ledger
+	// Recovered is what the node log held when the boot began.
+	Recovered core.Memory
+	// Dump is nil unless the node loads the dump that it has saved last.
+	Dump *Dump
 	// Configured is the configuration with which the previous step ended, or nil during the first.
 	Configured *topology.State
 	// own caches the node's shard in ownIn.
@@ -77,6 +83,24 @@ type Node struct {
 	BusEvent Topic[struct{}]
 	// SlotMapLoaded reports what a client has made of the node's reply to CLUSTER SLOTS.
 	SlotMapLoaded Topic[SlotMap]
+
+	// NodeLogWritten reports an Append that the node log has accepted, and NodeLogSynced the
+	// position up to which the disk has synced that log.
+	NodeLogWritten Topic[*core.Effect]
+	NodeLogSynced  Topic[uint64]
+	// NodeLogRepaired reports what a failed node log holds once it works again, and DataLogRepaired
+	// the last record of a failed data log.
+	NodeLogRepaired Topic[core.Memory]
+	DataLogRepaired Topic[uint64]
+	// DumpBegins reports that the node is about to execute its driver's SYNC. DumpSaved has the
+	// file, which checks may keep.
+	DumpBegins Topic[struct{}]
+	DumpSaved  Topic[[]byte]
+	// Revived reports a second node that has started on a copy of this one's disk.
+	Revived Topic[*Revival]
+	// ExpiryAwaited reports that the run waits for a converged primary to delete its expired keys.
+	// It has the time that this may take.
+	ExpiryAwaited Topic[time.Duration]
 }
 
 // Step is one call of core.Node.Step.
@@ -89,6 +113,44 @@ type Step struct {
 	Late time.Duration
 	// Effects is nil until the step has returned.
 	Effects []core.Effect
+}
+
+// Refuses reports whether the node has refused its data in a step that has returned.
+func (s *Step) Refuses() bool {
+	for i := range s.Effects {
+		if err := s.Effects[i].Err; err != nil && !errors.Is(err, core.ErrBootReused) {
+			return true
+		}
+	}
+	return false
+}
+
+// EndsLoading reports whether the node has accepted the last of its recovered records.
+func (s *Step) EndsLoading() bool {
+	records, ok := s.Event.(*core.DataRecords)
+	return ok && records.End && !s.Refuses()
+}
+
+// Dump says where the keys of a dump stand in a shard's log. The check of dumps fills it in when
+// the node boots, from what it has seen and not from the file.
+type Dump struct {
+	Shard    topology.ShardID
+	Position replication.Position
+}
+
+// Revival is a node that has started on a copy of a running node's disk, after a power loss.
+type Revival struct {
+	// Crash says where the power has failed.
+	Crash string
+	ID    topology.NodeID
+	Boot  uint64
+	// State is the configuration that it has found, and Initial the one with which the run began.
+	State, Initial *topology.State
+	// Data is nil unless it has loaded a data log. That ends with the record Last, and Ledger has
+	// the mutations that the node has made since.
+	Data   *keyspace.Space
+	Last   uint64
+	Ledger Ledger
 }
 
 // Execution is a command that the node is about to execute. A blocking command is reported on each
@@ -188,9 +250,27 @@ func (n *Node) Report(check string, err error) {
 	}
 }
 
+// Violates is Report for an error whose text names the node.
+func (n *Node) Violates(check string, err error) {
+	if err != nil {
+		n.Run.Failf(check, "%v", err)
+	}
+}
+
 // Excuses reports whether a check must let the node pass now.
 func (n *Node) Excuses(check spec.Check) bool {
 	return n.Run.Oracle.Excuses(check, n.Run.NodeCase(n.Index))
+}
+
+// DiskDamaged reports whether the node's disk may lack what it has reported as synced.
+func (n *Node) DiskDamaged() bool {
+	return n.Run.Oracle.Holds(spec.DamagedDisk, n.Run.NodeCase(n.Index))
+}
+
+// KeepsData reports whether the node's settings make it write a data log.
+func (n *Node) KeepsData() bool {
+	policy := n.Driver.Fsync()
+	return policy != "" && policy != FsyncOff
 }
 
 // IsUp reports whether this boot is still running.
@@ -263,6 +343,38 @@ func (n *Node) ReplicaEpoch() uint64 {
 func (n *Node) HasShardsKeys() bool {
 	repl := n.Replication()
 	return !n.Driver.Loads() && (n.NewestShard().Revision == 0 || (repl != nil && repl.Serves()))
+}
+
+// ServesKeys reports whether the node is a primary that executes commands on its keys.
+func (n *Node) ServesKeys() bool {
+	if n.LacksKeys() || !n.BootRegistered() || n.ScriptSuspended() || !n.IsPrimary() {
+		return false
+	}
+	if repl := n.Replication(); repl != nil {
+		return repl.Serves()
+	}
+	return n.Shard().Revision == 0
+}
+
+// DumpedIn returns the position of the node's keys in a shard's history while they are those of the
+// dump that it has loaded, and otherwise zero.
+func (n *Node) DumpedIn(shard topology.ShardID) replication.Position {
+	if n.Dump == nil || n.Dump.Shard != shard || n.Ledger.Len() > 0 {
+		return replication.Position{}
+	}
+	return n.Dump.Position
+}
+
+// OrDump returns end, which is the end of the node's log. If the node has no log but still has
+// exactly the keys of a dump, it returns the position of that dump instead.
+func (n *Node) OrDump(end replication.Position) replication.Position {
+	if end.Epoch > 0 || n.Dump == nil || n.Replication().Incomplete() {
+		return end
+	}
+	if at := n.DumpedIn(n.Replication().Shard().ID); at.Epoch > 0 {
+		return at
+	}
+	return end
 }
 
 // Fragments returns the keys that the node lists because an unfinished full sync may have left them

@@ -30,6 +30,8 @@ type Connection struct {
 	// Snapshotting makes the node add an element to Snapshots for each command.
 	Snapshotting bool
 	Snapshots    []Snapshot
+	// ForBackup is set if the client asks for a Backup.
+	ForBackup bool
 	// Messages has the PUBLISH commands, by ordinal.
 	Messages map[uint64]*SingleCommand
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/gossip"
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
@@ -31,6 +32,8 @@ type Run struct {
 	// Leaving is set for nodes that were named in CLUSTER RESET or CLUSTER FORGET, or that
 	// self-repair has forgotten.
 	Leaving []bool
+	// UsedBoots has the latest boot number under which each node has sent a message, or 0.
+	UsedBoots []uint64
 	// Nodes has the latest boot of each node, even if it has ended. It is nil before the first.
 	Nodes []*Node
 	// HighestWall is the highest wall time that any node has had.
@@ -50,6 +53,10 @@ type Run struct {
 	Retired Topic[int]
 	// RolledBack reports the index of a node whose node log has lost synced records.
 	RolledBack Topic[int]
+	// Copied reports the index of a node whose directory an operator has copied. Restored reports
+	// that the latest such copy has replaced the directory of a stopped node.
+	Copied   Topic[int]
+	Restored Topic[Restore]
 	// OperatorAnswered reports the outcome of an attempt at an operator's command.
 	OperatorAnswered Topic[*OperatorReply]
 	// Clients report their reads without a key when they send them, and when they get a reply that
@@ -93,6 +100,7 @@ type Setup struct {
 	Lossless     bool
 	Databases    int
 	StepBudget   int
+	Scale        points.Scale
 	LongestWrite time.Duration
 	// Members describes each node.
 	Members []Member
@@ -131,6 +139,14 @@ type Change struct {
 	By            *Node
 	Command       topology.Command
 	Before, After *topology.State
+}
+
+// Restore is the replacement of a node's directory by an older copy.
+type Restore struct {
+	// Node is the node's index.
+	Node int
+	// SameBoot is set for a plain copy from the node's last boot, which only a peer can detect.
+	SameBoot bool
 }
 
 // OperatorReply is the outcome of an attempt at an operator's command.
@@ -254,6 +270,14 @@ func (r *Run) MustBePrompt() bool { return !r.Oracle.Excuses(spec.Promptness, sp
 func (r *Run) NodeCase(index int) spec.Case {
 	return spec.Case{Node: r.Hosts[index].Name(), From: r.Now(), To: r.Now()}
 }
+
+// GrantFromNow records an excuse for a node that lasts until the run ends.
+func (r *Run) GrantFromNow(ground spec.Ground, index int, reason string) {
+	r.Oracle.Grant(&spec.Excuse{Ground: ground, Reason: reason, Node: r.Hosts[index].Name(), From: r.Now(), To: sim.Never})
+}
+
+// LostSynced reports whether a node has started without synced records of its node log.
+func (r *Run) LostSynced(index int) bool { return r.Oracle.Holds(spec.LostRecords, r.NodeCase(index)) }
 
 // HasFault reports whether the plan has a fault of one of the given kinds.
 func (r *Run) HasFault(kinds ...sim.FaultKind) bool {

@@ -120,11 +120,39 @@ type Driver interface {
 	Stopping() bool
 	// Loads reports whether the node has yet to get some of its recovered records.
 	Loads() bool
+	// Fsync returns the node's current appendfsync, or FsyncOff, or "" if it can have no data log.
+	Fsync() string
+	// SavesDumps reports whether the node's keys survive a restart in a dump.
+	SavesDumps() bool
+	// LogFailed reports whether a log has failed and has not been reopened.
+	LogFailed(core.LogID) bool
+	// LastRecord returns the position of the last record in an open log's files.
+	LastRecord(core.LogID) uint64
+	DataFiles() DataFiles
+	// Closes reports whether the node has closed a bus stream whose input still reaches it.
+	Closes(core.StreamID) bool
 	// AfterPowerLoss returns the keys that the node would have if it lost power now, with all
 	// entries applied. They are nil if that is unknown, or with an error if a restart would fail.
 	AfterPowerLoss() (*keyspace.Space, error)
 	// Route returns the address of the host that an announced address leads to.
 	Route(netip.AddrPort) netip.Addr
+}
+
+// FsyncOff stands for appendonly no among the values of appendfsync.
+const FsyncOff = "off"
+
+// DataFiles is what a driver knows about its data log.
+type DataFiles struct {
+	// Asked is the last record that the node appended, and Persisted the last one reported to it as
+	// persisted.
+	Asked, Persisted uint64
+	// PowerLosses is the host's count of power losses when the boot began.
+	PowerLosses int
+	// Open is set once this boot has opened the log.
+	Open bool
+	// Rejected is set if the failed log has rejected a record, and FailureReported once the node
+	// knows of the failure.
+	Rejected, FailureReported bool
 }
 
 // ViewOf returns the view of a node.

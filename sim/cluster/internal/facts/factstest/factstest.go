@@ -34,7 +34,11 @@ type Run struct {
 	Fakes []*Node
 	// Initial is the configuration with which nodes boot.
 	Initial *topology.State
-	t       testing.TB
+	// Policy is the appendfsync of all nodes, or "" if they have no data log. If Dumps is set, they
+	// save dumps.
+	Policy string
+	Dumps  bool
+	t      testing.TB
 	// check and detail describe the first failure since the last call of Expect.
 	check, detail string
 }
@@ -71,6 +75,7 @@ func (r *Run) addHost() topology.Node {
 	r.Hosts = append(r.Hosts, host)
 	r.IDs = append(r.IDs, id)
 	r.Leaving = append(r.Leaving, false)
+	r.UsedBoots = append(r.UsedBoots, 0)
 	r.Members = append(r.Members, facts.Member{})
 	r.Nodes = append(r.Nodes, nil)
 	r.Fakes = append(r.Fakes, nil)
@@ -94,10 +99,19 @@ func (r *Run) Boot(index int) *Node {
 	n := &Node{run: r, Number: 1, Config: r.Initial, Data: keyspace.New(1), Incarnations: map[topology.NodeID]uint64{}}
 	if before := r.Fakes[index]; before != nil {
 		n.Number = before.Number + 1
+		n.Records = before.Records
+		n.Files = before.Files
 	}
 	n.Facts = &facts.Node{
 		View: n, Driver: n, Run: &r.Run, Index: index, Name: r.Hosts[index].Name(), Host: r.Hosts[index],
 		Ledger: &facts.Ledger{}, Options: &options, Gossip: r.Gossip, Settings: settings.Default(), Began: r.Clock,
+	}
+	if own, _ := n.Config.ShardOf(n.ID()); r.Replicated && own.Revision > 0 {
+		n.Repl = &Replication{node: n}
+		if own.Primary == n.ID() {
+			n.Repl.Term = 1
+			n.Repl.InEpoch = own.Epoch
+		}
 	}
 	r.Fakes[index] = n
 	r.Add(n.Facts)
@@ -112,6 +126,47 @@ func (r *Run) Apply(state *topology.State, change topology.Command) *topology.St
 		r.t.Fatalf("%v has no effect: %v", change, result.Err)
 	}
 	return after
+}
+
+// Replicate puts all members of the first shard into its in-sync set, before the nodes boot.
+func (r *Run) Replicate() *Run {
+	shard := r.Initial.Shards()[0]
+	for _, id := range shard.Members {
+		r.Initial = r.Apply(r.Initial, topology.SetBoot{Node: id, Epoch: shard.Epoch, Boot: 1})
+	}
+	r.Initial = r.Apply(r.Initial, InSync(r.Initial, shard.Primary))
+	r.Initial = r.Apply(r.Initial, InSync(r.Initial, shard.Members...))
+	r.Replicated = true
+	return r
+}
+
+// InSync returns the change that makes the first boots of some members the in-sync set of the first
+// shard. The first of them is the primary.
+func InSync(state *topology.State, members ...topology.NodeID) topology.Reconfigure {
+	shard := state.Shards()[0]
+	change := topology.Reconfigure{Shard: shard.ID, Epoch: shard.Epoch, Revision: shard.Revision, Primary: members[0], Since: 1}
+	for _, id := range members {
+		change.InSync = append(change.InSync, topology.InSyncReplica{Node: id, Boot: 1})
+	}
+	return change
+}
+
+// Decide commits a change, and gives all nodes the new configuration.
+func (r *Run) Decide(change topology.Command) {
+	r.t.Helper()
+	before := r.Fakes[0].Config
+	after := r.Apply(before, change)
+	r.Commit(&facts.Change{By: r.Nodes[0], Command: change, Before: before, After: after})
+	for _, n := range r.Fakes {
+		n.Config = after
+	}
+}
+
+// Open commits the opening of a slot, from the first shard to the second.
+func (r *Run) Open(slot slots.Slot) {
+	r.t.Helper()
+	shards := r.Fakes[0].Config.Shards()
+	r.Decide(topology.MarkMigrating{Source: shards[0].ID, Epoch: shards[0].Epoch, Target: shards[1].ID, Slots: SlotSet(slot)})
 }
 
 // Expect fails the test unless the named check was the first to fail since the last call, with a

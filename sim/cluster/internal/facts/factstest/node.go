@@ -1,10 +1,13 @@
 package factstest
 
 import (
+	"time"
+
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
@@ -34,6 +37,13 @@ type Node struct {
 	// Broken is the result of Check.
 	Broken error
 	Raft   *consensus.Machine
+	// Awaits is the result of AwaitsProposal, and Deadline that of NextDeadline.
+	Awaits   bool
+	Deadline time.Duration
+	// Records has the last record of each log, by core.LogID.
+	Records [2]uint64
+	Files   facts.DataFiles
+	Log     DataLog
 }
 
 // Step emits the facts of a step in which the node does nothing but return the given effects.
@@ -80,4 +90,45 @@ type Replication struct {
 	// Term is 0 for a replica.
 	Term, InEpoch uint64
 	Commit        replication.Position
+	// Tail is the number of entries after Commit.
+	Tail    uint64
+	Serving bool
+	node    *Node
+}
+
+// DataLog is a facts.DataLog that answers from its fields.
+type DataLog struct {
+	facts.DataLog
+	// Appended and Synced are the last records that the node takes for such.
+	Appended, Synced uint64
+	// Pending is the record for which a read of any key would wait, or 0.
+	Pending uint64
+	Open    bool
+}
+
+// Load emits the step that ends the loading of an empty data log.
+func (n *Node) Load() {
+	n.Files.Open = true
+	n.Log.Open = true
+	n.Step(&core.DataRecords{First: 1, End: true})
+}
+
+// Record returns the effect that appends a mutation to the data log as its next record.
+func (n *Node) Record(mutation *keyspace.Mutation) core.Effect {
+	n.Log.Appended++
+	n.Files.Asked = n.Log.Appended
+	record := shard.Record{Kind: shard.KindMutations, First: n.Log.Appended, Body: mutation.Append(nil)}
+	return core.Effect{Kind: core.Append, Log: core.DataLog, Position: n.Log.Appended, Bytes: record.Append(nil)}
+}
+
+// Write emits a step in which the node makes a mutation and logs it.
+func (n *Node) Write(mutation *keyspace.Mutation) {
+	n.StepWith(&core.DeadlineReached{}, func() { n.Apply(0, mutation) }, n.Record(mutation))
+}
+
+// Sync emits the step in which the node learns that its data log is synced.
+func (n *Node) Sync(effects ...core.Effect) {
+	n.Log.Synced = n.Log.Appended
+	n.Files.Persisted = n.Log.Appended
+	n.Step(&core.Persisted{Log: core.DataLog, Position: n.Log.Appended}, effects...)
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/migration"
@@ -127,7 +128,125 @@ func (n *Node) AfterPowerLoss() (*keyspace.Space, error) { return n.Data, nil }
 func (r *Replication) Epoch() uint64 { return r.InEpoch }
 
 // End implements facts.Replication.
-func (r *Replication) End() replication.Position { return r.Commit }
+func (r *Replication) End() replication.Position {
+	return replication.Position{Epoch: r.Commit.Epoch, Number: r.Commit.Number + r.Tail}
+}
 
 // CommittedAt implements facts.Replication.
 func (r *Replication) CommittedAt() replication.Position { return r.Commit }
+
+// BootDurable implements facts.View.
+func (n *Node) BootDurable() bool { return true }
+
+// Decided implements facts.View.
+func (n *Node) Decided() bool { return n.Raft != nil }
+
+// Idle implements facts.View.
+func (n *Node) Idle() bool { return true }
+
+// Serving implements facts.View.
+func (n *Node) Serving() bool { return true }
+
+// AwaitsProposal implements facts.View.
+func (n *Node) AwaitsProposal() bool { return n.Awaits }
+
+// NextDeadline implements facts.View.
+func (n *Node) NextDeadline() time.Duration { return n.Deadline }
+
+// LacksKeys implements facts.View.
+func (n *Node) LacksKeys() bool { return false }
+
+// DataLog implements facts.View.
+func (n *Node) DataLog() facts.DataLog { return &n.Log }
+
+// Synced implements facts.View.
+func (n *Node) Synced() uint64 { return n.Log.Synced }
+
+// Positions implements facts.View.
+func (n *Node) Positions() migration.Positions { return migration.Positions{} }
+
+// Sends implements facts.View.
+func (n *Node) Sends(slots.Slot, []byte) bool { return false }
+
+// Blocks implements facts.View.
+func (n *Node) Blocks(slots.Slot, []byte, bool) bool { return false }
+
+// WaitsForKeys implements facts.View.
+func (n *Node) WaitsForKeys(core.ClientID, uint64) bool { return true }
+
+// IgnoresInput implements facts.View.
+func (n *Node) IgnoresInput(core.ClientID, uint64) bool { return false }
+
+// SlotMigrations implements facts.View.
+func (n *Node) SlotMigrations() []command.SlotMigration { return nil }
+
+// Fsync implements facts.Driver.
+func (n *Node) Fsync() string { return n.run.Policy }
+
+// SavesDumps implements facts.Driver.
+func (n *Node) SavesDumps() bool { return n.run.Dumps }
+
+// LogFailed implements facts.Driver.
+func (n *Node) LogFailed(core.LogID) bool { return false }
+
+// LastRecord implements facts.Driver.
+func (n *Node) LastRecord(log core.LogID) uint64 { return n.Records[log] }
+
+// DataFiles implements facts.Driver.
+func (n *Node) DataFiles() facts.DataFiles { return n.Files }
+
+// Closes implements facts.Driver.
+func (n *Node) Closes(core.StreamID) bool { return false }
+
+// Shard implements facts.Replication.
+func (r *Replication) Shard() *topology.Shard { return &r.node.Config.Shards()[0] }
+
+// Origin implements facts.Replication.
+func (r *Replication) Origin() replication.Position { return replication.Position{} }
+
+// Applied implements facts.Replication.
+func (r *Replication) Applied() replication.Position { return r.Commit }
+
+// Committed implements facts.Replication.
+func (r *Replication) Committed() uint64 { return r.Commit.Number }
+
+// Passed implements facts.Replication.
+func (r *Replication) Passed(at replication.Position) bool { return !facts.Precedes(r.End(), at) }
+
+// Incomplete implements facts.Replication.
+func (r *Replication) Incomplete() bool { return false }
+
+// IntactSince implements facts.Replication.
+func (r *Replication) IntactSince(listed topology.InSyncReplica) bool {
+	return listed.Boot >= r.node.Number
+}
+
+// BootReused implements facts.Replication.
+func (r *Replication) BootReused() bool { return false }
+
+// Serves implements facts.Replication.
+func (r *Replication) Serves() bool { return r.Serving }
+
+// TakesOver implements facts.Replication.
+func (r *Replication) TakesOver() bool { return false }
+
+// IsOpen implements facts.DataLog.
+func (l *DataLog) IsOpen() bool { return l.Open }
+
+// Last implements facts.DataLog.
+func (l *DataLog) Last() uint64 { return l.Appended }
+
+// LastWrite implements facts.DataLog.
+func (l *DataLog) LastWrite([]byte) uint64 { return l.Pending }
+
+// Whole implements facts.DataLog.
+func (l *DataLog) Whole() (uint64, bool) { return 0, true }
+
+// Written implements facts.DataLog.
+func (l *DataLog) Written() uint64 { return l.Pending }
+
+// Committed implements facts.DataLog.
+func (l *DataLog) Committed() uint64 { return l.Synced }
+
+// Failure implements facts.DataLog.
+func (l *DataLog) Failure() string { return "" }

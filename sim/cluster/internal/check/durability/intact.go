@@ -1,0 +1,170 @@
+package durability
+
+import (
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/membership"
+	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
+	"github.com/ember-cluster/ember/sim/cluster/internal/mirror"
+	"github.com/ember-cluster/ember/sim/internal/spec"
+)
+
+// This file checks what a node has acknowledged against what a restart would claim.
+
+// recordLoaded records the log from which the node starts.
+func (b *dataLog) recordLoaded() {
+	b.loaded = b.Disk.Log.Written
+	b.written = b.loaded
+	keptPageCache := b.loaded.Boot.System == uint64(b.Driver.DataFiles().PowerLosses)+1
+	b.intact = b.KeepsData() && provesIntact(&b.loaded, b.found, b.Boot()-1, keptPageCache)
+	b.checkStillIntact()
+}
+
+// checkStillIntact checks that a node does not distrust its log without need. The order of events
+// is: a boot starts with an intact log, logs its boot record, and ends before it begins to
+// replicate. That boot has acknowledged nothing, so the next one must find the log intact too,
+// unless a power loss may have taken records, a log failed, or the settings changed.
+func (b *dataLog) checkStillIntact() {
+	before := b.previous
+	if b.intact || before == nil || !b.KeepsData() || b.Excuses(spec.SyncedData) {
+		return
+	}
+	if b.found.ID == [16]byte{} {
+		return // RECOVER has written a node record that names no data log
+	}
+	idle := before.intact && before.countsIdle && before.Replication() == nil && before.Boot()+1 == b.Boot()
+	undisturbed := before.Monitor.Changes == 0 && before.Disk.Reopenings == 0 && !before.Driver.LogFailed(core.DataLog) &&
+		!before.Driver.LogFailed(core.NodeLog)
+	keptAll := before.Driver.Fsync() == settings.FsyncAlways || before.Driver.DataFiles().PowerLosses == b.Driver.DataFiles().PowerLosses
+	if idle && undisturbed && keptAll && b.loaded.Record >= before.afterLoading {
+		b.Failf("intact log", "distrusts its boot record %+v, but its last boot was intact and acknowledged nothing",
+			b.loaded.Boot)
+	}
+}
+
+// claimsIntact reports whether the boot after the given one would conclude from a view, and from
+// the synced node log, that it has every entry that the node has acknowledged.
+func (b *dataLog) claimsIntact(v *mirror.View, boot uint64, keptPageCache bool) bool {
+	return provesIntact(v, b.NodeLog.DataLog(), boot, keptPageCache)
+}
+
+// provesIntact reports whether a restart that finds the view v of the data log, and id in the node
+// log, may conclude that the given boot has lost nothing. The last boot record must be that boot's,
+// or only idle boots may have followed it. The log's tail must also have survived: the boot synced
+// every write, or shut down cleanly, or the page cache outlived it.
+func provesIntact(v *mirror.View, id membership.DataLogID, boot uint64, keptPageCache bool) bool {
+	current := v.Boot.Boot <= boot && boot <= v.Boot.Boot+id.IdleBoots
+	if v.Gap || !current || !v.Boot.Whole {
+		return false
+	}
+	keptTail := v.Boot.Synced || v.Boot.Ended || keptPageCache
+	return keptTail && !id.Cut && id.ID != [16]byte{}
+}
+
+// checkStored checks the disk when the node acknowledges an entry to its primary, or commits it as
+// the primary of other in-sync members.
+func (b *dataLog) checkStored(stored monitor.StoredEntry) {
+	verb, entry := stored.Verb, stored.Entry
+	a := &b.Disk
+	*b.acknowledged = acknowledgement{b, b.Now.Shard.ID, entry}
+	if a.Log == nil || !b.Trusted() {
+		return
+	}
+	synced, written := &a.Log.Synced, &b.written
+	if a.Failed {
+		written = synced
+	}
+	lacks := func(v *mirror.View) bool { return !v.Boot.Void && !b.History.Contains(v.End, entry) }
+	// A gap in the synced log makes a restart ignore all later records. A gap that the node found
+	// when it loaded the log does no harm, because the node runs on the data from before it.
+	newGap := synced.Gap && *synced != b.loaded
+	logFailed := a.Failed && b.LogOpen()
+	switch {
+	case b.SyncsAlways() && entry.Number > b.excused && (lacks(synced) || newGap):
+		b.Failf("stored entry", "%s entry %v under appendfsync always, but its synced log ends at %v",
+			verb, entry, synced.End)
+	case logFailed && entry.Number > b.excused && lacks(&a.AcceptedView) && !a.AcceptedView.Gap:
+		b.Failf("stored entry", "%s entry %v, but its failed data log ends at %v", verb, entry, a.AcceptedView.End)
+	case lacks(synced) && b.claimsIntact(synced, b.Boot(), false):
+		b.Failf("stored entry", "%s entry %v, but after a power loss it would recover only %v and claim to have lost nothing",
+			verb, entry, synced.End)
+	case lacks(written) && b.claimsIntact(written, b.Boot(), true):
+		b.Failf("stored entry", "%s entry %v, but after a kill it would recover only %v and claim to have lost nothing",
+			verb, entry, written.End)
+	}
+}
+
+// acknowledgement is the last entry that a node has acknowledged, and the boot that did.
+type acknowledgement struct {
+	by    *dataLog
+	shard topology.ShardID
+	entry replication.Position
+}
+
+// releaseAcknowledgement ends the promise of an earlier boot once the node has left that shard, or
+// its primary has begun a full sync. In both cases it is no longer in the in-sync set. A node in
+// another shard also discards the position that it has loaded.
+func (b *dataLog) releaseAcknowledgement() {
+	last := b.acknowledged
+	if last.by == b || !b.BootRegistered() {
+		return
+	}
+	self, _ := b.State().Node(b.ID())
+	if self.Shard != last.shard || b.Hit(marks.FullSyncErased) {
+		last.entry = replication.Position{}
+	}
+	if !b.Loading() && self.Shard != b.loaded.Shard {
+		b.loaded.Shard = topology.ShardID{}
+	}
+}
+
+// releaseTruncated ends the promise if the step has erased the entry or cut it off the log.
+func (b *dataLog) releaseTruncated() {
+	now, before := &b.Now, &b.Before
+	last := b.acknowledged
+	kept := last.by != nil && last.by.History == b.History && b.History.Contains(before.End, last.entry)
+	startsOver := last.by == b && (b.Hit(marks.FullSyncErased) || now.Incomplete)
+	truncated := (last.by == b || kept) && !b.History.Contains(now.End, last.entry)
+	if startsOver || truncated {
+		last.entry = replication.Position{} // a later primary has released it from that promise
+	}
+}
+
+// checkRecovered checks the state with which the replication machine starts.
+func (b *dataLog) checkRecovered() {
+	now := &b.Now
+	if b.Before.Repl != nil || !b.Trusted() || now.Repl.BootReused() {
+		return // a hard reset has replaced the machine
+	}
+	last := *b.acknowledged
+	if last.by != nil && last.by.Disk.Failed && b.intact {
+		// The previous boot's data log failed, and the boot ended before its node log recorded
+		// that. This boot takes the log for intact, although any record may be missing.
+		b.Distrust("a node stopped before it had recorded the failure of its data log")
+		if !b.Trusted() {
+			return
+		}
+	}
+	switch intact := now.Repl.IntactSince(topology.InSyncReplica{Boot: b.Boot() - 1}); {
+	case intact != b.intact:
+		b.Failf("intact log", "claims to have lost nothing: %t, but its logs say %t, with the boot record %+v",
+			intact, b.intact, b.loaded.Boot)
+	case now.Incomplete || b.Hit(marks.HistoryBegun):
+	case b.claimsAcknowledged() && !b.History.Contains(now.End, last.entry):
+		b.Failf("intact log", "claims to have lost nothing, but has acknowledged entry %v and its log ends at %v",
+			last.entry, now.End)
+	case b.loaded.Shard == now.Shard.ID && !b.loaded.Gap && b.Writes.Last.Count == 0 &&
+		!b.History.Contains(now.End, b.loaded.End):
+		b.Failf("intact log", "resumes replication at %v, but its data log reaches %v", now.End, b.loaded.End)
+	}
+}
+
+// claimsAcknowledged reports whether the node claims to have lost nothing since the boot that
+// last acknowledged an entry of its shard.
+func (b *dataLog) claimsAcknowledged() bool {
+	by := b.acknowledged.by
+	return by != nil && by.History == b.History && b.Now.Repl.IntactSince(topology.InSyncReplica{Boot: by.Boot()})
+}

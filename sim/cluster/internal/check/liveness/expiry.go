@@ -1,0 +1,67 @@
+// Package liveness checks that the healed cluster does the work that remains.
+package liveness
+
+import (
+	"time"
+
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+)
+
+// expiry checks that a converged primary deletes its expired keys.
+type expiry struct {
+	*monitor.Monitor
+	// from is when the node last came to have keys that had already expired, by a migration or a
+	// jump of its wall clock. The time allowed for active expiry counts from then.
+	from time.Duration
+	// wasAhead is the result of wallAhead after the latest step.
+	wasAhead time.Duration
+}
+
+// Watch subscribes the package's checks to a run.
+func Watch(cluster *monitor.Cluster) {
+	cluster.Watched.Subscribe(func(m *monitor.Monitor) {
+		b := &expiry{Monitor: m}
+		m.Recorded.Subscribe(b.recordExpiryTime)
+		m.StepEnds.Subscribe(b.recordWallClock)
+		m.ExpiryAwaited.Subscribe(b.check)
+	})
+}
+
+// recordExpiryTime is called with each mutation. The expiry time of a migrated key may have passed.
+func (b *expiry) recordExpiryTime(mutation *facts.Mutation) {
+	if mutation.ExpireAt != 0 && mutation.ExpireAt < b.Host.Wall() {
+		b.from = b.Run.Now()
+	}
+}
+
+// minJump is the least advance of the wall clock that counts as a jump.
+const minJump = 100 * time.Millisecond
+
+// recordWallClock is called after each step. The wall clock goes on while a host is suspended.
+func (b *expiry) recordWallClock(*facts.Step) {
+	ahead := b.wallAhead()
+	if ahead-b.wasAhead > minJump {
+		b.from = b.Run.Now()
+	}
+	b.wasAhead = ahead
+}
+
+// wallAhead returns the node's wall clock minus its monotonic clock.
+func (b *expiry) wallAhead() time.Duration {
+	return time.Duration(b.Host.Wall())*time.Millisecond - b.Host.Now()
+}
+
+// check checks that no key has been expired for longer than allowed.
+func (b *expiry) check(allowed time.Duration) {
+	end, _ := b.Space().NextExpiry()
+	ago := time.Duration(b.Host.Wall()-end) * time.Millisecond
+	// A node that sleeps notices a jump of its wall clock only when it wakes up.
+	if ago <= allowed || b.wallAhead()-b.wasAhead > minJump {
+		return
+	}
+	// A primary expires keys only once it serves.
+	if b.Run.Now() > max(b.ServedFrom, b.from)+allowed && b.Space().Hidden().Empty() {
+		b.Failf("expiry", "still has a key that expired %v ago", ago)
+	}
+}

@@ -1,0 +1,90 @@
+package loss
+
+import (
+	"fmt"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+)
+
+// Invariant: every in-sync member has all committed entries, and no entry that the serving primary
+// lacks. This makes a failover safe, because any in-sync member can become the primary at any
+// moment:
+//
+//	primary   … 98  99  100  101  102    100 is committed, so every in-sync member has it
+//	replica   … 98  99  100  101
+//	replica   … 98  99  100  101'        an old primary's entry: must go before the new one serves
+//
+// Clients would notice a violation only if that member took over and they then read the affected
+// key.
+
+// checkInSync checks a node after its step, and all nodes if the step advanced the commit position.
+// It uses the newest committed configuration, even if the nodes do not know it yet.
+func (c *cluster) checkInSync(b *boot) error {
+	repl := b.Replication()
+	if repl == nil || repl.PrimaryTerm() == 0 {
+		return c.checkInSyncNode(b)
+	}
+	own := b.Shard()
+	at := repl.CommittedAt()
+	// A shard that was never replicated has no positions. Its primary may still have one from the
+	// shard that it has left.
+	if own.Revision == 0 || at.Epoch <= c.shard(own.ID).lostEpoch ||
+		at.Number <= c.acknowledged[own.ID].Number {
+		return c.checkInSyncNode(b)
+	}
+	// A sole member's commit point may pass entries that its failed log has rejected. No client
+	// gets a reply for those, so they do not count as acknowledged.
+	if b.Driver.LogFailed(core.DataLog) && len(own.InSync) == 1 {
+		return c.checkInSyncNode(b)
+	}
+	c.acknowledged[own.ID] = at
+	for _, other := range c.boots {
+		if other == nil || !other.Host.Up() {
+			continue
+		}
+		if err := c.checkInSyncNode(other); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkInSyncNode checks a node that is in the in-sync set and claims to have lost nothing since it
+// was added.
+func (c *cluster) checkInSyncNode(b *boot) error {
+	repl, state := b.Replication(), b.State()
+	if repl == nil || b.Driver.Loads() || repl.BootReused() || c.nodes[b.Index].undetected {
+		return nil
+	}
+	if committed := c.LastCommitted(state); committed != nil && committed.Version > state.Version {
+		state = committed
+	}
+	shard, _ := state.ShardOf(b.ID())
+	replica, inSync := shard.InSyncReplica(b.ID())
+	// A sole in-sync member that has lost writes is exempt. It remains the primary, because no
+	// other node has more, and package loss decides whether that loss is allowed.
+	if !inSync || !repl.IntactSince(replica) ||
+		(len(shard.InSync) == 1 && replica.Boot < c.nodes[b.Index].intactSince) {
+		return nil
+	}
+	// A restored copy that reuses a boot number learns of its loss only from another member.
+	if b.Boot() < c.nodes[b.Index].intactSince {
+		return nil
+	}
+	// A member that was chosen as the primary for its dump has an empty log until it applies that
+	// configuration. Until then, the position of the dump counts.
+	if dumped := b.OrDump(repl.End()); dumped != repl.End() && !facts.Precedes(dumped, c.acknowledged[shard.ID]) {
+		return nil
+	}
+	if acknowledged := c.acknowledged[shard.ID]; !repl.Passed(acknowledged) {
+		return fmt.Errorf("%s is in sync in epoch %d, but its log ends at %v and lacks the committed entry %v",
+			b.Name, shard.Epoch, repl.End(), acknowledged)
+	}
+	if primary := c.Running(shard.Primary); primary != nil && primary != b.Monitor &&
+		primary.HasLease() && !primary.Replication().Passed(repl.End()) {
+		return fmt.Errorf("%s is in sync in epoch %d and has entry %v, which the serving primary %s lacks",
+			b.Name, shard.Epoch, repl.End(), primary.Name)
+	}
+	return nil
+}

@@ -1,0 +1,95 @@
+package migration
+
+import (
+	"slices"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
+	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
+)
+
+// This file checks the target of an atomic migration.
+
+type attemptName struct {
+	name    topology.MigrationName
+	attempt uint64
+}
+
+type importAccount struct {
+	// sent counts the bytes of the stream that have arrived.
+	sent uint64
+	// staged is the last mutation that the stream caused. before is the node's last mutation of any
+	// kind when the latest bytes arrived. Both must be durable before the target says it is ready.
+	staged, before monitor.WriteTime
+	ready          bool
+	// overLimit counts the steps in a row that have taken more of the stream above maxmemory.
+	overLimit int
+}
+
+// sealed reports whether the node, as a migration's target, has received the end of the stream.
+func (b *boot) sealed(name topology.MigrationName) bool {
+	return slices.ContainsFunc(b.SlotMigrations(), func(job command.SlotMigration) bool {
+		return job.Import && job.Name == name.String() && job.State == "failover-requested"
+	})
+}
+
+func (b *boot) checkImportState(i *importAccount, state *tap.Message) {
+	record, _ := b.State().MigrationNamed(state.Name)
+	limit := b.Settings.MaxMemory
+	overLimit := limit > 0 && b.Settings.Eviction.Policy == 0 && b.Space().Bytes() > limit
+	justStaged := i.staged.Count > b.Writes.BeforeStep && record.Slots.Overlaps(b.Space().Occupied())
+	unanswered := func(message tap.Message) bool { return message.Offset > state.Offset }
+	if overLimit && justStaged && !slices.ContainsFunc(b.Received, unanswered) {
+		b.Failf("staged keys", "goes on with a migration that has taken it to %d bytes, above its maxmemory of %d",
+			b.Space().Bytes(), limit)
+	}
+	b.checkImportFits(i, state)
+	if i.ready || state.Code&tap.Ready == 0 {
+		return
+	}
+	i.ready = true
+	if last := monitor.Later(i.staged, i.before); !b.Durable(last) {
+		b.Failf("durable keys", "told a migration's source that it is ready, but %s", b.WhyNotDurable(last))
+	}
+	b.checkReplicasSynced(monitor.Later(i.staged, i.before))
+	record.Name = state.Name
+	record.Attempt = state.Number
+	b.cluster.Ready = append(b.cluster.Ready, monitor.ReadyAttempt{Migration: record, TargetBoot: b.Boot()})
+}
+
+// checkImportFits checks a target that may not evict keys, counting all the memory of its keyspace.
+// One answer above the limit is allowed, because the node may have been freeing memory.
+func (b *boot) checkImportFits(i *importAccount, state *tap.Message) {
+	space, limit := b.Space(), b.Settings.MaxMemory
+	answered := func(data tap.Message) bool { return data.Kind == tap.MigrationData && data.Offset == state.Offset }
+	if limit == 0 || !slices.ContainsFunc(b.Received, answered) {
+		return
+	}
+	record, _ := b.State().MigrationNamed(state.Name)
+	i.overLimit++
+	mayFit := b.Settings.Eviction.Policy != 0 || space.Working() || space.Memory().Used() <= limit
+	goesOn := state.Code&tap.Failed == 0 && record.Slots.Overlaps(space.Occupied())
+	if mayFit || !goesOn || i.staged.Count != b.Writes.Last.Count {
+		i.overLimit = 0
+	}
+	if i.overLimit > 1 {
+		b.Failf("staged keys", "goes on with a migration that has taken it to %d bytes, above its maxmemory of %d",
+			space.Memory().Used(), limit)
+	}
+}
+
+// checkMigrationDecided checks that a migration commits only on its target's word.
+func (c *cluster) checkMigrationDecided(change topology.Command, before *topology.State) {
+	c.checkSlotsTransferred(change, before)
+	if commit, ok := change.(topology.CommitMigration); ok && !slices.ContainsFunc(c.Ready, func(ready monitor.ReadyAttempt) bool {
+		return ready.Name == commit.Name && ready.Attempt == commit.Attempt && ready.TargetBoot == commit.TargetBoot
+	}) {
+		c.Failf("durable keys", "%v was committed, but that boot of the target has not said that it is ready", change)
+	}
+	c.Ready = slices.DeleteFunc(c.Ready, func(ready monitor.ReadyAttempt) bool {
+		record, ok := before.MigrationNamed(ready.Name)
+		_, sameCluster := before.Shard(ready.Target)
+		return sameCluster && (!ok || record.Attempt != ready.Attempt)
+	})
+}

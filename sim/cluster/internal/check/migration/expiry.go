@@ -1,0 +1,71 @@
+package migration
+
+import (
+	"math"
+
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
+	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
+)
+
+// Invariant: no key under the expiry floor goes to another shard, and no key expires while it is
+// handed over.
+
+// sweep checks that one boot deletes the keys that it has reported as expired.
+type sweep struct {
+	*monitor.Monitor
+	// floor is the node's expiry floor after its last step.
+	floor int64
+	// idle has, for each open slot, the floor when the node last had no keys of it in transit.
+	idle map[slots.Slot]int64
+}
+
+// checkSwept checks the keys that a node hands over to another shard in this step.
+func (b *sweep) checkSwept() {
+	earlier := b.floor
+	b.floor = b.Space().Floor()
+	if b.Loading() {
+		b.floor = 0
+	}
+	if b.floor == 0 {
+		clear(b.idle)
+		return
+	}
+	machine := b.Migration()
+	for _, open := range b.State().OpenSlots() {
+		if !machine.HeldKeys.Contains(open.Slot) && !b.ReturnsKeys(open.Slot) {
+			b.idle[open.Slot] = b.floor
+		}
+	}
+	for i := range b.Sent {
+		if keys := &b.Sent[i]; keys.Kind == tap.Keys && keys.Code != tap.Purging && keys.Offset > 0 {
+			b.checkSlotSwept(keys.Slot, min(b.idle[keys.Slot], b.floor))
+		}
+	}
+	if b.Hit(marks.MigrationFrozen) && len(b.State().Migrations()) == 1 {
+		frozen := machine.Frozen.Intersect(b.Space().Occupied())
+		for slot, ok := frozen.Next(0); ok; slot, ok = frozen.Next(slot + 1) {
+			b.checkSlotSwept(slot, min(earlier, b.floor))
+		}
+	}
+}
+
+func (b *sweep) checkSlotSwept(slot slots.Slot, floor int64) {
+	space := b.Space()
+	for key := range space.Keys(slot, math.MaxInt) {
+		if value, _ := space.Peek(slot, key); value.AnyExpired(floor) && !b.Writes.Of(slot, string(key)).Arrived {
+			b.Failf("expiry floor", "hands over slot %d, whose key %q it has reported as expired but not deleted",
+				slot, key)
+		}
+	}
+}
+
+// checkPinned checks that a source lets no key expire that its target may already own. Eviction may
+// still take such a key.
+func (b *boot) checkPinned(mutation *keyspace.Mutation, at monitor.WriteTime) {
+	if at.Expired && !at.Moved && b.Settings.MaxMemory == 0 && b.MayHaveLeft(mutation.Slot, true) {
+		b.Failf("expiry floor", "lets the key %q expire, although its migration can commit at any moment", mutation.Key)
+	}
+}

@@ -1,0 +1,218 @@
+package migration
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+)
+
+// Invariants of slot labels:
+//
+//   - A slot with keys has a label that is not dropped, at every point of the log.
+//   - Along one log a slot's epoch never falls, and a dropped epoch never returns. Only a copy that
+//     an operator assigns after `recover` is exempt.
+//   - No node drops or replaces a copy that the newest committed configuration lists, and none
+//     deletes keys by the configuration of a later generation than their label's.
+//   - No key outlives its copy: none is left in a slot whose label gets another epoch.
+//   - Two members of a shard have the same labels at the same log position.
+//
+// They need no model of the clients, and fail at the faulty step rather than at a later read.
+
+// labelCheck checks the labels of one boot.
+type labelCheck struct {
+	*monitor.Monitor
+	// writers has the primary of each epoch. All boots share it.
+	writers map[facts.ShardEpoch]*labelCheck
+	// labels are the node's labels after its last step.
+	labels keyspace.Labels
+	// offset is the length of its ledger at that time.
+	offset int
+	// continuous is set if the next step continues the log that gave those labels.
+	continuous bool
+	// inherited is set while the labels are those of a dump from the node's previous shard, whose
+	// log the node does not continue.
+	inherited bool
+	// spans has the labels of the epochs in which this boot was the primary.
+	spans map[facts.ShardEpoch][]labelSpan
+	// agreed is the last pair of a replica's and its primary's labels that were found equal.
+	agreed [2]keyspace.Labels
+}
+
+// labelSpan says that a primary had the labels at all entries from first to last. The entries
+// between two spans belong to the step that changed the labels.
+type labelSpan struct {
+	first, last uint64
+	labels      keyspace.Labels
+}
+
+func watchLabels(m *monitor.Monitor, writers map[facts.ShardEpoch]*labelCheck) {
+	b := &labelCheck{Monitor: m, writers: writers}
+	m.EpochBegins.Subscribe(func(epoch facts.ShardEpoch) { writers[epoch] = b })
+	m.Loaded.Call(func() { b.inherited = m.Dump != nil && m.Dump.Shard != m.NewestShard().ID })
+	m.Applies.Subscribe(func(mutation *facts.Mutation) {
+		if mutation.Ordinal == 0 && mutation.Kind == keyspace.FlushSlot {
+			m.Violates("labels", b.checkFlushed(mutation.Slot))
+		}
+	})
+	m.StepEnds.Subscribe(func(*facts.Step) { m.Violates("labels", b.checkLabels()) })
+}
+
+// checkLabels checks a node after its step.
+func (b *labelCheck) checkLabels() error {
+	labels, repl := b.Space().Labels(), b.Replication()
+	before, continuous := b.labels, b.continuous
+	defer func() { b.offset = b.Ledger.Len() }()
+	b.labels = labels
+	b.continuous = !b.Loading() && (repl == nil || !repl.Incomplete())
+	if !labels.Same(before) && !b.Loading() {
+		if continuous && b.inherited {
+			continuous = false
+			b.inherited = false
+		}
+		if err := b.checkDroppedSlots(); err != nil {
+			return err
+		}
+		state := b.Newest()
+		sameCluster := labels.Cluster() == state.Cluster && (before.IsZero() || before.Cluster() == state.Cluster)
+		// Only a primary's changes are checked here. A replica may have had a full sync, so
+		// compareLabels compares it with its primary instead.
+		if continuous && !b.IsReplica() && sameCluster {
+			if err := b.checkRelabeled(before, labels, state); err != nil {
+				return fmt.Errorf("%s %w", b.Name, err)
+			}
+		}
+	}
+	if repl == nil || !b.continuous {
+		return nil
+	}
+	self, _ := b.State().Node(b.ID())
+	switch at := repl.Applied(); {
+	case b.IsReplica():
+		return b.compareLabels(facts.ShardEpoch{Shard: self.Shard, Epoch: at.Epoch}, at.Number)
+	case repl.PrimaryTerm() > 0 && !b.Withholds():
+		b.record(facts.ShardEpoch{Shard: self.Shard, Epoch: repl.Epoch()}, repl.End().Number)
+	}
+	return nil
+}
+
+func (b *labelCheck) checkDroppedSlots() error {
+	occupied := b.Space().Occupied()
+	for r, label := range b.Space().Labels().In(facts.AllSlots) {
+		if slot, ok := occupied.Next(r.First); ok && slot <= r.Last && label.State == keyspace.Dropped {
+			return fmt.Errorf("%s has keys in slot %d, whose label is %v", b.Name, slot, label)
+		}
+	}
+	return nil
+}
+
+// checkFlushed checks a FlushSlot that no command has caused, before it is applied.
+func (b *labelCheck) checkFlushed(slot slots.Slot) error {
+	label, state := b.Space().Labels().At(slot), b.State()
+	switch {
+	case b.Space().Count(slot) == 0:
+	case label.State == keyspace.Dropped:
+		return fmt.Errorf("%s has dropped slot %d before its keys, so a crash could separate the two",
+			b.Name, slot)
+	case label.Recoveries+1 < state.Generation && b.Replication() == nil:
+		return fmt.Errorf("%s deletes the keys of slot %d, which is %v, under a configuration of generation %d",
+			b.Name, slot, label, state.Generation)
+	}
+	return nil
+}
+
+// checkRelabeled checks the label changes of one step of a primary.
+func (b *labelCheck) checkRelabeled(before, after keyspace.Labels, newest *topology.State) error {
+	own, member := newest.ShardOf(b.ID())
+	for changed, now := range after.In(facts.AllSlots) {
+		for r, was := range before.In(changed) {
+			ended := was.State != keyspace.Dropped && (now.State == keyspace.Dropped || now.Epoch != was.Epoch)
+			switch {
+			case now == was || now.Recoveries > was.Recoveries:
+			case now.Recoveries < was.Recoveries || now.Epoch.Before(was.Epoch) ||
+				(now.Epoch == was.Epoch && was.State == keyspace.Dropped):
+				return fmt.Errorf("has relabeled slots %v from %v to %v", r, was, now)
+			case ended && member && lists(newest, r, topology.SlotCopy{Shard: own.ID, Epoch: was.Epoch}):
+				return fmt.Errorf("has relabeled slots %v from %v to %v, although version %d lists that copy",
+					r, was, now, newest.Version)
+			// a node that joins may bring keys from its own cluster
+			case now.Epoch != was.Epoch &&
+				(was != keyspace.Label{} || (!b.Run.Members[b.Index].Empty && !b.Run.Leaving[b.Index])):
+				if key, found := b.survivor(r); found {
+					return fmt.Errorf("has relabeled slots %v from %v to %v, and kept key %q", r, was, now, key)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// survivor returns a key in a range of slots that the node has had throughout its last step.
+func (b *labelCheck) survivor(r slots.Range) (key string, found bool) {
+	occupied := b.Space().Occupied()
+	if slot, ok := occupied.Next(r.First); !ok || slot > r.Last {
+		return "", false
+	}
+	held := b.Ledger.At(b.offset).Clone()
+	keys := slices.Sorted(maps.Keys(held))
+	for _, mutation := range b.Ledger.Mutations(b.offset, b.Ledger.Len()) {
+		held.Apply(mutation)
+		keys = slices.DeleteFunc(keys, func(key string) bool { return held[key] == nil })
+	}
+	for _, key := range keys {
+		if slot := slots.Of([]byte(key)); r.First <= slot && slot <= r.Last {
+			return key, true
+		}
+	}
+	return "", false
+}
+
+// lists reports whether a configuration lists a copy for any slot of a range.
+func lists(state *topology.State, r slots.Range, c topology.SlotCopy) bool {
+	for placed, p := range state.Placements() {
+		if placed.First <= r.Last && r.First <= placed.Last && (p.Home == c || p.Incoming == c) {
+			return true
+		}
+	}
+	return false
+}
+
+// record records a primary's labels at the end of its log.
+func (b *labelCheck) record(epoch facts.ShardEpoch, end uint64) {
+	if b.spans == nil {
+		b.spans = map[facts.ShardEpoch][]labelSpan{}
+	}
+	if spans := b.spans[epoch]; len(spans) > 0 && spans[len(spans)-1].labels.Same(b.labels) {
+		spans[len(spans)-1].last = end
+	} else {
+		b.spans[epoch] = append(spans, labelSpan{end, end, b.labels})
+	}
+}
+
+// compareLabels compares a replica's labels with those of the primary that wrote its position.
+func (b *labelCheck) compareLabels(epoch facts.ShardEpoch, number uint64) error {
+	primary := b.writers[epoch]
+	if primary == nil {
+		return nil
+	}
+	spans := primary.spans[epoch]
+	i := slices.IndexFunc(spans, func(s labelSpan) bool { return s.first <= number && number <= s.last })
+	if i < 0 {
+		return nil
+	}
+	own, want := b.labels, spans[i].labels
+	if own.Same(b.agreed[0]) && want.Same(b.agreed[1]) {
+		return nil
+	}
+	b.agreed = [2]keyspace.Labels{own, want}
+	if has, had := own.Restore(), want.Restore(); string(has.Value) != string(had.Value) {
+		return fmt.Errorf("at entry %d of epoch %d, %s has the labels (%v), but %s had (%v)",
+			number, epoch.Epoch, b.Name, has, primary.Name, had)
+	}
+	return nil
+}

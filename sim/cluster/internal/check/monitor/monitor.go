@@ -1,0 +1,241 @@
+// Package monitor keeps the account against which the checks hold a node's promises. Whatever a
+// node tells a client or a peer must be true at that moment.
+//
+// A false promise harms a client only if a crash or a failover follows within milliseconds, which
+// few runs arrange. So each promise is checked when it is made. A [Monitor] derives its account
+// from the bytes that enter and leave the node, and from the records that the disk has written and
+// synced. The checks embed it and subscribe to its topics. They do not import each other: what one
+// of them finds out for another is a field or a topic here, whose comment names the source.
+package monitor
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
+)
+
+// Cluster is what the monitors of all nodes share.
+type Cluster struct {
+	*facts.Run
+	// Monitors has the monitor of each of Run.Nodes.
+	Monitors []*Monitor
+	// Ready has the attempts at atomic migrations whose target has said that it has all keys.
+	// Package migration keeps it.
+	Ready     []ReadyAttempt
+	histories map[historyName]*ShardHistory
+
+	// Watched reports the monitor of a new boot. Checks subscribe to its topics and to those of its
+	// node then. They get StepBegins after the monitor, and StepReturns before it.
+	Watched facts.Topic[*Monitor]
+	// ShardCommitted reports a committed change of a shard that has had replicas.
+	ShardCommitted facts.Topic[*ShardChange]
+}
+
+// Watch gives each boot of a run a monitor.
+func Watch(run *facts.Run) *Cluster {
+	c := &Cluster{Run: run, Monitors: make([]*Monitor, len(run.Hosts)), histories: map[historyName]*ShardHistory{}}
+	run.Booted.Subscribe(c.watch)
+	run.Committed.Subscribe(c.recordChange)
+	run.Retired.Subscribe(func(index int) { c.Monitors[index] = nil })
+	return c
+}
+
+// Latest returns the monitor of a node's latest boot, even if that has ended, or nil.
+func (c *Cluster) Latest(id topology.NodeID) *Monitor {
+	if n := c.Run.Latest(id); n != nil {
+		return c.Monitors[n.Index]
+	}
+	return nil
+}
+
+// Running returns the monitor of a node, or nil if it is down.
+func (c *Cluster) Running(id topology.NodeID) *Monitor {
+	if m := c.Latest(id); m != nil && m.Host.Up() {
+		return m
+	}
+	return nil
+}
+
+// BeatsPerLease is the number of beats in a lease. A primary sends a beacon at each beat.
+const BeatsPerLease = 5
+
+// Monitor is the account of one boot of a node. Checks may keep the pointer.
+type Monitor struct {
+	*facts.Node
+	Cluster *Cluster
+	// Limits are the node's options for replication.
+	Limits *replication.Options
+	// Changes counts how often the node's settings have changed.
+	Changes int
+	// Clock is the host's time at the latest step, and Ran how long the node has run until then.
+	// LastStep is what that step added. It is at most one beat, because the node too counts a pause
+	// as a single beat.
+	Clock, Ran, LastStep time.Duration
+	// hits has the counts of watchedMarks before the current step.
+	hits [len(watchedMarks)]uint64
+
+	streams map[core.StreamID]*tappedStream
+	// Received and Sent have the messages of the current step.
+	Received, Sent []tap.Message
+	// Peers has an element for each member and epoch from which the node has received a message.
+	Peers []*Peer
+
+	// Before is the node's replication state at the end of the previous step, and Now that at the
+	// end of the current one. They are equal during a step.
+	Before, Now Member
+	History     *ShardHistory
+	Lease       LeaseAccount
+	// The node has committed the entries after ShortFrom, up to ShortTo, as the only in-sync member
+	// although min-in-sync is higher. It must not acknowledge their writes to clients. Package
+	// replication sets both.
+	ShortFrom, ShortTo uint64
+	// ServedFrom is when the node last began to serve in a new epoch. Package loss sets it.
+	ServedFrom time.Duration
+	Orders     Orders
+
+	Writes  WriteTimes
+	Disk    DiskAccount
+	NodeLog NodeLog
+
+	// Before a step, FromPrimary and FromMigration report the messages that arrive from a primary
+	// and from the other end of a migration.
+	FromPrimary, FromMigration facts.Topic[*tap.Message]
+	// LogLoaded reports that Disk.Log has all recovered records, and LogResumes that the data log
+	// continues without some of the node's mutations.
+	LogLoaded, LogResumes facts.Topic[struct{}]
+	// During a step, Mutates reports a mutation before it enters Writes.
+	Mutates facts.Topic[Write]
+
+	// These follow a step in this order, before its effects are carried out. ReplicationBegins
+	// reports a new replication machine, and Updated that Now is current. Commits reports an entry
+	// that no primary has committed before. Each effect goes to Effect, and its messages to ToShard
+	// or ToMigration. Stepped reports that the account has the whole step.
+	ReplicationBegins, Updated facts.Topic[struct{}]
+	Commits                    facts.Topic[replication.Position]
+	Effect                     facts.Topic[*core.Effect]
+	ToShard                    facts.Topic[*tap.Message]
+	ToMigration                facts.Topic[Outgoing]
+	Stepped                    facts.Topic[*facts.Step]
+
+	// Package replication emits Stores, and package recovery Loaded.
+	Stores facts.Topic[StoredEntry]
+	Loaded facts.Topic[LoadedData]
+}
+
+// Orders sums up the operators' commands that a boot has executed. Package replies records them.
+type Orders struct {
+	// Forced is set after CLUSTER FAILOVER TAKEOVER, Urged after CLUSTER FAILOVER FORCE, and Reset
+	// after CLUSTER RESET.
+	Forced, Urged, Reset bool
+	// StopAt is when the node executed the first SHUTDOWN, if Stops is set.
+	Stops  bool
+	StopAt time.Duration
+}
+
+func (c *Cluster) watch(n *facts.Node) {
+	m := &Monitor{
+		Node: n, Cluster: c, Limits: &n.Options.Replication,
+		streams: map[core.StreamID]*tappedStream{}, History: &ShardHistory{},
+	}
+	c.Monitors[n.Index] = m
+	m.watchNodeLog()
+	n.StepBegins.Subscribe(m.beginStep)
+	n.Applies.Subscribe(m.applied)
+	n.SettingsChange.Subscribe(func(*settings.Settings) { m.Changes++ })
+	c.Watched.Emit(m)
+	n.StepReturns.Subscribe(m.endStep)
+}
+
+// watchedMarks are the decisions that the monitor cannot see in messages, because they become raft
+// proposals or concern only the node itself.
+var watchedMarks = [...]marks.Mark{
+	marks.TakeoverProposed, marks.InSyncJoinProposed, marks.InSyncRemovalProposed, marks.QuorumChecked, marks.LongestLogChosen,
+	marks.HistoryBegun, marks.Demoted, marks.FullSyncBegun, marks.FullSyncErased, marks.HandoverBegun, marks.MigrationFrozen,
+}
+
+// Hit reports whether the current step has hit one of watchedMarks.
+func (m *Monitor) Hit(mark marks.Mark) bool {
+	return m.Run.Marks.Hits(mark) != m.hits[slices.Index(watchedMarks[:], mark)]
+}
+
+// beginStep records an event that the node is about to handle.
+func (m *Monitor) beginStep(step *facts.Step) {
+	m.Received = m.Received[:0]
+	m.Sent = m.Sent[:0]
+	for i, mark := range watchedMarks {
+		m.hits[i] = m.Run.Marks.Hits(mark)
+	}
+	m.Writes.BeforeStep = m.Writes.Last.Count
+	m.recordAccepted()
+	now := m.Host.Now()
+	m.LastStep = min(now-m.Clock, m.Limits.Lease/BeatsPerLease)
+	m.Ran += m.LastStep
+	m.Clock = now
+	switch e := step.Event.(type) {
+	case *core.StreamData:
+		m.Received = m.stream(e.Stream).in.Feed(m.Received, e.Bytes)
+		handled := !m.AwaitsScript() && !m.Driver.Closes(e.Stream)
+		for i := range m.Received {
+			m.receive(&m.Received[i], handled)
+		}
+	case *core.StreamClosed:
+		delete(m.streams, e.Stream)
+	default:
+		m.diskEvent(e)
+	}
+}
+
+// endStep records the step's effects before they are carried out.
+func (m *Monitor) endStep(step *facts.Step) {
+	if step.Refuses() {
+		return
+	}
+	m.updateMember()
+	m.Updated.Emit(struct{}{})
+	if m.Now.Term > 0 {
+		m.recordCommit()
+	} else if m.Before.Term > 0 {
+		m.recordLastCommit()
+	}
+	for i := range step.Effects {
+		m.recordEffect(&step.Effects[i])
+	}
+	m.recordAbandoned()
+	if m.Now.Term > 0 {
+		m.recordWallClock()
+	}
+	m.Stepped.Emit(step)
+	m.Before = m.Now
+}
+
+func (m *Monitor) recordEffect(effect *core.Effect) {
+	m.Effect.Emit(effect)
+	switch effect.Kind {
+	case core.OpenStream:
+		address := m.Driver.Route(effect.To)
+		if i := slices.IndexFunc(m.Run.Hosts, func(h facts.Host) bool { return h.Address() == address }); i >= 0 {
+			m.stream(effect.Stream).to = m.Run.IDs[i]
+		}
+	case core.SendStream:
+		if kind := wire.KindOf(effect.Bytes); kind == wire.KindReplication || kind == wire.KindMigration {
+			m.send(m.stream(effect.Stream), effect.Bytes)
+		}
+	case core.Append:
+		if effect.Log == core.DataLog {
+			m.appendRecord(effect)
+		}
+	}
+}
+
+// DecisionTimeout returns how long the node may wait for a failover or for a failed log.
+func (m *Monitor) DecisionTimeout() time.Duration {
+	return max(time.Duration(m.Settings.NodeTimeout)*time.Millisecond, 2*m.Limits.Grace)
+}

@@ -1,0 +1,56 @@
+package monitor
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+// NodeLog is what a node would recover from its node log after a crash.
+type NodeLog struct {
+	// Memory is the state in the synced records.
+	core.Memory
+	// pending has the unsynced records, oldest first.
+	pending []pendingRecord
+}
+
+type pendingRecord struct {
+	position uint64
+	bytes    []byte
+}
+
+func (m *Monitor) watchNodeLog() {
+	l := &m.NodeLog
+	l.Memory = m.Recovered
+	m.NodeLogRepaired.Subscribe(func(found core.Memory) { *l = NodeLog{Memory: found} })
+	m.NodeLogWritten.Subscribe(func(effect *core.Effect) {
+		l.pending = append(l.pending, pendingRecord{effect.Position, bytes.Clone(effect.Bytes)})
+	})
+	m.NodeLogSynced.Subscribe(func(position uint64) {
+		if err := l.sync(position); err != nil {
+			m.Failf("log records", "wrote records that it could not recover from: %v", err)
+		}
+	})
+}
+
+// sync adds the pending records up to position.
+func (l *NodeLog) sync(position uint64) error {
+	for len(l.pending) > 0 && l.pending[0].position <= position {
+		if err := l.Add(l.pending[0].bytes); err != nil {
+			return err
+		}
+		l.pending = l.pending[1:]
+	}
+	_, err := l.State()
+	return err
+}
+
+// WasEntering reports whether a pending record up to position puts the node in the given cluster.
+func (l *NodeLog) WasEntering(cluster topology.ClusterID, position uint64) bool {
+	return slices.ContainsFunc(l.pending, func(p pendingRecord) bool {
+		record, err := core.DecodeRecord(p.bytes)
+		return err == nil && p.position <= position && record.State.Cluster == cluster
+	})
+}

@@ -1,0 +1,178 @@
+package monitor
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
+)
+
+// Peer is what a node has received from another member of its shard in one epoch. The monitor sees
+// every message that arrives, but the node may have dropped some. Each field is therefore a bound
+// that holds in either case.
+type Peer struct {
+	ID    wire.NodeID
+	Epoch uint64
+	// Stamp is the highest stamp received, and StampAt when it first arrived.
+	Stamp, StampAt time.Duration
+	fromReplica
+	fromPrimary
+	Standing heardStanding
+}
+
+// fromReplica is what a primary has received from a replica.
+type fromReplica struct {
+	// Answered is set once any state message has arrived.
+	Answered bool
+	// Durable, Applied and Synced are the highest numbers that the replica has acknowledged.
+	Durable, Applied, Synced uint64
+	// Matched is the highest entry that it has received. StoredAt is when it last stored one, or
+	// had none to store.
+	Matched  uint64
+	StoredAt time.Duration
+	// HasLog is set if it has reported a position that is not that of a dump.
+	HasLog bool
+	// Declined is set once it has answered that it keeps no data log to sync.
+	Declined bool
+	// Last is the latest state message that the primary has certainly handled, at HeardAt.
+	Last    tap.Message
+	HeardAt time.Duration
+	// Diverged is set if any answer has given a reason for a full sync. Package replication sets
+	// it.
+	Diverged bool
+}
+
+// fromPrimary is what a replica has received from a primary. Package replication records it.
+type fromPrimary struct {
+	// Boot is the primary's latest boot that has sent a message.
+	Boot uint64
+	// Echoed is the highest stamp that the replica has answered.
+	Echoed time.Duration
+	// Yielded is set once the primary has yielded. The stamps up to Released promise nothing.
+	Yielded  bool
+	Released time.Duration
+	// Pages counts the pages of the full sync SyncID that have arrived without a gap.
+	SyncID, Pages uint64
+	// LastPage is the last page of a full sync, if it has arrived.
+	LastPage tap.Message
+	// BusyAt is when the member last said that it is in a long step, if Busy is set.
+	Busy   bool
+	BusyAt time.Duration
+}
+
+// heardStanding sums up a replica's Standing messages in one epoch. With those, a replica tells its
+// primary how fit it is to take over, or that it wants to leave the in-sync set.
+type heardStanding struct {
+	// Unfit is set once any such message has arrived. The monitor then no longer expects the
+	// primary to hand over to this replica.
+	Unfit bool
+	// LeftAt is Monitor.Ran when it last asked to leave the in-sync set, if Leaves is set.
+	Leaves bool
+	LeftAt time.Duration
+	// Last is the latest message.
+	Last tap.Message
+}
+
+// Peer returns what the node has received from a member in an epoch.
+func (m *Monitor) Peer(id wire.NodeID, epoch uint64) *Peer {
+	for _, p := range slices.Backward(m.Peers) {
+		if p.Epoch == epoch && p.ID == id {
+			return p
+		}
+	}
+	m.Peers = append(m.Peers, &Peer{ID: id, Epoch: epoch})
+	return m.Peers[len(m.Peers)-1]
+}
+
+// tappedStream is a bus stream.
+type tappedStream struct {
+	in, out tap.Stream
+	// to is the node that had the address when this node opened the stream.
+	to wire.NodeID
+}
+
+func (m *Monitor) stream(id core.StreamID) *tappedStream {
+	s := m.streams[id]
+	if s == nil {
+		s = &tappedStream{}
+		m.streams[id] = s
+	}
+	return s
+}
+
+// receive records a message. Unless handled is set, the node may drop it.
+func (m *Monitor) receive(message *tap.Message, handled bool) {
+	if message.Kind == tap.Standing {
+		m.receiveStanding(message)
+		return
+	}
+	if message.Kind > tap.Synced {
+		m.FromMigration.Emit(message)
+		return
+	}
+	p := m.Peer(message.Sender, message.Epoch)
+	if message.Kind == tap.State || message.Kind == tap.Synced {
+		m.receiveFromReplica(p, message, handled && message.Epoch == m.Now.Shard.Epoch)
+	} else {
+		m.FromPrimary.Emit(message)
+	}
+}
+
+func (m *Monitor) receiveFromReplica(p *Peer, message *tap.Message, handled bool) {
+	if message.Kind == tap.Synced {
+		p.Synced = max(p.Synced, message.Synced)
+		p.Declined = p.Declined || message.Synced == 0
+		return
+	}
+	p.Answered = true
+	p.Stamp = max(p.Stamp, message.Stamp)
+	if message.Matched {
+		if message.Durable > p.Durable || p.Matched <= p.Durable {
+			p.StoredAt = m.Host.Now()
+		}
+		p.Matched = max(p.Matched, message.Match)
+		p.Durable = max(p.Durable, message.Durable)
+		p.Applied = max(p.Applied, message.Applied.Number)
+	}
+	p.HasLog = p.HasLog || message.Applied.Epoch > 0
+	if handled && message.Boot >= p.Last.Boot {
+		p.Last = *message
+		p.HeardAt = m.Host.Now()
+	}
+}
+
+func (m *Monitor) receiveStanding(message *tap.Message) {
+	s := &m.Peer(message.Sender, message.Epoch).Standing
+	s.Unfit = true
+	s.Last = *message
+	if message.Code >= tap.Stopping {
+		s.Leaves = true
+		s.LeftAt = m.Ran
+	}
+}
+
+// Outgoing is a message that the node sends. To is zero if no node had the receiver's address.
+type Outgoing struct {
+	*tap.Message
+	To wire.NodeID
+}
+
+// send records the messages that a frame completes.
+func (m *Monitor) send(s *tappedStream, frame []byte) {
+	first := len(m.Sent)
+	m.Sent = s.out.Feed(m.Sent, frame)
+	for i := first; i < len(m.Sent); i++ {
+		switch message := &m.Sent[i]; {
+		case message.Kind == tap.Standing:
+			m.ToShard.Emit(message)
+		case message.Kind > tap.Synced:
+			m.ToMigration.Emit(Outgoing{message, cmp.Or(s.in.Peer, s.to)})
+		case message.Epoch == m.Now.Shard.Epoch: // or else the node has just left that epoch
+			m.recordStamp(message)
+			m.ToShard.Emit(message)
+		}
+	}
+}

@@ -1,0 +1,38 @@
+package proposals
+
+import (
+	"testing"
+
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
+)
+
+func watch(run *facts.Run) { Watch(monitor.Watch(run)) }
+
+func TestWaitWithoutAProposalIsFound(t *testing.T) {
+	run := factstest.New(t, 1).Start(watch)
+	run.Fakes[0].Awaits = true
+	run.Fakes[0].Tick()
+	run.Expect("pending proposal", "has none pending")
+}
+
+func TestSourceHasNoKeysWhileItsTransferCanCommit(t *testing.T) {
+	run := factstest.New(t, 1, 1).Start(watch)
+	n, set, shards := run.Fakes[0], factstest.Set("a", "1"), run.Initial.Shards()
+	run.Open(set.Slot)
+	transfer := topology.TransferSlots{
+		Source: shards[0].ID, SourceEpoch: shards[0].Epoch, Target: shards[1].ID, TargetEpoch: shards[1].Epoch,
+		Version: n.Config.Version, Slots: factstest.SlotSet(set.Slot),
+	}
+	n.Facts.Proposes.Emit(transfer)
+	n.Tick()
+	run.ExpectOK()
+	n.Apply(0, set)
+	n.Tick()
+	run.Expect("pending proposal", "can still commit")
+	run.Decide(transfer)
+	n.Tick()
+	run.ExpectOK()
+}

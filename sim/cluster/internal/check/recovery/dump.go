@@ -1,0 +1,275 @@
+package recovery
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/rdb"
+	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/model"
+)
+
+// Invariant: a dump has exactly the keys that its node had when it began, and these are not those
+// of an unfinished full sync. A restart from it finds those keys under the labels that they had. A
+// primary that shuts down has saved all its keys.
+//
+// The dump's position is recorded here, and not read from the file. The checks on the choice of a
+// primary (packages loss and replication) treat it as the end of the node's log.
+
+// dumpFile is a dump, and its node's state when it began.
+type dumpFile struct {
+	bytes   []byte
+	node    topology.NodeID
+	cluster wire.ClusterID
+	shard   topology.ShardID
+	// position is where the keys stand in the shard's log. unsent is set if the keys also include
+	// writes that were not replicated yet, so that the file may name a later position.
+	position replication.Position
+	unsent   bool
+	labels   keyspace.Labels
+	// labeled is set if the cluster had labels. Otherwise the dump names no origin, and a node
+	// takes from it only the keys of its own slots and of unassigned ones.
+	labeled bool
+	// unclaimed is set if the node loaded its keys from a dump without labels, and has not labeled
+	// them yet. The new dump may then omit the origin too.
+	unclaimed bool
+	// databases has the slot of each database. It is nil in cluster mode.
+	databases []slots.Slot
+	// imported are the slots that still belong to a migration's source. Their keys are optional.
+	imported slots.Set
+	// slots are the slots that the dump must have.
+	slots  slots.Set
+	ledger *ledger
+	offset int
+	// wall is the node's wall clock when the dump began, and loadedAt when it last loaded the file.
+	wall, loadedAt int64
+	// taken are the slots whose keys the node had to take from the file when it last loaded it.
+	taken slots.Set
+}
+
+func (b *boot) watchDumps() {
+	if !b.Driver.SavesDumps() {
+		return
+	}
+	if f := b.directory.dump; b.Dump != nil {
+		b.loadedDump = f
+		f.loadedAt = b.Host.Wall()
+		f.taken = f.slotsTaken(b.State())
+		*b.Dump = facts.Dump{Shard: f.shard, Position: f.position}
+	}
+	b.DumpBegins.Call(b.recordDump)
+	b.DumpSaved.Subscribe(func(file []byte) {
+		b.nextDump.bytes = file
+		b.directory.dump = b.nextDump
+		if err := b.nextDump.check(); err != nil {
+			b.Run.Failf("dump", "the dump of %s: %v", b.Name, err)
+		}
+	})
+	b.Outputs.Subscribe(func(effect *core.Effect) {
+		if effect.Kind == core.Stop && effect.Err == nil && !b.Driver.Stopping() {
+			b.checkLastDump()
+		}
+	})
+}
+
+// recordDump is called when the node executes the driver's SYNC.
+func (b *boot) recordDump() {
+	own := b.Shard()
+	s := &dumpFile{
+		node: b.ID(), cluster: b.State().Cluster, shard: own.ID, labels: b.Space().Labels(), slots: slots.All(),
+		position: b.DumpedIn(own.ID), unsent: b.Withholds(), ledger: &b.ledger, offset: b.ledger.Len(), wall: b.Wall(),
+		labeled: b.State().Labeled(), databases: databaseSlots(b.Node),
+	}
+	s.unclaimed = b.loadedDump != nil && !b.loadedDump.labeled && s.labels.IsZero()
+	keepsStaged := !b.KeepsData() && b.State().Format() >= topology.Format4
+	for r, label := range s.labels.In(facts.AllSlots) {
+		if label.State == keyspace.Staged && !keepsStaged {
+			var staged slots.Set
+			staged.AddRange(r)
+			s.slots = s.slots.Subtract(staged)
+		}
+	}
+	// Without labels, only the configuration says which keys still belong to a migration's source.
+	for _, migration := range b.State().Migrations() {
+		if !s.labeled && migration.Target == own.ID && own.Primary == b.ID() {
+			s.imported = s.imported.Union(migration.Slots.Subtract(b.State().SlotsOf(own.ID)))
+		}
+	}
+	s.slots = s.slots.Subtract(s.imported)
+	switch repl := b.Replication(); {
+	case own.Revision == 0, !s.labeled && (repl == nil || !repl.Incomplete()):
+		s.position = replication.Position{}
+	case repl != nil && repl.Incomplete():
+		s.ledger = nil
+	case repl != nil && repl.Applied().Epoch > 0:
+		s.position = repl.Applied()
+	}
+	b.nextDump = s
+}
+
+// databaseSlots returns the slot of each database, or nil in cluster mode.
+func databaseSlots(n *facts.Node) (databases []slots.Slot) {
+	for database := range n.State().Databases() {
+		databases = append(databases, n.Space().DatabaseSlot(database))
+	}
+	return databases
+}
+
+// readDump returns the keys of an RDB file that lie in the wanted slots and have not expired by
+// wall, and the file's origin. In standalone mode it names them by the slots in databases.
+func readDump(file []byte, wanted slots.Set, wall int64, databases []slots.Slot) (model.Contents, rdb.Origin, error) {
+	var origin rdb.Origin
+	var mutations []byte
+	reader := rdb.NewFileReader(bytes.NewReader(file), int64(len(file)))
+	reader.Wanted = wanted
+	reader.Wall = wall
+	reader.Databases = len(databases)
+	reader.OnOrigin = func(o rdb.Origin) { origin = o }
+	err := reader.Read(func(m *keyspace.Mutation) error {
+		if m.Kind == keyspace.SetLibraries {
+			return nil
+		}
+		named := *m
+		if len(databases) > 0 {
+			named.Standalone = true
+			named.Slot = databases[m.Slot]
+		}
+		mutations = model.Named(&named).Append(mutations)
+		return nil
+	})
+	if err != nil {
+		return nil, origin, err
+	}
+	contents := model.Contents{}
+	return contents, origin, contents.Replay(mutations)
+}
+
+func (f *dumpFile) check() error {
+	if f.ledger == nil {
+		return fmt.Errorf("it is of an unfinished full sync")
+	}
+	contents, origin, err := readDump(f.bytes, slots.All(), 0, f.databases)
+	if err != nil {
+		return err
+	}
+	if f.unclaimed && origin.Cluster != f.cluster {
+		f.labeled = false
+		f.position = replication.Position{}
+	}
+	named := replication.Position{Epoch: origin.Epoch, Number: origin.Number}
+	if f.labeled && f.unsent && facts.Precedes(f.position, named) {
+		f.position = named
+	}
+	if named != f.position {
+		return fmt.Errorf("it names the position %v, but its keys are those at %v", named, f.position)
+	}
+	if f.labeled {
+		if err := f.checkLabels(&origin); err != nil {
+			return err
+		}
+	}
+	//unordered: each key is handled independently
+	for key := range contents {
+		if f.imported.Contains(slots.Of([]byte(key))) {
+			delete(contents, key)
+		}
+	}
+	return compareSnapshot(contents, f.ledger.At(f.offset), &f.slots, f.wall)
+}
+
+func (f *dumpFile) checkLabels(origin *rdb.Origin) error {
+	labeled := keyspace.New(1)
+	if origin.Labels.Kind != keyspace.SetLabels {
+		return fmt.Errorf("it has no labels")
+	}
+	labeled.Apply(origin.Labels)
+	for r, was := range f.labels.In(facts.AllSlots) {
+		for part, is := range labeled.Labels().In(r) {
+			if is != was && f.slots.Contains(part.First) {
+				return fmt.Errorf("it labels the slots %v as %v, but they are %v", part, is, was)
+			}
+		}
+	}
+	return nil
+}
+
+// checkLoadedDump is checkLoaded for a node that saves dumps.
+func (b *boot) checkLoadedDump() {
+	b.ledger.Base = model.Contents{}
+	b.ledger.checkpoints = []checkpoint{{}}
+	b.directory.ledger = &b.ledger
+	if f := b.loadedDump; f != nil {
+		if err := b.compareWithDump(f); err != nil {
+			b.Run.Failf("loaded data", "%s restarted from its dump: %v",
+				b.Name, err)
+			return
+		}
+	}
+	b.Loaded.Emit(monitor.LoadedData{})
+}
+
+func (b *boot) compareWithDump(f *dumpFile) (err error) {
+	// A restart undoes SWAPDB's permutation of the slots, and moves the keys instead.
+	databases := slices.Sorted(slices.Values(f.databases))
+	b.ledger.Base, _, err = readDump(f.bytes, f.taken, f.loadedAt, databases)
+	if err != nil {
+		return err
+	}
+	if err := b.ledger.Compare(b.Space()); err != nil {
+		return err
+	}
+	saved := f.ledger.At(f.offset)
+	//unordered: each key is handled independently
+	for key, loaded := range b.ledger.Base {
+		if loaded.Digest() == saved[key].Digest() || !model.InFirstDatabase(key) {
+			continue
+		}
+		b.Run.Reloaded.Emit(facts.Reloaded{Key: key, Saved: saved[key].Digest(), Loaded: loaded.Digest()})
+	}
+	if !f.labeled {
+		return nil
+	}
+	// A primary that is alone may already have brought the labels up to date. It must then have
+	// deleted the keys of each copy that has ended.
+	occupied, labels := b.Space().Occupied(), b.Space().Labels()
+	for slot, ok := occupied.Next(0); ok; slot, ok = occupied.Next(slot + 1) {
+		if was, is := f.labels.At(slot), labels.At(slot); was.Epoch != is.Epoch && was.Recoveries == is.Recoveries {
+			return fmt.Errorf("the keys of slot %d were %v, and are now %v", slot, was, is)
+		}
+	}
+	return nil
+}
+
+// slotsTaken returns the slots whose keys a node with a configuration must load from its dump.
+func (f *dumpFile) slotsTaken(state *topology.State) slots.Set {
+	taken := slots.All()
+	own, _ := state.ShardOf(f.node)
+	for _, other := range state.Shards() {
+		if !f.labeled && other.ID != own.ID {
+			taken = taken.Subtract(state.SlotsOf(other.ID))
+		}
+	}
+	return taken
+}
+
+// checkLastDump checks a node that has just decided to shut down.
+func (b *boot) checkLastDump() {
+	f := b.directory.dump
+	if b.IsReplica() || b.ledger.Len() == 0 {
+		return
+	}
+	if repl := b.Replication(); repl != nil && repl.Incomplete() {
+		return
+	}
+	if f == nil || f.ledger != &b.ledger || f.offset < b.ledger.Len() {
+		b.Failf("dump", "shuts down with changes that are not in its dump")
+	}
+}

@@ -1,0 +1,348 @@
+package replication
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
+)
+
+// Invariant: a primary commits only what every in-sync replica has acknowledged to it, and holds
+// the lease only as long as their answers allow. It removes no replica from the in-sync set, and
+// sends none a full sync, without a reason.
+
+// primary checks one boot as a primary.
+type primary struct {
+	*monitor.Monitor
+	replica *replica
+	restart restart
+	// since is when the node entered its epoch.
+	since time.Duration
+	// inherited is the number of the empty entry that begins the node's term. The node must commit
+	// it before it serves, which also commits all entries of earlier terms. (R6)
+	inherited uint64
+	// backlog is the entry from which on the node has the whole log in memory. A replica that is
+	// further behind needs a full sync.
+	backlog uint64
+	// fullSyncs is set once the node has begun a full sync in its epoch.
+	fullSyncs bool
+	// proposed is set once it has proposed a change of the current revision.
+	proposed bool
+	// joining has the members that the node may have proposed for the in-sync set at the current
+	// revision. The mark of a proposal names no member, so at least one of these was proposed.
+	joining []wire.NodeID
+	// pages counts the pages sent in each full sync of its epoch.
+	pages map[uint64]uint64
+	// unannounced is the end of the log if that is committed and no replica has been told yet.
+	// announceBy is when one must have been.
+	unannounced replication.Position
+	announceBy  time.Duration
+	// checkedChanges is Monitor.Changes at the last step.
+	checkedChanges int
+}
+
+// ampleBytes is more than the entries of any simulated run. A limit of that size is never reached.
+const ampleBytes = 16 << 20
+
+// beginReplication is called when the node creates its replication machine.
+func (b *primary) beginReplication() {
+	b.backlog = b.Now.Applied.Number
+	b.restart = restart{Monitor: b.Monitor, began: b.Clock, members: b.Now.Shard.Members}
+}
+
+// trackBacklog is called after each step. A full sync or a new history empties the log in memory.
+func (b *primary) trackBacklog() {
+	if b.Hit(marks.FullSyncErased) || b.Before.Incomplete || b.Hit(marks.HistoryBegun) {
+		b.backlog = b.Now.End.Number
+	}
+}
+
+// checkEpoch checks a node that starts to write entries in an epoch.
+func (b *primary) checkEpoch() {
+	now, h := &b.Now, b.History
+	b.pages = map[uint64]uint64{}
+	listed, _ := now.Shard.InSyncReplica(b.ID())
+	if b.Trusted() && (listed.Boot != b.Boot() || (h.Epoch == now.Epoch && h.Writer != b.Monitor)) {
+		b.Failf("epoch", "writes entries of epoch %d in boot %d, but that epoch belongs to another boot",
+			now.Epoch, b.Boot())
+	}
+}
+
+// others appends to buffer the replicas whose acknowledgements the node needed in this step: those
+// that were in sync both before and after it, and those that the next revision adds. The node
+// proposed the latter, so it must count them even before it learns that they were added. (R2)
+func (b *primary) others(buffer []wire.NodeID) []wire.NodeID {
+	for _, id := range b.Now.Shard.InSync {
+		if id != b.ID() && (b.Before.Repl == nil || slices.Contains(b.Before.Shard.InSync, id)) {
+			buffer = append(buffer, id)
+		}
+	}
+	if newest := &b.History.Newest; newest.Epoch == b.Before.Shard.Epoch && newest.Revision == b.Now.Shard.Revision+1 {
+		for _, id := range newest.InSync {
+			if !slices.Contains(b.Now.Shard.InSync, id) {
+				buffer = append(buffer, id)
+			}
+		}
+	}
+	return buffer
+}
+
+// checkCommit checks an advance of the commit point. (R2)
+func (b *primary) checkCommit(at replication.Position) {
+	now, before := &b.Now, &b.Before
+	others := b.others(nil)
+	for _, id := range others {
+		if acked := max(b.Peer(id, now.Shard.Epoch).Durable, b.Peer(id, before.Shard.Epoch).Durable); acked < at.Number {
+			b.Failf("commit point", "committed entry %v, but the in-sync replica %s has acknowledged only %d",
+				at, b.Run.NameOf(id), acked)
+		}
+	}
+	acked := func(id wire.NodeID) bool { return b.Peer(id, now.Shard.Epoch).Durable >= at.Number }
+	if joining := b.joining; len(joining) > 0 && !b.ShardChanged() && !slices.ContainsFunc(joining, acked) {
+		b.Failf("commit point", "committed entry %v without %s, which it has proposed for the in-sync set",
+			at, b.Run.NameOf(joining[0]))
+	}
+	members, least := max(len(now.Shard.InSync), len(before.Shard.InSync)), max(int(b.Settings.MinInSync), b.Limits.Minimum)
+	switch {
+	case now.Epoch != before.Epoch || b.checkedChanges != b.Changes:
+	case len(now.Shard.InSync) == 1 && least > 1 && len(b.joining) == 0 && !b.ackedByAny(at):
+		if b.ShortTo != before.Committed {
+			b.ShortFrom = before.Committed
+		}
+		b.ShortTo = now.Committed
+	case members > 1 && members < least && at.Number > b.inherited && !b.Alone():
+		b.Failf("commit point", "committed entry %v with %d members in sync, but min-in-sync is %d", at, members, least)
+	}
+	if len(others) > 0 {
+		b.Stores.Emit(monitor.StoredEntry{Verb: "committed", Entry: at})
+	}
+}
+
+// frameSlack allows for the headers of a message, which Config.Scale does not make smaller.
+const frameSlack = wire.Overhead + 128
+
+func (b *primary) checkFrameSize(effect *core.Effect) {
+	if effect.Kind != core.SendStream || wire.KindOf(effect.Bytes) != wire.KindReplication {
+		return
+	}
+	if limit := b.Run.Scale.Of(wire.MaxFrame) + frameSlack; len(effect.Bytes) > limit {
+		b.Failf("message size", "sent a replica %d bytes in one message, but the bus takes only %d", len(effect.Bytes), limit)
+	}
+}
+
+// checkPrimaryMessage checks a message to a replica.
+func (b *primary) checkPrimaryMessage(message *tap.Message) {
+	now := &b.Now
+	switch {
+	case message.Committed > now.Committed:
+		b.Failf("commit point", "announced the commit point %d, but has committed only %d",
+			message.Committed, now.Committed)
+	case now.Epoch == 0 && (message.Kind == tap.Entries || message.Kind == tap.Page):
+		b.Failf("epoch", "sent entries in epoch %d, which belongs to an earlier boot", message.Epoch)
+	case message.Kind == tap.Page && message.Pages >= b.pages[message.SyncID]:
+		b.pages[message.SyncID] = message.Pages + 1
+		if !message.Parted && b.Withholds() && message.After == now.End {
+			b.Failf("full sync", "copied a page after entry %v, but its data include later writes of a suspended script",
+				message.After)
+		}
+	case now.Epoch > 0 && message.Kind == tap.Yield:
+		if now.Committed < now.End.Number && !b.mayBeStalled() {
+			b.Failf("handover", "told its successor to take over with entries up to %v, of which only %d are committed",
+				now.End, now.Committed)
+		}
+	}
+}
+
+// mayBeStalled reports whether a failed log can keep the node from storing entries.
+func (b *primary) mayBeStalled() bool {
+	return b.Driver.LogFailed(core.NodeLog) || b.Driver.LogFailed(core.DataLog) || b.DataLog().Repairing()
+}
+
+// ackedByAny reports whether any other member has acknowledged an entry as stored.
+func (b *primary) ackedByAny(entry replication.Position) bool {
+	return slices.ContainsFunc(b.Peers, func(p *monitor.Peer) bool {
+		return p.Epoch == b.Now.Shard.Epoch && p.Durable >= entry.Number
+	})
+}
+
+// checkPrimary checks a primary after each step.
+func (b *primary) checkPrimary() {
+	now, before, clock := &b.Now, &b.Before, b.Host.Now()
+	if now.Shard.Epoch != before.Shard.Epoch || before.Term == 0 {
+		b.since = clock
+		b.fullSyncs = false
+	}
+	if now.Term != before.Term {
+		// succeeds is set if the node continues the log of an earlier primary. That includes a
+		// replica that TAKEOVER promotes in a shard that has never had one in sync.
+		succeeds := before.Shard.Revision > 0 ||
+			(before.Repl != nil && before.Term == 0 && before.Shard.ID == now.Shard.ID)
+		b.inherited = 0
+		b.ShortTo = 0
+		if succeeds && now.Epoch > 0 {
+			b.inherited = now.Repl.Origin().Number + 1 // the empty entry that begins the epoch
+		}
+	}
+	b.checkedChanges = b.Changes
+	if now.Shard.Revision == 0 {
+		return
+	}
+	if now.Epoch == 0 {
+		b.restart.checkRestartedPrimary()
+	} else {
+		b.checkFollowers()
+	}
+	if now.Repl.Serves() {
+		b.checkServes()
+	}
+}
+
+// checkServes checks a primary that executes commands. (R6)
+func (b *primary) checkServes() {
+	now, clock := &b.Now, b.Host.Now()
+	switch {
+	case now.Epoch == 0 || now.Incomplete:
+		b.Failf("epoch", "serves in epoch %d, which belongs to an earlier boot, or with incomplete data",
+			now.Shard.Epoch)
+	case now.Committed < b.inherited:
+		b.Failf("promotion", "serves with the commit point %d, before the first entry of its term, %d",
+			now.Committed, b.inherited)
+	case b.replica.promised && clock < b.replica.promisedAt+b.Limits.Grace:
+		b.Failf("grace", "serves %v after it started or answered another primary, but the grace is %v",
+			clock-b.replica.promisedAt, b.Limits.Grace)
+	case b.HoldsLease(clock):
+		var buffer [8]wire.NodeID
+		if id, found := b.WithoutLease(b.others(buffer[:0]), now.Shard.Epoch); found {
+			b.Failf("lease", "holds the lease at %v, but the last beacon that %s answered was sent at %v and those up to %v do not count",
+				clock, b.Run.NameOf(id), b.Peer(id, now.Shard.Epoch).Stamp, b.Lease.Floor)
+		}
+	}
+}
+
+// checkFollowers checks what a primary decides about its replicas in a step. (R5, R7)
+func (b *primary) checkFollowers() {
+	now := &b.Now
+	for i := range b.Received {
+		if answer := &b.Received[i]; answer.Kind == tap.State && b.showsDivergence(answer) {
+			b.Peer(answer.Sender, answer.Epoch).Diverged = true
+		}
+	}
+	if b.Hit(marks.FullSyncBegun) {
+		if !slices.ContainsFunc(now.Shard.Members, b.mayNeedFullSync) && b.Trusted() {
+			b.Failf("needless full sync", "began a full sync, but every replica is in sync or can catch up from its log")
+		}
+		b.fullSyncs = true
+	}
+	if b.Hit(marks.InSyncRemovalProposed) && !slices.ContainsFunc(now.Shard.InSync, b.mayRemove) && !b.ShardChanged() &&
+		b.Trusted() {
+		b.Failf("needless removal", "proposed to remove a replica from the in-sync set, but all of them answer and keep up")
+	}
+	b.checkJoining()
+	revised := now.Shard.Revision != b.Before.Shard.Revision || now.Epoch != b.Before.Epoch
+	proposes := b.Hit(marks.InSyncJoinProposed) || b.Hit(marks.InSyncRemovalProposed) || b.Hit(marks.QuorumChecked)
+	b.proposed = proposes || (b.proposed && !revised)
+	b.checkAnnounced()
+}
+
+// checkJoining checks that a primary proposes only a member that has all entries which are or may
+// be committed, and records which members that can be. (R7)
+func (b *primary) checkJoining() {
+	now := &b.Now
+	if b.ShardChanged() {
+		b.joining = nil
+	}
+	if !b.Hit(marks.InSyncJoinProposed) || b.ShardChanged() {
+		return
+	}
+	needed := max(b.Before.Committed, b.inherited)
+	fit := slices.DeleteFunc(slices.Clone(now.Shard.Members), func(id wire.NodeID) bool {
+		return slices.Contains(now.Shard.InSync, id) || b.Peer(id, now.Epoch).Durable < needed
+	})
+	if len(fit) == 0 {
+		b.Failf("promotion", "proposed a member for the in-sync set, but none has acknowledged entry %d", needed)
+	}
+	if !b.Driver.LogFailed(core.NodeLog) { // otherwise the node could not propose it
+		b.joining = append(b.joining, fit...)
+	}
+}
+
+// showsDivergence reports whether a replica's answer is a reason for a full sync, or for its
+// removal from the in-sync set.
+func (b *primary) showsDivergence(answer *tap.Message) bool {
+	listed, inSync := b.Now.Shard.InSyncReplica(answer.Sender)
+	switch at := answer.Applied; {
+	case answer.SyncID != 0 && (!b.fullSyncs || answer.Boot != listed.Boot):
+		return true // it may have a part of a full sync that was meant for another boot
+	case answer.Matched && answer.Boot == listed.Boot:
+		return false
+	case inSync && (answer.Since > listed.Boot || answer.End.Number < b.Now.Committed):
+		return true
+	default:
+		return at.Epoch == 0 || at.Number < b.backlog || b.Limits.Backlog < ampleBytes ||
+			!b.History.Contains(b.Now.End, at)
+	}
+}
+
+func (b *primary) mayNeedFullSync(id wire.NodeID) bool {
+	return !slices.Contains(b.Now.Shard.InSync, id) &&
+		(b.Peer(id, b.Now.Epoch).Diverged || b.fullSyncs || b.Limits.Backlog < ampleBytes)
+}
+
+func (b *primary) mayRemove(id wire.NodeID) bool {
+	p := b.Peer(id, b.Now.Epoch)
+	heardAt := max(p.HeardAt, b.since)
+	if p.Busy && p.Last.Boot == facts.ListedBoot(&b.Now.Shard, id) {
+		heardAt = max(heardAt, p.BusyAt)
+	}
+	// The primary removes a replica after five silent beats. The check accepts three, because the
+	// primary counts beats and not time, and a change of the members cuts a beat short.
+	silent := b.Host.Now()-heardAt >= b.Limits.Lease*3/5
+	mayLag := p.Last.Match < b.Now.End.Number && b.Limits.Lag < ampleBytes
+	diskStalls := p.Durable < p.Matched && b.Host.Now()-p.StoredAt >= b.Limits.Lease*3/5
+	tooSlow := silent || mayLag || diskStalls
+	return id != b.ID() && (p.Diverged || b.askedToLeave(p) || tooSlow)
+}
+
+// askedToLeave reports whether a replica has recently asked to leave the in-sync set.
+func (b *primary) askedToLeave(p *monitor.Peer) bool {
+	return p.Standing.Leaves && b.Ran-p.Standing.LeftAt <= 2*b.Limits.Lease
+}
+
+// handsOver reports whether the node may be waiting for its successor to take over. It waits for
+// five leases at most, and the sixth is slack.
+func (b *primary) handsOver() bool {
+	return b.Lease.Floor > 0 && b.Host.Now() < b.Lease.Floor+6*b.Limits.Lease
+}
+
+// maxNoticeDelay is how long a commit notice may wait for the next entry.
+const maxNoticeDelay = 250 * time.Microsecond
+
+// checkAnnounced checks that a primary announces in time that an acknowledgement has committed its
+// whole log. Reads at the replicas would otherwise lag until the next beacon.
+func (b *primary) checkAnnounced() {
+	now, clock := &b.Now, b.Host.Now()
+	if now.Committed > b.Before.Committed && now.Committed == now.End.Number &&
+		slices.ContainsFunc(b.Received, func(answer tap.Message) bool {
+			return answer.Kind == tap.State && answer.Match == now.Committed && answer.Applied.Number < answer.Match &&
+				slices.Contains(now.Shard.InSync, answer.Sender)
+		}) {
+		b.unannounced = now.End
+		b.announceBy = clock + maxNoticeDelay
+	}
+	restarted := func(answer tap.Message) bool { return answer.Kind == tap.State && !answer.Matched }
+	announces := func(sent tap.Message) bool { return sent.Committed >= b.unannounced.Number }
+	switch {
+	case b.announceBy == 0:
+	case b.ShardChanged() || b.handsOver() || slices.ContainsFunc(b.Received, restarted) ||
+		slices.ContainsFunc(b.Sent, announces):
+		b.announceBy = 0
+	case clock >= b.announceBy || b.NextDeadline() > b.announceBy:
+		b.Failf("commit notice", "committed entry %v and did not tell its replicas", b.unannounced)
+	}
+}

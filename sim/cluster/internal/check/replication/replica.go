@@ -1,0 +1,397 @@
+package replication
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
+)
+
+// Invariant: a replica acknowledges only entries that it has, as its primary has them. It applies
+// only committed entries, keeps the grace period that its answers promise, and erases no data that
+// its primary may lack.
+
+// replica checks one boot as a replica.
+type replica struct {
+	*monitor.Monitor
+	// If promised is set, the node must neither take over nor serve until a grace period after
+	// promisedAt, because another member may hold a lease until then. promisedAt is when
+	// replication began, or when the last beacon that the node answered arrived.
+	promised   bool
+	promisedAt time.Duration
+	// heardAt is when the last message of a primary arrived.
+	heardAt time.Duration
+	// quiet is how long the node has run without a message or a takeover.
+	quiet time.Duration
+	// proposedAt is Monitor.Ran when the node last proposed itself or had no such proposal.
+	proposedAt time.Duration
+	// erased is the end of the data log after the step in which a full sync erased the data, or 0.
+	// era is the sum of Monitor.Changes and the log's gaps then. If that sum changes, the records
+	// may have been renumbered, and erased is meaningless.
+	erased uint64
+	era    int
+	// saved is set if the data were saved to a file after savedAt mutations.
+	saved   bool
+	savedAt uint64
+	// keys is the number of keys at the last step, and flushed the number of keys that this step
+	// has flushed without a command, outside the obsolete copies of slots.
+	keys, flushed int
+}
+
+// beginReplication is called when the node creates its replication machine.
+func (b *replica) beginReplication() {
+	boot := b.Boot()
+	// A boot enters the in-sync set only after it has replicated. If the set already lists this
+	// number or a higher one, an earlier run has used it.
+	if b.Before.Repl == nil && boot > 1 && facts.ListedBoot(&b.Now.Shard, b.ID()) >= boot {
+		b.Failf("boot number", "replicates as boot %d, which an earlier run has used", boot)
+	}
+	now := b.Host.Now()
+	// The primary's yield may arrive in the step in which replication starts.
+	yielded := slices.ContainsFunc(b.Received, func(message tap.Message) bool { return message.Kind == tap.Yield })
+	b.promised = b.Now.Shard.Revision > 0 && !yielded
+	b.promisedAt = now
+}
+
+func (b *replica) beginStep(step *facts.Step) {
+	b.flushed = 0
+	switch e := step.Event.(type) {
+	case *core.Datagram:
+		b.receiveBusy(e.Bytes)
+	case *core.DiscardedSaved:
+		b.saved = !e.Failed
+		b.savedAt = b.Writes.Last.Count
+	}
+}
+
+// receiveBusy records a datagram with which a member says that it is in a long step.
+func (b *replica) receiveBusy(datagram []byte) {
+	if wire.KindOf(datagram) != wire.KindReplication || b.Now.Repl == nil {
+		return
+	}
+	envelope, err := wire.OpenDatagram(datagram)
+	if err != nil {
+		return
+	}
+	p := b.Peer(envelope.Sender, b.Now.Shard.Epoch)
+	b.quiet = 0
+	if facts.ListedBoot(&b.Now.Shard, envelope.Sender) == envelope.Boot && !b.Now.TakesOver {
+		p.BusyAt = b.Host.Now()
+		p.Busy = true
+	}
+}
+
+func (b *replica) receiveFromPrimary(message *tap.Message) {
+	p := b.Peer(message.Sender, message.Epoch)
+	now := b.Host.Now()
+	b.heardAt = now
+	b.quiet = 0
+	p.Boot = max(p.Boot, message.Boot)
+	switch message.Kind {
+	case tap.Sync:
+	case tap.Yield:
+		restarted := message.Epoch != b.Now.Shard.Epoch || message.Boot > facts.ListedBoot(&b.Now.Shard, message.Sender)
+		if restarted || message.Stamp >= p.Echoed {
+			p.Yielded = true
+			p.Released = max(p.Stamp, message.Stamp)
+			b.promised = false
+		}
+	default:
+		if message.Stamp > p.Stamp {
+			p.Stamp = message.Stamp
+			p.StampAt = now
+		}
+		if message.Kind == tap.Page && message.Pages == 0 && message.SyncID > p.SyncID {
+			p.SyncID = message.SyncID
+			p.Pages = 0
+		}
+		if message.Kind == tap.Page && message.SyncID == p.SyncID && message.Pages == p.Pages {
+			p.Pages++
+		}
+		if message.Last {
+			p.LastPage = *message
+		}
+	}
+}
+
+// checkAck checks a replica's state message. (R1, R4, R6, R7)
+func (b *replica) checkAck(ack *tap.Message) {
+	now, h := &b.Now, b.History
+	p := b.Peer(now.Shard.Primary, ack.Epoch)
+	if ack.Stamp > p.Stamp {
+		b.Failf("epoch", "answered a beacon of %v, which its primary has not sent it in epoch %d", ack.Stamp, ack.Epoch)
+	}
+	if ack.Stamp > p.Echoed {
+		p.Echoed = ack.Stamp
+		if ack.Stamp == p.Stamp && ack.Stamp > p.Released {
+			b.promised = true
+			b.promisedAt = p.StampAt
+		}
+	}
+	end := now.End
+	if restarted := p.Boot > facts.ListedBoot(&now.Shard, now.Shard.Primary); restarted && ack.End != end {
+		end = b.OrDump(end)
+	}
+	switch {
+	case now.Incomplete && ack.End != replication.Position{}, !now.Incomplete && (ack.Applied != b.nextRead() || ack.End != end):
+		b.Failf("acknowledged entry", "reported %v applied of %v, but has %v of %v, incomplete: %t",
+			ack.Applied, ack.End, now.Applied, end, now.Incomplete)
+	case (now.Repl.IntactSince(topology.InSyncReplica{Boot: ack.Since - 1}) && ack.Since > 0) ||
+		!now.Repl.IntactSince(topology.InSyncReplica{Boot: ack.Since}):
+		b.Failf("intact log", "told its primary that it has lost nothing since boot %d, which is not what it found at its start",
+			ack.Since)
+	}
+	if !ack.Matched || !b.Trusted() {
+		return
+	}
+	if match, known := h.At(ack.Epoch, ack.Match); (known && !h.Contains(now.End, match)) || ack.Durable > ack.Match {
+		b.Failf("acknowledged entry", "acknowledged entry %v, and %d as stored, but its log ends at %v",
+			match, ack.Durable, now.End)
+	}
+	for i := range b.Received {
+		page := &b.Received[i]
+		acknowledged := page.Kind == tap.Page && page.Epoch == ack.Epoch && page.SyncID == ack.SyncID &&
+			page.Pages < ack.Pages
+		if acknowledged && now.End.Number < page.After.Number {
+			b.Failf("acknowledged entry", "acknowledged a page that follows entry %v, but its log ends at %v",
+				page.After, now.End)
+		}
+	}
+	if now.Incomplete {
+		return
+	}
+	if last := &p.LastPage; last.Last && last.SyncID == ack.SyncID && ack.Pages <= last.Pages {
+		return // the primary still waits for the full sync to reach the disk
+	} else if last.Last && last.SyncID == ack.SyncID && !b.fullSyncOnDisk() {
+		b.Failf("stored entry", "acknowledged the last page of a full sync that is not on its disk")
+	}
+	if entry, known := h.At(ack.Epoch, ack.Durable); known {
+		b.Stores.Emit(monitor.StoredEntry{Verb: "acknowledged", Entry: entry})
+	}
+}
+
+// fullSyncOnDisk reports whether a power loss would keep the node's last full sync.
+func (b *replica) fullSyncOnDisk() bool {
+	log := b.Disk.Log
+	if b.erased == 0 || !b.LogOpen() || b.era != b.Changes+log.Gaps {
+		return true
+	}
+	return log.Synced.Record >= b.erased && !log.Synced.Boot.Void && !log.Synced.Gap
+}
+
+// checkSyncedAck checks a replica's answer for WAITAOF or a migration.
+func (b *replica) checkSyncedAck(ack *tap.Message) {
+	if ack.Synced == 0 {
+		if b.LogOpen() {
+			b.Failf("stored entry", "declined to sync, although it keeps a data log")
+		}
+		return
+	}
+	entry, known := b.History.At(ack.Epoch, ack.Synced)
+	if !b.LogOpen() {
+		b.Failf("stored entry", "reported entry %v as synced, but keeps no data log", entry)
+	} else if v := &b.Disk.Log.Synced; known && b.Trusted() && (!b.OnDisk(monitor.WriteTime{}) || !b.History.Contains(v.End, entry)) {
+		b.Failf("stored entry", "reported entry %v as synced, but its synced log ends at %v, gap: %t",
+			entry, v.End, v.Gap)
+	}
+}
+
+// checkReplica checks what a node has done as a replica in a step.
+func (b *replica) checkReplica() {
+	now, before := &b.Now, &b.Before
+	erased := b.Hit(marks.FullSyncErased)
+	if erased {
+		b.checkErased()
+	}
+	if before.Repl != nil && before.Term == 0 {
+		switch {
+		case now.Shard.ID != before.Shard.ID:
+			b.checkLeft()
+		// A node may be promoted and deposed in one step, and applies its whole log in between.
+		case now.Term > 0 || b.Hit(marks.Demoted) || erased:
+		case !before.Incomplete:
+			b.checkLog()
+		case now.End != before.End:
+			b.checkSyncOrder()
+		}
+	}
+	b.checkTakeover()
+	b.keys = b.Space().Len()
+}
+
+// nextRead returns the position of the data that a replica's next read will see. That read waits
+// for a suspended script, after which the replica applies what has been committed meanwhile.
+func (b *replica) nextRead() replication.Position {
+	if b.ScriptSuspended() && b.Now.Committed > b.Now.Applied.Number {
+		return b.Now.Repl.CommittedAt()
+	}
+	return b.Now.Applied
+}
+
+// checkLog checks how a replica's log and data have changed outside a full sync. (R1, R4)
+func (b *replica) checkLog() {
+	now, before, h := &b.Now, &b.Before, b.History
+	sentEntries := func(message tap.Message) bool {
+		return message.Kind == tap.Entries && message.Epoch >= before.Shard.Epoch && message.Epoch <= now.Shard.Epoch
+	}
+	switch {
+	case now.End != before.End && !slices.ContainsFunc(b.Received, sentEntries):
+		b.Failf("epoch", "changed the end of its log from %v to %v without entries from the primary of epoch %d",
+			before.End, now.End, now.Shard.Epoch)
+	case now.Committed > now.Applied.Number && !b.ScriptSuspended():
+		b.Failf("applied entry", "has advanced its commit point to %d, but has applied only %v of %v",
+			now.Committed, now.Applied, now.End)
+	case !b.Trusted():
+	case now.Applied != before.Applied && !h.Committed(now.Applied):
+		b.Failf("applied entry", "applied entry %v, which is not committed", now.Applied)
+	case now.Committed > before.Committed && !h.Committed(now.Repl.CommittedAt()):
+		b.Failf("applied entry", "takes entry %v for committed, but it is not", now.Repl.CommittedAt())
+	case now.End != before.End && !h.Contains(now.End, before.Applied):
+		b.Failf("applied entry", "has applied entry %v, but continues its log with %v", before.Applied, now.End)
+	}
+}
+
+// checkSyncOrder checks a replica that has taken entries during a full sync. It must have all pages
+// that precede them, because a page fits only the data from which it was read.
+func (b *replica) checkSyncOrder() {
+	p := b.Peer(b.Now.Shard.Primary, b.Now.Shard.Epoch)
+	if !b.ShardChanged() && !slices.ContainsFunc(b.Received, func(message tap.Message) bool {
+		return message.Kind == tap.Entries && (message.SyncID != p.SyncID || message.Pages <= p.Pages)
+	}) {
+		b.Failf("full sync", "took the entries up to %v, although it lacks page %d, which precedes them",
+			b.Now.End, p.Pages)
+	}
+}
+
+// checkErased checks a step in which a full sync has erased the node's data. (R7)
+func (b *replica) checkErased() {
+	now, before, h := &b.Now, &b.Before, b.History
+	b.erased = 0
+	if b.LogOpen() {
+		b.erased = b.Disk.Log.Written.Record
+		b.era = b.Changes + b.Disk.Log.Gaps
+	}
+	if id := b.ID(); slices.Contains(now.Shard.InSync, id) && slices.Contains(before.Shard.InSync, id) {
+		b.Failf("erased data", "erased its data for a full sync while it is in the in-sync set")
+	}
+	hadKeys := !before.Incomplete && before.Shard.ID == now.Shard.ID && b.keys > 0
+	savedThem := b.saved && b.savedAt == b.Writes.BeforeStep
+	if !hadKeys || savedThem || !b.Trusted() {
+		return
+	}
+	// The node must save its keys if its primary lacks committed entries of them. Commits of later
+	// epochs do not count: the primary has then been deposed, and cannot know of them.
+	committed := h.LastCommitted(before.Applied, now.Shard.Epoch)
+	kept, known := h.At(now.Shard.Epoch, committed.Number)
+	if before.Applied.Epoch == 0 || (known && committed.Epoch > 0 && kept != committed) {
+		b.Failf("erased data", "erased %d keys at position %v without saving them, although its primary lacks committed entries of them",
+			b.keys, before.Applied)
+	}
+}
+
+// forgottenAfter is how long after its primary's last message a replica may assume that the primary
+// still has the data.
+const forgottenAfter = 5 * time.Second
+
+// hasObsoleteCopy reports whether a replica that leaves its shard may delete a slot's keys even if
+// its primary has long been silent. It may if the keys were staged by an unfinished migration. It
+// also may if it stays in the cluster, and the configuration places the slot in another shard than
+// the node's new one.
+func (b *replica) hasObsoleteCopy(slot slots.Slot) bool {
+	before, state := b.Configured, b.State()
+	own, _ := state.ShardOf(b.ID())
+	home := state.Placement(slot).Home.Shard
+	sameCluster := before != nil && before.Cluster == state.Cluster
+	listedElsewhere := sameCluster && !home.IsZero() && home != own.ID
+	return b.Space().Labels().At(slot).State == keyspace.Staged || listedElsewhere
+}
+
+// countFlushed counts the keys that a mutation without a command is about to flush. Deletions of
+// single keys do not count, because checkDeletion in package history checks that each is an expiry
+// or an eviction.
+func (b *replica) countFlushed(mutation *facts.Mutation) {
+	if mutation.Ordinal > 0 || !mutation.Flushes() {
+		return
+	}
+	switch space, repl := b.Space(), b.Replication(); {
+	case repl != nil && repl.Applied().Number < repl.End().Number: // an entry from its primary
+	case mutation.Kind == keyspace.FlushAll:
+		b.flushed += space.Len()
+	case mutation.Kind == keyspace.FlushSlot && !b.hasObsoleteCopy(mutation.Slot):
+		b.flushed += space.Count(mutation.Slot)
+	}
+}
+
+// checkLeft checks a step in which a replica has left its shard.
+func (b *replica) checkLeft() {
+	alone := len(b.Now.Shard.Members) == 1
+	if b.Now.Term == 0 && !b.Now.Shard.ID.IsZero() && !b.Now.Incomplete && !b.Hit(marks.FullSyncErased) {
+		b.Failf("full sync", "has moved to another shard, but takes the data of its old one for complete")
+	}
+	unheard := b.Host.Now() - b.heardAt
+	deletedCopy := b.keys > 0 && b.flushed > 0 && b.Space().Len() == 0 && !b.Before.Incomplete
+	if alone && deletedCopy && !b.Orders.Reset && unheard > forgottenAfter {
+		b.Failf("erased data", "was forgotten and deleted %d keys, although it has not heard its primary for %v",
+			b.flushed, unheard)
+	}
+}
+
+// checkProposalEnds checks that a replica does not wait for a proposal that is superseded or has
+// timed out, because it ignores its primary meanwhile. (R6)
+func (b *replica) checkProposalEnds() {
+	now := &b.Now
+	asked := b.Orders.Forced || b.Orders.Urged
+	// The wait has no limit if an operator or the primary has asked for the takeover. Nor has it if
+	// the node's boot number was used before, because the node then leaves its shard and stops.
+	if !now.TakesOver || now.Repl.BootReused() || asked || b.Peer(now.Shard.Primary, now.Shard.Epoch).Yielded {
+		b.proposedAt = b.Ran
+	} else if now.Shard.Revision != b.Before.Shard.Revision || b.Ran-b.proposedAt > 2*b.Options.Consensus.ProposalTimeout {
+		b.Failf("failover", "still waits for its proposal to take over, which is %v old, at revision %d",
+			b.Ran-b.proposedAt, now.Shard.Revision)
+	}
+}
+
+// checkTakeover checks that a replica proposes itself neither too early nor too late. (R5, R8)
+func (b *replica) checkTakeover() {
+	now, clock := &b.Now, b.Host.Now()
+	beat := b.Limits.Lease / monitor.BeatsPerLease
+	b.quiet += b.LastStep
+	listed, inSync := now.Shard.InSyncReplica(b.ID())
+	delay, automatic := b.Settings.Takeover()
+	eligible := now.Term == 0 && inSync && !now.Incomplete && now.Repl.IntactSince(listed)
+	if !b.Hit(marks.TakeoverProposed) {
+		b.checkProposalEnds()
+		proposing := now.TakesOver || b.Before.TakesOver
+		mayPropose := eligible && automatic && b.BootDurable()
+		if !mayPropose || proposing || b.ShardChanged() {
+			b.quiet = 0
+		} else if b.quiet > 2*(b.Limits.Grace+time.Duration(delay+2)*beat) {
+			b.Failf("failover", "is in sync and has not heard its primary for %v, but does not take over", b.quiet)
+		}
+		return
+	}
+	b.quiet = 0
+	b.proposedAt = b.Ran
+	switch p := b.Peer(now.Shard.Primary, now.Shard.Epoch); {
+	case now.Term > 0: // it is the only voter
+	case !eligible:
+		b.Failf("promotion", "proposed itself as the primary, although it is not in sync or may have lost entries")
+	case p.Yielded && !b.promised:
+	case b.promised && clock < b.promisedAt+b.Limits.Grace:
+		b.Failf("grace", "proposed itself %v after it started or answered its primary, but the grace is %v",
+			clock-b.promisedAt, b.Limits.Grace)
+	case p.Busy && clock < p.BusyAt+b.Limits.Grace-beat && !p.Yielded:
+		b.Failf("grace", "proposed itself %v after its primary said that it is in a long step", clock-p.BusyAt)
+	case !automatic && !p.Yielded:
+		b.Failf("promotion", "proposed itself as the primary, although automatic failover is off")
+	}
+}

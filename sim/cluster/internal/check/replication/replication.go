@@ -1,0 +1,75 @@
+// Package replication checks what the members of a shard promise each other, how they choose their
+// primary, and that they have the same data. The numbers R1 to R9 are those of core/replication.
+package replication
+
+import (
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
+)
+
+// cluster has the checks that concern several nodes.
+type cluster struct {
+	*monitor.Cluster
+	// primaries has the latest boot of each node, whatever its role.
+	primaries []*primary
+}
+
+// Watch subscribes the package's checks to a run.
+func Watch(monitors *monitor.Cluster) {
+	c := &cluster{monitors, make([]*primary, len(monitors.Hosts))}
+	writers := map[facts.ShardEpoch]*replicaData{}
+	c.Watched.Subscribe(func(m *monitor.Monitor) {
+		c.primaries[m.Index] = watchRoles(m)
+		watchReplicaData(m, writers)
+	})
+	c.ShardCommitted.Subscribe(c.checkChange)
+}
+
+// watchRoles subscribes the checks of a boot as a primary and as a replica.
+func watchRoles(m *monitor.Monitor) *primary {
+	r := &replica{Monitor: m}
+	p := &primary{Monitor: m, replica: r, restart: restart{Monitor: m}}
+	h := &handover{Monitor: m, primary: p}
+	m.StepBegins.Subscribe(r.beginStep)
+	m.FromPrimary.Subscribe(r.receiveFromPrimary)
+	m.Applies.Subscribe(r.countFlushed)
+	m.Proposes.Subscribe(func(change topology.Command) {
+		if reconfigure, ok := change.(topology.Reconfigure); ok {
+			p.restart.checkRenewal(&reconfigure)
+		}
+	})
+	m.ReplicationBegins.Call(r.beginReplication)
+	m.ReplicationBegins.Call(p.beginReplication)
+	m.Updated.Subscribe(func(struct{}) {
+		if m.Now.Epoch != m.Before.Epoch && m.Now.Epoch > 0 {
+			p.checkEpoch()
+		}
+	})
+	m.Commits.Subscribe(p.checkCommit)
+	m.Effect.Subscribe(p.checkFrameSize)
+	m.ToShard.Subscribe(func(message *tap.Message) {
+		switch message.Kind {
+		case tap.Standing:
+			h.checkStanding(message)
+		case tap.State:
+			r.checkAck(message)
+		case tap.Synced:
+			r.checkSyncedAck(message)
+		default:
+			p.checkPrimaryMessage(message)
+		}
+	})
+	m.Stepped.Subscribe(func(step *facts.Step) {
+		if m.Now.Term > 0 {
+			p.checkPrimary()
+		}
+		if m.Now.Repl != nil {
+			p.trackBacklog()
+			r.checkReplica()
+		}
+		h.checkHandover(step.Effects)
+	})
+	return p
+}

@@ -1,0 +1,107 @@
+package replies
+
+import (
+	"slices"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
+)
+
+// Invariant: when a primary reports a key as expired and keeps it, the expiry floor covers the key,
+// and the reply waits for the floor as it would for a write. The floor stays until no key under it
+// is left.
+//
+// Package history checks the same from the clients' side. It fires only if a
+// node's clock is behind and a client reads the key at the right time. These checks need neither.
+
+// floorAccount is the monitor's account of the expiry floor.
+type floorAccount struct {
+	// floor is the node's floor after its last step.
+	floor int64
+	// raised locates the last write that raised the floor, and below is the floor before it.
+	raised monitor.WriteTime
+	below  int64
+	// hiding are the commands of this step that have come upon an expired key.
+	hiding []hidingCommand
+}
+
+type hidingCommand struct {
+	client  core.ClientID
+	ordinal uint64
+}
+
+// plainReads are commands whose reply always shows whether their key has expired.
+var plainReads = []string{"get", "exists", "strlen", "ttl", "pttl", "type", "hgetall", "smembers", "lrange"}
+
+// recordHiding is called when a primary is about to execute a command.
+func (b *boot) recordHiding(r *request, client core.ClientID, ordinal uint64) {
+	if slices.Contains(plainReads, r.name()) && b.Space().MayHaveExpired(b.Wall()) {
+		b.floor.hiding = append(b.floor.hiding, hidingCommand{client, ordinal})
+	}
+}
+
+// checkFloor is called after each step, before its replies are checked.
+func (b *boot) checkFloor() {
+	a := &b.floor
+	before, hiding := a.floor, a.hiding
+	a.floor = b.Space().Floor()
+	a.hiding = hiding[:0]
+	if b.Loading() {
+		a.floor = 0
+	}
+	unchanged := a.floor == before && len(hiding) == 0
+	if unchanged || b.Now.Term != b.Before.Term || b.IsReplica() || !b.State().Labeled() {
+		return
+	}
+	if a.floor > before {
+		a.raised = b.firstWriteOfStep()
+		a.below = before
+	}
+	if a.floor < before && b.Space().MayHaveExpired(before) {
+		b.Failf("expiry floor", "lowered its expiry floor from %d to %d, but still has a key under it", before, a.floor)
+	}
+	for _, command := range hiding {
+		r := b.request(command.client, command.ordinal)
+		if r == nil {
+			continue
+		}
+		for _, key := range r.keys {
+			value, _ := b.Space().Peek(r.slot, []byte(key))
+			if value.Expired(b.Wall()) && b.Writes.Of(r.slot, key).Count <= r.shows.Count {
+				r.revivable = r.revivable || !value.Expired(a.floor)
+				if !value.Expired(a.below) {
+					r.hidden = a.raised
+				}
+			}
+		}
+	}
+}
+
+// firstWriteOfStep returns a lower bound for where this step has logged a change that core.Observer
+// does not report, such as one of the expiry floor or of the function libraries.
+func (b *boot) firstWriteOfStep() monitor.WriteTime {
+	at := monitor.WriteTime{Count: b.Writes.Last.Count}
+	if b.LogOpen() {
+		at.Record = b.Disk.Log.Written.Record + 1
+		at.Gaps = b.Disk.Log.Gaps
+	}
+	if b.Before.Epoch > 0 && b.Before.Epoch == b.Now.Epoch {
+		// The epoch is the node's own, and not that of the log's end: after CLUSTER BUMPEPOCH, the
+		// log ends in the earlier epoch until the next write.
+		at.Entry = replication.Position{Epoch: b.Now.Epoch, Number: b.Before.End.Number + 1}
+		at.Term = b.Now.Term
+	}
+	return at
+}
+
+// checkHidden checks the reply to a command that has only hidden an expired key.
+func (b *boot) checkHidden(r *request) {
+	if r.revivable {
+		b.Failf("expiry floor", "answered %s %q as expired, but neither deleted the key nor raised the expiry floor",
+			r.name(), r.keys)
+	}
+	if r.hidden.Count > 0 {
+		b.checkShown(&request{spec: r.spec, keys: r.keys, shows: r.hidden})
+	}
+}

@@ -1,0 +1,288 @@
+// Package replies checks each reply when it leaves the node. The writes that it shows are as safe
+// as the settings promise, the primary had its lease when it read them, and the replicas and disks
+// that WAIT and WAITAOF count have them. It also checks that no reply is overdue.
+package replies
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+)
+
+// Watch subscribes the package's checks to a run.
+func Watch(cluster *monitor.Cluster) {
+	blocked := &progress{run: cluster.Run, boots: make([]*boot, len(cluster.Hosts))}
+	cluster.Watched.Subscribe(func(m *monitor.Monitor) {
+		b := &boot{Monitor: m}
+		blocked.boots[m.Index] = b
+		m.StepBegins.Subscribe(b.beginStep)
+		m.Executes.Subscribe(b.executed)
+		m.Mutates.Subscribe(b.recordWrite)
+		m.SettingsChange.Call(b.waive)
+		m.LogResumes.Call(func() { b.unsynced = m.Writes.Last.Count })
+		m.Updated.Subscribe(func(struct{}) {
+			b.waive()
+			b.checkFloor()
+			b.recordLibraries()
+		})
+		m.Effect.Subscribe(b.checkEffect)
+		m.Stepped.Subscribe(func(*facts.Step) {
+			b.checkStalledWrite()
+			b.checkTimeouts()
+			blocked.check()
+		})
+		m.StepEnds.Call(b.checkUncommitted)
+	})
+}
+
+// boot checks the replies of one boot.
+type boot struct {
+	*monitor.Monitor
+	floor       floorAccount
+	uncommitted uncommittedKeys
+	stall       stall
+	// connections is indexed by client ID. An element is nil if the connection is not followed.
+	connections []*tappedConnection
+	// A reply need not wait for the disk for mutations whose count is at most unsynced, nor for
+	// replicas for those up to unreplicated. The settings or the in-sync set did not require that
+	// wait when the node applied them.
+	unsynced, unreplicated uint64
+	// libraries are the node's function libraries, and librariesAt is when it changed them.
+	libraries   []byte
+	librariesAt monitor.WriteTime
+}
+
+// executed records the state in which the node executes a command.
+func (b *boot) executed(e *facts.Execution) {
+	client, ordinal := e.Client, e.Ordinal
+	r := b.request(client, ordinal)
+	if r == nil || b.ScriptSuspended() {
+		return
+	}
+	if r.executions == 0 {
+		r.executedAt = b.Host.Now()
+	}
+	r.executions++
+	r.changes = b.Changes
+	r.suspected = false
+	r.confirmers = nil
+	b.recordOperatorCommand(r)
+	if r.usesAll && b.IsReplica() && (r.name() == "sync" || r.name() == "exec") {
+		r.usesData = false // a dump describes the node, and queued commands fail one by one
+	}
+	if strings.HasPrefix(r.name(), "fcall") || (r.usesData && strings.HasPrefix(r.name(), "function|")) {
+		r.shows = b.librariesAt
+	}
+	if r.usesAll || r.name() == "wait" || r.name() == "waitaof" {
+		r.shows = b.Writes.Last
+	}
+	for _, key := range r.keys {
+		r.shows = monitor.Later(r.shows, b.Writes.Of(r.slot, key))
+	}
+	if b.IsReplica() && r.usesData {
+		r.shows.Record = 0 // the shard has committed it, whatever this node's log has
+	}
+	b.recordHiding(r, client, ordinal)
+	// Only the first execution must have a lease. The node also reports a blocking command as
+	// executed when it times out, which it may do without one.
+	if !r.usesData || r.executions > 1 || !b.Run.Reconfigures {
+		return
+	}
+	b.checkRouting(r)
+	if len(r.keys) > 0 && b.MayHaveLeft(r.slot, true) {
+		r.stale = "the slot's target is ready and the migration can commit at any moment"
+	}
+	own := b.Shard()
+	repl := b.Replication()
+	switch {
+	case own.Revision == 0:
+	case own.Primary != b.ID():
+		if _, open := b.State().OpenSlotOf(r.slot); len(r.keys) > 0 && open {
+			r.stale = "it is a replica and the slot is migrating key by key"
+		} else if b.showsData(r) && b.mustRefuseReads() {
+			r.stale = "it is a replica whose data are incomplete or not committed"
+		}
+	case repl == nil || !repl.Serves():
+		r.stale = "it does not serve yet"
+	case b.Settings.ReadConsistency == settings.ReadQuorum:
+		r.confirmers = repl.Shard().InSync
+		r.stamp = b.Lease.Stamp
+	default:
+		if id, found := b.WithoutLease(repl.Shard().InSync, repl.Shard().Epoch); found {
+			r.stale = "it has no lease from " + b.Run.NameOf(id)
+		}
+	}
+}
+
+func (b *boot) recordOperatorCommand(r *request) {
+	a := &b.Orders
+	a.Forced = a.Forced || r.forces
+	a.Reset = a.Reset || r.name() == "cluster|reset"
+	a.Urged = a.Urged || r.urges
+	if r.name() == "shutdown" && !a.Stops {
+		a.Stops = true
+		a.StopAt = b.Host.Now()
+	}
+}
+
+// recordWrite records that the reply to a command reveals its mutation.
+func (b *boot) recordWrite(w monitor.Write) {
+	if r := b.request(w.Client, w.Ordinal); r != nil && !b.ScriptSuspended() {
+		r.shows = w.Time
+		r.wrote = r.wrote || !w.Time.Expired
+	}
+}
+
+// showsData reports whether a command at a replica reveals any of that node's data.
+func (b *boot) showsData(r *request) bool {
+	if len(r.keys) > 0 {
+		return true
+	}
+	space := b.Space()
+	return r.spec.UsesData() && space.Len()+len(space.Libraries()) > 0
+}
+
+// recordLibraries records a change of the function libraries, which core.Observer does not report.
+func (b *boot) recordLibraries() {
+	if libraries := b.Space().Libraries(); !bytes.Equal(libraries, b.libraries) {
+		b.libraries = bytes.Clone(libraries)
+		b.librariesAt = monitor.WriteTime{}
+		if b.Now.Term == b.Before.Term && !b.IsReplica() && !b.Driver.Loads() {
+			b.librariesAt = b.firstWriteOfStep()
+		}
+	}
+}
+
+// mustRefuseReads reports whether a replica's data are incomplete, or have an entry that is not
+// committed.
+func (b *boot) mustRefuseReads() bool {
+	repl := b.Replication()
+	return repl == nil || repl.Incomplete() || (b.Trusted() && !b.History.Committed(repl.Applied()))
+}
+
+// waive records the mutations for which replies need not wait.
+func (b *boot) waive() {
+	if !b.SyncsAlways() {
+		b.unsynced = b.Writes.Last.Count
+	}
+	if b.Settings.ReplicationAck != settings.AckInSync || (b.Alone() && b.Settings.MinInSync <= 1) {
+		b.unreplicated = b.Writes.Last.Count
+	}
+}
+
+func (b *boot) checkReply(r *request, reply *resp.Value) {
+	switch name := r.name(); {
+	case reply.IsError() && bytes.HasPrefix(reply.Str, []byte("ASK ")):
+		b.checkAsk(r)
+	// A blocked XREADGROUP has recorded its consumer, which a later error does not acknowledge.
+	case reply.IsError() && name == "xreadgroup":
+	case r.executions == 0, reply.IsError() && !r.wrote, name == "exec" && reply.Kind == resp.KindNull:
+	case name == "wait" && reply.Kind == resp.KindInteger:
+		b.checkWait(r, reply.Int, false)
+	case name == "waitaof" && len(reply.Array) == 2:
+		b.checkWait(r, reply.Array[1].Int, true)
+		if reply.Array[0].Int > 0 && r.changes == b.Changes && !(b.LogOpen() && b.keptOnDisk(r.shows)) {
+			b.Failf("wait", "answered WAITAOF, but its disk has not synced the earlier writes")
+		}
+	case name == "cluster|reset":
+		if keys := b.Space().Visible(); keys > 0 {
+			b.Failf("reset", "answered CLUSTER RESET with OK and left the cluster with %d keys", keys)
+		}
+	case r.stale != "":
+		b.Failf("fresh reply", "executed %s %q, although %s", name, r.keys, r.stale)
+	case r.usesData:
+		b.checkShown(r)
+		b.checkHidden(r)
+		b.checkConfirmed(r)
+	}
+}
+
+// keptOnDisk is like OnDisk, but accepts a mutation that was not logged or precedes the log's
+// latest gap. The node may have decided on its reply before that gap.
+func (b *boot) keptOnDisk(w monitor.WriteTime) bool {
+	return w.Record == 0 || w.Gaps != b.Disk.Log.Gaps || b.OnDisk(w)
+}
+
+// logHas reports whether the data log has accepted a mutation, or is given it in this step. The
+// driver drops the step's replies if the log then rejects it.
+func (b *boot) logHas(w monitor.WriteTime) bool {
+	if b.Disk.Failed {
+		// The log rejected a record, was reopened, and found that record on disk after all. It then
+		// counts as synced, although Disk.Accepted does not include it.
+		return w.Count <= b.Disk.Accepted || w.Record <= b.Disk.Log.Synced.Record
+	}
+	return w.Record <= b.Disk.Log.Written.Record || b.Driver.LogFailed(core.DataLog)
+}
+
+// checkShown checks that the last write that a reply reveals is committed. (R3)
+func (b *boot) checkShown(r *request) {
+	w, log := r.shows, b.Disk.Log
+	if w.Record > 0 && b.LogOpen() && w.Gaps == log.Gaps {
+		if w.Count > b.unsynced && log.Synced.Record < w.Record {
+			b.Failf("committed reply",
+				"answered %s %q under appendfsync always, but has synced record %d and the last write is in %d or later",
+				r.name(), r.keys, log.Synced.Record, w.Record)
+		} else if !b.logHas(w) && r.name() != "sync" { // a dump describes the node
+			b.Failf("committed reply", "answered %s %q, but its data log has not accepted the last write",
+				r.name(), r.keys)
+		}
+	}
+	ofEarlierTerm := w.Term != b.Now.Term && b.Now.Term > 0
+	if w.Count <= b.unreplicated || (!r.wrote && (b.Alone() || ofEarlierTerm)) {
+		return
+	}
+	short := w.Term == b.Now.Term && w.Entry.Number > b.ShortFrom && w.Entry.Number <= b.ShortTo
+	tooFewCopies := w.Entry.Epoch == 0 || short
+	if tooFewCopies && r.wrote && b.Settings.MinInSync > 1 && r.changes == b.Changes {
+		b.Failf("committed reply", "answered %s %q without a replica, but min-in-sync is %d",
+			r.name(), r.keys, b.Settings.MinInSync)
+	} else if !b.History.Committed(w.Entry) {
+		b.Failf("committed reply", "answered %s %q, but the last write, in entry %v, is not committed",
+			r.name(), r.keys, w.Entry)
+	}
+}
+
+// checkConfirmed checks a read under read-consistency quorum.
+func (b *boot) checkConfirmed(r *request) {
+	if r.wrote || r.changes != b.Changes {
+		return
+	}
+	for _, id := range r.confirmers {
+		stamp := max(b.Peer(id, b.Now.Shard.Epoch).Stamp, b.Peer(id, b.Before.Shard.Epoch).Stamp)
+		if stamp <= r.stamp && id != b.ID() && slices.Contains(b.Now.Shard.InSync, id) &&
+			slices.Contains(b.Before.Shard.InSync, id) {
+			b.Failf("fresh reply", "answered %s %q under read-consistency quorum, but %s has answered no beacon since the read",
+				r.name(), r.keys, b.Run.NameOf(id))
+		}
+	}
+}
+
+// checkWait checks the number of replicas that WAIT or WAITAOF has returned.
+func (b *boot) checkWait(r *request, count int64, synced bool) {
+	if r.shows.Entry.Epoch == 0 || !b.Trusted() {
+		return
+	}
+	var have []wire.NodeID
+	for _, p := range b.Peers {
+		number := p.Applied
+		if synced {
+			number = p.Synced
+		}
+		if b.History.Contains(replication.Position{Epoch: p.Epoch, Number: number}, r.shows.Entry) &&
+			!slices.Contains(have, p.ID) {
+			have = append(have, p.ID)
+		}
+	}
+	if count > int64(len(have)) {
+		b.Failf("wait", "answered %s with %d replicas, but only %d have confirmed entry %v",
+			r.name(), count, len(have), r.shows.Entry)
+	}
+}

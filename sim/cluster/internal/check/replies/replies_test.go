@@ -1,0 +1,102 @@
+package replies
+
+import (
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
+)
+
+func watch(run *facts.Run) { Watch(monitor.Watch(run)) }
+
+// execute emits the step in which a node executes the command of a new client. The mutation may be
+// nil.
+func execute(n *factstest.Node, words string, mutation *keyspace.Mutation, effects ...core.Effect) {
+	n.Step(&core.ClientOpened{})
+	n.StepWith(&core.ClientBatch{Inputs: []core.ClientInput{{Bytes: []byte(words + "\r\n")}}}, func() {
+		n.Facts.Execute(0, 1, nil)
+		if mutation != nil {
+			n.Apply(1, mutation)
+		}
+	}, effects...)
+}
+
+func reply(text string) core.Effect {
+	return core.Effect{Kind: core.Reply, Bytes: []byte(text + "\r\n")}
+}
+
+func TestReplyAwaitsTheDiskUnderAlways(t *testing.T) {
+	run := factstest.New(t, 1).Start(watch)
+	run.Policy = settings.FsyncAlways
+	n, set := run.Fakes[0], factstest.Set("a", "1")
+	n.Load()
+	n.Log.Pending = 1
+	execute(n, "SET a 1", set, n.Record(set))
+	n.Sync(reply("+OK"))
+	run.ExpectOK()
+	execute(n, "SET a 1", set, n.Record(set), reply("+OK"))
+	run.Expect("committed reply", "under appendfsync always")
+	n.Log.Pending = 0
+	n.Tick()
+	run.Expect("committed reply", "would answer a read")
+}
+
+func TestReadNeedsTheLease(t *testing.T) {
+	run := factstest.New(t, 2).Replicate().Start(watch)
+	n := run.Fakes[0]
+	n.Repl.Serving = true
+	execute(n, "PING", nil, reply("+PONG"))
+	run.ExpectOK()
+	execute(n, "GET a", nil, reply("$-1"))
+	run.Expect("fresh reply", "no lease from node-2")
+}
+
+func TestWaitCountsOnlyReplicasThatHaveConfirmed(t *testing.T) {
+	run := factstest.New(t, 2).Replicate().Start(watch)
+	n := run.Fakes[0]
+	n.Log.Pending = 1
+	n.Apply(0, factstest.Set("a", "1"))
+	execute(n, "WAIT 1 1", nil, reply(":0"))
+	run.ExpectOK()
+	execute(n, "WAIT 1 1", nil, reply(":1"))
+	run.Expect("wait", "only 0 have confirmed")
+}
+
+func TestNodeWakesForATimeout(t *testing.T) {
+	run := factstest.New(t, 1).Start(watch)
+	n := run.Fakes[0]
+	n.Deadline = time.Second
+	execute(n, "BLPOP a 1", nil)
+	run.ExpectOK()
+	n.Deadline += 2 * timeoutSlack
+	n.Tick()
+	run.Expect("waiting", "after its timeout")
+}
+
+func TestClientBlockedOnAForeignSlotIsFound(t *testing.T) {
+	for index, want := range []string{"", "blocked client"} {
+		run := factstest.New(t, 1, 1).Start(watch)
+		execute(run.Fakes[index], "BLPOP a 0", nil)
+		for range 2 {
+			run.Clock += progressInterval
+			run.Fakes[index].Tick()
+		}
+		run.Expect(want, "")
+	}
+}
+
+func TestSourceExecutesOnlyOnItsKeys(t *testing.T) {
+	run := factstest.New(t, 1, 1).Start(watch)
+	n, set := run.Fakes[0], factstest.Set("a", "1")
+	run.Open(set.Slot)
+	execute(n, "GET a", nil)
+	run.Expect("absent key", `but lacks "a"`)
+	n.Apply(0, set)
+	execute(n, "GET a", nil)
+	run.ExpectOK()
+}

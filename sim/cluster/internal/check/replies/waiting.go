@@ -1,0 +1,168 @@
+package replies
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+)
+
+// Invariant: a blocking command does not block past its timeout. The timeout begins when the node
+// first executes the command, which a pause, a migration or backpressure may delay. The
+// linearizability check verifies that it returns nil only after the full timeout (see
+// facts.Operation.MinWait).
+//
+// Such a delay ends too: the node holds a client only while the reason lasts (Inspector.Check), it
+// executes the commands of a client that it does not hold, and a converged node holds no writes
+// (the check "rest").
+
+// timeoutSlack allows for the rounding of a timeout to milliseconds.
+const timeoutSlack = 2 * time.Millisecond
+
+// timeoutOf returns the timeout of a blocking command, or 0 if it has none.
+func timeoutOf(spec *command.Spec, args [][]byte) time.Duration {
+	if !spec.Flags.Has(command.Blocking) {
+		return 0
+	}
+	timeout, _ := facts.BlockTimeout(spec, facts.Words(args))
+	return timeout
+}
+
+// checkTimeouts checks, after a step, that the node has resumed each client that it has released,
+// and that it will wake in time for each blocked client.
+func (b *boot) checkTimeouts() {
+	for client, conn := range b.connections {
+		if conn == nil || len(conn.requests) == 0 {
+			continue
+		}
+		if b.IgnoresInput(core.ClientID(client), conn.answered+uint64(len(conn.requests))) {
+			b.Failf("waiting", "has not executed %s, although its client waits for nothing",
+				conn.requests[len(conn.requests)-1].name())
+		}
+		r := &conn.requests[0]
+		if r.timeout == 0 || r.executions == 0 || b.ScriptSuspended() ||
+			!b.WaitsForKeys(core.ClientID(client), conn.answered+1) {
+			continue
+		}
+		if late := b.NextDeadline() - r.executedAt - r.timeout; late > timeoutSlack {
+			b.Failf("waiting", "keeps a client blocked in %s %q until at least %v after its timeout of %v",
+				r.name(), r.keys, late, r.timeout)
+		}
+	}
+}
+
+// progressInterval is the time between two checks of the blocked clients.
+const progressInterval = 100 * time.Millisecond
+
+// progress checks that a blocked client is answered when its key gets data or leaves the node.
+type progress struct {
+	run *facts.Run
+	// boots has the latest boot of each node, and next is when check looks at them again.
+	boots []*boot
+	next  time.Duration
+}
+
+// check is called after each step of any node.
+func (p *progress) check() {
+	if p.run.Now() < p.next {
+		return
+	}
+	p.next = p.run.Now() + progressInterval
+	for n := range p.run.Up {
+		if !n.Host.Paused() {
+			p.boots[n.Index].checkBlocked()
+		}
+	}
+}
+
+// checkBlocked checks that the node answers a blocked client once it has a reason to. The reply may
+// already be waiting for an uncommitted write, so the check skips a node that has one. It fails
+// only if it finds the same client blocked without cause twice in a row.
+func (b *boot) checkBlocked() {
+	if b.DataLog().Written() > 0 || b.ScriptSuspended() || b.Settings.ReadConsistency == settings.ReadQuorum {
+		return
+	}
+	for _, conn := range b.connections {
+		if conn == nil || len(conn.requests) == 0 {
+			continue
+		}
+		if r := &conn.requests[0]; r.executions > 0 && len(r.keys) > 0 && r.spec.Flags.Has(command.Blocking) {
+			reason := b.whyUnblock(r)
+			if reason != "" && r.suspected {
+				b.Failf("blocked client", "keeps a client blocked in %s %q, although %s", r.name(), r.keys, reason)
+			}
+			r.suspected = reason != ""
+		}
+	}
+}
+
+// whyUnblock returns why a blocked command must be answered, or "".
+func (b *boot) whyUnblock(r *request) string {
+	own := b.Shard()
+	owner, _ := b.State().Owner(r.slot)
+	open, isOpen := b.State().OpenSlotOf(r.slot)
+	inShard := owner.ID == own.ID || (isOpen && open.Target == own.ID)
+	writesAtReplica := own.Primary != b.ID() && r.spec.Flags.Has(command.Write)
+	if !inShard || writesAtReplica {
+		return "the node no longer serves the slot"
+	}
+	wanted, waitsOn := keyspace.List, r.keys
+	switch name := r.name(); {
+	case strings.HasPrefix(name, "bz"):
+		wanted = keyspace.SortedSet
+	case strings.HasPrefix(name, "x"):
+		waitsOn = nil // a stream may have no new entry
+	case name == "blmove" || name == "brpoplpush":
+		waitsOn = r.keys[:1]
+	}
+	present := func(key string) bool {
+		_, found := b.Space().Peek(r.slot, []byte(key))
+		return found
+	}
+	if isOpen && open.Source == own.ID && !slices.ContainsFunc(r.keys, present) {
+		return "the slot is migrating and the target has the keys"
+	}
+	for _, key := range waitsOn {
+		value, found := b.Space().Peek(r.slot, []byte(key))
+		if found && value.Type() == wanted && !value.Expired(b.Wall()) && !b.Sends(r.slot, []byte(key)) {
+			return fmt.Sprintf("the key %q has an element", key)
+		}
+	}
+	return ""
+}
+
+// stall is the state of checkStalledWrite.
+type stall struct {
+	// stalled is set if writes have waited since the data log failed at stalledAt, with the commit
+	// position at committed.
+	stalled   bool
+	stalledAt time.Duration
+	committed uint64
+}
+
+// checkStalledWrite checks that no write waits for a failing data log for longer than the node
+// timeout. The log may be reopened meanwhile, so only a commit counts as progress.
+func (b *boot) checkStalledWrite() {
+	a := &b.stall
+	if !a.stalled && !b.KnowsLogFailed() {
+		return
+	}
+	waits := b.DataLog().Written() > 0 && !b.ScriptSuspended() &&
+		slices.ContainsFunc(b.connections, func(conn *tappedConnection) bool {
+			return conn != nil && slices.ContainsFunc(conn.requests, func(r request) bool { return r.wrote })
+		})
+	switch committed := b.DataLog().Committed(); {
+	case !waits || !a.stalled || committed != a.committed:
+		a.stalled = waits && b.KnowsLogFailed()
+		a.stalledAt = b.Ran
+		a.committed = committed
+	case b.Ran-a.stalledAt > b.DecisionTimeout()+b.Limits.Lease/2:
+		b.Failf("stalled write", "has kept a client waiting for its failed data log for %v", b.Ran-a.stalledAt)
+	}
+}
