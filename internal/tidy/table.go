@@ -2,6 +2,7 @@ package tidy
 
 import (
 	"path"
+	"slices"
 	"strings"
 )
 
@@ -131,16 +132,19 @@ var dependencies = []row{
 	{packages: "sim/cluster/internal/facts/**", ours: []string{
 		"core/**", "linearizability", "sim", "sim/internal/spec", "transport/netsim",
 		"sim/cluster/internal/facts", "sim/cluster/internal/compose", "sim/cluster/internal/model", "sim/cluster/internal/workload"}},
+	{packages: "sim/cluster/internal/expectation", ours: []string{
+		"core/**", "sim", "sim/internal/spec", "storage", "sim/cluster/internal/facts"}},
 	// A check imports no other, except for the two that keep accounts.
 	{packages: "sim/cluster/internal/check/**", ours: []string{
 		"core/**", "linearizability", "sim", "sim/internal/spec", "sim/cluster/internal/facts",
-		"sim/cluster/internal/check/monitor", "sim/cluster/internal/check/history",
+		"sim/cluster/internal/check/monitor", "sim/cluster/internal/check/history", "sim/cluster/internal/expectation",
 		"sim/cluster/internal/ancestry", "sim/cluster/internal/compose", "sim/cluster/internal/mirror", "sim/cluster/internal/model",
 		"sim/cluster/internal/tap", "sim/cluster/internal/workload"}},
-	{packages: "sim/cluster/internal/check", ours: []string{"sim/cluster/internal/facts", "sim/cluster/internal/check/**"}},
+	{packages: "sim/cluster/internal/check", ours: []string{
+		"sim/cluster/internal/facts", "sim/cluster/internal/expectation", "sim/cluster/internal/check/**"}},
 	{packages: "sim/cluster", ours: []string{
 		"sim/cluster/internal/check", "sim/cluster/internal/facts", "sim/cluster/internal/compose", "sim/cluster/internal/model",
-		"sim/cluster/internal/workload", "sim/internal/spec",
+		"sim/cluster/internal/workload", "sim/cluster/internal/expectation", "sim/internal/spec",
 		"sim", "sim/shrink", "sim/view", "core/**", "storage", "storage/disksim", "transport", "transport/netsim", "transport/seal",
 		"linearizability", "internal/dumplog", "internal/logdriver"}},
 	{packages: "sim/scenarios", ours: []string{
@@ -312,6 +316,9 @@ var instead = map[string]string{
 
 // find returns the row of a package.
 func find(pkg string) (row, bool) {
+	if i := slices.IndexFunc(dependencies, func(r row) bool { return r.packages == pkg }); i >= 0 {
+		return dependencies[i], true // it takes precedence over the row of a family
+	}
 	for _, r := range dependencies {
 		if matches(r.packages, pkg) {
 			return r, true

@@ -118,9 +118,9 @@ func TestAnUnreachableHealedNodeIsAStall(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.chaos()
-	c.Config.Nodes[1].Unhealed = true
+	c.facts.Members[1].Unhealed = true
 	c.heal()
-	c.Config.Nodes[1].Unhealed = false
+	c.facts.Members[1].Unhealed = false
 	c.settle()
 	expectVerdict(t, c.result("test"), sim.Stalled, "node-1 sees node-2 as")
 }
@@ -150,15 +150,15 @@ func finish(c *Cluster) *Result {
 func TestANodeWithADamagedLogIsGone(t *testing.T) {
 	c := withDiskFault(t, sim.Fault{Kind: sim.FaultDiskBitRot, Amount: 200})
 	r := finish(c)
-	if r.Verdict != sim.OK || !c.gone(2) || c.hosts[2].Up() {
-		t.Errorf("%s: %s; lost %v, up %v", r.Verdict, r.Detail, c.gone(2), c.hosts[2].Up())
+	if r.Verdict != sim.OK || !c.goals.Gone(2) || c.hosts[2].Up() {
+		t.Errorf("%s: %s; lost %v, up %v", r.Verdict, r.Detail, c.goals.Gone(2), c.hosts[2].Up())
 	}
 }
 
 func TestAWipedNodeHasANewIdentity(t *testing.T) {
 	c := withDiskFault(t, sim.Fault{Kind: sim.FaultWipe, For: time.Millisecond})
-	if r := finish(c); r.Verdict != sim.OK || !c.gone(2) || !c.hosts[2].Up() {
-		t.Errorf("%s: %s; lost %v, up %v", r.Verdict, r.Detail, c.gone(2), c.hosts[2].Up())
+	if r := finish(c); r.Verdict != sim.OK || !c.goals.Gone(2) || !c.hosts[2].Up() {
+		t.Errorf("%s: %s; lost %v, up %v", r.Verdict, r.Detail, c.goals.Gone(2), c.hosts[2].Up())
 	}
 }
 
@@ -185,15 +185,15 @@ func TestVotersWithFailedLogsAreNoQuorum(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.chaos()
-		e := c.expect()
-		if !c.hasQuorum(e) {
+		e := c.goals.Goal()
+		if !c.goals.HasQuorum(e) {
 			t.Fatal("three healthy nodes have no quorum")
 		}
 		for _, d := range c.nodes[:2] {
 			d.nodeLog.deliver(d.nodeLog.machine.AppendFailed(0, errors.New("no space left on device")))
 		}
-		if c.hasQuorum(e) == explained {
-			t.Errorf("explained by a fault %v, quorum %v", explained, c.hasQuorum(e))
+		if c.goals.HasQuorum(e) == explained {
+			t.Errorf("explained by a fault %v, quorum %v", explained, c.goals.HasQuorum(e))
 		}
 	}
 }
@@ -212,7 +212,7 @@ func TestABareQuorumCommits(t *testing.T) {
 		plan.Faults = append(plan.Faults, sim.Fault{At: 4 * time.Second, Kind: sim.FaultPartition, Hosts: []string{nodeName(4 + i)}})
 	}
 	r := mustRun(t, config, plan)
-	if c := r.Cluster; r.Verdict != sim.OK || !c.hasQuorum(c.expect()) || !c.nodes[0].node.Idle() {
+	if c := r.Cluster; r.Verdict != sim.OK || !c.goals.HasQuorum(c.goals.Goal()) || !c.nodes[0].node.Idle() {
 		t.Errorf("%s: %s", r.Verdict, r.Detail)
 	}
 }

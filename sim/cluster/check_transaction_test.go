@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"fmt"
-	"github.com/ember-cluster/ember/sim/cluster/internal/check/history"
 	"net/netip"
 	"strconv"
 	"strings"
@@ -13,6 +12,8 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/check/history"
+	"github.com/ember-cluster/ember/sim/cluster/internal/expectation"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/transport"
 	"github.com/ember-cluster/ember/transport/netsim"
@@ -207,6 +208,7 @@ func naiveHistory(t *testing.T, seed uint64, b bug) *History {
 	c.addresses = []transport.Address{netip.AddrPortFrom(host.Address(), ClientPort)}
 	c.initial = mustBuild(t, c)
 	c.facts = c.newFacts()
+	c.goals = &expectation.Tracker{Run: c.facts}
 	for i := range clients {
 		c.Config.Clients = append(c.Config.Clients, ClientConfig{Number: i + 1, Depth: 2, Cache: CacheRight})
 		c.World.AddHost(clientName(i+1), c.bootClient(i), sim.HostOptions{})

@@ -258,7 +258,7 @@ func (c *client) target(t *task) transport.Address {
 // the nodes that have left the cluster, and use those that have joined if no others remain.
 func (c *client) randomMember() transport.Address {
 	members := c.cluster.members
-	if c.cluster.partlyHealed || c.cluster.reading {
+	if c.cluster.facts.PartlyHealed || c.cluster.reading {
 		for _, all := range [][]transport.Address{members, c.cluster.addresses} {
 			if usable := slices.DeleteFunc(slices.Clone(all), c.cluster.cannotServeAt); len(usable) > 0 {
 				members = usable

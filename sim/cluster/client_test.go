@@ -11,6 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/expectation"
 	"github.com/ember-cluster/ember/transport"
 	"github.com/ember-cluster/ember/transport/netsim"
 )
@@ -91,6 +92,7 @@ func styledWorld(t *testing.T, style Style, inputs [][]string, answers ...func(a
 	c.members = c.addresses
 	c.initial = mustBuild(t, c)
 	c.facts = c.newFacts()
+	c.goals = &expectation.Tracker{Run: c.facts}
 	c.World.AddHost(clientName(1), c.bootClient(0), sim.HostOptions{})
 	var plan sim.Plan
 	for i, args := range inputs {

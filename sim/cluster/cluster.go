@@ -11,6 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check"
+	"github.com/ember-cluster/ember/sim/cluster/internal/expectation"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 	"github.com/ember-cluster/ember/transport"
@@ -28,9 +29,6 @@ type Cluster struct {
 	nodes        []*driver       // the latest boot of each node
 	// startErrors has the reason why each node's latest start failed, or nil.
 	startErrors []error
-	// partlyHealed is set after the heal if some nodes stay unhealed, or if a member of a
-	// replicated cluster has lost its disk.
-	partlyHealed bool
 	// stable is set once all nodes have the same configuration and no slot is migrating. A failover
 	// clears it. One may follow the heal, because a primary has restarted or cannot write, because
 	// a connection is slow to recover, or because a node still pursues CLUSTER FAILOVER.
@@ -40,9 +38,7 @@ type Cluster struct {
 	// backups has the latest copy of a node's directory, by node index.
 	backups map[int]*backup
 	// aims are the operators' inputs that wait for a mark.
-	aims []aim
-	// expected caches the result of expect.
-	expected  *expectation
+	aims      []aim
 	clients   []*client
 	operators []*operator
 	// lifetime is nil unless the plan has its steps.
@@ -78,6 +74,9 @@ type Cluster struct {
 
 	// facts is all that the checks get to know.
 	facts *facts.Run
+	// goals says what the healed nodes must achieve, and liveness whether they have.
+	goals    *expectation.Tracker
+	liveness *check.Liveness
 
 	oracle *spec.Oracle
 	// unblocks are the CLIENT UNBLOCK commands sent so far.
@@ -86,8 +85,6 @@ type Cluster struct {
 	calledFunction bool
 	// usedBoots has the latest boot number under which each node sent a message.
 	usedBoots []uint64
-	// restoredVoters is set for the raft members whose directory an operator has restored.
-	restoredVoters []bool
 	// dumps has the last dump that each node has saved, or nil.
 	dumps []*dumpFile
 	// syncsEnd is when all started syncs will have ended. A sync on a slow disk outlasts the fault.
@@ -159,7 +156,6 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 		Trace: config.Trace, Observe: config.Observe, Journal: config.Journal, Until: config.Until,
 	})
 	c.nodes = make([]*driver, len(config.Nodes))
-	c.restoredVoters = make([]bool, len(config.Nodes))
 	c.dumps = make([]*dumpFile, len(config.Nodes))
 	c.startErrors = make([]error, len(config.Nodes))
 	c.usedBoots = make([]uint64, len(config.Nodes))
@@ -204,7 +200,8 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 		return nil, err
 	}
 	c.facts = c.newFacts()
-	check.Watch(c.facts)
+	c.goals = &expectation.Tracker{Run: c.facts}
+	c.liveness = check.Watch(c.facts, c.goals)
 	c.facts.Committed.Subscribe(c.onCommitted)
 	for i, host := range c.hosts {
 		if config.Nodes[i].Empty {
@@ -256,7 +253,7 @@ func (c *Cluster) reference() *topology.State {
 	}
 	best := c.initial
 	for i, d := range c.nodes {
-		if !d.isUp() || !c.healed(i) || c.leaving[i] {
+		if !d.isUp() || !c.goals.Healed(i) || c.leaving[i] {
 			continue
 		}
 		state := d.node.State()

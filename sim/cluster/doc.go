@@ -27,21 +27,22 @@
 //
 //	cluster.go, layout.go   the Cluster, and its initial configuration
 //	config*.go, script*.go  the settings of a run, and their form in a saved run
-//	run.go                  the phases of a run, and its Result
+//	run*.go                 the phases of a run, and its Result
 //	fault_*.go              which faults Ember tolerates, queries about them, and faults aimed at marks
 //	node_*.go               the simulated node: its driver, logs and disk
 //	client*.go              the simulated client, with a file for each kind of input
 //	operator*.go            the simulated operator, which sends CLUSTER commands
 //	history*.go             what clients sent and received, and what nodes executed
 //	facts.go                what the checks get to know of all that
-//	check*.go               the checks that still read the drivers; each begins with its invariant
+//	prober.go               a client that writes to every shard while the last faults are held
 //	lifetime*.go            an operator that takes its next step as soon as all nodes are ready
-//	oracle.go               what package spec needs to know to allow a loss or to excuse a check
+//	oracle.go               what package spec needs to know about the settings and the network
 //	report_*.go             timelines, traces, state dumps and the HTML view
 //	features.go             what a run produced, for the gaps of a sweep
 //	shrink*.go              shrinking of a failing run
 //	internal/facts          the facts that the actors emit, and a read-only view of a node
-//	internal/check          the other checks, which know only those
+//	internal/check          the checks, which know only those
+//	internal/expectation    what the healed nodes can achieve, for the actors and the checks
 //	internal/workload       generates the clients' inputs
 //	internal/compose        draws some of them from the command table, and judges those
 //	internal/tap            decodes a node's messages and replies
@@ -51,19 +52,13 @@
 //
 // # Checks
 //
-// A failing run reports the name of its check in Result.Check. Package internal/check lists its
-// own, and these files define the others:
-//
-//	check_convergence.go      convergence
-//	check_liveness.go         liveness
-//	check_placement.go        rest
-//	check_quiescence.go       rest
-//
-// A few checks are single assertions in the code that handles the event:
+// A failing run reports the name of its check in Result.Check. Package internal/check lists them,
+// except for a few single assertions in the actor that handles the event:
 //
 //	client*.go                reply, redirect, redirects, scan reply, transaction reply,
 //	                          primary port
 //	lifetime.go               survival, readiness, policy, cleanup
 //	node_*.go                 data log, lent record, held client, seal
+//	prober.go                 liveness
 //	run.go                    unanswered operations, final reads
 package cluster

@@ -19,7 +19,7 @@ import (
 // This file turns what the actors know into the types of package facts.
 
 // newFacts returns the facts of a run whose hosts and IDs are known. They share the cluster's
-// slices of IDs, of leaving nodes and of used boots.
+// slices.
 func (c *Cluster) newFacts() *facts.Run {
 	config := &c.Config
 	run := &facts.Run{
@@ -30,9 +30,15 @@ func (c *Cluster) newFacts() *facts.Run {
 			Async: config.Async, HoldsUpgrade: config.HoldUpgrade > 0, SmallTrackingTable: config.TrackedKeys > 0,
 			Drift: c.driftBound(), ReplyTimeout: replyTimeout, Scale: points.Scale(config.Scale),
 			Lossless: config.Lossless, Databases: config.Databases, StepBudget: config.StepBudget, LongestWrite: config.LongestWrite,
+			FullCoverage: config.FullCoverage, DropBacklog: config.DropBacklog, Zones: config.Zones, MaxMemory: config.MaxMemory,
+			VoterReplacement: config.VoterReplacement, ExpiryInterval: config.ExpiryInterval,
 		},
 		World: c.World, Oracle: c.oracle, Plan: &c.plan, Marks: &c.marks,
 		IDs: c.ids, Leaving: c.leaving, UsedBoots: c.usedBoots, Nodes: make([]*facts.Node, len(c.hosts)),
+		Abandoned: c.abandoned, StartErrors: c.startErrors, RestoredVoters: make([]bool, len(c.hosts)), Reference: c.reference,
+	}
+	run.Announced = func(index int) (netip.Addr, bool) {
+		return c.announced(index, BusPort).Addr(), c.mustLearnAddress(index)
 	}
 	run.PrimaryOf = func(shard topology.ShardID) *facts.Node {
 		if d := c.primaryOf(shard); d != nil {
@@ -43,7 +49,7 @@ func (c *Cluster) newFacts() *facts.Run {
 	for i, node := range config.Nodes {
 		run.Hosts = append(run.Hosts, c.hosts[i])
 		run.Members = append(run.Members, facts.Member{
-			Empty: node.Empty, Unhealed: node.Unhealed, DiskLatency: node.DiskLatency,
+			Empty: node.Empty, Unhealed: node.Unhealed, DiskLatency: node.DiskLatency, Init: node.Init, HasSeeds: len(node.Seeds) > 0,
 		})
 	}
 	return run
@@ -59,8 +65,8 @@ func (d *driver) newFacts(options *core.Options) *facts.Node {
 
 // endFacts describes a run that has converged.
 func (c *Cluster) endFacts(operations []facts.Operation) *facts.End {
-	e := c.expect()
-	end := &facts.End{Healthy: e.nodes, Together: e.together, Deleted: c.plannedSlots("DELSLOTS", -1)}
+	e := c.goals.Goal()
+	end := &facts.End{Healthy: e.Nodes, Together: e.Together, Deleted: c.plannedSlots("DELSLOTS", -1)}
 	for i := range c.nodes {
 		end.Added = append(end.Added, c.plannedSlots("ADDSLOTS", i))
 	}
@@ -178,6 +184,8 @@ func (v driverView) Loads() bool                        { return v.d.data.loadin
 func (v driverView) Route(to netip.AddrPort) netip.Addr { return route(to).Addr() }
 func (v driverView) Fsync() string                      { return v.d.data.policy }
 func (v driverView) SavesDumps() bool                   { return v.d.savesDumps() }
+func (v driverView) MayBeDeparting() bool               { return v.d.mayBeDeparting() }
+func (v driverView) KnowsAddress(other int) bool        { return v.d.cluster.knowsAddress(v.d.index, other) }
 func (v driverView) LogFailed(id core.LogID) bool       { return v.d.syncerOf(id).failure != nil }
 func (v driverView) LastRecord(id core.LogID) uint64    { return v.d.syncerOf(id).log.Last() }
 

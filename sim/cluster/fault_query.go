@@ -30,14 +30,3 @@ func (c *Cluster) driftBound() time.Duration {
 	}
 	return time.Duration(bound + maxDrift)
 }
-
-// logFailed reports whether a disk fault has made a node's log fail. The node keeps serving, but it
-// cannot persist anything or vote until the log is reopened.
-func (c *Cluster) logFailed(index int) bool {
-	d := c.nodes[index]
-	return d != nil && d.nodeLog.failure != nil && slices.ContainsFunc(c.plan.Faults, func(f sim.Fault) bool {
-		failsIO := f.Kind == sim.FaultDiskFull || f.Kind == sim.FaultDiskWriteError ||
-			f.Kind == sim.FaultDiskSyncError || f.Kind == sim.FaultDiskReadError
-		return failsIO && f.At <= c.World.Now() && slices.Contains(f.Hosts, c.hosts[index].Name())
-	})
-}

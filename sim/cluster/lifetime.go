@@ -331,7 +331,7 @@ func (c *Cluster) retire(index int) {
 	c.abandonSyncs(index)
 	c.nodes[index] = nil
 	c.ids[index] = topology.NodeID{}
-	c.expected = nil
+	c.goals.Invalidate()
 	c.usedBoots[index] = 0
 	c.crashChecks[index] = crashCheck{}
 	c.facts.Nodes[index] = nil

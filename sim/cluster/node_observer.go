@@ -84,7 +84,7 @@ func (c *Cluster) onCommitted(change *facts.Change) {
 		forget, ok := batch.Commands[len(batch.Commands)-1].(topology.Forget)
 		if i := slices.Index(c.ids, forget.Node); ok && i >= 0 {
 			c.leaving[i] = true
-			c.expected = nil
+			c.goals.Invalidate()
 		}
 	}
 	c.stable = c.stable && !isFailover(change.Command, change.Before)

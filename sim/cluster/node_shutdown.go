@@ -7,17 +7,15 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
-
-// badDataError is the reason why a node refuses to start on its data.
-type badDataError struct{ error }
 
 // stop handles the node's request to stop. After SHUTDOWN, or to take a new boot number, the node
 // shuts down cleanly as in embernode: it gets no more input, and exits once its logs are synced.
 func (d *driver) stop(reason error) {
 	switch {
 	case reason != nil && !errors.Is(reason, core.ErrBootReused):
-		d.cluster.startErrors[d.index] = badDataError{reason}
+		d.cluster.startErrors[d.index] = facts.BadDataError{Reason: reason}
 		d.host.Crash(reason.Error())
 	case !d.stopping:
 		d.stopping = true

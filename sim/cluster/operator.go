@@ -176,7 +176,7 @@ func (o *operator) work() {
 		o.work()
 		return
 	}
-	if (o.cluster.partlyHealed && !o.cluster.healed(next.node)) || o.cluster.isFutile(next, o.tried) {
+	if (o.cluster.facts.PartlyHealed && !o.cluster.goals.Healed(next.node)) || o.cluster.isFutile(next, o.tried) {
 		o.cluster.abandon(next)
 		o.done()
 		o.work()
@@ -267,7 +267,7 @@ func (o *operator) needsRightNode(given *operatorCommand) bool {
 // operator retries: that node may have received the command, but its reply does not count.
 func (o *operator) reached(at netip.Addr) {
 	switch {
-	case o.cluster.hosts[o.queue[0].node].Address() != at, o.connecting && o.cluster.gone(o.queue[0].node):
+	case o.cluster.hosts[o.queue[0].node].Address() != at, o.connecting && o.cluster.goals.Gone(o.queue[0].node):
 		o.retry()
 	case o.connecting:
 		o.connecting = false
@@ -355,7 +355,7 @@ func (o *operator) handleReply(reply *resp.Value) {
 			// no earlier attempt can have had an effect
 			if next.leaver != nil && next.attempts == 1 && refusesRemoval(text) {
 				*next.leaver = false
-				o.cluster.expected = nil
+				o.cluster.goals.Invalidate()
 			}
 			o.done()
 		} else {
@@ -424,32 +424,32 @@ func (c *Cluster) isFutile(o *operatorCommand, tried bool) bool {
 		return true // the node has been replaced, and would serve the slots as a separate cluster
 	}
 	if o.args[0] == "CONFIG" {
-		return c.gone(o.node) // it needs neither a log nor a quorum
+		return c.goals.Gone(o.node) // it needs neither a log nor a quorum
 	}
-	if c.gone(o.node) || c.logFailed(o.node) {
+	if c.goals.Gone(o.node) || c.goals.LogFailed(o.node) {
 		return true
 	}
-	if o.attempts > 3 && c.partlyHealed && slices.Contains(c.expect().stuck, true) &&
+	if o.attempts > 3 && c.facts.PartlyHealed && slices.Contains(c.goals.Goal().Stuck, true) &&
 		!slices.Contains(o.args, "FORGET") {
 		return true // it may need a shard that waits for a member that will not return
 	}
 	setsSlot := len(o.args) > 2 && o.args[1] == "SETSLOT"
-	if c.partlyHealed && setsSlot && c.lacksAnEnd(o.args[2]) {
+	if c.facts.PartlyHealed && setsSlot && c.lacksAnEnd(o.args[2]) {
 		return true
 	}
-	if c.partlyHealed && o.movesKeys() && c.lacksAnEnd(o.args[1]) {
+	if c.facts.PartlyHealed && o.movesKeys() && c.lacksAnEnd(o.args[1]) {
 		return true
 	}
-	if tried && !c.hasQuorum(c.expect()) {
+	if tried && !c.goals.HasQuorum(c.goals.Goal()) {
 		return true // nothing can commit any more
 	}
 	if o.attempts > 3 &&
-		slices.ContainsFunc(c.nodes, func(d *driver) bool { return d != nil && c.logFailed(d.index) }) {
+		slices.ContainsFunc(c.nodes, func(d *driver) bool { return d != nil && c.goals.LogFailed(d.index) }) {
 		return true // a replacement voter's log has failed, and no other node knows it
 	}
 	return !slices.Contains(o.args, "FORGET") && slices.ContainsFunc(o.args, func(arg string) bool {
 		i := c.indexOf(strings.TrimLeft(arg, "@#"))
-		return i >= 0 && (c.gone(i) || c.logFailed(i))
+		return i >= 0 && (c.goals.Gone(i) || c.goals.LogFailed(i))
 	})
 }
 
@@ -457,15 +457,15 @@ func (c *Cluster) isFutile(o *operatorCommand, tried bool) bool {
 // is down for good. A command on it may then wait until its timeout, and MIGRATE fails for ever if
 // its keys may have reached the target.
 func (c *Cluster) lacksAnEnd(number string) bool {
-	e := c.expect()
+	e := c.goals.Goal()
 	slot, err := strconv.Atoi(number)
-	if err != nil || e.state == nil {
+	if err != nil || e.State == nil {
 		return false
 	}
-	open, isOpen := e.state.OpenSlotOf(slots.Slot(slot))
-	source, _ := e.state.Shard(open.Source)
-	target, _ := e.state.Shard(open.Target)
-	return isOpen && !(c.canServe(e, source) && c.canServe(e, target))
+	open, isOpen := e.State.OpenSlotOf(slots.Slot(slot))
+	source, _ := e.State.Shard(open.Source)
+	target, _ := e.State.Shard(open.Target)
+	return isOpen && !(c.goals.CanServe(e, source) && c.goals.CanServe(e, target))
 }
 
 // onCommandSent records the node that a command may remove from the cluster.
@@ -491,7 +491,7 @@ func (c *Cluster) onCommandSent(o *operatorCommand, words [][]byte) {
 		o.leaver = &c.leaving[node]
 	}
 	c.leaving[node] = true
-	c.expected = nil
+	c.goals.Invalidate()
 }
 
 // report emits the outcome of an attempt at the first command in the queue.

@@ -83,7 +83,7 @@ func (c *Cluster) changeDirectory(args []string) {
 	case saved == nil || (anyNode && saved.raftID != d.node.Consensus().ID()):
 	case saved.boot == 0,
 		len(own.Members) > 1 && (saved.boot+1 < d.node.Boot() || (anyNode && saved.boot == d.node.Boot())):
-		c.restoredVoters[index] = votes
+		c.facts.RestoredVoters[index] = votes
 		down, _ := parseDirectoryInput(args) // validatePlan has checked it
 		saved.restoring = c.injectFault(sim.Fault{
 			At: c.World.Now(), For: down, Kind: sim.FaultKill, Hosts: []string{d.host.Name()},

@@ -36,10 +36,10 @@ func (c *Cluster) reintroduce(limit time.Duration) {
 
 // strandedPair returns two healthy members that no chain of known addresses connects.
 func (c *Cluster) strandedPair() (one, other int, found bool) {
-	e := c.expect()
+	e := c.goals.Goal()
 	var rest []int
 	for i, d := range c.nodes {
-		if e.together[i] && e.state != nil && d.hasNode() && d.node.State().Cluster == e.state.Cluster {
+		if e.Together[i] && e.State != nil && d.hasNode() && d.node.State().Cluster == e.State.Cluster {
 			rest = append(rest, i)
 		}
 	}

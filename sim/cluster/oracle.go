@@ -39,11 +39,6 @@ func newOracle(config *Config, plan sim.Plan) *spec.Oracle {
 	return oracle
 }
 
-// diskDamaged reports whether a node's disk may lack what it has reported as synced.
-func (c *Cluster) diskDamaged(index int) bool {
-	return c.oracle.Holds(spec.DamagedDisk, c.facts.NodeCase(index))
-}
-
 // recordLostFrame tells the oracle that the driver drops a message, or delivers an outdated one.
 func (d *driver) recordLostFrame() {
 	d.cluster.oracle.AddFault(sim.Fault{

@@ -95,19 +95,19 @@ func (c *Cluster) settle() {
 	c.reading = true
 	c.load(c.finalReads())
 	final := len(c.history.Operations)
-	if e := c.expect(); !c.partlyHealed && e.state != nil {
+	if e := c.goals.Goal(); !c.facts.PartlyHealed && e.State != nil {
 		// a migration may last longer, or be open at only one end
-		c.stable = len(e.state.OpenSlots()) == 0 && len(e.state.Migrations()) == 0 && !c.Config.repairs()
+		c.stable = len(e.State.OpenSlots()) == 0 && len(e.State.Migrations()) == 0 && !c.Config.repairs()
 	}
 	c.World.Run(c.World.Now() + finalReadTime)
 	if !c.await(limit, c.idle) ||
-		(c.replicated() && !c.await(limit, func() bool { return c.divergedReplica() == "" })) {
+		(c.replicated() && !c.await(limit, func() bool { return c.liveness.DivergedReplica() == "" })) {
 		return
 	}
 	for _, op := range c.history.Operations[final:] {
 		if op.Outcome == Answered {
 			c.oracle.Record(spec.FinalReads, "")
-		} else if !c.partlyHealed && !c.ownerHasOrphan(op.slot) {
+		} else if !c.facts.PartlyHealed && !c.ownerHasOrphan(op.slot) {
 			detail := fmt.Sprintf("%q was not served in %d attempts after the cluster converged",
 				op.Args, len(op.Attempts))
 			if last := len(op.Attempts) - 1; last >= 0 && op.Attempts[last].Refusal != "" {
@@ -155,13 +155,13 @@ func (c *Cluster) idle() bool {
 
 // converged reports whether the cluster is idle and meets the expectation.
 func (c *Cluster) converged() bool {
-	c.partlyHealed = c.partlyHealed || slices.ContainsFunc(c.nodes, c.needsTakeover)
+	c.facts.PartlyHealed = c.facts.PartlyHealed || slices.ContainsFunc(c.facts.Nodes, c.goals.NeedsTakeover)
 	if !c.idle() {
 		return false
 	}
-	e := c.expect()
+	e := c.goals.Goal()
 	for i := range c.nodes {
-		if c.whyNotConverged(e, i) != "" {
+		if c.liveness.WhyNotConverged(e, i) != "" {
 			return false
 		}
 	}
@@ -184,12 +184,12 @@ func (c *Cluster) describeStall() (check, detail string) {
 				o.host.Name(), len(o.queue), o.queue[0].args))
 		}
 	}
-	if diverged := c.divergedReplica(); diverged != "" {
+	if diverged := c.liveness.DivergedReplica(); diverged != "" {
 		all = append(all, diverged)
 	}
-	e := c.expect()
+	e := c.goals.Goal()
 	for i := range c.nodes {
-		if problem := c.whyNotConverged(e, i); problem != "" {
+		if problem := c.liveness.WhyNotConverged(e, i); problem != "" {
 			check = "convergence" // the likely cause of any unanswered operations
 			all = append(all, c.hosts[i].Name()+" "+problem)
 		}
@@ -204,12 +204,12 @@ const finalReadTime = 100 * time.Millisecond
 // the clients.
 func (c *Cluster) finalReads() sim.Plan {
 	var plan sim.Plan
-	e := c.expect()
-	if len(c.clients) == 0 || !e.serving {
+	e := c.goals.Goal()
+	if len(c.clients) == 0 || !e.Serving {
 		return plan
 	}
 	for i, key := range c.history.keys() {
-		if slot := c.history.slot(key); !e.served.Contains(slot) || c.stuckOpen(slot) {
+		if slot := c.history.slot(key); !e.Served.Contains(slot) || c.goals.StuckOpen(slot) {
 			continue
 		}
 		reads := [][]string{workload.ReadAll(key)}

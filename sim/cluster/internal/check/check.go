@@ -16,15 +16,20 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/recovery"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/replication"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/replies"
+	"github.com/ember-cluster/ember/sim/cluster/internal/expectation"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
-// Watch subscribes all checks to a run.
-func Watch(run *facts.Run) {
+// Liveness has the checks that a run polls after the heal.
+type Liveness = liveness.Checks
+
+// Watch subscribes all checks to a run, and returns those that it must poll.
+func Watch(run *facts.Run, goals *expectation.Tracker) *Liveness {
+	polled := liveness.New(goals)
 	configuration.WatchOperators(run)
 	durability.WatchBoots(run)
 	if run.Unchecked {
-		return
+		return polled
 	}
 	// These come first, because they tell the oracle and the journal what may be lost.
 	monitors := monitor.Watch(run)
@@ -35,7 +40,7 @@ func Watch(run *facts.Run) {
 	migration.Watch(monitors)
 	proposals.Watch(monitors)
 	loss.Watch(monitors)
-	liveness.Watch(monitors)
+	polled.Watch(monitors)
 
 	journal := history.Record(run)
 	detection.Watch(run)
@@ -44,4 +49,5 @@ func Watch(run *facts.Run) {
 	clients.Watch(run, journal)
 	configuration.Watch(run)
 	run.Ended.Subscribe(journal.Judge)
+	return polled
 }

@@ -14,7 +14,7 @@
 //	                key lookup, labels, expiry floor, replica read, fresh reply
 //	proposals       pending proposal
 //	loss            copies in sync; it also tells package spec what nodes and shards have lost
-//	liveness        expiry
+//	liveness        convergence, rest, expiry
 //	monitor         log records, recoverable; it keeps the account that the packages above share
 //	process         node state, ledger, understanding, storm
 //	detection       accuracy, accusation, incarnations, probes, and one on peers' addresses

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/gossip"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
@@ -98,9 +99,6 @@ type Node struct {
 	DumpSaved  Topic[[]byte]
 	// Revived reports a second node that has started on a copy of this one's disk.
 	Revived Topic[*Revival]
-	// ExpiryAwaited reports that the run waits for a converged primary to delete its expired keys.
-	// It has the time that this may take.
-	ExpiryAwaited Topic[time.Duration]
 }
 
 // Step is one call of core.Node.Step.
@@ -273,8 +271,8 @@ func (n *Node) KeepsData() bool {
 	return policy != "" && policy != FsyncOff
 }
 
-// IsUp reports whether this boot is still running.
-func (n *Node) IsUp() bool { return n.Run.Nodes[n.Index] == n && n.Host.Up() }
+// IsUp reports whether this boot is still running. The node may be nil.
+func (n *Node) IsUp() bool { return n != nil && n.Run.Nodes[n.Index] == n && n.Host.Up() }
 
 // Shard returns the node's shard in its own configuration. The result is valid until that changes.
 func (n *Node) Shard() *topology.Shard {
@@ -321,6 +319,19 @@ func (n *Node) missedSuspension() bool {
 // MayExecute reports whether replication lets the node serve its shard's slots now: the shard never
 // had replicas, or the node holds the lease.
 func (n *Node) MayExecute() bool { return n.Replication() == nil || n.HasLease() }
+
+// MayTakeOver reports whether the node's settings let it replace a silent primary.
+func (n *Node) MayTakeOver() bool {
+	_, automatic := n.Settings.Takeover()
+	return automatic || n.Run.Unchecked // an unchecked run does not follow the settings
+}
+
+// InRaftGroup reports whether a node is a raft member and has not learned of its removal. A removed
+// one has no leader, and stays Leaving for as long as a voter is gone.
+func (n *Node) InRaftGroup() bool {
+	role := n.Consensus().Role()
+	return role != consensus.Observer && role != consensus.Leaving
+}
 
 // PrimaryTerm returns the node's term as a replicating primary, or 0.
 func (n *Node) PrimaryTerm() uint64 {

@@ -32,6 +32,16 @@ type Run struct {
 	// Leaving is set for nodes that were named in CLUSTER RESET or CLUSTER FORGET, or that
 	// self-repair has forgotten.
 	Leaving []bool
+	// Abandoned is set for nodes about which an operator gave up a command, and for new nodes that
+	// the plan never joins to the cluster.
+	Abandoned []bool
+	// RestoredVoters is set for the raft members whose directory an operator has restored.
+	RestoredVoters []bool
+	// StartErrors has the reason why each node's latest start failed, or nil.
+	StartErrors []error
+	// PartlyHealed is set after the heal if some nodes stay unhealed, or if a member of a
+	// replicated cluster has lost its disk.
+	PartlyHealed bool
 	// UsedBoots has the latest boot number under which each node has sent a message, or 0.
 	UsedBoots []uint64
 	// Nodes has the latest boot of each node, even if it has ended. It is nil before the first.
@@ -40,6 +50,11 @@ type Run struct {
 	HighestWall int64
 	// PrimaryOf returns the latest boot of a shard's primary in the dominant cluster, or nil.
 	PrimaryOf func(topology.ShardID) *Node
+	// Reference returns the configuration that the nodes should converge to, or nil.
+	Reference func() *topology.State
+	// Announced returns the address at which others reach a node, and whether the node must learn
+	// it from them.
+	Announced func(index int) (address netip.Addr, learned bool)
 	// instant is the last result of Instant.
 	instant time.Duration
 	// committed has the newest configuration that each raft group has committed.
@@ -97,11 +112,12 @@ type Setup struct {
 	// ReplyTimeout is how long a client waits for a reply.
 	ReplyTimeout time.Duration
 	// These are as in cluster.Config.
-	Lossless     bool
-	Databases    int
-	StepBudget   int
-	Scale        points.Scale
-	LongestWrite time.Duration
+	Lossless, FullCoverage, DropBacklog            bool
+	Databases, Zones                               int
+	StepBudget                                     int
+	Scale                                          points.Scale
+	LongestWrite, VoterReplacement, ExpiryInterval time.Duration
+	MaxMemory                                      int64
 	// Members describes each node.
 	Members []Member
 }
@@ -110,7 +126,9 @@ type Setup struct {
 type Member struct {
 	// Empty is set if the node starts outside the cluster, and Unhealed if its faults never end.
 	Empty, Unhealed bool
-	DiskLatency     time.Duration
+	// Init is set for cluster-init, and HasSeeds if the node has seed peers.
+	Init, HasSeeds bool
+	DiskLatency    time.Duration
 }
 
 // World is the true clock of a run, and the receiver of its verdict.
@@ -140,6 +158,12 @@ type Change struct {
 	Command       topology.Command
 	Before, After *topology.State
 }
+
+// BadDataError is the start error of a node that refuses its data.
+type BadDataError struct{ Reason error }
+
+// Error returns the text of the reason.
+func (e BadDataError) Error() string { return e.Reason.Error() }
 
 // Restore is the replacement of a node's directory by an older copy.
 type Restore struct {

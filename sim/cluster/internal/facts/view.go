@@ -35,6 +35,8 @@ type View interface {
 	Idle() bool
 	AwaitsProposal() bool
 	Joining() bool
+	Fenced() bool
+	Quiet() bool
 	Serving() bool
 	// ConfigOutdated reports whether the node knows that there is a newer configuration.
 	ConfigOutdated() bool
@@ -75,6 +77,7 @@ type View interface {
 	// Clients.
 	ScriptSuspended() bool
 	HoldsMessages() bool
+	HoldsWrites() bool
 	WaitsForKeys(client core.ClientID, ordinal uint64) bool
 	IgnoresInput(client core.ClientID, commands uint64) bool
 }
@@ -99,6 +102,8 @@ type Replication interface {
 	NeedsAcks() bool
 	TakesOver() bool
 	Hears() bool
+	AwaitsProposal() bool
+	AwaitedMember() (topology.NodeID, bool)
 }
 
 // DataLog has the queries of shard.Log: what the node believes about its data log.
@@ -118,6 +123,10 @@ type DataLog interface {
 type Driver interface {
 	// Stopping reports whether a clean shutdown has begun.
 	Stopping() bool
+	// MayBeDeparting reports whether the node may still be handing over for a SHUTDOWN.
+	MayBeDeparting() bool
+	// KnowsAddress reports whether the node has the current address of the one with an index.
+	KnowsAddress(other int) bool
 	// Loads reports whether the node has yet to get some of its recovered records.
 	Loads() bool
 	// Fsync returns the node's current appendfsync, or FsyncOff, or "" if it can have no data log.

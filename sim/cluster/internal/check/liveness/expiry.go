@@ -1,4 +1,3 @@
-// Package liveness checks that the healed cluster does the work that remains.
 package liveness
 
 import (
@@ -18,13 +17,13 @@ type expiry struct {
 	wasAhead time.Duration
 }
 
-// Watch subscribes the package's checks to a run.
-func Watch(cluster *monitor.Cluster) {
+// Watch subscribes the check of expiry, which has to follow each step.
+func (c *Checks) Watch(cluster *monitor.Cluster) {
 	cluster.Watched.Subscribe(func(m *monitor.Monitor) {
 		b := &expiry{Monitor: m}
 		m.Recorded.Subscribe(b.recordExpiryTime)
 		m.StepEnds.Subscribe(b.recordWallClock)
-		m.ExpiryAwaited.Subscribe(b.check)
+		c.expiries[m.Index] = b
 	})
 }
 

@@ -66,6 +66,7 @@ func New(t testing.TB, sizes ...int) *Run {
 		t.Fatal(err)
 	}
 	r.Initial = state.WithFormat(topology.Format4)
+	r.Reference = func() *topology.State { return r.Newest(r.Initial) }
 	return r
 }
 
@@ -76,6 +77,9 @@ func (r *Run) addHost() topology.Node {
 	r.IDs = append(r.IDs, id)
 	r.Leaving = append(r.Leaving, false)
 	r.UsedBoots = append(r.UsedBoots, 0)
+	r.Abandoned = append(r.Abandoned, false)
+	r.RestoredVoters = append(r.RestoredVoters, false)
+	r.StartErrors = append(r.StartErrors, nil)
 	r.Members = append(r.Members, facts.Member{})
 	r.Nodes = append(r.Nodes, nil)
 	r.Fakes = append(r.Fakes, nil)
@@ -134,7 +138,9 @@ func (r *Run) Replicate() *Run {
 	for _, id := range shard.Members {
 		r.Initial = r.Apply(r.Initial, topology.SetBoot{Node: id, Epoch: shard.Epoch, Boot: 1})
 	}
-	r.Initial = r.Apply(r.Initial, InSync(r.Initial, shard.Primary))
+	first := InSync(r.Initial, shard.Primary)
+	first.Unclean = true // no boot has been in sync yet
+	r.Initial = r.Apply(r.Initial, first)
 	r.Initial = r.Apply(r.Initial, InSync(r.Initial, shard.Members...))
 	r.Replicated = true
 	return r

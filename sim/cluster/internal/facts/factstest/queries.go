@@ -250,3 +250,9 @@ func (l *DataLog) Committed() uint64 { return l.Synced }
 
 // Failure implements facts.DataLog.
 func (l *DataLog) Failure() string { return "" }
+
+// MayBeDeparting implements facts.Driver.
+func (n *Node) MayBeDeparting() bool { return false }
+
+// KnowsAddress implements facts.Driver.
+func (n *Node) KnowsAddress(int) bool { return true }

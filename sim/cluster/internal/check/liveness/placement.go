@@ -1,11 +1,13 @@
-package cluster
+package liveness
 
 import (
 	"fmt"
 	"slices"
 
+	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim/cluster/internal/expectation"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
@@ -13,48 +15,48 @@ import (
 // nodes allow.
 
 // misplacement describes what the healed cluster has yet to do for its policy, or returns "".
-func (c *Cluster) misplacement(e *expectation) string {
-	if e.state == nil || !e.state.Labeled() || e.state.AssignedSlots() == 0 || !c.hasQuorum(e) {
+func (c *Checks) misplacement(e *expectation.Goal) string {
+	if e.State == nil || !e.State.Labeled() || e.State.AssignedSlots() == 0 || !c.HasQuorum(e) {
 		return ""
 	}
-	p := healedPlacement{state: e.state, policy: e.state.Policy(), live: map[topology.NodeID]*driver{}}
-	for i, d := range c.nodes {
+	p := healedPlacement{state: e.State, policy: e.State.Policy(), live: map[topology.NodeID]*facts.Node{}}
+	for i, n := range c.Nodes {
 		// A wiped node may have joined again under its new ID, and self-repair then counts on it.
-		id := c.ids[i]
-		reborn := c.healed(i) && c.gone(i) && d.isUp()
+		id := c.IDs[i]
+		reborn := c.Healed(i) && c.Gone(i) && n.IsUp()
 		if reborn {
-			id = d.node.ID()
+			id = n.ID()
 		}
-		if _, member := e.state.Node(id); !member || (!e.nodes[i] && !reborn) {
+		if _, member := e.State.Node(id); !member || (!e.Nodes[i] && !reborn) {
 			continue
 		}
-		inCluster := e.together[i] || (reborn && d.node.State().Cluster == e.state.Cluster)
+		inCluster := e.Together[i] || (reborn && n.State().Cluster == e.State.Cluster)
 		// If a member is outside the cluster or has a failed log, the check cannot tell what
 		// self-repair should do with it, and accepts any placement.
-		if !inCluster || c.logFailed(i) || d.data.failure != nil {
+		if !inCluster || c.LogFailed(i) || n.Driver.LogFailed(core.DataLog) {
 			return ""
 		}
-		p.live[id] = d
+		p.live[id] = n
 	}
 	if problem := p.voters(); problem != "" || p.policy.Members == 0 {
 		return problem
 	}
 	healthy := true
-	for _, shard := range e.state.Shards() {
-		if d := p.live[shard.Primary]; d == nil || e.stuck[d.index] {
-			healthy = healthy && !e.state.HasCopies(shard.ID)
-		} else if problem := p.replicas(&shard, d); problem != "" {
+	for _, shard := range e.State.Shards() {
+		if n := p.live[shard.Primary]; n == nil || e.Stuck[n.Index] {
+			healthy = healthy && !e.State.HasCopies(shard.ID)
+		} else if problem := p.replicas(&shard, n); problem != "" {
 			return problem
 		}
 	}
 	// A migration may never end for lack of bandwidth, or always fail for lack of memory.
-	throttled := slices.ContainsFunc(c.nodes, func(d *driver) bool {
-		return d != nil && d.facts.Settings.MoveBandwidth > 0
+	throttled := slices.ContainsFunc(c.Nodes, func(n *facts.Node) bool {
+		return n != nil && n.Settings.MoveBandwidth > 0
 	})
-	if !healthy || throttled || c.Config.MaxMemory > 0 {
+	if !healthy || throttled || c.MaxMemory > 0 {
 		return ""
 	}
-	if p.policy.Shards == 0 || len(e.state.OpenSlots()) > 0 || e.state.AssignedSlots() < slots.Count {
+	if p.policy.Shards == 0 || len(e.State.OpenSlots()) > 0 || e.State.AssignedSlots() < slots.Count {
 		return ""
 	}
 	return p.slots()
@@ -64,7 +66,7 @@ func (c *Cluster) misplacement(e *expectation) string {
 type healedPlacement struct {
 	state  *topology.State
 	policy topology.Policy
-	live   map[topology.NodeID]*driver
+	live   map[topology.NodeID]*facts.Node
 }
 
 func (p *healedPlacement) liveOf(ids []topology.NodeID) []topology.NodeID {
@@ -78,7 +80,7 @@ func (p *healedPlacement) spares() (ids []topology.NodeID) {
 			ids = append(ids, p.liveOf(shard.Members)...)
 		}
 	}
-	return slices.DeleteFunc(ids, func(id topology.NodeID) bool { return !p.live[id].node.Space().Occupied().Empty() })
+	return slices.DeleteFunc(ids, func(id topology.NodeID) bool { return !p.live[id].Space().Occupied().Empty() })
 }
 
 // voters checks the number of voters and the exclusions, if all members are healthy.
@@ -88,11 +90,11 @@ func (p *healedPlacement) voters() string {
 		if p.live[node.ID] == nil {
 			return ""
 		}
-		if p.live[node.ID].facts.Settings.Voter {
+		if p.live[node.ID].Settings.Voter {
 			eligible++
 		}
 	}
-	switch excluded := func(id topology.NodeID) bool { return !p.live[id].facts.Settings.Voter }; {
+	switch excluded := func(id topology.NodeID) bool { return !p.live[id].Settings.Voter }; {
 	case eligible == 0:
 	case slices.ContainsFunc(voters, excluded):
 		return "sees a voter that has cluster-voter no"
@@ -103,7 +105,7 @@ func (p *healedPlacement) voters() string {
 }
 
 // replicas checks the members of a shard whose primary serves.
-func (p *healedPlacement) replicas(shard *topology.Shard, primary *driver) string {
+func (p *healedPlacement) replicas(shard *topology.Shard, primary *facts.Node) string {
 	live, want, active := p.liveOf(shard.Members), p.policy.Members, p.state.HasCopies(shard.ID)
 	for _, id := range shard.Members {
 		if p.live[id] == nil && len(p.liveOf(facts.Namesakes(p.state, id))) == 1 && (!active || len(live) >= want) {
@@ -118,10 +120,10 @@ func (p *healedPlacement) replicas(shard *topology.Shard, primary *driver) strin
 		node, _ := p.state.Node(spare)
 		if len(live) < want || (len(domains) < want && !slices.Contains(domains, node.Domain())) {
 			return fmt.Sprintf("sees shard %v with %d of %d members, in %v, although %s is a spare",
-				shard.ID, len(live), want, domains, p.live[spare].host.Name())
+				shard.ID, len(live), want, domains, p.live[spare].Name)
 		}
 	}
-	if len(live) > max(want, int(primary.facts.Settings.MinInSync), int(primary.facts.Settings.MinReplicas)+1) {
+	if len(live) > max(want, int(primary.Settings.MinInSync), int(primary.Settings.MinReplicas)+1) {
 		return fmt.Sprintf("sees shard %v with %d members instead of %d", shard.ID, len(live), want)
 	}
 	return ""

@@ -201,7 +201,7 @@ func (c *Cluster) serviceOf(state *topology.State, shard *topology.Shard) *spec.
 		// Outside the main promise, a member that has restarted may have lost its tail, and must
 		// then wait for the other members (R9). It is not a candidate.
 		intact := len(shard.Members) == 1 || facts.ListedBoot(shard, id) == d.node.Boot() || c.oracle.Outside() == ""
-		if intact && (id == shard.Primary || d.takesOver()) {
+		if intact && (id == shard.Primary || d.facts.MayTakeOver()) {
 			s.Candidates = append(s.Candidates, d.host.Name())
 		}
 	}

@@ -1,0 +1,172 @@
+// Package liveness checks that the healed cluster converges, and then runs out of work. The run
+// polls these checks, and has stalled if one still describes a problem when its time is up.
+package liveness
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/expectation"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+)
+
+// Invariant (liveness): after the heal, the healed nodes are up, consider each other alive, have
+// the same configuration, and serve every slot that they can serve without the other nodes.
+
+// Checks are the checks of one run.
+type Checks struct {
+	*expectation.Tracker
+	// expiries has the latest boot of each node. Its elements are nil in an unchecked run.
+	expiries []*expiry
+	// busy is the index of the node that AtRest has last found to have work, and work is that work.
+	busy int
+	work pendingWork
+}
+
+// New returns the checks of a run.
+func New(goals *expectation.Tracker) *Checks {
+	return &Checks{Tracker: goals, expiries: make([]*expiry, len(goals.Hosts))}
+}
+
+// WhyNotConverged describes how a node falls short of the expectation, or returns "".
+func (c *Checks) WhyNotConverged(e *expectation.Goal, index int) string {
+	n := c.Nodes[index]
+	switch {
+	case c.shouldFence(e, index) && !n.Fenced():
+		return "has lost its disk and has not fenced itself, although its old cluster still sends to it"
+	case !e.Nodes[index]:
+		return ""
+	case !n.IsUp():
+		return "is down"
+	case n.Host.Paused():
+		return "is paused"
+	case n.Driver.MayBeDeparting():
+		return "may be shutting down"
+	case c.isForgotten(e, index):
+		return "has not learned that the cluster forgot it"
+	case !e.Together[index]:
+		return ""
+	case e.Serving && !e.Stuck[index] && !n.Serving():
+		return "is not serving"
+	}
+	for i, id := range c.IDs {
+		if _, member := n.State().Node(id); e.Together[i] && !member {
+			return "is in a cluster without " + c.Hosts[i].Name()
+		}
+		if e.Together[i] && n.Health(id) != topology.Alive {
+			return fmt.Sprintf("sees %s as %v", c.Hosts[i].Name(), n.Health(id))
+		}
+	}
+	if problem := c.wrongAddress(e, n); problem != "" {
+		return problem
+	}
+	return c.disagreement(e, n)
+}
+
+// shouldFence reports whether a node must fence itself. It has lost its disk, has started again
+// with cluster-init, and is now alone in a new cluster. Its old cluster still lists it, and keeps
+// sending to its address.
+func (c *Checks) shouldFence(e *expectation.Goal, index int) bool {
+	foundsAgain := c.Members[index].Init && c.Gone(index) && c.StartErrors[index] == nil
+	if !foundsAgain || e.State == nil || c.HasFault(sim.FaultMove) {
+		return false
+	}
+	_, member := e.State.Node(c.IDs[index])
+	return member && e.State.AssignedSlots() > 0 && slices.Contains(e.Together, true) &&
+		len(c.Nodes[index].State().Nodes()) == 1
+}
+
+// isForgotten reports whether a node still considers itself a member of a cluster that has
+// forgotten it. Any member that it contacts should tell it.
+func (c *Checks) isForgotten(e *expectation.Goal, index int) bool {
+	if e.State == nil || !c.Leaving[index] || c.LogFailed(index) {
+		return false
+	}
+	state := c.Nodes[index].State()
+	_, member := e.State.Node(c.IDs[index])
+	return !member && state.Cluster == e.State.Cluster && !state.Stamp().Newer(e.State.Stamp()) &&
+		c.canFindMember(e, index)
+}
+
+// canFindMember reports whether a node has seed peers, or knows an address at which a healthy
+// member still is. Only it can make contact, because members send nothing to a forgotten node.
+func (c *Checks) canFindMember(e *expectation.Goal, index int) bool {
+	if !c.HasFault(sim.FaultMove) || c.Members[index].HasSeeds {
+		return true
+	}
+	for i := range c.Nodes {
+		if e.Together[i] && c.Nodes[index].Driver.KnowsAddress(i) {
+			return true
+		}
+	}
+	return false
+}
+
+// disagreement describes how a healthy node's configuration has not converged, or returns "".
+// Without a quorum, the healthy nodes need only have the same version.
+func (c *Checks) disagreement(e *expectation.Goal, n *facts.Node) string {
+	for i, other := range c.Nodes {
+		if e.Together[i] && other != nil && other.State().Stamp() != n.State().Stamp() {
+			return fmt.Sprintf("has configuration version %d, but %s has %d",
+				n.State().Version, other.Name, other.State().Version)
+		}
+	}
+	leader := c.Running(n.Consensus().Leader())
+	behindLeader := leader == nil || n.Consensus().Applied() < leader.Consensus().Applied()
+	if c.RestoredVoters[n.Index] && n.InRaftGroup() && c.HasQuorum(e) && behindLeader {
+		return "was restored, and has not caught up with the raft leader"
+	}
+	// A node whose disk has lost synced records is exempt, because raft guarantees nothing once a
+	// voter has forgotten entries that it acknowledged.
+	if !n.Idle() && !c.LostSynced(n.Index) && !c.LogFailed(n.Index) && c.HasQuorum(e) {
+		return "has a pending configuration change"
+	}
+	return ""
+}
+
+// wrongAddress describes a peer whose address is outdated in a node's configuration, or returns "".
+// That is allowed without a quorum, and for a peer whose log is damaged or has failed. A single
+// node may have no address, because it has no peer to learn it from.
+func (c *Checks) wrongAddress(e *expectation.Goal, n *facts.Node) string {
+	if !c.HasQuorum(e) {
+		return ""
+	}
+	for i, id := range c.IDs {
+		if !e.Together[i] || c.LostSynced(i) || c.LogFailed(i) {
+			continue
+		}
+		address, learned := c.Announced(i)
+		node, _ := n.State().Node(id)
+		if node.Host != address.String() && (node.Host != "" || !learned) {
+			return fmt.Sprintf("has %s at address %s instead of %v", c.Hosts[i].Name(), node.Host, address)
+		}
+	}
+	return ""
+}
+
+// DivergedReplica describes a replica whose data differ from its primary's, or returns "". A
+// replica whose primary was not healed is exempt.
+func (c *Checks) DivergedReplica() string {
+	if !c.Replicated {
+		return ""
+	}
+	e := c.Goal()
+	for i, n := range c.Nodes {
+		if !e.Together[i] || e.Stuck[i] {
+			continue
+		}
+		own, _ := n.State().ShardOf(n.ID())
+		at := slices.Index(c.IDs, own.Primary)
+		if at < 0 || at == i || !e.Together[at] {
+			continue
+		}
+		// This runs after each event, so it computes the digests only if the sizes agree.
+		primary, replica := c.Nodes[at].Space(), n.Space()
+		if primary.Len() != replica.Len() || primary.Digest() != replica.Digest() {
+			return n.Name + " has different data than its primary"
+		}
+	}
+	return ""
+}

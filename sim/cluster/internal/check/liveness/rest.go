@@ -1,0 +1,194 @@
+package liveness
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim/cluster/internal/expectation"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+)
+
+// Invariant (liveness): converged nodes run out of work. They stop gossiping updates, settle on
+// their voters, and delete expired keys and keys of slots that they do not own.
+
+// maxExpiryDelay is how long active expiry may take to delete an expired key, in addition to
+// Config.ExpiryInterval.
+const maxExpiryDelay = time.Second
+
+// briefExpiryWait is the longest TTL that a run with Config.DropBacklog waits for.
+const briefExpiryWait = time.Second
+
+// AtRest reports whether no converged node has anything to do in the remaining time. It starts with
+// the node that was busy last time, because that probably still is.
+func (c *Checks) AtRest(left time.Duration) bool {
+	e := c.Goal()
+	for range c.Nodes {
+		if e.Together[c.busy] {
+			c.work = c.pendingWorkOf(e, c.Nodes[c.busy], left)
+			if c.work != (pendingWork{}) {
+				return false
+			}
+		}
+		c.busy = (c.busy + 1) % len(c.Nodes)
+	}
+	return true
+}
+
+// PendingWork describes why AtRest has last returned false.
+func (c *Checks) PendingWork() string { return c.Hosts[c.busy].Name() + " " + c.work.String() }
+
+// AwaitsVoters reports whether the cluster's placement may depend on the end of a voter's backoff.
+func (c *Checks) AwaitsVoters() bool {
+	return cmp.Or(c.zoneImbalance(c.Goal()), c.misplacement(c.Goal())) != ""
+}
+
+// pendingWorkOf returns what a converged node still has to do in the remaining time.
+func (c *Checks) pendingWorkOf(e *expectation.Goal, n *facts.Node, left time.Duration) pendingWork {
+	if !n.Quiet() && !slices.Contains(e.Nodes, false) { // unhealthy nodes cause gossip forever
+		return pendingWork{gossip: true}
+	}
+	if n.HoldsWrites() && !slices.Contains(e.Nodes, false) && !e.Stuck[n.Index] &&
+		!n.Driver.LogFailed(core.DataLog) {
+		return pendingWork{problem: "still makes writes wait"}
+	}
+	// The leader may replace a voter that has been unavailable for long enough.
+	if problem := c.disagreement(e, n); problem != "" {
+		return pendingWork{problem: problem}
+	}
+	if problem := c.zoneImbalance(e); problem != "" {
+		return pendingWork{problem: problem}
+	}
+	if problem := cmp.Or(c.badVoter(e, n), c.staleKeys(n), c.misplacement(e)); problem != "" {
+		return pendingWork{problem: problem}
+	}
+	if end, any := n.Space().NextExpiry(); any && !n.IsReplica() && !e.Stuck[n.Index] {
+		until, late := time.Duration(end-n.Host.Wall())*time.Millisecond, maxExpiryDelay+c.ExpiryInterval
+		if checked := c.expiries[n.Index]; checked != nil {
+			checked.check(late)
+		}
+		if c.DropBacklog {
+			left -= expectation.RestTime - briefExpiryWait - late
+		}
+		if until+late < left {
+			return pendingWork{expiry: true, until: until}
+		}
+	}
+	return pendingWork{}
+}
+
+// zoneImbalance describes a zone that has too many voters, or returns "". While some nodes are
+// unhealthy, any placement is accepted.
+func (c *Checks) zoneImbalance(e *expectation.Goal) string {
+	hasZones := c.Zones >= 2 || c.Repairs
+	if !hasZones || e.State == nil || slices.Contains(e.Together, false) || !c.HasQuorum(e) {
+		return ""
+	}
+	return crowdedZone(e.State)
+}
+
+func crowdedZone(state *topology.State) string {
+	voters, others := map[string]int{}, map[string]int{}
+	for _, node := range state.Nodes() {
+		if slices.Contains(state.Voters(), node.ID) {
+			voters[node.Domain().String()]++
+		} else if !state.Excluded(node.ID) {
+			others[node.Domain().String()]++
+		}
+	}
+	for _, full := range slices.Sorted(maps.Keys(voters)) {
+		for _, empty := range slices.Sorted(maps.Keys(others)) {
+			if voters[full] > voters[empty]+1 {
+				return fmt.Sprintf("sees %d voters in %s but only %d in %s, which has other candidates",
+					voters[full], full, voters[empty], empty)
+			}
+		}
+	}
+	return ""
+}
+
+// badVoter describes a voter that cannot vote although another member could, or returns "". It
+// applies only if the run sets VoterReplacement. A failed log is noticed only when there is an
+// entry to write.
+func (c *Checks) badVoter(e *expectation.Goal, by *facts.Node) string {
+	if c.VoterReplacement == 0 || !c.HasQuorum(e) {
+		return ""
+	}
+	state := by.State()
+	committed := uint64(0)
+	for _, n := range c.Nodes {
+		if n != nil {
+			committed = max(committed, n.Consensus().Applied())
+		}
+	}
+	var idle, able string
+	for i, id := range c.IDs {
+		unable := !c.Hosts[i].Up() || c.Hosts[i].Paused() ||
+			(c.LogFailed(i) && c.Nodes[i].Consensus().Status().Durable < committed)
+		switch _, member := state.Node(id); {
+		case !member:
+		case slices.Contains(state.Voters(), id) && unable:
+			idle = c.Hosts[i].Name()
+		case !slices.Contains(state.Voters(), id) && !unable && e.Together[i] && !state.Excluded(id):
+			able = c.Hosts[i].Name()
+		}
+	}
+	if idle == "" || able == "" {
+		return ""
+	}
+	return fmt.Sprintf("keeps the unavailable voter %s although %s could replace it", idle, able)
+}
+
+// pendingWork is why a node is not quiescent. It is formatted only if the run fails.
+type pendingWork struct {
+	gossip bool
+	// problem describes a problem with the configuration or with stale keys.
+	problem string
+	// expiry is set if a key is about to expire, after the time until.
+	expiry bool
+	until  time.Duration
+}
+
+func (u pendingWork) String() string {
+	switch {
+	case u.gossip:
+		return "is still gossiping updates"
+	case u.problem != "":
+		return u.problem
+	}
+	return fmt.Sprintf("still has a key that expires in %v", u.until)
+}
+
+// staleKeys describes the keys that a node has in another shard's slot, or returns "". In an open
+// slot both nodes may have keys. A copy from before `recover` is an orphan, which only an operator
+// deletes.
+func (c *Checks) staleKeys(n *facts.Node) string {
+	e, state := c.Goal(), n.State()
+	own, _ := state.ShardOf(n.ID()) // a replica has the keys of its primary
+	if c.IsGone(own.Primary) || e.Stuck[n.Index] {
+		return "" // only a primary that serves deletes keys
+	}
+	foreign := n.Space().Occupied().Subtract(state.SlotsOf(own.ID))
+	for _, migration := range state.Migrations() {
+		// A target may keep the staged keys of a migration that cannot end. Only a source that
+		// serves ends a migration, and the target cannot know that its source will never serve
+		// again.
+		source, _ := state.Shard(migration.Source)
+		if migration.Target == own.ID && (c.IsGone(source.Primary) || !c.CanServe(e, source) || !c.HasQuorum(e)) {
+			foreign = foreign.Subtract(migration.Slots)
+		}
+	}
+	for slot, ok := foreign.Next(0); ok; slot, ok = foreign.Next(slot + 1) {
+		_, isOpen := state.OpenSlotOf(slot)
+		orphan := n.Space().Labels().At(slot).Recoveries+1 < state.Generation
+		if owner, assigned := state.Owner(slot); assigned && !isOpen && !orphan {
+			return fmt.Sprintf("has %d stale keys in slot %d, which shard %v owns",
+				n.Space().Count(slot), slot, owner.ID)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,24 @@
+package expectation
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
+	"github.com/ember-cluster/ember/sim/internal/spec"
+)
+
+func TestOnlyADamagedDiskExcusesARefusalToStart(t *testing.T) {
+	run := factstest.New(t, 1, 1).Start()
+	goals := &Tracker{Run: &run.Run}
+	run.StartErrors[0] = facts.BadDataError{Reason: errors.New("bad record")}
+	if goal := goals.Goal(); !goal.Nodes[0] || goal.Served.Len() != slots.Count {
+		t.Errorf("without a fault: nodes %v must serve %v", goal.Nodes, goal.Served)
+	}
+	run.GrantFromNow(spec.DamagedDisk, 0, "a test")
+	if goal := goals.Goal(); goal.Nodes[0] || !goal.Nodes[1] || goal.Serving {
+		t.Errorf("with a damaged disk: nodes %v must serve %v", goal.Nodes, goal.Served)
+	}
+}
