@@ -19,9 +19,10 @@ type Position = replication.Position
 
 // Tree is the history of one shard. The zero value is empty. If the answer to a question depends on
 // an epoch that was never reported, the Tree gives the answer that fails no check.
-type Tree struct{ epochs map[uint64]*epoch }
+type Tree struct{ epochs []*epoch }
 
 type epoch struct {
+	number uint64
 	origin Position
 	// committed is the highest number in this epoch that any primary has committed.
 	committed uint64
@@ -31,20 +32,27 @@ type epoch struct {
 
 type commit struct{ primary, number uint64 }
 
+// find returns an epoch, or nil. Nearly all questions are about the latest.
+func (t *Tree) find(number uint64) *epoch {
+	for _, e := range slices.Backward(t.epochs) {
+		if e.number == number {
+			return e
+		}
+	}
+	return nil
+}
+
 // Begin records an epoch's origin, unless it is known.
 func (t *Tree) Begin(number uint64, origin Position) {
-	if t.epochs == nil {
-		t.epochs = map[uint64]*epoch{}
-	}
-	if t.epochs[number] == nil && origin.Epoch < number {
-		t.epochs[number] = &epoch{origin: origin}
+	if t.find(number) == nil && origin.Epoch < number {
+		t.epochs = append(t.epochs, &epoch{number: number, origin: origin})
 	}
 }
 
 // At returns the position with a number in the log of an epoch's primary.
 func (t *Tree) At(primary, number uint64) (p Position, known bool) {
 	for p = (Position{Epoch: primary, Number: number}); p.Epoch > 0; {
-		e := t.epochs[p.Epoch]
+		e := t.find(p.Epoch)
 		if e == nil {
 			return p, false
 		}
@@ -68,7 +76,7 @@ func (t *Tree) Contains(end, p Position) bool {
 
 // Commit records that the primary of an epoch has committed a position, and those before it.
 func (t *Tree) Commit(p Position, primary uint64) {
-	for e := t.epochs[p.Epoch]; e != nil && e.committed < p.Number; e = t.epochs[p.Epoch] {
+	for e := t.find(p.Epoch); e != nil && e.committed < p.Number; e = t.find(p.Epoch) {
 		if last := len(e.commits) - 1; last >= 0 && e.commits[last].primary == primary {
 			e.commits = e.commits[:last]
 		}
@@ -80,14 +88,14 @@ func (t *Tree) Commit(p Position, primary uint64) {
 
 // Committed reports whether any primary has committed a position.
 func (t *Tree) Committed(p Position) bool {
-	e := t.epochs[p.Epoch]
+	e := t.find(p.Epoch)
 	return e == nil || p.Number <= e.committed
 }
 
 // LastCommitted returns the last position of a log that ends at end which the primary of an epoch,
 // or an earlier one, has committed.
 func (t *Tree) LastCommitted(end Position, primary uint64) Position {
-	for e := t.epochs[end.Epoch]; e != nil; e = t.epochs[end.Epoch] {
+	for e := t.find(end.Epoch); e != nil; e = t.find(end.Epoch) {
 		for _, c := range slices.Backward(e.commits) {
 			if c.primary <= primary {
 				return Position{Epoch: end.Epoch, Number: min(end.Number, c.number)}

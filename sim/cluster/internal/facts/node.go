@@ -45,9 +45,11 @@ type Node struct {
 	Dump *Dump
 	// Configured is the configuration with which the previous step ended, or nil during the first.
 	Configured *topology.State
-	// own caches the node's shard in ownIn.
-	own   topology.Shard
-	ownIn *topology.State
+	// own and newest cache the node's shard in its own configuration and in the newest one. The
+	// latter holds while the node has newestFor, and the run has had newestAt commits.
+	own, newest shardCache
+	newestFor   *topology.State
+	newestAt    int
 	// Entries says where the node's own mutations lie in its shard's log.
 	Entries Entries
 	// latest is the command that began last. It stays the same while a script is suspended.
@@ -257,12 +259,18 @@ func (n *Node) Violates(check string, err error) {
 
 // Excuses reports whether a check must let the node pass now.
 func (n *Node) Excuses(check spec.Check) bool {
-	return n.Run.Oracle.Excuses(check, n.Run.NodeCase(n.Index))
+	return n.Run.Oracle.Excuses(check, n.Case())
+}
+
+// Case returns the oracle's case for the node at present.
+func (n *Node) Case() spec.Case {
+	now := n.Run.Now()
+	return spec.Case{Node: n.Name, From: now, To: now}
 }
 
 // DiskDamaged reports whether the node's disk may lack what it has reported as synced.
 func (n *Node) DiskDamaged() bool {
-	return n.Run.Oracle.Holds(spec.DamagedDisk, n.Run.NodeCase(n.Index))
+	return n.Run.Oracle.Holds(spec.DamagedDisk, n.Case())
 }
 
 // KeepsData reports whether the node's settings make it write a data log.
@@ -274,26 +282,47 @@ func (n *Node) KeepsData() bool {
 // IsUp reports whether this boot is still running. The node may be nil.
 func (n *Node) IsUp() bool { return n != nil && n.Run.Nodes[n.Index] == n && n.Host.Up() }
 
-// Shard returns the node's shard in its own configuration. The result is valid until that changes.
-func (n *Node) Shard() *topology.Shard {
-	if state := n.State(); state != n.ownIn {
-		n.own, _ = state.ShardOf(n.ID())
-		n.ownIn = state
+// shardCache is a node's shard in a configuration. The checks ask for it many times in each step.
+type shardCache struct {
+	state   *topology.State
+	shard   topology.Shard
+	primary bool
+}
+
+func (c *shardCache) update(state *topology.State, id topology.NodeID) {
+	c.state = state
+	c.shard, _ = state.ShardOf(id)
+	c.primary = c.shard.Primary == id
+}
+
+func (n *Node) inOwn() *shardCache {
+	if state := n.State(); state != n.own.state {
+		n.own.update(state, n.ID())
 	}
 	return &n.own
 }
 
+func (n *Node) inNewest() *shardCache {
+	if state := n.State(); state != n.newestFor || n.Run.commits != n.newestAt {
+		n.newestFor = state
+		n.newestAt = n.Run.commits
+		n.newest.update(n.Run.Newest(state), n.ID())
+	}
+	return &n.newest
+}
+
+// Shard returns the node's shard in its own configuration. The result is valid until that changes.
+func (n *Node) Shard() *topology.Shard { return &n.inOwn().shard }
+
 // IsPrimary reports whether the node's own configuration makes it a primary.
-func (n *Node) IsPrimary() bool { return n.Shard().Primary == n.ID() }
+func (n *Node) IsPrimary() bool { return n.inOwn().primary }
 
 // Newest returns the newest configuration of the node's cluster, even if the node lacks it.
-func (n *Node) Newest() *topology.State { return n.Run.Newest(n.State()) }
+func (n *Node) Newest() *topology.State { return n.inNewest().state }
 
-// NewestShard returns the node's shard in that configuration.
-func (n *Node) NewestShard() topology.Shard {
-	own, _ := n.Newest().ShardOf(n.ID())
-	return own
-}
+// NewestShard returns the node's shard in that configuration. The result is valid until that
+// changes.
+func (n *Node) NewestShard() *topology.Shard { return &n.inNewest().shard }
 
 // IsReplica reports whether the node's mutations come from a primary. That includes the entries
 // that it applies just before it is promoted.

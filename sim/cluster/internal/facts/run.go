@@ -59,6 +59,8 @@ type Run struct {
 	instant time.Duration
 	// committed has the newest configuration that each raft group has committed.
 	committed map[Group]*topology.State
+	// commits counts the changes of committed.
+	commits int
 
 	// Booted reports a boot before its first step. Checks subscribe to its topics then.
 	Booted Topic[*Node]
@@ -270,6 +272,7 @@ func (r *Run) Commit(change *Change) {
 		r.committed = map[Group]*topology.State{}
 	}
 	r.committed[GroupOf(change.After)] = change.After
+	r.commits++
 	r.Committed.Emit(change)
 }
 

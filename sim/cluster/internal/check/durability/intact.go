@@ -109,14 +109,14 @@ type acknowledgement struct {
 // another shard also discards the position that it has loaded.
 func (b *dataLog) releaseAcknowledgement() {
 	last := b.acknowledged
-	if last.by == b || !b.BootRegistered() {
+	remembers := last.entry != replication.Position{} || b.loaded.Shard != topology.ShardID{}
+	if last.by == b || !remembers || !b.BootRegistered() {
 		return
 	}
-	self, _ := b.State().Node(b.ID())
-	if self.Shard != last.shard || b.Hit(marks.FullSyncErased) {
+	if b.Shard().ID != last.shard || b.Hit(marks.FullSyncErased) {
 		last.entry = replication.Position{}
 	}
-	if !b.Loading() && self.Shard != b.loaded.Shard {
+	if !b.Loading() && b.Shard().ID != b.loaded.Shard {
 		b.loaded.Shard = topology.ShardID{}
 	}
 }
@@ -125,10 +125,13 @@ func (b *dataLog) releaseAcknowledgement() {
 func (b *dataLog) releaseTruncated() {
 	now, before := &b.Now, &b.Before
 	last := b.acknowledged
-	kept := last.by != nil && last.by.History == b.History && b.History.Contains(before.End, last.entry)
-	startsOver := last.by == b && (b.Hit(marks.FullSyncErased) || now.Incomplete)
-	truncated := (last.by == b || kept) && !b.History.Contains(now.End, last.entry)
-	if startsOver || truncated {
+	var released bool
+	if last.by == b {
+		released = b.Hit(marks.FullSyncErased) || now.Incomplete || !b.History.Contains(now.End, last.entry)
+	} else if last.by != nil && last.by.History == b.History && now.End != before.End {
+		released = b.History.Contains(before.End, last.entry) && !b.History.Contains(now.End, last.entry)
+	}
+	if released {
 		last.entry = replication.Position{} // a later primary has released it from that promise
 	}
 }

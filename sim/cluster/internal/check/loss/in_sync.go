@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
@@ -53,14 +54,11 @@ func (c *cluster) checkInSync(b *boot) error {
 // checkInSyncNode checks a node that is in the in-sync set and claims to have lost nothing since it
 // was added.
 func (c *cluster) checkInSyncNode(b *boot) error {
-	repl, state := b.Replication(), b.State()
+	repl := b.Replication()
 	if repl == nil || b.Driver.Loads() || repl.BootReused() || c.nodes[b.Index].undetected {
 		return nil
 	}
-	if committed := c.LastCommitted(state); committed != nil && committed.Version > state.Version {
-		state = committed
-	}
-	shard, _ := state.ShardOf(b.ID())
+	shard := b.NewestShard()
 	replica, inSync := shard.InSyncReplica(b.ID())
 	// A sole in-sync member that has lost writes is exempt. It remains the primary, because no
 	// other node has more, and package loss decides whether that loss is allowed.
@@ -74,17 +72,22 @@ func (c *cluster) checkInSyncNode(b *boot) error {
 	}
 	// A member that was chosen as the primary for its dump has an empty log until it applies that
 	// configuration. Until then, the position of the dump counts.
-	if dumped := b.OrDump(repl.End()); dumped != repl.End() && !facts.Precedes(dumped, c.acknowledged[shard.ID]) {
+	end, acknowledged := repl.End(), c.acknowledged[shard.ID]
+	if dumped := b.OrDump(end); dumped != end && !facts.Precedes(dumped, acknowledged) {
 		return nil
 	}
-	if acknowledged := c.acknowledged[shard.ID]; !repl.Passed(acknowledged) {
+	if !repl.Passed(acknowledged) {
 		return fmt.Errorf("%s is in sync in epoch %d, but its log ends at %v and lacks the committed entry %v",
-			b.Name, shard.Epoch, repl.End(), acknowledged)
+			b.Name, shard.Epoch, end, acknowledged)
 	}
 	if primary := c.Running(shard.Primary); primary != nil && primary != b.Monitor &&
-		primary.HasLease() && !primary.Replication().Passed(repl.End()) {
+		lacks(primary.Replication(), end) && primary.HasLease() {
 		return fmt.Errorf("%s is in sync in epoch %d and has entry %v, which the serving primary %s lacks",
-			b.Name, shard.Epoch, repl.End(), primary.Name)
+			b.Name, shard.Epoch, end, primary.Name)
 	}
 	return nil
+}
+
+func lacks(repl facts.Replication, entry replication.Position) bool {
+	return repl != nil && !repl.Passed(entry)
 }

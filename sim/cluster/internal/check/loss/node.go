@@ -74,14 +74,14 @@ func (b *boot) trackLosses() {
 		// A failed log keeps its records in memory. The node acknowledges those records if it is
 		// the only in-sync member, or once its node log has recorded that the tail may be lost.
 		// They stay in relied even if a replica later begins to join the set.
-		alone := repl != nil && repl.PrimaryTerm() > 0 && !repl.NeedsAcks()
-		if b.Driver.LogFailed(core.DataLog) && repl != nil && (alone || b.NodeLog.DataLog().Cut) {
-			b.relied = max(b.relied, b.DataLog().Last())
+		if repl != nil && b.Driver.LogFailed(core.DataLog) {
+			if alone := repl.PrimaryTerm() > 0 && !repl.NeedsAcks(); alone || b.NodeLog.DataLog().Cut {
+				b.relied = max(b.relied, b.DataLog().Last())
+			}
 		}
 	}
 	if b.Settings.ReplicationAck != settings.AckInSync {
-		self, _ := b.State().Node(b.ID())
-		b.cluster.shard(self.Shard).async = true
+		b.cluster.shard(b.Shard().ID).async = true
 	}
 	switch {
 	case repl == nil || repl.PrimaryTerm() == 0 || (repl.Epoch() == b.servedEpoch && repl.Epoch() > 0):
@@ -146,7 +146,7 @@ func (b *boot) isInSync() bool {
 	if own.Revision == 0 {
 		return own.Primary == b.ID()
 	}
-	return facts.ListedBoot(&own, b.ID()) == b.Boot()
+	return facts.ListedBoot(own, b.ID()) == b.Boot()
 }
 
 // keptSyncInterval reports whether a boot that has ended may have lost only about its last second:

@@ -118,7 +118,7 @@ func (b *boot) dropUnaskedKeys(before, state *topology.State) {
 	if before.AssignedSlots() == slots.Count {
 		return
 	}
-	own, _ := state.ShardOf(b.ID())
+	own := b.Shard()
 	gained := withoutOwner(state.SlotsOf(own.ID), before)
 	if gained.Empty() {
 		return

@@ -26,7 +26,7 @@ type sweep struct {
 func (b *sweep) checkSwept() {
 	earlier := b.floor
 	b.floor = b.Space().Floor()
-	if b.Loading() {
+	if b.floor != 0 && b.Loading() {
 		b.floor = 0
 	}
 	if b.floor == 0 {

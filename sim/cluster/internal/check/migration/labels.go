@@ -38,8 +38,8 @@ type labelCheck struct {
 	// inherited is set while the labels are those of a dump from the node's previous shard, whose
 	// log the node does not continue.
 	inherited bool
-	// spans has the labels of the epochs in which this boot was the primary.
-	spans map[facts.ShardEpoch][]labelSpan
+	// spans has the labels of the epochs in which this boot was the primary, in order.
+	spans []labelSpan
 	// agreed is the last pair of a replica's and its primary's labels that were found equal.
 	agreed [2]keyspace.Labels
 }
@@ -47,6 +47,7 @@ type labelCheck struct {
 // labelSpan says that a primary had the labels at all entries from first to last. The entries
 // between two spans belong to the step that changed the labels.
 type labelSpan struct {
+	epoch       facts.ShardEpoch
 	first, last uint64
 	labels      keyspace.Labels
 }
@@ -60,14 +61,16 @@ func watchLabels(m *monitor.Monitor, writers map[facts.ShardEpoch]*labelCheck) {
 			m.Violates("labels", b.checkFlushed(mutation.Slot))
 		}
 	})
-	m.StepEnds.Subscribe(func(*facts.Step) { m.Violates("labels", b.checkLabels()) })
+	m.StepEnds.Subscribe(func(*facts.Step) {
+		m.Violates("labels", b.checkLabels())
+		b.offset = m.Ledger.Len()
+	})
 }
 
 // checkLabels checks a node after its step.
 func (b *labelCheck) checkLabels() error {
 	labels, repl := b.Space().Labels(), b.Replication()
 	before, continuous := b.labels, b.continuous
-	defer func() { b.offset = b.Ledger.Len() }()
 	b.labels = labels
 	b.continuous = !b.Loading() && (repl == nil || !repl.Incomplete())
 	if !labels.Same(before) && !b.Loading() {
@@ -91,12 +94,11 @@ func (b *labelCheck) checkLabels() error {
 	if repl == nil || !b.continuous {
 		return nil
 	}
-	self, _ := b.State().Node(b.ID())
 	switch at := repl.Applied(); {
 	case b.IsReplica():
-		return b.compareLabels(facts.ShardEpoch{Shard: self.Shard, Epoch: at.Epoch}, at.Number)
+		return b.compareLabels(facts.ShardEpoch{Shard: b.Shard().ID, Epoch: at.Epoch}, at.Number)
 	case repl.PrimaryTerm() > 0 && !b.Withholds():
-		b.record(facts.ShardEpoch{Shard: self.Shard, Epoch: repl.Epoch()}, repl.End().Number)
+		b.record(facts.ShardEpoch{Shard: b.Shard().ID, Epoch: repl.Epoch()}, repl.End().Number)
 	}
 	return nil
 }
@@ -184,13 +186,10 @@ func lists(state *topology.State, r slots.Range, c topology.SlotCopy) bool {
 
 // record records a primary's labels at the end of its log.
 func (b *labelCheck) record(epoch facts.ShardEpoch, end uint64) {
-	if b.spans == nil {
-		b.spans = map[facts.ShardEpoch][]labelSpan{}
-	}
-	if spans := b.spans[epoch]; len(spans) > 0 && spans[len(spans)-1].labels.Same(b.labels) {
-		spans[len(spans)-1].last = end
+	if i := len(b.spans) - 1; i >= 0 && b.spans[i].epoch == epoch && b.spans[i].labels.Same(b.labels) {
+		b.spans[i].last = end
 	} else {
-		b.spans[epoch] = append(spans, labelSpan{end, end, b.labels})
+		b.spans = append(b.spans, labelSpan{epoch, end, end, b.labels})
 	}
 }
 
@@ -200,8 +199,8 @@ func (b *labelCheck) compareLabels(epoch facts.ShardEpoch, number uint64) error 
 	if primary == nil {
 		return nil
 	}
-	spans := primary.spans[epoch]
-	i := slices.IndexFunc(spans, func(s labelSpan) bool { return s.first <= number && number <= s.last })
+	spans := primary.spans
+	i := slices.IndexFunc(spans, func(s labelSpan) bool { return number <= s.last && s.first <= number && s.epoch == epoch })
 	if i < 0 {
 		return nil
 	}

@@ -186,11 +186,11 @@ func (b *boot) checkSoleCopy(open topology.OpenSlot, mutation *keyspace.Mutation
 // trackInherited records the open slots in which the node had keys when it took over.
 func (b *boot) trackInherited() {
 	was, before := b.active, b.Configured // as of the previous step
-	own := b.Shard()
-	if own.Primary != b.ID() && was {
+	own, primary := b.Shard(), b.IsPrimary()
+	if !primary && was {
 		b.purged = slots.Set{}
 	}
-	b.active = own.Primary == b.ID() && b.BootRegistered()
+	b.active = primary && b.BootRegistered()
 	if !b.active {
 		b.inherited = nil
 	} else if !was && before != nil {

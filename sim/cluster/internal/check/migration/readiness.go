@@ -155,7 +155,7 @@ func (b *readiness) checkReadable() {
 // checkOpenSlots checks the open slots of which the node is the source or the target.
 func (b *readiness) checkOpenSlots(wrote bool) {
 	state := b.State()
-	own, _ := state.ShardOf(b.ID())
+	own := b.Shard()
 	changed := wrote || state != b.Configured ||
 		slices.ContainsFunc(b.Received, func(message tap.Message) bool { return message.Kind > tap.Synced })
 	for _, open := range state.OpenSlots() {

@@ -85,7 +85,7 @@ func (m *Monitor) Trusted() bool {
 	if m.Run.Oracle.Outside() != "" && m.Now.Repl != nil && !m.History.damaged && m.hasDamagedMember() {
 		m.Distrust("a member's disk lost synced data")
 	}
-	here := m.Run.NodeCase(m.Index)
+	here := m.Case()
 	here.Shard = m.Now.Shard.ID
 	return !m.Run.Oracle.Excuses(spec.LogPositions, here)
 }

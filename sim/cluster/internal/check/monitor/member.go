@@ -157,7 +157,7 @@ func (m *Monitor) recordWallClock() {
 
 // WithoutLease returns an in-sync replica whose answers do not give the node a lease at present.
 func (m *Monitor) WithoutLease(inSync []wire.NodeID, epoch uint64) (id wire.NodeID, found bool) {
-	renewed, now := false, m.Host.Now()
+	renewed, now := false, m.Clock
 	for _, other := range inSync {
 		if other == m.ID() {
 			continue

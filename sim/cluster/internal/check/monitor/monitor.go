@@ -79,8 +79,8 @@ type Monitor struct {
 	// LastStep is what that step added. It is at most one beat, because the node too counts a pause
 	// as a single beat.
 	Clock, Ran, LastStep time.Duration
-	// hits has the counts of watchedMarks before the current step.
-	hits [len(watchedMarks)]uint64
+	// hits has the counts of watchedMarks before the current step, by mark.
+	hits [marks.Count]uint64
 
 	streams map[core.StreamID]*tappedStream
 	// Received and Sent have the messages of the current step.
@@ -161,17 +161,17 @@ var watchedMarks = [...]marks.Mark{
 	marks.HistoryBegun, marks.Demoted, marks.FullSyncBegun, marks.FullSyncErased, marks.HandoverBegun, marks.MigrationFrozen,
 }
 
-// Hit reports whether the current step has hit one of watchedMarks.
+// Hit reports whether the current step has hit a mark, which must be one of watchedMarks.
 func (m *Monitor) Hit(mark marks.Mark) bool {
-	return m.Run.Marks.Hits(mark) != m.hits[slices.Index(watchedMarks[:], mark)]
+	return m.Run.Marks.Hits(mark) != m.hits[mark]
 }
 
 // beginStep records an event that the node is about to handle.
 func (m *Monitor) beginStep(step *facts.Step) {
 	m.Received = m.Received[:0]
 	m.Sent = m.Sent[:0]
-	for i, mark := range watchedMarks {
-		m.hits[i] = m.Run.Marks.Hits(mark)
+	for _, mark := range &watchedMarks {
+		m.hits[mark] = m.Run.Marks.Hits(mark)
 	}
 	m.Writes.BeforeStep = m.Writes.Last.Count
 	m.recordAccepted()

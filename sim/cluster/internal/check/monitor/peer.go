@@ -131,7 +131,7 @@ func (m *Monitor) receiveFromReplica(p *Peer, message *tap.Message, handled bool
 	p.Stamp = max(p.Stamp, message.Stamp)
 	if message.Matched {
 		if message.Durable > p.Durable || p.Matched <= p.Durable {
-			p.StoredAt = m.Host.Now()
+			p.StoredAt = m.Clock
 		}
 		p.Matched = max(p.Matched, message.Match)
 		p.Durable = max(p.Durable, message.Durable)
@@ -140,7 +140,7 @@ func (m *Monitor) receiveFromReplica(p *Peer, message *tap.Message, handled bool
 	p.HasLog = p.HasLog || message.Applied.Epoch > 0
 	if handled && message.Boot >= p.Last.Boot {
 		p.Last = *message
-		p.HeardAt = m.Host.Now()
+		p.HeardAt = m.Clock
 	}
 }
 

@@ -114,12 +114,11 @@ func (b *replicaData) checkPromoted() error {
 
 // compareWithPrimary compares the node's data with those of the primary that wrote a position.
 func (b *replicaData) compareWithPrimary(at replication.Position) error {
-	self, _ := b.State().Node(b.ID())
-	primary := b.writers[facts.ShardEpoch{Shard: self.Shard, Epoch: at.Epoch}]
+	primary := b.writers[facts.ShardEpoch{Shard: b.Shard().ID, Epoch: at.Epoch}]
 	if primary == nil {
 		return nil // the position is from before the shard had replicas, or from another shard
 	}
-	entry, written := primary.Entries.Reaching(self.Shard, at)
+	entry, written := primary.Entries.Reaching(b.Shard().ID, at)
 	offset, exact := entry.Until, entry.At == at
 	// A step may write several records, so a primary may recover a part of its last entry. The
 	// check on loaded data covers that.

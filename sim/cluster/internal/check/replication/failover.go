@@ -46,7 +46,7 @@ func (b *restart) checkRestartedPrimary() {
 	awaited := func(id wire.NodeID) bool {
 		return unheard(id) && b.Health(id) != topology.Failed && slices.Contains(now.Shard.Members, id)
 	}
-	b.asked = b.asked || b.Orders.Forced || b.Host.Now() >= b.began+intactWait*b.Limits.Lease ||
+	b.asked = b.asked || b.Orders.Forced || b.Clock >= b.began+intactWait*b.Limits.Lease ||
 		!slices.ContainsFunc(b.members, awaited)
 	before := &b.Before
 	if now.End.Epoch == 0 && before.End.Epoch > 0 && before.Shard.ID == now.Shard.ID && !b.Orders.Forced {

@@ -97,7 +97,7 @@ func (b *handover) couldHandOver() bool {
 	return slices.ContainsFunc(now.Shard.InSync, func(id wire.NodeID) bool {
 		p := b.Peer(id, now.Epoch)
 		follows := p.Last.Matched && p.Last.Boot == facts.ListedBoot(&now.Shard, id) && !p.Diverged
-		justHeard := b.Host.Now()-p.HeardAt < b.Limits.Lease/2
+		justHeard := b.Clock-p.HeardAt < b.Limits.Lease/2
 		return follows && !p.Standing.Unfit && justHeard && b.considersLive(id)
 	})
 }
@@ -127,7 +127,7 @@ func (b *handover) keepsLeaver() bool {
 
 // checkStop checks a node that stops after SHUTDOWN without NOW.
 func (b *handover) checkStop() {
-	waited := b.Host.Now() - b.Orders.StopAt
+	waited := b.Clock - b.Orders.StopAt
 	if waited >= time.Duration(b.Settings.ShutdownTimeout)*time.Second || !b.canDecide() {
 		return
 	}
@@ -147,7 +147,7 @@ const coverageInterval = 100 * time.Millisecond
 
 // checkCoverage checks that a node does not stop serving because of failovers that have just begun.
 func (b *handover) checkCoverage() {
-	clock := b.Host.Now()
+	clock := b.Clock
 	state, served := b.State(), b.served
 	b.served = b.Serving()
 	if b.served {

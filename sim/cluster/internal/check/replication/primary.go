@@ -173,7 +173,7 @@ func (b *primary) ackedByAny(entry replication.Position) bool {
 
 // checkPrimary checks a primary after each step.
 func (b *primary) checkPrimary() {
-	now, before, clock := &b.Now, &b.Before, b.Host.Now()
+	now, before, clock := &b.Now, &b.Before, b.Clock
 	if now.Shard.Epoch != before.Shard.Epoch || before.Term == 0 {
 		b.since = clock
 		b.fullSyncs = false
@@ -205,7 +205,7 @@ func (b *primary) checkPrimary() {
 
 // checkServes checks a primary that executes commands. (R6)
 func (b *primary) checkServes() {
-	now, clock := &b.Now, b.Host.Now()
+	now, clock := &b.Now, b.Clock
 	switch {
 	case now.Epoch == 0 || now.Incomplete:
 		b.Failf("epoch", "serves in epoch %d, which belongs to an earlier boot, or with incomplete data",
@@ -302,9 +302,9 @@ func (b *primary) mayRemove(id wire.NodeID) bool {
 	}
 	// The primary removes a replica after five silent beats. The check accepts three, because the
 	// primary counts beats and not time, and a change of the members cuts a beat short.
-	silent := b.Host.Now()-heardAt >= b.Limits.Lease*3/5
+	silent := b.Clock-heardAt >= b.Limits.Lease*3/5
 	mayLag := p.Last.Match < b.Now.End.Number && b.Limits.Lag < ampleBytes
-	diskStalls := p.Durable < p.Matched && b.Host.Now()-p.StoredAt >= b.Limits.Lease*3/5
+	diskStalls := p.Durable < p.Matched && b.Clock-p.StoredAt >= b.Limits.Lease*3/5
 	tooSlow := silent || mayLag || diskStalls
 	return id != b.ID() && (p.Diverged || b.askedToLeave(p) || tooSlow)
 }
@@ -317,7 +317,7 @@ func (b *primary) askedToLeave(p *monitor.Peer) bool {
 // handsOver reports whether the node may be waiting for its successor to take over. It waits for
 // five leases at most, and the sixth is slack.
 func (b *primary) handsOver() bool {
-	return b.Lease.Floor > 0 && b.Host.Now() < b.Lease.Floor+6*b.Limits.Lease
+	return b.Lease.Floor > 0 && b.Clock < b.Lease.Floor+6*b.Limits.Lease
 }
 
 // maxNoticeDelay is how long a commit notice may wait for the next entry.
@@ -326,7 +326,7 @@ const maxNoticeDelay = 250 * time.Microsecond
 // checkAnnounced checks that a primary announces in time that an acknowledgement has committed its
 // whole log. Reads at the replicas would otherwise lag until the next beacon.
 func (b *primary) checkAnnounced() {
-	now, clock := &b.Now, b.Host.Now()
+	now, clock := &b.Now, b.Clock
 	if now.Committed > b.Before.Committed && now.Committed == now.End.Number &&
 		slices.ContainsFunc(b.Received, func(answer tap.Message) bool {
 			return answer.Kind == tap.State && answer.Match == now.Committed && answer.Applied.Number < answer.Match &&

@@ -55,7 +55,7 @@ func (b *replica) beginReplication() {
 	if b.Before.Repl == nil && boot > 1 && facts.ListedBoot(&b.Now.Shard, b.ID()) >= boot {
 		b.Failf("boot number", "replicates as boot %d, which an earlier run has used", boot)
 	}
-	now := b.Host.Now()
+	now := b.Clock
 	// The primary's yield may arrive in the step in which replication starts.
 	yielded := slices.ContainsFunc(b.Received, func(message tap.Message) bool { return message.Kind == tap.Yield })
 	b.promised = b.Now.Shard.Revision > 0 && !yielded
@@ -85,14 +85,14 @@ func (b *replica) receiveBusy(datagram []byte) {
 	p := b.Peer(envelope.Sender, b.Now.Shard.Epoch)
 	b.quiet = 0
 	if facts.ListedBoot(&b.Now.Shard, envelope.Sender) == envelope.Boot && !b.Now.TakesOver {
-		p.BusyAt = b.Host.Now()
+		p.BusyAt = b.Clock
 		p.Busy = true
 	}
 }
 
 func (b *replica) receiveFromPrimary(message *tap.Message) {
 	p := b.Peer(message.Sender, message.Epoch)
-	now := b.Host.Now()
+	now := b.Clock
 	b.heardAt = now
 	b.quiet = 0
 	p.Boot = max(p.Boot, message.Boot)
@@ -308,7 +308,7 @@ const forgottenAfter = 5 * time.Second
 // the node's new one.
 func (b *replica) hasObsoleteCopy(slot slots.Slot) bool {
 	before, state := b.Configured, b.State()
-	own, _ := state.ShardOf(b.ID())
+	own := b.Shard()
 	home := state.Placement(slot).Home.Shard
 	sameCluster := before != nil && before.Cluster == state.Cluster
 	listedElsewhere := sameCluster && !home.IsZero() && home != own.ID
@@ -337,7 +337,7 @@ func (b *replica) checkLeft() {
 	if b.Now.Term == 0 && !b.Now.Shard.ID.IsZero() && !b.Now.Incomplete && !b.Hit(marks.FullSyncErased) {
 		b.Failf("full sync", "has moved to another shard, but takes the data of its old one for complete")
 	}
-	unheard := b.Host.Now() - b.heardAt
+	unheard := b.Clock - b.heardAt
 	deletedCopy := b.keys > 0 && b.flushed > 0 && b.Space().Len() == 0 && !b.Before.Incomplete
 	if alone && deletedCopy && !b.Orders.Reset && unheard > forgottenAfter {
 		b.Failf("erased data", "was forgotten and deleted %d keys, although it has not heard its primary for %v",
@@ -362,7 +362,7 @@ func (b *replica) checkProposalEnds() {
 
 // checkTakeover checks that a replica proposes itself neither too early nor too late. (R5, R8)
 func (b *replica) checkTakeover() {
-	now, clock := &b.Now, b.Host.Now()
+	now, clock := &b.Now, b.Clock
 	beat := b.Limits.Lease / monitor.BeatsPerLease
 	b.quiet += b.LastStep
 	listed, inSync := now.Shard.InSyncReplica(b.ID())

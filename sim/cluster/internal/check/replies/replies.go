@@ -68,7 +68,7 @@ func (b *boot) executed(e *facts.Execution) {
 		return
 	}
 	if r.executions == 0 {
-		r.executedAt = b.Host.Now()
+		r.executedAt = b.Clock
 	}
 	r.executions++
 	r.changes = b.Changes
@@ -129,7 +129,7 @@ func (b *boot) recordOperatorCommand(r *request) {
 	a.Urged = a.Urged || r.urges
 	if r.name() == "shutdown" && !a.Stops {
 		a.Stops = true
-		a.StopAt = b.Host.Now()
+		a.StopAt = b.Clock
 	}
 }
 
@@ -170,6 +170,9 @@ func (b *boot) mustRefuseReads() bool {
 
 // waive records the mutations for which replies need not wait.
 func (b *boot) waive() {
+	if last := b.Writes.Last.Count; b.unsynced == last && b.unreplicated == last {
+		return
+	}
 	if !b.SyncsAlways() {
 		b.unsynced = b.Writes.Last.Count
 	}

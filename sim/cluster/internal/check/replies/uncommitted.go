@@ -22,6 +22,9 @@ func (b *boot) checkUncommitted() {
 	u := &b.uncommitted
 	from := u.offset
 	u.offset = b.Ledger.Len()
+	if from == u.offset && len(u.keys) == 0 {
+		return
+	}
 	if b.IsReplica() || b.Driver.Loads() {
 		u.keys = nil
 		return
