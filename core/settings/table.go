@@ -521,7 +521,7 @@ var table = []struct {
 		Help: `I/O driver for clients. epoll uses less CPU but exists only on Linux. net is portable, and is the
 			default on other systems and in an embedded node.`,
 	}, {
-		Name: "coalesce-input", Default: "yes", kind: startOnly("yes|no"),
+		Name: "coalesce-input", Default: "no", kind: startOnly("yes|no"),
 		Help: `Let the epoll driver pause for up to 150 microseconds while many clients keep it busy, so that it
 			handles their requests in larger batches. That saves CPU time and adds to their latency.`,
 	}, {
