@@ -89,16 +89,51 @@ func (c *Call) Pause(then Builtin) error {
 
 // run calls a builtin or one of its continuations. base, results and wanted are as in a frame.
 func (m *Machine) run(c *Coroutine, function *Function, builtin Builtin, args []Value, base, results, wanted int) error {
-	call := &m.call
-	call.Args, call.results, call.spare, call.discarded = args, call.spare[:0], call.results, wanted == 0
-	if call.next.kind != nextReturn || call.err != nil {
-		call.next, call.err = next{}, nil
-	}
-	err := builtin(call)
-	m.work -= (len(args) + len(call.results)) / 2
-	switch {
-	case err != nil:
+	m.call.begin(args, wanted)
+	err := builtin(&m.call)
+	m.work -= (len(args) + len(m.call.results)) / 2
+	if err != nil {
 		return err
+	}
+	return m.conclude(c, function, base, results, wanted)
+}
+
+// callFrom is enter for opCall. It reports whether the caller can continue at once, because a
+// builtin has returned without touching the frames or moving the stack.
+func (m *Machine) callFrom(c *Coroutine, at, args, wanted int) (stays bool, err error) {
+	function, ok := c.stack[at].ref.(*Function)
+	if !ok || function.proto != nil {
+		return false, m.enter(c, at, args, at, wanted)
+	}
+	call, end := &m.call, at+1+args
+	m.work -= builtinWork
+	call.begin(c.stack[at+1:end:end], wanted)
+	err = function.builtin(call)
+	m.work -= (args + len(call.results)) / 2
+	if err != nil {
+		return false, err
+	}
+	returned := call.err == nil && call.next.kind == nextReturn
+	if !returned || wanted == open || wanted > len(call.results) {
+		return false, m.conclude(c, function, end, at, wanted)
+	}
+	for i := range wanted {
+		c.stack[at+i] = call.results[i]
+	}
+	return m.work > 0, nil
+}
+
+// begin prepares the context for a builtin.
+func (c *Call) begin(args []Value, wanted int) {
+	c.Args, c.results, c.spare, c.discarded = args, c.spare[:0], c.results, wanted == 0
+	if c.next.kind != nextReturn || c.err != nil {
+		c.next, c.err = next{}, nil
+	}
+}
+
+// conclude acts on what a builtin has left in its context.
+func (m *Machine) conclude(c *Coroutine, function *Function, base, results, wanted int) error {
+	switch call := &m.call; {
 	case call.err != nil:
 		return call.err
 	case call.next.kind == nextReturn:

@@ -55,6 +55,8 @@ type instruction struct {
 	a    int32
 	b, c int32
 	d    int32
+	// name is the constant that opGetGlobal, opGetField and opMethod look up.
+	name shortName
 }
 
 // proto is the compiled code of a function. It is immutable, so closures and machines can share it.

@@ -144,6 +144,10 @@ func (m *Machine) leave(c *Coroutine, results []Value) error {
 	at, wanted := f.results, f.wanted
 	f.proto, f.function = nil, nil // the frame of a Lua function has no other references
 	c.frames = c.frames[:len(c.frames)-1]
+	if wanted == 1 && len(results) > 0 && len(c.frames) > 0 { // the usual case of deliver
+		c.stack[at] = results[0]
+		return nil
+	}
 	return m.deliver(c, at, wanted, results)
 }
 

@@ -9,8 +9,8 @@ func operand(registers, constants []Value, at int32) *Value {
 	return &constants[^at]
 }
 
-// execute runs the top frame until it calls a function or returns, or the slice is used up. It
-// handles the frequent cases inline and leaves the rest to perform.
+// execute runs the top frame until another frame is on top or the slice is used up. It handles the
+// frequent cases inline and leaves the rest to perform.
 //
 // float: Lua numbers are doubles, and IEEE operations are deterministic
 func (m *Machine) execute(c *Coroutine, f *frame) error {
@@ -26,6 +26,12 @@ func (m *Machine) execute(c *Coroutine, f *frame) error {
 		case opMove:
 			registers[i.a] = *operand(registers, constants, i.b)
 			continue
+		case opBoolean:
+			registers[i.a] = Boolean(i.b != 0)
+			if i.d != 0 {
+				pc = int(i.d)
+			}
+			continue
 		case opJump:
 			pc = int(i.d)
 			continue
@@ -36,13 +42,13 @@ func (m *Machine) execute(c *Coroutine, f *frame) error {
 			continue
 		case opGetField:
 			if t, ok := registers[i.b].ref.(*Table); ok {
-				if v := t.field(constants[i.c].ref.(*String)); v != nil && v.ref != nil {
+				if v := t.named(i.name); v != nil && v.ref != nil {
 					registers[i.a] = *v
 					continue
 				}
 			}
 		case opGetGlobal:
-			if v := m.Globals.field(constants[i.b].ref.(*String)); v != nil && v.ref != nil {
+			if v := m.Globals.named(i.name); v != nil && v.ref != nil {
 				registers[i.a] = *v
 				continue
 			}
@@ -63,11 +69,8 @@ func (m *Machine) execute(c *Coroutine, f *frame) error {
 				}
 			}
 		case opMethod:
-			if object := *operand(registers, constants, i.b); object.IsText() {
-				if method := m.stringMethod(constants[i.c].ref.(*String)); method != nil && method.ref != nil {
-					registers[i.a], registers[i.a+1] = *method, object
-					continue
-				}
+			if m.loadStringMethod(registers[i.a:], *operand(registers, constants, i.b), i.name) {
+				continue
 			}
 		case opGetUpvalue:
 			registers[i.a] = f.function.upvalues[i.b].value
@@ -76,7 +79,7 @@ func (m *Machine) execute(c *Coroutine, f *frame) error {
 			x, y := operand(registers, constants, i.b), operand(registers, constants, i.c)
 			if x.IsNumber() && y.IsNumber() {
 				if result := calculateQuickly(i.op, x.num, y.num); !math.IsNaN(result) {
-					registers[i.a] = Number(result)
+					registers[i.a].setNumber(result)
 					continue
 				}
 			}
@@ -91,7 +94,10 @@ func (m *Machine) execute(c *Coroutine, f *frame) error {
 		case opCall:
 			f.pc = pc
 			first := f.base + int(i.a)
-			return m.enter(c, first, c.arguments(i, first), first, int(i.c))
+			if stays, err := m.callFrom(c, first, c.arguments(i, first), int(i.c)); !stays {
+				return err
+			}
+			continue
 		case opReturn:
 			values := c.stack[f.base+int(i.a):]
 			if f.pc = pc; i.b >= 0 {
@@ -113,7 +119,7 @@ func (m *Machine) execute(c *Coroutine, f *frame) error {
 			next := registers[i.a].num + step
 			if limit := registers[i.a+1].num; step > 0 && next <= limit || step <= 0 && next >= limit {
 				registers[i.a].num = next
-				registers[i.a+3] = Number(next)
+				registers[i.a+3].setNumber(next)
 				pc = int(i.d)
 			}
 			continue

@@ -7,11 +7,6 @@ func (m *Machine) perform(c *Coroutine, f *frame, i *instruction, registers, con
 	switch i.op {
 	case opNil:
 		clear(registers[i.a : i.b+1])
-	case opBoolean:
-		registers[i.a] = Boolean(i.b != 0)
-		if i.d != 0 {
-			f.pc = int(i.d)
-		}
 	case opNewCell:
 		registers[i.a] = Value{ref: &cell{value: registers[i.a]}}
 	case opGetCell:
@@ -20,6 +15,16 @@ func (m *Machine) perform(c *Coroutine, f *frame, i *instruction, registers, con
 		registers[i.a].ref.(*cell).value = *at(i.b)
 	case opSetUpvalue:
 		f.function.upvalues[i.a].value = *at(i.b)
+	case opGetField:
+		if registers[i.b].AsTable().load(&constants[i.c], &registers[i.a]) {
+			return false, nil
+		}
+		return true, m.get(c, f, at(i.b), &constants[i.c], int(i.a))
+	case opGetGlobal:
+		if m.Globals.load(&constants[i.b], &registers[i.a]) {
+			return false, nil
+		}
+		return true, m.get(c, f, &Value{ref: m.Globals}, &constants[i.b], int(i.a))
 	case opNot:
 		registers[i.a] = Boolean(!at(i.b).Truth())
 	case opLength:
@@ -44,16 +49,25 @@ func (m *Machine) perform(c *Coroutine, f *frame, i *instruction, registers, con
 	return false, nil
 }
 
+// load copies the value of a string key to target, and reports whether there is one. t may be nil.
+func (t *Table) load(key, target *Value) bool {
+	if t == nil {
+		return false
+	}
+	v := t.field(key.ref.(*String))
+	if v == nil || v.ref == nil {
+		return false
+	}
+	*target = *v
+	return true
+}
+
 // performSlowly executes the instructions that may call a metamethod or grow the stack.
 func (m *Machine) performSlowly(c *Coroutine, f *frame, i *instruction, registers, constants []Value) error {
 	at := func(number int32) *Value { return operand(registers, constants, number) }
 	switch i.op {
-	case opGetField:
-		return m.get(c, f, at(i.b), &constants[i.c], int(i.a))
 	case opGetIndex:
 		return m.get(c, f, at(i.b), at(i.c), int(i.a))
-	case opGetGlobal:
-		return m.get(c, f, &Value{ref: m.Globals}, &constants[i.b], int(i.a))
 	case opSetGlobal:
 		return m.set(c, f, &Value{ref: m.Globals}, &constants[i.a], at(i.b))
 	case opMethod:

@@ -67,3 +67,43 @@ return table.concat(all, ' ') .. tostring(next(t))`
 		}
 	}
 }
+
+// A constant name is looked up by its packed form, and a computed one by its bytes.
+func TestConstantNamesAgreeWithComputedOnes(t *testing.T) {
+	r, m := rand.New(rand.NewPCG(1, 4)), New()
+	name := func() string { return strings.ReplaceAll(randomText(r, "aaaa0", 10), "0", `\0`) }
+	for range 200 {
+		program := "local t, k = {}\n"
+		for i := range 30 {
+			program += fmt.Sprintf("t['%s'], t['%s'], t[%d.5] = %[3]d, nil, %[3]d\n", name(), name(), i)
+			program += fmt.Sprintf("k = '%s' if t['%[1]s'] ~= t[k] then return 'different' end\n", name())
+		}
+		if got := run(t, m, program+"return 'same'", 1<<20); got != "same" {
+			t.Fatalf("%s gives %s", program, got)
+		}
+	}
+}
+
+func TestRepetitionsAgreeWithSingleCharacters(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 5))
+	for _, item := range []string{".", "a", "%a", "%^", "[^a]", "[^]]", "[^^]", "[a^]", "[^%a]", "[a-b]"} {
+		for range 100 {
+			x, want := matcher{source: randomText(r, "aab^]", 6), pattern: item}, 0
+			for x.fits(want, 0, len(item)) {
+				want++
+			}
+			if got := countFitting(x.source, item); got != want {
+				t.Fatalf("%s* matches %d characters of %q, want %d", item, got, x.source, want)
+			}
+		}
+	}
+}
+
+func TestFinishedIteratorLeavesOthersAlone(t *testing.T) {
+	const program = `local first = ('a'):gmatch('.') first() first()
+local second = ('bc'):gmatch('.')
+return second() .. tostring(first()) .. ('de'):gsub('.', function(c) return c:match('.') .. (second() or '') end)`
+	if got := run(t, New(), program, 1); got != "bnildce" {
+		t.Errorf("got %s", got)
+	}
+}

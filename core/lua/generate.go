@@ -55,6 +55,12 @@ func (g *generator) open(v *variable) {
 
 // emit appends an instruction and returns its index.
 func (g *generator) emit(i instruction, names ...string) int {
+	switch i.op {
+	case opGetGlobal:
+		i.name = shortNameOf(g.proto.constants[i.b].ref.(*String).text)
+	case opGetField, opMethod:
+		i.name = shortNameOf(g.proto.constants[i.c].ref.(*String).text)
+	}
 	at := len(g.proto.code)
 	g.proto.code = append(g.proto.code, i)
 	g.proto.lines = append(g.proto.lines, int32(g.line))

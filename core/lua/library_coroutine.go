@@ -56,7 +56,7 @@ func coroutineResume(c *Call) error {
 func coroutineWrap(c *Call) error {
 	created := c.newCoroutine()
 	to := created.ref.(*Coroutine)
-	return c.Return(c.Machine.capturing(func(c *Call) error {
+	return c.Return(c.Machine.capturing(new(capturingFunction), func(c *Call) error {
 		message := c.switchTo(to, c.Args, func(c *Call) error { return c.Return(c.Args...) }, func(c *Call, f *Failure) error {
 			if text, ok := toText(&f.Value); ok {
 				return c.Fail(text)

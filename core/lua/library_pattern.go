@@ -37,24 +37,22 @@ func search(c *Call, find bool) error {
 	return c.continueSearch(c.Machine.newMatcher(source, pattern, start), find)
 }
 
-// continueSearch takes the matcher by value, so that it is allocated only if the slice ends.
-func (c *Call) continueSearch(x matcher, find bool) error {
+func (c *Call) continueSearch(x *matcher, find bool) error {
 	result, err := x.find(&c.Machine.work)
 	switch {
 	case err != nil:
 		return c.Fail(err.Error())
 	case result == outOfWork:
-		paused := x
-		return c.Pause(func(c *Call) error { return c.continueSearch(paused, find) })
+		return c.Pause(func(c *Call) error { return c.continueSearch(x, find) })
 	case result == failed:
 		c.Push(Nil)
 	default:
 		if find {
 			c.Push(Int(x.start+1), Int(x.at))
 		}
-		err = c.returnCaptures(&x, !find)
+		err = c.returnCaptures(x, !find)
 	}
-	c.Machine.release(&x)
+	c.Machine.release(x)
 	return err
 }
 
@@ -116,17 +114,24 @@ func stringGmatch(c *Call) error {
 		return nil
 	}
 	c.Machine.work -= len(pattern) / 16
-	x := &iteration{c.Machine.newMatcher(source, pattern, 0)}
+	x := &iteration{matcher: c.Machine.newMatcher(source, pattern, 0)}
 	if x.anchored { // in gmatch, '^' is an ordinary character
 		x.anchored, x.pattern = false, "^"+x.pattern
 	}
-	return c.Return(c.Machine.capturing(x.next, c.Args[:2]...))
+	return c.Return(c.Machine.capturing(&x.function, x.next, c.Args[:2]...))
 }
 
 // iteration is the state of an iterator of string.gmatch.
-type iteration struct{ matcher }
+type iteration struct {
+	// matcher is nil after the last match.
+	*matcher
+	function capturingFunction
+}
 
 func (x *iteration) next(c *Call) error {
+	if x.matcher == nil {
+		return c.Return(Nil)
+	}
 	result, err := x.find(&c.Machine.work)
 	switch {
 	case err != nil:
@@ -134,10 +139,11 @@ func (x *iteration) next(c *Call) error {
 	case result == outOfWork:
 		return c.Pause(x.next)
 	case result == failed:
-		c.Machine.release(&x.matcher)
+		c.Machine.release(x.matcher)
+		x.matcher = nil
 		return c.Return(Nil)
 	}
-	err = c.returnCaptures(&x.matcher, true)
+	err = c.returnCaptures(x.matcher, true)
 	if x.at == x.start {
 		x.at++ // advance after an empty match
 	}
@@ -147,16 +153,28 @@ func (x *iteration) next(c *Call) error {
 
 // substitution is the state of a call to string.gsub.
 type substitution struct {
-	matcher
+	*matcher
 	replacement Value
 	result      []byte
 	count, most int
+	// allocated is the result of kept, or nil.
+	allocated *substitution
+}
+
+// kept returns the state for a continuation. Until one is needed, the state is on the stack.
+func (s *substitution) kept() *substitution {
+	if s.allocated == nil {
+		moved := *s
+		moved.allocated = &moved
+		return &moved
+	}
+	return s.allocated
 }
 
 func stringGsub(c *Call) error {
 	source, pattern, replacement := c.Text(1), c.Text(2), c.Arg(3)
-	switch replacement.Type() {
-	case "string", "number", "table", "function":
+	switch replacement.ref.(type) {
+	case *String, numeric, *Table, *Function:
 	default:
 		if !c.Bad() {
 			c.argumentFailed(3, "string/function/table expected")
@@ -167,7 +185,7 @@ func stringGsub(c *Call) error {
 		return nil
 	}
 	c.Machine.work -= len(pattern) / 16
-	s := &substitution{matcher: c.Machine.newMatcher(source, pattern, 0), replacement: replacement, result: c.Machine.Buffer(), most: most}
+	s := substitution{matcher: c.Machine.newMatcher(source, pattern, 0), replacement: replacement, result: c.Machine.Buffer(), most: most}
 	return s.proceed(c)
 }
 
@@ -183,7 +201,7 @@ func (s *substitution) proceed(c *Call) error {
 		case err != nil:
 			return c.Fail(err.Error())
 		case result == outOfWork:
-			return c.Pause(s.proceed)
+			return c.Pause(s.kept().proceed)
 		case result == matched:
 			s.count++
 			if calls, err := s.replace(c); calls || err != nil {
@@ -195,7 +213,7 @@ func (s *substitution) proceed(c *Call) error {
 		}
 	}
 	s.result = append(s.result, s.source[min(s.start, len(s.source)):]...)
-	c.Machine.release(&s.matcher)
+	c.Machine.release(s.matcher)
 	return c.Return(c.Machine.Built(s.result), Int(s.count))
 }
 
@@ -218,7 +236,7 @@ func (s *substitution) advance(found bool) bool {
 func (s *substitution) replace(c *Call) (calls bool, err error) {
 	switch r := s.replacement.ref.(type) {
 	case *Table:
-		key, err := c.capture(&s.matcher, 0)
+		key, err := c.capture(s.matcher, 0)
 		if err != nil {
 			return false, err
 		}
@@ -229,15 +247,15 @@ func (s *substitution) replace(c *Call) (calls bool, err error) {
 		if handler.ref == nil {
 			return false, s.add(c, value)
 		}
-		return true, c.thenKeeping(len(s.result), s.onReplacement, handler, receiver, key)
+		return true, c.thenKeeping(len(s.result), s.kept().onReplacement, handler, receiver, key)
 	case *Function:
 		before := len(c.results)
-		if err := c.returnCaptures(&s.matcher, true); err != nil {
+		if err := c.returnCaptures(s.matcher, true); err != nil {
 			return false, err
 		}
 		args := append([]Value(nil), c.results[before:]...)
 		c.results = c.results[:before]
-		return true, c.thenKeeping(len(s.result), s.onReplacement, Value{ref: r}, args...)
+		return true, c.thenKeeping(len(s.result), s.kept().onReplacement, Value{ref: r}, args...)
 	}
 	text, _ := toText(&s.replacement)
 	return false, s.expand(c, text)
@@ -296,7 +314,7 @@ func (s *substitution) expand(c *Call, text string) error {
 				return err
 			}
 		case isDigit(sign):
-			value, err := c.capture(&s.matcher, int(sign-'1'))
+			value, err := c.capture(s.matcher, int(sign-'1'))
 			if err != nil {
 				return err
 			}

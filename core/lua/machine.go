@@ -23,7 +23,9 @@ type Machine struct {
 	recent       recentStrings
 	buffer       []byte
 	spareNodes   [maxSparePower + 1][]node
-	spareMatcher matcher
+	spareMatcher *matcher
+	// chunk is the function that StartChunk runs.
+	chunk Function
 	// nextPair and nextElement are the iterators that pairs and ipairs return.
 	nextPair, nextElement *Function
 	// stopped is set from Stop until the next run.
@@ -59,6 +61,13 @@ func (m *Machine) nextID() uint32 {
 // Load returns a function that runs chunk.
 func (m *Machine) Load(chunk *Chunk) Value {
 	return Value{ref: &Function{id: m.nextID(), proto: chunk.main}}
+}
+
+// StartChunk is Start for the result of Load, without allocating it. Lua code has no way to refer
+// to that function.
+func (m *Machine) StartChunk(chunk *Chunk) {
+	m.chunk.id, m.chunk.proto = m.nextID(), chunk.main
+	m.Start(Value{ref: &m.chunk})
 }
 
 // Start prepares a call of function. It abandons any previous run.

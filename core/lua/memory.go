@@ -153,16 +153,21 @@ func (p *proto) chargeTo(loaded *loadedChunk) {
 	}
 }
 
+// capturingFunction is the memory of a builtin that refers to up to two values.
+type capturingFunction struct {
+	function Function
+	cells    [2]cell
+	upvalues [2]*cell
+}
+
 // capturing is Builtin for a Go function that refers to values, which then count as reachable.
-func (m *Machine) capturing(run Builtin, values ...Value) Value {
-	f := m.Builtin(run)
-	cells, upvalues := make([]cell, len(values)), make([]*cell, len(values))
+func (m *Machine) capturing(f *capturingFunction, run Builtin, values ...Value) Value {
 	for i, v := range values {
-		cells[i].value, upvalues[i] = v, &cells[i]
+		f.cells[i].value, f.upvalues[i] = v, &f.cells[i]
 	}
-	f.AsFunction().upvalues = upvalues
+	f.function = Function{id: m.nextID(), builtin: run, upvalues: f.upvalues[:len(values)]}
 	m.charge(functionBytes)
-	return f
+	return Value{ref: &f.function}
 }
 
 func (v *visitor) table(t *Table) {

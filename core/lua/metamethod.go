@@ -27,15 +27,20 @@ func (m *Machine) metamethod(v *Value, event string) Value {
 	return Nil
 }
 
-// indexEvent is only read, so machines can share it.
-var indexEvent = String{text: "__index", hash: hashOf("__index")}
+var indexEvent = shortNameOf("__index")
 
-// stringMethod is the fast path of index for a string. It returns the method's slot, or nil.
-func (m *Machine) stringMethod(name *String) *Value {
-	if library := m.strings.field(&indexEvent); library != nil && library.AsTable() != nil {
-		return library.AsTable().field(name)
+// loadStringMethod is the fast path of opMethod for a string. It reports whether it applied.
+func (m *Machine) loadStringMethod(target []Value, object Value, name shortName) bool {
+	library := m.strings.named(indexEvent)
+	if !object.IsText() || library == nil || library.AsTable() == nil {
+		return false
 	}
-	return nil
+	method := library.AsTable().named(name)
+	if method == nil || method.ref == nil {
+		return false
+	}
+	target[0], target[1] = *method, object
+	return true
 }
 
 // index evaluates object[key]. It returns either the value, or an __index function that the caller

@@ -46,23 +46,26 @@ const (
 )
 
 // newMatcher returns a matcher that begins at start. The pattern ends at a zero byte, as in C.
-func (m *Machine) newMatcher(source, pattern string, start int) matcher {
+func (m *Machine) newMatcher(source, pattern string, start int) *matcher {
 	if end := strings.IndexByte(pattern, 0); end >= 0 {
 		pattern = pattern[:end]
 	}
 	x := m.spareMatcher
-	m.spareMatcher = matcher{}
-	x.source, x.start = source, start
+	m.spareMatcher = nil
+	if x == nil {
+		x = new(matcher)
+	}
+	x.source, x.start, x.begun = source, start, false
 	x.pattern, x.anchored = strings.CutPrefix(pattern, "^")
 	return x
 }
 
-// release lets the next matcher use the stacks of one that has finished.
+// release lets newMatcher reuse a matcher, which the caller must not use afterwards.
 func (m *Machine) release(x *matcher) {
 	if cap(x.choices) <= maxSpareChoices {
-		m.spareMatcher = matcher{captures: x.captures, choices: x.choices}
+		x.source, x.pattern = "", ""
+		m.spareMatcher = x
 	}
-	x.captures, x.choices = nil, nil
 }
 
 const maxSpareChoices = 64
@@ -137,6 +140,11 @@ func (x *matcher) match(work *int) (outcome, error) {
 // step matches one item of the pattern.
 func (x *matcher) step(work *int) (matches bool, err error) {
 	switch c := x.pattern[x.item]; {
+	case !isSpecial[c] && c != ')' && (x.item+1 == len(x.pattern) || !isSpecial[x.pattern[x.item+1]]):
+		matches = x.at < len(x.source) && x.source[x.at] == c
+		x.at++
+		x.item++
+		return matches, nil
 	case c == '(':
 		return true, x.openCapture()
 	case c == ')':
@@ -297,8 +305,10 @@ func (x *matcher) repeated(work *int) (bool, error) {
 		if suffix == '+' {
 			least++
 		}
-		for ; x.fits(x.at, item, end); x.at++ {
-			*work -= 1 + setWork
+		if fits {
+			count := 1 + countFitting(x.source[x.at+1:], x.pattern[item:end])
+			x.at += count
+			*work -= count * (1 + setWork)
 		}
 		x.item = end + 1
 		x.choices = append(x.choices, choice{kind: giveBack, at: x.at, least: least, item: end + 1})
@@ -382,6 +392,31 @@ func (x *matcher) fits(at, item, end int) bool {
 		return inSet(c, x.pattern[item:end])
 	}
 	return c == x.pattern[item]
+}
+
+// countFitting returns how many characters at the start of text match a pattern item.
+func countFitting(text, item string) (count int) {
+	switch {
+	case item == ".":
+		return len(text)
+	case item[0] == '%':
+		for count < len(text) && inClass(text[count], item[1]) {
+			count++
+		}
+	case len(item) == len("[^x]") && item[1] == '^': // the usual way to split a string
+		if count = strings.IndexByte(text, item[2]); count < 0 {
+			return len(text)
+		}
+	case item[0] == '[':
+		for count < len(text) && inSet(text[count], item) {
+			count++
+		}
+	default:
+		for count < len(text) && text[count] == item[0] {
+			count++
+		}
+	}
+	return count
 }
 
 // inSet reports whether c is in set, which includes its brackets.

@@ -29,8 +29,13 @@ func (m *Machine) NewSubstring(part string) Value {
 	if len(part) > maxShared {
 		return m.NewString(strings.Clone(part))
 	}
-	var short [maxShared]byte
-	return m.NewBytes(short[:copy(short[:], part)])
+	m.charge(stringBytes + len(part))
+	hash := hashOf(part)
+	recent := &m.recent[hash%uint32(len(m.recent))]
+	if s := *recent; s == nil || s.hash != hash || s.text != part {
+		*recent = &String{text: strings.Clone(part), hash: hash}
+	}
+	return Value{ref: *recent}
 }
 
 // NewBytes is NewString for a copy of text.

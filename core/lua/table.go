@@ -30,10 +30,11 @@ type Table struct {
 
 type node struct {
 	key, value Value
-	next       int32 // 1 + the index of the next node in the chain, or 0
+	next       int32  // 1 + the index of the next node in the chain, or 0
+	packed     uint64 // the key as a shortName, or 0
 }
 
-// The sizes of a table's parts, in bytes.
+// The approximate sizes of a table's parts, in bytes.
 const (
 	tableBytes = 96
 	valueBytes = 24
@@ -285,7 +286,8 @@ func (t *Table) insert(key, value *Value) {
 			main = free
 		}
 	}
-	t.nodes[main].key, t.nodes[main].value = *key, *value
+	text, _ := key.AsText()
+	t.nodes[main].key, t.nodes[main].value, t.nodes[main].packed = *key, *value, pack(text)
 }
 
 // freeNode returns the last node that has never held a key, or -1.
@@ -386,7 +388,7 @@ func (t *Table) Len() int {
 	low, high := 0, len(t.list)
 	if high > 0 && t.list[high-1].ref == nil {
 		for high-low > 1 {
-			if middle := (low + high) / 2; t.list[middle-1].ref == nil {
+			if middle := (low + high) >> 1; t.list[middle-1].ref == nil {
 				high = middle
 			} else {
 				low = middle

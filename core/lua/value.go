@@ -51,6 +51,16 @@ func Number(n float64) Value { return Value{ref: numeric{}, num: n} }
 // float: Lua numbers are doubles
 func Int(n int) Value { return Value{ref: numeric{}, num: float64(n)} }
 
+// setNumber avoids the write barrier if v is a number already.
+//
+// float: Lua numbers are doubles
+func (v *Value) setNumber(n float64) {
+	if !v.IsNumber() {
+		v.ref = numeric{}
+	}
+	v.num = n
+}
+
 // Boolean returns a boolean.
 func Boolean(b bool) Value {
 	if b {

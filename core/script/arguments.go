@@ -1,6 +1,10 @@
 package script
 
-import "github.com/ember-cluster/ember/core/lua"
+import (
+	"slices"
+
+	"github.com/ember-cluster/ember/core/lua"
+)
 
 // argumentRoom holds the arguments of the commands that a script calls, many in one allocation. It
 // never overwrites them while the script runs.
@@ -49,7 +53,11 @@ func (r *argumentRoom) convert(values []lua.Value) (args [][]byte, ok bool) {
 	texts, lists := r.texts, r.lists
 	for i := range values {
 		start := len(texts)
-		texts = appendArgument(texts, &values[i])
+		if text, ok := values[i].AsText(); ok {
+			texts = append(texts, text...)
+		} else {
+			texts = appendArgument(texts, &values[i])
+		}
 		lists = append(lists, texts[start:len(texts):len(texts)])
 	}
 	args = lists[len(r.lists):len(lists):len(lists)]
@@ -57,12 +65,21 @@ func (r *argumentRoom) convert(values []lua.Value) (args [][]byte, ok bool) {
 	return args, true
 }
 
-// convertLarge gives each argument its own allocation, so that a host that keeps one does not keep
-// the others.
+// convertLarge lets only short arguments share an allocation, so that a host that keeps one does
+// not keep much else.
 func convertLarge(values []lua.Value) [][]byte {
 	args := make([][]byte, len(values))
+	var room []byte
 	for i := range values {
-		args[i] = appendArgument([]byte{}, &values[i])
+		if text, _ := values[i].AsText(); len(text) > numberBytes {
+			args[i] = []byte(text)
+			continue
+		}
+		if cap(room) < numberBytes {
+			room = make([]byte, 0, min(roomBytes, numberBytes*(len(values)-i)))
+		}
+		arg := appendArgument(room, &values[i])
+		args[i], room = slices.Clip(arg), arg[len(arg):]
 	}
 	return args
 }

@@ -100,7 +100,7 @@ func (e *Engine) Start(s *Script, keys, args [][]byte) error {
 	e.arguments.recycle()
 	e.setList(e.keysName, keys)
 	e.setList(e.argsName, args)
-	e.machine.Start(e.machine.Load(chunk))
+	e.machine.StartChunk(chunk)
 	return nil
 }
 

@@ -185,7 +185,7 @@ func (f *Functions) Library(name string) *Library {
 	return nil
 }
 
-// Libraries returns all libraries, sorted by name.
+// Libraries returns all libraries, sorted by name. The result is valid until they change.
 func (f *Functions) Libraries() []*Library { return f.libraries }
 
 // Function returns the named function, ignoring case, or nil.
@@ -198,14 +198,14 @@ func (f *Functions) Delete(name string) bool {
 		for _, function := range f.libraries[at].Functions {
 			delete(f.byName, strings.ToLower(function.Name))
 		}
-		f.libraries = slices.Delete(slices.Clone(f.libraries), at, at+1)
+		f.libraries = slices.Delete(f.libraries, at, at+1)
 	}
 	return found
 }
 
 // Restore loads all of the libraries or none. If flush is set, they replace all existing libraries.
 func (f *Functions) Restore(codes []string, flush, replace bool) error {
-	before := slices.Clone(f.libraries) // Load inserts in place
+	before := slices.Clone(f.libraries) // Load changes them in place
 	if flush {
 		f.setLibraries(nil)
 	}

@@ -32,12 +32,13 @@ func (h luaHost) Allowed(args [][]byte) (allowed, known bool) {
 // Call implements script.Host.
 func (h luaHost) Call(args [][]byte, reply *resp.Writer) {
 	sr, ctx := h.runner, h.runner.context
-	p := clients.Request{Args: args, Spec: sr.options.Resolve(args)}
+	p := &sr.Running.request
+	*p = clients.Request{Args: args, Spec: sr.options.Resolve(args)}
 	// SELECT in a script lasts until the script ends.
 	run, caller := sr.Running, ctx.Session
 	run.database, caller.Database = caller.Database, run.database
 	defer func() { run.database, caller.Database = caller.Database, run.database }()
-	if err := sr.admitCall(&p); err != nil {
+	if err := sr.admitCall(p); err != nil {
 		ctx.Statistics.Rejected(p.Spec)
 		reply.Error(err.Error())
 		return
@@ -52,7 +53,7 @@ func (h luaHost) Call(args [][]byte, reply *resp.Writer) {
 	}
 	run.published = run.published || p.Spec.Flags.Has(command.PubSub)
 	work := ctx.Work
-	sr.host.Execute(&p)
+	sr.host.Execute(p)
 	sr.Running.engine.Charge(ctx.Work - work)
 	ctx.Row = spec
 	ctx.Args = own

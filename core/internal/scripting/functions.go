@@ -65,7 +65,12 @@ func (sr *Runner) ForgetFunctions() {
 // storeLibraries writes the engine's libraries to the keyspace, which logs and replicates them.
 func (sr *Runner) storeLibraries() {
 	sr.described = nil
-	body := make([]byte, 0, len(sr.space.Libraries()))
+	const maxHeader = 6
+	size := 0
+	for _, library := range sr.functions.Libraries() {
+		size += maxHeader + len(library.Code)
+	}
+	body := make([]byte, 0, size)
 	for _, library := range sr.functions.Libraries() {
 		body = rdb.AppendLibrary(body, library.Code)
 	}

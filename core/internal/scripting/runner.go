@@ -111,6 +111,8 @@ type Run struct {
 	// published is set once the script has sent a message.
 	published bool
 	keys      admittedKeys
+	// request is the command that the script has called last. A local one would be allocated.
+	request clients.Request
 	suspendedScript
 }
 
