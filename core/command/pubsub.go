@@ -134,18 +134,19 @@ func (c *Context) subscribe(kind session.Kind) {
 // unsubscribe confirms each given name. Without names it confirms each current subscription, or
 // sends one null if there are none.
 func (c *Context) unsubscribe(kind session.Kind) {
-	names := c.Args[1:]
-	if len(names) == 0 {
-		for _, name := range c.Session.SubscribedNames(kind) {
-			names = append(names, []byte(name))
-		}
-	}
-	for _, name := range names {
+	for _, name := range c.Args[1:] {
 		c.Sessions.Unsubscribe(c.Session, kind, string(name))
 		c.confirm(c.Row.Name, name, kind)
 	}
-	if len(names) == 0 {
+	if len(c.Args) > 1 {
+		return
+	}
+	if c.Session.Subscriptions(kind) == 0 {
 		c.confirm(c.Row.Name, nil, kind)
+	}
+	for _, name := range c.Session.SubscribedNames(kind) {
+		c.Sessions.Unsubscribe(c.Session, kind, name)
+		c.confirm(c.Row.Name, []byte(name), kind)
 	}
 }
 
@@ -172,12 +173,9 @@ func (c *Context) listChannels(kind session.Kind) {
 		c.fail(wrongSubcommandSyntax(c.Args))
 		return
 	}
-	var names []string
-	for _, name := range c.Sessions.Names(kind) {
-		if len(c.Args) == 2 || globMatch(c.Args[2], []byte(name), false) {
-			names = append(names, name)
-		}
-	}
+	names := c.Sessions.MatchingNames(kind, func(name string) bool {
+		return len(c.Args) == 2 || globMatch(c.Args[2], []byte(name), false)
+	})
 	c.Reply.Array(len(names))
 	for _, name := range names {
 		c.Reply.BulkString(name)

@@ -1,7 +1,9 @@
 package session
 
 import (
+	"math"
 	"slices"
+	"strconv"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -9,12 +11,16 @@ import (
 
 // An ordered map behaves like a plain list of pairs.
 func TestOrderedAgreesWithAList(t *testing.T) {
-	type pair struct{ key, value int }
+	type pair struct {
+		key   int64
+		value int
+	}
 	rapid.Check(t, func(rt *rapid.T) {
-		var o ordered[int, int]
+		var o ordered[int64, int]
 		var list []pair
 		for range rapid.IntRange(0, 300).Draw(rt, "steps") {
-			key := rapid.IntRange(0, 40).Draw(rt, "key")
+			// Keys that differ only in the upper half have the same hash.
+			key := rapid.Int64Range(0, 13).Draw(rt, "hash") | rapid.Int64Range(0, 2).Draw(rt, "upper")<<32
 			at := slices.IndexFunc(list, func(p pair) bool { return p.key == key })
 			switch rapid.IntRange(0, 2).Draw(rt, "action") {
 			case 0:
@@ -45,9 +51,36 @@ func TestOrderedAgreesWithAList(t *testing.T) {
 			if !slices.Equal(walked, list) || o.len() != len(list) || any != (len(list) > 0) || any && oldest != list[0].key {
 				rt.Fatalf("%v, want %v", walked, list)
 			}
-			if len(o.entries) > 2*len(list)+slack+1 {
-				rt.Fatalf("%d entries for %d keys", len(o.entries), len(list))
+			if o.entries.len() > 2*len(list)+slack+1 {
+				rt.Fatalf("%d entries for %d keys", o.entries.len(), len(list))
 			}
 		}
 	})
+}
+
+// A map of several pages keeps its keys and their order through compactions, also when the numbers
+// in its index wrap around.
+func TestLargeOrdered(t *testing.T) {
+	var o ordered[string, int]
+	o.index = &orderedIndex[string]{byHash: map[uint32]uint32{}, collided: map[string]uint32{}, base: math.MaxUint32 - 2*pageSize}
+	const count = 8 * pageSize
+	for i := range count {
+		o.put(strconv.Itoa(i), i)
+	}
+	var kept []string
+	for i := range count {
+		if key := strconv.Itoa(i); i > pageSize && i%5 == 0 {
+			kept = append(kept, key)
+		} else if !o.remove(key) || o.has(key) {
+			t.Fatalf("%s was not removed", key)
+		}
+	}
+	if !slices.Equal(o.keys(), kept) {
+		t.Fatalf("the keys are %v, want %v", o.keys(), kept)
+	}
+	for _, key := range kept {
+		if value, _ := o.get(key); strconv.Itoa(value) != key {
+			t.Fatalf("%s has the value %d", key, value)
+		}
+	}
 }

@@ -29,10 +29,10 @@ type channel struct {
 
 // Subscribe adds a subscription and reports whether it is new.
 func (r *Registry) Subscribe(s *Session, kind Kind, name string) bool {
-	if s.subscriptions[kind].has(name) {
+	ch, ok := r.channels[kind].get(name)
+	if ok && ch.subscribers.has(s.ID) {
 		return false
 	}
-	ch, ok := r.channels[kind].get(name)
 	if !ok {
 		ch = &channel{name: name}
 		r.channels[kind].add(name, ch)
@@ -50,12 +50,17 @@ func (r *Registry) Unsubscribe(s *Session, kind Kind, name string) bool {
 		return false
 	}
 	s.subscriptions[kind].remove(name)
+	r.dropSubscriber(s, kind, ch)
+	return true
+}
+
+// dropSubscriber removes a subscription from everything but the session's own table.
+func (r *Registry) dropSubscriber(s *Session, kind Kind, ch *channel) {
 	ch.subscribers.remove(s.ID)
 	if ch.subscribers.len() == 0 {
-		r.channels[kind].remove(name)
+		r.channels[kind].remove(ch.name)
 	}
-	r.retain(s, -len(name)-entryOverhead)
-	return true
+	r.retain(s, -len(ch.name)-entryOverhead)
 }
 
 // SubscribedNames returns the session's subscriptions of one kind, oldest first.
@@ -155,7 +160,17 @@ func (r *Registry) DropShardChannels(served func(name string) bool) {
 
 // Names returns the channels or patterns that have subscribers, sorted.
 func (r *Registry) Names(kind Kind) []string {
-	names := r.channels[kind].keys()
+	return r.MatchingNames(kind, func(string) bool { return true })
+}
+
+// MatchingNames is Names for those that match.
+func (r *Registry) MatchingNames(kind Kind, match func(name string) bool) []string {
+	names := []string{}
+	for name := range r.channels[kind].all() {
+		if match(name) {
+			names = append(names, name)
+		}
+	}
 	slices.Sort(names)
 	return names
 }

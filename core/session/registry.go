@@ -66,9 +66,10 @@ func (r *Registry) forget(s *Session) {
 	r.StopTracking(s)
 	r.StopMonitor(s)
 	for kind := range kinds {
-		for _, name := range s.subscriptions[kind].keys() {
-			r.Unsubscribe(s, kind, name)
+		for _, ch := range s.subscriptions[kind].all() {
+			r.dropSubscriber(s, kind, ch)
 		}
+		s.subscriptions[kind].clear()
 	}
 }
 
