@@ -48,6 +48,8 @@ const (
 	minGarbage, maxGarbage = 2 << 20, 8 << 20
 	slackDivisor           = 8
 	garbageDivisor         = 16
+	// It also tolerates 1/scannedDivisor of the memory that has pointers.
+	scannedDivisor = 2
 	// When the node's own memory shrinks by minShrink, or by 1/shrinkDivisor if that is more, the
 	// scavenger releases it without waiting for that much garbage.
 	minShrink     = 3 << 20
@@ -100,13 +102,21 @@ type heapSample struct {
 	held, objects, free uint64
 	// allocated is the sum of all allocations so far.
 	allocated uint64
+	// scanned is the part of the heap that has pointers, which determines the cost of a collection.
+	scanned uint64
 }
 
 func (s *scavenger) sample(ctx context.Context) (heapSample, bool) {
 	held, ok := s.held(ctx)
-	samples := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
+	samples := []metrics.Sample{
+		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"},
+		{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/scan/heap:bytes"},
+	}
 	metrics.Read(samples)
-	return heapSample{held: held, objects: samples[0].Value.Uint64(), free: samples[1].Value.Uint64(), allocated: samples[2].Value.Uint64()}, ok
+	return heapSample{
+		held: held, objects: samples[0].Value.Uint64(), free: samples[1].Value.Uint64(),
+		allocated: samples[2].Value.Uint64(), scanned: samples[3].Value.Uint64(),
+	}, ok
 }
 
 // overhead returns the allocated heap that the node does not hold, including garbage.
@@ -127,7 +137,16 @@ func (s *scavenger) wasteful(l heapSample) bool {
 	stopped := s.shrinking && l.held >= s.last.held
 	s.shrinking = shrunk || (s.shrinking && !stopped)
 	s.last = l
-	return shrunk || stopped || l.overhead() > s.overhead+slackFor(l.held) || least > slackFor(l.held)
+	muchGarbage := l.overhead() > s.overhead+max(slackFor(l.held), l.scanned/scannedDivisor)
+	return shrunk || stopped || muchGarbage || least > slackFor(l.held)
+}
+
+// percentFor returns the GC percent for a node that may keep that much garbage. Subscriptions,
+// tracked keys and Lua tables are expensive to collect, unlike keys, so they raise it.
+func (l heapSample) percentFor(garbage uint64) int {
+	forData := 100 * max(l.held/garbageDivisor, garbage) / max(l.held, 1)
+	forPointers := 100 * (l.scanned / scannedDivisor) / max(l.objects, 1)
+	return int(min(max(forData, forPointers, minPercent), defaultPercent))
 }
 
 // tune adjusts the GC percent if the target has changed by more than a quarter.
@@ -137,7 +156,7 @@ func (s *scavenger) tune(l heapSample) {
 	}
 	allocated, grown := l.allocated-s.last.allocated, max(l.held, s.last.held)-s.last.held
 	s.garbage = min(max(allocated-min(grown, allocated), s.garbage-s.garbage/8, minGarbage), maxGarbage)
-	percent := int(min(max(100*max(l.held/garbageDivisor, s.garbage)/max(l.held, 1), minPercent), defaultPercent))
+	percent := l.percentFor(s.garbage)
 	if difference := percent - s.percent; difference > s.percent/4 || -difference > s.percent/4 {
 		s.percent = percent
 		debug.SetGCPercent(percent)

@@ -23,27 +23,31 @@ func TestScavengerReleasesTheEndOfAShrink(t *testing.T) {
 // Large amounts of garbage or long-free memory are waste. The process's own overhead is not.
 func TestScavengerDetectsWaste(t *testing.T) {
 	const mega = 1 << 20
+	type sample struct{ held, objects, free uint64 }
 	for _, test := range []struct {
 		name     string
 		overhead uint64
-		samples  []heapSample
+		samples  []sample
 		want     string
 	}{
-		{"empty", 0, []heapSample{{}, {}, {}}, "..."},
-		{"growing data", 0, []heapSample{{100 * mega, 101 * mega, 0, 0}, {900 * mega, 901 * mega, 5 * mega, 0}}, ".."},
-		{"all flushed", 0, []heapSample{{300 * mega, 301 * mega, 0, 0}, {0, 301 * mega, 0, 0}}, ".!"},
-		{"a little deleted", 0, []heapSample{{60 * mega, 61 * mega, 0, 0}, {50 * mega, 61 * mega, 0, 0}, {50 * mega, 61 * mega, 0, 0}}, "..!"},
-		{"deleted and written again", 0, []heapSample{{60 * mega, 61 * mega, 0, 0}, {50 * mega, 61 * mega, 0, 0}, {60 * mega, 61 * mega, 0, 0}}, "..."},
-		{"large overhead", 200 * mega, []heapSample{{mega, 210 * mega, 0, 0}, {mega, 220 * mega, 0, 0}}, ".."},
-		{"smaller overhead, then garbage", 200 * mega, []heapSample{{mega, 11 * mega, 0, 0}, {mega, 111 * mega, 0, 0}}, ".!"},
-		{"slack grows with the data", 0, []heapSample{{8000 * mega, 8900 * mega, 900 * mega, 0}, {8000 * mega, 9100 * mega, 0, 0}}, ".!"},
-		{"free for a moment", 0, []heapSample{{mega, mega, 300 * mega, 0}, {mega, mega, 0, 0}, {mega, mega, 300 * mega, 0}}, "..."},
-		{"free for long", 0, []heapSample{{mega, mega, 300 * mega, 0}, {mega, mega, 200 * mega, 0}, {mega, mega, 300 * mega, 0}}, "..!"},
+		{"empty", 0, []sample{{}, {}, {}}, "..."},
+		{"growing data", 0, []sample{{100 * mega, 101 * mega, 0}, {900 * mega, 901 * mega, 5 * mega}}, ".."},
+		{"all flushed", 0, []sample{{300 * mega, 301 * mega, 0}, {0, 301 * mega, 0}}, ".!"},
+		{"a little deleted", 0, []sample{{60 * mega, 61 * mega, 0}, {50 * mega, 61 * mega, 0}, {50 * mega, 61 * mega, 0}}, "..!"},
+		{
+			"deleted and written again", 0,
+			[]sample{{60 * mega, 61 * mega, 0}, {50 * mega, 61 * mega, 0}, {60 * mega, 61 * mega, 0}}, "...",
+		},
+		{"large overhead", 200 * mega, []sample{{mega, 210 * mega, 0}, {mega, 220 * mega, 0}}, ".."},
+		{"smaller overhead, then garbage", 200 * mega, []sample{{mega, 11 * mega, 0}, {mega, 111 * mega, 0}}, ".!"},
+		{"slack grows with the data", 0, []sample{{8000 * mega, 8900 * mega, 900 * mega}, {8000 * mega, 9100 * mega, 0}}, ".!"},
+		{"free for a moment", 0, []sample{{mega, mega, 300 * mega}, {mega, mega, 0}, {mega, mega, 300 * mega}}, "..."},
+		{"free for long", 0, []sample{{mega, mega, 300 * mega}, {mega, mega, 200 * mega}, {mega, mega, 300 * mega}}, "..!"},
 	} {
 		s := &scavenger{overhead: test.overhead}
 		got := ""
-		for _, sample := range test.samples {
-			if s.wasteful(sample) {
+		for _, l := range test.samples {
+			if s.wasteful(heapSample{held: l.held, objects: l.objects, free: l.free}) {
 				got += "!"
 			} else {
 				got += "."
@@ -52,5 +56,14 @@ func TestScavengerDetectsWaste(t *testing.T) {
 		if got != test.want {
 			t.Errorf("%s: %s, want %s", test.name, got, test.want)
 		}
+	}
+}
+
+func TestPointersAreCollectedLessOften(t *testing.T) {
+	const mega = 1 << 20
+	keys := heapSample{held: 400 * mega, objects: 400 * mega, scanned: 4 * mega}
+	channels := heapSample{held: 400 * mega, objects: 400 * mega, scanned: 360 * mega}
+	if forKeys, forChannels := keys.percentFor(minGarbage), channels.percentFor(minGarbage); forKeys != minPercent || forChannels != 45 {
+		t.Errorf("%d%% for keys and %d%% for channels", forKeys, forChannels)
 	}
 }
