@@ -61,7 +61,7 @@ func (n *Node) connectParts() {
 	n.info = info.New(e, info.Parts{
 		Clients: &n.clients, Batch: &n.batch, Blocking: &n.blocking, Scripts: &n.scripts,
 		Memory: &n.memory, Store: &n.store, Saves: &n.saves, Placement: &n.placement,
-	}, info.Options{Process: o.Process, Port: o.Announce.ClientPort, Queued: o.Queued})
+	}, info.Options{Process: o.Process, Port: o.Announce.ClientPort, Queued: o.Queued, Unread: o.Unread})
 	n.upgrade = ownership.NewUpgrade(e, n.store.ReadyForLabels)
 	n.placement = placement.New(e, &n.store, placement.Options{Flags: o.Placement})
 	n.blockedSlots = blockedSlots{at: &n.at, migration: n.migration, store: &n.store}

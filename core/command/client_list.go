@@ -1,8 +1,8 @@
 package command
 
 import (
-	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/ember-cluster/ember/core/session"
@@ -74,6 +74,9 @@ func parseClientType(word []byte) (clientType, error) {
 	return otherClient, Error("ERR Unknown client type '" + string(quotable(word, len(word))) + "'")
 }
 
+// usualClientLine is enough bytes for most lines of CLIENT LIST.
+const usualClientLine = 384
+
 func clientList(c *Context) {
 	var filter clientFilter
 	if err := filter.parse(c, c.Args[2:], errClientID); err != nil {
@@ -81,8 +84,11 @@ func clientList(c *Context) {
 		return
 	}
 	var text strings.Builder
-	for _, s := range filter.matching(c) {
-		text.WriteString(c.describeSession(s) + "\n")
+	sessions, line := filter.matching(c), make([]byte, 0, usualClientLine)
+	text.Grow(len(sessions) * usualClientLine)
+	for _, s := range sessions {
+		line = append(c.appendSession(line[:0], s), '\n')
+		text.Write(line)
 	}
 	c.Reply.Verbatim("txt", text.String())
 }
@@ -90,6 +96,10 @@ func clientList(c *Context) {
 // describeSession returns a line of CLIENT LIST without its line ending: the fields of Redis 7.2,
 // followed by those added in Redis 8 and Valkey 8.1.
 func (c *Context) describeSession(s *session.Session) string {
+	return string(c.appendSession(make([]byte, 0, usualClientLine), s))
+}
+
+func (c *Context) appendSession(line []byte, s *session.Session) []byte {
 	queued := -1
 	if s.Transaction.Open {
 		queued = s.Transaction.Commands
@@ -107,14 +117,49 @@ func (c *Context) describeSession(s *session.Session) string {
 	if buffers.Output > 0 {
 		events = "rw"
 	}
-	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=%d name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d "+
-		"watch=%d qbuf=%d qbuf-free=%d argv-mem=%d multi-mem=%d rbs=%d rbp=%d obl=%d oll=%d omem=%d tot-mem=%d events=%s cmd=%s user=%s redir=%d "+
-		"resp=%d lib-name=%s lib-ver=%s tot-net-in=%d tot-net-out=%d tot-cmds=%d",
-		s.ID, s.Address, s.LocalAddress, s.Connection, s.Name, secondsSince(s.CreatedWall, c.Wall), secondsSince(s.UsedWall, c.Wall),
-		sessionFlags(s), s.Database, s.Subscriptions(session.Channel), s.Subscriptions(session.Pattern), s.Subscriptions(session.ShardChannel),
-		queued, s.WatchedKeys(), buffers.Input, buffers.InputRoom, buffers.Arguments, s.Transaction.Bytes, buffers.Reply, s.LargestSent, buffers.Unsent,
-		buffers.OutputParts, buffers.Output, buffers.Total, events, command, userOf(s), redirect, s.Protocol, s.LibraryName, s.LibraryVersion,
-		s.Received, s.Sent, buffers.Commands)
+	line = strconv.AppendInt(append(line, "id="...), s.ID, 10)
+	line = appendTextField(line, " addr=", s.Address)
+	line = appendTextField(line, " laddr=", s.LocalAddress)
+	line = appendNumberField(line, " fd=", s.Connection)
+	line = appendTextField(line, " name=", s.Name)
+	line = appendNumberField(line, " age=", secondsSince(s.CreatedWall, c.Wall))
+	line = appendNumberField(line, " idle=", secondsSince(s.UsedWall, c.Wall))
+	line = appendTextField(line, " flags=", sessionFlags(s))
+	line = appendNumberField(line, " db=", s.Database)
+	line = appendNumberField(line, " sub=", s.Subscriptions(session.Channel))
+	line = appendNumberField(line, " psub=", s.Subscriptions(session.Pattern))
+	line = appendNumberField(line, " ssub=", s.Subscriptions(session.ShardChannel))
+	line = appendNumberField(line, " multi=", queued)
+	line = appendNumberField(line, " watch=", s.WatchedKeys())
+	line = appendNumberField(line, " qbuf=", buffers.Input)
+	line = appendNumberField(line, " qbuf-free=", buffers.InputRoom)
+	line = appendNumberField(line, " argv-mem=", buffers.Arguments)
+	line = appendNumberField(line, " multi-mem=", s.Transaction.Bytes)
+	line = appendNumberField(line, " rbs=", buffers.Reply)
+	line = appendNumberField(line, " rbp=", s.LargestSent)
+	line = appendNumberField(line, " obl=", buffers.Unsent)
+	line = appendNumberField(line, " oll=", buffers.OutputParts)
+	line = appendNumberField(line, " omem=", buffers.Output)
+	line = appendNumberField(line, " tot-mem=", buffers.Total)
+	line = appendTextField(line, " events=", events)
+	line = appendTextField(line, " cmd=", command)
+	line = appendTextField(line, " user=", userOf(s))
+	line = appendNumberField(line, " redir=", redirect)
+	line = appendNumberField(line, " resp=", s.Protocol)
+	line = appendTextField(line, " lib-name=", s.LibraryName)
+	line = appendTextField(line, " lib-ver=", s.LibraryVersion)
+	line = appendNumberField(line, " tot-net-in=", s.Received)
+	line = appendNumberField(line, " tot-net-out=", s.Sent)
+	line = appendNumberField(line, " tot-cmds=", buffers.Commands)
+	return line
+}
+
+func appendTextField(line []byte, label, value string) []byte {
+	return append(append(line, label...), value...)
+}
+
+func appendNumberField[N ~int | ~int32 | ~int64 | ~uint32 | ~uint64](line []byte, label string, value N) []byte {
+	return strconv.AppendInt(append(line, label...), int64(value), 10)
 }
 
 // userOf returns the name of a client's user, or Redis's placeholder if it has none.

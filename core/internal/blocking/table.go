@@ -99,6 +99,8 @@ type Waiter struct {
 	size int
 	// entries are the client's elements in the lists of its keys.
 	entries []waiterEntry
+	// room saves the allocation of entries for a single key.
+	room [1]waiterEntry
 	// timeout is when the command times out, or Never. deadline is earlier if the command has asked
 	// to be retried before that. Ties are broken by arrival.
 	timeout, deadline time.Duration
@@ -154,8 +156,9 @@ func (b *Table) Block(ctx *command.Context, wait command.Wait, muted bool) {
 	}
 	w.deadline = min(w.timeout, b.after(wait.RetryAfter))
 	ctx.Statistics.Postponed(ctx.Row)
+	w.entries = w.room[:0]
 	for _, key := range wait.Keys {
-		b.enqueue(w, string(b.space.Name(ctx.Slot, key)))
+		b.enqueue(w, b.space.Name(ctx.Slot, key))
 	}
 	if w.deadline != step.Never {
 		heap.Push(&b.timeouts, w)
@@ -178,8 +181,8 @@ func (b *Table) after(milliseconds int64) time.Duration {
 }
 
 // enqueue adds a waiter to the end of a key's list, unless it is already in it.
-func (b *Table) enqueue(w *Waiter, name string) {
-	key := b.keys[name]
+func (b *Table) enqueue(w *Waiter, name []byte) {
+	key := b.keys[string(name)]
 	if key != nil && key.waiters.Back().Value == w {
 		return
 	}
@@ -187,8 +190,8 @@ func (b *Table) enqueue(w *Waiter, name string) {
 		if b.keys == nil {
 			b.keys = map[string]*awaitedKey{}
 		}
-		key = &awaitedKey{key: name}
-		b.keys[name] = key
+		key = &awaitedKey{key: string(name)}
+		b.keys[key.key] = key
 	}
 	if w.orGone {
 		key.gone++

@@ -59,6 +59,7 @@ type Options struct {
 	// Port is the announced client port.
 	Port   uint16
 	Queued func(step.ClientID) int
+	Unread func() int
 }
 
 // Load is the progress of loading the data log.
@@ -127,6 +128,33 @@ func (r *Reporter) Describe(s *session.Session) command.Buffers {
 	}
 	b.Total = connectionMemory + b.Input + b.InputRoom + b.Arguments + b.Unsent + b.Output + s.Retained()
 	return b
+}
+
+// clientTotals sums up the results of Describe for all clients.
+type clientTotals struct {
+	memory                      int64
+	largestInput, largestOutput int
+}
+
+// sumClients reads only a few fields of each idle client, because there may be very many.
+func (r *Reporter) sumClients() (totals clientTotals) {
+	table := r.parts.Clients
+	anyQueued := r.options.Queued != nil && (r.options.Unread == nil || r.options.Unread() > 0)
+	for _, c := range table.ByID {
+		if c == nil {
+			continue
+		}
+		input, output := cap(c.Pending), c.Out.Size()
+		memory := connectionMemory + input + output + c.Session.Retained()
+		if c.Input >= 0 || c == table.Current || (anyQueued && r.options.Queued(c.ID) > 0) {
+			b := r.Describe(&c.Session)
+			input, output, memory = b.Input+b.InputRoom, b.Output, b.Total
+		}
+		totals.memory += int64(memory)
+		totals.largestInput = max(totals.largestInput, input)
+		totals.largestOutput = max(totals.largestOutput, output, c.Session.LargestSent)
+	}
+	return totals
 }
 
 // connectionMemory is roughly what an idle client uses in the node and the driver together.

@@ -114,18 +114,13 @@ func (r *Reporter) countVoters() int {
 func (r *Reporter) infoClients() []command.Field {
 	tracking, _, _, _ := r.sessions.TrackingCounts()
 	timeouts, keys, orGone := r.parts.Blocking.Sizes()
-	input, output := 0, 0
-	for s := range r.sessions.All() {
-		buffers := r.Describe(s)
-		input = max(input, buffers.Input+buffers.InputRoom)
-		output = max(output, buffers.Output, s.LargestSent)
-	}
+	totals := r.sumClients()
 	return []command.Field{
 		number("connected_clients", uint64(r.parts.Clients.Len())),
 		number("cluster_connections", uint64(len(r.cluster.Links()))),
 		number("maxclients", uint64(r.settings.MaxClients)),
-		number("client_recent_max_input_buffer", uint64(input)),
-		number("client_recent_max_output_buffer", uint64(output)),
+		number("client_recent_max_input_buffer", uint64(totals.largestInput)),
+		number("client_recent_max_output_buffer", uint64(totals.largestOutput)),
 		number("blocked_clients", uint64(r.parts.Clients.CountHeld(clients.HeldByPause)+r.parts.Blocking.Count)),
 		number("tracking_clients", uint64(tracking)),
 		number("clients_in_timeout_table", uint64(timeouts)),
@@ -139,9 +134,7 @@ func (r *Reporter) Memory() command.MemoryReport {
 	report := command.MemoryReport{
 		Space: r.space.Memory(), Freeing: r.space.Working(), System: int64(r.options.Process.SystemMemory), Links: r.cluster.LinkMemory(),
 	}
-	for s := range r.sessions.All() {
-		report.Clients += int64(r.Describe(s).Total)
-	}
+	report.Clients = r.sumClients().memory
 	// This is rare, so it can afford to measure each client, where maxmemory uses running totals.
 	report.Used = r.parts.Memory.Used() - int64(r.parts.Clients.Memory()) + report.Clients + report.Links
 	report.Peak = r.parts.Memory.Peak(report.Used)
