@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 
 	"github.com/ember-cluster/ember/core/command"
@@ -157,6 +158,7 @@ func (c *Conversion) readCommands(r *commandReader) (complete int64, err error) 
 			}
 			c.Commands++
 		}
+		r.recycle()
 		if pending, complete = pending[:0], r.offset; complete >= reported+chunkSize {
 			reported = complete
 			if err := c.Progress(c.done+complete, c.size); err != nil {
@@ -170,8 +172,9 @@ func (c *Conversion) readCommands(r *commandReader) (complete int64, err error) 
 type commandReader struct {
 	from         *bufio.Reader
 	offset, size int64
-	// room is the unused part of an allocation that short arguments share.
-	room []byte
+	// texts and args hold the arguments of the commands that were read since recycle.
+	texts []byte
+	args  [][]byte
 }
 
 var errNotCommand = errors.New("the file is damaged; redis-check-aof --fix truncates it there")
@@ -187,7 +190,7 @@ func (r *commandReader) next() (args [][]byte, err error) {
 	if err == nil && count == 0 {
 		return nil, errNotCommand
 	}
-	args = make([][]byte, 0, min(count, 16))
+	first := len(r.args)
 	for ; err == nil && count > 0; count-- {
 		var length int64
 		if length, err = r.number('$'); err != nil {
@@ -200,18 +203,30 @@ func (r *commandReader) next() (args [][]byte, err error) {
 		if _, err = io.ReadFull(r.from, arg); err == nil && !bytes.HasSuffix(arg, []byte("\r\n")) {
 			err = errNotCommand
 		}
-		args, r.offset = append(args, arg[:length]), r.offset+length+2
+		r.args, r.offset = append(r.args, arg[:length]), r.offset+length+2
 	}
-	return args, err
+	return slices.Clip(r.args[first:]), err
 }
 
 func (r *commandReader) allocate(size int64) []byte {
-	if size > int64(len(r.room)) {
-		r.room = make([]byte, max(size, 16<<10))
+	if size > sharedBytes {
+		return make([]byte, size)
 	}
-	taken := r.room[:size:size]
-	r.room = r.room[size:]
-	return taken
+	if int(size) > cap(r.texts)-len(r.texts) {
+		r.texts = make([]byte, 0, sharedBytes)
+	}
+	start := len(r.texts)
+	r.texts = r.texts[:start+int(size)]
+	return slices.Clip(r.texts[start:])
+}
+
+// sharedBytes is the size of an allocation that short arguments share.
+const sharedBytes = 16 << 10
+
+// recycle lets next overwrite the commands that it has returned.
+func (r *commandReader) recycle() {
+	clear(r.args)
+	r.texts, r.args = r.texts[:0], r.args[:0]
 }
 
 func (r *commandReader) line() ([]byte, error) {
