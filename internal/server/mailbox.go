@@ -108,12 +108,15 @@ func (m *mailbox) run() (left bool) {
 	if left = m.behind(); !left {
 		m.take()
 	}
+	if len(m.taken) == 0 {
+		return false
+	}
 	for began := time.Now(); m.ran < len(m.taken); {
 		task := m.taken[m.ran]
 		m.taken[m.ran] = nil
 		m.ran++
 		task()
-		if time.Since(began) >= taskTimeSlice {
+		if m.behind() && time.Since(began) >= taskTimeSlice {
 			break
 		}
 	}
