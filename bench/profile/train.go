@@ -32,6 +32,7 @@ var trainingMix = [][]string{
 	},
 	{"--seconds", "30", "--keys", "5000", "--rows", "^scripts:"},
 	{"--seconds", "10", "--keys", "5000", "--rows", "^lua:"},
+	{"--seconds", "30", "--keys", "1000", "--rows", "^(hash|set|zset|list|stream):"},
 }
 
 // train runs the training mix, and merges its CPU profiles into the file o.pgo.
