@@ -1,7 +1,7 @@
 package session
 
 // paged is a list that grows by pages. Doubling a slice of a million entries would stall the node,
-// because Go makes whoever allocates much help the garbage collector.
+// because a goroutine that allocates much must help the garbage collector.
 type paged[T any] struct {
 	head []T
 	// rest holds the later pages. It is nil for most lists, and a pointer to keep them small.
