@@ -148,7 +148,8 @@ func (r *Reporter) sumClients() (totals clientTotals) {
 		memory := connectionMemory + input + output + c.Session.Retained()
 		if c.Input >= 0 || c == table.Current || (anyQueued && r.options.Queued(c.ID) > 0) {
 			b := r.Describe(&c.Session)
-			input, output = b.Input+b.InputRoom, b.Output
+			input = b.Input + b.InputRoom
+			output = b.Output
 			memory = b.Total
 		}
 		totals.memory += int64(memory)
