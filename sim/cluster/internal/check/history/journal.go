@@ -250,7 +250,7 @@ func (r *recorder) checkDeletion(m *facts.Mutation) *Event {
 		r.journal.Deletions = append(r.journal.Deletions, Deletion{n, at, string(m.Key), urgent})
 	}
 	// The checker's model judges whether single fields have expired.
-	allFieldsExpired := value.ExpireAt() == 0 && space.Expired(m.Slot, m.Key, wall)
+	allFieldsExpired := value.Type() == keyspace.Hash && space.Expired(m.Slot, m.Key, wall)
 	if fields || allFieldsExpired || model.Expired(value.ExpireAt(), wall) {
 		if hidden { // an atomic migration deletes a staged key, which never expires by itself
 			return nil
