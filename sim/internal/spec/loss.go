@@ -44,6 +44,9 @@ type Recovery struct {
 	Copy bool
 	// Reassigned is set if an operator has given the shard the slots of a failed or forgotten node.
 	Reassigned bool
+	// TargetForgotten is set if the shard is the source of a key-by-key migration, which an
+	// operator has ended by forgetting its target.
+	TargetForgotten bool
 	// Unlabeled is set if the shard gets slots of which it has an unfinished copy, in a cluster
 	// without slot labels.
 	Unlabeled bool
@@ -102,6 +105,11 @@ var rules = []Rule{
 		Name: "the slots of a failed node were reassigned", Line: "| `CLUSTER ADDSLOTS` or ",
 		applies: func(r *Recovery) bool { return r.Reassigned },
 		covers:  anyWrite, total: true,
+	},
+	{
+		Name: "an importing node was forgotten", Line: "or of an importing node | that node's keys |",
+		applies: func(r *Recovery) bool { return r.TargetForgotten },
+		covers:  anyWrite,
 	},
 	{
 		Name: "an older directory was restored", Line: "| starting a directory's [backup or copy]",

@@ -44,6 +44,9 @@ type cluster struct {
 	givenUp slots.Set
 	// abandoned is the copy, if any, that a migration without labels has left in unassigned slots.
 	abandoned abandonedCopy
+	// forgottenImports has the open slots whose target an operator has told a node to forget, while
+	// that node considered it failed.
+	forgottenImports []topology.OpenSlot
 }
 
 // Watch subscribes the package to a run.
@@ -85,6 +88,7 @@ func (c *cluster) watch(m *monitor.Monitor) {
 	m.Executes.Call(b.trackLosses)
 	m.Ordered.Subscribe(b.recordUnasked)
 	m.Ordered.Subscribe(b.recordTakeover)
+	m.Ordered.Subscribe(b.recordForgottenImports)
 	m.SettingsChange.Call(b.trackLosses)
 	m.SettingsChange.Call(b.recordUnsyncedReplies)
 	if c.HoldsUpgrade {
@@ -98,6 +102,7 @@ func (c *cluster) watch(m *monitor.Monitor) {
 	m.Reconfigured.Subscribe(func(before *topology.State) {
 		if state := m.State(); before != nil && before.Cluster == state.Cluster {
 			b.dropUnaskedKeys(before, state)
+			b.dropForgottenImports(before, state)
 		}
 	})
 }
