@@ -200,7 +200,9 @@ func (c *Cluster) serviceOf(state *topology.State, shard *topology.Shard) *spec.
 		s.MinInSync = max(s.MinInSync, int(d.facts.Settings.MinInSync), int(d.facts.Settings.MinReplicas)+1)
 		// Outside the main promise, a member that has restarted may have lost its tail, and must
 		// then wait for the other members (R9). It is not a candidate.
-		intact := len(shard.Members) == 1 || facts.ListedBoot(shard, id) == d.node.Boot() || c.oracle.Outside() == ""
+		restarted := facts.ListedBoot(shard, id) != d.node.Boot()
+		mayBeShort := c.oracle.Outside() != "" || (id == shard.Primary && c.looksLikeACopy(d, shard))
+		intact := len(shard.Members) == 1 || !restarted || !mayBeShort
 		if intact && (id == shard.Primary || d.facts.MayTakeOver()) {
 			s.Candidates = append(s.Candidates, d.host.Name())
 		}
@@ -227,6 +229,18 @@ func (c *Cluster) serviceOf(state *topology.State, shard *topology.Shard) *spec.
 		}
 	}
 	return s
+}
+
+// looksLikeACopy reports whether another member has applied an entry beyond a primary's log. That
+// member may be a deposed primary whose entry never committed. But the primary, after a restart,
+// cannot tell that from running on an older copy of its directory (R8).
+func (c *Cluster) looksLikeACopy(primary *driver, shard *topology.Shard) bool {
+	own := primary.node.Replication()
+	return own != nil && slices.ContainsFunc(shard.Members, func(id topology.NodeID) bool {
+		member := c.driverOf(id)
+		replicates := member != nil && member.node.Replication() != nil
+		return replicates && facts.Precedes(own.End(), member.node.Replication().Applied())
+	})
 }
 
 // working returns a node if it runs in a configuration's raft group and can write its logs.

@@ -151,10 +151,14 @@ func (b *dataLog) checkRecovered() {
 			return
 		}
 	}
+	// A boot whose logs fail may enter the in-sync set and leave no trace of that on its disk. The
+	// next boot cannot tell its directory from an older copy (R8).
+	listed, _ := now.Shard.InSyncReplica(b.ID())
+	proven := b.intact && listed.Boot <= b.loaded.Boot.Boot
 	switch intact := now.Repl.IntactSince(topology.InSyncReplica{Boot: b.Boot() - 1}); {
-	case intact != b.intact:
+	case intact != proven:
 		b.Failf("intact log", "claims to have lost nothing: %t, but its logs say %t, with the boot record %+v",
-			intact, b.intact, b.loaded.Boot)
+			intact, proven, b.loaded.Boot)
 	case now.Incomplete || b.Hit(marks.HistoryBegun):
 	case b.claimsAcknowledged() && !b.History.Contains(now.End, last.entry):
 		b.Failf("intact log", "claims to have lost nothing, but has acknowledged entry %v and its log ends at %v",
