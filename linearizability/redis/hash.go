@@ -26,6 +26,7 @@ var hashSpecs = map[string]spec{
 
 	"HEXPIRE":  {-6, hashKind.writing(changedFields, expireFields)},
 	"HPEXPIRE": {-6, parseHashPExpire},
+	"HPTTL":    {-5, parseHashPTTL},
 	"HPERSIST": {-5, hashKind.writing(changedFields, persistFields)},
 }
 

@@ -45,6 +45,38 @@ func parseHashPExpire(args []string) command {
 	}}
 }
 
+// parseHashPTTL parses HPTTL key FIELDS numfields field.... Unlike that of PTTL, its reply does not
+// narrow a deadline.
+func parseHashPTTL(args []string) command {
+	return command{keys: args[:1], reads: true, run: func(x *step, w world) {
+		elements, ok := hashKind.elements(w[x.positions[0]])
+		switch {
+		case !ok:
+			x.emit(errorReply(errWrongType), w)
+		case x.seen == nil:
+			x.after.Add(w)
+		case slices.EqualFunc(args[3:], x.seen.Items, func(field string, ttl Reply) bool { return x.mayRemain(elements, field, ttl) }):
+			x.emit(*x.seen, w)
+		}
+	}}
+}
+
+// mayRemain reports whether HPTTL may reply ttl for a field of a hash.
+func (x *step) mayRemain(elements []string, field string, ttl Reply) bool {
+	at, found := findField(elements, field)
+	switch {
+	case ttl.Kind != Integer:
+		return false
+	case !found:
+		return ttl.Int == noKey
+	case !strings.HasPrefix(elements[at+1], ttlMark):
+		return ttl.Int == noDeadline
+	}
+	_, deadline, known := cutDeadline(elements[at+1])
+	_, fits := intersect(x.clock.Plus(exactly(milliseconds(ttl.Int))), deadline)
+	return ttl.Int >= 0 && (fits || !known)
+}
+
 // hasExpiringFields reports whether e is a hash with a field that has a deadline.
 func (e *entry) hasExpiringFields() bool {
 	return e != nil && strings.HasPrefix(e.value, string(hashKind)) && strings.Contains(e.value, deadlineMark)
