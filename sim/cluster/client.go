@@ -120,6 +120,10 @@ func (c *client) Handle(e sim.Event) {
 
 // handleInput handles one input of the plan.
 func (c *client) handleInput(args []string) {
+	if args[0] == afterWord {
+		c.cluster.addAim(c.host.Name(), args)
+		return
+	}
 	if args[0] == workload.InputHalfCommand {
 		size, _ := strconv.Atoi(args[1]) // validatePlan has checked it
 		c.sendHalf(size)

@@ -3,8 +3,10 @@ package cluster
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
+	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
@@ -29,25 +31,40 @@ func (c *client) newComposed(args []string) *task {
 	t.op.slot = t.slot
 	if parsed.Multi {
 		t.transaction = &transaction{scriptAt: -1}
+		if parsed.Slow && parsed.Script == compose.NoScript {
+			t.transaction.scriptAt = 0
+		}
 	}
 	return t
 }
 
-// sendComposed sends an attempt. Only the first goes to a replica, or changes the library.
+// sendComposed sends an attempt. Only the first watches a key, goes to a replica, or changes the
+// library.
 func (c *client) sendComposed(t *task) {
 	op, retry := t.op.composed, len(t.op.Attempts) > 0
+	if t.watchesFirst() && !retry && op.Watched.Log == nil {
+		c.sendWatch(t)
+		return
+	}
 	var conn *connection
-	if replica, found := c.replicaFor(t); found && !retry {
+	switch replica, found := c.replicaFor(t); {
+	case found && !retry:
 		conn = c.readOnlyConnection(replica)
-	} else {
+	case t.watchesFirst() && !retry && !t.transaction.conn.dropped:
+		conn = t.transaction.conn
+		if c.random.At(c.cluster.World.Now()).Chance(random.Million / 2) { // this must change nothing
+			c.watch(conn, op)
+		}
+	default:
+		op.Watched = facts.Sent{}
 		c.askTarget(t)
 		conn = c.connectionTo(c.target(t))
 	}
 	asking := t.asking
 	t.target = transport.Address{}
 	t.asking = false
-	if op.Script == compose.Revised && !retry {
-		c.loadLibrary(c.exclusiveConnection(conn.address))
+	if (op.Script == compose.Revised || op.Script == compose.Removed) && !retry {
+		c.changeLibrary(c.exclusiveConnection(conn.address), op.Script == compose.Removed)
 	}
 	if op.Script == compose.Cached {
 		conn.write(c, c.encode(compose.LoadScript()...), nil)
@@ -57,6 +74,13 @@ func (c *client) sendComposed(t *task) {
 		x.block = pipeline{}
 		x.asking = asking
 		x.refusal = nil
+		x.conn = nil
+		if op.Watched.Log != nil {
+			x.conn = conn
+		}
+		if x.scriptAt == 0 {
+			request = slices.Concat([][]string{{"EVAL_RO", idleScript, "0"}}, request)
+		}
 		for _, args := range slices.Concat([][]string{{"MULTI"}}, request, [][]string{{"EXEC"}}) {
 			x.block.add(args...)
 		}
@@ -70,6 +94,31 @@ func (c *client) sendComposed(t *task) {
 	t.op.attempted(Attempt{
 		At: c.cluster.World.Now(), log: conn.log, Ordinal: conn.sent, Script: op.Script != compose.NoScript,
 	})
+}
+
+// watchesFirst reports whether the task is a composed operation that begins with WATCH.
+func (t *task) watchesFirst() bool {
+	return t.op != nil && t.op.composed != nil && t.op.composed.Watch != ""
+}
+
+// sendWatch sends WATCH and schedules the transaction. The client ignores the reply, because the
+// check knows whether the node has executed the command.
+func (c *client) sendWatch(t *task) {
+	op, conn := t.op.composed, c.exclusiveConnection(c.target(t))
+	conn.inUse = true
+	t.transaction.conn = conn
+	op.Watched = c.watch(conn, op)
+	c.retries = append(c.retries, retry{at: c.host.Now() + op.Hold, task: t})
+}
+
+// watch sends WATCH in the operation's database.
+func (c *client) watch(conn *connection, op *facts.Composed) facts.Sent {
+	if op.Database > 0 {
+		conn.write(c, c.encode("SELECT", strconv.Itoa(op.Database)), nil)
+		conn.selected = true
+	}
+	conn.write(c, c.encode("WATCH", op.Watch), nil)
+	return conn.last()
 }
 
 // replicaFor returns a replica of the task's slot, if the operation asks for one.
@@ -93,6 +142,10 @@ func (c *client) replicaFor(t *task) (address transport.Address, found bool) {
 // of the commands, the attempt counts as refused.
 func (c *client) composedAnswered(conn *connection, t *task, reply linearizability.Reply) {
 	op := t.op.composed
+	if op.Watched.Log != nil && reply.Kind == linearizability.Nil { // the key has changed
+		c.send(t)
+		return
+	}
 	results, library, err := op.Operation.Results(reply, func(text string) bool {
 		return lacksCode(text) || isRefusal([]byte(text))
 	})
@@ -115,7 +168,7 @@ func (c *client) composedAnswered(conn *connection, t *task, reply linearizabili
 		return
 	}
 	if op.Calls() {
-		c.loadLibrary(conn)
+		c.changeLibrary(conn, false)
 	}
 	c.retry(t)
 }
@@ -125,15 +178,17 @@ func lacksCode(text string) bool {
 	return strings.HasPrefix(text, "NOSCRIPT ") || strings.HasPrefix(text, "ERR Function not found")
 }
 
-// libraryLoad is a side task that loads a new version of the composed operations' library.
+// libraryLoad is a side task that loads a new version of the composed operations' library, or
+// removes it.
 type libraryLoad struct {
 	facts.LibraryLoad
 	client int
 	conn   *connection
 }
 
-func (c *client) loadLibrary(conn *connection) {
+func (c *client) changeLibrary(conn *connection, removes bool) {
 	load := &libraryLoad{client: c.number, conn: conn}
+	load.Removes = removes
 	load.Version = 1 + len(c.cluster.history.sideTasks)
 	t := &task{side: load}
 	c.inFlight++
@@ -144,7 +199,16 @@ func (c *client) loadLibrary(conn *connection) {
 func (l *libraryLoad) routingKey() string { return "" }
 
 func (l *libraryLoad) next(c *client, t *task) {
-	l.conn.write(c, c.encode(compose.LoadLibrary(l.Version)...), t)
+	var args []string
+	switch {
+	case !l.Removes:
+		args = compose.LoadLibrary(l.Version)
+	case c.cluster.Config.Functions == 0 && l.Version%2 == 0: // other libraries would have to stay
+		args = []string{"FUNCTION", "FLUSH"}
+	default:
+		args = compose.DeleteLibrary()
+	}
+	l.conn.write(c, c.encode(args...), t)
 	l.Sent = l.conn.last()
 }
 
@@ -156,6 +220,9 @@ func (l *libraryLoad) answered(c *client, t *task, reply *resp.Value) {
 func (l *libraryLoad) lost(c *client, t *task) { c.endSideTask(t, nil) }
 
 func (l *libraryLoad) describe() string {
+	if l.Removes {
+		return fmt.Sprintf("%s removes the library at %v → acknowledged: %t", clientName(l.client), l.conn.address, l.Acknowledged)
+	}
 	return fmt.Sprintf("%s loads version %d of the library at %v → acknowledged: %t",
 		clientName(l.client), l.Version, l.conn.address, l.Acknowledged)
 }

@@ -29,6 +29,8 @@ type connection struct {
 	exclusive, inUse bool
 	// readOnly is set if the client has sent READONLY.
 	readOnly bool
+	// selected is set if it has sent SELECT outside a transaction. No other task may use it then.
+	selected bool
 	// sentinel is set if the client asks for the primary on it, and unconfirmed until the node has
 	// said what its role is. Both apply only in standalone mode.
 	sentinel, unconfirmed bool
@@ -67,7 +69,7 @@ func (c *client) connectionTo(address transport.Address) *connection {
 // exclusiveConnection returns a connection to a node that no other task is using.
 func (c *client) exclusiveConnection(address transport.Address) *connection {
 	for _, conn := range c.connections {
-		if conn.address == address && conn.exclusive && !conn.inUse {
+		if conn.address == address && conn.exclusive && !conn.inUse && !conn.selected {
 			return conn
 		}
 	}

@@ -21,6 +21,11 @@ func validateInstruction(args []string) error {
 		return validateHalfCommand(args[1:])
 	case workload.InputScan:
 		return validateScan(args[1:])
+	case afterWord:
+		if _, err := parseAim(args); err != nil {
+			return err
+		}
+		return validateInstruction(args[3:])
 	case compose.Input:
 		_, err := compose.Parse(args)
 		return err

@@ -85,7 +85,7 @@ func (t *task) inBackground() bool {
 	case *keylessRead:
 		return side.Args[0] == "EXEC"
 	}
-	return t.blocking
+	return t.blocking || t.watchesFirst()
 }
 
 // endSideTask ends a side task and closes its exclusive connection, if it has one.
@@ -140,8 +140,9 @@ func errorOf(reply *resp.Value) error {
 }
 
 func parseFlush(args []string) (sideTask, error) {
-	if len(args) != 2 {
-		return nil, fmt.Errorf("%s takes a key", workload.InputFlush)
+	queued := len(args) == 3 && args[2] == "MULTI"
+	if len(args) != 2 && !queued {
+		return nil, fmt.Errorf("%s takes a key, optionally followed by MULTI", workload.InputFlush)
 	}
-	return &singleCommand{SingleCommand: facts.SingleCommand{Args: []string{"FLUSHALL"}}, key: args[1]}, nil
+	return &singleCommand{SingleCommand: facts.SingleCommand{Args: []string{"FLUSHALL"}}, key: args[1], queued: queued}, nil
 }

@@ -25,6 +25,7 @@ type singleCommand struct {
 	facts.SingleCommand
 	client int
 	key    string // selects the node; empty for any node
+	queued bool   // in a transaction that reads the key
 	reply  string
 }
 
@@ -69,7 +70,14 @@ func (a *singleCommand) next(c *client, t *task) {
 	if a.Log == nil {
 		a.client = c.number
 	}
-	conn.write(c, c.encode(a.Args...), t)
+	last := a.Args
+	if a.queued {
+		for _, args := range [][]string{{"MULTI"}, {"EXISTS", a.key}, a.Args} {
+			conn.write(c, c.encode(args...), nil)
+		}
+		last = []string{"EXEC"}
+	}
+	conn.write(c, c.encode(last...), t)
 	a.Log = conn.log
 	a.Ordinal = conn.sent
 	if a.Args[0] == "PUBLISH" {
@@ -96,7 +104,7 @@ func (a *singleCommand) answered(c *client, t *task, reply *resp.Value) {
 // mayFail reports whether the command may return this error. Any configuration change may fail, and
 // a replica refuses FLUSHALL.
 func (a *singleCommand) mayFail(text string) bool {
-	return a.Args[0] == "CLUSTER" || isRefusal([]byte(text)) ||
+	return a.Args[0] == "CLUSTER" || isRefusal([]byte(text)) || (a.queued && strings.HasPrefix(text, "EXECABORT ")) ||
 		(a.Args[0] == "FLUSHALL" && strings.HasPrefix(text, "READONLY "))
 }
 

@@ -223,6 +223,9 @@ func (c *client) transactionReply(conn *connection, t *task, reply *resp.Value) 
 		c.readAhead(conn, t, reply, refused)
 	default:
 		c.transactionEnded(conn, t, reply, refused)
+		if conn.selected {
+			c.closeConnection(conn)
+		}
 	}
 }
 

@@ -19,6 +19,10 @@ import (
 //	2s input operator-1 after migration-frozen 3ms node-marked FAULT crash for=100ms
 //	2s input operator-1 after migration-begun 1ms replica-marked CLUSTER FAILOVER
 //
+// So can a client's input:
+//
+//	2s input client-1 after migration-frozen 0s flush s0
+//
 // FAULT injects a fault at once, without waiting for the operator's earlier commands. It takes any
 // name of a node (see indexOf), or "shard-3" for all members of node-3's shard, and continues like
 // a fault's line in a plan. A network fault separates those nodes from the other nodes, but not
@@ -29,12 +33,12 @@ const (
 	faultCommand = "FAULT"
 )
 
-// aim is an operator's input that waits for a mark.
+// aim is an input that waits for a mark.
 type aim struct {
-	operator string
-	mark     marks.Mark
-	delay    time.Duration
-	args     []string
+	host  string
+	mark  marks.Mark
+	delay time.Duration
+	args  []string
 	// hits is the mark's count when the input began to wait.
 	hits uint64
 }
@@ -55,6 +59,8 @@ func parseAim(args []string) (aim, error) {
 	return aim{mark: marks.Mark(mark), delay: delay, args: args[3:]}, nil
 }
 
+func (a *aim) ofClient() bool { return strings.HasPrefix(a.host, "client-") }
+
 // argsFor returns the input that takes effect if the node with this number hits the mark.
 func (a *aim) argsFor(number int) []string {
 	args := slices.Clone(a.args)
@@ -67,15 +73,16 @@ func (a *aim) argsFor(number int) []string {
 }
 
 // addAim makes an input wait for its mark.
-func (c *Cluster) addAim(operator string, args []string) {
+func (c *Cluster) addAim(host string, args []string) {
 	a, _ := parseAim(args) // validatePlan has checked it
-	a.operator = operator
+	a.host = host
 	a.hits = c.marks.Hits(a.mark)
 	c.aims = append(c.aims, a)
 }
 
 // fireAims schedules the inputs whose mark the node has hit in its latest step. Of several inputs
-// that wait for one mark, only the first takes effect, and the others wait for the next hit.
+// that wait for one mark, only the first takes effect, and the others wait for the next hit. The
+// clients' inputs and the operators' do not compete.
 func (c *Cluster) fireAims(d *driver) {
 	for i := 0; i < len(c.aims); i++ {
 		hits := c.marks.Hits(c.aims[i].mark)
@@ -86,7 +93,7 @@ func (c *Cluster) fireAims(d *driver) {
 		c.aims = slices.Delete(c.aims, i, i+1)
 		i--
 		for j := range c.aims {
-			if c.aims[j].mark == a.mark {
+			if c.aims[j].mark == a.mark && c.aims[j].ofClient() == a.ofClient() {
 				c.aims[j].hits = hits
 			}
 		}
@@ -96,7 +103,7 @@ func (c *Cluster) fireAims(d *driver) {
 		case args[1] == faultCommand:
 			c.inject(args, a.delay)
 		default:
-			c.load(sim.Plan{Inputs: []sim.Input{{At: at, Host: a.operator, Args: args}}})
+			c.load(sim.Plan{Inputs: []sim.Input{{At: at, Host: a.host, Args: args}}})
 		}
 	}
 }

@@ -41,6 +41,16 @@ func TestAimedFaultStrikesTheMarkedNodeOnce(t *testing.T) {
 	}
 }
 
+func TestAimedInputOfAClientWaitsForItsMark(t *testing.T) {
+	result := runTwoShards(t, `
+		1s input operator-1 after migration-frozen 0s node-marked PING
+		1s input client-1 after migration-frozen 0s SET s0 1
+		2s input operator-1 owner-0 CLUSTER MIGRATESLOTS SLOTSRANGE 0 0 NODE #other-0`)
+	if op := result.Cluster.history.Operations[0]; op.Args[0] != "SET" || op.Call < 2*time.Second {
+		t.Errorf("the first operation is %q, at %v", op.Args, op.Call)
+	}
+}
+
 func TestInvalidAimsAreRejected(t *testing.T) {
 	for _, args := range [][]string{
 		{"after", "no-such-mark", "1ms", "node-1", "PING"},

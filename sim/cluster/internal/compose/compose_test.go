@@ -59,9 +59,9 @@ func TestGrammarReachesTheOptionsAndPassesTheJudges(t *testing.T) {
 	for seed := range uint64(longtest.Pick(60, 600)) {
 		node, grammar, values := newNode(), New(random.New(seed)), 0
 		grammar.Standalone, grammar.Largest = true, 3000
-		moment := Moment{Tag: "{t0}", Value: func() string { values++; return "1." + strconv.Itoa(values) + "," }}
+		moment := Moment{Tag: "{t0}", OtherTag: "{t1}", Value: func() string { values++; return "1." + strconv.Itoa(values) + "," }}
 		for ; moment.At < 5*time.Second; moment.At += 50 * time.Millisecond {
-			words := grammar.Draw(moment)
+			words, _ := grammar.Draw(moment)
 			o := mustParse(t, words)
 			e := node.execute(o, epoch+moment.At.Milliseconds())
 			if err := judge.Judge(o, e); err != nil {
@@ -108,10 +108,34 @@ func TestModelFindsWhatTheReferenceCannot(t *testing.T) {
 	}
 }
 
+func TestModelJudgesTheTTLsOfFields(t *testing.T) {
+	for change, legal := range map[string]bool{"HLEN {t}~a": true, "HPERSIST {t}~a FIELDS 1 f": false, "HPEXPIRE {t}~a 60 FIELDS 1 f": false} {
+		o, node := mustParse(t, strings.Fields("compose multi ; HSETEX {t}~a PX 50 FIELDS 1 f 1 ; HLEN {t}~a")), newNode()
+		e := node.execute(o, epoch)
+		node.run(strings.Fields(change)...)
+		if err := node.askModel(o, o.Commands[1], e.After, e.Results[1].Reply); (err == nil) != legal {
+			t.Errorf("after an unseen %s: %v", change, err)
+		}
+	}
+}
+
+func TestRefusalAfterAWriteIsFound(t *testing.T) {
+	results := []Result{{}, {Reply: linearizability.Reply{Kind: linearizability.Error, Text: "OOM"}, Refused: true}}
+	for input, whole := range map[string]bool{
+		"script ; GET {t}~a ; INCR {t}~a": true, "script ; DEL {t}~a ; INCR {t}~b": false,
+		"undeclared ; DEL {t}~a ; INCR {t}~b": true, "undeclared ; DEL {t}~a ; INCR {t}~a": false,
+	} {
+		if err := checkWhole(mustParse(t, strings.Fields("compose "+input)), results); (err == nil) != whole {
+			t.Errorf("%s: %v", input, err)
+		}
+	}
+}
+
 func TestParseRefusesWhatCannotBeJudged(t *testing.T) {
 	for _, input := range []string{
 		"compose", "compose ; PING", "compose ; GET s0", "compose ; GET", "compose db=1 multi ; GET {t}~a", "compose db=4 ; GET {t}~a",
 		"compose ; BLPOP {t}~a 0", "compose replica ; DEL {t}~a", "compose ; GET {t}~a ; GET {t}~a",
+		"compose watch={t}~a,1ms ; GET {t}~a", "compose multi watch={t}~a ; GET {t}~a", "compose multi watch=s0,1ms ; GET {t}~a",
 	} {
 		if _, err := Parse(strings.Fields(input)); err == nil {
 			t.Errorf("%q is accepted", input)

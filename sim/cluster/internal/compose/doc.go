@@ -1,6 +1,6 @@
 // Package compose makes the operations in which features meet. It draws commands and their options
 // from the grammar in the command table, so a new command or option is drawn without further code,
-// and nests them in scripts, transactions and databases.
+// and nests them in scripts, databases and transactions, which may watch a key.
 //
 //	grammar.go, values.go  draw an operation
 //	operation.go           its form in a plan, and its keys

@@ -32,6 +32,8 @@ func Features() (all []string) {
 	for _, script := range scripts {
 		widest := Operation{Multi: true, Script: script, Slow: true, Replica: true, Database: 1, Large: 1}
 		all = append(all, widest.nestingFeatures()...)
+		widest.Replica, widest.Watch = false, mark
+		all = append(all, widest.nestingFeatures()...)
 	}
 	slices.Sort(all)
 	return slices.Compact(all)

@@ -3,6 +3,7 @@ package compose
 import (
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -13,8 +14,9 @@ import (
 // fillers has the groups of the command table that work on one type of key, each with the commands
 // that give the others something to work on.
 var fillers = map[string][]string{
-	"string": {"set", "append"}, "bitmap": {"setbit"}, "hyperloglog": {"pfadd"}, "hash": {"hset"}, "list": {"rpush"}, "set": {"sadd"},
-	"sorted-set": {"zadd"}, "geo": {"geoadd"}, "stream": {"xadd", "xadd", "xgroup|create", "xreadgroup"},
+	"string": {"set", "append"}, "bitmap": {"setbit"}, "hyperloglog": {"pfadd"}, "list": {"rpush"}, "set": {"sadd"},
+	"hash": {"hset", "hset", "hincrby", "hpexpire"}, "sorted-set": {"zadd"}, "geo": {"geoadd"},
+	"stream": {"xadd", "xadd", "xgroup|create", "xreadgroup"},
 }
 
 // generic is the group of the commands that work on any type.
@@ -48,12 +50,15 @@ var specs = func() map[string]*command.Spec {
 }()
 
 // groups has the drawable commands of each group. A command is repeated according to its number of
-// options.
+// options, and if it has a source and a destination, which may be missing or the same.
 var groups = func() map[string][]*command.Spec {
 	all := map[string][]*command.Spec{}
 	for _, name := range slices.Sorted(maps.Keys(specs)) {
 		if spec := specs[name]; drawable(spec) {
 			weight := 1 + len(tokensOf(spec.Arguments))/3
+			if spec.Flags.Has(command.Write) && spec.Keys.Last > spec.Keys.First {
+				weight += 2
+			}
 			all[groupOf(spec)] = append(all[groupOf(spec)], slices.Repeat([]*command.Spec{spec}, weight)...)
 		}
 	}
@@ -72,6 +77,10 @@ type Grammar struct {
 	types []string
 	// oneScore gives all members the same score, which ranges by member need.
 	oneScore bool
+	// elements are the usual fields and members. With few, a command finds what the last one left.
+	elements []string
+	// One in so many operations has an ending, and one in so many is watched.
+	endings, watches int
 }
 
 // New returns the grammar of a run.
@@ -79,6 +88,10 @@ func New(source *random.Stream) *Grammar {
 	// The groups with the most commands and options are drawn most often.
 	all := append(slices.Sorted(maps.Keys(fillers)), "stream", "stream", "sorted-set", "sorted-set", "hash", "geo", "string")
 	g := &Grammar{source: source, oneScore: source.IntN(3) == 0}
+	// Integers have encodings of their own.
+	g.elements = []string{"e1", "1", "e0", "e2", "e3", "2"}[:choose(source, 2, 6)]
+	g.endings = choose(source, 3, 10, 100)
+	g.watches = choose(source, 3, 10)
 	for range 1 + source.IntN(2) {
 		g.types = append(g.types, choose(source, all...))
 	}
@@ -89,18 +102,47 @@ func New(source *random.Stream) *Grammar {
 type Moment struct {
 	// At is the virtual time at which a client gets the operation.
 	At time.Duration
-	// Tag is the hash tag of its keys, with the braces.
-	Tag string
+	// Tag is the hash tag of its keys, with the braces. Some watching transactions use OtherTag.
+	Tag, OtherTag string
 	// Value returns a value that is unique in the run and ends with a comma.
 	Value func() string
 }
 
-// Draw returns an operation as an input.
-func (g *Grammar) Draw(m Moment) []string {
-	o, source := &Operation{Replica: g.oneIn(8)}, g.source
+// Draw returns an operation as an input. If it watches a key, rival is an operation on that key,
+// which another client should send a few milliseconds later.
+func (g *Grammar) Draw(m Moment) (input, rival []string) {
+	o := g.operation(m, g.oneIn(8))
+	if o.Replica || !g.oneIn(g.watches) {
+		return o.words(), nil
+	}
+	if g.oneIn(4) {
+		m.Tag = m.OtherTag
+	}
+	watcher := g.operation(m, false)
+	watcher.Multi = true
+	watcher.Database = o.Database
+	// The last key is often a destination.
+	keys := keysOf(o.Commands[len(o.Commands)-1])
+	watcher.Watch = choose(g.source, keys[len(keys)-1], choose(g.source, o.Keys()...))
+	watcher.Hold = g.source.Duration(0, choose(g.source, 40*time.Millisecond, 40*time.Millisecond, time.Second)).Round(time.Millisecond)
+	if g.oneIn(3) { // the key may then expire while it is watched
+		return o.words(), watcher.words()
+	}
+	return watcher.words(), o.words()
+}
+
+// operation draws commands and their nesting.
+func (g *Grammar) operation(m Moment, atReplica bool) *Operation {
+	o, source := &Operation{Replica: atReplica}, g.source
+	group := choose(source, g.types...)
 	for range choose(source, 1, 1, 2, 3, 4) {
-		group := choose(source, g.types...)
+		if g.oneIn(4) {
+			group = choose(source, g.types...)
+		}
 		o.Commands = append(o.Commands, g.command(g.spec(group, o.Replica), group, m))
+	}
+	if !o.Replica && g.oneIn(g.endings) {
+		o.Commands = slices.Insert(o.Commands, source.IntN(len(o.Commands)+1), g.ending(choose(source, o.Keys()...)))
 	}
 	if g.Standalone && g.oneIn(2) {
 		o.Database = choose(source, databases...)
@@ -113,10 +155,21 @@ func (g *Grammar) Draw(m Moment) []string {
 		o.Multi = nesting < 3
 		if nesting >= 2 {
 			o.Script = choose(source, scripts...)
-			o.Slow = g.oneIn(4)
 		}
+		if o.Script == Removed && !g.oneIn(4) { // each removal makes several calls fail
+			o.Script = Eval
+		}
+		o.Slow = g.oneIn(4)
 	}
-	return o.words()
+	return o
+}
+
+// ending draws a command that makes a key disappear within an operation, or soon after it.
+func (g *Grammar) ending(key string) []string {
+	if g.oneIn(3) {
+		return []string{"DEL", key}
+	}
+	return []string{"PEXPIRE", key, strconv.Itoa(1 + g.source.IntN(50))}
 }
 
 // size draws the size of a large value, just beyond one at which a node changes how it stores it.

@@ -3,6 +3,7 @@ package compose
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -54,7 +55,15 @@ func (r *Reference) askModel(o *Operation, args []string, before model.Contents,
 		if reader := readers[r.server.data[place{o.Database, key}.name()].Type()]; reader != nil {
 			read = slices.Insert(slices.Clone(reader), 1, key)
 		}
-		add(read, r.run(read...))
+		contents := r.run(read...)
+		add(read, contents)
+		if read[0] == "HGETALL" && len(contents.Items) > 0 {
+			ttls := []string{"HPTTL", key, "FIELDS", strconv.Itoa(len(contents.Items) / 2)}
+			for pair := range slices.Chunk(contents.Items, 2) {
+				ttls = append(ttls, pair[0].Text)
+			}
+			add(ttls, r.run(ttls...))
+		}
 		add([]string{"PTTL", key}, r.run("PTTL", key))
 	}
 	r.Modelled++

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/slots"
@@ -14,6 +15,7 @@ import (
 // Input begins an operation in a plan. Its nesting follows, and then its commands:
 //
 //	1.5s input client-1 compose multi script db=4 large=300 ; HSET {t0}~hash0 e1 1.7, ; HLEN {t0}~hash0
+//	1.6s input client-1 compose multi watch={t0}~hash1,30ms ; DEL {t0}~hash0
 const Input = "compose"
 
 const separator = ";"
@@ -28,9 +30,10 @@ const (
 	Undeclared Script = "undeclared" // EVAL without keys
 	Function   Script = "function"
 	Revised    Script = "revised" // a function, whose library gets new code at the same time
+	Removed    Script = "removed" // a function, whose library is deleted or flushed at the same time
 )
 
-var scripts = []Script{Eval, Cached, Undeclared, Function, Revised}
+var scripts = []Script{Eval, Cached, Undeclared, Function, Revised, Removed}
 
 // An Operation is some commands on keys of one slot, which take effect at one instant.
 type Operation struct {
@@ -38,8 +41,13 @@ type Operation struct {
 	// Without either there is one command, in database 0.
 	Multi  bool
 	Script Script
-	// Slow makes the node suspend the script after each command.
+	// Slow makes the node suspend the script after each command. A transaction without a script
+	// begins with one that only takes long.
 	Slow bool
+	// Watch is a key that the client watches for Hold before it sends the transaction, or empty. The
+	// commands need not name it, and it may be in another slot.
+	Watch string
+	Hold  time.Duration
 	// Replica sends the operation to a replica, after READONLY. Its commands only read.
 	Replica  bool
 	Database int
@@ -55,7 +63,10 @@ var databases = []int{0, 4, 5}
 // Databases is the number of databases that a run in standalone mode needs.
 const Databases = 6
 
-const maxLarge = 1 << 20
+const (
+	maxLarge = 1 << 20
+	maxHold  = 10 * time.Second
+)
 
 // words returns the operation as an input. The value of Large is not expanded yet.
 func (o *Operation) words() []string {
@@ -66,6 +77,8 @@ func (o *Operation) words() []string {
 			word += "=" + strconv.Itoa(o.Database)
 		case "large":
 			word += "=" + strconv.Itoa(o.Large)
+		case "watch":
+			word += "=" + o.Watch + "," + o.Hold.String()
 		}
 		words = append(words, word)
 	}
@@ -85,6 +98,7 @@ func (o *Operation) nesting() (names []string) {
 	add("multi", o.Multi)
 	add(string(o.Script), o.Script != NoScript)
 	add("slow", o.Slow)
+	add("watch", o.Watch != "")
 	add("replica", o.Replica)
 	add("db", o.Database > 0)
 	add("large", o.Large > 0)
@@ -116,6 +130,8 @@ func Parse(words []string) (*Operation, error) {
 		return nil, fmt.Errorf("%s takes commands, each after a %q", Input, separator)
 	case o.needsNesting() && !o.Multi && o.Script == NoScript:
 		return nil, fmt.Errorf("%s needs multi or a script for several commands, a blocking one, or a database", Input)
+	case o.Watch != "" && (!o.Multi || o.Replica):
+		return nil, fmt.Errorf("%s watches a key only for a transaction at a primary", Input)
 	case o.Replica && !o.ReadOnly():
 		return nil, fmt.Errorf("%s sends only reads to a replica", Input)
 	}
@@ -142,6 +158,10 @@ func (o *Operation) nest(word string) bool {
 		o.Database = number
 	case name == "large" && number > 0 && number <= maxLarge:
 		o.Large = number
+	case name == "watch":
+		o.Watch, text, _ = strings.Cut(text, ",")
+		o.Hold, err = time.ParseDuration(text)
+		return err == nil && Owns(o.Watch) && o.Hold >= 0 && o.Hold <= maxHold
 	default:
 		return false
 	}
@@ -215,6 +235,9 @@ func (o *Operation) Names() (names []string) {
 	}
 	return names
 }
+
+// WatchedName returns the name of the watched key in model.Contents.
+func (o *Operation) WatchedName() string { return place{o.Database, o.Watch}.name() }
 
 // Shown returns those of Names on which the replies depend. A command that has failed may not have
 // looked at its keys.

@@ -77,6 +77,9 @@ func NewReference(databases int, convert func(*resp.Value) linearizability.Reply
 
 // Judge returns an error if a reply or an effect of an execution is wrong.
 func (r *Reference) Judge(o *Operation, e *Execution) error {
+	if err := checkWhole(o, e.Results); err != nil {
+		return err
+	}
 	r.load(o, e)
 	for i, args := range o.Commands {
 		if e.Results[i].Refused {
@@ -99,6 +102,25 @@ func (r *Reference) Judge(o *Operation, e *Execution) error {
 		got, want := e.After[name].Live(e.Wall), r.server.data[name].Live(e.Wall)
 		if got.Digest() != want.Digest() && !sameHyperLogLog(got, want) {
 			return fmt.Errorf("it left key %q as %v, but a single instance leaves %v", name, got, want)
+		}
+	}
+	return nil
+}
+
+// checkWhole returns an error if the node has refused a command after a write, which it cannot take
+// back. It may still refuse a key that a script has neither declared nor used.
+func checkWhole(o *Operation, results []Result) error {
+	var write, used []string
+	isNew := func(key string) bool { return o.Script == Undeclared && !slices.Contains(used, key) }
+	for i, args := range o.Commands {
+		switch result := &results[i]; {
+		case !result.failed():
+			used = append(used, keysOf(args)...)
+			if specOf(args).Flags.Has(command.Write) {
+				write = args
+			}
+		case result.Refused && write != nil && !slices.ContainsFunc(keysOf(args), isNew):
+			return fmt.Errorf("it took effect only in part: %.60q got %v after %.60q", args, result.Reply, write)
 		}
 	}
 	return nil

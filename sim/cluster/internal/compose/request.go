@@ -41,8 +41,13 @@ redis.register_function('run', run)
 redis.register_function{function_name='run_ro', callback=run, flags={'no-writes'}}`, version, body)}
 }
 
+// DeleteLibrary returns the command that deletes that library.
+func DeleteLibrary() []string { return []string{"FUNCTION", "DELETE", "composed"} }
+
 // Calls reports whether the operation calls a function of the library.
-func (o *Operation) Calls() bool { return o.Script == Function || o.Script == Revised }
+func (o *Operation) Calls() bool {
+	return o.Script == Function || o.Script == Revised || o.Script == Removed
+}
 
 // Request returns the commands to send, without MULTI and EXEC. A node cannot redirect a script
 // without keys, so a retry declares them.

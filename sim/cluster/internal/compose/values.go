@@ -54,7 +54,7 @@ func (c *call) key() string {
 	return c.Tag + mark + group + c.pick("0", "0", "1")
 }
 
-// element draws a field or a member. Some are integers, which have encodings of their own.
+// element draws a field or a member.
 func (c *call) element() string {
 	switch {
 	case c.oneIn(10):
@@ -62,7 +62,7 @@ func (c *call) element() string {
 	case c.repeats > 3:
 		return "e" + c.between(0, 30)
 	}
-	return c.pick("e0", "e1", "e2", "e3", "1", "2")
+	return c.pick(c.elements...)
 }
 
 func (c *call) namedValue(name string) string {

@@ -67,6 +67,8 @@ type Composed struct {
 	Results  []compose.Result
 	// Version is that of the library that has run it, or 0.
 	Version int
+	// Watched is the WATCH before the first attempt, if there was one.
+	Watched Sent
 }
 
 // Applied returns the first attempt that changed data and ran to its end, or nil. It ignores the
@@ -191,9 +193,11 @@ type DatabaseTask struct {
 	Replies       []string
 }
 
-// LibraryLoad loads a new version of the composed operations' library.
+// LibraryLoad loads a new version of the composed operations' library. If Removes is set, it
+// deletes the library instead, and no code has its version.
 type LibraryLoad struct {
 	Sent
+	Removes      bool
 	Version      int
 	Acknowledged bool
 }

@@ -76,14 +76,16 @@ func (d *drawer) extraOperation(family Family) []string {
 
 // composedOperation draws an operation in the slot of one of the two tags that migrate most.
 func (d *drawer) composedOperation() []string {
-	moment := compose.Moment{At: d.at, Tag: "{t0}", Value: d.value}
+	moment := compose.Moment{At: d.at, Tag: "{t0}", OtherTag: "{t1}", Value: d.value}
 	if d.workload.Tags > 1 && d.source.Chance(random.Million/5) {
-		moment.Tag = "{t1}"
+		moment.Tag, moment.OtherTag = moment.OtherTag, moment.Tag
 	}
 	if d.source.Chance(random.Million / 10) {
 		return d.grammar.DrawInspection(moment)
 	}
-	return d.grammar.Draw(moment)
+	input, rival := d.grammar.Draw(moment)
+	d.concurrent = rival
+	return input
 }
 
 // rearrangement draws a command that invalidates what a copy in parts has sent of a collection, or

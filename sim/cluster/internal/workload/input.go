@@ -49,9 +49,10 @@ const InputCache = "cache"
 const InputListen = "listen"
 
 // InputFlush sends FLUSHALL to the node that serves a key. The history gets a deletion for each key
-// that the node had:
+// that the node had. With MULTI, it is in a transaction that also reads the key:
 //
 //	1.5s input client-1 flush {t0}a
+//	1.5s input client-1 flush {t0}a MULTI
 const InputFlush = "flush"
 
 // InputQuit pipelines a command and QUIT on the client's shared connection. The node must answer

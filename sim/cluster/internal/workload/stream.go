@@ -19,6 +19,8 @@ func (d *drawer) waitingOperation(t *tag) []string {
 		d.concurrent = Choose(d.source, [][]string{
 			{"RPUSH", queue, d.value()}, {"RPUSH", list, d.value(), d.value()}, {"LMOVE", list, queue, "LEFT", "RIGHT"}, {"ZADD", set, "1", d.element()},
 			{"MULTI", ";", "RPUSH", queue, d.value(), ";", "LPOP", queue, ";", "LPUSH", list, d.value(), ";", "EXEC"},
+			{"MULTI", ";", "RPUSH", list, "e0", ";", "COPY", list, queue, ";", "EXEC"},
+			{"MULTI", ";", "RPUSH", list, "e0", ";", "RENAME", list, queue, ";", "EXEC"},
 		})
 	}
 	switch name := Choose(d.source, []string{"BLPOP", "BRPOP", "BLMOVE", "BRPOPLPUSH", "BLMPOP", "BZPOPMIN", "BZPOPMAX", "BZMPOP"}); name {

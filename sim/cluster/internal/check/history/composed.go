@@ -11,7 +11,8 @@ import (
 
 // checkComposed checks that a composed operation replies and writes what its commands do on a
 // single instance with the same keys, however it is nested and wherever it runs.
-func checkComposed(run *facts.Run, end *facts.End, events []*Event) {
+func checkComposed(j *Journal, end *facts.End, events []*Event) {
+	run := j.run
 	operations := map[time.Duration]*facts.Operation{}
 	for i := range end.Operations {
 		if op := &end.Operations[i]; op.Composed != nil && op.Answered {
@@ -43,7 +44,7 @@ func checkComposed(run *facts.Run, end *facts.End, events []*Event) {
 			return
 		}
 	}
-	checkLibraryCode(run, end.Loads, events, operations)
+	checkLibraryCode(j, end.Loads, events, operations)
 }
 
 // loadedLibrary is a version of the library that a primary has loaded.
@@ -54,8 +55,9 @@ type loadedLibrary struct {
 }
 
 // checkLibraryCode checks that a function at a primary runs the latest code that its shard has
-// committed. A shard that has committed no version of its own may have got any by a migration.
-func checkLibraryCode(run *facts.Run, all []*facts.LibraryLoad, events []*Event, calls map[time.Duration]*facts.Operation) {
+// committed. A shard that has committed no version of its own, or has removed the library, may have
+// got any by a migration.
+func checkLibraryCode(j *Journal, all []*facts.LibraryLoad, events []*Event, calls map[time.Duration]*facts.Operation) {
 	loads := map[time.Duration]*facts.LibraryLoad{}
 	for _, load := range all {
 		loads[load.Executed()] = load
@@ -68,7 +70,9 @@ func checkLibraryCode(run *facts.Run, all []*facts.LibraryLoad, events []*Event,
 		}
 		if load := loads[e.At]; load != nil {
 			loaded[load.Version] = loadedLibrary{load.Version, shard.ID, e.At}
-			if load.Acknowledged {
+			if load.Removes && j.migrates {
+				delete(committed, shard.ID)
+			} else if load.Acknowledged {
 				committed[shard.ID] = loaded[load.Version]
 			}
 		}
@@ -77,12 +81,12 @@ func checkLibraryCode(run *facts.Run, all []*facts.LibraryLoad, events []*Event,
 		if op == nil || op.Composed.Version == 0 || !known {
 			continue
 		}
-		excused := run.Oracle.Excuses(spec.LibraryCode, spec.Case{AnySlot: true, From: latest.at, To: e.At})
+		excused := j.run.Oracle.Excuses(spec.LibraryCode, spec.Case{AnySlot: true, From: latest.at, To: e.At})
 		switch ran := loaded[op.Composed.Version]; {
 		case ran.shard == shard.ID && ran.at >= latest.at:
 			committed[shard.ID] = ran
 		case !excused:
-			e.By.Failf("library code", "ran version %d of the library for operation %d at %v, but its shard committed version %d at %v",
+			e.By.Failf("library code", "ran version %d of the library for operation %d at %v, but its shard committed change %d at %v",
 				op.Composed.Version, op.ID, e.At, latest.version, latest.at)
 		}
 	}

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/linearizability"
+	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
 	"github.com/ember-cluster/ember/sim/internal/spec"
@@ -81,6 +83,7 @@ func TestRepliesThatContradictTheNodeAreFound(t *testing.T) {
 		"idle transaction": func(op *facts.Operation) { op.Attempts[0].Idle = true },
 		"cross slot":       func(op *facts.Operation) { op.CrossSlot = true },
 		"one effect":       func(op *facts.Operation) { op.Attempts = append(op.Attempts, op.Attempts...) },
+		"refused deletion": func(op *facts.Operation) { op.Args[0], op.Attempts[0].Refusal = "DEL", "OOM no" },
 		"complete log":     func(op *facts.Operation) { op.Attempts[0].Effective = false },
 	} {
 		run, n := start(t)
@@ -137,11 +140,40 @@ func TestOutdatedLibraryIsFound(t *testing.T) {
 			{Sent: n.Execute(n.Connect()), Version: 1, Acknowledged: true}, {Sent: n.Execute(n.Connect()), Version: 2, Acknowledged: true},
 		}
 		calls := map[time.Duration]*facts.Operation{n.Execute(n.Connect()).Executed(): {Composed: &facts.Composed{Version: version}}}
-		checkLibraryCode(&run.Run, loads, journal.eventsByInstant(), calls)
+		checkLibraryCode(journal, loads, journal.eventsByInstant(), calls)
 		run.Expect(check, "")
-		checkComposed(&run.Run, &facts.End{History: facts.History{Operations: []facts.Operation{
+		checkComposed(journal, &facts.End{History: facts.History{Operations: []facts.Operation{
 			{Answered: true, Composed: &facts.Composed{}, Attempts: make([]facts.Attempt, 1)},
 		}}}, nil)
 		run.Expect("composed operation", "no node executed it")
+	}
+}
+
+func TestTransactionThatIgnoresItsWatchIsFound(t *testing.T) {
+	const key, input = "{t}~a", "compose multi watch={t}~a,1ms ; GET {t}~b"
+	parsed, err := compose.Parse(strings.Fields(input))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for want, meanwhile := range map[string]func(*factstest.Run, *factstest.Node){
+		"":            func(_ *factstest.Run, n *factstest.Node) { set(n, "1") },
+		"has changed": func(_ *factstest.Run, n *factstest.Node) { n.Execute(n.Connect(), factstest.Delete(key)) },
+		"has expired": func(run *factstest.Run, _ *factstest.Node) { run.Clock += time.Second },
+	} {
+		run := factstest.New(t, 1)
+		journal := Record(&run.Run)
+		n := run.Start().Fakes[0]
+		expiring := factstest.Set(key, "1")
+		expiring.ExpireAt = factstest.Epoch + 100
+		n.Execute(n.Connect(), expiring)
+		watched := n.Execute(n.Connect())
+		meanwhile(run, n)
+		n.Answer(input, "").Composed = &facts.Composed{Operation: parsed, Watched: watched, Results: make([]compose.Result, 1)}
+		traceLineage(journal, &run.End, journal.eventsByInstant())
+		if want == "" {
+			run.ExpectOK()
+		} else {
+			run.Expect("watch", want)
+		}
 	}
 }

@@ -30,6 +30,8 @@ type Journal struct {
 	listed map[time.Duration]string
 	// dumped has versions.dumped for each key.
 	dumped map[string]map[uint64]uint64
+	// migrates is set once a node has known of a migration.
+	migrates bool
 	// lineage is nil until the run has ended.
 	lineage *lineage
 }
@@ -109,7 +111,7 @@ func Record(run *facts.Run) *Journal {
 		j.lineage = traceLineage(j, end, events)
 		checkAttempts(run, end.Operations)
 		j.lineage.checkComplete()
-		checkComposed(run, end, events)
+		checkComposed(j, end, events)
 	})
 	return j
 }
@@ -152,6 +154,9 @@ func (j *Journal) watch(n *facts.Node) {
 	})
 	n.SettingsChange.Subscribe(func(*settings.Settings) { r.recordAsync() })
 	n.StepEnds.Subscribe(func(*facts.Step) { r.recordAsync() })
+	n.Reconfigured.Subscribe(func(*topology.State) {
+		j.migrates = j.migrates || len(n.State().Migrations())+len(n.State().OpenSlots()) > 0
+	})
 	n.Recorded.Subscribe(r.recordMutation)
 	n.LossAllowed.Subscribe(func(allowed *facts.Loss) { r.add(loss, n.Run.Instant(), n.Ledger.Len()).loss = allowed })
 }
@@ -202,6 +207,11 @@ func (e *Event) extend(m *facts.Mutation) {
 	}
 	if !m.Flushes() {
 		return
+	}
+	if migration := n.Migration(); migration != nil && m.Kind == keyspace.FlushAll {
+		if sealed := migration.Frozen.Union(migration.Awaited); !sealed.Empty() {
+			n.Failf("deletion", "executed FLUSHALL, although the migration of the slots %v is sealed and may still commit", sealed)
+		}
 	}
 	for slot := range facts.EachSlot(new(n.Space().Occupied())) {
 		for key := range n.Space().Keys(slot, math.MaxInt) {
@@ -255,6 +265,9 @@ func (r *recorder) checkDeletion(m *facts.Mutation) *Event {
 		if hidden { // an atomic migration deletes a staged key, which never expires by itself
 			return nil
 		}
+		if hasSent(n, m.Slot, m.Key) || restartedInMigration(n, m.Slot) {
+			n.Failf("deletion", "let %q expire, although the target of its migration may serve it by another clock", m.Key)
+		}
 		return r.add(expiry, at, m.From)
 	}
 	if err := checkEviction(n, value.ExpireAt()); err != nil {
@@ -268,6 +281,28 @@ func (r *recorder) checkDeletion(m *facts.Mutation) *Event {
 	}
 	n.Run.Oracle.Grant(&spec.Excuse{Ground: spec.Evicted, Reason: evictionReason, Key: name, From: at, To: at})
 	return r.add(eviction, at, m.From)
+}
+
+// hasSent reports whether a source waits for the outcome of a MIGRATE whose key has arrived. A node
+// with an expiry floor may not have sent the key yet, so the target's copy may be an older one.
+// Below format level 4, keys may expire in transit.
+func hasSent(n *facts.Node, slot slots.Slot, key []byte) bool {
+	open, isOpen := n.State().OpenSlotOf(slot)
+	if !isOpen || open.Source != n.Shard().ID || !n.Sends(slot, key) || n.Space().Floor() > 0 || n.Run.HoldsUpgrade {
+		return false
+	}
+	target := n.Run.PrimaryOf(open.Target)
+	if target == nil {
+		return false
+	}
+	_, arrived := target.Space().Peek(slot, key)
+	return arrived
+}
+
+// restartedInMigration reports whether a slot is leaving a node or has left it, and the node has yet
+// to learn what its previous boot has handed over.
+func restartedInMigration(n *facts.Node, slot slots.Slot) bool {
+	return !n.BootRegistered() && len(n.State().Shards()) > 1 && !facts.OwnsStably(n.Newest(), n.ID(), slot)
 }
 
 // checkEviction returns an error unless the node may evict a key with an expiry time.

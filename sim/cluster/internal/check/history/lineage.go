@@ -42,6 +42,8 @@ type lineage struct {
 	// unfinished has the instants of the scripts and transactions whose node ended while they were
 	// suspended. They make no version, because nobody may ever see their writes.
 	unfinished map[time.Duration]bool
+	// watches has the watched keys, by the instant of WATCH.
+	watches map[time.Duration]*watch
 	// lost has, for each lost write, the name of the rule that allows its loss.
 	lost map[*facts.Operation]string
 	// err is the first violation, and expiryErr the first of checkExpiry.
@@ -68,6 +70,7 @@ func traceLineage(j *Journal, end *facts.End, events []*Event) *lineage {
 		journal: j, run: j.run, end: end, operations: Model(end.Operations), clocks: make([]wallRange, len(end.Operations)),
 		keys: map[string]*versions{}, attempts: make(map[time.Duration]countedAttempt, len(end.Operations)),
 		answered: map[time.Duration]time.Duration{}, unfinished: map[time.Duration]bool{}, lost: map[*facts.Operation]string{},
+		watches: map[time.Duration]*watch{},
 	}
 	for i := range end.Operations {
 		l.index(&end.Operations[i])
@@ -90,6 +93,9 @@ func traceLineage(j *Journal, end *facts.End, events []*Event) *lineage {
 
 // index records the attempt that counts for an operation, and the wall times of its execution.
 func (l *lineage) index(op *facts.Operation) {
+	if at := watchedAt(op); at > 0 {
+		l.watches[at] = &watch{name: op.Composed.WatchedName()}
+	}
 	counted := op.Applied()
 	if op.Answered {
 		counted = op.LastExecuted()
@@ -141,6 +147,9 @@ func (l *lineage) replay(e *Event) {
 		l.hideUnlisted(e, prefix)
 	}
 	op := l.attempts[e.At].op
+	if e.Kind == Command {
+		l.checkWatch(e, op)
+	}
 	if l.unfinished[e.At] || (op == nil && e.From == e.To) {
 		return
 	}

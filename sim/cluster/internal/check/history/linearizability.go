@@ -3,6 +3,7 @@ package history
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -146,7 +147,8 @@ func resolveChoice(op *facts.Operation, o *linearizability.Operation) {
 }
 
 // checkAttempts checks that replies match what the nodes did. A redirected or refused attempt was
-// not executed, an aborted transaction changed nothing, and no operation took effect twice.
+// not executed, an aborted transaction changed nothing, and no operation took effect twice. A
+// node that is short of memory or of disk space still accepts DEL.
 func checkAttempts(run *facts.Run, history []facts.Operation) {
 	for i := range history {
 		op, effects := &history[i], 0
@@ -163,6 +165,8 @@ func checkAttempts(run *facts.Run, history []facts.Operation) {
 					op.ID, op.Args, a.Connection.Name)
 			case op.CrossSlot && (a.Effective || (executed && !linearizability.IsTransaction(op.Args))):
 				run.Failf("cross slot", "operation %d %q has keys in several slots, but was executed", op.ID, op.Args)
+			case op.Args[0] == "DEL" && !a.Script && lacksRoom(a.Refusal):
+				run.Failf("refused deletion", "operation %d %q would make room, but got %q", op.ID, op.Args, a.Refusal)
 			case a.Effective && !a.Ahead:
 				effects++
 			}
@@ -171,4 +175,9 @@ func checkAttempts(run *facts.Run, history []facts.Operation) {
 			run.Failf("one effect", "operation %d %q took effect %d times", op.ID, op.Args, effects)
 		}
 	}
+}
+
+// lacksRoom reports whether a refusal is due to maxmemory or to aof-disk-reserve.
+func lacksRoom(refusal string) bool {
+	return strings.HasPrefix(refusal, "OOM ") || strings.Contains(refusal, "aof-disk-reserve")
 }
