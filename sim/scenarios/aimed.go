@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster"
 )
 
 // drawAims draws faults and commands that take effect shortly after a node hits a mark of the data
@@ -48,6 +49,26 @@ func (s *builder) drawAims() {
 		mark, slot := oneOf(source, marks.Promoted, marks.HandoverBegun, marks.LeaseLost, marks.FullSyncBegun), oneOf(source, slices.Concat(single, shared, shared)...)
 		target := oneOf(source, "primary-marked", fmt.Sprintf("other-%d", slot))
 		after(mark, ownerName(slot), "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", fmt.Sprint(slot), fmt.Sprint(slot), "NODE", "#"+target)
+	}
+}
+
+// drawAimedFlushes makes a client flush nodes while a slot changes its owner. It has no other work,
+// which would wait for that slot and hold the flushes up.
+func (s *builder) drawAimedFlushes() {
+	source := random.Derive(s.options.Seed, "aimed flushes")
+	if s.focus != onAtomic || !source.Chance(400_000) {
+		return
+	}
+	s.config.Clients = append(s.config.Clients, cluster.ClientConfig{Depth: 4, Cache: cluster.CacheRight})
+	s.idleClients++
+	client := s.config.ClientNames()[len(s.config.Clients)-1]
+	for range 6 {
+		delay := source.Exponential(3 * time.Millisecond).Round(time.Millisecond / 10)
+		flush := []string{"after", marks.MigrationFrozen.String(), delay.String(), "flush", fmt.Sprint("s", source.IntN(20))}
+		if source.Chance(500_000) {
+			flush = append(flush, "MULTI")
+		}
+		s.plan.Inputs = append(s.plan.Inputs, sim.Input{At: source.Duration(0, s.options.Duration/2), Host: client, Args: flush})
 	}
 }
 

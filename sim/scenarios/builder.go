@@ -28,6 +28,8 @@ type builder struct {
 	// focus is what a dense run concentrates on.
 	focus focus
 	side  side
+	// idleClients is the number of clients, counted from the last, that get nothing from workload.
+	idleClients int
 	// usesMix is set once faults have been drawn from a mix.
 	usesMix bool
 	// err is an error in the options that was found while drawing.
@@ -158,7 +160,7 @@ func (s *builder) makeSpares(count int) {
 // drawOperations draws the client operations.
 func (s *builder) drawOperations() {
 	operations := random.Derive(s.options.Seed, "operations")
-	drawn := s.workload.Draw(operations, len(s.config.Clients), s.config.Chaos)
+	drawn := s.workload.Draw(operations, len(s.config.Clients)-s.idleClients, s.config.Chaos)
 	if len(s.plan.Inputs) > 0 {
 		drawn = append(s.plan.Inputs, drawn...)
 	}

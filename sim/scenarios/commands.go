@@ -1,6 +1,10 @@
 package scenarios
 
-import "github.com/ember-cluster/ember/core/random"
+import (
+	"time"
+
+	"github.com/ember-cluster/ember/core/random"
+)
 
 // drawExtras draws the workload's further command families, and how clients call scripts.
 func (s *builder) drawExtras() {
@@ -36,5 +40,9 @@ func (s *builder) drawComposed() {
 	for _, weight := range w.Weights {
 		others += weight
 	}
-	w.Extras.Composed = 1 + others/(2+source.IntN(6))
+	w.Extras.Composed = 1 + others/(3+source.IntN(6))
+	// Time passes, and the node's state changes, between the commands of a slow operation.
+	if s.config.ScriptPause == 0 && s.focus != onQuiet && source.Chance(500_000) {
+		s.config.ScriptPause = source.Duration(time.Millisecond, 5*time.Millisecond)
+	}
 }

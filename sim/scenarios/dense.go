@@ -23,7 +23,7 @@ const (
 // drawLength draws whether the run is dense, and sets its duration unless the user has.
 func (s *builder) drawLength() {
 	length := longLength
-	if random.Derive(s.options.Seed, "dense").Chance(denseShare) {
+	if drawsDense(s.options.Seed) {
 		s.speed, length = denseSpeed, denseLength
 		if s.focus = drawFocus(s.options.Seed); s.focus != unfocused {
 			length = focusedLength
@@ -35,6 +35,8 @@ func (s *builder) drawLength() {
 	s.options.Duration = cmp.Or(s.options.Duration, length)
 	s.config.Chaos = s.options.Duration
 }
+
+func drawsDense(seed uint64) bool { return random.Derive(seed, "dense").Chance(denseShare) }
 
 func (s *builder) dense() bool { return s.speed > 1 }
 

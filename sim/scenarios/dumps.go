@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
@@ -17,6 +18,10 @@ func (s *builder) drawDumps() {
 	}
 	config.SavePoint = oneOf[int64](source, 1, 1, 2, 3600)
 	if !s.withOperators || s.focus == onQuiet {
+		return
+	}
+	if source := random.Derive(s.options.Seed, "old dump"); s.dense() && s.replicated() && source.Chance(600_000) {
+		(&episode{builder: s, source: source, operator: s.newOperator()}).restartFromOldDump()
 		return
 	}
 	operator, pause := s.newOperator(), s.scale(10*time.Second)
@@ -35,6 +40,7 @@ func (e *episode) restartFromDumps() {
 	}
 	if e.source.Chance(300_000) {
 		e.send("after", marks.FullSyncErased.String(), "0s", "node-marked", "BGSAVE")
+		e.activateAt(primary, points.SmallPage, 10*time.Second)
 	}
 	for range 2 {
 		e.send(oneOf(e.source, primary, replica), "BGSAVE")
@@ -42,10 +48,28 @@ func (e *episode) restartFromDumps() {
 	}
 	switch e.source.IntN(3) {
 	case 0:
+		e.send(primary, "BGSAVE") // it lacks the writes that arrive while it runs
 		e.send(primary, "SHUTDOWN", "NOW")
 	case 1:
 		e.inject(primary, sim.FaultKill, time.Second)
 	default:
 		e.inject("shard"+primary[len("primary"):], sim.FaultKill, time.Second)
 	}
+}
+
+// restartFromOldDump restarts a primary from a dump while its replica, which has more, is out of
+// sync and stays away until the primary considers it failed.
+func (e *episode) restartFromOldDump() {
+	gossip := &e.config.Gossip
+	gossip.ProbeInterval, gossip.ProbeTimeout, gossip.Alpha, gossip.Beta = 150*time.Millisecond, 75*time.Millisecond, 2, 1
+	for i := range e.config.Nodes {
+		e.config.Nodes[i].AppendFsync = "" // no member has a log
+	}
+	primary, replica := "primary-2", "replica-2" // the first shard more often has a second replica
+	e.at = e.source.Duration(100*time.Millisecond, 300*time.Millisecond)
+	e.send(primary, "BGSAVE")
+	e.wait(time.Second)
+	e.strike(replica, sim.Fault{Kind: oneOf(e.source, sim.FaultPause, sim.FaultPartition), For: 3 * time.Second})
+	e.at += e.source.Duration(3*e.config.Lease, 5*e.config.Lease)
+	e.inject(primary, sim.FaultKill, 200*time.Millisecond)
 }

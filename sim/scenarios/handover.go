@@ -53,6 +53,7 @@ func (s *builder) drawHandovers() {
 	}
 	draw(onlyIf(s.config.MinInSync == 0, 200_000), 15*time.Second, (*episode).stopPlanned)
 	draw(onlyIf(keepsLog(s.config.AppendFsync), 200_000), 20*time.Second, (*episode).failDisk)
+	draw(onlyIf(s.dense(), 100_000), 8*time.Second, (*episode).handOverSlowly)
 }
 
 // stopPlanned shuts down a node that has a role to pass on. Often another member of its shard
@@ -71,6 +72,20 @@ func (e *episode) stopPlanned() {
 	case 2, 3:
 		e.inject(oneOf(e.source, primary, replica, "leader"), oneOf(e.source, sim.FaultCrash, sim.FaultPause, sim.FaultPartition), 4*time.Second)
 	}
+}
+
+// handOverSlowly makes a primary hand over while a slot begins to migrate to it. The successor gets
+// the yield late, together with the slot's label, so the primary must yield again.
+func (e *episode) handOverSlowly() {
+	number, owner := e.slot()
+	kind := oneOf(e.source, sim.FaultClog, sim.FaultPause)
+	delay := sim.Fault{Kind: kind, For: e.source.Duration(e.config.Lease/4, e.config.Lease/2).Round(time.Millisecond)}
+	if !e.switchedOff(kind) {
+		e.send("after", append([]string{marks.HandoverYielded.String(), "0s", "replica-marked"}, faultWords(delay)...)...)
+	}
+	e.send("after", marks.HandoverBegun.String(), "0s", owner,
+		"CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", number, number, "NODE", "#primary-marked")
+	e.commandTo(e.at, e.rival, e.any("replica"), "CLUSTER", "FAILOVER")
 }
 
 // failDisk fills or breaks the disk of a primary, a replica, a whole shard or the raft leader,

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
 )
@@ -19,17 +20,33 @@ var lifetime = clusterScenario("lifetime",
 			s.err = errors.New("this scenario needs at least three nodes")
 			return
 		}
-		s.drawLifetimeCluster()
-		s.workload = cluster.Workload{Strings: 8, Counters: 4, Tags: 6, Pause: time.Second}
-		for _, family := range []cluster.Family{cluster.FamilyGet, cluster.FamilySet, cluster.FamilyCounter, cluster.FamilyCollections} {
-			s.workload.Weights[family] = 1
-		}
-		forgets := s.random.Chance(500_000)
-		// These are more steps than there is time for.
-		for range max(s.options.Duration/(2*time.Second), 1) {
-			s.drawLifetimeStep(forgets)
-		}
+		s.drawLifetime()
 	}).requiring(marks.VotersReplaced)
+
+// shortLifetime is the duration of a lifetime in the swarm. It is enough for a few steps.
+const shortLifetime = 45 * time.Second
+
+// drawsLifetime reports whether a swarm run is a short lifetime, because no other run loses nodes
+// for good. These take the place of some long runs outside the main promise. A lifetime has no
+// fault mix, so a run with any of the user's options is never one.
+func drawsLifetime(o Options) bool {
+	hasOptions := o.Nodes > 0 || o.Duration > 0 || len(o.Faults) > 0
+	return !hasOptions && !drawsDense(o.Seed) && drawSide(o.Seed) == outside && random.Derive(o.Seed, "lifetime").Chance(400_000)
+}
+
+// drawLifetime draws the cluster, the workload and the operator's steps.
+func (s *builder) drawLifetime() {
+	s.drawLifetimeCluster()
+	s.workload = cluster.Workload{Strings: 8, Counters: 4, Tags: 6, Pause: time.Second}
+	for _, family := range []cluster.Family{cluster.FamilyGet, cluster.FamilySet, cluster.FamilyCounter, cluster.FamilyCollections} {
+		s.workload.Weights[family] = 1
+	}
+	forgets := s.random.Chance(500_000)
+	// These are more steps than there is time for.
+	for range max(s.options.Duration/(2*time.Second), 1) {
+		s.drawLifetimeStep(forgets)
+	}
+}
 
 // drawLifetimeCluster draws a cluster in either mode, with or without self-repair and zones. Its
 // nodes may share machines, and have hostnames of their own, one for all, or none.

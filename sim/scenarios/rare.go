@@ -61,6 +61,7 @@ func (s *builder) drawRareStates() {
 	draw("flushes", 0, 150_000, s.focus.migrates(), func(source *random.Stream) {
 		s.drawHotInputs(source, 25, func(key string, _ int) []string { return []string{"flush", oneOf(source, key+"a", "s0", "n0")} })
 	})
+	draw("expiry in handovers", 0, 200_000, s.focus.migrates(), s.drawSteadyExpiry)
 }
 
 // activate activates a buggify point on all nodes for the whole run.
@@ -74,6 +75,19 @@ func (s *builder) drawHotInputs(source *random.Stream, count int, args func(tag 
 		s.plan.Inputs = append(s.plan.Inputs,
 			sim.Input{At: source.Duration(0, s.options.Duration), Host: oneOf(source, s.config.ClientNames()...), Args: args("{t0}", i)})
 	}
+}
+
+// drawSteadyExpiry makes a key of the slot that migrates most expire every few milliseconds, so
+// that some do while they are handed over.
+func (s *builder) drawSteadyExpiry(source *random.Stream) {
+	s.config.ExpiryInterval = 10 * time.Millisecond
+	s.drawHotInputs(source, 20, func(tag string, i int) []string {
+		args := []string{"MULTI"}
+		for key := range 10 {
+			args = append(args, ";", "SET", fmt.Sprintf("%sbrief%d.%d", tag, i%4, key), "v", "PX", fmt.Sprint(1+source.IntN(600)))
+		}
+		return append(args, ";", "EXEC")
+	})
 }
 
 // drawVanishingKeys makes keys of the slot that migrates most disappear without a DEL.

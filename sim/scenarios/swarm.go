@@ -17,6 +17,11 @@ import (
 var swarm = clusterScenario("swarm", "draws its own mix of cluster, faults and operations from the seed",
 	defaults{},
 	func(s *builder) {
+		if drawsLifetime(s.options) {
+			*s = *newBuilder(lifetime.Name, s.options, defaults{clients: 2, duration: shortLifetime})
+			s.drawLifetime()
+			return
+		}
 		s.withOperators, s.config.DropBacklog = true, true
 		s.side = drawSide(s.options.Seed)
 		s.drawLength()
@@ -96,6 +101,7 @@ func drawSwarm(s *builder, clients int) {
 	if s.config.Operators > 0 || s.focus != unfocused {
 		s.drawAims()
 	}
+	s.drawAimedFlushes()
 }
 
 // drawHeldFaults checks in most runs with replicas that the shards serve while the last faults go
