@@ -24,7 +24,7 @@
 //	ownership       one server per slot, one primary, import, slot written, staging, cluster slots
 //	history         acknowledged write, expiry, linearizability, complete log, harmless refusal,
 //	                idle transaction, cross slot, one effect, deletion, composed operation,
-//	                library code
+//	                library code, watch, refused deletion
 //	clients         scan, tracking, messages, pause, quit, keyless read, functions, databases,
 //	                replica read, replica lag, wait, waitaof, redirects, downtime
 //
@@ -37,6 +37,8 @@
 //     Expiry is judged by the clock of the executing node, within 1 ms.
 //   - When a node answers a command, each key is in the last version that any reply has shown, or
 //     in one derived from it. What was shown as expired is never shown again.
+//   - A script is not refused a command once it has written. A transaction does not run if a key
+//     that it watches has changed or expired.
 //   - Functions run the latest code that their shard has committed.
 //   - A blocking command returns nil only after its full timeout, and only if no element was
 //     available. It never blocks past the timeout, which begins when the node executes it. It is
