@@ -161,8 +161,15 @@ func slotsOf(state *topology.State) *slotCache {
 
 // slotMap returns the cache as a fact.
 func (c *slotCache) slotMap() (owners facts.SlotMap) {
+	// Runs are long, and comparing a block with itself, shifted by one slot, skips them quickly.
+	const block = 64
+	uniform := func(from int) bool { return *(*[block]uint16)(c.owners[from:]) == *(*[block]uint16)(c.owners[from+1:]) }
 	first := 0
-	for slot, owner := range &c.owners {
+	for slot := 0; slot < slots.Count; slot++ {
+		for slot%block == 0 && slot+block < slots.Count && uniform(slot) {
+			slot += block
+		}
+		owner := c.owners[slot]
 		if slot+1 < slots.Count && c.owners[slot+1] == owner {
 			continue
 		}
