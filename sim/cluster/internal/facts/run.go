@@ -241,8 +241,10 @@ func (r *Run) Up(yield func(*Node) bool) {
 
 // Latest returns the latest boot of the node with an ID, even if it has ended, or nil.
 func (r *Run) Latest(id topology.NodeID) *Node {
-	if i := slices.Index(r.IDs, id); i >= 0 {
-		return r.Nodes[i]
+	for i := range r.IDs {
+		if r.IDs[i][0] == id[0] && r.IDs[i] == id { // the first byte saves most calls of memequal
+			return r.Nodes[i]
+		}
 	}
 	return nil
 }

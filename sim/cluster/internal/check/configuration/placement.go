@@ -16,7 +16,10 @@ func checkPlacements(change topology.Command, before, after *topology.State) err
 	}
 	for a, now := range after.Placements() {
 		for b, was := range before.Placements() {
-			if now == was || a.First > b.Last || b.First > a.Last {
+			if b.First > a.Last {
+				break
+			}
+			if a.First > b.Last || now == was {
 				continue
 			}
 			if err := checkPlacement(change, &was, &now); err != nil {

@@ -20,6 +20,9 @@ type Checks struct {
 	*expectation.Tracker
 	// expiries has the latest boot of each node. Its elements are nil in an unchecked run.
 	expiries []*expiry
+	// checkedZones is the configuration that zoneImbalance examined last, and crowded its result.
+	checkedZones *topology.State
+	crowded      string
 	// busy is the index of the node that AtRest has last found to have work, and work is that work.
 	busy int
 	work pendingWork
@@ -113,10 +116,10 @@ func (c *Checks) disagreement(e *expectation.Goal, n *facts.Node) string {
 				n.State().Version, other.Name, other.State().Version)
 		}
 	}
-	leader := c.Running(n.Consensus().Leader())
-	behindLeader := leader == nil || n.Consensus().Applied() < leader.Consensus().Applied()
-	if c.RestoredVoters[n.Index] && n.InRaftGroup() && c.HasQuorum(e) && behindLeader {
-		return "was restored, and has not caught up with the raft leader"
+	if c.RestoredVoters[n.Index] && n.InRaftGroup() && c.HasQuorum(e) {
+		if leader := c.Running(n.Consensus().Leader()); leader == nil || n.Consensus().Applied() < leader.Consensus().Applied() {
+			return "was restored, and has not caught up with the raft leader"
+		}
 	}
 	// A node whose disk has lost synced records is exempt, because raft guarantees nothing once a
 	// voter has forgotten entries that it acknowledged.
@@ -130,16 +133,15 @@ func (c *Checks) disagreement(e *expectation.Goal, n *facts.Node) string {
 // That is allowed without a quorum, and for a peer whose log is damaged or has failed. A single
 // node may have no address, because it has no peer to learn it from.
 func (c *Checks) wrongAddress(e *expectation.Goal, n *facts.Node) string {
-	if !c.HasQuorum(e) {
-		return ""
-	}
+	var buffer [64]byte
 	for i, id := range c.IDs {
-		if !e.Together[i] || c.LostSynced(i) || c.LogFailed(i) {
+		if !e.Together[i] {
 			continue
 		}
 		address, learned := c.Announced(i)
 		node, _ := n.State().Node(id)
-		if node.Host != address.String() && (node.Host != "" || !learned) {
+		outdated := node.Host != string(address.AppendTo(buffer[:0])) && (node.Host != "" || !learned)
+		if outdated && !c.LostSynced(i) && !c.LogFailed(i) && c.HasQuorum(e) {
 			return fmt.Sprintf("has %s at address %s instead of %v", c.Hosts[i].Name(), node.Host, address)
 		}
 	}

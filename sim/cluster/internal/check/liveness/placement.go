@@ -16,10 +16,16 @@ import (
 
 // misplacement describes what the healed cluster has yet to do for its policy, or returns "".
 func (c *Checks) misplacement(e *expectation.Goal) string {
-	if e.State == nil || !e.State.Labeled() || e.State.AssignedSlots() == 0 || !c.HasQuorum(e) {
+	if e.State == nil || !e.State.Labeled() || e.State.AssignedSlots() == 0 {
 		return ""
 	}
-	p := healedPlacement{state: e.State, policy: e.State.Policy(), live: map[topology.NodeID]*facts.Node{}}
+	excluded := func(n *facts.Node) bool { return n != nil && !n.Settings.Voter }
+	policy := e.State.Policy()
+	asksForNothing := policy.Members == 0 && policy.Voters == 0 && !slices.ContainsFunc(c.Nodes, excluded)
+	if asksForNothing || !c.HasQuorum(e) {
+		return ""
+	}
+	p := healedPlacement{state: e.State, policy: policy, live: map[topology.NodeID]*facts.Node{}}
 	for i, n := range c.Nodes {
 		// A wiped node may have joined again under its new ID, and self-repair then counts on it.
 		id := c.IDs[i]

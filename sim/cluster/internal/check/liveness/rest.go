@@ -85,10 +85,17 @@ func (c *Checks) pendingWorkOf(e *expectation.Goal, n *facts.Node, left time.Dur
 // unhealthy, any placement is accepted.
 func (c *Checks) zoneImbalance(e *expectation.Goal) string {
 	hasZones := c.Zones >= 2 || c.Repairs
-	if !hasZones || e.State == nil || slices.Contains(e.Together, false) || !c.HasQuorum(e) {
+	if !hasZones || e.State == nil || slices.Contains(e.Together, false) {
 		return ""
 	}
-	return crowdedZone(e.State)
+	if e.State != c.checkedZones {
+		c.checkedZones = e.State
+		c.crowded = crowdedZone(e.State)
+	}
+	if c.crowded == "" || !c.HasQuorum(e) {
+		return ""
+	}
+	return c.crowded
 }
 
 func crowdedZone(state *topology.State) string {
@@ -115,7 +122,7 @@ func crowdedZone(state *topology.State) string {
 // applies only if the run sets VoterReplacement. A failed log is noticed only when there is an
 // entry to write.
 func (c *Checks) badVoter(e *expectation.Goal, by *facts.Node) string {
-	if c.VoterReplacement == 0 || !c.HasQuorum(e) {
+	if c.VoterReplacement == 0 {
 		return ""
 	}
 	state := by.State()
@@ -137,7 +144,7 @@ func (c *Checks) badVoter(e *expectation.Goal, by *facts.Node) string {
 			able = c.Hosts[i].Name()
 		}
 	}
-	if idle == "" || able == "" {
+	if idle == "" || able == "" || !c.HasQuorum(e) {
 		return ""
 	}
 	return fmt.Sprintf("keeps the unavailable voter %s although %s could replace it", idle, able)

@@ -101,7 +101,7 @@ func (c *cluster) describeRecovery(change *topology.Reconfigure, shard *topology
 			n.takeover = false
 		}
 		if id == change.Primary && !change.Unclean {
-			r.Copy = n.undetected // see checkRenewal
+			r.Copy = n.undetected // see checkRenewal in package replication
 		}
 	}
 	return r

@@ -132,7 +132,7 @@ func (m *Monitor) OnDisk(w WriteTime) bool {
 func (m *Monitor) Durable(w WriteTime) bool { return m.OnDisk(w) && m.replicasHave(w) }
 
 // replicasHave reports whether all in-sync replicas have a mutation. It accepts one of an earlier
-// term, because checkServes checks that a primary commits those before it serves.
+// term, because package replication checks that a primary commits those before it serves.
 func (m *Monitor) replicasHave(w WriteTime) bool {
 	lacks := func(id wire.NodeID) bool {
 		return id != m.ID() && m.Peer(id, m.Now.Shard.Epoch).Durable < w.Entry.Number

@@ -49,7 +49,7 @@ func checkLease(n *facts.Node) {
 	}
 	own := n.Shard()
 	for other := range n.Run.Up {
-		if other != n && other.Shard().ID == own.ID && !other.IsReplica() && other.HasLease() {
+		if other != n && !other.IsReplica() && other.Shard().ID == own.ID && other.HasLease() {
 			n.Failf("one primary", "and %s both hold the lease of one shard, in epochs %d and %d",
 				other.Name, own.Epoch, other.Shard().Epoch)
 		}
