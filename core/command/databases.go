@@ -182,11 +182,8 @@ func (c *Context) copyToDatabase(key []byte, database int, name []byte, replace 
 		c.SetEvent(eventUnnamed)
 		value, _ := c.Space.Peek(from, key)
 		c.chargeValue(value)
-		for cursor := c.Space.CopyKeys(from, []string{string(key)}); !cursor.Done(); {
-			page := cursor.Page(c.encoded, c.Space.Scale().Of(copiedPage))
-			c.applyAs(name, page)
-			c.keepEncoded(page)
-		}
+		apply := func(page []byte) { c.applyAs(name, page) }
+		c.keepEncoded(c.Space.CopyKey(from, key, c.encoded, c.Space.Scale().Of(copiedPage), apply))
 		value, _ = c.Space.Peek(from, key)
 		c.Space.CopyAccess(c.Slot, name, value)
 		c.addEvent(eventCreated, name)

@@ -94,6 +94,26 @@ func (s *Space) CopyKeys(slot slots.Slot, keys []string) *CopyCursor {
 	return &CopyCursor{keyWalk: keyWalk{space: s, slot: slot, walked: true}, recopy: slices.Clone(keys), comparison: comparison{compared: true}, maxWhole: int64(s.Scale().Of(maxWhole))}
 }
 
+// CopyKey calls visit with the pages that CopyKeys makes for one key, but reuses the cursor's
+// memory. visit may change other keys. The pages are built in buffer, which CopyKey returns.
+func (s *Space) CopyKey(slot slots.Slot, key, buffer []byte, limit int, visit func(page []byte)) []byte {
+	if s.spareCursor == nil {
+		s.spareCursor = s.CopyKeys(slot, nil)
+	}
+	c := s.spareCursor
+	c.space, c.slot, c.walked, c.compared = s, slot, true, true
+	c.recopy, c.maxWhole = []string{string(key)}, int64(s.Scale().Of(maxWhole))
+	for !c.Done() {
+		buffer = c.Page(buffer[:0], limit)
+		visit(buffer)
+	}
+	c.partial, c.recopy = partialKey{}, nil
+	if cap(c.value)+cap(c.times.Value) > 2*limit {
+		s.spareCursor = nil
+	}
+	return buffer
+}
+
 // Close unregisters the cursor from its Space.
 func (c *CopyCursor) Close() {
 	s := c.space

@@ -490,3 +490,25 @@ func TestCopiedStringIsAllocatedOnce(t *testing.T) {
 		t.Errorf("%d pages, and digest %x of %x", pages, reader.Digest(), source.Digest())
 	}
 }
+
+func TestCopyKeyMakesThePagesOfANewCursor(t *testing.T) {
+	s := New(1)
+	for i, count := range []int{3000, 5, 2000, 3000, 1} {
+		key := fmt.Append(nil, "key", i)
+		add := Mutation{Kind: Add, Slot: slots.Of(key), Key: key, Value: BeginAdd(nil, []Type{Hash, PlainSet}[i%2])}
+		for element := range 2 * count {
+			add.Value = AppendElement(add.Value, fmt.Append(nil, element))
+		}
+		s.Apply(add)
+		const limit = 40_000
+		cursor := s.CopyKeys(add.Slot, []string{string(key)})
+		s.CopyKey(add.Slot, key, nil, limit, func(page []byte) {
+			if !bytes.Equal(page, cursor.Page(nil, limit)) {
+				t.Errorf("a page of %s differs", key)
+			}
+		})
+		if !cursor.Done() || s.spareCursor == nil {
+			t.Errorf("pages of %s are missing, or the cursor was not kept", key)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"iter"
+	"slices"
 
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/wire"
@@ -103,6 +104,7 @@ func (s *Space) expireFields(mutation *Mutation) {
 //
 //	time 8 B │ length, field
 func (e *Mutation) AddFieldTime(at int64, field []byte) {
+	e.Value = slices.Grow(e.Value, 8+1+len(field)) // in one allocation
 	e.Value = AppendElement(wire.AppendUint64(e.Value, uint64(at)), field)
 	if at != 0 && (e.ExpireAt == 0 || at < e.ExpireAt) {
 		e.ExpireAt = at

@@ -1,7 +1,6 @@
 package keyspace
 
 import (
-	"bytes"
 	"iter"
 	"slices"
 )
@@ -50,11 +49,8 @@ func (v Value) Indexes(element []byte, backward bool, among int) iter.Seq[int] {
 
 // appendIndexes appends the indexes at which a list's run has an element.
 func (r *run) appendIndexes(indexes []int, c *cell) []int {
-	if !r.mayContain(c) {
-		return indexes
-	}
 	data, wanted := r.data, signatureOf(c)
-	for at, index := headBytes, 0; at < len(data); index++ {
+	for at, index := wanted.skipAlike(data); at < len(data); index++ {
 		code := data[at]
 		if wanted.matches(code, data, at+1) && r.store.is(c, data, at+1) {
 			indexes = append(indexes, index)
@@ -64,13 +60,14 @@ func (r *run) appendIndexes(indexes []int, c *cell) []int {
 	return indexes
 }
 
-// mayContain returns false if a list's run lacks one of the bytes of an element's signature. A
-// search for a byte uses vector instructions, so it is many times faster than parsing the rows.
-func (r *run) mayContain(c *cell) bool {
-	for s := signatureOf(c); s.mask != 0; s.bits, s.mask = s.bits>>8, s.mask>>8 {
-		if byte(s.mask) != 0 && bytes.IndexByte(r.data, byte(s.bits)) < 0 {
-			return false
+// skipAlike skips the leading rows of a list's run that have the same code and lack the signature.
+// It returns the offset reached and the number of rows skipped. See run_search.go.
+func (s signature) skipAlike(data []byte) (at, rows int) {
+	at = headBytes
+	if code := data[at]; code != codeLongText {
+		for stride := 1 + int(dataSizes[code]); at < len(data) && data[at] == code && !s.matches(code, data, at+1); rows++ {
+			at += stride
 		}
 	}
-	return true
+	return at, rows
 }

@@ -140,6 +140,21 @@ func (r *run) toBound(b *Bound) (at, before int) {
 	} else {
 		at, before = r.skipScores(b.score)
 	}
+	for range 2 { // the bound is usually next to the row reached
+		if at == len(r.data) {
+			return at, before
+		}
+		w := r.row(at)
+		if !b.isAfter(r, &w) {
+			return at, before
+		}
+		at, before = w.next, before+1
+	}
+	return r.gallop(b, at, before)
+}
+
+// gallop continues toBound from a row, given by its offset and index.
+func (r *run) gallop(b *Bound, at, before int) (int, int) {
 	// Many rows may have the bound's score or prefix, so the steps double until one goes too far.
 	// That needs sorted rows, and members are not sorted if their scores differ.
 	doubles := b.order != byMember
@@ -166,7 +181,7 @@ func (r *run) toBound(b *Bound) (at, before int) {
 // though not always all of them. It returns the offset reached and the number of rows skipped.
 func (r *run) skipScores(score Score) (at, rows int) {
 	data, floor := r.data, score.floor()
-	at, rows = r.skipAlikeScores(score)
+	at, rows = r.skipAlikeScores(score, floor)
 	for at+1 < len(data) {
 		code, second := data[at], data[at+1]
 		start, size := at+2+int(dataSizes[code]), int(dataSizes[second])
@@ -187,14 +202,15 @@ func (r *run) skipScores(score Score) (at, rows int) {
 	return at, rows
 }
 
-// skipAlikeScores is skipScores for the leading rows that have the same codes.
-func (r *run) skipAlikeScores(score Score) (at, rows int) {
+// skipAlikeScores is skipScores for the leading rows that have the same codes. floor is
+// score.floor().
+func (r *run) skipAlikeScores(score Score, floor int64) (at, rows int) {
 	data, at := r.data, r.start()
 	if at == len(data) || data[at] == codeLongText || data[at+1] < codeInteger {
 		return at, 0
 	}
 	codes, start, size := uint16At(data, at), 2+int(dataSizes[data[at]]), int(dataSizes[data[at+1]])
-	limit, unused, flip := score.floor(), uint(64-8*size)%64, uint64(0)
+	limit, unused, flip := floor, uint(64-8*size)%64, uint64(0)
 	if data[at+1] == codeScore { // flipping the top bit lets a signed comparison order scores too
 		limit, flip = int64(score^scoreSign), uint64(scoreSign)
 	}

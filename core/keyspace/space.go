@@ -45,6 +45,8 @@ type Space struct {
 	pinned func(slots.Slot, []byte) bool
 	// cursors lists the open copy cursors, which Apply notifies of some mutations.
 	cursors []*CopyCursor
+	// spareCursor is the cursor that CopyKey reuses, or nil.
+	spareCursor *CopyCursor
 	// beforeLargePage is the function given to BeforeLargePage, or nil.
 	beforeLargePage func()
 	// libraries holds the function libraries in RDB format, or nil if they were never set.

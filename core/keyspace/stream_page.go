@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"math"
+	"slices"
 
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -115,7 +116,7 @@ func (p *pager) addConsumer(g *StreamGroup, c *StreamConsumer, from StreamID) bo
 		return false
 	}
 	p.page.Consumer(g.Name, c.Name, c.Seen, c.Active)
-	p.pending = p.pending[:0]
+	p.pending = slices.Grow(p.pending[:0], min(c.PendingCount(), max(p.limit-len(p.page), 0)/pendingSize+1))
 	more := false
 	for e := range c.Pending(from) {
 		if more = len(p.pending) > 0 && len(p.page)+pendingSize*len(p.pending) >= p.limit; more {

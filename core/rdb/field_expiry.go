@@ -83,8 +83,12 @@ func (r *reader) splitTimes(v *Value) {
 }
 
 // EachFieldTimes calls apply with the mutations that set the expiry times of the hash's fields,
-// which must already exist. e supplies the key and slot.
-func (v *Value) EachFieldTimes(e keyspace.Mutation, apply func(*keyspace.Mutation)) {
+// which must already exist. base supplies the key and slot.
+func (v *Value) EachFieldTimes(base keyspace.Mutation, apply func(*keyspace.Mutation)) {
+	if len(v.FieldTimes) == 0 { // saves allocating e
+		return
+	}
+	e := base
 	e.Kind = keyspace.ExpireFields
 	for i, at := range v.FieldTimes {
 		if at != 0 {

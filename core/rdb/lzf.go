@@ -1,6 +1,7 @@
 package rdb
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math"
 	"math/bits"
@@ -162,6 +163,9 @@ func matchLength(text []byte, before, position int) int {
 		most = max(most, unchecked)
 	default:
 		most = max(most, lzfMinMatch)
+	}
+	if most == lzfMaxMatch && text[before+most-1] == text[position+most-1] && bytes.Equal(text[before:][:most], text[position:][:most]) {
+		return most // as in the long runs of a bitmap
 	}
 	length := lzfMinMatch
 	for ; length+8 <= most; length += 8 {

@@ -91,7 +91,7 @@ type streamReader struct {
 func (r *reader) stream(kind byte, part func(Value)) Value {
 	s := streamReader{reader: r, kind: kind, part: part, value: Value{Kind: keyspace.Stream}}
 	if part == nil { // append would grow it in many steps
-		s.change = make([]byte, 0, min(4*len(r.data), changeBytes+maxPackedBytes))
+		s.change = make([]byte, 0, 4*min(len(r.data), (changeBytes+maxPackedBytes)/4))
 	}
 	s.change.State(keyspace.StreamState{}) // creates the stream
 	s.head()

@@ -120,19 +120,25 @@ const pendingAtOnce = 32
 
 // appendPending appends the next pending entries of the group, or the IDs of the consumer's.
 func (w *streamWriter) appendPending(dst []byte, group keyspace.StreamGroup) []byte {
-	ofGroup, pending, left := w.stage == writingPending, group.Pending(w.from), pendingAtOnce
-	if !ofGroup {
-		consumer, _ := group.Consumer(w.consumer)
-		pending = consumer.Pending(w.from)
-	}
-	for e := range pending {
+	ofGroup, left := w.stage == writingPending, pendingAtOnce
+	write := func(e keyspace.PendingEntry) (more bool) {
 		if left--; left < 0 {
 			w.from = e.ID
-			return dst
+			return false
 		}
 		if dst = appendRawID(dst, e.ID); ofGroup {
 			dst = appendNumber(binary.LittleEndian.AppendUint64(dst, uint64(e.Delivered)), e.Deliveries)
 		}
+		return true
+	}
+	if ofGroup { // choosing an iterator at run time would allocate
+		group.Pending(w.from)(write)
+	} else {
+		consumer, _ := group.Consumer(w.consumer)
+		consumer.Pending(w.from)(write)
+	}
+	if left < 0 {
+		return dst
 	}
 	if w.stage = writingConsumers; ofGroup {
 		dst = appendLength(dst, group.ConsumerCount())
