@@ -70,3 +70,13 @@ func TestACostlyBatchCounts(t *testing.T) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
+
+func TestBatchesGrowDespiteASlowWakeup(t *testing.T) {
+	o := Options{Batch: 3 * time.Millisecond}
+	if runs := o.fittingRuns(1, 100*time.Microsecond, 2*time.Millisecond); runs < 2 {
+		t.Errorf("a cheap row gets %d runs", runs)
+	}
+	if runs := o.fittingRuns(1, 100*time.Microsecond, time.Second); runs > 1 {
+		t.Errorf("a row that takes a second gets %d runs", runs)
+	}
+}

@@ -20,7 +20,7 @@ type Options struct {
 	Rows *regexp.Regexp
 	// Sizes are the numbers of elements, in ascending order.
 	Sizes []int
-	// Batch is the CPU time that one batch of runs should take on the slowest server.
+	// Batch is the CPU time that one batch of runs should take on the fastest server.
 	Batch time.Duration
 	// Repeats is the number of batches, of which the mean is reported.
 	Repeats int
@@ -111,7 +111,7 @@ const maxRuns = 20_000
 func (o Options) measureRow(ctx context.Context, sessions []*session, r row) ([]Cost, error) {
 	samples := make([][]Cost, len(sessions))
 	for runs, batches := 1, 0; batches < o.Repeats; {
-		slowest, most := time.Duration(1), maxRuns
+		fastest, slowest, most := o.Batch, time.Duration(1), maxRuns
 		for i, s := range sessions {
 			if s == nil {
 				continue
@@ -123,13 +123,14 @@ func (o Options) measureRow(ctx context.Context, sessions []*session, r row) ([]
 			} else if err != nil {
 				return nil, fmt.Errorf("%s: %w", s.server.Kind, err)
 			}
-			samples[i], slowest = append(samples[i], cost), max(slowest, total)
+			samples[i] = append(samples[i], cost)
+			fastest, slowest = min(fastest, max(total, 1)), max(slowest, total)
 			if len(s.others) > 0 { // most blocked clients must stay blocked
 				most = max(s.hundredth()/10/o.Repeats, 1)
 			}
 		}
-		fitting := int(min(int64(runs)*int64(o.Batch)/int64(slowest), int64(most)))
-		if batches++; fitting >= 3*runs {
+		fitting := min(o.fittingRuns(runs, fastest, slowest), most)
+		if batches++; fitting >= 2*runs {
 			runs, batches = fitting, 0
 			clear(samples)
 		}
@@ -141,6 +142,16 @@ func (o Options) measureRow(ctx context.Context, sessions []*session, r row) ([]
 		}
 	}
 	return costs, nil
+}
+
+// maxOverrun is how many times Batch the slowest server may take.
+const maxOverrun = 3
+
+// fittingRuns returns the number of runs that fill a batch, given the times of an earlier one. The
+// fastest server decides, because waking up can cost another a millisecond. If that counted, a
+// cheap row would stay at one run, and measure nothing else.
+func (o Options) fittingRuns(runs int, fastest, slowest time.Duration) int {
+	return int(min(time.Duration(runs)*o.Batch/max(fastest, slowest/maxOverrun), maxRuns))
 }
 
 // mean returns the mean of each figure. A median would hide the work that only some batches do,
