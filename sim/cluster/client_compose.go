@@ -38,8 +38,8 @@ func (c *client) newComposed(args []string) *task {
 	return t
 }
 
-// sendComposed sends an attempt. Only the first watches a key, goes to a replica, or changes the
-// library.
+// sendComposed sends an attempt. Only the first watches a key, goes to a replica, or changes
+// the library.
 func (c *client) sendComposed(t *task) {
 	op, retry := t.op.composed, len(t.op.Attempts) > 0
 	if t.watchesFirst() && !retry && op.Watched.Log == nil {

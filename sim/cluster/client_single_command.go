@@ -104,8 +104,8 @@ func (a *singleCommand) answered(c *client, t *task, reply *resp.Value) {
 // mayFail reports whether the command may return this error. Any configuration change may fail, and
 // a replica refuses FLUSHALL.
 func (a *singleCommand) mayFail(text string) bool {
-	return a.Args[0] == "CLUSTER" || isRefusal([]byte(text)) || (a.queued && strings.HasPrefix(text, "EXECABORT ")) ||
-		(a.Args[0] == "FLUSHALL" && strings.HasPrefix(text, "READONLY "))
+	refused := isRefusal([]byte(text)) || (a.queued && strings.HasPrefix(text, "EXECABORT "))
+	return a.Args[0] == "CLUSTER" || refused || (a.Args[0] == "FLUSHALL" && strings.HasPrefix(text, "READONLY "))
 }
 
 func (a *singleCommand) lost(c *client, t *task) { c.endSideTask(t, nil) }

@@ -32,7 +32,8 @@ func Features() (all []string) {
 	for _, script := range scripts {
 		widest := Operation{Multi: true, Script: script, Slow: true, Replica: true, Database: 1, Large: 1}
 		all = append(all, widest.nestingFeatures()...)
-		widest.Replica, widest.Watch = false, mark
+		widest.Replica = false
+		widest.Watch = mark
 		all = append(all, widest.nestingFeatures()...)
 	}
 	slices.Sort(all)

@@ -30,7 +30,7 @@ const (
 	Undeclared Script = "undeclared" // EVAL without keys
 	Function   Script = "function"
 	Revised    Script = "revised" // a function, whose library gets new code at the same time
-	Removed    Script = "removed" // a function, whose library is deleted or flushed at the same time
+	Removed    Script = "removed" // a function, whose library is removed at the same time
 )
 
 var scripts = []Script{Eval, Cached, Undeclared, Function, Revised, Removed}
@@ -44,8 +44,8 @@ type Operation struct {
 	// Slow makes the node suspend the script after each command. A transaction without a script
 	// begins with one that only takes long.
 	Slow bool
-	// Watch is a key that the client watches for Hold before it sends the transaction, or empty. The
-	// commands need not name it, and it may be in another slot.
+	// Watch is a key that the client watches for Hold before it sends the transaction, or empty.
+	// The commands need not name it, and it may be in another slot.
 	Watch string
 	Hold  time.Duration
 	// Replica sends the operation to a replica, after READONLY. Its commands only read.

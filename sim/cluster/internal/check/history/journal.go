@@ -288,7 +288,8 @@ func (r *recorder) checkDeletion(m *facts.Mutation) *Event {
 // Below format level 4, keys may expire in transit.
 func hasSent(n *facts.Node, slot slots.Slot, key []byte) bool {
 	open, isOpen := n.State().OpenSlotOf(slot)
-	if !isOpen || open.Source != n.Shard().ID || !n.Sends(slot, key) || n.Space().Floor() > 0 || n.Run.HoldsUpgrade {
+	sends := isOpen && open.Source == n.Shard().ID && n.Sends(slot, key)
+	if !sends || n.Space().Floor() > 0 || n.Run.HoldsUpgrade {
 		return false
 	}
 	target := n.Run.PrimaryOf(open.Target)
@@ -299,8 +300,8 @@ func hasSent(n *facts.Node, slot slots.Slot, key []byte) bool {
 	return arrived
 }
 
-// restartedInMigration reports whether a slot is leaving a node or has left it, and the node has yet
-// to learn what its previous boot has handed over.
+// restartedInMigration reports whether a slot is leaving a node or has left it, and the node has
+// yet to learn what its previous boot has handed over.
 func restartedInMigration(n *facts.Node, slot slots.Slot) bool {
 	return !n.BootRegistered() && len(n.State().Shards()) > 1 && !facts.OwnsStably(n.Newest(), n.ID(), slot)
 }
