@@ -121,3 +121,15 @@ func TestFewerVotersDropTheDoubtfulOnes(t *testing.T) {
 		t.Errorf("the voters are %v", got)
 	}
 }
+
+func TestUnfitNodesDoNotCountTowardTheVoters(t *testing.T) {
+	five := SetVoters{Voters: []NodeID{{1}, {2}, {3}, {4}, {5}}}
+	s, result := placedState(t, "/1 /2 /3 /4 /5").Apply(five)
+	if result.Err != nil {
+		t.Fatal(result.Err)
+	}
+	fitness := map[NodeID]Fitness{{1}: Unfit, {2}: Unfit, {3}: Fit, {4}: Fit, {5}: Fit}
+	if got := ChooseVoters(s, func(id NodeID) Fitness { return fitness[id] }); !slices.Equal(got, five.Voters[2:]) {
+		t.Errorf("the voters are %v", got)
+	}
+}
