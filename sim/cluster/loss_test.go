@@ -99,7 +99,8 @@ func TestKeysOfAFailedNodeAreLostWithTheirSlot(t *testing.T) {
 			},
 		})
 		gone := slices.Equal(r.Audit.Lost, Tally{{"the slots of a failed node were reassigned", 1}})
-		if last := r.History.Operations[len(r.History.Operations)-1]; r.Verdict != sim.OK || !gone || last.Args[0] != "GET" || last.Outcome != Answered {
+		last := r.History.Operations[len(r.History.Operations)-1]
+		if r.Verdict != sim.OK || !gone || last.Args[0] != "GET" || last.Outcome != Answered {
 			t.Errorf("with %d replicas %s: %s; the key is known to be gone: %v; in the end %+v", replicas, r.Verdict, r.Detail, gone, last)
 		}
 	}
