@@ -52,8 +52,8 @@ func (c *client) sendComposed(t *task) {
 		conn = c.readOnlyConnection(replica)
 	case t.watchesFirst() && !retry && !t.transaction.conn.dropped:
 		conn = t.transaction.conn
-		if c.random.At(c.cluster.World.Now()).Chance(random.Million / 2) { // this must change nothing
-			c.watch(conn, op)
+		if c.random.At(c.cluster.World.Now()).Chance(random.Million / 2) {
+			c.watch(conn, op) // a second WATCH must change nothing
 		}
 	default:
 		op.Watched = facts.Sent{}

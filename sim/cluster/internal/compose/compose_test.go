@@ -109,7 +109,9 @@ func TestModelFindsWhatTheReferenceCannot(t *testing.T) {
 }
 
 func TestModelJudgesTheTTLsOfFields(t *testing.T) {
-	for change, legal := range map[string]bool{"HLEN {t}~a": true, "HPERSIST {t}~a FIELDS 1 f": false, "HPEXPIRE {t}~a 60 FIELDS 1 f": false} {
+	for change, legal := range map[string]bool{
+		"HLEN {t}~a": true, "HPERSIST {t}~a FIELDS 1 f": false, "HPEXPIRE {t}~a 60 FIELDS 1 f": false,
+	} {
 		o, node := mustParse(t, strings.Fields("compose multi ; HSETEX {t}~a PX 50 FIELDS 1 f 1 ; HLEN {t}~a")), newNode()
 		e := node.execute(o, epoch)
 		node.run(strings.Fields(change)...)
