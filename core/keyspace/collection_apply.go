@@ -89,22 +89,22 @@ func (s *Space) editElements(mutation *Mutation, at place, found bool) {
 // appendAscending is a fast path for a new sorted set, whose members usually arrive in order. It
 // takes members for as long as the set is small.
 func (e *editor) appendAscending(elements *wire.Reader) {
-	var seen [32]uint64 // a Bloom filter, which saves most searches for a repeated member
+	seen := make([]uint64, 32) // a Bloom filter, which saves most searches for a duplicate
 	for last := Score(0); elements.Len() > 0 && !e.large; {
 		var member, second cell
 		score := Score(elements.Uint64())
 		second.code, second.number = encodeScore(score)
 		member.set(elements.Prefixed(maxText))
 		hash := e.space.store.hashCell(&member)
-		word, bits := &seen[hash%32], uint64(1)<<(hash>>8%64)|1<<(hash>>16%64)
-		if score > last && *word&bits != bits {
+		word, bits := hash%32, uint64(1)<<(hash>>8%64)|1<<(hash>>16%64)
+		if score > last && seen[word]&bits != bits {
 			e.space.store.storeExternal(&member)
 			e.run.insertRow(len(e.run.data), &member, &second)
 			e.grow()
 		} else {
 			e.setScore(&member, &second)
 		}
-		*word |= bits
+		seen[word] |= bits
 		last = max(last, score)
 	}
 }
