@@ -666,6 +666,26 @@ func TestForgottenTargetLosesItsKeys(t *testing.T) {
 	}
 }
 
+// A failed target that has slots cannot be forgotten, so the attempt must not give up its keys.
+func TestRefusedForgetKeepsTheTargetsKeys(t *testing.T) {
+	key := slotKey(5)
+	g := openGroup(t, "SET "+key+" 1")
+	g.expect(0, toNode2+key+" 0 100", replyOK)
+	g.mute[2] = true
+	g.fail(2)
+	h := g.nodes[0]
+	h.send(0, request("CLUSTER", "FORGET", nodeName(2)))
+	for range 50 {
+		g.advance(100 * time.Millisecond)
+	}
+	if got := h.take(0); !strings.HasPrefix(got, "-ERR") {
+		t.Errorf("it says %q", got)
+	}
+	if _, open := h.node.State().OpenSlotOf(5); !open {
+		t.Error("the slot is closed, which makes the target delete its key")
+	}
+}
+
 // A source that lost the record of a transfer makes the target delete its copy. If a client then
 // deletes the key, a return that the target had already begun does not bring it back.
 func TestDiscardedKeyDoesNotComeBack(t *testing.T) {

@@ -126,14 +126,17 @@ func (n *Node) nextRemovalChange(node wire.NodeID) (topology.Command, error) {
 	shard, _ := n.state.ShardOf(node)
 	forget := topology.Forget{Node: node, Shard: shard.ID, Epoch: shard.Epoch}
 	if change := n.view().abandonedImports(node); change != nil {
+		// This change gives up keys, so it must not precede a step that is refused.
 		closed, _ := n.state.Apply(change)
-		var refusal *topology.Refusal
-		if _, result := closed.Apply(forget); errors.As(result.Err, &refusal) && refusal.Reason == topology.NodeServes {
-			return nil, refusal
+		switch {
+		case !closed.SlotsOf(shard.ID).Empty():
+			return nil, &topology.Refusal{Reason: topology.NodeServes, Node: node}
+		case len(shard.Members) > 1 && !mayDetach(closed, shard.ID):
+			return nil, &topology.Refusal{Reason: topology.NodeHasReplicas, Node: node}
 		}
 		return change, nil
 	}
-	if shard.Primary == node && len(shard.Members) > 1 && n.state.Labeled() && !n.state.HasCopies(shard.ID) {
+	if shard.Primary == node && len(shard.Members) > 1 && mayDetach(n.state, shard.ID) {
 		return detachReplicas(n.state, &shard, n.options.Random), nil
 	}
 	voters := without(n.state.Voters(), node)
@@ -180,6 +183,11 @@ func (v clusterView) abandonedImports(node wire.NodeID) topology.Command {
 	return topology.CloseImports{
 		Target: shard.ID, Epoch: shard.Epoch, Boot: known.Boot, Version: v.state.Version, Slots: imported,
 	}
+}
+
+// mayDetach reports whether a shard's replicas are known to have no keys that the cluster needs.
+func mayDetach(state *topology.State, shard topology.ShardID) bool {
+	return state.Labeled() && !state.HasCopies(shard)
 }
 
 // detachReplicas returns a change that makes a shard's replicas empty primaries, so that its

@@ -11,14 +11,15 @@ import (
 )
 
 // recordForgottenImports records the open slots whose imported keys an operator's command gives up:
-// CLUSTER FORGET of their target, at a node that considers it failed.
+// CLUSTER FORGET of a target without slots, at a node that considers it failed.
 func (b *boot) recordForgottenImports(words []string) {
 	if len(words) != 3 || !strings.EqualFold(words[1], "FORGET") {
 		return
 	}
 	for _, open := range b.State().OpenSlots() {
 		target, _ := b.State().Shard(open.Target)
-		if target.Primary.String() == words[2] && b.Health(target.Primary) == topology.Failed {
+		mayBeForgotten := b.Health(target.Primary) == topology.Failed && b.State().SlotsOf(target.ID).Empty()
+		if target.Primary.String() == words[2] && mayBeForgotten {
 			b.cluster.forgottenImports = append(b.cluster.forgottenImports, open)
 		}
 	}
