@@ -289,7 +289,10 @@ func (r *recorder) checkDeletion(m *facts.Mutation) *Event {
 func hasSent(n *facts.Node, slot slots.Slot, key []byte) bool {
 	open, isOpen := n.State().OpenSlotOf(slot)
 	sends := isOpen && open.Source == n.Shard().ID && n.Sends(slot, key)
-	if !sends || n.Space().Floor() > 0 || n.Run.HoldsUpgrade {
+	// A restarted source sends nothing, and holds every key of the slot, until its fence has
+	// committed. It then purges the target's copies.
+	awaitsFence := n.Sends(slot, nil)
+	if !sends || awaitsFence || n.Space().Floor() > 0 || n.Run.HoldsUpgrade {
 		return false
 	}
 	target := n.Run.PrimaryOf(open.Target)
