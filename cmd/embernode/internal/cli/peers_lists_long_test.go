@@ -63,7 +63,8 @@ func choicesOf(peer *servertest.Client, name, current string) []string {
 func TestPeersIdempotentIDsAreLoaded(t *testing.T) {
 	forNewestRedis(t, func(t *testing.T, program string) {
 		dir := t.TempDir()
-		r, server := startServerIn(t, program, dir, "--appendonly", "yes", "--aof-use-rdb-preamble", "no")
+		// Under everysec, the kill could lose acknowledged commands.
+		r, server := startServerIn(t, program, dir, "--appendonly", "yes", "--appendfsync", "no", "--aof-use-rdb-preamble", "no")
 		first := r.Call("XADD", "s", "IDMP", "shop", "first", "*", "n", "1")
 		callAll(t, r, "XCFGSET s IDMP-DURATION 100", "BGREWRITEAOF")
 		servertest.Await(t, "the AOF is rewritten", func() bool { return r.InfoField("persistence", "aof_rewrite_in_progress") == "0" })

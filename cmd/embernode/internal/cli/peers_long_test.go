@@ -180,7 +180,10 @@ func TestPeersAOFIsLoaded(t *testing.T) {
 	forEachPeer(t, func(t *testing.T, p peer) {
 		for _, preamble := range []string{"yes", "no"} {
 			dir := t.TempDir()
-			r, server := startServerIn(t, p.program, dir, "--appendonly", "yes", "--aof-use-rdb-preamble", preamble, "--aof-timestamp-enabled", "yes")
+			// Under everysec, Redis replies without writing while an fsync runs, so the kill could
+			// lose commands.
+			r, server := startServerIn(t, p.program, dir, "--appendonly", "yes", "--appendfsync", "no",
+				"--aof-use-rdb-preamble", preamble, "--aof-timestamp-enabled", "yes")
 			callAll(t, r, "SET stale 1", "SAVE", "DEL stale")
 			p.fill(t, r)
 			callAll(t, r, "BGREWRITEAOF")
