@@ -223,12 +223,26 @@ func (c *Cluster) serviceOf(state *topology.State, shard *topology.Shard) *spec.
 		}
 		s.Quorums = append(s.Quorums, names)
 	}
-	for _, node := range state.Nodes() {
-		if d := c.driverOf(node.ID); d != nil && node.Host != c.addresses[d.index].Addr().String() {
-			s.Moved = append(s.Moved, d.host.Name())
+	for _, d := range c.movedSince(state) {
+		s.Moved = append(s.Moved, d.host.Name())
+		// Nobody can find this node, so it depends on the addresses in its own configuration.
+		for _, peer := range c.movedSince(d.node.State()) {
+			s.Moved = append(s.Moved, peer.host.Name())
 		}
 	}
+	slices.Sort(s.Moved)
+	s.Moved = slices.Compact(s.Moved)
 	return s
+}
+
+// movedSince returns the running nodes that are not at their address in a configuration.
+func (c *Cluster) movedSince(state *topology.State) (moved []*driver) {
+	for _, node := range state.Nodes() {
+		if d := c.driverOf(node.ID); d != nil && node.Host != c.addresses[d.index].Addr().String() {
+			moved = append(moved, d)
+		}
+	}
+	return moved
 }
 
 // looksLikeACopy reports whether another member has applied an entry beyond a primary's log. That

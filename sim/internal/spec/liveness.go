@@ -16,8 +16,9 @@ type Service struct {
 	// Quorums has the sets of voters of which a change needs a majority: two during a change of the
 	// voters. A voter that does not run has the name "".
 	Quorums [][]string
-	// Moved are the hosts whose address differs from the one in the configuration. They learn each
-	// other's new addresses only from a host that has not moved, so a group needs such a host.
+	// Moved are the hosts whose address differs from the one in the newest configuration, or in the
+	// configuration of such a host. They learn each other's new addresses only from a host that has
+	// not moved, so a group needs one.
 	Moved []string
 }
 
