@@ -12,7 +12,10 @@ import (
 	"flag"
 	"os"
 	"os/exec"
+	"runtime/debug"
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
 )
 
@@ -43,7 +46,7 @@ func Skip(t testing.TB, format string, args ...any) {
 // programs are installed.
 func External(t testing.TB, programs ...string) {
 	t.Helper()
-	if !externalTag {
+	if !hasExternalTag() {
 		Skip(t, "it needs more than Go: run it with -tags external")
 	}
 	for _, program := range programs {
@@ -51,6 +54,15 @@ func External(t testing.TB, programs ...string) {
 			Skip(t, "%v", err)
 		}
 	}
+}
+
+// hasExternalTag reports whether the test was built with the tag external. A build constraint in
+// this package would make the go command compile and vet nearly all tests again for the tag.
+func hasExternalTag() bool {
+	info, ok := debug.ReadBuildInfo()
+	return ok && slices.ContainsFunc(info.Settings, func(setting debug.BuildSetting) bool {
+		return setting.Key == "-tags" && slices.Contains(strings.Split(setting.Value, ","), "external")
+	})
 }
 
 // QuickRapidChecks sets how many cases each rapid property test of the package tries at the small

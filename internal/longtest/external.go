@@ -1,5 +1,0 @@
-//go:build external
-
-package longtest
-
-const externalTag = true
