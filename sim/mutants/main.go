@@ -167,29 +167,16 @@ func (c *cli) hunt(r runner, bugs []bug, out io.Writer) (survivors int, err erro
 		}
 	}
 	var mutex sync.Mutex
-	var workers sync.WaitGroup
 	p := printer{out: out, json: c.JSON, shrinks: r.shrinks}
-	work := make(chan *bug)
-	for range r.jobs {
-		workers.Go(func() {
-			for b := range work {
-				f, failed := r.hunt(b, c.Seeds)
-				mutex.Lock()
-				if failed != nil {
-					err = errors.Join(err, failed)
-				}
-				if f != nil {
-					p.print(f)
-				}
-				mutex.Unlock()
-			}
-		})
-	}
-	for i := range bugs {
-		work <- &bugs[i]
-	}
-	close(work)
-	workers.Wait()
+	r.inParallel(bugs, func(b *bug) {
+		f, failed := r.hunt(b, c.Seeds)
+		mutex.Lock()
+		defer mutex.Unlock()
+		err = errors.Join(err, failed)
+		if f != nil {
+			p.print(f)
+		}
+	})
 	p.finish()
 	return p.survived, err
 }

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"sync"
 	"time"
 )
 
@@ -97,20 +98,48 @@ func (r *runner) build(bugs []bug) error {
 // compileAll returns an error for each bug that does not compile.
 func (r *runner) compileAll(bugs []bug) error {
 	err := r.build(bugs)
-	for i := range bugs {
-		b := &bugs[i]
+	var mutex sync.Mutex
+	r.inParallel(bugs, func(b *bug) {
 		if r.switched[b.name] {
-			continue
+			return
 		}
-		overlay, failed := r.overlay(b)
-		if failed != nil {
-			return failed
-		}
-		if out, failed := r.command("go", "build", "-o", os.DevNull, "-overlay", overlay, "./"+path.Dir(b.file)).CombinedOutput(); failed != nil {
-			err = errors.Join(err, fmt.Errorf("%s does not compile: %w\n%s", b.name, failed, out))
-		}
-	}
+		failed := r.compilePackage(b)
+		mutex.Lock()
+		defer mutex.Unlock()
+		err = errors.Join(err, failed)
+	})
 	return err
+}
+
+// compilePackage compiles only the package with the bug. Nothing runs it, so it is not optimized.
+func (r runner) compilePackage(b *bug) error {
+	overlay, err := r.overlay(b)
+	if err != nil {
+		return err
+	}
+	build := r.command("go", "build", "-gcflags=-N -l -dwarf=false", "-o", os.DevNull, "-overlay", overlay, "./"+path.Dir(b.file))
+	if out, err := build.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s does not compile: %w\n%s", b.name, err, out)
+	}
+	return nil
+}
+
+// inParallel calls work for each bug, with up to r.jobs calls at a time.
+func (r runner) inParallel(bugs []bug, work func(*bug)) {
+	var workers sync.WaitGroup
+	queue := make(chan *bug)
+	for range r.jobs {
+		workers.Go(func() {
+			for b := range queue {
+				work(b)
+			}
+		})
+	}
+	for i := range bugs {
+		queue <- &bugs[i]
+	}
+	close(queue)
+	workers.Wait()
 }
 
 // simulator returns a binary that contains the bug.
