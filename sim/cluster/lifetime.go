@@ -93,6 +93,8 @@ func (l *lifetime) take(args []string) {
 		l.outage(&s)
 	case "REPLACE":
 		l.replace(&s)
+	case "DRILL":
+		l.runDrill(&s)
 	case "POLICY":
 		l.changePolicy(s.policy)
 	case "REPAIR":
@@ -125,10 +127,10 @@ func (l *lifetime) coveredLoss(s *lifetimeStep) (lost []int) {
 	return lost
 }
 
-// apply applies a fault to the lost nodes, and returns it.
-func (l *lifetime) apply(kind sim.FaultKind, length time.Duration) sim.Fault {
-	f := sim.Fault{At: l.World.Now(), Kind: kind, For: length}
-	for _, i := range l.lost {
+// apply applies a fault to some nodes now, and returns it.
+func (l *lifetime) apply(f sim.Fault, nodes ...int) sim.Fault {
+	f.At = l.World.Now()
+	for _, i := range nodes {
 		f.Hosts = append(f.Hosts, l.hosts[i].Name())
 	}
 	if err := l.World.Apply(f); err != nil {
@@ -137,18 +139,23 @@ func (l *lifetime) apply(kind sim.FaultKind, length time.Duration) sim.Fault {
 	return f
 }
 
-// outage takes nodes away until the others serve, and then for the step's time.
-func (l *lifetime) outage(s *lifetimeStep) {
-	f := l.apply(s.fault, 0)
+// begin applies a fault to some nodes, until the caller ends it.
+func (l *lifetime) begin(f sim.Fault, nodes ...int) (end func()) {
+	f = l.apply(f, nodes...)
 	l.addFault(f)
 	recorded := len(l.plan.Faults) - 1
+	return func() {
+		l.lift(f)
+		l.plan.Faults[recorded].For = l.World.Now() - f.At
+		l.World.Run(l.World.Now())
+	}
+}
+
+// outage takes nodes away until the others serve, and then for the step's time.
+func (l *lifetime) outage(s *lifetimeStep) {
+	defer l.begin(sim.Fault{Kind: s.fault}, l.lost...)()
 	l.expectService()
 	l.World.Run(l.World.Now() + s.length)
-	if err := l.World.Lift(f); err != nil {
-		panic("cluster: " + err.Error())
-	}
-	l.plan.Faults[recorded].For = l.World.Now() - f.At
-	l.World.Run(l.World.Now())
 }
 
 // replace destroys a node. Its replacement has the same address, the same name, both or neither.
@@ -164,13 +171,13 @@ func (l *lifetime) replace(s *lifetimeStep) {
 		placement.Name = maxHosts + len(l.plan.Faults) + 1 // each replacement adds a fault
 	}
 	// To the checks the node is down, and then a new one. They would excuse losses after a wipe.
-	f := l.apply(sim.FaultWipe, s.length)
+	f := l.apply(sim.Fault{Kind: sim.FaultWipe, For: s.length}, index)
 	f.Kind = sim.FaultCrash
 	l.addFault(f)
 	l.destroyed = l.ids[index]
 	l.retire(index)
 	if moves {
-		l.addFault(l.apply(sim.FaultMove, s.length))
+		l.addFault(l.apply(sim.Fault{Kind: sim.FaultMove, For: s.length}, index))
 		l.facts.HostsMove = !l.Config.Unchecked
 	}
 	l.expectService()
@@ -201,8 +208,19 @@ func (l *lifetime) changePolicy(policy core.Policy) {
 }
 
 func (l *lifetime) awaitRepair() {
-	repaired := func() bool { return !l.shows("cluster_placement_state", "repairing") }
-	l.require("policy", "the cluster is still repairing", readyWithin, repaired)
+	repaired := func() bool { return !l.shows("cluster_placement_state", "repairing") && !l.hasExtraShards() }
+	l.require("policy", "the cluster is still repairing, or has too many shards", readyWithin, repaired)
+}
+
+// hasExtraShards reports whether more shards have slots than the policy asks for.
+func (l *lifetime) hasExtraShards() bool {
+	state, shards := l.newestState(), 0
+	for _, shard := range state.Shards() {
+		if !state.SlotsOf(shard.ID).Empty() {
+			shards++
+		}
+	}
+	return l.policy.Shards > 0 && shards > l.policy.Shards
 }
 
 // forgetDead sends CLUSTER FORGET for the members that have been destroyed. It reports whether
@@ -257,6 +275,9 @@ func (l *lifetime) unready(from int) (index int, reason string) {
 		d := l.nodes[index]
 		if d == nil || !d.host.Up() || d.node.State().AssignedSlots() == 0 {
 			return index, "it is down or has not joined"
+		}
+		if d.reopensLog() {
+			return index, "its disk has failed"
 		}
 		reason = d.node.WhyNotReady()
 		if reason != "" {

@@ -3,6 +3,7 @@ package cluster
 import (
 	"fmt"
 	"net/netip"
+	"strconv"
 	"time"
 
 	"github.com/ember-cluster/ember/core/resp"
@@ -47,8 +48,8 @@ func newCaller(world *sim.World, name string) *caller {
 	return c
 }
 
-// call sends a command, and runs the world until the reply or the timeout.
-func (c *caller) call(to transport.Address, words ...string) callReply {
+// send sends a command as soon as the world runs.
+func (c *caller) send(to transport.Address, words ...string) {
 	world := c.host.World()
 	c.to = to
 	c.reply = nil
@@ -56,6 +57,12 @@ func (c *caller) call(to transport.Address, words ...string) callReply {
 	if err := world.Load(sim.Plan{Inputs: []sim.Input{input}}); err != nil {
 		panic("cluster: " + err.Error())
 	}
+}
+
+// call sends a command, and runs the world until the reply or the timeout.
+func (c *caller) call(to transport.Address, words ...string) callReply {
+	world := c.host.World()
+	c.send(to, words...)
 	if !world.RunUntil(world.Now()+callTimeout, func() bool { return c.reply != nil }) {
 		return callReply{}
 	}
@@ -86,6 +93,9 @@ func (c *caller) Handle(e sim.Event) {
 			c.host.World().Fail(sim.Violation, "reply", fmt.Sprintf("a node sent the malformed reply %q", c.buffer))
 		} else if size > 0 {
 			c.reply = &callReply{ok: value.Kind != resp.KindError, text: string(value.Str)}
+			if value.Kind == resp.KindInteger {
+				c.reply.text = strconv.FormatInt(value.Int, 10)
+			}
 		}
 	}
 }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 //	DOMAIN-OUTAGE node kind time        the same for all nodes in its failure domain
 //	REPLACE node time [MOVE] [RENAME]   a node is destroyed, and an empty one starts
 //	POLICY shards replicas voters       CLUSTER PLACEMENT
+//	DRILL node name time                a drill (lifetime_drill.go) on a node and its shard
 //	REPAIR                              a wait until the cluster has repaired itself
 //	FORGET                              CLUSTER FORGET for the destroyed members
 //
@@ -24,8 +26,8 @@ const lifetimeHost = "lifetime"
 
 // A lifetimeStep is a parsed input of lifetimeHost.
 type lifetimeStep struct {
-	verb, node string
-	fault      sim.FaultKind
+	verb, node, drill string
+	fault             sim.FaultKind
 	// length is how long an outage goes on after the other nodes serve, or how long a replacement
 	// takes to start.
 	length         time.Duration
@@ -54,6 +56,13 @@ func parseLifetimeStep(args []string) (s lifetimeStep, err error) {
 			return s, errors.New("REPLACE takes only the options MOVE and RENAME")
 		}
 		s.length, err = parseLength(args[2])
+	case s.verb == "DRILL" && len(args) == 4:
+		if drills[args[2]] == nil {
+			return s, fmt.Errorf("a drill is one of %v", slices.Sorted(maps.Keys(drills)))
+		}
+		s.node = args[1]
+		s.drill = args[2]
+		s.length, err = parseLength(args[3])
 	case s.verb == "POLICY" && len(args) == 4:
 		for i, set := range s.policy.Settings() {
 			err = errors.Join(err, s.policy.Set(set.Name, args[1+i]))

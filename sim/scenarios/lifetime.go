@@ -30,17 +30,16 @@ const shortLifetime = 45 * time.Second
 // for good. These take the place of some long runs outside the main promise. A lifetime has no
 // fault mix, so a run with any of the user's options is never one.
 func drawsLifetime(o Options) bool {
-	hasOptions := o.Nodes > 0 || o.Duration > 0 || len(o.Faults) > 0
-	return !hasOptions && !drawsDense(o.Seed) && drawSide(o.Seed) == outside && random.Derive(o.Seed, "lifetime").Chance(400_000)
+	return !o.adjusted() && !drawsDense(o.Seed) && drawSide(o.Seed) == outside && random.Derive(o.Seed, "lifetime").Chance(400_000)
 }
+
+// adjusted reports whether the user has chosen a size or a fault.
+func (o *Options) adjusted() bool { return o.Nodes > 0 || o.Duration > 0 || len(o.Faults) > 0 }
 
 // drawLifetime draws the cluster, the workload and the operator's steps.
 func (s *builder) drawLifetime() {
-	s.drawLifetimeCluster()
-	s.workload = cluster.Workload{Strings: 8, Counters: 4, Tags: 6, Pause: time.Second}
-	for _, family := range []cluster.Family{cluster.FamilyGet, cluster.FamilySet, cluster.FamilyCounter, cluster.FamilyCollections} {
-		s.workload.Weights[family] = 1
-	}
+	s.drawLifetimeCluster(s.drawLifetimeShape())
+	s.drawLifetimeWorkload()
 	forgets := s.random.Chance(500_000)
 	// These are more steps than there is time for.
 	for range max(s.options.Duration/(2*time.Second), 1) {
@@ -48,22 +47,42 @@ func (s *builder) drawLifetime() {
 	}
 }
 
-// drawLifetimeCluster draws a cluster in either mode, with or without self-repair and zones. Its
-// nodes may share machines, and have hostnames of their own, one for all, or none.
-func (s *builder) drawLifetimeCluster() {
-	config, source := &s.config, s.random
-	standalone, repairs := source.Chance(400_000), source.Chance(600_000)
-	nodes, shards := oneOf(source, 3, 4, 6, 6, 7, 8), 1
-	if standalone {
-		nodes, config.Databases = oneOf(source, 3, 3, 4, 5), 16
+func (s *builder) drawLifetimeWorkload() {
+	s.workload = cluster.Workload{Strings: 8, Counters: 4, Tags: 6, Pause: time.Second}
+	for _, family := range []cluster.Family{cluster.FamilyGet, cluster.FamilySet, cluster.FamilyCounter, cluster.FamilyCollections} {
+		s.workload.Weights[family] = 1
+	}
+}
+
+// A lifetimeShape is the size and the mode of a cluster, and whether it repairs itself.
+type lifetimeShape struct {
+	nodes               int
+	standalone, repairs bool
+}
+
+func (s *builder) drawLifetimeShape() (shape lifetimeShape) {
+	shape.standalone = s.random.Chance(400_000)
+	shape.repairs = s.random.Chance(600_000)
+	shape.nodes = oneOf(s.random, 3, 4, 6, 6, 7, 8)
+	if shape.standalone {
+		shape.nodes = oneOf(s.random, 3, 3, 4, 5)
 	}
 	if s.options.Nodes > 0 {
-		nodes = s.options.Nodes
+		shape.nodes = s.options.Nodes
 	}
-	if !standalone {
-		shards = nodes / 2
+	return shape
+}
+
+// drawLifetimeCluster draws a cluster with or without zones. Its nodes may share machines, and have
+// hostnames of their own, one for all, or none.
+func (s *builder) drawLifetimeCluster(shape lifetimeShape) {
+	config, source := &s.config, s.random
+	nodes, shards := shape.nodes, shape.nodes/2
+	if shape.standalone {
+		config.Databases = 16
+		shards = 1
 	}
-	if repairs {
+	if shape.repairs {
 		config.Placement.Shards, config.Placement.Members = shards, nodes/shards
 	}
 	config.Nodes = cluster.DefaultConfig(0, nodes, 0).Nodes
@@ -95,12 +114,14 @@ func (s *builder) drawLifetimeCluster() {
 	}
 }
 
+// lifetimeStep appends a step to the lifetime.
+func (s *builder) lifetimeStep(args ...string) {
+	at := time.Duration(len(s.plan.Inputs)) * time.Microsecond // it only gives the order
+	s.plan.Inputs = append(s.plan.Inputs, sim.Input{At: at, Host: "lifetime", Args: args})
+}
+
 func (s *builder) drawLifetimeStep(forgets bool) {
-	source := s.random
-	step := func(args ...string) {
-		at := time.Duration(len(s.plan.Inputs)) * time.Microsecond // it only gives the order
-		s.plan.Inputs = append(s.plan.Inputs, sim.Input{At: at, Host: "lifetime", Args: args})
-	}
+	source, step := s.random, s.lifetimeStep
 	// A short absence ends before it is detected, and a long one after the node has been replaced.
 	longest := oneOf(source, 3*time.Second, 3*time.Second, 10*time.Second, 2*s.config.VoterReplacement)
 	absence := source.Duration(time.Millisecond, longest).Round(time.Millisecond).String()

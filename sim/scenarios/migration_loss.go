@@ -12,24 +12,26 @@ import (
 // deletes the key at the source.
 var purgeLost = clusterScenario("purge-lost", "the target of an open slot loses a purge, and the source deletes the key before it knows",
 	defaults{nodes: 4, clients: 2, duration: 16 * time.Second},
-	func(s *builder) {
-		p, names := s.newPrivateSlot(), s.config.NodeNames()
-		source, target := names[1:2], names[2:3]
-		p.ask(time.Second, "SET", "1")
-		s.command(2*time.Second, 1, 2, "CONFIG", "SET", "appendonly", "no")
-		p.cluster(2*time.Second, 2, "SETSLOT", "MIGRATING", "#"+target[0])
-		s.command(3*time.Second, 1, 2, "MOVEKEYS", p.number, "@"+target[0], "10", "500")
-		s.command(3*time.Second, 1, 3, "CONFIG", "SET", "appendonly", "no")
-		s.fault(sim.Fault{At: 4 * time.Second, Kind: sim.FaultKill, Hosts: source, For: time.Millisecond})
-		others := without(names, target)
-		s.fault(sim.Fault{At: 8 * time.Second, Kind: sim.FaultPartition, Hosts: target, Peers: others, For: 3 * time.Second})
-		s.fault(sim.Fault{At: 8100 * time.Millisecond, Kind: sim.FaultKill, Hosts: target, For: time.Millisecond})
-		p.ask(9*time.Second, "DEL")
-		if s.random.Chance(500_000) {
-			s.fault(sim.Fault{At: 10 * time.Second, Kind: sim.FaultKill, Hosts: source, For: time.Millisecond})
-		}
-		p.ask(15*time.Second, "GET")
-	}).requiring(marks.KeysDisowned)
+	(*builder).drawLostPurge).requiring(marks.KeysDisowned)
+
+func (s *builder) drawLostPurge() {
+	p, names := s.newPrivateSlot(), s.config.NodeNames()
+	source, target := names[1:2], names[2:3]
+	p.ask(time.Second, "SET", "1")
+	s.command(2*time.Second, 1, 2, "CONFIG", "SET", "appendonly", "no")
+	p.cluster(2*time.Second, 2, "SETSLOT", "MIGRATING", "#"+target[0])
+	s.command(3*time.Second, 1, 2, "MOVEKEYS", p.number, "@"+target[0], "10", "500")
+	s.command(3*time.Second, 1, 3, "CONFIG", "SET", "appendonly", "no")
+	s.fault(sim.Fault{At: 4 * time.Second, Kind: sim.FaultKill, Hosts: source, For: time.Millisecond})
+	others := without(names, target)
+	s.fault(sim.Fault{At: 8 * time.Second, Kind: sim.FaultPartition, Hosts: target, Peers: others, For: 3 * time.Second})
+	s.fault(sim.Fault{At: 8100 * time.Millisecond, Kind: sim.FaultKill, Hosts: target, For: time.Millisecond})
+	p.ask(9*time.Second, "DEL")
+	if s.random.Chance(500_000) {
+		s.fault(sim.Fault{At: 10 * time.Second, Kind: sim.FaultKill, Hosts: source, For: time.Millisecond})
+	}
+	p.ask(15*time.Second, "GET")
+}
 
 // losePurge is purgeLost for the keys of the workload.
 func (e *episode) losePurge() {

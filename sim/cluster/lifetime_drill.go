@@ -1,0 +1,256 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+)
+
+// A drill is a step of a lifetime that tests one statement of the manual through the client ports.
+// Each of its faults waits for the effect of the previous one, which faults at random times hardly
+// ever do. A drill does nothing in a cluster to which its statement does not apply.
+type drill struct {
+	*lifetime
+	// node is the index of the node that the step names, and length is the step's time.
+	node   int
+	length time.Duration
+	// primary and replicas are the indexes of the members of that node's shard, which has key.
+	primary  int
+	replicas []int
+	key      string
+}
+
+var drills = map[string]func(*drill){
+	"hanging-disk":     (*drill).hangDisk,
+	"stalling-replica": (*drill).stallReplica,
+	"attrition":        (*drill).loseThreeVoters,
+	"distant-leader":   (*drill).failOverWithoutLeader,
+	"below-minimum":    (*drill).readBelowMinimum,
+	"stop-together":    (*drill).stopTogether,
+	"zone-returns":     (*drill).returnZone,
+	"save":             (*drill).save,
+	"mass-expiry":      (*drill).expireCollections,
+	"failed-shrink":    (*drill).shrinkWithoutMemory,
+}
+
+// runDrill runs a drill if the named node's shard has a replica and one of lifetimeKeys.
+func (l *lifetime) runDrill(s *lifetimeStep) {
+	d := drill{lifetime: l, node: l.lost[0], length: s.length}
+	l.lost = nil
+	state := l.newestState()
+	shard, _ := state.ShardOf(l.ids[d.node])
+	for i, id := range l.ids {
+		if id == shard.Primary {
+			d.primary = i
+		} else if slices.Contains(shard.InSync, id) {
+			d.replicas = append(d.replicas, i)
+		}
+	}
+	for _, key := range lifetimeKeys {
+		if state.IsPrimaryOf(slots.Of([]byte(key)), shard.Primary) {
+			d.key = key
+		}
+	}
+	if d.key != "" && len(d.replicas) > 0 && !l.shows("cluster_placement_state", "repairing") {
+		drills[s.drill](&d)
+	}
+}
+
+func (d *drill) wait(length time.Duration) { d.World.Run(d.World.Now() + length) }
+
+// expect fails the run unless a condition holds now.
+func (d *drill) expect(holds bool, format string, args ...any) {
+	if !holds && !d.World.Ended() {
+		d.World.Fail(sim.Violation, "drill", "during "+d.step+" "+fmt.Sprintf(format, args...))
+	}
+}
+
+// must sends a command that has to succeed, and returns its reply.
+func (d *drill) must(node int, words ...string) string {
+	reply := d.call(node, words...)
+	d.expect(reply.ok, "%s does not carry out %q: %q", d.hosts[node].Name(), words, reply.text)
+	return reply.text
+}
+
+// configure changes a setting of all nodes.
+func (d *drill) configure(name, value string) {
+	for i := range d.nodes {
+		d.must(i, "CONFIG", "SET", name, value)
+	}
+}
+
+// hangDisk tests that a shard goes on without a member whose syncs hang under appendfsync always.
+func (d *drill) hangDisk() {
+	const slowdown = 1000
+	hangs := slowdown*d.Config.Nodes[d.node].DiskLatency >= 5*time.Second
+	if d.Config.AppendFsync != FsyncAlways || !hangs {
+		return
+	}
+	defer d.begin(sim.Fault{Kind: sim.FaultDiskSlow, Amount: slowdown}, d.node)()
+	d.expectService()
+}
+
+// stallReplica tests probation: writes do not wait for a replica that has just stalled twice.
+func (d *drill) stallReplica() {
+	lease := d.nodeOptions(0).Replication.Lease
+	for stall := 1; stall <= 3; stall++ {
+		resume := d.begin(sim.Fault{Kind: sim.FaultPause}, d.replicas[0])
+		began := d.World.Now()
+		d.expectService()
+		took := d.World.Now() - began
+		d.expect(stall < 3 || took < lease, "writes wait %v for a replica that is on probation", took)
+		d.World.Run(max(d.World.Now(), began+2*lease))
+		resume()
+		d.wait(lease + min(d.length, 4*lease))
+	}
+}
+
+// detectedWithin is how long the failure detector of a small cluster may take to suspect a node.
+const detectedWithin = 15 * time.Second
+
+// loseThreeVoters tests that the five voters of one shard become three live ones when two are lost,
+// the step's time apart, and that the shard then survives a third loss.
+func (d *drill) loseThreeVoters() {
+	voters := func() []topology.NodeID { return d.newestState().Voters() }
+	noticed := d.length+detectedWithin <= d.Config.VoterReplacement
+	if len(d.nodes) != 5 || len(voters()) != 5 || len(d.replicas) != 4 || !noticed {
+		return
+	}
+	lose := func(node int) (end func()) {
+		d.lost = append(d.lost, node)
+		return d.begin(sim.Fault{Kind: sim.FaultKill}, node)
+	}
+	defer lose(d.node)()
+	d.wait(d.length)
+	defer lose((d.node + 1) % 5)()
+	d.expectService()
+	shrunk := func() bool { return len(voters()) == 3 }
+	d.require("survival", "there are still five voters", d.Config.VoterReplacement+2*detectedWithin, shrunk)
+	d.wait(2 * time.Second) // raft follows the configuration
+	defer lose((d.node + 2) % 5)()
+	d.expectService()
+}
+
+// returnZone tests that the voters spread again as soon as a failure domain is back, after it has
+// been cut off for the step's time and found to have failed.
+func (d *drill) returnZone() {
+	d.lost = d.coveredLoss(&lifetimeStep{verb: "DOMAIN-OUTAGE", node: d.hosts[d.node].Name()})
+	if len(d.lost) == 0 || d.length < 2*detectedWithin {
+		return
+	}
+	before := len(d.newestState().Voters())
+	d.outage(&lifetimeStep{fault: sim.FaultPartition, length: d.length})
+	d.require("drill", "the voters are fewer than before, or in fewer than three failure domains", detectedWithin, func() bool {
+		state := d.newestState()
+		return len(state.Voters()) >= before && len(facts.DomainsOf(state, state.Voters())) >= 3
+	})
+}
+
+// failOverWithoutLeader tests that a replica takes over although it reaches every voter but the
+// raft leader, which keeps its majority.
+func (d *drill) failOverWithoutLeader() {
+	leader := d.indexOf("leader")
+	outsider := leader >= 0 && leader != d.primary && leader != d.replicas[0]
+	if !outsider || len(d.replicas) > 1 || len(d.newestState().Voters()) < 5 {
+		return
+	}
+	defer d.begin(sim.Fault{Kind: sim.FaultPartition, Peers: []string{d.hosts[leader].Name()}}, d.replicas[0])()
+	d.wait(d.length)
+	d.lost = []int{d.primary}
+	defer d.begin(sim.Fault{Kind: sim.FaultKill}, d.primary)()
+	d.expectService()
+}
+
+// readBelowMinimum tests that a primary answers reads while a replica's failed log keeps it from
+// committing any write. That includes PFCOUNT, which normally stores its result.
+func (d *drill) readBelowMinimum() {
+	counter := "{" + d.key + "}counter"
+	d.must(d.primary, "PFADD", counter, d.step)
+	d.configure("min-in-sync", strconv.Itoa(len(d.replicas)+1))
+	repair := d.begin(sim.Fault{Kind: sim.FaultDiskWriteError, Amount: 1_000_000}, d.replicas[0])
+	d.call(d.replicas[0], "BGREWRITEAOF") // the log fails only when it is written
+	d.wait(3 * time.Second)
+	d.must(d.primary, "GET", d.key)
+	d.must(d.primary, "PFCOUNT", counter)
+	repair()
+	d.configure("min-in-sync", "1")
+}
+
+// save tests Redis's procedure for backups: LASTSAVE changes when a save has finished, and at no
+// other time.
+func (d *drill) save() {
+	before := d.must(d.node, "LASTSAVE")
+	changed := func() bool { return d.must(d.node, "LASTSAVE") != before }
+	d.wait(time.Second) // LASTSAVE counts seconds
+	d.expectService()
+	d.wait(d.length)
+	d.expect(!changed(), "LASTSAVE changes without a save")
+	d.must(d.node, "BGSAVE")
+	d.require("drill", "LASTSAVE does not show the save", servesWithin, changed)
+}
+
+// expireCollections tests that expiry keeps up when many collections expire at once.
+func (d *drill) expireCollections() {
+	const script = `local value = string.rep('x', 1000)
+	for i = 1, 200 do
+		redis.call('HSET', KEYS[1] .. i, 'a', value, 'b', value, 'c', value)
+		redis.call('PEXPIRE', KEYS[1] .. i, 100)
+	end`
+	expired := func() (keys int) {
+		for _, field := range d.nodes[d.primary].node.Info("stats") {
+			if field.Name == "expired_keys" {
+				keys, _ = strconv.Atoi(field.Value)
+			}
+		}
+		return keys
+	}
+	before := expired()
+	d.must(d.primary, "EVAL", script, "1", "{"+d.key+"}fleeting")
+	d.require("drill", "no hash has expired", time.Second+d.Config.ExpiryInterval, func() bool { return expired() > before })
+	d.wait(lifetimePoll)
+	d.expect(expired() >= before+200, "only %d of 200 hashes have expired together", expired()-before)
+}
+
+// shrinkWithoutMemory tests that no node reports "settled", after which an operator would remove
+// nodes, while the cluster cannot dissolve a shard for lack of memory.
+func (d *drill) shrinkWithoutMemory() {
+	policy := d.policy
+	policy.Shards--
+	if policy.Shards < 1 {
+		return
+	}
+	d.configure("maxmemory", "1")
+	d.changePolicy(policy)
+	for end := d.World.Now() + d.length; d.World.Now() < end && !d.World.Ended(); d.wait(4 * lifetimePoll) {
+		settled := d.shows("cluster_placement_state", "settled")
+		d.expect(!settled || !d.hasExtraShards(), "a node reports that the cluster has settled, but it has too many shards")
+	}
+	d.configure("maxmemory", "0")
+	d.awaitRepair()
+}
+
+// stopTogether tests that both members of a shard stay in sync if they are stopped within a moment,
+// so that either can later serve without the other.
+func (d *drill) stopTogether() {
+	if len(d.replicas) > 1 || d.Config.ShutdownTimeout == 0 {
+		return
+	}
+	first, second := d.replicas[0], d.primary
+	if d.node == d.primary {
+		first, second = second, first
+	}
+	boots := []*driver{d.nodes[first], d.nodes[second]}
+	d.caller.send(route(d.addresses[first]), "SHUTDOWN")
+	d.wait(10*time.Millisecond + d.length%(90*time.Millisecond))
+	d.caller.send(route(d.addresses[second]), "SHUTDOWN")
+	d.require("drill", "a node has not stopped", servesWithin, func() bool { return boots[0].stopping && boots[1].stopping })
+	shard, _ := d.newestState().ShardOf(d.ids[first])
+	d.expect(len(shard.InSync) == 2, "a member has left the in-sync set")
+	d.wait(restartDelay)
+}
