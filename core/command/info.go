@@ -43,8 +43,8 @@ var sentinelSections = []infoSection{
 
 // info writes each selected section once, in a fixed order. It ignores unknown names.
 func info(c *Context) {
-	const usualFields, usualBytes = 100, 6 << 10
-	fields, text := make([]Field, 0, usualFields), make([]byte, 0, usualBytes)
+	const usualFields = 100
+	fields, text := make([]Field, 0, usualFields), c.encoded
 	sections := infoSections
 	if c.Session.Sentinel && c.Sentinel != nil {
 		sections = sentinelSections
@@ -63,7 +63,12 @@ func info(c *Context) {
 			text = append(append(text, field.Value...), "\r\n"...)
 		}
 	}
-	c.Reply.Verbatim("txt", string(text))
+	if c.Reply.Protocol == 3 {
+		c.Reply.Verbatim("txt", string(text))
+	} else {
+		c.Reply.Bulk(text) // the same, without a copy
+	}
+	c.keepEncoded(text)
 }
 
 func (s *infoSection) chosen(names [][]byte) bool {

@@ -129,7 +129,9 @@ func ratio(a, b int64) string {
 	if b <= 0 || a <= 0 {
 		return "0.00"
 	}
-	return fmt.Sprintf("%d.%02d", a/b, a%b*100/b)
+	var room [24]byte
+	hundredths := byte(a % b * 100 / b)
+	return string(append(strconv.AppendInt(room[:0], a/b, 10), '.', '0'+hundredths/10, '0'+hundredths%10))
 }
 
 // HumanBytes formats a size as Redis does: "1.50M".

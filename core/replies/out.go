@@ -48,6 +48,9 @@ type Out struct {
 	// Answered, unless nil, is set to true whenever a promised reply is completed, so that the node
 	// releases the reply in the same step.
 	Answered *bool
+	// Sizes is indexed by ClientID, up to the last client that has had output. It repeats two
+	// figures of each client in one array, so that INFO need not visit the clients.
+	Sizes []struct{ Parked, LargestSent int }
 	// waiting lists the queues with parked replies, in the order in which they first parked one.
 	waiting  []*Queue
 	at       *step.Current
@@ -127,8 +130,23 @@ func (o *Out) emit(q *Queue, reply step.Effect) {
 	o.counters.Outputs++
 	o.counters.OutputBytes += uint64(size)
 	q.session.Sent += uint64(size)
-	q.session.LargestSent = max(q.session.LargestSent, size)
+	if size > q.session.LargestSent {
+		q.session.LargestSent = size
+		o.recordSizes(q)
+	}
 	o.at.Emit(reply)
+}
+
+// recordSizes updates q's element of Sizes.
+func (o *Out) recordSizes(q *Queue) {
+	if q.dropped {
+		return
+	}
+	for int(q.client) >= len(o.Sizes) {
+		o.Sizes = append(o.Sizes, struct{ Parked, LargestSent int }{})
+	}
+	o.Sizes[q.client].Parked = q.size
+	o.Sizes[q.client].LargestSent = q.session.LargestSent
 }
 
 // Promise parks a placeholder for a reply that is not known yet, after the client's earlier
@@ -147,6 +165,7 @@ func (o *Out) enqueue(q *Queue, r *Reply) {
 	}
 	q.waiting = append(q.waiting, r)
 	q.size += len(r.bytes)
+	o.recordSizes(q)
 	if q.size > o.limits.Waiting {
 		q.held |= full
 	}
@@ -205,6 +224,7 @@ func (o *Out) Release(q *Queue) (empty bool) {
 		return false
 	}
 	q.size = 0
+	o.recordSizes(q)
 	q.held &^= full
 	if cap(q.waiting) > 1 {
 		q.waiting = nil

@@ -28,6 +28,8 @@ type Queue struct {
 	unread int
 	// held is the set of reasons for which the client's next commands must wait.
 	held hold
+	// dropped is set once the client has disconnected. Another client may then have its ID.
+	dropped bool
 }
 
 // hold is a set of reasons for backpressure.
@@ -62,7 +64,10 @@ func (q *Queue) Drained() {
 func (q *Queue) End() { q.held |= full }
 
 // Drop discards the parked replies of a disconnected client.
-func (q *Queue) Drop() { q.waiting = nil }
+func (q *Queue) Drop() {
+	q.waiting = nil
+	q.dropped = true
+}
 
 // Len returns the number of parked replies.
 func (q *Queue) Len() int { return len(q.waiting) }

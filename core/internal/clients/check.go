@@ -65,6 +65,9 @@ func (t *Table) checkClients() error {
 		if int(c.ID) != id || c.Input != -1 {
 			return fmt.Errorf("core: client %d is stored as %d, with input %d", c.ID, id, c.Input)
 		}
+		if input, parked, sent := t.Buffers(id); input != cap(c.Pending) || parked != c.Out.Size() || sent != c.Session.LargestSent {
+			return fmt.Errorf("core: the buffer sizes of client %d are out of date: input %d, parked %d, sent %d", id, input, parked, sent)
+		}
 		if err := t.out.Check(&c.Out); err != nil && !c.Closing {
 			return err
 		}

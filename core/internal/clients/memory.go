@@ -9,6 +9,24 @@ func (t *Table) Memory() int {
 	return t.unexecuted + t.queued + t.sessions.Retained() + t.unread
 }
 
+// Retained returns the sum of Session.Retained over all clients.
+func (t *Table) Retained() int {
+	retained := t.queued + t.sessions.Retained()
+	if c := t.Current; c != nil { // EXEC resets the session before it drops the queue
+		retained -= c.queueBytes - c.Session.Transaction.Bytes
+	}
+	return retained
+}
+
+// Buffers returns the capacity of an open client's input buffer, the size of its parked replies and
+// that of its largest output. It does not read the Client, which is rarely in the CPU's cache.
+func (t *Table) Buffers(id int) (input, parked, largestSent int) {
+	if id >= len(t.out.Sizes) {
+		return t.inputRoom[id], 0, 0
+	}
+	return t.inputRoom[id], t.out.Sizes[id].Parked, t.out.Sizes[id].LargestSent
+}
+
 // PollUnread asks the driver for the size of its output queues.
 func (t *Table) PollUnread() {
 	if t.options.Unread != nil {

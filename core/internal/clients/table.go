@@ -56,6 +56,8 @@ type Table struct {
 	unexecuted int
 	// reserved is the room set aside for large arguments that have not arrived yet.
 	reserved int
+	// inputRoom is indexed by ClientID, and holds the capacity of each client's Pending.
+	inputRoom []int
 	// spare holds input buffers for reuse.
 	spare spareBuffers
 	// queued is the size of all queued transactions and blocked commands.
@@ -113,6 +115,7 @@ type Opened struct {
 func (t *Table) Open(e Opened) *Client {
 	for int(e.Client) >= len(t.ByID) {
 		t.ByID = append(t.ByID, nil)
+		t.inputRoom = append(t.inputRoom, 0)
 	}
 	if t.ByID[e.Client] != nil {
 		panic(fmt.Sprintf("core: client %d is open already", e.Client))
@@ -146,6 +149,10 @@ func (t *Table) Open(e Opened) *Client {
 		c.Session.Sentinel = !e.PrimaryPort && e.Local.Port() != 0 && slices.Contains(t.options.SentinelPorts[:], e.Local.Port())
 	}
 	t.ByID[e.Client] = c
+	t.inputRoom[c.ID] = 0
+	if int(c.ID) < len(t.out.Sizes) {
+		clear(t.out.Sizes[c.ID:][:1])
+	}
 	t.sessions.Open(&c.Session)
 	return c
 }

@@ -1,6 +1,7 @@
 package info
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
@@ -136,27 +137,55 @@ type clientTotals struct {
 	largestInput, largestOutput int
 }
 
-// sumClients reads only a few fields of each idle client, because there may be very many.
+// sumClients describes only the clients whose input is being executed. For the others, of which
+// there may be very many, it reads the table's arrays.
 func (r *Reporter) sumClients() (totals clientTotals) {
 	table := r.parts.Clients
+	totals.memory = int64(table.Retained())
+	next := 0
+	for _, id := range r.executingClients() {
+		r.addIdle(&totals, next, id)
+		next = id + 1
+		s := &table.ByID[id].Session
+		b := r.Describe(s)
+		totals.memory += int64(b.Total - s.Retained())
+		totals.largestInput = max(totals.largestInput, b.Input+b.InputRoom)
+		totals.largestOutput = max(totals.largestOutput, b.Output, s.LargestSent)
+	}
+	r.addIdle(&totals, next, len(table.ByID))
+	return totals
+}
+
+// executingClients returns the IDs of the current client and those of the running batch, in order.
+func (r *Reporter) executingClients() (ids []int) {
+	if c := r.parts.Clients.Current; c != nil && !c.Closed {
+		ids = append(ids, int(c.ID))
+	}
+	for i := range r.parts.Batch.Inputs {
+		if c := r.parts.Batch.Inputs[i].Client; c != nil && !c.Closed {
+			ids = append(ids, int(c.ID))
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// addIdle adds the buffers of the clients whose IDs are in [from, to).
+func (r *Reporter) addIdle(totals *clientTotals, from, to int) {
+	table := r.parts.Clients
 	anyQueued := r.options.Queued != nil && (r.options.Unread == nil || r.options.Unread() > 0)
-	for _, c := range table.ByID {
-		if c == nil {
+	for id := from; id < to; id++ {
+		if table.ByID[id] == nil {
 			continue
 		}
-		input, output := cap(c.Pending), c.Out.Size()
-		memory := connectionMemory + input + output + c.Session.Retained()
-		if c.Input >= 0 || c == table.Current || (anyQueued && r.options.Queued(c.ID) > 0) {
-			b := r.Describe(&c.Session)
-			input = b.Input + b.InputRoom
-			output = b.Output
-			memory = b.Total
+		input, output, largestSent := table.Buffers(id)
+		if anyQueued {
+			output += r.options.Queued(step.ClientID(id))
 		}
-		totals.memory += int64(memory)
+		totals.memory += int64(connectionMemory + input + output)
 		totals.largestInput = max(totals.largestInput, input)
-		totals.largestOutput = max(totals.largestOutput, output, c.Session.LargestSent)
+		totals.largestOutput = max(totals.largestOutput, output, largestSent)
 	}
-	return totals
 }
 
 // connectionMemory is roughly what an idle client uses in the node and the driver together.
