@@ -1,6 +1,7 @@
 package command
 
 import (
+	"crypto/subtle"
 	"encoding/binary"
 	"strings"
 
@@ -33,7 +34,7 @@ type bitOperator struct {
 	// fold combines the accumulated bytes with those of the next source. It is nil for NOT.
 	fold func(accumulated, other []byte)
 	// withFirst, if set, keeps the first source out of the fold, and combines it with the result.
-	withFirst func(first, others byte) byte
+	withFirst func(others, first []byte)
 }
 
 // parseBitOperator returns the operator for a keyword.
@@ -48,11 +49,11 @@ func parseBitOperator(word []byte) (operator bitOperator, ok bool) {
 	case isWord(word, "one"):
 		return bitOperator{fold: exactlyOne()}, true
 	case isWord(word, "diff"):
-		return bitOperator{orBytes, func(first, others byte) byte { return first &^ others }}, true
+		return bitOperator{orBytes, onlyInFirst}, true
 	case isWord(word, "diff1"):
-		return bitOperator{orBytes, func(first, others byte) byte { return others &^ first }}, true
+		return bitOperator{orBytes, andNotBytes}, true
 	case isWord(word, "andor"):
-		return bitOperator{orBytes, func(first, others byte) byte { return first & others }}, true
+		return bitOperator{orBytes, andBytes}, true
 	}
 	return operator, isWord(word, "not")
 }
@@ -78,44 +79,39 @@ func exactlyOne() func(accumulated, other []byte) {
 	}
 }
 
-// foldWords combines other into accumulated, eight bytes at a time. It leaves out the last
-// len(other)%8 bytes.
-func foldWords(accumulated, other []byte, operator func(a, b uint64) uint64) {
-	for at := 0; at+8 <= len(other); at += 8 {
-		word := accumulated[at : at+8 : at+8]
-		binary.LittleEndian.PutUint64(word, operator(binary.LittleEndian.Uint64(word), binary.LittleEndian.Uint64(other[at:at+8:at+8])))
+// maskBytes computes (accumulated^flipOwn)&(other^flipOther)^flipResult in place, for the length of
+// other. Each flip is 0 or allBits, which yields AND, OR and AND NOT.
+func maskBytes(accumulated, other []byte, flipOwn, flipOther, flipResult uint64) {
+	le, at := binary.LittleEndian, 0
+	for ; at+32 <= len(other); at += 32 {
+		a, b := (*[32]byte)(accumulated[at:at+32:at+32]), (*[32]byte)(other[at:at+32:at+32])
+		le.PutUint64(a[0:], (le.Uint64(a[0:])^flipOwn)&(le.Uint64(b[0:])^flipOther)^flipResult)
+		le.PutUint64(a[8:], (le.Uint64(a[8:])^flipOwn)&(le.Uint64(b[8:])^flipOther)^flipResult)
+		le.PutUint64(a[16:], (le.Uint64(a[16:])^flipOwn)&(le.Uint64(b[16:])^flipOther)^flipResult)
+		le.PutUint64(a[24:], (le.Uint64(a[24:])^flipOwn)&(le.Uint64(b[24:])^flipOther)^flipResult)
+	}
+	for ; at < len(other); at++ {
+		accumulated[at] = (accumulated[at]^byte(flipOwn))&(other[at]^byte(flipOther)) ^ byte(flipResult)
 	}
 }
+
+const allBits = 1<<64 - 1
 
 // andBytes treats other as padded with zeros.
 func andBytes(accumulated, other []byte) {
-	foldWords(accumulated, other, func(a, b uint64) uint64 { return a & b })
-	for i := len(other) &^ 7; i < len(other); i++ {
-		accumulated[i] &= other[i]
-	}
+	maskBytes(accumulated, other, 0, 0, 0)
 	clear(accumulated[len(other):])
 }
 
-func orBytes(accumulated, other []byte) {
-	foldWords(accumulated, other, func(a, b uint64) uint64 { return a | b })
-	for i := len(other) &^ 7; i < len(other); i++ {
-		accumulated[i] |= other[i]
-	}
+func onlyInFirst(others, first []byte) {
+	maskBytes(others, first, allBits, 0, 0)
+	clear(others[len(first):])
 }
 
-func xorBytes(accumulated, other []byte) {
-	foldWords(accumulated, other, func(a, b uint64) uint64 { return a ^ b })
-	for i := len(other) &^ 7; i < len(other); i++ {
-		accumulated[i] ^= other[i]
-	}
-}
-
-func notBytes(text []byte) {
-	foldWords(text, text, func(a, _ uint64) uint64 { return ^a })
-	for i := len(text) &^ 7; i < len(text); i++ {
-		text[i] = ^text[i]
-	}
-}
+func andNotBytes(accumulated, other []byte) { maskBytes(accumulated, other, 0, allBits, 0) }
+func orBytes(accumulated, other []byte)     { maskBytes(accumulated, other, allBits, allBits, allBits) }
+func xorBytes(accumulated, other []byte)    { subtle.XORBytes(accumulated, accumulated, other) }
+func notBytes(text []byte)                  { maskBytes(text, text, 0, 0, allBits) }
 
 // bitOperation implements BITOP. An absent key is an empty string, and shorter strings are padded
 // with zeros.
@@ -160,11 +156,13 @@ func bitOperation(c *Context) {
 // combine applies the operator to the sources. The caller has already read them, so the lookups
 // here cannot expire a key.
 func (c *Context) combine(operator bitOperator, sources [][]byte, length int) []byte {
-	result := make([]byte, length)
 	first, _ := c.Space.Lookup(c.Slot, sources[0], c.Wall)
+	var initial []byte
 	if operator.withFirst == nil {
-		copy(result, first.Bytes(&c.scratch))
+		initial = first.Bytes(&c.scratch)
 	}
+	result := make([]byte, length) // the compiler does not clear memory that a copy then fills
+	copy(result, initial)
 	if operator.fold == nil {
 		notBytes(result)
 	}
@@ -173,14 +171,7 @@ func (c *Context) combine(operator bitOperator, sources [][]byte, length int) []
 		operator.fold(result, value.Bytes(&c.scratch))
 	}
 	if operator.withFirst != nil {
-		text := first.Bytes(&c.scratch)
-		for i, others := range result {
-			var b byte
-			if i < len(text) {
-				b = text[i]
-			}
-			result[i] = operator.withFirst(b, others)
-		}
+		operator.withFirst(result, first.Bytes(&c.scratch))
 	}
 	return result
 }

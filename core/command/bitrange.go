@@ -123,9 +123,8 @@ func bitCount(c *Context) {
 
 // count returns how many bits of the range are set.
 func (r bitRange) count(text []byte) int64 {
-	count := 0
 	part := text[r.first>>3 : r.last>>3+1]
-	rest := part
+	count, rest := countBlocks(part)
 	for ; len(rest) >= 32; rest = rest[32:] {
 		count += bits.OnesCount64(binary.LittleEndian.Uint64(rest)) + bits.OnesCount64(binary.LittleEndian.Uint64(rest[8:])) +
 			bits.OnesCount64(binary.LittleEndian.Uint64(rest[16:])) + bits.OnesCount64(binary.LittleEndian.Uint64(rest[24:]))
