@@ -2,6 +2,8 @@ package command
 
 import (
 	"math"
+	"math/bits"
+	"slices"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 )
@@ -87,45 +89,53 @@ func longestCommonSubsequence(c *Context) {
 		return
 	}
 	table := newLCSTable(a, b)
-	c.Work += len(table.lengths) / 4
+	c.Work += (len(a) + 1) * (len(b) + 1) / 4
 	switch {
 	case options.indexes:
 		c.writeMatches(table, &options)
 	case options.length:
-		c.Reply.Int(int64(table.length()))
+		c.Reply.Int(int64(table.length))
 	default:
 		c.Reply.Bulk(table.subsequence())
 	}
 }
 
-// lcsTable is the textbook dynamic programming table. For all i and j it holds the length of the
-// longest common subsequence of a[:i] and b[:j].
+// lcsTable is the textbook dynamic programming table, with the length of the longest common
+// subsequence of a[:i] and b[:j] for all i and j. Along a row, that length grows by 0 or 1, so a
+// cell takes one bit, and one addition computes 64 cells.
 type lcsTable struct {
-	a, b    []byte
-	lengths []uint32
+	a, b []byte
+	// level has a set bit for each cell that equals the one to its left. Word j/64*len(a)+i holds
+	// that of a[i] and b[j].
+	level []uint64
+	// length is the length of the subsequence.
+	length int
 }
 
 func newLCSTable(a, b []byte) *lcsTable {
-	t := &lcsTable{a: a, b: b, lengths: make([]uint32, (len(a)+1)*(len(b)+1))}
-	width := len(b) + 1
-	for i := range a {
-		above, row := t.lengths[i*width:][:width], t.lengths[(i+1)*width:][:width]
-		above, row = above[1:][:len(b)], row[1:][:len(b)]
-		wanted, left, diagonal := a[i], uint32(0), uint32(0)
-		for j, other := range b {
-			if left = max(left, above[j]); other == wanted {
-				left = diagonal + 1
-			}
-			row[j], diagonal = left, above[j]
+	t := &lcsTable{a: a, b: b, level: make([]uint64, 0, (len(b)+63)/64*len(a))}
+	carries := make([]uint8, len(a))
+	for columns := range slices.Chunk(b, 64) {
+		var positions [256]uint64
+		for j, char := range columns {
+			positions[char] |= 1 << j
 		}
+		row := uint64(math.MaxUint64)
+		for i, char := range a {
+			// In each run of level cells, the step that ends it moves to the first match.
+			matches := row & positions[char]
+			sum, carry := bits.Add64(row, matches, uint64(carries[i]))
+			row = sum | row&^matches
+			carries[i] = uint8(carry)
+			t.level = append(t.level, row)
+		}
+		t.length += bits.OnesCount64(^row)
 	}
 	return t
 }
 
-func (t *lcsTable) at(i, j int) uint32 { return t.lengths[i*(len(t.b)+1)+j] }
-
-// length returns the length of the subsequence.
-func (t *lcsTable) length() uint32 { return t.at(len(t.a), len(t.b)) }
+// grows reports whether b[j] lengthens the subsequence of a[:i+1] and b[:j].
+func (t *lcsTable) grows(i, j int) bool { return t.level[j/64*len(t.a)+i]>>(j%64)&1 == 0 }
 
 // walk visits the positions of a longest common subsequence, from last to first. If there are
 // several, it picks the same one as Redis.
@@ -136,7 +146,7 @@ func (t *lcsTable) walk(visit func(i, j int)) {
 			i--
 			j--
 			visit(i, j)
-		case t.at(i-1, j) > t.at(i, j-1):
+		case t.grows(i-1, j-1):
 			i--
 		default:
 			j--
@@ -146,7 +156,7 @@ func (t *lcsTable) walk(visit func(i, j int)) {
 
 // subsequence returns the bytes of the subsequence.
 func (t *lcsTable) subsequence() []byte {
-	result := make([]byte, t.length())
+	result := make([]byte, t.length)
 	next := len(result)
 	t.walk(func(i, _ int) {
 		next--
@@ -173,12 +183,7 @@ func (t *lcsTable) matches() (matches []lcsMatch) {
 
 // writeMatches writes the reply of IDX.
 func (c *Context) writeMatches(t *lcsTable, options *lcsOptions) {
-	var shown []lcsMatch
-	for _, match := range t.matches() {
-		if int64(match.lastA-match.firstA+1) >= options.minMatchLength {
-			shown = append(shown, match)
-		}
-	}
+	shown := slices.DeleteFunc(t.matches(), func(m lcsMatch) bool { return int64(m.lastA-m.firstA+1) < options.minMatchLength })
 	w := c.Reply
 	w.Map(2)
 	w.BulkString("matches")
@@ -200,5 +205,5 @@ func (c *Context) writeMatches(t *lcsTable, options *lcsOptions) {
 		}
 	}
 	w.BulkString("len")
-	w.Int(int64(t.length()))
+	w.Int(int64(t.length))
 }
