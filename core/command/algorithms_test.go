@@ -115,28 +115,6 @@ func TestShortSeriesRoundLikeWholeOnes(t *testing.T) {
 	}
 }
 
-func TestRegistersInBulk(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 4))
-	h, _ := newHyperLogLog().dense()
-	var registers, want [registerCount]uint8
-	var counted ranks
-	for i := range registers {
-		h.setRegister(i, uint8(r.IntN(64)))
-		registers[i] = uint8(r.IntN(64))
-		want[i] = max(registers[i], h.register(i))
-		counted[want[i]]++
-	}
-	if h.raiseEach(&registers); registers != want || ranksOf(&registers) != counted {
-		t.Fatal("raiseEach or ranksOf is wrong")
-	}
-	h.setRegisters(&registers)
-	for i := range registers {
-		if h.register(i) != want[i] {
-			t.Fatalf("register %d is %d, want %d", i, h.register(i), want[i])
-		}
-	}
-}
-
 func TestListSearchInStoredForm(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 5))
 	elements := []string{"", "1", "01", "300", "556", "-300", "a1", "b1", "9007199254740993"}
@@ -349,21 +327,6 @@ func TestQuickSineIsPrecise(t *testing.T) {
 		x := math.Ldexp(r.Float64()-0.5, -r.IntN(10))
 		if got, want := quickSine(x), sine(x); math.Abs(got-want) > 1e-15*math.Abs(want) {
 			t.Fatalf("the sine of %v is %v, want %v", x, got, want)
-		}
-	}
-}
-
-func TestRanksOfSparseRegisters(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 11))
-	var registers [registerCount]uint8
-	want := ranks{0: registerCount}
-	for range 1000 {
-		register := &registers[r.IntN(registerCount)]
-		want[*register]--
-		*register = uint8(r.IntN(64))
-		want[*register]++
-		if got := ranksOf(&registers); got != want {
-			t.Fatalf("the ranks are %v, want %v", got, want)
 		}
 	}
 }

@@ -131,7 +131,8 @@ func (c *Context) editable(h hyperLogLog) hyperLogLog {
 // rewrite replaces a key's value with text and keeps its expiry. The mutations hold only the blocks
 // that differ.
 func (c *Context) rewrite(key []byte, value keyspace.Value, found bool, text []byte) {
-	const block = 64 // not smaller, because each mutation has a header
+	const block = 64           // not smaller, because each mutation has a header
+	const stretch = 16 * block // skipped with one comparison if nothing in it differs
 	if !found {
 		c.set(key, text, 0)
 		return
@@ -144,6 +145,10 @@ func (c *Context) rewrite(key []byte, value keyspace.Value, found bool, text []b
 	// Compare first, because the first mutation invalidates before.
 	var parts [][2]int
 	for at := 0; at < len(text); at += block {
+		if far := at + stretch; at%stretch == 0 && far <= len(before) && bytes.Equal(before[at:far], text[at:far]) {
+			at = far - block
+			continue
+		}
 		end := min(at+block, len(text))
 		switch {
 		case end <= len(before) && bytes.Equal(before[at:end], text[at:end]):
@@ -191,7 +196,7 @@ func hyperLogLogCount(c *Context) {
 
 // countUnion implements PFCOUNT of several keys.
 func (c *Context) countUnion() {
-	var registers [registerCount]uint8
+	var all registerUnion
 	for _, key := range c.Args[1:] {
 		c.Work += registerWork
 		value, found := c.read(key)
@@ -199,18 +204,18 @@ func (c *Context) countUnion() {
 		switch {
 		case !ok:
 			return
-		case found && !h.raiseEach(&registers):
+		case found && !all.add(h):
 			c.fail(errCorruptRegisters)
 			return
 		}
 	}
-	counted := ranksOf(&registers)
+	counted := all.registers().countDense()
 	c.Reply.Int(int64(counted.estimate()))
 }
 
 // hyperLogLogMerge implements PFMERGE. The result is dense if any input is.
 func hyperLogLogMerge(c *Context) {
-	var registers [registerCount]uint8
+	var all registerUnion
 	dense := false
 	for _, key := range c.Args[1:] {
 		c.Work += registerWork
@@ -219,7 +224,7 @@ func hyperLogLogMerge(c *Context) {
 		switch {
 		case !ok:
 			return
-		case found && !h.raiseEach(&registers):
+		case found && !all.add(h):
 			c.fail(errCorruptRegisters)
 			return
 		}
@@ -231,18 +236,22 @@ func hyperLogLogMerge(c *Context) {
 	if found {
 		merged = c.editable(value.Bytes(&c.scratch))
 	}
-	if dense {
-		merged, _ = merged.dense() // cannot fail: the registers were validated above
-	}
-	for at := skipZeros(&registers, 0); at < registerCount && !merged.isDense(); at = skipZeros(&registers, at+zeroBlock) {
-		for i, rank := range registers[at : at+zeroBlock] {
-			if rank > 0 {
-				merged, _ = merged.raise(at+i, rank, c.sparseLimit())
+	registers := all.registers()
+	for at := 0; at < registerCount && !dense && !merged.isDense(); at += blockRegisters {
+		if registers.isZeroBlock(at) {
+			continue
+		}
+		for i := at; i < at+blockRegisters; i++ {
+			if rank := registers.register(i); rank > 0 {
+				merged, _ = merged.raise(i, rank, c.sparseLimit())
 			}
 		}
 	}
-	if merged.isDense() { // registers include those of the destination
-		merged.setRegisters(&registers)
+	if dense || merged.isDense() { // registers include those of the destination
+		copy(registers, merged[:hyperLogLogHeader])
+		registers[encodingAt] = denseEncoding
+		c.registers = append(c.registers[:0], registers...)
+		merged = c.registers
 	}
 	merged[staleAt] |= staleBit
 	if found { // Redis publishes the event even if nothing changes

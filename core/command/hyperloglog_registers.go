@@ -202,28 +202,27 @@ func (h hyperLogLog) rank(index int) (uint8, bool) {
 // express the rank or would exceed sparseLimit bytes. The result may share memory with h. It
 // reports false if h is corrupt.
 func (h hyperLogLog) raise(index int, rank uint8, sparseLimit int64) (hyperLogLog, bool) {
-	if before, ok := h.rank(index); !ok || before >= rank {
-		return h, ok
-	}
 	if !h.isDense() {
+		p, ok := h.find(index)
+		if !ok || p.rank >= rank {
+			return h, ok
+		}
 		if rank <= maxSparseRank {
-			if raised, fits := h.raiseSparse(index, rank, sparseLimit); fits {
+			if raised, fits := h.raiseSparse(p, rank, sparseLimit); fits {
 				return raised, true
 			}
 		}
-		var ok bool
 		if h, ok = h.dense(); !ok {
 			return nil, false
 		}
 	}
-	h.setRegister(index, rank)
+	h.setRegister(index, max(rank, h.register(index)))
 	return h, true
 }
 
 // raiseSparse splits the run that holds the register, whose rank must be lower. It reports false if
 // the result would be too long.
-func (h hyperLogLog) raiseSparse(index int, rank uint8, sparseLimit int64) (hyperLogLog, bool) {
-	p, _ := h.find(index)
+func (h hyperLogLog) raiseSparse(p runPosition, rank uint8, sparseLimit int64) (hyperLogLog, bool) {
 	var memory [5]byte // at most two runs of zeros and a rank
 	runs := appendRun(memory[:0], p.rank, p.offset)
 	runs = appendRun(runs, rank, 1)
@@ -252,102 +251,6 @@ func (h hyperLogLog) joinRuns(at int) hyperLogLog {
 		at += size
 	}
 	return h
-}
-
-// raiseEach merges h into registers. It reports false if h is corrupt.
-func (h hyperLogLog) raiseEach(registers *[registerCount]uint8) bool {
-	if !h.isDense() {
-		return h.eachRun(func(index int, rank uint8, length int) {
-			for i := range length {
-				registers[index+i] = max(registers[index+i], rank)
-			}
-		})
-	}
-	const high = 0x8080808080808080
-	dense := (*[denseLength]byte)(h)
-	for at, end := 0, hyperLogLogHeader+6; at < registerCount && end <= denseLength; at, end = at+8, end+6 {
-		own := binary.LittleEndian.Uint64(registers[at : at+8])
-		other := unpackRegisters(binary.LittleEndian.Uint64(dense[end-8:end]) >> 16)
-		// A byte of the difference keeps its high bit if own is at least other.
-		keep := ((own | high) - other) & high >> 7 * 0xff
-		binary.LittleEndian.PutUint64(registers[at:at+8], own&keep|other&^keep)
-	}
-	return true
-}
-
-// unpackRegisters gives each of the eight dense registers in the low 48 bits of x its own byte.
-func unpackRegisters(x uint64) uint64 {
-	x = x&0x0000000000ffffff | x<<8&0x00ffffff00000000
-	x = x&0x00000fff00000fff | x<<4&0x0fff00000fff0000
-	return x&0x003f003f003f003f | x<<2&0x3f003f003f003f00
-}
-
-// packRegisters is the inverse of unpackRegisters.
-func packRegisters(x uint64) uint64 {
-	x = x&0x003f003f003f003f | x&0x3f003f003f003f00>>2
-	x = x&0x00000fff00000fff | x&0x0fff00000fff0000>>4
-	return x&0x0000000000ffffff | x&0x00ffffff00000000>>8
-}
-
-// setRegisters replaces all dense registers.
-func (h hyperLogLog) setRegisters(registers *[registerCount]uint8) {
-	packed := h[hyperLogLogHeader:]
-	for eight := registers[:]; len(eight) >= 8 && len(packed) >= 6; eight, packed = eight[8:], packed[6:] {
-		x := packRegisters(binary.LittleEndian.Uint64(eight))
-		binary.LittleEndian.PutUint32(packed, uint32(x))
-		binary.LittleEndian.PutUint16(packed[4:], uint16(x>>32))
-	}
-}
-
-// zeroBlock is the number of registers that skipZeros skips at once.
-const zeroBlock = 64
-
-// skipZeros skips whole blocks of registers that are 0, as most are if the inputs were sparse. at
-// is the start of a block.
-func skipZeros(registers *[registerCount]uint8, at int) int {
-	for at < registerCount && *(*[zeroBlock]uint8)(registers[at:]) == [zeroBlock]uint8{} {
-		at += zeroBlock
-	}
-	return at
-}
-
-// ranks is a histogram of register values.
-type ranks [1 << registerBits]int
-
-// ranksOf returns the histogram of registers. It keeps four partial ones, because neighbours often
-// have the same rank, and an increment would then wait for the previous one.
-func ranksOf(registers *[registerCount]uint8) (counted ranks) {
-	var parts [4][256]uint16
-	for at := skipZeros(registers, 0); at < registerCount; at = skipZeros(registers, at+zeroBlock) {
-		block := (*[zeroBlock]uint8)(registers[at:])
-		for i := 0; i < zeroBlock-3; i += 4 {
-			parts[0][block[i]]++
-			parts[1][block[i+1]]++
-			parts[2][block[i+2]]++
-			parts[3][block[i+3]]++
-		}
-	}
-	counted[0] = registerCount
-	for rank := 1; rank < len(counted); rank++ {
-		counted[rank] = int(parts[0][rank] + parts[1][rank] + parts[2][rank] + parts[3][rank])
-		counted[0] -= counted[rank]
-	}
-	return counted
-}
-
-// count returns the histogram of the registers. It reports false if h is corrupt.
-func (h hyperLogLog) count() (counted ranks, ok bool) {
-	if h.isDense() {
-		var registers [registerCount]uint8
-		h.raiseEach(&registers)
-		return ranksOf(&registers), true
-	}
-	counted[0] = registerCount
-	ok = h.eachRun(func(_ int, rank uint8, length int) {
-		counted[rank] += length
-		counted[0] -= length
-	})
-	return counted, ok
 }
 
 // registerOf returns an element's register and its rank.

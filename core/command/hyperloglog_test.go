@@ -1,6 +1,7 @@
 package command
 
 import (
+	"math/rand/v2"
 	"strconv"
 	"testing"
 )
@@ -34,6 +35,40 @@ func TestEstimateOfImpossibleRegisters(t *testing.T) {
 		counted[rank] = registerCount
 		if got := counted.estimate(); got != expected {
 			t.Errorf("registers of %d are estimated as %d, want %d", rank, got, expected)
+		}
+	}
+}
+
+func TestUnionAndHistogramAgreeWithSingleRegisters(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 4))
+	histogram := func(registers *[registerCount]uint8) (counted ranks) {
+		for _, rank := range registers {
+			counted[rank]++
+		}
+		return counted
+	}
+	for range 40 {
+		var all registerUnion
+		var want [registerCount]uint8
+		for range 3 {
+			var own [registerCount]uint8
+			h, highest := newHyperLogLog(), []int{2, maxSparseRank, 63}[r.IntN(3)]
+			for range r.IntN(1 << r.IntN(18)) {
+				i, rank := r.IntN(registerCount), uint8(1+r.IntN(highest))
+				h, _ = h.raise(i, rank, 1000)
+				own[i], want[i] = max(own[i], rank), max(want[i], rank)
+			}
+			if counted, ok := h.count(); !ok || counted != histogram(&own) || !all.add(h) {
+				t.Fatalf("the ranks are %v (valid: %t), want %v", counted, ok, histogram(&own))
+			}
+		}
+		for i, rank := range want {
+			if got := all.registers().register(i); got != rank {
+				t.Fatalf("register %d is %d, want %d", i, got, rank)
+			}
+		}
+		if got := all.registers().countDense(); got != histogram(&want) {
+			t.Fatalf("the union's ranks are %v, want %v", got, histogram(&want))
 		}
 	}
 }
