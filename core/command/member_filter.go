@@ -11,7 +11,9 @@ import (
 // times faster than a search. Members that are crafted to pass the filter only cost that search.
 type memberFinder struct {
 	keyspace.Value
-	misses int
+	// expected is the number of lookups that the caller will make, or 0 if that is unknown.
+	expected     int
+	hits, misses int
 	// filter is nil until it is built. Each member sets three bits of one word.
 	filter []uint64
 }
@@ -32,12 +34,22 @@ func (f *memberFinder) find(member []byte) (keyspace.Row, bool) {
 		}
 	}
 	row, found := f.Find(member)
-	if !found && f.filter == nil {
-		if f.misses++; f.misses > minMisses && f.misses > f.Count()/membersPerMiss {
-			f.build()
-		}
+	if found {
+		f.hits++
+	} else if f.misses++; f.filter == nil && f.filterPays() {
+		f.build()
 	}
 	return row, found
+}
+
+// filterPays reports whether the failed lookups pay for a filter: those so far, or those to be
+// expected at the same rate.
+func (f *memberFinder) filterPays() bool {
+	if f.misses <= minMisses {
+		return false
+	}
+	lookups := f.hits + f.misses
+	return int64(max(f.expected, lookups))*int64(f.misses)/int64(lookups) > int64(f.Count()/membersPerMiss)
 }
 
 func (f *memberFinder) build() {

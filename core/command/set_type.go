@@ -311,20 +311,41 @@ func (c *Context) readSets(keys [][]byte) (sets []source, ok bool) {
 	return c.sourcesAt(keys), true
 }
 
-// intersect visits the members that are in all sets, until visit returns false.
-func (c *Context) intersect(sets []source, visit func([]byte) bool) {
+// intersect visits the members that are in all sets.
+func (c *Context) intersect(sets []source, visit func([]byte)) {
+	sortBySize(sets)
+	expectLookups(sets)
+	sets[0].Texts(0, sets[0].Count(), &c.scratch, func(member []byte) {
+		c.chargeLookups(member, len(sets))
+		if inAll(sets[1:], member) {
+			visit(member)
+		}
+	})
+}
+
+// countIntersection returns the number of members that are in all sets or sorted sets, up to limit.
+func (c *Context) countIntersection(sets []source, limit int64) (count int64) {
+	if limit == math.MaxInt64 {
+		c.intersect(sets, func([]byte) { count++ })
+		return count
+	}
 	sortBySize(sets)
 	for row := range sets[0].Rows(0) {
 		member := row.Text(&c.scratch)
 		c.chargeLookups(member, len(sets))
-		if inAll(sets[1:], member) && !visit(member) {
-			return
+		if inAll(sets[1:], member) {
+			count++
+		}
+		if count == limit {
+			break
 		}
 	}
+	return count
 }
 
 // subtract visits the members that are in the first set only.
-func (c *Context) subtract(sets []source, visit func([]byte) bool) {
+func (c *Context) subtract(sets []source, visit func([]byte)) {
+	expectLookups(sets)
 	sets[0].Texts(0, sets[0].Count(), &c.scratch, func(member []byte) {
 		c.chargeLookups(member, len(sets))
 		if !inAny(sets[1:], member) {
@@ -338,8 +359,11 @@ func (c *Context) subtract(sets []source, visit func([]byte) bool) {
 const fewSets = 6
 
 // union visits the members that are in any set, each once.
-func (c *Context) union(sets []source, visit func([]byte) bool) {
+func (c *Context) union(sets []source, visit func([]byte)) {
 	seen := map[string]struct{}{}
+	for i := range sets[1:] {
+		sets[0].expected += sets[i+1].Count()
+	}
 	for i := range sets {
 		sets[i].Texts(0, sets[i].Count(), &c.scratch, func(member []byte) {
 			c.chargeLookups(member, min(i+1, fewSets))
@@ -383,13 +407,12 @@ func (c *Context) combineSets(operation setOperation) {
 	}
 	defer clear(sets)
 	members, start, count := c.newElementCopies(0), len(c.Reply.Buf), 0
-	visit := func(member []byte) bool {
+	visit := func(member []byte) {
 		if count++; store {
 			members.addText(member)
 		} else {
 			c.Reply.Bulk(member)
 		}
-		return true
 	}
 	switch operation {
 	case intersection:
@@ -446,12 +469,7 @@ func setCountIntersection(c *Context) {
 		return
 	}
 	defer clear(sets)
-	count := int64(0)
-	c.intersect(sets, func([]byte) bool {
-		count++
-		return count < limit
-	})
-	c.Reply.Int(count)
+	c.Reply.Int(c.countIntersection(sets, limit))
 }
 
 // countedKeys splits the arguments after the numkeys at position at into keys and the rest, or

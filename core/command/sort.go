@@ -2,7 +2,7 @@ package command
 
 import (
 	"bytes"
-	"cmp"
+	"encoding/binary"
 	"slices"
 
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -169,56 +169,64 @@ func sortElements(c *Context) {
 	}
 }
 
-// sortItem is an element with what it is sorted by.
-type sortItem struct {
-	score keyspace.Score
-	// weight is what BY selects, for ALPHA.
-	weight, text []byte
-}
-
-func (o *sortOptions) compare(a, b sortItem) int {
-	order := cmp.Compare(a.score, b.score)
-	if order == 0 && o.by != nil {
-		order = bytes.Compare(a.weight, b.weight)
-	}
-	if order == 0 {
-		order = bytes.Compare(a.text, b.text)
-	}
-	if o.descending {
-		return -order
-	}
-	return order
-}
-
 // sort returns elements in order, at least up to the end of LIMIT. It reports false if they must be
 // numbers and are not.
 func (c *Context) sort(o *sortOptions, elements [][]byte) ([][]byte, bool) {
-	first, total := selection[sortItem]{compare: o.compare}, int64(len(elements))
-	if end := min(max(o.offset, 0), total) + min(o.count, total); o.count > 0 && end < total {
-		first.limit = int(end)
+	order, weights, ok := c.sortScores(o, elements)
+	if !ok {
+		return nil, false
+	}
+	var tie tieBreak = func(a, b int) int {
+		if weights != nil && !bytes.Equal(weights[a], weights[b]) {
+			return bytes.Compare(weights[a], weights[b])
+		}
+		return bytes.Compare(elements[a], elements[b])
+	}
+	total := int64(len(elements))
+	if end := min(max(o.offset, 0), total) + min(o.count, total); o.count > 0 && end < total/4 {
+		first := selection[ranked]{limit: int(end), compare: tie.compare}
+		if o.descending {
+			first.compare = func(a, b ranked) int { return tie.compare(b, a) }
+		}
+		for _, item := range order {
+			first.add(item)
+		}
+		order = first.sorted()
 	} else {
-		first.items = make([]sortItem, 0, len(elements))
+		sortRanked(order, tie)
+		if o.descending {
+			slices.Reverse(order)
+		}
 	}
-	for _, text := range elements {
-		item := sortItem{text: text}
+	sorted := make([][]byte, len(order))
+	for i, item := range order {
+		sorted[i] = elements[item.index]
+	}
+	return sorted, true
+}
+
+// sortScores returns the scores of elements, and for ALPHA also the strings that BY selects. The
+// score of a string is its first eight bytes.
+func (c *Context) sortScores(o *sortOptions, elements [][]byte) (order []ranked, weights [][]byte, ok bool) {
+	order = make([]ranked, len(elements))
+	by := parseSortPattern(o.by)
+	var copies elementCopies
+	for i, text := range elements {
 		if o.by != nil && !o.unsorted {
-			if text = c.lookUpPattern(o.by, text); o.alphabetic {
-				item.weight = text
+			if text, _ = by.lookUp(c, text); o.alphabetic {
+				copies.addText(text)
 			}
 		}
-		if !o.alphabetic && !o.unsorted {
-			var ok bool
-			if item.score, ok = sortScore(text); !ok {
-				return nil, false
-			}
+		order[i].index = i
+		if o.alphabetic || o.unsorted {
+			var prefix [8]byte
+			copy(prefix[:], text)
+			order[i].score = keyspace.Score(binary.BigEndian.Uint64(prefix[:]))
+		} else if order[i].score, ok = sortScore(text); !ok {
+			return nil, nil, false
 		}
-		first.add(item)
 	}
-	elements = elements[:0]
-	for _, item := range first.sorted() {
-		elements = append(elements, item.text)
-	}
-	return elements, true
+	return order, copies.list, true
 }
 
 // sortScore parses a number like C's strtod: it allows leading whitespace, and an empty string is

@@ -157,6 +157,13 @@ func sortBySize(sources []source) {
 	slices.SortStableFunc(sources, func(a, b source) int { return cmp.Compare(a.Count(), b.Count()) })
 }
 
+// expectLookups announces that all members of the first source will be looked up in the second.
+func expectLookups(sources []source) {
+	if len(sources) > 1 {
+		sources[1].expected = sources[0].Count()
+	}
+}
+
 // inAny reports whether any of the sources has a member.
 func inAny(sources []source, member []byte) bool {
 	for i := range sources {
@@ -197,19 +204,15 @@ type combination struct {
 	aggregate aggregate
 	// selects is set if aggregate is MIN or MAX.
 	selects bool
-	// limit is the maximum number of members in the result.
+	// limit is the LIMIT of ZINTERCARD.
 	limit int64
-	// onlyCounts is set if the members of the result are not needed.
-	onlyCounts bool
 
 	members elementCopies
 	scores  []keyspace.Score
 }
 
 func (r *combination) add(row keyspace.Row, score keyspace.Score) {
-	if !r.onlyCounts {
-		r.members.add(row)
-	}
+	r.members.add(row)
 	if n := len(r.scores); n == cap(r.scores) {
 		r.scores = slices.Grow(r.scores, 2*n+8) // append would copy a long list many times
 	}
@@ -218,8 +221,12 @@ func (r *combination) add(row keyspace.Row, score keyspace.Score) {
 
 func (c *Context) intersectSorted(r *combination) {
 	sortBySize(r.sources)
+	expectLookups(r.sources)
 	for row := range r.sources[0].Rows(0) {
-		score, everywhere := r.sources[0].score(row), true
+		score, everywhere := keyspace.Score(0), true
+		if len(r.sources) == 1 {
+			score = r.sources[0].score(row)
+		}
 		member := row.Text(&c.scratch)
 		c.chargeLookups(member, len(r.sources))
 		for i := range r.sources[1:] {
@@ -229,6 +236,9 @@ func (c *Context) intersectSorted(r *combination) {
 				everywhere = false
 				break
 			}
+			if i == 0 { // most members do not get this far
+				score = r.sources[0].score(row)
+			}
 			// As in Redis, an undefined score makes a sum 0, and MIN and MAX ignore it.
 			if !other.undefined(found) {
 				score = r.aggregate(score, other.score(found))
@@ -237,9 +247,7 @@ func (c *Context) intersectSorted(r *combination) {
 			}
 		}
 		if everywhere {
-			if r.add(row, score); int64(len(r.scores)) == r.limit {
-				return
-			}
+			r.add(row, score)
 		}
 	}
 }
@@ -271,6 +279,7 @@ func (c *Context) unionSorted(r *combination) {
 }
 
 func (c *Context) subtractSorted(r *combination) {
+	expectLookups(r.sources)
 	for row := range r.sources[0].Rows(0) {
 		member := row.Text(&c.scratch)
 		c.chargeLookups(member, len(r.sources))
@@ -287,20 +296,11 @@ func (r *combination) sorted() *rdb.Value {
 }
 
 func (r *combination) sort() {
-	type ranked struct {
-		score  keyspace.Score
-		member int
-	}
 	members := r.members.list
-	compare := func(a, b ranked) int {
-		if a.score != b.score {
-			return cmp.Compare(a.score, b.score)
-		}
-		return bytes.Compare(members[a.member], members[b.member])
-	}
+	var tie tieBreak = func(a, b int) int { return bytes.Compare(members[a], members[b]) }
 	inOrder := true // as a difference of sorted sets always is
 	for i := 1; i < len(members) && inOrder; i++ {
-		inOrder = compare(ranked{r.scores[i-1], i - 1}, ranked{r.scores[i], i}) < 0
+		inOrder = tie.compare(ranked{r.scores[i-1], i - 1}, ranked{r.scores[i], i}) < 0
 	}
 	if inOrder {
 		return
@@ -309,10 +309,10 @@ func (r *combination) sort() {
 	for i, score := range r.scores {
 		order[i] = ranked{score, i}
 	}
-	slices.SortFunc(order, compare)
+	sortRanked(order, tie)
 	r.members.list = make([][]byte, len(order))
 	for i, next := range order {
-		r.members.list[i], r.scores[i] = members[next.member], next.score
+		r.members.list[i], r.scores[i] = members[next.index], next.score
 	}
 }
 
@@ -330,7 +330,7 @@ func (c *Context) combineSorted(operation setOperation, at int) {
 		return
 	}
 	keys, options := c.Args[at+1:at+1+int(count)], c.Args[at+1+int(count):]
-	r := &combination{aggregate: sumScores, limit: math.MaxInt64, onlyCounts: c.Row.Name == "zintercard"}
+	r := &combination{aggregate: sumScores, limit: math.MaxInt64}
 	if !c.readSources(r, keys) {
 		return
 	}
@@ -338,6 +338,10 @@ func (c *Context) combineSorted(operation setOperation, at int) {
 	r.members = c.newElementCopies(0)
 	withScores, ok := c.combinationOptions(r, options)
 	if !ok {
+		return
+	}
+	if c.Row.Name == "zintercard" {
+		c.Reply.Int(c.countIntersection(r.sources, r.limit))
 		return
 	}
 	switch operation {
@@ -348,12 +352,9 @@ func (c *Context) combineSorted(operation setOperation, at int) {
 	case difference:
 		c.subtractSorted(r)
 	}
-	switch {
-	case r.onlyCounts:
-		c.Reply.Int(int64(len(r.scores)))
-	case c.Row.Flags.Has(Write):
+	if c.Row.Flags.Has(Write) {
 		c.store(r.sorted())
-	default:
+	} else {
 		c.writeScored(r.sorted(), withScores)
 	}
 }

@@ -1,6 +1,9 @@
 package keyspace
 
-import "math"
+import (
+	"bytes"
+	"math"
+)
 
 // An Add of many rows to a large collection collects them in a batch and sorts it. The rows that
 // belong in one leaf are then added together, which saves a search for each and the repeated
@@ -145,6 +148,10 @@ func (t *tree) mergeRows(p *path, b *batch, rows, added []keyedRow) []keyedRow {
 // insertScored inserts new members into the main tree of a sorted set. rows are positions in all.
 func (t *tree) insertScored(all *run, rows []keyedRow) {
 	s := t.store
+	for i := range rows { // members with equal scores usually arrive in order, so restore that
+		rows[i].key = uint64(rows[i].from)
+	}
+	s.sorter.sort(rows)
 	for i := range rows {
 		w := all.row(int(rows[i].from))
 		rows[i].key = all.sortKey(&w)
@@ -162,9 +169,8 @@ func (t *tree) insertScored(all *run, rows []keyedRow) {
 			next := leaf.row(at)
 			last = leaf.sortKey(&next) - 1
 		}
-		// A row with the score of the previous one ends the piece, because its member may be less.
 		piece, count := s.rowScratch[:0], 0
-		for ; count == 0 || count < len(rows) && len(piece) < s.maxRun && rows[count].key <= last && rows[count].key != rows[count-1].key; count++ {
+		for ; count == 0 || count < len(rows) && len(piece) < s.maxRun && rows[count].key <= last && all.ascends(rows[count-1:]); count++ {
 			piece = append(piece, all.data[rows[count].from:rows[count].to]...)
 		}
 		added := atEnd
@@ -175,4 +181,14 @@ func (t *tree) insertScored(all *run, rows []keyedRow) {
 		t.put(&p, &leaf, added)
 		s.rowScratch, rows = piece, rows[count:]
 	}
+}
+
+// ascends reports whether the first two rows, which are sorted by score, are in the order of a
+// sorted set.
+func (r *run) ascends(rows []keyedRow) bool {
+	if rows[0].key != rows[1].key {
+		return true
+	}
+	var first, second [MaxIntegerLength]byte
+	return bytes.Compare(r.rowAt(int(rows[0].from)).Text(&first), r.rowAt(int(rows[1].from)).Text(&second)) < 0
 }

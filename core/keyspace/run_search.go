@@ -69,6 +69,13 @@ func (s signature) matches(code uint8, data []byte, start int) bool {
 
 // skipElements returns the offset of the next row of a set that has the signature, or len(data).
 func (s signature) skipElements(data []byte, at int) int {
+	// Integers are often of one size.
+	if code := uint8(s.bits >> 16); code > codeInteger && code < codeScore {
+		stride := 1 + int(dataSizes[code])
+		for at < len(data) && data[at] == code && uint16At(data, at+1) != uint16(s.bits) {
+			at += stride
+		}
+	}
 	for at < len(data) && !s.matches(data[at], data, at+1) {
 		at += 1 + dataSize(data[at], data, at+1)
 	}
