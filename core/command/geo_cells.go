@@ -121,7 +121,8 @@ type area struct {
 	polygon polygon
 }
 
-// corners returns the south-west and north-east corners of the area's bounding box.
+// corners returns the south-west and north-east corners of the area's bounding box, precisely
+// enough to compare them with the edges of cells.
 //
 // float: see position.distance
 func (a *area) corners() (southWest, northEast position) {
@@ -134,7 +135,10 @@ func (a *area) corners() (southWest, northEast position) {
 	if a.center.latitude < 0 {
 		widest = a.center.latitude - up
 	}
-	aside := degrees(float64(float64(width/earthRadius) / cosineAnywhere(radians(widest))))
+	aside, ok := estimateAside(a.center.longitude, width, widest)
+	if !ok {
+		aside = degrees(float64(float64(width/earthRadius) / cosineAnywhere(radians(widest))))
+	}
 	return position{float64(a.center.longitude - aside), float64(a.center.latitude - up)},
 		position{float64(a.center.longitude + aside), float64(a.center.latitude + up)}
 }

@@ -67,6 +67,25 @@ func roundedDistance(p, q position, unit float64) (distance float64, ok bool) {
 	return rounded / scale, math.Abs(scaled-rounded) < 0.5-scaled*margin
 }
 
+// estimateAside returns the degrees of longitude that a width spans at a latitude. It returns false
+// if its error could carry a point that is so far from longitude across the edge of a cell.
+//
+// float: see above
+func estimateAside(longitude, width, latitude float64) (aside float64, ok bool) {
+	const (
+		cellsPerDegree = 1 << cellSteps / (2.0 * maxLongitude)
+		// margin is in cells, and thousands of times as large as the error.
+		margin = 1e-3
+	)
+	aside = degrees(width / earthRadius / math.Cos(radians(latitude)))
+	nearEdge := func(at float64) bool {
+		column := at * cellsPerDegree
+		return math.Abs(column-math.Round(column)) < margin
+	}
+	precise := math.Abs(latitude) < maxLatitude && aside < maxLongitude
+	return aside, precise && !nearEdge(longitude-aside) && !nearEdge(longitude+aside)
+}
+
 // gauge decides which points are in an area.
 //
 // float: see above

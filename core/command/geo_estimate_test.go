@@ -2,6 +2,7 @@ package command
 
 import (
 	"math"
+	"math/rand/v2"
 	"strconv"
 	"testing"
 
@@ -40,5 +41,29 @@ func TestADistanceBetweenTwoRoundingsIsNotEstimated(t *testing.T) {
 	unit := p.distance(q) / 1.00005
 	if rounded, ok := roundedDistance(p, q, unit); ok {
 		t.Errorf("a distance of 1.00005 is rounded to %v", rounded)
+	}
+}
+
+// Every other box ends at the edge of a cell, where only the exact width can decide.
+func TestEstimatedWidthEndsInTheExactCell(t *testing.T) {
+	r, estimated := rand.New(rand.NewPCG(2, 5)), 0
+	for i := range 4000 {
+		width, latitude, longitude := r.Float64()*1e6, r.Float64()*170-85, r.Float64()*100-50
+		exact := degrees(width / earthRadius / cosineAnywhere(radians(latitude)))
+		if i%2 == 0 {
+			longitude = -exact
+		}
+		aside, ok := estimateAside(longitude, width, latitude)
+		if !ok {
+			continue
+		}
+		estimated++
+		end := func(aside float64) cell { return cellAt(position{longitude + aside, 0}, cellSteps, maxLatitude) }
+		if i%2 == 0 || end(aside) != end(exact) || end(-aside) != end(-exact) {
+			t.Fatalf("%v m from %v, %v are estimated as %v degrees, and are %v", width, longitude, latitude, aside, exact)
+		}
+	}
+	if estimated < 1900 {
+		t.Errorf("only %d widths were estimated", estimated)
 	}
 }

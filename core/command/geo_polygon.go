@@ -32,7 +32,6 @@ func (c *Context) polygon(s *geoQuery, args [][]byte) (taken int, ok bool) {
 			return 0, false
 		}
 	}
-	s.area.center = s.area.polygon.center()
 	return 1 + 2*int(count), true
 }
 
@@ -92,15 +91,47 @@ func angleOf(x, y float64) float64 {
 	return math.Copysign(angle, y)
 }
 
-// cells returns the smallest cells of which at most three by three cover the polygon.
+// corners returns the corners of the polygon's bounding box.
 //
 // float: see position.distance
-func (g polygon) cells() (cells []cell) {
-	southWest, northEast := g[0], g[0]
+func (g polygon) corners() (southWest, northEast position) {
+	southWest, northEast = g[0], g[0]
 	for _, p := range g {
 		southWest = position{min(southWest.longitude, p.longitude), min(southWest.latitude, p.latitude)}
 		northEast = position{max(northEast.longitude, p.longitude), max(northEast.latitude, p.latitude)}
 	}
+	return southWest, northEast
+}
+
+// cellBox is a rectangle of the smallest cells. It includes its corners.
+type cellBox struct{ southWest, northEast cell }
+
+// box returns the cells whose centres may be in the polygon. The centres of all others are half a
+// cell away, which is far more than any rounding error.
+func (g polygon) box() cellBox {
+	southWest, northEast := g.corners()
+	return cellBox{cellAt(southWest, cellSteps, maxLatitude), cellAt(northEast, cellSteps, maxLatitude)}
+}
+
+// scoresIn returns a half-open range with the scores that are in both c and the box. A geohash
+// grows with the column and with the row, so the corners of the overlap are its ends.
+func (b cellBox) scoresIn(c cell) (from, to keyspace.Score) {
+	shift := cellSteps - c.steps
+	first := cell{max(b.southWest.column, c.column<<shift), max(b.southWest.row, c.row<<shift), cellSteps}
+	last := cell{min(b.northEast.column, (c.column+1)<<shift-1), min(b.northEast.row, (c.row+1)<<shift-1), cellSteps}
+	if first.column > last.column || first.row > last.row {
+		return 0, 0
+	}
+	from, _ = first.scores()
+	_, to = last.scores()
+	return from, to
+}
+
+// cells returns the smallest cells of which at most three by three cover the polygon.
+//
+// float: see position.distance
+func (g polygon) cells() (cells []cell) {
+	southWest, northEast := g.corners()
 	span := max(float64(northEast.longitude-southWest.longitude)/maxLongitude, float64(northEast.latitude-southWest.latitude)/maxLatitude)
 	steps := uint(cellSteps)
 	for steps > 1 && math.Ldexp(span, int(steps)) > 3.9 { // the span in cells is half of that

@@ -264,10 +264,24 @@ func (s *geoQuery) flag(word []byte) bool {
 func (s *geoQuery) find(c *Context, set keyspace.Value) []geoMatch {
 	sorts := s.ascending || s.descending || s.count > 0 && !s.any
 	matches := selection[geoMatch]{limit: int(min(s.count, math.MaxInt32)), compare: s.compare}
+	var bounds cellBox
+	if s.area.polygon != nil {
+		bounds = s.area.polygon.box()
+		// The centre takes longer than a small search.
+		if sorts || s.withDistance || s.storeDistances {
+			s.area.center = s.area.polygon.center()
+		}
+	}
 	g, found := newGauge(&s.area), 0
 	for _, cell := range s.area.cells() {
 		from, to := cell.scores()
-		for row := range set.Rows(set.Rank(keyspace.BeforeScore(from))) {
+		if s.area.polygon != nil {
+			from, to = bounds.scoresIn(cell)
+		}
+		if from >= to || s.any && int64(found) >= s.count {
+			continue
+		}
+		for row := range set.RowsAfter(keyspace.BeforeScore(from)) {
 			score := row.Score()
 			if score >= to || s.any && int64(found) >= s.count {
 				break

@@ -177,6 +177,28 @@ func (v Value) Rows(number int) iter.Seq[Row] {
 	}
 }
 
+// RowsAfter iterates over the members of a sorted set from a bound on. It saves one of the two
+// searches of Rows(Rank(bound)).
+func (v Value) RowsAfter(bound Bound) iter.Seq[Row] {
+	return func(yield func(Row) bool) {
+		if v.store == nil {
+			return
+		}
+		if !v.isLarge() {
+			r := v.run()
+			at, _ := r.toBound(&bound)
+			r.each(at, yield)
+			return
+		}
+		t := v.tree()
+		p := t.toBound(&bound)
+		leaf := t.leaf(&p)
+		for at, _ := leaf.toBound(&bound); leaf.each(at, yield) && t.next(&p); at = leaf.start() {
+			leaf = t.leaf(&p)
+		}
+	}
+}
+
 // Texts calls visit with the elements of up to count rows, starting at index number. It is faster
 // than Rows when only the elements are needed. An element built in scratch is valid until the next
 // call of visit.
