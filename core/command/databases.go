@@ -216,14 +216,6 @@ func (c *Context) keyCount() int {
 	return c.allData().Visible()
 }
 
-// scanDatabase is Space.Scan for the keys of one database.
-func scanDatabase(space *keyspace.Space, database int, cursor uint64, limit int, visit func([]byte, keyspace.Value)) uint64 {
-	if space.Standalone() {
-		return space.ScanSlot(space.DatabaseSlot(database), cursor, limit, visit)
-	}
-	return space.Scan(cursor, limit, visit)
-}
-
 // drawKey returns a random key of the client's database, which must not be empty, and its slot.
 func (c *Context) drawKey() (slots.Slot, []byte) {
 	if c.standalone() {

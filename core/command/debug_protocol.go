@@ -88,7 +88,7 @@ func debugDigest(c *Context) {
 	for database := range max(c.Databases, 1) {
 		first := true
 		for cursor, more := uint64(0), true; more; more = cursor != 0 {
-			cursor = scanDatabase(c.Space, database, cursor, 1<<30, func(key []byte, value keyspace.Value) {
+			cursor = c.Space.ScanMatching(database, cursor, 1<<30, nil, func(key []byte, value keyspace.Value) {
 				if first {
 					all.mix([]byte{0, 0, byte(database >> 8), byte(database)})
 					first = false

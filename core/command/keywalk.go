@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 	"math"
+	"slices"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/resp"
@@ -27,21 +28,21 @@ const (
 // SCAN: a key that exists throughout is returned exactly once, and one that is added or deleted
 // meanwhile may be returned.
 func matchingKeys(c *Context) {
-	w := &keyWalk{space: c.allData(), database: c.Session.Database, pattern: c.Args[1], began: c.Wall}
+	w := keyWalk{space: c.allData(), database: c.Session.Database, pattern: c.Args[1], began: c.Wall}
 	if c.Space.MayHaveExpired(c.Wall) {
 		c.hideBefore(c.Wall)
 	}
 	if c.keyCount() > c.Space.Scale().Of(keysAtOnce) && !c.InTransaction {
-		w.pattern = bytes.Clone(w.pattern)
-		c.Server.Continue(w.next)
+		kept := w
+		kept.pattern = bytes.Clone(w.pattern)
+		c.Server.Continue(kept.next)
 		return
 	}
 	c.Work += c.keyCount() * scanWork
-	for !w.step(c.Wall, math.MaxInt32) {
+	start := len(c.Reply.Buf)
+	for !w.step(c.Wall, math.MaxInt32, c.Reply.Bulk) {
 	}
-	for _, part := range w.reply() {
-		c.Reply.Raw(part)
-	}
+	c.insertHeader(start, func() { c.Reply.Array(w.found) })
 }
 
 // keyWalk collects the keys that match a pattern.
@@ -59,20 +60,25 @@ type keyWalk struct {
 }
 
 func (w *keyWalk) next(wall int64) (reply [][]byte, done bool) {
-	if !w.step(min(wall, w.began), w.space.Scale().Of(keysPerPiece)) {
+	if !w.step(min(wall, w.began), w.space.Scale().Of(keysPerPiece), w.take) {
 		return nil, false
 	}
 	return w.reply(), true
 }
 
 // step scans roughly the given number of keys, and reports whether the scan is complete.
-func (w *keyWalk) step(wall int64, keys int) (done bool) {
+func (w *keyWalk) step(wall int64, keys int, take func(key []byte)) (done bool) {
 	all := string(w.pattern) == "*" // the only pattern that also matches the empty key
-	w.cursor = scanDatabase(w.space, w.database, w.cursor, keys, func(key []byte, value keyspace.Value) {
+	var wanted func(key []byte) bool
+	if !all {
+		wanted = func(key []byte) bool { return globMatch(w.pattern, key, false) }
+	}
+	w.cursor = w.space.ScanMatching(w.database, w.cursor, keys, wanted, func(key []byte, value keyspace.Value) {
 		// No key is pinned in standalone mode, where the slot is another.
 		present := !value.Expired(wall) || w.space.Pinned(slots.Of(key), key)
 		if present && (all || globMatch(w.pattern, key, false)) {
-			w.take(key)
+			take(key)
+			w.found++
 		}
 	})
 	return w.cursor == 0
@@ -84,8 +90,11 @@ func (w *keyWalk) take(key []byte) {
 		w.parts = append(w.parts, resp.Writer{})
 		last++
 	}
-	w.parts[last].Bulk(key)
-	w.found++
+	part := &w.parts[last]
+	if cap(part.Buf)-len(part.Buf) < len(key)+16 { // append would copy a part many times
+		part.Buf = slices.Grow(part.Buf, min(3*len(part.Buf), partSize-len(part.Buf))+len(key)+16)
+	}
+	part.Bulk(key)
 }
 
 func (w *keyWalk) reply() [][]byte {

@@ -33,7 +33,17 @@ func scan(c *Context) {
 		return
 	}
 	var expired [][]byte
-	next := scanDatabase(c.allData(), c.Session.Database, cursor, options.count, func(key []byte, value keyspace.Value) {
+	var wanted func(key []byte) bool
+	if options.pattern != nil {
+		wanted = func(key []byte) bool {
+			matches := globMatch(options.pattern, key, false)
+			if !matches { // scanKey charges for the others
+				c.chargeScan(len(key))
+			}
+			return matches
+		}
+	}
+	next := c.allData().ScanMatching(c.Session.Database, cursor, options.count, wanted, func(key []byte, value keyspace.Value) {
 		expired = c.scanKey(&options, key, value, expired)
 	})
 	c.writeScanned(strconv.FormatUint(next, 10), expired)

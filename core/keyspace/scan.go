@@ -37,6 +37,19 @@ const _ = -uint(slots.Count - 1<<slotBits) // fails to compile unless slotBits m
 // A key that exists throughout the scan is visited exactly once. A key that is added or removed
 // once during the scan is visited at most once. visit must not modify the Space.
 func (s *Space) Scan(cursor uint64, limit int, visit func(key []byte, value Value)) (next uint64) {
+	return s.scanSlots(cursor, limit, nil, visit)
+}
+
+// ScanMatching is like Scan or, in standalone mode, like ScanSlot for a database. It saves time by
+// skipping most keys for which wanted is false, but counts them towards limit. wanted may be nil.
+func (s *Space) ScanMatching(database int, cursor uint64, limit int, wanted func(key []byte) bool, visit func([]byte, Value)) uint64 {
+	if s.Standalone() {
+		return s.scanSlot(s.DatabaseSlot(database), cursor, limit, wanted, visit)
+	}
+	return s.scanSlots(cursor, limit, wanted, visit)
+}
+
+func (s *Space) scanSlots(cursor uint64, limit int, wanted func([]byte) bool, visit func([]byte, Value)) (next uint64) {
 	if cursor>>CursorBits != 0 {
 		return 0 // Scan never returns such a cursor
 	}
@@ -62,7 +75,7 @@ func (s *Space) Scan(cursor uint64, limit int, visit func(key []byte, value Valu
 			return makeCursor(slot, from)
 		}
 		var stopped bool
-		if limit, from, stopped = s.store.scan(s.tables[slot], from, limit, visit); stopped {
+		if limit, from, stopped = s.store.scan(s.tables[slot], from, limit, wanted, visit); stopped {
 			return makeCursor(slot, from)
 		}
 		if slot++; !slot.Valid() {
@@ -78,9 +91,11 @@ func makeCursor(slot slots.Slot, hash uint64) uint64 {
 
 // scan visits about limit keys of t whose hash is at least from. It returns the hash at which it
 // stopped or, if it reached the end of the table, the unused part of limit.
-func (s *store) scan(t *table, from uint64, limit int, visit func([]byte, Value)) (left int, next uint64, stopped bool) {
+func (s *store) scan(
+	t *table, from uint64, limit int, wanted func([]byte) bool, visit func([]byte, Value),
+) (left int, next uint64, stopped bool) {
 	var position uint64
-	s.walk(&t.segment, 0, from, func(e hashedRef) bool {
+	s.walkSifted(&t.segment, 0, from, &sieve{wanted, &limit}, func(e hashedRef) bool {
 		if limit == 0 && e.hash>>restBits != position {
 			next, stopped = e.hash, true
 			return false
