@@ -107,6 +107,10 @@ type Context struct {
 	sources [fewSets]source
 	// registers is the buffer in which a HyperLogLog is changed.
 	registers []byte
+	// fieldTimeRoom backs the Value of a short ExpireFields.
+	fieldTimeRoom [64]byte
+	// oneStream is reused by XREAD and XREADGROUP.
+	oneStream streamStart
 	// lastID is the stream ID that was written last.
 	lastID formattedID
 	// encoder encodes DUMP payloads.

@@ -1,6 +1,10 @@
 package command
 
-import "github.com/ember-cluster/ember/core/keyspace"
+import (
+	"math"
+
+	"github.com/ember-cluster/ember/core/keyspace"
+)
 
 // Hash fields can have their own expiry, as in Redis 7.4 and 8.0. An expired field is never
 // visible, although it may remain stored for a while.
@@ -80,8 +84,9 @@ type fieldChanges struct {
 	applied bool
 }
 
-func newFieldChanges(key []byte, fields [][]byte) *fieldChanges {
-	changes := &fieldChanges{key: key}
+// newFieldChanges returns an empty batch for some fields. It is valid until the next call.
+func (c *Context) newFieldChanges(key []byte, fields [][]byte) (changes fieldChanges) {
+	changes.key, changes.times.Value = key, c.fieldTimeRoom[:0]
 	if len(fields) > 1 {
 		seen := make(map[string]bool, len(fields))
 		for _, field := range fields {
@@ -150,12 +155,12 @@ func (c *Context) expireFields(unit expiryUnit) {
 		return
 	}
 	c.Reply.Array(len(fields))
-	changes := newFieldChanges(key, fields)
+	changes := c.newFieldChanges(key, fields)
 	for _, field := range fields {
 		result := int64(fieldChanged)
 		if _, found := c.findField(hash, field); !found {
 			result = fieldAbsent
-		} else if !condition.met(hash.FieldExpireAt(field), at) {
+		} else if condition != (expiryOptions{}) && !condition.met(hash.FieldExpireAt(field), at) {
 			result = fieldUnchanged
 		} else if changes.expire(c, field, at) {
 			result = fieldDeleted
@@ -178,7 +183,7 @@ func persistFields(c *Context) {
 		return
 	}
 	c.Reply.Array(len(fields))
-	changes := newFieldChanges(key, fields)
+	changes := c.newFieldChanges(key, fields)
 	for _, field := range fields {
 		result := int64(fieldChanged)
 		if _, found := c.findField(hash, field); !found {
@@ -239,11 +244,7 @@ func hashGetExpire(c *Context) {
 	if ttl.word {
 		c.SetEvent("hpersist")
 	}
-	c.takeFields(key, hash, fields, func(change *fieldChanges, field []byte, before int64) {
-		if ttl.at != 0 || ttl.word && before != 0 {
-			change.expire(c, field, ttl.at)
-		}
-	})
+	c.takeFields(key, hash, fields, ttl.at, ttl.word)
 }
 
 // hashGetDelete implements HGETDEL.
@@ -256,14 +257,17 @@ func hashGetDelete(c *Context) {
 	if !ok {
 		return
 	}
-	c.takeFields(c.Args[1], hash, fields, func(change *fieldChanges, field []byte, _ int64) { change.remove(c, field) })
+	c.takeFields(c.Args[1], hash, fields, longAgo, false)
 }
 
-// takeFields writes the values of fields, and calls change for each existing field with its current
-// expiry.
-func (c *Context) takeFields(key []byte, hash keyspace.Value, fields [][]byte, change func(changes *fieldChanges, field []byte, before int64)) {
+// longAgo is an expiry time that removes a field at once.
+const longAgo = math.MinInt64
+
+// takeFields writes the values of fields. It then makes them expire at a time, if that is not 0, or
+// removes their expiry if persist is set.
+func (c *Context) takeFields(key []byte, hash keyspace.Value, fields [][]byte, at int64, persist bool) {
 	c.Reply.Array(len(fields))
-	changes := newFieldChanges(key, fields)
+	changes := c.newFieldChanges(key, fields)
 	for _, field := range fields {
 		row, found := c.findField(hash, field)
 		if !found {
@@ -271,7 +275,9 @@ func (c *Context) takeFields(key []byte, hash keyspace.Value, fields [][]byte, c
 			continue
 		}
 		c.writeValue(row)
-		change(changes, field, hash.FieldExpireAt(field))
+		if at != 0 || persist && hash.FieldExpireAt(field) != 0 {
+			changes.expire(c, field, at)
+		}
 		hash = changes.current(c, hash)
 	}
 	changes.apply(c)
@@ -292,17 +298,20 @@ func hashSetExpire(c *Context) {
 		c.Reply.Int(0)
 		return
 	}
-	changes := fieldChanges{key: key}
+	changes := c.newFieldChanges(key, nil)
 	var fields [][]byte
 	for i := 0; i < len(o.pairs); i += 2 {
 		field := o.pairs[i]
+		fields = append(fields, field)
+		if !o.mustExist && !o.mustNotExist && !o.ttl.word {
+			continue
+		}
 		if _, found := c.findField(hash, field); o.mustExist && !found || o.mustNotExist && found {
 			c.Reply.Int(0)
 			return
 		} else if at := hash.FieldExpireAt(field); o.ttl.word && found && at != 0 {
 			changes.times.AddFieldTime(at, field)
 		}
-		fields = append(fields, field)
 	}
 	if o.ttl.at != 0 && o.ttl.at <= c.Wall {
 		c.setExpiredFields(key, fields, exists)
@@ -310,7 +319,9 @@ func hashSetExpire(c *Context) {
 		return
 	}
 	c.SetEvent("hset")
+	c.Space.KeepFieldTimes(o.ttl.at != 0)
 	c.addElements(key, keyspace.Hash, o.pairs)
+	c.Space.KeepFieldTimes(false)
 	if o.ttl.at != 0 {
 		c.SetEvent("hexpire")
 		for _, field := range fields {
@@ -342,9 +353,11 @@ func (c *Context) setField(key []byte, hash keyspace.Value, field, value []byte)
 	if expireAt := hash.FieldExpireAt(field); expireAt >= c.Wall { // an expired field is absent
 		at = expireAt
 	}
+	c.Space.KeepFieldTimes(at != 0)
 	c.addElements(key, keyspace.Hash, [][]byte{field, value})
+	c.Space.KeepFieldTimes(false)
 	if at != 0 {
-		changes := fieldChanges{key: key}
+		changes := c.newFieldChanges(key, nil)
 		changes.times.AddFieldTime(at, field)
 		changes.apply(c)
 	}

@@ -106,7 +106,7 @@ func (a *idempotentAdd) parse(args [][]byte) (words int, err error) {
 	case words == 3 && len(a.iid) == 0:
 		return 0, errNoIdempotentID
 	}
-	a.producer = append([]byte(producerPrefix), args[1]...)
+	a.producer = slices.Concat([]byte(producerPrefix), args[1])
 	return words, nil
 }
 
@@ -132,10 +132,20 @@ func (c *Context) idempotenceOf(stream keyspace.StreamView) idempotence {
 	if !found {
 		return idempotence{seconds: c.Settings.IdempotenceSeconds, size: c.Settings.IdempotenceSize}
 	}
-	return idempotence{
-		stored: true, seconds: storedNumber(group, durationName), size: storedNumber(group, sizeName),
-		added: storedNumber(group, addedName), duplicate: storedNumber(group, duplicateName),
+	s := idempotence{stored: true}
+	for consumer := range group.Consumers(nil) {
+		switch number := consumer.Seen & storedMask; string(consumer.Name) {
+		case string(durationName):
+			s.seconds = number
+		case string(sizeName):
+			s.size = number
+		case string(addedName):
+			s.added = number
+		case string(duplicateName):
+			s.duplicate = number
+		}
 	}
+	return s
 }
 
 // store adds the settings to a change. Reserved groups claim to have read everything, so that they
@@ -247,8 +257,11 @@ func (c *Context) rememberAdd(change *keyspace.StreamChange, stream keyspace.Str
 		s.store(change)
 	}
 	change.Consumer(idempotenceGroup, addedName, s.added+1, -1)
-	c.pruneProducers(change, stream, &s, a.producer)
-	if producer, found := stream.Group(a.producer); found {
+	producer, found := stream.Group(a.producer)
+	if alone := found && s.stored && stream.GroupCount() == 2; !alone {
+		c.pruneProducers(change, stream, &s, a.producer)
+	}
+	if found {
 		count, removed := int64(producer.PendingCount()), 0
 		for e := range producer.Pending(keyspace.StreamID{}) {
 			if removed == prunedAtOnce || count < s.size && !s.expired(e, c.Wall) {

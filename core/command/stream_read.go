@@ -63,6 +63,12 @@ type streamRead struct {
 	newer []bool
 }
 
+// streamStart backs the slices of a streamRead of one stream, which saves their allocation.
+type streamStart struct {
+	from  [1]keyspace.StreamID
+	newer [1]bool
+}
+
 // parse parses the arguments, or writes an error reply.
 func (r *streamRead) parse(c *Context) bool {
 	for args := c.Args[1:]; len(args) > 0; {
@@ -148,7 +154,11 @@ func (r *streamRead) parseOption(c *Context, args [][]byte) (words int, ok bool)
 
 // resolve determines where to start reading each stream, or writes an error reply.
 func (r *streamRead) resolve(c *Context) bool {
-	r.from, r.newer = make([]keyspace.StreamID, len(r.keys)), make([]bool, len(r.keys))
+	c.oneStream = streamStart{}
+	r.from, r.newer = c.oneStream.from[:], c.oneStream.newer[:]
+	if len(r.keys) > 1 {
+		r.from, r.newer = make([]keyspace.StreamID, len(r.keys)), make([]bool, len(r.keys))
+	}
 	for i, key := range r.keys {
 		stream, found, ok := c.readStream(key)
 		if !ok {
@@ -222,7 +232,7 @@ func (r *streamRead) read(c *Context, i int) bool {
 	if r.claims && r.newer[i] {
 		claimed = r.claimable(c, key, stream, group)
 	}
-	if history := r.ofGroup && !r.newer[i]; !history && len(claimed) == 0 && (stream.Len() == 0 || stream.TopID().Compare(from) <= 0) {
+	if history := r.ofGroup && !r.newer[i]; !history && len(claimed) == 0 && !hasEntryAfter(&stream, from) {
 		if r.ofGroup {
 			c.addConsumerEvent(key, group, r.consumer)
 			change := c.beginStream()
@@ -247,6 +257,12 @@ func (r *streamRead) read(c *Context, i int) bool {
 		c.writeHistory(r, key, stream, group, from)
 	}
 	return true
+}
+
+// hasEntryAfter reports whether a stream has an entry after an ID. LastID saves the search for a
+// reader that has seen everything.
+func hasEntryAfter(stream *keyspace.StreamView, id keyspace.StreamID) bool {
+	return stream.LastID.Compare(id) > 0 && stream.TopID().Compare(id) > 0
 }
 
 // wait blocks the client if BLOCK was given. It replaces "$" and "+" with the current last ID, so

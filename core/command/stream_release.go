@@ -149,6 +149,14 @@ func (r *streamRead) claimable(c *Context, key []byte, stream keyspace.StreamVie
 	// Few entries are needed if none is idle, and more than the limit if some have been deleted.
 	const growth = 16
 	limit := int(min(cmp.Or(r.limit, math.MaxInt32), math.MaxInt32))
+	first := c.Space.OldestPending(c.Slot, key, group, 1)
+	// The common case of a consumer that polls.
+	if len(first) == 1 && !c.isIdle(first[0], r.minIdle) {
+		if _, complete := r.claimableAmong(c, stream, group, first); complete {
+			c.chargeElements(min(limit, growth, group.PendingCount()))
+			return nil
+		}
+	}
 	for count := min(limit, growth); ; {
 		oldest := c.Space.OldestPending(c.Slot, key, group, count)
 		c.chargeElements(len(oldest))

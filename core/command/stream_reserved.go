@@ -84,9 +84,10 @@ func consumerCount(group keyspace.StreamGroup) int {
 	return group.ConsumerCount()
 }
 
+// storedMask cuts a stored number down to one that cannot overflow, because RESTORE can store any.
+const storedMask = 1<<40 - 1
+
 // storedNumber returns a counter or setting that is stored as the seen time of a reserved consumer.
-// RESTORE can store any number there, so it is cut down to one that cannot overflow.
 func storedNumber(group keyspace.StreamGroup, name []byte) int64 {
-	const mask = 1<<40 - 1
-	return consumerOf(group, name).Seen & mask
+	return consumerOf(group, name).Seen & storedMask
 }

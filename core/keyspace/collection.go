@@ -57,6 +57,10 @@ type collections struct {
 	entryKey      idKey
 	groupValue    [groupRecordBytes]byte
 	consumerValue [consumerRecordBytes]byte
+	// keepsFieldTimes is the value given to Space.KeepFieldTimes.
+	keepsFieldTimes bool
+	// groupPos is the position of a streamEditor's open group.
+	groupPos textPos
 	// groupScratch holds a run that is being grouped.
 	groupScratch []byte
 	// children holds the leaves that result from a split.

@@ -63,7 +63,7 @@ func (s *Space) editElements(mutation *Mutation, at place, found bool) {
 		switch e.kind {
 		case Hash:
 			field := elements.Prefixed(maxText)
-			if e.times != 0 {
+			if e.times != 0 && !s.store.keepsFieldTimes {
 				e.clearTime(field)
 			}
 			first.set(field)

@@ -78,9 +78,62 @@ func (d *dictionary) find(text []byte) (Row, bool) {
 	return leaf.asRow(w), found
 }
 
+// textPos is the row of a string in a dictionary, or the position at which to insert it. It is
+// valid until that dictionary changes.
+type textPos struct {
+	path  path
+	row   row
+	found bool
+}
+
+// locate stores the position of text in at, and returns its value or nil. It lets a caller read and
+// then change a row with one search.
+func (d *dictionary) locate(text []byte, at *textPos) (value []byte) {
+	at.found = false
+	if d.root == 0 {
+		return nil
+	}
+	at.path.height, at.path.leaf = 0, d.root
+	content, isInner := d.store.node(d.root)
+	if isInner {
+		content = d.follow(&Bound{order: byText, score: Score(textPrefix(text)), member: text, inclusive: true}, &at.path, content)
+	}
+	leaf := run{store: d.store, kind: d.kind, data: content}
+	if at.row, at.found = leaf.findText(text); !at.found {
+		return nil
+	}
+	return d.store.textOf(at.row.secondCode, content[at.row.secondData:], nil)
+}
+
+// follow extends p, which ends at an inner node with the given content, as toBound would. It
+// returns the content of the leaf.
+func (t *tree) follow(b *Bound, p *path, content []byte) []byte {
+	for isInner := true; isInner; {
+		index := t.childOfBound(b, content)
+		t.store.prefetchLeaf(readChild(content, index*childBytes))
+		p.leaf = p.take(p.leaf, content, index)
+		content, isInner = t.store.node(p.leaf)
+	}
+	return content
+}
+
 // set sets the value of text and reports whether text is new.
 func (d *dictionary) set(text, value []byte) bool {
-	first, second := textCell(text), textCell(value)
+	var at textPos
+	d.locate(text, &at)
+	d.setAt(&at, text, value)
+	return !at.found
+}
+
+// setAt sets the value of text, whose position locate has found.
+func (d *dictionary) setAt(at *textPos, text, value []byte) {
+	p, w := &at.path, at.row
+	if at.found && int(w.secondCode) == len(value) && len(value) <= maxShortText && !d.store.isShared(p.leaf) {
+		content, _ := d.store.node(p.leaf)
+		copy(content[w.secondData:], value)
+		return
+	}
+	first, second := cell{code: textCode(len(text)), text: text}, cell{code: textCode(len(value)), text: value}
 	if d.root == 0 {
 		only := run{store: d.store, kind: d.kind, data: d.store.leafScratch}
 		only.clear()
@@ -90,21 +143,14 @@ func (d *dictionary) set(text, value []byte) bool {
 		d.insert(&only, headBytes, &first, &second)
 		d.store.leafScratch = only.data
 		d.tree = newTree(d.store, &only)
-		return true
+		return
 	}
-	bound := textBound(text, true)
-	p := d.toBound(&bound)
-	leaf := d.edit(&p)
-	w, found := leaf.findText(text)
-	if !found {
-		added := d.edge(&p, w.at == leaf.start(), w.at == len(leaf.data))
+	leaf := d.edit(p)
+	if !at.found {
+		added := d.edge(p, w.at == leaf.start(), w.at == len(leaf.data))
 		d.insert(&leaf, w.at, &first, &second)
-		d.put(&p, &leaf, added)
-		return true
-	}
-	if int(w.secondCode) == len(value) && len(value) <= maxShortText && leaf.inPlace {
-		copy(leaf.data[w.secondData:], value)
-		return false
+		d.put(p, &leaf, added)
+		return
 	}
 	first = leaf.element(&w) // keep the string's external index
 	if w.secondCode == codeExternal {
@@ -114,8 +160,7 @@ func (d *dictionary) set(text, value []byte) bool {
 	d.store.rowScratch = appendRow(d.store.rowScratch[:0], d.kind, &first, &second)
 	leaf.splice(w.at, w.next, d.store.rowScratch, 0, 0)
 	leaf.markIfExternal(&first, &second)
-	d.put(&p, &leaf, inMiddle)
-	return false
+	d.put(p, &leaf, inMiddle)
 }
 
 // append is like set, for a string that sorts after all others. The dictionary must not nest.
@@ -182,21 +227,19 @@ func (d *dictionary) insert(r *run, at int, first, second *cell) {
 
 // remove removes the row of text and reports whether it existed.
 func (d *dictionary) remove(text []byte) bool {
-	if d.root == 0 {
-		return false
+	var at textPos
+	if d.locate(text, &at); at.found {
+		d.removeAt(&at)
 	}
-	bound := textBound(text, true)
-	p := d.toBound(&bound)
-	leaf := d.leaf(&p)
-	w, found := leaf.findText(text)
-	if !found {
-		return false
-	}
-	leaf = d.edit(&p)
-	leaf.releaseRows(w.at, w.next)
-	leaf.splice(w.at, w.next, nil, -1, 0)
-	d.put(&p, &leaf, inMiddle)
-	return true
+	return at.found
+}
+
+// removeAt removes the row that locate has found.
+func (d *dictionary) removeAt(at *textPos) {
+	leaf := d.edit(&at.path)
+	leaf.releaseRows(at.row.at, at.row.next)
+	leaf.splice(at.row.at, at.row.next, nil, -1, 0)
+	d.put(&at.path, &leaf, inMiddle)
 }
 
 // removeBefore removes all rows before text. It returns their number, and how many of their bytes
@@ -232,12 +275,12 @@ func (d *dictionary) from(text []byte) iter.Seq[Row] {
 		if d.root == 0 {
 			return
 		}
-		bound := textBound(text, false)
-		p := d.toBound(&bound)
-		leaf := d.leaf(&p)
-		w, _ := leaf.findText(text)
-		for at := w.at; leaf.each(at, yield) && d.next(&p); at = leaf.start() {
-			leaf = d.leaf(&p)
+		var start textPos
+		d.locate(text, &start)
+		p := &start.path
+		leaf := d.leaf(p)
+		for at := start.row.at; leaf.each(at, yield) && d.next(p); at = leaf.start() {
+			leaf = d.leaf(p)
 		}
 	}
 }

@@ -92,7 +92,7 @@ func (s *Space) expireFields(mutation *Mutation) {
 	fields := wire.NewReader(mutation.Value)
 	for fields.Len() > 0 {
 		at, field := int64(fields.Uint64()), cellOf(fields.Prefixed(maxText))
-		if e.has(&field) {
+		if at == 0 || e.has(&field) { // an absent field has no time to clear
 			e.setTime(&field, at)
 		}
 	}
@@ -132,6 +132,11 @@ func (e *Mutation) readFieldTimes(reader *wire.Reader) {
 	}
 }
 
+// KeepFieldTimes makes Add leave the expiry times of the fields that it sets, until it is called
+// with false. The caller must next apply an ExpireFields for all those fields. The result is then
+// the same as on a node that clears the times in between, but takes fewer changes of the trees.
+func (s *Space) KeepFieldTimes(keep bool) { s.store.keepsFieldTimes = keep }
+
 // has reports whether the hash has a field.
 func (e *editor) has(field *cell) bool {
 	r, hash := &e.run, e.space.store.hashCell(field)
@@ -157,8 +162,7 @@ func (e *editor) setTime(field *cell, at int64) {
 	case at == 0 && !expiring.large:
 		return
 	case at == 0:
-		times := expiring.tree()
-		expiring.meta.count = int64(times.count())
+		expiring.meta.count = 1            // it matters only that the set is not empty
 		expiring.run.data = e.run.data[:0] // unused, because the hash is large
 		expiring.removeMember(field)
 		expiring.closeLeaf()

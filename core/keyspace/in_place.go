@@ -18,7 +18,8 @@ func (s *Space) setOne(mutation *Mutation, at place) bool {
 	}
 	switch h.kind() {
 	case Hash:
-		return !h.hasFieldTimes() && s.setField(mutation, at, h)
+		clearsTime := h.hasFieldTimes() && !s.store.keepsFieldTimes
+		return !clearsTime && s.setField(mutation, at, h)
 	case SortedSet:
 		if h.encoding() == treeEncoding {
 			return s.moveMember(mutation, *at.reference(), h)

@@ -26,8 +26,8 @@ func (s *Space) checkStream(v Value, seen *inventory) (bytes int64, err error) {
 	bytes += own
 	for g := range stream.Groups(nil) {
 		own, err := g.check(seen)
-		if err == nil && own != g.record.bytes {
-			err = fmt.Errorf("%d bytes, counted as %d", own, g.record.bytes)
+		if err == nil && own != g.bytes {
+			err = fmt.Errorf("%d bytes, counted as %d", own, g.bytes)
 		}
 		if err != nil {
 			return 0, fmt.Errorf("group %q: %w", g.Name, err)

@@ -138,8 +138,8 @@ func (e *streamEditor) openGroup(name []byte, create bool) *groupEditor {
 	}
 	e.closeGroup()
 	groups, record := e.groups(), groupRecord{}
-	if row, found := groups.find(name); found {
-		record = readGroup(row.ValueText(nil))
+	if value := groups.locate(name, &e.space.store.groupPos); value != nil {
+		record = readGroup(value)
 	} else if !create {
 		return nil
 	}
@@ -155,7 +155,7 @@ func (e *streamEditor) closeGroup() {
 	}
 	g.bytes += e.space.store.held() - g.held
 	groups := e.groups()
-	groups.set(g.name, g.write(&g.store.groupValue))
+	groups.setAt(&g.store.groupPos, g.name, g.write(&g.store.groupValue))
 	e.meta.members = groups.root
 	*g = groupEditor{}
 }
@@ -184,24 +184,32 @@ func (g *groupEditor) pendingTable() dictionary {
 	return g.store.dictionary(g.pending, false)
 }
 
-func (g *groupEditor) consumer(name []byte) (c consumerRecord, ok bool) {
-	consumers := g.consumerTable()
-	row, ok := consumers.find(name)
-	if ok {
-		c = readConsumer(row.ValueText(nil))
-	}
-	return c, ok
+// consumerPos is a consumer's record and its position in the group.
+type consumerPos struct {
+	consumerRecord
+	textPos
 }
 
-func (g *groupEditor) writeConsumer(name []byte, c *consumerRecord) {
+// findConsumer fills in a zero consumerPos, and reports whether the consumer exists.
+func (g *groupEditor) findConsumer(name []byte, c *consumerPos) bool {
 	consumers := g.consumerTable()
-	consumers.set(name, c.write(&g.store.consumerValue))
+	if value := consumers.locate(name, &c.textPos); c.found {
+		c.consumerRecord = readConsumer(value)
+	}
+	return c.found
+}
+
+// writeConsumer stores a consumer.
+func (g *groupEditor) writeConsumer(name []byte, c *consumerPos) {
+	consumers := g.consumerTable()
+	consumers.setAt(&c.textPos, name, c.write(&g.store.consumerValue))
 	g.consumers = consumers.root
 }
 
 // setConsumer sets a consumer's seen and active times, creating the consumer if necessary.
 func (g *groupEditor) setConsumer(name []byte, seen, active int64) {
-	c, _ := g.consumer(name)
+	var c consumerPos
+	g.findConsumer(name, &c)
 	c.seen, c.active = seen, active
 	g.writeConsumer(name, &c)
 }
@@ -210,39 +218,41 @@ func (g *groupEditor) setConsumer(name []byte, seen, active int64) {
 func (g *groupEditor) setPending(name []byte, id StreamID, delivered int64, deliveries uint64) {
 	s, key, pending := g.store, &g.store.entryKey, g.pendingTable()
 	key.set(id)
-	row, found := pending.find(key.bytes())
-	old := row.ValueText(nil)
-	sameOwner := found && string(old[pendingBytes:]) == string(name)
+	var at textPos
+	old := pending.locate(key.bytes(), &at)
+	sameOwner := at.found && string(old[pendingBytes:]) == string(name)
 	if sameOwner && len(old) <= maxShortText && len(s.nodes.sharers) == 0 {
 		appendPending(old[:0], delivered, deliveries, nil) // no leaf is shared, so write in place
 		return
 	}
-	c, ok := g.consumer(name)
-	if !ok {
+	var c consumerPos
+	if !g.findConsumer(name, &c) {
 		return
 	}
-	if found && !sameOwner {
+	if at.found && !sameOwner {
 		s.fieldScratch = append(s.fieldScratch[:0], old[pendingBytes:]...)
 		g.removeFrom(s.fieldScratch, []StreamID{id})
+		g.findConsumer(name, &c) // writing the previous owner may have split a leaf
 	}
 	own := s.dictionary(c.pending, false)
 	own.set(key.bytes(), nil)
 	g.movePending(name, &c, own.root)
 	s.fieldScratch = appendPending(s.fieldScratch[:0], delivered, deliveries, name)
-	pending.set(key.bytes(), s.fieldScratch)
+	pending.setAt(&at, key.bytes(), s.fieldScratch)
 	g.pending = pending.root
 }
 
 // removeFrom removes entries from a consumer's pending entries.
 func (g *groupEditor) removeFrom(name []byte, ids []StreamID) {
-	c, _ := g.consumer(name)
+	var c consumerPos
+	g.findConsumer(name, &c)
 	own := g.store.dictionary(c.pending, false)
 	own.removeIDs(ids)
 	g.movePending(name, &c, own.root)
 }
 
 // movePending stores the new root of a consumer's pending entries, if it changed.
-func (g *groupEditor) movePending(name []byte, c *consumerRecord, root uint32) {
+func (g *groupEditor) movePending(name []byte, c *consumerPos, root uint32) {
 	if c.pending != root {
 		c.pending = root
 		g.writeConsumer(name, c)
@@ -283,10 +293,10 @@ func (d *dictionary) removeAdjacent(ids []StreamID, accept func(value []byte) bo
 		return 0
 	}
 	key := ids[0].key()
-	bound := textBound(key.bytes(), true)
-	p := d.toBound(&bound)
-	leaf := d.leaf(&p)
-	first, _ := leaf.findText(key.bytes())
+	var at textPos
+	d.locate(key.bytes(), &at)
+	p, first := &at.path, at.row
+	leaf := d.leaf(p)
 	end := first.at
 	for ; removed < len(ids) && end < len(leaf.data); removed++ {
 		w := leaf.row(end)
@@ -296,18 +306,18 @@ func (d *dictionary) removeAdjacent(ids []StreamID, accept func(value []byte) bo
 		end = w.next
 	}
 	if removed > 0 {
-		leaf = d.edit(&p)
+		leaf = d.edit(p)
 		leaf.releaseRows(first.at, end)
 		leaf.splice(first.at, end, nil, -removed, 0)
-		d.put(&p, &leaf, inMiddle)
+		d.put(p, &leaf, inMiddle)
 	}
 	return removed
 }
 
 // removeConsumer removes a consumer and its pending entries.
 func (g *groupEditor) removeConsumer(name []byte) {
-	c, found := g.consumer(name)
-	if !found {
+	var c consumerPos
+	if !g.findConsumer(name, &c) {
 		return
 	}
 	own, pending := g.store.dictionary(c.pending, false), g.pendingTable()
@@ -321,6 +331,6 @@ func (g *groupEditor) removeConsumer(name []byte) {
 	pending.removeIDs(ids)
 	g.pending = pending.root
 	consumers := g.consumerTable()
-	consumers.remove(name)
+	consumers.removeAt(&c.textPos)
 	g.consumers = consumers.root
 }

@@ -36,8 +36,9 @@ type groupName struct {
 type oldestDeliveries map[groupName][]delivery
 
 const (
-	// A pass keeps 1/oldestShare of the group in addition to what was asked for, up to maxOldest.
-	oldestShare, maxOldest = 16, 4096
+	// In addition to what was asked for, a pass keeps minOldest deliveries and 1/oldestShare of the
+	// group, up to maxOldest.
+	minOldest, oldestShare, maxOldest = 16, 16, 4096
 	// maxOldestGroups limits the number of lists.
 	maxOldestGroups = 128
 )
@@ -67,11 +68,16 @@ func (o oldestDeliveries) forget(slot slots.Slot, key []byte) {
 // delivery time, and then by ID. slot and key say where the group is. Over many calls it takes
 // about the time of count lookups each.
 func (s *Space) OldestPending(slot slots.Slot, key []byte, group StreamGroup, count int) []PendingEntry {
-	name, total := groupName{slot, string(key), string(group.Name)}, group.PendingCount()
+	total := group.PendingCount()
 	count = min(count, total)
-	entries, list := group.resolve(s.oldest[name], count)
+	known := s.oldest[groupName{slot, string(key), string(group.Name)}]
+	entries, list := group.resolve(known, count)
+	if len(entries) == count && len(list) == len(known) {
+		return entries // the list is unchanged
+	}
+	name := groupName{slot, string(key), string(group.Name)}
 	if len(entries) < count {
-		entries, list = group.resolve(group.oldestDeliveries(count+min(total/oldestShare, maxOldest)), count)
+		entries, list = group.resolve(group.oldestDeliveries(count+min(minOldest+total/oldestShare, maxOldest)), count)
 	}
 	if delete(s.oldest, name); len(list) > count && len(list) <= 2*maxOldest {
 		if s.oldest == nil || len(s.oldest) >= maxOldestGroups {
@@ -85,10 +91,16 @@ func (s *Space) OldestPending(slot slots.Slot, key []byte, group StreamGroup, co
 // resolve returns the entries of the first count deliveries that are not stale, and the list
 // without the stale ones among them.
 func (g StreamGroup) resolve(list []delivery, count int) (entries []PendingEntry, rest []delivery) {
-	passed := 0
+	passed, pending, previous := 0, g.pending(), Row{}
 	entries = slices.Grow(entries, min(count, len(list)))
 	for ; passed < len(list) && len(entries) < count; passed++ {
-		if e, found := g.PendingEntry(list[passed].id); found && e.Delivered == list[passed].at {
+		key := list[passed].id.key()
+		row, found := pending.findAfter(previous, key.bytes())
+		if !found {
+			continue
+		}
+		previous = row
+		if e := pendingOf(row); e.Delivered == list[passed].at {
 			entries = append(entries, e)
 		}
 	}

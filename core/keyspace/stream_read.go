@@ -119,16 +119,27 @@ type StreamGroup struct {
 	// LastID is the ID of the last entry delivered.
 	LastID StreamID
 	// Read is the number of entries delivered, or UnknownRead.
-	Read   int64
-	store  *store
-	record groupRecord
+	Read int64
+	groupTrees
+	// bytes is groupRecord.bytes.
+	bytes int64
+}
+
+// groupTrees locates the consumers and the pending entries of a group.
+type groupTrees struct {
+	store                     *store
+	consumerRoot, pendingRoot uint32
 }
 
 func (s StreamView) groups() dictionary { return s.store.dictionary(s.meta.members, true) }
 
-func (s StreamView) groupOf(row Row) StreamGroup {
-	g := readGroup(row.ValueText(nil))
-	return StreamGroup{Name: row.Text(nil), LastID: g.lastID, Read: g.read, store: s.store, record: g}
+// read sets g to the group in a row. It fills g in place, because copying so large a struct would
+// take longer than finding the row.
+func (g *StreamGroup) read(row Row) {
+	name, value := row.texts()
+	record := readGroup(value)
+	g.Name, g.LastID, g.Read, g.bytes = name, record.lastID, record.read, record.bytes
+	g.groupTrees = groupTrees{row.store, record.consumers, record.pending}
 }
 
 // GroupCount returns the number of groups.
@@ -141,16 +152,16 @@ func (s StreamView) GroupCount() int {
 }
 
 // Group returns the group with a name.
-func (s StreamView) Group(name []byte) (StreamGroup, bool) {
+func (s StreamView) Group(name []byte) (g StreamGroup, found bool) {
 	if s.store == nil {
 		return StreamGroup{}, false
 	}
 	groups := s.groups()
 	row, found := groups.find(name)
-	if !found {
-		return StreamGroup{}, false
+	if found {
+		g.read(row)
 	}
-	return s.groupOf(row), true
+	return g, found
 }
 
 // Groups returns the groups from a name on, in the order of their names.
@@ -161,7 +172,8 @@ func (s StreamView) Groups(from []byte) iter.Seq[StreamGroup] {
 		}
 		groups := s.groups()
 		for row := range groups.from(from) {
-			if !yield(s.groupOf(row)) {
+			var g StreamGroup
+			if g.read(row); !yield(g) {
 				return
 			}
 		}
@@ -174,15 +186,16 @@ type StreamConsumer struct {
 	// Seen is when the consumer last asked for entries, and Active when it last received any, or
 	// -1. Both are in Unix milliseconds.
 	Seen, Active int64
-	group        StreamGroup
+	group        groupTrees
 	pending      uint32
 }
 
-func (g StreamGroup) consumers() dictionary { return g.store.dictionary(g.record.consumers, true) }
+func (g groupTrees) consumers() dictionary { return g.store.dictionary(g.consumerRoot, true) }
 
-func (g StreamGroup) consumerOf(row Row) StreamConsumer {
-	c := readConsumer(row.ValueText(nil))
-	return StreamConsumer{Name: row.Text(nil), Seen: c.seen, Active: c.active, group: g, pending: c.pending}
+func (g groupTrees) consumerOf(row Row) StreamConsumer {
+	name, value := row.texts()
+	c := readConsumer(value)
+	return StreamConsumer{Name: name, Seen: c.seen, Active: c.active, group: g, pending: c.pending}
 }
 
 // ConsumerCount returns the number of consumers.
@@ -225,7 +238,7 @@ type PendingEntry struct {
 	Deliveries uint64
 }
 
-func (g StreamGroup) pending() dictionary { return g.store.dictionary(g.record.pending, false) }
+func (g groupTrees) pending() dictionary { return g.store.dictionary(g.pendingRoot, false) }
 
 func pendingOf(row Row) (e PendingEntry) {
 	key, value := row.texts()
@@ -283,11 +296,8 @@ func (c StreamConsumer) Pending(from StreamID) iter.Seq[PendingEntry] {
 		pending, key := c.group.store.dictionary(c.pending, false), from.key()
 		ofGroup, found := c.group.pending(), Row{}
 		for row := range pending.from(key.bytes()) {
-			// Entries that were delivered together are adjacent in the group too.
-			id := row.Text(nil)
-			if next, ok := found.following(); ok && bytes.Equal(next.Text(nil), id) {
-				found = next
-			} else if found, ok = ofGroup.find(id); !ok {
+			var ok bool
+			if found, ok = ofGroup.findAfter(found, row.Text(nil)); !ok {
 				panic("keyspace: a consumer's pending entry is missing from its group")
 			}
 			if !yield(pendingOf(found)) {
@@ -295,4 +305,13 @@ func (c StreamConsumer) Pending(from StreamID) iter.Seq[PendingEntry] {
 			}
 		}
 	}
+}
+
+// findAfter is find for a string that probably follows an earlier result, as the pending entries of
+// one delivery do. previous may be the zero Row.
+func (d *dictionary) findAfter(previous Row, text []byte) (Row, bool) {
+	if next, ok := previous.following(); ok && bytes.Equal(next.Text(nil), text) {
+		return next, true
+	}
+	return d.find(text)
 }
