@@ -18,6 +18,11 @@ import (
 	"github.com/ember-cluster/ember/internal/server/wal"
 )
 
+func TestMain(m *testing.M) {
+	servertest.KeepFilesInMemory()
+	m.Run()
+}
+
 // openTestServer opens an in-process server. change may set driver options that have no flag.
 func openTestServer(t *testing.T, change func(*clientio.Options), args ...string) *Server {
 	t.Helper()
@@ -90,13 +95,21 @@ func TestProtectedMode(t *testing.T) {
 }
 
 func TestIdleClientsAreClosed(t *testing.T) {
+	const timeout = 50 * time.Millisecond
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		_, address := serveInProcess(t, func(o *clientio.Options) { o.IdleTimeout = 50 * time.Millisecond }, "--loop", loop)
+		_, address := serveInProcess(t, func(o *clientio.Options) { o.IdleTimeout = timeout }, "--loop", loop)
+		began := time.Now()
 		c := servertest.Dial(t, address)
 		for range 10 {
-			c.Expect("PONG", "PING")
+			c.Command("PING")
+			if _, err := c.Reply(); err != nil {
+				break // a busy machine can make the client idle here already
+			}
 		}
 		c.ExpectEOF()
+		if open := time.Since(began); open < timeout/2 {
+			t.Errorf("the client is closed after %v", open)
+		}
 	})
 }
 

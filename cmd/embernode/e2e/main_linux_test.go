@@ -44,6 +44,10 @@ func TestMain(m *testing.M) {
 	redis.SetLogger(discardLogger{})
 	if os.Getenv(nodeProgram) != "" {
 		networkError = prepareNetwork()
+		if networkError == nil {
+			// /run is now in memory. A slow fsync would be a fault that no test expects.
+			networkError = os.Setenv("TMPDIR", "/run")
+		}
 		os.Exit(m.Run())
 	}
 	status, err := buildAndRun()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 
@@ -80,9 +81,9 @@ func (c *Client) Reply() (resp.Value, error) {
 			c.Buffer = c.Buffer[n:]
 			return value, nil
 		}
-		space := make([]byte, 64<<10)
-		n, err = c.Conn.Read(space)
-		c.Buffer = append(c.Buffer, space[:n]...)
+		c.Buffer = slices.Grow(c.Buffer, 4<<10)
+		n, err = c.Conn.Read(c.Buffer[len(c.Buffer):cap(c.Buffer)])
+		c.Buffer = c.Buffer[:len(c.Buffer)+n]
 		if err != nil {
 			return resp.Value{}, err
 		}

@@ -10,26 +10,40 @@ import (
 	"testing"
 )
 
-// FreePorts returns n free ports whose cluster ports are free too.
+// FreePorts returns n consecutive free ports whose cluster ports are free too. No other test
+// process gets them until the test ends.
 func FreePorts(t *testing.T, n int) []int {
 	t.Helper()
 	given.Lock()
 	defer given.Unlock()
 	var ports []int
 	for port := max(given.last+1, 12000+os.Getpid()%13*400); len(ports) < n; port++ {
-		if port > LastPort {
+		if port > lastPort {
 			t.Fatal("no free ports")
 		}
-		if IsFree(port) && IsFree(port+busOffset) {
+		if reserve(t, port) {
 			ports, given.last = append(ports, port), port
+		} else {
+			ports = nil
 		}
 	}
 	return ports
 }
 
-// LastPort keeps the cluster port below Linux's ephemeral range, where any client could take it
+// reserve reports whether a client port and its cluster port are free. It holds the client port for
+// UDP, which no node needs, as a lock against the tests of packages that run at the same time.
+func reserve(t *testing.T, port int) bool {
+	lock, err := net.ListenPacket("udp", fmt.Sprintf("127.0.0.1:%d", port))
+	if err != nil {
+		return false
+	}
+	t.Cleanup(func() { lock.Close() })
+	return canListen(port)
+}
+
+// lastPort keeps the cluster port below Linux's ephemeral range, where any client could take it
 // while its node is down.
-const LastPort = 32767 - busOffset
+const lastPort = 32767 - busOffset
 
 // given holds the last port that FreePorts returned. No port is returned twice, because a stopped
 // node may be restarted on its old port.
@@ -38,8 +52,8 @@ var given struct {
 	last int
 }
 
-// IsFree reports whether a port of 127.0.0.1 is free for both TCP and UDP.
-func IsFree(port int) bool {
+// canListen reports whether a node could listen on a client port and its cluster port.
+func canListen(port int) bool {
 	// A process that another test starts meanwhile would hold copies of these sockets until its
 	// exec, so the port would stay taken and accept connections. On other systems net.Listen may
 	// take this lock itself.
@@ -47,13 +61,15 @@ func IsFree(port int) bool {
 		syscall.ForkLock.RLock()
 		defer syscall.ForkLock.RUnlock()
 	}
-	address := fmt.Sprintf("127.0.0.1:%d", port)
-	stream, err := net.Listen("tcp", address)
-	if err != nil {
-		return false
+	client, bus := fmt.Sprintf("127.0.0.1:%d", port), fmt.Sprintf("127.0.0.1:%d", port+busOffset)
+	for _, address := range []string{client, bus} {
+		stream, err := net.Listen("tcp", address)
+		if err != nil {
+			return false
+		}
+		stream.Close()
 	}
-	defer stream.Close()
-	datagrams, err := net.ListenPacket("udp", address)
+	datagrams, err := net.ListenPacket("udp", bus)
 	if err != nil {
 		return false
 	}

@@ -81,6 +81,7 @@ func clusterInNamespace(t *testing.T) {
 		for _, host := range []string{nodes[i].Host, fmt.Sprintf("10.9.0.%d", i+1)} {
 			c := servertest.Dial(t, net.JoinHostPort(host, fmt.Sprint(port)))
 			awaitPeers(c)
+			awaitServed(t, c)
 			if i == 0 {
 				c.Expect(fmt.Sprintf("MOVED 12182 fd09::3:%d", port), "GET", "foo")
 			}

@@ -163,6 +163,7 @@ func TestNodesBehindForwarders(t *testing.T) {
 			}
 			for _, c := range clients {
 				awaitPeers(c)
+				awaitServed(t, c)
 			}
 			slot := fmt.Sprint("MOVED 12182 127.0.0.2:", outside[1])
 			clients[0].Expect(slot, "GET", "foo")
@@ -203,6 +204,7 @@ func TestClusterOverIPv6(t *testing.T) {
 			}
 			for _, c := range clients {
 				awaitPeers(c)
+				awaitServed(t, c)
 			}
 			clients[0].Expect(fmt.Sprint("MOVED 12182 ::1:", ports[1]), "GET", "foo")
 			c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{clients[0].Conn.RemoteAddr().String()}})

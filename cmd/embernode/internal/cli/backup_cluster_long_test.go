@@ -74,7 +74,7 @@ func TestClusterBackupIsRestoredInAnotherLayout(t *testing.T) {
 	subcommandOutput(t, "backup-cluster", "-p", portOf(first), backup)
 	subcommandFails(t, "is not empty", "backup-cluster", "-p", portOf(first), backup)
 
-	three := startCluster(t, 3)
+	three := startSteadyCluster(t, 3)
 	subcommandOutput(t, "restore-cluster", "-p", portOf(three[1]), backup)
 	for _, p := range three {
 		servertest.Dial(t, p.address()).Expect("1", "FCALL", "one", "0")
@@ -120,7 +120,7 @@ func TestClusterBackupDuringMigrations(t *testing.T) {
 		}
 	}
 
-	nodes := startCluster(t, 2)
+	nodes := startSteadyCluster(t, 2)
 	clients := []*servertest.Client{servertest.Dial(t, nodes[0].address()), servertest.Dial(t, nodes[1].address())}
 	slot := slots.Of([]byte("open"))
 	from := int(slot) / (slots.Count / 2)

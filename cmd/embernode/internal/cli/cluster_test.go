@@ -51,13 +51,34 @@ func startCluster(t *testing.T, n int, args ...string) []*process {
 	for i := range nodes {
 		nodes[i] = start(t, dirs[i], append([]string{"--port", fmt.Sprint(ports[i]), "--cluster-node-timeout", "600"}, args...)...)
 	}
+	awaitCluster(t, nodes)
+	return nodes
+}
+
+// startSteadyCluster is startCluster for a test in which no node fails. Its node timeout is so long
+// that a busy machine does not take the cluster down. It is set late, because it slows the first
+// contact.
+func startSteadyCluster(t *testing.T, n int, args ...string) []*process {
+	t.Helper()
+	nodes := startCluster(t, n, args...)
+	for _, p := range nodes {
+		c := servertest.Dial(t, p.address())
+		c.Expect("OK", "CONFIG", "SET", "cluster-node-timeout", "15000")
+		c.Close()
+	}
+	awaitCluster(t, nodes)
+	return nodes
+}
+
+// awaitCluster waits until every node serves and is in contact with the others.
+func awaitCluster(t *testing.T, nodes []*process) {
+	t.Helper()
 	for _, p := range nodes {
 		c := servertest.Dial(t, p.address())
 		awaitPeers(c)
 		awaitServed(t, c)
 		c.Close()
 	}
-	return nodes
 }
 
 // awaitPeers waits until the node has received a pong from every other node.

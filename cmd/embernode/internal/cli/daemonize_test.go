@@ -10,7 +10,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
@@ -49,11 +48,8 @@ func TestDaemonize(t *testing.T) {
 	if err := syscall.Kill(pid, syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	for range 1000 {
-		if _, err := os.Stat(pidFile); os.IsNotExist(err) {
-			return
-		}
-		time.Sleep(10 * time.Millisecond) //nolint:forbidigo // the daemon is not our child
-	}
-	t.Error("the node does not stop")
+	servertest.Await(t, "the node stops", func() bool {
+		_, err := os.Stat(pidFile)
+		return os.IsNotExist(err)
+	})
 }

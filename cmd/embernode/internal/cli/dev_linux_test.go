@@ -12,7 +12,7 @@ import (
 // The nodes exit when their parent is killed, although it cannot signal them.
 func TestDevLeavesNoOrphans(t *testing.T) {
 	t.Parallel()
-	port := consecutivePorts(t, 2)
+	port := servertest.FreePorts(t, 2)[0]
 	d := startDev(t, "--nodes", "2", "--port", strconv.Itoa(port), "--dir", t.TempDir())
 	first, second := d.read(`process (\d+)`)[1], d.read(`process (\d+)`)[1]
 	d.read("^Stop everything")

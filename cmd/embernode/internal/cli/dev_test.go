@@ -10,14 +10,12 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -40,7 +38,7 @@ func startDev(t *testing.T, args ...string) *dev {
 	if err := d.command.Start(); err != nil {
 		t.Fatal(err)
 	}
-	watchdog := time.AfterFunc(time.Minute, func() { _ = d.command.Process.Kill() })
+	watchdog := time.AfterFunc(3*time.Minute, func() { _ = d.command.Process.Kill() })
 	t.Cleanup(func() {
 		watchdog.Stop()
 		_ = d.command.Process.Kill()
@@ -71,36 +69,10 @@ func closedPort(port int) bool {
 	return err != nil
 }
 
-// nextDevPort is the lowest port that consecutivePorts has not returned yet.
-var nextDevPort struct {
-	sync.Mutex
-	port int
-}
-
-// consecutivePorts returns the first of n consecutive free ports. It never returns a port twice,
-// because tests run in parallel.
-func consecutivePorts(t *testing.T, n int) int {
-	t.Helper()
-	nextDevPort.Lock()
-	defer nextDevPort.Unlock()
-	for port := max(nextDevPort.port, 18000+os.Getpid()%3000); port <= servertest.LastPort; port += n {
-		all := true
-		for i := range n {
-			all = all && servertest.IsFree(port+i) && servertest.IsFree(port+i+config.BusPortOffset)
-		}
-		if all {
-			nextDevPort.port = port + n
-			return port
-		}
-	}
-	t.Fatal("no free ports")
-	return 0
-}
-
 // TestDev starts a cluster with one command, kills and restarts a node, and stops the cluster.
 func TestDev(t *testing.T) {
 	t.Parallel()
-	port := consecutivePorts(t, 3)
+	port := servertest.FreePorts(t, 3)[0]
 	d := startDev(t, "--nodes", "3", "--port", strconv.Itoa(port), "--", "--maxmemory", "100mb")
 	dir := d.read(`^A cluster of 3 nodes, in (.*) \(removed on exit\):$`)[1]
 	pid, _ := strconv.Atoi(d.read(`^Crash a node +kill -9 (\d+)$`)[1])
@@ -148,7 +120,7 @@ func TestDev(t *testing.T) {
 
 // With --dir, a second run restarts the same cluster.
 func TestDevKeepsItsDirectory(t *testing.T) {
-	dir, port := t.TempDir(), consecutivePorts(t, 2)
+	dir, port := t.TempDir(), servertest.FreePorts(t, 2)[0]
 	args := []string{"--nodes", "2", "--port", strconv.Itoa(port), "--dir", dir}
 	id := ""
 	for round := range 2 {

@@ -124,7 +124,7 @@ func TestNodesShareADump(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	writeDump(t, dir, 300)
-	port := consecutivePorts(t, 3)
+	port := servertest.FreePorts(t, 3)[0]
 	d := startDev(t, "--port", fmt.Sprint(port), "--dir", dir)
 	d.read("Stop everything")
 	sum := 0

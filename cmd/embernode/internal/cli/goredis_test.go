@@ -56,7 +56,7 @@ func TestClusterClient(t *testing.T) {
 func TestClientsFollowRedirects(t *testing.T) {
 	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		nodes := startCluster(t, 2, "--loop", loop)
+		nodes := startSteadyCluster(t, 2, "--loop", loop)
 		owner := func(key string) int { return int(slots.Of([]byte(key))) * 2 / slots.Count }
 		raw := servertest.Dial(t, nodes[1-owner("foo")].address())
 		raw.Expect(fmt.Sprintf("MOVED 12182 %s", nodes[owner("foo")].address()), "SET", "foo", "bar")

@@ -77,7 +77,7 @@ func TestMemoryOfSmallKeysIsReleased(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p := startCluster(t, 2, "--cluster-node-timeout", "15000")[0]
+			p := startSteadyCluster(t, 2)[0]
 			c := servertest.Dial(t, p.address())
 			idle := p.memoryStatus("RssAnon")
 			each(c, func(key string) []string { return []string{"SET", key, value} })

@@ -10,7 +10,7 @@ import (
 
 func TestMigrationRespectsMaxmemory(t *testing.T) {
 	t.Parallel()
-	nodes := startCluster(t, 2, "--cluster-node-timeout", "15000")
+	nodes := startSteadyCluster(t, 2)
 	source, target := servertest.Dial(t, nodes[0].address()), servertest.Dial(t, nodes[1].address())
 	for _, p := range nodes {
 		p.awaitLog("msg=serving")

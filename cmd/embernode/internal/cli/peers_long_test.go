@@ -233,7 +233,7 @@ func shakeConfiguration(t *testing.T, number int, addresses ...string) string {
 func TestRedisShake(t *testing.T) {
 	t.Parallel()
 	longtest.External(t, "redis-shake", "redis-server")
-	p, nodes := peer{format: "redis-7.0"}, startCluster(t, 3, "--notify-keyspace-events", "AE")
+	p, nodes := peer{format: "redis-7.0"}, startSteadyCluster(t, 3, "--notify-keyspace-events", "AE")
 	source, _ := startServerIn(t, "redis-server", t.TempDir(), "--repl-diskless-sync-delay", "0")
 	back, _ := startServerIn(t, "redis-server", t.TempDir())
 	p.fill(t, source)

@@ -36,6 +36,7 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", "6"); err != nil {
 		panic(err)
 	}
+	servertest.KeepFilesInMemory()
 	os.Exit(m.Run())
 }
 

@@ -10,7 +10,7 @@ import (
 // The large message is three times the size of the queue of a bus stream.
 func TestLargePublishReachesEveryNode(t *testing.T) {
 	t.Parallel()
-	nodes := startCluster(t, 3, "--cluster-node-timeout", "15000")
+	nodes := startSteadyCluster(t, 3)
 	var subscribers []*servertest.Client
 	for _, p := range nodes {
 		c := servertest.Dial(t, p.address())

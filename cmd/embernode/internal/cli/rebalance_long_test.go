@@ -17,7 +17,7 @@ import (
 // and a third one finishes the work.
 func TestRebalanceResumes(t *testing.T) {
 	t.Parallel()
-	nodes := startCluster(t, 3)
+	nodes := startSteadyCluster(t, 3)
 	last := servertest.Dial(t, nodes[2].address())
 	for i := range 200 {
 		// keys of other nodes get MOVED

@@ -9,7 +9,7 @@ import (
 )
 
 func TestDrainAndRebalance(t *testing.T) {
-	nodes := startCluster(t, 3)
+	nodes := startSteadyCluster(t, 3)
 	t.Setenv("REDISCLI_AUTH", "secret")
 	clients := make([]*servertest.Client, len(nodes))
 	for i, p := range nodes {

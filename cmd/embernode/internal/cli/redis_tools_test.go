@@ -25,7 +25,7 @@ func TestRedisCLI(t *testing.T) {
 	longtest.External(t, "redis-cli")
 	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		nodes := startCluster(t, 2, "--loop", loop)
+		nodes := startSteadyCluster(t, 2, "--loop", loop)
 		for _, test := range []struct {
 			args []string
 			want string
@@ -53,7 +53,7 @@ func TestRedisCLI(t *testing.T) {
 func TestRedisBenchmark(t *testing.T) {
 	longtest.External(t, "redis-benchmark")
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		alone, nodes := startWithAllSlots(t, "--loop", loop), startCluster(t, 2, "--loop", loop)
+		alone, nodes := startWithAllSlots(t, "--loop", loop), startSteadyCluster(t, 2, "--loop", loop)
 		for _, test := range []struct {
 			node *process
 			args []string

@@ -42,6 +42,7 @@ func startReplicatedShardIn(t *testing.T, newDir func() string, args ...string) 
 	for i, port := range ports {
 		all = append(all, start(t, dirs[i], append([]string{"--port", fmt.Sprint(port)}, args...)...))
 	}
+	awaitAddresses(t, all)
 	s := &replicatedShard{t: t, primary: all[0], other: all[1], replica: all[2]}
 	for _, p := range all[:2] {
 		servertest.Await(t, "the replica is in sync", func() bool { return p.replicationField("ember_in_sync_replicas") == "1" })

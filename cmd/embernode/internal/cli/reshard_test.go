@@ -28,7 +28,7 @@ func setSlot(t *testing.T, nodes []*servertest.Client, slot, from, to int) {
 
 func TestSetSlot(t *testing.T) {
 	t.Parallel()
-	processes := startCluster(t, 3)
+	processes := startSteadyCluster(t, 3)
 	var nodes []*servertest.Client
 	for _, p := range processes {
 		nodes = append(nodes, servertest.Dial(t, p.address()))

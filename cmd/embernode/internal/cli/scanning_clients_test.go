@@ -55,7 +55,7 @@ foreach ($client->_masters() as $master) {
 func TestScanningClients(t *testing.T) {
 	t.Parallel()
 	longtest.External(t, "node", "php", "redis_exporter")
-	nodes := startCluster(t, 3)
+	nodes := startSteadyCluster(t, 3)
 	want := fillCluster(t, nodes)
 	ports := make([]string, len(nodes))
 	for i, p := range nodes {

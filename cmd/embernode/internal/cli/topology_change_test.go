@@ -18,8 +18,8 @@ import (
 func TestClientsDoNotNoticeChanges(t *testing.T) {
 	t.Parallel()
 	const moved = 6
-	processes := startCluster(t, 3)
-	joining := start(t, t.TempDir(), "--cluster-node-timeout", "600")
+	processes := startSteadyCluster(t, 3)
+	joining := start(t, t.TempDir(), "--cluster-node-timeout", "15000")
 	var nodes []*servertest.Client
 	for _, p := range append(processes, joining) {
 		nodes = append(nodes, servertest.Dial(t, p.address()))

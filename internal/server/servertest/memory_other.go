@@ -1,0 +1,6 @@
+//go:build !linux
+
+package servertest
+
+// KeepFilesInMemory does nothing, because only Linux has /dev/shm.
+func KeepFilesInMemory() {}
