@@ -22,6 +22,8 @@ type instance struct {
 	files    map[*file]struct{}
 	// calls has the channel of each unanswered Runner.Call, by token.
 	calls map[uint64]chan string
+	// timers are the pending timers, in the order in which they are due.
+	timers []timer
 }
 
 func (in *instance) begin() {
@@ -40,12 +42,11 @@ func (in *instance) call(f func(process sim.Process)) {
 	in.finishEvent()
 }
 
-// handle delivers an event, unless the process has ended or has closed the socket from, which may
-// be nil.
+// handle delivers an event, unless the process has ended or has closed the socket from.
 func (in *instance) handle(from *socket, e *sim.Event) {
 	in.runner.mutex.Lock()
 	defer in.runner.mutex.Unlock()
-	if !in.stopped && (from == nil || !from.closed) {
+	if !in.stopped && !from.closed {
 		in.process.Handle(*e)
 		in.finishEvent()
 	}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/storage"
 	"github.com/ember-cluster/ember/transport"
 )
@@ -51,10 +50,7 @@ func (m machine) Reply(token uint64, answer string) {
 	}
 }
 
-func (m machine) After(d time.Duration, token uint64) {
-	in := m.current
-	time.AfterFunc(d, func() { in.handle(nil, &sim.Event{Kind: sim.EventTimer, Token: token}) })
-}
+func (m machine) After(d time.Duration, token uint64) { m.current.setTimer(d, token) }
 
 func (m machine) Listen(port uint16) transport.Bus {
 	s := &socket{instance: m.current, port: port}

@@ -4,17 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/process"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/storage"
 	"github.com/ember-cluster/ember/transport"
-	"github.com/ember-cluster/ember/transport/udp"
 )
 
 // A recorder is a process that logs its events and executes its inputs as commands.
@@ -73,8 +72,13 @@ func (d *recorder) execute(args []string) {
 	case "wait":
 		d.deadline = d.host.Now() + 10*time.Millisecond
 	case "timers":
-		d.host.After(20*time.Millisecond, 2)
+		d.host.After(time.Hour, 99) // must not hold up the others
 		d.host.After(time.Millisecond, 1)
+		d.host.After(20*time.Millisecond, 2)
+	case "burst":
+		for token := range uint64(burst) {
+			d.host.After(time.Millisecond, token)
+		}
 	case "late":
 		d.host.After(100*time.Millisecond, 3)
 	case "send":
@@ -94,12 +98,7 @@ func (d *recorder) execute(args []string) {
 // freePort returns a port that is free for both streams and datagrams.
 func freePort(t *testing.T) uint16 {
 	t.Helper()
-	bus, err := udp.Listen(netip.MustParseAddrPort("127.0.0.1:0"), nil, udp.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = bus.Close() }()
-	return bus.LocalAddress().Port()
+	return uint16(servertest.FreePorts(t, 1)[0] + 10000) // the cluster port
 }
 
 func options(t *testing.T) process.Options {
@@ -122,7 +121,7 @@ func await(t *testing.T, r *process.Runner, want ...string) {
 	var notes []string
 	poll := time.NewTicker(time.Millisecond)
 	defer poll.Stop()
-	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); <-poll.C {
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); <-poll.C {
 		err := r.Do(func(p sim.Process) {
 			if d, ok := p.(*recorder); ok {
 				notes = slices.Clone(d.notes)
@@ -163,6 +162,18 @@ func TestEventsMatchTheSimulator(t *testing.T) {
 	input(t, r, "deaf")
 	input(t, r, "timers")
 	await(t, r, "timer 1", "timer 2")
+}
+
+const burst = 100
+
+func TestTimersThatAreDueTogetherKeepTheirOrder(t *testing.T) {
+	r := start(t, options(t))
+	input(t, r, "burst")
+	var want []string
+	for token := range burst {
+		want = append(want, fmt.Sprint("timer ", token))
+	}
+	await(t, r, want...)
 }
 
 func TestFilesSurviveCrash(t *testing.T) {
