@@ -136,7 +136,7 @@ func tryListen(port int) error {
 }
 
 const (
-	startLimit = 10 * time.Second
+	startLimit = time.Minute
 	loadLimit  = 5 * time.Minute
 	stopLimit  = 20 * time.Second // a server may have much to write
 	pollPeriod = 5 * time.Millisecond
