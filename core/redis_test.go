@@ -15,6 +15,7 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // startRedis starts a single-node Redis cluster for the duration of the test, and returns its
@@ -22,9 +23,9 @@ import (
 func startRedis(t *testing.T) (address string) {
 	t.Helper()
 	longtest.External(t, "redis-server")
-	port := freePort(t)
+	port := strconv.Itoa(servertest.FreePorts(t, 1)[0])
 	process := exec.Command("redis-server", "--port", port, "--bind", "127.0.0.1", "--dir", t.TempDir(), "--cluster-enabled", "yes",
-		"--save", "", "--cluster-port", freePort(t), "--enable-debug-command", "yes", "--proto-max-bulk-len", "1mb")
+		"--save", "", "--enable-debug-command", "yes", "--proto-max-bulk-len", "1mb")
 	if err := process.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -33,17 +34,6 @@ func startRedis(t *testing.T) (address string) {
 		process.Wait()
 	})
 	return "127.0.0.1:" + port
-}
-
-func freePort(t *testing.T) string {
-	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer listener.Close()
-	_, port, _ := net.SplitHostPort(listener.Addr().String())
-	return port
 }
 
 // serverPair is a node and a Redis server that get the same commands.
@@ -66,8 +56,7 @@ func newServerPair(t *testing.T) *serverPair {
 	return r
 }
 
-// redisTimeout limits the wait for Redis to start, because it never does if its port was taken
-// meanwhile.
+// redisTimeout ends the wait for a Redis that does not start or does not reply.
 const redisTimeout = time.Minute
 
 // awaitRedis waits until the Redis server serves all slots.
@@ -127,7 +116,7 @@ func (r *serverPair) sendRedis(client int, bytes string) {
 // readRedis reads count replies, or whatever has arrived by a timeout.
 func (r *serverPair) readRedis(client, count int) string {
 	got := ""
-	r.redis[client].SetReadDeadline(time.Now().Add(time.Second))
+	r.redis[client].SetReadDeadline(time.Now().Add(redisTimeout))
 	chunk := make([]byte, 64<<10)
 	for count > 0 {
 		if size := replySize(r.unread[client]); size > 0 {

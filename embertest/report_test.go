@@ -91,7 +91,9 @@ func getLocked(mutex *sync.Mutex, get func()) {
 
 func TestFailures(t *testing.T) {
 	if name := *selected; name != "" {
-		embertest.SetCheckInterval(20 * time.Millisecond)
+		if name == "mutex" { // in the others, a slow write of the report would count as a hang
+			embertest.SetCheckInterval(20 * time.Millisecond)
+		}
 		embertest.Sweep(t, 5, embertest.Options{AllowGoroutines: name == "allowed leak"}, failures[name].run)
 		return
 	}

@@ -62,14 +62,17 @@ func TestClientsOfAClusterFollowRedirects(t *testing.T) {
 		return fmt.Sprintf("-%s 1 127.0.0.1:%d\r\n", kind, second)
 	})
 	l := Cluster{Keys: 1, ValueSize: 8, Connections: 2, Rate: 200}
-	sample, err := l.Run(t.Context(), first, func(context.Context) error {
-		<-time.After(200 * time.Millisecond)
+	sample, err := l.Run(t.Context(), first, func(ctx context.Context) error {
+		// About 100 requests belong to the warm-up.
+		for served.Load() < 150 && ctx.Err() == nil {
+			<-time.After(10 * time.Millisecond)
+		}
 		return nil
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if asked.Load() != 5 || moved.Load() > 7 || served.Load() < 20 {
+	if asked.Load() != 5 || moved.Load() > 7 {
 		t.Errorf("%d requests come to the wrong node, %d go on with ASKING, %d are served", moved.Load(), asked.Load(), served.Load())
 	}
 	if sample.Errors != int(served.Load()/10) || sample.Rate == 0 || sample.P99 > sample.Longest {

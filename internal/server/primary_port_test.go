@@ -199,7 +199,7 @@ func TestPrimaryPort(t *testing.T) {
 			nodes[1], nodes[2] = nodes[2], nodes[1]
 		}
 		own = nodes[1].dial()
-		own.Expect("PONG", "PING")
+		own.Expect("OK", "MSET", "last", "0", "watcher", "0") // the stop may precede any INCR
 		// A client that watches a key is never between two requests.
 		watcher := nodes[1].dial()
 		watcher.Expect("OK", "WATCH", "any")

@@ -68,7 +68,7 @@ func TestSlowSubscribers(t *testing.T) {
 		c := servertest.Dial(t, address)
 		// keeps the loop below under 30 MB, whatever the socket buffers hold
 		message := strings.Repeat("m", 9<<20)
-		for _, limits := range []string{"pubsub 30mb 0 0", "pubsub 0 15mb 1"} {
+		for _, limits := range []string{"pubsub 30mb 0 0", "pubsub 0 20mb 1"} {
 			c.Expect("OK", "CONFIG", "SET", "client-output-buffer-limit", limits)
 			slow := servertest.Dial(t, address)
 			slow.Expect("subscribe news 1", "SUBSCRIBE", "news")

@@ -69,6 +69,7 @@ func TestTLSBounds(t *testing.T) {
 		port := ports[0]
 		s, address := serveInProcess(t, nil, append(a.Flags(port), "--port", fmt.Sprint(ports[1]), "--loop", loop, "--maxclients", "2")...)
 		plain, slow := servertest.Dial(t, address), a.Dial(port, true)
+		plain.Expect("PONG", "PING")
 		slow.Expect("subscribe news 1", "SUBSCRIBE", "news")
 		if got := a.Dial(port, true).Text(); got != "ERR max number of clients reached" {
 			t.Errorf("the client beyond maxclients got %q", got)

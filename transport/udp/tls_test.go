@@ -202,7 +202,7 @@ func TestSilentTunnelIsGivenUp(t *testing.T) {
 	}
 	defer listener.Close()
 	h := newHarness(t, "127.0.0.1")
-	h.options.ConnectTimeout = 500 * time.Millisecond
+	h.options.ConnectTimeout = 3 * time.Second // it also limits the handshake, which must succeed
 	h.listenTLS(options).SendDatagram(address(t, listener.Addr()), []byte("hello"))
 	var connection net.Conn
 	if connection, err = listener.Accept(); err != nil {

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ember-cluster/ember/core"
@@ -189,25 +190,27 @@ func TestClientIDsAreReusedAfterClose(t *testing.T) {
 }
 
 func TestAlarm(t *testing.T) {
-	rang := make(chan struct{}, 1)
-	var a alarm
-	a.init(func() { rang <- struct{}{} })
-	began := time.Now()
-	now := func() time.Duration { return time.Since(began) }
-	if a.set(now(), now()) {
-		t.Error("set waits for a past deadline")
-	}
-	if !a.set(now()+time.Hour, now()) || !a.set(now()+time.Millisecond, now()) {
-		t.Error("set does not wait for a future deadline")
-	}
-	<-rang // for the earlier deadline
-	if !a.set(core.Never, now()) {
-		t.Error("set does not wait for core.Never")
-	}
-	if !a.set(now()+time.Millisecond, now()) {
-		t.Error("set does not wait for a future deadline")
-	}
-	<-rang
+	synctest.Test(t, func(t *testing.T) {
+		rang := make(chan struct{}, 1)
+		var a alarm
+		a.init(func() { rang <- struct{}{} })
+		began := time.Now()
+		now := func() time.Duration { return time.Since(began) }
+		if a.set(now(), now()) {
+			t.Error("set waits for a past deadline")
+		}
+		if !a.set(now()+time.Hour, now()) || !a.set(now()+time.Millisecond, now()) {
+			t.Error("set does not wait for a future deadline")
+		}
+		<-rang // for the earlier deadline
+		if !a.set(core.Never, now()) {
+			t.Error("set does not wait for core.Never")
+		}
+		if !a.set(now()+time.Millisecond, now()) {
+			t.Error("set does not wait for a future deadline")
+		}
+		<-rang
+	})
 }
 
 func TestBufferPool(t *testing.T) {

@@ -23,7 +23,8 @@ func TestNetpollMode(t *testing.T) {
 			answered <- true
 		}
 	}()
-	for i := range 100 {
+	for range 100 {
+		previous := p.lastWake
 		requests <- true
 		for waits := 1; len(p.wait(core.Never)) == 0; waits++ {
 			if waits > 1000 { // the end of netpoll mode also ends a wait
@@ -31,11 +32,12 @@ func TestNetpollMode(t *testing.T) {
 			}
 		}
 		<-answered
-		if i > 0 && i < 3 && time.Since(p.lastWake) < netpollWindow && p.until.IsZero() {
+		frequent := p.lastWake.After(previous) && p.lastWake.Sub(previous) < netpollWindow
+		if frequent && p.until.IsZero() {
 			t.Error("frequent wake-ups do not start netpoll mode")
 		}
 	}
-	p.until = time.Now().Add(netpollWindow)
+	p.until = time.Now().Add(time.Hour)
 	if !p.useNetpoll() || p.file == nil {
 		t.Error("netpoll mode is off within its window")
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
@@ -99,26 +100,28 @@ func TestSyncerSyncsAndReleases(t *testing.T) {
 
 // The policy determines what is durable when a record is reported as persisted.
 func TestSyncerFollowsItsPolicy(t *testing.T) {
-	p := startTestLog(t, t.TempDir(), storage.LogOptions{SegmentSize: 1 << 20}, logdriver.SyncNever)
-	p.write("a")
-	if p.awaitPersisted(); p.Storage.Durable() != 0 {
-		t.Error("SyncNever synced a record")
-	}
-	p.SetPolicy(logdriver.SyncEverySecond)
-	servertest.Await(t, "a policy change triggers a sync", func() bool { return p.Storage.Durable() == 1 })
-	began := time.Now()
-	p.write("b")
-	if p.awaitPersisted(); p.Storage.Durable() != 2 || time.Since(began) < logdriver.SyncInterval/2 {
-		t.Errorf("after %v up to record %d is durable", time.Since(began), p.Storage.Durable())
-	}
-	p.write("c")
-	p.SetPolicy(logdriver.SyncAlways)
-	p.awaitPersisted()
-	began = time.Now()
-	p.write("d")
-	if p.awaitPersisted(); p.Storage.Durable() != 4 || time.Since(began) > logdriver.SyncInterval/2 {
-		t.Errorf("after %v up to record %d is durable", time.Since(began), p.Storage.Durable())
-	}
+	synctest.Test(t, func(t *testing.T) {
+		p := startTestLog(t, t.TempDir(), storage.LogOptions{SegmentSize: 1 << 20}, logdriver.SyncNever)
+		p.write("a")
+		if p.awaitPersisted(); p.Storage.Durable() != 0 {
+			t.Error("SyncNever synced a record")
+		}
+		p.SetPolicy(logdriver.SyncEverySecond)
+		servertest.Await(t, "a policy change triggers a sync", func() bool { return p.Storage.Durable() == 1 })
+		began := time.Now()
+		p.write("b")
+		if p.awaitPersisted(); p.Storage.Durable() != 2 || time.Since(began) < logdriver.SyncInterval/2 {
+			t.Errorf("after %v up to record %d is durable", time.Since(began), p.Storage.Durable())
+		}
+		p.write("c")
+		p.SetPolicy(logdriver.SyncAlways)
+		p.awaitPersisted()
+		began = time.Now()
+		p.write("d")
+		if p.awaitPersisted(); p.Storage.Durable() != 4 || time.Since(began) > logdriver.SyncInterval/2 {
+			t.Errorf("after %v up to record %d is durable", time.Since(began), p.Storage.Durable())
+		}
+	})
 }
 
 // With everysec, MaxUnsynced bytes trigger a sync before the second has passed.
@@ -134,63 +137,68 @@ func TestSyncerSyncsLargeWritesEarly(t *testing.T) {
 
 // A slow sync is reported while it runs, and does not block appends.
 func TestSlowDiskIsReported(t *testing.T) {
-	p := startTestLog(t, t.TempDir(), storage.LogOptions{}, logdriver.SyncAlways)
-	p.disk.Slow.Store(int64(SlowSync * 5 / 4))
-	p.write("first")
-	servertest.Await(t, "it is synced", func() bool {
-		return slices.Contains(p.Info(), command.Field{Name: "aof_pending_bio_fsync", Value: "1"})
+	synctest.Test(t, func(t *testing.T) {
+		p := startTestLog(t, t.TempDir(), storage.LogOptions{}, logdriver.SyncAlways)
+		p.disk.Slow.Store(int64(SlowSync * 5 / 4))
+		p.write("first")
+		servertest.Await(t, "it is synced", func() bool {
+			return slices.Contains(p.Info(), command.Field{Name: "aof_pending_bio_fsync", Value: "1"})
+		})
+		began := time.Now()
+		p.write("second")
+		if took := time.Since(began); took > SlowSync/2 {
+			t.Errorf("an append blocked for %v", took)
+		}
+		if waiting := <-p.slow; waiting == 0 || len(p.persisted) > 0 {
+			t.Errorf("%d bytes wait for a sync that is under way", waiting)
+		}
+		p.disk.Slow.Store(0) // only now is it certain that the first sync has read this
+		p.awaitPersisted()
+		if info := p.Info(); !slices.Contains(info, command.Field{Name: "aof_delayed_fsync", Value: "1"}) {
+			t.Errorf("INFO: %v", info)
+		}
 	})
-	began := time.Now()
-	p.write("second")
-	if took := time.Since(began); took > SlowSync/2 {
-		t.Errorf("an append blocked for %v", took)
-	}
-	if waiting := <-p.slow; waiting == 0 || len(p.persisted) > 0 {
-		t.Errorf("%d bytes wait for a sync that is under way", waiting)
-	}
-	p.disk.Slow.Store(0) // only now is it certain that the first sync has read this
-	p.awaitPersisted()
-	if info := p.Info(); !slices.Contains(info, command.Field{Name: "aof_delayed_fsync", Value: "1"}) {
-		t.Errorf("INFO: %v", info)
-	}
 }
 
 // With SyncNever the disk may lose records that were reported. The older records that they
 // superseded must then be kept, because they are the only copy.
 func TestNothingIsReleasedForLostRecords(t *testing.T) {
-	dir := t.TempDir()
-	p := startTestLog(t, dir, storage.LogOptions{SegmentSize: 4096}, logdriver.SyncNever)
-	for full := range uint64(2) {
-		p.write(strings.Repeat("x", 5000))
-		servertest.Await(t, "a file is full", func() bool { return p.Storage.Durable() == full+1 })
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		p := startTestLog(t, dir, storage.LogOptions{SegmentSize: 4096}, logdriver.SyncNever)
+		for full := range uint64(2) {
+			p.write(strings.Repeat("x", 5000))
+			synctest.Wait() // a record is durable before the next file exists
+			servertest.Await(t, "a file is full", func() bool { return p.Storage.Durable() == full+1 })
+			p.awaitPersisted()
+		}
+		third := filepath.Join(dir, "test-000003.wal")
+		before, err := os.Stat(third)
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.write("new snapshot")
 		p.awaitPersisted()
-	}
-	third := filepath.Join(dir, "test-000003.wal")
-	before, err := os.Stat(third)
-	if err != nil {
-		t.Fatal(err)
-	}
-	p.write("new snapshot")
-	p.awaitPersisted()
-	p.disk.FailSyncs("test", syscall.EIO)
-	p.ReleaseBefore(p.last)
-	<-p.failed
-	if err := os.Truncate(third, before.Size()); err != nil {
-		t.Fatal(err)
-	}
-	p.disk.Fail("test", nil)
-	p.Retry()
-	if p.last = <-p.reopened; p.last != 2 {
-		t.Fatalf("the log is open again at %d", p.last)
-	}
-	p.SetPolicy(logdriver.SyncAlways)
-	p.write("more")
-	p.awaitPersisted()
-	if _, err := os.Stat(filepath.Join(dir, "test-000001.wal")); err != nil {
-		t.Error(err)
-	}
-	p.ReleaseBefore(p.last)
-	servertest.Await(t, "old records are released after a sync", p.hasReleased)
+		p.disk.FailSyncs("test", syscall.EIO)
+		p.ReleaseBefore(p.last)
+		<-p.failed
+		if err := os.Truncate(third, before.Size()); err != nil {
+			t.Fatal(err)
+		}
+		p.disk.Fail("test", nil)
+		p.Retry()
+		if p.last = <-p.reopened; p.last != 2 {
+			t.Fatalf("the log is open again at %d", p.last)
+		}
+		p.SetPolicy(logdriver.SyncAlways)
+		p.write("more")
+		p.awaitPersisted()
+		if _, err := os.Stat(filepath.Join(dir, "test-000001.wal")); err != nil {
+			t.Error(err)
+		}
+		p.ReleaseBefore(p.last)
+		servertest.Await(t, "old records are released after a sync", p.hasReleased)
+	})
 }
 
 // A failed log is reopened at its last durable position, unless durable records are missing.
