@@ -14,7 +14,7 @@ import (
 // drills has the situations that take several faults in the right order, and that any other fault
 // would spoil.
 var drills = clusterScenario("drills",
-	"a calm cluster meets a chain of faults, such as a hanging disk or the loss of three voters in turn",
+	"a healthy cluster meets a chain of faults, such as a hanging disk or the loss of three voters in turn",
 	defaults{clients: 2},
 	func(s *builder) {
 		if s.options.Nodes > 0 {
