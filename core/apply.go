@@ -3,6 +3,7 @@ package core
 import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/slots"
 )
 
 // Apply implements command.Server. Every change to the data of a running node goes through Apply,
@@ -99,9 +100,11 @@ func (n *Node) notifyChange(mutation *keyspace.Mutation) {
 	if n.blocking.Count > 0 {
 		n.blocking.OnMutation(mutation)
 	}
-	changed := func(key []byte, deleted bool) { n.sessions.ChangedAs(n.space.Name(mutation.Slot, key), key, deleted) }
+	changed := func(slot slots.Slot, key []byte, deleted bool) {
+		n.sessions.ChangedAs(n.space.Name(slot, key), key, deleted)
+	}
 	switch mutation.Kind {
-	case keyspace.SetLibraries, keyspace.SetLabels, keyspace.SetFloor, keyspace.Stage:
+	case keyspace.SetLibraries, keyspace.PutLibrary, keyspace.DeleteLibrary, keyspace.SetLabels, keyspace.SetFloor, keyspace.Stage:
 	case keyspace.FlushAll:
 		n.sessions.Flushed(func(string) bool { return true })
 	case keyspace.FlushSlot:
@@ -110,11 +113,11 @@ func (n *Node) notifyChange(mutation *keyspace.Mutation) {
 	case keyspace.SwapDatabases:
 		onDatabasesSwapped(n, mutation)
 	case keyspace.Copy:
-		changed(mutation.Value, false)
+		changed(mutation.Destination(), mutation.Value, false)
 	case keyspace.Rename:
-		changed(mutation.Key, true)
-		changed(mutation.Value, false)
+		changed(mutation.Slot, mutation.Key, true)
+		changed(mutation.Destination(), mutation.Value, false)
 	default:
-		changed(mutation.Key, mutation.Kind == keyspace.Delete)
+		changed(mutation.Slot, mutation.Key, mutation.Kind == keyspace.Delete)
 	}
 }

@@ -278,10 +278,10 @@ func TestLabelsAreEnabledWhenAllMembersConfirm(t *testing.T) {
 	g.pass(3)
 	for i, h := range g.nodes {
 		g.expectInfo(i, "cluster_slot_labels:1")
-		g.expectInfo(i, "cluster_format_level:4")
+		g.expectInfo(i, "cluster_format_level:5")
 		guarded := slices.ContainsFunc(h.records, func(data string) bool {
 			record, err := DecodeRecord([]byte(data))
-			return err == nil && record.State.Format() == topology.Format4
+			return err == nil && record.State.Format() == topology.Format5
 		})
 		if !guarded {
 			t.Errorf("an earlier release would open the node log of node %d", i)
@@ -301,7 +301,7 @@ func TestLostProbeDelaysTheUpgradeOnlyBriefly(t *testing.T) {
 	g.advance(100 * time.Millisecond)
 	g.unmute(cutOff)
 	g.pass(3)
-	g.expectInfo(cutOff, "cluster_format_level:4")
+	g.expectInfo(cutOff, "cluster_format_level:5")
 }
 
 // A slot that an earlier release has left half migrated can be finished or aborted, with its keys.

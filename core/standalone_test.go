@@ -81,6 +81,19 @@ func TestDatabases(t *testing.T) {
 			0 HSET h f v, PEXPIRE h 5000, MOVE h 1, MOVE h 1, SET h 0, MOVE h 1 => :1 :1 :1 :0 +OK :0
 			1 SELECT 1, PTTL h, COPY h h DB 0, COPY h h DB 0 REPLACE, COPY h h => +OK :5000 :0 :1 -ERR source and destination objects are the same
 			0 HGET h f => $1 v`},
+		{"MOVE and COPY touch watched keys", `
+			0 RPUSH l x, WATCH l => :1 +OK
+			1 SELECT 1, WATCH l => +OK +OK
+			2 COPY l l DB 1 => :1
+			0 MULTI, EXEC, WATCH l => +OK *0 +OK
+			1 MULTI, EXEC, SELECT 2, WATCH l => +OK *-1 +OK +OK
+			2 MOVE l 2 => :1
+			0 MULTI, EXEC => +OK *-1
+			1 MULTI, EXEC => +OK *-1`},
+		{"COPY serves a blocked client", `
+			0 SELECT 1, BLPOP m 0 => +OK
+			1 RPUSH l x, COPY l m DB 1, LLEN l => :1 :1 :1
+			0 => *2 $1 m $1 x`},
 		{"SWAPDB", `
 			0 SET a 0, SWAPDB 0 1, GET a, SET a 1, SWAPDB 1 2, GET a => +OK +OK $-1 +OK +OK $1 1
 			1 MULTI, GET a => +OK +QUEUED
@@ -116,6 +129,53 @@ func TestDatabases(t *testing.T) {
 			0 SENTINEL FAILOVER mymaster => -NOGOODSLAVE No suitable replica to promote`},
 	} {
 		t.Run(test.name, func(t *testing.T) { standaloneHarness(t, standaloneOptions()).converse(test.script) })
+		t.Run(test.name+" at format level 3", func(t *testing.T) {
+			options := standaloneOptions()
+			options.Settings.HoldUpgrade = true
+			standaloneHarness(t, options).converse(test.script)
+		})
+	}
+}
+
+// Earlier releases can read only a log that has the value again.
+func TestMoveAndCopyLogTheValueOnlyBelowFormat5(t *testing.T) {
+	value := strings.Repeat("v", 1000)
+	for held, want := range map[bool]int{false: 1, true: 4} {
+		options := standaloneOptions()
+		options.Settings.HoldUpgrade = held
+		h := standaloneHarness(t, options)
+		h.converse("0 SET a " + value + ", COPY a b, COPY a c DB 1, MOVE a 1 => +OK :1 :1 :1")
+		h.persistData()
+		if got := strings.Count(fmt.Sprintf("%s", h.data), value); got != want {
+			t.Errorf("upgrade held %v: the log has the value %d times, want %d", held, got, want)
+		}
+		again := h.restart(options)
+		again.persist()
+		again.open(0)
+		again.loadFrom(h.data, h.dataReleased)
+		again.converse("0 STRLEN a, STRLEN b, SELECT 1, STRLEN a, STRLEN c => :0 :1000 +OK :1000 :1000")
+	}
+}
+
+func TestChangeOfLibraryLogsTheOthersOnlyBelowFormat5(t *testing.T) {
+	for held, want := range map[bool]int{false: 1, true: 4} {
+		options := standaloneOptions()
+		options.Settings.HoldUpgrade = held
+		h := standaloneHarness(t, options)
+		for _, name := range []string{"one", "two", "three"} {
+			h.send(0, request("FUNCTION", "LOAD", libraryNamed(name)))
+		}
+		h.do(0, "FUNCTION DELETE two")
+		h.persistData()
+		if got := strings.Count(fmt.Sprintf("%s", h.data), libraryNamed("one")); got != want {
+			t.Errorf("upgrade held %v: the log has the library %d times, want %d", held, got, want)
+		}
+		again := h.restart(options)
+		again.persist()
+		again.loadFrom(h.data, h.dataReleased)
+		if got, _ := rdb.Libraries(again.node.Space().Libraries()); !slices.Equal(got, []string{libraryNamed("one"), libraryNamed("three")}) {
+			t.Errorf("upgrade held %v: a restart finds %q", held, got)
+		}
 	}
 }
 
@@ -187,7 +247,7 @@ func TestExportOfDatabases(t *testing.T) {
 	h.fillDatabases()
 	h.converse("0 SWAPDB 0 2 => +OK")
 	h.askForFile(3)
-	h.converse("0 SWAPDB 0 1, SELECT 1, DEL k1 k2 => +OK +OK :2\n0 FLUSHDB =>")
+	h.converse("0 SWAPDB 0 1, SELECT 1, DEL k1 k2, MOVE k3 5, COPY k4 k4 DB 6 => +OK +OK :2 :1 :1\n0 FLUSHDB =>")
 	for !h.closed[3] {
 		h.step(&ClientDrained{Client: 3})
 	}

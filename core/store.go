@@ -39,7 +39,7 @@ func (h storeHost) Apply(mutation *keyspace.Mutation) {
 	}
 	h.node.Apply(mutation)
 	switch mutation.Kind {
-	case keyspace.SetLibraries:
+	case keyspace.SetLibraries, keyspace.PutLibrary, keyspace.DeleteLibrary:
 		h.node.scripts.ForgetFunctions()
 	case keyspace.SetFloor:
 		h.node.expiry.followFloor()

@@ -139,61 +139,95 @@ func moveKey(c *Context) {
 		c.fail(errSameObject)
 		return
 	}
-	_, found := c.find(key)
-	moved := found && c.copyToDatabase(key, database, key, false, eventUnnamed)
-	if moved {
-		c.Apply(keyspace.Mutation{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
-		c.addEvent("move_from", key)
-		c.inDatabase(database, func() { c.addEvent("move_to", key) })
+	to := c.Space.DatabaseSlot(database)
+	name := bytes.Clone(key) // the Space recognizes a prefetched key by its address
+	if _, found := c.find(key); !found {
+		c.Reply.Int(0)
+		return
 	}
-	c.writeBit(moved)
+	if _, taken := c.findIn(to, name); taken {
+		c.Reply.Int(0)
+		return
+	}
+	c.SetEvent(eventUnnamed)
+	if c.mayDirect() {
+		c.applyDirected(keyspace.Rename, key, to, name)
+	} else {
+		c.rebuildIn(to, key, name)
+		c.Apply(keyspace.Mutation{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
+	}
+	c.addMoveEvents(key, to)
+	c.Reply.Int(1)
+}
+
+// addMoveEvents records the events of a key's move from the command's slot to another.
+func (c *Context) addMoveEvents(key []byte, to slots.Slot) {
+	c.inSlot(to, func() { c.addEvent(eventCreated, key) })
+	c.addEvent("move_from", key)
+	c.inSlot(to, func() { c.addEvent("move_to", key) })
 }
 
 // copyKeyTo implements COPY to another database.
 func (c *Context) copyKeyTo(database int, replace bool) {
-	key, name := c.Args[1], c.Args[2]
-	_, found := c.read(key)
-	c.writeBit(found && c.copyToDatabase(key, database, name, replace, "copy_to"))
+	key, to := c.Args[1], c.Space.DatabaseSlot(database)
+	name := bytes.Clone(c.Args[2]) // the Space recognizes a prefetched key by its address
+	if _, found := c.read(key); !found {
+		c.Reply.Int(0)
+		return
+	}
+	old, taken := c.findIn(to, name)
+	if taken && !replace {
+		c.Reply.Int(0)
+		return
+	}
+	value, _ := c.Space.Peek(c.Slot, key)
+	oldType, newType := old.Type(), value.Type()
+	c.SetEvent(eventUnnamed)
+	if c.mayDirect() {
+		c.chargeValue(value)
+		c.applyDirected(keyspace.Copy, key, to, name)
+	} else {
+		c.rebuildIn(to, key, name)
+	}
+	c.inSlot(to, func() {
+		c.addEvent(eventCreated, name)
+		c.addEvent("copy_to", name)
+		if taken {
+			c.addOverwriteEvents(name, oldType, newType)
+		}
+	})
+	c.Reply.Int(1)
 }
 
-// inDatabase calls f with the slot of another database as the command's slot.
-func (c *Context) inDatabase(database int, f func()) {
+// inSlot calls f with the slot of another database as the command's slot.
+func (c *Context) inSlot(slot slots.Slot, f func()) {
 	own := c.Slot
-	c.Slot = c.Space.DatabaseSlot(database)
+	c.Slot = slot
 	f()
 	c.Slot = own
+}
+
+// findIn is find for a key of another database.
+func (c *Context) findIn(slot slots.Slot, key []byte) (value keyspace.Value, found bool) {
+	c.inSlot(slot, func() { value, found = c.find(key) })
+	return value, found
 }
 
 // copiedPage is the approximate size of the pieces in which a value is copied to another database.
 const copiedPage = 64 << 10
 
-// copyToDatabase copies a key that exists. It reports false if the name is taken and replace is not
-// set. The value is copied in ordinary mutations, as in a full sync, because a mutation that spans
-// two slots would break the cursors that are copying one of them.
-func (c *Context) copyToDatabase(key []byte, database int, name []byte, replace bool, event Event) (copied bool) {
+// rebuildIn copies a key that exists to a name in another slot, below format level 5. It uses
+// ordinary mutations, as a full sync does.
+func (c *Context) rebuildIn(to slots.Slot, key, name []byte) {
 	from := c.Slot
-	name = bytes.Clone(name) // the Space recognizes a prefetched key by its address
-	c.inDatabase(database, func() {
-		old, taken := c.find(name)
-		if taken && !replace {
-			return
-		}
-		oldType := old.Type()
-		c.SetEvent(eventUnnamed)
-		value, _ := c.Space.Peek(from, key)
-		c.chargeValue(value)
+	value, _ := c.Space.Peek(from, key)
+	c.chargeValue(value)
+	c.inSlot(to, func() {
 		apply := func(page []byte) { c.applyAs(name, page) }
 		c.keepEncoded(c.Space.CopyKey(from, key, c.encoded, c.Space.Scale().Of(copiedPage), apply))
-		value, _ = c.Space.Peek(from, key)
-		c.Space.CopyAccess(c.Slot, name, value)
-		c.addEvent(eventCreated, name)
-		c.addEvent(event, name)
-		if taken {
-			c.addOverwriteEvents(name, oldType, value.Type())
-		}
-		copied = true
 	})
-	return copied
+	value, _ = c.Space.Peek(from, key)
+	c.Space.CopyAccess(to, name, value)
 }
 
 // applyAs applies encoded mutations to the given key of the command's slot, whichever they name.

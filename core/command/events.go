@@ -180,7 +180,7 @@ func (e *Events) Record(mutation *keyspace.Mutation) {
 	case keyspace.FlushAll, keyspace.FlushSlot:
 		return
 	case keyspace.Copy:
-		change.key = mutation.Value
+		change.slot, change.key = mutation.Destination(), mutation.Value
 	}
 	value, found := e.context.Space.Peek(change.slot, change.key)
 	if change.before = found; change.event == EventExpired {

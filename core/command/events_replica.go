@@ -15,9 +15,11 @@ func (e *Events) RecordReplicated(m *keyspace.Mutation) {
 	value, found := c.Space.Peek(m.Slot, m.Key)
 	event, further := replicatedEvents(m, value, c.Wall)
 	if m.Kind == keyspace.Rename && found {
-		c.addEvent(eventCreated, m.Value)
-		c.addEvent("rename_from", m.Key)
-		c.addEvent("rename_to", m.Value)
+		if m.Destination() == m.Slot {
+			c.addRenameEvents(m.Key, m.Value)
+		} else {
+			c.addMoveEvents(m.Key, m.Destination())
+		}
 	}
 	if event != "" {
 		c.SetEvent(event)

@@ -176,7 +176,7 @@ func functionLoad(c *Context) {
 	if functions == nil {
 		return
 	}
-	if !librariesFit(len(c.Space.Libraries()), len(args[0])) {
+	if !librariesFit(c.Space.LibraryBytes(), len(args[0])) {
 		c.fail(errLibrariesTooLarge)
 		return
 	}
@@ -311,7 +311,7 @@ func functionRestore(c *Context) {
 		for _, code := range codes {
 			size += len(code) + libraryOverhead
 		}
-		if !librariesFit(len(c.Space.Libraries()), size) {
+		if !librariesFit(c.Space.LibraryBytes(), size) {
 			c.fail(errLibrariesTooLarge)
 			return
 		}

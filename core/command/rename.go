@@ -4,6 +4,8 @@ import (
 	"cmp"
 
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
 )
 
 var renameSpecs = []*Spec{
@@ -48,7 +50,7 @@ var renameSpecs = []*Spec{
 	{
 		Name: "move", Arity: 3, Flags: Write | Fast, Categories: KeyspaceCategory, Keys: oneKey("RW access update"),
 		Group: "generic", Since: "1.0.0", Summary: "Moves a key to another database, in standalone mode.",
-		Complexity: "O(N) in the length of the value",
+		Complexity: "O(1)",
 		Arguments:  []Argument{{Name: "key", Type: KeyArgument}, {Name: "db", Type: IntegerArgument}},
 		Run:        moveKey,
 	},
@@ -117,7 +119,7 @@ func (c *Context) addRenameEvents(key, name []byte) {
 	c.addEvent("rename_to", name)
 }
 
-// maxCopiedString is the length of the longest string that RENAME copies.
+// maxCopiedString is the length of the longest string that RENAME and COPY log as a Set.
 const maxCopiedString = 256
 
 // renameInPlace renames a key in constant time. It reports false if the new name exists and replace
@@ -192,12 +194,31 @@ func copyKey(c *Context) {
 	// looked up last, because looking up the destination may change the Space
 	value, _ := c.find(key)
 	c.chargeValue(value)
-	if value.Type() == keyspace.String {
+	switch {
+	case value.Type() != keyspace.String:
+		c.Apply(keyspace.Mutation{Kind: keyspace.Copy, Slot: c.Slot, Key: key, Value: name})
+	case value.Len() > maxCopiedString && c.mayDirect():
+		c.applyDirected(keyspace.Copy, key, c.Slot, name)
+	default:
 		text := value.Append(c.encoded)
 		c.set(name, text, value.ExpireAt())
 		c.keepEncoded(text)
-	} else {
-		c.Apply(keyspace.Mutation{Kind: keyspace.Copy, Slot: c.Slot, Key: key, Value: name})
 	}
 	c.Reply.Int(1)
+}
+
+// mayDirect reports whether every reader of the server's mutations knows a directed Rename or Copy.
+func (c *Context) mayDirect() bool {
+	if node, ok := c.Server.(interface{ State() *topology.State }); ok {
+		return node.State().Format() >= topology.Format5
+	}
+	return c.replaysAOF() // which logs nothing
+}
+
+// applyDirected applies a Rename or Copy of key to a name in the given slot.
+func (c *Context) applyDirected(kind keyspace.MutationKind, key []byte, to slots.Slot, name []byte) {
+	c.mutation = keyspace.Mutation{Kind: kind, Slot: c.Slot, Key: key, Value: name}
+	c.mutation.SetDestination(to)
+	c.applyMutation()
+	c.mutation = keyspace.Mutation{}
 }

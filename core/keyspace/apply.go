@@ -1,9 +1,9 @@
 package keyspace
 
 import (
-	"bytes"
 	"fmt"
 
+	"github.com/ember-cluster/ember/core/internal/library"
 	"github.com/ember-cluster/ember/core/slots"
 )
 
@@ -55,7 +55,11 @@ func (s *Space) ApplyBorrowed(e *Mutation) {
 	case SetLabels:
 		s.setLabels(e)
 	case SetLibraries:
-		s.libraries = bytes.Clone(e.Value)
+		s.libraries = library.NewSet(e.Value)
+	case PutLibrary:
+		s.libraries.Put(string(e.Value))
+	case DeleteLibrary:
+		s.libraries.Delete(string(e.Value))
 	case SetFloor:
 		s.expiry.floor = e.ExpireAt
 	case SwapDatabases:

@@ -1,6 +1,10 @@
 package keyspace
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/ember-cluster/ember/core/slots"
+)
 
 // cloner copies a collection for COPY. Leaves that own no external strings or nested trees are
 // shared copy-on-write, which makes a copy about a thousand times faster than inserting the
@@ -114,16 +118,24 @@ func (c *cloner) text(number []byte) {
 	binary.LittleEndian.PutUint32(number, to)
 }
 
-// copy applies a Copy. If the source is missing or is a string, the destination is deleted.
+// copy applies a Copy. If the source is missing, the destination is deleted. The same holds for a
+// string, unless the Copy is directed.
 func (s *Space) copy(e *Mutation) {
-	if string(e.Key) == string(e.Value) {
+	if e.isOntoItself() {
 		return
 	}
 	s.notifyCursors(e, 0)
-	s.remove(e.Slot, e.Value)
-	s.oldest.forget(e.Slot, e.Value)
+	slot := e.Destination()
+	s.remove(slot, e.Value)
+	s.oldest.forget(slot, e.Value)
 	_, p, found := s.find(e.Slot, e.Key)
-	if !found || s.store.arena.at(*p.reference()).header().kind() == String {
+	if !found {
+		return
+	}
+	if source := s.store.value(*p.reference()); source.Type() == String {
+		if e.directed {
+			s.copyString(source, slot, e.Value)
+		}
 		return
 	}
 	b := s.store.arena.at(*p.reference())
@@ -135,10 +147,23 @@ func (s *Space) copy(e *Mutation) {
 	shape := func(h header) header {
 		return h.withCollection(from.kind(), from.encoding(), len(value)).withExpiry(from.hasExpiry()).withHint(from.hint())
 	}
-	ref, _ := s.write(e.Slot, e.Value, shape, expireAt, false)
+	ref, _ := s.write(slot, e.Value, shape, expireAt, false)
 	b = s.store.arena.at(ref)
 	copy(b.inlineText(b.header()), value)
-	s.account(e.Slot, s.store.footprint(ref))
+	s.account(slot, s.store.footprint(ref))
+}
+
+// copyString creates a key with the text and the expiry time of source.
+func (s *Space) copyString(source Value, slot slots.Slot, key []byte) {
+	var text []byte
+	if source.header.encoding() == external {
+		text = s.store.outside.at(s.store.arena.at(source.ref).index(source.header)).value
+	} else { // allocating the new entry may move the source's
+		text = source.Append(s.store.runScratch[:0])
+		s.store.runScratch = text
+	}
+	s.store.outside.keepFrom = 0 // the two keys must not share their memory
+	s.set(&Mutation{Kind: Set, Slot: slot, Key: key, Value: text, ExpireAt: source.ExpireAt()})
 }
 
 // value gives a copied entry value its own trees and external strings.

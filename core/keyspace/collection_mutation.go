@@ -89,13 +89,18 @@ func (e *Mutation) describeChange() string {
 	return text
 }
 
+// isOntoItself reports whether the destination of a Rename or Copy is its source.
+func (e *Mutation) isOntoItself() bool {
+	return e.Slot == e.Destination() && string(e.Key) == string(e.Value)
+}
+
 // rename applies a Rename. If the source is missing, the destination is deleted.
 func (s *Space) rename(e *Mutation) {
-	if string(e.Key) == string(e.Value) {
+	if e.isOntoItself() {
 		return
 	}
 	s.notifyCursors(e, 0)
-	s.moveValue(e.Slot, e.Key, e.Slot, e.Value)
+	s.moveValue(e.Slot, e.Key, e.Destination(), e.Value)
 }
 
 // moveValue gives a value another key, without copying trees or external data.

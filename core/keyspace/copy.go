@@ -35,7 +35,7 @@ import (
 //	stream       in ID and name order, as idempotent records; see StreamPage
 //
 // RENAME and COPY can give a passed key a value that the reader does not have. Such a key is queued
-// and copied again at the end of its slot.
+// and copied again at the end of its slot. For a value that changes its slot, see revisits.
 //
 // All of this assumes that each mutation matches the data it is applied to, as those made by
 // commands do: none adds set members to a list, for example.
@@ -47,8 +47,9 @@ type CopyCursor struct {
 	// recopy lists passed keys that got their value from a key that the reader did not have
 	// completely. They are all in the current slot, because only that slot has both passed keys and
 	// keys ahead. queued holds the same keys as a set.
-	recopy []string
-	queued map[string]bool
+	recopy   []string
+	queued   map[string]bool
+	revisits revisits
 	// staged copies the staged values, before any slot. It is nil if there are none left.
 	staged *CopyCursor
 	// stages is set by StageLargeValues.
@@ -129,12 +130,16 @@ func (c *CopyCursor) Whole() bool { return !c.partial.active }
 // Passed reports whether the reader is up to date on a key, because the cursor has passed it or
 // found it unchanged in the manifest.
 func (c *CopyCursor) Passed(slot slots.Slot, key []byte) bool {
+	if c.revisits.begun {
+		return c.slots.Contains(slot)
+	}
 	return c.keyWalk.Passed(slot, key) || slot == c.slot && c.kept[string(key)]
 }
 
 // Needed filters the concurrent mutations for a reader that wants only the necessary ones. It
 // returns the mutation that the reader must apply in place of e, or false if there is none, as for
-// a key that is ahead. The reader must apply a FlushAll to the cursor's slots only.
+// a key that is ahead. The reader must apply a FlushAll to the cursor's slots only. Needed is for
+// cluster mode, where no value changes its slot.
 func (c *CopyCursor) Needed(e *Mutation) (_ Mutation, needed bool) {
 	switch e.Kind {
 	case FlushAll:
@@ -185,8 +190,7 @@ func (c *CopyCursor) Page(dst []byte, limit int) []byte {
 			delete(c.queued, key)
 			c.recopyKey(&p, []byte(key))
 		default:
-			c.enter(c.slot + 1)
-			p.left -= slotCost
+			c.leaveSlot(&p)
 		}
 	}
 	return p.data
@@ -285,6 +289,8 @@ func (v Value) CopySize() int64 {
 func (s *Space) notifyCursors(e *Mutation, inserted int) {
 	for _, c := range s.cursors {
 		switch {
+		case e.Kind.hasDestination() && (e.Slot != e.Destination() || c.revisits.inUse()):
+			c.onMove(e)
 		case e.Slot != c.slot:
 		case e.Kind == Rename:
 			c.onRename(e.Key, e.Value)

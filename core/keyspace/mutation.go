@@ -41,13 +41,13 @@ const (
 	Cut MutationKind = 12
 	// Replace sets the element at index Offset of the list at Key to Value.
 	Replace MutationKind = 13
-	// Rename renames Key to Value, which must be in the same slot. The destination's old value is
+	// Rename renames Key to Value, which is in the slot Destination. The destination's old value is
 	// deleted even if Key does not exist.
 	Rename MutationKind = 14
 	// ExpireFields sets or clears the expiry times of fields of the hash at Key; see AddFieldTime.
 	// An Add clears the expiry times of its fields.
 	ExpireFields MutationKind = 16
-	// Copy copies the collection at Key to the key Value, which must be in the same slot. The
+	// Copy copies the collection at Key to the key Value, which is in the slot Destination. The
 	// destination's old value is deleted even if Key does not exist.
 	Copy MutationKind = 17
 	// ChangeStream applies the records in Value to the stream at Key; see StreamChange.
@@ -71,6 +71,11 @@ const (
 	// Publish moves the staged value with the name Value to Key, with its expiry times. ExpireAt
 	// is the earliest of them, or 0. Key's old value is deleted even if nothing is staged.
 	Publish MutationKind = 27
+	// PutLibrary adds the function library with the code Value, or replaces the one of the same
+	// name. It needs format level 5.
+	PutLibrary MutationKind = 28
+	// DeleteLibrary removes the function library with the name Value. It needs format level 5.
+	DeleteLibrary MutationKind = 29
 )
 
 // Mutation is one change to the data: the result of a command, not the command itself. It depends
@@ -81,8 +86,11 @@ type Mutation struct {
 	Standalone bool
 	// Slot is the key's slot in a mutation of a key, the slot to flush in FlushSlot, and 0 in
 	// FlushAll.
-	Slot       slots.Slot
-	Key, Value []byte
+	Slot slots.Slot
+	// directed is set by SetDestination, and destination is its argument.
+	directed    bool
+	destination slots.Slot
+	Key, Value  []byte
 	// Offset is a byte offset in Overwrite, where Offset+len(Value) must not exceed
 	// MaxStringLength. In list mutations it is an element index.
 	Offset uint32
@@ -92,6 +100,21 @@ type Mutation struct {
 	// Set means no expiry. In ExpireFields and Stage it is the earliest time in Value, or 0 if
 	// there is none, and is not encoded.
 	ExpireAt int64
+}
+
+// SetDestination turns a Rename or Copy into its directed form, which only a cluster of format
+// level 5 may log. A directed Copy also copies a string.
+//
+// The slot may differ from Slot only in standalone mode. Value must then not share its memory with
+// Key or with a prefetched key, because the Space recognizes those by their address.
+func (e *Mutation) SetDestination(slot slots.Slot) { e.directed, e.destination = true, slot }
+
+// Destination returns the slot of the key Value of a Rename or Copy.
+func (e *Mutation) Destination() slots.Slot {
+	if e.directed {
+		return e.destination
+	}
+	return e.Slot
 }
 
 // Append appends the mutation's binary encoding to dst. The encoding has the fields that the kind
@@ -110,13 +133,15 @@ type Mutation struct {
 //	FlushSlot                            slot
 //	FlushAll                             none
 //	SetLibraries, SetLabels              value
+//	PutLibrary, DeleteLibrary            value
 //	SwapDatabases                        value
 //	SetFloor                             expiry
 //	all others                           key, value
 //
 // In cluster mode a key's slot is not encoded. The decoder computes it, so the two cannot disagree.
 // In standalone mode the kind has standaloneBit set, and a mutation with a key ends with its slot
-// as a uvarint.
+// as a uvarint. A directed Rename or Copy has directedBit set, and in standalone mode the slot of
+// its destination follows as another uvarint.
 func (e *Mutation) Append(dst []byte) []byte {
 	if e.Kind == Set && len(e.Key)|len(e.Value) < 0x80 && e.ExpireAt == 0 && !e.Standalone {
 		// Fast path for the common case, in which every number takes one byte.
@@ -145,27 +170,46 @@ func (e *Mutation) Append(dst []byte) []byte {
 	return e.appendSlot(dst)
 }
 
-// standaloneBit is set in the first byte of a mutation of standalone mode.
-const standaloneBit = 0x80
+// The flags in the first byte of a mutation.
+const (
+	standaloneBit = 0x80
+	directedBit   = 0x40
+)
 
 func (e *Mutation) kindByte() byte {
+	first := byte(e.Kind)
 	if e.Standalone {
-		return byte(e.Kind) | standaloneBit
+		first |= standaloneBit
 	}
-	return byte(e.Kind)
+	if e.directed {
+		first |= directedBit
+	}
+	return first
 }
 
 // appendSlot ends the encoding.
 func (e *Mutation) appendSlot(dst []byte) []byte {
 	if e.Standalone && e.Kind.hasKey() {
-		return wire.AppendUvarint(dst, uint64(e.Slot))
+		return e.appendDatabaseSlots(dst)
+	}
+	return dst
+}
+
+func (e *Mutation) appendDatabaseSlots(dst []byte) []byte {
+	dst = wire.AppendUvarint(dst, uint64(e.Slot))
+	if e.directed {
+		dst = wire.AppendUvarint(dst, uint64(e.destination))
 	}
 	return dst
 }
 
 // IsMetadata reports whether mutations of this kind change no key.
 func (k MutationKind) IsMetadata() bool {
-	return k == SetLibraries || k == SetLabels || k == SetFloor || k == SwapDatabases || k == Stage
+	switch k {
+	case SetLibraries, PutLibrary, DeleteLibrary, SetLabels, SetFloor, SwapDatabases, Stage:
+		return true
+	}
+	return false
 }
 
 // The fields of a mutation's encoding. Every kind that exists has withKind.
@@ -206,6 +250,8 @@ var encodings = [math.MaxUint8 + 1]uint8{
 	SwapDatabases: withKind | withValue,
 	Stage:         withKeyAndValue,
 	Publish:       withKeyAndValue | withExpiry,
+	PutLibrary:    withKind | withValue,
+	DeleteLibrary: withKind | withValue,
 }
 
 func (k MutationKind) hasKey() bool    { return encodings[k]&withKey != 0 }
@@ -213,13 +259,16 @@ func (k MutationKind) hasValue() bool  { return encodings[k]&withValue != 0 }
 func (k MutationKind) hasOffset() bool { return encodings[k]&withOffset != 0 }
 func (k MutationKind) hasExpiry() bool { return encodings[k]&withExpiry != 0 }
 
+func (k MutationKind) hasDestination() bool { return k == Rename || k == Copy }
+
 // DecodeMutation decodes the mutation at the start of data and returns its encoded size. Key and
 // Value alias data. Any error is a *wire.Error.
 func DecodeMutation(data []byte) (e Mutation, size int, err error) {
 	reader := wire.NewReader(data)
 	first := reader.Uint8()
-	e.Kind, e.Standalone = MutationKind(first&^standaloneBit), first&standaloneBit != 0
-	if encodings[e.Kind] == 0 {
+	e.Kind = MutationKind(first &^ (standaloneBit | directedBit))
+	e.Standalone, e.directed = first&standaloneBit != 0, first&directedBit != 0
+	if encodings[e.Kind] == 0 || e.directed && !e.Kind.hasDestination() {
 		reader.Fail(wire.Malformed)
 	}
 	if e.Kind.hasKey() {
@@ -269,15 +318,26 @@ func DecodeMutation(data []byte) (e Mutation, size int, err error) {
 		}
 	}
 	if e.Standalone && e.Kind.hasKey() {
-		slot := reader.Uvarint()
-		if e.Slot = slots.Slot(slot); slot >= MaxDatabases {
-			reader.Fail(wire.Malformed)
+		e.Slot = decodeDatabaseSlot(&reader)
+	}
+	if e.directed {
+		e.destination = e.Slot
+		if e.Standalone {
+			e.destination = decodeDatabaseSlot(&reader)
 		}
 	}
 	if err := reader.Err(); err != nil {
 		return Mutation{}, 0, err
 	}
 	return e, len(data) - reader.Len(), nil
+}
+
+func decodeDatabaseSlot(reader *wire.Reader) slots.Slot {
+	slot := reader.Uvarint()
+	if slot >= MaxDatabases {
+		reader.Fail(wire.Malformed)
+	}
+	return slots.Slot(slot)
 }
 
 // String formats the mutation for traces and golden scripts.
@@ -308,6 +368,10 @@ func (e Mutation) String() string {
 		text = e.describeLabels()
 	case SetLibraries:
 		text = fmt.Sprintf("set libraries %q", e.Value)
+	case PutLibrary:
+		text = fmt.Sprintf("put library %q", e.Value)
+	case DeleteLibrary:
+		text = fmt.Sprintf("delete library %q", e.Value)
 	case SetFloor:
 		text = "set floor"
 	case SwapDatabases:
@@ -319,6 +383,9 @@ func (e Mutation) String() string {
 	}
 	if e.Standalone && e.Kind.hasKey() {
 		text += fmt.Sprintf(" in slot %d", e.Slot)
+	}
+	if e.directed {
+		text += fmt.Sprintf(" into slot %d", e.destination)
 	}
 	if e.ExpireAt != 0 {
 		text += fmt.Sprintf(" at %d", e.ExpireAt)

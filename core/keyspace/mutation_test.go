@@ -36,6 +36,10 @@ var examples = []Mutation{
 	{Kind: RemoveRange, Slot: slots.Of([]byte("key")), Key: []byte("key"), Value: []byte("\xbf\xf0\x00\x00\x00\x00\x00\x00\x01m\xc0\x00\x00\x00\x00\x00\x00\x00\x00")},
 	{Kind: SetFloor, ExpireAt: 1234},
 	{Kind: SetFloor},
+	directed(Rename, 1, []byte("key"), 300, []byte("key")),
+	{Kind: Copy, Slot: 12539, Key: []byte("key"), Value: []byte("{key}2"), directed: true, destination: 12539},
+	{Kind: PutLibrary, Value: []byte("code")},
+	{Kind: DeleteLibrary, Value: []byte("name")},
 }
 
 // These bytes are stored in data logs. They must never change, so that every existing log stays
@@ -64,6 +68,10 @@ func TestMutationEncodingIsPinned(t *testing.T) {
 		"\x16\x03key\x13\xbf\xf0\x00\x00\x00\x00\x00\x00\x01m\xc0\x00\x00\x00\x00\x00\x00\x00\x00",
 		"\x18\xd2\x09",
 		"\x18\x00",
+		"\xce\x03key\x03key\x01\xac\x02",
+		"\x51\x03key\x06{key}2",
+		"\x1c\x04code",
+		"\x1d\x04name",
 	} {
 		if got := examples[i].Append(nil); string(got) != want {
 			t.Errorf("%v: %q, want %q", examples[i], got, want)
@@ -98,6 +106,8 @@ func TestDecodeMutationRejectsMalformedInput(t *testing.T) {
 		"nothing":              {"", wire.Truncated},
 		"kind 0":               {"\x00", wire.Malformed},
 		"kind 15":              {"\x0f", wire.Malformed},
+		"a directed Delete":    {"\x43\x00", wire.Malformed},
+		"into database 1024":   {"\xce\x00\x00\x00\x80\x08", wire.Malformed},
 		"no type":              {"\x09\x00\x00", wire.Malformed},
 		"a string to add to":   {"\x09\x00\x03\x01\x01a", wire.Malformed},
 		"a field alone":        {"\x09\x00\x03\x04\x01a", wire.Malformed},

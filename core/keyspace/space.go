@@ -5,6 +5,7 @@ import (
 	"iter"
 	"math"
 
+	"github.com/ember-cluster/ember/core/internal/library"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
@@ -49,8 +50,8 @@ type Space struct {
 	spareCursor *CopyCursor
 	// beforeLargePage is the function given to BeforeLargePage, or nil.
 	beforeLargePage func()
-	// libraries holds the function libraries in RDB format, or nil if they were never set.
-	libraries []byte
+	// libraries holds the function libraries.
+	libraries library.Set
 	// labels says which copy of each slot the keys are.
 	labels Labels
 	// databases is the state of standalone mode.
@@ -241,13 +242,18 @@ func (s *Space) Expirations(wall int64, limit int) iter.Seq[Mutation] {
 	}
 }
 
-// Libraries returns the Value of the last SetLibraries. It is valid until the next one.
-func (s *Space) Libraries() []byte { return s.libraries }
+// Libraries returns the function libraries as the Value of a SetLibraries. It is valid until they
+// change.
+func (s *Space) Libraries() []byte { return s.libraries.Encoded() }
+
+// LibraryBytes returns the length of Libraries in constant time.
+func (s *Space) LibraryBytes() int { return s.libraries.Size() }
 
 // Detach moves all keys into a new Space and leaves s empty.
 func (s *Space) Detach() *Space {
 	detached := *s
 	detached.expiry.store, detached.cursors = &detached.store, nil
+	detached.libraries = library.NewSet(s.Libraries())
 	s.reset()
 	return &detached
 }

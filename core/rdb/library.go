@@ -1,25 +1,15 @@
 package rdb
 
-import "strings"
+import "github.com/ember-cluster/ember/core/internal/library"
 
 // A function library is encoded as opFunction followed by its code, both in a file and in a
 // FUNCTION DUMP payload, which holds any number of them before the footer.
 
 // AppendLibrary appends the code of a library.
-func AppendLibrary(dst []byte, code string) []byte {
-	return append(appendLength(append(dst, opFunction), len(code)), code...)
-}
+func AppendLibrary(dst []byte, code string) []byte { return library.Append(dst, code) }
 
 // LibraryName returns the name in the first line of a library's code, or "".
-func LibraryName(code string) string {
-	header, _, _ := strings.Cut(code, "\n")
-	for word := range strings.FieldsSeq(header) {
-		if key, name, _ := strings.Cut(strings.Trim(word, `"'`), "="); strings.EqualFold(key, "name") {
-			return strings.Trim(name, `"'`)
-		}
-	}
-	return ""
-}
+func LibraryName(code string) string { return library.Name(code) }
 
 // Libraries returns the code of each library in a payload's body. It returns false if the body
 // holds anything else.

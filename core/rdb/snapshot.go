@@ -237,7 +237,7 @@ func (s *Snapshot) Before(e *keyspace.Mutation) {
 	default:
 		s.save(e.Slot, e.Key)
 		if e.Kind == keyspace.Rename || e.Kind == keyspace.Copy {
-			s.save(e.Slot, e.Value)
+			s.save(e.Destination(), e.Value)
 		}
 	}
 }

@@ -26,8 +26,8 @@ func (w *lastWrites) note(e *keyspace.Mutation, position uint64) {
 	}
 	switch e.Kind {
 	case keyspace.FlushSlot, keyspace.FlushAll, keyspace.SwapDatabases,
-		keyspace.SetLibraries: // FCALL shows the libraries
-		w.all = position
+		keyspace.SetLibraries, keyspace.PutLibrary, keyspace.DeleteLibrary:
+		w.all = position // FCALL shows the libraries
 		return
 	case keyspace.Rename:
 		w.positions[bucketOf(e, e.Value)] = position

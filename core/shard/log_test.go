@@ -182,6 +182,8 @@ func TestLastWriteOfEveryMutation(t *testing.T) {
 		"flush slot": {Kind: keyspace.FlushSlot, Slot: slot},
 		"flush all":  {Kind: keyspace.FlushAll},
 		"libraries":  {Kind: keyspace.SetLibraries},
+		"library":    {Kind: keyspace.PutLibrary},
+		"no library": {Kind: keyspace.DeleteLibrary},
 	} {
 		log := &Log{}
 		log.SetAlways(true)

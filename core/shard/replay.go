@@ -124,6 +124,9 @@ func (r *Replay) readRecord(record *Record) error {
 	case KindRewriteAbort:
 		return r.abortRewrite()
 	case KindLibraries:
+		if r.state == complete && len(r.found.entries.Tail) > 0 {
+			return nil // the record may be ahead of these entries, which change single libraries
+		}
 		r.space.Apply(keyspace.Mutation{Kind: keyspace.SetLibraries, Value: record.Body})
 		return nil
 	case KindOwnership:

@@ -81,3 +81,25 @@ func TestReplayRejectsIncompleteLogs(t *testing.T) {
 		}
 	}
 }
+
+// If the log ends in a rewrite's preamble, the pending entries must find the libraries that they
+// were made for. Otherwise two libraries could have the same function.
+func TestLibrariesOfRewriteDoNotOvertakePendingEntries(t *testing.T) {
+	put := keyspace.Mutation{Kind: keyspace.PutLibrary, Value: []byte("#!lua name=a\n")}
+	entry := Entry{Epoch: 1, Number: 1, Data: put.Append(nil)}
+	space, later := keyspace.New(1), keyspace.New(1)
+	later.Apply(put)
+	replay := NewReplay(space)
+	for i, record := range []Record{
+		{Kind: KindEntry, First: 1, Body: entry.Append(nil)},
+		{Kind: KindRewriteBegin, First: 1, Body: []byte{0}},
+		{Kind: KindLibraries, First: 1, Body: later.Libraries()},
+	} {
+		if err := replay.Read(uint64(i+1), record.Append(nil)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if space.LibraryBytes() != 0 {
+		t.Errorf("the libraries are %q before their entry is applied", space.Libraries())
+	}
+}

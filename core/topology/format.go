@@ -23,12 +23,15 @@ const (
 	Format2 Format = iota + 2
 	// Format3 is the level of release 995fe231. It adds slot labels and the expiry floor.
 	Format3
-	// Format4 is the level of release 0.2.0. It adds staged keys.
+	// Format4 is the level of commit 12dbab18. It adds staged keys.
 	Format4
+	// Format5 is the level of release 0.2.0. It adds the directed form of the mutations Rename and
+	// Copy, and mutations of a single function library.
+	Format5
 )
 
 // NewestFormat returns the highest level that this release supports.
-func NewestFormat() Format { return Format4 }
+func NewestFormat() Format { return Format5 }
 
 // Format returns the cluster's format level.
 func (s *State) Format() Format { return s.format }

@@ -118,37 +118,30 @@ func (r *replay) swap(first, second []byte) error {
 // changeLibraries runs a subcommand of FUNCTION. It need not check for conflicts, because the
 // source has. The node compiles the libraries.
 func (r *replay) changeLibraries(subcommand string, args [][]byte) error {
-	codes, _ := rdb.Libraries(r.context.Space.Libraries())
-	remove := func(name string) {
-		codes = slices.DeleteFunc(codes, func(code string) bool { return rdb.LibraryName(code) == name })
+	apply := func(kind keyspace.MutationKind, value []byte) {
+		r.context.Space.Apply(keyspace.Mutation{Kind: kind, Value: value})
 	}
-	var added []string
 	switch subcommand {
 	case "function|load":
-		added = []string{string(args[len(args)-1])}
+		apply(keyspace.PutLibrary, args[len(args)-1])
 	case "function|delete":
-		remove(string(args[0]))
+		apply(keyspace.DeleteLibrary, args[0])
 	case "function|flush":
-		codes = nil
+		apply(keyspace.SetLibraries, nil)
 	case "function|restore":
 		body, err := rdb.CheckFooter(args[0])
-		var ok bool
-		if added, ok = rdb.Libraries(body); err != nil || !ok {
+		codes, ok := rdb.Libraries(body)
+		if err != nil || !ok {
 			return rdb.ErrMalformed
 		}
 		if len(args) > 1 && bytes.EqualFold(args[1], []byte("flush")) {
-			codes = nil
+			apply(keyspace.SetLibraries, nil)
+		}
+		for _, code := range codes {
+			apply(keyspace.PutLibrary, []byte(code))
 		}
 	default:
 		return errUnsupported
 	}
-	for _, code := range added {
-		remove(rdb.LibraryName(code))
-	}
-	var encoded []byte
-	for _, code := range append(codes, added...) {
-		encoded = rdb.AppendLibrary(encoded, code)
-	}
-	r.context.Space.Apply(keyspace.Mutation{Kind: keyspace.SetLibraries, Value: encoded})
 	return nil
 }

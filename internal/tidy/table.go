@@ -33,9 +33,13 @@ var dependencies = []row{
 	// State.
 	{packages: "core/internal/slotmap", ours: []string{"core/slots", "core/wire"}},
 	{packages: "core/topology", ours: []string{"core/internal/slotmap", "core/slots", "core/wire", "core/resp"}},
-	{packages: "core/keyspace", ours: []string{"core/internal/slotmap", "core/internal/preempt", "core/slots", "core/wire", "core/random", "core/marks", "core/points"}},
+	{packages: "core/internal/library"},
+	{packages: "core/keyspace", ours: []string{
+		"core/internal/library", "core/internal/slotmap", "core/internal/preempt",
+		"core/slots", "core/wire", "core/random", "core/marks", "core/points",
+	}},
 	{packages: "core/internal/fragments", ours: []string{"core/keyspace", "core/slots"}},
-	{packages: "core/rdb", ours: []string{"core/keyspace", "core/slots"}},
+	{packages: "core/rdb", ours: []string{"core/internal/library", "core/keyspace", "core/slots"}},
 	{packages: "core/acl"},
 	{packages: "core/session", ours: []string{"core/resp", "core/acl"}},
 	{packages: "core/settings", ours: []string{"core/keyspace", "core/session", "core/topology"}},

@@ -59,4 +59,44 @@ func (s *builder) adaptToStandalone() {
 		config.Nodes = append(config.Nodes, cluster.NodeConfig{Empty: true, DiskLatency: time.Millisecond})
 		s.command(source.Duration(0, s.options.Duration/2), s.newOperator(), len(config.Nodes), "CLUSTER", "MEET", "@node-1", fmt.Sprint(cluster.ClientPort))
 	}
+	s.drawMovesDuringRewrites()
+}
+
+// drawMovesDuringRewrites makes keys change their databases between the pages of a rewrite. Other
+// inputs are too far apart for that.
+func (s *builder) drawMovesDuringRewrites() {
+	source := random.Derive(s.options.Seed, "moves during rewrites")
+	if s.config.Operators == 0 || !keepsLog(s.config.AppendFsync) || !source.Chance(500_000) {
+		return
+	}
+	s.shrinkThresholds(source)
+	s.config.RecordBytes = min(s.config.RecordBytes, 200) // also the size of a page
+	operator := s.newOperator()
+	// It begins early, while a rewrite soon passes database 0.
+	at := source.Duration(0, s.options.Duration/20)
+	for i := range 100 {
+		args := []string{"databases"}
+		for range 3 {
+			args = append(args, drawMove(source)...)
+		}
+		client := fmt.Sprint("client-", 1+i%len(s.config.Clients))
+		s.plan.Inputs = append(s.plan.Inputs, sim.Input{At: at, Host: client, Args: args})
+		if i%3 == 0 {
+			s.command(at, operator, 1+source.IntN(len(s.config.Nodes)), "BGREWRITEAOF")
+		}
+		at += source.Duration(0, 6*time.Millisecond)
+	}
+}
+
+// drawMove draws a SELECT and a write for the input "databases", usually a MOVE or COPY.
+func drawMove(source *random.Stream) []string {
+	key, from := oneOf(source, "s0", "s1", "{t0}:list"), 1+source.IntN(3)
+	to := 1 + (from+source.IntN(2))%3
+	write := fmt.Sprintf("SET,%s,%0200d", key, source.IntN(random.Million)) // it fills a small page
+	if key == "{t0}:list" {
+		write = fmt.Sprintf("RPUSH,%s,%d", key, source.IntN(random.Million))
+	}
+	move, duplicate := fmt.Sprintf("MOVE,%s,%d", key, to), fmt.Sprintf("COPY,%s,%[1]s,DB,%d,REPLACE", key, to)
+	change := oneOf(source, write, write, write, move, move, move, move, duplicate, duplicate, "FLUSHDB")
+	return []string{fmt.Sprint("SELECT,", from), change}
 }

@@ -23,10 +23,10 @@ func (b *Table) OnMutation(mutation *keyspace.Mutation) {
 			b.makeReady(name, false)
 		}
 	case keyspace.Copy:
-		b.makeReady(b.space.Name(mutation.Slot, mutation.Value), false)
+		b.makeReady(b.space.Name(mutation.Destination(), mutation.Value), false)
 	case keyspace.Rename:
 		b.onDelete(mutation)
-		b.makeReady(b.space.Name(mutation.Slot, mutation.Value), false)
+		b.makeReady(b.space.Name(mutation.Destination(), mutation.Value), false)
 	case keyspace.Delete, keyspace.Set:
 		b.onDelete(mutation)
 	}

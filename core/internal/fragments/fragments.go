@@ -40,7 +40,7 @@ func (f *List) BeforeMutation(e *keyspace.Mutation) {
 			f.add(fragmentOf(e.Slot, e.Key))
 		}
 	case keyspace.Rename, keyspace.Copy:
-		f.addReplaced(fragmentOf(e.Slot, e.Value))
+		f.addReplaced(fragmentOf(e.Destination(), e.Value))
 	case keyspace.Publish:
 		f.addReplaced(fragmentOf(e.Slot, e.Key))
 	}

@@ -13,9 +13,8 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// This file manages function libraries. They are data of the shard: each change is a mutation that
-// lists all libraries, so the data log, replicas and RDB files have them. The engine is built from
-// those data on first use.
+// This file manages function libraries. They are data of the shard: each change is a mutation, so
+// the data log, replicas and RDB files have them. The engine is built from those data on first use.
 
 // functionEngine returns the engine with the libraries, building it if necessary.
 func (sr *Runner) functionEngine() *script.Functions {
@@ -43,7 +42,7 @@ func (sr *Runner) LoadLibraries() error {
 // FunctionMemory describes the libraries. It reports none while the data are loading, because the
 // libraries may still change.
 func (sr *Runner) FunctionMemory() (m command.FunctionMemory) {
-	if sr.store.Status.Loading || len(sr.space.Libraries()) == 0 || (sr.functions == nil && sr.LoadLibraries() != nil) {
+	if sr.store.Status.Loading || sr.space.LibraryBytes() == 0 || (sr.functions == nil && sr.LoadLibraries() != nil) {
 		return m
 	}
 	for _, library := range sr.functions.Libraries() {
@@ -62,9 +61,18 @@ func (sr *Runner) ForgetFunctions() {
 	sr.sent = nil
 }
 
+// storeChange writes the engine's change of one library to the keyspace. Below format level 5 that
+// takes all libraries.
+func (sr *Runner) storeChange(kind keyspace.MutationKind, value []byte) {
+	if sr.cluster.State().Format() < topology.Format5 {
+		sr.storeLibraries()
+		return
+	}
+	sr.applyToLibraries(kind, value)
+}
+
 // storeLibraries writes the engine's libraries to the keyspace, which logs and replicates them.
 func (sr *Runner) storeLibraries() {
-	sr.described = nil
 	const maxHeader = 6
 	size := 0
 	for _, library := range sr.functions.Libraries() {
@@ -74,8 +82,13 @@ func (sr *Runner) storeLibraries() {
 	for _, library := range sr.functions.Libraries() {
 		body = rdb.AppendLibrary(body, library.Code)
 	}
+	sr.applyToLibraries(keyspace.SetLibraries, body)
+}
+
+func (sr *Runner) applyToLibraries(kind keyspace.MutationKind, value []byte) {
+	sr.described = nil
 	sr.sent = nil
-	sr.host.Apply(&keyspace.Mutation{Kind: keyspace.SetLibraries, Value: body})
+	sr.host.Apply(&keyspace.Mutation{Kind: kind, Value: value})
 }
 
 // libraryReceiver identifies a stream to a primary in one epoch of its shard.
@@ -139,7 +152,7 @@ func (sr *Runner) acceptLibrary(code []byte) {
 		}
 	default:
 		if _, err := sr.functionEngine().Load(string(code), false); err == nil {
-			sr.storeLibraries()
+			sr.storeChange(keyspace.PutLibrary, code)
 		}
 	}
 }
@@ -157,7 +170,7 @@ func (sr *Runner) ReceiveDeferredLibraries() {
 func (sr *Runner) LoadLibrary(code []byte, replace bool) (name string, err error) {
 	name, err = sr.functionEngine().Load(string(code), replace)
 	if err == nil {
-		sr.storeLibraries()
+		sr.storeChange(keyspace.PutLibrary, code)
 	}
 	return name, err
 }
@@ -166,7 +179,7 @@ func (sr *Runner) LoadLibrary(code []byte, replace bool) (name string, err error
 func (sr *Runner) DeleteLibrary(name []byte) bool {
 	deleted := sr.functionEngine().Delete(string(name))
 	if deleted {
-		sr.storeLibraries()
+		sr.storeChange(keyspace.DeleteLibrary, name)
 	}
 	return deleted
 }

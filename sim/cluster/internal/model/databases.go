@@ -21,13 +21,13 @@ func Name(slot slots.Slot, key []byte) []byte {
 
 // Named returns a mutation with the model's names in place of its keys.
 func Named(e *keyspace.Mutation) *keyspace.Mutation {
-	if !e.Standalone || e.Slot == 0 || e.Kind == keyspace.FlushSlot {
+	if !e.Standalone || e.Kind == keyspace.FlushSlot {
 		return e
 	}
 	named := *e
 	named.Key = Name(e.Slot, e.Key)
 	if e.Kind == keyspace.Rename || e.Kind == keyspace.Copy {
-		named.Value = Name(e.Slot, e.Value)
+		named.Value = Name(e.Destination(), e.Value)
 	}
 	return &named
 }
