@@ -95,8 +95,10 @@ func (s *Space) Locate(name string) (slots.Slot, []byte) {
 // Swap returns the mutation that swaps two databases. Its Value is their numbers, followed by the
 // resulting slots of the first databases, in two bytes each.
 func (s *Space) Swap(a, b int) Mutation {
-	value := binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(nil, uint16(a)), uint16(b))
-	for database := range max(a+1, b+1, len(s.databases.slotOf)) {
+	count := max(a+1, b+1, len(s.databases.slotOf))
+	value := make([]byte, 0, 2*(2+count))
+	value = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(value, uint16(a)), uint16(b))
+	for database := range count {
 		switch database {
 		case a:
 			database = b
@@ -130,13 +132,13 @@ func decodeSwap(value []byte) (slotOf, numberOf []slots.Slot, ok bool) {
 	if len(value)%2 != 0 || count < 1 || count > MaxDatabases {
 		return nil, nil, false
 	}
-	numbers := make([]slots.Slot, count+2)
-	for i := range numbers {
+	numbers := slices.Repeat([]slots.Slot{slots.Count}, 2+2*count) // one allocation for both results
+	for i := range 2 + count {
 		if numbers[i] = slots.Slot(binary.BigEndian.Uint16(value[2*i:])); int(numbers[i]) >= count {
 			return nil, nil, false
 		}
 	}
-	slotOf, numberOf = numbers[2:], slices.Repeat([]slots.Slot{slots.Count}, count)
+	slotOf, numberOf = numbers[2:2+count], numbers[2+count:]
 	for database, slot := range slotOf {
 		numberOf[slot] = slots.Slot(database)
 	}
