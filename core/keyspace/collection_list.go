@@ -78,6 +78,10 @@ func (e *editor) appendAll(elements []byte) {
 			a.leaf.setHead(a.leaf.head() + uint16(count))
 			continue
 		}
+		if rest := a.addIntegers(elements); len(rest) < len(elements) {
+			elements = rest
+			continue
+		}
 		var text []byte
 		text, elements = cutElement(elements)
 		var c cell
@@ -88,6 +92,26 @@ func (e *editor) appendAll(elements []byte) {
 	}
 	a.close()
 	e.meta.root, e.meta.count = t.root, int64(t.count())
+}
+
+// addIntegers is a fast path that adds leading integers to the leaf of a list, while it has room
+// for any integer. It returns the other elements.
+func (a *appender) addIntegers(elements []byte) (rest []byte) {
+	const longest = 1 + 8
+	data, end, count := a.leaf.data, a.tree.store.leafBytes-longest, uint16(0)
+	for ; len(elements) > 0 && elements[0] <= MaxIntegerLength && len(data) <= end; count++ {
+		next := 1 + int(elements[0])
+		number, ok := ParseInteger(elements[1:next])
+		if !ok {
+			break
+		}
+		c := integerCell(number)
+		data = c.appendData(append(data, c.code))
+		elements = elements[next:]
+	}
+	a.leaf.data = data
+	a.leaf.setHead(a.leaf.head() + count)
+	return elements
 }
 
 // plainElements measures the leading elements, up to room bytes, that a run encodes as a mutation

@@ -90,6 +90,9 @@ func (s *Space) expireFields(mutation *Mutation) {
 		return
 	}
 	fields := wire.NewReader(mutation.Value)
+	if fields.Len() >= manyTimesFrom {
+		e.setTimes(&fields)
+	}
 	for fields.Len() > 0 {
 		at, field := int64(fields.Uint64()), cellOf(fields.Prefixed(maxText))
 		if at == 0 || e.has(&field) { // an absent field has no time to clear

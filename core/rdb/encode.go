@@ -19,6 +19,7 @@ const (
 	maxPackedText   = 64
 	maxIntset       = 512
 	// Strings of maxCompressed bytes or more are not compressed, because that would take too long.
+	// For the exception in payloads, see appendRepetitive.
 	maxCompressed = 64 << 10
 )
 
@@ -188,7 +189,7 @@ func (w *valueWriter) append(e *Encoder, dst []byte, value keyspace.Value, limit
 			return dst, false
 		}
 		w.next++
-		dst = e.appendText(dst, row.Text(&e.scratch))
+		dst = e.appendElement(dst, row)
 		switch value.Type() {
 		case keyspace.Hash:
 			dst = e.appendText(dst, row.ValueText(&e.scratch))
@@ -197,6 +198,15 @@ func (w *valueWriter) append(e *Encoder, dst []byte, value keyspace.Value, limit
 		}
 	}
 	return dst, true
+}
+
+// appendElement appends the first element of a row, without formatting an integer.
+func (e *Encoder) appendElement(dst []byte, row keyspace.Row) []byte {
+	if number, ok := row.Integer(); ok && number == int64(int32(number)) {
+		e.work += textCost
+		return appendInteger(dst, int32(number))
+	}
+	return e.appendText(dst, row.Text(&e.scratch))
 }
 
 func (w *valueWriter) appendBytes(e *Encoder, dst, text []byte, limit int) (_ []byte, done bool) {

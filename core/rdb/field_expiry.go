@@ -92,6 +92,10 @@ func (v *Value) EachFieldTimes(base keyspace.Mutation, apply func(*keyspace.Muta
 	e.Kind = keyspace.ExpireFields
 	for i, at := range v.FieldTimes {
 		if at != 0 {
+			if e.Value == nil { // append would grow it in many steps
+				const likelyBytes = 24 // of a field with its time
+				e.Value = make([]byte, 0, likelyBytes*min(len(v.FieldTimes)-i, changeBytes/likelyBytes+2))
+			}
 			e.AddFieldTime(at, v.Elements[2*i])
 		}
 		if len(e.Value) >= changeBytes || i == len(v.FieldTimes)-1 && len(e.Value) > 0 {

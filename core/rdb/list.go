@@ -1,8 +1,13 @@
 package rdb
 
-import "github.com/ember-cluster/ember/core/keyspace"
+import (
+	"encoding/binary"
+	"strconv"
 
-// RESTORE converts the listpacks of a list directly to mutations. A slice for each element would
+	"github.com/ember-cluster/ember/core/keyspace"
+)
+
+// RESTORE converts the elements of a list directly to mutations. A slice for each element would
 // take more memory than most elements, and the garbage collector would have to scan them all.
 
 // insert is the Value of an Insert mutation, and the number of its elements.
@@ -55,6 +60,49 @@ func (r *reader) listInserts(elements, bytes int) (inserts []insert) {
 		return nil
 	}
 	return append(inserts, last)
+}
+
+// plainInserts is listInserts for a list that is written element by element, as DUMP writes a long
+// one.
+func (r *reader) plainInserts(elements, bytes int) (inserts []insert) {
+	last := insert{value: make([]byte, 0, min(len(r.data), maxPacked))}
+	for left := r.count(1); left > 0 && !r.failed; left-- {
+		if last.count == elements || len(last.value) >= bytes {
+			inserts = append(inserts, last)
+			last = insert{value: make([]byte, 0, len(last.value)+len(last.value)/8)}
+		}
+		last.count++
+		if number, size := leadingInteger(r.data); size > 0 {
+			start := len(last.value)
+			last.value = strconv.AppendInt(append(last.value, 0), number, 10)
+			last.value[start] = byte(len(last.value) - start - 1)
+			r.data = r.data[size:]
+			continue
+		}
+		r.slab.reset()
+		text := r.text()
+		if len(text) > changeBytes {
+			return nil
+		}
+		last.value = keyspace.AppendElement(last.value, text)
+	}
+	if r.failed {
+		return nil
+	}
+	return append(inserts, last)
+}
+
+// leadingInteger decodes a string that is encoded as an integer. The size is 0 for any other.
+func leadingInteger(data []byte) (number int64, size int) {
+	switch {
+	case len(data) >= 2 && data[0] == encodedInt8:
+		return int64(int8(data[1])), 2
+	case len(data) >= 3 && data[0] == encodedInt16:
+		return int64(int16(binary.LittleEndian.Uint16(data[1:]))), 3
+	case len(data) >= 5 && data[0] == encodedInt32:
+		return int64(int32(binary.LittleEndian.Uint32(data[1:]))), 5
+	}
+	return 0, 0
 }
 
 // takeShort is a fast path that takes strings of up to 31 bytes, with copies of a fixed size. It

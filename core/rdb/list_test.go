@@ -31,6 +31,9 @@ func TestListInsertsMatchElements(t *testing.T) {
 			}
 			body = e.appendText(appendLength(body, packedNode), pack)
 		}
+		if seed%3 == 0 {
+			body = drawPlainList(draws)
+		}
 		payload := AppendFooter(body)
 		plain, wantErr := ParsePayload(payload)
 		value, err := ParsePayloadFor(space, payload)
@@ -59,6 +62,40 @@ func TestListInsertsMatchElements(t *testing.T) {
 	}
 	if converted < 500 || rejected < 50 {
 		t.Errorf("%d lists were converted and %d rejected", converted, rejected)
+	}
+}
+
+// drawPlainList returns the body of a list of single elements, which is sometimes damaged.
+func drawPlainList(draws *random.Stream) []byte {
+	count, e := draws.IntN(1<<draws.IntN(13)), Encoder{}
+	body := appendLength([]byte{typeList}, count)
+	for range count {
+		prefix := bytes.Repeat([]byte{'-'}, []int{0, 0, 1, 5, 200}[draws.IntN(5)])
+		body = e.appendText(body, fmt.Append(prefix, draws.IntN(1<<draws.IntN(31))))
+	}
+	switch at := 1 + draws.IntN(len(body)-1); draws.IntN(8) {
+	case 0:
+		return body[:at]
+	case 1:
+		body[at] = byte(draws.IntN(256))
+	}
+	return body
+}
+
+func TestLongStringIsCompressedOnlyIfRepetitive(t *testing.T) {
+	draws, space, e := random.New(1), keyspace.New(1), Encoder{}
+	text := make([]byte, 4*maxCompressed)
+	for _, noise := range []int{100, len(text) / 4, len(text)} {
+		for i := range noise {
+			text[i] = byte(draws.IntN(256))
+		}
+		space.Apply(keyspace.Mutation{Kind: keyspace.Set, Value: text})
+		stored, _ := space.Peek(0, nil)
+		payload := e.AppendPayload(nil, stored)
+		value, err := ParsePayload(payload)
+		if compressed := len(payload) < len(text); err != nil || !bytes.Equal(value.Text, text) || compressed != (noise == 100) {
+			t.Errorf("%d random bytes: a payload of %d bytes gives %d, %v", noise, len(payload), len(value.Text), err)
+		}
 	}
 }
 

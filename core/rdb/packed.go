@@ -82,12 +82,28 @@ func (p *listpackCursor) text() []byte {
 			return smallIntegers[rest[0]]
 		}
 	}
+	if number, ok := p.shortInteger(); ok {
+		return p.slow.slab.decimal(number)
+	}
 	r, before := &p.slow, p.left()
 	r.data = p.entries[p.at:]
 	text := r.listpackEntry()
 	r.take(backlenSize(before - len(r.data)))
 	p.at = len(p.entries) - len(r.data)
 	return text
+}
+
+// shortInteger is a fast path that reads an entry if it is an integer of 13 or 16 bits.
+func (p *listpackCursor) shortInteger() (int64, bool) {
+	switch rest := p.entries[p.at:]; {
+	case len(rest) >= 3 && rest[0]&0xe0 == 0xc0:
+		p.at += 3
+		return int64(int16(binary.BigEndian.Uint16(rest)<<3) >> 3), true
+	case len(rest) >= 4 && rest[0] == 0xf1:
+		p.at += 4
+		return int64(int16(binary.LittleEndian.Uint16(rest[1:]))), true
+	}
+	return 0, false
 }
 
 // integer reads an entry that must be an integer.
@@ -100,6 +116,9 @@ func (p *listpackCursor) integer() int64 {
 }
 
 func (p *listpackCursor) otherInteger() int64 {
+	if number, ok := p.shortInteger(); ok {
+		return number
+	}
 	number, ok := keyspace.ParseInteger(p.text())
 	if !ok {
 		p.fail()

@@ -46,7 +46,12 @@ func (f Format) appendFooter(dst []byte) []byte {
 func (e *Encoder) AppendPayload(dst []byte, value keyspace.Value) []byte {
 	w := valueWriter{}
 	dst = w.appendType(e, dst, value)
-	if value.Type() == keyspace.Stream {
+	switch value.Type() {
+	case keyspace.String:
+		if body, ok := e.appendRepetitive(dst, value.Bytes(&e.scratch)); ok {
+			return e.Format.appendFooter(body)
+		}
+	case keyspace.Stream:
 		dst = w.appendAllPacks(e, dst, value.Stream())
 	}
 	if dst = w.appendAll(e, dst, value); dst[0] == typeStream7 {
@@ -90,10 +95,15 @@ func ParsePayloadFor(space *keyspace.Space, payload []byte) (Value, error) {
 	if err != nil {
 		return Value{}, err
 	}
-	if r, scale := (reader{data: body}), space.Scale(); r.byte() == typeListpacks {
-		if inserts := r.listInserts(scale.Of(partElements), scale.Of(changeBytes)); inserts != nil {
-			return Value{Kind: keyspace.List, inserts: inserts}, nil
-		}
+	var inserts []insert
+	switch r, scale := (reader{data: body}), space.Scale(); r.byte() {
+	case typeListpacks:
+		inserts = r.listInserts(scale.Of(partElements), scale.Of(changeBytes))
+	case typeList:
+		inserts = r.plainInserts(scale.Of(partElements), scale.Of(changeBytes))
+	}
+	if inserts != nil {
+		return Value{Kind: keyspace.List, inserts: inserts}, nil
 	}
 	value, err := decodeBody(body)
 	if err != nil || value.Kind == keyspace.List || len(value.Elements) == 0 {

@@ -61,17 +61,40 @@ func (e *Encoder) appendText(dst, text []byte) []byte {
 		}
 	}
 	if len(text) >= minCompressed {
-		if e.compressor == nil {
-			e.compressor = &lzfCompressor{}
-		}
-		if compressed, ok := e.compressor.compress(text, len(text)-minSaving); ok {
-			dst = append(dst, encodedLZF)
-			dst = appendLength(dst, len(compressed))
-			dst = appendLength(dst, len(text))
-			return append(dst, compressed...)
+		if compressed, ok := e.compress(text, len(text)-minSaving); ok {
+			return appendCompressed(dst, compressed, len(text))
 		}
 	}
 	return append(appendLength(dst, len(text)), text...)
+}
+
+func (e *Encoder) compress(text []byte, limit int) ([]byte, bool) {
+	if e.compressor == nil {
+		e.compressor = &lzfCompressor{}
+	}
+	return e.compressor.compress(text, limit)
+}
+
+func appendCompressed(dst, compressed []byte, length int) []byte {
+	dst = appendLength(append(dst, encodedLZF), len(compressed))
+	return append(appendLength(dst, length), compressed...)
+}
+
+// appendRepetitive appends a long string if it shrinks to a small fraction, like a sparse bitmap.
+// Compressing such a string costs less than the checksum that it saves.
+func (e *Encoder) appendRepetitive(dst, text []byte) (_ []byte, ok bool) {
+	const sample, ratio, longest = 4 << 10, 16, 8 << 20
+	if len(text) < maxCompressed || len(text) > longest {
+		return dst, false
+	}
+	if _, ok := e.compress(text[len(text)/2:][:sample], sample/ratio); !ok {
+		return dst, false
+	}
+	compressed, ok := e.compress(text, len(text)/ratio)
+	if !ok {
+		return dst, false
+	}
+	return appendCompressed(dst, compressed, len(text)), true
 }
 
 // mayBeInteger rejects most strings that are not integers, without the cost of a call.
