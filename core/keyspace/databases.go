@@ -132,7 +132,7 @@ func decodeSwap(value []byte) (slotOf, numberOf []slots.Slot, ok bool) {
 	if len(value)%2 != 0 || count < 1 || count > MaxDatabases {
 		return nil, nil, false
 	}
-	numbers := slices.Repeat([]slots.Slot{slots.Count}, 2+2*count) // one allocation for both results
+	numbers := slices.Repeat([]slots.Slot{slots.Count}, 2+2*count) // holds both results
 	for i := range 2 + count {
 		if numbers[i] = slots.Slot(binary.BigEndian.Uint16(value[2*i:])); int(numbers[i]) >= count {
 			return nil, nil, false
