@@ -57,6 +57,7 @@ func TestAOFIsConverted(t *testing.T) {
 	}{
 		{"[0/a@0 2/b@0]", map[string]string{"a": "#TS:1\r\n" + aofOf("SELECT 1;MSET b 1 c 2;DEL c;SWAPDB 1 2;SELECT 0;SET a 1")}},
 		{"[0/kept@0]", map[string]string{"a": aofOf("SET kept 1 PXAT 1700000000000;PERSIST kept;SET gone 1 PXAT 1700000000000;INCR gone")}},
+		{"[2/a@0]", map[string]string{"a": aofOf("SET a 1;MOVE a 2")}},
 		{"[1/b@0]", map[string]string{"a": aofOf("SET a 1;FLUSHALL;SET b 1;COPY b b DB 1;FLUSHDB;FLUSHDB")}},
 		{"[0/relative@1800000005001]", map[string]string{"a": aofOf("SETEX relative 5 x")}},
 		{"[0/s@0]", map[string]string{"a": aofOf("XADD s 1 f v;PEXPIREAT s 1700000000000;XADD s 2 f v;PERSIST s;XSETID s 3")}},
