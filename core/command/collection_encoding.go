@@ -85,6 +85,9 @@ func (c *Context) recordEncoding(key []byte, elements [][]byte) keyspace.Value {
 		return value
 	}
 	encoding := c.encodingNumber(value)
+	if recorded == 0 && kind != keyspace.Hash {
+		elements = nil // encodingNumber has read them all, because no member replaces another
+	}
 	for i := 0; i < len(elements) && encoding != last; i++ {
 		element, isInteger := elements[i], false
 		if kind == keyspace.PlainSet {
@@ -113,6 +116,9 @@ func (c *Context) encodingNumber(value keyspace.Value) uint8 {
 	var scratch [keyspace.MaxIntegerLength]byte
 	for row := range value.Rows(0) {
 		_, isInteger := row.Integer()
+		if isInteger && kind == keyspace.PlainSet {
+			continue // it fits every encoding
+		}
 		encoding = max(encoding, rules.encodingOfElement(kind, len(row.Text(&scratch)), isInteger))
 		if kind == keyspace.Hash {
 			encoding = max(encoding, rules.encodingOfElement(kind, len(row.ValueText(&scratch)), false))
@@ -124,17 +130,17 @@ func (c *Context) encodingNumber(value keyspace.Value) uint8 {
 // isListpack reports whether Redis would load a list as one listpack. A list's history is not
 // recorded.
 func (r *encodingRules) isListpack(list keyspace.Value) bool {
-	count, size := 0, 7 // the listpack's header and terminator
-	if least := size + 2*list.Count(); !r.holdsList(list.Count(), least) {
-		return false
-	}
+	// size is a lower bound, in which each element that has not been read has the least size.
+	const headerAndEnd, least = 7, 2
+	count := list.Count()
+	size := headerAndEnd + least*count
 	for row := range list.Rows(0) {
-		count++
-		if size += rdb.ListpackSize(row.Element()); !r.holdsList(count, size) {
+		if !r.holdsList(count, size) {
 			return false
 		}
+		size += rdb.ListpackSize(row.Element()) - least
 	}
-	return true
+	return r.holdsList(count, size)
 }
 
 // holdsList reports whether a list of this count and size fits in one Redis listpack.

@@ -35,9 +35,9 @@ func (r Row) second() (code uint8, data []byte) {
 }
 
 // Element returns the field, member or list element.
-func (r Row) Element() Element {
-	code, data := r.first()
-	return Element{r.store.cellAt(code, data, 0)}
+func (r Row) Element() (e Element) {
+	e.cell.read(r)
+	return e
 }
 
 // Value returns the value of a field.

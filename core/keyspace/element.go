@@ -211,6 +211,10 @@ func (c *cell) read(row Row) {
 		c.code, c.number, c.text = code, 0, data[:code]
 		return
 	}
+	if code < codeScore {
+		c.code, c.number, c.text = code, readNumber(code, data, 0), nil
+		return
+	}
 	*c = row.store.cellAt(code, data, 0)
 }
 
