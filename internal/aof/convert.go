@@ -182,9 +182,6 @@ var errNotCommand = errors.New("the file is damaged; redis-check-aof --fix trunc
 // next returns the next command, or nil for an annotation such as a timestamp. The error is io.EOF
 // if the file ends before the command does.
 func (r *commandReader) next() (args [][]byte, err error) {
-	if args = r.nextBuffered(); args != nil {
-		return args, nil
-	}
 	if first, _ := r.from.Peek(1); string(first) == "#" {
 		_, err := r.line()
 		return nil, err
@@ -209,43 +206,6 @@ func (r *commandReader) next() (args [][]byte, err error) {
 		r.args, r.offset = append(r.args, arg[:length]), r.offset+length+2
 	}
 	return slices.Clip(r.args[first:]), err
-}
-
-// nextBuffered is a fast path for a command that is wholly in the buffer and in the usual form. For
-// any other it returns nil and consumes nothing.
-func (r *commandReader) nextBuffered() [][]byte {
-	buffered, _ := r.from.Peek(r.from.Buffered())
-	count, rest := cutNumber(buffered, '*')
-	if count <= 0 {
-		return nil
-	}
-	first := len(r.args)
-	for range count {
-		length, text := cutNumber(rest, '$')
-		if length < 0 || length > len(text)-2 || string(text[length:length+2]) != "\r\n" {
-			r.args = r.args[:first]
-			return nil
-		}
-		arg := r.allocate(int64(length))
-		copy(arg, text)
-		r.args = append(r.args, arg)
-		rest = text[length+2:]
-	}
-	size, _ := r.from.Discard(len(buffered) - len(rest)) // it cannot fail within the buffer
-	r.offset += int64(size)
-	return slices.Clip(r.args[first:])
-}
-
-// cutNumber parses a line that has a prefix and a small number. It returns -1 for any other.
-func cutNumber(data []byte, prefix byte) (number int, rest []byte) {
-	end := 1
-	for ; end < len(data) && data[end]-'0' <= 9 && number < chunkSize; end++ {
-		number = 10*number + int(data[end]-'0')
-	}
-	if end == 1 || end+2 > len(data) || data[0] != prefix || string(data[end:end+2]) != "\r\n" {
-		return -1, nil
-	}
-	return number, data[end+2:]
 }
 
 func (r *commandReader) allocate(size int64) []byte {
