@@ -3,6 +3,7 @@ package consensus
 import (
 	"fmt"
 	"iter"
+	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -71,7 +72,7 @@ func (m *Machine) Status() Status {
 }
 
 func (m *Machine) nodesOf(ids []uint64) []wire.NodeID {
-	var nodes []wire.NodeID
+	nodes := slices.Grow([]wire.NodeID(nil), len(ids))
 	for _, id := range ids {
 		if node, ok := m.group.node(id); ok {
 			nodes = append(nodes, node)

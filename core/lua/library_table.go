@@ -19,11 +19,7 @@ func (m *Machine) openTables() {
 		{"remove", tableRemove},
 		{"setn", func(c *Call) error { return c.Fail("'setn' is obsolete") }},
 	})
-	chunk, err := Compile("", sortSource)
-	if err != nil {
-		panic("lua: " + err.Error())
-	}
-	quicksort := m.Load(chunk)
+	quicksort := &Function{id: m.nextID()} // compiled on first use, because few scripts need it
 	invalid := m.Builtin(func(c *Call) error { return Plain(errOrder) })
 	library.SetField("sort", m.Builtin(func(c *Call) error { return tableSort(c, quicksort, invalid) }))
 	m.Globals.SetField("table", Value{ref: library})
@@ -187,7 +183,7 @@ const errOrder = "invalid order function for sorting"
 
 // tableSort sorts all-number and all-string tables in Go. It sorts anything else with quicksort, a
 // Lua function, which can be suspended and can call a comparator.
-func tableSort(c *Call, quicksort, invalid Value) error {
+func tableSort(c *Call, quicksort *Function, invalid Value) error {
 	t := c.Table(1)
 	order := c.Arg(2)
 	if order.ref != nil {
@@ -202,13 +198,20 @@ func tableSort(c *Call, quicksort, invalid Value) error {
 		c.Machine.sortUniform(t.list[:length])
 		return nil
 	}
+	if quicksort.proto == nil {
+		chunk, err := Compile("", sortSource)
+		if err != nil {
+			panic("lua: " + err.Error())
+		}
+		quicksort.proto = chunk.main
+	}
 	done := func(*Call) error { return nil }
 	return c.Try(done, func(c *Call, f *Failure) error {
 		if text, _ := f.Value.AsText(); text == errOrder {
 			return c.Fail(text)
 		}
 		return f
-	}, quicksort, c.Args[0], Int(length), order, invalid)
+	}, Value{ref: quicksort}, c.Args[0], Int(length), order, invalid)
 }
 
 // sortUniform sorts values for which uniform is true.

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/ember-cluster/ember/core/slots"
 )
 
 // CheckError names an invariant that a configuration breaks.
@@ -21,13 +19,17 @@ func broken(format string, args ...any) error {
 
 // Check verifies every invariant. Its error is a *CheckError.
 func (s *State) Check() error {
-	if err := s.checkRecords(); err != nil {
+	fresh := s.copy()
+	fresh.runs = findRuns(s.owners)
+	fresh.runsOf = s.owners
+	if err := fresh.checkRecords(); err != nil {
 		return err
 	}
-	return s.checkIndex()
+	fresh.index()
+	return s.checkIndex(fresh)
 }
 
-// checkRecords verifies the replicated fields without using the derived ones.
+// checkRecords verifies the replicated fields. Of the derived ones it uses only ownerRuns.
 func (s *State) checkRecords() error {
 	if len(s.nodes) == 0 || len(s.nodes) > MaxNodes {
 		return broken("%d nodes, want 1 to %d", len(s.nodes), MaxNodes)
@@ -207,18 +209,16 @@ func (s *State) checkShard(shard *Shard) error {
 }
 
 func (s *State) checkOwners() error {
-	for first := 0; first < slots.Count; first += runLength(s.owners[first:]) {
-		if owner := int(s.owners[first]); owner > len(s.shards) {
-			return broken("slot %d belongs to shard number %d of %d", first, owner, len(s.shards))
+	for _, run := range s.ownerRuns() {
+		if run.shard >= len(s.shards) {
+			return broken("slot %d belongs to shard number %d of %d", run.First, run.shard+1, len(s.shards))
 		}
 	}
 	return nil
 }
 
-// checkIndex recomputes the derived fields and compares them.
-func (s *State) checkIndex() error {
-	fresh := &State{nodes: s.nodes, shards: s.shards, owners: s.owners}
-	fresh.index()
+// checkIndex compares the derived fields with those of a copy that has computed them again.
+func (s *State) checkIndex(fresh *State) error {
 	if !slices.Equal(fresh.primaries, s.primaries) || !slices.Equal(fresh.owned, s.owned) ||
 		!slices.Equal(fresh.runs, s.runs) {
 		return broken("index is stale: primaries %v, owned %v, runs %v, want %v, %v, %v",

@@ -94,6 +94,9 @@ const (
 		MaxJoins*maxJoinBytes + MaxTombstones*maxTombstoneBytes + 4*3 + maxMigrationsBytes + maxRevisionsBytes + maxPlacementsBytes
 )
 
+// smallState is the first capacity of a buffer for an encoding. It suffices for about ten nodes.
+const smallState = 1024
+
 // Append appends the state's encoding, which is canonical.
 func (s *State) Append(dst []byte) []byte {
 	dst = append(dst, stateFormat)
@@ -101,7 +104,7 @@ func (s *State) Append(dst []byte) []byte {
 	dst = wire.AppendUint64(dst, s.Generation)
 	dst = wire.AppendUint64(dst, s.Version)
 	dst = wire.AppendUint64(dst, s.epoch)
-	var body []byte
+	body := make([]byte, 0, smallState)
 	for number := sectionNodes; number <= sectionLevel; number++ {
 		if s.omits(number) {
 			continue
@@ -389,9 +392,11 @@ func (d *decoder) slots(s *State) {
 		for filled := 1; filled < length; filled *= 2 {
 			copy(alike[filled:], alike[:filled])
 		}
+		s.runs = append(s.runs, run{Range: slots.Range{First: slots.Slot(slot), Last: slots.Slot(slot + length - 1)}, shard: owner - 1})
 		slot += length
 		previous = owner
 	}
+	s.runsOf = s.owners
 }
 
 func appendAddress(dst []byte, n *Node) []byte {

@@ -8,7 +8,7 @@ import "hash/fnv"
 func (s *State) Hash() uint64 {
 	if !s.hashed {
 		h := fnv.New64a()
-		_, _ = h.Write(s.Append(nil)) // writing to a hash never fails
+		_, _ = h.Write(s.Append(make([]byte, 0, smallState))) // writing to a hash never fails
 		s.hash = h.Sum64()
 		s.hashed = true
 	}

@@ -79,8 +79,10 @@ func (s *State) currentPlacements() slotmap.Map[Placement] {
 
 // impliedPlacements returns the placements that follow from the owners and the migrations alone.
 func (s *State) impliedPlacements() slotmap.Map[Placement] {
-	var homes, open slotmap.Patch[Placement]
-	for _, run := range findRuns(s.owners) {
+	runs := s.ownerRuns()
+	homes := make(slotmap.Patch[Placement], 0, len(runs))
+	var open slotmap.Patch[Placement]
+	for _, run := range runs {
 		if run.shard >= 0 {
 			homes.Add(run.Range, Placement{Home: SlotCopy{Shard: s.shards[run.shard].ID}})
 		}

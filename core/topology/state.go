@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"slices"
-	"sort"
 	"strings"
 
 	"github.com/ember-cluster/ember/core/internal/slotmap"
@@ -244,24 +243,44 @@ func (s *State) shardIndex(id ShardID) (int, bool) { return s.findShard(&id) }
 // findNode is like nodeIndex. It runs several times in each step, so it compares IDs in place
 // instead of copying them or the large Node values.
 func (s *State) findNode(id *NodeID) (int, bool) {
-	i := sort.Search(len(s.nodes), func(i int) bool { return !lessID(s.nodes[i].ID[:], id[:]) })
-	return i, i < len(s.nodes) && !lessID(id[:], s.nodes[i].ID[:])
+	low, high := 0, len(s.nodes)
+	for low < high {
+		middle := (low + high) / 2
+		switch other, wanted := firstDifference((*[20]byte)(&s.nodes[middle].ID), (*[20]byte)(id)); {
+		case other == wanted:
+			return middle, true
+		case other < wanted:
+			low = middle + 1
+		default:
+			high = middle
+		}
+	}
+	return low, false
 }
 
 func (s *State) findShard(id *ShardID) (int, bool) {
-	i := sort.Search(len(s.shards), func(i int) bool { return !lessID(s.shards[i].ID[:], id[:]) })
-	return i, i < len(s.shards) && !lessID(id[:], s.shards[i].ID[:])
+	low, high := 0, len(s.shards)
+	for low < high {
+		middle := (low + high) / 2
+		switch other, wanted := firstDifference((*[20]byte)(&s.shards[middle].ID), (*[20]byte)(id)); {
+		case other == wanted:
+			return middle, true
+		case other < wanted:
+			low = middle + 1
+		default:
+			high = middle
+		}
+	}
+	return low, false
 }
 
-// lessID compares two IDs of 20 bytes bytewise, a word at a time.
-func lessID(a, b []byte) bool {
-	if x, y := binary.BigEndian.Uint64(a), binary.BigEndian.Uint64(b); x != y {
-		return x < y
+// firstDifference returns two words that compare as two IDs do.
+func firstDifference(a, b *[20]byte) (x, y uint64) {
+	for at := 0; at < 18 && x == y; at += 6 { // the words overlap
+		x = binary.BigEndian.Uint64(a[at:])
+		y = binary.BigEndian.Uint64(b[at:])
 	}
-	if x, y := binary.BigEndian.Uint64(a[8:]), binary.BigEndian.Uint64(b[8:]); x != y {
-		return x < y
-	}
-	return binary.BigEndian.Uint32(a[16:]) < binary.BigEndian.Uint32(b[16:])
+	return x, y
 }
 
 // SameOwners reports whether every slot has the same owner in other.
@@ -275,6 +294,14 @@ type run struct {
 	slots.Range
 	// shard is the index of the owner, or -1 if the slots are unassigned.
 	shard int
+}
+
+// ownerRuns returns the runs of the slot table. It scans the table only if they are not known.
+func (s *State) ownerRuns() []run {
+	if s.runsOf == s.owners {
+		return s.runs
+	}
+	return findRuns(s.owners)
 }
 
 // findRuns splits a slot table into runs, in ascending order.
@@ -324,10 +351,8 @@ func (s *State) index() {
 		primary, _ := s.nodeIndex(shard.Primary)
 		s.primaries[i] = uint16(primary)
 	}
-	if s.runsOf != s.owners {
-		s.runs = findRuns(s.owners)
-		s.runsOf = s.owners
-	}
+	s.runs = s.ownerRuns()
+	s.runsOf = s.owners
 	for _, run := range s.runs {
 		if run.shard >= 0 {
 			s.owned[run.shard] += uint16(run.Len())

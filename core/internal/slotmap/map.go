@@ -139,6 +139,9 @@ func (m Map[V]) Diff(base Map[V]) (patch Patch[V]) {
 	if m.Same(base) {
 		return nil
 	}
+	if base.IsZero() {
+		patch = make(Patch[V], 0, len(m.runs))
+	}
 	for r, value := range m.All() {
 		for part, before := range base.In(r) {
 			if value != before {
