@@ -60,13 +60,13 @@ func (s *settings) applyTo(scenario scenarios.Scenario) simulator.Scenario {
 
 var allFeatures = sync.OnceValue(cluster.Features)
 
-func markMeanings() map[string]string {
+var markMeanings = sync.OnceValue(func() map[string]string {
 	meanings := map[string]string{}
 	for m := range marks.Count {
 		meanings[m.String()] = m.Meaning()
 	}
 	return meanings
-}
+})
 
 func markNames(list []marks.Mark) []string {
 	var names []string

@@ -41,6 +41,9 @@ var (
 // frees all but the ballast. An event visits much scattered state, so small pages cost many TLB
 // misses.
 func prepareHeap() {
+	// The pieces would start several collections, which can free nothing.
+	percent := debug.SetGCPercent(-1)
+	defer debug.SetGCPercent(percent)
 	// The runtime zeroes all of an allocation that overlaps used memory, so it is made in pieces.
 	var pieces [16][]byte
 	for i := range pieces {

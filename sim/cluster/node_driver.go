@@ -396,9 +396,8 @@ func (d *driver) step(event core.Event) {
 	step := d.beginStep(event)
 	effects := d.node.Step(core.Clock{Now: d.host.Now(), Wall: d.host.Wall()}, event)
 	step.Effects = effects
-	d.facts.RecordSuspension()
 	d.traceMarks()
-	d.facts.StepReturns.Emit(step)
+	d.facts.Returned(step)
 	for i := range effects {
 		d.carryOut(&effects[i])
 	}
@@ -422,8 +421,7 @@ func (d *driver) beginStep(event core.Event) *facts.Step {
 		d.current.Late = d.host.Now() - d.due
 	}
 	d.dueKnown = false
-	d.facts.SteppedAt = d.cluster.World.Now()
-	d.facts.StepBegins.Emit(&d.current)
+	d.facts.BeginStep(&d.current)
 	return &d.current
 }
 

@@ -180,9 +180,10 @@ func probeKey(state *topology.State, shard topology.ShardID) string {
 	for _, open := range state.OpenSlots() {
 		stable.Remove(open.Slot)
 	}
-	for i := 0; !stable.Empty(); i++ {
-		if key := "probe" + strconv.Itoa(i); stable.Contains(slots.Of([]byte(key))) {
-			return key
+	key := append(make([]byte, 0, 16), "probe"...)
+	for i := int64(0); !stable.Empty(); i++ {
+		if numbered := strconv.AppendInt(key, i, 10); stable.Contains(slots.Of(numbered)) {
+			return string(numbered)
 		}
 	}
 	return ""

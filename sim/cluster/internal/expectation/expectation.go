@@ -215,7 +215,7 @@ func (t *Tracker) Healed(index int) bool { return !t.Members[index].Unhealed }
 // it now refuses to start or has a new identity.
 func (t *Tracker) Gone(index int) bool {
 	n := t.Nodes[index]
-	refused := isDamage(t.StartErrors[index])
+	refused := t.StartErrors[index] != nil && isDamage(t.StartErrors[index])
 	reborn := n.IsUp() && n.ID() != t.IDs[index]
 	return (refused || reborn) && t.Oracle.Holds(spec.DamagedDisk, t.NodeCase(index))
 }

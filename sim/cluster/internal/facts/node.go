@@ -25,6 +25,7 @@ import (
 // Node is what is known about one boot of a node. Checks may keep the pointer.
 type Node struct {
 	View
+	cache  viewCache
 	Run    *Run
 	Index  int
 	Name   string
@@ -327,8 +328,7 @@ func (n *Node) NewestShard() *topology.Shard { return &n.inNewest().shard }
 // IsReplica reports whether the node's mutations come from a primary. That includes the entries
 // that it applies just before it is promoted.
 func (n *Node) IsReplica() bool {
-	repl := n.Replication()
-	return repl != nil && repl.PrimaryTerm() == 0
+	return n.Replication() != nil && n.PrimaryTerm() == 0
 }
 
 // HasLease reports whether the node would serve a read now on the strength of its lease.
@@ -364,6 +364,9 @@ func (n *Node) InRaftGroup() bool {
 
 // PrimaryTerm returns the node's term as a replicating primary, or 0.
 func (n *Node) PrimaryTerm() uint64 {
+	if n.cache.valid {
+		return n.cache.term
+	}
 	if repl := n.Replication(); repl != nil {
 		return repl.PrimaryTerm()
 	}

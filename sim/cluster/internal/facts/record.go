@@ -120,7 +120,7 @@ func (n *Node) Execute(client core.ClientID, ordinal uint64, conn *Connection) {
 	e.At = n.Run.Instant()
 	e.Wall = n.ExpiryWall()
 	if !n.ScriptSuspended() {
-		n.RecordSuspension()
+		n.recordSuspension()
 		n.latest = *e
 	}
 	if conn != nil {
@@ -160,8 +160,8 @@ func unlessEmpty(set slots.Set) *slots.Set {
 	return new(set)
 }
 
-// RecordSuspension records whether the latest command has yet to finish.
-func (n *Node) RecordSuspension() {
+// recordSuspension records whether the latest command has yet to finish.
+func (n *Node) recordSuspension() {
 	if conn := n.latest.Connection; conn != nil {
 		conn.Record(n.latest.Ordinal).Unfinished = n.ScriptSuspended()
 	}

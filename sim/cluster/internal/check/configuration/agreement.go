@@ -125,7 +125,8 @@ func watchRaft(run *facts.Run) {
 
 // witnesses returns the running members of a group. A disk that has lost synced data is no
 // evidence.
-func witnesses(run *facts.Run, group facts.Group) (machines []*consensus.Machine) {
+func witnesses(run *facts.Run, group facts.Group) []*consensus.Machine {
+	machines := make([]*consensus.Machine, 0, len(run.Nodes))
 	for n := range run.Up {
 		if facts.GroupOf(n.State()) == group && !n.Excuses(spec.NodeLog) {
 			machines = append(machines, n.Consensus())

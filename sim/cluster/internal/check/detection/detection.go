@@ -21,7 +21,9 @@ func Watch(run *facts.Run) {
 	watchIncarnations(run)
 	run.Booted.Subscribe(func(n *facts.Node) {
 		watchPauses(n)
-		watchAddresses(n)
+		if run.HostsMove {
+			watchAddresses(n)
+		}
 		// The bound on probes does not hold if members join, leave or move.
 		if !run.Reconfigures && !run.HostsMove && len(run.IDs) <= peersAtOnce {
 			n.Outputs.Subscribe((&probes{node: n, probedAt: make([]int, len(run.IDs))}).check)
@@ -143,7 +145,7 @@ func watchAddresses(n *facts.Node) {
 	heard := make([]uint64, len(n.Run.IDs)) // each peer's boot when it was observed elsewhere, or 0
 	n.Run.Retired.Subscribe(func(index int) { heard[index] = 0 })
 	n.StepReturns.Subscribe(func(step *facts.Step) {
-		if _, isDatagram := step.Event.(*core.Datagram); !isDatagram || !n.Run.HostsMove {
+		if _, isDatagram := step.Event.(*core.Datagram); !isDatagram {
 			return
 		}
 		for i, id := range n.Run.IDs {

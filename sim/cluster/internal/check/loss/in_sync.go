@@ -27,11 +27,10 @@ func (c *cluster) checkInSync(b *boot) error {
 		return c.checkInSyncNode(b)
 	}
 	own := b.Shard()
-	at := repl.CommittedAt()
+	at, losses := repl.CommittedAt(), c.shard(own.ID)
 	// A shard that was never replicated has no positions. Its primary may still have one from the
 	// shard that it has left.
-	if own.Revision == 0 || at.Epoch <= c.shard(own.ID).lostEpoch ||
-		at.Number <= c.acknowledged[own.ID].Number {
+	if own.Revision == 0 || at.Epoch <= losses.lostEpoch || at.Number <= losses.acknowledged.Number {
 		return c.checkInSyncNode(b)
 	}
 	// A sole member's commit point may pass entries that its failed log has rejected. No client
@@ -39,7 +38,7 @@ func (c *cluster) checkInSync(b *boot) error {
 	if b.Driver.LogFailed(core.DataLog) && len(own.InSync) == 1 {
 		return c.checkInSyncNode(b)
 	}
-	c.acknowledged[own.ID] = at
+	losses.acknowledged = at
 	for _, other := range c.boots {
 		if other == nil || !other.Host.Up() {
 			continue
@@ -72,7 +71,7 @@ func (c *cluster) checkInSyncNode(b *boot) error {
 	}
 	// A member that was chosen as the primary for its dump has an empty log until it applies that
 	// configuration. Until then, the position of the dump counts.
-	end, acknowledged := repl.End(), c.acknowledged[shard.ID]
+	end, acknowledged := repl.End(), c.shard(shard.ID).acknowledged
 	if dumped := b.OrDump(end); dumped != end && !facts.Precedes(dumped, acknowledged) {
 		return nil
 	}

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
@@ -28,13 +27,11 @@ type cluster struct {
 	// boots has the latest boot of each node, or nil.
 	boots  []*boot
 	nodes  []nodeLosses // by node index
-	shards map[topology.ShardID]*shardLosses
+	shards []*shardLosses
 	// oldFormatAt is when a node last applied a mutation below format level 4, or 0.
 	oldFormatAt time.Duration
 	// copiedInParts has the keys that a migration or a full sync has copied below format level 4.
 	copiedInParts map[string]bool
-	// acknowledged has the last committed entry of each shard; see checkInSync.
-	acknowledged map[topology.ShardID]replication.Position
 
 	// unasked has the slots without an owner that another node was told to assign while it
 	// considered this node failed, so that it could not ask whether this node has keys in them.
@@ -54,8 +51,7 @@ func Watch(monitors *monitor.Cluster) {
 	size := len(monitors.Hosts)
 	c := &cluster{
 		Cluster: monitors, boots: make([]*boot, size), nodes: make([]nodeLosses, size), unasked: make([]slots.Set, size),
-		shards: map[topology.ShardID]*shardLosses{}, copiedInParts: map[string]bool{},
-		acknowledged: map[topology.ShardID]replication.Position{},
+		copiedInParts: map[string]bool{},
 	}
 	c.Watched.Subscribe(c.watch)
 	c.Committed.Subscribe(func(change *facts.Change) {

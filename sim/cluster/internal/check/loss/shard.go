@@ -16,6 +16,9 @@ import (
 // This file tracks what a shard loses when its primary or its in-sync set changes.
 
 type shardLosses struct {
+	id topology.ShardID
+	// acknowledged is the last committed entry; see checkInSync.
+	acknowledged replication.Position
 	// lostEpoch is the epoch up to which committed writes may be lost, even if a node still reports
 	// them as committed.
 	lostEpoch uint64
@@ -30,10 +33,13 @@ type shardLosses struct {
 }
 
 func (c *cluster) shard(id topology.ShardID) *shardLosses {
-	if c.shards[id] == nil {
-		c.shards[id] = &shardLosses{}
+	for _, s := range c.shards {
+		if s.id == id {
+			return s
+		}
 	}
-	return c.shards[id]
+	c.shards = append(c.shards, &shardLosses{id: id})
+	return c.shards[len(c.shards)-1]
 }
 
 // recordTakeover records an operator's command if it gives up data.
@@ -75,7 +81,7 @@ func (c *cluster) onInSyncChanged(change topology.Command, before *topology.Stat
 		s.pending.Refusal = c.longerLog(&shard, changed.Primary)
 	}
 	s.pending.awaited = c.excuseLoss(s.pending, new(before.SlotsOf(shard.ID)), sim.Never)
-	delete(c.acknowledged, shard.ID)
+	s.acknowledged = replication.Position{}
 }
 
 // describeRecovery returns what the members of a shard have lost when a change takes effect.
