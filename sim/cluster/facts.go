@@ -59,7 +59,7 @@ func (c *Cluster) newFacts() *facts.Run {
 func (d *driver) newFacts(options *core.Options) *facts.Node {
 	return &facts.Node{
 		Run: d.cluster.facts, Index: d.index, Name: d.host.Name(), Host: d.host, Driver: driverView{d},
-		Options: options, Gossip: d.cluster.configOf(d.host).Gossip, Began: d.began, Ledger: &facts.Ledger{},
+		Options: options, Began: d.began, Ledger: &facts.Ledger{},
 	}
 }
 

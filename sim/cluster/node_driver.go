@@ -417,9 +417,6 @@ func (d *driver) beginStep(event core.Event) *facts.Step {
 	if opened, ok := event.(*core.ClientOpened); ok {
 		d.current.Operator = isOperatorAddress(opened.Remote.Addr())
 	}
-	if d.dueKnown {
-		d.current.Late = d.host.Now() - d.due
-	}
 	d.dueKnown = false
 	d.facts.BeginStep(&d.current)
 	return &d.current

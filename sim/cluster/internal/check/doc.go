@@ -7,7 +7,7 @@
 //	replication     commit point, commit notice, epoch, lease, grace, promotion, failover,
 //	                acknowledged entry, applied entry, stored entry, intact log, erased data,
 //	                full sync, needless full sync, needless removal, message size, boot number,
-//	                handover, planned stop, failed disk, standing, coverage, replica data
+//	                handover, standing, replica data
 //	replies         committed reply, fresh reply, wait, reset, expiry floor, absent key,
 //	                durable keys, waiting, blocked client, stalled write
 //	migration       durable keys, staged keys, absent key, sole copy, whole key, transfer,
@@ -17,8 +17,8 @@
 //	liveness        convergence, rest, expiry
 //	monitor         log records, recoverable; it keeps the account that the packages above share
 //	process         node state, ledger, understanding, storm
-//	detection       accuracy, accusation, incarnations, probes, and one on peers' addresses
-//	configuration   configuration versions, agreement, consensus, expected epoch, placements,
+//	detection       accuracy, incarnations, and one on peers' addresses
+//	configuration   configuration versions, consensus, expected epoch, placements,
 //	                open slot, forgotten voter, late change, added keys, joined keys, self-repair,
 //	                acknowledged change, granted slots, unanswered command, unknown outcome
 //	ownership       one server per slot, one primary, import, slot written, staging, cluster slots
@@ -72,7 +72,7 @@
 //   - An acknowledged change of the configuration is visible on the other members. Retried against
 //     any later configuration, a recent change applies as intended or changes nothing.
 //   - No node sends under an earlier boot number. A node that all others can reach is not
-//     suspected, and every peer is probed in time.
+//     suspected.
 //   - With a secret, a node accepts a datagram once, and only if it was sent to its current boot.
 //   - Messages do not multiply: no node receives 150,000 in a second.
 //   - Each change by self-repair keeps the shards as safe as the counts ask, and the healed cluster

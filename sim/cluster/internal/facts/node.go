@@ -11,7 +11,6 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/consensus"
-	"github.com/ember-cluster/ember/core/gossip"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/settings"
@@ -33,8 +32,6 @@ type Node struct {
 	Driver Driver
 	// Options are those with which the node was created.
 	Options *core.Options
-	// Gossip has the intervals of failure detection that the run has given this boot.
-	Gossip gossip.Config
 	// Settings are the node's current settings.
 	Settings settings.Settings
 	// Began is the true time of the boot, and SteppedAt that of its latest step.
@@ -109,9 +106,6 @@ type Step struct {
 	Event core.Event
 	// Operator is set if the event opens an operator's connection.
 	Operator bool
-	// Late is by how much the node has missed its deadline, by its own clock. It is not positive
-	// for an idle node, or for a further step at the same instant.
-	Late time.Duration
 	// Effects is nil until the step has returned.
 	Effects []core.Effect
 }

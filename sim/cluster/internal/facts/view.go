@@ -38,10 +38,7 @@ type View interface {
 	Fenced() bool
 	Quiet() bool
 	Serving() bool
-	// ConfigOutdated reports whether the node knows that there is a newer configuration.
-	ConfigOutdated() bool
 	Health(topology.NodeID) topology.Health
-	Accuses(topology.NodeID) bool
 	Incarnation(topology.NodeID) uint64
 	AppendIncarnations([]uint64) []uint64
 	ObservedAddr(topology.NodeID) (at netip.AddrPort, boot uint64, elsewhere bool)
@@ -101,7 +98,6 @@ type Replication interface {
 	Readable() bool
 	NeedsAcks() bool
 	TakesOver() bool
-	Hears() bool
 	AwaitsProposal() bool
 	AwaitedMember() (topology.NodeID, bool)
 }
@@ -172,10 +168,10 @@ type view struct {
 	core.Inspector
 }
 
-func (v *view) Check() error         { return v.Node.Check() }
-func (v *view) CheckStep() error     { return v.Inspector.Check() }
-func (v *view) ConfigOutdated() bool { return v.Node.View().Outdated }
-func (v *view) DataLog() DataLog     { return v.Node.DataLog() }
+func (v *view) Check() error     { return v.Node.Check() }
+func (v *view) CheckStep() error { return v.Inspector.Check() }
+
+func (v *view) DataLog() DataLog { return v.Node.DataLog() }
 
 func (v *view) Replication() Replication {
 	if machine := v.Node.Replication(); machine != nil {

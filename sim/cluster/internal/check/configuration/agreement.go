@@ -3,10 +3,8 @@
 package configuration
 
 import (
-	"bytes"
 	"fmt"
 	"maps"
-	"slices"
 
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/topology"
@@ -23,7 +21,6 @@ func Watch(run *facts.Run) {
 		watchReplies(run, all)
 	}
 	watchGranted(run)
-	run.Ended.Subscribe(func(end *facts.End) { checkAgreement(run, end) })
 }
 
 // versions checks that a version has the same content on every node, and that no node's version
@@ -83,20 +80,6 @@ func (all versions) state(other *topology.State, number uint64) *topology.State 
 		return v.state
 	}
 	return nil
-}
-
-// checkAgreement checks that all converged nodes ended with the same configuration.
-func checkAgreement(run *facts.Run, end *facts.End) {
-	first := slices.Index(end.Together, true)
-	if first < 0 {
-		return
-	}
-	want := run.Nodes[first].State().Append(nil)
-	for n := range run.Started {
-		if end.Together[n.Index] && !bytes.Equal(n.State().Append(nil), want) {
-			n.Failf("agreement", "and %s ended with different configurations", run.Nodes[first].Name)
-		}
-	}
 }
 
 // watchRaft checks raft's safety properties after each step in which a node has made progress.

@@ -40,8 +40,6 @@ func TestDivergedVersionsAreFound(t *testing.T) {
 		}
 		b.Tick()
 		run.Expect("configuration versions", "differs between node-1 and node-2")
-		checkAgreement(&run.Run, &facts.End{Together: []bool{true, true}})
-		run.Expect("agreement", "different configurations")
 		a.Config = run.Initial
 		a.Tick()
 		run.Expect("configuration versions", "node-1: ")

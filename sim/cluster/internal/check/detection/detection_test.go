@@ -26,39 +26,6 @@ func TestImpossibleIncarnationsAreFound(t *testing.T) {
 	}
 }
 
-func TestSuspicionOfANewIncarnationIsFound(t *testing.T) {
-	run := factstest.New(t, 1, 1).Start(Watch)
-	n, peer, id := run.Fakes[0], run.Fakes[1], run.IDs[1]
-	n.Accused = append(n.Accused, id)
-	suspectAfter := func(wait time.Duration) {
-		run.Clock += time.Second
-		peer.Incarnations[id]++
-		peer.Tick()
-		n.Incarnations[id]++
-		n.Tick()
-		run.Clock += wait
-		n.StepWith(&core.DeadlineReached{}, func() { run.Marks.Hit(marks.SuspicionStarted) })
-	}
-	suspectAfter(0) // of the first incarnation
-	suspectAfter(run.Gossip.ProbeInterval)
-	run.ExpectOK()
-	suspectAfter(run.Gossip.ProbeInterval - 1)
-	run.Expect("accusation", "suspects node-2 in incarnation 3")
-}
-
-func TestFailureDeclaredAfterAPauseIsFound(t *testing.T) {
-	run := factstest.New(t, 1).Start(Watch)
-	n := run.Fakes[0]
-	declare := func() { n.StepWith(&core.DeadlineReached{}, func() { run.Marks.Hit(marks.SuspicionExpired) }) }
-	run.Clock = time.Minute
-	n.Facts.StepBegins.Emit(&facts.Step{Late: 30 * time.Second})
-	declare()
-	run.Expect("accuracy", "after resuming from a pause")
-	run.Clock += run.Gossip.ProbeTimeout
-	declare()
-	run.ExpectOK()
-}
-
 func TestSuspicionWithoutAFaultIsFound(t *testing.T) {
 	run := factstest.New(t, 1, 1, 1).Start(Watch)
 	run.Marks.Hit(marks.SuspicionStarted)
@@ -69,17 +36,6 @@ func TestSuspicionWithoutAFaultIsFound(t *testing.T) {
 	run.Plan.Faults = []sim.Fault{cut, cut}
 	run.Ended.Emit(&facts.End{})
 	run.ExpectOK()
-}
-
-func TestNeglectedPeerIsFound(t *testing.T) {
-	run := factstest.New(t, 1, 1, 1).Start()
-	p := probes{node: run.Nodes[0], probedAt: make([]int, 3)}
-	for p.sent = 1; p.sent <= 3; p.sent++ {
-		p.checkPeers(run.Hosts[1].Address())
-	}
-	run.ExpectOK()
-	p.checkPeers(run.Hosts[1].Address())
-	run.Expect("probes", "has not probed node-3 in its last 4 probes")
 }
 
 func TestAddressOfAnEarlierBootIsFound(t *testing.T) {

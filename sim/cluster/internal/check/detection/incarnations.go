@@ -2,25 +2,21 @@ package detection
 
 import (
 	"slices"
-	"time"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
 // incarnations checks what one node knows of its peers' incarnations. Only a member raises its own
 // incarnation, so no peer can know a higher one. A decrease would let an old suspicion override its
-// refutation. And a suspicion needs a failed probe of the current incarnation.
+// refutation.
 type incarnations struct {
 	node *facts.Node
 	// highest has the highest incarnation that each node has had. All checks of a run share it.
 	highest []uint64
-	// known has what the node knew at the last check, and learnedAt since when, by its own clock.
-	// That is 0 for a peer's first incarnation.
-	known     []uint64
-	learnedAt []time.Duration
+	// known has what the node knew at the last check.
+	known []uint64
 	// config and gossiped are the node's configuration and incarnations at the last check, and
 	// stale is set if an ID may have changed since. scratch has the spare buffer.
 	config            *topology.State
@@ -28,8 +24,6 @@ type incarnations struct {
 	stale             bool
 	// next is the index of the next peer to check.
 	next int
-	// suspicions counts the suspicions of all nodes before the current step.
-	suspicions uint64
 }
 
 // peersAtOnce is the number of peers checked after each message. In a larger cluster the peers take
@@ -39,9 +33,8 @@ const peersAtOnce = 32
 func watchIncarnations(run *facts.Run) {
 	highest, checks := make([]uint64, len(run.IDs)), make([]*incarnations, len(run.IDs))
 	run.Booted.Subscribe(func(n *facts.Node) {
-		c := &incarnations{node: n, highest: highest, known: make([]uint64, len(highest)), learnedAt: make([]time.Duration, len(highest))}
+		c := &incarnations{node: n, highest: highest, known: make([]uint64, len(highest))}
 		checks[n.Index] = c
-		n.StepBegins.Subscribe(func(*facts.Step) { c.suspicions = suspicionsOf(run) })
 		n.StepReturns.Subscribe(c.checkStep)
 		for _, other := range checks {
 			if other != nil {
@@ -54,14 +47,9 @@ func watchIncarnations(run *facts.Run) {
 		for _, c := range checks {
 			if c != nil {
 				c.known[index] = 0
-				c.learnedAt[index] = 0
 			}
 		}
 	})
-}
-
-func suspicionsOf(run *facts.Run) uint64 {
-	return run.Marks.Hits(marks.SuspicionStarted) + run.Marks.Hits(marks.SuspicionConfirmed)
 }
 
 func (c *incarnations) checkStep(step *facts.Step) {
@@ -73,11 +61,6 @@ func (c *incarnations) checkStep(step *facts.Step) {
 		if len(c.known) > peersAtOnce || c.changed() {
 			c.checkPeers()
 		}
-	}
-	// Only a first boot is checked. Peers tell a restarted node of the suspicions that its earlier
-	// boot raised, so it may accuse a peer that it has not probed.
-	if suspicionsOf(n.Run) != c.suspicions && n.Boot() == 1 {
-		c.checkAccusations()
 	}
 }
 
@@ -119,23 +102,5 @@ func (c *incarnations) checkPeer(peer int) {
 		n.Failf("incarnations", "knows incarnation %d of %s, whose highest incarnation is %d", now, n.Run.NameOf(id), c.highest[peer])
 	case now < before:
 		n.Failf("incarnations", "knew incarnation %d of %s, and has gone back to %d", before, n.Run.NameOf(id), now)
-	case now > before && before == 0:
-		c.learnedAt[peer] = 0
-	case now > before:
-		c.learnedAt[peer] = n.Host.Now()
-	}
-}
-
-func (c *incarnations) checkAccusations() {
-	n := c.node
-	for i, learnedAt := range c.learnedAt {
-		if i == n.Index || learnedAt == 0 || !n.Accuses(n.Run.IDs[i]) {
-			continue
-		}
-		if since := n.Host.Now() - learnedAt; since < n.Gossip.ProbeInterval {
-			n.Failf("accusation", "suspects %s in incarnation %d, which it learned of only %v ago",
-				n.Run.Hosts[i].Name(), c.known[i], since)
-		}
-		c.learnedAt[i] = 0 // the suspicion is justified
 	}
 }

@@ -135,9 +135,6 @@ type Orders struct {
 	// Forced is set after CLUSTER FAILOVER TAKEOVER, Urged after CLUSTER FAILOVER FORCE, and Reset
 	// after CLUSTER RESET.
 	Forced, Urged, Reset bool
-	// StopAt is when the node executed the first SHUTDOWN, if Stops is set.
-	Stops  bool
-	StopAt time.Duration
 }
 
 func (c *Cluster) watch(n *facts.Node) {
@@ -157,8 +154,8 @@ func (c *Cluster) watch(n *facts.Node) {
 // watchedMarks are the decisions that the monitor cannot see in messages, because they become raft
 // proposals or concern only the node itself.
 var watchedMarks = [...]marks.Mark{
-	marks.TakeoverProposed, marks.InSyncJoinProposed, marks.InSyncRemovalProposed, marks.QuorumChecked, marks.LongestLogChosen,
-	marks.HistoryBegun, marks.Demoted, marks.FullSyncBegun, marks.FullSyncErased, marks.HandoverBegun, marks.MigrationFrozen,
+	marks.TakeoverProposed, marks.InSyncJoinProposed, marks.InSyncRemovalProposed, marks.LongestLogChosen,
+	marks.HistoryBegun, marks.Demoted, marks.FullSyncBegun, marks.FullSyncErased, marks.MigrationFrozen,
 }
 
 // Hit reports whether the current step has hit a mark, which must be one of watchedMarks.
@@ -233,9 +230,4 @@ func (m *Monitor) recordEffect(effect *core.Effect) {
 			m.appendRecord(effect)
 		}
 	}
-}
-
-// DecisionTimeout returns how long the node may wait for a failover or for a failed log.
-func (m *Monitor) DecisionTimeout() time.Duration {
-	return max(time.Duration(m.Settings.NodeTimeout)*time.Millisecond, 2*m.Limits.Grace)
 }

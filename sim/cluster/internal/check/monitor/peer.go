@@ -20,7 +20,6 @@ type Peer struct {
 	Stamp, StampAt time.Duration
 	fromReplica
 	fromPrimary
-	Standing heardStanding
 }
 
 // fromReplica is what a primary has received from a replica.
@@ -37,6 +36,9 @@ type fromReplica struct {
 	HasLog bool
 	// Declined is set once it has answered that it keeps no data log to sync.
 	Declined bool
+	// LeftAt is Monitor.Ran when it last asked to leave the in-sync set, if Leaves is set.
+	Leaves bool
+	LeftAt time.Duration
 	// Last is the latest state message that the primary has certainly handled, at HeardAt.
 	Last    tap.Message
 	HeardAt time.Duration
@@ -61,19 +63,6 @@ type fromPrimary struct {
 	// BusyAt is when the member last said that it is in a long step, if Busy is set.
 	Busy   bool
 	BusyAt time.Duration
-}
-
-// heardStanding sums up a replica's Standing messages in one epoch. With those, a replica tells its
-// primary how fit it is to take over, or that it wants to leave the in-sync set.
-type heardStanding struct {
-	// Unfit is set once any such message has arrived. The monitor then no longer expects the
-	// primary to hand over to this replica.
-	Unfit bool
-	// LeftAt is Monitor.Ran when it last asked to leave the in-sync set, if Leaves is set.
-	Leaves bool
-	LeftAt time.Duration
-	// Last is the latest message.
-	Last tap.Message
 }
 
 // Peer returns what the node has received from a member in an epoch.
@@ -106,7 +95,10 @@ func (m *Monitor) stream(id core.StreamID) *tappedStream {
 // receive records a message. Unless handled is set, the node may drop it.
 func (m *Monitor) receive(message *tap.Message, handled bool) {
 	if message.Kind == tap.Standing {
-		m.receiveStanding(message)
+		if p := m.Peer(message.Sender, message.Epoch); message.Code >= tap.Stopping {
+			p.Leaves = true
+			p.LeftAt = m.Ran
+		}
 		return
 	}
 	if message.Kind > tap.Synced {
@@ -141,16 +133,6 @@ func (m *Monitor) receiveFromReplica(p *Peer, message *tap.Message, handled bool
 	if handled && message.Boot >= p.Last.Boot {
 		p.Last = *message
 		p.HeardAt = m.Clock
-	}
-}
-
-func (m *Monitor) receiveStanding(message *tap.Message) {
-	s := &m.Peer(message.Sender, message.Epoch).Standing
-	s.Unfit = true
-	s.Last = *message
-	if message.Code >= tap.Stopping {
-		s.Leaves = true
-		s.LeftAt = m.Ran
 	}
 }
 

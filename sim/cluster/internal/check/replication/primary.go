@@ -32,8 +32,6 @@ type primary struct {
 	backlog uint64
 	// fullSyncs is set once the node has begun a full sync in its epoch.
 	fullSyncs bool
-	// proposed is set once it has proposed a change of the current revision.
-	proposed bool
 	// joining has the members that the node may have proposed for the in-sync set at the current
 	// revision. The mark of a proposal names no member, so at least one of these was proposed.
 	joining []wire.NodeID
@@ -244,9 +242,6 @@ func (b *primary) checkFollowers() {
 		b.Failf("needless removal", "proposed to remove a replica from the in-sync set, but all of them answer and keep up")
 	}
 	b.checkJoining()
-	revised := now.Shard.Revision != b.Before.Shard.Revision || now.Epoch != b.Before.Epoch
-	proposes := b.Hit(marks.InSyncJoinProposed) || b.Hit(marks.InSyncRemovalProposed) || b.Hit(marks.QuorumChecked)
-	b.proposed = proposes || (b.proposed && !revised)
 	b.checkAnnounced()
 }
 
@@ -311,7 +306,7 @@ func (b *primary) mayRemove(id wire.NodeID) bool {
 
 // askedToLeave reports whether a replica has recently asked to leave the in-sync set.
 func (b *primary) askedToLeave(p *monitor.Peer) bool {
-	return p.Standing.Leaves && b.Ran-p.Standing.LeftAt <= 2*b.Limits.Lease
+	return p.Leaves && b.Ran-p.LeftAt <= 2*b.Limits.Lease
 }
 
 // handsOver reports whether the node may be waiting for its successor to take over. It waits for

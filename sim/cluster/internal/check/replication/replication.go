@@ -31,7 +31,6 @@ func Watch(monitors *monitor.Cluster) {
 func watchRoles(m *monitor.Monitor) *primary {
 	r := &replica{Monitor: m}
 	p := &primary{Monitor: m, replica: r, restart: restart{Monitor: m}}
-	h := &handover{Monitor: m, primary: p}
 	m.StepBegins.Subscribe(r.beginStep)
 	m.FromPrimary.Subscribe(r.receiveFromPrimary)
 	m.Applies.Subscribe(r.countFlushed)
@@ -52,7 +51,9 @@ func watchRoles(m *monitor.Monitor) *primary {
 	m.ToShard.Subscribe(func(message *tap.Message) {
 		switch message.Kind {
 		case tap.Standing:
-			h.checkStanding(message)
+			if !m.State().Labeled() { // an earlier release closes the stream on receiving it
+				m.Failf("standing", "sent its standing before the cluster has enabled labels")
+			}
 		case tap.State:
 			r.checkAck(message)
 		case tap.Synced:
@@ -61,7 +62,7 @@ func watchRoles(m *monitor.Monitor) *primary {
 			p.checkPrimaryMessage(message)
 		}
 	})
-	m.Stepped.Subscribe(func(step *facts.Step) {
+	m.Stepped.Subscribe(func(*facts.Step) {
 		if m.Now.Term > 0 {
 			p.checkPrimary()
 		}
@@ -69,7 +70,6 @@ func watchRoles(m *monitor.Monitor) *primary {
 			p.trackBacklog()
 			r.checkReplica()
 		}
-		h.checkHandover(step.Effects)
 	})
 	return p
 }

@@ -127,10 +127,6 @@ func (b *boot) recordOperatorCommand(r *request) {
 	a.Forced = a.Forced || r.forces
 	a.Reset = a.Reset || r.name() == "cluster|reset"
 	a.Urged = a.Urged || r.urges
-	if r.name() == "shutdown" && !a.Stops {
-		a.Stops = true
-		a.StopAt = b.Clock
-	}
 }
 
 // recordWrite records that the reply to a command reveals its mutation.

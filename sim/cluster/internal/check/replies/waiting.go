@@ -157,12 +157,13 @@ func (b *boot) checkStalledWrite() {
 		slices.ContainsFunc(b.connections, func(conn *tappedConnection) bool {
 			return conn != nil && slices.ContainsFunc(conn.requests, func(r request) bool { return r.wrote })
 		})
+	timeout := max(time.Duration(b.Settings.NodeTimeout)*time.Millisecond, 2*b.Limits.Grace)
 	switch committed := b.DataLog().Committed(); {
 	case !waits || !a.stalled || committed != a.committed:
 		a.stalled = waits && b.KnowsLogFailed()
 		a.stalledAt = b.Ran
 		a.committed = committed
-	case b.Ran-a.stalledAt > b.DecisionTimeout()+b.Limits.Lease/2:
+	case b.Ran-a.stalledAt > timeout+b.Limits.Lease/2:
 		b.Failf("stalled write", "has kept a client waiting for its failed data log for %v", b.Ran-a.stalledAt)
 	}
 }

@@ -108,7 +108,7 @@ func (r *Run) Boot(index int) *Node {
 	}
 	n.Facts = &facts.Node{
 		View: n, Driver: n, Run: &r.Run, Index: index, Name: r.Hosts[index].Name(), Host: r.Hosts[index],
-		Ledger: &facts.Ledger{}, Options: &options, Gossip: r.Gossip, Settings: settings.Default(), Began: r.Clock,
+		Ledger: &facts.Ledger{}, Options: &options, Settings: settings.Default(), Began: r.Clock,
 	}
 	if own, _ := n.Config.ShardOf(n.ID()); r.Replicated && own.Revision > 0 {
 		n.Repl = &Replication{node: n}

@@ -28,7 +28,6 @@ type Node struct {
 	Repl         *Replication
 	Lease        bool
 	Importing    slots.Set
-	Accused      []topology.NodeID
 	Incarnations map[topology.NodeID]uint64
 	// HeardBoot is the boot in which the node has heard its peers at other addresses, or 0.
 	HeardBoot uint64

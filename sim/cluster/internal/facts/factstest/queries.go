@@ -2,7 +2,6 @@ package factstest
 
 import (
 	"net/netip"
-	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core"
@@ -48,9 +47,6 @@ func (n *Node) Joining() bool { return n.IsJoining }
 
 // Health implements facts.View.
 func (n *Node) Health(topology.NodeID) topology.Health { return topology.Alive }
-
-// Accuses implements facts.View.
-func (n *Node) Accuses(id topology.NodeID) bool { return slices.Contains(n.Accused, id) }
 
 // Incarnation implements facts.View.
 func (n *Node) Incarnation(id topology.NodeID) uint64 { return n.Incarnations[id] }
