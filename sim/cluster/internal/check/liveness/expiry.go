@@ -23,6 +23,7 @@ func (c *Checks) Watch(cluster *monitor.Cluster) {
 		b := &expiry{Monitor: m}
 		m.Recorded.Subscribe(b.recordExpiryTime)
 		m.StepEnds.Subscribe(b.recordWallClock)
+		m.Serves.Call(func() { b.from = m.Run.Now() }) // a primary expires keys only once it serves
 		c.expiries[m.Index] = b
 	})
 }
@@ -59,8 +60,7 @@ func (b *expiry) check(allowed time.Duration) {
 	if ago <= allowed || b.wallAhead()-b.wasAhead > minJump {
 		return
 	}
-	// A primary expires keys only once it serves.
-	if b.Run.Now() > max(b.ServedFrom, b.from)+allowed && b.Space().Hidden().Empty() {
+	if b.Run.Now() > b.from+allowed && b.Space().Hidden().Empty() {
 		b.Failf("expiry", "still has a key that expired %v ago", ago)
 	}
 }

@@ -94,7 +94,7 @@ func (b *boot) trackLosses() {
 		}
 	case repl.Serves():
 		b.servedEpoch = repl.Epoch()
-		b.ServedFrom = b.Run.Now()
+		b.Serves.Emit(struct{}{})
 		b.beginServing()
 	}
 }

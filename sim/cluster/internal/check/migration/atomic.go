@@ -53,9 +53,6 @@ func (b *boot) checkImportState(i *importAccount, state *tap.Message) {
 		b.Failf("durable keys", "told a migration's source that it is ready, but %s", b.WhyNotDurable(last))
 	}
 	b.checkReplicasSynced(monitor.Later(i.staged, i.before))
-	record.Name = state.Name
-	record.Attempt = state.Number
-	b.cluster.Ready = append(b.cluster.Ready, monitor.ReadyAttempt{Migration: record, TargetBoot: b.Boot()})
 }
 
 // checkImportFits checks a target that may not evict keys, counting all the memory of its keyspace.
@@ -82,14 +79,7 @@ func (b *boot) checkImportFits(i *importAccount, state *tap.Message) {
 // checkMigrationDecided checks that a migration commits only on its target's word.
 func (c *cluster) checkMigrationDecided(change topology.Command, before *topology.State) {
 	c.checkSlotsTransferred(change, before)
-	if commit, ok := change.(topology.CommitMigration); ok && !slices.ContainsFunc(c.Ready, func(ready monitor.ReadyAttempt) bool {
-		return ready.Name == commit.Name && ready.Attempt == commit.Attempt && ready.TargetBoot == commit.TargetBoot
-	}) {
+	if commit, ok := change.(topology.CommitMigration); ok && !c.SaidReady(commit) {
 		c.Failf("durable keys", "%v was committed, but that boot of the target has not said that it is ready", change)
 	}
-	c.Ready = slices.DeleteFunc(c.Ready, func(ready monitor.ReadyAttempt) bool {
-		record, ok := before.MigrationNamed(ready.Name)
-		_, sameCluster := before.Shard(ready.Target)
-		return sameCluster && (!ok || record.Attempt != ready.Attempt)
-	})
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/ancestry"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
@@ -58,6 +59,11 @@ type ShardChange struct {
 // recordChange records a configuration change when the first node applies it.
 func (c *Cluster) recordChange(change *facts.Change) {
 	before, after := change.Before, change.After
+	c.ready = slices.DeleteFunc(c.ready, func(ready readyAttempt) bool {
+		record, ok := before.MigrationNamed(ready.Name)
+		_, sameCluster := before.Shard(ready.Target)
+		return sameCluster && (!ok || record.Attempt != ready.Attempt)
+	})
 	for _, shard := range after.Shards() {
 		was, _ := before.Shard(shard.ID)
 		if shard.Revision == 0 || (shard.Revision == was.Revision && shard.Epoch == was.Epoch) {
@@ -128,10 +134,29 @@ func (m *Monitor) KeptKeys() bool {
 		!m.Run.Oracle.Excuses(spec.SoleCopy, spec.Case{Shard: own.ID, To: m.Run.Now()})
 }
 
-// ReadyAttempt is an attempt at an atomic migration whose target has said that it is ready.
-type ReadyAttempt struct {
+// readyAttempt is an attempt at an atomic migration whose target has said that it is ready.
+type readyAttempt struct {
 	topology.Migration
 	TargetBoot uint64
+}
+
+// SaidReady reports whether a boot of the target has said that it is ready for a commit.
+func (c *Cluster) SaidReady(commit topology.CommitMigration) bool {
+	return slices.ContainsFunc(c.ready, func(ready readyAttempt) bool {
+		return ready.Name == commit.Name && ready.Attempt == commit.Attempt && ready.TargetBoot == commit.TargetBoot
+	})
+}
+
+// recordReady records a message to the other end of a migration, if it says so.
+func (m *Monitor) recordReady(message *tap.Message) {
+	commit := topology.CommitMigration{Name: message.Name, Attempt: message.Number, TargetBoot: m.Boot()}
+	if message.Kind != tap.MigrationState || message.Code&tap.Ready == 0 || m.Cluster.SaidReady(commit) {
+		return
+	}
+	record, _ := m.State().MigrationNamed(commit.Name)
+	record.Name = commit.Name
+	record.Attempt = commit.Attempt
+	m.Cluster.ready = append(m.Cluster.ready, readyAttempt{record, commit.TargetBoot})
 }
 
 // MayHaveLeft reports whether the target of a slot's atomic migration has said that it is ready,
@@ -139,8 +164,8 @@ type ReadyAttempt struct {
 // target.
 func (m *Monitor) MayHaveLeft(slot slots.Slot, source bool) bool {
 	state := m.State()
-	for i := range m.Cluster.Ready {
-		ready := &m.Cluster.Ready[i]
+	for i := range m.Cluster.ready {
+		ready := &m.Cluster.ready[i]
 		if !ready.Slots.Contains(slot) {
 			continue
 		}

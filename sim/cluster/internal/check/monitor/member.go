@@ -66,9 +66,9 @@ func (m *Monitor) Alone() bool {
 	return m.Now.Repl == nil || isAlone || wasAlone
 }
 
-// AwaitsScript reports whether the node was a primary when its suspended script began, and must
+// awaitsScript reports whether the node was a primary when its suspended script began, and must
 // finish the script before it takes part in its shard's new epoch.
-func (m *Monitor) AwaitsScript() bool {
+func (m *Monitor) awaitsScript() bool {
 	if !m.ScriptSuspended() {
 		return false
 	}

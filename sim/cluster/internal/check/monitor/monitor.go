@@ -4,8 +4,8 @@
 // A false promise harms a client only if a crash or a failover follows within milliseconds, which
 // few runs arrange. So each promise is checked when it is made. A [Monitor] derives its account
 // from the bytes that enter and leave the node, and from the records that the disk has written and
-// synced. The checks embed it and subscribe to its topics. They do not import each other: what one
-// of them finds out for another is a field or a topic here, whose comment names the source.
+// synced. The checks embed it and subscribe to its topics, and keep their own state. They do not
+// import each other: what one of them finds out for another is a topic here.
 package monitor
 
 import (
@@ -27,9 +27,8 @@ type Cluster struct {
 	*facts.Run
 	// Monitors has the monitor of each of Run.Nodes.
 	Monitors []*Monitor
-	// Ready has the attempts at atomic migrations whose target has said that it has all keys.
-	// Package migration keeps it.
-	Ready     []ReadyAttempt
+	// ready has the attempts at atomic migrations whose target has said that it has all keys.
+	ready     []readyAttempt
 	histories map[historyName]*ShardHistory
 
 	// Watched reports the monitor of a new boot. Checks subscribe to its topics and to those of its
@@ -93,13 +92,6 @@ type Monitor struct {
 	Before, Now Member
 	History     *ShardHistory
 	Lease       LeaseAccount
-	// The node has committed the entries after ShortFrom, up to ShortTo, as the only in-sync member
-	// although min-in-sync is higher. It must not acknowledge their writes to clients. Package
-	// replication sets both.
-	ShortFrom, ShortTo uint64
-	// ServedFrom is when the node last began to serve in a new epoch. Package loss sets it.
-	ServedFrom time.Duration
-	Orders     Orders
 
 	Writes  WriteTimes
 	Disk    DiskAccount
@@ -125,17 +117,27 @@ type Monitor struct {
 	ToMigration                facts.Topic[Outgoing]
 	Stepped                    facts.Topic[*facts.Step]
 
-	// Package replication emits Stores, and package recovery Loaded.
-	Stores facts.Topic[StoredEntry]
-	Loaded facts.Topic[LoadedData]
+	// The checks emit these. Package replication emits Stores, and CommitsAlone when the only
+	// in-sync member commits entries although min-in-sync is higher. Package recovery emits Loaded,
+	// package loss Serves when the node begins to serve in a new epoch, and package replies Obeys.
+	Stores               facts.Topic[StoredEntry]
+	CommitsAlone, Serves facts.Topic[struct{}]
+	Loaded               facts.Topic[LoadedData]
+	Obeys                facts.Topic[Orders]
 }
 
-// Orders sums up the operators' commands that a boot has executed. Package replies records them.
-type Orders struct {
-	// Forced is set after CLUSTER FAILOVER TAKEOVER, Urged after CLUSTER FAILOVER FORCE, and Reset
-	// after CLUSTER RESET.
-	Forced, Urged, Reset bool
-}
+// Orders is a set of operators' commands.
+type Orders uint8
+
+// The commands that change what replication must do.
+const (
+	Takeover Orders = 1 << iota // CLUSTER FAILOVER TAKEOVER
+	Force                       // CLUSTER FAILOVER FORCE
+	Reset                       // CLUSTER RESET
+)
+
+// Any reports whether the two sets have a command in common.
+func (o Orders) Any(of Orders) bool { return o&of != 0 }
 
 func (c *Cluster) watch(n *facts.Node) {
 	m := &Monitor{
@@ -179,7 +181,7 @@ func (m *Monitor) beginStep(step *facts.Step) {
 	switch e := step.Event.(type) {
 	case *core.StreamData:
 		m.Received = m.stream(e.Stream).in.Feed(m.Received, e.Bytes)
-		handled := !m.AwaitsScript() && !m.Driver.Closes(e.Stream)
+		handled := !m.awaitsScript() && !m.Driver.Closes(e.Stream)
 		for i := range m.Received {
 			m.receive(&m.Received[i], handled)
 		}

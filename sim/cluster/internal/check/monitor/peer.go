@@ -10,20 +10,14 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
 )
 
-// Peer is what a node has received from another member of its shard in one epoch. The monitor sees
+// Peer is what a primary has received from a replica of its shard in one epoch. The monitor sees
 // every message that arrives, but the node may have dropped some. Each field is therefore a bound
 // that holds in either case.
 type Peer struct {
 	ID    wire.NodeID
 	Epoch uint64
-	// Stamp is the highest stamp received, and StampAt when it first arrived.
-	Stamp, StampAt time.Duration
-	fromReplica
-	fromPrimary
-}
-
-// fromReplica is what a primary has received from a replica.
-type fromReplica struct {
+	// Stamp is the highest stamp received.
+	Stamp time.Duration
 	// Answered is set once any state message has arrived.
 	Answered bool
 	// Durable, Applied and Synced are the highest numbers that the replica has acknowledged.
@@ -42,27 +36,6 @@ type fromReplica struct {
 	// Last is the latest state message that the primary has certainly handled, at HeardAt.
 	Last    tap.Message
 	HeardAt time.Duration
-	// Diverged is set if any answer has given a reason for a full sync. Package replication sets
-	// it.
-	Diverged bool
-}
-
-// fromPrimary is what a replica has received from a primary. Package replication records it.
-type fromPrimary struct {
-	// Boot is the primary's latest boot that has sent a message.
-	Boot uint64
-	// Echoed is the highest stamp that the replica has answered.
-	Echoed time.Duration
-	// Yielded is set once the primary has yielded. The stamps up to Released promise nothing.
-	Yielded  bool
-	Released time.Duration
-	// Pages counts the pages of the full sync SyncID that have arrived without a gap.
-	SyncID, Pages uint64
-	// LastPage is the last page of a full sync, if it has arrived.
-	LastPage tap.Message
-	// BusyAt is when the member last said that it is in a long step, if Busy is set.
-	Busy   bool
-	BusyAt time.Duration
 }
 
 // Peer returns what the node has received from a member in an epoch.
@@ -94,26 +67,23 @@ func (m *Monitor) stream(id core.StreamID) *tappedStream {
 
 // receive records a message. Unless handled is set, the node may drop it.
 func (m *Monitor) receive(message *tap.Message, handled bool) {
-	if message.Kind == tap.Standing {
+	switch {
+	case message.Kind == tap.Standing:
 		if p := m.Peer(message.Sender, message.Epoch); message.Code >= tap.Stopping {
 			p.Leaves = true
 			p.LeftAt = m.Ran
 		}
-		return
-	}
-	if message.Kind > tap.Synced {
+	case message.Kind > tap.Synced:
 		m.FromMigration.Emit(message)
-		return
-	}
-	p := m.Peer(message.Sender, message.Epoch)
-	if message.Kind == tap.State || message.Kind == tap.Synced {
-		m.receiveFromReplica(p, message, handled && message.Epoch == m.Now.Shard.Epoch)
-	} else {
+	case message.Kind == tap.State || message.Kind == tap.Synced:
+		m.receiveFromReplica(message, handled && message.Epoch == m.Now.Shard.Epoch)
+	default:
 		m.FromPrimary.Emit(message)
 	}
 }
 
-func (m *Monitor) receiveFromReplica(p *Peer, message *tap.Message, handled bool) {
+func (m *Monitor) receiveFromReplica(message *tap.Message, handled bool) {
+	p := m.Peer(message.Sender, message.Epoch)
 	if message.Kind == tap.Synced {
 		p.Synced = max(p.Synced, message.Synced)
 		p.Declined = p.Declined || message.Synced == 0
@@ -151,6 +121,7 @@ func (m *Monitor) send(s *tappedStream, frame []byte) {
 		case message.Kind == tap.Standing:
 			m.ToShard.Emit(message)
 		case message.Kind > tap.Synced:
+			m.recordReady(message)
 			m.ToMigration.Emit(Outgoing{message, cmp.Or(s.in.Peer, s.to)})
 		case message.Epoch == m.Now.Shard.Epoch: // or else the node has just left that epoch
 			m.recordStamp(message)

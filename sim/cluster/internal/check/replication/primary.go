@@ -30,6 +30,8 @@ type primary struct {
 	// backlog is the entry from which on the node has the whole log in memory. A replica that is
 	// further behind needs a full sync.
 	backlog uint64
+	// diverged has the replicas of which an answer has given a reason for a full sync.
+	diverged map[*monitor.Peer]bool
 	// fullSyncs is set once the node has begun a full sync in its epoch.
 	fullSyncs bool
 	// joining has the members that the node may have proposed for the in-sync set at the current
@@ -51,7 +53,7 @@ const ampleBytes = 16 << 20
 // beginReplication is called when the node creates its replication machine.
 func (b *primary) beginReplication() {
 	b.backlog = b.Now.Applied.Number
-	b.restart = restart{Monitor: b.Monitor, began: b.Clock, members: b.Now.Shard.Members}
+	b.restart = restart{Monitor: b.Monitor, orders: &b.replica.orders, began: b.Clock, members: b.Now.Shard.Members}
 }
 
 // trackBacklog is called after each step. A full sync or a new history empties the log in memory.
@@ -110,10 +112,7 @@ func (b *primary) checkCommit(at replication.Position) {
 	switch {
 	case now.Epoch != before.Epoch || b.checkedChanges != b.Changes:
 	case len(now.Shard.InSync) == 1 && least > 1 && len(b.joining) == 0 && !b.ackedByAny(at):
-		if b.ShortTo != before.Committed {
-			b.ShortFrom = before.Committed
-		}
-		b.ShortTo = now.Committed
+		b.CommitsAlone.Emit(struct{}{})
 	case members > 1 && members < least && at.Number > b.inherited && !b.Alone():
 		b.Failf("commit point", "committed entry %v with %d members in sync, but min-in-sync is %d", at, members, least)
 	}
@@ -182,7 +181,6 @@ func (b *primary) checkPrimary() {
 		succeeds := before.Shard.Revision > 0 ||
 			(before.Repl != nil && before.Term == 0 && before.Shard.ID == now.Shard.ID)
 		b.inherited = 0
-		b.ShortTo = 0
 		if succeeds && now.Epoch > 0 {
 			b.inherited = now.Repl.Origin().Number + 1 // the empty entry that begins the epoch
 		}
@@ -228,7 +226,7 @@ func (b *primary) checkFollowers() {
 	now := &b.Now
 	for i := range b.Received {
 		if answer := &b.Received[i]; answer.Kind == tap.State && b.showsDivergence(answer) {
-			b.Peer(answer.Sender, answer.Epoch).Diverged = true
+			b.diverged[b.Peer(answer.Sender, answer.Epoch)] = true
 		}
 	}
 	if b.Hit(marks.FullSyncBegun) {
@@ -286,14 +284,14 @@ func (b *primary) showsDivergence(answer *tap.Message) bool {
 
 func (b *primary) mayNeedFullSync(id wire.NodeID) bool {
 	return !slices.Contains(b.Now.Shard.InSync, id) &&
-		(b.Peer(id, b.Now.Epoch).Diverged || b.fullSyncs || b.Limits.Backlog < ampleBytes)
+		(b.diverged[b.Peer(id, b.Now.Epoch)] || b.fullSyncs || b.Limits.Backlog < ampleBytes)
 }
 
 func (b *primary) mayRemove(id wire.NodeID) bool {
 	p := b.Peer(id, b.Now.Epoch)
 	heardAt := max(p.HeardAt, b.since)
-	if p.Busy && p.Last.Boot == facts.ListedBoot(&b.Now.Shard, id) {
-		heardAt = max(heardAt, p.BusyAt)
+	if s := b.replica.from(id, b.Now.Epoch); s.busy && p.Last.Boot == facts.ListedBoot(&b.Now.Shard, id) {
+		heardAt = max(heardAt, s.busyAt)
 	}
 	// The primary removes a replica after five silent beats. The check accepts three, because the
 	// primary counts beats and not time, and a change of the members cuts a beat short.
@@ -301,7 +299,7 @@ func (b *primary) mayRemove(id wire.NodeID) bool {
 	mayLag := p.Last.Match < b.Now.End.Number && b.Limits.Lag < ampleBytes
 	diskStalls := p.Durable < p.Matched && b.Clock-p.StoredAt >= b.Limits.Lease*3/5
 	tooSlow := silent || mayLag || diskStalls
-	return id != b.ID() && (p.Diverged || b.askedToLeave(p) || tooSlow)
+	return id != b.ID() && (b.diverged[p] || b.askedToLeave(p) || tooSlow)
 }
 
 // askedToLeave reports whether a replica has recently asked to leave the in-sync set.

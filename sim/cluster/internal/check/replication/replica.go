@@ -23,6 +23,9 @@ import (
 // replica checks one boot as a replica.
 type replica struct {
 	*monitor.Monitor
+	senders []*sender
+	// orders has what operators have told this boot.
+	orders monitor.Orders
 	// If promised is set, the node must neither take over nor serve until a grace period after
 	// promisedAt, because another member may hold a lease until then. promisedAt is when
 	// replication began, or when the last beacon that the node answered arrived.
@@ -45,6 +48,39 @@ type replica struct {
 	// keys is the number of keys at the last step, and flushed the number of keys that this step
 	// has flushed without a command, outside the obsolete copies of slots.
 	keys, flushed int
+}
+
+// sender is what a node has received from a member in one epoch, apart from the answers in
+// monitor.Peer.
+type sender struct {
+	id    wire.NodeID
+	epoch uint64
+	// stamp is the highest stamp received, and stampAt when it first arrived.
+	stamp, stampAt time.Duration
+	// boot is the primary's latest boot that has sent a message.
+	boot uint64
+	// echoed is the highest stamp that the replica has answered.
+	echoed time.Duration
+	// yielded is set once the primary has yielded. The stamps up to released promise nothing.
+	yielded  bool
+	released time.Duration
+	// pages counts the pages of the full sync syncID that have arrived without a gap.
+	syncID, pages uint64
+	// lastPage is the last page of a full sync, if it has arrived.
+	lastPage tap.Message
+	// busyAt is when the member last said that it is in a long step, if busy is set.
+	busy   bool
+	busyAt time.Duration
+}
+
+func (b *replica) from(id wire.NodeID, epoch uint64) *sender {
+	for _, s := range slices.Backward(b.senders) {
+		if s.epoch == epoch && s.id == id {
+			return s
+		}
+	}
+	b.senders = append(b.senders, &sender{id: id, epoch: epoch})
+	return b.senders[len(b.senders)-1]
 }
 
 // beginReplication is called when the node creates its replication machine.
@@ -82,43 +118,43 @@ func (b *replica) receiveBusy(datagram []byte) {
 	if err != nil {
 		return
 	}
-	p := b.Peer(envelope.Sender, b.Now.Shard.Epoch)
+	p := b.from(envelope.Sender, b.Now.Shard.Epoch)
 	b.quiet = 0
 	if facts.ListedBoot(&b.Now.Shard, envelope.Sender) == envelope.Boot && !b.Now.TakesOver {
-		p.BusyAt = b.Clock
-		p.Busy = true
+		p.busyAt = b.Clock
+		p.busy = true
 	}
 }
 
 func (b *replica) receiveFromPrimary(message *tap.Message) {
-	p := b.Peer(message.Sender, message.Epoch)
+	p := b.from(message.Sender, message.Epoch)
 	now := b.Clock
 	b.heardAt = now
 	b.quiet = 0
-	p.Boot = max(p.Boot, message.Boot)
+	p.boot = max(p.boot, message.Boot)
 	switch message.Kind {
 	case tap.Sync:
 	case tap.Yield:
 		restarted := message.Epoch != b.Now.Shard.Epoch || message.Boot > facts.ListedBoot(&b.Now.Shard, message.Sender)
-		if restarted || message.Stamp >= p.Echoed {
-			p.Yielded = true
-			p.Released = max(p.Stamp, message.Stamp)
+		if restarted || message.Stamp >= p.echoed {
+			p.yielded = true
+			p.released = max(p.stamp, message.Stamp)
 			b.promised = false
 		}
 	default:
-		if message.Stamp > p.Stamp {
-			p.Stamp = message.Stamp
-			p.StampAt = now
+		if message.Stamp > p.stamp {
+			p.stamp = message.Stamp
+			p.stampAt = now
 		}
-		if message.Kind == tap.Page && message.Pages == 0 && message.SyncID > p.SyncID {
-			p.SyncID = message.SyncID
-			p.Pages = 0
+		if message.Kind == tap.Page && message.Pages == 0 && message.SyncID > p.syncID {
+			p.syncID = message.SyncID
+			p.pages = 0
 		}
-		if message.Kind == tap.Page && message.SyncID == p.SyncID && message.Pages == p.Pages {
-			p.Pages++
+		if message.Kind == tap.Page && message.SyncID == p.syncID && message.Pages == p.pages {
+			p.pages++
 		}
 		if message.Last {
-			p.LastPage = *message
+			p.lastPage = *message
 		}
 	}
 }
@@ -126,19 +162,19 @@ func (b *replica) receiveFromPrimary(message *tap.Message) {
 // checkAck checks a replica's state message. (R1, R4, R6, R7)
 func (b *replica) checkAck(ack *tap.Message) {
 	now, h := &b.Now, b.History
-	p := b.Peer(now.Shard.Primary, ack.Epoch)
-	if ack.Stamp > p.Stamp {
+	p := b.from(now.Shard.Primary, ack.Epoch)
+	if ack.Stamp > p.stamp {
 		b.Failf("epoch", "answered a beacon of %v, which its primary has not sent it in epoch %d", ack.Stamp, ack.Epoch)
 	}
-	if ack.Stamp > p.Echoed {
-		p.Echoed = ack.Stamp
-		if ack.Stamp == p.Stamp && ack.Stamp > p.Released {
+	if ack.Stamp > p.echoed {
+		p.echoed = ack.Stamp
+		if ack.Stamp == p.stamp && ack.Stamp > p.released {
 			b.promised = true
-			b.promisedAt = p.StampAt
+			b.promisedAt = p.stampAt
 		}
 	}
 	end := now.End
-	if restarted := p.Boot > facts.ListedBoot(&now.Shard, now.Shard.Primary); restarted && ack.End != end {
+	if restarted := p.boot > facts.ListedBoot(&now.Shard, now.Shard.Primary); restarted && ack.End != end {
 		end = b.OrDump(end)
 	}
 	switch {
@@ -169,7 +205,7 @@ func (b *replica) checkAck(ack *tap.Message) {
 	if now.Incomplete {
 		return
 	}
-	if last := &p.LastPage; last.Last && last.SyncID == ack.SyncID && ack.Pages <= last.Pages {
+	if last := &p.lastPage; last.Last && last.SyncID == ack.SyncID && ack.Pages <= last.Pages {
 		return // the primary still waits for the full sync to reach the disk
 	} else if last.Last && last.SyncID == ack.SyncID && !b.fullSyncOnDisk() {
 		b.Failf("stored entry", "acknowledged the last page of a full sync that is not on its disk")
@@ -263,12 +299,12 @@ func (b *replica) checkLog() {
 // checkSyncOrder checks a replica that has taken entries during a full sync. It must have all pages
 // that precede them, because a page fits only the data from which it was read.
 func (b *replica) checkSyncOrder() {
-	p := b.Peer(b.Now.Shard.Primary, b.Now.Shard.Epoch)
+	p := b.from(b.Now.Shard.Primary, b.Now.Shard.Epoch)
 	if !b.ShardChanged() && !slices.ContainsFunc(b.Received, func(message tap.Message) bool {
-		return message.Kind == tap.Entries && (message.SyncID != p.SyncID || message.Pages <= p.Pages)
+		return message.Kind == tap.Entries && (message.SyncID != p.syncID || message.Pages <= p.pages)
 	}) {
 		b.Failf("full sync", "took the entries up to %v, although it lacks page %d, which precedes them",
-			b.Now.End, p.Pages)
+			b.Now.End, p.pages)
 	}
 }
 
@@ -339,7 +375,7 @@ func (b *replica) checkLeft() {
 	}
 	unheard := b.Clock - b.heardAt
 	deletedCopy := b.keys > 0 && b.flushed > 0 && b.Space().Len() == 0 && !b.Before.Incomplete
-	if alone && deletedCopy && !b.Orders.Reset && unheard > forgottenAfter {
+	if alone && deletedCopy && !b.orders.Any(monitor.Reset) && unheard > forgottenAfter {
 		b.Failf("erased data", "was forgotten and deleted %d keys, although it has not heard its primary for %v",
 			b.flushed, unheard)
 	}
@@ -349,10 +385,10 @@ func (b *replica) checkLeft() {
 // timed out, because it ignores its primary meanwhile. (R6)
 func (b *replica) checkProposalEnds() {
 	now := &b.Now
-	asked := b.Orders.Forced || b.Orders.Urged
+	asked := b.orders.Any(monitor.Takeover | monitor.Force)
 	// The wait has no limit if an operator or the primary has asked for the takeover. Nor has it if
 	// the node's boot number was used before, because the node then leaves its shard and stops.
-	if !now.TakesOver || now.Repl.BootReused() || asked || b.Peer(now.Shard.Primary, now.Shard.Epoch).Yielded {
+	if !now.TakesOver || now.Repl.BootReused() || asked || b.from(now.Shard.Primary, now.Shard.Epoch).yielded {
 		b.proposedAt = b.Ran
 	} else if now.Shard.Revision != b.Before.Shard.Revision || b.Ran-b.proposedAt > 2*b.Options.Consensus.ProposalTimeout {
 		b.Failf("failover", "still waits for its proposal to take over, which is %v old, at revision %d",
@@ -381,17 +417,17 @@ func (b *replica) checkTakeover() {
 	}
 	b.quiet = 0
 	b.proposedAt = b.Ran
-	switch p := b.Peer(now.Shard.Primary, now.Shard.Epoch); {
+	switch p := b.from(now.Shard.Primary, now.Shard.Epoch); {
 	case now.Term > 0: // it is the only voter
 	case !eligible:
 		b.Failf("promotion", "proposed itself as the primary, although it is not in sync or may have lost entries")
-	case p.Yielded && !b.promised:
+	case p.yielded && !b.promised:
 	case b.promised && clock < b.promisedAt+b.Limits.Grace:
 		b.Failf("grace", "proposed itself %v after it started or answered its primary, but the grace is %v",
 			clock-b.promisedAt, b.Limits.Grace)
-	case p.Busy && clock < p.BusyAt+b.Limits.Grace-beat && !p.Yielded:
-		b.Failf("grace", "proposed itself %v after its primary said that it is in a long step", clock-p.BusyAt)
-	case !automatic && !p.Yielded:
+	case p.busy && clock < p.busyAt+b.Limits.Grace-beat && !p.yielded:
+		b.Failf("grace", "proposed itself %v after its primary said that it is in a long step", clock-p.busyAt)
+	case !automatic && !p.yielded:
 		b.Failf("promotion", "proposed itself as the primary, although automatic failover is off")
 	}
 }

@@ -33,8 +33,17 @@ func Watch(cluster *monitor.Cluster) {
 			b.checkFloor()
 			b.recordLibraries()
 		})
+		m.CommitsAlone.Call(func() {
+			if b.shortTo != m.Before.Committed {
+				b.shortFrom = m.Before.Committed
+			}
+			b.shortTo = m.Now.Committed
+		})
 		m.Effect.Subscribe(b.checkEffect)
 		m.Stepped.Subscribe(func(*facts.Step) {
+			if m.Now.Term > 0 && m.Now.Term != m.Before.Term {
+				b.shortTo = 0
+			}
 			b.checkStalledWrite()
 			b.checkTimeouts()
 			blocked.check()
@@ -55,6 +64,9 @@ type boot struct {
 	// replicas for those up to unreplicated. The settings or the in-sync set did not require that
 	// wait when the node applied them.
 	unsynced, unreplicated uint64
+	// The node has committed the entries after shortFrom, up to shortTo, with fewer copies than
+	// min-in-sync asks for. It must not acknowledge their writes.
+	shortFrom, shortTo uint64
 	// libraries are the node's function libraries, and librariesAt is when it changed them.
 	libraries   []byte
 	librariesAt monitor.WriteTime
@@ -74,7 +86,9 @@ func (b *boot) executed(e *facts.Execution) {
 	r.changes = b.Changes
 	r.suspected = false
 	r.confirmers = nil
-	b.recordOperatorCommand(r)
+	if r.order != 0 {
+		b.Obeys.Emit(r.order)
+	}
 	if r.usesAll && b.IsReplica() && (r.name() == "sync" || r.name() == "exec") {
 		r.usesData = false // a dump describes the node, and queued commands fail one by one
 	}
@@ -120,13 +134,6 @@ func (b *boot) executed(e *facts.Execution) {
 			r.stale = "it has no lease from " + b.Run.NameOf(id)
 		}
 	}
-}
-
-func (b *boot) recordOperatorCommand(r *request) {
-	a := &b.Orders
-	a.Forced = a.Forced || r.forces
-	a.Reset = a.Reset || r.name() == "cluster|reset"
-	a.Urged = a.Urged || r.urges
 }
 
 // recordWrite records that the reply to a command reveals its mutation.
@@ -238,7 +245,7 @@ func (b *boot) checkShown(r *request) {
 	if w.Count <= b.unreplicated || (!r.wrote && (b.Alone() || ofEarlierTerm)) {
 		return
 	}
-	short := w.Term == b.Now.Term && w.Entry.Number > b.ShortFrom && w.Entry.Number <= b.ShortTo
+	short := w.Term == b.Now.Term && w.Entry.Number > b.shortFrom && w.Entry.Number <= b.shortTo
 	tooFewCopies := w.Entry.Epoch == 0 || short
 	if tooFewCopies && r.wrote && b.Settings.MinInSync > 1 && r.changes == b.Changes {
 		b.Failf("committed reply", "answered %s %q without a replica, but min-in-sync is %d",

@@ -34,10 +34,7 @@ type request struct {
 	slot slots.Slot
 	// usesData is set if the command reads or writes data, and usesAll if it may read any key.
 	usesData, usesAll bool
-	// forces is set for CLUSTER FAILOVER TAKEOVER.
-	forces bool
-	// urges is set for CLUSTER FAILOVER FORCE.
-	urges bool
+	order             monitor.Orders
 	// after counts the mutations before the command arrived.
 	after uint64
 	// executions counts how often the node has executed it. A blocking command is retried.
@@ -159,8 +156,14 @@ func requestOf(args [][]byte) (r request) {
 	}
 	r.timeout = timeoutOf(r.spec, args)
 	script := strings.HasPrefix(r.spec.Name, "eval") || strings.HasPrefix(r.spec.Name, "fcall")
-	r.forces = r.spec.Name == "cluster|failover" && bytes.EqualFold(args[len(args)-1], []byte("takeover"))
-	r.urges = r.spec.Name == "cluster|failover" && bytes.EqualFold(args[len(args)-1], []byte("force"))
+	switch last := args[len(args)-1]; {
+	case r.spec.Name == "cluster|reset":
+		r.order = monitor.Reset
+	case r.spec.Name == "cluster|failover" && bytes.EqualFold(last, []byte("takeover")):
+		r.order = monitor.Takeover
+	case r.spec.Name == "cluster|failover" && bytes.EqualFold(last, []byte("force")):
+		r.order = monitor.Force
+	}
 	if name := r.spec.Name; name == "function|list" || name == "function|dump" {
 		r.usesData = true // the libraries are replicated
 		return r
