@@ -215,11 +215,6 @@ func TestSendingBeforeTheBootIsDurableIsFound(t *testing.T) {
 	expectVerdict(t, r, sim.Violation, "node-2 sent output (reply) before its boot record was durable")
 }
 
-func TestIgnoredBackpressureIsFound(t *testing.T) {
-	r := tampered(t, func(c *Cluster) { c.nodes[0].drained = []core.ClientID{0, 1, 2, 3} })
-	expectVerdict(t, r, sim.Violation, "node-1 executed a command of a client whose output has not drained")
-}
-
 func TestACrossSlotCommandWithAnEffectIsFound(t *testing.T) {
 	r := tampered(t, func(c *Cluster) {
 		for _, op := range c.history.Operations {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"math"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -17,14 +16,15 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/transport"
 )
 
 // Client limits. They follow the defaults of go-redis where those are finite.
 const (
-	maxRedirects = 5 // in a row, before the client backs off
-	maxRetries   = 8 // of a command that was certainly not executed
+	maxRedirects = facts.MaxRedirects // in a row, before the client backs off
+	maxRetries   = 8                  // of a command that was certainly not executed
 	// of a command whose keys a migration has split, which may last until they are deleted
 	maxSplitRetries = 2
 	replyTimeout    = 3 * time.Second // from sending a command to its reply
@@ -311,8 +311,7 @@ func (c *client) answered(conn *connection, t *task, reply *resp.Value) {
 			return
 		}
 		if !c.cache.load(reply, conn.address) && reply.Kind != resp.KindError {
-			c.cluster.World.Fail(sim.Violation, "cluster slots", fmt.Sprintf("%v sent a malformed reply to CLUSTER SLOTS: %v",
-				conn.address, reply))
+			c.cannotUse(conn.address, reply, "CLUSTER", "SLOTS")
 			return
 		}
 		// A node that has moved may have answered for another address.
@@ -353,8 +352,7 @@ func (c *client) answered(conn *connection, t *task, reply *resp.Value) {
 			c.finishWith(t, c.cluster.history.replies.model(reply))
 			return
 		}
-		c.cluster.World.Fail(sim.Violation, "cross slot", fmt.Sprintf("%q has keys in several slots, but %v replied %v",
-			t.op.Args, conn.address, reply))
+		c.cannotUse(conn.address, reply, t.op.Args...)
 		return
 	}
 	c.finishWith(t, c.cluster.history.replies.model(reply))
@@ -424,17 +422,13 @@ func endpointOf(to redirect.Redirect, source transport.Address) (transport.Addre
 func (c *client) follow(conn *connection, t *task, to redirect.Redirect) {
 	address, ok := endpointOf(to, conn.address)
 	if !ok {
-		c.cluster.World.Fail(sim.Violation, "redirect", fmt.Sprintf("%v redirected to the invalid address %q",
-			conn.address, to.Endpoint))
+		c.cannotUse(conn.address, "a redirect to "+to.Endpoint, t.op.Args...)
 		return
 	}
+	fact := facts.Redirect{Args: t.op.Args, From: conn.address, To: address}
 	if to.Kind == redirect.KindMoved && address == conn.address {
-		// the owner had this address earlier
-		if c.cluster.hasFault(sim.FaultMove) && !c.cluster.stable {
-			c.retry(t)
-			return
-		}
-		c.cluster.World.Fail(sim.Violation, "redirect", fmt.Sprintf("%v redirected %q to itself", address, t.op.Args))
+		c.cluster.facts.MovedToSelf.Emit(fact)
+		c.retry(t)
 		return
 	}
 	if t.blocking && t.lastAttempt().command().Executed > 0 {
@@ -443,11 +437,9 @@ func (c *client) follow(conn *connection, t *task, to redirect.Redirect) {
 	t.redirects++
 	t.asked = t.asked || to.Kind == redirect.KindAsk
 	inARow := t.redirects - t.beforeBlocking
-	if most := c.cluster.mostRedirects(); inARow > most && (most == 1 || !t.asked) {
-		c.cluster.World.Fail(sim.Violation, "redirects", fmt.Sprintf("%q was redirected %d times, last from %v to %v, although the nodes should agree on the slot's owner",
-			t.op.Args, inARow, conn.address, address))
-		return
-	}
+	fact.InARow = inARow
+	fact.Asked = t.asked
+	c.cluster.facts.Redirected.Emit(fact)
 	if t.redirects > maxRedirects {
 		if inARow > maxRedirects {
 			c.cluster.reportRedirectLoop(t)
@@ -487,20 +479,6 @@ func (c *client) delayAsk(t *task) bool {
 	}
 	c.retries = append(c.retries, retry{at: c.host.Now() + source.Duration(0, maxAskDelay), task: t})
 	return true
-}
-
-// mostRedirects returns how often one operation may be redirected. If the configuration never
-// changes or has become stable, the first redirect must reach the owner. Without faults, two nodes
-// never name each other as the owner of a migrating slot, although ASK may still name a node that
-// has stopped importing it.
-func (c *Cluster) mostRedirects() int {
-	switch {
-	case c.stable || (!c.reconfigures() && !c.hasFault(sim.FaultMove)):
-		return 1
-	case c.facts.MustBePrompt():
-		return maxRedirects
-	}
-	return math.MaxInt
 }
 
 // refresh sends CLUSTER SLOTS to a node, unless one is already in flight.

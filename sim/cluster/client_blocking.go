@@ -92,7 +92,7 @@ func (u *unblock) next(c *client, t *task) {
 func (u *unblock) answered(c *client, t *task, reply *resp.Value) {
 	u.answer = c.cluster.history.replies.model(reply).String()
 	if reply.Kind != resp.KindInteger {
-		c.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("unexpected reply %q to CLIENT UNBLOCK", u.answer))
+		c.cannotUse("a node", reply, "CLIENT", "UNBLOCK")
 	}
 	u.until = c.cluster.World.Now()
 	c.endSideTask(t, nil)

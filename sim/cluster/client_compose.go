@@ -9,7 +9,6 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/linearizability"
-	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/transport"
@@ -150,7 +149,7 @@ func (c *client) composedAnswered(conn *connection, t *task, reply linearizabili
 		return lacksCode(text) || isRefusal([]byte(text))
 	})
 	if err != nil {
-		c.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("%v answered %q: %v", conn.address, t.op.Args, err))
+		c.cannotUse(conn.address, err, t.op.Args...)
 		return
 	}
 	if slices.ContainsFunc(results, func(r compose.Result) bool { return !r.Refused }) {

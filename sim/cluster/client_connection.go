@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/resp"
-	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/transport"
 )
@@ -176,8 +175,7 @@ func (c *client) data(stream transport.StreamID, data []byte) {
 			continue
 		}
 		if err != nil || (len(conn.waiting) == 0 && (size > 0 || conn.listener == nil)) {
-			c.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("%v sent a malformed or unrequested reply: %q (%v)",
-				conn.address, rest, err))
+			c.cannotUse(conn.address, strconv.Quote(string(rest)))
 			return
 		}
 		if size == 0 {
@@ -185,7 +183,7 @@ func (c *client) data(stream transport.StreamID, data []byte) {
 		}
 		rest = rest[size:]
 		if conn.leg != nil {
-			c.checkNotReplica(conn, reply)
+			c.cluster.facts.Relayed.Emit(facts.RelayedReply{From: conn.log.To, Reply: reply})
 		} else if conn.id == 0 {
 			conn.id = clientID(reply)
 		}
@@ -248,3 +246,8 @@ func (c *client) drop(conn *connection) {
 
 // last identifies the last command that was sent on the connection.
 func (conn *connection) last() facts.Sent { return facts.Sent{Log: conn.log, Ordinal: conn.sent} }
+
+// cannotUse reports that a node has sent something with which the client cannot go on.
+func (c *client) cannotUse(from, reply any, request ...string) {
+	c.cluster.facts.Unusable.Emit(facts.UnusableReply{Client: c.host.Name(), From: from, Reply: reply, Request: request})
+}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/resp"
-	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 )
@@ -69,8 +68,7 @@ func (k *keylessRead) answered(c *client, t *task, reply *resp.Value) {
 		return
 	}
 	if failed && !isRefusal(reply.Str) && !strings.HasPrefix(string(reply.Str), "EXECABORT ") {
-		c.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("%v replied %v to %q",
-			k.conn.address, errorOf(reply), k.Args))
+		c.cannotUse(k.conn.address, reply, k.Args...)
 	}
 	// An EXEC that replies nil claims nothing.
 	if !failed && (k.Args[0] != "EXEC" || reply.Kind != resp.KindNull) {

@@ -1,14 +1,9 @@
 package cluster
 
 import (
-	"bytes"
 	"encoding/binary"
-	"fmt"
 	"net/netip"
-	"slices"
 
-	"github.com/ember-cluster/ember/core/resp"
-	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
@@ -94,13 +89,4 @@ func (c *client) followPrimary(conn *connection, reason error) bool {
 		w.task.op.attempted(again)
 	}
 	return true
-}
-
-// checkNotReplica checks a reply on the primary port.
-func (c *client) checkNotReplica(conn *connection, reply *resp.Value) {
-	ofReplica := func(code string) bool { return bytes.Contains(reply.Str, []byte(code)) }
-	if reply.Kind == resp.KindError && slices.ContainsFunc([]string{"READONLY ", "MASTERDOWN "}, ofReplica) {
-		c.cluster.World.Fail(sim.Violation, "primary port", fmt.Sprintf("%v replied %v on the primary port",
-			conn.log.To, reply))
-	}
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/resp"
-	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 )
@@ -62,8 +61,7 @@ func (l *subscription) answered(c *client, t *task, reply *resp.Value) {
 		l.next(c, t)
 	case reply.Kind == resp.KindError:
 		if !isRefusal(reply.Str) {
-			c.cluster.World.Fail(sim.Violation, "messages", fmt.Sprintf("%v replied %v to %s",
-				l.Log.To, errorOf(reply), l.command))
+			c.cannotUse(l.Log.To, reply, l.command, l.Channel)
 		}
 		c.endSideTask(t, l.conn)
 	case l.Began == 0:
@@ -88,8 +86,7 @@ func (l *subscription) pushed(c *client, push *resp.Value) {
 		return
 	}
 	if len(push.Array) != 3 || string(push.Array[0].Str) != want || string(push.Array[1].Str) != l.Channel {
-		c.cluster.World.Fail(sim.Violation, "messages", fmt.Sprintf("%v sent a subscriber of %q the unexpected push %v",
-			l.Log.To, l.Channel, push))
+		c.cannotUse(l.Log.To, push, l.command, l.Channel)
 		return
 	}
 	l.Received = append(l.Received, string(push.Array[2].Str))

@@ -9,7 +9,6 @@ import (
 
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/transport"
 )
@@ -70,8 +69,7 @@ func (p *purge) answered(c *client, t *task, reply *resp.Value) {
 	}
 	if reply.Kind != resp.KindArray {
 		if !isRefusal(reply.Str) {
-			c.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("a node replied %v to CLUSTER GETKEYSINSLOT",
-				reply))
+			c.cannotUse("a node", reply, "CLUSTER", "GETKEYSINSLOT")
 		}
 		c.endSideTask(t, nil)
 		return

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/resp"
-	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 )
 
@@ -52,8 +51,7 @@ func (q *quit) next(c *client, t *task) {
 // answered makes the client wait for the connection to close.
 func (q *quit) answered(c *client, t *task, reply *resp.Value) {
 	if q.answeredAt > 0 || string(reply.Str) != "OK" {
-		c.cluster.World.Fail(sim.Violation, "quit", fmt.Sprintf("%v sent the unexpected reply %v to or after QUIT",
-			q.conn.address, reply))
+		c.cannotUse(q.conn.address, reply, "QUIT")
 		return
 	}
 	q.answeredAt = c.cluster.World.Now()

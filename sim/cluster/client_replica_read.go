@@ -11,7 +11,6 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/linearizability"
-	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/transport"
@@ -34,8 +33,6 @@ type replicaRound struct {
 type replicaRead struct {
 	facts.ReplicaRead
 	round *replicaRound
-	// replicaIn is the epoch in which the node was a replica when the command was sent, or 0.
-	replicaIn uint64
 }
 
 const maxWait = 2000 // milliseconds, less than replyTimeout
@@ -130,7 +127,7 @@ func (r *replicaRound) answered(c *client, t *task, reply *resp.Value) {
 		return
 	case "WAITAOF":
 		if len(reply.Array) != 2 {
-			c.cluster.facts.Failf("waitaof", "%v sent the malformed reply %v to WAITAOF", r.conn.address, reply)
+			c.cannotUse(r.conn.address, reply, r.Wait...)
 			return
 		}
 		r.Synced = reply.Array[0].Int > 0
@@ -175,7 +172,7 @@ func (r *replicaRead) next(c *client, t *task) {
 	if source.Chance(longReplicaReads) {
 		args = []string{"EVAL_RO", longRead, "1", r.round.Key}
 	}
-	r.replicaIn = r.To.ReplicaEpoch()
+	r.Epoch = r.To.ReplicaEpoch()
 	if r.round.flushes {
 		args = []string{"EVAL", "return redis.call('flushall')", "0"}
 	}
@@ -202,16 +199,14 @@ func (c *client) readOnlyConnection(address transport.Address) *connection {
 func (r *replicaRead) answered(c *client, t *task, reply *resp.Value) {
 	defer c.endSideTask(t, nil)
 	if r.round.flushes {
-		if reply.Kind != resp.KindError && r.Log.By == r.To && r.replicaIn > 0 && r.replicaIn == r.To.ReplicaEpoch() {
-			c.cluster.World.Fail(sim.Violation, "replica read", fmt.Sprintf("the replica %s replied %v to FLUSHALL in a script",
-				r.To.Name, reply))
+		if reply.Kind != resp.KindError {
+			c.cluster.facts.ReplicaFlushed.Emit(&r.ReplicaRead)
 		}
 		return
 	}
 	if reply.Kind == resp.KindError {
 		if !isRefusal(reply.Str) {
-			c.cluster.World.Fail(sim.Violation, "replica read", fmt.Sprintf("%s replied %v to a read after READONLY",
-				r.To.Name, errorOf(reply)))
+			c.cannotUse(r.To.Name, reply, "GET", r.round.Key)
 		}
 		return
 	}

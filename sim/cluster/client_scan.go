@@ -11,7 +11,6 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 )
@@ -95,7 +94,7 @@ func (c *client) scanned(t *task, reply *resp.Value) {
 		return
 	}
 	if reply.Kind != resp.KindArray || len(reply.Array) != 2 || reply.Array[1].Kind != resp.KindArray {
-		c.cluster.World.Fail(sim.Violation, "scan reply", fmt.Sprintf("%v replied %v to SCAN", s.conn.address, reply))
+		c.cannotUse(s.conn.address, reply, "SCAN")
 		return
 	}
 	step := facts.ScanStep{Sent: s.conn.last()}

@@ -1,12 +1,10 @@
 package cluster
 
 import (
-	"fmt"
 	"net/netip"
 	"slices"
 
 	"github.com/ember-cluster/ember/core/resp"
-	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -94,8 +92,7 @@ func (c *client) sentinelAnswered(conn *connection, reply *resp.Value) {
 		primary, _ = netip.ParseAddrPort(string(reply.Array[0].Str) + ":" + string(reply.Array[1].Str))
 	}
 	if !primary.IsValid() {
-		c.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("%v replied %v when asked for the primary",
-			conn.address, reply))
+		c.cannotUse(conn.address, reply, "SENTINEL")
 		return
 	}
 	number := c.cache.number(primary)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/resp"
-	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 )
@@ -96,7 +95,7 @@ func (a *singleCommand) answered(c *client, t *task, reply *resp.Value) {
 	a.End = c.cluster.World.Now()
 	a.reply = c.cluster.history.replies.model(reply).String()
 	if err := errorOf(reply); err != nil && !a.mayFail(err.Error()) {
-		c.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("%v replied %v to %q", a.Log.To, err, a.Args))
+		c.cannotUse(a.Log.To, reply, a.Args...)
 	}
 	c.endSideTask(t, nil)
 }

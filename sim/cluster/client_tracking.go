@@ -9,7 +9,6 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/transport"
@@ -124,8 +123,7 @@ func (x *tracking) answered(c *client, t *task, reply *resp.Value) {
 	}
 	if err := errorOf(reply); err != nil {
 		if !isRefusal(reply.Str) {
-			c.cluster.World.Fail(sim.Violation, "tracking", fmt.Sprintf("%v replied %v to a client that caches %q",
-				x.Log.To, err, x.Keys))
+			c.cannotUse(x.Log.To, reply, "CLIENT", "TRACKING")
 		}
 		c.endSideTask(t, x.conn)
 		return
@@ -143,8 +141,7 @@ func (x *tracking) lost(c *client, t *task) { c.endSideTask(t, nil) }
 
 func (x *tracking) pushed(c *client, push *resp.Value) {
 	if len(push.Array) != 2 || string(push.Array[0].Str) != "invalidate" {
-		c.cluster.World.Fail(sim.Violation, "tracking", fmt.Sprintf("%v sent a caching client the unexpected push %v",
-			x.Log.To, push))
+		c.cannotUse(x.Log.To, push, "CLIENT", "TRACKING")
 		return
 	}
 	event := facts.CacheEvent{}

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 	"time"
 
@@ -11,7 +10,6 @@ import (
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/linearizability"
-	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -218,7 +216,7 @@ func (c *client) transactionReply(conn *connection, t *task, reply *resp.Value) 
 	}
 	switch {
 	case x.missing > 0:
-		c.checkQueued(conn, t, reply)
+		c.expectQueued(conn, t, reply)
 	case x.isAhead:
 		c.readAhead(conn, t, reply, refused)
 	default:
@@ -239,17 +237,16 @@ func refusalOf(reply *resp.Value) (reason []byte, ok bool) {
 	return reason, isRefusal(reason)
 }
 
-// checkQueued checks the reply to a command other than the last. Unless it is an error, it must be
+// expectQueued reads the reply to a command other than the last. Unless it is an error, it must be
 // OK for MULTI and WATCH, and QUEUED for the rest.
-func (c *client) checkQueued(conn *connection, t *task, reply *resp.Value) {
+func (c *client) expectQueued(conn *connection, t *task, reply *resp.Value) {
 	x := t.transaction
 	want := "QUEUED"
 	if x.isAhead || x.missing == len(x.block.ends)-1 {
 		want = "OK"
 	}
 	if reply.Kind != resp.KindError && !(reply.Kind == resp.KindSimple && string(reply.Str) == want) {
-		c.cluster.World.Fail(sim.Violation, "transaction reply",
-			fmt.Sprintf("%v replied %v to a command of %q, want %s", conn.address, reply, t.op.Args, want))
+		c.cannotUse(conn.address, reply, t.op.Args...)
 	}
 }
 
@@ -285,8 +282,7 @@ func (c *client) transactionEnded(conn *connection, t *task, reply *resp.Value, 
 	}
 	if x.refusal != nil {
 		if reply.Kind == resp.KindArray {
-			c.cluster.World.Fail(sim.Violation, "transaction reply",
-				fmt.Sprintf("%v ran %q although it had refused one of its commands", conn.address, t.op.Args))
+			c.cannotUse(conn.address, reply, t.op.Args...)
 		}
 		c.retryTransaction(conn, t)
 		return
@@ -319,8 +315,7 @@ func (c *client) transactionEnded(conn *connection, t *task, reply *resp.Value, 
 // have run, even if one node owns all those slots.
 func (c *client) crossSlotEnded(conn *connection, t *task, reply *resp.Value) {
 	if reply.Kind == resp.KindArray {
-		c.cluster.World.Fail(sim.Violation, "cross slot", fmt.Sprintf("%v ran %q, which has keys in several slots",
-			conn.address, t.op.Args))
+		c.cannotUse(conn.address, reply, t.op.Args...)
 	}
 	attempt := t.lastAttempt()
 	attempt.Harmless = false

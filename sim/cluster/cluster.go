@@ -29,10 +29,6 @@ type Cluster struct {
 	nodes        []*driver       // the latest boot of each node
 	// startErrors has the reason why each node's latest start failed, or nil.
 	startErrors []error
-	// stable is set once all nodes have the same configuration and no slot is migrating. A failover
-	// clears it. One may follow the heal, because a primary has restarted or cannot write, because
-	// a connection is slow to recover, or because a node still pursues CLUSTER FAILOVER.
-	stable bool
 	// reading is set once the final reads have begun.
 	reading bool
 	// backups has the latest copy of a node's directory, by node index.
@@ -192,9 +188,9 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 		c.World.AddHost(name, c.bootOperator(i), sim.HostOptions{Address: operatorAddress(i + 1)})
 	}
 	if slices.ContainsFunc(plan.Inputs, isLifetimeStep) {
-		c.lifetime = &lifetime{Cluster: c, caller: newCaller(c.World, lifetimeHost), policy: config.Placement}
+		c.lifetime = &lifetime{Cluster: c, caller: newCaller(c, lifetimeHost), policy: config.Placement}
 	} else if config.HoldFaults {
-		c.prober = newCaller(c.World, proberHost)
+		c.prober = newCaller(c, proberHost)
 	}
 	if err := c.layOut(); err != nil {
 		return nil, err

@@ -53,12 +53,9 @@
 // # Checks
 //
 // A failing run reports the name of its check in Result.Check. Package internal/check lists them,
-// except for a few single assertions in the actor that handles the event:
+// except for the goals that the run itself awaits:
 //
-//	client*.go                reply, redirect, redirects, scan reply, transaction reply,
-//	                          primary port
-//	lifetime.go               survival, readiness, policy, cleanup
-//	node_*.go                 data log, lent record, held client, seal
-//	prober.go                 liveness
-//	run.go                    unanswered operations, final reads
+//	lifetime.go  survival, readiness, policy, cleanup
+//	prober.go    liveness
+//	run.go       unanswered operations, final reads
 package cluster

@@ -1,19 +1,20 @@
 package cluster
 
 import (
-	"fmt"
 	"net/netip"
 	"strconv"
 	"time"
 
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/transport"
 )
 
 // caller is the process of lifetimeHost or proberHost. It collects the steps, and sends one command
 // at a time for code that runs outside the world.
 type caller struct {
+	cluster *Cluster
 	// steps are the inputs from the plan that the operator has not taken yet.
 	steps [][]string
 
@@ -38,13 +39,13 @@ const (
 	callInput = "CALL"
 )
 
-func newCaller(world *sim.World, name string) *caller {
-	c := &caller{}
+func newCaller(cluster *Cluster, name string) *caller {
+	c := &caller{cluster: cluster}
 	boot := func(h *sim.Host) sim.Process {
 		c.bus = h.Listen(1)
 		return c
 	}
-	c.host = world.AddHost(name, program{boot}, sim.HostOptions{Address: netip.AddrFrom4([4]byte{10, 0, 3, 1})})
+	c.host = cluster.World.AddHost(name, program{boot}, sim.HostOptions{Address: netip.AddrFrom4([4]byte{10, 0, 3, 1})})
 	return c
 }
 
@@ -90,7 +91,7 @@ func (c *caller) Handle(e sim.Event) {
 		c.buffer = append(c.buffer, e.Data...)
 		value, size, err := new(resp.ValueParser).Next(c.buffer)
 		if err != nil {
-			c.host.World().Fail(sim.Violation, "reply", fmt.Sprintf("a node sent the malformed reply %q", c.buffer))
+			c.cluster.facts.Unusable.Emit(facts.UnusableBytes(c.host.Name(), c.buffer))
 		} else if size > 0 {
 			c.reply = &callReply{ok: value.Kind != resp.KindError, text: string(value.Str)}
 			if value.Kind == resp.KindInteger {

@@ -3,7 +3,6 @@ package cluster
 import (
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"math"
 	"time"
 
@@ -11,7 +10,6 @@ import (
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/internal/logdriver"
-	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/storage"
 )
@@ -54,18 +52,8 @@ type dataLog struct {
 	// read and size count the loaded and the recovered bytes.
 	read, size int64
 	// loading is set until the node has received all recovered records.
-	loading  bool
-	borrowed []borrowedRecord
+	loading bool
 }
-
-// borrowedRecord is a record whose buffer the node must not change until it is persisted.
-type borrowedRecord struct {
-	position uint64
-	bytes    []byte
-	sum      uint32
-}
-
-func (r *borrowedRecord) changed() bool { return crc32.ChecksumIEEE(r.bytes) != r.sum }
 
 // openData opens and reads the data log, if the node keeps one.
 func (d *driver) openData() error {
@@ -230,14 +218,12 @@ func (d *driver) appendData(effect *core.Effect) bool {
 	l := &d.data
 	l.asked = max(l.asked, effect.Position)
 	if l.loading || l.log == nil {
-		d.cluster.World.Fail(sim.Violation, "data log", fmt.Sprintf("%s appended record %d before its data log was ready",
-			d.host.Name(), effect.Position))
 		return false
 	}
 	d.limitUnsynced()
 	l.rejected = !l.append(effect)
-	if !l.rejected && !d.cluster.Config.Unchecked {
-		l.borrowed = append(l.borrowed, borrowedRecord{effect.Position, effect.Bytes, crc32.ChecksumIEEE(effect.Bytes)})
+	if !l.rejected {
+		d.facts.DataLogWritten.Emit(effect)
 	}
 	return !l.rejected
 }
@@ -257,22 +243,12 @@ func (d *driver) onDataLogReport(r logdriver.Report) {
 // persistedData tells the node that its records up to position are synced or, if written is set,
 // only written.
 func (d *driver) persistedData(position uint64, written bool) {
-	l := &d.data
-	for len(l.borrowed) > 0 && l.borrowed[0].position <= position {
-		// After a failure the node owns the buffers again.
-		if l.failure == nil && l.borrowed[0].changed() {
-			d.cluster.World.Fail(sim.Violation, "lent record", fmt.Sprintf("%s modified the buffer of data log record %d before it was persisted", d.host.Name(), l.borrowed[0].position))
-			return
-		}
-		l.borrowed = l.borrowed[1:]
-	}
-	l.persisted = max(l.persisted, position)
+	d.data.persisted = max(d.data.persisted, position)
 	d.step(&core.Persisted{Log: core.DataLog, Position: position, Written: written})
 }
 
 // reopenedData tells the node that its failed data log works again, and ends at last.
 func (d *driver) reopenedData(last uint64) {
-	d.data.borrowed = nil
 	d.data.persisted = last
 	d.facts.DataLogRepaired.Emit(last)
 	d.reportReopened(last) // in place of beginData, if the log has just been turned on

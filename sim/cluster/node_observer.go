@@ -35,12 +35,7 @@ func (d *driver) Executed(client core.ClientID, ordinal uint64) {
 		d.identifyDump()
 		d.facts.DumpBegins.Emit(struct{}{})
 	}
-	log := d.logOf(client)
-	// otherwise the command had been blocked
-	if slices.Contains(d.drained, client) && log.Command(ordinal).Executed == 0 {
-		d.facts.Failf("held client", "executed a command of a client whose output has not drained")
-	}
-	d.facts.Execute(client, ordinal, log)
+	d.facts.Execute(client, ordinal, d.logOf(client))
 }
 
 // Applied implements core.Observer.
@@ -87,7 +82,7 @@ func (c *Cluster) onCommitted(change *facts.Change) {
 			c.goals.Invalidate()
 		}
 	}
-	c.stable = c.stable && !isFailover(change.Command, change.Before)
+	c.facts.Stable = c.facts.Stable && !isFailover(change.Command, change.Before)
 }
 
 // isFailover reports whether a change gives a shard another primary.

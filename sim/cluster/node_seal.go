@@ -1,10 +1,11 @@
 package cluster
 
 import (
-	"fmt"
+	"slices"
 
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/transport"
 	"github.com/ember-cluster/ember/transport/seal"
 )
@@ -17,17 +18,13 @@ const clusterSecret = "known-to-simulated-nodes-only"
 //
 //	node ◄──► seal.Bus ◄──► eavesdropper ◄──► the host's socket ◄──► network
 //
-// The eavesdropper records the datagrams of all nodes and replays them to any node. That must have
-// no effect: a datagram is accepted only once, and only by the boot that it was sealed for,
-// whatever that boot's address is by now.
+// The eavesdropper records the datagrams of all nodes and replays them to any node.
 type sealedPort struct {
 	driver *driver
 	// arriving is the sealed bus's receiver for the host's socket.
 	arriving transport.Receiver
 	// opened is set if the latest datagram was accepted.
 	opened bool
-	// session is this boot's session. It is zero until the node has sent a datagram.
-	session seal.Session
 	// arrived counts the received datagrams.
 	arrived int
 	// sent has the tags of the node's latest datagrams.
@@ -37,9 +34,8 @@ type sealedPort struct {
 
 // overheard is a recorded sealed datagram.
 type overheard struct {
-	from, to transport.Address
-	bytes    []byte
-	opened   bool
+	facts.SealedDatagram
+	bytes []byte
 }
 
 // A sealTag is the unique end of a sealed datagram.
@@ -64,6 +60,8 @@ type eavesdropper struct {
 	// latest is a ring buffer of their tags. Once it is full, next is the index of the oldest.
 	latest []sealTag
 	next   int
+	// count is the number of all datagrams so far.
+	count int
 }
 
 const (
@@ -110,12 +108,10 @@ type tappedBus struct {
 func (b tappedBus) SendDatagram(to transport.Address, data []byte) {
 	c := b.port.driver.cluster
 	e, t := &c.eavesdropper, tagOf(data)
-	sender, receiver := sessionsOf(data)
-	b.port.session = sender
-	if sender == receiver {
-		c.World.Fail(sim.Violation, "seal", fmt.Sprintf("%s sealed a datagram to %v for its own session",
-			b.port.driver.host.Name(), to))
-	}
+	sealed := &overheard{facts.SealedDatagram{Number: e.count, From: b.LocalAddress(), To: to}, slices.Clone(data)}
+	sealed.Sender, sealed.Receiver = sessionsOf(data)
+	e.count++
+	b.port.driver.facts.Seals.Emit(&sealed.SealedDatagram)
 	b.port.sent = append(b.port.sent, t)
 	if len(b.port.sent) > maxOwnReplays {
 		b.port.sent = b.port.sent[1:]
@@ -127,7 +123,7 @@ func (b tappedBus) SendDatagram(to transport.Address, data []byte) {
 		e.latest[e.next] = t
 		e.next = (e.next + 1) % maxOverheard
 	}
-	e.byTag[t] = &overheard{from: b.LocalAddress(), to: to, bytes: append([]byte(nil), data...)}
+	e.byTag[t] = sealed
 	b.Bus.SendDatagram(to, data)
 }
 
@@ -162,28 +158,18 @@ func (p *sealedPort) replay() {
 		from = p.sent
 	}
 	if heard := e.byTag[from[draw.IntN(len(from))]]; heard != nil {
-		p.datagram(heard.from, append([]byte(nil), heard.bytes...))
+		p.datagram(heard.From, append([]byte(nil), heard.bytes...))
 	}
 }
 
-// datagram passes a datagram to the sealed bus, and checks that it is accepted only if it is valid.
+// datagram passes a datagram to the sealed bus, and reports it if that accepts it.
 func (p *sealedPort) datagram(from transport.Address, packet []byte) {
 	c, t := p.driver.cluster, tagOf(packet)
 	p.opened = false
 	p.arriving.Datagram(from, packet)
-	heard := c.eavesdropper.byTag[t]
-	if !p.opened || heard == nil {
-		return
+	if heard := c.eavesdropper.byTag[t]; p.opened && heard != nil {
+		p.driver.facts.Unseals.Emit(&heard.SealedDatagram)
 	}
-	switch _, receiver := sessionsOf(heard.bytes); {
-	case heard.opened:
-		c.World.Fail(sim.Violation, "seal", fmt.Sprintf("%s accepted a replayed datagram from %v",
-			p.driver.host.Name(), heard.from))
-	case p.session != seal.Session{} && receiver != p.session:
-		c.World.Fail(sim.Violation, "seal", fmt.Sprintf("%s accepted a datagram that %v sealed for another boot or node at %v",
-			p.driver.host.Name(), heard.from, heard.to))
-	}
-	heard.opened = true
 }
 
 // The methods below pass what the sealed bus accepts to the node.

@@ -305,17 +305,11 @@ func (o *operator) received(data []byte) {
 	o.buffer = append(o.buffer, data...)
 	for o.stream != 0 {
 		reply, size, err := o.parser.Next(o.buffer)
-		if err != nil {
-			o.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("a node sent an operator the malformed reply %q",
-				o.buffer))
+		if err != nil || (size > 0 && len(o.due) == 0) {
+			o.cluster.facts.Unusable.Emit(facts.UnusableBytes(o.host.Name(), o.buffer))
 			return
 		}
 		if size == 0 {
-			return
-		}
-		if len(o.due) == 0 {
-			o.cluster.World.Fail(sim.Violation, "reply", fmt.Sprintf("a node sent an operator the unrequested reply %v",
-				&reply))
 			return
 		}
 		ping := o.due[0]

@@ -97,7 +97,7 @@ func (c *Cluster) settle() {
 	final := len(c.history.Operations)
 	if e := c.goals.Goal(); !c.facts.PartlyHealed && e.State != nil {
 		// a migration may last longer, or be open at only one end
-		c.stable = len(e.State.OpenSlots()) == 0 && len(e.State.Migrations()) == 0 && !c.Config.repairs()
+		c.facts.Stable = len(e.State.OpenSlots()) == 0 && len(e.State.Migrations()) == 0 && !c.Config.repairs()
 	}
 	c.World.Run(c.World.Now() + finalReadTime)
 	if !c.await(limit, c.idle) ||

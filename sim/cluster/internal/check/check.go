@@ -28,6 +28,7 @@ func Watch(run *facts.Run, goals *expectation.Tracker) *Liveness {
 	polled := liveness.New(goals)
 	configuration.WatchOperators(run)
 	durability.WatchBoots(run)
+	clients.WatchProtocol(run)
 	if run.Unchecked {
 		return polled
 	}

@@ -16,7 +16,8 @@
 //	loss            copies in sync; it also tells package spec what nodes and shards have lost
 //	liveness        convergence, rest, expiry
 //	monitor         log records, recoverable; it keeps the account that the packages above share
-//	process         node state, ledger, understanding, storm
+//	process         node state, ledger, understanding, storm, data log, lent record, held client,
+//	                seal
 //	detection       accuracy, incarnations, and one on peers' addresses
 //	configuration   configuration versions, consensus, expected epoch, placements,
 //	                open slot, forgotten voter, late change, added keys, joined keys, self-repair,
@@ -26,9 +27,10 @@
 //	                idle transaction, cross slot, one effect, deletion, composed operation,
 //	                library code, watch, refused deletion
 //	clients         scan, tracking, messages, pause, quit, keyless read, functions, databases,
-//	                replica read, replica lag, wait, waitaof, redirects, downtime
+//	                replica read, replica lag, wait, waitaof, redirect, redirects, downtime, reply,
+//	                primary port
 //
-// The rules below include those of the actors in package cluster.
+// The rules below include the time limits that package cluster enforces.
 //
 // # What clients see
 //

@@ -1,11 +1,14 @@
 package facts
 
 import (
+	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/linearizability"
@@ -258,10 +261,44 @@ type ReplicaRead struct {
 	// To is the boot that ran when the client planned the command.
 	To  *Node
 	Log *Connection
+	// Epoch is To.ReplicaEpoch when the client sent the command.
+	Epoch uint64
 	// End is 0 unless the node replied with a value or nil.
 	Call, End time.Duration
 	Reply     linearizability.Reply
 }
+
+// UnusableReply is output of a node with which a client or an operator cannot go on.
+type UnusableReply struct {
+	Client string
+	// From and Reply describe the node and its output, for printing.
+	From, Reply any
+	// Request is nil if the output is no RESP, or answers no command.
+	Request []string
+}
+
+// UnusableBytes returns the fact for output that is no RESP, or answers no command.
+func UnusableBytes(client string, output []byte) UnusableReply {
+	return UnusableReply{Client: client, From: "a node", Reply: strconv.Quote(string(output))}
+}
+
+// RelayedReply is a reply on a node's primary port.
+type RelayedReply struct {
+	From  netip.AddrPort
+	Reply *resp.Value
+}
+
+// Redirect is a MOVED or an ASK that a client has got.
+type Redirect struct {
+	Args     []string
+	From, To netip.AddrPort
+	// InARow counts the operation's redirects since it last blocked. Asked is set if one was ASK.
+	InARow int
+	Asked  bool
+}
+
+// MaxRedirects is how many redirects a client follows before it waits and starts again.
+const MaxRedirects = 5
 
 // RedirectLoop is an operation that has used up its redirects.
 type RedirectLoop struct {

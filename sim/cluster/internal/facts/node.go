@@ -82,6 +82,8 @@ type Node struct {
 	Ordered Topic[[]string]
 	// BusEvent reports that a datagram or an event of a stream has reached the bus port.
 	BusEvent Topic[struct{}]
+	// Seals reports a datagram that a bus with a secret sends, and Unseals one that it accepts.
+	Seals, Unseals Topic[*SealedDatagram]
 	// SlotMapLoaded reports what a client has made of the node's reply to CLUSTER SLOTS.
 	SlotMapLoaded Topic[SlotMap]
 
@@ -89,6 +91,8 @@ type Node struct {
 	// position up to which the disk has synced that log.
 	NodeLogWritten Topic[*core.Effect]
 	NodeLogSynced  Topic[uint64]
+	// DataLogWritten reports an Append that the data log has accepted. Checks may keep its bytes.
+	DataLogWritten Topic[*core.Effect]
 	// NodeLogRepaired reports what a failed node log holds once it works again, and DataLogRepaired
 	// the last record of a failed data log.
 	NodeLogRepaired Topic[core.Memory]
@@ -124,6 +128,15 @@ func (s *Step) Refuses() bool {
 func (s *Step) EndsLoading() bool {
 	records, ok := s.Event.(*core.DataRecords)
 	return ok && records.End && !s.Refuses()
+}
+
+// SealedDatagram is a datagram on a bus with a secret.
+type SealedDatagram struct {
+	// Number counts those of the run, from 0.
+	Number   int
+	From, To netip.AddrPort
+	// Sender and Receiver are the sessions in its header.
+	Sender, Receiver [16]byte
 }
 
 // Dump says where the keys of a dump stand in a shard's log. The check of dumps fills it in when

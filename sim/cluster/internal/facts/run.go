@@ -42,6 +42,10 @@ type Run struct {
 	// PartlyHealed is set after the heal if some nodes stay unhealed, or if a member of a
 	// replicated cluster has lost its disk.
 	PartlyHealed bool
+	// Stable is set once all nodes have the same configuration and no slot is migrating. A failover
+	// clears it. One may follow the heal, because a primary has restarted or cannot write, because
+	// a connection is slow to recover, or because a node still pursues CLUSTER FAILOVER.
+	Stable bool
 	// UsedBoots has the latest boot number under which each node has sent a message, or 0.
 	UsedBoots []uint64
 	// Nodes has the latest boot of each node, even if it has ended. It is nil before the first.
@@ -85,6 +89,12 @@ type Run struct {
 	FunctionCalled              Topic[*FunctionCall]
 	RedirectLoop                Topic[*RedirectLoop]
 	Reloaded                    Topic[Reloaded]
+	// ReplicaFlushed reports that a script with FLUSHALL, in place of the read, got no error.
+	ReplicaFlushed Topic[*ReplicaRead]
+	// MovedToSelf reports a MOVED that names its sender, and Redirected any other redirect.
+	MovedToSelf, Redirected Topic[Redirect]
+	Relayed                 Topic[RelayedReply]
+	Unusable                Topic[UnusableReply]
 	// Ended reports that the cluster has converged and the final reads are done.
 	Ended Topic[*End]
 }

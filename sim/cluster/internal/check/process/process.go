@@ -1,5 +1,5 @@
 // Package process checks what holds for any node, whatever its role: its own invariants, its
-// ledger, and its traffic.
+// ledger, its contract with the driver, and its traffic.
 package process
 
 import (
@@ -15,8 +15,10 @@ import (
 // Watch subscribes the package's checks to a run.
 func Watch(run *facts.Run) {
 	states := &state{run: run}
+	watchSeals(run)
 	run.Booted.Subscribe(func(n *facts.Node) {
 		states.watch(n)
+		watchContract(n)
 		n.BusEvent.Subscribe((&storm{node: n}).count)
 	})
 	run.Ended.Subscribe(func(*facts.End) {
@@ -106,4 +108,27 @@ func (s *storm) count(struct{}) {
 		detail := fmt.Sprintf("%s has received more than %d messages in one second", s.node.Name, maxBusEvents)
 		s.node.Run.World.Fail(sim.Stalled, "storm", detail)
 	}
+}
+
+// watchSeals checks that a sealed datagram is accepted only once, and only by the boot that it was
+// sealed for, whatever that boot's address is by now.
+func watchSeals(run *facts.Run) {
+	accepted := map[int]bool{}
+	run.Booted.Subscribe(func(n *facts.Node) {
+		var session [16]byte // zero until the node has sent a datagram
+		n.Seals.Subscribe(func(d *facts.SealedDatagram) {
+			session = d.Sender
+			if d.Receiver == session {
+				n.Failf("seal", "sealed a datagram to %v for its own session", d.To)
+			}
+		})
+		n.Unseals.Subscribe(func(d *facts.SealedDatagram) {
+			if accepted[d.Number] {
+				n.Failf("seal", "accepted a replayed datagram from %v", d.From)
+			} else if session != [16]byte{} && d.Receiver != session {
+				n.Failf("seal", "accepted a datagram that %v sealed for another boot or node at %v", d.From, d.To)
+			}
+			accepted[d.Number] = true
+		})
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
 )
@@ -56,4 +57,44 @@ func TestStormIsFound(t *testing.T) {
 	run.ExpectOK()
 	run.Nodes[0].BusEvent.Emit(struct{}{})
 	run.Expect("storm", "in one second")
+}
+
+func TestIgnoredBackpressureIsFound(t *testing.T) {
+	run := factstest.New(t, 1).Start(Watch)
+	n := run.Fakes[0]
+	n.Tick(core.Effect{Kind: core.ReplyAndDrain})
+	n.Facts.Execute(0, 1, nil)
+	run.Expect("held client", "has not drained")
+	n.Step(&core.ClientDrained{})
+	n.Facts.Execute(0, 2, nil)
+	run.ExpectOK()
+}
+
+func TestMisusedDataLogIsFound(t *testing.T) {
+	run := factstest.New(t, 1).Start(Watch)
+	n := run.Fakes[0]
+	n.Write(factstest.Set("a", "1"))
+	run.Expect("data log", "before its data log was ready")
+	n.Load()
+	for change, check := range []string{"", "lent record"} {
+		record := n.Record(factstest.Set("a", "2"))
+		n.Tick(record)
+		n.Facts.DataLogWritten.Emit(&record)
+		record.Bytes[0] += byte(change)
+		n.Sync()
+		run.Expect(check, "")
+	}
+}
+
+func TestBrokenSealsAreFound(t *testing.T) {
+	run := factstest.New(t, 1).Start(Watch)
+	n, own := run.Nodes[0], [16]byte{1}
+	n.Seals.Emit(&facts.SealedDatagram{Sender: own, Receiver: own})
+	run.Expect("seal", "its own session")
+	n.Unseals.Emit(&facts.SealedDatagram{Number: 1, Receiver: own})
+	run.ExpectOK()
+	n.Unseals.Emit(&facts.SealedDatagram{Number: 1, Receiver: own})
+	run.Expect("seal", "replayed")
+	n.Unseals.Emit(&facts.SealedDatagram{Number: 2})
+	run.Expect("seal", "another boot")
 }

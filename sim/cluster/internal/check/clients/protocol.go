@@ -1,0 +1,53 @@
+package clients
+
+import (
+	"bytes"
+
+	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+)
+
+// WatchProtocol checks that clients can use each reply, and that redirects lead to the owner. These
+// checks are so cheap that unchecked runs have them too.
+func WatchProtocol(run *facts.Run) {
+	run.Unusable.Subscribe(func(r facts.UnusableReply) {
+		if r.Request == nil {
+			run.Failf("reply", "%v sent %s the malformed or unrequested reply %v", r.From, r.Client, r.Reply)
+		} else {
+			run.Failf("reply", "%v sent %s an unexpected reply after %q: %v", r.From, r.Client, r.Request, r.Reply)
+		}
+	})
+	run.Relayed.Subscribe(func(r facts.RelayedReply) {
+		has := func(code string) bool { return bytes.Contains(r.Reply.Str, []byte(code)) }
+		if r.Reply.Kind == resp.KindError && (has("READONLY ") || has("MASTERDOWN ")) {
+			run.Failf("primary port", "%v replied %v on the primary port", r.From, r.Reply)
+		}
+	})
+	run.ReplicaFlushed.Subscribe(func(r *facts.ReplicaRead) {
+		if r.Log.By == r.To && r.Epoch > 0 && r.Epoch == r.To.ReplicaEpoch() {
+			r.To.Failf("replica read", "ran FLUSHALL in a script as a replica")
+		}
+	})
+	run.MovedToSelf.Subscribe(func(r facts.Redirect) {
+		if run.Stable || !run.HasFault(sim.FaultMove) { // or else the owner may have had that address
+			run.Failf("redirect", "%v redirected %q to itself", r.From, r.Args)
+		}
+	})
+	run.Redirected.Subscribe(func(r facts.Redirect) {
+		if tooManyRedirects(run, &r) {
+			run.Failf("redirects", "%q was redirected %d times, last from %v to %v, although the nodes should agree on the slot's owner",
+				r.Args, r.InARow, r.From, r.To)
+		}
+	})
+}
+
+// tooManyRedirects judges a redirect. If the configuration never changes or has become stable, the
+// first must reach the owner. Without faults, two nodes never name each other as the owner of a
+// migrating slot, although ASK may still name a node that has stopped importing it.
+func tooManyRedirects(run *facts.Run, r *facts.Redirect) bool {
+	if run.Stable || (!run.Reconfigures && !run.HasFault(sim.FaultMove)) {
+		return r.InARow > 1
+	}
+	return run.MustBePrompt() && r.InARow > facts.MaxRedirects && !r.Asked
+}
