@@ -7,7 +7,6 @@ import (
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // recoverCommand is an operator's input that kills a node and runs `embernode recover` on its
@@ -54,7 +53,7 @@ func (c *Cluster) recoverFrom(name string, voters bool) {
 	}
 }
 
-// ownerHasOrphan reports whether an allowed loss has taken a slot's owner back to an earlier copy
+// ownerHasOrphan reports whether a loss has taken a slot's owner back to an earlier copy
 // of the slot, from before a recovery. The owner keeps those keys and refuses the slot until an
 // operator decides about them.
 func (c *Cluster) ownerHasOrphan(slot slots.Slot) bool {
@@ -68,8 +67,7 @@ func (c *Cluster) ownerHasOrphan(slot slots.Slot) bool {
 		return false
 	}
 	label := d.node.Space().Labels().At(slot)
-	orphan := label.Recoveries+1 < state.Generation && label.Epoch.Before(home.Epoch) && d.node.Space().Count(slot) > 0
-	return orphan && c.oracle.Excuses(spec.FinalReads, spec.Case{Slot: slot, To: c.World.Now()})
+	return label.Recoveries+1 < state.Generation && label.Epoch.Before(home.Epoch) && d.node.Space().Count(slot) > 0
 }
 
 // writeRecovery appends the records of a pending RECOVER to the node log, before the node starts.

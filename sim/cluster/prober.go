@@ -89,10 +89,10 @@ func (c *Cluster) checkLiveness() {
 		since, last := c.World.Now(), len(held) <= 1
 		waiting = slices.DeleteFunc(waiting, func(shard topology.ShardID) bool {
 			excuse := c.awaitService(shard, since)
-			if excuse != "" && !last {
+			if excuse != 0 && !last {
 				return false
 			}
-			c.oracle.Record(spec.Liveness, excuse)
+			c.oracle.Excuses(spec.Liveness, spec.Case{Under: excuse})
 			return true
 		})
 		if len(waiting) == 0 {
@@ -110,7 +110,7 @@ func (d *driver) reopensLog() bool {
 
 // awaitService probes a shard until it accepts a write, or until there is an excuse, which it
 // returns. The faults have been the same since the given time.
-func (c *Cluster) awaitService(shard topology.ShardID, since time.Duration) (excuse string) {
+func (c *Cluster) awaitService(shard topology.ShardID, since time.Duration) spec.Condition {
 	options := c.nodeOptions(0)
 	slowest := slices.MaxFunc(c.Config.Nodes, func(a, b NodeConfig) int {
 		return cmp.Compare(a.DiskLatency, b.DiskLatency)
@@ -119,7 +119,7 @@ func (c *Cluster) awaitService(shard topology.ShardID, since time.Duration) (exc
 	limit := holdDeadlines * spec.Deadline(lease, options.Replication.Grace, options.Consensus.ElectionTimeout, slowest.DiskLatency)
 	for !c.World.Ended() {
 		served, excuse, reply := c.probe(shard)
-		if served || excuse != "" {
+		if served || excuse != 0 {
 			return excuse
 		}
 		if c.World.Now() > max(since, c.syncsEnd)+limit {
@@ -129,7 +129,7 @@ func (c *Cluster) awaitService(shard topology.ShardID, since time.Duration) (exc
 		}
 		c.World.Run(c.World.Now() + lease/2)
 	}
-	return ""
+	return 0
 }
 
 // newestState returns the latest committed configuration.
@@ -138,37 +138,34 @@ func (c *Cluster) newestState() *topology.State {
 }
 
 // probe sends a write to a shard's primary, unless the shard may be down.
-func (c *Cluster) probe(id topology.ShardID) (served bool, excuse, reply string) {
+func (c *Cluster) probe(id topology.ShardID) (served bool, excuse spec.Condition, reply string) {
 	state := c.newestState()
 	key := probeKey(state, id)
 	if key == "" {
-		return false, "the shard has no slot that stays", ""
-	}
-	if c.Config.FullCoverage && state.AssignedSlots() < slots.Count {
-		return false, "cluster-require-full-coverage", ""
-	}
-	for _, shard := range state.Shards() {
-		needed := shard.ID == id || (c.Config.FullCoverage && !state.SlotsOf(shard.ID).Empty())
-		if !needed {
-			continue
-		}
-		if excuse := c.oracle.Outage(c.serviceOf(state, &shard), c.World.Now()); excuse != "" {
-			return false, excuse, ""
-		}
+		return false, spec.Migrating, ""
 	}
 	shard, _ := state.Shard(id)
+	if excuse := c.oracle.Outage(c.serviceOf(state, &shard), c.World.Now()); excuse != 0 {
+		return false, excuse, ""
+	}
+	mayBeDown := func(other topology.Shard) bool {
+		return !state.SlotsOf(other.ID).Empty() && c.oracle.Outage(c.serviceOf(state, &other), c.World.Now()) != 0
+	}
+	if c.Config.FullCoverage && (state.AssignedSlots() < slots.Count || slices.ContainsFunc(state.Shards(), mayBeDown)) {
+		return false, spec.Uncovered, ""
+	}
 	primary := c.driverOf(shard.Primary)
 	if primary == nil || primary.host.Paused() {
-		return false, "", "its primary does not run"
+		return false, 0, "its primary does not run"
 	}
 	answer := c.prober.call(route(c.addresses[primary.index]), "SET", key, "1")
 	if strings.HasPrefix(answer.text, "OOM") {
-		return false, "maxmemory", ""
+		return false, spec.OutOfMemory, ""
 	}
 	if answer.ok { // the key must not keep an operator from resetting the node
 		c.prober.call(route(c.addresses[primary.index]), "DEL", key)
 	}
-	return answer.ok, "", fmt.Sprintf("%s replies %q", primary.host.Name(), answer.text)
+	return answer.ok, 0, fmt.Sprintf("%s replies %q", primary.host.Name(), answer.text)
 }
 
 // probeKey returns a key in a slot of a shard that is not migrating, or "".
@@ -199,13 +196,14 @@ func (c *Cluster) serviceOf(state *topology.State, shard *topology.Shard) *spec.
 		}
 		s.InSync = append(s.InSync, d.host.Name())
 		s.MinInSync = max(s.MinInSync, int(d.facts.Settings.MinInSync), int(d.facts.Settings.MinReplicas)+1)
-		// Outside the main promise, a member that has restarted may have lost its tail, and must
-		// then wait for the other members (R9). It is not a candidate.
-		restarted := facts.ListedBoot(shard, id) != d.node.Boot()
-		mayBeShort := c.oracle.Outside() != "" || (id == shard.Primary && c.looksLikeACopy(d, shard))
-		intact := len(shard.Members) == 1 || !restarted || !mayBeShort
-		if intact && (id == shard.Primary || d.facts.MayTakeOver()) {
-			s.Candidates = append(s.Candidates, d.host.Name())
+		if id != shard.Primary && !d.facts.MayTakeOver() {
+			s.Manual = append(s.Manual, d.host.Name())
+		}
+		if len(shard.Members) > 1 && facts.ListedBoot(shard, id) != d.node.Boot() {
+			s.Restarted = append(s.Restarted, d.host.Name())
+			if id == shard.Primary && c.isBehind(d, shard) {
+				s.Behind = append(s.Behind, d.host.Name())
+			}
 		}
 	}
 	voters := [][]topology.NodeID{state.Voters()}
@@ -246,10 +244,8 @@ func (c *Cluster) movedSince(state *topology.State) (moved []*driver) {
 	return moved
 }
 
-// looksLikeACopy reports whether another member has applied an entry beyond a primary's log. That
-// member may be a deposed primary whose entry never committed. But the primary, after a restart,
-// cannot tell that from running on an older copy of its directory (R8).
-func (c *Cluster) looksLikeACopy(primary *driver, shard *topology.Shard) bool {
+// isBehind reports whether another member has applied an entry beyond a primary's log.
+func (c *Cluster) isBehind(primary *driver, shard *topology.Shard) bool {
 	own := primary.node.Replication()
 	return own != nil && slices.ContainsFunc(shard.Members, func(id topology.NodeID) bool {
 		member := c.driverOf(id)

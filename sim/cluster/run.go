@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
@@ -107,7 +108,7 @@ func (c *Cluster) settle() {
 	for _, op := range c.history.Operations[final:] {
 		if op.Outcome == Answered {
 			c.oracle.Record(spec.FinalReads, "")
-		} else if !c.facts.PartlyHealed && !c.ownerHasOrphan(op.slot) {
+		} else if !c.mayRefuseRead(op.slot) {
 			detail := fmt.Sprintf("%q was not served in %d attempts after the cluster converged",
 				op.Args, len(op.Attempts))
 			if last := len(op.Attempts) - 1; last >= 0 && op.Attempts[last].Refusal != "" {
@@ -118,6 +119,12 @@ func (c *Cluster) settle() {
 		}
 	}
 	c.quiesce()
+}
+
+// mayRefuseRead reports whether a final read in a slot may go unanswered.
+func (c *Cluster) mayRefuseRead(slot slots.Slot) bool {
+	read := spec.Case{Slot: slot, To: c.World.Now(), Under: spec.PartlyHealed.If(c.facts.PartlyHealed)}
+	return (c.facts.PartlyHealed || c.ownerHasOrphan(slot)) && c.oracle.Excuses(spec.FinalReads, read)
 }
 
 // dropsBacklog reports whether clients and operators now skip the inputs that they have not

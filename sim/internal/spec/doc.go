@@ -3,13 +3,13 @@
 // for the product. Its inputs are a run's settings, its faults, what the simulated disks have kept,
 // what clients were shown, and the true clock.
 //
-//	setup.go    whether a run lies inside the main promise, where nothing may be lost
-//	loss.go     the table of allowed losses, each with its line in that page
-//	key.go      which versions a key may have, given the replies so far and the allowed losses
-//	oracle.go   the table of what excuses each check; Oracle.Excuses applies it and counts
-//	fault.go    which hosts and links a fault disturbs, and for how long
-//	liveness.go when a shard must serve although faults last
+//	setup.go     whether a run lies inside the main promise, where nothing may be lost
+//	loss.go      the table of allowed losses, each with its line in that page
+//	key.go       which versions a key may have, given the replies so far and the allowed losses
+//	oracle.go    the table of what excuses each check; Oracle.Excuses applies it and counts
+//	condition.go the states in which a promise does not hold, each with its line in that page
+//	fault.go     which hosts and links a fault disturbs, and for how long
+//	liveness.go  when a shard must serve although faults last
 //
-// To allow one more outcome, change the page first, and then a table here. A check has no
-// exemption of its own.
+// To allow one more outcome, change the page first, and then a table here.
 package spec

@@ -8,11 +8,13 @@ import (
 // A Service describes a shard to Outage, which decides whether it must accept writes. It names only
 // the hosts that run and can write their logs.
 type Service struct {
-	// Candidates are the in-sync members that may be or become the primary without an operator.
-	Candidates []string
-	// InSync has all in-sync members, of which a write needs MinInSync.
+	// InSync has the in-sync members, of which a write needs MinInSync.
 	InSync    []string
 	MinInSync int
+	// Of those, Manual are the replicas whose settings forbid an automatic failover. Restarted have
+	// restarted since they were listed, in a shard with other members. Behind is the primary if it
+	// is one of these, and a member has applied an entry beyond its log.
+	Manual, Restarted, Behind []string
 	// Quorums has the sets of voters of which a change needs a majority: two during a change of the
 	// voters. A voter that does not run has the name "".
 	Quorums [][]string
@@ -28,26 +30,54 @@ func Deadline(lease, grace, election, sync time.Duration) time.Duration {
 	return 2*(grace+lease) + 6*election + 20*sync
 }
 
-// Outage returns why a shard may be down now, or "" if it must serve. It must if a candidate,
+// Outage returns why a shard may be down now, or 0 if it must serve. It must if a candidate,
 // enough in-sync members and a majority of the voters can all reach each other. What the remaining
 // nodes and links do is no excuse, so a node that is cut off in one direction or from some peers
 // must not hold the others up.
-func (o *Oracle) Outage(s *Service, now time.Duration) string {
-	if e := o.find(LostRecords, &Case{To: now}); e != nil {
-		return e.Reason // raft relies on what a voter has synced
+func (o *Oracle) Outage(s *Service, now time.Duration) Condition {
+	if o.Holds(LostRecords, Case{To: now}) {
+		return LostVotes // raft relies on what a voter has synced
 	}
-	if len(s.Candidates) == 0 {
-		return "no in-sync member can take over"
+	// Each row adds a demand. The first that no group of hosts meets is the reason.
+	demand, candidates := Service{InSync: s.InSync}, slices.Clone(s.InSync)
+	exclude := func(hosts []string) {
+		candidates = slices.DeleteFunc(candidates, func(host string) bool { return slices.Contains(hosts, host) })
 	}
+	var short []string // inside the main promise, a restart loses nothing
+	if o.outside != "" {
+		short = s.Restarted
+	}
+	for _, row := range []struct {
+		reason Condition
+		add    func()
+	}{
+		{NoMember, func() {}},
+		{NoMajority, func() { demand.Quorums = s.Quorums }},
+		{BelowMinInSync, func() { demand.MinInSync = s.MinInSync }},
+		{Scattered, func() { demand.Moved = s.Moved }},
+		{ManualFailover, func() { exclude(s.Manual) }},
+		// Such a member waits for the others, which may have a longer log (R9).
+		{MayBeShort, func() { exclude(short) }},
+		// The entry may be a deposed primary's that never committed. But a restarted primary cannot
+		// tell that from running on an older copy of its directory (R8).
+		{MayBeACopy, func() { exclude(s.Behind) }},
+	} {
+		row.add()
+		if !o.canServe(&demand, candidates, now) {
+			return row.reason
+		}
+	}
+	return 0
+}
+
+// canServe reports whether a candidate for the primary's role reaches enough other hosts.
+func (o *Oracle) canServe(s *Service, candidates []string, now time.Duration) bool {
 	others := slices.Concat(slices.Concat(s.Quorums...), s.InSync)
 	slices.Sort(others)
 	others = slices.Compact(others)
-	for _, candidate := range s.Candidates {
-		if o.reaches(candidate, nil, now) && o.completes(s, []string{candidate}, others, now) {
-			return ""
-		}
-	}
-	return "too few voters or in-sync members are connected"
+	return slices.ContainsFunc(candidates, func(candidate string) bool {
+		return o.reaches(candidate, nil, now) && o.completes(s, []string{candidate}, others, now)
+	})
 }
 
 // completes reports whether group can be extended, by hosts from others that reach all its members,

@@ -92,8 +92,6 @@ type Rule struct {
 // as long.
 const aboutASecond = 2 * time.Second
 
-const upgradeLine = "The cluster's [upgrade](upgrades.md#rolling-upgrade) is complete"
-
 // rules is the table of allowed losses. A lost write counts under the first rule that covers it.
 var rules = []Rule{
 	{
@@ -112,7 +110,7 @@ var rules = []Rule{
 		covers:  anyWrite,
 	},
 	{
-		Name: "an older directory was restored", Line: "| starting a directory's [backup or copy]",
+		Name: "an older directory was restored", Line: restoreLine,
 		applies: func(r *Recovery) bool { return r.Copy || r.worstOfAll() == Restored },
 		covers:  func(r *Recovery, w *Write) bool { return r.Copy || r.unsynced(w) }, total: true,
 	},

@@ -58,6 +58,10 @@ const (
 	Promptness
 	Decoding
 	Liveness
+	Convergence
+	InSync
+	Expiry
+	MigratedKeys
 	checks
 )
 
@@ -65,6 +69,7 @@ const (
 var excusable = [checks]struct {
 	name    string
 	grounds []Ground
+	under   []Condition
 	// faults selects the kinds of faults that excuse the check while they disturb the hosts of a
 	// case. If untilRecovered is set, the excuse also lasts for recoveryTime after the fault.
 	faults         func(sim.FaultKind) bool
@@ -78,18 +83,25 @@ var excusable = [checks]struct {
 	Functions:         {name: "functions", grounds: []Ground{LostWrites}},
 	LibraryCode:       {name: "library code", grounds: []Ground{LostWrites}},
 	Databases:         {name: "databases", grounds: []Ground{LostWrites, Evicted}},
-	FinalReads:        {name: "final reads", grounds: []Ground{LostWrites}},
+	FinalReads:        {name: "final reads", grounds: []Ground{LostWrites}, under: []Condition{PartlyHealed}},
 	SoleCopy:          {name: "sole copy", grounds: []Ground{LostAnything}},
 	LogPositions:      {name: "log positions", grounds: []Ground{DamagedDisk, LostHistory}},
 	SyncedData:        {name: "synced data", grounds: []Ground{DamagedDisk}},
 	DurableData:       {name: "durable data", grounds: []Ground{DestroyedDisk}},
-	NodeLog:           {name: "node log", grounds: []Ground{LostRecords}},
+	NodeLog:           {name: "node log", grounds: []Ground{LostRecords}, under: []Condition{FailedNodeLog}},
 	FsyncInterval:     {name: "fsync interval", faults: delaysSyncs, untilRecovered: true},
 	Messages:          {name: "messages", grounds: []Ground{LostRecords}, faults: delaysStreams, untilRecovered: true},
 	Quit:              {name: "quit", faults: delaysStreams, untilRecovered: true},
-	Liveness:          {name: "liveness"}, // by Outage
 	Promptness:        {name: "promptness", faults: func(sim.FaultKind) bool { return true }},
 	Decoding:          {name: "decoding", grounds: []Ground{LostRecords}, faults: corrupts},
+	Convergence:       {name: "convergence", grounds: []Ground{LostRecords}, under: []Condition{FailedNodeLog}},
+	InSync:            {name: "copies in sync", under: []Condition{OlderCopy, SoleMemberLost}},
+	Expiry:            {name: "expiry", under: []Condition{OldFormat}},
+	MigratedKeys:      {name: "durable keys", under: []Condition{OldFormat}},
+	Liveness: {name: "liveness", under: []Condition{
+		LostVotes, NoMember, NoMajority, BelowMinInSync, Scattered, ManualFailover, MayBeShort, MayBeACopy,
+		Migrating, Uncovered, OutOfMemory,
+	}},
 }
 
 // A Case is something that a check is about to judge. It names the subjects of the check's grounds.
@@ -105,6 +117,8 @@ type Case struct {
 	AnySlot bool
 	// Despite is a kind of fault that does not excuse this case, or 0.
 	Despite sim.FaultKind
+	// Under is a condition that the check has observed, or 0.
+	Under Condition
 }
 
 // concerns reports whether an excuse holds for the subject of a case, at some time of the case.
@@ -160,8 +174,15 @@ func (o *Oracle) Excuses(check Check, c Case) bool {
 	return reason != ""
 }
 
+// WouldExcuse is Excuses without the count. It is for a check that is polled, and calls Excuses
+// once at the end.
+func (o *Oracle) WouldExcuse(check Check, c Case) bool { return o.reason(check, &c) != "" }
+
 func (o *Oracle) reason(check Check, c *Case) string {
 	row := &excusable[check]
+	if c.Under != 0 && slices.Contains(row.under, c.Under) {
+		return c.Under.String()
+	}
 	for _, ground := range row.grounds {
 		if e := o.find(ground, c); e != nil {
 			return e.Reason
@@ -200,7 +221,7 @@ type Excused struct {
 }
 
 // Record counts one case of a check: as judged if reason is empty, and otherwise as excused for
-// that reason. Checks call it directly if a Loss or Outage has decided the case.
+// that reason. Checks call it directly if a Loss has decided the case.
 func (o *Oracle) Record(check Check, reason string) {
 	count := &o.counts[check]
 	if reason == "" {

@@ -27,6 +27,13 @@ func TestTheRulesAreThoseOfTheGuarantees(t *testing.T) {
 			t.Errorf("the page does not say %q, which the rule %q needs", rule.Line, rule.Name)
 		}
 	}
+	// The page does not allow these. No other condition may join them.
+	withoutLine := []Condition{FailedNodeLog, ManualFailover, MayBeShort, MayBeACopy, Migrating, Uncovered, OutOfMemory}
+	for c := Condition(1); c < conditionCount; c++ {
+		if line := conditions[c].line; !strings.Contains(text, line) || (line == "") != slices.Contains(withoutLine, c) {
+			t.Errorf("the condition %q has the wrong line %q", c, line)
+		}
+	}
 	// A simulated run may lose nothing by these.
 	withoutRule := []string{"`embernode recover`", "`embernode recover --damaged`", "`--cluster-init`"}
 	rows := 0
@@ -204,30 +211,59 @@ func TestWhenAShardMustServe(t *testing.T) {
 		name      string
 		faults    []sim.Fault
 		minInSync int
-		down      bool
+		want      Condition
 	}{
-		{"a primary that is cut off one way", []sim.Fault{cut(sim.FaultPartitionOneWay, "a")}, 1, false},
-		{"a cut between the members", []sim.Fault{cut(sim.FaultPartition, "a", "b")}, 1, false},
-		{"the same under min-in-sync", []sim.Fault{cut(sim.FaultPartition, "a", "b")}, 2, true},
-		{"no member", []sim.Fault{cut(sim.FaultPause, "a"), cut(sim.FaultCrash, "b")}, 1, true},
-		{"no majority", []sim.Fault{cut(sim.FaultCrash, "a"), cut(sim.FaultClog, "b", "c")}, 1, true},
+		{"a primary that is cut off one way", []sim.Fault{cut(sim.FaultPartitionOneWay, "a")}, 1, 0},
+		{"a cut between the members", []sim.Fault{cut(sim.FaultPartition, "a", "b")}, 1, 0},
+		{"the same under min-in-sync", []sim.Fault{cut(sim.FaultPartition, "a", "b")}, 2, BelowMinInSync},
+		{"no member", []sim.Fault{cut(sim.FaultPause, "a"), cut(sim.FaultCrash, "b")}, 1, NoMember},
+		{"no majority", []sim.Fault{cut(sim.FaultCrash, "a"), cut(sim.FaultClog, "b", "c")}, 1, NoMajority},
 	} {
 		o := New(Setup{Plan: sim.Plan{Faults: c.faults}})
 		members := []string{"a", "b"}
-		service := Service{Candidates: members, InSync: members, MinInSync: c.minInSync, Quorums: [][]string{{"a", "b", "c"}}}
-		if reason := o.Outage(&service, s); (reason != "") != c.down {
+		service := Service{InSync: members, MinInSync: c.minInSync, Quorums: [][]string{{"a", "b", "c"}}}
+		if reason := o.Outage(&service, s); reason != c.want {
 			t.Errorf("%s: the excuse is %q", c.name, reason)
 		}
 	}
 }
 
 func TestMovedHostsNeedOneThatHasKeptItsAddress(t *testing.T) {
-	service := Service{Candidates: []string{"a"}, Quorums: [][]string{{"a", "b", "c"}}, Moved: []string{"a", "b"}}
-	if reason := New(Setup{}).Outage(&service, s); reason != "" {
+	service := Service{InSync: []string{"a"}, Quorums: [][]string{{"a", "b", "c"}}, Moved: []string{"a", "b"}}
+	if reason := New(Setup{}).Outage(&service, s); reason != 0 {
 		t.Errorf("c can introduce a and b, but the excuse is %q", reason)
 	}
 	crash := sim.Fault{Kind: sim.FaultCrash, Hosts: []string{"c"}}
-	if New(Setup{Plan: sim.Plan{Faults: []sim.Fault{crash}}}).Outage(&service, s) == "" {
+	if New(Setup{Plan: sim.Plan{Faults: []sim.Fault{crash}}}).Outage(&service, s) != Scattered {
 		t.Error("a and b must serve, although neither knows where the other is")
+	}
+}
+
+func TestWhichMemberMustTakeOver(t *testing.T) {
+	a := []string{"a"}
+	for _, c := range []struct {
+		oracle  *Oracle
+		service Service
+		want    Condition
+	}{
+		{New(Setup{}), Service{InSync: a, Manual: a}, ManualFailover},
+		{New(Setup{}), Service{InSync: a, Restarted: a}, 0},
+		{New(Setup{}), Service{InSync: a, Restarted: a, Behind: a}, MayBeACopy},
+		{outside(), Service{InSync: a, Restarted: a}, MayBeShort},
+		{outside(), Service{InSync: []string{"a", "b"}, Restarted: a}, 0},
+	} {
+		if got := c.oracle.Outage(&c.service, s); got != c.want {
+			t.Errorf("%+v: the excuse is %q, want %q", c.service, got, c.want)
+		}
+	}
+}
+
+func TestAConditionExcusesOnlyItsChecks(t *testing.T) {
+	o := outside()
+	if !o.Excuses(Expiry, Case{Under: OldFormat}) || o.Excuses(Expiry, Case{Under: FailedNodeLog}) {
+		t.Error("only an old format must excuse the check of expiry")
+	}
+	if count := o.Counts()[0]; count.Judged != 1 || !slices.Equal(count.Excused, []Excused{{OldFormat.String(), 1}}) {
+		t.Errorf("the count is %+v", count)
 	}
 }

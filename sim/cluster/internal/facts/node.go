@@ -270,6 +270,13 @@ func (n *Node) Excuses(check spec.Check) bool {
 	return n.Run.Oracle.Excuses(check, n.Case())
 }
 
+// ExcusesUnder is Excuses for a check that has observed a condition, which may be 0.
+func (n *Node) ExcusesUnder(check spec.Check, condition spec.Condition) bool {
+	here := n.Case()
+	here.Under = condition
+	return n.Run.Oracle.Excuses(check, here)
+}
+
 // Case returns the oracle's case for the node at present.
 func (n *Node) Case() spec.Case {
 	now := n.Run.Now()

@@ -92,7 +92,8 @@ func checkPauses(run *facts.Run, end *facts.End, deletions []history.Deletion) {
 		inMulti := linearizability.IsTransaction(op.Args) || (op.Composed != nil && op.Composed.Multi)
 		for _, a := range op.Attempts {
 			// Without labels there is no expiry floor, so even a read deletes expired keys.
-			onlyExpires := run.HoldsUpgrade && (op.ReadOnly || a.Ahead || a.Idle)
+			expires := a.Effective && (op.ReadOnly || a.Ahead || a.Idle)
+			onlyExpires := expires && run.Oracle.Excuses(spec.Expiry, spec.Case{Under: spec.OldFormat.If(run.HoldsUpgrade)})
 			// An EXEC that does nothing need not wait.
 			isWrite := !op.ReadOnly && !a.Ahead && !inMulti
 			timedOut := op.Blocking && !a.Effective

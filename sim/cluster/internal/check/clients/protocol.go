@@ -30,7 +30,7 @@ func WatchProtocol(run *facts.Run) {
 		}
 	})
 	run.MovedToSelf.Subscribe(func(r facts.Redirect) {
-		if run.Stable || !run.HasFault(sim.FaultMove) { // or else the owner may have had that address
+		if run.Stable || !run.HasFault(sim.FaultMove) { // or else it may be an old address
 			run.Failf("redirect", "%v redirected %q to itself", r.From, r.Args)
 		}
 	})

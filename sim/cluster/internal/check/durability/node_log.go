@@ -16,8 +16,6 @@ import (
 // that it acknowledges and the identity of its cluster are in the synced part of its log at that
 // moment. This treats every such moment as a crash point, without a crash. The node may forget a
 // configuration that it only learned from others, because it can learn it again.
-//
-// Disks that have lost synced data and logs that have failed are exempt.
 
 // Invariant: a restarted node finds every record that it had synced, and does not start with an
 // older configuration than it had applied.
@@ -81,11 +79,11 @@ func (b *nodeLog) recordSynced(position uint64) {
 // checkPromise checks that the vote or acknowledgment in an outgoing raft message is durable.
 func (b *nodeLog) checkPromise(message []byte) error {
 	payload, ofGroup := core.GroupMessage(message)
-	if !ofGroup || b.diskUnreliable() {
+	if !ofGroup {
 		return nil
 	}
 	promise, ok := consensus.PromiseOf(payload)
-	if !ok {
+	if !ok || b.ExcusesUnder(spec.NodeLog, spec.FailedNodeLog.If(b.Driver.LogFailed(core.NodeLog))) {
 		return nil
 	}
 	group := b.NodeLog.Group(b.State().Cluster)
@@ -99,10 +97,11 @@ func (b *nodeLog) checkPromise(message []byte) error {
 // may forget that an entry is committed, but not the entry itself.
 func (b *nodeLog) checkConfigDurable() error {
 	state := b.State()
-	if state == b.checked || !b.BootDurable() || b.diskUnreliable() {
+	if state == b.checked || !b.BootDurable() {
 		return nil
 	}
-	if b.unlogged != nil && facts.SameGroup(b.unlogged, state) {
+	failed := b.Driver.LogFailed(core.NodeLog) || (b.unlogged != nil && facts.SameGroup(b.unlogged, state))
+	if b.ExcusesUnder(spec.NodeLog, spec.FailedNodeLog.If(failed)) {
 		return nil
 	}
 	b.checked = state
@@ -129,11 +128,6 @@ func (b *nodeLog) checkConfigDurable() error {
 			b.Name, state.Generation, state.Version, state.Cluster, kept.Generation, kept.Version, kept.Cluster)
 	}
 	return nil
-}
-
-// diskUnreliable reports whether the node's log has failed or its disk has lost synced records.
-func (b *nodeLog) diskUnreliable() bool {
-	return b.Driver.LogFailed(core.NodeLog) || b.Excuses(spec.NodeLog)
 }
 
 // checkStart compares the log that a node starts with to what its previous boot had synced.

@@ -292,7 +292,7 @@ func hasSent(n *facts.Node, slot slots.Slot, key []byte) bool {
 	// A restarted source sends nothing, and holds every key of the slot, until its fence has
 	// committed. It then purges the target's copies.
 	awaitsFence := n.Sends(slot, nil)
-	if !sends || awaitsFence || n.Space().Floor() > 0 || n.Run.HoldsUpgrade {
+	if !sends || awaitsFence || n.Space().Floor() > 0 || n.ExcusesUnder(spec.Expiry, spec.OldFormat.If(n.Run.HoldsUpgrade)) {
 		return false
 	}
 	target := n.Run.PrimaryOf(open.Target)

@@ -10,6 +10,7 @@ import (
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/expectation"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // Invariant (liveness): after the heal, the healed nodes are up, consider each other alive, have
@@ -121,12 +122,26 @@ func (c *Checks) disagreement(e *expectation.Goal, n *facts.Node) string {
 			return "was restored, and has not caught up with the raft leader"
 		}
 	}
-	// A node whose disk has lost synced records is exempt, because raft guarantees nothing once a
-	// voter has forgotten entries that it acknowledged.
-	if !n.Idle() && !c.LostSynced(n.Index) && !c.LogFailed(n.Index) && c.HasQuorum(e) {
+	if !n.Idle() && !c.Oracle.WouldExcuse(spec.Convergence, c.caseOf(n.Index)) && c.HasQuorum(e) {
 		return "has a pending configuration change"
 	}
 	return ""
+}
+
+// caseOf returns the oracle's case for a node that must get its changes committed.
+func (c *Checks) caseOf(index int) spec.Case {
+	here := c.NodeCase(index)
+	here.Under = spec.FailedNodeLog.If(c.LogFailed(index))
+	return here
+}
+
+// countConverged counts each converged node as one case.
+func (c *Checks) countConverged(end *facts.End) {
+	for i, together := range end.Together {
+		if together {
+			c.Oracle.Excuses(spec.Convergence, c.caseOf(i))
+		}
+	}
 }
 
 // wrongAddress describes a peer whose address is outdated in a node's configuration, or returns "".
@@ -141,7 +156,7 @@ func (c *Checks) wrongAddress(e *expectation.Goal, n *facts.Node) string {
 		address, learned := c.Announced(i)
 		node, _ := n.State().Node(id)
 		outdated := node.Host != string(address.AppendTo(buffer[:0])) && (node.Host != "" || !learned)
-		if outdated && !c.LostSynced(i) && !c.LogFailed(i) && c.HasQuorum(e) {
+		if outdated && !c.Oracle.WouldExcuse(spec.Convergence, c.caseOf(i)) && c.HasQuorum(e) {
 			return fmt.Sprintf("has %s at address %s instead of %v", c.Hosts[i].Name(), node.Host, address)
 		}
 	}

@@ -17,8 +17,9 @@ type expiry struct {
 	wasAhead time.Duration
 }
 
-// Watch subscribes the check of expiry, which has to follow each step.
+// Watch subscribes the parts of the checks that the run does not poll.
 func (c *Checks) Watch(cluster *monitor.Cluster) {
+	cluster.Ended.Subscribe(c.countConverged)
 	cluster.Watched.Subscribe(func(m *monitor.Monitor) {
 		b := &expiry{Monitor: m}
 		m.Recorded.Subscribe(b.recordExpiryTime)

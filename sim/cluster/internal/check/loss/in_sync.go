@@ -1,11 +1,13 @@
 package loss
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // Invariant: every in-sync member has all committed entries, and no entry that the serving primary
@@ -54,19 +56,21 @@ func (c *cluster) checkInSync(b *boot) error {
 // was added.
 func (c *cluster) checkInSyncNode(b *boot) error {
 	repl := b.Replication()
-	if repl == nil || b.Driver.Loads() || repl.BootReused() || c.nodes[b.Index].undetected {
+	if repl == nil || b.Driver.Loads() {
 		return nil
 	}
 	shard := b.NewestShard()
 	replica, inSync := shard.InSyncReplica(b.ID())
-	// A sole in-sync member that has lost writes is exempt. It remains the primary, because no
-	// other node has more, and package loss decides whether that loss is allowed.
-	if !inSync || !repl.IntactSince(replica) ||
-		(len(shard.InSync) == 1 && replica.Boot < c.nodes[b.Index].intactSince) {
+	if !inSync || !repl.IntactSince(replica) {
 		return nil
 	}
+	n := &c.nodes[b.Index]
 	// A restored copy that reuses a boot number learns of its loss only from another member.
-	if b.Boot() < c.nodes[b.Index].intactSince {
+	restored := spec.OlderCopy.If(repl.BootReused() || n.undetected || b.Boot() < n.intactSince)
+	// A sole member remains the primary, because no other node has more. The table of losses
+	// decides what it may have lost.
+	alone := spec.SoleMemberLost.If(len(shard.InSync) == 1 && replica.Boot < n.intactSince)
+	if c.Oracle.Excuses(spec.InSync, spec.Case{Under: cmp.Or(restored, alone)}) {
 		return nil
 	}
 	// A member that was chosen as the primary for its dump has an empty log until it applies that

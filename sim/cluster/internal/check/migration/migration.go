@@ -13,6 +13,7 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // Invariant: a node tells the other end of a migration that keys have arrived, or that a key is
@@ -137,7 +138,8 @@ func (b *boot) receiveMigration(message *tap.Message) {
 
 // checkReplicasSynced checks a node that confirms keys of which w is the last mutation.
 func (b *boot) checkReplicasSynced(w monitor.WriteTime) {
-	if b.Alone() || w.Term != b.Now.Term || b.State().Format() < topology.Format4 || b.ShardChanged() {
+	old := spec.OldFormat.If(b.State().Format() < topology.Format4)
+	if b.Alone() || w.Term != b.Now.Term || b.ShardChanged() || b.ExcusesUnder(spec.MigratedKeys, old) {
 		return
 	}
 	for _, id := range b.Now.Shard.InSync {

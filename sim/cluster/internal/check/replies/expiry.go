@@ -6,6 +6,7 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // Invariant: when a primary reports a key as expired and keeps it, the expiry floor covers the key,
@@ -51,7 +52,7 @@ func (b *boot) checkFloor() {
 		a.floor = 0
 	}
 	unchanged := a.floor == before && len(hiding) == 0
-	if unchanged || b.Now.Term != b.Before.Term || b.IsReplica() || !b.State().Labeled() {
+	if unchanged || b.Now.Term != b.Before.Term || b.IsReplica() || b.ExcusesUnder(spec.Expiry, spec.OldFormat.If(!b.State().Labeled())) {
 		return
 	}
 	if a.floor > before {

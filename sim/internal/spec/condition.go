@@ -1,0 +1,72 @@
+package spec
+
+// A Condition is a state in which a promise does not hold. A check observes it and names it in its
+// Case, and the table of excuses decides whether it excuses that check. The zero value is none.
+type Condition uint8
+
+// The table below describes the conditions.
+const (
+	FailedNodeLog Condition = iota + 1
+	OldFormat
+	OlderCopy
+	SoleMemberLost
+	PartlyHealed
+
+	// The rest let a shard refuse writes.
+
+	LostVotes
+	NoMember
+	NoMajority
+	BelowMinInSync
+	Scattered
+	ManualFailover
+	MayBeShort
+	MayBeACopy
+	Migrating
+	Uncovered
+	OutOfMemory
+	conditionCount
+)
+
+// conditions has the name of each condition, and the text of docs/guarantees.md that allows it.
+// Where that is missing, Ember falls short of the page, or the page is silent.
+var conditions = [conditionCount]struct{ name, line string }{
+	FailedNodeLog:  {name: "the node log has failed"},
+	OldFormat:      {"an incomplete upgrade", upgradeLine},
+	OlderCopy:      {"an older directory was restored", restoreLine},
+	SoleMemberLost: {"the only in-sync member lost writes", survivorLine},
+	PartlyHealed:   {"a node or its disk is lost for good", memberLine},
+
+	LostVotes:      {"a disk lost synced records", fsyncLine},
+	NoMember:       {"no in-sync member can take over", memberLine},
+	NoMajority:     {"too few voters are connected", majorityLine},
+	BelowMinInSync: {"min-in-sync", "unless `min-in-sync` forbids it"},
+	Scattered:      {"the connected nodes have all moved", majorityLine},
+	ManualFailover: {name: "automatic failover is off"},
+	MayBeShort:     {name: "a restarted member may have lost its tail"},
+	MayBeACopy:     {name: "a restarted primary may be an older copy"},
+	Migrating:      {name: "the shard has no slot that stays"},
+	Uncovered:      {name: "cluster-require-full-coverage"},
+	OutOfMemory:    {name: "maxmemory"},
+}
+
+// Texts of docs/guarantees.md on which several rows rest.
+const (
+	upgradeLine  = "The cluster's [upgrade](upgrades.md#rolling-upgrade) is complete"
+	restoreLine  = "| starting a directory's [backup or copy]"
+	survivorLine = "Nothing is lost while one in-sync member survives."
+	memberLine   = "A shard without a reachable in-sync member is down."
+	majorityLine = "Failover, migration and membership changes need a majority of the voters."
+	fsyncLine    = "disks do the fsyncs that they acknowledge"
+)
+
+// If returns the condition if it holds, and otherwise none.
+func (c Condition) If(holds bool) Condition {
+	if holds {
+		return c
+	}
+	return 0
+}
+
+// String returns the condition's name, or "" for none.
+func (c Condition) String() string { return conditions[c].name }
