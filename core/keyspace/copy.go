@@ -35,7 +35,7 @@ import (
 //	stream       in ID and name order, as idempotent records; see StreamPage
 //
 // RENAME and COPY can give a passed key a value that the reader does not have. Such a key is queued
-// and copied again at the end of its slot. For a value that changes its slot, see revisits.
+// and copied again at the end of its slot. For the exceptions, see revisits.
 //
 // All of this assumes that each mutation matches the data it is applied to, as those made by
 // commands do: none adds set members to a list, for example.
@@ -288,8 +288,11 @@ func (v Value) CopySize() int64 {
 // change in the list's length.
 func (s *Space) notifyCursors(e *Mutation, inserted int) {
 	for _, c := range s.cursors {
+		if position := c.revisits.positions[slotKey{e.Slot, string(e.Key)}]; position != nil {
+			position.onListChanged(e, inserted)
+		}
 		switch {
-		case e.Kind.hasDestination() && (e.Slot != e.Destination() || c.revisits.inUse()):
+		case e.Kind.hasDestination() && c.affectsRevisits(e):
 			c.onMove(e)
 		case e.Slot != c.slot:
 		case e.Kind == Rename:

@@ -36,6 +36,16 @@ type partialKey struct {
 
 func (q *partialKey) isOf(key []byte) bool { return q.active && string(q.key) == string(key) }
 
+// cloneFor returns the same position in another key that has the same value.
+func (q *partialKey) cloneFor(key []byte) *partialKey {
+	clone := *q
+	clone.key, clone.cursor, clone.buffer = bytes.Clone(key), bytes.Clone(q.cursor), nil
+	if len(q.element) <= preempt.Piece { // it is in q.buffer
+		clone.element = bytes.Clone(q.element)
+	}
+	return &clone
+}
+
 // setElement records the position's element. It does not copy a long one, because the bytes of an
 // external element never change, even after its removal.
 func (q *partialKey) setElement(e Element) {

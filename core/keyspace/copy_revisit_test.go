@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"bytes"
+	"fmt"
 	"testing"
 
 	"github.com/ember-cluster/ember/core/slots"
@@ -124,5 +125,39 @@ func TestMovingValueDoesNotHoldUpCopy(t *testing.T) {
 			}
 		}
 		d.check(t)
+	}
+}
+
+func TestDuplicatedValueDoesNotHoldUpCopy(t *testing.T) {
+	const elements, limit, maxPages = 2000, 1000, 500
+	key, spare := []byte("k"), []byte("spare")
+	push := func(key []byte, n int) Mutation {
+		return Mutation{Kind: Insert, Key: key, Value: AppendElement(nil, fmt.Append(nil, "element ", n))}
+	}
+	cycles := map[string][]Mutation{
+		"back and forth": {directed(Copy, 0, key, 1, key), directed(Copy, 1, key, 0, key)},
+		"moved back":     {directed(Copy, 0, key, 1, key), {Kind: Delete, Key: key}, directed(Rename, 1, key, 0, key)},
+		"edited aside":   {{Kind: Copy, Key: key, Value: spare}, push(spare, -1), {Kind: Rename, Key: spare, Value: key}},
+	}
+	for name, cycle := range cycles {
+		for changesPerPage := 1; changesPerPage <= 4; changesPerPage++ {
+			t.Run(fmt.Sprint(name, "/", changesPerPage), func(t *testing.T) {
+				d := &databaseCopy{source: New(1), reader: New(2)}
+				for n := range elements {
+					d.apply(t, push(key, n))
+				}
+				d.cursor = d.source.CopyAll()
+				for pages := 0; !d.cursor.Done(); pages++ {
+					if pages > maxPages {
+						t.Fatalf("the copy is unfinished after %d pages", pages)
+					}
+					d.deliver(t, d.cursor.Page(nil, limit))
+					for i := range changesPerPage {
+						d.apply(t, cycle[(pages*changesPerPage+i)%len(cycle)])
+					}
+				}
+				d.check(t)
+			})
+		}
 	}
 }

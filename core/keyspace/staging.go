@@ -86,6 +86,7 @@ func (s *Space) publish(e *Mutation) {
 		if e.Slot == c.slot && c.partial.isOf(e.Key) { // the reader publishes its own copy
 			c.partial.active = false
 		}
+		delete(c.revisits.positions, slotKey{e.Slot, string(e.Key)})
 	}
 	s.moveValue(stagingSlot, e.Value, e.Slot, e.Key)
 }
@@ -94,6 +95,7 @@ func (s *Space) publish(e *Mutation) {
 // apply any later Publish. The caller must Close it.
 func (s *Space) CopyAll() *CopyCursor {
 	c := s.Copy(slots.All())
+	c.revisits.withinSlot = true
 	if names := s.StagedNames(); names != nil {
 		c.staged = s.CopyKeys(stagingSlot, names)
 		s.cursors = append(s.cursors, c.staged)

@@ -9,7 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
-// Sets grow, are deleted and are renamed during a full sync, which stops at any point.
+// Sets grow, are deleted, renamed and copied during a full sync, which stops at any point.
 func TestKeysThatAreNoFragmentsAreWhole(t *testing.T) {
 	kept := 0
 	for seed := range uint64(300) {
@@ -25,6 +25,8 @@ func TestKeysThatAreNoFragmentsAreWhole(t *testing.T) {
 				e.Kind, e.Value = keyspace.Delete, nil
 			case 1:
 				e.Kind, e.Value = keyspace.Rename, key()
+			case 2, 3:
+				e.Kind, e.Value = keyspace.Copy, key()
 			default:
 				e.Value = keyspace.AppendElement(e.Value, fmt.Append(nil, "member", draw.Uint64()))
 			}
