@@ -22,6 +22,11 @@ var swarm = clusterScenario("swarm", "draws its own mix of cluster, faults and o
 			s.drawLifetime()
 			return
 		}
+		if drawsDrills(s.options) {
+			*s = *newBuilder(drills.Name, s.options, defaults{clients: 2})
+			s.drawDrills()
+			return
+		}
 		s.withOperators, s.config.DropBacklog = true, true
 		s.side = drawSide(s.options.Seed)
 		s.drawLength()
