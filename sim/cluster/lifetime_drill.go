@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
@@ -34,6 +35,7 @@ var drills = map[string]func(*drill){
 	"below-minimum":    (*drill).readBelowMinimum,
 	"stop-together":    (*drill).stopTogether,
 	"zone-returns":     (*drill).returnZone,
+	"recovery":         (*drill).recoverBesideOthers,
 	"save":             (*drill).save,
 	"mass-expiry":      (*drill).expireCollections,
 	"failed-shrink":    (*drill).shrinkWithoutMemory,
@@ -126,6 +128,7 @@ func (d *drill) loseThreeVoters() {
 		d.lost = append(d.lost, node)
 		return d.begin(sim.Fault{Kind: sim.FaultKill}, node)
 	}
+	defer d.require("drill", "the nodes that are back do not vote", readyWithin, func() bool { return len(voters()) == 5 })
 	defer lose(d.node)()
 	d.wait(d.length)
 	defer lose((d.node + 1) % 5)()
@@ -133,7 +136,9 @@ func (d *drill) loseThreeVoters() {
 	shrunk := func() bool { return len(voters()) == 3 }
 	d.require("survival", "there are still five voters", d.Config.VoterReplacement+2*detectedWithin, shrunk)
 	d.wait(2 * time.Second) // raft follows the configuration
-	defer lose((d.node + 2) % 5)()
+	if voter := d.survivor(func(n *core.Node) bool { return slices.Contains(voters(), n.ID()) }); voter >= 0 {
+		defer lose(voter)()
+	}
 	d.expectService()
 }
 
@@ -253,4 +258,32 @@ func (d *drill) stopTogether() {
 	shard, _ := d.newestState().ShardOf(d.ids[first])
 	d.expect(len(shard.InSync) == 2, "a member has left the in-sync set")
 	d.wait(restartDelay)
+}
+
+// recoverBesideOthers tests that running nodes follow a raft leader on which the operator has run
+// `embernode recover`, and become voters again. Their slow disks keep them in the old generation
+// for long enough to campaign there.
+func (d *drill) recoverBesideOthers() {
+	before := d.newestState()
+	d.node = d.indexOf("leader")
+	if d.node < 0 || d.nodes[d.node].node.State().Stamp() != before.Stamp() {
+		return
+	}
+	var others []int
+	for i := range d.nodes {
+		if i != d.node {
+			others = append(others, i)
+		}
+	}
+	end := d.begin(sim.Fault{Kind: sim.FaultDiskSlow, Amount: 300}, others...)
+	name := d.hosts[d.node].Name()
+	d.addFault(sim.Fault{At: d.World.Now(), Kind: sim.FaultKill, Hosts: []string{name}, For: time.Millisecond})
+	d.recoverFrom(name, false)
+	d.wait(d.length)
+	end()
+	d.require("drill", "raft has not regained its voters", 2*detectedWithin, func() bool {
+		node := d.nodes[d.node].node
+		return node.State().Generation > before.Generation && len(node.Consensus().Status().Voters) >= len(before.Voters())
+	})
+	d.expectService()
 }

@@ -26,12 +26,12 @@ var drills = clusterScenario("drills",
 
 // drawsDrills reports whether a swarm run is one of the scenario drills.
 func drawsDrills(o Options) bool {
-	return !o.adjusted() && random.Derive(o.Seed, "drills").Chance(100_000)
+	return !o.adjusted() && random.Derive(o.Seed, "drill").Chance(100_000)
 }
 
 func (s *builder) drawDrills() {
 	oneOf(s.random,
-		s.drillShard, s.drillShard, s.drillAttrition, s.drillSuccession, s.drillZones, s.drillReshaping,
+		s.drillShard, s.drillShard, s.drillAttrition, s.drillSuccession, s.drillZones, s.drillReshaping, s.drillRecovery,
 		s.drillRejectedWrites, s.drillHandovers, s.drillLateCommits, s.drillLostPurge,
 	)()
 }
@@ -60,13 +60,18 @@ func (s *builder) between(shortest, longest time.Duration) string {
 	return s.random.Duration(shortest, longest).Round(time.Millisecond).String()
 }
 
+// drawSlowDisks draws disks whose syncs a fault can stretch to seconds.
+func (s *builder) drawSlowDisks() {
+	for i := range s.config.Nodes {
+		s.config.Nodes[i].DiskLatency = s.random.Duration(5*time.Millisecond, 10*time.Millisecond)
+	}
+}
+
 func (s *builder) drillShard() {
 	s.limitTo(30 * time.Second)
 	s.beginDrills(oneOf(s.random, lifetimeShape{nodes: 6}, lifetimeShape{nodes: 6}, lifetimeShape{nodes: 3, standalone: true}))
 	s.config.ShutdownTimeout = 10
-	for i := range s.config.Nodes {
-		s.config.Nodes[i].DiskLatency = s.random.Duration(5*time.Millisecond, 10*time.Millisecond)
-	}
+	s.drawSlowDisks()
 	drill := func(node, name string) { s.lifetimeStep("DRILL", node, name, s.between(time.Millisecond, time.Second)) }
 	names := []string{"distant-leader", "distant-leader", "below-minimum", "save", "mass-expiry", "stop-together"}
 	s.random.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
@@ -81,10 +86,13 @@ func (s *builder) drillShard() {
 }
 
 func (s *builder) drillAttrition() {
+	s.limitTo(80 * time.Second)
 	s.beginDrills(lifetimeShape{nodes: 5, standalone: true})
 	s.config.VoterReplacement = 40 * time.Second
 	s.config.Placement.Voters = 5
-	s.lifetimeStep("DRILL", s.anyNode(), "attrition", s.between(15*time.Second, 25*time.Second))
+	for range 2 {
+		s.lifetimeStep("DRILL", s.anyNode(), "attrition", s.between(15*time.Second, 25*time.Second))
+	}
 }
 
 // drillSuccession replaces nodes that keep their names, and that must therefore get their votes
@@ -124,6 +132,13 @@ func (s *builder) drillReshaping() {
 	s.lifetimeStep("DRILL", s.anyNode(), "failed-shrink", s.between(3*time.Second, 6*time.Second))
 	s.lifetimeStep("POLICY", "2", "2", "auto")
 	s.lifetimeStep("REPAIR")
+}
+
+func (s *builder) drillRecovery() {
+	s.limitTo(10 * time.Second)
+	s.beginDrills(lifetimeShape{nodes: 5})
+	s.drawSlowDisks()
+	s.lifetimeStep("DRILL", s.anyNode(), "recovery", s.between(time.Second, 2*time.Second))
 }
 
 // beginEpisodes prepares two shards with short timeouts and a simple workload, for one kind of

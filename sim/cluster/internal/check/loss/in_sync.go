@@ -79,6 +79,12 @@ func (c *cluster) checkInSyncNode(b *boot) error {
 	if dumped := b.OrDump(end); dumped != end && !facts.Precedes(dumped, acknowledged) {
 		return nil
 	}
+	// After `recover`, the new generation may remove a member that has not heard of it yet.
+	for other := range c.Up {
+		if other.State().Cluster == b.State().Cluster && other.State().Generation > b.State().Generation {
+			return nil
+		}
+	}
 	if !repl.Passed(acknowledged) {
 		return fmt.Errorf("%s is in sync in epoch %d, but its log ends at %v and lacks the committed entry %v",
 			b.Name, shard.Epoch, end, acknowledged)
