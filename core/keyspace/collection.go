@@ -57,6 +57,8 @@ type collections struct {
 	entryKey      idKey
 	groupValue    [groupRecordBytes]byte
 	consumerValue [consumerRecordBytes]byte
+	// timesScratch holds a leaf of expiring fields that is being edited.
+	timesScratch []byte
 	// keepsFieldTimes is the value given to Space.KeepFieldTimes.
 	keepsFieldTimes bool
 	// groupPos is the position of a streamEditor's open group.

@@ -19,6 +19,8 @@ import (
 //	                 │               └──► fields         └──► sorted set of expiring fields
 //	                 └ the earliest expiry time of the key or any field; in the expiry index
 //
+// While the set has always had at most fewTimes fields, it is one leaf without a member index.
+//
 // Such an entry always has headerExpires set, so the usual check for an expired key also detects
 // expired fields. Other hashes pay nothing for the feature.
 const (
@@ -27,6 +29,7 @@ const (
 	timedMetaBytes        = keyExpiryOffset + 8
 	timedHashMask         = header(typeMask)<<typeShift | header(encodingMask)<<encodingShift | header(lengthMask)<<valueShift
 	timedHash             = header(Hash)<<typeShift | header(treeEncoding)<<encodingShift | header(timedMetaBytes)<<valueShift
+	fewTimes              = 16
 	fieldTimeBits         = 46
 	maxExpiredFieldsBytes = 64 << 10
 )
@@ -159,30 +162,60 @@ func (e *editor) clearTime(field []byte) {
 
 // setTime sets a field's expiry time, or removes it if at is 0.
 func (e *editor) setTime(field *cell, at int64) {
-	s := &e.space.store
-	expiring := editor{space: e.space, kind: SortedSet, large: e.times != 0, meta: meta{root: e.times, members: e.meta.members}}
-	switch {
-	case at == 0 && !expiring.large:
+	if at == 0 && e.times == 0 {
 		return
-	case at == 0:
-		expiring.meta.count = 1            // it matters only that the set is not empty
-		expiring.run.data = e.run.data[:0] // unused, because the hash is large
-		expiring.removeMember(field)
-		expiring.closeLeaf()
-	default:
-		if !e.large {
-			e.enlarge()
-		}
-		if !expiring.large {
-			expiring.run = run{store: s, kind: SortedSet}
-			expiring.run.clear()
-		}
-		score := scoreCell(timeScore(at))
-		if expiring.setScore(field, &score); !expiring.large {
-			expiring.enlarge()
-		}
 	}
-	e.times, e.meta.members = expiring.meta.root, expiring.meta.members
+	var expiring editor
+	e.openTimes(&expiring)
+	if at == 0 {
+		expiring.removeMember(field)
+	} else {
+		score := scoreCell(timeScore(at))
+		expiring.setScore(field, &score)
+	}
+	e.closeTimes(&expiring)
+}
+
+// openTimes initializes a zero editor for the sorted set of a hash's expiring fields.
+func (e *editor) openTimes(expiring *editor) {
+	s := &e.space.store
+	expiring.space, expiring.kind = e.space, SortedSet
+	expiring.run.store, expiring.run.kind, expiring.run.data = s, SortedSet, s.timesScratch[:0]
+	switch {
+	case e.times == 0:
+		expiring.run.clear()
+	case e.meta.members == 0:
+		leaf, _ := s.node(e.times)
+		expiring.run.data = append(expiring.run.data, leaf...)
+	default:
+		expiring.large = true
+		// The count is not stored. It matters only that the set is not empty.
+		expiring.meta = meta{root: e.times, members: e.meta.members, count: 1}
+	}
+	if !e.large {
+		e.enlarge()
+	}
+}
+
+// closeTimes stores the result of an editor from openTimes.
+func (e *editor) closeTimes(expiring *editor) {
+	s, few := &e.space.store, &expiring.run
+	expiring.closeLeaf()
+	s.timesScratch = few.data
+	if !expiring.large && (few.count() > fewTimes || len(few.data) > s.leafBytes) {
+		expiring.enlarge()
+	}
+	switch wasLeaf := e.times != 0 && e.meta.members == 0; {
+	case expiring.large || few.count() == 0:
+		if wasLeaf {
+			s.freeNode(e.times)
+		}
+		e.times, e.meta.members = expiring.meta.root, expiring.meta.members
+	case wasLeaf:
+		s.writeNode(e.times, few.data)
+	default:
+		e.times = s.makeNode(text, few.data)
+	}
 }
 
 // HasFieldTimes reports whether the value is a hash with expiring fields.
@@ -200,8 +233,13 @@ func (v Value) FieldExpireAt(field []byte) int64 {
 
 // timeOf implements FieldExpireAt for a hash with expiring fields.
 func (v Value) timeOf(field *cell) int64 {
-	hash := v.store.hashCell(field)
-	leaf := run{store: v.store, kind: Hash, data: v.store.leafOfHash(v.meta().members, hash)}
+	leaf, hash := run{store: v.store, kind: Hash}, uint64(0)
+	if index := v.meta().members; index != 0 {
+		hash = v.store.hashCell(field)
+		leaf.data = v.store.leafOfHash(index, hash)
+	} else {
+		leaf.data, _ = v.store.node(v.times().root)
+	}
 	w, found := leaf.find(field, hash)
 	if !found {
 		return 0
@@ -329,8 +367,12 @@ func (s *Space) checkTimes(ref reference, seen *inventory) (bytes int64, err err
 		return 0, err
 	}
 	members := treeCheck{tree: tree{store: &s.store, kind: Hash, root: v.meta().members}, seen: seen}
-	if err := members.check(count); err != nil {
-		return 0, fmt.Errorf("members: %w", err)
+	if members.root != 0 {
+		if err := members.check(count); err != nil {
+			return 0, fmt.Errorf("members: %w", err)
+		}
+	} else if _, isInner := s.store.node(times.root); isInner || count > fewTimes {
+		return 0, fmt.Errorf("%d fields have no member index", count)
 	}
 	for row := range v.ExpiringFields() {
 		field := row.Element().Append(nil)

@@ -9,8 +9,8 @@ const manyTimesFrom = 64
 // first whose time is cleared, and adds them to the expiring fields as an Add would.
 func (e *editor) setTimes(fields *wire.Reader) {
 	s := &e.space.store
-	expiring := editor{space: e.space, kind: SortedSet, large: e.times != 0, meta: meta{root: e.times, members: e.meta.members}}
-	batches, begun := fields.Len() >= s.leafBytes, expiring.large
+	var expiring editor
+	batches, begun := fields.Len() >= s.leafBytes, false
 	for fields.Len() > 0 {
 		if ahead := *fields; ahead.Uint64() == 0 {
 			break
@@ -22,11 +22,7 @@ func (e *editor) setTimes(fields *wire.Reader) {
 		}
 		if !begun {
 			begun = true
-			if !e.large {
-				e.enlarge()
-			}
-			expiring.run = run{store: s, kind: SortedSet, data: make([]byte, 0, 4*manyTimesFrom)}
-			expiring.run.clear()
+			e.openTimes(&expiring)
 		}
 		if batches && expiring.large {
 			expiring.setLater(&field, &score)
@@ -34,9 +30,8 @@ func (e *editor) setTimes(fields *wire.Reader) {
 			expiring.setScore(&field, &score)
 		}
 	}
-	expiring.flush()
-	if begun && !expiring.large {
-		expiring.enlarge()
+	if begun {
+		expiring.flush()
+		e.closeTimes(&expiring)
 	}
-	e.times, e.meta.members = expiring.meta.root, expiring.meta.members
 }
