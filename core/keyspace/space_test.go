@@ -371,3 +371,12 @@ func TestMeanExpiry(t *testing.T) {
 		t.Errorf("the mean of many is %d before the end of time", math.MaxInt64-got)
 	}
 }
+
+func TestFlushKeepsTheScale(t *testing.T) {
+	s := New(1)
+	s.SetScale(50)
+	s.Apply(Mutation{Kind: FlushAll})
+	if s.Scale() != 50 {
+		t.Errorf("the scale is %v after a flush", s.Scale())
+	}
+}

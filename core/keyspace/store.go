@@ -42,7 +42,7 @@ func newStore(secret hashKey) store {
 func (s *store) reset() {
 	fresh := arena{limit: s.arena.limit, allocated: s.arena.allocated}
 	*s = store{
-		secret: s.secret, hashBits: s.hashBits, maxHomes: s.maxHomes, arena: fresh, marks: s.marks,
+		secret: s.secret, hashBits: s.hashBits, maxHomes: s.maxHomes, arena: fresh, marks: s.marks, scale: s.scale,
 		collections: collections{collectionSizes: s.collectionSizes},
 	}
 }
