@@ -173,7 +173,8 @@ func TestChangeOfLibraryLogsTheOthersOnlyBelowFormat5(t *testing.T) {
 		again := h.restart(options)
 		again.persist()
 		again.loadFrom(h.data, h.dataReleased)
-		if got, _ := rdb.Libraries(again.node.Space().Libraries()); !slices.Equal(got, []string{libraryNamed("one"), libraryNamed("three")}) {
+		got, _ := rdb.Libraries(again.node.Space().Libraries())
+		if !slices.Equal(got, []string{libraryNamed("one"), libraryNamed("three")}) {
 			t.Errorf("upgrade held %v: a restart finds %q", held, got)
 		}
 	}

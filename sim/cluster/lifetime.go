@@ -153,9 +153,10 @@ func (l *lifetime) begin(f sim.Fault, nodes ...int) (end func()) {
 
 // outage takes nodes away until the others serve, and then for the step's time.
 func (l *lifetime) outage(s *lifetimeStep) {
-	defer l.begin(sim.Fault{Kind: s.fault}, l.lost...)()
+	end := l.begin(sim.Fault{Kind: s.fault}, l.lost...)
 	l.expectService()
 	l.World.Run(l.World.Now() + s.length)
+	end()
 }
 
 // replace destroys a node. Its replacement has the same address, the same name, both or neither.

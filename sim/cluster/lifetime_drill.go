@@ -94,8 +94,9 @@ func (d *drill) hangDisk() {
 	if d.Config.AppendFsync != FsyncAlways || !hangs {
 		return
 	}
-	defer d.begin(sim.Fault{Kind: sim.FaultDiskSlow, Amount: slowdown}, d.node)()
+	repair := d.begin(sim.Fault{Kind: sim.FaultDiskSlow, Amount: slowdown}, d.node)
 	d.expectService()
+	repair()
 }
 
 // stallReplica tests probation: writes do not wait for a replica that has just stalled twice.
@@ -124,22 +125,26 @@ func (d *drill) loseThreeVoters() {
 	if len(d.nodes) != 5 || len(voters()) != 5 || len(d.replicas) != 4 || !noticed {
 		return
 	}
-	lose := func(node int) (end func()) {
+	var restarts []func()
+	lose := func(node int) {
 		d.lost = append(d.lost, node)
-		return d.begin(sim.Fault{Kind: sim.FaultKill}, node)
+		restarts = append(restarts, d.begin(sim.Fault{Kind: sim.FaultKill}, node))
 	}
-	defer d.require("drill", "the nodes that are back do not vote", readyWithin, func() bool { return len(voters()) == 5 })
-	defer lose(d.node)()
+	lose(d.node)
 	d.wait(d.length)
-	defer lose((d.node + 1) % 5)()
+	lose((d.node + 1) % 5)
 	d.expectService()
 	shrunk := func() bool { return len(voters()) == 3 }
 	d.require("survival", "there are still five voters", d.Config.VoterReplacement+2*detectedWithin, shrunk)
 	d.wait(2 * time.Second) // raft follows the configuration
 	if voter := d.survivor(func(n *core.Node) bool { return slices.Contains(voters(), n.ID()) }); voter >= 0 {
-		defer lose(voter)()
+		lose(voter)
 	}
 	d.expectService()
+	for _, restart := range slices.Backward(restarts) {
+		restart()
+	}
+	d.require("drill", "the nodes that are back do not vote", readyWithin, func() bool { return len(voters()) == 5 })
 }
 
 // returnZone tests that the voters spread again as soon as a failure domain is back, after it has
@@ -165,11 +170,13 @@ func (d *drill) failOverWithoutLeader() {
 	if !outsider || len(d.replicas) > 1 || len(d.newestState().Voters()) < 5 {
 		return
 	}
-	defer d.begin(sim.Fault{Kind: sim.FaultPartition, Peers: []string{d.hosts[leader].Name()}}, d.replicas[0])()
+	reconnect := d.begin(sim.Fault{Kind: sim.FaultPartition, Peers: []string{d.hosts[leader].Name()}}, d.replicas[0])
 	d.wait(d.length)
 	d.lost = []int{d.primary}
-	defer d.begin(sim.Fault{Kind: sim.FaultKill}, d.primary)()
+	restart := d.begin(sim.Fault{Kind: sim.FaultKill}, d.primary)
 	d.expectService()
+	restart()
+	reconnect()
 }
 
 // readBelowMinimum tests that a primary answers reads while a replica's failed log keeps it from
