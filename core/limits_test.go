@@ -33,7 +33,7 @@ func TestWriteWithOversizedArgumentIsRefusedBeforeItIsLogged(t *testing.T) {
 		}
 	}
 	for _, name := range []string{"restore", "restore-asking", "echo"} {
-		if writesOversized(command.Lookup([]byte(name)), [][]byte{[]byte(name), nil, nil, long}) {
+		if writesOversized(command.Lookup([]byte(name)), [][]byte{[]byte(name), nil, nil, long}, 0) {
 			t.Errorf("%s is refused for an argument that it does not store", name)
 		}
 	}

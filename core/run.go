@@ -6,6 +6,7 @@ import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/slots"
@@ -168,7 +169,7 @@ func (n *Node) runTimed(spec *command.Spec, args [][]byte) {
 	if n.stopwatch.Grouped() > 0 {
 		n.stopwatch.EndGroup()
 	}
-	if writesOversized(spec, args) { // no such command is grouped
+	if writesOversized(spec, args, n.at.Scale) { // no such command is grouped
 		reply.Error(errOversized.Error())
 		return
 	}
@@ -195,12 +196,16 @@ func (n *Node) runTimed(spec *command.Spec, args [][]byte) {
 
 const errOversized command.Error = "ERR string exceeds maximum allowed size (512 MiB)"
 
+// leastMaxString is the least that a points.Scale makes of keyspace.MaxStringLength, so that a
+// simulation can still write values that exceed the other thresholds.
+const leastMaxString = 2 << 20
+
 // writesOversized reports whether a write has an argument that is too long to be stored, whatever
 // proto-max-bulk-len allows. The payload of RESTORE is not stored, and its parser limits each
 // string.
-func writesOversized(spec *command.Spec, args [][]byte) bool {
+func writesOversized(spec *command.Spec, args [][]byte, scale points.Scale) bool {
 	for i, arg := range args {
-		if len(arg) > keyspace.MaxStringLength && spec.Flags.Has(command.Write) {
+		if len(arg) > leastMaxString && len(arg) > scale.Of(keyspace.MaxStringLength) && spec.Flags.Has(command.Write) {
 			if isPayload := i == 3 && (spec.Name == "restore" || spec.Name == "restore-asking"); !isPayload {
 				return true
 			}

@@ -39,7 +39,8 @@ type Cluster struct {
 	operators []*operator
 	// lifetime is nil unless the plan has its steps.
 	lifetime *lifetime
-	// prober is nil unless Config.HoldFaults is set. It has delayed the heal by heldFor.
+	// prober is nil unless Config.HoldFaults or Config.Exercises is set. It has delayed the heal by
+	// heldFor.
 	prober  *caller
 	heldFor time.Duration
 	// leaving is set for nodes that were named in CLUSTER RESET or CLUSTER FORGET.
@@ -189,7 +190,7 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 	}
 	if slices.ContainsFunc(plan.Inputs, isLifetimeStep) {
 		c.lifetime = &lifetime{Cluster: c, caller: newCaller(c, lifetimeHost), policy: config.Placement}
-	} else if config.HoldFaults {
+	} else if config.HoldFaults || config.Exercises {
 		c.prober = newCaller(c, proberHost)
 	}
 	if err := c.layOut(); err != nil {

@@ -55,7 +55,8 @@
 // A failing run reports the name of its check in Result.Check. Package internal/check lists them,
 // except for the goals that the run itself awaits:
 //
-//	lifetime.go  survival, readiness, policy, cleanup
-//	prober.go    liveness
-//	run.go       unanswered operations, final reads
+//	lifetime*.go     survival, readiness, policy, cleanup, drill
+//	prober.go        liveness
+//	run.go           unanswered operations, final reads
+//	run_exercise.go  exercise
 package cluster

@@ -48,9 +48,11 @@ func (c *Cluster) newFacts() *facts.Run {
 	}
 	for i, node := range config.Nodes {
 		run.Hosts = append(run.Hosts, c.hosts[i])
-		run.Members = append(run.Members, facts.Member{
-			Empty: node.Empty, Unhealed: node.Unhealed, DiskLatency: node.DiskLatency, Init: node.Init, HasSeeds: len(node.Seeds) > 0,
-		})
+		member := facts.Member{Empty: node.Empty, Unhealed: node.Unhealed, DiskLatency: node.DiskLatency, Init: node.Init}
+		for _, seed := range node.Seeds {
+			member.Seeds = append(member.Seeds, nodeName(seed))
+		}
+		run.Members = append(run.Members, member)
 	}
 	return run
 }

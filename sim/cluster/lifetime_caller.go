@@ -3,6 +3,7 @@ package cluster
 import (
 	"net/netip"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/resp"
@@ -62,9 +63,14 @@ func (c *caller) send(to transport.Address, words ...string) {
 
 // call sends a command, and runs the world until the reply or the timeout.
 func (c *caller) call(to transport.Address, words ...string) callReply {
+	return c.callWithin(callTimeout, to, words...)
+}
+
+// callWithin is call with another timeout.
+func (c *caller) callWithin(timeout time.Duration, to transport.Address, words ...string) callReply {
 	world := c.host.World()
 	c.send(to, words...)
-	if !world.RunUntil(world.Now()+callTimeout, func() bool { return c.reply != nil }) {
+	if !world.RunUntil(world.Now()+timeout, func() bool { return c.reply != nil }) {
 		return callReply{}
 	}
 	return *c.reply
@@ -93,12 +99,24 @@ func (c *caller) Handle(e sim.Event) {
 		if err != nil {
 			c.cluster.facts.Unusable.Emit(facts.UnusableBytes(c.host.Name(), c.buffer))
 		} else if size > 0 {
-			c.reply = &callReply{ok: value.Kind != resp.KindError, text: string(value.Str)}
-			if value.Kind == resp.KindInteger {
-				c.reply.text = strconv.FormatInt(value.Int, 10)
-			}
+			c.reply = &callReply{ok: value.Kind != resp.KindError, text: textOf(&value)}
 		}
 	}
+}
+
+// textOf returns a reply as text, with spaces between the elements of an array.
+func textOf(value *resp.Value) string {
+	if value.Kind == resp.KindInteger {
+		return strconv.FormatInt(value.Int, 10)
+	}
+	if len(value.Array) == 0 {
+		return string(value.Str)
+	}
+	var elements []string
+	for i := range value.Array {
+		elements = append(elements, textOf(&value.Array[i]))
+	}
+	return strings.Join(elements, " ")
 }
 
 // NextDeadline implements sim.Process.

@@ -4,9 +4,13 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/points"
+	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
@@ -39,6 +43,12 @@ var drills = map[string]func(*drill){
 	"save":             (*drill).save,
 	"mass-expiry":      (*drill).expireCollections,
 	"failed-shrink":    (*drill).shrinkWithoutMemory,
+	"failed-disk":      (*drill).failDisk,
+	"busy-member":      (*drill).keepBusy,
+	"planned-stop":     (*drill).stopAlone,
+	"oversized":        (*drill).writeOversized,
+	"lost-member":      (*drill).loseMember,
+	"sick-member":      (*drill).sickenReplica,
 }
 
 // runDrill runs a drill if the named node's shard has a replica and one of lifetimeKeys.
@@ -97,6 +107,74 @@ func (d *drill) hangDisk() {
 	repair := d.begin(sim.Fault{Kind: sim.FaultDiskSlow, Amount: slowdown}, d.node)
 	d.expectService()
 	repair()
+}
+
+// failDisk tests that a shard goes on without a member whose disk rejects all writes.
+func (d *drill) failDisk() {
+	repair := d.begin(sim.Fault{Kind: sim.FaultDiskWriteError, Amount: 1_000_000}, d.node)
+	d.expectService()
+	repair()
+}
+
+// keepBusy tests that a member keeps its role through a step that outlasts the grace period.
+func (d *drill) keepBusy() {
+	before, _ := d.newestState().ShardOf(d.ids[d.node])
+	end := d.begin(sim.Fault{Kind: sim.FaultBusy}, d.node)
+	d.wait(d.nodeOptions(0).Replication.Grace + d.length)
+	end()
+	after, _ := d.newestState().ShardOf(d.ids[d.node])
+	d.expect(after.Epoch == before.Epoch && after.Revision == before.Revision, "the busy node has lost its role")
+}
+
+// stopAlone tests that a member leaves the in-sync set before it shuts down, so that no write has
+// to wait for a timeout.
+func (d *drill) stopAlone() {
+	if d.Config.ShutdownTimeout == 0 {
+		return
+	}
+	boot := d.nodes[d.node]
+	d.caller.send(route(d.addresses[d.node]), "SHUTDOWN")
+	d.require("drill", "the node has not stopped", servesWithin, func() bool { return boot.stopping })
+	shard, _ := d.newestState().ShardOf(d.ids[d.node])
+	d.expect(!slices.Contains(shard.InSync, d.ids[d.node]), "the node has stopped while it was in sync")
+	d.wait(restartDelay)
+}
+
+// writeOversized tests that a primary refuses a string that a reader of its log need not accept.
+// Only Config.Scale makes such a string small enough to send.
+func (d *drill) writeOversized() {
+	const leastLimit = 2 << 20
+	if points.Scale(d.Config.Scale).Of(keyspace.MaxStringLength) > leastLimit {
+		return
+	}
+	reply := d.call(d.primary, "SET", "{"+d.key+"}oversized", strings.Repeat("x", leastLimit+1))
+	d.expect(strings.Contains(reply.text, "exceeds maximum allowed size"), "an oversized string gets the reply %q", reply.text)
+}
+
+// loseMember tests that a spare takes the place of a member that stays down.
+func (d *drill) loseMember() {
+	d.awaitSpare(d.node, sim.Fault{Kind: sim.FaultKill})
+}
+
+// sickenReplica tests the same for a replica that runs, but whose disk rejects all writes.
+func (d *drill) sickenReplica() {
+	d.awaitSpare(d.replicas[0], sim.Fault{Kind: sim.FaultDiskWriteError, Amount: 1_000_000})
+}
+
+// awaitSpare applies a fault to a member until its shard has as many others in sync as it should.
+func (d *drill) awaitSpare(member int, f sim.Fault) {
+	if d.policy.Members == 0 || len(d.nodes) <= d.policy.Shards*d.policy.Members {
+		return
+	}
+	before, _ := d.newestState().ShardOf(d.ids[member])
+	d.lost = []int{member}
+	end := d.begin(f, member)
+	d.expectService()
+	d.require("drill", "no spare has taken the member's place", d.Config.VoterReplacement+2*detectedWithin, func() bool {
+		shard, _ := d.newestState().Shard(before.ID)
+		return len(shard.InSync) >= d.policy.Members && !slices.Contains(shard.InSync, d.ids[member])
+	})
+	end()
 }
 
 // stallReplica tests probation: writes do not wait for a replica that has just stalled twice.
@@ -214,12 +292,8 @@ func (d *drill) expireCollections() {
 		redis.call('HSET', KEYS[1] .. i, 'a', value, 'b', value, 'c', value)
 		redis.call('PEXPIRE', KEYS[1] .. i, 100)
 	end`
-	expired := func() (keys int) {
-		for _, field := range d.nodes[d.primary].node.Info("stats") {
-			if field.Name == "expired_keys" {
-				keys, _ = strconv.Atoi(field.Value)
-			}
-		}
+	expired := func() int {
+		keys, _ := strconv.Atoi(d.nodes[d.primary].info("stats", "expired_keys"))
 		return keys
 	}
 	before := expired()
@@ -267,6 +341,38 @@ func (d *drill) stopTogether() {
 	d.wait(restartDelay)
 }
 
+// expectRecoverable tests that `embernode recover` would find the named node's configuration in its
+// directory, although the log need not say that the last entries are committed.
+func (d *drill) expectRecoverable() {
+	recovered, _, err := recoverLog(d.hosts[d.node].SimulatedDisk().Clone(), d.Config.LogSegment, 0)
+	d.expect(err == nil, "the node log cannot be read: %v", err)
+	var found newestDecision
+	options := core.DefaultOptions()
+	options.Announce = core.Announce{ClientPort: ClientPort, BusPort: BusPort}
+	options.Random = random.New(1)
+	options.Databases = d.Config.Databases
+	options.Observer = &found
+	survivor, err := core.New(options, recovered)
+	d.expect(err == nil, "the node cannot start from its log: %v", err)
+	if err != nil {
+		return
+	}
+	survivor.Step(core.Clock{}, &core.Start{})
+	survivor.Consensus().ApplyUncommitted()
+	version, applied := max(found.version, survivor.State().Version), d.nodes[d.node].node.State().Version
+	d.expect(version >= applied, "a recovery would find version %d, but the node has applied %d", version, applied)
+}
+
+// newestDecision is a core.Observer that keeps the version of the last committed configuration.
+type newestDecision struct{ version uint64 }
+
+func (*newestDecision) Executed(core.ClientID, uint64)                    {}
+func (*newestDecision) Applied(core.ClientID, uint64, *keyspace.Mutation) {}
+
+func (n *newestDecision) Decided(_ topology.Command, _, after *topology.State) {
+	n.version = after.Version
+}
+
 // recoverBesideOthers tests that running nodes follow a raft leader on which the operator has run
 // `embernode recover`, and become voters again. Their slow disks keep them in the old generation
 // for long enough to campaign there.
@@ -276,6 +382,7 @@ func (d *drill) recoverBesideOthers() {
 	if d.node < 0 || d.nodes[d.node].node.State().Stamp() != before.Stamp() {
 		return
 	}
+	d.expectRecoverable()
 	var others []int
 	for i := range d.nodes {
 		if i != d.node {

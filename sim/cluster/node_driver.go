@@ -192,6 +192,7 @@ func (d *driver) open() error {
 	options.MaxDatagram = min(options.MaxDatagram, d.bus.MaxDatagram())
 	d.facts = d.newFacts(&options)
 	d.facts.Recovered = memory
+	d.followSettings(&options)
 	if !d.cluster.Config.Unchecked {
 		d.observe(&options)
 	}
@@ -449,6 +450,9 @@ func (d *driver) carryOut(effect *core.Effect) {
 	case core.SendDatagram:
 		d.useBootNumber()
 		d.busBytes += int64(len(effect.Bytes))
+		if d.loses(effect) {
+			return
+		}
 		d.bus.SendDatagram(route(effect.To), effect.Bytes)
 		d.releaseDuplicates(effect.To, effect.Bytes)
 	case core.OpenStream:
@@ -456,7 +460,9 @@ func (d *driver) carryOut(effect *core.Effect) {
 		d.streams.outbound(effect.Stream, d.bus.OpenStream(route(effect.To)))
 	case core.SendStream:
 		d.busBytes += int64(len(effect.Bytes))
-		d.sendFrame(effect)
+		if !d.loses(effect) {
+			d.sendFrame(effect)
+		}
 	case core.CloseStream:
 		if stream := d.streams.ofNode(effect.Stream); stream != 0 {
 			d.closing = append(d.closing, stream)

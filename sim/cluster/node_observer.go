@@ -16,11 +16,13 @@ import (
 // observe makes the driver the observer of the node that will be created with these options.
 func (d *driver) observe(options *core.Options) {
 	options.Observer = d
-	d.facts.Settings = settings.Default()
-	if options.Settings != nil {
-		d.facts.Settings = *options.Settings
-	}
 	d.facts.Reconfigured.Subscribe(func(*topology.State) { d.cluster.milestones.observe(d.cluster, d.node.State()) })
+}
+
+// followSettings keeps the settings in the facts current. An unchecked run needs them too, because
+// they decide what it waits for.
+func (d *driver) followSettings(options *core.Options) {
+	d.facts.Settings = *options.Settings
 	reconfigure := options.Reconfigure
 	options.Reconfigure = func(changed *settings.Settings) error {
 		d.facts.SettingsChange.Emit(changed)

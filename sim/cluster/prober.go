@@ -170,13 +170,7 @@ func (c *Cluster) probe(id topology.ShardID) (served bool, excuse spec.Condition
 
 // probeKey returns a key in a slot of a shard that is not migrating, or "".
 func probeKey(state *topology.State, shard topology.ShardID) string {
-	stable := state.SlotsOf(shard)
-	for _, migration := range state.Migrations() {
-		stable = stable.Subtract(migration.Slots)
-	}
-	for _, open := range state.OpenSlots() {
-		stable.Remove(open.Slot)
-	}
+	stable := stableSlots(state, shard)
 	key := append(make([]byte, 0, 16), "probe"...)
 	for i := int64(0); !stable.Empty(); i++ {
 		if numbered := strconv.AppendInt(key, i, 10); stable.Contains(slots.Of(numbered)) {

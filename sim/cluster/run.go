@@ -54,7 +54,7 @@ func Run(scenario string, config Config, plan sim.Plan) (*Result, error) {
 		return nil, err
 	}
 	c.chaos()
-	if c.prober != nil && c.initial != nil && !c.World.Ended() {
+	if c.Config.HoldFaults && c.prober != nil && c.initial != nil && !c.World.Ended() {
 		c.checkLiveness()
 		c.heldFor = c.World.Now() - c.Config.Chaos
 	}
@@ -117,6 +117,9 @@ func (c *Cluster) settle() {
 			c.World.Fail(sim.Stalled, "final reads", detail)
 			return
 		}
+	}
+	if c.Config.Exercises && c.prober != nil {
+		c.runExercises()
 	}
 	c.quiesce()
 }

@@ -90,6 +90,24 @@ func (c *Cluster) operatorsDone() bool {
 	})
 }
 
+// awaitFinished runs until the nodes have finished what they have begun, and have converged again.
+// It reports whether the run goes on.
+func (c *Cluster) awaitFinished() bool {
+	limit := max(c.World.Now(), c.syncsEnd) + expectation.RestTime
+	if c.World.RunUntil(limit, func() bool { return c.liveness.Finished() && c.converged() }) {
+		return true
+	}
+	if !c.liveness.Finished() && !c.World.Ended() {
+		c.failRest(expectation.RestTime)
+	}
+	return c.await(limit, c.converged)
+}
+
+// failRest fails a run whose nodes still have work after the given time.
+func (c *Cluster) failRest(waited time.Duration) {
+	c.World.Fail(sim.Stalled, "rest", fmt.Sprintf("%v after the cluster converged: %s", waited, c.liveness.PendingWork()))
+}
+
 // voterBackoffFactor is for how many times VoterReplacement an unresponsive former voter may be
 // kept from voting. It may be the only candidate in its zone.
 const voterBackoffFactor = 21
@@ -120,7 +138,6 @@ func (c *Cluster) quiesce() {
 		quiet = c.World.RunUntil(limit, atRest)
 	}
 	if !quiet && !c.World.Ended() {
-		c.World.Fail(sim.Stalled, "rest", fmt.Sprintf("%v after the cluster converged: %s",
-			limit-from, c.liveness.PendingWork()))
+		c.failRest(limit - from)
 	}
 }

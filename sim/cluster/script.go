@@ -90,7 +90,7 @@ func (c *Config) groups() []group {
 	return []group{
 		{runGroup, []field{
 			duration("chaos", &c.Chaos), duration("settle", &c.Settle), integer("step-budget", &c.StepBudget),
-			flag("drop-backlog", &c.DropBacklog), flag("hold-faults", &c.HoldFaults),
+			flag("drop-backlog", &c.DropBacklog), flag("hold-faults", &c.HoldFaults), flag("exercises", &c.Exercises),
 			flag("lossless", &c.Lossless), duration("longest-write", &c.LongestWrite),
 		}},
 		{"cluster", []field{

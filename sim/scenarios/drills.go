@@ -7,6 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
 )
@@ -26,13 +27,13 @@ var drills = clusterScenario("drills",
 
 // drawsDrills reports whether a swarm run is one of the scenario drills.
 func drawsDrills(o Options) bool {
-	return !o.adjusted() && random.Derive(o.Seed, "drill").Chance(100_000)
+	return !o.adjusted() && random.Derive(o.Seed, "drill").Chance(120_000)
 }
 
 func (s *builder) drawDrills() {
 	oneOf(s.random,
 		s.drillShard, s.drillShard, s.drillAttrition, s.drillSuccession, s.drillZones, s.drillReshaping, s.drillRecovery,
-		s.drillRejectedWrites, s.drillHandovers, s.drillLateCommits, s.drillLostPurge,
+		s.drillRejectedWrites, s.drillHandovers, s.drillLateCommits, s.drillLostPurge, s.drillDepartures, s.drillSpare, s.drillStaleSeed,
 	)()
 }
 
@@ -83,6 +84,43 @@ func (s *builder) drillShard() {
 	node := s.anyNode()
 	drill(node, "hanging-disk")
 	drill(node, oneOf(s.random, "hanging-disk", "stalling-replica", "stalling-replica"))
+}
+
+// drillDepartures makes members step aside, or keep their roles, in the ways that need no timeout.
+func (s *builder) drillDepartures() {
+	s.limitTo(12 * time.Second)
+	s.beginDrills(oneOf(s.random, lifetimeShape{nodes: 4}, lifetimeShape{nodes: 3, standalone: true}))
+	s.config.ShutdownTimeout = 10
+	s.config.Scale = 75
+	for _, name := range []string{"oversized", "busy-member", "planned-stop", "failed-disk"} {
+		s.lifetimeStep("DRILL", s.anyNode(), name, s.between(time.Millisecond, 500*time.Millisecond))
+	}
+}
+
+// drillSpare gives a cluster a spare, and a reason to use it. Few nodes vote, because a change of
+// the voters would make the planner look again.
+func (s *builder) drillSpare() {
+	s.limitTo(10 * time.Second)
+	s.beginDrills(lifetimeShape{nodes: 5, repairs: true})
+	s.config.Placement.Voters = 3
+	s.config.VoterReplacement = s.random.Duration(3*time.Second, 8*time.Second)
+	for range 3 { // the first may name the spare
+		s.lifetimeStep("DRILL", s.anyNode(), oneOf(s.random, "lost-member", "sick-member"), "1ms")
+	}
+}
+
+// drillStaleSeed starts a new node whose seed peers lead to two clusters.
+func (s *builder) drillStaleSeed() {
+	s.limitTo(4 * time.Second)
+	s.config.Nodes = cluster.DefaultConfig(0, 4, 0).Nodes
+	s.config.Clients = nil
+	for _, seeds := range [][]int{nil, nil, {1, 5}} {
+		s.config.Nodes = append(s.config.Nodes, cluster.NodeConfig{Empty: true, DiskLatency: time.Millisecond, Seeds: seeds})
+	}
+	operator := s.newOperator()
+	s.addSlots(100*time.Millisecond, operator, 5, 0, slots.Count-1)
+	s.meet(100*time.Millisecond, operator, 6, 5)
+	s.fault(sim.Fault{Kind: sim.FaultKill, Hosts: []string{"node-7"}, For: 2 * time.Second})
 }
 
 func (s *builder) drillAttrition() {
@@ -143,10 +181,10 @@ func (s *builder) drillRecovery() {
 
 // beginEpisodes prepares two shards with short timeouts and a simple workload, for one kind of
 // episode.
-func (s *builder) beginEpisodes() *episode {
+func (s *builder) beginEpisodes(nodes int) *episode {
 	s.limitTo(focusedLength)
 	s.speed = denseSpeed
-	s.config.Nodes = cluster.DefaultConfig(0, 4, 0).Nodes
+	s.config.Nodes = cluster.DefaultConfig(0, nodes, 0).Nodes
 	s.replicate(2)
 	s.config.AppendFsync = cluster.FsyncAlways
 	s.config.DropBacklog = true
@@ -158,7 +196,7 @@ func (s *builder) beginEpisodes() *episode {
 // drillRejectedWrites makes the primaries' logs reject writes whose replies wait for a quorum read,
 // but not for a commit.
 func (s *builder) drillRejectedWrites() {
-	e := s.beginEpisodes()
+	e := s.beginEpisodes(4)
 	s.config.AppendFsync = cluster.FsyncEverySecond
 	s.config.Async = true
 	s.config.QuorumReads = true
@@ -168,7 +206,7 @@ func (s *builder) drillRejectedWrites() {
 }
 
 func (s *builder) drillHandovers() {
-	e := s.beginEpisodes()
+	e := s.beginEpisodes(4)
 	for e.at = time.Second / 2; e.at < s.options.Duration; e.at += 2 * s.config.Lease {
 		e.handOverSlowly()
 	}
@@ -177,7 +215,7 @@ func (s *builder) drillHandovers() {
 // drillLateCommits holds up the commits of migrations until clients give up on the source, and try
 // the target.
 func (s *builder) drillLateCommits() {
-	e := s.beginEpisodes()
+	e := s.beginEpisodes(4)
 	s.workload.Strings, s.workload.Counters, s.workload.Tags = 1, 1, 1
 	for i := range s.config.Clients {
 		s.config.Clients[i] = cluster.ClientConfig{Depth: 4, Style: cluster.StyleNaive}

@@ -84,7 +84,7 @@ func All() []Scenario {
 		failover, partitionPrimary, doubleFailure, lastReplica, orphan, failoverRace, reshardFailover, rejoinDiverged, slowReplica, clockDrift, pauseBetween, quorumReads, rollingRestart,
 		reshard, reshardCrash, reshardResume, reshardReturn, reshardPartition, migrateUnknown, purgeLost,
 		atomic, atomicCrash, backAndForth, reshardCancel, ttlInFlight, bigValue, drainNode, takenOver, slotReturns, recovered,
-		leaderCrash, quorumLoss, voterReplace, selfRepair, lifetime, drills, scale, detection,
+		leaderCrash, quorumLoss, voterReplace, selfRepair, lifetime, drills, trials, scale, detection,
 	}
 }
 

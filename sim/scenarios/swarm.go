@@ -27,7 +27,12 @@ var swarm = clusterScenario("swarm", "draws its own mix of cluster, faults and o
 			s.drawDrills()
 			return
 		}
-		s.withOperators, s.config.DropBacklog = true, true
+		if drawsTrial(s.options) {
+			*s = *newBuilder(trials.Name, s.options, defaults{clients: 3})
+			s.drawTrial()
+			return
+		}
+		s.withOperators, s.config.DropBacklog, s.config.Exercises = true, true, true
 		s.side = drawSide(s.options.Seed)
 		s.drawLength()
 		drawSwarm(s, 0)

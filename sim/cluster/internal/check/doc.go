@@ -21,7 +21,8 @@
 //	detection       accuracy, incarnations, and one on peers' addresses
 //	configuration   configuration versions, consensus, expected epoch, placements,
 //	                open slot, forgotten voter, late change, added keys, joined keys, self-repair,
-//	                acknowledged change, granted slots, unanswered command, unknown outcome
+//	                acknowledged change, granted slots, unanswered command, unknown outcome,
+//	                seed peers
 //	ownership       one server per slot, one primary, import, slot written, staging, cluster slots
 //	history         acknowledged write, expiry, linearizability, complete log, harmless refusal,
 //	                idle transaction, cross slot, one effect, deletion, composed operation,
@@ -57,7 +58,8 @@
 //
 //   - When a node acknowledges a write or a log entry, joins the in-sync set, or tells a peer that
 //     keys are taken, ready or gone, its durable records and its in-sync replicas back that up. A
-//     node that claims an intact log has lost nothing.
+//     node that claims an intact log has lost nothing. A replica that joins the in-sync set has
+//     synced the keys that migrated in earlier.
 //   - A lease ends, in true time, before any replica may take over. At most one node serves a slot
 //     at any instant, whichever configuration each node has.
 //   - A replica's data and slot labels equal the primary's at the same log position. No node
@@ -86,4 +88,9 @@
 //   - After the faults end, every command is answered, every node is considered alive, every slot
 //     is served, voters that cannot vote are replaced, and expired and stale keys are gone. An
 //     operator sends CLUSTER MEET only if members have moved and know no address of each other.
+//   - If all members are healthy then, every replica gets in sync and applies all entries, raft has
+//     the configured voters and each has caught up, and atomic migrations, upgrades and repairs of
+//     a data log end. A further failover, migration, change of the voters, save, rewrite, WAIT or
+//     WAITAOF succeeds within 30 s.
+//   - A new node whose seed peers lead to two clusters joins neither.
 package check

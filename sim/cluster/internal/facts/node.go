@@ -366,7 +366,7 @@ func (n *Node) MayExecute() bool { return n.Replication() == nil || n.HasLease()
 // MayTakeOver reports whether the node's settings let it replace a silent primary.
 func (n *Node) MayTakeOver() bool {
 	_, automatic := n.Settings.Takeover()
-	return automatic || n.Run.Unchecked // an unchecked run does not follow the settings
+	return automatic
 }
 
 // InRaftGroup reports whether a node is a raft member and has not learned of its removal. A removed

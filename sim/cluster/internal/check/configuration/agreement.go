@@ -21,6 +21,7 @@ func Watch(run *facts.Run) {
 		watchReplies(run, all)
 	}
 	watchGranted(run)
+	watchSeeds(run)
 }
 
 // versions checks that a version has the same content on every node, and that no node's version

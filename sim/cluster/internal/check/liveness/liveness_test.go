@@ -72,3 +72,25 @@ func TestTimeForExpiryCountsFromAJumpOfTheClock(t *testing.T) {
 	c.expiries[0].check(time.Second)
 	run.Expect("expiry", "still has a key that expired")
 }
+
+func TestReplicaMustGetInSyncAndApplyAllEntries(t *testing.T) {
+	run, _ := start(factstest.New(t, 2).Replicate())
+	primary, replica := run.Fakes[0], run.Fakes[1]
+	expectProblem(t, unfinishedReplication(primary.Facts), "does not serve")
+	primary.Repl.Serving = true
+	expectProblem(t, unfinishedReplication(primary.Facts), "")
+	primary.Repl.Commit.Number++
+	expectProblem(t, unfinishedReplication(replica.Facts), "has not applied all entries")
+	replica.Repl.Commit.Number++
+	expectProblem(t, unfinishedReplication(replica.Facts), "")
+	run.Decide(factstest.InSync(primary.Config, run.IDs[0]))
+	expectProblem(t, unfinishedReplication(replica.Facts), "is not in sync")
+}
+
+func TestUpgradeMustEndUnlessANodeHoldsIt(t *testing.T) {
+	run, c := start(factstest.New(t, 1))
+	goal := &expectation.Goal{State: run.Initial}
+	expectProblem(t, c.unfinishedUpgrade(goal), "old format level")
+	run.Nodes[0].Settings.HoldUpgrade = true
+	expectProblem(t, c.unfinishedUpgrade(goal), "")
+}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -28,17 +29,23 @@ type cluster struct {
 	// boots has the latest boot of each node.
 	boots []*boot
 	moves map[*monitor.ShardHistory][]slotMove
+	// confirmed has the last entry of each shard with keys whose arrival a primary has confirmed.
+	confirmed map[*monitor.ShardHistory]replication.Position
 }
 
 // Watch subscribes the package's checks to a run.
 func Watch(monitors *monitor.Cluster) {
-	c := &cluster{monitors, make([]*boot, len(monitors.Hosts)), map[*monitor.ShardHistory][]slotMove{}}
+	c := &cluster{
+		Cluster: monitors, boots: make([]*boot, len(monitors.Hosts)),
+		moves: map[*monitor.ShardHistory][]slotMove{}, confirmed: map[*monitor.ShardHistory]replication.Position{},
+	}
 	writers := map[facts.ShardEpoch]*labelCheck{}
 	c.Watched.Subscribe(func(m *monitor.Monitor) {
 		c.watch(m)
 		watchLabels(m, writers)
 	})
 	c.Committed.Subscribe(func(change *facts.Change) { c.checkMigrationDecided(change.Command, change.Before) })
+	c.ShardCommitted.Subscribe(c.checkJoined)
 }
 
 func (c *cluster) watch(m *monitor.Monitor) {
@@ -139,6 +146,9 @@ func (b *boot) receiveMigration(message *tap.Message) {
 // checkReplicasSynced checks a node that confirms keys of which w is the last mutation.
 func (b *boot) checkReplicasSynced(w monitor.WriteTime) {
 	old := spec.OldFormat.If(b.State().Format() < topology.Format4)
+	if old == 0 && facts.Precedes(b.cluster.confirmed[b.History], w.Entry) {
+		b.cluster.confirmed[b.History] = w.Entry
+	}
 	if b.Alone() || w.Term != b.Now.Term || b.ShardChanged() || b.ExcusesUnder(spec.MigratedKeys, old) {
 		return
 	}
@@ -146,6 +156,26 @@ func (b *boot) checkReplicasSynced(w monitor.WriteTime) {
 		if p := b.Peer(id, b.Now.Shard.Epoch); id != b.ID() && p.Synced < w.Entry.Number && !p.Declined {
 			b.Failf("durable keys", "confirmed migrated keys, but its replica %s has not synced entry %v",
 				b.Run.NameOf(id), w.Entry)
+		}
+	}
+}
+
+// checkJoined checks that a replica that joins the in-sync set has synced the keys that migrated in
+// earlier. Once it is promoted, a power loss could otherwise take keys of any age.
+func (c *cluster) checkJoined(change *monitor.ShardChange) {
+	h := change.History
+	shard, entry := &h.Newest, c.confirmed[h]
+	for _, id := range shard.InSync {
+		joins := id != shard.Primary && !slices.Contains(change.Was.InSync, id)
+		m := c.Running(id)
+		isListed := m != nil && m.History == h && m.Boot() == facts.ListedBoot(shard, id)
+		if entry.Epoch == 0 || !joins || !isListed {
+			continue
+		}
+		// A replica whose log was off or has failed may have answered before that.
+		keptLog := m.LogOpen() && m.Disk.Reopenings == 0
+		if keptLog && m.Trusted() && h.Contains(m.Now.End, entry) && !h.Contains(m.Disk.Log.Synced.End, entry) {
+			m.Failf("durable keys", "joined the in-sync set, but has not synced the migrated keys of entry %v", entry)
 		}
 	}
 }

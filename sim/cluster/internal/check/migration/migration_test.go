@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
@@ -90,4 +91,23 @@ func TestKeysInADroppedSlotAreFound(t *testing.T) {
 	n.Apply(0, factstest.Set("a", "1"))
 	n.Tick()
 	run.Expect("labels", "has keys in slot")
+}
+
+func TestReplicaJoinsOnceItHasSyncedMigratedKeys(t *testing.T) {
+	run := factstest.New(t, 2).Replicate()
+	monitors := monitor.Watch(&run.Run)
+	run.Start()
+	replica, m := run.Fakes[1], monitors.Monitors[1]
+	entry := replication.Position{Epoch: replica.Facts.Shard().Epoch, Number: 1}
+	replica.Load()
+	m.History.Begin(entry.Epoch, replication.Position{})
+	m.History.Newest = *replica.Facts.Shard()
+	m.Now.End = entry
+	c := &cluster{Cluster: monitors, confirmed: map[*monitor.ShardHistory]replication.Position{m.History: entry}}
+	joins := &monitor.ShardChange{History: m.History}
+	c.checkJoined(joins)
+	run.Expect("durable keys", "has not synced the migrated keys")
+	m.Disk.Log.Synced.End = entry
+	c.checkJoined(joins)
+	run.ExpectOK()
 }

@@ -1,0 +1,121 @@
+package liveness
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim/cluster/internal/expectation"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/internal/spec"
+)
+
+// Invariant (liveness): if all members are healthy, every protocol finishes what it has begun. A
+// cluster in which one is stuck may still serve, but it does not survive the next failure.
+
+// AllHealthy reports whether every member of the cluster is healed and can write its logs.
+func (c *Checks) AllHealthy() bool {
+	e := c.Goal()
+	if c.PartlyHealed || e.State == nil {
+		return false
+	}
+	healthy := 0
+	for i, n := range c.Nodes {
+		if e.Together[i] && !n.Driver.LogFailed(core.NodeLog) && !n.Driver.LogFailed(core.DataLog) {
+			healthy++
+		}
+	}
+	return healthy == len(e.State.Nodes())
+}
+
+// Finished reports whether no node has work that unfinishedWork describes. If one has, PendingWork
+// names it.
+func (c *Checks) Finished() bool {
+	return c.noneHas(func(e *expectation.Goal, n *facts.Node) pendingWork {
+		return pendingWork{problem: c.unfinishedWork(e, n)}
+	})
+}
+
+// unfinishedWork describes what a node has begun and must still finish, or returns "".
+func (c *Checks) unfinishedWork(e *expectation.Goal, n *facts.Node) string {
+	if !c.AllHealthy() {
+		return ""
+	}
+	if problem := cmp.Or(unfinishedLog(n), unfinishedReplication(n), unfinishedMigration(n), c.unfinishedUpgrade(e)); problem != "" {
+		return problem
+	}
+	return c.unfinishedRaft(n)
+}
+
+func unfinishedLog(n *facts.Node) string {
+	switch {
+	case n.KeepsData() && n.Outdated():
+		return "has a gap in its data log"
+	case !n.IsReplica() && n.DataLog().Written() > 0:
+		return "has a write that is not committed"
+	}
+	return ""
+}
+
+func unfinishedReplication(n *facts.Node) string {
+	shard, repl := n.Shard(), n.Replication()
+	if len(shard.Members) == 1 {
+		return ""
+	}
+	listed, inSync := shard.InSyncReplica(n.ID())
+	switch primary := n.Run.Running(shard.Primary); {
+	case repl == nil || primary == nil || primary.Replication() == nil:
+		return "is in a shard that does not replicate"
+	case !inSync && len(shard.InSync) == topology.MaxInSync:
+	case !inSync || listed.Boot != n.Boot():
+		return "is not in sync"
+	case repl.TakesOver():
+		return "is still taking over"
+	case repl.Applied() != primary.Replication().End():
+		return "has not applied all entries of its primary"
+	case n.IsPrimary() && !repl.Serves():
+		return "is a primary that does not serve"
+	}
+	return ""
+}
+
+// unfinishedMigration concerns the source. A limit on its bandwidth can make a migration outlast
+// the run.
+func unfinishedMigration(n *facts.Node) string {
+	leaves := func(m topology.Migration) bool { return m.Source == n.Shard().ID && !m.Committed }
+	if n.IsPrimary() && n.Settings.MoveBandwidth == 0 && slices.ContainsFunc(n.State().Migrations(), leaves) {
+		return "has neither committed nor ended an atomic migration"
+	}
+	return ""
+}
+
+func (c *Checks) unfinishedUpgrade(e *expectation.Goal) string {
+	holds := func(n *facts.Node) bool { return n != nil && n.Settings.HoldUpgrade }
+	awaitsMigration := !e.State.Labeled() && e.State.Migrating()
+	if e.State.Format() < topology.NewestFormat() && !awaitsMigration && !slices.ContainsFunc(c.Nodes, holds) {
+		return "is in a cluster that stays at an old format level"
+	}
+	return ""
+}
+
+// unfinishedRaft concerns a node that the configuration lists as a voter.
+func (c *Checks) unfinishedRaft(n *facts.Node) string {
+	voters := n.State().Voters()
+	if !slices.Contains(voters, n.ID()) || c.Oracle.WouldExcuse(spec.Convergence, spec.Case{To: c.Now()}) {
+		return ""
+	}
+	leader := c.Running(n.Consensus().Leader())
+	if leader == nil || n.Consensus().Applied() != leader.Consensus().Applied() {
+		return "is a voter that has not caught up with a raft leader"
+	}
+	group := n.Consensus().Status()
+	unlisted := func(id topology.NodeID) bool { return !slices.Contains(voters, id) }
+	changing := len(group.Outgoing)+len(group.Learners) > 0
+	if changing || len(group.Voters) != len(voters) || slices.ContainsFunc(group.Voters, unlisted) {
+		return fmt.Sprintf("is in a raft group with %d voters, %d outgoing voters and %d learners, but the configuration lists %d voters",
+			len(group.Voters), len(group.Outgoing), len(group.Learners), len(voters))
+	}
+	return ""
+}

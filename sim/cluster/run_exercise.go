@@ -1,0 +1,265 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim"
+)
+
+// Invariant (liveness): once all members are healthy again, an operator's commands succeed. A
+// command that failed or timed out during the faults may have left a flag set or a request pending.
+// That does no harm until the next command of its kind, so the run sends one (Config.Exercises).
+
+// exercise sends those commands through the prober.
+type exercise struct {
+	*Cluster
+	source *random.Stream
+}
+
+const (
+	// exerciseLimit is the time in which a command must have had its effect.
+	exerciseLimit = 30 * time.Second
+	// exerciseRetry is the pause after an error, and exerciseTimeout the time after which a
+	// command that was accepted, but has had no effect, is sent again.
+	exerciseRetry, exerciseTimeout = 200 * time.Millisecond, 12 * time.Second
+)
+
+// runExercises waits until the nodes have finished their work, and then gives them more.
+func (c *Cluster) runExercises() {
+	e := exercise{c, random.Derive(c.Config.Seed, "exercises")}
+	for _, kind := range []struct {
+		share int // of the runs, in parts per million
+		run   func()
+	}{
+		{500_000, e.awaitCopies},
+		{300_000, e.save},
+		{300_000, e.rewriteLog},
+		{random.Million, e.closeOpenSlots},
+		{400_000, e.migrateAndReturn},
+		{400_000, e.failOver},
+		{100_000, e.replaceVoter},
+	} {
+		if !e.source.Chance(kind.share) {
+			continue
+		}
+		if !c.awaitFinished() || !c.liveness.AllHealthy() {
+			return
+		}
+		c.facts.Stable = false
+		kind.run()
+	}
+}
+
+// achieve sends a command until done is true after a reply that is no error.
+func (e *exercise) achieve(d *driver, done func(reply string) bool, words ...string) {
+	for end := e.World.Now() + exerciseLimit; !e.World.Ended(); {
+		reply := e.prober.callWithin(exerciseLimit, route(e.addresses[d.index]), words...)
+		pause := exerciseRetry
+		if reply.ok {
+			pause = exerciseTimeout
+		}
+		if e.World.RunUntil(e.World.Now()+pause, func() bool { return reply.ok && done(reply.text) }) {
+			return
+		}
+		if e.World.Now() >= end && !e.World.Ended() {
+			e.World.Fail(sim.Stalled, "exercise", fmt.Sprintf(
+				"all members are healthy, but %q at %s has had no effect for %v; the last reply is %q",
+				words, d.host.Name(), exerciseLimit, reply.text))
+		}
+	}
+}
+
+// must sends a command until the reply is no error.
+func (e *exercise) must(d *driver, words ...string) {
+	e.achieve(d, func(string) bool { return true }, words...)
+}
+
+// anyMember returns a random member that meets a condition, or nil.
+func (e *exercise) anyMember(meets func(*driver) bool) *driver {
+	together := e.goals.Goal().Together
+	candidates := slices.DeleteFunc(slices.Clone(e.nodes), func(d *driver) bool {
+		return d == nil || !together[d.index] || !meets(d)
+	})
+	if len(candidates) == 0 {
+		return nil
+	}
+	return candidates[e.source.IntN(len(candidates))]
+}
+
+// awaitCopies makes a primary wait until a write is on every replica and on every disk. Its
+// settings may make it refuse the write, and it then waits for the earlier ones.
+func (e *exercise) awaitCopies() {
+	d := e.anyMember(func(d *driver) bool {
+		return d.facts.IsPrimary() && probeKey(d.node.State(), d.facts.Shard().ID) != ""
+	})
+	if d == nil {
+		return
+	}
+	shard := *d.facts.Shard()
+	ownLogs, replicas, replicaLogs := 0, len(shard.InSync)-1, 0
+	for _, id := range shard.InSync {
+		switch member := e.driverOf(id); {
+		case !member.facts.KeepsData():
+		case member == d:
+			ownLogs++
+		default:
+			replicaLogs++
+		}
+	}
+	counts := func(wanted ...int) func(string) bool {
+		return func(reply string) bool {
+			changed := d.facts.Shard().Revision != shard.Revision
+			return changed || reply == strings.Trim(fmt.Sprint(wanted), "[]")
+		}
+	}
+	key := probeKey(d.node.State(), shard.ID)
+	e.prober.call(route(e.addresses[d.index]), "SET", key, "1")
+	e.achieve(d, counts(replicas), "WAIT", strconv.Itoa(replicas), "0")
+	e.achieve(d, counts(ownLogs, replicaLogs), "WAITAOF", strconv.Itoa(ownLogs), strconv.Itoa(replicaLogs), "0")
+}
+
+func (e *exercise) save() {
+	if d := e.anyMember(func(d *driver) bool { return d.facts.KeepsData() || d.savesDumps() }); d != nil {
+		e.must(d, "SAVE")
+	}
+}
+
+func (e *exercise) rewriteLog() {
+	d := e.anyMember(func(d *driver) bool { return d.facts.KeepsData() })
+	if d == nil {
+		return
+	}
+	before := d.info("persistence", "aof_rewrites")
+	e.achieve(d, func(string) bool {
+		return d.info("persistence", "aof_rewrites") != before && d.info("persistence", "aof_rewrite_in_progress") == "0"
+	}, "BGREWRITEAOF")
+}
+
+// info returns a field of the node's INFO.
+func (d *driver) info(section, name string) string {
+	for _, field := range d.node.Info(section) {
+		if field.Name == name {
+			return field.Value
+		}
+	}
+	return ""
+}
+
+// failOver promotes a replica. The cluster may move that replica to another shard meanwhile.
+func (e *exercise) failOver() {
+	d := e.anyMember(func(d *driver) bool {
+		return !d.facts.IsPrimary() && slices.Contains(d.facts.Shard().InSync, d.node.ID())
+	})
+	if d == nil || e.Config.repairs() {
+		return
+	}
+	shard := d.facts.Shard().ID
+	e.achieve(d, func(string) bool { return d.facts.IsPrimary() || d.facts.Shard().ID != shard }, "CLUSTER", "FAILOVER")
+}
+
+// replaceVoter takes the vote from a node, if another may vote.
+func (e *exercise) replaceVoter() {
+	votes := func(d *driver) bool { return slices.Contains(e.newestState().Voters(), d.node.ID()) }
+	d := e.anyMember(votes)
+	mayVote := func(other *driver) bool { return other != d && other.facts.Settings.Voter }
+	if d != nil && e.newestState().Labeled() && e.anyMember(mayVote) != nil {
+		e.achieve(d, func(string) bool { return !votes(d) }, "CONFIG", "SET", "cluster-voter", "no")
+	}
+}
+
+// canMigrate reports whether nothing but a bug can keep a slot from migrating. A node may lack the
+// memory, self-repair may want the slot elsewhere, and after `embernode recover` a node may have an
+// orphan in its place.
+func (e *exercise) canMigrate() bool {
+	state := e.newestState()
+	served := e.goals.Goal().Serving && state.AssignedSlots() == slots.Count
+	supported := state.Labeled() && !e.standalone()
+	mayRefuse := e.Config.MaxMemory > 0 || e.Config.repairs() || state.Generation > 1
+	return served && supported && !mayRefuse
+}
+
+// allowMigration lifts the settings under which a node would migrate slowly, or refuse keys.
+func (e *exercise) allowMigration(ends ...*driver) {
+	for _, d := range ends {
+		e.must(d, "CONFIG", "SET", "cluster-slot-migration-max-bandwidth", "0", "min-replicas-to-write", "0", "min-in-sync", "1")
+	}
+}
+
+// closeOpenSlots aborts the key-by-key migrations that the operators have left unfinished.
+func (e *exercise) closeOpenSlots() {
+	if !e.canMigrate() {
+		return
+	}
+	for _, open := range e.newestState().OpenSlots() {
+		source, target := e.primaryOf(open.Source), e.primaryOf(open.Target)
+		closed := func(string) bool {
+			_, isOpen := e.newestState().OpenSlotOf(open.Slot)
+			return !isOpen
+		}
+		e.allowMigration(source, target)
+		e.achieve(target, closed, "CLUSTER", "SETSLOT", fmt.Sprint(open.Slot), "STABLE")
+	}
+}
+
+// mostKeysByHand is the most keys that migrateAndReturn migrates key by key.
+const mostKeysByHand = 8
+
+// migrateAndReturn migrates a slot with keys to another shard and back.
+func (e *exercise) migrateAndReturn() {
+	state := e.newestState()
+	movable := func(d *driver) slots.Set {
+		return d.node.Space().Occupied().Intersect(stableSlots(state, d.facts.Shard().ID))
+	}
+	home := e.anyMember(func(d *driver) bool { return d.facts.IsPrimary() && !movable(d).Empty() })
+	away := e.anyMember(func(d *driver) bool { return d.facts.IsPrimary() && d != home })
+	if home == nil || away == nil || !e.canMigrate() || state.Migrating() {
+		return
+	}
+	candidates := movable(home)
+	slot, _ := candidates.Next(0)
+	e.allowMigration(home, away)
+	e.migrate(slot, home, away)
+	if e.awaitFinished() {
+		e.migrate(slot, away, home)
+	}
+}
+
+// migrate migrates a slot in either way.
+func (e *exercise) migrate(slot slots.Slot, source, target *driver) {
+	number, sourceID, targetID := fmt.Sprint(slot), source.node.ID().String(), target.node.ID().String()
+	arrived := func(string) bool { return e.newestState().IsPrimaryOf(slot, target.node.ID()) }
+	space := source.node.Space()
+	if space.Count(slot) > mostKeysByHand || e.source.Chance(500_000) {
+		e.achieve(source, arrived, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", number, number, "NODE", targetID)
+		return
+	}
+	e.must(target, "CLUSTER", "SETSLOT", number, "IMPORTING", sourceID)
+	e.must(source, "CLUSTER", "SETSLOT", number, "MIGRATING", targetID)
+	var keys []string
+	for key := range space.Keys(slot, mostKeysByHand) {
+		keys = append(keys, string(key))
+	}
+	for _, key := range keys {
+		e.must(source, "MIGRATE", target.host.Address().String(), strconv.Itoa(ClientPort), key, "0", "5000")
+	}
+	e.achieve(source, arrived, "CLUSTER", "SETSLOT", number, "NODE", targetID)
+}
+
+// stableSlots returns the slots of a shard that are not migrating.
+func stableSlots(state *topology.State, shard topology.ShardID) slots.Set {
+	stable := state.SlotsOf(shard)
+	for _, migration := range state.Migrations() {
+		stable = stable.Subtract(migration.Slots)
+	}
+	for _, open := range state.OpenSlots() {
+		stable.Remove(open.Slot)
+	}
+	return stable
+}
