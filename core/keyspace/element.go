@@ -6,6 +6,8 @@ import (
 	"math"
 	"math/bits"
 	"strconv"
+
+	"github.com/ember-cluster/ember/core/internal/decimal"
 )
 
 // An element of a collection is stored as a one-byte code and its data:
@@ -230,7 +232,7 @@ func (s *store) textOf(code uint8, data []byte, scratch *[MaxIntegerLength]byte)
 // because copying one would cost more than the formatting.
 func (s *store) longTextOf(code uint8, data []byte, scratch *[MaxIntegerLength]byte) []byte {
 	if code < codeScore {
-		return formatInteger(int64(readNumber(code, data, 0)), scratch)
+		return decimal.Format(int64(readNumber(code, data, 0)), scratch)
 	}
 	return s.cellAt(code, data, 0).text
 }
@@ -249,7 +251,7 @@ func (e Element) Bytes(scratch *[MaxIntegerLength]byte) []byte { return e.cell.b
 
 func (c *cell) bytes(scratch *[MaxIntegerLength]byte) []byte {
 	if c.code >= codeSmallInteger && c.code < codeScore {
-		return formatInteger(int64(c.number), scratch)
+		return decimal.Format(int64(c.number), scratch)
 	}
 	return c.text
 }

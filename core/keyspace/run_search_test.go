@@ -3,7 +3,6 @@ package keyspace
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -90,16 +89,5 @@ func TestToBoundAgreesWithComparingEachRow(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-func TestFormatIntegerAgreesWithStrconv(t *testing.T) {
-	var scratch [MaxIntegerLength]byte
-	for i := range int64(10_001) { // every value of both groups of four digits
-		for _, n := range []int64{i, i * 10_000, i*10_000 + 9999, i * 10_001, -i, i << 49} {
-			if got := formatInteger(n, &scratch); string(got) != strconv.FormatInt(n, 10) {
-				t.Fatalf("%d is formatted as %q", n, got)
-			}
-		}
 	}
 }

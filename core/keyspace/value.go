@@ -1,6 +1,10 @@
 package keyspace
 
-import "strconv"
+import (
+	"strconv"
+
+	"github.com/ember-cluster/ember/core/internal/decimal"
+)
 
 // Type is the kind of a value.
 type Type uint8
@@ -93,7 +97,7 @@ func (v Value) Bytes(scratch *[MaxIntegerLength]byte) []byte {
 		return v.store.arena.slice(v.ref, headerBytes+v.header.keyLength(), v.header.valueLength())
 	}
 	if v.isInteger() {
-		return formatInteger(v.number(), scratch)
+		return decimal.Format(v.number(), scratch)
 	}
 	return v.text()
 }
