@@ -55,9 +55,7 @@ func (s *Space) editElements(mutation *Mutation, at place, found bool) {
 		return
 	}
 	many := len(mutation.Value) >= s.store.leafBytes && e.times == 0
-	if !found && e.kind == SortedSet {
-		e.appendAscending(&elements)
-	}
+	var added addedRows
 	for elements.Len() > 0 {
 		var first, second cell
 		switch e.kind {
@@ -74,9 +72,12 @@ func (s *Space) editElements(mutation *Mutation, at place, found bool) {
 			second.code, second.number = encodeScore(Score(elements.Uint64()))
 			first.set(elements.Prefixed(maxText))
 		}
-		if many && e.large {
+		switch {
+		case many && e.large:
 			e.setLater(&first, &second)
-		} else {
+		case !found && !e.large:
+			e.setInNew(&added, &first, &second)
+		default:
 			e.set(&first, &second)
 		}
 	}
@@ -86,27 +87,49 @@ func (s *Space) editElements(mutation *Mutation, at place, found bool) {
 	e.close()
 }
 
-// appendAscending is a fast path for a new sorted set, whose members usually arrive in order. It
-// takes members for as long as the set is small.
-func (e *editor) appendAscending(elements *wire.Reader) {
-	seen := make([]uint64, 32) // a Bloom filter, which saves most searches for a duplicate
-	for last := Score(0); elements.Len() > 0 && !e.large; {
-		var member, second cell
-		score := Score(elements.Uint64())
-		second.code, second.number = encodeScore(score)
-		member.set(elements.Prefixed(maxText))
-		hash := e.space.store.hashCell(&member)
-		word, bits := hash%32, uint64(1)<<(hash>>8%64)|1<<(hash>>16%64)
-		if score > last && seen[word]&bits != bits {
-			e.space.store.storeExternal(&member)
-			e.run.insertRow(len(e.run.data), &member, &second)
-			e.grow()
-		} else {
-			e.setScore(&member, &second)
-		}
-		seen[word] |= bits
-		last = max(last, score)
+// addedRows summarizes the rows of a new collection.
+type addedRows struct {
+	elements elementFilter
+	// greatest is the greatest score in a sorted set.
+	greatest Score
+}
+
+// setInNew is like set for a small collection whose rows were all added by it. It appends most rows
+// without a search, because they are new, and those of a sorted set usually arrive in order.
+func (e *editor) setInNew(added *addedRows, first, second *cell) {
+	r := &e.run
+	isNew := added.elements.add(first)
+	isLast := r.head()&(flagGrouped|flagIntegers) == 0
+	if e.kind == SortedSet {
+		score := second.score()
+		isLast = score > added.greatest
+		added.greatest = max(added.greatest, score)
 	}
+	if !isNew || !isLast || max(first.code, second.code) == codeExternal {
+		e.set(first, second)
+		return
+	}
+	r.data = appendRow(r.data, e.kind, first, second)
+	r.setHead(r.head() + 1)
+	e.grow()
+}
+
+// elementFilter is a Bloom filter for a few elements. Its hash is fast but not keyed, so a caller
+// must bound the cost of false positives.
+type elementFilter [32]uint64
+
+// add adds an element, and reports whether it is certainly new.
+func (f *elementFilter) add(c *cell) (isNew bool) {
+	const odd = 0x9e3779b97f4a7c15 // 2⁶⁴ divided by the golden ratio
+	hash := c.number + uint64(len(c.text)) + textPrefix(c.text)
+	if len(c.text) > 8 {
+		hash = hash*odd + textPrefix(c.text[len(c.text)-8:])
+	}
+	hash = (hash ^ hash>>32) * odd
+	word, bits := &f[hash>>59], uint64(1)<<(hash>>53%64)|1<<(hash>>47%64)
+	isNew = *word&bits != bits
+	*word |= bits
+	return isNew
 }
 
 func (s *Space) removeElements(mutation *Mutation) {

@@ -83,30 +83,42 @@ func (t *tree) addBatch(b *batch) (added []keyedRow) {
 	added = b.rows[:0]
 	for rows := b.rows; len(rows) > 0; {
 		p := t.toHash(rows[0].key)
-		leaf := t.edit(&p)
-		if many := leaf.count() / mergedFrom; many < len(rows) {
-			if last := t.lastKey(&p); rows[many].key <= last {
-				for many < len(rows) && rows[many].key <= last {
-					many++
-				}
-				added, rows = t.mergeRows(&p, b, rows[:many], added), rows[many:]
-				continue
-			}
+		leaf, last := t.edit(&p), t.lastKey(&p)
+		count := 1
+		for count < len(rows) && rows[count].key <= last {
+			count++
 		}
-		w, all := rows[0], run{store: t.store, kind: t.kind, data: b.data}
-		rows = rows[1:]
-		var element cell
-		element.read(all.rowAt(int(w.from)))
-		if _, found := leaf.find(&element, w.key); found {
-			b.repeated = append(b.repeated, w)
+		if count > leaf.count()/mergedFrom {
+			added, rows = t.mergeRows(&p, b, rows[:count], added), rows[count:]
 			continue
 		}
-		_, end := leaf.span(w.key)
-		leaf.splice(end, end, b.data[w.from:w.to], 1, w.key)
+		for _, w := range rows[:count] {
+			rows = rows[1:]
+			if leaf.addNew(b.data[w.from:w.to], w.key) {
+				added = append(added, w)
+			} else {
+				b.repeated = append(b.repeated, w)
+			}
+			if len(leaf.data) > t.store.leafBytes {
+				break // put splits the leaf
+			}
+		}
 		t.put(&p, &leaf, inMiddle)
-		added = append(added, w)
 	}
 	return added
+}
+
+// addNew adds an encoded row to a grouped run. It returns false if the run has the row's element.
+func (r *run) addNew(encoded []byte, hash uint64) bool {
+	var element cell
+	row := run{store: r.store, kind: r.kind, data: encoded}
+	element.read(row.rowAt(0))
+	if _, found := r.find(&element, hash); found {
+		return false
+	}
+	_, end := r.span(hash)
+	r.splice(end, end, encoded, 1, hash)
+	return true
 }
 
 // lastKey returns the greatest key that leads to the leaf at the end of p, whatever the element.

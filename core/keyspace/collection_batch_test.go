@@ -66,6 +66,40 @@ func TestBatchesAgreeWithSingleRows(t *testing.T) {
 	}
 }
 
+// An Add that creates a small collection stores the same bytes as an Add of each row.
+func TestNewCollectionsAgreeWithSingleRows(t *testing.T) {
+	key := []byte("key")
+	for seed := range uint64(600) {
+		whole, single, source := New(1), New(1), random.New(seed)
+		kind := []Type{Hash, PlainSet, SortedSet}[seed%3]
+		e, all := Mutation{Kind: Add, Slot: slots.Of(key), Key: key}, BeginAdd(nil, kind)
+		var elements [][]byte
+		for i := range 1 + source.IntN(45) {
+			prefix := []string{"", "", "e", "the same start and "}[source.IntN(1+int(seed/3%4))]
+			element := fmt.Append(nil, prefix, source.IntN(200), strings.Repeat(" end", len(prefix)/9))
+			e.Value = BeginAdd(e.Value[:0], kind)
+			if kind == SortedSet {
+				e.Value = AppendScore(e.Value, IntegerScore(int32(i-source.IntN(3))))
+			}
+			if e.Value = AppendElement(e.Value, element); kind == Hash {
+				e.Value = AppendElement(e.Value, fmt.Append(nil, i))
+			}
+			single.Apply(e)
+			all, elements = append(all, e.Value[1:]...), append(elements, element)
+		}
+		e.Value = all
+		whole.Apply(e)
+		got, _ := whole.Peek(e.Slot, key)
+		want, _ := single.Peek(e.Slot, key)
+		if err := whole.Check(); err != nil || string(got.runData()) != string(want.runData()) {
+			t.Fatalf("seed %d: the runs differ, or %v", seed, err)
+		}
+		if _, distinct := whole.Arrange(PlainSet, elements); distinct != (want.Count() == len(elements)) {
+			t.Fatalf("seed %d: %d elements make %d rows, but distinct is %t", seed, len(elements), want.Count(), distinct)
+		}
+	}
+}
+
 // Sorting is stable, also if the keys are far from evenly spread.
 func TestRowSorter(t *testing.T) {
 	source := random.New(1)

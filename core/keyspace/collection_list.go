@@ -1,5 +1,7 @@
 package keyspace
 
+import "encoding/binary"
+
 // rowsAtOnce limits the elements inserted into a leaf before it is written back and split.
 const rowsAtOnce = 256
 
@@ -105,8 +107,9 @@ func (a *appender) addIntegers(elements []byte) (rest []byte) {
 		if !ok {
 			break
 		}
-		c := integerCell(number)
-		data = c.appendData(append(data, c.code))
+		code := integerCode(number)
+		size := len(data) + 1 + int(dataSizes[code])
+		data = binary.LittleEndian.AppendUint64(append(data, code), uint64(number))[:size]
 		elements = elements[next:]
 	}
 	a.leaf.data = data

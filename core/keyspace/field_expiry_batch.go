@@ -12,11 +12,15 @@ func (e *editor) setTimes(fields *wire.Reader) {
 	var expiring editor
 	batches, begun := fields.Len() >= s.leafBytes, false
 	for fields.Len() > 0 {
-		if ahead := *fields; ahead.Uint64() == 0 {
+		before := *fields
+		at := int64(fields.Uint64())
+		if at == 0 {
+			*fields = before
 			break
 		}
-		score := scoreCell(timeScore(int64(fields.Uint64())))
-		field := cellOf(fields.Prefixed(maxText))
+		var field, score cell
+		score.code, score.number = encodeScore(timeScore(at))
+		field.set(fields.Prefixed(maxText))
 		if !e.has(&field) {
 			continue
 		}

@@ -2,7 +2,6 @@ package keyspace
 
 import (
 	"bytes"
-	"cmp"
 	"math/bits"
 	"slices"
 )
@@ -24,9 +23,8 @@ type rowSorter struct {
 // crowdedBin is the number of rows above which a bin is too large for an insertion sort.
 const crowdedBin = 16
 
-// sort sorts rows by key. Rows with equal keys that were ordered by position stay so. It
-// distributes the rows over about as many bins, which takes linear time for hashes, because they
-// are spread evenly.
+// sort sorts rows by key. It is stable. It distributes the rows over about as many bins, and
+// those of a crowded bin again. Hashes need only one such pass, because they are spread evenly.
 func (z *rowSorter) sort(rows []keyedRow) {
 	if len(rows) > crowdedBin {
 		z.distribute(rows)
@@ -43,8 +41,14 @@ func (z *rowSorter) sort(rows []keyedRow) {
 // distribute moves each row to within crowdedBin places of its final position.
 func (z *rowSorter) distribute(rows []keyedRow) {
 	low, high := rows[0].key, rows[0].key
+	descents := uint64(0)
 	for _, w := range rows {
+		_, descends := bits.Sub64(w.key, high, 0) // without a branch, which would be unpredictable
+		descents += descends
 		low, high = min(low, w.key), max(high, w.key)
+	}
+	if descents == 0 {
+		return
 	}
 	shift := uint(max(0, bits.Len64(high-low)-bits.Len(uint(len(rows))))) % 64
 	z.unsorted = append(z.unsorted[:0], rows...)
@@ -65,25 +69,31 @@ func (z *rowSorter) distribute(rows []keyedRow) {
 	if most <= crowdedBin {
 		return
 	}
-	from := uint32(0)
-	for _, to := range starts {
-		if to-from > crowdedBin {
-			slices.SortFunc(rows[from:to], func(a, b keyedRow) int { return cmp.Or(cmp.Compare(a.key, b.key), cmp.Compare(a.from, b.from)) })
+	for len(rows) > 0 {
+		bin, count := (rows[0].key-low)>>shift, 1
+		for count < len(rows) && (rows[count].key-low)>>shift == bin {
+			count++
 		}
-		from = to
+		if count > crowdedBin {
+			z.distribute(rows[:count])
+		}
+		rows = rows[count:]
 	}
 }
 
 // Arrange prepares the elements of a new collection for Add. It reports whether the fields of a
 // hash, or the members of a set or sorted set, are distinct. If they are, it returns the elements
 // in the order in which Add stores them fastest: by hash for a large hash or set, and unchanged
-// otherwise. The fields and values of a hash alternate.
+// otherwise. It does not copy their bytes. The fields and values of a hash alternate.
 func (s *Space) Arrange(kind Type, elements [][]byte) (arranged [][]byte, distinct bool) {
 	width := 1
 	if kind == Hash {
 		width = 2
 	}
 	count, sorter, rows := len(elements)/width, &s.store.sorter, &s.store.leafRows
+	if count <= fewRows {
+		return elements, areDistinct(elements, width)
+	}
 	if count > batchRows { // too large to keep as scratch space
 		sorter, rows = new(rowSorter), new([]keyedRow)
 	}
@@ -105,32 +115,31 @@ func (s *Space) Arrange(kind Type, elements [][]byte) (arranged [][]byte, distin
 	if count <= batchRows || !kind.isHashed() { // clients expect a small hash to keep its order
 		return elements, true
 	}
-	return gather(elements, sorted, width), true
+	arranged = make([][]byte, 0, len(elements))
+	for _, w := range sorted {
+		arranged = append(arranged, elements[w.from])
+		if width == 2 {
+			arranged = append(arranged, elements[w.from+1])
+		}
+	}
+	return arranged, true
 }
 
-// gather returns the rows of elements in the given order. It copies the short elements, because
-// reading them from their scattered places later would miss the cache once for each.
-func gather(elements [][]byte, order []keyedRow, width int) [][]byte {
-	gathered := make([][]byte, len(elements))
-	for i, w := range order {
-		for j := range width {
-			gathered[i*width+j] = elements[int(w.from)+j]
-		}
-	}
-	const ahead, short = 16, 32
-	var room []byte
-	for i, element := range gathered {
-		if i+ahead < len(gathered) && len(gathered[i+ahead]) > 0 {
-			prefetchEntry(&gathered[i+ahead][0])
-		}
-		if len(element) > short {
+// fewRows is the number of rows up to which comparing all pairs would be cheap enough.
+const fewRows = 32
+
+// areDistinct reports whether the first elements of a few rows differ.
+func areDistinct(elements [][]byte, width int) bool {
+	var seen elementFilter
+	for i := 0; i < len(elements); i += width {
+		if seen.add(&cell{text: elements[i]}) {
 			continue
 		}
-		if len(room) < short {
-			room = make([]byte, batchBytes)
+		for before := 0; before < i; before += width {
+			if bytes.Equal(elements[before], elements[i]) {
+				return false
+			}
 		}
-		size := copy(room, element)
-		gathered[i], room = room[:size:size], room[size:]
 	}
-	return gathered
+	return true
 }
