@@ -153,17 +153,30 @@ func (s *Space) copy(e *Mutation) {
 	s.account(slot, s.store.footprint(ref))
 }
 
+// sharedFrom is the length from which a copied string shares its memory with the original, until
+// one of them changes.
+const sharedFrom = 16 << 10
+
 // copyString creates a key with the text and the expiry time of source.
 func (s *Space) copyString(source Value, slot slots.Slot, key []byte) {
 	var text []byte
-	if source.header.encoding() == external {
-		text = s.store.outside.at(s.store.arena.at(source.ref).index(source.header)).value
+	isExternal, expireAt := source.header.encoding() == external, source.ExpireAt()
+	if isExternal {
+		text = source.text()
 	} else { // allocating the new entry may move the source's
 		text = source.Append(s.store.runScratch[:0])
 		s.store.runScratch = text
 	}
-	s.store.outside.keepFrom = 0 // the two keys must not share their memory
-	s.set(&Mutation{Kind: Set, Slot: slot, Key: key, Value: text, ExpireAt: source.ExpireAt()})
+	if !isExternal || len(text) < s.store.scale.Of(sharedFrom) {
+		s.store.outside.keepFrom = 0 // setValue must copy the text
+		s.set(&Mutation{Kind: Set, Slot: slot, Key: key, Value: text, ExpireAt: expireAt})
+		return
+	}
+	shape := func(h header) header { return h.withExpiry(expireAt != 0).withText(len(text)) }
+	ref, _ := s.write(slot, key, shape, expireAt, false)
+	b := s.store.arena.at(ref)
+	s.store.outside.share(b.index(b.header()), text)
+	s.account(slot, s.store.footprint(ref))
 }
 
 // value gives a copied entry value its own trees and external strings.

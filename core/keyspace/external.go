@@ -1,6 +1,10 @@
 package keyspace
 
-import "github.com/ember-cluster/ember/core/internal/preempt"
+import (
+	"slices"
+
+	"github.com/ember-cluster/ember/core/internal/preempt"
+)
 
 // externalData holds a key or value that is stored outside the arena, because it would waste arena
 // space and take too long to move during compaction.
@@ -19,6 +23,9 @@ type externalTable struct {
 	// keepFrom is the length from which setValue keeps a value instead of copying it, during
 	// ApplyOwned. Otherwise it is 0.
 	keepFrom int
+	// sharers counts the further strings that use a buffer, which it identifies by its first byte.
+	// bytes counts the buffer for each of them, because any change of one copies it.
+	sharers map[*byte]int
 }
 
 // ApplyOwned applies a mutation whose Value the Space may keep. It does so, instead of making a
@@ -56,6 +63,7 @@ func (o *externalTable) add() uint32 {
 func (o *externalTable) release(index uint32) {
 	p := o.at(index)
 	o.bytes -= p.memory()
+	o.unshare(p.value)
 	*p = externalData{}
 	o.free.push(index)
 }
@@ -81,6 +89,9 @@ func (o *externalTable) setKey(index uint32, key []byte) {
 func (o *externalTable) setValue(index uint32, value []byte) {
 	p := o.at(index)
 	o.bytes -= p.memory()
+	if o.unshare(p.value) {
+		p.value = nil
+	}
 	switch n := len(value); {
 	case o.keepFrom > 0 && n >= o.keepFrom:
 		p.value, o.keepFrom = value[:n:n], 0
@@ -90,6 +101,40 @@ func (o *externalTable) setValue(index uint32, value []byte) {
 		p.value = preempt.Append(p.value[:0], value)
 	}
 	o.bytes += p.memory()
+}
+
+// share gives a new string the buffer of another one, which must not be empty.
+func (o *externalTable) share(index uint32, value []byte) {
+	if o.sharers == nil {
+		o.sharers = map[*byte]int{}
+	}
+	o.sharers[&value[0]]++
+	o.at(index).value = value
+	o.bytes += int64(cap(value))
+}
+
+// unshare is called when a string gives up its buffer. It reports whether another one still uses
+// the buffer.
+func (o *externalTable) unshare(value []byte) bool {
+	if len(o.sharers) == 0 || len(value) == 0 {
+		return false
+	}
+	others := o.sharers[&value[0]]
+	if others > 1 {
+		o.sharers[&value[0]]--
+	} else {
+		delete(o.sharers, &value[0])
+	}
+	return others > 0
+}
+
+// own gives a string a buffer of its own, so that it can change in place.
+func (o *externalTable) own(index uint32) {
+	if p := o.at(index); o.unshare(p.value) {
+		o.bytes -= p.memory()
+		p.value = exactCopy(p.value)
+		o.bytes += p.memory()
+	}
 }
 
 // exactCopy returns a copy without spare capacity.
@@ -106,6 +151,7 @@ func exactCopy(value []byte) []byte {
 func (o *externalTable) dropValue(index uint32) {
 	p := o.at(index)
 	o.bytes -= int64(cap(p.value))
+	o.unshare(p.value)
 	p.value = nil
 }
 
@@ -113,6 +159,9 @@ func (o *externalTable) dropValue(index uint32) {
 func (o *externalTable) appendValue(index uint32, first, second []byte, zeros int) {
 	p := o.at(index)
 	o.bytes -= p.memory()
+	if len(first)+len(second)+zeros > 0 && o.unshare(p.value) {
+		p.value = slices.Clip(p.value) // appending then copies it
+	}
 	if p.value == nil && zeros > 0 {
 		// Memory fresh from the OS is already zero, so this can avoid clearing it.
 		p.value = make([]byte, len(first)+len(second)+zeros)

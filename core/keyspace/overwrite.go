@@ -44,5 +44,8 @@ func (s *Space) overwrite(e *Mutation) {
 	ref := *p.reference()
 	b := s.store.arena.at(ref)
 	b.setHeader(b.header() | headerGrown)
+	if h := b.header(); h.encoding() == external {
+		s.store.outside.own(b.index(h))
+	}
 	preempt.Append(s.store.value(ref).text()[:offset], e.Value) // in place, because there is room
 }
