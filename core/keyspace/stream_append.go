@@ -2,10 +2,10 @@ package keyspace
 
 import "bytes"
 
-// This file has two fast paths: for the change that XADD makes, which is a state and then an entry
-// with the state's last ID, and for the many entries of a RESTORE or a copy. An entry must have the
-// stream's first list of field names, as nearly all do. The stream's content is the same as after
-// applying each record.
+// This file has three fast paths: for the change that XADD makes, which is a state and then an
+// entry with the state's last ID, and for the many entries and pending entries of a RESTORE or a
+// copy. An entry must have the stream's first list of field names, as nearly all do. The stream's
+// content is the same as after applying each record.
 
 // appendEntry applies the first two records of a well-formed change, if they are such a pair, and
 // returns the records that remain.
@@ -64,6 +64,44 @@ func (e *streamEditor) appendEntries(change []byte) (rest []byte) {
 		}
 	}
 	return change
+}
+
+// manyPending is the number of further entries in a pendingRecord from which appendPending pays.
+const manyPending = 3
+
+// appendPending applies the current and the following entries of a pendingRecord, as long as each
+// comes after all pending entries of the group. It reports whether it has applied the last one.
+func (e *streamEditor) appendPending(r *streamRecords) (done bool) {
+	g := e.openGroup(r.group, false)
+	if g == nil || r.id.Compare(g.greatestPending()) <= 0 {
+		return false
+	}
+	var c consumerPos
+	if !g.findConsumer(r.consumer, &c) {
+		return false
+	}
+	s, key := g.store, &g.store.entryKey
+	own, pending := s.dictionary(c.pending, false), g.pendingTable()
+	for !done && r.id.Compare(g.greatest) > 0 {
+		key.set(r.id)
+		own.append(key.bytes(), nil)
+		s.fieldScratch = appendPending(s.fieldScratch[:0], r.delivered, r.deliveries, r.consumer)
+		pending.append(key.bytes(), s.fieldScratch)
+		g.greatest = r.id
+		e.onDelivery(&r.streamRecord)
+		done = r.left == 0 || !r.next()
+	}
+	g.pending = pending.root
+	g.movePending(r.consumer, &c, own.root)
+	return done
+}
+
+// greatestPending returns an upper bound on the IDs of the group's pending entries.
+func (g *groupEditor) greatestPending() StreamID {
+	if g.greatest.IsZero() {
+		g.greatest = StreamGroup{groupTrees: groupTrees{store: g.store, pendingRoot: g.pending}}.LastPending()
+	}
+	return g.greatest
 }
 
 // addTexts appends a row to a dictionary that does not nest.

@@ -64,6 +64,47 @@ func TestAppendedEntriesAreReadBack(t *testing.T) {
 	}
 }
 
+// A record of many pending entries has the same result as a record for each.
+func TestPendingEntriesAgreeWithSingleOnes(t *testing.T) {
+	key, group := []byte("key"), []byte("group")
+	consumers := [][]byte{[]byte("a"), bytes.Repeat([]byte{'b'}, 200), bytes.Repeat([]byte{'c'}, 1100), []byte("missing")}
+	for seed := range uint64(12) {
+		batched, single, source := New(1), New(1), random.New(seed)
+		if seed%2 == 0 {
+			batched.SetSmallCollections()
+		}
+		var all, each StreamChange
+		all.State(StreamState{})
+		all.Group(group, StreamID{}, 0)
+		for _, name := range consumers[:3] {
+			all.Consumer(group, name, 0, 0)
+		}
+		each = slices.Clone(all)
+		for next := uint64(0); next < 1500; {
+			entries, name := make([]PendingEntry, 1+source.IntN(1<<source.IntN(8))), consumers[source.IntN(1+source.IntN(4))]
+			for i := range entries {
+				id := next
+				if next++; source.Chance(20) {
+					id = uint64(source.IntN(int(next) + 5))
+				}
+				entries[i] = PendingEntry{ID: StreamID{id / 300, id % 300}, Delivered: int64(next), Deliveries: next % 3}
+				each.Pending(group, name, entries[i:i+1])
+			}
+			if all.Pending(group, name, entries); source.Chance(2) {
+				batched.Apply(Mutation{Kind: ChangeStream, Slot: slots.Of(key), Key: key, Value: all})
+				single.Apply(Mutation{Kind: ChangeStream, Slot: slots.Of(key), Key: key, Value: each})
+				all, each = nil, nil
+				for _, s := range []*Space{batched, single} { // shares the last leaves
+					s.Apply(Mutation{Kind: Copy, Slot: slots.Of(key), Key: key, Value: fmt.Append(nil, "{key}", next%3)})
+				}
+			}
+		}
+		if err := batched.Check(); err != nil || batched.Digest() != single.Digest() {
+			t.Errorf("seed %d: the content differs, or %v", seed, err)
+		}
+	}
+}
+
 func TestAppendingToAStreamDoesNotAllocate(t *testing.T) {
 	s, key, fields := New(1), []byte("key"), [][]byte{[]byte("field"), []byte("value")}
 	var change StreamChange

@@ -1,6 +1,10 @@
 package keyspace
 
-import "github.com/ember-cluster/ember/core/slots"
+import (
+	"slices"
+
+	"github.com/ember-cluster/ember/core/slots"
+)
 
 // streamEditor modifies a stream. It must be closed before the Space is used for anything else.
 type streamEditor struct {
@@ -128,6 +132,8 @@ type groupEditor struct {
 	name []byte
 	groupRecord
 	held int64
+	// greatest caches the result of greatestPending, or is 0-0.
+	greatest StreamID
 }
 
 // openGroup returns an editor for a group, which stays open for further changes to the same group.
@@ -236,6 +242,9 @@ func (g *groupEditor) setPending(name []byte, id StreamID, delivered int64, deli
 	}
 	own := s.dictionary(c.pending, false)
 	own.set(key.bytes(), nil)
+	if id.Compare(g.greatest) > 0 {
+		g.greatest = StreamID{}
+	}
 	g.movePending(name, &c, own.root)
 	s.fieldScratch = appendPending(s.fieldScratch[:0], delivered, deliveries, name)
 	pending.setAt(&at, key.bytes(), s.fieldScratch)
@@ -321,7 +330,8 @@ func (g *groupEditor) removeConsumer(name []byte) {
 		return
 	}
 	own, pending := g.store.dictionary(c.pending, false), g.pendingTable()
-	ids := make([]StreamID, 0, own.count())
+	var room [8]StreamID
+	ids := slices.Grow(room[:0], own.count())
 	for row := range own.from(nil) {
 		ids = append(ids, idOf(row.Text(nil)))
 	}

@@ -275,7 +275,7 @@ func (g StreamGroup) Pending(from StreamID) iter.Seq[PendingEntry] {
 	}
 }
 
-// LastPending returns the ID of the last pending entry. There must be one.
+// LastPending returns the ID of the last pending entry, or 0-0 if there is none.
 func (g StreamGroup) LastPending() (last StreamID) {
 	pending := g.pending()
 	if count := pending.count(); count > 0 {

@@ -355,6 +355,9 @@ func (e *streamEditor) applyRecords(change []byte) {
 			e.acknowledge(&records)
 			continue
 		}
+		if records.kind == pendingRecord && records.left >= manyPending && e.appendPending(&records) {
+			continue
+		}
 		e.apply(&records.streamRecord)
 		if records.kind == entryRecord {
 			change = e.appendEntries(change[len(change)-records.reader.Len():])
@@ -417,8 +420,13 @@ func (e *streamEditor) applyToGroup(r *streamRecord) {
 		g.removeConsumer(r.consumer)
 	case pendingRecord:
 		g.setPending(r.consumer, r.id, r.delivered, r.deliveries)
-		if len(e.space.oldest) > 0 {
-			e.space.oldest.onDelivery(groupName{e.slot, string(e.key), string(r.group)}, delivery{r.delivered, r.id})
-		}
+		e.onDelivery(r)
+	}
+}
+
+// onDelivery passes an entry of a pendingRecord to the cache of OldestPending.
+func (e *streamEditor) onDelivery(r *streamRecord) {
+	if len(e.space.oldest) > 0 {
+		e.space.oldest.onDelivery(groupName{e.slot, string(e.key), string(r.group)}, delivery{r.delivered, r.id})
 	}
 }
