@@ -114,15 +114,20 @@ func (c *Context) encodingNumber(value keyspace.Value) uint8 {
 		return last
 	}
 	var scratch [keyspace.MaxIntegerLength]byte
+	longest := -1 // of the elements that an intset cannot hold
 	for row := range value.Rows(0) {
-		_, isInteger := row.Integer()
-		if isInteger && kind == keyspace.PlainSet {
-			continue // it fits every encoding
+		if kind == keyspace.PlainSet {
+			if _, isInteger := row.Integer(); isInteger {
+				continue // it fits every encoding
+			}
 		}
-		encoding = max(encoding, rules.encodingOfElement(kind, len(row.Text(&scratch)), isInteger))
+		longest = max(longest, len(row.Text(&scratch)))
 		if kind == keyspace.Hash {
-			encoding = max(encoding, rules.encodingOfElement(kind, len(row.ValueText(&scratch)), false))
+			longest = max(longest, len(row.ValueText(&scratch)))
 		}
+	}
+	if longest >= 0 {
+		encoding = rules.encodingOfElement(kind, longest, false)
 	}
 	return rules.encodingOfCount(kind, encoding, value.Count())
 }

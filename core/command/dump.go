@@ -203,20 +203,24 @@ func (c *Context) restoreValue(key []byte, value *rdb.Value, expireAt int64, fou
 		c.Apply(keyspace.Mutation{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
 		c.SetEvent(before)
 	}
-	switch value.Kind {
-	case keyspace.Stream:
+	switch {
+	case value.Kind == keyspace.Stream:
 		for _, change := range value.Changes {
 			if len(change) > 0 {
 				c.Apply(keyspace.Mutation{Kind: keyspace.ChangeStream, Slot: c.Slot, Key: key, Value: c.applyExcess(key, change)})
 			}
 		}
-	case keyspace.List:
-		c.insertElements(key, 0, value.Elements)
+	case len(value.Elements) == 0:
 		c.chargeElements(value.EachInsert(keyspace.Mutation{Slot: c.Slot, Key: key}, func(e *keyspace.Mutation) {
 			c.chargeBytes(len(e.Value))
 			c.Apply(*e)
 		}))
-	case keyspace.SortedSet:
+		if value.Kind != keyspace.List {
+			c.recordEncoding(key, nil)
+		}
+	case value.Kind == keyspace.List:
+		c.insertElements(key, 0, value.Elements)
+	case value.Kind == keyspace.SortedSet:
 		c.addMembers(key, value.Elements, value.Scores)
 	default:
 		c.addElements(key, value.Kind, value.Elements)

@@ -91,7 +91,7 @@ func (e *Entry) Commands(send func(args [][]byte) error) error {
 		return f.failure()
 	}
 	if e.ExpireAt != 0 {
-		c.command("PEXPIREAT", decimal(e.ExpireAt))
+		c.command("PEXPIREAT", integerText(e.ExpireAt))
 	}
 	return c.err
 }
@@ -115,7 +115,7 @@ func (c *commandWriter) command(name string, args ...[]byte) {
 	}
 }
 
-func decimal(number int64) []byte { return strconv.AppendInt(nil, number, 10) }
+func integerText(number int64) []byte { return strconv.AppendInt(nil, number, 10) }
 
 // part sends a string, or some elements of a collection.
 //
@@ -142,7 +142,7 @@ func (c *commandWriter) part(v Value) {
 		c.command("HSET", v.Elements...)
 		for i, at := range v.FieldTimes {
 			if at != 0 {
-				c.command("HPEXPIREAT", decimal(at), []byte("FIELDS"), []byte("1"), v.Elements[2*i])
+				c.command("HPEXPIREAT", integerText(at), []byte("FIELDS"), []byte("1"), v.Elements[2*i])
 			}
 		}
 	}

@@ -26,9 +26,7 @@ func (r *reader) timedHash(v *Value, kind byte, part func(Value)) {
 	}
 	minTime := uint64(0)
 	if kind == typeTimedHash {
-		if data := r.take(8); data != nil {
-			minTime = binary.LittleEndian.Uint64(data)
-		}
+		minTime = r.uint64()
 	}
 	count := r.count(3)
 	if part == nil {
@@ -37,15 +35,11 @@ func (r *reader) timedHash(v *Value, kind byte, part func(Value)) {
 	for ; count > 0 && !r.failed; count-- {
 		at := uint64(0)
 		if kind == typeTimedHash {
-			if at = r.number(); at != 0 {
-				at += minTime - 1
-			}
+			at = r.fieldTime(minTime)
 		}
 		v.Elements = append(v.Elements, r.text(), r.text())
 		if kind == typeValkeyHash {
-			if data := r.take(8); data != nil {
-				at = binary.LittleEndian.Uint64(data)
-			}
+			at = r.uint64()
 			if at == math.MaxUint64 {
 				at = 0
 			}
@@ -53,6 +47,14 @@ func (r *reader) timedHash(v *Value, kind byte, part func(Value)) {
 		r.addTime(v, at)
 		v.flushPart(part)
 	}
+}
+
+// fieldTime reads the expiry time of a field of a typeTimedHash, or 0.
+func (r *reader) fieldTime(minTime uint64) uint64 {
+	if offset := r.number(); offset != 0 {
+		return minTime + offset - 1
+	}
+	return 0
 }
 
 func (r *reader) addTime(v *Value, at uint64) {

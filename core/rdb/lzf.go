@@ -35,65 +35,15 @@ type lzfCompressor struct {
 	output []byte
 }
 
-// lzfHash hashes the three bytes at the start of text.
-func lzfHash(text []byte) uint16 {
-	h := uint32(text[0])<<16 | uint32(text[1])<<8 | uint32(text[2])
-	return uint16(h>>(24-lzfHashBits) - h*5)
+// threeBytes returns the bytes at a position as a big-endian number.
+func threeBytes(text []byte, position int) uint32 {
+	b := text[position : position+3 : position+3]
+	return uint32(b[0])<<16 | uint32(b[1])<<8 | uint32(b[2])
 }
 
-// record stores a position and returns the previous one with the same hash, or 0 for none. Position
-// 0 can therefore never be matched.
-func (z *lzfCompressor) record(text []byte, position int) (before int) {
-	slot := &z.seen[lzfHash(text[position:])]
-	if *slot > z.base {
-		before = int(*slot - z.base)
-	}
-	*slot = z.base + uint32(position)
-	return before
-}
-
-// lzfOutput is compressed output under construction. Its last run of literals is open: the length
-// has not been written yet.
-type lzfOutput struct {
-	bytes []byte
-	// literals is the length of the open run, whose length byte is at bytes[len-literals-1].
-	literals int
-}
-
-func (o *lzfOutput) literal(b byte) {
-	o.bytes = append(o.bytes, b)
-	o.literals++
-	if o.literals == lzfMaxLiterals {
-		o.closeRun()
-		o.openRun()
-	}
-}
-
-func (o *lzfOutput) openRun() {
-	o.bytes = append(o.bytes, 0)
-	o.literals = 0
-}
-
-// closeRun writes the length of the open run, or removes the run if it is empty.
-func (o *lzfOutput) closeRun() {
-	start := len(o.bytes) - o.literals - 1
-	if o.literals == 0 {
-		o.bytes = o.bytes[:start]
-		return
-	}
-	o.bytes[start] = byte(o.literals - 1)
-}
-
-func (o *lzfOutput) match(distance, length int) {
-	o.closeRun()
-	high, code := byte((distance-1)>>8), length-2
-	if code < 7 {
-		o.bytes = append(o.bytes, high|byte(code<<5))
-	} else {
-		o.bytes = append(o.bytes, high|7<<5, byte(code-7))
-	}
-	o.bytes = append(o.bytes, byte(distance-1))
-	o.openRun()
+// lastSeen returns the slot of seen for three bytes.
+func (z *lzfCompressor) lastSeen(three uint32) *uint32 {
+	return &z.seen[uint16(three>>(24-lzfHashBits)-three*5)]
 }
 
 // compress returns the compressed text, or false if that would exceed limit bytes. Like LibLZF, it
@@ -102,58 +52,83 @@ func (z *lzfCompressor) compress(text []byte, limit int) ([]byte, bool) {
 	if uint64(z.base)+uint64(len(text)) > math.MaxUint32 {
 		*z = lzfCompressor{}
 	}
-	defer func() { z.base += uint32(len(text)) }() // invalidates this input's positions
-	out := lzfOutput{bytes: slices.Grow(z.output, limit+4)}
+	base := z.base
+	z.base += uint32(len(text)) // invalidates this input's positions for the next call
+	out := slices.Grow(z.output, limit+4)[:limit+4]
 	if limit < maxCompressed {
-		z.output = out.bytes
+		z.output = out[:0]
 	}
-	out.openRun()
-	i := 0
+	// The output ends at size. Its last run of literals is open, and its length belongs at run.
+	run, size, i := 0, 1, 0
 	for i < len(text)-2 {
-		before := z.record(text, i)
-		length := 0
-		if before != 0 { // saves a call for most literals
-			length = matchLength(text, before, i)
-		}
-		if length == 0 {
-			if len(out.bytes) >= limit {
+		three := threeBytes(text, i)
+		slot := z.lastSeen(three)
+		seen := *slot
+		*slot = base + uint32(i)
+		before := int(seen - base)
+		if seen <= base || i-before > lzfMaxDistance || threeBytes(text, before) != three {
+			if size >= limit {
 				return nil, false
 			}
-			out.literal(text[i])
+			run, size = addLiteral(out, run, size, text[i])
 			i++
 			continue
 		}
-		if len(out.bytes)+4 >= limit {
+		if size+4 >= limit {
 			return nil, false
 		}
-		out.match(i-before, length)
-		i += length
-		if i >= len(text)-2 {
-			break
+		length := matchLength(text, before, i)
+		run = addMatch(out, closeRun(out, run, size), i-before, length)
+		size, i = run+1, i+length
+		if i < len(text)-2 { // record only the last two positions within the match
+			*z.lastSeen(threeBytes(text, i-2)) = base + uint32(i-2)
+			*z.lastSeen(threeBytes(text, i-1)) = base + uint32(i-1)
 		}
-		// Record only the last two positions within the match.
-		z.record(text, i-2)
-		z.record(text, i-1)
 	}
-	if len(out.bytes)+3 > limit {
+	if size+3 > limit {
 		return nil, false
 	}
-	for ; i < len(text); i++ {
-		out.literal(text[i])
+	for _, b := range text[i:] {
+		run, size = addLiteral(out, run, size, b)
 	}
-	out.closeRun()
-	return out.bytes, true
+	return out[:closeRun(out, run, size)], true
+}
+
+// addLiteral adds a byte to the open run, and opens another run once that is full.
+func addLiteral(out []byte, run, size int, b byte) (newRun, newSize int) {
+	out[size] = b
+	if size-run < lzfMaxLiterals {
+		return run, size + 1
+	}
+	out[run] = lzfMaxLiterals - 1
+	return size + 1, size + 2
+}
+
+// closeRun writes the length of the open run, or removes the run if it is empty. It returns the
+// size of the output.
+func closeRun(out []byte, run, size int) int {
+	if size == run+1 {
+		return run
+	}
+	out[run] = byte(size - run - 2)
+	return size
+}
+
+// addMatch adds a match to an output that has no open run, and returns the size of the output.
+func addMatch(out []byte, size, distance, length int) int {
+	code := min(length-2, 7)
+	out[size] = byte((distance-1)>>8 | code<<5)
+	if code == 7 {
+		size++
+		out[size] = byte(length - 2 - 7)
+	}
+	out[size+1] = byte(distance - 1)
+	return size + 2
 }
 
 // matchLength returns the length of the longest encodable match between the bytes at before and at
-// position, or 0 if there is none.
+// position, which begin with the same three bytes.
 func matchLength(text []byte, before, position int) int {
-	if position-before > lzfMaxDistance {
-		return 0
-	}
-	if string(text[before:before+lzfMinMatch]) != string(text[position:position+lzfMinMatch]) {
-		return 0
-	}
 	// The last two bytes stay literals, except that LibLZF compares the first 19 bytes without
 	// checking for the end.
 	const unchecked = 19
@@ -207,6 +182,11 @@ func (r *reader) decompress(compressed []byte, length int) ([]byte, bool) {
 		}
 		start := out - (control&0x1f<<8 | int(compressed[in])) - 1
 		in++
+		if size == lzfMaxMatch { // a long run repeats such a match, and one copy is faster than many
+			for match := [3]byte(compressed[in-3:]); size < length && in+3 <= len(compressed) && [3]byte(compressed[in:]) == match; in += 3 {
+				size += lzfMaxMatch
+			}
+		}
 		if start < 0 || size > length-out {
 			return nil, false
 		}

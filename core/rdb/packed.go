@@ -2,6 +2,7 @@ package rdb
 
 import (
 	"encoding/binary"
+	"math"
 	"slices"
 
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -218,20 +219,22 @@ func (r *reader) ziplistEntry() []byte {
 
 // intset appends the elements of an intset.
 func (r *reader) intset(elements [][]byte) [][]byte {
-	header := r.take(8)
-	if r.failed {
-		return nil
-	}
-	width, count := uint64(binary.LittleEndian.Uint32(header)), uint64(binary.LittleEndian.Uint32(header[4:]))
-	if width != 2 && width != 4 && width != 8 || width*count != uint64(len(r.data)) {
-		r.fail()
-		return nil
-	}
-	elements = slices.Grow(elements, int(count))
+	width := r.intsetHeader()
 	for len(r.data) > 0 {
-		elements = append(elements, r.packedInteger(int(width)))
+		elements = append(elements, r.packedInteger(width))
 	}
 	return elements
+}
+
+// intsetHeader reads the header of an intset, and returns the width of the integers that remain.
+func (r *reader) intsetHeader() int {
+	header := r.uint64()
+	width, count := header&math.MaxUint32, header>>32
+	if width != 2 && width != 4 && width != 8 || width*count != uint64(len(r.data)) {
+		r.fail()
+		return 0
+	}
+	return int(width)
 }
 
 // zipmap appends the fields and values of a zipmap.

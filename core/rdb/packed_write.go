@@ -37,23 +37,19 @@ func (w *listpackWriter) text(text []byte) {
 }
 
 func (w *listpackWriter) integer(number int64) {
-	if uint64(number) < 1<<7 { // the common case, with its backlen
+	w.count++
+	switch { // each entry ends with its backlen
+	case uint64(number) < 1<<7:
 		w.data = append(w.data, byte(number), 1)
-		w.count++
-		return
-	}
-	start := len(w.data)
-	switch size := listpackIntegerSize(number); size {
-	case 2:
-		w.data = append(w.data, 0xc0|byte(number>>8)&0x1f, byte(number))
+	case number >= -1<<12 && number < 1<<12:
+		w.data = append(w.data, 0xc0|byte(number>>8)&0x1f, byte(number), 2)
 	default:
-		w.data = append(w.data, [...]byte{3: 0xf1, 4: 0xf2, 5: 0xf3, 9: 0xf4}[size])
-		for range size - 1 {
-			w.data = append(w.data, byte(number))
-			number >>= 8
-		}
+		size := listpackIntegerSize(number)
+		end := len(w.data) + size
+		data := append(w.data, [...]byte{3: 0xf1, 4: 0xf2, 5: 0xf3, 9: 0xf4}[size])
+		data = binary.LittleEndian.AppendUint64(data, uint64(number))
+		w.data = append(data[:end], byte(size))
 	}
-	w.end(start)
 }
 
 // end appends the entry's backlen, which allows backward traversal.

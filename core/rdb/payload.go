@@ -88,24 +88,17 @@ func ParsePayload(payload []byte) (Value, error) {
 }
 
 // ParsePayloadFor is like ParsePayload, but faster for a value that is to be stored in space. It
-// may reorder the elements of a large hash or set, and a list may have no Elements but mutations
-// (see EachInsert).
-func ParsePayloadFor(space *keyspace.Space, payload []byte) (Value, error) {
+// may reorder the elements of a large hash or set, and a collection may have no Elements but
+// mutations (see EachInsert).
+func ParsePayloadFor(space *keyspace.Space, payload []byte) (value Value, err error) {
 	body, err := CheckFooter(payload)
 	if err != nil {
 		return Value{}, err
 	}
-	var inserts []insert
-	switch r, scale := (reader{data: body}), space.Scale(); r.byte() {
-	case typeListpacks:
-		inserts = r.listInserts(scale.Of(partElements), scale.Of(changeBytes))
-	case typeList:
-		inserts = r.plainInserts(scale.Of(partElements), scale.Of(changeBytes))
+	if value.convert(space, body) {
+		return value, nil
 	}
-	if inserts != nil {
-		return Value{Kind: keyspace.List, inserts: inserts}, nil
-	}
-	value, err := decodeBody(body)
+	value, err = decodeBody(body)
 	if err != nil || value.Kind == keyspace.List || len(value.Elements) == 0 {
 		return value, err
 	}

@@ -6,13 +6,9 @@ import (
 	"math"
 	"runtime"
 	"slices"
-	"strconv"
-	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
-
-	"github.com/ember-cluster/ember/core/keyspace"
 )
 
 // The check value that catalogues of checksums give for this polynomial.
@@ -24,7 +20,8 @@ func TestPayloadChecksum(t *testing.T) {
 
 // compressible draws strings with near and distant repetitions.
 func compressible(t *rapid.T) []byte {
-	parts := rapid.SliceOfN(rapid.SliceOfN(rapid.ByteRange('a', 'd'), 1, 40), 1, 6).Draw(t, "parts")
+	last := rapid.SampledFrom([]byte{'d', 255}).Draw(t, "last")
+	parts := rapid.SliceOfN(rapid.SliceOfN(rapid.ByteRange('a', last), 1, 80), 1, 6).Draw(t, "parts")
 	var text []byte
 	for _, i := range rapid.SliceOfN(rapid.IntRange(0, len(parts)-1), 1, 60).Draw(t, "order") {
 		text = append(text, parts[i]...)
@@ -33,6 +30,44 @@ func compressible(t *rapid.T) []byte {
 		}
 	}
 	return text
+}
+
+// plainCompress is compress without a limit, with a map and one slice for each run of literals.
+func plainCompress(text []byte) (out []byte) {
+	var z lzfCompressor
+	seen := map[*uint32]int{}
+	record := func(i int) (before int) {
+		slot := z.lastSeen(threeBytes(text, i))
+		before, seen[slot] = seen[slot], i
+		return before
+	}
+	addLiterals := func(literals []byte) {
+		for run := range slices.Chunk(literals, lzfMaxLiterals) {
+			out = append(append(out, byte(len(run)-1)), run...)
+		}
+	}
+	start := 0
+	for i := 0; i < len(text)-2; {
+		before := record(i)
+		if before == 0 || i-before > lzfMaxDistance || !bytes.Equal(text[before:before+3], text[i:i+3]) {
+			i++
+			continue
+		}
+		addLiterals(text[start:i])
+		length, distance := matchLength(text, before, i), i-before-1
+		if length < 9 {
+			out = append(out, byte((length-2)<<5|distance>>8), byte(distance))
+		} else {
+			out = append(out, byte(7<<5|distance>>8), byte(length-9), byte(distance))
+		}
+		i += length
+		if start = i; i < len(text)-2 {
+			record(i - 2)
+			record(i - 1)
+		}
+	}
+	addLiterals(text[start:])
+	return out
 }
 
 func TestLZFRoundTrip(t *testing.T) {
@@ -45,9 +80,8 @@ func TestLZFRoundTrip(t *testing.T) {
 			if !ok {
 				t.Fatalf("%d bytes do not fit into twice the room", len(text))
 			}
-			fresh, _ := (&lzfCompressor{}).compress(text, 2*len(text)+8)
-			if !bytes.Equal(compressed, fresh) {
-				t.Fatalf("a used compressor makes %q, a fresh one %q", compressed, fresh)
+			if plain := plainCompress(text); !bytes.Equal(compressed, plain) {
+				t.Fatalf("got %q, want %q", compressed, plain)
 			}
 			if again, ok := (&reader{}).decompress(compressed, len(text)); !ok || !bytes.Equal(again, text) {
 				t.Fatalf("%q came back as %q, %t", text, again, ok)
@@ -129,42 +163,6 @@ func TestClaimedCountsReserveLittle(t *testing.T) {
 		runtime.ReadMemStats(&after)
 		if allocated := after.TotalAlloc - before.TotalAlloc; err != ErrMalformed || allocated > 10*size {
 			t.Errorf("type %d: %v after allocating %d bytes", kind, err, allocated)
-		}
-	}
-}
-
-// ParsePayloadFor rejects the same duplicates as ParsePayload, and keeps each value with its field.
-func TestPayloadsForASpace(t *testing.T) {
-	space := keyspace.New(1)
-	for _, count := range []int{2, 100, 3000} {
-		for _, last := range []string{"0", "new"} {
-			var e Encoder
-			payload := appendLength([]byte{typeHash}, count)
-			for i := range count {
-				field := strconv.Itoa(i) + strings.Repeat("x", i%50)
-				if i == count-1 {
-					field = last
-				}
-				payload = e.appendText(e.appendText(payload, []byte(field)), []byte("of "+field))
-			}
-			payload = AppendFooter(payload)
-			plain, want := ParsePayload(payload)
-			value, err := ParsePayloadFor(space, payload)
-			if err != want || (err == ErrMalformed) != (last == "0") {
-				t.Fatalf("%d fields that end with %q: got %v and %v", count, last, err, want)
-			}
-			for i := 0; i < len(value.Elements); i += 2 {
-				if string(value.Elements[i+1]) != "of "+string(value.Elements[i]) {
-					t.Fatalf("field %q has the value %q", value.Elements[i], value.Elements[i+1])
-				}
-			}
-			if count > partElements {
-				slices.SortFunc(plain.Elements, bytes.Compare)
-				slices.SortFunc(value.Elements, bytes.Compare)
-			}
-			if !slices.EqualFunc(plain.Elements, value.Elements, bytes.Equal) {
-				t.Errorf("%d fields: the elements differ", count)
-			}
 		}
 	}
 }

@@ -1,9 +1,10 @@
 package rdb
 
 import (
+	"encoding/binary"
 	"io"
-	"strconv"
 
+	"github.com/ember-cluster/ember/core/internal/decimal"
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
@@ -81,9 +82,9 @@ func (s *slab) alloc(size int) []byte {
 
 // decimal returns a number as a string.
 func (s *slab) decimal(number int64) []byte {
-	s.grow(keyspace.MaxIntegerLength)
+	s.grow(decimal.MaxLength)
 	from := len(s.bytes)
-	text := strconv.AppendInt(s.bytes[from:], number, 10)
+	text := decimal.Format(number, (*[decimal.MaxLength]byte)(s.bytes[from:cap(s.bytes)]))
 	s.bytes = s.bytes[:from+len(text)]
 	return text[:len(text):len(text)]
 }
@@ -176,6 +177,14 @@ func (r *reader) byte() byte {
 	}
 	if b := r.take(1); b != nil {
 		return b[0]
+	}
+	return 0
+}
+
+// uint64 reads a little-endian number of eight bytes.
+func (r *reader) uint64() uint64 {
+	if data := r.take(8); data != nil {
+		return binary.LittleEndian.Uint64(data)
 	}
 	return 0
 }

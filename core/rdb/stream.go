@@ -2,6 +2,7 @@ package rdb
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 )
@@ -61,11 +62,7 @@ func (r *reader) rawID() keyspace.StreamID {
 
 // time reads a time in Unix milliseconds and raises it to least if it is lower.
 func (r *reader) time(least int64) int64 {
-	data := r.take(8)
-	if r.failed {
-		return 0
-	}
-	return max(int64(binary.LittleEndian.Uint64(data)), least)
+	return max(int64(r.uint64()), least)
 }
 
 // streamReader converts a stream into the changes that create it.
@@ -234,16 +231,7 @@ func (s *streamReader) group(names map[string]bool) {
 	}
 	names[string(name)] = true
 	s.change.Group(name, lastID, read)
-	count := r.number()
-	const leastBytes = rawIDBytes + 8 + 1 // of a pending entry
-	pending := make(map[keyspace.StreamID]keyspace.PendingEntry, min(count, uint64(len(r.data)/leastBytes)))
-	for ; count > 0 && !r.failed; count-- {
-		e := keyspace.PendingEntry{ID: r.rawID(), Delivered: r.time(0), Deliveries: r.number()}
-		if _, again := pending[e.ID]; again {
-			r.fail()
-		}
-		pending[e.ID] = e
-	}
+	pending := r.pendingEntries()
 	consumers := map[string]bool{}
 	for left := r.number(); left > 0 && !r.failed; left-- {
 		s.consumer(name, consumers, pending)
@@ -251,17 +239,65 @@ func (s *streamReader) group(names map[string]bool) {
 	if s.kind >= typeStream88 {
 		if count := r.number(); count > 0 {
 			released := []byte(keyspace.ReleasedConsumer)
-			s.change.Consumer(name, released, int64(min(count, uint64(len(pending)))), -1)
+			s.change.Consumer(name, released, int64(min(count, uint64(pending.unassigned))), -1)
 			s.assign(name, released, count, pending)
 		}
 	}
-	if len(pending) > 0 { // pending entries without a consumer
+	if pending.unassigned > 0 {
 		r.fail()
 	}
 }
 
-// consumer reads a consumer and removes its entries from pending.
-func (s *streamReader) consumer(group []byte, names map[string]bool, pending map[keyspace.StreamID]keyspace.PendingEntry) {
+// pendingEntries holds the pending entries of a group, ordered by ID.
+type pendingEntries struct {
+	entries []pendingEntry
+	// unassigned counts the entries that no consumer has taken. next follows the last one taken.
+	unassigned, next int
+}
+
+type pendingEntry struct {
+	id         keyspace.StreamID
+	delivered  int64
+	deliveries uint64
+	taken      bool
+}
+
+// pendingEntries reads the pending entries of a group, whose IDs must be distinct.
+func (r *reader) pendingEntries() *pendingEntries {
+	const leastBytes = rawIDBytes + 8 + 1 // of a pending entry
+	count := r.number()
+	entries := make([]pendingEntry, 0, min(count, uint64(len(r.data)/leastBytes)))
+	for ; count > 0 && !r.failed; count-- {
+		entries = append(entries, pendingEntry{id: r.rawID(), delivered: r.time(0), deliveries: r.number()})
+	}
+	slices.SortFunc(entries, func(a, b pendingEntry) int { return a.id.Compare(b.id) }) // servers write them in order
+	for i := 1; i < len(entries); i++ {
+		if entries[i].id == entries[i-1].id {
+			r.fail()
+		}
+	}
+	return &pendingEntries{entries: entries, unassigned: len(entries)}
+}
+
+// take assigns an entry to a consumer. It returns false if there is no such unassigned entry.
+func (p *pendingEntries) take(id keyspace.StreamID) (keyspace.PendingEntry, bool) {
+	i := p.next
+	found := i < len(p.entries) && p.entries[i].id == id // one delivery has adjacent entries
+	if !found {
+		i, found = slices.BinarySearchFunc(p.entries, id, func(e pendingEntry, id keyspace.StreamID) int { return e.id.Compare(id) })
+	}
+	if !found || p.entries[i].taken {
+		return keyspace.PendingEntry{}, false
+	}
+	e := &p.entries[i]
+	e.taken = true
+	p.unassigned--
+	p.next = i + 1
+	return keyspace.PendingEntry{ID: id, Delivered: e.delivered, Deliveries: e.deliveries}, true
+}
+
+// consumer reads a consumer and takes its entries from pending.
+func (s *streamReader) consumer(group []byte, names map[string]bool, pending *pendingEntries) {
 	r := s.reader
 	name, seen := r.text(), r.time(0)
 	active := seen
@@ -278,8 +314,8 @@ func (s *streamReader) consumer(group []byte, names map[string]bool, pending map
 	s.assign(group, name, r.number(), pending)
 }
 
-// assign reads the IDs of a consumer's entries, and removes them from pending.
-func (s *streamReader) assign(group, name []byte, count uint64, pending map[keyspace.StreamID]keyspace.PendingEntry) {
+// assign reads the IDs of a consumer's entries, and takes them from pending.
+func (s *streamReader) assign(group, name []byte, count uint64, pending *pendingEntries) {
 	r := s.reader
 	released := s.kind >= typeStream88 && string(name) == keyspace.ReleasedConsumer
 	own := make([]keyspace.PendingEntry, 0, min(count, partElements))
@@ -291,12 +327,12 @@ func (s *streamReader) assign(group, name []byte, count uint64, pending map[keys
 		}
 	}
 	for i := uint64(0); i < count && !r.failed; i++ {
-		e, found := pending[r.rawID()]
+		e, found := pending.take(r.rawID())
 		if !found {
 			r.fail()
 			return
 		}
-		if delete(pending, e.ID); released {
+		if released {
 			e.Delivered = int64(i) + 1 // their order
 		}
 		if own = append(own, e); len(own) == partElements {

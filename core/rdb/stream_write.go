@@ -40,7 +40,7 @@ func (w *streamWriter) appendStream(e *Encoder, dst []byte, stream keyspace.Stre
 		case countingPacks:
 			if stream.Len() > 0 {
 				w.packs++
-				w.from = packFrom(stream, w.from, func(keyspace.StreamEntry) {})
+				w.from = skipPack(stream, w.from)
 			}
 			if w.from.IsZero() {
 				w.stage = writingPacks
@@ -146,30 +146,39 @@ func (w *streamWriter) appendPending(dst []byte, group keyspace.StreamGroup) []b
 	return dst
 }
 
-// packFrom visits the entries of the listpack that starts at from. It returns the ID at which the
-// next listpack starts, or 0-0 if there is none.
-func packFrom(stream keyspace.StreamView, from keyspace.StreamID, visit func(keyspace.StreamEntry)) (next keyspace.StreamID) {
+// packIsFull reports whether a listpack is complete with count entries of the given total size.
+func packIsFull(count, size int) bool { return count == maxPackedEntries || size >= maxPackedBytes }
+
+// skipPack returns the ID at which the listpack after the one at from starts, or 0-0 if there is
+// none.
+func skipPack(stream keyspace.StreamView, from keyspace.StreamID) (next keyspace.StreamID) {
 	count, size := 0, 0
 	for entry := range stream.Entries(from, keyspace.MaxStreamID, false) {
-		if count == maxPackedEntries || size >= maxPackedBytes {
+		if packIsFull(count, size) {
 			return entry.ID
 		}
 		count++
 		size += entry.Size()
-		visit(entry)
 	}
 	return keyspace.StreamID{}
 }
 
+// appendPack appends the listpack that starts at w.from, which it advances as skipPack would.
 func (w *streamWriter) appendPack(e *Encoder, dst []byte, stream keyspace.StreamView) []byte {
 	var pack streamPack
-	w.from = packFrom(stream, w.from, func(entry keyspace.StreamEntry) {
+	var next keyspace.StreamID
+	for entry := range stream.Entries(w.from, keyspace.MaxStreamID, false) {
+		if packIsFull(pack.count, pack.size) {
+			next = entry.ID
+			break
+		}
 		if pack.count == 0 {
-			dst = appendRawID(append(dst, rawIDBytes), entry.ID)
 			pack = newStreamPack(entry, e.pack.data)
 		}
-		pack.add(entry)
-	})
+		pack.add(&entry)
+	}
+	w.from = next
+	dst = appendRawID(append(dst, rawIDBytes), pack.first.ID)
 	packed := pack.finish()
 	if cap(packed) <= 2*maxPacked {
 		e.pack.data = packed
@@ -181,7 +190,8 @@ func (w *streamWriter) appendPack(e *Encoder, dst []byte, stream keyspace.Stream
 type streamPack struct {
 	elements listpackWriter
 	first    keyspace.StreamEntry
-	count    int
+	// count is the number of entries, and size the sum of their sizes.
+	count, size int
 }
 
 // newStreamPack starts a listpack for the given first entry.
@@ -206,7 +216,7 @@ func (p *streamPack) addFields(entry keyspace.StreamEntry) {
 }
 
 // add adds an entry. It omits the field names if they match the first entry's.
-func (p *streamPack) add(entry keyspace.StreamEntry) {
+func (p *streamPack) add(entry *keyspace.StreamEntry) {
 	p.count++
 	before, same, flags := p.elements.count, entry.SameFields(p.first), int64(0)
 	if same {
@@ -220,6 +230,7 @@ func (p *streamPack) add(entry keyspace.StreamEntry) {
 	}
 	isField := true
 	for element := range entry.Elements() {
+		p.size += len(element)
 		if !isField || !same {
 			p.elements.text(element)
 		}

@@ -1,7 +1,6 @@
 package rdb
 
 import (
-	"encoding/binary"
 	"errors"
 	"math"
 	"slices"
@@ -51,6 +50,22 @@ func isStream(kind byte) bool {
 	return kind == typeStream5 || kind == typeStream7 || kind == typeStream72 || kind == typeStream86 || kind == typeStream88
 }
 
+// collectionType returns the type of a list, set, hash or sorted set, and 0 for any other type
+// byte.
+func collectionType(kind byte) keyspace.Type {
+	switch kind {
+	case typeList, typeListZiplist, typeZiplists, typeListpacks:
+		return keyspace.List
+	case typeSet, typeIntset, typeSetListpack:
+		return keyspace.PlainSet
+	case typeHash, typeZipmap, typeHashZiplist, typeHashListpack, typeTimedHash, typeTimedListpack, typeValkeyHash:
+		return keyspace.Hash
+	case typeOldSortedSet, typeSortedSet, typeSortedZiplist, typeSortedPack:
+		return keyspace.SortedSet
+	}
+	return 0
+}
+
 // Value is a decoded value, or a part of one.
 type Value struct {
 	Kind keyspace.Type
@@ -65,8 +80,10 @@ type Value struct {
 	FieldTimes []int64
 	// Changes create a stream when applied in order.
 	Changes []keyspace.StreamChange
-	// inserts replaces the Elements of some lists; see EachInsert.
-	inserts []insert
+	// mutations and rows replace the Elements, Scores and FieldTimes of most results of
+	// ParsePayloadFor; see EachInsert.
+	mutations []keyspace.Mutation
+	rows      int
 }
 
 // partElements is the number of elements in each part of a large collection.
@@ -75,23 +92,15 @@ const partElements = 1024
 // value reads a value of the given type. If part is not nil, it receives all but the last part of a
 // large collection. Each part is valid only during the call.
 func (r *reader) value(kind byte, part func(Value)) (v Value) {
-	switch kind {
-	case typeString:
+	switch v.Kind = collectionType(kind); {
+	case kind == typeString:
 		return Value{Kind: keyspace.String, Text: r.text()}
-	case typeList, typeListZiplist, typeZiplists, typeListpacks:
-		v.Kind = keyspace.List
-	case typeSet, typeIntset, typeSetListpack:
-		v.Kind = keyspace.PlainSet
-	case typeHash, typeZipmap, typeHashZiplist, typeHashListpack, typeTimedHash, typeTimedListpack, typeValkeyHash:
-		v.Kind = keyspace.Hash
-	case typeOldSortedSet, typeSortedSet, typeSortedZiplist, typeSortedPack:
-		v.Kind = keyspace.SortedSet
-	case typeStream5, typeStream7, typeStream72, typeStream86, typeStream88:
+	case isStream(kind):
 		own := *r // a copy, so that only it escapes to the heap
 		v = own.stream(kind, part)
 		*r = own
 		return v
-	default:
+	case v.Kind == 0:
 		r.fail()
 		return v
 	}
@@ -148,8 +157,8 @@ func (r *reader) sortedSet(v *Value, old bool, part func(Value)) {
 		ok := true
 		if old {
 			score, ok = r.oldScore()
-		} else if bits := r.take(8); bits != nil {
-			score, ok = scoreOfBits(binary.LittleEndian.Uint64(bits))
+		} else {
+			score, ok = scoreOfBits(r.uint64())
 		}
 		if !ok {
 			r.fail()
