@@ -21,10 +21,10 @@ loop:
 	POPCNTQ 8(SI), R9
 	POPCNTQ 16(SI), R10
 	POPCNTQ 24(SI), R11
+	ADDQ R9, R8 // only the last of these additions waits for the previous iteration
+	ADDQ R11, R10
+	ADDQ R10, R8
 	ADDQ R8, AX
-	ADDQ R9, AX
-	ADDQ R10, AX
-	ADDQ R11, AX
 	ADDQ $32, SI
 	CMPQ SI, DI
 	JB loop

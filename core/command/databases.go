@@ -100,13 +100,22 @@ func swapDatabases(c *Context) {
 	case min(pair[0], pair[1]) < 0 || max(pair[0], pair[1]) >= c.Databases:
 		c.fail(errDatabaseIndex)
 		return
-	case c.Server.View().State.AssignedSlots() == 0: // the node may yet become a replica
+	case !c.slotsAreAssigned(): // the node may yet become a replica
 		c.fail(ErrLoading)
 		return
 	case pair[0] != pair[1]:
 		c.Apply(space.Swap(pair[0], pair[1]))
 	}
 	c.ok()
+}
+
+// slotsAreAssigned reports whether a standalone node's configuration assigns the slots. They then
+// stay assigned, so it can usually spare the cost of a View.
+func (c *Context) slotsAreAssigned() bool {
+	if node, ok := c.Server.(configured); ok && node.State().AssignedSlots() > 0 {
+		return true
+	}
+	return c.Server.View().State.AssignedSlots() > 0
 }
 
 func flushDatabase(c *Context) {

@@ -207,9 +207,12 @@ func copyKey(c *Context) {
 	c.Reply.Int(1)
 }
 
+// configured is a Server that has a configuration, as every node does.
+type configured interface{ State() *topology.State }
+
 // mayDirect reports whether every reader of the server's mutations knows a directed Rename or Copy.
 func (c *Context) mayDirect() bool {
-	if node, ok := c.Server.(interface{ State() *topology.State }); ok {
+	if node, ok := c.Server.(configured); ok {
 		return node.State().Format() >= topology.Format5
 	}
 	return c.replaysAOF() // which logs nothing

@@ -86,6 +86,8 @@ type idempotentAdd struct {
 	// producer is the name of the producer's group, or nil without the option. iid is nil for
 	// IDMPAUTO.
 	producer, iid []byte
+	// absent is set once earlierAdd has found that the producer lacks the IID, even an expired one.
+	absent bool
 }
 
 // parse parses the option at the start of args. It returns the number of arguments consumed, or 0.
@@ -168,6 +170,7 @@ func (c *Context) earlierAdd(stream keyspace.StreamView, a *idempotentAdd) (id k
 	}
 	consumer, found := producer.Consumer(a.iid)
 	if !found {
+		a.absent = true
 		return id, false
 	}
 	s := c.idempotenceOf(stream)
@@ -270,7 +273,9 @@ func (c *Context) rememberAdd(change *keyspace.StreamChange, stream keyspace.Str
 			change.RemoveConsumer(a.producer, e.Consumer)
 			count, removed = count-1, removed+1
 		}
-		change.RemoveConsumer(a.producer, a.iid) // it may have expired
+		if !a.absent { // it may have expired
+			change.RemoveConsumer(a.producer, a.iid)
+		}
 	} else {
 		change.Group(a.producer, keyspace.MaxStreamID, keyspace.UnknownRead)
 	}
