@@ -182,9 +182,11 @@ func (r *reader) decompress(compressed []byte, length int) ([]byte, bool) {
 		}
 		start := out - (control&0x1f<<8 | int(compressed[in])) - 1
 		in++
-		if size == lzfMaxMatch { // a long run repeats such a match, and one copy is faster than many
-			for match := [3]byte(compressed[in-3:]); size < length && in+3 <= len(compressed) && [3]byte(compressed[in:]) == match; in += 3 {
+		if size == lzfMaxMatch { // a long run repeats such a match, and one copy is faster
+			match := compressed[in-3 : in]
+			for size < length && bytes.HasPrefix(compressed[in:], match) {
 				size += lzfMaxMatch
+				in += len(match)
 			}
 		}
 		if start < 0 || size > length-out {

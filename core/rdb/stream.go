@@ -270,7 +270,8 @@ func (r *reader) pendingEntries() *pendingEntries {
 	for ; count > 0 && !r.failed; count-- {
 		entries = append(entries, pendingEntry{id: r.rawID(), delivered: r.time(0), deliveries: r.number()})
 	}
-	slices.SortFunc(entries, func(a, b pendingEntry) int { return a.id.Compare(b.id) }) // servers write them in order
+	// Servers write them in order, which makes this quick.
+	slices.SortFunc(entries, func(a, b pendingEntry) int { return a.id.Compare(b.id) })
 	for i := 1; i < len(entries); i++ {
 		if entries[i].id == entries[i-1].id {
 			r.fail()
