@@ -100,6 +100,25 @@ func TestNewCollectionsAgreeWithSingleRows(t *testing.T) {
 	}
 }
 
+// leafNear finds the leaf that leafOfHash does, also after the tree has changed its shape.
+func TestLeafNearAgreesWithLeafOfHash(t *testing.T) {
+	s, key, source := New(1), []byte("key"), random.New(1)
+	s.SetSmallCollections()
+	add(s, "key", PlainSet, 0, 100)
+	hash := uint64(0)
+	for i := range 1000 {
+		add(s, "key", PlainSet, 100+i, 101+i)
+		value, _ := s.Peek(slots.Of(key), key)
+		root := value.meta().root
+		s.store.leafNear(root, hash)
+		r := s.store.pathCache.recent
+		hash = []uint64{r.low, r.high, r.low - 1, r.high + 1, source.Uint64()}[source.IntN(5)]
+		if got, want := s.store.leafNear(root, hash), s.store.leafOfHash(root, hash); &got[0] != &want[0] {
+			t.Fatalf("step %d: the hash %#x leads to another leaf", i, hash)
+		}
+	}
+}
+
 // Sorting is stable, also if the keys are far from evenly spread.
 func TestRowSorter(t *testing.T) {
 	source := random.New(1)

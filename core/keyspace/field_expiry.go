@@ -236,7 +236,7 @@ func (v Value) timeOf(field *cell) int64 {
 	leaf, hash := run{store: v.store, kind: Hash}, uint64(0)
 	if index := v.meta().members; index != 0 {
 		hash = v.store.hashCell(field)
-		leaf.data = v.store.leafOfHash(index, hash)
+		leaf.data = v.store.leafNear(index, hash)
 	} else {
 		leaf.data, _ = v.store.node(v.times().root)
 	}

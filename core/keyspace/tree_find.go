@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"bytes"
+	"math"
 	"math/bits"
 )
 
@@ -39,6 +40,35 @@ func (s *store) leafOfHash(node uint32, hash uint64) []byte {
 			return content
 		}
 		node = nodeAt(content, childOfKey(content, hash))
+	}
+}
+
+// leafRange is the leaf of a tree to which the hashes from low to high belong.
+type leafRange struct {
+	root, leaf uint32
+	low, high  uint64
+}
+
+// leafNear is like leafOfHash, but saves the descent for a hash in the same leaf as the previous
+// one. That is the common case while iterating over another tree that is ordered by hash.
+func (s *store) leafNear(root uint32, hash uint64) []byte {
+	r := &s.pathCache.recent
+	if r.root != root || hash < r.low || hash > r.high {
+		r.root, r.leaf, r.low, r.high = root, root, 0, math.MaxUint64
+	}
+	for {
+		content, isInner := s.node(r.leaf)
+		if !isInner {
+			return content
+		}
+		index := childOfKey(content, hash)
+		if index > 0 {
+			r.low = keyAt(content, index)
+		}
+		if index+1 < len(content)/childBytes {
+			r.high = keyAt(content, index+1) - 1
+		}
+		r.leaf = nodeAt(content, index)
 	}
 }
 

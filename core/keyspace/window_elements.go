@@ -10,7 +10,7 @@ import "github.com/ember-cluster/ember/core/slots"
 // prefetching.
 const cachedNodeBytes = 256 << 10
 
-// pathCache holds the tree paths of a window's elements.
+// pathCache holds the tree paths of a window's elements, and the last leaf that leafNear found.
 type pathCache struct {
 	paths [windowKeys]cachedPath
 	// count is the number of valid paths. Creating or freeing a node resets it, because nothing
@@ -19,6 +19,8 @@ type pathCache struct {
 	// byHash maps the low byte of a hash to an index in paths. After a collision, one of the paths
 	// is searched again.
 	byHash [256]uint8
+	// recent is the last result of leafNear. Its root is 0 if it is invalid.
+	recent leafRange
 }
 
 // cachedPath is the path from a tree's root to a hash. During the descent, path.leaf is the next
@@ -40,7 +42,7 @@ func (d *pathCache) known(root uint32, hash uint64) *path {
 }
 
 // forget invalidates all paths when a tree changes shape.
-func (d *pathCache) forget() { d.count = 0 }
+func (d *pathCache) forget() { d.count, d.recent.root = 0, 0 }
 
 // expectedElement is a field or member of the key at the given index in the window.
 type expectedElement struct {

@@ -131,13 +131,15 @@ func (w *valueWriter) appendTimedHash(e *Encoder, dst []byte, hash keyspace.Valu
 		if expired.Has(row) {
 			continue
 		}
-		at := hash.FieldExpireAt(row.Text(&e.scratch))
+		field := row.Text(&e.scratch)
+		at := hash.FieldExpireAt(field)
 		if e.Format != Valkey9 && at != 0 {
 			dst = appendNumber(dst, uint64(at+1-w.minTime))
 		} else if e.Format != Valkey9 {
 			dst = appendNumber(dst, 0)
 		}
-		dst = e.appendText(e.appendText(dst, row.Text(&e.scratch)), row.ValueText(&e.scratch))
+		dst = e.appendText(dst, field)
+		dst = e.appendText(dst, row.ValueText(&e.scratch))
 		if e.Format == Valkey9 {
 			dst = binary.LittleEndian.AppendUint64(dst, uint64(cmp.Or(at, -1)))
 		}
