@@ -128,8 +128,8 @@ var dependencies = []row{
 	{packages: "sim/cluster/internal/mirror", ours: []string{"core/keyspace", "core/replication", "core/shard", "core/slots"}},
 	{packages: "sim/cluster/internal/tap", ours: []string{"core/replication", "core/resp", "core/slots", "core/topology", "core/wire"}},
 	{packages: "sim/cluster/internal/compose", ours: []string{
-		"core/command", "core/keyspace", "core/random", "core/resp", "core/session", "core/settings", "core/slots", "linearizability",
-		"sim/cluster/internal/model"}},
+		"core/command", "core/keyspace", "core/random", "core/rdb", "core/resp", "core/session", "core/settings", "core/slots",
+		"linearizability", "sim/cluster/internal/model"}},
 	{packages: "sim/cluster/internal/workload", ours: []string{
 		"sim", "core/random", "core/settings", "core/slots", "linearizability", "sim/cluster/internal/compose"}},
 	// The checks and the actors of sim/cluster meet only in facts. Of the checks, sim/cluster may

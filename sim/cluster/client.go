@@ -329,6 +329,10 @@ func (c *client) answered(conn *connection, t *task, reply *resp.Value) {
 		c.composedAnswered(conn, t, c.cluster.history.replies.model(reply))
 		return
 	}
+	if reply.Kind == resp.KindError && isKilled(string(reply.Str)) {
+		c.replyLost(t)
+		return
+	}
 	if t.function && c.functionAnswered(conn, t, reply) {
 		return
 	}

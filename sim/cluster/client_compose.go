@@ -8,6 +8,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
@@ -46,8 +47,8 @@ func (c *client) sendComposed(t *task) {
 		return
 	}
 	var conn *connection
-	switch replica, found := c.replicaFor(t); {
-	case found && !retry:
+	switch replica, found := c.anyReplica(t.slot); {
+	case found && op.Replica && !retry:
 		conn = c.readOnlyConnection(replica)
 	case t.watchesFirst() && !retry && !t.transaction.conn.dropped:
 		conn = t.transaction.conn
@@ -89,10 +90,12 @@ func (c *client) sendComposed(t *task) {
 	if asking {
 		conn.write(c, askingCommand, nil)
 	}
-	conn.write(c, c.encode(request[0]...), t)
-	t.op.attempted(Attempt{
-		At: c.cluster.World.Now(), log: conn.log, Ordinal: conn.sent, Script: op.Script != compose.NoScript,
-	})
+	database, scripted := op.Database, op.Script != compose.NoScript
+	if scripted { // the script selects it
+		database = 0
+	}
+	ordinal := c.writeIn(database, conn, t, request[0])
+	t.op.attempted(Attempt{At: c.cluster.World.Now(), log: conn.log, Ordinal: ordinal, Script: scripted})
 }
 
 // watchesFirst reports whether the task is a composed operation that begins with WATCH.
@@ -120,13 +123,13 @@ func (c *client) watch(conn *connection, op *facts.Composed) facts.Sent {
 	return conn.last()
 }
 
-// replicaFor returns a replica of the task's slot, if the operation asks for one.
-func (c *client) replicaFor(t *task) (address transport.Address, found bool) {
+// anyReplica draws a member of a slot's shard, and returns it if it is a replica.
+func (c *client) anyReplica(slot slots.Slot) (address transport.Address, found bool) {
 	state := c.cluster.reference()
-	if !t.op.composed.Replica || state == nil {
+	if state == nil {
 		return address, false
 	}
-	shard, owned := state.Owner(t.slot)
+	shard, owned := state.Owner(slot)
 	if !owned {
 		return address, false
 	}
@@ -138,7 +141,7 @@ func (c *client) replicaFor(t *task) (address transport.Address, found bool) {
 }
 
 // composedAnswered handles the reply to an attempt, or to its EXEC. If the node has executed none
-// of the commands, the attempt counts as refused.
+// of the commands, the attempt counts as refused. A killed script is judged as if it had run none.
 func (c *client) composedAnswered(conn *connection, t *task, reply linearizability.Reply) {
 	op := t.op.composed
 	if op.Watched.Log != nil && reply.Kind == linearizability.Nil { // the key has changed
@@ -146,13 +149,13 @@ func (c *client) composedAnswered(conn *connection, t *task, reply linearizabili
 		return
 	}
 	results, library, err := op.Operation.Results(reply, func(text string) bool {
-		return lacksCode(text) || isRefusal([]byte(text))
+		return lacksCode(text) || isKilled(text) || isRefusal([]byte(text))
 	})
 	if err != nil {
 		c.cannotUse(conn.address, err, t.op.Args...)
 		return
 	}
-	if slices.ContainsFunc(results, func(r compose.Result) bool { return !r.Refused }) {
+	if isKilled(results[0].Reply.Text) || slices.ContainsFunc(results, func(r compose.Result) bool { return !r.Refused }) {
 		op.Results = results
 		op.Version = library
 		c.finishWith(t, reply)

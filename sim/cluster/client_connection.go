@@ -124,6 +124,24 @@ func (conn *connection) write(c *client, encoded []byte, t *task) {
 	c.bus.SendStream(conn.stream, encoded)
 }
 
+// writeIn sends one command for a database, and returns to database 0. It returns the command's
+// ordinal.
+func (c *client) writeIn(database int, conn *connection, t *task, args []string) uint64 {
+	if database == 0 {
+		conn.write(c, c.encode(args...), t)
+		return conn.sent
+	}
+	var p pipeline
+	p.add("SELECT", strconv.Itoa(database))
+	p.add(args...)
+	p.add("SELECT", "0")
+	conn.expect(c, nil)
+	conn.expect(c, t)
+	conn.write(c, p.encoded, nil)
+	conn.waiting[len(conn.waiting)-1].deadline += t.timeout
+	return conn.sent - 1
+}
+
 // expect counts one command as sent.
 func (conn *connection) expect(c *client, t *task) {
 	conn.sent++

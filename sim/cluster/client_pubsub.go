@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,9 +23,12 @@ type subscription struct {
 
 const maxListening = 600
 
+// messageKinds has the kind of push that follows each command.
+var messageKinds = map[string]string{"SUBSCRIBE": "message", "PSUBSCRIBE": "pmessage", "SSUBSCRIBE": "smessage"}
+
 func parseSubscription(args []string) (sideTask, error) {
-	if len(args) != 4 || (args[2] != "SUBSCRIBE" && args[2] != "SSUBSCRIBE") {
-		return nil, fmt.Errorf("%s takes a number of seconds, SUBSCRIBE or SSUBSCRIBE, and a channel",
+	if len(args) != 4 || messageKinds[args[2]] == "" {
+		return nil, fmt.Errorf("%s takes a number of seconds, SUBSCRIBE, PSUBSCRIBE or SSUBSCRIBE, and a channel",
 			workload.InputListen)
 	}
 	seconds, err := parseCount(args[1], maxListening)
@@ -38,19 +42,27 @@ func (l *subscription) routingKey() string {
 	return ""
 }
 
+// name returns the channel, or a pattern that matches no other channel of a run.
+func (l *subscription) name() string {
+	if l.command == "PSUBSCRIBE" {
+		return l.Channel + "*"
+	}
+	return l.Channel
+}
+
 func (l *subscription) next(c *client, t *task) {
 	if l.conn == nil {
 		l.client = c.number
 		l.conn = c.openFor(l, c.target(t))
 		l.Log = l.conn.log
-		l.conn.write(c, c.encode(l.command, l.Channel), t)
+		l.conn.write(c, c.encode(l.command, l.name()), t)
 		return
 	}
 	if !slices.Contains(c.connections, l.conn) { // the connection has closed
 		c.endSideTask(t, nil)
 		return
 	}
-	l.conn.write(c, c.encode(strings.Replace(l.command, "SUB", "UNSUB", 1), l.Channel), t)
+	l.conn.write(c, c.encode(strings.Replace(l.command, "SUB", "UNSUB", 1), l.name()), t)
 }
 
 func (l *subscription) answered(c *client, t *task, reply *resp.Value) {
@@ -63,6 +75,7 @@ func (l *subscription) answered(c *client, t *task, reply *resp.Value) {
 		if !isRefusal(reply.Str) {
 			c.cannotUse(l.Log.To, reply, l.command, l.Channel)
 		}
+		l.Redirected = l.Began > 0 && bytes.HasPrefix(reply.Str, []byte("MOVED "))
 		c.endSideTask(t, l.conn)
 	case l.Began == 0:
 		l.Began = l.conn.sent
@@ -76,20 +89,17 @@ func (l *subscription) answered(c *client, t *task, reply *resp.Value) {
 func (l *subscription) lost(c *client, t *task) { c.endSideTask(t, nil) }
 
 func (l *subscription) pushed(c *client, push *resp.Value) {
-	want := "message"
-	if l.command == "SSUBSCRIBE" {
-		want = "smessage"
-	}
 	if l.command == "SSUBSCRIBE" && len(push.Array) == 3 && string(push.Array[0].Str) == "sunsubscribe" &&
 		c.cluster.reconfigures() {
 		l.SlotMoved = true
 		return
 	}
-	if len(push.Array) != 3 || string(push.Array[0].Str) != want || string(push.Array[1].Str) != l.Channel {
+	last := len(push.Array) - 1
+	if last < 2 || string(push.Array[0].Str) != messageKinds[l.command] || string(push.Array[last-1].Str) != l.Channel {
 		c.cannotUse(l.Log.To, push, l.command, l.Channel)
 		return
 	}
-	l.Received = append(l.Received, string(push.Array[2].Str))
+	l.Received = append(l.Received, string(push.Array[last].Str))
 }
 
 func (l *subscription) describe() string {

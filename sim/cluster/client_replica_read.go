@@ -205,7 +205,7 @@ func (r *replicaRead) answered(c *client, t *task, reply *resp.Value) {
 		return
 	}
 	if reply.Kind == resp.KindError {
-		if !isRefusal(reply.Str) {
+		if !isRefusal(reply.Str) && !isKilled(string(reply.Str)) {
 			c.cannotUse(r.To.Name, reply, "GET", r.round.Key)
 		}
 		return

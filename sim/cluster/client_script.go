@@ -2,12 +2,16 @@ package cluster
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
 // A script that only calls one command is equivalent to that command, so the history records it as
@@ -118,6 +122,17 @@ func (c *client) drawScriptAt(commands int) int {
 	return -1
 }
 
+// isKilled reports whether an error says that a client has killed the script. That script must not
+// have written, but it may have deleted expired keys, and the rest of its transaction still runs.
+func isKilled(text string) bool { return strings.HasPrefix(text, "ERR Script killed by user") }
+
+func parseKill(args []string) (sideTask, error) {
+	if len(args) != 3 || (args[2] != "SCRIPT" && args[2] != "FUNCTION") {
+		return nil, fmt.Errorf("%s takes a key, and SCRIPT or FUNCTION", compose.Kill)
+	}
+	return &singleCommand{SingleCommand: facts.SingleCommand{Args: []string{args[2], "KILL"}}, key: args[1]}, nil
+}
+
 // removeScript removes the reply of scriptBefore from the reply to EXEC, because the history
 // records the transaction without it. It returns the error if the node has aborted the script, and
 // with it the transaction.
@@ -125,7 +140,7 @@ func (x *transaction) removeScript(reply *resp.Value) (aborted []byte) {
 	if x.scriptAt < 0 || reply.Kind != resp.KindArray || x.scriptAt >= len(reply.Array) {
 		return nil
 	}
-	if own := &reply.Array[x.scriptAt]; own.Kind == resp.KindError {
+	if own := &reply.Array[x.scriptAt]; own.Kind == resp.KindError && !isKilled(string(own.Str)) {
 		return bytes.Clone(own.Str)
 	}
 	reply.Array = slices.Delete(reply.Array, x.scriptAt, x.scriptAt+1)

@@ -46,9 +46,9 @@ func (c *client) awaitRole(conn *connection) {
 func (c *client) confirmRole(conn *connection, hello *resp.Value) {
 	held := c.gate.held[conn.stream]
 	delete(c.gate.held, conn.stream)
-	_, listens := conn.listener.(*subscription)
-	if !listens && !conn.readOnly && !conn.sentinel &&
-		!slices.ContainsFunc(hello.Array, func(v resp.Value) bool { return string(v.Str) == "master" }) {
+	_, caches := conn.listener.(*tracking)
+	needsPrimary := (conn.listener == nil || caches) && !conn.readOnly && !conn.sentinel
+	if needsPrimary && !slices.ContainsFunc(hello.Array, func(v resp.Value) bool { return string(v.Str) == "master" }) {
 		c.findPrimary(conn.address)
 		c.closeConnection(conn)
 		return

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/resp"
@@ -46,8 +47,12 @@ var sideTaskParsers = map[string]func(words []string) (sideTask, error){
 	workload.InputPurge:  parsePurge,
 	workload.InputFlush:  parseFlush,
 
+	workload.InputObserve:   parseObserver,
+	workload.InputAwait:     parseKeyWaiter,
+	workload.InputAnnounce:  parseAnnouncement,
 	workload.InputKeyless:   parseKeylessRead,
 	workload.InputDatabases: parseDatabaseTask,
+	compose.Kill:            parseKill,
 	compose.Inspection:      parseInspection,
 	inputSnapshot:           parseSnapshot,
 }
@@ -80,7 +85,7 @@ func (c *client) newSideTask(e sideTask) *task {
 // inBackground reports whether a task is exempt from the client's depth limit.
 func (t *task) inBackground() bool {
 	switch side := t.side.(type) {
-	case listener, *replicaRound, *slotSnapshot:
+	case listener, *keyWaiter, *replicaRound, *slotSnapshot:
 		return true
 	case *keylessRead:
 		return side.Args[0] == "EXEC"
@@ -139,10 +144,16 @@ func errorOf(reply *resp.Value) error {
 	return errors.New(string(reply.Str))
 }
 
+// flushForms has the command for each option of workload.InputFlush.
+var flushForms = map[string][]string{
+	"": {"FLUSHALL"}, "MULTI": {"FLUSHALL"}, "ASYNC": {"FLUSHALL", "ASYNC"},
+	"SCRIPT": {"EVAL", idleScript + " return redis.pcall('flushall')", "0"},
+}
+
 func parseFlush(args []string) (sideTask, error) {
-	queued := len(args) == 3 && args[2] == "MULTI"
-	if len(args) != 2 && !queued {
-		return nil, fmt.Errorf("%s takes a key, optionally followed by MULTI", workload.InputFlush)
+	form := strings.Join(args[min(2, len(args)):], " ")
+	if len(args) < 2 || flushForms[form] == nil {
+		return nil, fmt.Errorf("%s takes a key, optionally followed by MULTI, ASYNC or SCRIPT", workload.InputFlush)
 	}
-	return &singleCommand{SingleCommand: facts.SingleCommand{Args: []string{"FLUSHALL"}}, key: args[1], queued: queued}, nil
+	return &singleCommand{SingleCommand: facts.SingleCommand{Args: flushForms[form]}, key: args[1], queued: form == "MULTI"}, nil
 }

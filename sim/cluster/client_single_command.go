@@ -25,6 +25,7 @@ type singleCommand struct {
 	client int
 	key    string // selects the node; empty for any node
 	queued bool   // in a transaction that reads the key
+	writes bool   // pipelined after a write of the key
 	reply  string
 }
 
@@ -49,8 +50,16 @@ func parseSingleCommand(args []string) (sideTask, error) {
 	return &singleCommand{SingleCommand: facts.SingleCommand{Args: args}}, nil
 }
 
+func parseAnnouncement(args []string) (sideTask, error) {
+	if len(args) != 3 {
+		return nil, fmt.Errorf("%s takes a channel and a message", workload.InputAnnounce)
+	}
+	publish := facts.SingleCommand{Args: []string{"PUBLISH", args[1], args[2]}}
+	return &singleCommand{SingleCommand: publish, key: args[1], writes: true}, nil
+}
+
 func (a *singleCommand) routingKey() string {
-	if a.Args[0] == "SPUBLISH" {
+	if a.Args[0] == "SPUBLISH" || (a.Args[0] == "PUBLISH" && strings.HasPrefix(a.Args[1], "{")) {
 		return a.Args[1]
 	}
 	return a.key
@@ -68,6 +77,9 @@ func (a *singleCommand) next(c *client, t *task) {
 	}
 	if a.Log == nil {
 		a.client = c.number
+	}
+	if a.writes {
+		c.startOn(conn, []string{"SET", a.key, a.Args[2]})
 	}
 	last := a.Args
 	if a.queued {
@@ -100,11 +112,17 @@ func (a *singleCommand) answered(c *client, t *task, reply *resp.Value) {
 	c.endSideTask(t, nil)
 }
 
-// mayFail reports whether the command may return this error. Any configuration change may fail, and
-// a replica refuses FLUSHALL.
+// mayFail reports whether the command may return this error. A configuration change and a KILL may
+// always fail, and a replica refuses FLUSHALL.
 func (a *singleCommand) mayFail(text string) bool {
 	refused := isRefusal([]byte(text)) || (a.queued && strings.HasPrefix(text, "EXECABORT "))
-	return a.Args[0] == "CLUSTER" || refused || (a.Args[0] == "FLUSHALL" && strings.HasPrefix(text, "READONLY "))
+	switch a.Args[0] {
+	case "CLUSTER", "SCRIPT", "FUNCTION":
+		return true
+	case "FLUSHALL", "EVAL":
+		return refused || isKilled(text) || strings.HasPrefix(text, "READONLY ")
+	}
+	return refused
 }
 
 func (a *singleCommand) lost(c *client, t *task) { c.endSideTask(t, nil) }

@@ -142,6 +142,10 @@ func (h *History) addSideTasks(to *facts.History) {
 			if t.Log != nil {
 				to.Caches = append(to.Caches, &t.Cache)
 			}
+		case *observer:
+			if t.Log != nil {
+				to.Observations = append(to.Observations, &t.Observation)
+			}
 		case *subscription:
 			if t.Log != nil {
 				to.Subscriptions = append(to.Subscriptions, &t.Subscription)

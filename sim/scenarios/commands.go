@@ -29,18 +29,20 @@ func (s *builder) drawExtras() {
 	}
 }
 
-// drawComposed gives half of the runs, and all in standalone mode, operations from the command
-// table's grammar. They are an eighth to a third of such a run's operations.
+// drawComposed gives most runs, and all in standalone mode, operations from the command table's
+// grammar. They are a fifth to a half of such a run's operations, and some have observers.
 func (s *builder) drawComposed() {
 	source, w := random.Derive(s.options.Seed, "composed"), &s.workload
-	if source.Chance(500_000) && s.config.Databases == 0 {
+	if source.Chance(300_000) && s.config.Databases == 0 {
 		return
 	}
 	others := w.Extras.Rearrange + w.Extras.Conditional + w.Extras.References
 	for _, weight := range w.Weights {
 		others += weight
 	}
-	w.Extras.Composed = 1 + others/(3+source.IntN(6))
+	w.Extras.Composed = 1 + others/(1+source.IntN(4))
+	w.Extras.Observers = oneOf(source, 30_000, 100_000, 400_000)
+	w.Extras.Notifications = source.Chance(300_000)
 	// Time passes, and the node's state changes, between the commands of a slow operation.
 	if s.config.ScriptPause == 0 && s.focus != onQuiet && source.Chance(500_000) {
 		s.config.ScriptPause = source.Duration(time.Millisecond, 5*time.Millisecond)

@@ -14,7 +14,7 @@ import (
 // and two or three replicas.
 func (s *builder) drawStandalone() {
 	source := random.Derive(s.options.Seed, "standalone")
-	if s.focus == unfocused || s.focus.migrates() || !s.replicated() || !source.Chance(250_000) {
+	if s.focus == unfocused || s.focus.migrates() || !s.replicated() || !source.Chance(350_000) {
 		return
 	}
 	s.config.Databases = oneOf(source, 6, 16)

@@ -27,9 +27,9 @@
 //	history         acknowledged write, expiry, linearizability, complete log, harmless refusal,
 //	                idle transaction, cross slot, one effect, deletion, composed operation,
 //	                library code, watch, refused deletion
-//	clients         scan, tracking, messages, pause, quit, keyless read, functions, databases,
-//	                replica read, replica lag, wait, waitaof, redirect, redirects, downtime, reply,
-//	                primary port
+//	clients         scan, tracking, watch, notification, messages, pause, quit, keyless read,
+//	                functions, databases, replica read, replica lag, wait, waitaof, redirect,
+//	                redirects, downtime, reply, primary port
 //
 // The rules below include the time limits that package cluster enforces.
 //
@@ -42,16 +42,21 @@
 //     in one derived from it. What was shown as expired is never shown again.
 //   - A script is not refused a command once it has written. A transaction does not run if a key
 //     that it watches has changed or expired.
-//   - Functions run the latest code that their shard has committed.
+//   - Functions run the code that their node stores, and at a primary the latest that their shard
+//     has committed.
 //   - A blocking command returns nil only after its full timeout, and only if no element was
 //     available. It never blocks past the timeout, which begins when the node executes it. It is
-//     answered within 200 ms once its key has an element or has left the node.
+//     answered in the step in which its key gets an element. If the slot migrates, it is answered
+//     within 200 ms of that, or of the key's departure.
 //   - SCAN returns every key that existed throughout the scan, and no key that did not exist.
 //   - Replicas show only committed writes. WAIT and WAITAOF count only replicas and disks that have
 //     the write.
 //   - A client with CLIENT TRACKING gets an invalidation for each change, after the right reply.
-//   - Published messages arrive once and in order. The exception is a paused node, which may read a
-//     newer bus connection first, because a connection that was silent for 7.5 s is not reused.
+//   - A primary publishes a keyspace notification for each change that has one in Redis, and holds
+//     it for as long as a reply that shows the change would wait for the disk or the replicas.
+//   - The messages that one node has published arrive once and in order. The exception is a paused
+//     node, which may read a newer bus connection first, because a connection that was silent for
+//     7.5 s is not reused. A subscription to a shard channel ends when the slot leaves the shard.
 //   - Nodes with the same configuration redirect a command at most five times in a row.
 //
 // # What a node promises

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -61,7 +62,7 @@ func TestGrammarReachesTheOptionsAndPassesTheJudges(t *testing.T) {
 		grammar.Standalone, grammar.Largest = true, 3000
 		moment := Moment{Tag: "{t0}", OtherTag: "{t1}", Value: func() string { values++; return "1." + strconv.Itoa(values) + "," }}
 		for ; moment.At < 5*time.Second; moment.At += 50 * time.Millisecond {
-			words, _ := grammar.Draw(moment)
+			words, _, _ := grammar.Draw(moment)
 			o := mustParse(t, words)
 			e := node.execute(o, epoch+moment.At.Milliseconds())
 			if err := judge.Judge(o, e); err != nil {
@@ -112,11 +113,51 @@ func TestModelJudgesTheTTLsOfFields(t *testing.T) {
 	for change, legal := range map[string]bool{
 		"HLEN {t}~a": true, "HPERSIST {t}~a FIELDS 1 f": false, "HPEXPIRE {t}~a 60 FIELDS 1 f": false,
 	} {
-		o, node := mustParse(t, strings.Fields("compose multi ; HSETEX {t}~a PX 50 FIELDS 1 f 1 ; HLEN {t}~a")), newNode()
+		o, node := mustParse(t, strings.Fields("compose multi ; HSETEX {t}~a PX 50 FIELDS 1 f 1 ; HDEL {t}~a g")), newNode()
 		e := node.execute(o, epoch)
 		node.run(strings.Fields(change)...)
 		if err := node.askModel(o, o.Commands[1], e.After, e.Results[1].Reply); (err == nil) != legal {
 			t.Errorf("after an unseen %s: %v", change, err)
+		}
+	}
+}
+
+// Each case has a command, and what else the reference does as if that command had.
+func TestLawsAndOtherSpellingsFindWrongEffects(t *testing.T) {
+	for story, want := range map[string]string{
+		"HINCRBYFLOAT {t}~h f 1 | HLEN {t}~h":                          "",
+		"HINCRBYFLOAT {t}~h f 1 | HPERSIST {t}~h FIELDS 1 f":           "keeps the TTL of a field",
+		"GEOADD {t}~z 1 1 m | PERSIST {t}~z":                           "keeps the TTL of a key",
+		"HINCRBYFLOAT {t}~h f x | DEL {t}~h":                           "fails has no effect",
+		"ZUNIONSTORE {t}~h 1 {t}~z | DEL {t}~z":                        "only the keys that it writes",
+		"ZUNIONSTORE {t}~h 1 {t}~z | PEXPIRE {t}~h 50":                 "loses its TTL",
+		"ZINTERSTORE {t}~h 1 {t}~x | SET {t}~h 1":                      "exists if the result is not empty",
+		"COPY {t}~z {t}~h REPLACE | PERSIST {t}~h":                     "must leave",
+		"HGETEX {t}~h PX 70 FIELDS 1 f | HPEXPIRE {t}~h 60 FIELDS 1 f": "the model of commands disagrees",
+		"EXPIREAT {t}~z 1767225700 | PERSIST {t}~z":                    "the model of commands disagrees",
+	} {
+		command, extra, _ := strings.Cut(story, " | ")
+		node, o := newNode(), mustParse(t, strings.Fields("compose ; "+command))
+		node.execute(mustParse(t, strings.Fields("compose multi ; HSETEX {t}~h PX 50 FIELDS 1 f 1 ; ZADD {t}~z 1 a ; PEXPIRE {t}~z 50")), epoch)
+		e := node.execute(o, epoch)
+		node.run(strings.Fields(extra)...)
+		reply := e.Results[0].Reply
+		err := cmp.Or(node.checkLaws(o, o.Commands[0], e.Before, reply), node.askModel(o, o.Commands[0], e.Before, reply))
+		if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
+			t.Errorf("%s: got %v, want %q", story, err, want)
+		}
+	}
+}
+
+func TestSamplesAndDumpsAreComparedWithTheKey(t *testing.T) {
+	for _, read := range []string{"SRANDMEMBER {t}~a", "SSCAN {t}~a 0", "DUMP {t}~a"} {
+		with := func(member string) *Operation {
+			return mustParse(t, strings.Fields("compose multi ; SADD {t}~a "+member+" ; "+read))
+		}
+		e := newNode().execute(with("a"), epoch)
+		e.Results[1] = newNode().execute(with("b"), epoch).Results[1]
+		if NewReference(Databases, convert).Judge(with("a"), e) == nil {
+			t.Errorf("%s may show another set", read)
 		}
 	}
 }
@@ -135,7 +176,7 @@ func TestRefusalAfterAWriteIsFound(t *testing.T) {
 
 func TestParseRefusesWhatCannotBeJudged(t *testing.T) {
 	for _, input := range []string{
-		"compose", "compose ; PING", "compose ; GET s0", "compose ; GET", "compose db=1 multi ; GET {t}~a", "compose db=4 ; GET {t}~a",
+		"compose", "compose ; PING", "compose ; GET s0", "compose ; GET", "compose db=1 multi ; GET {t}~a",
 		"compose ; BLPOP {t}~a 0", "compose replica ; DEL {t}~a", "compose ; GET {t}~a ; GET {t}~a",
 		"compose watch={t}~a,1ms ; GET {t}~a", "compose multi watch={t}~a ; GET {t}~a", "compose multi watch=s0,1ms ; GET {t}~a",
 	} {

@@ -7,6 +7,8 @@
 //	request.go             its form on the wire
 //	reference.go           judges its replies and effects, given the keys that it found
 //	model.go               does so again with the linearizability checker's model, where that can
+//	respell.go             turns further commands into those that the model has
+//	laws.go                judges the effect of any command by rules that hold for all
 //	features.go            names its options and its nesting, for the gaps of a sweep
 //
 // The operations have keys of their own, in the slots of the other keys. The simulator's check of

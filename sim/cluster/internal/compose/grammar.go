@@ -55,7 +55,7 @@ var groups = func() map[string][]*command.Spec {
 	all := map[string][]*command.Spec{}
 	for _, name := range slices.Sorted(maps.Keys(specs)) {
 		if spec := specs[name]; drawable(spec) {
-			weight := 1 + len(tokensOf(spec.Arguments))/3
+			weight := 1 + len(tokensOf(spec.Arguments))/2
 			if spec.Flags.Has(command.Write) && spec.Keys.Last > spec.Keys.First {
 				weight += 2
 			}
@@ -81,17 +81,20 @@ type Grammar struct {
 	elements []string
 	// One in so many operations has an ending, and one in so many is watched.
 	endings, watches int
+	// longest is the most commands of an operation. A command costs far less than an operation.
+	longest int
 }
 
 // New returns the grammar of a run.
 func New(source *random.Stream) *Grammar {
 	// The groups with the most commands and options are drawn most often.
-	all := append(slices.Sorted(maps.Keys(fillers)), "stream", "stream", "sorted-set", "sorted-set", "hash", "geo", "string")
+	all := append(slices.Sorted(maps.Keys(fillers)), "stream", "stream", "sorted-set", "sorted-set", "hash", "hash", "list", "set", "geo", "string")
 	g := &Grammar{source: source, oneScore: source.IntN(3) == 0}
 	// Integers have encodings of their own.
 	g.elements = []string{"e1", "1", "e0", "e2", "e3", "2"}[:choose(source, 2, 6)]
 	g.endings = choose(source, 3, 10, 100)
 	g.watches = choose(source, 3, 10)
+	g.longest = choose(source, 8, 16, 24)
 	for range 1 + source.IntN(2) {
 		g.types = append(g.types, choose(source, all...))
 	}
@@ -108,38 +111,64 @@ type Moment struct {
 	Value func() string
 }
 
-// Draw returns an operation as an input. If it watches a key, rival is an operation on that key,
-// which another client should send a few milliseconds later.
-func (g *Grammar) Draw(m Moment) (input, rival []string) {
+// Draw returns an operation as an input. Another client should send rival, if there is one, a few
+// milliseconds later: it changes the watched key, or kills the script. target is a key that the
+// operation may change.
+func (g *Grammar) Draw(m Moment) (input, rival []string, target Target) {
 	o := g.operation(m, g.oneIn(8))
+	target = g.target(o)
+	if o.Slow && !o.Replica && g.oneIn(4) {
+		return o.words(), o.kill(), target
+	}
 	if o.Replica || !g.oneIn(g.watches) {
-		return o.words(), nil
+		return o.words(), nil, target
 	}
 	if g.oneIn(4) {
 		m.Tag = m.OtherTag
 	}
 	watcher := g.operation(m, false)
 	watcher.Multi = true
-	watcher.Database = o.Database
-	// The last key is often a destination.
-	keys := keysOf(o.Commands[len(o.Commands)-1])
-	watcher.Watch = choose(g.source, keys[len(keys)-1], choose(g.source, o.Keys()...))
+	watcher.Database = target.Database
+	watcher.Watch = target.Key
 	watcher.Hold = g.source.Duration(0, choose(g.source, 40*time.Millisecond, 40*time.Millisecond, time.Second)).Round(time.Millisecond)
 	if g.oneIn(3) { // the key may then expire while it is watched
-		return o.words(), watcher.words()
+		return o.words(), watcher.words(), target
 	}
-	return watcher.words(), o.words()
+	return watcher.words(), o.words(), target
 }
+
+// A Target is a key in a database.
+type Target struct {
+	Database int
+	Key      string
+}
+
+// target draws one of the keys that an operation may change. It prefers those of the last command,
+// which no later command changes in another way.
+func (g *Grammar) target(o *Operation) Target {
+	last := Operation{Database: o.Database, Commands: o.Commands[len(o.Commands)-1:]}
+	p := choose(g.source, choose(g.source, o, &last, &last).places()...)
+	if !g.Standalone {
+		p.database = 0
+	}
+	return Target{p.database, p.key}
+}
+
+// maxSize is the number of words after which an operation gets no further command, so that it fits
+// into the smallest query buffer.
+const maxSize = 100
 
 // operation draws commands and their nesting.
 func (g *Grammar) operation(m Moment, atReplica bool) *Operation {
 	o, source := &Operation{Replica: atReplica}, g.source
 	group := choose(source, g.types...)
-	for range choose(source, 1, 1, 2, 3, 4) {
+	for size, left := 0, choose(source, 1, 1, 2, 3, 4, g.longest); left > 0 && size < maxSize; left-- {
 		if g.oneIn(4) {
 			group = choose(source, g.types...)
 		}
-		o.Commands = append(o.Commands, g.command(g.spec(group, o.Replica), group, m))
+		args := g.command(g.spec(group, o.Replica), group, m)
+		o.Commands = append(o.Commands, args)
+		size += len(args)
 	}
 	if !o.Replica && g.oneIn(g.endings) {
 		o.Commands = slices.Insert(o.Commands, source.IntN(len(o.Commands)+1), g.ending(choose(source, o.Keys()...)))
@@ -159,17 +188,26 @@ func (g *Grammar) operation(m Moment, atReplica bool) *Operation {
 		if o.Script == Removed && !g.oneIn(4) { // each removal makes several calls fail
 			o.Script = Eval
 		}
-		o.Slow = g.oneIn(4)
+		o.Slow = len(o.Commands) <= 5 && g.oneIn(3)
 	}
 	return o
 }
 
-// ending draws a command that makes a key disappear within an operation, or soon after it.
+// ending draws a command that makes a key or many fields disappear, at once or soon.
 func (g *Grammar) ending(key string) []string {
-	if g.oneIn(3) {
+	ttl := strconv.Itoa(1 + g.source.IntN(choose(g.source, 50, 50, 1000)))
+	switch {
+	case strings.Contains(key, "hash") && g.oneIn(2):
+		const fields = 20 // more than a command deletes under small thresholds
+		args := []string{"HSETEX", key, "PX", ttl, "FIELDS", strconv.Itoa(fields)}
+		for i := range fields {
+			args = append(args, "e"+strconv.Itoa(i), "1")
+		}
+		return args
+	case g.oneIn(4):
 		return []string{"DEL", key}
 	}
-	return []string{"PEXPIRE", key, strconv.Itoa(1 + g.source.IntN(50))}
+	return []string{"PEXPIRE", key, ttl}
 }
 
 // size draws the size of a large value, just beyond one at which a node changes how it stores it.
@@ -273,6 +311,9 @@ func (c *call) expand(a *command.Argument) {
 func (c *call) takes(a *command.Argument) bool {
 	if a.Multiple || a.Token == "MKSTREAM" || a.Token == "ALPHA" {
 		return !c.oneIn(4)
+	}
+	if a.Type == command.OneOf { // each of its alternatives would be rare
+		return c.oneIn(2)
 	}
 	return c.oneIn(3)
 }

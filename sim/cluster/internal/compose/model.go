@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -22,7 +23,11 @@ var readers = map[keyspace.Type][]string{
 // askModel lets the model judge a command that the reference has just executed, if it can: the
 // reply, and what reads of the keys return afterwards.
 func (r *Reference) askModel(o *Operation, args []string, before model.Contents, reply linearizability.Reply) error {
-	if r.context.Session.Protocol != 2 || reply.Kind == linearizability.Error || !isModelled(args) {
+	if r.context.Session.Protocol != 2 || reply.Kind == linearizability.Error {
+		return nil
+	}
+	simpler := respell(args, reply, r.context.Wall)
+	if slices.ContainsFunc(simpler, func(e exchange) bool { return !isModelled(e.args) }) {
 		return nil
 	}
 	var history []linearizability.Operation
@@ -32,9 +37,12 @@ func (r *Reference) askModel(o *Operation, args []string, before model.Contents,
 			ID: uint64(len(history)), Args: args, Call: at, Return: at + 1, Outcome: linearizability.OK, Reply: reply,
 		})
 	}
-	keys := keysOf(args)
+	keys := slices.Compact(slices.Sorted(slices.Values(keysOf(args))))
 	for _, key := range keys {
 		held := before[place{o.Database, key}.name()].Live(r.context.Wall)
+		if r.expiresNow(held) || r.expiresNow(r.server.data[place{o.Database, key}.name()]) {
+			return nil
+		}
 		if held == nil {
 			continue
 		}
@@ -49,7 +57,15 @@ func (r *Reference) askModel(o *Operation, args []string, before model.Contents,
 		text := held.Text(r.context.Wall - modelNow.Milliseconds())
 		add(linearizability.Revert(key, text, end), linearizability.Reply{Kind: linearizability.Status, Text: "OK"})
 	}
-	add(args, reply)
+	for _, e := range simpler {
+		add(e.args, *cmp.Or(e.reply, &reply))
+		if e.reply == nil {
+			history[len(history)-1].Outcome = linearizability.Applied
+		}
+	}
+	if onlyReads(specOf(args)) { // checkLaws has found no change
+		keys = nil
+	}
 	for _, key := range keys {
 		read := []string{"GET", key}
 		if reader := readers[r.server.data[place{o.Database, key}.name()].Type()]; reader != nil {
@@ -57,6 +73,10 @@ func (r *Reference) askModel(o *Operation, args []string, before model.Contents,
 		}
 		contents := r.run(read...)
 		add(read, contents)
+		if read[0] == "ZRANGE" && len(contents.Items) > 0 {
+			scores := append([]string{"ZMSCORE", key}, texts(contents)...)
+			add(scores, r.run(scores...))
+		}
 		if read[0] == "HGETALL" && len(contents.Items) > 0 {
 			ttls := []string{"HPTTL", key, "FIELDS", strconv.Itoa(len(contents.Items) / 2)}
 			for pair := range slices.Chunk(contents.Items, 2) {
@@ -73,9 +93,17 @@ func (r *Reference) askModel(o *Operation, args []string, before model.Contents,
 		},
 	})
 	if report.Verdict != linearizability.Legal {
-		return fmt.Errorf("the model of commands disagrees with the product's code:\n%s", linearizability.List(history))
+		return fmt.Errorf("the model of commands disagrees with the product's code on %.60q:\n%s", args, linearizability.List(history))
 	}
 	return nil
+}
+
+// expiresNow reports whether several fields of a hash expire within the model's rounding of time.
+// The model would try every subset of them.
+func (r *Reference) expiresNow(v *model.Value) bool {
+	const rounding, most = 3, 2
+	later := func(e model.Expiry) bool { return e.At > r.context.Wall+rounding }
+	return len(slices.DeleteFunc(v.Expiries(), later)) > most
 }
 
 // modelNow is the time of the command on the model's clock. A deadline of 0 would mean none.

@@ -28,17 +28,18 @@ const (
 	Eval       Script = "script"
 	Cached     Script = "cached"     // SCRIPT LOAD and EVALSHA
 	Undeclared Script = "undeclared" // EVAL without keys
+	Flagged    Script = "flagged"    // EVAL with a shebang line
 	Function   Script = "function"
 	Revised    Script = "revised" // a function, whose library gets new code at the same time
 	Removed    Script = "removed" // a function, whose library is removed at the same time
 )
 
-var scripts = []Script{Eval, Cached, Undeclared, Function, Revised, Removed}
+var scripts = []Script{Eval, Cached, Undeclared, Flagged, Function, Revised, Removed}
 
 // An Operation is some commands on keys of one slot, which take effect at one instant.
 type Operation struct {
 	// Multi and Script nest the commands. If both are set, the script is within the transaction.
-	// Without either there is one command, in database 0.
+	// Without either there is one command.
 	Multi  bool
 	Script Script
 	// Slow makes the node suspend the script after each command. A transaction without a script
@@ -129,7 +130,7 @@ func Parse(words []string) (*Operation, error) {
 	case len(o.Commands) == 0:
 		return nil, fmt.Errorf("%s takes commands, each after a %q", Input, separator)
 	case o.needsNesting() && !o.Multi && o.Script == NoScript:
-		return nil, fmt.Errorf("%s needs multi or a script for several commands, a blocking one, or a database", Input)
+		return nil, fmt.Errorf("%s needs multi or a script for several commands or a blocking one", Input)
 	case o.Watch != "" && (!o.Multi || o.Replica):
 		return nil, fmt.Errorf("%s watches a key only for a transaction at a primary", Input)
 	case o.Replica && !o.ReadOnly():
@@ -170,7 +171,7 @@ func (o *Operation) nest(word string) bool {
 
 // needsNesting reports whether the operation cannot be sent as a plain command.
 func (o *Operation) needsNesting() bool {
-	return len(o.Commands) > 1 || o.Database > 0 || specOf(o.Commands[0]).Flags.Has(command.Blocking)
+	return len(o.Commands) > 1 || specOf(o.Commands[0]).Flags.Has(command.Blocking)
 }
 
 // firstValue returns the first argument that is a unique value, or nil.
@@ -263,7 +264,7 @@ func Owns(key string) bool { return strings.Contains(key, mark) }
 func FinalReads(key string, standalone bool) (inputs [][]string) {
 	for _, database := range databases {
 		if standalone || database == 0 {
-			read := Operation{Multi: database > 0, Database: database, Commands: [][]string{{"TYPE", key}}}
+			read := Operation{Database: database, Commands: [][]string{{"TYPE", key}}}
 			inputs = append(inputs, read.words())
 		}
 	}

@@ -29,7 +29,8 @@ type Execution struct {
 
 // A Reference runs an operation's commands one by one on a fresh keyspace, with no log, replica,
 // script, transaction or fault. It has the product's code for the commands, so it finds the bugs of
-// everything around them. Only the model (model.go) can find a bug in a command itself.
+// everything around them. It never has an expired key or field, so it also finds a command that
+// sees one. The model (model.go) and the laws (laws.go) find the other bugs in a command itself.
 type Reference struct {
 	// Judged counts the commands that the reference has judged, and Modelled those of them that the
 	// model has too.
@@ -93,6 +94,9 @@ func (r *Reference) Judge(o *Operation, e *Execution) error {
 			return err
 		}
 		r.Judged++
+		if err := r.checkLaws(o, args, before, e.Results[i].Reply); err != nil {
+			return err
+		}
 		if err := r.askModel(o, args, before, e.Results[i].Reply); err != nil {
 			return err
 		}
@@ -127,8 +131,13 @@ func checkWhole(o *Operation, results []Result) error {
 }
 
 // isUndefined reports whether Redis leaves a command's result open, and so all that follows it: a
-// range by member among different scores, or a sort of a set by weights that are all missing.
+// range by member among different scores, a sort of a set by weights that are all missing, or the
+// bytes of a HyperLogLog whose cardinality the node may not have cached.
 func isUndefined(o *Operation, args []string, data model.Contents) bool {
+	counts := slices.ContainsFunc(o.Commands, func(other []string) bool { return other[0] == "PFCOUNT" })
+	if group := specOf(args).Group; counts && (group == "string" || group == "bitmap") {
+		return true
+	}
 	return slices.ContainsFunc(keysOf(args), func(key string) bool {
 		held := data[place{o.Database, key}.name()]
 		byLex := strings.Contains(args[0], "LEX") || slices.Contains(args, "BYLEX")
@@ -155,7 +164,7 @@ func (r *Reference) load(o *Operation, e *Execution) {
 	r.server.data = model.Contents{}
 	r.server.Apply(&keyspace.Mutation{Kind: keyspace.FlushAll})
 	for _, p := range o.places() {
-		for _, mutation := range e.Before[p.name()].Mutations() {
+		for _, mutation := range e.Before[p.name()].Live(e.Wall).Mutations() {
 			mutation.Key = []byte(p.key)
 			mutation.Slot = r.server.space.KeySlot(p.database, mutation.Key)
 			r.server.Apply(&mutation)
@@ -188,12 +197,12 @@ func (r *Reference) run(args ...string) linearizability.Reply {
 	return r.convert(&reply)
 }
 
-// arbitrary are the commands whose reply depends on chance, or on how a node stores a key. Only the
-// type of their reply is judged, and that they change nothing.
-var arbitrary = []string{
-	"srandmember", "hrandfield", "zrandmember", "sscan", "hscan", "zscan", "dump", "memory|usage",
-	"object|encoding", "object|refcount",
-}
+var (
+	// samples are the commands that reply with any part of a collection.
+	samples = []string{"srandmember", "hrandfield", "zrandmember", "sscan", "hscan", "zscan"}
+	// arbitrary are those whose reply depends on how a node stores a key. Only its type is judged.
+	arbitrary = []string{"memory|usage", "object|encoding", "object|refcount"}
+)
 
 // compare executes a command, and returns an error unless its reply is as good as the node's.
 func (r *Reference) compare(args []string, got linearizability.Reply) error {
@@ -201,16 +210,26 @@ func (r *Reference) compare(args []string, got linearizability.Reply) error {
 	if spec.Name == "spop" && (got.Kind == linearizability.Bulk || len(got.Items) > 0) {
 		return r.pop(args, got)
 	}
+	combined := r.combined(args)
 	want := r.run(args...)
 	same := got.Equal(want)
 	switch {
 	case spec.Name == "object|freq" || spec.Name == "object|idletime":
 		// The eviction policy decides which of them fails.
 		same = true
+	case got.Kind != want.Kind || got.Kind == linearizability.Error:
+	case spec.Name == "dump" && got.Kind == linearizability.Bulk:
+		return r.checkDump(args[1], got.Text)
+	case slices.Contains(samples, spec.Name):
+		same = len(got.Items) == len(want.Items) && r.hasSample(args, got)
+	case combined != nil && same:
+		if stored := texts(r.run("ZRANGE", args[1], "0", "-1", "WITHSCORES")); !slices.Equal(stored, combined) {
+			return fmt.Errorf("%.60q stored %.60q, but the result is %.60q", args, stored, combined)
+		}
 	case slices.Contains(arbitrary, spec.Name):
-		same = got.Kind == want.Kind
+		same = true
 	case slices.Contains(spec.Tips, "nondeterministic_output_order"):
-		same = got.Kind == want.Kind && slices.Equal(sorted(args, got), sorted(args, want))
+		same = slices.Equal(sorted(args, got), sorted(args, want))
 	}
 	if !same {
 		return fmt.Errorf("%.60q got %.300s, but a single instance replies %.300s", args, got, want)

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
+	"github.com/ember-cluster/ember/core/rdb"
 	"github.com/ember-cluster/ember/linearizability"
 )
 
@@ -33,12 +35,28 @@ func LoadScript() []string { return []string{"SCRIPT", "LOAD", script} }
 
 // LoadLibrary returns the command that loads a version of the library that requests call.
 func LoadLibrary(version int) []string {
-	return []string{"FUNCTION", "LOAD", "REPLACE", fmt.Sprintf(`#!lua name=composed
+	code := fmt.Sprintf(`#!lua name=composed
 local version = %d
 local function run(keys, args) %s
 end
 redis.register_function('run', run)
-redis.register_function{function_name='run_ro', callback=run, flags={'no-writes'}}`, version, body)}
+redis.register_function{function_name='run_ro', callback=run, flags={'no-writes'}}`, version, body)
+	if version%3 == 0 {
+		return []string{"FUNCTION", "RESTORE", string(rdb.AppendFooter(rdb.AppendLibrary(nil, code))), "REPLACE"}
+	}
+	return []string{"FUNCTION", "LOAD", "REPLACE", code}
+}
+
+// StoredVersion returns the version of that library among the libraries of a keyspace, or 0.
+func StoredVersion(libraries []byte) int {
+	codes, _ := rdb.Libraries(libraries)
+	for _, code := range codes {
+		if rest, found := strings.CutPrefix(code, "#!lua name=composed\nlocal version = "); found {
+			version, _, _ := strings.Cut(rest, "\n")
+			return int(number(version))
+		}
+	}
+	return 0
 }
 
 // DeleteLibrary returns the command that deletes that library.
@@ -49,13 +67,13 @@ func (o *Operation) Calls() bool {
 	return o.Script == Function || o.Script == Revised || o.Script == Removed
 }
 
-// Request returns the commands to send, without MULTI and EXEC. A node cannot redirect a script
-// without keys, so a retry declares them.
+// Request returns the commands to send, without MULTI and EXEC, and without the SELECT of a single
+// command. A node cannot redirect a script without keys, so a retry declares them.
 func (o *Operation) Request(retry bool) [][]string {
 	switch {
 	case o.Script != NoScript:
 		return [][]string{o.scriptCall(retry)}
-	case o.Database > 0:
+	case o.Database > 0 && o.Multi:
 		return slices.Concat([][]string{{"SELECT", strconv.Itoa(o.Database)}}, o.Commands, [][]string{{"SELECT", "0"}})
 	}
 	return o.Commands
@@ -66,12 +84,17 @@ func (o *Operation) scriptCall(retry bool) []string {
 	switch {
 	case o.Script == Cached:
 		words = []string{"EVALSHA", scriptDigest}
+	case o.Script == Flagged && o.ReadOnly():
+		words[1] = "#!lua flags=no-writes\n" + script
+	case o.Script == Flagged:
+		words[1] = "#!lua\n" + script
 	case o.Calls() && o.ReadOnly():
 		words = []string{"FCALL", "run_ro"}
 	case o.Calls():
 		words = []string{"FCALL", "run"}
 	}
-	if o.ReadOnly() {
+	// The flag no-writes does as much as the suffix.
+	if flagged := o.Script == Flagged || o.Script == Function; o.ReadOnly() && !flagged {
 		words[0] += "_RO"
 	}
 	var keys []string
@@ -87,6 +110,19 @@ func (o *Operation) scriptCall(retry bool) []string {
 		words = append(append(words, strconv.Itoa(len(args))), args...)
 	}
 	return words
+}
+
+// Kill begins an input that sends SCRIPT KILL or FUNCTION KILL to the node that serves a key:
+//
+//	1.5s input client-1 kill {t0}~hash0 SCRIPT
+const Kill = "kill"
+
+// kill returns the input that kills the operation's script, unless that has written.
+func (o *Operation) kill() []string {
+	if o.Calls() {
+		return []string{Kill, o.Keys()[0], "FUNCTION"}
+	}
+	return []string{Kill, o.Keys()[0], "SCRIPT"}
 }
 
 // A Result is what became of one command.
@@ -112,7 +148,7 @@ func (o *Operation) Results(reply linearizability.Reply, isRefusal func(text str
 	case o.Script != NoScript && len(replies) == 1 && len(replies[0].Items) > 0:
 		version = int(replies[0].Items[0].Int)
 		replies = replies[0].Items[1:]
-	case o.Database > 0 && len(replies) > 2:
+	case o.Database > 0 && o.Multi && len(replies) > 2:
 		replies = replies[1 : len(replies)-1]
 	}
 	if len(replies) != len(o.Commands) {

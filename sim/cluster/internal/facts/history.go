@@ -24,6 +24,7 @@ type History struct {
 	Singles       []*SingleCommand
 	Scans         []*Scan
 	Caches        []*Cache
+	Observations  []*Observation
 	Subscriptions []*Subscription
 	Quits         []*Quit
 	Databases     []*DatabaseTask
@@ -162,6 +163,20 @@ type CacheEvent struct {
 	Read, Invalidated []string
 }
 
+// Observation is a client that watches and tracks one key, and then sends an empty transaction.
+type Observation struct {
+	Log      *Connection
+	Database int
+	Key      string
+	// Subscribes is set if it also listens for the key's notifications.
+	Subscribes bool
+	// Began is the ordinal of its EXISTS, which follows WATCH, and Ended that of EXEC. They are 0
+	// unless the client has got the reply, and all pushes that the node had for it then.
+	Began, Ended uint64
+	// Existed and Ran are those replies. Invalidated and Notified say what was pushed since.
+	Existed, Ran, Invalidated, Notified bool
+}
+
 // Subscription is a client that listens on a channel.
 type Subscription struct {
 	Log     *Connection
@@ -169,8 +184,9 @@ type Subscription struct {
 	// Began and Ended are the ordinals of SUBSCRIBE and UNSUBSCRIBE, or 0 until they are answered.
 	Began, Ended uint64
 	Received     []string
-	// SlotMoved is set if the node ended the subscription because the channel's slot migrated.
-	SlotMoved bool
+	// SlotMoved is set if the node ended the subscription because the channel's slot migrated, and
+	// Redirected if it has answered SUNSUBSCRIBE with MOVED.
+	SlotMoved, Redirected bool
 }
 
 // Quit is a QUIT that was answered.

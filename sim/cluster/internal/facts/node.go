@@ -54,6 +54,8 @@ type Node struct {
 	// execution and mutation are reused for facts.
 	latest, execution Execution
 	mutation          Mutation
+	// latestFrom is the ledger's length when latest began.
+	latestFrom int
 
 	// A step emits StepBegins. While the node works, it emits Executes, Applies, Proposes and
 	// Decides. StepReturns follows before any effect is carried out, Outputs before each effect,

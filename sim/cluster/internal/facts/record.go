@@ -30,6 +30,8 @@ type Connection struct {
 	// Snapshotting makes the node add an element to Snapshots for each command.
 	Snapshotting bool
 	Snapshots    []Snapshot
+	// Database is the one that the snapshots describe.
+	Database int
 	// ForBackup is set if the client asks for a Backup.
 	ForBackup bool
 	// Messages has the PUBLISH commands, by ordinal.
@@ -63,6 +65,10 @@ type Snapshot struct {
 	// Hidden has the slots whose keys clients must not see. HandedOver has those in which a
 	// migration may be handing keys over, which then do not expire. Each is nil if it is empty.
 	Hidden, HandedOver *slots.Set
+	// Database is the slot of Connection.Database, or 0 in cluster mode.
+	Database slots.Slot
+	// Notifies is set if the node publishes keyspace notifications.
+	Notifies bool
 }
 
 // Command returns the record of a command, which is zero if no node has executed it.
@@ -122,6 +128,7 @@ func (n *Node) Execute(client core.ClientID, ordinal uint64, conn *Connection) {
 	if !n.ScriptSuspended() {
 		n.recordSuspension()
 		n.latest = *e
+		n.latestFrom = n.Ledger.Len()
 	}
 	if conn != nil {
 		n.recordCommand(e)
@@ -147,10 +154,14 @@ func (n *Node) recordCommand(e *Execution) {
 			handedOver.Add(open.Slot)
 		}
 	}
-	e.Connection.Snapshots = append(e.Connection.Snapshots, Snapshot{
+	snapshot := Snapshot{
 		Ordinal: e.Ordinal, By: n, Before: n.Ledger.Len(), After: n.Ledger.Len(), Wall: n.Wall(),
-		Hidden: unlessEmpty(n.Space().Hidden()), HandedOver: unlessEmpty(handedOver),
-	})
+		Hidden: unlessEmpty(n.Space().Hidden()), HandedOver: unlessEmpty(handedOver), Notifies: n.Settings.KeyspaceEvents.Enabled(),
+	}
+	if n.Run.Databases > 0 {
+		snapshot.Database = n.Space().DatabaseSlot(e.Connection.Database)
+	}
+	e.Connection.Snapshots = append(e.Connection.Snapshots, snapshot)
 }
 
 func unlessEmpty(set slots.Set) *slots.Set {
@@ -204,7 +215,8 @@ func (n *Node) recordEffect(m *Mutation, conn *Connection) {
 		return
 	}
 	did := conn.Record(m.Ordinal)
-	if did.Effective {
+	// A blocking command may have deleted an expired key before it blocked.
+	if did.Effective && int(did.Effect) >= n.latestFrom {
 		n.Continued.Emit(int(did.Effect))
 	}
 	did.Effective = true

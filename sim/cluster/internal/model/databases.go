@@ -35,6 +35,19 @@ func Named(e *keyspace.Mutation) *keyspace.Mutation {
 // InFirstDatabase reports whether a name is that of a key in database 0.
 func InFirstDatabase(name string) bool { return !strings.HasPrefix(name, "@") }
 
+// Changes reports whether a mutation with the model's names writes or deletes a key.
+func Changes(e *keyspace.Mutation, name string) bool {
+	switch e.Kind {
+	case keyspace.FlushAll, keyspace.FlushSlot:
+		return Flushes(e, name)
+	case keyspace.Copy:
+		return string(e.Value) == name
+	case keyspace.Rename:
+		return string(e.Key) == name || string(e.Value) == name
+	}
+	return string(e.Key) == name
+}
+
 // Flushes reports whether a FlushAll or FlushSlot deletes the key with the given name.
 func Flushes(e *keyspace.Mutation, name string) bool {
 	switch {

@@ -24,3 +24,24 @@ func (v *Value) Expiries() (expiries []Expiry) {
 	}
 	return expiries
 }
+
+// KeepsFieldExpiries reports whether each element of v has the expiry time that it has in earlier,
+// or none if it is new. Either may be nil.
+func (v *Value) KeepsFieldExpiries(earlier *Value) bool {
+	if v == nil {
+		return true
+	}
+	expiries := earlier.Expiries()
+	for _, e := range v.elements {
+		want := int64(0)
+		for _, expiry := range expiries {
+			if expiry.OfField && expiry.Field == e.text {
+				want = expiry.At
+			}
+		}
+		if e.expireAt != want {
+			return false
+		}
+	}
+	return true
+}

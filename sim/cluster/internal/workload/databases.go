@@ -33,5 +33,6 @@ func (d *drawer) databaseTask() []string {
 			"COPY," + key + "," + key + ",DB," + database() + ",REPLACE", "SWAPDB," + database() + "," + database(), "SWAPDB," + database() + "," + database(),
 		}))
 	}
+	d.observe(1+d.source.IntN(Databases), Choose(d.source, DatabaseKeys[:]))
 	return args
 }

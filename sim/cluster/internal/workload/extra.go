@@ -29,6 +29,10 @@ type Extras struct {
 	// Composed draws commands from the command table's grammar, and nests them. They use other
 	// databases too if Databases is positive.
 	Composed int
+	// Observers is the share of the composed operations, flushes and InputDatabases that get an
+	// InputObserve or an InputAwait, in parts per million. Notifications adds SUBSCRIBE.
+	Observers     int
+	Notifications bool
 }
 
 // The families of Extras, in the order of weights.
@@ -83,8 +87,9 @@ func (d *drawer) composedOperation() []string {
 	if d.source.Chance(random.Million / 10) {
 		return d.grammar.DrawInspection(moment)
 	}
-	input, rival := d.grammar.Draw(moment)
+	input, rival, target := d.grammar.Draw(moment)
 	d.concurrent = rival
+	d.observe(target.Database, target.Key)
 	return input
 }
 
@@ -174,10 +179,9 @@ func (d *drawer) largeMessage() []string {
 	if d.workload.Largest > 0 || d.source.Chance(random.Million*39/40) {
 		size = 20 + d.source.IntN(max(d.workload.Largest, bounds[0])-20)
 	}
-	channel := d.keys.channels.name(0)
 	if d.source.Chance(random.Million / 3) {
-		return d.args(InputListen, strconv.Itoa(3+d.source.IntN(10)), "SUBSCRIBE", channel)
+		return d.args(InputListen, strconv.Itoa(3+d.source.IntN(3)), "SUBSCRIBE", plainChannel)
 	}
-	d.next = d.args("PUBLISH", channel, d.value()) // it must not overtake the large one
-	return d.args(InputSized, strconv.Itoa(size), "PUBLISH", channel, d.value())
+	d.next = d.args("PUBLISH", plainChannel, d.value()) // it must not overtake the large one
+	return d.args(InputSized, strconv.Itoa(size), "PUBLISH", plainChannel, d.value())
 }

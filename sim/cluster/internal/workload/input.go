@@ -42,14 +42,22 @@ var PurgeOrders = []string{"scan", "reverse", "number", "page"}
 //	1.5s input client-1 cache 30 NOLOOP {t1}a {t1}b {t1}c
 const InputCache = "cache"
 
-// InputListen subscribes to a channel for a number of seconds, with SUBSCRIBE or SSUBSCRIBE.
-// PUBLISH and SPUBLISH inputs send the messages:
+// InputListen subscribes to a channel for a number of seconds, with SUBSCRIBE, PSUBSCRIBE or
+// SSUBSCRIBE. PUBLISH and SPUBLISH inputs send the messages. PUBLISH goes to any node, unless the
+// channel has a hash tag:
 //
 //	1.5s input client-1 listen 10 SUBSCRIBE news
 const InputListen = "listen"
 
+// InputAnnounce sets the key that has the name of a channel, and pipelines a PUBLISH of its value.
+// The node holds that message until the write is committed:
+//
+//	1.5s input client-1 announce {t0}news 1.7,
+const InputAnnounce = "announce"
+
 // InputFlush sends FLUSHALL to the node that serves a key. The history gets a deletion for each key
-// that the node had. With MULTI, it is in a transaction that also reads the key:
+// that the node had. With MULTI, it is in a transaction that also reads the key. With ASYNC
+// it has that option, and with SCRIPT it ends a long script:
 //
 //	1.5s input client-1 flush {t0}a
 //	1.5s input client-1 flush {t0}a MULTI

@@ -10,14 +10,13 @@ import (
 // keyNames caches a workload's key names, because many operations use few keys.
 type keyNames struct {
 	strings, counters, bits, crowd, large numbered
-	channels, shardChannels               numbered
 	tags                                  []*tag
 }
 
 func newKeyNames() *keyNames {
 	return &keyNames{
 		strings: numbered{prefix: "s"}, counters: numbered{prefix: "n"}, bits: numbered{prefix: "b"}, crowd: numbered{prefix: "{crowd}"},
-		large: numbered{prefix: "l"}, channels: numbered{prefix: "news"}, shardChannels: numbered{prefix: "shard-news"},
+		large: numbered{prefix: "l"},
 	}
 }
 

@@ -60,18 +60,35 @@ func (d *drawer) cacheTask(t *tag) []string {
 	return d.args(InputCache, reads, t.key("a"), t.key("b"), t.key("c"))
 }
 
+// The channels of channelTask. The first two are in the slot that migrates most.
+const (
+	taggedChannel = "{t0}news"
+	shardChannel  = "{t0}shard-news"
+	plainChannel  = "news0"
+)
+
 // channelTask draws a message or a subscription.
 func (d *drawer) channelTask() []string {
-	channel, command := d.keys.channels.name(d.source.IntN(2)), "PUBLISH"
-	if d.source.Chance(random.Million / 3) {
-		channel = d.keys.shardChannels.name(d.source.IntN(2))
-		command = "SPUBLISH"
+	switch d.source.IntN(8) {
+	case 0:
+		return d.listenTask()
+	case 1, 2:
+		return d.args("SPUBLISH", shardChannel, d.value())
+	case 3, 4:
+		return d.args("PUBLISH", plainChannel, d.value())
 	}
-	if !d.source.Chance(random.Million / 20) {
-		return d.args(command, channel, d.value())
+	d.concurrent = d.args("PUBLISH", taggedChannel, d.value()) // it must not overtake the held one
+	return d.args(InputAnnounce, taggedChannel, d.value())
+}
+
+// listenTask draws a subscription.
+func (d *drawer) listenTask() []string {
+	seconds := strconv.Itoa(1 + d.source.IntN(4))
+	if d.source.Chance(random.Million / 4) {
+		return d.args(InputListen, seconds, "SSUBSCRIBE", shardChannel)
 	}
-	listen := map[string]string{"PUBLISH": "SUBSCRIBE", "SPUBLISH": "SSUBSCRIBE"}[command]
-	return d.args(InputListen, strconv.Itoa(1+d.source.IntN(20)), listen, channel)
+	channel := Choose(d.source, []string{taggedChannel, taggedChannel, plainChannel})
+	return d.args(InputListen, seconds, Choose(d.source, []string{"SUBSCRIBE", "SUBSCRIBE", "PSUBSCRIBE"}), channel)
 }
 
 // pauseTask draws CLIENT PAUSE or UNPAUSE, often followed by a second one.
@@ -100,7 +117,8 @@ func (d *drawer) quitTask() []string {
 
 // flushTask draws a FLUSHALL, often from another client while this one is in a transaction.
 func (d *drawer) flushTask(t *tag) []string {
-	flush := d.args(InputFlush, t.key("a"))
+	flush := append(d.args(InputFlush, t.key("a")), Choose(d.source, [][]string{nil, nil, {"MULTI"}, {"ASYNC"}, {"SCRIPT"}})...)
+	d.observe(0, d.anyKey(t))
 	if d.source.Chance(random.Million / 3) {
 		return flush
 	}

@@ -161,6 +161,9 @@ func (w *Workload) Draw(source *random.Stream, clients int, until time.Duration)
 			d.next = d.quitTask()
 		}
 		host := ClientName(client + 1)
+		if w.Weights[FamilyChannels] > 0 {
+			inputs = append(inputs, sim.Input{At: source.Duration(0, until/10), Host: host, Args: d.listenTask()})
+		}
 		for at := source.Exponential(w.Pause); at < until; {
 			d.at = at
 			burst := 1
@@ -169,6 +172,11 @@ func (w *Workload) Draw(source *random.Stream, clients int, until time.Duration)
 			}
 			for range burst {
 				inputs = append(inputs, sim.Input{At: at, Host: host, Args: d.operation()})
+				if d.observer != nil {
+					observer := ClientName((client+clients-1)%clients + 1)
+					inputs = append(inputs, sim.Input{At: max(at-observerLead, 0), Host: observer, Args: d.observer})
+					d.observer = nil
+				}
 				if d.concurrent != nil {
 					other := sim.Input{At: at + source.Exponential(10*time.Millisecond), Host: ClientName((client+1)%clients + 1), Args: d.concurrent}
 					inputs = append(inputs, other)
@@ -216,6 +224,7 @@ type drawer struct {
 	due        [allFamilies]time.Duration // earliest time for the next draw of a rare family
 	next       []string                   // the operation that must follow the last one, if any
 	concurrent []string                   // another client's concurrent operation, if any
+	observer   []string                   // another client's InputObserve or InputAwait, if any
 }
 
 // rarities has the mean time between a client's draws of families that block other clients or are

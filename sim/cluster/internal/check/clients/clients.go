@@ -31,6 +31,9 @@ func Watch(run *facts.Run, journal *history.Journal) {
 		for _, cache := range end.Caches {
 			checkCache(run, cache)
 		}
+		for _, observation := range end.Observations {
+			checkObservation(observation, journal)
+		}
 		checkPauses(run, end, journal.Deletions)
 		checkQuits(run, end.Quits)
 		checkDatabases(run, end.Databases, journal.Events)

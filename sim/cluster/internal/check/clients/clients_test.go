@@ -8,6 +8,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/history"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
@@ -206,5 +207,46 @@ func TestWrongReadsAtAReplicaAreFound(t *testing.T) {
 		run.ReplicaAnswered.Emit(read)
 		run.Finish()
 		run.Expect(test.check, "")
+	}
+}
+
+func TestObserverLearnsOfEachChange(t *testing.T) {
+	copyTo := factstest.Set("{a}b", "a")
+	copyTo.Kind = keyspace.Copy
+	flush := &keyspace.Mutation{Kind: keyspace.FlushAll}
+	for _, c := range []struct {
+		mutation *keyspace.Mutation
+		seen     facts.Observation
+		want     string
+	}{
+		{factstest.Set("b", "1"), facts.Observation{Ran: true}, ""},
+		{flush, facts.Observation{Ran: true}, ""},
+		{flush, facts.Observation{Existed: true, Ran: true}, "watch"},
+		{flush, facts.Observation{Existed: true, Invalidated: true}, ""},
+		{copyTo, facts.Observation{Ran: true}, "watch"},
+		{copyTo, facts.Observation{}, "tracking"},
+		{copyTo, facts.Observation{Invalidated: true}, "notification"},
+		{copyTo, facts.Observation{Invalidated: true, Notified: true}, ""},
+	} {
+		run, n := start(t, 1)
+		n.Facts.Settings.KeyspaceEvents = settings.KeyspaceChannels | settings.GenericEvents
+		n.Execute(n.Connect(), factstest.Set("{a}b", "1"))
+		o := &c.seen
+		o.Log, o.Key, o.Subscribes = n.Connect(), "a", true
+		o.Began = n.Execute(o.Log).Ordinal
+		n.Execute(n.Connect(), c.mutation)
+		o.Ended = n.Execute(o.Log).Ordinal
+		run.End.Observations = []*facts.Observation{o}
+		run.Finish()
+		run.Expect(c.want, "")
+	}
+}
+
+func TestShardSubscriptionEndsWithTheSlot(t *testing.T) {
+	for moved, want := range map[bool]string{true: "", false: "messages"} {
+		run, n := start(t, 1)
+		run.End.Subscriptions = []*facts.Subscription{{Log: n.Connect(), Began: 1, Redirected: true, SlotMoved: moved}}
+		run.Finish()
+		run.Expect(want, "")
 	}
 }

@@ -2,6 +2,7 @@ package clients
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,7 +15,7 @@ import (
 )
 
 // messages checks that a subscriber receives only messages that were published on its channel, at
-// most once, and in order for each publishing connection. It receives every message published on
+// most once, and in order for each publishing node. It receives every message published on
 // its own node. It receives those from another node of the cluster unless that node considers the
 // subscriber's node failed, is deposed before it may send them, or a fault affects the two.
 type messages struct {
@@ -131,7 +132,7 @@ func (c *messages) check(end *facts.End) {
 }
 
 func (c *messages) checkOrder(s *facts.Subscription) error {
-	latest, heard := map[*facts.Connection]*message{}, map[string]bool{}
+	latest, heard := map[*facts.Node]*message{}, map[string]bool{}
 	for _, text := range s.Received {
 		m := c.published[text]
 		switch {
@@ -140,16 +141,16 @@ func (c *messages) checkOrder(s *facts.Subscription) error {
 		case heard[text]:
 			return fmt.Errorf("%q arrived twice", text)
 		}
-		if before := latest[m.Log]; before != nil && before.Ordinal > m.Ordinal && c.keepsOrder(m, before, s.Log.By) {
-			return fmt.Errorf("%q arrived after %q, which was published after it on the same connection", text, before.Args[2])
+		if before := latest[m.Log.By]; before != nil && before.Executed() > m.Executed() && c.keepsOrder(m, before, s.Log.By) {
+			return fmt.Errorf("%q arrived after %q, which was published after it on the same node", text, before.Args[2])
 		}
-		latest[m.Log] = m
+		latest[m.Log.By] = m
 		heard[text] = true
 	}
 	return nil
 }
 
-// keepsOrder reports whether two messages from one connection must arrive in order. That holds on
+// keepsOrder reports whether two messages from one node must arrive in order. That holds on
 // the publishing node, and on another node if no fault broke the stream to it. A pause breaks no
 // stream. But a stream that was idle for half its timeout is replaced, and a paused receiver may
 // then read the two streams in either order.
@@ -168,6 +169,9 @@ func (c *messages) keepsOrder(first, second *message, to *facts.Node) bool {
 
 // checkDelivered checks that a subscriber received every message that had to reach it.
 func (c *messages) checkDelivered(s *facts.Subscription, texts []string) error {
+	if s.Redirected && !s.SlotMoved {
+		return errors.New("the slot has left the shard, but the node did not end the subscription")
+	}
 	if s.Began == 0 || s.Ended == 0 || s.SlotMoved {
 		return nil
 	}

@@ -31,6 +31,10 @@ func checkComposed(j *Journal, end *facts.End, events []*Event) {
 		if op == nil || e.Kind != Command {
 			continue
 		}
+		if version := op.Composed.Version; version != 0 && version != e.library {
+			e.By.Failf("library code", "ran version %d of the library for operation %d at %v, but stored version %d",
+				version, op.ID, e.At, e.library)
+		}
 		last := i
 		for last+1 < len(events) && events[last+1].At == e.At {
 			last++

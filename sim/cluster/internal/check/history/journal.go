@@ -3,6 +3,7 @@
 package history
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"iter"
@@ -15,6 +16,7 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 	"github.com/ember-cluster/ember/sim/internal/spec"
@@ -58,7 +60,9 @@ type Event struct {
 	// spared has the keys that a flush deleted although another node may serve them, and frozen
 	// those that the node evicted while their slot was frozen.
 	spared, frozen []string
-	loss           *facts.Loss
+	// library is the version of the composed operations' library that the node stores, or 0.
+	library int
+	loss    *facts.Loss
 }
 
 // Kind is the kind of an Event.
@@ -122,6 +126,17 @@ func (j *Journal) Flushed(key string, from, to time.Duration) bool {
 	return slices.ContainsFunc(j.lineage.versionsOf(key).flushes, func(at time.Duration) bool { return from <= at && at <= to })
 }
 
+// IsOwn reports whether a primary has made the mutation at an offset of its ledger on its own
+// authority, in a slot that no other node may have served.
+func (j *Journal) IsOwn(n *facts.Node, offset int) bool {
+	for i := range j.Events {
+		if e := &j.Events[i]; e.By == n && e.From <= offset && offset < e.To {
+			return !e.open
+		}
+	}
+	return false
+}
+
 // eventsByInstant returns the events in the order in which they take effect. A suspended script
 // takes effect whole at the instant at which it began, even if other events came before its end.
 func (j *Journal) eventsByInstant() []*Event {
@@ -144,13 +159,20 @@ type recorder struct {
 	node    *facts.Node
 	// asyncUntil is the ledger offset up to which replies did not wait for replicas.
 	asyncUntil int
+	// libraries are the node's libraries at its last command, and library is as in Event.
+	libraries []byte
+	library   int
 }
 
 func (j *Journal) watch(n *facts.Node) {
 	r := &recorder{journal: j, node: n}
 	n.Executed.Subscribe(func(e *facts.Execution) {
 		r.recordAsync()
-		r.add(Command, e.At, n.Ledger.Len())
+		if libraries := n.Space().Libraries(); !bytes.Equal(libraries, r.libraries) {
+			r.libraries = bytes.Clone(libraries)
+			r.library = compose.StoredVersion(libraries)
+		}
+		r.add(Command, e.At, n.Ledger.Len()).library = r.library
 	})
 	n.SettingsChange.Subscribe(func(*settings.Settings) { r.recordAsync() })
 	n.StepEnds.Subscribe(func(*facts.Step) { r.recordAsync() })

@@ -32,12 +32,15 @@ type hidingCommand struct {
 	ordinal uint64
 }
 
-// plainReads are commands whose reply always shows whether their key has expired.
-var plainReads = []string{"get", "exists", "strlen", "ttl", "pttl", "type", "hgetall", "smembers", "lrange"}
+// plainReads are commands whose reply always shows whether their key has expired. The commands on
+// hashes do too, and also show which fields have.
+var plainReads = []string{"get", "exists", "strlen", "ttl", "pttl", "type", "smembers", "lrange"}
+
+func (r *request) showsFields() bool { return r.spec != nil && r.spec.Group == "hash" }
 
 // recordHiding is called when a primary is about to execute a command.
 func (b *boot) recordHiding(r *request, client core.ClientID, ordinal uint64) {
-	if slices.Contains(plainReads, r.name()) && b.Space().MayHaveExpired(b.Wall()) {
+	if (r.showsFields() || slices.Contains(plainReads, r.name())) && b.Space().MayHaveExpired(b.Wall()) {
 		b.floor.hiding = append(b.floor.hiding, hidingCommand{client, ordinal})
 	}
 }
@@ -68,10 +71,14 @@ func (b *boot) checkFloor() {
 			continue
 		}
 		for _, key := range r.keys {
-			value, _ := b.Space().Peek(r.slot, []byte(key))
-			if value.Expired(b.Wall()) && b.Writes.Of(r.slot, key).Count <= r.shows.Count {
-				r.revivable = r.revivable || !value.Expired(a.floor)
-				if !value.Expired(a.below) {
+			value, _ := b.Space().Peek(b.dataSlot(r), []byte(key))
+			expired := value.Expired
+			if r.showsFields() && !value.Expired(b.Wall()) {
+				expired = value.AnyExpired
+			}
+			if expired(b.Wall()) && b.Writes.Of(r.slot, key).Count <= r.shows.Count {
+				r.revivable = r.revivable || !expired(a.floor)
+				if !expired(a.below) {
 					r.hidden = a.raised
 				}
 			}

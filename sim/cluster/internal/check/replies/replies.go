@@ -26,6 +26,7 @@ func Watch(cluster *monitor.Cluster) {
 		m.StepBegins.Subscribe(b.beginStep)
 		m.Executes.Subscribe(b.executed)
 		m.Mutates.Subscribe(b.recordWrite)
+		m.Mutates.Subscribe(b.recordNotified)
 		m.SettingsChange.Call(b.waive)
 		m.LogResumes.Call(func() { b.unsynced = m.Writes.Last.Count })
 		m.Updated.Subscribe(func(struct{}) {
@@ -60,6 +61,7 @@ type boot struct {
 	stall       stall
 	// connections is indexed by client ID. An element is nil if the connection is not followed.
 	connections []*tappedConnection
+	subscribers []subscriber
 	// A reply need not wait for the disk for mutations whose count is at most unsynced, nor for
 	// replicas for those up to unreplicated. The settings or the in-sync set did not require that
 	// wait when the node applied them.

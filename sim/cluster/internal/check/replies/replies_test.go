@@ -100,3 +100,26 @@ func TestSourceExecutesOnlyOnItsKeys(t *testing.T) {
 	execute(n, "GET a", nil)
 	run.ExpectOK()
 }
+
+func TestBlockedClientIsServedAtOnce(t *testing.T) {
+	run := factstest.New(t, 1).Start(watch)
+	n, push := run.Fakes[0], factstest.Set("a", "\x01v")
+	push.Kind = keyspace.Insert
+	n.Deadline = time.Hour
+	execute(n, "BLPOP a 0", nil)
+	run.ExpectOK()
+	n.Apply(0, push)
+	n.Tick()
+	run.Expect("blocked client", `"a" is ready`)
+}
+
+func TestNotificationAwaitsTheDiskUnderAlways(t *testing.T) {
+	run := factstest.New(t, 1).Start(watch)
+	run.Policy = settings.FsyncAlways
+	n, set := run.Fakes[0], factstest.Set("a", "1")
+	n.Load()
+	n.Log.Pending = 1
+	execute(n, "SUBSCRIBE __keyspace@0__:a", nil)
+	n.StepWith(&core.ClientBatch{}, func() { n.Apply(0, set) }, n.Record(set), reply(">3\r\n$7\r\nmessage"))
+	run.Expect("committed reply", "answered subscribe")
+}

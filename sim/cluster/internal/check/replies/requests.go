@@ -3,6 +3,7 @@ package replies
 import (
 	"bytes"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -25,6 +26,8 @@ type tappedConnection struct {
 	answered uint64
 	// queued sums up the commands since MULTI.
 	queued request
+	// database is the one that the latest SELECT has named.
+	database int
 }
 
 // request is a command that the node has received.
@@ -32,6 +35,10 @@ type request struct {
 	spec *command.Spec
 	keys []string
 	slot slots.Slot
+	// database is that of the connection when the command arrived.
+	database int
+	// anyEntry is set for an XREAD that any entry of its stream satisfies.
+	anyEntry bool
 	// usesData is set if the command reads or writes data, and usesAll if it may read any key.
 	usesData, usesAll bool
 	order             monitor.Orders
@@ -86,6 +93,7 @@ func (b *boot) checkEffect(effect *core.Effect) {
 	switch effect.Kind {
 	case core.Reply, core.ReplyAndDrain:
 		b.readReplies(effect.Client, effect.Bytes)
+		b.checkNotified(effect.Client, effect.Bytes)
 	case core.CloseClient:
 		b.close(effect.Client)
 	}
@@ -98,7 +106,18 @@ func (b *boot) open(client core.ClientID) {
 	b.connections[client] = &tappedConnection{}
 }
 
-func (b *boot) close(client core.ClientID) { b.connections[client] = nil }
+func (b *boot) close(client core.ClientID) {
+	b.connections[client] = nil
+	b.forgetSubscriber(client)
+}
+
+// dataSlot returns the slot in which the node keeps a command's keys now.
+func (b *boot) dataSlot(r *request) slots.Slot {
+	if b.Run.Databases > 0 {
+		return b.Space().DatabaseSlot(r.database)
+	}
+	return r.slot
+}
 
 // request returns the unanswered command with an ordinal, or nil.
 func (b *boot) request(client core.ClientID, ordinal uint64) *request {
@@ -122,9 +141,13 @@ func (b *boot) readRequests(client core.ClientID, data []byte) {
 		if b.Run.Databases > 0 {
 			r.slot = 0 // that of database 0
 		}
+		r.database = conn.database
 		switch name := r.name(); {
+		case name == "select" && len(args) == 2:
+			conn.database, _ = strconv.Atoi(string(args[1]))
 		case strings.HasSuffix(name, "subscribe") || name == "monitor" || name == "client|reply" || name == "psync":
 			b.close(client) // commands and replies no longer correspond
+			b.recordSubscriber(client, &r, args[len(args)-1])
 		case name == "multi":
 			conn.queued = request{}
 		case name == "exec":
@@ -155,6 +178,7 @@ func requestOf(args [][]byte) (r request) {
 		return r
 	}
 	r.timeout = timeoutOf(r.spec, args)
+	r.anyEntry = r.spec.Name == "xread" && string(args[len(args)-1]) == "0-0"
 	script := strings.HasPrefix(r.spec.Name, "eval") || strings.HasPrefix(r.spec.Name, "fcall")
 	switch last := args[len(args)-1]; {
 	case r.spec.Name == "cluster|reset":

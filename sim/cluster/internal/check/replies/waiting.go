@@ -35,7 +35,8 @@ func timeoutOf(spec *command.Spec, args [][]byte) time.Duration {
 }
 
 // checkTimeouts checks, after a step, that the node has resumed each client that it has released,
-// and that it will wake in time for each blocked client.
+// that it has served each blocked client whose key is ready, and that it will wake in time for the
+// others. A migration may delay a blocked client, so checkBlocked judges those.
 func (b *boot) checkTimeouts() {
 	for client, conn := range b.connections {
 		if conn == nil || len(conn.requests) == 0 {
@@ -46,15 +47,22 @@ func (b *boot) checkTimeouts() {
 				conn.requests[len(conn.requests)-1].name())
 		}
 		r := &conn.requests[0]
-		if r.timeout == 0 || r.executions == 0 || b.ScriptSuspended() ||
-			!b.WaitsForKeys(core.ClientID(client), conn.answered+1) {
+		if !r.mayBeBlocked() || b.ScriptSuspended() || !b.WaitsForKeys(core.ClientID(client), conn.answered+1) {
 			continue
 		}
-		if late := b.NextDeadline() - r.executedAt - r.timeout; late > timeoutSlack {
+		if reason := b.whyReady(r); reason != "" && b.NextDeadline() > b.Clock && facts.OwnsStably(b.State(), b.ID(), r.slot) {
+			b.Failf("blocked client", "keeps a client blocked in %s %q, although %s", r.name(), r.keys, reason)
+		}
+		if late := b.NextDeadline() - r.executedAt - r.timeout; r.timeout > 0 && late > timeoutSlack {
 			b.Failf("waiting", "keeps a client blocked in %s %q until at least %v after its timeout of %v",
 				r.name(), r.keys, late, r.timeout)
 		}
 	}
+}
+
+// mayBeBlocked reports whether the node has executed a command that can block on keys.
+func (r *request) mayBeBlocked() bool {
+	return r.executions > 0 && len(r.keys) > 0 && r.spec.Flags.Has(command.Blocking)
 }
 
 // progressInterval is the time between two checks of the blocked clients.
@@ -92,7 +100,7 @@ func (b *boot) checkBlocked() {
 		if conn == nil || len(conn.requests) == 0 {
 			continue
 		}
-		if r := &conn.requests[0]; r.executions > 0 && len(r.keys) > 0 && r.spec.Flags.Has(command.Blocking) {
+		if r := &conn.requests[0]; r.mayBeBlocked() {
 			reason := b.whyUnblock(r)
 			if reason != "" && r.suspected {
 				b.Failf("blocked client", "keeps a client blocked in %s %q, although %s", r.name(), r.keys, reason)
@@ -112,15 +120,6 @@ func (b *boot) whyUnblock(r *request) string {
 	if !inShard || writesAtReplica {
 		return "the node no longer serves the slot"
 	}
-	wanted, waitsOn := keyspace.List, r.keys
-	switch name := r.name(); {
-	case strings.HasPrefix(name, "bz"):
-		wanted = keyspace.SortedSet
-	case strings.HasPrefix(name, "x"):
-		waitsOn = nil // a stream may have no new entry
-	case name == "blmove" || name == "brpoplpush":
-		waitsOn = r.keys[:1]
-	}
 	present := func(key string) bool {
 		_, found := b.Space().Peek(r.slot, []byte(key))
 		return found
@@ -128,10 +127,31 @@ func (b *boot) whyUnblock(r *request) string {
 	if isOpen && open.Source == own.ID && !slices.ContainsFunc(r.keys, present) {
 		return "the slot is migrating and the target has the keys"
 	}
+	return b.whyReady(r)
+}
+
+// whyReady returns which key of a blocked command lets it go on, or "".
+func (b *boot) whyReady(r *request) string {
+	name, waitsOn, slot := r.name(), r.keys, b.dataSlot(r)
+	if name == "blmove" || name == "brpoplpush" {
+		waitsOn = r.keys[:1]
+	}
 	for _, key := range waitsOn {
-		value, found := b.Space().Peek(r.slot, []byte(key))
-		if found && value.Type() == wanted && !value.Expired(b.Wall()) && !b.Sends(r.slot, []byte(key)) {
-			return fmt.Sprintf("the key %q has an element", key)
+		value, found := b.Space().Peek(slot, []byte(key))
+		has := func(kind keyspace.Type) bool { return found && value.Type() == kind }
+		var ready bool
+		switch {
+		case name == "xreadgroup":
+			ready = !has(keyspace.Stream)
+		case name == "xread":
+			ready = r.anyEntry && has(keyspace.Stream) && value.Stream().Len() > 0
+		case strings.HasPrefix(name, "bz"):
+			ready = has(keyspace.SortedSet)
+		default:
+			ready = has(keyspace.List)
+		}
+		if ready && !value.Expired(b.Wall()) && !b.Sends(slot, []byte(key)) {
+			return fmt.Sprintf("the key %q is ready", key)
 		}
 	}
 	return ""
