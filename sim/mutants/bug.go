@@ -33,6 +33,9 @@ type bug struct {
 // anyCheck is the check of a bug whose author does not know the checks.
 const anyCheck = "any"
 
+// savedRunCheck is the check of a bug that few seeds show. The saved runs that name it catch it.
+const savedRunCheck = "saved run"
+
 //go:embed bugs
 var bugFiles embed.FS
 
@@ -121,6 +124,8 @@ func (b *bug) validate() error {
 		return fmt.Errorf("%s: exactly one of caught-by, test and lacks is required", b.name)
 	case (b.test == "") != (b.because == ""):
 		return fmt.Errorf("%s: test and because must be given together", b.name)
+	case b.check == savedRunCheck && b.scenario != "":
+		return fmt.Errorf("%s: a saved run names its own scenario", b.name)
 	case b.run != "" && b.test == "":
 		return fmt.Errorf("%s: run requires test", b.name)
 	}

@@ -25,8 +25,9 @@
 //	-- new --
 //		if value.Expired(c.Wall - 1000) {
 //
-// The old text must occur exactly once. "caught-by: any" names no particular check. Other header
-// lines are:
+// The old text must occur exactly once. "caught-by: any" names no particular check. "caught-by:
+// saved run" tries no seeds, and replays the runs in sim/scenarios/testdata that have the line
+// "# catches: BUG". Other header lines are:
 //
 //   - "scenario: NAME" runs that scenario instead of the simulator's default.
 //   - "test: ./package", instead of caught-by, runs a package's tests. It needs "because: ...",

@@ -18,7 +18,7 @@ type finding struct {
 	Bug         string `json:"bug"`
 	Description string `json:"story"`
 	Caught      bool   `json:"caught"`
-	// Expected is the check that should catch the bug, or "tests".
+	// Expected is the check that should catch the bug, "tests" or "saved run".
 	Expected string `json:"expected"`
 	// Lacks says what the simulator is missing, if it is not expected to catch the bug.
 	Lacks string `json:"lacks,omitempty"`
@@ -43,6 +43,9 @@ type outcome struct {
 	output  string // of failed tests
 }
 
+// fails reports whether a run has found a bug. The verdict "unknown" means that a checker gave up.
+func (o outcome) fails() bool { return o.Verdict != "ok" && o.Verdict != "unknown" }
+
 // hunt tries seeds until one catches the bug, or the seeds or the time run out. It returns an error
 // if the bug cannot be planted. It also returns one, along with the finding, for seeds that fail
 // without the bug; the search skips those.
@@ -57,6 +60,9 @@ func (r runner) hunt(b *bug, seeds sweep.Range) (f *finding, err error) {
 	if program != r.shared {
 		defer func() { _ = os.Remove(program) }() // scratch is removed at the end anyway
 	}
+	if b.check == savedRunCheck {
+		return r.huntBySavedRuns(program, b)
+	}
 	f = &finding{Bug: b.name, Description: b.description, Expected: b.check, Lacks: b.lacks}
 	begun := time.Now()
 	for seed := seeds.First; !f.Caught && seed <= seeds.Last && (r.limit == 0 || f.CPU < r.limit); seed++ {
@@ -65,7 +71,7 @@ func (r runner) hunt(b *bug, seeds sweep.Range) (f *finding, err error) {
 			return nil, failed
 		}
 		f.Seeds, f.CPU = f.Seeds+1, f.CPU+result.cpu
-		if result.Verdict == "ok" || result.Verdict == "unknown" { // unknown: a checker gave up
+		if !result.fails() {
 			continue
 		}
 		if without, failed := r.runBaseline(b, seed); failed != nil || without.Verdict != "ok" {

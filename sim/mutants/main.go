@@ -32,7 +32,7 @@ type cli struct {
 	JSON   bool          `help:"Print one JSON object per bug instead of a table." name:"json"`
 	Build  bool          `help:"Only check that the bugs compile."`
 	Saved  bool          `help:"Only check that each saved run fails with the bug that it names. May be combined with --build."`
-	Emit   string        `help:"Only build a simulator with one bug, as this file." placeholder:"FILE"`
+	Emit   string        `help:"Only build a simulator with one bug, as this file. With --saved it has the bugs of all saved runs." placeholder:"FILE"`
 	List   bool          `help:"List the bugs and exit."`
 }
 
@@ -70,6 +70,9 @@ func (c *cli) run(out io.Writer) (survivors int, err error) {
 	if err != nil {
 		return 0, err
 	}
+	if err := findSavedRuns(bugs, filepath.Join(root, savedRuns)); err != nil {
+		return 0, err
+	}
 	r := runner{
 		root: root, main: c.Program, scratch: scratch, jobs: c.Jobs, limit: c.Limit,
 		baselines: &baselines{outcomes: map[baselineKey]outcome{}},
@@ -79,6 +82,8 @@ func (c *cli) run(out io.Writer) (survivors int, err error) {
 		r.jobs = runtime.GOMAXPROCS(0)
 	}
 	switch {
+	case c.Emit != "" && c.Saved:
+		return 0, r.emitShared(withSavedRuns(bugs), c.Emit)
 	case c.Emit != "":
 		return 0, r.emit(bugs, c.Emit)
 	case c.Saved:
@@ -91,13 +96,7 @@ func (c *cli) run(out io.Writer) (survivors int, err error) {
 
 // checkSaved replays the saved runs that name one of the bugs.
 func (c *cli) checkSaved(r runner, bugs []bug, out io.Writer) error {
-	saved, err := readSavedRuns(filepath.Join(r.root, savedRuns))
-	if err != nil {
-		return err
-	}
-	for i := range bugs {
-		bugs[i].saved = saved[bugs[i].name]
-	}
+	var err error
 	if c.Build {
 		err = r.compileAll(bugs)
 	} else {

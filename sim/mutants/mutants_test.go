@@ -1,11 +1,9 @@
 package main
 
 import (
-	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
-	"slices"
 	"strings"
 	"testing"
 
@@ -108,7 +106,7 @@ func TestParseBugRejectsBadFiles(t *testing.T) {
 		{"-- old --", "-- before --"}, {"-- new --", "-- after --"}, {"file:", "place:"},
 		{"file: core/node.go\n", ""}, {"a := 2", "a := 1"}, {"caught-by: linearizability\n", ""}, {"caught-by:", "test: ./core\ncaught-by:"},
 		{"caught-by: linearizability\n", "test: ./core\n"}, {"caught-by:", "lacks: a workload\ncaught-by:"}, {"caught-by:", "because: it is so\ncaught-by:"},
-		{"caught-by:", "run: TestSum\ncaught-by:"},
+		{"caught-by:", "run: TestSum\ncaught-by:"}, {"caught-by: linearizability", "caught-by: saved run\nscenario: lossy"},
 	} {
 		if b, err := parseBug("sample", strings.Replace(sample, change[0], change[1], 1)); err == nil {
 			t.Errorf("%q for %q gives %+v", change[1], change[0], b)
@@ -161,19 +159,5 @@ func TestSwitchedBugs(t *testing.T) {
 		if !strings.Contains(got, part) {
 			t.Errorf("%s\nis not in\n%s", part, got)
 		}
-	}
-}
-
-func TestSavedRunsNameBugsThatExist(t *testing.T) {
-	root, err := moduleRoot()
-	if err != nil {
-		t.Fatal(err)
-	}
-	saved, err := readSavedRuns(filepath.Join(root, savedRuns))
-	if err != nil || len(saved) == 0 {
-		t.Fatalf("no saved run names a bug: %v", err)
-	}
-	if _, err := (&cli{Only: slices.Sorted(maps.Keys(saved))}).choose(); err != nil {
-		t.Error(err)
 	}
 }

@@ -79,6 +79,8 @@ func (f *finding) caughtBy() string {
 		return "**not caught**, expected " + f.Expected
 	case f.Expected == "tests":
 		return strings.Fields(f.Detail + " tests")[0]
+	case f.Expected == savedRunCheck:
+		return f.Check + ", in a saved run"
 	case f.Check != f.Expected && f.Expected != anyCheck:
 		return f.Check + ", expected " + f.Expected
 	}
@@ -86,7 +88,7 @@ func (f *finding) caughtBy() string {
 }
 
 func (f *finding) seeds() string {
-	if f.Expected == "tests" {
+	if f.Expected == "tests" || f.Expected == savedRunCheck {
 		return ""
 	}
 	return fmt.Sprint(f.Seeds)

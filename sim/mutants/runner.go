@@ -73,26 +73,31 @@ func (r runner) writeOverlay(name string, replace map[string]string) (string, er
 
 // build builds the shared binary, with every bug that can be switched on at run time.
 func (r *runner) build(bugs []bug) error {
+	overlay, err := r.switchedOverlay(bugs)
+	if err != nil {
+		return err
+	}
+	r.shared, err = r.compile("switched", overlay)
+	return err
+}
+
+// switchedOverlay writes the sources of the shared binary, and returns the overlay file's path.
+func (r *runner) switchedOverlay(bugs []bug) (string, error) {
 	s := switched{root: r.root, edits: map[string][]insertion{}, bugs: map[string]bool{}}
 	for i := range bugs {
 		if bugs[i].test != "" && len(bugs[i].saved) == 0 {
 			continue
 		}
 		if _, err := s.plant(&bugs[i]); err != nil {
-			return err
+			return "", err
 		}
 	}
 	replace, err := s.write(r.scratch)
 	if err != nil {
-		return err
-	}
-	overlay, err := r.writeOverlay("switched", replace)
-	if err != nil {
-		return err
+		return "", err
 	}
 	r.switched = s.bugs
-	r.shared, err = r.compile("switched", overlay)
-	return err
+	return r.writeOverlay("switched", replace)
 }
 
 // compileAll returns an error for each bug that does not compile.

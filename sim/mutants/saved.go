@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"time"
 )
 
 // savedRuns is the directory of Ember's saved runs, relative to the module's root.
@@ -35,6 +36,18 @@ func readSavedRuns(directory string) (map[string][]string, error) {
 	return byBug, nil
 }
 
+// findSavedRuns gives each bug the saved runs in a directory that name it.
+func findSavedRuns(bugs []bug, directory string) error {
+	saved, err := readSavedRuns(directory)
+	if err != nil {
+		return err
+	}
+	for i := range bugs {
+		bugs[i].saved = saved[bugs[i].name]
+	}
+	return nil
+}
+
 // withSavedRuns returns the bugs that some saved run names.
 func withSavedRuns(bugs []bug) []bug {
 	return slices.DeleteFunc(slices.Clone(bugs), func(b bug) bool { return len(b.saved) == 0 })
@@ -53,7 +66,7 @@ func (r runner) replaySaved(bugs []bug, out io.Writer) (err error) {
 			switch {
 			case failed != nil:
 				return fmt.Errorf("%s: %w", path, failed)
-			case result.Verdict == "ok" || result.Verdict == "unknown":
+			case !result.fails():
 				err = errors.Join(err, fmt.Errorf("%s passes although %s is planted: repair it (see CONTRIBUTING.md)", path, b.name))
 			default:
 				fmt.Fprintf(out, "%s catches %s: %s\n", filepath.Base(path), b.name, result.Check)
@@ -61,6 +74,52 @@ func (r runner) replaySaved(bugs []bug, out io.Writer) (err error) {
 		}
 	}
 	return err
+}
+
+// huntBySavedRuns replays the saved runs that name a bug until one catches it. If that run fails
+// without the bug too, it returns an error along with the finding.
+func (r runner) huntBySavedRuns(program string, b *bug) (*finding, error) {
+	f := &finding{Bug: b.name, Description: b.description, Expected: savedRunCheck}
+	begun := time.Now()
+	for _, path := range b.saved {
+		result, err := r.simulate(program, b.name, "replay", "--json", path)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", path, err)
+		}
+		f.CPU += result.cpu
+		f.Wall = time.Since(begun)
+		if !result.fails() {
+			continue
+		}
+		without, err := r.simulate(r.shared, "", "replay", "--json", path)
+		if err != nil {
+			return f, fmt.Errorf("%s: %w", path, err)
+		}
+		if without.Verdict != "ok" {
+			return f, fmt.Errorf("%s: %s fails without the bug too: %s: %s", b.name, path, without.Verdict, without.Detail)
+		}
+		f.Caught = true
+		f.outcome = result
+		break
+	}
+	return f, nil
+}
+
+// emitShared builds a simulator with all the bugs, of which bugVariable selects one.
+func (r runner) emitShared(bugs []bug, path string) error {
+	overlay, err := r.switchedOverlay(bugs)
+	if err != nil {
+		return err
+	}
+	for _, b := range bugs {
+		if !r.switched[b.name] {
+			return fmt.Errorf("%s cannot share a simulator with other bugs, because it does not lie within one function", b.name)
+		}
+	}
+	if path, err = filepath.Abs(path); err != nil {
+		return err
+	}
+	return r.compileTo(path, overlay)
 }
 
 // emit builds a simulator that always has a bug.
