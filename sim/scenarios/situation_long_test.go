@@ -3,12 +3,14 @@ package scenarios
 import (
 	"errors"
 	"flag"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -19,17 +21,20 @@ import (
 
 // With -repair the test varies the seed and the timing of each plan that misses its situation, and
 // rewrites the plan if a variant reaches it. If the plan names planted bugs, it and any variant
-// must also fail with each of them:
+// must also fail with each of them. An unverified plan is never rewritten:
 //
 //	go test ./sim/scenarios -run TestSavedRunsReachTheirSituations -repair 2000000
 var repairEvents = flag.Uint64("repair", 0, "repair saved plans, simulating at most this many events for each")
 
-// Each saved plan still reaches the situation that it was saved for; see situation_test.go.
+// Each saved plan still reaches the situation that it was saved for, and says what it guards
+// against; see situation_test.go.
 func TestSavedRunsReachTheirSituations(t *testing.T) {
 	paths, err := filepath.Glob("testdata/*.sim")
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("there are no saved plans: %v", err)
 	}
+	directory := t.TempDir()
+	planted := sync.OnceValues(func() (string, error) { return plantBugs(directory) })
 	for _, path := range paths {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".sim"), func(t *testing.T) {
 			t.Parallel()
@@ -46,12 +51,15 @@ func TestSavedRunsReachTheirSituations(t *testing.T) {
 				t.Fatal(err)
 			}
 			reached, _ := s.try(t, script)
-			if *repairEvents > 0 {
-				reached = s.repair(t, path, script, reached)
+			advice := "run this test with -repair"
+			if s.unverified {
+				advice = "-repair cannot tell whether a variant guards anything, so name a planted bug or delete the plan"
+			} else if *repairEvents > 0 {
+				reached = s.repair(t, path, script, reached, s.catcher(t, planted))
 			}
 			// A lapsed plan may reach its situation by chance, which is no reason to fail.
 			if reached < len(s.steps) && !s.lapsed {
-				t.Errorf("the run does not reach step %d, %q: run this test with -repair", reached+1, s.steps[reached].line)
+				t.Errorf("the run does not reach step %d, %q: %s", reached+1, s.steps[reached].line, advice)
 			}
 		})
 	}
@@ -70,36 +78,47 @@ func (s *situation) try(t *testing.T, script sim.Script) (int, *Outcome) {
 
 var lapsedLine = regexp.MustCompile(`(?m)^lapsed: .*\n`)
 
-// plantBugs builds a simulator with each of the plan's bugs. It returns a function that reports
-// whether a script fails in all of them.
-func (s *situation) plantBugs(t *testing.T) (catches func(sim.Script) bool) {
+// plantBugs builds one simulator with the bugs of all plans in a directory, and returns its path.
+func plantBugs(directory string) (string, error) {
+	simulator := filepath.Join(directory, "planted")
+	if out, err := exec.Command("go", "run", "../mutants", "--saved", "--emit", simulator).CombinedOutput(); err != nil {
+		return "", fmt.Errorf("planting the bugs: %w\n%s", err, out)
+	}
+	return simulator, nil
+}
+
+// catcher returns a function that reports whether a script fails with each of the plan's bugs.
+// planted returns the result of plantBugs.
+func (s *situation) catcher(t *testing.T, planted func() (string, error)) func(sim.Script) bool {
 	t.Helper()
-	directory := t.TempDir()
-	for _, bug := range s.bugs {
-		build := exec.Command("go", "run", "../mutants", "--only", bug, "--emit", filepath.Join(directory, bug))
-		if out, err := build.CombinedOutput(); err != nil {
-			t.Fatalf("planting %s: %v\n%s", bug, err, out)
-		}
+	if len(s.bugs) == 0 {
+		return func(sim.Script) bool { return true }
+	}
+	simulator, err := planted()
+	if err != nil {
+		t.Fatal(err)
+	}
+	variant := filepath.Join(t.TempDir(), "variant.sim")
+	failsWith := func(bug string) bool {
+		const violation, crashed = 2, 4 // exit statuses
+		replay := exec.Command(simulator, "replay", variant)
+		replay.Env = append(os.Environ(), "EMBER_PLANTED_BUG="+bug)
+		exit, failed := errors.AsType[*exec.ExitError](replay.Run())
+		return failed && exit.ExitCode() >= violation && exit.ExitCode() <= crashed
 	}
 	return func(script sim.Script) bool {
-		variant := filepath.Join(directory, "variant.sim")
 		if err := os.WriteFile(variant, []byte(script.String()), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		return !slices.ContainsFunc(s.bugs, func(bug string) bool {
-			const violation, crashed = 2, 4 // exit statuses
-			exit, failed := errors.AsType[*exec.ExitError](exec.Command(filepath.Join(directory, bug), "replay", variant).Run())
-			return !failed || exit.ExitCode() < violation || exit.ExitCode() > crashed
-		})
+		return !slices.ContainsFunc(s.bugs, func(bug string) bool { return !failsWith(bug) })
 	}
 }
 
 // repair searches by hill climbing for a variant that reaches all steps and catches the plan's
 // bugs, and saves it, unless the plan itself does. It returns the most steps that a variant
 // reached. A variant that fails a check is a finding of its own.
-func (s *situation) repair(t *testing.T, path string, original sim.Script, reached int) int {
+func (s *situation) repair(t *testing.T, path string, original sim.Script, reached int, catches func(sim.Script) bool) int {
 	t.Helper()
-	catches := s.plantBugs(t)
 	if reached == len(s.steps) && catches(original) {
 		return reached
 	}

@@ -20,8 +20,13 @@ import (
 // match no line between the two steps around it. The line "# lapsed: REASON" marks a plan that is
 // known not to reach its situation.
 //
-// The line "# catches: BUG" names a planted bug with which the plan must fail.
-// "go run ./sim/mutants --saved" checks that, and -repair keeps it so.
+// The comment also says what the plan guards against, in one of three ways:
+//
+//	# catches: BUG          the plan must fail with this planted bug; there may be several
+//	# accepted-by: CHECK    the run is correct, and this check once raised a false alarm
+//	# unverified: REASON    the plan was saved for a bug, but no planted bug makes it fail
+//
+// "go run ./sim/mutants --saved" checks the first, and -repair keeps it true.
 
 // situation is the steps that a plan's comment lists.
 type situation struct {
@@ -29,6 +34,8 @@ type situation struct {
 	lapsed bool
 	// bugs are the planted bugs that the plan catches.
 	bugs []string
+	// falseAlarm and unverified are set by the lines "accepted-by" and "unverified".
+	falseAlarm, unverified bool
 }
 
 type situationStep struct {
@@ -46,6 +53,10 @@ func parseSituation(note string) (s situation, err error) {
 			s.lapsed = true
 		case "catches":
 			s.bugs = append(s.bugs, pattern)
+		case "accepted-by":
+			s.falseAlarm = pattern != ""
+		case "unverified":
+			s.unverified = pattern != ""
 		case "without":
 			without, err = regexp.Compile(pattern)
 		case "reaches":
@@ -60,7 +71,19 @@ func parseSituation(note string) (s situation, err error) {
 	if len(s.steps) == 0 || without != nil || s.steps[0].without != nil {
 		return s, fmt.Errorf("the comment needs %q lines, and each %q between two of them (see situation_test.go)", "# reaches:", "# without:")
 	}
+	if !s.hasOnePurpose() {
+		return s, fmt.Errorf("the comment needs exactly one of %q, %q and %q (see situation_test.go)",
+			"# catches: BUG", "# accepted-by: CHECK", "# unverified: REASON")
+	}
 	return s, nil
+}
+
+// hasOnePurpose reports whether the comment says in exactly one way what the plan guards against.
+func (s *situation) hasOnePurpose() bool {
+	if len(s.bugs) > 0 {
+		return !s.falseAlarm && !s.unverified
+	}
+	return s.falseAlarm != s.unverified
 }
 
 // progress is the trace of a run, which follows the steps of a situation.
@@ -107,7 +130,7 @@ func (p *progress) read(line []byte) {
 }
 
 func TestSituationNeedsItsStepsInOrder(t *testing.T) {
-	s, err := parseSituation("Some prose.\nreaches: ^n1 frozen\nwithout: committed\nreaches: crash\n")
+	s, err := parseSituation("Some prose.\ncatches: a-bug\nreaches: ^n1 frozen\nwithout: committed\nreaches: crash\n")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -123,6 +146,23 @@ func TestSituationNeedsItsStepsInOrder(t *testing.T) {
 		}
 		if p.reached != want {
 			t.Errorf("%q reaches %d steps, want %d", trace, p.reached, want)
+		}
+	}
+}
+
+func TestSituationNeedsOnePurpose(t *testing.T) {
+	for lines, valid := range map[string]bool{
+		"catches: a\ncatches: b\n":           true,
+		"accepted-by: rest\n":                true,
+		"unverified: a reason\n":             true,
+		"":                                   false,
+		"unverified\n":                       false,
+		"catches: a\naccepted-by: rest\n":    false,
+		"catches: a\nunverified: a reason\n": false,
+		"accepted-by: rest\nunverified: a\n": false,
+	} {
+		if _, err := parseSituation(lines + "reaches: crash\n"); (err == nil) != valid {
+			t.Errorf("%q: the error is %v", lines, err)
 		}
 	}
 }
