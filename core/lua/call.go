@@ -11,8 +11,7 @@ type Call struct {
 	// called. The builtin may modify them.
 	Args    []Value
 	results []Value
-	// spare is the buffer for the next results, because the previous results may still be in use as
-	// arguments.
+	// spare replaces results when the previous results may still be in use as arguments.
 	spare []Value
 	next  next
 	// discarded is set if the caller ignores the results.
@@ -89,6 +88,7 @@ func (c *Call) Pause(then Builtin) error {
 
 // run calls a builtin or one of its continuations. base, results and wanted are as in a frame.
 func (m *Machine) run(c *Coroutine, function *Function, builtin Builtin, args []Value, base, results, wanted int) error {
+	m.call.results, m.call.spare = m.call.spare, m.call.results
 	m.call.begin(args, wanted)
 	err := builtin(&m.call)
 	m.work -= (len(args) + len(m.call.results)) / 2
@@ -98,8 +98,8 @@ func (m *Machine) run(c *Coroutine, function *Function, builtin Builtin, args []
 	return m.conclude(c, function, base, results, wanted)
 }
 
-// callFrom is enter for opCall. It reports whether the caller can continue at once, because a
-// builtin has returned without touching the frames or moving the stack.
+// callFrom is enter for an instruction. It reports whether the caller can continue at once, because
+// a builtin has returned without touching the frames or moving the stack.
 func (m *Machine) callFrom(c *Coroutine, at, args, wanted int) (stays bool, err error) {
 	function, ok := c.stack[at].ref.(*Function)
 	if !ok || function.proto != nil {
@@ -125,7 +125,8 @@ func (m *Machine) callFrom(c *Coroutine, at, args, wanted int) (stays bool, err 
 
 // begin prepares the context for a builtin.
 func (c *Call) begin(args []Value, wanted int) {
-	c.Args, c.results, c.spare, c.discarded = args, c.spare[:0], c.results, wanted == 0
+	c.Args, c.discarded = args, wanted == 0
+	c.results = c.results[:0]
 	if c.next.kind != nextReturn || c.err != nil {
 		c.next, c.err = next{}, nil
 	}

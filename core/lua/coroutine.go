@@ -1,5 +1,7 @@
 package lua
 
+import "slices"
+
 // Function is a Lua closure or a builtin.
 type Function struct {
 	id, seen uint32
@@ -127,11 +129,32 @@ func (m *Machine) enter(c *Coroutine, at, args, results, wanted int) error {
 	for i := args; i < parameters; i++ {
 		c.stack[base+i] = Nil
 	}
-	c.frames = append(c.frames, frame{})
-	f := &c.frames[len(c.frames)-1] // filled in place, which saves a copy
-	f.proto, f.function, f.start, f.base, f.extra = function.proto, function, at, base, extra
-	f.results, f.wanted = results, wanted
+	c.frames = slices.Grow(c.frames, 1)
+	c.push(function, at, base, results, wanted).extra = extra
 	return nil
+}
+
+// isReadyFor reports whether a call of p at stack index at needs nothing but push. p is nil for a
+// builtin.
+func (c *Coroutine) isReadyFor(p *proto, at, args int) bool {
+	return p != nil && !p.vararg && args >= p.parameters && at+p.registers+spareRegisters < len(c.stack) &&
+		len(c.frames) < min(cap(c.frames), maxFrames)
+}
+
+// push adds the frame of a Lua function, for which c.frames must have room.
+func (c *Coroutine) push(function *Function, start, base, results, wanted int) *frame {
+	c.frames = c.frames[:len(c.frames)+1]
+	f := &c.frames[len(c.frames)-1]
+	f.proto, f.function, f.pc, f.start, f.base = function.proto, function, 0, start, base
+	f.results, f.wanted, f.extra, f.tails, f.rest = results, wanted, 0, 0, 0
+	return f
+}
+
+// popLua is pop for the frame of a Lua function, which has only two references to clear.
+func (c *Coroutine) popLua() {
+	f := &c.frames[len(c.frames)-1]
+	f.proto, f.function = nil, nil
+	c.frames = c.frames[:len(c.frames)-1]
 }
 
 // spareRegisters are reserved beyond a function's own registers, for calls of metamethods and
@@ -142,12 +165,7 @@ const spareRegisters = 4
 func (m *Machine) leave(c *Coroutine, results []Value) error {
 	f := &c.frames[len(c.frames)-1]
 	at, wanted := f.results, f.wanted
-	f.proto, f.function = nil, nil // the frame of a Lua function has no other references
-	c.frames = c.frames[:len(c.frames)-1]
-	if wanted == 1 && len(results) > 0 && len(c.frames) > 0 { // the usual case of deliver
-		c.stack[at] = results[0]
-		return nil
-	}
+	c.popLua()
 	return m.deliver(c, at, wanted, results)
 }
 

@@ -9,25 +9,28 @@ func operand(registers, constants []Value, at int32) *Value {
 	return &constants[^at]
 }
 
-// execute runs the top frame until another frame is on top or the slice is used up. It handles the
-// frequent cases inline and leaves the rest to perform.
+// execute runs the top frame, and the Lua functions that it calls or returns to. It stops when the
+// slice is used up, or a slow path may have changed the frames. It handles the frequent cases
+// inline and leaves the rest to perform.
 //
 // float: Lua numbers are doubles, and IEEE operations are deterministic
 func (m *Machine) execute(c *Coroutine, f *frame) error {
-	code, constants, registers := f.proto.code, f.proto.constants, c.stack[f.base:f.base+f.proto.registers]
+begin:
+	end := f.base + f.proto.registers
+	code, constants, registers := f.proto.code, f.proto.constants, c.stack[f.base:end:end]
 	for pc := f.pc; ; {
 		i := &code[pc]
-		pc++
 		if m.work--; m.work < 0 {
-			f.pc = pc - 1
+			f.pc = pc
 			return nil
 		}
+		pc++
 		switch i.op {
 		case opMove:
 			registers[i.a] = *operand(registers, constants, i.b)
 			continue
 		case opBoolean:
-			registers[i.a] = Boolean(i.b != 0)
+			registers[i.a] = Value{ref: truth{}, num: float64(i.b)}
 			if i.d != 0 {
 				pc = int(i.d)
 			}
@@ -36,9 +39,7 @@ func (m *Machine) execute(c *Coroutine, f *frame) error {
 			pc = int(i.d)
 			continue
 		case opTest:
-			if operand(registers, constants, i.b).Truth() == (i.a != 0) {
-				pc = int(i.d)
-			}
+			pc = i.next(pc, operand(registers, constants, i.b).Truth())
 			continue
 		case opGetField:
 			if t, ok := registers[i.b].ref.(*Table); ok {
@@ -53,18 +54,16 @@ func (m *Machine) execute(c *Coroutine, f *frame) error {
 				continue
 			}
 		case opGetIndex:
-			t, ok := operand(registers, constants, i.b).ref.(*Table)
-			if key := operand(registers, constants, i.c); ok && key.IsNumber() {
-				if at := int(key.num); float64(at) == key.num && uint(at-1) < uint(len(t.list)) && t.list[at-1].ref != nil {
-					registers[i.a] = t.list[at-1]
+			if t, ok := operand(registers, constants, i.b).ref.(*Table); ok {
+				if v := t.listed(operand(registers, constants, i.c)); v != nil && v.ref != nil {
+					registers[i.a] = *v
 					continue
 				}
 			}
 		case opSetIndex:
-			t, ok := operand(registers, constants, i.a).ref.(*Table)
-			if key := operand(registers, constants, i.b); ok && key.IsNumber() && t.meta == nil && !t.readOnly {
-				if at := int(key.num); float64(at) == key.num && uint(at-1) < uint(len(t.list)) {
-					t.list[at-1] = *operand(registers, constants, i.c)
+			if t, ok := operand(registers, constants, i.a).ref.(*Table); ok && t.meta == nil && !t.readOnly {
+				if v := t.listed(operand(registers, constants, i.b)); v != nil {
+					*v = *operand(registers, constants, i.c)
 					continue
 				}
 			}
@@ -86,24 +85,28 @@ func (m *Machine) execute(c *Coroutine, f *frame) error {
 		case opLess, opLessEqual:
 			x, y := operand(registers, constants, i.b), operand(registers, constants, i.c)
 			if x.IsNumber() && y.IsNumber() {
-				if (x.num < y.num || i.op == opLessEqual && x.num == y.num) == (i.a != 0) {
-					pc = int(i.d)
-				}
+				pc = i.next(pc, x.num < y.num || i.op == opLessEqual && x.num == y.num)
 				continue
 			}
 		case opCall:
 			f.pc = pc
 			first := f.base + int(i.a)
-			if stays, err := m.callFrom(c, first, c.arguments(i, first), int(i.c)); !stays {
+			callee, args := c.stack[first].AsFunction(), c.arguments(i, first)
+			if callee != nil && c.isReadyFor(callee.proto, first, args) {
+				f = c.push(callee, first, first+1, first, int(i.c))
+				goto begin
+			}
+			if stays, err := m.callFrom(c, first, args, int(i.c)); !stays {
 				return err
 			}
 			continue
 		case opReturn:
-			values := c.stack[f.base+int(i.a):]
-			if f.pc = pc; i.b >= 0 {
-				return m.leave(c, values[:i.b])
+			if i.b == 1 && f.wanted == 1 {
+				c.stack[f.results] = registers[i.a]
+				c.popLua()
+				f = &c.frames[len(c.frames)-1]
+				goto begin
 			}
-			return m.leave(c, values[:c.top-f.base-int(i.a)])
 		case opForEach:
 			if m.iterate(registers[i.a:], int(i.c)) {
 				continue
@@ -130,6 +133,15 @@ func (m *Machine) execute(c *Coroutine, f *frame) error {
 		}
 		pc = f.pc
 	}
+}
+
+// next returns the instruction that follows a test or comparison with the given result. pc is the
+// one after i.
+func (i *instruction) next(pc int, result bool) int {
+	if result == (i.a != 0) {
+		return int(i.d)
+	}
+	return pc
 }
 
 // iterate performs opForEach without a call, if the iterator is that of pairs or ipairs and the

@@ -43,6 +43,19 @@ func (m *Machine) perform(c *Coroutine, f *frame, i *instruction, registers, con
 		registers[i.a] = Value{ref: m.NewTable(int(i.b), int(i.c))}
 	case opSetIndex:
 		return m.setIndex(c, f, at(i.a), at(i.b), at(i.c))
+	case opReturn:
+		values := c.stack[f.base+int(i.a):]
+		if i.b >= 0 {
+			return true, m.leave(c, values[:i.b])
+		}
+		return true, m.leave(c, values[:c.top-f.base-int(i.a)])
+	case opForEach:
+		first := f.base + int(i.a)
+		for at := first; at < first+3; at++ {
+			c.stack[at+3] = c.stack[at]
+		}
+		stays, err := m.callFrom(c, first+3, 2, int(i.c))
+		return !stays, err
 	default:
 		return true, m.performSlowly(c, f, i, registers, constants)
 	}
@@ -96,10 +109,6 @@ func (m *Machine) performSlowly(c *Coroutine, f *frame, i *instruction, register
 		registers[i.a] = Value{ref: t}
 	case opForPrepare:
 		return m.prepareLoop(f, i, registers)
-	case opForEach:
-		first := f.base + int(i.a)
-		copy(c.stack[first+3:], c.stack[first:first+3])
-		return m.enter(c, first+3, 2, first+3, int(i.c))
 	}
 	return nil
 }

@@ -284,11 +284,7 @@ func (m *Machine) shared(x, y *Value, event string) Value {
 }
 
 // branch takes the jump of a comparison if truth is the result that it tests for.
-func (f *frame) branch(i *instruction, truth bool) {
-	if truth == (i.a != 0) {
-		f.pc = int(i.d)
-	}
-}
+func (f *frame) branch(i *instruction, truth bool) { f.pc = i.next(f.pc, truth) }
 
 // before reports whether x < y, or x <= y if orEqual is set. ok is false unless both are numbers or
 // both are strings.

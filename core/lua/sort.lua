@@ -1,8 +1,8 @@
 -- Quicksort with the median of three (Sedgewick, "Implementing Quicksort programs", 1978). Which of two equal elements comes first is as in Lua 5.1.
 local list, length, order, invalid = ...
-local before = order or function(a, b) return a < b end
 
-local function sort(low, high)
+-- list and before are parameters, because upvalues take longer to load.
+local function sort(list, before, low, high)
 	while low < high do
 		if before(list[high], list[low]) then
 			list[low], list[high] = list[high], list[low]
@@ -17,30 +17,26 @@ local function sort(low, high)
 		if high - low == 2 then return end
 		local pivot = list[middle]
 		list[middle], list[high - 1] = list[high - 1], pivot
-		local left, right = low + 1, high - 1
+		local left, right = low, high - 1
 		while true do
-			while before(list[left], pivot) do
-				if left > high then invalid() end
+			repeat
 				left = left + 1
-			end
-			right = right - 1
-			while before(pivot, list[right]) do
-				if right < low then invalid() end
+			until not before(list[left], pivot) or left > high and invalid()
+			repeat
 				right = right - 1
-			end
+			until not before(pivot, list[right]) or right < low and invalid()
 			if right < left then break end
 			list[left], list[right] = list[right], list[left]
-			left = left + 1
 		end
 		list[high - 1], list[left] = list[left], list[high - 1]
 		if left - low < high - left then
-			sort(low, left - 1)
+			sort(list, before, low, left - 1)
 			low = left + 1
 		else
-			sort(left + 1, high)
+			sort(list, before, left + 1, high)
 			high = left - 1
 		end
 	end
 end
 
-sort(1, length)
+sort(list, order or function(a, b) return a < b end, 1, length)

@@ -141,6 +141,16 @@ func (t *Table) element(index int) *Value {
 	return t.search(&key)
 }
 
+// listed returns the slot of a key in the array part, or nil.
+//
+// float: Lua keys can be doubles
+func (t *Table) listed(key *Value) *Value {
+	if at := int(key.num); key.IsNumber() && float64(at) == key.num && uint(at-1) < uint(len(t.list)) {
+		return &t.list[at-1]
+	}
+	return nil
+}
+
 // find returns the slot of any key, or nil.
 //
 // float: Lua keys can be doubles
