@@ -71,11 +71,16 @@ type proto struct {
 	vararg     bool
 	registers  int
 	line       int
-	// names maps an instruction's index to descriptions of its operands for error messages, such as
-	// "local 'x'".
-	names map[int32][]string
+	// names describe operands for error messages. They are sorted by instruction.
+	names []operandName
 	// loaded is set if a script has compiled the code, which then belongs to one machine.
 	loaded *loadedChunk
+}
+
+// operandName describes an operand of the instruction at pc, such as "local 'x'".
+type operandName struct {
+	pc, operand int32
+	text        string
 }
 
 // capturePlan says where a new closure finds an upvalue: in a register of the enclosing function,

@@ -1,6 +1,8 @@
 package lua
 
 import (
+	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -117,11 +119,13 @@ func (m *Machine) operandName(operand int) string {
 	if f.proto == nil {
 		return ""
 	}
-	names := f.proto.names[int32(f.pc-1)]
-	if operand >= len(names) {
+	at, found := slices.BinarySearchFunc(f.proto.names, f.pc-1, func(name operandName, pc int) int {
+		return cmp.Or(cmp.Compare(int(name.pc), pc), cmp.Compare(int(name.operand), operand))
+	})
+	if !found {
 		return ""
 	}
-	return names[operand]
+	return f.proto.names[at].text
 }
 
 // ArgumentError returns the error for an invalid argument. Arguments are numbered from 1.

@@ -12,8 +12,12 @@ type generator struct {
 	function *function
 }
 
+// shortFunction is the number of instructions that a function has room for at first.
+const shortFunction = 8
+
 func generate(chunk string, f *function) *proto {
-	g := &generator{proto: &proto{chunk: chunk, line: f.line, parameters: len(f.parameters), vararg: f.vararg, names: map[int32][]string{}}, function: f}
+	g := &generator{proto: &proto{chunk: chunk, line: f.line, parameters: len(f.parameters), vararg: f.vararg}, function: f}
+	g.proto.code, g.proto.lines = make([]instruction, 0, shortFunction), make([]int32, 0, shortFunction)
 	g.strings, g.numbers = map[string]int32{}, map[uint64]int32{}
 	for _, c := range f.upvalues {
 		g.proto.captures = append(g.proto.captures, capturePlan{fromRegister: c.variable != nil, index: c.index})
@@ -64,10 +68,9 @@ func (g *generator) emit(i instruction, names ...string) int {
 	at := len(g.proto.code)
 	g.proto.code = append(g.proto.code, i)
 	g.proto.lines = append(g.proto.lines, int32(g.line))
-	for _, name := range names {
+	for operand, name := range names {
 		if name != "" {
-			g.proto.names[int32(at)] = names
-			break
+			g.proto.names = append(g.proto.names, operandName{int32(at), int32(operand), name})
 		}
 	}
 	return at

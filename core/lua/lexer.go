@@ -84,7 +84,10 @@ func (l *lexer) next() token {
 		l.readNumber(&t)
 	case c == '"' || c == '\'':
 		t.kind, t.value = stringToken, l.readString(c)
-		t.text = l.source[start:start+1] + t.value + l.source[start:start+1]
+		t.text = l.source[start:l.at]
+		if hasEscapes := len(t.text) != len(t.value)+2; hasEscapes {
+			t.text = t.text[:1] + t.value + t.text[:1]
+		}
 	case c == '[' && (l.peek(1) == '[' || l.peek(1) == '='):
 		t.kind, t.value = stringToken, l.readLong("string")
 		t.text = l.source[start:l.at]
@@ -96,17 +99,17 @@ func (l *lexer) next() token {
 }
 
 func (l *lexer) readOperator(t *token) {
+	c := l.source[l.at]
 	for _, sign := range operators {
-		if strings.HasPrefix(l.source[l.at:], sign) {
+		if sign[0] == c && strings.HasPrefix(l.source[l.at:], sign) {
 			l.at += len(sign)
 			t.kind, t.text = sign, sign
 			return
 		}
 	}
-	c := l.source[l.at]
 	l.at++
-	t.kind = string(rune(c))
-	t.text = l.source[l.at-1 : l.at]
+	t.kind = l.source[l.at-1 : l.at]
+	t.text = t.kind
 	if c < ' ' || c == 0x7f {
 		t.text = "char(" + strconv.Itoa(int(c)) + ")"
 	}
