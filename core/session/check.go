@@ -38,9 +38,9 @@ func (r *Registry) checkSessions() error {
 func (r *Registry) checkSession(s *Session) error {
 	retained := 0
 	for kind := range kinds {
-		for name, ch := range s.subscriptions[kind].all() {
+		for _, name := range s.SubscribedNames(kind) {
 			retained += len(name) + entryOverhead
-			if known, _ := r.channels[kind].get(name); known != ch || !ch.subscribers.has(s.ID) {
+			if ch, _ := r.channels[kind].get(name); ch.find(s) == nil {
 				return fmt.Errorf("session: %q of kind %d does not list its subscriber %d", name, kind, s.ID)
 			}
 		}
@@ -86,15 +86,23 @@ func (s *Session) checkTracked() error {
 // checkChannels and the functions below check the direction from tables to sessions.
 func (r *Registry) checkChannels() error {
 	for kind := range kinds {
+		surplus := 0
 		for name, ch := range r.channels[kind].all() {
-			if ch.subscribers.len() == 0 {
+			if ch.len() == 0 {
 				return fmt.Errorf("session: %q of kind %d has no subscribers", name, kind)
 			}
-			for id, s := range ch.subscribers.all() {
-				if r.Find(id) != s || !s.subscriptions[kind].has(name) {
-					return fmt.Errorf("session: session %d is not subscribed to %q of kind %d", id, name, kind)
+			for s := range ch.subscribers() {
+				if r.Find(s.ID) != s {
+					return fmt.Errorf("session: session %d is gone, but is subscribed to %q of kind %d", s.ID, name, kind)
 				}
+				surplus++
 			}
+		}
+		for s := range r.All() {
+			surplus -= s.Subscriptions(kind)
+		}
+		if surplus != 0 {
+			return fmt.Errorf("session: the channels of kind %d list %d more subscriptions than the sessions", kind, surplus)
 		}
 	}
 	return nil

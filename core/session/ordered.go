@@ -4,64 +4,57 @@ import "iter"
 
 // ordered is a map that iterates in insertion order. Lookup, insertion and removal take amortized
 // constant time. The zero value is an empty map.
+//
+// The entries are linked by their positions, which count from 1 so that 0 means none. A removal
+// therefore moves no other entry.
 type ordered[K comparable, V any] struct {
 	// index is nil until there are more than unindexed entries, because most maps have one, and an
 	// index would be most of their memory.
 	index *orderedIndex[K]
-	// entries are in insertion order, and include tombstones for removed keys. Invariant:
-	// entries.len() <= 2*count+slack.
+	// entries include the free ones. Invariant: entries.len() <= sparseness*(count+1).
 	entries paged[orderedEntry[K, V]]
-	// first is a position before which there are only tombstones.
-	first int
+	// first and last are the oldest and the newest entry. free begins the chain of free entries.
+	first, last, free uint32
 	// count is the number of keys.
-	count int
+	count uint32
 }
 
-// orderedIndex maps a key to base plus its position in the entries, modulo 2³². Its maps are never
-// ranged over.
+// orderedIndex maps a key to its position. Its maps are never ranged over.
 type orderedIndex[K comparable] struct {
 	// byHash has no pointers, so it is small and the garbage collector skips it.
 	byHash map[uint32]uint32
 	// collided has the keys whose hash was taken. So a client gains nothing by choosing such keys.
 	collided map[K]uint32
-	// base is the number of leading tombstones that compaction has dropped.
-	base uint32
 }
 
-func (x *orderedIndex[K]) add(key K, at int) {
+func (x *orderedIndex[K]) add(key K, at uint32) {
 	hash := hashOf(key)
-	if _, taken := x.byHash[hash]; taken {
-		x.collided[key] = x.base + uint32(at)
+	if x.byHash[hash] != 0 {
+		x.collided[key] = at
 	} else {
-		x.byHash[hash] = x.base + uint32(at)
+		x.byHash[hash] = at
 	}
 }
 
-func (x *orderedIndex[K]) move(key K, to int) {
-	if _, ok := x.collided[key]; ok {
-		x.collided[key] = x.base + uint32(to)
+func (x *orderedIndex[K]) remove(key K, at uint32) {
+	if hash := hashOf(key); x.byHash[hash] == at {
+		delete(x.byHash, hash)
 	} else {
-		x.byHash[hashOf(key)] = x.base + uint32(to)
-	}
-}
-
-func (x *orderedIndex[K]) remove(key K) {
-	if _, ok := x.collided[key]; ok {
 		delete(x.collided, key)
-	} else {
-		delete(x.byHash, hashOf(key))
 	}
 }
 
 // hashedBytes is how much of the end of a string hashOf reads.
 const hashedBytes = 64
 
-// hashOf hashes a session ID, or a string with FNV-1a.
+// hashOf hashes a session, its ID, or a string with FNV-1a.
 func hashOf[K comparable](key K) uint32 {
 	hash := uint32(2166136261)
 	switch key := any(key).(type) {
 	case int64:
 		return uint32(key)
+	case *Session:
+		return uint32(key.ID)
 	case string:
 		for i := max(len(key)-hashedBytes, 0); i < len(key); i++ {
 			hash = (hash ^ uint32(key[i])) * 16777619
@@ -71,54 +64,52 @@ func hashOf[K comparable](key K) uint32 {
 }
 
 type orderedEntry[K comparable, V any] struct {
-	key     K
-	value   V
-	present bool
+	key            K
+	value          V
+	previous, next uint32
 }
 
 const (
-	// slack is the number of tombstones that are always tolerated before compaction.
-	slack = 16
+	// sparseness is the number of entries for each key above which a map is rebuilt to free memory.
+	// It is high because the node serves no client meanwhile.
+	sparseness = 32
 	// unindexed is the most entries that are searched one by one.
 	unindexed = 8
 )
 
-func (o *ordered[K, V]) len() int { return o.count }
+func (o *ordered[K, V]) len() int { return int(o.count) }
 
-// find returns the position of a key in entries.
-func (o *ordered[K, V]) find(key K) (at int, ok bool) {
+func (o *ordered[K, V]) entry(at uint32) *orderedEntry[K, V] { return o.entries.at(int(at - 1)) }
+
+// find returns the position of a key, or 0.
+func (o *ordered[K, V]) find(key K) uint32 {
 	if x := o.index; x != nil {
-		number, ok := x.byHash[hashOf(key)]
-		if !ok || o.entries.at(int(number-x.base)).key != key {
-			number, ok = x.collided[key]
+		if at := x.byHash[hashOf(key)]; at != 0 && o.entry(at).key == key {
+			return at
 		}
-		return int(number - x.base), ok
+		return x.collided[key]
 	}
-	for at := range o.entries.len() {
-		if e := o.entries.at(at); e.present && e.key == key {
-			return at, true
-		}
+	at := o.first
+	for at != 0 && o.entry(at).key != key {
+		at = o.entry(at).next
 	}
-	return 0, false
+	return at
 }
 
 func (o *ordered[K, V]) get(key K) (value V, ok bool) {
-	at, ok := o.find(key)
-	if !ok {
+	at := o.find(key)
+	if at == 0 {
 		return value, false
 	}
-	return o.entries.at(at).value, true
+	return o.entry(at).value, true
 }
 
-func (o *ordered[K, V]) has(key K) bool {
-	_, ok := o.find(key)
-	return ok
-}
+func (o *ordered[K, V]) has(key K) bool { return o.find(key) != 0 }
 
 // put sets the value of a key. An existing key keeps its position.
 func (o *ordered[K, V]) put(key K, value V) {
-	if at, ok := o.find(key); ok {
-		o.entries.at(at).value = value
+	if at := o.find(key); at != 0 {
+		o.entry(at).value = value
 		return
 	}
 	o.add(key, value)
@@ -126,75 +117,86 @@ func (o *ordered[K, V]) put(key K, value V) {
 
 // add is put for a key that is not in the map.
 func (o *ordered[K, V]) add(key K, value V) {
-	if o.index == nil && o.entries.len() == unindexed {
+	if o.index == nil && o.count == unindexed {
 		o.index = &orderedIndex[K]{byHash: map[uint32]uint32{}, collided: map[K]uint32{}}
-		for at := range unindexed {
-			if e := o.entries.at(at); e.present {
-				o.index.add(e.key, at)
-			}
+		for at := o.first; at != 0; at = o.entry(at).next {
+			o.index.add(o.entry(at).key, at)
 		}
 	}
-	if o.index != nil {
-		o.index.add(key, o.entries.len())
+	if o.free == 0 {
+		o.entries.append(orderedEntry[K, V]{})
+		o.free = uint32(o.entries.len())
 	}
-	o.entries.append(orderedEntry[K, V]{key: key, value: value, present: true})
+	at, e := o.free, o.entry(o.free)
+	o.free = e.next
+	*e = orderedEntry[K, V]{key: key, value: value}
+	o.link(o.last, at)
+	o.last = at
 	o.count++
+	if o.index != nil {
+		o.index.add(key, at)
+	}
+}
+
+// link makes two entries neighbors. A position of 0 stands for that end of the map.
+func (o *ordered[K, V]) link(previous, next uint32) {
+	if previous == 0 {
+		o.first = next
+	} else {
+		o.entry(previous).next = next
+	}
+	if next == 0 {
+		o.last = previous
+	} else {
+		o.entry(next).previous = previous
+	}
 }
 
 // remove removes a key and reports whether it was present.
 func (o *ordered[K, V]) remove(key K) bool {
-	at, ok := o.find(key)
-	if !ok {
+	at := o.find(key)
+	if at == 0 {
 		return false
 	}
 	if o.index != nil {
-		o.index.remove(key)
+		o.index.remove(key, at)
 	}
-	*o.entries.at(at) = orderedEntry[K, V]{}
+	e := o.entry(at)
+	o.link(e.previous, e.next)
+	*e = orderedEntry[K, V]{next: o.free}
+	o.free = at
 	o.count--
-	for o.first < o.entries.len() && !o.entries.at(o.first).present {
-		o.first++
-	}
-	if o.entries.len() > 2*o.count+slack {
-		o.compact()
+	if o.entries.len()/sparseness > o.len() {
+		o.rebuild()
 	}
 	return true
 }
 
-// compact drops the tombstones. Those at the front cost no update of the index.
-func (o *ordered[K, V]) compact() {
-	var left paged[orderedEntry[K, V]]
-	o.index.base += uint32(o.first)
-	for at := o.first; at < o.entries.len(); at++ {
-		e := o.entries.at(at)
-		if !e.present {
-			continue
-		}
-		if at-o.first != left.len() {
-			o.index.move(e.key, left.len())
-		}
-		left.append(*e)
+// rebuild drops the free entries. It also replaces the index, because a Go map never shrinks.
+func (o *ordered[K, V]) rebuild() {
+	var rebuilt ordered[K, V]
+	for key, value := range o.all() {
+		rebuilt.add(key, value)
 	}
-	o.entries, o.first = left, 0
-	if o.count <= unindexed { // a Go map never shrinks
-		o.index = nil
-	}
+	*o = rebuilt
 }
 
 // oldest returns the entry that was inserted first.
 func (o *ordered[K, V]) oldest() (key K, value V, ok bool) {
-	if o.first == o.entries.len() {
+	if o.first == 0 {
 		return key, value, false
 	}
-	e := o.entries.at(o.first)
+	e := o.entry(o.first)
 	return e.key, e.value, true
 }
 
 // all iterates over the entries, oldest first. The map must not be modified during the iteration.
 func (o *ordered[K, V]) all() iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
-		for i := o.first; i < o.entries.len(); i++ {
-			if e := o.entries.at(i); e.present && !yield(e.key, e.value) {
+		for at := o.first; at != 0; {
+			e := o.entry(at)
+			at = e.next
+			if !yield(e.key, e.value) {
 				return
 			}
 		}

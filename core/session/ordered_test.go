@@ -1,7 +1,6 @@
 package session
 
 import (
-	"math"
 	"slices"
 	"strconv"
 	"testing"
@@ -51,25 +50,23 @@ func TestOrderedAgreesWithAList(t *testing.T) {
 			if !slices.Equal(walked, list) || o.len() != len(list) || any != (len(list) > 0) || any && oldest != list[0].key {
 				rt.Fatalf("%v, want %v", walked, list)
 			}
-			if o.entries.len() > 2*len(list)+slack+1 {
+			if o.entries.len() > sparseness*(len(list)+1) {
 				rt.Fatalf("%d entries for %d keys", o.entries.len(), len(list))
 			}
 		}
 	})
 }
 
-// A map of several pages keeps its keys and their order through compactions, also when the numbers
-// in its index wrap around.
+// A map of several pages keeps its keys and their order when it is rebuilt.
 func TestLargeOrdered(t *testing.T) {
 	var o ordered[string, int]
-	o.index = &orderedIndex[string]{byHash: map[uint32]uint32{}, collided: map[string]uint32{}, base: math.MaxUint32 - 2*pageSize}
 	const count = 8 * pageSize
 	for i := range count {
 		o.put(strconv.Itoa(i), i)
 	}
 	var kept []string
 	for i := range count {
-		if key := strconv.Itoa(i); i > pageSize && i%5 == 0 {
+		if key := strconv.Itoa(i); i > pageSize && i%50 == 0 {
 			kept = append(kept, key)
 		} else if !o.remove(key) || o.has(key) {
 			t.Fatalf("%s was not removed", key)
@@ -77,6 +74,9 @@ func TestLargeOrdered(t *testing.T) {
 	}
 	if !slices.Equal(o.keys(), kept) {
 		t.Fatalf("the keys are %v, want %v", o.keys(), kept)
+	}
+	if o.entries.len() == count {
+		t.Error("the map has not shrunk")
 	}
 	for _, key := range kept {
 		if value, _ := o.get(key); strconv.Itoa(value) != key {

@@ -20,51 +20,50 @@ const (
 	kinds
 )
 
-// channel is a channel or pattern with its subscribers.
-type channel struct {
-	name string
-	// subscribers are keyed by ID, in subscription order. Invariant: not empty.
-	subscribers ordered[int64, *Session]
-}
-
 // Subscribe adds a subscription and reports whether it is new.
 func (r *Registry) Subscribe(s *Session, kind Kind, name string) bool {
 	ch, ok := r.channels[kind].get(name)
-	if ok && ch.subscribers.has(s.ID) {
+	if ch.find(s) != nil {
 		return false
 	}
 	if !ok {
 		ch = &channel{name: name}
 		r.channels[kind].add(name, ch)
 	}
-	ch.subscribers.add(s.ID, s)
-	s.subscriptions[kind].add(ch.name, ch)
+	s.subscriptions[kind].add(ch.add(s))
 	r.retain(s, len(name)+entryOverhead)
 	return true
 }
 
 // Unsubscribe removes a subscription and reports whether it existed.
 func (r *Registry) Unsubscribe(s *Session, kind Kind, name string) bool {
-	ch, ok := s.subscriptions[kind].get(name)
-	if !ok {
-		return false
+	ch, _ := r.channels[kind].get(name)
+	sub := ch.find(s)
+	if sub != nil {
+		r.cancel(kind, sub)
 	}
-	s.subscriptions[kind].remove(name)
-	r.dropSubscriber(s, kind, ch)
-	return true
+	return sub != nil
 }
 
-// dropSubscriber removes a subscription from everything but the session's own table.
-func (r *Registry) dropSubscriber(s *Session, kind Kind, ch *channel) {
-	ch.subscribers.remove(s.ID)
-	if ch.subscribers.len() == 0 {
+// cancel removes a subscription, and its channel if it was the last.
+func (r *Registry) cancel(kind Kind, sub *subscription) {
+	s, ch := sub.session, sub.channel
+	s.subscriptions[kind].remove(sub)
+	ch.remove(s)
+	if ch.len() == 0 {
 		r.channels[kind].remove(ch.name)
 	}
 	r.retain(s, -len(ch.name)-entryOverhead)
 }
 
 // SubscribedNames returns the session's subscriptions of one kind, oldest first.
-func (s *Session) SubscribedNames(kind Kind) []string { return s.subscriptions[kind].keys() }
+func (s *Session) SubscribedNames(kind Kind) []string {
+	names := make([]string, 0, s.Subscriptions(kind))
+	for sub := s.subscriptions[kind].first; sub != nil; sub = sub.next {
+		names = append(names, sub.channel.name)
+	}
+	return names
+}
 
 // Publish sends a message to the subscribers of a channel and then to those of matching patterns,
 // each in subscription order. It returns the number of deliveries. A session receives one copy for
@@ -94,7 +93,7 @@ func (r *Registry) PublishShard(name, text []byte) int {
 // deliver skips the Sentinel port, which hears only what is announced.
 func (r *Registry) deliver(ch *channel, write func(*resp.Writer)) (delivered int) {
 	m := message{registry: r, write: write}
-	for _, s := range ch.subscribers.all() {
+	for s := range ch.subscribers() {
 		if !s.Sentinel {
 			m.push(s)
 			delivered++
@@ -108,7 +107,7 @@ func (r *Registry) deliver(ch *channel, write func(*resp.Writer)) (delivered int
 // applications, and the sessions for which text returns "".
 func (r *Registry) Announce(name string, match func(pattern string, name []byte) bool, text func(to *Session) string) {
 	announce := func(ch *channel, kind string, parts ...[]byte) {
-		for _, s := range ch.subscribers.all() {
+		for s := range ch.subscribers() {
 			if s.PrimaryPort {
 				continue
 			}
@@ -144,8 +143,7 @@ func (r *Registry) DropShardChannels(served func(name string) bool) {
 			continue
 		}
 		ch, _ := r.channels[ShardChannel].get(name)
-		for _, id := range ch.subscribers.keys() {
-			s := r.Find(id)
+		for _, s := range slices.Collect(ch.subscribers()) {
 			r.Unsubscribe(s, ShardChannel, name)
 			m := message{registry: r, write: func(w *resp.Writer) {
 				w.Push(3)
@@ -184,5 +182,5 @@ func (r *Registry) Subscribers(kind Kind, name string) int {
 	if !ok {
 		return 0
 	}
-	return ch.subscribers.len()
+	return ch.len()
 }

@@ -66,10 +66,9 @@ func (r *Registry) forget(s *Session) {
 	r.StopTracking(s)
 	r.StopMonitor(s)
 	for kind := range kinds {
-		for _, ch := range s.subscriptions[kind].all() {
-			r.dropSubscriber(s, kind, ch)
+		for s.subscriptions[kind].first != nil {
+			r.cancel(kind, s.subscriptions[kind].first)
 		}
-		s.subscriptions[kind].clear()
 	}
 }
 

@@ -177,10 +177,10 @@ func (m *machine) watched() (count int) {
 // Check finds every entry that only one direction of a table has.
 func TestCheckFindsOneSidedEntries(t *testing.T) {
 	for name, corrupt := range map[string]func(*Registry, *Session){
-		"subscription missing in the session": func(r *Registry, s *Session) { s.subscriptions[Channel].remove("a") },
+		"subscription missing in the session": func(r *Registry, s *Session) { s.subscriptions[Channel] = subscriptionList{} },
 		"subscriber missing in the channel": func(r *Registry, s *Session) {
 			ch, _ := r.channels[Channel].get("a")
-			ch.subscribers.remove(s.ID)
+			ch.first.session = nil
 		},
 		"watch missing in the session":    func(r *Registry, s *Session) { s.watched.remove("k") },
 		"a watched key without a watcher": func(r *Registry, s *Session) { r.watches.remove("k") },

@@ -1,6 +1,9 @@
 package session
 
-import "net/netip"
+import (
+	"net/netip"
+	"slices"
+)
 
 // Session is one client's connection.
 type Session struct {
@@ -65,7 +68,7 @@ type Session struct {
 	Tracking Tracking
 
 	// subscriptions holds the client's subscriptions by kind.
-	subscriptions [kinds]ordered[string, *channel]
+	subscriptions [kinds]subscriptionList
 	// watched are the keys that the client watches.
 	watched ordered[string, watch]
 	// retained is the number of bytes that the registry's tables hold for the session.
@@ -139,7 +142,7 @@ func (s *Session) Retained() int { return s.retained + s.Transaction.Bytes + s.W
 
 // Subscribed reports whether the client has any subscription.
 func (s *Session) Subscribed() bool {
-	return s.subscriptions[Channel].len()+s.subscriptions[Pattern].len()+s.subscriptions[ShardChannel].len() > 0
+	return s.subscriptions[Channel].count+s.subscriptions[Pattern].count+s.subscriptions[ShardChannel].count > 0
 }
 
 // AllowsFastPath reports whether the session has no state that affects its next command: no
@@ -149,11 +152,14 @@ func (s *Session) AllowsFastPath() bool {
 		!s.CloseAfterReply && !s.Sentinel
 }
 
-// SubscribesTo reports whether the client has subscribed to a channel by its name.
-func (s *Session) SubscribesTo(channel string) bool { return s.subscriptions[Channel].has(channel) }
+// SubscribesTo reports whether the client has subscribed to a channel by its name. It visits all
+// of the client's channels.
+func (s *Session) SubscribesTo(channel string) bool {
+	return slices.Contains(s.SubscribedNames(Channel), channel)
+}
 
 // Subscriptions returns the number of subscriptions of one kind.
-func (s *Session) Subscriptions(kind Kind) int { return s.subscriptions[kind].len() }
+func (s *Session) Subscriptions(kind Kind) int { return s.subscriptions[kind].count }
 
 // Watching returns the number of watched keys.
 func (s *Session) Watching() int { return s.watched.len() }

@@ -172,6 +172,9 @@ func (r *Registry) removeTracked(key *trackedKey) []*Session {
 	return sessions
 }
 
+// slack is the number of removed keys that Tracking.keys may always have.
+const slack = 16
+
 // trim drops removed keys from t.keys once they are the majority.
 func (t *Tracking) trim() {
 	if len(t.keys) > 2*t.live+slack {
