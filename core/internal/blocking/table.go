@@ -132,31 +132,19 @@ func (b *Table) Of(c *clients.Client) *Waiter {
 // Block blocks the current client. A retried command that blocks again moves to the end of the line
 // but keeps its timeout.
 func (b *Table) Block(ctx *command.Context, wait command.Wait, muted bool) {
-	w := &Waiter{
-		Client: b.clients.Current, Request: clients.Request{Spec: ctx.Row, Slot: ctx.Slot, Keys: clients.OneSlot},
-		Muted: muted, Asking: ctx.Session.Asking, wanted: wait.Type, orGone: wait.OrGone, timeout: step.Never, index: -1,
+	w := b.Retrying // reused, because one new entry of a stream retries all its readers
+	if w == nil {
+		w = b.newWaiter(wait)
 	}
-	if before := b.Retrying; before != nil {
-		w.Request.Args = before.Request.Args
-		w.size = before.size
-		w.timeout = before.timeout
-		w.arrival = before.arrival
-	} else {
-		w.Request.Args = clients.CloneArguments(wait.Args)
-		w.size = clients.QueuedOverhead * (1 + len(wait.Args))
-		for _, arg := range wait.Args {
-			w.size += len(arg)
-		}
-		w.timeout = b.after(wait.Timeout)
-		if c := w.Client; c.BlockedUntil > 0 && c.Ordinal == 1 {
-			w.timeout = c.BlockedUntil
-		}
-		b.arrivals++
-		w.arrival = b.arrivals
-	}
+	w.Request = clients.Request{Spec: ctx.Row, Args: w.Request.Args, Slot: ctx.Slot, Keys: clients.OneSlot}
+	w.Muted = muted
+	w.Asking = ctx.Session.Asking
+	w.wanted = wait.Type
+	w.orGone = wait.OrGone
+	w.index = -1
 	w.deadline = min(w.timeout, b.after(wait.RetryAfter))
 	ctx.Statistics.Postponed(ctx.Row)
-	w.entries = w.room[:0]
+	w.entries = w.entries[:0]
 	for _, key := range wait.Keys {
 		b.enqueue(w, b.space.Name(ctx.Slot, key))
 	}
@@ -170,6 +158,22 @@ func (b *Table) Block(ctx *command.Context, wait command.Wait, muted bool) {
 	}
 	b.waiters[w.Client.ID] = w
 	b.clients.SetBlocked(w.Client, w.size)
+}
+
+// newWaiter returns the waiter of a command that blocks for the first time.
+func (b *Table) newWaiter(wait command.Wait) *Waiter {
+	b.arrivals++
+	w := &Waiter{Client: b.clients.Current, timeout: b.after(wait.Timeout), arrival: b.arrivals}
+	w.entries = w.room[:0]
+	w.Request.Args = clients.CloneArguments(wait.Args)
+	w.size = clients.QueuedOverhead * (1 + len(wait.Args))
+	for _, arg := range wait.Args {
+		w.size += len(arg)
+	}
+	if c := w.Client; c.BlockedUntil > 0 && c.Ordinal == 1 {
+		w.timeout = c.BlockedUntil
+	}
+	return w
 }
 
 // after returns the time some milliseconds from now, or Never for 0.
