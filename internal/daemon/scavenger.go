@@ -57,6 +57,9 @@ const (
 	// defaultPercent is Go's default. It is lowered for large datasets, which are cheap to collect
 	// because they contain few pointers.
 	defaultPercent, minPercent = 100, 100 / garbageDivisor
+	// minHeap is the heap size below which the runtime does not collect at defaultPercent. It
+	// grows in proportion to the percent.
+	minHeap = 4 << 20
 )
 
 func newScavenger() *scavenger {
@@ -104,18 +107,20 @@ type heapSample struct {
 	allocated uint64
 	// scanned is the part of the heap that has pointers, which determines the cost of a collection.
 	scanned uint64
+	// live is the heap that the last collection left.
+	live uint64
 }
 
 func (s *scavenger) sample(ctx context.Context) (heapSample, bool) {
 	held, ok := s.held(ctx)
 	samples := []metrics.Sample{
 		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"},
-		{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/scan/heap:bytes"},
+		{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/scan/heap:bytes"}, {Name: "/gc/heap/live:bytes"},
 	}
 	metrics.Read(samples)
 	return heapSample{
 		held: held, objects: samples[0].Value.Uint64(), free: samples[1].Value.Uint64(),
-		allocated: samples[2].Value.Uint64(), scanned: samples[3].Value.Uint64(),
+		allocated: samples[2].Value.Uint64(), scanned: samples[3].Value.Uint64(), live: samples[4].Value.Uint64(),
 	}, ok
 }
 
@@ -142,11 +147,13 @@ func (s *scavenger) wasteful(l heapSample) bool {
 }
 
 // percentFor returns the GC percent for a node that may keep that much garbage. Subscriptions,
-// tracked keys and Lua tables are expensive to collect, unlike keys, so they raise it.
+// tracked keys and Lua tables are expensive to collect, unlike keys, so they raise it. It exceeds
+// Go's default only for a heap that is smaller than the garbage.
 func (l heapSample) percentFor(garbage uint64) int {
 	forData := 100 * max(l.held/garbageDivisor, garbage) / max(l.held, 1)
 	forPointers := 100 * (l.scanned / scannedDivisor) / max(l.objects, 1)
-	return int(min(max(forData, forPointers, minPercent), defaultPercent))
+	most := max(100*garbage/max(l.live, minHeap), defaultPercent)
+	return int(min(max(forData, forPointers, minPercent), most))
 }
 
 // tune adjusts the GC percent if the target has changed by more than a quarter.

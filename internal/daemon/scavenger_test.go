@@ -67,3 +67,12 @@ func TestPointersAreCollectedLessOften(t *testing.T) {
 		t.Errorf("%d%% for keys and %d%% for channels", forKeys, forChannels)
 	}
 }
+
+func TestOnlyASmallHeapMayMoreThanDouble(t *testing.T) {
+	const mega = 1 << 20
+	small, large := heapSample{held: mega, live: 2 * mega}, heapSample{held: mega, live: 60 * mega}
+	idle, busy := small.percentFor(minGarbage), small.percentFor(maxGarbage)
+	if forLarge := large.percentFor(maxGarbage); idle != defaultPercent || busy != 200 || forLarge != defaultPercent {
+		t.Errorf("%d%% when idle, %d%% when busy, and %d%% for a large heap", idle, busy, forLarge)
+	}
+}
