@@ -42,9 +42,9 @@ func (n *Node) whyReplicaNotReady() string {
 }
 
 func (n *Node) whyPrimaryNotReady(shard *topology.Shard) string {
-	neverReplicated, empty := shard.Revision == 0, n.State().SlotsOf(shard.ID).Empty()
+	neverReplicated := shard.Revision == 0
 	switch m := n.Replication(); {
-	case len(shard.Members) == 1 && (neverReplicated || empty):
+	case len(shard.Members) == 1 && (neverReplicated || n.State().SlotsOf(shard.ID).Empty()):
 	case m == nil || !m.Serves():
 		return "the primary waits for the other members of its shard"
 	case n.View().Outdated, n.settings.ReadConsistency != settings.ReadQuorum && !n.HoldsLease(0):

@@ -27,16 +27,20 @@ func systemName() string {
 // cpuFields returns the CPU seconds used by the process, by its children (there are none) and,
 // where the system reports it, by the loop's thread.
 func cpuFields() []command.Field {
-	var fields []command.Field
+	fields := make([]command.Field, 0, 6)
 	for _, who := range []struct {
-		suffix string
-		who    int
-	}{{"", syscall.RUSAGE_SELF}, {"_children", syscall.RUSAGE_CHILDREN}, {"_main_thread", usageOfThread}} {
+		system, user string
+		who          int
+	}{
+		{"used_cpu_sys", "used_cpu_user", syscall.RUSAGE_SELF},
+		{"used_cpu_sys_children", "used_cpu_user_children", syscall.RUSAGE_CHILDREN},
+		{"used_cpu_sys_main_thread", "used_cpu_user_main_thread", usageOfThread},
+	} {
 		var usage syscall.Rusage
 		if syscall.Getrusage(who.who, &usage) != nil {
 			continue // INFO shows 0
 		}
-		fields = append(fields, cpuField("used_cpu_sys"+who.suffix, usage.Stime), cpuField("used_cpu_user"+who.suffix, usage.Utime))
+		fields = append(fields, cpuField(who.system, usage.Stime), cpuField(who.user, usage.Utime))
 	}
 	return fields
 }

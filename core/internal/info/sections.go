@@ -82,7 +82,7 @@ func (r *Reporter) infoCluster() []command.Field {
 	if r.cluster.State().Databases() > 0 {
 		enabled = "0"
 	}
-	return append([]command.Field{
+	return slices.Concat([]command.Field{
 		{Name: "cluster_enabled", Value: enabled},
 		{Name: "cluster_id", Value: r.cluster.State().Cluster.String()},
 		number("cluster_config_generation", r.cluster.State().Generation),
@@ -95,7 +95,7 @@ func (r *Reporter) infoCluster() []command.Field {
 		{Name: "cluster_orphaned_slots", Value: r.parts.Store.Copies.Orphans().String()},
 		number("cluster_orphaned_keys", uint64(r.parts.Store.Copies.OrphanedKeys())),
 		{Name: "cluster_missing_slots", Value: r.parts.Store.Copies.Missing().String()},
-	}, r.parts.Placement.Info()...)
+	}, r.parts.Placement.Info())
 }
 
 // countVoters returns the effective number of voters. A chosen voter counts only once raft has
@@ -190,11 +190,11 @@ func (r *Reporter) infoStats() []command.Field {
 		number("cluster_redirections", c.Redirects-since.Redirects),
 		number("cluster_bus_dropped", c.Bus.Dropped()-since.Bus.Dropped()),
 	}
-	fields = append(fields, r.replicationStats()...)
+	var ofDriver []command.Field
 	if stats := r.options.Process.Stats; stats != nil {
-		fields = append(fields, stats()...)
+		ofDriver = stats()
 	}
-	return fields
+	return slices.Concat(fields, r.replicationStats(), ofDriver)
 }
 
 func (r *Reporter) rejectedConnections() uint64 {

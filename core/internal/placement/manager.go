@@ -176,8 +176,9 @@ func (m *Manager) logWarnings() {
 }
 
 // Info returns the fields for INFO cluster.
-func (m *Manager) Info() (fields []command.Field) {
-	l := m.layout()
+func (m *Manager) Info() []command.Field {
+	const usualFields = 10
+	l, fields := m.layout(), make([]command.Field, 0, usualFields)
 	add := func(name, value string) {
 		fields = append(fields, command.Field{Name: "cluster_placement_" + name, Value: value})
 	}
