@@ -12,8 +12,9 @@ import (
 // element would take more memory than most elements, and the garbage collector would have to scan
 // them all.
 
-// EachInsert calls apply with the mutations that create a collection that ParsePayloadFor has
-// returned without Elements. They have the slot and key of base. It returns the number of rows.
+// EachInsert calls apply with the mutations that create a collection that ConvertPayload or
+// ParsePayloadFor has returned without Elements. They have the slot and key of base. It returns the
+// number of rows.
 func (v *Value) EachInsert(base keyspace.Mutation, apply func(*keyspace.Mutation)) (count int) {
 	for i := range v.mutations {
 		m := &v.mutations[i]

@@ -13,7 +13,7 @@ import (
 	"github.com/ember-cluster/ember/internal/longtest"
 )
 
-// ParsePayloadFor returns the rows that ParsePayload does, and rejects the same damaged payloads.
+// ConvertPayload returns the rows that ParsePayload does, and rejects the same damaged payloads.
 func TestConvertedPayloadsMatchElements(t *testing.T) {
 	kinds := []byte{typeList, typeListpacks, typeSet, typeSetListpack, typeIntset, typeHash, typeHashListpack, typeTimedHash,
 		typeValkeyHash, typeSortedSet, typeSortedPack}
@@ -25,7 +25,7 @@ func TestConvertedPayloadsMatchElements(t *testing.T) {
 		}
 		payload := AppendFooter(drawCollection(draws, kind))
 		plain, wantErr := ParsePayload(payload)
-		value, err := ParsePayloadFor(space, payload)
+		value, err := ConvertPayload(space, payload)
 		if err != wantErr {
 			t.Fatalf("seed %d: %v instead of %v", seed, err, wantErr)
 		}
@@ -35,6 +35,9 @@ func TestConvertedPayloadsMatchElements(t *testing.T) {
 		}
 		if len(value.Elements) == 0 {
 			converted[kind]++
+		}
+		if kept, _ := ParsePayloadFor(space, payload); kept.Kind != keyspace.List && len(kept.Elements) != len(plain.Elements) {
+			t.Fatalf("seed %d: ParsePayloadFor returns %d elements instead of %d", seed, len(kept.Elements), len(plain.Elements))
 		}
 		want := keyspace.New(1)
 		store(t, space, &value)

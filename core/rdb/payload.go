@@ -88,14 +88,25 @@ func ParsePayload(payload []byte) (Value, error) {
 }
 
 // ParsePayloadFor is like ParsePayload, but faster for a value that is to be stored in space. It
-// may reorder the elements of a large hash or set, and a collection may have no Elements but
-// mutations (see EachInsert).
-func ParsePayloadFor(space *keyspace.Space, payload []byte) (value Value, err error) {
+// may reorder the elements of a large hash or set, and a list may have no Elements but mutations
+// (see EachInsert).
+func ParsePayloadFor(space *keyspace.Space, payload []byte) (Value, error) {
+	isList := len(payload) > 0 && collectionType(payload[0]) == keyspace.List
+	return parsePayloadFor(space, payload, isList)
+}
+
+// ConvertPayload is like ParsePayloadFor, but a hash, set or sorted set may have mutations in place
+// of Elements too.
+func ConvertPayload(space *keyspace.Space, payload []byte) (Value, error) {
+	return parsePayloadFor(space, payload, true)
+}
+
+func parsePayloadFor(space *keyspace.Space, payload []byte, mayConvert bool) (value Value, err error) {
 	body, err := CheckFooter(payload)
 	if err != nil {
 		return Value{}, err
 	}
-	if value.convert(space, body) {
+	if mayConvert && value.convert(space, body) {
 		return value, nil
 	}
 	value, err = decodeBody(body)

@@ -81,7 +81,7 @@ type Value struct {
 	// Changes create a stream when applied in order.
 	Changes []keyspace.StreamChange
 	// mutations and rows replace the Elements, Scores and FieldTimes of most results of
-	// ParsePayloadFor; see EachInsert.
+	// ConvertPayload or ParsePayloadFor; see EachInsert.
 	mutations []keyspace.Mutation
 	rows      int
 }
