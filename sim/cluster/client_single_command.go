@@ -31,6 +31,11 @@ type singleCommand struct {
 
 const maxClientPause = 2 * time.Second // shorter than replyTimeout
 
+// memorySettings are those that a client may change at the node that serves busiestTag.
+var memorySettings = []string{"maxmemory", "maxmemory-eviction-tenacity"}
+
+const busiestTag = "{t0}"
+
 func parseSingleCommand(args []string) (sideTask, error) {
 	form := strings.Join(args[:min(2, len(args))], " ")
 	switch {
@@ -43,6 +48,11 @@ func parseSingleCommand(args []string) (sideTask, error) {
 		return parseUnblock(args)
 	case form == "CLIENT UNPAUSE" && len(args) == 2, form == "CLUSTER BUMPEPOCH" && len(args) == 2:
 	case form == "CONFIG SET" && len(args) == 4 && slices.Contains(workload.DataSettings[args[2]], args[3]):
+	case form == "CONFIG SET" && len(args) == 4 && slices.Contains(memorySettings, args[2]):
+		if number, err := strconv.Atoi(args[3]); err != nil || number < 0 {
+			return nil, fmt.Errorf("%s takes a number", args[2])
+		}
+		return &singleCommand{SingleCommand: facts.SingleCommand{Args: args}, key: busiestTag}, nil
 	case (args[0] == "PUBLISH" || args[0] == "SPUBLISH") && len(args) == 3:
 	default:
 		return nil, fmt.Errorf("unsupported client input %q", args)

@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
@@ -41,10 +42,25 @@ func (s *builder) drawComposed() {
 		others += weight
 	}
 	w.Extras.Composed = 1 + others/(1+source.IntN(4))
-	w.Extras.Observers = oneOf(source, 30_000, 100_000, 400_000)
+	w.Extras.Observers = oneOf(source, 100_000, 300_000, 900_000)
 	w.Extras.Notifications = source.Chance(300_000)
 	// Time passes, and the node's state changes, between the commands of a slow operation.
 	if s.config.ScriptPause == 0 && s.focus != onQuiet && source.Chance(500_000) {
 		s.config.ScriptPause = source.Duration(time.Millisecond, 5*time.Millisecond)
 	}
+}
+
+// drawMemoryChanges makes clients remove and restore maxmemory in some runs that have one. Nodes
+// then have much to evict at once, and a tenacity of 0 makes writes wait for that.
+func (s *builder) drawMemoryChanges() {
+	source := random.Derive(s.options.Seed, "memory changes")
+	if s.config.MaxMemory == 0 || !source.Chance(600_000) {
+		return
+	}
+	s.drawHotInputs(source, 30, func(string, int) []string {
+		if source.Chance(250_000) {
+			return []string{"CONFIG", "SET", "maxmemory-eviction-tenacity", "0"}
+		}
+		return []string{"CONFIG", "SET", "maxmemory", fmt.Sprint(oneOf(source, 0, s.config.MaxMemory))}
+	})
 }

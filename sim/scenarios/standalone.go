@@ -60,6 +60,20 @@ func (s *builder) adaptToStandalone() {
 		s.command(source.Duration(0, s.options.Duration/2), s.newOperator(), len(config.Nodes), "CLUSTER", "MEET", "@node-1", fmt.Sprint(cluster.ClientPort))
 	}
 	s.drawMovesDuringRewrites()
+	s.drawSwitchovers()
+}
+
+// drawSwitchovers makes replicas take over again and again. The old primary then still runs, so its
+// clients move to the new one in whatever state they are.
+func (s *builder) drawSwitchovers() {
+	source := random.Derive(s.options.Seed, "switchovers")
+	if s.config.Operators == 0 || !source.Chance(500_000) {
+		return
+	}
+	operator := s.newOperator()
+	for at := source.Duration(0, time.Second); at < s.options.Duration; at += source.Duration(200*time.Millisecond, time.Second) {
+		s.commandTo(at, operator, "replica-1", "CLUSTER", "FAILOVER")
+	}
 }
 
 // drawMovesDuringRewrites makes keys change their databases between the pages of a rewrite. Other

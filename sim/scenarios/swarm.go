@@ -83,6 +83,7 @@ func drawSwarm(s *builder, clients int) {
 	s.drawLabelSwitch()
 	s.adaptToStandalone()
 	s.drawComposed()
+	s.drawMemoryChanges()
 	s.drawDumps()
 	s.boundDisks(replicated)
 	if source := random.Derive(s.options.Seed, "disk size"); keepsLog(s.config.AppendFsync) && source.Chance(100_000) {

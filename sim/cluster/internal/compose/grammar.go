@@ -141,6 +141,9 @@ func (g *Grammar) Draw(m Moment) (input, rival []string, target Target) {
 type Target struct {
 	Database int
 	Key      string
+	// Telling is set if the operation may write, and has so few commands that one change of the key
+	// will hardly be followed by another, which would hide that an observer has missed it.
+	Telling bool
 }
 
 // target draws one of the keys that an operation may change. It prefers those of the last command,
@@ -151,7 +154,7 @@ func (g *Grammar) target(o *Operation) Target {
 	if !g.Standalone {
 		p.database = 0
 	}
-	return Target{p.database, p.key}
+	return Target{p.database, p.key, !o.ReadOnly() && len(o.Commands) <= 3}
 }
 
 // maxSize is the number of words after which an operation gets no further command, so that it fits

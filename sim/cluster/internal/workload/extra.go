@@ -29,7 +29,7 @@ type Extras struct {
 	// Composed draws commands from the command table's grammar, and nests them. They use other
 	// databases too if Databases is positive.
 	Composed int
-	// Observers is the share of the composed operations, flushes and InputDatabases that get an
+	// Observers is the share of short composed writes, flushes and InputDatabases that get an
 	// InputObserve or an InputAwait, in parts per million. Notifications adds SUBSCRIBE.
 	Observers     int
 	Notifications bool
@@ -89,7 +89,9 @@ func (d *drawer) composedOperation() []string {
 	}
 	input, rival, target := d.grammar.Draw(moment)
 	d.concurrent = rival
-	d.observe(target.Database, target.Key)
+	if target.Telling {
+		d.observe(target.Database, target.Key)
+	}
 	return input
 }
 

@@ -178,7 +178,9 @@ func (w *Workload) Draw(source *random.Stream, clients int, until time.Duration)
 					d.observer = nil
 				}
 				if d.concurrent != nil {
-					other := sim.Input{At: at + source.Exponential(10*time.Millisecond), Host: ClientName((client+1)%clients + 1), Args: d.concurrent}
+					// The shorter delay is less than a commit takes.
+					delay := source.Exponential(Choose(source, []time.Duration{time.Millisecond, 10 * time.Millisecond, 10 * time.Millisecond}))
+					other := sim.Input{At: at + delay, Host: ClientName((client+1)%clients + 1), Args: d.concurrent}
 					inputs = append(inputs, other)
 					d.concurrent = nil
 				}
