@@ -40,8 +40,8 @@ type Result struct {
 type Cost struct {
 	// CPU is the processor time of all threads, until the server is idle again.
 	CPU time.Duration `json:"cpu_ns"`
-	// Stall is the most CPU time that the server used between two replies to another client. For
-	// a row that is short enough to be pipelined, it is CPU.
+	// Stall is the longest that the server was busy between two replies to another client. For a
+	// row that is short enough to be pipelined, it is CPU.
 	Stall    time.Duration `json:"stall_ns"`
 	LogBytes int           `json:"log_bytes,omitempty"`
 }
@@ -125,7 +125,7 @@ func (o Options) measureRow(ctx context.Context, sessions []*session, r row) ([]
 			}
 			samples[i] = append(samples[i], cost)
 			fastest, slowest = min(fastest, max(total, 1)), max(slowest, total)
-			if len(s.others) > 0 { // most blocked clients must stay blocked
+			if s.blocked { // most blocked clients must stay blocked
 				most = max(s.hundredth()/10/o.Repeats, 1)
 			}
 		}
@@ -209,12 +209,14 @@ func (s *session) measureBatch(ctx context.Context, r row, runs int, logged bool
 const probePause = time.Millisecond
 
 // exchangeWithProbe sends requests, while another client asks for a reply again and again. It
-// returns the most CPU time that the server used between two of those replies.
+// returns the longest that the server was busy between two of those replies. That is the lesser of
+// the elapsed time, which includes other processes, and the CPU time, which includes other threads.
 func (s *session) exchangeWithProbe(requests []byte) (stall time.Duration, err error) {
 	last, err := s.server.Clock()
 	if err != nil {
 		return 0, err
 	}
+	lastAt := time.Now()
 	done := make(chan error, 1)
 	go func() {
 		_, err := s.main.exchange(requests)
@@ -225,15 +227,18 @@ func (s *session) exchangeWithProbe(requests []byte) (stall time.Duration, err e
 		case err = <-done:
 			finished = true
 		case <-time.After(probePause):
-			if _, err := s.probe.exchange(nil); err != nil {
-				return 0, err
-			}
+		}
+		// Ask also after the last reply, because a server may send that before it writes to others.
+		if _, err := s.probe.exchange(nil); err != nil {
+			return 0, err
 		}
 		now, failure := s.server.Clock()
 		if failure != nil {
 			return 0, failure
 		}
-		stall, last = max(stall, now-last), now
+		stall = max(stall, min(now-last, time.Since(lastAt)))
+		last = now
+		lastAt = time.Now()
 	}
 	return stall, err
 }

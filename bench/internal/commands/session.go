@@ -20,7 +20,9 @@ type session struct {
 	// main runs the rows, and probe measures the stalls.
 	main, probe *connection
 	// others are the connections that the prefix "clients" has opened.
-	others    []*connection
+	others []*connection
+	// blocked is set if they wait in a blocking command, and so have not subscribed.
+	blocked   bool
 	variables map[string]string
 	// elements is $n, and runs is the number of runs before the current batch.
 	elements, runs int
@@ -68,6 +70,7 @@ func (s *session) run(ctx context.Context, steps []step, times int) error {
 func (s *session) hundredth() int { return max(s.elements/100, 10) }
 
 func (s *session) connect(ctx context.Context, st step) error {
+	s.blocked = st.words[0] != "SUBSCRIBE"
 	for client := 1; client <= s.hundredth(); client++ {
 		c, err := dial(ctx, s.server.Port)
 		if err != nil {
