@@ -27,13 +27,14 @@ var drills = clusterScenario("drills",
 
 // drawsDrills reports whether a swarm run is one of the scenario drills.
 func drawsDrills(o Options) bool {
-	return !o.adjusted() && random.Derive(o.Seed, "drill").Chance(120_000)
+	return !o.adjusted() && random.Derive(o.Seed, "drill").Chance(140_000)
 }
 
 func (s *builder) drawDrills() {
 	oneOf(s.random,
 		s.drillShard, s.drillShard, s.drillAttrition, s.drillSuccession, s.drillZones, s.drillReshaping, s.drillRecovery,
 		s.drillRejectedWrites, s.drillHandovers, s.drillLateCommits, s.drillLostPurge, s.drillDepartures, s.drillSpare, s.drillStaleSeed,
+		s.drillDepartures, s.drillSpare,
 	)()
 }
 
@@ -88,13 +89,16 @@ func (s *builder) drillShard() {
 
 // drillDepartures makes members step aside, or keep their roles, in the ways that need no timeout.
 func (s *builder) drillDepartures() {
-	s.limitTo(12 * time.Second)
+	s.limitTo(14 * time.Second)
 	s.beginDrills(oneOf(s.random, lifetimeShape{nodes: 4}, lifetimeShape{nodes: 3, standalone: true}))
 	s.config.ShutdownTimeout = 10
 	s.config.Scale = 75
-	for _, name := range []string{"oversized", "busy-member", "planned-stop", "failed-disk"} {
-		s.lifetimeStep("DRILL", s.anyNode(), name, s.between(time.Millisecond, 500*time.Millisecond))
+	// A primary that has stopped is a replica afterwards.
+	node := s.anyNode()
+	for _, name := range []string{"oversized", "busy-member", "planned-stop", "busy-member", "planned-stop"} {
+		s.lifetimeStep("DRILL", node, name, s.between(time.Millisecond, 500*time.Millisecond))
 	}
+	s.lifetimeStep("DRILL", s.anyNode(), "failed-disk", "1ms")
 }
 
 // drillSpare gives a cluster a spare, and a reason to use it. Few nodes vote, because a change of

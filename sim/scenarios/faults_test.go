@@ -14,10 +14,10 @@ var mixes = map[string]sim.FaultMix{"swarm": swarmFaults, "disks": diskFaults}
 // tooMuchForSwarm lists the kinds that destroy durable data. Only the disks scenario uses them.
 var tooMuchForSwarm = []sim.FaultKind{sim.FaultWipe, sim.FaultDiskLyingSync, sim.FaultDiskBitRot}
 
-// Within 60 seeds, the swarm draws every kind in its mix.
+// Within 200 seeds, the swarm draws every kind in its mix.
 func TestTheSwarmDrawsEveryKind(t *testing.T) {
 	missing := slices.DeleteFunc(sim.FaultKinds(), func(kind sim.FaultKind) bool { return slices.Contains(tooMuchForSwarm, kind) })
-	for seed := uint64(1); seed <= 60 && len(missing) > 0; seed++ {
+	for seed := uint64(1); seed <= 200 && len(missing) > 0; seed++ {
 		script, err := swarm.Draw(Options{Seed: seed})
 		if err != nil {
 			t.Fatal(err)
@@ -27,7 +27,7 @@ func TestTheSwarmDrawsEveryKind(t *testing.T) {
 		}
 	}
 	if len(missing) > 0 {
-		t.Errorf("60 seeds have not drawn %v", missing)
+		t.Errorf("200 seeds have not drawn %v", missing)
 	}
 }
 

@@ -28,7 +28,7 @@ var trials = clusterScenario("trials", "a few faults are aimed at one operation 
 
 // drawsTrial reports whether a swarm run is one of the scenario trials.
 func drawsTrial(o Options) bool {
-	return !o.adjusted() && random.Derive(o.Seed, "trial").Chance(400_000)
+	return !o.adjusted() && random.Derive(o.Seed, "trial").Chance(450_000)
 }
 
 const (
@@ -61,6 +61,8 @@ var trialOperations = func() []trialOperation {
 	dataLog := []marks.Mark{marks.DataLogFailed, marks.DataLogReopened, marks.DataRewritten, marks.FailedDiskResigned}
 	voters := []marks.Mark{marks.VotersReplaced}
 	members := []marks.Mark{marks.VoterForgotten, marks.BecameSolo, marks.ProposalUnknown}
+	joining := []marks.Mark{marks.Invited, marks.JoinBegun, marks.JoinBegun, marks.Joined}
+	moving := []marks.Mark{marks.MemberMoved, marks.MemberFound, marks.RebootFromRecord}
 	return []trialOperation{
 		{(*episode).failOver, shortTrial, handover},
 		{(*episode).stopPlanned, shortTrial, handover},
@@ -71,7 +73,7 @@ var trialOperations = func() []trialOperation {
 		{(*episode).restoreAndRestart, shortTrial, nil},
 		{(*episode).syncFully, shortTrial, fullSync},
 		{(*episode).syncFully, shortTrial, fullSync},
-		{(*episode).saveWithoutLog, shortTrial, fullSync},
+		{(*episode).saveWithoutLog, shortTrial, nil},
 		{(*episode).migrateHotSlot, shortTrial, atomicMarks},
 		{(*episode).migrateHotSlot, shortTrial, atomicMarks},
 		{(*episode).migrateWithoutReplica, shortTrial, nil},
@@ -80,6 +82,9 @@ var trialOperations = func() []trialOperation {
 		{(*episode).loseUnsyncedRecords, mediumTrial, dataLog},
 		{(*episode).failDisk, mediumTrial, dataLog},
 		{(*episode).removeMember, shortTrial, members},
+		{(*episode).addMember, shortTrial, joining},
+		{(*episode).moveMember, shortTrial, moving},
+		{(*episode).isolateSpare, mediumTrial, nil},
 		{(*episode).changeVoters, longTrial, voters},
 		{(*episode).outrunVoter, mediumTrial, nil},
 	}
@@ -91,7 +96,9 @@ func (s *builder) drawTrial() {
 	s.limitTo(oneOf(source, operation.length, operation.length, operation.length, operation.length, max(operation.length, mediumTrial)))
 	e := s.beginEpisodes(oneOf(source, 4, 5, 5))
 	s.config.HoldFaults, s.config.Exercises, s.config.ShutdownTimeout = true, true, 1
-	s.config.AppendFsync = oneOf(source, cluster.FsyncAlways, cluster.FsyncAlways, cluster.FsyncAlways, cluster.FsyncEverySecond, cluster.FsyncNever)
+	if source.Chance(300_000) {
+		s.config.AppendFsync = oneOf(source, cluster.FsyncEverySecond, cluster.FsyncNever)
+	}
 	s.config.ElectionTimeout = s.scale(time.Second)
 	s.config.Placement.Voters = oneOf(source, 0, 3)
 	s.config.Network.Latency = source.Duration(100*time.Microsecond, 2*time.Millisecond)
@@ -105,6 +112,8 @@ func (s *builder) drawTrial() {
 		s.workload.Weights[cluster.FamilyLarge] = 1
 	}
 	e.at = trialStart
+	operation.draw(e)
+	e.at = trialStart
 	for range onlyIf(operation.marks != nil, oneOf(source, 1, 2, 2, 3, 4)) {
 		delay := source.Exponential(oneOf(source, 0, 0, time.Millisecond, 3*time.Millisecond, 10*time.Millisecond))
 		mark := oneOf(source, operation.marks...)
@@ -115,7 +124,6 @@ func (s *builder) drawTrial() {
 		target := oneOf(source, "node-marked", "node-marked", "node-marked", peer, peer, peer, "shard-marked", "leader")
 		e.strikeAfter(mark, delay.Round(time.Millisecond/10), target, e.drawTrialFault())
 	}
-	operation.draw(e)
 }
 
 // drawTrialFault draws a fault that ends before any timeout, after some of them, or only with the
@@ -212,13 +220,15 @@ func (e *episode) restoreAndRestart() {
 	restart(e.source.IntN(4), 60*time.Millisecond)
 }
 
-// syncFully moves a replica to the shard of the slot that clients use most.
+// syncFully moves a replica to the second shard, which has the slot that clients use most.
 func (e *episode) syncFully() {
 	slot := e.hotSlot()
 	e.config.RecordBytes = oneOf(e.source, 0, 100)
-	for _, replica := range []string{"node-3", "node-4"} { // one of them is in that shard already
-		e.send(replica, "CLUSTER", "REPLICATE", "#owner-"+slot)
+	const replica = "node-3"
+	if e.source.Chance(500_000) { // no role names the replica at the primary's mark
+		e.strikeAfter(marks.FullSyncBegun, 0, replica, e.drawTrialFault())
 	}
+	e.send(replica, "CLUSTER", "REPLICATE", "#owner-"+slot)
 	e.write("{t0}", 10)
 }
 
@@ -234,8 +244,12 @@ func (e *episode) saveWithoutLog() {
 		e.send("node-3", "BGSAVE")
 		return
 	}
+	for i := range e.config.Nodes { // the writes arrive before the dump is on the disk
+		e.config.Nodes[i].DiskLatency = 20 * time.Millisecond
+	}
 	e.send(owner, "BGSAVE")
-	e.write("{t0}", 3)
+	e.at += 5 * time.Millisecond
+	e.write("{t0}", 2)
 	e.at += 100 * time.Millisecond
 	e.send(owner, "SHUTDOWN")
 }
@@ -285,8 +299,13 @@ func (e *episode) loseUnsyncedRecords() {
 	if e.source.Chance(500_000) { // no replica can take over
 		e.config.Nodes = cluster.DefaultConfig(0, 3, 0).Nodes
 	}
+	e.at -= 50 * time.Millisecond
+	e.write("{t0}", 10)
+	e.at += 50 * time.Millisecond
 	e.strike(owner, pointFor(points.SlowRewrite.String(), 1500*time.Millisecond))
 	e.strike(owner, sim.Fault{Kind: sim.FaultDiskSyncError, Amount: random.Million, For: 30 * time.Millisecond})
+	e.send(owner, "CONFIG", "SET", "appendfsync", cluster.FsyncAlways) // it syncs at once
+	e.send(owner, "CONFIG", "SET", "appendfsync", e.config.AppendFsync)
 	e.send(owner, "SAVE")
 	e.at += 950 * time.Millisecond // the node is about to reopen its log
 	for range 5 {
@@ -312,6 +331,40 @@ func (e *episode) removeMember() {
 	} else {
 		e.send("node-1", "CLUSTER", "FORGET", "#"+node)
 	}
+}
+
+// addMember joins a new node to the cluster, and makes it a replica.
+func (e *episode) addMember() {
+	e.config.Nodes = append(e.config.Nodes, cluster.NodeConfig{Empty: true, DiskLatency: time.Millisecond})
+	node, member := fmt.Sprint("node-", len(e.config.Nodes)), fmt.Sprint("node-", 1+e.source.IntN(4))
+	if e.source.Chance(500_000) {
+		e.send(node, "CLUSTER", "MEET", "@"+member, fmt.Sprint(cluster.ClientPort))
+	} else {
+		e.send(member, "CLUSTER", "MEET", "@"+node, fmt.Sprint(cluster.ClientPort))
+	}
+	e.send(node, "CLUSTER", "REPLICATE", "#primary-1")
+}
+
+// moveMember restarts nodes at other addresses. Node 1 keeps its own, so that they find each other.
+func (e *episode) moveMember() {
+	nodes := e.pick(e.config.NodeNames()[1:], 1, 2)
+	e.fault(sim.Fault{At: e.at, Kind: sim.FaultMove, Hosts: nodes, For: e.source.Duration(time.Millisecond, 2*e.config.Lease)})
+}
+
+// isolateSpare cuts off a node that neither votes nor replicates, until both sides have given up on
+// each other. Only the failure detector can then bring them together again.
+func (e *episode) isolateSpare() {
+	spare := cluster.NodeConfig{DiskLatency: time.Millisecond, Placement: cluster.NodePlacement{NonVoter: true}}
+	e.config.Nodes = append(e.config.Nodes, spare)
+	e.config.Placement.Voters = 1
+	gossip := &e.config.Gossip
+	gossip.ProbeInterval, gossip.ProbeTimeout, gossip.Alpha, gossip.Beta = 50*time.Millisecond, 25*time.Millisecond, 2, 1
+	gossip.LHAProbe, gossip.GossipToTheDead = false, 200*time.Millisecond
+	e.config.HoldFaults = false
+	nodes := e.config.NodeNames()
+	e.strike(nodes[len(nodes)-1], sim.Fault{Kind: sim.FaultPartition, For: e.options.Duration})
+	// Otherwise the streams would deliver old probes after the partition.
+	e.fault(sim.Fault{At: e.options.Duration - time.Millisecond, Kind: sim.FaultReset, Hosts: nodes})
 }
 
 // changeVoters changes the number of voters, often by two at once. The leader's proposal may end

@@ -31,12 +31,19 @@ func Watch(run *facts.Run) {
 type state struct {
 	run   *facts.Run
 	steps uint64
-	// suspicions counts the suspicions that were started or confirmed up to the last step.
-	suspicions uint64
+	// transitions counts the hits of rareTransitions up to the last step.
+	transitions uint64
 }
 
 // fullCheckInterval is the number of steps between two checks of a node's entire state.
 const fullCheckInterval = 256
+
+// rareTransitions begin a state that is brief, or undo earlier work. What they leave wrong may be
+// gone by the next periodic check.
+var rareTransitions = [...]marks.Mark{
+	marks.SuspicionStarted, marks.SuspicionConfirmed, marks.TailTruncated, marks.FullSyncAbandoned, marks.MigrationRestarted,
+	marks.KeysReturned, marks.DataLogReopened,
+}
 
 func (s *state) watch(n *facts.Node) {
 	joining := false
@@ -52,11 +59,14 @@ func (s *state) checkStep(n *facts.Node, rare bool) {
 		n.Report("node state", n.CheckStep())
 	}
 	s.steps++
-	suspicions := s.run.Marks.Hits(marks.SuspicionStarted) + s.run.Marks.Hits(marks.SuspicionConfirmed)
-	if rare || suspicions != s.suspicions || s.steps%fullCheckInterval == 0 {
+	transitions := uint64(0)
+	for _, mark := range &rareTransitions {
+		transitions += s.run.Marks.Hits(mark)
+	}
+	if rare || transitions != s.transitions || s.steps%fullCheckInterval == 0 {
 		n.Report("node state", n.Check())
 	}
-	s.suspicions = suspicions
+	s.transitions = transitions
 }
 
 func (s *state) checkEnd() {
