@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/sim/cluster"
 )
 
 // drawExtras draws the workload's further command families, and how clients call scripts.
@@ -31,7 +32,7 @@ func (s *builder) drawExtras() {
 }
 
 // drawComposed gives most runs, and all in standalone mode, operations from the command table's
-// grammar. They are a fifth to a half of such a run's operations, and some have observers.
+// grammar. They are at least a fifth of such a run's operations, and some have observers.
 func (s *builder) drawComposed() {
 	source, w := random.Derive(s.options.Seed, "composed"), &s.workload
 	if source.Chance(300_000) && s.config.Databases == 0 {
@@ -44,6 +45,13 @@ func (s *builder) drawComposed() {
 	w.Extras.Composed = 1 + others/(1+source.IntN(4))
 	w.Extras.Observers = oneOf(source, 100_000, 300_000, 900_000)
 	w.Extras.Notifications = source.Chance(300_000)
+	// These runs are few, and spend little on the cluster, so they get many more such operations.
+	if s.config.Databases > 0 || s.focus == onQuiet {
+		w.Extras.Composed *= 3
+		w.Extras.Databases *= 3
+		w.Weights[cluster.FamilyChannels] += 10
+		w.Pause /= 2
+	}
 	// Time passes, and the node's state changes, between the commands of a slow operation.
 	if s.config.ScriptPause == 0 && s.focus != onQuiet && source.Chance(500_000) {
 		s.config.ScriptPause = source.Duration(time.Millisecond, 5*time.Millisecond)

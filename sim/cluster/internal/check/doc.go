@@ -40,8 +40,8 @@
 //     Expiry is judged by the clock of the executing node, within 1 ms.
 //   - When a node answers a command, each key is in the last version that any reply has shown, or
 //     in one derived from it. What was shown as expired is never shown again.
-//   - A script is not refused a command once it has written. A transaction does not run if a key
-//     that it watches has changed or expired.
+//   - A script is not refused a command, or killed, once it has written. A transaction does not run
+//     if a key that it watches has changed or expired, or may have left the node.
 //   - Functions run the code that their node stores, and at a primary the latest that their shard
 //     has committed.
 //   - A blocking command returns nil only after its full timeout, and only if no element was

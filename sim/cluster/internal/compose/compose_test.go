@@ -61,7 +61,7 @@ func TestGrammarReachesTheOptionsAndPassesTheJudges(t *testing.T) {
 		node, grammar, values := newNode(), New(random.New(seed)), 0
 		grammar.Standalone, grammar.Largest = true, 3000
 		moment := Moment{Tag: "{t0}", OtherTag: "{t1}", Value: func() string { values++; return "1." + strconv.Itoa(values) + "," }}
-		for ; moment.At < 5*time.Second; moment.At += 50 * time.Millisecond {
+		for ; moment.At < 5*time.Second; moment.At += 51 * time.Millisecond {
 			words, _, _ := grammar.Draw(moment)
 			o := mustParse(t, words)
 			e := node.execute(o, epoch+moment.At.Milliseconds())

@@ -57,13 +57,16 @@ var groups = func() map[string][]*command.Spec {
 		if spec := specs[name]; drawable(spec) {
 			weight := 1 + len(tokensOf(spec.Arguments))/2
 			if spec.Flags.Has(command.Write) && spec.Keys.Last > spec.Keys.First {
-				weight += 2
+				weight += 4
 			}
 			all[groupOf(spec)] = append(all[groupOf(spec)], slices.Repeat([]*command.Spec{spec}, weight)...)
 		}
 	}
 	return all
 }()
+
+// usualElements has integers too, because they have encodings of their own.
+var usualElements = []string{"e1", "1", "e0", "e2", "e3", "2"}
 
 // A Grammar draws the operations of one run.
 type Grammar struct {
@@ -90,8 +93,7 @@ func New(source *random.Stream) *Grammar {
 	// The groups with the most commands and options are drawn most often.
 	all := append(slices.Sorted(maps.Keys(fillers)), "stream", "stream", "sorted-set", "sorted-set", "hash", "hash", "list", "set", "geo", "string")
 	g := &Grammar{source: source, oneScore: source.IntN(3) == 0}
-	// Integers have encodings of their own.
-	g.elements = []string{"e1", "1", "e0", "e2", "e3", "2"}[:choose(source, 2, 6)]
+	g.elements = usualElements[:choose(source, 2, 6)]
 	g.endings = choose(source, 3, 10, 100)
 	g.watches = choose(source, 3, 10)
 	g.longest = choose(source, 8, 16, 24)
@@ -144,6 +146,8 @@ type Target struct {
 	// Telling is set if the operation may write, and has so few commands that one change of the key
 	// will hardly be followed by another, which would hide that an observer has missed it.
 	Telling bool
+	// Expires is set if the operation may give the key or its fields a short TTL.
+	Expires bool
 }
 
 // target draws one of the keys that an operation may change. It prefers those of the last command,
@@ -154,7 +158,8 @@ func (g *Grammar) target(o *Operation) Target {
 	if !g.Standalone {
 		p.database = 0
 	}
-	return Target{p.database, p.key, !o.ReadOnly() && len(o.Commands) <= 3}
+	expires := func(args []string) bool { return (args[0] == "PEXPIRE" || args[0] == "HSETEX") && args[1] == p.key }
+	return Target{p.database, p.key, !o.ReadOnly() && len(o.Commands) <= 3, slices.ContainsFunc(o.Commands, expires)}
 }
 
 // maxSize is the number of words after which an operation gets no further command, so that it fits

@@ -24,7 +24,7 @@ var (
 func (r *Reference) checkLaws(o *Operation, args []string, before model.Contents, reply linearizability.Reply) error {
 	stored := destinationOf(args)
 	for _, p := range o.places() {
-		was, is := before[p.name()], r.server.data[p.name()]
+		was, is := before[p.name()], r.held(p)
 		var broken string
 		switch isDestination := p == (place{o.Database, stored}); {
 		case isDestination && reply.Kind == linearizability.Integer && (is == nil) != (reply.Int == 0):
@@ -88,10 +88,9 @@ func (r *Reference) checkTransfer(o *Operation, args []string, before model.Cont
 	if transfers && args[0] == "MOVE" {
 		source = nil
 	}
-	after := r.server.data
-	if (reply.Int == 1) != transfers || after[from.name()].Digest() != source.Digest() || after[to.name()].Digest() != target.Digest() {
+	if (reply.Int == 1) != transfers || r.held(from).Digest() != source.Digest() || r.held(to).Digest() != target.Digest() {
 		return fmt.Errorf("%q got %v and left %v and %v, but must leave %v and %v",
-			args, reply, after[from.name()], after[to.name()], source, target)
+			args, reply, r.held(from), r.held(to), source, target)
 	}
 	return nil
 }
@@ -114,7 +113,7 @@ func (r *Reference) checkDump(key, payload string) error {
 	reply := r.run("RESTORE", scratch, "0", payload)
 	restored := r.server.data[place{database, scratch}.name()]
 	r.run("DEL", scratch)
-	held := r.server.data[place{database, key}.name()].Live(r.context.Wall)
+	held := r.held(place{database, key})
 	held.ExpireAt = 0
 	// A field that expires in this millisecond is not restored.
 	if next := r.context.Wall + 1; restored.Live(next).Digest() != held.Live(next).Digest() && !sameHyperLogLog(restored, held) {

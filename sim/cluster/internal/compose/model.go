@@ -40,7 +40,7 @@ func (r *Reference) askModel(o *Operation, args []string, before model.Contents,
 	keys := slices.Compact(slices.Sorted(slices.Values(keysOf(args))))
 	for _, key := range keys {
 		held := before[place{o.Database, key}.name()].Live(r.context.Wall)
-		if r.expiresNow(held) || r.expiresNow(r.server.data[place{o.Database, key}.name()]) {
+		if r.expiresNow(held) || r.expiresNow(r.held(place{o.Database, key})) {
 			return nil
 		}
 		if held == nil {
@@ -68,7 +68,7 @@ func (r *Reference) askModel(o *Operation, args []string, before model.Contents,
 	}
 	for _, key := range keys {
 		read := []string{"GET", key}
-		if reader := readers[r.server.data[place{o.Database, key}.name()].Type()]; reader != nil {
+		if reader := readers[r.held(place{o.Database, key}).Type()]; reader != nil {
 			read = slices.Insert(slices.Clone(reader), 1, key)
 		}
 		contents := r.run(read...)

@@ -29,8 +29,8 @@ type Execution struct {
 
 // A Reference runs an operation's commands one by one on a fresh keyspace, with no log, replica,
 // script, transaction or fault. It has the product's code for the commands, so it finds the bugs of
-// everything around them. It never has an expired key or field, so it also finds a command that
-// sees one. The model (model.go) and the laws (laws.go) find the other bugs in a command itself.
+// everything around them. Its expired keys and fields are not those of the node, so it also finds a
+// command that sees one. The model (model.go) and the laws (laws.go) find other bugs in a command.
 type Reference struct {
 	// Judged counts the commands that the reference has judged, and Modelled those of them that the
 	// model has too.
@@ -67,6 +67,7 @@ func NewReference(databases int, convert func(*resp.Value) linearizability.Reply
 	if databases > 0 {
 		r.server.space.SetStandalone()
 	}
+	r.server.space.SetScale(smallScale)
 	defaults := settings.Default()
 	r.context = command.Context{
 		Reply: &resp.Writer{}, Space: r.server.space, Databases: databases, Server: &r.server, Settings: &defaults,
@@ -86,7 +87,7 @@ func (r *Reference) Judge(o *Operation, e *Execution) error {
 		if e.Results[i].Refused {
 			continue
 		}
-		before := r.server.data.Clone()
+		before := r.live()
 		if isUndefined(o, args, before) {
 			return nil
 		}
@@ -174,11 +175,59 @@ func (r *Reference) load(o *Operation, e *Execution) {
 	if o.Script != NoScript {
 		protocol = 2
 	}
+	if e.Wall%2 == 0 {
+		r.addExpired(o, e.Wall)
+	}
 	r.context.Wall = e.Wall
 	r.context.Session.Database = o.Database
 	r.context.Session.Protocol = protocol
 	r.context.Reply.Protocol = protocol
 }
+
+// smallScale makes a command delete only four expired fields, and hide the others.
+const smallScale = 35
+
+// addExpired fills the absent keys, and the usual fields that a hash lacks, with values that have
+// expired at a wall time. A node has those only for moments, and they must make no difference.
+func (r *Reference) addExpired(o *Operation, wall int64) {
+	r.context.Wall = wall - 10
+	for _, p := range o.places() {
+		r.context.Session.Database = p.database
+		switch held := r.server.data[p.name()]; {
+		case held == nil && (p.database == 0 || r.server.space.Standalone()):
+			r.run("SET", p.key, "7", "PX", "1")
+		case held.Type() == keyspace.Hash:
+			// The fields that expire first are deleted first.
+			r.addFields(p.key, "1", strings.Fields("x0 x1 x2 x3 x4 x5 x6 x7"))
+			present := texts(r.run("HKEYS", p.key))
+			isPresent := func(field string) bool { return slices.Contains(present, field) }
+			r.addFields(p.key, "2", slices.DeleteFunc(slices.Clone(usualElements), isPresent))
+		}
+	}
+}
+
+func (r *Reference) addFields(key, ttl string, fields []string) {
+	args := []string{"HSETEX", key, "PX", ttl, "FIELDS", strconv.Itoa(len(fields))}
+	for _, field := range fields {
+		args = append(args, field, "7")
+	}
+	if len(fields) > 0 {
+		r.run(args...)
+	}
+}
+
+// live returns a copy of the keys, without what has expired.
+func (r *Reference) live() model.Contents {
+	live := model.Contents{}
+	//unordered: the result is a map
+	for name, held := range r.server.data {
+		live[name] = held.Live(r.context.Wall)
+	}
+	return live
+}
+
+// held returns the value of a key, without what has expired.
+func (r *Reference) held(p place) *model.Value { return r.server.data[p.name()].Live(r.context.Wall) }
 
 // run executes a command.
 func (r *Reference) run(args ...string) linearizability.Reply {

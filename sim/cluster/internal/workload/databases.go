@@ -33,6 +33,12 @@ func (d *drawer) databaseTask() []string {
 			"COPY," + key + "," + key + ",DB," + database() + ",REPLACE", "SWAPDB," + database() + "," + database(), "SWAPDB," + database() + "," + database(),
 		}))
 	}
-	d.observe(1+d.source.IntN(Databases), Choose(d.source, DatabaseKeys[:]))
+	// The last word often names a database that the task changes.
+	last := args[len(args)-1]
+	observed, err := strconv.Atoi(last[strings.LastIndex(last, ",")+1:])
+	if err != nil {
+		observed = 1 + d.source.IntN(Databases)
+	}
+	d.observe(observed, Choose(d.source, DatabaseKeys[1:]), beforehand)
 	return args
 }

@@ -89,8 +89,10 @@ func (d *drawer) composedOperation() []string {
 	}
 	input, rival, target := d.grammar.Draw(moment)
 	d.concurrent = rival
-	if target.Telling {
-		d.observe(target.Database, target.Key)
+	if target.Expires {
+		d.observe(target.Database, target.Key, afterwards)
+	} else if target.Telling {
+		d.observe(target.Database, target.Key, beforehand)
 	}
 	return input
 }

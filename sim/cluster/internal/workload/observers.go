@@ -23,16 +23,24 @@ const InputObserve = "observe"
 //	1.5s input client-1 await 4 {t0}~list0 40ms BLMOVE
 const InputAwait = "await"
 
-// observerLead is how long before an operation its observer starts, so that it is in place.
-const observerLead = 12 * time.Millisecond
+// An observer starts at one of these offsets from an operation: early enough to see that
+// operation, or late enough to see the expiry that follows.
+const (
+	beforehand = -12 * time.Millisecond
+	afterwards = 5 * time.Millisecond
+)
 
-// observe sometimes makes another client observe a key while the operation that is being drawn
-// runs. Every way to change a key thus meets every way to learn of a change.
-func (d *drawer) observe(database int, key string) {
+// observe sometimes makes another client observe a key of the operation that is being drawn. Every
+// way to change a key thus meets every way to learn of a change.
+func (d *drawer) observe(database int, key string, offset time.Duration) {
 	if !d.source.Chance(d.workload.Extras.Observers) {
 		return
 	}
+	d.observeAt = max(d.at+offset, 0)
 	span := Choose(d.source, []string{"30ms", "30ms", "80ms", "300ms"})
+	if offset == afterwards {
+		span = Choose(d.source, []string{"80ms", "300ms"})
+	}
 	if wait := d.blockingCommand(key); wait != "" && d.source.Chance(random.Million/2) {
 		d.observer = d.args(InputAwait, strconv.Itoa(database), key, span, wait)
 		return

@@ -2,6 +2,7 @@ package workload
 
 import (
 	"strconv"
+	"time"
 
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/linearizability"
@@ -71,7 +72,7 @@ const (
 func (d *drawer) channelTask() []string {
 	switch d.source.IntN(8) {
 	case 0:
-		return d.listenTask()
+		return d.listenTask(d.source.Duration(0, 4*time.Second))
 	case 1, 2:
 		return d.args("SPUBLISH", shardChannel, d.value())
 	case 3, 4:
@@ -81,9 +82,9 @@ func (d *drawer) channelTask() []string {
 	return d.args(InputAnnounce, taggedChannel, d.value())
 }
 
-// listenTask draws a subscription.
-func (d *drawer) listenTask() []string {
-	seconds := strconv.Itoa(1 + d.source.IntN(4))
+// listenTask draws a subscription that lasts for up to some time, but at least a second.
+func (d *drawer) listenTask(span time.Duration) []string {
+	seconds := strconv.Itoa(min(max(int(span/time.Second), 1), 20))
 	if d.source.Chance(random.Million / 4) {
 		return d.args(InputListen, seconds, "SSUBSCRIBE", shardChannel)
 	}
@@ -118,7 +119,7 @@ func (d *drawer) quitTask() []string {
 // flushTask draws a FLUSHALL, often from another client while this one is in a transaction.
 func (d *drawer) flushTask(t *tag) []string {
 	flush := append(d.args(InputFlush, t.key("a")), Choose(d.source, [][]string{nil, nil, {"MULTI"}, {"ASYNC"}, {"SCRIPT"}})...)
-	d.observe(0, d.anyKey(t))
+	d.observe(0, d.anyKey(t), beforehand)
 	if d.source.Chance(random.Million / 3) {
 		return flush
 	}

@@ -162,7 +162,7 @@ func (w *Workload) Draw(source *random.Stream, clients int, until time.Duration)
 		}
 		host := ClientName(client + 1)
 		if w.Weights[FamilyChannels] > 0 {
-			inputs = append(inputs, sim.Input{At: source.Duration(0, until/10), Host: host, Args: d.listenTask()})
+			inputs = append(inputs, sim.Input{At: source.Duration(0, until/10), Host: host, Args: d.listenTask(until)})
 		}
 		for at := source.Exponential(w.Pause); at < until; {
 			d.at = at
@@ -174,7 +174,7 @@ func (w *Workload) Draw(source *random.Stream, clients int, until time.Duration)
 				inputs = append(inputs, sim.Input{At: at, Host: host, Args: d.operation()})
 				if d.observer != nil {
 					observer := ClientName((client+clients-1)%clients + 1)
-					inputs = append(inputs, sim.Input{At: max(at-observerLead, 0), Host: observer, Args: d.observer})
+					inputs = append(inputs, sim.Input{At: d.observeAt, Host: observer, Args: d.observer})
 					d.observer = nil
 				}
 				if d.concurrent != nil {
@@ -227,6 +227,7 @@ type drawer struct {
 	next       []string                   // the operation that must follow the last one, if any
 	concurrent []string                   // another client's concurrent operation, if any
 	observer   []string                   // another client's InputObserve or InputAwait, if any
+	observeAt  time.Duration
 }
 
 // rarities has the mean time between a client's draws of families that block other clients or are

@@ -250,3 +250,25 @@ func TestShardSubscriptionEndsWithTheSlot(t *testing.T) {
 		run.Expect(want, "")
 	}
 }
+
+// Two clients publish a and then b at the subscriber's node, and its connection breaks.
+func TestMessagesOfANodeArriveInOrderAndWithoutGaps(t *testing.T) {
+	for received, want := range map[string]string{"": "", "a": "", "a b": "", "b": "never arrived", "b a": "arrived after"} {
+		run, n := start(t, 1)
+		s := &facts.Subscription{Log: n.Connect(), Channel: "news", Received: strings.Fields(received)}
+		s.Began = n.Execute(s.Log).Ordinal
+		for _, text := range []string{"a", "b"} {
+			conn, publish := n.Connect(), &facts.SingleCommand{Args: []string{"PUBLISH", "news", text}}
+			conn.Messages = map[uint64]*facts.SingleCommand{1: publish}
+			publish.Sent = n.Execute(conn)
+		}
+		n.Tick()
+		run.End.Subscriptions = []*facts.Subscription{s}
+		run.Finish()
+		if want == "" {
+			run.ExpectOK()
+		} else {
+			run.Expect("messages", want)
+		}
+	}
+}

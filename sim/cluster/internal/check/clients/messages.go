@@ -167,19 +167,29 @@ func (c *messages) keepsOrder(first, second *message, to *facts.Node) bool {
 	return !c.run.Oracle.Excuses(spec.Messages, link)
 }
 
-// checkDelivered checks that a subscriber received every message that had to reach it.
+// checkDelivered checks that a subscriber received every message that had to reach it. If its
+// connection has broken, those are the ones before the last that it got from the same node.
 func (c *messages) checkDelivered(s *facts.Subscription, texts []string) error {
 	if s.Redirected && !s.SlotMoved {
 		return errors.New("the slot has left the shard, but the node did not end the subscription")
 	}
-	if s.Began == 0 || s.Ended == 0 || s.SlotMoved {
+	if s.Began == 0 || s.SlotMoved {
 		return nil
 	}
-	from, to := s.Log.Command(s.Began).Executed, s.Log.Command(s.Ended).Executed
+	from, to := s.Log.Command(s.Began).Executed, cmp.Or(s.Log.Command(s.Ended).Executed, sim.Never)
+	heardUntil := map[*facts.Node]time.Duration{}
+	for _, text := range s.Received {
+		if m := c.published[text]; m != nil {
+			heardUntil[m.Log.By] = m.Executed()
+		}
+	}
 	for _, text := range texts {
 		m := c.published[text]
 		concerns := from < m.Executed() && m.Executed() < to && m.Args[1] == s.Channel
-		if concerns && c.mustArrive(m, s.Log.By, from, to) && !slices.Contains(s.Received, text) {
+		if !concerns || (s.Ended == 0 && m.Executed() > heardUntil[m.Log.By]) {
+			continue
+		}
+		if c.mustArrive(m, s.Log.By, from, to) && !slices.Contains(s.Received, text) {
 			return fmt.Errorf("%q, published on %v at %v, never arrived", text, m.Log.To, m.Executed())
 		}
 	}

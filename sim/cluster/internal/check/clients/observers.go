@@ -1,12 +1,11 @@
 package clients
 
 import (
-	"fmt"
-
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/history"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
+	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 )
 
 // Invariant: whatever changes a key, each client that observes the key learns of it. Its
@@ -19,17 +18,22 @@ func checkObservation(o *facts.Observation, journal *history.Journal) {
 		return
 	}
 	n, name := began.By, string(model.Name(began.Database, []byte(o.Key)))
-	change, published, listens := "", false, o.Subscribes && began.Notifies
+	// The ledger does not show SWAPDB, so a slot may have belonged to another database for a while.
+	// Redis then names that database in a notification, and only a key that stays has been created.
+	maySwap := o.Database > 0 && o.Database <= workload.Databases
+	change, published, listens := "", false, o.Subscribes && began.Notifies && !maySwap
 	for offset, mutation := range n.Ledger.Mutations(began.After, ended.Before) {
-		if !model.Changes(mutation, name) || (change == "" && !o.Existed && removes(mutation, name)) {
-			continue
+		switch {
+		case !model.Changes(mutation, name):
+		case !o.Existed && removes(mutation, name) && (change == "" || maySwap):
+			change = ""
+		default:
+			change = "a mutation has changed it"
+			published = published || (listens && hasEvent(mutation) && journal.IsOwn(n, offset))
 		}
-		change = fmt.Sprintf("a mutation of kind %v has changed it", mutation.Kind)
-		published = published || (listens && hasEvent(mutation) && journal.IsOwn(n, offset))
 	}
 	if began.Database != ended.Database { // the ledger has another key under the name
 		change = ""
-		published = false
 		if o.Existed {
 			change = "SWAPDB has replaced it"
 		}

@@ -101,6 +101,21 @@ func TestSourceExecutesOnlyOnItsKeys(t *testing.T) {
 	run.ExpectOK()
 }
 
+func TestHiddenFieldNeedsTheFloor(t *testing.T) {
+	run := factstest.New(t, 1).Start(watch)
+	n, add, expire := run.Fakes[0], factstest.Set("a", ""), factstest.Set("a", "")
+	add.Kind, add.Value = keyspace.Add, append([]byte{byte(keyspace.Hash)}, "\x01f\x01v\x01g\x01v"...)
+	expire.Kind = keyspace.ExpireFields
+	expire.AddFieldTime(factstest.Epoch+1, []byte("f"))
+	n.Apply(0, add)
+	n.Apply(0, expire)
+	execute(n, "HLEN a", nil, reply(":2"))
+	run.ExpectOK()
+	run.Clock += time.Second
+	execute(n, "HLEN a", nil, reply(":1"))
+	run.Expect("expiry floor", "neither deleted")
+}
+
 func TestBlockedClientIsServedAtOnce(t *testing.T) {
 	run := factstest.New(t, 1).Start(watch)
 	n, push := run.Fakes[0], factstest.Set("a", "\x01v")

@@ -252,3 +252,6 @@ func (n *Node) MayBeDeparting() bool { return false }
 
 // KnowsAddress implements facts.Driver.
 func (n *Node) KnowsAddress(int) bool { return true }
+
+// HoldsMessages implements facts.View.
+func (n *Node) HoldsMessages() bool { return false }
