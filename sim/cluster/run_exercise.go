@@ -21,6 +21,8 @@ import (
 type exercise struct {
 	*Cluster
 	source *random.Stream
+	// before is the configuration in which the current exercise began.
+	before *topology.State
 }
 
 const (
@@ -33,7 +35,7 @@ const (
 
 // runExercises waits until the nodes have finished their work, and then gives them more.
 func (c *Cluster) runExercises() {
-	e := exercise{c, random.Derive(c.Config.Seed, "exercises")}
+	e := exercise{Cluster: c, source: random.Derive(c.Config.Seed, "exercises")}
 	for _, kind := range []struct {
 		share int // of the runs, in parts per million
 		run   func()
@@ -53,19 +55,21 @@ func (c *Cluster) runExercises() {
 			return
 		}
 		c.facts.Stable = false
+		e.before = c.newestState()
 		kind.run()
 	}
 }
 
-// achieve sends a command until done is true after a reply that is no error.
+// achieve sends a command until done is true after a reply that is no error, or until a failover
+// has changed the roles for which the command was meant.
 func (e *exercise) achieve(d *driver, done func(reply string) bool, words ...string) {
-	for end := e.World.Now() + exerciseLimit; !e.World.Ended(); {
+	for end := e.World.Now() + exerciseLimit; !e.World.Ended() && !e.failedOver(); {
 		reply := e.prober.callWithin(exerciseLimit, route(e.addresses[d.index]), words...)
 		pause := exerciseRetry
 		if reply.ok {
 			pause = exerciseTimeout
 		}
-		if e.World.RunUntil(e.World.Now()+pause, func() bool { return reply.ok && done(reply.text) }) {
+		if e.World.RunUntil(e.World.Now()+pause, func() bool { return e.failedOver() || (reply.ok && done(reply.text)) }) {
 			return
 		}
 		if e.World.Now() >= end && !e.World.Ended() {
@@ -74,6 +78,15 @@ func (e *exercise) achieve(d *driver, done func(reply string) bool, words ...str
 				words, d.host.Name(), exerciseLimit, reply.text))
 		}
 	}
+}
+
+// failedOver reports whether a shard has got another primary during the exercise. A replica may
+// still pursue an operator's CLUSTER FAILOVER, or a connection may be slow to recover.
+func (e *exercise) failedOver() bool {
+	return slices.ContainsFunc(e.newestState().Shards(), func(shard topology.Shard) bool {
+		was, existed := e.before.Shard(shard.ID)
+		return existed && was.Primary != shard.Primary
+	})
 }
 
 // must sends a command until the reply is no error.
@@ -152,7 +165,8 @@ func (d *driver) info(section, name string) string {
 	return ""
 }
 
-// failOver promotes a replica. The cluster may move that replica to another shard meanwhile.
+// failOver promotes a replica, which ends achieve like any failover. The cluster may move that
+// replica to another shard first.
 func (e *exercise) failOver() {
 	d := e.anyMember(func(d *driver) bool {
 		return !d.facts.IsPrimary() && slices.Contains(d.facts.Shard().InSync, d.node.ID())
@@ -161,7 +175,8 @@ func (e *exercise) failOver() {
 		return
 	}
 	shard := d.facts.Shard().ID
-	e.achieve(d, func(string) bool { return d.facts.IsPrimary() || d.facts.Shard().ID != shard }, "CLUSTER", "FAILOVER")
+	moved := func(string) bool { return d.facts.Shard().ID != shard }
+	e.achieve(d, moved, "CLUSTER", "FAILOVER")
 }
 
 // replaceVoter takes the vote from a node, if another may vote.
@@ -225,6 +240,11 @@ func (e *exercise) migrateAndReturn() {
 	candidates := movable(home)
 	slot, _ := candidates.Next(0)
 	e.allowMigration(home, away)
+	for _, d := range []*driver{home, away} { // an IMPORTING that no MIGRATING has followed
+		for _, intent := range slices.Clone(d.node.View().Intents) {
+			e.must(d, "CLUSTER", "SETSLOT", fmt.Sprint(intent.Slot), "STABLE")
+		}
+	}
 	e.migrate(slot, home, away)
 	if e.awaitFinished() {
 		e.migrate(slot, away, home)
