@@ -171,18 +171,24 @@ func (l *lifetime) replace(s *lifetimeStep) {
 	if renames {
 		placement.Name = maxHosts + len(l.plan.Faults) + 1 // each replacement adds a fault
 	}
-	// To the checks the node is down, and then a new one. They would excuse losses after a wipe.
-	f := l.apply(sim.Fault{Kind: sim.FaultWipe, For: s.length}, index)
-	f.Kind = sim.FaultCrash
-	l.addFault(f)
-	l.destroyed = l.ids[index]
-	l.retire(index)
+	back := l.World.Now() + s.length
+	l.wipe(index, s.length)
 	if moves {
 		l.addFault(l.apply(sim.Fault{Kind: sim.FaultMove, For: s.length}, index))
 		l.facts.HostsMove = !l.Config.Unchecked
 	}
 	l.expectService()
-	l.World.Run(f.At + f.For)
+	l.World.Run(back)
+}
+
+// wipe destroys a node, and starts a new one on its host after a time. To the checks the node is
+// down, and then a new one, because they would excuse losses after a wipe.
+func (l *lifetime) wipe(index int, down time.Duration) {
+	f := l.apply(sim.Fault{Kind: sim.FaultWipe, For: down}, index)
+	f.Kind = sim.FaultCrash
+	l.addFault(f)
+	l.destroyed = l.ids[index]
+	l.retire(index)
 }
 
 // hasOwnName reports whether a node has a hostname that no other has.

@@ -47,6 +47,7 @@ var drills = map[string]func(*drill){
 	"busy-member":      (*drill).keepBusy,
 	"planned-stop":     (*drill).stopAlone,
 	"oversized":        (*drill).writeOversized,
+	"no-majority":      (*drill).joinWithoutMajority,
 	"lost-member":      (*drill).loseMember,
 	"sick-member":      (*drill).sickenReplica,
 }
@@ -149,6 +150,23 @@ func (d *drill) writeOversized() {
 	}
 	reply := d.call(d.primary, "SET", "{"+d.key+"}oversized", strings.Repeat("x", leastLimit+1))
 	d.expect(strings.Contains(reply.text, "exceeds maximum allowed size"), "an oversized string gets the reply %q", reply.text)
+}
+
+// joinWithoutMajority tests that a new node says why it cannot join: it replaces one of three
+// voters while another is down.
+func (d *drill) joinWithoutMajority() {
+	if len(d.nodes) != 3 || len(d.replicas) != 2 || len(d.newestState().Voters()) != 3 {
+		return
+	}
+	restart := d.begin(sim.Fault{Kind: sim.FaultKill}, d.replicas[0])
+	replaced := d.replicas[1]
+	d.wipe(replaced, d.length)
+	d.wait(d.length)
+	d.require("drill", "the new node does not say that the cluster lacks a majority", 2*detectedWithin, func() bool {
+		node := d.nodes[replaced]
+		return node != nil && strings.Contains(node.node.WhyNotReady(), "majority of that cluster's voters")
+	})
+	restart()
 }
 
 // loseMember tests that a spare takes the place of a member that stays down.

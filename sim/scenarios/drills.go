@@ -140,7 +140,7 @@ func (s *builder) drillAttrition() {
 // drillSuccession replaces nodes that keep their names, and that must therefore get their votes
 // long before the replacement delay has passed.
 func (s *builder) drillSuccession() {
-	s.limitTo(20 * time.Second)
+	s.limitTo(25 * time.Second)
 	s.beginDrills(lifetimeShape{nodes: 3, standalone: true})
 	s.config.VoterReplacement = time.Hour
 	for i := range s.config.Nodes {
@@ -149,6 +149,7 @@ func (s *builder) drillSuccession() {
 	for range 3 {
 		s.lifetimeStep("REPLACE", s.anyNode(), s.between(time.Millisecond, 3*time.Second))
 	}
+	s.lifetimeStep("DRILL", s.anyNode(), "no-majority", s.between(time.Millisecond, time.Second))
 }
 
 // drillZones takes zones away, whose voters are replaced before their failure is detected.
