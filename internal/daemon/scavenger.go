@@ -150,7 +150,8 @@ func (s *scavenger) wasteful(l heapSample) bool {
 // tracked keys and Lua tables are expensive to collect, unlike keys, so they raise it. It exceeds
 // Go's default only for a heap that is smaller than the garbage.
 func (l heapSample) percentFor(garbage uint64) int {
-	forData := 100 * max(l.held/garbageDivisor, garbage) / max(l.held, 1)
+	data := min(l.held, l.objects) // held counts a string that COPY has shared once for each key
+	forData := 100 * max(data/garbageDivisor, garbage) / max(data, 1)
 	forPointers := 100 * (l.scanned / scannedDivisor) / max(l.objects, 1)
 	most := max(100*garbage/max(l.live, minHeap), defaultPercent)
 	return int(min(max(forData, forPointers, minPercent), most))

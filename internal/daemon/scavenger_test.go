@@ -76,3 +76,12 @@ func TestOnlyASmallHeapMayMoreThanDouble(t *testing.T) {
 		t.Errorf("%d%% when idle, %d%% when busy, and %d%% for a large heap", idle, busy, forLarge)
 	}
 }
+
+func TestSharedStringsDoNotHastenCollections(t *testing.T) {
+	const mega = 1 << 20
+	original := heapSample{held: 2 * mega, objects: 4 * mega, live: 4 * mega}
+	copies := heapSample{held: 300 * mega, objects: 4 * mega, live: 4 * mega}
+	if got, want := copies.percentFor(maxGarbage), original.percentFor(maxGarbage); got != want {
+		t.Errorf("%d%% with copies that share their memory, want %d%%", got, want)
+	}
+}
