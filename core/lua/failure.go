@@ -150,10 +150,16 @@ func (m *Machine) calleeName() string {
 		return ""
 	}
 	f := &frames[len(frames)-1]
-	if op := f.proto.code[max(0, f.pc-1)].op; op != opCall && op != opTailCall {
+	if f.proto.hidden() {
 		return ""
 	}
-	return m.operandName(0)
+	switch f.proto.code[max(0, f.pc-1)].op {
+	case opCall, opTailCall:
+		return m.operandName(0)
+	case opForEach:
+		return "local '(for generator)'"
+	}
+	return ""
 }
 
 // Position returns the chunk and line being executed. The line is 0 if there is none.

@@ -74,3 +74,15 @@ for k, v in pairs(t) do s = s .. v .. tostring(k) end return s .. math.random() 
 		t.Errorf("%s\n%s", a, b)
 	}
 }
+
+// The names are those of Lua 5.1, whose sort is written in C and so has no names to show.
+func TestArgumentErrorsNameTheCallee(t *testing.T) {
+	for _, test := range []struct{ source, want string }{
+		{"for _ in next, 5 do end", "bad argument #1 to '(for generator)'"},
+		{"table.sort({{}, {}}, math.max)", "bad argument #1 to '?'"},
+	} {
+		if got := run(t, New(), test.source, 1<<20); !strings.Contains(got, test.want) {
+			t.Errorf("%s gives %q, want %q", test.source, got, test.want)
+		}
+	}
+}
