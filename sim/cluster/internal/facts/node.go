@@ -174,6 +174,8 @@ type Execution struct {
 	// At is the command's instant, and Wall the node's time for expiry. Only Executed has them.
 	At   time.Duration
 	Wall int64
+	// Blocked is set if the command has been executed before, and has blocked.
+	Blocked bool
 }
 
 // Mutation is a change that the node is about to make to its data.

@@ -138,8 +138,9 @@ func (n *Node) Execute(client core.ClientID, ordinal uint64, conn *Connection) {
 
 func (n *Node) recordCommand(e *Execution) {
 	did := e.Connection.Record(e.Ordinal)
+	e.Blocked = did.Executed > 0
 	did.BlockedAt = 0
-	if did.Executed > 0 && !n.MayExecute() {
+	if e.Blocked && !n.MayExecute() {
 		did.BlockedAt = did.Executed
 		did.BlockedWall = did.Wall
 	}

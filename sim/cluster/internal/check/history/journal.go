@@ -167,6 +167,9 @@ type recorder struct {
 func (j *Journal) watch(n *facts.Node) {
 	r := &recorder{journal: j, node: n}
 	n.Executed.Subscribe(func(e *facts.Execution) {
+		if e.Blocked && n.ScriptSuspended() {
+			return // it times out, which shows nothing of the unfinished script
+		}
 		r.recordAsync()
 		if libraries := n.Space().Libraries(); !bytes.Equal(libraries, r.libraries) {
 			r.libraries = bytes.Clone(libraries)
