@@ -210,6 +210,21 @@ func TestWrongReadsAtAReplicaAreFound(t *testing.T) {
 	}
 }
 
+func TestWaitAOFMayCountAReplicaThatHasLeftSince(t *testing.T) {
+	run, n := start(t, 1, 1)
+	write := n.Answer("SET k v", "OK", factstest.Set("k", "v"))
+	round := &facts.ReplicaRound{
+		Key: "k", Value: "v", Wait: []string{"WAITAOF"}, Write: func() *facts.Operation { return write },
+		Primary: n.Facts, Replicas: run.Nodes[1:], Counted: 1,
+	}
+	run.End.Rounds = append(run.End.Rounds, round)
+	run.Fakes[1].Data.Apply(*factstest.Set("k", "older"))
+	run.RoundBegan.Emit(round)
+	run.WaitAOFAnswered.Emit(round)
+	run.Finish()
+	run.ExpectOK()
+}
+
 func TestObserverLearnsOfEachChange(t *testing.T) {
 	copyTo := factstest.Set("{a}b", "a")
 	copyTo.Kind = keyspace.Copy

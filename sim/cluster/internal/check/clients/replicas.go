@@ -161,9 +161,10 @@ func (c *replicaReads) checkRound(round *facts.ReplicaRound) {
 
 // recordWaitAOF compares a reply to WAITAOF with the disks of the primary and its replicas.
 func (c *replicaReads) recordWaitAOF(round *facts.ReplicaRound) {
-	// A missing key proves nothing, because it may have migrated.
+	// A missing key proves nothing, because it may have migrated. Nor does a replica that has left
+	// the shard since it answered.
 	lacks := func(n *facts.Node) bool {
-		if !n.IsUp() || n.Excuses(spec.SyncedData) {
+		if !n.IsUp() || n.Shard().ID != round.Primary.Shard().ID || n.Excuses(spec.SyncedData) {
 			return false
 		}
 		data, err := n.Driver.AfterPowerLoss()
