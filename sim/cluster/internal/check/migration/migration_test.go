@@ -24,6 +24,10 @@ func TestKeyAtBothEndsIsFound(t *testing.T) {
 	run, _ := start(factstest.New(t, 1, 1))
 	set := factstest.Set("a", "1")
 	run.Open(set.Slot)
+	var change keyspace.LabelChange
+	epoch := run.Reference().Placement(set.Slot).Incoming.Epoch
+	change.Set(slots.Range{First: set.Slot, Last: set.Slot}, keyspace.Label{Epoch: epoch})
+	run.Fakes[1].Data.Apply(change.Mutation())
 	run.Fakes[0].Apply(1, set)
 	run.Fakes[0].Tick()
 	run.ExpectOK()
@@ -31,6 +35,16 @@ func TestKeyAtBothEndsIsFound(t *testing.T) {
 	run.Expect("sole copy", "node-2 lets a client write")
 	run.Fakes[1].Tick()
 	run.Expect("sole copy", "node-1 would let a client write")
+}
+
+func TestKeyOfAnEarlierCopyIsNotAtBothEnds(t *testing.T) {
+	run, _ := start(factstest.New(t, 1, 1))
+	set := factstest.Set("a", "1")
+	run.Fakes[1].Data.Apply(*set)
+	run.Open(set.Slot)
+	run.Fakes[0].Apply(1, set)
+	run.Fakes[0].Tick()
+	run.ExpectOK()
 }
 
 // register records the boot of the first node in the configuration.

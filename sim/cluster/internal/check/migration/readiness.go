@@ -195,11 +195,15 @@ const maxProbedKeys = 16
 // checkOneServer checks that a client could not change a key of the source at one end of an open
 // slot while the other end has it.
 func checkOneServer(source, target *monitor.Monitor, slot slots.Slot) {
+	// Keys under another label are left from an earlier migration, and the target never serves them.
+	state := target.State()
+	listed := !state.Labeled() || target.Space().Labels().At(slot).Epoch == state.Placement(slot).Incoming.Epoch
 	for key := range source.Space().Keys(slot, maxProbedKeys) {
 		if value, _ := source.Space().Peek(slot, key); value.Expired(source.Wall()) {
 			continue
 		}
-		if value, found := target.Space().Peek(slot, key); found && !value.Expired(target.Wall()) && !source.Blocks(slot, key, true) {
+		value, found := target.Space().Peek(slot, key)
+		if found && listed && !value.Expired(target.Wall()) && !source.Blocks(slot, key, true) {
 			source.Failf("sole copy", "would let a client write the key %q in the open slot %d, but %s has it too",
 				key, slot, target.Name)
 		}
