@@ -188,7 +188,7 @@ func (d *drill) awaitSpare(member int, f sim.Fault) {
 	d.lost = []int{member}
 	end := d.begin(f, member)
 	d.expectService()
-	d.require("drill", "no spare has taken the member's place", d.Config.VoterReplacement+2*detectedWithin, func() bool {
+	d.require("drill", "no spare has taken the member's place", d.Config.VoterReplacement+2*d.detectedWithin(), func() bool {
 		shard, _ := d.newestState().Shard(before.ID)
 		return len(shard.InSync) >= d.policy.Members && !slices.Contains(shard.InSync, d.ids[member])
 	})
@@ -210,14 +210,17 @@ func (d *drill) stallReplica() {
 	}
 }
 
-// detectedWithin is how long the failure detector of a small cluster may take to suspect a node.
-const detectedWithin = 15 * time.Second
+// detectedWithin returns how long the failure detector of a small cluster may take to suspect a
+// node. A failed probe takes several intervals.
+func (d *drill) detectedWithin() time.Duration {
+	return 15 * max(d.Config.Gossip.ProbeInterval, time.Second)
+}
 
 // loseThreeVoters tests that the five voters of one shard become three live ones when two are lost,
 // the step's time apart, and that the shard then survives a third loss.
 func (d *drill) loseThreeVoters() {
 	voters := func() []topology.NodeID { return d.newestState().Voters() }
-	noticed := d.length+detectedWithin <= d.Config.VoterReplacement
+	noticed := d.length+d.detectedWithin() <= d.Config.VoterReplacement
 	if len(d.nodes) != 5 || len(voters()) != 5 || len(d.replicas) != 4 || !noticed {
 		return
 	}
@@ -231,7 +234,7 @@ func (d *drill) loseThreeVoters() {
 	lose((d.node + 1) % 5)
 	d.expectService()
 	shrunk := func() bool { return len(voters()) == 3 }
-	d.require("survival", "there are still five voters", d.Config.VoterReplacement+2*detectedWithin, shrunk)
+	d.require("survival", "there are still five voters", d.Config.VoterReplacement+2*d.detectedWithin(), shrunk)
 	d.wait(2 * time.Second) // raft follows the configuration
 	if voter := d.survivor(func(n *core.Node) bool { return slices.Contains(voters(), n.ID()) }); voter >= 0 {
 		lose(voter)
@@ -247,12 +250,12 @@ func (d *drill) loseThreeVoters() {
 // been cut off for the step's time and found to have failed.
 func (d *drill) returnZone() {
 	d.lost = d.coveredLoss(&lifetimeStep{verb: "DOMAIN-OUTAGE", node: d.hosts[d.node].Name()})
-	if len(d.lost) == 0 || d.length < 2*detectedWithin {
+	if len(d.lost) == 0 || d.length < 2*d.detectedWithin() {
 		return
 	}
 	before := len(d.newestState().Voters())
 	d.outage(&lifetimeStep{fault: sim.FaultPartition, length: d.length})
-	d.require("drill", "the voters are fewer than before, or in fewer than three failure domains", detectedWithin, func() bool {
+	d.require("drill", "the voters are fewer than before, or in fewer than three failure domains", d.detectedWithin(), func() bool {
 		state := d.newestState()
 		return len(state.Voters()) >= before && len(facts.DomainsOf(state, state.Voters())) >= 3
 	})
@@ -413,7 +416,7 @@ func (d *drill) recoverBesideOthers() {
 	d.recoverFrom(name, false)
 	d.wait(d.length)
 	end()
-	d.require("drill", "raft has not regained its voters", 2*detectedWithin, func() bool {
+	d.require("drill", "raft has not regained its voters", 2*d.detectedWithin(), func() bool {
 		node := d.nodes[d.node].node
 		return node.State().Generation > before.Generation && len(node.Consensus().Status().Voters) >= len(before.Voters())
 	})
