@@ -97,6 +97,8 @@ type driver struct {
 	data     dataLog
 	replies  logdriver.Replies
 	dump     dumpSaver
+	// tornBoot is the latest earlier boot that ended while its data log had failed, or 0.
+	tornBoot uint64
 	// recovery are the records that RECOVER appends to the node log before the next boot.
 	recovery [][]byte
 
@@ -136,6 +138,7 @@ func (c *Cluster) bootNode(index int) sim.Program {
 			h.Crash(err.Error())
 			return d
 		}
+		d.tornBoot = c.nodes[index].lastTornBoot()
 		c.nodes[index] = d
 		c.facts.Add(d.facts)
 		c.updateAddress(index)
@@ -149,6 +152,17 @@ func (c *Cluster) bootNode(index int) sim.Program {
 		}
 		return d
 	}}
+}
+
+// lastTornBoot returns the tornBoot of the boot that follows this one, which may be nil.
+func (d *driver) lastTornBoot() uint64 {
+	switch {
+	case !d.hasNode():
+		return 0
+	case d.data.failure != nil:
+		return d.node.Boot()
+	}
+	return d.tornBoot
 }
 
 // abandonSyncs ends the syncs that a node's latest boot left unfinished.

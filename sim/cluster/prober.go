@@ -195,6 +195,9 @@ func (c *Cluster) serviceOf(state *topology.State, shard *topology.Shard) *spec.
 		}
 		if len(shard.Members) > 1 && facts.ListedBoot(shard, id) != d.node.Boot() {
 			s.Restarted = append(s.Restarted, d.host.Name())
+			if d.tornBoot >= max(facts.ListedBoot(shard, id), 1) {
+				s.Torn = append(s.Torn, d.host.Name())
+			}
 			if id == shard.Primary && c.isBehind(d, shard) {
 				s.Behind = append(s.Behind, d.host.Name())
 			}

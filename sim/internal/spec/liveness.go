@@ -15,6 +15,9 @@ type Service struct {
 	// restarted since they were listed, in a shard with other members. Behind is the primary if it
 	// is one of these, and a member has applied an entry beyond its log.
 	Manual, Restarted, Behind []string
+	// Torn are those of Restarted whose data log had failed when a boot ended, so that the others
+	// may have entries that they lack.
+	Torn []string
 	// Quorums has the sets of voters of which a change needs a majority: two during a change of the
 	// voters. A voter that does not run has the name "".
 	Quorums [][]string
@@ -43,7 +46,7 @@ func (o *Oracle) Outage(s *Service, now time.Duration) Condition {
 	exclude := func(hosts []string) {
 		candidates = slices.DeleteFunc(candidates, func(host string) bool { return slices.Contains(hosts, host) })
 	}
-	var short []string // inside the main promise, a restart loses nothing
+	short := s.Torn // inside the main promise, no other restart loses anything
 	if o.outside != "" {
 		short = s.Restarted
 	}

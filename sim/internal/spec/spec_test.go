@@ -250,6 +250,7 @@ func TestWhichMemberMustTakeOver(t *testing.T) {
 		{New(Setup{}), Service{InSync: a, Restarted: a}, 0},
 		{New(Setup{}), Service{InSync: a, Restarted: a, Behind: a}, MayBeACopy},
 		{outside(), Service{InSync: a, Restarted: a}, MayBeShort},
+		{New(Setup{}), Service{InSync: a, Restarted: a, Torn: a}, MayBeShort},
 		{outside(), Service{InSync: []string{"a", "b"}, Restarted: a}, 0},
 	} {
 		if got := c.oracle.Outage(&c.service, s); got != c.want {
