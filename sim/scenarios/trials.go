@@ -64,7 +64,7 @@ var trialOperations = func() []trialOperation {
 	joining := []marks.Mark{marks.Invited, marks.JoinBegun, marks.JoinBegun, marks.Joined}
 	moving := []marks.Mark{marks.MemberMoved, marks.MemberFound, marks.RebootFromRecord}
 	return []trialOperation{
-		{(*episode).failOver, shortTrial, handover},
+		{(*episode).handOver, shortTrial, handover},
 		{(*episode).stopPlanned, shortTrial, handover},
 		{(*episode).divergeLogs, shortTrial, takeover},
 		{(*episode).divergeLogs, shortTrial, takeover},
@@ -167,6 +167,16 @@ func (e *episode) hotSlot() string {
 	e.at += 100 * time.Millisecond
 	_, shared := e.workload.Slots()
 	return fmt.Sprint(shared[0])
+}
+
+// handOver makes the only replica of a shard take over. It may be lost for good halfway.
+func (e *episode) handOver() {
+	const successor = "node-4"
+	if e.source.Chance(300_000) {
+		lost := sim.Fault{Kind: oneOf(e.source, sim.FaultKill, sim.FaultPartition), For: e.options.Duration}
+		e.strikeAfter(oneOf(e.source, marks.HandoverBegun, marks.HandoverYielded), 0, successor, lost)
+	}
+	e.send(successor, failoverCommand(e.source)...)
 }
 
 // divergeLogs stops a primary while only some of its replicas have its last entries. The next
@@ -391,8 +401,8 @@ func (e *episode) outrunVoter() {
 	}
 	away := 400 * time.Millisecond
 	e.strike(e.any("replica"), sim.Fault{Kind: oneOf(e.source, sim.FaultPartition, sim.FaultKill), For: away})
-	for i := range 20 {
-		e.send(fmt.Sprint("primary-", 1+i%2), "CLUSTER", "BUMPEPOCH")
+	for i := range 20 { // each has its own operator, because the reply waits for the absent voter
+		e.commandTo(e.at+time.Duration(i)*away/25, e.newOperator(), fmt.Sprint("primary-", 1+i%2), "CLUSTER", "BUMPEPOCH")
 	}
 	e.at += away - time.Millisecond
 	f := pointFor("lost-raft-stream", e.options.Duration)
