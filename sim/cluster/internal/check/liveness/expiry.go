@@ -15,6 +15,8 @@ type expiry struct {
 	from time.Duration
 	// wasAhead is the result of wallAhead after the latest step.
 	wasAhead time.Duration
+	// hid is set if the node hid the slots of a migration after the latest step.
+	hid bool
 }
 
 // Watch subscribes the parts of the checks that the run does not poll.
@@ -24,6 +26,7 @@ func (c *Checks) Watch(cluster *monitor.Cluster) {
 		b := &expiry{Monitor: m}
 		m.Recorded.Subscribe(b.recordExpiryTime)
 		m.StepEnds.Subscribe(b.recordWallClock)
+		m.StepEnds.Subscribe(b.recordHidden)
 		m.Serves.Call(func() { b.from = m.Run.Now() }) // a primary expires keys only once it serves
 		c.expiries[m.Index] = b
 	})
@@ -33,6 +36,17 @@ func (c *Checks) Watch(cluster *monitor.Cluster) {
 func (b *expiry) recordExpiryTime(mutation *facts.Mutation) {
 	if mutation.ExpireAt != 0 && mutation.ExpireAt < b.Host.Wall() {
 		b.from = b.Run.Now()
+	}
+}
+
+// recordHidden is called after each step. The target of an atomic migration expires no key of its
+// slots, so the time counts from when it owns them.
+func (b *expiry) recordHidden(*facts.Step) {
+	if b.hid {
+		b.from = b.Run.Now()
+	}
+	if b.hid || len(b.State().Migrations()) > 0 {
+		b.hid = !b.Space().Hidden().Empty()
 	}
 }
 

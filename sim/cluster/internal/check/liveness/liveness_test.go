@@ -94,3 +94,19 @@ func TestUpgradeMustEndUnlessANodeHoldsIt(t *testing.T) {
 	run.Nodes[0].Settings.HoldUpgrade = true
 	expectProblem(t, c.unfinishedUpgrade(goal), "")
 }
+
+func TestTimeForExpiryCountsFromTheEndOfAMigration(t *testing.T) {
+	run, c := start(factstest.New(t, 1))
+	n, set := run.Fakes[0], factstest.Set("a", "1")
+	set.ExpireAt = factstest.Epoch + 1
+	n.Write(set)
+	c.expiries[0].hid = true
+	run.Clock = 10 * time.Second
+	n.Tick()
+	run.Clock += time.Second
+	c.expiries[0].check(time.Second)
+	run.ExpectOK()
+	run.Clock++
+	c.expiries[0].check(time.Second)
+	run.Expect("expiry", "still has a key that expired")
+}
