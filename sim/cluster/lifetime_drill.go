@@ -162,7 +162,7 @@ func (d *drill) joinWithoutMajority() {
 	replaced := d.replicas[1]
 	d.wipe(replaced, d.length)
 	d.wait(d.length)
-	d.require("drill", "the new node does not say that the cluster lacks a majority", 2*detectedWithin, func() bool {
+	d.require("drill", "the new node does not say that the cluster lacks a majority", 2*d.detectedWithin(), func() bool {
 		node := d.nodes[replaced]
 		return node != nil && strings.Contains(node.node.WhyNotReady(), "majority of that cluster's voters")
 	})
