@@ -15,6 +15,8 @@ import (
 type Statistics struct {
 	// calls is indexed by Spec.number.
 	calls []callCount
+	// allSlow is the sum of the slow executions in calls.
+	allSlow slowCount
 	// errors are sorted by code.
 	errors []errorCount
 	slow   slowLog
@@ -48,10 +50,7 @@ func (s *slowCount) add(more slowCount) {
 
 // slowFields returns the fields of INFO stats about the slow log.
 func (s *Statistics) slowFields() []Field {
-	var all slowCount
-	for i := range s.calls {
-		all.add(s.calls[i].slow)
-	}
+	all := &s.allSlow
 	return []Field{
 		{"slowlog_commands_count", strconv.FormatUint(all.count, 10)},
 		{"slowlog_commands_time_ms_max", formatMilliseconds(all.longest)},
@@ -81,6 +80,7 @@ func NewStatistics() *Statistics {
 // Reset clears the counters. SLOWLOG and LATENCY have their own reset commands.
 func (s *Statistics) Reset() {
 	clear(s.calls)
+	s.allSlow = slowCount{}
 	s.errors = nil
 }
 
@@ -138,7 +138,9 @@ func (s *Statistics) Took(e *Execution, settings *settings.Settings) {
 	s.took(e.Row, e.Duration, 1)
 	if settings.SlowlogSlowerThan >= 0 && e.Duration.Microseconds() >= settings.SlowlogSlowerThan && !e.Row.Flags.Has(SkipSlowlog) {
 		s.slow.add(e, e.Duration.Microseconds(), settings.SlowlogMaxLength, settings)
-		s.calls[e.Row.number].slow.add(slowCount{1, e.Duration, e.Duration})
+		execution := slowCount{1, e.Duration, e.Duration}
+		s.calls[e.Row.number].slow.add(execution)
+		s.allSlow.add(execution)
 	}
 	s.recordSpike(e, settings)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/tally"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/step"
@@ -48,9 +49,9 @@ type Out struct {
 	// Answered, unless nil, is set to true whenever a promised reply is completed, so that the node
 	// releases the reply in the same step.
 	Answered *bool
-	// Sizes is indexed by ClientID, up to the last client that has had output. It repeats two
-	// figures of each client in one array, so that INFO need not visit the clients.
-	Sizes []struct{ Parked, LargestSent int }
+	// Sizes repeats two figures of each open client by its ClientID, so that INFO need not visit the
+	// clients.
+	Sizes struct{ Parked, LargestSent tally.Tally }
 	// waiting lists the queues with parked replies, in the order in which they first parked one.
 	waiting  []*Queue
 	at       *step.Current
@@ -137,16 +138,13 @@ func (o *Out) emit(q *Queue, reply step.Effect) {
 	o.at.Emit(reply)
 }
 
-// recordSizes updates q's element of Sizes.
+// recordSizes updates q's figures in Sizes.
 func (o *Out) recordSizes(q *Queue) {
 	if q.dropped {
 		return
 	}
-	for int(q.client) >= len(o.Sizes) {
-		o.Sizes = append(o.Sizes, struct{ Parked, LargestSent int }{})
-	}
-	o.Sizes[q.client].Parked = q.size
-	o.Sizes[q.client].LargestSent = q.session.LargestSent
+	o.Sizes.Parked.Set(int(q.client), q.size)
+	o.Sizes.LargestSent.Set(int(q.client), q.session.LargestSent)
 }
 
 // Promise parks a placeholder for a reply that is not known yet, after the client's earlier

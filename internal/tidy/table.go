@@ -19,6 +19,7 @@ var dependencies = []row{
 	// Basic types.
 	{packages: "core/slots", others: []string{"github.com/sigurn/crc16"}},
 	{packages: "core/internal/preempt"},
+	{packages: "core/internal/tally"},
 	{packages: "core/wire", ours: []string{"core/internal/preempt"}},
 	{packages: "core/resp", ours: []string{"core/internal/preempt"}},
 	{packages: "core/redirect"},
@@ -63,7 +64,7 @@ var dependencies = []row{
 		"core/internal/fragments", "core/internal/preempt", "core/keyspace", "core/step", "core/slots", "core/wire",
 	}},
 	{packages: "core/script", ours: []string{"core/lua", "core/resp"}},
-	{packages: "core/replies", ours: []string{"core/resp", "core/session", "core/step", "core/marks"}},
+	{packages: "core/replies", ours: []string{"core/internal/tally", "core/resp", "core/session", "core/step", "core/marks"}},
 
 	// The components of core.Node. Each may import the packages above, and the listed components.
 	{packages: "core/internal/env", ours: component()},
@@ -235,7 +236,7 @@ var dependencies = []row{
 // component returns what a component of core.Node may import: the packages on which core is built,
 // and the named packages of core/internal.
 func component(names ...string) []string {
-	allowed := strings.Fields(`core/acl core/command core/internal/preempt core/keyspace core/marks
+	allowed := strings.Fields(`core/acl core/command core/internal/preempt core/internal/tally core/keyspace core/marks
 		core/membership core/migration core/points core/random core/rdb core/redirect core/replication
 		core/replies core/resp core/script core/session core/settings core/shard core/slots core/step
 		core/topology core/wire core/internal/slotmap`)

@@ -56,6 +56,9 @@ func (t *Table) checkSession(c *Client) error {
 func (t *Table) checkClients() error {
 	connected, unexecuted, reserved := 0, 0, 0
 	for id, c := range t.ByID {
+		if err := t.checkSizes(id, c); err != nil {
+			return err
+		}
 		if c == nil {
 			continue
 		}
@@ -64,9 +67,6 @@ func (t *Table) checkClients() error {
 		reserved += c.reserved
 		if int(c.ID) != id || c.Input != -1 {
 			return fmt.Errorf("core: client %d is stored as %d, with input %d", c.ID, id, c.Input)
-		}
-		if input, parked, sent := t.Buffers(id); input != cap(c.Pending) || parked != c.Out.Size() || sent != c.Session.LargestSent {
-			return fmt.Errorf("core: the buffer sizes of client %d are out of date: input %d, parked %d, sent %d", id, input, parked, sent)
 		}
 		if err := t.out.Check(&c.Out); err != nil && !c.Closing {
 			return err
@@ -80,6 +80,19 @@ func (t *Table) checkClients() error {
 	}
 	if connected != t.connected || unexecuted != t.unexecuted {
 		return fmt.Errorf("core: %d clients with %d bytes of input, counted %d with %d", connected, unexecuted, t.connected, t.unexecuted)
+	}
+	return nil
+}
+
+// checkSizes checks the tallies of a client's buffers. They must be 0 if c is nil.
+func (t *Table) checkSizes(id int, c *Client) error {
+	var want [3]int
+	if c != nil {
+		want = [3]int{cap(c.Pending), c.Out.Size(), c.Session.LargestSent}
+	}
+	got := [3]int{t.InputRoom.At(id), t.out.Sizes.Parked.At(id), t.out.Sizes.LargestSent.At(id)}
+	if got != want {
+		return fmt.Errorf("core: the input, parked and largest sent sizes of client %d are %v, counted %v", id, want, got)
 	}
 	return nil
 }

@@ -19,7 +19,7 @@ func (t *Table) BufferInput(c *Client, input []byte) bool {
 	}
 	t.reserve(c, len(input))
 	c.Pending = append(c.Pending, input...)
-	t.inputRoom[c.ID] = cap(c.Pending)
+	t.InputRoom.Set(int(c.ID), cap(c.Pending))
 	t.unexecuted += len(input)
 	return true
 }
@@ -68,7 +68,7 @@ const largeArgument = 64 << 10
 // SetPending replaces a client's unexecuted input by rest, which may be a suffix of it.
 func (t *Table) SetPending(c *Client, rest []byte) {
 	t.replacePending(c, rest)
-	t.inputRoom[c.ID] = cap(c.Pending)
+	t.InputRoom.Set(int(c.ID), cap(c.Pending))
 }
 
 func (t *Table) replacePending(c *Client, rest []byte) {

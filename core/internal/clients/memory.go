@@ -18,15 +18,6 @@ func (t *Table) Retained() int {
 	return retained
 }
 
-// Buffers returns the capacity of an open client's input buffer, the size of its parked replies and
-// that of its largest output. It does not read the Client, which is rarely in the CPU's cache.
-func (t *Table) Buffers(id int) (input, parked, largestSent int) {
-	if id >= len(t.out.Sizes) {
-		return t.inputRoom[id], 0, 0
-	}
-	return t.inputRoom[id], t.out.Sizes[id].Parked, t.out.Sizes[id].LargestSent
-}
-
 // PollUnread asks the driver for the size of its output queues.
 func (t *Table) PollUnread() {
 	if t.options.Unread != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/acl"
 	"github.com/ember-cluster/ember/core/internal/env"
+	"github.com/ember-cluster/ember/core/internal/tally"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/membership"
@@ -47,6 +48,8 @@ type Table struct {
 	// LargeArgument is the size from which an argument's room is allocated in advance, and from
 	// which copying it is worth avoiding.
 	LargeArgument int
+	// InputRoom holds the capacity of each open client's Pending, by its ClientID.
+	InputRoom tally.Tally
 
 	// connected counts the open clients.
 	connected int
@@ -56,8 +59,6 @@ type Table struct {
 	unexecuted int
 	// reserved is the room set aside for large arguments that have not arrived yet.
 	reserved int
-	// inputRoom is indexed by ClientID, and holds the capacity of each client's Pending.
-	inputRoom []int
 	// spare holds input buffers for reuse.
 	spare spareBuffers
 	// queued is the size of all queued transactions and blocked commands.
@@ -115,7 +116,6 @@ type Opened struct {
 func (t *Table) Open(e Opened) *Client {
 	for int(e.Client) >= len(t.ByID) {
 		t.ByID = append(t.ByID, nil)
-		t.inputRoom = append(t.inputRoom, 0)
 	}
 	if t.ByID[e.Client] != nil {
 		panic(fmt.Sprintf("core: client %d is open already", e.Client))
@@ -149,10 +149,6 @@ func (t *Table) Open(e Opened) *Client {
 		c.Session.Sentinel = !e.PrimaryPort && e.Local.Port() != 0 && slices.Contains(t.options.SentinelPorts[:], e.Local.Port())
 	}
 	t.ByID[e.Client] = c
-	t.inputRoom[c.ID] = 0
-	if int(c.ID) < len(t.out.Sizes) {
-		clear(t.out.Sizes[c.ID:][:1])
-	}
 	t.sessions.Open(&c.Session)
 	return c
 }
@@ -183,6 +179,9 @@ func (t *Table) Remove(c *Client) {
 	t.setReserved(c, 0)
 	c.Pending = nil
 	c.Out.Drop()
+	t.InputRoom.Set(int(c.ID), 0)
+	t.out.Sizes.Parked.Set(int(c.ID), 0)
+	t.out.Sizes.LargestSent.Set(int(c.ID), 0)
 	t.sessions.Close(&c.Session)
 	t.DropQueue(c)
 	t.ByID[c.ID] = nil

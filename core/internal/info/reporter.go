@@ -137,22 +137,32 @@ type clientTotals struct {
 	largestInput, largestOutput int
 }
 
-// sumClients describes only the clients whose input is being executed. For the others, of which
-// there may be very many, it reads the table's arrays.
-func (r *Reporter) sumClients() (totals clientTotals) {
-	table := r.parts.Clients
-	totals.memory = int64(table.Retained())
-	next := 0
-	for _, id := range r.executingClients() {
-		r.addIdle(&totals, next, id)
-		next = id + 1
-		s := &table.ByID[id].Session
-		b := r.Describe(s)
-		totals.memory += int64(b.Total - s.Retained())
-		totals.largestInput = max(totals.largestInput, b.Input+b.InputRoom)
-		totals.largestOutput = max(totals.largestOutput, b.Output, s.LargestSent)
+// sumClients starts from running totals, because there may be very many clients. It visits them all
+// only while the driver has unread output.
+func (r *Reporter) sumClients() clientTotals {
+	table, sizes := r.parts.Clients, &r.out.Sizes
+	totals := clientTotals{
+		memory:        int64(table.Len()*connectionMemory + table.Retained() + table.InputRoom.Sum() + sizes.Parked.Sum()),
+		largestInput:  table.InputRoom.Max(),
+		largestOutput: max(sizes.Parked.Max(), sizes.LargestSent.Max()),
 	}
-	r.addIdle(&totals, next, len(table.ByID))
+	for _, id := range r.executingClients() {
+		b := r.Describe(&table.ByID[id].Session)
+		input := b.Input + b.InputRoom
+		totals.memory += int64(input - table.InputRoom.At(id) + b.Arguments + b.Unsent)
+		totals.largestInput = max(totals.largestInput, input)
+		totals.largestOutput = max(totals.largestOutput, b.Output)
+	}
+	if r.options.Queued == nil || (r.options.Unread != nil && r.options.Unread() == 0) {
+		return totals
+	}
+	for id, c := range table.ByID {
+		if c != nil {
+			queued := r.options.Queued(step.ClientID(id))
+			totals.memory += int64(queued)
+			totals.largestOutput = max(totals.largestOutput, queued+sizes.Parked.At(id))
+		}
+	}
 	return totals
 }
 
@@ -168,24 +178,6 @@ func (r *Reporter) executingClients() (ids []int) {
 	}
 	slices.Sort(ids)
 	return slices.Compact(ids)
-}
-
-// addIdle adds the buffers of the clients whose IDs are in [from, to).
-func (r *Reporter) addIdle(totals *clientTotals, from, to int) {
-	table := r.parts.Clients
-	anyQueued := r.options.Queued != nil && (r.options.Unread == nil || r.options.Unread() > 0)
-	for id := from; id < to; id++ {
-		if table.ByID[id] == nil {
-			continue
-		}
-		input, output, largestSent := table.Buffers(id)
-		if anyQueued {
-			output += r.options.Queued(step.ClientID(id))
-		}
-		totals.memory += int64(connectionMemory + input + output)
-		totals.largestInput = max(totals.largestInput, input)
-		totals.largestOutput = max(totals.largestOutput, output, largestSent)
-	}
 }
 
 // connectionMemory is roughly what an idle client uses in the node and the driver together.
