@@ -1,7 +1,6 @@
 package command
 
 import (
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,13 +12,20 @@ import (
 // clientTest reports whether a connection matches one filter.
 type clientTest func(*session.Session) bool
 
+// optionTest is the test of one option.
+type optionTest struct {
+	option  string
+	test    clientTest
+	negated bool
+}
+
 // clientFilter selects the connections of CLIENT LIST and CLIENT KILL.
 type clientFilter struct {
-	// tests must all pass. They are keyed by option, so that a repeated option replaces the first.
-	tests map[string]clientTest
-	// ids are the IDs that the ID option lists, or nil.
-	ids      []int64
-	skipSelf bool
+	// tests must all pass.
+	tests []optionTest
+	// ids are the IDs that all ID options list, or nil. excluded are those of NOT-ID, in order.
+	ids, excluded []int64
+	skipSelf      bool
 }
 
 // filterArguments document the options of a clientFilter.
@@ -53,21 +59,23 @@ func (f *clientFilter) matching(c *Context) (found []*session.Session) {
 	for _, id := range f.ids {
 		found = append(found, c.Sessions.Find(id))
 	}
-	names := slices.Sorted(maps.Keys(f.tests))
 	return slices.DeleteFunc(found, func(s *session.Session) bool {
-		return s == nil || f.skipSelf && s == c.Session || slices.ContainsFunc(names, func(name string) bool { return !f.tests[name](s) })
+		if s == nil || f.skipSelf && s == c.Session {
+			return true
+		}
+		_, excluded := slices.BinarySearch(f.excluded, s.ID)
+		fails := func(t optionTest) bool { return t.test(s) == t.negated }
+		return excluded || slices.ContainsFunc(f.tests, fails)
 	})
 }
 
 // parse parses the options. badID is the error for an ID that is not a number.
 func (f *clientFilter) parse(c *Context, options [][]byte, badID Error) (err error) {
-	f.tests = map[string]clientTest{}
-	var excluded []int64
 	for len(options) > 0 {
 		if len(options) == 1 {
 			return errSyntax
 		}
-		option, value, taken := strings.ToLower(string(options[0])), options[1], 2
+		option, value := strings.ToLower(string(options[0])), options[1]
 		name, negated := strings.CutPrefix(option, "not-")
 		var test clientTest
 		switch {
@@ -76,13 +84,13 @@ func (f *clientFilter) parse(c *Context, options [][]byte, badID Error) (err err
 			if err != nil {
 				return err
 			}
-			taken = 1 + len(ids)
-			list := &f.ids // the IDs of repeated options add up
+			options = options[1+len(ids):]
 			if negated {
-				list = &excluded
+				f.excluded = append(f.excluded, ids...)
+			} else {
+				f.ids = append(f.ids, ids...)
 			}
-			*list = append(*list, ids...)
-			test = isAmong(list)
+			continue
 		case option == "skipme" && (isWord(value, "yes") || isWord(value, "no")):
 			f.skipSelf, options = isWord(value, "yes"), options[2:]
 			continue
@@ -94,21 +102,13 @@ func (f *clientFilter) parse(c *Context, options [][]byte, badID Error) (err err
 		if err != nil {
 			return err
 		}
-		f.tests[option], options = func(s *session.Session) bool { return test(s) != negated }, options[taken:]
+		// A repeated option replaces the first.
+		f.tests = slices.DeleteFunc(f.tests, func(t optionTest) bool { return t.option == option })
+		f.tests = append(f.tests, optionTest{option, test, negated})
+		options = options[2:]
 	}
+	slices.Sort(f.excluded)
 	return nil
-}
-
-// isAmong returns a test for a list of IDs, which may grow until the test is first used.
-func isAmong(ids *[]int64) clientTest {
-	var sorted []int64
-	return func(s *session.Session) bool {
-		if sorted == nil {
-			sorted = slices.Sorted(slices.Values(*ids))
-		}
-		_, found := slices.BinarySearch(sorted, s.ID)
-		return found
-	}
 }
 
 // parseClientIDs parses IDs up to the next option.

@@ -3,7 +3,6 @@ package command
 import (
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/ember-cluster/ember/core/session"
 )
@@ -83,14 +82,12 @@ func clientList(c *Context) {
 		c.fail(err)
 		return
 	}
-	var text strings.Builder
-	sessions, line := filter.matching(c), make([]byte, 0, usualClientLine)
-	text.Grow(len(sessions) * usualClientLine)
+	sessions := filter.matching(c)
+	text := slices.Grow(c.encoded, len(sessions)*usualClientLine)
 	for _, s := range sessions {
-		line = append(c.appendSession(line[:0], s), '\n')
-		text.Write(line)
+		text = append(c.appendSession(text, s), '\n')
 	}
-	c.Reply.Verbatim("txt", text.String())
+	c.writeReport(text)
 }
 
 // describeSession returns a line of CLIENT LIST without its line ending: the fields of Redis 7.2,

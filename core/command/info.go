@@ -63,6 +63,11 @@ func info(c *Context) {
 			text = append(append(text, field.Value...), "\r\n"...)
 		}
 	}
+	c.writeReport(text)
+}
+
+// writeReport replies with plain text that was appended to c.encoded, and keeps its buffer.
+func (c *Context) writeReport(text []byte) {
 	if c.Reply.Protocol == 3 {
 		c.Reply.Verbatim("txt", string(text))
 	} else {
