@@ -13,7 +13,7 @@ func (n *Node) Apply(mutation *keyspace.Mutation) {
 		panic("core: a replica was about to change its data without an entry of its primary")
 	}
 	mutation.Standalone = n.space.Standalone()
-	if len(mutation.Value) >= n.clients.LargeArgument {
+	if len(mutation.Value) >= n.clients.LargeArgument || n.dropsString(mutation) {
 		n.applyLarge(mutation)
 	} else {
 		// Log first, because the mutation may borrow memory that applying it frees.

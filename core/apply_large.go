@@ -13,7 +13,13 @@ import (
 //   - Elements and stream entries are immutable, so the keyspace may share one with the data log
 //     and the replication log. Those never reuse the memory that they share.
 
-// applyLarge logs, observes and applies a mutation with a large Value.
+// dropsString reports whether the command gives up the buffer of a string. Keeping it saves a copy
+// at any size.
+func (n *Node) dropsString(m *keyspace.Mutation) bool {
+	return n.context.DroppedBuffer(m) != nil && !m.Kind.StoresElements()
+}
+
+// applyLarge logs, observes and applies a mutation whose Value is large or is a dropped string.
 func (n *Node) applyLarge(m *keyspace.Mutation) {
 	dropped, shares, owned := n.context.DroppedBuffer(m), m.Kind.StoresElements(), false
 	switch {

@@ -66,6 +66,30 @@ func TestLargeElementsAreCopied(t *testing.T) {
 	}
 }
 
+// The keyspace keeps a string that BITOP or RESTORE has built, even one that is not large.
+func TestBuiltStringsAreAllocatedOnce(t *testing.T) {
+	text := strings.Repeat("0123456789abcdef", 2<<10)
+	h := openHarness(t, testOptions())
+	h.send(0, request("SET", "{k}source", text)+request("SET", "{k}", "short"))
+	writes := largeWrites(text)
+	restore := append(writes[len(writes)-1].write, "REPLACE")
+	for _, write := range [][]string{{"BITOP", "OR", "{k}", "{k}source"}, restore} {
+		h.do(0, "DEL {k}")
+		input := request(write...)
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		h.node.Step(h.clock, &ClientBatch{Inputs: []ClientInput{{Client: 0, Bytes: []byte(input)}}})
+		runtime.ReadMemStats(&after)
+		if allocated := int(after.TotalAlloc - before.TotalAlloc); allocated > len(text)*3/2 {
+			t.Errorf("%s: %d bytes are allocated for %d", write[0], allocated, len(text))
+		}
+		h.do(0, "BITOP NOT {k}other {k}source")
+		if got := h.do(0, "GET {k}"); !strings.Contains(got, text) {
+			t.Errorf("%s: the text has changed", write[0])
+		}
+	}
+}
+
 // Besides its input buffer, a large write allocates its size once.
 func TestLargeWritesAllocateOnce(t *testing.T) {
 	text := largeText(2 * clients.LargeInput)
