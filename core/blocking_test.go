@@ -138,6 +138,37 @@ func TestGroupReadersLearnOfDeletion(t *testing.T) {
 	}
 }
 
+// A new entry retries the readers of each group only until one has received it. The others keep
+// their order, and write nothing to the log.
+func TestGroupReadersAreNotRetriedInVain(t *testing.T) {
+	entry := func(id string) string {
+		return "*1\r\n*2\r\n$1\r\ns\r\n*1\r\n*2\r\n$3\r\n" + id + "\r\n" + bulks("f", "v")
+	}
+	h := blockingHarness(t, 6)
+	h.do(0, "XGROUP CREATE s g $ MKSTREAM")
+	h.do(0, "XGROUP CREATE s h $")
+	for i, group := range []string{"g", "g", "g", "g", "h"} {
+		h.block(ClientID(i+1), fmt.Sprintf("XREADGROUP GROUP %s c%d COUNT 1 BLOCK 0 STREAMS s >", group, i))
+	}
+	h.block(6, "XREAD BLOCK 0 STREAMS s $")
+	before := h.node.counters.Changes
+	h.do(0, "XADD s 1-1 f v")
+	h.told("one entry", entry("1-1"), "", "", "", entry("1-1"), entry("1-1"))
+	if changes := h.node.counters.Changes - before; changes != 3 {
+		t.Errorf("an entry and its two deliveries made %d changes", changes)
+	}
+	for _, command := range []string{"MULTI", "XADD s 2-1 f v", "XADD s 3-1 f v", "EXEC"} {
+		h.do(0, command)
+	}
+	h.told("two entries", "", entry("2-1"), entry("3-1"), "")
+	h.block(5, "XREADGROUP GROUP g c BLOCK 0 STREAMS s >")
+	h.do(0, "XGROUP DESTROY s h")
+	h.told("another group destroyed", "", "", "", "", "")
+	h.do(0, "XGROUP DESTROY s g")
+	noGroup := "-NOGROUP No such key 's' or consumer group 'g' in XREADGROUP with GROUP option\r\n"
+	h.told("the group destroyed", "", "", "", noGroup, noGroup)
+}
+
 // A blocked client is redirected to the node on which its key will be created: with ASK while the
 // slot is open.
 func TestBlockedClientsAreRedirected(t *testing.T) {

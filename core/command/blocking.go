@@ -15,6 +15,9 @@ type Wait struct {
 	Type keyspace.Type
 	// OrGone also wakes the client if a key is deleted or changes its type.
 	OrGone bool
+	// Group, unless nil, is a consumer group. While a stream has no new entry for it, the command
+	// need not be retried.
+	Group []byte
 	// Timeout is in milliseconds. 0 means no timeout.
 	Timeout int64
 	// RetryAfter, if positive, is the time in milliseconds after which the command may succeed even

@@ -281,7 +281,11 @@ func (r *streamRead) wait(c *Context) {
 			args[len(args)-len(r.ids)+i] = r.from[i].Append(nil)
 		}
 	}
-	c.wait(Wait{Type: keyspace.Stream, Keys: r.keys, OrGone: r.ofGroup, Timeout: r.timeout, RetryAfter: r.idleIn, Args: args})
+	wait := Wait{Type: keyspace.Stream, Keys: r.keys, OrGone: r.ofGroup, Timeout: r.timeout, RetryAfter: r.idleIn, Args: args}
+	if !r.claims { // CLAIM also waits for the entries that other consumers receive
+		wait.Group = r.group
+	}
+	c.wait(wait)
 }
 
 // consumerOf returns a group's consumer, or a new one that has never been active.

@@ -124,10 +124,23 @@ func (b *Table) serveWaiters(key *awaitedKey) {
 		if (!found && key.gone == 0) || b.migration.Waits(slot, name, found, true) {
 			return
 		}
-		if (found && value.Type() == w.wanted) || w.orGone {
+		hasWantedType := found && value.Type() == w.wanted
+		switch {
+		case hasWantedType && w.readsGroup && hasReadAll(value.Stream(), w.group):
+			// A retry would deliver nothing, but would log and replicate the consumer's seen time.
+			if b.readers[awaitedGroup{key, w.group}] == key.waiters.Len() {
+				return
+			}
+		case hasWantedType || w.orGone:
 			b.host.Retry(w)
 		}
 	}
+}
+
+// hasReadAll reports whether a consumer group exists and has no entry left to deliver.
+func hasReadAll(stream keyspace.StreamView, name string) bool {
+	group, found := stream.Group([]byte(name))
+	return found && (group.LastID == stream.LastID || group.LastID.Compare(stream.TopID()) >= 0)
 }
 
 // retryPause is the time in milliseconds after which a retry that could not run is due again.

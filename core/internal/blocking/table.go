@@ -5,6 +5,7 @@ import (
 	"container/heap"
 	"container/list"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -31,6 +32,8 @@ type Table struct {
 	// waiters is indexed by ClientID. The entries of clients that are not blocked are nil.
 	waiters []*Waiter
 	keys    map[string]*awaitedKey
+	// readers counts the waiters of each consumer group.
+	readers map[awaitedGroup]int
 	// gone counts the keys with a waiter that also wakes when the key is deleted.
 	gone int
 	// ready are the keys that may have data now, in the order in which they got them.
@@ -66,7 +69,7 @@ type Table struct {
 func NewTable(e *env.Env, host Host, table *clients.Table, sw *stopwatch.Stopwatch, m *migration.Machine, migrating *slots.Set) Table {
 	return Table{
 		NextTimeout: step.Never, host: host, clients: table, stopwatch: sw, migration: m, migrating: migrating,
-		at: e.At, space: e.Space, dirty: e.Dirty,
+		at: e.At, space: e.Space, dirty: e.Dirty, readers: map[awaitedGroup]int{},
 	}
 }
 
@@ -79,6 +82,12 @@ type awaitedKey struct {
 	// gone counts the waiters that also wake when the key is deleted.
 	gone  int
 	ready bool
+}
+
+// awaitedGroup is a consumer group of an awaited key.
+type awaitedGroup struct {
+	key  *awaitedKey
+	name string
 }
 
 // Waiter is a blocked client.
@@ -95,6 +104,9 @@ type Waiter struct {
 	// wanted is the type that a key must get. orGone also wakes the client if a key is deleted.
 	wanted keyspace.Type
 	orGone bool
+	// readsGroup is set if the client waits only for new entries of the consumer group named group.
+	readsGroup bool
+	group      string
 	// size is the size of the arguments in bytes, counted like a queued command.
 	size int
 	// entries are the client's elements in the lists of its keys.
@@ -132,7 +144,7 @@ func (b *Table) Of(c *clients.Client) *Waiter {
 // Block blocks the current client. A retried command that blocks again moves to the end of the line
 // but keeps its timeout.
 func (b *Table) Block(ctx *command.Context, wait command.Wait, muted bool) {
-	w := b.Retrying // reused, because one new entry of a stream retries all its readers
+	w := b.Retrying // reused, because one new entry of a stream can retry many readers
 	if w == nil {
 		w = b.newWaiter(wait)
 	}
@@ -165,6 +177,8 @@ func (b *Table) newWaiter(wait command.Wait) *Waiter {
 	b.arrivals++
 	w := &Waiter{Client: b.clients.Current, timeout: b.after(wait.Timeout), arrival: b.arrivals}
 	w.entries = w.room[:0]
+	w.readsGroup = wait.Group != nil
+	w.group = string(wait.Group)
 	w.Request.Args = clients.CloneArguments(wait.Args)
 	w.size = clients.QueuedOverhead * (1 + len(wait.Args))
 	for _, arg := range wait.Args {
@@ -203,6 +217,9 @@ func (b *Table) enqueue(w *Waiter, name []byte) {
 			b.gone++
 		}
 	}
+	if w.readsGroup {
+		b.readers[awaitedGroup{key, w.group}]++
+	}
 	w.entries = append(w.entries, waiterEntry{key, key.waiters.PushBack(w)})
 }
 
@@ -216,6 +233,9 @@ func (b *Table) Remove(w *Waiter) {
 				b.gone--
 			}
 		}
+		if w.readsGroup {
+			b.removeReader(awaitedGroup{p.key, w.group})
+		}
 		if p.key.waiters.Len() == 0 {
 			delete(b.keys, p.key.key)
 		}
@@ -227,6 +247,14 @@ func (b *Table) Remove(w *Waiter) {
 	b.Count--
 	b.waiters[w.Client.ID] = nil
 	b.clients.SetBlocked(w.Client, 0)
+}
+
+func (b *Table) removeReader(group awaitedGroup) {
+	if left := b.readers[group] - 1; left > 0 {
+		b.readers[group] = left
+	} else {
+		delete(b.readers, group)
+	}
 }
 
 // Unblock runs CLIENT UNBLOCK, and reports whether the client was blocked. Serve answers it, with
@@ -264,12 +292,22 @@ func (b *Table) Check(scriptSuspended bool) error {
 		}
 		entries += key.waiters.Len()
 	}
-	blocked := 0
+	blocked, readers := 0, map[awaitedGroup]int{}
 	for _, c := range b.clients.ByID {
-		if c != nil && b.Of(c) != nil {
-			blocked++
-			entries -= len(b.Of(c).entries)
+		if c == nil || b.Of(c) == nil {
+			continue
 		}
+		w := b.Of(c)
+		blocked++
+		entries -= len(w.entries)
+		for _, p := range w.entries {
+			if w.readsGroup {
+				readers[awaitedGroup{p.key, w.group}]++
+			}
+		}
+	}
+	if !maps.Equal(readers, b.readers) {
+		return fmt.Errorf("core: the readers of groups are %v, counted as %v", readers, b.readers)
 	}
 	if blocked != b.Count || entries != 0 || (len(b.ready) > 0 && !scriptSuspended) {
 		return fmt.Errorf("core: %d clients are blocked, counted as %d, with %d surplus list entries and %d ready keys",
