@@ -49,8 +49,8 @@ type Out struct {
 	// Answered, unless nil, is set to true whenever a promised reply is completed, so that the node
 	// releases the reply in the same step.
 	Answered *bool
-	// Sizes repeats two figures of each open client by its ClientID, so that INFO need not visit the
-	// clients.
+	// Sizes repeats two figures of each open client by its ClientID, so that INFO need not visit
+	// the clients.
 	Sizes struct{ Parked, LargestSent tally.Tally }
 	// waiting lists the queues with parked replies, in the order in which they first parked one.
 	waiting  []*Queue
