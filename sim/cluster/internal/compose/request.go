@@ -3,6 +3,7 @@ package compose
 import (
 	"crypto/sha1"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -155,7 +156,23 @@ func (o *Operation) Results(reply linearizability.Reply, isRefusal func(text str
 		return nil, 0, fmt.Errorf("the reply %v does not fit %d commands", reply, len(o.Commands))
 	}
 	for _, reply := range replies {
+		if o.Script != NoScript {
+			reply = undoOverflow(reply)
+		}
 		results = append(results, Result{Reply: reply, Refused: reply.Kind == linearizability.Error && isRefusal(reply.Text)})
 	}
 	return results, version, nil
+}
+
+// undoOverflow restores the delivery count of XNACK FATAL, the largest integer. As in Redis, it
+// overflows when a script returns it, because Lua has only doubles.
+func undoOverflow(reply linearizability.Reply) linearizability.Reply {
+	if reply.Int == math.MinInt64 {
+		reply.Int = math.MaxInt64
+	}
+	reply.Items = slices.Clone(reply.Items)
+	for i, item := range reply.Items {
+		reply.Items[i] = undoOverflow(item)
+	}
+	return reply
 }
