@@ -44,7 +44,7 @@ type Command struct {
 	Executed time.Duration
 	Wall     int64
 	// BlockedAt and BlockedWall describe the previous execution of a blocking command, if the node
-	// held no lease at the last one.
+	// held no lease at the last one, or was in the middle of a script.
 	BlockedAt   time.Duration
 	BlockedWall int64
 	// Effective is set if the command changed data. Effect is then the offset of its last mutation.
@@ -140,7 +140,7 @@ func (n *Node) recordCommand(e *Execution) {
 	did := e.Connection.Record(e.Ordinal)
 	e.Blocked = did.Executed > 0
 	did.BlockedAt = 0
-	if e.Blocked && !n.MayExecute() {
+	if e.Blocked && (!n.MayExecute() || n.ScriptSuspended()) {
 		did.BlockedAt = did.Executed
 		did.BlockedWall = did.Wall
 	}
