@@ -55,8 +55,9 @@
 //   - A primary publishes a keyspace notification for each change that has one in Redis, and holds
 //     it for as long as a reply that shows the change would wait for the disk or the replicas.
 //   - The messages that one node has published arrive once and in order. The exception is a paused
-//     node, which may read a newer bus connection first, because a connection that was silent for
-//     7.5 s is not reused. A subscription to a shard channel ends when the slot leaves the shard.
+//     node, which may read a newer bus connection first, because the sender replaces one that was
+//     idle for 7.5 s or leads to a silent member of its shard. A subscription to a shard channel
+//     ends when the slot leaves the shard.
 //   - Nodes with the same configuration redirect a command at most five times in a row.
 //
 // # What a node promises

@@ -30,6 +30,8 @@ type message struct {
 	*facts.SingleCommand
 	// mayMiss has the indexes of the nodes that need not receive the message.
 	mayMiss []int
+	// inShard has the indexes of the nodes that were in the publisher's shard.
+	inShard map[int]bool
 	// forwardedAt is a time by which the node has sent it to its peers, or 0.
 	forwardedAt time.Duration
 }
@@ -55,6 +57,7 @@ func watchMessages(run *facts.Run) {
 		n.Executed.Subscribe(func(e *facts.Execution) {
 			if e.Connection != nil && e.Connection.Messages[e.Ordinal] != nil {
 				m := &message{SingleCommand: e.Connection.Messages[e.Ordinal]}
+				m.inShard = membersOf(n)
 				c.published[m.Args[2]] = m
 				p.recordMisses(m)
 				p.unsent = append(p.unsent, m)
@@ -63,6 +66,14 @@ func watchMessages(run *facts.Run) {
 		n.StepReturns.Subscribe(p.track)
 	})
 	run.Ended.Subscribe(c.check)
+}
+
+func membersOf(n *facts.Node) map[int]bool {
+	members := map[int]bool{}
+	for _, id := range n.Shard().Members {
+		members[slices.Index(n.Run.IDs, id)] = true
+	}
+	return members
 }
 
 func (p *publisher) track(*facts.Step) {
@@ -152,8 +163,8 @@ func (c *messages) checkOrder(s *facts.Subscription) error {
 
 // keepsOrder reports whether two messages from one node must arrive in order. That holds on
 // the publishing node, and on another node if no fault broke the stream to it. A pause breaks no
-// stream. But a stream that was idle for half its timeout is replaced, and a paused receiver may
-// then read the two streams in either order.
+// stream. But a node replaces one that was idle for half its timeout, or that leads to a silent
+// member of its shard, and a paused receiver may then read the two streams in either order.
 func (c *messages) keepsOrder(first, second *message, to *facts.Node) bool {
 	from := first.Log.By
 	if from == to {
@@ -161,7 +172,8 @@ func (c *messages) keepsOrder(first, second *message, to *facts.Node) bool {
 	}
 	arrived := max(second.Executed(), second.forwardedAt) + maxDeliveryDelay
 	link := spec.Case{Node: from.Name, Peer: to.Name, From: first.Executed(), To: arrived}
-	if second.Executed()-first.Executed() < from.Options.Limits.StreamIdle/2 {
+	mayReplace := first.inShard[to.Index] || second.Executed()-first.Executed() >= from.Options.Limits.StreamIdle/2
+	if !mayReplace {
 		link.Despite = sim.FaultPause
 	}
 	return !c.run.Oracle.Excuses(spec.Messages, link)
