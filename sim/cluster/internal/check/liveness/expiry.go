@@ -69,6 +69,9 @@ func (b *expiry) wallAhead() time.Duration {
 
 // check checks that no key has been expired for longer than allowed.
 func (b *expiry) check(allowed time.Duration) {
+	if repl := b.Replication(); repl != nil && !repl.Serves() {
+		return // it has just been promoted
+	}
 	end, _ := b.Space().NextExpiry()
 	ago := time.Duration(b.Host.Wall()-end) * time.Millisecond
 	// A node that sleeps notices a jump of its wall clock only when it wakes up.
