@@ -65,3 +65,28 @@ func TestMessagesForAMemberThatHasLeft(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// All voters in the log of a member that was down may have left since. When it has learned of its
+// own removal, it must send its proposals to the current voters.
+func TestProposalOfAMemberThatMissedItsRemoval(t *testing.T) {
+	g := newTestGroup(4, 1, smallConfig(), nil)
+	g.setVoters([]wire.NodeID{nodeID(0), nodeID(1), nodeID(2)})
+	g.run(5*time.Second, nil)
+	absent := g.hosts[2]
+	g.crash(absent)
+	g.setVoters([]wire.NodeID{nodeID(3)})
+	g.run(g.now+10*time.Second, nil)
+	g.restart(absent)
+	g.run(g.now+10*time.Second, nil)
+	if absent.machine.role != Observer {
+		t.Fatalf("it has not left: %v", absent.machine)
+	}
+	id := proposalID(1)
+	if err := g.propose(absent, id, "item"); err != nil {
+		t.Fatal(err)
+	}
+	g.run(g.now+time.Minute, func() bool { return len(g.answers[id]) > 0 })
+	if answers := g.answers[id]; len(answers) != 1 || !answers[0].Applied || g.failure != nil {
+		t.Errorf("the answers are %+v: %v", answers, g.failure)
+	}
+}

@@ -355,9 +355,7 @@ func (m *Machine) leaveRaft() {
 	if hint, ok := m.group.node(m.leader); ok && hint != m.self {
 		m.hint = hint
 	}
-	if voters := m.otherVoters(); len(voters) > 0 {
-		m.peers = voters
-	}
+	m.peers = m.peersAfterLeaving()
 	m.group = newGroup()
 	m.applied = 0
 	m.confCommit = 0
