@@ -37,18 +37,20 @@ const (
 func (c *Cluster) runExercises() {
 	e := exercise{Cluster: c, source: random.Derive(c.Config.Seed, "exercises")}
 	for _, kind := range []struct {
-		share int // of the runs, in parts per million
-		run   func()
+		share        int // of the runs, in parts per million
+		run          func()
+		reconfigures bool
 	}{
-		{500_000, e.awaitCopies},
-		{300_000, e.save},
-		{300_000, e.rewriteLog},
-		{random.Million, e.closeOpenSlots},
-		{400_000, e.migrateAndReturn},
-		{400_000, e.failOver},
-		{100_000, e.replaceVoter},
+		{500_000, e.awaitCopies, false},
+		{300_000, e.save, false},
+		{300_000, e.rewriteLog, false},
+		{random.Million, e.closeOpenSlots, true},
+		{400_000, e.migrateAndReturn, true},
+		{400_000, e.failOver, true},
+		{100_000, e.replaceVoter, true},
 	} {
-		if !e.source.Chance(kind.share) {
+		// Without operators and replicas, the checks hold the nodes to the initial configuration.
+		if !e.source.Chance(kind.share) || (kind.reconfigures && !c.reconfigures()) {
 			continue
 		}
 		if !c.awaitFinished() || !c.liveness.AllHealthy() {
@@ -60,16 +62,19 @@ func (c *Cluster) runExercises() {
 	}
 }
 
-// achieve sends a command until done is true after a reply that is no error, or until a failover
-// has changed the roles for which the command was meant.
+// achieve sends a command until the node has accepted it and done is true, or until a failover has
+// changed the roles for which the command was meant. A node may refuse to repeat a command that it
+// is still carrying out.
 func (e *exercise) achieve(d *driver, done func(reply string) bool, words ...string) {
+	accepted := false
 	for end := e.World.Now() + exerciseLimit; !e.World.Ended() && !e.failedOver(); {
 		reply := e.prober.callWithin(exerciseLimit, route(e.addresses[d.index]), words...)
 		pause := exerciseRetry
 		if reply.ok {
+			accepted = true
 			pause = exerciseTimeout
 		}
-		if e.World.RunUntil(e.World.Now()+pause, func() bool { return e.failedOver() || (reply.ok && done(reply.text)) }) {
+		if e.World.RunUntil(e.World.Now()+pause, func() bool { return e.failedOver() || (accepted && done(reply.text)) }) {
 			return
 		}
 		if e.World.Now() >= end && !e.World.Ended() {
