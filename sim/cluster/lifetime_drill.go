@@ -247,15 +247,23 @@ func (d *drill) loseThreeVoters() {
 }
 
 // returnZone tests that the voters spread again as soon as a failure domain is back, after it has
-// been cut off for the step's time and found to have failed.
+// been cut off for at least the step's time and found to have failed.
 func (d *drill) returnZone() {
+	const spreadsWithin = 15 * time.Second
 	d.lost = d.coveredLoss(&lifetimeStep{verb: "DOMAIN-OUTAGE", node: d.hosts[d.node].Name()})
-	if len(d.lost) == 0 || d.length < 2*d.detectedWithin() {
+	if len(d.lost) == 0 {
 		return
 	}
 	before := len(d.newestState().Voters())
-	d.outage(&lifetimeStep{fault: sim.FaultPartition, length: d.length})
-	d.require("drill", "the voters are fewer than before, or in fewer than three failure domains", d.detectedWithin(), func() bool {
+	reconnect := d.begin(sim.Fault{Kind: sim.FaultPartition}, d.lost...)
+	d.expectService()
+	d.wait(d.length)
+	overlooksFailure := func(n *core.Node) bool {
+		return slices.ContainsFunc(d.lost, func(i int) bool { return n.Health(d.ids[i]) != topology.Failed })
+	}
+	d.require("drill", "a node has not found the zone to have failed", readyWithin, func() bool { return d.survivor(overlooksFailure) < 0 })
+	reconnect()
+	d.require("drill", "the voters are fewer than before, or in fewer than three failure domains", spreadsWithin, func() bool {
 		state := d.newestState()
 		return len(state.Voters()) >= before && len(facts.DomainsOf(state, state.Voters())) >= 3
 	})
