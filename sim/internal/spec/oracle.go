@@ -59,6 +59,7 @@ const (
 	Decoding
 	Liveness
 	Convergence
+	Rest
 	InSync
 	Expiry
 	MigratedKeys
@@ -95,6 +96,7 @@ var excusable = [checks]struct {
 	Promptness:        {name: "promptness", faults: func(sim.FaultKind) bool { return true }},
 	Decoding:          {name: "decoding", grounds: []Ground{LostRecords}, faults: corrupts},
 	Convergence:       {name: "convergence", grounds: []Ground{LostRecords}, under: []Condition{FailedNodeLog}},
+	Rest:              {name: "rest", under: []Condition{PartlyHealed}},
 	InSync:            {name: "copies in sync", under: []Condition{OlderCopy, SoleMemberLost}},
 	Expiry:            {name: "expiry", under: []Condition{OldFormat}},
 	MigratedKeys:      {name: "durable keys", under: []Condition{OldFormat}},

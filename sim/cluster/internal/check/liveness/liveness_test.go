@@ -6,10 +6,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/core/consensus"
+	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/expectation"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // start boots the nodes of a run under the package's checks.
@@ -85,6 +88,78 @@ func TestReplicaMustGetInSyncAndApplyAllEntries(t *testing.T) {
 	expectProblem(t, unfinishedReplication(replica.Facts), "")
 	run.Decide(factstest.InSync(primary.Config, run.IDs[0]))
 	expectProblem(t, unfinishedReplication(replica.Facts), "is not in sync")
+}
+
+func TestDataLogMustHaveNoGapAndCommitAllWrites(t *testing.T) {
+	run, _ := start(factstest.New(t, 2).Replicate())
+	primary, replica := run.Fakes[0], run.Fakes[1]
+	replica.HasGap = true
+	expectProblem(t, unfinishedLog(replica.Facts), "")
+	run.Policy = "always"
+	expectProblem(t, unfinishedLog(replica.Facts), "has a gap")
+	expectProblem(t, unfinishedLog(primary.Facts), "")
+	primary.Log.Pending = 1
+	expectProblem(t, unfinishedLog(primary.Facts), "is not committed")
+}
+
+func TestAtomicMigrationMustEndUnlessItIsThrottled(t *testing.T) {
+	run, _ := start(factstest.New(t, 1, 1))
+	source, target := run.Nodes[0], run.Nodes[1]
+	name := topology.MigrationName{1}
+	run.Decide(topology.SetBoot{Node: source.ID(), Epoch: source.Shard().Epoch, Boot: 1})
+	run.Decide(topology.BeginMigration{
+		Name: name, Attempt: 1, Slots: factstest.SlotSet(1),
+		Source: source.Shard().ID, SourceEpoch: source.Shard().Epoch, SourceBoot: 1,
+		Target: target.Shard().ID, TargetEpoch: target.Shard().Epoch,
+	})
+	expectProblem(t, unfinishedMigration(target), "")
+	source.Settings.MoveBandwidth = 1
+	expectProblem(t, unfinishedMigration(source), "")
+	source.Settings.MoveBandwidth = 0
+	expectProblem(t, unfinishedMigration(source), "neither committed nor ended")
+	run.Decide(topology.EndMigration{Name: name, Attempt: 1})
+	expectProblem(t, unfinishedMigration(source), "")
+}
+
+func TestVoterNeedsALeaderUnlessADiskHasLostRecords(t *testing.T) {
+	run, c := start(factstest.New(t, 1))
+	observer, err := consensus.New(consensus.DefaultConfig(), 0, run.IDs[0], nil, random.New(1), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	run.Fakes[0].Raft = observer
+	expectProblem(t, c.unfinishedRaft(run.Nodes[0]), "")
+	run.Decide(topology.SetVoters{Epoch: run.Initial.VotersEpoch(), Voters: run.IDs})
+	expectProblem(t, c.unfinishedRaft(run.Nodes[0]), "has not caught up")
+	run.GrantFromNow(spec.LostRecords, 0, "a restored directory")
+	expectProblem(t, c.unfinishedRaft(run.Nodes[0]), "")
+}
+
+func TestRaftMustHaveTheConfiguredVoters(t *testing.T) {
+	ids := []topology.NodeID{{1}, {2}, {3}}
+	for _, c := range []struct {
+		group consensus.Status
+		want  string
+	}{
+		{consensus.Status{Voters: []topology.NodeID{ids[1], ids[0]}}, ""},
+		{consensus.Status{Voters: ids[:1]}, "with 1 voters"},
+		{consensus.Status{Voters: ids[1:]}, "with 2 voters"},
+		{consensus.Status{Voters: ids[:2], Outgoing: ids}, "3 outgoing voters"},
+		{consensus.Status{Voters: ids[:2], Learners: ids[2:]}, "1 learners"},
+	} {
+		expectProblem(t, unfinishedVoterChange(c.group, ids[:2]), c.want)
+	}
+}
+
+func TestMissingMemberIsACountedExcuseForUnfinishedWork(t *testing.T) {
+	run, c := start(factstest.New(t, 1, 1))
+	c.countFinished(nil)
+	run.Leaving[1] = true
+	c.countFinished(nil)
+	counts := run.Oracle.Counts()
+	if len(counts) != 1 || counts[0].Judged != 1 || len(counts[0].Excused) != 1 {
+		t.Errorf("the counts are %+v", counts)
+	}
 }
 
 func TestUpgradeMustEndUnlessANodeHoldsIt(t *testing.T) {

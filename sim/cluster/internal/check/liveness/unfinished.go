@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/expectation"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
@@ -28,6 +29,11 @@ func (c *Checks) AllHealthy() bool {
 		}
 	}
 	return healthy == len(e.State.Nodes())
+}
+
+// countFinished counts the run as one case, because an unhealthy member excuses all nodes.
+func (c *Checks) countFinished(*facts.End) {
+	c.Oracle.Excuses(spec.Rest, spec.Case{Under: spec.PartlyHealed.If(!c.AllHealthy())})
 }
 
 // Finished reports whether no node has work that unfinishedWork describes. If one has, PendingWork
@@ -110,7 +116,12 @@ func (c *Checks) unfinishedRaft(n *facts.Node) string {
 	if leader == nil || n.Consensus().Applied() != leader.Consensus().Applied() {
 		return "is a voter that has not caught up with a raft leader"
 	}
-	group := n.Consensus().Status()
+	return unfinishedVoterChange(n.Consensus().Status(), voters)
+}
+
+// unfinishedVoterChange describes how a raft group differs from the configured voters, or returns
+// "".
+func unfinishedVoterChange(group consensus.Status, voters []topology.NodeID) string {
 	unlisted := func(id topology.NodeID) bool { return !slices.Contains(voters, id) }
 	changing := len(group.Outgoing)+len(group.Learners) > 0
 	if changing || len(group.Voters) != len(voters) || slices.ContainsFunc(group.Voters, unlisted) {

@@ -43,6 +43,8 @@ type Node struct {
 	Records [2]uint64
 	Files   facts.DataFiles
 	Log     DataLog
+	// HasGap is the result of Outdated.
+	HasGap bool
 }
 
 // Step emits the facts of a step in which the node does nothing but return the given effects.

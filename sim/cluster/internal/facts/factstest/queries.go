@@ -155,6 +155,9 @@ func (n *Node) LacksKeys() bool { return false }
 // DataLog implements facts.View.
 func (n *Node) DataLog() facts.DataLog { return &n.Log }
 
+// Outdated implements facts.View.
+func (n *Node) Outdated() bool { return n.HasGap }
+
 // Synced implements facts.View.
 func (n *Node) Synced() uint64 { return n.Log.Synced }
 
