@@ -85,9 +85,9 @@ func (m *Machine) beginLeave(voters []wire.NodeID, index uint64) {
 	}
 }
 
-// peersAfterLeaving returns the nodes that a former member asks for the leader: the voters that have
-// confirmed its removal, and those of SetPeers, which may be about to replace them. The voters of
-// its own log are of no use, because all may have left while this node was down.
+// peersAfterLeaving returns the nodes that a former member asks for the leader: the voters that
+// have confirmed its removal, and those of SetPeers, which may be about to replace them. The voters
+// of its own log are of no use, because all may have left while this node was down.
 func (m *Machine) peersAfterLeaving() (peers []wire.NodeID) {
 	for _, node := range slices.Concat(m.leave.voters, m.peers) {
 		if node != m.self && !slices.Contains(peers, node) {

@@ -195,7 +195,7 @@ const maxProbedKeys = 16
 // checkOneServer checks that a client could not change a key of the source at one end of an open
 // slot while the other end has it.
 func checkOneServer(source, target *monitor.Monitor, slot slots.Slot) {
-	// Keys under another label are left from an earlier migration, and the target never serves them.
+	// Keys under another label are from an earlier migration, and the target never serves them.
 	state := target.State()
 	listed := !state.Labeled() || target.Space().Labels().At(slot).Epoch == state.Placement(slot).Incoming.Epoch
 	for key := range source.Space().Keys(slot, maxProbedKeys) {
