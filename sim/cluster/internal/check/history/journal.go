@@ -290,10 +290,15 @@ func (r *recorder) checkDeletion(m *facts.Mutation) *Event {
 		if hidden { // an atomic migration deletes a staged key, which never expires by itself
 			return nil
 		}
-		if hasSent(n, m.Slot, m.Key) || restartedInMigration(n, m.Slot) {
+		// A key in transit must not expire, but may be evicted even after its expiry time.
+		sent := hasSent(n, m.Slot, m.Key)
+		evicted := sent && !fields && checkEviction(n, value.ExpireAt()) == nil
+		if (sent && !evicted) || restartedInMigration(n, m.Slot) {
 			n.Failf("deletion", "let %q expire, although the target of its migration may serve it by another clock", m.Key)
 		}
-		return r.add(expiry, at, m.From)
+		if !evicted {
+			return r.add(expiry, at, m.From)
+		}
 	}
 	if err := checkEviction(n, value.ExpireAt()); err != nil {
 		if !hidden { // an atomic migration replaces a staged key

@@ -45,6 +45,8 @@ type Node struct {
 	Log     DataLog
 	// HasGap is the result of Outdated.
 	HasGap bool
+	// InTransit has the keys that the node is sending to another.
+	InTransit map[string]bool
 }
 
 // Step emits the facts of a step in which the node does nothing but return the given effects.

@@ -165,7 +165,7 @@ func (n *Node) Synced() uint64 { return n.Log.Synced }
 func (n *Node) Positions() migration.Positions { return migration.Positions{} }
 
 // Sends implements facts.View.
-func (n *Node) Sends(slots.Slot, []byte) bool { return false }
+func (n *Node) Sends(_ slots.Slot, key []byte) bool { return n.InTransit[string(key)] }
 
 // Blocks implements facts.View.
 func (n *Node) Blocks(slots.Slot, []byte, bool) bool { return false }
