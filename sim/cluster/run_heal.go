@@ -21,6 +21,9 @@ func (c *Cluster) heal() {
 	if c.prober != nil {
 		core = append(core, proberHost)
 	}
+	if c.lifetime != nil {
+		core = append(core, lifetimeHost)
+	}
 	for i, h := range c.hosts {
 		if c.goals.Healed(i) {
 			core = append(core, h.Name())
