@@ -46,13 +46,20 @@ func (b *boot) checkNotified(client core.ClientID, output []byte) {
 			if b.ScriptSuspended() && s.shows.Count <= b.unsynced {
 				s.shows.Record = 0
 			}
-			if !b.IsReplica() {
+			if !b.IsReplica() && showsWrite(output) {
 				b.checkShown(&s.request)
 			}
 			b.forgetSubscriber(client)
 			return
 		}
 	}
+}
+
+// showsWrite reports whether a notification must stem from a write. As in Redis, LTRIM, PFMERGE and
+// HSETEX with a time in the past publish an event even if they change nothing.
+func showsWrite(notification []byte) bool {
+	hasEvent := func(name string) bool { return bytes.Contains(notification, []byte("\r\n"+name+"\r\n")) }
+	return !slices.ContainsFunc([]string{"ltrim", "pfadd", "hset"}, hasEvent)
 }
 
 func (b *boot) forgetSubscriber(client core.ClientID) {
