@@ -45,6 +45,7 @@ var drills = map[string]func(*drill){
 	"failed-shrink":    (*drill).shrinkWithoutMemory,
 	"failed-disk":      (*drill).failDisk,
 	"busy-member":      (*drill).keepBusy,
+	"slow-read":        (*drill).readSlowly,
 	"planned-stop":     (*drill).stopAlone,
 	"oversized":        (*drill).writeOversized,
 	"no-majority":      (*drill).joinWithoutMajority,
@@ -125,6 +126,16 @@ func (d *drill) keepBusy() {
 	end()
 	after, _ := d.newestState().ShardOf(d.ids[d.node])
 	d.expect(after.Epoch == before.Epoch && after.Revision == before.Revision, "the busy node has lost its role")
+}
+
+// readSlowly tests that a write does not wait for a long script at a replica.
+func (d *drill) readSlowly() {
+	replica := d.nodes[d.replicas[0]]
+	d.caller.send(route(d.addresses[replica.index]), "EVAL_RO", "for nth = 1, 400000 do end", "0")
+	d.require("drill", "the replica does not run the script", servesWithin, replica.node.ScriptSuspended)
+	d.must(d.primary, "PSETEX", "{"+d.key+"}fleeting", "1", "1")
+	d.expect(replica.node.ScriptSuspended(), "a write has waited for the replica's script")
+	d.require("drill", "the script does not end", servesWithin, func() bool { return !replica.node.ScriptSuspended() })
 }
 
 // stopAlone tests that a member leaves the in-sync set before it shuts down, so that no write has

@@ -95,7 +95,7 @@ func (s *builder) drillDepartures() {
 	s.config.Scale = 75
 	// A primary that has stopped is a replica afterwards.
 	node := s.anyNode()
-	for _, name := range []string{"oversized", "busy-member", "planned-stop", "busy-member", "planned-stop"} {
+	for _, name := range []string{"slow-read", "oversized", "busy-member", "planned-stop", "busy-member", "planned-stop"} {
 		s.lifetimeStep("DRILL", node, name, s.between(time.Millisecond, 500*time.Millisecond))
 	}
 	s.lifetimeStep("DRILL", s.anyNode(), "failed-disk", "1ms")
