@@ -90,7 +90,7 @@ func TestMisdeliveredMessagesAreFound(t *testing.T) {
 		{"arrived twice", func(heard []string) []string { return append(heard, heard[3]) }},
 		{"never arrived", func(heard []string) []string { return slices.Delete(heard, 5, 6) }},
 		{"was never published on that channel", func(heard []string) []string { return append(heard, "sa") }},
-		{"which was published after it on the same connection", func(heard []string) []string { slices.Reverse(heard); return heard }},
+		{"which was published after it on the same node", func(heard []string) []string { slices.Reverse(heard); return heard }},
 	} {
 		r := withSideTasks(t, func(c *Cluster) {
 			l := findSideTask(t, c, func(l *subscription) bool { return l.command == "SUBSCRIBE" && len(l.Received) == 16 })
@@ -128,7 +128,7 @@ func TestAConnectionThatOutlivesQuitIsFound(t *testing.T) {
 func TestInvalidSideTasksAreRefused(t *testing.T) {
 	for _, words := range []string{
 		"CLIENT KILL 1", "CLIENT PAUSE 99999 ALL", "CLUSTER RESET", "PUBLISH news", "cache 5", "cache x s1", "cache 5 s1 s2",
-		"listen 5 PSUBSCRIBE n*", "purge 10 sideways s1", "sized 10 SET", "sized 0 SET k v", "sized 99999999999 SET k v",
+		"listen 5 UNSUBSCRIBE n", "purge 10 sideways s1", "sized 10 SET", "sized 0 SET k v", "sized 99999999999 SET k v",
 		"quit", "quit scan s1", "flush",
 	} {
 		plan := sim.Plan{Inputs: []sim.Input{{Host: clientName(1), Args: strings.Fields(words)}}}
