@@ -65,9 +65,10 @@ func store(t *testing.T, space *keyspace.Space, v *Value) {
 	count := v.EachInsert(keyspace.Mutation{}, apply)
 	for i := 0; i < len(v.Elements); i += v.width() {
 		m := keyspace.Mutation{Kind: keyspace.Add, Value: keyspace.BeginAdd(nil, v.Kind)}
-		if v.Kind == keyspace.List {
+		switch v.Kind {
+		case keyspace.List:
 			m = keyspace.Mutation{Kind: keyspace.Insert, Offset: uint32(i)}
-		} else if v.Kind == keyspace.SortedSet {
+		case keyspace.SortedSet:
 			m.Value = keyspace.AppendScore(m.Value, v.Scores[i])
 		}
 		for _, element := range v.Elements[i : i+v.width()] {

@@ -154,7 +154,7 @@ func (r *reader) sortedSet(v *Value, old bool, part func(Value)) {
 	for ; count > 0 && !r.failed; count-- {
 		v.Elements = append(v.Elements, r.text())
 		var score keyspace.Score
-		ok := true
+		var ok bool
 		if old {
 			score, ok = r.oldScore()
 		} else {

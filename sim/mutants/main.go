@@ -32,7 +32,7 @@ type cli struct {
 	JSON   bool          `help:"Print one JSON object per bug instead of a table." name:"json"`
 	Build  bool          `help:"Only check that the bugs compile."`
 	Saved  bool          `help:"Only check that each saved run fails with the bug that it names. May be combined with --build."`
-	Emit   string        `help:"Only build a simulator with one bug, as this file. With --saved it has the bugs of all saved runs." placeholder:"FILE"`
+	Emit   string        `help:"Only build a simulator as this file, with one bug or with those of --saved." placeholder:"FILE"`
 	List   bool          `help:"List the bugs and exit."`
 }
 

@@ -57,7 +57,9 @@ var trialOperations = func() []trialOperation {
 	handover := []marks.Mark{marks.HandoverBegun, marks.HandoverYielded, marks.TakeoverProposed, marks.Promoted, marks.Demoted}
 	takeover := []marks.Mark{marks.TakeoverProposed, marks.Promoted, marks.TailTruncated, marks.InSyncJoinProposed, marks.FullSyncBegun}
 	restart := []marks.Mark{marks.DataLoaded, marks.EpochRenewed, marks.RestartYielded, marks.LongestLogChosen, marks.ReplicaRestarted}
-	fullSync := []marks.Mark{marks.FullSyncBegun, marks.FullSyncErased, marks.FullSyncErased, marks.FullSyncLoaded, marks.InSyncJoinProposed}
+	fullSync := []marks.Mark{
+		marks.FullSyncBegun, marks.FullSyncErased, marks.FullSyncErased, marks.FullSyncLoaded, marks.InSyncJoinProposed,
+	}
 	dataLog := []marks.Mark{marks.DataLogFailed, marks.DataLogReopened, marks.DataRewritten, marks.FailedDiskResigned}
 	voters := []marks.Mark{marks.VotersReplaced}
 	members := []marks.Mark{marks.VoterForgotten, marks.BecameSolo, marks.ProposalUnknown}
@@ -295,7 +297,8 @@ func (e *episode) reshardHotSlot() {
 	slot := e.hotSlot()
 	e.config.Askers = oneOf(e.source, 0, 300_000)
 	if e.source.Chance(500_000) {
-		e.commandTo(e.at, e.rival, "after", marks.KeysArrived.String(), "0s", "owner-"+slot, "MOVEKEYS", slot, "@other-"+slot, "5", "50", "ONCE")
+		e.commandTo(e.at, e.rival, "after", marks.KeysArrived.String(), "0s",
+			"owner-"+slot, "MOVEKEYS", slot, "@other-"+slot, "5", "50", "ONCE")
 	}
 	e.write("{t0}", 10)
 	e.reshard(slot)

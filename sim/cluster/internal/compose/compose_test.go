@@ -138,7 +138,8 @@ func TestLawsAndOtherSpellingsFindWrongEffects(t *testing.T) {
 	} {
 		command, extra, _ := strings.Cut(story, " | ")
 		node, o := newNode(), mustParse(t, strings.Fields("compose ; "+command))
-		node.execute(mustParse(t, strings.Fields("compose multi ; HSETEX {t}~h PX 50 FIELDS 1 f 1 ; ZADD {t}~z 1 a ; PEXPIRE {t}~z 50")), epoch)
+		const fill = "compose multi ; HSETEX {t}~h PX 50 FIELDS 1 f 1 ; ZADD {t}~z 1 a ; PEXPIRE {t}~z 50"
+		node.execute(mustParse(t, strings.Fields(fill)), epoch)
 		e := node.execute(o, epoch)
 		node.run(strings.Fields(extra)...)
 		reply := e.Results[0].Reply

@@ -91,7 +91,8 @@ type Grammar struct {
 // New returns the grammar of a run.
 func New(source *random.Stream) *Grammar {
 	// The groups with the most commands and options are drawn most often.
-	all := append(slices.Sorted(maps.Keys(fillers)), "stream", "stream", "sorted-set", "sorted-set", "hash", "hash", "list", "set", "geo", "string")
+	favored := []string{"stream", "stream", "sorted-set", "sorted-set", "hash", "hash", "list", "set", "geo", "string"}
+	all := append(slices.Sorted(maps.Keys(fillers)), favored...)
 	g := &Grammar{source: source, oneScore: source.IntN(3) == 0}
 	g.elements = usualElements[:choose(source, 2, 6)]
 	g.endings = choose(source, 3, 10, 100)

@@ -179,7 +179,8 @@ func (w *Workload) Draw(source *random.Stream, clients int, until time.Duration)
 				}
 				if d.concurrent != nil {
 					// The shorter delay is less than a commit takes.
-					delay := source.Exponential(Choose(source, []time.Duration{time.Millisecond, 10 * time.Millisecond, 10 * time.Millisecond}))
+					mean := Choose(source, []time.Duration{time.Millisecond, 10 * time.Millisecond, 10 * time.Millisecond})
+					delay := source.Exponential(mean)
 					other := sim.Input{At: at + delay, Host: ClientName((client+1)%clients + 1), Args: d.concurrent}
 					inputs = append(inputs, other)
 					d.concurrent = nil
