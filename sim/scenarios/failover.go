@@ -50,7 +50,8 @@ var partitionPrimary = clusterScenario("partition-primary", "a primary, its repl
 			voters := without(nodes, []string{one, other})
 			f.Peers = [][]string{{other}, voters, without(nodes, f.Hosts)}[s.random.IntN(3)]
 			if isolates := len(f.Peers) == len(nodes)-1; isolates && s.random.Chance(700_000) {
-				f.For = s.random.Duration(8*time.Second, 12*time.Second) // longer than the node timeout
+				// This is longer than the node timeout.
+				f.For = s.random.Duration(8*time.Second, 12*time.Second)
 			}
 			if f.Kind == sim.FaultPartitionOneWay && s.random.Chance(500_000) {
 				f.Hosts, f.Peers = f.Peers, f.Hosts
