@@ -35,8 +35,8 @@ func (n *Node) whyReplicaNotReady() string {
 		return "the replica does not hear its primary"
 	case !m.InSync():
 		return "the replica is not in sync"
-	case n.store.Reads.Outdated(): // it may have left the in-sync set
-		return "the replica has an older configuration than its primary"
+	case n.cluster.Outdated(): // it may have left the in-sync set, and hear only delayed messages
+		return "the replica lacks the newest configuration"
 	}
 	return ""
 }

@@ -76,6 +76,11 @@ func (n *Node) HasHeard(id wire.NodeID) bool {
 	return known || id == n.self
 }
 
+// Outdated reports whether a member is known to have a newer configuration than this node.
+func (n *Node) Outdated() bool {
+	return slices.ContainsFunc(n.peerVersions.members, func(m peerVersion) bool { return m.has.Newer(n.stamp) })
+}
+
 // heard returns the times of a member's first and latest message, which are negative if there has
 // been none. For this node they are its start and the present.
 func (n *Node) heard(id wire.NodeID) (first, last time.Duration) {

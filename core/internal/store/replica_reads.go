@@ -124,7 +124,5 @@ func (r *ReplicaReads) settled(slot slots.Slot) bool {
 }
 
 // TrustsMisses reports whether a key that is missing on this replica is missing in the cluster.
-func (r *ReplicaReads) TrustsMisses() bool { return !r.Outdated() }
-
-// Outdated reports whether the primary is known to have a newer configuration than this replica.
-func (r *ReplicaReads) Outdated() bool { return r.primaryStamp.Newer(r.cluster.State().Stamp()) }
+// That is unknown while the primary has a newer configuration.
+func (r *ReplicaReads) TrustsMisses() bool { return !r.primaryStamp.Newer(r.cluster.State().Stamp()) }
