@@ -329,8 +329,9 @@ func hasSent(n *facts.Node, slot slots.Slot, key []byte) bool {
 	if target == nil {
 		return false
 	}
-	_, arrived := target.Space().Peek(slot, key)
-	return arrived
+	_, there := target.Space().Peek(slot, key)
+	isIncomingCopy := target.Space().Labels().At(slot).Epoch == n.State().Placement(slot).Incoming.Epoch
+	return there && isIncomingCopy
 }
 
 // restartedInMigration reports whether a slot is leaving a node or has left it, and the node has
