@@ -49,7 +49,7 @@ func (n *primaryPortNode) ask(args ...string) string {
 	return servertest.FormatReply(reply)
 }
 
-// startWithPrimaryPorts starts three nodes, and waits until they are in sync. The primary is first.
+// startWithPrimaryPorts starts three nodes, and waits until they are ready. The primary is first.
 // The flags must name a certificate.
 func startWithPrimaryPorts(t *testing.T, flags ...string) []*primaryPortNode {
 	ports := servertest.FreePorts(t, 12)
@@ -79,6 +79,10 @@ func startWithPrimaryPorts(t *testing.T, flags ...string) []*primaryPortNode {
 		stopping.Wait()
 	})
 	awaitPrimary(t, nodes, nil)
+	// The replicas may be in sync before all nodes are voters, and then the tests' majorities are wrong.
+	for _, n := range nodes {
+		servertest.Await(t, "every node is ready", func() bool { return strings.Contains(n.ask("INFO", "server"), "ember_ready:1") })
+	}
 	return nodes
 }
 
