@@ -57,16 +57,13 @@ func (n *Node) continueEviction() {
 	}
 }
 
-// makeRoomForImport is makeRoom for keys that arrive from another node. They also arrive while the
-// node may not evict, so then only a policy that can evict later lets them pass the limit.
+// makeRoomForImport is makeRoom for keys that arrive from another node. makeRoom may leave its work
+// for later, and an import cannot be refused then, so they pass the limit only if that work can help.
 func (n *Node) makeRoomForImport() bool {
 	if n.store.Status.ReserveReached {
 		return false // the keys would use up the room for a rewrite
 	}
-	if n.gates.noActiveExpiry {
-		return !n.memory.Full()
-	}
-	return n.makeRoom()
+	return n.makeRoom() && !n.memory.Full()
 }
 
 // admitMemory makes room, and if there is none refuses a command that needs memory. Other

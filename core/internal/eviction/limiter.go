@@ -94,9 +94,11 @@ func (m *Limiter) Exceeded() bool {
 	return m.Limit > 0 && (m.Limit < emptyNode || m.Used() > m.Limit)
 }
 
-// Full reports whether the node exceeds its limit and has nothing left to free or evict.
+// Full reports whether the node exceeds its limit, has nothing to evict, and cannot get within the
+// limit by freeing the memory of deleted keys.
 func (m *Limiter) Full() bool {
-	if !m.Exceeded() || m.space.Working() {
+	freeingMayHelp := m.space.Working() && m.space.Bytes() <= m.Limit
+	if !m.Exceeded() || freeingMayHelp {
 		return false
 	}
 	_, _, evictable := m.space.Victim()
