@@ -2,7 +2,6 @@ package command
 
 import (
 	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/rdb"
 	"github.com/ember-cluster/ember/core/settings"
 )
 
@@ -135,26 +134,15 @@ func (c *Context) encodingNumber(value keyspace.Value) uint8 {
 // isListpack reports whether Redis would load a list as one listpack. A list's history is not
 // recorded.
 func (r *encodingRules) isListpack(list keyspace.Value) bool {
-	// size is a lower bound, in which each element that has not been read has the least size.
-	const headerAndEnd, least = 7, 2
-	count := list.Count()
-	size := headerAndEnd + least*count
-	for row := range list.Rows(0) {
-		if !r.holdsList(count, size) {
-			return false
-		}
-		size += rdb.ListpackSize(row.Element()) - least
+	const headerAndEnd = 7
+	limit := 8 << 10 // applies even if the setting is a count
+	if r.ListSize < 0 {
+		limit = 4 << 10 << (min(-r.ListSize, 5) - 1)
+	} else if list.Count() > int(max(r.ListSize, 1)) {
+		return false
 	}
-	return r.holdsList(count, size)
-}
-
-// holdsList reports whether a list of this count and size fits in one Redis listpack.
-func (r *encodingRules) holdsList(count, bytes int) bool {
-	const most = 8 << 10 // applies even if the limit is a count
-	if r.ListSize >= 0 {
-		return count <= int(max(r.ListSize, 1)) && bytes <= most
-	}
-	return bytes <= most>>1<<(min(-r.ListSize, 5)-1)
+	limit -= headerAndEnd
+	return list.ListpackSize(limit) <= limit
 }
 
 // encodingNameOf returns the name of the encoding that Redis would use for a collection.

@@ -113,8 +113,9 @@ type Context struct {
 	oneStream streamStart
 	// lastID is the stream ID that was written last.
 	lastID formattedID
-	// encoder encodes DUMP payloads.
+	// encoder encodes the payloads of DUMP, and decoder decodes those of RESTORE.
 	encoder rdb.Encoder
+	decoder rdb.Decoder
 
 	// Work accumulates the work that commands do beyond reading arguments and writing replies, in
 	// units of one Lua instruction. Only differences are meaningful, because it may wrap around.

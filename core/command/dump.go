@@ -135,7 +135,7 @@ func restore(c *Context) {
 	if !ok {
 		return
 	}
-	value, err := rdb.ConvertPayload(c.Space, c.Args[3])
+	value, err := c.decoder.Decode(c.Space, c.Args[3])
 	switch err {
 	case nil:
 	case rdb.ErrFooter:

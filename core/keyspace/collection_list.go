@@ -1,6 +1,9 @@
 package keyspace
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"slices"
+)
 
 // rowsAtOnce limits the elements inserted into a leaf before it is written back and split.
 const rowsAtOnce = 256
@@ -96,25 +99,25 @@ func (e *editor) appendAll(elements []byte) {
 	e.meta.root, e.meta.count = t.root, int64(t.count())
 }
 
-// addIntegers is a fast path that adds leading integers to the leaf of a list, while it has room
-// for any integer. It returns the other elements.
+// addIntegers is a fast path that adds leading integers of up to eight digits to the leaf of a
+// list, while it has room for them. It returns the other elements.
 func (a *appender) addIntegers(elements []byte) (rest []byte) {
-	const longest = 1 + 8
-	data, end, count := a.leaf.data, a.tree.store.leafBytes-longest, uint16(0)
-	for ; len(elements) > 0 && elements[0] <= MaxIntegerLength && len(data) <= end; count++ {
-		next := 1 + int(elements[0])
-		number, ok := ParseInteger(elements[1:next])
+	const word, longest = 8, 1 + 4
+	limit, in, out, count := a.tree.store.leafBytes, 0, len(a.leaf.data), uint16(0)
+	data := slices.Grow(a.leaf.data, max(0, limit-out))
+	for data = data[:cap(data)]; in+word < len(elements) && out+longest <= limit; count++ {
+		element, row := (*[1 + word]byte)(elements[in:]), (*[longest]byte)(data[out:])
+		number, ok := parseDigits(binary.LittleEndian.Uint64(element[1:]), uint(element[0]))
 		if !ok {
 			break
 		}
-		code := integerCode(number)
-		size := len(data) + 1 + int(dataSizes[code])
-		data = binary.LittleEndian.AppendUint64(append(data, code), uint64(number))[:size]
-		elements = elements[next:]
+		row[0] = integerCode(int64(number))
+		binary.LittleEndian.PutUint32(row[1:], number)
+		in, out = in+1+int(element[0]), out+1+int(dataSizes[row[0]])
 	}
-	a.leaf.data = data
+	a.leaf.data = data[:out]
 	a.leaf.setHead(a.leaf.head() + count)
-	return elements
+	return elements[in:]
 }
 
 // plainElements measures the leading elements, up to room bytes, that a run encodes as a mutation

@@ -28,3 +28,17 @@ func ParseInteger(text []byte) (int64, bool) {
 	}
 	return int64(magnitude), magnitude <= math.MaxInt64
 }
+
+// parseDigits is ParseInteger for the first length bytes of a little-endian word. It also returns
+// false for a negative number or one of more than eight digits. It combines pairs of digits, then
+// pairs of those, and then the two halves.
+func parseDigits(word uint64, length uint) (number uint32, ok bool) {
+	const ones = 0x01010101_01010101
+	if length-1 >= 8 || byte(word) == '0' && length > 1 {
+		return 0, false
+	}
+	digits := (word ^ '0'*ones) << ((64 - 8*length) % 64)
+	twos := (digits*10 + digits>>8) & 0x00ff00ff_00ff00ff
+	fours := (twos*100 + twos>>16) & 0x0000ffff_0000ffff
+	return uint32(fours*10000 + fours>>32), (digits|(digits+6*ones))&(0xf0*ones) == 0
+}

@@ -90,55 +90,115 @@ func (s *Space) Arrange(kind Type, elements [][]byte) (arranged [][]byte, distin
 	if kind == Hash {
 		width = 2
 	}
-	count, sorter, rows := len(elements)/width, &s.store.sorter, &s.store.leafRows
-	if count <= fewRows {
-		return elements, areDistinct(elements, width)
+	rows := s.store.roomForRows(len(elements) / width)
+	for i := range len(elements) / width {
+		rows = append(rows, keyedRow{key: s.store.hashText(elements[i*width]), from: uint32(i * width)})
 	}
-	if count > batchRows { // too large to keep as scratch space
-		sorter, rows = new(rowSorter), new([]keyedRow)
+	if !s.store.sortDistinct(rows, func(w keyedRow) []byte { return elements[w.from] }) {
+		return nil, false
 	}
-	sorted := slices.Grow((*rows)[:0], count)[:count]
-	*rows = sorted
-	for i := range sorted {
-		var element cell
-		element.set(elements[i*width])
-		sorted[i] = keyedRow{key: s.store.hashCell(&element), from: uint32(i * width)}
-	}
-	sorter.sort(sorted)
-	for i, w := range sorted {
-		for before := i - 1; before >= 0 && sorted[before].key == w.key; before-- {
-			if bytes.Equal(elements[sorted[before].from], elements[w.from]) {
-				return nil, false
-			}
-		}
-	}
-	if count <= batchRows || !kind.isHashed() { // clients expect a small hash to keep its order
+	if !isStoredByHash(kind, len(rows)) {
 		return elements, true
 	}
 	arranged = make([][]byte, 0, len(elements))
-	for _, w := range sorted {
-		arranged = append(arranged, elements[w.from])
-		if width == 2 {
-			arranged = append(arranged, elements[w.from+1])
-		}
+	for _, w := range rows {
+		arranged = append(arranged, elements[w.from:][:width]...)
 	}
 	return arranged, true
 }
 
-// fewRows is the number of rows up to which comparing all pairs would be cheap enough.
-const fewRows = 32
-
-// areDistinct reports whether the first elements of a few rows differ.
-func areDistinct(elements [][]byte, width int) bool {
-	var seen elementFilter
-	for i := 0; i < len(elements); i += width {
-		if seen.add(&cell{text: elements[i]}) {
-			continue
+// ArrangeAdds is Arrange for well-formed Add mutations of one type, which have count rows together.
+// If the rows are distinct and another order is faster, it calls visit with each in that order.
+func (s *Space) ArrangeAdds(adds []Mutation, count int, visit func(row []byte)) (distinct bool) {
+	kind := Type(adds[0].Value[0])
+	if count <= fewRows && len(adds) == 1 && certainlyDistinct(kind, adds[0].Value) {
+		return true
+	}
+	rows := s.store.roomForRows(count) // to is the index of the mutation
+	for i := range adds {
+		for value, at := adds[i].Value, 1; at < len(value); {
+			element, next := addedRow(kind, value, at)
+			rows = append(rows, keyedRow{key: s.store.hashText(element), from: uint32(at), to: uint32(i)})
+			at = next
 		}
-		for before := 0; before < i; before += width {
-			if bytes.Equal(elements[before], elements[i]) {
+	}
+	distinct = s.store.sortDistinct(rows, func(w keyedRow) []byte {
+		element, _ := addedRow(kind, adds[w.to].Value, int(w.from))
+		return element
+	})
+	if distinct && isStoredByHash(kind, count) {
+		for _, w := range rows {
+			value := adds[w.to].Value
+			_, next := addedRow(kind, value, int(w.from))
+			visit(value[w.from:next])
+		}
+	}
+	return distinct
+}
+
+// isStoredByHash reports whether the rows of a new collection should be added in the order of
+// their hashes. Clients expect a small hash to keep its order.
+func isStoredByHash(kind Type, count int) bool { return kind.isHashed() && count > batchRows }
+
+// addedRow returns the field or member of the row at an offset of an Add's Value, and the offset of
+// the next row.
+func addedRow(kind Type, value []byte, at int) (element []byte, next int) {
+	const scoreBytes = 8
+	if kind == SortedSet {
+		at += scoreBytes
+	}
+	length, at := uvarintAt(value, at)
+	next = at + int(length)
+	if element = value[at:next]; kind == Hash {
+		length, at = uvarintAt(value, next)
+		next = at + int(length)
+	}
+	return element, next
+}
+
+// hashText returns the hash of an element.
+func (s *store) hashText(text []byte) uint64 {
+	var element cell
+	element.set(text)
+	return s.hashCell(&element)
+}
+
+// roomForRows returns an empty slice with room for count rows.
+func (s *store) roomForRows(count int) []keyedRow {
+	if count > batchRows { // too large to keep as scratch space
+		return make([]keyedRow, 0, count)
+	}
+	s.leafRows = slices.Grow(s.leafRows[:0], count)
+	return s.leafRows
+}
+
+// sortDistinct sorts rows that are keyed by hash, and reports whether their elements are distinct.
+func (s *store) sortDistinct(rows []keyedRow, element func(keyedRow) []byte) bool {
+	if len(rows) > batchRows {
+		new(rowSorter).sort(rows)
+	} else {
+		s.sorter.sort(rows)
+	}
+	for i, w := range rows {
+		for before := i - 1; before >= 0 && rows[before].key == w.key; before-- {
+			if bytes.Equal(element(rows[before]), element(w)) {
 				return false
 			}
+		}
+	}
+	return true
+}
+
+// fewRows is the number of rows up to which an elementFilter seldom errs.
+const fewRows = 32
+
+// certainlyDistinct is a fast check of the rows in an Add's Value. It may return false in error.
+func certainlyDistinct(kind Type, value []byte) bool {
+	var seen elementFilter
+	var element cell
+	for at := 1; at < len(value); {
+		if element.text, at = addedRow(kind, value, at); !seen.add(&element) {
+			return false
 		}
 	}
 	return true

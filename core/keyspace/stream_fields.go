@@ -31,6 +31,9 @@ const (
 )
 
 func appendText(dst, text []byte) []byte {
+	if len(text) > 0 && len(text) <= maxShortText && text[0] > '9' { // the common case
+		return append(append(dst, byte(len(text))), text...)
+	}
 	var c cell
 	if c.set(text); c.code == codeExternal {
 		return append(wire.AppendUvarint(append(dst, codeExternal), uint64(len(text))), text...)
@@ -98,6 +101,38 @@ func (e StreamEntry) Elements() iter.Seq[[]byte] {
 			}
 		}
 	}
+}
+
+// EachValue calls text or integer with each value of the entry, and returns their total length. It
+// is faster than Elements, because it passes on the integers that it finds stored as such.
+func (e *StreamEntry) EachValue(text func([]byte), integer func(int64)) (size int) {
+	if e.verbatim {
+		isValue := false
+		for element := range e.Elements() {
+			if isValue {
+				text(element)
+				size += len(element)
+			}
+			isValue = !isValue
+		}
+		return size
+	}
+	for values, at := e.values, 0; at < len(values); {
+		if e.names == nil {
+			at = textEnd(values, at)
+		}
+		if code := values[at]; code > maxShortText && code < codeScore {
+			number := int64(readNumber(code, values, at+1))
+			integer(number)
+			size, at = size+decimalLength(number), at+1+int(dataSizes[code])
+			continue
+		}
+		var value []byte
+		value, at = textAt(values, at, nil)
+		text(value)
+		size += len(value)
+	}
+	return size
 }
 
 // Count returns the number of fields and values together.

@@ -12,7 +12,43 @@ import (
 // element would take more memory than most elements, and the garbage collector would have to scan
 // them all.
 
-// EachInsert calls apply with the mutations that create a collection that ConvertPayload or
+// Decoder decodes payloads for RESTORE. It reuses its memory, because collecting that garbage would
+// cost about as much as decoding. The zero Decoder is ready for use.
+type Decoder struct {
+	// memory holds the Values of mutations. asked is how many bytes the last payload has asked for.
+	memory []byte
+	asked  int
+	// mutations and times have room for those of a small collection.
+	mutations [2]keyspace.Mutation
+	times     [1]keyspace.Mutation
+	// slab and node are those of the reader.
+	slab, node slab
+}
+
+// maxDecoderMemory limits Decoder.memory.
+const maxDecoderMemory = 512 << 10
+
+// reset invalidates the last result, and makes room for one like it.
+func (d *Decoder) reset() {
+	if d.asked > len(d.memory) && len(d.memory) < maxDecoderMemory {
+		d.memory = make([]byte, min(2*d.asked, maxDecoderMemory))
+	}
+	d.asked = 0
+}
+
+// buffer returns an empty slice with the given capacity. A nil Decoder allocates it.
+func (d *Decoder) buffer(room int) []byte {
+	if d == nil {
+		return make([]byte, 0, room)
+	}
+	start := d.asked
+	if d.asked += room; d.asked > len(d.memory) {
+		return make([]byte, 0, room)
+	}
+	return d.memory[start:start:d.asked]
+}
+
+// EachInsert calls apply with the mutations that create a collection that a Decoder or
 // ParsePayloadFor has returned without Elements. They have the slot and key of base. It returns the
 // number of rows.
 func (v *Value) EachInsert(base keyspace.Mutation, apply func(*keyspace.Mutation)) (count int) {
@@ -20,13 +56,15 @@ func (v *Value) EachInsert(base keyspace.Mutation, apply func(*keyspace.Mutation
 		m := &v.mutations[i]
 		m.Slot, m.Key = base.Slot, base.Key
 		apply(m)
+		m.Key = nil // the Decoder must not keep the caller's memory alive
 	}
 	return v.rows
 }
 
 // converter collects the rows of a collection in mutations.
 type converter struct {
-	kind keyspace.Type
+	decoder *Decoder
+	kind    keyspace.Type
 	// A mutation ends at maxRows rows or maxBytes bytes.
 	maxRows, maxBytes int
 	// value is the Value of the next mutation. It holds the rows from index first to index rows.
@@ -38,10 +76,12 @@ type converter struct {
 
 // convert decodes a payload without its footer. It returns false if the payload is malformed, has
 // an uncommon encoding, or may hold a large element, which decodeBody does not copy.
-func (v *Value) convert(space *keyspace.Space, body []byte) bool {
-	r := reader{data: body}
+func (v *Value) convert(d *Decoder, space *keyspace.Space, body []byte) bool {
+	r := reader{data: body, slab: d.slab, node: d.node}
+	r.slab.reset()
 	encoding := r.byte()
-	c := converter{kind: collectionType(encoding), maxRows: space.Scale().Of(partElements), maxBytes: space.Scale().Of(changeBytes)}
+	c := converter{decoder: d, kind: collectionType(encoding), mutations: d.mutations[:0], times: d.times[:0]}
+	c.maxRows, c.maxBytes = space.Scale().Of(partElements), space.Scale().Of(changeBytes)
 	switch encoding {
 	case typeList, typeSet, typeHash, typeSortedSet, typeTimedHash:
 		c.addPlain(&r, encoding == typeTimedHash)
@@ -57,6 +97,7 @@ func (v *Value) convert(space *keyspace.Space, body []byte) bool {
 	case typeIntset:
 		c.addIntset(&r)
 	}
+	d.slab, d.node = r.slab, r.node
 	if r.failed || c.rows == 0 {
 		return false
 	}
@@ -71,12 +112,12 @@ func (v *Value) convert(space *keyspace.Space, body []byte) bool {
 // reserve begins the first mutation, if none has begun, with room for about size encoded bytes.
 func (c *converter) reserve(size int) {
 	if c.value == nil {
-		c.beginMutation(2*min(size, maxPacked) + decimal.MaxLength)
+		c.beginMutation(2*min(size, maxPacked) + shortBytes)
 	}
 }
 
 func (c *converter) beginMutation(room int) {
-	c.value, c.first = make([]byte, 0, room), c.rows
+	c.value, c.first = c.decoder.buffer(room), c.rows
 	if c.kind != keyspace.List {
 		c.value = keyspace.BeginAdd(c.value, c.kind)
 	}
@@ -129,8 +170,49 @@ func (c *converter) addPlain(r *reader, timed bool) {
 			c.value = r.appendElement(r.appendElement(c.value))
 		default:
 			c.value = r.appendElement(c.value)
+			left -= c.addShortPlain(r, left-1)
 		}
 	}
+}
+
+// shortBytes is the size of the fixed copies with which the fast paths move a shorter string and its
+// length. That is much faster than a copy of the exact size.
+const shortBytes = 32
+
+func copyFixed(target, source *[shortBytes]byte) {
+	const half = shortBytes / 2 // the compiler copies no more than this without a call
+	*(*[half]byte)(target[:]) = [half]byte(source[:])
+	*(*[half]byte)(target[half:]) = [half]byte(source[half:])
+}
+
+// putDecimal writes a number as an element of a mutation, and returns its size.
+func putDecimal(target *[shortBytes]byte, number int64) int {
+	length := len(decimal.Format(number, (*[decimal.MaxLength]byte)(target[1:])))
+	target[0] = byte(length)
+	return 1 + length
+}
+
+// addShortPlain is a fast path for a list or set. It adds at most limit leading integers and short
+// strings to the current mutation, and returns their number.
+func (c *converter) addShortPlain(r *reader, limit int) (count int) {
+	from, to := r.data, c.value[:cap(c.value)]
+	in, out := 0, len(c.value)
+	limit, endOut := min(limit, c.first+c.maxRows-c.rows), min(c.maxBytes, len(to)-shortBytes)
+	for ; count < limit && out < endOut && in+shortBytes < len(from); count++ {
+		target, source := (*[shortBytes]byte)(to[out:]), (*[shortBytes]byte)(from[in:])
+		if size := 1 + int(source[0]); size <= shortBytes {
+			copyFixed(target, source)
+			in, out = in+size, out+size
+			continue
+		}
+		number, size := leadingInteger(source[:])
+		if size == 0 {
+			break
+		}
+		in, out = in+size, out+putDecimal(target, number)
+	}
+	r.data, c.value, c.rows = from[in:], to[:out], c.rows+count
+	return count
 }
 
 // addTimedField adds a row of a typeTimedHash.
@@ -145,10 +227,10 @@ func (c *converter) addTimedField(r *reader, minTime uint64) {
 	}
 	if len(c.times) == 0 || len(c.times[len(c.times)-1].Value) >= changeBytes {
 		room := min(2*(len(c.value)+len(r.data)), changeBytes+maxPackedBytes)
-		c.times = append(c.times, keyspace.Mutation{Kind: keyspace.ExpireFields, Value: make([]byte, 0, room)})
+		c.times = append(c.times, keyspace.Mutation{Kind: keyspace.ExpireFields, Value: c.decoder.buffer(room)})
 	}
-	field, _ := cutElement(c.value[start:])
-	c.times[len(c.times)-1].AddFieldTime(int64(at), field)
+	length, prefix := binary.Uvarint(c.value[start:])
+	c.times[len(c.times)-1].AddFieldTime(int64(at), c.value[start+prefix:][:length])
 }
 
 // appendElement reads a string, and appends it to the Value of a mutation.
@@ -156,6 +238,13 @@ func (r *reader) appendElement(value []byte) []byte {
 	if number, size := leadingInteger(r.data); size > 0 {
 		r.data = r.data[size:]
 		return appendDecimalElement(value, number)
+	}
+	start := len(value)
+	if len(r.data) >= shortBytes && r.data[0] < shortBytes && cap(value)-start >= shortBytes {
+		size := 1 + int(r.data[0])
+		copyFixed((*[shortBytes]byte)(value[start:cap(value)]), (*[shortBytes]byte)(r.data))
+		r.data = r.data[size:]
+		return value[:start+size]
 	}
 	r.slab.reset()
 	text := r.text()
@@ -182,10 +271,8 @@ func leadingInteger(data []byte) (number int64, size int) {
 // appendDecimalElement is keyspace.AppendElement for the decimal form of a number.
 func appendDecimalElement(value []byte, number int64) []byte {
 	start := len(value)
-	value = slices.Grow(value, 1+decimal.MaxLength)[:start+1+decimal.MaxLength]
-	length := len(decimal.Format(number, (*[decimal.MaxLength]byte)(value[start+1:])))
-	value[start] = byte(length)
-	return value[:start+1+length]
+	value = slices.Grow(value, shortBytes)[:start+shortBytes]
+	return value[:start+putDecimal((*[shortBytes]byte)(value[start:]), number)]
 }
 
 // addIntset adds the members of an intset.
@@ -233,23 +320,24 @@ func (c *converter) addListpack(r *reader) {
 	}
 }
 
-// addShort is a fast path for a list or set. It adds leading strings of up to 31 bytes to the
-// current mutation, with copies of a fixed size.
+// addShort is addShortPlain for the entries of a listpack.
 func (c *converter) addShort(p *listpackCursor) {
-	const fixed = 32
 	from, to := p.entries, c.value[:cap(c.value)]
 	in, out, rows := p.at, len(c.value), c.rows
-	endRow, endOut := c.first+c.maxRows, min(c.maxBytes, len(to)-fixed)
-	for ; rows < endRow && out < endOut && in+fixed < len(from); rows++ {
-		length := from[in] ^ 0x80
-		if length >= fixed {
+	endRow, endOut := c.first+c.maxRows, min(c.maxBytes, len(to)-shortBytes)
+	for ; rows < endRow && out < endOut && in+shortBytes < len(from); rows++ {
+		target, source := (*[shortBytes]byte)(to[out:]), (*[shortBytes]byte)(from[in:])
+		if length := source[0] ^ 0x80; length < shortBytes {
+			copyFixed(target, source)
+			target[0] = length
+			in, out = in+int(length)+2, out+int(length)+1
+			continue
+		}
+		number, size := leadingPackedInteger(source[:])
+		if size == 0 {
 			break
 		}
-		target, source := (*[fixed]byte)(to[out:]), (*[fixed]byte)(from[in:])
-		*(*[fixed / 2]byte)(target[:]) = [fixed / 2]byte(source[:])
-		*(*[fixed / 2]byte)(target[fixed/2:]) = [fixed / 2]byte(source[fixed/2:])
-		target[0] = length
-		in, out = in+int(length)+2, out+int(length)+1
+		in, out = in+size, out+putDecimal(target, number)
 	}
 	p.at, c.value, c.rows = in, to[:out], rows
 }
@@ -257,52 +345,19 @@ func (c *converter) addShort(p *listpackCursor) {
 // arrange reports whether the fields or members are distinct, and puts the rows in the order in
 // which space stores them fastest.
 func (c *converter) arrange(space *keyspace.Space) (distinct bool) {
-	const scoreBytes = 8
-	var room [32][]byte
-	elements := slices.Grow(room[:0], c.rows)
-	for i := range c.mutations {
-		for rest := c.mutations[i].Value[1:]; len(rest) > 0; {
-			if c.kind == keyspace.SortedSet {
-				rest = rest[scoreBytes:]
-			}
-			var element []byte
-			element, rest = cutElement(rest)
-			elements = append(elements, element)
-			if c.kind == keyspace.Hash {
-				_, rest = cutElement(rest)
-			}
+	adds, rows := c.mutations, c.rows
+	c.value, c.rows = nil, 0
+	distinct = space.ArrangeAdds(adds, rows, func(row []byte) {
+		if c.rows == 0 {
+			c.mutations = nil
+			c.beginMutation(len(adds[0].Value) + len(adds[0].Value)/8)
 		}
-	}
-	kind := c.kind
-	if kind == keyspace.Hash {
-		kind = keyspace.PlainSet // its fields are ordered like the members of a set
-	}
-	arranged, distinct := space.Arrange(kind, elements)
-	if !distinct || &arranged[0] == &elements[0] {
-		return distinct
-	}
-	size := len(c.mutations[0].Value)
-	c.mutations, c.rows = c.mutations[:0], 0
-	c.beginMutation(size + size/8)
-	for _, element := range arranged {
 		c.beginRow()
-		c.value = keyspace.AppendElement(c.value, element)
-		if c.kind == keyspace.Hash {
-			value, _ := cutElement(element[len(element):cap(element)])
-			c.value = keyspace.AppendElement(c.value, value)
-		}
+		c.value = append(c.value, row...)
+	})
+	if c.rows > 0 {
+		c.endMutation()
 	}
-	c.endMutation()
-	return true
-}
-
-// cutElement splits the elements of a mutation after the first. The others also follow that one
-// within its capacity.
-func cutElement(elements []byte) (element, rest []byte) {
-	length, start := uint64(elements[0]), 1
-	if length >= 0x80 {
-		length, start = binary.Uvarint(elements)
-	}
-	end := start + int(length)
-	return elements[start:end], elements[end:]
+	c.rows = rows
+	return distinct
 }

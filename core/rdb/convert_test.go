@@ -13,11 +13,12 @@ import (
 	"github.com/ember-cluster/ember/internal/longtest"
 )
 
-// ConvertPayload returns the rows that ParsePayload does, and rejects the same damaged payloads.
+// A Decoder returns the rows that ParsePayload does, and rejects the same damaged payloads.
 func TestConvertedPayloadsMatchElements(t *testing.T) {
 	kinds := []byte{typeList, typeListpacks, typeSet, typeSetListpack, typeIntset, typeHash, typeHashListpack, typeTimedHash,
 		typeValkeyHash, typeSortedSet, typeSortedPack}
 	converted, rejected := map[byte]int{}, map[byte]int{}
+	var decoder Decoder
 	for seed := range uint64(longtest.Pick(1500, 15000)) {
 		space, draws, kind := keyspace.New(1), random.New(seed), kinds[seed%uint64(len(kinds))]
 		if draws.Chance(4) {
@@ -25,7 +26,7 @@ func TestConvertedPayloadsMatchElements(t *testing.T) {
 		}
 		payload := AppendFooter(drawCollection(draws, kind))
 		plain, wantErr := ParsePayload(payload)
-		value, err := ConvertPayload(space, payload)
+		value, err := decoder.Decode(space, payload)
 		if err != wantErr {
 			t.Fatalf("seed %d: %v instead of %v", seed, err, wantErr)
 		}

@@ -156,10 +156,26 @@ func (e *Encoder) packIntegers(set keyspace.Value) []byte {
 
 // appendAll appends the whole value, which follows the type byte and, in a file, the key.
 func (w *valueWriter) appendAll(e *Encoder, dst []byte, value keyspace.Value) []byte {
+	limit := 64 << 10
+	if value.Type() == keyspace.String { // one append allocates the right size
+		limit = math.MaxInt
+	}
 	for done := false; !done; {
-		dst, done = w.append(e, dst, value, math.MaxInt)
+		if dst, done = w.append(e, dst, value, limit); !done {
+			dst = growAhead(dst)
+		}
 	}
 	return dst
+}
+
+// growAhead doubles a large buffer that is nearly full. append would grow it by only a quarter, and
+// so leave five times its final size as garbage.
+func growAhead(dst []byte) []byte {
+	const margin = 64 << 10
+	if len(dst) < 2*margin || cap(dst)-len(dst) >= margin {
+		return dst
+	}
+	return slices.Grow(dst, len(dst))
 }
 
 // append appends the next part of a value, doing about limit bytes of work. It reports whether the

@@ -3,8 +3,10 @@ package rdb
 import (
 	"encoding/binary"
 	"math"
+	"math/bits"
 	"slices"
 
+	"github.com/ember-cluster/ember/core/internal/listpack"
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
@@ -89,22 +91,33 @@ func (p *listpackCursor) text() []byte {
 	r, before := &p.slow, p.left()
 	r.data = p.entries[p.at:]
 	text := r.listpackEntry()
-	r.take(backlenSize(before - len(r.data)))
+	r.take(listpack.BacklenSize(before - len(r.data)))
 	p.at = len(p.entries) - len(r.data)
 	return text
 }
 
-// shortInteger is a fast path that reads an entry if it is an integer of 13 or 16 bits.
+// shortInteger is a fast path that reads an entry if it is an integer of up to 16 bits.
 func (p *listpackCursor) shortInteger() (int64, bool) {
-	switch rest := p.entries[p.at:]; {
-	case len(rest) >= 3 && rest[0]&0xe0 == 0xc0:
-		p.at += 3
-		return int64(int16(binary.BigEndian.Uint16(rest)<<3) >> 3), true
-	case len(rest) >= 4 && rest[0] == 0xf1:
-		p.at += 4
-		return int64(int16(binary.LittleEndian.Uint16(rest[1:]))), true
+	number, size := leadingPackedInteger(p.entries[p.at:])
+	p.at += size
+	return number, size > 0
+}
+
+// leadingPackedInteger decodes an entry that is an integer of up to 16 bits. The size is 0 for any
+// other, and at the end of a listpack.
+func leadingPackedInteger(entries []byte) (number int64, size int) {
+	if len(entries) < 4 {
+		return 0, 0
 	}
-	return 0, false
+	switch word := binary.LittleEndian.Uint32(entries); {
+	case word&0x80 == 0:
+		return int64(byte(word)), 2
+	case word&0xe0 == 0xc0:
+		return int64(int32(bits.ReverseBytes32(word)<<3) >> 19), 3
+	case byte(word) == 0xf1:
+		return int64(int16(word >> 8)), 4
+	}
+	return 0, 0
 }
 
 // integer reads an entry that must be an integer.
@@ -125,22 +138,6 @@ func (p *listpackCursor) otherInteger() int64 {
 		p.fail()
 	}
 	return number
-}
-
-// backlenSize returns the size of the backlen that follows a listpack entry. It has 7 bits per byte
-// and, as in Redis, sometimes one byte more than necessary.
-func backlenSize(entry int) int {
-	switch {
-	case entry < 1<<7:
-		return 1
-	case entry < 1<<14-1:
-		return 2
-	case entry < 1<<21-1:
-		return 3
-	case entry < 1<<28-1:
-		return 4
-	}
-	return 5
 }
 
 func (r *reader) listpackEntry() []byte {

@@ -3,9 +3,9 @@ package rdb
 import (
 	"encoding/binary"
 	"math"
-	"math/bits"
 	"slices"
 
+	"github.com/ember-cluster/ember/core/internal/listpack"
 	"github.com/ember-cluster/ember/core/keyspace"
 )
 
@@ -44,7 +44,7 @@ func (w *listpackWriter) integer(number int64) {
 	case number >= -1<<12 && number < 1<<12:
 		w.data = append(w.data, 0xc0|byte(number>>8)&0x1f, byte(number), 2)
 	default:
-		size := listpackIntegerSize(number)
+		size := listpack.IntegerSize(number) - 1
 		end := len(w.data) + size
 		data := append(w.data, [...]byte{3: 0xf1, 4: 0xf2, 5: 0xf3, 9: 0xf4}[size])
 		data = binary.LittleEndian.AppendUint64(data, uint64(number))
@@ -60,7 +60,7 @@ func (w *listpackWriter) end(start int) {
 		w.data = append(w.data, byte(entry))
 		return
 	}
-	size := backlenSize(entry)
+	size := listpack.BacklenSize(entry)
 	for i := size - 1; i >= 0; i-- {
 		b := byte(entry>>(7*i)) & 0x7f
 		if i < size-1 {
@@ -82,32 +82,8 @@ func (w *listpackWriter) finish() []byte {
 
 // ListpackSize returns how many bytes an element takes in a listpack.
 func ListpackSize(e keyspace.Element) int {
-	size := 0
 	if number, ok := e.Integer(); ok {
-		size = listpackIntegerSize(number)
-	} else {
-		size = e.Len() + 1
-		if e.Len() >= 1<<12 {
-			size += 4
-		} else if e.Len() >= 1<<6 {
-			size++
-		}
+		return listpack.IntegerSize(number)
 	}
-	return size + backlenSize(size)
-}
-
-func listpackIntegerSize(number int64) int {
-	switch bits := bits.Len64(uint64(number ^ number>>63)); {
-	case number >= 0 && bits <= 7:
-		return 1
-	case bits <= 12:
-		return 2
-	case bits <= 15:
-		return 3
-	case bits <= 23:
-		return 4
-	case bits <= 31:
-		return 5
-	}
-	return 9
+	return listpack.TextSize(e.Len())
 }

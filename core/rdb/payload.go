@@ -80,7 +80,7 @@ func ParsePayload(payload []byte) (Value, error) {
 	if err != nil {
 		return Value{}, err
 	}
-	value, err := decodeBody(body)
+	value, err := decodeBody(body, nil)
 	if err == nil && value.Kind != keyspace.List && !value.distinct() {
 		return Value{}, ErrMalformed
 	}
@@ -92,24 +92,25 @@ func ParsePayload(payload []byte) (Value, error) {
 // (see EachInsert).
 func ParsePayloadFor(space *keyspace.Space, payload []byte) (Value, error) {
 	isList := len(payload) > 0 && collectionType(payload[0]) == keyspace.List
-	return parsePayloadFor(space, payload, isList)
+	return new(Decoder).decode(space, payload, isList)
 }
 
-// ConvertPayload is like ParsePayloadFor, but a hash, set or sorted set may have mutations in place
-// of Elements too.
-func ConvertPayload(space *keyspace.Space, payload []byte) (Value, error) {
-	return parsePayloadFor(space, payload, true)
+// Decode is like ParsePayloadFor, but a hash, set or sorted set may have mutations in place of
+// Elements too. Mutations and the changes of a stream are valid until the next call.
+func (d *Decoder) Decode(space *keyspace.Space, payload []byte) (Value, error) {
+	return d.decode(space, payload, true)
 }
 
-func parsePayloadFor(space *keyspace.Space, payload []byte, mayConvert bool) (value Value, err error) {
+func (d *Decoder) decode(space *keyspace.Space, payload []byte, mayConvert bool) (value Value, err error) {
+	d.reset()
 	body, err := CheckFooter(payload)
 	if err != nil {
 		return Value{}, err
 	}
-	if mayConvert && value.convert(space, body) {
+	if mayConvert && value.convert(d, space, body) {
 		return value, nil
 	}
-	value, err = decodeBody(body)
+	value, err = decodeBody(body, d)
 	if err != nil || value.Kind == keyspace.List || len(value.Elements) == 0 {
 		return value, err
 	}
@@ -123,12 +124,12 @@ func parsePayloadFor(space *keyspace.Space, payload []byte, mayConvert bool) (va
 	return value, nil
 }
 
-// decodeBody decodes a payload without its footer. It does not check for duplicates.
-func decodeBody(body []byte) (Value, error) {
-	r := reader{data: body}
+// decodeBody decodes a payload without its footer. It does not check for duplicates. d may be nil.
+func decodeBody(body []byte, d *Decoder) (Value, error) {
+	r := reader{data: body, decoder: d}
 	value := r.value(r.byte(), nil)
 	if times, extended := bytes.CutPrefix(r.data, []byte(activeTimesTag)); extended && body[0] == typeStream7 {
-		r = reader{data: body, activeTimes: times}
+		r = reader{data: body, decoder: d, activeTimes: times}
 		value = r.value(r.byte(), nil)
 	}
 	if r.failed || !value.complete() {

@@ -14,7 +14,9 @@ type reader struct {
 	data   []byte
 	failed bool
 	source *source
-	slab   slab
+	// decoder supplies the memory for a stream's changes. It may be nil.
+	decoder *Decoder
+	slab    slab
 	// node holds the result of nodeText.
 	node slab
 	// elements and scores are reused for the next value, when each value is consumed before the

@@ -88,7 +88,7 @@ type streamReader struct {
 func (r *reader) stream(kind byte, part func(Value)) Value {
 	s := streamReader{reader: r, kind: kind, part: part, value: Value{Kind: keyspace.Stream}}
 	if part == nil { // append would grow it in many steps
-		s.change = make([]byte, 0, 4*min(len(r.data), (changeBytes+maxPackedBytes)/4))
+		s.change = r.decoder.buffer(4 * min(len(r.data), (changeBytes+maxPackedBytes)/4))
 	}
 	s.change.State(keyspace.StreamState{}) // creates the stream
 	s.head()
@@ -153,7 +153,7 @@ func (s *streamReader) flush() {
 	}
 	s.value.Changes = append(s.value.Changes, s.change)
 	if s.part == nil {
-		s.change = make([]byte, 0, changeBytes+maxPackedBytes)
+		s.change = s.decoder.buffer(changeBytes + maxPackedBytes)
 		return
 	}
 	s.part(s.value)

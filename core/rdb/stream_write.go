@@ -78,7 +78,7 @@ func (w *streamWriter) appendStream(e *Encoder, dst []byte, stream keyspace.Stre
 func (w *streamWriter) appendAllPacks(e *Encoder, dst []byte, stream keyspace.StreamView) []byte {
 	start, packs := len(dst), 0
 	for more := stream.Len() > 0; more; more = !w.from.IsZero() {
-		dst = w.appendPack(e, dst, stream)
+		dst = w.appendPack(e, growAhead(dst), stream)
 		packs++
 	}
 	w.stage = writingPacks
@@ -192,6 +192,8 @@ type streamPack struct {
 	first    keyspace.StreamEntry
 	// count is the number of entries, and size the sum of their sizes.
 	count, size int
+	// fieldsSize is the total length of the first entry's fields.
+	fieldsSize int
 }
 
 // newStreamPack starts a listpack for the given first entry.
@@ -210,6 +212,7 @@ func (p *streamPack) addFields(entry keyspace.StreamEntry) {
 	for element := range entry.Elements() {
 		if isField {
 			p.elements.text(element)
+			p.fieldsSize += len(element)
 		}
 		isField = !isField
 	}
@@ -225,16 +228,14 @@ func (p *streamPack) add(entry *keyspace.StreamEntry) {
 	p.elements.integer(flags)
 	p.elements.integer(int64(entry.ID.Milliseconds - p.first.ID.Milliseconds))
 	p.elements.integer(int64(entry.ID.Sequence - p.first.ID.Sequence))
-	if !same {
+	if same {
+		p.size += p.fieldsSize + entry.EachValue(p.elements.text, p.elements.integer)
+	} else {
 		p.elements.integer(int64(entry.Count() / 2))
-	}
-	isField := true
-	for element := range entry.Elements() {
-		p.size += len(element)
-		if !isField || !same {
+		for element := range entry.Elements() {
+			p.size += len(element)
 			p.elements.text(element)
 		}
-		isField = !isField
 	}
 	p.elements.integer(int64(p.elements.count - before))
 }

@@ -80,8 +80,8 @@ type Value struct {
 	FieldTimes []int64
 	// Changes create a stream when applied in order.
 	Changes []keyspace.StreamChange
-	// mutations and rows replace the Elements, Scores and FieldTimes of most results of
-	// ConvertPayload or ParsePayloadFor; see EachInsert.
+	// mutations and rows replace the Elements, Scores and FieldTimes of most results of a
+	// Decoder or ParsePayloadFor; see EachInsert.
 	mutations []keyspace.Mutation
 	rows      int
 }

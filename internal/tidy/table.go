@@ -36,12 +36,15 @@ var dependencies = []row{
 	{packages: "core/topology", ours: []string{"core/internal/slotmap", "core/slots", "core/wire", "core/resp"}},
 	{packages: "core/internal/library"},
 	{packages: "core/internal/decimal"},
+	{packages: "core/internal/listpack"},
 	{packages: "core/keyspace", ours: []string{
 		"core/internal/decimal", "core/internal/library", "core/internal/slotmap", "core/internal/preempt",
-		"core/slots", "core/wire", "core/random", "core/marks", "core/points",
+		"core/internal/listpack", "core/slots", "core/wire", "core/random", "core/marks", "core/points",
 	}},
 	{packages: "core/internal/fragments", ours: []string{"core/keyspace", "core/slots"}},
-	{packages: "core/rdb", ours: []string{"core/internal/decimal", "core/internal/library", "core/keyspace", "core/slots"}},
+	{packages: "core/rdb", ours: []string{
+		"core/internal/decimal", "core/internal/library", "core/internal/listpack", "core/keyspace", "core/slots",
+	}},
 	{packages: "core/acl"},
 	{packages: "core/session", ours: []string{"core/resp", "core/acl"}},
 	{packages: "core/settings", ours: []string{"core/keyspace", "core/session", "core/topology"}},

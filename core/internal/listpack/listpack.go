@@ -1,0 +1,52 @@
+// Package listpack has the sizes of the entries in Redis's listpacks. Package rdb describes the
+// format.
+package listpack
+
+import "math/bits"
+
+// LeastSize is the size of an entry that holds an empty string or an integer of 7 bits.
+const LeastSize = 2
+
+// TextSize returns the size of an entry that holds a string of the given length.
+func TextSize(length int) int {
+	size := 1 + length
+	if length >= 1<<12 {
+		size += 4
+	} else if length >= 1<<6 {
+		size++
+	}
+	return size + BacklenSize(size)
+}
+
+// IntegerSize returns the size of an entry that holds a number.
+func IntegerSize(number int64) int {
+	switch bits := bits.Len64(uint64(number ^ number>>63)); {
+	case number >= 0 && bits <= 7:
+		return 2
+	case bits <= 12:
+		return 3
+	case bits <= 15:
+		return 4
+	case bits <= 23:
+		return 5
+	case bits <= 31:
+		return 6
+	}
+	return 10
+}
+
+// BacklenSize returns the size of the backlen that ends an entry, given the size of the rest. It
+// has 7 bits per byte and, as in Redis, sometimes one byte more than necessary.
+func BacklenSize(entry int) int {
+	switch {
+	case entry < 1<<7:
+		return 1
+	case entry < 1<<14-1:
+		return 2
+	case entry < 1<<21-1:
+		return 3
+	case entry < 1<<28-1:
+		return 4
+	}
+	return 5
+}
