@@ -15,8 +15,9 @@ type sizeHint struct {
 const maxEverySlot = 80
 
 // ExpectKeys is a hint that about this many keys will be loaded, spread evenly over all slots. New
-// tables are presized for their share. The caller must end the load with ExpectKeys(0), which
-// shrinks the tables that received too few keys. It does not affect results.
+// tables are presized for their share, and those that outgrow that take larger steps. In standalone
+// mode, one database may get all the keys. The caller must end the load with ExpectKeys(0),
+// which shrinks the tables that received too few keys. It does not affect results.
 func (s *Space) ExpectKeys(keys int) {
 	if s.sizeHint.everySlot > 0 {
 		s.window.onTablesChanged()
@@ -30,6 +31,9 @@ func (s *Space) ExpectKeys(keys int) {
 		}
 	}
 	s.sizeHint.everySlot = min(keys/slots.Count, maxEverySlot)
+	if s.store.expectedKeys = keys; !s.Standalone() {
+		s.store.expectedKeys /= slots.Count
+	}
 }
 
 // ExpectRun is a hint for loading a CopyCursor's page. Call it before applying mutations[next],
@@ -61,4 +65,12 @@ func (s *Space) presize(slot slots.Slot, t *table) {
 		t.hold(t.segment.memory())
 	}
 	s.sizeHint.keys = 0
+}
+
+// grownHomes returns the number of homes to which a full segment grows. That is a quarter more, or
+// up to twice as many if more keys are expected. A wrong hint thus never leaves it too empty.
+func (s *store) grownHomes(a *segment, prefixLen uint) int {
+	most := s.maxHomes * lanesPerBucket
+	expected := homesFor(min(s.expectedKeys>>prefixLen, most))
+	return max(a.homes+max(1, a.homes/4), min(expected, 2*a.homes, s.maxHomes))
 }

@@ -47,3 +47,26 @@ func TestExpectRunPresizesTables(t *testing.T) {
 		t.Errorf("tables have grown %d times", count)
 	}
 }
+
+// With ExpectKeys, the table of a database moves its keys less often, and stays valid even if far
+// fewer keys come.
+func TestExpectKeysSavesResizing(t *testing.T) {
+	const keys = 5000
+	moves := func(expected int) uint64 {
+		s := New(1)
+		s.SetStandalone()
+		s.ExpectKeys(expected)
+		for i := range keys {
+			s.Apply(Mutation{Kind: Set, Key: fmt.Append(nil, i), Standalone: true})
+		}
+		s.ExpectKeys(0)
+		if err := s.Check(); err != nil {
+			t.Errorf("with %d keys expected: %v", expected, err)
+		}
+		return s.store.touched
+	}
+	moves(1000 * keys)
+	if with, without := moves(keys), moves(0); with > without*3/4 {
+		t.Errorf("%d keys were moved with the hint, and %d without", with, without)
+	}
+}

@@ -15,8 +15,10 @@ type store struct {
 	hashBits uint64
 	// maxHomes is the largest size of a segment that can still be split; see SetTableHomes.
 	maxHomes int
-	arena    arena
-	outside  externalTable
+	// expectedKeys is the likely final size of each table during a load; see ExpectKeys.
+	expectedKeys int
+	arena        arena
+	outside      externalTable
 	collections
 	// touched counts the entries moved or rehashed as a side effect of other operations. Tests use
 	// it to measure work.

@@ -193,7 +193,7 @@ func (t *table) remove(s *store, hash uint64, p place) {
 
 // enlarge grows a segment, or splits it if it is at the maximum size.
 func (t *table) enlarge(s *store, a *segment, prefixLen uint) {
-	if homes := a.homes + max(1, a.homes/4); homes <= s.maxHomes || prefixLen >= hashWidth {
+	if homes := s.grownHomes(a, prefixLen); homes <= s.maxHomes || prefixLen >= hashWidth {
 		s.marks.Hit(marks.TableGrows)
 		t.resize(s, a, prefixLen, homes)
 		return

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -34,6 +35,8 @@ type Conversion struct {
 
 	// Commands counts the commands replayed. Ignored is the size of the truncated or damaged end.
 	Commands, Ignored int64
+	// Keys is the number of keys after the replay, including expired ones.
+	Keys int
 
 	replay *replay
 	// done is the size of the files that have been read, out of size.
@@ -57,6 +60,8 @@ func (c *Conversion) WriteRDB(to io.Writer) error {
 		sizes[i], c.size = info.Size(), c.size+info.Size()
 	}
 	c.replay = newReplay(c.Wall)
+	const likelyKeyBytes = 64 // of the files, for each key
+	c.replay.context.Space.ExpectKeys(int(min(c.size/likelyKeyBytes, math.MaxInt32)))
 	defer func() { c.replay = nil }() // it holds all keys
 	for i, path := range paths {
 		if err := c.readFile(path, sizes[i], i == len(paths)-1); err != nil {
@@ -64,6 +69,7 @@ func (c *Conversion) WriteRDB(to io.Writer) error {
 		}
 		c.done += sizes[i]
 	}
+	c.Keys = c.replay.context.Space.Len()
 	var piece []byte
 	for s := rdb.Redis74.NewSnapshot(c.replay.context.Space, slots.All(), c.Wall, command.Version); !s.Done(); {
 		piece = s.Next(piece[:0], chunkSize)

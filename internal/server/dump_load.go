@@ -41,6 +41,8 @@ type dumpLoad struct {
 	last uint64
 	// announced is the number of keys that the keyspace has been told to expect.
 	announced int
+	// converted is the number of keys in the conversion of an AOF, which does not announce them.
+	converted int
 }
 
 // findDump returns the load of the file that the node should load, or nil if there is none. size is
@@ -72,7 +74,7 @@ func (ld *loader) findDump(size int64) *dumpLoad {
 func (d *dumpLoad) loadFile() (err error) {
 	ld, path := d.loader, d.path
 	if path == ld.sources.aof {
-		path, err = ld.convertAOF()
+		path, d.converted, err = ld.convertAOF()
 		defer func() { _ = os.Remove(path) }() // a leftover file does no harm
 		if err != nil {
 			return err
@@ -178,7 +180,7 @@ func (d *dumpLoad) begin() error {
 // write passes a record to the data log and the loop.
 func (d *dumpLoad) write(position uint64, record []byte) error {
 	reader := d.converter.Reader
-	if keys := reader.AnnouncedKeys(); keys != d.announced {
+	if keys := cmp.Or(reader.AnnouncedKeys(), d.converted); keys != d.announced {
 		d.expectKeys(keys)
 	}
 	if d.written != nil {

@@ -62,13 +62,13 @@ func (ld *loader) chooseSource(hasDataLog bool) (path string) {
 	return path
 }
 
-// convertAOF replays the AOF into a temporary RDB file, and returns that file's path. The keys are
-// freed before the node loads them, so that they are not in memory twice.
-func (ld *loader) convertAOF() (path string, err error) {
+// convertAOF replays the AOF into a temporary RDB file, and returns that file's path and number of
+// keys. The keys are freed before the node loads them, so that they are not in memory twice.
+func (ld *loader) convertAOF() (path string, keys int, err error) {
 	path = filepath.Join(ld.dir, convertedName)
 	file, err := os.Create(path)
 	if err != nil {
-		return path, err
+		return path, 0, err
 	}
 	conversion := aof.Conversion{Path: ld.sources.aof, Wall: time.Now().UnixMilli(), AllowTruncated: ld.sources.allowTruncated}
 	conversion.MaxDamaged = ld.sources.maxDamaged
@@ -77,12 +77,12 @@ func (ld *loader) convertAOF() (path string, err error) {
 		return ld.skip(0, nil)
 	}
 	if err := cmp.Or(conversion.WriteRDB(file), file.Close()); err != nil {
-		return path, err
+		return path, 0, err
 	}
 	runtime.GC()
 	if conversion.Ignored > 0 {
 		ld.log.Warn("ignoring an incomplete command or transaction at the end of the AOF", "bytes", conversion.Ignored)
 	}
 	ld.log.Info("AOF replayed", "file", ld.sources.aof, "commands", conversion.Commands)
-	return path, nil
+	return path, conversion.Keys, nil
 }
