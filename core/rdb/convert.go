@@ -175,8 +175,8 @@ func (c *converter) addPlain(r *reader, timed bool) {
 	}
 }
 
-// shortBytes is the size of the fixed copies with which the fast paths move a shorter string and its
-// length. That is much faster than a copy of the exact size.
+// shortBytes is the size of the fixed copies with which the fast paths move a shorter string and
+// its length. That is much faster than a copy of the exact size.
 const shortBytes = 32
 
 func copyFixed(target, source *[shortBytes]byte) {
