@@ -169,10 +169,11 @@ func (w *valueWriter) appendAll(e *Encoder, dst []byte, value keyspace.Value) []
 }
 
 // growAhead doubles a large buffer that is nearly full. append would grow it by only a quarter, and
-// so leave five times its final size as garbage.
+// so leave five times its final size as garbage. A smaller buffer stays small enough for the caller
+// to reuse.
 func growAhead(dst []byte) []byte {
-	const margin = 64 << 10
-	if len(dst) < 2*margin || cap(dst)-len(dst) >= margin {
+	const large, margin = 512 << 10, 64 << 10
+	if len(dst) < large || cap(dst)-len(dst) >= margin {
 		return dst
 	}
 	return slices.Grow(dst, len(dst))
