@@ -13,6 +13,7 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // Invariant: whenever every node is ready, the cluster survives the loss of any one node, and with
@@ -74,6 +75,9 @@ func (l *lifetime) live() {
 		l.caller.steps = l.caller.steps[1:]
 		l.take(args)
 	}
+	for _, args := range l.caller.steps {
+		l.countSkipped(args, spec.OutOfTime)
+	}
 	l.require("cleanup", "destroyed members cannot be forgotten", readyWithin, l.forgetDead)
 }
 
@@ -83,6 +87,7 @@ func (l *lifetime) take(args []string) {
 	if s.node != "" {
 		l.lost = l.coveredLoss(&s)
 		if len(l.lost) == 0 {
+			l.countSkipped(args, spec.Unsuitable)
 			return
 		}
 	}
@@ -101,6 +106,13 @@ func (l *lifetime) take(args []string) {
 		l.awaitRepair()
 	case "FORGET":
 		l.forgetDead()
+	}
+}
+
+// countSkipped counts a step that is not taken, if it is a drill.
+func (l *lifetime) countSkipped(args []string, why spec.Condition) {
+	if args[0] == "DRILL" {
+		l.oracle.Excuses(spec.Drill, spec.Case{Under: why})
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // A drill is a step of a lifetime that tests one statement of the manual through the client ports.
@@ -29,6 +30,8 @@ type drill struct {
 	primary  int
 	replicas []int
 	key      string
+	// skipped says why the drill has not tested its statement, or is 0.
+	skipped spec.Condition
 }
 
 var drills = map[string]func(*drill){
@@ -71,9 +74,20 @@ func (l *lifetime) runDrill(s *lifetimeStep) {
 			d.key = key
 		}
 	}
-	if d.key != "" && len(d.replicas) > 0 && !l.shows("cluster_placement_state", "repairing") {
+	switch {
+	case d.skips(d.key == "" || len(d.replicas) == 0):
+	case l.shows("cluster_placement_state", "repairing"):
+		d.skipped = spec.Unsettled
+	default:
 		drills[s.drill](&d)
 	}
+	l.oracle.Excuses(spec.Drill, spec.Case{Under: d.skipped})
+}
+
+// skips records whether the drill does not apply to the cluster, and returns that.
+func (d *drill) skips(unsuitable bool) bool {
+	d.skipped = spec.Unsuitable.If(unsuitable)
+	return unsuitable
 }
 
 func (d *drill) wait(length time.Duration) { d.World.Run(d.World.Now() + length) }
@@ -103,7 +117,7 @@ func (d *drill) configure(name, value string) {
 func (d *drill) hangDisk() {
 	const slowdown = 1000
 	hangs := slowdown*d.Config.Nodes[d.node].DiskLatency >= 5*time.Second
-	if d.Config.AppendFsync != FsyncAlways || !hangs {
+	if d.skips(d.Config.AppendFsync != FsyncAlways || !hangs) {
 		return
 	}
 	repair := d.begin(sim.Fault{Kind: sim.FaultDiskSlow, Amount: slowdown}, d.node)
@@ -141,7 +155,7 @@ func (d *drill) readSlowly() {
 // stopAlone tests that a member leaves the in-sync set before it shuts down, so that no write has
 // to wait for a timeout.
 func (d *drill) stopAlone() {
-	if d.Config.ShutdownTimeout == 0 {
+	if d.skips(d.Config.ShutdownTimeout == 0) {
 		return
 	}
 	boot := d.nodes[d.node]
@@ -156,7 +170,7 @@ func (d *drill) stopAlone() {
 // Only Config.Scale makes such a string small enough to send.
 func (d *drill) writeOversized() {
 	const leastLimit = 2 << 20
-	if points.Scale(d.Config.Scale).Of(keyspace.MaxStringLength) > leastLimit {
+	if d.skips(points.Scale(d.Config.Scale).Of(keyspace.MaxStringLength) > leastLimit) {
 		return
 	}
 	reply := d.call(d.primary, "SET", "{"+d.key+"}oversized", strings.Repeat("x", leastLimit+1))
@@ -166,7 +180,7 @@ func (d *drill) writeOversized() {
 // joinWithoutMajority tests that a new node says why it cannot join: it replaces one of three
 // voters while another is down.
 func (d *drill) joinWithoutMajority() {
-	if len(d.nodes) != 3 || len(d.replicas) != 2 || len(d.newestState().Voters()) != 3 {
+	if d.skips(len(d.nodes) != 3 || len(d.replicas) != 2 || len(d.newestState().Voters()) != 3) {
 		return
 	}
 	restart := d.begin(sim.Fault{Kind: sim.FaultKill}, d.replicas[0])
@@ -192,7 +206,7 @@ func (d *drill) sickenReplica() {
 
 // awaitSpare applies a fault to a member until its shard has as many others in sync as it should.
 func (d *drill) awaitSpare(member int, f sim.Fault) {
-	if d.policy.Members == 0 || len(d.nodes) <= d.policy.Shards*d.policy.Members {
+	if d.skips(d.policy.Members == 0 || len(d.nodes) <= d.policy.Shards*d.policy.Members) {
 		return
 	}
 	before, _ := d.newestState().ShardOf(d.ids[member])
@@ -232,7 +246,7 @@ func (d *drill) detectedWithin() time.Duration {
 func (d *drill) loseThreeVoters() {
 	voters := func() []topology.NodeID { return d.newestState().Voters() }
 	noticed := d.length+d.detectedWithin() <= d.Config.VoterReplacement
-	if len(d.nodes) != 5 || len(voters()) != 5 || len(d.replicas) != 4 || !noticed {
+	if d.skips(len(d.nodes) != 5 || len(voters()) != 5 || len(d.replicas) != 4 || !noticed) {
 		return
 	}
 	var restarts []func()
@@ -262,7 +276,7 @@ func (d *drill) loseThreeVoters() {
 func (d *drill) returnZone() {
 	const spreadsWithin = 15 * time.Second
 	d.lost = d.coveredLoss(&lifetimeStep{verb: "DOMAIN-OUTAGE", node: d.hosts[d.node].Name()})
-	if len(d.lost) == 0 {
+	if d.skips(len(d.lost) == 0) {
 		return
 	}
 	before := len(d.newestState().Voters())
@@ -285,7 +299,7 @@ func (d *drill) returnZone() {
 func (d *drill) failOverWithoutLeader() {
 	leader := d.indexOf("leader")
 	outsider := leader >= 0 && leader != d.primary && leader != d.replicas[0]
-	if !outsider || len(d.replicas) > 1 || len(d.newestState().Voters()) < 5 {
+	if d.skips(!outsider || len(d.replicas) > 1 || len(d.newestState().Voters()) < 5) {
 		return
 	}
 	reconnect := d.begin(sim.Fault{Kind: sim.FaultPartition, Peers: []string{d.hosts[leader].Name()}}, d.replicas[0])
@@ -348,7 +362,7 @@ func (d *drill) expireCollections() {
 func (d *drill) shrinkWithoutMemory() {
 	policy := d.policy
 	policy.Shards--
-	if policy.Shards < 1 {
+	if d.skips(policy.Shards < 1) {
 		return
 	}
 	d.configure("maxmemory", "1")
@@ -364,7 +378,7 @@ func (d *drill) shrinkWithoutMemory() {
 // stopTogether tests that both members of a shard stay in sync if they are stopped within a moment,
 // so that either can later serve without the other.
 func (d *drill) stopTogether() {
-	if len(d.replicas) > 1 || d.Config.ShutdownTimeout == 0 {
+	if d.skips(len(d.replicas) > 1 || d.Config.ShutdownTimeout == 0) {
 		return
 	}
 	first, second := d.replicas[0], d.primary
@@ -419,7 +433,7 @@ func (n *newestDecision) Decided(_ topology.Command, _, after *topology.State) {
 func (d *drill) recoverBesideOthers() {
 	before := d.newestState()
 	d.node = d.indexOf("leader")
-	if d.node < 0 || d.nodes[d.node].node.State().Stamp() != before.Stamp() {
+	if d.skips(d.node < 0 || d.nodes[d.node].node.State().Stamp() != before.Stamp()) {
 		return
 	}
 	d.expectRecoverable()

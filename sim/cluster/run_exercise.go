@@ -11,6 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // Invariant (liveness): once all members are healthy again, an operator's commands succeed. A
@@ -23,6 +24,8 @@ type exercise struct {
 	source *random.Stream
 	// before is the configuration in which the current exercise began.
 	before *topology.State
+	// skipped says why the current exercise was not tried, or has ended early. Otherwise it is 0.
+	skipped spec.Condition
 }
 
 const (
@@ -36,6 +39,7 @@ const (
 // runExercises waits until the nodes have finished their work, and then gives them more.
 func (c *Cluster) runExercises() {
 	e := exercise{Cluster: c, source: random.Derive(c.Config.Seed, "exercises")}
+	healthy := true
 	for _, kind := range []struct {
 		share        int // of the runs, in parts per million
 		run          func()
@@ -49,23 +53,34 @@ func (c *Cluster) runExercises() {
 		{400_000, e.failOver, true},
 		{100_000, e.replaceVoter, true},
 	} {
-		// Without operators and replicas, the checks hold the nodes to the initial configuration.
-		if !e.source.Chance(kind.share) || (kind.reconfigures && !c.reconfigures()) {
+		if !e.source.Chance(kind.share) {
 			continue
 		}
-		if !c.awaitFinished() || !c.liveness.AllHealthy() {
-			return
+		// Without operators and replicas, the checks hold the nodes to the initial configuration.
+		if !e.skips(kind.reconfigures && !c.reconfigures()) {
+			healthy = healthy && c.awaitFinished() && c.liveness.AllHealthy()
+			e.skipped = spec.Unsettled.If(!healthy)
 		}
-		c.facts.Stable = false
-		e.before = c.newestState()
-		kind.run()
+		if e.skipped == 0 {
+			c.facts.Stable = false
+			e.before = c.newestState()
+			kind.run()
+		}
+		c.oracle.Excuses(spec.Exercise, spec.Case{Under: e.skipped})
 	}
+}
+
+// skips records whether the exercise does not apply to the cluster, and returns that.
+func (e *exercise) skips(unsuitable bool) bool {
+	e.skipped = spec.Unsuitable.If(unsuitable)
+	return unsuitable
 }
 
 // achieve sends a command until the node has accepted it and done is true, or until a failover has
 // changed the roles for which the command was meant. A node may refuse to repeat a command that it
 // is still carrying out.
 func (e *exercise) achieve(d *driver, done func(reply string) bool, words ...string) {
+	defer func() { e.skipped = spec.FailedOver.If(e.failedOver()) }()
 	accepted := false
 	for end := e.World.Now() + exerciseLimit; !e.World.Ended() && !e.failedOver(); {
 		reply := e.prober.callWithin(exerciseLimit, route(e.addresses[d.index]), words...)
@@ -117,7 +132,7 @@ func (e *exercise) awaitCopies() {
 	d := e.anyMember(func(d *driver) bool {
 		return d.facts.IsPrimary() && probeKey(d.node.State(), d.facts.Shard().ID) != ""
 	})
-	if d == nil {
+	if e.skips(d == nil) {
 		return
 	}
 	shard := *d.facts.Shard()
@@ -144,14 +159,14 @@ func (e *exercise) awaitCopies() {
 }
 
 func (e *exercise) save() {
-	if d := e.anyMember(func(d *driver) bool { return d.facts.KeepsData() || d.savesDumps() }); d != nil {
+	if d := e.anyMember(func(d *driver) bool { return d.facts.KeepsData() || d.savesDumps() }); !e.skips(d == nil) {
 		e.must(d, "SAVE")
 	}
 }
 
 func (e *exercise) rewriteLog() {
 	d := e.anyMember(func(d *driver) bool { return d.facts.KeepsData() })
-	if d == nil {
+	if e.skips(d == nil) {
 		return
 	}
 	before := d.info("persistence", "aof_rewrites")
@@ -176,12 +191,13 @@ func (e *exercise) failOver() {
 	d := e.anyMember(func(d *driver) bool {
 		return !d.facts.IsPrimary() && slices.Contains(d.facts.Shard().InSync, d.node.ID())
 	})
-	if d == nil || e.Config.repairs() {
+	if e.skips(d == nil || e.Config.repairs()) {
 		return
 	}
 	shard := d.facts.Shard().ID
 	moved := func(string) bool { return d.facts.Shard().ID != shard }
 	e.achieve(d, moved, "CLUSTER", "FAILOVER")
+	e.skipped = spec.Unsettled.If(e.primaryOf(shard) != d)
 }
 
 // replaceVoter takes the vote from a node, if another may vote.
@@ -189,7 +205,7 @@ func (e *exercise) replaceVoter() {
 	votes := func(d *driver) bool { return slices.Contains(e.newestState().Voters(), d.node.ID()) }
 	d := e.anyMember(votes)
 	mayVote := func(other *driver) bool { return other != d && other.facts.Settings.Voter }
-	if d != nil && e.newestState().Labeled() && e.anyMember(mayVote) != nil {
+	if !e.skips(d == nil || !e.newestState().Labeled() || e.anyMember(mayVote) == nil) {
 		e.achieve(d, func(string) bool { return !votes(d) }, "CONFIG", "SET", "cluster-voter", "no")
 	}
 }
@@ -214,7 +230,7 @@ func (e *exercise) allowMigration(ends ...*driver) {
 
 // closeOpenSlots aborts the key-by-key migrations that the operators have left unfinished.
 func (e *exercise) closeOpenSlots() {
-	if !e.canMigrate() {
+	if e.skips(!e.canMigrate()) {
 		return
 	}
 	for _, open := range e.newestState().OpenSlots() {
@@ -239,7 +255,11 @@ func (e *exercise) migrateAndReturn() {
 	}
 	home := e.anyMember(func(d *driver) bool { return d.facts.IsPrimary() && !movable(d).Empty() })
 	away := e.anyMember(func(d *driver) bool { return d.facts.IsPrimary() && d != home })
-	if home == nil || away == nil || !e.canMigrate() || state.Migrating() {
+	if e.skips(home == nil || away == nil || !e.canMigrate()) {
+		return
+	}
+	if state.Migrating() { // a throttled migration may outlast the run
+		e.skipped = spec.Unsettled
 		return
 	}
 	candidates := movable(home)

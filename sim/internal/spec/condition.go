@@ -12,7 +12,7 @@ const (
 	SoleMemberLost
 	PartlyHealed
 
-	// The rest let a shard refuse writes.
+	// These let a shard refuse writes.
 
 	LostVotes
 	NoMember
@@ -25,6 +25,13 @@ const (
 	Migrating
 	Uncovered
 	OutOfMemory
+
+	// These keep a drill or an exercise from being tried, or from ending. They excuse no outcome.
+
+	Unsuitable
+	Unsettled
+	FailedOver
+	OutOfTime
 	conditionCount
 )
 
@@ -48,6 +55,11 @@ var conditions = [conditionCount]struct{ name, line string }{
 	Migrating:      {name: "the shard has no slot that stays"},
 	Uncovered:      {name: "cluster-require-full-coverage"},
 	OutOfMemory:    {name: "maxmemory"},
+
+	Unsuitable: {name: "it does not apply to the cluster"},
+	Unsettled:  {name: "the cluster is not at rest"},
+	FailedOver: {name: "a failover ended it"},
+	OutOfTime:  {name: "the run had no time left"},
 }
 
 // Texts of docs/guarantees.md on which several rows rest.

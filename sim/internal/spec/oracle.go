@@ -63,6 +63,8 @@ const (
 	InSync
 	Expiry
 	MigratedKeys
+	Drill
+	Exercise
 	checks
 )
 
@@ -100,6 +102,8 @@ var excusable = [checks]struct {
 	InSync:            {name: "copies in sync", under: []Condition{OlderCopy, SoleMemberLost}},
 	Expiry:            {name: "expiry", under: []Condition{OldFormat}},
 	MigratedKeys:      {name: "durable keys", under: []Condition{OldFormat}},
+	Drill:             {name: "drill", under: []Condition{Unsuitable, Unsettled, OutOfTime}},
+	Exercise:          {name: "exercise", under: []Condition{Unsuitable, Unsettled, FailedOver}},
 	Liveness: {name: "liveness", under: []Condition{
 		LostVotes, NoMember, NoMajority, BelowMinInSync, Scattered, ManualFailover, MayBeShort, MayBeACopy,
 		Migrating, Uncovered, OutOfMemory,

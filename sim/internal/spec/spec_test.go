@@ -29,7 +29,13 @@ func TestTheRulesAreThoseOfTheGuarantees(t *testing.T) {
 	}
 	// The page does not allow these. No other condition may join them.
 	withoutLine := []Condition{FailedNodeLog, ManualFailover, MayBeShort, MayBeACopy, Migrating, Uncovered, OutOfMemory}
-	for c := Condition(1); c < conditionCount; c++ {
+	for check, row := range excusable {
+		skips := slices.ContainsFunc(row.under, func(c Condition) bool { return c >= Unsuitable })
+		if skips && Check(check) != Drill && Check(check) != Exercise {
+			t.Errorf("the check %q is excused by a condition that only skips drills and exercises", row.name)
+		}
+	}
+	for c := Condition(1); c < Unsuitable; c++ {
 		if line := conditions[c].line; !strings.Contains(text, line) || (line == "") != slices.Contains(withoutLine, c) {
 			t.Errorf("the condition %q has the wrong line %q", c, line)
 		}
