@@ -215,8 +215,8 @@ func (m *Machine) applyKeys(a *arrival, kind byte, body []byte) error {
 		m.marks.HitIf(a.kind != purging, marks.KeysArrived)
 		if a.kind == purging {
 			a.deletedAt = m.lastTransfer
-			m.restartReturn(a.openSlot.Slot)
 		}
+		m.restartReturn(a.openSlot.Slot)
 		return nil
 	case kind != itemMutations || a.ended:
 		return &wire.Error{Kind: wire.Malformed}

@@ -179,7 +179,8 @@ func (t *transfer) complete(err error) {
 	}
 }
 
-// restartReturn starts over the return of a slot's keys, because some of them were purged.
+// restartReturn starts over the return of a slot's keys, because a transfer has purged or added
+// some. The cursor of a slot that was empty is done, and would not find those.
 func (m *Machine) restartReturn(slot slotset.Slot) {
 	for _, t := range m.transfers {
 		if t.kind == returning && t.openSlot.Slot == slot && !t.returned {
