@@ -71,13 +71,18 @@ func (f *flow) sent(now time.Duration) {
 
 // answered records an acknowledgement. It reports false if that is stale or impossible.
 func (f *flow) answered(now time.Duration, offset uint64) bool {
+	stuck := offset == f.out.acknowledged && f.out.sent > 0 && f.resendAt > 0
 	if !f.out.received(offset) {
 		return false
 	}
 	f.heard = now
 	f.wait = firstWait
 	f.probing = false
-	f.resendAt = now + f.wait
+	// After a lost message, the receiver answers each later one with the same offset. Such answers
+	// must not postpone the retransmission, because they go on for as long as clients write.
+	if !stuck || now+f.wait < f.resendAt {
+		f.resendAt = now + f.wait
+	}
 	return true
 }
 
