@@ -189,9 +189,10 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 		c.World.AddHost(name, c.bootOperator(i), sim.HostOptions{Address: operatorAddress(i + 1)})
 	}
 	if slices.ContainsFunc(plan.Inputs, isLifetimeStep) {
-		c.lifetime = &lifetime{Cluster: c, caller: newCaller(c, lifetimeHost), policy: config.Placement}
+		c.lifetime = &lifetime{Cluster: c, caller: newCaller(c, lifetimeHost, 1), policy: config.Placement}
+		c.lifetime.session = newCaller(c, sessionHost, 2)
 	} else if config.HoldFaults || config.Exercises {
-		c.prober = newCaller(c, proberHost)
+		c.prober = newCaller(c, proberHost, 1)
 	}
 	if err := c.layOut(); err != nil {
 		return nil, err

@@ -27,8 +27,8 @@ import (
 // lifetime is the operator of a run whose plan has inputs for lifetimeHost.
 type lifetime struct {
 	*Cluster
-	caller *caller
-	policy core.Policy
+	caller, session *caller
+	policy          core.Policy
 	// lost are the indexes of the nodes that the latest step has taken away.
 	lost []int
 	// destroyed is the node that was destroyed last.

@@ -12,8 +12,8 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// caller is the process of lifetimeHost or proberHost. It collects the steps, and sends one command
-// at a time for code that runs outside the world.
+// caller is the process of lifetimeHost, sessionHost or proberHost. It collects the steps, and sends
+// one command at a time for code that runs outside the world.
 type caller struct {
 	cluster *Cluster
 	// steps are the inputs from the plan that the operator has not taken yet.
@@ -36,29 +36,48 @@ type callReply struct {
 
 const (
 	callTimeout = time.Second
-	// callInput begins the inputs that call makes.
-	callInput = "CALL"
+	// callInput begins the inputs that close the connection, and send their command, if any, on a
+	// new one. againInput begins those that send it on the same connection.
+	callInput, againInput = "CALL", "AGAIN"
+	// sessionHost is a second client of the drills, which keeps its connection while they go on.
+	sessionHost = "session"
 )
 
-func newCaller(cluster *Cluster, name string) *caller {
+func newCaller(cluster *Cluster, name string, number byte) *caller {
 	c := &caller{cluster: cluster}
 	boot := func(h *sim.Host) sim.Process {
 		c.bus = h.Listen(1)
 		return c
 	}
-	c.host = cluster.World.AddHost(name, program{boot}, sim.HostOptions{Address: netip.AddrFrom4([4]byte{10, 0, 3, 1})})
+	c.host = cluster.World.AddHost(name, program{boot}, sim.HostOptions{Address: netip.AddrFrom4([4]byte{10, 0, 3, number})})
 	return c
 }
 
 // send sends a command as soon as the world runs.
 func (c *caller) send(to transport.Address, words ...string) {
-	world := c.host.World()
 	c.to = to
+	c.input(callInput, words)
+}
+
+// sendAgain is send on the connection of the last command, which must have been answered.
+func (c *caller) sendAgain(words ...string) { c.input(againInput, words) }
+
+// hangUp closes the connection.
+func (c *caller) hangUp() {
+	c.input(callInput, nil)
+	c.host.World().Run(c.host.World().Now())
+}
+
+func (c *caller) input(kind string, words []string) {
 	c.reply = nil
-	input := sim.Input{At: world.Now(), Host: c.host.Name(), Args: append([]string{callInput}, words...)}
-	if err := world.Load(sim.Plan{Inputs: []sim.Input{input}}); err != nil {
-		panic("cluster: " + err.Error())
-	}
+	input := sim.Input{At: c.host.World().Now(), Host: c.host.Name(), Args: append([]string{kind}, words...)}
+	c.cluster.load(sim.Plan{Inputs: []sim.Input{input}})
+}
+
+// discardReply makes room for the next reply or message on the connection.
+func (c *caller) discardReply() {
+	c.buffer = nil
+	c.reply = nil
 }
 
 // call sends a command, and runs the world until the reply or the timeout.
@@ -68,8 +87,18 @@ func (c *caller) call(to transport.Address, words ...string) callReply {
 
 // callWithin is call with another timeout.
 func (c *caller) callWithin(timeout time.Duration, to transport.Address, words ...string) callReply {
-	world := c.host.World()
 	c.send(to, words...)
+	return c.awaitReply(timeout)
+}
+
+// callAgain is call on the connection of the last command.
+func (c *caller) callAgain(words ...string) callReply {
+	c.sendAgain(words...)
+	return c.awaitReply(callTimeout)
+}
+
+func (c *caller) awaitReply(timeout time.Duration) callReply {
+	world := c.host.World()
 	if !world.RunUntil(world.Now()+timeout, func() bool { return c.reply != nil }) {
 		return callReply{}
 	}
@@ -79,16 +108,19 @@ func (c *caller) callWithin(timeout time.Duration, to transport.Address, words .
 // Handle implements sim.Process.
 func (c *caller) Handle(e sim.Event) {
 	switch {
+	case e.Kind == sim.EventInput && e.Args[0] == againInput:
+		c.write(e.Args[1:])
 	case e.Kind == sim.EventInput && e.Args[0] != callInput:
 		c.steps = append(c.steps, e.Args)
 	case e.Kind == sim.EventInput:
 		if c.stream != 0 {
 			c.bus.CloseStream(c.stream)
+			c.stream = 0
 		}
-		c.stream = c.bus.OpenStream(c.to)
-		c.buffer = nil
-		c.reply = nil
-		c.bus.SendStream(c.stream, resp.AppendCommand(nil, e.Args[1:]...))
+		if len(e.Args) > 1 {
+			c.stream = c.bus.OpenStream(c.to)
+			c.write(e.Args[1:])
+		}
 	case e.Stream != c.stream:
 	case e.Kind == sim.EventStreamClosed:
 		c.stream = 0
@@ -101,6 +133,14 @@ func (c *caller) Handle(e sim.Event) {
 		} else if size > 0 {
 			c.reply = &callReply{ok: value.Kind != resp.KindError, text: textOf(&value)}
 		}
+	}
+}
+
+// write sends a command, unless the connection has closed.
+func (c *caller) write(words []string) {
+	c.discardReply()
+	if c.stream != 0 {
+		c.bus.SendStream(c.stream, resp.AppendCommand(nil, words...))
 	}
 }
 

@@ -54,7 +54,16 @@ var drills = map[string]func(*drill){
 	"no-majority":      (*drill).joinWithoutMajority,
 	"lost-member":      (*drill).loseMember,
 	"sick-member":      (*drill).sickenReplica,
+	"needed-replica":   (*drill).keepNeededReplica,
+	"deaf-primary":     cutOneWay(true),
+	"mute-primary":     cutOneWay(false),
+	"under-load":       (*drill).workUnderLoad,
+	"libraries":        (*drill).changeLibraries,
+	"hang-up":          (*drill).abandonTransaction,
 }
+
+// drillScript is suspended for longer than a command takes.
+const drillScript = "for nth = 1, 400000 do end"
 
 // runDrill runs a drill if the named node's shard has a replica and one of lifetimeKeys.
 func (l *lifetime) runDrill(s *lifetimeStep) {
@@ -145,7 +154,7 @@ func (d *drill) keepBusy() {
 // readSlowly tests that a write does not wait for a long script at a replica.
 func (d *drill) readSlowly() {
 	replica := d.nodes[d.replicas[0]]
-	d.caller.send(route(d.addresses[replica.index]), "EVAL_RO", "for nth = 1, 400000 do end", "0")
+	d.caller.send(route(d.addresses[replica.index]), "EVAL_RO", drillScript, "0")
 	d.require("drill", "the replica does not run the script", servesWithin, replica.node.ScriptSuspended)
 	d.must(d.primary, "PSETEX", "{"+d.key+"}fleeting", "1", "1")
 	d.expect(replica.node.ScriptSuspended(), "a write has waited for the replica's script")
@@ -220,7 +229,29 @@ func (d *drill) awaitSpare(member int, f sim.Fault) {
 	end()
 }
 
+// keepNeededReplica tests that self-repair leaves a shard the replicas that a setting requires,
+// although the policy asks for fewer.
+func (d *drill) keepNeededReplica() {
+	before, lower := d.policy, d.policy
+	lower.Members--
+	if d.skips(lower.Members < 1) {
+		return
+	}
+	for _, setting := range []struct {
+		name           string
+		needed, normal int
+	}{{"min-in-sync", before.Members, 1}, {"min-replicas-to-write", before.Members - 1, 0}} {
+		d.configure(setting.name, strconv.Itoa(setting.needed))
+		d.changePolicy(lower)
+		d.wait(d.length)
+		d.expectService()
+		d.changePolicy(before)
+		d.configure(setting.name, strconv.Itoa(setting.normal))
+	}
+}
+
 // stallReplica tests probation: writes do not wait for a replica that has just stalled twice.
+// Its subscribers still get their messages.
 func (d *drill) stallReplica() {
 	lease := d.nodeOptions(0).Replication.Lease
 	for stall := 1; stall <= 3; stall++ {
@@ -233,6 +264,7 @@ func (d *drill) stallReplica() {
 		resume()
 		d.wait(lease + min(d.length, 4*lease))
 	}
+	d.expectMessages(d.replicas[0])
 }
 
 // detectedWithin returns how long the failure detector of a small cluster may take to suspect a
@@ -437,13 +469,7 @@ func (d *drill) recoverBesideOthers() {
 		return
 	}
 	d.expectRecoverable()
-	var others []int
-	for i := range d.nodes {
-		if i != d.node {
-			others = append(others, i)
-		}
-	}
-	end := d.begin(sim.Fault{Kind: sim.FaultDiskSlow, Amount: 300}, others...)
+	end := d.begin(sim.Fault{Kind: sim.FaultDiskSlow, Amount: 300}, d.othersThan(d.node)...)
 	name := d.hosts[d.node].Name()
 	d.addFault(sim.Fault{At: d.World.Now(), Kind: sim.FaultKill, Hosts: []string{name}, For: time.Millisecond})
 	d.recoverFrom(name, false)

@@ -17,7 +17,7 @@ import (
 //	DOMAIN-OUTAGE node kind time        the same for all nodes in its failure domain
 //	REPLACE node time [MOVE] [RENAME]   a node is destroyed, and an empty one starts
 //	POLICY shards replicas voters       CLUSTER PLACEMENT
-//	DRILL node name time                a drill (lifetime_drill.go) on a node and its shard
+//	DRILL node name time                a drill (lifetime_drill*.go) on a node and its shard
 //	REPAIR                              a wait until the cluster has repaired itself
 //	FORGET                              CLUSTER FORGET for the destroyed members
 //

@@ -170,9 +170,12 @@ func (e *exercise) rewriteLog() {
 		return
 	}
 	before := d.info("persistence", "aof_rewrites")
-	e.achieve(d, func(string) bool {
-		return d.info("persistence", "aof_rewrites") != before && d.info("persistence", "aof_rewrite_in_progress") == "0"
-	}, "BGREWRITEAOF")
+	e.achieve(d, func(string) bool { return d.hasRewrittenSince(before) }, "BGREWRITEAOF")
+}
+
+// hasRewrittenSince reports whether a rewrite has ended since INFO gave this number of rewrites.
+func (d *driver) hasRewrittenSince(rewrites string) bool {
+	return d.info("persistence", "aof_rewrites") != rewrites && d.info("persistence", "aof_rewrite_in_progress") == "0"
 }
 
 // info returns a field of the node's INFO.

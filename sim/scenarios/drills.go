@@ -34,7 +34,7 @@ func (s *builder) drawDrills() {
 	oneOf(s.random,
 		s.drillShard, s.drillShard, s.drillAttrition, s.drillSuccession, s.drillZones, s.drillReshaping, s.drillRecovery,
 		s.drillRejectedWrites, s.drillHandovers, s.drillLateCommits, s.drillLostPurge, s.drillDepartures, s.drillSpare, s.drillStaleSeed,
-		s.drillDepartures, s.drillSpare,
+		s.drillDepartures, s.drillSpare, s.drillSpare, s.drillClients, s.drillClients, s.drillClients,
 	)()
 }
 
@@ -101,6 +101,17 @@ func (s *builder) drillDepartures() {
 	s.lifetimeStep("DRILL", s.anyNode(), "failed-disk", "1ms")
 }
 
+// drillClients has the drills of unusual clients, and then cuts a primary off in one direction.
+func (s *builder) drillClients() {
+	s.limitTo(8 * time.Second)
+	s.beginDrills(oneOf(s.random, lifetimeShape{nodes: 4}, lifetimeShape{nodes: 3, standalone: true}))
+	s.drawSlowDisks()
+	s.config.Clients[0].Depth = 32 // it writes faster than the disks sync
+	for _, name := range []string{"libraries", "hang-up", "under-load", oneOf(s.random, "deaf-primary", "deaf-primary", "mute-primary")} {
+		s.lifetimeStep("DRILL", s.anyNode(), name, "1ms")
+	}
+}
+
 // drillSpare gives a cluster a spare, and a reason to use it. Few nodes vote, because a change of
 // the voters would make the planner look again.
 func (s *builder) drillSpare() {
@@ -108,8 +119,12 @@ func (s *builder) drillSpare() {
 	s.beginDrills(lifetimeShape{nodes: 5, repairs: true})
 	s.config.Placement.Voters = 3
 	s.config.VoterReplacement = s.random.Duration(3*time.Second, 8*time.Second)
+	if s.random.Chance(300_000) {
+		s.lifetimeStep("DRILL", "node-1", "needed-replica", s.between(time.Second, 2*time.Second))
+		return
+	}
 	for range 3 { // the first may name the spare
-		s.lifetimeStep("DRILL", s.anyNode(), oneOf(s.random, "lost-member", "sick-member"), "1ms")
+		s.lifetimeStep("DRILL", s.anyNode(), oneOf(s.random, "lost-member", "sick-member", "sick-member"), "1ms")
 	}
 }
 

@@ -1,0 +1,141 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/sim"
+)
+
+// The drills in this file test what a shard owes its clients while they behave in ways that a random
+// workload hardly ever does.
+
+// workUnderLoad tests that a rewrite, a handover and a migration finish although clients never
+// pause, so that the log always has an entry that is not committed.
+func (d *drill) workUnderLoad() {
+	old, successor := d.nodes[d.primary], d.nodes[d.replicas[0]]
+	rewrites := old.info("persistence", "aof_rewrites")
+	d.finishUnderLoad(old, func() bool { return old.hasRewrittenSince(rewrites) }, "BGREWRITEAOF")
+	d.finishUnderLoad(successor, successor.facts.IsPrimary, "CLUSTER", "FAILOVER")
+	d.expectService()
+	slot := slots.Of([]byte(d.key))
+	other := d.otherThanOwner(slot)
+	if other < 0 || d.Config.repairs() {
+		return
+	}
+	arrived := func() bool { return d.newestState().IsPrimaryOf(slot, d.ids[other]) }
+	number := fmt.Sprint(slot)
+	d.finishUnderLoad(successor, arrived, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", number, number, "NODE", d.ids[other].String())
+	d.expectService()
+}
+
+// finishUnderLoad sends a command, and makes a client write to the shard until it has had its effect.
+func (d *drill) finishUnderLoad(to *driver, done func() bool, words ...string) {
+	const interval, warmUp, limit = 2 * time.Millisecond, 20, 3 * time.Second
+	write := func(nth int) {
+		args := []string{"SET", fmt.Sprintf("s{%s}%d", d.key, nth%8), d.World.Now().String()}
+		d.load(sim.Plan{Inputs: []sim.Input{{At: d.World.Now(), Host: clientName(d.Config.Clients[0].Number), Args: args}}})
+		d.wait(interval)
+	}
+	if len(d.clients) == 0 {
+		write = func(int) { d.wait(interval) }
+	}
+	for nth := range warmUp {
+		write(nth)
+	}
+	d.caller.send(route(d.addresses[to.index]), words...)
+	for nth := 0; nth < int(limit/interval) && !d.World.Ended() && !done(); nth++ {
+		write(nth)
+	}
+	d.expect(done(), "%q at %s has had no effect for %v while a client writes", words, to.host.Name(), limit)
+}
+
+// changeLibraries tests that replicas follow each kind of change of the function libraries. They
+// have used the libraries before, and so may have cached them.
+func (d *drill) changeLibraries() {
+	load := func(version int) []string {
+		const code = "#!lua name=drill\nredis.register_function{function_name='version', callback=function() return %d end, flags={'no-writes'}}"
+		return []string{"FUNCTION", "LOAD", "REPLACE", fmt.Sprintf(code, version)}
+	}
+	for _, change := range [][]string{load(1), load(2), {"FUNCTION", "DELETE", "drill"}, load(3), {"FUNCTION", "FLUSH"}} {
+		d.must(d.primary, change...)
+		d.expectSameReplies("FCALL_RO", "version", "0")
+		d.expectSameReplies("FUNCTION", "LIST", "WITHCODE")
+	}
+}
+
+// expectSameReplies requires that each replica soon answers a read as the primary does.
+func (d *drill) expectSameReplies(words ...string) {
+	wanted := d.call(d.primary, words...)
+	for _, replica := range d.replicas {
+		problem := fmt.Sprintf("%s does not answer %q with %q, as its primary does", d.hosts[replica].Name(), words, wanted.text)
+		d.require("drill", problem, callTimeout, func() bool { return d.call(replica, words...) == wanted })
+	}
+}
+
+// expectMessages requires that a subscriber at a member gets both kinds of message from the
+// primary, whether or not that member is in sync.
+func (d *drill) expectMessages(member int) {
+	for _, prefix := range []string{"", "S"} {
+		subscribed := d.session.call(route(d.addresses[member]), prefix+"SUBSCRIBE", d.key)
+		d.expect(subscribed.ok, "%s refuses a subscriber: %q", d.hosts[member].Name(), subscribed.text)
+		d.session.discardReply()
+		d.require("drill", "a subscriber at a replica gets no message of "+prefix+"PUBLISH", 5*callTimeout, func() bool {
+			d.call(d.primary, prefix+"PUBLISH", d.key, "news")
+			return d.session.reply != nil && strings.HasSuffix(d.session.reply.text, "news")
+		})
+	}
+	d.session.hangUp()
+}
+
+// abandonTransaction tests that a transaction takes effect whole, although its client disconnects
+// while a script in it is suspended. In standalone mode the rest is for another database.
+func (d *drill) abandonTransaction() {
+	primary, key, database := d.nodes[d.primary], "{"+d.key+"}abandoned", "0"
+	if d.standalone() {
+		database = "1"
+	}
+	d.session.call(route(d.addresses[d.primary]), "MULTI")
+	for _, words := range [][]string{{"SET", key, "begun"}, {"EVAL", drillScript, "0"}, {"SELECT", database}, {"SET", key, d.step}} {
+		d.session.callAgain(words...)
+	}
+	d.session.sendAgain("EXEC")
+	suspended := d.World.RunUntil(d.World.Now()+callTimeout, primary.node.ScriptSuspended)
+	d.expect(suspended, "the primary does not run the transaction's script")
+	d.session.hangUp()
+	d.require("drill", "the script does not end", servesWithin, func() bool { return !primary.node.ScriptSuspended() })
+	d.session.call(route(d.addresses[d.primary]), "SELECT", database)
+	found := d.session.callAgain("GET", key)
+	d.expect(found.text == d.step, "the transaction's last write is missing: its key is %q", found.text)
+	d.session.hangUp()
+}
+
+// cutOneWay returns a drill that tests that a shard goes on without a primary that can only send, or
+// only receive. Such a primary must not take its replicas with it.
+func cutOneWay(sends bool) func(*drill) {
+	return func(d *drill) {
+		d.lost = []int{d.primary}
+		from, to := d.lost, d.othersThan(d.primary)
+		if sends {
+			from, to = to, from
+		}
+		f := sim.Fault{Kind: sim.FaultPartitionOneWay}
+		for _, i := range to {
+			f.Peers = append(f.Peers, d.hosts[i].Name())
+		}
+		reconnect := d.begin(f, from...)
+		d.expectService()
+		reconnect()
+	}
+}
+
+// othersThan returns the indexes of all nodes but one.
+func (d *drill) othersThan(node int) (others []int) {
+	for i := range d.nodes {
+		others = append(others, i)
+	}
+	return slices.Delete(others, node, node+1)
+}
