@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
 )
@@ -70,6 +71,7 @@ var trialOperations = func() []trialOperation {
 		{(*episode).stopPlanned, shortTrial, handover},
 		{(*episode).divergeLogs, shortTrial, takeover},
 		{(*episode).divergeLogs, shortTrial, takeover},
+		{(*episode).forceTakeover, shortTrial, nil},
 		{(*episode).losePower, shortTrial, restart},
 		{(*episode).restartUnregistered, shortTrial, restart},
 		{(*episode).restoreAndRestart, shortTrial, nil},
@@ -81,6 +83,9 @@ var trialOperations = func() []trialOperation {
 		{(*episode).migrateWithoutReplica, shortTrial, nil},
 		{(*episode).reshardHotSlot, shortTrial, keyByKeyMarks},
 		{(*episode).reshardHotSlot, shortTrial, keyByKeyMarks},
+		{(*episode).abortLargeKey, shortTrial, nil},
+		{(*episode).readExpiredTogether, shortTrial, nil},
+		{(*episode).enableLog, shortTrial, nil},
 		{(*episode).loseUnsyncedRecords, mediumTrial, dataLog},
 		{(*episode).failDisk, mediumTrial, dataLog},
 		{(*episode).removeMember, shortTrial, members},
@@ -151,12 +156,16 @@ func pointFor(point string, length time.Duration) sim.Fault {
 	return sim.Fault{Kind: sim.FaultPoint, Point: point, Amount: random.Million, For: length}
 }
 
+// ask gives a client an input.
+func (e *episode) ask(at time.Duration, client string, args ...string) {
+	e.plan.Inputs = append(e.plan.Inputs, sim.Input{At: at, Host: client, Args: args})
+}
+
 // write makes the clients write values of various sizes to a slot, a millisecond or two apart.
 func (e *episode) write(tag string, count int) {
 	for i, at := 0, e.at; i < count; i++ {
 		value := fmt.Sprintf("%0*d", oneOf(e.source, 1, 1, 300, 2000), e.source.IntN(random.Million))
-		args := []string{"SET", fmt.Sprintf("s%sw%d", tag, i%6), value}
-		e.plan.Inputs = append(e.plan.Inputs, sim.Input{At: at, Host: oneOf(e.source, e.config.ClientNames()...), Args: args})
+		e.ask(at, oneOf(e.source, e.config.ClientNames()...), "SET", fmt.Sprintf("s%sw%d", tag, i%6), value)
 		at += e.source.Duration(0, 3*time.Millisecond)
 	}
 }
@@ -181,15 +190,36 @@ func (e *episode) handOver() {
 	e.send(successor, failoverCommand(e.source)...)
 }
 
-// divergeLogs stops a primary while only some of its replicas have its last entries. The next
-// primary may reuse their numbers, and is replaced in turn.
-func (e *episode) divergeLogs() {
+// formOneShard makes nodes 1, 3 and 5 the only shard with slots. Nodes 2 and 4 only vote.
+func (e *episode) formOneShard() {
 	for len(e.config.Nodes) < 5 {
 		e.config.Nodes = append(e.config.Nodes, e.config.Nodes[2])
 	}
-	for i := range e.config.Nodes { // one shard of three members, and two other voters
+	for i := range e.config.Nodes {
 		e.config.Nodes[i].Number, e.config.Nodes[i].Share, e.config.Nodes[i].Follows = 0, onlyIf(i == 0, 1), onlyIf(i == 2 || i == 4, 1)
 	}
+}
+
+// forceTakeover replaces a primary that is cut off, and still has its lease. The successor restarts
+// before that lease has ended, and may have lost entries, so that the third member takes over.
+func (e *episode) forceTakeover() {
+	e.formOneShard()
+	e.config.Nodes[0].Placement.NonVoter = true // the election of a raft leader would outlast the lease
+	e.config.Placement.Voters = 3
+	restart := sim.Fault{Kind: oneOf(e.source, sim.FaultKill, sim.FaultCrash), For: time.Millisecond}
+	e.config.Nodes[2].AppendFsync = cluster.FsyncOff
+	if restart.Kind == sim.FaultCrash {
+		e.config.Nodes[2].AppendFsync = cluster.FsyncEverySecond
+	}
+	e.strikeAfter(marks.Promoted, e.source.Duration(0, 10*time.Millisecond).Round(time.Millisecond), "node-marked", restart)
+	e.strike("node-1", sim.Fault{Kind: sim.FaultPartition, For: 3 * e.config.Lease})
+	e.send("node-3", "CLUSTER", "FAILOVER", "FORCE")
+}
+
+// divergeLogs stops a primary while only some of its replicas have its last entries. The next
+// primary may reuse their numbers, and is replaced in turn.
+func (e *episode) divergeLogs() {
+	e.formOneShard()
 	for i := range e.config.Clients {
 		e.config.Clients[i] = cluster.ClientConfig{Depth: 4, Cache: cluster.CacheRight, Timeout: e.config.Lease / 2}
 	}
@@ -245,7 +275,7 @@ func (e *episode) syncFully() {
 }
 
 // saveWithoutLog makes nodes without a data log save their dumps during a full sync or while
-// clients write, and then shuts one down.
+// clients write, and then shuts one down. A second operator may abort that.
 func (e *episode) saveWithoutLog() {
 	e.config.AppendFsync, e.config.SavePoint, e.config.ShutdownTimeout = cluster.FsyncOff, 3600, 0
 	owner := "owner-" + e.hotSlot()
@@ -264,6 +294,9 @@ func (e *episode) saveWithoutLog() {
 	e.write("{t0}", 2)
 	e.at += 100 * time.Millisecond
 	e.send(owner, "SHUTDOWN")
+	if e.source.Chance(500_000) {
+		e.commandTo(e.at+e.source.Duration(time.Millisecond, 30*time.Millisecond), e.rival, owner, "SHUTDOWN", "ABORT")
+	}
 }
 
 // migrateHotSlot migrates a slot atomically. A client may flush either end meanwhile.
@@ -302,6 +335,70 @@ func (e *episode) reshardHotSlot() {
 	}
 	e.write("{t0}", 10)
 	e.reshard(slot)
+}
+
+// abortLargeKey aborts a key-by-key migration at either end while its first key is partly sent.
+func (e *episode) abortLargeKey() {
+	e.config.Scale = 35 + e.source.IntN(10)
+	e.shrinkThresholds(e.source)
+	e.idleClients = len(e.config.Clients) // the slot must have no other key
+	if e.source.Chance(600_000) { // only the voters are slow, so the key arrives before a proposal commits
+		e.config.Nodes = cluster.DefaultConfig(0, 5, 0).Nodes
+		e.config.Placement.Voters = 5
+		for i := 2; i < len(e.config.Nodes); i++ {
+			e.config.Nodes[i].Share, e.config.Nodes[i].DiskLatency = 0, 20*time.Millisecond
+		}
+	}
+	const key = "s{t0}large"
+	e.ask(e.at-200*time.Millisecond, "client-1", "sized", fmt.Sprint(oneOf(e.source, 2000, 8000)), "SET", key, "1.1,")
+	slot := fmt.Sprint(slots.Of([]byte(key)))
+	source, target := "owner-"+slot, "other-"+slot
+	for ; e.at < e.options.Duration; e.at += 250 * time.Millisecond {
+		delay := e.source.Duration(0, 10*e.config.Network.Latency).Round(time.Millisecond / 10)
+		e.commandTo(e.at, e.rival, "after", marks.CopiedInParts.String(), delay.String(),
+			oneOf(e.source, source, target, target, target), "CLUSTER", "SETSLOT", slot, "STABLE")
+		e.send(target, "CLUSTER", "SETSLOT", slot, "IMPORTING", "#"+source)
+		e.send(source, "CLUSTER", "SETSLOT", slot, "MIGRATING", "#"+target)
+		e.send(source, "MOVEKEYS", slot, "@"+target, "1", "500", "ONCE")
+	}
+}
+
+// readExpiredTogether makes all clients read a key at once that has expired during a pause of
+// writes. The primary cannot delete it, and each reply rests on what the first read has logged.
+func (e *episode) readExpiredTogether() {
+	owner := "owner-" + e.hotSlot()
+	for round := range 4 {
+		key := fmt.Sprint("s{t0}fleeting", round)
+		e.ask(e.at, "client-1", "SET", key, "1.1,", "PX", "60")
+		e.at += 40 * time.Millisecond
+		e.send(owner, "CLIENT", "PAUSE", "80", "WRITE")
+		e.at += 50 * time.Millisecond
+		read := oneOf(e.source, "GET", "EXISTS", "PTTL")
+		for _, client := range e.config.ClientNames() {
+			e.ask(e.at, client, read, key)
+		}
+		e.at += 70 * time.Millisecond
+	}
+}
+
+// enableLog turns a primary's data log off and on again. Clients wait for their writes to reach the
+// disks before the rewrite has ended, and the node may then lose power.
+func (e *episode) enableLog() {
+	owner := "owner-" + e.hotSlot()
+	e.strike(owner, pointFor(points.SlowRewrite.String(), 400*time.Millisecond))
+	e.send(owner, "CONFIG", "SET", "appendonly", "no")
+	e.write("{t0}", 3)
+	e.at += 20 * time.Millisecond
+	e.send(owner, "CONFIG", "SET", "appendonly", "yes")
+	for range 6 {
+		e.at += e.source.Duration(0, 20*time.Millisecond)
+		wait := []string{"WAITAOF", "1", oneOf(e.source, "0", "1"), oneOf(e.source, "50", "500")}
+		e.ask(e.at, oneOf(e.source, e.config.ClientNames()...), append([]string{"read-replicas", "{t0}replicated", "SET"}, wait...)...)
+	}
+	if e.source.Chance(500_000) {
+		e.at += e.source.Duration(0, 200*time.Millisecond)
+		e.strike(owner, sim.Fault{Kind: sim.FaultCrash, For: time.Millisecond})
+	}
 }
 
 // loseUnsyncedRecords fails a sync of a primary's data log, while clients write before the failure
@@ -346,10 +443,17 @@ func (e *episode) removeMember() {
 	}
 }
 
-// addMember joins a new node to the cluster, and makes it a replica.
+// addMember joins a new node to the cluster, and makes it a replica. The node may first claim a
+// slot in which the cluster has keys.
 func (e *episode) addMember() {
 	e.config.Nodes = append(e.config.Nodes, cluster.NodeConfig{Empty: true, DiskLatency: time.Millisecond})
 	node, member := fmt.Sprint("node-", len(e.config.Nodes)), fmt.Sprint("node-", 1+e.source.IntN(4))
+	if e.source.Chance(500_000) {
+		// The check "granted slots" lets a node lose a slot only to another one that has asked for it.
+		slot := e.hotSlot()
+		e.send("owner-"+slot, "CLUSTER", "ADDSLOTS", slot)
+		e.send(node, "CLUSTER", "ADDSLOTS", slot)
+	}
 	if e.source.Chance(500_000) {
 		e.send(node, "CLUSTER", "MEET", "@"+member, fmt.Sprint(cluster.ClientPort))
 	} else {
