@@ -43,6 +43,7 @@ func Watch(monitors *monitor.Cluster) {
 	c.Watched.Subscribe(func(m *monitor.Monitor) {
 		c.watch(m)
 		watchLabels(m, writers)
+		watchHidden(m)
 	})
 	c.Committed.Subscribe(func(change *facts.Change) { c.checkMigrationDecided(change.Command, change.Before) })
 	c.ShardCommitted.Subscribe(c.checkJoined)

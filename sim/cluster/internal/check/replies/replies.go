@@ -104,6 +104,7 @@ func (b *boot) executed(e *facts.Execution) {
 	for _, key := range r.keys {
 		r.shows = monitor.Later(r.shows, b.Writes.Of(r.slot, key))
 	}
+	b.recordCalled(r)
 	if b.IsReplica() && r.usesData {
 		r.shows.Record = 0 // the shard has committed it, whatever this node's log has
 	}
@@ -224,6 +225,8 @@ func (b *boot) checkReply(r *request, reply *resp.Value) {
 		b.checkShown(r)
 		b.checkHidden(r)
 		b.checkConfirmed(r)
+	case r.called != nil:
+		b.checkShown(r)
 	}
 }
 

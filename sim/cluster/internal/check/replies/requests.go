@@ -38,6 +38,8 @@ type request struct {
 	spec *command.Spec
 	keys []string
 	slot slots.Slot
+	// called is the command that a script calls on keys that it has not declared, or nil.
+	called *request
 	// database is that of the connection when the command arrived.
 	database int
 	// watched is shared by an EXEC and the WATCH commands before it. Each of those adds its slot
@@ -192,6 +194,7 @@ func requestOf(args [][]byte) (r request) {
 		return r
 	}
 	r.timeout = timeoutOf(r.spec, args)
+	r.called = calledBy(r.spec, args)
 	r.anyEntry = r.spec.Name == "xread" && string(args[len(args)-1]) == "0-0"
 	script := strings.HasPrefix(r.spec.Name, "eval") || strings.HasPrefix(r.spec.Name, "fcall")
 	switch last := args[len(args)-1]; {
