@@ -58,7 +58,7 @@ func (c *client) sendComposed(t *task) {
 	default:
 		op.Watched = facts.Sent{}
 		c.askTarget(t)
-		conn = c.connectionTo(c.target(t))
+		conn = c.connectionForComposed(op, c.target(t))
 	}
 	asking := t.asking
 	t.target = transport.Address{}
@@ -96,6 +96,15 @@ func (c *client) sendComposed(t *task) {
 	}
 	ordinal := c.writeIn(database, conn, t, request[0])
 	t.op.attempted(Attempt{At: c.cluster.World.Now(), log: conn.log, Ordinal: ordinal, Script: scripted})
+}
+
+// connectionForComposed returns the connection for an operation. On the primary port, a single
+// command relies on its connection's database.
+func (c *client) connectionForComposed(op *facts.Composed, address transport.Address) *connection {
+	if single := !op.Multi && op.Script == compose.NoScript; single && op.Database > 0 && address == balancer {
+		return c.databaseConnection(op.Database)
+	}
+	return c.connectionTo(address)
 }
 
 // watchesFirst reports whether the task is a composed operation that begins with WATCH.
@@ -156,6 +165,7 @@ func (c *client) composedAnswered(conn *connection, t *task, reply linearizabili
 		return
 	}
 	if isKilled(results[0].Reply.Text) || slices.ContainsFunc(results, func(r compose.Result) bool { return !r.Refused }) {
+		conn.inDatabase = conn.database > 0
 		op.Results = results
 		op.Version = library
 		c.finishWith(t, reply)

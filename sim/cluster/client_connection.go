@@ -30,6 +30,10 @@ type connection struct {
 	readOnly bool
 	// selected is set if it has sent SELECT outside a transaction. No other task may use it then.
 	selected bool
+	// database is the one for which the client keeps the connection, or 0. inDatabase is set once a
+	// command has run there, so that later ones need no SELECT.
+	database   int
+	inDatabase bool
 	// sentinel is set if the client asks for the primary on it, and unconfirmed until the node has
 	// said what its role is. Both apply only in standalone mode.
 	sentinel, unconfirmed bool
@@ -74,6 +78,21 @@ func (c *client) exclusiveConnection(address transport.Address) *connection {
 	}
 	conn := c.open(address)
 	conn.exclusive = true
+	return conn
+}
+
+// databaseConnection returns the connection to the primary port that stays in a database, even
+// when it moves to another primary.
+func (c *client) databaseConnection(database int) *connection {
+	for _, conn := range c.connections {
+		if conn.database == database {
+			return conn
+		}
+	}
+	conn := c.open(balancer)
+	conn.exclusive = true
+	conn.selected = true
+	conn.database = database
 	return conn
 }
 
@@ -124,18 +143,22 @@ func (conn *connection) write(c *client, encoded []byte, t *task) {
 	c.bus.SendStream(conn.stream, encoded)
 }
 
-// writeIn sends one command for a database, and returns to database 0. It returns the command's
-// ordinal.
+// writeIn sends one command for a database. A connection that is not kept for that database then
+// returns to database 0. It returns the command's ordinal.
 func (c *client) writeIn(database int, conn *connection, t *task, args []string) uint64 {
-	if database == 0 {
+	if database == 0 || conn.inDatabase {
 		conn.write(c, c.encode(args...), t)
 		return conn.sent
 	}
 	var p pipeline
 	p.add("SELECT", strconv.Itoa(database))
 	p.add(args...)
-	p.add("SELECT", "0")
 	conn.expect(c, nil)
+	if conn.database == database {
+		conn.write(c, p.encoded, t)
+		return conn.sent
+	}
+	p.add("SELECT", "0")
 	conn.expect(c, t)
 	conn.write(c, p.encoded, nil)
 	conn.waiting[len(conn.waiting)-1].deadline += t.timeout
