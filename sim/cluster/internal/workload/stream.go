@@ -1,10 +1,12 @@
 package workload
 
 import (
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/linearizability"
 )
 
 // waitingOperation draws a blocking command on a tag's keys. Usually another client adds an element
@@ -105,7 +107,7 @@ func (d *drawer) groupOperation(t *tag, key string) []string {
 	consumer := "c" + strconv.Itoa(d.source.IntN(3))
 	names := []string{
 		"XREADGROUP", "XREADGROUP", "XREADGROUP BLOCK", "XREADGROUP BLOCK", "XREADGROUP 0", "XACK", "XPENDING", "XPENDING RANGE", "XPENDING RANGE", "XCLAIM",
-		"XAUTOCLAIM", "XAUTOCLAIM", "CREATE", "CREATE", "rare",
+		"XAUTOCLAIM", "XAUTOCLAIM", "CREATE", "CREATE", "rare", "pending", "pending", "pending", "pending",
 	}
 	switch name := Choose(d.source, names); name {
 	case "XREADGROUP":
@@ -133,6 +135,8 @@ func (d *drawer) groupOperation(t *tag, key string) []string {
 		return d.args(args...)
 	case "XAUTOCLAIM":
 		return d.args(name, key, group, consumer, "0", "-", "COUNT", "3")
+	case "pending":
+		return d.pendingOperation(t.log, group, consumer)
 	case "CREATE":
 		return d.args("XGROUP", name, key, group, "0", "MKSTREAM")
 	}
@@ -143,4 +147,31 @@ func (d *drawer) groupOperation(t *tag, key string) []string {
 		return d.args("XGROUP", "SETID", key, group, "$")
 	}
 	return d.args("XGROUP", "DELCONSUMER", key, group, consumer)
+}
+
+// pendingOperation draws a transaction that makes an entry pending, runs a command on that entry,
+// and shows the result. Independent commands rarely find one. The command may name the entry twice.
+func (d *drawer) pendingOperation(key, group, consumer string) []string {
+	id := strconv.Itoa(d.drawnID()) + "-" + strconv.Itoa(3+d.source.IntN(3))
+	ids := slices.Repeat([]string{id}, 1+d.source.IntN(2))
+	counted := append([]string{"IDS", strconv.Itoa(len(ids))}, ids...)
+	command := Choose(d.source, [][]string{
+		append([]string{"XACK", key, group}, ids...),
+		append([]string{"XDEL", key}, ids...),
+		append([]string{"XCLAIM", key, group, "c0", "0"}, ids...),
+		{"XCLAIM", key, group, "c0", "0", id, "JUSTID"},
+		append([]string{"XACKDEL", key, group, Choose(d.source, []string{"KEEPREF", "DELREF", "ACKED"})}, counted...),
+	})
+	args := []string{"MULTI"}
+	for _, words := range [][]string{
+		{"XGROUP", "CREATE", key, group, "0", "MKSTREAM"},
+		{"XADD", key, id, "f", d.value()},
+		{"XREADGROUP", "GROUP", group, consumer, "STREAMS", key, ">"},
+		command,
+		{"XPENDING", key, group, id, "+", "10"},
+		{"EXEC"},
+	} {
+		args = append(append(args, linearizability.Separator), words...)
+	}
+	return args
 }
