@@ -204,7 +204,9 @@ func (e *episode) formOneShard() {
 // before that lease has ended, and may have lost entries, so that the third member takes over.
 func (e *episode) forceTakeover() {
 	e.formOneShard()
-	e.config.Nodes[0].Placement.NonVoter = true // the election of a raft leader would outlast the lease
+	// FORCE waits for half a lease. The rest has time for two takeovers, but not for a raft election.
+	e.config.Lease = 400 * time.Millisecond
+	e.config.Nodes[0].Placement.NonVoter = true
 	e.config.Placement.Voters = 3
 	restart := sim.Fault{Kind: oneOf(e.source, sim.FaultKill, sim.FaultCrash), For: time.Millisecond}
 	e.config.Nodes[2].AppendFsync = cluster.FsyncOff
