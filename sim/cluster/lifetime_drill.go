@@ -20,7 +20,7 @@ import (
 
 // A drill is a step of a lifetime that tests one statement of the manual through the client ports.
 // Each of its faults waits for the effect of the previous one, which faults at random times hardly
-// ever do. A drill does nothing in a cluster to which its statement does not apply.
+// ever do. A drill is skipped in a cluster to which its statement does not apply.
 type drill struct {
 	*lifetime
 	// node is the index of the node that the step names, and length is the step's time.

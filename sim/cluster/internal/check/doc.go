@@ -68,8 +68,9 @@
 //     synced the keys that migrated in earlier.
 //   - A lease ends, in true time, before any replica may take over. At most one node serves a slot
 //     at any instant, whichever configuration each node has.
-//   - A replica's data and slot labels equal the primary's at the same log position. No node
-//     deletes a copy of a slot that the newest configuration lists.
+//   - A replica's data and slot labels equal the primary's at the same log position, and it hides
+//     the staged keys of a migration. No node deletes a copy of a slot that the newest
+//     configuration lists.
 //   - On its own, a node deletes only expired keys, and evicts only while it exceeds maxmemory.
 //   - After a restart, a node has exactly the data of one record of its log, no earlier than the
 //     last synced one.
