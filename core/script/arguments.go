@@ -1,9 +1,11 @@
 package script
 
 import (
+	"math"
 	"slices"
 
 	"github.com/ember-cluster/ember/core/lua"
+	"github.com/ember-cluster/ember/core/resp"
 )
 
 // argumentRoom holds the arguments of the commands that a script calls, many in one allocation. It
@@ -84,11 +86,23 @@ func convertLarge(values []lua.Value) [][]byte {
 	return args
 }
 
-// float: a number is formatted exactly
 func appendArgument(dst []byte, v *lua.Value) []byte {
-	if n, ok := v.AsNumber(); ok {
-		return lua.AppendNumber(dst, n, exactDigits)
+	if n, ok := v.AsNumber(); ok { //float: formatting only
+		return appendNumber(dst, n) //float: formatting only
 	}
 	text, _ := v.AsText()
 	return append(dst, text...)
+}
+
+// appendNumber formats a number like a score, except that zero has no sign and NaN has one.
+//
+// float: formatting only
+func appendNumber(dst []byte, n float64) []byte {
+	switch {
+	case n == 0:
+		return append(dst, '0')
+	case math.IsNaN(n) && math.Signbit(n):
+		return append(dst, "-nan"...)
+	}
+	return resp.AppendDouble(dst, n)
 }

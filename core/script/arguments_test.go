@@ -83,3 +83,17 @@ func TestAScriptSeesNothingOfThePreviousOnesLists(t *testing.T) {
 		}
 	}
 }
+
+// The texts are those of Redis 8.8 and Valkey 9.1.
+func TestNumbersAsArguments(t *testing.T) {
+	for number, want := range map[string]string{
+		"0.1": "0.1", "1/3": "0.3333333333333333", "1e-5": "0.00001", "1e-7": "1e-7",
+		"1e17": "100000000000000000", "2^62": "4611686018427387904", "2^63": "9223372036854776000", "5e18": "5e+18",
+		"tonumber('-0')": "0", "-1/0": "-inf", "tonumber('nan')": "nan", "tonumber('-nan')": "-nan",
+	} {
+		got := evaluate(newTestEngine(), "return redis.call('echo', "+number+")", wholeRun)
+		if got != fmt.Sprintf("$%d\r\n%s\r\n", len(want), want) {
+			t.Errorf("%s: got %q, want %q", number, got, want)
+		}
+	}
+}

@@ -89,12 +89,8 @@ func (e *Engine) call(c *lua.Call, raise bool) error {
 	return c.Return(v)
 }
 
-const (
-	// exactDigits is enough significant digits to distinguish all doubles.
-	exactDigits = 17
-	// maxKeptReply is the largest reply buffer that is kept for the next call.
-	maxKeptReply = 64 << 10
-)
+// maxKeptReply is the largest reply buffer that is kept for the next call.
+const maxKeptReply = 64 << 10
 
 // The costs of library functions, in units of one instruction.
 const (
