@@ -180,6 +180,20 @@ func TestChangeOfLibraryLogsTheOthersOnlyBelowFormat5(t *testing.T) {
 	}
 }
 
+// A replica of an earlier release could not run such a library after its promotion.
+func TestQuotedLibraryHeaderNeedsFormat5(t *testing.T) {
+	code := strings.Replace(libraryNamed("one"), "name=one", "name='one'", 1)
+	for held, want := range map[bool]string{false: "$3\r\none", true: "-ERR Until the cluster is upgraded"} {
+		options := standaloneOptions()
+		options.Settings.HoldUpgrade = held
+		h := standaloneHarness(t, options)
+		h.send(0, request("FUNCTION", "LOAD", code))
+		if got := h.take(0); !strings.HasPrefix(got, want) {
+			t.Errorf("upgrade held %v: got %q, want %q", held, got, want)
+		}
+	}
+}
+
 func TestSentinelPort(t *testing.T) {
 	h := standaloneHarness(t, standaloneOptions())
 	h.step(&ClientOpened{Client: 3, Local: netip.MustParseAddrPort("127.0.0.1:26379")})

@@ -221,3 +221,18 @@ return {1, limit - current}`, true)
 		e.Reply(&w)
 	}
 }
+
+// The replies are those of Redis 8.8.
+func TestScriptHeaders(t *testing.T) {
+	for header, want := range map[string]string{
+		`"lua" flags='no-writes'`: ":1",
+		"lua\tflags=\r":           ":1",
+		`lua flags="`:             "-ERR Invalid engine in script shebang",
+		"lua flags=no-writes,":    "-ERR Unexpected flag in script shebang: ",
+		"lua\x00":                 "-ERR Invalid script shebang",
+	} {
+		if got := evaluate(newTestEngine(), "#!"+header+"\nreturn 1", wholeRun); got != want+"\r\n" {
+			t.Errorf("%q: got %q, want %q", header, got, want)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ember-cluster/ember/core/internal/library"
 	"github.com/ember-cluster/ember/core/lua"
 )
 
@@ -70,37 +71,33 @@ func NewFunctions(host Host, version string, seed uint32) *Functions {
 
 const errNameFormat = "ERR Library names can only contain letters, numbers, or underscores(_) and must be at least one character long"
 
-func isFunctionName(name string) bool {
-	return name != "" && strings.IndexFunc(name, func(r rune) bool {
-		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '_'
-	}) < 0
-}
-
 // parseLibrary returns the library name from the shebang line.
 func parseLibrary(code string) (name string, err error) {
 	if !strings.HasPrefix(code, "#!") {
 		return "", Error("ERR Missing library metadata")
 	}
-	line := firstLine(code)
-	if len(line) == len(code) {
+	if name := library.PlainName(code); name != "" {
+		return name, nil
+	}
+	words := library.HeaderWords(code)
+	if words == nil {
 		return "", Error("ERR Invalid library metadata")
 	}
-	engine, rest, _ := strings.Cut(line[len("#!"):], " ")
-	named := false
-	for _, word := range strings.Fields(rest) {
-		value, ok := strings.CutPrefix(word, "name=")
+	engine, named := words[0][len("#!"):], false
+	for _, word := range words[1:] {
+		value, ok := library.CutName(word)
 		switch {
 		case !ok:
 			return "", Error("ERR Invalid metadata value given: " + word)
 		case named:
 			return "", Error("ERR Invalid metadata value, name argument was given multiple times")
 		}
-		name, named = strings.Trim(value, `"`), true
+		name, named = value, true
 	}
 	switch {
 	case !named:
 		return "", Error("ERR Library name was not given")
-	case !isFunctionName(name):
+	case !library.ValidName(name):
 		return "", Error(errNameFormat)
 	case !strings.EqualFold(engine, "lua"):
 		return "", Error("ERR Engine '" + engine + "' not found")
@@ -259,7 +256,7 @@ func (f *Functions) register(c *lua.Call) error {
 	switch {
 	case problem != "":
 		return f.raised("ERR " + problem)
-	case !isFunctionName(function.Name):
+	case !library.ValidName(function.Name):
 		return f.raised(errNameFormat)
 	case slices.ContainsFunc(f.loading.Functions, func(other *Function) bool { return strings.EqualFold(other.Name, function.Name) }):
 		return f.raised("ERR Function already exists in the library")

@@ -3,6 +3,8 @@ package script
 import (
 	"bytes"
 	"strings"
+
+	"github.com/ember-cluster/ember/core/internal/library"
 )
 
 // Flags are the flags that a script declares in its shebang line.
@@ -51,11 +53,13 @@ func parseShebang(source string) (Flags, error) {
 	if !strings.HasPrefix(source, "#!") {
 		return 0, nil
 	}
-	line := firstLine(source)
-	if len(line) == len(source) {
+	if line := firstLine(source); line == source || strings.Contains(line, "\x00") {
 		return 0, Error("ERR Invalid script shebang")
 	}
-	words := strings.Fields(line)
+	words := library.HeaderWords(source)
+	if words == nil {
+		return 0, Error("ERR Invalid engine in script shebang")
+	}
 	if words[0] != "#!lua" {
 		return 0, Error("ERR Unexpected engine in script shebang: " + words[0])
 	}
@@ -67,7 +71,7 @@ func parseShebang(source string) (Flags, error) {
 		}
 		for name := range strings.SplitSeq(list, ",") {
 			flag, known := flagNames[name]
-			if !known && name != "" {
+			if !known && list != "" {
 				return 0, Error("ERR Unexpected flag in script shebang: " + name)
 			}
 			flags |= flag

@@ -34,7 +34,7 @@ var dependencies = []row{
 	// State.
 	{packages: "core/internal/slotmap", ours: []string{"core/slots", "core/wire"}},
 	{packages: "core/topology", ours: []string{"core/internal/slotmap", "core/slots", "core/wire", "core/resp"}},
-	{packages: "core/internal/library"},
+	{packages: "core/internal/library", ours: []string{"core/resp"}},
 	{packages: "core/internal/decimal"},
 	{packages: "core/internal/listpack"},
 	{packages: "core/keyspace", ours: []string{
@@ -66,7 +66,7 @@ var dependencies = []row{
 	{packages: "core/shard", ours: []string{
 		"core/internal/fragments", "core/internal/preempt", "core/keyspace", "core/step", "core/slots", "core/wire",
 	}},
-	{packages: "core/script", ours: []string{"core/lua", "core/resp"}},
+	{packages: "core/script", ours: []string{"core/internal/library", "core/lua", "core/resp"}},
 	{packages: "core/replies", ours: []string{"core/internal/tally", "core/resp", "core/session", "core/step", "core/marks"}},
 
 	// The components of core.Node. Each may import the packages above, and the listed components.
@@ -82,7 +82,7 @@ var dependencies = []row{
 	{packages: "core/internal/batch", ours: component("env", "clients")},
 	{packages: "core/internal/blocking", ours: component("env", "clients", "stopwatch")},
 	{packages: "core/internal/save", ours: component("env", "clients", "store")},
-	{packages: "core/internal/scripting", ours: component("env", "clients", "store")},
+	{packages: "core/internal/scripting", ours: component("env", "clients", "library", "store")},
 	{packages: "core/internal/placement", ours: component("env", "store")},
 	{packages: "core/internal/info", ours: component("env", "batch", "blocking", "clients", "eviction", "placement", "save", "scripting", "store")},
 	{packages: "core/internal/propose", ours: component("env", "clients", "ownership", "scripting", "store")},

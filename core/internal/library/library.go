@@ -50,17 +50,6 @@ func cut(encoded []byte) (code, rest []byte, ok bool) {
 	return encoded[start:][:length], encoded[start:][length:], true
 }
 
-// Name returns the name in the first line of a library's code, or "".
-func Name(code string) string {
-	header, _, _ := strings.Cut(code, "\n")
-	for word := range strings.FieldsSeq(header) {
-		if key, name, _ := strings.Cut(strings.Trim(word, `"'`), "="); strings.EqualFold(key, "name") {
-			return strings.Trim(name, `"'`)
-		}
-	}
-	return ""
-}
-
 // Set is a set of libraries with distinct names. The zero Set is empty.
 type Set struct {
 	// encoded holds all libraries. A change of one drops it, and Encoded builds it again.

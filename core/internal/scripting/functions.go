@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/library"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/rdb"
 	"github.com/ember-cluster/ember/core/script"
@@ -166,9 +167,21 @@ func (sr *Runner) ReceiveDeferredLibraries() {
 	}
 }
 
+const errHeaderNotPlain command.Error = "ERR Until the cluster is upgraded, " +
+	"a library must begin with '#!lua name=NAME'"
+
+// headerTooNew reports whether a library has a header that another node may be unable to load.
+func (sr *Runner) headerTooNew(code string) bool {
+	return sr.cluster.State().Format() < topology.Format5 && library.PlainName(code) != library.Name(code)
+}
+
 // LoadLibrary runs FUNCTION LOAD.
 func (sr *Runner) LoadLibrary(code []byte, replace bool) (name string, err error) {
-	name, err = sr.functionEngine().Load(string(code), replace)
+	source := string(code)
+	if sr.headerTooNew(source) {
+		return "", errHeaderNotPlain
+	}
+	name, err = sr.functionEngine().Load(source, replace)
 	if err == nil {
 		sr.storeChange(keyspace.PutLibrary, code)
 	}
@@ -194,6 +207,9 @@ func (sr *Runner) FlushLibraries() {
 
 // RestoreLibraries runs FUNCTION RESTORE.
 func (sr *Runner) RestoreLibraries(codes []string, flush, replace bool) error {
+	if slices.ContainsFunc(codes, sr.headerTooNew) {
+		return errHeaderNotPlain
+	}
 	err := sr.functionEngine().Restore(codes, flush, replace)
 	if err == nil {
 		sr.storeLibraries()

@@ -1,0 +1,58 @@
+package library
+
+import (
+	"strings"
+
+	"github.com/ember-cluster/ember/core/resp"
+)
+
+// HeaderWords splits the first line of code that begins with "#!", with the quotes and escapes of
+// an inline command. It returns nil if the line has no end or its quotes are unbalanced.
+func HeaderWords(code string) (words []string) {
+	var parser resp.Parser
+	args, _, _ := parser.Next([]byte(code[:strings.IndexByte(code, '\n')+1]))
+	for _, arg := range args {
+		words = append(words, string(arg))
+	}
+	return words
+}
+
+// CutName returns the value of a header's word if that word gives the name.
+func CutName(word string) (name string, ok bool) {
+	key, name, found := strings.Cut(word, "=")
+	return name, found && strings.EqualFold(key, "name")
+}
+
+// Name returns the name in the first line of a library's code, or "".
+func Name(code string) string {
+	if name := PlainName(code); name != "" {
+		return name
+	}
+	for _, word := range HeaderWords(code) {
+		if name, ok := CutName(word); ok {
+			return name
+		}
+	}
+	return ""
+}
+
+// PlainName returns the name in a header of the form "#!lua name=NAME", or else "". Releases below
+// format level 5 can load no other. They ignore any double quotes around the name, so stored
+// libraries may have unbalanced ones.
+func PlainName(code string) string {
+	header, _, ends := strings.Cut(code, "\n")
+	engine, rest, _ := strings.Cut(header, " ")
+	value, named := strings.CutPrefix(strings.TrimSpace(rest), "name=")
+	name := strings.Trim(value, `"`)
+	if ends && named && strings.EqualFold(engine, "#!lua") && ValidName(name) {
+		return name
+	}
+	return ""
+}
+
+// ValidName reports whether a library or a function may have a name.
+func ValidName(name string) bool {
+	return name != "" && strings.IndexFunc(name, func(r rune) bool {
+		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '_'
+	}) < 0
+}
