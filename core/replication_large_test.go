@@ -181,3 +181,21 @@ func TestLargeValueKeepsItsInputBuffer(t *testing.T) {
 		})
 	}
 }
+
+// A replica's keyspace keeps no element in memory that the backlog reuses.
+func TestElementsOutliveTheBacklog(t *testing.T) {
+	t.Parallel()
+	g := newReplicatedGroup(t, func() Options {
+		options := testOptions()
+		options.Replication.Backlog = 1
+		return options
+	})
+	for i := range 40 {
+		g.nodes[0].send(0, request("HSET", "k", fmt.Sprint(i), fmt.Sprint(i)+largeText(100<<10<<(i%3))))
+		g.crawlToReply(":1\r\n")
+	}
+	g.advance(time.Second)
+	if g.nodes[1].node.Space().Digest() != g.nodes[0].node.Space().Digest() {
+		t.Error("the replica has other data")
+	}
+}

@@ -38,8 +38,8 @@ type history struct {
 	entries []logEntry
 	// baseEnd is the cumulative size of all entries up to base.
 	baseEnd uint64
-	// block is the buffer into which the data of new entries are copied.
-	block []byte
+	// blocks hold the data of the entries.
+	blocks blocks
 	// large lists the entries of more than largeBytes, in order.
 	large []largeEntry
 	// owns is set while append may keep the data of a large entry instead of copying them.
@@ -67,9 +67,6 @@ type logEntry struct {
 // entryCost is the memory that an entry takes besides its data.
 const entryCost = 64
 
-// blockBytes is the size of a data block. A block is freed when all its entries are dropped.
-const blockBytes = 64 << 10
-
 // last returns the position at the end of the log.
 func (h *history) last() Position {
 	if len(h.entries) == 0 {
@@ -94,7 +91,7 @@ func (h *history) reset(base Position) {
 	h.baseEnd = h.end()
 	h.base = base
 	h.entries = nil
-	h.block = nil
+	h.blocks = blocks{}
 	h.large = nil
 }
 
@@ -108,12 +105,7 @@ func (h *history) append(e Entry) Entry {
 	if h.pieces != nil || len(e.Data) > h.largeBytes() {
 		return h.appendLarge(e)
 	}
-	if cap(h.block)-len(h.block) < len(e.Data) {
-		h.block = make([]byte, 0, max(h.scale.Of(blockBytes), len(e.Data)))
-	}
-	start := len(h.block)
-	h.block = append(h.block, e.Data...)
-	e.Data = h.block[start:len(h.block):len(h.block)]
+	e.Data = h.blocks.keep(e, h.scale)
 	h.entries = append(h.entries, logEntry{e, h.end() + uint64(len(e.Data)) + entryCost})
 	return e
 }
@@ -215,6 +207,7 @@ func (h *history) trim(number, bytes uint64) {
 		first++
 	}
 	h.entries = h.entries[first:]
+	h.blocks.release(h.base.Number, h.scale)
 	for len(h.large) > 0 && h.large[0].number <= h.base.Number {
 		h.large = slices.Delete(h.large, 0, 1)
 	}

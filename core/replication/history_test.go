@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -34,7 +35,7 @@ func TestAHistoryIsAList(t *testing.T) {
 				}
 			default:
 				next := Position{last.Epoch + rapid.Uint64Range(0, 1).Draw(t, "epoch"), last.Number + rapid.Uint64Range(1, 3).Draw(t, "effects")}
-				data := make([]byte, rapid.SampledFrom([]int{0, 1, 100, blockBytes + 1}).Draw(t, "size"))
+				data := make([]byte, rapid.SampledFrom([]int{0, 1, 100, firstBlock + 1}).Draw(t, "size"))
 				h.append(Entry{next, data})
 				all, sizes = append(all, next), append(sizes, uint64(len(data))+entryCost)
 			}
@@ -58,6 +59,31 @@ func TestAHistoryIsAList(t *testing.T) {
 				}
 				if h.has(Position{want.Epoch + 1, number}) || h.has(want) != isKnown {
 					t.Fatalf("it has %v, or not %v", Position{want.Epoch + 1, number}, want)
+				}
+			}
+		}
+	})
+}
+
+// The data of an entry stay intact while blocks are reused, also after a truncation.
+func TestEntriesSurviveTheReuseOfBlocks(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		h := history{scale: 25} // blocks of 32 bytes
+		want := map[uint64]string{}
+		for step := range 200 {
+			last := h.last().Number
+			switch rapid.IntRange(0, 9).Draw(t, "step") {
+			case 0:
+				h.truncate(rapid.Uint64Range(h.base.Number, last).Draw(t, "truncate after"))
+			case 1:
+				h.trim(rapid.Uint64Range(0, last).Draw(t, "trim to"), 0)
+			default:
+				want[last+1] = strings.Repeat(string(rune('A'+step%60)), rapid.IntRange(0, 20).Draw(t, "size"))
+				h.append(Entry{Position{1, last + 1}, []byte(want[last+1])})
+			}
+			for _, e := range h.entries {
+				if string(e.Data) != want[e.Number] {
+					t.Fatalf("entry %d has %q, want %q", e.Number, e.Data, want[e.Number])
 				}
 			}
 		}

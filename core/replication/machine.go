@@ -21,7 +21,7 @@ type Node interface {
 	// Keep writes an entry that follows the position after to the data log, without applying it.
 	// The entry is borrowed for the call.
 	Keep(after Position, e Entry)
-	// Apply applies an entry to the data. The entry is borrowed for the call.
+	// Apply applies an entry to the data. The entry is borrowed for the call; see Machine.MayKeep.
 	Apply(e Entry)
 	// Copy returns a cursor over the whole dataset, for a full sync.
 	Copy() Cursor

@@ -17,7 +17,7 @@ type entryLog struct {
 	applied shard.AppliedPosition
 	// alreadyLogged is set while the mutations being applied belong to a logged entry.
 	alreadyLogged bool
-	// applyingBytes is the size of the entry being applied, or 0.
+	// applyingBytes is the size of the entry being applied if the keyspace may keep it, or else 0.
 	applyingBytes int
 	// recovered is what loading found, until the replication machine takes it.
 	recovered shard.RecoveredEntries
@@ -72,7 +72,9 @@ func (h replicationHost) Apply(e replication.Entry) { h.store.entries.applyEntry
 
 func (l *entryLog) applyEntry(mutations []byte) {
 	l.alreadyLogged = !l.machine.Incomplete()
-	l.applyingBytes = len(mutations)
+	if l.machine.MayKeep(len(mutations)) {
+		l.applyingBytes = len(mutations)
+	}
 	apply := l.apply
 	if l.listsFragments() && l.fragments != nil { // the first page erases all else
 		apply = func(mutation *keyspace.Mutation) {
@@ -257,8 +259,8 @@ func (l *entryLog) reportPersisted() {
 }
 
 // ReplicatedBuffer returns the size of the buffer that holds the mutation being applied, if that
-// belongs to an entry of the replication log, or to a page of a full sync that arrived in parts.
-// Otherwise it returns 0.
+// buffer is never reused: a large entry of the replication log, or a page of a full sync that
+// arrived in parts. Otherwise it returns 0.
 func (s *Store) ReplicatedBuffer() int {
 	switch {
 	case !s.entries.applying:
