@@ -74,7 +74,12 @@ func (n *Node) Sleep(milliseconds int64) bool {
 }
 
 // Info implements command.Server.
-func (n *Node) Info(section string) []command.Field { return n.info.Info(section) }
+func (n *Node) Info(section string) []command.Field { return n.AppendInfo(nil, section) }
+
+// AppendInfo appends the result of Info to fields.
+func (n *Node) AppendInfo(fields []command.Field, section string) []command.Field {
+	return n.info.Append(fields, section)
+}
 
 // Memory implements command.Server.
 func (n *Node) Memory() command.MemoryReport { return n.info.Memory() }

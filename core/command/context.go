@@ -103,6 +103,8 @@ type Context struct {
 	copies copyMemory
 	// encoded is the buffer for a payload, or for a value that is being copied; see keepEncoded.
 	encoded []byte
+	// infoFields backs the fields of one section of INFO.
+	infoFields []Field
 	// sources holds the inputs of a union, intersection or difference. It is zero between commands.
 	sources [fewSets]source
 	// registers is the buffer in which a HyperLogLog is changed.

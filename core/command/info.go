@@ -57,13 +57,28 @@ func info(c *Context) {
 			text = append(text, "\r\n"...)
 		}
 		text = append(text, "# "+section.title+"\r\n"...)
-		fields = arrange(fields, section.name, c.ownInfo(section.name), c.Server.Info(section.name))
+		fields = arrange(fields, section.name, c.sectionFields(section.name))
 		for _, field := range fields {
 			text = append(append(text, field.Name...), ':')
 			text = append(append(text, field.Value...), "\r\n"...)
 		}
 	}
 	c.writeReport(text)
+}
+
+// infoAppender is a Server that can append its Info, which saves the allocations.
+type infoAppender interface {
+	AppendInfo(fields []Field, section string) []Field
+}
+
+// sectionFields returns the fields of a section. They are valid until the next call.
+func (c *Context) sectionFields(section string) []Field {
+	c.infoFields = append(c.infoFields[:0], c.ownInfo(section)...)
+	if server, ok := c.Server.(infoAppender); ok {
+		c.infoFields = server.AppendInfo(c.infoFields, section)
+		return c.infoFields
+	}
+	return append(c.infoFields, c.Server.Info(section)...)
 }
 
 // writeReport replies with plain text that was appended to c.encoded, and keeps its buffer.

@@ -74,16 +74,14 @@ var parsedLayouts = func() map[string]parsedLayout {
 
 // arrange puts a section's fields in Redis's order and adds the missing ones. Ember's own fields
 // come last. The result reuses the memory of room.
-func arrange(room []Field, section string, lists ...[]Field) []Field {
+func arrange(room []Field, section string, fields []Field) []Field {
 	layout := parsedLayouts[section]
 	arranged := append(room[:0], layout.fields...)
-	for _, fields := range lists {
-		for _, field := range fields {
-			if i, known := layout.indexOf[field.Name]; known {
-				arranged[i] = field
-			} else {
-				arranged = append(arranged, field)
-			}
+	for _, field := range fields {
+		if i, known := layout.indexOf[field.Name]; known {
+			arranged[i] = field
+		} else {
+			arranged = append(arranged, field)
 		}
 	}
 	return arranged

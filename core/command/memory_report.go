@@ -51,10 +51,10 @@ func (m *MemoryReport) resident() int64 {
 	return m.Resident
 }
 
-// memoryFields returns the lines of INFO memory.
+// memoryFields returns the lines of INFO memory. They are valid until the next section.
 func (c *Context) memoryFields() []Field {
 	m := c.Server.Memory()
-	l := make(fieldList, 0, 64)
+	l := fieldList(c.infoFields[:0])
 	l.size("used_memory", m.Used)
 	l.size("used_memory_rss", m.resident())
 	l.size("used_memory_peak", m.Peak)

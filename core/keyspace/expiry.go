@@ -3,6 +3,7 @@ package keyspace
 import (
 	"bytes"
 	"cmp"
+	"math/bits"
 
 	"github.com/ember-cluster/ember/core/slots"
 )
@@ -192,14 +193,17 @@ func (s *Space) MeanExpiry() (wall int64, ok bool) {
 
 // meanExpiry returns the mean expiry time of the sampled keys whose slot is wanted, or 0.
 func (s *Space) meanExpiry(wanted func(slots.Slot) bool) (wall int64) {
-	size, seen := s.expiry.size(), int64(0)
+	var high, low, seen uint64 // the sum needs more than 64 bits
+	size := s.expiry.size()
 	step := max((size+maxMeanSamples-1)/maxMeanSamples, 1)
 	for i := 0; i < size; i += step {
 		if item := s.expiry.items.at(i); wanted(item.slot) {
 			b := s.store.arena.at(item.ref)
+			sum, carry := bits.Add64(low, uint64(b.expireAt(b.header())), 0)
+			high, low = high+carry, sum
 			seen++
-			wall += (b.expireAt(b.header()) - wall) / seen // a sum could overflow
 		}
 	}
-	return wall
+	mean, _ := bits.Div64(high, low, max(seen, 1))
+	return int64(mean)
 }

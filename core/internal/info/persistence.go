@@ -8,11 +8,11 @@ import (
 	"github.com/ember-cluster/ember/core/command"
 )
 
-// infoPersistence returns INFO persistence. A save is any moment at which all data were on disk.
-func (r *Reporter) infoPersistence() []command.Field {
+// appendPersistence appends INFO persistence. A save is any moment at which all data were on disk.
+func (r *Reporter) appendPersistence(fields []command.Field) []command.Field {
 	rewrite, saves := r.parts.Store.Rewriter.Progress(), r.parts.Saves.Progress()
 	logFailed := r.cluster.LogFailure() != nil || r.parts.Store.Log().Failure() != ""
-	fields := []command.Field{
+	fields = append(fields, []command.Field{
 		oneIf("loading", r.parts.Store.Status.Loading),
 		number("current_save_keys_processed", uint64(rewrite.Processed)),
 		number("current_save_keys_total", uint64(rewrite.Total)),
@@ -31,7 +31,7 @@ func (r *Reporter) infoPersistence() []command.Field {
 		seconds("aof_current_rewrite_time_sec", r.at.Now-rewrite.Began, rewrite.Running),
 		number("aof_rewrites", rewrite.Count),
 		status("aof_last_write_status", logFailed || r.parts.Store.Status.ReserveReached),
-	}
+	}...)
 	if r.parts.Store.Status.Loading {
 		fields = append(fields, r.infoLoading()...)
 	}

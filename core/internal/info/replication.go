@@ -10,15 +10,16 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// infoReplication returns INFO replication.
-func (r *Reporter) infoReplication() []command.Field {
+// appendReplication appends INFO replication.
+func (r *Reporter) appendReplication(fields []command.Field) []command.Field {
 	if !r.parts.Store.Status.Replicated {
-		return nil
+		return fields
 	}
 	status := r.parts.Store.Replicas()
 	own, _ := r.cluster.State().ShardOf(r.cluster.ID())
-	fields := []command.Field{number("master_repl_offset", status.Offset), number("ember_in_sync_replicas", uint64(status.InSync)), number("ember_shard_epoch", own.Epoch),
-		{Name: "ember_replication_ack", Value: r.settings.ReplicationAck}}
+	fields = append(fields, number("master_repl_offset", status.Offset),
+		number("ember_in_sync_replicas", uint64(status.InSync)), number("ember_shard_epoch", own.Epoch),
+		command.Field{Name: "ember_replication_ack", Value: r.settings.ReplicationAck})
 	if r.parts.Store.Replication() != nil {
 		takeovers, loss := r.parts.Store.Replication().Takeovers()
 		fields = append(fields, number("ember_unclean_takeovers", takeovers), number("ember_takeover_lost_changes", loss.Effects),

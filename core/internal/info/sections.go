@@ -12,43 +12,37 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
-// Info returns the fields of a section. They are in the order of Redis 7.2, followed by Ember's
+// Append appends the fields of a section. They are in the order of Redis 7.2, followed by Ember's
 // own.
-func (r *Reporter) Info(section string) []command.Field {
-	fields := r.ownInfo(section)
+func (r *Reporter) Append(fields []command.Field, section string) []command.Field {
+	switch section {
+	case "server":
+		fields = r.appendServer(fields)
+	case "clients":
+		fields = r.appendClients(fields)
+	case "persistence":
+		fields = r.appendPersistence(fields)
+	case "stats":
+		fields = r.appendStats(fields)
+	case "replication":
+		fields = r.appendReplication(fields)
+	case "cluster":
+		fields = r.appendCluster(fields)
+	}
 	if process := r.options.Process.Info; process != nil {
 		fields = append(fields, process(section)...)
 	}
 	return fields
 }
 
-// ownInfo returns the fields that do not come from the driver.
-func (r *Reporter) ownInfo(section string) []command.Field {
-	switch section {
-	case "server":
-		return r.infoServer()
-	case "clients":
-		return r.infoClients()
-	case "persistence":
-		return r.infoPersistence()
-	case "stats":
-		return r.infoStats()
-	case "replication":
-		return r.infoReplication()
-	case "cluster":
-		return r.infoCluster()
-	}
-	return nil
-}
-
 func number(name string, value uint64) command.Field {
 	return command.Field{Name: name, Value: strconv.FormatUint(value, 10)}
 }
 
-func (r *Reporter) infoServer() []command.Field {
+func (r *Reporter) appendServer(fields []command.Field) []command.Field {
 	process := &r.options.Process
 	uptime := uint64(r.at.Now / time.Second)
-	return []command.Field{
+	return append(fields, []command.Field{
 		{Name: "os", Value: process.OS},
 		{Name: "arch_bits", Value: strconv.Itoa(strconv.IntSize)},
 		number("process_id", uint64(process.ID)),
@@ -62,15 +56,15 @@ func (r *Reporter) infoServer() []command.Field {
 		{Name: "config_file", Value: process.ConfigFile},
 		number("io_threads_active", 0),
 		{Name: "ember_version", Value: process.Version},
-	}
+	}...)
 }
 
 // lruClockMask has the bits of Redis's LRU clock, which counts seconds.
 const lruClockMask = 1<<24 - 1
 
-// infoCluster shows the configuration's version, its voters, the slots that need an operator after
+// appendCluster shows the configuration's version, its voters, the slots that need an operator after
 // `recover`, and the state of placement.
-func (r *Reporter) infoCluster() []command.Field {
+func (r *Reporter) appendCluster(fields []command.Field) []command.Field {
 	var votes, labeled uint64
 	if r.cluster.State().Labeled() {
 		labeled = 1
@@ -82,7 +76,7 @@ func (r *Reporter) infoCluster() []command.Field {
 	if r.cluster.State().Databases() > 0 {
 		enabled = "0"
 	}
-	return slices.Concat([]command.Field{
+	fields = append(fields, []command.Field{
 		{Name: "cluster_enabled", Value: enabled},
 		{Name: "cluster_id", Value: r.cluster.State().Cluster.String()},
 		number("cluster_config_generation", r.cluster.State().Generation),
@@ -95,7 +89,8 @@ func (r *Reporter) infoCluster() []command.Field {
 		{Name: "cluster_orphaned_slots", Value: r.parts.Store.Copies.Orphans().String()},
 		number("cluster_orphaned_keys", uint64(r.parts.Store.Copies.OrphanedKeys())),
 		{Name: "cluster_missing_slots", Value: r.parts.Store.Copies.Missing().String()},
-	}, r.parts.Placement.Info())
+	}...)
+	return append(fields, r.parts.Placement.Info()...)
 }
 
 // countVoters returns the effective number of voters. A chosen voter counts only once raft has
@@ -111,11 +106,11 @@ func (r *Reporter) countVoters() int {
 	return count
 }
 
-func (r *Reporter) infoClients() []command.Field {
+func (r *Reporter) appendClients(fields []command.Field) []command.Field {
 	tracking, _, _, _ := r.sessions.TrackingCounts()
 	timeouts, keys, orGone := r.parts.Blocking.Sizes()
 	totals := r.sumClients()
-	return []command.Field{
+	return append(fields, []command.Field{
 		number("connected_clients", uint64(r.parts.Clients.Len())),
 		number("cluster_connections", uint64(len(r.cluster.Links()))),
 		number("maxclients", uint64(r.settings.MaxClients)),
@@ -126,7 +121,7 @@ func (r *Reporter) infoClients() []command.Field {
 		number("clients_in_timeout_table", uint64(timeouts)),
 		number("total_blocking_keys", uint64(keys)),
 		number("total_blocking_keys_on_nokey", uint64(orGone)),
-	}
+	}...)
 }
 
 // Memory returns the figures of INFO memory and MEMORY STATS.
@@ -149,12 +144,12 @@ func (r *Reporter) Memory() command.MemoryReport {
 	return report
 }
 
-// infoStats shows what was counted since the last CONFIG RESETSTAT.
-func (r *Reporter) infoStats() []command.Field {
+// appendStats shows what was counted since the last CONFIG RESETSTAT.
+func (r *Reporter) appendStats(fields []command.Field) []command.Field {
 	c, since, counts := r.counters, &r.baseline, r.context.Counts
 	recent := r.Rates.recent()
 	_, keys, items, prefixes := r.sessions.TrackingCounts()
-	fields := []command.Field{
+	fields = append(fields, []command.Field{
 		number("total_connections_received", c.Connections-since.Connections),
 		number("total_commands_processed", r.context.Statistics.TotalCalls()),
 		number("instantaneous_ops_per_sec", perSecond(recent.commands)),
@@ -189,12 +184,12 @@ func (r *Reporter) infoStats() []command.Field {
 		number("client_protocol_errors", c.ProtocolErrors-since.ProtocolErrors),
 		number("cluster_redirections", c.Redirects-since.Redirects),
 		number("cluster_bus_dropped", c.Bus.Dropped()-since.Bus.Dropped()),
-	}
-	var ofDriver []command.Field
+	}...)
+	fields = append(fields, r.replicationStats()...)
 	if stats := r.options.Process.Stats; stats != nil {
-		ofDriver = stats()
+		fields = append(fields, stats()...)
 	}
-	return slices.Concat(fields, r.replicationStats(), ofDriver)
+	return fields
 }
 
 func (r *Reporter) rejectedConnections() uint64 {
