@@ -52,6 +52,15 @@ func globMatch(pattern, text []byte, ignoreCase bool) bool {
 // isLiteral reports whether a byte that begins an element of a pattern stands for itself.
 func isLiteral(b byte) bool { return b != '*' && b != '?' && b != '[' && b != '\\' }
 
+// literalPrefix returns the start of a pattern with which every match begins.
+func literalPrefix(pattern []byte) []byte {
+	end := 0
+	for end < len(pattern) && isLiteral(pattern[end]) {
+		end++
+	}
+	return pattern[:end]
+}
+
 // nextCandidate skips the bytes of text, from an offset on, that cannot match the element of a
 // pattern that begins with first.
 func nextCandidate(first byte, text []byte, at int, ignoreCase bool) int {

@@ -71,7 +71,8 @@ func (w *keyWalk) step(wall int64, keys int, take func(key []byte)) (done bool) 
 	all := string(w.pattern) == "*" // the only pattern that also matches the empty key
 	var wanted func(key []byte) bool
 	if !all {
-		wanted = func(key []byte) bool { return globMatch(w.pattern, key, false) }
+		prefix := literalPrefix(w.pattern) // rejects most keys much faster
+		wanted = func(key []byte) bool { return bytes.HasPrefix(key, prefix) && globMatch(w.pattern, key, false) }
 	}
 	w.cursor = w.space.ScanMatching(w.database, w.cursor, keys, wanted, func(key []byte, value keyspace.Value) {
 		// No key is pinned in standalone mode, where the slot is another.
