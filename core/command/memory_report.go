@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 )
@@ -55,9 +56,9 @@ func (m *MemoryReport) resident() int64 {
 func (c *Context) memoryFields() []Field {
 	m := c.Server.Memory()
 	l := fieldList(c.infoFields[:0])
-	l.size("used_memory", m.Used)
-	l.size("used_memory_rss", m.resident())
-	l.size("used_memory_peak", m.Peak)
+	l.size("used_memory_human", m.Used)
+	l.size("used_memory_rss_human", m.resident())
+	l.size("used_memory_peak_human", m.Peak)
 	l.add("used_memory_peak_perc", percent(m.Used, m.Peak))
 	l.number("used_memory_overhead", m.overhead())
 	l.number("used_memory_startup", 0)
@@ -66,7 +67,7 @@ func (c *Context) memoryFields() []Field {
 	l.number("allocator_allocated", m.Used)
 	l.number("allocator_active", m.held())
 	l.number("allocator_resident", m.resident())
-	l.size("total_system_memory", m.System)
+	l.size("total_system_memory_human", m.System)
 	l.number("used_memory_lua", m.LuaBytes)
 	l.number("used_memory_vm_eval", m.LuaBytes)
 	l.add("used_memory_lua_human", HumanBytes(m.LuaBytes))
@@ -75,10 +76,10 @@ func (c *Context) memoryFields() []Field {
 	l.number("number_of_functions", m.Functions.Functions)
 	l.number("number_of_libraries", m.Functions.Libraries)
 	l.number("used_memory_vm_functions", m.Functions.LuaBytes)
-	l.size("used_memory_vm_total", m.LuaBytes+m.Functions.LuaBytes)
+	l.size("used_memory_vm_total_human", m.LuaBytes+m.Functions.LuaBytes)
 	l.number("used_memory_functions", m.Functions.CodeBytes)
-	l.size("used_memory_scripts", m.ScriptBytes+m.Functions.CodeBytes)
-	l.size("maxmemory", cmp.Or(m.Bound, c.Settings.MaxMemory))
+	l.size("used_memory_scripts_human", m.ScriptBytes+m.Functions.CodeBytes)
+	l.size("maxmemory_human", cmp.Or(m.Bound, c.Settings.MaxMemory))
 	l.add("maxmemory_policy", c.Settings.PolicyName())
 	l.add("allocator_frag_ratio", ratio(m.held(), m.Used))
 	l.number("allocator_frag_bytes", m.held()-m.Used)
@@ -115,10 +116,10 @@ type fieldList []Field
 func (l *fieldList) add(name, value string)          { *l = append(*l, Field{name, value}) }
 func (l *fieldList) number(name string, value int64) { l.add(name, strconv.FormatInt(value, 10)) }
 
-// size adds a byte count and its human-readable form.
-func (l *fieldList) size(name string, bytes int64) {
-	l.number(name, bytes)
-	l.add(name+"_human", HumanBytes(bytes))
+// size adds a byte count and its human-readable form, given the name of the latter.
+func (l *fieldList) size(humanName string, bytes int64) {
+	l.number(strings.TrimSuffix(humanName, "_human"), bytes)
+	l.add(humanName, HumanBytes(bytes))
 }
 
 // percent formats a percentage as Redis does: "12.34%".

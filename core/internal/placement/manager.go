@@ -180,21 +180,21 @@ func (m *Manager) Info() []command.Field {
 	const usualFields = 10
 	l, fields := m.layout(), make([]command.Field, 0, usualFields)
 	add := func(name, value string) {
-		fields = append(fields, command.Field{Name: "cluster_placement_" + name, Value: value})
+		fields = append(fields, command.Field{Name: name, Value: value})
 	}
 	for _, set := range l.policy.Settings() {
-		add(strings.TrimPrefix(set.Name, "cluster-"), set.Value)
+		add("cluster_placement_"+strings.TrimPrefix(set.Name, "cluster-"), set.Value)
 	}
 	var voters []string
 	for _, id := range l.state.Voters() {
 		voters = append(voters, id.String())
 	}
-	add("voter_ids", strings.Join(voters, ","))
+	add("cluster_placement_voter_ids", strings.Join(voters, ","))
 	warnings := m.warnings(l)
-	add("state", l.status())
-	add("warnings", strconv.Itoa(len(warnings)))
+	add("cluster_placement_state", l.status())
+	add("cluster_placement_warnings", strconv.Itoa(len(warnings)))
 	for i, text := range warnings {
-		add("warning_"+strconv.Itoa(i), text)
+		add("cluster_placement_warning_"+strconv.Itoa(i), text)
 	}
 	return fields
 }
