@@ -117,8 +117,8 @@ func watch(c *Context) {
 		return
 	}
 	for _, key := range c.Args[1:] {
-		name := string(c.Space.Name(c.Slot, key))
-		c.Sessions.Watch(c.Session, name, c.present(name))
+		value, found := c.Space.Peek(c.Slot, key)
+		c.Sessions.Watch(c.Session, string(c.Space.Name(c.Slot, key)), found && !value.Expired(c.Wall))
 	}
 	c.ok()
 }

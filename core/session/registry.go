@@ -24,6 +24,8 @@ type Registry struct {
 	watches  ordered[string, *watchers]
 	monitors ordered[int64, *Session]
 	tracking trackingTable
+	// spareWatchers are empty tables for reuse.
+	spareWatchers []*watchers
 	// current is the session whose command is running, or nil between commands.
 	current *Session
 	// writer2 and writer3 encode messages in RESP2 and RESP3.

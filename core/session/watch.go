@@ -1,5 +1,7 @@
 package session
 
+import "slices"
+
 // watchers are the sessions that watch a key.
 type watchers struct {
 	// sessions are keyed by ID. Invariant: not empty.
@@ -20,12 +22,27 @@ func (r *Registry) Watch(s *Session, key string, present bool) {
 	}
 	table, ok := r.watches.get(key)
 	if !ok {
-		table = &watchers{}
-		r.watches.put(key, table)
+		table = r.newWatchers()
+		r.watches.add(key, table)
 	}
-	table.sessions.put(s.ID, s)
-	s.watched.put(key, watch{present: present})
+	table.sessions.add(s.ID, s)
+	s.watched.add(key, watch{present: present})
 	r.retain(s, len(key)+entryOverhead)
+}
+
+// maxSpareWatchers bounds Registry.spareWatchers.
+const maxSpareWatchers = 64
+
+// newWatchers returns an empty table. It reuses one if it can, because most watches last for a
+// single round trip.
+func (r *Registry) newWatchers() *watchers {
+	last := len(r.spareWatchers) - 1
+	if last < 0 {
+		return &watchers{}
+	}
+	table := r.spareWatchers[last]
+	r.spareWatchers = slices.Delete(r.spareWatchers, last, last+1)
+	return table
 }
 
 // WatchedKeys returns the number of keys that the client watches.
@@ -44,6 +61,9 @@ func (r *Registry) dropWatches(s *Session) {
 		table.sessions.remove(s.ID)
 		if table.sessions.len() == 0 {
 			r.watches.remove(key)
+			if len(r.spareWatchers) < maxSpareWatchers {
+				r.spareWatchers = append(r.spareWatchers, table)
+			}
 		}
 		r.retain(s, -len(key)-entryOverhead)
 	}

@@ -23,6 +23,9 @@ type transaction struct {
 	queueBytes int
 }
 
+// usualQueue is the number of commands that a queue has room for at first.
+const usualQueue = 4
+
 // Queued is an admitted command with its own copy of the arguments.
 type Queued struct {
 	Spec *command.Spec
@@ -58,6 +61,9 @@ func (t *Table) Enqueue(c *Client, p *Request, droppedInput int) {
 			bytes = preempt.Append(bytes, arg)
 			args[i] = bytes[start:len(bytes):len(bytes)]
 		}
+	}
+	if c.Queue == nil {
+		c.Queue = make([]Queued, 0, usualQueue)
 	}
 	c.Queue = append(c.Queue, Queued{Spec: p.Spec, Args: args, Slot: p.Slot})
 	switch {
