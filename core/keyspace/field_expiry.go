@@ -157,6 +157,14 @@ func (e *editor) has(field *cell) bool {
 func (e *editor) clearTime(field []byte) {
 	var c cell
 	c.set(field)
+	if e.meta.members != 0 { // a lookup is much cheaper than an edit that finds nothing
+		s := &e.space.store
+		hash := s.hashCell(&c)
+		leaf := run{store: s, kind: Hash, data: s.leafOfHash(e.meta.members, hash)}
+		if _, found := leaf.find(&c, hash); !found {
+			return
+		}
+	}
 	e.setTime(&c, 0)
 }
 
