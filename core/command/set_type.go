@@ -390,6 +390,22 @@ const (
 	difference
 )
 
+// likelySize returns the number of members for which a result should have room.
+func (o setOperation) likelySize(sets []source) (size int) {
+	switch o {
+	case union:
+		largest := 0
+		for i := range sets {
+			size += sets[i].Count()
+			largest = max(largest, sets[i].Count())
+		}
+		return min(size, 2*largest)
+	case difference:
+		return sets[0].Count()
+	}
+	return 0
+}
+
 func setIntersect(c *Context) { c.combineSets(intersection) }
 func setUnion(c *Context)     { c.combineSets(union) }
 func setSubtract(c *Context)  { c.combineSets(difference) }
@@ -407,6 +423,9 @@ func (c *Context) combineSets(operation setOperation) {
 	}
 	defer clear(sets)
 	members, start, count := c.newElementCopies(0), len(c.Reply.Buf), 0
+	if store {
+		members = c.newElementCopies(operation.likelySize(sets))
+	}
 	visit := func(member []byte) {
 		if count++; store {
 			members.addText(member)

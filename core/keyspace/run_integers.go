@@ -1,7 +1,5 @@
 package keyspace
 
-import "sort"
-
 // A set that has only ever held integers stores them in ascending order and at a single width, like
 // a Redis intset, so that lookups can use binary search:
 //
@@ -20,15 +18,20 @@ func (r *run) findInteger(c *cell) (w row, found bool) {
 		return row{}, false
 	}
 	size := r.integerRow()
-	reached := func(i int) bool {
-		at := headBytes + size*i
-		return int64(readNumber(r.data[at], r.data, at+1)) >= int64(c.number)
-	}
-	last := r.count() - 1
-	if !reached(last) { // integers are often added in ascending order
+	code, wanted := r.data[headBytes], int64(c.number)
+	number := func(i int) int64 { return int64(readNumber(code, r.data, headBytes+size*i+1)) }
+	low, high := 0, r.count()-1
+	if number(high) < wanted { // integers are often added in ascending order
 		return row{at: len(r.data), next: len(r.data)}, false
 	}
-	at := headBytes + size*sort.Search(last, reached)
+	for low < high {
+		if middle := (low + high) / 2; number(middle) < wanted {
+			low = middle + 1
+		} else {
+			high = middle
+		}
+	}
+	at := headBytes + size*low
 	w = r.row(at)
 	return w, readNumber(w.code, r.data, w.data()) == c.number
 }

@@ -115,10 +115,18 @@ func (r *run) advance(at, count int) int {
 }
 
 func advanceElements(data []byte, at, count int) int {
-	if code := data[at]; code != codeLongText {
-		for stride := 1 + int(dataSizes[code]); count > 0 && data[at] == code; count-- {
+	code := data[at]
+	stride := 1 + int(dataSizes[code])
+	for count > 0 && code != codeLongText {
+		for ; count > 0 && data[at] == code; count-- {
 			at += stride
 		}
+		if count == 0 || code <= codeInteger {
+			break
+		}
+		// Most integers are of one size, so the stride pays again after an exception.
+		at += 1 + dataSize(data[at], data, at+1)
+		count--
 	}
 	for ; count > 0; count-- {
 		at += 1 + dataSize(data[at], data, at+1)
