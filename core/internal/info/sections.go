@@ -62,8 +62,8 @@ func (r *Reporter) appendServer(fields []command.Field) []command.Field {
 // lruClockMask has the bits of Redis's LRU clock, which counts seconds.
 const lruClockMask = 1<<24 - 1
 
-// appendCluster shows the configuration's version, its voters, the slots that need an operator after
-// `recover`, and the state of placement.
+// appendCluster shows the configuration's version, its voters, the slots that need an operator
+// after `recover`, and the state of placement.
 func (r *Reporter) appendCluster(fields []command.Field) []command.Field {
 	var votes, labeled uint64
 	if r.cluster.State().Labeled() {

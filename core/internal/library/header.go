@@ -52,7 +52,7 @@ func PlainName(code string) string {
 
 // ValidName reports whether a library or a function may have a name.
 func ValidName(name string) bool {
-	return name != "" && strings.IndexFunc(name, func(r rune) bool {
-		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '_'
-	}) < 0
+	return name != "" && strings.Trim(name, nameBytes) == ""
 }
+
+const nameBytes = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
