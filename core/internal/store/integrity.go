@@ -155,6 +155,7 @@ func recoverIntegrity(f findings) integrity {
 	i := integrity{state: logOff, boot: f.boot, system: f.system, since: f.boot, active: f.boot}
 	if loggedIncomplete(f.record) {
 		i.contents = contentsIncomplete
+		i.claims = true // any log of this boot must say so too
 	}
 	if !f.appendOnly {
 		return i
@@ -176,7 +177,7 @@ func recoverIntegrity(f findings) integrity {
 	if i.since < f.boot {
 		i.active = f.record.Boot
 	}
-	i.claims = i.idle() || loggedIncomplete(f.record)
+	i.claims = i.claims || i.idle()
 	return i
 }
 

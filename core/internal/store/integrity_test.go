@@ -133,6 +133,15 @@ func (i *integrity) expect(t *testing.T, state logState, flag bool) {
 	}
 }
 
+// appendonly may be turned off while the keys load, and on again before replication starts.
+func TestNewLogRecordsAnUnfinishedFullSync(t *testing.T) {
+	i := recoverIntegrity(findings{boot: 2, record: shard.BootRecord{Boot: 1, Since: 1, Whole: true, Void: true}})
+	i.restart()
+	if record := i.bootRecord(false, false); !loggedIncomplete(record) {
+		t.Errorf("the boot record is %+v", record)
+	}
+}
+
 func TestFlagStaysUntilAWeakerPolicyIsSynced(t *testing.T) {
 	i := syncingAlways()
 	i.setPolicy(false, 10)
