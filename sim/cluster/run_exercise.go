@@ -76,20 +76,21 @@ func (e *exercise) skips(unsuitable bool) bool {
 	return unsuitable
 }
 
-// achieve sends a command until the node has accepted it and done is true, or until a failover has
-// changed the roles for which the command was meant. A node may refuse to repeat a command that it
-// is still carrying out.
+// achieve sends a command until the node may have accepted it and done is true, or until a failover
+// has changed the roles for which the command was meant. A node may refuse to repeat a command that
+// it is still carrying out. If done is nil, a reply that is no error suffices.
 func (e *exercise) achieve(d *driver, done func(reply string) bool, words ...string) {
 	defer func() { e.skipped = spec.FailedOver.If(e.failedOver()) }()
 	accepted := false
 	for end := e.World.Now() + exerciseLimit; !e.World.Ended() && !e.failedOver(); {
 		reply := e.prober.callWithin(exerciseLimit, route(e.addresses[d.index]), words...)
+		accepted = accepted || reply.ok || (done != nil && strings.Contains(reply.text, "outcome is unknown"))
 		pause := exerciseRetry
 		if reply.ok {
-			accepted = true
 			pause = exerciseTimeout
 		}
-		if e.World.RunUntil(e.World.Now()+pause, func() bool { return e.failedOver() || (accepted && done(reply.text)) }) {
+		achieved := func() bool { return accepted && (done == nil || done(reply.text)) }
+		if e.World.RunUntil(e.World.Now()+pause, func() bool { return e.failedOver() || achieved() }) {
 			return
 		}
 		if e.World.Now() >= end && !e.World.Ended() {
@@ -111,7 +112,7 @@ func (e *exercise) failedOver() bool {
 
 // must sends a command until the reply is no error.
 func (e *exercise) must(d *driver, words ...string) {
-	e.achieve(d, func(string) bool { return true }, words...)
+	e.achieve(d, nil, words...)
 }
 
 // anyMember returns a random member that meets a condition, or nil.
