@@ -280,7 +280,9 @@ func (m *Machine) commit() {
 			to = min(to, f.durable)
 		}
 	}
-	if to > m.committed {
+	// As in raft, inherited entries commit only together with the first entry of this epoch. Until
+	// that is stored, another member's shorter log of a later epoch could win after a restart. (R6)
+	if to > m.committed && to >= p.tail {
 		m.committed = to
 		p.committedAt = m.now
 		m.trim()

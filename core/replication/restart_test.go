@@ -76,6 +76,25 @@ func TestALateFirstPageDoesNotEraseALogThatHasMatched(t *testing.T) {
 	}
 }
 
+// A replica would apply and show those entries, although a restart may still lose them.
+func TestInheritedEntriesCommitOnlyWithTheFirstOfTheEpoch(t *testing.T) {
+	self := wire.NodeID{1}
+	for stored, want := range map[uint64]uint64{8: 7, 9: 9} {
+		m := &Machine{
+			start: Start{Self: self, Boot: 1, Since: 1}, options: DefaultOptions(), committed: 7, durable: stored,
+			shard:   topology.Shard{Epoch: 3, Revision: 1, Primary: self, InSync: []wire.NodeID{self}, Starts: []uint64{1}},
+			primary: &primaryState{owned: true, tail: 9},
+		}
+		m.log.reset(Position{Epoch: 2, Number: 7})
+		m.options.Always = true
+		m.log.append(Entry{Position: Position{Epoch: 2, Number: 8}})
+		m.log.append(Entry{Position: Position{Epoch: 3, Number: 9}})
+		if m.commit(); m.committed != want {
+			t.Errorf("with entry %d stored, the commit point is %d, want %d", stored, m.committed, want)
+		}
+	}
+}
+
 // The replica's last answer may have gone to the primary before the restarted one, which then still
 // holds its lease.
 func TestARestartedPrimaryWaivesTheGraceOnlyIfItHasCommitted(t *testing.T) {
