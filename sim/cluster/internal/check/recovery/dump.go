@@ -229,7 +229,8 @@ func (b *boot) compareWithDump(f *dumpFile) (err error) {
 	saved := f.ledger.At(f.offset)
 	//unordered: each key is handled independently
 	for key, loaded := range b.ledger.Base {
-		if loaded.Digest() == saved[key].Digest() || !model.InFirstDatabase(key) {
+		moved := !model.InFirstDatabase(key) && !slices.IsSorted(f.databases)
+		if loaded.Digest() == saved[key].Digest() || moved {
 			continue
 		}
 		b.Run.Reloaded.Emit(facts.Reloaded{Key: key, Saved: saved[key].Digest(), Loaded: loaded.Digest()})
