@@ -11,6 +11,23 @@ const (
 	OlderCopy
 	SoleMemberLost
 	PartlyHealed
+	Recovered
+	LogGap
+	SlowDisk
+	Departed
+	EarlierCopy
+	Throttled
+	HandsOver
+	ScriptRuns
+	NoLease
+	AwaitsCommit
+	SmallTrackingTable
+	Unreached
+	Disconnected
+	NoAddress
+	Leaving
+	HastyProposals
+	LateMember
 
 	// These let a shard refuse writes.
 
@@ -36,13 +53,32 @@ const (
 )
 
 // conditions has the name of each condition, and the text of docs/guarantees.md that allows it.
-// Where that is missing, Ember falls short of the page, or the page is silent.
+// Where that is missing, Ember falls short of the page or the page is silent, and docs/simulator.md
+// lists the condition.
 var conditions = [conditionCount]struct{ name, line string }{
 	FailedNodeLog:  {name: "the node log has failed"},
 	OldFormat:      {"an incomplete upgrade", upgradeLine},
 	OlderCopy:      {"an older directory was restored", restoreLine},
 	SoleMemberLost: {"the only in-sync member lost writes", survivorLine},
 	PartlyHealed:   {"a node or its disk is lost for good", memberLine},
+	Recovered:      {"embernode recover", "| [`embernode recover`]"},
+
+	LogGap:             {name: "the data log was off or has had a gap"},
+	SlowDisk:           {name: "the disk is slow"},
+	Departed:           {name: "a counted node has stopped or left the shard"},
+	EarlierCopy:        {name: "a target has keys of an earlier copy"},
+	Throttled:          {name: "a migration is throttled"},
+	HandsOver:          {name: "an expired key is about to migrate"},
+	ScriptRuns:         {name: "a script is suspended"},
+	NoLease:            {name: "the primary has no lease"},
+	AwaitsCommit:       {name: "a reply may be waiting for the disk or the replicas"},
+	SmallTrackingTable: {name: "tracking-table-max-keys"},
+	Unreached:          {name: "a publisher does not reach a node"},
+	Disconnected:       {name: "a node is slow or cut off"},
+	NoAddress:          {name: "a forgotten node knows no member's address"},
+	Leaving:            {name: "the node is leaving the cluster"},
+	HastyProposals:     {name: "nodes give up proposals early"},
+	LateMember:         {name: "a member has applied a change late"},
 
 	LostVotes:      {"a disk lost synced records", fsyncLine},
 	NoMember:       {"no in-sync member can take over", memberLine},

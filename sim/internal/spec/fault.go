@@ -92,6 +92,8 @@ func delaysSyncs(kind sim.FaultKind) bool { return stalls(kind) || kind == sim.F
 
 func corrupts(kind sim.FaultKind) bool { return kind == sim.FaultCorrupt }
 
+func moves(kind sim.FaultKind) bool { return kind == sim.FaultMove }
+
 // stalls reports whether a kind of fault holds a running process up.
 func stalls(kind sim.FaultKind) bool {
 	return kind == sim.FaultPause || kind == sim.FaultBusy || kind == sim.FaultSuspend || kind == sim.FaultSlow

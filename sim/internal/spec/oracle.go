@@ -63,6 +63,20 @@ const (
 	InSync
 	Expiry
 	MigratedKeys
+	CountedDisks
+	SlotWritten
+	Routing
+	Redirects
+	BlockedClient
+	Pause
+	Invalidation
+	Proposals
+	Accuracy
+	Serving
+	Fencing
+	Raft
+	Placement
+	SyncedReply
 	Drill
 	Exercise
 	checks
@@ -87,23 +101,43 @@ var excusable = [checks]struct {
 	LibraryCode:       {name: "library code", grounds: []Ground{LostWrites}},
 	Databases:         {name: "databases", grounds: []Ground{LostWrites, Evicted}},
 	FinalReads:        {name: "final reads", grounds: []Ground{LostWrites}, under: []Condition{PartlyHealed}},
-	SoleCopy:          {name: "sole copy", grounds: []Ground{LostAnything}},
+	SoleCopy:          {name: "sole copy", grounds: []Ground{LostAnything}, under: []Condition{EarlierCopy}},
 	LogPositions:      {name: "log positions", grounds: []Ground{DamagedDisk, LostHistory}},
 	SyncedData:        {name: "synced data", grounds: []Ground{DamagedDisk}},
 	DurableData:       {name: "durable data", grounds: []Ground{DestroyedDisk}},
 	NodeLog:           {name: "node log", grounds: []Ground{LostRecords}, under: []Condition{FailedNodeLog}},
-	FsyncInterval:     {name: "fsync interval", faults: delaysSyncs, untilRecovered: true},
-	Messages:          {name: "messages", grounds: []Ground{LostRecords}, faults: delaysStreams, untilRecovered: true},
+	FsyncInterval:     {name: "fsync interval", under: []Condition{SlowDisk}, faults: delaysSyncs, untilRecovered: true},
 	Quit:              {name: "quit", faults: delaysStreams, untilRecovered: true},
-	Promptness:        {name: "promptness", faults: func(sim.FaultKind) bool { return true }},
 	Decoding:          {name: "decoding", grounds: []Ground{LostRecords}, faults: corrupts},
-	Convergence:       {name: "convergence", grounds: []Ground{LostRecords}, under: []Condition{FailedNodeLog}},
-	Rest:              {name: "rest", under: []Condition{PartlyHealed}},
-	InSync:            {name: "copies in sync", under: []Condition{OlderCopy, SoleMemberLost}},
-	Expiry:            {name: "expiry", under: []Condition{OldFormat}},
-	MigratedKeys:      {name: "durable keys", under: []Condition{OldFormat}},
-	Drill:             {name: "drill", under: []Condition{Unsuitable, Unsettled, OutOfTime}},
-	Exercise:          {name: "exercise", under: []Condition{Unsuitable, Unsettled, FailedOver}},
+	Convergence:       {name: "convergence", grounds: []Ground{LostRecords}, under: []Condition{FailedNodeLog, NoMajority}},
+	Rest:              {name: "rest", under: []Condition{PartlyHealed, NoMember, NoMajority, Throttled}},
+	InSync:            {name: "copies in sync", under: []Condition{OlderCopy, SoleMemberLost, Recovered}},
+	Expiry:            {name: "expiry", under: []Condition{OldFormat, OutOfMemory}},
+	MigratedKeys:      {name: "durable keys", under: []Condition{OldFormat, LogGap}},
+	CountedDisks:      {name: "counted disks", grounds: []Ground{DamagedDisk}, under: []Condition{Departed}},
+	SlotWritten:       {name: "slot written", under: []Condition{ScriptRuns}},
+	Routing:           {name: "absent key", under: []Condition{OutOfMemory}},
+	Redirects:         {name: "redirects", faults: moves},
+	BlockedClient:     {name: "blocked client", under: []Condition{ScriptRuns, NoLease, AwaitsCommit}},
+	Pause:             {name: "pause", under: []Condition{HandsOver}},
+	Invalidation:      {name: "tracking", under: []Condition{SmallTrackingTable}},
+	Proposals:         {name: "pending proposal", under: []Condition{FailedNodeLog}},
+	Accuracy:          {name: "accuracy", under: []Condition{Disconnected}},
+	Serving:           {name: "serving", under: []Condition{NoMember, NoMajority, NoAddress, FailedNodeLog}},
+	Fencing:           {name: "fencing", faults: moves},
+	Raft:              {name: "raft progress", grounds: []Ground{LostRecords}},
+	Placement:         {name: "placement", under: []Condition{PartlyHealed, NoMajority, Throttled, OutOfMemory}},
+	SyncedReply:       {name: "wait", under: []Condition{LogGap}},
+	Messages: {
+		name: "messages", grounds: []Ground{LostRecords}, under: []Condition{Unreached},
+		faults: delaysStreams, untilRecovered: true,
+	},
+	Promptness: {
+		name: "promptness", under: []Condition{Leaving, HastyProposals, LateMember},
+		faults: func(sim.FaultKind) bool { return true },
+	},
+	Drill:    {name: "drill", under: []Condition{Unsuitable, Unsettled, OutOfTime}},
+	Exercise: {name: "exercise", under: []Condition{Unsuitable, Unsettled, FailedOver}},
 	Liveness: {name: "liveness", under: []Condition{
 		LostVotes, NoMember, NoMajority, BelowMinInSync, Scattered, ManualFailover, MayBeShort, MayBeACopy,
 		Migrating, Uncovered, OutOfMemory,
@@ -150,7 +184,12 @@ type Oracle struct {
 	// faults are in the order of their beginnings.
 	faults []sim.Fault
 	counts [checks]Count
+	// polled has the nodes about which each check has called Poll.
+	polled [checks][]polledNode
 }
+
+// polledNode is one case of a polled check, with the first reason that has excused it.
+type polledNode struct{ node, reason string }
 
 // New returns the oracle of a run.
 func New(setup Setup) *Oracle {
@@ -180,9 +219,20 @@ func (o *Oracle) Excuses(check Check, c Case) bool {
 	return reason != ""
 }
 
-// WouldExcuse is Excuses without the count. It is for a check that is polled, and calls Excuses
-// once at the end.
-func (o *Oracle) WouldExcuse(check Check, c Case) bool { return o.reason(check, &c) != "" }
+// Poll is Excuses for a check that asks again after each event. All its questions about one node,
+// or about the whole cluster, count as one case, which is excused if any answer was.
+func (o *Oracle) Poll(check Check, c Case) bool {
+	at := slices.IndexFunc(o.polled[check], func(p polledNode) bool { return p.node == c.Node })
+	if at < 0 {
+		at = len(o.polled[check])
+		o.polled[check] = append(o.polled[check], polledNode{node: c.Node})
+	}
+	reason := o.reason(check, &c)
+	if p := &o.polled[check][at]; p.reason == "" {
+		p.reason = reason
+	}
+	return reason != ""
+}
 
 func (o *Oracle) reason(check Check, c *Case) string {
 	row := &excusable[check]
@@ -228,8 +278,9 @@ type Excused struct {
 
 // Record counts one case of a check: as judged if reason is empty, and otherwise as excused for
 // that reason. Checks call it directly if a Loss has decided the case.
-func (o *Oracle) Record(check Check, reason string) {
-	count := &o.counts[check]
+func (o *Oracle) Record(check Check, reason string) { o.counts[check].add(reason) }
+
+func (count *Count) add(reason string) {
 	if reason == "" {
 		count.Judged++
 		return
@@ -245,6 +296,10 @@ func (o *Oracle) Record(check Check, reason string) {
 // Counts returns the counts of the checks that have had a case.
 func (o *Oracle) Counts() (counts []Count) {
 	for check, count := range o.counts {
+		count.Excused = slices.Clone(count.Excused)
+		for _, p := range o.polled[check] {
+			count.add(p.reason)
+		}
 		if count.Judged > 0 || len(count.Excused) > 0 {
 			count.Check = excusable[check].name
 			counts = append(counts, count)

@@ -27,16 +27,21 @@ func TestTheRulesAreThoseOfTheGuarantees(t *testing.T) {
 			t.Errorf("the page does not say %q, which the rule %q needs", rule.Line, rule.Name)
 		}
 	}
-	// The page does not allow these. No other condition may join them.
-	withoutLine := []Condition{FailedNodeLog, ManualFailover, MayBeShort, MayBeACopy, Migrating, Uncovered, OutOfMemory}
 	for check, row := range excusable {
 		skips := slices.ContainsFunc(row.under, func(c Condition) bool { return c >= Unsuitable })
 		if skips && Check(check) != Drill && Check(check) != Exercise {
 			t.Errorf("the check %q is excused by a condition that only skips drills and exercises", row.name)
 		}
 	}
+	// The manual of the simulator must list each condition that the page does not allow.
+	manual, err := os.ReadFile("../../../docs/simulator.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, withoutLine, _ := strings.Cut(strings.ReplaceAll(string(manual), "`", ""), "The guarantees have no line")
+	withoutLine, _, _ = strings.Cut(withoutLine, "\n## ")
 	for c := Condition(1); c < Unsuitable; c++ {
-		if line := conditions[c].line; !strings.Contains(text, line) || (line == "") != slices.Contains(withoutLine, c) {
+		if line := conditions[c].line; !strings.Contains(text, line) || (line == "") != strings.Contains(withoutLine, c.String()) {
 			t.Errorf("the condition %q has the wrong line %q", c, line)
 		}
 	}
@@ -272,5 +277,27 @@ func TestAConditionExcusesOnlyItsChecks(t *testing.T) {
 	}
 	if count := o.Counts()[0]; count.Judged != 1 || !slices.Equal(count.Excused, []Excused{{OldFormat.String(), 1}}) {
 		t.Errorf("the count is %+v", count)
+	}
+}
+
+func TestAPolledNodeCountsOnce(t *testing.T) {
+	o := outside()
+	for _, c := range []Case{{Node: "a"}, {Node: "b"}, {Node: "a", Under: NoMember}, {Node: "a"}, {Node: "b"}} {
+		if got, want := o.Poll(Serving, c), c.Under != 0; got != want {
+			t.Errorf("%+v is excused: %t", c, got)
+		}
+	}
+	for range 2 { // counting changes nothing
+		if count := o.Counts()[0]; count.Judged != 1 || !slices.Equal(count.Excused, []Excused{{NoMember.String(), 1}}) {
+			t.Errorf("the count is %+v", count)
+		}
+	}
+}
+
+func TestAMoveExcusesRedirectsOnceItHasBegun(t *testing.T) {
+	move := sim.Fault{Kind: sim.FaultMove, Hosts: []string{"a"}, At: 2 * s, For: s}
+	o := New(Setup{Plan: sim.Plan{Faults: []sim.Fault{move}}})
+	if o.Excuses(Redirects, Case{To: s}) || !o.Excuses(Redirects, Case{To: 9 * s}) {
+		t.Error("a move must excuse only what follows it")
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // This file records what a node does for its clients: when it executes each command, which
@@ -140,7 +141,7 @@ func (n *Node) recordCommand(e *Execution) {
 	did := e.Connection.Record(e.Ordinal)
 	e.Blocked = did.Executed > 0
 	did.BlockedAt = 0
-	if e.Blocked && (!n.MayExecute() || n.ScriptSuspended()) {
+	if e.Blocked && n.ExcusesUnder(spec.BlockedClient, n.whyKeysAreHidden()) {
 		did.BlockedAt = did.Executed
 		did.BlockedWall = did.Wall
 	}
@@ -163,6 +164,11 @@ func (n *Node) recordCommand(e *Execution) {
 		snapshot.Database = n.Space().DatabaseSlot(e.Connection.Database)
 	}
 	e.Connection.Snapshots = append(e.Connection.Snapshots, snapshot)
+}
+
+// whyKeysAreHidden returns why the node may not show its keys to a blocked client now, or 0.
+func (n *Node) whyKeysAreHidden() spec.Condition {
+	return cmp.Or(spec.ScriptRuns.If(n.ScriptSuspended()), spec.NoLease.If(!n.MayExecute()))
 }
 
 func unlessEmpty(set slots.Set) *slots.Set {

@@ -106,7 +106,8 @@ func checkPauses(run *facts.Run, end *facts.End, deletions []history.Deletion) {
 		}
 	}
 	for _, gone := range deletions {
-		if broken := check(gone.By, gone.At, true); broken != nil && !gone.Urgent {
+		broken := check(gone.By, gone.At, true)
+		if len(pauses[gone.By]) > 0 && !gone.By.ExcusesUnder(spec.Pause, spec.HandsOver.If(gone.Urgent)) && broken != nil {
 			gone.By.Failf("deletion", "deleted %q at %v despite %q", gone.Key, gone.At, broken)
 		}
 	}
@@ -228,7 +229,7 @@ func watchRedirects(run *facts.Run) {
 			changed := configuredAt[n.Index] > loop.Since || refusedAt[n.Index][loop.Slot] >= loop.Since
 			return changed || !n.BootRegistered() || n.State().Stamp() != loop.Nodes[0].State().Stamp()
 		}
-		if run.Reconfigures && !run.HasFault(sim.FaultMove) && !slices.ContainsFunc(loop.Nodes, mayRedirect) {
+		if run.Reconfigures && knowsAddresses(run) && !slices.ContainsFunc(loop.Nodes, mayRedirect) {
 			run.World.Fail(sim.Stalled, "redirects", fmt.Sprintf(
 				"%q was redirected %d times in a row, last with %q, although the nodes agree on the configuration",
 				loop.Args, len(loop.Nodes), loop.Refusal))

@@ -188,8 +188,9 @@ func (c *cache) invalidate(keys []string) {
 		clear(c.cached)
 		clear(c.changed)
 	}
+	table := spec.Case{Under: spec.SmallTrackingTable.If(c.run.SmallTrackingTable)}
 	for _, key := range keys {
-		if c.cached[key] == 0 && !c.run.SmallTrackingTable {
+		if !c.run.Oracle.Excuses(spec.Invalidation, table) && c.cached[key] == 0 {
 			c.run.Failf("tracking", "%v sent %s an invalidation for %q, which it does not cache", c.Log.To, c.Log.Name, key)
 		}
 		c.cached[key]--

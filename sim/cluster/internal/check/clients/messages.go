@@ -216,8 +216,9 @@ func (c *messages) mustArrive(m *message, at *facts.Node, from, to time.Duration
 	if m.Log.By == at {
 		return true
 	}
-	arrived := m.forwardedAt + maxDeliveryDelay
-	inTime := from+maxDeliveryDelay < m.Executed() && m.forwardedAt > 0 && arrived < to
+	arrived := max(m.forwardedAt, m.Executed()) + maxDeliveryDelay
+	inTime := from+maxDeliveryDelay < m.Executed() && arrived < to
 	link := spec.Case{Node: m.Log.By.Name, Peer: at.Name, From: m.Executed(), To: arrived}
-	return inTime && !slices.Contains(m.mayMiss, at.Index) && !c.run.Oracle.Excuses(spec.Messages, link)
+	link.Under = spec.Unreached.If(m.forwardedAt == 0 || slices.Contains(m.mayMiss, at.Index))
+	return inTime && !c.run.Oracle.Excuses(spec.Messages, link)
 }

@@ -4,8 +4,8 @@ import (
 	"bytes"
 
 	"github.com/ember-cluster/ember/core/resp"
-	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // WatchProtocol checks that clients can use each reply, and that redirects lead to the owner. These
@@ -30,7 +30,7 @@ func WatchProtocol(run *facts.Run) {
 		}
 	})
 	run.MovedToSelf.Subscribe(func(r facts.Redirect) {
-		if run.Stable || !run.HasFault(sim.FaultMove) { // or else it may be an old address
+		if run.Stable || knowsAddresses(run) {
 			run.Failf("redirect", "%v redirected %q to itself", r.From, r.Args)
 		}
 	})
@@ -42,11 +42,16 @@ func WatchProtocol(run *facts.Run) {
 	})
 }
 
+// knowsAddresses reports whether no redirect may name an address that its node has left.
+func knowsAddresses(run *facts.Run) bool {
+	return !run.Oracle.Excuses(spec.Redirects, spec.Case{To: run.Now()})
+}
+
 // tooManyRedirects judges a redirect. If the configuration never changes or has become stable, the
 // first must reach the owner. Without faults, two nodes never name each other as the owner of a
 // migrating slot, although ASK may still name a node that has stopped importing it.
 func tooManyRedirects(run *facts.Run, r *facts.Redirect) bool {
-	if run.Stable || (!run.Reconfigures && !run.HasFault(sim.FaultMove)) {
+	if run.Stable || (!run.Reconfigures && knowsAddresses(run)) {
 		return r.InARow > 1
 	}
 	return run.MustBePrompt() && r.InARow > facts.MaxRedirects && !r.Asked

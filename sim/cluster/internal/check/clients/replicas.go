@@ -164,7 +164,8 @@ func (c *replicaReads) recordWaitAOF(round *facts.ReplicaRound) {
 	// A missing key proves nothing, because it may have migrated. Nor does a replica that has left
 	// the shard since it answered.
 	lacks := func(n *facts.Node) bool {
-		if !n.IsUp() || n.Shard().ID != round.Primary.Shard().ID || n.Excuses(spec.SyncedData) {
+		departed := !n.IsUp() || n.Shard().ID != round.Primary.Shard().ID
+		if n.ExcusesUnder(spec.CountedDisks, spec.Departed.If(departed)) {
 			return false
 		}
 		data, err := n.Driver.AfterPowerLoss()

@@ -1,10 +1,12 @@
 package configuration
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // WatchOperators checks that, until the first fault, a node answers every operator's command and
@@ -13,11 +15,11 @@ func WatchOperators(run *facts.Run) {
 	run.OperatorAnswered.Subscribe(func(r *facts.OperatorReply) {
 		name, command := run.Hosts[r.Node].Name(), strings.Join(r.Args, " ")
 		// A node that is leaving the cluster may never learn the outcome of its proposal.
-		mustKnow := !run.HastyProposals && !run.Leaving[r.Node]
+		mayNotKnow := cmp.Or(spec.HastyProposals.If(run.HastyProposals), spec.Leaving.If(run.Leaving[r.Node]))
 		switch {
 		case r.TimedOut > 0 && run.MustBePrompt():
 			run.Failf("unanswered command", "%s did not answer %q within %v, although there has been no fault", name, command, r.TimedOut)
-		case strings.Contains(r.Error, "outcome is unknown") && mustKnow && run.MustBePrompt():
+		case strings.Contains(r.Error, "outcome is unknown") && run.MustBePromptUnder(mayNotKnow):
 			run.Failf("unknown outcome", "%s replied %q to %q, although there has been no fault", name, r.Error, command)
 		}
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // replies checks that a node has applied a change when it replies OK, because the operator may
@@ -166,7 +167,7 @@ func (c *replies) heldBetween(since, now *topology.State, reached goal) bool {
 // every change has been answered in time. Leaving nodes are exempt, because they may be rejoining.
 func (c *replies) checkPropagated(since *topology.State, reached goal) error {
 	n, run, now := c.node, c.node.Run, c.node.State()
-	if *c.timedOut || reached(since) || !facts.SameGroup(since, now) || !run.MustBePrompt() {
+	if reached(since) || !facts.SameGroup(since, now) {
 		return nil
 	}
 	version := c.firstVersion(since.Version+1, now, reached)
@@ -176,6 +177,8 @@ func (c *replies) checkPropagated(since *topology.State, reached goal) error {
 	}
 	if run.Now()-appliedAt >= propagationWait {
 		*c.timedOut = true
+	}
+	if !run.MustBePromptUnder(spec.LateMember.If(*c.timedOut)) {
 		return nil
 	}
 	for other := range run.Started {

@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // Watch subscribes the package's checks to a run.
@@ -20,7 +21,10 @@ func Watch(run *facts.Run) {
 		}
 	})
 	run.Ended.Subscribe(func(*facts.End) {
-		if suspicions := run.Marks.Hits(marks.SuspicionStarted); suspicions > 0 && alwaysConnected(run) {
+		if run.Oracle.Excuses(spec.Accuracy, spec.Case{Under: spec.Disconnected.If(!alwaysConnected(run))}) {
+			return
+		}
+		if suspicions := run.Marks.Hits(marks.SuspicionStarted); suspicions > 0 {
 			run.Failf("accuracy", "%d suspicions were raised although all nodes could always reach each other in time", suspicions)
 		}
 	})

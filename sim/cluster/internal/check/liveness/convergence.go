@@ -3,6 +3,7 @@
 package liveness
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -34,6 +35,23 @@ func New(goals *expectation.Tracker) *Checks {
 	return &Checks{Tracker: goals, expiries: make([]*expiry, len(goals.Hosts))}
 }
 
+// excuses reports whether a check must let the cluster pass under a condition, which may be 0.
+func (c *Checks) excuses(check spec.Check, under spec.Condition) bool {
+	return c.Oracle.Poll(check, spec.Case{To: c.Now(), Under: under})
+}
+
+// excusesNode is excuses for one node.
+func (c *Checks) excusesNode(check spec.Check, index int, under spec.Condition) bool {
+	here := c.NodeCase(index)
+	here.Under = under
+	return c.Oracle.Poll(check, here)
+}
+
+// noQuorum returns the condition under which the configuration cannot change, if it holds.
+func (c *Checks) noQuorum(e *expectation.Goal) spec.Condition {
+	return spec.NoMajority.If(!c.HasQuorum(e))
+}
+
 // WhyNotConverged describes how a node falls short of the expectation, or returns "".
 func (c *Checks) WhyNotConverged(e *expectation.Goal, index int) string {
 	n := c.Nodes[index]
@@ -52,7 +70,7 @@ func (c *Checks) WhyNotConverged(e *expectation.Goal, index int) string {
 		return "has not learned that the cluster forgot it"
 	case !e.Together[index]:
 		return ""
-	case e.Serving && !e.Stuck[index] && !n.Serving():
+	case !c.excusesNode(spec.Serving, index, spec.NoMember.If(!e.Serving || e.Stuck[index])) && !n.Serving():
 		return "is not serving"
 	}
 	for i, id := range c.IDs {
@@ -74,7 +92,7 @@ func (c *Checks) WhyNotConverged(e *expectation.Goal, index int) string {
 // sending to its address.
 func (c *Checks) shouldFence(e *expectation.Goal, index int) bool {
 	foundsAgain := c.Members[index].Init && c.Gone(index) && c.StartErrors[index] == nil
-	if !foundsAgain || e.State == nil || c.HasFault(sim.FaultMove) {
+	if !foundsAgain || e.State == nil || c.excuses(spec.Fencing, 0) {
 		return false
 	}
 	_, member := e.State.Node(c.IDs[index])
@@ -85,13 +103,16 @@ func (c *Checks) shouldFence(e *expectation.Goal, index int) bool {
 // isForgotten reports whether a node still considers itself a member of a cluster that has
 // forgotten it. Any member that it contacts should tell it.
 func (c *Checks) isForgotten(e *expectation.Goal, index int) bool {
-	if e.State == nil || !c.Leaving[index] || c.LogFailed(index) {
+	if e.State == nil || !c.Leaving[index] {
 		return false
 	}
 	state := c.Nodes[index].State()
 	_, member := e.State.Node(c.IDs[index])
-	return !member && state.Cluster == e.State.Cluster && !state.Stamp().Newer(e.State.Stamp()) &&
-		c.canFindMember(e, index)
+	if member || state.Cluster != e.State.Cluster || state.Stamp().Newer(e.State.Stamp()) {
+		return false
+	}
+	cannotLearn := cmp.Or(spec.FailedNodeLog.If(c.LogFailed(index)), spec.NoAddress.If(!c.canFindMember(e, index)))
+	return !c.excusesNode(spec.Serving, index, cannotLearn)
 }
 
 // canFindMember reports whether a node has seed peers, or knows an address at which a healthy
@@ -117,31 +138,24 @@ func (c *Checks) disagreement(e *expectation.Goal, n *facts.Node) string {
 				n.State().Version, other.Name, other.State().Version)
 		}
 	}
-	if c.RestoredVoters[n.Index] && n.InRaftGroup() && c.HasQuorum(e) {
+	if c.RestoredVoters[n.Index] && n.InRaftGroup() && !c.excusesNode(spec.Serving, n.Index, c.noQuorum(e)) {
 		if leader := c.Running(n.Consensus().Leader()); leader == nil || n.Consensus().Applied() < leader.Consensus().Applied() {
 			return "was restored, and has not caught up with the raft leader"
 		}
 	}
-	if !n.Idle() && !c.Oracle.WouldExcuse(spec.Convergence, c.caseOf(n.Index)) && c.HasQuorum(e) {
+	if c.mustCommit(e, n.Index, !n.Idle()) {
 		return "has a pending configuration change"
 	}
 	return ""
 }
 
-// caseOf returns the oracle's case for a node that must get its changes committed.
-func (c *Checks) caseOf(index int) spec.Case {
-	here := c.NodeCase(index)
-	here.Under = spec.FailedNodeLog.If(c.LogFailed(index))
-	return here
-}
-
-// countConverged counts each converged node as one case.
-func (c *Checks) countConverged(end *facts.End) {
-	for i, together := range end.Together {
-		if together {
-			c.Oracle.Excuses(spec.Convergence, c.caseOf(i))
-		}
+// mustCommit reports whether a node has a change that it must get committed.
+func (c *Checks) mustCommit(e *expectation.Goal, index int, hasChange bool) bool {
+	unable := spec.FailedNodeLog.If(c.LogFailed(index))
+	if hasChange && unable == 0 {
+		unable = c.noQuorum(e)
 	}
+	return !c.excusesNode(spec.Convergence, index, unable) && hasChange
 }
 
 // wrongAddress describes a peer whose address is outdated in a node's configuration, or returns "".
@@ -156,7 +170,7 @@ func (c *Checks) wrongAddress(e *expectation.Goal, n *facts.Node) string {
 		address, learned := c.Announced(i)
 		node, _ := n.State().Node(id)
 		outdated := node.Host != string(address.AppendTo(buffer[:0])) && (node.Host != "" || !learned)
-		if outdated && !c.Oracle.WouldExcuse(spec.Convergence, c.caseOf(i)) && c.HasQuorum(e) {
+		if outdated && c.mustCommit(e, i, true) {
 			return fmt.Sprintf("has %s at address %s instead of %v", c.Hosts[i].Name(), node.Host, address)
 		}
 	}
@@ -171,7 +185,7 @@ func (c *Checks) DivergedReplica() string {
 	}
 	e := c.Goal()
 	for i, n := range c.Nodes {
-		if !e.Together[i] || e.Stuck[i] {
+		if !e.Together[i] || c.excusesNode(spec.Serving, i, spec.NoMember.If(e.Stuck[i])) {
 			continue
 		}
 		own, _ := n.State().ShardOf(n.ID())

@@ -21,8 +21,6 @@ type expiry struct {
 
 // Watch subscribes the parts of the checks that the run does not poll.
 func (c *Checks) Watch(cluster *monitor.Cluster) {
-	cluster.Ended.Subscribe(c.countConverged)
-	cluster.Ended.Subscribe(c.countFinished)
 	cluster.Watched.Subscribe(func(m *monitor.Monitor) {
 		b := &expiry{Monitor: m}
 		m.Recorded.Subscribe(b.recordExpiryTime)

@@ -103,7 +103,7 @@ func TestDataLogMustHaveNoGapAndCommitAllWrites(t *testing.T) {
 }
 
 func TestAtomicMigrationMustEndUnlessItIsThrottled(t *testing.T) {
-	run, _ := start(factstest.New(t, 1, 1))
+	run, c := start(factstest.New(t, 1, 1))
 	source, target := run.Nodes[0], run.Nodes[1]
 	name := topology.MigrationName{1}
 	run.Decide(topology.SetBoot{Node: source.ID(), Epoch: source.Shard().Epoch, Boot: 1})
@@ -112,13 +112,13 @@ func TestAtomicMigrationMustEndUnlessItIsThrottled(t *testing.T) {
 		Source: source.Shard().ID, SourceEpoch: source.Shard().Epoch, SourceBoot: 1,
 		Target: target.Shard().ID, TargetEpoch: target.Shard().Epoch,
 	})
-	expectProblem(t, unfinishedMigration(target), "")
+	expectProblem(t, c.unfinishedMigration(target), "")
 	source.Settings.MoveBandwidth = 1
-	expectProblem(t, unfinishedMigration(source), "")
+	expectProblem(t, c.unfinishedMigration(source), "")
 	source.Settings.MoveBandwidth = 0
-	expectProblem(t, unfinishedMigration(source), "neither committed nor ended")
+	expectProblem(t, c.unfinishedMigration(source), "neither committed nor ended")
 	run.Decide(topology.EndMigration{Name: name, Attempt: 1})
-	expectProblem(t, unfinishedMigration(source), "")
+	expectProblem(t, c.unfinishedMigration(source), "")
 }
 
 func TestVoterNeedsALeaderUnlessADiskHasLostRecords(t *testing.T) {
@@ -153,11 +153,12 @@ func TestRaftMustHaveTheConfiguredVoters(t *testing.T) {
 
 func TestMissingMemberIsACountedExcuseForUnfinishedWork(t *testing.T) {
 	run, c := start(factstest.New(t, 1, 1))
-	c.countFinished(nil)
 	run.Leaving[1] = true
-	c.countFinished(nil)
+	if !c.Finished() {
+		t.Error(c.PendingWork())
+	}
 	counts := run.Oracle.Counts()
-	if len(counts) != 1 || counts[0].Judged != 1 || len(counts[0].Excused) != 1 {
+	if len(counts) != 1 || counts[0].Judged != 0 || len(counts[0].Excused) != 1 {
 		t.Errorf("the counts are %+v", counts)
 	}
 }

@@ -1,6 +1,7 @@
 package liveness
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/expectation"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // Invariant (liveness): after the heal, the cluster comes as close to its policy as its healthy
@@ -22,7 +24,7 @@ func (c *Checks) misplacement(e *expectation.Goal) string {
 	excluded := func(n *facts.Node) bool { return n != nil && !n.Settings.Voter }
 	policy := e.State.Policy()
 	asksForNothing := policy.Members == 0 && policy.Voters == 0 && !slices.ContainsFunc(c.Nodes, excluded)
-	if asksForNothing || !c.HasQuorum(e) {
+	if asksForNothing || c.excuses(spec.Placement, c.noQuorum(e)) {
 		return ""
 	}
 	p := healedPlacement{state: e.State, policy: policy, live: map[topology.NodeID]*facts.Node{}}
@@ -39,7 +41,8 @@ func (c *Checks) misplacement(e *expectation.Goal) string {
 		inCluster := e.Together[i] || (reborn && n.State().Cluster == e.State.Cluster)
 		// If a member is outside the cluster or has a failed log, the check cannot tell what
 		// self-repair should do with it, and accepts any placement.
-		if !inCluster || c.LogFailed(i) || n.Driver.LogFailed(core.DataLog) {
+		unhealthy := !inCluster || c.LogFailed(i) || n.Driver.LogFailed(core.DataLog)
+		if c.excuses(spec.Placement, spec.PartlyHealed.If(unhealthy)) {
 			return ""
 		}
 		p.live[id] = n
@@ -59,10 +62,11 @@ func (c *Checks) misplacement(e *expectation.Goal) string {
 	throttled := slices.ContainsFunc(c.Nodes, func(n *facts.Node) bool {
 		return n != nil && n.Settings.MoveBandwidth > 0
 	})
-	if !healthy || throttled || c.MaxMemory > 0 {
+	if p.policy.Shards == 0 || len(e.State.OpenSlots()) > 0 || e.State.AssignedSlots() < slots.Count {
 		return ""
 	}
-	if p.policy.Shards == 0 || len(e.State.OpenSlots()) > 0 || e.State.AssignedSlots() < slots.Count {
+	cannotMove := cmp.Or(spec.PartlyHealed.If(!healthy), spec.Throttled.If(throttled), spec.OutOfMemory.If(c.MaxMemory > 0))
+	if c.excuses(spec.Placement, cannotMove) {
 		return ""
 	}
 	return p.slots()

@@ -11,6 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/expectation"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // Invariant (liveness): converged nodes run out of work. They stop gossiping updates, settle on
@@ -54,11 +55,13 @@ func (c *Checks) AwaitsVoters() bool {
 
 // pendingWorkOf returns what a converged node still has to do in the remaining time.
 func (c *Checks) pendingWorkOf(e *expectation.Goal, n *facts.Node, left time.Duration) pendingWork {
-	if !n.Quiet() && !slices.Contains(e.Nodes, false) { // unhealthy nodes cause gossip forever
+	partlyHealed := slices.Contains(e.Nodes, false) // unhealthy nodes cause gossip forever
+	if !c.excuses(spec.Rest, spec.PartlyHealed.If(partlyHealed)) && !n.Quiet() {
 		return pendingWork{gossip: true}
 	}
-	if n.HoldsWrites() && !slices.Contains(e.Nodes, false) && !e.Stuck[n.Index] &&
-		!n.Driver.LogFailed(core.DataLog) {
+	stuck := c.excuses(spec.Rest, spec.NoMember.If(e.Stuck[n.Index]))
+	cannotWrite := partlyHealed || n.Driver.LogFailed(core.DataLog)
+	if !stuck && !c.excuses(spec.Rest, spec.PartlyHealed.If(cannotWrite)) && n.HoldsWrites() {
 		return pendingWork{problem: "still makes writes wait"}
 	}
 	// The leader may replace a voter that has been unavailable for long enough.
@@ -71,7 +74,7 @@ func (c *Checks) pendingWorkOf(e *expectation.Goal, n *facts.Node, left time.Dur
 	if problem := cmp.Or(c.badVoter(e, n), c.staleKeys(n), c.misplacement(e)); problem != "" {
 		return pendingWork{problem: problem}
 	}
-	if end, any := n.Space().NextExpiry(); any && !n.IsReplica() && !e.Stuck[n.Index] {
+	if end, any := n.Space().NextExpiry(); any && !n.IsReplica() && !stuck {
 		until, late := time.Duration(end-n.Host.Wall())*time.Millisecond, maxExpiryDelay+c.ExpiryInterval
 		if checked := c.expiries[n.Index]; checked != nil {
 			checked.check(late)
@@ -90,14 +93,14 @@ func (c *Checks) pendingWorkOf(e *expectation.Goal, n *facts.Node, left time.Dur
 // unhealthy, any placement is accepted.
 func (c *Checks) zoneImbalance(e *expectation.Goal) string {
 	hasZones := c.Zones >= 2 || c.Repairs
-	if !hasZones || e.State == nil || slices.Contains(e.Together, false) {
+	if !hasZones || e.State == nil || c.excuses(spec.Placement, spec.PartlyHealed.If(slices.Contains(e.Together, false))) {
 		return ""
 	}
 	if e.State != c.checkedZones {
 		c.checkedZones = e.State
 		c.crowded = crowdedZone(e.State)
 	}
-	if c.crowded == "" || !c.HasQuorum(e) {
+	if c.crowded == "" || c.excuses(spec.Placement, c.noQuorum(e)) {
 		return ""
 	}
 	return c.crowded
@@ -149,7 +152,7 @@ func (c *Checks) badVoter(e *expectation.Goal, by *facts.Node) string {
 			able = c.Hosts[i].Name()
 		}
 	}
-	if idle == "" || able == "" || !c.HasQuorum(e) {
+	if idle == "" || able == "" || c.excuses(spec.Rest, c.noQuorum(e)) {
 		return ""
 	}
 	return fmt.Sprintf("keeps the unavailable voter %s although %s could replace it", idle, able)
@@ -181,7 +184,7 @@ func (u pendingWork) String() string {
 func (c *Checks) staleKeys(n *facts.Node) string {
 	e, state := c.Goal(), n.State()
 	own, _ := state.ShardOf(n.ID()) // a replica has the keys of its primary
-	if c.IsGone(own.Primary) || e.Stuck[n.Index] {
+	if c.excuses(spec.Rest, spec.NoMember.If(c.IsGone(own.Primary) || e.Stuck[n.Index])) {
 		return "" // only a primary that serves deletes keys
 	}
 	foreign := n.Space().Occupied().Subtract(state.SlotsOf(own.ID))
@@ -189,8 +192,12 @@ func (c *Checks) staleKeys(n *facts.Node) string {
 		// A target may keep the staged keys of a migration that cannot end. Only a source that
 		// serves ends a migration, and the target cannot know that its source will never serve
 		// again.
+		if migration.Target != own.ID {
+			continue
+		}
 		source, _ := state.Shard(migration.Source)
-		if migration.Target == own.ID && (c.IsGone(source.Primary) || !c.CanServe(e, source) || !c.HasQuorum(e)) {
+		isDown := spec.NoMember.If(c.IsGone(source.Primary) || !c.CanServe(e, source))
+		if c.excuses(spec.Rest, cmp.Or(isDown, c.noQuorum(e))) {
 			foreign = foreign.Subtract(migration.Slots)
 		}
 	}

@@ -31,11 +31,6 @@ func (c *Checks) AllHealthy() bool {
 	return healthy == len(e.State.Nodes())
 }
 
-// countFinished counts the run as one case, because an unhealthy member excuses all nodes.
-func (c *Checks) countFinished(*facts.End) {
-	c.Oracle.Excuses(spec.Rest, spec.Case{Under: spec.PartlyHealed.If(!c.AllHealthy())})
-}
-
 // Finished reports whether no node has work that unfinishedWork describes. If one has, PendingWork
 // names it.
 func (c *Checks) Finished() bool {
@@ -46,10 +41,10 @@ func (c *Checks) Finished() bool {
 
 // unfinishedWork describes what a node has begun and must still finish, or returns "".
 func (c *Checks) unfinishedWork(e *expectation.Goal, n *facts.Node) string {
-	if !c.AllHealthy() {
+	if c.excuses(spec.Rest, spec.PartlyHealed.If(!c.AllHealthy())) {
 		return ""
 	}
-	if problem := cmp.Or(unfinishedLog(n), unfinishedReplication(n), unfinishedMigration(n), c.unfinishedUpgrade(e)); problem != "" {
+	if problem := cmp.Or(unfinishedLog(n), unfinishedReplication(n), c.unfinishedMigration(n), c.unfinishedUpgrade(e)); problem != "" {
 		return problem
 	}
 	return c.unfinishedRaft(n)
@@ -89,9 +84,10 @@ func unfinishedReplication(n *facts.Node) string {
 
 // unfinishedMigration concerns the source. A limit on its bandwidth can make a migration outlast
 // the run.
-func unfinishedMigration(n *facts.Node) string {
+func (c *Checks) unfinishedMigration(n *facts.Node) string {
 	leaves := func(m topology.Migration) bool { return m.Source == n.Shard().ID && !m.Committed }
-	if n.IsPrimary() && n.Settings.MoveBandwidth == 0 && slices.ContainsFunc(n.State().Migrations(), leaves) {
+	isSource := n.IsPrimary() && slices.ContainsFunc(n.State().Migrations(), leaves)
+	if isSource && !c.excuses(spec.Rest, spec.Throttled.If(n.Settings.MoveBandwidth > 0)) {
 		return "has neither committed nor ended an atomic migration"
 	}
 	return ""
@@ -109,7 +105,7 @@ func (c *Checks) unfinishedUpgrade(e *expectation.Goal) string {
 // unfinishedRaft concerns a node that the configuration lists as a voter.
 func (c *Checks) unfinishedRaft(n *facts.Node) string {
 	voters := n.State().Voters()
-	if !slices.Contains(voters, n.ID()) || c.Oracle.WouldExcuse(spec.Convergence, spec.Case{To: c.Now()}) {
+	if !slices.Contains(voters, n.ID()) || c.excuses(spec.Raft, 0) {
 		return ""
 	}
 	leader := c.Running(n.Consensus().Leader())

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
@@ -70,7 +71,9 @@ func (c *cluster) checkInSyncNode(b *boot) error {
 	// A sole member remains the primary, because no other node has more. The table of losses
 	// decides what it may have lost.
 	alone := spec.SoleMemberLost.If(len(shard.InSync) == 1 && replica.Boot < n.intactSince)
-	if c.Oracle.Excuses(spec.InSync, spec.Case{Under: cmp.Or(restored, alone)}) {
+	// After `recover`, the new generation may remove a member that has not heard of it yet.
+	outdated := spec.Recovered.If(c.hasLaterGeneration(b.State()))
+	if c.Oracle.Excuses(spec.InSync, spec.Case{Under: cmp.Or(restored, alone, outdated)}) {
 		return nil
 	}
 	// A member that was chosen as the primary for its dump has an empty log until it applies that
@@ -78,12 +81,6 @@ func (c *cluster) checkInSyncNode(b *boot) error {
 	end, acknowledged := repl.End(), c.shard(shard.ID).acknowledged
 	if dumped := b.OrDump(end); dumped != end && !facts.Precedes(dumped, acknowledged) {
 		return nil
-	}
-	// After `recover`, the new generation may remove a member that has not heard of it yet.
-	for other := range c.Up {
-		if other.State().Cluster == b.State().Cluster && other.State().Generation > b.State().Generation {
-			return nil
-		}
 	}
 	if !repl.Passed(acknowledged) {
 		return fmt.Errorf("%s is in sync in epoch %d, but its log ends at %v and lacks the committed entry %v",
@@ -95,6 +92,19 @@ func (c *cluster) checkInSyncNode(b *boot) error {
 			b.Name, shard.Epoch, end, primary.Name)
 	}
 	return nil
+}
+
+// hasLaterGeneration reports whether a running node is in a later generation of the same cluster.
+func (c *cluster) hasLaterGeneration(state *topology.State) bool {
+	if c.generation <= state.Generation {
+		return false
+	}
+	for other := range c.Up {
+		if theirs := other.State(); theirs.Generation > state.Generation && theirs.Cluster == state.Cluster {
+			return true
+		}
+	}
+	return false
 }
 
 func lacks(repl facts.Replication, entry replication.Position) bool {

@@ -28,6 +28,8 @@ type cluster struct {
 	boots  []*boot
 	nodes  []nodeLosses // by node index
 	shards []*shardLosses
+	// generation is the highest that any node has had at the end of a step.
+	generation uint64
 	// oldFormatAt is when a node last applied a mutation below format level 4, or 0.
 	oldFormatAt time.Duration
 	// copiedInParts has the keys that a migration or a full sync has copied below format level 4.
@@ -91,6 +93,7 @@ func (c *cluster) watch(m *monitor.Monitor) {
 		m.Applies.Subscribe(b.recordOldFormat)
 	}
 	m.StepEnds.Subscribe(func(*facts.Step) {
+		c.generation = max(c.generation, m.State().Generation)
 		b.trackLosses()
 		b.trackSyncs()
 		m.Violates("copies in sync", c.checkInSync(b))

@@ -154,11 +154,12 @@ func (b *boot) isInSync() bool {
 func (b *boot) keptSyncInterval() bool {
 	const lastSyncs, fastDisk = 3 * time.Second, 50 * time.Millisecond
 	since := b.everySecondSince
-	if since == 0 || b.SteppedAt-since < time.Second || b.Run.Members[b.Index].DiskLatency > fastDisk {
+	if since == 0 || b.SteppedAt-since < time.Second {
 		return false
 	}
 	return !b.Run.Oracle.Excuses(spec.FsyncInterval, spec.Case{
 		Node: b.Name, From: b.SteppedAt - lastSyncs, To: b.SteppedAt,
+		Under: spec.SlowDisk.If(b.Run.Members[b.Index].DiskLatency > fastDisk),
 	})
 }
 

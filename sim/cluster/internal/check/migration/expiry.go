@@ -8,6 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // Invariant: no key under the expiry floor goes to another shard, and no key expires while it is
@@ -65,7 +66,8 @@ func (b *sweep) checkSlotSwept(slot slots.Slot, floor int64) {
 // checkPinned checks that a source lets no key expire that its target may already own. Eviction may
 // still take such a key.
 func (b *boot) checkPinned(mutation *keyspace.Mutation, at monitor.WriteTime) {
-	if at.Expired && !at.Moved && b.Settings.MaxMemory == 0 && b.MayHaveLeft(mutation.Slot, true) {
+	pinned := at.Expired && !at.Moved && b.MayHaveLeft(mutation.Slot, true)
+	if pinned && !b.ExcusesUnder(spec.Expiry, spec.OutOfMemory.If(b.Settings.MaxMemory > 0)) {
 		b.Failf("expiry floor", "lets the key %q expire, although its migration can commit at any moment", mutation.Key)
 	}
 }

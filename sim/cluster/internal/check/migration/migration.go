@@ -175,7 +175,10 @@ func (c *cluster) checkJoined(change *monitor.ShardChange) {
 		}
 		// A replica whose log was off or has failed may have answered before that.
 		keptLog := m.LogOpen() && m.Disk.Reopenings == 0
-		if keptLog && m.Trusted() && h.Contains(m.Now.End, entry) && !h.Contains(m.Disk.Log.Synced.End, entry) {
+		if m.ExcusesUnder(spec.MigratedKeys, spec.LogGap.If(!keptLog)) {
+			continue
+		}
+		if m.Trusted() && h.Contains(m.Now.End, entry) && !h.Contains(m.Disk.Log.Synced.End, entry) {
 			m.Failf("durable keys", "joined the in-sync set, but has not synced the migrated keys of entry %v", entry)
 		}
 	}

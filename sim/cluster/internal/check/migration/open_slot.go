@@ -11,6 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // This file checks key-by-key migration. The target asks about keys only the boot of the source
@@ -243,12 +244,18 @@ func otherEnd(m *monitor.Monitor, open topology.OpenSlot) *monitor.Monitor {
 	if there, _ := peer.State().OpenSlotOf(open.Slot); there != open || !serves {
 		return nil
 	}
-	p := newest.Placement(open.Slot)
-	if newest.Labeled() && p.Incoming.Shard == other.ID &&
-		peer.Space().Labels().At(open.Slot).Epoch != p.Incoming.Epoch {
-		return nil // its keys are those of an earlier copy, which it drops before it imports any
+	if newest.Placement(open.Slot).Incoming.Shard == other.ID && hasEarlierCopy(peer, newest, open.Slot) {
+		return nil
 	}
 	return peer
+}
+
+// hasEarlierCopy reports whether the keys that a target has in a slot are excused, because they are
+// those of an earlier migration. It never serves them, and drops them before it imports any.
+func hasEarlierCopy(target *monitor.Monitor, state *topology.State, slot slots.Slot) bool {
+	earlier := state.Labeled() && target.Space().Labels().At(slot).Epoch != state.Placement(slot).Incoming.Epoch
+	here := spec.Case{Shard: target.Shard().ID, To: target.Run.Now(), Under: spec.EarlierCopy.If(earlier)}
+	return target.Run.Oracle.Excuses(spec.SoleCopy, here)
 }
 
 // checkSlotsTransferred checks the source of each open slot that a change gives to its target.

@@ -195,9 +195,7 @@ const maxProbedKeys = 16
 // checkOneServer checks that a client could not change a key of the source at one end of an open
 // slot while the other end has it.
 func checkOneServer(source, target *monitor.Monitor, slot slots.Slot) {
-	// Keys under another label are from an earlier migration, and the target never serves them.
-	state := target.State()
-	listed := !state.Labeled() || target.Space().Labels().At(slot).Epoch == state.Placement(slot).Incoming.Epoch
+	listed := !hasEarlierCopy(target, target.State(), slot)
 	for key := range source.Space().Keys(slot, maxProbedKeys) {
 		if value, _ := source.Space().Peek(slot, key); value.Expired(source.Wall()) {
 			continue

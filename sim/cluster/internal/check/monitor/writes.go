@@ -8,6 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // Write is a mutation with its place in the logs.
@@ -144,7 +145,8 @@ func (m *Monitor) replicasHave(w WriteTime) bool {
 // DurableRemoval is like Durable, but ignores the disk if the data log was off or has had a gap
 // since the removal. The node may rightly have found the removal durable before that.
 func (m *Monitor) DurableRemoval(w WriteTime) bool {
-	if m.LogOpen() && (w.Record == 0 || w.Gaps != m.Disk.Log.Gaps || m.Disk.Log.Written.Gap) {
+	hadGap := m.LogOpen() && (w.Record == 0 || w.Gaps != m.Disk.Log.Gaps || m.Disk.Log.Written.Gap)
+	if m.ExcusesUnder(spec.MigratedKeys, spec.LogGap.If(hadGap)) {
 		return m.replicasHave(w)
 	}
 	return m.Durable(w)

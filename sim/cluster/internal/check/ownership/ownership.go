@@ -11,6 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // Watch subscribes the package's checks to a run.
@@ -147,6 +148,7 @@ func checkWritten(n *facts.Node, m *facts.Mutation) {
 	state := n.State()
 	owner, assigned := state.Owner(m.Slot)
 	if owner.Primary == n.ID() {
+		n.Run.Oracle.Record(spec.SlotWritten, "")
 		return
 	}
 	open, isOpen := state.OpenSlotOf(m.Slot)
@@ -156,7 +158,7 @@ func checkWritten(n *facts.Node, m *facts.Mutation) {
 	// SCAN may delete an expired key in any slot.
 	value, _ := n.Space().Peek(m.Slot, m.Key)
 	expires := m.Kind == keyspace.Delete && value.Expired(n.Wall())
-	if !imports && !finishesScript && !expires {
+	if !imports && !expires && !n.ExcusesUnder(spec.SlotWritten, spec.ScriptRuns.If(finishesScript)) {
 		n.Failf("slot written", "executed a write in slot %d, which it neither owns nor imports", m.Slot)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // Watch subscribes the package's checks to a run.
@@ -68,7 +69,7 @@ func (b *boot) checkProposals(*facts.Step) {
 	a := b.proposals
 	// A node whose log has failed forwards its proposals, and Idle does not count those.
 	b.forwards = b.forwards || b.Driver.LogFailed(core.NodeLog)
-	if !b.forwards && b.AwaitsProposal() && b.Idle() {
+	if b.AwaitsProposal() && !b.ExcusesUnder(spec.Proposals, spec.FailedNodeLog.If(b.forwards)) && b.Idle() {
 		b.Failf("pending proposal", "waits for the outcome of a proposal, but has none pending")
 	}
 	if len(a.pending) == 0 || (b.Now.Repl != nil && b.Now.Term == 0) {

@@ -16,6 +16,7 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // Watch subscribes the package's checks to a run.
@@ -233,7 +234,8 @@ func (b *boot) checkReply(r *request, reply *resp.Value) {
 // keptOnDisk is like OnDisk, but accepts a mutation that was not logged or precedes the log's
 // latest gap. The node may have decided on its reply before that gap.
 func (b *boot) keptOnDisk(w monitor.WriteTime) bool {
-	return w.Record == 0 || w.Gaps != b.Disk.Log.Gaps || b.OnDisk(w)
+	hadGap := w.Count > 0 && (w.Record == 0 || w.Gaps != b.Disk.Log.Gaps)
+	return b.ExcusesUnder(spec.SyncedReply, spec.LogGap.If(hadGap)) || w.Count == 0 || b.OnDisk(w)
 }
 
 // logHas reports whether the data log has accepted a mutation, or is given it in this step. The

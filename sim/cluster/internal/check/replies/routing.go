@@ -1,6 +1,10 @@
 package replies
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/ember-cluster/ember/sim/internal/spec"
+)
 
 // Invariant: in an open slot, the source executes a command only if it has all of its keys, and the
 // target only if it has them all or there is just one.
@@ -19,7 +23,8 @@ func (b *boot) checkRouting(r *request) {
 	for _, key := range r.keys {
 		// The node makes room after it has routed the command, and may evict one of its keys.
 		evicted := b.Settings.MaxMemory > 0 && b.Writes.Of(r.slot, key).Count > b.Writes.BeforeStep
-		if _, found := b.Space().Peek(r.slot, []byte(key)); !found && !evicted {
+		_, found := b.Space().Peek(r.slot, []byte(key))
+		if !b.ExcusesUnder(spec.Routing, spec.OutOfMemory.If(evicted)) && !found {
 			b.Failf("absent key", "executes %s on %q in the open slot %d, but lacks %q", r.name(), r.keys, r.slot, key)
 		}
 	}

@@ -1,6 +1,7 @@
 package replies
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // Invariant: a blocking command does not block past its timeout. The timeout begins when the node
@@ -26,11 +28,11 @@ import (
 const timeoutSlack = 2 * time.Millisecond
 
 // timeoutOf returns the timeout of a blocking command, or 0 if it has none.
-func timeoutOf(spec *command.Spec, args [][]byte) time.Duration {
-	if !spec.Flags.Has(command.Blocking) {
+func timeoutOf(row *command.Spec, args [][]byte) time.Duration {
+	if !row.Flags.Has(command.Blocking) {
 		return 0
 	}
-	timeout, _ := facts.BlockTimeout(spec, facts.Words(args))
+	timeout, _ := facts.BlockTimeout(row, facts.Words(args))
 	return timeout
 }
 
@@ -47,7 +49,10 @@ func (b *boot) checkTimeouts() {
 				conn.requests[len(conn.requests)-1].name())
 		}
 		r := &conn.requests[0]
-		if !r.mayBeBlocked() || b.ScriptSuspended() || !b.WaitsForKeys(core.ClientID(client), conn.answered+1) {
+		if !r.mayBeBlocked() || !b.WaitsForKeys(core.ClientID(client), conn.answered+1) {
+			continue
+		}
+		if b.ExcusesUnder(spec.BlockedClient, spec.ScriptRuns.If(b.ScriptSuspended())) {
 			continue
 		}
 		if reason := b.whyReady(r); reason != "" && b.NextDeadline() > b.Clock && facts.OwnsStably(b.State(), b.ID(), r.slot) {
@@ -93,14 +98,13 @@ func (p *progress) check() {
 // already be waiting for an uncommitted write, so the check skips a node that has one. It fails
 // only if it finds the same client blocked without cause twice in a row.
 func (b *boot) checkBlocked() {
-	if b.DataLog().Written() > 0 || b.ScriptSuspended() || b.Settings.ReadConsistency == settings.ReadQuorum {
-		return
-	}
+	mayWait := b.DataLog().Written() > 0 || b.Settings.ReadConsistency == settings.ReadQuorum
+	delayed := cmp.Or(spec.ScriptRuns.If(b.ScriptSuspended()), spec.AwaitsCommit.If(mayWait))
 	for _, conn := range b.connections {
 		if conn == nil || len(conn.requests) == 0 {
 			continue
 		}
-		if r := &conn.requests[0]; r.mayBeBlocked() {
+		if r := &conn.requests[0]; r.mayBeBlocked() && !b.ExcusesUnder(spec.BlockedClient, delayed) {
 			reason := b.whyUnblock(r)
 			if reason != "" && r.suspected {
 				b.Failf("blocked client", "keeps a client blocked in %s %q, although %s", r.name(), r.keys, reason)
