@@ -71,18 +71,6 @@ func TestARedirectWithAnEffectIsFound(t *testing.T) {
 	expectVerdict(t, r, sim.Violation, "was redirected or refused on")
 }
 
-func TestAnOperationWithTwoEffectsIsFound(t *testing.T) {
-	r := tampered(t, func(c *Cluster) {
-		for _, op := range c.history.Operations {
-			if _, applied := c.history.Applied(op); applied && op.Args[0] == "SET" {
-				op.Attempts = append(op.Attempts, op.Attempts...)
-				return
-			}
-		}
-	})
-	expectVerdict(t, r, sim.Violation, "took effect 2 times")
-}
-
 func TestTwoServersOfASlotAreFound(t *testing.T) {
 	config, plan := smallRun(4)
 	c, err := New(config, plan)

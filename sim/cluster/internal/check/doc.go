@@ -6,28 +6,27 @@
 //	recovery        durable data, loaded data, crash points, dump, snapshot
 //	replication     commit point, commit notice, epoch, lease, grace, promotion, failover,
 //	                acknowledged entry, applied entry, stored entry, intact log, erased data,
-//	                full sync, needless full sync, needless removal, message size, boot number,
-//	                handover, standing, replica data
+//	                full sync, needless removal, message size, boot number, handover, standing,
+//	                replica data
 //	replies         committed reply, fresh reply, wait, reset, expiry floor, absent key,
-//	                durable keys, waiting, blocked client, stalled write
+//	                durable keys, waiting, blocked client
 //	migration       durable keys, staged keys, absent key, sole copy, whole key, transfer,
-//	                key lookup, labels, expiry floor, replica read, fresh reply
+//	                labels, expiry floor, replica read, fresh reply
 //	proposals       pending proposal
 //	loss            copies in sync; it also tells package spec what nodes and shards have lost
 //	liveness        convergence, rest, expiry
 //	monitor         log records, recoverable; it keeps the account that the packages above share
-//	process         node state, ledger, understanding, storm, data log, lent record, held client,
-//	                seal
+//	process         node state, ledger, understanding, storm, lent record, seal
 //	detection       accuracy, incarnations, and one on peers' addresses
 //	configuration   configuration versions, consensus, expected epoch, placements,
-//	                open slot, forgotten voter, late change, added keys, joined keys, self-repair,
+//	                open slot, forgotten voter, late change, joined keys, self-repair,
 //	                acknowledged change, granted slots, unanswered command, unknown outcome,
 //	                seed peers
-//	ownership       one server per slot, one primary, import, slot written, staging, cluster slots
+//	ownership       one server per slot, import, slot written, staging, cluster slots
 //	history         acknowledged write, expiry, linearizability, complete log, harmless refusal,
-//	                idle transaction, cross slot, one effect, deletion, composed operation,
+//	                idle transaction, cross slot, deletion, composed operation,
 //	                library code, watch, refused deletion
-//	clients         scan, tracking, watch, notification, messages, pause, quit, keyless read,
+//	clients         scan, tracking, watch, notification, messages, pause, quit,
 //	                functions, databases, replica read, replica lag, wait, waitaof, redirect,
 //	                redirects, downtime, reply, primary port
 //

@@ -111,7 +111,6 @@ type DataLog interface {
 	Whole() (position uint64, ok bool)
 	Written() uint64
 	Committed() uint64
-	Failure() string
 	Repairing() bool
 }
 

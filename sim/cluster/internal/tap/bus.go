@@ -81,8 +81,6 @@ type Message struct {
 	Slot   slots.Slot
 	// Key is the key of a Lookup. It is empty if the key is too long for a message.
 	Key string
-	// AfterRequest is set if the same bytes hold an earlier request, which may abort an import.
-	AfterRequest bool
 }
 
 // Stream decodes one direction of a bus stream.
@@ -96,7 +94,6 @@ type Stream struct {
 
 // Feed appends the messages that the next bytes of the stream complete.
 func (s *Stream) Feed(messages []Message, data []byte) []Message {
-	requested := false
 	s.pending = consume(s.pending, data, func(rest []byte) int {
 		envelope, size, err := wire.Open(rest, wire.MaxFrame)
 		if err != nil {
@@ -106,8 +103,7 @@ func (s *Stream) Feed(messages []Message, data []byte) []Message {
 			return 0
 		}
 		s.Peer = envelope.Sender
-		requested = requested || envelope.Kind == wire.KindSlot
-		m := Message{Sender: envelope.Sender, Boot: envelope.Boot, AfterRequest: requested}
+		m := Message{Sender: envelope.Sender, Boot: envelope.Boot}
 		if (envelope.Kind == wire.KindReplication && m.readReplication(s.unframe(envelope.Payload))) ||
 			(envelope.Kind == wire.KindMigration && m.readMigration(envelope.Payload)) {
 			m.Parted = m.Kind <= Synced && envelope.Payload[0] != 0

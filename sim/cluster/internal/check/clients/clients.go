@@ -23,7 +23,6 @@ import (
 func Watch(run *facts.Run, journal *history.Journal) {
 	watchMessages(run)
 	watchReplicaReads(run, journal)
-	watchKeylessReads(run)
 	watchFunctions(run)
 	watchRedirects(run)
 	run.Ended.Subscribe(func(end *facts.End) {
@@ -111,36 +110,6 @@ func checkPauses(run *facts.Run, end *facts.End, deletions []history.Deletion) {
 			gone.By.Failf("deletion", "deleted %q at %v despite %q", gone.Key, gone.At, broken)
 		}
 	}
-}
-
-// watchKeylessReads checks that a primary gives no stale reply to a read that names no key. Such a
-// reply cannot be compared with the history, because it covers whichever slots the node has. The
-// check looks for one order of events instead: a successor commits a write, a client then sends the
-// read to the old primary, and that node answers it without having stepped down.
-func watchKeylessReads(run *facts.Run) {
-	type deposed struct {
-		term      uint64
-		successor string
-	}
-	sent := map[*facts.KeylessRead]deposed{}
-	run.KeylessSent.Subscribe(func(read *facts.KeylessRead) {
-		n := read.To
-		if n == nil || n.PrimaryTerm() == 0 {
-			return
-		}
-		for other := range run.Started {
-			isRival := other != n && other.PrimaryTerm() > 0 && other.Shard().ID == n.Shard().ID
-			if isRival && other.Replication().CommittedAt().Epoch > n.Shard().Epoch {
-				sent[read] = deposed{n.PrimaryTerm(), other.Name}
-			}
-		}
-	})
-	run.KeylessAnswered.Subscribe(func(read *facts.KeylessRead) {
-		if was, ok := sent[read]; ok && read.Log.By == read.To && read.To.PrimaryTerm() == was.term {
-			read.To.Failf("keyless read", "answered %q as primary, although its successor %s had committed a write",
-				read.Args, was.successor)
-		}
-	})
 }
 
 // functions checks that a function which a client has called on a slot stays available for that

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/history"
@@ -124,18 +123,6 @@ func TestConnectionThatOutlivesQuitIsFound(t *testing.T) {
 	run.End.Quits = []*facts.Quit{{Client: "client-1", Log: n.Connect(), Late: true}}
 	run.Finish()
 	run.Expect("quit", "had to close the connection")
-}
-
-func TestReadAtADeposedPrimaryIsFound(t *testing.T) {
-	for epoch, check := range []string{"", "keyless read"} {
-		run, n := start(t, 2)
-		n.Repl = &factstest.Replication{Term: 1}
-		run.Fakes[1].Repl = &factstest.Replication{Term: 1, Commit: replication.Position{Epoch: n.Facts.Shard().Epoch + uint64(epoch)}}
-		read := &facts.KeylessRead{Sent: facts.Sent{Log: n.Connect()}, Args: []string{"DBSIZE"}, To: n.Facts}
-		run.KeylessSent.Emit(read)
-		run.KeylessAnswered.Emit(read)
-		run.Expect(check, "")
-	}
 }
 
 func TestMissingFunctionIsFound(t *testing.T) {

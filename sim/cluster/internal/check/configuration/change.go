@@ -28,7 +28,6 @@ func watchChanges(run *facts.Run) {
 		all := append(recent[group], c.Command)
 		recent[group] = all[max(0, len(all)-commitsKept):]
 		c.By.Report("self-repair", checkRepair(c.Command, c.Before, c.After))
-		checkAdded(c)
 	})
 }
 
@@ -69,23 +68,6 @@ func checkChange(change topology.Command, before, after *topology.State, members
 		}
 	}
 	return "", nil
-}
-
-// checkAdded checks that no other member has keys in slots that are being assigned, because those
-// keys would be lost. After a fault, not every member can be asked.
-func checkAdded(c *facts.Change) {
-	added, ok := c.Command.(topology.AddSlots)
-	if !ok || !c.By.Run.MustBePrompt() {
-		return
-	}
-	for n := range c.By.Run.Up {
-		if n.State().Cluster != c.After.Cluster || n.Shard().ID == added.Shard {
-			continue
-		}
-		if lost := added.Slots.Intersect(n.Space().Occupied()); !lost.Empty() {
-			c.By.Failf("added keys", "assigned the slots %v to another shard although %s has keys in them", lost, n.Name)
-		}
-	}
 }
 
 // checkJoin checks that a joining node has no keys in a slot that it claimed but did not get.

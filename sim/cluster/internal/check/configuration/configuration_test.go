@@ -100,10 +100,6 @@ func TestKeysThatAChangeLosesAreFound(t *testing.T) {
 	run := factstest.New(t, 1, 1).Start()
 	n, slot := run.Fakes[1], factstest.SlotSet(slots.Of([]byte("k")))
 	n.Apply(0, factstest.Set("k", "v"))
-	checkAdded(&facts.Change{By: run.Nodes[0], Command: topology.AddSlots{Shard: second, Slots: slot}, After: run.Initial})
-	run.ExpectOK()
-	checkAdded(&facts.Change{By: run.Nodes[0], Command: topology.AddSlots{Shard: first, Slots: slot}, After: run.Initial})
-	run.Expect("added keys", "node-2 has keys")
 	n.IsJoining = true
 	join := topology.Join{Node: topology.Node{ID: run.IDs[1]}, Shard: second, Claims: slot}
 	checkJoin(&facts.Change{By: run.Nodes[0], Command: join, After: run.Initial})

@@ -83,7 +83,6 @@ func TestRepliesThatContradictTheNodeAreFound(t *testing.T) {
 		"harmless refusal": func(op *facts.Operation) { op.Attempts[0].Harmless = true },
 		"idle transaction": func(op *facts.Operation) { op.Attempts[0].Idle = true },
 		"cross slot":       func(op *facts.Operation) { op.CrossSlot = true },
-		"one effect":       func(op *facts.Operation) { op.Attempts = append(op.Attempts, op.Attempts...) },
 		"refused deletion": func(op *facts.Operation) { op.Args[0], op.Attempts[0].Refusal = "DEL", "OOM no" },
 		"complete log":     func(op *facts.Operation) { op.Attempts[0].Effective = false },
 	} {

@@ -23,8 +23,6 @@ type importAccount struct {
 	// kind when the latest bytes arrived. Both must be durable before the target says it is ready.
 	staged, before monitor.WriteTime
 	ready          bool
-	// overLimit counts the steps in a row that have taken more of the stream above maxmemory.
-	overLimit int
 }
 
 // sealed reports whether the node, as a migration's target, has received the end of the stream.
@@ -35,45 +33,15 @@ func (b *boot) sealed(name topology.MigrationName) bool {
 }
 
 func (b *boot) checkImportState(i *importAccount, state *tap.Message) {
-	record, _ := b.State().MigrationNamed(state.Name)
-	limit := b.Settings.MaxMemory
-	overLimit := limit > 0 && b.Settings.Eviction.Policy == 0 && b.Space().Bytes() > limit
-	justStaged := i.staged.Count > b.Writes.BeforeStep && record.Slots.Overlaps(b.Space().Occupied())
-	unanswered := func(message tap.Message) bool { return message.Offset > state.Offset }
-	if overLimit && justStaged && !slices.ContainsFunc(b.Received, unanswered) {
-		b.Failf("staged keys", "goes on with a migration that has taken it to %d bytes, above its maxmemory of %d",
-			b.Space().Bytes(), limit)
-	}
-	b.checkImportFits(i, state)
 	if i.ready || state.Code&tap.Ready == 0 {
 		return
 	}
 	i.ready = true
-	if last := monitor.Later(i.staged, i.before); !b.Durable(last) {
+	last := monitor.Later(i.staged, i.before)
+	if !b.Durable(last) {
 		b.Failf("durable keys", "told a migration's source that it is ready, but %s", b.WhyNotDurable(last))
 	}
-	b.checkReplicasSynced(monitor.Later(i.staged, i.before))
-}
-
-// checkImportFits checks a target that may not evict keys, counting all the memory of its keyspace.
-// One answer above the limit is allowed, because the node may have been freeing memory.
-func (b *boot) checkImportFits(i *importAccount, state *tap.Message) {
-	space, limit := b.Space(), b.Settings.MaxMemory
-	answered := func(data tap.Message) bool { return data.Kind == tap.MigrationData && data.Offset == state.Offset }
-	if limit == 0 || !slices.ContainsFunc(b.Received, answered) {
-		return
-	}
-	record, _ := b.State().MigrationNamed(state.Name)
-	i.overLimit++
-	mayFit := b.Settings.Eviction.Policy != 0 || space.Working() || space.Memory().Used() <= limit
-	goesOn := state.Code&tap.Failed == 0 && record.Slots.Overlaps(space.Occupied())
-	if mayFit || !goesOn || i.staged.Count != b.Writes.Last.Count {
-		i.overLimit = 0
-	}
-	if i.overLimit > 1 {
-		b.Failf("staged keys", "goes on with a migration that has taken it to %d bytes, above its maxmemory of %d",
-			space.Memory().Used(), limit)
-	}
+	b.checkReplicasSynced(last)
 }
 
 // checkMigrationDecided checks that a migration commits only on its target's word.

@@ -128,9 +128,6 @@ func (b *boot) receiveMigration(message *tap.Message) {
 			b.arrivals[name] = &arrivalAccount{slot: message.Slot, toBoot: message.ToBoot}
 		}
 		b.arrivals[name].sent = max(b.arrivals[name].sent, message.Offset)
-		if message.Offset > 0 && !message.AfterRequest && b.Imports(message.Slot) {
-			b.arrivals[name].offeredAt = b.Clock
-		}
 	case tap.KeysAnswer:
 		if sent := b.sending[message.Number]; sent.Code == tap.Purging && message.Code == tap.Taken {
 			b.purged.Add(sent.Slot)
@@ -209,8 +206,6 @@ func (b *boot) checkMigrationMessage(to wire.NodeID, message *tap.Message) {
 		} else {
 			b.checkKeysAnswer(arrival, message)
 		}
-	case tap.Lookup:
-		b.checkLookup(to, message)
 	case tap.LookupReply:
 		request := b.lookups[messageName{to, message.ToBoot, message.Number}]
 		if request.Kind != 0 && message.Code >= tap.Absent {
@@ -262,7 +257,6 @@ func (b *boot) checkMigratingSlot(byClient bool, mutation *keyspace.Mutation, at
 		b.moved[slot] = at
 		if !deletes {
 			b.arrived = at.Count
-			b.checkAccepts(open)
 		} else if own := b.Shard(); own.ID == open.Source {
 			b.checkHandedOver(mutation)
 		}

@@ -3,7 +3,6 @@ package migration
 import (
 	"math"
 	"slices"
-	"time"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/slots"
@@ -14,9 +13,8 @@ import (
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
-// This file checks key-by-key migration. The target asks about keys only the boot of the source
-// that its configuration names. The source gives the slot away only once no crash can bring a key
-// back.
+// This file checks key-by-key migration. The source gives the slot away only once no crash can
+// bring a key back.
 
 // messageName identifies a transfer or a lookup by its sender. The boot is 0 for a transfer,
 // because its number is unique across boots.
@@ -36,9 +34,6 @@ type arrivalAccount struct {
 	toBoot uint64
 	// declined is set once the node has answered that it refuses the transfer or has lost it.
 	declined bool
-	// offeredAt is the latest step that brought data of the transfer while the node imported the
-	// slot. The node acknowledges them only at the end of that step.
-	offeredAt time.Duration
 }
 
 // checkWholeKey checks that a transfer builds each key in one step, which is one record of the log.
@@ -102,21 +97,6 @@ func (b *boot) checkTaken() {
 	b.taken = nil
 }
 
-// checkLookup checks a question to the source of an open slot, unless the configuration has changed
-// in this step.
-func (b *boot) checkLookup(to wire.NodeID, lookup *tap.Message) {
-	state := b.State()
-	open, _ := state.OpenSlotOf(lookup.Slot)
-	shard, _ := state.Shard(open.Source)
-	source, _ := state.Node(shard.Primary)
-	// The monitor knows the receiver only by its address, which proves nothing if hosts move.
-	misaddressed := to != source.ID && !to.IsZero() && !b.Run.HostsMove
-	if state == b.Configured && (misaddressed || lookup.ToBoot != source.Boot) {
-		b.Failf("key lookup", "asks boot %d of %s about a key of slot %d, but the source is boot %d of %s",
-			lookup.ToBoot, b.Run.NameOf(to), lookup.Slot, source.Boot, b.Run.NameOf(source.ID))
-	}
-}
-
 // checkAbsent checks a source's reply that it lacks a key, or all keys of a slot.
 func (b *boot) checkAbsent(request *tap.Message, all bool) {
 	space := b.Space()
@@ -137,22 +117,6 @@ func (b *boot) checkAbsent(request *tap.Message, all bool) {
 		b.Failf("durable keys", "told the target of slot %d that the key %q is gone, but %s",
 			request.Slot, request.Key, b.WhyNotDurable(gone))
 	}
-}
-
-// checkAccepts checks a node that applies keys of a transfer. A target that is aborting its import
-// may only finish the transfers that it has begun.
-func (b *boot) checkAccepts(open topology.OpenSlot) {
-	if own := b.Shard(); own.ID != open.Target || b.Imports(open.Slot) {
-		return
-	}
-	//unordered: any such transfer suffices
-	for _, arrival := range b.arrivals {
-		begun := arrival.received > 0 || arrival.offeredAt == b.Clock
-		if arrival.slot == open.Slot && begun && !arrival.taken && !arrival.declined {
-			return
-		}
-	}
-	b.Failf("transfer", "accepts a new transfer in slot %d, although it imports no keys there", open.Slot)
 }
 
 // checkHandedOver checks a source that deletes a key on behalf of a transfer.

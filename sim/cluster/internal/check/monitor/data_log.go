@@ -55,10 +55,6 @@ func (m *Monitor) LogOpen() bool { return m.Disk.Log != nil && m.DataLog().IsOpe
 // SyncsAlways reports whether the node must sync a write before it acknowledges it.
 func (m *Monitor) SyncsAlways() bool { return m.LogOpen() && m.Driver.Fsync() == settings.FsyncAlways }
 
-// KnowsLogFailed reports whether the node knows of its data log's failure. It ignores one after
-// appendonly was turned off.
-func (m *Monitor) KnowsLogFailed() bool { return m.DataLog().Failure() != "" }
-
 // recordAccepted updates, before each step, how much the data log has accepted. If no append has
 // failed, that is every record so far. An append that fails after the last record with mutations,
 // such as the start of a rewrite, does not affect those mutations.

@@ -132,7 +132,6 @@ type Orders uint8
 // The commands that change what replication must do.
 const (
 	Takeover Orders = 1 << iota // CLUSTER FAILOVER TAKEOVER
-	Force                       // CLUSTER FAILOVER FORCE
 	Reset                       // CLUSTER RESET
 )
 

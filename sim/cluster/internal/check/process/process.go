@@ -1,11 +1,13 @@
 // Package process checks what holds for any node, whatever its role: its own invariants, its
-// ledger, its contract with the driver, and its traffic.
+// ledger, the buffers that it lends, and its traffic.
 package process
 
 import (
 	"fmt"
+	"hash/crc32"
 	"time"
 
+	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
@@ -18,7 +20,7 @@ func Watch(run *facts.Run) {
 	watchSeals(run)
 	run.Booted.Subscribe(func(n *facts.Node) {
 		states.watch(n)
-		watchContract(n)
+		watchBorrowedRecords(n)
 		n.BusEvent.Subscribe((&storm{node: n}).count)
 	})
 	run.Ended.Subscribe(func(*facts.End) {
@@ -140,5 +142,32 @@ func watchSeals(run *facts.Run) {
 			}
 			accepted[d.Number] = true
 		})
+	})
+}
+
+// borrowedRecord is a record whose buffer the node must not change until it is persisted.
+type borrowedRecord struct {
+	position uint64
+	bytes    []byte
+	sum      uint32
+}
+
+// watchBorrowedRecords checks those buffers. The server writes a record later, while the simulated
+// disk copies it at once, so no other check would notice a change.
+func watchBorrowedRecords(n *facts.Node) {
+	var borrowed []borrowedRecord
+	n.DataLogWritten.Subscribe(func(e *core.Effect) {
+		borrowed = append(borrowed, borrowedRecord{e.Position, e.Bytes, crc32.ChecksumIEEE(e.Bytes)})
+	})
+	n.DataLogRepaired.Call(func() { borrowed = nil })
+	n.StepBegins.Subscribe(func(step *facts.Step) {
+		e, ok := step.Event.(*core.Persisted)
+		for ok && e.Log == core.DataLog && len(borrowed) > 0 && borrowed[0].position <= e.Position {
+			// After a failure the node owns the buffers again.
+			if r := &borrowed[0]; crc32.ChecksumIEEE(r.bytes) != r.sum && !n.Driver.LogFailed(core.DataLog) {
+				n.Failf("lent record", "modified the buffer of data log record %d before it was persisted", r.position)
+			}
+			borrowed = borrowed[1:]
+		}
 	})
 }

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
 )
@@ -59,22 +58,9 @@ func TestStormIsFound(t *testing.T) {
 	run.Expect("storm", "in one second")
 }
 
-func TestIgnoredBackpressureIsFound(t *testing.T) {
+func TestChangedRecordIsFound(t *testing.T) {
 	run := factstest.New(t, 1).Start(Watch)
 	n := run.Fakes[0]
-	n.Tick(core.Effect{Kind: core.ReplyAndDrain})
-	n.Facts.Execute(0, 1, nil)
-	run.Expect("held client", "has not drained")
-	n.Step(&core.ClientDrained{})
-	n.Facts.Execute(0, 2, nil)
-	run.ExpectOK()
-}
-
-func TestMisusedDataLogIsFound(t *testing.T) {
-	run := factstest.New(t, 1).Start(Watch)
-	n := run.Fakes[0]
-	n.Write(factstest.Set("a", "1"))
-	run.Expect("data log", "before its data log was ready")
 	n.Load()
 	for change, check := range []string{"", "lent record"} {
 		record := n.Record(factstest.Set("a", "2"))

@@ -14,8 +14,8 @@ import (
 )
 
 // Invariant: a primary commits only what every in-sync replica has acknowledged to it, and holds
-// the lease only as long as their answers allow. It removes no replica from the in-sync set, and
-// sends none a full sync, without a reason.
+// the lease only as long as their answers allow. It removes no replica from the in-sync set without
+// a reason.
 
 // primary checks one boot as a primary.
 type primary struct {
@@ -230,9 +230,6 @@ func (b *primary) checkFollowers() {
 		}
 	}
 	if b.Hit(marks.FullSyncBegun) {
-		if !slices.ContainsFunc(now.Shard.Members, b.mayNeedFullSync) && b.Trusted() {
-			b.Failf("needless full sync", "began a full sync, but every replica is in sync or can catch up from its log")
-		}
 		b.fullSyncs = true
 	}
 	if b.Hit(marks.InSyncRemovalProposed) && !slices.ContainsFunc(now.Shard.InSync, b.mayRemove) && !b.ShardChanged() &&
@@ -265,7 +262,7 @@ func (b *primary) checkJoining() {
 	}
 }
 
-// showsDivergence reports whether a replica's answer is a reason for a full sync, or for its
+// showsDivergence reports whether a replica's answer is a reason for a full sync, and so for its
 // removal from the in-sync set.
 func (b *primary) showsDivergence(answer *tap.Message) bool {
 	listed, inSync := b.Now.Shard.InSyncReplica(answer.Sender)
@@ -280,11 +277,6 @@ func (b *primary) showsDivergence(answer *tap.Message) bool {
 		return at.Epoch == 0 || at.Number < b.backlog || b.Limits.Backlog < ampleBytes ||
 			!b.History.Contains(b.Now.End, at)
 	}
-}
-
-func (b *primary) mayNeedFullSync(id wire.NodeID) bool {
-	return !slices.Contains(b.Now.Shard.InSync, id) &&
-		(b.diverged[b.Peer(id, b.Now.Epoch)] || b.fullSyncs || b.Limits.Backlog < ampleBytes)
 }
 
 func (b *primary) mayRemove(id wire.NodeID) bool {

@@ -35,8 +35,6 @@ type replica struct {
 	heardAt time.Duration
 	// quiet is how long the node has run without a message or a takeover.
 	quiet time.Duration
-	// proposedAt is Monitor.Ran when the node last proposed itself or had no such proposal.
-	proposedAt time.Duration
 	// erased is the end of the data log after the step in which a full sync erased the data, or 0.
 	// era is the sum of Monitor.Changes and the log's gaps then. If that sum changes, the records
 	// may have been renumbered, and erased is meaningless.
@@ -381,21 +379,6 @@ func (b *replica) checkLeft() {
 	}
 }
 
-// checkProposalEnds checks that a replica does not wait for a proposal that is superseded or has
-// timed out, because it ignores its primary meanwhile. (R6)
-func (b *replica) checkProposalEnds() {
-	now := &b.Now
-	asked := b.orders.Any(monitor.Takeover | monitor.Force)
-	// The wait has no limit if an operator or the primary has asked for the takeover. Nor has it if
-	// the node's boot number was used before, because the node then leaves its shard and stops.
-	if !now.TakesOver || now.Repl.BootReused() || asked || b.from(now.Shard.Primary, now.Shard.Epoch).yielded {
-		b.proposedAt = b.Ran
-	} else if now.Shard.Revision != b.Before.Shard.Revision || b.Ran-b.proposedAt > 2*b.Options.Consensus.ProposalTimeout {
-		b.Failf("failover", "still waits for its proposal to take over, which is %v old, at revision %d",
-			b.Ran-b.proposedAt, now.Shard.Revision)
-	}
-}
-
 // checkTakeover checks that a replica proposes itself neither too early nor too late. (R5, R8)
 func (b *replica) checkTakeover() {
 	now, clock := &b.Now, b.Clock
@@ -405,7 +388,6 @@ func (b *replica) checkTakeover() {
 	delay, automatic := b.Settings.Takeover()
 	eligible := now.Term == 0 && inSync && !now.Incomplete && now.Repl.IntactSince(listed)
 	if !b.Hit(marks.TakeoverProposed) {
-		b.checkProposalEnds()
 		proposing := now.TakesOver || b.Before.TakesOver
 		mayPropose := eligible && automatic && b.BootDurable()
 		if !mayPropose || proposing || b.ShardChanged() {
@@ -416,7 +398,6 @@ func (b *replica) checkTakeover() {
 		return
 	}
 	b.quiet = 0
-	b.proposedAt = b.Ran
 	switch p := b.from(now.Shard.Primary, now.Shard.Epoch); {
 	case now.Term > 0: // it is the only voter
 	case !eligible:

@@ -47,7 +47,6 @@ func Watch(cluster *monitor.Cluster) {
 			if m.Now.Term > 0 && m.Now.Term != m.Before.Term {
 				b.shortTo = 0
 			}
-			b.checkStalledWrite()
 			b.checkTimeouts()
 			blocked.check()
 		})
@@ -60,7 +59,6 @@ type boot struct {
 	*monitor.Monitor
 	floor       floorAccount
 	uncommitted uncommittedKeys
-	stall       stall
 	// connections is indexed by client ID. An element is nil if the connection is not followed.
 	connections []*tappedConnection
 	subscribers []subscriber

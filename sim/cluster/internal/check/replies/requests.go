@@ -202,8 +202,6 @@ func requestOf(args [][]byte) (r request) {
 		r.order = monitor.Reset
 	case r.spec.Name == "cluster|failover" && bytes.EqualFold(last, []byte("takeover")):
 		r.order = monitor.Takeover
-	case r.spec.Name == "cluster|failover" && bytes.EqualFold(last, []byte("force")):
-		r.order = monitor.Force
 	}
 	if name := r.spec.Name; name == "function|list" || name == "function|dump" {
 		r.usesData = true // the libraries are replicated

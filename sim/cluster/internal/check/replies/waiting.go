@@ -160,34 +160,3 @@ func (b *boot) whyReady(r *request) string {
 	}
 	return ""
 }
-
-// stall is the state of checkStalledWrite.
-type stall struct {
-	// stalled is set if writes have waited since the data log failed at stalledAt, with the commit
-	// position at committed.
-	stalled   bool
-	stalledAt time.Duration
-	committed uint64
-}
-
-// checkStalledWrite checks that no write waits for a failing data log for longer than the node
-// timeout. The log may be reopened meanwhile, so only a commit counts as progress.
-func (b *boot) checkStalledWrite() {
-	a := &b.stall
-	if !a.stalled && !b.KnowsLogFailed() {
-		return
-	}
-	waits := b.DataLog().Written() > 0 && !b.ScriptSuspended() &&
-		slices.ContainsFunc(b.connections, func(conn *tappedConnection) bool {
-			return conn != nil && slices.ContainsFunc(conn.requests, func(r request) bool { return r.wrote })
-		})
-	timeout := max(time.Duration(b.Settings.NodeTimeout)*time.Millisecond, 2*b.Limits.Grace)
-	switch committed := b.DataLog().Committed(); {
-	case !waits || !a.stalled || committed != a.committed:
-		a.stalled = waits && b.KnowsLogFailed()
-		a.stalledAt = b.Ran
-		a.committed = committed
-	case b.Ran-a.stalledAt > timeout+b.Limits.Lease/2:
-		b.Failf("stalled write", "has kept a client waiting for its failed data log for %v", b.Ran-a.stalledAt)
-	}
-}

@@ -247,9 +247,6 @@ func (l *DataLog) Written() uint64 { return l.Pending }
 // Committed implements facts.DataLog.
 func (l *DataLog) Committed() uint64 { return l.Synced }
 
-// Failure implements facts.DataLog.
-func (l *DataLog) Failure() string { return "" }
-
 // MayBeDeparting implements facts.Driver.
 func (n *Node) MayBeDeparting() bool { return false }
 
