@@ -11,6 +11,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -529,5 +530,18 @@ func TestReleasedSlotIsGrantedBeforeTheJoiningNodeCanAnswer(t *testing.T) {
 	n.run(100 * time.Millisecond)
 	if !n.nodes[0].node.State().IsPrimaryOf(15495, n.nodes[1].node.ID()) {
 		t.Error("the slot was not granted")
+	}
+}
+
+func TestRefusedResetKeepsTheSlots(t *testing.T) {
+	n := foundedNetwork(t, 3)
+	n.expect(1, "CLUSTER REPLICATE "+n.nodes[0].node.ID().String(), replyOK)
+	n.run(3 * time.Second)
+	primary := n.nodes[0]
+	reply := primary.do(0, "CLUSTER RESET")
+	n.run(3 * time.Second)
+	reply += primary.take(0)
+	if owned := primary.node.Owned(); !strings.HasPrefix(reply, "-ERR") || owned.Len() != slots.Count {
+		t.Errorf("a primary with a replica replied %q, and has %d slots", reply, owned.Len())
 	}
 }

@@ -370,3 +370,14 @@ func TestScriptCannotUseAnUndeclaredKeyThatHasLeft(t *testing.T) {
 	g.expect(0, "GET a", "$1\r\n2\r\n")
 	g.expect(0, "CLUSTER COUNTKEYSINSLOT 15495", ":1\r\n")
 }
+
+// Routing in an open slot must judge expiry by the script's clock, which stands still.
+func TestKeyOfAnOpenSlotDoesNotExpireUnderAScript(t *testing.T) {
+	g := newUnreplicatedGroup(t, slicedScripts)
+	g.must(0, "SET a 5 PX 500", replyOK)
+	g.must(0, "CLUSTER SETSLOT 15495 MIGRATING "+nodeName(2), replyOK)
+	g.suspend(0, request("MULTI")+longRead+eval("return redis.call('incr', 'a')")+request("EXEC"))
+	if got := g.scriptOutcome(0); !strings.HasSuffix(got, ":6\r\n") {
+		t.Errorf("the transaction returned %q", got)
+	}
+}

@@ -341,3 +341,16 @@ func keysSurvive(test *testing.T, kinds int) {
 		}
 	})
 }
+
+// A target that still took an earlier node for the owner would redirect clients there, and that
+// node would redirect them back.
+func TestSlotIsAssignedOnlyOnceItsTargetKnowsTheOwner(t *testing.T) {
+	g := newTestGroup(t, 3)
+	g.mute[2] = true
+	g.do(0, "CLUSTER SETSLOT 5 NODE "+nodeName(2))
+	if got := g.owners(5); got != "000" {
+		t.Errorf("while the target is cut off, the owners are %s", got)
+	}
+	g.unmute(2)
+	g.waitFor("the target owns the slot", func() bool { return g.owners(5) == "222" })
+}

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/raft/v3"
+
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -88,5 +90,42 @@ func TestProposalOfAMemberThatMissedItsRemoval(t *testing.T) {
 	g.run(g.now+time.Minute, func() bool { return len(g.answers[id]) > 0 })
 	if answers := g.answers[id]; len(answers) != 1 || !answers[0].Applied || g.failure != nil {
 		t.Errorf("the answers are %+v: %v", answers, g.failure)
+	}
+}
+
+// A voter that took a removed member for its leader would vote for no candidate.
+func TestCommitIndexOfARemovedMemberMakesItNoLeader(t *testing.T) {
+	g := newTestGroup(3, 1, DefaultConfig(), nil)
+	g.run(time.Second, nil)
+	g.cut = func(int, int) bool { return true }
+	voter, sender := g.hosts[1].machine, g.hosts[2].machine
+	g.run(g.now+time.Minute, func() bool { return voter.leader == 0 })
+	term, _ := sender.durable.log.term(sender.applied)
+	voter.handleCommitted(&packet{kind: packetCommitted, from: sender.durable.id, term: term, index: sender.applied})
+	if voter.leader != 0 {
+		t.Errorf("it follows member %d: %v", voter.leader, voter)
+	}
+}
+
+// A leader that was paused may learn of its removal before it learns of its successor.
+func TestRemovedLeaderStepsDown(t *testing.T) {
+	g := newTestGroup(3, 1, DefaultConfig(), nil)
+	g.run(time.Second, nil)
+	m := g.leader().machine
+	m.handleGone(nodeID(1), &packet{kind: packetGone, index: m.applied + 1, nodes: []wire.NodeID{nodeID(1), nodeID(2)}})
+	if state := m.raft.BasicStatus().RaftState; state == raft.StateLeader {
+		t.Errorf("it is in the state %v", state)
+	}
+}
+
+// A leader that is to be removed commits nothing while it offers its leadership.
+func TestLeadershipIsOfferedToEachVoterInTurn(t *testing.T) {
+	g := newTestGroup(3, 1, DefaultConfig(), nil)
+	g.run(time.Second, nil)
+	m := g.leader().machine
+	others := m.otherVoters()
+	m.transferTarget = m.group.memberOf(others[0]) // which has not answered
+	if !m.transferLeadership(others) || m.transferTarget != m.group.memberOf(others[1]) {
+		t.Errorf("the leadership is offered to member %d", m.transferTarget)
 	}
 }

@@ -143,3 +143,25 @@ func TestSnapshotThatIsTooOldOnArrival(t *testing.T) {
 		t.Errorf("%d items, %v, %v", got, g.failure, g.leader().machine)
 	}
 }
+
+// A snapshot replaces the log before it is applied, because it must first reach the disk.
+func TestNoProposalIsUnappliedInsideASnapshot(t *testing.T) {
+	g := newTestGroup(3, 1, smallConfig(), nil)
+	g.run(time.Second, nil)
+	late := g.hosts[2]
+	g.crash(late)
+	for i := range 30 {
+		if err := g.propose(g.hosts[0], proposalID(i), "some item"); err != nil {
+			t.Fatal(err)
+		}
+		g.run(g.now+20*time.Millisecond, nil)
+	}
+	g.restart(late)
+	g.run(g.now+time.Minute, late.machine.Restoring)
+	if !late.machine.Restoring() {
+		t.Fatalf("it got no snapshot: %v", late.machine)
+	}
+	for data := range late.machine.Unapplied() {
+		t.Errorf("%q is unapplied", data)
+	}
+}

@@ -227,3 +227,41 @@ func TestADroppedLibraryClosesTheStream(t *testing.T) {
 		}
 	}
 }
+
+// A node that has taken over a member's address gets that member's messages. It closes their
+// stream, so that the sender looks for the member elsewhere.
+func TestMessageForAnotherMemberClosesItsStream(t *testing.T) {
+	const raftPacket, generation, fromID, toID = 1, 1, 1, 77
+	other := wire.NodeID{7}
+	for name, message := range map[string]wire.Envelope{
+		"another node ID": {Kind: wire.KindAddressed, Sender: peer, Payload: other[:]},
+		"another raft ID": {Kind: wire.KindConsensus, Sender: peer, Payload: []byte{raftPacket, generation, fromID, toID}},
+		"its own message": {Kind: wire.KindSlot, Sender: self},
+	} {
+		m := newMember(t, testOptions())
+		const stream = step.InboundStream | 1
+		message.Cluster = m.state.Cluster
+		message.Boot = 1
+		m.do(func() { m.StreamOpened(stream, peerAddress) })
+		closed := count(m.doOnly(func() { m.StreamData(stream, message.Append(nil)) }), step.CloseStream)
+		if closed != 1 || m.counters.Misdirected != 1 || m.counters.Dropped() != 0 {
+			t.Errorf("%s: %d streams are closed, %+v", name, closed, m.counters)
+		}
+	}
+}
+
+// A dial to the address that a member has left may hang for long.
+func TestStreamFromANewAddressReplacesAnUnansweredDial(t *testing.T) {
+	m := newMember(t, testOptions())
+	moved := netip.MustParseAddrPort("127.0.0.2:17002")
+	m.doOnly(func() { m.Send(peer, wire.KindPublish, nil) })
+	m.observed.addrs = []observedAddr{{node: peer, boot: 1, at: moved}}
+	const inbound = step.InboundStream | 1
+	m.doOnly(func() {
+		m.StreamOpened(inbound, moved)
+		m.StreamData(inbound, envelope(peer))
+	})
+	if got := m.StreamTo(peer); got != inbound {
+		t.Errorf("messages take stream %d", got)
+	}
+}

@@ -58,6 +58,20 @@ func TestAMemberJoinsOnlyWithTheEntriesOfASoleMember(t *testing.T) {
 	}
 }
 
+// Clients may have seen entries beyond the commit point: those that a new primary has inherited,
+// and those of a sole member.
+func TestAMemberJoinsOnlyWithEveryEntryThatMayBeCommitted(t *testing.T) {
+	for name, primary := range map[string]*primaryState{"inherited": {tail: 5}, "sole member's": {soleUntil: 5}} {
+		m := &Machine{options: DefaultOptions(), committed: 3, primary: primary}
+		for durable := uint64(4); durable <= 5; durable++ {
+			f := &follower{id: wire.NodeID{2}, awaited: true, confirmed: 1, durable: durable}
+			if got := m.canJoin(f); got != (durable == 5) {
+				t.Errorf("with %d of 5 %s entries, it may join: %t", durable, name, got)
+			}
+		}
+	}
+}
+
 // No message would release a read that waited for a joining member that has left the shard.
 func TestAReadDoesNotWaitForAMemberThatHasLeft(t *testing.T) {
 	m := &Machine{

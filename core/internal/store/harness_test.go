@@ -85,7 +85,9 @@ func (h clusterHost) Receive(message *wire.Envelope, reliable bool) (known bool,
 type pair struct {
 	t     *testing.T
 	nodes [2]*testNode
-	clock step.Clock
+	// initial is the first configuration, in which no boot is registered.
+	initial *topology.State
+	clock   step.Clock
 	// cut drops all messages.
 	cut bool
 }
@@ -104,9 +106,9 @@ func newPair(t *testing.T) *pair {
 		t.Fatal(err)
 	}
 	state, _ = state.Apply(topology.SetVoters{Voters: []topology.NodeID{{1}}})
-	p := &pair{t: t, clock: step.Clock{Now: time.Second, Wall: 1_767_225_600_000}}
+	p := &pair{t: t, initial: state.WithLabels(), clock: step.Clock{Now: time.Second, Wall: 1_767_225_600_000}}
 	for i := range p.nodes {
-		p.nodes[i] = p.newNode(specs[i].Nodes[0], state.WithLabels())
+		p.nodes[i] = p.newNode(specs[i].Nodes[0], p.initial)
 	}
 	p.until("both boots are registered", func() bool { return p.nodes[0].cluster.BootRegistered() && p.nodes[1].cluster.BootRegistered() })
 	return p

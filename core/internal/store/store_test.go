@@ -1,10 +1,13 @@
 package store
 
 import (
+	"bytes"
 	"slices"
 	"testing"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/step"
 )
 
 func (n *testNode) expectRoles(t *testing.T, want ...Role) {
@@ -137,4 +140,57 @@ func TestReplicationBeginsAfterHeldWrites(t *testing.T) {
 	})
 	p.until("the replica has both keys", func() bool { return replica.space.Len() == 2 })
 	primary.expectRoles(t, Alone, Finishing, Serving)
+}
+
+// A spare that has become a replica may restart with a configuration in which it is still alone.
+// It must not act as a primary and expire keys, until it knows its shard.
+func TestPositionInAnotherShardCountsUntilTheBootIsRegistered(t *testing.T) {
+	p := newPair(t)
+	restarted := p.newNode(p.initial.Nodes()[1], p.initial)
+	for n, registered := range map[*testNode]bool{restarted: false, p.nodes[1]: true} {
+		place := &n.entries.recovered.Place
+		place.Shard = p.initial.Shards()[0].ID
+		place.Epoch = 1
+		p.step(n, n.OnConfig)
+		if n.placement.replicated == registered {
+			t.Errorf("registered: %t, but it acts as a member of a replicated shard: %t", registered, n.placement.replicated)
+		}
+		// A spare changes its keys, so it must not resume from that position if it returns.
+		if discarded := place.Epoch == 0; discarded != registered {
+			t.Errorf("registered: %t, but it has discarded the position: %t", registered, discarded)
+		}
+	}
+}
+
+// The commit point that a replica knows may be older than a message that it has ignored, such as
+// one from a new epoch.
+func TestIgnoredMessageMakesNoSlotReadable(t *testing.T) {
+	p, primary, replica := newReplicatedPair(t)
+	p.step(primary, func() { primary.set("a") })
+	p.until("the replica has the key", func() bool { return replica.env.Space.Len() > 0 })
+	reads, stamp := &replica.Reads, replica.cluster.State().Stamp()
+	reads.arriving.Add(5)
+	reads.arrivedIn = stamp
+	reads.arrivedBy = 0
+	reads.onPrimaryMessage(stamp, false)
+	if !reads.arriving.Contains(5) {
+		t.Fatal("the slot is readable")
+	}
+	p.until("a beacon makes the slot readable", func() bool { return reads.arriving.Empty() })
+}
+
+// A rewrite releases the older records. Replication later applies the entries that a restart has
+// found without logging them again, so a rewrite before it begins must keep them.
+func TestRewriteBeforeReplicationKeepsTheRecoveredEntries(t *testing.T) {
+	p := newPair(t)
+	n := p.newNode(p.initial.Nodes()[1], p.initial)
+	recovered := &n.entries.recovered
+	recovered.Place.Shard = p.initial.Shards()[0].ID
+	recovered.Place.Epoch = 1
+	recovered.Tail = []shard.Entry{{Epoch: 1, Number: 1, Data: []byte("unapplied")}}
+	p.step(n, n.entries.rewrite)
+	hasEntry := func(e step.Effect) bool { return e.Log == step.DataLog && bytes.Contains(e.Bytes, []byte("unapplied")) }
+	if !slices.ContainsFunc(n.pending, hasEntry) {
+		t.Error("the entry is not logged again")
+	}
 }
