@@ -12,7 +12,6 @@ import (
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/settings"
-	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
@@ -108,7 +107,6 @@ func (b *boot) executed(e *facts.Execution) {
 		r.shows.Record = 0 // the shard has committed it, whatever this node's log has
 	}
 	b.recordHiding(r, client, ordinal)
-	b.recordWatch(r)
 	// Only the first execution must have a lease. The node also reports a blocking command as
 	// executed when it times out, which it may do without one.
 	if !r.usesData || r.executions > 1 || !b.Run.Reconfigures {
@@ -137,18 +135,6 @@ func (b *boot) executed(e *facts.Execution) {
 		if id, found := b.WithoutLease(repl.Shard().InSync, repl.Shard().Epoch); found {
 			r.stale = "it has no lease from " + b.Run.NameOf(id)
 		}
-	}
-}
-
-// recordWatch handles WATCH, and an EXEC that relies on one. Such a transaction reads the keys that
-// it watches, so it must not run while another shard may be changing them.
-func (b *boot) recordWatch(r *request) {
-	switch {
-	case r.watched == nil:
-	case r.name() == "watch":
-		*r.watched = append(*r.watched, r.slot)
-	case slices.ContainsFunc(*r.watched, func(slot slots.Slot) bool { return b.MayHaveLeft(slot, true) }):
-		r.stale = "it watches a slot whose migration can commit at any moment"
 	}
 }
 

@@ -2,7 +2,6 @@ package replies
 
 import (
 	"bytes"
-	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -29,8 +28,6 @@ type tappedConnection struct {
 	queued request
 	// database is the one that the latest SELECT has named.
 	database int
-	// watched collects the slots for the next EXEC. It is nil until a WATCH arrives.
-	watched *[]slots.Slot
 }
 
 // request is a command that the node has received.
@@ -42,9 +39,6 @@ type request struct {
 	called *request
 	// database is that of the connection when the command arrived.
 	database int
-	// watched is shared by an EXEC and the WATCH commands before it. Each of those adds its slot
-	// when the node executes it.
-	watched *[]slots.Slot
 	// anyEntry is set for an XREAD that any entry of its stream satisfies.
 	anyEntry bool
 	// usesData is set if the command reads or writes data, and usesAll if it may read any key.
@@ -156,17 +150,9 @@ func (b *boot) readRequests(client core.ClientID, data []byte) {
 		case strings.HasSuffix(name, "subscribe") || name == "monitor" || name == "client|reply" || name == "psync":
 			b.close(client) // commands and replies no longer correspond
 			b.recordSubscriber(client, &r, args[len(args)-1])
-		case name == "watch" && len(args) > 1:
-			conn.watched = cmp.Or(conn.watched, new([]slots.Slot))
-			r.watched = conn.watched
-			r.slot = slots.Of(args[1])
-		case name == "unwatch" || name == "discard":
-			conn.watched = nil
 		case name == "multi":
 			conn.queued = request{}
 		case name == "exec":
-			r.watched = conn.watched
-			conn.watched = nil
 			r.keys = conn.queued.keys
 			r.slot = conn.queued.slot
 			r.usesData = conn.queued.usesData
