@@ -112,7 +112,7 @@ var excusable = [checks]struct {
 	Convergence:       {name: "convergence", grounds: []Ground{LostRecords}, under: []Condition{FailedNodeLog, NoMajority}},
 	Rest:              {name: "rest", under: []Condition{PartlyHealed, NoMember, NoMajority, Throttled}},
 	InSync:            {name: "copies in sync", under: []Condition{OlderCopy, SoleMemberLost, Recovered}},
-	Expiry:            {name: "expiry", under: []Condition{OldFormat, OutOfMemory}},
+	Expiry:            {name: "expiry", under: []Condition{OldFormat, OutOfMemory, EarlierCopy}},
 	MigratedKeys:      {name: "durable keys", under: []Condition{OldFormat, LogGap}},
 	CountedDisks:      {name: "counted disks", grounds: []Ground{DamagedDisk}, under: []Condition{Departed}},
 	SlotWritten:       {name: "slot written", under: []Condition{ScriptRuns}},

@@ -417,6 +417,13 @@ func (n *Node) ServesKeys() bool {
 	return n.Shard().Revision == 0
 }
 
+// EarlierCopy returns that condition if the keys that a migration's target has in a slot are those
+// of an earlier migration. It never serves them, and drops them before it imports any.
+func (n *Node) EarlierCopy(state *topology.State, slot slots.Slot) spec.Condition {
+	isIncoming := n.Space().Labels().At(slot).Epoch == state.Placement(slot).Incoming.Epoch
+	return spec.EarlierCopy.If(state.Labeled() && !isIncoming)
+}
+
 // DumpedIn returns the position of the node's keys in a shard's history while they are those of the
 // dump that it has loaded, and otherwise zero.
 func (n *Node) DumpedIn(shard topology.ShardID) replication.Position {

@@ -104,6 +104,7 @@ func TestKeyInTransitMayBeEvictedButMustNotExpire(t *testing.T) {
 		source.Answer("SET k 1", "OK", key)
 		run.Open(key.Slot)
 		source.InTransit = map[string]bool{"k": true}
+		target.Import(key.Slot)
 		target.Data.Apply(*key)
 		run.PrimaryOf = func(topology.ShardID) *facts.Node { return target.Facts }
 		run.Clock = time.Second

@@ -330,8 +330,7 @@ func hasSent(n *facts.Node, slot slots.Slot, key []byte) bool {
 		return false
 	}
 	_, there := target.Space().Peek(slot, key)
-	isIncomingCopy := target.Space().Labels().At(slot).Epoch == n.State().Placement(slot).Incoming.Epoch
-	return there && isIncomingCopy
+	return there && !n.ExcusesUnder(spec.Expiry, target.EarlierCopy(n.State(), slot))
 }
 
 // restartedInMigration reports whether a slot is leaving a node or has left it, and the node has

@@ -24,10 +24,7 @@ func TestKeyAtBothEndsIsFound(t *testing.T) {
 	run, _ := start(factstest.New(t, 1, 1))
 	set := factstest.Set("a", "1")
 	run.Open(set.Slot)
-	var change keyspace.LabelChange
-	epoch := run.Reference().Placement(set.Slot).Incoming.Epoch
-	change.Set(slots.Range{First: set.Slot, Last: set.Slot}, keyspace.Label{Epoch: epoch})
-	run.Fakes[1].Data.Apply(change.Mutation())
+	run.Fakes[1].Import(set.Slot)
 	run.Fakes[0].Apply(1, set)
 	run.Fakes[0].Tick()
 	run.ExpectOK()

@@ -215,10 +215,9 @@ func otherEnd(m *monitor.Monitor, open topology.OpenSlot) *monitor.Monitor {
 }
 
 // hasEarlierCopy reports whether the keys that a target has in a slot are excused, because they are
-// those of an earlier migration. It never serves them, and drops them before it imports any.
+// those of an earlier migration.
 func hasEarlierCopy(target *monitor.Monitor, state *topology.State, slot slots.Slot) bool {
-	earlier := state.Labeled() && target.Space().Labels().At(slot).Epoch != state.Placement(slot).Incoming.Epoch
-	here := spec.Case{Shard: target.Shard().ID, To: target.Run.Now(), Under: spec.EarlierCopy.If(earlier)}
+	here := spec.Case{Shard: target.Shard().ID, To: target.Run.Now(), Under: target.EarlierCopy(state, slot)}
 	return target.Run.Oracle.Excuses(spec.SoleCopy, here)
 }
 
