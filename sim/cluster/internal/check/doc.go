@@ -22,7 +22,7 @@
 //	                open slot, forgotten voter, late change, joined keys, self-repair,
 //	                acknowledged change, granted slots, unanswered command, unknown outcome,
 //	                seed peers
-//	ownership       one server per slot, import, slot written, staging, cluster slots
+//	ownership       one server per slot, one primary, import, slot written, staging, cluster slots
 //	history         acknowledged write, expiry, linearizability, complete log, harmless refusal,
 //	                idle transaction, cross slot, deletion, composed operation,
 //	                library code, watch, refused deletion
