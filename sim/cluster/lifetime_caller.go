@@ -12,8 +12,8 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// caller is the process of lifetimeHost, sessionHost or proberHost. It collects the steps, and sends
-// one command at a time for code that runs outside the world.
+// caller is the process of lifetimeHost, sessionHost or proberHost. It collects the steps, and
+// sends one command at a time for code that runs outside the world.
 type caller struct {
 	cluster *Cluster
 	// steps are the inputs from the plan that the operator has not taken yet.

@@ -10,8 +10,8 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// The drills in this file test what a shard owes its clients while they behave in ways that a random
-// workload hardly ever does.
+// The drills in this file test what a shard owes its clients while they behave in ways that a
+// random workload hardly ever does.
 
 // workUnderLoad tests that a rewrite, a handover and a migration finish although clients never
 // pause, so that the log always has an entry that is not committed.
@@ -32,7 +32,8 @@ func (d *drill) workUnderLoad() {
 	d.expectService()
 }
 
-// finishUnderLoad sends a command, and makes a client write to the shard until it has had its effect.
+// finishUnderLoad sends a command, and makes a client write to the shard until it has had its
+// effect.
 func (d *drill) finishUnderLoad(to *driver, done func() bool, words ...string) {
 	const interval, warmUp, limit = 2 * time.Millisecond, 20, 3 * time.Second
 	write := func(nth int) {
@@ -57,7 +58,8 @@ func (d *drill) finishUnderLoad(to *driver, done func() bool, words ...string) {
 // have used the libraries before, and so may have cached them.
 func (d *drill) changeLibraries() {
 	load := func(version int) []string {
-		const code = "#!lua name=drill\nredis.register_function{function_name='version', callback=function() return %d end, flags={'no-writes'}}"
+		const code = "#!lua name=drill\n" +
+			"redis.register_function{function_name='version', callback=function() return %d end, flags={'no-writes'}}"
 		return []string{"FUNCTION", "LOAD", "REPLACE", fmt.Sprintf(code, version)}
 	}
 	for _, change := range [][]string{load(1), load(2), {"FUNCTION", "DELETE", "drill"}, load(3), {"FUNCTION", "FLUSH"}} {
@@ -113,8 +115,8 @@ func (d *drill) abandonTransaction() {
 	d.session.hangUp()
 }
 
-// cutOneWay returns a drill that tests that a shard goes on without a primary that can only send, or
-// only receive. Such a primary must not take its replicas with it.
+// cutOneWay returns a drill that tests that a shard goes on without a primary that can only send,
+// or only receive. Such a primary must not take its replicas with it.
 func cutOneWay(sends bool) func(*drill) {
 	return func(d *drill) {
 		d.lost = []int{d.primary}

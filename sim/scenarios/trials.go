@@ -204,7 +204,8 @@ func (e *episode) formOneShard() {
 // before that lease has ended, and may have lost entries, so that the third member takes over.
 func (e *episode) forceTakeover() {
 	e.formOneShard()
-	// FORCE waits for half a lease. The rest has time for two takeovers, but not for a raft election.
+	// FORCE waits for half a lease. The rest has time for two takeovers, but not for a raft
+	// election.
 	e.config.Lease = 400 * time.Millisecond
 	e.config.Nodes[0].Placement.NonVoter = true
 	e.config.Placement.Voters = 3
@@ -344,7 +345,8 @@ func (e *episode) abortLargeKey() {
 	e.config.Scale = 35 + e.source.IntN(10)
 	e.shrinkThresholds(e.source)
 	e.idleClients = len(e.config.Clients) // the slot must have no other key
-	if e.source.Chance(600_000) { // only the voters are slow, so the key arrives before a proposal commits
+	// If raft's majority has slow disks, the key arrives before a proposal commits.
+	if e.source.Chance(600_000) {
 		e.config.Nodes = cluster.DefaultConfig(0, 5, 0).Nodes
 		e.config.Placement.Voters = 5
 		for i := 2; i < len(e.config.Nodes); i++ {
@@ -451,7 +453,8 @@ func (e *episode) addMember() {
 	e.config.Nodes = append(e.config.Nodes, cluster.NodeConfig{Empty: true, DiskLatency: time.Millisecond})
 	node, member := fmt.Sprint("node-", len(e.config.Nodes)), fmt.Sprint("node-", 1+e.source.IntN(4))
 	if e.source.Chance(500_000) {
-		// The check "granted slots" lets a node lose a slot only to another one that has asked for it.
+		// The check "granted slots" lets a node lose a slot only to another one that has asked for
+		// it.
 		slot := e.hotSlot()
 		e.send("owner-"+slot, "CLUSTER", "ADDSLOTS", slot)
 		e.send(node, "CLUSTER", "ADDSLOTS", slot)
