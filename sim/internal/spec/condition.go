@@ -28,6 +28,8 @@ const (
 	Leaving
 	HastyProposals
 	LateMember
+	Suspected
+	Deposed
 
 	// These let a shard refuse writes.
 
@@ -79,6 +81,8 @@ var conditions = [conditionCount]struct{ name, line string }{
 	Leaving:            {name: "the node is leaving the cluster"},
 	HastyProposals:     {name: "nodes give up proposals early"},
 	LateMember:         {name: "a member has applied a change late"},
+	Suspected:          {name: "a member was suspected during a change"},
+	Deposed:            {name: "a primary was replaced during a change"},
 
 	LostVotes:      {"a disk lost synced records", fsyncLine},
 	NoMember:       {"no in-sync member can take over", memberLine},

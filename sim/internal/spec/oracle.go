@@ -133,7 +133,7 @@ var excusable = [checks]struct {
 		faults: delaysStreams, untilRecovered: true,
 	},
 	Promptness: {
-		name: "promptness", under: []Condition{Leaving, HastyProposals, LateMember},
+		name: "promptness", under: []Condition{Leaving, HastyProposals, LateMember, Suspected, Deposed},
 		faults: func(sim.FaultKind) bool { return true },
 	},
 	Drill:    {name: "drill", under: []Condition{Unsuitable, Unsettled, OutOfTime}},

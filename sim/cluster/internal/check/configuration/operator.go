@@ -12,10 +12,19 @@ import (
 // WatchOperators checks that, until the first fault, a node answers every operator's command and
 // knows its outcome. The check is so cheap that unchecked runs have it too.
 func WatchOperators(run *facts.Run) {
+	handedOver := false
+	run.Committed.Subscribe(func(c *facts.Change) {
+		for _, shard := range c.After.Shards() {
+			was, existed := c.Before.Shard(shard.ID)
+			handedOver = handedOver || (existed && was.Primary != shard.Primary)
+		}
+	})
 	run.OperatorAnswered.Subscribe(func(r *facts.OperatorReply) {
 		name, command := run.Hosts[r.Node].Name(), strings.Join(r.Args, " ")
 		// A node that is leaving the cluster may never learn the outcome of its proposal.
-		mayNotKnow := cmp.Or(spec.HastyProposals.If(run.HastyProposals), spec.Leaving.If(run.Leaving[r.Node]))
+		leaving := spec.Leaving.If(run.Leaving[r.Node])
+		deposed := spec.Deposed.If(handedOver && strings.Contains(r.Error, "has taken over"))
+		mayNotKnow := cmp.Or(spec.HastyProposals.If(run.HastyProposals), leaving, deposed)
 		switch {
 		case r.TimedOut > 0 && run.MustBePrompt():
 			run.Failf("unanswered command", "%s did not answer %q within %v, although there has been no fault", name, command, r.TimedOut)

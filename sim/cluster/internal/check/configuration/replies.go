@@ -48,6 +48,8 @@ type request struct {
 	// it executed the second one, or nil.
 	executed int
 	atNext   *topology.State
+	// suspected are the nodes that the node has not taken for alive at some step since then.
+	suspected []*facts.Node
 }
 
 // A goal reports whether a configuration has what a command has asked for.
@@ -62,6 +64,7 @@ func watchReplies(run *facts.Run, all versions) {
 	run.Booted.Subscribe(func(n *facts.Node) {
 		c := &replies{node: n, versions: all, timedOut: timedOut, requests: map[core.ClientID]*request{}}
 		n.StepBegins.Subscribe(c.receive)
+		n.StepBegins.Subscribe(c.recordSuspects)
 		n.Executes.Subscribe(c.recordExecution)
 		n.Outputs.Subscribe(c.checkOutput)
 		n.Reconfigured.Subscribe(c.recordVersion)
@@ -84,6 +87,21 @@ func (c *replies) receive(step *facts.Step) {
 			r.input = append(r.input, input.Bytes...)
 			if args, size, err := r.parser.Next(r.input); err == nil && size > 0 {
 				*r = request{words: facts.Words(args), since: c.node.State(), at: c.node.Host.Now()}
+			}
+		}
+	}
+}
+
+func (c *replies) recordSuspects(*facts.Step) {
+	run := c.node.Run
+	//unordered: each request is handled independently
+	for _, r := range c.requests {
+		if r.words == nil {
+			continue
+		}
+		for other := range run.Started {
+			if c.node.Health(run.IDs[other.Index]) != topology.Alive && !slices.Contains(r.suspected, other) {
+				r.suspected = append(r.suspected, other)
 			}
 		}
 	}
@@ -142,7 +160,7 @@ func (c *replies) checkReply(r *request, reply string) error {
 	if strings.EqualFold(r.words[min(3, len(r.words)-1)], "MIGRATING") {
 		return nil
 	}
-	return c.checkPropagated(r.since, reached)
+	return c.checkPropagated(r, reached)
 }
 
 // firstVersion returns the first version, starting at from, that reaches the goal or whose contents
@@ -165,8 +183,8 @@ func (c *replies) heldBetween(since, now *topology.State, reached goal) bool {
 // checkPropagated checks that all members have applied a change. A node's wait for them is limited,
 // and it does not wait again for a member that timed out. The check therefore applies only while
 // every change has been answered in time. Leaving nodes are exempt, because they may be rejoining.
-func (c *replies) checkPropagated(since *topology.State, reached goal) error {
-	n, run, now := c.node, c.node.Run, c.node.State()
+func (c *replies) checkPropagated(r *request, reached goal) error {
+	n, run, since, now := c.node, c.node.Run, r.since, c.node.State()
 	if reached(since) || !facts.SameGroup(since, now) {
 		return nil
 	}
@@ -183,7 +201,8 @@ func (c *replies) checkPropagated(since *topology.State, reached goal) error {
 	}
 	for other := range run.Started {
 		member := !run.Leaving[other.Index] && facts.SameGroup(other.State(), now)
-		if has := other.State().Version; member && n.Health(run.IDs[other.Index]) == topology.Alive && has < version {
+		suspected := slices.Contains(r.suspected, other) || n.Health(run.IDs[other.Index]) != topology.Alive
+		if has := other.State().Version; member && has < version && run.MustBePromptUnder(spec.Suspected.If(suspected)) {
 			return fmt.Errorf("%s has configuration version %d, and the change needs version %d", other.Name, has, version)
 		}
 	}
