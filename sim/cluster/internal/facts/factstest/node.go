@@ -87,7 +87,7 @@ func (n *Node) Apply(ordinal uint64, mutation *keyspace.Mutation) {
 	n.Data.Apply(*mutation)
 }
 
-// Import gives an open slot the label of its incoming copy, as the target does before it takes keys.
+// Import gives an open slot the label of its incoming copy, as a target does before it takes keys.
 func (n *Node) Import(slot slots.Slot) {
 	var change keyspace.LabelChange
 	change.Set(slots.Range{First: slot, Last: slot}, keyspace.Label{Epoch: n.Config.Placement(slot).Incoming.Epoch})
