@@ -228,11 +228,23 @@ func TestScriptHeaders(t *testing.T) {
 		`"lua" flags='no-writes'`: ":1",
 		"lua\tflags=\r":           ":1",
 		`lua flags="`:             "-ERR Invalid engine in script shebang",
-		"lua flags=no-writes,":    "-ERR Unexpected flag in script shebang: ",
 		"lua\x00":                 "-ERR Invalid script shebang",
 	} {
 		if got := evaluate(newTestEngine(), "#!"+header+"\nreturn 1", wholeRun); got != want+"\r\n" {
 			t.Errorf("%q: got %q, want %q", header, got, want)
+		}
+	}
+}
+
+// Earlier releases accepted these headers, although Redis refuses all but the last.
+func TestLenientScriptHeaders(t *testing.T) {
+	for _, header := range []string{
+		"lua flags=no-writes,", "lua flags=,no-writes", "lua\vflags=no-writes", "lua\u00a0flags=no-writes",
+		"lua" + strings.Repeat(" ", 70_000) + "flags=no-writes",
+	} {
+		source := "#!" + header + "\nreturn 1"
+		if flags, err := parseShebang(source); err != nil || flags != Declared|NoWrites {
+			t.Errorf("%.30q: got flags %v and error %v", header, flags, err)
 		}
 	}
 }

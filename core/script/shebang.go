@@ -53,10 +53,15 @@ func parseShebang(source string) (Flags, error) {
 	if !strings.HasPrefix(source, "#!") {
 		return 0, nil
 	}
-	if line := firstLine(source); line == source || strings.Contains(line, "\x00") {
+	line := firstLine(source)
+	if line == source || strings.Contains(line, "\x00") {
 		return 0, Error("ERR Invalid script shebang")
 	}
-	words := library.HeaderWords(source)
+	// Unlike Redis, Ember accepts any kind of space and empty flags, as earlier releases did.
+	words := strings.Fields(line)
+	if strings.ContainsAny(line, `"'`) {
+		words = library.HeaderWords(source)
+	}
 	if words == nil {
 		return 0, Error("ERR Invalid engine in script shebang")
 	}
@@ -71,7 +76,7 @@ func parseShebang(source string) (Flags, error) {
 		}
 		for name := range strings.SplitSeq(list, ",") {
 			flag, known := flagNames[name]
-			if !known && list != "" {
+			if !known && name != "" {
 				return 0, Error("ERR Unexpected flag in script shebang: " + name)
 			}
 			flags |= flag
