@@ -103,9 +103,11 @@ func (e *editor) appendAll(elements []byte) {
 // list, while it has room for them. It returns the other elements.
 func (a *appender) addIntegers(elements []byte) (rest []byte) {
 	const word, longest = 8, 1 + 4
-	limit, in, out, count := a.tree.store.leafBytes, 0, len(a.leaf.data), uint16(0)
+	limit, count := a.tree.store.leafBytes, uint16(0)
+	in, out := 0, len(a.leaf.data)
 	data := slices.Grow(a.leaf.data, max(0, limit-out))
-	for data = data[:cap(data)]; in+word < len(elements) && out+longest <= limit; count++ {
+	data = data[:cap(data)]
+	for ; in+word < len(elements) && out+longest <= limit; count++ {
 		element, row := (*[1 + word]byte)(elements[in:]), (*[longest]byte)(data[out:])
 		number, ok := parseDigits(binary.LittleEndian.Uint64(element[1:]), uint(element[0]))
 		if !ok {
@@ -113,7 +115,8 @@ func (a *appender) addIntegers(elements []byte) (rest []byte) {
 		}
 		row[0] = integerCode(int64(number))
 		binary.LittleEndian.PutUint32(row[1:], number)
-		in, out = in+1+int(element[0]), out+1+int(dataSizes[row[0]])
+		in += 1 + int(element[0])
+		out += 1 + int(dataSizes[row[0]])
 	}
 	a.leaf.data = data[:out]
 	a.leaf.setHead(a.leaf.head() + count)

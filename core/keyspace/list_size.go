@@ -30,16 +30,19 @@ func (r *run) listpackExcess() (excess int) {
 		// The common cases advance without dataSizes, so that the CPU need not wait for that load.
 		switch code := data[at]; {
 		case code == codeInteger+1: // a listpack has integers of 13 and of 16 bits
-			if excess++; data[at+2]+16 >= 32 {
+			excess++
+			if fits13Bits := data[at+2]+16 < 32; !fits13Bits {
 				excess++
 			}
 			at += 3
 		case code < 1<<6:
-			excess, at = excess+int(code), at+1+int(code)
+			excess += int(code)
+			at += 1 + int(code)
 		case code >= codeSmallInteger && code < codeInteger:
 			at++
 		case code == codeInteger: // a negative number takes 13 bits
-			excess, at = excess+int(data[at+1]>>7), at+2
+			excess += int(data[at+1] >> 7)
+			at += 2
 		case code >= codeInteger && code < codeScore:
 			excess += listpack.IntegerSize(int64(readNumber(code, data, at+1))) - listpack.LeastSize
 			at += 1 + int(dataSizes[code])

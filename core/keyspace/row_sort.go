@@ -149,7 +149,8 @@ func addedRow(kind Type, value []byte, at int) (element []byte, next int) {
 	}
 	length, at := uvarintAt(value, at)
 	next = at + int(length)
-	if element = value[at:next]; kind == Hash {
+	element = value[at:next]
+	if kind == Hash {
 		length, at = uvarintAt(value, next)
 		next = at + int(length)
 	}
@@ -197,7 +198,8 @@ func certainlyDistinct(kind Type, value []byte) bool {
 	var seen elementFilter
 	var element cell
 	for at := 1; at < len(value); {
-		if element.text, at = addedRow(kind, value, at); !seen.add(&element) {
+		element.text, at = addedRow(kind, value, at)
+		if !seen.add(&element) {
 			return false
 		}
 	}

@@ -31,7 +31,8 @@ func (s *Space) ExpectKeys(keys int) {
 		}
 	}
 	s.sizeHint.everySlot = min(keys/slots.Count, maxEverySlot)
-	if s.store.expectedKeys = keys; !s.Standalone() {
+	s.store.expectedKeys = keys
+	if !s.Standalone() {
 		s.store.expectedKeys /= slots.Count
 	}
 }

@@ -124,7 +124,8 @@ func (e *StreamEntry) EachValue(text func([]byte), integer func(int64)) (size in
 		if code := values[at]; code > maxShortText && code < codeScore {
 			number := int64(readNumber(code, values, at+1))
 			integer(number)
-			size, at = size+decimalLength(number), at+1+int(dataSizes[code])
+			size += decimalLength(number)
+			at += 1 + int(dataSizes[code])
 			continue
 		}
 		var value []byte

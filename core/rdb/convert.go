@@ -31,7 +31,7 @@ const maxDecoderMemory = 512 << 10
 // reset invalidates the last result, and makes room for one like it.
 func (d *Decoder) reset() {
 	if d.asked > len(d.memory) && len(d.memory) < maxDecoderMemory {
-		d.memory = make([]byte, min(2*d.asked, maxDecoderMemory))
+		d.memory = make([]byte, 2*min(d.asked, maxDecoderMemory/2))
 	}
 	d.asked = 0
 }
@@ -42,7 +42,8 @@ func (d *Decoder) buffer(room int) []byte {
 		return make([]byte, 0, room)
 	}
 	start := d.asked
-	if d.asked += room; d.asked > len(d.memory) {
+	d.asked += room
+	if d.asked > len(d.memory) {
 		return make([]byte, 0, room)
 	}
 	return d.memory[start:start:d.asked]
@@ -80,8 +81,10 @@ func (v *Value) convert(d *Decoder, space *keyspace.Space, body []byte) bool {
 	r := reader{data: body, slab: d.slab, node: d.node}
 	r.slab.reset()
 	encoding := r.byte()
-	c := converter{decoder: d, kind: collectionType(encoding), mutations: d.mutations[:0], times: d.times[:0]}
-	c.maxRows, c.maxBytes = space.Scale().Of(partElements), space.Scale().Of(changeBytes)
+	c := converter{
+		decoder: d, kind: collectionType(encoding), mutations: d.mutations[:0], times: d.times[:0],
+		maxRows: space.Scale().Of(partElements), maxBytes: space.Scale().Of(changeBytes),
+	}
 	switch encoding {
 	case typeList, typeSet, typeHash, typeSortedSet, typeTimedHash:
 		c.addPlain(&r, encoding == typeTimedHash)
@@ -197,7 +200,8 @@ func putDecimal(target *[shortBytes]byte, number int64) int {
 func (c *converter) addShortPlain(r *reader, limit int) (count int) {
 	from, to := r.data, c.value[:cap(c.value)]
 	in, out := 0, len(c.value)
-	limit, endOut := min(limit, c.first+c.maxRows-c.rows), min(c.maxBytes, len(to)-shortBytes)
+	limit = min(limit, c.first+c.maxRows-c.rows)
+	endOut := min(c.maxBytes, len(to)-shortBytes)
 	for ; count < limit && out < endOut && in+shortBytes < len(from); count++ {
 		target, source := (*[shortBytes]byte)(to[out:]), (*[shortBytes]byte)(from[in:])
 		if size := 1 + int(source[0]); size <= shortBytes {
@@ -209,9 +213,11 @@ func (c *converter) addShortPlain(r *reader, limit int) (count int) {
 		if size == 0 {
 			break
 		}
-		in, out = in+size, out+putDecimal(target, number)
+		in += size
+		out += putDecimal(target, number)
 	}
-	r.data, c.value, c.rows = from[in:], to[:out], c.rows+count
+	r.data, c.value = from[in:], to[:out]
+	c.rows += count
 	return count
 }
 
@@ -240,7 +246,8 @@ func (r *reader) appendElement(value []byte) []byte {
 		return appendDecimalElement(value, number)
 	}
 	start := len(value)
-	if len(r.data) >= shortBytes && r.data[0] < shortBytes && cap(value)-start >= shortBytes {
+	hasRoom := len(r.data) >= shortBytes && cap(value)-start >= shortBytes
+	if hasRoom && r.data[0] < shortBytes {
 		size := 1 + int(r.data[0])
 		copyFixed((*[shortBytes]byte)(value[start:cap(value)]), (*[shortBytes]byte)(r.data))
 		r.data = r.data[size:]
@@ -272,7 +279,8 @@ func leadingInteger(data []byte) (number int64, size int) {
 func appendDecimalElement(value []byte, number int64) []byte {
 	start := len(value)
 	value = slices.Grow(value, shortBytes)[:start+shortBytes]
-	return value[:start+putDecimal((*[shortBytes]byte)(value[start:]), number)]
+	size := putDecimal((*[shortBytes]byte)(value[start:]), number)
+	return value[:start+size]
 }
 
 // addIntset adds the members of an intset.
@@ -337,7 +345,8 @@ func (c *converter) addShort(p *listpackCursor) {
 		if size == 0 {
 			break
 		}
-		in, out = in+size, out+putDecimal(target, number)
+		in += size
+		out += putDecimal(target, number)
 	}
 	p.at, c.value, c.rows = in, to[:out], rows
 }

@@ -172,7 +172,10 @@ const errHeaderNotPlain command.Error = "ERR Until the cluster is upgraded, " +
 
 // headerTooNew reports whether a library has a header that another node may be unable to load.
 func (sr *Runner) headerTooNew(code string) bool {
-	return sr.cluster.State().Format() < topology.Format5 && library.PlainName(code) != library.Name(code)
+	if sr.cluster.State().Format() >= topology.Format5 {
+		return false
+	}
+	return library.PlainName(code) != library.Name(code)
 }
 
 // LoadLibrary runs FUNCTION LOAD.
