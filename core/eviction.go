@@ -58,7 +58,8 @@ func (n *Node) continueEviction() {
 }
 
 // makeRoomForImport is makeRoom for keys that arrive from another node. makeRoom may leave its work
-// for later, and an import cannot be refused then, so they pass the limit only if that work can help.
+// for later, and an import cannot be refused then, so they pass the limit only if that work can
+// help.
 func (n *Node) makeRoomForImport() bool {
 	if n.store.Status.ReserveReached {
 		return false // the keys would use up the room for a rewrite
