@@ -79,7 +79,7 @@ func startWithPrimaryPorts(t *testing.T, flags ...string) []*primaryPortNode {
 		stopping.Wait()
 	})
 	awaitPrimary(t, nodes, nil)
-	// The replicas may be in sync before all nodes are voters, and then the tests' majorities are wrong.
+	// The replicas may be in sync while one node is still the only voter.
 	for _, n := range nodes {
 		servertest.Await(t, "every node is ready", func() bool { return strings.Contains(n.ask("INFO", "server"), "ember_ready:1") })
 	}
