@@ -119,6 +119,8 @@ type allowedLoss struct {
 	facts.Loss
 	// oldFormat is set if keys may have migrated to the shard below format level 4.
 	oldFormat bool
+	// takeover is set if an operator has chosen the primary, and so given up what it lacks.
+	takeover bool
 	// awaited excuses reads in the shard's slots from the change of the configuration until the new
 	// primary serves. It is nil for a loss that takes effect at once.
 	awaited *spec.Excuse

@@ -72,12 +72,15 @@ func (c *cluster) onInSyncChanged(change topology.Command, before *topology.Stat
 	if !c.Oracle.Allow(&allowed, r) {
 		return
 	}
+	takeover := r.Takeover
 	if s.pending != nil {
 		s.pending.awaited.To = c.Now()
+		// The chosen node may restart before it serves.
+		takeover = takeover || (s.pending.takeover && changed.Primary == shard.Primary)
 	}
 	s.lostEpoch = shard.Epoch
-	s.pending = &allowedLoss{Loss: facts.Loss{Loss: allowed, Shard: shard.ID}}
-	if !forced && !(unaware && len(shard.InSync) == 1) {
+	s.pending = &allowedLoss{Loss: facts.Loss{Loss: allowed, Shard: shard.ID}, takeover: takeover}
+	if !forced && !takeover && !(unaware && len(shard.InSync) == 1) {
 		s.pending.Refusal = c.longerLog(&shard, changed.Primary)
 	}
 	s.pending.awaited = c.excuseLoss(s.pending, new(before.SlotsOf(shard.ID)), sim.Never)
