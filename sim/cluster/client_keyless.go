@@ -56,8 +56,6 @@ func (k *keylessRead) next(c *client, t *task) {
 	}
 	k.conn.write(c, c.encode(k.Args...), t)
 	k.Sent = k.conn.last()
-	k.To = c.cluster.nodeServingAt(k.conn.address)
-	c.cluster.facts.KeylessSent.Emit(&k.KeylessRead)
 }
 
 func (k *keylessRead) answered(c *client, t *task, reply *resp.Value) {

@@ -245,8 +245,6 @@ type FunctionCall struct {
 type KeylessRead struct {
 	Sent
 	Args []string
-	// To is the boot that ran at the address when the client sent the command, or nil.
-	To *Node
 }
 
 // ReplicaRound is a write, a command after it on its connection, and then a read at each replica.

@@ -80,9 +80,8 @@ type Run struct {
 	Restored Topic[Restore]
 	// OperatorAnswered reports the outcome of an attempt at an operator's command.
 	OperatorAnswered Topic[*OperatorReply]
-	// Clients report their reads without a key when they send them, and when they get a reply that
-	// shows data.
-	KeylessSent, KeylessAnswered Topic[*KeylessRead]
+	// Clients report their reads without a key when they get a reply that shows data.
+	KeylessAnswered Topic[*KeylessRead]
 	// They report a round when they send its write, and when WAITAOF is answered.
 	RoundBegan, WaitAOFAnswered Topic[*ReplicaRound]
 	ReplicaAnswered             Topic[*ReplicaRead]
