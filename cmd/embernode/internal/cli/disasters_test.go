@@ -288,7 +288,8 @@ func TestLostShardIsGivenUp(t *testing.T) {
 	c := servertest.Dial(t, f.addresses[lost])
 	servertest.Await(t, "the lost node is flagged", func() bool { return strings.Contains(c.Call("CLUSTER", "NODES"), "master,fail ") })
 	c.Expect("OK", "CLUSTER", "DELSLOTSRANGE", bounds[0], bounds[1])
-	c.Expect("OK", "CLUSTER", "ADDSLOTSRANGE", bounds[0], bounds[1])
+	// The node refuses this if a member is slow to say that it has no keys in the slots.
+	servertest.Await(t, "it takes the slots", func() bool { return c.Call("CLUSTER", "ADDSLOTSRANGE", bounds[0], bounds[1]) == "OK" })
 	c.Expect("OK", "CLUSTER", "FORGET", old)
 	f.awaitHealthy()
 	c.Expect("OK", "SET", lostTag, "new")
