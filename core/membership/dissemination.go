@@ -208,6 +208,11 @@ func (n *Node) receivePart(from wire.NodeID, chunk topology.Chunk) error {
 	}
 	update, whole := n.pull.assembly.Add(chunk)
 	if !whole {
+		// The requested part does not fit if the peer now sends another update to the same version,
+		// as it does once this node has got an earlier version elsewhere.
+		if _, next, _ := n.pull.assembly.Want(); next == chunk.Offset {
+			n.pull.assembly = topology.Assembly{}
+		}
 		n.requestPart()
 		return nil
 	}
