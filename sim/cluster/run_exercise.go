@@ -275,9 +275,14 @@ func (e *exercise) migrateAndReturn() {
 		}
 	}
 	e.migrate(slot, home, away)
-	if e.awaitFinished() {
-		e.migrate(slot, away, home)
+	if !e.awaitFinished() {
+		return
 	}
+	if e.newestState().Migrating() { // a proposal of unknown outcome has opened a slot meanwhile
+		e.skipped = spec.Unsettled
+		return
+	}
+	e.migrate(slot, away, home)
 }
 
 // migrate migrates a slot in either way.
