@@ -55,7 +55,9 @@ func (f *flow) frames(scale points.Scale) iter.Seq2[uint64, []byte] {
 		for f.out.sent < min(len(f.out.bytes), room) {
 			from := f.out.sent
 			f.out.sent += min(len(f.out.bytes)-from, frame)
-			if !yield(f.out.acknowledged+uint64(from), f.out.bytes[from:f.out.sent]) {
+			offset, data := f.out.acknowledged+uint64(from), f.out.bytes[from:f.out.sent]
+			f.out.recordFrame(offset, len(data))
+			if !yield(offset, data) {
 				return
 			}
 		}
@@ -78,6 +80,15 @@ func (f *flow) answered(now time.Duration, offset uint64) bool {
 	f.heard = now
 	f.wait = firstWait
 	f.probing = false
+	switch {
+	case offset > f.out.repeatedTo: // a later message has arrived, so no duplicate is in flight
+		f.out.repeated = 0
+	case stuck && f.out.repeated > 0:
+		// The answer to a duplicate shows no loss. On a slow link, another retransmission would
+		// queue more duplicates in front of the new bytes, without end.
+		f.out.repeated--
+		stuck = false
+	}
 	// After a lost message, the receiver answers each later one with the same offset. Such answers
 	// must not postpone the retransmission, because they go on for as long as clients write.
 	if !stuck || now+f.wait < f.resendAt {
@@ -98,6 +109,12 @@ type outbound struct {
 	skipped int
 	// sent is how many of the bytes are in flight.
 	sent int
+	// highest is the offset up to which bytes have been sent at least once.
+	highest uint64
+	// repeated counts the retransmitted messages that may still be answered as duplicates, and
+	// repeatedTo is highest as it was at the last of them.
+	repeated   int
+	repeatedTo uint64
 	// item is the offset in bytes of the open item, if writing is set.
 	item    int
 	writing bool
@@ -128,6 +145,15 @@ func (o *outbound) end() {
 		binary.BigEndian.PutUint32(o.bytes[o.item+1:], uint32(len(o.bytes)-o.item-itemHeader))
 		o.writing = false
 	}
+}
+
+// recordFrame counts a message if it repeats earlier bytes.
+func (o *outbound) recordFrame(offset uint64, size int) {
+	if offset < o.highest {
+		o.repeated++
+		o.repeatedTo = o.highest
+	}
+	o.highest = max(o.highest, offset+uint64(size))
 }
 
 // received drops the bytes before offset. It reports false if offset is outside the buffer or
