@@ -122,6 +122,7 @@ func TestManyUnknownWritesAreDecidedInFewSteps(t *testing.T) {
 		{1000, 0, DefaultStepBudget / 16, []string{"read", "write"}},
 		{100, 0, DefaultStepBudget, []string{"read", "write", "swap"}},
 		{100, 3, DefaultStepBudget / 4, []string{"read", "write"}},
+		{1000, 5, DefaultStepBudget / 2, []string{"read", "write"}},
 		{200, 0, DefaultStepBudget / 4, []string{"read", "add"}},
 	} {
 		t.Run(fmt.Sprint(test.verbs, test.values), func(t *testing.T) {

@@ -133,12 +133,17 @@ func (s *sweep[V]) finish(number int) *frontier[V] {
 // remaining calls commute with it, so they can take effect later.
 func (s *sweep[V]) related(number int) []int {
 	related := []int{number}
-	for i := 0; i < len(related); i++ {
-		for _, other := range s.open {
-			if !slices.Contains(related, other) && shareKey(s.calls[related[i]], s.calls[other]) {
+	unrelated := withoutIndex(s.open, number)
+	for i := 0; i < len(related) && len(unrelated) > 0; i++ {
+		rest := unrelated[:0]
+		for _, other := range unrelated {
+			if shareKey(s.calls[related[i]], s.calls[other]) {
 				related = append(related, other)
+			} else {
+				rest = append(rest, other)
 			}
 		}
+		unrelated = rest
 	}
 	return related
 }
