@@ -381,3 +381,26 @@ func TestKeyOfAnOpenSlotDoesNotExpireUnderAScript(t *testing.T) {
 		t.Errorf("the transaction returned %q", got)
 	}
 }
+
+// The rest of a transaction runs after its script has ended, outside the step that read it.
+func TestLongReplyAfterAScriptHoldsTheClient(t *testing.T) {
+	g := newUnreplicatedGroup(t, func() Options {
+		options := slicedScripts()
+		options.Limits.ReplyBurst = 100
+		return options
+	})
+	long := strings.Repeat("x", 200)
+	g.suspend(0, request("MULTI")+longRead+request("ECHO", long)+request("EXEC")+request("PING"))
+	h := g.nodes[0]
+	for h.node.ScriptSuspended() {
+		h.clock.Now += time.Second
+		h.step(&DeadlineReached{})
+	}
+	if got := h.take(scriptClient); !strings.HasSuffix(got, long+"\r\n") {
+		t.Fatalf("before its output has drained, the client gets %q", got)
+	}
+	h.drainAll()
+	if got := g.scriptOutcome(0); got != "+PONG\r\n" {
+		t.Errorf("after its output has drained, the client gets %q", got)
+	}
+}

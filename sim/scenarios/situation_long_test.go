@@ -21,7 +21,7 @@ import (
 
 // With -repair the test varies the seed and the timing of each plan that misses its situation, and
 // rewrites the plan if a variant reaches it. If the plan names planted bugs, it and any variant
-// must also fail with each of them. An unverified plan is never rewritten:
+// must also fail with each of them:
 //
 //	go test ./sim/scenarios -run TestSavedRunsReachTheirSituations -repair 2000000
 var repairEvents = flag.Uint64("repair", 0, "repair saved plans, simulating at most this many events for each")
@@ -51,15 +51,12 @@ func TestSavedRunsReachTheirSituations(t *testing.T) {
 				t.Fatal(err)
 			}
 			reached, _ := s.try(t, script)
-			advice := "run this test with -repair"
-			if s.unverified {
-				advice = "-repair cannot tell whether a variant guards anything, so name a planted bug or delete the plan"
-			} else if *repairEvents > 0 {
+			if *repairEvents > 0 {
 				reached = s.repair(t, path, script, reached, s.catcher(t, planted))
 			}
 			// A lapsed plan may reach its situation by chance, which is no reason to fail.
 			if reached < len(s.steps) && !s.lapsed {
-				t.Errorf("the run does not reach step %d, %q: %s", reached+1, s.steps[reached].line, advice)
+				t.Errorf("the run does not reach step %d, %q: run this test with -repair", reached+1, s.steps[reached].line)
 			}
 		})
 	}

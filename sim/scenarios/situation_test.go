@@ -20,11 +20,10 @@ import (
 // match no line between the two steps around it. The line "# lapsed: REASON" marks a plan that is
 // known not to reach its situation.
 //
-// The comment also says what the plan guards against, in one of three ways:
+// The comment also says what the plan guards against, in one of two ways:
 //
 //	# catches: BUG          the plan must fail with this planted bug; there may be several
 //	# accepted-by: CHECK    the run is correct, and this check once raised a false alarm
-//	# unverified: REASON    the plan was saved for a bug, but no planted bug makes it fail
 //
 // "go run ./sim/mutants --saved" checks the first, and -repair keeps it true.
 
@@ -34,8 +33,8 @@ type situation struct {
 	lapsed bool
 	// bugs are the planted bugs that the plan catches.
 	bugs []string
-	// falseAlarm and unverified are set by the lines "accepted-by" and "unverified".
-	falseAlarm, unverified bool
+	// falseAlarm is set by the line "accepted-by".
+	falseAlarm bool
 }
 
 type situationStep struct {
@@ -55,8 +54,6 @@ func parseSituation(note string) (s situation, err error) {
 			s.bugs = append(s.bugs, pattern)
 		case "accepted-by":
 			s.falseAlarm = pattern != ""
-		case "unverified":
-			s.unverified = pattern != ""
 		case "without":
 			without, err = regexp.Compile(pattern)
 		case "reaches":
@@ -72,18 +69,16 @@ func parseSituation(note string) (s situation, err error) {
 		return s, fmt.Errorf("the comment needs %q lines, and each %q between two of them (see situation_test.go)", "# reaches:", "# without:")
 	}
 	if !s.hasOnePurpose() {
-		return s, fmt.Errorf("the comment needs exactly one of %q, %q and %q (see situation_test.go)",
-			"# catches: BUG", "# accepted-by: CHECK", "# unverified: REASON")
+		return s, fmt.Errorf("the comment needs exactly one of %q and %q (see situation_test.go)",
+			"# catches: BUG", "# accepted-by: CHECK")
 	}
 	return s, nil
 }
 
 // hasOnePurpose reports whether the comment says in exactly one way what the plan guards against.
 func (s *situation) hasOnePurpose() bool {
-	if len(s.bugs) > 0 {
-		return !s.falseAlarm && !s.unverified
-	}
-	return s.falseAlarm != s.unverified
+	catchesBugs := len(s.bugs) > 0
+	return catchesBugs != s.falseAlarm
 }
 
 // progress is the trace of a run, which follows the steps of a situation.
@@ -152,14 +147,11 @@ func TestSituationNeedsItsStepsInOrder(t *testing.T) {
 
 func TestSituationNeedsOnePurpose(t *testing.T) {
 	for lines, valid := range map[string]bool{
-		"catches: a\ncatches: b\n":           true,
-		"accepted-by: rest\n":                true,
-		"unverified: a reason\n":             true,
-		"":                                   false,
-		"unverified\n":                       false,
-		"catches: a\naccepted-by: rest\n":    false,
-		"catches: a\nunverified: a reason\n": false,
-		"accepted-by: rest\nunverified: a\n": false,
+		"catches: a\ncatches: b\n":        true,
+		"accepted-by: rest\n":             true,
+		"":                                false,
+		"accepted-by\n":                   false,
+		"catches: a\naccepted-by: rest\n": false,
 	} {
 		if _, err := parseSituation(lines + "reaches: crash\n"); (err == nil) != valid {
 			t.Errorf("%q: the error is %v", lines, err)
