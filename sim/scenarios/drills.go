@@ -238,7 +238,7 @@ func (s *builder) drillLateCommits() {
 	e := s.beginEpisodes(4)
 	s.workload.Strings, s.workload.Counters, s.workload.Tags = 1, 1, 1
 	for i := range s.config.Clients {
-		s.config.Clients[i] = cluster.ClientConfig{Depth: 4, Style: cluster.StyleNaive}
+		s.config.Clients[i] = cluster.ClientConfig{Depth: 4, Cache: cluster.CacheEmpty, Style: cluster.StyleNaive}
 	}
 	for e.at = time.Second / 2; e.at < s.options.Duration; e.at += 2 * time.Second {
 		number, owner := e.slot()

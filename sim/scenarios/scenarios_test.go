@@ -84,8 +84,11 @@ func TestReplayIsBitForBit(t *testing.T) {
 			t.Fatal(err)
 		}
 		replayed, err := scenarios.Replay(script, cluster.Watch{})
-		if err != nil || replayed.Hash != original.Hash || !slices.Equal(replayed.Setting, original.Setting) {
-			t.Errorf("%s: %v, hash %s, originally %s", scenario.Name, err, replayed.Hash, original.Hash)
+		if err != nil {
+			t.Fatalf("%s: %v", scenario.Name, err)
+		}
+		if replayed.Hash != original.Hash || !slices.Equal(replayed.Setting, original.Setting) {
+			t.Errorf("%s: hash %s, originally %s", scenario.Name, replayed.Hash, original.Hash)
 		}
 	}
 }
