@@ -51,6 +51,24 @@ func TestMigrationFailsAtTheTargetsMaxmemory(t *testing.T) {
 	}
 }
 
+// The target deletes only one expired key at a time, and the keys that arrive may be the last.
+func TestImportIsRefusedWhileTheTargetMakesRoom(t *testing.T) {
+	t.Parallel()
+	g := newTestGroup(t, 3)
+	target := g.nodes[2].node
+	target.expiry.off = true
+	for i := range 20 {
+		g.expect(2, fmt.Sprint("SET {foo}", i, " 1 PX 1"), replyOK)
+	}
+	g.pass(1)
+	g.expect(2, "CONFIG SET maxmemory-eviction-tenacity 0", replyOK)
+	target.expiry.off = false
+	target.memory.Limit = target.space.Bytes() / 2
+	if target.makeRoomForImport() {
+		t.Errorf("it accepts keys with %d bytes in use and a limit of %d", target.memory.Used(), target.memory.Limit)
+	}
+}
+
 // A full cache makes room for a migration with its own keys.
 func TestMigrationEvictsTheTargetsOwnKeys(t *testing.T) {
 	t.Parallel()
