@@ -223,17 +223,20 @@ func TestRotationClosesStreams(t *testing.T) {
 	left.OpenStream(right.LocalAddress())
 	h.Run(func() bool { return len(atLeft.opened) == 1 && len(atRight.opened) == 1 })
 	old, next := "first-secret-of-this-test", "second-secret-of-this-test"
-	for _, secrets := range []string{old + " " + next, next + " " + old} {
+	for i, secrets := range []string{old + " " + next, next + " " + old} {
 		left.SetRing(ring(t, secrets))
 		right.SetRing(ring(t, secrets))
 		left.SendDatagram(right.LocalAddress(), []byte("x"))
-		seen := 0
-		h.Run(func() bool { seen = len(atRight.datagrams); return seen > 0 })
-		atRight.datagrams = nil
+		h.Run(func() bool { return len(atRight.datagrams) > i })
 	}
-	h.Run(func() bool { return true })
-	if len(atLeft.closed) > 0 {
-		t.Fatalf("closed for %v", atLeft.reasons)
+	// The logs may be read only in Run while the buses can still write to them.
+	var reasons []error
+	h.Run(func() bool {
+		reasons = atLeft.reasons
+		return true
+	})
+	if len(reasons) > 0 {
+		t.Fatalf("closed for %v", reasons)
 	}
 	right.SetRing(ring(t, next))
 	h.Run(func() bool { return len(atLeft.closed) == 1 && len(atRight.closed) == 1 })
