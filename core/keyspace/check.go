@@ -10,7 +10,7 @@ import (
 // every block. Each call checks only a rotating subset of the empty slots, because checking all of
 // them would dominate its running time.
 func (s *Space) Check() error {
-	seen := inventory{external: make([]bool, s.store.outside.entries.length), nodes: make([]bool, s.store.nodes.references.length)}
+	seen := inventory{external: make([]bool, s.store.outside.entries.length), owners: make([]uint16, s.store.nodes.references.length)}
 	for slot, ok := s.occupied.Next(0); ok; slot, ok = s.occupied.Next(slot + 1) {
 		t := s.tables[slot]
 		if t == nil {
@@ -78,8 +78,10 @@ func (s *Space) checkEmpty() error {
 // inventory accumulates what Check has seen.
 type inventory struct {
 	totals
-	// external and nodes mark the external indexes and node IDs that have an owner.
-	external, nodes []bool
+	// external marks the external indexes that have an owner.
+	external []bool
+	// owners counts the trees that hold each node ID.
+	owners []uint16
 }
 
 type totals struct {

@@ -7,8 +7,7 @@ import (
 )
 
 // cloner copies a collection for COPY. Leaves that own no external strings or nested trees are
-// shared copy-on-write, which makes a copy about a thousand times faster than inserting the
-// elements one by one.
+// shared copy-on-write, so it usually copies only the inner nodes.
 type cloner struct {
 	store *store
 	// texts maps the indexes of external strings to those of their copies, because the two trees of
@@ -18,15 +17,15 @@ type cloner struct {
 
 // cloneNode creates a node with the same content and size as the given one.
 func (s *store) cloneNode(node uint32) uint32 {
-	units := s.arena.at(*s.nodes.references.at(int(node))).header().units()
+	h := s.nodeBlock(node).header()
 	clone := s.newNodeID()
-	ref := s.arena.allocate(units)
+	ref := s.arena.allocate(h.units())
 	b := s.arena.at(ref)
-	copy(b[:units*unitBytes], s.arena.at(*s.nodes.references.at(int(node))))
-	b.setHeader(b.header().withHint(0))
+	copy(b[:nodeHeaderBytes+h.contentLength()], s.nodeBlock(node))
+	b.setHeader(h.withAccess(uint32(h.contentLength())))
 	binary.LittleEndian.PutUint32(b[headerBytes:], clone)
 	*s.nodes.references.at(int(clone)) = ref
-	s.nodes.bytes += int64(units) * unitBytes
+	s.nodes.bytes += int64(h.units()) * unitBytes
 	return clone
 }
 
@@ -35,8 +34,9 @@ func (c *cloner) tree(root uint32) uint32 {
 	if root == 0 {
 		return 0
 	}
-	if c.mayShare(root) {
-		return c.store.shareNode(root)
+	if b := c.store.nodeBlock(root); c.mayShare(b) {
+		c.store.addSharer(b)
+		return root
 	}
 	clone := c.store.cloneNode(root)
 	content, isInner := c.store.node(clone)
@@ -45,23 +45,22 @@ func (c *cloner) tree(root uint32) uint32 {
 		return clone
 	}
 	c.store.prefetchChildren(content)
-	for at := 0; at < len(content); at += childBytes {
-		below := c.tree(readChild(content, at).node)
-		content, _ = c.store.node(clone) // allocations may have moved it
-		binary.LittleEndian.PutUint32(content[at+8:], below)
+	for index := range len(content) / childBytes {
+		original := nodeAt(content, index)
+		if below := c.tree(original); below != original {
+			content, _ = c.store.node(clone) // allocations may have moved it
+			setNodeAt(content, index, below)
+		}
 	}
 	return clone
 }
 
-// mayShare reports whether a node's block can be shared with the copy: it must be a leaf that owns
-// nothing else and is not already shared.
-func (c *cloner) mayShare(node uint32) bool {
-	content, isInner := c.store.node(node)
-	if isInner || len(c.texts) > 0 || c.store.arena.at(*c.store.nodes.references.at(int(node))).header().hint() == sharedBlock {
-		return false
-	}
-	head := binary.LittleEndian.Uint16(content)
-	return head&flagExternal == 0 && head&(flagPairs|flagNests) != flagPairs|flagNests
+// mayShare reports whether the copy can share the node in a block. It must be a leaf that owns
+// nothing else.
+func (c *cloner) mayShare(b block) bool {
+	h, head := b.header(), binary.LittleEndian.Uint16(b[nodeHeaderBytes:])
+	owns := head&flagExternal != 0 || head&(flagPairs|flagNests) == flagPairs|flagNests
+	return h.encoding() != innerEncoding && !owns && len(c.texts) == 0 && h.sharers() < maxSharers
 }
 
 // leaf gives a copied leaf its own external strings and nested trees.

@@ -191,7 +191,7 @@ func (c *treeCheck) visit(node uint32, level int, low, high uint64) (count int, 
 	if err := c.store.checkNode(node, c.seen); err != nil {
 		return 0, err
 	}
-	c.bytes += int64(c.store.arena.at(*c.store.nodes.references.at(int(node))).header().units()) * unitBytes
+	c.bytes += int64(c.store.nodeBlock(node).header().units()) * unitBytes
 	content, isInner := c.store.node(node)
 	if !isInner {
 		if c.height < 0 {
@@ -251,23 +251,23 @@ func (c *treeCheck) checkKeys(r *run, low, high uint64) error {
 	return nil
 }
 
-// checkNode verifies that a node ID leads to that node's block and has a single owner, and adds it
-// to seen.
+// checkNode verifies that a node ID leads to that node's block, and counts one more owner in seen.
 func (s *store) checkNode(node uint32, seen *inventory) error {
-	if node == 0 || int(node) >= len(seen.nodes) || seen.nodes[node] {
-		return fmt.Errorf("node %d is missing or has two owners", node)
+	if node == 0 || int(node) >= len(seen.owners) {
+		return fmt.Errorf("node %d is missing", node)
 	}
-	seen.nodes[node] = true
-	b := s.arena.at(*s.nodes.references.at(int(node)))
+	b := s.nodeBlock(node)
 	h := b.header()
-	number := b.nodeID()
-	sharer, shared := s.nodes.sharers[number]
-	if !h.live() || h.kind() != nodeType || number != node && !(shared && sharer == node) || shared != (h.hint() == sharedBlock) {
-		return fmt.Errorf("node %d has a block with header %#x and ID %d, shared %t", node, uint64(h), number, shared)
+	if !h.live() || h.kind() != nodeType || b.nodeID() != node || h.isShared() && h.encoding() == innerEncoding {
+		return fmt.Errorf("node %d has a block with header %#x and ID %d", node, uint64(h), b.nodeID())
 	}
-	if number == node {
+	if int(seen.owners[node]) > h.sharers() {
+		return fmt.Errorf("node %d has more than %d owners", node, 1+h.sharers())
+	}
+	if seen.owners[node] == 0 {
 		seen.live += uint64(h.units())
 	}
+	seen.owners[node]++
 	return nil
 }
 
@@ -279,14 +279,15 @@ func (s *store) checkNodes(seen *inventory) error {
 			return err
 		}
 	}
+	free := make([]bool, len(seen.owners))
 	for node := s.nodes.free; node != 0; node = uint32(*s.nodes.references.at(int(node))) {
-		if seen.nodes[node] {
+		if seen.owners[node] > 0 || free[node] {
 			return fmt.Errorf("node %d is both free and in use, or free twice", node)
 		}
-		seen.nodes[node] = true
+		free[node] = true
 	}
-	for node := 1; node < len(seen.nodes); node++ {
-		if !seen.nodes[node] {
+	for node := 1; node < len(free); node++ {
+		if !free[node] && int(seen.owners[node]) <= s.nodeBlock(uint32(node)).header().sharers() {
 			return fmt.Errorf("node %d is leaked", node)
 		}
 	}

@@ -220,6 +220,7 @@ func (e *editor) closeTimes(expiring *editor) {
 		}
 		e.times, e.meta.members = expiring.meta.root, expiring.meta.members
 	case wasLeaf:
+		e.times = s.unshare(e.times)
 		s.writeNode(e.times, few.data)
 	default:
 		e.times = s.makeNode(text, few.data)

@@ -99,9 +99,9 @@ func (l *blockLeaf) open(t *tree, node uint32, change int) bool {
 	s := t.store
 	b := s.arena.at(*s.nodes.references.at(int(node)))
 	h := b.header()
-	l.block, l.store, l.kind, l.data = b, s, t.kind, b[nodeHeaderBytes:nodeHeaderBytes+int(h.access()):int(h.units())*unitBytes]
+	l.block, l.store, l.kind, l.data = b, s, t.kind, b[nodeHeaderBytes:nodeHeaderBytes+h.contentLength():int(h.units())*unitBytes]
 	size := len(l.data) + change
-	return h.hint() != sharedBlock && size <= min(cap(l.data), s.leafBytes) && size >= s.leafBytes/smallNode && 2*nodeUnits(size) >= h.units()
+	return !h.isShared() && size <= min(cap(l.data), s.leafBytes) && size >= s.leafBytes/smallNode && 2*nodeUnits(size) >= h.units()
 }
 
 // close records the leaf's new length.

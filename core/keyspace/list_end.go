@@ -59,7 +59,7 @@ func (e *listEnd) inTree(s *store, node uint32) {
 		ref := *s.nodes.references.at(int(node))
 		chunk, at := s.arena.chunks[ref.chunk()].bytes, int(ref.unit())*unitBytes
 		h := header(binary.LittleEndian.Uint64(chunk[at:]))
-		length := int(h.access())
+		length := h.contentLength()
 		if h.encoding() != innerEncoding {
 			end := headerBytes + h.valueLength()
 			e.height, e.block, e.start, e.length = height, ref, nodeHeaderBytes, length
@@ -171,7 +171,7 @@ func (e *listEnd) changeLeaf(s *store, mutation *Mutation, change uint16) bool {
 	h := leaf.header()
 	run := leaf[e.start : e.start+max(e.length, e.most)]
 	head := binary.LittleEndian.Uint16(run)
-	if head&flagExternal != 0 || e.height == 0 || h.hint() == sharedBlock {
+	if head&flagExternal != 0 || e.height == 0 || h.isShared() {
 		return false
 	}
 	length := e.length

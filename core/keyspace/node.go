@@ -15,19 +15,18 @@ import (
 //	└────────┴────────┴─────────────────────┴───────┘
 //
 // The header is that of an entry with no key and the type nodeType. Its encoding distinguishes
-// leaves from inner nodes, and its access record holds the length of the content.
+// leaves from inner nodes. Its access record holds the length of the content and, above that, the
+// number of sharers.
 //
-// A copied collection shares leaf blocks with the original until either changes. The encoding hint
-// of such a block is sharedBlock.
+// A copied collection shares leaves with the original: both trees hold the same ID. A sharer is
+// each tree beyond the first. A tree that changes a shared leaf replaces it with its own copy first.
 type nodeTable struct {
 	// references maps an ID to its block. For a free ID it holds the next free ID instead.
 	references pages[reference]
 	// free is the first free ID, or 0 if there is none. No node has ID 0.
 	free uint32
-	// bytes is the total size of all nodes.
+	// bytes is the total size of all nodes. A shared leaf counts once for each tree.
 	bytes int64
-	// sharers maps the ID stored in a shared block to the other node that uses the block.
-	sharers map[uint32]uint32
 	// garbage lists the roots of unreachable subtrees that await lazy freeing.
 	garbage pages[uint32]
 	// added counts the nodes that were created while garbage was queued, until upkeep pays for
@@ -47,9 +46,22 @@ const (
 	// A node is allocated with 1/nodeSlack of its content as slack. A leaf at the end of a queue
 	// gets as much slack as content. No leaf gets slack beyond the size at which it would split.
 	nodeSlack = 8
-	// sharedBlock is the encoding hint of a block that two nodes share.
-	sharedBlock = 1
+	// sharersShift is the position of the number of sharers in a node's access record.
+	sharersShift = 12
+	maxSharers   = 1<<(64-accessShift-sharersShift) - 1
+	// oneSharer is what a sharer adds to a node's header.
+	oneSharer header = 1 << (accessShift + sharersShift)
 )
+
+const _ = -uint(maxNodeBytes >> sharersShift) // fails to compile unless every length fits
+
+// contentLength returns the length of a node's content.
+func (h header) contentLength() int { return int(h.access() & (1<<sharersShift - 1)) }
+
+// sharers returns the number of trees beyond the first that hold a node.
+func (h header) sharers() int { return int(h / oneSharer) }
+
+func (h header) isShared() bool { return h >= oneSharer }
 
 func nodeUnits(content int) uint32 {
 	return uint32(nodeHeaderBytes+content+unitBytes-1) / unitBytes
@@ -106,16 +118,18 @@ func (s *store) fillNode(node uint32, enc encoding, content []byte, room int) {
 func (s *store) node(node uint32) (content []byte, isInner bool) {
 	ref := *s.nodes.references.at(int(node))
 	h := s.arena.header(ref)
-	return s.arena.slice(ref, nodeHeaderBytes, int(h.access())), h.encoding() == innerEncoding
+	return s.arena.slice(ref, nodeHeaderBytes, h.contentLength()), h.encoding() == innerEncoding
 }
 
-// writeNode replaces a node's content. It reuses the block if that is unshared, large enough, and
-// would not be mostly empty.
+// nodeBlock returns a node's block.
+func (s *store) nodeBlock(node uint32) block { return s.arena.at(*s.nodes.references.at(int(node))) }
+
+// writeNode replaces the content of a node that is not shared. It reuses the block if that is large
+// enough, and would not be mostly empty.
 func (s *store) writeNode(node uint32, content []byte) {
-	ref := *s.nodes.references.at(int(node))
-	b := s.arena.at(ref)
+	b := s.nodeBlock(node)
 	h := b.header()
-	if units := nodeUnits(len(content)); units <= h.units() && 2*units >= h.units() && h.hint() != sharedBlock {
+	if units := nodeUnits(len(content)); units <= h.units() && 2*units >= h.units() && !h.isShared() {
 		b.setHeader(h.withAccess(uint32(len(content))))
 		copy(b[nodeHeaderBytes:], content)
 		return
@@ -124,11 +138,11 @@ func (s *store) writeNode(node uint32, content []byte) {
 	s.fillNode(node, h.encoding(), content, len(content)/nodeSlack)
 }
 
-// writeLeaf writes an edited run back to its leaf. If rows were added at either end of the tree, a
-// new block gets extra slack.
+// writeLeaf writes an edited run back to a leaf that is not shared. If rows were added at either
+// end of the tree, a new block gets extra slack.
 func (s *store) writeLeaf(node uint32, r *run, added edge) {
 	if r.inPlace {
-		b := s.arena.at(*s.nodes.references.at(int(node)))
+		b := s.nodeBlock(node)
 		if h := b.header(); 2*nodeUnits(len(r.data)) >= h.units() {
 			b.setHeader(h.withAccess(uint32(len(r.data))))
 			return
@@ -143,63 +157,67 @@ func (s *store) writeLeaf(node uint32, r *run, added edge) {
 	s.writeNode(node, r.data)
 }
 
-// releaseBlock detaches a node from its block, and frees the block unless it is shared.
+// releaseBlock frees the block of a node that is not shared.
 func (s *store) releaseBlock(node uint32) {
 	ref := *s.nodes.references.at(int(node))
-	b := s.arena.at(ref)
-	h := b.header()
+	h := s.arena.header(ref)
+	if h.isShared() {
+		panic(fmt.Sprintf("keyspace: shared leaf %d is rewritten", node))
+	}
 	s.nodes.bytes -= int64(h.units()) * unitBytes
-	if h.hint() != sharedBlock {
-		s.arena.free(ref, h.units())
-		return
-	}
-	owner := b.nodeID()
-	if owner == node {
-		binary.LittleEndian.PutUint32(b[headerBytes:], s.nodes.sharers[owner])
-	}
-	delete(s.nodes.sharers, owner)
-	b.setHeader(h.withHint(0))
+	s.arena.free(ref, h.units())
 }
 
 // nodeID returns the ID stored in a node's block.
 func (b block) nodeID() uint32 { return binary.LittleEndian.Uint32(b[headerBytes:]) }
 
-// isShared reports whether a leaf shares its block with another node.
+// isShared reports whether several trees hold a leaf.
 func (s *store) isShared(node uint32) bool {
-	return s.arena.header(*s.nodes.references.at(int(node))).hint() == sharedBlock
+	return s.arena.header(*s.nodes.references.at(int(node))).isShared()
 }
 
-// shareNode creates a node that shares a leaf's block, which must not be shared already.
-func (s *store) shareNode(node uint32) uint32 {
-	ref, sharer := *s.nodes.references.at(int(node)), s.newNodeID()
-	b := s.arena.at(ref)
+// addSharer records that one more tree holds the leaf in a block.
+func (s *store) addSharer(b block) {
 	h := b.header()
-	b.setHeader(h.withHint(sharedBlock))
-	if s.nodes.sharers == nil {
-		s.nodes.sharers = map[uint32]uint32{}
-	}
-	s.nodes.sharers[node] = sharer
-	*s.nodes.references.at(int(sharer)) = ref
+	b.setHeader(h + oneSharer)
 	s.nodes.bytes += int64(h.units()) * unitBytes
-	return sharer
 }
 
-// freeNode frees a node, but not its descendants.
+// dropSharer records that one tree less holds the node in a block. It returns false, and does
+// nothing, if the node is not shared.
+func (s *store) dropSharer(b block) bool {
+	h := b.header()
+	if !h.isShared() {
+		return false
+	}
+	b.setHeader(h - oneSharer)
+	s.nodes.bytes -= int64(h.units()) * unitBytes
+	return true
+}
+
+// unshare returns the ID under which a tree may change its leaf: that of a new copy if the leaf is
+// shared, and otherwise node. The caller stores the result in the leaf's parent.
+func (s *store) unshare(node uint32) uint32 {
+	if s.dropSharer(s.nodeBlock(node)) {
+		return s.cloneNode(node)
+	}
+	return node
+}
+
+// freeNode frees a node, but not its descendants. A shared leaf remains for the other trees.
 func (s *store) freeNode(node uint32) {
 	s.pathCache.forget()
+	if s.dropSharer(s.nodeBlock(node)) {
+		return
+	}
 	s.releaseBlock(node)
 	*s.nodes.references.at(int(node)) = reference(s.nodes.free)
 	s.nodes.free = node
 }
 
-// onNodeMoved updates the references to a node whose block has moved.
+// onNodeMoved updates the reference to a node whose block has moved.
 func (s *store) onNodeMoved(to reference) {
-	b := s.arena.at(to)
-	number := b.nodeID()
-	*s.nodes.references.at(int(number)) = to
-	if b.header().hint() == sharedBlock {
-		*s.nodes.references.at(int(s.nodes.sharers[number])) = to
-	}
+	*s.nodes.references.at(int(s.arena.at(to).nodeID())) = to
 }
 
 // freeLater queues a tree for lazy freeing.
@@ -216,10 +234,7 @@ func (s *store) freeGarbage(limit int) int {
 		s.nodes.garbage.pop()
 		content, isInner := s.node(node)
 		if isInner {
-			s.prefetchChildren(content)
-			for at := 0; at < len(content); at += childBytes {
-				s.nodes.garbage.push(readChild(content, at).node)
-			}
+			s.dropChildren(content)
 		} else if binary.LittleEndian.Uint16(content)&(flagExternal|flagNests) != 0 {
 			for _, root := range s.nested(content) {
 				s.freeLater(root)
@@ -231,10 +246,21 @@ func (s *store) freeGarbage(limit int) int {
 	return limit
 }
 
+// dropChildren queues the children of an inner node for lazy freeing. It lets go of shared leaves
+// at once, because that costs no more than queueing them.
+func (s *store) dropChildren(inner []byte) {
+	s.prefetchChildren(inner)
+	for index := range len(inner) / childBytes {
+		if node := nodeAt(inner, index); !s.dropSharer(s.nodeBlock(node)) {
+			s.nodes.garbage.push(node)
+		}
+	}
+}
+
 // prefetchChildren prefetches the children of an inner node.
 func (s *store) prefetchChildren(inner []byte) {
-	for at := 0; at < len(inner); at += childBytes {
-		prefetchEntry(&s.arena.at(*s.nodes.references.at(int(readChild(inner, at).node)))[0])
+	for index := range len(inner) / childBytes {
+		prefetchEntry(s.arena.address(*s.nodes.references.at(int(nodeAt(inner, index)))))
 	}
 }
 

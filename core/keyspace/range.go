@@ -179,7 +179,7 @@ func (f *rangeFilter) visitLeaf(c child) {
 		s.freeNode(c.node)
 		return
 	case !leaf.inPlace && len(leaf.data) < before:
-		s.writeNode(c.node, leaf.data)
+		c = s.writeChild(c, &leaf)
 	case leaf.inPlace:
 		b := s.arena.at(*s.nodes.references.at(int(c.node)))
 		b.setHeader(b.header().withAccess(uint32(len(leaf.data))))
@@ -203,6 +203,7 @@ func (f *rangeFilter) finish() {
 		one.count = f.merge(&leaf)
 	}
 	if leaf.inPlace || len(f.together) > 1 {
+		one.node = s.unshare(one.node)
 		s.writeLeaf(one.node, &leaf, inMiddle)
 	}
 	for _, c := range f.together[1:] {

@@ -227,8 +227,8 @@ func (g *groupEditor) setPending(name []byte, id StreamID, delivered int64, deli
 	var at textPos
 	old := pending.locate(key.bytes(), &at)
 	sameOwner := at.found && string(old[pendingBytes:]) == string(name)
-	if sameOwner && len(old) <= maxShortText && len(s.nodes.sharers) == 0 {
-		appendPending(old[:0], delivered, deliveries, nil) // no leaf is shared, so write in place
+	if sameOwner && len(old) <= maxShortText && !s.isShared(at.path.leaf) {
+		appendPending(old[:0], delivered, deliveries, nil) // in place
 		return
 	}
 	var c consumerPos

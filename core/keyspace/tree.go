@@ -68,6 +68,10 @@ func nodeAt(inner []byte, index int) uint32 {
 	return binary.LittleEndian.Uint32(within(inner, index*childBytes+8, 4))
 }
 
+func setNodeAt(inner []byte, index int, node uint32) {
+	binary.LittleEndian.PutUint32(within(inner, index*childBytes+8, 4), node)
+}
+
 func countAt(inner []byte, index int) int {
 	return int(binary.LittleEndian.Uint32(within(inner, index*childBytes+12, 4)))
 }
@@ -114,12 +118,12 @@ func (t *tree) leaf(p *path) run {
 // edit returns the run at the end of a path for modification. The caller writes it back with put,
 // unless it made no change. The run is edited in place while its block has room and is not shared.
 func (t *tree) edit(p *path) (r run) {
-	b := t.store.arena.at(*t.store.nodes.references.at(int(p.leaf)))
+	b := t.store.nodeBlock(p.leaf)
 	h := b.header()
-	end := nodeHeaderBytes + int(h.access())
+	end := nodeHeaderBytes + h.contentLength()
 	r.store, r.kind, r.inPlace, r.data = t.store, t.kind, true, b[nodeHeaderBytes:end:int(h.units())*unitBytes]
 	r.countBefore = uint16(r.count())
-	if h.hint() == sharedBlock {
+	if h.isShared() {
 		r.copyOut(0)
 	}
 	return r
@@ -156,6 +160,9 @@ func (t *tree) put(p *path, r *run, added edge) {
 		t.restructure(p, r, added)
 		return
 	}
+	if !r.inPlace {
+		t.setLeaf(p, s.unshare(p.leaf))
+	}
 	s.writeLeaf(p.leaf, r, added)
 	if change == 0 {
 		return
@@ -164,6 +171,18 @@ func (t *tree) put(p *path, r *run, added edge) {
 		inner, _ := s.node(step.node)
 		addCountAt(inner, step.index(), change)
 	}
+}
+
+// setLeaf makes a node the leaf at the end of p.
+func (t *tree) setLeaf(p *path, node uint32) {
+	p.leaf = node
+	if p.height == 0 {
+		t.root = node
+		return
+	}
+	parent := p.steps[p.height-1]
+	inner, _ := t.store.node(parent.node)
+	setNodeAt(inner, parent.index(), node)
 }
 
 // replacement describes the children that replace those in [from, to) of an inner node.

@@ -1,5 +1,7 @@
 package keyspace
 
+import "encoding/binary"
+
 // Bulk removals such as LTRIM and XTRIM detach whole subtrees and free them lazily. Only the leaves
 // at the two ends of the range are edited.
 //
@@ -55,13 +57,17 @@ func (t *tree) removeChildren(p *path, level, to int) {
 
 // sizeOf returns the size in bytes of a subtree and its external strings.
 func (s *store) sizeOf(node uint32) int64 {
-	bytes := int64(s.arena.at(*s.nodes.references.at(int(node))).header().units()) * unitBytes
-	content, isInner := s.node(node)
-	if isInner {
+	b := s.nodeBlock(node)
+	h := b.header()
+	bytes, content := int64(h.units())*unitBytes, within(b, nodeHeaderBytes, h.contentLength())
+	if h.encoding() == innerEncoding {
 		s.prefetchChildren(content)
-		for at := 0; at < len(content); at += childBytes {
-			bytes += s.sizeOf(readChild(content, at).node)
+		for index := range len(content) / childBytes {
+			bytes += s.sizeOf(nodeAt(content, index))
 		}
+		return bytes
+	}
+	if binary.LittleEndian.Uint16(content)&flagExternal == 0 {
 		return bytes
 	}
 	r := run{store: s, kind: List, data: content}

@@ -24,12 +24,14 @@ func (t *tree) split(children []child, c child, r *run, added edge) []child {
 	return append(children, s.writeChild(c, r))
 }
 
-// writeChild writes a run to c's leaf, or to a new one if c has none, and returns the updated c.
+// writeChild writes a run to c's leaf, or to a new one if c has none or shares it, and returns the
+// updated c.
 func (s *store) writeChild(c child, r *run) child {
 	c.count = uint32(r.count())
 	if c.node == 0 {
 		c.node = s.makeNode(text, r.data)
 	} else {
+		c.node = s.unshare(c.node)
 		s.writeNode(c.node, r.data)
 	}
 	return c
