@@ -23,7 +23,10 @@ var crcTables = func() (tables [16]crc64.Table) {
 
 // addChecksum extends the CRC-64 sum, initially 0, with data. Unlike package crc64, Redis inverts
 // neither the initial nor the final value.
-func addChecksum(sum uint64, data []byte) uint64 {
+func addChecksum(sum uint64, data []byte) uint64 { return addWithTables(addBlocks(sum, data)) }
+
+// addWithTables is addChecksum for any processor.
+func addWithTables(sum uint64, data []byte) uint64 {
 	t := &crcTables
 	for ; len(data) >= 16; data = data[16:] {
 		// The second half does not depend on the sum, so its lookups overlap with the others.
