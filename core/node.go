@@ -153,7 +153,8 @@ func New(options Options, log Recovered) (*Node, error) {
 		Marks: options.Marks, Reply: &n.out.Writer, Unmuted: &n.out.Writer, Space: n.space, Server: n,
 		Sessions: n.sessions, Users: n.access.users, Settings: &n.settings, Statistics: options.Statistics,
 		BeforeFlush: n.reshard.BeforeFlush, BeforeUndeclaredRead: n.waitForWrite, Databases: options.Databases,
-		AbortStop: n.saves.AbortStop, AwaitFailover: func() { n.store.Failovers.Await(n.proposer.PromiseReply()) },
+		AttachBulk: n.out.AttachBulk,
+		AbortStop:  n.saves.AbortStop, AwaitFailover: func() { n.store.Failovers.Await(n.proposer.PromiseReply()) },
 	}
 	n.sentinel.node = n
 	if options.Databases > 0 {

@@ -8,6 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/redirect"
+	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/slots"
 )
@@ -157,11 +158,12 @@ func (n *Node) run(spec *command.Spec, args [][]byte, slot slots.Slot) {
 // runTimed runs a command and accounts for its time.
 func (n *Node) runTimed(spec *command.Spec, args [][]byte) {
 	ctx := &n.context
-	reply, start := ctx.Reply, len(ctx.Reply.Buf)
+	reply := ctx.Reply
+	start := n.replyEnd(reply)
 	if n.stopwatch.Groups(spec, args) {
 		spec.Run(ctx)
-		if len(reply.Buf)-start > command.SmallCommand {
-			n.stopwatch.MeasureReply(spec, args, len(reply.Buf)-start)
+		if size := n.replyEnd(reply) - start; size > command.SmallCommand {
+			n.stopwatch.MeasureReply(spec, args, size)
 		}
 		n.stopwatch.AddToGroup(spec, args, 1)
 		return
@@ -191,8 +193,11 @@ func (n *Node) runTimed(spec *command.Spec, args [][]byte) {
 		return
 	}
 	ctx.Statistics.Took(&execution, &n.settings)
-	ctx.Statistics.Measure(&execution, len(reply.Buf)-start, &n.settings)
+	ctx.Statistics.Measure(&execution, n.replyEnd(reply)-start, &n.settings)
 }
+
+// replyEnd returns a number that grows by the size of each reply that is written.
+func (n *Node) replyEnd(reply *resp.Writer) int { return len(reply.Buf) + n.out.Attached() }
 
 const errOversized command.Error = "ERR string exceeds maximum allowed size (512 MiB)"
 

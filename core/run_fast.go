@@ -91,7 +91,7 @@ func (n *Node) executeSeries(r *batch.Input, series []clients.Request, brief boo
 		if n.store.Status.RepliesWait && n.store.Log().Written() > 0 {
 			n.waitForKeys(r.Client, p)
 		}
-		start := len(n.out.Writer.Buf)
+		start, attached := len(n.out.Writer.Buf), n.out.Attached()
 		n.context.Args = p.Args
 		n.context.Slot = p.Slot
 		if brief {
@@ -102,8 +102,8 @@ func (n *Node) executeSeries(r *batch.Input, series []clients.Request, brief boo
 		if reply := n.out.Writer.Buf; start < len(reply) && reply[start] == '-' {
 			n.countCall(p.Spec, start)
 			n.context.Statistics.Postponed(p.Spec) // undo the call count, which is added below
-		} else if len(reply)-start > command.SmallCommand && brief {
-			n.stopwatch.MeasureReply(p.Spec, p.Args, len(reply)-start)
+		} else if size := len(reply) - start + n.out.Attached() - attached; size > command.SmallCommand && brief {
+			n.stopwatch.MeasureReply(p.Spec, p.Args, size)
 		}
 		executed++
 	}

@@ -52,6 +52,9 @@ type Context struct {
 	InTransaction, InScript bool
 	// Unmuted is the client's real writer. CLIENT REPLY ON uses it while Reply discards output.
 	Unmuted *resp.Writer
+	// AttachBulk writes a bulk string that never changes to Unmuted, without copying it. It may be
+	// nil.
+	AttachBulk func(text []byte)
 	// Replica is set if the node must not delete expired keys itself. Commands then only hide them.
 	Replica bool
 	// NoCaching is set while a write may never commit. PFCOUNT then does not store its result,
@@ -354,7 +357,28 @@ func (c *Context) ok() { c.Reply.OK() }
 func (c *Context) fail(err error) { c.Reply.Error(err.Error()) }
 
 // value writes a string value.
-func (c *Context) value(v keyspace.Value) { c.Reply.Bulk(v.Bytes(&c.scratch)) }
+func (c *Context) value(v keyspace.Value) {
+	text := v.Bytes(&c.scratch)
+	if len(text) <= alwaysCopied || !c.attach(v) {
+		c.Reply.Bulk(text)
+	}
+}
+
+// alwaysCopied is a length up to which no string is attached. It spares short ones the call.
+const alwaysCopied = 2 << 10
+
+// attach writes a string without copying it, if it is long and goes straight to the client.
+func (c *Context) attach(v keyspace.Value) bool {
+	if c.AttachBulk == nil || c.Reply != c.Unmuted {
+		return false
+	}
+	text := v.Frozen()
+	if text == nil {
+		return false
+	}
+	c.AttachBulk(text)
+	return true
+}
 
 // integer parses a signed 64-bit integer, or writes an error reply.
 func (c *Context) integer(arg []byte) (int64, bool) {

@@ -23,9 +23,36 @@ type externalTable struct {
 	// keepFrom is the length from which setValue keeps a value instead of copying it, during
 	// ApplyOwned. Otherwise it is 0.
 	keepFrom int
-	// sharers counts the further strings that use a buffer, which it identifies by its first byte.
-	// bytes counts the buffer for each of them, because any change of one copies it.
-	sharers map[*byte]int
+	// sharers has the buffers that a string must not change, each identified by its first byte.
+	// bytes counts a buffer for each string that uses it, because any change of one copies it.
+	sharers map[*byte]sharing
+}
+
+// sharing says who uses a string's buffer besides that string.
+type sharing struct {
+	// others counts the further strings.
+	others int
+	// frozen is set once Value.Frozen has returned the buffer.
+	frozen bool
+}
+
+// frozenFrom is the length from which a copy of a string costs more than sending it separately.
+const frozenFrom = 32 << 10
+
+// Frozen returns the text of a long string, or nil if the string is short. The Space never changes
+// that text, so the caller may keep it. A later change of the string copies it first.
+func (v Value) Frozen() []byte {
+	if v.header.encoding() != external {
+		return nil
+	}
+	text := v.text()
+	if len(text) < v.store.scale.Of(frozenFrom) {
+		return nil
+	}
+	users := v.store.outside.sharers[&text[0]]
+	users.frozen = true
+	v.store.outside.setSharing(text, users)
+	return slices.Clip(text)
 }
 
 // ApplyOwned applies a mutation whose Value the Space may keep. It does so, instead of making a
@@ -105,27 +132,44 @@ func (o *externalTable) setValue(index uint32, value []byte) {
 
 // share gives a new string the buffer of another one, which must not be empty.
 func (o *externalTable) share(index uint32, value []byte) {
-	if o.sharers == nil {
-		o.sharers = map[*byte]int{}
-	}
-	o.sharers[&value[0]]++
+	users := o.sharers[&value[0]]
+	users.others++
+	o.setSharing(value, users)
 	o.at(index).value = value
 	o.bytes += int64(cap(value))
 }
 
-// unshare is called when a string gives up its buffer. It reports whether another one still uses
-// the buffer.
+func (o *externalTable) setSharing(value []byte, users sharing) {
+	switch {
+	case users == sharing{}:
+		delete(o.sharers, &value[0])
+	case o.sharers == nil:
+		o.sharers = map[*byte]sharing{&value[0]: users}
+	default:
+		o.sharers[&value[0]] = users
+	}
+}
+
+// unshare is called when a string gives up its buffer. It reports whether the buffer may still be
+// in use.
 func (o *externalTable) unshare(value []byte) bool {
 	if len(o.sharers) == 0 || len(value) == 0 {
 		return false
 	}
-	others := o.sharers[&value[0]]
-	if others > 1 {
-		o.sharers[&value[0]]--
-	} else {
+	users, shared := o.sharers[&value[0]]
+	if users.others > 0 {
+		users.others--
+		o.setSharing(value, users)
+	} else if shared {
 		delete(o.sharers, &value[0])
 	}
-	return others > 0
+	return shared
+}
+
+// hasRoom reports whether a string can grow in place. That does not disturb a frozen text, which
+// ends where the string did.
+func (o *externalTable) hasRoom(value []byte, added int) bool {
+	return len(value) > 0 && added <= cap(value)-len(value) && o.sharers[&value[0]].others == 0
 }
 
 // own gives a string a buffer of its own, so that it can change in place.
@@ -159,12 +203,13 @@ func (o *externalTable) dropValue(index uint32) {
 func (o *externalTable) appendValue(index uint32, first, second []byte, zeros int) {
 	p := o.at(index)
 	o.bytes -= p.memory()
-	if len(first)+len(second)+zeros > 0 && o.unshare(p.value) {
+	added := len(first) + len(second) + zeros
+	if added > 0 && !o.hasRoom(p.value, added) && o.unshare(p.value) {
 		p.value = slices.Clip(p.value) // appending then copies it
 	}
 	if p.value == nil && zeros > 0 {
 		// Memory fresh from the OS is already zero, so this can avoid clearing it.
-		p.value = make([]byte, len(first)+len(second)+zeros)
+		p.value = make([]byte, added)
 		copy(p.value[copy(p.value, first):], second)
 	} else {
 		// The compiler extends the slice in place, without allocating the zeros.

@@ -3,8 +3,10 @@ package replies
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
+	"github.com/ember-cluster/ember/core/internal/preempt"
 	"github.com/ember-cluster/ember/core/internal/tally"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/resp"
@@ -46,6 +48,10 @@ type Out struct {
 	Writer  resp.Writer
 	written int
 	to      *Queue
+	// attachments belong between the unsent bytes, in this order. attached is their size, and
+	// everAttached the size of all attachments so far.
+	attachments            []attachment
+	attached, everAttached int
 	// Answered, unless nil, is set to true whenever a promised reply is completed, so that the node
 	// releases the reply in the same step.
 	Answered *bool
@@ -61,6 +67,13 @@ type Out struct {
 	marks    *marks.Set
 }
 
+// attachment is a part of a reply that is sent from where it is, instead of from the Writer.
+type attachment struct {
+	// at is the offset in the Writer's buffer before which the bytes belong.
+	at    int
+	bytes []byte
+}
+
 // New returns an Out that emits its effects to at. marks may be nil.
 func New(at *step.Current, gate Gate, limits Limits, counters *Counters, marks *marks.Set) Out {
 	return Out{Writer: resp.Writer{Protocol: 2}, at: at, gate: gate, limits: limits, counters: counters, marks: marks}
@@ -72,6 +85,7 @@ func (o *Out) Begin() {
 	o.Writer.Buf = o.Writer.Buf[:0]
 	o.written = 0
 	o.to = nil
+	o.dropAttachments()
 	if cap(o.Writer.Buf) > o.at.Scale.Of(step.MaxArena) {
 		o.Writer.Buf = nil
 	}
@@ -86,28 +100,74 @@ func (o *Out) To(q *Queue) {
 	o.Writer.Protocol = q.session.Protocol
 }
 
+// AttachBulk writes a bulk string without copying it. The text must never change.
+func (o *Out) AttachBulk(text []byte) {
+	header := strconv.AppendInt(append(o.Writer.Buf, '$'), int64(len(text)), 10)
+	header = append(header, "\r\n"...)
+	o.attachments = append(o.attachments, attachment{at: len(header), bytes: text})
+	o.attached += len(text)
+	o.everAttached += len(text)
+	o.Writer.Buf = append(header, "\r\n"...)
+}
+
+// Attached returns the size of all texts that AttachBulk has been given. Only differences are
+// meaningful, because it may wrap around.
+func (o *Out) Attached() int { return o.everAttached }
+
+func (o *Out) dropAttachments() {
+	if len(o.attachments) > 0 {
+		clear(o.attachments)
+		o.attachments = o.attachments[:0]
+		o.attached = 0
+	}
+}
+
 // Unsent returns the number of bytes written but not yet sent.
-func (o *Out) Unsent() int { return len(o.Writer.Buf) - o.written }
+func (o *Out) Unsent() int { return len(o.Writer.Buf) - o.written + o.attached }
 
 // Full reports whether enough has been written that it should be flushed.
 func (o *Out) Full() bool { return o.Unsent() >= o.limits.Burst }
 
 // Flush sends the written replies, or parks them if they must wait.
 func (o *Out) Flush() {
-	bytes := o.Writer.Buf[o.written:]
-	if len(bytes) == 0 {
+	if len(o.Writer.Buf) == o.written {
 		return
 	}
-	q := o.to
-	if o.Waits(q, q.Until) || (q.Read > 0 && o.gate.Doubts(q.Read)) {
-		r := &Reply{ready: true, waitPosition: q.Until, read: q.Read}
-		r.bytes = append(r.short[:0], bytes...)
-		o.enqueue(q, r)
-		o.Writer.Buf = o.Writer.Buf[:o.written]
-		return
+	if q := o.to; o.Waits(q, q.Until) || (q.Read > 0 && o.gate.Doubts(q.Read)) {
+		o.parkWritten(q)
+	} else {
+		o.sendWritten(q)
 	}
-	o.Send(q, bytes[:len(bytes):len(bytes)], len(bytes) >= o.limits.Burst, cap(o.Writer.Buf) > o.at.Scale.Of(step.MaxArena))
-	o.written = len(o.Writer.Buf)
+	o.dropAttachments()
+}
+
+func (o *Out) parkWritten(q *Queue) {
+	r := &Reply{ready: true, waitPosition: q.Until, read: q.Read}
+	r.bytes = r.short[:0]
+	from := o.written
+	if o.attached > 0 {
+		r.bytes = make([]byte, 0, o.Unsent())
+	}
+	for _, a := range o.attachments {
+		r.bytes = append(r.bytes, o.Writer.Buf[from:a.at]...)
+		r.bytes = preempt.Append(r.bytes, a.bytes)
+		from = a.at
+	}
+	r.bytes = append(r.bytes, o.Writer.Buf[from:]...)
+	o.enqueue(q, r)
+	o.Writer.Buf = o.Writer.Buf[:o.written]
+}
+
+func (o *Out) sendWritten(q *Queue) {
+	buffer, drain := o.Writer.Buf, o.Full()
+	kept := cap(buffer) > o.at.Scale.Of(step.MaxArena)
+	for _, a := range o.attachments {
+		o.Send(q, buffer[o.written:a.at:a.at], false, kept)
+		o.Send(q, a.bytes, false, true)
+		o.written = a.at
+	}
+	o.Send(q, slices.Clip(buffer[o.written:]), drain, kept)
+	o.written = len(buffer)
 }
 
 // Waits reports whether new output to q that depends on the log up to until must be parked.

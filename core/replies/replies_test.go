@@ -119,3 +119,33 @@ func TestAnswerIsReported(t *testing.T) {
 		t.Error("AnswerInParts was not reported")
 	}
 }
+
+// Attached strings keep their places among the written bytes, whether those are sent or parked.
+func TestAttachmentsKeepTheirPlaces(t *testing.T) {
+	for until := range uint64(2) {
+		var at step.Current
+		var gate committed
+		out := New(&at, &gate, Limits{Burst: 64, Waiting: 64}, new(Counters), nil)
+		q := NewQueue(1, new(session.Session))
+		q.Until = until
+		for range 2 {
+			out.To(&q)
+			out.AttachBulk([]byte("one"))
+			out.Writer.Int(2)
+			out.AttachBulk([]byte("three"))
+			out.Flush()
+		}
+		if parked := len(at.Effects) == 0; parked != (until > 0) {
+			t.Fatalf("position %d: parked: %t", until, parked)
+		}
+		gate = 1
+		out.Release(&q)
+		var got []byte
+		for _, effect := range at.Effects {
+			got = append(got, effect.Bytes...)
+		}
+		if want := strings.Repeat("$3\r\none\r\n:2\r\n$5\r\nthree\r\n", 2); string(got) != want {
+			t.Errorf("position %d: got %q, want %q", until, got, want)
+		}
+	}
+}

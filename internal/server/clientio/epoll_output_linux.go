@@ -127,15 +127,12 @@ func (d *epollDriver) Flush() {
 	d.dirty = d.dirty[:0]
 }
 
-// maxWrite limits the bytes written to one client before the others get a turn.
-const maxWrite = 1 << 20
-
 // write writes as much as the socket accepts and queues the rest.
 func (d *epollDriver) write(c *epollConnection) {
 	d.unblock(c)
 	if c.borrowed != nil {
-		n, ok := d.attempt(c, c.borrowed)
-		if !ok {
+		n, state := transmit(c.socket, c.borrowed)
+		if !d.afterWrite(c, n < len(c.borrowed), state) {
 			return
 		}
 		c.borrowed = c.borrowed[n:]
@@ -151,8 +148,8 @@ func (d *epollDriver) write(c *epollConnection) {
 			d.unfinished = append(d.unfinished, c)
 			return
 		}
-		n, ok := d.attempt(c, c.queue.first())
-		if !ok {
+		n, offered, state := transmitQueue(c.socket, &c.queue)
+		if !d.afterWrite(c, n < offered, state) {
 			return
 		}
 		c.queue.advance(n)
@@ -160,19 +157,18 @@ func (d *epollDriver) write(c *epollConnection) {
 	}
 }
 
-// attempt makes one write. It reports false if the connection is lost.
-func (d *epollDriver) attempt(c *epollConnection, data []byte) (n int, ok bool) {
-	n, state := transmit(c.socket, data)
+// afterWrite records the outcome of one write. It reports false if the connection is lost.
+func (d *epollDriver) afterWrite(c *epollConnection, partial bool, state socketState) bool {
 	if state == socketEnded {
 		d.abandon(c)
-		return 0, false
+		return false
 	}
 	c.active = d.now
-	if n < len(data) {
+	if partial {
 		c.blocked = true
 		d.blocked++
 	}
-	return n, true
+	return true
 }
 
 func (d *epollDriver) unblock(c *epollConnection) {

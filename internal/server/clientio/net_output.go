@@ -146,24 +146,24 @@ func (d *netDriver) write(c *netConnection) {
 	if c.writing {
 		return
 	}
-	data := c.borrowed
-	if data == nil {
-		data = c.queue.first()
-	}
-	if len(data) == 0 {
-		return
-	}
-	c.attempt = data
-	err := c.raw.Write(c.writeOnce)
-	c.attempt = nil
-	if err != nil || c.failed {
-		d.abandon(c)
-		return
-	}
-	if c.borrowed == nil {
-		c.queue.advance(c.taken)
-	} else if c.borrowed = c.borrowed[c.taken:]; len(c.borrowed) == 0 {
-		c.borrowed = nil
+	for written, full := 0, false; !full && written < maxWrite && c.queued() > 0; written += c.taken {
+		data := c.borrowed
+		if data == nil {
+			data = c.queue.first()
+		}
+		c.attempt = data
+		err := c.raw.Write(c.writeOnce)
+		c.attempt = nil
+		if err != nil || c.failed {
+			d.abandon(c)
+			return
+		}
+		full = c.taken < len(data)
+		if c.borrowed == nil {
+			c.queue.advance(c.taken)
+		} else if c.borrowed = c.borrowed[c.taken:]; len(c.borrowed) == 0 {
+			c.borrowed = nil
+		}
 	}
 	c.retain()
 	if c.queue.size > 0 {

@@ -18,8 +18,10 @@ const (
 	// minKept is the smallest piece queued without a copy. A smaller one would pin more memory than
 	// it saves.
 	minKept = 32 << 10
-	// maxChunk limits the growth of a shared chunk. Each write sends one chunk.
+	// maxChunk limits the growth of a shared chunk.
 	maxChunk = 256 << 10
+	// maxWrite limits the bytes written to one client before the others get a turn.
+	maxWrite = 1 << 20
 	// maxKeptQueue limits the memory that an empty queue retains.
 	maxKeptQueue = 16 << 10
 )
@@ -51,18 +53,18 @@ func (q *outputQueue) first() []byte {
 	return q.chunks[0][q.written:]
 }
 
-// advance records that n bytes of the first chunk were written.
+// advance records that n bytes were written.
 func (q *outputQueue) advance(n int) {
 	q.written += n
 	q.size -= n
-	switch {
-	case q.written < len(q.chunks[0]):
-	case q.size > 0:
+	if q.size == 0 {
+		q.clear()
+		return
+	}
+	for q.written >= len(q.chunks[0]) {
+		q.written -= len(q.chunks[0])
 		q.chunks[0] = nil
 		q.chunks = q.chunks[1:]
-		q.written = 0
-	default:
-		q.clear()
 	}
 }
 

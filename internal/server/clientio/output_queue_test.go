@@ -41,8 +41,8 @@ func TestOutputQueue(t *testing.T) {
 					t.Skip("nothing is queued")
 				}
 				first := q.first()
-				n := rapid.IntRange(1, len(first)).Draw(t, "taken")
-				if !bytes.Equal(first[:n], want[:n]) {
+				n := rapid.IntRange(1, q.size).Draw(t, "taken")
+				if !bytes.HasPrefix(want, first) {
 					t.Fatal("the first bytes are not those that were added first")
 				}
 				want = want[n:]
