@@ -87,6 +87,11 @@ func (o Options) measureDataset(ctx context.Context, servers []*server.Server, d
 		}
 	}
 	for i, r := range d.rows {
+		if i == 0 || d.rows[i-1].createsKeys() {
+			if err := purge(ctx, sessions); err != nil {
+				return err
+			}
+		}
 		costs, err := o.measureRow(ctx, slices.Clone(sessions), r)
 		if err != nil {
 			return fmt.Errorf("%s: %w", r.text, err)
@@ -95,6 +100,26 @@ func (o Options) measureDataset(ctx context.Context, servers []*server.Server, d
 	}
 	return nil
 }
+
+// purge makes the servers return the memory of deleted keys to the system. Ember would do that
+// within two seconds and the peers within ten, at the cost of whichever row is then running.
+func purge(ctx context.Context, sessions []*session) error {
+	for _, s := range sessions {
+		if s == nil {
+			continue
+		}
+		if _, err := s.probe.exchange([]byte("MEMORY PURGE\r\n")); err != nil {
+			return fmt.Errorf("%s: MEMORY PURGE: %w", s.server.Kind, err)
+		}
+		if _, err := s.server.IdleClock(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// createsKeys reports whether each run of the row creates a key, which measureBatch deletes.
+func (r row) createsKeys() bool { return strings.Contains(r.text, "w:$i") }
 
 // lacks reports whether an error means that a peer does not have a command or an option.
 func (s *session) lacks(err error) bool {
@@ -198,7 +223,7 @@ func (s *session) measureBatch(ctx context.Context, r row, runs int, logged bool
 	if runs > 1 {
 		cost.Stall = cost.CPU
 	}
-	if strings.Contains(r.text, "w:$i") {
+	if r.createsKeys() {
 		_, failure := s.main.exchange(s.encode(parseSteps("DEL w:$i ; SELECT 1 ; DEL w:$i ; SELECT 0"), runs))
 		err = errors.Join(err, failure)
 	}
