@@ -167,7 +167,7 @@ func removeElements(c *Context) {
 		return
 	}
 	removed := 0
-	if found && slices.ContainsFunc(c.Args[2:], func(element []byte) bool { _, there := value.Find(element); return there }) {
+	if found && slices.ContainsFunc(c.Args[2:], func(element []byte) bool { _, there := value.Locate(element); return there }) {
 		before := c.countOf(value)
 		c.removeAll(key, c.Args[2:])
 		value, _ = c.Space.Peek(c.Slot, key)

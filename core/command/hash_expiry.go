@@ -47,9 +47,13 @@ func (c *Context) countOf(collection keyspace.Value) int {
 	return collection.Count() - collection.ExpiredFields(c.Wall).Count()
 }
 
-// findField returns the row of an unexpired field.
-func (c *Context) findField(hash keyspace.Value, field []byte) (keyspace.Row, bool) {
-	row, found := hash.Find(field)
+// findField returns the row of an unexpired field. A write command's mutation reuses the search.
+func (c *Context) findField(hash keyspace.Value, field []byte) (row keyspace.Row, found bool) {
+	if c.Row.Flags.Has(Write) {
+		row, found = hash.Locate(field)
+	} else {
+		row, found = hash.Find(field)
+	}
 	if found && hash.ExpiredFields(c.Wall).Has(row) {
 		return keyspace.Row{}, false
 	}
@@ -124,9 +128,11 @@ func (f *fieldChanges) apply(c *Context) {
 		c.Apply(f.times)
 		f.times = keyspace.Mutation{Value: f.times.Value[:0]}
 	}
-	before := c.SetEvent("hdel")
-	c.removeAll(f.key, f.removed)
-	c.SetEvent(before)
+	if len(f.removed) > 0 {
+		before := c.SetEvent("hdel")
+		c.removeAll(f.key, f.removed)
+		c.SetEvent(before)
+	}
 	f.removed, f.applied = f.removed[:0], true
 }
 
@@ -299,7 +305,7 @@ func hashSetExpire(c *Context) {
 		return
 	}
 	changes := c.newFieldChanges(key, nil)
-	var fields [][]byte
+	fields := make([][]byte, 0, fewMembers) // on the stack in the common case
 	for i := 0; i < len(o.pairs); i += 2 {
 		field := o.pairs[i]
 		fields = append(fields, field)

@@ -181,7 +181,7 @@ func setAdd(c *Context) {
 
 // hasAll reports whether a collection contains all of the elements.
 func hasAll(collection keyspace.Value, elements [][]byte) bool {
-	return !slices.ContainsFunc(elements, func(element []byte) bool { _, there := collection.Find(element); return !there })
+	return !slices.ContainsFunc(elements, func(element []byte) bool { _, there := collection.Locate(element); return !there })
 }
 
 func setHas(c *Context) {
@@ -212,16 +212,19 @@ func setMembers(c *Context) {
 
 func setMove(c *Context) {
 	from, to, member := c.Args[1], c.Args[2], c.Args[3]
-	if _, found := c.find(from); !found {
+	source, found := c.find(from)
+	if !found {
 		c.Reply.Int(0)
 		return
 	}
 	target, there := c.find(to)
-	source, _ := c.find(from)
+	if !there || target.Type() != keyspace.PlainSet { // deleting what has expired invalidates source
+		source, _ = c.find(from)
+	}
 	if !c.isType(source, true, keyspace.PlainSet) || !c.isType(target, there, keyspace.PlainSet) {
 		return
 	}
-	_, found := source.Find(member)
+	_, found = source.Locate(member)
 	if found && string(from) != string(to) {
 		_, taken := target.Find(member)
 		c.SetEvent("srem")

@@ -416,6 +416,7 @@ func (c *Context) takeScored(key []byte, set keyspace.Value, size int, lowest, n
 		return
 	}
 	var last []byte
+	var room [64]byte
 	rangeRows(set, 0, size, !lowest, func(row keyspace.Row) {
 		if nested {
 			c.Reply.Array(2)
@@ -423,7 +424,7 @@ func (c *Context) takeScored(key []byte, set keyspace.Value, size int, lowest, n
 		c.writeElement(row)
 		c.score(row.Score())
 		if size == 1 {
-			last = row.Element().Append(nil)
+			last = append(room[:0], row.Text(&c.scratch)...)
 		}
 	})
 	switch {

@@ -181,8 +181,10 @@ type editor struct {
 	large bool
 	// times is the root of a hash's field expiry tree, or 0 if no field expires.
 	times uint32
-	run   run
-	meta  meta
+	// timesChanged is set once that tree may have changed.
+	timesChanged bool
+	run          run
+	meta         meta
 	// leafIsOpen is set while run holds a leaf of a large sorted set; see openLeaf.
 	leafIsOpen bool
 	// held is the value of store.held when the editor was opened.
@@ -284,7 +286,7 @@ func (e *editor) close() {
 			bytes := e.meta.bytes
 			e.meta.bytes += s.store.held() - e.held
 			e.meta.write(b.inlineText(h))
-			if e.times != 0 {
+			if e.times != 0 && e.timesChanged {
 				s.expiry.reschedule(*e.at.reference(), b.expireAt(h), e.writeTimes(b.inlineText(h)))
 			}
 			s.account(e.slot, e.meta.bytes-bytes)

@@ -60,11 +60,7 @@ func (s *Space) editElements(mutation *Mutation, at place, found bool) {
 		var first, second cell
 		switch e.kind {
 		case Hash:
-			field := elements.Prefixed(maxText)
-			if e.times != 0 && !s.store.keepsFieldTimes {
-				e.clearTime(field)
-			}
-			first.set(field)
+			first.set(elements.Prefixed(maxText))
 			second.set(elements.Prefixed(maxText))
 		case PlainSet:
 			first.set(elements.Prefixed(maxText))
@@ -73,6 +69,8 @@ func (s *Space) editElements(mutation *Mutation, at place, found bool) {
 			first.set(elements.Prefixed(maxText))
 		}
 		switch {
+		case e.times != 0 && !s.store.keepsFieldTimes:
+			e.setAndClearTime(&first, &second)
 		case many && e.large:
 			e.setLater(&first, &second)
 		case !found && !e.large:
@@ -133,20 +131,21 @@ func (f *elementFilter) add(c *cell) (isNew bool) {
 }
 
 func (s *Space) removeElements(mutation *Mutation) {
-	kind := s.kindOf(mutation)
+	_, at, found := s.find(mutation.Slot, mutation.Key)
+	if !found {
+		return
+	}
+	kind := s.store.arena.header(*at.reference()).kind()
 	if !kind.isHashed() && kind != SortedSet {
 		return
 	}
 	var e editor
-	e.open(s, mutation.Slot, mutation.Key, kind)
+	e.openAt(s, mutation.Slot, mutation.Key, kind, at, found)
 	elements := wire.NewReader(mutation.Value)
 	for elements.Len() > 0 && e.count() > 0 {
-		text := elements.Prefixed(maxText)
-		if e.times != 0 {
-			e.clearTime(text)
-		}
-		element := cellOf(text)
-		e.remove(&element)
+		var element cell
+		element.set(elements.Prefixed(maxText))
+		e.remove(&element, elements.Len() > 0)
 	}
 	e.close()
 }

@@ -3,46 +3,69 @@ package keyspace
 // set adds or updates a row: a hash's field and value, a set's member, or a sorted set's member and
 // score.
 func (e *editor) set(first, second *cell) {
-	s := &e.space.store
-	if e.kind == SortedSet {
+	switch {
+	case e.kind == SortedSet:
 		e.setScore(first, second)
-		return
+	case e.large:
+		e.setInTree(e.locate(first), first, second)
+	default:
+		hash := uint64(0)
+		if e.run.grouped() {
+			hash = e.space.store.hashCell(first)
+		}
+		e.run.set(first, second, hash)
+		e.grow()
 	}
-	hash := uint64(0)
-	if e.large || e.run.grouped() {
-		hash = s.hashCell(first)
-	}
-	if e.large {
-		e.setInTree(first, second, hash)
-		return
-	}
-	e.run.set(first, second, hash)
-	e.grow()
 }
 
-// set adds or updates a row of a hash or set, and returns the change in the number of rows.
-func (r *run) set(first, second *cell, hash uint64) (change int) {
-	s := r.store
+// locate searches a large collection or a sorted set for a field or member, unless the command has
+// just done so. The result is valid until the next search.
+func (e *editor) locate(element *cell) *elementPos {
+	s := &e.space.store
+	l := &s.lastLookup
+	if e.found && l.take(*e.at.reference(), element) {
+		return &l.at
+	}
+	l.ref = noReference
+	switch {
+	case !e.large:
+		l.at.find(&e.run, element)
+	case e.kind == SortedSet:
+		l.at.search(s, e.kind, e.meta.members, element, s.hashCell(element))
+	default:
+		l.at.search(s, e.kind, e.meta.root, element, s.hashCell(element))
+	}
+	return &l.at
+}
+
+// set adds or updates a row of a hash or set.
+func (r *run) set(first, second *cell, hash uint64) {
 	if r.head()&flagIntegers != 0 {
 		if first.code >= codeSmallInteger && first.code < codeScore {
-			return r.setInteger(first)
+			r.setInteger(first)
+			return
 		}
 		r.endIntegers()
 		if r.regroup(); r.grouped() {
-			hash = s.hashCell(first)
+			hash = r.store.hashCell(first)
 		}
 	}
-	w, found := r.find(first, hash)
-	if found && !r.kind.isPair() {
-		return 0
+	if w, found := r.find(first, hash); !found || r.kind.isPair() {
+		r.setAt(&w, found, first, second, hash)
 	}
+}
+
+// setAt replaces the row w of a hash if found is set, and otherwise adds a row to a hash or set. It
+// returns the change in the number of rows.
+func (r *run) setAt(w *row, found bool, first, second *cell, hash uint64) (change int) {
+	s := r.store
 	from, to := w.at, w.next
 	if !found {
 		_, to = r.span(hash)
 		from, change = to, 1
 		s.storeExternal(first)
 	} else {
-		*first = r.element(&w) // keep the field's external index
+		*first = r.element(w) // keep the field's external index
 		if w.secondCode == codeExternal {
 			s.releaseExternal(uint32(readNumber(codeExternal, r.data, w.secondData)))
 		}
@@ -56,31 +79,31 @@ func (r *run) set(first, second *cell, hash uint64) (change int) {
 	return change
 }
 
-func (e *editor) setInTree(first, second *cell, hash uint64) {
-	t, l := e.tree(), &e.space.store.lastLookup
-	p := &l.at.path
-	if !e.found || l.ref != *e.at.reference() || l.at.hash != hash { // no path cached by setField
-		*p = t.toHash(hash)
-	}
-	l.ref = noReference
-	leaf := t.edit(p)
-	change := leaf.set(first, second, hash)
-	if change == 0 && !e.kind.isPair() {
+// setInTree is set for a large hash or set. at is the position of first.
+func (e *editor) setInTree(at *elementPos, first, second *cell) {
+	if at.found && !e.kind.isPair() {
 		return
 	}
-	t.put(p, &leaf, inMiddle)
+	t := e.tree()
+	leaf := t.edit(&at.path)
+	if at.found && leaf.inPlace && second.code < codeLongText && leaf.overwrite(&at.row, second) {
+		return
+	}
+	change := leaf.setAt(&at.row, at.found, first, second, at.hash)
+	t.put(&at.path, &leaf, inMiddle)
 	e.meta.root, e.meta.count = t.root, e.meta.count+int64(change)
 }
 
 // setScore adds a member to a sorted set, or moves it to its new score.
-func (e *editor) setScore(member, score *cell) {
-	var at memberPos
-	old, found := e.score(member, &at)
+func (e *editor) setScore(member, score *cell) { e.setScoreAt(e.locate(member), member, score) }
+
+// setScoreAt is setScore for a member whose position is known.
+func (e *editor) setScoreAt(at *elementPos, member, score *cell) {
 	switch {
-	case found && old == score.score():
+	case at.found && at.score == score.score():
 		return
-	case found:
-		*member = e.takeRow(member, old, at.row)
+	case at.found:
+		e.takeRow(at, member)
 	default:
 		e.space.store.storeExternal(member)
 	}
@@ -95,10 +118,10 @@ func (e *editor) setScore(member, score *cell) {
 	t := e.tree()
 	t.insertAt(&bound, member, score)
 	e.meta.root = t.root
-	if !found {
+	if !at.found {
 		e.meta.count++
 	}
-	e.setMember(member, score, &at)
+	e.setMember(member, score, at)
 }
 
 // insertAt inserts a row of a sorted set at bound.
@@ -115,7 +138,7 @@ func (t *tree) insertAt(bound *Bound, member, score *cell) {
 	at, _ := leaf.toBound(bound)
 	added := t.edge(&p, at == leaf.start(), at == len(leaf.data))
 	leaf.insertRow(at, member, score)
-	t.put(&p, &leaf, added)
+	t.putSorted(&p, &leaf, added)
 }
 
 // edge classifies an insertion into the leaf at p. first and last describe the position within that
@@ -146,22 +169,14 @@ func (r *run) insertRow(at int, first, second *cell) {
 	r.markIfExternal(first, second)
 }
 
-// memberPos is the position of a sorted set's member in the member index, or in the run of a small
-// sorted set, where path is unused.
-type memberPos struct {
-	path path
-	row  row
-	hash uint64
-}
-
-// setMember stores a member's score in the member index, at the position found by score. The main
+// setMember stores a member's score in the member index, at the position found by locate. The main
 // tree owns any external string.
-func (e *editor) setMember(member, score *cell, place *memberPos) {
+func (e *editor) setMember(member, score *cell, place *elementPos) {
 	s := &e.space.store
 	t := e.memberTree()
 	leaf := t.edit(&place.path)
 	from, to, change := place.row.at, place.row.next, 0
-	if to == 0 { // new member
+	if !place.found {
 		_, to = leaf.span(place.hash)
 		from, change = to, 1
 	} else if leaf.inPlace && leaf.overwrite(&place.row, score) {
@@ -173,97 +188,67 @@ func (e *editor) setMember(member, score *cell, place *memberPos) {
 	e.meta.members = t.root
 }
 
-// score returns a member's score and stores its position in at.
-func (e *editor) score(member *cell, at *memberPos) (score Score, found bool) {
-	s := &e.space.store
-	if e.found && s.lastLookup.take(*e.at.reference(), member) {
-		*at = s.lastLookup.at
-		return s.lastLookup.score, s.lastLookup.found
-	}
-	r := &e.run
-	if e.large {
-		at.hash = s.hashCell(member)
-		t := e.memberTree()
-		at.path = t.toHash(at.hash)
-		leaf := t.leaf(&at.path)
-		r = &leaf
-	}
-	return at.find(r, member)
-}
-
-// find searches r, the run that at leads to, for a member and returns its score.
-func (at *memberPos) find(r *run, member *cell) (score Score, found bool) {
-	if at.row, found = r.find(member, at.hash); !found {
-		return 0, false
-	}
-	return r.score(&at.row), true
-}
-
-// takeRow removes a member's row from a sorted set, but not from the member index. The score and
-// row are those found by editor.score. It returns the member with its external index, if any.
-func (e *editor) takeRow(member *cell, score Score, w row) cell {
-	r := &e.run
-	var t tree
-	var p path
-	if e.large {
-		t = e.tree()
-		var scratch [MaxIntegerLength]byte
-		p = t.toBound(&Bound{order: byScoreAndMember, inclusive: true, score: score, member: member.bytes(&scratch)})
-		leaf := t.edit(&p)
-		r = &leaf
-		var found bool
-		if w, found = r.find(member, 0); !found {
-			panic("keyspace: sorted set member is not at its indexed score")
-		}
-	}
-	taken := cell{code: w.code, number: member.number, text: member.text}
-	if w.code == codeExternal {
-		taken.number = readNumber(w.code, r.data, w.data())
-	}
-	r.splice(w.at, w.next, nil, -1, 0)
-	if e.large {
-		t.put(&p, r, inMiddle)
-		e.meta.root = t.root
-	}
-	return taken
-}
-
-// remove removes an element from a hash, set or sorted set.
-func (e *editor) remove(first *cell) {
-	if e.kind == SortedSet {
-		e.removeMember(first)
-		return
-	}
-	s := &e.space.store
-	hash := s.hashCell(first)
+// takeRow removes the row of a member that was found from a sorted set, but not from the member
+// index. It stores the external index, if any, in member.
+func (e *editor) takeRow(at *elementPos, member *cell) {
 	if !e.large {
-		e.run.remove(first, hash)
-		e.run.regroup()
-		return
-	}
-	if e.meta.root == 0 {
+		e.run.takeRow(at.row, member)
 		return
 	}
 	t := e.tree()
-	p := t.toHash(hash)
+	var scratch [MaxIntegerLength]byte
+	p := t.toBound(&Bound{order: byScoreAndMember, inclusive: true, score: at.score, member: member.bytes(&scratch)})
 	leaf := t.edit(&p)
-	if !leaf.remove(first, hash) {
-		return
-	}
-	t.put(&p, &leaf, inMiddle)
+	leaf.takeRow(leaf.findScored(member, at.score), member)
+	t.putSorted(&p, &leaf, inMiddle)
 	e.meta.root = t.root
-	e.meta.count--
 }
 
-// remove removes a row of a hash or set and reports whether it existed.
-func (r *run) remove(first *cell, hash uint64) bool {
-	w, found := r.find(first, hash)
-	if !found {
-		return false
+func (r *run) takeRow(w row, member *cell) {
+	if w.code == codeExternal {
+		member.number = readNumber(w.code, r.data, w.data())
 	}
-	r.releaseRows(w.at, w.next)
-	r.splice(w.at, w.next, nil, -1, hash)
-	return true
+	r.splice(w.at, w.next, nil, -1, 0)
+}
+
+// remove removes an element from a hash, set or sorted set. more is set if other members follow.
+func (e *editor) remove(element *cell, more bool) {
+	switch {
+	case e.kind == SortedSet:
+		e.removeMember(e.locate(element), element, more)
+	case e.large:
+		e.removeFromTree(e.locate(element), element)
+	default:
+		hash := uint64(0)
+		if e.run.grouped() {
+			hash = e.space.store.hashCell(element)
+		}
+		e.run.remove(element, hash)
+		e.run.regroup()
+	}
+}
+
+// removeFromTree is remove for a large hash or set. at is the position of element.
+func (e *editor) removeFromTree(at *elementPos, element *cell) {
+	if !at.found {
+		return
+	}
+	t := e.tree()
+	leaf := t.edit(&at.path)
+	leaf.releaseRows(at.row.at, at.row.next)
+	leaf.splice(at.row.at, at.row.next, nil, -1, at.hash)
+	t.put(&at.path, &leaf, inMiddle)
+	e.meta.root = t.root
+	e.meta.count--
+	e.setTime(element, at.hash, 0)
+}
+
+// remove removes a row of a hash or set.
+func (r *run) remove(first *cell, hash uint64) {
+	if w, found := r.find(first, hash); found {
+		r.releaseRows(w.at, w.next)
+		r.splice(w.at, w.next, nil, -1, hash)
+	}
 }
 
 // releaseRows frees the external strings of the rows between two offsets.
@@ -280,23 +265,22 @@ func (r *run) releaseRows(from, to int) {
 	}
 }
 
-func (e *editor) removeMember(member *cell) {
-	if e.count() == 0 {
+// removeMember is remove for a sorted set. at is the position of member.
+func (e *editor) removeMember(at *elementPos, member *cell, more bool) {
+	if !at.found {
 		return
 	}
-	var at memberPos
-	score, found := e.score(member, &at)
-	if !found {
-		return
+	if e.large && (more || e.leafIsOpen) {
+		e.run.takeRow(e.openLeaf(member, at.score), member)
+	} else {
+		e.takeRow(at, member)
+	}
+	if member.code == codeExternal {
+		e.space.store.releaseExternal(uint32(member.number))
 	}
 	if !e.large {
-		e.run.releaseRows(at.row.at, at.row.next)
-		e.run.splice(at.row.at, at.row.next, nil, -1, 0)
 		return
 	}
-	w := e.openLeaf(member, score)
-	e.run.releaseRows(w.at, w.next)
-	e.run.splice(w.at, w.next, nil, -1, 0)
 	t := e.memberTree()
 	leaf := t.edit(&at.path)
 	leaf.splice(at.row.at, at.row.next, nil, -1, at.hash)
@@ -322,18 +306,14 @@ func (e *editor) openLeaf(member *cell, score Score) row {
 	leaf.countBefore = uint16(leaf.count())
 	leaf.data = append(e.run.data[:0], leaf.data...)
 	e.run, e.leafIsOpen = leaf, true
-	w, found := e.run.find(member, 0)
-	if !found {
-		panic("keyspace: sorted set member is not at its indexed score")
-	}
-	return w
+	return e.run.findScored(member, score)
 }
 
 // closeLeaf writes back the open leaf, if any.
 func (e *editor) closeLeaf() {
 	if e.leafIsOpen {
 		t := e.tree()
-		t.put(&e.space.store.leafPath, &e.run, inMiddle)
+		t.putSorted(&e.space.store.leafPath, &e.run, inMiddle)
 		e.meta.root, e.leafIsOpen = t.root, false
 	}
 }

@@ -97,9 +97,11 @@ func (s *Space) expireFields(mutation *Mutation) {
 		e.setTimes(&fields)
 	}
 	for fields.Len() > 0 {
-		at, field := int64(fields.Uint64()), cellOf(fields.Prefixed(maxText))
-		if at == 0 || e.has(&field) { // an absent field has no time to clear
-			e.setTime(&field, at)
+		at := int64(fields.Uint64())
+		var field cell
+		field.set(fields.Prefixed(maxText))
+		if hash, found := e.findField(&field); found {
+			e.setTime(&field, hash, at)
 		}
 	}
 	e.close()
@@ -145,48 +147,74 @@ func (s *Space) KeepFieldTimes(keep bool) { s.store.keepsFieldTimes = keep }
 
 // has reports whether the hash has a field.
 func (e *editor) has(field *cell) bool {
-	r, hash := &e.run, e.space.store.hashCell(field)
-	if e.large {
-		r = &run{store: r.store, kind: Hash, data: r.store.leafOfHash(e.meta.root, hash)}
-	}
-	_, found := r.find(field, hash)
+	_, found := e.findField(field)
 	return found
 }
 
-// clearTime removes a field's expiry time.
-func (e *editor) clearTime(field []byte) {
-	var c cell
-	c.set(field)
-	if e.meta.members != 0 { // a lookup is much cheaper than an edit that finds nothing
-		s := &e.space.store
-		hash := s.hashCell(&c)
-		leaf := run{store: s, kind: Hash, data: s.leafOfHash(e.meta.members, hash)}
-		if _, found := leaf.find(&c, hash); !found {
-			return
-		}
+// findField is like has, and also returns the field's hash.
+func (e *editor) findField(field *cell) (hash uint64, found bool) {
+	if e.large {
+		at := e.locate(field)
+		return at.hash, at.found
 	}
-	e.setTime(&c, 0)
+	hash = e.space.store.hashCell(field)
+	_, found = e.run.find(field, hash)
+	return hash, found
 }
 
-// setTime sets a field's expiry time, or removes it if at is 0.
-func (e *editor) setTime(field *cell, at int64) {
+// setAndClearTime sets a field of a hash with expiring fields, and removes its expiry time.
+func (e *editor) setAndClearTime(field, value *cell) {
+	stored, at := *field, e.locate(field) // setInTree may point its argument into the leaf
+	e.setInTree(at, &stored, value)
+	if at.found { // a new field has no time
+		e.setTime(field, at.hash, 0)
+	}
+}
+
+// setTime sets a field's expiry time, or removes it if at is 0. hash is the field's hash.
+func (e *editor) setTime(field *cell, hash uint64, at int64) {
 	if at == 0 && e.times == 0 {
+		return
+	}
+	old := e.locateTime(field, hash)
+	if !old.found && at == 0 || old.found && old.score == timeScore(at) {
 		return
 	}
 	var expiring editor
 	e.openTimes(&expiring)
 	if at == 0 {
-		expiring.removeMember(field)
+		expiring.removeMember(old, field, false)
 	} else {
-		score := scoreCell(timeScore(at))
-		expiring.setScore(field, &score)
+		var score cell
+		score.code, score.number = integerCode(at), uint64(at)
+		expiring.setScoreAt(old, field, &score)
 	}
 	e.closeTimes(&expiring)
+}
+
+// locateTime is locate for the sorted set of a hash's expiring fields.
+func (e *editor) locateTime(field *cell, hash uint64) *elementPos {
+	s := &e.space.store
+	s.lastLookup.ref = noReference
+	at := &s.lastLookup.at
+	switch {
+	case e.times == 0:
+		at.found = false
+	case e.meta.members == 0:
+		few := run{store: s, kind: SortedSet}
+		few.data, _ = s.node(e.times)
+		at.find(&few, field)
+	default:
+		s.fetchTimes()
+		at.search(s, SortedSet, e.meta.members, field, hash)
+	}
+	return at
 }
 
 // openTimes initializes a zero editor for the sorted set of a hash's expiring fields.
 func (e *editor) openTimes(expiring *editor) {
 	s := &e.space.store
+	e.timesChanged = true
 	expiring.space, expiring.kind = e.space, SortedSet
 	expiring.run.store, expiring.run.kind, expiring.run.data = s, SortedSet, s.timesScratch[:0]
 	switch {
@@ -245,7 +273,7 @@ func (v Value) timeOf(field *cell) int64 {
 	leaf, hash := run{store: v.store, kind: Hash}, uint64(0)
 	if index := v.meta().members; index != 0 {
 		hash = v.store.hashCell(field)
-		leaf.data = v.store.leafNear(index, hash)
+		leaf.data = v.store.leafOfTime(index, hash)
 	} else {
 		leaf.data, _ = v.store.node(v.times().root)
 	}
@@ -254,6 +282,23 @@ func (v Value) timeOf(field *cell) int64 {
 		return 0
 	}
 	return leaf.score(&w).time()
+}
+
+// leafOfTime is leafOfHash for the member index of a hash's expiring fields.
+func (s *store) leafOfTime(index uint32, hash uint64) []byte {
+	s.fetchTimes()
+	if s.pathCache.known(index, hash) != nil {
+		return s.leafOfHash(index, hash)
+	}
+	return s.leafNear(&s.pathCache.recent, index, hash)
+}
+
+// timeIndexRoot returns the root of the member index of a hash's expiring fields, or 0.
+func (v Value) timeIndexRoot() uint32 {
+	if !v.header.hasFieldTimes() {
+		return 0
+	}
+	return v.meta().members
 }
 
 // times returns the tree of expiring fields, ordered by expiry time.

@@ -72,15 +72,15 @@ func (s *Space) setMember(mutation *Mutation, at place, h header) bool {
 	}
 	l := &s.store.lastLookup
 	if !l.take(ref, &member) {
-		l.score, l.found = l.at.find(&r, &member)
+		l.at.find(&r, &member)
 	}
-	if l.found && l.score == score {
+	if l.at.found && l.at.score == score {
 		s.recordUse(ref)
 		return true
 	}
 	to, _ := r.toBound(&Bound{order: byScoreAndMember, inclusive: true, score: score, member: text})
 	w := l.at.row
-	if !l.found {
+	if !l.at.found {
 		w.at, w.next = to, to
 	}
 	return s.putRow(mutation.Slot, at, h, &r, w, to, &member, &second)
@@ -112,19 +112,25 @@ func (s *Space) putRow(slot slots.Slot, at place, h header, r *run, old row, to 
 }
 
 // overwriteInTree replaces the value of a large hash's field with one of the same size. If it
-// cannot, it leaves the field's path in lastLookup for the editor.
+// cannot, it leaves the field's position in lastLookup for the editor.
 func (s *Space) overwriteInTree(ref reference, h header, field, value *cell) bool {
 	l := &s.store.lastLookup
-	t := tree{store: &s.store, kind: Hash, root: readMeta(s.store.arena.at(ref).inlineText(h)).root}
-	l.ref, l.at.hash = ref, s.store.hashCell(field)
-	l.at.path = t.toHash(l.at.hash)
-	leaf := t.leaf(&l.at.path)
-	w, found := leaf.find(field, l.at.hash)
-	if !found || s.store.isShared(l.at.path.leaf) || !leaf.overwrite(&w, value) {
-		return false
+	leaf := run{store: &s.store, kind: Hash}
+	known := l.holds(ref, field)
+	if known {
+		leaf.data, _ = s.store.node(l.at.path.leaf)
+	} else {
+		root := readMeta(s.store.arena.at(ref).inlineText(h)).root
+		leaf.data = l.at.search(&s.store, Hash, root, field, s.store.hashCell(field))
 	}
-	s.recordUse(ref)
-	return true
+	if l.at.found && !s.store.isShared(l.at.path.leaf) && leaf.overwrite(&l.at.row, value) {
+		s.recordUse(ref)
+		return true
+	}
+	if !known {
+		l.remember(ref, field)
+	}
+	return false
 }
 
 // overwrite replaces a row's second element if the new one has the same size, and reports whether

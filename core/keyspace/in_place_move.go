@@ -11,14 +11,14 @@ func (s *Space) moveMember(mutation *Mutation, ref reference, h header) bool {
 	score, l := Score(binary.BigEndian.Uint64(mutation.Value[1:])), &s.store.lastLookup
 	var member, second cell
 	member.set(text)
-	if len(rest) > 0 || member.code >= codeLongText || !l.holds(ref, &member) || !l.found || l.score == score {
+	if len(rest) > 0 || member.code >= codeLongText || !l.holds(ref, &member) || !l.at.found || l.at.score == score {
 		return false
 	}
 	second.code, second.number = encodeScore(score)
 	moved := appendRow(s.store.rowScratch[:0], SortedSet, &member, &second)
 	s.store.rowScratch = moved
 	t, old := tree{store: &s.store, kind: SortedSet, root: readMeta(s.store.arena.at(ref).inlineText(h)).root}, &l.at.row
-	leaving := Bound{order: byScoreAndMember, inclusive: true, score: l.score, member: text}
+	leaving := Bound{order: byScoreAndMember, inclusive: true, score: l.at.score, member: text}
 	entering := Bound{order: byScoreAndMember, inclusive: true, score: score, member: text}
 	var way fork
 	way.find(&t, &leaving, &entering)
@@ -27,10 +27,7 @@ func (s *Space) moveMember(mutation *Mutation, ref reference, h header) bool {
 		!from.open(&t, way.from, -size) || !to.open(&t, way.to, len(moved)) {
 		return false
 	}
-	w, found := from.find(&member, 0)
-	if !found {
-		panic("keyspace: sorted set member is not at its indexed score")
-	}
+	w := from.findScored(&member, l.at.score)
 	at, _ := to.toBound(&entering)
 	from.splice(w.at, w.next, nil, -1, 0)
 	to.splice(at, at, moved, 1, 0)

@@ -2,45 +2,88 @@ package keyspace
 
 import "bytes"
 
-// lastLookup caches a command's most recent lookup of a sorted set's member or a list's end, so
-// that the mutation that follows need not search again.
+// lastLookup caches a command's most recent lookup of a field, a member or a list's end, so that the
+// mutation that follows need not search again.
 type lastLookup struct {
 	// ref is the collection's entry, or noReference if nothing is cached. Apply clears it.
 	ref reference
-	// code, number and text identify the member. text is a copy.
+	// code, number and text identify the field or member. text is a copy.
 	code   uint8
 	number uint64
 	text   []byte
-
-	at    memberPos
-	score Score
-	found bool
+	// at is its position. An editor stores the results of its own searches here too.
+	at elementPos
 
 	// end is the cached end of a list.
 	end listEnd
 }
 
-// LocateScore returns the score of a sorted set's member. It caches the position for a directly
-// following mutation of the same member.
-func (v Value) LocateScore(member []byte) (score Score, found bool) {
-	if v.store == nil {
-		return 0, false
+// elementPos is the result of searching for a field or member: in a tree that is ordered by hash, or
+// in the run of a small sorted set, where path and hash are unused.
+type elementPos struct {
+	path  path
+	hash  uint64
+	row   row
+	found bool
+	// score is the score of a sorted set's member that was found.
+	score Score
+}
+
+// search searches the tree at root, which is ordered by hash, and returns the leaf. kind is the type
+// of the collection.
+func (at *elementPos) search(s *store, kind Type, root uint32, element *cell, hash uint64) []byte {
+	at.hash = hash
+	s.findHash(&at.path, root, hash)
+	leaf := run{store: s, kind: kind}
+	leaf.data, _ = s.node(at.path.leaf)
+	at.find(&leaf, element)
+	return leaf.data
+}
+
+// find searches r, the run that at leads to.
+func (at *elementPos) find(r *run, element *cell) {
+	at.row, at.found = r.find(element, at.hash)
+	if at.found && r.kind == SortedSet {
+		at.score = r.score(&at.row)
+	}
+}
+
+// Locate is like Find, and caches the position for a directly following mutation of the same field
+// or member.
+func (v Value) Locate(element []byte) (Row, bool) {
+	r := run{store: v.store, kind: v.Type()}
+	if !v.isLarge() && r.kind != SortedSet {
+		return v.Find(element)
 	}
 	var c cell
-	c.set(member)
+	c.set(element)
 	l := &v.store.lastLookup
-	l.ref, l.code, l.number, l.text = v.ref, c.code, c.number, append(l.text[:0], c.text...)
-	var r run
+	l.remember(v.ref, &c)
 	if v.isLarge() {
-		t := tree{store: v.store, kind: Hash, root: v.meta().members}
-		l.at.hash = v.store.hashCell(&c)
-		l.at.path = t.toHash(l.at.hash)
-		r = t.leaf(&l.at.path)
+		r.data = l.at.search(v.store, r.kind, v.hashTreeRoot(), &c, v.store.hashCell(&c))
 	} else {
-		r = v.run()
+		r.data = v.runData()
+		l.at.find(&r, &c)
 	}
-	l.score, l.found = l.at.find(&r, &c)
-	return l.score, l.found
+	return r.asRow(l.at.row), l.at.found
+}
+
+// LocateScore is like Locate, but returns the score of a sorted set's member.
+func (v Value) LocateScore(member []byte) (score Score, found bool) {
+	if _, found = v.Locate(member); !found {
+		return 0, false
+	}
+	return v.store.lastLookup.at.score, true
+}
+
+// remember records the element whose position the caller is about to store in l.at. An external
+// string is not worth a copy.
+func (l *lastLookup) remember(ref reference, element *cell) {
+	if element.code == codeExternal {
+		l.ref = noReference
+		return
+	}
+	l.ref, l.code, l.number, l.text = ref, element.code, element.number, append(l.text[:0], element.text...)
 }
 
 // take reports whether the cache holds the given member. It clears the cache, because the caller is

@@ -36,31 +36,22 @@ func (r *run) findInteger(c *cell) (w row, found bool) {
 	return w, readNumber(w.code, r.data, w.data()) == c.number
 }
 
-// setInteger adds an integer to the run and returns the change in the number of rows.
-func (r *run) setInteger(c *cell) int {
+// setInteger adds an integer to the run, unless it is there.
+func (r *run) setInteger(c *cell) {
 	wide := max(c.code, codeInteger) // the codes without data cannot represent a common width
+	at := headBytes
 	if r.count() > 0 {
-		if wide <= r.data[headBytes] {
-			wide = r.data[headBytes]
-		} else {
+		if wide > r.data[headBytes] {
 			r.recode(wide)
 		}
-		if w, found := r.findInteger(c); found {
-			return 0
-		} else {
-			r.insertInteger(w.at, c, wide)
+		w, found := r.findInteger(c)
+		if found {
+			return
 		}
-		return 1
+		at, wide = w.at, r.data[headBytes]
 	}
-	r.insertInteger(headBytes, c, wide)
-	return 1
-}
-
-func (r *run) insertInteger(at int, c *cell, code uint8) {
-	s := r.store
-	element := cell{code: code, number: c.number}
-	s.rowScratch = appendRow(s.rowScratch[:0], r.kind, &element, nil)
-	r.splice(at, at, s.rowScratch, 1, 0)
+	element := cell{code: wide, number: c.number}
+	r.insertRow(at, &element, nil)
 }
 
 // recode re-encodes all integers with the given code, or canonically if code is 0.

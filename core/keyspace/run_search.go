@@ -16,7 +16,22 @@ func (r *run) find(c *cell, hash uint64) (row, bool) {
 	if r.head()&flagIntegers != 0 {
 		return r.findInteger(c)
 	}
-	at, to := r.span(hash)
+	from, to := r.span(hash)
+	return r.findBetween(c, from, to)
+}
+
+// findScored returns the row of a sorted set's member that has the given score.
+func (r *run) findScored(member *cell, score Score) row {
+	from, _ := r.skipScores(score)
+	w, found := r.findBetween(member, from, len(r.data))
+	if !found {
+		panic("keyspace: sorted set member is not at its indexed score")
+	}
+	return w
+}
+
+// findBetween returns the row of an element, if it is between two offsets.
+func (r *run) findBetween(c *cell, at, to int) (row, bool) {
 	data, wanted := r.data[:to], signatureOf(c)
 	for {
 		if r.kind.isPair() {

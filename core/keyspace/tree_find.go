@@ -15,15 +15,21 @@ func (p *path) take(node uint32, inner []byte, index int) uint32 {
 
 // toHash returns the path to the leaf where a hash belongs.
 func (t *tree) toHash(hash uint64) (p path) {
-	if known := t.store.pathCache.known(t.root, hash); known != nil {
-		return *known
+	t.store.findHash(&p, t.root, hash)
+	return p
+}
+
+// findHash is toHash without the copy of the result.
+func (s *store) findHash(p *path, node uint32, hash uint64) {
+	if known := s.pathCache.known(node, hash); known != nil {
+		*p = *known
+		return
 	}
-	node := t.root
-	for {
-		inner, isInner := t.store.node(node)
+	for p.height = 0; ; {
+		inner, isInner := s.node(node)
 		if !isInner {
 			p.leaf = node
-			return p
+			return
 		}
 		node = p.take(node, inner, childOfKey(inner, hash))
 	}
@@ -49,10 +55,9 @@ type leafRange struct {
 	low, high  uint64
 }
 
-// leafNear is like leafOfHash, but saves the descent for a hash in the same leaf as the previous
-// one. That is the common case while iterating over another tree that is ordered by hash.
-func (s *store) leafNear(root uint32, hash uint64) []byte {
-	r := &s.pathCache.recent
+// leafNear is like leafOfHash, but saves the descent for a hash in r, which it updates. That is the
+// common case while iterating over another tree that is ordered by hash.
+func (s *store) leafNear(r *leafRange, root uint32, hash uint64) []byte {
 	if r.root != root || hash < r.low || hash > r.high {
 		r.root, r.leaf, r.low, r.high = root, root, 0, math.MaxUint64
 	}
@@ -281,7 +286,12 @@ func (t *tree) childOfBound(b *Bound, inner []byte) int {
 		}
 	}
 	for high-low > 1 {
-		if middle := (low + high) / 2; t.precedes(b, inner, middle) {
+		middle := (low + high) / 2
+		if t.store.nodes.bytes > uncachedNodeBytes { // one of the two is compared next
+			t.store.prefetchNode(nodeAt(inner, (low+middle)/2))
+			t.store.prefetchNode(nodeAt(inner, (middle+high)/2))
+		}
+		if t.precedes(b, inner, middle) {
 			low = middle
 		} else {
 			high = middle

@@ -10,16 +10,24 @@ import "github.com/ember-cluster/ember/core/slots"
 // prefetching.
 const cachedNodeBytes = 256 << 10
 
-// pathCache holds the tree paths of a window's elements, and the last leaf that leafNear found.
+// uncachedNodeBytes is the total size from which most leaves are not in the CPU cache, so that even
+// a prefetch that is wasted half of the time pays.
+const uncachedNodeBytes = 4 << 20
+
+// pathCache holds the tree paths of a window's elements, and the leaf of the last field time.
 type pathCache struct {
 	paths [windowKeys]cachedPath
+	// timePaths has, for each of paths, the path in the index of the hash's field times. Most reads
+	// need none, so these are valid only once timesFetched is set.
+	timePaths    [windowKeys]cachedPath
+	timesFetched bool
 	// count is the number of valid paths. Creating or freeing a node resets it, because nothing
 	// else changes which leaf covers a hash.
 	count int
 	// byHash maps the low byte of a hash to an index in paths. After a collision, one of the paths
 	// is searched again.
 	byHash [256]uint8
-	// recent is the last result of leafNear. Its root is 0 if it is invalid.
+	// recent is the leaf of the last field time that was read. Its root is 0 if it is invalid.
 	recent leafRange
 }
 
@@ -35,6 +43,9 @@ type cachedPath struct {
 func (d *pathCache) known(root uint32, hash uint64) *path {
 	if number := int(d.byHash[uint8(hash)]); number < d.count {
 		if cached := &d.paths[number]; cached.hash == hash && cached.root == root {
+			return &cached.path
+		}
+		if cached := &d.timePaths[number]; d.timesFetched && cached.hash == hash && cached.root == root {
 			return &cached.path
 		}
 	}
@@ -69,12 +80,14 @@ func (s *Space) ExpectElement(slot slots.Slot, key, element []byte) {
 func (s *Space) fetchElements() {
 	w, d := &s.window, &s.store.pathCache
 	d.forget()
+	d.timesFetched = false
 	for _, e := range w.elements {
 		k := &w.keys[e.key]
 		if k.candidates == 0 {
 			continue
 		}
-		root := s.store.value(k.home.references[k.candidates.first()]).hashTreeRoot()
+		value := s.store.value(k.home.references[k.candidates.first()])
+		root := value.hashTreeRoot()
 		if root == 0 {
 			continue
 		}
@@ -83,9 +96,31 @@ func (s *Space) fetchElements() {
 		cached := &d.paths[d.count]
 		cached.hash, cached.root, cached.path.height, cached.path.leaf = s.store.hashCell(&element), root, 0, root
 		d.byHash[uint8(cached.hash)] = uint8(d.count)
+		d.timePaths[d.count].root = value.timeIndexRoot()
 		d.count++
 	}
 	for level := 0; s.store.descend(d.paths[:d.count], level); {
+		level++
+	}
+}
+
+// fetchTimes prefetches the times of the expected fields, when the first command of a window needs
+// one.
+func (s *store) fetchTimes() {
+	d := &s.pathCache
+	if d.timesFetched {
+		return
+	}
+	d.timesFetched = true
+	paths := d.timePaths[:d.count]
+	for i := range paths {
+		cached := &paths[i]
+		cached.hash, cached.path.height, cached.path.leaf = d.paths[i].hash, 0, cached.root
+		if cached.root == 0 {
+			cached.path.height = -1 // descend skips it
+		}
+	}
+	for level := 0; s.descend(paths, level); {
 		level++
 	}
 }
@@ -101,7 +136,7 @@ func (s *store) descend(paths []cachedPath, level int) (further bool) {
 		content, isInner := s.node(p.leaf)
 		if isInner {
 			p.leaf, further = p.take(p.leaf, content, childOfKey(content, hash)), true
-			prefetchEntry(s.arena.address(*s.nodes.references.at(int(p.leaf))))
+			s.prefetchNode(p.leaf)
 			continue
 		}
 		leaf := run{data: content}
@@ -110,6 +145,19 @@ func (s *store) descend(paths []cachedPath, level int) (further bool) {
 		}
 	}
 	return further
+}
+
+// prefetchNode prefetches the start of a node.
+func (s *store) prefetchNode(node uint32) {
+	prefetchEntry(s.arena.address(*s.nodes.references.at(int(node))))
+}
+
+// putSorted is put for the main tree of a sorted set. No cached path leads through such a tree, so
+// the paths stay valid if its shape changes.
+func (t *tree) putSorted(p *path, r *run, added edge) {
+	valid := t.store.pathCache.count
+	t.put(p, r, added)
+	t.store.pathCache.count = valid
 }
 
 // prefetchLeaf prefetches all of a child that is about to be searched, so that its cache misses
