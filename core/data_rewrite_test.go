@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ember-cluster/ember/core/settings"
 )
@@ -188,5 +189,26 @@ func TestRepliesDoNotWaitForLostRecords(t *testing.T) {
 		if got := h.take(1); fsync == settings.FsyncNever && got != "*2\r\n:1\r\n:0\r\n" {
 			t.Errorf("the client that waited for a lost record got %q", got)
 		}
+	}
+}
+
+// A rewrite that is too far ahead of the disk asks for an fsync, instead of waiting for the
+// periodic one.
+func TestRewriteThatIsAheadOfTheDiskRequestsAnFsync(t *testing.T) {
+	options := dataOptions(settings.FsyncEverySecond)
+	options.Scale = 50
+	h := dataHarnessOf(t, options)
+	for i := range 500 {
+		h.expect(0, fmt.Sprintf("SET key%d %s", i, strings.Repeat("v", 100)), "+OK\r\n")
+	}
+	h.do(0, "BGREWRITEAOF")
+	before := h.syncs
+	for range 200 {
+		h.clock.Now += time.Millisecond
+		h.step(&DeadlineReached{})
+	}
+	progress := h.node.store.Rewriter.Progress()
+	if paused := progress.Processed < progress.Total; !paused || h.syncs != before+1 {
+		t.Errorf("%d fsyncs were requested after %d of %d keys, want 1", h.syncs-before, progress.Processed, progress.Total)
 	}
 }

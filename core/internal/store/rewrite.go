@@ -7,6 +7,7 @@ import (
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/replication"
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/step"
 )
@@ -113,6 +114,17 @@ func (r *Rewriter) advance(commands uint64, repl *replication.Machine) {
 	r.machine.Step(at.Now, commands)
 	after, _ := r.machine.Size()
 	r.paged += after - before
+	if after > before && r.awaitsFsync(commands) {
+		r.data.requestSync()
+	}
+}
+
+// awaitsFsync reports whether the rewrite is so far ahead of the disk that its next page would wait
+// for the periodic fsync.
+func (r *Rewriter) awaitsFsync(commands uint64) bool {
+	_, keys := r.machine.Keys()
+	paused := keys > 0 && r.machine.Deadline(commands) == shard.Never
+	return paused && r.data.settings.AppendFsync == settings.FsyncEverySecond
 }
 
 // checkRoom abandons a rewrite that is about to fill the disk, and reports whether one must begin.
