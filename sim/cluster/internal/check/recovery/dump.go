@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -229,8 +230,7 @@ func (b *boot) compareWithDump(f *dumpFile) (err error) {
 	saved := f.ledger.At(f.offset)
 	//unordered: each key is handled independently
 	for key, loaded := range b.ledger.Base {
-		moved := !model.InFirstDatabase(key) && !slices.IsSorted(f.databases)
-		if loaded.Digest() == saved[key].Digest() || moved {
+		if loaded.Digest() == saved[key].Digest() || f.moves(key) {
 			continue
 		}
 		b.Run.Reloaded.Emit(facts.Reloaded{Key: key, Saved: saved[key].Digest(), Loaded: loaded.Digest()})
@@ -247,6 +247,17 @@ func (b *boot) compareWithDump(f *dumpFile) (err error) {
 		}
 	}
 	return nil
+}
+
+// moves reports whether a restart from the dump has moved a key to the slot in its name, because
+// its database had been swapped.
+func (f *dumpFile) moves(name string) bool {
+	for database, slot := range slices.Sorted(slices.Values(f.databases)) {
+		if slot != f.databases[database] && strings.HasPrefix(name, string(model.Name(slot, nil))) {
+			return true
+		}
+	}
+	return false
 }
 
 // slotsTaken returns the slots whose keys a node with a configuration must load from its dump.
