@@ -65,6 +65,8 @@ type collections struct {
 	groupPos textPos
 	// groupScratch holds a run that is being grouped.
 	groupScratch []byte
+	// paddedScratch holds the result of padded.
+	paddedScratch []byte
 	// children holds the leaves that result from a split.
 	children []child
 	// leafRows holds the rows of a run, and mergedRows those of a leaf and a batch together.

@@ -105,18 +105,17 @@ func (a *appender) addIntegers(elements []byte) (rest []byte) {
 	const word, longest = 8, 1 + 4
 	limit, count := a.tree.store.leafBytes, uint16(0)
 	in, out := 0, len(a.leaf.data)
-	data := slices.Grow(a.leaf.data, max(0, limit-out))
-	data = data[:cap(data)]
+	data := slices.Grow(a.leaf.data, max(0, limit-out)+word)
 	for ; in+word < len(elements) && out+longest <= limit; count++ {
-		element, row := (*[1 + word]byte)(elements[in:]), (*[longest]byte)(data[out:])
+		element := (*[1 + word]byte)(within(elements, in, 1+word))
 		number, ok := parseDigits(binary.LittleEndian.Uint64(element[1:]), uint(element[0]))
 		if !ok {
 			break
 		}
-		row[0] = integerCode(int64(number))
-		binary.LittleEndian.PutUint32(row[1:], number)
+		row, size := storedInteger(number)
+		binary.LittleEndian.PutUint64(within(data, out, word), row)
 		in += 1 + int(element[0])
-		out += 1 + int(dataSizes[row[0]])
+		out += int(size)
 	}
 	a.leaf.data = data[:out]
 	a.leaf.setHead(a.leaf.head() + count)

@@ -154,6 +154,42 @@ func readNumber(code uint8, data []byte, at int) uint64 {
 	return binary.LittleEndian.Uint64(data)
 }
 
+// shortInteger decodes an integer of up to 32 bits, given its code and the word at its data. It
+// also returns the size of the data. It branches, because the CPU predicts a branch but must wait
+// for a load from dataSizes.
+func shortInteger(code uint8, word uint64) (number int32, size uint8) {
+	switch {
+	case code == codeInteger+1:
+		return int32(int16(word)), 2
+	case code == codeInteger+2:
+		return int32(word) << 8 >> 8, 3
+	case code < codeInteger:
+		return int32(code - codeSmallInteger), 0
+	case code == codeInteger:
+		return int32(int8(word)), 1
+	}
+	return int32(word), 4
+}
+
+// isShortInteger reports whether shortInteger decodes the elements with a code.
+func isShortInteger(code uint8) bool { return code-codeSmallInteger <= smallIntegers+3 }
+
+// storedInteger returns the code and the data of a number below 2³¹, in a little-endian word, and
+// their size. It branches for the same reason as shortInteger.
+func storedInteger(number uint32) (word uint64, size uint8) {
+	switch word = uint64(number) << 8; {
+	case number >= 1<<23:
+		return word | (codeInteger + 3), 5
+	case number >= 1<<15:
+		return word | (codeInteger + 2), 4
+	case number >= 1<<7:
+		return word | (codeInteger + 1), 3
+	case number >= smallIntegers:
+		return word | codeInteger, 2
+	}
+	return codeSmallInteger + uint64(number), 1
+}
+
 // is reports whether the element at offset at, which has the same code as c, equals c.
 func (s *store) is(c *cell, data []byte, at int) bool {
 	switch {
@@ -267,21 +303,9 @@ func (e Element) Append(dst []byte) []byte {
 // Len returns the length of the element as a string.
 func (e Element) Len() int {
 	if n, ok := e.Integer(); ok {
-		return decimalLength(n)
+		return decimal.Length(n)
 	}
 	return len(e.cell.text)
-}
-
-// decimalLength returns the length of a number's decimal form.
-func decimalLength(number int64) int {
-	n := 1
-	if number < 0 {
-		n++
-	}
-	for rest := number / 10; rest != 0; rest /= 10 {
-		n++
-	}
-	return n
 }
 
 // Score is the score of a sorted set's member: the bits of a float64, transformed so that integer
@@ -324,6 +348,11 @@ func (s Score) Float() float64 {
 	}
 	return math.Float64frombits(uint64(^s))
 }
+
+// bits returns the IEEE 754 bits of the score.
+//
+// float: no arithmetic, only the bits of a number that a client has sent
+func (s Score) bits() uint64 { return math.Float64bits(s.Float()) }
 
 // exactIntegers is the bound below which a float64 represents every integer exactly.
 const exactIntegers = 1 << 53

@@ -55,7 +55,10 @@ func (e *streamEditor) appendEntries(change []byte) (rest []byte) {
 		}
 		s.entryKey.set(id)
 		a.addTexts(s.entryKey.bytes(), s.fieldScratch)
-		e.meta.count, e.greatest, change = e.meta.count+1, id, after
+		e.greatest = id
+		var count int
+		count, change = a.addShortEntries(after, s.nameScratch, &e.greatest)
+		e.meta.count += 1 + int64(count)
 	}
 	if e.meta.count > before {
 		a.close()

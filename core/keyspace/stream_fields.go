@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"iter"
 
+	"github.com/ember-cluster/ember/core/internal/decimal"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -124,7 +125,7 @@ func (e *StreamEntry) EachValue(text func([]byte), integer func(int64)) (size in
 		if code := values[at]; code > maxShortText && code < codeScore {
 			number := int64(readNumber(code, values, at+1))
 			integer(number)
-			size += decimalLength(number)
+			size += decimal.Length(number)
 			at += 1 + int(dataSizes[code])
 			continue
 		}
@@ -173,7 +174,7 @@ func textsLength(data []byte) (size int) {
 			size += int(code)
 			at += 1 + int(code)
 		case code < codeLongText:
-			size += decimalLength(int64(readNumber(code, data, at+1)))
+			size += decimal.Length(int64(readNumber(code, data, at+1)))
 			at += 1 + int(dataSizes[code])
 		default:
 			var text []byte
@@ -296,10 +297,19 @@ func (r *entryReader) read(row Row, e *StreamEntry) {
 	if number := packed[0]; number > maxNames {
 		e.values, e.verbatim = packed, true
 	} else if number != 0 {
-		if number != r.number {
-			list, _ := r.lists.find(packed[:1])
-			r.number, r.names = number, list.ValueText(nil)
-		}
-		e.names = r.names
+		e.names = r.list(number)
 	}
+}
+
+// list returns the name list with a number.
+func (r *entryReader) list(number uint8) []byte {
+	if number != r.number {
+		r.load(number)
+	}
+	return r.names
+}
+
+func (r *entryReader) load(number uint8) {
+	list, _ := r.lists.find([]byte{number})
+	r.number, r.names = number, list.ValueText(nil)
 }

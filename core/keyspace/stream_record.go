@@ -69,12 +69,16 @@ func (c *StreamChange) Entry(id StreamID, elements [][]byte) {
 			size += (bits.Len(uint(len(element))) - 1) / 7 // the further bytes of its length
 		}
 	}
-	record := wire.AppendUvarint(appendID(c.begin(entryRecord), id), uint64(size))
+	record := wire.AppendUvarint(c.BeginEntry(id), uint64(size))
 	for _, element := range elements {
 		record = AppendElement(record, element)
 	}
 	*c = record
 }
+
+// BeginEntry returns the change with the start of an entry record. The caller completes it with the
+// size and the fields.
+func (c StreamChange) BeginEntry(id StreamID) []byte { return appendID(c.begin(entryRecord), id) }
 
 // Remove removes an entry.
 func (c *StreamChange) Remove(id StreamID) { *c = appendID(c.begin(removalRecord), id) }

@@ -115,7 +115,7 @@ func (v Value) Len() int {
 	if !v.isInteger() {
 		return len(v.text())
 	}
-	return decimalLength(v.number())
+	return decimal.Length(v.number())
 }
 
 // Integer returns a string as an integer, if it is one according to ParseInteger.

@@ -188,6 +188,11 @@ func copyFixed(target, source *[shortBytes]byte) {
 	*(*[half]byte)(target[half:]) = [half]byte(source[half:])
 }
 
+// shortAt returns the shortBytes at an offset. They may extend into the capacity of data.
+func shortAt(data []byte, at int) *[shortBytes]byte {
+	return (*[shortBytes]byte)(data[at : at+shortBytes : at+shortBytes])
+}
+
 // putDecimal writes a number as an element of a mutation, and returns its size.
 func putDecimal(target *[shortBytes]byte, number int64) int {
 	length := len(decimal.Format(number, (*[decimal.MaxLength]byte)(target[1:])))
@@ -198,27 +203,48 @@ func putDecimal(target *[shortBytes]byte, number int64) int {
 // addShortPlain is a fast path for a list or set. It adds at most limit leading integers and short
 // strings to the current mutation, and returns their number.
 func (c *converter) addShortPlain(r *reader, limit int) (count int) {
-	from, to := r.data, c.value[:cap(c.value)]
-	in, out := 0, len(c.value)
 	limit = min(limit, c.first+c.maxRows-c.rows)
-	endOut := min(c.maxBytes, len(to)-shortBytes)
-	for ; count < limit && out < endOut && in+shortBytes < len(from); count++ {
-		target, source := (*[shortBytes]byte)(to[out:]), (*[shortBytes]byte)(from[in:])
-		if size := 1 + int(source[0]); size <= shortBytes {
-			copyFixed(target, source)
-			in, out = in+size, out+size
-			continue
-		}
-		number, size := leadingInteger(source[:])
-		if size == 0 {
-			break
-		}
-		in += size
-		out += putDecimal(target, number)
-	}
-	r.data, c.value = from[in:], to[:out]
+	start := len(c.value)
+	room := c.value[start:max(start, min(c.maxBytes+shortBytes, cap(c.value)))]
+	in, out, count := convertShortPlain(room, r.data, limit)
+	r.data, c.value = r.data[in:], c.value[:start+out]
 	c.rows += count
 	return count
+}
+
+// convertShortPlain implements addShortPlain. It returns how many bytes it has read and written. It
+// makes no calls, so that its variables stay in registers.
+func convertShortPlain(to, from []byte, limit int) (in, out, count int) {
+	for ; count < limit && out+shortBytes < len(to) && in+shortBytes < len(from); count++ {
+		target, source := shortAt(to, out), shortAt(from, in)
+		var number int32
+		var size int
+		switch word := binary.LittleEndian.Uint64(source[:]); byte(word) {
+		case encodedInt32:
+			number, size = int32(word>>8), 5
+		case encodedInt16:
+			number, size = int32(int16(word>>8)), 3
+		case encodedInt8:
+			number, size = int32(int8(word>>8)), 2
+		default:
+			if size = 1 + int(byte(word)); size > shortBytes {
+				return in, out, count
+			}
+			copyFixed(target, source)
+			in += size
+			out += size
+			continue
+		}
+		if uint32(number) >= decimal.WordLimit {
+			break
+		}
+		length := decimal.WordLength(uint64(number))
+		target[0] = byte(length)
+		binary.LittleEndian.PutUint64(target[1:], decimal.Word(uint64(number), length))
+		in += size
+		out += 1 + length
+	}
+	return in, out, count
 }
 
 // addTimedField adds a row of a typeTimedHash.

@@ -162,21 +162,25 @@ func (w *valueWriter) appendAll(e *Encoder, dst []byte, value keyspace.Value) []
 	}
 	for done := false; !done; {
 		if dst, done = w.append(e, dst, value, limit); !done {
-			dst = growAhead(dst)
+			dst = w.growAhead(dst, value)
 		}
 	}
 	return dst
 }
 
-// growAhead doubles a large buffer that is nearly full. append would grow it by only a quarter, and
-// so leave five times its final size as garbage. A smaller buffer stays small enough for the caller
-// to reuse.
-func growAhead(dst []byte) []byte {
-	const large, margin = 512 << 10, 64 << 10
+// growAhead enlarges a large buffer that is nearly full, to about the size that the whole value will
+// need. append would grow it by only a quarter, and so leave five times its final size as garbage.
+func (w *valueWriter) growAhead(dst []byte, value keyspace.Value) []byte {
+	const large, margin, maxFactor = 128 << 10, 64 << 10, 32
 	if len(dst) < large || cap(dst)-len(dst) >= margin {
 		return dst
 	}
-	return slices.Grow(dst, len(dst))
+	more := int64(len(dst))
+	if left := value.Count() - w.next; w.next > 0 && left > 0 { // assume that those rows are as large
+		more = min(more*int64(left)/int64(w.next), maxFactor*more)
+		more += int64(len(dst))/8 + more/4 + margin
+	}
+	return append(make([]byte, 0, min(int64(len(dst))+more, math.MaxInt)), dst...)
 }
 
 // append appends the next part of a value, doing about limit bytes of work. It reports whether the
@@ -200,30 +204,31 @@ func (w *valueWriter) append(e *Encoder, dst []byte, value keyspace.Value, limit
 		w.begun = true
 		dst = appendLength(dst, value.Count())
 	}
-	start := e.work
-	for row := range value.Rows(w.next) {
-		if e.work-start >= limit {
-			return dst, false
-		}
-		w.next++
-		dst = e.appendElement(dst, row)
-		switch value.Type() {
-		case keyspace.Hash:
-			dst = e.appendText(dst, row.ValueText(&e.scratch))
-		case keyspace.SortedSet:
-			dst = binary.LittleEndian.AppendUint64(dst, bitsOfScore(row.Score()))
-		}
-	}
-	return dst, true
+	return w.appendRows(e, dst, value, limit)
 }
 
-// appendElement appends the first element of a row, without formatting an integer.
-func (e *Encoder) appendElement(dst []byte, row keyspace.Row) []byte {
-	if number, ok := row.Integer(); ok && number == int64(int32(number)) {
-		e.work += textCost
-		return appendInteger(dst, int32(number))
+// appendRows appends the next rows of a collection that is not packed.
+func (w *valueWriter) appendRows(e *Encoder, dst []byte, value keyspace.Value, limit int) (_ []byte, done bool) {
+	const rowCost = 2 * textCost
+	start := e.work
+	dst, count := value.AppendRDB(dst, w.next, limit/rowCost+1, func(dst []byte, row keyspace.Row) ([]byte, bool) {
+		dst = e.appendRow(dst, value.Type(), row)
+		return dst, e.work-start < limit
+	})
+	e.work += count * rowCost
+	w.next += count
+	return dst, w.next == value.Count()
+}
+
+func (e *Encoder) appendRow(dst []byte, kind keyspace.Type, row keyspace.Row) []byte {
+	dst = e.appendText(dst, row.Text(&e.scratch))
+	switch kind {
+	case keyspace.Hash:
+		return e.appendText(dst, row.ValueText(&e.scratch))
+	case keyspace.SortedSet:
+		return binary.LittleEndian.AppendUint64(dst, bitsOfScore(row.Score()))
 	}
-	return e.appendText(dst, row.Text(&e.scratch))
+	return dst
 }
 
 func (w *valueWriter) appendBytes(e *Encoder, dst, text []byte, limit int) (_ []byte, done bool) {

@@ -96,26 +96,33 @@ func (p *listpackCursor) text() []byte {
 	return text
 }
 
-// shortInteger is a fast path that reads an entry if it is an integer of up to 16 bits.
+// shortInteger is a fast path that reads an entry if it is an integer of up to 24 bits.
 func (p *listpackCursor) shortInteger() (int64, bool) {
 	number, size := leadingPackedInteger(p.entries[p.at:])
 	p.at += size
 	return number, size > 0
 }
 
-// leadingPackedInteger decodes an entry that is an integer of up to 16 bits. The size is 0 for any
+// leadingPackedInteger decodes an entry that is an integer of up to 24 bits. The size is 0 for any
 // other, and at the end of a listpack.
 func leadingPackedInteger(entries []byte) (number int64, size int) {
-	if len(entries) < 4 {
+	if len(entries) < 5 {
 		return 0, 0
 	}
-	switch word := binary.LittleEndian.Uint32(entries); {
+	return packedInteger(binary.LittleEndian.Uint32(entries))
+}
+
+// packedInteger is leadingPackedInteger for the first four bytes of an entry, little-endian.
+func packedInteger(word uint32) (number int64, size int) {
+	switch {
 	case word&0x80 == 0:
 		return int64(byte(word)), 2
 	case word&0xe0 == 0xc0:
 		return int64(int32(bits.ReverseBytes32(word)<<3) >> 19), 3
 	case byte(word) == 0xf1:
 		return int64(int16(word >> 8)), 4
+	case byte(word) == 0xf2:
+		return int64(int32(word) >> 8), 5
 	}
 	return 0, 0
 }

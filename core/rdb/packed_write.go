@@ -38,18 +38,10 @@ func (w *listpackWriter) text(text []byte) {
 
 func (w *listpackWriter) integer(number int64) {
 	w.count++
-	switch { // each entry ends with its backlen
-	case uint64(number) < 1<<7:
-		w.data = append(w.data, byte(number), 1)
-	case number >= -1<<12 && number < 1<<12:
-		w.data = append(w.data, 0xc0|byte(number>>8)&0x1f, byte(number), 2)
-	default:
-		size := listpack.IntegerSize(number) - 1
-		end := len(w.data) + size
-		data := append(w.data, [...]byte{3: 0xf1, 4: 0xf2, 5: 0xf3, 9: 0xf4}[size])
-		data = binary.LittleEndian.AppendUint64(data, uint64(number))
-		w.data = append(data[:end], byte(size))
-	}
+	start := len(w.data)
+	data := slices.Grow(w.data, listpack.MaxIntegerSize)
+	size := listpack.PutInteger((*[listpack.MaxIntegerSize]byte)(data[start:cap(data)]), number)
+	w.data = data[:start+size]
 }
 
 // end appends the entry's backlen, which allows backward traversal.

@@ -52,7 +52,7 @@ func (e *Encoder) AppendPayload(dst []byte, value keyspace.Value) []byte {
 			return e.Format.appendFooter(body)
 		}
 	case keyspace.Stream:
-		dst = w.appendAllPacks(e, dst, value.Stream())
+		dst = w.appendAllPacks(e, dst, value)
 	}
 	if dst = w.appendAll(e, dst, value); dst[0] == typeStream7 {
 		dst = appendActiveTimes(dst, value.Stream())

@@ -82,6 +82,7 @@ type streamReader struct {
 	// shared holds the fields of a listpack, each followed by the current entry's value. own holds
 	// the fields and values of an entry with other fields.
 	shared, own [][]byte
+	template    entryTemplate
 }
 
 // stream reads a stream.
@@ -173,7 +174,11 @@ func (s *streamReader) entries(first keyspace.StreamID, p *listpackCursor, room 
 	if s.shared = shared; fields != 0 || p.integer() != 0 || live < 0 || deleted < 0 {
 		return false
 	}
+	short := s.entry == nil && s.template.set(shared)
 	for p.left() > 0 {
+		if short && s.length > 0 { // such names are too short to use up room
+			live -= int64(s.addShortEntries(first, p))
+		}
 		flags := p.integer()
 		id := keyspace.StreamID{Milliseconds: first.Milliseconds + uint64(p.integer()), Sequence: first.Sequence + uint64(p.integer())}
 		entry := shared

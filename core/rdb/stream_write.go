@@ -15,6 +15,8 @@ type streamWriter struct {
 	// number of listpacks counted and not yet written.
 	from  keyspace.StreamID
 	packs int
+	// entries is the number of entries written.
+	entries int
 	// group and consumer are the names of the last ones begun, or nil.
 	group, consumer []byte
 }
@@ -75,10 +77,11 @@ func (w *streamWriter) appendStream(e *Encoder, dst []byte, stream keyspace.Stre
 
 // appendAllPacks appends a stream's listpacks at once, and then inserts their number, which saves
 // the first pass. appendStream continues after them.
-func (w *streamWriter) appendAllPacks(e *Encoder, dst []byte, stream keyspace.StreamView) []byte {
-	start, packs := len(dst), 0
+func (w *valueWriter) appendAllPacks(e *Encoder, dst []byte, value keyspace.Value) []byte {
+	stream, start, packs := value.Stream(), len(dst), 0
 	for more := stream.Len() > 0; more; more = !w.from.IsZero() {
-		dst = w.appendPack(e, growAhead(dst), stream)
+		dst = w.appendPack(e, w.growAhead(dst, value), stream)
+		w.next = w.entries
 		packs++
 	}
 	w.stage = writingPacks
@@ -166,18 +169,15 @@ func skipPack(stream keyspace.StreamView, from keyspace.StreamID) (next keyspace
 // appendPack appends the listpack that starts at w.from, which it advances as skipPack would.
 func (w *streamWriter) appendPack(e *Encoder, dst []byte, stream keyspace.StreamView) []byte {
 	var pack streamPack
-	var next keyspace.StreamID
 	for entry := range stream.Entries(w.from, keyspace.MaxStreamID, false) {
-		if packIsFull(pack.count, pack.size) {
-			next = entry.ID
-			break
-		}
-		if pack.count == 0 {
-			pack = newStreamPack(entry, e.pack.data)
-		}
-		pack.add(&entry)
+		pack = newStreamPack(entry, e.pack.data)
+		break
 	}
-	w.from = next
+	w.from = pack.addAlike(stream)
+	if !w.from.IsZero() && !packIsFull(pack.count, pack.size) {
+		w.from = pack.addFrom(stream, w.from)
+	}
+	w.entries += pack.count
 	dst = appendRawID(append(dst, rawIDBytes), pack.first.ID)
 	packed := pack.finish()
 	if cap(packed) <= 2*maxPacked {
@@ -216,6 +216,27 @@ func (p *streamPack) addFields(entry keyspace.StreamEntry) {
 		}
 		isField = !isField
 	}
+}
+
+// addAlike adds the leading entries with a fast path. It returns the ID of the next entry, or 0-0.
+func (p *streamPack) addAlike(stream keyspace.StreamView) (next keyspace.StreamID) {
+	const others = 4 // the elements of an entry beside its values
+	pack := keyspace.EntryPack{Data: p.elements.data}
+	next = stream.PackAlike(&pack, &p.first, maxPackedEntries, maxPackedBytes)
+	p.elements.data, p.count, p.size = pack.Data, pack.Entries, pack.Size
+	p.elements.count += pack.Entries * (others + p.first.Count()/2)
+	return next
+}
+
+// addFrom adds entries until the listpack is full. It returns the ID of the next entry, or 0-0.
+func (p *streamPack) addFrom(stream keyspace.StreamView, from keyspace.StreamID) (next keyspace.StreamID) {
+	for entry := range stream.Entries(from, keyspace.MaxStreamID, false) {
+		if packIsFull(p.count, p.size) {
+			return entry.ID
+		}
+		p.add(&entry)
+	}
+	return keyspace.StreamID{}
 }
 
 // add adds an entry. It omits the field names if they match the first entry's.

@@ -4,27 +4,70 @@ package decimal
 
 import (
 	"encoding/binary"
-	"math/bits"
 	"strconv"
 )
 
 // MaxLength is the length of the longest decimal form of an int64.
 const MaxLength = 20
 
-// Format returns the decimal form of a number, at the start of scratch. It computes up to eight
-// digits at once, by dividing the halves of a word, then its quarters, then its bytes.
+// Format returns the decimal form of a number, at the start of scratch.
 func Format(number int64, scratch *[MaxLength]byte) []byte {
-	const zeros = '0' * 0x01010101_01010101
-	n := uint64(number)
-	if n >= 1e8 {
+	if uint64(number) >= WordLimit {
 		return strconv.AppendInt(scratch[:0], number, 10)
 	}
-	fours := n/1e4 | n%1e4<<32
-	hundreds := fours * 10486 >> 20 & 0x0000007f_0000007f // 10486/2^20 is just above 1/100
-	twos := hundreds | (fours-100*hundreds)<<16
-	tens := twos * 103 >> 10 & 0x000f_000f_000f_000f // 103/2^10 is just above 1/10
-	digits := tens | (twos-10*tens)<<8
-	leadingZeros := uint(bits.TrailingZeros64(digits|1<<56)) / 8
-	binary.LittleEndian.PutUint64(scratch[:], (digits+zeros)>>(8*leadingZeros%64))
-	return scratch[:8-leadingZeros]
+	length := WordLength(uint64(number))
+	binary.LittleEndian.PutUint64(scratch[:], Word(uint64(number), length))
+	return scratch[:length]
+}
+
+// WordLimit is the least number whose digits do not fit into a word.
+const WordLimit = 1e8
+
+// Word returns the digits of a number below WordLimit in a little-endian word, given their count.
+// It computes them at once, by dividing the halves of a word, then its quarters, then its bytes.
+func Word(n uint64, length int) uint64 {
+	const zeros = '0' * 0x01010101_01010101
+	high := n * 109951163 >> 40 // 109951163/2^40 is just above 1/10000
+	n = high | (n-1e4*high)<<32
+	high = n * 10486 >> 20 & 0x0000007f_0000007f // 10486/2^20 is just above 1/100
+	n = high | (n-100*high)<<16
+	high = n * 103 >> 10 & 0x000f_000f_000f_000f // 103/2^10 is just above 1/10
+	return (zeros + high + (n-10*high)<<8) >> (-8 * length & 63)
+}
+
+// WordLength returns the number of digits of a number below WordLimit. It branches, so that the CPU
+// can go on with the next number while it still computes the digits.
+func WordLength(n uint64) int {
+	switch {
+	case n >= 1e6:
+		if n >= 1e7 {
+			return 8
+		}
+		return 7
+	case n >= 1e4:
+		if n >= 1e5 {
+			return 6
+		}
+		return 5
+	case n >= 100:
+		if n >= 1000 {
+			return 4
+		}
+		return 3
+	case n >= 10:
+		return 2
+	}
+	return 1
+}
+
+// Length returns the length of a number's decimal form.
+func Length(number int64) (length int) {
+	magnitude := uint64(number)
+	if number < 0 {
+		length, magnitude = 1, -magnitude
+	}
+	for ; magnitude >= WordLimit; magnitude /= WordLimit {
+		length += 8
+	}
+	return length + WordLength(magnitude)
 }

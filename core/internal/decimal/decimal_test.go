@@ -12,6 +12,9 @@ func TestFormatAgreesWithStrconv(t *testing.T) {
 			if got := Format(n, &scratch); string(got) != strconv.FormatInt(n, 10) {
 				t.Fatalf("%d is formatted as %q", n, got)
 			}
+			if got := Length(n); got != len(strconv.FormatInt(n, 10)) {
+				t.Fatalf("%d has the length %d", n, got)
+			}
 		}
 	}
 }

@@ -1,8 +1,11 @@
-// Package listpack has the sizes of the entries in Redis's listpacks. Package rdb describes the
-// format.
+// Package listpack has the sizes of the entries in Redis's listpacks, and encodes their integers.
+// Package rdb describes the format.
 package listpack
 
-import "math/bits"
+import (
+	"encoding/binary"
+	"math/bits"
+)
 
 // LeastSize is the size of an entry that holds an empty string or an integer of 7 bits.
 const LeastSize = 2
@@ -49,4 +52,36 @@ func BacklenSize(entry int) int {
 		return 4
 	}
 	return 5
+}
+
+// MaxIntegerSize is the size of an entry that holds an integer of 64 bits.
+const MaxIntegerSize = 10
+
+// PutInteger writes an entry that holds a number, and returns its size. It may overwrite the rest
+// of entry.
+func PutInteger(entry *[MaxIntegerSize]byte, number int64) int {
+	if uint64(number) < 1<<7 { // the common case
+		binary.LittleEndian.PutUint16(entry[:], uint16(number)|1<<8)
+		return LeastSize
+	}
+	return putLongInteger(entry, number)
+}
+
+func putLongInteger(entry *[MaxIntegerSize]byte, number int64) (size int) {
+	switch magnitude := number ^ number>>63; {
+	case magnitude < 1<<12:
+		entry[0], entry[1], entry[2] = 0xc0|byte(number>>8)&0x1f, byte(number), 2
+		return 3
+	case magnitude < 1<<15:
+		entry[0], size = 0xf1, 4
+	case magnitude < 1<<23:
+		entry[0], size = 0xf2, 5
+	case magnitude < 1<<31:
+		entry[0], size = 0xf3, 6
+	default:
+		entry[0], size = 0xf4, 10
+	}
+	binary.LittleEndian.PutUint64(entry[1:], uint64(number))
+	entry[size-1] = byte(size - 1)
+	return size
 }
