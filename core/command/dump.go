@@ -61,8 +61,13 @@ func dump(c *Context) {
 	}
 	c.chargeValue(value) // compression can make the reply much shorter
 	payload := c.appendPayload(c.encoded, value)
-	c.Reply.Bulk(payload)
 	c.keepEncoded(payload)
+	isKept := cap(c.encoded) == cap(payload)
+	if !isKept && c.AttachBulk != nil && c.Reply == c.Unmuted {
+		c.AttachBulk(payload)
+	} else {
+		c.Reply.Bulk(payload)
+	}
 }
 
 // appendPayload appends the payload of a value to an empty dst, in the format that the settings

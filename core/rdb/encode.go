@@ -168,15 +168,15 @@ func (w *valueWriter) appendAll(e *Encoder, dst []byte, value keyspace.Value) []
 	return dst
 }
 
-// growAhead enlarges a large buffer that is nearly full, to about the size that the whole value will
-// need. append would grow it by only a quarter, and so leave five times its final size as garbage.
+// growAhead enlarges a large buffer that is nearly full, to about the size that the whole value
+// will need. append would grow it by only a quarter, and leave five times that size as garbage.
 func (w *valueWriter) growAhead(dst []byte, value keyspace.Value) []byte {
 	const large, margin, maxFactor = 128 << 10, 64 << 10, 32
 	if len(dst) < large || cap(dst)-len(dst) >= margin {
 		return dst
 	}
 	more := int64(len(dst))
-	if left := value.Count() - w.next; w.next > 0 && left > 0 { // assume that those rows are as large
+	if left := value.Count() - w.next; w.next > 0 && left > 0 { // assume rows of the same size
 		more = min(more*int64(left)/int64(w.next), maxFactor*more)
 		more += int64(len(dst))/8 + more/4 + margin
 	}

@@ -64,7 +64,8 @@ func WordLength(n uint64) int {
 func Length(number int64) (length int) {
 	magnitude := uint64(number)
 	if number < 0 {
-		length, magnitude = 1, -magnitude
+		length++
+		magnitude = -magnitude
 	}
 	for ; magnitude >= WordLimit; magnitude /= WordLimit {
 		length += 8

@@ -67,21 +67,26 @@ func PutInteger(entry *[MaxIntegerSize]byte, number int64) int {
 	return putLongInteger(entry, number)
 }
 
-func putLongInteger(entry *[MaxIntegerSize]byte, number int64) (size int) {
+func putLongInteger(entry *[MaxIntegerSize]byte, number int64) int {
 	switch magnitude := number ^ number>>63; {
 	case magnitude < 1<<12:
-		entry[0], entry[1], entry[2] = 0xc0|byte(number>>8)&0x1f, byte(number), 2
+		binary.BigEndian.PutUint16(entry[:], 0xc000|uint16(number)&0x1fff)
+		entry[2] = 2
 		return 3
 	case magnitude < 1<<15:
-		entry[0], size = 0xf1, 4
+		return putBytes(entry, 0xf1, number, 2)
 	case magnitude < 1<<23:
-		entry[0], size = 0xf2, 5
+		return putBytes(entry, 0xf2, number, 3)
 	case magnitude < 1<<31:
-		entry[0], size = 0xf3, 6
-	default:
-		entry[0], size = 0xf4, 10
+		return putBytes(entry, 0xf3, number, 4)
 	}
+	return putBytes(entry, 0xf4, number, 8)
+}
+
+// putBytes is PutInteger for an encoding byte that is followed by width bytes of the number.
+func putBytes(entry *[MaxIntegerSize]byte, encoding byte, number int64, width int) int {
+	entry[0] = encoding
 	binary.LittleEndian.PutUint64(entry[1:], uint64(number))
-	entry[size-1] = byte(size - 1)
-	return size
+	entry[1+width] = byte(1 + width)
+	return 2 + width
 }
