@@ -55,12 +55,9 @@ func (c *cloner) tree(root uint32) uint32 {
 	return clone
 }
 
-// mayShare reports whether the copy can share the node in a block. It must be a leaf that owns
-// nothing else.
+// mayShare reports whether the copy can share the node in a block.
 func (c *cloner) mayShare(b block) bool {
-	h, head := b.header(), binary.LittleEndian.Uint16(b[nodeHeaderBytes:])
-	owns := head&flagExternal != 0 || head&(flagPairs|flagNests) == flagPairs|flagNests
-	return h.encoding() != innerEncoding && !owns && len(c.texts) == 0 && h.sharers() < maxSharers
+	return b.ownsNothing() && len(c.texts) == 0 && b.header().sharers() < maxSharers
 }
 
 // leaf gives a copied leaf its own external strings and nested trees.

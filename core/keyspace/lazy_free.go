@@ -114,7 +114,7 @@ func (s *Space) freeDropped(limit int) (excess int) {
 	if len(s.dropped) == 0 {
 		s.dropped = nil
 	}
-	s.store.freeGarbage(limit)
+	limit = s.store.freeGarbage(limit)
 	s.store.arena.evacuated = 0
 	return max(-limit, 0)
 }

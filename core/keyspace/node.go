@@ -134,7 +134,7 @@ func (s *store) writeNode(node uint32, content []byte) {
 		copy(b[nodeHeaderBytes:], content)
 		return
 	}
-	s.releaseBlock(node)
+	s.releaseBlock(*s.nodes.references.at(int(node)))
 	s.fillNode(node, h.encoding(), content, len(content)/nodeSlack)
 }
 
@@ -150,7 +150,7 @@ func (s *store) writeLeaf(node uint32, r *run, added edge) {
 		r.copyOut(0)
 	}
 	if added != inMiddle {
-		s.releaseBlock(node)
+		s.releaseBlock(*s.nodes.references.at(int(node)))
 		s.fillNode(node, text, r.data, len(r.data))
 		return
 	}
@@ -158,11 +158,10 @@ func (s *store) writeLeaf(node uint32, r *run, added edge) {
 }
 
 // releaseBlock frees the block of a node that is not shared.
-func (s *store) releaseBlock(node uint32) {
-	ref := *s.nodes.references.at(int(node))
+func (s *store) releaseBlock(ref reference) {
 	h := s.arena.header(ref)
 	if h.isShared() {
-		panic(fmt.Sprintf("keyspace: shared leaf %d is rewritten", node))
+		panic(fmt.Sprintf("keyspace: shared leaf %d is rewritten", s.arena.at(ref).nodeID()))
 	}
 	s.nodes.bytes -= int64(h.units()) * unitBytes
 	s.arena.free(ref, h.units())
@@ -210,9 +209,13 @@ func (s *store) freeNode(node uint32) {
 	if s.dropSharer(s.nodeBlock(node)) {
 		return
 	}
-	s.releaseBlock(node)
-	*s.nodes.references.at(int(node)) = reference(s.nodes.free)
-	s.nodes.free = node
+	s.releaseBlock(*s.nodes.references.at(int(node)))
+	s.nodes.releaseID(node)
+}
+
+func (t *nodeTable) releaseID(node uint32) {
+	*t.references.at(int(node)) = reference(t.free)
+	t.free = node
 }
 
 // onNodeMoved updates the reference to a node whose block has moved.
@@ -227,14 +230,15 @@ func (s *store) freeLater(root uint32) {
 	}
 }
 
-// freeGarbage frees up to limit queued nodes and returns the unused part of limit.
+// freeGarbage frees about limit queued nodes, always finishing the leaves of an inner node. It
+// returns the unused part of limit, which is negative if it has freed more.
 func (s *store) freeGarbage(limit int) int {
 	for ; limit > 0 && s.nodes.garbage.length > 0; limit-- {
 		node := *s.nodes.garbage.at(s.nodes.garbage.length - 1)
 		s.nodes.garbage.pop()
 		content, isInner := s.node(node)
 		if isInner {
-			s.dropChildren(content)
+			limit -= s.dropChildren(content)
 		} else if binary.LittleEndian.Uint16(content)&(flagExternal|flagNests) != 0 {
 			for _, root := range s.nested(content) {
 				s.freeLater(root)
@@ -246,15 +250,32 @@ func (s *store) freeGarbage(limit int) int {
 	return limit
 }
 
-// dropChildren queues the children of an inner node for lazy freeing. It lets go of shared leaves
-// at once, because that costs no more than queueing them.
-func (s *store) dropChildren(inner []byte) {
+// dropChildren frees the children of an inner node that own nothing, and queues the others. It
+// returns the number of blocks freed. It goes backward, because a block merges only with a free one
+// that follows it.
+func (s *store) dropChildren(inner []byte) (freed int) {
 	s.prefetchChildren(inner)
-	for index := range len(inner) / childBytes {
-		if node := nodeAt(inner, index); !s.dropSharer(s.nodeBlock(node)) {
+	for index := len(inner)/childBytes - 1; index >= 0; index-- {
+		node := nodeAt(inner, index)
+		ref := s.nodes.references.at(int(node))
+		switch b := s.arena.at(*ref); {
+		case s.dropSharer(b):
+		case b.ownsNothing():
+			s.releaseBlock(*ref)
+			s.nodes.releaseID(node)
+			freed++
+		default:
 			s.nodes.garbage.push(node)
 		}
 	}
+	return freed
+}
+
+// ownsNothing reports whether a block holds a leaf without external strings and nested trees.
+func (b block) ownsNothing() bool {
+	head := binary.LittleEndian.Uint16(b[nodeHeaderBytes:])
+	nests := head&(flagPairs|flagNests) == flagPairs|flagNests
+	return b.header().encoding() != innerEncoding && head&flagExternal == 0 && !nests
 }
 
 // prefetchChildren prefetches the children of an inner node.
