@@ -2,7 +2,9 @@ package keyspace
 
 import (
 	"cmp"
+	"encoding/binary"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/ember-cluster/ember/core/slots"
@@ -111,22 +113,42 @@ func (g StreamGroup) resolve(list []delivery, count int) (entries []PendingEntry
 	return entries, rest
 }
 
-// oldestDeliveries returns the first count deliveries of a group, in order.
+// oldestDeliveries returns the first count deliveries of a group that has some, in order.
 func (g StreamGroup) oldestDeliveries(count int) (list []delivery) {
-	full := false
 	keepFirst := func() {
 		slices.SortFunc(list, delivery.compare)
 		list = list[:min(count, len(list))]
 	}
-	for e := range g.Pending(StreamID{}) {
-		if full && e.Delivered >= list[count-1].at { // on a tie, the earlier ID wins
-			continue
-		}
-		if list = append(list, delivery{e.Delivered, e.ID}); len(list) >= 2*count {
-			keepFirst()
-			full = true
+	// No delivery after latest can be among the first.
+	pending, latest := g.pending(), int64(math.MaxInt64)
+	p, _ := pending.toRow(0, pending.count())
+	for more := true; more; more = pending.next(&p) {
+		leaf := pending.leaf(&p)
+		for at := skipLater(leaf.data, headBytes, latest); at < len(leaf.data); at = skipLater(leaf.data, leaf.row(at).next, latest) {
+			if e := pendingOf(leaf.rowAt(at)); e.Delivered <= latest {
+				list = append(list, delivery{e.Delivered, e.ID})
+			}
+			if len(list) >= 2*count {
+				keepFirst()
+				latest = list[count-1].at - 1 // on a tie, the earlier ID wins
+			}
 		}
 	}
 	keepFirst()
 	return list
+}
+
+// skipLater skips the rows of a leaf of pending entries that were delivered after latest, though
+// not those of consumers with long names. It returns the offset reached. Like the searches in
+// run_search.go, it keeps a fixed stride while the rows have the same codes.
+func skipLater(data []byte, at int, latest int64) int {
+	for at < len(data) && data[at+1] <= maxShortText {
+		codes, timeAt := uint16At(data, at), 2+int(data[at])
+		for stride := timeAt + int(data[at+1]); at < len(data) && uint16At(data, at) == codes; at += stride {
+			if int64(binary.LittleEndian.Uint64(within(data, at+timeAt, 8))) <= latest {
+				return at
+			}
+		}
+	}
+	return at
 }
