@@ -2,6 +2,7 @@ package command
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"slices"
 
@@ -133,11 +134,11 @@ func sortElements(c *Context) {
 		return
 	}
 	c.chargeValue(value)
-	elements := c.newElementCopies(value.Count())
-	for row := range value.Rows(0) {
-		elements.add(row)
+	sorted, ok := c.sortCandidates(&o, value)
+	if !ok {
+		c.fail(errNotScores)
+		return
 	}
-	sorted := elements.list
 	switch {
 	case !found:
 	case o.unsorted && value.Type() != keyspace.PlainSet:
@@ -169,6 +170,57 @@ func sortElements(c *Context) {
 	}
 }
 
+// sortCandidates copies the elements of a collection. If they are sorted by themselves, it omits
+// those that come after the end of LIMIT, and reports false if they must be numbers and are not.
+func (c *Context) sortCandidates(o *sortOptions, value keyspace.Value) ([][]byte, bool) {
+	end, few := o.end(value.Count())
+	if !few || o.by != nil || o.unsorted {
+		elements := c.newElementCopies(value.Count())
+		for row := range value.Rows(0) {
+			elements.add(row)
+		}
+		return elements.list, true
+	}
+	first := selection[scoredRow]{limit: end, compare: compareScoredRows}
+	if o.descending {
+		first.compare = func(a, b scoredRow) int { return compareScoredRows(b, a) }
+	}
+	for row := range value.Rows(0) {
+		score, ok := c.rowScore(o, row)
+		if !ok {
+			return nil, false
+		}
+		first.add(scoredRow{score, row})
+	}
+	elements := c.newElementCopies(end)
+	for _, item := range first.sorted() {
+		elements.add(item.row)
+	}
+	return elements.list, true
+}
+
+// scoredRow is a row with the score by which SORT orders it.
+type scoredRow struct {
+	score keyspace.Score
+	row   keyspace.Row
+}
+
+func compareScoredRows(a, b scoredRow) int {
+	if a.score != b.score {
+		return cmp.Compare(a.score, b.score)
+	}
+	var scratch [2][keyspace.MaxIntegerLength]byte
+	return bytes.Compare(a.row.Text(&scratch[0]), b.row.Text(&scratch[1]))
+}
+
+// rowScore is sortOptions.score for a row. It does not format and parse a small integer.
+func (c *Context) rowScore(o *sortOptions, row keyspace.Row) (keyspace.Score, bool) {
+	if number, ok := row.Integer(); ok && !o.alphabetic && number == int64(int32(number)) {
+		return keyspace.IntegerScore(int32(number)), true
+	}
+	return o.score(row.Text(&c.scratch))
+}
+
 // sort returns elements in order, at least up to the end of LIMIT. It reports false if they must be
 // numbers and are not.
 func (c *Context) sort(o *sortOptions, elements [][]byte) ([][]byte, bool) {
@@ -182,9 +234,8 @@ func (c *Context) sort(o *sortOptions, elements [][]byte) ([][]byte, bool) {
 		}
 		return bytes.Compare(elements[a], elements[b])
 	}
-	total := int64(len(elements))
-	if end := min(max(o.offset, 0), total) + min(o.count, total); o.count > 0 && end < total/4 {
-		first := selection[ranked]{limit: int(end), compare: tie.compare}
+	if end, few := o.end(len(elements)); few {
+		first := selection[ranked]{limit: end, compare: tie.compare}
 		if o.descending {
 			first.compare = func(a, b ranked) int { return tie.compare(b, a) }
 		}
@@ -205,8 +256,7 @@ func (c *Context) sort(o *sortOptions, elements [][]byte) ([][]byte, bool) {
 	return sorted, true
 }
 
-// sortScores returns the scores of elements, and for ALPHA also the strings that BY selects. The
-// score of a string is its first eight bytes.
+// sortScores returns the scores of elements, and for ALPHA also the strings that BY selects.
 func (c *Context) sortScores(o *sortOptions, elements [][]byte) (order []ranked, weights [][]byte, ok bool) {
 	order = make([]ranked, len(elements))
 	by := parseSortPattern(o.by)
@@ -218,15 +268,22 @@ func (c *Context) sortScores(o *sortOptions, elements [][]byte) (order []ranked,
 			}
 		}
 		order[i].index = i
-		if o.alphabetic || o.unsorted {
-			var prefix [8]byte
-			copy(prefix[:], text)
-			order[i].score = keyspace.Score(binary.BigEndian.Uint64(prefix[:]))
-		} else if order[i].score, ok = sortScore(text); !ok {
+		if order[i].score, ok = o.score(text); !ok {
 			return nil, nil, false
 		}
 	}
 	return order, copies.list, true
+}
+
+// score returns the score of an element or weight, or false if it must be a number and is not. The
+// score of a string is its first eight bytes.
+func (o *sortOptions) score(text []byte) (keyspace.Score, bool) {
+	if !o.alphabetic && !o.unsorted {
+		return sortScore(text)
+	}
+	var prefix [8]byte
+	copy(prefix[:], text)
+	return keyspace.Score(binary.BigEndian.Uint64(prefix[:])), true
 }
 
 // sortScore parses a number like C's strtod: it allows leading whitespace, and an empty string is
@@ -242,6 +299,13 @@ func sortScore(text []byte) (keyspace.Score, bool) {
 		return keyspace.IntegerScore(0), true
 	}
 	return parseScore(trimLeadingSpace(text))
+}
+
+// end returns the number of elements up to the end of LIMIT, and whether they are so few of the
+// total that selecting them is faster than sorting all.
+func (o *sortOptions) end(total int) (end int, few bool) {
+	last := min(max(o.offset, 0), int64(total)) + min(o.count, int64(total))
+	return int(last), o.count > 0 && last < int64(total/4)
 }
 
 // limit applies LIMIT.

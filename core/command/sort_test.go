@@ -16,7 +16,7 @@ func TestSortAgreesWithPlainComparisons(t *testing.T) {
 		n, alpha, descending := newTestNode(), r.IntN(2) == 0, r.IntN(2) == 0
 		list := make([]string, 1+r.IntN(200))
 		for i := range list { // leading zeros give equal numbers, and equal prefixes
-			list[i] = fmt.Sprintf("%0*d", r.IntN(13), r.IntN(len(list)))
+			list[i] = fmt.Sprintf("%0*d", r.IntN(13), r.IntN(len(list))<<(r.IntN(2)*31))
 		}
 		n.runf(t, "RPUSH l %s", strings.Join(list, " "))
 		offset, count := r.IntN(3), r.IntN(len(list)+5)>>r.IntN(3)
