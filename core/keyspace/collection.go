@@ -61,8 +61,11 @@ type collections struct {
 	timesScratch []byte
 	// keepsFieldTimes is the value given to Space.KeepFieldTimes.
 	keepsFieldTimes bool
-	// groupPos is the position of a streamEditor's open group.
-	groupPos textPos
+	// groupPos is the position of a streamEditor's open group, and consumerPos its open consumer.
+	groupPos    textPos
+	consumerPos consumerPos
+	// idScratch holds the IDs of one leaf.
+	idScratch []StreamID
 	// groupScratch holds a run that is being grouped.
 	groupScratch []byte
 	// paddedScratch holds the result of padded.

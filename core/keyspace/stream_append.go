@@ -79,8 +79,8 @@ func (e *streamEditor) appendPending(r *streamRecords) (done bool) {
 	if g == nil || r.id.Compare(g.greatestPending()) <= 0 {
 		return false
 	}
-	var c consumerPos
-	if !g.findConsumer(r.consumer, &c) {
+	c := g.openExisting(r.consumer)
+	if c == nil {
 		return false
 	}
 	s, key := g.store, &g.store.entryKey
@@ -95,7 +95,7 @@ func (e *streamEditor) appendPending(r *streamRecords) (done bool) {
 		done = r.left == 0 || !r.next()
 	}
 	g.pending = pending.root
-	g.movePending(r.consumer, &c, own.root)
+	g.movePending(own.root)
 	return done
 }
 

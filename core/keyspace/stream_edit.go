@@ -1,10 +1,6 @@
 package keyspace
 
-import (
-	"slices"
-
-	"github.com/ember-cluster/ember/core/slots"
-)
+import "github.com/ember-cluster/ember/core/slots"
 
 // streamEditor modifies a stream. It must be closed before the Space is used for anything else.
 type streamEditor struct {
@@ -134,6 +130,10 @@ type groupEditor struct {
 	held int64
 	// greatest caches the result of greatestPending, or is 0-0.
 	greatest StreamID
+	// consumer is the name of the open consumer, whose record is in store.consumerPos. It is valid
+	// if hasConsumer is set. consumerChanged is set if that record is yet to be written.
+	consumer                     []byte
+	hasConsumer, consumerChanged bool
 }
 
 // openGroup returns an editor for a group, which stays open for further changes to the same group.
@@ -159,6 +159,7 @@ func (e *streamEditor) closeGroup() {
 	if g.name == nil {
 		return
 	}
+	g.closeConsumer()
 	g.bytes += e.space.store.held() - g.held
 	groups := e.groups()
 	groups.setAt(&g.store.groupPos, g.name, g.write(&g.store.groupValue))
@@ -196,28 +197,46 @@ type consumerPos struct {
 	textPos
 }
 
-// findConsumer fills in a zero consumerPos, and reports whether the consumer exists.
-func (g *groupEditor) findConsumer(name []byte, c *consumerPos) bool {
+// openConsumer returns a consumer's record, which is zero and not found if the consumer does not
+// exist. The consumer stays open, because a delivery changes both its times and its entries.
+func (g *groupEditor) openConsumer(name []byte) *consumerPos {
+	c := &g.store.consumerPos
+	if g.hasConsumer && string(g.consumer) == string(name) {
+		return c
+	}
+	g.closeConsumer()
 	consumers := g.consumerTable()
+	c.consumerRecord = consumerRecord{}
 	if value := consumers.locate(name, &c.textPos); c.found {
 		c.consumerRecord = readConsumer(value)
 	}
-	return c.found
+	g.consumer, g.hasConsumer = name, true
+	return c
 }
 
-// writeConsumer stores a consumer.
-func (g *groupEditor) writeConsumer(name []byte, c *consumerPos) {
-	consumers := g.consumerTable()
-	consumers.setAt(&c.textPos, name, c.write(&g.store.consumerValue))
-	g.consumers = consumers.root
+// openExisting is like openConsumer, but returns nil if the consumer does not exist.
+func (g *groupEditor) openExisting(name []byte) *consumerPos {
+	if c := g.openConsumer(name); c.found || g.consumerChanged {
+		return c
+	}
+	return nil
+}
+
+// closeConsumer writes the open consumer back, if it has changed.
+func (g *groupEditor) closeConsumer() {
+	if g.consumerChanged {
+		c, consumers := &g.store.consumerPos, g.consumerTable()
+		consumers.setAt(&c.textPos, g.consumer, c.write(&g.store.consumerValue))
+		g.consumers = consumers.root
+	}
+	g.hasConsumer, g.consumerChanged = false, false
 }
 
 // setConsumer sets a consumer's seen and active times, creating the consumer if necessary.
 func (g *groupEditor) setConsumer(name []byte, seen, active int64) {
-	var c consumerPos
-	g.findConsumer(name, &c)
+	c := g.openConsumer(name)
 	c.seen, c.active = seen, active
-	g.writeConsumer(name, &c)
+	g.consumerChanged = true
 }
 
 // setPending marks an entry as pending for a consumer, and removes it from any previous owner.
@@ -231,40 +250,42 @@ func (g *groupEditor) setPending(name []byte, id StreamID, delivered int64, deli
 		appendPending(old[:0], delivered, deliveries, nil) // in place
 		return
 	}
-	var c consumerPos
-	if !g.findConsumer(name, &c) {
+	c := g.openExisting(name)
+	if c == nil {
 		return
 	}
-	if at.found && !sameOwner {
+	changesOwner := at.found && !sameOwner
+	if changesOwner {
 		s.fieldScratch = append(s.fieldScratch[:0], old[pendingBytes:]...)
-		g.removeFrom(s.fieldScratch, []StreamID{id})
-		g.findConsumer(name, &c) // writing the previous owner may have split a leaf
 	}
 	own := s.dictionary(c.pending, false)
 	own.set(key.bytes(), nil)
+	g.movePending(own.root)
+	if changesOwner {
+		g.removeFrom(s.fieldScratch, []StreamID{id})
+	}
 	if id.Compare(g.greatest) > 0 {
 		g.greatest = StreamID{}
 	}
-	g.movePending(name, &c, own.root)
 	s.fieldScratch = appendPending(s.fieldScratch[:0], delivered, deliveries, name)
 	pending.setAt(&at, key.bytes(), s.fieldScratch)
 	g.pending = pending.root
 }
 
-// removeFrom removes entries from a consumer's pending entries.
+// removeFrom removes entries from a consumer's pending entries. It closes the consumer, because
+// name may be scratch space.
 func (g *groupEditor) removeFrom(name []byte, ids []StreamID) {
-	var c consumerPos
-	g.findConsumer(name, &c)
-	own := g.store.dictionary(c.pending, false)
+	own := g.store.dictionary(g.openConsumer(name).pending, false)
 	own.removeIDs(ids)
-	g.movePending(name, &c, own.root)
+	g.movePending(own.root)
+	g.closeConsumer()
 }
 
-// movePending stores the new root of a consumer's pending entries, if it changed.
-func (g *groupEditor) movePending(name []byte, c *consumerPos, root uint32) {
-	if c.pending != root {
+// movePending sets the root of the open consumer's pending entries.
+func (g *groupEditor) movePending(root uint32) {
+	if c := &g.store.consumerPos; c.pending != root {
 		c.pending = root
-		g.writeConsumer(name, c)
+		g.consumerChanged = true
 	}
 }
 
@@ -325,22 +346,36 @@ func (d *dictionary) removeAdjacent(ids []StreamID, accept func(value []byte) bo
 
 // removeConsumer removes a consumer and its pending entries.
 func (g *groupEditor) removeConsumer(name []byte) {
-	var c consumerPos
-	if !g.findConsumer(name, &c) {
+	g.closeConsumer() // a new consumer has no row until then
+	c := g.openExisting(name)
+	if c == nil {
 		return
 	}
-	own, pending := g.store.dictionary(c.pending, false), g.pendingTable()
-	var room [8]StreamID
-	ids := slices.Grow(room[:0], own.count())
-	for row := range own.from(nil) {
-		ids = append(ids, idOf(row.Text(nil)))
+	if c.pending != 0 {
+		g.dropPending(c.pending)
 	}
-	if own.root != 0 {
-		g.store.freeTree(own.root)
-	}
-	pending.removeIDs(ids)
-	g.pending = pending.root
 	consumers := g.consumerTable()
 	consumers.removeAt(&c.textPos)
-	g.consumers = consumers.root
+	g.consumers, g.hasConsumer = consumers.root, false
+}
+
+// dropPending frees a subtree of a consumer's pending entries, and removes them from the group.
+func (g *groupEditor) dropPending(node uint32) {
+	s := g.store
+	content, isInner := s.node(node)
+	if isInner {
+		for index := range len(content) / childBytes {
+			g.dropPending(nodeAt(content, index))
+		}
+	} else {
+		ids, leaf := s.idScratch[:0], run{store: s, kind: Stream, data: content}
+		for at := headBytes; at < len(content); at = advancePairs(content, at, 1) {
+			key, _ := leaf.rowAt(at).texts()
+			ids = append(ids, idOf(key))
+		}
+		pending := g.pendingTable()
+		pending.removeIDs(ids)
+		g.pending, s.idScratch = pending.root, ids
+	}
+	s.freeNode(node)
 }
