@@ -116,6 +116,8 @@ type Context struct {
 	fieldTimeRoom [64]byte
 	// oneStream is reused by XREAD and XREADGROUP.
 	oneStream streamStart
+	// fewIDs backs the IDs in the arguments of a stream command.
+	fewIDs [fewEntries]keyspace.StreamID
 	// lastID is the stream ID that was written last.
 	lastID formattedID
 	// encoder encodes the payloads of DUMP, and decoder decodes those of RESTORE.

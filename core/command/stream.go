@@ -2,6 +2,7 @@ package command
 
 import (
 	"math"
+	"slices"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 )
@@ -252,7 +253,8 @@ func streamAdd(c *Context) {
 		if o.once.iid == nil {
 			o.once.iid = contentID(fields)
 		}
-		if o.anyID && c.answerDuplicate(key, stream, &o.once) {
+		if earlier, known := c.earlierAdd(stream, &o.once); known && o.anyID {
+			c.answerDuplicate(key, stream, earlier)
 			return
 		}
 	}
@@ -384,16 +386,34 @@ func streamTrim(c *Context) {
 	c.Reply.Int(int64(remove))
 }
 
-// parseIDs parses IDs, or writes an error reply.
+// parseIDs parses IDs, or writes an error reply. The result is valid until the next call.
 func (c *Context) parseIDs(args [][]byte) ([]keyspace.StreamID, bool) {
-	ids := make([]keyspace.StreamID, len(args))
-	for i, arg := range args {
-		var ok bool
-		if ids[i], ok = c.streamID(arg, 0); !ok {
+	ids := slices.Grow(c.fewIDs[:0], len(args))
+	for _, arg := range args {
+		id, ok := c.streamID(arg, 0)
+		if !ok {
 			return nil, false
 		}
+		ids = append(ids, id)
 	}
 	return ids, true
+}
+
+// repeatedIDs holds what a command has done with each of its IDs, because an ID may be repeated.
+// It is nil, and holds nothing, if the command has only one.
+type repeatedIDs[T any] map[keyspace.StreamID]T
+
+func newRepeatedIDs[T any](ids []keyspace.StreamID) repeatedIDs[T] {
+	if len(ids) <= 1 {
+		return nil
+	}
+	return make(repeatedIDs[T], len(ids))
+}
+
+func (r repeatedIDs[T]) set(id keyspace.StreamID, value T) {
+	if r != nil {
+		r[id] = value
+	}
 }
 
 // streamDelete implements XDEL.
@@ -415,8 +435,11 @@ func streamDelete(c *Context) {
 
 // removeEntries removes those of the entries that exist, and returns how many.
 func (c *Context) removeEntries(key []byte, ids []keyspace.StreamID) (removed int) {
+	if len(ids) == 0 {
+		return 0
+	}
 	stream := c.currentStream(key)
-	ids = distinct(ids, func(id keyspace.StreamID) bool { _, there := stream.Entry(id); return there })
+	ids = distinct(ids, func(id keyspace.StreamID) bool { return hasEntry(&stream, id) })
 	removed = len(ids)
 	for state := stream.StreamState; len(ids) > 0; {
 		change, now := c.beginStream(), min(len(ids), c.mutationElements())
@@ -431,6 +454,11 @@ func (c *Context) removeEntries(key []byte, ids []keyspace.StreamID) (removed in
 		ids = ids[now:]
 	}
 	return removed
+}
+
+func hasEntry(stream *keyspace.StreamView, id keyspace.StreamID) bool {
+	_, found := stream.Entry(id)
+	return found
 }
 
 // streamLength implements XLEN.

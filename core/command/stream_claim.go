@@ -153,7 +153,7 @@ func streamClaim(c *Context) {
 	if m.idle, ok = c.parseIdle(c.Args[4], "XCLAIM"); !ok {
 		return
 	}
-	var ids []keyspace.StreamID
+	ids := c.fewIDs[:0]
 	args := c.Args[5:]
 	for ; len(args) > 0; args = args[1:] {
 		id, chosen, ok := parseStreamID(args[0], 0)
@@ -168,7 +168,7 @@ func streamClaim(c *Context) {
 	if m.delivered < 0 || m.delivered > c.Wall {
 		m.delivered = c.Wall
 	}
-	indexes := make(map[keyspace.StreamID]int, len(ids)) // indexes in m.claimed
+	indexes := newRepeatedIDs[int](ids) // indexes in m.claimed
 	for _, id := range ids {
 		e, pending := group.PendingEntry(id)
 		if at, again := indexes[id]; again { // a repeated ID sees the effect of its first claim
@@ -176,7 +176,7 @@ func streamClaim(c *Context) {
 		}
 		e.ID = id
 		if m.take(c, stream, e, pending) {
-			indexes[id] = len(m.claimed) - 1
+			indexes.set(id, len(m.claimed)-1)
 		}
 	}
 	m.finish(c, stream, group)

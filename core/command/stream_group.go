@@ -223,18 +223,14 @@ func streamAcknowledge(c *Context) {
 
 // distinct filters ids in place. It keeps the first occurrence of each ID for which take is true.
 func distinct(ids []keyspace.StreamID, take func(keyspace.StreamID) bool) []keyspace.StreamID {
-	var seen map[keyspace.StreamID]bool
-	if len(ids) > 1 {
-		seen = make(map[keyspace.StreamID]bool, len(ids))
-	}
+	seen := newRepeatedIDs[bool](ids)
 	taken := ids[:0]
 	for _, id := range ids {
 		if seen[id] || !take(id) {
 			continue
 		}
-		if taken = append(taken, id); seen != nil {
-			seen[id] = true
-		}
+		taken = append(taken, id)
+		seen.set(id, true)
 	}
 	return taken
 }

@@ -86,8 +86,11 @@ type idempotentAdd struct {
 	// producer is the name of the producer's group, or nil without the option. iid is nil for
 	// IDMPAUTO.
 	producer, iid []byte
-	// absent is set once earlierAdd has found that the producer lacks the IID, even an expired one.
-	absent bool
+	// earlierAdd sets the remaining fields, so that rememberAdd need not search again.
+	group keyspace.StreamGroup
+	// hasGroup is set if the producer has a group, and hasIID if that has the IID, even an expired
+	// one.
+	hasGroup, hasIID bool
 }
 
 // parse parses the option at the start of args. It returns the number of arguments consumed, or 0.
@@ -164,13 +167,11 @@ func (s *idempotence) expired(e keyspace.PendingEntry, wall int64) bool {
 
 // earlierAdd returns the ID of the entry that an IID has added, if the stream remembers it.
 func (c *Context) earlierAdd(stream keyspace.StreamView, a *idempotentAdd) (id keyspace.StreamID, found bool) {
-	producer, found := stream.Group(a.producer)
-	if !found {
+	if a.group, a.hasGroup = stream.Group(a.producer); !a.hasGroup {
 		return id, false
 	}
-	consumer, found := producer.Consumer(a.iid)
-	if !found {
-		a.absent = true
+	consumer, found := a.group.Consumer(a.iid)
+	if a.hasIID = found; !found {
 		return id, false
 	}
 	s := c.idempotenceOf(stream)
@@ -182,17 +183,13 @@ func (c *Context) earlierAdd(stream keyspace.StreamView, a *idempotentAdd) (id k
 	return id, false
 }
 
-// answerDuplicate replies with the ID of the earlier entry, if the stream remembers the IID.
-func (c *Context) answerDuplicate(key []byte, stream keyspace.StreamView, a *idempotentAdd) bool {
-	id, found := c.earlierAdd(stream, a)
-	if found {
-		c.writeID(id)
-		change := c.beginStream()
-		change.Consumer(idempotenceGroup, duplicateName, c.idempotenceOf(stream).duplicate+1, -1)
-		c.SetEvent(eventUnnamed)
-		c.applyStream(key, change)
-	}
-	return found
+// answerDuplicate replies with the ID of the entry that an IID has added before.
+func (c *Context) answerDuplicate(key []byte, stream keyspace.StreamView, id keyspace.StreamID) {
+	c.writeID(id)
+	change := c.beginStream()
+	change.Consumer(idempotenceGroup, duplicateName, c.idempotenceOf(stream).duplicate+1, -1)
+	c.SetEvent(eventUnnamed)
+	c.applyStream(key, change)
 }
 
 // replaysAOF reports whether the command comes from an AOF of Redis. There, XADD IDMP has the ID
@@ -231,7 +228,7 @@ func recordAdd(c *Context) {
 		c.fail(errIIDTaken)
 	case known:
 		c.ok()
-	case c.hasIID(stream, a.producer, id):
+	case c.entryHasIID(stream, &a, id):
 		c.fail(errEntryHasIID) // an entry can be pending for only one consumer
 	default:
 		change := c.beginStream()
@@ -242,38 +239,36 @@ func recordAdd(c *Context) {
 	}
 }
 
-// hasIID reports whether a producer has an unexpired IID for an entry.
-func (c *Context) hasIID(stream keyspace.StreamView, name []byte, id keyspace.StreamID) bool {
-	producer, found := stream.Group(name)
-	if !found {
+// entryHasIID reports whether a producer has an unexpired IID for an entry.
+func (c *Context) entryHasIID(stream keyspace.StreamView, a *idempotentAdd, id keyspace.StreamID) bool {
+	if !a.hasGroup {
 		return false
 	}
 	s := c.idempotenceOf(stream)
-	e, found := producer.PendingEntry(id)
+	e, found := a.group.PendingEntry(id)
 	return found && !s.expired(e, c.Wall)
 }
 
-// rememberAdd adds to a change that an IID has added an entry.
+// rememberAdd adds to a change that an IID has added an entry. It must follow earlierAdd.
 func (c *Context) rememberAdd(change *keyspace.StreamChange, stream keyspace.StreamView, a *idempotentAdd, id keyspace.StreamID) {
 	s := c.idempotenceOf(stream)
 	if !s.stored {
 		s.store(change)
 	}
 	change.Consumer(idempotenceGroup, addedName, s.added+1, -1)
-	producer, found := stream.Group(a.producer)
-	if alone := found && s.stored && stream.GroupCount() == 2; !alone {
+	if alone := a.hasGroup && s.stored && stream.GroupCount() == 2; !alone {
 		c.pruneProducers(change, stream, &s, a.producer)
 	}
-	if found {
-		count, removed := int64(producer.PendingCount()), 0
-		for e := range producer.Pending(keyspace.StreamID{}) {
+	if a.hasGroup {
+		count, removed := int64(a.group.PendingCount()), 0
+		for e := range a.group.Pending(keyspace.StreamID{}) {
 			if removed == prunedAtOnce || count < s.size && !s.expired(e, c.Wall) {
 				break
 			}
 			change.RemoveConsumer(a.producer, e.Consumer)
 			count, removed = count-1, removed+1
 		}
-		if !a.absent { // it may have expired
+		if a.hasIID { // it has expired, or an AOF repeats it
 			change.RemoveConsumer(a.producer, a.iid)
 		}
 	} else {

@@ -138,32 +138,50 @@ func (c *Context) deleteEntries(acknowledges bool, options [][]byte) {
 func (c *Context) judgeDeletions(
 	stream keyspace.StreamView, own *keyspace.StreamGroup, policy referencePolicy, ids []keyspace.StreamID,
 ) (acknowledged, deleted []keyspace.StreamID) {
-	var groups []keyspace.StreamGroup
-	if policy == awaitReferences {
-		groups = slices.Collect(groupsOf(stream))
-	}
+	groups := policy.awaited(&stream, make([]keyspace.StreamGroup, 0, fewGroups))
 	c.Reply.Array(len(ids))
-	done := map[keyspace.StreamID]bool{}
+	done := newRepeatedIDs[bool](ids)
 	for _, id := range ids {
-		_, exists := stream.Entry(id)
+		if done[id] || own != nil && !isPending(own, id) {
+			c.Reply.Int(entryMissing)
+			continue
+		}
 		if own != nil {
-			if _, exists = own.PendingEntry(id); exists && !done[id] {
-				acknowledged = append(acknowledged, id)
-			}
+			acknowledged = append(acknowledged, id)
 		}
-		result := int64(entryMissing)
-		switch {
-		case done[id], own != nil && !exists:
-		case c.isReferenced(groups, id, own):
-			result, done[id] = entryReferenced, own != nil
-		default:
-			if deleted, done[id] = append(deleted, id), true; exists {
-				result = entryDeleted
-			}
+		if c.isReferenced(groups, id, own) {
+			done.set(id, own != nil)
+			c.Reply.Int(entryReferenced)
+			continue
 		}
-		c.Reply.Int(result)
+		done.set(id, true)
+		deleted = append(deleted, id)
+		if own != nil || hasEntry(&stream, id) {
+			c.Reply.Int(entryDeleted)
+		} else {
+			c.Reply.Int(entryMissing)
+		}
 	}
 	return acknowledged, deleted
+}
+
+// fewGroups is the number of groups that a command collects on the stack.
+const fewGroups = 4
+
+// awaited appends to groups those whose references keep an entry under the policy.
+func (p *referencePolicy) awaited(stream *keyspace.StreamView, groups []keyspace.StreamGroup) []keyspace.StreamGroup {
+	if *p != awaitReferences {
+		return groups
+	}
+	for group := range groupsOf(*stream) {
+		groups = append(groups, group)
+	}
+	return groups
+}
+
+func isPending(group *keyspace.StreamGroup, id keyspace.StreamID) bool {
+	_, found := group.PendingEntry(id)
+	return found
 }
 
 // isReferenced reports whether one of the groups refers to an ID. It ignores what is pending in
@@ -171,8 +189,8 @@ func (c *Context) judgeDeletions(
 func (c *Context) isReferenced(groups []keyspace.StreamGroup, id keyspace.StreamID, own *keyspace.StreamGroup) bool {
 	c.chargeElements(len(groups))
 	return slices.ContainsFunc(groups, func(group keyspace.StreamGroup) bool {
-		_, pending := group.PendingEntry(id)
-		return id.Compare(group.LastID) > 0 || pending && (own == nil || string(own.Name) != string(group.Name))
+		isOwn := own != nil && string(own.Name) == string(group.Name)
+		return id.Compare(group.LastID) > 0 || !isOwn && isPending(&group, id)
 	})
 }
 
@@ -191,11 +209,11 @@ func (c *Context) acknowledgeEverywhere(key []byte, ids []keyspace.StreamID) {
 	var pending [][]keyspace.StreamID
 	for group := range groupsOf(c.currentStream(key)) {
 		c.chargeElements(len(ids))
-		names = append(names, slices.Clone(group.Name))
-		pending = append(pending, slices.DeleteFunc(slices.Clone(ids), func(id keyspace.StreamID) bool {
-			_, found := group.PendingEntry(id)
-			return !found
-		}))
+		found := slices.DeleteFunc(slices.Clone(ids), func(id keyspace.StreamID) bool { return !isPending(&group, id) })
+		if len(found) > 0 {
+			names = append(names, slices.Clone(group.Name))
+			pending = append(pending, found)
+		}
 	}
 	for i, name := range names {
 		c.acknowledge(key, name, pending[i])
@@ -213,18 +231,15 @@ func (c *Context) trimByPolicy(key []byte, t *trimming) int {
 	if t.limit > 0 {
 		excess = min(excess, t.limit)
 	}
-	var groups []keyspace.StreamGroup
-	if t.policy == awaitReferences {
-		groups = slices.Collect(groupsOf(stream))
-	}
+	groups := t.policy.awaited(&stream, make([]keyspace.StreamGroup, 0, fewGroups))
 	for _, group := range groups {
 		if group.LastID.Compare(end) < 0 {
 			end = group.LastID
 		}
 	}
 	// The entries are checked in batches, which lets each group be read in order.
-	var ids, batch []keyspace.StreamID
-	size := 1
+	var ids []keyspace.StreamID
+	batch, size := make([]keyspace.StreamID, 0, fewEntries), int(min(max(excess, 1), fewEntries))
 	for entry := range stream.Entries(keyspace.StreamID{}, end, false) {
 		if int64(len(ids)) >= excess || t.byID && entry.ID.Compare(t.minID) >= 0 {
 			break
@@ -282,6 +297,9 @@ func skipPending(group keyspace.StreamGroup, kept, rest []keyspace.StreamID) (_,
 // removeOldest removes entries with ascending IDs. It trims those before the first entry that
 // stays, which takes a single record.
 func (c *Context) removeOldest(key []byte, ids []keyspace.StreamID) {
+	if len(ids) == 0 {
+		return
+	}
 	stream := c.currentStream(key)
 	if leading := sort.Search(len(ids), func(i int) bool { return stream.At(i) != ids[i] }); leading > 0 {
 		change := c.beginStream()

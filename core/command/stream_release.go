@@ -116,12 +116,12 @@ func streamRelease(c *Context) {
 	if !ok {
 		return
 	}
-	var released []keyspace.PendingEntry
+	released := make([]keyspace.PendingEntry, 0, fewEntries)
 	serial := storedNumber(group, releasedConsumer)
-	counts := map[keyspace.StreamID]uint64{} // a repeated ID sees the effect of its first release
+	counts := newRepeatedIDs[uint64](ids) // a repeated ID sees the effect of its first release
 	for _, id := range ids {
 		e, pending := group.PendingEntry(id)
-		if _, there := stream.Entry(id); !pending && !(o.force && there) {
+		if !pending && !(o.force && hasEntry(&stream, id)) {
 			continue
 		}
 		count, again := counts[id]
@@ -134,7 +134,8 @@ func streamRelease(c *Context) {
 			count--
 		}
 		serial++
-		counts[id], released = count, append(released, keyspace.PendingEntry{ID: id, Delivered: serial, Deliveries: count})
+		counts.set(id, count)
+		released = append(released, keyspace.PendingEntry{ID: id, Delivered: serial, Deliveries: count})
 	}
 	if c.Reply.Int(int64(len(released))); len(released) > 0 {
 		change := c.beginStream()
@@ -190,7 +191,7 @@ func (r *streamRead) claimableAmong(
 				r.idleIn = left
 			}
 			waits = true
-		} else if _, there := stream.Entry(e.ID); there {
+		} else if hasEntry(&stream, e.ID) {
 			entries = append(entries, e)
 		}
 		if waits && released == 0 || r.limit > 0 && int64(len(entries)) == r.limit {

@@ -42,14 +42,14 @@ func groupNamed(stream keyspace.StreamView, name []byte) (keyspace.StreamGroup, 
 func groupsOf(stream keyspace.StreamView) iter.Seq[keyspace.StreamGroup] {
 	return func(yield func(keyspace.StreamGroup) bool) {
 		for group := range stream.Groups(nil) {
-			if string(group.Name) >= reservedPrefix {
-				break
+			if isReserved(group.Name) {
+				stream.Groups([]byte(afterReserved))(yield)
+				return
 			}
 			if !yield(group) {
 				return
 			}
 		}
-		stream.Groups([]byte(afterReserved))(yield)
 	}
 }
 
