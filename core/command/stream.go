@@ -185,9 +185,9 @@ type addOptions struct {
 	anyID, anySequence bool
 }
 
-// parseAdd parses the options and the ID and returns the remaining arguments, or writes an error
-// reply.
-func (c *Context) parseAdd() (o addOptions, fields [][]byte, ok bool) {
+// parseAdd parses the options and the ID into a zero o and returns the remaining arguments, or
+// writes an error reply.
+func (c *Context) parseAdd(o *addOptions) (fields [][]byte, ok bool) {
 	args := c.Args[2:]
 	for ; len(args) > 0; args = args[1:] {
 		if o.anyID = string(args[0]) == "*"; o.anyID {
@@ -199,7 +199,7 @@ func (c *Context) parseAdd() (o addOptions, fields [][]byte, ok bool) {
 		}
 		if err != nil {
 			c.fail(err)
-			return o, nil, false
+			return nil, false
 		}
 		if words > 0 {
 			args = args[words-1:]
@@ -211,28 +211,29 @@ func (c *Context) parseAdd() (o addOptions, fields [][]byte, ok bool) {
 		}
 		if o.id, o.anySequence, ok = parseStreamID(args[0], 0); !ok {
 			c.fail(errStreamID)
-			return o, nil, false
+			return nil, false
 		}
 		break
 	}
 	if err := o.check(c.Settings.StreamNodeEntries); err != nil {
 		c.fail(err)
-		return o, nil, false
+		return nil, false
 	}
 	if o.once.producer != nil && !o.anyID && !c.replaysAOF() {
 		c.fail(errIdempotenceID)
-		return o, nil, false
+		return nil, false
 	}
 	if len(args) < 3 || len(args)%2 == 0 {
 		c.fail(WrongArity(c.Row))
-		return o, nil, false
+		return nil, false
 	}
-	return o, args[1:], true
+	return args[1:], true
 }
 
 // streamAdd implements XADD.
 func streamAdd(c *Context) {
-	o, fields, ok := c.parseAdd()
+	var o addOptions
+	fields, ok := c.parseAdd(&o)
 	if !ok {
 		return
 	}
