@@ -6,7 +6,15 @@ import (
 )
 
 // This file merges and counts all registers of a HyperLogLog. It works on the dense encoding
-// itself, because unpacking the registers would take longer than either.
+// itself, because unpacking the registers without vector instructions would take longer than
+// either. hyperloglog_amd64.go has faster versions for CPUs with AVX2.
+
+// denseRegisters is a dense hyperLogLog without its header.
+type denseRegisters [denseLength - hyperLogLogHeader]byte
+
+func (h hyperLogLog) denseRegisters() *denseRegisters {
+	return (*denseRegisters)(h[hyperLogLogHeader:])
+}
 
 // registerUnion is the union of some HyperLogLogs.
 type registerUnion struct {
@@ -31,11 +39,16 @@ func (u *registerUnion) add(h hyperLogLog) bool {
 	case first:
 		copy(own[hyperLogLogHeader:], h[hyperLogLogHeader:])
 	default:
-		for at := hyperLogLogHeader; at < denseLength; at += 24 {
-			raisePacked((*[24]byte)(own[at:at+24]), (*[24]byte)(h[at:at+24]))
-		}
+		own.denseRegisters().raise(h.denseRegisters())
 	}
 	return true
+}
+
+// raiseByWords is the portable implementation of raise.
+func (d *denseRegisters) raiseByWords(other *denseRegisters) {
+	for at := 0; at < len(d); at += 24 {
+		raisePacked((*[24]byte)(d[at:at+24]), (*[24]byte)(other[at:at+24]))
+	}
 }
 
 // raisePacked raises each of 32 dense registers to at least its counterpart in other. It treats the
@@ -108,9 +121,9 @@ func (h hyperLogLog) count() (counted ranks, ok bool) {
 	return counted, total == registerCount
 }
 
-// countDense returns the histogram of dense registers. It keeps eight partial ones, because
-// neighbours often have the same rank, and an increment would then wait for the previous one.
-func (h hyperLogLog) countDense() (counted ranks) {
+// countByWords is the portable implementation of countDense. It keeps eight partial histograms,
+// because neighbours often have the same rank, and an increment would then wait for the previous one.
+func (h hyperLogLog) countByWords() (counted ranks) {
 	var parts [8][len(counted)]uint32
 	for index := 0; index < registerCount; index += blockRegisters {
 		if h.isZeroBlock(index) {

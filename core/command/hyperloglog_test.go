@@ -72,3 +72,25 @@ func TestUnionAndHistogramAgreeWithSingleRegisters(t *testing.T) {
 		}
 	}
 }
+
+// The portable code agrees with the assembly, which TestUnionAndHistogramAgreeWithSingleRegisters
+// checks if the CPU has it.
+func TestPortableRegisterCodeAgrees(t *testing.T) {
+	r := rand.New(rand.NewPCG(2, 5))
+	draw := func() hyperLogLog {
+		h := make(hyperLogLog, denseLength)
+		for range r.IntN(1 << r.IntN(17)) {
+			h.setRegister(r.IntN(registerCount), uint8(r.IntN(1<<registerBits)))
+		}
+		return h
+	}
+	for i := range 50 {
+		h, other := draw(), draw()
+		want := *h.denseRegisters()
+		want.raiseByWords(other.denseRegisters())
+		h.denseRegisters().raise(other.denseRegisters())
+		if *h.denseRegisters() != want || h.countDense() != h.countByWords() {
+			t.Fatalf("union %d or its histogram differs", i)
+		}
+	}
+}
