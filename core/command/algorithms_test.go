@@ -299,28 +299,6 @@ func TestAcknowledgingManyEqualsOneByOne(t *testing.T) {
 	}
 }
 
-func TestMemberFinderAgreesWithFind(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 9))
-	for i := range 24 {
-		n, size := newTestNode(), r.IntN(1<<(i/2))
-		member := func() string { return []string{"", "m"}[r.IntN(1+i%3/2)] + strconv.Itoa(r.IntN(2*size+2)) }
-		for range size {
-			n.runf(t, "%s %s", []string{"SADD s", "ZADD s 1"}[i%2], member())
-		}
-		f := memberFinder{Value: n.value("s")}
-		for range 1000 {
-			wanted := []byte(member())
-			_, want := f.Find(wanted)
-			if _, found := f.find(wanted); found != want {
-				t.Fatalf("finding %s gives %t", wanted, found)
-			}
-		}
-		if f.filter == nil {
-			t.Errorf("a set of %d has no filter after %d misses", f.Count(), f.misses)
-		}
-	}
-}
-
 func TestQuickSineIsPrecise(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 10))
 	for range 2000 {

@@ -84,8 +84,8 @@ func geoAdd(c *Context) {
 		c.fail(errSyntax)
 		return
 	}
-	var pairs [][]byte
-	var scores []keyspace.Score
+	pairs := make([][]byte, 0, 2*fewMembers) // on the stack in the common case
+	scores := make([]keyspace.Score, 0, fewMembers)
 	for ; len(args) > 0; args = args[3:] {
 		point, ok := c.position(args)
 		if !ok {

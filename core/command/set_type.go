@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/rdb"
 )
 
 var setTypeSpecs = []*Spec{
@@ -314,29 +313,39 @@ func (c *Context) readSets(keys [][]byte) (sets []source, ok bool) {
 	return c.sourcesAt(keys), true
 }
 
+// chargeSource adds the cost of looking up all members of a source in count collections.
+func (c *Context) chargeSource(s *source, count int) {
+	if members := s.Count(); members > 0 {
+		c.Work += count * (members*elementWork + int(s.CopySize()/bytesPerWork))
+	}
+}
+
 // intersect visits the members that are in all sets.
-func (c *Context) intersect(sets []source, visit func([]byte)) {
+func (c *Context) intersect(sets []source, visit func(keyspace.Row)) {
 	sortBySize(sets)
 	expectLookups(sets)
-	sets[0].Texts(0, sets[0].Count(), &c.scratch, func(member []byte) {
-		c.chargeLookups(member, len(sets))
-		if inAll(sets[1:], member) {
-			visit(member)
+	c.chargeSource(&sets[0], len(sets))
+	for row := range sets[0].Members() {
+		if inAll(sets[1:], row) {
+			visit(row)
 		}
-	})
+	}
 }
 
 // countIntersection returns the number of members that are in all sets or sorted sets, up to limit.
 func (c *Context) countIntersection(sets []source, limit int64) (count int64) {
 	if limit == math.MaxInt64 {
-		c.intersect(sets, func([]byte) { count++ })
+		c.intersect(sets, func(keyspace.Row) { count++ })
 		return count
 	}
 	sortBySize(sets)
-	for row := range sets[0].Rows(0) {
-		member := row.Text(&c.scratch)
-		c.chargeLookups(member, len(sets))
-		if inAll(sets[1:], member) {
+	for row := range sets[0].Members() {
+		var text []byte
+		if _, isInteger := row.Integer(); !isInteger {
+			text = row.Text(nil)
+		}
+		c.chargeLookups(text, len(sets))
+		if inAll(sets[1:], row) {
 			count++
 		}
 		if count == limit {
@@ -347,14 +356,14 @@ func (c *Context) countIntersection(sets []source, limit int64) (count int64) {
 }
 
 // subtract visits the members that are in the first set only.
-func (c *Context) subtract(sets []source, visit func([]byte)) {
+func (c *Context) subtract(sets []source, visit func(keyspace.Row)) {
 	expectLookups(sets)
-	sets[0].Texts(0, sets[0].Count(), &c.scratch, func(member []byte) {
-		c.chargeLookups(member, len(sets))
-		if !inAny(sets[1:], member) {
-			visit(member)
+	c.chargeSource(&sets[0], len(sets))
+	for row := range sets[0].Members() {
+		if !inAny(sets[1:], row) {
+			visit(row)
 		}
-	})
+	}
 }
 
 // fewSets is the number of sets up to which probing the earlier ones is faster than keeping a map
@@ -362,24 +371,26 @@ func (c *Context) subtract(sets []source, visit func([]byte)) {
 const fewSets = 6
 
 // union visits the members that are in any set, each once.
-func (c *Context) union(sets []source, visit func([]byte)) {
+func (c *Context) union(sets []source, visit func(keyspace.Row)) {
 	seen := map[string]struct{}{}
 	for i := range sets[1:] {
-		sets[0].expected += sets[i+1].Count()
+		sets[0].finder.Expect(sets[i+1].Count())
 	}
 	for i := range sets {
-		sets[i].Texts(0, sets[i].Count(), &c.scratch, func(member []byte) {
-			c.chargeLookups(member, min(i+1, fewSets))
-			there := false
+		c.chargeSource(&sets[i], min(i+1, fewSets))
+		for row := range sets[i].Members() {
 			if len(sets) <= fewSets {
-				there = inAny(sets[:i], member)
-			} else if _, there = seen[string(member)]; !there {
+				if !inAny(sets[:i], row) {
+					visit(row)
+				}
+				continue
+			}
+			member := row.Text(&c.scratch)
+			if _, there := seen[string(member)]; !there {
 				seen[string(member)] = struct{}{}
+				visit(row)
 			}
-			if !there {
-				visit(member)
-			}
-		})
+		}
 	}
 }
 
@@ -392,22 +403,6 @@ const (
 	union
 	difference
 )
-
-// likelySize returns the number of members for which a result should have room.
-func (o setOperation) likelySize(sets []source) (size int) {
-	switch o {
-	case union:
-		largest := 0
-		for i := range sets {
-			size += sets[i].Count()
-			largest = max(largest, sets[i].Count())
-		}
-		return min(size, 2*largest)
-	case difference:
-		return sets[0].Count()
-	}
-	return 0
-}
 
 func setIntersect(c *Context) { c.combineSets(intersection) }
 func setUnion(c *Context)     { c.combineSets(union) }
@@ -425,15 +420,17 @@ func (c *Context) combineSets(operation setOperation) {
 		return
 	}
 	defer clear(sets)
-	members, start, count := c.newElementCopies(0), len(c.Reply.Buf), 0
+	var members additions
 	if store {
-		members = c.newElementCopies(operation.likelySize(sets))
+		members = c.newAdditions(keyspace.PlainSet)
 	}
-	visit := func(member []byte) {
-		if count++; store {
-			members.addText(member)
+	start, count := len(c.Reply.Buf), 0
+	visit := func(row keyspace.Row) {
+		count++
+		if store {
+			members.add(c, row.Text(&c.scratch), 0)
 		} else {
-			c.Reply.Bulk(member)
+			c.writeElement(row)
 		}
 	}
 	switch operation {
@@ -445,26 +442,10 @@ func (c *Context) combineSets(operation setOperation) {
 		c.subtract(sets, visit)
 	}
 	if store {
-		c.store(&rdb.Value{Kind: keyspace.PlainSet, Elements: members.list})
+		c.storeAdditions(&members)
 		return
 	}
 	c.insertHeader(start, func() { c.Reply.Set(count) })
-}
-
-// store stores a collection at the command's first key, or deletes the key if the collection is
-// empty. It replies with the number of elements.
-func (c *Context) store(value *rdb.Value) { c.storeAt(c.Args[1], value) }
-
-// storeAt is store with an explicit key.
-func (c *Context) storeAt(key []byte, value *rdb.Value) {
-	_, found := c.find(key)
-	switch {
-	case len(value.Elements) > 0:
-		c.restoreValue(key, value, 0, found)
-	case found:
-		c.Apply(keyspace.Mutation{Kind: keyspace.Delete, Slot: c.Slot, Key: key})
-	}
-	c.Reply.Int(int64(len(value.Elements)))
 }
 
 func setCountIntersection(c *Context) {

@@ -2,7 +2,6 @@ package command
 
 import (
 	"bytes"
-	"cmp"
 	"math"
 	"slices"
 
@@ -109,7 +108,8 @@ const errWeight Error = "ERR weight value is not a float"
 // source is an input of a union, intersection or difference. A plain set's members have the score
 // 1.
 type source struct {
-	memberFinder
+	keyspace.Value
+	finder keyspace.Finder
 	weight keyspace.Score
 	// counted gives every member the score 1 (AGGREGATE COUNT).
 	counted bool
@@ -147,6 +147,7 @@ func (c *Context) sourcesAt(keys [][]byte) []source {
 	sources := slices.Grow(c.sources[:0], len(keys))[:len(keys)]
 	for i, key := range keys {
 		sources[i].Value, _ = c.Space.Lookup(c.Slot, key, c.Wall)
+		sources[i].finder.Reset(sources[i].Value)
 		sources[i].weight = one
 	}
 	return sources
@@ -154,20 +155,30 @@ func (c *Context) sourcesAt(keys [][]byte) []source {
 
 // sortBySize sorts sources by size, smallest first. Scores are summed in this order.
 func sortBySize(sources []source) {
-	slices.SortStableFunc(sources, func(a, b source) int { return cmp.Compare(a.Count(), b.Count()) })
+	isSorted := true // SortStableFunc copies two sources for every comparison
+	for i := 1; i < len(sources); i++ {
+		isSorted = isSorted && sources[i-1].Count() <= sources[i].Count()
+	}
+	switch {
+	case isSorted:
+	case len(sources) == 2:
+		sources[0], sources[1] = sources[1], sources[0]
+	default:
+		slices.SortStableFunc(sources, func(a, b source) int { return a.Count() - b.Count() })
+	}
 }
 
 // expectLookups announces that all members of the first source will be looked up in the second.
 func expectLookups(sources []source) {
 	if len(sources) > 1 {
-		sources[1].expected = sources[0].Count()
+		sources[1].finder.Expect(sources[0].Count())
 	}
 }
 
 // inAny reports whether any of the sources has a member.
-func inAny(sources []source, member []byte) bool {
+func inAny(sources []source, member keyspace.Row) bool {
 	for i := range sources {
-		if _, found := sources[i].find(member); found {
+		if _, found := sources[i].finder.Find(member); found {
 			return true
 		}
 	}
@@ -175,9 +186,9 @@ func inAny(sources []source, member []byte) bool {
 }
 
 // inAll reports whether all of the sources have a member.
-func inAll(sources []source, member []byte) bool {
+func inAll(sources []source, member keyspace.Row) bool {
 	for i := range sources {
-		if _, found := sources[i].find(member); !found {
+		if _, found := sources[i].finder.Find(member); !found {
 			return false
 		}
 	}
@@ -222,16 +233,15 @@ func (r *combination) add(row keyspace.Row, score keyspace.Score) {
 func (c *Context) intersectSorted(r *combination) {
 	sortBySize(r.sources)
 	expectLookups(r.sources)
+	c.chargeSource(&r.sources[0], len(r.sources))
 	for row := range r.sources[0].Rows(0) {
 		score, everywhere := keyspace.Score(0), true
 		if len(r.sources) == 1 {
 			score = r.sources[0].score(row)
 		}
-		member := row.Text(&c.scratch)
-		c.chargeLookups(member, len(r.sources))
 		for i := range r.sources[1:] {
 			other := &r.sources[i+1]
-			found, ok := other.find(member)
+			found, ok := other.finder.Find(row)
 			if !ok {
 				everywhere = false
 				break
@@ -280,10 +290,9 @@ func (c *Context) unionSorted(r *combination) {
 
 func (c *Context) subtractSorted(r *combination) {
 	expectLookups(r.sources)
+	c.chargeSource(&r.sources[0], len(r.sources))
 	for row := range r.sources[0].Rows(0) {
-		member := row.Text(&c.scratch)
-		c.chargeLookups(member, len(r.sources))
-		if !inAny(r.sources[1:], member) {
+		if !inAny(r.sources[1:], row) {
 			r.add(row, r.sources[0].score(row))
 		}
 	}
@@ -353,7 +362,7 @@ func (c *Context) combineSorted(operation setOperation, at int) {
 		c.subtractSorted(r)
 	}
 	if c.Row.Flags.Has(Write) {
-		c.store(r.sorted())
+		c.storeAt(c.Args[1], r.sorted())
 	} else {
 		c.writeScored(r.sorted(), withScores)
 	}

@@ -1,9 +1,6 @@
 package command
 
-import (
-	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/rdb"
-)
+import "github.com/ember-cluster/ember/core/keyspace"
 
 var sortedRangeSpecs = []*Spec{
 	{
@@ -327,15 +324,15 @@ func (c *Context) writeRange(set keyspace.Value, first, count int, o *rangeOptio
 	})
 }
 
+// storeRange adds the members in ascending order, whichever way the range runs, because appending
+// is the fastest.
 func (c *Context) storeRange(set keyspace.Value, first, count int, reverse bool) {
-	stored := rdb.Value{Kind: keyspace.SortedSet, Scores: make([]keyspace.Score, 0, count)}
-	members := c.newElementCopies(count)
-	rangeRows(set, first, count, reverse, func(row keyspace.Row) {
-		members.add(row)
-		stored.Scores = append(stored.Scores, row.Score())
-	})
-	stored.Elements = members.list
-	c.store(&stored)
+	if reverse {
+		first = set.Count() - first - count
+	}
+	members := c.newAdditions(keyspace.SortedSet)
+	visitRows(set, first, count, false, func(row keyspace.Row) { members.add(c, row.Text(&c.scratch), row.Score()) })
+	c.storeAdditions(&members)
 }
 
 // span is a range of a sorted set, between two indexes or two bounds.

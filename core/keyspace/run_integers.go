@@ -32,8 +32,7 @@ func (r *run) findInteger(c *cell) (w row, found bool) {
 		}
 	}
 	at := headBytes + size*low
-	w = r.row(at)
-	return w, readNumber(w.code, r.data, w.data()) == c.number
+	return row{at: at, next: at + size, rowCodes: rowCodes{code: code, codes: 1}}, number(low) == wanted
 }
 
 // setInteger adds an integer to the run, unless it is there.
@@ -52,6 +51,22 @@ func (r *run) setInteger(c *cell) {
 	}
 	element := cell{code: wide, number: c.number}
 	r.insertRow(at, &element, nil)
+}
+
+// appendInteger appends an integer to a run of integers, if it is the greatest and no wider than the
+// others. It reports whether it did.
+func (r *run) appendInteger(c *cell) bool {
+	if r.count() == 0 || c.code < codeSmallInteger || c.code > r.data[headBytes] {
+		return false
+	}
+	element := cell{code: r.data[headBytes], number: c.number}
+	last := readNumber(element.code, r.data, len(r.data)-r.integerRow()+1)
+	if int64(c.number) <= int64(last) {
+		return false
+	}
+	r.data = element.appendData(append(r.data, element.code))
+	r.setHead(r.head() + 1)
+	return true
 }
 
 // recode re-encodes all integers with the given code, or canonically if code is 0.

@@ -1,0 +1,149 @@
+package keyspace
+
+import (
+	"iter"
+
+	"github.com/zeebo/xxh3"
+)
+
+// A Finder looks up many members in one set or sorted set. It takes them as the rows of another
+// collection, which saves formatting and parsing integers. Like its Value, it is valid until the
+// next Apply.
+//
+// Once enough lookups have failed to pay for a pass over the set, a Finder builds a Bloom filter,
+// which rejects most absent members several times faster than a search. The filter's hash is not
+// keyed, but a member that is crafted to pass it only costs that search.
+type Finder struct {
+	set Value
+	// expected is the number of lookups that the caller has announced.
+	expected     int
+	hits, misses int
+	// near is the leaf of the previous search.
+	near leafRange
+	// filter is nil until it is built. Each member sets three bits of one word.
+	filter []uint64
+	// smallFilter backs the filter of a small set.
+	smallFilter [smallFilterWords]uint64
+}
+
+const (
+	// minMisses is the number of failed lookups that pay for allocating a filter.
+	minMisses = 16
+	// membersPerMiss is the number of members that a filter can take in the time of a search.
+	membersPerMiss   = 8
+	membersPerWord   = 4
+	smallFilterWords = 8
+)
+
+// Reset makes the Finder search a set, a sorted set or the zero Value.
+func (f *Finder) Reset(set Value) {
+	*f = Finder{}
+	f.set = set
+}
+
+// Expect announces a number of further lookups. It does not affect results.
+func (f *Finder) Expect(lookups int) { f.expected += lookups }
+
+// Find returns the row that has the same member as other.
+func (f *Finder) Find(other Row) (Row, bool) {
+	if f.filter != nil {
+		if word, bits := f.place(other); *word&bits != bits {
+			return Row{}, false
+		}
+	}
+	if f.set.store == nil {
+		return Row{}, false
+	}
+	row, found := f.search(other)
+	if found {
+		f.hits++
+		return row, true
+	}
+	f.misses++
+	if f.filter == nil && f.filterPays() {
+		f.buildFilter()
+	}
+	return Row{}, false
+}
+
+// search is Find without the filter.
+func (f *Finder) search(other Row) (Row, bool) {
+	var member cell
+	member.read(other)
+	if member.code >= codeInteger && member.code < codeScore { // a set of integers may have widened it
+		member.code = integerCode(int64(member.number))
+	}
+	s := f.set.store
+	r, hash := run{store: s, kind: f.set.Type()}, uint64(0)
+	if f.set.isLarge() {
+		root := f.near.root
+		if root == 0 {
+			root = f.set.hashTreeRoot()
+		}
+		hash = s.hashCell(&member)
+		r.data = s.leafNear(&f.near, root, hash)
+	} else if r.data = f.set.runData(); r.grouped() {
+		hash = s.hashCell(&member)
+	}
+	w, found := r.find(&member, hash)
+	return r.asRow(w), found
+}
+
+// filterPays reports whether the failed lookups pay for a filter: those so far, or those to be
+// expected at the same rate.
+func (f *Finder) filterPays() bool {
+	if f.misses <= minMisses {
+		count := f.set.Count()
+		return f.misses == 1 && count < smallFilterWords*membersPerWord && f.expected > count/2+1
+	}
+	lookups := f.hits + f.misses
+	return int64(max(f.expected, lookups))*int64(f.misses)/int64(lookups) > int64(f.set.Count()/membersPerMiss)
+}
+
+func (f *Finder) buildFilter() {
+	f.filter = f.smallFilter[:]
+	if words := f.set.Count()/membersPerWord + 1; words > smallFilterWords {
+		f.filter = make([]uint64, words)
+	}
+	for row := range f.set.Rows(0) {
+		word, bits := f.place(row)
+		*word |= bits
+	}
+}
+
+// place returns a member's word of the filter, and its bits there.
+func (f *Finder) place(row Row) (word *uint64, bits uint64) {
+	var hash uint64
+	switch code, data := row.first(); {
+	case code <= maxShortText:
+		hash = xxh3.Hash(data[:code])
+	case code < codeScore:
+		const odd = 0x9e3779b97f4a7c15 // 2⁶⁴ divided by the golden ratio
+		hash = readNumber(code, data, 0) * odd
+		hash = (hash ^ hash>>32) * odd
+	default:
+		hash = xxh3.Hash(row.store.longTextOf(code, data, nil))
+	}
+	return &f.filter[hash>>32*uint64(len(f.filter))>>32], 1<<(hash>>14%64) | 1<<(hash>>20%64) | 1<<(hash>>26%64)
+}
+
+// Members iterates over a set or sorted set in the order in which a Finder looks its members
+// up fastest. That is the order of their hashes if the set is large.
+func (v Value) Members() iter.Seq[Row] {
+	return func(yield func(Row) bool) {
+		if v.store == nil {
+			return
+		}
+		if !v.isLarge() {
+			r := v.run()
+			r.each(r.start(), yield)
+			return
+		}
+		t := tree{store: v.store, kind: v.Type(), root: v.hashTreeRoot()}
+		p, _ := t.toRow(0, v.Count())
+		leaf := t.leaf(&p)
+		for leaf.each(leaf.start(), yield) && t.next(&p) {
+			leaf = t.leaf(&p)
+		}
+	}
+}
