@@ -34,6 +34,9 @@ type window struct {
 	displacedCount int
 	// next is the index after the furthest recognized key.
 	next int
+	// lengths has the lengthBit of each key, or is 0 until numberOfOther needs it. It spares most
+	// searches for the keys that a script makes up.
+	lengths uint64
 	// moved has the bit of each slot in which a key has been added or removed during the window,
 	// which invalidates the candidates of the slot's keys. Slots share bits; see slotBit.
 	moved uint64
@@ -183,6 +186,7 @@ func (s *Space) EndWindow() {
 	clear(w.elements)
 	w.elements = w.elements[:0]
 	w.count, w.displacedCount, w.next, w.moved, w.foundKey = 0, 0, 0, 0, 0
+	w.lengths = 0
 }
 
 // find returns a key's hash and, if the key exists, its place.
@@ -224,6 +228,14 @@ const recentKeys = 4
 // numberOfOther searches the recent keys and all later keys of the window. It returns the key's
 // index plus one, or 0 if it is not among them.
 func (w *window) numberOfOther(slot slots.Slot, key []byte) int {
+	if w.lengths == 0 {
+		for i := range w.count {
+			w.lengths |= lengthBit(w.keys[i].length)
+		}
+	}
+	if w.lengths&lengthBit(len(key)) == 0 {
+		return 0
+	}
 	for i := max(w.next-recentKeys, 0); i < w.count; i++ {
 		if k := &w.keys[i]; k.is(key) && k.slot == slot {
 			w.next = max(w.next, i+1)
@@ -232,6 +244,8 @@ func (w *window) numberOfOther(slot slots.Slot, key []byte) int {
 	}
 	return 0
 }
+
+func lengthBit(length int) uint64 { return 1 << (uint(length) % 64) }
 
 // is reports whether key is the same slice as the expected key, which is never empty.
 func (k *expectedKey) is(key []byte) bool { return k.length == len(key) && k.first == &key[0] }
