@@ -114,6 +114,10 @@ func (m *Machine) callFrom(c *Coroutine, at, args, wanted int) (stays bool, err 
 		return false, err
 	}
 	returned := call.err == nil && call.next.kind == nextReturn
+	if returned && wanted == open && len(call.results) == 1 {
+		c.top = at + 1
+		wanted = 1
+	}
 	if !returned || wanted == open || wanted > len(call.results) {
 		return false, m.conclude(c, function, end, at, wanted)
 	}

@@ -55,6 +55,10 @@ type instruction struct {
 	a    int32
 	b, c int32
 	d    int32
+	// pc is the instruction's index. following is the next instruction, and target the one that a
+	// jump leads to. They spare the interpreter the indexing and two processor registers.
+	pc                int32
+	following, target *instruction
 	// name is the constant that opGetGlobal, opGetField and opMethod look up.
 	name shortName
 }

@@ -2,44 +2,49 @@ package lua
 
 import "math"
 
-func operand(registers, constants []Value, at int32) *Value {
-	if at >= 0 {
-		return &registers[at]
+// operand returns an RK operand.
+func (p *proto) operand(registers []Value, at int32) *Value {
+	if register := int(at); uint(register) < uint(len(registers)) {
+		return &registers[register]
 	}
-	return &constants[^at]
+	return &p.constants[^at]
 }
 
 // execute runs the top frame, and the Lua functions that it calls or returns to. It stops when the
 // slice is used up, or a slow path may have changed the frames. It handles the frequent cases
 // inline and leaves the rest to perform.
 //
+// The cases of the switch call only functions that are inlined, and the loop begins again after any
+// other call. Go keeps no variable in a processor register across a call, so the loop would
+// otherwise save and reload its state for every instruction.
+//
 // float: Lua numbers are doubles, and IEEE operations are deterministic
 func (m *Machine) execute(c *Coroutine, f *frame) error {
+	work := m.work
 begin:
-	end := f.base + f.proto.registers
-	code, constants, registers := f.proto.code, f.proto.constants, c.stack[f.base:end:end]
-	for pc := f.pc; ; {
-		i := &code[pc]
-		if m.work--; m.work < 0 {
-			f.pc = pc
+	p, registers := f.proto, c.stack[f.base:]
+	for following := &p.code[f.pc]; ; {
+		i := following
+		if work--; work < 0 {
+			f.pc, m.work = int(i.pc), work
 			return nil
 		}
-		pc++
+		following = i.following
 		switch i.op {
 		case opMove:
-			registers[i.a] = *operand(registers, constants, i.b)
+			registers[i.a] = *p.operand(registers, i.b)
 			continue
 		case opBoolean:
 			registers[i.a] = Value{ref: truth{}, num: float64(i.b)}
 			if i.d != 0 {
-				pc = int(i.d)
+				following = i.target
 			}
 			continue
 		case opJump:
-			pc = int(i.d)
+			following = i.target
 			continue
 		case opTest:
-			pc = i.next(pc, operand(registers, constants, i.b).Truth())
+			following = i.next(p.operand(registers, i.b).Truth())
 			continue
 		case opGetField:
 			if t, ok := registers[i.b].ref.(*Table); ok {
@@ -54,52 +59,93 @@ begin:
 				continue
 			}
 		case opGetIndex:
-			if t, ok := operand(registers, constants, i.b).ref.(*Table); ok {
-				if v := t.listed(operand(registers, constants, i.c)); v != nil && v.ref != nil {
+			if t, ok := p.operand(registers, i.b).ref.(*Table); ok {
+				if v := t.listed(p.operand(registers, i.c)); v != nil && v.ref != nil {
 					registers[i.a] = *v
 					continue
 				}
 			}
 		case opSetIndex:
-			if t, ok := operand(registers, constants, i.a).ref.(*Table); ok && t.meta == nil && !t.readOnly {
-				if v := t.listed(operand(registers, constants, i.b)); v != nil {
-					*v = *operand(registers, constants, i.c)
+			if t, ok := p.operand(registers, i.a).ref.(*Table); ok && t.meta == nil && !t.readOnly {
+				if v := t.listed(p.operand(registers, i.b)); v != nil {
+					*v = *p.operand(registers, i.c)
 					continue
 				}
 			}
 		case opMethod:
-			if m.loadStringMethod(registers[i.a:], *operand(registers, constants, i.b), i.name) {
-				continue
+			object := p.operand(registers, i.b)
+			if index := m.strings.named(indexEvent); index != nil && object.IsText() {
+				if library, ok := index.ref.(*Table); ok {
+					if method := library.named(i.name); method != nil && method.ref != nil {
+						registers[i.a+1] = *object
+						registers[i.a] = *method
+						continue
+					}
+				}
 			}
 		case opGetUpvalue:
 			registers[i.a] = f.function.upvalues[i.b].value
 			continue
-		case opAdd, opSubtract, opMultiply, opDivide, opModulo, opPower:
-			x, y := operand(registers, constants, i.b), operand(registers, constants, i.c)
-			if x.IsNumber() && y.IsNumber() {
-				if result := calculateQuickly(i.op, x.num, y.num); !math.IsNaN(result) {
-					registers[i.a].setNumber(result)
-					continue
-				}
+		case opGetCell:
+			registers[i.a] = registers[i.b].ref.(*cell).value
+			continue
+		case opAdd:
+			x, y := p.operands(registers, i)
+			if result := x.num + y.num; x.IsNumber() && y.IsNumber() && !math.IsNaN(result) {
+				registers[i.a].setNumber(result)
+				continue
 			}
-		case opLess, opLessEqual:
-			x, y := operand(registers, constants, i.b), operand(registers, constants, i.c)
-			if x.IsNumber() && y.IsNumber() {
-				pc = i.next(pc, x.num < y.num || i.op == opLessEqual && x.num == y.num)
+		case opSubtract:
+			x, y := p.operands(registers, i)
+			if result := x.num - y.num; x.IsNumber() && y.IsNumber() && !math.IsNaN(result) {
+				registers[i.a].setNumber(result)
+				continue
+			}
+		case opMultiply:
+			x, y := p.operands(registers, i)
+			if result := x.num * y.num; x.IsNumber() && y.IsNumber() && !math.IsNaN(result) {
+				registers[i.a].setNumber(result)
+				continue
+			}
+		case opDivide:
+			x, y := p.operands(registers, i)
+			if result := x.num / y.num; x.IsNumber() && y.IsNumber() && !math.IsNaN(result) {
+				registers[i.a].setNumber(result)
+				continue
+			}
+		case opModulo:
+			x, y := p.operands(registers, i)
+			if result := modulo(x.num, y.num); x.IsNumber() && y.IsNumber() && !math.IsNaN(result) {
+				registers[i.a].setNumber(result)
+				continue
+			}
+		case opLength:
+			if s, ok := p.operand(registers, i.b).ref.(*String); ok {
+				registers[i.a] = Int(len(s.text))
+				continue
+			}
+		case opEqual:
+			if x, y := p.operands(registers, i); x.IsNumber() && y.IsNumber() {
+				following = i.next(x.num == y.num)
+				continue
+			}
+		case opLess:
+			if x, y := p.operands(registers, i); x.IsNumber() && y.IsNumber() {
+				following = i.next(x.num < y.num)
+				continue
+			}
+		case opLessEqual:
+			if x, y := p.operands(registers, i); x.IsNumber() && y.IsNumber() {
+				following = i.next(x.num <= y.num)
 				continue
 			}
 		case opCall:
-			f.pc = pc
 			first := f.base + int(i.a)
-			callee, args := c.stack[first].AsFunction(), c.arguments(i, first)
-			if callee != nil && c.isReadyFor(callee.proto, first, args) {
+			if callee, ok := registers[i.a].ref.(*Function); ok && c.isReadyFor(callee.proto, first, c.arguments(i, first)) {
+				f.pc = int(i.pc) + 1
 				f = c.push(callee, first, first+1, first, int(i.c))
 				goto begin
 			}
-			if stays, err := m.callFrom(c, first, args, int(i.c)); !stays {
-				return err
-			}
-			continue
 		case opReturn:
 			if i.b == 1 && f.wanted == 1 {
 				c.stack[f.results] = registers[i.a]
@@ -107,48 +153,75 @@ begin:
 				f = &c.frames[len(c.frames)-1]
 				goto begin
 			}
-		case opForEach:
-			if m.iterate(registers[i.a:], int(i.c)) {
-				continue
-			}
 		case opForEachTest:
 			if registers[i.a+3].ref != nil {
 				registers[i.a+2] = registers[i.a+3]
-				pc = int(i.d)
+				following = i.target
 			}
 			continue
 		case opForLoop:
-			step := registers[i.a+2].num
-			next := registers[i.a].num + step
-			if limit := registers[i.a+1].num; step > 0 && next <= limit || step <= 0 && next >= limit {
-				registers[i.a].num = next
-				registers[i.a+3].setNumber(next)
-				pc = int(i.d)
+			loop := (*[4]Value)(registers[i.a:])
+			next, limit, step := loop[0].num+loop[2].num, loop[1].num, loop[2].num
+			if step > 0 && next <= limit || step <= 0 && next >= limit {
+				loop[0].num = next
+				loop[3].setNumber(next)
+				following = i.target
 			}
 			continue
 		}
-		f.pc = pc
-		if left, err := m.perform(c, f, i, registers, constants); left || err != nil {
+		f.pc, m.work = int(i.pc)+1, work
+		var stays bool
+		var err error
+		switch {
+		case i.op == opCall:
+			first := f.base + int(i.a)
+			stays, err = m.callFrom(c, first, c.arguments(i, first), int(i.c))
+		case i.op == opForEach:
+			stays, err = m.forEach(c, f.base+int(i.a), int(i.c))
+		default:
+			stays, err = m.perform(c, f, i, registers)
+		}
+		if !stays || err != nil {
 			return err
 		}
-		pc = f.pc
+		work = m.work
+		goto begin
 	}
 }
 
-// next returns the instruction that follows a test or comparison with the given result. pc is the
-// one after i.
-func (i *instruction) next(pc int, result bool) int {
+// operands returns the RK operands b and c of an instruction.
+func (p *proto) operands(registers []Value, i *instruction) (x, y *Value) {
+	return p.operand(registers, i.b), p.operand(registers, i.c)
+}
+
+// modulo is calculate for opModulo, unless the result is NaN.
+//
+// float: see calculate
+func modulo(x, y float64) float64 { return x - float64(math.Floor(x/y)*y) }
+
+// next returns the instruction to run after a test or comparison with the given result.
+func (i *instruction) next(result bool) *instruction {
 	if result == (i.a != 0) {
-		return int(i.d)
+		return i.target
 	}
-	return pc
+	return i.following
+}
+
+// forEach performs opForEach. first is the stack index of the iterator.
+func (m *Machine) forEach(c *Coroutine, first, variables int) (stays bool, err error) {
+	loop := (*[6]Value)(c.stack[first:])
+	if m.iterate(loop, variables) {
+		return true, nil
+	}
+	loop[3], loop[4], loop[5] = loop[0], loop[1], loop[2]
+	return m.callFrom(c, first+3, 2, variables)
 }
 
 // iterate performs opForEach without a call, if the iterator is that of pairs or ipairs and the
 // loop has at most two variables. It reports whether it did. loop begins at the iterator.
 //
 // float: Lua numbers are doubles
-func (m *Machine) iterate(loop []Value, variables int) bool {
+func (m *Machine) iterate(loop *[6]Value, variables int) bool {
 	iterator, t := loop[0].AsFunction(), loop[1].AsTable()
 	if t == nil || variables > 2 {
 		return false
@@ -174,25 +247,6 @@ func (m *Machine) iterate(loop []Value, variables int) bool {
 		loop[4] = value
 	}
 	return true
-}
-
-// calculateQuickly is the part of calculate that can be inlined. It returns NaN for the rest.
-//
-// float: see calculate
-func calculateQuickly(op opcode, x, y float64) float64 {
-	switch op {
-	case opAdd:
-		return x + y
-	case opSubtract:
-		return x - y
-	case opMultiply:
-		return x * y
-	case opDivide:
-		return x / y
-	case opModulo:
-		return x - float64(math.Floor(x/y)*y)
-	}
-	return notANumber
 }
 
 // calculate performs an arithmetic operation. The explicit conversion prevents fused multiply-add,

@@ -1,42 +1,46 @@
 package lua
 
-// perform executes one instruction of the top frame. It reports whether control may have left the
-// frame or the stack may have moved.
-func (m *Machine) perform(c *Coroutine, f *frame, i *instruction, registers, constants []Value) (left bool, err error) {
-	at := func(number int32) *Value { return operand(registers, constants, number) }
+// perform executes one instruction of the top frame. It reports whether that frame is certain to
+// be on top still, and not to have moved.
+func (m *Machine) perform(c *Coroutine, f *frame, i *instruction, registers []Value) (stays bool, err error) {
+	at := func(number int32) *Value { return f.proto.operand(registers, number) }
 	switch i.op {
 	case opNil:
 		clear(registers[i.a : i.b+1])
 	case opNewCell:
 		registers[i.a] = Value{ref: &cell{value: registers[i.a]}}
-	case opGetCell:
-		registers[i.a] = registers[i.b].ref.(*cell).value
 	case opSetCell:
 		registers[i.a].ref.(*cell).value = *at(i.b)
 	case opSetUpvalue:
 		f.function.upvalues[i.a].value = *at(i.b)
 	case opGetField:
-		if registers[i.b].AsTable().load(&constants[i.c], &registers[i.a]) {
-			return false, nil
+		if registers[i.b].AsTable().load(&f.proto.constants[i.c], &registers[i.a]) {
+			return true, nil
 		}
-		return true, m.get(c, f, at(i.b), &constants[i.c], int(i.a))
+		return false, m.get(c, f, at(i.b), &f.proto.constants[i.c], int(i.a))
 	case opGetGlobal:
-		if m.Globals.load(&constants[i.b], &registers[i.a]) {
-			return false, nil
+		if m.Globals.load(&f.proto.constants[i.b], &registers[i.a]) {
+			return true, nil
 		}
-		return true, m.get(c, f, &Value{ref: m.Globals}, &constants[i.b], int(i.a))
+		return false, m.get(c, f, &Value{ref: m.Globals}, &f.proto.constants[i.b], int(i.a))
 	case opNot:
 		registers[i.a] = Boolean(!at(i.b).Truth())
 	case opLength:
-		return false, m.length(f, i, registers, at(i.b))
+		t := at(i.b).AsTable()
+		if t == nil { // execute has handled a string
+			return false, m.typeError("get length of", at(i.b), 0)
+		}
+		registers[i.a] = Int(t.Len())
+	case opConcatenate:
+		return m.concatenate(c, f, i)
 	case opEqual:
 		x, y := at(i.b), at(i.c)
 		m.work -= comparisonWork(x, y)
 		if same := equal(x, y); same || x.AsTable() == nil || y.AsTable() == nil {
 			f.branch(i, same)
-			return false, nil
+			return true, nil
 		}
-		return true, m.compare(c, f, i, x, y)
+		return false, m.compare(c, f, i, x, y)
 	case opClosure:
 		registers[i.a] = m.closure(f, f.proto.functions[i.b], registers)
 	case opNewTable:
@@ -46,20 +50,13 @@ func (m *Machine) perform(c *Coroutine, f *frame, i *instruction, registers, con
 	case opReturn:
 		values := c.stack[f.base+int(i.a):]
 		if i.b >= 0 {
-			return true, m.leave(c, values[:i.b])
+			return false, m.leave(c, values[:i.b])
 		}
-		return true, m.leave(c, values[:c.top-f.base-int(i.a)])
-	case opForEach:
-		first := f.base + int(i.a)
-		for at := first; at < first+3; at++ {
-			c.stack[at+3] = c.stack[at]
-		}
-		stays, err := m.callFrom(c, first+3, 2, int(i.c))
-		return !stays, err
+		return false, m.leave(c, values[:c.top-f.base-int(i.a)])
 	default:
-		return true, m.performSlowly(c, f, i, registers, constants)
+		return false, m.performSlowly(c, f, i, registers)
 	}
-	return false, nil
+	return true, nil
 }
 
 // load copies the value of a string key to target, and reports whether there is one. t may be nil.
@@ -76,23 +73,21 @@ func (t *Table) load(key, target *Value) bool {
 }
 
 // performSlowly executes the instructions that may call a metamethod or grow the stack.
-func (m *Machine) performSlowly(c *Coroutine, f *frame, i *instruction, registers, constants []Value) error {
-	at := func(number int32) *Value { return operand(registers, constants, number) }
+func (m *Machine) performSlowly(c *Coroutine, f *frame, i *instruction, registers []Value) error {
+	at := func(number int32) *Value { return f.proto.operand(registers, number) }
 	switch i.op {
 	case opGetIndex:
 		return m.get(c, f, at(i.b), at(i.c), int(i.a))
 	case opSetGlobal:
-		return m.set(c, f, &Value{ref: m.Globals}, &constants[i.a], at(i.b))
+		return m.set(c, f, &Value{ref: m.Globals}, &f.proto.constants[i.a], at(i.b))
 	case opMethod:
 		object := *at(i.b)
 		registers[i.a+1] = object
-		return m.get(c, f, &object, &constants[i.c], int(i.a))
+		return m.get(c, f, &object, &f.proto.constants[i.c], int(i.a))
 	case opAdd, opSubtract, opMultiply, opDivide, opModulo, opPower:
 		return m.operateSlowly(c, f, i, at(i.b), at(i.c))
 	case opNegate:
 		return m.operateSlowly(c, f, i, at(i.b), at(i.b))
-	case opConcatenate:
-		return m.concatenate(c, f, i)
 	case opLess, opLessEqual:
 		return m.compare(c, f, i, at(i.b), at(i.c))
 	case opTailCall:
@@ -121,24 +116,12 @@ func (c *Coroutine) arguments(i *instruction, first int) int {
 	return c.top - first - 1
 }
 
-func (m *Machine) length(f *frame, i *instruction, registers []Value, v *Value) error {
-	switch x := v.ref.(type) {
-	case *String:
-		registers[i.a] = Int(len(x.text))
-	case *Table:
-		registers[i.a] = Int(x.Len())
-	default:
-		return m.typeError("get length of", v, 0)
-	}
-	return nil
-}
-
-func (m *Machine) setIndex(c *Coroutine, f *frame, object, key, value *Value) (left bool, err error) {
+func (m *Machine) setIndex(c *Coroutine, f *frame, object, key, value *Value) (stays bool, err error) {
 	t, ok := object.ref.(*Table)
 	if ok && t.meta == nil {
-		return false, m.failIf(t.put(t.find(key), key, value))
+		return true, m.failIf(t.put(t.find(key), key, value))
 	}
-	return true, m.set(c, f, object, key, value)
+	return false, m.set(c, f, object, key, value)
 }
 
 // closure creates a function that shares its upvalues with the enclosing functions.

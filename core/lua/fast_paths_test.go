@@ -37,10 +37,11 @@ return table.concat(all, ' ')`
 	r, m := rand.New(rand.NewPCG(1, 2)), New()
 	rests := []string{"", "*", "+", "?", "-", "b", "(b*)", ".", "$", "-c", "*(.)b"}
 	for range 500 {
-		source, rest := randomText(r, "abc", 12), rests[r.IntN(len(rests))]
-		want := run(t, m, fmt.Sprintf(program, source, "[a]"+rest), 1<<20)
-		if got := run(t, m, fmt.Sprintf(program, source, "a"+rest), 1+r.IntN(20)); got != want {
-			t.Fatalf("a%s in %q gives %s, want %s", rest, source, got, want)
+		lead := [...]string{"a", "a", "-", "*", "%.", "%%", "%a"}[r.IntN(7)]
+		source, rest := randomText(r, "bc"+lead, 12), rests[r.IntN(len(rests))]
+		want := run(t, m, fmt.Sprintf(program, source, "["+lead+"]"+rest), 1<<20)
+		if got := run(t, m, fmt.Sprintf(program, source, lead+rest), 1+r.IntN(20)); got != want {
+			t.Fatalf("%s%s in %q gives %s, want %s", lead, rest, source, got, want)
 		}
 	}
 }
@@ -105,5 +106,33 @@ local second = ('bc'):gmatch('.')
 return second() .. tostring(first()) .. ('de'):gsub('.', function(c) return c:match('.') .. (second() or '') end)`
 	if got := run(t, New(), program, 1); got != "bnildce" {
 		t.Errorf("got %s", got)
+	}
+}
+
+// A numeric string takes the slow path of an operator.
+func TestArithmeticAgreesWithItsSlowPath(t *testing.T) {
+	numbers, m := []string{"0", "-0", "1", "-7", "2.5", "1e308", "1e999", "-1e999", "nan", "-nan"}, New()
+	for _, operator := range "+-*/%" {
+		for _, x := range numbers {
+			for _, y := range numbers {
+				want := run(t, m, fmt.Sprintf("return '%s' %c '%s'", x, operator, y), 1)
+				if got := run(t, m, fmt.Sprintf("return tonumber('%s') %c tonumber('%s')", x, operator, y), 1); got != want {
+					t.Errorf("%s %c %s is %s, want %s", x, operator, y, got, want)
+				}
+			}
+		}
+	}
+}
+
+func TestClassTablesAgreeWithTheirDefinition(t *testing.T) {
+	for pair := range 1 << 16 {
+		c, class := byte(pair), byte(pair>>8)
+		want := c == class
+		if isLetter(class) && strings.IndexByte("acdlpsuwxz", class|0x20) >= 0 {
+			want = belongs(c, class|0x20) == (class >= 'a')
+		}
+		if inClass(c, class) != want {
+			t.Fatalf("%q in %%%c is not %v", c, class, want)
+		}
 	}
 }

@@ -39,7 +39,22 @@ func generate(chunk string, f *function) *proto {
 	g.block(f.body)
 	g.line = f.end
 	g.emit(instruction{op: opReturn})
+	link(g.proto.code)
 	return g.proto
+}
+
+// link sets the fields that refer to positions, once the code no longer moves.
+func link(code []instruction) {
+	for pc := range code {
+		i := &code[pc]
+		i.pc = int32(pc)
+		if pc+1 < len(code) {
+			i.following = &code[pc+1]
+		}
+		if i.op != opSetList { // whose d is no position
+			i.target = &code[i.d]
+		}
+	}
 }
 
 // allocate reserves count registers and returns the first.

@@ -172,6 +172,9 @@ func (d *directive) fill(length int) string { return strings.Repeat("0", max(0, 
 
 // pad appends text, padded with spaces to the width.
 func (d *directive) pad(out []byte, prefix, text string) []byte {
+	if d.width == 0 {
+		return append(append(out, prefix...), text...)
+	}
 	blanks := strings.Repeat(" ", max(0, d.width-len(prefix)-len(text)))
 	if d.left {
 		return append(append(append(out, prefix...), text...), blanks...)

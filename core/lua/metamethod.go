@@ -29,20 +29,6 @@ func (m *Machine) metamethod(v *Value, event string) Value {
 
 var indexEvent = shortNameOf("__index")
 
-// loadStringMethod is the fast path of opMethod for a string. It reports whether it applied.
-func (m *Machine) loadStringMethod(target []Value, object Value, name shortName) bool {
-	library := m.strings.named(indexEvent)
-	if !object.IsText() || library == nil || library.AsTable() == nil {
-		return false
-	}
-	method := library.AsTable().named(name)
-	if method == nil || method.ref == nil {
-		return false
-	}
-	target[0], target[1] = *method, object
-	return true
-}
-
 // index evaluates object[key]. It returns either the value, or an __index function that the caller
 // must call with receiver and key.
 func (m *Machine) index(object, key *Value, operand int) (value, handler, receiver Value, err error) {
@@ -177,7 +163,7 @@ func (m *Machine) operateSlowly(c *Coroutine, f *frame, i *instruction, x, y *Va
 
 // concatenate joins registers from right to left. If a pair needs __concat, the instruction runs
 // again afterwards with the result in place of the pair.
-func (m *Machine) concatenate(c *Coroutine, f *frame, i *instruction) error {
+func (m *Machine) concatenate(c *Coroutine, f *frame, i *instruction) (stays bool, err error) {
 	r := c.stack[f.base:]
 	first, last := int(i.b), int(i.c)
 	if f.rest > 0 {
@@ -201,16 +187,16 @@ func (m *Machine) concatenate(c *Coroutine, f *frame, i *instruction) error {
 			}
 			if handler.ref == nil {
 				if _, ok := textLength(x); ok {
-					return m.typeError("concatenate", y, last-first)
+					return false, m.typeError("concatenate", y, last-first)
 				}
-				return m.typeError("concatenate", x, last-1-first)
+				return false, m.typeError("concatenate", x, last-1-first)
 			}
 			f.rest = int32(last - 1) // repeat the instruction from the handler's result
 			f.pc--
-			return m.callHandler(c, f, last-1, 1, handler, *x, *y)
+			return false, m.callHandler(c, f, last-1, 1, handler, *x, *y)
 		}
 		if err := m.Reserve(size); err != nil {
-			return err
+			return false, err
 		}
 		text := slices.Grow(m.Buffer(), size)
 		for at := last - texts + 1; at <= last; at++ {
@@ -220,7 +206,7 @@ func (m *Machine) concatenate(c *Coroutine, f *frame, i *instruction) error {
 		r[last] = m.Built(text)
 	}
 	r[i.a] = r[first]
-	return nil
+	return m.work > 0, nil
 }
 
 // textLength returns an upper bound on the length of a string or of a formatted number.
@@ -284,7 +270,7 @@ func (m *Machine) shared(x, y *Value, event string) Value {
 }
 
 // branch takes the jump of a comparison if truth is the result that it tests for.
-func (f *frame) branch(i *instruction, truth bool) { f.pc = i.next(f.pc, truth) }
+func (f *frame) branch(i *instruction, truth bool) { f.pc = int(i.next(truth).pc) }
 
 // before reports whether x < y, or x <= y if orEqual is set. ok is false unless both are numbers or
 // both are strings.

@@ -10,9 +10,12 @@ type matcher struct {
 	// in pattern.
 	start, at, item int
 	anchored        bool
-	captures        []span
-	choices         []choice
-	begun           bool
+	// lead is the character with which every match begins, if hasLead is set.
+	lead     byte
+	hasLead  bool
+	captures []span
+	choices  []choice
+	begun    bool
 }
 
 // span is a capture. Its length may be unfinishedCapture or positionCapture.
@@ -57,7 +60,28 @@ func (m *Machine) newMatcher(source, pattern string, start int) *matcher {
 	}
 	x.source, x.start, x.begun = source, start, false
 	x.pattern, x.anchored = strings.CutPrefix(pattern, "^")
+	x.lead, x.hasLead = leadOf(pattern)
 	return x
+}
+
+// leadOf returns the character with which every match begins. It reports false if there is none, or
+// if the pattern is anchored.
+func leadOf(pattern string) (lead byte, ok bool) {
+	if pattern == "" {
+		return 0, false
+	}
+	lead, rest := pattern[0], pattern[1:]
+	switch lead {
+	case '^', '$', '.', '(', ')', '[':
+		return 0, false
+	case '%':
+		if rest == "" || isLetter(rest[0]) || isDigit(rest[0]) {
+			return 0, false
+		}
+		lead, rest = rest[0], rest[1:]
+	}
+	optional := rest != "" && (rest[0] == '*' || rest[0] == '?' || rest[0] == '-')
+	return lead, !optional
 }
 
 // release lets newMatcher reuse a matcher, which the caller must not use afterwards.
@@ -95,13 +119,14 @@ func (x *matcher) find(work *int) (outcome, error) {
 // hopeless returns the number of positions from x.start on at which no match begins, because the
 // pattern begins with a character that is not there.
 func (x *matcher) hopeless(work *int) int {
-	if x.begun || x.anchored || x.pattern == "" || isSpecial[x.pattern[0]] || x.pattern[0] == ')' {
+	if x.begun || !x.hasLead {
 		return 0
 	}
-	if len(x.pattern) > 1 && (x.pattern[1] == '*' || x.pattern[1] == '?' || x.pattern[1] == '-') {
-		return 0
-	}
-	count := strings.IndexByte(x.source[x.start:], x.pattern[0])
+	return x.distanceToLead(work)
+}
+
+func (x *matcher) distanceToLead(work *int) int {
+	count := strings.IndexByte(x.source[x.start:], x.lead)
 	if count < 0 {
 		count = len(x.source) - x.start
 	}
@@ -284,11 +309,10 @@ func (x *matcher) repeated(work *int) (bool, error) {
 	}
 	setWork := (end - item) / 8 // a set is searched for each character
 	*work -= setWork
-	fits := x.fits(x.at, item, end)
 	switch suffix {
 	case '?':
 		x.item = end + 1
-		if fits {
+		if x.fits(x.at, item, end) {
 			x.choices = append(x.choices, choice{kind: tryOther, at: x.at, item: end + 1})
 			x.at++
 		}
@@ -298,22 +322,22 @@ func (x *matcher) repeated(work *int) (bool, error) {
 		x.choices = append(x.choices, choice{kind: takeMore, at: x.at, item: end + 1, single: item, end: end})
 		return true, nil
 	case '*', '+':
-		if suffix == '+' && !fits {
-			return false, nil
-		}
 		least := x.at
 		if suffix == '+' {
 			least++
 		}
-		if fits {
-			count := 1 + countFitting(x.source[x.at+1:], x.pattern[item:end])
-			x.at += count
-			*work -= count * (1 + setWork)
+		count := countFitting(x.source[x.at:], x.pattern[item:end])
+		if x.at += count; x.at < least {
+			return false, nil
 		}
+		*work -= count * (1 + setWork)
 		x.item = end + 1
-		x.choices = append(x.choices, choice{kind: giveBack, at: x.at, least: least, item: end + 1})
+		if x.at > least && x.item < len(x.pattern) { // otherwise there is nothing to try again
+			x.choices = append(x.choices, choice{kind: giveBack, at: x.at, least: least, item: end + 1})
+		}
 		return true, nil
 	}
+	fits := x.fits(x.at, item, end)
 	x.item = end
 	x.at++
 	return fits, nil
@@ -448,33 +472,49 @@ func inSet(c byte, set string) bool {
 // inClass reports whether c is in the class %class. An upper-case letter is the complement, and a
 // character that names no class matches itself.
 func inClass(c, class byte) bool {
-	var in bool
-	switch class | 0x20 {
+	bit := classBits[class]
+	if bit == 0 {
+		return c == class
+	}
+	return (classesOf[c]&bit != 0) == (class >= 'a')
+}
+
+// classBits has a bit for each letter that names a class, and classesOf has the bits of the classes
+// that a character is in.
+var classBits, classesOf = func() (bits, classes [256]uint16) {
+	for number, class := range []byte("acdlpsuwxz") {
+		bit := uint16(1) << number
+		bits[class], bits[class^0x20] = bit, bit
+		for c := range classes {
+			if belongs(byte(c), class) {
+				classes[c] |= bit
+			}
+		}
+	}
+	return bits, classes
+}()
+
+// belongs reports whether c is in the class that a lower-case letter names.
+func belongs(c, class byte) bool {
+	switch class {
 	case 'a':
-		in = isLetter(c)
+		return isLetter(c)
 	case 'c':
-		in = c < ' ' || c == 0x7f
+		return c < ' ' || c == 0x7f
 	case 'd':
-		in = isDigit(c)
+		return isDigit(c)
 	case 'l':
-		in = c >= 'a' && c <= 'z'
+		return c >= 'a' && c <= 'z'
 	case 'p':
-		in = c > ' ' && c < 0x7f && !isLetter(c) && !isDigit(c)
+		return c > ' ' && c < 0x7f && !isLetter(c) && !isDigit(c)
 	case 's':
-		in = strings.IndexByte(blanks, c) >= 0
+		return strings.IndexByte(blanks, c) >= 0
 	case 'u':
-		in = c >= 'A' && c <= 'Z'
+		return c >= 'A' && c <= 'Z'
 	case 'w':
-		in = isLetter(c) || isDigit(c)
+		return isLetter(c) || isDigit(c)
 	case 'x':
-		in = isDigit(c) || c|0x20 >= 'a' && c|0x20 <= 'f'
-	case 'z':
-		in = c == 0
-	default:
-		return c == class
+		return isDigit(c) || c|0x20 >= 'a' && c|0x20 <= 'f'
 	}
-	if !isLetter(class) {
-		return c == class
-	}
-	return in == (class >= 'a')
+	return c == 0 // 'z'
 }

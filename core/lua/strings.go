@@ -12,8 +12,32 @@ const (
 	maxKeptBuffer = 64 << 10
 )
 
-// recentStrings holds the latest short string for each remainder of the hash.
-type recentStrings [1024]*String
+// recentStrings holds the latest short string for each recentIndex.
+type recentStrings [1 << recentBits]*String
+
+const recentBits = 10
+
+// recentIndex hashes the start, the middle and the end of a string. It is much faster than hashOf,
+// and a collision costs only an allocation.
+func recentIndex[Text string | []byte](text Text) uint32 {
+	const multiplier = 0x9e37_79b1 // Knuth, TAOCP 6.4
+	hash := uint32(len(text))
+	if last := len(text) - 4; last >= 0 {
+		hash = (hash + word(text)) * multiplier
+		hash = (hash + word(text[last/2:])) * multiplier
+		hash += word(text[last:])
+	} else {
+		for i := range len(text) {
+			hash = hash<<8 | uint32(text[i])
+		}
+	}
+	return hash * multiplier >> (32 - recentBits)
+}
+
+// word returns the first four bytes of text.
+func word[Text string | []byte](text Text) uint32 {
+	return uint32(text[3])<<24 | uint32(text[2])<<16 | uint32(text[1])<<8 | uint32(text[0])
+}
 
 const stringBytes = 40
 
@@ -30,10 +54,9 @@ func (m *Machine) NewSubstring(part string) Value {
 		return m.NewString(strings.Clone(part))
 	}
 	m.charge(stringBytes + len(part))
-	hash := hashOf(part)
-	recent := &m.recent[hash%uint32(len(m.recent))]
-	if s := *recent; s == nil || s.hash != hash || s.text != part {
-		*recent = &String{text: strings.Clone(part), hash: hash}
+	recent := &m.recent[recentIndex(part)]
+	if s := *recent; s == nil || s.text != part {
+		*recent = &String{text: strings.Clone(part)}
 	}
 	return Value{ref: *recent}
 }
@@ -44,10 +67,9 @@ func (m *Machine) NewBytes(text []byte) Value {
 		return m.NewString(string(text))
 	}
 	m.charge(stringBytes + len(text))
-	hash := hashOf(text)
-	recent := &m.recent[hash%uint32(len(m.recent))]
-	if s := *recent; s == nil || s.hash != hash || s.text != string(text) {
-		*recent = &String{text: string(text), hash: hash}
+	recent := &m.recent[recentIndex(text)]
+	if s := *recent; s == nil || s.text != string(text) {
+		*recent = &String{text: string(text)}
 	}
 	return Value{ref: *recent}
 }
