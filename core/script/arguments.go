@@ -35,44 +35,41 @@ func (r *argumentRoom) recycle() {
 }
 
 // convert returns the arguments of a command, or false if one is neither a string nor a number.
-func (r *argumentRoom) convert(values []lua.Value) (args [][]byte, ok bool) {
-	size := 0
-	for i := range values {
-		if text, ok := values[i].AsText(); ok {
-			size += len(text)
-		} else if values[i].IsNumber() {
-			size += numberBytes
-		} else {
-			return nil, false
-		}
-	}
+// size is at least their total length.
+func (r *argumentRoom) convert(values []lua.Value, size int) (args [][]byte, ok bool) {
 	if size > roomBytes || len(values) > roomArguments {
-		return convertLarge(values), true
+		return convertLarge(values)
 	}
 	if size > cap(r.texts)-len(r.texts) || len(values) > cap(r.lists)-len(r.lists) || r.texts == nil {
 		r.texts, r.lists = make([]byte, 0, roomBytes), make([][]byte, 0, roomArguments)
 	}
-	texts, lists := r.texts, r.lists
+	args = r.lists[len(r.lists):][:len(values):len(values)]
+	free := r.texts[len(r.texts):cap(r.texts)]
 	for i := range values {
-		start := len(texts)
+		var length int
 		if text, ok := values[i].AsText(); ok {
-			texts = append(texts, text...)
+			length = copy(free, text)
+		} else if values[i].IsNumber() {
+			length = copy(free, appendArgument(free[:0], &values[i])) // usually in place
 		} else {
-			texts = appendArgument(texts, &values[i])
+			return nil, false
 		}
-		lists = append(lists, texts[start:len(texts):len(texts)])
+		args[i], free = free[:length:length], free[length:]
 	}
-	args = lists[len(r.lists):len(lists):len(lists)]
-	r.texts, r.lists = texts, lists
+	r.texts = r.texts[:cap(r.texts)-len(free)]
+	r.lists = r.lists[:len(r.lists)+len(values)]
 	return args, true
 }
 
 // convertLarge lets only short arguments share an allocation, so that a host that keeps one does
 // not keep much else.
-func convertLarge(values []lua.Value) [][]byte {
-	args := make([][]byte, len(values))
+func convertLarge(values []lua.Value) (args [][]byte, ok bool) {
+	args = make([][]byte, len(values))
 	var room []byte
 	for i := range values {
+		if !values[i].IsText() && !values[i].IsNumber() {
+			return nil, false
+		}
 		if text, _ := values[i].AsText(); len(text) > numberBytes {
 			args[i] = []byte(text)
 			continue
@@ -83,7 +80,7 @@ func convertLarge(values []lua.Value) [][]byte {
 		arg := appendArgument(room, &values[i])
 		args[i], room = slices.Clip(arg), arg[len(arg):]
 	}
-	return args
+	return args, true
 }
 
 func appendArgument(dst []byte, v *lua.Value) []byte {

@@ -29,9 +29,9 @@ type Engine struct {
 	version string
 	machine *lua.Machine
 	cache
-	// keysName and argsName are "KEYS" and "ARGV".
-	keysName, argsName lua.Value
-	arguments          argumentRoom
+	// keys and args are the tables KEYS and ARGV.
+	keys, args *lua.Table
+	arguments  argumentRoom
 	// running is the SHA-1 of the current or last script, or the name of the function.
 	running string
 	// protocol is the RESP version of the replies that the script receives: see redis.setresp.
@@ -45,7 +45,7 @@ type Engine struct {
 
 // New returns an engine. version is the Redis version that scripts see, and seed seeds math.random.
 func New(host Host, version string, seed uint32) *Engine {
-	e := &Engine{host: host, version: version, keysName: lua.Text("KEYS"), argsName: lua.Text("ARGV")}
+	e := &Engine{host: host, version: version}
 	e.cache.sources, e.cache.bySource = map[string]*Script{}, map[string]*Script{}
 	e.machine = lua.New()
 	e.SetMemoryLimit(0)
@@ -98,18 +98,21 @@ func (e *Engine) Start(s *Script, keys, args [][]byte) error {
 	}
 	e.running, e.protocol = s.Digest, 2
 	e.arguments.recycle()
-	e.setList(e.keysName, keys)
-	e.setList(e.argsName, args)
+	e.keys = e.setList("KEYS", e.keys, keys)
+	e.args = e.setList("ARGV", e.args, args)
 	e.machine.StartChunk(chunk)
 	return nil
 }
 
-// setList sets KEYS or ARGV. It reuses the previous script's table, because the sandbox has no
-// place in which that script could have kept it.
-func (e *Engine) setList(name lua.Value, texts [][]byte) {
-	globals := e.machine.Globals
-	t := e.machine.RenewTable(globals.Get(name).AsTable(), len(texts))
-	globals.Set(name, e.fill(t, texts))
+// setList sets KEYS or ARGV, and returns its table. It reuses the previous script's table, because
+// the sandbox has no place in which that script could have kept it.
+func (e *Engine) setList(name string, previous *lua.Table, texts [][]byte) *lua.Table {
+	t := e.machine.RenewTable(previous, len(texts))
+	e.fill(t, texts)
+	if t != previous {
+		e.machine.Globals.SetField(name, t.Value())
+	}
+	return t
 }
 
 func (e *Engine) list(texts [][]byte) lua.Value {

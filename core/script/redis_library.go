@@ -63,10 +63,11 @@ func (e *Engine) call(c *lua.Call, raise bool) error {
 	if len(c.Args) == 0 {
 		return refuse("ERR Please specify at least one argument for this redis lib call")
 	}
-	if err := e.chargeArguments(c); err != nil {
+	size, err := e.chargeArguments(c)
+	if err != nil {
 		return err
 	}
-	args, ok := e.arguments.convert(c.Args)
+	args, ok := e.arguments.convert(c.Args, size)
 	if !ok {
 		return refuse("ERR Lua redis lib command arguments must be strings or integers")
 	}
@@ -104,19 +105,23 @@ const (
 	hashedBytesPerWork = 8
 )
 
-// chargeArguments charges for a call into the host. It fails if the copies of the arguments would
-// exceed the memory limit by themselves, which takes a string that is passed many times.
-func (e *Engine) chargeArguments(c *lua.Call) error {
-	work, size := callWork, 0
-	for _, arg := range c.Args {
-		text, _ := arg.AsText()
+// chargeArguments charges for a call into the host, and returns an upper bound on the total length
+// of the arguments. It fails if their copies would exceed the memory limit by themselves, which
+// takes a string that is passed many times.
+func (e *Engine) chargeArguments(c *lua.Call) (size int, err error) {
+	work, numbers := callWork, 0
+	for i := range c.Args {
+		text, isText := c.Args[i].AsText()
+		if !isText {
+			numbers++
+		}
 		work += argumentWork + len(text)/bytesPerWork
 		if size += len(text); size > e.limit {
-			return e.machine.Reserve(size)
+			return size, e.machine.Reserve(size)
 		}
 	}
 	e.machine.Charge(work)
-	return nil
+	return size + numbers*numberBytes, nil
 }
 
 func (e *Engine) errorReply(c *lua.Call) error {
@@ -167,7 +172,7 @@ func (e *Engine) log(c *lua.Call) error {
 			words = append(words, toString(arg))
 		}
 	}
-	if err := e.chargeArguments(c); err != nil {
+	if _, err := e.chargeArguments(c); err != nil {
 		return err
 	}
 	e.host.Log(level, strings.Join(words, " "))
@@ -202,7 +207,7 @@ func (e *Engine) checkCommand(c *lua.Call) error {
 	if len(c.Args) == 0 {
 		return e.raised("ERR Please specify at least one argument for this redis.acl_check_cmd() call")
 	}
-	if err := e.chargeArguments(c); err != nil {
+	if _, err := e.chargeArguments(c); err != nil {
 		return err
 	}
 	args := make([][]byte, len(c.Args))

@@ -24,8 +24,9 @@ func (e *Engine) openSandbox() {
 	}))
 	guard.Freeze()
 	m.Globals.SetMetatable(guard)
-	m.Globals.SetField("KEYS", m.NewTable(0, 0).Value())
-	m.Globals.SetField("ARGV", m.NewTable(0, 0).Value())
+	e.keys, e.args = m.NewTable(0, 0), m.NewTable(0, 0)
+	m.Globals.SetField("KEYS", e.keys.Value())
+	m.Globals.SetField("ARGV", e.args.Value())
 	m.Globals.Freeze()
 }
 
