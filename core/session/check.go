@@ -45,10 +45,10 @@ func (r *Registry) checkSession(s *Session) error {
 			}
 		}
 	}
-	for key := range s.watched.all() {
-		retained += len(key) + entryOverhead
-		if table, ok := r.watches.get(key); !ok || !table.sessions.has(s.ID) {
-			return fmt.Errorf("session: key %q does not list its watcher %d", key, s.ID)
+	for _, table := range s.watched {
+		retained += len(table.key) + entryOverhead
+		if known, _ := r.watches.get(table.key); known != table || !table.watches.has(s.ID) {
+			return fmt.Errorf("session: key %q does not list its watcher %d", table.key, s.ID)
 		}
 	}
 	for name, p := range s.Tracking.prefixes.all() {
@@ -67,18 +67,10 @@ func (r *Registry) checkSession(s *Session) error {
 }
 
 func (s *Session) checkTracked() error {
-	known := 0
-	for _, key := range s.Tracking.keys {
-		if key.removed {
-			continue
+	for at, key := range s.Tracking.keys {
+		if own, ok := key.find(s); !ok || key.readers[own].at != at {
+			return fmt.Errorf("session: key %q does not list session %d, which tracks it at %d", key.name, s.ID, at)
 		}
-		known++
-		if _, ok := key.find(s); !ok {
-			return fmt.Errorf("session: key %q does not list session %d, which tracks it", key.name, s.ID)
-		}
-	}
-	if known != s.Tracking.live || len(s.Tracking.keys) > 2*known+slack {
-		return fmt.Errorf("session: session %d tracks %d keys, counted %d, listed %d", s.ID, known, s.Tracking.live, len(s.Tracking.keys))
 	}
 	return nil
 }
@@ -109,15 +101,23 @@ func (r *Registry) checkChannels() error {
 }
 
 func (r *Registry) checkWatches() error {
+	surplus := 0
 	for key, table := range r.watches.all() {
-		if table.sessions.len() == 0 {
+		if table.key != key || table.watches.len() == 0 {
 			return fmt.Errorf("session: key %q has no watchers", key)
 		}
-		for id, s := range table.sessions.all() {
-			if r.Find(id) != s || !s.watched.has(key) || s.Transaction.Changed {
+		for id, w := range table.watches.all() {
+			if r.Find(id) != w.session || w.session.Transaction.Changed {
 				return fmt.Errorf("session: session %d does not watch key %q", id, key)
 			}
+			surplus++
 		}
+	}
+	for s := range r.All() {
+		surplus -= len(s.watched)
+	}
+	if surplus != 0 {
+		return fmt.Errorf("session: the keys list %d more watches than the sessions", surplus)
 	}
 	return nil
 }
@@ -126,18 +126,18 @@ func (r *Registry) checkTracked() error {
 	t := &r.tracking
 	items, known := 0, 0
 	for name, key := range t.keys.all() {
-		if key.name != name || key.removed || len(key.sessions) == 0 {
+		if key.name != name || len(key.readers) == 0 {
 			return fmt.Errorf("session: key %q has no tracking sessions", name)
 		}
-		items += len(key.sessions)
-		for _, s := range key.sessions {
-			if r.Find(s.ID) != s || !s.Tracking.On {
+		items += len(key.readers)
+		for _, reader := range key.readers {
+			if s := reader.session; r.Find(s.ID) != s || !s.Tracking.On {
 				return fmt.Errorf("session: key %q is tracked by session %d, which is gone or does not track", name, s.ID)
 			}
 		}
 	}
 	for _, s := range t.clients.all() {
-		known += s.Tracking.live
+		known += len(s.Tracking.keys)
 	}
 	if items != t.items || items != known || t.MaxKeys > 0 && t.keys.len() > t.MaxKeys {
 		return fmt.Errorf("session: %d tracked items, counted %d, known to sessions %d, %d keys", items, t.items, known, t.keys.len())

@@ -182,10 +182,10 @@ func TestCheckFindsOneSidedEntries(t *testing.T) {
 			ch, _ := r.channels[Channel].get("a")
 			ch.first.session = nil
 		},
-		"watch missing in the session":    func(r *Registry, s *Session) { s.watched.remove("k") },
+		"watch missing in the session":    func(r *Registry, s *Session) { s.watched = nil },
 		"a watched key without a watcher": func(r *Registry, s *Session) { r.watches.remove("k") },
 		"a marked watcher":                func(r *Registry, s *Session) { s.Transaction.Changed = true },
-		"a tracked key marked as removed": func(r *Registry, s *Session) { s.Tracking.keys[0].removed = true },
+		"a tracked key at another index":  func(r *Registry, s *Session) { s.Tracking.keys[0].readers[0].at++ },
 		"a tracking that is not listed":   func(r *Registry, s *Session) { r.tracking.clients.remove(s.ID) },
 		"prefix missing in the registry":  func(r *Registry, s *Session) { r.tracking.prefixes.remove("p") },
 		"a session that is gone":          func(r *Registry, s *Session) { r.sessions.remove(s.ID) },

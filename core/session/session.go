@@ -70,7 +70,7 @@ type Session struct {
 	// subscriptions holds the client's subscriptions by kind.
 	subscriptions [kinds]subscriptionList
 	// watched are the keys that the client watches.
-	watched ordered[string, watch]
+	watched []*watchers
 	// retained is the number of bytes that the registry's tables hold for the session.
 	retained int
 }
@@ -162,4 +162,4 @@ func (s *Session) SubscribesTo(channel string) bool {
 func (s *Session) Subscriptions(kind Kind) int { return s.subscriptions[kind].count }
 
 // Watching returns the number of watched keys.
-func (s *Session) Watching() int { return s.watched.len() }
+func (s *Session) Watching() int { return len(s.watched) }

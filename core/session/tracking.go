@@ -27,11 +27,8 @@ type Tracking struct {
 
 	// prefixes are the tracked prefixes in Broadcast mode.
 	prefixes ordered[string, *prefix]
-	// keys are the keys that the session has read, including some that were since removed from the
-	// table. Invariant: len(keys) <= 2*live+slack.
+	// keys are the keys of the table that the session has read, in no particular order.
 	keys []*trackedKey
-	// live is the number of keys that are not removed.
-	live int
 }
 
 // trackingTable records which sessions cache which keys.
@@ -55,12 +52,16 @@ const DefaultTrackedKeys = 1_000_000
 // trackedKey is a key that at least one session caches.
 type trackedKey struct {
 	name string
-	// sessions are sorted by ID. Invariant: not empty unless removed is set.
-	sessions []*Session
-	// room saves the allocation of sessions while there is only one.
-	room [1]*Session
-	// removed is set once the key has left the table.
-	removed bool
+	// readers are sorted by ID. Invariant: not empty while the key is in the table.
+	readers []reader
+	// room saves the allocation of readers while there is only one.
+	room [1]reader
+}
+
+// reader is a session that caches a key. at is the key's index in its Tracking.keys.
+type reader struct {
+	session *Session
+	at      int
 }
 
 // invalidation is an invalidation of one key, or of all keys.
@@ -105,9 +106,7 @@ func (r *Registry) StopTracking(s *Session) {
 		return
 	}
 	for _, key := range s.Tracking.keys {
-		if !key.removed {
-			r.dropTracked(key, s)
-		}
+		r.dropTracked(key, s)
 	}
 	for _, name := range s.Tracking.prefixes.keys() {
 		r.dropPrefix(s, name)
@@ -121,19 +120,19 @@ func (r *Registry) Remember(s *Session, name []byte) {
 	key, ok := r.tracking.keys.get(string(name))
 	if !ok {
 		key = &trackedKey{name: string(name)}
-		key.sessions = key.room[:0]
+		key.readers = key.room[:0]
 		r.tracking.keys.add(key.name, key)
 	}
 	at, found := key.find(s)
 	if found {
 		return
 	}
-	if key.sessions = slices.Insert(key.sessions, at, s); cap(key.sessions) > len(key.room) {
-		key.room[0] = nil // it would outlive its session
+	key.readers = slices.Insert(key.readers, at, reader{session: s, at: len(s.Tracking.keys)})
+	if cap(key.readers) > len(key.room) {
+		key.room[0] = reader{} // it would outlive its session
 	}
 	r.tracking.items++
 	s.Tracking.keys = append(s.Tracking.keys, key)
-	s.Tracking.live++
 	r.trimTracked()
 }
 
@@ -144,42 +143,38 @@ func (t *Tracking) Remembers() bool {
 }
 
 func (k *trackedKey) find(s *Session) (at int, found bool) {
-	return slices.BinarySearchFunc(k.sessions, s.ID, func(s *Session, id int64) int { return cmp.Compare(s.ID, id) })
+	return slices.BinarySearchFunc(k.readers, s.ID, func(r reader, id int64) int { return cmp.Compare(r.session.ID, id) })
 }
 
-// dropTracked removes one session from a key.
+// dropTracked removes one session from a key. The caller must drop the session's keys.
 func (r *Registry) dropTracked(key *trackedKey, s *Session) {
 	at, _ := key.find(s)
-	key.sessions = slices.Delete(key.sessions, at, at+1)
+	key.readers = slices.Delete(key.readers, at, at+1)
 	r.tracking.items--
-	s.Tracking.live--
-	if len(key.sessions) == 0 {
-		key.removed = true
+	if len(key.readers) == 0 {
 		r.tracking.keys.remove(key.name)
 	}
 }
 
-// removeTracked removes a key from the table and returns the sessions that tracked it.
-func (r *Registry) removeTracked(key *trackedKey) []*Session {
-	sessions := key.sessions
-	key.sessions, key.removed = nil, true
+// removeTracked removes a key from the table and returns its readers.
+func (r *Registry) removeTracked(key *trackedKey) []reader {
 	r.tracking.keys.remove(key.name)
-	r.tracking.items -= len(sessions)
-	for _, s := range sessions {
-		s.Tracking.live--
-		s.Tracking.trim()
+	r.tracking.items -= len(key.readers)
+	for _, reader := range key.readers {
+		reader.session.forgetKey(reader.at)
 	}
-	return sessions
+	return key.readers
 }
 
-// slack is the number of removed keys that Tracking.keys may always have.
-const slack = 16
-
-// trim drops removed keys from t.keys once they are the majority.
-func (t *Tracking) trim() {
-	if len(t.keys) > 2*t.live+slack {
-		t.keys = slices.DeleteFunc(t.keys, func(key *trackedKey) bool { return key.removed })
-	}
+// forgetKey removes an element of Tracking.keys by moving the last one to its place.
+func (s *Session) forgetKey(at int) {
+	keys := s.Tracking.keys
+	last := len(keys) - 1
+	own, _ := keys[last].find(s)
+	keys[last].readers[own].at = at
+	keys[at] = keys[last]
+	keys[last] = nil
+	s.Tracking.keys = keys[:last]
 }
 
 // trimTracked invalidates the oldest keys until the table is within its limit.
@@ -199,11 +194,11 @@ func (r *Registry) invalidate(name []byte) {
 	}
 }
 
-// notifyTracking sends an invalidation to sessions. The current session gets it after its reply. by
+// notifyTracking sends an invalidation to readers. The current session gets it after its reply. by
 // is the session that changed the key.
-func (r *Registry) notifyTracking(sessions []*Session, name string, by *Session) {
-	for _, s := range sessions {
-		switch {
+func (r *Registry) notifyTracking(readers []reader, name string, by *Session) {
+	for _, reader := range readers {
+		switch s := reader.session; {
 		case s.Tracking.NoLoop && s == by:
 		case s == r.current:
 			r.tracking.deferred = append(r.tracking.deferred, invalidation{key: name})
@@ -231,7 +226,7 @@ func (r *Registry) invalidateAll() {
 		} else {
 			r.sendFlush(s)
 		}
-		s.Tracking.keys, s.Tracking.live = nil, 0
+		s.Tracking.keys = nil
 	}
 	r.tracking.keys.clear()
 	r.tracking.items = 0

@@ -1,15 +1,20 @@
 package session
 
-import "slices"
+import (
+	"iter"
+	"slices"
+)
 
 // watchers are the sessions that watch a key.
 type watchers struct {
-	// sessions are keyed by ID. Invariant: not empty.
-	sessions ordered[int64, *Session]
+	key string
+	// watches are keyed by session ID. Invariant: not empty.
+	watches ordered[int64, watch]
 }
 
-// watch is a session's record of a watched key.
+// watch records that a session watches a key.
 type watch struct {
+	session *Session
 	// present is set if the key existed and had not expired at the time of WATCH. Until
 	// Transaction.Changed is set, the key has not been written since.
 	present bool
@@ -17,17 +22,31 @@ type watch struct {
 
 // Watch makes s watch a key. present says whether the key exists and has not expired.
 func (r *Registry) Watch(s *Session, key string, present bool) {
-	if s.Transaction.Changed || s.watched.has(key) {
-		return // the transaction already fails, or the key is already watched
+	if s.Transaction.Changed {
+		return // the transaction already fails
 	}
 	table, ok := r.watches.get(key)
 	if !ok {
 		table = r.newWatchers()
+		table.key = key
 		r.watches.add(key, table)
+	} else if table.watches.has(s.ID) {
+		return
 	}
-	table.sessions.add(s.ID, s)
-	s.watched.add(key, watch{present: present})
+	table.watches.add(s.ID, watch{session: s, present: present})
+	s.watched = append(s.watched, table)
 	r.retain(s, len(key)+entryOverhead)
+}
+
+// allWatches iterates over the keys that the session watches, oldest first.
+func (s *Session) allWatches() iter.Seq2[string, watch] {
+	return func(yield func(string, watch) bool) {
+		for _, table := range s.watched {
+			if w, _ := table.watches.get(s.ID); !yield(table.key, w) {
+				return
+			}
+		}
+	}
 }
 
 // maxSpareWatchers bounds Registry.spareWatchers.
@@ -46,7 +65,7 @@ func (r *Registry) newWatchers() *watchers {
 }
 
 // WatchedKeys returns the number of keys that the client watches.
-func (s *Session) WatchedKeys() int { return s.watched.len() }
+func (s *Session) WatchedKeys() int { return len(s.watched) }
 
 // Unwatch removes all watches of s and clears Transaction.Changed.
 func (r *Registry) Unwatch(s *Session) {
@@ -56,18 +75,18 @@ func (r *Registry) Unwatch(s *Session) {
 
 // dropWatches removes s from the watch table.
 func (r *Registry) dropWatches(s *Session) {
-	for key := range s.watched.all() {
-		table, _ := r.watches.get(key)
-		table.sessions.remove(s.ID)
-		if table.sessions.len() == 0 {
-			r.watches.remove(key)
+	for _, table := range s.watched {
+		r.retain(s, -len(table.key)-entryOverhead)
+		table.watches.remove(s.ID)
+		if table.watches.len() == 0 {
+			r.watches.remove(table.key)
+			table.key = ""
 			if len(r.spareWatchers) < maxSpareWatchers {
 				r.spareWatchers = append(r.spareWatchers, table)
 			}
 		}
-		r.retain(s, -len(key)-entryOverhead)
 	}
-	s.watched.clear()
+	s.watched = nil
 }
 
 // EndTransaction clears the state of MULTI and WATCH.
@@ -79,7 +98,7 @@ func (r *Registry) EndTransaction(s *Session) {
 // WatchedKeysPresent reports whether the watched keys that existed at WATCH still exist. It catches
 // a key that has expired but has not been deleted yet.
 func (s *Session) WatchedKeysPresent(present func(key string) bool) bool {
-	for key, w := range s.watched.all() {
+	for key, w := range s.allWatches() {
 		if w.present && !present(key) {
 			return false
 		}
@@ -112,13 +131,13 @@ func (r *Registry) markWatchers(key []byte, deleted bool) {
 	if !ok {
 		return
 	}
-	for _, id := range table.sessions.keys() {
-		s, _ := table.sessions.get(id)
-		if w, _ := s.watched.get(string(key)); deleted && !w.present {
+	for _, id := range table.watches.keys() {
+		w, _ := table.watches.get(id)
+		if deleted && !w.present {
 			continue // the key had already expired at WATCH, so nothing has changed
 		}
-		s.Transaction.Changed = true
-		r.dropWatches(s)
+		w.session.Transaction.Changed = true
+		r.dropWatches(w.session)
 	}
 }
 
@@ -151,7 +170,7 @@ func (r *Registry) markSessions(among func(key string, present bool) bool) {
 // Watches reports whether among is true for any watched key. among receives the key and whether it
 // existed at WATCH.
 func (s *Session) Watches(among func(key string, present bool) bool) bool {
-	for key, w := range s.watched.all() {
+	for key, w := range s.allWatches() {
 		if among(key, w.present) {
 			return true
 		}
