@@ -21,6 +21,9 @@ type transaction struct {
 	QueueKeys KeyState
 	// queueBytes is the size of the queue.
 	queueBytes int
+	// spareLists and spareBytes are allocated for the arguments of further commands.
+	spareLists [][]byte
+	spareBytes []byte
 }
 
 // usualQueue is the number of commands that a queue has room for at first.
@@ -51,19 +54,20 @@ func (t *Table) Enqueue(c *Client, p *Request, droppedInput int) {
 	for _, arg := range p.Args {
 		size += len(arg)
 	}
-	args := make([][]byte, len(p.Args))
+	ahead := min(len(c.Queue), maxAhead)
+	args := carve(&c.spareLists, len(p.Args), ahead)
 	if size >= t.LargeArgument && Fills(size, droppedInput) {
 		copy(args, p.Args) // the command keeps its input buffer
 	} else {
-		bytes := make([]byte, 0, size)
+		bytes := carve(&c.spareBytes, size, usualArgument*ahead)[:0]
 		for i, arg := range p.Args {
 			start := len(bytes)
 			bytes = preempt.Append(bytes, arg)
 			args[i] = bytes[start:len(bytes):len(bytes)]
 		}
 	}
-	if c.Queue == nil {
-		c.Queue = make([]Queued, 0, usualQueue)
+	if len(c.Queue) == cap(c.Queue) { // append would copy a long queue many times
+		c.Queue = append(make([]Queued, 0, max(2*len(c.Queue), usualQueue)), c.Queue...)
 	}
 	c.Queue = append(c.Queue, Queued{Spec: p.Spec, Args: args, Slot: p.Slot})
 	switch {
@@ -79,6 +83,24 @@ func (t *Table) Enqueue(c *Client, p *Request, droppedInput int) {
 	c.Session.Transaction.Bytes += size
 	c.queueBytes += size
 	t.queued += size
+}
+
+// A queue allocates ahead for as many arguments as it has commands, up to maxAhead, and for
+// usualArgument bytes each. That is less than QueuedOverhead charges for.
+const maxAhead, usualArgument = 1024, 8
+
+// carve returns count elements, never nil. It takes them from spare, which it replaces with ahead
+// elements when that runs out.
+func carve[T any](spare *[]T, count, ahead int) []T {
+	if count >= ahead {
+		return make([]T, count)
+	}
+	if count >= len(*spare) {
+		*spare = make([]T, ahead)
+	}
+	taken := (*spare)[:count:count]
+	*spare = (*spare)[count:]
+	return taken
 }
 
 // DropQueue frees a transaction that has ended.
