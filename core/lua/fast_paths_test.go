@@ -136,3 +136,19 @@ func TestClassTablesAgreeWithTheirDefinition(t *testing.T) {
 		}
 	}
 }
+
+// Equal constants share an entry only if they are close, and constants of other types never do.
+func TestConstantsKeepTheirValues(t *testing.T) {
+	r, m := rand.New(rand.NewPCG(1, 6)), New()
+	var constants, want []string
+	for range 300 {
+		number := strconv.Itoa(r.IntN(2 * sharedConstants))
+		constant := [...]string{number, "'" + number + "'", "true", "false", "nil"}[r.IntN(5)]
+		constants, want = append(constants, "show("+constant+")"), append(want, constant)
+	}
+	const show = `local function show(v) return type(v) == 'string' and "'" .. v .. "'" or tostring(v) end `
+	got := run(t, m, show+"return table.concat({"+strings.Join(constants, ",")+"}, ' ')", 1<<20)
+	if got != strings.Join(want, " ") {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

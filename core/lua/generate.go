@@ -6,19 +6,16 @@ type generator struct {
 	proto    *proto
 	free     int // the first unused register
 	line     int
-	loops    [][]int          // the break jumps of each enclosing loop
-	strings  map[string]int32 // constant indexes by value
-	numbers  map[uint64]int32
+	loops    [][]int // the break jumps of each enclosing loop
 	function *function
 }
 
-// shortFunction is the number of instructions that a function has room for at first.
-const shortFunction = 8
-
 func generate(chunk string, f *function) *proto {
 	g := &generator{proto: &proto{chunk: chunk, line: f.line, parameters: len(f.parameters), vararg: f.vararg}, function: f}
-	g.proto.code, g.proto.lines = make([]instruction, 0, shortFunction), make([]int32, 0, shortFunction)
-	g.strings, g.numbers = map[string]int32{}, map[uint64]int32{}
+	instructions := 2 + f.tokens/2 // enough for most functions
+	g.proto.code, g.proto.lines = make([]instruction, 0, instructions), make([]int32, 0, instructions)
+	g.proto.constants = make([]Value, 0, min(instructions/2, sharedConstants))
+	g.proto.names = make([]operandName, 0, instructions/3)
 	for _, c := range f.upvalues {
 		g.proto.captures = append(g.proto.captures, capturePlan{fromRegister: c.variable != nil, index: c.index})
 	}

@@ -5,38 +5,28 @@ import (
 	"math/bits"
 )
 
+// sharedConstants is how many of the latest constants are searched for an equal one.
+const sharedConstants = 16
+
 // constant returns the RK operand for a constant.
+//
+// float: compared by bit pattern
 func (g *generator) constant(v Value) int32 {
 	if s, ok := v.ref.(*String); ok {
-		return ^g.text(s)
+		s.hashed()
 	}
-	if v.IsNumber() {
-		pattern := math.Float64bits(v.num) //float: compared by bit pattern
-		at, ok := g.numbers[pattern]
-		if !ok {
-			at = g.addConstant(v)
-			g.numbers[pattern] = at
+	constants := g.proto.constants
+	for at := max(len(constants)-sharedConstants, 0); at < len(constants); at++ {
+		if math.Float64bits(constants[at].num) == math.Float64bits(v.num) && equal(&constants[at], &v) {
+			return ^int32(at)
 		}
-		return ^at
 	}
-	return ^g.addConstant(v)
+	g.proto.constants = append(constants, v)
+	return ^int32(len(constants))
 }
 
 // text returns the index of a string constant.
-func (g *generator) text(s *String) int32 {
-	at, ok := g.strings[s.text]
-	if !ok {
-		s.hashed()
-		at = g.addConstant(Value{ref: s})
-		g.strings[s.text] = at
-	}
-	return at
-}
-
-func (g *generator) addConstant(v Value) int32 {
-	g.proto.constants = append(g.proto.constants, v)
-	return int32(len(g.proto.constants) - 1)
-}
+func (g *generator) text(s *String) int32 { return ^g.constant(Value{ref: s}) }
 
 // operand returns an RK operand for e. Locals and constants are used in place, and anything else is
 // evaluated into a new register.

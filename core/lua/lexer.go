@@ -26,9 +26,13 @@ const (
 	numberToken = "<number>"
 )
 
-var keywords = map[string]bool{
-	"and": true, "break": true, "do": true, "else": true, "elseif": true, "end": true, "false": true, "for": true, "function": true, "if": true,
-	"in": true, "local": true, "nil": true, "not": true, "or": true, "repeat": true, "return": true, "then": true, "true": true, "until": true, "while": true,
+func isKeyword(name string) bool {
+	switch name {
+	case "and", "break", "do", "else", "elseif", "end", "false", "for", "function", "if", "in", "local",
+		"nil", "not", "or", "repeat", "return", "then", "true", "until", "while":
+		return true
+	}
+	return false
 }
 
 // operators lists the multi-character operators, longest first.
@@ -77,7 +81,7 @@ func (l *lexer) next() token {
 		}
 		t.text = l.source[start:l.at]
 		t.kind = nameToken
-		if keywords[t.text] {
+		if isKeyword(t.text) {
 			t.kind = t.text
 		}
 	case isDigit(c) || c == '.' && isDigit(l.peek(1)):
@@ -121,7 +125,7 @@ func (l *lexer) skip() {
 		switch c := l.source[l.at]; {
 		case c == '\n' || c == '\r':
 			l.endLine()
-		case strings.IndexByte(blanks, c) >= 0:
+		case inClass(c, 's'):
 			l.at++
 		case c == '-' && l.peek(1) == '-':
 			l.at += 2
@@ -215,6 +219,7 @@ func (l *lexer) readLong(what string) string {
 func (l *lexer) readString(quote byte) string {
 	l.at++
 	var text strings.Builder
+	text.Grow(max(strings.IndexByte(l.source[l.at:], quote), 0))
 	for l.peek(0) != quote || l.at >= len(l.source) {
 		switch c := l.peek(0); {
 		case l.at >= len(l.source):

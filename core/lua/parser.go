@@ -48,6 +48,7 @@ func parse(name, source string) *function {
 
 func (p *parser) advance() {
 	p.lastLine = p.token.line
+	p.scope.function.tokens++
 	if p.hasAhead {
 		p.token, p.hasAhead = p.ahead, false
 		return

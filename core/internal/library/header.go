@@ -52,7 +52,11 @@ func PlainName(code string) string {
 
 // ValidName reports whether a library or a function may have a name.
 func ValidName(name string) bool {
-	return name != "" && strings.Trim(name, nameBytes) == ""
+	for _, c := range []byte(name) {
+		isLetter, isDigit := c|0x20 >= 'a' && c|0x20 <= 'z', c >= '0' && c <= '9'
+		if !isLetter && !isDigit && c != '_' {
+			return false
+		}
+	}
+	return name != ""
 }
-
-const nameBytes = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
