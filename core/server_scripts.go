@@ -43,6 +43,9 @@ func (n *Node) RestoreLibraries(codes []string, flush, replace bool) error {
 // Libraries implements command.Functions.
 func (n *Node) Libraries() []command.Library { return n.scripts.Libraries() }
 
+// CountFunctions counts the result of Libraries and its functions, in constant time.
+func (n *Node) CountFunctions() (libraries, functions int) { return n.scripts.CountFunctions() }
+
 // RunningFunction implements command.Functions.
 func (n *Node) RunningFunction() (running command.RunningFunction, ok bool) {
 	return n.scripts.RunningFunction()

@@ -323,15 +323,28 @@ func functionRestore(c *Context) {
 	}
 }
 
+// functionCounter is a Functions that can count its libraries without describing them.
+type functionCounter interface {
+	CountFunctions() (libraries, functions int)
+}
+
+func countFunctions(server Functions) (libraries, functions int) {
+	if counter, ok := server.(functionCounter); ok {
+		return counter.CountFunctions()
+	}
+	for _, library := range server.Libraries() {
+		libraries++
+		functions += len(library.Functions)
+	}
+	return libraries, functions
+}
+
 func functionStatistics(c *Context) {
 	functions := c.functions()
 	if functions == nil {
 		return
 	}
-	libraries, count := functions.Libraries(), 0
-	for i := range libraries {
-		count += len(libraries[i].Functions)
-	}
+	libraries, count := countFunctions(functions)
 	w := c.Reply
 	w.Map(2)
 	w.BulkString("running_script")
@@ -351,6 +364,6 @@ func functionStatistics(c *Context) {
 	w.Map(1)
 	w.BulkString("LUA")
 	w.Map(2)
-	c.fieldInt("libraries_count", len(libraries))
+	c.fieldInt("libraries_count", libraries)
 	c.fieldInt("functions_count", count)
 }

@@ -17,6 +17,8 @@ type Functions struct {
 	libraries []*Library
 	// byName holds the libraries' functions under their names in lower case.
 	byName map[string]ownedFunction
+	// codeBytes is the size of the libraries' code.
+	codeBytes int
 	// full holds the globals that functions see, and bare those that a library sees while it loads.
 	full, bare *lua.Table
 	// loading is the library being loaded.
@@ -131,8 +133,9 @@ func (f *Functions) Load(code string, replace bool) (name string, err error) {
 	return name, nil
 }
 
-// index adds the functions of a library to byName.
+// index adds the functions of a library to byName, and counts its code.
 func (f *Functions) index(library *Library) {
+	f.codeBytes += len(library.Code)
 	for _, function := range library.Functions {
 		f.byName[strings.ToLower(function.Name)] = ownedFunction{library, function}
 	}
@@ -142,6 +145,7 @@ func (f *Functions) index(library *Library) {
 func (f *Functions) setLibraries(libraries []*Library) {
 	f.libraries = libraries
 	clear(f.byName)
+	f.codeBytes = 0
 	for _, library := range libraries {
 		f.index(library)
 	}
@@ -185,6 +189,9 @@ func (f *Functions) Library(name string) *Library {
 // Libraries returns all libraries, sorted by name. The result is valid until they change.
 func (f *Functions) Libraries() []*Library { return f.libraries }
 
+// Sizes returns the number of functions and the bytes of the libraries' code, in constant time.
+func (f *Functions) Sizes() (functions, codeBytes int) { return len(f.byName), f.codeBytes }
+
 // Function returns the named function, ignoring case, or nil.
 func (f *Functions) Function(name string) *Function { return f.byName[strings.ToLower(name)].function }
 
@@ -195,6 +202,7 @@ func (f *Functions) Delete(name string) bool {
 		for _, function := range f.libraries[at].Functions {
 			delete(f.byName, strings.ToLower(function.Name))
 		}
+		f.codeBytes -= len(f.libraries[at].Code)
 		f.libraries = slices.Delete(f.libraries, at, at+1)
 	}
 	return found

@@ -28,6 +28,10 @@ func TestFailedRestoreChangesNothing(t *testing.T) {
 		if names != "bcd" || f.Function("fa") != nil || f.Function("new") != nil || f.Function("fB") == nil {
 			t.Errorf("flush %t: the libraries are %q, or the functions have changed", flush, names)
 		}
+		f.Delete("c")
+		if functions, bytes := f.Sizes(); functions != 2 || bytes != 2*len(code("b", "Fb")) {
+			t.Errorf("flush %t: %d functions and %d bytes are left", flush, functions, bytes)
+		}
 	}
 }
 

@@ -46,13 +46,18 @@ func (sr *Runner) FunctionMemory() (m command.FunctionMemory) {
 	if sr.store.Status.Loading || sr.space.LibraryBytes() == 0 || (sr.functions == nil && sr.LoadLibraries() != nil) {
 		return m
 	}
-	for _, library := range sr.functions.Libraries() {
-		m.Libraries++
-		m.Functions += int64(len(library.Functions))
-		m.CodeBytes += int64(len(library.Code))
+	functions, codeBytes := sr.functions.Sizes()
+	return command.FunctionMemory{
+		Libraries: int64(len(sr.functions.Libraries())), Functions: int64(functions),
+		CodeBytes: int64(codeBytes), LuaBytes: int64(sr.functions.Memory()),
 	}
-	m.LuaBytes = int64(sr.functions.Memory())
-	return m
+}
+
+// CountFunctions returns the numbers of libraries and functions (FUNCTION STATS).
+func (sr *Runner) CountFunctions() (libraries, functions int) {
+	engine := sr.functionEngine()
+	functions, _ = engine.Sizes()
+	return len(engine.Libraries()), functions
 }
 
 // ForgetFunctions is called when the libraries in the keyspace have been replaced by the primary's.
