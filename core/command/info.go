@@ -43,8 +43,7 @@ var sentinelSections = []infoSection{
 
 // info writes each selected section once, in a fixed order. It ignores unknown names.
 func info(c *Context) {
-	const usualFields = 100
-	fields, text := make([]Field, 0, usualFields), c.encoded
+	text := c.encoded
 	sections := infoSections
 	if c.Session.Sentinel && c.Sentinel != nil {
 		sections = sentinelSections
@@ -56,12 +55,8 @@ func info(c *Context) {
 		if len(text) > 0 {
 			text = append(text, "\r\n"...)
 		}
-		text = append(text, "# "+section.title+"\r\n"...)
-		fields = arrange(fields, section.name, c.sectionFields(section.name))
-		for _, field := range fields {
-			text = append(append(text, field.Name...), ':')
-			text = append(append(text, field.Value...), "\r\n"...)
-		}
+		text = append(append(append(text, "# "...), section.title...), "\r\n"...)
+		text = parsedLayouts[section.name].appendLines(text, c.sectionFields(section.name))
 	}
 	c.writeReport(text)
 }

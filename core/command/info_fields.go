@@ -1,6 +1,9 @@
 package command
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // infoLayout returns the fields of an INFO section in Redis 7.2, in order, because tools look for
 // them. A field that Ember does not provide has the value after "=", or else 0.
@@ -49,40 +52,85 @@ func infoLayout(section string) string {
 
 // parsedLayout is a parsed infoLayout.
 type parsedLayout struct {
-	// fields have the values that stand in for missing ones.
-	fields  []Field
+	// text has a line for each field, with the value that stands in for a missing one.
+	text    string
+	fields  []layoutField
 	indexOf map[string]int
 }
 
+// layoutField locates a field's value in parsedLayout.text.
+type layoutField struct {
+	name       string
+	start, end int
+}
+
 // parsedLayouts holds the layout of each section.
-var parsedLayouts = func() map[string]parsedLayout {
-	layouts := map[string]parsedLayout{}
-	for _, section := range infoSections {
-		layout := parsedLayout{indexOf: map[string]int{}}
+var parsedLayouts = func() map[string]*parsedLayout {
+	layouts := map[string]*parsedLayout{}
+	for _, section := range slices.Concat(infoSections, sentinelSections) {
+		layout := &parsedLayout{indexOf: map[string]int{}}
+		var text []byte
 		for word := range strings.FieldsSeq(infoLayout(section.name)) {
 			name, value, ok := strings.Cut(word, "=")
 			if !ok {
 				value = "0"
 			}
+			start := len(text) + len(name) + len(":")
+			text = appendInfoLine(text, &Field{name, value})
 			layout.indexOf[name] = len(layout.fields)
-			layout.fields = append(layout.fields, Field{name, value})
+			layout.fields = append(layout.fields, layoutField{name, start, start + len(value)})
 		}
+		layout.text = string(text)
 		layouts[section.name] = layout
 	}
 	return layouts
 }()
 
-// arrange puts a section's fields in Redis's order and adds the missing ones. Ember's own fields
-// come last. The result reuses the memory of room.
-func arrange(room []Field, section string, fields []Field) []Field {
-	layout := parsedLayouts[section]
-	arranged := append(room[:0], layout.fields...)
+// maxLayoutFields is at least the number of fields in any layout.
+const maxLayoutFields = 64
+
+// appendLines appends a section's fields in Redis's order, and adds the missing ones. Ember's own
+// fields come last. It overwrites fields.
+func (l *parsedLayout) appendLines(text []byte, fields []Field) []byte {
+	var values [maxLayoutFields]struct {
+		text  string
+		given bool
+	}
+	own, at := fields[:0], -1
 	for _, field := range fields {
-		if i, known := layout.indexOf[field.Name]; known {
-			arranged[i] = field
+		if at = l.find(field.Name, at+1); at < 0 {
+			own = append(own, field)
 		} else {
-			arranged = append(arranged, field)
+			values[at].text, values[at].given = field.Value, true
 		}
 	}
-	return arranged
+	copied := 0
+	for i, field := range l.fields {
+		if values[i].given {
+			text = append(append(text, l.text[copied:field.start]...), values[i].text...)
+			copied = field.end
+		}
+	}
+	text = append(text, l.text[copied:]...)
+	for i := range own {
+		text = appendInfoLine(text, &own[i])
+	}
+	return text
+}
+
+// find returns the index of a field, or -1. It tries likely first, because most fields are given in
+// order.
+func (l *parsedLayout) find(name string, likely int) int {
+	if likely < len(l.fields) && l.fields[likely].name == name {
+		return likely
+	}
+	if at, known := l.indexOf[name]; known {
+		return at
+	}
+	return -1
+}
+
+func appendInfoLine(text []byte, field *Field) []byte {
+	text = append(append(text, field.Name...), ':')
+	return append(append(text, field.Value...), "\r\n"...)
 }

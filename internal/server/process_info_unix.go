@@ -3,8 +3,8 @@
 package server
 
 import (
-	"fmt"
 	"runtime"
+	"strconv"
 	"strings"
 	"syscall"
 
@@ -24,16 +24,15 @@ func systemName() string {
 	}, " ")
 }
 
-// cpuFields returns the CPU seconds used by the process, by its children (there are none) and,
-// where the system reports it, by the loop's thread.
+// cpuFields returns the CPU seconds used by the process and, where the system reports it, by the
+// loop's thread. INFO shows 0 for its children, because there are none.
 func cpuFields() []command.Field {
-	fields := make([]command.Field, 0, 6)
+	fields := make([]command.Field, 0, 4)
 	for _, who := range []struct {
 		system, user string
 		who          int
 	}{
 		{"used_cpu_sys", "used_cpu_user", syscall.RUSAGE_SELF},
-		{"used_cpu_sys_children", "used_cpu_user_children", syscall.RUSAGE_CHILDREN},
 		{"used_cpu_sys_main_thread", "used_cpu_user_main_thread", usageOfThread},
 	} {
 		var usage syscall.Rusage
@@ -46,5 +45,10 @@ func cpuFields() []command.Field {
 }
 
 func cpuField(name string, time syscall.Timeval) command.Field {
-	return command.Field{Name: name, Value: fmt.Sprintf("%d.%06d", time.Sec, time.Usec)}
+	var room [32]byte
+	text := strconv.AppendInt(room[:0], time.Nano()/1e9, 10)
+	point := len(text)
+	text = strconv.AppendInt(text, 1e6+time.Nano()%1e9/1e3, 10) // the 1 keeps the leading zeros
+	text[point] = '.'
+	return command.Field{Name: name, Value: string(text)}
 }

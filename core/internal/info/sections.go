@@ -86,11 +86,23 @@ func (r *Reporter) appendCluster(fields []command.Field) []command.Field {
 		number("cluster_slot_labels", labeled),
 		number("cluster_format_level", uint64(r.cluster.State().Format())),
 		number("cluster_newest_format_level", uint64(topology.NewestFormat())),
-		{Name: "cluster_orphaned_slots", Value: r.parts.Store.Copies.Orphans().String()},
-		number("cluster_orphaned_keys", uint64(r.parts.Store.Copies.OrphanedKeys())),
-		{Name: "cluster_missing_slots", Value: r.parts.Store.Copies.Missing().String()},
 	}...)
+	fields = r.appendRecovery(fields)
 	return append(fields, r.parts.Placement.Info()...)
+}
+
+// appendRecovery shows the slots that need an operator. There are rarely any, and a set of slots
+// takes long to search.
+func (r *Reporter) appendRecovery(fields []command.Field) []command.Field {
+	copies, orphaned, keys, missing := &r.parts.Store.Copies, "", 0, ""
+	if set := copies.Orphans(); !set.Empty() {
+		orphaned, keys = set.String(), copies.OrphanedKeys()
+	}
+	if set := copies.Missing(); !set.Empty() {
+		missing = set.String()
+	}
+	return append(fields, command.Field{Name: "cluster_orphaned_slots", Value: orphaned},
+		number("cluster_orphaned_keys", uint64(keys)), command.Field{Name: "cluster_missing_slots", Value: missing})
 }
 
 // countVoters returns the effective number of voters. A chosen voter counts only once raft has

@@ -38,6 +38,7 @@ type Manager struct {
 	registerAt time.Duration
 	repair     repair
 	readiness  readiness
+	described  description
 
 	options  Options
 	at       *step.Current
@@ -175,8 +176,35 @@ func (m *Manager) logWarnings() {
 	m.logged = warnings
 }
 
-// Info returns the fields for INFO cluster.
+// description is a result of Info, and all that it depends on.
+type description struct {
+	fields []command.Field
+	state  *topology.State
+	voter  bool
+	// conditions are those of the state's nodes.
+	conditions []Condition
+}
+
+// Info returns the fields for INFO cluster, which the caller must not modify. It keeps them while
+// nothing changes, because they take a whole plan to compute.
 func (m *Manager) Info() []command.Field {
+	d, state := &m.described, m.cluster.State()
+	current := d.state == state && d.voter == m.settings.Voter
+	if !current {
+		*d = description{state: state, voter: m.settings.Voter, conditions: make([]Condition, len(state.Nodes()))}
+	}
+	for i := range d.conditions {
+		condition := m.condition(state.Nodes()[i].ID)
+		current = current && condition == d.conditions[i]
+		d.conditions[i] = condition
+	}
+	if !current {
+		d.fields = m.describe()
+	}
+	return d.fields
+}
+
+func (m *Manager) describe() []command.Field {
 	const usualFields = 10
 	l, fields := m.layout(), make([]command.Field, 0, usualFields)
 	add := func(name, value string) {
