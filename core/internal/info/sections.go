@@ -96,7 +96,8 @@ func (r *Reporter) appendCluster(fields []command.Field) []command.Field {
 func (r *Reporter) appendRecovery(fields []command.Field) []command.Field {
 	copies, orphaned, keys, missing := &r.parts.Store.Copies, "", 0, ""
 	if set := copies.Orphans(); !set.Empty() {
-		orphaned, keys = set.String(), copies.OrphanedKeys()
+		orphaned = set.String()
+		keys = copies.OrphanedKeys()
 	}
 	if set := copies.Missing(); !set.Empty() {
 		missing = set.String()
