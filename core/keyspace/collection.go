@@ -313,21 +313,20 @@ func (e *editor) close() {
 	e.write(own)
 }
 
-// writeInPlace stores the run in its existing entry, provided that the block size stays the same
-// and there are no external strings. It reports whether it succeeded.
+// writeInPlace stores the run in its existing entry, provided that this holds a run too and neither
+// has external strings. It reports whether it succeeded.
 func (e *editor) writeInPlace() bool {
 	s := e.space
 	b := s.store.arena.at(*e.at.reference())
 	h := b.header()
-	to := h.withCollection(e.kind, text, len(e.run.data))
-	if h.encoding() != text || to.units() != h.units() || e.run.hasExternal() || s.store.collectionBytes(b, h) != 0 {
+	if h.encoding() != text || e.run.hasExternal() || s.store.collectionBytes(b, h) != 0 {
 		return false
 	}
+	value := s.resize(e.slot, e.at, h, len(e.run.data))
 	if !e.run.inPlace {
-		copy(b.inlineText(to), e.run.data)
+		copy(value, e.run.data)
 		s.store.runScratch = e.run.data[:0]
 	}
-	b.setHeader(s.access.used(to))
 	return true
 }
 
