@@ -49,7 +49,7 @@ func TestSelectionKeepsTheFirst(t *testing.T) {
 // plainGeoSearch computes the exact distance of every member in the area's cells.
 func plainGeoSearch(s *geoQuery, set keyspace.Value) (members []string) {
 	distances, a := map[string]float64{}, &s.area
-	for _, cell := range a.cells() {
+	for _, cell := range a.appendCells(nil) {
 		from, to := cell.scores()
 		for row := range set.Rows(0) {
 			p := positionOf(row)
@@ -85,7 +85,8 @@ func TestGeoEstimatesDecideLikeExactDistances(t *testing.T) {
 		}
 		set := n.value("g")
 		center, edge := middle.center(), positionOf(set.Row(r.IntN(set.Count())))
-		s := geoQuery{unit: 1000, count: r.Int64N(8), ascending: true, descending: r.IntN(2) == 0}
+		s := n.context.newGeoQuery()
+		*s = geoQuery{unit: 1000, count: r.Int64N(8), ascending: true, descending: r.IntN(2) == 0}
 		s.area = area{center: center, radius: center.distance(edge)}
 		if r.IntN(2) == 0 {
 			width := 2 * edge.distance(position{center.longitude, edge.latitude})
@@ -95,7 +96,7 @@ func TestGeoEstimatesDecideLikeExactDistances(t *testing.T) {
 		for _, match := range s.find(&n.context, set) {
 			got = append(got, string(match.member.Element().Append(nil)))
 		}
-		if want := plainGeoSearch(&s, set); !slices.Equal(got, want) {
+		if want := plainGeoSearch(s, set); !slices.Equal(got, want) {
 			t.Fatalf("%+v finds %v, want %v", s, got, want)
 		}
 	}

@@ -112,6 +112,8 @@ type Context struct {
 	sources [fewSets]source
 	// registers is the buffer in which a HyperLogLog is changed.
 	registers []byte
+	// geo is nil until the first geo search.
+	geo *geoRoom
 	// fieldTimeRoom backs the Value of a short ExpireFields.
 	fieldTimeRoom [64]byte
 	// oneStream is reused by XREAD and XREADGROUP.

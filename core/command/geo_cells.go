@@ -183,10 +183,11 @@ func (a *area) steps() uint {
 	return uint(max(1, min(steps, cellSteps)))
 }
 
-// cells returns the cells that may intersect the area, in the order of around.
+// appendCells appends the cells that may intersect the area to an empty slice, in the order of
+// around.
 //
 // float: see position.distance
-func (a *area) cells() (cells []cell) {
+func (a *area) appendCells(cells []cell) []cell {
 	if a.polygon != nil {
 		return a.polygon.cells()
 	}
@@ -206,7 +207,6 @@ func (a *area) cells() (cells []cell) {
 		middle = cellAt(a.center, steps, maxLatitude)
 	}
 	low, high := middle.bounds()
-	cells = make([]cell, 0, len(around))
 	for _, direction := range around {
 		beyond := direction.north < 0 && low.latitude < southWest.latitude || direction.north > 0 && high.latitude > northEast.latitude ||
 			direction.east < 0 && low.longitude < southWest.longitude || direction.east > 0 && high.longitude > northEast.longitude

@@ -15,7 +15,7 @@ func TestPolygonSearchSkipsOnlyWhatIsOutside(t *testing.T) {
 		for member := range 1 + r.IntN(400) {
 			n.runf(t, "ZADD g %d %d", corner.neighbour(r.IntN(side), r.IntN(side)).bits(), member)
 		}
-		set, s := n.value("g"), geoQuery{unit: 1}
+		set, s := n.value("g"), n.context.newGeoQuery()
 		for range 3 + r.IntN(3) {
 			s.area.polygon = append(s.area.polygon, positionOf(set.Row(r.IntN(set.Count()))))
 		}
@@ -23,7 +23,7 @@ func TestPolygonSearchSkipsOnlyWhatIsOutside(t *testing.T) {
 		for _, match := range s.find(&n.context, set) {
 			got = append(got, string(match.member.Element().Append(nil)))
 		}
-		for _, c := range s.area.cells() {
+		for _, c := range s.area.appendCells(nil) {
 			from, to := c.scores()
 			for row := range set.Rows(0) {
 				if row.Score() >= from && row.Score() < to && s.area.polygon.contains(positionOf(row)) {

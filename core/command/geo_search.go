@@ -39,6 +39,34 @@ type geoQuery struct {
 	target                []byte
 }
 
+// geoRoom is the memory of a search, which a Context reuses so that a small one does not allocate.
+type geoRoom struct {
+	query   geoQuery
+	matches [fewMatches]geoMatch
+	// compare is query.compare.
+	compare func(a, b geoMatch) int
+}
+
+const fewMatches = 32
+
+// newGeoQuery returns the query of c.geo, with the defaults. The caller resets c.geo afterwards.
+func (c *Context) newGeoQuery() *geoQuery {
+	if c.geo == nil {
+		c.geo = &geoRoom{}
+		c.geo.compare = c.geo.query.compare
+	}
+	c.geo.query.unit = 1
+	return &c.geo.query
+}
+
+// reset drops the references to the command's arguments and to the keyspace.
+func (r *geoRoom) reset() {
+	r.query = geoQuery{}
+	for i := 0; i < len(r.matches) && r.matches[i].score != 0; i++ { // 0 is not a valid score
+		r.matches[i] = geoMatch{}
+	}
+}
+
 // geoMatch is a member inside the area.
 //
 // float: coordinates are floating-point numbers
@@ -83,9 +111,10 @@ func (c *Context) geoSearch(key, options int) {
 	if !ok {
 		return
 	}
-	s := geoQuery{unit: 1}
+	s := c.newGeoQuery()
+	defer c.geo.reset()
 	byRadius := options > 3
-	if byRadius && !c.circle(&s, set, found, c.Args[key+1:options]) || !c.searchOptions(&s, set, found, c.Args[options:], byRadius) {
+	if byRadius && !c.circle(s, set, found, c.Args[key+1:options]) || !c.searchOptions(s, set, found, c.Args[options:], byRadius) {
 		return
 	}
 	if key == 2 {
@@ -115,9 +144,9 @@ func (c *Context) geoSearch(key, options int) {
 		matches = s.find(c, set)
 	}
 	if s.store {
-		c.storeMatchingMembers(&s, matches)
+		c.storeMatchingMembers(s, matches)
 	} else {
-		c.writeMatchingMembers(&s, matches)
+		c.writeMatchingMembers(s, matches)
 	}
 }
 
@@ -263,7 +292,7 @@ func (s *geoQuery) flag(word []byte) bool {
 // float: distances are defined on floating-point numbers
 func (s *geoQuery) find(c *Context, set keyspace.Value) []geoMatch {
 	sorts := s.ascending || s.descending || s.count > 0 && !s.any
-	matches := selection[geoMatch]{limit: int(min(s.count, math.MaxInt32)), compare: s.compare}
+	matches := selection[geoMatch]{limit: int(min(s.count, math.MaxInt32)), compare: c.geo.compare, items: c.geo.matches[:0]}
 	var bounds cellBox
 	if s.area.polygon != nil {
 		bounds = s.area.polygon.box()
@@ -273,7 +302,7 @@ func (s *geoQuery) find(c *Context, set keyspace.Value) []geoMatch {
 		}
 	}
 	g, found := newGauge(&s.area), 0
-	for _, cell := range s.area.cells() {
+	for _, cell := range s.area.appendCells(make([]cell, 0, len(around))) {
 		from, to := cell.scores()
 		if s.area.polygon != nil {
 			from, to = bounds.scoresIn(cell)

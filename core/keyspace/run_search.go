@@ -232,8 +232,8 @@ func (r *run) skipScores(score Score) (at, rows int) {
 	return at, rows
 }
 
-// skipAlikeScores is skipScores for the leading rows that have the same codes. floor is
-// score.floor().
+// skipAlikeScores is skipScores for the leading rows that have short members, and scores of one
+// code. floor is score.floor().
 func (r *run) skipAlikeScores(score Score, floor int64) (at, rows int) {
 	data, at := r.data, r.start()
 	if at == len(data) || data[at] == codeLongText || data[at+1] < codeInteger {
@@ -247,9 +247,21 @@ func (r *run) skipAlikeScores(score Score, floor int64) (at, rows int) {
 	for ; at+start+8 <= len(data) && uint16At(data, at) == codes; rows++ {
 		word := binary.LittleEndian.Uint64(within(data, at+start, 8))
 		if int64(word<<unused^flip)>>unused >= limit {
-			break
+			return at, rows
 		}
 		at += start + size
+	}
+	for codes &^= 0xff; at+2 <= len(data); rows++ { // the members differ in length
+		length := int(uint16At(data, at) ^ codes)
+		start = at + 2 + length
+		if length > maxShortText || start+8 > len(data) {
+			break
+		}
+		word := binary.LittleEndian.Uint64(within(data, start, 8))
+		if int64(word<<unused^flip)>>unused >= limit {
+			break
+		}
+		at = start + size
 	}
 	return at, rows
 }
