@@ -22,7 +22,7 @@ const maxListed = 1 << 16
 // drawable holds the rows from which random elements are drawn.
 type drawable struct {
 	collection keyspace.Value
-	// left holds the unexpired rows, if any field has expired or most rows are drawn repeatedly.
+	// left holds the unexpired rows, if any field has expired.
 	left []keyspace.Row
 }
 
@@ -116,15 +116,28 @@ func (c *Context) randomRows(kind keyspace.Type, option string, value func(keysp
 		}
 	}
 	if count < 0 {
-		if drawn.left == nil && size <= min(replies/2, maxListed) {
-			drawn.left = slices.AppendSeq(make([]keyspace.Row, 0, size), collection.Rows(0))
-		}
-		for range replies {
-			write(drawn.row(c.Server.Random().IntN(int(size))))
+		c.repeatedRows(drawn, int(replies), write)
+	} else {
+		c.distinctRows(drawn, int(replies), write)
+	}
+}
+
+// repeatedRows visits count rows, each chosen uniformly.
+func (c *Context) repeatedRows(rows drawable, count int, visit func(keyspace.Row)) {
+	size, random := rows.count(), c.Server.Random()
+	if rows.left != nil || size > min(count/2, maxListed) {
+		for range count {
+			visit(rows.row(random.IntN(size)))
 		}
 		return
 	}
-	c.distinctRows(drawn, int(replies), write)
+	listed := slices.Grow(make([]keyspace.Row, 0, fewMembers), size)
+	for row := range rows.collection.Rows(0) {
+		listed = append(listed, row)
+	}
+	for range count {
+		visit(listed[random.IntN(size)])
+	}
 }
 
 // distinctRows visits count distinct rows, chosen uniformly.

@@ -315,7 +315,7 @@ func sortedScore(c *Context) {
 // memberScore writes the score of a member, or null.
 func (c *Context) memberScore(set keyspace.Value, member []byte) {
 	if row, found := set.Find(member); found {
-		c.score(row.Score())
+		c.writeScore(row)
 	} else {
 		c.Reply.Null()
 	}
@@ -369,7 +369,7 @@ func (c *Context) rank(reverse bool) {
 
 func sortedRandomMembers(c *Context) {
 	if len(c.Args) > 2 {
-		c.randomRows(keyspace.SortedSet, "withscores", func(row keyspace.Row) { c.score(row.Score()) })
+		c.randomRows(keyspace.SortedSet, "withscores", func(row keyspace.Row) { c.writeScore(row) })
 		return
 	}
 	set, found, ok := c.readCollection(c.Args[1], keyspace.SortedSet)
@@ -415,26 +415,25 @@ func (c *Context) takeScored(key []byte, set keyspace.Value, size int, lowest, n
 	if size == 0 {
 		return
 	}
-	var last []byte
-	var room [64]byte
-	rangeRows(set, 0, size, !lowest, func(row keyspace.Row) {
+	write := func(row keyspace.Row) {
 		if nested {
 			c.Reply.Array(2)
 		}
 		c.writeElement(row)
-		c.score(row.Score())
-		if size == 1 {
-			last = append(room[:0], row.Text(&c.scratch)...)
-		}
-	})
-	switch {
-	case size == 1:
-		c.removeAll(key, [][]byte{last})
-	case lowest:
-		c.removeMembers(key, set, 0, size)
-	default:
-		c.removeMembers(key, set, set.Count()-size, size)
+		c.writeScore(row)
 	}
+	first := 0
+	if !lowest {
+		first = set.Count() - size
+	}
+	if size == 1 {
+		row := set.Row(first)
+		write(row)
+		c.applyElements(keyspace.Remove, key, keyspace.AppendElement(c.elements[:0], row.Text(&c.scratch)), 0)
+		return
+	}
+	rangeRows(set, 0, size, !lowest, write)
+	c.removeMembers(key, set, first, size)
 }
 
 // popSortedSets implements ZMPOP. args starts with numkeys.

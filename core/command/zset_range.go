@@ -319,9 +319,21 @@ func (c *Context) writeRange(set keyspace.Value, first, count int, o *rangeOptio
 		}
 		c.writeElement(row)
 		if o.withScores {
-			c.score(row.Score())
+			c.writeScore(row)
 		}
 	})
+}
+
+// writeScore writes a member's score. RESP2 sends it as a string, so an integer needs no conversion
+// to a float and back.
+func (c *Context) writeScore(row keyspace.Row) {
+	if c.Reply.Protocol != 3 {
+		if text := row.ValueText(&c.scratch); len(text) > 0 {
+			c.Reply.Bulk(text)
+			return
+		}
+	}
+	c.score(row.Score())
 }
 
 // storeRange adds the members in ascending order, whichever way the range runs, because appending

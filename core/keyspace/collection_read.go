@@ -61,7 +61,8 @@ func (r Row) Text(scratch *[MaxIntegerLength]byte) []byte {
 	return r.store.textOf(code, data, scratch)
 }
 
-// ValueText is a faster equivalent of Value().Bytes(scratch).
+// ValueText is a faster equivalent of Value().Bytes(scratch). For a sorted set it returns the score
+// if that is stored as an integer, and otherwise nothing.
 func (r Row) ValueText(scratch *[MaxIntegerLength]byte) []byte {
 	code, data := r.second()
 	return r.store.textOf(code, data, scratch)
