@@ -7,8 +7,8 @@ import (
 
 // This file stores the results of SINTERSTORE, ZRANGESTORE and similar commands.
 
-// additions collects the members of a new set or sorted set, as the Values of the Add mutations that
-// create it. A command cannot apply those while it reads its sources.
+// additions collects the distinct members of a new set or sorted set, as the Values of the Add
+// mutations that create it. A command cannot apply those while it reads its sources.
 type additions struct {
 	kind keyspace.Type
 	// full holds the finished Values. value is the next one, which has room for left more members.
@@ -44,8 +44,8 @@ func (a *additions) add(c *Context, member []byte, score keyspace.Score) {
 func (c *Context) storeAdditions(a *additions) {
 	key := c.Args[1]
 	c.deleteDestination(key, a.count)
-	if a.count > 0 {
-		c.chargeElements(a.count)
+	c.chargeElements(a.count)
+	apply := func() {
 		for _, value := range a.full {
 			c.chargeBytes(len(value))
 			c.applyElements(keyspace.Add, key, value, 0)
@@ -53,6 +53,13 @@ func (c *Context) storeAdditions(a *additions) {
 		c.chargeBytes(len(a.value))
 		c.applyElements(keyspace.Add, key, a.value, 0)
 		c.recordEncoding(key, nil)
+	}
+	switch {
+	case a.count == 0:
+	case a.kind == keyspace.SortedSet:
+		c.Space.AddNewMembers(c.Slot, key, a.count, apply)
+	default:
+		apply()
 	}
 	c.Reply.Int(int64(a.count))
 }

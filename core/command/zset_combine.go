@@ -362,10 +362,20 @@ func (c *Context) combineSorted(operation setOperation, at int) {
 		c.subtractSorted(r)
 	}
 	if c.Row.Flags.Has(Write) {
-		c.storeAt(c.Args[1], r.sorted())
+		c.storeCombination(r)
 	} else {
 		c.writeScored(r.sorted(), withScores)
 	}
+}
+
+// storeCombination stores the result at the command's first key.
+func (c *Context) storeCombination(r *combination) {
+	r.sort()
+	members := c.newAdditions(keyspace.SortedSet)
+	for i, member := range r.members.list {
+		members.add(c, member, r.scores[i])
+	}
+	c.storeAdditions(&members)
 }
 
 // readSources reads the input keys, or writes an error reply. An absent key is empty.

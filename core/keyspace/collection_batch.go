@@ -49,6 +49,9 @@ func (e *editor) flush() {
 		return
 	}
 	s.lastLookup.ref = noReference
+	if e.addUnindexed(b) {
+		return
+	}
 	s.sorter.sort(b.rows)
 	t, root := e.tree(), &e.meta.root
 	if e.kind == SortedSet {
