@@ -120,3 +120,25 @@ func TestAppendingToAStreamDoesNotAllocate(t *testing.T) {
 		t.Errorf("%v allocations for each entry", allocations)
 	}
 }
+
+// One change may create a consumer, give it entries and remove it, before it has been written.
+func TestConsumerIsCreatedAndRemovedInOneChange(t *testing.T) {
+	s, name := New(1), []byte("g")
+	var change StreamChange
+	change.State(StreamState{})
+	change.Group(name, StreamID{}, 0)
+	for i, consumer := range [][]byte{[]byte("z"), []byte("a")} {
+		change.Consumer(name, consumer, 0, 0)
+		change.Pending(name, consumer, []PendingEntry{{ID: StreamID{1, uint64(i)}}})
+	}
+	change.RemoveConsumer(name, []byte("a"))
+	s.Apply(Mutation{Kind: ChangeStream, Value: change})
+	if err := s.Check(); err != nil {
+		t.Fatal(err)
+	}
+	value, _ := s.Peek(0, nil)
+	group, _ := value.Stream().Group(name)
+	if _, found := group.Consumer([]byte("z")); !found || group.ConsumerCount() != 1 || group.PendingCount() != 1 {
+		t.Errorf("%d consumers with %d entries, the other one is found %t", group.ConsumerCount(), group.PendingCount(), found)
+	}
+}
