@@ -55,7 +55,7 @@
 // nodes are arena blocks, like entries, but are referred to by ID (node.go).
 //
 // A hash with expiring fields also has a sorted set of those fields, ordered by expiry time
-// (field_expiry.go). COPY shares leaves, or a long string, between the two keys until one of them
+// (field_expiry.go). COPY shares leaves, or a long string, between the keys until one of them
 // changes (clone.go). A stream consists of several trees: its entries, its consumer groups, and
 // their consumers and pending entries (stream.go).
 //

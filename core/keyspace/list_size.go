@@ -70,7 +70,8 @@ func shortIntegers(rows []byte) (count, long int) {
 			break
 		}
 		high := a&third | b&first | c&second
-		differing := (high ^ high<<1) & (0xe0 * eachByte) // a number fits if its top four bits are equal
+		// A number fits if its top four bits are equal.
+		differing := (high ^ high<<1) & (0xe0 * eachByte)
 		count += 8
 		long += bits.OnesCount64((differing | differing<<1 | differing<<2) & (0x80 * eachByte))
 	}

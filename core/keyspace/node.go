@@ -19,7 +19,7 @@ import (
 // number of sharers.
 //
 // A copied collection shares leaves with the original: both trees hold the same ID. A sharer is
-// each tree beyond the first. A tree that changes a shared leaf replaces it with its own copy first.
+// each tree beyond the first. Before a tree changes a shared leaf, it replaces it with a copy.
 type nodeTable struct {
 	// references maps an ID to its block. For a free ID it holds the next free ID instead.
 	references pages[reference]
