@@ -112,20 +112,7 @@ func (c *Context) encodingNumber(value keyspace.Value) uint8 {
 	if encoding == last {
 		return last
 	}
-	var scratch [keyspace.MaxIntegerLength]byte
-	longest := -1 // of the elements that an intset cannot hold
-	for row := range value.Rows(0) {
-		if kind == keyspace.PlainSet {
-			if _, isInteger := row.Integer(); isInteger {
-				continue // it fits every encoding
-			}
-		}
-		longest = max(longest, len(row.Text(&scratch)))
-		if kind == keyspace.Hash {
-			longest = max(longest, len(row.ValueText(&scratch)))
-		}
-	}
-	if longest >= 0 {
+	if longest := value.LongestText(); longest >= 0 {
 		encoding = rules.encodingOfElement(kind, longest, false)
 	}
 	return rules.encodingOfCount(kind, encoding, value.Count())

@@ -54,6 +54,10 @@ func (s *Space) editElements(mutation *Mutation, at place, found bool) {
 	if !e.openAt(s, mutation.Slot, mutation.Key, Type(elements.Uint8()), at, found) {
 		return
 	}
+	if !found && e.fillNew(mutation.Value) {
+		e.close()
+		return
+	}
 	many := len(mutation.Value) >= s.store.leafBytes && e.times == 0
 	var added addedRows
 	for elements.Len() > 0 {
@@ -120,14 +124,21 @@ func (e *editor) setInNew(added *addedRows, first, second *cell) {
 // must bound the cost of false positives.
 type elementFilter [32]uint64
 
+// goldenOdd is 2⁶⁴ divided by the golden ratio.
+const goldenOdd = 0x9e3779b97f4a7c15
+
 // add adds an element, and reports whether it is certainly new.
 func (f *elementFilter) add(c *cell) (isNew bool) {
-	const odd = 0x9e3779b97f4a7c15 // 2⁶⁴ divided by the golden ratio
-	hash := c.number + uint64(len(c.text)) + textPrefix(c.text)
+	sum := c.number + uint64(len(c.text)) + textPrefix(c.text)
 	if len(c.text) > 8 {
-		hash = hash*odd + textPrefix(c.text[len(c.text)-8:])
+		sum = sum*goldenOdd + textPrefix(c.text[len(c.text)-8:])
 	}
-	hash = (hash ^ hash>>32) * odd
+	return f.addSum(sum)
+}
+
+// addSum is add for a number that depends only on the element.
+func (f *elementFilter) addSum(sum uint64) (isNew bool) {
+	hash := (sum ^ sum>>32) * goldenOdd
 	word, bits := &f[hash>>59], uint64(1)<<(hash>>53%64)|1<<(hash>>47%64)
 	isNew = *word&bits != bits
 	*word |= bits

@@ -111,7 +111,7 @@ func (s *Space) Arrange(kind Type, elements [][]byte) (arranged [][]byte, distin
 // If the rows are distinct and another order is faster, it calls visit with each in that order.
 func (s *Space) ArrangeAdds(adds []Mutation, count int, visit func(row []byte)) (distinct bool) {
 	kind := Type(adds[0].Value[0])
-	if count <= fewRows && len(adds) == 1 && certainlyDistinct(kind, adds[0].Value) {
+	if count <= fewRows && len(adds) == 1 && s.store.fewAndDistinct(adds[0].Value) {
 		return true
 	}
 	rows := s.store.roomForRows(count) // to is the index of the mutation
@@ -143,7 +143,6 @@ func isStoredByHash(kind Type, count int) bool { return kind.isHashed() && count
 // addedRow returns the field or member of the row at an offset of an Add's Value, and the offset of
 // the next row.
 func addedRow(kind Type, value []byte, at int) (element []byte, next int) {
-	const scoreBytes = 8
 	if kind == SortedSet {
 		at += scoreBytes
 	}
@@ -185,22 +184,6 @@ func (s *store) sortDistinct(rows []keyedRow, element func(keyedRow) []byte) boo
 			if bytes.Equal(element(rows[before]), element(w)) {
 				return false
 			}
-		}
-	}
-	return true
-}
-
-// fewRows is the number of rows up to which an elementFilter seldom errs.
-const fewRows = 32
-
-// certainlyDistinct is a fast check of the rows in an Add's Value. It may return false in error.
-func certainlyDistinct(kind Type, value []byte) bool {
-	var seen elementFilter
-	var element cell
-	for at := 1; at < len(value); {
-		element.text, at = addedRow(kind, value, at)
-		if !seen.add(&element) {
-			return false
 		}
 	}
 	return true

@@ -26,6 +26,16 @@ func (s *span) bigEndianWord(at uint8) uint64 { return binary.BigEndian.Uint64(s
 
 func (s *span) setBigEndianWord(at uint8, word uint64) { binary.BigEndian.PutUint64(s[at:], word) }
 
+// equal reports whether size bytes at an offset equal those at an offset of other. size is not 0.
+func (s *span) equal(at uint8, other *span, otherAt, size uint8) bool {
+	for ; size > 8; size -= 8 {
+		if s.word(at+size-8) != other.word(otherAt+size-8) {
+			return false
+		}
+	}
+	return (s.word(at)^other.word(otherAt))<<(-8*int(size)&63) == 0
+}
+
 // copyFixed copies fixedBytes from an offset of source to an offset of s.
 func (s *span) copyFixed(to uint8, source *span, from uint8) {
 	const half = fixedBytes / 2 // the compiler copies no more than this without a call
@@ -33,7 +43,7 @@ func (s *span) copyFixed(to uint8, source *span, from uint8) {
 	*(*[half]byte)(s[int(to)+half:]) = [half]byte(source[int(from)+half:])
 }
 
-// padded returns a copy of a run's data that has a span at every offset. It is valid until the next
+// padded returns a copy of data that has a span at every offset. It is valid until the next
 // call.
 func (s *store) padded(data []byte) []byte {
 	s.paddedScratch = append(slices.Grow(s.paddedScratch[:0], len(data)+len(span{})), data...)

@@ -38,7 +38,10 @@ func (e *streamEditor) appendEntry(change []byte) (rest []byte) {
 // entries, and returns the records that remain.
 func (e *streamEditor) appendEntries(change []byte) (rest []byte) {
 	s := &e.space.store
-	if len(change) < s.leafBytes || e.meta.names == 0 || e.meta.count < namesFrom || e.group.name != nil {
+	if e.meta.count < namesFrom && e.group.name == nil {
+		return e.appendFirstEntries(change)
+	}
+	if len(change) < s.leafBytes || e.meta.names == 0 || e.group.name != nil {
 		return change
 	}
 	s.nameScratch = append(s.nameScratch[:0], e.firstNames()...) // a new leaf may move the arena
@@ -57,7 +60,7 @@ func (e *streamEditor) appendEntries(change []byte) (rest []byte) {
 		a.addTexts(s.entryKey.bytes(), s.fieldScratch)
 		e.greatest = id
 		var count int
-		count, change = a.addShortEntries(after, s.nameScratch, &e.greatest)
+		count, change = a.addShortEntries(after, s.nameScratch, &e.greatest, countMask)
 		e.meta.count += 1 + int64(count)
 	}
 	if e.meta.count > before {

@@ -2,35 +2,59 @@ package keyspace
 
 import "slices"
 
-// addShortEntries is a fast path that adds the leading entry records of a well-formed change to a
-// leaf of a stream's entries, while the leaf has room. The entries must be short, have the names of
-// list (see firstNames), and have ascending IDs above *greatest, which it raises. It returns the
-// number of entries and the other records.
-func (a *appender) addShortEntries(change, list []byte, greatest *StreamID) (count int, rest []byte) {
+// appendFirstEntries is appendEntries for a stream that has entries, but too few to use name lists.
+func (e *streamEditor) appendFirstEntries(change []byte) (rest []byte) {
+	const leastBytes = 64 // of several records
+	if e.meta.count == 0 || len(change) < leastBytes || streamRecordKind(change[0]) != entryRecord {
+		return change
+	}
+	entries := e.entries()
+	var a appender
+	a.open(&entries.tree)
+	count, rest := a.addShortEntries(change, nil, &e.greatest, namesFrom-int(e.meta.count))
+	a.close()
+	e.meta.root = entries.root
+	e.meta.count += int64(count)
+	if e.greatest.Compare(e.meta.LastID) > 0 {
+		e.meta.LastID = e.greatest
+	}
+	return rest
+}
+
+// addShortEntries is a fast path that adds up to most leading entry records of a well-formed change
+// to a leaf of a stream's entries, while the leaf has room. The entries must be short, and have
+// ascending IDs above *greatest, which it raises. They must have the names of list, a result of
+// firstNames, unless that is nil. It returns the number of entries and the other records.
+func (a *appender) addShortEntries(change, list []byte, greatest *StreamID, most int) (count int, rest []byte) {
 	limit, at, out := a.tree.store.leafBytes, 0, len(a.leaf.data)
 	if out >= limit {
 		return 0, change
 	}
+	var names span
+	copy(names[:], list)
 	data := slices.Grow(a.leaf.data, limit-out+len(span{}))
-	names := spanAt(a.tree.store.padded(list), 0)
-	for ; at+len(span{}) <= len(change) && streamRecordKind(change[at]) == entryRecord; count++ {
-		record, row := spanAt(change, at), spanAt(data, out)
+	records, end := change, len(change)-len(span{})
+	if len(change) < 4*len(span{}) {
+		records, end = a.tree.store.padded(change), len(change)
+	}
+	for ; at < end && count < most && streamRecordKind(records[at]) == entryRecord; count++ {
+		record, row := spanAt(records, at), spanAt(data, out)
 		var id StreamID
 		var from uint8
 		id.Milliseconds, from = record.uvarint(1)
 		id.Sequence, from = record.uvarint(from)
-		ascends := id.Milliseconds > greatest.Milliseconds || id.Milliseconds == greatest.Milliseconds && id.Sequence > greatest.Sequence
+		ascends := id.Milliseconds > greatest.Milliseconds || (id.Milliseconds == greatest.Milliseconds && id.Sequence > greatest.Sequence)
 		if !ascends || record[from] >= longPrefixFrom {
 			break
 		}
-		end, start := from+1+record[from], row.putKey(2, id)
-		size := row.putValues(start, record, from+1, end, names, uint8(len(list)))
+		next, start := from+1+record[from], row.putKey(2, id)
+		size := row.putValues(start, record, from+1, next, &names, uint8(len(list)))
 		if size == 0 || out+int(size) > limit {
 			break
 		}
 		row[0], row[1] = start-2, size-start
 		*greatest = id
-		at += int(end)
+		at += int(next)
 		out += int(size)
 	}
 	a.leaf.data = data[:out]
@@ -64,36 +88,28 @@ func (s *span) putKey(at uint8, id StreamID) (next uint8) {
 }
 
 // putValues is packLike for the fields between two offsets of record, and a list of the given size.
-// It returns the offset after the result, or 0 if the entry has other names.
+// If that is 0, it is packInterleaved. It returns the offset after the result, or 0 if the entry has
+// other names.
 func (s *span) putValues(to uint8, record *span, from, end uint8, list *span, listSize uint8) (next uint8) {
 	s[to] = list[0]
 	to++
-	name := uint8(1)
+	name := min(listSize, 1)
 	for from < end {
-		// A short name is stored as it is encoded in a record, unless it is an integer.
-		size := 1 + record[from]
-		if name >= listSize || record[from] >= longPrefixFrom {
-			return 0
-		}
-		for ; size > 8; size -= 8 {
-			if record.word(from) != list.word(name) {
+		if listSize > 0 { // a short name is stored as it is encoded in a record, unless it is an integer
+			size := 1 + record[from]
+			if name >= listSize || record[from] >= longPrefixFrom || !record.equal(from, list, name, size) {
 				return 0
 			}
-			from += 8
-			name += 8
+			from += size
+			name += size
 		}
-		if (record.word(from)^list.word(name))<<((64-8*size)%64) != 0 {
-			return 0
-		}
-		from += size
-		name += size
 		length, word := record[from], record.word(from+1)
 		if length < fixedBytes && byte(word) > '9' {
 			s.copyFixed(to, record, from)
 			to += 1 + length
 		} else if number, ok := parseDigits(word, uint(length)); ok {
-			word, size = storedInteger(number)
-			s.setWord(to, word)
+			stored, size := storedInteger(number)
+			s.setWord(to, stored)
 			to += size
 		} else if length < longPrefixFrom {
 			to = uint8(len(appendText(s[:to], record[from+1:][:length])))

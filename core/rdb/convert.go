@@ -2,6 +2,7 @@ package rdb
 
 import (
 	"encoding/binary"
+	"math"
 	"slices"
 
 	"github.com/ember-cluster/ember/core/internal/decimal"
@@ -23,6 +24,11 @@ type Decoder struct {
 	times     [1]keyspace.Mutation
 	// slab and node are those of the reader.
 	slab, node slab
+	// stream reads a stream from reader. changes and fields have room for those of a small one.
+	stream  streamReader
+	reader  reader
+	changes [2]keyspace.StreamChange
+	fields  [16][]byte
 }
 
 // maxDecoderMemory limits Decoder.memory.
@@ -73,11 +79,16 @@ type converter struct {
 	first, rows int
 	// mutations add the rows before first. times then set the expiry times of a hash's fields.
 	mutations, times []keyspace.Mutation
+	// ascending is set for an intset whose members ascend, as they should, and are thus distinct.
+	ascending bool
 }
 
 // convert decodes a payload without its footer. It returns false if the payload is malformed, has
 // an uncommon encoding, or may hold a large element, which decodeBody does not copy.
 func (v *Value) convert(d *Decoder, space *keyspace.Space, body []byte) bool {
+	if len(body) < maxPacked/8 { // spare capacity lets the fast paths take the last elements too
+		body = append(d.buffer(len(body)+shortBytes), body...)
+	}
 	r := reader{data: body, slab: d.slab, node: d.node}
 	r.slab.reset()
 	encoding := r.byte()
@@ -105,7 +116,8 @@ func (v *Value) convert(d *Decoder, space *keyspace.Space, body []byte) bool {
 		return false
 	}
 	c.endMutation()
-	if c.kind != keyspace.List && !c.arrange(space) {
+	isArranged := c.kind == keyspace.List || (c.ascending && len(c.mutations) == 1)
+	if !isArranged && !c.arrange(space) {
 		return false
 	}
 	v.Kind, v.mutations, v.rows = c.kind, append(c.mutations, c.times...), c.rows
@@ -169,11 +181,15 @@ func (c *converter) addPlain(r *reader, timed bool) {
 				r.fail()
 			}
 			keyspace.AppendScore(c.value[:len(start)], score)
-		case c.kind == keyspace.Hash:
-			c.value = r.appendElement(r.appendElement(c.value))
 		default:
 			c.value = r.appendElement(c.value)
-			left -= c.addShortPlain(r, left-1)
+			in, out, count := convertShortPlain(c.room(), r.data, c.elementsThatFit(left-1))
+			r.data = r.data[in:]
+			rows, lacksValue := c.addConverted(out, count)
+			if lacksValue {
+				c.value = r.appendElement(c.value)
+			}
+			left -= rows
 		}
 	}
 }
@@ -193,29 +209,40 @@ func shortAt(data []byte, at int) *[shortBytes]byte {
 	return (*[shortBytes]byte)(data[at : at+shortBytes : at+shortBytes])
 }
 
-// putDecimal writes a number as an element of a mutation, and returns its size.
-func putDecimal(target *[shortBytes]byte, number int64) int {
-	length := len(decimal.Format(number, (*[decimal.MaxLength]byte)(target[1:])))
-	target[0] = byte(length)
-	return 1 + length
-}
+// The fast paths for short strings and integers continue after the first element of a row.
 
-// addShortPlain is a fast path for a list or set. It adds at most limit leading integers and short
-// strings to the current mutation, and returns their number.
-func (c *converter) addShortPlain(r *reader, limit int) (count int) {
-	limit = min(limit, c.first+c.maxRows-c.rows)
+// room returns the bytes after the current mutation that a fast path may write.
+func (c *converter) room() []byte {
 	start := len(c.value)
-	room := c.value[start:max(start, min(c.maxBytes+shortBytes, cap(c.value)))]
-	in, out, count := convertShortPlain(room, r.data, limit)
-	r.data, c.value = r.data[in:], c.value[:start+out]
-	c.rows += count
-	return count
+	return c.value[start:max(start, min(c.maxBytes+shortBytes, cap(c.value)))]
 }
 
-// convertShortPlain implements addShortPlain. It returns how many bytes it has read and written. It
-// makes no calls, so that its variables stay in registers.
+// elementsThatFit returns how many elements a fast path may convert: the rest of the current row,
+// and at most the given number of further rows.
+func (c *converter) elementsThatFit(rows int) int {
+	rows = min(rows, c.first+c.maxRows-c.rows)
+	if c.kind == keyspace.Hash {
+		return 1 + 2*rows
+	}
+	return rows
+}
+
+// addConverted adds the elements that a fast path has written to room. It returns how many rows
+// they begin, and whether the last of them is a field.
+func (c *converter) addConverted(size, elements int) (rows int, lacksValue bool) {
+	c.value, rows = c.value[:len(c.value)+size], elements
+	if c.kind == keyspace.Hash {
+		rows, lacksValue = elements/2, elements%2 == 0
+	}
+	c.rows += rows
+	return rows, lacksValue
+}
+
+// convertShortPlain converts up to limit leading integers and short strings to elements of a
+// mutation. It returns how many bytes it has read and written, and the number of elements. It makes
+// no calls, so that its variables stay in registers.
 func convertShortPlain(to, from []byte, limit int) (in, out, count int) {
-	for ; count < limit && out+shortBytes < len(to) && in+shortBytes < len(from); count++ {
+	for ; count < limit && out+shortBytes < len(to) && in+shortBytes <= cap(from); count++ {
 		target, source := shortAt(to, out), shortAt(from, in)
 		var number int32
 		var size int
@@ -227,7 +254,7 @@ func convertShortPlain(to, from []byte, limit int) (in, out, count int) {
 		case encodedInt8:
 			number, size = int32(int8(word>>8)), 2
 		default:
-			if size = 1 + int(byte(word)); size > shortBytes {
+			if size = 1 + int(byte(word)); size > shortBytes || in+size > len(from) {
 				return in, out, count
 			}
 			copyFixed(target, source)
@@ -235,7 +262,7 @@ func convertShortPlain(to, from []byte, limit int) (in, out, count int) {
 			out += size
 			continue
 		}
-		if uint32(number) >= decimal.WordLimit {
+		if uint32(number) >= decimal.WordLimit || in+size > len(from) {
 			break
 		}
 		length := decimal.WordLength(uint64(number))
@@ -305,8 +332,9 @@ func leadingInteger(data []byte) (number int64, size int) {
 func appendDecimalElement(value []byte, number int64) []byte {
 	start := len(value)
 	value = slices.Grow(value, shortBytes)[:start+shortBytes]
-	size := putDecimal((*[shortBytes]byte)(value[start:]), number)
-	return value[:start+size]
+	length := len(decimal.Format(number, (*[decimal.MaxLength]byte)(value[start+1:])))
+	value[start] = byte(length)
+	return value[:start+1+length]
 }
 
 // addIntset adds the members of an intset.
@@ -314,9 +342,14 @@ func (c *converter) addIntset(r *reader) {
 	packed := reader{data: r.text()}
 	width := packed.intsetHeader()
 	c.reserve(len(packed.data))
+	c.ascending = true
+	last := int64(math.MinInt64)
 	for data := packed.data; len(data) > 0; data = data[width:] {
+		number := littleEndian(data[:width])
+		c.ascending = c.ascending && number > last
+		last = number
 		c.beginRow()
-		c.value = appendDecimalElement(c.value, littleEndian(data[:width]))
+		c.value = appendDecimalElement(c.value, number)
 	}
 }
 
@@ -336,16 +369,14 @@ func (c *converter) addListpack(r *reader) {
 		element := p.text()
 		switch c.kind {
 		case keyspace.SortedSet:
-			score, ok := parseScore(p.text())
-			if !ok {
-				p.fail()
-			}
-			c.value = keyspace.AppendElement(keyspace.AppendScore(c.value, score), element)
-		case keyspace.Hash:
-			c.value = keyspace.AppendElement(keyspace.AppendElement(c.value, element), p.text())
+			c.value = keyspace.AppendElement(keyspace.AppendScore(c.value, p.score()), element)
 		default:
 			c.value = keyspace.AppendElement(c.value, element)
-			c.addShort(&p)
+			in, out, count := convertShortPacked(c.room(), p.entries[p.at:], c.elementsThatFit(p.left()))
+			p.at += in
+			if _, lacksValue := c.addConverted(out, count); lacksValue {
+				c.value = keyspace.AppendElement(c.value, p.text())
+			}
 		}
 	}
 	r.slab = p.slow.slab
@@ -354,27 +385,25 @@ func (c *converter) addListpack(r *reader) {
 	}
 }
 
-// addShort is addShortPlain for the entries of a listpack.
-func (c *converter) addShort(p *listpackCursor) {
-	from, to := p.entries, c.value[:cap(c.value)]
-	in, out, rows := p.at, len(c.value), c.rows
-	endRow, endOut := c.first+c.maxRows, min(c.maxBytes, len(to)-shortBytes)
-	for ; rows < endRow && out < endOut && in+shortBytes < len(from); rows++ {
-		target, source := (*[shortBytes]byte)(to[out:]), (*[shortBytes]byte)(from[in:])
-		if length := source[0] ^ 0x80; length < shortBytes {
+// convertShortPacked is convertShortPlain for the entries of a listpack.
+func convertShortPacked(to, from []byte, limit int) (in, out, count int) {
+	for ; count < limit && out+shortBytes < len(to) && in+shortBytes <= cap(from); count++ {
+		target, source := shortAt(to, out), shortAt(from, in)
+		length := int(source[0] ^ 0x80)
+		if length < shortBytes && in+length+2 <= len(from) {
 			copyFixed(target, source)
-			target[0] = length
-			in, out = in+int(length)+2, out+int(length)+1
-			continue
-		}
-		number, size := leadingPackedInteger(source[:])
-		if size == 0 {
+			in += length + 2
+		} else if number, size := packedInteger(binary.LittleEndian.Uint32(source[:])); size > 0 && number >= 0 && in+size <= len(from) {
+			length = decimal.WordLength(uint64(number))
+			binary.LittleEndian.PutUint64(target[1:], decimal.Word(uint64(number), length))
+			in += size
+		} else {
 			break
 		}
-		in += size
-		out += putDecimal(target, number)
+		target[0] = byte(length)
+		out += 1 + length
 	}
-	p.at, c.value, c.rows = in, to[:out], rows
+	return in, out, count
 }
 
 // arrange reports whether the fields or members are distinct, and puts the rows in the order in

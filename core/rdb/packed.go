@@ -136,6 +136,18 @@ func (p *listpackCursor) integer() int64 {
 	return p.otherInteger()
 }
 
+// score reads an entry that must be a score.
+func (p *listpackCursor) score() keyspace.Score {
+	if number, ok := p.shortInteger(); ok { // the common case
+		return keyspace.IntegerScore(int32(number))
+	}
+	score, ok := parseScore(p.text())
+	if !ok {
+		p.fail()
+	}
+	return score
+}
+
 func (p *listpackCursor) otherInteger() int64 {
 	if number, ok := p.shortInteger(); ok {
 		return number

@@ -151,7 +151,7 @@ func TestEntriesAreReadAsOneByOne(t *testing.T) {
 		pack.addFrom(stream, first.ID)
 		intact := pack.finish()
 		for damage := range 20 {
-			text := bytes.Clone(intact)
+			text := slices.Grow(bytes.Clone(intact), len(entrySpan{}))
 			if damage > 0 {
 				text[draws.IntN(len(text))] ^= 1 << draws.IntN(8)
 			}

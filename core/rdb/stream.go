@@ -87,9 +87,32 @@ type streamReader struct {
 
 // stream reads a stream.
 func (r *reader) stream(kind byte, part func(Value)) Value {
-	s := streamReader{reader: r, kind: kind, part: part, value: Value{Kind: keyspace.Stream}}
-	if part == nil { // append would grow it in many steps
-		s.change = r.decoder.buffer(4 * min(len(r.data), (changeBytes+maxPackedBytes)/4))
+	d := r.decoder
+	if d == nil {
+		own := *r // a copy, so that only it escapes to the heap
+		s := streamReader{reader: &own, kind: kind, part: part}
+		s.read()
+		*r = own
+		return s.value
+	}
+	d.reader = *r
+	d.reader.node = d.node
+	s := &d.stream
+	s.reader, s.kind, s.shared, s.value.Changes = &d.reader, kind, d.fields[:0], d.changes[:0]
+	s.read()
+	value := s.value
+	*r, d.node = d.reader, d.reader.node
+	d.stream, d.reader = streamReader{}, reader{} // the Decoder must not keep the payload alive
+	clear(d.fields[:])
+	return value
+}
+
+// read reads the whole stream into s.value.
+func (s *streamReader) read() {
+	r, kind := s.reader, s.kind
+	s.value.Kind = keyspace.Stream
+	if s.part == nil { // append would grow it in many steps
+		s.change = r.decoder.buffer(4*min(len(r.data), (changeBytes+maxPackedBytes)/4) + len(entrySpan{}))
 	}
 	s.change.State(keyspace.StreamState{}) // creates the stream
 	s.head()
@@ -102,7 +125,6 @@ func (r *reader) stream(kind byte, part func(Value)) Value {
 		s.skipProducers()
 	}
 	s.value.Changes = append(s.value.Changes, s.change)
-	return s.value
 }
 
 // head reads all that precedes the groups.
@@ -236,7 +258,8 @@ func (s *streamReader) group(names map[string]bool) {
 	}
 	names[string(name)] = true
 	s.change.Group(name, lastID, read)
-	pending := r.pendingEntries()
+	entries := r.pendingEntries()
+	pending := &entries
 	consumers := map[string]bool{}
 	for left := r.number(); left > 0 && !r.failed; left-- {
 		s.consumer(name, consumers, pending)
@@ -268,7 +291,7 @@ type pendingEntry struct {
 }
 
 // pendingEntries reads the pending entries of a group, whose IDs must be distinct.
-func (r *reader) pendingEntries() *pendingEntries {
+func (r *reader) pendingEntries() pendingEntries {
 	const leastBytes = rawIDBytes + 8 + 1 // of a pending entry
 	count := r.number()
 	entries := make([]pendingEntry, 0, min(count, uint64(len(r.data)/leastBytes)))
@@ -282,7 +305,7 @@ func (r *reader) pendingEntries() *pendingEntries {
 			r.fail()
 		}
 	}
-	return &pendingEntries{entries: entries, unassigned: len(entries)}
+	return pendingEntries{entries: entries, unassigned: len(entries)}
 }
 
 // take assigns an entry to a consumer. It returns false if there is no such unassigned entry.

@@ -48,14 +48,8 @@ func (t *entryTemplate) set(shared [][]byte) bool {
 // change is large. It always leaves an entry or the rest of one, and returns how many it has added.
 func (s *streamReader) addShortEntries(first keyspace.StreamID, p *listpackCursor) (count int) {
 	const maxStart = 1 + 2*binary.MaxVarintLen64 // of a record
-	var tail entrySpan
-	for len(s.change) < changeBytes {
-		rest, source := p.entries[p.at:], &tail
-		if cap(rest) >= len(tail) {
-			source = (*entrySpan)(rest[:len(tail)])
-		} else {
-			copy(tail[:], rest)
-		}
+	for len(s.change) < changeBytes && cap(p.entries)-p.at >= len(entrySpan{}) {
+		source := (*entrySpan)(p.entries[p.at:cap(p.entries)])
 		if source[0] != streamEntrySameFields {
 			break
 		}
@@ -63,14 +57,14 @@ func (s *streamReader) addShortEntries(first keyspace.StreamID, p *listpackCurso
 		from := uint8(2 + size)
 		sequence, otherSize := packedInteger(binary.LittleEndian.Uint32(source[from:]))
 		id := keyspace.StreamID{Milliseconds: first.Milliseconds + uint64(milliseconds), Sequence: first.Sequence + uint64(sequence)}
-		ascends := id.Milliseconds > s.lastID.Milliseconds || id.Milliseconds == s.lastID.Milliseconds && id.Sequence > s.lastID.Sequence
+		ascends := id.Milliseconds > s.lastID.Milliseconds || (id.Milliseconds == s.lastID.Milliseconds && id.Sequence > s.lastID.Sequence)
 		if size == 0 || otherSize == 0 || !ascends {
 			break
 		}
-		record := slices.Grow(s.change, maxStart+len(tail)).BeginEntry(id)
-		target := (*entrySpan)(record[len(record):][:len(tail)])
+		record := slices.Grow(s.change, maxStart+len(source)).BeginEntry(id)
+		target := (*entrySpan)(record[len(record):][:len(source)])
 		end, written := s.template.convert(target, source, from+uint8(otherSize))
-		if written == 0 || int(end) >= len(rest) {
+		if written == 0 || int(end) >= p.left() {
 			break
 		}
 		s.change, s.lastID = record[:len(record)+int(written)], id

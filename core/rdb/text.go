@@ -3,6 +3,7 @@ package rdb
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 )
@@ -199,13 +200,18 @@ func (r *reader) text() []byte {
 	return r.take(r.length())
 }
 
-// nodeText is like text, but the result is valid only until the next call.
+// nodeText is like text, but the result is valid only until the next call. Unless it is long, it has
+// spare capacity, so that the fast paths can take its last entries too.
 func (r *reader) nodeText() []byte {
 	r.node.reset()
 	r.slab, r.node = r.node, r.slab
 	text := r.text()
 	r.slab, r.node = r.node, r.slab
-	return text
+	if len(text) > slabSize/4 {
+		return text
+	}
+	r.node.bytes = append(slices.Grow(r.node.bytes[:0], len(text)+len(entrySpan{})), text...)
+	return r.node.bytes
 }
 
 // integer reads an encoding byte and the integer after it, and returns the integer as a string.

@@ -96,10 +96,7 @@ func (r *reader) value(kind byte, part func(Value)) (v Value) {
 	case kind == typeString:
 		return Value{Kind: keyspace.String, Text: r.text()}
 	case isStream(kind):
-		own := *r // a copy, so that only it escapes to the heap
-		v = own.stream(kind, part)
-		*r = own
-		return v
+		return r.stream(kind, part)
 	case v.Kind == 0:
 		r.fail()
 		return v

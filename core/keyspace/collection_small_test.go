@@ -1,0 +1,78 @@
+package keyspace
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+
+	"github.com/ember-cluster/ember/core/random"
+)
+
+// drawAdd returns the rows of an Add. Few are repeated, long, or out of order.
+func drawAdd(draws *random.Stream, kind Type, count int) (rows [][]byte) {
+	element := func(i int) []byte {
+		if draws.Chance(4 * count) {
+			i = draws.IntN(count)
+		}
+		switch draws := random.New(uint64(i * count)); draws.IntN(6) {
+		case 0:
+			return fmt.Append(nil, (i+1)<<draws.IntN(50)*(1-2*draws.IntN(2)))
+		case 1:
+			return fmt.Appendf(nil, "0%d", i)
+		case 2:
+			return fmt.Appendf(bytes.Repeat([]byte{'x'}, draws.IntN(1+draws.IntN(70))), "%d", i)
+		}
+		if draws.Chance(8 * count) {
+			return fmt.Appendf(bytes.Repeat([]byte{'x'}, draws.IntN(2)*maxElementText), "%d", i)
+		}
+		return fmt.Appendf(nil, "e:%d", i)
+	}
+	for i := range count {
+		var row []byte
+		if kind == SortedSet {
+			score := float64(i*i*i)/2 - 3
+			if draws.Chance(2 * count) {
+				score = -3
+			}
+			row = AppendScore(row, ScoreOf(score))
+		}
+		if row = AppendElement(row, element(i)); kind == Hash {
+			row = AppendElement(row, element(draws.IntN(1000)))
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+func addOf(kind Type, rows ...[]byte) Mutation {
+	return Mutation{Kind: Add, Value: append(BeginAdd(nil, kind), bytes.Join(rows, nil)...)}
+}
+
+func TestNewCollectionIsAsAfterOneAddForEachRow(t *testing.T) {
+	for seed := range uint64(1500) {
+		draws, kind := random.New(seed), []Type{PlainSet, Hash, SortedSet}[seed%3]
+		rows := drawAdd(draws, kind, 1+draws.IntN(1+draws.IntN(60)))
+		got, want := New(1), New(1)
+		got.Apply(addOf(kind, rows...))
+		for _, row := range rows {
+			want.Apply(addOf(kind, row))
+		}
+		value, _ := got.Peek(0, nil)
+		other, _ := want.Peek(0, nil)
+		if value.Count() != other.Count() || !value.isLarge() && !bytes.Equal(value.runData(), other.runData()) {
+			t.Fatalf("seed %d: the runs differ", seed)
+		}
+		longest := -1
+		for row := range value.Rows(0) {
+			if _, isInteger := row.Integer(); !isInteger || kind != PlainSet {
+				longest = max(longest, row.Element().Len())
+			}
+			if kind == Hash {
+				longest = max(longest, row.Value().Len())
+			}
+		}
+		if value.LongestText() != longest {
+			t.Fatalf("seed %d: the longest text has %d bytes, want %d", seed, value.LongestText(), longest)
+		}
+	}
+}
