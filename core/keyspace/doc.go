@@ -52,7 +52,9 @@
 // Most mutations change a single element and take a fast path that edits it in place (in_place.go,
 // in_place_move.go, list_end.go). The others use an editor, which can split and merge leaves, and
 // adds many rows in sorted batches (collection_batch.go) or as whole leaves (tree_append.go). Tree
-// nodes are arena blocks, like entries, but are referred to by ID (node.go).
+// nodes are arena blocks, like entries, but are referred to by ID (node.go). Short rows are
+// translated without decoding them: from mutations (collection_small.go, stream_batch.go), and to
+// Redis's formats (rdb_rows.go, rdb_entries.go).
 //
 // A hash with expiring fields also has a sorted set of those fields, ordered by expiry time
 // (field_expiry.go). COPY shares leaves, or a long string, between the keys until one of them

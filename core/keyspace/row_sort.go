@@ -23,6 +23,9 @@ type rowSorter struct {
 // crowdedBin is the number of rows above which a bin is too large for an insertion sort.
 const crowdedBin = 16
 
+// cachedRows is the number of rows that are assumed to fit into the CPU cache.
+const cachedRows = 1 << 16
+
 // sort sorts rows by key. It is stable. It distributes the rows over about as many bins, and
 // those of a crowded bin again. Hashes need only one such pass, because they are spread evenly.
 func (z *rowSorter) sort(rows []keyedRow) {
@@ -50,7 +53,11 @@ func (z *rowSorter) distribute(rows []keyedRow) {
 	if descents == 0 {
 		return
 	}
-	shift := uint(max(0, bits.Len64(high-low)-bits.Len(uint(len(rows))))) % 64
+	binBits := bits.Len(uint(len(rows)))
+	if len(rows) > cachedRows { // two passes that stay in the CPU cache are faster
+		binBits /= 2
+	}
+	shift := uint(max(0, bits.Len64(high-low)-binBits)) % 64
 	z.unsorted = append(z.unsorted[:0], rows...)
 	z.starts = append(z.starts[:0], make([]uint32, int((high-low)>>shift)+1)...)
 	starts := z.starts

@@ -57,13 +57,20 @@ func (d *Decoder) buffer(room int) []byte {
 
 // EachInsert calls apply with the mutations that create a collection that a Decoder or
 // ParsePayloadFor has returned without Elements. They have the slot and key of base. It returns the
-// number of rows.
+// number of rows. apply must change nothing else.
 func (v *Value) EachInsert(base keyspace.Mutation, apply func(*keyspace.Mutation)) (count int) {
-	for i := range v.mutations {
-		m := &v.mutations[i]
-		m.Slot, m.Key = base.Slot, base.Key
-		apply(m)
-		m.Key = nil // the Decoder must not keep the caller's memory alive
+	applyAll := func() {
+		for i := range v.mutations {
+			m := &v.mutations[i]
+			m.Slot, m.Key = base.Slot, base.Key
+			apply(m)
+			m.Key = nil // the Decoder must not keep the caller's memory alive
+		}
+	}
+	if v.Kind == keyspace.SortedSet && v.space != nil {
+		v.space.AddNewMembers(base.Slot, base.Key, v.rows, applyAll)
+	} else {
+		applyAll()
 	}
 	return v.rows
 }
@@ -120,6 +127,7 @@ func (v *Value) convert(d *Decoder, space *keyspace.Space, body []byte) bool {
 	if !isArranged && !c.arrange(space) {
 		return false
 	}
+	v.space = space
 	v.Kind, v.mutations, v.rows = c.kind, append(c.mutations, c.times...), c.rows
 	return true
 }

@@ -84,6 +84,8 @@ type Value struct {
 	// Decoder or ParsePayloadFor; see EachInsert.
 	mutations []keyspace.Mutation
 	rows      int
+	// space is the one for which the mutations were made.
+	space *keyspace.Space
 }
 
 // partElements is the number of elements in each part of a large collection.
