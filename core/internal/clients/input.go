@@ -52,6 +52,11 @@ func (t *Table) reserve(c *Client, more int) {
 		}
 		c.Pending = preempt.Append(make([]byte, 0, len(c.Pending)+room+spare), c.Pending)
 		t.setReserved(c, room)
+	} else if size := len(c.Pending) + more; size > max(cap(c.Pending), maxKeptPending) {
+		// A pipeline needs such a buffer for each read, and would otherwise only add to the spares.
+		if buffer := t.spare.take(size); buffer != nil {
+			c.Pending = append(buffer, c.Pending...)
+		}
 	}
 	t.setReserved(c, max(0, c.reserved-more))
 }
