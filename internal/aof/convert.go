@@ -132,20 +132,28 @@ func (c *Conversion) readPreamble(file *os.File, size int64) (int64, error) {
 type located struct {
 	args   [][]byte
 	offset int64
+	// spec is nil for an unknown command.
+	spec *command.Spec
 }
 
 // readCommands replays the commands of a file. It returns the offset after the last one that is
 // complete, with its transaction.
 func (c *Conversion) readCommands(r *commandReader) (complete int64, err error) {
+	// The first ready commands of pending are complete. The others belong to an open transaction.
 	var pending []located
+	ready, reported, inTransaction := 0, r.offset, false
 	c.replay.session.Database = 0 // each file selects its own
 	complete = r.offset
-	for reported, inTransaction := r.offset, false; ; {
+	for start := complete; ; {
 		next := located{offset: r.offset}
 		switch next.args, err = r.next(); {
-		case errors.Is(err, io.EOF):
-			return complete, nil
 		case err != nil:
+			if failure := c.runAll(pending[:ready]); failure != nil {
+				return 0, failure
+			}
+			if errors.Is(err, io.EOF) {
+				return complete, nil
+			}
 			return complete, fmt.Errorf("at byte %d: %w", next.offset, err)
 		case next.args == nil:
 		case bytes.EqualFold(next.args[0], []byte("multi")):
@@ -153,25 +161,47 @@ func (c *Conversion) readCommands(r *commandReader) (complete int64, err error) 
 		case bytes.EqualFold(next.args[0], []byte("exec")):
 			inTransaction = false
 		default:
+			next.spec = command.Resolve(next.args)
 			pending = append(pending, next)
 		}
 		if inTransaction {
 			continue
 		}
-		for _, p := range pending {
-			if err := c.replay.run(p.args); err != nil {
-				return 0, fmt.Errorf("at byte %d: cannot replay %.40q: %w", p.offset, p.args[0], err)
-			}
-			c.Commands++
+		ready, complete = len(pending), r.offset
+		if ready < commandsAtOnce && complete-start < sharedBytes/2 {
+			continue
+		}
+		if err := c.runAll(pending); err != nil {
+			return 0, err
 		}
 		r.recycle()
-		if pending, complete = pending[:0], r.offset; complete >= reported+chunkSize {
+		pending, ready, start = pending[:0], 0, complete
+		if complete >= reported+chunkSize {
 			reported = complete
 			if err := c.Progress(c.done+complete, c.size); err != nil {
 				return 0, err
 			}
 		}
 	}
+}
+
+// commandsAtOnce is the number of commands whose keys are prefetched together.
+const commandsAtOnce = 32
+
+// runAll replays some commands.
+func (c *Conversion) runAll(commands []located) error {
+	for len(commands) > 0 {
+		count := max(1, c.replay.prefetch(commands))
+		for _, p := range commands[:count] {
+			if err := c.replay.run(p.spec, p.args); err != nil {
+				return fmt.Errorf("at byte %d: cannot replay %.40q: %w", p.offset, p.args[0], err)
+			}
+			c.Commands++
+		}
+		c.replay.context.Space.EndWindow()
+		commands = commands[count:]
+	}
+	return nil
 }
 
 // commandReader reads the commands of a file.

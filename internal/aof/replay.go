@@ -66,10 +66,27 @@ func (r *replay) Random() *random.Stream { return r.random }
 
 var errUnsupported = errors.New("the command is not supported in an append-only file. Let the source server rewrite the file with BGREWRITEAOF")
 
+// prefetch opens a window for the first keys of the leading commands, and returns their number. It
+// stops at a command that may use another database, because the window ties a key to a slot.
+func (r *replay) prefetch(commands []located) (count int) {
+	space := r.context.Space
+	slot := space.DatabaseSlot(r.session.Database)
+	for _, c := range commands[:min(len(commands), commandsAtOnce)] {
+		hasKey := c.spec != nil && c.spec.Keys.First == 1 && len(c.args) > 1
+		if !hasKey || c.spec.Name == "move" || c.spec.Name == "copy" {
+			break
+		}
+		space.Expect(slot, c.args[1])
+		count++
+	}
+	space.Prefetch()
+	return count
+}
+
 // run executes a command. An error reply is an error, because the command succeeded when it was
 // written.
-func (r *replay) run(args [][]byte) error {
-	c, spec := &r.context, command.Resolve(args)
+func (r *replay) run(spec *command.Spec, args [][]byte) error {
+	c := &r.context
 	switch {
 	case spec == nil:
 		return errUnsupported

@@ -59,6 +59,8 @@ func TestAOFIsConverted(t *testing.T) {
 		{"[0/kept@0]", map[string]string{"a": aofOf("SET kept 1 PXAT 1700000000000;PERSIST kept;SET gone 1 PXAT 1700000000000;INCR gone")}},
 		{"[2/a@0]", map[string]string{"a": aofOf("SET a 1;MOVE a 2")}},
 		{"[1/b@0]", map[string]string{"a": aofOf("SET a 1;FLUSHALL;SET b 1;COPY b b DB 1;FLUSHDB;FLUSHDB")}},
+		{"[0/a@0 1/a@1900000000000]", map[string]string{"a": aofOf("SET a x;SET b 1;DEL b;SELECT 1;RPUSH a 1;PEXPIREAT a 1900000000000")}},
+		{"[0/a@0 1/a@0]", map[string]string{"a": aofOf("SET a x" + strings.Repeat(";APPEND a x", 70) + ";MOVE a 1;RPUSH a 1")}},
 		{"[0/relative@1800000005001]", map[string]string{"a": aofOf("SETEX relative 5 x")}},
 		{"[0/s@0]", map[string]string{"a": aofOf("XADD s 1 f v;PEXPIREAT s 1700000000000;XADD s 2 f v;PERSIST s;XSETID s 3")}},
 		{"[0/b@0]", map[string]string{"a.manifest": manifest, "a.2": aofOf("SET a 1;SELECT 1"), "a 3": aofOf("RENAME a b")}},
