@@ -74,8 +74,8 @@ type Spec struct {
 	constant bool
 	// fastPath caches the result of AllowsFastPath.
 	fastPath bool
-	// element is the position of a field or member for ElementAmong: -1 for the last argument, 0
-	// for none.
+	// element is the position of a field or member for ElementAmong, or 0 for none. A negative one
+	// counts from the end.
 	element int
 	// briefArguments is the largest number of arguments for which Brief is true.
 	briefArguments int
@@ -106,12 +106,12 @@ func (s *Spec) maxBriefArguments() int {
 // key, given the number of arguments, or 0. The node uses it for prefetching.
 func (s *Spec) ElementAmong(arguments int) int {
 	if s.element < 0 {
-		return arguments - 1
+		return arguments + s.element
 	}
 	return s.element
 }
 
-// elementPosition derives that position from Arguments: the element follows the key, or comes last.
+// elementPosition derives that position from Arguments: the element follows the key, or is the last.
 func (s *Spec) elementPosition() int {
 	if len(s.Arguments) < 2 || s.Keys.First != 1 || s.Keys.Last != 1 || s.ArityFits(2) {
 		return 0
@@ -128,6 +128,8 @@ func (s *Spec) elementPosition() int {
 		return 2
 	case last.Name == "field" || last.Name == "member":
 		return -1
+	case last.Type == Block && last.Arguments[0].Name == "field": // followed by its value
+		return -len(last.Arguments)
 	}
 	return 0
 }
