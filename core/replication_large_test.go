@@ -170,7 +170,7 @@ func TestLargeValueKeepsItsInputBuffer(t *testing.T) {
 			h.send(0, input[len(input)/2:])
 			h.send(0, next[500:])
 			h.take(0)
-			if h.do(0, "GET k") != fmt.Sprintf("$%d\r\n%s\r\n", len(value), value) {
+			if h.do(0, "GETRANGE k 0 -1") != bulkOf(value) { // after GET, a change would copy it
 				t.Error("the value has changed")
 			}
 			h.open(1)
