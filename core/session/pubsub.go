@@ -92,10 +92,10 @@ func (r *Registry) PublishShard(name, text []byte) int {
 
 // deliver skips the Sentinel port, which hears only what is announced.
 func (r *Registry) deliver(ch *channel, write func(*resp.Writer)) (delivered int) {
-	m := message{registry: r, write: write}
+	m := message{registry: r}
 	for s := range ch.subscribers() {
 		if !s.Sentinel {
-			m.push(s)
+			m.push(s, write)
 			delivered++
 		}
 	}
@@ -112,8 +112,8 @@ func (r *Registry) Announce(name string, match func(pattern string, name []byte)
 				continue
 			}
 			if event := text(s); event != "" {
-				m := message{registry: r, write: func(w *resp.Writer) { writePush(w, kind, append(parts, []byte(event))...) }}
-				m.push(s)
+				m := message{registry: r}
+				m.push(s, func(w *resp.Writer) { writePush(w, kind, append(parts, []byte(event))...) })
 			}
 		}
 	}
@@ -145,13 +145,13 @@ func (r *Registry) DropShardChannels(served func(name string) bool) {
 		ch, _ := r.channels[ShardChannel].get(name)
 		for _, s := range slices.Collect(ch.subscribers()) {
 			r.Unsubscribe(s, ShardChannel, name)
-			m := message{registry: r, write: func(w *resp.Writer) {
+			m := message{registry: r}
+			m.push(s, func(w *resp.Writer) {
 				w.Push(3)
 				w.BulkString("sunsubscribe")
 				w.BulkString(name)
 				w.Int(int64(s.Subscriptions(ShardChannel)))
-			}}
-			m.push(s)
+			})
 		}
 	}
 }

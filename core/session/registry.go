@@ -147,19 +147,19 @@ func (r *Registry) Show(line string) {
 // message is a push that is encoded on demand, at most once for each protocol version.
 type message struct {
 	registry             *Registry
-	write                func(*resp.Writer)
 	borrowed2, borrowed3 []byte
 }
 
-// push sends the message in the session's protocol version.
-func (m *message) push(to *Session) {
+// push sends the message in the session's protocol version. write encodes it. It is not a field,
+// because the closure would then be allocated.
+func (m *message) push(to *Session, write func(*resp.Writer)) {
 	borrowed, writer := &m.borrowed2, &m.registry.writer2
 	if to.Protocol == 3 {
 		borrowed, writer = &m.borrowed3, &m.registry.writer3
 	}
 	if *borrowed == nil {
 		writer.Buf = writer.Buf[:0]
-		m.write(writer)
+		write(writer)
 		*borrowed = m.registry.outbox.Lend(writer.Buf)
 		if cap(writer.Buf) > maxKeptWriter {
 			writer.Buf = nil

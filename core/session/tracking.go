@@ -281,7 +281,8 @@ func (r *Registry) sendInvalidation(s *Session, what func(*resp.Writer)) {
 	if to.Protocol != 3 && (s.Tracking.Redirect == 0 || !to.Subscribed()) {
 		return
 	}
-	m := message{registry: r, write: func(w *resp.Writer) {
+	m := message{registry: r}
+	m.push(to, func(w *resp.Writer) {
 		if w.Protocol == 3 {
 			w.Push(2)
 			w.BulkString("invalidate")
@@ -291,8 +292,7 @@ func (r *Registry) sendInvalidation(s *Session, what func(*resp.Writer)) {
 			w.BulkString(trackingChannel)
 		}
 		what(w)
-	}}
-	m.push(to)
+	})
 }
 
 // sendBrokenRedirect notifies s that its redirect target has closed.
@@ -301,10 +301,10 @@ func (r *Registry) sendBrokenRedirect(s *Session) {
 	if s.Protocol != 3 {
 		return
 	}
-	m := message{registry: r, write: func(w *resp.Writer) {
+	m := message{registry: r}
+	m.push(s, func(w *resp.Writer) {
 		w.Push(2)
 		w.BulkString("tracking-redir-broken")
 		w.Int(s.Tracking.Redirect)
-	}}
-	m.push(s)
+	})
 }
