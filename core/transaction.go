@@ -29,7 +29,11 @@ func (n *Node) Execute(ctx *command.Context) {
 func (n *Node) executeQueue(queue []clients.Queued, migrates bool) {
 	ctx := &n.context
 	ctx.InTransaction = true
+	long, prefetched := len(queue) >= longQueue, 0
 	for i := range queue {
+		if long && i >= prefetched {
+			prefetched = i + n.prefetchQueued(queue[i:])
+		}
 		if migrates && n.touchesMigrated(&queue[i]) {
 			ctx.Reply.Error(errKeyBeingMigrated.Error())
 			continue
@@ -52,9 +56,34 @@ func (n *Node) executeQueue(queue []clients.Queued, migrates bool) {
 			break
 		}
 	}
+	if long {
+		n.space.EndWindow()
+	}
 	n.proposer.ProposeDraft()
 	ctx.InTransaction = false
 	n.disclaimed = slots.Set{}
+}
+
+// longQueue is the number of commands from which a transaction prefetches its keys, in place of
+// those that follow EXEC in its batch. A shorter one has usually just prefetched them to queue them.
+const longQueue = 64
+
+// prefetchQueued prefetches the first key of the first few commands, and returns their number. It
+// stops at a command that might change the slots of later keys, as SELECT does.
+func (n *Node) prefetchQueued(queue []clients.Queued) (count int) {
+	n.space.EndWindow()
+	for ; count < len(queue) && queue[count].Spec.AllowsFastPath() && !n.space.WindowFull(); count++ {
+		q := &queue[count]
+		slot := q.Slot
+		if n.space.Standalone() {
+			slot = n.space.DatabaseSlot(n.context.Session.Database)
+		}
+		if keys, _ := q.Spec.KeyPositions(q.Args); keys.Count > 0 {
+			n.space.Expect(slot, q.Args[keys.First])
+		}
+	}
+	n.space.Prefetch()
+	return count
 }
 
 // refuse answers a command that was not admitted. Inside MULTI it makes the later EXEC abort; a

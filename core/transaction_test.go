@@ -2,6 +2,7 @@ package core
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -226,4 +227,24 @@ func TestExpiryOfAWatchedKeyAbortsATransaction(t *testing.T) {
 	h.expect(0, "PING", "+QUEUED\r\n")
 	h.clock.Wall += 1001 // nothing deletes the key before EXEC
 	h.expect(0, "EXEC", "*-1\r\n")
+}
+
+// A long transaction prefetches its keys, also across changes of the database.
+func TestLongTransactionRepliesLikeSingleCommands(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 1))
+	single, queued := standaloneHarness(t, standaloneOptions()), standaloneHarness(t, standaloneOptions())
+	const commands = 20 * longQueue
+	want := fmt.Sprintf("*%d\r\n", commands)
+	queued.do(0, "MULTI")
+	for range commands {
+		line := fmt.Sprintf([...]string{"INCR k%d", "INCR k%d", "GET k%d", "DEL k%d", "MOVE k%d 1"}[r.IntN(5)], r.IntN(20))
+		if r.IntN(40) == 0 {
+			line = [...]string{"SELECT 0", "SELECT 1", "SWAPDB 0 1", "FLUSHDB"}[r.IntN(4)]
+		}
+		want += single.do(0, line)
+		queued.do(0, line)
+	}
+	if got := queued.do(0, "EXEC"); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
 }
