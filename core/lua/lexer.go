@@ -35,9 +35,6 @@ func isKeyword(name string) bool {
 	return false
 }
 
-// operators lists the multi-character operators, longest first.
-var operators = []string{"...", "..", "==", "~=", "<=", ">="}
-
 // lexer splits a chunk into tokens. It panics with a syntaxError, which Compile recovers.
 type lexer struct {
 	name   string // the chunk name in error messages
@@ -104,15 +101,15 @@ func (l *lexer) next() token {
 
 func (l *lexer) readOperator(t *token) {
 	c := l.source[l.at]
-	for _, sign := range operators {
-		if sign[0] == c && strings.HasPrefix(l.source[l.at:], sign) {
-			l.at += len(sign)
-			t.kind, t.text = sign, sign
-			return
-		}
+	size := 1
+	switch second := l.peek(1); {
+	case c == '.' && second == '.' && l.peek(2) == '.':
+		size = 3
+	case c == '.' && second == '.', second == '=' && (c == '=' || c == '~' || c == '<' || c == '>'):
+		size = 2
 	}
-	l.at++
-	t.kind = l.source[l.at-1 : l.at]
+	t.kind = l.source[l.at : l.at+size]
+	l.at += size
 	t.text = t.kind
 	if c < ' ' || c == 0x7f {
 		t.text = "char(" + strconv.Itoa(int(c)) + ")"
