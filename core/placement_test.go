@@ -151,6 +151,20 @@ func TestWarningsNameTheDomain(t *testing.T) {
 	n.awaitInfo(2, "cluster_placement_voter_ids:"+n.nodes[2].node.ID().String()+"\r\n")
 }
 
+// INFO keeps its fields, and without a majority the configuration stays the same.
+func TestWarningsFollowHealthAlone(t *testing.T) {
+	t.Parallel()
+	g := newTestGroupOf(t, 3, testOptions)
+	const warning = "Only 1 of the 3 voters are up"
+	for _, down := range []bool{false, true, false} {
+		g.mute[1], g.mute[2] = down, down
+		g.pass(30)
+		if info := g.do(0, "INFO cluster"); strings.Contains(info, warning) != down {
+			t.Errorf("with the others down %t: %s", down, info)
+		}
+	}
+}
+
 func TestClusterPlacementCommand(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, 1)
