@@ -65,7 +65,7 @@ func (n *Node) executeQueue(queue []clients.Queued, migrates bool) {
 }
 
 // longQueue is the number of commands from which a transaction prefetches its keys, in place of
-// those that follow EXEC in its batch. A shorter one has usually just prefetched them to queue them.
+// those that follow EXEC in its batch. A shorter one has usually just prefetched them.
 const longQueue = 64
 
 // prefetchQueued prefetches the first key of the first few commands, and returns their number. It

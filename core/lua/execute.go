@@ -14,8 +14,8 @@ func (p *proto) operand(registers []Value, at int32) *Value {
 // slice is used up, or a slow path may have changed the frames. It handles the frequent cases
 // inline and leaves the rest to perform.
 //
-// The cases of the switch call only functions that are inlined, and the loop begins again after any
-// other call. Go keeps no variable in a processor register across a call, so the loop would
+// The cases of the first switch call only functions that are inlined, and the loop begins again
+// after any other call. Go keeps no variable in a processor register across a call, so it would
 // otherwise save and reload its state for every instruction.
 //
 // float: Lua numbers are doubles, and IEEE operations are deterministic
@@ -172,11 +172,11 @@ begin:
 		f.pc, m.work = int(i.pc)+1, work
 		var stays bool
 		var err error
-		switch {
-		case i.op == opCall:
+		switch i.op {
+		case opCall:
 			first := f.base + int(i.a)
 			stays, err = m.callFrom(c, first, c.arguments(i, first), int(i.c))
-		case i.op == opForEach:
+		case opForEach:
 			stays, err = m.forEach(c, f.base+int(i.a), int(i.c))
 		default:
 			stays, err = m.perform(c, f, i, registers)
