@@ -68,6 +68,8 @@ type collections struct {
 	idScratch []StreamID
 	// groupScratch holds a run that is being grouped.
 	groupScratch []byte
+	// integerScratch holds the members of a new set of integers.
+	integerScratch []int64
 	// paddedScratch holds the result of padded.
 	paddedScratch []byte
 	// children holds the leaves that result from a split.

@@ -101,10 +101,6 @@ type addedRows struct {
 func (e *editor) setInNew(added *addedRows, first, second *cell) {
 	r := &e.run
 	isNew := added.elements.add(first)
-	if r.head()&flagIntegers != 0 && r.appendInteger(first) {
-		e.grow()
-		return
-	}
 	isLast := r.head()&(flagGrouped|flagIntegers) == 0
 	if e.kind == SortedSet {
 		score := second.score()

@@ -62,7 +62,10 @@ func (s *store) fewAndDistinct(value []byte) bool {
 func (e *editor) fillNew(value []byte) bool {
 	s, kind := &e.space.store, e.kind
 	mayBeIntegers := kind == PlainSet && len(value) > 2 && value[2] <= '9' // which a run sorts
-	if mayBeIntegers || !s.fewAndDistinct(value) {
+	if mayBeIntegers {
+		return e.run.fillIntegers(value)
+	}
+	if !s.fewAndDistinct(value) {
 		return false
 	}
 	e.run.data = slices.Grow(e.run.data, len(value)+fewRows+len(span{}))

@@ -56,6 +56,10 @@
 // translated without decoding them: from mutations (collection_small.go, stream_batch.go), and to
 // Redis's formats (rdb_rows.go, rdb_entries.go).
 //
+// A mutation reuses its command's search for the element (last_lookup.go). A command that stores a
+// large sorted set writes the member index once, after all its mutations (new_members.go). A
+// [Finder] looks up the rows of one set in another.
+//
 // A hash with expiring fields also has a sorted set of those fields, ordered by expiry time
 // (field_expiry.go). COPY shares leaves, or a long string, between the keys until one of them
 // changes (clone.go). A stream consists of several trees: its entries, its consumer groups, and

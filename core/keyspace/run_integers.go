@@ -1,5 +1,10 @@
 package keyspace
 
+import (
+	"encoding/binary"
+	"slices"
+)
+
 // A set that has only ever held integers stores them in ascending order and at a single width, like
 // a Redis intset, so that lookups can use binary search:
 //
@@ -53,20 +58,56 @@ func (r *run) setInteger(c *cell) {
 	r.insertRow(at, &element, nil)
 }
 
-// appendInteger appends an integer to a run of integers, if it is the greatest and no wider than the
-// others. It reports whether it did.
-func (r *run) appendInteger(c *cell) bool {
-	if r.count() == 0 || c.code < codeSmallInteger || c.code > r.data[headBytes] {
+// fillIntegers gives a new set the members of an Add, if they are all integers and fit in a run.
+// Otherwise it returns false and does nothing.
+func (r *run) fillIntegers(value []byte) bool {
+	s := r.store
+	if len(value) > 2*s.maxRun {
 		return false
 	}
-	element := cell{code: r.data[headBytes], number: c.number}
-	last := readNumber(element.code, r.data, len(r.data)-r.integerRow()+1)
-	if int64(c.number) <= int64(last) {
+	numbers, ascend := s.integerScratch[:0], true
+	for data, at := s.padded(value), 1; at < len(data); at += 1 + int(data[at]) {
+		element := spanAt(data, at)
+		number, ok := element.integer()
+		if !ok {
+			return false
+		}
+		ascend = ascend && (len(numbers) == 0 || numbers[len(numbers)-1] < number)
+		numbers = append(numbers, number)
+	}
+	s.integerScratch = numbers
+	if !ascend {
+		slices.Sort(numbers)
+		numbers = slices.Compact(numbers)
+	}
+	code := max(codeInteger, integerCode(numbers[0]), integerCode(numbers[len(numbers)-1]))
+	size := 1 + int(dataSizes[code])
+	end := headBytes + size*len(numbers)
+	if end+textsBytes > s.maxRun {
 		return false
 	}
-	r.data = element.appendData(append(r.data, element.code))
-	r.setHead(r.head() + 1)
+	const wordBytes = 8
+	data := slices.Grow(r.data, end+wordBytes)[:end+wordBytes]
+	for i, number := range numbers {
+		row := within(data, headBytes+size*i, 1+wordBytes)
+		row[0] = code
+		binary.LittleEndian.PutUint64(row[1:], uint64(number)) // the next row replaces the excess
+	}
+	r.data = data[:end]
+	r.setHead(flagIntegers | uint16(len(numbers)))
 	return true
+}
+
+// integer is ParseInteger for the element of a mutation that begins the span.
+func (s *span) integer() (number int64, ok bool) {
+	length := s[0]
+	if length > MaxIntegerLength {
+		return 0, false
+	}
+	if short, ok := parseDigits(s.word(1), uint(length)); ok {
+		return int64(short), true
+	}
+	return ParseInteger(s[1 : 1+length])
 }
 
 // recode re-encodes all integers with the given code, or canonically if code is 0.
