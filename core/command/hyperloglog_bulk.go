@@ -122,7 +122,8 @@ func (h hyperLogLog) count() (counted ranks, ok bool) {
 }
 
 // countByWords is the portable implementation of countDense. It keeps eight partial histograms,
-// because neighbours often have the same rank, and an increment would then wait for the previous one.
+// because neighbours often have the same rank, and an increment would then wait for the previous
+// one.
 func (h hyperLogLog) countByWords() (counted ranks) {
 	var parts [8][len(counted)]uint32
 	for index := 0; index < registerCount; index += blockRegisters {

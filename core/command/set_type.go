@@ -217,7 +217,8 @@ func setMove(c *Context) {
 		return
 	}
 	target, there := c.find(to)
-	if !there || target.Type() != keyspace.PlainSet { // deleting what has expired invalidates source
+	if !there || target.Type() != keyspace.PlainSet {
+		// Deleting an expired key or field invalidates source.
 		source, _ = c.find(from)
 	}
 	if !c.isType(source, true, keyspace.PlainSet) || !c.isType(target, there, keyspace.PlainSet) {

@@ -111,7 +111,7 @@ func (s *Spec) ElementAmong(arguments int) int {
 	return s.element
 }
 
-// elementPosition derives that position from Arguments: the element follows the key, or is the last.
+// elementPosition derives that position from Arguments: the element follows the key, or comes last.
 func (s *Spec) elementPosition() int {
 	if len(s.Arguments) < 2 || s.Keys.First != 1 || s.Keys.Last != 1 || s.ArityFits(2) {
 		return 0

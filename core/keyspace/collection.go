@@ -78,7 +78,8 @@ type collections struct {
 	leafRows, mergedRows []keyedRow
 	batch                batch
 	sorter               rowSorter
-	// unindexed holds the rows that await the member index during AddNewMembers, and is otherwise nil.
+	// unindexed holds the rows that await the member index during AddNewMembers, and is otherwise
+	// nil.
 	unindexed *batch
 	// leafPath is the path to an editor's open leaf.
 	leafPath   path

@@ -70,7 +70,8 @@ func (f *Finder) Find(other Row) (Row, bool) {
 func (f *Finder) search(other Row) (Row, bool) {
 	var member cell
 	member.read(other)
-	if member.code >= codeInteger && member.code < codeScore { // a set of integers may have widened it
+	if member.code >= codeInteger && member.code < codeScore {
+		// A set of integers may store it wider than its canonical encoding.
 		member.code = integerCode(int64(member.number))
 	}
 	s := f.set.store
@@ -90,14 +91,16 @@ func (f *Finder) search(other Row) (Row, bool) {
 }
 
 // filterPays reports whether the failed lookups pay for a filter: those so far, or those to be
-// expected at the same rate.
+// expected at the same rate. A small filter needs no allocation, so the first failure decides.
 func (f *Finder) filterPays() bool {
+	count := f.set.Count()
 	if f.misses <= minMisses {
-		count := f.set.Count()
-		return f.misses == 1 && count < smallFilterWords*membersPerWord && f.expected > count/2+1
+		isSmall := count < smallFilterWords*membersPerWord
+		manyExpected := f.expected > count/2+1
+		return f.misses == 1 && isSmall && manyExpected
 	}
 	lookups := f.hits + f.misses
-	return int64(max(f.expected, lookups))*int64(f.misses)/int64(lookups) > int64(f.set.Count()/membersPerMiss)
+	return int64(max(f.expected, lookups))*int64(f.misses)/int64(lookups) > int64(count/membersPerMiss)
 }
 
 func (f *Finder) buildFilter() {

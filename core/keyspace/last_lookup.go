@@ -2,8 +2,8 @@ package keyspace
 
 import "bytes"
 
-// lastLookup caches a command's most recent lookup of a field, a member or a list's end, so that the
-// mutation that follows need not search again.
+// lastLookup caches a command's most recent lookup of a field, a member or a list's end, so that
+// the mutation that follows need not search again.
 type lastLookup struct {
 	// ref is the collection's entry, or noReference if nothing is cached. Apply clears it.
 	ref reference
@@ -18,8 +18,8 @@ type lastLookup struct {
 	end listEnd
 }
 
-// elementPos is the result of searching for a field or member: in a tree that is ordered by hash, or
-// in the run of a small sorted set, where path and hash are unused.
+// elementPos is the result of searching for a field or member: in a tree that is ordered by hash,
+// or in the run of a small sorted set, where path and hash are unused.
 type elementPos struct {
 	path  path
 	hash  uint64
@@ -29,8 +29,8 @@ type elementPos struct {
 	score Score
 }
 
-// search searches the tree at root, which is ordered by hash, and returns the leaf. kind is the type
-// of the collection.
+// search searches the tree at root, which is ordered by hash, and returns the leaf. kind is the
+// type of the collection.
 func (at *elementPos) search(s *store, kind Type, root uint32, element *cell, hash uint64) []byte {
 	at.hash = hash
 	s.findHash(&at.path, root, hash)
