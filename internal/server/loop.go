@@ -106,8 +106,11 @@ func (l *loop) run() error {
 		events := l.clients.Wait(deadline)
 		polled := l.clock.now()
 		l.handleClients(events)
-		if l.bus.poller != nil && len(events.Batch.Inputs) > 0 && l.clock.now()-polled > slowIteration {
-			l.bus.poller.ReadStreams()
+		if len(events.Batch.Inputs) > 0 {
+			l.splitter.took = l.clock.now() - polled
+			if l.bus.poller != nil && l.splitter.took > slowIteration {
+				l.bus.poller.ReadStreams()
+			}
 		}
 		left = l.mail.run()
 		if l.node.NextDeadline() <= l.clock.now() {

@@ -57,6 +57,19 @@ type Driver interface {
 	Shutdown(grace time.Duration)
 }
 
+// ReadSize limits one connection's input per iteration, in bytes, and so the delay that a long
+// pipeline causes other clients.
+type ReadSize int
+
+const (
+	// ShortRead is for requests that take long for their size. It is the size of Redis's reads.
+	ShortRead ReadSize = 16 << 10
+	// UsualRead is for other small requests.
+	UsualRead ReadSize = 64 << 10
+	// LongRead is for large requests. The node need not copy a request that arrives in one read.
+	LongRead ReadSize = 256 << 10
+)
+
 // StreamPoller is a Driver that can also wait for the streams of the cluster bus, so that the loop
 // reads them itself. It is a udp.Poller.
 type StreamPoller interface {
@@ -144,8 +157,8 @@ type Options struct {
 	Coalesce bool
 	// Class returns which of OutputLimits applies to a client.
 	Class func(core.ClientID) settings.OutputClass
-	// LargeRequests, unless nil, reports whether the latest requests were large.
-	LargeRequests func() bool
+	// ReadSize, unless nil, returns the size of read that suits the latest requests.
+	ReadSize func() ReadSize
 	// Clock is the node's monotonic clock.
 	Clock func() time.Duration
 }
@@ -158,7 +171,7 @@ const idleChecks = 16
 
 // changed returns updated with the functions of o, which never change.
 func (o *Options) changed(updated Options) Options {
-	updated.Class, updated.LargeRequests, updated.Clock = o.Class, o.LargeRequests, o.Clock
+	updated.Class, updated.ReadSize, updated.Clock = o.Class, o.ReadSize, o.Clock
 	return updated
 }
 

@@ -77,9 +77,9 @@ func (d *epollDriver) enqueue(c *epollConnection) {
 
 // read reads once from each queued connection, until the iteration's buffer is full.
 func (d *epollDriver) read() {
-	used, most, waiting := 0, maxRead, len(d.readQueue)
-	if d.options.LargeRequests != nil && d.options.LargeRequests() {
-		most = maxLargeRead
+	used, most, waiting := 0, int(UsualRead), len(d.readQueue)
+	if d.options.ReadSize != nil {
+		most = int(d.options.ReadSize())
 	}
 	served := 0
 	for served < waiting && used <= iterationSpace {

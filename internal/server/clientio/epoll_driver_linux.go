@@ -82,20 +82,12 @@ type adoptedSocket struct {
 	from   Origin
 }
 
-const (
-	// maxRead limits one connection's input per iteration, and so the delay that a long pipeline
-	// causes other clients.
-	maxRead = 64 << 10
-	// maxLargeRead replaces it while requests are large. The node need not copy a request that
-	// arrives in one read.
-	maxLargeRead = 256 << 10
-	// iterationSpace is the total input after which an iteration reads no further connection.
-	iterationSpace = 192 << 10
-)
+// iterationSpace is the total input after which an iteration reads no further connection.
+const iterationSpace = 192 << 10
 
 // newEpollDriver takes ownership of the listeners, even if it fails.
 func newEpollDriver(listeners []net.Listener, options Options, log *slog.Logger) (Driver, error) {
-	d := &epollDriver{options: options, log: log, space: make([]byte, iterationSpace+maxLargeRead), nextCheck: core.Never}
+	d := &epollDriver{options: options, log: log, space: make([]byte, iterationSpace+LongRead), nextCheck: core.Never}
 	d.streams.read = map[int32]func(){}
 	var err error
 	if d.poller, err = newPoller(); err != nil {
