@@ -201,9 +201,11 @@ func (t *tree) insertScored(all *run, rows []keyedRow) {
 // ascends reports whether the first two rows, which are sorted by score, are in the order of a
 // sorted set.
 func (r *run) ascends(rows []keyedRow) bool {
-	if rows[0].key != rows[1].key {
-		return true
-	}
+	return rows[0].key != rows[1].key || r.compareMembers(rows[0], rows[1]) < 0
+}
+
+// compareMembers compares the members of two rows as strings.
+func (r *run) compareMembers(a, b keyedRow) int {
 	var first, second [MaxIntegerLength]byte
-	return bytes.Compare(r.rowAt(int(rows[0].from)).Text(&first), r.rowAt(int(rows[1].from)).Text(&second)) < 0
+	return bytes.Compare(r.rowAt(int(a.from)).Text(&first), r.rowAt(int(b.from)).Text(&second))
 }

@@ -76,3 +76,31 @@ func TestNewCollectionIsAsAfterOneAddForEachRow(t *testing.T) {
 		}
 	}
 }
+
+func TestFirstTimesAreAsAfterOneMutationForEachField(t *testing.T) {
+	for seed := range uint64(500) {
+		draws, got, want := random.New(seed), New(1), New(1)
+		rows := drawAdd(draws, Hash, 4+draws.IntN(40))
+		got.Apply(addOf(Hash, rows...))
+		want.Apply(addOf(Hash, rows...))
+		all := Mutation{Kind: ExpireFields}
+		for _, row := range rows[:min(len(rows), 4+draws.IntN(16))] {
+			field, _ := cutElement(row)
+			if draws.Chance(50) {
+				field = []byte("missing")
+			}
+			at := int64(1+draws.IntN(4)) << (14 * draws.IntN(4))
+			if draws.Chance(50) {
+				at = 0
+			}
+			one := Mutation{Kind: ExpireFields}
+			one.AddFieldTime(at, field)
+			all.AddFieldTime(at, field)
+			want.Apply(one)
+		}
+		got.Apply(all)
+		if err := got.Check(); err != nil || got.Digest() != want.Digest() {
+			t.Fatalf("seed %d: the hashes differ, or %v", seed, err)
+		}
+	}
+}

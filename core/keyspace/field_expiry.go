@@ -147,6 +147,10 @@ func (s *Space) KeepFieldTimes(keep bool) { s.store.keepsFieldTimes = keep }
 
 // has reports whether the hash has a field.
 func (e *editor) has(field *cell) bool {
+	if !e.large && !e.run.grouped() { // the search needs no hash
+		_, found := e.run.find(field, 0)
+		return found
+	}
 	_, found := e.findField(field)
 	return found
 }

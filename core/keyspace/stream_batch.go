@@ -39,10 +39,7 @@ func (a *appender) addShortEntries(change, list []byte, greatest *StreamID, most
 	}
 	for ; at < end && count < most && streamRecordKind(records[at]) == entryRecord; count++ {
 		record, row := spanAt(records, at), spanAt(data, out)
-		var id StreamID
-		var from uint8
-		id.Milliseconds, from = record.uvarint(1)
-		id.Sequence, from = record.uvarint(from)
+		id, from := record.recordID()
 		ascends := id.Milliseconds > greatest.Milliseconds || (id.Milliseconds == greatest.Milliseconds && id.Sequence > greatest.Sequence)
 		if !ascends || record[from] >= longPrefixFrom {
 			break
@@ -60,6 +57,16 @@ func (a *appender) addShortEntries(change, list []byte, greatest *StreamID, most
 	a.leaf.data = data[:out]
 	a.leaf.setHead(a.leaf.head() + uint16(count))
 	return count, change[at:]
+}
+
+// recordID returns the ID of an entry record, and the offset after it. It is not inlined, because
+// its caller has too many variables to keep those of these loops in registers.
+//
+//go:noinline
+func (s *span) recordID() (id StreamID, next uint8) {
+	id.Milliseconds, next = s.uvarint(1)
+	id.Sequence, next = s.uvarint(next)
+	return id, next
 }
 
 // uvarint is uvarintAt for a span.

@@ -16,16 +16,31 @@ func Format(number int64, scratch *[MaxLength]byte) []byte {
 		return strconv.AppendInt(scratch[:0], number, 10)
 	}
 	length := WordLength(uint64(number))
-	binary.LittleEndian.PutUint64(scratch[:], Word(uint64(number), length))
+	binary.LittleEndian.PutUint64(scratch[:], computeWord(uint64(number), length))
 	return scratch[:length]
 }
 
 // WordLimit is the least number whose digits do not fit into a word.
 const WordLimit = 1e8
 
+// fourDigits holds the digits of each number below 10,000, with leading zeros.
+var fourDigits = func() (table [1e4]uint32) {
+	for n := range table {
+		table[n] = uint32(computeWord(uint64(n), 4))
+	}
+	return table
+}()
+
 // Word returns the digits of a number below WordLimit in a little-endian word, given their count.
-// It computes them at once, by dividing the halves of a word, then its quarters, then its bytes.
+// It is for loops over many numbers, which keep its table in the CPU cache.
 func Word(n uint64, length int) uint64 {
+	high := n * 109951163 >> 40 // 109951163/2^40 is just above 1/10000
+	return (uint64(fourDigits[high]) | uint64(fourDigits[n-1e4*high])<<32) >> (-8 * length & 63)
+}
+
+// computeWord is Word without the table. It computes the digits at once, by dividing the halves of
+// a word, then its quarters, then its bytes.
+func computeWord(n uint64, length int) uint64 {
 	const zeros = '0' * 0x01010101_01010101
 	high := n * 109951163 >> 40 // 109951163/2^40 is just above 1/10000
 	n = high | (n-1e4*high)<<32

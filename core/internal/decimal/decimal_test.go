@@ -12,6 +12,9 @@ func TestFormatAgreesWithStrconv(t *testing.T) {
 			if got := Format(n, &scratch); string(got) != strconv.FormatInt(n, 10) {
 				t.Fatalf("%d is formatted as %q", n, got)
 			}
+			if length := Length(n); uint64(n) < WordLimit && Word(uint64(n), length) != computeWord(uint64(n), length) {
+				t.Fatalf("%d has other digits in the table", n)
+			}
 			if got := Length(n); got != len(strconv.FormatInt(n, 10)) {
 				t.Fatalf("%d has the length %d", n, got)
 			}
