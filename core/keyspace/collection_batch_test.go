@@ -110,10 +110,11 @@ func TestLeafNearAgreesWithLeafOfHash(t *testing.T) {
 		add(s, "key", PlainSet, 100+i, 101+i)
 		value, _ := s.Peek(slots.Of(key), key)
 		root := value.meta().root
-		s.store.leafNear(&s.store.pathCache.recent, root, hash)
-		r := s.store.pathCache.recent
+		r := s.store.pathCache.recentFor(root, hash)
+		s.store.leafNear(r, root, hash)
 		hash = []uint64{r.low, r.high, r.low - 1, r.high + 1, source.Uint64()}[source.IntN(5)]
-		if got, want := s.store.leafNear(&s.store.pathCache.recent, root, hash), s.store.leafOfHash(root, hash); &got[0] != &want[0] {
+		r = s.store.pathCache.recentFor(root, hash)
+		if got, want := s.store.leafNear(r, root, hash), s.store.leafOfHash(root, hash); &got[0] != &want[0] {
 			t.Fatalf("step %d: the hash %#x leads to another leaf", i, hash)
 		}
 	}

@@ -55,6 +55,15 @@ func (r Row) Integer() (int64, bool) {
 	return int64(readNumber(code, data, 0)), true
 }
 
+// ValueInteger is a faster equivalent of Value().Integer().
+func (r Row) ValueInteger() (int64, bool) {
+	code, data := r.second()
+	if code < codeSmallInteger || code >= codeScore {
+		return 0, false
+	}
+	return int64(readNumber(code, data, 0)), true
+}
+
 // Text is a faster equivalent of Element().Bytes(scratch).
 func (r Row) Text(scratch *[MaxIntegerLength]byte) []byte {
 	code, data := r.first()

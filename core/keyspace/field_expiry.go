@@ -294,7 +294,7 @@ func (s *store) leafOfTime(index uint32, hash uint64) []byte {
 	if s.pathCache.known(index, hash) != nil {
 		return s.leafOfHash(index, hash)
 	}
-	return s.leafNear(&s.pathCache.recent, index, hash)
+	return s.leafNear(s.pathCache.recentFor(index, hash), index, hash)
 }
 
 // timeIndexRoot returns the root of the member index of a hash's expiring fields, or 0.

@@ -27,8 +27,10 @@ type pathCache struct {
 	// byHash maps the low byte of a hash to an index in paths. After a collision, one of the paths
 	// is searched again.
 	byHash [256]uint8
-	// recent is the leaf of the last field time that was read. Its root is 0 if it is invalid.
-	recent leafRange
+	// recent has the leaves of the last field times that were read, because the fields in one leaf
+	// of a hash alternate between a few leaves of the index. The root of an invalid one is 0.
+	recent [3]leafRange
+	oldest int
 }
 
 // cachedPath is the path from a tree's root to a hash. During the descent, path.leaf is the next
@@ -53,7 +55,24 @@ func (d *pathCache) known(root uint32, hash uint64) *path {
 }
 
 // forget invalidates all paths when a tree changes shape.
-func (d *pathCache) forget() { d.count, d.recent.root = 0, 0 }
+func (d *pathCache) forget() {
+	d.count = 0
+	for i := range d.recent {
+		d.recent[i].root = 0
+	}
+}
+
+// recentFor returns the one of recent that has a hash, or else the oldest.
+func (d *pathCache) recentFor(root uint32, hash uint64) *leafRange {
+	for i := range d.recent {
+		if r := &d.recent[i]; r.root == root && hash-r.low <= r.high-r.low {
+			return r
+		}
+	}
+	r := &d.recent[d.oldest]
+	d.oldest = (d.oldest + 1) % len(d.recent)
+	return r
+}
 
 // expectedElement is a field or member of the key at the given index in the window.
 type expectedElement struct {

@@ -1,7 +1,6 @@
 package rdb
 
 import (
-	"bytes"
 	"encoding/binary"
 	"math"
 	"slices"
@@ -29,7 +28,8 @@ type valueWriter struct {
 	begun bool
 	// next is the index of the next element of a collection, or byte of a string.
 	next int
-	// packed is the value's compact encoding, if it uses one.
+	// packed is the value's compact encoding, if it uses one. It is valid until the Encoder begins
+	// another value.
 	packed []byte
 	// minTime is the earliest expiry time of a hash's fields.
 	minTime int64
@@ -89,6 +89,10 @@ func (e *Encoder) packRows(value keyspace.Value, most int) []byte {
 		case keyspace.List:
 			longest = 0
 		case keyspace.Hash:
+			if number, ok := row.ValueInteger(); ok {
+				e.pack.integer(number)
+				break
+			}
 			text := row.ValueText(&e.scratch)
 			e.pack.text(text)
 			longest = max(longest, len(text))
@@ -99,7 +103,7 @@ func (e *Encoder) packRows(value keyspace.Value, most int) []byte {
 			return nil
 		}
 	}
-	return bytes.Clone(e.pack.finish()) // the Encoder may begin another value first
+	return e.pack.finish()
 }
 
 // packScore adds a score to the listpack as a string.
@@ -143,7 +147,7 @@ func (e *Encoder) packIntegers(set keyspace.Value) []byte {
 		numbers = append(numbers, number)
 	}
 	slices.Sort(numbers)
-	packed := binary.LittleEndian.AppendUint32(make([]byte, 0, 8+width*len(numbers)), uint32(width))
+	packed := binary.LittleEndian.AppendUint32(e.pack.data[:0], uint32(width))
 	packed = binary.LittleEndian.AppendUint32(packed, uint32(len(numbers)))
 	for _, number := range numbers {
 		for range width {
@@ -151,6 +155,7 @@ func (e *Encoder) packIntegers(set keyspace.Value) []byte {
 			number >>= 8
 		}
 	}
+	e.pack.data = packed
 	return packed
 }
 

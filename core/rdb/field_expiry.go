@@ -139,10 +139,19 @@ func (w *valueWriter) appendTimedHash(e *Encoder, dst []byte, hash keyspace.Valu
 			dst = appendNumber(dst, 0)
 		}
 		dst = e.appendText(dst, field)
-		dst = e.appendText(dst, row.ValueText(&e.scratch))
+		dst = e.appendFieldValue(dst, row)
 		if e.Format == Valkey9 {
 			dst = binary.LittleEndian.AppendUint64(dst, uint64(cmp.Or(at, -1)))
 		}
 	}
 	return dst, true
+}
+
+// appendFieldValue appends the value of a field, without formatting an integer.
+func (e *Encoder) appendFieldValue(dst []byte, row keyspace.Row) []byte {
+	if number, ok := row.ValueInteger(); ok && number == int64(int32(number)) {
+		e.work += textCost
+		return appendInteger(dst, int32(number))
+	}
+	return e.appendText(dst, row.ValueText(&e.scratch))
 }

@@ -204,6 +204,7 @@ func (s *Snapshot) appendKey(dst []byte, slot slots.Slot, key []byte, value keys
 	if whole || value.CopySize() <= wholeSize {
 		dst = w.appendAll(&s.encoder, dst, value)
 	} else {
+		w.packed = slices.Clone(w.packed)
 		s.large.slot, s.large.key, s.large.valueWriter = slot, append([]byte{}, key...), w
 	}
 	s.left -= s.encoder.work - before
