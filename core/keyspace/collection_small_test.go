@@ -11,7 +11,7 @@ import (
 // drawAdd returns the rows of an Add. Few are repeated, long, or out of order.
 func drawAdd(draws *random.Stream, kind Type, count int) (rows [][]byte) {
 	element := func(i int) []byte {
-		if draws.Chance(4 * count) {
+		if draws.IntN(4*count) == 0 {
 			i = draws.IntN(count)
 		}
 		switch draws := random.New(uint64(i * count)); draws.IntN(6) {
@@ -22,7 +22,7 @@ func drawAdd(draws *random.Stream, kind Type, count int) (rows [][]byte) {
 		case 2:
 			return fmt.Appendf(bytes.Repeat([]byte{'x'}, draws.IntN(1+draws.IntN(70))), "%d", i)
 		}
-		if draws.Chance(8 * count) {
+		if draws.IntN(8*count) == 0 {
 			return fmt.Appendf(bytes.Repeat([]byte{'x'}, draws.IntN(2)*maxElementText), "%d", i)
 		}
 		return fmt.Appendf(nil, "e:%d", i)
@@ -31,8 +31,8 @@ func drawAdd(draws *random.Stream, kind Type, count int) (rows [][]byte) {
 		var row []byte
 		if kind == SortedSet {
 			score := float64(i*i*i)/2 - 3
-			if draws.Chance(2 * count) {
-				score = -3
+			if draws.IntN(2*count) == 0 {
+				score = float64((i-1)*(i-1)*(i-1))/2 - 3 // that of the previous row
 			}
 			row = AppendScore(row, ScoreOf(score))
 		}
@@ -86,11 +86,11 @@ func TestFirstTimesAreAsAfterOneMutationForEachField(t *testing.T) {
 		all := Mutation{Kind: ExpireFields}
 		for _, row := range rows[:min(len(rows), 4+draws.IntN(16))] {
 			field, _ := cutElement(row)
-			if draws.Chance(50) {
+			if draws.IntN(50) == 0 {
 				field = []byte("missing")
 			}
 			at := int64(1+draws.IntN(4)) << (14 * draws.IntN(4))
-			if draws.Chance(50) {
+			if draws.IntN(50) == 0 {
 				at = 0
 			}
 			one := Mutation{Kind: ExpireFields}

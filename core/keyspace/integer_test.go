@@ -12,7 +12,7 @@ func TestParseDigitsMatchesParseInteger(t *testing.T) {
 	for range 50_000 {
 		var text [10]byte
 		for i := range text {
-			if text[i] = '0' + byte(draws.IntN(10)); draws.Chance(10) {
+			if text[i] = '0' + byte(draws.IntN(10)); draws.IntN(10) == 0 {
 				text[i] = byte(draws.IntN(256))
 			}
 		}

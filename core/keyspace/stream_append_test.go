@@ -84,13 +84,13 @@ func TestPendingEntriesAgreeWithSingleOnes(t *testing.T) {
 			entries, name := make([]PendingEntry, 1+source.IntN(1<<source.IntN(8))), consumers[source.IntN(1+source.IntN(4))]
 			for i := range entries {
 				id := next
-				if next++; source.Chance(20) {
+				if next++; source.IntN(20) == 0 {
 					id = uint64(source.IntN(int(next) + 5))
 				}
 				entries[i] = PendingEntry{ID: StreamID{id / 300, id % 300}, Delivered: int64(next), Deliveries: next % 3}
 				each.Pending(group, name, entries[i:i+1])
 			}
-			if all.Pending(group, name, entries); source.Chance(2) {
+			if all.Pending(group, name, entries); source.IntN(2) == 0 {
 				batched.Apply(Mutation{Kind: ChangeStream, Slot: slots.Of(key), Key: key, Value: all})
 				single.Apply(Mutation{Kind: ChangeStream, Slot: slots.Of(key), Key: key, Value: each})
 				all, each = nil, nil

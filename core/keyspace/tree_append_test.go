@@ -11,7 +11,7 @@ import (
 
 // drawText draws a string of any encoding. Most are short.
 func drawText(draws *random.Stream) []byte {
-	if draws.Chance(10) {
+	if draws.IntN(10) == 0 {
 		sizes := []int{0, 1, longPrefixFrom - 1, longPrefixFrom, maxShortText, maxShortText + 1, maxElementText - 10, maxElementText, maxElementText + 1}
 		return bytes.Repeat([]byte{'x'}, sizes[draws.IntN(len(sizes))])
 	}
@@ -49,7 +49,7 @@ func TestAppendingManyMatchesAppendingEach(t *testing.T) {
 				each.Apply(e)
 				all.Value = append(all.Value, e.Value...)
 			}
-			if many.Apply(all); draws.Chance(4) { // shares the last leaf
+			if many.Apply(all); draws.IntN(4) == 0 { // shares the last leaf
 				both(Mutation{Kind: Copy, Slot: slot, Key: key, Value: []byte("{key}copy")})
 			}
 			if err := many.Check(); err != nil || many.Digest() != each.Digest() {

@@ -21,7 +21,7 @@ func TestConvertedPayloadsMatchElements(t *testing.T) {
 	var decoder Decoder
 	for seed := range uint64(longtest.Pick(1500, 15000)) {
 		space, draws, kind := keyspace.New(1), random.New(seed), kinds[seed%uint64(len(kinds))]
-		if draws.Chance(4) {
+		if draws.IntN(4) == 0 {
 			space.SetScale(points.Scale(1 + draws.IntN(100)))
 		}
 		payload := AppendFooter(drawCollection(draws, kind))
@@ -98,7 +98,7 @@ func drawCollection(draws *random.Stream, kind byte) []byte {
 	intset := binary.LittleEndian.AppendUint64(nil, uint64(count)<<32|4)
 	for i := range count {
 		number := (i - 3) * (i%7*9973 + 1)
-		if draws.Chance(8 * count) {
+		if draws.IntN(8*count) == 0 {
 			number = -3 // the first
 		}
 		intset = binary.LittleEndian.AppendUint32(intset, uint32(number))
@@ -117,7 +117,7 @@ func drawCollection(draws *random.Stream, kind byte) []byte {
 			pack.text(fmt.Append(nil, score.Float()))
 			plain = binary.LittleEndian.AppendUint64(plain, bitsOfScore(score))
 		}
-		if kind == typeListpacks && (draws.Chance(100) || i == count-1) {
+		if kind == typeListpacks && (draws.IntN(100) == 0 || i == count-1) {
 			nodes, pack = e.appendText(appendLength(nodes, packedNode), pack.finish()), listpackWriter{}
 			nodeCount++
 		}

@@ -16,10 +16,10 @@ import (
 // drawNumber returns a number that is often close to a power of two or ten.
 func drawNumber(draws *random.Stream) int64 {
 	number := int64(1) << draws.IntN(1+draws.IntN(63))
-	if draws.Chance(4) {
+	if draws.IntN(4) == 0 {
 		number = []int64{10, 48, 100, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9}[draws.IntN(10)]
 	}
-	if draws.Chance(4) {
+	if draws.IntN(4) == 0 {
 		number = -number
 	}
 	return number + int64(draws.IntN(3)) - 1
@@ -27,15 +27,16 @@ func drawNumber(draws *random.Stream) int64 {
 
 // drawElement returns a number or a string. One string in rarely may be long.
 func drawElement(draws *random.Stream, rarely int) []byte {
-	if draws.Chance(2) {
+	if draws.IntN(2) == 0 {
 		return fmt.Append(nil, drawNumber(draws))
 	}
 	text := make([]byte, draws.IntN(12))
-	if draws.Chance(rarely) {
+	if draws.IntN(rarely) == 0 {
 		text = make([]byte, []int{20, 31, 32, 63, 126, 191, 1024}[draws.IntN(7)]+draws.IntN(3)-1)
 	}
+	letters := 1 + draws.IntN(8) // few make it compressible
 	for i := range text {
-		text[i] = "0-7xyz\x80\xff"[draws.IntN(8)]
+		text[i] = "x0-7yz\x80\xff"[draws.IntN(letters)]
 	}
 	return text
 }
@@ -44,7 +45,7 @@ func TestRowsAreWrittenAsOneByOne(t *testing.T) {
 	for seed := range uint64(longtest.Pick(200, 2000)) {
 		draws, space := random.New(seed), keyspace.New(1)
 		kind := []keyspace.Type{keyspace.List, keyspace.PlainSet, keyspace.Hash, keyspace.SortedSet}[seed%4]
-		m, onlyNumbers := keyspace.Mutation{Kind: keyspace.Add, Value: keyspace.BeginAdd(nil, kind)}, draws.Chance(4)
+		m, onlyNumbers := keyspace.Mutation{Kind: keyspace.Add, Value: keyspace.BeginAdd(nil, kind)}, draws.IntN(4) == 0
 		if kind == keyspace.List {
 			m = keyspace.Mutation{Kind: keyspace.Insert}
 		}
@@ -83,14 +84,14 @@ func drawStream(draws *random.Stream) (*keyspace.Space, keyspace.StreamView) {
 	for i := range names {
 		for range 1 + draws.IntN(1<<draws.IntN(6)) {
 			name := []byte("a-name-of-a-field-that-is-quite-long")[:draws.IntN(1+draws.IntN(36))]
-			if draws.Chance(20) {
+			if draws.IntN(20) == 0 {
 				name = drawElement(draws, 8)
 			}
 			names[i] = append(names[i], name)
 		}
 	}
-	if last := len(names[0]) - 1; draws.Chance(2) { // they differ only at the end
-		names[1] = append(slices.Clip(names[0]), []byte("x"))
+	if last := len(names[0]) - 1; draws.IntN(2) == 0 { // they differ only at the end
+		names[1] = append(slices.Clip(names[0]), []byte("x"))[:max(1, last+2*draws.IntN(2))]
 		names[2] = append(slices.Clone(names[0][:last]), bytes.ToUpper(names[0][last]))
 	}
 	var change keyspace.StreamChange
@@ -98,13 +99,13 @@ func drawStream(draws *random.Stream) (*keyspace.Space, keyspace.StreamView) {
 	space.Apply(keyspace.Mutation{Kind: keyspace.ChangeStream, Value: change})
 	id := keyspace.StreamID{Milliseconds: []uint64{0, 1.7e12, 1<<47 - 50}[draws.IntN(3)]}
 	for range 1 + draws.IntN(1<<draws.IntN(10)) {
-		if step := max(1, uint64(uint32(drawNumber(draws)))>>draws.IntN(32)); draws.Chance(2) {
+		if step := max(1, uint64(uint32(drawNumber(draws)))>>draws.IntN(32)); draws.IntN(2) == 0 {
 			id.Sequence += step
 		} else {
 			id = keyspace.StreamID{Milliseconds: id.Milliseconds + step, Sequence: []uint64{0, 0, 1, 247}[draws.IntN(4)]}
 		}
 		list := names[0]
-		if draws.Chance(rarely) {
+		if draws.IntN(rarely) == 0 {
 			list = names[draws.IntN(3)]
 		}
 		var fields [][]byte
