@@ -177,14 +177,15 @@ func TestEntriesAreReadAsOneByOne(t *testing.T) {
 
 func TestRestoredStreamEqualsOriginal(t *testing.T) {
 	var d Decoder
+	var e Encoder
 	for seed := range uint64(longtest.Pick(300, 3000)) {
 		original, stream := drawStream(random.New(seed))
 		var change keyspace.StreamChange
 		change.State(keyspace.StreamState{LastID: stream.LastID, Added: uint64(stream.Len())})
 		original.Apply(keyspace.Mutation{Kind: keyspace.ChangeStream, Value: change})
 		value, _ := original.Peek(0, nil)
-		space := keyspace.New(1)
-		restored, err := d.Decode(space, new(Encoder).AppendPayload(nil, value))
+		space, payload := keyspace.New(1), e.AppendPayload(nil, value)
+		restored, err := d.Decode(space, payload)
 		if err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
@@ -193,6 +194,9 @@ func TestRestoredStreamEqualsOriginal(t *testing.T) {
 		}
 		if err := space.Check(); err != nil || space.Digest() != original.Digest() {
 			t.Fatalf("seed %d: the streams differ, or %v", seed, err)
+		}
+		if value, _ = space.Peek(0, nil); !bytes.Equal(e.AppendPayload(nil, value), payload) {
+			t.Fatalf("seed %d: the payloads differ", seed)
 		}
 	}
 }
