@@ -95,14 +95,15 @@ func (s *span) putKey(at uint8, id StreamID) (next uint8) {
 }
 
 // putValues is packLike for the fields between two offsets of record, and a list of the given size.
-// If that is 0, it is packInterleaved. It returns the offset after the result, or 0 if the entry has
-// other names.
+// If that is 0, it is packInterleaved. It returns the offset after the result, or 0 if the entry
+// has other names.
 func (s *span) putValues(to uint8, record *span, from, end uint8, list *span, listSize uint8) (next uint8) {
 	s[to] = list[0]
 	to++
 	name := min(listSize, 1)
 	for from < end {
-		if listSize > 0 { // a short name is stored as it is encoded in a record, unless it is an integer
+		if listSize > 0 {
+			// A short name is stored as it is encoded in a record, unless it is an integer.
 			size := 1 + record[from]
 			if name >= listSize || record[from] >= longPrefixFrom || !record.equal(from, list, name, size) {
 				return 0

@@ -177,15 +177,22 @@ func (w *valueWriter) appendAll(e *Encoder, dst []byte, value keyspace.Value) []
 // will need. append would grow it by only a quarter, and leave five times that size as garbage.
 func (w *valueWriter) growAhead(dst []byte, value keyspace.Value) []byte {
 	const large, margin, maxFactor = 128 << 10, 64 << 10, 32
+	const reusable = 512 << 10 // the largest buffer that a command keeps
 	if len(dst) < large || cap(dst)-len(dst) >= margin {
 		return dst
 	}
-	more := int64(len(dst))
-	if left := value.Count() - w.next; w.next > 0 && left > 0 { // assume rows of the same size
-		more = min(more*int64(left)/int64(w.next), maxFactor*more)
-		more += int64(len(dst))/8 + more/4 + margin
+	written := int64(len(dst))
+	size := 2 * written
+	if left := int64(value.Count() - w.next); w.next > 0 && left > 0 { // assume equal rows
+		more := min(written*left/int64(w.next), maxFactor*written)
+		size = written + more + margin
+		if size > reusable {
+			size += written/8 + more/4
+		} else {
+			size = reusable
+		}
 	}
-	return append(make([]byte, 0, min(int64(len(dst))+more, math.MaxInt)), dst...)
+	return append(make([]byte, 0, min(size, math.MaxInt)), dst...)
 }
 
 // append appends the next part of a value, doing about limit bytes of work. It reports whether the

@@ -200,8 +200,8 @@ func (r *reader) text() []byte {
 	return r.take(r.length())
 }
 
-// nodeText is like text, but the result is valid only until the next call. Unless it is long, it has
-// spare capacity, so that the fast paths can take its last entries too.
+// nodeText is like text, but the result is valid only until the next call. Unless it is long, it
+// has spare capacity, so that the fast paths can take its last entries too.
 func (r *reader) nodeText() []byte {
 	r.node.reset()
 	r.slab, r.node = r.node, r.slab
