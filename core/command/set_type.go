@@ -428,10 +428,10 @@ func (c *Context) combineSets(operation setOperation) {
 	start, count := len(c.Reply.Buf), 0
 	visit := func(row keyspace.Row) {
 		count++
-		if store {
-			members.add(c, row.Text(&c.scratch), 0)
+		if member := row.Text(&c.scratch); store {
+			members.add(c, member, 0)
 		} else {
-			c.writeElement(row)
+			c.Reply.Bulk(member)
 		}
 	}
 	switch operation {

@@ -297,14 +297,6 @@ func (s *store) leafOfTime(index uint32, hash uint64) []byte {
 	return s.leafNear(s.pathCache.recentFor(index, hash), index, hash)
 }
 
-// timeIndexRoot returns the root of the member index of a hash's expiring fields, or 0.
-func (v Value) timeIndexRoot() uint32 {
-	if !v.header.hasFieldTimes() {
-		return 0
-	}
-	return v.meta().members
-}
-
 // times returns the tree of expiring fields, ordered by expiry time.
 func (v Value) times() tree {
 	root, _ := readTimes(v.store.arena.at(v.ref).inlineText(v.header))

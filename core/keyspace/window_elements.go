@@ -21,6 +21,8 @@ type pathCache struct {
 	// need none, so these are valid only once timesFetched is set.
 	timePaths    [windowKeys]cachedPath
 	timesFetched bool
+	// timeRoots has the root of each of those indexes, or 0 if there is none.
+	timeRoots [windowKeys]uint32
 	// count is the number of valid paths. Creating or freeing a node resets it, because nothing
 	// else changes which leaf covers a hash.
 	count int
@@ -115,7 +117,10 @@ func (s *Space) fetchElements() {
 		cached := &d.paths[d.count]
 		cached.hash, cached.root, cached.path.height, cached.path.leaf = s.store.hashCell(&element), root, 0, root
 		d.byHash[uint8(cached.hash)] = uint8(d.count)
-		d.timePaths[d.count].root = value.timeIndexRoot()
+		d.timeRoots[d.count] = 0
+		if value.HasFieldTimes() {
+			d.timeRoots[d.count] = value.meta().members
+		}
 		d.count++
 	}
 	for level := 0; s.store.descend(d.paths[:d.count], level); {
@@ -134,7 +139,8 @@ func (s *store) fetchTimes() {
 	paths := d.timePaths[:d.count]
 	for i := range paths {
 		cached := &paths[i]
-		cached.hash, cached.path.height, cached.path.leaf = d.paths[i].hash, 0, cached.root
+		cached.hash, cached.root = d.paths[i].hash, d.timeRoots[i]
+		cached.path.height, cached.path.leaf = 0, cached.root
 		if cached.root == 0 {
 			cached.path.height = -1 // descend skips it
 		}
