@@ -10,8 +10,8 @@ import (
 
 // batchSplitter divides the clients' input into several steps while replies are large. The node
 // collects the replies of a step in one buffer, which should stay in the processor's cache until
-// it is written. The splitter predicts their size from the previous batch, and likewise chooses
-// the size of the next reads.
+// it is written. The splitter predicts their size from the previous batch, and likewise chooses the
+// size of the next reads.
 type batchSplitter struct {
 	// perInput is the average size of the replies to one input of the previous batch.
 	perInput uint64

@@ -134,9 +134,9 @@ const maxRuns = 20_000
 // measureRow runs batches on the servers in turn. It starts again with more runs, the same for all
 // servers, if a batch is much too short. A nil session is skipped.
 func (o Options) measureRow(ctx context.Context, sessions []*session, r row) ([]Cost, error) {
-	samples := make([][]Cost, len(sessions))
+	samples, costs := make([][]Cost, len(sessions)), make([]Cost, len(sessions))
 	for runs, batches := 1, 0; batches < o.Repeats; {
-		fastest, slowest, most := o.Batch, time.Duration(1), maxRuns
+		totals, most := make([]time.Duration, len(sessions)), maxRuns
 		for i, s := range sessions {
 			if s == nil {
 				continue
@@ -149,9 +149,20 @@ func (o Options) measureRow(ctx context.Context, sessions []*session, r row) ([]
 				return nil, fmt.Errorf("%s: %w", s.server.Kind, err)
 			}
 			samples[i] = append(samples[i], cost)
-			fastest, slowest = min(fastest, max(total, 1)), max(slowest, total)
+			costs[i] = mean(samples[i])
+			totals[i] = max(total, 1)
 			if s.blocked { // most blocked clients must stay blocked
 				most = max(s.hundredth()/10/o.Repeats, 1)
+			}
+		}
+		if len(r.prepare) == 0 { // otherwise the totals include the preparation
+			dropSlowPeers(sessions, totals)
+		}
+		fastest, slowest := o.Batch, time.Duration(1)
+		for i, total := range totals {
+			if sessions[i] != nil {
+				fastest = min(fastest, total)
+				slowest = max(slowest, total)
 			}
 		}
 		fitting := min(o.fittingRuns(runs, fastest, slowest), most)
@@ -160,13 +171,23 @@ func (o Options) measureRow(ctx context.Context, sessions []*session, r row) ([]
 			clear(samples)
 		}
 	}
-	costs := make([]Cost, len(sessions))
-	for i, taken := range samples {
-		if len(taken) > 0 {
-			costs[i] = mean(taken)
+	return costs, nil
+}
+
+// hopeless is how many times slower than another peer a peer must be to run no further batches.
+const hopeless = 20
+
+// dropSlowPeers removes the peers that cannot be the better one. They would keep the batches so
+// short that the other servers' times are mostly those of waking up.
+func dropSlowPeers(sessions []*session, totals []time.Duration) {
+	isPeer := func(i int) bool { return sessions[i] != nil && sessions[i].server.Kind != server.Ember }
+	for slow := range sessions {
+		for fast := range sessions {
+			if isPeer(slow) && isPeer(fast) && totals[slow] > hopeless*totals[fast] {
+				sessions[slow] = nil
+			}
 		}
 	}
-	return costs, nil
 }
 
 // maxOverrun is how many times Batch the slowest server may take.
