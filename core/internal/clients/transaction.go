@@ -89,10 +89,13 @@ func (t *Table) Enqueue(c *Client, p *Request, droppedInput int) {
 // usualArgument bytes each. That is less than QueuedOverhead charges for.
 const maxAhead, usualArgument = 1024, 8
 
+// maxCarved limits what carve takes from a spare, and so what it wastes at the end of each.
+const maxCarved = 256
+
 // carve returns count elements, never nil. It takes them from spare, which it replaces with ahead
 // elements when that runs out.
 func carve[T any](spare *[]T, count, ahead int) []T {
-	if count >= ahead {
+	if count >= ahead || count > maxCarved {
 		return make([]T, count)
 	}
 	if count >= len(*spare) {

@@ -3,6 +3,7 @@ package clients
 import (
 	"bytes"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"testing"
 )
@@ -25,5 +26,20 @@ func TestQueuedArgumentsAreSeparateCopies(t *testing.T) {
 		if !slices.EqualFunc(queued.Args, want[i], bytes.Equal) || slices.ContainsFunc(queued.Args, isNil) {
 			t.Fatalf("command %d is %q, want %q", i, queued.Args, want[i])
 		}
+	}
+}
+
+// A value of 4 KiB is just over half of what a long queue allocates ahead.
+func TestQueueAllocatesAboutWhatItIsChargedFor(t *testing.T) {
+	table, c := &Table{LargeArgument: 1 << 20}, &Client{}
+	request := &Request{Args: [][]byte{[]byte("SET"), []byte("key"), make([]byte, 4<<10)}}
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for range 4 * maxAhead {
+		table.Enqueue(c, request, 0)
+	}
+	runtime.ReadMemStats(&after)
+	if allocated := after.TotalAlloc - before.TotalAlloc; allocated > uint64(c.queueBytes)*5/4 {
+		t.Errorf("a queue of %d bytes has allocated %d", c.queueBytes, allocated)
 	}
 }
