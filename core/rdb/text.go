@@ -124,8 +124,11 @@ func appendLength(dst []byte, length int) []byte {
 
 // appendNumber appends a number in the length encoding.
 func appendNumber(dst []byte, number uint64) []byte {
-	if number <= math.MaxUint32 {
+	switch {
+	case number <= math.MaxInt32:
 		return appendLength(dst, int(number))
+	case number <= math.MaxUint32: // an int of 32 bits would be negative
+		return binary.BigEndian.AppendUint32(append(dst, length32), uint32(number))
 	}
 	return binary.BigEndian.AppendUint64(append(dst, length64), number)
 }
