@@ -198,7 +198,9 @@ func (c *Context) field(name, value string) {
 }
 
 // fieldInt writes one entry of a map.
-func (c *Context) fieldInt(name string, value int) {
+func (c *Context) fieldInt(name string, value int) { c.fieldInt64(name, int64(value)) }
+
+func (c *Context) fieldInt64(name string, value int64) {
 	c.Reply.BulkString(name)
-	c.Reply.Int(int64(value))
+	c.Reply.Int(value)
 }

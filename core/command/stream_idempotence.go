@@ -386,6 +386,6 @@ func (c *Context) writeIdempotence(stream keyspace.StreamView, s *idempotence) {
 	c.fieldInt("idmp-maxsize", int(s.size))
 	c.fieldInt("pids-tracked", producers)
 	c.fieldInt("iids-tracked", iids)
-	c.fieldInt("iids-added", int(s.added))
-	c.fieldInt("iids-duplicates", int(s.duplicate))
+	c.fieldInt64("iids-added", s.added)
+	c.fieldInt64("iids-duplicates", s.duplicate)
 }

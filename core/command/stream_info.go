@@ -132,8 +132,8 @@ func (c *Context) writeConsumer(consumer keyspace.StreamConsumer, count int64) {
 	c.Reply.Map(5)
 	c.Reply.BulkString("name")
 	c.Reply.Bulk(consumer.Name)
-	c.fieldInt("seen-time", int(consumer.Seen))
-	c.fieldInt("active-time", int(consumer.Active))
+	c.fieldInt64("seen-time", consumer.Seen)
+	c.fieldInt64("active-time", consumer.Active)
 	c.fieldInt("pel-count", consumer.PendingCount())
 	c.writePendingField(consumer.PendingCount(), consumer.Pending(keyspace.StreamID{}), count, false)
 }
@@ -227,11 +227,11 @@ func streamConsumersInfo(c *Context) {
 		c.Reply.BulkString("name")
 		c.Reply.Bulk(consumer.Name)
 		c.fieldInt("pending", consumer.PendingCount())
-		c.fieldInt("idle", int(max(0, c.Wall-consumer.Seen)))
+		c.fieldInt64("idle", max(0, c.Wall-consumer.Seen))
 		inactive := consumer.Active
 		if inactive >= 0 {
 			inactive = c.Wall - inactive
 		}
-		c.fieldInt("inactive", int(inactive))
+		c.fieldInt64("inactive", inactive)
 	}
 }
