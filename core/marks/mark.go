@@ -149,6 +149,7 @@ const (
 	StagedKeyDropped
 	ReplicaOnProbation
 	PrimaryStandsAside
+	StringAttached
 
 	// Count is the number of marks.
 	Count
@@ -294,6 +295,7 @@ var rows = [Count]struct{ name, meaning string }{
 	NoticeDelayed:         {"notice-delayed", "a commit notice waits for the next entry"},
 	ReplicaOnProbation:    {"replica-on-probation", "a replica stalls again soon after a stall, so it rejoins the in-sync set later"},
 	PrimaryStandsAside:    {"primary-stands-aside", "a primary whose sync hangs falls silent, so that a replica takes over"},
+	StringAttached:        {"string-attached", "a reply has a long string that is not copied"},
 }
 
 // TableResizesInSteps is the former name of TableDivides.

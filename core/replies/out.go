@@ -102,6 +102,7 @@ func (o *Out) To(q *Queue) {
 
 // AttachBulk writes a bulk string without copying it. The text must never change.
 func (o *Out) AttachBulk(text []byte) {
+	o.marks.Hit(marks.StringAttached)
 	header := strconv.AppendInt(append(o.Writer.Buf, '$'), int64(len(text)), 10)
 	header = append(header, "\r\n"...)
 	o.attachments = append(o.attachments, attachment{at: len(header), bytes: text})
