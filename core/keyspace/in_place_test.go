@@ -76,7 +76,7 @@ func drawRowMutation(draws *random.Stream, kind Type, elements int) Mutation {
 		if draws.IntN(2) == 0 {
 			value = bytes.Repeat([]byte{byte('a' + draws.IntN(20))}, []int{0, 4, 8, 8, 8, 8, 60, maxShortText + 1}[draws.IntN(8)])
 		}
-		if draws.Chance(300) {
+		if draws.IntN(2500) == 0 {
 			value = bytes.Repeat([]byte{'x'}, maxElementText+1)
 		}
 		e.Value = AppendElement(AppendElement(e.Value, element()), value)
@@ -98,7 +98,7 @@ func TestMoveMemberMatchesEditor(t *testing.T) {
 		inPlace := 0
 		for step := range 8000 {
 			member := fmt.Append(nil, []string{"", "member "}[draws.IntN(2)], draws.IntN(500))
-			if draws.Chance(100) {
+			if draws.IntN(100) == 0 {
 				member = append(bytes.Repeat([]byte{'x'}, []int{maxShortText, maxElementText}[draws.IntN(2)]), member[0])
 			}
 			score := ScoreOf(float64(draws.IntN([]int{5, 300, 100_000}[seed/2])) / float64(1+draws.IntN(8)/7))

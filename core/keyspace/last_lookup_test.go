@@ -50,7 +50,7 @@ func TestCachedLookupsDoNotChangeResults(t *testing.T) {
 
 // drawElementAmong draws an integer, a short string or an external one.
 func drawElementAmong(draws *random.Stream, count int) []byte {
-	if draws.Chance(30) {
+	if draws.IntN(30) == 0 {
 		return fmt.Appendf(nil, "%0*d", maxElementText+1, draws.IntN(4))
 	}
 	return fmt.Append(nil, []string{"", "element "}[draws.IntN(2)], draws.IntN(count))

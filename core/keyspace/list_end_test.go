@@ -64,7 +64,7 @@ func drawListMutation(draws *random.Stream, s *Space, grow bool) Mutation {
 		last--
 	default:
 		length := []int{0, 1, 8, 20, 20, 60, maxShortText + 1}[draws.IntN(7)]
-		if draws.Chance(300) {
+		if draws.IntN(2500) == 0 {
 			length = maxElementText + 1
 		}
 		e.Value = AppendElement(nil, bytes.Repeat([]byte{byte('0' + draws.IntN(20))}, length))

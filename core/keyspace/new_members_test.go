@@ -22,7 +22,7 @@ func TestAddNewMembersAgreesWithAdds(t *testing.T) {
 			e := Mutation{Kind: Add, Slot: slot, Key: key, Value: BeginAdd(nil, SortedSet)}
 			for end := i + 1 + draws.IntN(1<<draws.IntN(12)); i < end; i++ {
 				member := fmt.Append(nil, []string{"", "member "}[draws.IntN(2)], i)
-				if draws.Chance(300) {
+				if draws.IntN(300) == 0 {
 					member = fmt.Appendf(nil, "%0*d", maxElementText+draws.IntN(2), i)
 				}
 				score := []int{i, -i, 0, draws.IntN(100)}[seed/2]

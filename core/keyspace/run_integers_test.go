@@ -14,7 +14,7 @@ func TestNewSetOfIntegersIsAsAfterOneAddForEachMember(t *testing.T) {
 		all, bits := addOf(PlainSet), 1+draws.IntN(64)
 		for i := range 1 + draws.IntN(1<<draws.IntN(10)) {
 			member := fmt.Append(nil, []int64{int64(i), int64(draws.Uint64()) >> (64 - bits)}[seed%2])
-			if draws.Chance(200) {
+			if draws.IntN(200) == 0 {
 				member = []byte([]string{"", "01", "-0", "1x", "9223372036854775808"}[draws.IntN(5)])
 			}
 			all.Value = AppendElement(all.Value, member)
