@@ -50,6 +50,8 @@ type geoRoom struct {
 const fewMatches = 32
 
 // newGeoQuery returns the query of c.geo, with the defaults. The caller resets c.geo afterwards.
+//
+// float: distances are defined on floating-point numbers
 func (c *Context) newGeoQuery() *geoQuery {
 	if c.geo == nil {
 		c.geo = &geoRoom{}
@@ -104,8 +106,6 @@ func (s *geoQuery) compare(a, b geoMatch) int {
 
 // geoSearch implements GEOSEARCH, GEORADIUS and their variants. key and options are argument
 // positions.
-//
-// float: distances are defined on floating-point numbers
 func (c *Context) geoSearch(key, options int) {
 	set, found, ok := c.findOrRead(c.Args[key])
 	if !ok {

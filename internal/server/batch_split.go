@@ -17,7 +17,7 @@ type batchSplitter struct {
 	perInput uint64
 	// largeRequests is set if the previous batch had largeRequest bytes for each command.
 	largeRequests bool
-	// input is the size of the previous batch in bytes, and took the time that the loop spent on it.
+	// input is the size of the previous batch in bytes, and took the loop's time for it.
 	input uint64
 	took  time.Duration
 	part  core.ClientBatch

@@ -62,6 +62,10 @@ func (c *checker) checkPackageDoc(p *goPackage) {
 		"package %s has no package comment: add a doc.go that says what it is for and cites its sources", p.dir)
 }
 
+// dispatchLoop is the only function that may be long. It is Lua's flat switch of instructions,
+// which any call would slow down.
+const dispatchLoop = "core/lua/execute.go execute"
+
 func (c *checker) checkLengths(file *goFile) {
 	if file.lines > maxFileLines {
 		c.report(file.name, file.lines, RuleFileLength,
@@ -69,7 +73,7 @@ func (c *checker) checkLengths(file *goFile) {
 	}
 	for _, declaration := range file.syntax.Decls {
 		function, ok := declaration.(*ast.FuncDecl)
-		if !ok {
+		if !ok || file.name+" "+function.Name.Name == dispatchLoop {
 			continue
 		}
 		if lines := c.module.line(function.End()) - c.module.line(function.Pos()) + 1; lines > maxFunctionLines {
