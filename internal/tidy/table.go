@@ -67,7 +67,9 @@ var dependencies = []row{
 		"core/internal/fragments", "core/internal/preempt", "core/keyspace", "core/step", "core/slots", "core/wire",
 	}},
 	{packages: "core/script", ours: []string{"core/internal/library", "core/lua", "core/resp"}},
-	{packages: "core/replies", ours: []string{"core/internal/preempt", "core/internal/tally", "core/resp", "core/session", "core/step", "core/marks"}},
+	{packages: "core/replies", ours: []string{
+		"core/internal/preempt", "core/internal/tally", "core/resp", "core/session", "core/step", "core/marks",
+	}},
 
 	// The components of core.Node. Each may import the packages above, and the listed components.
 	{packages: "core/internal/env", ours: component()},
