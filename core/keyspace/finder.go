@@ -1,9 +1,8 @@
 package keyspace
 
 import (
+	"encoding/binary"
 	"iter"
-
-	"github.com/zeebo/xxh3"
 )
 
 // A Finder looks up many members in one set or sorted set. It takes them as the rows of another
@@ -119,15 +118,33 @@ func (f *Finder) place(row Row) (word *uint64, bits uint64) {
 	var hash uint64
 	switch code, data := row.first(); {
 	case code <= maxShortText:
-		hash = xxh3.Hash(data[:code])
+		hash = filterHash(data[:code])
 	case code < codeScore:
-		const odd = 0x9e3779b97f4a7c15 // 2⁶⁴ divided by the golden ratio
-		hash = readNumber(code, data, 0) * odd
-		hash = (hash ^ hash>>32) * odd
+		hash = scramble(readNumber(code, data, 0))
 	default:
-		hash = xxh3.Hash(row.store.longTextOf(code, data, nil))
+		hash = filterHash(row.store.longTextOf(code, data, nil))
 	}
 	return &f.filter[hash>>32*uint64(len(f.filter))>>32], 1<<(hash>>14%64) | 1<<(hash>>20%64) | 1<<(hash>>26%64)
+}
+
+// scramble makes the high bits of a number depend on all of its bits.
+func scramble(number uint64) uint64 {
+	const odd = 0x9e3779b97f4a7c15 // 2⁶⁴ divided by the golden ratio
+	number *= odd
+	return (number ^ number>>32) * odd
+}
+
+// filterHash returns the filter's hash of a string.
+func filterHash(text []byte) uint64 {
+	hash := uint64(len(text))
+	for ; len(text) >= 8; text = text[8:] {
+		hash = scramble(hash ^ binary.LittleEndian.Uint64(text))
+	}
+	var rest uint64
+	for _, b := range text {
+		rest = rest<<8 | uint64(b)
+	}
+	return scramble(hash ^ rest<<8)
 }
 
 // Members iterates over a set or sorted set in the order in which a Finder looks its members

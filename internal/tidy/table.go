@@ -40,7 +40,7 @@ var dependencies = []row{
 	{packages: "core/keyspace", ours: []string{
 		"core/internal/decimal", "core/internal/library", "core/internal/slotmap", "core/internal/preempt",
 		"core/internal/listpack", "core/slots", "core/wire", "core/random", "core/marks", "core/points",
-	}, others: []string{"github.com/zeebo/xxh3"}},
+	}},
 	{packages: "core/internal/fragments", ours: []string{"core/keyspace", "core/slots"}},
 	{packages: "core/rdb", ours: []string{
 		"core/internal/decimal", "core/internal/library", "core/internal/listpack", "core/keyspace", "core/slots",
