@@ -219,7 +219,31 @@ func (w *Writer) aggregate(kind byte, n, width int) {
 	if n < 0 {
 		panic(fmt.Sprintf("resp: aggregate %q of %d elements", kind, n))
 	}
-	w.number(kind, int64(n)*int64(width))
+	elements := int64(n) * int64(width)
+	if elements >= manyElements || len(w.Buf) >= preempt.Piece {
+		w.reserve(elements)
+	}
+	w.number(kind, elements)
+}
+
+const (
+	// usualElement is a guess at the size of an element, and manyElements of them fill a piece.
+	usualElement = 16
+	manyElements = preempt.Piece / usualElement
+	// maxReserved limits the bytes that reserve adds beyond what append would.
+	maxReserved = 64 << 20
+)
+
+// reserve makes room for the elements of a large reply. append grows a large buffer by only a
+// quarter, so it would copy the reply about five times.
+func (w *Writer) reserve(elements int64) {
+	const margin = 4 << 10
+	wanted := int(min(elements, maxReserved/usualElement))*usualElement + margin
+	if cap(w.Buf)-len(w.Buf) >= wanted {
+		return
+	}
+	added := max(wanted, min(len(w.Buf), maxReserved), len(w.Buf)/4)
+	w.Buf = preempt.Append(make([]byte, 0, len(w.Buf)+added), w.Buf)
 }
 
 // AppendCommand appends a request, as clients send it.

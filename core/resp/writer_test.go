@@ -96,3 +96,26 @@ func TestWriterAllocatesNothing(t *testing.T) {
 		}
 	}
 }
+
+// A large reply moves a few times while it grows, whether it is flat or nested.
+func TestLargeRepliesRarelyMove(t *testing.T) {
+	const count = 1 << 20
+	for _, nested := range []bool{false, true} {
+		var w Writer
+		w.Array(count)
+		moves, first := 0, &w.Buf[0]
+		for range count {
+			if nested {
+				w.Array(2)
+				w.BulkString("the name of a field")
+			}
+			w.BulkString("value")
+			if &w.Buf[0] != first {
+				moves, first = moves+1, &w.Buf[0]
+			}
+		}
+		if moves > 2 || string(w.Buf[:10]) != "*1048576\r\n" {
+			t.Errorf("nested %t: %d moves, and the reply begins with %q", nested, moves, w.Buf[:10])
+		}
+	}
+}
