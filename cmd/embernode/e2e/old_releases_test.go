@@ -43,6 +43,7 @@ var releases = []release{
 	{commit: "995fe231", firstHost: 1030, hasData: true, hasBackups: true},
 	// format level 4
 	{commit: "12dbab18", firstHost: 1040, hasData: true, hasBackups: true, hasCurrentVersion: true},
+	{commit: "d5a7040d", firstHost: 1050, hasData: true, hasBackups: true, hasCurrentVersion: true},
 }
 
 // nodes returns the size of the release's cluster.
