@@ -32,8 +32,6 @@ type release struct {
 	//	COMMIT-standalone.zip   node/ is the directory of a single standalone node after SIGKILL,
 	//	                        copy/ is from embernode backup, and backup/ from backup-cluster
 	hasBackups bool
-	// hasCurrentVersion is set for a commit that has the same version number as this one.
-	hasCurrentVersion bool
 }
 
 var releases = []release{
@@ -42,8 +40,8 @@ var releases = []release{
 	{commit: "c3258e2", firstHost: 1020, hasData: true}, // the last commit without slot labels
 	{commit: "995fe231", firstHost: 1030, hasData: true, hasBackups: true},
 	// format level 4
-	{commit: "12dbab18", firstHost: 1040, hasData: true, hasBackups: true, hasCurrentVersion: true},
-	{commit: "d5a7040d", firstHost: 1050, hasData: true, hasBackups: true, hasCurrentVersion: true},
+	{commit: "12dbab18", firstHost: 1040, hasData: true, hasBackups: true},
+	{commit: "d5a7040d", firstHost: 1050, hasData: true, hasBackups: true},
 }
 
 // nodes returns the size of the release's cluster.

@@ -62,7 +62,7 @@ func TestRollingUpgrade(t *testing.T) {
 
 	restartAs(firstReplica, current, syscall.SIGTERM)
 	// A commit that is no release may have the current version.
-	if slices.ContainsFunc(releases, func(r release) bool { return r.commit == *from && !r.hasCurrentVersion }) {
+	if slices.ContainsFunc(releases, func(r release) bool { return r.commit == *from }) {
 		c.awaitStatus(current, "The nodes run different versions", false)
 	}
 	crash(first, firstReplica) // from the earlier release to the current one
