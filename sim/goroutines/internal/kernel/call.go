@@ -3,15 +3,13 @@
 package kernel
 
 import (
-	"math/bits"
-	"net/netip"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
 
 // A call is a system call. Its arguments may point into the caller's stack, which moves when it
-// grows, so neither a call nor the memory that it refers to may reach the heap.
+// grows, so neither a call, nor an address, nor the result of address.read may reach the heap.
 type call struct {
 	number  uintptr
 	args    [6]uintptr
@@ -21,63 +19,97 @@ type call struct {
 func (c *call) int(i int) int { return int(c.args[i]) }
 
 //go:nocheckptr
-func (c *call) pointer(i int) unsafe.Pointer {
+func (c *call) address(i int) address {
 	if c.onStack[i] != nil {
-		return c.onStack[i]
+		return address{local: c.onStack[i]}
 	}
-	return *(*unsafe.Pointer)(unsafe.Pointer(&c.args[i]))
+	return address{local: *(*unsafe.Pointer)(unsafe.Pointer(&c.args[i]))}
 }
 
-// bytes returns the buffer whose address and length are the arguments i and i+1.
-func (c *call) bytes(i int) []byte { return unsafe.Slice((*byte)(c.pointer(i)), c.int(i+1)) }
+// bytes reads the buffer whose address and length are the arguments i and i+1.
+func (c *call) bytes(i int) []byte { return c.address(i).read(c.int(i + 1)) }
 
-// vectors is like bytes for an array of buffers.
-func (c *call) vectors(i int) []unix.Iovec {
-	return unsafe.Slice((*unix.Iovec)(c.pointer(i)), c.int(i+1))
+// setBytes copies as much of data as fits to that buffer, and returns the number of bytes.
+func (c *call) setBytes(i int, data []byte) int {
+	n := min(len(data), c.int(i+1))
+	c.address(i).write(data[:n])
+	return n
 }
 
-func (c *call) text(i int) string { return unix.BytePtrToString((*byte)(c.pointer(i))) }
+func (c *call) text(i int) string { return c.address(i).text() }
+
+// vectors returns the array of buffers whose address and length are the arguments i and i+1.
+func (c *call) vectors(i int) vectors { return vectors{c.address(i), c.int(i + 1)} }
+
+// An address is a place in the memory of a call's caller. The kernel touches that memory only
+// through an address.
+type address struct {
+	local unsafe.Pointer
+}
+
+func (a address) isNull() bool { return a.local == nil }
+
+func (a address) add(offset uintptr) address { return address{local: unsafe.Add(a.local, offset)} }
+
+// follow returns the address that is stored at a.
+func (a address) follow() address { return address{local: *(*unsafe.Pointer)(a.local)} }
+
+// read returns size bytes, which the kernel must neither change nor keep.
+func (a address) read(size int) []byte { return unsafe.Slice((*byte)(a.local), size) }
+
+func (a address) write(data []byte) { copy(unsafe.Slice((*byte)(a.local), len(data)), data) }
+
+// text reads a string that ends with a zero byte.
+func (a address) text() string { return unix.BytePtrToString((*byte)(a.local)) }
+
+// load reads a value, which must contain no pointer.
+func load[T any](a address) (value T) {
+	copy(bytesOf(&value), a.read(int(unsafe.Sizeof(value))))
+	return value
+}
+
+// store writes a value, which must contain no pointer.
+func store[T any](a address, value T) { a.write(bytesOf(&value)) }
+
+func bytesOf[T any](value *T) []byte {
+	return unsafe.Slice((*byte)(unsafe.Pointer(value)), unsafe.Sizeof(*value))
+}
+
+// vectors is an array of struct iovec.
+type vectors struct {
+	first address
+	count int
+}
+
+func (v vectors) buffer(i int) (start address, size int) {
+	vector := v.first.add(uintptr(i) * unix.SizeofIovec)
+	return vector.follow(), load[int](vector.add(unsafe.Offsetof(unix.Iovec{}.Len)))
+}
+
+// size returns the total size of the buffers.
+func (v vectors) size() (total int) {
+	for i := range v.count {
+		_, size := v.buffer(i)
+		total += size
+	}
+	return total
+}
 
 // gather returns a copy of the buffers' contents.
-func gather(vectors []unix.Iovec) (data []byte) {
-	for _, v := range vectors {
-		data = append(data, unsafe.Slice(v.Base, v.Len)...)
+func (v vectors) gather() (data []byte) {
+	for i := range v.count {
+		start, size := v.buffer(i)
+		data = append(data, start.read(size)...)
 	}
 	return data
 }
 
 // scatter copies as much of data to the buffers as fits.
-func scatter(vectors []unix.Iovec, data []byte) {
-	for _, v := range vectors {
-		data = data[copy(unsafe.Slice(v.Base, v.Len), data):]
+func (v vectors) scatter(data []byte) {
+	for i := 0; i < v.count && len(data) > 0; i++ {
+		start, size := v.buffer(i)
+		size = min(size, len(data))
+		start.write(data[:size])
+		data = data[size:]
 	}
-}
-
-// readAddress decodes a struct sockaddr. The result is invalid unless it is an IPv4 address.
-func readAddress(from unsafe.Pointer) netip.AddrPort {
-	if from == nil || *(*uint16)(from) != unix.AF_INET {
-		return netip.AddrPort{}
-	}
-	a := (*unix.RawSockaddrInet4)(from)
-	return netip.AddrPortFrom(netip.AddrFrom4(a.Addr), bits.ReverseBytes16(a.Port))
-}
-
-// writeAddress encodes a struct sockaddr and its size. An invalid address stands for an end of a
-// socket pair.
-func writeAddress(to unsafe.Pointer, size *uint32, a netip.AddrPort) {
-	switch {
-	case to == nil:
-	case a.IsValid():
-		port := bits.ReverseBytes16(a.Port())
-		*(*unix.RawSockaddrInet4)(to) = unix.RawSockaddrInet4{Family: unix.AF_INET, Port: port, Addr: a.Addr().As4()}
-		*size = unix.SizeofSockaddrInet4
-	default:
-		*(*uint16)(to) = unix.AF_UNIX
-		*size = 2
-	}
-}
-
-// setAddress is writeAddress for the arguments i and i+1.
-func (c *call) setAddress(i int, a netip.AddrPort) {
-	writeAddress(c.pointer(i), (*uint32)(c.pointer(i+1)), a)
 }

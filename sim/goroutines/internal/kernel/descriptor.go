@@ -119,12 +119,12 @@ func (p *process) control(d *descriptor, c *call) (int, unix.Errno) {
 	case unix.F_GETFD, unix.F_SETFD, unix.F_SETPIPE_SZ:
 	case unix.F_SETLK, unix.F_SETLKW: // these locks never conflict within one process
 	case unix.F_GETLK:
-		(*unix.Flock_t)(c.pointer(2)).Type = unix.F_UNLCK
+		store[int16](c.address(2), unix.F_UNLCK) // the first field of struct flock
 	case unix.F_OFD_SETLK, unix.F_OFD_SETLKW:
 		if d.file == nil {
 			return 0, unix.EINVAL
 		}
-		lock := (*unix.Flock_t)(c.pointer(2))
+		lock := load[unix.Flock_t](c.address(2))
 		if lock.Start != 0 || lock.Len != 0 {
 			return 0, p.unsupported("range lock", "only locks on whole files are simulated")
 		}

@@ -11,11 +11,10 @@ import (
 	"strings"
 
 	"github.com/ember-cluster/ember/sim"
-	"golang.org/x/sys/unix"
 )
 
 // fail ends the run. The stack is not part of the hash.
-func (p *process) fail(verdict sim.Verdict, check, detail string, stack []uintptr) {
+func (p *process) fail(verdict sim.Verdict, check, detail string, stack []runtime.Frame) {
 	p.die()
 	world := p.host.World()
 	if world.Failure() != nil {
@@ -29,7 +28,7 @@ func (p *process) fail(verdict sim.Verdict, check, detail string, stack []uintpt
 
 // panicked fails the run for a panic that the calling goroutine did not recover from.
 func (p *process) panicked(value any) {
-	stack := callers()
+	stack := p.callers()
 	p.fail(sim.Crashed, culprit(stack), fmt.Sprint("panic: ", value), stack)
 }
 
@@ -41,30 +40,27 @@ func (p *process) handlerPanicked(value any) {
 	if slices.Contains(p.kernel.options.Tolerate, handlerPanic) {
 		return
 	}
-	stack := callers()
-	isPanic := func(pc uintptr) bool { return runtime.FuncForPC(pc-1).Name() == "runtime.gopanic" }
+	stack := p.callers()
+	isPanic := func(frame runtime.Frame) bool { return frame.Function == "runtime.gopanic" }
 	stack = stack[slices.IndexFunc(stack, isPanic)+1:]
 	detail := fmt.Sprintf("panic: %v. net/http has recovered from it; to allow that, add %q to Test.Tolerate.", value, handlerPanic)
 	p.fail(sim.Crashed, culprit(stack), detail, stack)
 }
 
-// unsupported fails the run, unless the test tolerates the name.
-func (p *process) unsupported(name, detail string) unix.Errno {
-	if !slices.Contains(p.kernel.options.Tolerate, name) {
-		p.fail(Unsupported, name, fmt.Sprintf("%s. If the program does not need it, add %q to Test.Tolerate.", detail, name), callers())
-	}
-	return unix.ENOSYS
-}
-
-// unsupportedCall is unsupported for the current system call, which it names after its wrapper.
-func (p *process) unsupportedCall(c *call) (int, unix.Errno) {
-	name := culprit(callers())
-	return 0, p.unsupported(name, fmt.Sprintf("system call %d is not simulated, or not with these arguments", c.number))
-}
-
-func callers() []uintptr {
+// callers returns the stack of the goroutine that has called the kernel.
+func (p *process) callers() []runtime.Frame {
 	stack := make([]uintptr, 64)
-	return stack[:runtime.Callers(1, stack)]
+	return framesOf(stack[:runtime.Callers(1, stack)])
+}
+
+func framesOf(stack []uintptr) (all []runtime.Frame) {
+	frames := runtime.CallersFrames(stack)
+	for more := len(stack) > 0; more; {
+		var frame runtime.Frame
+		frame, more = frames.Next()
+		all = append(all, frame)
+	}
+	return all
 }
 
 var hiddenFrames = []string{
@@ -73,11 +69,8 @@ var hiddenFrames = []string{
 
 // programFrames returns a stack without the frames of the simulator, the runtime and the entry
 // points of system calls. It is empty for the world's goroutine.
-func programFrames(stack []uintptr) (all []runtime.Frame) {
-	frames := runtime.CallersFrames(stack)
-	for more := len(stack) > 0; more; {
-		var frame runtime.Frame
-		frame, more = frames.Next()
+func programFrames(stack []runtime.Frame) (all []runtime.Frame) {
+	for _, frame := range stack {
 		name := path.Base(frame.Function)
 		if name == "sim.(*World).step" {
 			return nil
@@ -92,7 +85,7 @@ func programFrames(stack []uintptr) (all []runtime.Frame) {
 
 // culprit returns the name of the program's innermost function, such as "unix.EpollCreate1". It
 // skips a logger's Panic and what that calls, or all such panics would look like the same failure.
-func culprit(stack []uintptr) string {
+func culprit(stack []runtime.Frame) string {
 	frames := programFrames(stack)
 	for i, frame := range slices.Backward(frames) {
 		if loggerPanic.MatchString(frame.Function) {

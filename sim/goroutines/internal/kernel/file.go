@@ -43,22 +43,24 @@ func (p *process) fileCall(f *file, c *call) (n int, err unix.Errno) {
 	case pollOpen:
 		return 0, unix.EPERM // as for a real file
 	case unix.SYS_READ:
-		n, err = p.read(f, c.bytes(1), f.offset)
-		f.offset += int64(n)
+		data, err := p.read(f, c.int(2), f.offset)
+		f.offset += int64(len(data))
+		return c.setBytes(1, data), err
 	case unix.SYS_PREAD64:
-		return p.read(f, c.bytes(1), int64(c.int(3)))
+		data, err := p.read(f, c.int(2), int64(c.int(3)))
+		return c.setBytes(1, data), err
 	case unix.SYS_WRITE:
 		return p.writeNext(f, p.kernel.stage(c.bytes(1)))
 	case unix.SYS_WRITEV:
-		return p.writeNext(f, gather(c.vectors(1)))
+		return p.writeNext(f, c.vectors(1).gather())
 	case unix.SYS_PWRITE64:
 		return p.write(f, p.kernel.stage(c.bytes(1)), int64(c.int(3)))
 	case unix.SYS_LSEEK:
 		return p.seek(f, int64(c.int(1)), c.int(2))
 	case unix.SYS_FSTAT:
-		p.files.stat(f.node, (*unix.Stat_t)(c.pointer(1)))
+		store(c.address(1), p.files.stat(f.node))
 	case unix.SYS_FSTATFS:
-		p.files.statDisk((*unix.Statfs_t)(c.pointer(1)))
+		store(c.address(1), p.files.statDisk())
 	case unix.SYS_FTRUNCATE:
 		if !f.writable() {
 			return 0, unix.EINVAL
@@ -69,7 +71,9 @@ func (p *process) fileCall(f *file, c *call) (n int, err unix.Errno) {
 	case unix.SYS_FSYNC, unix.SYS_FDATASYNC:
 		return 0, p.sync(f.node)
 	case unix.SYS_GETDENTS64:
-		return f.list(c.bytes(1))
+		buffer := p.kernel.borrow(c.int(2))
+		n, err := f.list(buffer)
+		return c.setBytes(1, buffer[:n]), err
 	case unix.SYS_FLOCK:
 		kinds := map[int]int16{unix.LOCK_SH: unix.F_RDLCK, unix.LOCK_EX: unix.F_WRLCK, unix.LOCK_UN: unix.F_UNLCK}
 		return 0, p.lock(f, kinds[c.int(1)&^unix.LOCK_NB], c.int(1)&unix.LOCK_NB == 0)
@@ -99,28 +103,36 @@ func (p *process) seek(f *file, offset int64, whence int) (int, unix.Errno) {
 	return int(offset), 0
 }
 
-func (p *process) read(f *file, to []byte, offset int64) (int, unix.Errno) {
+// read returns at most size bytes, in a borrowed buffer.
+func (p *process) read(f *file, size int, offset int64) ([]byte, unix.Errno) {
 	n := f.node
 	switch {
 	case offset < 0:
-		return 0, unix.EINVAL
+		return nil, unix.EINVAL
 	case f.flags&unix.O_ACCMODE == unix.O_WRONLY:
-		return 0, unix.EBADF
+		return nil, unix.EBADF
 	case n.is(unix.S_IFDIR):
-		return 0, unix.EISDIR
+		return nil, unix.EISDIR
 	case n.device == deviceNull, n.device == deviceOutput:
-		return 0, 0
+		return nil, 0
 	case n.device == deviceRandom:
-		p.random().Fill(to)
-		return len(to), 0
+		return p.randomBytes(size), 0
 	case n.device == deviceBootID:
 		id := fmt.Sprintf("%08x-0000-4000-8000-%012x\n", p.host.PowerLosses(), slices.Index(p.host.World().Hosts(), p.host))
-		return copy(to, id[min(offset, int64(len(id))):]), 0
+		id = id[min(offset, int64(len(id))):]
+		return []byte(id[:min(size, len(id))]), 0
 	}
 	p.files.writeBack(n)
-	buffer := p.kernel.borrow(int(max(min(int64(len(to)), p.files.size(n)-offset), 0)))
+	buffer := p.kernel.borrow(int(max(min(int64(size), p.files.size(n)-offset), 0)))
 	count, err := p.files.content(n).ReadAt(buffer, offset)
-	return copy(to, buffer[:count]), errno(err)
+	return buffer[:count], errno(err)
+}
+
+// randomBytes returns a borrowed buffer.
+func (p *process) randomBytes(size int) []byte {
+	buffer := p.kernel.borrow(size)
+	p.random().Fill(buffer)
+	return buffer
 }
 
 // borrow returns a buffer that is valid until the kernel is unlocked. A caller's own may be on its

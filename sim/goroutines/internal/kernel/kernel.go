@@ -11,6 +11,7 @@ import (
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/transport"
+	"golang.org/x/sys/unix"
 )
 
 // A Kernel is the operating system of all hosts in one world.
@@ -24,6 +25,8 @@ type Kernel struct {
 	boots    int           // of all hosts
 	steps    atomic.Uint64 // for the watchdog
 	buffer   []byte        // see borrow
+	// pages is the real descriptor of a file in memory, which the kernel and all programs can map.
+	pages int
 
 	// dialers lets the accepting end of a stream find the dialing end. See stream.go.
 	dialers map[transport.StreamID]*socket
@@ -49,7 +52,11 @@ func New(options Options) (*Kernel, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading the setup's temporary files: %w", err)
 	}
-	k := &Kernel{options: options, initial: initial, dialers: map[transport.StreamID]*socket{}, largeDatagrams: map[uint64][]byte{}}
+	pages, err := unix.MemfdCreate("pages", unix.MFD_CLOEXEC)
+	if err != nil {
+		return nil, fmt.Errorf("memfd_create: %w", err)
+	}
+	k := &Kernel{options: options, initial: initial, pages: pages, dialers: map[transport.StreamID]*socket{}, largeDatagrams: map[uint64][]byte{}}
 	go k.watch(time.Tick(options.SpinLimit / 8))
 	return k, nil
 }

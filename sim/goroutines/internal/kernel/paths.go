@@ -146,7 +146,7 @@ func (p *process) pathCall(c *call) (int, unix.Errno) {
 		if !at.node.is(unix.S_IFLNK) {
 			return 0, unix.EINVAL
 		}
-		return copy(c.bytes(2), at.node.target), 0
+		return c.setBytes(2, []byte(at.node.target)), 0
 	case unix.SYS_UNLINKAT:
 		if err := at.removable(c.int(2)&unix.AT_REMOVEDIR != 0); err != 0 {
 			return 0, err
@@ -155,16 +155,20 @@ func (p *process) pathCall(c *call) (int, unix.Errno) {
 	case unix.SYS_LINKAT, unix.SYS_RENAMEAT, unix.SYS_RENAMEAT2:
 		return p.moveCall(at, c)
 	case unix.SYS_NEWFSTATAT:
-		fs.stat(at.node, (*unix.Stat_t)(c.pointer(2)))
+		store(c.address(2), fs.stat(at.node))
 	case unix.SYS_STATFS:
-		fs.statDisk((*unix.Statfs_t)(c.pointer(1)))
+		store(c.address(1), fs.statDisk())
 	case unix.SYS_FCHMODAT:
 		at.node.setPermissions(c.int(2))
 	case unix.SYS_UTIMENSAT:
-		if times := (*[2]unix.Timespec)(c.pointer(2)); times == nil || times[1].Nsec == unix.UTIME_NOW {
+		modified := unix.Timespec{Nsec: unix.UTIME_NOW}
+		if !c.address(2).isNull() {
+			modified = load[[2]unix.Timespec](c.address(2))[1]
+		}
+		if modified.Nsec == unix.UTIME_NOW {
 			at.node.modified = fs.now()
-		} else if times[1].Nsec != unix.UTIME_OMIT {
-			at.node.modified = times[1].Nano()
+		} else if modified.Nsec != unix.UTIME_OMIT {
+			at.node.modified = modified.Nano()
 		}
 	case unix.SYS_TRUNCATE:
 		return 0, fs.resize(at.node, int64(c.int(1)))
@@ -262,9 +266,9 @@ func (p *process) open(at place, flags int, permissions uint32) (int, unix.Errno
 	return p.install(&descriptor{file: &file{node: at.node, flags: flags}})
 }
 
-func (fs *fileSystem) stat(n *inode, s *unix.Stat_t) {
+func (fs *fileSystem) stat(n *inode) unix.Stat_t {
 	size, modified := fs.size(n), unix.NsecToTimespec(n.modified)
-	*s = unix.Stat_t{
+	s := unix.Stat_t{
 		Dev: 1, Ino: uint64(n.number), Nlink: 1, Mode: n.mode, Size: size, Blksize: pageSize, Blocks: (size + 511) / 512,
 		Atim: modified, Mtim: modified, Ctim: modified,
 	}
@@ -274,13 +278,15 @@ func (fs *fileSystem) stat(n *inode, s *unix.Stat_t) {
 			s.Nlink++
 		}
 	}
+	return s
 }
 
 // statDisk reports a disk of 1 TiB, which is either empty or full.
-func (fs *fileSystem) statDisk(s *unix.Statfs_t) {
+func (fs *fileSystem) statDisk() unix.Statfs_t {
 	const blocks = 1 << 40 / pageSize
-	*s = unix.Statfs_t{Type: unix.EXT4_SUPER_MAGIC, Bsize: pageSize, Frsize: pageSize, Blocks: blocks, Files: blocks, Ffree: blocks}
+	s := unix.Statfs_t{Type: unix.EXT4_SUPER_MAGIC, Bsize: pageSize, Frsize: pageSize, Blocks: blocks, Files: blocks, Ffree: blocks}
 	if fs.host.SimulatedDisk().Faults().Capacity == 0 {
 		s.Bfree, s.Bavail = blocks, blocks
 	}
+	return s
 }

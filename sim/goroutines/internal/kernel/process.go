@@ -26,13 +26,15 @@ const (
 	uptime = time.Hour
 	// preemption is the chance of yielding under PointPreempt, in parts per million.
 	preemption = 250_000
-	processID  = 1000
+	// firstProcessID is the lowest ID of a process.
+	firstProcessID = 1000
 )
 
 // A process is one boot of a program.
 type process struct {
 	kernel     *Kernel
 	host       *sim.Host
+	id         int
 	goroutines scheduler
 	draws      *random.Moments
 	input      func(args []string)
@@ -67,6 +69,7 @@ func newProcess(k *Kernel, m *machine, program Program) *process {
 	p := &process{
 		kernel: k, host: m.host, draws: m.host.Moments("goroutines"), input: program.Input,
 		globals:         newGlobals(append([]string{m.host.Name()}, program.Args...)),
+		id:              firstProcessID + k.boots,
 		umask:           0o022,
 		environment:     slices.Clone(program.Env),
 		firstDescriptor: lowestDescriptor + k.boots*maxDescriptors,
@@ -143,7 +146,7 @@ func (p *process) step(prepare func()) {
 	case p.unwinding != nil:
 		panic(p.unwinding)
 	case spinning != nil:
-		p.fail(sim.Stalled, CheckSpinning, "goroutines keep running, and virtual time passes only while all are blocked", spinning)
+		p.fail(sim.Stalled, CheckSpinning, "goroutines keep running, and virtual time passes only while all are blocked", framesOf(spinning))
 	case outsideGoroutine:
 		p.unsupported("outside goroutine", "simulated code has synchronized with a goroutine that was started outside the simulation")
 	}

@@ -6,7 +6,6 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
-	"unsafe"
 
 	"github.com/ember-cluster/ember/transport"
 	"golang.org/x/sys/unix"
@@ -47,6 +46,25 @@ func (s *socket) notify() {
 	s.changed.Broadcast()
 }
 
+// networkCall answers the calls that only sockets and pipes have. It reports whether c is one.
+func (p *process) networkCall(c *call) (n int, err unix.Errno, known bool) {
+	switch c.number {
+	case unix.SYS_SOCKET:
+		n, err = p.openSocket(c)
+	case unix.SYS_SOCKETPAIR:
+		err = p.openPair(c.address(3), c.int(1))
+	case unix.SYS_PIPE2:
+		err = p.openPair(c.address(0), c.int(1))
+	case unix.SYS_BIND, unix.SYS_LISTEN, unix.SYS_CONNECT, unix.SYS_ACCEPT4, unix.SYS_SHUTDOWN, unix.SYS_GETSOCKNAME,
+		unix.SYS_GETPEERNAME, unix.SYS_GETSOCKOPT, unix.SYS_SETSOCKOPT, unix.SYS_SENDTO, unix.SYS_RECVFROM, unix.SYS_SENDMSG,
+		unix.SYS_RECVMSG, pollOpen, pollReset, pollWait, pollSetDeadline, pollUnblock:
+		n, err = p.descriptorCall(c)
+	default:
+		return 0, 0, false
+	}
+	return n, err, true
+}
+
 func (p *process) openSocket(c *call) (int, unix.Errno) {
 	family, kind := c.int(0), c.int(1)&^(unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC)
 	switch {
@@ -63,7 +81,7 @@ func (p *process) openSocket(c *call) (int, unix.Errno) {
 }
 
 // openPair creates two connected sockets, which also serve as a pipe.
-func (p *process) openPair(fds *[2]int32, flags int) unix.Errno {
+func (p *process) openPair(fds address, flags int) unix.Errno {
 	ends := [2]*socket{p.newSocket(flags), p.newSocket(flags)}
 	for i, s := range ends {
 		s.connected, s.stream.peer = true, ends[1-i]
@@ -71,7 +89,7 @@ func (p *process) openPair(fds *[2]int32, flags int) unix.Errno {
 		if err != 0 {
 			return err
 		}
-		fds[i] = int32(fd)
+		store(fds.add(4*uintptr(i)), int32(fd))
 	}
 	return 0
 }
@@ -194,19 +212,19 @@ func (p *process) trySocketCall(s *socket, c *call) (int, unix.Errno) {
 	switch c.number {
 	case unix.SYS_SETSOCKOPT:
 		if c.int(1) == unix.SOL_SOCKET && c.int(2) == unix.SO_LINGER {
-			linger := (*unix.Linger)(c.pointer(3))
+			linger := load[unix.Linger](c.address(3))
 			s.stream.aborts = linger.Onoff != 0 && linger.Linger == 0
 		}
 	case unix.SYS_GETSOCKOPT:
-		*(*int32)(c.pointer(3)) = s.option(c.int(1), c.int(2))
+		store(c.address(3), s.option(c.int(1), c.int(2)))
 	case unix.SYS_FSTAT:
-		*(*unix.Stat_t)(c.pointer(1)) = unix.Stat_t{Mode: unix.S_IFSOCK}
+		store(c.address(1), unix.Stat_t{Mode: unix.S_IFSOCK})
 	case unix.SYS_BIND:
-		return 0, p.bind(s, readAddress(c.pointer(1)))
+		return 0, p.bind(s, readAddress(c.address(1)))
 	case unix.SYS_LISTEN:
 		return 0, p.receiveAt(s)
 	case unix.SYS_CONNECT:
-		return 0, p.connect(s, readAddress(c.pointer(1)))
+		return 0, p.connect(s, readAddress(c.address(1)))
 	case unix.SYS_ACCEPT4:
 		if len(s.backlog) == 0 {
 			return 0, unix.EAGAIN
@@ -251,37 +269,35 @@ func (p *process) transferCall(s *socket, c *call) (int, unix.Errno) {
 	switch c.number {
 	case unix.SYS_READ:
 		data, _, err := s.receive(c.int(2), 0)
-		return copy(c.bytes(1), data), err
+		return c.setBytes(1, data), err
 	case unix.SYS_RECVFROM:
 		data, from, err := s.receive(c.int(2), c.int(3))
 		c.setAddress(4, from)
-		return copy(c.bytes(1), data), err
+		return c.setBytes(1, data), err
 	case unix.SYS_RECVMSG:
-		message := (*unix.Msghdr)(c.pointer(1))
-		vectors, size := unsafe.Slice(message.Iov, message.Iovlen), 0
-		for _, v := range vectors {
-			size += int(v.Len)
-		}
+		m := message{c.address(1)}
+		size := m.vectors().size()
 		truncated := len(s.datagrams) > 0 && len(s.datagrams[0].data) > size
 		data, from, err := s.receive(size, c.int(2))
 		if err == 0 {
-			scatter(vectors, data)
-			writeAddress(unsafe.Pointer(message.Name), &message.Namelen, from)
-			message.Controllen, message.Flags = 0, 0
+			m.vectors().scatter(data)
+			writeAddress(m.name(), m.nameSize(), from)
+			store[uint64](m.controlSize(), 0)
+			store[int32](m.flags(), 0)
 			if truncated {
-				message.Flags = unix.MSG_TRUNC
+				store[int32](m.flags(), unix.MSG_TRUNC)
 			}
 		}
 		return len(data), err
 	case unix.SYS_WRITE:
 		return p.send(s, c.bytes(1), s.remote)
 	case unix.SYS_WRITEV:
-		return p.send(s, gather(c.vectors(1)), s.remote)
+		return p.send(s, c.vectors(1).gather(), s.remote)
 	case unix.SYS_SENDTO:
-		return p.send(s, c.bytes(1), readAddress(c.pointer(4)))
+		return p.send(s, c.bytes(1), readAddress(c.address(4)))
 	case unix.SYS_SENDMSG:
-		if message := (*unix.Msghdr)(c.pointer(1)); message.Controllen == 0 {
-			return p.send(s, gather(unsafe.Slice(message.Iov, message.Iovlen)), readAddress(unsafe.Pointer(message.Name)))
+		if m := (message{c.address(1)}); load[uint64](m.controlSize()) == 0 {
+			return p.send(s, m.vectors().gather(), readAddress(m.name()))
 		}
 	case unix.SYS_LSEEK, unix.SYS_PREAD64, unix.SYS_PWRITE64:
 		return 0, unix.ESPIPE
