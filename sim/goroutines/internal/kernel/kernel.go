@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/transport"
 	"golang.org/x/sys/unix"
 )
 
@@ -28,10 +27,7 @@ type Kernel struct {
 	// pages is the real descriptor of a file in memory, which the kernel and all programs can map.
 	pages int
 
-	// dialers lets the accepting end of a stream find the dialing end. See stream.go.
-	dialers map[transport.StreamID]*socket
-	// largeDatagrams holds the datagrams that do not fit in a packet. See datagram.go.
-	largeDatagrams map[uint64][]byte
+	sharedNetwork
 }
 
 // A machine is the state of a host that outlives its process.
@@ -56,7 +52,7 @@ func New(options Options) (*Kernel, error) {
 	if err != nil {
 		return nil, fmt.Errorf("memfd_create: %w", err)
 	}
-	k := &Kernel{options: options, initial: initial, pages: pages, dialers: map[transport.StreamID]*socket{}, largeDatagrams: map[uint64][]byte{}}
+	k := &Kernel{options: options, initial: initial, pages: pages, sharedNetwork: newSharedNetwork()}
 	go k.watch(time.Tick(options.SpinLimit / 8))
 	return k, nil
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/transport"
 	"golang.org/x/sys/unix"
 )
 
@@ -57,12 +56,7 @@ type process struct {
 	files           *fileSystem
 	directory       *inode // the working directory
 
-	listen   func(port uint16) transport.Bus
-	buses    map[uint16]transport.Bus
-	bound    []*socket        // the listeners, and the UDP sockets that have a port
-	looped   []loopedDatagram // are on their way over the loopback interface
-	streams  map[transport.StreamID]*socket
-	lastPort uint16
+	network
 }
 
 func newProcess(k *Kernel, m *machine, program Program) *process {
@@ -74,11 +68,8 @@ func newProcess(k *Kernel, m *machine, program Program) *process {
 		environment:     slices.Clone(program.Env),
 		firstDescriptor: lowestDescriptor + k.boots*maxDescriptors,
 		files:           &m.files, directory: m.files.root,
-		buses: map[uint16]transport.Bus{}, streams: map[transport.StreamID]*socket{},
 	}
-	if p.listen = program.Listen; p.listen == nil {
-		p.listen = m.host.Listen
-	}
+	p.startNetwork(program.Listen)
 	p.goroutines = hooks.EmberNewProcess(p.syscall, p.request).(scheduler)
 	return p
 }
@@ -87,17 +78,10 @@ func newProcess(k *Kernel, m *machine, program Program) *process {
 func (p *process) Handle(e sim.Event) {
 	p.kernel.options.Event(p.host.World().Events())
 	p.step(func() {
-		switch e.Kind {
-		case sim.EventDatagram:
-			p.datagramArrived(&e)
-		case sim.EventStreamOpened, sim.EventStreamData, sim.EventStreamClosed:
-			p.streamChanged(&e)
-		case sim.EventTimer:
-			if e.Token == loopbackToken {
-				p.loopedDatagramArrived()
-			}
-		case sim.EventInput:
+		if e.Kind == sim.EventInput {
 			p.inputArrived(e.Args)
+		} else {
+			p.networkEvent(&e)
 		}
 	})
 }
