@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"io"
 
 	"github.com/ember-cluster/ember/storage"
@@ -98,4 +99,17 @@ func (f *file) WriteAt(p []byte, offset int64) (int, error) {
 func (f *file) Resize(size int64) error {
 	f.disk.record(f.truncated, size, nil)
 	return f.File.(interface{ Resize(size int64) error }).Resize(size)
+}
+
+// Punch sets a range to zeros, for package goroutines.
+func (f *file) Punch(start, end int64) error {
+	f.disk.record(fmt.Sprint("punch ", end-start, " bytes of ", f.name), start, nil)
+	return f.File.(interface{ Punch(start, end int64) error }).Punch(start, end)
+}
+
+// Extents lists the ranges after offset that are not holes, for package goroutines.
+func (f *file) Extents(offset int64, yield func(start, end int64) bool) {
+	f.File.(interface {
+		Extents(offset int64, yield func(start, end int64) bool)
+	}).Extents(offset, yield)
 }

@@ -69,7 +69,7 @@ func (d *Disk) CrashAt(units int) {
 			n = step.write.wholeSectors(n)
 		}
 		if n > 0 {
-			step.node.durable = step.write.apply(step.node.durable, n)
+			step.write.apply(&step.node.durable, n)
 		}
 	}
 	d.reboot()

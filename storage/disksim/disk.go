@@ -83,7 +83,7 @@ func (d *Disk) Open(name string) (storage.File, error) {
 	if n == nil {
 		return nil, failure("open", name, fs.ErrNotExist)
 	}
-	return &file{disk: d, node: n, name: name, boot: d.boot, end: int64(len(n.visible))}, nil
+	return &file{disk: d, node: n, name: name, boot: d.boot, end: n.visible.size}, nil
 }
 
 // Remove implements storage.Directory.
@@ -168,7 +168,7 @@ func (d *Disk) change(c change) {
 func (d *Disk) used() int64 {
 	var used int64
 	for _, e := range d.visible {
-		used += int64(len(e.node.visible))
+		used += e.node.visible.size
 	}
 	return used
 }
@@ -199,9 +199,7 @@ func (d *Disk) Clone() *Disk {
 	copies := map[*inode]*inode{}
 	copyOf := func(n *inode) *inode {
 		if copies[n] == nil {
-			copies[n] = &inode{
-				visible: slices.Clone(n.visible), durable: slices.Clone(n.durable), unsynced: slices.Clone(n.unsynced), unshared: n.unshared,
-			}
+			copies[n] = n.clone()
 		}
 		return copies[n]
 	}

@@ -30,5 +30,7 @@
 // Calling it on clones of a disk for each of the CrashPoints visits every state that a crash can
 // leave on a file system that preserves order.
 //
+// Files are sparse: a hole costs no memory, and a sync costs only what was written since the last.
+//
 // Faults stay in effect until they are changed; SetFaults(Faults{}) ends them all.
 package disksim

@@ -71,14 +71,12 @@ func (d *Disk) fails(rate int) bool {
 // returns false if there is no such byte.
 func (d *Disk) Flip(name string, offset int64, mask byte) bool {
 	n := d.visible.find(name)
-	if n == nil || offset < 0 || offset >= int64(len(n.durable)) {
+	if n == nil || offset < 0 || offset >= n.durable.size {
 		return false
 	}
 	n.unshare()
-	n.durable[offset] ^= mask
-	if offset < int64(len(n.visible)) {
-		n.visible[offset] ^= mask
-	}
+	n.durable.flip(offset, mask)
+	n.visible.flip(offset, mask)
 	return true
 }
 
@@ -87,14 +85,14 @@ func (d *Disk) Flip(name string, offset int64, mask byte) bool {
 func (d *Disk) Rot() (name string, offset int64, ok bool) {
 	var total int64
 	for _, e := range d.visible {
-		total += int64(len(e.node.durable))
+		total += e.node.durable.size
 	}
 	if total == 0 {
 		return "", 0, false
 	}
 	at := int64(d.failures.draw().Uint64N(uint64(total)))
 	for _, e := range d.visible {
-		if size := int64(len(e.node.durable)); at >= size {
+		if size := e.node.durable.size; at >= size {
 			at -= size
 			continue
 		}

@@ -40,13 +40,7 @@ func (f *file) ReadAt(p []byte, offset int64) (int, error) {
 		f.disk.counters.Failures++
 		return 0, failure("read", f.name, ErrFault)
 	}
-	if offset >= int64(len(f.node.visible)) {
-		if len(p) == 0 {
-			return 0, nil
-		}
-		return 0, io.EOF
-	}
-	n := copy(p, f.node.visible[offset:])
+	n := f.node.visible.read(p, offset)
 	if n < len(p) {
 		return n, io.EOF
 	}
@@ -77,7 +71,7 @@ func (f *file) room() int64 {
 	if f.disk.faults.Capacity == 0 {
 		return 1<<63 - 1
 	}
-	reserved := int64(len(f.node.visible)) - f.end // negative if WriteAt leaves a gap
+	reserved := f.node.visible.size - f.end // negative if WriteAt leaves a gap
 	return max(max(f.disk.faults.Capacity-f.disk.used(), 0)+reserved, 0)
 }
 
@@ -108,7 +102,7 @@ func (f *file) Reserve(n int64) error {
 	if err := f.check("reserve"); err != nil {
 		return err
 	}
-	if f.end+n > int64(len(f.node.visible)) {
+	if f.end+n > f.node.visible.size {
 		if n > f.room() {
 			return failure("reserve", f.name, storage.ErrFull)
 		}

@@ -11,43 +11,56 @@ const sectorSize = 512
 
 // An inode is a file's content, independent of its name.
 type inode struct {
-	visible []byte
+	visible content
 	// durable is the content that survives any crash. Invariant: unless a sync has failed, applying
 	// unsynced to durable gives visible.
-	durable []byte
+	durable content
 	// unsynced are the operations since the last Sync, in order.
 	unsynced []write
-	// unshared is set once visible has its own backing array. Most files are only appended to, and
-	// until then durable and the data of unsynced are slices of visible.
+	// unshared is set once visible has its own memory. Most files are only appended to, and until
+	// then durable and the data of unsynced share that of visible.
 	unshared bool
 }
 
 // unshare copies visible. It must be called before existing bytes are changed.
 func (n *inode) unshare() {
 	if !n.unshared {
-		n.visible, n.unshared = slices.Clone(n.visible), true
+		n.visible, n.unshared = n.visible.clone(), true
 	}
+}
+
+// clone returns a copy that shares no memory with n.
+func (n *inode) clone() *inode {
+	unsynced := slices.Clone(n.unsynced)
+	for i := range unsynced {
+		unsynced[i].data = slices.Clone(unsynced[i].data)
+	}
+	return &inode{visible: n.visible.clone(), durable: n.durable.clone(), unsynced: unsynced, unshared: n.unshared}
 }
 
 // write performs a write and records it as unsynced.
 func (n *inode) write(w write) {
-	if end := int64(len(n.visible)); !n.unshared && w.kind == writeData && w.offset == end {
-		n.visible = append(grow(n.visible, len(w.data)), w.data...)
-		w.data = slices.Clip(n.visible[end:])
+	if !n.unshared && w.kind == writeData && w.offset == n.visible.size {
+		if stored := n.visible.write(w.data, w.offset); len(stored) == len(w.data) {
+			w.data = stored
+		} else {
+			w.data = slices.Clone(w.data)
+		}
 	} else {
 		n.unshare()
 		w.data = slices.Clone(w.data)
-		n.visible = w.apply(n.visible, w.units())
+		w.apply(&n.visible, w.units())
 	}
 	n.unsynced = append(n.unsynced, w)
 }
 
 // A write is an operation on a file's content: it stores data at offset, truncates the file to
-// offset, or extends it to offset with zeros.
+// offset, extends it to offset with zeros, or punches a hole from offset to end.
 type write struct {
 	order  uint64
 	kind   writeKind
 	offset int64
+	end    int64
 	data   []byte
 }
 
@@ -57,6 +70,7 @@ const (
 	writeData writeKind = iota
 	writeTruncate
 	writeExtend
+	writePunch
 )
 
 // units returns the number of states that a crash can leave the write in, excluding not started.
@@ -75,44 +89,28 @@ func (w write) wholeSectors(n int) int {
 	return max(n-int((w.offset+int64(n))%sectorSize), 0)
 }
 
-// apply returns the content after the write. A writeData stores only its first n bytes.
-func (w write) apply(content []byte, n int) []byte {
+// apply performs the write. A writeData stores only its first n bytes.
+func (w write) apply(c *content, n int) {
 	switch w.kind {
+	case writeData:
+		c.write(w.data[:n], w.offset)
 	case writeTruncate:
-		return content[:min(w.offset, int64(len(content)))]
+		c.truncate(w.offset)
 	case writeExtend:
-		return zeroTo(content, w.offset)
+		c.size = max(c.size, w.offset)
+	case writePunch:
+		c.punch(w.offset, w.end)
 	}
-	content = zeroTo(content, w.offset)
-	kept := copy(content[w.offset:], w.data[:n])
-	return append(grow(content, n-kept), w.data[kept:n]...)
 }
 
-// grow returns content with room for n more bytes. It doubles the capacity, because append adds
-// only a quarter to a large slice, and would copy a log many times.
-func grow(content []byte, n int) []byte {
-	if n <= cap(content)-len(content) {
-		return content
-	}
-	return append(make([]byte, 0, 2*len(content)+n), content...)
-}
-
-// zeroTo returns content extended with zeros to at least size.
-func zeroTo(content []byte, size int64) []byte {
-	if missing := size - int64(len(content)); missing > 0 {
-		content = append(content, make([]byte, missing)...)
-	}
-	return content
-}
-
-// scatter returns the content after a random part of the write. Each sector of a writeData is kept,
-// lost or garbled independently. An atomic sector is never garbled.
-func (w write) scatter(content []byte, source *random.Stream, atomicSectors bool) []byte {
+// scatter applies a random part of the write. Each sector of a writeData is kept, lost or garbled
+// independently. An atomic sector is never garbled.
+func (w write) scatter(c *content, source *random.Stream, atomicSectors bool) {
 	if w.kind != writeData {
 		if source.Chance(random.Million / 2) {
-			return w.apply(content, 0)
+			w.apply(c, 0)
 		}
-		return content
+		return
 	}
 	for from := 0; from < len(w.data); {
 		at := w.offset + int64(from)
@@ -125,20 +123,19 @@ func (w write) scatter(content []byte, source *random.Stream, atomicSectors bool
 			part.data = garbage
 			fallthrough
 		case draw < 9:
-			content = part.apply(content, len(part.data))
+			part.apply(c, len(part.data))
 		}
 		from = to
 	}
-	return content
 }
 
 // sync makes all unsynced writes durable.
 func (n *inode) sync() {
 	if !n.unshared {
-		n.durable = slices.Clip(n.visible)
+		n.durable.share(&n.visible)
 	} else {
 		for _, w := range n.unsynced {
-			n.durable = w.apply(n.durable, w.units())
+			w.apply(&n.durable, w.units())
 		}
 	}
 	clear(n.unsynced)
@@ -147,14 +144,15 @@ func (n *inode) sync() {
 
 // reread resets the visible content to the durable content.
 func (n *inode) reread() {
-	n.visible, n.unsynced, n.unshared = slices.Clip(n.durable), nil, false
+	*n = inode{durable: n.durable}
+	n.visible.share(&n.durable)
 }
 
 // lose makes a random part of the unsynced writes durable and forgets the rest.
 func (n *inode) lose(source *random.Stream, atomicSectors bool) {
 	n.unshare() // visible may now differ from durable until the next crash
 	for _, w := range n.unsynced {
-		n.durable = w.scatter(n.durable, source, atomicSectors)
+		w.scatter(&n.durable, source, atomicSectors)
 	}
 	n.unsynced = nil
 }

@@ -6,7 +6,7 @@ func (f *file) WriteAt(p []byte, offset int64) (int, error) {
 	f.end = offset
 	err := f.Append(p)
 	n := int(f.end - offset)
-	f.end = int64(len(f.node.visible))
+	f.end = f.node.visible.size
 	return n, err
 }
 
@@ -20,4 +20,28 @@ func (f *file) Resize(size int64) error {
 	}
 	f.end = size
 	return nil
+}
+
+// Punch sets a range to zeros without changing the size of the file.
+func (f *file) Punch(start, end int64) error {
+	if err := f.check("punch"); err != nil {
+		return err
+	}
+	if f.disk.fails(f.disk.faults.WriteErrors) {
+		f.disk.counters.Failures++
+		return failure("punch", f.name, ErrFault)
+	}
+	f.write(write{kind: writePunch, offset: start, end: end})
+	return nil
+}
+
+// Extents calls yield with each range after offset that is not a hole, in ascending order, until it
+// returns false. Ranges may adjoin, and may hold zeros.
+func (f *file) Extents(offset int64, yield func(start, end int64) bool) {
+	first, _ := f.node.visible.search(offset)
+	for _, b := range f.node.visible.blocks[first:] {
+		if b.end() > offset && !yield(max(b.start, offset), b.end()) {
+			return
+		}
+	}
 }
