@@ -254,14 +254,18 @@ func TestRangeOverPointerKeys(t *testing.T) {
 	})
 }
 
+// Tolerate takes the name of a system call, or that of the function that makes it.
 func TestToleratedCallReturnsENOSYS(t *testing.T) {
 	goroutines.Run(t, goroutines.Test{
 		Hosts: hosts(func() {
-			if _, err := unix.EpollCreate1(0); err != unix.ENOSYS {
+			if _, err := unix.InotifyInit1(0); err != unix.ENOSYS {
+				t.Error(err)
+			}
+			if err := unix.Chroot("/tmp"); err != unix.ENOSYS {
 				t.Error(err)
 			}
 		}),
-		Faults: noFaults, Tolerate: []string{"unix.EpollCreate1"}, Options: seeds(t, 1, "end of 0"),
+		Faults: noFaults, Tolerate: []string{"unix.InotifyInit1", "chroot"}, Options: seeds(t, 1, "end of 0"),
 	})
 }
 

@@ -36,13 +36,42 @@ func (p *process) descriptor(fd int) *descriptor {
 func (p *process) install(d *descriptor) (int, unix.Errno) {
 	i := slices.Index(p.descriptors, nil)
 	if i < 0 {
-		if i = len(p.descriptors); i == maxDescriptors {
-			return 0, unix.EMFILE
-		}
+		i = len(p.descriptors)
+	}
+	if uint64(i) >= min(p.limit(unix.RLIMIT_NOFILE).Cur, maxDescriptors) {
+		return 0, unix.EMFILE
+	}
+	p.installAt(i, d)
+	return p.firstDescriptor + i, 0
+}
+
+func (p *process) installAt(i int, d *descriptor) {
+	for len(p.descriptors) <= i {
 		p.descriptors = append(p.descriptors, nil)
 	}
 	p.descriptors[i] = d
-	return p.firstDescriptor + i, 0
+}
+
+// duplicateTo answers dup3.
+func (p *process) duplicateTo(d *descriptor, c *call) (int, unix.Errno) {
+	fd := c.int(1)
+	i := fd - p.firstDescriptor
+	switch {
+	case fd == c.int(0):
+		return 0, unix.EINVAL
+	case fd < 0:
+		return 0, unix.EBADF
+	case fd <= unix.Stderr:
+		p.host.Tracef("descriptor %d was redirected, but output still goes to this trace", fd)
+		return fd, 0
+	case i < 0 || i >= maxDescriptors:
+		return 0, p.refuse(c, "the new descriptor must be a standard stream, or a number that this process got from the kernel")
+	}
+	if p.descriptor(fd) != nil {
+		p.close(fd)
+	}
+	p.installAt(i, &descriptor{file: d.file, socket: d.socket})
+	return fd, 0
 }
 
 // descriptorCall answers the calls whose first argument is a descriptor.
@@ -65,6 +94,8 @@ func (p *process) descriptorCall(c *call) (int, unix.Errno) {
 		return 0, 0
 	case c.number == unix.SYS_DUP:
 		return p.install(&descriptor{file: d.file, socket: d.socket})
+	case c.number == unix.SYS_DUP3:
+		return p.duplicateTo(d, c)
 	case c.number == unix.SYS_FCNTL:
 		return p.control(d, c)
 	case d.file != nil:
@@ -75,27 +106,36 @@ func (p *process) descriptorCall(c *call) (int, unix.Errno) {
 	return p.socketCall(d.socket, c)
 }
 
-// standardStreamCall treats the standard streams as /dev/null. Writes do not get here.
+// standardStreamCall treats the standard streams as devices that stay open.
 func (p *process) standardStreamCall(c *call) (int, unix.Errno) {
+	d := &descriptor{file: &file{node: &inode{mode: unix.S_IFCHR | 0o666, links: 1, device: deviceOutput}, flags: unix.O_RDWR}}
 	switch c.number {
-	case unix.SYS_FSYNC, unix.SYS_CLOSE, unix.SYS_FCNTL:
+	case unix.SYS_FSYNC, unix.SYS_CLOSE:
 		return 0, 0
-	case unix.SYS_READ, unix.SYS_FSTAT, pollOpen:
-		return p.fileCall(&file{node: &inode{mode: unix.S_IFCHR, device: deviceNull}}, c)
+	case unix.SYS_DUP:
+		return p.install(d)
+	case unix.SYS_DUP3:
+		return p.duplicateTo(d, c)
+	case unix.SYS_FCNTL:
+		return p.control(d, c)
 	}
-	return p.unsupportedCall(c)
+	return p.fileCall(d.file, c)
 }
 
 func (p *process) close(fd int) {
 	d := p.descriptor(fd)
 	p.descriptors[fd-p.firstDescriptor] = nil
 	duplicate := func(other *descriptor) bool { return other != nil && other.file == d.file && other.socket == d.socket }
+	if d.file != nil {
+		d.file.node.rangeLocks.release(nil) // as POSIX demands, whichever descriptor took them
+	}
 	switch {
 	case slices.ContainsFunc(p.descriptors, duplicate):
 	case d.socket != nil:
 		p.closeSocket(d.socket)
 	default:
-		d.file.unlock()
+		d.file.node.fileLocks.release(d.file)
+		d.file.node.rangeLocks.release(d.file)
 	}
 }
 
@@ -113,22 +153,19 @@ func (p *process) control(d *descriptor, c *call) (int, unix.Errno) {
 		}
 		return unix.O_RDWR, 0
 	case unix.F_SETFL:
+		if d.file != nil {
+			const settable = unix.O_APPEND | unix.O_NONBLOCK | unix.O_DIRECT | unix.O_NOATIME
+			d.file.flags = d.file.flags&^settable | c.int(2)&settable
+		}
 		if d.socket != nil {
 			d.socket.nonblocking = c.int(2)&unix.O_NONBLOCK != 0
 		}
 	case unix.F_GETFD, unix.F_SETFD, unix.F_SETPIPE_SZ:
-	case unix.F_SETLK, unix.F_SETLKW: // these locks never conflict within one process
-	case unix.F_GETLK:
-		store[int16](c.address(2), unix.F_UNLCK) // the first field of struct flock
-	case unix.F_OFD_SETLK, unix.F_OFD_SETLKW:
+	case unix.F_GETLK, unix.F_SETLK, unix.F_SETLKW, unix.F_OFD_GETLK, unix.F_OFD_SETLK, unix.F_OFD_SETLKW:
 		if d.file == nil {
 			return 0, unix.EINVAL
 		}
-		lock := load[unix.Flock_t](c.address(2))
-		if lock.Start != 0 || lock.Len != 0 {
-			return 0, p.unsupported("range lock", "only locks on whole files are simulated")
-		}
-		return 0, p.lock(d.file, lock.Type, c.int(1) == unix.F_OFD_SETLKW)
+		return 0, p.lockRange(d.file, c)
 	default:
 		return p.unsupportedCall(c)
 	}

@@ -4,126 +4,215 @@ package kernel
 
 import (
 	"encoding/binary"
-	"fmt"
 	"io"
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"golang.org/x/sys/unix"
 )
 
-// maxFileSize protects the real machine, in whose memory every byte of a file is kept.
-const maxFileSize = 1 << 30
+// maxFileSize is also the size of the disk.
+const maxFileSize = 1 << 40
 
 // A file is an open inode.
 type file struct {
-	node      *inode
-	flags     int
-	offset    int64
-	exclusive bool     // the kind of its lock, if it is among node.lockers
-	listing   []string // of a directory, when it was first read
+	node    *inode
+	flags   int
+	offset  int64
+	listing []string // of a directory, when it was first read
+	text    string   // of a generated file, when it was first read
 }
 
-// A device is a file whose content the kernel generates.
+// A device is a character device.
 type device uint8
 
 const (
 	deviceNull device = iota + 1
+	deviceZero
 	deviceRandom
-	deviceBootID
 	deviceOutput
 )
 
+func (f *file) readable() bool { return f.flags&unix.O_ACCMODE != unix.O_WRONLY }
 func (f *file) writable() bool { return f.flags&unix.O_ACCMODE != unix.O_RDONLY }
 
-func (p *process) fileCall(f *file, c *call) (n int, err unix.Errno) {
+func (p *process) fileCall(f *file, c *call) (int, unix.Errno) {
 	switch c.number {
 	case pollOpen:
 		return 0, unix.EPERM // as for a real file
-	case unix.SYS_READ:
-		data, err := p.read(f, c.int(2), f.offset)
-		f.offset += int64(len(data))
-		return c.setBytes(1, data), err
-	case unix.SYS_PREAD64:
-		data, err := p.read(f, c.int(2), int64(c.int(3)))
-		return c.setBytes(1, data), err
-	case unix.SYS_WRITE:
-		return p.writeNext(f, p.kernel.stage(c.bytes(1)))
-	case unix.SYS_WRITEV:
-		return p.writeNext(f, c.vectors(1).gather())
-	case unix.SYS_PWRITE64:
-		return p.write(f, p.kernel.stage(c.bytes(1)), int64(c.int(3)))
-	case unix.SYS_LSEEK:
-		return p.seek(f, int64(c.int(1)), c.int(2))
 	case unix.SYS_FSTAT:
 		store(c.address(1), p.files.stat(f.node))
+		return 0, 0
 	case unix.SYS_FSTATFS:
-		store(c.address(1), p.files.statDisk())
+		store(c.address(1), p.files.statDisk(f.node))
+		return 0, 0
+	case unix.SYS_FCHDIR:
+		return 0, p.changeDirectory(f.node)
+	}
+	if f.flags&unix.O_PATH != 0 {
+		return 0, unix.EBADF
+	}
+	switch c.number {
+	case unix.SYS_READ, unix.SYS_PREAD64, unix.SYS_READV, unix.SYS_PREADV, unix.SYS_PREADV2:
+		return p.readCall(f, c)
+	case unix.SYS_WRITE, unix.SYS_PWRITE64, unix.SYS_WRITEV, unix.SYS_PWRITEV, unix.SYS_PWRITEV2:
+		return p.writeCall(f, c)
+	case unix.SYS_LSEEK:
+		return p.seek(f, int64(c.int(1)), c.int(2))
 	case unix.SYS_FTRUNCATE:
 		if !f.writable() {
 			return 0, unix.EINVAL
 		}
 		return 0, p.files.resize(f.node, int64(c.int(1)))
 	case unix.SYS_FALLOCATE:
-		return 0, p.allocate(f, c.int(1), int64(c.int(2)+c.int(3)))
+		return 0, p.allocate(f, c.int(1), span{int64(c.int(2)), int64(c.int(2) + c.int(3))})
 	case unix.SYS_FSYNC, unix.SYS_FDATASYNC:
-		return 0, p.sync(f.node)
+		return 0, p.syncPart(f.node, wholeFile)
+	case unix.SYS_SYNCFS:
+		return 0, p.duringSync(p.files.syncAll)
 	case unix.SYS_GETDENTS64:
 		buffer := p.kernel.borrow(c.int(2))
-		n, err := f.list(buffer)
+		n, err := p.list(f, buffer)
 		return c.setBytes(1, buffer[:n]), err
 	case unix.SYS_FLOCK:
-		kinds := map[int]int16{unix.LOCK_SH: unix.F_RDLCK, unix.LOCK_EX: unix.F_WRLCK, unix.LOCK_UN: unix.F_UNLCK}
-		return 0, p.lock(f, kinds[c.int(1)&^unix.LOCK_NB], c.int(1)&unix.LOCK_NB == 0)
+		return 0, p.lockFile(f, c.int(1))
 	case unix.SYS_FCHMOD:
 		f.node.setPermissions(c.int(1))
-	case unix.SYS_FCHDIR:
-		return 0, p.changeDirectory(f.node)
-	case unix.SYS_FCHOWN, unix.SYS_FADVISE64, unix.SYS_READAHEAD:
+	case unix.SYS_FCHOWN:
+		f.node.setOwner(c.int(1), c.int(2))
+	case unix.SYS_FADVISE64, unix.SYS_READAHEAD:
 	case unix.SYS_SYNC_FILE_RANGE: // it promises no durability
 	default:
 		return 0, unix.ENOTSOCK
 	}
+	return 0, 0
+}
+
+// A transfer describes a call of the families of read and write.
+type transfer struct {
+	vectored bool
+	offset   int64
+	advances bool // it uses and moves the file's offset
+	flags    int  // RWF_APPEND and so on
+}
+
+func (f *file) transfer(c *call) transfer {
+	t := transfer{vectored: true, offset: int64(c.int(3))}
+	switch c.number {
+	case unix.SYS_READ, unix.SYS_WRITE:
+		t.vectored, t.advances = false, true
+	case unix.SYS_PREAD64, unix.SYS_PWRITE64:
+		t.vectored = false
+	case unix.SYS_READV, unix.SYS_WRITEV:
+		t.advances = true
+	case unix.SYS_PREADV2, unix.SYS_PWRITEV2:
+		t.advances, t.flags = t.offset == -1, c.int(5)
+	}
+	if t.advances {
+		t.offset = f.offset
+	}
+	return t
+}
+
+func (p *process) readCall(f *file, c *call) (int, unix.Errno) {
+	t, size := f.transfer(c), c.int(2)
+	if t.vectored {
+		size = c.vectors(1).size()
+	}
+	data, err := p.read(f, size, t.offset)
+	if t.advances {
+		f.offset += int64(len(data))
+	}
+	if t.vectored {
+		c.vectors(1).scatter(data)
+	} else {
+		c.setBytes(1, data)
+	}
+	return len(data), err
+}
+
+func (p *process) writeCall(f *file, c *call) (int, unix.Errno) {
+	t := f.transfer(c)
+	if t.offset < 0 {
+		return 0, unix.EINVAL
+	}
+	if f.flags&unix.O_APPEND != 0 || t.flags&unix.RWF_APPEND != 0 { // on Linux also for pwrite
+		t.offset = p.files.size(f.node)
+	}
+	var data []byte
+	if t.vectored {
+		data = c.vectors(1).gather()
+	} else {
+		data = p.kernel.stage(c.bytes(1))
+	}
+	n, err := p.write(f, data, t.offset)
+	if t.advances && n > 0 {
+		f.offset = t.offset + int64(n)
+	}
+	syncs := f.flags&unix.O_DSYNC != 0 || t.flags&(unix.RWF_DSYNC|unix.RWF_SYNC) != 0
+	if syncs && n > 0 && f.node.isStored() {
+		err = p.syncPart(f.node, wholeFile)
+	}
 	return n, err
 }
 
-func (p *process) seek(f *file, offset int64, whence int) (int, unix.Errno) {
+// position returns the offset that is relative to the start, the file's offset or the end.
+func (p *process) position(f *file, offset int64, whence int) (int64, unix.Errno) {
 	switch whence {
+	case io.SeekStart:
 	case io.SeekCurrent:
 		offset += f.offset
 	case io.SeekEnd:
 		offset += p.files.size(f.node)
-	}
-	if offset < 0 || whence > io.SeekEnd {
+	default:
 		return 0, unix.EINVAL
 	}
-	f.offset = offset
-	return int(offset), 0
+	if offset < 0 {
+		return 0, unix.EINVAL
+	}
+	return offset, 0
+}
+
+func (p *process) seek(f *file, offset int64, whence int) (_ int, err unix.Errno) {
+	if whence == unix.SEEK_DATA || whence == unix.SEEK_HOLE {
+		offset, err = p.files.findExtent(f.node, offset, whence)
+	} else {
+		offset, err = p.position(f, offset, whence)
+	}
+	if err == 0 {
+		f.offset = offset
+	}
+	return int(offset), err
 }
 
 // read returns at most size bytes, in a borrowed buffer.
 func (p *process) read(f *file, size int, offset int64) ([]byte, unix.Errno) {
 	n := f.node
 	switch {
-	case offset < 0:
+	case offset < 0 || size < 0:
 		return nil, unix.EINVAL
-	case f.flags&unix.O_ACCMODE == unix.O_WRONLY:
+	case !f.readable():
 		return nil, unix.EBADF
 	case n.is(unix.S_IFDIR):
 		return nil, unix.EISDIR
 	case n.device == deviceNull, n.device == deviceOutput:
 		return nil, 0
+	case n.device == deviceZero:
+		buffer := p.kernel.borrow(size)
+		clear(buffer)
+		return buffer, 0
 	case n.device == deviceRandom:
 		return p.randomBytes(size), 0
-	case n.device == deviceBootID:
-		id := fmt.Sprintf("%08x-0000-4000-8000-%012x\n", p.host.PowerLosses(), slices.Index(p.host.World().Hosts(), p.host))
-		id = id[min(offset, int64(len(id))):]
-		return []byte(id[:min(size, len(id))]), 0
+	case n.text != nil:
+		if offset == 0 || f.text == "" {
+			f.text = n.text(p)
+		}
+		rest := f.text[min(offset, int64(len(f.text))):]
+		return []byte(rest[:min(size, len(rest))]), 0
 	}
-	p.files.writeBack(n)
 	buffer := p.kernel.borrow(int(max(min(int64(size), p.files.size(n)-offset), 0)))
+	n.cache.writeBack(span{offset, offset + int64(len(buffer))})
 	count, err := p.files.content(n).ReadAt(buffer, offset)
 	return buffer[:count], errno(err)
 }
@@ -145,149 +234,89 @@ func (k *Kernel) borrow(size int) []byte {
 // stage copies data to a borrowed buffer.
 func (k *Kernel) stage(data []byte) []byte { return append(k.borrow(len(data))[:0], data...) }
 
-// writeNext writes at the file's offset.
-func (p *process) writeNext(f *file, data []byte) (int, unix.Errno) {
-	if f.flags&unix.O_APPEND != 0 {
-		f.offset = p.files.size(f.node)
-	}
-	n, err := p.write(f, data, f.offset)
-	f.offset += int64(n)
-	return n, err
-}
-
 func (p *process) write(f *file, data []byte, offset int64) (int, unix.Errno) {
 	switch {
 	case !f.writable():
 		return 0, unix.EBADF
-	case offset < 0:
-		return 0, unix.EINVAL
 	case f.node.device == deviceOutput:
 		p.output(unix.Stderr, data)
 		return len(data), 0
-	case !f.node.is(unix.S_IFREG) || len(data) == 0:
+	case !f.node.isStored() || len(data) == 0:
 		return len(data), 0
 	case offset > maxFileSize-int64(len(data)):
 		return 0, unix.EFBIG
 	}
 	n, err := p.files.write(f.node, data, offset)
-	switch {
-	case err == unix.ENOSPC && n > 0: // a short write
-	case err != 0:
-		return 0, err
+	if err == 0 || (err == unix.ENOSPC && n > 0) { // a short write
+		return n, 0
 	}
-	if f.flags&unix.O_DSYNC != 0 {
-		return n, p.sync(f.node)
-	}
-	return n, 0
+	return 0, err
 }
 
-func (fs *fileSystem) write(n *inode, data []byte, offset int64) (int, unix.Errno) {
-	count, err := fs.content(n).WriteAt(data, offset)
-	n.modified = fs.now()
-	for _, m := range fs.mappings {
-		if part, start := m.overlap(n, offset, offset+int64(count)); len(part) > 0 {
-			copy(part, data[start-offset:])
-		}
-	}
-	return count, errno(err)
-}
-
-func (fs *fileSystem) resize(n *inode, size int64) unix.Errno {
-	old := fs.size(n)
+// allocate answers fallocate. It reserves no space.
+func (p *process) allocate(f *file, mode int, s span) unix.Errno {
+	const keepSize, punch = unix.FALLOC_FL_KEEP_SIZE, unix.FALLOC_FL_PUNCH_HOLE | unix.FALLOC_FL_KEEP_SIZE
+	zeroes := mode == punch || mode&^keepSize == unix.FALLOC_FL_ZERO_RANGE
 	switch {
-	case n.is(unix.S_IFDIR):
-		return unix.EISDIR
-	case !n.is(unix.S_IFREG) || size < 0:
+	case s.start < 0 || s.empty():
 		return unix.EINVAL
-	case size > maxFileSize:
-		return unix.EFBIG
-	case size == old:
-		return 0
-	}
-	if err := fs.content(n).Resize(size); err != nil {
-		return errno(err)
-	}
-	n.modified = fs.now()
-	for _, m := range fs.mappings {
-		part, _ := m.overlap(n, size, old)
-		clear(part)
-	}
-	return 0
-}
-
-// allocate answers fallocate. Space beyond the end of a file is not reserved.
-func (p *process) allocate(f *file, mode int, end int64) unix.Errno {
-	switch {
 	case !f.writable():
 		return unix.EBADF
-	case mode&^unix.FALLOC_FL_KEEP_SIZE != 0:
+	case !f.node.isStored():
+		return unix.ENODEV
+	case zeroes:
+		if err := p.files.punch(f.node, s); err != 0 {
+			return err
+		}
+	case mode&^keepSize != 0:
 		return unix.EOPNOTSUPP
-	case mode == 0 && end > p.files.size(f.node):
-		return p.files.resize(f.node, end)
+	}
+	if mode&keepSize == 0 && s.end > p.files.size(f.node) {
+		return p.files.resize(f.node, s.end)
 	}
 	return 0
 }
 
-// sync takes effect at a random moment of its duration. At the end, it would cover the writes of
-// other goroutines, which a real one need not. At the start, a crash during it could lose nothing.
-func (p *process) sync(n *inode) (err unix.Errno) {
-	if n.device != 0 {
-		return unix.EINVAL
+// syncPart syncs a file or a directory. Of the stores into mappings, it covers only those in a range.
+func (p *process) syncPart(n *inode, s span) unix.Errno {
+	switch {
+	case n.is(unix.S_IFDIR):
+		return p.duringSync(func() unix.Errno { return p.files.syncDirectory(n) })
+	case n.isStored():
+		return p.duringSync(func() unix.Errno { return p.files.syncFile(n, s) })
 	}
+	return unix.EINVAL
+}
+
+// duringSync calls sync at a random moment of a sync's duration. At the end, it would cover the
+// writes of other goroutines, which a real one need not. At the start, a crash during it could lose
+// nothing.
+func (p *process) duringSync(sync func() unix.Errno) unix.Errno {
 	latency := p.host.DiskLatency()
 	before := p.random().Duration(0, latency)
 	p.sleep(before)
-	switch {
-	case p.dead:
+	if p.dead {
 		return unix.EINTR
-	case n.is(unix.S_IFDIR):
-		err = p.files.syncDirectory(n)
-	default:
-		p.files.writeBack(n)
-		err = errno(p.files.content(n).Sync())
-		if err == 0 && p.files.ordered && len(p.files.changes) > 0 {
-			err = p.files.syncDirectory(p.files.root)
-		}
 	}
+	err := sync()
 	p.sleep(latency - before)
 	return err
 }
 
-// lock takes or releases a lock on the whole file. kind is F_RDLCK, F_WRLCK or F_UNLCK.
-func (p *process) lock(f *file, kind int16, wait bool) unix.Errno {
-	f.unlock()
-	if kind == unix.F_UNLCK {
-		return 0
-	}
-	f.exclusive = kind == unix.F_WRLCK
-	conflicts := func(other *file) bool { return f.exclusive || other.exclusive }
-	for slices.ContainsFunc(f.node.lockers, conflicts) {
-		if !wait {
-			return unix.EWOULDBLOCK
-		}
-		p.sleep(time.Millisecond)
-	}
-	f.node.lockers = append(f.node.lockers, f)
-	return 0
-}
-
-func (f *file) unlock() {
-	f.node.lockers = slices.DeleteFunc(f.node.lockers, func(other *file) bool { return other == f })
-}
-
 // list answers getdents64. It lists names in reverse order, so that a program cannot take the order
 // for sorted.
-func (f *file) list(to []byte) (n int, err unix.Errno) {
+func (p *process) list(f *file, to []byte) (n int, err unix.Errno) {
 	const sizeOffset, typeOffset, nameOffset = 16, 18, 19 // in struct linux_dirent64
 	if !f.node.is(unix.S_IFDIR) {
 		return 0, unix.ENOTDIR
 	}
+	entries := p.files.entries(f.node)
 	if f.offset == 0 {
-		f.listing = slices.SortedFunc(maps.Keys(f.node.entries), func(a, b string) int { return strings.Compare(b, a) })
+		f.listing = slices.SortedFunc(maps.Keys(entries), func(a, b string) int { return strings.Compare(b, a) })
 	}
 	for ; f.offset < int64(len(f.listing)); f.offset++ {
 		name := f.listing[f.offset]
-		node, size := f.node.entries[name], (nameOffset+len(name)+8)&^7
+		node, size := entries[name], (nameOffset+len(name)+8)&^7
 		if node == nil {
 			continue
 		}

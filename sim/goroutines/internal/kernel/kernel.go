@@ -26,6 +26,9 @@ type Kernel struct {
 	buffer   []byte        // see borrow
 	// pages is the real descriptor of a file in memory, which the kernel and all programs can map.
 	pages int
+	// regions counts the page caches in it, and nextAddress is where the next mapping may go.
+	regions     int64
+	nextAddress uintptr
 
 	sharedNetwork
 }
@@ -67,11 +70,14 @@ func (k *Kernel) Boot(h *sim.Host, program Program) sim.Process {
 
 	k.mutex.Lock()
 	m := k.machine(h)
+	if m.process != nil {
+		m.process.freeMappings()
+	}
 	m.files.mount(h, k.initial)
 	m.files.ordered = program.OrderedDirectories
 	k.boots++
 	p := newProcess(k, m, program)
-	m.process = p
+	m.process, m.files.process = p, p
 	k.mutex.Unlock()
 
 	p.step(func() {

@@ -3,9 +3,10 @@
 package kernel
 
 import (
+	"cmp"
 	"maps"
 	"path"
-	"slices"
+	"strconv"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -22,6 +23,8 @@ const (
 type place struct {
 	entry
 	node *inode
+	// slash is set if the path ends with a slash, so that only a directory can be created there.
+	slash bool
 }
 
 // walk resolves a path from a directory. It follows a symbolic link at the end only if follow is
@@ -49,9 +52,12 @@ func (fs *fileSystem) walk(from *inode, text string, follow bool, depth int) (pl
 		case name == ".":
 			at = place{node: directory}
 		case name == "..":
-			at = place{node: fs.parent(directory)}
+			at = place{node: cmp.Or(directory.name.directory, directory)}
 		default:
-			at = place{entry{directory, name}, directory.entries[name]}
+			at = place{entry: entry{directory, name}, node: directory.entries[name]}
+			if at.node == nil {
+				at.node = fs.entries(directory)[name]
+			}
 		}
 		if at.node != nil && at.node.is(unix.S_IFLNK) && (follow || i < len(names)-1) {
 			var err unix.Errno
@@ -60,7 +66,8 @@ func (fs *fileSystem) walk(from *inode, text string, follow bool, depth int) (pl
 			}
 		}
 	}
-	if strings.HasSuffix(text, "/") && at.node != nil {
+	at.slash = strings.HasSuffix(text, "/")
+	if at.slash && at.node != nil {
 		if _, err := fs.walk(from, text+".", true, depth); err != 0 {
 			return place{}, err
 		}
@@ -68,45 +75,62 @@ func (fs *fileSystem) walk(from *inode, text string, follow bool, depth int) (pl
 	return at, 0
 }
 
-// names returns the entries that refer to n. It searches the whole file system.
-func (fs *fileSystem) names(n *inode) (found []entry) {
-	for _, directory := range fs.inodes {
-		for _, name := range slices.Sorted(maps.Keys(directory.entries)) {
-			if directory.entries[name] == n {
-				found = append(found, entry{directory, name})
-			}
-		}
+// entries returns the entries of a directory, with those that the kernel generates.
+func (fs *fileSystem) entries(directory *inode) map[string]*inode {
+	if directory.list == nil || fs.process == nil {
+		return directory.entries
 	}
-	return found
+	all := directory.list(fs.process)
+	maps.Copy(all, directory.entries)
+	return all
 }
 
-func (fs *fileSystem) parent(directory *inode) *inode {
-	if names := fs.names(directory); len(names) > 0 {
-		return names[0].directory
+// path returns the path under which n was last linked.
+func (n *inode) path() string {
+	if n.name.directory == nil {
+		return "/"
 	}
-	return fs.root
+	if n.links == 0 {
+		return "/" + n.name.name + " (deleted)"
+	}
+	return path.Join(n.name.directory.path(), n.name.name)
 }
 
-func (fs *fileSystem) path(directory *inode) string {
-	if names := fs.names(directory); len(names) > 0 {
-		return path.Join(fs.path(names[0].directory), names[0].name)
+// contains reports whether a directory is n or lies below it.
+func (n *inode) contains(directory *inode) bool {
+	for directory != nil && directory != n {
+		directory = directory.name.directory
 	}
-	return "/"
+	return directory == n
 }
 
 // resolve resolves the path in argument i+1 from the directory in argument i.
 func (p *process) resolve(c *call, i int, follow bool) (place, unix.Errno) {
-	from := p.directory
-	if d := p.descriptor(c.int(i)); d != nil && d.file != nil {
-		from = d.file.node
-	} else if int32(c.int(i)) != unix.AT_FDCWD {
-		return place{}, unix.EBADF
+	text := c.text(i + 1)
+	from, err := p.origin(c.int(i))
+	if err != 0 && !path.IsAbs(text) {
+		return place{}, err
 	}
-	return p.files.walk(from, c.text(i+1), follow, 0)
+	return p.files.walk(from, text, follow, 0)
+}
+
+// origin returns the inode of a descriptor or of AT_FDCWD.
+func (p *process) origin(fd int) (*inode, unix.Errno) {
+	switch d := p.descriptor(fd); {
+	case int32(fd) == unix.AT_FDCWD:
+		return p.directory, 0
+	case d == nil:
+		return nil, unix.EBADF
+	case d.file == nil:
+		return &inode{mode: unix.S_IFSOCK, links: 1}, 0
+	default:
+		return d.file.node, 0
+	}
 }
 
 // resolveSubject resolves the path that a call is about.
 func (p *process) resolveSubject(c *call) (place, unix.Errno) {
+	flags := 0
 	switch c.number {
 	case unix.SYS_TRUNCATE, unix.SYS_CHDIR, unix.SYS_STATFS:
 		return p.files.walk(p.directory, c.text(0), true, 0)
@@ -114,19 +138,30 @@ func (p *process) resolveSubject(c *call) (place, unix.Errno) {
 		return p.resolve(c, 1, false)
 	case unix.SYS_OPENAT:
 		return p.resolve(c, 0, c.int(2)&(unix.O_NOFOLLOW|unix.O_EXCL) == 0)
-	case unix.SYS_NEWFSTATAT, unix.SYS_UTIMENSAT:
-		return p.resolve(c, 0, c.int(3)&unix.AT_SYMLINK_NOFOLLOW == 0)
-	case unix.SYS_FCHMODAT, unix.SYS_FACCESSAT, unix.SYS_FACCESSAT2:
-		return p.resolve(c, 0, true)
+	case unix.SYS_LINKAT:
+		return p.resolve(c, 0, c.int(4)&unix.AT_SYMLINK_FOLLOW != 0)
+	case unix.SYS_FCHMODAT, unix.SYS_FACCESSAT:
+	case unix.SYS_STATX:
+		flags = c.int(2)
+	case unix.SYS_NEWFSTATAT, unix.SYS_UTIMENSAT, unix.SYS_FACCESSAT2:
+		flags = c.int(3)
+	case unix.SYS_FCHOWNAT:
+		flags = c.int(4)
+	default:
+		return p.resolve(c, 0, false)
 	}
-	return p.resolve(c, 0, false)
+	if c.address(1).isNull() || (flags&unix.AT_EMPTY_PATH != 0 && c.text(1) == "") {
+		n, err := p.origin(c.int(0))
+		return place{node: n}, err
+	}
+	return p.resolve(c, 0, flags&unix.AT_SYMLINK_NOFOLLOW == 0)
 }
 
 // pathCall answers the calls that take a path. Permissions are stored, but do not restrict root.
 func (p *process) pathCall(c *call) (int, unix.Errno) {
 	fs := p.files
 	at, err := p.resolveSubject(c)
-	creates := c.number == unix.SYS_MKDIRAT || c.number == unix.SYS_SYMLINKAT
+	creates := c.number == unix.SYS_MKDIRAT || c.number == unix.SYS_SYMLINKAT || c.number == unix.SYS_MKNODAT
 	switch {
 	case err != 0:
 		return 0, err
@@ -142,11 +177,19 @@ func (p *process) pathCall(c *call) (int, unix.Errno) {
 		return 0, fs.change(change{to: at.entry, node: fs.newInode(unix.S_IFDIR | p.permissions(c.int(2)))})
 	case unix.SYS_SYMLINKAT:
 		return 0, fs.change(change{to: at.entry, node: fs.newLink(c.text(0))})
-	case unix.SYS_READLINKAT:
-		if !at.node.is(unix.S_IFLNK) {
-			return 0, unix.EINVAL
+	case unix.SYS_MKNODAT:
+		if c.int(2)&unix.S_IFMT&^unix.S_IFREG != 0 {
+			return 0, p.refuse(c, "named pipes and devices are not simulated. Use os.Pipe or a Unix socket")
 		}
-		return c.setBytes(2, []byte(at.node.target)), 0
+		return 0, fs.change(change{to: at.entry, node: fs.newFile(at.name, p.permissions(c.int(2)))})
+	case unix.SYS_READLINKAT:
+		switch {
+		case at.node.is(unix.S_IFLNK):
+			return c.setBytes(2, []byte(at.node.target)), 0
+		case at.name == "self" && at.node.path() == processDirectory:
+			return c.setBytes(2, []byte(strconv.Itoa(p.id))), 0
+		}
+		return 0, unix.EINVAL
 	case unix.SYS_UNLINKAT:
 		if err := at.removable(c.int(2)&unix.AT_REMOVEDIR != 0); err != 0 {
 			return 0, err
@@ -154,34 +197,60 @@ func (p *process) pathCall(c *call) (int, unix.Errno) {
 		return 0, fs.change(change{from: at.entry, node: at.node})
 	case unix.SYS_LINKAT, unix.SYS_RENAMEAT, unix.SYS_RENAMEAT2:
 		return p.moveCall(at, c)
+	case unix.SYS_TRUNCATE:
+		return 0, fs.resize(at.node, int64(c.int(1)))
+	case unix.SYS_CHDIR:
+		return 0, p.changeDirectory(at.node)
+	}
+	return 0, fs.attributeCall(at.node, c)
+}
+
+// attributeCall answers the calls that read or change the attributes of the inode at a path.
+func (fs *fileSystem) attributeCall(n *inode, c *call) unix.Errno {
+	switch c.number {
 	case unix.SYS_NEWFSTATAT:
-		store(c.address(2), fs.stat(at.node))
+		store(c.address(2), fs.stat(n))
+	case unix.SYS_STATX:
+		store(c.address(4), fs.statx(n))
 	case unix.SYS_STATFS:
-		store(c.address(1), fs.statDisk())
+		store(c.address(1), fs.statDisk(n))
+	case unix.SYS_FACCESSAT, unix.SYS_FACCESSAT2:
+		executable := n.is(unix.S_IFDIR) || n.mode&0o111 != 0
+		if c.int(2)&unix.X_OK != 0 && !executable {
+			return unix.EACCES
+		}
 	case unix.SYS_FCHMODAT:
-		at.node.setPermissions(c.int(2))
+		n.setPermissions(c.int(2))
+	case unix.SYS_FCHOWNAT:
+		n.setOwner(c.int(2), c.int(3))
 	case unix.SYS_UTIMENSAT:
 		modified := unix.Timespec{Nsec: unix.UTIME_NOW}
 		if !c.address(2).isNull() {
 			modified = load[[2]unix.Timespec](c.address(2))[1]
 		}
 		if modified.Nsec == unix.UTIME_NOW {
-			at.node.modified = fs.now()
+			n.modified = fs.now()
 		} else if modified.Nsec != unix.UTIME_OMIT {
-			at.node.modified = modified.Nano()
+			n.modified = modified.Nano()
 		}
-	case unix.SYS_TRUNCATE:
-		return 0, fs.resize(at.node, int64(c.int(1)))
-	case unix.SYS_CHDIR:
-		return 0, p.changeDirectory(at.node)
 	}
-	return 0, 0
+	return 0
 }
 
 // permissions applies the umask to the mode of a new file.
 func (p *process) permissions(mode int) uint32 { return uint32(mode&^p.umask) & 0o7777 }
 
 func (n *inode) setPermissions(mode int) { n.mode = n.mode&unix.S_IFMT | uint32(mode)&0o7777 }
+
+// setOwner leaves an ID of -1 unchanged.
+func (n *inode) setOwner(user, group int) {
+	if int32(user) != -1 {
+		n.user = uint32(user)
+	}
+	if int32(group) != -1 {
+		n.group = uint32(group)
+	}
+}
 
 func (p *process) changeDirectory(n *inode) unix.Errno {
 	if !n.is(unix.S_IFDIR) {
@@ -201,21 +270,24 @@ func (p *process) moveCall(from place, c *call) (int, unix.Errno) {
 	isLink, isDirectory := c.number == unix.SYS_LINKAT, from.node.is(unix.S_IFDIR)
 	switch {
 	case flags&^unix.RENAME_NOREPLACE != 0:
-		return p.unsupportedCall(c)
+		return 0, p.refuse(c, "RENAME_NOREPLACE is the only flag that is simulated")
 	case err != 0:
 		return 0, err
 	case to.node != nil && (isLink || flags != 0):
 		return 0, unix.EEXIST
 	case isLink && isDirectory:
 		return 0, unix.EPERM
+	case isLink && from.node.links == 0:
+		return 0, unix.ENOENT
+	case to.slash && !isDirectory:
+		return 0, unix.ENOTDIR
 	case isLink:
-		from.node.relinked = true
 		return 0, p.files.change(change{to: to.entry, node: from.node})
 	case from.directory == nil || to.directory == nil:
 		return 0, unix.EBUSY
 	case to.node == from.node:
 		return 0, 0
-	case isDirectory && strings.HasPrefix(p.files.path(to.directory)+"/", p.files.path(from.node)+"/"):
+	case isDirectory && from.node.contains(to.directory):
 		return 0, unix.EINVAL
 	case to.node != nil && to.removable(isDirectory) != 0:
 		return 0, to.removable(isDirectory)
@@ -240,12 +312,15 @@ func (at place) removable(asDirectory bool) unix.Errno {
 
 func (p *process) open(at place, flags int, permissions uint32) (int, unix.Errno) {
 	const exclusive = unix.O_CREAT | unix.O_EXCL
+	const onlyForOpen = exclusive | unix.O_TRUNC | unix.O_NOCTTY | unix.O_CLOEXEC
 	var err unix.Errno
 	switch n := at.node; {
 	case flags&unix.O_TMPFILE == unix.O_TMPFILE: // as on some file systems of Linux
 		err = unix.EOPNOTSUPP
 	case n == nil && flags&unix.O_CREAT == 0:
 		err = unix.ENOENT
+	case n == nil && at.slash:
+		err = unix.EISDIR
 	case n == nil:
 		at.node = p.files.newFile(at.name, permissions)
 		err = p.files.change(change{to: at.entry, node: at.node})
@@ -253,38 +328,57 @@ func (p *process) open(at place, flags int, permissions uint32) (int, unix.Errno
 		err = unix.EEXIST
 	case flags&unix.O_DIRECTORY != 0 && !n.is(unix.S_IFDIR):
 		err = unix.ENOTDIR
+	case flags&unix.O_PATH != 0:
 	case n.is(unix.S_IFLNK):
 		err = unix.ELOOP
+	case n.is(unix.S_IFSOCK):
+		err = unix.ENXIO
+	case n.text != nil && flags&unix.O_ACCMODE != unix.O_RDONLY:
+		err = unix.EROFS
 	case n.is(unix.S_IFDIR) && flags&unix.O_ACCMODE != unix.O_RDONLY:
 		err = unix.EISDIR
-	case n.is(unix.S_IFREG) && flags&unix.O_TRUNC != 0:
+	case n.isStored() && flags&unix.O_TRUNC != 0:
 		err = p.files.resize(n, 0)
 	}
 	if err != 0 {
 		return 0, err
 	}
-	return p.install(&descriptor{file: &file{node: at.node, flags: flags}})
+	return p.install(&descriptor{file: &file{node: at.node, flags: flags &^ onlyForOpen}})
 }
 
 func (fs *fileSystem) stat(n *inode) unix.Stat_t {
-	size, modified := fs.size(n), unix.NsecToTimespec(n.modified)
+	modified := unix.NsecToTimespec(n.modified)
 	s := unix.Stat_t{
-		Dev: 1, Ino: uint64(n.number), Nlink: 1, Mode: n.mode, Size: size, Blksize: pageSize, Blocks: (size + 511) / 512,
+		Dev: 1, Ino: uint64(n.number), Mode: n.mode, Uid: n.user, Gid: n.group,
+		Size: fs.size(n), Blksize: pageSize, Blocks: fs.allocated(n) / 512,
 		Atim: modified, Mtim: modified, Ctim: modified,
 	}
-	if n.relinked {
-		s.Nlink = 0
-		for range fs.names(n) { // the field's type depends on the architecture
-			s.Nlink++
-		}
-	}
+	setCount(&s.Nlink, n.links)
 	return s
 }
 
-// statDisk reports a disk of 1 TiB, which is either empty or full.
-func (fs *fileSystem) statDisk() unix.Statfs_t {
-	const blocks = 1 << 40 / pageSize
-	s := unix.Statfs_t{Type: unix.EXT4_SUPER_MAGIC, Bsize: pageSize, Frsize: pageSize, Blocks: blocks, Files: blocks, Ffree: blocks}
+// setCount sets a field whose type depends on the architecture.
+func setCount[T uint32 | uint64](field *T, count int) { *field = T(count) }
+
+func (fs *fileSystem) statx(n *inode) unix.Statx_t {
+	s := fs.stat(n)
+	modified := unix.StatxTimestamp{Sec: s.Mtim.Sec, Nsec: uint32(s.Mtim.Nsec)}
+	return unix.Statx_t{
+		Mask: unix.STATX_BASIC_STATS, Dev_minor: 1, Ino: s.Ino, Mode: uint16(s.Mode), Uid: s.Uid, Gid: s.Gid, Nlink: uint32(n.links),
+		Size: uint64(s.Size), Blksize: pageSize, Blocks: uint64(s.Blocks),
+		Atime: modified, Mtime: modified, Ctime: modified,
+	}
+}
+
+// statDisk describes the file system of n. The disk is either empty or full.
+func (fs *fileSystem) statDisk(n *inode) unix.Statfs_t {
+	const blocks = maxFileSize / pageSize
+	s := unix.Statfs_t{Type: unix.EXT4_SUPER_MAGIC, Bsize: pageSize, Frsize: pageSize, Namelen: maxName}
+	if n.path() == cgroupDirectory { // libraries find the version of cgroups in this way
+		s.Type = unix.CGROUP2_SUPER_MAGIC
+		return s
+	}
+	s.Blocks, s.Files, s.Ffree = blocks, blocks, blocks
 	if fs.host.SimulatedDisk().Faults().Capacity == 0 {
 		s.Bfree, s.Bavail = blocks, blocks
 	}

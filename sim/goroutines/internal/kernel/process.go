@@ -55,6 +55,8 @@ type process struct {
 	descriptors     []*descriptor
 	files           *fileSystem
 	directory       *inode // the working directory
+	memory          addressSpace
+	attributes      attributes
 
 	network
 }
@@ -69,6 +71,7 @@ func newProcess(k *Kernel, m *machine, program Program) *process {
 		firstDescriptor: lowestDescriptor + k.boots*maxDescriptors,
 		files:           &m.files, directory: m.files.root,
 	}
+	p.attributes = attributes{started: p.monotonic(), args: program.Args}
 	p.startNetwork(program.Listen)
 	p.goroutines = hooks.EmberNewProcess(p.syscall, p.request).(scheduler)
 	return p

@@ -5,6 +5,7 @@ package kernel
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -17,8 +18,47 @@ func (p *process) unsupported(name, detail string) unix.Errno {
 	return unix.ENOSYS
 }
 
-// unsupportedCall is unsupported for the current system call, which it names after its wrapper.
+// refuse fails the run because of a system call, unless the test tolerates the name of the call or
+// that of the Go function that made it.
+func (p *process) refuse(c *call, advice string) unix.Errno {
+	name, stack := callName(c.number), p.callers()
+	tolerated := p.kernel.options.Tolerate
+	if !slices.Contains(tolerated, name) && !slices.Contains(tolerated, culprit(stack)) {
+		const format = "%s called %s: %s. If the program carries on when this call fails with ENOSYS, add %[2]q to Test.Tolerate."
+		p.fail(Unsupported, name, fmt.Sprintf(format, culprit(stack), name, advice), stack)
+	}
+	return unix.ENOSYS
+}
+
+// unsupportedCall refuses a call with the advice for its family.
 func (p *process) unsupportedCall(c *call) (int, unix.Errno) {
-	name := culprit(p.callers())
-	return 0, p.unsupported(name, fmt.Sprintf("system call %d is not simulated, or not with these arguments", c.number))
+	name := callName(c.number)
+	for _, family := range families {
+		inFamily := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
+		if slices.ContainsFunc(strings.Fields(family.prefixes), inFamily) {
+			return 0, p.refuse(c, family.advice)
+		}
+	}
+	return 0, p.refuse(c, "it is not simulated, or not with these arguments")
+}
+
+// families has the advice for calls that are not simulated, by the prefixes of their names.
+var families = []struct{ prefixes, advice string }{
+	{"inotify fanotify", "notifications of changes to files are not simulated. Turn off the watching of files, or poll them"},
+	{"clone fork vfork exec wait ptrace process_ pidfd", "a host has only one process. Run the other program as a host of its own"},
+	{"io_", "asynchronous I/O is not simulated. Select the library's engine that uses read and write"},
+	{"timer setitimer getitimer alarm", "the kernel's timers are not simulated. Use package time"},
+	{"rt_sig sigaltstack signalfd pause", "signals are simulated only through package os/signal"},
+	{"futex", "a thread that waits in the kernel would stop the simulation. Use package sync or a channel"},
+	{"shm sem msg mq_ memfd", "memory and queues for other processes are not simulated. Map a file or anonymous memory"},
+	{
+		"setuid setgid setreuid setregid setresuid setresgid setfsuid setfsgid setgroups cap",
+		"each process runs as root. Turn off the option that drops privileges",
+	},
+	{
+		"chroot pivot_root mount umount unshare setns seccomp landlock",
+		"namespaces and sandboxes are not simulated. Turn off the program's sandbox; simulated code reaches no real file anyway",
+	},
+	{"settimeofday clock_settime clock_adjtime adjtimex", "a program cannot set its clock. Use the clock faults of Test.Faults"},
+	{"bpf perf_event_open", "it would observe the real machine. Turn off the profiler or probe"},
 }

@@ -1,0 +1,121 @@
+//go:build linux && (amd64 || arm64)
+
+package kernel
+
+import "golang.org/x/sys/unix"
+
+// The functions in this file keep a regular file's content on the disk and its page cache in step.
+
+func (fs *fileSystem) write(n *inode, data []byte, offset int64) (int, unix.Errno) {
+	old := fs.size(n)
+	n.cache.writeBack(span{offset, offset + int64(len(data))})
+	count, err := fs.content(n).WriteAt(data, offset)
+	n.modified = fs.now()
+	if n.cache != nil {
+		n.cache.write(data[:count], offset)
+		n.cache.resized(old, fs.size(n))
+	}
+	return count, errno(err)
+}
+
+func (fs *fileSystem) resize(n *inode, size int64) unix.Errno {
+	old := fs.size(n)
+	switch {
+	case n.is(unix.S_IFDIR):
+		return unix.EISDIR
+	case !n.isStored() || size < 0:
+		return unix.EINVAL
+	case size > maxFileSize:
+		return unix.EFBIG
+	case size == old:
+		return 0
+	}
+	// The rest of the last page may hold stores beyond the end, which must not reappear.
+	hole := span{min(old, size), int64(wholePages(uintptr(max(old, size))))}
+	n.cache.writeBack(span{hole.start &^ (pageSize - 1), hole.start})
+	if err := fs.content(n).Resize(size); err != nil {
+		return errno(err)
+	}
+	n.modified = fs.now()
+	if n.cache != nil {
+		n.cache.zero(hole)
+		n.cache.resized(old, size)
+	}
+	return 0
+}
+
+// punch sets a range to zeros.
+func (fs *fileSystem) punch(n *inode, s span) unix.Errno {
+	if s = s.intersect(span{0, fs.size(n)}); s.empty() {
+		return 0
+	}
+	for _, edge := range s.edges() {
+		n.cache.writeBack(edge)
+	}
+	if err := fs.content(n).Punch(s.start, s.end); err != nil {
+		return errno(err)
+	}
+	n.modified = fs.now()
+	if n.cache != nil {
+		n.cache.zero(s)
+	}
+	return 0
+}
+
+// syncFile makes the writes to a file durable, and the stores into a range of it.
+func (fs *fileSystem) syncFile(n *inode, s span) unix.Errno {
+	n.cache.collect(s)
+	err := errno(fs.content(n).Sync())
+	if err == 0 && fs.ordered && len(fs.journal.pending) > 0 {
+		return fs.syncDirectory(nil)
+	}
+	return err
+}
+
+// syncAll makes everything durable.
+func (fs *fileSystem) syncAll() unix.Errno {
+	for _, n := range fs.inodes {
+		if n.isStored() && n.links > 0 {
+			if err := fs.syncFile(n, wholeFile); err != 0 {
+				return err
+			}
+		}
+	}
+	return fs.syncDirectory(nil)
+}
+
+// allocated returns the size of the pages of a file that are not holes.
+func (fs *fileSystem) allocated(n *inode) (size int64) {
+	if n.isStored() {
+		fs.content(n).Extents(0, func(start, end int64) bool {
+			size += (end - start + pageSize - 1) &^ (pageSize - 1)
+			return true
+		})
+	}
+	return size
+}
+
+// findExtent returns the first offset of data or of a hole, for SEEK_DATA and SEEK_HOLE.
+func (fs *fileSystem) findExtent(n *inode, offset int64, whence int) (int64, unix.Errno) {
+	size := fs.size(n)
+	if !n.isStored() || offset < 0 || offset >= size {
+		return 0, unix.ENXIO
+	}
+	n.cache.collect(wholeFile)
+	data, hole := size, offset
+	fs.content(n).Extents(offset&^(pageSize-1), func(start, end int64) bool {
+		data = min(data, max(start, offset))
+		if start > hole {
+			return false
+		}
+		hole = (end + pageSize - 1) &^ (pageSize - 1)
+		return whence == unix.SEEK_HOLE
+	})
+	switch {
+	case whence == unix.SEEK_HOLE:
+		return min(hole, size), 0
+	case data == size:
+		return 0, unix.ENXIO
+	}
+	return data, 0
+}

@@ -1,0 +1,104 @@
+package kernel
+
+import "golang.org/x/sys/unix"
+
+// An argument is a constant, or comes from the older call.
+type argument struct {
+	position int // in the older call, from 1; 0 for a constant
+	value    int
+}
+
+var (
+	first, second, third = argument{position: 1}, argument{position: 2}, argument{position: 3}
+
+	workingDirectory = argument{value: unix.AT_FDCWD}
+	noFollow         = argument{value: unix.AT_SYMLINK_NOFOLLOW}
+)
+
+// successors maps the calls that only amd64 has to those that replaced them. Translated C libraries
+// make them. Arguments that are not listed are 0.
+var successors = map[uintptr]struct {
+	number uintptr
+	args   []argument
+}{
+	unix.SYS_ACCESS:   {unix.SYS_FACCESSAT, []argument{workingDirectory, first, second}},
+	unix.SYS_CHMOD:    {unix.SYS_FCHMODAT, []argument{workingDirectory, first, second}},
+	unix.SYS_CHOWN:    {unix.SYS_FCHOWNAT, []argument{workingDirectory, first, second, third}},
+	unix.SYS_CREAT:    {unix.SYS_OPENAT, []argument{workingDirectory, first, {value: unix.O_CREAT | unix.O_WRONLY | unix.O_TRUNC}, second}},
+	unix.SYS_DUP2:     {unix.SYS_DUP3, []argument{first, second}},
+	unix.SYS_GETPGRP:  {unix.SYS_GETPGID, nil},
+	unix.SYS_LCHOWN:   {unix.SYS_FCHOWNAT, []argument{workingDirectory, first, second, third, noFollow}},
+	unix.SYS_LINK:     {unix.SYS_LINKAT, []argument{workingDirectory, first, workingDirectory, second}},
+	unix.SYS_LSTAT:    {unix.SYS_NEWFSTATAT, []argument{workingDirectory, first, second, noFollow}},
+	unix.SYS_MKDIR:    {unix.SYS_MKDIRAT, []argument{workingDirectory, first, second}},
+	unix.SYS_MKNOD:    {unix.SYS_MKNODAT, []argument{workingDirectory, first, second, third}},
+	unix.SYS_OPEN:     {unix.SYS_OPENAT, []argument{workingDirectory, first, second, third}},
+	unix.SYS_PIPE:     {unix.SYS_PIPE2, []argument{first}},
+	unix.SYS_READLINK: {unix.SYS_READLINKAT, []argument{workingDirectory, first, second, third}},
+	unix.SYS_RENAME:   {unix.SYS_RENAMEAT, []argument{workingDirectory, first, workingDirectory, second}},
+	unix.SYS_RMDIR:    {unix.SYS_UNLINKAT, []argument{workingDirectory, first, {value: unix.AT_REMOVEDIR}}},
+	unix.SYS_STAT:     {unix.SYS_NEWFSTATAT, []argument{workingDirectory, first, second}},
+	unix.SYS_SYMLINK:  {unix.SYS_SYMLINKAT, []argument{first, workingDirectory, second}},
+	unix.SYS_UNLINK:   {unix.SYS_UNLINKAT, []argument{workingDirectory, first}},
+}
+
+// oldCall answers a call that only amd64 has. If it returns false, it may have rewritten c as a
+// newer call.
+func (p *process) oldCall(c *call) (n int, err unix.Errno, answered bool) {
+	switch c.number {
+	case unix.SYS_TIME:
+		now := p.wall() / 1e9
+		if !c.address(0).isNull() {
+			store(c.address(0), now)
+		}
+		return int(now), 0, true
+	case unix.SYS_UTIME, unix.SYS_UTIMES:
+		return 0, p.setTimes(c), true
+	case unix.SYS_DUP2:
+		if fd := c.int(0); fd == c.int(1) && (p.descriptor(fd) != nil || uint(fd) <= 2) {
+			return fd, 0, true // dup3 refuses this
+		}
+	}
+	successor, found := successors[c.number]
+	if !found {
+		return 0, 0, false
+	}
+	old := *c
+	c.number = successor.number
+	clear(c.args[:])
+	clear(c.onStack[:])
+	for i, a := range successor.args {
+		c.args[i] = uintptr(a.value)
+		if a.position > 0 {
+			c.args[i], c.onStack[i] = old.args[a.position-1], old.onStack[a.position-1]
+		}
+	}
+	return 0, 0, false
+}
+
+// setTimes answers utime and utimes.
+func (p *process) setTimes(c *call) unix.Errno {
+	at, err := p.files.walk(p.directory, c.text(0), true, 0)
+	switch {
+	case err != 0:
+		return err
+	case at.node == nil:
+		return unix.ENOENT
+	case c.address(1).isNull():
+		at.node.modified = p.files.now()
+	case c.number == unix.SYS_UTIME:
+		at.node.modified = load[unix.Utimbuf](c.address(1)).Modtime * 1e9
+	default:
+		times := load[[2]unix.Timeval](c.address(1))
+		at.node.modified = times[1].Nano()
+	}
+	return 0
+}
+
+// oldCallNames has the other calls that only amd64 has.
+var oldCallNames = map[uintptr]string{
+	unix.SYS_ALARM: "alarm", unix.SYS_ARCH_PRCTL: "arch_prctl", unix.SYS_EPOLL_CREATE: "epoll_create", unix.SYS_EPOLL_WAIT: "epoll_wait",
+	unix.SYS_EVENTFD: "eventfd", unix.SYS_FORK: "fork", unix.SYS_FUTIMESAT: "futimesat", unix.SYS_GETDENTS: "getdents",
+	unix.SYS_INOTIFY_INIT: "inotify_init", unix.SYS_IOPERM: "ioperm", unix.SYS_IOPL: "iopl", unix.SYS_PAUSE: "pause",
+	unix.SYS_POLL: "poll", unix.SYS_SELECT: "select", unix.SYS_SIGNALFD: "signalfd", unix.SYS_USTAT: "ustat", unix.SYS_VFORK: "vfork",
+}
