@@ -8,7 +8,6 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
-	"testing"
 	"time"
 
 	"github.com/ember-cluster/ember/sim/goroutines/internal/overlay"
@@ -18,47 +17,56 @@ import (
 const slowBuild = 5 * time.Second
 
 // buildPatched builds the tests of this binary again, with the overlay.
-func buildPatched(binary string) error {
+func buildPatched(binary string, coverage []string) error {
 	if err := checkSourceFlags(); err != nil {
 		return err
 	}
-	coverage, err := coverageFlags()
+	args := slices.Concat([]string{"-c", "-vet=off", "-o", binary}, coverage, buildFlags(), []string{testedPackage()})
+	build, err := overlay.Command("test", args...)
 	if err != nil {
 		return err
 	}
-	build, err := overlay.Command("test", slices.Concat([]string{"-c", "-vet=off", "-o", binary}, coverage, buildArguments())...)
-	if err != nil {
-		return err
-	}
+	return runBuild(build, "the tests")
+}
+
+func runBuild(build *exec.Cmd, subject string) error {
 	notice := time.AfterFunc(slowBuild, func() {
-		fmt.Fprintln(os.Stderr, "goroutines: building the tests with a patched standard library. "+
-			"The first build takes about a minute, and later ones use the build cache.")
+		fmt.Fprintf(os.Stderr, "goroutines: building %s with a patched standard library. "+
+			"The first build can take minutes, and later ones use the build cache.\n", subject)
 	})
 	defer notice.Stop()
 	if output, err := build.CombinedOutput(); err != nil {
-		return fmt.Errorf("building the tests with a patched standard library: %v\n%s", err, output)
+		return fmt.Errorf("building %s with a patched standard library: %v\n%s", subject, err, output)
 	}
 	return nil
 }
 
-// buildArguments returns the flags with which this binary was built, as far as it can see them, and
-// then its package. After go test -c, the working directory may be another package's.
-func buildArguments() (args []string) {
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		info = &debug.BuildInfo{}
+func buildInfo() *debug.BuildInfo {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		return info
 	}
-	for _, setting := range info.Settings {
+	return &debug.BuildInfo{}
+}
+
+// buildFlags returns the flags with which this binary was built, as far as it can see them.
+func buildFlags() (flags []string) {
+	for _, setting := range buildInfo().Settings {
 		switch setting.Key {
 		case "-race", "-tags", "-gcflags", "-ldflags", "-trimpath":
-			args = append(args, setting.Key+"="+setting.Value)
+			flags = append(flags, setting.Key+"="+setting.Value)
 		}
 	}
-	path := strings.TrimSuffix(info.Path, ".test")
+	return flags
+}
+
+// testedPackage returns the package of this binary. After go test -c, the working directory may be
+// another package's.
+func testedPackage() string {
+	path := strings.TrimSuffix(buildInfo().Path, ".test")
 	if path == "" || path == "command-line-arguments" { // go test was given files
-		path = "."
+		return "."
 	}
-	return append(args, path)
+	return path
 }
 
 // checkSourceFlags returns an error if go test has replaced source files through a flag that the
@@ -71,27 +79,6 @@ func checkSourceFlags() error {
 		}
 	}
 	return nil
-}
-
-// coverageFlags returns the flags that make a build measure the same coverage as this binary.
-func coverageFlags() ([]string, error) {
-	mode := testing.CoverMode()
-	if mode == "" {
-		return nil, nil
-	}
-	flags := []string{"-covermode=" + mode}
-	patterns := flagValue(parentArguments(), "-coverpkg")
-	if patterns == "" {
-		return flags, nil
-	}
-	// The patterns are relative to the directory of go test, and the build runs in the package's.
-	list := exec.Command("go", append([]string{"list", "-e"}, strings.Split(patterns, ",")...)...)
-	list.Dir, list.Stderr = parentFile("cwd"), os.Stderr
-	packages, err := list.Output()
-	if err != nil {
-		return nil, fmt.Errorf("listing the packages of -coverpkg: %w", err)
-	}
-	return append(flags, "-coverpkg="+strings.Join(strings.Fields(string(packages)), ",")), nil
 }
 
 func parentFile(name string) string { return filepath.Join("/proc", fmt.Sprint(os.Getppid()), name) }

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"runtime"
 	"strings"
@@ -93,16 +92,14 @@ func diverge(first, second []record) *sim.Divergence {
 func (d *driver) ask(asked request) (answer response, err error) {
 	output, decoding, exit := d.runWorker(&asked, &answer)
 	_, exited := errors.AsType[*exec.ExitError](exit)
+	verdict, check, report := kernel.Diagnose(output)
 	switch {
 	case exit != nil && !exited:
 		return answer, fmt.Errorf("goroutines: %w", exit)
 	case answer.Error != "":
 		return answer, fmt.Errorf("goroutines: seed %d: %s", asked.Script.Seed, answer.Error)
-	case raceReport.MatchString(output):
-		answer.fail(&asked.Script, sim.Violation, "data race", simulatorFrames.ReplaceAllString(raceReport.FindString(output), "$1"))
-	case decoding != nil && fatalReport.MatchString(output):
-		match := fatalReport.FindStringSubmatch(output)
-		answer.fail(&asked.Script, sim.Crashed, match[1], match[0])
+	case verdict == sim.Violation, verdict == sim.Crashed && decoding != nil:
+		answer.fail(&asked.Script, verdict, check, report)
 	case decoding == nil && exit != nil && answer.Report.Verdict == sim.OK:
 		return answer, fmt.Errorf("goroutines: the run of seed %d passed, but its process did not (%v). Simulated code may have "+
 			"failed another test than that of Run, or a cleanup may wait for a simulated goroutine. Its output was:\n%s",
@@ -113,15 +110,6 @@ func (d *driver) ask(asked request) (answer response, err error) {
 	}
 	return answer, nil
 }
-
-// These match the failures that the runtime prints itself, up to the end of the first stack.
-var (
-	raceReport  = regexp.MustCompile(`(?s)WARNING: DATA RACE\n.*?\n==================`)
-	fatalReport = regexp.MustCompile(`(?ms)^(fatal error: [^\n]*)(.*?\ngoroutine .*?(\n\n|\z))?`)
-)
-
-// simulatorFrames matches the end of a stack in a race report, from where the kernel calls Main.
-var simulatorFrames = regexp.MustCompile(`(?s)  \S+/kernel\.\(\*Kernel\)\.Boot\.func.*?\n([\n=])`)
 
 // fail replaces the result of a run with a failure that its world could not see.
 func (r *response) fail(script *sim.Script, verdict sim.Verdict, check, detail string) {
@@ -191,8 +179,6 @@ const exitLimit = time.Minute
 // unknown.
 var packageDirectory, _ = os.Getwd()
 
-const coverageFlag = "-test.gocoverdir="
-
 // workerArguments returns the arguments that select only the named test, followed by the user's own
 // flags. It also returns the directory for coverage counters, if there is one.
 func workerArguments(name string, own []string) (args []string, coverage string) {
@@ -210,18 +196,4 @@ func workerArguments(name string, own []string) (args []string, coverage string)
 		}
 	}
 	return args, coverage
-}
-
-// moveCounters moves a worker's coverage counters to where the test binary will find them, and
-// removes its directory.
-func moveCounters(from, to string) error {
-	entries, err := os.ReadDir(from)
-	for _, entry := range entries {
-		if strings.HasPrefix(entry.Name(), "covcounters.") {
-			// The name ends with the process ID and the time, which stands still in a worker.
-			name := entry.Name() + strings.TrimPrefix(filepath.Base(from), "worker")
-			err = cmp.Or(err, os.Rename(filepath.Join(from, entry.Name()), filepath.Join(to, name)))
-		}
-	}
-	return cmp.Or(err, os.RemoveAll(from))
 }

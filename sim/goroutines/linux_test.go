@@ -3,6 +3,7 @@
 package goroutines_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -25,6 +26,8 @@ type probe struct {
 	// differs, if not empty, is the result or the verdict in the simulator. The manual must list the
 	// difference.
 	differs string
+	// shared is like differs, for a host that is not isolated.
+	shared string
 }
 
 // probes has the probes of all files, by name.
@@ -62,8 +65,12 @@ func TestSameAsLinux(t *testing.T) {
 			} else if differs != "" {
 				want = differs
 			}
-			if got := probeResult(name, "PROBE_ON=simulator", "SIM_REPLAY=1"); got != want || got == "" {
+			if got := probeResult(name, "PROBE_ON=isolated", "SIM_REPLAY=1"); got != want || got == "" {
 				t.Errorf("the simulator gives %q, want %q", got, want)
+			}
+			want = cmp.Or(probes[name].shared, want)
+			if got := probeResult(name, "PROBE_ON=shared", "SIM_REPLAY=1"); got != want {
+				t.Errorf("with shared globals, the simulator gives %q, want %q", got, want)
 			}
 		})
 	}
@@ -75,7 +82,7 @@ func performProbe(t *testing.T, name, system string) {
 		fmt.Fprintln(os.Stdout, "RESULT", probes[name].run())
 		return
 	}
-	host := goroutines.Host{Name: "a", Main: probeMain, Args: []string{name}}
+	host := goroutines.Host{Name: "a", Main: probeMain, Isolated: system == "isolated", Args: []string{name}}
 	goroutines.Run(t, goroutines.Test{Hosts: []goroutines.Host{host}, Faults: noFaults, Duration: time.Hour})
 }
 

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
@@ -19,6 +20,7 @@ const (
 	breakVariable   = "SIM_BREAK"   // the event before which a replay stops in the debugger
 	binaryVariable  = "SIM_BINARY"  // where Main keeps the patched test binary
 	rebuiltVariable = "SIM_REBUILT" // set for the patched test binary
+	coverVariable   = "SIM_COVER"   // in the patched test binary, the flags with which it measures coverage
 	testVariable    = "SIM_TEST"    // in a worker, the name of the test whose run it performs
 )
 
@@ -79,12 +81,32 @@ func runPatched() error {
 	if err != nil {
 		return err
 	}
-	if err := buildPatched(binary); err != nil {
+	coverage, err := coverageFlags()
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(os.RemoveAll(binary+programsSuffix), buildPatched(binary, coverage)); err != nil {
 		return err
 	}
 	tests := exec.Command(binary, os.Args[1:]...)
-	tests.Env = append(os.Environ(), rebuiltVariable+"="+binary)
+	tests.Env = append(os.Environ(), rebuiltVariable+"="+binary, coverVariable+"="+strings.Join(coverage, " "))
 	tests.Stdin, tests.Stdout, tests.Stderr = os.Stdin, os.Stdout, os.Stderr
 	kernel.EndWithParent(tests)
-	return tests.Run()
+	if err := tests.Run(); err != nil {
+		return err
+	}
+	return preventCaching(binary)
 }
+
+// preventCaching keeps go test from caching the result of tests that have built programs, because it
+// would not notice a change of their source. It caches no result without the log of a test's inputs.
+func preventCaching(binary string) error {
+	log := flagValue(startArguments, "-test.testlogfile")
+	if _, err := os.Stat(binary + programsSuffix); err != nil || log == "" {
+		return nil
+	}
+	return os.Remove(log)
+}
+
+// startArguments is os.Args, which simulated code may see changed.
+var startArguments = os.Args

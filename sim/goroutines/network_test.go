@@ -143,7 +143,7 @@ func TestNames(t *testing.T) {
 		log.add(net.LookupTXT("a"))
 		log.add(net.InterfaceAddrs())
 		want := "b <nil>\n[10.0.0.1] <nil>\n[b.] <nil>\n[] lookup nowhere: no such host\n[] lookup a: no such host\n" +
-			"[127.0.0.1/8 10.0.0.2/8] <nil>\n"
+			"[127.0.0.1/8 10.0.0.2/8 ::1/128] <nil>\n"
 		if log.String() != want {
 			t.Error(log.String())
 		}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"os"
 	"os/signal"
+	"runtime"
 	"sync"
 	"syscall"
 	"time"
@@ -21,6 +22,26 @@ func init() {
 			mu.Lock()
 			defer mu.Unlock()
 			return say(time.Since(start) >= time.Millisecond)
+		}},
+		"clock-around-a-large-write": {run: func() string {
+			before := time.Now()
+			check(os.WriteFile("f", make([]byte, 1<<20), 0o600))
+			return say(time.Now().UnixNano() > before.UnixNano(), time.Since(before) > 0)
+		}},
+		"clock-after-a-deadline": {shared: "false", run: func() string {
+			deadline := time.Now().Add(time.Millisecond)
+			time.Sleep(time.Until(deadline))
+			return say(time.Now().After(deadline))
+		}},
+		"number-of-goroutines": {run: func() string {
+			before := runtime.NumGoroutine()
+			go time.Sleep(time.Second)
+			return say(runtime.NumGoroutine() - before)
+		}},
+		"ignored-signal": {run: func() string {
+			before := signal.Ignored(syscall.SIGTERM)
+			signal.Ignore(syscall.SIGTERM)
+			return say(before, signal.Ignored(syscall.SIGTERM), syscall.Kill(os.Getpid(), syscall.SIGTERM))
 		}},
 		"signal-to-self": {run: func() string {
 			ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGUSR1)

@@ -55,10 +55,12 @@ func (r *run) perform(config sim.Config, script sim.Script) (_ *sim.World, err e
 	r.booted, r.exits = map[string]time.Duration{}, map[string]exit{}
 	r.kernel, err = kernel.New(kernel.Options{
 		Tolerate: r.test.Tolerate, SpinLimit: spinLimit, Output: r.output, Exit: r.recordExit, Event: r.beginEvent,
+		Coverage: coverageDirectory(), Version1: script.Version == "1",
 	})
 	if err != nil {
 		return nil, err
 	}
+	defer func() { err = errors.Join(err, r.close()) }()
 	if r.test.simulation != nil {
 		return r.performSimulation(config, script)
 	}
@@ -103,6 +105,15 @@ func (r *run) perform(config sim.Config, script sim.Script) (_ *sim.World, err e
 	return r.world, nil
 }
 
+// close ends the processes of the hosts.
+func (r *run) close() error {
+	r.kernel.Close()
+	if directory := coverageDirectory(); directory != "" {
+		return markCounters(directory)
+	}
+	return nil
+}
+
 // await runs the world until done returns true, and fails the run if that takes too long.
 func (r *run) await(check string, done func() bool, detail func() string) {
 	if !r.world.RunUntil(r.world.Now()+r.test.RecoveryTime, done) && !r.world.Ended() {
@@ -122,13 +133,7 @@ func (r *run) addServer(host Host) {
 	options.RestartDelay = cmp.Or(options.RestartDelay, time.Second)
 	options.DiskLatency = cmp.Or(options.DiskLatency, time.Millisecond)
 	options.DiskJitter = cmp.Or(options.DiskJitter, time.Millisecond)
-	r.addHost(host.Name, options, func(h *sim.Host) kernel.Program {
-		program := kernel.Program{Main: host.Main, Args: host.Args, Env: host.Env, OrderedDirectories: host.OrderedDirectories}
-		if h.Release() != 0 {
-			program.Env = append(slices.Clip(program.Env), fmt.Sprint("SIM_RELEASE=", h.Release()))
-		}
-		return program
-	})
+	r.addHost(host.Name, options, host.program)
 }
 
 func (r *run) addClient(name string, mostInputs int) {

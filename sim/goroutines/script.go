@@ -3,6 +3,7 @@ package goroutines
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
@@ -11,9 +12,13 @@ import (
 	"github.com/ember-cluster/ember/sim/shrink"
 )
 
+// scriptVersion is the version of new scripts. Those of version 1 were saved by release 0.2.0, whose
+// simulated machine was less like Linux. See kernel.Options.
+const scriptVersion = "2"
+
 // draw generates the script for a seed.
 func (test *Test) draw(name string, seed uint64) sim.Script {
-	script := sim.Script{Program: "goroutines", Version: "1", Scenario: name, Seed: seed}
+	script := sim.Script{Program: "goroutines", Version: scriptVersion, Scenario: name, Seed: seed}
 	if test.simulation != nil {
 		drawn := test.simulation.Draw(seed)
 		script.Settings, script.Hosts, script.Plan = drawn.Settings, drawn.Hosts, drawn.Plan
@@ -22,7 +27,14 @@ func (test *Test) draw(name string, seed uint64) sim.Script {
 	setDuration(&script, test.Duration)
 	plan := &script.Plan
 
-	targets := sim.FaultTargets{Until: test.Duration, Allow: test.Allow}
+	upgrades := test.drawUpgrades(seed, plan)
+	targets := sim.FaultTargets{Until: test.Duration}
+	if test.Allow != nil {
+		targets.Allow = func(f sim.Fault, overlapping []sim.Fault) bool {
+			isApart := func(u sim.Fault) bool { return u.At+u.For <= f.At || f.For != 0 && f.At+f.For <= u.At }
+			return test.Allow(f, slices.Concat(overlapping, slices.DeleteFunc(slices.Clone(upgrades), isApart)))
+		}
+	}
 	for _, h := range test.Hosts {
 		targets.Hosts = append(targets.Hosts, h.Name)
 	}
@@ -42,6 +54,31 @@ func (test *Test) draw(name string, seed uint64) sim.Script {
 		plan.Inputs = append(plan.Inputs, sim.Input{At: at, Host: clients[r.IntN(len(clients))], Args: test.Input(r, n)})
 	}
 	return script
+}
+
+// drawUpgrades adds a rolling upgrade to a plan, and returns the periods for which it stops each
+// host. Half of the hosts get SIGTERM first, and the others are killed.
+func (test *Test) drawUpgrades(seed uint64, plan *sim.Plan) (stops []sim.Fault) {
+	hosts := slices.DeleteFunc(slices.Clone(test.Hosts), func(h Host) bool { return h.Upgrade == "" })
+	r := random.Derive(seed, "upgrades")
+	// The first and the last part of the run have only one version.
+	part := test.Duration / time.Duration(len(hosts)+2)
+	for start := part; len(hosts) > 0; start += part {
+		i := r.IntN(len(hosts))
+		name := hosts[i].Name
+		hosts = slices.Delete(hosts, i, i+1)
+
+		stop := sim.Fault{At: start + r.Duration(0, part/4), Kind: sim.FaultUpgrade, Hosts: []string{name}, Amount: 1}
+		kill := stop
+		if r.IntN(2) == 0 {
+			plan.Inputs = append(plan.Inputs, sim.Input{At: stop.At, Host: name, Args: []string{kernel.InputTerminate}})
+			kill.At += min(part/4, time.Second)
+		}
+		kill.For = r.Duration(1, 1+part/4)
+		stop.For = kill.At + kill.For - stop.At
+		plan.Faults, stops = append(plan.Faults, kill), append(stops, stop)
+	}
+	return stops
 }
 
 // setDuration writes the script's only setting, so that a saved run is independent of later changes

@@ -61,8 +61,10 @@ func (r *run) performSimulation(config sim.Config, script sim.Script) (_ *sim.Wo
 // step function with TCP, without back-pressure or half-close. It closes a stream that a step
 // function opens.
 type Program struct {
-	// Main is as in [Host].
-	Main func()
+	// Main, Package and Args are as in [Host]. The first run that needs a package builds it.
+	Main    func()
+	Package string
+	Args    []string
 	// Listen, if not nil, replaces [sim.Host.Listen], so that a wrapper sees what Main sends.
 	Listen func(port uint16) transport.Bus
 }
@@ -72,5 +74,7 @@ func (p Program) Boot(h *sim.Host) sim.Process {
 	if current == nil {
 		panic("goroutines: a Program was booted outside RunSimulation")
 	}
-	return process{current.kernel.Boot(h, kernel.Program{Main: p.Main, Listen: p.Listen}), h}
+	program := (&Host{Main: p.Main, Package: p.Package, Args: p.Args}).program(h)
+	program.Listen = p.Listen
+	return process{current.kernel.Boot(h, program), h}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -65,28 +66,6 @@ type Test struct {
 	simulation *Simulation
 }
 
-// A Host is a machine with its own address, disk and clocks.
-type Host struct {
-	// Name is the result of os.Hostname, and resolves to the host's address on all hosts. It
-	// consists of letters, digits, '.', '-' and '_'.
-	Name string
-	// Main is the program. It runs at each boot. The process exits when Main returns or calls
-	// os.Exit, and the host then boots again after Options.RestartDelay.
-	Main func()
-	// Args is os.Args without its first element, which is Name. Each process has its own
-	// flag.CommandLine.
-	Args []string
-	// Env is the environment of the process, as "key=value". It inherits nothing from the test.
-	Env []string
-	// OrderedDirectories gives the host a file system with a journal, which many programs assume:
-	// changes of directories become durable in order, at the latest with the next sync of any file.
-	// By default each needs a sync of its own directory, which is all that POSIX promises.
-	OrderedDirectories bool
-	// Options sets the address, the clocks and the disk. RestartDelay defaults to one second, and
-	// DiskLatency and DiskJitter to one millisecond.
-	Options sim.HostOptions
-}
-
 // pointTerminate is a buggify point in name only: drawing turns its faults into inputs.
 const pointTerminate = "sigterm"
 
@@ -131,6 +110,9 @@ func Run(t *testing.T, test Test) {
 	if err := test.check(); err != nil {
 		t.Fatal("goroutines: ", err)
 	}
+	if subject != workerSubject {
+		defer test.explainSharing(t)
+	}
 	switch subject {
 	case "":
 		options := harness.Options(test.Options)
@@ -145,6 +127,21 @@ func Run(t *testing.T, test Test) {
 		work(t, &test)
 	default:
 		replay(t, &test, subject)
+	}
+}
+
+// explainSharing tells the reader of a failure that shared variables may have caused it.
+func (test *Test) explainSharing(t *testing.T) {
+	t.Helper()
+	var names []string
+	for _, h := range test.Hosts {
+		if h.sharesGlobals() {
+			names = append(names, h.Name)
+		}
+	}
+	if t.Failed() && len(names) > 0 {
+		t.Logf("goroutines: all boots of %s share their package variables with each other and the test, which may be the cause. "+
+			"To rule that out, set Host.Package or Host.Isolated.", strings.Join(names, ", "))
 	}
 }
 
@@ -173,14 +170,14 @@ func (test *Test) check() error {
 	}
 	names := append(test.clientNames(), checkerName)
 	for _, h := range test.Hosts {
-		if h.Main == nil {
-			return fmt.Errorf("the host %q has no Main", h.Name)
-		}
 		if slices.Contains(names, h.Name) {
 			return fmt.Errorf("the host name %q is in use", h.Name)
 		}
 		if (sim.Fault{Kind: sim.FaultKill, Hosts: []string{h.Name}}).Check() != nil {
 			return fmt.Errorf("the host name %q does not consist of letters, digits, '.', '-' and '_'", h.Name)
+		}
+		if err := h.check(); err != nil {
+			return fmt.Errorf("the host %q %w", h.Name, err)
 		}
 		names = append(names, h.Name)
 	}
@@ -196,4 +193,4 @@ func (test *Test) clientNames() (names []string) {
 
 // Mark increments a coverage counter, like [sim.Host.Mark]. Options.Marks makes a sweep fail unless
 // it hits a mark. Outside a simulation, Mark does nothing.
-func Mark(name string) { kernel.Enter(func(h *sim.Host) { h.Mark(name) }) }
+func Mark(name string) { kernel.Mark(name) }

@@ -16,13 +16,15 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"os"
 	"os/exec"
-	"os/user"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"runtime"
 	"runtime/debug"
+	"runtime/metrics"
 	"slices"
 	"strings"
 	"sync"
@@ -132,6 +134,49 @@ func chaos() {
 	for range 100 {
 		fmt.Fprint(f, firstOfTiedTimers())
 	}
+	writeWhatAddressesDecide(f)
+	writeStatistics(f)
+}
+
+func writeWhatAddressesDecide(w io.Writer) {
+	var concurrent sync.Map
+	peers, reflected := map[netip.AddrPort]int{}, reflect.ValueOf(map[*[]byte]int{})
+	for i := range 30 {
+		garbage := new(make([]byte, 100_000))
+		peers[netip.AddrPortFrom(netip.IPv4Unspecified(), uint16(i))] = i
+		reflected.SetMapIndex(reflect.ValueOf(garbage), reflect.ValueOf(i))
+		concurrent.Store(garbage, i)
+		fmt.Fprintf(w, "%p %v", garbage, new(int))
+	}
+	for _, i := range peers {
+		fmt.Fprint(w, i)
+	}
+	for _, value := range reflected.Seq2() {
+		fmt.Fprint(w, value)
+	}
+	for _, i := range concurrent.Range {
+		fmt.Fprint(w, i)
+	}
+}
+
+func writeStatistics(w io.Writer) {
+	var memory runtime.MemStats
+	var collector debug.GCStats
+	runtime.ReadMemStats(&memory)
+	debug.ReadGCStats(&collector)
+	threads, _ := runtime.ThreadCreateProfile(nil)
+	fmt.Fprint(w, memory, collector, threads, runtime.NumGoroutine(), strings.Fields(string(debug.Stack()))[1])
+	for _, description := range metrics.All() {
+		sample := []metrics.Sample{{Name: description.Name}}
+		switch metrics.Read(sample); description.Kind {
+		case metrics.KindUint64:
+			fmt.Fprint(w, sample[0].Value.Uint64())
+		case metrics.KindFloat64:
+			fmt.Fprint(w, sample[0].Value.Float64())
+		default:
+			fmt.Fprint(w, sample[0].Value.Float64Histogram().Counts)
+		}
+	}
 }
 
 // firstOfTiedTimers selects between two channels whose order in memory depends on the collector.
@@ -197,7 +242,6 @@ func TestSubject(t *testing.T) {
 		"spin":    {spin},
 		"race":    {lockFreeRace},
 		"exec":    {func() { exec.Command("/bin/true").Run() }},
-		"cgo":     {func() { user.LookupId("0") }},
 		"outside": {func() { outside <- 1 }},
 		"pull":    {func() { next() }},
 		"shared":  {func() { shared = must(os.Create("/f")) }, func() { shared.WriteString("x") }},
@@ -252,7 +296,7 @@ func TestVerdicts(t *testing.T) {
 		"pid":          `(?s)not deterministic.*differ at event 2\s+run 1:.*write to \d+-pid.*run 2:.*write to \d+-pid`,
 		"wrong-port":   `no operation returned in any run`,
 		"unrecovered":  `(?s)stalled: recovery.*after 1m0s without faults: no leader.*a last exited.*status 1.*bad file`,
-		"stuck-client": `(?s)stalled: clients.*client-1, client-2, client-3 did not return`,
+		"stuck-client": `(?s)stalled: clients.*client-1, client-2, client-3 did not return.*all boots of a share their package variables`,
 	} {
 		t.Run(subject, func(t *testing.T) {
 			if passed, output := rerun("TestSubject", "SUBJECT="+subject); passed || !regexp.MustCompile(want).MatchString(output) {
@@ -268,16 +312,11 @@ func builtWith(setting string) bool {
 	return slices.ContainsFunc(info.Settings, func(s debug.BuildSetting) bool { return s.Key+"="+s.Value == setting })
 }
 
-// Package os/user calls C if it can, and only the race detector sees a race.
-func TestVerdictsThatDependOnTheBuild(t *testing.T) {
-	for _, c := range []struct{ subject, setting, want string }{
-		{"cgo", "CGO_ENABLED=1", `(?s)unsupported: cgo.*os/user.LookupId`},
-		{"race", "-race=true", `(?s)violation: data race.*lockFreeRace`},
-	} {
-		passed, output := rerun("TestSubject", "SUBJECT="+c.subject)
-		if fails := builtWith(c.setting); passed == fails || fails && !regexp.MustCompile(c.want).MatchString(output) {
-			t.Errorf("%s: passed %t, want a failure that matches %s only with %s\n%s", c.subject, passed, c.want, c.setting, output)
-		}
+func TestOnlyTheRaceDetectorSeesARace(t *testing.T) {
+	passed, output := rerun("TestSubject", "SUBJECT=race")
+	isReported := regexp.MustCompile(`(?s)violation: data race.*lockFreeRace`).MatchString(output)
+	if fails := builtWith("-race=true"); passed == fails || isReported != fails {
+		t.Errorf("passed %t, want a report only with -race\n%s", passed, output)
 	}
 }
 
@@ -312,8 +351,14 @@ func TestFailureIsShrunkAndSaved(t *testing.T) {
 }
 
 func TestHashDependsOnlyOnTheSeed(t *testing.T) {
+	for _, subject := range []string{"TestSubject", "TestIsolatedSubject"} {
+		t.Run(subject, func(t *testing.T) { checkHashes(t, subject) })
+	}
+}
+
+func checkHashes(t *testing.T, subject string) {
 	hash := func(seed string, environment ...string) string {
-		passed, output := rerun("TestSubject", append(environment, "SUBJECT=chaos", "SIM_REPLAY="+seed)...)
+		passed, output := rerun(subject, append(environment, "SUBJECT=chaos", "SIM_REPLAY="+seed)...)
 		found := regexp.MustCompile(`hash \w{16}`).FindString(output)
 		if !passed || found == "" {
 			t.Fatal(output)

@@ -3,6 +3,7 @@
 package kernel
 
 import (
+	"bytes"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -14,12 +15,16 @@ type call struct {
 	number  uintptr
 	args    [6]uintptr
 	onStack [6]unsafe.Pointer // the arguments that are addresses on the stack
+	remote  *childCall        // nil unless the caller is in a child
 }
 
 func (c *call) int(i int) int { return int(c.args[i]) }
 
 //go:nocheckptr
 func (c *call) address(i int) address {
+	if c.remote != nil {
+		return address{call: c.remote, remote: c.args[i]}
+	}
 	if c.onStack[i] != nil {
 		return address{local: c.onStack[i]}
 	}
@@ -45,22 +50,57 @@ func (c *call) vectors(i int) vectors { return vectors{c.address(i), c.int(i + 1
 // through an address.
 type address struct {
 	local unsafe.Pointer
+	// If call is not nil, the place is in a child.
+	call   *childCall
+	remote uintptr
 }
 
-func (a address) isNull() bool { return a.local == nil }
+func (a address) isNull() bool { return a.local == nil && a.remote == 0 }
 
-func (a address) add(offset uintptr) address { return address{local: unsafe.Add(a.local, offset)} }
+func (a address) add(offset uintptr) address {
+	if a.call != nil {
+		return address{call: a.call, remote: a.remote + offset}
+	}
+	return address{local: unsafe.Add(a.local, offset)}
+}
 
 // follow returns the address that is stored at a.
-func (a address) follow() address { return address{local: *(*unsafe.Pointer)(a.local)} }
+func (a address) follow() address {
+	if a.call != nil {
+		return address{call: a.call, remote: load[uintptr](a)}
+	}
+	return address{local: *(*unsafe.Pointer)(a.local)}
+}
 
 // read returns size bytes, which the kernel must neither change nor keep.
-func (a address) read(size int) []byte { return unsafe.Slice((*byte)(a.local), size) }
+func (a address) read(size int) []byte {
+	if a.call != nil && size > 0 {
+		return a.call.peek(a.remote, size)[:size]
+	}
+	return unsafe.Slice((*byte)(a.local), size)
+}
 
-func (a address) write(data []byte) { copy(unsafe.Slice((*byte)(a.local), len(data)), data) }
+func (a address) write(data []byte) {
+	if a.call != nil && len(data) > 0 {
+		a.call.poke(a.remote, data)
+		return
+	}
+	copy(unsafe.Slice((*byte)(a.local), len(data)), data)
+}
 
 // text reads a string that ends with a zero byte.
-func (a address) text() string { return unix.BytePtrToString((*byte)(a.local)) }
+func (a address) text() string {
+	if a.call == nil || a.isNull() {
+		return unix.BytePtrToString((*byte)(a.local))
+	}
+	var text []byte
+	for {
+		part, _, ends := bytes.Cut(a.call.peek(a.remote+uintptr(len(text)), 1), []byte{0})
+		if text = append(text, part...); ends {
+			return string(text)
+		}
+	}
+}
 
 // load reads a value, which must contain no pointer.
 func load[T any](a address) (value T) {

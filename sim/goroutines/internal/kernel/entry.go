@@ -4,6 +4,7 @@ package kernel
 
 import (
 	"strings"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -11,23 +12,40 @@ import (
 
 // syscall answers a system call of a simulated goroutine.
 func (p *process) syscall(number uintptr, args [6]uintptr, onStack [6]unsafe.Pointer) (result, errno uintptr) {
-	c := call{number, args, onStack}
-	isOutput := number == unix.SYS_WRITE && (c.int(0) == unix.Stdout || c.int(0) == unix.Stderr)
+	return p.enter(&call{number: number, args: args, onStack: onStack})
+}
+
+func (p *process) enter(c *call) (result, errno uintptr) {
+	isOutput := c.number == unix.SYS_WRITE && (c.int(0) == unix.Stdout || c.int(0) == unix.Stderr)
 	p.kernel.mutex.Lock()
 	defer p.leave(isOutput)
 	if isOutput {
 		p.output(c.int(0), c.bytes(1))
-		return args[2], 0
+		return c.args[2], 0
 	}
 	if p.dead {
 		return 0, 0
 	}
-	n, err := p.dispatch(&c)
+	n, err := p.dispatch(c)
 	if err != 0 {
 		return ^uintptr(0), uintptr(err)
 	}
+	if c.number == unix.SYS_WRITE || c.number == unix.SYS_PWRITE64 {
+		p.chargeWrite(n)
+	}
 	return uintptr(n), 0
 }
+
+// chargeWrite lets a large write take some nanoseconds, so that a program can divide by its
+// duration. A child needs no such help, because its clock advances at each reading.
+func (p *process) chargeWrite(size int) {
+	if d := time.Duration(size / largeWrite); d > 0 && p.child == nil && !p.kernel.options.Version1 {
+		p.reading = p.monotonic() + d
+		p.goroutines.Advance(int64(d))
+	}
+}
+
+const largeWrite = 64 << 10
 
 // output adds what the program prints to the trace, but not to the hash.
 func (p *process) output(fd int, data []byte) {
@@ -39,9 +57,13 @@ func (p *process) output(fd int, data []byte) {
 	}
 	p.lastOutput = append(p.lastOutput[:0], data...)
 	if p.host.Tracing() {
-		for line := range strings.Lines(string(data)) {
-			p.host.Tracef("%s", strings.TrimSpace(line))
-		}
+		p.trace(string(data))
+	}
+}
+
+func (p *process) trace(output string) {
+	for line := range strings.Lines(output) {
+		p.host.Tracef("%s", strings.TrimSpace(line))
 	}
 }
 
@@ -49,6 +71,9 @@ func (p *process) output(fd int, data []byte) {
 // its relatives, and no argument may point to the kernel's own memory. The only real descriptor that
 // an argument may name is Kernel.pages.
 func (p *process) realCall(number uintptr, args [6]uintptr) (uintptr, unix.Errno) {
+	if p.child != nil {
+		return p.child.realCall(number, args)
+	}
 	result, _, errno := unix.RawSyscall6(number, args[0], args[1], args[2], args[3], args[4], args[5])
 	return result, errno
 }

@@ -32,6 +32,11 @@ func (p *process) panicked(value any) {
 	p.fail(sim.Crashed, culprit(stack), fmt.Sprint("panic: ", value), stack)
 }
 
+// spins fails the run for a step that has taken too long.
+func (p *process) spins(stack []runtime.Frame) {
+	p.fail(sim.Stalled, CheckSpinning, "goroutines keep running, and virtual time passes only while all are blocked", stack)
+}
+
 // handlerPanic names a panic that a server of net/http has recovered from.
 const handlerPanic = "handler panic"
 
@@ -49,6 +54,9 @@ func (p *process) handlerPanicked(value any) {
 
 // callers returns the stack of the goroutine that has called the kernel.
 func (p *process) callers() []runtime.Frame {
+	if p.child != nil {
+		return p.child.callers()
+	}
 	stack := make([]uintptr, 64)
 	return framesOf(stack[:runtime.Callers(1, stack)])
 }

@@ -30,8 +30,8 @@ type globals struct {
 }
 
 //go:norace
-func newGlobals(args []string) globals {
-	g := globals{transport: http.DefaultTransport, mux: http.NewServeMux(), args: args}
+func newGlobals(args []string) *globals {
+	g := &globals{transport: http.DefaultTransport, mux: http.NewServeMux(), args: args}
 	if transport, ok := g.transport.(*http.Transport); ok {
 		g.transport = transport.Clone()
 	}

@@ -10,10 +10,11 @@ import (
 // patchedRuntime has the methods that the overlay adds to *runtime.Frames. They are documented in
 // overlay/added/scheduler.go.txt.
 type patchedRuntime interface {
-	EmberNewProcess(syscall func(uintptr, [6]uintptr, [6]unsafe.Pointer) (uintptr, uintptr), call func(string, any) any) any
+	EmberNewProcess(syscall func(uintptr, [6]uintptr, [6]unsafe.Pointer) (uintptr, uintptr), call func(string, any) any,
+		spinLimit int64) any
+	EmberLocate(f func()) uintptr
 	EmberCall(request string, argument any) (simulated bool)
 	EmberBarrier()
-	EmberInterrupt()
 	EmberCrossed() (goroutine, timer bool)
 	EmberEndSetup()
 }
@@ -27,8 +28,19 @@ func Available() bool { return hooks != nil }
 // names of temporary files and the order of maps repeatable outside the simulation too.
 func EndSetup() { hooks.EmberEndSetup() }
 
+// Captures reports whether a function has captured variables, so that a child cannot run it.
+func Captures(f func()) bool { return hooks.EmberLocate(f) == 0 }
+
+// Mark increments a coverage counter, if the caller is simulated.
+func Mark(name string) {
+	if Available() {
+		hooks.EmberCall("mark", name)
+	}
+}
+
 // Enter calls f with the host of the calling goroutine, which f may use as a step function would.
-// If the caller is not simulated, Enter does nothing and returns false.
+// If the caller is not simulated, Enter does nothing and returns false. In a child, it fails the
+// run.
 func Enter(f func(h *sim.Host)) (simulated bool) {
 	return Available() && hooks.EmberCall("enter", f)
 }

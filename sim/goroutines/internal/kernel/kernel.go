@@ -5,9 +5,8 @@ package kernel
 import (
 	"fmt"
 	"runtime"
+	"slices"
 	"sync"
-	"sync/atomic"
-	"time"
 
 	"github.com/ember-cluster/ember/sim"
 	"golang.org/x/sys/unix"
@@ -21,9 +20,8 @@ type Kernel struct {
 	// detector does not know that, and condition variables need a lock.
 	mutex    sync.Mutex
 	machines []*machine
-	boots    int           // of all hosts
-	steps    atomic.Uint64 // for the watchdog
-	buffer   []byte        // see borrow
+	boots    int    // of all hosts
+	buffer   []byte // see borrow
 	// pages is the real descriptor of a file in memory, which the kernel and all programs can map.
 	pages int
 	// regions counts the page caches in it, and nextAddress is where the next mapping may go.
@@ -56,7 +54,6 @@ func New(options Options) (*Kernel, error) {
 		return nil, fmt.Errorf("memfd_create: %w", err)
 	}
 	k := &Kernel{options: options, initial: initial, pages: pages, sharedNetwork: newSharedNetwork()}
-	go k.watch(time.Tick(options.SpinLimit / 8))
 	return k, nil
 }
 
@@ -70,16 +67,24 @@ func (k *Kernel) Boot(h *sim.Host, program Program) sim.Process {
 
 	k.mutex.Lock()
 	m := k.machine(h)
-	if m.process != nil {
-		m.process.freeMappings()
+	switch old := m.process; {
+	case old == nil:
+	case old.globals != nil:
+		old.freeMappings()
+	default:
+		old.endChild()
 	}
-	m.files.mount(h, k.initial)
+	m.files.mount(h, slices.Concat(k.initial, givenFiles(program.Files)))
 	m.files.ordered = program.OrderedDirectories
 	k.boots++
 	p := newProcess(k, m, program)
 	m.process, m.files.process = p, p
 	k.mutex.Unlock()
 
+	if program.Executable != "" {
+		p.bootChild(program)
+		return p
+	}
 	p.step(func() {
 		go func() {
 			program.Main()
@@ -87,6 +92,24 @@ func (k *Kernel) Boot(h *sim.Host, program Program) sim.Process {
 		}()
 	})
 	return p
+}
+
+// Close ends all children.
+func (k *Kernel) Close() {
+	k.mutex.Lock()
+	defer k.mutex.Unlock()
+	for _, m := range k.machines {
+		m.process.endChild()
+	}
+}
+
+// endKilledChildren ends the children of the hosts that are down. The host of running may be booting.
+func (k *Kernel) endKilledChildren(running *process) {
+	for _, m := range k.machines {
+		if m.process != running && !m.host.Up() {
+			m.process.endChild()
+		}
+	}
 }
 
 func (k *Kernel) machine(h *sim.Host) *machine {

@@ -4,6 +4,7 @@ package kernel
 
 import (
 	"errors"
+	"os"
 	"os/exec"
 
 	"github.com/ember-cluster/ember/sim"
@@ -20,6 +21,12 @@ func IsolateTemporaryFiles() (string, error) { return "", errors.ErrUnsupported 
 
 // Boot panics.
 func (*Kernel) Boot(*sim.Host, Program) sim.Process { panic("kernel: unsupported system") }
+
+// Close does nothing.
+func (*Kernel) Close() {}
+
+// Lock fails.
+func Lock(*os.File) error { return errors.ErrUnsupported }
 
 // EndWithParent does nothing.
 func EndWithParent(*exec.Cmd) {}

@@ -3,6 +3,7 @@
 package kernel
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -15,6 +16,7 @@ import (
 // scheduler is the result of EmberNewProcess.
 type scheduler interface {
 	Step(monotonic, wall int64, seed, preemption uint64, prepare func()) (spinning []uintptr)
+	Advance(d int64)
 	Kill()
 	Runnable() bool
 	Deadline() int64
@@ -25,8 +27,11 @@ const (
 	uptime = time.Hour
 	// preemption is the chance of yielding under PointPreempt, in parts per million.
 	preemption = 250_000
-	// firstProcessID is the lowest ID of a process.
-	firstProcessID = 1000
+	// The ID of a process is drawn from this range.
+	firstProcessID, lastProcessID = 1000, 32767
+	// maxSkew is how far the wall clock of a child may be ahead of its host's, so that programs that
+	// start together read different times.
+	maxSkew = 10 * time.Microsecond
 )
 
 // A process is one boot of a program.
@@ -37,7 +42,13 @@ type process struct {
 	goroutines scheduler
 	draws      *random.Moments
 	input      func(args []string)
-	globals    globals
+	// A process either has a child, or runs in the kernel's address space and has globals.
+	child   *child
+	globals *globals
+
+	// reading is the latest one of the program's monotonic clock, which can be a little ahead of the
+	// host's. skew is added to its wall clock.
+	reading, skew time.Duration
 
 	// waking is set from Kernel.wakeOthers until the next step.
 	waking bool
@@ -64,16 +75,24 @@ type process struct {
 func newProcess(k *Kernel, m *machine, program Program) *process {
 	p := &process{
 		kernel: k, host: m.host, draws: m.host.Moments("goroutines"), input: program.Input,
-		globals:         newGlobals(append([]string{m.host.Name()}, program.Args...)),
-		id:              firstProcessID + k.boots,
+		id:              firstProcessID,
 		umask:           0o022,
 		environment:     slices.Clone(program.Env),
 		firstDescriptor: lowestDescriptor + k.boots*maxDescriptors,
 		files:           &m.files, directory: m.files.root,
 	}
 	p.attributes = attributes{started: p.monotonic(), args: program.Args}
+	draws := m.host.Moments("process").At(m.host.World().Now())
+	if !k.options.Version1 {
+		p.id += draws.IntN(lastProcessID - firstProcessID + 1)
+	}
+	if program.Executable == "" {
+		p.globals = newGlobals(append([]string{m.host.Name()}, program.Args...))
+	} else {
+		p.firstDescriptor, p.skew = unix.Stderr+1, draws.Duration(0, maxSkew)
+	}
 	p.startNetwork(program.Listen)
-	p.goroutines = hooks.EmberNewProcess(p.syscall, p.request).(scheduler)
+	p.goroutines = hooks.EmberNewProcess(p.syscall, p.request, int64(k.options.SpinLimit)).(scheduler)
 	return p
 }
 
@@ -91,10 +110,14 @@ func (p *process) Handle(e sim.Event) {
 
 // NextDeadline implements sim.Process.
 func (p *process) NextDeadline() time.Duration {
-	if at := p.goroutines.Deadline(); at != 0 && time.Duration(at) != sim.Never {
-		return time.Duration(at) - uptime
+	next := cmp.Or(time.Duration(p.goroutines.Deadline()), sim.Never)
+	if p.child != nil {
+		next = min(next, cmp.Or(p.child.deadline, sim.Never))
 	}
-	return sim.Never
+	if next == sim.Never {
+		return sim.Never
+	}
+	return next - uptime
 }
 
 func (p *process) inputArrived(args []string) {
@@ -110,30 +133,30 @@ func (p *process) inputArrived(args []string) {
 
 // step calls prepare, which may wake goroutines, and runs the process until all are blocked.
 func (p *process) step(prepare func()) {
-	mutex := &p.kernel.mutex
 	chance := uint64(0)
 	if p.host.Point(PointPreempt) {
 		chance = preemption
 	}
 	p.waking = false
-	p.kernel.steps.Add(1)
 
-	p.globals.swap()
-	spinning := p.goroutines.Step(int64(p.monotonic()), p.wall(), p.random().Uint64(), chance, func() {
-		mutex.Lock()
-		defer mutex.Unlock()
-		prepare()
-	})
-	p.globals.swap()
+	var spinning []uintptr
+	if p.globals != nil {
+		p.globals.swap()
+		spinning = p.run(chance, prepare)
+		p.globals.swap()
+	} else if p.child != nil {
+		p.run(0, prepare)
+		p.child.step(chance)
+	}
 
-	mutex.Lock()
-	defer mutex.Unlock()
+	p.kernel.mutex.Lock()
+	defer p.kernel.mutex.Unlock()
 	outsideGoroutine, outsideTimer := hooks.EmberCrossed()
 	switch {
 	case p.unwinding != nil:
 		panic(p.unwinding)
 	case spinning != nil:
-		p.fail(sim.Stalled, CheckSpinning, "goroutines keep running, and virtual time passes only while all are blocked", framesOf(spinning))
+		p.spins(framesOf(spinning))
 	case outsideGoroutine:
 		p.unsupported("outside goroutine", "simulated code has synchronized with a goroutine that was started outside the simulation")
 	}
@@ -142,15 +165,27 @@ func (p *process) step(prepare func()) {
 			"and runs on real time")
 	}
 	p.kernel.wakeOthers()
+	p.kernel.endKilledChildren(p)
+}
+
+// run is the part of a step that takes place in the kernel's address space. It returns the stack of
+// a goroutine that spins.
+func (p *process) run(preemption uint64, prepare func()) (spinning []uintptr) {
+	return p.goroutines.Step(int64(p.monotonic()), p.wall(), p.random().Uint64(), preemption, func() {
+		p.kernel.mutex.Lock()
+		defer p.kernel.mutex.Unlock()
+		prepare()
+	})
 }
 
 func (p *process) random() *random.Stream { return p.draws.At(p.host.World().Now()) }
 
-func (p *process) monotonic() time.Duration { return uptime + p.host.Now() }
+func (p *process) monotonic() time.Duration { return max(uptime+p.host.Now(), p.reading) }
 
 // wall returns the wall clock in Unix nanoseconds. The host's has only milliseconds.
 func (p *process) wall() int64 {
-	return p.host.Wall()*int64(time.Millisecond) + int64(p.host.World().Now()%time.Millisecond)
+	ahead := p.monotonic() - (uptime + p.host.Now()) + p.skew
+	return p.host.Wall()*int64(time.Millisecond) + int64(p.host.World().Now()%time.Millisecond+ahead)
 }
 
 // leave is deferred by a goroutine that has entered the kernel and locked its mutex. It never

@@ -11,6 +11,12 @@ import (
 type Program struct {
 	// Main runs in a goroutine at each boot. The process exits when it returns.
 	Main func()
+	// Executable, if not empty, is a program that was built with the overlay. Each boot is then a
+	// child that runs it. With Main it must be the running program, and Main replaces main.main.
+	Executable string
+	// Files has the content of the files with which the disk begins, by path. A path that ends with a
+	// slash is a directory.
+	Files map[string]string
 	// Args are the arguments after the program's name, which is that of the host.
 	Args []string
 	// Env is the initial environment, as "key=value".
@@ -30,6 +36,11 @@ type Options struct {
 	Tolerate []string
 	// SpinLimit is the real CPU time after which a step fails the run as spinning.
 	SpinLimit time.Duration
+	// Coverage, if not empty, is the real directory to which children write their coverage counters.
+	Coverage string
+	// Version1 is set for a script of that version, which must have the run that it had when it was
+	// saved.
+	Version1 bool
 	// Output receives what simulated code writes to standard output.
 	Output func(text string)
 	// Exit is called when a process exits, with the last thing that it printed. The status is
@@ -42,7 +53,7 @@ type Options struct {
 const (
 	// Unsupported is the verdict of a run that used something that is not simulated.
 	Unsupported sim.Verdict = "unsupported"
-	// CheckSpinning is the check that fails if a step was interrupted.
+	// CheckSpinning is the check that fails if a step takes more than Options.SpinLimit.
 	CheckSpinning = "spinning"
 	// PointPreempt is the buggify point under which goroutines yield at locks and atomic writes.
 	PointPreempt = "preempt"

@@ -15,7 +15,10 @@ import (
 
 // request answers the calls of runtime.EmberCall in package overlay, which are not system calls.
 func (p *process) request(name string, argument any) any {
-	final := name == "enter" || name == "exit" || name == "panic" || name == handlerPanic || name == "unsupported"
+	if name == requestThread {
+		p.child.thread()
+	}
+	final := name == "enter" || name == "mark" || name == "exit" || name == "panic" || name == handlerPanic || name == "unsupported"
 	p.kernel.mutex.Lock()
 	defer p.leave(!final)
 	if p.dead && final {
@@ -23,7 +26,13 @@ func (p *process) request(name string, argument any) any {
 	}
 	switch name {
 	case "enter":
+		if p.child != nil {
+			p.fail(Unsupported, "history", "a host with its own process cannot use a History; record operations in the clients", p.callers())
+			return nil
+		}
 		argument.(func(*sim.Host))(p.host)
+	case "mark":
+		p.host.Mark(argument.(string))
 	case "exit":
 		p.exitWith(argument.(int))
 	case "panic":
@@ -56,6 +65,11 @@ func (p *process) request(name string, argument any) any {
 		p.signals.notify(nil, argument.([]os.Signal))
 	case "reset":
 		p.signals.reset(argument.([]os.Signal))
+	case "ignored":
+		return slices.Contains(p.signals.handlers, handler{nil, argument.(os.Signal)})
+	case "enable signal", "disable signal", "ignore signal", "await signal":
+		return p.childSignalRequest(name, argument)
+	case "IPv6": // any answer but nil means that the host has it
 	case "address":
 		return p.host.Address().String()
 	case "lookup":
@@ -63,6 +77,9 @@ func (p *process) request(name string, argument any) any {
 			return address.String()
 		}
 	case "reverse":
+		if address, err := netip.ParseAddr(argument.(string)); err == nil && address.IsLoopback() {
+			return "localhost"
+		}
 		for _, h := range p.host.World().Hosts() {
 			if h.Address().String() == argument {
 				return h.Name() + "."

@@ -47,6 +47,24 @@ func (s *signals) reset(list []os.Signal) {
 	s.handlers = slices.DeleteFunc(s.handlers, func(h handler) bool { return slices.Contains(list, h.signal) })
 }
 
+// childSignalRequest answers the runtime of a child, whose package os/signal keeps the channels.
+func (p *process) childSignalRequest(name string, argument any) any {
+	if name == "await signal" {
+		p.kernel.mutex.Unlock()
+		defer p.kernel.mutex.Lock()
+		return int((<-p.child.signals).(unix.Signal))
+	}
+	one := []os.Signal{unix.Signal(argument.(int))}
+	p.signals.reset(one)
+	switch name {
+	case "enable signal":
+		p.signals.notify(p.child.signals, one)
+	case "ignore signal":
+		p.signals.notify(nil, one)
+	}
+	return nil
+}
+
 // signal delivers a signal with the default behaviour of a Go program.
 func (p *process) signal(signal unix.Signal) {
 	handled := false

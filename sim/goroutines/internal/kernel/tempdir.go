@@ -7,8 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -68,6 +70,18 @@ func readTemporaryFiles() (files []initialFile, err error) {
 		return err
 	})
 	return files, err
+}
+
+// givenFiles converts Program.Files. Only the owner may read them, as programs demand of a key.
+func givenFiles(contents map[string]string) (files []initialFile) {
+	for _, name := range slices.Sorted(maps.Keys(contents)) {
+		f := initialFile{path: filepath.Join("/", name), mode: 0o600, data: []byte(contents[name])}
+		if strings.HasSuffix(name, "/") {
+			f.mode = fs.ModeDir | 0o700
+		}
+		files = append(files, f)
+	}
+	return files
 }
 
 // install puts a file on a new disk.

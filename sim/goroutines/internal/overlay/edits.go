@@ -12,17 +12,21 @@ var added embed.FS
 
 // addedFiles maps the files that the overlay adds to their names in added.
 var addedFiles = map[string]string{
-	"runtime/ember_scheduler.go": "scheduler.go.txt",
-	"runtime/ember_random.go":    "random.go.txt",
-	"runtime/ember_maps.go":      "maps.go.txt",
-	"context/ember.go":           "context.go.txt",
-	"log/ember.go":               "log.go.txt",
-	"log/slog/ember.go":          "slog.go.txt",
-	"internal/poll/ember.go":     "poll.go.txt",
-	"net/ember.go":               "net.go.txt",
-	"sync/ember.go":              "pool.go.txt",
-	"sync/atomic/ember.go":       "atomic.go.txt",
-	"syscall/ember.go":           "syscall.go.txt",
+	"runtime/ember_scheduler.go":     "scheduler.go.txt",
+	"runtime/ember_child.go":         "child.go.txt",
+	"runtime/ember_random.go":        "random.go.txt",
+	"runtime/ember_numbers.go":       "numbers.go.txt",
+	"runtime/ember_statistics.go":    "statistics.go.txt",
+	"internal/runtime/maps/ember.go": "maps.go.txt",
+	"internal/sync/ember.go":         "trie.go.txt",
+	"context/ember.go":               "context.go.txt",
+	"log/ember.go":                   "log.go.txt",
+	"log/slog/ember.go":              "slog.go.txt",
+	"internal/poll/ember.go":         "poll.go.txt",
+	"net/ember.go":                   "net.go.txt",
+	"sync/ember.go":                  "pool.go.txt",
+	"sync/atomic/ember.go":           "atomic.go.txt",
+	"syscall/ember.go":               "syscall.go.txt",
 }
 
 // patch returns the changed and added files of a standard library.
@@ -41,10 +45,15 @@ func patch(original fs.FS) (map[string]string, error) {
 	s.editClocks()
 	s.editRandomness()
 	s.editMaps()
+	s.editAddresses()
+	s.editStatistics()
 	s.editSystemCalls()
 	s.editProcessState()
 	s.editNames()
+	s.editUsers()
 	s.editTesting()
+	s.editChild()
+	s.editCoverage()
 	return s.files, s.err
 }
 
@@ -65,7 +74,7 @@ func (s *source) editScheduler() {
 	s.replace(proc, "func park_m(", "bubble := gp.bubble", "§; released := emberPark(gp)")
 	s.replace(proc, "func park_m(", "if !ok {", "§ gp.ember.parked = false")
 	s.replace(proc, "func park_m(", "\tschedule()", "if released != nil { released.runNext() }; §")
-	s.replace(proc, "func goexit0(", "gdestroy(gp)", "p := emberOf(gp); §; if p != nil { p.runNext() }")
+	s.replace(proc, "func goexit0(", "gdestroy(gp)", "p := emberOf(gp); §; if p != nil { p.goroutines--; p.runNext() }")
 	s.prepend(proc, "Gosched(", "if EmberSimulated() { emberGosched(); return }")
 	s.prepend(proc, "gopreempt_m(", "emberStopIfSpinning(gp)")
 	s.prepend(proc, "wakeNetPoller(", "if emberOf(getg()) != nil { return }")
@@ -137,7 +146,7 @@ func (s *source) editClocks() {
 	s.prepend("runtime/time.go", "time_runtimeNow(", "if emberWorker { return emberNow() }")
 	s.prepend("runtime/sema.go", "internal_sync_nanotime(", "if p := emberOf(getg()); p != nil { return p.bubble.now }")
 	s.replace("time/time.go", "var startNano", "runtimeNano() - 1", "0")
-	s.prepend("time/zoneinfo_unix.go", "initLocal(", `if runtime.EmberWorker() { localLoc.name = "UTC"; return }`)
+	s.prepend("time/zoneinfo_unix.go", "initLocal(", `if runtime.EmberWorker() && !runtime.EmberChild() { localLoc.name = "UTC"; return }`)
 
 	// A timer that was created outside the simulation runs on real time.
 	s.prepend("runtime/time.go", "(t *timer) maybeRunChan(", "if !t.isFake { EmberUseRealTimer() }")
@@ -178,16 +187,37 @@ func (s *source) editMaps() {
 		s.replaceAll(file, "(bootstrapRand())", "(uint64(i+1) * 0x9e3779b97f4a7c15)")
 		s.replaceAll(file, "= bootstrapRand()", "= uint64(i+1) * 0x9e3779b97f4a7c15")
 	}
+}
 
-	// The hash of a pointer depends on its address. See added/maps.go.txt.
-	s.files[maps+"ember.go"] = "package maps\n\nvar EmberAssigned func(address uintptr)\n"
+// editAddresses hides the addresses of objects, which differ between runs. See added/maps.go.txt.
+func (s *source) editAddresses() {
+	const maps, trie = "internal/runtime/maps/", "internal/sync/hashtriemap.go"
 	for _, file := range s.containing("\nfunc runtime_mapassign_fast64ptr(", maps+"*.go") {
-		s.prepend(file, "runtime_mapassign_fast64ptr(", "if EmberAssigned != nil { EmberAssigned(uintptr(key)) }")
+		s.prepend(file, "runtime_mapassign_fast64ptr(", "if EmberHooks != nil { k := key; emberAssigned(typ, unsafe.Pointer(&k)) }")
 	}
-	s.prepend(maps+"runtime.go", "runtime_mapassign(",
-		"if EmberAssigned != nil && typ.Key.Pointers() { EmberAssigned(*(*uintptr)(unsafe.Add(key, typ.Key.PtrBytes-8))) }")
-	s.replace("runtime/map.go", "func mapIterStart(", "it.Init(t, m)", "if emberStartRange(t, m, it) { return }; §")
-	s.prepend("runtime/map.go", "mapIterNext(", "if emberContinueRange(it) { return }")
+	s.prepend(maps+"runtime.go", "runtime_mapassign(", "emberAssigned(typ, key)")
+	s.prepend(maps+"map.go", "(m *Map) PutSlot(", "emberAssigned(typ, key)")
+	s.replaceAll(maps+"table.go", "func (it *Iter) Init(", "func (it *Iter) emberInit(")
+	s.prepend(maps+"table.go", "(it *Iter) Next(", "if it.dirIdx == emberOrdered { it.emberNext(); return }")
+
+	s.replace(trie, "type HashTrieMap[", "seed     uintptr", "§; hashesAddress bool")
+	s.replace(trie, "type entry[", "value    V", "§; serial uintptr")
+	s.replace(trie, "func newEntryNode[", "value: value,", "§ serial: runtime.EmberSerial(),")
+	s.prepend(trie, "(ht *HashTrieMap[K, V]) LoadOrStore(", "ht.emberStores(key)")
+	s.prepend(trie, "(ht *HashTrieMap[K, V]) Swap(", "ht.emberStores(key)")
+	s.prepend(trie, "(ht *HashTrieMap[K, V]) Range(", "if ht.emberOrders() { ht.emberRange(yield); return }")
+
+	s.replace("fmt/print.go", "func (p *pp) fmtPointer(", "uintptr(value.UnsafePointer())", "runtime.EmberPrintedAddress(value.UnsafePointer())")
+}
+
+// editStatistics replaces the figures of the collector and the scheduler, which servers export.
+func (s *source) editStatistics() {
+	s.prepend("runtime/mstats.go", "ReadMemStats(", "if EmberSimulated() { *m = emberMemStats(); return }")
+	s.prepend("runtime/mstats.go", "readGCStats(", "if EmberSimulated() { *pauses = append((*pauses)[:0], 0, 0, 0); return }")
+	s.replace("runtime/metrics.go", "func readMetricsLocked(", "data.compute(&agg, &sample.value)",
+		"§; if EmberSimulated() { emberReplaceMetric(sample) }")
+	s.prepend("runtime/mprof.go", "ThreadCreateProfile(", "if EmberSimulated() { return emberCPUs, len(p) >= emberCPUs }")
+	s.prepend("runtime/debug.go", "NumGoroutine(", "if EmberSimulated() { return emberOf(getg()).goroutines }")
 }
 
 // editSystemCalls sends system calls to the simulated kernel. golang.org/x/sys/unix jumps to the
@@ -195,7 +225,7 @@ func (s *source) editMaps() {
 func (s *source) editSystemCalls() {
 	const linux = "syscall/syscall_linux.go"
 	call := func(rest string) string {
-		return ifSimulated("r, e := runtime.EmberSyscall(trap, a1, a2, a3, " + rest + "); return r, 0, Errno(e)")
+		return ifSimulated("r, e := runtime.EmberSyscall(trap, a1, a2, a3, " + rest + "); return emberResults(r, e, a2, a3)")
 	}
 	s.prepend(linux, "Syscall(", call("0, 0, 0"))
 	s.prepend(linux, "Syscall6(", call("a4, a5, a6"))
@@ -245,22 +275,6 @@ func (s *source) editTesting() {
 	}
 }
 
-// editProcessState gives each process its own environment, signals and exit.
-func (s *source) editProcessState() {
-	const env, signal = "syscall/env_unix.go", "os/signal/signal.go"
-	s.prepend(env, "Getenv(", ifSimulated(`value, found = runtime.EmberCall("getenv", key).(string); return`))
-	s.prepend(env, "Setenv(", ifSimulated(`err, _ := runtime.EmberCall("setenv", [2]string{key, value}).(error); return err`))
-	s.prepend(env, "Unsetenv(", ifSimulated(`runtime.EmberCall("unsetenv", key); return nil`))
-	s.prepend(env, "Clearenv(", ifSimulated(`runtime.EmberCall("clearenv", nil); return`))
-	s.prepend(env, "Environ(", ifSimulated(`return runtime.EmberCall("environ", nil).([]string)`))
-	s.prepend(signal, "Notify(", ifSimulated(`runtime.EmberCall("notify", [2]any{c, sig}); return`))
-	s.prepend(signal, "Stop(", ifSimulated(`runtime.EmberCall("stop", c); return`))
-	s.prepend(signal, "Ignore(", ifSimulated(`runtime.EmberCall("ignore", sig); return`))
-	s.prepend(signal, "Reset(", ifSimulated(`runtime.EmberCall("reset", sig); return`))
-	s.prepend("os/proc.go", "Exit(", ifSimulated(`runtime.EmberCall("exit", code)`))
-	s.prepend("runtime/runtime.go", "syscall_Exit(", `if EmberSimulated() { EmberCall("exit", code) }`)
-}
-
 // editNames resolves the names of hosts without DNS, because the resolver's state is global.
 func (s *source) editNames() {
 	const lookup = "net/lookup_unix.go"
@@ -271,6 +285,11 @@ func (s *source) editNames() {
 	s.prepend("net/dnsclient_unix.go", "(r *Resolver) lookup(",
 		ifSimulated(`return dnsmessage.Parser{}, "", newDNSError(errNoSuchHost, name, "")`))
 	s.prepend("net/conf.go", "(c *conf) mustUseGoResolver(", ifSimulated("return true"))
+	// These cache what the real machine supports, if the test's setup is the first to ask.
+	s.prepend("net/ipsock.go", "supportsIPv4(", ifSimulated("return true"))
+	s.prepend("net/ipsock.go", "supportsIPv6(", ifSimulated(`return runtime.EmberCall("IPv6", nil) != nil`))
+	s.prepend("net/ipsock.go", "supportsIPv4map(", ifSimulated("return supportsIPv6()"))
+	s.prepend("net/net.go", "listenerBacklog(", ifSimulated("return 4096"))
 	s.prepend("net/interface_linux.go", "interfaceTable(", ifSimulated("return emberInterfaces(ifindex), nil"))
 	s.prepend("net/interface_linux.go", "interfaceAddrTable(", ifSimulated("return emberAddresses(ifi), nil"))
 }
