@@ -80,6 +80,10 @@ type Log struct {
 	// syncing is held by Sync, Release, Reopen and Close, which wait for the disk. It is locked
 	// before mutex.
 	syncing sync.Mutex
+	// reading is held by Read, and guards readPoints, the places at which its last calls ended. It
+	// is locked after syncing and before mutex.
+	reading    sync.Mutex
+	readPoints []readPoint
 	// mutex guards the fields below. It is normally held only for as long as a write to the page
 	// cache.
 	mutex sync.Mutex

@@ -190,7 +190,7 @@ func (l *Log) Release(before uint64) error {
 			return err
 		}
 		// An earlier Release may have removed the file before it failed.
-		if err := l.directory.Remove(segmentName(l.options.Name, number)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := l.removeSegment(number); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		// Sync each removal, because a later one surviving a crash without this one would leave a
