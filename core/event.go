@@ -156,6 +156,16 @@ type DataRecords struct {
 	Last uint64
 }
 
+// DataRead answers a call of Options.ReadLog.
+type DataRead struct {
+	Request uint64
+	// Records are consecutive, and begin with the one asked for. There are none if the log does not
+	// have it. The node keeps their memory.
+	Records [][]byte
+	// Reason is the error if the log cannot be read.
+	Reason string
+}
+
 // DeadlineReached reports that the time returned by NextDeadline has come.
 type DeadlineReached struct{}
 
@@ -219,6 +229,7 @@ func (*LogFailed) event()       {}
 func (*LogReopened) event()     {}
 func (*DiskMeasured) event()    {}
 func (*DataRecords) event()     {}
+func (*DataRead) event()        {}
 func (*DeadlineReached) event() {}
 func (*Meet) event()            {}
 func (*Seeds) event()           {}

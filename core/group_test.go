@@ -149,6 +149,7 @@ func (g *testGroup) round() (happened bool) {
 			h.syncRequested, happened = false, true
 			h.persistData()
 		}
+		happened = h.answerReads() || happened
 		datagrams, streams := h.datagrams, h.streams
 		h.datagrams, h.streams = nil, nil
 		for _, effect := range datagrams {

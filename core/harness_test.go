@@ -54,6 +54,8 @@ type harness struct {
 	syncRequested bool
 	// refusal is the error with which the node stopped.
 	refusal error
+	// reads are the unanswered calls of Options.ReadLog.
+	reads []logRead
 	// stopped is called for a Stop without an error.
 	stopped func(command.StopOptions)
 }
@@ -78,11 +80,13 @@ func newHarness(t testing.TB, options Options) *harness {
 
 func bootHarness(t testing.TB, options Options, log Recovered) *harness {
 	t.Helper()
+	var h *harness
+	options.ReadLog = func(request, first uint64, bytes int) { h.reads = append(h.reads, logRead{request, first, bytes}) }
 	node, err := New(options, log)
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &harness{
+	h = &harness{
 		t: t, node: node, clock: Clock{Now: time.Second, Wall: wallStart}, base: log.Position, durable: log.Position,
 		replies: map[ClientID]string{}, closed: map[ClientID]bool{},
 	}
@@ -189,6 +193,28 @@ func (h *harness) persist() {
 		durable = len(h.records)
 		h.step(&Persisted{Position: h.base + uint64(durable)})
 	}
+}
+
+// logRead is a call of Options.ReadLog.
+type logRead struct {
+	request, first uint64
+	bytes          int
+}
+
+// answerReads answers the calls of Options.ReadLog so far, and reports whether there were any.
+func (h *harness) answerReads() bool {
+	h.t.Helper()
+	reads := h.reads
+	h.reads = nil
+	for _, read := range reads {
+		event := &DataRead{Request: read.request}
+		for at := read.first; at >= h.dataReleased && at <= uint64(len(h.data)) && read.bytes > 0; at++ {
+			event.Records = append(event.Records, []byte(h.data[at-1]))
+			read.bytes -= len(h.data[at-1])
+		}
+		h.step(event)
+	}
+	return len(reads) > 0
 }
 
 func (h *harness) open(client ClientID) {

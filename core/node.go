@@ -237,6 +237,8 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 	case *DataRecords:
 		n.loadData(e)
 		n.memory.WarnIfDataExceed()
+	case *DataRead:
+		n.store.Reader.Deliver(e.Request, e.Records, e.Reason)
 	case *DeadlineReached:
 	case *Meet:
 		n.cluster.Meet(e.At, nil)

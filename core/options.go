@@ -70,7 +70,8 @@ type Options struct {
 	Placement Policy
 	// Limits bound what clients and peers can make the node hold.
 	Limits Limits
-	// Replication tunes replication. All members of a shard must use the same durations.
+	// Replication tunes replication. All members of a shard must use the same durations. Any
+	// Backlog but the default overrides repl-backlog-size at the start.
 	Replication replication.Options
 	// System identifies the operating system's boot, or is 0 if that is unknown. If it is unchanged
 	// after a restart, unsynced writes survived in the page cache.
@@ -147,6 +148,11 @@ type Options struct {
 	// outcome with DiscardedSaved. The node calls it before it deletes all its keys although they
 	// may be the last copy. If it is nil, the node just deletes them.
 	SaveDiscarded func()
+	// ReadLog makes the driver read about that many bytes of the data log, from the record at
+	// position first on, and report them with DataRead. The driver must first carry out the step's
+	// effects. ReadLog must not block. If it is nil, a replica that needs older writes than the
+	// backlog has gets a full sync.
+	ReadLog func(request, first uint64, bytes int)
 	// TableHomes makes hash tables split early, so that simulations exercise splitting. Values from
 	// 1 to 64 split at about 10 to 700 keys per slot. 0 selects the default.
 	TableHomes int

@@ -1,9 +1,11 @@
 package core
 
 import (
+	"math"
 	"slices"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/settings"
 )
 
@@ -16,6 +18,9 @@ func (o *Options) settings() settings.Settings {
 	s.FullCoverage = o.RequireFullCoverage
 	s.ReadsWhenDown = o.AllowReadsWhenDown
 	s.QueryBuffer = int64(o.Limits.QueryBuffer)
+	if backlog := o.Replication.Backlog; backlog != replication.DefaultOptions().Backlog || s.BacklogSize == 0 {
+		s.BacklogSize = int64(min(backlog, math.MaxInt64))
+	}
 	return s
 }
 

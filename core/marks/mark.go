@@ -150,6 +150,10 @@ const (
 	ReplicaOnProbation
 	PrimaryStandsAside
 	StringAttached
+	CatchUpBegun
+	CatchUpThrottled
+	CatchUpEnded
+	CatchUpFailed
 
 	// Count is the number of marks.
 	Count
@@ -266,6 +270,10 @@ var rows = [Count]struct{ name, meaning string }{
 	TailTruncated:         {"tail-truncated", "a replica truncates entries that its primary lacks"},
 	EntriesResent:         {"entries-resent", "a primary resends entries that were not acknowledged"},
 	ReplicaRestarted:      {"replica-restarted", "a primary forgets the progress of a replica that has restarted"},
+	CatchUpBegun:          {"catch-up-begun", "a primary sends a replica entries from its data log"},
+	CatchUpThrottled:      {"catch-up-throttled", "a catch-up waits until the replica has synced earlier entries"},
+	CatchUpEnded:          {"catch-up-ended", "a replica has caught up from the data log, and continues from the backlog"},
+	CatchUpFailed:         {"catch-up-failed", "the data log lacks entries that a replica needs, so it gets a full sync"},
 	FullSyncBegun:         {"full-sync-begun", "a primary begins a full sync"},
 	FullSyncErased:        {"full-sync-erased", "a replica erases its data for a full sync"},
 	FullSyncLoaded:        {"full-sync-loaded", "a replica loads the last page of a full sync"},

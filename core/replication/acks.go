@@ -66,6 +66,9 @@ func (f *follower) secured() uint64 { return max(f.synced, f.declined) }
 // syncs them all. One that is in sync has synced those keys before, and a full sync ends on disk.
 func (m *Machine) mustSecure(f *follower) uint64 {
 	p := m.primary
+	if f.catchUp != nil {
+		return f.catchUp.syncAt
+	}
 	if _, inSync := m.shard.InSyncReplica(f.id); inSync || f.syncID != 0 || !m.urgentSyncs {
 		return p.secureWanted
 	}
@@ -129,6 +132,10 @@ func (m *Machine) announceCommit() {
 // askForSync accompanies each beacon, so that a lost request is repeated.
 func (m *Machine) askForSync(f *follower) {
 	switch p, secure := m.primary, m.mustSecure(f); {
+	case f.catchUp != nil: // it could not answer a request for a later entry
+		if f.secured() < secure {
+			m.send(f.id, &message{kind: messageSync, stamp: p.stamp, synced: secure, urgent: true})
+		}
 	case f.matched && f.secured() < secure:
 		m.send(f.id, &message{kind: messageSync, stamp: p.stamp, synced: max(secure, p.syncWanted), urgent: true})
 	case f.synced < p.syncWanted:

@@ -43,6 +43,9 @@ func (m *Machine) CheckStep() error {
 		if _, counts := m.counted(f.id); counts && f.fullSync != nil {
 			return fmt.Errorf("replication: member %v gets a full sync, but counts as in sync", f.id)
 		}
+		if _, counts := m.counted(f.id); counts && f.catchUp != nil && f.probed {
+			return fmt.Errorf("replication: member %v catches up from the data log, but counts as in sync", f.id)
+		}
 		if f.matched && (f.durable > f.match || f.match > f.sent || f.sent > last.Number) {
 			return fmt.Errorf("replication: member %v has durable %d, match %d, sent %d of %v",
 				f.id, f.durable, f.match, f.sent, last)

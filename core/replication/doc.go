@@ -97,7 +97,8 @@
 // replica that lags by more than Options.Lag leaves the set, and rejoins when it has kept up for a
 // while. If it cannot leave, the primary pauses writes until it catches up
 // ([Machine.WritesPaused]). Memory is bounded by that limit and by Options.Backlog, the committed
-// entries kept for replicas that reconnect. A replica that needs older entries gets a full sync.
+// entries kept for replicas that reconnect. A replica that needs older entries catches up from the
+// primary's data log, and gets a full sync only if that lacks them too.
 //
 // An entry or page of more than about 1 MiB is sent in parts, with beacons between them. Such an
 // entry counts as 1 MiB of lag, whatever its size. A member that signals that it is in a long step
@@ -116,6 +117,7 @@
 //	hanging_sync.go       a primary whose disk hangs
 //	handover.go           manual failover; a primary that stops or cannot write
 //	standing.go           a replica that stops or cannot write
+//	catch_up.go           sending entries from the data log
 //	full_sync.go          sending the whole dataset
 //	discard.go            when a full sync may erase a replica's data
 //	restart.go            choosing a primary after a restart

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
-	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
@@ -50,8 +49,13 @@ type follower struct {
 	parted *partedMessage
 	// bursts are the stamps of the beacons that followed the last two bursts of parts, or 0.
 	bursts [2]time.Duration
-	// needsFullSync is set if its log has diverged or is older than the backlog.
+	// needsFullSync is set if its log has diverged or is older than the backlog, until a catch-up
+	// has found its position in the data log.
 	needsFullSync bool
+	// catchUp is the catch-up that is about to begin or in progress, if any. unreadable says why the
+	// last one has failed.
+	catchUp    *catchUp
+	unreadable string
 	// fullSync is the full sync in progress, if any.
 	fullSync *fullSync
 	// syncID identifies the latest full sync, and pages counts the pages sent in it.
@@ -120,18 +124,24 @@ func (m *Machine) handleState(from wire.NodeID, boot uint64, answer *message) {
 	if answer.syncID != f.syncID {
 		// The answer predates this full sync, or the member has part of a full sync that was meant
 		// for an earlier boot.
-		f.needsFullSync = f.needsFullSync || f.syncID == 0
+		if f.syncID == 0 {
+			f.needsFullSync = true
+			f.dropCatchUp()
+		}
 		return
 	}
 	// The member may restart without the pages, and a resent first page then meets its old data.
 	if f.fullSync == nil || answer.applied.Epoch == 0 {
 		f.reported = answer.applied
 	}
+	if c := f.catchUp; c != nil && f.probed && answer.matched && answer.match > c.log.last().Number {
+		f.dropCatchUp() // late messages have taken the member further
+	}
 	if !f.probed && f.fullSync == nil {
 		m.probe(f, answer)
 		return
 	}
-	_, known := m.log.at(answer.match)
+	_, known := m.logFor(f).at(answer.match)
 	stale := !answer.matched || answer.match < f.match
 	impossible := !known || answer.durable > answer.match
 	if !stale && !impossible {
@@ -168,25 +178,21 @@ func (m *Machine) handleAck(f *follower, answer *message) {
 
 // probe chooses the position from which to send entries: the end of the replica's log if this log
 // contains it, and otherwise its applied position. Only a former primary can have applied entries
-// that this node lacks. (R4, R7)
+// that this node lacks. If the backlog has neither position, the data log may. (R4, R7)
 func (m *Machine) probe(f *follower, answer *message) {
 	if _, inSync := m.shard.InSyncReplica(f.id); inSync && answer.end.Number < m.committed {
 		f.since = f.boot // R8: it has lost committed entries, whatever it claims
 	}
 	switch {
+	case f.catchUp != nil: // the data log is being searched
 	case m.log.has(answer.end):
-		f.probed = true
-		f.sent = answer.end.Number
+		m.sendFrom(f, answer.end.Number, "")
 	case m.log.has(answer.applied):
-		f.probed = true
-		f.sent = answer.applied.Number
-	default:
+		m.sendFrom(f, answer.applied.Number, "")
+	case !f.needsFullSync:
 		f.needsFullSync = true
-		return
+		f.catchUp = m.newCatchUp(answer.applied)
 	}
-	f.match = f.sent
-	f.resendAt = m.now // send at once, to learn whether its log matches
-	m.report(step.PartialSync, f.id, numberField("replica_offset", f.sent), numberField("offset", m.log.last().Number))
 }
 
 // replicateTo sends a replica the entries and pages that it lacks. A silent replica gets only
@@ -198,7 +204,7 @@ func (m *Machine) replicateTo(f *follower) {
 		f.match = m.log.last().Number
 		f.sent = f.match
 	}
-	_, inBacklog := m.log.at(f.match)
+	_, inBacklog := m.logFor(f).at(f.match)
 	leftBehind := f.probed && !inBacklog
 	syncStalled := f.fullSync != nil && f.silent()
 	if leftBehind || syncStalled {
@@ -206,16 +212,20 @@ func (m *Machine) replicateTo(f *follower) {
 		if f.fullSync != nil {
 			m.reportFullSyncAbandoned(f)
 		}
+		// Any other replica is probed again, because the data log may have what it lacks.
+		f.needsFullSync = f.needsFullSync || f.fullSync != nil
 		f.stopFullSync()
 		f.probed = false
-		f.needsFullSync = true
 		f.parted = nil
 	}
 	if f.silent() {
 		f.parted = nil
 		return
 	}
-	if f.needsFullSync {
+	if f.catchUp != nil {
+		m.advanceCatchUp(f)
+	}
+	if f.needsFullSync && f.catchUp == nil {
 		m.beginFullSync(f)
 	}
 	if !f.probed {
@@ -248,11 +258,11 @@ func (m *Machine) sendNext(f *follower) bool {
 	if f.fullSync != nil && m.sendPage(f) {
 		return true
 	}
-	end := m.entriesUntil(f)
-	if f.sent >= end || m.log.since(f.match)-m.log.since(f.sent) >= uint64(m.options.Window) {
+	log, end := m.logFor(f), m.entriesUntil(f)
+	if f.sent >= end || log.since(f.match)-log.since(f.sent) >= uint64(m.options.Window) {
 		return false
 	}
-	if f.sent > f.match && f.fullSync == nil && f.batching.entriesWait(m.now, m.log.since(f.sent)) {
+	if f.sent > f.match && f.fullSync == nil && f.batching.entriesWait(m.now, log.since(f.sent)) {
 		m.Marks.Hit(marks.EntriesBatched)
 		return false
 	}
@@ -264,14 +274,15 @@ func (m *Machine) sendNext(f *follower) bool {
 // message is empty and only asks for an acknowledgement.
 func (m *Machine) sendEntries(f *follower, end uint64) {
 	f.batching.onEntriesSent(m.now, m.primary.committedAt)
-	after, _ := m.log.at(f.sent)
+	log := m.logFor(f)
+	after, _ := log.at(f.sent)
 	frame := message{
 		kind: messageEntries, stamp: m.primary.stamp, committed: m.commitNotice(),
 		syncID: f.syncID, pages: f.pages, after: after, data: m.entries[:0],
 	}
-	for i := m.log.indexAfter(f.sent); i < len(m.log.entries) && m.log.entries[i].Number <= end; i++ {
-		e := &m.log.entries[i].Entry
-		if large := m.log.largeAt(e.Number); large != nil {
+	for i := log.indexAfter(f.sent); i < len(log.entries) && log.entries[i].Number <= end; i++ {
+		e := &log.entries[i].Entry
+		if large := log.largeAt(e.Number); large != nil {
 			if len(frame.data) > 0 {
 				break
 			}
@@ -295,7 +306,7 @@ func (m *Machine) sendEntries(f *follower, end uint64) {
 
 // keepsUp reports whether a replica's log has matched in this epoch and lags only a little. (R7)
 func (m *Machine) keepsUp(f *follower) bool {
-	follows := f.matched && f.fullSync == nil
+	follows := f.probed && f.matched && f.fullSync == nil && f.catchUp == nil
 	fit := !f.stalled() && !f.heard.leaves()
 	return follows && fit && m.log.since(f.match) <= m.options.Lag/8
 }

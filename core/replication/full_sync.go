@@ -146,7 +146,7 @@ func (m *Machine) entriesUntil(f *follower) uint64 {
 	if f.fullSync != nil && f.pages-f.fullSync.first < uint64(len(f.fullSync.pages)) {
 		return f.fullSync.pages[f.pages-f.fullSync.first].after.Number
 	}
-	return m.log.last().Number
+	return m.logFor(f).last().Number
 }
 
 // received records that the replica has acknowledged this many pages. It reuses the buffers of

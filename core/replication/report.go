@@ -88,6 +88,8 @@ func (m *Machine) whyRemove(f *follower, listed topology.InSyncReplica) string {
 		return "its disk has failed"
 	case f.stalled():
 		return m.describeStall(f)
+	case f.catchUp != nil:
+		return "the backlog no longer has the writes that it missed"
 	case f.needsFullSync:
 		return "it needs a full sync"
 	}
@@ -187,6 +189,8 @@ func (m *Machine) reportFullSync(f *follower) {
 		why = "it has no complete copy of this shard's data"
 	case m.coverage.began && f.reported.Epoch < m.coverage.sinceEpoch:
 		why = "the primary began a new history, because it may have lost writes"
+	case f.unreadable != "":
+		why = f.unreadable
 	case f.reported.Number < m.log.base.Number:
 		why = "the backlog no longer has the writes that it missed"
 	}

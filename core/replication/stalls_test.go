@@ -9,7 +9,7 @@ import (
 )
 
 func primaryWithOneReplica(inSync bool) (*Machine, *follower) {
-	self, f := wire.NodeID{1}, &follower{id: wire.NodeID{2}, matched: true, confirmed: 1}
+	self, f := wire.NodeID{1}, &follower{id: wire.NodeID{2}, probed: true, matched: true, confirmed: 1}
 	m := &Machine{
 		start: Start{Self: self}, options: DefaultOptions(),
 		shard:   topology.Shard{Epoch: 1, InSync: []wire.NodeID{self}, Starts: []uint64{1}},

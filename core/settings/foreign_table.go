@@ -75,7 +75,6 @@ var foreignTable = []struct {
 		{"cluster-manual-failover-timeout", "5000", integer(1, math.MaxInt32)},
 		{"dual-channel-replication-enabled", "no", yesOrNo},
 		{"min-replicas-max-lag", "10", integer(0, math.MaxInt32)},
-		{"repl-backlog-size", "1mb", size(1, unlimited)},
 		{"repl-backlog-ttl", "3600", integer(0, unlimited)},
 		{"repl-disable-tcp-nodelay", "no", yesOrNo},
 		{"repl-diskless-load", "disabled", oneWord("disabled", "on-empty-db", "swapdb", "flush-before-load", "flushdb")},

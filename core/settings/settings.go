@@ -83,6 +83,7 @@ type ReplicationSettings struct {
 	ReadConsistency  string // read-consistency: ReadLease or ReadQuorum
 	MinInSync        int64  // min-in-sync
 	MinReplicas      int64  // min-replicas-to-write
+	BacklogSize      int64  // repl-backlog-size
 	NoFailover       bool   // cluster-replica-no-failover
 	ReplicaPriority  int64  // replica-priority
 	ReplicaMigration bool   // cluster-allow-replica-migration

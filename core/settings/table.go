@@ -196,6 +196,11 @@ var table = []struct {
 		kind: between("COUNT", 0, MaxReplicas, func(s *Settings) *int64 { return &s.MinReplicas }),
 		Help: `Reject writes with NOREPLICAS while fewer replicas than this are in sync. Reads continue.`,
 	}, {
+		Name: "repl-backlog-size", Default: "16mb",
+		kind: memorySize(1, func(s *Settings) *int64 { return &s.BacklogSize }),
+		Help: `Memory for the latest writes, in addition to maxmemory. A replica that has missed more catches up from
+			the primary's data log, or else gets a full sync.`,
+	}, {
 		Name: "replica-priority", Default: "100", Aliases: []string{"slave-priority"},
 		kind: number32("NUMBER", func(s *Settings) *int64 { return &s.ReplicaPriority }),
 		Help: `Preference in a failover: the replica with the lowest number goes first. With 0, this replica never

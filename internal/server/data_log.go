@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"time"
 
 	"github.com/ember-cluster/ember/core"
@@ -76,4 +77,24 @@ func (s *Server) openDataLog(directory storage.Directory) (*wal.Log, error) {
 		return nil, wal.ExplainDataLogError(s.config.Dir, err)
 	}
 	return dataLog, nil
+}
+
+// readDataLog implements core.Options.ReadLog. It goes through the mailbox, so that the step's
+// records are written first.
+func (s *Server) readDataLog(request, first uint64, bytes int) {
+	l := s.loop
+	log := l.logs[core.DataLog].Storage
+	read := func() {
+		records, err := log.Read(first, bytes)
+		event := &core.DataRead{Request: request, Records: records}
+		if err != nil && !errors.Is(err, storage.ErrNoRecord) {
+			event.Reason = err.Error()
+		}
+		l.mail.post(func() { l.step(event) })
+	}
+	l.mail.post(func() {
+		if !l.stopping {
+			l.loader.reading.Go(read)
+		}
+	})
 }

@@ -132,6 +132,8 @@ type Config struct {
 	// Databases, if not 0, selects standalone mode with that many databases. Only one node may then
 	// have a Share, and clients find it as they would through Sentinel.
 	Databases int
+	// Backlog is repl-backlog-size on all nodes, whatever the Scale.
+	Backlog int64
 	// MinInSync is min-in-sync on all nodes.
 	MinInSync int64
 	// NodeTimeout is cluster-node-timeout. Unlike in production it does not scale the intervals in
@@ -394,6 +396,8 @@ func (c *Config) validate() error {
 		return errors.New("cluster: the nodes' limits and timeouts cannot be negative")
 	case c.SavePoint < 0:
 		return errors.New("cluster: the save point cannot be negative")
+	case c.Backlog < 0:
+		return errors.New("cluster: the backlog cannot be negative")
 	case c.MinInSync < 0 || c.MinInSync > 16:
 		return errors.New("cluster: min-in-sync must be from 0 to 16")
 	case c.NodeTimeout != 0 && (c.NodeTimeout < 60*time.Millisecond || c.NodeTimeout > time.Hour):

@@ -49,6 +49,8 @@ const (
 	tokenGuests     // look at the clients that wait for a primary
 	tokenRecalled   // end the input of the recalled clients
 	tokenRelayStops // report that a relay is about to stop
+
+	tokenRead // a read of the data log ends
 )
 
 // saveTime is how long a node takes to save the data that a full sync will erase. No file is
@@ -97,6 +99,7 @@ type driver struct {
 	data     dataLog
 	replies  logdriver.Replies
 	dump     dumpSaver
+	reads    []logRead
 	// tornBoot is the latest earlier boot that ended while its data log had failed, or 0.
 	tornBoot uint64
 	// recovery are the records that RECOVER appends to the node log before the next boot.
@@ -200,6 +203,7 @@ func (d *driver) open() error {
 	options.ShareOffsets = d.cluster.Config.ShareOffsets
 	options.Reconfigure = d.configureData
 	options.SaveDiscarded = func() { d.host.After(saveTime, tokenDiscarded) }
+	options.ReadLog = d.readLog
 	if d.savesDumps() {
 		options.SaveDump = func() { d.host.After(0, tokenDump) }
 	}
@@ -296,6 +300,8 @@ func (d *driver) timer(token uint64) {
 		d.lookUpSeeds()
 	case tokenDiscarded:
 		d.step(&core.DiscardedSaved{Failed: d.data.failure != nil})
+	case tokenRead:
+		d.endRead()
 	case tokenDump:
 		d.beginDump()
 	case tokenDumpEnds:

@@ -45,6 +45,7 @@ func (c *Cluster) nodeOptions(index int) core.Options {
 	}
 	c.Config.Nodes[index].Placement.apply(&options)
 	applyScale(&options, points.Scale(c.Config.Scale))
+	options.Replication.Backlog = cmp.Or(uint64(c.Config.Backlog), options.Replication.Backlog)
 	// The node scales these intervals by its node timeout.
 	options.Gossip = config.Gossip.Scaled(settings.DefaultNodeTimeout, cmp.Or(config.NodeTimeout.Milliseconds(), settings.DefaultNodeTimeout))
 	if election := config.ElectionTimeout; election > 0 {

@@ -106,6 +106,7 @@ func drawSwarm(s *builder, clients int) {
 	s.drawAddressReuse()
 	if replicated {
 		s.drawStallingDisk()
+		s.drawAbsences()
 	}
 	s.drawSnapshots()
 	s.config.ShareOffsets = replicated && random.Derive(s.options.Seed, "offsets").Chance(500_000)

@@ -27,6 +27,7 @@ type dataLog struct {
 	synced    uint64
 	integrity integrity
 	link      logLink
+	index     logIndex
 
 	at       *step.Current
 	settings *settings.Settings
@@ -51,6 +52,7 @@ func (d *dataLog) Replay(first uint64, records [][]byte, kept bool) error {
 		if err := read(first+uint64(i), record); err != nil {
 			return err
 		}
+		d.index.add(first+uint64(i), record)
 	}
 	return nil
 }
@@ -90,12 +92,19 @@ func (d *dataLog) emitRecords(commits *Commits) {
 		if !ok {
 			return
 		}
+		d.index.add(position, bytes)
 		acknowledged := commits.acknowledges(bytes)
 		effect := step.Effect{
 			Kind: step.Append, Acknowledged: acknowledged, Log: step.DataLog, Position: position, Bytes: bytes,
 		}
 		d.at.Effects = slices.Insert(d.at.Effects, first, effect)
 	}
+}
+
+// release lets the driver delete the records before a position.
+func (d *dataLog) release(before uint64) {
+	d.index.release(before)
+	d.at.Emit(step.Effect{Kind: step.Release, Log: step.DataLog, Position: before})
 }
 
 // writeBootRecord appends the boot record if it has changed, or if again is set.

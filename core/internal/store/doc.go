@@ -39,6 +39,7 @@
 //	acks.go           AckWaits: WAIT and WAITAOF
 //	secure.go         Securer: syncing a migration's records on every in-sync member
 //	entries.go        entryLog: the primary's entries, in the data log and in the keys
+//	log_reader.go     LogReader: entries from the data log, for a catch-up; also log_index.go
 //	full_sync.go      sending and receiving a full sync
 //	discard.go        DiscardGuard: saving the keys before all are deleted
 //	lease.go          Lease: a primary without a lease

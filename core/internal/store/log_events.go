@@ -15,6 +15,8 @@ import (
 // initLog prepares the data log and the parts that depend only on it.
 func (s *Store) initLog() {
 	s.dataLog = dataLog{at: s.at, settings: s.settings, link: logLink{node: s.cluster, found: s.cluster.DataLog}}
+	s.index.spacing = s.at.Scale.Of(indexSpacing)
+	s.Reader = LogReader{data: &s.dataLog, read: s.options.ReadLog}
 	s.integrity = recoverIntegrity(findings{boot: s.cluster.Boot(), system: s.options.System})
 	if s.options.DataLog {
 		s.integrity.state = logLoading

@@ -103,6 +103,7 @@ func (s *Store) applySettings() {
 		s.machine.SetAlways(s.syncsAlways())
 		s.machine.SetMinimum(max(int(s.settings.MinInSync), s.options.Replication.Minimum))
 		s.machine.SetRequired(int(s.settings.MinReplicas) + 1)
+		s.machine.SetBacklog(s.BacklogSize())
 		s.machine.SetTakeover(s.settings.Takeover())
 	}
 }
@@ -119,6 +120,9 @@ func (s *Store) startReplication() {
 		Now: s.at.Now, Self: s.cluster.ID(), Boot: s.cluster.Boot(),
 		Since: s.integrity.since, Void: s.integrity.contents == contentsIncomplete,
 		Healths: s.cluster, MayDiscard: s.Discards.allowsFullSync, Report: s.report, Dumped: s.Dumps.loadedIn(own.ID),
+	}
+	if s.options.ReadLog != nil {
+		start.ReadLog = s.Reader.open
 	}
 	s.entries.restore(&start)
 	machine, err := replication.New(replicationHost{&s.Links, s}, options, start)

@@ -37,4 +37,4 @@ func (s *Store) logKeys(kind step.LogEventKind, name string) {
 }
 
 // BacklogSize returns how many bytes of committed entries a member keeps for replicas.
-func (s *Store) BacklogSize() uint64 { return s.options.Replication.Backlog }
+func (s *Store) BacklogSize() uint64 { return uint64(s.settings.BacklogSize) }

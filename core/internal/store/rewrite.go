@@ -9,7 +9,6 @@ import (
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/shard"
-	"github.com/ember-cluster/ember/core/step"
 )
 
 // Rewriter owns the rewriting of the data log, Ember's form of Redis's AOF rewrite. A rewrite
@@ -160,7 +159,7 @@ func (r *Rewriter) resume(replay *shard.Replay) {
 	r.machine.Resume(replay)
 	r.reserve.onLoaded(r.sizes())
 	if began := replay.RewriteBegan(); began > 0 {
-		r.data.at.Emit(step.Effect{Kind: step.Release, Log: step.DataLog, Position: began})
+		r.data.release(began)
 	}
 }
 
@@ -182,7 +181,7 @@ func (r *Rewriter) finish() {
 	r.count++
 	r.took = d.at.Now - r.began
 	r.marks.Hit(marks.DataRewritten)
-	d.at.Emit(step.Effect{Kind: step.Release, Log: step.DataLog, Position: before})
+	d.release(before)
 }
 
 const errNoRoomForRewrite command.Error = "ERR The disk has no room for a rewrite: delete keys or enlarge it (aof-disk-reserve)"

@@ -46,6 +46,7 @@ type Options struct {
 	System        uint64
 	Replication   replication.Options
 	SaveDiscarded func()
+	ReadLog       func(request, first uint64, bytes int)
 	ShareOffsets  bool
 }
 
@@ -75,6 +76,8 @@ type Store struct {
 	Securer Securer
 	// Rewriter compacts the data log.
 	Rewriter Rewriter
+	// Reader reads entries back from the data log.
+	Reader LogReader
 	// Discards saves the keys before all are deleted.
 	Discards DiscardGuard
 	// Dumps describes the keys for an RDB file.

@@ -27,6 +27,8 @@ func TestEarlierReleaseStillWorks(t *testing.T) {
 		switch name {
 		case "", "#":
 			continue
+		case "repl-backlog-size": // that release reported Redis's default, and kept this much
+			want = fmt.Sprint(16 << 20)
 		case "loop":
 			want = defaultLoop
 		case "maxclients":

@@ -30,6 +30,8 @@ type primary struct {
 	// backlog is the entry from which on the node has the whole log in memory. A replica that is
 	// further behind needs a full sync.
 	backlog uint64
+	// smallBacklog is set once the node's backlog has been too small to keep that promise.
+	smallBacklog bool
 	// diverged has the replicas of which an answer has given a reason for a full sync.
 	diverged map[*monitor.Peer]bool
 	// fullSyncs is set once the node has begun a full sync in its epoch.
@@ -58,6 +60,7 @@ func (b *primary) beginReplication() {
 
 // trackBacklog is called after each step. A full sync or a new history empties the log in memory.
 func (b *primary) trackBacklog() {
+	b.smallBacklog = b.smallBacklog || min(b.Limits.Backlog, uint64(b.Settings.BacklogSize)) < ampleBytes
 	if b.Hit(marks.FullSyncErased) || b.Before.Incomplete || b.Hit(marks.HistoryBegun) {
 		b.backlog = b.Now.End.Number
 	}
@@ -274,7 +277,7 @@ func (b *primary) showsDivergence(answer *tap.Message) bool {
 	case inSync && (answer.Since > listed.Boot || answer.End.Number < b.Now.Committed):
 		return true
 	default:
-		return at.Epoch == 0 || at.Number < b.backlog || b.Limits.Backlog < ampleBytes ||
+		return at.Epoch == 0 || at.Number < b.backlog || b.smallBacklog ||
 			!b.History.Contains(b.Now.End, at)
 	}
 }

@@ -1,0 +1,154 @@
+package core
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/settings"
+)
+
+// smallBacklog returns the options of a node whose backlog holds only a few writes.
+func smallBacklog() Options {
+	options := dataOptions(settings.FsyncEverySecond)
+	options.Settings.BacklogSize = 1 << 10
+	options.System = 1
+	return options
+}
+
+// write appends to some keys, so that a write that is missed or repeated changes the data.
+func (g *testGroup) write(node, count, bytes int) {
+	g.t.Helper()
+	for i := range count {
+		if reply := g.do(node, fmt.Sprintf("APPEND k%d %s", i%50, strings.Repeat("x", bytes))); !strings.HasPrefix(reply, ":") {
+			g.t.Fatalf("write %d: %q", i, reply)
+		}
+	}
+}
+
+// cutOffReplica mutes node 1 and waits until node 0 writes without it.
+func (g *testGroup) cutOffReplica() {
+	g.t.Helper()
+	g.mute[1] = true
+	g.awaitInSync(1)
+}
+
+// expectReturn reconnects a member, and checks how many full syncs the primary needs for it.
+func (g *testGroup) expectReturn(member, primary int, fullSyncs uint64) {
+	g.t.Helper()
+	counts := &g.nodes[primary].node.Counters().Replication
+	before := counts.FullSyncs
+	g.unmute(member)
+	g.stepUntil("the member is in sync", func() bool {
+		own, _ := g.nodes[primary].node.State().ShardOf(g.nodes[primary].node.ID())
+		return len(own.InSync) == 2
+	})
+	g.expectSameData()
+	if got := counts.FullSyncs - before; got != fullSyncs {
+		g.t.Errorf("%d full syncs, want %d: %q", got, fullSyncs, g.nodes[primary].logLines)
+	}
+}
+
+func TestBacklogSizeSetting(t *testing.T) {
+	for size, fullSyncs := range map[string]uint64{"1kb": 1, "1mb": 0} {
+		t.Run(size, func(t *testing.T) {
+			g := newReplicatedGroup(t, testOptions) // without a data log
+			g.expect(0, "CONFIG SET repl-backlog-size "+size, "+OK\r\n")
+			g.cutOffReplica()
+			g.write(0, 100, 100)
+			g.expectReturn(1, 0, fullSyncs)
+		})
+	}
+}
+
+func TestReplicaCatchesUpFromTheDataLog(t *testing.T) {
+	for _, test := range []struct {
+		name      string
+		fullSyncs uint64
+		meanwhile func(*testGroup)
+	}{
+		{"partition", 0, func(*testGroup) {}},
+		{"replica restarts", 0, func(g *testGroup) { g.reload(1) }},
+		{"primary restarts", 0, func(g *testGroup) {
+			g.write(0, 3, 600_000) // more than a restart recovers into the backlog
+			g.reload(0)
+			g.awaitReply(0, "SET b 1", "+OK")
+		}},
+		{"large write", 0, func(g *testGroup) { g.write(0, 1, 3<<20) }},
+		{"unfinished rewrite", 0, func(g *testGroup) {
+			g.nodes[0].node.store.Rewriter.SkipStep()
+			g.prompt, g.slow = false, true
+			g.do(0, "BGREWRITEAOF")
+			g.write(0, 20, 100)
+			g.unmute(1)
+			g.stepUntil("the replica has caught up", func() bool {
+				return g.nodes[1].node.Replication().End() == g.nodes[0].node.Replication().End()
+			})
+			g.prompt, g.slow = true, false
+		}},
+		{"log is turned off", 1, func(g *testGroup) { g.expect(0, "CONFIG SET appendonly no", "+OK\r\n") }},
+		{"log has a gap", 1, func(g *testGroup) {
+			g.expect(0, "CONFIG SET appendonly no", "+OK\r\n")
+			g.write(0, 20, 100)
+			g.expect(0, "CONFIG SET appendonly yes", "+OK\r\n")
+			g.nodes[0].step(&LogReopened{Log: DataLog, Position: uint64(len(g.nodes[0].data))})
+		}},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			g := newReplicatedGroup(t, smallBacklog)
+			g.write(0, 20, 100)
+			g.cutOffReplica()
+			g.write(0, 100, 100)
+			test.meanwhile(g)
+			g.write(0, 100, 100)
+			g.expectReturn(1, 0, test.fullSyncs)
+		})
+	}
+}
+
+// The new primary has logged the first entries that the old one lacks as a replica.
+func TestFormerPrimaryCatchesUpFromTheDataLog(t *testing.T) {
+	g := newReplicatedGroup(t, smallBacklog)
+	g.write(0, 100, 100)
+	g.mute[0] = true
+	g.awaitReply(1, "SET b 1", "+OK")
+	g.write(1, 100, 100)
+	g.reload(0)
+	g.expectReturn(0, 1, 0)
+}
+
+// A former primary has applied a write that its successor lacks, at a number that the successor's
+// data log has.
+func TestDivergedMemberDoesNotCatchUp(t *testing.T) {
+	g := newReplicatedGroup(t, smallBacklog)
+	g.write(0, 10, 100)
+	g.mute[0] = true
+	g.nodes[0].open(1)
+	g.nodes[0].send(1, "SET lost 1\r\n")
+	g.awaitReply(1, "SET b 1", "+OK")
+	g.write(1, 100, 100)
+	g.expectReturn(0, 1, 1)
+}
+
+// The primary stops reading its data log while the replica's disk takes nothing.
+func TestCatchUpWaitsForTheReplicasDisk(t *testing.T) {
+	const lag = 64 << 10
+	g := newReplicatedGroup(t, func() Options {
+		options := smallBacklog()
+		options.Replication.Lag, options.Replication.Window = lag, lag/8
+		return options
+	})
+	g.cutOffReplica()
+	g.write(0, 1000, 1000)
+	g.prompt, g.slow = false, true
+	g.unmute(1)
+	for range 50 {
+		g.advance(100 * time.Millisecond)
+	}
+	if kept := g.nodes[1].node.DataLog().Kept(); kept < lag/2 || kept > 2*lag {
+		t.Errorf("%d bytes wait for the replica's disk", kept)
+	}
+	g.prompt, g.slow = true, false
+	g.expectReturn(1, 0, 0)
+}

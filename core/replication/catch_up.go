@@ -1,0 +1,145 @@
+package replication
+
+import (
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/step"
+)
+
+// A replica that needs older entries than the backlog has catches up from the primary's data log.
+// The primary reads the entries into a short history of their own, and sends them like any others,
+// so the replica sees no difference:
+//
+//	data log   … ─┬─ acknowledged ─┬─ catchUp.log ─┬─ not read yet ─┬─ … ─┐
+//	backlog       │                                                 └─ … ─┘
+//	              the replica's position                            the catch-up ends
+//
+// If the data log does not have that position, or a rewrite releases the entries before they are
+// read, the replica gets a full sync.
+
+// EntryCursor reads the entries after a position from the node's data log, in order. It may divide
+// an entry into several, but joins none.
+type EntryCursor interface {
+	// Next returns the next entry, which the caller may keep. If ok is false and there is no error,
+	// the disk is being read, and the node calls Advance when that is done.
+	Next() (e Entry, ok bool, err error)
+}
+
+// catchUp is the primary's state while it sends a replica entries from the data log. The follower
+// counts as probed once the first entry is read.
+type catchUp struct {
+	// cursor is nil until the replica has left the in-sync set.
+	cursor EntryCursor
+	// log holds the entries that are read and not acknowledged.
+	log history
+	// syncAt is the entry that the replica was last asked to sync, and unsynced the size of the
+	// entries read since. The requests keep the entries from piling up in the memory of a replica
+	// whose disk is slower than the network.
+	syncAt, unsynced uint64
+}
+
+// newCatchUp returns a catch-up for a replica whose data are at a position, or nil if the data log
+// cannot help it.
+func (m *Machine) newCatchUp(applied Position) *catchUp {
+	beforeHistory := m.coverage.began && applied.Epoch < m.coverage.sinceEpoch
+	if m.start.ReadLog == nil || applied.Epoch == 0 || beforeHistory || applied.Number > m.log.base.Number {
+		return nil
+	}
+	return &catchUp{log: history{base: applied, owns: true, scale: m.log.scale}}
+}
+
+// logFor returns the history from which a replica is sent entries.
+func (m *Machine) logFor(f *follower) *history {
+	if f.catchUp != nil {
+		return &f.catchUp.log
+	}
+	return &m.log
+}
+
+// advanceCatchUp reads the next entries for a replica, and ends the catch-up when the backlog has
+// the rest or the data log does not. Like a full sync, it begins only outside the in-sync set,
+// because commits would otherwise wait for it.
+func (m *Machine) advanceCatchUp(f *follower) {
+	c := f.catchUp
+	if _, counts := m.counted(f.id); counts {
+		return
+	}
+	if c.cursor == nil {
+		c.cursor = m.start.ReadLog(c.log.base)
+	}
+	if f.probed {
+		c.log.trim(f.match, 0)
+	}
+	err := m.readAhead(f)
+	switch last := c.log.last(); {
+	case err != nil:
+		m.Marks.Hit(marks.CatchUpFailed)
+		f.dropCatchUp()
+		f.needsFullSync = true
+		f.unreadable = err.Error()
+	case !f.probed && len(c.log.entries) > 0:
+		m.Marks.Hit(marks.CatchUpBegun)
+		f.needsFullSync = false
+		m.sendFrom(f, c.log.base.Number, "data log")
+	case f.probed && f.match == last.Number && m.log.has(last):
+		m.Marks.Hit(marks.CatchUpEnded)
+		f.catchUp = nil
+	}
+}
+
+// readAhead reads entries until two windows of them are unacknowledged. It stops at the first one
+// that the backlog has, because the replica must not end up within an entry of the backlog.
+func (m *Machine) readAhead(f *follower) error {
+	c := f.catchUp
+	for c.log.bytes() < 2*uint64(m.options.Window) && !m.log.has(c.log.last()) {
+		if m.urgentSyncs && c.unsynced >= m.options.Lag/2 {
+			if f.secured() < c.syncAt {
+				m.Marks.Hit(marks.CatchUpThrottled)
+				return nil
+			}
+			c.syncAt = c.log.last().Number
+			c.unsynced = 0
+			m.askForSync(f)
+		}
+		e, ok, err := c.cursor.Next()
+		if !ok {
+			return err
+		}
+		c.log.append(e)
+		c.unsynced += uint64(len(e.Data)) + entryCost
+	}
+	return nil
+}
+
+// dropCatchUp abandons a catch-up, if any. The replica's next answer is probed again.
+func (f *follower) dropCatchUp() {
+	if f.catchUp != nil {
+		f.catchUp = nil
+		f.probed = false
+		f.parted = nil
+	}
+}
+
+// neededAfter returns the number after which the backlog must keep the entries for a replica. It
+// reports false while the replica gets its entries from the data log, or none at all.
+func (m *Machine) neededAfter(f *follower) (number uint64, ok bool) {
+	switch {
+	case !f.probed || f.silent():
+		return 0, false
+	case f.catchUp != nil:
+		last := f.catchUp.log.last()
+		return last.Number, m.log.has(last)
+	}
+	return f.match, true
+}
+
+// sendFrom makes the primary send a replica the entries after a number. source names where they
+// come from, unless that is the backlog.
+func (m *Machine) sendFrom(f *follower, number uint64, source string) {
+	f.probed = true
+	f.sent = number
+	f.match = number
+	f.durable = min(f.durable, number)
+	f.resendAt = m.now // send at once, to learn whether its log matches
+	m.report(step.PartialSync, f.id, numberField("replica_offset", number), numberField("offset", m.log.last().Number),
+		step.LogField{Name: "source", Value: source})
+}
