@@ -119,19 +119,6 @@ func (f *follower) dropCatchUp() {
 	}
 }
 
-// neededAfter returns the number after which the backlog must keep the entries for a replica. It
-// reports false while the replica gets its entries from the data log, or none at all.
-func (m *Machine) neededAfter(f *follower) (number uint64, ok bool) {
-	switch {
-	case !f.probed || f.silent():
-		return 0, false
-	case f.catchUp != nil:
-		last := f.catchUp.log.last()
-		return last.Number, m.log.has(last)
-	}
-	return f.match, true
-}
-
 // sendFrom makes the primary send a replica the entries after a number. source names where they
 // come from, unless that is the backlog.
 func (m *Machine) sendFrom(f *follower, number uint64, source string) {

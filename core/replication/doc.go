@@ -122,7 +122,7 @@
 //	discard.go            when a full sync may erase a replica's data
 //	restart.go            choosing a primary after a restart
 //	parts.go, busy.go     large messages; members that are in a long step
-//	history.go            the in-memory log
+//	history.go            the in-memory log; backlog.go says how much it keeps
 //	acks.go               WAIT and WAITAOF; announcing the commit point
 //	batching.go           saving messages under load
 //	replica_migration.go  moving a spare replica to an orphaned primary

@@ -52,8 +52,8 @@ type follower struct {
 	// needsFullSync is set if its log has diverged or is older than the backlog, until a catch-up
 	// has found its position in the data log.
 	needsFullSync bool
-	// catchUp is the catch-up that is about to begin or in progress, if any. unreadable says why the
-	// last one has failed.
+	// catchUp is the catch-up that is about to begin or in progress, if any. unreadable says why
+	// the last one has failed.
 	catchUp    *catchUp
 	unreadable string
 	// fullSync is the full sync in progress, if any.

@@ -85,8 +85,8 @@ type Start struct {
 	// full sync waits, and calls it again, until it returns true. If it is nil, the data are
 	// erased.
 	MayDiscard func() bool
-	// ReadLog returns a cursor over the entries after a position, from the node's data log. If it is
-	// nil, a replica that needs older entries than the backlog has gets a full sync.
+	// ReadLog returns a cursor over the entries after a position, from the node's data log. If it
+	// is nil, a replica that needs older entries than the backlog has gets a full sync.
 	ReadLog func(after Position) EntryCursor
 	// Report is called with each promotion, change of the in-sync set and sync. It may be nil.
 	Report func(step.LogEvent)
@@ -422,14 +422,6 @@ func (m *Machine) EachPending(do func(after Position, e Entry)) {
 // SetMinimum sets how many members must have a write before it commits.
 func (m *Machine) SetMinimum(members int) { m.options.Minimum = min(max(members, 1), maxMinimum) }
 
-// SetBacklog changes Options.Backlog.
-func (m *Machine) SetBacklog(bytes uint64) {
-	if bytes != m.options.Backlog {
-		m.options.Backlog = bytes
-		m.trim()
-	}
-}
-
 // SetTakeover sets how many extra beats the node waits before an automatic takeover, and whether it
 // takes over automatically at all.
 func (m *Machine) SetTakeover(beats int, takesOver bool) {
@@ -532,22 +524,6 @@ func (m *Machine) Followers() (followers []Follower) {
 		}
 	}
 	return followers
-}
-
-// trim drops committed entries, except for the backlog and those that a catching-up replica needs.
-// A replica that needs too many continues from the data log instead.
-func (m *Machine) trim() {
-	committed := min(m.committed, m.applied.Number)
-	needed := committed
-	if m.primary != nil {
-		for _, f := range m.primary.others {
-			if after, ok := m.neededAfter(f); ok {
-				needed = min(needed, after)
-			}
-		}
-	}
-	m.log.trim(needed, m.options.Backlog)
-	m.log.trim(committed, m.options.Backlog+m.options.Lag+m.log.largest())
 }
 
 // send encodes a message with the current epoch and sends it.
