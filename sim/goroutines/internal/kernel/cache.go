@@ -14,8 +14,8 @@ import (
 // pageSize is the unit in which stores into a mapping reach the disk, whatever the real machine's.
 const pageSize = 4096
 
-// A pageCache is a copy of a file that has been mapped, in a region of Kernel.pages. All mappings of
-// the file map that region, so they agree with each other.
+// A pageCache is a copy of a file that has been mapped, in a region of Kernel.pages. All mappings
+// of the file map that region, so they agree with each other.
 //
 // A write to the file is copied to the cache at once. A store into a mapping is found later, by the
 // checksum of its page, and is then written back to the disk.

@@ -277,7 +277,7 @@ func (p *process) allocate(f *file, mode int, s span) unix.Errno {
 	return 0
 }
 
-// syncPart syncs a file or a directory. Of the stores into mappings, it covers only those in a range.
+// syncPart syncs a file or a directory. Of the stores into mappings, it covers those in s.
 func (p *process) syncPart(n *inode, s span) unix.Errno {
 	switch {
 	case n.is(unix.S_IFDIR):

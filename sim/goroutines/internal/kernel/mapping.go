@@ -194,8 +194,8 @@ func (m *mapping) realArguments(size uintptr) [6]uintptr {
 	return [6]uintptr{0, size, uintptr(m.protection), flags, uintptr(m.cache.pages), uintptr(m.cache.base + m.offset)}
 }
 
-// mapAnywhere performs the real mmap at the next free address. All processes draw from one range, so
-// a stale pointer does not find a later mapping.
+// mapAnywhere performs the real mmap at the next free address. All processes draw from one range,
+// so a stale pointer does not find a later mapping.
 func (p *process) mapAnywhere(args [6]uintptr) (uintptr, unix.Errno) {
 	const step = 1 << 30 // by which the search skips what is in use
 	k, size := p.kernel, args[1]

@@ -32,8 +32,8 @@ type scanRegion struct {
 	categories uint64
 }
 
-// touched returns the parts of a mapping's range that are in the program's real page table. It
-// fails before Linux 6.7, and in some sandboxes.
+// touched returns the parts of a mapped range that are in the program's real page table.
+// It fails before Linux 6.7, and in some sandboxes.
 func (p *process) touched(m *mapping, s span) (parts []span, ok bool) {
 	if p.memory.pagemap == 0 {
 		path := fmt.Sprintf("/proc/%d/pagemap", p.mustCall(unix.SYS_GETPID))

@@ -95,8 +95,8 @@ var generatedFiles = map[string]func(p *process) string{
 	},
 }
 
-// addSystemFiles adds /dev, /etc, /proc, /sys and the time zones to a new disk. A file that the disk
-// has already takes precedence.
+// addSystemFiles adds /dev, /etc, /proc, /sys and the time zones to a new disk. A file that the
+// disk has already takes precedence.
 func (fs *fileSystem) addSystemFiles() {
 	devices := map[string]device{
 		"null": deviceNull, "zero": deviceZero, "random": deviceRandom, "urandom": deviceRandom,

@@ -17,7 +17,7 @@ import (
 // zoneArchive is the toolchain's time zone database. The machine's own differs between machines.
 var zoneArchive = runtime.GOROOT() + "/lib/time/zoneinfo.zip" //nolint:staticcheck // tests run where they were built
 
-// zoneFiles returns the files of zoneArchive. Without it, there are no zones, as in a bare container.
+// zoneFiles returns the files of zoneArchive. Without it, a host has no zones.
 var zoneFiles = sync.OnceValue(func() []*zip.File {
 	data, err := os.ReadFile(zoneArchive)
 	if err != nil {
