@@ -53,14 +53,15 @@ func (h *Host) goDown(silent bool) {
 }
 
 // losePower crashes the host. Unsynced data may be lost and the monotonic clock restarts. A random
-// draw decides whether peers receive a reset, as after a shutdown, or nothing.
+// draw decides whether peers receive a reset, as after a shutdown, or nothing. With the TCP of Linux
+// they always receive nothing.
 func (h *Host) losePower() {
 	h.starts++
 	h.starting = false
 	h.lostPower = true
 	h.powerLosses++
 	silent := h.Moments("crash").At(h.world.Now()).Chance(million / 2)
-	h.goDown(silent)
+	h.goDown(silent || h.world.network.UsesTCP(h.options.Address))
 	h.disk.Crash()
 	h.world.note(h, ActionDown, "crash")
 }

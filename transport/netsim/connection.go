@@ -47,6 +47,7 @@ type end struct {
 	peer     transport.Address // the peer's address as this side sees it
 	// announced is set once the process has received StreamOpened.
 	announced bool
+	tcp       *tcpEnd // nil unless the end behaves like a socket of Linux
 }
 
 // gone reports whether this side has no process to report to.
@@ -80,13 +81,17 @@ func PeerStream(id transport.StreamID) transport.StreamID { return id ^ 1 }
 
 // find returns the connection and side for one of an endpoint's stream IDs.
 func (n *Network) find(e *Endpoint, id transport.StreamID) (number int32, side int, ok bool) {
+	number, side, ok = n.locate(id)
+	return number, side, ok && n.connections[number].ends[side].endpoint == e
+}
+
+// locate returns the connection and side for a stream ID, unless that connection has been freed.
+func (n *Network) locate(id transport.StreamID) (number int32, side int, ok bool) {
 	index := uint64(id) & math.MaxUint32 >> 1
 	if index >= uint64(len(n.connections)) {
 		return 0, 0, false
 	}
-	c, side := &n.connections[index], int(id&1)
-	ok = c.generation == uint32(id>>32) && c.ends[side].endpoint == e
-	return int32(index), side, ok
+	return int32(index), int(id & 1), n.connections[index].generation == uint32(id>>32)
 }
 
 // openStream starts a connection.
@@ -99,14 +104,17 @@ func (n *Network) openStream(e *Endpoint, to transport.Address) transport.Stream
 		source.ephemeral = firstEphemeral
 	}
 	target := n.directory.find(netip.AddrPortFrom(to.Addr(), 0))
-	c.ends[opener] = end{state: endOpening, host: e.host, endpoint: e, peer: to}
+	c.ends[opener] = end{state: endOpening, host: e.host, endpoint: e, peer: to, tcp: n.newTCP(e.host)}
 	from := netip.AddrPortFrom(e.address.Addr(), source.ephemeral)
 	c.ends[acceptor] = end{state: endIdle, host: target, peer: from}
 	now := n.scheduler.Now()
-	if target < 0 {
-		// There is no such host, so the open times out.
+	switch {
+	case target < 0 && source.tcp:
+		// There is no such host, so each SYN is lost. SetTCP may still change how many are sent.
+		n.schedule(now, event{kind: onConnect, host: e.host, connection: number, generation: c.generation, since: now})
+	case target < 0:
 		n.scheduleLocal(now+n.streams.ConnectTimeout, onTimeout, number, opener, transport.ErrTimeout)
-	} else {
+	default:
 		n.scheduleControl(now, onConnect, number, acceptor)
 	}
 	return streamID(number, c.generation, opener)

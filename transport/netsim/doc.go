@@ -37,4 +37,17 @@
 //   - There is no flow control, so a sender never blocks. A stream with more than
 //     StreamProfile.Buffer unread bytes is closed.
 //   - TCP's checksum detects corruption, which therefore counts as loss.
+//
+// # TCP
+//
+// Those timeouts suit step functions, whose real transport sets them. An ordinary program gets only
+// the timeouts that it asks for. After [Network.UseTCP], a host's ends of streams differ as follows,
+// and [Network.SetTCP] sets their options:
+//
+//   - The SYN is retransmitted for 127 seconds, and data for about 15 minutes. Without keep-alive,
+//     an idle end never times out.
+//   - When the process ends, the operating system sends the remaining data and the FIN. It resets
+//     the stream only if [TCP.Aborts] says so.
+//   - A host that has lost power resets a stream only when it is up again and a packet arrives.
+//   - The bytes that have arrived before a reset or a timeout can still be read.
 package netsim

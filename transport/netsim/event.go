@@ -22,6 +22,7 @@ const (
 	onReset                            // a reset arrives from the other side
 	onTimeout                          // a side has heard nothing from its peer for too long
 	onClosed                           // a process is notified that its stream is closed
+	onKeepAlive                        // a side may have to send a keep-alive probe
 )
 
 // An event is the state that a Delivery refers to.

@@ -32,6 +32,8 @@ type flow struct {
 	// unacknowledged is set while an onAcknowledge is scheduled, for bytes that arrived without the
 	// sender knowing.
 	unacknowledged bool
+	// unanswered is set while an onUnknown is scheduled for a sender that behaves like Linux.
+	unanswered bool
 }
 
 // A segment is a run of bytes that arrive or are lost together.
@@ -98,6 +100,27 @@ func (f *flow) orphan(after time.Duration) {
 	for f.inFlight() && (f.attempts > 0 || f.segments[len(f.segments)-1].arrives > after) {
 		f.segments = f.segments[:len(f.segments)-1]
 	}
+}
+
+// truncate drops the segments after the first size bytes in flight, and all if the first was lost.
+// The others are not retransmitted.
+func (f *flow) truncate(size int) {
+	kept := f.first
+	for ; kept < len(f.segments) && f.attempts == 0 && f.segments[kept].length <= size; kept++ {
+		size -= f.segments[kept].length
+	}
+	f.segments, f.orphaned, f.arrival = f.segments[:kept], true, 0
+	if f.inFlight() {
+		f.arrival = f.segments[kept-1].arrives
+	}
+}
+
+// dropInFlight drops the segments that have not arrived.
+func (f *flow) dropInFlight() { f.truncate(-1) }
+
+// retransmitting reports whether the sender waits for an acknowledgement that is overdue.
+func (f *flow) retransmitting() bool {
+	return f.inFlight() && f.attempts > 0 || f.unacknowledged || f.unanswered
 }
 
 // next returns the time of the next read, which is now if the flow is readable. The flow must not

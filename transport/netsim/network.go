@@ -61,6 +61,7 @@ type host struct {
 	index     int32
 	links     []*link // by destination index; nil until first used
 	silent    bool    // powered off, so it does not even refuse connections
+	tcp       bool    // see UseTCP
 	ephemeral uint16  // source port of the last stream that it opened
 }
 
@@ -146,8 +147,8 @@ func (n *Network) host(address netip.Addr) *host {
 
 // Crash removes all endpoints of a host without notifying their receivers. If silent is set, the
 // host behaves as if powered off, and peers find out only by timeout. Otherwise its operating
-// system resets its streams. The caller must Discard the host's deliveries that have arrived but
-// not been received.
+// system resets its streams, or closes them after UseTCP. The caller must Discard the host's
+// deliveries that have arrived but not been received.
 func (n *Network) Crash(address netip.Addr, silent bool) {
 	h := n.host(address)
 	h.silent = silent
@@ -161,4 +162,7 @@ func (n *Network) Crash(address netip.Addr, silent bool) {
 }
 
 // PowerOn makes a host respond again after a silent Crash.
-func (n *Network) PowerOn(address netip.Addr) { n.host(address).silent = false }
+func (n *Network) PowerOn(address netip.Addr) {
+	h := n.host(address)
+	h.silent, h.tcp = false, false
+}

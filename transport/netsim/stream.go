@@ -22,9 +22,7 @@ func (n *Network) sendStream(number int32, side int, data []byte) {
 	if other := c.ends[1-side].state; other == endBroken || other == endClosed {
 		// There is no reader. If the other side closed or reset the stream, its FIN or reset is
 		// already in flight.
-		if c.vanished {
-			n.scheduleControl(n.scheduler.Now(), onUnknown, number, 1-side)
-		}
+		n.sendToUnknown(number, side)
 		return
 	}
 	f.buffer = append(f.buffer, data...)
@@ -50,10 +48,18 @@ func (n *Network) transmit(number int32, side int, length int) {
 // closeStream starts an orderly close of one side.
 func (n *Network) closeStream(number int32, side int) {
 	me := &n.connections[number].ends[side]
-	switch me.state {
-	case endOpening: // if the open succeeds, the queued bytes and then the FIN are sent
+	switch {
+	case me.tcp != nil && me.active():
+		n.closeTCP(number, side)
+		if me.state == endOpening { // no more SYNs are sent
+			me.state = endBroken
+		} else {
+			me.state = endClosing
+		}
+		n.scheduleLocal(n.scheduler.Now(), onClosed, number, side, nil)
+	case me.state == endOpening: // if the open succeeds, the queued bytes and then the FIN are sent
 		me.state = endClosing
-	case endOpen:
+	case me.state == endOpen:
 		me.state = endClosing
 		n.finish(number, side)
 		n.scheduleLocal(n.scheduler.Now(), onClosed, number, side, nil)
@@ -83,6 +89,7 @@ func (n *Network) established(number int32) {
 	} else {
 		c.ends[opener].state = endOpen
 	}
+	c.ends[opener].hear(n.scheduler.Now())
 	n.arm(number, acceptor)
 }
 
@@ -105,9 +112,22 @@ func (n *Network) notifyBroken(number int32, side int, reason error) {
 
 // markBroken marks an active side as broken and reports whether it was active.
 func (n *Network) markBroken(number int32, side int) bool {
-	me := &n.connections[number].ends[side]
+	c := &n.connections[number]
+	me := &c.ends[side]
 	if !me.active() {
 		return false
+	}
+	if me.tcp != nil && me.state == endOpen {
+		// The process can still read what has arrived. See receiveClosed.
+		f := &c.flows[1-side]
+		if l := n.link(c.ends[1-side].host, me.host); !l.clogged {
+			f.admit(n.scheduler.Now(), l)
+		}
+		f.ticket++ // cancels the scheduled read
+		f.armed = false
+		if f.inFlight() {
+			n.sendToUnknown(number, 1-side)
+		}
 	}
 	n.counters.Resets++
 	me.state = endBroken
@@ -130,7 +150,7 @@ func (n *Network) ResetStreams(a, b netip.Addr) {
 	}
 }
 
-// abandonStreams closes the stream ends of a crashed host. Peers get a reset unless the crash is
+// abandonStreams closes the stream ends of a crashed host. Peers hear of it unless the crash is
 // silent.
 func (n *Network) abandonStreams(host int32, silent bool) {
 	for i := range n.connections {
@@ -140,7 +160,10 @@ func (n *Network) abandonStreams(host int32, silent bool) {
 				continue
 			}
 			// A host without power also stops sending for streams that were already closed.
-			if alive := !c.ends[side].gone(); alive || silent {
+			switch alive := !c.ends[side].gone(); {
+			case alive && !silent && c.ends[side].tcp != nil:
+				n.closeOrphan(int32(i), side)
+			case alive || silent:
 				n.abandon(int32(i), side, silent)
 			}
 		}
@@ -152,12 +175,10 @@ func (n *Network) abandon(number int32, side int, silent bool) {
 	c.ends[side].state, c.ends[side].endpoint = endClosed, nil
 	c.vanished = true
 	c.flows[side].orphan(n.scheduler.Now() + n.streams.RetransmitAfter)
-	if other := &c.ends[1-side]; !other.gone() {
-		if silent {
-			n.scheduleLocal(n.scheduler.Now()+n.streams.ResetAfter, onTimeout, number, 1-side, transport.ErrTimeout)
-		} else {
-			n.scheduleControl(n.scheduler.Now(), onReset, number, 1-side)
-		}
+	if silent {
+		n.vanish(number, side)
+	} else if !c.ends[1-side].gone() {
+		n.scheduleControl(n.scheduler.Now(), onReset, number, 1-side)
 	}
 	n.free(number)
 }

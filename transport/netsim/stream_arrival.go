@@ -28,6 +28,9 @@ func (n *Network) streamArrives(d Delivery, o *event) bool {
 		return n.resetArrives(d, o, lost)
 	case onTimeout:
 		return n.timeoutArrives(d, o)
+	case onKeepAlive:
+		n.keepAliveArrives(d, o.connection, int(o.side))
+		return false
 	}
 	return true // onClosed
 }
@@ -40,7 +43,7 @@ func (n *Network) connectArrives(d Delivery, o *event, lost bool) bool {
 		n.Discard(d)
 		return false
 	}
-	if lost || n.hosts[o.host].silent {
+	if lost || o.link == nil || n.hosts[o.host].silent {
 		return n.retryHandshake(d, o)
 	}
 	var endpoint *Endpoint
@@ -52,6 +55,7 @@ func (n *Network) connectArrives(d Delivery, o *event, lost bool) bool {
 		return false
 	}
 	c.ends[acceptor].state, c.ends[acceptor].endpoint = endOpen, endpoint
+	c.ends[acceptor].tcp = n.newTCP(o.host)
 	n.scheduleControl(n.scheduler.Now(), onAccept, number, opener)
 	return true
 }
@@ -91,21 +95,24 @@ func (n *Network) acceptArrives(d Delivery, o *event, lost bool) bool {
 	return false
 }
 
-// retryHandshake retransmits a lost handshake packet, or fails the open after ConnectTimeout.
+// retryHandshake retransmits a lost handshake packet, or fails the open after its timeout.
 func (n *Network) retryHandshake(d Delivery, o *event) bool {
-	now := n.scheduler.Now()
-	if now-o.since < n.streams.ConnectTimeout {
+	number, now := o.connection, n.scheduler.Now()
+	me := &n.connections[number].ends[opener]
+	if left := n.connectTimeout(me) - (now - o.since); left > 0 {
 		wait := n.backoff(o.attempt)
+		if me.tcp != nil {
+			wait = min(doubled(synTimeout, int(o.attempt)), left)
+		}
 		o.attempt++
 		n.retry(now+wait, d)
 		return false
 	}
-	number := o.connection
 	n.Discard(d)
-	if n.connections[number].ends[opener].state == endClosing {
+	if me.state == endClosing {
 		n.scheduleLocal(now, onClosed, number, opener, transport.ErrTimeout)
 	}
-	n.breakStream(number, opener, transport.ErrTimeout)
+	n.giveUp(number, opener)
 	return false
 }
 
@@ -124,21 +131,21 @@ func (n *Network) bytesArrive(d Delivery, o *event) bool {
 		n.Discard(d)
 		return false
 	case !c.ends[side].active(): // there is no reader any more
+		unanswered := f.unanswered
 		f.reset()
+		f.unanswered = unanswered
 		n.Discard(d)
-		if c.vanished {
-			n.scheduleControl(n.scheduler.Now(), onUnknown, number, side)
-		}
+		n.sendToUnknown(number, 1-side)
 		return false
 	}
 	lost := false
 	if !l.clogged {
 		lost = f.admit(n.scheduler.Now(), l)
 	}
-	if lost && !n.retransmit(f, l) {
+	if lost && !n.retransmit(&c.ends[1-side], f, l) {
 		n.Discard(d)
 		f.armed = false
-		n.breakStream(number, 1-side, transport.ErrTimeout)
+		n.giveUp(number, 1-side)
 		return false
 	}
 	switch {
@@ -158,15 +165,15 @@ func (n *Network) bytesArrive(d Delivery, o *event) bool {
 }
 
 // retransmit resends the lost first segment of a flow. It returns false if the sender gives up.
-func (n *Network) retransmit(f *flow, l *link) bool {
+func (n *Network) retransmit(sender *end, f *flow, l *link) bool {
 	now := n.scheduler.Now()
 	if f.attempts == 0 {
 		f.stalled = now
 	}
-	if now-f.stalled >= n.streams.ResetAfter || f.orphaned {
+	wait, ok := n.nextAttempt(sender, f.attempts, now-f.stalled)
+	if !ok || f.orphaned {
 		return false
 	}
-	wait := n.backoff(f.attempts)
 	if f.attempts == 0 && len(f.segments)-f.first > fastRetransmit {
 		wait = min(wait, 2*l.latency(l.streams.At(now)))
 	}
@@ -175,17 +182,21 @@ func (n *Network) retransmit(f *flow, l *link) bool {
 	return true
 }
 
-// acknowledge handles data that arrives while the reverse link is cut. The sender gets no
-// acknowledgement and gives up if the cut lasts.
+// acknowledge handles data that arrives. While the reverse link is cut, the sender gets no
+// acknowledgement, and gives up if the cut lasts.
 func (n *Network) acknowledge(number int32, side int) {
 	c := &n.connections[number]
 	f := &c.flows[1-side]
 	back := n.link(c.ends[side].host, c.ends[1-side].host)
+	now := n.scheduler.Now()
+	c.ends[side].hear(now)
+	if !back.cut {
+		c.ends[1-side].hear(now)
+	}
 	if !back.cut || f.unacknowledged {
 		return
 	}
 	f.unacknowledged = true
-	now := n.scheduler.Now()
 	n.schedule(now+n.backoff(0), event{
 		kind: onAcknowledge, side: uint8(1 - side), host: c.ends[1-side].host, connection: number,
 		generation: c.generation, link: back, since: now,
@@ -195,15 +206,18 @@ func (n *Network) acknowledge(number int32, side int) {
 func (n *Network) acknowledgeArrives(d Delivery, o *event, lost bool) {
 	number, side := o.connection, int(o.side)
 	now := n.scheduler.Now()
-	if lost && now-o.since < n.streams.ResetAfter {
+	c := &n.connections[number]
+	if wait, ok := n.nextAttempt(&c.ends[side], o.attempt+1, now-o.since); lost && ok {
 		o.attempt++
-		n.retry(now+n.backoff(o.attempt), d)
+		n.retry(now+wait, d)
 		return
 	}
-	n.connections[number].flows[side].unacknowledged = false
+	c.flows[side].unacknowledged = false
 	n.Discard(d)
 	if lost {
-		n.breakStream(number, side, transport.ErrTimeout)
+		n.giveUp(number, side)
+	} else {
+		c.ends[side].hear(now)
 	}
 }
 
@@ -218,18 +232,25 @@ func (n *Network) unknownArrives(d Delivery, o *event, lost bool) {
 		return
 	}
 	if lost || n.hosts[o.host].silent || n.link(o.host, c.ends[sender].host).loses(now) {
-		if now-o.since < n.streams.ResetAfter {
-			wait := n.backoff(o.attempt)
+		if wait, ok := n.nextAttempt(&c.ends[sender], o.attempt, now-o.since); ok {
 			o.attempt++
 			n.retry(now+wait, d)
 			return
 		}
 		n.Discard(d)
-		n.breakStream(number, sender, transport.ErrTimeout)
+		n.giveUp(number, sender)
 		return
 	}
 	n.Discard(d)
-	n.scheduleControl(now, onReset, number, sender)
+	c.flows[sender].unanswered = false
+	switch {
+	case c.ends[sender].tcp == nil:
+		n.scheduleControl(now, onReset, number, sender)
+	case c.forgotten(1 - sender): // otherwise its FIN is still on the way
+		// The loss of this reset has been drawn above.
+		back := n.link(c.ends[1-sender].host, c.ends[sender].host)
+		n.scheduleLocal(max(back.segment(now, 0), c.flows[1-sender].arrival), onReset, number, sender, nil)
+	}
 }
 
 // resetArrives handles a reset from the other side.
@@ -240,9 +261,13 @@ func (n *Network) resetArrives(d Delivery, o *event, lost bool) bool {
 	}
 	if lost {
 		// A reset is not retransmitted, but anything that this side sends triggers another one. If
-		// it sends nothing, it eventually times out.
-		n.connections[number].vanished = true
-		n.scheduleLocal(n.scheduler.Now()+n.streams.ResetAfter, onTimeout, number, side, transport.ErrTimeout)
+		// it sends nothing, it eventually times out, unless it behaves like Linux.
+		if c := &n.connections[number]; c.ends[side].tcp == nil {
+			c.vanished = true
+			n.scheduleLocal(n.scheduler.Now()+n.streams.ResetAfter, onTimeout, number, side, transport.ErrTimeout)
+		} else {
+			n.vanish(number, 1-side)
+		}
 		n.Discard(d)
 		return false
 	}

@@ -1,5 +1,7 @@
 package netsim
 
+import "slices"
+
 // receiveStream passes a stream event to the process at its side.
 func (n *Network) receiveStream(d Delivery, o *event) {
 	switch o.kind {
@@ -51,9 +53,11 @@ func (n *Network) receiveBytes(d Delivery, o *event) {
 	endpoint.receiver.StreamData(id, data)
 	// The receiver may have closed this stream or opened others, which can move the connections.
 	c = &n.connections[number]
-	if c.ends[side].active() {
+	if me := &c.ends[side]; me.active() {
 		c.flows[1-side].consume(length)
 		n.arm(number, 1-side)
+	} else if me.state == endBroken { // receiveClosed must not deliver them again
+		c.flows[1-side].consume(length)
 	}
 	n.free(number)
 }
@@ -83,6 +87,23 @@ func (n *Network) arm(number int32, sender int) {
 // receiveClosed reports a close to a side, unless it has already been reported.
 func (n *Network) receiveClosed(d Delivery, number int32, side int, reason error) {
 	n.Discard(d)
+	c := &n.connections[number]
+	me, f := &c.ends[side], &c.flows[1-side]
+	if me.tcp == nil || reason == nil || me.endpoint == nil {
+		n.closed(number, side, reason)
+		return
+	}
+	// On Linux, what has arrived before a reset or a timeout can still be read.
+	if f.admitted > 0 {
+		data := slices.Clone(f.buffer[f.head : f.head+f.admitted])
+		f.consume(len(data))
+		n.scheduleLocal(n.scheduler.Now(), onClosed, number, side, reason)
+		me.endpoint.receiver.StreamData(streamID(number, c.generation, side), data)
+		return
+	}
+	if f.ended {
+		reason = nil
+	}
 	n.closed(number, side, reason)
 }
 
