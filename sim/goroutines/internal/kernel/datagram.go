@@ -3,125 +3,93 @@
 package kernel
 
 import (
-	"encoding/binary"
-	"hash/fnv"
 	"net/netip"
 	"slices"
-	"time"
 
-	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/transport"
 	"golang.org/x/sys/unix"
 )
 
-const (
-	// maxDatagram is the limit of UDP over IPv4.
-	maxDatagram = 65507
-	// maxQueuedDatagrams is the size of a socket's receive queue. Further datagrams are dropped.
-	maxQueuedDatagrams = 1024
-	// packetPrefix is how much of a large datagram travels in its packet. The rest of the packet is
-	// its key in Kernel.largeDatagrams.
-	packetPrefix = transport.MaxDatagram - 8
-	// A datagram to a loopback address takes a timer instead of the network, which knows only one
-	// address for each host.
-	loopbackToken = 1
-	loopbackDelay = 50 * time.Microsecond
-)
+// datagramOverhead is about what Linux charges to a receive buffer for a datagram, besides its data.
+const datagramOverhead = 832
 
 type datagram struct {
 	data []byte
-	from netip.AddrPort
+	from socketAddress
+
+	// The other fields are only for UDP.
+
+	to           netip.AddrPort
+	trafficClass byte
+	hops         int   // the TTL
+	arrived      int64 // the wall clock, in Unix nanoseconds
 }
 
-type loopedDatagram struct {
-	datagram
-	sender *socket
-	to     netip.AddrPort
+// A datagramQueue is the receive buffer of a UDP socket or a Unix datagram socket.
+type datagramQueue struct {
+	waiting []datagram
+	charged int // bytes of the receive buffer in use
+
+	peer    *socket   // to which a Unix socket is connected
+	senders []*socket // Unix sockets that wait for room in this queue
 }
 
-// sendDatagram takes ownership of data.
-func (p *process) sendDatagram(s *socket, data []byte, to netip.AddrPort) unix.Errno {
-	switch {
-	case !to.IsValid():
-		return unix.EDESTADDRREQ
-	case to.Port() == 0:
-		return unix.EINVAL
-	case len(data) > maxDatagram:
-		return unix.EMSGSIZE
-	case s.unreachable:
-		s.unreachable = false
-		return unix.ECONNREFUSED
-	}
-	if err := p.receiveAt(s); err != 0 {
-		return err
-	}
-	if to.Addr().IsUnspecified() {
-		to = netip.AddrPortFrom(loopback, to.Port())
-	}
-	if to.Addr().IsLoopback() {
-		from := s.local
-		if from.Addr().IsUnspecified() {
-			from = netip.AddrPortFrom(loopback, from.Port())
-		}
-		p.looped = append(p.looped, loopedDatagram{datagram{data, from}, s, to})
-		p.host.After(loopbackDelay, loopbackToken)
-		return 0
-	}
-	if len(data) >= transport.MaxDatagram {
-		hash := fnv.New64a()
-		hash.Write(data)
-		p.kernel.largeDatagrams[hash.Sum64()] = data
-		data = hash.Sum(slices.Clone(data[:packetPrefix]))
-	}
-	p.bus(s.local.Port()).SendDatagram(to, data)
-	return 0
-}
+func (s *socket) isFull() bool { return s.datagrams.charged >= s.receiveBuffer }
 
-func (p *process) datagramArrived(e *sim.Event) {
-	s := p.receiver(netip.AddrPortFrom(p.host.Address(), e.Port), true)
-	if s == nil {
+// enqueue drops the datagram if the receive buffer is full.
+func (s *socket) enqueue(d datagram) {
+	if s.isFull() {
 		return
 	}
-	d := datagram{slices.Clone(e.Data), e.From}
-	if len(d.data) == transport.MaxDatagram {
-		whole := p.kernel.largeDatagrams[binary.BigEndian.Uint64(d.data[packetPrefix:])]
-		if whole == nil { // the key was corrupted
-			return
-		}
-		d.data = append(d.data[:packetPrefix], whole[packetPrefix:]...)
-	}
-	s.enqueue(d)
+	s.datagrams.waiting = append(s.datagrams.waiting, d)
+	s.datagrams.charged += len(d.data) + datagramOverhead
+	s.notify(readable)
 }
 
-func (p *process) loopedDatagramArrived() {
-	d := p.looped[0]
-	p.looped = p.looped[1:]
-	if s := p.receiver(d.to, true); s != nil {
-		s.enqueue(d.datagram)
-	} else if d.sender.connected {
-		d.sender.unreachable = true
-		d.sender.notify()
+func (s *socket) receiveDatagram(peek bool) (datagram, unix.Errno) {
+	q := &s.datagrams
+	switch {
+	case s.failure != 0:
+		return datagram{}, s.takeFailure()
+	case len(q.waiting) > 0:
+	case s.stream.receivedEnd && !s.nonblocking:
+		return datagram{from: s.remote}, 0
+	default:
+		return datagram{}, unix.EAGAIN
 	}
-}
-
-func (s *socket) enqueue(d datagram) {
-	if len(s.datagrams) < maxQueuedDatagrams && (!s.connected || s.remote == d.from) {
-		s.datagrams = append(s.datagrams, d)
-		s.notify()
-	}
-}
-
-func (s *socket) receiveDatagram(size int, peek bool) ([]byte, netip.AddrPort, unix.Errno) {
-	if s.unreachable {
-		s.unreachable = false
-		return nil, anyAddress, unix.ECONNREFUSED
-	}
-	if len(s.datagrams) == 0 {
-		return nil, anyAddress, unix.EAGAIN
-	}
-	d := s.datagrams[0]
+	d := q.waiting[0]
 	if !peek {
-		s.datagrams = s.datagrams[1:]
+		q.waiting = q.waiting[1:]
+		q.charged -= len(d.data) + datagramOverhead
+		q.wakeSenders()
 	}
-	return d.data[:min(size, len(d.data))], d.from, 0
+	return d, 0
+}
+
+func (q *datagramQueue) nextSize() int {
+	if len(q.waiting) == 0 {
+		return 0
+	}
+	return len(q.waiting[0].data)
+}
+
+func (q *datagramQueue) addSender(s *socket) {
+	if !slices.Contains(q.senders, s) {
+		q.senders = append(q.senders, s)
+	}
+}
+
+func (q *datagramQueue) wakeSenders() {
+	for _, s := range q.senders {
+		s.notify(writable)
+	}
+	q.senders = nil
+}
+
+func (s *socket) datagramEvents() uint32 {
+	peer := s.datagrams.peer
+	hasRoom := peer == nil || peer.closed || !peer.isFull()
+	if !hasRoom {
+		peer.datagrams.addSender(s)
+	}
+	return eventsIf(len(s.datagrams.waiting) > 0 || s.stream.receivedEnd, readable) | eventsIf(hasRoom, writable)
 }

@@ -3,6 +3,8 @@
 package kernel
 
 import (
+	"sync"
+
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/transport"
 )
@@ -21,12 +23,17 @@ func newSharedNetwork() sharedNetwork {
 
 // network is the state of a process's sockets.
 type network struct {
-	listen   func(port uint16) transport.Bus
-	buses    map[uint16]transport.Bus
-	bound    []*socket        // the listeners, and the UDP sockets that have a port
-	looped   []loopedDatagram // are on their way over the loopback interface
-	streams  map[transport.StreamID]*socket
-	lastPort uint16
+	listen  func(port uint16) transport.Bus
+	buses   map[uint16]transport.Bus
+	bound   []*socket        // the sockets that have claimed a port or a name
+	looped  []loopedDatagram // are on their way over the loopback interface
+	streams map[transport.StreamID]*socket
+	// polled is broadcast when any socket of the process changes.
+	polled *sync.Cond
+	busy   busyPolling
+
+	lastPort          uint16
+	lastAutomaticName int // of a Unix socket
 }
 
 // startNetwork connects a new process to the simulated network. listen is Program.Listen.
@@ -35,6 +42,12 @@ func (p *process) startNetwork(listen func(port uint16) transport.Bus) {
 		listen = p.host.Listen
 	}
 	p.network = network{listen: listen, buses: map[uint16]transport.Bus{}, streams: map[transport.StreamID]*socket{}}
+	p.polled = sync.NewCond(&p.kernel.mutex)
+	// A script of version 1 keeps the TCP of step functions, on whose timeouts and resets its bug may
+	// depend.
+	if !p.kernel.options.Version1 {
+		p.host.World().Network().UseTCP(p.host.Address())
+	}
 }
 
 // networkEvent handles an event if it concerns the network.

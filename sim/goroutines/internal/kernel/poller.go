@@ -65,17 +65,12 @@ func (p *poller) wait(s *socket, d *direction, block bool) int {
 		switch {
 		case p.closing:
 			return pollClosing
-		case !d.deadline.IsZero() && time.Until(d.deadline) <= 0:
+		case hasPassed(d.deadline):
 			return pollTimedOut
 		case !block || d.seen != s.changes:
 			d.seen = s.changes
 			return pollReady
-		case d.deadline.IsZero():
-			s.changed.Wait()
-		default:
-			timer := time.AfterFunc(time.Until(d.deadline), s.changed.Broadcast)
-			s.changed.Wait()
-			timer.Stop()
 		}
+		await(s.changed, d.deadline)
 	}
 }

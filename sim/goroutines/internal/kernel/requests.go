@@ -70,6 +70,9 @@ func (p *process) request(name string, argument any) any {
 	case "enable signal", "disable signal", "ignore signal", "await signal":
 		return p.childSignalRequest(name, argument)
 	case "IPv6": // any answer but nil means that the host has it
+		if !p.kernel.options.Version1 {
+			return true
+		}
 	case "address":
 		return p.host.Address().String()
 	case "lookup":

@@ -3,244 +3,303 @@
 package kernel
 
 import (
+	"fmt"
 	"net/netip"
+	"runtime"
 	"slices"
 	"sync"
+	"time"
 
-	"github.com/ember-cluster/ember/transport"
 	"golang.org/x/sys/unix"
 )
 
-var (
-	loopback   = netip.AddrFrom4([4]byte{127, 0, 0, 1})
-	anyAddress = netip.AddrPortFrom(netip.IPv4Unspecified(), 0)
+type socketKind uint8
+
+const (
+	kindTCP socketKind = iota
+	kindUDP
+	kindUnixStream
+	kindUnixPacket
+	kindUnixDatagram
+	kindPipeReader
+	kindPipeWriter
+	kindEventfd
+	kindEpoll
 )
 
-// firstEphemeralPort is the lowest port that the kernel chooses.
-const firstEphemeralPort = 32768
-
-// A socket is a TCP or UDP socket, or one end of a socket pair or pipe.
+// A socket is anything but a file that a descriptor can refer to. Besides the sockets proper, that
+// is an end of a pipe, an eventfd or an epoll instance.
 type socket struct {
-	// changed is broadcast, and changes incremented, when a call that failed may now succeed.
-	changed *sync.Cond
-	changes uint64
+	kind        socketKind
+	family      int // 0 unless it is a socket proper
+	nonblocking bool
+	closed      bool
 
-	local, remote netip.AddrPort // invalid in a pair
-	isDatagram    bool
-	nonblocking   bool
+	// changed is broadcast, and changes incremented, when a call that failed may now succeed.
+	changed  *sync.Cond
+	changes  uint64
+	polled   *sync.Cond  // of the process
+	watchers []*interest // of the epoll instances that watch this socket
+
+	local, remote socketAddress
+	node          *inode // the file to which a Unix socket is bound
+	bound         bool   // it is in network.bound
 	connected     bool
+	listening     bool
+	// failure is the pending error, which only one call reports.
+	failure unix.Errno
+
+	options                   []optionValue
+	sendBuffer, receiveBuffer int
 
 	backlog   []*socket // connections that a listener has not accepted yet
 	stream    stream
-	datagrams []datagram
-	// unreachable fails the next call of a connected UDP socket that has sent to a closed port.
-	unreachable bool
+	datagrams datagramQueue
+	groups    []netip.Addr // the multicast groups that it has joined
+	eventfd   eventfd
+	epoll     epoll
 }
 
-func (p *process) newSocket(flags int) *socket {
-	return &socket{changed: sync.NewCond(&p.kernel.mutex), nonblocking: flags&unix.SOCK_NONBLOCK != 0}
+func (p *process) newSocket(kind socketKind, family, flags int) *socket {
+	s := &socket{
+		kind: kind, family: family, nonblocking: flags&unix.O_NONBLOCK != 0,
+		changed: sync.NewCond(&p.kernel.mutex), polled: p.polled,
+		sendBuffer: defaultBuffer, receiveBuffer: defaultBuffer,
+	}
+	if kind == kindTCP {
+		s.sendBuffer, s.receiveBuffer = tcpSendBuffer, tcpReceiveBuffer
+	}
+	switch family {
+	case unix.AF_INET:
+		s.local.ip = netip.AddrPortFrom(netip.IPv4Unspecified(), 0)
+	case unix.AF_INET6:
+		s.local.ip = netip.AddrPortFrom(netip.IPv6Unspecified(), 0)
+	}
+	return s
 }
 
-func (s *socket) notify() {
-	s.changes++
-	s.changed.Broadcast()
+func (s *socket) isDatagram() bool { return s.kind == kindUDP || s.kind == kindUnixDatagram }
+func (s *socket) isPipe() bool     { return s.kind == kindPipeReader || s.kind == kindPipeWriter }
+
+// takeFailure returns and clears the pending error.
+func (s *socket) takeFailure() unix.Errno {
+	failure := s.failure
+	s.failure = 0
+	return failure
 }
 
-// networkCall answers the calls that only sockets and pipes have. It reports whether c is one.
+// Only amd64 has these calls, and golang.org/x/sys/unix or a translated C library may use them.
+const (
+	amd64Poll        = 7
+	amd64Pipe        = 22
+	amd64Select      = 23
+	amd64EpollCreate = 213
+	amd64EpollWait   = 232
+	amd64Eventfd     = 284
+)
+
+// networkCall answers the calls that concern sockets. It reports whether c is one.
 func (p *process) networkCall(c *call) (n int, err unix.Errno, known bool) {
 	switch c.number {
 	case unix.SYS_SOCKET:
 		n, err = p.openSocket(c)
 	case unix.SYS_SOCKETPAIR:
-		err = p.openPair(c.address(3), c.int(1))
+		err = p.openSocketPair(c)
 	case unix.SYS_PIPE2:
-		err = p.openPair(c.address(0), c.int(1))
-	case unix.SYS_BIND, unix.SYS_LISTEN, unix.SYS_CONNECT, unix.SYS_ACCEPT4, unix.SYS_SHUTDOWN, unix.SYS_GETSOCKNAME,
-		unix.SYS_GETPEERNAME, unix.SYS_GETSOCKOPT, unix.SYS_SETSOCKOPT, unix.SYS_SENDTO, unix.SYS_RECVFROM, unix.SYS_SENDMSG,
-		unix.SYS_RECVMSG, pollOpen, pollReset, pollWait, pollSetDeadline, pollUnblock:
+		err = p.openPipe(c.address(0), c.int(1))
+	case unix.SYS_EVENTFD2:
+		n, err = p.openEventfd(c.int(0), c.int(1))
+	case unix.SYS_EPOLL_CREATE1:
+		n, err = p.openEpoll()
+	case unix.SYS_PPOLL:
+		n, err = p.poll(c.address(0), c.int(1), timespecTimeout(c.address(2)))
+	case unix.SYS_PSELECT6:
+		n, err = p.selectCall(c, timespecTimeout(c.address(4)))
+	case unix.SYS_EPOLL_CTL:
+		err = p.epollControl(c)
+	case unix.SYS_EPOLL_PWAIT:
+		n, err = p.epollWait(c, millisecondTimeout(c.int(3)))
+	case unix.SYS_EPOLL_PWAIT2:
+		n, err = p.epollWait(c, timespecTimeout(c.address(3)))
+	case unix.SYS_IOCTL, unix.SYS_FCNTL, unix.SYS_READV:
+		return p.socketControl(c)
+	case pollOpen, pollReset, pollWait, pollSetDeadline, pollUnblock:
 		n, err = p.descriptorCall(c)
+	case unix.SYS_BIND, unix.SYS_LISTEN, unix.SYS_CONNECT, unix.SYS_ACCEPT, unix.SYS_ACCEPT4, unix.SYS_SHUTDOWN,
+		unix.SYS_GETSOCKNAME, unix.SYS_GETPEERNAME, unix.SYS_GETSOCKOPT, unix.SYS_SETSOCKOPT, unix.SYS_SENDTO,
+		unix.SYS_RECVFROM, unix.SYS_SENDMSG, unix.SYS_RECVMSG, unix.SYS_SENDMMSG, unix.SYS_RECVMMSG:
+		d := p.descriptor(c.int(0))
+		isStandard := c.int(0) >= unix.Stdin && c.int(0) <= unix.Stderr
+		if isStandard || d != nil && (d.socket == nil || d.socket.family == 0) {
+			return 0, unix.ENOTSOCK, true
+		}
+		n, err = p.descriptorCall(c)
+	default:
+		return p.olderNetworkCall(c)
+	}
+	return n, err, true
+}
+
+func (p *process) olderNetworkCall(c *call) (n int, err unix.Errno, known bool) {
+	if runtime.GOARCH != "amd64" {
+		return 0, 0, false
+	}
+	switch c.number {
+	case amd64Poll:
+		n, err = p.poll(c.address(0), c.int(1), millisecondTimeout(c.int(2)))
+	case amd64Pipe:
+		err = p.openPipe(c.address(0), 0)
+	case amd64Select:
+		n, err = p.selectCall(c, timevalTimeout(c.address(4)))
+	case amd64EpollCreate:
+		n, err = p.openEpoll()
+	case amd64EpollWait:
+		n, err = p.epollWait(c, millisecondTimeout(c.int(3)))
+	case amd64Eventfd:
+		n, err = p.openEventfd(c.int(0), 0)
 	default:
 		return 0, 0, false
 	}
 	return n, err, true
 }
 
-func (p *process) openSocket(c *call) (int, unix.Errno) {
-	family, kind := c.int(0), c.int(1)&^(unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC)
+// socketControl answers the calls for any descriptor that have their own meaning for a socket.
+func (p *process) socketControl(c *call) (n int, err unix.Errno, known bool) {
+	d := p.descriptor(c.int(0))
+	if d == nil || d.socket == nil {
+		return 0, 0, false
+	}
+	switch c.number {
+	case unix.SYS_READV:
+		n, err = p.socketCall(d.socket, c)
+		return n, err, true
+	case unix.SYS_IOCTL:
+		return 0, d.socket.ioctl(c), true
+	}
+	return d.socket.pipeControl(c)
+}
+
+// fionbio is the ioctl that sets O_NONBLOCK.
+const fionbio = 0x5421
+
+func (s *socket) ioctl(c *call) unix.Errno {
+	switch request := c.int(1); {
+	case request == fionbio:
+		s.nonblocking = load[int32](c.address(2)) != 0
+	case request == unix.SIOCINQ && s.isDatagram():
+		store(c.address(2), int32(s.datagrams.nextSize()))
+	case request == unix.SIOCINQ && s.kind == kindPipeWriter:
+		store(c.address(2), int32(s.stream.unread))
+	case request == unix.SIOCINQ:
+		store(c.address(2), int32(len(s.stream.input)))
+	case request == unix.SIOCOUTQ && s.family != 0:
+		store(c.address(2), int32(s.stream.inFlight))
+	default:
+		return unix.ENOTTY
+	}
+	return 0
+}
+
+// kindOf returns the kind of socket that the arguments of socket or socketpair ask for.
+func (p *process) kindOf(c *call) (socketKind, unix.Errno) {
+	family, style, protocol := c.int(0), c.int(1)&^(unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC), c.int(2)
+	isInternet := family == unix.AF_INET || family == unix.AF_INET6
 	switch {
-	case family == unix.AF_INET6: // as on a machine without IPv6
-		return 0, unix.EAFNOSUPPORT
-	case family != unix.AF_INET || kind != unix.SOCK_STREAM && kind != unix.SOCK_DGRAM:
-		return 0, p.unsupported("socket type", "only TCP and UDP sockets are simulated")
-	case c.int(2) == unix.IPPROTO_MPTCP:
+	case isInternet && protocol == unix.IPPROTO_MPTCP: // package net then uses TCP
 		return 0, unix.EPROTONOSUPPORT
+	case isInternet && style == unix.SOCK_STREAM && (protocol == 0 || protocol == unix.IPPROTO_TCP):
+		return kindTCP, 0
+	case isInternet && style == unix.SOCK_DGRAM && (protocol == 0 || protocol == unix.IPPROTO_UDP):
+		return kindUDP, 0
+	case family == unix.AF_UNIX && style == unix.SOCK_STREAM:
+		return kindUnixStream, 0
+	case family == unix.AF_UNIX && style == unix.SOCK_SEQPACKET:
+		return kindUnixPacket, 0
+	case family == unix.AF_UNIX && style == unix.SOCK_DGRAM:
+		return kindUnixDatagram, 0
+	case family == unix.AF_NETLINK:
+		return 0, p.unsupported("socket type", "netlink sockets are not simulated, but net.Interfaces and net.InterfaceAddrs are")
 	}
-	s := p.newSocket(c.int(1))
-	s.local, s.isDatagram = anyAddress, kind == unix.SOCK_DGRAM
-	return p.install(&descriptor{socket: s})
+	return 0, p.unsupported("socket type", fmt.Sprintf("only TCP, UDP and Unix sockets are simulated, not raw, ICMP or other sockets "+
+		"(family %d, type %d, protocol %d)", family, style, protocol))
 }
 
-// openPair creates two connected sockets, which also serve as a pipe.
-func (p *process) openPair(fds address, flags int) unix.Errno {
-	ends := [2]*socket{p.newSocket(flags), p.newSocket(flags)}
-	for i, s := range ends {
-		s.connected, s.stream.peer = true, ends[1-i]
-		fd, err := p.install(&descriptor{socket: s})
-		if err != 0 {
-			return err
-		}
-		store(fds.add(4*uintptr(i)), int32(fd))
+func (p *process) openSocket(c *call) (int, unix.Errno) {
+	kind, err := p.kindOf(c)
+	if err != 0 {
+		return 0, err
 	}
+	return p.install(&descriptor{socket: p.newSocket(kind, c.int(0), c.int(1))})
+}
+
+// installPair gives two sockets descriptors, and stores those in an array.
+func (p *process) installPair(fds address, first, second *socket) unix.Errno {
+	firstFD, err := p.install(&descriptor{socket: first})
+	if err != 0 {
+		return err
+	}
+	secondFD, err := p.install(&descriptor{socket: second})
+	if err != 0 {
+		p.close(firstFD)
+		return err
+	}
+	store(fds, [2]int32{int32(firstFD), int32(secondFD)})
 	return 0
 }
 
+// closeSocket is called when the last descriptor of s has been closed.
 func (p *process) closeSocket(s *socket) {
-	p.bound = slices.DeleteFunc(p.bound, func(other *socket) bool { return other == s })
-	for _, unaccepted := range s.backlog {
-		unaccepted.stream.aborts = true
-		p.closeStream(unaccepted)
+	s.closed = true
+	s.leaveEpolls()
+	if s.bound {
+		p.bound = slices.DeleteFunc(p.bound, func(other *socket) bool { return other == s })
 	}
-	p.closeStream(s)
-}
-
-// bus returns the simulated network's endpoint for a port. It stays open until the process ends,
-// because closing it would close the connections that were accepted there.
-func (p *process) bus(port uint16) transport.Bus {
-	if p.buses[port] == nil {
-		p.buses[port] = p.listen(port)
-	}
-	return p.buses[port]
-}
-
-// route returns the address in the simulated network for a destination.
-func (p *process) route(to netip.AddrPort) netip.AddrPort {
-	if to.Addr().IsLoopback() || to.Addr().IsUnspecified() {
-		return netip.AddrPortFrom(p.host.Address(), to.Port())
-	}
-	return to
-}
-
-// receiver returns the socket that receives the traffic for an address, or nil. The unspecified
-// address stands for every address.
-func (p *process) receiver(at netip.AddrPort, isDatagram bool) *socket {
-	for _, s := range p.bound {
-		overlaps := s.local.Addr() == at.Addr() || s.local.Addr().IsUnspecified() || at.Addr().IsUnspecified()
-		if s.isDatagram == isDatagram && s.local.Port() == at.Port() && overlaps {
-			return s
-		}
-	}
-	return nil
-}
-
-// choosePort gives s a free port, unless it has one.
-func (p *process) choosePort(s *socket) {
-	for s.local.Port() == 0 {
-		p.lastPort = max(p.lastPort+1, firstEphemeralPort)
-		if p.receiver(netip.AddrPortFrom(anyAddress.Addr(), p.lastPort), s.isDatagram) == nil {
-			s.local = netip.AddrPortFrom(s.local.Addr(), p.lastPort)
-		}
+	p.resetBacklog(s)
+	switch {
+	case s.kind == kindTCP:
+		p.closeTCP(s)
+	case s.isDatagram():
+		s.datagrams.wakeSenders()
+	case s.stream.peer != nil:
+		s.closeLocalStream()
 	}
 }
 
-// receiveAt makes s receive the traffic of its address.
-func (p *process) receiveAt(s *socket) unix.Errno {
-	if slices.Contains(p.bound, s) {
-		return 0
+// resetBacklog resets the connections that a listener has not accepted.
+func (p *process) resetBacklog(listener *socket) {
+	for _, s := range listener.backlog {
+		s.stream.aborts = true
+		p.closeSocket(s)
 	}
-	p.choosePort(s)
-	if p.receiver(s.local, s.isDatagram) != nil {
-		return unix.EADDRINUSE
-	}
-	p.bound = append(p.bound, s)
-	p.bus(s.local.Port())
-	return 0
-}
-
-func (p *process) bind(s *socket, address netip.AddrPort) unix.Errno {
-	if p.route(address).Addr() != p.host.Address() {
-		return unix.EADDRNOTAVAIL
-	}
-	s.local = address
-	if s.isDatagram {
-		return p.receiveAt(s)
-	}
-	p.choosePort(s)
-	return 0
-}
-
-func (p *process) connect(s *socket, to netip.AddrPort) unix.Errno {
-	if !to.IsValid() {
-		return unix.EAFNOSUPPORT
-	}
-	source := p.host.Address()
-	if to.Addr().IsUnspecified() {
-		to = netip.AddrPortFrom(loopback, to.Port())
-	}
-	if to.Addr().IsLoopback() {
-		source = loopback
-	}
-	s.local, s.remote = netip.AddrPortFrom(source, s.local.Port()), to
-	if s.isDatagram {
-		s.connected = true
-		return p.receiveAt(s)
-	}
-	p.dial(s)
-	if s.nonblocking {
-		return unix.EINPROGRESS
-	}
-	for !s.connected && s.stream.failure == 0 {
-		s.changed.Wait()
-	}
-	return s.stream.failure
+	listener.backlog = nil
 }
 
 // socketCall answers a call on a socket, and waits if that is blocking.
 func (p *process) socketCall(s *socket, c *call) (int, unix.Errno) {
-	for {
-		n, err := p.trySocketCall(s, c)
-		if err != unix.EAGAIN || s.nonblocking {
-			return n, err
-		}
-		s.changed.Wait()
-		if p.dead {
-			return 0, unix.EINTR
-		}
-	}
-}
-
-func (p *process) trySocketCall(s *socket, c *call) (int, unix.Errno) {
 	switch c.number {
 	case unix.SYS_SETSOCKOPT:
-		if c.int(1) == unix.SOL_SOCKET && c.int(2) == unix.SO_LINGER {
-			linger := load[unix.Linger](c.address(3))
-			s.stream.aborts = linger.Onoff != 0 && linger.Linger == 0
-		}
+		return 0, p.setOption(s, option{c.int(1), c.int(2)}, slices.Clone(c.bytes(3)))
 	case unix.SYS_GETSOCKOPT:
-		store(c.address(3), s.option(c.int(1), c.int(2)))
+		return 0, p.getOption(s, c)
 	case unix.SYS_FSTAT:
-		store(c.address(1), unix.Stat_t{Mode: unix.S_IFSOCK})
+		store(c.address(1), s.stat())
 	case unix.SYS_BIND:
-		return 0, p.bind(s, readAddress(c.address(1)))
+		return 0, p.bind(s, c.bytes(1))
 	case unix.SYS_LISTEN:
-		return 0, p.receiveAt(s)
+		return 0, p.startListening(s)
 	case unix.SYS_CONNECT:
-		return 0, p.connect(s, readAddress(c.address(1)))
+		return 0, p.connect(s, c.bytes(1))
+	case unix.SYS_ACCEPT:
+		return p.accept(s, c, 0)
 	case unix.SYS_ACCEPT4:
-		if len(s.backlog) == 0 {
-			return 0, unix.EAGAIN
-		}
-		next := s.backlog[0]
-		s.backlog = s.backlog[1:]
-		next.nonblocking = c.int(3)&unix.SOCK_NONBLOCK != 0
-		c.setAddress(1, next.remote)
-		return p.install(&descriptor{socket: next})
+		return p.accept(s, c, c.int(3))
 	case unix.SYS_GETSOCKNAME:
-		c.setAddress(1, s.local)
+		writeAddress(c.address(1), c.address(2), s.local.encode(s.family))
 	case unix.SYS_GETPEERNAME:
-		if !s.connected {
+		if !s.connected || s.stream.broken {
 			return 0, unix.ENOTCONN
 		}
-		c.setAddress(1, s.remote)
+		writeAddress(c.address(1), c.address(2), s.remote.encode(s.family))
 	case unix.SYS_SHUTDOWN:
 		return 0, p.shutDown(s, c.int(1))
 	default:
@@ -249,79 +308,118 @@ func (p *process) trySocketCall(s *socket, c *call) (int, unix.Errno) {
 	return 0, 0
 }
 
-func (s *socket) option(level, name int) int32 {
+func (s *socket) stat() unix.Stat_t {
 	switch {
-	case level != unix.SOL_SOCKET:
-	case name == unix.SO_ERROR:
-		return int32(s.stream.failure)
-	case name == unix.SO_TYPE && s.isDatagram:
-		return unix.SOCK_DGRAM
-	case name == unix.SO_TYPE:
-		return unix.SOCK_STREAM
-	case name == unix.SO_RCVBUF, name == unix.SO_SNDBUF:
-		return window
+	case s.isPipe():
+		return unix.Stat_t{Mode: unix.S_IFIFO | 0o600, Nlink: 1}
+	case s.family != 0:
+		return unix.Stat_t{Mode: unix.S_IFSOCK | 0o777, Nlink: 1}
 	}
+	return unix.Stat_t{Mode: 0o600, Nlink: 1}
+}
+
+func (p *process) bind(s *socket, encoded []byte) unix.Errno {
+	at, err := decodeAddress(encoded, s.family)
+	switch {
+	case err != 0:
+		return err
+	case s.bound:
+		return unix.EINVAL
+	case s.family == unix.AF_UNIX:
+		return p.bindUnix(s, at.name)
+	}
+	return p.bindInternet(s, at.ip)
+}
+
+func (p *process) startListening(s *socket) unix.Errno {
+	switch {
+	case s.isDatagram():
+		return unix.EOPNOTSUPP
+	case s.connected, s.family == unix.AF_UNIX && !s.bound:
+		return unix.EINVAL
+	case s.kind == kindTCP:
+		if err := p.claimPort(s, s.local.ip); err != 0 {
+			return err
+		}
+		p.bus(s.local.ip.Port())
+	}
+	s.listening = true
 	return 0
 }
 
-// transferCall answers the calls that send and receive.
-func (p *process) transferCall(s *socket, c *call) (int, unix.Errno) {
-	switch c.number {
-	case unix.SYS_READ:
-		data, _, err := s.receive(c.int(2), 0)
-		return c.setBytes(1, data), err
-	case unix.SYS_RECVFROM:
-		data, from, err := s.receive(c.int(2), c.int(3))
-		c.setAddress(4, from)
-		return c.setBytes(1, data), err
-	case unix.SYS_RECVMSG:
-		m := message{c.address(1)}
-		size := m.vectors().size()
-		truncated := len(s.datagrams) > 0 && len(s.datagrams[0].data) > size
-		data, from, err := s.receive(size, c.int(2))
-		if err == 0 {
-			m.vectors().scatter(data)
-			writeAddress(m.name(), m.nameSize(), from)
-			store[uint64](m.controlSize(), 0)
-			store[int32](m.flags(), 0)
-			if truncated {
-				store[int32](m.flags(), unix.MSG_TRUNC)
-			}
-		}
-		return len(data), err
-	case unix.SYS_WRITE:
-		return p.send(s, c.bytes(1), s.remote)
-	case unix.SYS_WRITEV:
-		return p.send(s, c.vectors(1).gather(), s.remote)
-	case unix.SYS_SENDTO:
-		return p.send(s, c.bytes(1), readAddress(c.address(4)))
-	case unix.SYS_SENDMSG:
-		if m := (message{c.address(1)}); load[uint64](m.controlSize()) == 0 {
-			return p.send(s, m.vectors().gather(), readAddress(m.name()))
-		}
-	case unix.SYS_LSEEK, unix.SYS_PREAD64, unix.SYS_PWRITE64:
-		return 0, unix.ESPIPE
+func (p *process) connect(s *socket, encoded []byte) unix.Errno {
+	if s.isDatagram() && familyOf(encoded) == unix.AF_UNSPEC {
+		s.connected, s.remote, s.datagrams.peer = false, socketAddress{}, nil
+		return 0
 	}
-	return p.unsupportedCall(c)
+	to, err := decodeAddress(encoded, s.family)
+	switch {
+	case err != 0:
+		return err
+	case s.listening, s.connected && !s.isDatagram():
+		return unix.EISCONN
+	case s.family == unix.AF_UNIX:
+		return p.connectUnix(s, to.name)
+	case s.kind == kindUDP:
+		return p.connectUDP(s, to.ip)
+	}
+	return p.connectTCP(s, to.ip)
 }
 
-// receive returns at most size bytes, and their sender.
-func (s *socket) receive(size, flags int) ([]byte, netip.AddrPort, unix.Errno) {
-	peek := flags&unix.MSG_PEEK != 0
-	if s.isDatagram {
-		return s.receiveDatagram(size, peek)
+func (p *process) accept(listener *socket, c *call, flags int) (int, unix.Errno) {
+	err := p.retry(listener, 0, receiveTimeout, func() unix.Errno {
+		switch {
+		case !listener.listening:
+			return unix.EINVAL
+		case len(listener.backlog) == 0:
+			return unix.EAGAIN
+		}
+		return 0
+	})
+	if err != 0 {
+		return 0, err
 	}
-	data, err := s.read(size, peek)
-	return data, s.remote, err
+	s := listener.backlog[0]
+	fd, err := p.install(&descriptor{socket: s})
+	if err != 0 {
+		return 0, err
+	}
+	listener.backlog = listener.backlog[1:]
+	s.nonblocking = flags&unix.SOCK_NONBLOCK != 0
+	writeAddress(c.address(1), c.address(2), s.remote.encode(s.family))
+	return fd, 0
 }
 
-// send sends a copy of data. Only a datagram has a destination, which defaults to the peer.
-func (p *process) send(s *socket, data []byte, to netip.AddrPort) (int, unix.Errno) {
-	if !s.isDatagram {
-		return p.writeStream(s, data)
-	}
-	if !to.IsValid() {
-		to = s.remote
-	}
-	return len(data), p.sendDatagram(s, slices.Clone(data), to)
+// admit adds a connected socket to a listener's backlog. It inherits the listener's options.
+func (p *process) admit(listener *socket, local, remote socketAddress) *socket {
+	s := p.newSocket(listener.kind, listener.family, 0)
+	s.local, s.remote, s.connected = local, remote, true
+	s.options, s.sendBuffer, s.receiveBuffer = slices.Clone(listener.options), listener.sendBuffer, listener.receiveBuffer
+	s.stream.aborts = listener.stream.aborts
+	listener.backlog = append(listener.backlog, s)
+	listener.notify(readable)
+	return s
 }
+
+// retry calls try after each change of s, until it does not return EAGAIN or the socket's timeout
+// has passed. It calls try only once if the socket or the MSG_ flags forbid blocking.
+func (p *process) retry(s *socket, flags int, timeout option, try func() unix.Errno) unix.Errno {
+	err := try()
+	if err != unix.EAGAIN || !s.blocks(flags) {
+		return err
+	}
+	var deadline time.Time
+	if limit := s.timeout(timeout); limit > 0 {
+		deadline = time.Now().Add(limit)
+	}
+	for err == unix.EAGAIN && !hasPassed(deadline) {
+		await(s.changed, deadline)
+		if p.dead {
+			return unix.EINTR
+		}
+		err = try()
+	}
+	return err
+}
+
+func (s *socket) blocks(flags int) bool { return !s.nonblocking && flags&unix.MSG_DONTWAIT == 0 }

@@ -3,49 +3,88 @@
 package kernel
 
 import (
+	"encoding/binary"
 	"math/bits"
 	"net/netip"
-	"unsafe"
+	"strings"
 
 	"golang.org/x/sys/unix"
 )
 
-// readAddress decodes a struct sockaddr. The result is invalid unless it is an IPv4 address.
-func readAddress(from address) netip.AddrPort {
-	if from.isNull() || load[uint16](from) != unix.AF_INET {
-		return netip.AddrPort{}
-	}
-	a := load[unix.RawSockaddrInet4](from)
-	return netip.AddrPortFrom(netip.AddrFrom4(a.Addr), bits.ReverseBytes16(a.Port))
+// A socketAddress is a decoded struct sockaddr.
+type socketAddress struct {
+	// ip is never an IPv4-mapped address, whatever the family of its socket.
+	ip netip.AddrPort
+	// name is that of a Unix socket: a path, an abstract name that starts with a zero byte, or empty.
+	name string
 }
 
-// writeAddress encodes a struct sockaddr and its size. An invalid address stands for an end of a
-// socket pair.
-func writeAddress(to, size address, a netip.AddrPort) {
-	switch {
-	case to.isNull():
-	case a.IsValid():
-		store(to, unix.RawSockaddrInet4{Family: unix.AF_INET, Port: bits.ReverseBytes16(a.Port()), Addr: a.Addr().As4()})
-		store[uint32](size, unix.SizeofSockaddrInet4)
-	default:
-		store[uint16](to, unix.AF_UNIX)
-		store[uint32](size, 2)
-	}
+// familySize is the size of the field with which each struct sockaddr starts.
+const familySize = 2
+
+// decode reads a value without pointers from bytes. Missing bytes count as zero.
+func decode[T any](data []byte) (value T) {
+	copy(bytesOf(&value), data)
+	return value
 }
 
-// setAddress is writeAddress for the arguments i and i+1.
-func (c *call) setAddress(i int, a netip.AddrPort) { writeAddress(c.address(i), c.address(i+1), a) }
+// encode returns the bytes of a value without pointers.
+func encode[T any](value T) []byte { return bytesOf(&value) }
 
-// A message is a struct msghdr.
-type message struct{ at address }
+func encodeAll[T any](values []T) (data []byte) {
+	for i := range values {
+		data = append(data, bytesOf(&values[i])...)
+	}
+	return data
+}
 
-func (m message) name() address     { return m.at.add(unsafe.Offsetof(unix.Msghdr{}.Name)).follow() }
-func (m message) nameSize() address { return m.at.add(unsafe.Offsetof(unix.Msghdr{}.Namelen)) }
-func (m message) flags() address    { return m.at.add(unsafe.Offsetof(unix.Msghdr{}.Flags)) }
+func familyOf(encoded []byte) int { return int(decode[uint16](encoded)) }
 
-func (m message) controlSize() address { return m.at.add(unsafe.Offsetof(unix.Msghdr{}.Controllen)) }
+// decodeAddress decodes an address for a socket of the given family.
+func decodeAddress(encoded []byte, family int) (socketAddress, unix.Errno) {
+	switch given := familyOf(encoded); {
+	case given == unix.AF_UNIX && family == unix.AF_UNIX && len(encoded) >= familySize:
+		name := string(encoded[familySize:])
+		if !isAbstract(name) {
+			name, _, _ = strings.Cut(name, "\x00")
+		}
+		return socketAddress{name: name}, 0
+	case family == unix.AF_UNIX, len(encoded) < unix.SizeofSockaddrInet4:
+		return socketAddress{}, unix.EINVAL
+	case given == unix.AF_INET:
+		a := decode[unix.RawSockaddrInet4](encoded)
+		return socketAddress{ip: netip.AddrPortFrom(netip.AddrFrom4(a.Addr), bits.ReverseBytes16(a.Port))}, 0
+	case given == unix.AF_INET6 && family == unix.AF_INET6:
+		a := decode[unix.RawSockaddrInet6](encoded)
+		return socketAddress{ip: netip.AddrPortFrom(netip.AddrFrom16(a.Addr).Unmap(), bits.ReverseBytes16(a.Port))}, 0
+	}
+	return socketAddress{}, unix.EAFNOSUPPORT
+}
 
-func (m message) vectors() vectors {
-	first := m.at.add(unsafe.Offsetof(unix.Msghdr{}.Iov)).follow()
-	return vectors{first, load[int](m.at.add(unsafe.Offsetof(unix.Msghdr{}.Iovlen)))}
+func isAbstract(name string) bool { return strings.HasPrefix(name, "\x00") }
+
+// encode returns the struct sockaddr that a socket of the given family reports.
+func (a socketAddress) encode(family int) []byte {
+	port := bits.ReverseBytes16(a.ip.Port())
+	switch family {
+	case unix.AF_INET:
+		return encode(unix.RawSockaddrInet4{Family: unix.AF_INET, Port: port, Addr: a.ip.Addr().As4()})
+	case unix.AF_INET6:
+		return encode(unix.RawSockaddrInet6{Family: unix.AF_INET6, Port: port, Addr: a.ip.Addr().As16()})
+	}
+	encoded := append(binary.NativeEndian.AppendUint16(nil, unix.AF_UNIX), a.name...)
+	if a.name != "" && !isAbstract(a.name) {
+		encoded = append(encoded, 0)
+	}
+	return encoded
+}
+
+// writeAddress copies as much of an encoded address as fits to a buffer, unless that is null. It
+// replaces the size of the buffer with that of the address.
+func writeAddress(to, size address, encoded []byte) {
+	if to.isNull() {
+		return
+	}
+	to.write(encoded[:min(len(encoded), int(load[uint32](size)))])
+	store(size, uint32(len(encoded)))
 }

@@ -1,0 +1,73 @@
+//go:build linux && (amd64 || arm64)
+
+package kernel
+
+import (
+	"math/bits"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	defaultPipeSize = 64 << 10
+	maxPipeSize     = 1 << 30
+	// pipeAtom is PIPE_BUF, the size up to which a write is never split.
+	pipeAtom = 4096
+)
+
+// openPipe creates a pipe, which is a stream in one direction. Its capacity is the writer's send
+// buffer.
+func (p *process) openPipe(fds address, flags int) unix.Errno {
+	if flags&unix.O_DIRECT != 0 {
+		return p.unsupported("packet pipe", "pipes with O_DIRECT are not simulated, but socket pairs with SOCK_SEQPACKET are")
+	}
+	reader, writer := p.newSocket(kindPipeReader, 0, flags), p.newSocket(kindPipeWriter, 0, flags)
+	writer.sendBuffer = defaultPipeSize
+	join(reader, writer)
+	return p.installPair(fds, reader, writer)
+}
+
+// pipeControl answers the commands of fcntl that are special for pipes. It reports whether c is one.
+func (s *socket) pipeControl(c *call) (n int, err unix.Errno, known bool) {
+	if !s.isPipe() {
+		return 0, 0, false
+	}
+	writer, flags := s, unix.O_WRONLY
+	if s.kind == kindPipeReader {
+		writer, flags = s.stream.peer, unix.O_RDONLY
+	}
+	switch c.int(1) {
+	case unix.F_GETFL:
+		if s.nonblocking {
+			flags |= unix.O_NONBLOCK
+		}
+		return flags, 0, true
+	case unix.F_SETPIPE_SZ:
+		err = writer.resizePipe(c.int(2))
+		return writer.sendBuffer, err, true
+	case unix.F_GETPIPE_SZ:
+		return writer.sendBuffer, 0, true
+	}
+	return 0, 0, false
+}
+
+func (s *socket) resizePipe(size int) unix.Errno {
+	if size < 0 || size > maxPipeSize {
+		return unix.EINVAL
+	}
+	size = 1 << bits.Len(uint(max(size, pipeAtom)-1))
+	if size < s.stream.unread {
+		return unix.EBUSY
+	}
+	s.sendBuffer = size
+	s.unblockIfDrained()
+	return 0
+}
+
+func (s *socket) pipeEvents() (events uint32) {
+	if s.kind == kindPipeReader {
+		return eventsIf(len(s.stream.input) > 0, readable) | eventsIf(s.stream.receivedEnd, unix.EPOLLHUP)
+	}
+	hasRoom := s.stream.unread <= s.sendBuffer-pipeAtom
+	return eventsIf(hasRoom, writable) | eventsIf(s.stream.sentEnd, unix.EPOLLERR)
+}

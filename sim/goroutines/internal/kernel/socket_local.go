@@ -1,0 +1,142 @@
+//go:build linux && (amd64 || arm64)
+
+package kernel
+
+import (
+	"fmt"
+	"slices"
+
+	"golang.org/x/sys/unix"
+)
+
+// This file has the sockets of the family AF_UNIX. A host has one process, so both ends of a
+// connection belong to it.
+
+func (p *process) openSocketPair(c *call) unix.Errno {
+	kind, err := p.kindOf(c)
+	if err != 0 {
+		return err
+	}
+	if c.int(0) != unix.AF_UNIX {
+		return unix.EOPNOTSUPP
+	}
+	first, second := p.newSocket(kind, unix.AF_UNIX, c.int(1)), p.newSocket(kind, unix.AF_UNIX, c.int(1))
+	join(first, second)
+	return p.installPair(c.address(3), first, second)
+}
+
+// join connects two sockets of one process.
+func join(a, b *socket) {
+	a.connected, b.connected = true, true
+	if a.isDatagram() {
+		a.datagrams.peer, b.datagrams.peer = b, a
+	} else {
+		a.stream.peer, b.stream.peer = b, a
+	}
+}
+
+// bindUnix gives s a name. A path becomes a file, which stays when the socket or its process is
+// gone, and keeps others from binding to that path.
+func (p *process) bindUnix(s *socket, name string) unix.Errno {
+	if name == "" {
+		p.lastAutomaticName++
+		name = fmt.Sprintf("\x00%05x", p.lastAutomaticName)
+	}
+	if isAbstract(name) {
+		if _, err := p.findUnix(s.kind, name); err == 0 {
+			return unix.EADDRINUSE
+		}
+	} else if err := p.createSocketFile(s, name); err != 0 {
+		return err
+	}
+	s.local.name, s.bound = name, true
+	p.bound = append(p.bound, s)
+	return 0
+}
+
+func (p *process) createSocketFile(s *socket, path string) unix.Errno {
+	at, err := p.files.walk(p.directory, path, false, 0)
+	if err != 0 {
+		return err
+	}
+	if at.node != nil {
+		return unix.EADDRINUSE
+	}
+	s.node = p.files.newInode(unix.S_IFSOCK | p.permissions(0o777))
+	return p.files.change(change{to: at.entry, node: s.node})
+}
+
+// findUnix returns the socket of a kind that is bound to a name.
+func (p *process) findUnix(kind socketKind, name string) (*socket, unix.Errno) {
+	matches := func(s *socket) bool { return s.kind == kind && s.local.name == name }
+	if !isAbstract(name) {
+		at, err := p.files.walk(p.directory, name, true, 0)
+		if err != 0 {
+			return nil, err
+		}
+		if at.node == nil {
+			return nil, unix.ENOENT
+		}
+		matches = func(s *socket) bool { return s.node == at.node }
+	}
+	i := slices.IndexFunc(p.bound, matches)
+	switch {
+	case i < 0:
+		return nil, unix.ECONNREFUSED
+	case p.bound[i].kind != kind:
+		return nil, unix.EPROTOTYPE
+	}
+	return p.bound[i], 0
+}
+
+func (p *process) connectUnix(s *socket, name string) unix.Errno {
+	target, err := p.findUnix(s.kind, name)
+	switch {
+	case err != 0:
+		return err
+	case s.isDatagram():
+		s.connected, s.datagrams.peer = true, target
+	case target.listening:
+		join(s, p.admit(target, target.local, s.local))
+	default:
+		return unix.ECONNREFUSED
+	}
+	s.remote = target.local
+	return 0
+}
+
+// sendUnixDatagram never drops a datagram: the sender waits until the receiver has room.
+func (p *process) sendUnixDatagram(s *socket, data []byte, to *socketAddress) (err unix.Errno) {
+	target := s.datagrams.peer
+	if to != nil {
+		if target, err = p.findUnix(s.kind, to.name); err != 0 {
+			return err
+		}
+	}
+	switch {
+	case target == nil:
+		return unix.ENOTCONN
+	case len(data) > s.sendBuffer:
+		return unix.EMSGSIZE
+	case target.closed:
+		s.connected, s.datagrams.peer = false, nil
+		return unix.ECONNREFUSED
+	case target.connected && target.datagrams.peer != s:
+		return unix.EPERM
+	case target.isFull():
+		target.datagrams.addSender(s)
+		return unix.EAGAIN
+	}
+	target.enqueue(datagram{data: slices.Clone(data), from: s.local})
+	return 0
+}
+
+// closeLocalStream tells the other end of a pipe or Unix socket that s is closed.
+func (s *socket) closeLocalStream() {
+	peer := s.stream.peer
+	peer.stream.receivedEnd, peer.stream.sentEnd = true, true
+	if s.family == unix.AF_UNIX && s.resetsOnClose() {
+		peer.failure = unix.ECONNRESET
+	}
+	peer.notify(anyEvent)
+}
