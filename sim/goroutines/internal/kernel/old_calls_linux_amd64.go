@@ -1,6 +1,10 @@
 package kernel
 
-import "golang.org/x/sys/unix"
+import (
+	"time"
+
+	"golang.org/x/sys/unix"
+)
 
 // An argument is a constant, or comes from the older call.
 type argument struct {
@@ -21,25 +25,28 @@ var successors = map[uintptr]struct {
 	number uintptr
 	args   []argument
 }{
-	unix.SYS_ACCESS:   {unix.SYS_FACCESSAT, []argument{workingDirectory, first, second}},
-	unix.SYS_CHMOD:    {unix.SYS_FCHMODAT, []argument{workingDirectory, first, second}},
-	unix.SYS_CHOWN:    {unix.SYS_FCHOWNAT, []argument{workingDirectory, first, second, third}},
-	unix.SYS_CREAT:    {unix.SYS_OPENAT, []argument{workingDirectory, first, {value: unix.O_CREAT | unix.O_WRONLY | unix.O_TRUNC}, second}},
-	unix.SYS_DUP2:     {unix.SYS_DUP3, []argument{first, second}},
-	unix.SYS_GETPGRP:  {unix.SYS_GETPGID, nil},
-	unix.SYS_LCHOWN:   {unix.SYS_FCHOWNAT, []argument{workingDirectory, first, second, third, noFollow}},
-	unix.SYS_LINK:     {unix.SYS_LINKAT, []argument{workingDirectory, first, workingDirectory, second}},
-	unix.SYS_LSTAT:    {unix.SYS_NEWFSTATAT, []argument{workingDirectory, first, second, noFollow}},
-	unix.SYS_MKDIR:    {unix.SYS_MKDIRAT, []argument{workingDirectory, first, second}},
-	unix.SYS_MKNOD:    {unix.SYS_MKNODAT, []argument{workingDirectory, first, second, third}},
-	unix.SYS_OPEN:     {unix.SYS_OPENAT, []argument{workingDirectory, first, second, third}},
-	unix.SYS_PIPE:     {unix.SYS_PIPE2, []argument{first}},
-	unix.SYS_READLINK: {unix.SYS_READLINKAT, []argument{workingDirectory, first, second, third}},
-	unix.SYS_RENAME:   {unix.SYS_RENAMEAT, []argument{workingDirectory, first, workingDirectory, second}},
-	unix.SYS_RMDIR:    {unix.SYS_UNLINKAT, []argument{workingDirectory, first, {value: unix.AT_REMOVEDIR}}},
-	unix.SYS_STAT:     {unix.SYS_NEWFSTATAT, []argument{workingDirectory, first, second}},
-	unix.SYS_SYMLINK:  {unix.SYS_SYMLINKAT, []argument{first, workingDirectory, second}},
-	unix.SYS_UNLINK:   {unix.SYS_UNLINKAT, []argument{workingDirectory, first}},
+	unix.SYS_ACCESS:       {unix.SYS_FACCESSAT, []argument{workingDirectory, first, second}},
+	unix.SYS_CHMOD:        {unix.SYS_FCHMODAT, []argument{workingDirectory, first, second}},
+	unix.SYS_CHOWN:        {unix.SYS_FCHOWNAT, []argument{workingDirectory, first, second, third}},
+	unix.SYS_CREAT:        {unix.SYS_OPENAT, []argument{workingDirectory, first, {value: unix.O_CREAT | unix.O_WRONLY | unix.O_TRUNC}, second}},
+	unix.SYS_DUP2:         {unix.SYS_DUP3, []argument{first, second}},
+	unix.SYS_EPOLL_CREATE: {unix.SYS_EPOLL_CREATE1, nil},
+	unix.SYS_EPOLL_WAIT:   {unix.SYS_EPOLL_PWAIT, []argument{first, second, third, {position: 4}}},
+	unix.SYS_EVENTFD:      {unix.SYS_EVENTFD2, []argument{first}},
+	unix.SYS_GETPGRP:      {unix.SYS_GETPGID, nil},
+	unix.SYS_LCHOWN:       {unix.SYS_FCHOWNAT, []argument{workingDirectory, first, second, third, noFollow}},
+	unix.SYS_LINK:         {unix.SYS_LINKAT, []argument{workingDirectory, first, workingDirectory, second}},
+	unix.SYS_LSTAT:        {unix.SYS_NEWFSTATAT, []argument{workingDirectory, first, second, noFollow}},
+	unix.SYS_MKDIR:        {unix.SYS_MKDIRAT, []argument{workingDirectory, first, second}},
+	unix.SYS_MKNOD:        {unix.SYS_MKNODAT, []argument{workingDirectory, first, second, third}},
+	unix.SYS_OPEN:         {unix.SYS_OPENAT, []argument{workingDirectory, first, second, third}},
+	unix.SYS_PIPE:         {unix.SYS_PIPE2, []argument{first}},
+	unix.SYS_READLINK:     {unix.SYS_READLINKAT, []argument{workingDirectory, first, second, third}},
+	unix.SYS_RENAME:       {unix.SYS_RENAMEAT, []argument{workingDirectory, first, workingDirectory, second}},
+	unix.SYS_RMDIR:        {unix.SYS_UNLINKAT, []argument{workingDirectory, first, {value: unix.AT_REMOVEDIR}}},
+	unix.SYS_STAT:         {unix.SYS_NEWFSTATAT, []argument{workingDirectory, first, second}},
+	unix.SYS_SYMLINK:      {unix.SYS_SYMLINKAT, []argument{first, workingDirectory, second}},
+	unix.SYS_UNLINK:       {unix.SYS_UNLINKAT, []argument{workingDirectory, first}},
 }
 
 // oldCall answers a call that only amd64 has. If it returns false, it may have rewritten c as a
@@ -54,6 +61,12 @@ func (p *process) oldCall(c *call) (n int, err unix.Errno, answered bool) {
 		return int(now), 0, true
 	case unix.SYS_UTIME, unix.SYS_UTIMES:
 		return 0, p.setTimes(c), true
+	case unix.SYS_POLL:
+		n, err = p.poll(c.address(0), c.int(1), millisecondTimeout(c.int(2)))
+		return n, err, true
+	case unix.SYS_SELECT:
+		n, err = p.selectCall(c, timevalTimeout(c.address(4)))
+		return n, err, true
 	case unix.SYS_DUP2:
 		if fd := c.int(0); fd == c.int(1) && (p.descriptor(fd) != nil || uint(fd) <= 2) {
 			return fd, 0, true // dup3 refuses this
@@ -74,6 +87,14 @@ func (p *process) oldCall(c *call) (n int, err unix.Errno, answered bool) {
 		}
 	}
 	return 0, 0, false
+}
+
+func timevalTimeout(at address) time.Duration {
+	if at.isNull() {
+		return noTimeout
+	}
+	timeout := load[unix.Timeval](at)
+	return time.Duration(timeout.Nano())
 }
 
 // setTimes answers utime and utimes.
@@ -97,8 +118,8 @@ func (p *process) setTimes(c *call) unix.Errno {
 
 // oldCallNames has the other calls that only amd64 has.
 var oldCallNames = map[uintptr]string{
-	unix.SYS_ALARM: "alarm", unix.SYS_ARCH_PRCTL: "arch_prctl", unix.SYS_EPOLL_CREATE: "epoll_create", unix.SYS_EPOLL_WAIT: "epoll_wait",
-	unix.SYS_EVENTFD: "eventfd", unix.SYS_FORK: "fork", unix.SYS_FUTIMESAT: "futimesat", unix.SYS_GETDENTS: "getdents",
+	unix.SYS_ALARM: "alarm", unix.SYS_ARCH_PRCTL: "arch_prctl",
+	unix.SYS_FORK: "fork", unix.SYS_FUTIMESAT: "futimesat", unix.SYS_GETDENTS: "getdents",
 	unix.SYS_INOTIFY_INIT: "inotify_init", unix.SYS_IOPERM: "ioperm", unix.SYS_IOPL: "iopl", unix.SYS_PAUSE: "pause",
-	unix.SYS_POLL: "poll", unix.SYS_SELECT: "select", unix.SYS_SIGNALFD: "signalfd", unix.SYS_USTAT: "ustat", unix.SYS_VFORK: "vfork",
+	unix.SYS_SIGNALFD: "signalfd", unix.SYS_USTAT: "ustat", unix.SYS_VFORK: "vfork",
 }

@@ -80,14 +80,6 @@ func timespecTimeout(at address) time.Duration {
 	return time.Duration(timeout.Nano())
 }
 
-func timevalTimeout(at address) time.Duration {
-	if at.isNull() {
-		return noTimeout
-	}
-	timeout := load[unix.Timeval](at)
-	return time.Duration(timeout.Nano())
-}
-
 // busyPolling gives a poll with a zero timeout a short one instead, because virtual time would never
 // pass in a loop of such polls. The timeout doubles while each poll directly follows an empty one,
 // so that a long loop costs few events.

@@ -5,7 +5,6 @@ package kernel
 import (
 	"fmt"
 	"net/netip"
-	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -88,16 +87,6 @@ func (s *socket) takeFailure() unix.Errno {
 	return failure
 }
 
-// Only amd64 has these calls, and golang.org/x/sys/unix or a translated C library may use them.
-const (
-	amd64Poll        = 7
-	amd64Pipe        = 22
-	amd64Select      = 23
-	amd64EpollCreate = 213
-	amd64EpollWait   = 232
-	amd64Eventfd     = 284
-)
-
 // networkCall answers the calls that concern sockets. It reports whether c is one.
 func (p *process) networkCall(c *call) (n int, err unix.Errno, known bool) {
 	switch c.number {
@@ -121,7 +110,7 @@ func (p *process) networkCall(c *call) (n int, err unix.Errno, known bool) {
 		n, err = p.epollWait(c, millisecondTimeout(c.int(3)))
 	case unix.SYS_EPOLL_PWAIT2:
 		n, err = p.epollWait(c, timespecTimeout(c.address(3)))
-	case unix.SYS_IOCTL, unix.SYS_FCNTL, unix.SYS_READV:
+	case unix.SYS_IOCTL, unix.SYS_FCNTL:
 		return p.socketControl(c)
 	case pollOpen, pollReset, pollWait, pollSetDeadline, pollUnblock:
 		n, err = p.descriptorCall(c)
@@ -129,51 +118,23 @@ func (p *process) networkCall(c *call) (n int, err unix.Errno, known bool) {
 		unix.SYS_GETSOCKNAME, unix.SYS_GETPEERNAME, unix.SYS_GETSOCKOPT, unix.SYS_SETSOCKOPT, unix.SYS_SENDTO,
 		unix.SYS_RECVFROM, unix.SYS_SENDMSG, unix.SYS_RECVMSG, unix.SYS_SENDMMSG, unix.SYS_RECVMMSG:
 		d := p.descriptor(c.int(0))
-		isStandard := c.int(0) >= unix.Stdin && c.int(0) <= unix.Stderr
-		if isStandard || d != nil && (d.socket == nil || d.socket.family == 0) {
+		if isSocket := d != nil && d.socket != nil && d.socket.family != 0; !isSocket && p.isOpen(c.int(0)) {
 			return 0, unix.ENOTSOCK, true
 		}
 		n, err = p.descriptorCall(c)
 	default:
-		return p.olderNetworkCall(c)
-	}
-	return n, err, true
-}
-
-func (p *process) olderNetworkCall(c *call) (n int, err unix.Errno, known bool) {
-	if runtime.GOARCH != "amd64" {
-		return 0, 0, false
-	}
-	switch c.number {
-	case amd64Poll:
-		n, err = p.poll(c.address(0), c.int(1), millisecondTimeout(c.int(2)))
-	case amd64Pipe:
-		err = p.openPipe(c.address(0), 0)
-	case amd64Select:
-		n, err = p.selectCall(c, timevalTimeout(c.address(4)))
-	case amd64EpollCreate:
-		n, err = p.openEpoll()
-	case amd64EpollWait:
-		n, err = p.epollWait(c, millisecondTimeout(c.int(3)))
-	case amd64Eventfd:
-		n, err = p.openEventfd(c.int(0), 0)
-	default:
 		return 0, 0, false
 	}
 	return n, err, true
 }
 
-// socketControl answers the calls for any descriptor that have their own meaning for a socket.
+// socketControl answers ioctl and fcntl where they have their own meaning for a socket.
 func (p *process) socketControl(c *call) (n int, err unix.Errno, known bool) {
 	d := p.descriptor(c.int(0))
 	if d == nil || d.socket == nil {
 		return 0, 0, false
 	}
-	switch c.number {
-	case unix.SYS_READV:
-		n, err = p.socketCall(d.socket, c)
-		return n, err, true
-	case unix.SYS_IOCTL:
+	if c.number == unix.SYS_IOCTL {
 		return 0, d.socket.ioctl(c), true
 	}
 	return d.socket.pipeControl(c)

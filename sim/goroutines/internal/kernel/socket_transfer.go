@@ -45,7 +45,7 @@ func (p *process) transferCall(s *socket, c *call) (int, unix.Errno) {
 		return p.send(s, c.address(1).read(s.sendable(c.int(2))), &out)
 	case unix.SYS_SENDMSG:
 		return p.sendMessage(s, message{c.address(1)}, c.int(2))
-	case unix.SYS_LSEEK, unix.SYS_PREAD64, unix.SYS_PWRITE64:
+	case unix.SYS_LSEEK, unix.SYS_PREAD64, unix.SYS_PWRITE64, unix.SYS_PREADV, unix.SYS_PWRITEV:
 		return 0, unix.ESPIPE
 	case unix.SYS_FSYNC, unix.SYS_FDATASYNC, unix.SYS_FTRUNCATE:
 		return 0, unix.EINVAL
