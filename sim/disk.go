@@ -89,27 +89,36 @@ func (f *file) Sync() error {
 	return f.File.Sync()
 }
 
-// WriteAt implements io.WriterAt, for package goroutines.
+// inPlace has the methods of a simulated file that only package goroutines uses. Package disksim
+// documents them.
+type inPlace interface {
+	io.WriterAt
+	Rewrite(page []byte, offset int64) error
+	Resize(size int64) error
+	Punch(start, end int64) error
+	Extents(offset int64, yield func(start, end int64) bool)
+}
+
 func (f *file) WriteAt(p []byte, offset int64) (int, error) {
 	f.disk.record("write to "+f.name, offset, p)
-	return f.File.(io.WriterAt).WriteAt(p, offset)
+	return f.File.(inPlace).WriteAt(p, offset)
 }
 
-// Resize shortens or extends the file, for package goroutines.
+func (f *file) Rewrite(page []byte, offset int64) error {
+	f.disk.record("write to "+f.name, offset, page)
+	return f.File.(inPlace).Rewrite(page, offset)
+}
+
 func (f *file) Resize(size int64) error {
 	f.disk.record(f.truncated, size, nil)
-	return f.File.(interface{ Resize(size int64) error }).Resize(size)
+	return f.File.(inPlace).Resize(size)
 }
 
-// Punch sets a range to zeros, for package goroutines.
 func (f *file) Punch(start, end int64) error {
 	f.disk.record(fmt.Sprint("punch ", end-start, " bytes of ", f.name), start, nil)
-	return f.File.(interface{ Punch(start, end int64) error }).Punch(start, end)
+	return f.File.(inPlace).Punch(start, end)
 }
 
-// Extents lists the ranges after offset that are not holes, for package goroutines.
 func (f *file) Extents(offset int64, yield func(start, end int64) bool) {
-	f.File.(interface {
-		Extents(offset int64, yield func(start, end int64) bool)
-	}).Extents(offset, yield)
+	f.File.(inPlace).Extents(offset, yield)
 }

@@ -62,6 +62,8 @@ type write struct {
 	offset int64
 	end    int64
 	data   []byte
+	// rewrite is set if data may repeat durable bytes, which a crash then must not garble.
+	rewrite bool
 }
 
 type writeKind uint8
@@ -120,12 +122,26 @@ func (w write) scatter(c *content, source *random.Stream, atomicSectors bool) {
 		case draw == 0 && !atomicSectors: // the crash hit this sector mid-write
 			garbage := make([]byte, to-from)
 			source.Fill(garbage)
+			if w.rewrite {
+				part.spareUnchanged(garbage, c)
+			}
 			part.data = garbage
 			fallthrough
 		case draw < 9:
 			part.apply(c, len(part.data))
 		}
 		from = to
+	}
+}
+
+// spareUnchanged restores the bytes of garbage that the write would not have changed in c.
+func (w write) spareUnchanged(garbage []byte, c *content) {
+	old := make([]byte, len(w.data))
+	c.read(old, w.offset)
+	for i := range garbage {
+		if old[i] == w.data[i] {
+			garbage[i] = old[i]
+		}
 	}
 }
 

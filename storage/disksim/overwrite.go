@@ -10,6 +10,17 @@ func (f *file) WriteAt(p []byte, offset int64) (int, error) {
 	return n, err
 }
 
+// Rewrite stores a page within the file, of which a program has changed some bytes in memory. A
+// crash can damage only those bytes. No fault applies, because a store cannot report an error.
+func (f *file) Rewrite(page []byte, offset int64) error {
+	if err := f.check("rewrite"); err != nil {
+		return err
+	}
+	f.disk.counters.Written += uint64(len(page))
+	f.write(write{kind: writeData, offset: offset, data: page, rewrite: true})
+	return nil
+}
+
 // Resize is like Truncate, but can also extend the file with zeros.
 func (f *file) Resize(size int64) error {
 	if size <= f.end {

@@ -14,6 +14,7 @@ import (
 type sparseFile interface {
 	storage.File
 	io.WriterAt
+	Rewrite(page []byte, offset int64) error
 	Resize(size int64) error
 	Punch(start, end int64) error
 	Extents(offset int64, yield func(start, end int64) bool)
@@ -47,6 +48,23 @@ func TestHolesCostNothing(t *testing.T) {
 	must(t, err)
 	if string(got) != "\x00far\x00" || !slices.Equal(bounds, []int64{1, 4, size / 2, size/2 + 3}) {
 		t.Errorf("read %q, and the extents are %d", got, bounds)
+	}
+}
+
+func TestCrashGarblesOnlyWhatARewriteChanges(t *testing.T) {
+	garbled := false
+	for seed := range uint64(300) {
+		d, _ := syncedDisk(t, seed)
+		must(t, openSparse(t, d).Rewrite([]byte("0x23"), 0))
+		d.Crash()
+		got := content(t, d, "a")
+		if got[0] != '0' || string(got[2:]) != "23" {
+			t.Fatalf("seed %d: the file holds %q", seed, got)
+		}
+		garbled = garbled || (got[1] != '1' && got[1] != 'x')
+	}
+	if !garbled {
+		t.Error("no crash has garbled the changed byte")
 	}
 }
 

@@ -82,7 +82,7 @@ func (p *process) cache(n *inode) *pageCache {
 	return c
 }
 
-// mustWork panics if a call of the real kernel has failed.
+// mustWork panics if an operation that cannot fail has failed.
 func mustWork(name string, err error) {
 	if err != nil {
 		panic("kernel: " + name + ": " + err.Error())
@@ -152,10 +152,7 @@ func (c *pageCache) writePages(s span, lose func() bool) {
 		if lose != nil && lose() {
 			continue
 		}
-		c.fs.reliably(func() error {
-			_, err := c.fs.content(c.node).WriteAt(c.page[:min(pageSize, size-offset)], offset)
-			return err
-		})
+		mustWork("rewrite", c.fs.content(c.node).Rewrite(c.page[:min(pageSize, size-offset)], offset))
 		c.sums[offset] = sum
 		c.node.modified = c.fs.now()
 	}

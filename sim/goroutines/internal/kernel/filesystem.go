@@ -66,6 +66,7 @@ func (n *inode) isStored() bool { return n.stored != "" }
 type content interface {
 	storage.File
 	io.WriterAt
+	Rewrite(page []byte, offset int64) error
 	Resize(size int64) error
 	Punch(start, end int64) error
 	Extents(offset int64, yield func(start, end int64) bool)
