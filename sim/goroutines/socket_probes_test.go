@@ -168,6 +168,10 @@ var tcpProbes = map[string]probe{
 		return say(append(seen, receive(unix.MSG_WAITALL), string(buffer), receive(unix.MSG_DONTWAIT),
 			errorOf(uninterrupted(func() (int, error) { return unix.Read(server, buffer) })))...)
 	}},
+	"tcp-refused-option": {differs: "unsupported: SO_RCVLOWAT", run: func() string {
+		a, _ := tcpPair()
+		return say(unix.SetsockoptInt(descriptorOf(a), unix.SOL_SOCKET, unix.SO_RCVLOWAT, 10))
+	}},
 	"tcp-full-backlog": {differs: "<nil>", run: func() string {
 		listener := must(net.Listen("tcp", "127.0.0.1:0")).(*net.TCPListener)
 		check(unix.Listen(descriptorOf(listener), 0))

@@ -21,11 +21,16 @@ type chaos struct {
 	sent    map[transport.StreamID][]byte // by sending end
 	closing map[transport.StreamID]bool   // CloseStream was called
 	crashed map[transport.StreamID]bool   // the end has crashed and gets no more calls
+	tcp     [4]*TCP                       // the options of each host that uses TCP
 }
 
 func (c *chaos) attach(i int) {
 	before := c.peers[i]
 	c.peers[i] = c.world.attach(i)
+	if options := c.tcp[i]; options != nil {
+		c.network.UseTCP(ip(i))
+		c.peers[i].onOpened = func(id transport.StreamID) { c.network.SetTCP(id, *options) }
+	}
 	for id, owner := range c.owner {
 		if owner == i && before.knows(id) {
 			c.crashed[id] = true
@@ -195,6 +200,25 @@ func (c *chaos) checkOrderly(t *rapid.T, id transport.StreamID) {
 
 // A stream either delivers its bytes in order or ends exactly once on each live side.
 func TestStreamsAreReliableOrClosed(t *testing.T) {
+	checkStreams(t, func(*rapid.T) *TCP { return nil })
+}
+
+// So does a stream with TCP at one end or both, provided that keep-alive is on.
+func TestTCPIsReliableOrClosed(t *testing.T) {
+	checkStreams(t, func(t *rapid.T) *TCP {
+		if rapid.IntRange(0, 3).Draw(t, "TCP") == 3 {
+			return nil
+		}
+		aborts := rapid.Bool().Draw(t, "aborts")
+		return &TCP{
+			KeepAliveIdle: 15 * time.Second, KeepAliveInterval: time.Second, KeepAliveCount: 9,
+			UserTimeout: rapid.SampledFrom([]time.Duration{0, time.Second}).Draw(t, "user timeout"),
+			Aborts:      func() bool { return aborts },
+		}
+	})
+}
+
+func checkStreams(t *testing.T, drawTCP func(*rapid.T) *TCP) {
 	rapid.Check(t, func(rt *rapid.T) {
 		w := newWorld(t, rapid.Uint64().Draw(rt, "seed"))
 		streams := DefaultStreamProfile()
@@ -205,6 +229,7 @@ func TestStreamsAreReliableOrClosed(t *testing.T) {
 			closing: map[transport.StreamID]bool{}, crashed: map[transport.StreamID]bool{},
 		}
 		for i := 1; i <= 3; i++ {
+			c.tcp[i] = drawTCP(rt)
 			c.attach(i)
 		}
 		wait := func(t *rapid.T) {

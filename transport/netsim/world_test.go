@@ -88,6 +88,7 @@ type peer struct {
 	reads     int
 	closed    map[transport.StreamID][]error
 	closedAt  time.Duration
+	onOpened  func(id transport.StreamID)
 	onData    func(id transport.StreamID, data []byte)
 }
 
@@ -105,6 +106,9 @@ func (p *peer) Datagram(from transport.Address, data []byte) {
 
 func (p *peer) StreamOpened(id transport.StreamID, from transport.Address, inbound bool) {
 	p.opened = append(p.opened, id)
+	if p.onOpened != nil {
+		p.onOpened(id)
+	}
 }
 
 func (p *peer) StreamData(id transport.StreamID, data []byte) {

@@ -40,6 +40,7 @@ const (
 // optionDefaults has the defaults that are not zero.
 var optionDefaults = map[option]int{
 	{unix.SOL_SOCKET, unix.SO_RCVLOWAT}:           1,
+	{unix.SOL_SOCKET, unix.SO_PEEK_OFF}:           -1,
 	{unix.SOL_SOCKET, unix.SO_SNDLOWAT}:           1,
 	{unix.IPPROTO_TCP, unix.TCP_KEEPIDLE}:         7200,
 	{unix.IPPROTO_TCP, unix.TCP_KEEPINTVL}:        75,
@@ -76,6 +77,7 @@ var refusedOptions = map[option]string{
 	{unix.SOL_SOCKET, unix.SO_PEEK_OFF}:              "SO_PEEK_OFF",
 	{unix.SOL_SOCKET, unix.SO_TIMESTAMPING}:          "SO_TIMESTAMPING",
 	{unix.SOL_SOCKET, unix.SO_ZEROCOPY}:              "SO_ZEROCOPY",
+	{unix.SOL_SOCKET, unix.SO_RCVLOWAT}:              "SO_RCVLOWAT",
 	{unix.SOL_SOCKET, unix.SO_PASSCRED}:              "SO_PASSCRED",
 	{unix.IPPROTO_TCP, unix.TCP_REPAIR}:              "TCP_REPAIR",
 	{unix.IPPROTO_TCP, unix.TCP_ULP}:                 "TCP_ULP",
@@ -133,10 +135,11 @@ func (p *process) setOption(s *socket, o option, value []byte) unix.Errno {
 	if err := s.checkLevel(o.level); err != 0 {
 		return err
 	}
-	if name, refused := refusedOptions[o]; refused {
-		return p.unsupported(name, fmt.Sprintf("the socket option %s is not simulated", name))
-	}
 	number := int(decode[int32](value))
+	isDefault := len(value) == intSize && number == optionDefaults[o]
+	if name, refused := refusedOptions[o]; refused && !isDefault {
+		return p.unsupported(name, fmt.Sprintf("the socket option %s is not simulated. Turn off the feature that sets it", name))
+	}
 	limits, isLimited := optionRanges[o]
 	isShort := len(value) < intSize && (o.level == unix.IPPROTO_TCP || o.level == unix.SOL_SOCKET && o.name != unix.SO_BINDTODEVICE)
 	if isShort || isLimited && (number < limits[0] || number > limits[1]) {
