@@ -71,7 +71,7 @@ func (p *process) request(name string, argument any) any {
 		return p.childSignalRequest(name, argument)
 	case "IPv6": // any answer but nil means that the host has it
 		if !p.kernel.options.Version1 {
-			return true
+			return 1
 		}
 	case "address":
 		return p.host.Address().String()
