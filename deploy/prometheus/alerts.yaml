@@ -111,3 +111,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A node has the wrong cluster secret, or another host sends to the bus port of {{ $labels.instance }}."
+      - alert: EmberCertificateExpiring
+        expr: ember_tls_certificate_ok == 0 and ember_tls_certificate_expires_in_seconds > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A TLS certificate of {{ $labels.instance }} is about to expire. Its log names it."
+      - alert: EmberCertificateExpired
+        expr: ember_tls_certificate_expires_in_seconds <= 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A TLS certificate of {{ $labels.instance }} has expired. Renew it before any node restarts."

@@ -79,3 +79,20 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations: {summary: "Prometheus can scrape no node."}
+  - interval: 1m
+    input_series:
+      - {series: 'ember_tls_certificate_ok{instance="bad"}', values: 0x20}
+      - {series: 'ember_tls_certificate_expires_in_seconds{instance="bad"}', values: 600-60x20}
+      - {series: 'ember_tls_certificate_ok{instance="good"}', values: 1x20}
+      - {series: 'ember_tls_certificate_expires_in_seconds{instance="good"}', values: 3600-60x20}
+    alert_rule_test:
+      - alertname: EmberCertificateExpiring
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: warning}
+            exp_annotations: {summary: "A TLS certificate of bad is about to expire. Its log names it."}
+      - alertname: EmberCertificateExpired
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {instance: bad, severity: critical}
+            exp_annotations: {summary: "A TLS certificate of bad has expired. Renew it before any node restarts."}

@@ -26,6 +26,8 @@ var infoMetrics = []infoMetric{
 	{"cluster_bus_dropped", "", "bus_dropped_total", "Bus messages that were received and discarded."},
 	{"cluster_bus_refused", "", "bus_refused_total", "Bus messages that the cluster secret's checks rejected."},
 	{"cluster_bus_tls_failures", "", "bus_tls_failures_total", "Failed TLS handshakes between nodes, and refused plain messages."},
+	{"tls_certificate_status", "valid", "tls_certificate_ok", "0 if a TLS certificate of the node has expired, or is about to."},
+	{"tls_certificate_expires_in_seconds", "", "tls_certificate_expires_in_seconds", "Time until the first TLS certificate expires."},
 	{"relay_clients", "", "relay_clients", "Clients of the primary port that the node relays, or that wait for a primary."},
 	{"relay_moves", "", "relay_moves_total", "Clients of the primary port that have moved to a new primary."},
 	{"relay_timeouts", "", "relay_timeouts_total", "Clients of the primary port that were closed because they found no primary."},

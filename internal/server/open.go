@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"crypto/tls"
 	"errors"
 	"slices"
 	"sync/atomic"
@@ -108,12 +109,15 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 	l.logs[core.NodeLog].Log, l.logs[core.DataLog].Log = nodeWAL, data
 	l.loader = newLoader(l, c.Dir, s.settings.AppendOnly)
 	l.loader.sources, l.loader.joins = s.findDumpSources(), len(c.SeedPeers) > 0 && bool(!c.ClusterInit && !c.Standalone)
+	var clientTLS *tls.Config
 	if c.UsesTLSForClients() {
 		if l.proxy, err = openTLSProxy(flags, &s.settings, log); err != nil {
 			return err
 		}
 		undo = append(undo, l.proxy.closeListeners)
+		clientTLS = l.proxy.config.Load()
 	}
+	s.watchCertificates(nodeTLS, clientTLS)
 	secrets, err := clusterSecrets(&s.settings)
 	if err != nil {
 		return err

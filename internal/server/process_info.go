@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/command"
@@ -16,7 +17,7 @@ func (s *Server) processInfo(section string) []command.Field {
 			{Name: "multiplexing_api", Value: string(s.config.Loop)}, {Name: "monotonic_clock", Value: "go"},
 			{Name: "process_supervised", Value: cmp.Or(s.options.Host.Supervisor, "no")},
 			{Name: "availability_zone", Value: string(s.config.AvailabilityZone)},
-		}, s.readinessFields()...)
+		}, append(s.readinessFields(), s.certificates.fields(time.Now())...)...)
 	case "persistence":
 		return s.loop.logs[core.DataLog].Info()
 	case "cpu":

@@ -42,6 +42,7 @@ type Server struct {
 	limiter *logging.Limiter
 	// reloadSeconds is tls-auto-reload-interval, for the goroutine that waits for it.
 	reloadSeconds atomic.Int64
+	certificates  certificateWatch
 	// clientPort and busPort are the ports that the server listens on.
 	clientPort, busPort uint16
 	directory           nodeDirectory

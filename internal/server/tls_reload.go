@@ -10,8 +10,8 @@ import (
 )
 
 // reconfigureTLS reloads the certificates even if the file names are the same, because that is how
-// they are renewed. If the files are unusable, the old certificates stay in use. That is an error
-// only if the client has named a TLS setting.
+// they are renewed. If the files are unusable or have expired, the old certificates stay in use.
+// That is an error only if the client has named a TLS setting.
 func (s *Server) reconfigureTLS(changed *settings.Settings) error {
 	bus, proxy := s.loop.bus, s.loop.proxy
 	if usesBusTLS(&changed.TLSSettings) != usesBusTLS(&s.settings.TLSSettings) {
@@ -22,24 +22,30 @@ func (s *Server) reconfigureTLS(changed *settings.Settings) error {
 	if err == nil && proxy != nil {
 		forClients, err = tlsConfig(&changed.TLSSettings)
 	}
+	if err == nil {
+		err = refuseExpired(forNodes, forClients)
+	}
 	if err != nil {
 		s.log.Warn("cannot apply the TLS configuration", "error", err)
-		if !asksFor(changed, "tls-") {
-			return nil
+		if asksFor(changed, "tls-") {
+			return command.SettingRefused("tls-cert-file", "Unable to update TLS configuration. Check server logs.")
 		}
-		return command.SettingRefused("tls-cert-file", "Unable to update TLS configuration. Check server logs.")
+	} else {
+		bus.setTLS(forNodes)
+		if proxy != nil {
+			proxy.config.Store(forClients)
+		}
+		s.watchCertificates(forNodes, forClients)
 	}
-	bus.setTLS(forNodes)
 	if proxy != nil {
-		proxy.config.Store(forClients)
 		proxy.keepAlive.Store(changed.TCPKeepalive * int64(time.Second))
 	}
 	s.reloadSeconds.Store(changed.ReloadInterval)
 	return nil
 }
 
-// reloadCertificates implements tls-auto-reload-interval. It runs in its own goroutine until ctx
-// ends.
+// reloadCertificates implements tls-auto-reload-interval, and warns of an expiry. It runs in its
+// own goroutine until ctx ends.
 func (s *Server) reloadCertificates(ctx context.Context) {
 	if s.loop.proxy == nil && s.loop.bus.tls.Load() == nil {
 		return
@@ -57,5 +63,6 @@ func (s *Server) reloadCertificates(ctx context.Context) {
 			// It logs any error.
 			s.loop.mail.post(func() { _ = s.reconfigureTLS(&s.settings) })
 		}
+		s.loop.mail.post(s.warnOfExpiry)
 	}
 }

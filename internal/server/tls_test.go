@@ -7,7 +7,9 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -124,5 +126,48 @@ func TestReloadOfAnUnusableFileIsRefused(t *testing.T) {
 		c.Expect("timeout 0", "CONFIG", "GET", "timeout")
 		c.Expect("OK", "CONFIG", "SET", "timeout", "0")
 		a.Dial(ports[0], true).Expect("PONG", "PING")
+	}
+}
+
+func TestCertificateExpiryIsReported(t *testing.T) {
+	a, ports := servertest.NewAuthority(t), servertest.FreePorts(t, 2)
+	a.IssueUntil("server", time.Now().Add(-time.Minute))
+	_, address := serveInProcess(t, nil, append(a.Flags(ports[0]), "--port", fmt.Sprint(ports[1]), "--tls-cluster", "yes")...)
+	c := servertest.Dial(t, address)
+	expectStatus := func(want string) {
+		t.Helper()
+		if info := c.Call("INFO", "server"); !strings.Contains(info, "tls_certificate_status:"+want) {
+			t.Errorf("want %s in %s", want, info)
+		}
+	}
+	reload := []string{"CONFIG", "SET", "tls-cert-file", a.Path("server.crt")}
+	expectStatus("expired")
+
+	a.IssueUntil("server", time.Now().Add(30*time.Minute))
+	c.Expect("OK", reload...)
+	expectStatus("expiring")
+
+	a.Issue("server")
+	c.Expect("OK", reload...)
+	expectStatus("valid")
+
+	a.IssueUntil("server", time.Now().Add(-time.Minute))
+	if got := c.Call(reload...); !strings.HasPrefix(got, "ERR CONFIG SET failed") {
+		t.Errorf("reloading an expired certificate: %s", got)
+	}
+	expectStatus("valid")
+	a.Dial(ports[0], true).Expect("PONG", "PING")
+}
+
+// The authority lasts for another hour, and the node's own certificate for a year.
+func TestCertificateExpiresWithItsAuthority(t *testing.T) {
+	a := servertest.NewAuthority(t)
+	a.IssueUntil("server", time.Now().AddDate(1, 0, 0))
+	config, err := tlsConfig(&settings.TLSSettings{CertFile: a.Path("server.crt"), KeyFile: a.Path("server.key"), CACertFile: a.Path("ca.crt")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if first := firstToExpire(ownCertificates(nil, config)[0].chain()); first.Subject.CommonName != "ca" {
+		t.Errorf("%v expires first", first.Subject)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // finding is a problem of a cluster, in plain words.
@@ -137,12 +138,27 @@ func (f *findings) checkNode(n *surveyedNode) {
 	if n.number("ember_unclean_takeovers") > 0 {
 		f.add(atRisk, n, "%s has taken over without being in sync, so acknowledged writes may be lost.", n)
 	}
+	switch left := time.Duration(n.number("tls_certificate_expires_in_seconds")) * time.Second; n.field("tls_certificate_status") {
+	case "expiring":
+		f.add(atRisk, n, "A TLS certificate of %s expires in %s. Renew it.", n, roughly(left))
+	case "expired":
+		f.add(degraded, n, "A TLS certificate of %s expired %s ago, so new connections fail. Renew it before any node restarts.",
+			n, roughly(-left))
+	}
 	if n.marker != "" {
 		f.add(atRisk, n, "%s", describeUnfinishedRestore(n.marker))
 	}
 	if keys := n.number("cluster_orphaned_keys"); keys > 0 && n.primary == "" {
 		f.add(atRisk, n, "%s hides %d orphaned keys of the slots %s. Adopt or delete them.", n, keys, n.field("cluster_orphaned_slots"))
 	}
+}
+
+// roughly returns a duration in days if it has several.
+func roughly(d time.Duration) string {
+	if days := d / (24 * time.Hour); days > 1 {
+		return fmt.Sprintf("%d days", days)
+	}
+	return d.String()
 }
 
 func (f *findings) checkCluster(c *surveyedCluster) {

@@ -95,6 +95,12 @@ func TestStatusFindsProblems(t *testing.T) {
 		{func(c fakeCluster) { c.set("b", "run_id:dd") }, down, `restore-cluster --slots "100-16383"`},
 		{func(c fakeCluster) { c.set("c", "ember_ready:0", "ember_not_ready_reason:why\x1b") }, degraded, "c:1 is not ready: why?."},
 		{func(c fakeCluster) { c.set("a", "ember_in_sync_replicas:0") }, degraded, "No replica of a:1 is in sync"},
+		{func(c fakeCluster) {
+			c.set("b", "tls_certificate_status:expiring", "tls_certificate_expires_in_seconds:300000")
+		}, atRisk, "certificate of b:1 expires in 3 days"},
+		{func(c fakeCluster) {
+			c.set("b", "tls_certificate_status:expired", "tls_certificate_expires_in_seconds:-13")
+		}, degraded, "certificate of b:1 expired 13s ago"},
 		{func(c fakeCluster) { c.set("b", "maxmemory:2100", "maxmemory_policy:noeviction") }, atRisk, "b:1 uses 97% of its memory"},
 		{func(c fakeCluster) {
 			c.set("a", "cluster_placement_warnings:1", "cluster_placement_warning_0:one host")

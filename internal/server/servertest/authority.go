@@ -66,6 +66,14 @@ func (a *authority) Issue(name string) {
 	a.sign(name, a.template(name), a.newKey())
 }
 
+// IssueUntil is Issue for a certificate that has been valid for a year, and expires at the given time.
+func (a *authority) IssueUntil(name string, notAfter time.Time) {
+	a.t.Helper()
+	template := a.template(name)
+	template.NotBefore, template.NotAfter = time.Now().AddDate(-1, 0, 0), notAfter
+	a.sign(name, template, a.newKey())
+}
+
 func (a *authority) sign(name string, template *x509.Certificate, key *ecdsa.PrivateKey) *x509.Certificate {
 	a.t.Helper()
 	der, err := x509.CreateCertificate(rand.Reader, template, a.certificate, &key.PublicKey, a.key)
