@@ -154,6 +154,8 @@ const (
 	CatchUpThrottled
 	CatchUpEnded
 	CatchUpFailed
+	PrimaryLacksVoters
+	VotePassed
 
 	// Count is the number of marks.
 	Count
@@ -302,6 +304,8 @@ var rows = [Count]struct{ name, meaning string }{
 	EntriesBatched:        {"entries-batched", "entries wait until a nearby replica has acknowledged the previous ones"},
 	NoticeDelayed:         {"notice-delayed", "a commit notice waits for the next entry"},
 	ReplicaOnProbation:    {"replica-on-probation", "a replica stalls again soon after a stall, so it rejoins the in-sync set later"},
+	PrimaryLacksVoters:    {"primary-lacks-voters", "a primary that cannot commit a change of the in-sync set falls silent"},
+	VotePassed:            {"vote-passed", "a node that shuts down proposes voters without itself"},
 	PrimaryStandsAside:    {"primary-stands-aside", "a primary whose sync hangs falls silent, so that a replica takes over"},
 	StringAttached:        {"string-attached", "a reply has a long string that is not copied"},
 }

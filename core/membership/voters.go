@@ -89,7 +89,11 @@ func (n *Node) chooseVoters() {
 		return
 	}
 	n.options.Marks.Hit(marks.VotersReplaced)
-	change := topology.SetVoters{Epoch: n.state.VotersEpoch(), Voters: choice}
+	n.proposeVoters(choice)
+}
+
+func (n *Node) proposeVoters(voters []wire.NodeID) {
+	change := topology.SetVoters{Epoch: n.state.VotersEpoch(), Voters: voters}
 	n.voting.proposing = n.Propose(change, func(topology.Result, error) { n.voting.proposing = false }) == nil
 }
 

@@ -13,6 +13,7 @@ import (
 //
 //  1. A primary hands over, and then, like any replica, leaves the in-sync set.
 //  2. A former primary stays while the other nodes and its clients learn of its successor.
+//     Meanwhile a voter passes its vote on.
 //  3. A raft leader transfers its leadership. That comes last, because raft accepts no proposal
 //     during a transfer, and writes wait for the proposals of the first stage.
 //
@@ -22,8 +23,9 @@ type departure struct {
 	end time.Duration
 	// checkAt is when the stages are checked again, unless an event comes first.
 	checkAt time.Duration
-	// lingerEnd and transferEnd bound the second and third stages. They are 0 until those begin.
-	lingerEnd, transferEnd time.Duration
+	// lingerEnd and voteEnd bound the second stage, and transferEnd the third. They are 0 until
+	// those begin.
+	lingerEnd, voteEnd, transferEnd time.Duration
 	// propagated is set once the live members know the successor.
 	propagated bool
 	// redirects is the number of redirects that the node had sent at redirectedAt.
@@ -37,8 +39,10 @@ const (
 	// redirectsQuiet is how long a former primary must have redirected no client. Client libraries
 	// reload their slot map after MOVED, but some only every 200 ms.
 	redirectsQuiet = 250 * time.Millisecond
-	// stageTimeout bounds the second and third stages.
+	// stageTimeout bounds the lingering and the transfer of the leadership.
 	stageTimeout = time.Second
+	// voteTimeout allows for the four commits of a change of the voters.
+	voteTimeout = 2 * time.Second
 )
 
 // beginDeparture returns the state of a departure that begins now, or nil if shutdown-timeout is 0.
@@ -55,11 +59,23 @@ func (s *Saver) departs(d *departure) bool {
 	s.store.Failovers.SetLeaving(true)
 	d.checkAt = min(s.at.Now+departureInterval, d.end)
 	s.leavesAsPrimary = s.leavesAsPrimary || s.store.Status.Primary
-	if s.at.Now < d.end {
-		return s.store.Failovers.StepAside() || s.lingers(d) || s.transfersLeadership(d)
+	if s.at.Now >= d.end {
+		s.at.Log(step.LogEvent{Event: step.ShutdownTimedOut})
+		return false
 	}
-	s.at.Log(step.LogEvent{Event: step.ShutdownTimedOut})
-	return false
+	if s.store.Failovers.StepAside() {
+		return true
+	}
+	passesVote := s.passesVote(d)
+	return s.lingers(d) || passesVote || s.transfersLeadership(d)
+}
+
+// passesVote reports whether the node must wait for raft to go on without its vote.
+func (s *Saver) passesVote(d *departure) bool {
+	if d.voteEnd == 0 {
+		d.voteEnd = s.at.Now + voteTimeout
+	}
+	return s.at.Now < d.voteEnd && s.cluster.BootRegistered() && s.cluster.PassVote()
 }
 
 // HasHandedOver reports whether the node has ceased to be the primary during its shutdown.
