@@ -103,6 +103,11 @@ func newTestGroupFrom(t testing.TB, specs []topology.ShardSpec, optionsOfEach fu
 		}
 	}
 	g.electFirstNode()
+	for _, h := range g.nodes {
+		if h.node.DataLog().IsOpen() { // or its first records would be overdue
+			h.persistData()
+		}
+	}
 	return g
 }
 

@@ -187,6 +187,9 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 	if e, closed := event.(*ClientClosed); closed {
 		n.clientClosed(e) // first, because BeginStep may answer or close clients
 	}
+	if e, persisted := event.(*Persisted); !persisted || e.Log != DataLog {
+		n.store.WatchSync()
+	}
 	if n.store.Status.Replicated {
 		n.store.BeginStep()
 	}

@@ -19,6 +19,8 @@ func (n *Node) WhyNotReady() string {
 		return cmp.Or(n.View().FailReason, "the node waits for a majority of the voters to commit its start")
 	case n.Joining():
 		return "the node has not joined a cluster that has slots"
+	case n.store.SyncHangs():
+		return "the disk hangs, and the node acknowledges no write"
 	}
 	shard, _ := n.State().ShardOf(n.ID())
 	if shard.Primary != n.ID() {

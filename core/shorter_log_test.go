@@ -183,6 +183,7 @@ func TestReplicaJoinsOnlyWhenItsFullSyncIsOnDisk(t *testing.T) {
 	}
 	g.expect(0, "SET a 1", replyOK) // clients do not wait for that disk
 	g.slow = false                  // which syncs only what the node asks for
+	g.nodes[0].persistData()
 	g.expectKeys(102)
 }
 

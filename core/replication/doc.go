@@ -50,7 +50,8 @@
 //     only after the grace period, which is longer, so the primary stays if only the link between
 //     the two fails. If all replicas are silent, the primary first checks that it still receives
 //     raft's commits. If not, it is the one that is cut off: it leaves the set unchanged and stops
-//     sending beacons, so that a replica can take over.
+//     sending beacons, so that a replica can take over. So does any primary that cannot commit a
+//     change for which its writes wait.
 //   - R6. A replica that proposes itself ignores the old primary until it knows the outcome. It
 //     serves once two conditions hold. First, the in-sync members have exactly its log, which it
 //     ensures by committing an empty entry of its own epoch. Second, a grace period has passed
@@ -114,7 +115,7 @@
 //	follower.go           the primary's progress of each replica, and what it sends
 //	in_sync.go            changes to the in-sync set
 //	stalls.go             a replica whose disk hangs, or that falls silent repeatedly
-//	hanging_sync.go       a primary whose disk hangs
+//	stand_aside.go        a primary whose disk hangs, or that cannot change the in-sync set
 //	handover.go           manual failover; a primary that stops or cannot write
 //	standing.go           a replica that stops or cannot write
 //	catch_up.go           sending entries from the data log
@@ -143,7 +144,8 @@
 //     with NOREPLICAS unless Enough is. A read is answered if Leased is true after it executed, or
 //     else once Confirms accepts the value that Confirm returned.
 //   - A configuration that changes the node's shard must be on disk before Follow is called. Under
-//     appendfsync always, the node reports its syncs with Persisted.
+//     appendfsync always, the node reports its syncs with Persisted. Under every policy, it
+//     reports a sync that takes too long with SetSyncOverdue.
 //   - Recovery applies the entries up to the last shard.AppliedPosition and passes the rest in
 //     Start.Log. It derives Start.Since from the last shard.BootRecord.
 //   - Only the primary expires keys, evicts keys and purges the slots that the shard has lost. Its

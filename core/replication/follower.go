@@ -84,7 +84,7 @@ func (f *follower) waits() bool {
 // followerDeadline returns when the primary next has something to send to a member.
 func (m *Machine) followerDeadline(f *follower) time.Duration {
 	// The next answer makes room for more parts.
-	if f.silent() || f.parted != nil || m.primary.ownSync.aside {
+	if f.silent() || f.parted != nil || m.primary.aside.active() {
 		return Never
 	}
 	deadline := m.pageDue(f)
@@ -325,7 +325,7 @@ func (m *Machine) await(f *follower) {
 	steady := f.steady >= steadyBeats && f.missed <= awaitedBeats
 	nearEnd := m.log.since(f.match) <= uint64(m.options.Scale.Of(awaitedLag))
 	mayJoin := len(m.shard.InSync) < topology.MaxInSync && !m.acksSuspended // see canJoin
-	f.awaited = steady && nearEnd && mayJoin && !m.onProbation(f)
+	f.awaited = steady && nearEnd && mayJoin && !m.onProbation(f) && !f.awaitsOwnDisk()
 }
 
 // canJoin reports whether a replica has every committed entry and so may join the set. Until a new

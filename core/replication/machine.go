@@ -125,6 +125,7 @@ type Machine struct {
 	incomplete bool
 	// written is the last entry written to the data log, synced or not, or NoDisk.
 	written uint64
+	overdue overdueSync
 	// acksSuspended is set while a restart might wrongly assume that no entry was lost. The node
 	// then acknowledges nothing. See SetCanAck.
 	acksSuspended bool
@@ -262,6 +263,7 @@ func (m *Machine) forget() {
 	m.applied = Position{}
 	m.committed = 0
 	m.durable = 0
+	m.overdue.after = 0
 	m.start.Dumped = Position{}
 	m.log.reset(Position{})
 }
@@ -277,6 +279,7 @@ func (m *Machine) onRevised(before uint64) {
 			m.primary.quorumSeen = true
 			m.primary.adding = nil
 			m.primary.revised = m.primary.stamp
+			m.primary.onChangeCommitted()
 		}
 	}
 	if m.primary != nil {

@@ -75,7 +75,7 @@ type primaryState struct {
 	yielded bool
 	// leaseFloor revokes the lease: answers to stamps up to it no longer extend it.
 	leaseFloor time.Duration
-	ownSync    ownSync
+	aside      standAside
 }
 
 const (
@@ -370,7 +370,7 @@ func (m *Machine) WritesPaused() bool {
 	case uncommitted <= m.options.Lag:
 		p.paused = false
 	}
-	return p.paused || !p.successor.IsZero() || p.ownSync.aside
+	return p.paused || !p.successor.IsZero() || p.aside.active()
 }
 
 // Enough reports whether the in-sync members that can store entries number at least wanted and at
@@ -409,7 +409,7 @@ func (m *Machine) advancePrimary() {
 		}
 	}
 	p.reviewDue = false
-	if p.owned && !p.ownSync.aside {
+	if p.owned && !p.aside.active() {
 		for _, f := range p.others {
 			m.replicateTo(f)
 		}
@@ -428,7 +428,7 @@ func (m *Machine) beat() {
 		m.primary.soleUntil = m.log.last().Number
 	}
 	for _, f := range m.primary.others {
-		if !m.primary.ownSync.aside { // otherwise the member had nothing to answer
+		if !m.primary.aside.active() { // otherwise the member had nothing to answer
 			f.missed++
 		}
 		f.heard.expire()
@@ -441,7 +441,7 @@ func (m *Machine) beat() {
 		}
 		m.await(f)
 	}
-	m.watchOwnSync()
+	m.watchObstacles()
 	if m.allSilent() {
 		m.primary.unheard++
 	} else {
@@ -476,7 +476,7 @@ func (m *Machine) sendBeacons() {
 	p.beaconWanted = false
 	for _, f := range p.others {
 		switch {
-		case p.yielded, p.muted(), p.ownSync.aside:
+		case p.yielded, p.muted(), p.aside.active():
 		case p.owned:
 			f.announced = m.commitNotice()
 			m.send(f.id, &message{kind: messageBeacon, stamp: m.primary.stamp, committed: m.commitNotice()})

@@ -120,6 +120,8 @@ func (m *Machine) appendEntries(message *message) {
 			matched = true
 		case !matched:
 			return // a gap, or the histories differ here
+		case m.refusesEntries():
+			return
 		case at.Number < m.log.last().Number && !m.truncate(at):
 			matched = false
 			return
@@ -149,6 +151,7 @@ func (m *Machine) truncate(after Position) bool {
 	m.Marks.Hit(marks.TailTruncated)
 	m.log.truncate(after.Number)
 	m.durable = min(m.durable, after.Number)
+	m.overdue.after = min(m.overdue.after, after.Number)
 	if m.written != NoDisk {
 		m.written = min(m.written, after.Number)
 	}
@@ -279,7 +282,7 @@ func (m *Machine) answer() {
 	}
 	answer := message{
 		kind: messageState, stamp: r.stamp, since: m.start.Since, moves: m.moves, matched: r.matched, syncID: r.syncID,
-		pages: r.ackedPages, match: r.match, durable: min(m.stored(r.match), m.written),
+		pages: r.ackedPages, match: r.match, durable: min(m.acknowledged(r.match), m.written),
 	}
 	// R7: the primary of a later epoch knows nothing of the full sync, and would add this node to
 	// the set as soon as its log matched.

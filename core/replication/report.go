@@ -142,8 +142,10 @@ func (m *Machine) whyDemoted() string {
 	switch p := m.primary; {
 	case p != nil && p.yielded:
 		return "this node handed over"
-	case p != nil && p.ownSync.aside:
+	case p != nil && p.aside.forDisk:
 		return "this node's disk hangs"
+	case p != nil && p.aside.forVoters:
+		return "this node could not commit a change of the in-sync set"
 	case p != nil && !p.owned:
 		return "this node restarted, and a replica took over"
 	}

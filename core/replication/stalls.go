@@ -6,6 +6,9 @@ import "github.com/ember-cluster/ember/core/marks"
 // that long. Each stall of an in-sync replica makes writes wait until it has left the set. One that
 // stalls repeatedly, as with a throttled disk, is therefore put on probation: it rejoins only when
 // it has gone probationLeases without a stall. Safety does not depend on any of this.
+//
+// Only appendfsync always makes each acknowledgement wait for a sync. Under the other policies a
+// replica stops acknowledging entries while its sync is overdue, so the primary sees the same stall.
 
 const (
 	// probationLeases is how long a primary remembers a stall.
@@ -27,6 +30,9 @@ type stalls struct {
 
 func (f *follower) stalled() bool { return f.silent() || f.stalls.syncHangs }
 
+// awaitsOwnDisk reports whether a replica's sync seems to be overdue, before that counts as a stall.
+func (f *follower) awaitsOwnDisk() bool { return f.heard.fitness == Impaired && f.stalls.unsynced > 1 }
+
 // onStored records that the replica has stored more entries, or is too busy to say so.
 func (s *stalls) onStored() {
 	s.unsynced = 0
@@ -36,7 +42,7 @@ func (s *stalls) onStored() {
 // watchStalls updates a follower's stalls at each beat.
 func (m *Machine) watchStalls(f *follower) {
 	s := &f.stalls
-	if f.matched && f.fullSync == nil && f.durable < m.stored(f.match) {
+	if f.matched && f.fullSync == nil && f.durable < m.acknowledged(f.match) {
 		s.unsynced++
 		s.syncHangs = s.unsynced > m.syncBeats(m.log.since(f.durable)-m.log.since(f.match))
 	} else {
@@ -65,3 +71,48 @@ func (m *Machine) onProbation(f *follower) bool {
 // SetRequired sets how many in-sync members the node requires to accept a write
 // (min-replicas-to-write, plus one).
 func (m *Machine) SetRequired(members int) { m.required = members }
+
+// overdueSync describes the node's own disk while a sync takes too long.
+type overdueSync struct {
+	is bool
+	// after is the last entry that the node had written before the sync was overdue.
+	after uint64
+	// bytes is the most that the sync has to write.
+	bytes uint64
+	// full is set while no more records may queue for the disk.
+	full bool
+}
+
+// SetSyncOverdue sets whether the data log has a record that should have been persisted by now.
+// bytes is the most that the running sync has to write, and full says that the node has queued as
+// many records for the disk as it may.
+func (m *Machine) SetSyncOverdue(overdue bool, bytes uint64, full bool) {
+	o := &m.overdue
+	switch {
+	case overdue && !o.is:
+		o.after = min(m.written, m.log.last().Number)
+	case !overdue && o.is && m.primary != nil:
+		m.primary.onOwnSync()
+	case !overdue && o.is:
+		m.replica.ackDue = true
+	}
+	o.is = overdue
+	o.bytes = bytes
+	o.full = full
+}
+
+// acknowledged caps an entry number at what a replica with this node's disk would acknowledge.
+func (m *Machine) acknowledged(number uint64) uint64 {
+	if m.overdue.is && !m.options.Always {
+		return min(number, m.overdue.after)
+	}
+	return m.stored(number)
+}
+
+// refusesEntries reports whether a replica must leave further entries with its primary, because
+// they would only fill its memory. It first takes one that it cannot acknowledge, from which the
+// primary learns of the stall.
+func (m *Machine) refusesEntries() bool {
+	end := m.log.last().Number
+	return m.overdue.is && m.overdue.full && m.acknowledged(end) < end
+}

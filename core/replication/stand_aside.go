@@ -9,62 +9,124 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// Under appendfsync always, a primary whose sync hangs commits nothing, but its beacons would keep
-// the replicas from taking over. It therefore stands aside: it sends them nothing, like a primary
-// whose write to the disk blocks, and one of them takes over after the grace period.
+// A primary accepts no write if its sync hangs, or if writes wait for a change of the in-sync set
+// that it cannot commit. Its beacons would keep the replicas from taking over, so it stands aside:
+// it sends them nothing, like a primary whose write to the disk blocks, and one of them takes over
+// after the grace period.
 //
 // It does not hand over, because a handover waits for the log to commit unless the log has failed,
-// and this sync may still return. If it does so before the takeover, the primary goes on, and no
-// client loses its connection. To the replicas all this is a loss of messages, so safety does not
-// depend on it.
+// and the obstacle may still go away. If it does so before the takeover, the primary goes on, and
+// no client loses its connection. To the replicas all this is a loss of messages, so safety does
+// not depend on it.
 
-// ownSync is the primary's record of its own disk.
-type ownSync struct {
-	// behind counts the consecutive beats in which the node has synced nothing, although a replica
-	// that could replace it has synced more.
-	behind int
-	// aside is set while the node stands aside.
-	aside bool
+// standAside is the primary's record of what keeps it from accepting writes.
+type standAside struct {
+	// unsynced counts the consecutive beats in which writes have waited for this node's disk, and
+	// would not have at a successor.
+	unsynced int
+	// uncommitted does the same for a change of the in-sync set.
+	uncommitted int
+	// forDisk and forVoters are set while the node stands aside for these two reasons.
+	forDisk, forVoters bool
 }
 
-// watchOwnSync updates ownSync at each beat. If no replica has taken over after handoverBeats, the
-// primary serves reads for as long again before it tries once more.
-func (m *Machine) watchOwnSync() {
-	s := &m.primary.ownSync
-	if !m.holdsUpSuccessor() {
-		*s = ownSync{}
-		return
-	}
-	s.behind++
-	overdue := s.behind - m.syncBeats(m.log.since(m.durable))
-	aside := overdue > 0 && overdue%(2*handoverBeats) < handoverBeats
-	if aside && !s.aside {
+func (s *standAside) active() bool { return s.forDisk || s.forVoters }
+
+// changeBeats is how long a change of the in-sync set may take. It allows for the election of a
+// raft leader, because the member that must leave the set may have been the last one.
+const changeBeats = 3 * beats
+
+// watchObstacles decides at each beat whether the primary stands aside.
+func (m *Machine) watchObstacles() {
+	s := &m.primary.aside
+	before := *s
+	s.unsynced = countWhile(m.syncHoldsUpSuccessor(), s.unsynced)
+	s.uncommitted = countWhile(m.changeHoldsUpSuccessor(), s.uncommitted)
+	s.forDisk = isSilentAfter(s.unsynced - m.syncBeats(m.syncingBytes()))
+	s.forVoters = isSilentAfter(s.uncommitted - changeBeats)
+	if s.forDisk && !before.forDisk {
 		m.Marks.Hit(marks.PrimaryStandsAside)
 		m.report(step.SyncHangs, wire.NodeID{})
 	}
-	s.aside = aside
+	if s.forVoters && !before.forVoters {
+		m.Marks.Hit(marks.PrimaryLacksVoters)
+		m.report(step.ChangeUncommitted, wire.NodeID{})
+	}
 }
 
-// holdsUpSuccessor reports whether commits wait for this primary's sync, and would not if a replica
-// took over.
-func (m *Machine) holdsUpSuccessor() bool {
+func countWhile(holds bool, count int) int {
+	if holds {
+		return count + 1
+	}
+	return 0
+}
+
+// isSilentAfter reports whether a primary stands aside that many beats after it has begun to. If no
+// replica has taken over after handoverBeats, it serves reads for as long before it tries again.
+func isSilentAfter(elapsed int) bool { return elapsed > 0 && elapsed%(2*handoverBeats) < handoverBeats }
+
+// syncHoldsUpSuccessor reports whether writes wait for this primary's sync, and would not if a
+// replica took over.
+func (m *Machine) syncHoldsUpSuccessor() bool {
 	// A replica keeps the old primary in the set if too few members would remain.
 	dispensable := len(m.shard.InSync) > m.options.Minimum
-	if !m.options.Always || m.fitness == Stalled || !m.labeled || !dispensable {
+	if m.fitness == Stalled || !m.labeled || !dispensable {
 		return false
 	}
 	// Entries from before a change of appendfsync may be committed, but not synced.
 	settled := max(m.durable, m.committed)
-	isAhead := func(f *follower) bool { return f.durable > settled && m.isWilling(f) && m.isIntact(f) }
+	isFaster := func(f *follower) bool {
+		isAhead := m.options.Always && f.durable > settled
+		// A replica whose own sync is overdue is Impaired, and so not willing.
+		return (isAhead || m.overdue.is) && m.isWilling(f) && m.isIntact(f)
+	}
 	// This node's vote would wait for the same disk.
 	votes := func(id wire.NodeID) bool { return id != m.start.Self && !m.hasFailed(id) }
-	return slices.ContainsFunc(m.primary.others, isAhead) && m.config.HasQuorum(votes)
+	return slices.ContainsFunc(m.primary.others, isFaster) && m.config.HasQuorum(votes)
 }
 
-// onOwnSync records that the primary's disk has synced more entries.
+// changeHoldsUpSuccessor reports whether writes wait for a change of the in-sync set while a
+// replica could take over. That replica may reach the voters although this node does not.
+func (m *Machine) changeHoldsUpSuccessor() bool {
+	p := m.primary
+	canSucceed := func(f *follower) bool { return m.isWilling(f) && m.isIntact(f) && !f.stalled() }
+	if !p.owned || !slices.ContainsFunc(p.others, m.blocksCommits) || !slices.ContainsFunc(p.others, canSucceed) {
+		return false
+	}
+	next, _ := m.wanted()
+	pending := !slices.Equal(next, m.inSyncSet()) || len(p.adding) > 0
+	// A primary that serves reads does not stop for a takeover that is known to lack a majority.
+	votes := func(id wire.NodeID) bool { return !m.hasFailed(id) }
+	return pending && (!m.Leased(m.now) || m.config.HasQuorum(votes))
+}
+
+// blocksCommits reports whether nothing commits until the in-sync set has changed for a member.
+func (m *Machine) blocksCommits(f *follower) bool {
+	listed, counts := m.counted(f.id)
+	storesNothing := f.stalled() || f.needsFullSync || f.heard.fitness == Stalled
+	return counts && (storesNothing || listed.Boot < f.boot)
+}
+
+// onOwnSync records that the primary's disk has made progress.
 func (p *primaryState) onOwnSync() {
-	p.beaconWanted = p.beaconWanted || p.ownSync.aside
-	p.ownSync = ownSync{}
+	p.beaconWanted = p.beaconWanted || p.aside.forDisk
+	p.aside.unsynced = 0
+	p.aside.forDisk = false
+}
+
+// onChangeCommitted records that the in-sync set has a new revision.
+func (p *primaryState) onChangeCommitted() {
+	p.beaconWanted = p.beaconWanted || p.aside.forVoters
+	p.aside.uncommitted = 0
+	p.aside.forVoters = false
+}
+
+// syncingBytes returns the most that the running sync of this node may have to write.
+func (m *Machine) syncingBytes() uint64 {
+	if m.options.Always {
+		return max(m.log.since(m.durable), m.overdue.bytes)
+	}
+	return m.overdue.bytes
 }
 
 // syncBeats returns how many beats a working disk may take to sync that many bytes.

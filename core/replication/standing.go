@@ -20,8 +20,8 @@ type Fitness uint8
 const (
 	// Fit is a member without trouble.
 	Fit Fitness = iota
-	// Impaired is a member whose node log has failed or whose disk is nearly full. It still stores
-	// entries and stays in sync, but is not chosen as a successor.
+	// Impaired is a member whose node log has failed, whose disk is nearly full or whose sync is
+	// overdue. It stays in sync while it stores entries, but is not chosen as a successor.
 	Impaired
 	// Stopping is a member that is about to shut down. It leaves the in-sync set, and acknowledges
 	// entries until it has.

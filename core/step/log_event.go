@@ -131,6 +131,11 @@ const (
 
 	// SyncHangs is logged by a primary that stands aside.
 	SyncHangs
+	// ChangeUncommitted is logged by a primary that stands aside for lack of the voters.
+	ChangeUncommitted
+	// Events about a sync of the data log that takes too long.
+	SyncOverdue
+	SyncReturned
 	logEventKinds
 )
 
@@ -214,6 +219,10 @@ var logMessages = [logEventKinds]struct {
 	DataExceedMemory:    {LogWarning, "the data of this node exceed maxmemory: as a primary, it evicts keys or refuses writes"},
 
 	SyncHangs: {LogWarning, "the disk hangs: this primary pauses writes and falls silent, so that a replica takes over"},
+	ChangeUncommitted: {LogWarning,
+		"the voters do not commit a change of the in-sync set: this primary falls silent, so that a replica takes over"},
+	SyncOverdue:  {LogWarning, "the disk is slow: this node acknowledges no write until it has synced the earlier ones"},
+	SyncReturned: {LogNotice, "the disk has synced the overdue writes"},
 
 	DiskReserveLeft: {LogNotice, "the disk has room again"},
 	DiskReserveMissing: {LogWarning,

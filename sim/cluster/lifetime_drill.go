@@ -36,6 +36,8 @@ type drill struct {
 
 var drills = map[string]func(*drill){
 	"hanging-disk":     (*drill).hangDisk,
+	"hanging-shard":    (*drill).hangShard,
+	"distant-voters":   (*drill).cutOffFromVoters,
 	"stalling-replica": (*drill).stallReplica,
 	"attrition":        (*drill).loseThreeVoters,
 	"distant-leader":   (*drill).failOverWithoutLeader,
@@ -122,16 +124,78 @@ func (d *drill) configure(name, value string) {
 	}
 }
 
-// hangDisk tests that a shard goes on without a member whose syncs hang under appendfsync always.
-func (d *drill) hangDisk() {
+// hangDisks makes the syncs of some nodes hang, unless their disks are too fast for that.
+func (d *drill) hangDisks(nodes ...int) (repair func(), ok bool) {
 	const slowdown = 1000
-	hangs := slowdown*d.Config.Nodes[d.node].DiskLatency >= 5*time.Second
-	if d.skips(d.Config.AppendFsync != FsyncAlways || !hangs) {
+	leastSync := 5 * time.Second
+	if d.Config.AppendFsync != FsyncAlways { // a sync is overdue only after some seconds
+		leastSync = 20 * time.Second
+	}
+	tooFast := func(i int) bool { return slowdown*d.Config.Nodes[i].DiskLatency < leastSync }
+	if d.skips(!keepsData(d.Config.AppendFsync) || slices.ContainsFunc(nodes, tooFast)) {
+		return nil, false
+	}
+	return d.begin(sim.Fault{Kind: sim.FaultDiskSlow, Amount: slowdown}, nodes...), true
+}
+
+// hangDisk tests that a shard goes on without a member whose syncs hang.
+func (d *drill) hangDisk() {
+	repair, ok := d.hangDisks(d.node)
+	if !ok {
 		return
 	}
-	repair := d.begin(sim.Fault{Kind: sim.FaultDiskSlow, Amount: slowdown}, d.node)
-	d.expectService()
+	if d.Config.AppendFsync == FsyncNever {
+		d.call(d.node, "BGREWRITEAOF") // it ends with a sync
+	}
+	d.require("survival", "the member whose syncs hang is still in sync", servesWithin, func() bool {
+		d.expectService()
+		shard, _ := d.newestState().ShardOf(d.ids[d.node])
+		return !slices.Contains(shard.InSync, d.ids[d.node])
+	})
 	repair()
+}
+
+// hangShard tests the bound of appendfsync everysec: a shard acknowledges two seconds of writes at
+// most while none of its disks syncs.
+func (d *drill) hangShard() {
+	const bound, slack = 2 * time.Second, 300 * time.Millisecond
+	if d.skips(d.Config.AppendFsync != FsyncEverySecond) {
+		return
+	}
+	repair, ok := d.hangDisks(append(slices.Clone(d.replicas), d.primary)...)
+	if !ok {
+		return
+	}
+	began := d.World.Now()
+	for !d.World.Ended() && d.call(d.primary, "SET", "{"+d.key+"}unsynced", "1").ok {
+		took := d.World.Now() - began
+		d.expect(took <= bound+slack, "a write is acknowledged %v after the last sync", took)
+		d.wait(lifetimePoll)
+	}
+	repair()
+}
+
+// cutOffFromVoters tests that a replica takes over from a primary that must remove another one
+// from the in-sync set, but reaches no voter.
+func (d *drill) cutOffFromVoters() {
+	voters := d.newestState().Voters()
+	at := slices.IndexFunc(d.replicas, func(i int) bool { return !slices.Contains(voters, d.ids[i]) })
+	if d.skips(at < 0 || len(d.replicas) < 2 || len(voters) < 5) {
+		return
+	}
+	successor, dead := d.replicas[at], d.replicas[(at+1)%len(d.replicas)]
+	var unreached []string
+	for _, i := range d.othersThan(d.primary) {
+		if i != successor {
+			unreached = append(unreached, d.hosts[i].Name())
+		}
+	}
+	d.lost = []int{d.primary, dead}
+	restart := d.begin(sim.Fault{Kind: sim.FaultKill}, dead)
+	reconnect := d.begin(sim.Fault{Kind: sim.FaultPartition, Peers: unreached}, d.primary)
+	d.expectService()
+	reconnect()
+	restart()
 }
 
 // failDisk tests that a shard goes on without a member whose disk rejects all writes.

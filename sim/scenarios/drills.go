@@ -35,6 +35,7 @@ func (s *builder) drawDrills() {
 		s.drillShard, s.drillShard, s.drillAttrition, s.drillSuccession, s.drillZones, s.drillReshaping, s.drillRecovery,
 		s.drillRejectedWrites, s.drillHandovers, s.drillLateCommits, s.drillLostPurge, s.drillDepartures, s.drillSpare, s.drillStaleSeed,
 		s.drillDepartures, s.drillSpare, s.drillSpare, s.drillClients, s.drillClients, s.drillClients,
+		s.drillHangingDisks, s.drillHangingDisks, s.drillDistantVoters,
 	)()
 }
 
@@ -85,6 +86,28 @@ func (s *builder) drillShard() {
 	node := s.anyNode()
 	drill(node, "hanging-disk")
 	drill(node, oneOf(s.random, "hanging-disk", "stalling-replica", "stalling-replica"))
+}
+
+// drillHangingDisks makes syncs hang under the policies that do not wait for them.
+func (s *builder) drillHangingDisks() {
+	s.limitTo(20 * time.Second)
+	s.beginDrills(oneOf(s.random, lifetimeShape{nodes: 4}, lifetimeShape{nodes: 3, standalone: true}))
+	s.config.AppendFsync = oneOf(s.random, cluster.FsyncEverySecond, cluster.FsyncEverySecond, cluster.FsyncNever)
+	for i := range s.config.Nodes {
+		s.config.Nodes[i].DiskLatency = s.random.Duration(20*time.Millisecond, 25*time.Millisecond)
+	}
+	name := "hanging-disk"
+	if s.config.AppendFsync == cluster.FsyncEverySecond {
+		name = oneOf(s.random, name, "hanging-shard")
+	}
+	s.lifetimeStep("DRILL", s.anyNode(), name, "1ms")
+}
+
+// drillDistantVoters has a shard with more members than there are voters.
+func (s *builder) drillDistantVoters() {
+	s.limitTo(12 * time.Second)
+	s.beginDrills(lifetimeShape{nodes: 6, standalone: true})
+	s.lifetimeStep("DRILL", s.anyNode(), "distant-voters", "1ms")
 }
 
 // drillDepartures makes members step aside, or keep their roles, in the ways that need no timeout.

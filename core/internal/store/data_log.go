@@ -28,6 +28,7 @@ type dataLog struct {
 	integrity integrity
 	link      logLink
 	index     logIndex
+	watch     syncWatch
 
 	at       *step.Current
 	settings *settings.Settings
@@ -93,6 +94,7 @@ func (d *dataLog) emitRecords(commits *Commits) {
 			return
 		}
 		d.index.add(position, bytes)
+		d.watch.onAppended(d.at.Now, position, d.log.Kept())
 		acknowledged := commits.acknowledges(bytes)
 		effect := step.Effect{
 			Kind: step.Append, Acknowledged: acknowledged, Log: step.DataLog, Position: position, Bytes: bytes,

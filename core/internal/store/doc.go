@@ -28,6 +28,7 @@
 //	integrity.go      integrity: what the log would be worth after a restart
 //	identity.go       logLink: how the node log recognizes its data log
 //	backlog.go        backlog: backpressure from a slow disk
+//	sync_watch.go     syncWatch: a sync that takes too long
 //	rewrite.go        Rewriter: when the log is rewritten
 //	dumps.go          Dumps: the position and the labels in an RDB file
 //	ownership.go      Copies: when stale keys are deleted and labels are written

@@ -92,6 +92,7 @@ func (s *Store) Persisted(position uint64, written bool) {
 		s.synced = max(s.synced, position)
 	}
 	s.log.Persisted(position)
+	s.watch.onPersisted(position, s.log.Kept())
 	s.entries.reportPersisted()
 	s.LinkLogs()
 	s.Rewriter.finish()
@@ -102,6 +103,7 @@ func (s *Store) Persisted(position uint64, written bool) {
 	}
 	s.integrity.sync(s.synced)
 	s.saveFlag()
+	s.updateOverdue()
 	s.host.Persisted()
 	if s.backlog.level != noBacklog {
 		s.updateBacklog()
@@ -119,6 +121,7 @@ func (s *Store) Failed(reason string) {
 	s.Commits.holdParked()
 	s.integrity.fail(s.syncsAlways())
 	s.saveFlag()
+	s.stopWatchingSync()
 	s.updateStatus()
 	s.at.Log(step.LogEvent{Event: step.DataFailed, Details: []step.LogField{{Name: "error", Value: reason}}})
 	s.updateBacklog() // writers held by the backlog are refused now
@@ -175,6 +178,7 @@ func (s *Store) SettingsChanged() {
 		s.replicate()
 		s.log.Close()
 		s.integrity.handle(turnedOff)
+		s.stopWatchingSync()
 		s.host.LogClosed()
 	}
 	if s.machine != nil && s.Commits.needsAcks() {

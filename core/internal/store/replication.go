@@ -208,6 +208,7 @@ func (s *Store) advanceReplication(serving, migrating bool) {
 		return
 	}
 	s.machine.SetCanAck(s.canAck())
+	s.machine.SetSyncOverdue(s.watch.overdue, uint64(s.watch.syncing), s.backlog.level == fullBacklog)
 	s.Failovers.reportFitness(s.Rewriter.machine.Running())
 	s.machine.Executed(s.counters.Commands)
 	s.machine.Congest(s.fullSyncAwaitsDisk(s.machine.Incomplete()) || s.Congested())

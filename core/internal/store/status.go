@@ -42,7 +42,8 @@ type logStatus struct {
 	// ReserveReached is set while the disk is so full that only deletions are accepted
 	// (reserve.go).
 	ReserveReached bool
-	// BacklogFull is set while writes wait for the disk (backlog.go).
+	// BacklogFull is set while writes wait for the disk, because the unpersisted records are too
+	// many (backlog.go) or too old (sync_watch.go).
 	BacklogFull bool
 	// RepliesWait is set if writes commit later than they are executed: when they are synced, or
 	// when the replicas have them.
@@ -97,7 +98,7 @@ func (s *Store) currentStatus() Status {
 		Loading:        s.integrity.loading(),
 		LogFailed:      s.integrity.failed(),
 		ReserveReached: s.Rewriter.reserve.reached,
-		BacklogFull:    s.backlog.level == fullBacklog,
+		BacklogFull:    s.backlog.level == fullBacklog || s.watch.overdue,
 		RepliesWait:    s.log.Waits(),
 		Stopping:       s.stopping,
 	}

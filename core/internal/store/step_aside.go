@@ -22,7 +22,7 @@ func (f *Failovers) fitness() replication.Fitness {
 		return replication.Stalled
 	case f.leaving:
 		return replication.Stopping
-	case nodeLogFailed, f.Status.ReserveReached:
+	case nodeLogFailed, f.Status.ReserveReached, f.data.watch.overdue:
 		return replication.Impaired
 	}
 	return replication.Fit

@@ -186,7 +186,7 @@ func (s *Store) AdvanceDeadline() time.Duration {
 
 // NextDeadline returns when the store needs a step, or Never. See also AckWaits.Deadline.
 func (s *Store) NextDeadline() time.Duration {
-	deadline := s.Lease.timeoutAt()
+	deadline := min(s.Lease.timeoutAt(), s.syncDeadline())
 	if !s.held && !s.rewriteWaits() {
 		deadline = min(deadline, s.Rewriter.machine.Deadline(s.counters.Commands))
 	}

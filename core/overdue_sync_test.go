@@ -1,0 +1,101 @@
+package core
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/settings"
+)
+
+// hangDisks stops the data logs of the given nodes. pass advances time while the others work.
+func (g *testGroup) hangDisks(hung ...int) (pass func(time.Duration)) {
+	g.prompt, g.slow = false, true
+	return func(d time.Duration) {
+		for range d / (50 * time.Millisecond) {
+			g.advance(50 * time.Millisecond)
+			for i, h := range g.nodes {
+				if !slices.Contains(hung, i) {
+					h.persistData()
+				}
+			}
+		}
+		g.settle()
+	}
+}
+
+// overdueAfter is when a sync is overdue under each policy that acknowledges unsynced writes.
+var overdueAfter = map[string]time.Duration{settings.FsyncEverySecond: 2 * time.Second, settings.FsyncNever: 6 * time.Second}
+
+func TestOverdueSyncPausesWrites(t *testing.T) {
+	g := newUnreplicatedGroup(t, func() Options { return dataOptions(settings.FsyncEverySecond) })
+	h, pass := g.nodes[0], g.hangDisks(0)
+	g.expect(0, "SET a 1", replyOK)
+	pass(1900 * time.Millisecond)
+	g.expect(0, "SET a 2", replyOK)
+	pass(100 * time.Millisecond)
+	h.open(1)
+	h.send(1, request("SET", "a", "3"))
+	pass(time.Second)
+	g.expect(0, "GET a", "$1\r\n2\r\n")
+	if got, why := h.take(1), h.node.WhyNotReady(); got != "" || !strings.Contains(why, "the disk hangs") {
+		t.Fatalf("the write got %q, and the node is not ready because %q", got, why)
+	}
+	h.persistData()
+	if g.settle(); h.take(1) != replyOK || h.node.WhyNotReady() != "" {
+		t.Error("the node does not go on after the sync")
+	}
+}
+
+func TestReplicaReplacesAPrimaryWhoseSyncIsOverdue(t *testing.T) {
+	for policy, limit := range overdueAfter {
+		g := newReplicatedGroup(t, func() Options { return dataOptions(policy) })
+		pass := g.hangDisks(0)
+		g.expect(0, "SET a 1", replyOK)
+		if pass(limit + 3200*time.Millisecond); !g.isPrimary(1) {
+			t.Fatalf("%s: the shard is %+v", policy, g.ownShard(1))
+		}
+		g.expect(1, "INCR a", ":2\r\n")
+	}
+}
+
+func TestReplicaWhoseSyncIsOverdueLeavesAndQueuesNoMore(t *testing.T) {
+	const unpersisted, size = 100_000, 10_000
+	for policy, limit := range overdueAfter {
+		g := newReplicatedGroup(t, func() Options {
+			options := dataOptions(policy)
+			options.Limits.Unpersisted = unpersisted
+			return options
+		})
+		pass := g.hangDisks(1)
+		g.expect(0, "SET a 1", replyOK)
+		pass(limit)
+		g.expect(0, "SET a 2", "")
+		if pass(1500 * time.Millisecond); g.nodes[0].take(0) != replyOK || len(g.ownShard(0).InSync) != 1 {
+			t.Fatalf("%s: the shard is %+v", policy, g.ownShard(0))
+		}
+		for range 30 {
+			g.expect(0, "SET a "+strings.Repeat("x", size), replyOK)
+			pass(50 * time.Millisecond)
+		}
+		if kept := g.nodes[1].node.DataLog().Kept(); kept > unpersisted+2*size {
+			t.Errorf("%s: %d bytes queue for the replica's disk", policy, kept)
+		}
+		g.prompt = true
+		g.awaitInSync(2)
+	}
+}
+
+// A failover would gain nothing, and a replica that left the set could not take over later.
+func TestShardStaysAsItIsWhileAllSyncsAreOverdue(t *testing.T) {
+	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncEverySecond) })
+	pass := g.hangDisks(0, 1)
+	g.expect(0, "SET a 1", replyOK)
+	pass(8 * time.Second)
+	g.expect(0, "GET a", "$1\r\n1\r\n")
+	g.expect(0, "SET a 2", "")
+	if shard := g.ownShard(0); !g.isPrimary(0) || len(shard.InSync) != 2 {
+		t.Errorf("the shard is %+v", shard)
+	}
+}
