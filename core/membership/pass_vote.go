@@ -24,8 +24,7 @@ func (n *Node) PassVote() (waits bool) {
 	case n.voting.proposing:
 		return true
 	case !slices.Contains(voters, n.self):
-		// Raft counts this node until the new voters have caught up and know of its removal.
-		return n.raft.machine.Role() != consensus.Observer
+		return n.awaitsRemovalFromRaft()
 	}
 	choice := topology.ChooseVoters(n.state, n.fitnessWithoutSelf)
 	unwilling := func(id wire.NodeID) bool { return n.state.Excluded(id) && !slices.Contains(voters, id) }
@@ -35,6 +34,16 @@ func (n *Node) PassVote() (waits bool) {
 	n.options.Marks.Hit(marks.VotePassed)
 	n.proposeVoters(choice)
 	return n.voting.proposing
+}
+
+// awaitsRemovalFromRaft reports whether raft still counts this node, and the new voters can catch
+// up. The node does not wait for all voters to confirm its removal, which may take an election
+// timeout, because the leader tells them at the same time.
+func (n *Node) awaitsRemovalFromRaft() bool {
+	group := n.raft.machine.Status()
+	removed := group.Role == consensus.Observer || group.Role == consensus.Leaving
+	neverVotes := func(id wire.NodeID) bool { return !slices.Contains(group.Voters, id) && n.Health(id) == topology.Failed }
+	return !removed && !slices.ContainsFunc(n.state.Voters(), neverVotes)
 }
 
 // fitnessWithoutSelf rates a node as a voter after this one has stopped. Unlike fitness it does not

@@ -93,6 +93,7 @@ func (s *builder) drillHangingDisks() {
 	s.limitTo(20 * time.Second)
 	s.beginDrills(oneOf(s.random, lifetimeShape{nodes: 4}, lifetimeShape{nodes: 3, standalone: true}))
 	s.config.AppendFsync = oneOf(s.random, cluster.FsyncEverySecond, cluster.FsyncEverySecond, cluster.FsyncNever)
+	s.config.VoterReplacement = time.Minute // longer than a sync hangs
 	for i := range s.config.Nodes {
 		s.config.Nodes[i].DiskLatency = s.random.Duration(20*time.Millisecond, 25*time.Millisecond)
 	}
