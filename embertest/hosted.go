@@ -23,9 +23,9 @@ type hosted struct {
 	// mutex guards the following fields. Only one goroutine runs at a time, but the race detector
 	// does not know that.
 	mutex sync.Mutex
-	// mains has the program of each machine, and relays the queue of each that only dials.
-	mains  map[string]func()
-	relays map[string]chan func()
+	// programs has the program of each machine, and relays the queue of each that only dials.
+	programs map[string]goroutines.Program
+	relays   map[string]chan func()
 	// waiting has the calls of do that the world has not applied yet.
 	waiting  []func()
 	returned bool
@@ -43,14 +43,14 @@ func runHosted(t *testing.T, seeds sweep.Range, options Options, f func(*testing
 	}
 	b := &blueprint{options: options, node: node, began: worldEpoch()}
 	h := &hosted{relays: map[string]chan func(){}}
-	h.mains = map[string]func(){appHost: func() {
+	h.programs = map[string]goroutines.Program{appHost: {Main: func() {
 		// In a subtest, the cleanups of f run inside the simulation.
 		t.Run(appHost, func(t *testing.T) { f(t, newSim(t, h, b, h.world.addrs)) })
 		h.mutex.Lock()
 		h.returned = true
 		h.mutex.Unlock()
 		select {}
-	}}
+	}}}
 	s := goroutines.Simulation{
 		Draw:     func(uint64) sim.Script { return sim.Script{Settings: slices.Clone(drawnChaos)} },
 		Build:    func(config sim.Config, script sim.Script) (*sim.World, error) { return h.build(b, config, script) },
@@ -77,17 +77,17 @@ func (h *hosted) build(b *blueprint, config sim.Config, script sim.Script) (_ *s
 
 func (h *hosted) bootMachine(w *world, host *sim.Host) sim.Process {
 	h.mutex.Lock()
-	main := h.mains[host.Name()]
+	program, exists := h.programs[host.Name()]
 	h.mutex.Unlock()
-	if main == nil {
+	if !exists {
 		queue := h.relayQueue(host.Name())
-		main = func() {
+		program.Main = func() {
 			for call := range queue {
 				go call()
 			}
 		}
 	}
-	return bootMachine(w, host, main)
+	return bootMachine(w, host, program)
 }
 
 // run runs the world until the test's function has returned. It applies actions between events.
@@ -133,9 +133,10 @@ func (h *hosted) do(a action) (err error) {
 }
 
 // boot implements driver.
-func (h *hosted) boot(host string, main func()) error {
+func (h *hosted) boot(host string, program goroutines.Program) error {
 	return h.do(func(w *world) error {
-		if main == nil || slices.Contains(w.clients, host) {
+		hasProgram := program.Main != nil || program.Package != ""
+		if !hasProgram || slices.Contains(w.clients, host) {
 			return fmt.Errorf("the machine %q exists, or has no program", host)
 		}
 		if err := w.addClient(host); err != nil {
@@ -144,7 +145,7 @@ func (h *hosted) boot(host string, main func()) error {
 		w.crashable = append(w.crashable, host)
 		h.mutex.Lock()
 		defer h.mutex.Unlock()
-		h.mains[host] = main
+		h.programs[host] = program
 		return nil
 	})
 }

@@ -18,11 +18,11 @@ type machine struct {
 	arrived []sim.Event
 }
 
-func bootMachine(w *world, h *sim.Host, main func()) *machine {
+func bootMachine(w *world, h *sim.Host, program goroutines.Program) *machine {
 	m := &machine{}
 	m.gateway = newGateway(w, h, m)
-	listen := func(port uint16) transport.Bus { return followedBus{h.Listen(port), m.gateway} }
-	m.program = goroutines.Program{Main: main, Listen: listen}.Boot(h)
+	program.Listen = func(port uint16) transport.Bus { return followedBus{h.Listen(port), m.gateway} }
+	m.program = program.Boot(h)
 	return m
 }
 

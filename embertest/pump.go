@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines"
 )
 
 // pump connects a world to an application in a synctest bubble. Its goroutine sleeps until the
@@ -211,6 +212,6 @@ func (p *pump) closed(number int, reason error) {
 }
 
 // boot implements driver.
-func (p *pump) boot(string, func()) error {
+func (p *pump) boot(string, goroutines.Program) error {
 	return errors.New("the application can crash only if its package has this line:\n\tfunc TestMain(m *testing.M) { goroutines.Main(m) }")
 }

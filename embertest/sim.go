@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines"
 )
 
 // A Sim is a simulated cluster, made by [Run] or [Sweep]. Its nodes run Ember's real code on
@@ -29,8 +30,8 @@ type driver interface {
 	do(a action) error
 	// dialer returns the dial function of a machine that exists.
 	dialer(host string) dialFunc
-	// boot adds a machine that runs main.
-	boot(host string, main func()) error
+	// boot adds a machine that runs a program.
+	boot(host string, program goroutines.Program) error
 }
 
 // newSim waits until the cluster of a world is ready.
@@ -51,7 +52,14 @@ func newSim(t *testing.T, d driver, b *blueprint, addrs []string) *Sim {
 // Boot needs goroutines.Main in the package's TestMain. See [Run].
 func (s *Sim) Boot(host string, main func()) {
 	s.t.Helper()
-	s.must("Boot", s.driver.boot(host, main))
+	s.must("Boot", s.driver.boot(host, goroutines.Program{Main: main}))
+}
+
+// BootPackage is like Boot for a main package, in a form of [goroutines.Host.Package], and its
+// arguments. Each boot is a process of its own, so machines share no package variables.
+func (s *Sim) BootPackage(host, pkg string, args ...string) {
+	s.t.Helper()
+	s.must("BootPackage", s.driver.boot(host, goroutines.Program{Package: pkg, Args: args}))
 }
 
 // Dialer returns a function like [Cluster.Dial] whose connections come from the named machine, so

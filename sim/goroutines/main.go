@@ -21,6 +21,7 @@ const (
 	binaryVariable  = "SIM_BINARY"  // where Main keeps the patched test binary
 	rebuiltVariable = "SIM_REBUILT" // set for the patched test binary
 	coverVariable   = "SIM_COVER"   // in the patched test binary, the flags with which it measures coverage
+	sourceVariable  = "SIM_SOURCE"  // in the patched test binary, the directory in which it was built
 	testVariable    = "SIM_TEST"    // in a worker, the name of the test whose run it performs
 )
 
@@ -89,7 +90,8 @@ func runPatched() error {
 		return err
 	}
 	tests := exec.Command(binary, os.Args[1:]...)
-	tests.Env = append(os.Environ(), rebuiltVariable+"="+binary, coverVariable+"="+strings.Join(coverage, " "))
+	tests.Env = append(os.Environ(), rebuiltVariable+"="+binary)
+	tests.Env = append(tests.Env, coverVariable+"="+strings.Join(coverage, " "), sourceVariable+"="+packageDirectory)
 	tests.Stdin, tests.Stdout, tests.Stderr = os.Stdin, os.Stdout, os.Stderr
 	kernel.EndWithParent(tests)
 	if err := tests.Run(); err != nil {

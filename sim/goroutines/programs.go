@@ -1,6 +1,7 @@
 package goroutines
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -18,6 +19,10 @@ import (
 // programsSuffix, after the path of the patched test binary, names the directory of the programs
 // that its tests have built. Main removes it whenever it builds that binary.
 const programsSuffix = ".programs"
+
+// sourceDirectory is where the go command looks for packages, even if a test has started this binary
+// again in another directory.
+var sourceDirectory = cmp.Or(os.Getenv(sourceVariable), packageDirectory)
 
 // executable returns the program that a host's child process runs: a package's, or else the test
 // binary if isolated is set. It returns "" for a host without a process of its own.
@@ -84,21 +89,21 @@ func buildProgram(pkg, path string) error {
 
 // programCommand returns the go command that writes a package's program to a directory.
 func programCommand(pkg, output string) (*exec.Cmd, error) {
-	directory, target := packageDirectory, pkg
+	directory, target := sourceDirectory, pkg
 	isDirectory := build.IsLocalImport(pkg) || filepath.IsAbs(pkg)
 	if isDirectory { // it may belong to another module
 		if directory, target = pkg, "."; !filepath.IsAbs(pkg) {
-			directory = filepath.Join(packageDirectory, pkg)
+			directory = filepath.Join(sourceDirectory, pkg)
 		}
 		if info, err := os.Stat(directory); err != nil || !info.IsDir() {
-			return nil, fmt.Errorf("the package %s is no directory. A relative path starts at the directory of the test, %s", pkg, packageDirectory)
+			return nil, fmt.Errorf("the package %s is no directory. A relative path starts at that of the test, %s", pkg, sourceDirectory)
 		}
 	}
 	verb, flags := "build", []string{"-o", output + "/"}
 	switch {
 	case !isDirectory && strings.Contains(pkg, "@"):
 		verb, flags = "install", nil
-	case moduleRoot(directory) == moduleRoot(packageDirectory):
+	case moduleRoot(directory) == moduleRoot(sourceDirectory):
 		// Another version of the module must not count, because its lines are others.
 		flags = append(flags, strings.Fields(os.Getenv(coverVariable))...)
 	}

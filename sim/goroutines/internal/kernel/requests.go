@@ -3,7 +3,7 @@
 package kernel
 
 import (
-	"fmt"
+	"cmp"
 	"net/netip"
 	"os"
 	"slices"
@@ -40,7 +40,8 @@ func (p *process) request(name string, argument any) any {
 	case handlerPanic:
 		p.handlerPanicked(argument)
 	case "unsupported":
-		p.unsupported(argument.(string), fmt.Sprint("the program uses what is not simulated: ", argument))
+		name := argument.(string)
+		p.unsupported(name, cmp.Or(advice[name], "the program uses what is not simulated: "+name))
 	case "getenv":
 		if i := p.findVariable(argument.(string)); i >= 0 {
 			_, value, _ := strings.Cut(p.environment[i], "=")
@@ -92,6 +93,12 @@ func (p *process) request(name string, argument any) any {
 		panic("kernel: unknown request " + name)
 	}
 	return nil
+}
+
+// advice has the way out of what the overlay reports as unsupported.
+var advice = map[string]string{
+	"cgo":           "C code would run outside the simulation. Many libraries do without it under CGO_ENABLED=0",
+	"child process": "a host has only one process. Run the other program as a host of its own",
 }
 
 // lookUp resolves a name. It takes no time and is not subject to faults.
