@@ -32,6 +32,8 @@ func (s *socket) events() uint32 {
 		return s.epoll.events()
 	case s.kind == kindEventfd:
 		return s.eventfd.events()
+	case s.kind == kindNetlink:
+		return eventsIf(len(s.stream.input) > 0, readable) | writable
 	case s.isPipe():
 		return s.pipeEvents()
 	case s.listening:

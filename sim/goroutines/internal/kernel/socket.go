@@ -24,6 +24,7 @@ const (
 	kindPipeWriter
 	kindEventfd
 	kindEpoll
+	kindNetlink
 )
 
 // A socket is anything but a file that a descriptor can refer to. Besides the sockets proper, that
@@ -178,8 +179,8 @@ func (p *process) kindOf(c *call) (socketKind, unix.Errno) {
 		return kindUnixPacket, 0
 	case family == unix.AF_UNIX && style == unix.SOCK_DGRAM:
 		return kindUnixDatagram, 0
-	case family == unix.AF_NETLINK:
-		return 0, p.unsupported("socket type", "netlink sockets are not simulated, but net.Interfaces and net.InterfaceAddrs are")
+	case family == unix.AF_NETLINK && protocol == unix.NETLINK_ROUTE && c.number == unix.SYS_SOCKET:
+		return kindNetlink, 0
 	}
 	return 0, p.unsupported("socket type", fmt.Sprintf("only TCP, UDP and Unix sockets are simulated, not raw, ICMP or other sockets "+
 		"(family %d, type %d, protocol %d)", family, style, protocol))
@@ -237,6 +238,9 @@ func (p *process) resetBacklog(listener *socket) {
 
 // socketCall answers a call on a socket, and waits if that is blocking.
 func (p *process) socketCall(s *socket, c *call) (int, unix.Errno) {
+	if s.kind == kindNetlink {
+		return p.netlinkCall(s, c)
+	}
 	switch c.number {
 	case unix.SYS_SETSOCKOPT:
 		return 0, p.setOption(s, option{c.int(1), c.int(2)}, slices.Clone(c.bytes(3)))
