@@ -10,6 +10,7 @@ import (
 	"sync"
 	"syscall"
 	"time"
+	"unsafe"
 )
 
 func init() {
@@ -42,6 +43,11 @@ func init() {
 			before := signal.Ignored(syscall.SIGTERM)
 			signal.Ignore(syscall.SIGTERM)
 			return say(before, signal.Ignored(syscall.SIGTERM), syscall.Kill(os.Getpid(), syscall.SIGTERM))
+		}},
+		"signal-ignored-with-sigaction": {run: func() string {
+			action := [4]uintptr{1} // SIG_IGN
+			_, _, errno := syscall.RawSyscall6(syscall.SYS_RT_SIGACTION, uintptr(syscall.SIGTERM), uintptr(unsafe.Pointer(&action)), 0, 8, 0, 0)
+			return say(int(errno), syscall.Kill(os.Getpid(), syscall.SIGTERM))
 		}},
 		"signal-to-self": {run: func() string {
 			ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGUSR1)

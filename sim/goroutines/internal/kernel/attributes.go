@@ -45,6 +45,8 @@ func (p *process) processCall(c *call) (int, unix.Errno) {
 		return previous, 0
 	case unix.SYS_EXIT_GROUP:
 		p.exitWith(c.int(0))
+	case unix.SYS_RT_SIGACTION:
+		return 0, p.setAction(c)
 	case unix.SYS_KILL:
 		return 0, p.kill(c.int(0), c.int(1))
 	case unix.SYS_TGKILL:

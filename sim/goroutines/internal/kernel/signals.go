@@ -65,6 +65,21 @@ func (p *process) childSignalRequest(name string, argument any) any {
 	return nil
 }
 
+// setAction answers rt_sigaction. A program can only restore the default action or ignore a signal,
+// as etcd does before it ends itself with the signal that it has handled.
+func (p *process) setAction(c *call) unix.Errno {
+	const defaultAction, ignore = 0, 1
+	if c.address(1).isNull() || !c.address(2).isNull() || load[uintptr](c.address(1)) > ignore {
+		return p.refuse(c, "handlers of signals are simulated only through package os/signal")
+	}
+	one := []os.Signal{unix.Signal(c.int(0))}
+	p.signals.reset(one)
+	if load[uintptr](c.address(1)) != defaultAction {
+		p.signals.notify(nil, one)
+	}
+	return 0
+}
+
 // signal delivers a signal with the default behaviour of a Go program.
 func (p *process) signal(signal unix.Signal) {
 	handled := false
