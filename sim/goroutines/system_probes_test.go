@@ -20,9 +20,6 @@ func textOf(name string) string { return string(must(os.ReadFile(name))) }
 func init() {
 	addProbes(map[string]probe{
 		"system-user": {run: func() string {
-			if builtWith("CGO_ENABLED=1") { // package user may then call C
-				return say(strings.HasPrefix(textOf("/etc/passwd"), "root:x:0:0:"))
-			}
 			return say(must(user.Current()).Uid == strconv.Itoa(os.Getuid()), must(user.Lookup("root")).Uid, must(user.LookupGroupId("0")).Name)
 		}},
 		"system-roots": {run: func() string { return say(errorOf(x509.SystemCertPool())) }},

@@ -100,12 +100,12 @@ func (a *addressSpace) carve(start, end uintptr) []*mapping {
 	return within
 }
 
-// mustCall is realCall for a call that cannot fail.
+// mustCall is realCall for a call that fails only if the process has died.
 func (p *process) mustCall(number uintptr, args ...uintptr) uintptr {
 	var all [6]uintptr
 	copy(all[:], args)
 	result, err := p.realCall(number, all)
-	if err != 0 {
+	if err != 0 && !p.dead {
 		panic(fmt.Sprintf("kernel: %s%x: %v", callName(number), all, err))
 	}
 	return result
