@@ -104,6 +104,13 @@ var scenes = map[string]scene{
 	"kill with unread data": {
 		server: acceptAndRest, client: writeAndRead, plan: "3s kill hosts=a for=2h", want: "<nil> ECONNRESET at 3s",
 	},
+	"kill before accept": {
+		server: func() { defer must(net.Listen("tcp", ":80")).Close(); rest() },
+		client: readToEnd, plan: "3s kill hosts=a for=2h", want: "0 ECONNRESET at 3s",
+	},
+	"a reader unblocks the writer": {
+		server: func() { must(accept(":80").Write(make([]byte, 3<<20))) }, client: readToEnd, want: "3145728 <nil> at 2s",
+	},
 	"write and exit": {
 		server: func() { must(accept(":80").Write(make([]byte, 500_000))) }, client: readToEnd, want: "500000 <nil> at 2s",
 	},
@@ -176,7 +183,7 @@ var scenes = map[string]scene{
 
 func TestTwoHostsAsOnLinux(t *testing.T) {
 	if name := os.Getenv("SCENE"); name != "" {
-		performScene(t, scenes[name])
+		performScene(t, name)
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(scenes)) {
@@ -198,20 +205,26 @@ func TestTwoHostsAsOnLinux(t *testing.T) {
 	}
 }
 
-func performScene(t *testing.T, s scene) {
-	boots := 0
-	server := func() {
-		if boots++; boots > 1 {
-			rest()
-		}
-		s.server()
-	}
-	client := func() {
-		start := time.Now()
-		time.AfterFunc(30*time.Minute, func() { fmt.Fprintln(os.Stdout, "RESULT still waiting") })
-		result := s.client()
-		fmt.Fprintln(os.Stdout, "RESULT", result, "at", time.Since(start).Round(time.Second))
+func performScene(t *testing.T, name string) {
+	goroutines.Run(t, goroutines.Test{Hosts: []goroutines.Host{
+		{Name: "a", Main: sceneServer, Isolated: true, Args: []string{name}},
+		{Name: "b", Main: sceneClient, Isolated: true, Args: []string{name}},
+	}})
+}
+
+func sceneServer() {
+	if errorOf(os.Stat("/booted")) == nil {
 		rest()
 	}
-	goroutines.Run(t, goroutines.Test{Hosts: []goroutines.Host{{Name: "a", Main: server}, {Name: "b", Main: client}}})
+	check(os.Mkdir("/booted", 0o755))
+	go unix.Sync()
+	scenes[os.Args[1]].server()
+}
+
+func sceneClient() {
+	start := time.Now()
+	time.AfterFunc(30*time.Minute, func() { fmt.Fprintln(os.Stdout, "RESULT still waiting") })
+	result := scenes[os.Args[1]].client()
+	fmt.Fprintln(os.Stdout, "RESULT", result, "at", time.Since(start).Round(time.Second))
+	rest()
 }

@@ -85,6 +85,7 @@ func (q *datagramQueue) wakeSenders() {
 	q.senders = nil
 }
 
+// datagramEvents also arranges that s is notified if it is not writable now.
 func (s *socket) datagramEvents() uint32 {
 	peer := s.datagrams.peer
 	hasRoom := peer == nil || peer.closed || !peer.isFull()

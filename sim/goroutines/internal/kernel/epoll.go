@@ -48,6 +48,8 @@ func (p *process) epollControl(c *call) unix.Errno {
 	fd := c.int(2)
 	d := p.descriptor(fd)
 	switch {
+	case c.int(1) != unix.EPOLL_CTL_DEL && c.address(3).isNull():
+		return unix.EFAULT
 	case err != 0:
 		return err
 	case d == nil && !p.isOpen(fd):

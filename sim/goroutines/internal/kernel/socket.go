@@ -230,7 +230,6 @@ func (p *process) closeSocket(s *socket) {
 // resetBacklog resets the connections that a listener has not accepted.
 func (p *process) resetBacklog(listener *socket) {
 	for _, s := range listener.backlog {
-		s.stream.aborts = true
 		p.closeSocket(s)
 	}
 	listener.backlog = nil
@@ -351,6 +350,7 @@ func (p *process) accept(listener *socket, c *call, flags int) (int, unix.Errno)
 	}
 	listener.backlog = listener.backlog[1:]
 	s.nonblocking = flags&unix.SOCK_NONBLOCK != 0
+	s.stream.aborts = listener.stream.aborts
 	writeAddress(c.address(1), c.address(2), s.remote.encode(s.family))
 	return fd, 0
 }
@@ -360,7 +360,7 @@ func (p *process) admit(listener *socket, local, remote socketAddress) *socket {
 	s := p.newSocket(listener.kind, listener.family, 0)
 	s.local, s.remote, s.connected = local, remote, true
 	s.options, s.sendBuffer, s.receiveBuffer = slices.Clone(listener.options), listener.sendBuffer, listener.receiveBuffer
-	s.stream.aborts = listener.stream.aborts
+	s.stream.aborts = true // until it is accepted
 	listener.backlog = append(listener.backlog, s)
 	listener.notify(readable)
 	return s

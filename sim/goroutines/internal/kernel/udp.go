@@ -52,7 +52,7 @@ func (p *process) isBroadcast(a netip.Addr) bool {
 		return false
 	}
 	bytes := a.As4()
-	isOwnNetwork := a.IsLoopback() || bytes[0] == p.host.Address().As4()[0]
+	isOwnNetwork := a.IsLoopback() || bytes[0] == p.host.Address().AsSlice()[0]
 	return a == limitedBroadcast || isOwnNetwork && [3]byte(bytes[1:]) == [3]byte{255, 255, 255}
 }
 
@@ -102,9 +102,13 @@ func (p *process) sendUDP(s *socket, data []byte, out *outgoing) unix.Errno {
 		return err
 	}
 	if out.source.IsValid() && !out.source.IsUnspecified() {
-		if source = out.source; !p.isOwn(source) {
-			return unix.ENETUNREACH
-		}
+		source = out.source
+	}
+	switch {
+	case source.Is4() != to.Addr().Is4():
+		return unix.EINVAL
+	case !p.isOwn(source):
+		return unix.ENETUNREACH
 	}
 	segment := cmp.Or(out.segment, s.intOption(option{unix.IPPROTO_UDP, unix.UDP_SEGMENT}), len(data))
 	switch {
