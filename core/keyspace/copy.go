@@ -56,6 +56,8 @@ type CopyCursor struct {
 	stages bool
 	// comparison tracks the keys that the reader of a resumed copy already has.
 	comparison
+	// earlier is set by ResumeCopy. The cursor passes the keys that it has without copying them.
+	earlier *copyProgress
 	// copied counts the passed keys.
 	copied int
 	// maxWhole equals the constant maxWhole, except in tests and simulations.
@@ -118,6 +120,9 @@ func (s *Space) CopyKey(slot slots.Slot, key, buffer []byte, limit int, visit fu
 // Close unregisters the cursor from its Space.
 func (c *CopyCursor) Close() {
 	s := c.space
+	if c.earlier != nil {
+		s.FollowCopy(false)
+	}
 	s.cursors = slices.DeleteFunc(s.cursors, func(other *CopyCursor) bool { return other == c || other == c.staged })
 }
 
@@ -215,9 +220,13 @@ func (p *page) add(e *Mutation) {
 // copyKeys copies keys of the current slot until the page is full or a value must be copied in
 // parts.
 func (c *CopyCursor) copyKeys(p *page) {
+	if c.earlier != nil && c.earlier.hasSlot(c.slot) {
+		c.walked = true
+		return
+	}
 	c.visit(func() bool { return p.left > 0 }, func(key []byte, value Value) bool {
 		c.copied++
-		if c.kept[string(key)] {
+		if c.kept[string(key)] || c.earlier != nil && c.earlier.hasKey(c.slot, key, c.space.store.hashBits) {
 			p.left -= keyCost
 			return true
 		}
@@ -287,6 +296,9 @@ func (v Value) CopySize() int64 {
 // notifyCursors reports a Rename, a Copy or a list change to the open cursors. inserted is the
 // change in the list's length.
 func (s *Space) notifyCursors(e *Mutation, inserted int) {
+	if s.progress != nil && e.Kind.hasDestination() {
+		s.progress.onMoved(e.Destination(), e.Value)
+	}
 	for _, c := range s.cursors {
 		if position := c.revisits.positions[slotKey{e.Slot, string(e.Key)}]; position != nil {
 			position.onListChanged(e, inserted)

@@ -82,6 +82,7 @@ func (s *Space) stage(e *Mutation) {
 
 // publish applies a Publish.
 func (s *Space) publish(e *Mutation) {
+	s.progress.onMoved(e.Slot, e.Key)
 	for _, c := range s.cursors {
 		if e.Slot == c.slot && c.partial.isOf(e.Key) { // the reader publishes its own copy
 			c.partial.active = false
