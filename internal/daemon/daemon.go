@@ -114,7 +114,8 @@ func serve(c *config.Config, output *logging.Output, report *os.File) error {
 func newHost(c *config.Config, limits memoryLimits) server.Host {
 	scavenger := newScavenger()
 	host := server.Host{
-		SystemMemory: limits.total(), MemoryLimit: limits.forData(), Supervisor: serviceManager(c.Supervised),
+		SystemMemory: limits.total(), Supervisor: serviceManager(c.Supervised),
+		MemoryLimit: limits.forData(), QueueLimit: limits.forQueue(), LagLimit: limits.forLag(),
 		PurgeMemory: scavenger.purge, CollectGarbage: debug.FreeOSMemory, WatchMemory: scavenger.run,
 	}
 	if c.DisableTHP == "no" {

@@ -31,15 +31,31 @@ func (r memoryLimits) total() uint64 {
 	return r.system
 }
 
+// forQueue returns how many bytes may wait for the disk, or 0 for the default if there is no limit.
+func (r memoryLimits) forQueue() int {
+	if r.container == 0 {
+		return 0
+	}
+	return int(min(max(r.container/32, 4<<20), 256<<20))
+}
+
+// forLag returns how many bytes of entries a lagging replica may hold in memory, or 0 for the
+// default if there is no limit. They include the backlog, so less than that would save nothing.
+func (r memoryLimits) forLag() uint64 {
+	if r.container == 0 {
+		return 0
+	}
+	return min(max(r.container/32, 16<<20), 64<<20)
+}
+
 // forData returns the part of a container's limit that keys, values and clients may use, or 0
-// without a limit. The rest covers the process itself, fragmentation, and free memory that has not
-// been released yet.
+// without a limit. It leaves out the process itself and both queues. That for the disk counts
+// twice, because large records fill only half of their buffers. A quarter of the rest covers
+// fragmentation, and free memory that has not been released yet.
 func (r memoryLimits) forData() int64 {
 	const process = 24 << 20
-	if r.container <= 2*process {
-		return int64(r.container / 4)
-	}
-	return int64((r.container - process) / 4 * 3)
+	rest := int64(r.container) - process - 2*int64(r.forQueue()) - int64(r.forLag())
+	return max(rest/4*3, int64(r.container/4))
 }
 
 // apply sets the runtime's soft memory limit just below the container's, unless GOMEMLIMIT is set.

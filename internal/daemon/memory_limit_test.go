@@ -50,3 +50,15 @@ func TestContainerLimitIsFound(t *testing.T) {
 		}
 	}
 }
+
+// With large values and a slow disk, both queues are full while the data are at their limit.
+func TestDerivedLimitsFitTheContainer(t *testing.T) {
+	for megabytes := uint64(128); megabytes <= 64<<10; megabytes *= 2 {
+		r := memoryLimits{container: megabytes << 20}
+		data := uint64(r.forData())
+		worst := 26<<20 + data + data/16 + data/8 + 2*uint64(r.forQueue()) + r.forLag()
+		if r.forQueue() == 0 || r.forLag() == 0 || worst > r.container || data < r.container*45/100 {
+			t.Errorf("in %d MB, the data may take %d MB and the process %d MB", megabytes, data>>20, worst>>20)
+		}
+	}
+}

@@ -66,6 +66,9 @@ func (s *Server) openDataLog(directory storage.Directory) (*wal.Log, error) {
 	if space, ok := s.measureDisk(s.config.Dir); ok {
 		dataLog.FitDisk(space.Total)
 	}
+	if queue := s.options.Host.QueueLimit; queue > 0 {
+		dataLog.SyncAfter(int64(queue / 8)) // the node takes its disk for slow at a quarter
+	}
 	if err := wal.ClearUnfinishedDump(directory); err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/binary"
 	"math"
@@ -34,7 +35,9 @@ func (s *Server) nodeOptions(clientPort, busPort uint16) core.Options {
 	options.AllowReadsWhenDown = s.settings.ReadsWhenDown
 	options.Limits.QueryBuffer = int(min(s.settings.QueryBuffer, math.MaxInt))
 	options.Limits.QueryBuffers = max(options.Limits.QueryBuffers, options.Limits.QueryBuffer)
+	options.Limits.Unpersisted = host.QueueLimit
 	options.Replication = c.Replication()
+	options.Replication.Lag = cmp.Or(host.LagLimit, options.Replication.Lag)
 	options.Random = random.New(entropy())
 	options.Users, options.Statistics = s.users, s.statistics
 	options.Secret = func(secret []byte) { rand.Read(secret) } // never fails

@@ -38,6 +38,10 @@ type Host struct {
 	SystemMemory uint64
 	// MemoryLimit bounds the node's data in bytes, in addition to maxmemory. 0 is no limit.
 	MemoryLimit int64
+	// QueueLimit is core.Limits.Unpersisted, and LagLimit is replication.Options.Lag. Both bound
+	// memory that MemoryLimit does not count. 0 selects the default.
+	QueueLimit int
+	LagLimit   uint64
 	// Supervisor names the service manager for INFO. It is empty if there is none.
 	Supervisor string
 	// Allocated is called with each large block of memory that the keyspace allocates.

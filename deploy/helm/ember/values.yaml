@@ -59,7 +59,7 @@ storage:
   size: 8Gi
   className: ""
 
-# Without maxmemory, a node limits its data to three quarters of the memory limit.
+# Without maxmemory, a node limits its data to about two thirds of the memory limit.
 resources:
   requests: {cpu: 500m, memory: 1Gi}
   limits: {memory: 1Gi}

@@ -94,6 +94,14 @@ func (l *Log) FitDisk(bytes int64) {
 	l.machine.Limits = logdriver.DefaultLimits(l.options.SegmentSize)
 }
 
+// SyncAfter lowers the number of bytes after which a sync begins under SyncEverySecond. It must be
+// called after FitDisk.
+func (l *Log) SyncAfter(bytes int64) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.machine.Limits.MaxUnsynced = min(l.machine.Limits.MaxUnsynced, bytes)
+}
+
 const (
 	segmentsPerDisk = 64
 	minSegmentSize  = 64 << 10
