@@ -156,6 +156,8 @@ const (
 	CatchUpFailed
 	PrimaryLacksVoters
 	VotePassed
+	RewriteResumed
+	WritesAwaitRewrite
 
 	// Count is the number of marks.
 	Count
@@ -243,6 +245,8 @@ var rows = [Count]struct{ name, meaning string }{
 	DataLogFailed:         {"data-log-failed", "the data log fails while the node runs"},
 	DataLogReopened:       {"data-log-reopened", "the data log is reopened after a failure"},
 	DataRewritten:         {"data-rewritten", "a rewrite of the data log completes and releases the old records"},
+	RewriteResumed:        {"rewrite-resumed", "a restarted node continues an unfinished rewrite"},
+	WritesAwaitRewrite:    {"writes-await-rewrite", "writes wait until a rewrite has caught up or freed space"},
 	MigrationBegun:        {"migration-begun", "an attempt at an atomic migration begins"},
 	MigrationFrozen:       {"migration-frozen", "a migration blocks commands on its slots"},
 	MigrationCommitted:    {"migration-committed", "a migration's change of owner is committed"},

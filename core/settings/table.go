@@ -261,8 +261,8 @@ var table = []struct {
 	}, {
 		Name: "auto-aof-rewrite-percentage", Default: "100",
 		kind: number32("PERCENT", func(s *Settings) *int64 { return &s.RewritePercentage }),
-		Help: `Rewrite the data log when it has grown by this much since the last rewrite. 0 disables automatic
-			rewrites.`,
+		Help: `Rewrite the data log when it exceeds the size of the data by this much, or by half as much plus
+			auto-aof-rewrite-min-size. 0 disables automatic rewrites.`,
 	}, {
 		Name: "auto-aof-rewrite-min-size", Default: "64mb",
 		kind: memorySize(0, func(s *Settings) *int64 { return &s.RewriteMinSize }),

@@ -27,7 +27,7 @@ type Log struct {
 	epoch, next uint64
 	// partSize is the approximate size at which a step's mutations are split into several records.
 	partSize int
-	// total counts the bytes of all records appended since the process started.
+	// total counts the bytes that all records appended since the process started take on disk.
 	total uint64
 	memory
 	writes lastWrites
@@ -46,6 +46,9 @@ type cursors struct {
 	// step at or before persisted.
 	appended, given, persisted, committed uint64
 }
+
+// frameBytes is what package storage adds to each record. It is more than a small write itself.
+const frameBytes = 32
 
 // defaultPartSize is far more than a step of small commands writes.
 const defaultPartSize = 16 << 20
@@ -196,7 +199,7 @@ func (l *Log) seal(more bool) {
 // appendRecord gives a complete record the next position.
 func (l *Log) appendRecord(bytes []byte, more bool) {
 	l.appended++
-	l.total += uint64(len(bytes))
+	l.total += uint64(len(bytes)) + frameBytes
 	l.keep(l.appended, bytes, more)
 }
 
@@ -219,6 +222,9 @@ func (l *Log) Persisted(position uint64) {
 		return
 	}
 	l.persisted = position
+	if l.always && position == l.appended {
+		l.total += frameBytes // the storage adds a mark to an idle log after each sync
+	}
 	l.withhold(position)
 	if whole := l.release(position); whole > 0 {
 		l.committed = whole

@@ -6,35 +6,36 @@ import (
 	"github.com/ember-cluster/ember/core/step"
 )
 
-// pace decides when a Rewrite writes its next page. It follows step.Pace, but also writes at least
-// one page for every bytesPerPage that clients write, because a rewrite must finish however fast
-// the log grows. That page costs less than a tenth of the time of those clients' commands.
+// pace decides when a Rewrite writes its next page. It follows step.Pace, but every byte of another
+// record also makes the rewrite owe some bytes of pages, which are due at once. So however fast
+// clients write, they add only a fraction of the rewrite's size to the log before it ends.
 type pace struct {
 	step.Pace
-	// last is the time of the last page.
-	last time.Duration
-	// written is the log's total size at that time.
+	// owed is the size of the pages that are due because of other records.
+	owed int64
+	// written is the log's total size up to which owed is computed.
 	written uint64
 }
 
 const (
-	// rewritePause is the minimum pause between pages. It can be long, because no client waits for
-	// a rewrite.
+	// rewritePause is the minimum pause between pages that are not owed. It can be long, because no
+	// client waits for them.
 	rewritePause = 3 * time.Millisecond
-	bytesPerPage = 4 * pageBytes
+	// minRatio is the least number of bytes of pages that one byte of other records costs.
+	minRatio = 2
+	// maxStepPages bounds the owed pages that one step writes, in bytes. It is about 10 ms of work.
+	maxStepPages = 4 << 20
 )
 
-// due returns when the next page is due.
-func (p *pace) due(commands, written uint64) time.Duration {
-	if written-p.written >= bytesPerPage {
-		return p.last
-	}
-	return p.Due(commands)
+// charge makes the rewrite owe ratio bytes for each byte that the log has grown since the last call
+// of charge or pay.
+func (p *pace) charge(written uint64, ratio int64) {
+	p.owed += int64(written-p.written) * ratio
+	p.written = written
 }
 
-// note records that a page, due at the given time, is written now.
-func (p *pace) note(now, due time.Duration, commands, written uint64) {
-	p.Made(now, due, commands)
-	p.last = now
+// pay records that the rewrite's own records have brought the log to that total size.
+func (p *pace) pay(written uint64) {
+	p.owed = max(p.owed-int64(written-p.written), 0)
 	p.written = written
 }

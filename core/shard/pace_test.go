@@ -1,31 +1,48 @@
 package shard
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/slots"
 )
 
-// TestRewriteKeepsUpWithWriters checks that heavy writes override the pause between pages.
-func TestRewriteKeepsUpWithWriters(t *testing.T) {
-	for name, c := range map[string]struct{ bytes, least, most int }{
-		"nothing is written": {0, 300, 334},
-		"76 MB/s":            {76_000, 500, 620},
-	} {
-		p := pace{Pace: step.Pace{Pause: rewritePause}}
-		count, executed, written := 0, uint64(0), uint64(0)
-		for now := time.Second; now < 2*time.Second; now += time.Millisecond {
-			executed += 800
-			written += uint64(c.bytes)
-			if due := p.due(executed, written); due <= now {
-				count++
-				written += pageBytes
-				p.note(now, due, executed, written)
+// The clock stands still, so the writes alone must drive the rewrites.
+func TestLogStaysWithinThreeTimesTheData(t *testing.T) {
+	const keys, least = 2000, 100_000
+	for _, c := range []struct{ valueSize, perStep int }{{1, 1}, {1000, 1}, {1000, 50}} {
+		log, space := &Log{}, keyspace.New(1)
+		log.Open(0, Numbers{})
+		rewrite, value := NewRewrite(log, space), make([]byte, c.valueSize)
+		peak, rewrites := int64(0), 0
+		for i := range 10 * keys {
+			key := fmt.Appendf(nil, "%d", i%keys)
+			e := keyspace.Mutation{Kind: keyspace.Set, Slot: slots.Of(key), Key: key, Value: value}
+			space.Apply(e)
+			log.Write(&e)
+			if i%c.perStep > 0 {
+				continue
 			}
+			log.Seal()
+			if rewrite.Due(100, least) {
+				rewrite.Begin(false)
+				rewrite.SetPageBytes(1000)
+				rewrites++
+			}
+			rewrite.Step(time.Second, uint64(i))
+			size, _ := rewrite.Size()
+			peak = max(peak, size)
+			for position, _, ok := log.Next(); ok; position, _, ok = log.Next() {
+				log.Persisted(position)
+			}
+			rewrite.Persisted()
 		}
-		if count < c.least || count > c.most {
-			t.Errorf("%s: %d pages in a second, want %d to %d", name, count, c.least, c.most)
+		_, copied := rewrite.Copied()
+		data, step := max(space.Bytes(), copied), int64(c.perStep*(c.valueSize+100))
+		if rewrites < 2 || peak > 3*data+least+2*step {
+			t.Errorf("%+v: %d bytes of data took up to %d in the log, with %d rewrites", c, data, peak, rewrites)
 		}
 	}
 }

@@ -46,7 +46,9 @@ type Replay struct {
 	// size counts the bytes read since position ended. start is its value at position begun, and
 	// base its value when the last rewrite finished.
 	size, start, base int64
-	window            Window
+	// copied describes the rewrite being read, and lastCopied the last finished one.
+	copied, lastCopied copySize
+	window             Window
 	// owned is set while the replay reads a record that it may keep.
 	owned bool
 	// fragments is nil unless the replay is a salvage.
@@ -80,8 +82,12 @@ func (r *Replay) Read(position uint64, data []byte) error {
 		return fmt.Errorf("shard: record %d where %d is expected", position, r.last+1)
 	}
 	r.last = position
-	r.size += int64(len(data))
+	size := int64(len(data)) + frameBytes
+	r.size += size
 	record, err := DecodeRecord(data)
+	if record.Kind == Page {
+		r.copied.add(size, r.space)
+	}
 	if err == nil {
 		err = r.readRecord(&record)
 	}
@@ -109,6 +115,7 @@ func (r *Replay) readRecord(record *Record) error {
 		return r.readMutations(record)
 	case Page:
 		if r.state == complete {
+			r.space.CopiedPage(record.Body)
 			return nil
 		}
 		if r.salvages() {
@@ -212,6 +219,8 @@ func (r *Replay) beginRewrite(record *Record) error {
 	}
 	r.begun = r.last
 	r.start = r.size
+	r.copied = copySize{}
+	r.space.FollowCopy(r.state == complete && !gap)
 	if r.state == complete && !gap {
 		if record.First != r.found.next {
 			return fmt.Errorf("a rewrite begins after mutation %d, but the last one is %d",
@@ -259,6 +268,9 @@ func (r *Replay) endRewrite(record *Record) (err error) {
 	r.begun = 0
 	r.size -= r.start
 	r.base = r.size
+	r.copied.add(0, r.space)
+	r.lastCopied = r.copied
+	r.space.FollowCopy(false)
 	r.state = complete
 	r.aside = nil
 	return nil

@@ -2,6 +2,7 @@ package shard
 
 import (
 	"cmp"
+	"math/bits"
 	"time"
 
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -31,11 +32,17 @@ const (
 //	│ mutations … │ rewrite begins │ page │ mutations │ page │ rewrite ends │ mutations …
 //	└─ released ──┘                                              persisted ─┘
 //
-// It needs no second file, no fork and no long step, and commands continue (see pace).
+// It needs no second file, no fork and no long step, and commands continue (see pace). After a
+// crash it continues where it was, so that its pages are not wasted.
+//
+// With the default settings, a log whose data take D bytes stays within 3 D plus a constant:
+//
+//	1½ D + auto-aof-rewrite-min-size   when the rewrite begins, at the latest (Due)
+//	   D                               its pages
+//	 ½ D                               what clients write meanwhile, at most (minRatio)
 //
 // The node begins a rewrite:
-//   - when [Rewrite.Due] reports that the log is larger than auto-aof-rewrite-min-size and has
-//     grown by auto-aof-rewrite-percentage since the last rewrite;
+//   - when [Rewrite.Due] reports that the log is much larger than the data;
 //   - when a client asks for one with BGREWRITEAOF;
 //   - with a gap, when the log no longer describes the data: it has just been turned on, or a disk
 //     failure has lost unsynced records.
@@ -44,6 +51,9 @@ const (
 // while a replica has a large unapplied tail, and after a restart until replication has taken over
 // the recovered entries.
 type Rewrite struct {
+	// Limits may be changed between any two calls.
+	Limits RewriteLimits
+
 	log   *Log
 	space *keyspace.Space
 	// cursor copies the keys. It is nil unless pages remain to be written.
@@ -59,9 +69,13 @@ type Rewrite struct {
 	page []byte
 	// lastPage is the position of the latest page.
 	lastPage uint64
-	// ahead counts the bytes of pages written since all pages were last persisted.
+	// ahead is an upper bound on the bytes of unpersisted pages.
 	ahead int
 	pace  pace
+	// needsOrder is set if the next page must name the order of the keys.
+	needsOrder bool
+	// copied describes the current rewrite, and lastCopied the last finished one.
+	copied, lastCopied copySize
 	// notBefore is set by Postpone.
 	notBefore time.Duration
 	// origin and start are the offsets, in bytes ever appended, at which the last finished rewrite
@@ -69,10 +83,47 @@ type Rewrite struct {
 	origin, start, base int64
 }
 
+// RewriteLimits are what the node knows about the disk and the cluster.
+type RewriteLimits struct {
+	// Ratio, if it is more than 2, is how many bytes of pages each byte of other records costs.
+	Ratio int64
+	// Urgent makes the rewrite owe all its pages, because writes wait for its end.
+	Urgent bool
+	// Ahead, if not 0, lowers the bytes of unpersisted pages at which those that are not owed wait.
+	Ahead int
+	// QueueFull makes even owed pages wait, because too much is waiting for the disk.
+	QueueFull bool
+	// Resumable lets a new rewrite record what a restart needs to continue it. That takes format
+	// level 4.
+	Resumable bool
+}
+
+// copySize relates the size of a rewrite to the memory of its keys.
+type copySize struct {
+	// bytes is the size of the rewrite's own records, and memory the most that the keys have taken
+	// while they were written.
+	bytes, memory int64
+}
+
+func (c *copySize) add(bytes int64, space *keyspace.Space) {
+	c.bytes += bytes
+	c.memory = max(c.memory, space.Bytes())
+}
+
+// scaled returns bytes, reduced in proportion if the keys now take less memory.
+func (c *copySize) scaled(memory int64) int64 {
+	if memory >= c.memory {
+		return c.bytes
+	}
+	high, low := bits.Mul64(uint64(c.bytes), uint64(memory))
+	bytes, _ := bits.Div64(high, low, uint64(c.memory))
+	return int64(bytes)
+}
+
 const (
 	// pageBytes is the default page size, about 100 µs of work.
 	pageBytes = 32 << 10
-	// maxAhead bounds the bytes of unpersisted pages.
+	// maxAhead bounds the bytes of unpersisted pages, unless more are owed.
 	maxAhead = 8 << 20
 )
 
@@ -96,7 +147,10 @@ func (r *Rewrite) Begin(gap bool) { r.BeginWith(gap, func() {}) }
 func (r *Rewrite) BeginWith(gap bool, preamble func()) {
 	r.Abandon()
 	r.gap = gap
+	r.needsOrder = r.Limits.Resumable && !gap
+	r.copied = copySize{}
 	r.start = int64(r.log.total)
+	r.pace.written = r.log.total
 	r.begun = r.log.add(KindRewriteBegin, wire.AppendBool(nil, gap))
 	if labels := r.space.Labels(); !labels.IsZero() {
 		restore := labels.Restore()
@@ -111,6 +165,13 @@ func (r *Rewrite) BeginWith(gap bool, preamble func()) {
 	r.cursor = r.space.CopyAll()
 	preamble()
 	r.end()
+	r.account()
+}
+
+// account counts the records since the last call of pace.charge as the rewrite's own.
+func (r *Rewrite) account() {
+	r.copied.add(int64(r.log.total-r.pace.written), r.space)
+	r.pace.pay(r.log.total)
 }
 
 // Abandon stops the current rewrite, if any.
@@ -123,6 +184,7 @@ func (r *Rewrite) Abandon() {
 	r.begun = 0
 	r.ended = 0
 	r.ahead = 0
+	r.pace.owed = 0
 }
 
 // Running reports whether a rewrite has begun and its end is not persisted yet.
@@ -140,9 +202,15 @@ func (r *Rewrite) Keys() (copied, all int) {
 // restart before then would recover the data from before the gap.
 func (r *Rewrite) Gap() bool { return r.Running() && r.gap }
 
-// Step writes a page if one is due. The node calls it after sealing its step's record, with the
+// Step writes the pages that are due. The node calls it after sealing its step's record, with the
 // total number of commands that it has executed.
 func (r *Rewrite) Step(now time.Duration, commands uint64) {
+	switch {
+	case r.cursor != nil:
+		r.pace.charge(r.log.total, max(r.Limits.Ratio, minRatio))
+	case r.Running():
+		r.pace.charge(r.log.total, 1)
+	}
 	due := r.Deadline(commands)
 	if due > now {
 		if due == Never {
@@ -150,7 +218,36 @@ func (r *Rewrite) Step(now time.Duration, commands uint64) {
 		}
 		return
 	}
-	r.page = r.cursor.Page(append(r.page[:0], make([]byte, maxHeader)...), r.pageBytes)
+	if r.owesPage() {
+		due = now // it is not late
+	}
+	r.writePage()
+	// A page takes about the same time even if it is short, so each counts as a full one.
+	for work := r.pageBytes; work < r.space.Scale().Of(maxStepPages) && r.owesPage(); work += r.pageBytes {
+		r.writePage()
+	}
+	r.pace.Made(now, due, commands)
+}
+
+// owesPage reports whether other records have made a page due, and the disk can take it.
+func (r *Rewrite) owesPage() bool {
+	diskWorks := !r.Limits.QueueFull && r.log.Failure() == ""
+	owes := r.Limits.Urgent || r.pace.owed >= int64(r.pageBytes)
+	return r.cursor != nil && owes && diskWorks
+}
+
+// Owed returns the bytes of pages by which the rewrite lags behind the other records. After its
+// last page, these add their own size until the rewrite is persisted.
+func (r *Rewrite) Owed() int64 { return r.pace.owed }
+
+// writePage writes the next page, and the last record if no key is left.
+func (r *Rewrite) writePage() {
+	r.page = append(r.page[:0], make([]byte, maxHeader)...)
+	if r.needsOrder {
+		r.page = r.space.AppendCopyOrder(r.page)
+		r.needsOrder = false
+	}
+	r.page = r.cursor.Page(r.page, r.pageBytes)
 	body := r.page[maxHeader:]
 	r.ahead += len(body)
 	switch {
@@ -163,8 +260,8 @@ func (r *Rewrite) Step(now time.Duration, commands uint64) {
 	case len(body) > 0:
 		r.lastPage = r.log.add(Page, body)
 	}
-	r.pace.note(now, due, commands, r.log.total)
 	r.end()
+	r.account()
 }
 
 // addPageParts writes a page that is too large for one record as one page for each mutation. Every
@@ -183,13 +280,16 @@ func (r *Rewrite) addPageParts(body []byte) {
 // Deadline returns when the next page is due at the latest, or Never if the rewrite is idle or
 // waits for the disk.
 func (r *Rewrite) Deadline(commands uint64) time.Duration {
-	if r.cursor == nil || r.waits() {
+	switch {
+	case r.owesPage():
+		return 0
+	case r.cursor == nil || r.waits():
 		return Never
 	}
-	return max(r.pace.due(commands, r.log.total), r.notBefore)
+	return max(r.pace.Due(commands), r.notBefore)
 }
 
-// Postpone makes the next page wait until a time.
+// Postpone makes the next page wait until a time, unless it is owed.
 func (r *Rewrite) Postpone(until time.Duration) { r.notBefore = until }
 
 // Never is the deadline of a Rewrite that is not waiting for a time.
@@ -200,7 +300,9 @@ func (r *Rewrite) waits() bool {
 	if r.log.LastPersisted() >= r.lastPage {
 		r.ahead = 0
 	}
-	return r.ahead >= r.space.Scale().Of(maxAhead) || r.log.Failure() != ""
+	r.ahead = min(r.ahead, r.log.Kept())
+	most := min(r.space.Scale().Of(maxAhead), cmp.Or(r.Limits.Ahead, maxAhead))
+	return r.ahead >= most || r.log.Failure() != ""
 }
 
 // end writes the last record if all keys have been copied. It waits while the log is held, because
@@ -224,29 +326,61 @@ func (r *Rewrite) Persisted() (release uint64, ok bool) {
 	release = r.begun
 	r.origin = r.start
 	r.base = int64(r.log.total) - r.start
+	r.lastCopied = r.copied
 	r.begun = 0
 	r.ended = 0
+	r.pace.owed = 0
 	return release, true
 }
 
-// Resume takes the log's size from its replay.
+// Resume takes the log's size from its replay. If the log ends inside a rewrite that can be
+// continued, that rewrite is then running.
 func (r *Rewrite) Resume(replay *Replay) {
-	r.origin = int64(r.log.total) - replay.Size()
+	// Under appendfsync always, a mark may follow each record (see Log.Persisted).
+	var marks, marksBefore int64
+	if first := max(replay.ended, 1); r.log.always && replay.last >= first {
+		marks = frameBytes * int64(replay.last-first+1)
+		marksBefore = frameBytes * int64(max(replay.begun, first)-first)
+	}
+	r.origin = int64(r.log.total) - replay.Size() - marks
 	r.base = replay.base
+	r.lastCopied = replay.lastCopied
+	r.cursor = r.space.ResumeCopy()
+	if r.cursor == nil {
+		r.space.FollowCopy(false)
+		return
+	}
+	r.begun = replay.begun
+	r.start = r.origin + replay.start + marksBefore
+	r.copied = replay.copied
+	r.needsOrder = true
+	r.pace.written = r.log.total
 }
 
 // Size returns the log's size in bytes from the start of the last finished rewrite, and its size
 // when that rewrite finished.
 func (r *Rewrite) Size() (size, base int64) { return int64(r.log.total) - r.origin, r.base }
 
-// Due reports whether the log is larger than least and has grown by the given percentage since the
-// last rewrite. A percentage of 0 disables automatic rewrites.
+// Copied returns the size of the current rewrite's own records, and that of the last finished
+// one's. The latter is reduced in proportion if the keys have shrunk since.
+func (r *Rewrite) Copied() (current, last int64) {
+	return r.copied.bytes, r.lastCopied.scaled(r.space.Bytes())
+}
+
+// Due reports whether the log is larger than least, and exceeds the size of the data by the given
+// percentage. For large data, half of that percentage plus least is enough, which leaves the other
+// half for the writes during the rewrite. A percentage of 0 disables automatic rewrites.
+//
+// The size of the data is their memory, or their size in the last rewrite if that is larger.
 func (r *Rewrite) Due(percentage, least int64) bool {
-	if percentage <= 0 || r.Running() || !r.log.IsOpen() {
+	size, _ := r.Size()
+	if percentage <= 0 || size <= least || r.Running() || !r.log.IsOpen() {
 		return false
 	}
-	size, base := r.Size()
-	return size > least && (size-base)/max(base/100, 1) >= percentage
+	_, last := r.Copied()
+	data := max(last, r.space.Bytes())
+	excess, percent := size-data, max(data/100, 1)
+	return excess/percent >= percentage || (excess > least && 2*(excess-least)/percent >= percentage)
 }
 
 // WriteSnapshot writes the keys of space as a new log that holds a single rewrite, starting at
@@ -263,7 +397,7 @@ func WriteSnapshot(space *keyspace.Space, write func(position uint64, record []b
 			if rewrite.cursor == nil {
 				return nil
 			}
-			rewrite.Step(rewrite.Deadline(0), 0) // no pause, because there are no clients
+			rewrite.writePage()
 			continue
 		}
 		if err := write(position, record); err != nil {

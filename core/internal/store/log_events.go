@@ -32,6 +32,7 @@ func (s *Store) initLog() {
 		s.Rewriter.machine.SetPageBytes(s.options.RecordBytes)
 	}
 	s.backlog = newBacklog(&s.log, s.at, s.options.Unpersisted)
+	s.Rewriter.machine.Limits.Ahead = s.backlog.limit / 8 // pages alone must not make the disk seem slow
 	s.Dumps = Dumps{store: s}
 	s.Discards = DiscardGuard{store: s}
 }
@@ -74,6 +75,8 @@ func (s *Store) appendData() {
 	if !s.held {
 		s.Rewriter.completePreamble()
 		if !s.rewriteWaits() {
+			s.Rewriter.machine.Limits.Resumable = s.cluster.State().Format() >= topology.Format4
+			s.Rewriter.machine.Limits.QueueFull = s.backlog.level == fullBacklog
 			s.Rewriter.advance(s.counters.Commands, s.machine)
 		}
 	}
@@ -258,7 +261,9 @@ func (s *Store) updateBacklog() {
 
 // Congested reports whether other nodes must not send keys faster than the disk takes them. A
 // failed log is not congested, because the keys are then at least kept in memory.
-func (s *Store) Congested() bool { return s.backlog.level != noBacklog && !s.integrity.failed() }
+func (s *Store) Congested() bool {
+	return (s.backlog.level != noBacklog || s.Rewriter.holdsWrites) && !s.integrity.failed()
+}
 
 // LinkLogs takes the next step in recording the data log's ID and position; see logLink.
 func (s *Store) LinkLogs() {

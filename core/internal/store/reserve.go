@@ -12,7 +12,12 @@ import (
 // rewrite of the current keys, plus a margin for deletions:
 //
 //	free space  0 ──── margin ──── + a rewrite ──── + half as much again ────►
-//	               reached: only deletions      tight: rewrites begin early
+//	               short                        tight: rewrites begin early
+//
+// What is free beyond the reserve is the room for writes. A running rewrite is paced so that it
+// ends before they have used that up (ratio). If space is short all the same, writes wait for as
+// long as a rewrite is under way. Only if none can help is the reserve reached, and the node then
+// accepts nothing but deletions.
 //
 // The driver reports the free space from time to time, and in between the reserve subtracts what
 // the log grows. What a rewrite releases counts as free only when a report shows it, because the
@@ -34,8 +39,8 @@ type reserve struct {
 	// reached is set while only deletions are accepted. rewriteOwed is set from then until a
 	// rewrite begins.
 	reached, rewriteOwed bool
-	// peak is the largest size of the keys since the last rewrite began.
-	peak int64
+	// awaitsRewrite is set while space is short, and a rewrite is about to free some.
+	awaitsRewrite bool
 
 	data  *dataLog
 	space *keyspace.Space
@@ -47,10 +52,14 @@ const maxMargin = 256 << 20
 
 // logSizes are the sizes in bytes from which the reserve decides.
 type logSizes struct {
-	// size is that of the log, and base that of the keys in the last rewrite.
+	// size is that of the log, and base that of the keys in the last rewrite, less the share that has
+	// been deleted since.
 	size, base int64
-	// paged is what a rewrite has written that is running or whose release is not reported, or 0.
+	// paged is what the running rewrite has written, or 0.
 	paged int64
+	// rewriting is set while a rewrite runs or is about to begin, and copied once it has written its
+	// last page.
+	rewriting, copied bool
 }
 
 // report records the free and the total bytes of the disk.
@@ -80,34 +89,60 @@ func (r *reserve) active() bool {
 func (r *reserve) free(log logSizes) int64 { return r.capacity - log.size }
 
 // rewriteSize estimates the size of a rewrite. Keys rarely take more room in the log than in
-// memory, and the log already describes them.
+// memory, unless the last rewrite has shown so, and the log already describes them.
 func (r *reserve) rewriteSize(log logSizes) int64 {
-	size := min(r.space.Bytes(), log.size)
+	size := max(min(r.space.Bytes(), log.size-log.paged), log.base)
 	return size + size/8
 }
 
-// update recomputes reached, and reports whether it has changed.
+// unwritten estimates the pages that must be written before a release can free any space.
+func (r *reserve) unwritten(log logSizes) int64 {
+	if log.copied || (r.released > 0 && log.paged == 0) {
+		return 0
+	}
+	return max(r.rewriteSize(log)-log.paged, 0)
+}
+
+// room returns the free space beyond the reserve. It is negative while space is short.
+func (r *reserve) room(log logSizes) int64 { return r.free(log) - r.margin - r.unwritten(log) }
+
+// maxRatio bounds ratio. A replica, which cannot hold writes, then spends nearly all its time on
+// the rewrite.
+const maxRatio = 64
+
+// ratio returns how many bytes of pages each written byte must cost, so that the rewrite ends
+// before the room does.
+func (r *reserve) ratio(log logSizes) int64 {
+	if !r.active() {
+		return 0
+	}
+	return min(r.unwritten(log)/max(r.room(log), 1)+1, maxRatio)
+}
+
+// update recomputes reached and awaitsRewrite, and reports whether the former has changed.
 func (r *reserve) update(log logSizes) (changed bool) {
 	before := r.reached
+	r.awaitsRewrite = false
 	if !r.active() {
 		r.reached = false
 		return before
 	}
-	free, rewrite := r.free(log), r.rewriteSize(log)
-	r.peak = max(r.peak, r.space.Bytes())
-	r.guards = r.guards || free >= r.margin+rewrite
-	if !r.guards {
-		if !r.warned {
-			r.warned = true
-			r.log(step.DiskReserveMissing, free, r.margin+rewrite)
-		}
-		return false
-	}
-	wanted := r.margin + max(rewrite-log.paged, 0)
+	free := r.free(log)
+	wanted := free - r.room(log)
+	r.guards = r.guards || (free >= wanted && r.released == 0 && !log.copied)
 	if r.reached {
 		wanted += r.margin / 8 // so that it does not flap
 	}
-	r.reached = free < wanted
+	short := free < wanted
+	r.awaitsRewrite = short && !r.reached && (log.rewriting || r.released > 0)
+	if !r.guards {
+		if !r.warned {
+			r.warned = true
+			r.log(step.DiskReserveMissing, free, wanted)
+		}
+		return false
+	}
+	r.reached = short && !r.awaitsRewrite
 	if r.reached == before {
 		return false
 	}
@@ -145,28 +180,19 @@ func (r *reserve) wantsRewrite(log logSizes) bool {
 	if !r.active() || r.released > 0 || !r.fitsRewrite(log) {
 		return false
 	}
-	tight := r.free(log) < (r.rewriteSize(log)+r.margin)*3/2
-	logGrew := log.size+r.residue-log.base >= max(log.base/8, r.margin/4)
-	keysShrank := r.peak-r.space.Bytes() >= max(r.peak/8, r.margin/4)
-	return (tight || r.rewriteOwed) && (logGrew || keysShrank)
+	// A rewrite begins when as much room is left as it would free. That room then lasts until it
+	// ends, at a pace at which the next one can follow.
+	garbage := log.size + r.residue - log.base
+	tight := r.room(log) < min((r.rewriteSize(log)+r.margin)/2, garbage)
+	return (tight || r.rewriteOwed) && garbage >= max(log.base/8, r.margin/4)
 }
 
 // onRewrite is called when a rewrite begins.
-func (r *reserve) onRewrite() {
-	r.peak = r.space.Bytes()
-	r.rewriteOwed = r.reached
-}
+func (r *reserve) onRewrite() { r.rewriteOwed = r.reached }
 
 // DiskMeasured records the free and the total bytes of the data log's disk. wasReached says
 // that the previous boot ended at the reserve.
 func (s *Store) DiskMeasured(free, total int64, wasReached bool) {
 	s.Rewriter.reserve.guards = s.Rewriter.reserve.guards || wasReached
 	s.Rewriter.reserve.report(free, total, s.Rewriter.sizes())
-}
-
-// updateReserve is called at the end of each step.
-func (s *Store) updateReserve() {
-	if r := &s.Rewriter; r.reserve.margin > 0 && r.reserve.update(r.sizes()) {
-		s.updateStatus()
-	}
 }

@@ -17,8 +17,7 @@ import (
 //
 // A rewrite starts
 //
-//   - when the log is larger than auto-aof-rewrite-min-size and has grown by
-//     auto-aof-rewrite-percentage since the last rewrite (advance);
+//   - when the log is much larger than the data (shard.Rewrite.Due);
 //   - earlier than that when the disk is nearly full (reserve.go);
 //   - at the end of the step in which a client sends BGREWRITEAOF (Request);
 //   - when the log lacks earlier changes, because appendonly was just turned on or a failed log has
@@ -28,6 +27,15 @@ import (
 // All but the last are put off while a script is suspended, while a full sync is incomplete, until
 // a restarted node has handed its log to replication, while a replica has more than
 // maxRewrittenTail bytes of unapplied entries, and while the disk has no room for them.
+//
+// Writes pay for the pages of a running rewrite in their own step, which slows clients down. Where
+// that is not enough, holdsWrites makes them wait. The log therefore stays within three times the
+// data (see shard.Rewrite), plus at most
+//
+//	 64 MiB   auto-aof-rewrite-min-size
+//	 32 MiB   writes that are not paid for (maxOwed)
+//	 96 MiB   released records in the segment in which the last rewrite began (maxQueuedAtBegin)
+//	256 MiB   what queues for the disk while it removes the released segments (backlog.go)
 type Rewriter struct {
 	// machine writes the pages and paces them.
 	machine *shard.Rewrite
@@ -44,10 +52,13 @@ type Rewriter struct {
 	began time.Duration
 	// took is the duration of the last rewrite.
 	took time.Duration
-	// paged is the size of the pages of the current or last rewrite, and lastPaged that of the
-	// last one that this boot has completed.
-	paged, lastPaged int64
-	reserve          reserve
+	// awaitsQueue is set while a rewrite is due, but too much is queued for the disk.
+	awaitsQueue bool
+	// holdsWrites is set while writes must wait for the rewrite.
+	holdsWrites bool
+	// syncRequested is the log's last position when the rewriter last asked for an fsync.
+	syncRequested uint64
+	reserve       reserve
 
 	data *dataLog
 	// preamble logs the records that are not keys.
@@ -63,7 +74,6 @@ func (r *Rewriter) begin(held bool) {
 	r.requested = false
 	r.provisional = held
 	r.began = now
-	r.paged = 0
 	r.reserve.onRewrite()
 	if held {
 		r.machine.Begin(gap)
@@ -90,32 +100,80 @@ const slowRewrite = 400 * time.Millisecond
 // the rewrite begins with another copy of them. They are applied within a round trip.
 const maxRewrittenTail = 16 << 20
 
+const (
+	// maxOwed is how many bytes of pages a rewrite may owe before writes wait for it.
+	maxOwed = 32 << 20
+	// maxQueuedAtBegin is how many unpersisted bytes postpone an automatic rewrite. A new segment
+	// begins only after a sync, so they would share one with the rewrite, and could not be freed.
+	maxQueuedAtBegin = 64 << 20
+)
+
 // advance runs after the step's record is sealed. It starts a rewrite if one is due, and writes the
 // next pages of a running one. commands counts the executed commands, and repl may be nil.
 func (r *Rewriter) advance(commands uint64, repl *replication.Machine) {
-	at, settings := r.data.at, r.data.settings
+	at := r.data.at
 	if repl != nil && !r.machine.Running() && repl.Unapplied() > uint64(at.Scale.Of(maxRewrittenTail)) {
 		return
 	}
-	due := r.requested || r.machine.Due(settings.RewritePercentage, settings.RewriteMinSize)
-	due = due || (r.points.Take(points.EarlyRewrite) && r.machine.Due(1, 0))
-	if r.reserve.active() {
-		due = r.checkRoom(due)
-	}
-	if due {
+	if r.machine.Running() {
+		r.abandonIfExhausted()
+	} else if r.mustBegin(repl != nil && repl.PrimaryTerm() == 0) {
 		r.begin(false)
 	}
-	if r.skipStep {
-		r.skipStep = false
+	if !r.machine.Running() || r.skipStep {
 		return
 	}
-	before, _ := r.machine.Size()
+	r.machine.Limits.Ratio = r.reserve.ratio(r.sizes())
+	before := r.data.log.Last()
 	r.machine.Step(at.Now, commands)
-	after, _ := r.machine.Size()
-	r.paged += after - before
-	if after > before && r.awaitsFsync(commands) {
+	if r.data.log.Last() > before && r.awaitsFsync(commands) {
 		r.data.requestSync()
 	}
+}
+
+// mustBegin reports whether a rewrite begins in this step. A replica does not wait for its queue to
+// drain, because it cannot hold the writes that fill it.
+func (r *Rewriter) mustBegin(isReplica bool) bool {
+	settings := r.data.settings
+	forced := r.requested || (r.points.Take(points.EarlyRewrite) && r.machine.Due(1, 0))
+	due := r.machine.Due(settings.RewritePercentage, settings.RewriteMinSize)
+	if r.reserve.active() {
+		log := r.sizes()
+		if r.reserve.forbidsRewrite(log) {
+			return false
+		}
+		due = due || (settings.RewritePercentage > 0 && r.reserve.wantsRewrite(log))
+		due = due && r.reserve.released == 0 // the disk still has what the last one has released
+	}
+	if forced || !due {
+		return forced
+	}
+	limit := int64(r.data.at.Scale.Of(maxQueuedAtBegin))
+	if r.reserve.active() {
+		limit = min(limit, r.reserve.margin/2)
+	}
+	r.awaitsQueue = !isReplica && int64(r.data.log.Kept()) > limit
+	return !r.awaitsQueue
+}
+
+// endStep recomputes whether writes wait or are refused, and reports whether either has changed.
+func (r *Rewriter) endStep() (changed bool) {
+	held := r.holdsWrites
+	behind := r.awaitsQueue || r.machine.Owed() > int64(r.data.at.Scale.Of(maxOwed))
+	if r.reserve.margin > 0 {
+		changed = r.reserve.update(r.sizes())
+	}
+	r.awaitsQueue = false
+	r.skipStep = false
+	r.machine.Limits.Urgent = r.reserve.awaitsRewrite
+	works := r.data.log.IsOpen() && r.data.log.Failure() == "" // otherwise no rewrite would end the wait
+	r.holdsWrites = works && (behind || r.reserve.awaitsRewrite)
+	if _, keys := r.machine.Keys(); r.holdsWrites && keys == 0 && r.syncRequested != r.data.log.Last() {
+		r.syncRequested = r.data.log.Last()
+		r.data.SyncNow() // the writers wait for nothing else
+	}
+	r.marks.HitIf(r.holdsWrites && !held, marks.WritesAwaitRewrite)
+	return changed || r.holdsWrites != held
 }
 
 // awaitsFsync reports whether the rewrite is so far ahead of the disk that its next page would wait
@@ -126,37 +184,37 @@ func (r *Rewriter) awaitsFsync(commands uint64) bool {
 	return paused && r.data.settings.AppendFsync == settings.FsyncEverySecond
 }
 
-// checkRoom abandons a rewrite that is about to fill the disk, and reports whether one must begin.
-// due says whether one would on an ample disk.
-func (r *Rewriter) checkRoom(due bool) bool {
-	log := r.sizes()
-	if r.machine.Running() {
-		// Keys returns 0 once all pages are written. The rewrite then needs no more room. One that
-		// closes a gap must go on, because the log is useless without it.
-		if _, keys := r.machine.Keys(); keys > 0 && !r.machine.Gap() && r.reserve.exhausted(log) {
-			r.machine.Abandon()
-		}
-		return false
+// abandonIfExhausted abandons a rewrite that is about to fill the disk. Keys returns 0 once all
+// pages are written, and the rewrite then needs no more room. One that closes a gap must go on,
+// because the log is useless without it.
+func (r *Rewriter) abandonIfExhausted() {
+	if _, keys := r.machine.Keys(); keys > 0 && !r.machine.Gap() && r.reserve.exhausted(r.sizes()) {
+		r.machine.Abandon()
 	}
-	early := r.data.settings.RewritePercentage > 0 && r.reserve.wantsRewrite(log)
-	return early || (due && !r.reserve.forbidsRewrite(log))
 }
 
 func (r *Rewriter) sizes() (log logSizes) {
-	log.size, log.base = r.machine.Size()
-	if r.count > 0 { // the writes during that rewrite may have been overwrites
-		log.base = min(log.base, r.lastPaged)
-	}
-	if r.machine.Running() || r.reserve.released > 0 {
-		log.paged = r.paged
+	log.size, _ = r.machine.Size()
+	paged, base := r.machine.Copied()
+	log.base = base
+	log.rewriting = r.machine.Running() || r.awaitsQueue
+	if r.machine.Running() {
+		_, keys := r.machine.Keys()
+		log.paged = paged
+		log.copied = keys == 0
 	}
 	return log
 }
 
-// resume restores the rewrite state from the loaded log. It repeats the last Release, which a crash
-// may have prevented.
+// resume restores the rewrite state from the loaded log, and continues a rewrite that the last boot
+// has left unfinished. It repeats the last Release, which a crash may have prevented.
 func (r *Rewriter) resume(replay *shard.Replay) {
 	r.machine.Resume(replay)
+	if r.data.settings.RewritePercentage == 0 {
+		r.machine.Abandon()
+	}
+	r.began = r.data.at.Now
+	r.marks.HitIf(r.machine.Running(), marks.RewriteResumed)
 	r.reserve.onLoaded(r.sizes())
 	if began := replay.RewriteBegan(); began > 0 {
 		r.data.release(began)
@@ -172,7 +230,6 @@ func (r *Rewriter) finish() {
 	}
 	size, _ := r.machine.Size()
 	r.reserve.onReleased(oldSize - size)
-	r.lastPaged = r.paged
 	d := r.data
 	if d.integrity.rewritten(d.log.LastPersisted()) {
 		d.SyncSoon()

@@ -165,7 +165,9 @@ func (s *Store) EndStep(serving, migrating bool) {
 		s.entries.recordApplied()
 		s.appendData()
 	}
-	s.updateReserve()
+	if s.Rewriter.endStep() {
+		s.updateStatus()
+	}
 	if s.machine != nil {
 		s.entries.trackEnd()
 		s.advanceReplication(serving, migrating)

@@ -39,6 +39,9 @@ const (
 	DataReserve = 1 << 20
 )
 
+// dataSegmentSize is the size of the data log's segments. A rewrite frees only whole ones.
+const dataSegmentSize = 32 << 20
+
 // maxDataRecord leaves room for the largest mutation: a key, a field and a value of 512 MiB each.
 const maxDataRecord = 2047 << 20
 
@@ -46,7 +49,7 @@ const maxDataRecord = 2047 << 20
 // because those had no data log.
 func DataLogOptions() storage.LogOptions {
 	return storage.LogOptions{
-		Name: DataLogName, Salt: NewSalt(), SegmentSize: storage.DefaultSegmentSize, Reserve: DataReserve, Unguarded: true,
+		Name: DataLogName, Salt: NewSalt(), SegmentSize: dataSegmentSize, Reserve: DataReserve, Unguarded: true,
 		MaxRecord: maxDataRecord,
 	}
 }
