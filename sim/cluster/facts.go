@@ -31,7 +31,7 @@ func (c *Cluster) newFacts() *facts.Run {
 			Drift: c.driftBound(), ReplyTimeout: replyTimeout, Scale: points.Scale(config.Scale),
 			Lossless: config.Lossless, Databases: config.Databases, StepBudget: config.StepBudget, LongestWrite: config.LongestWrite,
 			FullCoverage: config.FullCoverage, DropBacklog: config.DropBacklog, Zones: config.Zones, MaxMemory: config.MaxMemory,
-			VoterReplacement: config.VoterReplacement, ExpiryInterval: config.ExpiryInterval,
+			VoterReplacement: config.VoterReplacement, ExpiryInterval: config.ExpiryInterval, SmallDisks: config.DiskSize > 0,
 		},
 		World: c.World, Oracle: c.oracle, Plan: &c.plan, Marks: &c.marks,
 		IDs: c.ids, Leaving: c.leaving, UsedBoots: c.usedBoots, Nodes: make([]*facts.Node, len(c.hosts)),

@@ -93,12 +93,15 @@ func (d *driver) drawReportInterval() time.Duration {
 
 // limitUnsynced sets logdriver.Limits.MaxUnsynced. Before the heal there is no limit, so that the
 // node takes its disk for slow and throttles its peers. Afterwards the limit is scaled like the
-// node's own.
+// node's own. On a small disk it is one segment, as in the server.
 func (d *driver) limitUnsynced() {
 	config, limits := &d.cluster.Config, &d.data.machine.Limits
 	limit := int64(math.MaxInt64)
 	if d.cluster.World.Now() >= config.Chaos {
 		limit = int64(points.Scale(config.Scale).Of(defaultUnpersisted) / 8)
+	}
+	if d.hasSmallDisk() {
+		limit = limits.SegmentSize
 	}
 	if limit != limits.MaxUnsynced {
 		limits.MaxUnsynced = limit

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
 // measureInterval is the time between two reports of the free space.
@@ -12,16 +13,47 @@ const measureInterval = 500 * time.Millisecond
 // ampleDisk is more space than any run uses.
 const ampleDisk = 1 << 40
 
-// measureDisk reports the space that the data log leaves of Config.DiskSize. The heal enlarges the
-// disk.
-func (d *driver) measureDisk() {
+// hasSmallDisk reports whether Config.DiskSize applies. The heal enlarges the disk.
+func (d *driver) hasSmallDisk() bool {
 	config := &d.cluster.Config
-	if d.cluster.World.Now() >= config.Chaos {
+	return config.DiskSize > 0 && d.cluster.World.Now() < config.Chaos
+}
+
+// measureDisk reports the free space, and does so periodically until the heal.
+func (d *driver) measureDisk() {
+	if d.hasSmallDisk() {
+		d.host.After(measureInterval, tokenMeasure)
+	}
+	d.reportSpace()
+}
+
+// reportSpace reports the space that the data log leaves of Config.DiskSize, unless the log has yet
+// to remove released segments.
+func (d *driver) reportSpace() {
+	size := d.cluster.Config.DiskSize
+	switch _, removed := d.data.machine.Released(); {
+	case !d.hasSmallDisk():
 		d.step(&core.DiskMeasured{Free: ampleDisk, Total: ampleDisk})
-		return
+	case d.data.log != nil && removed:
+		d.step(&core.DiskMeasured{Free: max(size-d.data.log.Size(), 0), Total: size})
 	}
-	if d.data.log != nil {
-		d.step(&core.DiskMeasured{Free: max(config.DiskSize-d.data.log.Size(), 0), Total: config.DiskSize})
+}
+
+// checkReleased is called after a Release and after a sync. It reports the free space once the data log has
+// carried out a Release, as the server does.
+func (d *driver) checkReleased() {
+	if _, removed := d.data.machine.Released(); d.data.releasing && removed {
+		d.data.releasing = false
+		d.host.After(0, tokenReleased)
 	}
-	d.host.After(measureInterval, tokenMeasure)
+}
+
+// emitDiskUse emits the fact of what the data log takes of a small disk.
+func (d *driver) emitDiskUse() {
+	if config := &d.cluster.Config; d.hasSmallDisk() && d.data.log != nil && !config.Unchecked {
+		d.facts.DiskUsed.Emit(facts.DiskUse{
+			Used: d.data.log.Size(), Size: config.DiskSize, Segment: d.data.machine.Limits.SegmentSize,
+			AtReserve: d.node.DiskReserveReached(),
+		})
+	}
 }

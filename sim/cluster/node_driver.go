@@ -45,6 +45,7 @@ const (
 	tokenDump      // fetch a dump
 	tokenDumpEnds  // the dump is saved, or has failed
 	tokenMeasure   // report the free space of the disk
+	tokenReleased  // the same, once, after a release
 
 	tokenGuests     // look at the clients that wait for a primary
 	tokenRecalled   // end the input of the recalled clients
@@ -306,6 +307,8 @@ func (d *driver) timer(token uint64) {
 		d.beginDump()
 	case tokenDumpEnds:
 		d.endDump()
+	case tokenReleased:
+		d.reportSpace()
 	case tokenMeasure:
 		d.measureDisk()
 	case tokenGuests, tokenRecalled, tokenRelayStops:
@@ -424,6 +427,7 @@ func (d *driver) step(event core.Event) {
 	}
 	d.replies.EndStep()
 	d.reclaimBuffers(event, effects)
+	d.emitDiskUse()
 	d.facts.EndStep(step)
 	d.cluster.fireAims(d)
 	d.cluster.stopReplacedPrimary(d)

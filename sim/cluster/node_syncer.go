@@ -25,6 +25,8 @@ type syncer struct {
 	// syncing is set from when a sync is scheduled until it ends, and begun once it has begun.
 	syncing, begun bool
 	running        slowSync
+	// releasing is set from a Release until the node is sent the free space, on a small disk.
+	releasing bool
 	// dueAt is the time of the timer for the machine's next work, or sim.Never.
 	dueAt time.Duration
 	// failure is the log's first error, until the log is reopened. failureReported is set once the
@@ -88,7 +90,9 @@ func (s *syncer) append(effect *core.Effect) bool {
 // release executes a Release effect.
 func (s *syncer) release(before uint64) {
 	s.machine.Release(before)
+	s.releasing = s.id == core.DataLog && s.driver.cluster.Config.DiskSize > 0
 	s.schedule()
+	s.driver.checkReleased()
 }
 
 // requestSync executes a Sync effect.
@@ -147,6 +151,7 @@ func (s *syncer) timer(token uint64) bool {
 		return false
 	}
 	s.schedule()
+	s.driver.checkReleased()
 	s.reportFailure()
 	return true
 }

@@ -88,6 +88,34 @@ var rewriteFaults = sim.FaultMix{
 	{Kind: sim.FaultDiskSyncError, On: 300_000, Every: 5 * time.Second, Shortest: time.Second, Longest: 5 * time.Second, Least: 10_000, Most: 600_000},
 }
 
+// smallDisks overwrites the same keys without a pause, on disks of a few times their size, while
+// nodes restart.
+var smallDisks = clusterScenario("small-disks", "steady overwrites on disks of a few times the data, with restarts and slow syncs",
+	defaults{nodes: 2, clients: 4, duration: 6 * time.Second},
+	func(s *builder) {
+		if s.random.Chance(500_000) {
+			s.replicate(2)
+		}
+		s.enableDataLog()
+		s.workload = cluster.Workload{Strings: 300 + s.random.IntN(300), Counters: 1, Tags: 3, Pause: 4 * time.Millisecond}
+		w := &s.workload.Weights
+		w[cluster.FamilySet], w[cluster.FamilyGet], w[cluster.FamilyRename] = 100, 5, 2
+		for i := range s.config.Clients {
+			s.config.Clients[i].Depth = 8
+		}
+		s.config.RewriteMinSize, s.config.RewritePercentage = s.random.Between(500, 5_000), 100
+		s.config.RecordBytes = 50 + s.random.IntN(200)
+		s.config.DiskSize = s.random.Between(48<<10, 96<<10) << s.random.IntN(3)
+		s.config.LogSegment = s.config.DiskSize / 64
+		s.drawFaults(smallDiskFaults, sim.FaultTargets{Hosts: s.config.NodeNames(), From: time.Second, Until: s.options.Duration})
+	}).requiring(marks.DataRewritten, marks.RewriteResumed)
+
+var smallDiskFaults = sim.FaultMix{
+	{Kind: sim.FaultCrash, On: 300_000, Every: 3 * time.Second, Shortest: time.Millisecond, Longest: 200 * time.Millisecond},
+	{Kind: sim.FaultKill, On: 600_000, Every: 2 * time.Second, Shortest: time.Millisecond, Longest: 200 * time.Millisecond},
+	{Kind: sim.FaultDiskSlow, On: 400_000, Every: 3 * time.Second, Shortest: time.Second, Longest: 2 * time.Second, Least: 2, Most: 100},
+}
+
 // crashable returns the nodes that may go down. In half of the runs all nodes keep a data log, so
 // any may. In the others, the last spares nodes own no slots and only they may.
 func (s *builder) crashable(spares int) []string {

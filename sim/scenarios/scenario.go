@@ -79,7 +79,7 @@ func Replay(script sim.Script, watch cluster.Watch) (*Outcome, error) {
 func All() []Scenario {
 	return []Scenario{
 		swarm, steady, lossy, partition, detour, pause, rumours, flapping, upgrade, moving, core, disks, cache, clockSkew,
-		crashEverywhere, powerLoss, restartStorm, rewriteCrash, longScripts,
+		crashEverywhere, powerLoss, restartStorm, rewriteCrash, smallDisks, longScripts,
 		bootstrap, formation, meetings, joinStorm, configRace, returns,
 		failover, partitionPrimary, doubleFailure, lastReplica, orphan, failoverRace, reshardFailover, rejoinDiverged, slowReplica, clockDrift, pauseBetween, quorumReads, rollingRestart,
 		reshard, reshardCrash, reshardResume, reshardReturn, reshardPartition, migrateUnknown, purgeLost,

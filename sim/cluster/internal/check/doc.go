@@ -2,7 +2,8 @@
 // run only through package facts. A failing run reports one of these names:
 //
 //	durability      boot record, boot number, refused data, durable promise, durable configuration,
-//	                durable log, restart, recoverable, stored entry, intact log, synced records
+//	                durable log, restart, recoverable, stored entry, intact log, synced records,
+//	                disk bound, full disk
 //	recovery        durable data, loaded data, crash points, dump, snapshot
 //	replication     commit point, commit notice, epoch, lease, grace, promotion, failover,
 //	                acknowledged entry, applied entry, stored entry, intact log, erased data,
@@ -75,6 +76,8 @@
 //     last synced one.
 //   - A reply that only hides an expired key waits for an expiry floor that covers the key, and no
 //     key under the floor goes to another shard.
+//   - A data log takes at most three times the data plus a constant. While the data take at most a
+//     third of the disk, the log stays within it, and no write is refused for lack of space.
 //   - While a proposal can still commit, the nodes act as if it might.
 //
 // # The cluster

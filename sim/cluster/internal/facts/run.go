@@ -113,6 +113,8 @@ type Setup struct {
 	Repairs bool
 	// HostsMove is set if the plan changes nodes' addresses, and Suspends if it suspends nodes.
 	HostsMove, Suspends bool
+	// SmallDisks is set if the nodes report the use of their disks; see Node.DiskUsed.
+	SmallDisks bool
 	// HastyProposals is set if nodes give up their proposals early.
 	HastyProposals bool
 	// Async is set for replication-ack async, HoldsUpgrade if the cluster begins at an old format
