@@ -136,7 +136,9 @@ Each ratio is Ember's figure divided by the best of the others.
 
 // TestDefaultSuite checks that the flags of the throughput suites still select those suites.
 func TestDefaultSuite(t *testing.T) {
-	for arguments, want := range map[string]string{"": "headline 0.75 5", "--repeats 2": "headline 0.75 2", "--pipelines 16": "pipelines 5 3"} {
+	for arguments, want := range map[string]string{
+		"": "headline 0.75 5", "--repeats 2": "headline 0.75 2", "--pipelines 16": "pipelines 5 3", "--suite soak": "soak 600 1",
+	} {
 		o, err := parse(strings.Fields(arguments), io.Discard)
 		if err != nil {
 			t.Fatal(err)
@@ -152,6 +154,7 @@ func TestOptions(t *testing.T) {
 	for _, arguments := range [][]string{
 		{"--pipelines", "0"}, {"--pipelines", "1,x"}, {"--pipelines", ""}, {"--tests", ""}, {"--keys", "999"}, {"--repeats", "-1"},
 		{"more"}, {"--nonsense"}, {"--servers", "memcached"}, {"--suite", "speed"}, {"--suite", ""}, {"--seconds", "0"}, {"--large-value", "513"},
+		{"--rate", "100"}, {"--suite", "soak", "--rate", "0"},
 		{"--scale", "2"}, {"--suite", "commands", "--scale", "0"}, {"--suite", "commands", "--rows", "("},
 		{"--rows", "get,put"}, {"--rows", "get", "--suite", "memory"}, {"--peers", t.TempDir()}, {"--client", "no-such-benchmark"},
 	} {

@@ -8,7 +8,9 @@
 //	go run ./bench --servers redis,redis  # the measurement noise on this machine
 //	go run ./bench --suite commands --scale 0.1 --rows '^scripts:|GEOSEARCH'
 //	go run ./bench --suite quick          # pipelines, cached and common, about six minutes
-//	go run ./bench --suite full           # all suites, about 30 minutes and 5 GB of memory
+//	go run ./bench --suite full           # all but soak, about 30 minutes and 5 GB of memory
+//	go run ./bench --suite soak --servers redis,ember    # 2 GB of keys, ten minutes for each
+//	go run ./bench --suite soak --keys 50000 --seconds 30 --rate 2000
 //	go run ./bench --suite memory,offered --repeats 5 --json >result.json
 //	go run ./bench --suite migration --keys 50000 --seconds 1 --repeats 1 --large-value 16
 //	go run ./bench --suite full --keys 10000 --requests 20000 --repeats 1 --seconds 1
@@ -29,6 +31,7 @@
 //	migration    the speed of slot migration and its impact on clients; needs redis-cli
 //	replication  the cost of a replica, the speed of a full sync, and the failover time
 //	relay        embernode only: the CPU time that the primary port and TLS between nodes cost
+//	soak         disk, memory and restarts of a primary and a replica under steady overwrites
 //
 // The number of keys derives from --keys: cached uses a hundredth of it, collector five times it,
 // and growth both a tenth and ten times it. headline uses a tenth, a hundredth for values of 4 kB,

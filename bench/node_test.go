@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 )
 
@@ -16,13 +17,16 @@ func TestEmbernode(t *testing.T) {
 	}
 	t.Run("memory", func(t *testing.T) { checkMemory(t, runSuites(t, binary, "memory,collector", "1")) })
 	t.Run("offered", func(t *testing.T) { checkOffered(t, runSuites(t, binary, "offered", "0.1")) })
+	t.Run("soak", func(t *testing.T) {
+		checkSoak(t, runSuites(t, binary, "soak", "0.3", "--servers", "ember", "--rate", "500"))
+	})
 }
 
 // runSuites runs suites on two nodes, and reads the result as JSON.
-func runSuites(t *testing.T, binary, suites, seconds string) (r result) {
+func runSuites(t *testing.T, binary, suites, seconds string, more ...string) (r result) {
 	var out, log bytes.Buffer
-	err := run(t.Context(), []string{"--ember", binary, "--servers", "ember,ember", "--suite", suites, "--keys", "1000",
-		"--seconds", seconds, "--repeats", "1", "--json"}, &out, &log)
+	err := run(t.Context(), append([]string{"--ember", binary, "--servers", "ember,ember", "--suite", suites, "--keys", "1000",
+		"--seconds", seconds, "--repeats", "1", "--json"}, more...), &out, &log)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, log.String())
 	}
@@ -30,6 +34,19 @@ func runSuites(t *testing.T, binary, suites, seconds string) (r result) {
 		t.Fatal(err)
 	}
 	return r
+}
+
+func checkSoak(t *testing.T, r result) {
+	positive := []figure{peakDisk, peakMemory, rate, p99, loadTime, inSyncTime}
+	found := 0
+	for _, row := range r.Rows {
+		if slices.Contains(positive, row.Figure) && row.Values[0].Median > 0 {
+			found++
+		}
+	}
+	if want := len(positive) + 2; found != want { // both restarts have the last two
+		t.Errorf("%d figures were measured, want %d: %+v", found, want, r.Rows)
+	}
 }
 
 func checkOffered(t *testing.T, r result) {

@@ -32,6 +32,7 @@ type options struct {
 	requests    int     // per unpipelined run of redis-benchmark
 	threads     int     // of redis-benchmark
 	seconds     float64 // per run of the generator or the headline suite
+	rate        float64 // writes per second of the soak suite
 	largeValue  int     // MiB
 	repeats     int
 	json        bool
@@ -40,11 +41,17 @@ type options struct {
 	commandOptions commands.Options
 }
 
+// suiteDefaults are the defaults that differ if only one suite runs.
+var suiteDefaults = map[string][]struct{ flag, value string }{
+	headlineSuite: {{"seconds", "0.75"}, {"repeats", "5"}},
+	soakSuite:     {{"seconds", "600"}, {"repeats", "1"}, {"keys", "500000"}, {"value-size", "4096"}},
+}
+
 func parse(arguments []string, stderr io.Writer) (options, error) {
 	o := options{}
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(stderr)
-	chosen := flags.String("suite", headlineSuite, "suites to run: "+suiteNames()+"; quick (the first three) or full (all)")
+	chosen := flags.String("suite", headlineSuite, "suites to run: "+suiteNames()+"; quick (the first three) or full (all but soak)")
 	rows := flags.String("rows", "", "rows of the headline suite to run (default: all): "+headlineNames()+
 		`; for the commands suite, a regular expression that matches "dataset: row"`)
 	scale := flags.Float64("scale", 1, "factor for the commands suite's large sizes, 50,000 and 500,000 elements")
@@ -60,15 +67,17 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	tests := flags.String("tests", "set,get", "redis-benchmark tests for the pipelines suite")
 	pipelines := flags.String("pipelines", "1,16,64", "pipeline depths for the pipelines suite")
 	flags.IntVar(&o.connections, "connections", 50, "number of connections")
-	flags.IntVar(&o.valueSize, "value-size", 64, "value size in bytes")
-	flags.IntVar(&o.keys, "keys", 1_000_000, "number of keys")
+	flags.IntVar(&o.valueSize, "value-size", 64, "value size in bytes; 4096 if only the soak suite runs")
+	flags.IntVar(&o.keys, "keys", 1_000_000, "number of keys; 500,000 if only the soak suite runs")
+	flags.Float64Var(&o.rate, "rate", 5000, "writes per second of the soak suite")
 	flags.IntVar(&o.requests, "requests", 300_000,
 		"requests per redis-benchmark run without pipelining; pipelined runs send up to 8 times as many")
 	flags.IntVar(&o.threads, "client-threads", 0, "redis-benchmark threads; if not 0, pipelined runs also use redis-benchmark instead of the built-in generator")
-	flags.Float64Var(&o.seconds, "seconds", 5, "duration of each run; 0.75 if only the headline suite runs")
+	flags.Float64Var(&o.seconds, "seconds", 5, "duration of each run; 0.75 if only the headline suite runs, 600 if only the soak suite does")
 	flags.IntVar(&o.largeValue, "large-value", 256, "size in MiB of the migration suite's large value")
 	flags.IntVar(&o.repeats, "repeats", 3,
-		"number of runs, of which the median is reported, or in the commands suite the mean; 5 if only the headline suite runs")
+		"number of runs, of which the median is reported, or in the commands suite the mean; 5 if only the headline suite runs, "+
+			"1 if only the soak suite does")
 	flags.BoolVar(&o.json, "json", false, "print JSON instead of Markdown")
 	flags.DurationVar(&o.limit, "limit", time.Hour, "give up after this time")
 	if err := flags.Parse(arguments); err != nil {
@@ -80,11 +89,13 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	if !given["suite"] && (given["tests"] || given["pipelines"] || given["requests"] || given["client-threads"]) {
 		*chosen = "quick"
 	}
-	if *chosen == headlineSuite && !given["seconds"] {
-		o.seconds = 0.75
-	}
-	if *chosen == headlineSuite && !given["repeats"] {
-		o.repeats = 5
+	for _, d := range suiteDefaults[*chosen] {
+		if given[d.flag] {
+			continue
+		}
+		if err := flags.Set(d.flag, d.value); err != nil {
+			return o, err
+		}
 	}
 	if *peers != "" {
 		if err := usePeers(*peers); err != nil {
@@ -118,6 +129,9 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 		o.commandOptions.Rows = regexp.MustCompile("") // --rows has named headline rows
 	} else if given["client"] || given["rows"] && !o.runs(commandsSuite) {
 		return o, errors.New("--client applies only to the headline suite, and --rows also to the commands suite")
+	}
+	if !(o.rate > 0) || (given["rate"] && !o.runs(soakSuite)) {
+		return o, errors.New("--rate must be positive, and applies only to the soak suite")
 	}
 	for _, text := range split(*pipelines) {
 		pipeline, err := strconv.Atoi(text)

@@ -18,7 +18,7 @@ type suite struct {
 	run  func(*bench, context.Context) ([]row, error)
 }
 
-// suites lists all suites, the throughput suites first.
+// suites lists all suites, the throughput suites first. "full" leaves out the last.
 var suites = []suite{
 	{"pipelines", (*bench).pipelines},
 	{"cached", (*bench).cached},
@@ -34,6 +34,7 @@ var suites = []suite{
 	{"relay", (*bench).relay},
 	{commandsSuite, (*bench).commands},
 	{headlineSuite, (*bench).headline},
+	{soakSuite, (*bench).soak},
 }
 
 // quickSuites is the number of suites that "quick" selects.
@@ -55,7 +56,7 @@ func findSuites(names []string) ([]suite, error) {
 		case name == "quick":
 			found = append(found, suites[:quickSuites]...)
 		case name == "full":
-			found = append(found, suites...)
+			found = append(found, suites[:len(suites)-1]...)
 		case i >= 0:
 			found = append(found, suites[i])
 		default:

@@ -29,12 +29,20 @@ const (
 	freezeTime        figure = "freeze of a move ms"
 	fullSyncRate      figure = "MB/s"
 	errorReplies      figure = "error replies"
+	peakDisk          figure = "peak disk MB"
+	peakDiskShare     figure = "peak disk, times the data"
+	peakMemory        figure = "peak memory MB"
+	refusedWrites     figure = "refused writes"
+	loadTime          figure = "seconds until loaded"
+	loadProcessor     figure = "CPU seconds until loaded"
+	inSyncTime        figure = "seconds until in sync"
+	fullSyncs         figure = "full syncs"
 )
 
 // format formats a value with a precision that suits the figure.
 func (f figure) format(v float64) string {
 	switch f {
-	case rate, residentPerKey, collectorCycles, moveRate, errorReplies:
+	case rate, residentPerKey, collectorCycles, moveRate, errorReplies, peakDisk, peakMemory, refusedWrites, fullSyncs:
 		return thousands(int64(v + 0.5))
 	case longestPause:
 		return fmt.Sprintf("%.3f", v)
@@ -114,6 +122,10 @@ var targets = map[string]map[figure]target{
 	testFullSync:            {fullSyncRate: above(200)},
 	testFullSyncLoaded:      {rateShare: above(0.8), longestWait: below(5), errorReplies: below(0)},
 	testFailover:            {startTime: below(2.5)},
+
+	testSoakWrites:     {refusedWrites: below(0)},
+	testReplicaRestart: {loadTime: atMost(1), fullSyncs: below(0)},
+	testPrimaryRestart: {loadTime: atMost(1), fullSyncs: below(0)},
 }
 
 // figureTargets apply to every test that has no target of its own for the figure.

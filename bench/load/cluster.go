@@ -25,6 +25,11 @@ type Cluster struct {
 	Connections     int
 	// Rate is the total requests per second, or 0 for as many as possible.
 	Rate float64
+	// WritesOnly leaves out the GET commands.
+	WritesOnly bool
+	// Fallback, if not 0, is the port of a second node. A failed connection then counts as an error
+	// reply, and the client turns to the other node. Otherwise it ends the run.
+	Fallback int
 }
 
 // ClusterSample is what the clients observed.
@@ -56,6 +61,7 @@ func (l Cluster) Run(ctx context.Context, port int, during func(context.Context)
 	began := time.Now().Add(warmUp)
 	for i := range clients {
 		c := &clusterClient{Cluster: l, first: first, owners: &owners, links: map[string]*link{}, source: rand.New(rand.NewPCG(1, uint64(i)))}
+		c.other = fmt.Sprintf("127.0.0.1:%d", l.Fallback)
 		clients[i] = c
 		running.Go(func() {
 			defer c.close()
@@ -85,13 +91,14 @@ func (l Cluster) Run(ctx context.Context, port int, during func(context.Context)
 
 type clusterClient struct {
 	Cluster
-	first       string
-	owners      *[slots.Count]atomic.Pointer[string]
-	links       map[string]*link
-	source      *rand.Rand
-	latencies   []time.Duration
-	longestTrip time.Duration
-	errors      int
+	// first is the node for slots whose owner is unknown, and other the one to try if it fails.
+	first, other string
+	owners       *[slots.Count]atomic.Pointer[string]
+	links        map[string]*link
+	source       *rand.Rand
+	latencies    []time.Duration
+	longestTrip  time.Duration
+	errors       int
 }
 
 func (c *clusterClient) close() {
@@ -123,7 +130,7 @@ func (c *clusterClient) run(ctx context.Context, began time.Time, ending chan st
 		case <-timer.C:
 		}
 		key = fmt.Appendf(key[:0], "key:%012d", c.source.IntN(c.Keys))
-		if number%2 == 0 {
+		if number%2 == 0 || c.WritesOnly {
 			request = resp.AppendCommand(request[:0], []byte("SET"), key, value)
 		} else {
 			request = resp.AppendCommand(request[:0], []byte("GET"), key)
@@ -149,6 +156,10 @@ func (c *clusterClient) do(slot slots.Slot, request []byte) error {
 	}
 	for range maxRedirects {
 		reply, err := c.roundTrip(address, request)
+		if err != nil && c.Fallback != 0 {
+			c.giveUp(address, slot)
+			return nil
+		}
 		if err != nil || !reply.IsError() {
 			return err
 		}
@@ -170,7 +181,24 @@ func (c *clusterClient) do(slot slots.Slot, request []byte) error {
 			return nil
 		}
 	}
+	if c.Fallback != 0 { // the nodes disagree during a failover
+		c.errors++
+		return nil
+	}
 	return errors.New("too many redirects")
+}
+
+// giveUp counts a request that a failed connection has lost, and avoids that node from now on.
+func (c *clusterClient) giveUp(address string, slot slots.Slot) {
+	c.errors++
+	if l := c.links[address]; l != nil {
+		_ = l.connection.Close()
+		delete(c.links, address)
+	}
+	c.owners[slot].Store(nil)
+	if address == c.first {
+		c.first, c.other = c.other, c.first
+	}
 }
 
 // link is a connection to a node.

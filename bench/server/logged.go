@@ -57,6 +57,42 @@ func (s *Shard) AwaitIdle(ctx context.Context) error {
 	return nil
 }
 
+// AwaitInSync waits until either node is the primary, and the other has its latest write and is in
+// sync. It writes the key "idle".
+func (s *Shard) AwaitInSync(ctx context.Context) error {
+	return s.Primary.await(ctx, "was in sync with the other node", loadLimit, func() bool {
+		return s.Primary.hasReplicaInSync(ctx) || s.Replica.hasReplicaInSync(ctx)
+	})
+}
+
+func (s *Server) hasReplicaInSync(ctx context.Context) bool {
+	c, err := dial(ctx, s.Port)
+	if err != nil {
+		return false
+	}
+	defer c.close()
+	if _, err := c.call("SET", "idle", "1"); err != nil {
+		return false
+	}
+	acks, _ := c.call("WAIT", "1", "100")
+	info, err := c.call("INFO", "replication")
+	return acks == "1" && err == nil && !strings.Contains(info, "ember_in_sync_replicas:0")
+}
+
+// DiskBytes returns the size of the files in the server's directory.
+func (s *Server) DiskBytes() (total int64, err error) {
+	err = filepath.Walk(s.command.Dir, func(_ string, info fs.FileInfo, err error) error {
+		if err == nil && !info.IsDir() {
+			total += info.Size()
+		}
+		if errors.Is(err, fs.ErrNotExist) { // the server has deleted it in the meantime
+			return nil
+		}
+		return err
+	})
+	return total, err
+}
+
 // syncFile is an fs.WalkDirFunc. It ignores files that the server has deleted in the meantime.
 func syncFile(path string, _ fs.DirEntry, err error) error {
 	var file *os.File
