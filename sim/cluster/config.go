@@ -149,7 +149,7 @@ type Config struct {
 	// auto-aof-rewrite-percentage. Small values cause frequent rewrites.
 	RewriteMinSize, RewritePercentage int64
 	// DiskSize, if not 0, is the size in bytes that each node's disk claims to have until the heal,
-	// so that the node keeps a reserve. Writes beyond it still succeed, but the checks judge its use.
+	// so that the node keeps a reserve. Writes beyond it succeed, but the checks judge them.
 	DiskSize int64
 	// RecordBytes is core.Options.RecordBytes. A small value splits a rewrite into many records,
 	// between which clients change keys.

@@ -39,8 +39,8 @@ func (d *driver) reportSpace() {
 	}
 }
 
-// checkReleased is called after a Release and after a sync. It reports the free space once the data log has
-// carried out a Release, as the server does.
+// checkReleased is called after a Release and after a sync. It reports the free space once the
+// data log has carried out a Release, as the server does.
 func (d *driver) checkReleased() {
 	if _, removed := d.data.machine.Released(); d.data.releasing && removed {
 		d.data.releasing = false

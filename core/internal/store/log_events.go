@@ -32,7 +32,8 @@ func (s *Store) initLog() {
 		s.Rewriter.machine.SetPageBytes(s.options.RecordBytes)
 	}
 	s.backlog = newBacklog(&s.log, s.at, s.options.Unpersisted)
-	s.Rewriter.machine.Limits.Ahead = s.backlog.limit / 8 // pages alone must not make the disk seem slow
+	// Pages alone must not make the disk seem slow.
+	s.Rewriter.machine.Limits.Ahead = s.backlog.limit / 8
 	s.Dumps = Dumps{store: s}
 	s.Discards = DiscardGuard{store: s}
 }

@@ -52,13 +52,13 @@ const maxMargin = 256 << 20
 
 // logSizes are the sizes in bytes from which the reserve decides.
 type logSizes struct {
-	// size is that of the log, and base that of the keys in the last rewrite, less the share that has
-	// been deleted since.
+	// size is that of the log, and base that of the keys in the last rewrite, less the share that
+	// has been deleted since.
 	size, base int64
 	// paged is what the running rewrite has written, or 0.
 	paged int64
-	// rewriting is set while a rewrite runs or is about to begin, and copied once it has written its
-	// last page.
+	// rewriting is set while a rewrite runs or is about to begin, and copied once it has written
+	// its last page.
 	rewriting, copied bool
 }
 

@@ -166,7 +166,7 @@ func (r *Rewriter) endStep() (changed bool) {
 	r.awaitsQueue = false
 	r.skipStep = false
 	r.machine.Limits.Urgent = r.reserve.awaitsRewrite
-	works := r.data.log.IsOpen() && r.data.log.Failure() == "" // otherwise no rewrite would end the wait
+	works := r.data.log.IsOpen() && r.data.log.Failure() == "" // or else no rewrite ends
 	r.holdsWrites = works && (behind || r.reserve.awaitsRewrite)
 	if _, keys := r.machine.Keys(); r.holdsWrites && keys == 0 && r.syncRequested != r.data.log.Last() {
 		r.syncRequested = r.data.log.Last()

@@ -136,8 +136,8 @@ func (s *Step) EndsLoading() bool {
 
 // DiskUse describes a small disk, in bytes.
 type DiskUse struct {
-	// Used is the size of the data log's files, Size that of the disk, and Segment that at which the
-	// log begins a new file.
+	// Used is the size of the data log's files, Size that of the disk, and Segment that at which
+	// the log begins a new file.
 	Used, Size, Segment int64
 	// AtReserve is set while the node refuses writes for lack of space.
 	AtReserve bool

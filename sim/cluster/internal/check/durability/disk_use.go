@@ -87,10 +87,11 @@ func (u *diskUse) update(m *monitor.Monitor) {
 		u.unsynced = u.unsynced[1:]
 	}
 	rewritesInTime := m.Settings.RewritePercentage > 0 && m.Settings.RewritePercentage <= 100 && m.Settings.DiskReserve
-	startsOver := m.Driver.LogFailed(core.DataLog) || m.Outdated() || !m.KeepsData() ||
-		(u.boots > 1 && m.State().Format() < topology.Format4)
+	interrupted := m.Driver.LogFailed(core.DataLog) || m.Outdated() || !m.KeepsData() || m.DiskDamaged()
+	cannotResume := u.boots > 1 && m.State().Format() < topology.Format4
 	inFullSync := m.Replication() != nil && m.Replication().Incomplete() && u.data > preambleSize
-	u.excused = u.excused || !rewritesInTime || startsOver || inFullSync || m.DiskDamaged()
+	startsOver := interrupted || cannotResume || inFullSync
+	u.excused = u.excused || !rewritesInTime || startsOver
 }
 
 func (u *diskUse) check(m *monitor.Monitor, use facts.DiskUse) {
