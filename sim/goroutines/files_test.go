@@ -280,3 +280,16 @@ func TestSyncTakesEffectDuringItsDuration(t *testing.T) {
 		Hosts: hosts(program), Faults: often(sim.FaultCrash, 0), Options: seeds(t, 30, "before", "before during"),
 	})
 }
+
+func TestFilesOfAHostReplaceSystemFiles(t *testing.T) {
+	test := goroutines.Test{Faults: noFaults, Options: seeds(t, 1, "end of 0"), Hosts: hosts(func() {
+		if got := textOf("/etc/passwd") + textOf("/etc/hostname") + textOf("/sys"); got != "own a\nfile" {
+			t.Errorf("got %q", got)
+		}
+		if err := os.WriteFile("/etc/hostname", nil, 0o600); !errors.Is(err, syscall.EROFS) {
+			t.Errorf("writing a system file: %v", err)
+		}
+	})}
+	test.Hosts[0].Files = map[string]string{"/etc/passwd": "own ", "/sys": "file"}
+	goroutines.Run(t, test)
+}

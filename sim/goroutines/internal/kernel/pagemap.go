@@ -29,7 +29,7 @@ type scanArguments struct {
 
 type scanRegion struct {
 	start, end uintptr
-	categories uint64
+	_          uint64 // its categories
 }
 
 // touched returns the parts of a mapped range that are in the program's real page table.
