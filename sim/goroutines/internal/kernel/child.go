@@ -37,7 +37,10 @@ type child struct {
 
 // A childCall is a system call or a request of a child.
 type childCall struct {
-	child     *child
+	child *child
+	// posted has the calls that the child has made before this one. If goroutine is 0, there are only
+	// those.
+	posted    []*childCall
 	goroutine uintptr
 
 	number uintptr
@@ -59,28 +62,43 @@ func (c *child) step(preemption uint64) {
 	p := c.process
 	p.kernel.mutex.Lock()
 	defer p.kernel.mutex.Unlock()
-	isDue := c.deadline != 0 && c.deadline <= p.monotonic()
-	if p.dead || !c.woken && !isDue {
-		return
+	c.woken = c.woken || (c.deadline != 0 && c.deadline <= p.monotonic())
+	// A call that was posted at the end of a step can wake a goroutine.
+	for c.woken && !p.dead {
+		c.link.put(commandStep, uintptr(p.monotonic()), uintptr(p.wall()), uintptr(p.random().Uint64()), uintptr(preemption))
+		for !p.dead && c.handle(slices.Clone(c.exchange())) { // a call may block, and keep its bytes
+			c.link.put(commandResume)
+		}
 	}
-	c.link.put(commandStep, uintptr(p.monotonic()), uintptr(p.wall()), uintptr(p.random().Uint64()), uintptr(preemption))
-	for !p.dead {
-		message := c.exchange()
+}
+
+// handle handles a frame, and reports whether the step goes on.
+func (c *child) handle(message frame) bool {
+	p := c.process
+	var posted []*childCall
+	for len(message) > 0 {
 		kind := message.word()
 		p.reading = max(p.reading, time.Duration(message.word()))
-		switch kind {
-		case messageIdle:
+		if kind == messageIdle {
 			c.woken, c.deadline = false, time.Duration(message.word())
+			if posted != nil {
+				c.answer(&childCall{child: c, posted: posted})
+			}
 			c.traceErrors()
 			if stack := message.stack(); stack != nil {
 				p.spins(stack)
 			}
-			return
-		case messageSystemCall, messageRequest:
-			c.answer(c.decodeCall(kind, message))
-			c.link.put(commandResume)
+			return false
 		}
+		call := c.decodeCall(kind, &message)
+		if kind != messagePosted {
+			call.posted = posted
+			c.answer(call)
+			return true
+		}
+		posted = append(posted, call)
 	}
+	return false // the child has died
 }
 
 // exchange fails the run if the child has died.
@@ -92,7 +110,7 @@ func (c *child) exchange() frame {
 	return message
 }
 
-func (c *child) decodeCall(kind uintptr, message frame) *childCall {
+func (c *child) decodeCall(kind uintptr, message *frame) *childCall {
 	call := &childCall{child: c, goroutine: message.word()}
 	if kind == messageRequest {
 		call.name = message.text()
@@ -102,7 +120,6 @@ func (c *child) decodeCall(kind uintptr, message frame) *childCall {
 		}
 		return call
 	}
-	message = slices.Clone(message) // the call may block
 	call.number = message.word()
 	for i := range call.args {
 		call.args[i] = message.word()
@@ -118,7 +135,7 @@ func (c *child) decodeCall(kind uintptr, message frame) *childCall {
 // answer gives a call to a thread, and runs the threads until all are blocked.
 func (c *child) answer(call *childCall) {
 	p := c.process
-	c.calling = true
+	c.calling = call.goroutine != 0
 	p.kernel.mutex.Unlock()
 	p.run(0, func() {
 		if c.idle == 0 {
@@ -138,14 +155,25 @@ const requestThread = "thread"
 func (c *child) thread() {
 	p := c.process
 	for call := range c.calls {
-		kind, number, errno, text := call.perform()
+		for _, posted := range call.posted {
+			posted.perform()
+		}
+		if call.goroutine != 0 {
+			call.complete(call.perform())
+		}
 		p.kernel.mutex.Lock()
-		c.link.put(commandComplete, call.goroutine, kind, number, errno)
-		c.link.putBytes([]byte(text))
-		c.woken = true
 		c.idle++
 		p.kernel.mutex.Unlock()
 	}
+}
+
+func (cc *childCall) complete(kind, number, errno uintptr, text string) {
+	c := cc.child
+	c.process.kernel.mutex.Lock()
+	defer c.process.kernel.mutex.Unlock()
+	c.link.put(commandComplete, cc.goroutine, kind, number, errno)
+	c.link.putBytes([]byte(text))
+	c.woken = true
 }
 
 func (cc *childCall) perform() (kind, number, errno uintptr, text string) {

@@ -29,11 +29,13 @@ const (
 	commandEnd                 // directory for coverage counters
 )
 
-// The child answers a step or a resumption with one of these, which begin with its clock.
+// The child answers a step or a resumption with any number of posted calls, and then one other
+// message. Each begins with the child's clock.
 const (
 	messageIdle       = iota + 1 // deadline, and the stack of a goroutine that spins
 	messageSystemCall            // goroutine, number, six arguments, some bytes at each argument
 	messageRequest               // goroutine, name, kind, number, text
+	messagePosted                // like a system call, but it neither blocks nor fails, and the child has not waited
 )
 
 // The kinds of a request's argument and result.

@@ -17,6 +17,7 @@ import (
 
 // bootChild starts the child of a new process, and performs its first step.
 func (p *process) bootChild(program Program) {
+	stayOnOneCPU()
 	c, err := startChild(p, program)
 	if err != nil {
 		p.fail(Unsupported, "start", err.Error(), nil)
@@ -112,7 +113,7 @@ func (c *child) output(offset int64) string {
 
 // traceErrors adds what the program has printed with println to the trace.
 func (c *child) traceErrors() {
-	if c.process.host.Tracing() {
+	if c.process.host.Tracing() && c.id != 0 {
 		text := c.output(c.traced)
 		c.traced += int64(len(text))
 		c.process.trace(text)

@@ -5,6 +5,9 @@ package kernel
 import (
 	"os"
 	"os/exec"
+	"strconv"
+	"sync"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -14,6 +17,24 @@ import (
 func EndWithParent(command *exec.Cmd) {
 	command.SysProcAttr = &unix.SysProcAttr{Pdeathsig: unix.SIGKILL}
 }
+
+// stayOnOneCPU binds this program, and the children that it starts from now on, to the CPU on which
+// it runs. Only one of them runs at a time, and waking a process on another CPU costs more than a
+// system call does. If the real kernel refuses, the run is only slower.
+var stayOnOneCPU = sync.OnceFunc(func() {
+	var cpu uint32
+	if _, _, errno := unix.RawSyscall(unix.SYS_GETCPU, uintptr(unsafe.Pointer(&cpu)), 0, 0); errno != 0 {
+		return
+	}
+	var one unix.CPUSet
+	one.Set(int(cpu))
+	threads, _ := os.ReadDir("/proc/self/task")
+	for _, thread := range threads {
+		if id, err := strconv.Atoi(thread.Name()); err == nil {
+			_ = unix.SchedSetaffinity(id, &one)
+		}
+	}
+})
 
 // Lock waits until no other real process has locked a file. Closing the file unlocks it.
 func Lock(f *os.File) error {
