@@ -31,6 +31,7 @@ import (
 	"testing"
 	"time"
 	"unique"
+	_ "unsafe" // for go:linkname
 
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/linearizability/checker"
@@ -159,12 +160,23 @@ func writeWhatAddressesDecide(w io.Writer) {
 	}
 }
 
+// Caches and concurrent maps link to these.
+
+//go:linkname runtimeClock runtime.nanotime
+func runtimeClock() int64
+
+//go:linkname runtimeRandom runtime.cheaprand
+func runtimeRandom() uint32
+
 func writeStatistics(w io.Writer) {
 	var memory runtime.MemStats
 	var collector debug.GCStats
 	runtime.ReadMemStats(&memory)
 	debug.ReadGCStats(&collector)
 	threads, _ := runtime.ThreadCreateProfile(nil)
+	var entropy [8]byte
+	must(unix.Getrandom(entropy[:], 0))
+	fmt.Fprint(w, entropy, runtimeClock(), runtimeRandom())
 	fmt.Fprint(w, memory, collector, threads, runtime.NumGoroutine(), strings.Fields(string(debug.Stack()))[1])
 	for _, description := range metrics.All() {
 		sample := []metrics.Sample{{Name: description.Name}}

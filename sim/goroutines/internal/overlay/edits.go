@@ -44,6 +44,7 @@ func patch(original fs.FS) (map[string]string, error) {
 	s.editSharing()
 	s.editClocks()
 	s.editRandomness()
+	s.editLinknames()
 	s.editMaps()
 	s.editAddresses()
 	s.editStatistics()
@@ -165,6 +166,19 @@ func (s *source) editRandomness() {
 	}
 	s.prepend("crypto/internal/sysrand/rand.go", "Read(", "if runtime.EmberFill(b) { return }")
 	s.replace("os/tempfile.go", "func nextRandom(", "runtime_rand()", "runtime.EmberTemporaryName()")
+}
+
+var linknamedCall = regexp.MustCompile(`\b(nanotime|cheaprandn?)\(`)
+
+// editLinknames gives virtual time and seeded numbers to libraries that link to the runtime's own
+// functions. See added/random.go.txt.
+func (s *source) editLinknames() {
+	for _, name := range []string{"nanotime(", "cheaprand"} {
+		for _, file := range s.containing(name, "runtime/*.go") {
+			s.files[file] = linknamedCall.ReplaceAllString(s.read(file), "emberReal$1(")
+		}
+	}
+	s.prepend("runtime/vgetrandom_linux.go", "vgetrandom(", "if EmberSimulated() { return -1, false }")
 }
 
 var mapSeedUse = regexp.MustCompile(`\b(it\.)?m\.seed([,)])`)
