@@ -8,10 +8,11 @@ import (
 )
 
 func TestPlantedBugIsFound(t *testing.T) {
-	sweep := exec.Command(os.Args[0], "-test.run=^TestService$")
-	sweep.Dir, sweep.Env = t.TempDir(), append(os.Environ(), "SYNC=off", "SIM_SEEDS=1..100")
-	output, err := sweep.CombinedOutput()
-	if err == nil || !strings.Contains(string(output), "violation: linearizability") {
-		t.Errorf("%v\n%s", err, output)
+	for test, want := range map[string]string{"TestWritesSurvive": "is lost", "TestService": "violation: linearizability"} {
+		sweep := exec.Command(os.Args[0], "-test.run=^"+test+"$")
+		sweep.Dir, sweep.Env = t.TempDir(), append(os.Environ(), "SYNC=off", "SIM_SEEDS=1..100")
+		if output, err := sweep.CombinedOutput(); err == nil || !strings.Contains(string(output), want) {
+			t.Errorf("%s: %v\n%s", test, err, output)
+		}
 	}
 }

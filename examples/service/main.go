@@ -33,7 +33,7 @@ func main() {
 		mutex.Lock()
 		defer mutex.Unlock()
 		name := url.PathEscape(key) + ".value"
-		if r.Method == http.MethodPut {
+		if r.Method == http.MethodPut || r.Method == http.MethodPost {
 			store(name, value)
 		} else if value, err = os.ReadFile(name); !os.IsNotExist(err) {
 			check(err)

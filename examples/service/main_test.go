@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"strings"
@@ -10,43 +9,34 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/linearizability/checker"
 	"github.com/ember-cluster/ember/sim/goroutines"
 )
 
 func TestMain(m *testing.M) { goroutines.Main(m) }
 
-func TestService(t *testing.T) {
-	var test goroutines.Test
-	env := []string{"NODES=node-1,node-2,node-3", "SYNC=" + os.Getenv("SYNC")}
-	for _, name := range []string{"node-1", "node-2", "node-3"} {
-		test.Hosts = append(test.Hosts, goroutines.Host{Name: name, Main: main, Env: env})
-	}
-	test.Input = func(r *random.Stream, n int) []string { // node, method, key, value
-		node, key := fmt.Sprint("node-", 1+r.IntN(3)), fmt.Sprint("k", r.IntN(5))
-		return [][]string{{node, "GET", key, ""}, {node, "PUT", key, fmt.Sprint(n)}}[r.IntN(2)]
-	}
-	history := goroutines.NewHistory(checker.Model[string, []string, string]{
-		Key: func(in []string) string { return in[2] },
-		Step: func(value string, in []string) (next, reply string) {
-			if in[1] == "PUT" {
-				value = in[3]
-			}
-			return value, value
-		},
-	}, checker.Options{})
-	test.Client = func(inputs <-chan []string) {
-		client := http.Client{Timeout: time.Second}
-		for in := range inputs {
-			op := history.Call(in)
-			request, _ := http.NewRequest(in[1], "http://"+in[0]+"/"+in[2], strings.NewReader(in[3]))
-			if response, err := client.Do(request); err == nil {
-				if reply, err := io.ReadAll(response.Body); err == nil && response.StatusCode == http.StatusOK {
-					op.Return(string(reply)) // otherwise the outcome is unknown
+func TestWritesSurvive(t *testing.T) {
+	web, written := http.Client{Timeout: time.Second}, []string{}
+	goroutines.Run(t, goroutines.Test{
+		Hosts:   []goroutines.Host{{Name: "db", Package: ".", Env: []string{"NODES=db", "SYNC=" + os.Getenv("SYNC")}}},
+		Clients: 1,
+		Input:   func(_ *random.Stream, n int) []string { return []string{fmt.Sprint("http://db/key-", n)} },
+		Client: func(inputs <-chan []string) { // runs amid the faults
+			for in := range inputs {
+				reply, err := web.Post(in[0], "text/plain", strings.NewReader("value"))
+				if err == nil && reply.Body.Close() == nil && reply.StatusCode == http.StatusOK {
+					written = append(written, in[0])
 				}
-				response.Body.Close()
 			}
-		}
-	}
-	goroutines.Run(t, test)
+		},
+		Recovered: func() error { // runs after them, until it returns nil
+			for _, url := range written {
+				if reply, err := web.Head(url); err != nil {
+					return err
+				} else if reply.ContentLength != int64(len("value")) {
+					t.Fatal(url, "is lost")
+				}
+			}
+			return nil
+		},
+	})
 }

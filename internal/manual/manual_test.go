@@ -15,7 +15,7 @@ import (
 	"testing"
 )
 
-var pages = []string{"README.md", "docs/embedding.md", "docs/embertest.md", "docs/member.md"}
+var pages = []string{"README.md", "docs/embedding.md", "docs/embertest.md", "docs/member.md", "docs/your-program.md"}
 
 const ember = "github.com/ember-cluster/ember"
 
@@ -27,7 +27,7 @@ var imports = []string{
 }
 
 var (
-	goBlock       = regexp.MustCompile("(?ms)^(?:<!-- fails: ([^\n]*) -->\n)?```go\n(.*?)^```$")
+	goBlock       = regexp.MustCompile("(?ms)^(?:<!-- (fails|from): ([^\n]*) -->\n)?```go\n(.*?)^```$")
 	packageClause = regexp.MustCompile(`(?m)^package (\w+)$`)
 	testFunction  = regexp.MustCompile(`(?m)^func (Test\w*)\(`)
 )
@@ -42,11 +42,16 @@ func TestPages(t *testing.T) {
 			m := newModule(t, root)
 			text := read(t, filepath.Join(root, page))
 			for _, match := range goBlock.FindAllStringSubmatchIndex(text, -1) {
-				failure := ""
+				line, code := 1+strings.Count(text[:match[6]], "\n"), text[match[6]:match[7]]
+				kind, argument := "", ""
 				if match[2] >= 0 {
-					failure = text[match[2]:match[3]]
+					kind, argument = text[match[2]:match[3]], text[match[4]:match[5]]
 				}
-				m.add(page, 1+strings.Count(text[:match[4]], "\n"), text[match[4]:match[5]], failure)
+				if kind == "from" {
+					m.checkExcerpt(page, line, code, filepath.Join(root, argument))
+				} else {
+					m.add(page, line, code, argument)
+				}
 			}
 			m.check()
 		})
@@ -59,7 +64,8 @@ type module struct {
 	dir      string
 	programs []string
 	// tests has the text that each test must fail with, or "" if it must pass.
-	tests map[string]string
+	tests    map[string]string
+	excerpts int
 }
 
 func newModule(t *testing.T, root string) *module {
@@ -69,6 +75,15 @@ func newModule(t *testing.T, root string) *module {
 	// With the checksums, the go command needs no checksum database.
 	m.write("go.sum", read(t, filepath.Join(root, "go.sum")))
 	return m
+}
+
+// checkExcerpt checks that a block is part of a file, apart from its indentation.
+func (m *module) checkExcerpt(page string, line int, code, file string) {
+	m.excerpts++
+	withoutTabs := strings.NewReplacer("\t", "").Replace
+	if !strings.Contains(withoutTabs(read(m.t, file)), withoutTabs(code)) {
+		m.t.Errorf("%s:%d: the block is not part of %s", page, line, file)
+	}
 }
 
 // add adds a block that starts on the given line of a page.
@@ -131,7 +146,7 @@ func (m *module) withImports(code string) string {
 
 // check runs the programs and the tests.
 func (m *module) check() {
-	if len(m.programs)+len(m.tests) == 0 {
+	if len(m.programs)+len(m.tests)+m.excerpts == 0 {
 		m.t.Fatal("the page has no Go code to run")
 	}
 	for _, program := range m.programs {
