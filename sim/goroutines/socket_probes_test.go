@@ -172,7 +172,7 @@ var tcpProbes = map[string]probe{
 		a, _ := tcpPair()
 		return say(unix.SetsockoptInt(descriptorOf(a), unix.SOL_SOCKET, unix.SO_RCVLOWAT, 10))
 	}},
-	"tcp-full-backlog": {differs: "<nil>", run: func() string {
+	"tcp-full-backlog": {differs: "unsupported: listen backlog", run: func() string {
 		listener := must(net.Listen("tcp", "127.0.0.1:0")).(*net.TCPListener)
 		check(unix.Listen(descriptorOf(listener), 0))
 		defer dial(listener.Addr().String()).Close()

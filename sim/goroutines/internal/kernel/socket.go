@@ -52,12 +52,13 @@ type socket struct {
 	options                   []optionValue
 	sendBuffer, receiveBuffer int
 
-	backlog   []*socket // connections that a listener has not accepted yet
-	stream    stream
-	datagrams datagramQueue
-	groups    []netip.Addr // the multicast groups that it has joined
-	eventfd   eventfd
-	epoll     epoll
+	backlog      []*socket // connections that a listener has not accepted yet
+	backlogLimit int
+	stream       stream
+	datagrams    datagramQueue
+	groups       []netip.Addr // the multicast groups that it has joined
+	eventfd      eventfd
+	epoll        epoll
 }
 
 func (p *process) newSocket(kind socketKind, family, flags int) *socket {
@@ -250,7 +251,7 @@ func (p *process) socketCall(s *socket, c *call) (int, unix.Errno) {
 	case unix.SYS_BIND:
 		return 0, p.bind(s, c.bytes(1))
 	case unix.SYS_LISTEN:
-		return 0, p.startListening(s)
+		return 0, p.startListening(s, c.int(1))
 	case unix.SYS_CONNECT:
 		return 0, p.connect(s, c.bytes(1))
 	case unix.SYS_ACCEPT:
@@ -295,7 +296,10 @@ func (p *process) bind(s *socket, encoded []byte) unix.Errno {
 	return p.bindInternet(s, at.ip)
 }
 
-func (p *process) startListening(s *socket) unix.Errno {
+// maxBacklog is net.core.somaxconn.
+const maxBacklog = 4096
+
+func (p *process) startListening(s *socket, backlog int) unix.Errno {
 	switch {
 	case s.isDatagram():
 		return unix.EOPNOTSUPP
@@ -308,6 +312,7 @@ func (p *process) startListening(s *socket) unix.Errno {
 		p.bus(s.local.ip.Port())
 	}
 	s.listening = true
+	s.backlogLimit = int(min(uint32(backlog), maxBacklog)) + 1 // Linux admits one more
 	return 0
 }
 
@@ -357,6 +362,9 @@ func (p *process) accept(listener *socket, c *call, flags int) (int, unix.Errno)
 
 // admit adds a connected socket to a listener's backlog. It inherits the listener's options.
 func (p *process) admit(listener *socket, local, remote socketAddress) *socket {
+	if len(listener.backlog) == listener.backlogLimit {
+		p.backlogOverflows(listener)
+	}
 	s := p.newSocket(listener.kind, listener.family, 0)
 	s.local, s.remote, s.connected = local, remote, true
 	s.options, s.sendBuffer, s.receiveBuffer = slices.Clone(listener.options), listener.sendBuffer, listener.receiveBuffer
@@ -364,6 +372,17 @@ func (p *process) admit(listener *socket, local, remote socketAddress) *socket {
 	listener.backlog = append(listener.backlog, s)
 	listener.notify(readable)
 	return s
+}
+
+// backlogOverflows fails the run, because Linux would make the dialer wait. No goroutine of the
+// program is to blame, so the failure has no stack.
+func (p *process) backlogOverflows(listener *socket) {
+	const name = "listen backlog"
+	if options := &p.kernel.options; options.Version1 || slices.Contains(options.Tolerate, name) {
+		return
+	}
+	p.fail(Unsupported, name, fmt.Sprintf("a listener has not accepted %d connections, and Linux would delay further ones. "+
+		"To queue them without a limit, add %q to Test.Tolerate.", len(listener.backlog), name), nil)
 }
 
 // retry calls try after each change of s, until it does not return EAGAIN or the socket's timeout
