@@ -100,6 +100,9 @@ func (r *Replay) readEntry(record *Record) error {
 	if err != nil {
 		return err
 	}
+	if borrowed := !r.owned && !record.Continues; borrowed || isRecycled(len(e.Data)) {
+		e.Data = r.buffers.join(len(e.Data), e.Data)
+	}
 	recovered := &r.found.entries
 	recovered.Tail = slices.DeleteFunc(recovered.Tail, func(old Entry) bool { return old.Number > e.After })
 	recovered.Tail = append(recovered.Tail, e)
@@ -124,7 +127,7 @@ func (r *Replay) readApplied(record *Record) error {
 		if _, err := r.apply(recovered.Tail[0].Data, true); err != nil {
 			return err
 		}
-		recovered.remember(recovered.Tail[0], r.space.Scale().Of(maxRecent))
+		recovered.remember(recovered.Tail[0], r.space.Scale().Of(maxRecent), &r.buffers)
 		recovered.Tail[0].Data = nil
 		recovered.Tail = recovered.Tail[1:]
 	}
@@ -134,7 +137,7 @@ func (r *Replay) readApplied(record *Record) error {
 
 // advance moves the applied position past the mutations of one step. limit bounds the bytes of
 // Recent.
-func (p *RecoveredEntries) advance(bodies [][]byte, count uint64, limit int) {
+func (p *RecoveredEntries) advance(bodies [][]byte, count uint64, limit int, buffers *entryBuffers) {
 	switch applied := &p.Place; {
 	case applied.Next > 0:
 		e := Entry{Epoch: applied.Next, Number: applied.Number + count, After: applied.Number}
@@ -149,14 +152,14 @@ func (p *RecoveredEntries) advance(bodies [][]byte, count uint64, limit int) {
 			p.recentBytes = 0
 			return
 		}
-		e.Data = slices.Concat(bodies...)
-		p.remember(e, limit)
+		e.Data = buffers.join(size, bodies...)
+		p.remember(e, limit, buffers)
 	case applied.Epoch > 0:
 		*p = RecoveredEntries{} // these mutations were not replicated, so the position is unknown
 	}
 }
 
-func (p *RecoveredEntries) remember(e Entry, limit int) {
+func (p *RecoveredEntries) remember(e Entry, limit int, buffers *entryBuffers) {
 	if last := len(p.Recent) - 1; last >= 0 && p.Recent[last].Number != e.After {
 		p.Recent = nil
 		p.recentBytes = 0
@@ -165,6 +168,7 @@ func (p *RecoveredEntries) remember(e Entry, limit int) {
 	p.recentBytes += len(e.Data)
 	for p.recentBytes > limit {
 		p.recentBytes -= len(p.Recent[0].Data)
+		buffers.recycle(p.Recent[0].Data)
 		p.Recent[0].Data = nil
 		p.Recent = p.Recent[1:]
 	}

@@ -63,8 +63,8 @@ func (l *Log) addEntryParts(e *Entry, partSize int) {
 	}
 }
 
-// joinEntry returns the whole body of an entry, which the replay may keep, or nil if parts are
-// still to come.
+// joinEntry returns the whole body of an entry, or nil if parts are still to come. If there is
+// only one part, that is the record's own body.
 func (r *Replay) joinEntry(record *Record) ([]byte, error) {
 	switch {
 	case record.Continues && r.parts == nil:
@@ -77,7 +77,7 @@ func (r *Replay) joinEntry(record *Record) ([]byte, error) {
 		r.parts = nil
 		return body, nil
 	}
-	return r.own(record.Body), nil
+	return record.Body, nil
 }
 
 // own returns the body of the current record in memory that the replay may keep.

@@ -49,6 +49,7 @@ type Replay struct {
 	// copied describes the rewrite being read, and lastCopied the last finished one.
 	copied, lastCopied copySize
 	window             Window
+	buffers            entryBuffers
 	// owned is set while the replay reads a record that it may keep.
 	owned bool
 	// fragments is nil unless the replay is a salvage.
@@ -184,7 +185,7 @@ func (r *Replay) readMutations(record *Record) error {
 		}
 		r.found.next += count
 	}
-	r.found.entries.advance(bodies, r.found.next-before, r.space.Scale().Of(maxRecent))
+	r.found.entries.advance(bodies, r.found.next-before, r.space.Scale().Of(maxRecent), &r.buffers)
 	r.parts = nil
 	r.partMutations = 0
 	r.found.boot.Ended = false

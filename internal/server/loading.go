@@ -72,8 +72,9 @@ type recordBatch struct {
 }
 
 const (
-	// batchSize is the minimum size of any batch but the last. Applying it takes about 1 ms.
-	batchSize = 128 << 10
+	// batchSize is the minimum size of any batch but the last. Applying it takes up to 4 ms.
+	// With large values it takes a tenth of that, and smaller batches would mostly cost wake-ups.
+	batchSize = 512 << 10
 	// batchesAhead is the number of batches in circulation.
 	batchesAhead = 4
 	// ProgressInterval is how often the progress of loading is reported.
