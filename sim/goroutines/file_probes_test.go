@@ -101,7 +101,8 @@ func init() {
 			check(unix.Ftruncate(fd, size))
 			must(unix.Pwrite(fd, []byte("x"), middle))
 			data, hole := must(unix.Seek(fd, 0, unix.SEEK_DATA)), must(unix.Seek(fd, middle, unix.SEEK_HOLE))
-			return say(status("f").Size, status("f").Blocks < 1<<13, data, hole > middle && hole < size, errorOf(unix.Seek(fd, hole, unix.SEEK_DATA)))
+			return say(status("f").Size, status("f").Blocks < 1<<13, data, hole > middle && hole < size,
+				errorOf(unix.Seek(fd, hole, unix.SEEK_DATA)))
 		}},
 		"file-punch-hole": {run: func() string {
 			const punch = unix.FALLOC_FL_PUNCH_HOLE | unix.FALLOC_FL_KEEP_SIZE

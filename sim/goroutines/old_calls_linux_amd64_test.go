@@ -61,7 +61,8 @@ func init() {
 			must(oldCall(unix.SYS_RMDIR, "d"))
 			now := time.Unix(int64(must(oldCall(unix.SYS_TIME, 0))), 0)
 			return say(b.file.Mode, b.file.Size, b.file.Nlink, b.file.Mtim, b.link.Mode, b.target, len(must(os.ReadDir("."))),
-				errorOf(oldCall(unix.SYS_ACCESS, "b", 0)), errorOf(oldCall(unix.SYS_ACCESS, "c", unix.R_OK)), time.Since(now).Abs() < time.Minute)
+				errorOf(oldCall(unix.SYS_ACCESS, "b", 0)), errorOf(oldCall(unix.SYS_ACCESS, "c", unix.R_OK)),
+				time.Since(now).Abs() < time.Minute)
 		}},
 	})
 }

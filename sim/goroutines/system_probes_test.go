@@ -20,7 +20,8 @@ func textOf(name string) string { return string(must(os.ReadFile(name))) }
 func init() {
 	addProbes(map[string]probe{
 		"system-user": {run: func() string {
-			return say(must(user.Current()).Uid == strconv.Itoa(os.Getuid()), must(user.Lookup("root")).Uid, must(user.LookupGroupId("0")).Name)
+			return say(must(user.Current()).Uid == strconv.Itoa(os.Getuid()), must(user.Lookup("root")).Uid,
+				must(user.LookupGroupId("0")).Name)
 		}},
 		"system-roots": {run: func() string { return say(errorOf(x509.SystemCertPool())) }},
 		"system-hosts": {run: func() string { return say(strings.Contains(textOf("/etc/hosts"), "localhost")) }},
@@ -40,7 +41,8 @@ func init() {
 		"system-cpus": {run: func() string {
 			var set unix.CPUSet
 			check(unix.SchedGetaffinity(0, &set))
-			return say(set.Count() > 0, set.Count() <= strings.Count(textOf("/proc/cpuinfo"), "processor\t"), unix.SchedSetaffinity(0, &set))
+			return say(set.Count() > 0, set.Count() <= strings.Count(textOf("/proc/cpuinfo"), "processor\t"),
+				unix.SchedSetaffinity(0, &set))
 		}},
 		"system-proc-stat": {run: func() string {
 			const startField, ticksPerSecond = 21, 100

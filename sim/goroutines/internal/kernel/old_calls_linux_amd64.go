@@ -16,6 +16,7 @@ var (
 	first, second, third = argument{position: 1}, argument{position: 2}, argument{position: 3}
 
 	workingDirectory = argument{value: unix.AT_FDCWD}
+	createEmpty      = argument{value: unix.O_CREAT | unix.O_WRONLY | unix.O_TRUNC}
 	noFollow         = argument{value: unix.AT_SYMLINK_NOFOLLOW}
 )
 
@@ -28,7 +29,7 @@ var successors = map[uintptr]struct {
 	unix.SYS_ACCESS:       {unix.SYS_FACCESSAT, []argument{workingDirectory, first, second}},
 	unix.SYS_CHMOD:        {unix.SYS_FCHMODAT, []argument{workingDirectory, first, second}},
 	unix.SYS_CHOWN:        {unix.SYS_FCHOWNAT, []argument{workingDirectory, first, second, third}},
-	unix.SYS_CREAT:        {unix.SYS_OPENAT, []argument{workingDirectory, first, {value: unix.O_CREAT | unix.O_WRONLY | unix.O_TRUNC}, second}},
+	unix.SYS_CREAT:        {unix.SYS_OPENAT, []argument{workingDirectory, first, createEmpty, second}},
 	unix.SYS_DUP2:         {unix.SYS_DUP3, []argument{first, second}},
 	unix.SYS_EPOLL_CREATE: {unix.SYS_EPOLL_CREATE1, nil},
 	unix.SYS_EPOLL_WAIT:   {unix.SYS_EPOLL_PWAIT, []argument{first, second, third, {position: 4}}},
