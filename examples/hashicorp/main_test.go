@@ -65,7 +65,11 @@ func TestRaft(t *testing.T) {
 	test.Options.Seeds = sweep.Range{First: 1, Last: 10}
 	env := []string{"NODES=" + strings.Join(nodes, ","), "SNAPSHOTS=" + os.Getenv("SNAPSHOTS"), "READS=" + os.Getenv("READS")}
 	for _, name := range nodes {
-		test.Hosts = append(test.Hosts, goroutines.Host{Name: name, Main: main, Env: env})
+		host := goroutines.Host{Name: name, Package: ".", Env: env}
+		if os.Getenv("GLOBALS") == "shared" { // the fast way, in which the runs in testdata were found
+			host.Package, host.Main = "", main
+		}
+		test.Hosts = append(test.Hosts, host)
 	}
 	test.Input = func(r *random.Stream, n int) []string { // method, path, body
 		if os.Getenv("TRANSFERS") == "on" && r.IntN(2) == 0 {
@@ -118,7 +122,7 @@ func TestFoundRuns(t *testing.T) {
 		{"endless-transfer", "TRANSFERS=on", "refused: leadership transfer in progress"},
 	} {
 		test := exec.Command(os.Args[0], "-test.run=^TestRaft$")
-		test.Env = append(os.Environ(), run.variable, "SIM_REPLAY=testdata/found/"+run.name+".sim")
+		test.Env = append(os.Environ(), run.variable, "GLOBALS=shared", "SIM_REPLAY=testdata/found/"+run.name+".sim")
 		output, err := test.CombinedOutput()
 		if _, verdict, _ := strings.Cut(string(output), "--- FAIL"); !strings.Contains(verdict, run.want) {
 			t.Errorf("%s does not fail with %q: %v\n%s", run.name, run.want, err, verdict)

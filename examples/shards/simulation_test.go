@@ -36,7 +36,7 @@ func TestSimulation(t *testing.T) {
 	test := goroutines.Test{Every: 50 * time.Millisecond}
 	for _, name := range hosts {
 		args := []string{"-http", name + ":80", "-member", name + ":7946", "-seeds", "a:7946,b:7946,c:7946"}
-		test.Hosts = append(test.Hosts, goroutines.Host{Name: name, Main: main, Args: args})
+		test.Hosts = append(test.Hosts, goroutines.Host{Name: name, Package: ".", Args: args})
 	}
 	test.Input = func(r *random.Stream, _ int) []string {
 		return []string{hosts[r.IntN(len(hosts))], keys[r.IntN(len(keys))]}
