@@ -62,7 +62,7 @@ func increment(connection *grpc.ClientConn, id string) (int64, error) {
 func TestCounter(t *testing.T) {
 	certificate, key := newCertificate()
 	env := []string{"CERTIFICATE=" + string(certificate), "KEY=" + string(key), "DEDUPLICATE=" + os.Getenv("DEDUPLICATE")}
-	test := goroutines.Test{Hosts: []goroutines.Host{{Name: "counter", Main: main, Env: env}}, Duration: 10 * time.Second}
+	test := goroutines.Test{Hosts: []goroutines.Host{{Name: "counter", Package: ".", Env: env}}, Duration: 10 * time.Second}
 	test.Options.Seeds = sweep.Range{First: 1, Last: 20}
 	test.Every = 50 * time.Millisecond
 	test.Input = func(_ *random.Stream, n int) []string { return []string{fmt.Sprint("request-", n)} }
