@@ -11,18 +11,15 @@ import (
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
 var syncs = flag.Bool("sync", true, "sync each write before the reply; false is the planted bug")
-
-var files = vfs.Default
 
 func main() {
 	flag.Parse()
 	// The sizes are small, so that short runs flush, compact and replace the manifest.
 	options := &pebble.Options{
-		FS: files, FormatMajorVersion: pebble.FormatNewest, MemTableSize: 32 << 10, L0CompactionThreshold: 2, MaxManifestFileSize: 1 << 10,
+		FormatMajorVersion: pebble.FormatNewest, MemTableSize: 32 << 10, L0CompactionThreshold: 2, MaxManifestFileSize: 1 << 10,
 	}
 	options.WithFSDefaults()
 	db, err := pebble.Open("data", options)

@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/linearizability/checker"
 	"github.com/ember-cluster/ember/sim"
@@ -43,21 +42,14 @@ func send(method, key, value string) (string, error) {
 	return strings.TrimSpace(string(reply)), err
 }
 
-// unlocked is the real file system without Pebble's table of locked files. That table is a global
-// variable, so it survives a simulated crash, and the next boot could not lock the database.
-type unlocked struct{ vfs.FS }
-
-func (fs unlocked) Lock(name string) (io.Closer, error) { return os.Create(name) }
-
 // TestPebble checks that no acknowledged write is lost, and that the database opens again.
 func TestPebble(t *testing.T) {
 	const ms = time.Millisecond
-	files = unlocked{vfs.Default}
 	test := goroutines.Test{Duration: 5 * time.Second, Every: 20 * ms}
 	test.Options.Seeds = sweep.Range{First: 1, Last: 10}
 	test.Tolerate = []string{"cgo"} // with cgo, Pebble allocates its memory in C
 	test.Hosts = []goroutines.Host{{
-		Name: "store", Main: main, Args: []string{fmt.Sprint("-sync=", os.Getenv("SYNC") != "off")},
+		Name: "store", Package: ".", Args: []string{fmt.Sprint("-sync=", os.Getenv("SYNC") != "off")},
 		OrderedDirectories: os.Getenv("DIRECTORIES") != "posix",
 	}}
 	test.Faults = sim.FaultMix{
