@@ -22,16 +22,29 @@ const maxListed = 1 << 16
 // drawable holds the rows from which random elements are drawn.
 type drawable struct {
 	collection keyspace.Value
-	// left holds the unexpired rows, if any field has expired.
+	// expired are the fields that a draw must skip.
+	expired *keyspace.ExpiredFields
+	// left holds the unexpired rows, if the command needs so many that it pays to list them.
 	left []keyspace.Row
 }
 
-func (c *Context) drawable(collection keyspace.Value) drawable {
-	d := drawable{collection: collection}
-	if expired := collection.ExpiredFields(c.Wall); expired != nil {
-		c.Work += collection.Count() * scanWork
-		for row := range collection.Rows(0) {
-			if !expired.Has(row) {
+// drawable prepares a number of draws from the collection at the command's key.
+func (c *Context) drawable(collection keyspace.Value, draws int) drawable {
+	d := drawable{collection: collection, expired: collection.ExpiredFields(c.Wall)}
+	if d.expired == nil {
+		return d
+	}
+	// A command that has to skip many expired fields deletes some in proportion. All commands
+	// together then skip only a constant times the number that have expired.
+	batch := c.Space.Scale().Of(maxLazyFields)
+	for range d.skips(draws) / skipsPerDeletion / batch {
+		d.collection = c.removeExpiredFields(c.Args[1], d.collection)
+	}
+	d.expired = d.collection.ExpiredFields(c.Wall)
+	if d.expired != nil && draws*sparse >= d.count() {
+		c.Work += d.collection.Count() * scanWork
+		for row := range d.collection.Rows(0) {
+			if !d.expired.Has(row) {
 				d.left = append(d.left, row)
 			}
 		}
@@ -39,22 +52,35 @@ func (c *Context) drawable(collection keyspace.Value) drawable {
 	return d
 }
 
-func (d *drawable) count() int {
-	if d.left != nil {
-		return len(d.left)
-	}
-	return d.collection.Count()
+// skipsPerDeletion is about how many expired fields can be drawn in the time that deleting one takes.
+const skipsPerDeletion = 4
+
+// skips returns how many expired fields a number of draws are expected to meet. Listing the rows
+// instead counts as one draw for every sparse rows.
+func (d *drawable) skips(draws int) int {
+	expired := int64(d.expired.Count())
+	return int(min(int64(draws)*expired/int64(d.count()), expired/sparse))
 }
 
-// row returns the row at an index.
-func (d *drawable) row(number int) keyspace.Row {
+// count returns the number of unexpired rows.
+func (d *drawable) count() int { return d.collection.Count() - d.expired.Count() }
+
+// draw returns an unexpired row, chosen uniformly, and a number that identifies it.
+func (c *Context) draw(d *drawable) (row keyspace.Row, number int) {
 	if d.left != nil {
-		return d.left[number]
+		number = c.Server.Random().IntN(len(d.left))
+		return d.left[number], number
 	}
-	return d.collection.Row(number)
+	for {
+		number = c.Server.Random().IntN(d.collection.Count())
+		if row = d.collection.Row(number); !d.expired.Has(row) {
+			return row, number
+		}
+		c.chargeElements(1)
+	}
 }
 
-// visit visits the rows until visit returns false.
+// visit visits the rows until visit returns false. They must be listed if any has expired.
 func (d *drawable) visit(visit func(keyspace.Row) bool) {
 	if d.left == nil {
 		d.collection.Rows(0)(visit)
@@ -91,7 +117,7 @@ func (c *Context) randomRows(kind keyspace.Type, option string, value func(keysp
 	if !ok {
 		return
 	}
-	drawn := c.drawable(collection)
+	drawn := c.drawable(collection, int(min(max(count, -count), math.MaxInt32/sparse)))
 	size := int64(drawn.count())
 	replies := min(count, size)
 	if count < 0 {
@@ -125,9 +151,10 @@ func (c *Context) randomRows(kind keyspace.Type, option string, value func(keysp
 // repeatedRows visits count rows, each chosen uniformly.
 func (c *Context) repeatedRows(rows drawable, count int, visit func(keyspace.Row)) {
 	size, random := rows.count(), c.Server.Random()
-	if rows.left != nil || size > min(count/2, maxListed) {
+	if rows.expired != nil || size > min(count/2, maxListed) {
 		for range count {
-			visit(rows.row(random.IntN(size)))
+			row, _ := c.draw(&rows)
+			visit(row)
 		}
 		return
 	}
@@ -143,6 +170,15 @@ func (c *Context) repeatedRows(rows drawable, count int, visit func(keyspace.Row
 // distinctRows visits count distinct rows, chosen uniformly.
 func (c *Context) distinctRows(rows drawable, count int, visit func(keyspace.Row)) {
 	size, random := rows.count(), c.Server.Random()
+	if count*sparse < size && rows.expired != nil {
+		for drawn := make(map[int]bool, count); len(drawn) < count; {
+			if row, number := c.draw(&rows); !drawn[number] {
+				drawn[number] = true
+				visit(row)
+			}
+		}
+		return
+	}
 	if count*sparse < size {
 		// Robert Floyd's sampling algorithm: if a number was already drawn, take last instead.
 		drawn := make(map[int]bool, count)
@@ -152,7 +188,7 @@ func (c *Context) distinctRows(rows drawable, count int, visit func(keyspace.Row
 				number = last
 			}
 			drawn[number] = true
-			visit(rows.row(number))
+			visit(rows.collection.Row(number))
 		}
 		return
 	}

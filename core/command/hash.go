@@ -353,8 +353,9 @@ func hashRandomFields(c *Context) {
 		case !found:
 			c.Reply.Null()
 		default:
-			drawn := c.drawable(hash)
-			c.writeElement(drawn.row(c.Server.Random().IntN(drawn.count())))
+			rows := c.drawable(hash, 1)
+			row, _ := c.draw(&rows)
+			c.writeElement(row)
 		}
 		return
 	}

@@ -133,26 +133,25 @@ func sortElements(c *Context) {
 		c.fail(errWrongType)
 		return
 	}
-	c.chargeValue(value)
-	sorted, ok := c.sortCandidates(&o, value)
-	if !ok {
-		c.fail(errNotScores)
-		return
-	}
+	var sorted [][]byte
+	// A set has no order of its own, so it is sorted where the result must be reproducible.
+	reproducible := o.target != nil || (c.InScript && c.standalone())
 	switch {
 	case !found:
-	case o.unsorted && value.Type() != keyspace.PlainSet:
-		if o.descending {
-			slices.Reverse(sorted)
+	case o.unsorted && (value.Type() != keyspace.PlainSet || !reproducible):
+		sorted = c.unsortedRange(&o, value)
+	default:
+		c.chargeValue(value)
+		if sorted, ok = c.sortCandidates(&o, value); ok {
+			sorted, ok = c.sort(&o, sorted)
 		}
-	case o.unsorted && o.target == nil && !(c.InScript && c.standalone()):
-	default: // a set has no order of its own, so it is sorted before it is stored
-		if sorted, ok = c.sort(&o, sorted); !ok {
+		if !ok {
 			c.fail(errNotScores)
 			return
 		}
+		first, count := o.limit(len(sorted))
+		sorted = sorted[first:][:count]
 	}
-	sorted = o.limit(sorted)
 	if o.get != nil {
 		sorted = c.lookUpPatterns(o.get, sorted)
 	}
@@ -168,6 +167,25 @@ func sortElements(c *Context) {
 			c.Reply.Bulk(element)
 		}
 	}
+}
+
+// unsortedRange copies only the elements that LIMIT selects, in the collection's own order.
+func (c *Context) unsortedRange(o *sortOptions, value keyspace.Value) [][]byte {
+	first, count := o.limit(value.Count())
+	rows := value.Rows(first)
+	if o.descending && value.Type() != keyspace.PlainSet {
+		rows = value.RowsBackward(value.Count() - 1 - first)
+	}
+	elements := c.newElementCopies(count)
+	for row := range rows {
+		if len(elements.list) == count {
+			break
+		}
+		elements.add(row)
+		c.chargeElements(1)
+		c.chargeBytes(row.Element().Len())
+	}
+	return elements.list
 }
 
 // sortCandidates copies the elements of a collection. If they are sorted by themselves, it omits
@@ -308,11 +326,11 @@ func (o *sortOptions) end(total int) (end int, few bool) {
 	return int(last), o.count > 0 && last < int64(total/4)
 }
 
-// limit applies LIMIT.
-func (o *sortOptions) limit(elements [][]byte) [][]byte {
-	elements = elements[min(max(o.offset, 0), int64(len(elements))):]
-	if o.count >= 0 {
-		elements = elements[:min(o.count, int64(len(elements)))]
+// limit returns the index of the first of total elements that LIMIT selects, and their number.
+func (o *sortOptions) limit(total int) (first, count int) {
+	first = int(min(max(o.offset, 0), int64(total)))
+	if o.count < 0 {
+		return first, total - first
 	}
-	return elements
+	return first, int(min(o.count, int64(total-first)))
 }
