@@ -132,6 +132,7 @@ func (f *FileReader) Read(apply func(*keyspace.Mutation) error) error {
 	for !f.failed && applyErr == nil {
 		f.recycle()
 		if code := f.byte(); code == opEnd && !f.failed {
+			f.applyLibraries()
 			f.end(version)
 			break
 		} else if !f.opcode(code) && !f.failed {
@@ -142,6 +143,13 @@ func (f *FileReader) Read(apply func(*keyspace.Mutation) error) error {
 		return applyErr
 	}
 	return f.failure()
+}
+
+// applyLibraries is called at the end of the file, because the mutation contains all libraries.
+func (f *FileReader) applyLibraries() {
+	if len(f.libraries) > 0 {
+		f.apply(&keyspace.Mutation{Kind: keyspace.SetLibraries, Value: f.libraries})
+	}
 }
 
 // failure returns why the reading has stopped, or nil if it has not failed.
@@ -234,9 +242,6 @@ func (f *FileReader) opcode(code byte) bool {
 	case opFunction:
 		f.libraries = AppendLibrary(f.libraries, string(f.text()))
 		f.Survey.Functions++
-		if !f.failed {
-			f.apply(&keyspace.Mutation{Kind: keyspace.SetLibraries, Value: f.libraries})
-		}
 	case opModuleAux:
 		f.number()
 		f.number()

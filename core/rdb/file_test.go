@@ -120,3 +120,18 @@ func FuzzFile(f *testing.F) {
 		}
 	})
 }
+
+func TestLibrariesAreAppliedOnce(t *testing.T) {
+	libraries := strings.Repeat("\xf5\x04code", 100)
+	file := withChecksum("REDIS0010" + libraries + "\xfe\x00\x00\x01a\x01b\xff")
+	applied := ""
+	err := NewFileReader(bytes.NewReader(file), int64(len(file))).Read(func(m *keyspace.Mutation) error {
+		if m.Kind == keyspace.SetLibraries {
+			applied += string(m.Value)
+		}
+		return nil
+	})
+	if err != nil || applied != libraries {
+		t.Errorf("%d bytes of libraries make mutations of %d: %v", len(libraries), len(applied), err)
+	}
+}

@@ -21,8 +21,9 @@ type Functions struct {
 	codeBytes int
 	// full holds the globals that functions see, and bare those that a library sees while it loads.
 	full, bare *lua.Table
-	// loading is the library being loaded.
-	loading *Library
+	// loading is the library being loaded, and registered has its functions' names in lower case.
+	loading    *Library
+	registered map[string]bool
 }
 
 // Library is a function library. It is immutable.
@@ -52,7 +53,7 @@ const loadWork = 30_000_000
 
 // NewFunctions returns an engine without libraries.
 func NewFunctions(host Host, version string, seed uint32) *Functions {
-	f := &Functions{Engine: New(host, version, seed), byName: map[string]ownedFunction{}}
+	f := &Functions{Engine: New(host, version, seed), byName: map[string]ownedFunction{}, registered: map[string]bool{}}
 	m := f.machine
 	f.full = m.Globals
 	for _, name := range []string{"KEYS", "ARGV"} {
@@ -165,6 +166,7 @@ func (f *Functions) build(name, code string) (*Library, error) {
 	f.machine.Start(f.machine.Load(chunk))
 	done := f.machine.Run(loadWork)
 	f.loading, f.machine.Globals = nil, f.full
+	clear(f.registered)
 	_, failure := f.machine.Results()
 	f.machine.Stop()
 	switch {
@@ -266,9 +268,10 @@ func (f *Functions) register(c *lua.Call) error {
 		return f.raised("ERR " + problem)
 	case !library.ValidName(function.Name):
 		return f.raised(errNameFormat)
-	case slices.ContainsFunc(f.loading.Functions, func(other *Function) bool { return strings.EqualFold(other.Name, function.Name) }):
+	case f.registered[strings.ToLower(function.Name)]:
 		return f.raised("ERR Function already exists in the library")
 	}
+	f.registered[strings.ToLower(function.Name)] = true
 	f.loading.Functions = append(f.loading.Functions, function)
 	return nil
 }
