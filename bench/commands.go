@@ -18,6 +18,7 @@ func (b *bench) commands(ctx context.Context) ([]row, error) {
 	if b.commandOptions.Logged {
 		settings = []string{"--appendonly", "yes", "--appendfsync", "no", "--auto-aof-rewrite-percentage", "0"}
 	}
+	settings = append(settings, "--enable-debug-command", "yes") // to turn active expiry off
 	var servers []*server.Server
 	defer func() { server.StopAll(servers) }()
 	for _, kind := range b.servers {

@@ -80,7 +80,7 @@ func (o Options) measureDataset(ctx context.Context, servers []*server.Server, d
 			return err
 		}
 		defer s.close()
-		if err := s.run(ctx, append(parseSteps("FLUSHALL SYNC ; FUNCTION FLUSH"), d.setup...), 1); err == nil {
+		if err := s.run(ctx, append(parseSteps("FLUSHALL SYNC ; FUNCTION FLUSH ; DEBUG SET-ACTIVE-EXPIRE 1"), d.setup...), 1); err == nil {
 			sessions[i] = s
 		} else if !s.lacks(err) {
 			return fmt.Errorf("%s: %w", target.Kind, err)

@@ -80,6 +80,12 @@ redis.register_function{function_name = 'get', flags = {'no-writes'}, callback =
 --- numbered
 #!lua name=l$e
 redis.register_function('f$e', function() return $e end)
+--- many
+#!lua name=many
+for i = 1, 1000 do redis.register_function('many' .. i, function() return i end) end
+--- expireFields
+-- The time stands still during a script, so none of the fields expires before its end.
+for i = 1, ARGV[1] do redis.call('HPEXPIRE', KEYS[1], 1, 'FIELDS', 1, 'e:' .. i) end
 --- arithmetic
 local x = 0
 for i = 1, 10 * ARGV[1] do x = (x + i * 3) % 1000 end
