@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core/internal/clients"
+	"github.com/ember-cluster/ember/core/internal/slotlock"
 	"github.com/ember-cluster/ember/core/slots"
 )
 
@@ -38,12 +39,16 @@ func (n *Node) checkCaches() error {
 	if !n.started {
 		return nil
 	}
+	unusable := *n.store.Copies.Unusable()
+	if n.store.Status.Primary && !n.Loading() {
+		unusable = unusable.Union(slotlock.Locked(n.space))
+	}
 	return errors.Join(
 		checkCache("gates", n.gates, n.computeGates()),
 		checkCache("observed", n.observed, n.computeObserved()),
 		checkCache("view.Outdated", n.view.Outdated, n.viewOutdated()),
 		checkCache("serving", n.serving, n.view.Serving() && !n.Joining()),
-		n.slots.Check(n.store.Copies.Unusable()),
+		n.slots.Check(&unusable),
 	)
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/slotlock"
 	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/slots"
 )
@@ -24,6 +25,7 @@ const (
 	errExportDown       command.Error = "TRYAGAIN The cluster is down"
 	errExportNoLease    command.Error = "TRYAGAIN This node is not a primary with a lease"
 	errExportNoSlots    command.Error = "TRYAGAIN The slots are migrating, or belong to another node"
+	errExportLocked     command.Error = "ERR This node is in the middle of a restore-cluster, which has locked slots"
 	errExportStandalone command.Error = "ERR In standalone mode a snapshot has all slots"
 )
 
@@ -42,8 +44,11 @@ func (e slotExport) announce(ctx *command.Context) (slots.Set, error) {
 	case status.LogFailed && e.store.Commits.Newest() > 0:
 		return slots.Set{}, command.LogFailed(e.store.Log().Failure())
 	}
-	offered, part := e.offer(&ctx.Session.Sync)
+	requested, _ := slots.ParseSet(ctx.Session.Sync.Slots) // REPLCONF has checked it
+	offered, part := e.offer(requested, &ctx.Session.Sync)
 	switch {
+	case requested.Intersect(e.slots.Owned).Overlaps(slotlock.Locked(e.space)):
+		return slots.Set{}, errExportLocked
 	case offered.Empty():
 		return offered, errExportNoSlots
 	case e.space.Standalone() && offered.Len() < slots.Count:
@@ -57,9 +62,8 @@ func (e slotExport) announce(ctx *command.Context) (slots.Set, error) {
 }
 
 // offer returns the requested slots that the node can export, and which of their keys it has.
-func (e slotExport) offer(request *session.SyncOptions) (offered slots.Set, part string) {
-	offered, _ = slots.ParseSet(request.Slots) // REPLCONF has checked it
-	offered = offered.Subtract(e.migration.Frozen).Subtract(e.migration.Doubtful).Subtract(*e.store.Copies.Unusable())
+func (e slotExport) offer(requested slots.Set, request *session.SyncOptions) (offered slots.Set, part string) {
+	offered = requested.Subtract(e.migration.Frozen).Subtract(e.migration.Doubtful).Subtract(*e.store.Copies.Unusable())
 	slot, found := offered.Next(0)
 	if !request.OpenSlot || !found {
 		return offered.Intersect(e.slots.Stable), "whole"

@@ -3,6 +3,7 @@ package core
 import (
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
+	"github.com/ember-cluster/ember/core/internal/slotlock"
 	"github.com/ember-cluster/ember/core/redirect"
 	"github.com/ember-cluster/ember/core/topology"
 )
@@ -57,6 +58,9 @@ func (n *Node) redirect(c *clients.Client, p *clients.Request) error {
 // errCopyMissing refuses a slot whose keys `recover` has left elsewhere, or as an orphan.
 const errCopyMissing redirect.Error = "CLUSTERDOWN This node does not have the keys of the hash slot"
 
+// errSlotLocked refuses a slot that a restore is filling. The restore itself sends ASKING.
+const errSlotLocked redirect.Error = "CLUSTERDOWN The hash slot is locked while it is being restored"
+
 // redirectOwned is the rest of redirect, for an assigned slot in a serving cluster.
 func (n *Node) redirectOwned(c *clients.Client, p *clients.Request, owner *topology.Node) error {
 	shardChannel := p.Spec.Flags.Has(command.PubSub)
@@ -68,6 +72,9 @@ func (n *Node) redirectOwned(c *clients.Client, p *clients.Request, owner *topol
 	case n.store.Copies.Unusable().Contains(p.Slot) && !n.store.Status.LacksKeys() && (owner.ID == n.ID() || askedHere):
 		n.counters.Unserved++
 		return errCopyMissing
+	case n.slots.InShardOf(p.Slot) && slotlock.Has(n.space, p.Slot) && !asks(c, p.Spec):
+		n.counters.Unserved++
+		return errSlotLocked
 	case p.Spec == migrateSpec && (n.slots.Migrating.Contains(p.Slot) || n.slots.Importing.Contains(p.Slot)):
 		return nil // MIGRATE applies to the keys that are present, as in Redis
 	case n.slots.Migrating.Contains(p.Slot):

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"github.com/ember-cluster/ember/core/internal/slotlock"
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
@@ -29,11 +30,17 @@ func (n *Node) updateView() {
 	n.updateServing()
 }
 
-// updateUsableSlots excludes the slots without a usable copy from the fast path and from
-// migrations.
+// updateUsableSlots excludes the slots that are locked or have no usable copy from the fast path and
+// from migrations.
 func (n *Node) updateUsableSlots() {
-	n.migration.Unusable = *n.store.Copies.Unusable()
-	n.slots.SetUnusable(n.store.Copies.Unusable())
+	n.migration.Unusable = n.store.Copies.Unusable().Union(slotlock.Locked(n.space))
+	n.slots.SetUnusable(&n.migration.Unusable)
+}
+
+// SlotLocksChanged is called by the commands that lock and unlock slots.
+func (n *Node) SlotLocksChanged() {
+	n.updateUsableSlots()
+	n.blocking.Recheck = n.blocking.Count > 0
 }
 
 // updateServing recomputes serving after a change of the configuration or of a member's health. A

@@ -66,6 +66,22 @@ var clusterSlotSpecs = []*Spec{
 		Run:          clusterFlushSlot,
 	},
 	{
+		Name: "cluster|lockslotsrange", Arity: -4, Flags: Admin | Stale | NoAsyncLoading | NoScript, readsData: true,
+		Group: "cluster", Since: "7.0.0", Summary: "Makes this shard refuse commands on ranges of slots, except after ASKING.",
+		Complexity:   "O(N) in the number of slots",
+		Arguments:    oneRangeOrMore,
+		MayReplicate: true,
+		Run:          func(c *Context) { c.changeSlotLocks(slots.Set.Union) },
+	},
+	{
+		Name: "cluster|unlockslotsrange", Arity: -4, Flags: Admin | Stale | NoAsyncLoading | NoScript, readsData: true,
+		Group: "cluster", Since: "7.0.0", Summary: "Undoes CLUSTER LOCKSLOTSRANGE.",
+		Complexity:   "O(N) in the number of slots",
+		Arguments:    oneRangeOrMore,
+		MayReplicate: true,
+		Run:          func(c *Context) { c.changeSlotLocks(slots.Set.Subtract) },
+	},
+	{
 		Name: "cluster|setslot", Arity: -4, Flags: Admin | Stale | NoAsyncLoading, readsData: true,
 		Group: "cluster", Since: "3.0.0", Summary: "Sets a slot's owner or migration state.",
 		Complexity: "O(1)",

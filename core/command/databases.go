@@ -37,6 +37,7 @@ func (c *Context) mode() string {
 var slotCommands = []string{
 	"asking", "clusterscan", "cluster|slots", "cluster|shards", "cluster|keyslot", "cluster|countkeysinslot", "cluster|getkeysinslot", "cluster|slot-stats",
 	"cluster|addslots", "cluster|addslotsrange", "cluster|delslots", "cluster|delslotsrange", "cluster|flushslots", "cluster|flushslot",
+	"cluster|lockslotsrange", "cluster|unlockslotsrange",
 	"cluster|setslot", "cluster|migrateslots", "cluster|getslotmigrations", "cluster|cancelslotmigrations", "cluster|migration",
 }
 

@@ -1,5 +1,10 @@
 package command
 
+// MatchesPattern reports whether KEYS with that pattern would return a key.
+func MatchesPattern(pattern string, key []byte) bool {
+	return pattern == "*" || globMatch([]byte(pattern), key, false)
+}
+
 // globMatch reports whether text matches a glob-style pattern, like Redis's stringmatchlen:
 //
 //	?   one byte                [abc] [a-z] [^a]   one byte in (or not in) a set

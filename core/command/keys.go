@@ -1,6 +1,10 @@
 package command
 
-import "github.com/ember-cluster/ember/core/keyspace"
+import (
+	"github.com/ember-cluster/ember/core/internal/slotlock"
+	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/slots"
+)
 
 var keySpecs = []*Spec{
 	{
@@ -124,6 +128,9 @@ func flushAll(c *Context) {
 		}
 	}
 	c.Work += c.allData().Len() * scanWork
+	if slotlock.Any(c.Space) { // the restore that has locked them is given up
+		c.setSlotLocks(slots.Set{})
+	}
 	if hidden := c.Space.Hidden(); !hidden.Empty() {
 		flushed := c.Space.Occupied().Subtract(hidden)
 		for slot, ok := flushed.Next(0); ok; slot, ok = flushed.Next(slot + 1) {

@@ -42,7 +42,9 @@ func (n *Node) PassVote() (waits bool) {
 func (n *Node) awaitsRemovalFromRaft() bool {
 	group := n.raft.machine.Status()
 	removed := group.Role == consensus.Observer || group.Role == consensus.Leaving
-	neverVotes := func(id wire.NodeID) bool { return !slices.Contains(group.Voters, id) && n.Health(id) == topology.Failed }
+	neverVotes := func(id wire.NodeID) bool {
+		return !slices.Contains(group.Voters, id) && n.Health(id) == topology.Failed
+	}
 	return !removed && !slices.ContainsFunc(n.state.Voters(), neverVotes)
 }
 

@@ -41,6 +41,7 @@ var dependencies = []row{
 		"core/internal/decimal", "core/internal/library", "core/internal/slotmap", "core/internal/preempt",
 		"core/internal/listpack", "core/slots", "core/wire", "core/random", "core/marks", "core/points",
 	}},
+	{packages: "core/internal/slotlock", ours: []string{"core/keyspace", "core/slots"}},
 	{packages: "core/internal/fragments", ours: []string{"core/keyspace", "core/slots"}},
 	{packages: "core/rdb", ours: []string{
 		"core/internal/decimal", "core/internal/library", "core/internal/listpack", "core/keyspace", "core/slots",
@@ -49,7 +50,7 @@ var dependencies = []row{
 	{packages: "core/session", ours: []string{"core/resp", "core/acl"}},
 	{packages: "core/settings", ours: []string{"core/keyspace", "core/session", "core/topology"}},
 	{packages: "core/command", ours: []string{
-		"core/internal/errorreply",
+		"core/internal/errorreply", "core/internal/slotlock",
 		"core/acl", "core/keyspace", "core/rdb", "core/topology", "core/session", "core/settings", "core/slots", "core/resp", "core/redirect", "core/step",
 		"core/wire", "core/random", "core/marks"}, others: []string{"github.com/zeebo/xxh3"}},
 
@@ -86,7 +87,7 @@ var dependencies = []row{
 	{packages: "core/internal/save", ours: component("env", "clients", "store")},
 	{packages: "core/internal/scripting", ours: component("env", "clients", "library", "store")},
 	{packages: "core/internal/placement", ours: component("env", "store")},
-	{packages: "core/internal/info", ours: component("env", "batch", "blocking", "clients", "eviction", "placement", "save", "scripting", "store")},
+	{packages: "core/internal/info", ours: component("env", "batch", "blocking", "clients", "eviction", "placement", "save", "scripting", "slotlock", "store")},
 	{packages: "core/internal/propose", ours: component("env", "clients", "ownership", "scripting", "store")},
 	{packages: "core/internal/reshard", ours: component("env", "clients", "ownership", "propose", "roles", "scripting", "store")},
 	{packages: "core", ours: []string{"core/**"}},

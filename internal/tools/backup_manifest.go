@@ -37,6 +37,9 @@ type manifest struct {
 	Files []backupFile `json:"files"`
 	// SHA256 is the checksum of the manifest's compact encoding, with this field empty.
 	SHA256 string `json:"sha256"`
+
+	// dir is the directory of an opened backup.
+	dir string
 }
 
 // backupFile describes one RDB file of a backup.
@@ -115,14 +118,18 @@ func syncPath(path string) error {
 }
 
 // openBackup reads the manifest of a backup, and verifies it and the files that have wanted slots.
+// It also accepts an RDB file.
 func openBackup(dir string, wanted slots.Set) (*manifest, error) {
+	if info, err := os.Stat(dir); err == nil && info.Mode().IsRegular() {
+		return openDump(dir, info, wanted)
+	}
 	encoded, err := os.ReadFile(filepath.Join(dir, manifestName))
 	if _, statErr := os.Stat(dir); errors.Is(err, fs.ErrNotExist) && statErr == nil {
 		return nil, fmt.Errorf("%s is not a complete backup of a cluster: it lacks %s, which embernode backup-cluster writes last", dir, manifestName)
 	} else if err != nil {
 		return nil, cmp.Or(statErr, err)
 	}
-	m := &manifest{}
+	m := &manifest{dir: dir}
 	if err = json.Unmarshal(encoded, m); err == nil && m.Format > partialFormat {
 		return nil, fmt.Errorf("the backup in %s has format %d, but this release reads formats up to %d", dir, m.Format, partialFormat)
 	} else if err != nil {

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/rdb"
 	"github.com/ember-cluster/ember/core/slots"
 )
@@ -19,9 +20,11 @@ import (
 // restoreClusterCommand is `embernode restore-cluster`, which writes the keys of a backup into a
 // running cluster. It is an ordinary client, so the cluster can have any layout.
 type restoreClusterCommand struct {
-	Source   string `arg:"" name:"backup" help:"Directory written by embernode backup-cluster."`
+	Source   string `arg:"" name:"backup" help:"Directory written by embernode backup-cluster, or an RDB file."`
 	contacts `embed:""`
 	Slots    *string       `name:"slots" placeholder:"RANGES" help:"Only these slots, such as \"0-99 200\", even of a lost shard."`
+	Match    *string       `name:"match" placeholder:"PATTERN" help:"Only the keys that match this pattern, as for KEYS. The cluster stays in use."`
+	Replace  bool          `name:"replace" help:"With --match, also replace the keys that exist."`
 	Lost     lostNodes     `name:"lost" placeholder:"ID" help:"Failed nodes that are lost for good, if no new nodes have their names."`
 	Foreign  bool          `name:"other-cluster" help:"With --slots, accept the backup of another cluster."`
 	Check    bool          `name:"check" help:"Only verify the backup. No cluster is needed."`
@@ -34,7 +37,8 @@ func RestoreCluster(args []string, stdout, stderr io.Writer) int {
 	var c restoreClusterCommand
 	return runSubcommand("restore-cluster", &c, args, stdout, stderr,
 		"Verify a backup, and restore its keys and functions into a running, empty cluster with any number of nodes. "+
-			"With --slots, restore a lost shard or some slots of a cluster, and leave the other slots as they are.")
+			"With --slots, restore a lost shard or some slots of a cluster, and leave the other slots as they are. "+
+			"With --match, restore only some keys.")
 }
 
 // filesAtOnce is the number of files that are restored concurrently.
@@ -48,12 +52,15 @@ type clusterRestore struct {
 	out    io.Writer
 	// wanted are the slots to restore.
 	wanted slots.Set
+	// resumes is set if the slots have keys of an interrupted run.
+	resumes bool
 
 	// mutex guards out and the remaining fields while files are restored.
 	mutex sync.Mutex
-	// keys counts the keys read, expired those of them whose time had passed, and kept the others
-	// that the cluster had already.
-	keys, expired, kept int
+	// keys counts the keys read, and expired those of them whose time had passed. kept are the
+	// others that the cluster had already.
+	keys, expired int
+	kept          keptKeys
 	// libraries has the function libraries of each file.
 	libraries [][]string
 	failure   error
@@ -83,26 +90,45 @@ func (c *restoreClusterCommand) run(out io.Writer) error {
 	}
 	r := &clusterRestore{restoreClusterCommand: c, backup: backup, nodes: nodes, out: out, wanted: wanted}
 	r.libraries = make([][]string, len(backup.Files))
-	if c.selectsSlots() {
+	switch {
+	case c.Match != nil:
+		err = r.restoreMatches()
+	case c.selectsSlots():
 		err = (&slotRestore{clusterRestore: r, taken: map[string]slots.Set{}}).run()
-	} else {
+	default:
 		err = r.restoreAll()
 	}
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "Restored %d keys in %.1f s.", r.keys-r.expired-r.kept, time.Since(began).Seconds())
-	if r.kept > 0 {
-		fmt.Fprintf(out, " Another %d existed already, and were left as they are.", r.kept)
+	return r.summarize(time.Since(began))
+}
+
+// summarize prints the outcome. It returns an error if keys of the backup were passed over.
+func (r *clusterRestore) summarize(took time.Duration) error {
+	fmt.Fprintf(r.out, "Restored %d keys in %.1f s.", r.keys-r.expired-r.kept.count, took.Seconds())
+	if r.kept.count > 0 {
+		fmt.Fprintf(r.out, " Another %d existed already, and were left as they are.", r.kept.count)
 	}
 	if r.expired > 0 {
-		fmt.Fprintf(out, " Another %d had expired.", r.expired)
+		fmt.Fprintf(r.out, " Another %d had expired.", r.expired)
 	}
-	fmt.Fprintln(out)
-	return nil
+	fmt.Fprintln(r.out)
+	switch {
+	case r.kept.count == 0 || r.resumes:
+		return nil
+	case r.Match != nil:
+		return fmt.Errorf("keys that exist are not restored: %v. --replace replaces them", &r.kept)
+	}
+	return fmt.Errorf("keys that clients have created meanwhile are not restored: %v. --match with --replace replaces them", &r.kept)
 }
 
 func (c *restoreClusterCommand) selectsSlots() bool { return c.Slots != nil }
+
+// selects reports whether a key is to be restored.
+func (r *clusterRestore) selects(key []byte) bool {
+	return r.wanted.Contains(slots.Of(key)) && (r.Match == nil || command.MatchesPattern(*r.Match, key))
+}
 
 // open verifies the flags and the backup, and returns the slots to restore.
 func (c *restoreClusterCommand) open() (backup *manifest, wanted slots.Set, err error) {
@@ -110,6 +136,10 @@ func (c *restoreClusterCommand) open() (backup *manifest, wanted slots.Set, err 
 	switch {
 	case slices.ContainsFunc(c.Lost, func(id string) bool { return len(id) < shortID }):
 		err = fmt.Errorf("--lost needs at least %d digits of each node ID", shortID)
+	case c.Match != nil && (c.Flush || len(c.Lost) > 0):
+		err = errors.New("--match restores single keys, so it goes with neither --flush nor --lost")
+	case c.Match == nil && c.Replace:
+		err = errors.New("--replace needs --match")
 	case c.selectsSlots():
 		wanted, err = parseSlotsFlag(*c.Slots)
 	case len(c.Lost) > 0:
@@ -138,6 +168,17 @@ func (r *clusterRestore) restoreAll() error {
 	}
 	if err := r.whileMarked(r.restore); err != nil {
 		return fmt.Errorf("%w. The cluster has only a part of the backup: run the command again with --flush", err)
+	}
+	return nil
+}
+
+// restoreMatches restores the keys of --match into a cluster that is in use. Each appears whole.
+func (r *clusterRestore) restoreMatches() error {
+	if err := r.writeKeys(); err != nil {
+		return err
+	}
+	if r.keys == 0 {
+		return fmt.Errorf("no key of the backup matches %q", *r.Match)
 	}
 	return nil
 }
@@ -203,6 +244,22 @@ func (r *clusterRestore) restore() error { return r.whileWatched(r.writeAll) }
 
 // writeAll writes the keys and functions.
 func (r *clusterRestore) writeAll() error {
+	if err := r.writeKeys(); err != nil {
+		return err
+	}
+	return r.restoreLibraries()
+}
+
+// newWriter returns a writer for this kind of restore. The caller must close its connections.
+func (r *clusterRestore) newWriter() *keyWriter {
+	w := newKeyWriter(r.nodes, r.Timeout)
+	w.sharesCluster = r.selectsSlots() || r.Match != nil
+	w.replaces = r.Replace
+	w.passesLocks = r.selectsSlots() && r.Match == nil
+	return w
+}
+
+func (r *clusterRestore) writeKeys() error {
 	var workers sync.WaitGroup
 	queue := make(chan int, len(r.backup.Files))
 	for i, f := range r.backup.Files {
@@ -213,8 +270,7 @@ func (r *clusterRestore) writeAll() error {
 	close(queue)
 	for range filesAtOnce {
 		workers.Go(func() {
-			w := newKeyWriter(r.nodes, r.Timeout)
-			w.keepsExisting = r.selectsSlots()
+			w := r.newWriter()
 			defer w.nodes.close()
 			for i := range queue {
 				if r.restoreFile(w, i, map[string]bool{}) != nil {
@@ -223,22 +279,20 @@ func (r *clusterRestore) writeAll() error {
 			}
 		})
 	}
-	if workers.Wait(); r.failure != nil {
-		return r.failure
-	}
-	return r.restoreLibraries()
+	workers.Wait()
+	return r.failure
 }
 
 // restoreFile restores a file without the keys in skip, and for the first part of an open slot also
 // the second. It returns the first failure of any file.
 func (r *clusterRestore) restoreFile(w *keyWriter, index int, skip map[string]bool) error {
 	f, keys, expired := &r.backup.Files[index], 0, 0
-	w.kept = 0
-	file, err := os.OpenInRoot(r.Source, f.Name)
+	w.kept = keptKeys{}
+	file, err := os.OpenInRoot(r.backup.dir, f.Name)
 	if err == nil {
 		defer file.Close()
 		r.libraries[index], err = rdb.ReadEntries(file, f.Bytes, func(e *rdb.Entry) error {
-			if !r.wanted.Contains(slots.Of(e.Key)) {
+			if !r.selects(e.Key) {
 				return nil
 			}
 			if f.Part == sourcePart {
@@ -262,10 +316,12 @@ func (r *clusterRestore) restoreFile(w *keyWriter, index int, skip map[string]bo
 }
 
 // report records the outcome for a file, and returns the first failure of any file.
-func (r *clusterRestore) report(f *backupFile, keys, expired, kept int, err error) error {
+func (r *clusterRestore) report(f *backupFile, keys, expired int, kept keptKeys, err error) error {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	r.keys, r.expired, r.kept = r.keys+keys, r.expired+expired, r.kept+kept
+	r.keys += keys
+	r.expired += expired
+	r.kept.merge(kept)
 	if err != nil {
 		r.failure = cmp.Or(r.failure, fmt.Errorf("%s: %w", f.Name, err))
 	} else {

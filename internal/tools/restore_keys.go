@@ -18,7 +18,7 @@ import (
 )
 
 // keyWriter creates keys in a cluster with pipelined RESTORE commands. It follows redirects and
-// waits out failovers. It never replaces a key that it has not created.
+// waits out failovers. Unless it is told to, it never replaces a key that it has not created.
 type keyWriter struct {
 	nodes     *connections
 	primaries []*member
@@ -27,10 +27,35 @@ type keyWriter struct {
 	batch    []*keyCommand
 	size     int
 	database int
-	// keepsExisting makes it skip a key that exists, instead of failing. kept counts those whose
-	// entry has not expired.
-	keepsExisting bool
-	kept          int
+	// sharesCluster is set if other clients may have keys. The writer then passes over a key that
+	// exists instead of failing, or replaces it if replaces is set.
+	sharesCluster, replaces bool
+	// passesLocks makes it send ASKING before each command, which admits that to a locked slot.
+	passesLocks bool
+	kept        keptKeys
+}
+
+// keptKeys are the keys that exist, and whose unexpired entries were therefore passed over.
+type keptKeys struct {
+	count int
+	// some are the first few.
+	some []string
+}
+
+func (k *keptKeys) add(key string) { k.merge(keptKeys{1, []string{key}}) }
+
+func (k *keptKeys) merge(other keptKeys) {
+	const named = 10
+	k.count += other.count
+	k.some = append(k.some, other.some[:min(len(other.some), named-len(k.some))]...)
+}
+
+func (k *keptKeys) String() string {
+	text := strings.Trim(fmt.Sprintf("%.60q", k.some), "[]")
+	if more := k.count - len(k.some); more > 0 {
+		text += fmt.Sprintf(" and %d more", more)
+	}
+	return text
 }
 
 // keyCommand is an encoded command on one key.
@@ -72,6 +97,9 @@ func newKeyWriter(others *connections, timeout time.Duration) *keyWriter {
 
 // write creates a key, at the latest with the next flush.
 func (w *keyWriter) write(e *rdb.Entry) error {
+	if w.replaces && hasExpired(e) {
+		return nil // it would delete the key that exists
+	}
 	if e.Database != w.database || e.Size > maxPayload || w.full() {
 		if err := w.flush(); err != nil {
 			return err
@@ -81,7 +109,7 @@ func (w *keyWriter) write(e *rdb.Entry) error {
 		return w.writeLarge(e)
 	}
 	payload, err := e.Payload()
-	c := restoreCommand(e.Key, e.ExpireAt, payload)
+	c := restoreCommand(e.Key, e.ExpireAt, payload, w.replaces)
 	c.expired = hasExpired(e)
 	w.add(c)
 	return err
@@ -89,11 +117,12 @@ func (w *keyWriter) write(e *rdb.Entry) error {
 
 func hasExpired(e *rdb.Entry) bool { return e.ExpireAt != 0 && e.ExpireAt <= time.Now().UnixMilli() }
 
-func restoreCommand(key []byte, expireAt int64, payload []byte) *keyCommand {
-	return &keyCommand{
-		key:     string(key),
-		encoded: resp.AppendCommand(nil, []byte("RESTORE"), key, strconv.AppendInt(nil, expireAt, 10), payload, []byte("ABSTTL")),
+func restoreCommand(key []byte, expireAt int64, payload []byte, replace bool) *keyCommand {
+	args := [][]byte{[]byte("RESTORE"), key, strconv.AppendInt(nil, expireAt, 10), payload, []byte("ABSTTL")}
+	if replace {
+		args = append(args, []byte("REPLACE"))
 	}
+	return &keyCommand{key: string(key), encoded: resp.AppendCommand(nil, args...)}
 }
 
 func (w *keyWriter) add(c *keyCommand) { w.batch, w.size = append(w.batch, c), w.size+len(c.encoded) }
@@ -138,10 +167,10 @@ func (w *keyWriter) finish(c *keyCommand) bool {
 	if errorCode(c.err) != "BUSYKEY" {
 		return c.err == nil
 	}
-	if w.keepsExisting && !c.sent && !c.expired {
-		w.kept++
+	if w.sharesCluster && !c.sent && !c.expired {
+		w.kept.add(c.key)
 	}
-	return c.sent || w.keepsExisting
+	return c.sent || w.sharesCluster
 }
 
 // prepareRetry returns the error of a command that cannot succeed, or waits before the next
@@ -188,6 +217,8 @@ func (w *keyWriter) nodeFor(c *keyCommand) string {
 	return w.nodes.known[0]
 }
 
+func (w *keyWriter) asks(c *keyCommand) bool { return c.asked != "" || w.passesLocks }
+
 // send sends commands to a node and sets the outcome of each.
 func (w *keyWriter) send(address string, commands []*keyCommand) {
 	answered, written := 0, false
@@ -197,7 +228,7 @@ func (w *keyWriter) send(address string, commands []*keyCommand) {
 		}
 		var pipeline []byte
 		for _, c := range commands {
-			if c.asked != "" {
+			if w.asks(c) {
 				pipeline = resp.AppendCommand(pipeline, "ASKING")
 			}
 			pipeline = append(pipeline, c.encoded...)
@@ -206,7 +237,7 @@ func (w *keyWriter) send(address string, commands []*keyCommand) {
 		err := client.Send(pipeline)
 		for ; err == nil && answered < len(commands); answered++ {
 			c := commands[answered]
-			if c.asked != "" {
+			if w.asks(c) {
 				_, _ = client.Receive() // if ASKING fails, so does the command
 			}
 			reply, err := client.Receive()
@@ -229,21 +260,21 @@ var emptyString = rdb.AppendFooter([]byte{0, 0})
 // writeLarge creates a key in parts. It first claims the name with a RESTORE, which fails if the
 // key exists. The parts cannot be repeated singly, so it starts over after an outage.
 //
-// With keepsExisting it builds the value under another name and then renames it, because a later
-// run would keep an unfinished value as if a client had written it.
+// With sharesCluster it builds the value under another name and then renames it, because a client
+// could see an unfinished value, and a later run would keep it.
 func (w *keyWriter) writeLarge(e *rdb.Entry) error {
 	built := *e
-	if w.keepsExisting {
+	if w.sharesCluster {
 		built.Key = []byte(workKey(valuePrefix, slots.Of(e.Key)))
 	}
-	claim := restoreCommand(built.Key, 0, emptyString)
-	claim.sent = w.keepsExisting // an earlier run may have left the key
+	claim := restoreCommand(built.Key, 0, emptyString, false)
+	claim.sent = w.sharesCluster // an earlier run may have left the key
 	for firstFailure := (time.Time{}); ; claim.sent = true {
 		if err := w.deliver([]*keyCommand{claim}); err != nil {
 			return err
 		}
 		failed, err := w.sendParts(claim, &built)
-		if failed == nil && err == nil && w.keepsExisting {
+		if failed == nil && err == nil && w.sharesCluster {
 			failed = w.rename(claim, e)
 		}
 		if failed == nil {
@@ -285,10 +316,14 @@ func (w *keyWriter) sendParts(claim *keyCommand, e *rdb.Entry) (failed *keyComma
 	return failed, err
 }
 
-// rename gives a claimed key the entry's name, or deletes it if that name is taken. It returns the
-// command that has failed, or nil.
+// rename gives a claimed key the entry's name, or deletes it if a key of that name is kept. It
+// returns the command that has failed, or nil.
 func (w *keyWriter) rename(claim *keyCommand, e *rdb.Entry) (failed *keyCommand) {
-	rename, remove := newKeyCommand("RENAMENX", claim.key, string(e.Key)), newKeyCommand("DEL", claim.key)
+	verb := "RENAMENX"
+	if w.replaces {
+		verb = "RENAME"
+	}
+	rename, remove := newKeyCommand(verb, claim.key, string(e.Key)), newKeyCommand("DEL", claim.key)
 	rename.asked, remove.asked = claim.asked, claim.asked
 	w.send(w.nodeFor(claim), []*keyCommand{rename, remove})
 	switch {
@@ -297,8 +332,8 @@ func (w *keyWriter) rename(claim *keyCommand, e *rdb.Entry) (failed *keyCommand)
 		return rename
 	case remove.err != nil:
 		return remove
-	case rename.err == nil && rename.result == 0 && !hasExpired(e):
-		w.kept++
+	case rename.err == nil && !w.replaces && rename.result == 0 && !hasExpired(e):
+		w.kept.add(string(e.Key))
 	}
 	return nil
 }

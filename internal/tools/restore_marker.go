@@ -40,7 +40,7 @@ func parseMarker(value string) (taken, ranges string) {
 
 // whileMarked sets the marker, calls work, and deletes the marker if work has succeeded.
 func (r *clusterRestore) whileMarked(work func() error) error {
-	w := newKeyWriter(r.nodes, r.Timeout)
+	w := r.newWriter()
 	defer w.nodes.close()
 	marker, value := r.marker()
 	if err := w.deliver([]*keyCommand{newKeyCommand("SET", marker, value)}); err != nil {
@@ -49,7 +49,7 @@ func (r *clusterRestore) whileMarked(work func() error) error {
 	first, _ := r.wanted.Next(0)
 	err := r.onPrimaries(func(m *member) (err error) {
 		if m.slots.Contains(first) && markerIn(m.slots) != marker {
-			_, err = r.nodes.call(m.address, "SET", markerIn(m.slots), value, "NX")
+			_, err = r.callOnKey(m.address, "SET", markerIn(m.slots), value, "NX")
 		}
 		return err
 	})
@@ -73,7 +73,7 @@ func (r *clusterRestore) deleteCopyOfMarker(m *member) error {
 	if m.slots.Empty() || markerIn(m.slots) == markerIn(r.wanted) {
 		return nil
 	}
-	reply, err := r.nodes.call(m.address, "GET", markerIn(m.slots))
+	reply, err := r.callOnKey(m.address, "GET", markerIn(m.slots))
 	if err != nil || len(reply.Str) == 0 {
 		return err
 	}
@@ -83,7 +83,7 @@ func (r *clusterRestore) deleteCopyOfMarker(m *member) error {
 	if r.selectsSlots() && !filled {
 		return nil
 	}
-	_, err = r.nodes.call(m.address, "DEL", markerIn(m.slots))
+	_, err = r.callOnKey(m.address, "DEL", markerIn(m.slots))
 	return err
 }
 
@@ -95,6 +95,9 @@ func (a *answer) readMarker(client *respclient.Client) string {
 	serves := a.field("ember_ready") == "1" && a.field("cluster_state") == "ok"
 	if at < 0 || nodes[at].slots.Empty() || !serves {
 		return ""
+	}
+	if a.field(lockedSlotsField) != "" {
+		_, _ = client.Call("ASKING") // if it fails, so does the command
 	}
 	reply, err := client.Call("GET", markerIn(nodes[at].slots))
 	if err != nil {

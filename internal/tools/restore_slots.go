@@ -14,10 +14,10 @@ import (
 
 // slotRestore is a restore with --slots, into a cluster whose other slots stay in use:
 //
-//	check ─► take over from lost shards ─► set the marker ─► write ─► forget lost nodes ─► delete it
+//	check ─► lock ─► take over from lost shards ─► set the marker ─► write ─► unlock
+//	      ─► forget lost nodes ─► delete the marker
 //
-// Clients can write to the slots as soon as those have an owner, so it never replaces a key. The
-// marker is a key in the first slot. It names the backup and the slots, and so lets a later run
+// The marker is a key in the first slot. It names the backup and the slots, and so lets a later run
 // tell an interrupted restore, which it continues, from a shard that has data, which it refuses.
 type slotRestore struct {
 	*clusterRestore
@@ -43,6 +43,9 @@ func (r *slotRestore) fill() error {
 	if err := r.restore(); err != nil {
 		return err
 	}
+	if err := r.retry(r.unlock); err != nil {
+		return err
+	}
 	return r.retry(r.forgetLost)
 }
 
@@ -60,7 +63,8 @@ func (r *slotRestore) retry(attempt func(*surveyedCluster) error) error {
 	}
 }
 
-// prepare gives the slots an owner, and empties them under --flush. It makes all checks first.
+// prepare locks the slots, gives them an owner, and empties them under --flush. It makes all checks
+// first.
 func (r *slotRestore) prepare(c *surveyedCluster) error {
 	switch {
 	case c.standalone():
@@ -83,6 +87,14 @@ func (r *slotRestore) prepare(c *surveyedCluster) error {
 			return err
 		}
 	}
+	for _, owner := range c.nodes {
+		if !owner.answers() {
+			continue
+		}
+		if err := r.lock(owner, owner.slots.Intersect(r.wanted)); err != nil {
+			return err
+		}
+	}
 	for _, t := range plan {
 		if err := r.takeOver(t); err != nil {
 			return err
@@ -98,6 +110,7 @@ func (r *slotRestore) prepare(c *surveyedCluster) error {
 func (r *slotRestore) checkOrigin(c *surveyedCluster) error {
 	switch id := c.source.field("cluster_id"); {
 	case r.Foreign || id == r.backup.Cluster:
+	case r.backup.Cluster == "": // an RDB file names no cluster
 	case id == "":
 		fmt.Fprintf(r.out, "Warning: %s runs an earlier release, so the backup is not known to be of this cluster.\n", c.source.address)
 	default:
@@ -130,7 +143,7 @@ func (r *slotRestore) checkEmpty(c *surveyedCluster) error {
 		if occupied.Empty() {
 			continue
 		}
-		if interrupted, err := r.wasInterrupted(c); interrupted || err != nil {
+		if r.resumes, err = r.wasInterrupted(c); r.resumes || err != nil {
 			return err
 		}
 		return refuse("%s has keys in the slots %s. Nothing was changed; --flush deletes the keys of the given slots first",
@@ -147,7 +160,7 @@ func (r *slotRestore) wasInterrupted(c *surveyedCluster) (bool, error) {
 	if at < 0 {
 		return false, nil
 	}
-	reply, err := r.nodes.call(c.nodes[at].address, "GET", marker)
+	reply, err := r.callOnKey(c.nodes[at].address, "GET", marker)
 	if errorCode(err) == "CLUSTERDOWN" && !c.slotsOfSilentShards().Empty() {
 		return false, nil // a lost shard keeps it from answering, so waiting does not help
 	}
@@ -252,10 +265,10 @@ func (r *slotRestore) takeOver(t *takeover) error {
 		}
 		fmt.Fprintf(r.out, "%s is now a replica of %s.\n", replica, heir)
 	}
-	var bounds []string
-	for _, span := range t.slots.Ranges() {
-		bounds = append(bounds, span.First.String(), span.Last.String())
+	if err := r.lock(heir, t.slots); err != nil {
+		return err
 	}
+	bounds := rangeArguments(t.slots)
 	commands := [][]string{{"MULTI"}}
 	if len(t.lost) > 0 {
 		commands = append(commands, append([]string{"CLUSTER", "DELSLOTSRANGE"}, bounds...))

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/ember-cluster/ember/core/slots"
 )
 
 // finding is a problem of a cluster, in plain words.
@@ -147,6 +149,14 @@ func (f *findings) checkNode(n *surveyedNode) {
 	}
 	if n.marker != "" {
 		f.add(atRisk, n, "%s", describeUnfinishedRestore(n.marker))
+	}
+	if locked, _ := slots.ParseSet(n.field(lockedSlotsField)); !locked.Empty() && n.primary == "" {
+		severity := atRisk
+		if locked.Overlaps(n.slots) {
+			severity = down
+		}
+		f.add(severity, n, "%s has locked the slots %s for restore-cluster. If that has stopped, run it again. "+
+			"To give it up, send the node: CLUSTER UNLOCKSLOTSRANGE %s", n, brief(locked), strings.Join(rangeArguments(locked), " "))
 	}
 	if keys := n.number("cluster_orphaned_keys"); keys > 0 && n.primary == "" {
 		f.add(atRisk, n, "%s hides %d orphaned keys of the slots %s. Adopt or delete them.", n, keys, n.field("cluster_orphaned_slots"))

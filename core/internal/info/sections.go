@@ -8,6 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/acl"
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/internal/clients"
+	"github.com/ember-cluster/ember/core/internal/slotlock"
 	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/topology"
 )
@@ -101,6 +102,9 @@ func (r *Reporter) appendRecovery(fields []command.Field) []command.Field {
 	}
 	if set := copies.Missing(); !set.Empty() {
 		missing = set.String()
+	}
+	if slotlock.Any(r.space) {
+		fields = append(fields, command.Field{Name: "cluster_locked_slots", Value: slotlock.Locked(r.space).String()})
 	}
 	return append(fields, command.Field{Name: "cluster_orphaned_slots", Value: orphaned},
 		number("cluster_orphaned_keys", uint64(keys)), command.Field{Name: "cluster_missing_slots", Value: missing})

@@ -122,6 +122,8 @@ func (f *fleet) owner(key string) *servertest.Client {
 // The keys of these tests have these tags, which are in different thirds of the slots.
 const lostTag, otherTag = "{b}", "{a}"
 
+const slotLocked = "CLUSTERDOWN The hash slot is locked while it is being restored"
+
 // A shard loses all its disks. The command that status names restores it, even if it is
 // interrupted, and leaves the other shards as they are.
 func TestLostShardIsRestored(t *testing.T) {
@@ -130,7 +132,7 @@ func TestLostShardIsRestored(t *testing.T) {
 	lost := f.shard(slots.Of([]byte(lostTag)))
 	owned := f.slotsOf(lost[0])
 	c, healthy := f.owner(lostTag), f.owner(otherTag)
-	for _, key := range []string{"small", "rewritten"} {
+	for _, key := range []string{"small", "touched"} {
 		c.Expect("OK", "SET", lostTag+key, "old")
 	}
 	large := strings.Repeat(noise(1<<16), 64)
@@ -163,8 +165,8 @@ func TestLostShardIsRestored(t *testing.T) {
 		f.call(i, "CONFIG", "SET", "maxmemory", "0")
 	}
 	c = f.owner(lostTag)
-	c.Expect("0", "EXISTS", lostTag+"large")
-	c.Expect("OK", "SET", lostTag+"rewritten", "new")
+	c.Expect(slotLocked, "APPEND", lostTag+"touched", "new")
+	f.awaitStatus("has locked the slots " + owned)
 	subcommandOutput(t, restore...)
 	f.awaitHealthy()
 
@@ -173,7 +175,7 @@ func TestLostShardIsRestored(t *testing.T) {
 	}
 	subcommandFails(t, "has keys in the slots", restore...)
 	c.Expect("old", "GET", lostTag+"small")
-	c.Expect("new", "GET", lostTag+"rewritten")
+	c.Expect("old", "GET", lostTag+"touched")
 	c.Expect("3", "DBSIZE")
 	c.Expect("1", "FCALL", "one", "0")
 	healthy.Expect("new", "GET", otherTag+"changed")
@@ -334,22 +336,34 @@ func TestLostClusterIsRestored(t *testing.T) {
 	f.owner("key").Expect("kept", "GET", "key")
 }
 
-// Deleted keys are copied from a restored backup, or their slots are taken back to the backup.
+// Deleted keys are restored one by one, or their slots are taken back to the backup.
 func TestDeletedDataIsRestored(t *testing.T) {
 	t.Parallel()
 	p, c := startAndDial(t, t.TempDir(), "--cluster-init")
 	c.Expect("OK", "MSET", lostTag+"one", "old", lostTag+"two", "old")
 	c.Expect("OK", "SET", otherTag, "old")
+	large := noise(1 << 20)
+	c.Expect("OK", "SET", lostTag+"large", large)
 	backup := t.TempDir()
 	subcommandOutput(t, "backup-cluster", backup, p.address())
 	c.Expect("2", "DEL", lostTag+"one", lostTag+"two")
 	c.Expect("OK", "SET", lostTag+"later", "new")
 	c.Expect("OK", "SET", otherTag, "new")
 
-	scratch, old := startAndDial(t, t.TempDir(), "--cluster-init")
-	subcommandOutput(t, "restore-cluster", backup, scratch.address())
-	old.Expect("OK", "MIGRATE", "127.0.0.1", portOf(p), lostTag+"one", "0", "5000", "COPY")
+	match := func(pattern string, flags ...string) []string {
+		return slices.Concat([]string{"restore-cluster", "--match", pattern}, flags, []string{backup, p.address()})
+	}
+	subcommandFails(t, "no key of the backup matches", match("none")...)
+	subcommandFails(t, "neither --flush", match("*", "--flush")...)
+	subcommandOutput(t, match("*one")...)
 	c.Expect("old", "GET", lostTag+"one")
+	c.Expect("0", "EXISTS", lostTag+"two")
+	c.Expect("OK", "MSET", lostTag+"one", "new", lostTag+"large", "new")
+	subcommandFails(t, `not restored: "{b}large"`, match(lostTag+"large")...)
+	c.Expect("new", "GET", lostTag+"large")
+	subcommandOutput(t, match(lostTag+"[lo]*", "--replace")...)
+	c.Expect("old", "GET", lostTag+"one")
+	c.Expect(fmt.Sprint(len(large)), "STRLEN", lostTag+"large")
 
 	slot := c.Call("CLUSTER", "KEYSLOT", lostTag)
 	subcommandFails(t, "has keys in the slots "+slot, "restore-cluster", "--slots", slot, backup, p.address())
@@ -358,7 +372,7 @@ func TestDeletedDataIsRestored(t *testing.T) {
 	c.Expect("old", "GET", lostTag+"two")
 	c.Expect("0", "EXISTS", lostTag+"later")
 	c.Expect("new", "GET", otherTag)
-	c.Expect("3", "DBSIZE")
+	c.Expect("4", "DBSIZE")
 }
 
 // Status reports an interrupted restore until a later run has finished it.

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"testing"
 
@@ -33,13 +32,7 @@ func TestForgottenNodeSavesItsKeys(t *testing.T) {
 	}
 	back.awaitLog(files[0])
 
-	dir, backup := t.TempDir(), filepath.Join(t.TempDir(), "rescued")
-	if err := os.Rename(files[0], filepath.Join(dir, "dump.rdb")); err != nil {
-		t.Fatal(err)
-	}
-	rescue, _ := startAndDial(t, dir, "--cluster-init")
-	subcommandOutput(t, "backup-cluster", backup, rescue.address())
-	subcommandFails(t, "--other-cluster", "restore-cluster", "--slots", "10922-16383", backup, nodes[0].address())
-	subcommandOutput(t, "restore-cluster", "--slots", "10922-16383", "--other-cluster", backup, nodes[0].address())
+	subcommandFails(t, "has no key in the slots 0-99", "restore-cluster", "--slots", "0-99", "--flush", files[0], nodes[0].address())
+	subcommandOutput(t, "restore-cluster", "--slots", "10922-16383", files[0], nodes[0].address())
 	c.Expect("last copy", "GET", key)
 }

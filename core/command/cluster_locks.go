@@ -1,0 +1,43 @@
+package command
+
+import (
+	"github.com/ember-cluster/ember/core/internal/slotlock"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+const errLocksNeedUpgrade Error = "ERR Slots cannot be locked until the cluster is upgraded"
+
+// slotLocker is a Server that caches which slots it serves.
+type slotLocker interface{ SlotLocksChanged() }
+
+// changeSlotLocks implements CLUSTER LOCKSLOTSRANGE and UNLOCKSLOTSRANGE. A shard may lock slots
+// that it does not own, so that they are locked from the moment when it gets them.
+func (c *Context) changeSlotLocks(change func(locked, named slots.Set) slots.Set) {
+	named, err := c.slotSet(parseSlotRanges, func(slots.Slot) error { return nil })
+	view := c.Server.View()
+	own, _ := view.State.ShardOf(view.Self)
+	switch {
+	case err != nil:
+		c.fail(err)
+		return
+	case own.Primary != view.Self:
+		c.fail(WritesReplica())
+		return
+	case view.State.Format() < topology.Format4:
+		c.fail(errLocksNeedUpgrade)
+		return
+	}
+	before := slotlock.Locked(c.allData())
+	if after := change(before, named); after != before {
+		c.setSlotLocks(after)
+	}
+	c.ok()
+}
+
+func (c *Context) setSlotLocks(locked slots.Set) {
+	c.Apply(slotlock.Set(locked))
+	if locker, ok := c.Server.(slotLocker); ok {
+		locker.SlotLocksChanged()
+	}
+}
