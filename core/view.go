@@ -30,8 +30,8 @@ func (n *Node) updateView() {
 	n.updateServing()
 }
 
-// updateUsableSlots excludes the slots that are locked or have no usable copy from the fast path and
-// from migrations.
+// updateUsableSlots excludes the slots that are locked or have no usable copy from the fast path
+// and from migrations.
 func (n *Node) updateUsableSlots() {
 	n.migration.Unusable = n.store.Copies.Unusable().Union(slotlock.Locked(n.space))
 	n.slots.SetUnusable(&n.migration.Unusable)

@@ -52,7 +52,8 @@ func (c *Context) drawable(collection keyspace.Value, draws int) drawable {
 	return d
 }
 
-// skipsPerDeletion is about how many expired fields can be drawn in the time that deleting one takes.
+// skipsPerDeletion is about how many expired fields can be drawn in the time that deleting one
+// takes.
 const skipsPerDeletion = 4
 
 // skips returns how many expired fields a number of draws are expected to meet. Listing the rows

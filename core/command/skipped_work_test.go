@@ -39,7 +39,8 @@ func TestUnsortedSortVisitsOnlyItsLimit(t *testing.T) {
 	}
 }
 
-// newExpiringHash returns a node with a hash h, of which only the fields named live… have not expired.
+// newExpiringHash returns a node with a hash h, of which only the fields named live… have not
+// expired.
 func newExpiringHash(t *testing.T, live, expired int) *testNode {
 	n := newTestNode()
 	for i := range live {

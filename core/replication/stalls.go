@@ -8,7 +8,8 @@ import "github.com/ember-cluster/ember/core/marks"
 // it has gone probationLeases without a stall. Safety does not depend on any of this.
 //
 // Only appendfsync always makes each acknowledgement wait for a sync. Under the other policies a
-// replica stops acknowledging entries while its sync is overdue, so the primary sees the same stall.
+// replica stops acknowledging entries while its sync is overdue, so the primary sees the same
+// stall.
 
 const (
 	// probationLeases is how long a primary remembers a stall.
@@ -30,7 +31,8 @@ type stalls struct {
 
 func (f *follower) stalled() bool { return f.silent() || f.stalls.syncHangs }
 
-// awaitsOwnDisk reports whether a replica's sync seems to be overdue, before that counts as a stall.
+// awaitsOwnDisk reports whether a replica's sync seems to be overdue, before that counts as a
+// stall.
 func (f *follower) awaitsOwnDisk() bool { return f.heard.fitness == Impaired && f.stalls.unsynced > 1 }
 
 // onStored records that the replica has stored more entries, or is too busy to say so.

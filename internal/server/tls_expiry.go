@@ -134,7 +134,8 @@ func ownCertificates(forNodes *udp.TLS, forClients *tls.Config) (all []ownCertif
 }
 
 // chain returns the longest-lived chain from the leaf to an authority, or the leaf alone if it has
-// none. The files may hold other certificates, such as a former authority, whose expiry is harmless.
+// none. The files may hold other certificates, such as a former authority, whose expiry is
+// harmless.
 func (c ownCertificate) chain() []*x509.Certificate {
 	leaf := c.presented[0]
 	if c.roots == nil {

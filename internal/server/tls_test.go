@@ -163,7 +163,8 @@ func TestCertificateExpiryIsReported(t *testing.T) {
 func TestCertificateExpiresWithItsAuthority(t *testing.T) {
 	a := servertest.NewAuthority(t)
 	a.IssueUntil("server", time.Now().AddDate(1, 0, 0))
-	config, err := tlsConfig(&settings.TLSSettings{CertFile: a.Path("server.crt"), KeyFile: a.Path("server.key"), CACertFile: a.Path("ca.crt")})
+	files := settings.TLSSettings{CertFile: a.Path("server.crt"), KeyFile: a.Path("server.key"), CACertFile: a.Path("ca.crt")}
+	config, err := tlsConfig(&files)
 	if err != nil {
 		t.Fatal(err)
 	}

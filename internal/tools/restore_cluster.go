@@ -23,7 +23,7 @@ type restoreClusterCommand struct {
 	Source   string `arg:"" name:"backup" help:"Directory written by embernode backup-cluster, or an RDB file."`
 	contacts `embed:""`
 	Slots    *string       `name:"slots" placeholder:"RANGES" help:"Only these slots, such as \"0-99 200\", even of a lost shard."`
-	Match    *string       `name:"match" placeholder:"PATTERN" help:"Only the keys that match this pattern, as for KEYS. The cluster stays in use."`
+	Match    *string       `name:"match" placeholder:"PATTERN" help:"Only the keys that match, as for KEYS. The cluster stays in use."`
 	Replace  bool          `name:"replace" help:"With --match, also replace the keys that exist."`
 	Lost     lostNodes     `name:"lost" placeholder:"ID" help:"Failed nodes that are lost for good, if no new nodes have their names."`
 	Foreign  bool          `name:"other-cluster" help:"With --slots, accept the backup of another cluster."`

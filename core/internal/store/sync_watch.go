@@ -9,9 +9,10 @@ import (
 )
 
 // syncWatch knows the age of the oldest record that is not persisted. When that reaches a limit,
-// the sync is overdue, and the node acknowledges no further write: a primary pauses its writers, and
-// a replica withholds its acknowledgements. That bounds what a power loss takes under appendfsync
-// everysec, and lets the shard go on without a member whose disk hangs under any policy.
+// the sync is overdue, and the node acknowledges no further write: a primary pauses its writers,
+// and a replica withholds its acknowledgements. That bounds what a power loss takes under
+// appendfsync everysec, and lets the shard go on without a member whose disk hangs under any
+// policy.
 type syncWatch struct {
 	// spans cover the unpersisted records, oldest first.
 	spans   []appendSpan

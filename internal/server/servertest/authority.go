@@ -66,7 +66,8 @@ func (a *authority) Issue(name string) {
 	a.sign(name, a.template(name), a.newKey())
 }
 
-// IssueUntil is Issue for a certificate that has been valid for a year, and expires at the given time.
+// IssueUntil is Issue for a certificate that has been valid for a year, and expires at the given
+// time.
 func (a *authority) IssueUntil(name string, notAfter time.Time) {
 	a.t.Helper()
 	template := a.template(name)
