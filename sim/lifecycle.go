@@ -53,8 +53,8 @@ func (h *Host) goDown(silent bool) {
 }
 
 // losePower crashes the host. Unsynced data may be lost and the monotonic clock restarts. A random
-// draw decides whether peers receive a reset, as after a shutdown, or nothing. With the TCP of Linux
-// they always receive nothing.
+// draw decides whether peers receive a reset, as after a shutdown, or nothing. With the TCP of
+// Linux they always receive nothing.
 func (h *Host) losePower() {
 	h.starts++
 	h.starting = false

@@ -13,11 +13,12 @@ import (
 type TCP struct {
 	// SYNRetries is how often an open is retried. The default of 6 gives up after 127 seconds.
 	SYNRetries int
-	// UserTimeout is how long data or keep-alive probes may stay unacknowledged. By default data are
-	// retransmitted for about 15 minutes.
+	// UserTimeout is how long data or keep-alive probes may stay unacknowledged. By default data
+	// are retransmitted for about 15 minutes.
 	UserTimeout time.Duration
-	// KeepAliveIdle, unless it is 0, is the silence after which the end sends a probe. It repeats the
-	// probe every KeepAliveInterval, and gives up when KeepAliveCount of them were not answered.
+	// KeepAliveIdle, unless it is 0, is the silence after which the end sends a probe. It repeats
+	// the probe every KeepAliveInterval, and gives up when KeepAliveCount of them were not
+	// answered.
 	KeepAliveIdle, KeepAliveInterval time.Duration
 	KeepAliveCount                   int
 	// Aborts, if not nil, is called when the end is closed or its process ends. If it returns true,
@@ -33,7 +34,8 @@ const (
 	maxTimeout = 2 * time.Minute
 	// giveUpAfter results from net.ipv4.tcp_retries2.
 	giveUpAfter = 924600 * time.Millisecond
-	// sentAtOnce is how many bytes in flight have left the sender, so that a reset cannot stop them.
+	// sentAtOnce is how many bytes in flight have left the sender, so that a reset cannot stop
+	// them.
 	sentAtOnce = 64 << 10
 )
 
@@ -44,8 +46,8 @@ func (n *Network) UseTCP(address netip.Addr) { n.host(address).tcp = true }
 // UsesTCP reports whether UseTCP applies to a host.
 func (n *Network) UsesTCP(address netip.Addr) bool { return n.host(address).tcp }
 
-// SetTCP sets the options of the stream end with the given ID. It does nothing if that end is closed,
-// or if UseTCP does not apply to it. It panics if keep-alive has no interval.
+// SetTCP sets the options of the stream end with the given ID. It does nothing if that end is
+// closed, or if UseTCP does not apply to it. It panics if keep-alive has no interval.
 func (n *Network) SetTCP(id transport.StreamID, options TCP) {
 	if options.KeepAliveIdle > 0 && options.KeepAliveInterval <= 0 {
 		panic("netsim: keep-alive needs a positive interval")

@@ -9,7 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// datagramOverhead is about what Linux charges to a receive buffer for a datagram, besides its data.
+// datagramOverhead is about what Linux charges to a receive buffer for a datagram, besides its
+// data.
 const datagramOverhead = 832
 
 type datagram struct {

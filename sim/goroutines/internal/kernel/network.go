@@ -43,8 +43,8 @@ func (p *process) startNetwork(listen func(port uint16) transport.Bus) {
 	}
 	p.network = network{listen: listen, buses: map[uint16]transport.Bus{}, streams: map[transport.StreamID]*socket{}}
 	p.polled = sync.NewCond(&p.kernel.mutex)
-	// A script of version 1 keeps the TCP of step functions, on whose timeouts and resets its bug may
-	// depend.
+	// A script of version 1 keeps the TCP of step functions, on whose timeouts and resets its bug
+	// may depend.
 	if !p.kernel.options.Version1 {
 		p.host.World().Network().UseTCP(p.host.Address())
 	}

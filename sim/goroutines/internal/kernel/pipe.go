@@ -27,7 +27,8 @@ func (p *process) openPipe(fds address, flags int) unix.Errno {
 	return p.installPair(fds, reader, writer)
 }
 
-// pipeControl answers the commands of fcntl that are special for pipes. It reports whether c is one.
+// pipeControl answers the commands of fcntl that are special for pipes. It reports whether c is
+// one.
 func (s *socket) pipeControl(c *call) (n int, err unix.Errno, known bool) {
 	if !s.isPipe() {
 		return 0, 0, false

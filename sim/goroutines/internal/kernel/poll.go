@@ -82,9 +82,9 @@ func timespecTimeout(at address) time.Duration {
 	return time.Duration(timeout.Nano())
 }
 
-// busyPolling gives a poll with a zero timeout a short one instead, because virtual time would never
-// pass in a loop of such polls. The timeout doubles while each poll directly follows an empty one,
-// so that a long loop costs few events.
+// busyPolling gives a poll with a zero timeout a short one instead, because virtual time would
+// never pass in a loop of such polls. The timeout doubles while each poll directly follows an empty
+// one, so that a long loop costs few events.
 type busyPolling struct {
 	timeout time.Duration
 	ended   time.Time // when the last timeout passed

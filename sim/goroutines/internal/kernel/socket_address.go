@@ -15,7 +15,8 @@ import (
 type socketAddress struct {
 	// ip is never an IPv4-mapped address, whatever the family of its socket.
 	ip netip.AddrPort
-	// name is that of a Unix socket: a path, an abstract name that starts with a zero byte, or empty.
+	// name is that of a Unix socket: a path, an abstract name that starts with a zero byte, or
+	// empty.
 	name string
 }
 

@@ -68,7 +68,8 @@ var optionRanges = map[option][2]int{
 	{unix.IPPROTO_UDP, unix.UDP_SEGMENT}:      {0, math.MaxUint16},
 }
 
-// refusedOptions names the options that would change what a program receives, and are not simulated.
+// refusedOptions names the options that would change what a program receives, and are not
+// simulated.
 var refusedOptions = map[option]string{
 	{unix.SOL_SOCKET, unix.SO_ATTACH_FILTER}:         "SO_ATTACH_FILTER",
 	{unix.SOL_SOCKET, unix.SO_ATTACH_BPF}:            "SO_ATTACH_BPF",

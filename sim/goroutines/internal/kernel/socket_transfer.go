@@ -59,8 +59,8 @@ func (s *socket) isByteStream() bool {
 	return s.kind == kindTCP || s.kind == kindUnixStream || s.isPipe()
 }
 
-// sendable returns how many of size bytes one call can send, so that the kernel does not read all of
-// a large buffer again for each part of it.
+// sendable returns how many of size bytes one call can send, so that the kernel does not read all
+// of a large buffer again for each part of it.
 func (s *socket) sendable(size int) int {
 	if s.isByteStream() && s.nonblocking && !s.stream.foreign {
 		return min(size, s.window()+1)

@@ -14,9 +14,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The simulated network carries the bytes of TCP, retransmits them and sends keep-alive probes, also
-// while a process is paused and after it has ended. It has no half-close, so that travels as one
-// byte which the sender has not counted in stream.inFlight, and thus arrives after the data.
+// The simulated network carries the bytes of TCP, retransmits them and sends keep-alive probes,
+// also while a process is paused and after it has ended. It has no half-close, so that travels as
+// one byte which the sender has not counted in stream.inFlight, and thus arrives after the data.
 
 const (
 	// The default buffers give a window of 1 MiB. On Linux they grow with the traffic.
