@@ -87,6 +87,10 @@ func TestReplicaCatchesUpFromTheDataLog(t *testing.T) {
 			})
 			g.prompt, g.slow = true, false
 		}},
+		{"finished rewrite", 1, func(g *testGroup) {
+			g.do(0, "BGREWRITEAOF")
+			g.stepUntil("the log is released", func() bool { return g.nodes[0].dataReleased > 0 })
+		}},
 		{"log is turned off", 1, func(g *testGroup) { g.expect(0, "CONFIG SET appendonly no", "+OK\r\n") }},
 		{"log has a gap", 1, func(g *testGroup) {
 			g.expect(0, "CONFIG SET appendonly no", "+OK\r\n")

@@ -54,6 +54,8 @@ type harness struct {
 	syncRequested bool
 	// refusal is the error with which the node stopped.
 	refusal error
+	// restartAsked is set once the node has called Options.Restart.
+	restartAsked bool
 	// reads are the unanswered calls of Options.ReadLog.
 	reads []logRead
 	// stopped is called for a Stop without an error.
@@ -82,6 +84,7 @@ func bootHarness(t testing.TB, options Options, log Recovered) *harness {
 	t.Helper()
 	var h *harness
 	options.ReadLog = func(request, first uint64, bytes int) { h.reads = append(h.reads, logRead{request, first, bytes}) }
+	options.Restart = func() { h.restartAsked = true }
 	node, err := New(options, log)
 	if err != nil {
 		t.Fatal(err)

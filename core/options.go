@@ -153,6 +153,10 @@ type Options struct {
 	// effects. ReadLog must not block. If it is nil, a replica that needs older writes than the
 	// backlog has gets a full sync.
 	ReadLog func(request, first uint64, bytes int)
+	// Restart makes the driver shut the node down, as after a Stop effect, and start it again. A
+	// replica calls it to load the keys that it had before a full sync that cannot finish. It must
+	// not block. If it is nil, only an operator's restart loads them.
+	Restart func()
 	// TableHomes makes hash tables split early, so that simulations exercise splitting. Values from
 	// 1 to 64 split at about 10 to 700 keys per slot. 0 selects the default.
 	TableHomes int

@@ -49,7 +49,8 @@ func (n *Node) connectParts() {
 	n.memory = eviction.New(e, evictionHost{n}, &n.clients, n.migration, o.MemoryLimit)
 	n.store.Init(e, storeHost{n}, store.Options{
 		DataLog: o.DataLog, RecordBytes: o.RecordBytes, Unpersisted: o.Limits.Unpersisted, System: o.System,
-		Replication: o.Replication, SaveDiscarded: o.SaveDiscarded, ReadLog: o.ReadLog, ShareOffsets: o.ShareOffsets,
+		Replication: o.Replication, SaveDiscarded: o.SaveDiscarded, ReadLog: o.ReadLog, Restart: o.Restart,
+		ShareOffsets: o.ShareOffsets,
 	})
 	n.reclaim = eviction.NewReclaimer(e, n.store.Log())
 	n.saves = save.New(e, saveHost{n}, &n.store, &n.clients, o.SaveDump)

@@ -158,6 +158,10 @@ const (
 	VotePassed
 	RewriteResumed
 	WritesAwaitRewrite
+	OldCopyKept
+	OldCopyDropped
+	OldCopyNeeded
+	OldCopyLoaded
 
 	// Count is the number of marks.
 	Count
@@ -280,6 +284,10 @@ var rows = [Count]struct{ name, meaning string }{
 	CatchUpThrottled:      {"catch-up-throttled", "a catch-up waits until the replica has synced earlier entries"},
 	CatchUpEnded:          {"catch-up-ended", "a replica has caught up from the data log, and continues from the backlog"},
 	CatchUpFailed:         {"catch-up-failed", "the data log lacks entries that a replica needs, so it gets a full sync"},
+	OldCopyKept:           {"old-copy-kept", "a replica keeps its data on disk during a full sync"},
+	OldCopyDropped:        {"old-copy-dropped", "a replica releases its old data during a full sync, because its disk cannot hold both"},
+	OldCopyNeeded:         {"old-copy-needed", "a replica restarts, because the primary of its full sync may be gone"},
+	OldCopyLoaded:         {"old-copy-loaded", "a node loads the data that it had before an unfinished full sync"},
 	FullSyncBegun:         {"full-sync-begun", "a primary begins a full sync"},
 	FullSyncErased:        {"full-sync-erased", "a replica erases its data for a full sync"},
 	FullSyncLoaded:        {"full-sync-loaded", "a replica loads the last page of a full sync"},

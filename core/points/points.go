@@ -26,6 +26,7 @@ const (
 	SlowRewrite                   // a rewrite of the data log waits before its first page
 	HastyProposal                 // a proposal times out before it can commit
 	LostProposal                  // a proposal reaches no voter, and times out
+	SlowFullSync                  // a full sync has a tiny first page, and waits before the second
 
 	// Count is the number of points.
 	Count
@@ -34,6 +35,7 @@ const (
 var names = [Count]string{
 	ShortWindow: "short-window", ShortScriptSlice: "short-script-slice", EarlyRewrite: "early-rewrite", SmallPage: "small-page", ImpatientPull: "impatient-pull",
 	MessageInParts: "message-in-parts", SlowRewrite: "slow-rewrite", HastyProposal: "hasty-proposal", LostProposal: "lost-proposal",
+	SlowFullSync: "slow-full-sync",
 }
 
 // String returns the name.

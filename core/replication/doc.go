@@ -121,6 +121,7 @@
 //	catch_up.go           sending entries from the data log
 //	full_sync.go          sending the whole dataset
 //	discard.go            when a full sync may erase a replica's data
+//	old_copy.go           going back to the data from before an unfinished full sync
 //	restart.go            choosing a primary after a restart
 //	parts.go, busy.go     large messages; members that are in a long step
 //	history.go            the in-memory log; backlog.go says how much it keeps

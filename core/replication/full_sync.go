@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/step"
 )
 
@@ -26,6 +27,8 @@ type fullSync struct {
 	done  bool
 	pace  step.Pace
 	began time.Duration
+	// notBefore delays the next page, for points.SlowFullSync.
+	notBefore time.Duration
 }
 
 type syncPage struct {
@@ -77,7 +80,7 @@ func (m *Machine) pageDue(f *follower) time.Duration {
 	if pagesWait || entriesWait {
 		return Never
 	}
-	return c.pace.Due(m.commands)
+	return max(c.pace.Due(m.commands), c.notBefore)
 }
 
 // full reports whether maxPages pages, or more than the given bytes, are unacknowledged.
@@ -101,10 +104,15 @@ func (m *Machine) sendPage(f *follower) bool {
 			return false
 		}
 		c.pace.Made(m.now, due, m.commands)
+		bytes := m.options.Frame
 		if c.cursor == nil {
 			c.cursor = m.node.Copy()
+			if m.Points.Take(points.SlowFullSync) { // so that faults meet a small one as they would a large one
+				bytes = 1
+				c.notBefore = m.now + m.options.Lease
+			}
 		}
-		page := syncPage{after: m.log.last(), data: c.cursor.Page(c.room(), m.options.Frame)}
+		page := syncPage{after: m.log.last(), data: c.cursor.Page(c.room(), bytes)}
 		c.done = c.cursor.Done()
 		c.pages = append(c.pages, page)
 		if c.done {

@@ -169,6 +169,8 @@ func (m *Machine) Force() error {
 // for good. A restarted primary stops waiting for the members that it has not heard. (R9)
 func (m *Machine) TakeOver() error {
 	switch {
+	case m.revert("an operator ran CLUSTER FAILOVER TAKEOVER"):
+		return ErrIncomplete
 	case m.primary != nil:
 		return m.stopWaiting()
 	case m.incomplete:

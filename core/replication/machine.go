@@ -85,6 +85,9 @@ type Start struct {
 	// full sync waits, and calls it again, until it returns true. If it is nil, the data are
 	// erased.
 	MayDiscard func() bool
+	// HasOldCopy reports whether a restart would load the data that the node had before its
+	// unfinished full sync. It may be nil.
+	HasOldCopy func() bool
 	// ReadLog returns a cursor over the entries after a position, from the node's data log. If it
 	// is nil, a replica that needs older entries than the backlog has gets a full sync.
 	ReadLog func(after Position) EntryCursor
@@ -123,6 +126,8 @@ type Machine struct {
 	promised time.Duration
 	// incomplete is set while the data are unusable, until a full sync finishes.
 	incomplete bool
+	// revertReason is not empty once the node needs its old copy. See NeedsOldCopy.
+	revertReason string
 	// written is the last entry written to the data log, synced or not, or NoDisk.
 	written uint64
 	overdue overdueSync
@@ -233,6 +238,9 @@ func (m *Machine) Follow(now time.Duration, state *topology.State) {
 	}
 	m.proposal++
 	m.recordLoss()
+	if shard.ID == before.ID {
+		m.revert("the shard has a new primary, or its primary has restarted")
+	}
 	if shard.Primary == m.start.Self {
 		m.becomePrimary(&before)
 		return
@@ -250,6 +258,7 @@ func (m *Machine) Follow(now time.Duration, state *topology.State) {
 func (m *Machine) onShardChanged() {
 	m.stepDown()
 	m.moves++
+	m.revertReason = ""
 	m.coverage = coverage{}
 	m.start.Dumped = Position{}
 	if m.shard.Primary != m.start.Self {
@@ -293,7 +302,7 @@ func (m *Machine) onRevised(before uint64) {
 func (m *Machine) Advance(now time.Duration) {
 	m.now = now
 	switch {
-	case m.shard.ID.IsZero():
+	case m.shard.ID.IsZero(), m.reverts():
 	case m.primary != nil:
 		m.advancePrimary()
 	default:
@@ -308,7 +317,7 @@ func (m *Machine) Executed(commands uint64) { m.commands = commands }
 // NextDeadline returns when Advance must be called next.
 func (m *Machine) NextDeadline() time.Duration {
 	switch {
-	case m.shard.ID.IsZero():
+	case m.shard.ID.IsZero(), m.reverts():
 		return Never
 	case m.primary != nil:
 		return m.primary.deadline(m)
@@ -331,6 +340,7 @@ func (m *Machine) Receive(now time.Duration, from wire.NodeID, boot uint64, payl
 	case err != nil:
 		return err
 	case message.epoch != m.shard.Epoch: // R1: messages from other epochs are fenced off
+	case m.reverts():
 	case message.kind == messageState:
 		if m.primary != nil {
 			m.handleState(from, boot, &message)

@@ -265,6 +265,9 @@ func (m *Machine) advanceReplica() {
 	}
 	r.beatAt = m.now + m.options.beat()
 	r.quiet++
+	if r.quiet >= silentGraces*m.options.quietBeats() {
+		m.revert("the primary is silent")
+	}
 	// R5: the grace is longer than the lease, so a primary that only this node cannot hear has
 	// removed it from the set by now.
 	waiting := m.passive || r.quiet < m.options.quietBeats()+m.delayBeats() || m.now < m.promised+m.options.Grace
@@ -307,6 +310,9 @@ func (m *Machine) handleYield(boot uint64, message *message) {
 	serving, _ := m.shard.InSyncReplica(m.shard.Primary)
 	if boot < serving.Boot || (boot == serving.Boot && message.stamp < r.stamp) {
 		return // stale: this node has answered a later beacon
+	}
+	if m.revert("the primary has restarted, and may have lost writes") {
+		return // an answer would let it choose a shorter log
 	}
 	if !m.complete() {
 		r.ackDue = true // the primary compares the logs of all members

@@ -6,6 +6,9 @@ type Numbers struct {
 	Epoch, Next uint64
 	// Void is set if the log ends in an unfinished rewrite with a gap, which recovery discarded.
 	Void bool
+	// OldCopy is set besides if that rewrite is a full sync. The data are then a complete state of
+	// the shard, from before the full sync.
+	OldCopy bool
 	// Tie is the last ownership record.
 	Tie Ownership
 	// Life is the last boot record.
@@ -18,17 +21,17 @@ type Numbers struct {
 
 // logState is Numbers with plain names, which the exported fields cannot be given.
 type logState struct {
-	epoch, next uint64
-	endsInGap   bool
-	ownership   Ownership
-	boot        BootRecord
-	entries     RecoveredEntries
-	dumped      AppliedPosition
+	epoch, next               uint64
+	endsInGap, endsInFullSync bool
+	ownership                 Ownership
+	boot                      BootRecord
+	entries                   RecoveredEntries
+	dumped                    AppliedPosition
 }
 
 func (s *logState) numbers() Numbers {
 	return Numbers{
-		Epoch: s.epoch, Next: s.next, Void: s.endsInGap,
+		Epoch: s.epoch, Next: s.next, Void: s.endsInGap, OldCopy: s.endsInFullSync,
 		Tie: s.ownership, Life: s.boot, Past: s.entries, Dumped: s.dumped,
 	}
 }

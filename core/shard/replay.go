@@ -32,6 +32,9 @@ type Replay struct {
 	aside *keyspace.Space
 	// foundAside is the state that goes with aside.
 	foundAside logState
+	// gap is the kind of the gap being read, and gapAside that of the gap before which the data
+	// were set aside.
+	gap, gapAside gapKind
 	// parts holds the bodies of a step whose last part has not been read yet.
 	parts [][]byte
 	// partMutations counts the mutations in parts.
@@ -102,6 +105,9 @@ func (r *Replay) readRecord(record *Record) error {
 	if record.Kind != KindRewriteBegin && r.state == truncated {
 		return nil
 	}
+	if r.skips(record) {
+		return nil
+	}
 	if !record.Continues {
 		// Any parts are from a step that a crash interrupted.
 		r.parts = nil
@@ -155,6 +161,11 @@ func (r *Replay) readRecord(record *Record) error {
 		return r.readApplied(record)
 	}
 	return fmt.Errorf("unknown record kind %d", record.Kind)
+}
+
+// skips reports whether a record belongs to a full sync that is known never to end.
+func (r *Replay) skips(record *Record) bool {
+	return r.aside != nil && r.gapAside == unfinishedFullSync && record.Kind != KindRewriteAbort
 }
 
 // unnumbered reports whether records of this kind are exempt from the check of Record.First.
@@ -229,7 +240,9 @@ func (r *Replay) beginRewrite(record *Record) error {
 		}
 		return nil
 	}
-	if r.state == complete {
+	r.gap = gapKindOf(record)
+	if r.state == complete && r.gap != finishedFullSync {
+		r.gapAside = r.gap
 		r.aside = r.space.Detach()
 		r.foundAside = r.found
 	}
@@ -293,6 +306,7 @@ func (r *Replay) abortRewrite() error {
 	r.found.ownership = r.foundAside.ownership
 	r.found.boot = r.foundAside.boot
 	r.found.entries = r.foundAside.entries
+	r.found.dumped = r.foundAside.dumped
 	r.found.boot.Whole = false // that boot went on after its log had stopped
 	r.state = complete
 	r.aside = nil
@@ -319,9 +333,10 @@ func (r *Replay) End(last uint64) (Numbers, error) {
 			return Numbers{}, err
 		}
 		r.found.endsInGap = true
+		r.found.endsInFullSync = r.gapAside != missingMutations
 	}
 	if r.fragments != nil {
-		r.fragments.DeleteAll()
+		r.deleteFragments()
 		if r.loadsDump() {
 			return Numbers{}, errors.New("shard: the log ends inside the dump with which it begins")
 		}

@@ -13,6 +13,7 @@ import (
 // The kinds of records that a Rewrite writes. Their First is the number of the next mutation.
 const (
 	// KindRewriteBegin holds one byte, which is set if mutations are missing before it (a gap).
+	// A gapKind may follow.
 	KindRewriteBegin Kind = 2
 	// Page holds mutations that recreate some keys, or the labels. They are not numbered, because
 	// recovery skips them if its data are already complete.
@@ -145,13 +146,23 @@ func (r *Rewrite) Begin(gap bool) { r.BeginWith(gap, func() {}) }
 // BeginWith is Begin for a log that has records of other kinds. It calls preamble to add them again
 // before the rewrite can end, because its end releases the old ones.
 func (r *Rewrite) BeginWith(gap bool, preamble func()) {
+	r.logBegin(gap, wire.AppendBool(nil, gap))
+	r.cursor = r.space.CopyAll()
+	preamble()
+	r.end()
+	r.account()
+}
+
+// logBegin abandons an unfinished rewrite, and logs the first record of another, with the given
+// body, and the metadata of the keys.
+func (r *Rewrite) logBegin(gap bool, body []byte) {
 	r.Abandon()
 	r.gap = gap
 	r.needsOrder = r.Limits.Resumable && !gap
 	r.copied = copySize{}
 	r.start = int64(r.log.total)
 	r.pace.written = r.log.total
-	r.begun = r.log.add(KindRewriteBegin, wire.AppendBool(nil, gap))
+	r.begun = r.log.add(KindRewriteBegin, body)
 	if labels := r.space.Labels(); !labels.IsZero() {
 		restore := labels.Restore()
 		r.log.add(Page, restore.Append(nil))
@@ -162,10 +173,6 @@ func (r *Rewrite) BeginWith(gap bool, preamble func()) {
 	if databases := r.space.AppendDatabases(nil); databases != nil {
 		r.log.add(Page, databases)
 	}
-	r.cursor = r.space.CopyAll()
-	preamble()
-	r.end()
-	r.account()
 }
 
 // account counts the records since the last call of pace.charge as the rewrite's own.
@@ -314,6 +321,10 @@ func (r *Rewrite) end() {
 	r.cursor.Close()
 	r.cursor = nil
 	r.page = nil
+	r.logEnd()
+}
+
+func (r *Rewrite) logEnd() {
 	r.ended = r.log.add(KindRewriteEnd, wire.AppendUvarint(nil, uint64(r.space.Len())))
 }
 

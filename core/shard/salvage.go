@@ -14,7 +14,19 @@ func NewSalvage(space *keyspace.Space) *Replay {
 }
 
 // salvages reports whether the replay must list the keys of which it may have only a part.
-func (r *Replay) salvages() bool { return r.fragments != nil && (r.state == copying || r.loadsDump()) }
+// A full sync logs such a list itself.
+func (r *Replay) salvages() bool {
+	copiesPages := r.state == copying && r.gap == missingMutations
+	return r.fragments != nil && (copiesPages || r.loadsDump())
+}
+
+// deleteFragments deletes the keys of which the replay may have only a part.
+func (r *Replay) deleteFragments() {
+	r.fragments.DeleteAll()
+	if r.state == copying {
+		fragments.New(fragments.FullSync, r.space, r.space.ApplyBorrowed).DeleteAll()
+	}
+}
 
 // loadsDump reports whether the records are those to which a dump was converted. They begin a log
 // as a rewrite without a gap, and hold the keys as mutations instead of pages.

@@ -136,6 +136,10 @@ const (
 	// Events about a sync of the data log that takes too long.
 	SyncOverdue
 	SyncReturned
+
+	// Events about the data that a replica had before a full sync.
+	OldCopyDropped
+	OldCopyNeeded
 	logEventKinds
 )
 
@@ -212,6 +216,8 @@ var logMessages = [logEventKinds]struct {
 	FullSyncAbandoned: {LogWarning, "a full sync to a replica is abandoned"},
 	FullSyncLoading:   {LogNotice, "a full sync from the primary begins"},
 	FullSyncLoaded:    {LogNotice, "a full sync from the primary is complete"},
+	OldCopyDropped:    {LogWarning, "the disk cannot hold two copies: this replica has no complete one until its full sync ends"},
+	OldCopyNeeded:     {LogWarning, "the full sync cannot finish: this node restarts, to load the keys that it had before"},
 
 	DiskReserveReached: {LogWarning,
 		"the disk is nearly full: only deletions are accepted, until keys are deleted or the disk is enlarged"},

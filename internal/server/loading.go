@@ -142,7 +142,7 @@ func (ld *loader) end() {
 // readLog opens the data log and passes all its records to the loop.
 func (ld *loader) readLog() {
 	dataLog := ld.loop.logs[core.DataLog].Log
-	err := dataLog.Open(ld.addFromLog)
+	err := dataLog.Open(wal.WithLookahead(dataLog.Directory, ld.addFromLog))
 	if err != nil {
 		if err != errStopped {
 			ld.loop.mail.post(func() { ld.fail(err) })

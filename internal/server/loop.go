@@ -55,6 +55,8 @@ type loop struct {
 	// stopping makes the loop end after this iteration.
 	// stopRequested makes it ask the node to stop as soon as the data log is no longer stale.
 	stopping, stopRequested bool
+	// restarting is set if the loop ends only for the node to start again.
+	restarting bool
 	// finalSave is set once the node has been asked to stop.
 	finalSave bool
 	// bootDurable is set once this boot's record is on disk, so that peers may learn of it.
@@ -142,6 +144,14 @@ func (l *loop) stop() {
 			l.log.Info("finishing the data log rewrite before shutdown, because appendonly was turned on")
 		}
 	})
+}
+
+// restart implements core.Options.Restart.
+func (l *loop) restart() {
+	if !l.stopping {
+		l.stopping = true
+		l.restarting = true
+	}
 }
 
 // replacingStaleLog reports whether the first rewrite after turning appendonly on is still pending.
@@ -291,6 +301,7 @@ func (l *loop) execute(effect *core.Effect) {
 		l.logs[effect.Log].RequestSync()
 	case core.Stop:
 		l.stopping = true
+		l.restarting = false
 		if effect.Err != nil {
 			l.fatal = l.loader.explain(effect.Err)
 		}

@@ -158,7 +158,7 @@ func (s *Server) connect(options *core.Options) {
 	}
 	options.Sleep = time.Sleep //nolint:forbidigo // for DEBUG SLEEP
 	options.SaveDump, options.SaveDiscarded = s.saveDump, s.saveDiscarded
-	options.ReadLog = s.readDataLog
+	options.ReadLog, options.Restart = s.readDataLog, s.loop.restart
 	options.Queued = func(client core.ClientID) int { return s.loop.clients.Queued(client) }
 	options.Unread = func() int { return s.loop.clients.TotalQueued() }
 	options.Process.Refused = func() uint64 { return s.loop.clients.Rejected() }

@@ -75,26 +75,43 @@ func newServer(c *config.Config, options Options) *Server {
 }
 
 // Run serves until ctx ends, a client sends SHUTDOWN or a fatal error occurs. It then closes
-// everything that Open has opened. If the directory turns out to be an older copy, Run starts the
-// node once more, with a new boot number.
+// everything that Open has opened. It starts the node again if that asks for it, and once if the
+// directory turns out to be an older copy.
 func (s *Server) Run(ctx context.Context) error {
-	err := s.serve(ctx, true)
-	if !errors.Is(err, core.ErrBootReused) {
-		return err
+	mayReuse := true
+	for {
+		restarts, err := s.serve(ctx, mayReuse)
+		if !restarts {
+			return err
+		}
+		if errors.Is(err, core.ErrBootReused) {
+			s.log.Warn("restarting with a new boot number: the other members of the shard may have newer data", "reason", err)
+			mayReuse = false
+		}
+		next := s.nextBoot()
+		s.loop.node = nil // the caller still has the first Server, and the next boot needs the memory
+		if err := next.open(); err != nil {
+			s.announceStopped()
+			return err
+		}
+		s = next
 	}
-	s.log.Warn("restarting with a new boot number: the other members of the shard may have newer data", "reason", err)
-	next := newServer(s.config, s.options)
-	next.settings, next.users, next.passwordless = s.settings, s.users, s.passwordless
-	if err := next.open(); err != nil {
-		s.announceStopped()
-		return err
-	}
-	return next.serve(ctx, false)
 }
 
-// serve runs one boot of the node. It shuts down cleanly when stop ends. If mayRestart is set,
-// core.ErrBootReused is not reported as a stop, because Run then starts the next boot.
-func (s *Server) serve(stop context.Context, mayRestart bool) error {
+// nextBoot returns a server with the settings, the users and the ports that this one has now.
+func (s *Server) nextBoot() *Server {
+	c := *s.config
+	c.Port = cmp.Or(c.Port, config.PortNumber(s.clientPort))
+	c.ClusterPort = cmp.Or(c.ClusterPort, config.PortNumber(s.busPort))
+	next := newServer(&c, s.options)
+	next.settings, next.users, next.passwordless = s.settings, s.users, s.passwordless
+	return next
+}
+
+// serve runs one boot of the node, and reports whether another must follow, in which case it has
+// not reported a stop. It shuts down cleanly when stop ends. mayReuse says whether
+// core.ErrBootReused leads to another boot.
+func (s *Server) serve(stop context.Context, mayReuse bool) (restarts bool, err error) {
 	defer s.limiter.Close()
 	unregister := context.AfterFunc(stop, s.loop.stop)
 	defer unregister()
@@ -139,7 +156,7 @@ func (s *Server) serve(stop context.Context, mayRestart bool) error {
 	}
 	s.readiness.stop = stop.Done()
 	detach := s.options.Inspector.attach(s)
-	err := s.loop.run()
+	err = s.loop.run()
 	detach()
 	if err == nil {
 		err = s.checkDuplicate()
@@ -147,10 +164,13 @@ func (s *Server) serve(stop context.Context, mayRestart bool) error {
 	cancel()
 	background.Wait()
 	s.saving.Wait()
-	if !mayRestart || !errors.Is(err, core.ErrBootReused) {
+	// A node that has asked for a restart reads both logs again, so their failure does not matter.
+	asked := s.loop.restarting && s.loop.fatal == nil && stop.Err() == nil
+	restarts = asked || (mayReuse && errors.Is(err, core.ErrBootReused))
+	if !restarts {
 		s.announceStopped()
 	}
-	return cmp.Or(err, s.close())
+	return restarts, cmp.Or(err, s.close())
 }
 
 func (s *Server) announceStopped() {

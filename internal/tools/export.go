@@ -38,7 +38,7 @@ func (c *exportCommand) run(out io.Writer) (err error) {
 		return err
 	}
 	began := time.Now()
-	space, wanted, err := c.readKeys(directory)
+	space, wanted, err := c.readKeys(out, directory)
 	if err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func (c *exportCommand) run(out io.Writer) (err error) {
 
 // readKeys replays the data log. It returns the keys and their slots, without those that an
 // atomic migration has only staged.
-func (c *exportCommand) readKeys(directory storage.Directory) (*keyspace.Space, slots.Set, error) {
+func (c *exportCommand) readKeys(out io.Writer, directory storage.Directory) (*keyspace.Space, slots.Set, error) {
 	space := keyspace.New(rand.Uint64())
 	replay := shard.NewReplay(space)
 	options := wal.DataLogOptions()
@@ -85,7 +85,9 @@ func (c *exportCommand) readKeys(directory storage.Directory) (*keyspace.Space, 
 	if err != nil {
 		return nil, slots.Set{}, wal.ExplainDataLogError(c.Dir, err)
 	}
-	if numbers.Void {
+	if numbers.OldCopy {
+		fmt.Fprintf(out, "The node in %s has not finished a full sync. These are the keys that it had before.\n", c.Dir)
+	} else if numbers.Void {
 		return nil, slots.Set{}, errKeysIncomplete
 	}
 	if numbers.Life.Void {

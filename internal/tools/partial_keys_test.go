@@ -3,6 +3,7 @@ package tools
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 
@@ -126,7 +127,7 @@ func TestExportRefusesAnUnfinishedFullSync(t *testing.T) {
 	for _, record, ok := log.Next(); ok; _, record, ok = log.Next() {
 		records = append(records, record)
 	}
-	_, _, err := new(exportCommand).readKeys(dataLogOf(t, false, records))
+	_, _, err := new(exportCommand).readKeys(io.Discard, dataLogOf(t, false, records))
 	if err == nil || !strings.Contains(err.Error(), "full sync") {
 		t.Errorf("the first part of a string is exported: %v", err)
 	}

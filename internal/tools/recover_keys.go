@@ -23,6 +23,9 @@ type salvage struct {
 	// consistent is set if space is a complete snapshot of some moment. Otherwise keys are missing,
 	// but none is a part of its value.
 	consistent bool
+	// endsInGap is set if the last records are a full sync, or another rewrite with a gap, that has
+	// not ended. space then has the keys from before it.
+	endsInGap bool
 	// last is the position of the last readable record.
 	last uint64
 	// lost is the number of bytes after it.
@@ -137,7 +140,8 @@ func readKeys(directory storage.Directory) (*salvage, error) {
 		left.consistent = err == nil
 		return left, nil
 	}
-	_, err = replay.End(left.last)
+	numbers, err := replay.End(left.last)
+	left.endsInGap = numbers.Void
 	left.consistent, left.loss = err == nil, cmp.Or(left.loss, err)
 	return left, nil
 }
@@ -159,6 +163,8 @@ func (l *salvage) state() string {
 	switch {
 	case l.last == 0:
 		return "because no record is readable"
+	case l.endsInGap:
+		return "the complete dataset from before an unfinished full sync or rewrite"
 	case l.consistent:
 		return fmt.Sprintf("the complete dataset as of record %d of the log", l.last)
 	}
@@ -190,6 +196,12 @@ func (l *salvage) write(directory storage.Directory) (err error) {
 		// Keys are missing, so the data matches no position in the shard's history.
 		nowhere := shard.Record{Kind: shard.KindApplied, Body: new(shard.AppliedPosition).Append(nil)}
 		if _, err := log.Append(nowhere.Append(nil)); err != nil {
+			return err
+		}
+	}
+	if l.endsInGap { // otherwise the node would ignore the next record
+		abort := shard.Record{Kind: shard.KindRewriteAbort}
+		if _, err := log.Append(abort.Append(nil)); err != nil {
 			return err
 		}
 	}

@@ -205,6 +205,7 @@ func (d *driver) open() error {
 	options.Reconfigure = d.configureData
 	options.SaveDiscarded = func() { d.host.After(saveTime, tokenDiscarded) }
 	options.ReadLog = d.readLog
+	options.Restart = func() { d.stop(nil) }
 	if d.savesDumps() {
 		options.SaveDump = func() { d.host.After(0, tokenDump) }
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
-// stop handles the node's request to stop. After SHUTDOWN, or to take a new boot number, the node
-// shuts down cleanly as in embernode: it gets no more input, and exits once its logs are synced.
+// stop handles the node's request to stop. After SHUTDOWN, or in order to restart, the node shuts
+// down cleanly as in embernode: it gets no more input, and exits once its logs are synced.
 func (d *driver) stop(reason error) {
 	switch {
 	case reason != nil && !errors.Is(reason, core.ErrBootReused):

@@ -37,6 +37,12 @@ func (s *builder) drawAims() {
 			after(mark, append([]string{target}, faultWords(f)...)...)
 		}
 	}
+	// A primary is lost while a replica has only a part of its full sync, or is catching up.
+	for _, mark := range []marks.Mark{marks.OldCopyKept, marks.CatchUpBegun} {
+		if _, f := s.drawAimedFault(source); s.config.Backlog > 0 && !s.switchedOff(f.Kind) && source.Chance(500_000) {
+			after(mark, append([]string{"primary-marked"}, faultWords(f)...)...)
+		}
+	}
 	if !s.replicated() || s.focus != unfocused && !s.focus.migrates() {
 		return
 	}

@@ -12,6 +12,10 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 )
 
+// FullSync names the logged list of the keys that a full sync has yet to complete. A node that is
+// made to serve such data with TAKEOVER deletes these keys first.
+const FullSync = "fragments"
+
 // List lists those keys in a staged set, which can be logged with the keys. A member is a slot (2)
 // and a key.
 type List struct {

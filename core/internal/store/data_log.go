@@ -146,7 +146,9 @@ func (d *dataLog) syncsAlways() bool {
 
 // HasGap reports whether the log on disk lacks earlier changes, so that a restart would load older
 // data.
-func (d *dataLog) HasGap() bool { return d.integrity.hasGap() }
+func (d *dataLog) HasGap() bool {
+	return d.integrity.hasGap() || (d.integrity.open() && d.synced < d.integrity.oldCopyEnd)
+}
 
 // AllSynced reports whether every change so far is synced.
 func (d *dataLog) AllSynced() bool { return d.log.IsOpen() && !d.HasGap() && d.log.Last() <= d.synced }

@@ -42,6 +42,7 @@
 //	entries.go        entryLog: the primary's entries, in the data log and in the keys
 //	log_reader.go     LogReader: entries from the data log, for a catch-up; also log_index.go
 //	full_sync.go      sending and receiving a full sync
+//	old_copy.go       oldCopy: keeping the data from before a full sync
 //	discard.go        DiscardGuard: saving the keys before all are deleted
 //	lease.go          Lease: a primary without a lease
 //	failover.go       Failovers: CLUSTER FAILOVER; step_aside.go for a shutdown or a failed disk

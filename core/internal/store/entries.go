@@ -40,10 +40,6 @@ type entryLog struct {
 	space *keyspace.Space
 }
 
-// fragmentsName names the logged list of the keys that a full sync has yet to complete. A node that
-// is made to serve such data with TAKEOVER deletes these keys first.
-const fragmentsName = "fragments"
-
 // logPosition pairs a data log record with the replication position that it contains.
 type logPosition struct {
 	record uint64
@@ -110,7 +106,7 @@ func (l *entryLog) applyPage(page replication.Page) {
 		l.apply(&l.page[i])
 	}
 	if page.First {
-		l.fragments = fragments.New(fragmentsName, l.space, l.apply)
+		l.fragments = fragments.New(fragments.FullSync, l.space, l.apply)
 	}
 	if page.Last {
 		l.fragments.Forget()

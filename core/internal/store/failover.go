@@ -48,6 +48,7 @@ const (
 		"or accept the loss of writes with CLUSTER FAILOVER TAKEOVER"
 	errStarting   command.Error = "ERR This replica has just started, and the voters have not registered that yet. Try again"
 	errIncomplete command.Error = "ERR This replica has not finished its full sync, so it has no complete copy of the data"
+	errReverting  command.Error = "LOADING This node restarts to load the keys that it had before its unfinished full sync. Try again"
 	errNoProposal command.Error = "ERR This replica cannot propose a failover now. Try again"
 	errLeaving    command.Error = "ERR This replica is shutting down, or its disk has failed"
 	errOvertaken  command.Error = "ERR Another node has become the primary, or this node has left the shard"
@@ -83,6 +84,9 @@ func (f *Failovers) Begin(mode command.Failover) error {
 	case errors.Is(err, replication.ErrNotInSync):
 		return errNotInSync
 	case errors.Is(err, replication.ErrIncomplete):
+		if _, reverts := f.machine.NeedsOldCopy(); reverts {
+			return errReverting
+		}
 		return errIncomplete
 	case errors.Is(err, replication.ErrNotDecidable):
 		return errNoProposal

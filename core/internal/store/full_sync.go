@@ -40,7 +40,10 @@ func (h replicationHost) Load(p replication.Page) {
 	if p.First {
 		s.logKeys(step.FullSyncLoading, "keys_discarded")
 		s.Discards.attempt = discardAttempt{}
-		s.Rewriter.machine.Abandon()
+		keepsOldCopy := s.oldCopy.keep()
+		if !keepsOldCopy {
+			s.Rewriter.machine.Abandon()
+		}
 		s.entries.discard()
 		// The machine has forgotten what is durable, and the new data may have the old position.
 		s.entries.forgetUnsynced()
@@ -51,8 +54,11 @@ func (h replicationHost) Load(p replication.Page) {
 			s.entries.apply(&none)
 		}
 		own := s.ownShard()
-		s.Copies.advanceRecord(&own)   // the keys that follow are this cluster's
-		if s.integrity.rewritesGap() { // a restart ignores all after an open gap
+		s.Copies.advanceRecord(&own) // the keys that follow are this cluster's
+		// A rewrite of no keys ends at once. It closes an open gap, after which a restart would ignore
+		// all records, and it releases what an earlier full sync or shard has left.
+		size, _ := s.Rewriter.machine.Size()
+		if s.integrity.rewritesGap() || (!keepsOldCopy && s.log.IsOpen() && size > s.settings.RewriteMinSize) {
 			s.Rewriter.begin(s.held)
 		}
 	}

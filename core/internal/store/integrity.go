@@ -23,6 +23,9 @@ type integrity struct {
 	// gapEnd is the position that must be synced before logGap ends. It is unknownEnd until the
 	// rewrite that closes the gap is persisted.
 	gapEnd uint64
+	// oldCopyEnd is the position that must be synced before a power loss no longer brings back the
+	// data from before a full sync. It is unknownEnd until the record that ends them is logged.
+	oldCopyEnd uint64
 
 	contents contentState
 	// contentsEnd is the position that must be synced before contentsUnsynced ends, or 0 until
@@ -228,6 +231,7 @@ func (i *integrity) restart() {
 	i.handle(restarted)
 	i.tailEnd = 0
 	i.gapEnd = unknownEnd
+	i.oldCopyEnd = 0
 	i.contentsEnd = 0
 }
 

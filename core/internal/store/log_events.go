@@ -34,6 +34,7 @@ func (s *Store) initLog() {
 	s.backlog = newBacklog(&s.log, s.at, s.options.Unpersisted)
 	// Pages alone must not make the disk seem slow.
 	s.Rewriter.machine.Limits.Ahead = s.backlog.limit / 8
+	s.oldCopy = oldCopy{store: s}
 	s.Dumps = Dumps{store: s}
 	s.Discards = DiscardGuard{store: s}
 }
@@ -53,6 +54,7 @@ func (s *Store) Open(last uint64, accept func() error) error {
 		return err
 	}
 	s.marks.HitIf(s.space.Len() > 0, marks.DataLoaded)
+	s.marks.HitIf(numbers.OldCopy, marks.OldCopyLoaded)
 	if s.settings.AppendOnly {
 		s.Rewriter.resume(s.replay)
 	}
@@ -74,6 +76,7 @@ func (s *Store) Open(last uint64, accept func() error) error {
 func (s *Store) appendData() {
 	s.log.Seal()
 	if !s.held {
+		s.oldCopy.advance()
 		s.Rewriter.completePreamble()
 		if !s.rewriteWaits() {
 			s.Rewriter.machine.Limits.Resumable = s.cluster.State().Format() >= topology.Format4
@@ -214,6 +217,7 @@ func (s *Store) recordBoot() {
 	// A record must not split a script's mutations. Release calls again.
 	if s.log.IsOpen() && !s.held {
 		s.writeBootRecord(s.Status.Stopping, false)
+		s.oldCopy.releaseIfReplaced()
 	}
 }
 

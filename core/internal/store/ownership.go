@@ -107,7 +107,7 @@ func (c *Copies) Reconcile() {
 	}
 	if acts {
 		c.carryOut(&plan)
-		fragments.New(fragmentsName, c.space, c.host.Apply).DeleteAll()
+		fragments.New(fragments.FullSync, c.space, c.host.Apply).DeleteAll()
 	}
 	// The record advances once no stale key depends on it. A replica's primary deletes them there.
 	followsPrimary := c.Status.Replica() && c.cluster.BootRegistered()

@@ -121,6 +121,7 @@ func (s *Store) startReplication() {
 		Since: s.integrity.since, Void: s.integrity.contents == contentsIncomplete,
 		Healths: s.cluster, MayDiscard: s.Discards.allowsFullSync, Report: s.report, Dumped: s.Dumps.loadedIn(own.ID),
 	}
+	start.HasOldCopy = s.oldCopy.loadable
 	if s.options.ReadLog != nil {
 		start.ReadLog = s.Reader.open
 	}
@@ -225,6 +226,7 @@ func (s *Store) advanceReplication(serving, migrating bool) {
 		s.dirty.WakeNow = s.dirty.WakeNow || !s.bootRecordOutdated()
 	}
 	s.Acks.reportSynced()
+	s.oldCopy.restartIfNeeded()
 	switch {
 	case s.Commits.needsAcks():
 		if s.log.SetNeedsAcks(true) {

@@ -197,7 +197,8 @@ func (r *Rewriter) sizes() (log logSizes) {
 	log.size, _ = r.machine.Size()
 	paged, base := r.machine.Copied()
 	log.base = base
-	log.rewriting = r.machine.Running() || r.awaitsQueue
+	// A full sync frees space only at its end, which it never reaches if it must wait for that.
+	log.rewriting = (r.machine.Running() && !r.machine.InFullSync()) || r.awaitsQueue
 	if r.machine.Running() {
 		_, keys := r.machine.Keys()
 		log.paged = paged

@@ -47,6 +47,7 @@ type Options struct {
 	Replication   replication.Options
 	SaveDiscarded func()
 	ReadLog       func(request, first uint64, bytes int)
+	Restart       func()
 	ShareOffsets  bool
 }
 
@@ -66,6 +67,7 @@ type Store struct {
 	dataLog
 	backlog backlog
 	entries entryLog
+	oldCopy oldCopy
 	// Copies decides which slots' keys the shard keeps.
 	Copies Copies
 	// Commits says which writes are committed.

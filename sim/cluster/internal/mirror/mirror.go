@@ -37,6 +37,8 @@ type Log struct {
 	Gaps int
 	// Whole is the record that closed the last gap, or math.MaxUint64 while a gap is open.
 	Whole uint64
+	// inFullSync is set while the open gap is that of a full sync.
+	inFullSync bool
 	// records has all records from position first on, including released ones, because the disk
 	// may keep those.
 	records [][]byte
@@ -76,8 +78,11 @@ func emptied(space *keyspace.Space) *keyspace.Space {
 	return space
 }
 
-// Data returns the keys that a restart would recover from the written records. It is meaningless
-// while Written.Gap is set.
+// InFullSync reports whether the written records end in a full sync that keeps the old copy.
+func (l *Log) InFullSync() bool { return l.Written.Gap && l.inFullSync }
+
+// Data returns the keys that a restart would recover from the written records. During a full sync
+// it returns those that have arrived, and in any other gap it is meaningless.
 func (l *Log) Data() *keyspace.Space { return l.data }
 
 // Ends reports whether a record is not followed by further parts of its step.
@@ -110,6 +115,7 @@ func (l *Log) read(record []byte) error {
 	switch {
 	case r.Kind == shard.KindRewriteBegin && r.Body[0] != 0:
 		v.Gap = true
+		l.inFullSync = shard.BeginsFullSync(record)
 		l.Gaps++
 		l.Whole = math.MaxUint64
 	case v.Gap && (r.Kind == shard.KindRewriteEnd || r.Kind == shard.KindRewriteAbort):

@@ -34,8 +34,9 @@ type dataLog struct {
 	labels keyspace.Labels
 	// loaded is the view from which the node started, and intact is set if the two logs proved then
 	// that the previous boot had lost nothing.
-	loaded mirror.View
-	intact bool
+	loaded  mirror.View
+	intact  bool
+	oldCopy oldCopy
 	// afterLoading is the last record of the step in which loading ended.
 	afterLoading uint64
 	// found is what the node log said about the data log when the node started.
@@ -68,6 +69,7 @@ func watchDataLog(m *monitor.Monitor, previous *dataLog, acknowledged *acknowled
 }
 
 func (b *dataLog) checkStep(*facts.Step) {
+	b.checkOldCopy()
 	b.checkRecoverable()
 	if b.Now.Repl != nil {
 		b.releaseTruncated()
@@ -133,7 +135,7 @@ func (b *dataLog) checkRecoverable() {
 	if !works || b.DataLog().Last() != v.Record {
 		return
 	}
-	if v.Gap {
+	if v.Gap && !a.Log.InFullSync() {
 		if !b.Outdated() {
 			b.Failf("recoverable", "runs no rewrite to close the gap in its data log, so a restart would ignore all records since")
 		}
@@ -156,6 +158,10 @@ func (b *dataLog) checkRecoverable() {
 	}
 	switch now := &b.Now; {
 	case now.Repl == nil || now.Repl.BootReused():
+	case v.Gap:
+		if !now.Incomplete {
+			b.Failf("recoverable", "has complete data, but a restart would recover those from before its full sync")
+		}
 	case now.Incomplete != v.Boot.Void:
 		b.Failf("recoverable", "has incomplete data: %t, but its data log up to record %d says %t",
 			now.Incomplete, v.Record, v.Boot.Void)

@@ -81,8 +81,13 @@ func (t *logTrail) lastWhole(record uint64) uint64 {
 
 // beginGap records that mutations are missing after record.
 func (t *logTrail) beginGap(record uint64) {
-	t.gaps = append(t.gaps, gap{record, math.MaxUint64, t.candidates(record)})
+	t.openGap(record)
 	t.endAt(record)
+}
+
+// openGap records that a restart finds the data as of record, until a rewrite or a full sync ends.
+func (t *logTrail) openGap(record uint64) {
+	t.gaps = append(t.gaps, gap{record, math.MaxUint64, t.candidates(record)})
 }
 
 // endAt records that the records after the given one are lost, and that new ones will take their
@@ -210,6 +215,9 @@ func (b *boot) recordOutput(effect *core.Effect) {
 	switch {
 	case effect.Log != core.DataLog || b.Driver.LogFailed(core.DataLog):
 	case effect.Kind == core.Append: // even a write that fails may leave the record on the disk
+		if shard.BeginsFullSync(effect.Bytes) {
+			b.ledger.openGap(effect.Position - 1)
+		}
 		b.ledger.wrote(effect.Position, shard.Ends(effect.Bytes))
 	case effect.Kind == core.Release:
 		b.ledger.closeGaps(b.Driver.DataFiles().Asked)
