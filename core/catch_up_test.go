@@ -156,3 +156,47 @@ func TestCatchUpWaitsForTheReplicasDisk(t *testing.T) {
 	g.prompt, g.slow = true, false
 	g.expectReturn(1, 0, 0)
 }
+
+// A rewrite that begins while a replica is away ends only when the bound on the log demands it, or
+// when the replica is not expected any more.
+func TestRewriteWaitsForAnAbsentReplica(t *testing.T) {
+	for _, test := range []struct {
+		name      string
+		fullSyncs uint64
+		meanwhile func(*testGroup)
+	}{
+		{"few writes", 0, func(g *testGroup) { g.write(0, 20, 100) }},
+		{"many writes", 1, func(g *testGroup) { g.overwrite(200) }},
+		{"BGREWRITEAOF", 1, func(g *testGroup) { g.do(0, "BGREWRITEAOF") }},
+		{"ten minutes", 1, func(g *testGroup) {
+			for range 3000 {
+				g.advance(200 * time.Millisecond)
+			}
+		}},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			g := newReplicatedGroup(t, smallBacklog)
+			g.overwrite(500)
+			g.cutOffReplica()
+			g.write(0, 20, 100)
+			g.expect(0, "CONFIG SET auto-aof-rewrite-min-size 1kb", "+OK\r\n")
+			if !g.nodes[0].node.store.Rewriter.Progress().Running {
+				t.Fatal("no rewrite has begun")
+			}
+			test.meanwhile(g)
+			for range 30 {
+				g.advance(100 * time.Millisecond)
+			}
+			g.expectReturn(1, 0, test.fullSyncs)
+			g.stepUntil("the rewrite has ended", func() bool { return g.nodes[0].dataReleased > 0 })
+		})
+	}
+}
+
+// overwrite sets 200 keys of 1 kB in turn.
+func (g *testGroup) overwrite(count int) {
+	g.t.Helper()
+	for i := range count {
+		g.expect(0, fmt.Sprintf("SET v%d %s", i%200, strings.Repeat("x", 1000)), "+OK\r\n")
+	}
+}

@@ -1,6 +1,9 @@
 package replication
 
 import (
+	"slices"
+	"time"
+
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/step"
 )
@@ -45,6 +48,22 @@ func (m *Machine) newCatchUp(applied Position) *catchUp {
 		return nil
 	}
 	return &catchUp{log: history{base: applied, owns: true, scale: m.log.scale}}
+}
+
+// longestAbsence is how long a primary expects a silent member to return and catch up.
+const longestAbsence = 10 * time.Minute
+
+// ExpectsCatchUp reports whether the node is a primary with a member that catches up from the data
+// log, or is away and may have to. The node should then keep as much of that log as it can.
+func (m *Machine) ExpectsCatchUp() bool {
+	if m.primary == nil || m.start.ReadLog == nil {
+		return false
+	}
+	return slices.ContainsFunc(m.primary.others, func(f *follower) bool {
+		away := f.silent() && !f.needsFullSync
+		expected := time.Duration(f.missed)*m.options.beat() < longestAbsence
+		return expected && (away || f.catchUp != nil)
+	})
 }
 
 // logFor returns the history from which a replica is sent entries.

@@ -41,6 +41,8 @@ type Rewriter struct {
 	machine *shard.Rewrite
 	// requested is set from BGREWRITEAOF until the rewrite starts.
 	requested bool
+	// awaited is set if a client has asked for the running rewrite, or for one meanwhile.
+	awaited bool
 	// provisional is set if the rewrite began while a script was suspended. It then lacks its
 	// preamble, because the store defers those records, and only marks the gap.
 	provisional bool
@@ -71,6 +73,7 @@ type Rewriter struct {
 // suspended.
 func (r *Rewriter) begin(held bool) {
 	gap, now := r.data.integrity.rewritesGap(), r.data.at.Now
+	r.awaited = r.requested
 	r.requested = false
 	r.provisional = held
 	r.began = now
@@ -123,12 +126,25 @@ func (r *Rewriter) advance(commands uint64, repl *replication.Machine) {
 	if !r.machine.Running() || r.skipStep {
 		return
 	}
+	if r.lingers(repl) {
+		r.machine.Postpone(at.Now + lingerPause)
+	}
 	r.machine.Limits.Ratio = r.reserve.ratio(r.sizes())
 	before := r.data.log.Last()
 	r.machine.Step(at.Now, commands)
 	if r.data.log.Last() > before && r.awaitsFsync(commands) {
 		r.data.requestSync()
 	}
+}
+
+// lingerPause is how often a lingering rewrite checks whether it may go on.
+const lingerPause = 200 * time.Millisecond
+
+// lingers reports whether the running rewrite writes only the pages that it owes, because its end
+// releases records that a replica may need to catch up. The bound on the log holds all the same.
+func (r *Rewriter) lingers(repl *replication.Machine) bool {
+	needed := r.awaited || r.machine.Gap() || r.reserve.reached
+	return !needed && repl != nil && repl.ExpectsCatchUp()
 }
 
 // mustBegin reports whether a rewrite begins in this step. A replica does not wait for its queue to
@@ -250,6 +266,7 @@ func (r *Rewriter) Request() error {
 		return err
 	}
 	if r.machine.Running() || r.requested {
+		r.awaited = true
 		return command.ErrRewriting
 	}
 	if r.reserve.forbidsRewrite(r.sizes()) {
