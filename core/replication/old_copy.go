@@ -2,9 +2,9 @@ package replication
 
 // During a full sync a replica's data are incomplete, but its disk may still have its old copy
 // (Start.HasOldCopy). The primary that began the full sync has all of that copy, or the node has
-// saved it (discard.go). If that primary may be gone, the old copy may be the best that is left. The
-// machine then stops, and its node restarts from the disk. It returns as an ordinary member outside
-// the in-sync set, so the rules for a restart, a takeover and the next full sync need no exception.
+// saved it (discard.go). If that primary may be gone, the old copy may be the best that is left.
+// The machine then stops, and its node restarts from the disk. It returns as an ordinary member
+// outside the in-sync set, so the rules for restarts, takeovers and full syncs need no exception.
 
 // silentGraces is how many grace periods a replica waits for the primary of its full sync. It is
 // longer than a forgotten replica takes to learn why its primary is silent (redundantFor).

@@ -49,7 +49,7 @@ func (r *Rewrite) EndFullSync() {
 // Lookahead saves memory in a Replay. Without it, a replay holds both the old copy and the keys of
 // a full sync until it finds out which of them count. The zero value is ready to use.
 type Lookahead struct {
-	// open are the positions of the full syncs since the last rewrite that has ended or was aborted.
+	// open are the positions of the full syncs since a rewrite last ended or was aborted.
 	open []uint64
 	// finished has the positions of those that a finished rewrite follows.
 	finished map[uint64]bool

@@ -55,8 +55,8 @@ func (h replicationHost) Load(p replication.Page) {
 		}
 		own := s.ownShard()
 		s.Copies.advanceRecord(&own) // the keys that follow are this cluster's
-		// A rewrite of no keys ends at once. It closes an open gap, after which a restart would ignore
-		// all records, and it releases what an earlier full sync or shard has left.
+		// A rewrite of no keys ends at once. It closes an open gap, after which a restart would
+		// ignore all records, and it releases what an earlier full sync or shard has left.
 		size, _ := s.Rewriter.machine.Size()
 		if s.integrity.rewritesGap() || (!keepsOldCopy && s.log.IsOpen() && size > s.settings.RewriteMinSize) {
 			s.Rewriter.begin(s.held)

@@ -11,7 +11,7 @@ import (
 //
 //	the full sync is complete      the old copy is released once the new one is synced
 //	the node leaves the shard      the same; DiscardGuard has had its say
-//	the disk cannot hold both      it is released now, because the primary is alive and has the data
+//	the disk cannot hold both      it is released now, while the primary is alive
 //	the primary may be gone        the node restarts, and so loads it (replication's old_copy.go)
 type oldCopy struct {
 	// shard is the shard whose data it holds.
