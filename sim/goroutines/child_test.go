@@ -13,6 +13,8 @@ import (
 	"os/signal"
 	"path/filepath"
 	"regexp"
+	"runtime/pprof"
+	"runtime/trace"
 	"strconv"
 	"strings"
 	"sync"
@@ -149,6 +151,9 @@ var isolatedSubjects = map[string]goroutines.Host{
 	"exiting":  {Main: func() { fmt.Fprintln(os.Stderr, "bad file"); os.Exit(3) }},
 	"exec":     {Main: func() { exec.Command("/bin/true").Run() }},
 	"call":     {Main: func() { syscall.Chroot("/") }},
+	"profile":  {Main: func() { pprof.StartCPUProfile(io.Discard); idle() }},
+	"trace":    {Main: func() { trace.Start(io.Discard); idle() }},
+	"recorder": {Main: func() { trace.NewFlightRecorder(trace.FlightRecorderConfig{}).Start(); idle() }},
 	"history":  {Main: func() { goroutines.NewHistoryFunc[int, int](nil).Call(1) }},
 	"printing": {Main: func() { println("from the runtime"); fmt.Fprintln(os.Stdout, "from the program"); idle() }},
 	"cgo":      {Package: "./testdata/cgo"},
@@ -186,22 +191,25 @@ func TestIsolatedSubject(t *testing.T) {
 
 func TestVerdictsOfAnIsolatedHost(t *testing.T) {
 	verdicts := map[string]string{
-		"panic":   `(?s)crashed: goroutines_test.check.*panic: boom.*main_test.go`,
-		"number":  `panic: 42`,
-		"handler": `(?s)crashed: goroutines_test.panicInHandler.*panic: boom`,
-		"fatal":   `(?s)crashed: fatal error: sync: unlock of unlocked mutex.*child_test.go`,
-		"spin":    `(?s)stalled: spinning.*goroutines_test.spin`,
-		"polling": `(?s)stalled: spinning.*child_test.go`,
-		"exiting": `(?s)crashed: keeps exiting.*status 3.*bad file`,
-		"exec":    `(?s)unsupported: child process.*child_test.go`,
-		"call":    `(?s)unsupported: .*hroot.*child_test.go`,
-		"history": `unsupported: history`,
-		"closure": `"a" is isolated, but its Main uses variables of the function around it`,
-		"missing": `the package ./testdata/missing is no directory`,
-		"library": `no main packages`,
-		"unknown": `go get -tool example.com/unknown/cmd/server`,
-		"both":    `has both a Main and a Package`,
-		"files":   `although /a is no directory`,
+		"panic":    `(?s)crashed: goroutines_test.check.*panic: boom.*main_test.go`,
+		"number":   `panic: 42`,
+		"handler":  `(?s)crashed: goroutines_test.panicInHandler.*panic: boom`,
+		"fatal":    `(?s)crashed: fatal error: sync: unlock of unlocked mutex.*child_test.go`,
+		"spin":     `(?s)stalled: spinning.*goroutines_test.spin`,
+		"polling":  `(?s)stalled: spinning.*child_test.go`,
+		"exiting":  `(?s)crashed: keeps exiting.*status 3.*bad file`,
+		"exec":     `(?s)unsupported: child process.*child_test.go`,
+		"call":     `(?s)unsupported: .*hroot.*child_test.go`,
+		"profile":  `(?s)unsupported: profiling.*pprof.StartCPUProfile`,
+		"trace":    `(?s)unsupported: profiling.*trace.Start`,
+		"recorder": `(?s)unsupported: profiling.*FlightRecorder`,
+		"history":  `unsupported: history`,
+		"closure":  `"a" is isolated, but its Main uses variables of the function around it`,
+		"missing":  `the package ./testdata/missing is no directory`,
+		"library":  `no main packages`,
+		"unknown":  `go get -tool example.com/unknown/cmd/server`,
+		"both":     `has both a Main and a Package`,
+		"files":    `although /a is no directory`,
 	}
 	if builtWith("CGO_ENABLED=1") {
 		verdicts["cgo"] = `(?s)unsupported: cgo.*cgo/main.go`

@@ -99,6 +99,7 @@ func (p *process) request(name string, argument any) any {
 var advice = map[string]string{
 	"cgo":           "C code would run outside the simulation. Many libraries do without it under CGO_ENABLED=0",
 	"child process": "a host has only one process. Run the other program as a host of its own",
+	"profiling":     "a CPU profile or an execution trace would observe the real machine. Turn it off",
 }
 
 // lookUp resolves a name. It takes no time and is not subject to faults.

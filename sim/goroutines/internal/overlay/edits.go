@@ -48,6 +48,7 @@ func patch(original fs.FS) (map[string]string, error) {
 	s.editMaps()
 	s.editAddresses()
 	s.editStatistics()
+	s.editProfiling()
 	s.editSystemCalls()
 	s.editProcessState()
 	s.editNames()
@@ -232,6 +233,15 @@ func (s *source) editStatistics() {
 		"§; if EmberSimulated() { emberReplaceMetric(sample) }")
 	s.prepend("runtime/mprof.go", "ThreadCreateProfile(", "if EmberSimulated() { return emberCPUs, len(p) >= emberCPUs }")
 	s.prepend("runtime/debug.go", "NumGoroutine(", "if EmberSimulated() { return emberOf(getg()).goroutines }")
+}
+
+// editProfiling refuses CPU profiles and execution traces. Their readers wait for the real runtime,
+// so the step would never end.
+func (s *source) editProfiling() {
+	refuse := ifSimulated(`runtime.EmberCall("unsupported", "profiling"); return fmt.Errorf("profiling is not simulated")`)
+	s.prepend("runtime/pprof/pprof.go", "StartCPUProfile(", refuse)
+	s.prepend("runtime/trace/subscribe.go", "(t *traceMultiplexer) subscribeTraceStartWriter(", refuse)
+	s.prepend("runtime/trace/subscribe.go", "(t *traceMultiplexer) subscribeFlightRecorder(", refuse)
 }
 
 // editSystemCalls sends system calls to the simulated kernel. golang.org/x/sys/unix jumps to the
