@@ -226,6 +226,18 @@ func lockFreeRace() {
 	}
 }
 
+// nameCreated survives a power loss, because all boots share it.
+var nameCreated bool
+
+// loseName syncs a new file, but not its directory.
+func loseName(t *testing.T) {
+	if _, err := os.Stat("/tmp/f"); nameCreated && err != nil {
+		t.Error(err)
+	}
+	check(must(os.Create("/tmp/f")).Sync())
+	nameCreated = true
+}
+
 // TestSubject is run by the other tests in this file, which choose its system with SUBJECT.
 func TestSubject(t *testing.T) {
 	subject := cmp.Or(os.Getenv("SUBJECT"), "counter")
@@ -251,6 +263,7 @@ func TestSubject(t *testing.T) {
 		"context": {func() { <-ctx.Done() }},
 		"watch":   {func() { unix.InotifyInit1(0) }},
 		"fifo":    {func() { unix.Mkfifo("/f", 0o600) }},
+		"name":    {func() { loseName(t) }},
 		"spin":    {spin},
 		"race":    {lockFreeRace},
 		"exec":    {func() { exec.Command("/bin/true").Run() }},
@@ -267,6 +280,8 @@ func TestSubject(t *testing.T) {
 		test = counter(true, "81")
 	case "chaos":
 		test.Faults = often(sim.FaultPoint, 1e6, "preempt")
+	case "name":
+		test.Faults = often(sim.FaultCrash, 0)
 	case "spin":
 		*goroutines.SpinLimit = 50 * time.Millisecond
 	case "unrecovered":
@@ -300,6 +315,7 @@ func TestVerdicts(t *testing.T) {
 		"context":      `unsupported: outside timer`,
 		"watch":        `(?s)unsupported: inotify_init1.*unix.InotifyInit1 called.*Turn off the watching.*Tolerate.*verdict_test.go`,
 		"fifo":         `(?s)unsupported: mknodat.*named pipes`,
+		"name":         `(?s)no such file.*power loss of a has undone changes of names, such as /tmp/f,.*OrderedDirectories`,
 		"spin":         `(?s)stalled: spinning.*goroutines_test.spin`,
 		"exec":         `unsupported: child process`,
 		"outside":      `unsupported: outside goroutine`,

@@ -88,10 +88,11 @@ func (r *run) answer(asked *request) (answer response, err error) {
 	return answer, nil
 }
 
-// stack returns the stack of the goroutine that failed the run, if there is one.
+// stack returns the stack of the goroutine that failed the run, if there is one, and the kernel's
+// hints at the cause.
 func (r *run) stack() string {
 	if failure := r.world.Failure(); failure != nil {
-		return failure.Stack
+		return failure.Stack + r.kernel.Hints()
 	}
 	return ""
 }

@@ -66,10 +66,14 @@ func (fs *fileSystem) punch(n *inode, s span) unix.Errno {
 func (fs *fileSystem) syncFile(n *inode, s span) unix.Errno {
 	n.cache.collect(s)
 	err := errno(fs.content(n).Sync())
-	if err == 0 && fs.ordered && len(fs.journal.pending) > 0 {
+	if err != 0 {
+		return err
+	}
+	fs.journal.beforeSync = fs.journal.count
+	if fs.ordered && len(fs.journal.pending) > 0 {
 		return fs.syncDirectory(nil)
 	}
-	return err
+	return 0
 }
 
 // syncAll makes everything durable.

@@ -4,8 +4,11 @@ package kernel
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
+	"path"
 	"slices"
+	"strings"
 
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/storage"
@@ -22,6 +25,11 @@ type journal struct {
 	pending map[*inode][]*change
 	latest  map[entry]*change // the last change of each entry, unless it is durable
 	count   int               // of all changes
+	// beforeSync is the count at the latest sync of any file or directory. Under ordered directories,
+	// those changes are durable.
+	beforeSync int
+	// undone has the paths of the first such changes that power losses have undone.
+	undone []string
 }
 
 // journalName is the journal's name on the disk. If it is missing, the disk is new or was wiped.
@@ -132,6 +140,7 @@ func (fs *fileSystem) syncDirectory(n *inode) unix.Errno {
 	if err := fs.host.Disk().Sync(); err != nil || fs.host.SimulatedDisk().Counters().Lies > lies {
 		return errno(err)
 	}
+	fs.journal.beforeSync = fs.journal.count
 	changes := fs.journal.pending[n]
 	if n == nil || fs.ordered {
 		changes = fs.journal.takeAll()
@@ -154,9 +163,35 @@ func (fs *fileSystem) loseChanges(draws *random.Stream) {
 			fs.journal.commit(c)
 		} else {
 			lostAny = true
+			fs.recordUndone(c)
 		}
 	}
 	for _, n := range fs.inodes {
 		n.entries = maps.Clone(n.durable)
 	}
+}
+
+// recordUndone records a change that a power loss has undone, for the trace and for [Kernel.Hints].
+func (fs *fileSystem) recordUndone(c *change) {
+	const mostPaths = 3
+	e, j := cmp.Or(c.to, c.from), &fs.journal
+	name := path.Join(e.directory.path(), e.name)
+	fs.host.Tracef("the power loss has undone a change of the name %s", name)
+	orderedWouldKeep := !fs.ordered && c.serial <= j.beforeSync
+	if orderedWouldKeep && len(j.undone) < mostPaths && !slices.Contains(j.undone, name) {
+		j.undone = append(j.undone, name)
+	}
+}
+
+// Hints returns a note for the report of a failure about each host that has lost names which ext4
+// would have kept.
+func (k *Kernel) Hints() (text string) {
+	const format = "A power loss of %s has undone changes of names, such as %s, because their directories were not synced. " +
+		"That may be the cause. To rule it out, set Host.OrderedDirectories, which resembles ext4.\n"
+	for _, m := range k.machines {
+		if undone := m.files.journal.undone; len(undone) > 0 {
+			text += fmt.Sprintf(format, m.host.Name(), strings.Join(undone, ", "))
+		}
+	}
+	return text
 }

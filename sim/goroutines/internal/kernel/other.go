@@ -25,6 +25,9 @@ func (*Kernel) Boot(*sim.Host, Program) sim.Process { panic("kernel: unsupported
 // Close does nothing.
 func (*Kernel) Close() {}
 
+// Hints returns nothing.
+func (*Kernel) Hints() string { return "" }
+
 // Lock fails.
 func Lock(*os.File) error { return errors.ErrUnsupported }
 
