@@ -93,8 +93,10 @@ var rewriteFaults = sim.FaultMix{
 var smallDisks = clusterScenario("small-disks", "steady overwrites on disks of a few times the data, with restarts and slow syncs",
 	defaults{nodes: 2, clients: 4, duration: 6 * time.Second},
 	func(s *builder) {
+		shards := len(s.config.Nodes)
 		if s.random.Chance(500_000) {
 			s.replicate(2)
+			shards = max(shards/2, 1)
 		}
 		s.enableDataLog()
 		s.workload = cluster.Workload{Strings: 300 + s.random.IntN(300), Counters: 1, Tags: 3, Pause: 4 * time.Millisecond}
@@ -105,7 +107,10 @@ var smallDisks = clusterScenario("small-disks", "steady overwrites on disks of a
 		}
 		s.config.RewriteMinSize, s.config.RewritePercentage = s.random.Between(500, 5_000), 100
 		s.config.RecordBytes = 50 + s.random.IntN(200)
-		s.config.DiskSize = s.random.Between(48<<10, 96<<10) << s.random.IntN(3)
+		// Most disks are barely large enough, so that the free space paces the rewrites.
+		const keyBytes, otherBytes = 32, 1500
+		data := int64(s.workload.Strings*keyBytes/shards + otherBytes)
+		s.config.DiskSize = s.random.Between(3*data, 7*data/2) * oneOf[int64](s.random, 1, 1, 4)
 		s.config.LogSegment = s.config.DiskSize / 64
 		s.drawFaults(smallDiskFaults, sim.FaultTargets{Hosts: s.config.NodeNames(), From: time.Second, Until: s.options.Duration})
 	}).requiring(marks.DataRewritten, marks.RewriteResumed)
