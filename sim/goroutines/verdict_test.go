@@ -210,6 +210,20 @@ func panicThroughLogger() { log.Panicf("boom") }
 
 func panicInHandler(http.ResponseWriter, *http.Request) { panic("boom") }
 
+// etcd closes a peer's connection in this way.
+func TestHandlerMayPanicAfterAnErrorReply(t *testing.T) {
+	once(t, func() {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			http.Error(w, "stopped", http.StatusInternalServerError)
+			w.(http.Flusher).Flush()
+			panic(errors.New("stopped"))
+		}))
+		if _, err := io.ReadAll(must(http.Get(server.URL)).Body); !errors.Is(err, io.ErrUnexpectedEOF) {
+			t.Errorf("reading the reply: %v, want a closed connection", err)
+		}
+	})
+}
+
 func spin() {
 	for { //nolint:staticcheck // it is meant to spin
 	}

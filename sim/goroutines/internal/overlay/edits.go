@@ -291,11 +291,16 @@ func (s *source) editTesting() {
 	s.prepend(testing, "(c *common) SkipNow(", ifSimulated(`runtime.EmberCall("unsupported", "t.Skip")`))
 	s.prepend("internal/testlog/log.go", "Logger(", ifSimulated("return nil"))
 
-	// The servers of net/http recover from a handler's panic, and only log it.
+	// The servers of net/http recover from a handler's panic, and only log it. A handler that has replied
+	// with an error may panic on purpose, to close the connection.
+	report := func(value, hasRefused string) string {
+		isBug := "_, isFault := " + value + ".(runtime.Error); isFault || !(" + hasRefused + ")"
+		return ifSimulated("if " + isBug + ` { runtime.EmberCall("handler panic", ` + value + ") }")
+	}
 	const http1, http2 = `c.server.logf("http: panic serving`, `sc.logf("http2: panic serving`
-	s.replaceAll("net/http/server.go", http1, ifSimulated(`runtime.EmberCall("handler panic", err)`)+"; §")
+	s.replaceAll("net/http/server.go", http1, report("err", "inFlightResponse != nil && inFlightResponse.status >= 400")+"; §")
 	for _, file := range s.containing(http2, "net/http/*.go", "net/http/internal/http2/*.go") {
-		s.replaceAll(file, http2, ifSimulated(`runtime.EmberCall("handler panic", e)`)+"; §")
+		s.replaceAll(file, http2, report("e", "rw.rws.status >= 400")+"; §")
 	}
 }
 
