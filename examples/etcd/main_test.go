@@ -1,4 +1,5 @@
-package main
+// Package etcd tests the real command etcd, which the tool directive of go.mod provides.
+package etcd
 
 import (
 	"context"
@@ -15,7 +16,6 @@ import (
 	"github.com/ember-cluster/ember/sim/goroutines"
 	"github.com/ember-cluster/ember/sim/sweep"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.uber.org/zap"
 )
 
@@ -49,16 +49,17 @@ func (c client) send(in []string) (reply string, err error) {
 
 // TestEtcd checks that the cluster is linearizable, and that each member serves after the faults.
 func TestEtcd(t *testing.T) {
-	// The simulator would keep all 64 MB of a segment in memory.
-	wal.SegmentSizeBytes = 16 << 10
 	test := goroutines.Test{Duration: 10 * time.Second, Every: 100 * time.Millisecond}
 	test.Options.Seeds = sweep.Range{First: 1, Last: 10}
-	if os.Getenv("HANDLERS") != "strict" {
-		test.Tolerate = []string{"handler panic"} // see testdata/found/closed-backend.sim
-	}
 	for _, name := range nodes {
 		test.Hosts = append(test.Hosts, goroutines.Host{
-			Name: name, Main: main, Env: []string{"NODES=" + strings.Join(nodes, ","), "SYNC=" + os.Getenv("SYNC")},
+			Name: name, Package: "go.etcd.io/etcd/server/v3",
+			Args: []string{
+				"--name", name, "--initial-cluster", "node-1=http://node-1:2380,node-2=http://node-2:2380,node-3=http://node-3:2380",
+				"--listen-client-urls", "http://0.0.0.0:2379", "--advertise-client-urls", "http://" + name + ":2379",
+				"--listen-peer-urls", "http://0.0.0.0:2380", "--initial-advertise-peer-urls", "http://" + name + ":2380",
+				fmt.Sprint("--unsafe-no-fsync=", os.Getenv("SYNC") == "off"), // the planted bug
+			},
 			OrderedDirectories: os.Getenv("DIRECTORIES") != "posix",
 			Options:            sim.HostOptions{AtomicSectors: true}, // as etcd's log assumes
 		})
@@ -101,9 +102,8 @@ func TestEtcd(t *testing.T) {
 // TestFoundRuns replays the failures that sweeps have found. Each file says what happens.
 func TestFoundRuns(t *testing.T) {
 	for _, run := range []struct{ name, variable, want string }{
-		{"no-fsync", "SYNC=off", "Was the raft log corrupted, truncated, or lost?"},
+		{"no-fsync", "SYNC=off", "failed to get all reachable pages"},
 		{"lost-directory", "DIRECTORIES=posix", "has already been bootstrapped"},
-		{"closed-backend", "HANDLERS=strict", "StorageVersion"},
 	} {
 		test := exec.Command(os.Args[0], "-test.run=^TestEtcd$")
 		test.Env = append(os.Environ(), run.variable, "SIM_REPLAY=testdata/found/"+run.name+".sim")
