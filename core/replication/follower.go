@@ -325,7 +325,8 @@ func (m *Machine) await(f *follower) {
 	steady := f.steady >= steadyBeats && f.missed <= awaitedBeats
 	nearEnd := m.log.since(f.match) <= uint64(m.options.Scale.Of(awaitedLag))
 	mayJoin := len(m.shard.InSync) < topology.MaxInSync && !m.acksSuspended // see canJoin
-	f.awaited = steady && nearEnd && mayJoin && !m.onProbation(f) && !f.awaitsOwnDisk()
+	mayStall := m.onProbation(f) || f.awaitsOwnDisk()
+	f.awaited = steady && nearEnd && mayJoin && !mayStall
 }
 
 // canJoin reports whether a replica has every committed entry and so may join the set. Until a new

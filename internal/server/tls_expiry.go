@@ -117,7 +117,8 @@ func ownCertificates(forNodes *udp.TLS, forClients *tls.Config) (all []ownCertif
 	add := func(config *tls.Config, roots *x509.CertPool) {
 		own := ownCertificate{roots: roots}
 		for _, der := range config.Certificates[0].Certificate {
-			if certificate, err := x509.ParseCertificate(der); err == nil { // loading has parsed the leaf
+			// The leaf is never skipped, because loading has parsed it.
+			if certificate, err := x509.ParseCertificate(der); err == nil {
 				own.presented = append(own.presented, certificate)
 			}
 		}

@@ -32,9 +32,9 @@ func Has(space *keyspace.Space, slot slots.Slot) bool {
 // Locked returns the locked slots.
 func Locked(space *keyspace.Space) (locked slots.Set) {
 	for i, bits := range bitmap(space) {
-		for slot := slots.Slot(8 * i); bits != 0; slot, bits = slot+1, bits>>1 {
-			if bits&1 != 0 {
-				locked.Add(slot)
+		for bit := range 8 {
+			if bits&(1<<bit) != 0 {
+				locked.Add(slots.Slot(8*i + bit))
 			}
 		}
 	}
