@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -26,5 +27,19 @@ func TestRebuildHasTheSameSource(t *testing.T) {
 	list.Dir, list.Env = "internal/overlay", append(os.Environ(), "SIM_BINARY=")
 	if output, err = list.CombinedOutput(); err != nil || !strings.Contains(string(output), t.Name()) {
 		t.Errorf("in the directory of another package, the binary has other tests: %v\n%s", err, output)
+	}
+}
+
+// The directory of go test has no go.mod, and the pattern means other packages in that of the program.
+func TestCoverageOfAProgramInAnotherDirectory(t *testing.T) {
+	profile := filepath.Join(t.TempDir(), "profile")
+	test := exec.Command("go", "test", "-vet=off", "-coverpkg=./...", "-coverprofile="+profile)
+	test.Dir, test.Env = "testdata/covered", append(os.Environ(), "SIM_BINARY=", "SIM_SEEDS=1")
+	if output, err := test.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, output)
+	}
+	lines := string(must(os.ReadFile(profile)))
+	if !regexp.MustCompile(`covered.go:\S+ 1 1\n`).MatchString(lines) {
+		t.Errorf("covered.go has not run:\n%s", lines)
 	}
 }

@@ -26,8 +26,13 @@ func coverageFlags() ([]string, error) {
 		return append(flags, "-coverpkg="+testedPackage()), nil
 	}
 	// The patterns are relative to the directory of go test, and the build runs in the package's.
+	// The go command would look for go.mod above the link, so it needs the directory's real path.
+	directory, err := os.Readlink(parentFile("cwd"))
+	if err != nil {
+		return nil, fmt.Errorf("finding the directory of go test: %w", err)
+	}
 	list := exec.Command("go", append([]string{"list", "-e"}, strings.Split(patterns, ",")...)...)
-	list.Dir, list.Stderr = parentFile("cwd"), os.Stderr
+	list.Dir, list.Stderr = directory, os.Stderr
 	packages, err := list.Output()
 	if err != nil {
 		return nil, fmt.Errorf("listing the packages of -coverpkg: %w", err)
