@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"strings"
 	"time"
 
@@ -52,6 +53,10 @@ func (c *client) do(command ...string) (reply redis.Reply, err error) {
 }
 
 func (c *client) sendTo(address string, command ...string) (redis.Reply, error) {
+	if old := c.connections[address]; old != nil && isClosed(old.Conn) {
+		old.Close()
+		delete(c.connections, address)
+	}
 	if c.connections[address] == nil {
 		conn, err := net.DialTimeout("tcp", address, 200*time.Millisecond)
 		if err != nil {
@@ -69,6 +74,15 @@ func (c *client) sendTo(address string, command ...string) (redis.Reply, error) 
 		delete(c.connections, address)
 	}
 	return convert(&value), err
+}
+
+// isClosed reports whether the server has closed an idle connection. A command on it would have an
+// unknown outcome, and each of those makes the history harder to check.
+func isClosed(conn net.Conn) bool {
+	conn.SetReadDeadline(time.Now().Add(time.Nanosecond))
+	defer conn.SetReadDeadline(time.Time{})
+	_, err := conn.Read(make([]byte, 1))
+	return !errors.Is(err, os.ErrDeadlineExceeded)
 }
 
 func convert(value *resp.Value) redis.Reply {
