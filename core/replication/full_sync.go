@@ -107,7 +107,8 @@ func (m *Machine) sendPage(f *follower) bool {
 		bytes := m.options.Frame
 		if c.cursor == nil {
 			c.cursor = m.node.Copy()
-			if m.Points.Take(points.SlowFullSync) { // so that faults meet a small one as they would a large one
+			// So that faults meet a small one as they would a large one.
+			if m.Points.Take(points.SlowFullSync) {
 				bytes = 1
 				c.notBefore = m.now + m.options.Lease
 			}

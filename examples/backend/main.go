@@ -1,5 +1,5 @@
-// Command backend records orders in Redis. It is written as many services are: its cobra command, its
-// metrics, its logger and its client are package variables, which init and a sync.Once set up.
+// Command backend records orders in Redis. It is written as many services are: its cobra command,
+// its metrics, its logger and its client are package variables, which init and a sync.Once set up.
 package main
 
 import (

@@ -66,7 +66,8 @@ func TestRaft(t *testing.T) {
 	env := []string{"NODES=" + strings.Join(nodes, ","), "SNAPSHOTS=" + os.Getenv("SNAPSHOTS"), "READS=" + os.Getenv("READS")}
 	for _, name := range nodes {
 		host := goroutines.Host{Name: name, Package: ".", Env: env}
-		if os.Getenv("GLOBALS") == "shared" { // the fast way, in which the runs in testdata were found
+		// The fast way, in which the runs in testdata were found.
+		if os.Getenv("GLOBALS") == "shared" {
 			host.Package, host.Main = "", main
 		}
 		test.Hosts = append(test.Hosts, host)

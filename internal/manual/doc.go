@@ -12,5 +12,6 @@
 //
 // Declarations and statements get their imports from the table imports. If the line before a block
 // is "<!-- fails: TEXT -->", the block's test must fail and print TEXT. If it is
-// "<!-- from: FILE -->", the block is not run, but must be part of that file, which has its own tests.
+// "<!-- from: FILE -->", the block is not run, but must be part of that file, which has its own
+// tests.
 package manual

@@ -89,7 +89,8 @@ func (s *Server) Run(ctx context.Context) error {
 			mayReuse = false
 		}
 		next := s.nextBoot()
-		s.loop.node = nil // the caller still has the first Server, and the next boot needs the memory
+		// The caller still has the first Server, and the next boot needs the memory.
+		s.loop.node = nil
 		if err := next.open(); err != nil {
 			s.announceStopped()
 			return err

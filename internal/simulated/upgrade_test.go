@@ -69,8 +69,8 @@ func TestSimulatedCommand(t *testing.T) {
 	simulate(t, test, 5, markWritten, markUnknown)
 }
 
-// A cluster of the last release is upgraded node by node amid the faults. It loses nothing, and ends
-// at the newest format level.
+// A cluster of the last release is upgraded node by node amid the faults. It loses nothing, and
+// ends at the newest format level.
 func TestSimulatedUpgrade(t *testing.T) {
 	needOverlay(t)
 	c := newCluster("node", 2, 1, map[string]string{"appendfsync": "always"})

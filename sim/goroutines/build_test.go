@@ -30,7 +30,8 @@ func TestRebuildHasTheSameSource(t *testing.T) {
 	}
 }
 
-// The directory of go test has no go.mod, and the pattern means other packages in that of the program.
+// The directory of go test has no go.mod, and the pattern means other packages in that of the
+// program.
 func TestCoverageOfAProgramInAnotherDirectory(t *testing.T) {
 	profile := filepath.Join(t.TempDir(), "profile")
 	test := exec.Command("go", "test", "-vet=off", "-coverpkg=./...", "-coverprofile="+profile)

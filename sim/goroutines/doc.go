@@ -23,8 +23,8 @@
 //
 // For each run, Run starts the test binary again, which executes the test function up to its call
 // of Run and then performs the run. Variables are therefore fresh in each run. That process has the
-// clients and the checks. It starts another for each boot of a [Host], and lets one of them run at a
-// time. A host that is a function of the test can instead share the run's process.
+// clients and the checks. It starts another for each boot of a [Host], and lets one of them run at
+// a time. A host that is a function of the test can instead share the run's process.
 //
 // # How it works
 //

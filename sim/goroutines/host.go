@@ -27,16 +27,16 @@ type Host struct {
 	//	example.com/server@v1.2.0    a version of a module, as for "go install"
 	Package string
 	// Upgrade, if not empty, is the next version of the program, in the form of Package. Each run
-	// restarts the host with it once, one host after the other, amid the other faults. The host runs it
-	// whenever its [sim.Host.Release] is odd.
+	// restarts the host with it once, one host after the other, amid the other faults. The host
+	// runs it whenever its [sim.Host.Release] is odd.
 	Upgrade string
 
-	// Main is a function of the test that stands in for a program, such as one that embeds a library.
-	// The program exits when Main returns or calls os.Exit.
+	// Main is a function of the test that stands in for a program, such as one that embeds a
+	// library. The program exits when Main returns or calls os.Exit.
 	Main func()
 	// Isolated makes each boot of Main a new process, as for Package. That process runs the
-	// initializers of the test binary, and then Main. Main must therefore use no variable of the test
-	// function; give it Args, Env and Files instead.
+	// initializers of the test binary, and then Main. Main must therefore use no variable of the
+	// test function; give it Args, Env and Files instead.
 	//
 	// Otherwise Main runs in the process of the test. That is faster, but all such hosts and their
 	// boots share package variables, which survive a crash.

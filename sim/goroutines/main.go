@@ -20,8 +20,8 @@ const (
 	breakVariable   = "SIM_BREAK"   // the event before which a replay stops in the debugger
 	binaryVariable  = "SIM_BINARY"  // where Main keeps the patched test binary
 	rebuiltVariable = "SIM_REBUILT" // set for the patched test binary
-	coverVariable   = "SIM_COVER"   // in the patched test binary, the flags with which it measures coverage
-	sourceVariable  = "SIM_SOURCE"  // in the patched test binary, the directory in which it was built
+	coverVariable   = "SIM_COVER"   // the patched test binary's flags for coverage
+	sourceVariable  = "SIM_SOURCE"  // where the patched test binary was built
 	testVariable    = "SIM_TEST"    // in a worker, the name of the test whose run it performs
 )
 
@@ -100,8 +100,9 @@ func runPatched() error {
 	return preventCaching(binary)
 }
 
-// preventCaching keeps go test from caching the result of tests that have built programs, because it
-// would not notice a change of their source. It caches no result without the log of a test's inputs.
+// preventCaching keeps go test from caching the result of tests that have built programs, because
+// it would not notice a change of their source. It caches no result without the log of a test's
+// inputs.
 func preventCaching(binary string) error {
 	log := flagValue(startArguments, "-test.testlogfile")
 	if _, err := os.Stat(binary + programsSuffix); err != nil || log == "" {

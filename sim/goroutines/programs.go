@@ -20,8 +20,8 @@ import (
 // that its tests have built. Main removes it whenever it builds that binary.
 const programsSuffix = ".programs"
 
-// sourceDirectory is where the go command looks for packages, even if a test has started this binary
-// again in another directory.
+// sourceDirectory is where the go command looks for packages, even if a test has started this
+// binary again in another directory.
 var sourceDirectory = cmp.Or(os.Getenv(sourceVariable), packageDirectory)
 
 // executable returns the program that a host's child process runs: a package's, or else the test

@@ -12,8 +12,8 @@ import (
 	"github.com/ember-cluster/ember/sim/shrink"
 )
 
-// scriptVersion is the version of new scripts. Those of version 1 were saved by release 0.2.0, whose
-// simulated machine was less like Linux. See kernel.Options.
+// scriptVersion is the version of new scripts. Those of version 1 were saved by release 0.2.0,
+// whose simulated machine was less like Linux. See kernel.Options.
 const scriptVersion = "2"
 
 // draw generates the script for a seed.

@@ -245,10 +245,10 @@ var nameCreated bool
 
 // loseName syncs a new file, but not its directory.
 func loseName(t *testing.T) {
-	if _, err := os.Stat("/tmp/f"); nameCreated && err != nil {
+	if _, err := os.Stat("/f"); nameCreated && err != nil {
 		t.Error(err)
 	}
-	check(must(os.Create("/tmp/f")).Sync())
+	check(must(os.Create("/f")).Sync())
 	nameCreated = true
 }
 
@@ -329,7 +329,7 @@ func TestVerdicts(t *testing.T) {
 		"context":      `unsupported: outside timer`,
 		"watch":        `(?s)unsupported: inotify_init1.*unix.InotifyInit1 called.*Turn off the watching.*Tolerate.*verdict_test.go`,
 		"fifo":         `(?s)unsupported: mknodat.*named pipes`,
-		"name":         `(?s)no such file.*power loss of a has undone changes of names, such as /tmp/f,.*OrderedDirectories`,
+		"name":         `(?s)no such file.*power loss of a has undone changes of names, such as /f,.*OrderedDirectories`,
 		"spin":         `(?s)stalled: spinning.*goroutines_test.spin`,
 		"exec":         `unsupported: child process`,
 		"outside":      `unsupported: outside goroutine`,

@@ -24,7 +24,8 @@ func (s *builder) drawAbsences() {
 			Point: points.SlowFullSync.String(), Amount: random.Million,
 		})
 	}
-	if keepsLog(s.config.AppendFsync) && s.config.DiskSize == 0 && source.Chance(250_000) { // it may not hold two copies
+	// It may not hold two copies.
+	if keepsLog(s.config.AppendFsync) && s.config.DiskSize == 0 && source.Chance(250_000) {
 		s.config.DiskSize = 4 << 10 << source.IntN(4)
 		s.config.LogSegment = s.config.DiskSize / 64
 	}

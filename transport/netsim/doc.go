@@ -41,8 +41,8 @@
 // # TCP
 //
 // Those timeouts suit step functions, whose real transport sets them. An ordinary program gets only
-// the timeouts that it asks for. After [Network.UseTCP], a host's ends of streams differ as follows,
-// and [Network.SetTCP] sets their options:
+// the timeouts that it asks for. After [Network.UseTCP], a host's ends of streams differ as
+// follows, and [Network.SetTCP] sets their options:
 //
 //   - The SYN is retransmitted for 127 seconds, and data for about 15 minutes. Without keep-alive,
 //     an idle end never times out.

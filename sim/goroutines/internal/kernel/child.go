@@ -38,8 +38,8 @@ type child struct {
 // A childCall is a system call or a request of a child.
 type childCall struct {
 	child *child
-	// posted has the calls that the child has made before this one. If goroutine is 0, there are only
-	// those.
+	// posted has the calls that the child has made before this one. If goroutine is 0, there are
+	// only those.
 	posted    []*childCall
 	goroutine uintptr
 
@@ -66,7 +66,8 @@ func (c *child) step(preemption uint64) {
 	// A call that was posted at the end of a step can wake a goroutine.
 	for c.woken && !p.dead {
 		c.link.put(commandStep, uintptr(p.monotonic()), uintptr(p.wall()), uintptr(p.random().Uint64()), uintptr(preemption))
-		for !p.dead && c.handle(slices.Clone(c.exchange())) { // a call may block, and keep its bytes
+		// A call may block, and keep its bytes.
+		for !p.dead && c.handle(slices.Clone(c.exchange())) {
 			c.link.put(commandResume)
 		}
 	}

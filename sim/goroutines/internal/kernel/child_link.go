@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The kernel and a child take turns: each sends one frame through a pipe, and waits for the other's.
-// A frame is its own size and then words of 64 bits and strings, each preceded by its length. A
-// stack is a function, a file and a line for each of its frames. The child's half is
+// The kernel and a child take turns: each sends one frame through a pipe, and waits for the
+// other's. A frame is its own size and then words of 64 bits and strings, each preceded by its
+// length. A stack is a function, a file and a line for each of its frames. The child's half is
 // overlay/added/child.go.txt.
 //
 // The kernel's frame has any number of pokes and completions, and then one other command.
@@ -23,9 +23,9 @@ const (
 	commandPeek                // address, size. The answer is the bytes.
 	commandRealCall            // number, six arguments. The answer is the result and the errno.
 	commandStack               // The answer is the stack of the goroutine that has sent a call.
-	commandBegin               // spin limit, function, number of variables to hide. It precedes the first step.
+	commandBegin               // spin limit, function, number of variables to hide
 	commandStep                // monotonic clock, wall clock, seed, preemption
-	commandResume              // continues the step after a call, which blocks unless it was completed
+	commandResume              // continues the step. A call blocks unless it was completed.
 	commandEnd                 // directory for coverage counters
 )
 
@@ -35,7 +35,7 @@ const (
 	messageIdle       = iota + 1 // deadline, and the stack of a goroutine that spins
 	messageSystemCall            // goroutine, number, six arguments, some bytes at each argument
 	messageRequest               // goroutine, name, kind, number, text
-	messagePosted                // like a system call, but it neither blocks nor fails, and the child has not waited
+	messagePosted                // a system call for which the child has not waited
 )
 
 // The kinds of a request's argument and result.

@@ -29,7 +29,8 @@ func (p *process) bootChild(program Program) {
 	p.step(func() {})
 }
 
-// startChild starts the real process of a boot. That runs none of the program before its first step.
+// startChild starts the real process of a boot. That runs none of the program before its first
+// step.
 func startChild(p *process, program Program) (_ *child, err error) {
 	c := &child{process: p, calls: make(chan *childCall, 1), signals: make(chan os.Signal, 64), woken: true}
 	errorFile, err := unix.MemfdCreate("errors", unix.MFD_CLOEXEC)

@@ -9,9 +9,9 @@
 // The kernel runs on the goroutine that called it, while the world's goroutine waits for the step
 // to end. Virtual time stands still during a step.
 //
-// A program either shares the kernel's address space, or runs in a child, a real process of its own.
-// A child schedules its goroutines in the same way, and sends its system calls to the kernel. See
-// child.go.
+// A program either shares the kernel's address space, or runs in a child, a real process of its
+// own. A child schedules its goroutines in the same way, and sends its system calls to the kernel.
+// See child.go.
 //
 // A process that is killed is simply never stepped again, so it runs no deferred call. Its
 // child is killed. Its goroutines in the kernel's address space are not freed, because the program

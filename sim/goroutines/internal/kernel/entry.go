@@ -68,8 +68,8 @@ func (p *process) trace(output string) {
 }
 
 // realCall makes a call of the real kernel in the address space of the program. It is for mmap and
-// its relatives, and no argument may point to the kernel's own memory. The only real descriptor that
-// an argument may name is Kernel.pages.
+// its relatives, and no argument may point to the kernel's own memory. The only real descriptor
+// that an argument may name is Kernel.pages.
 func (p *process) realCall(number uintptr, args [6]uintptr) (uintptr, unix.Errno) {
 	if p.child != nil {
 		return p.child.realCall(number, args)

@@ -25,8 +25,8 @@ type journal struct {
 	pending map[*inode][]*change
 	latest  map[entry]*change // the last change of each entry, unless it is durable
 	count   int               // of all changes
-	// beforeSync is the count at the latest sync of any file or directory. Under ordered directories,
-	// those changes are durable.
+	// beforeSync is the count at the latest sync of any file or directory. Under ordered
+	// directories, those changes are durable.
 	beforeSync int
 	// undone has the paths of the first such changes that power losses have undone.
 	undone []string

@@ -103,7 +103,8 @@ func (k *Kernel) Close() {
 	}
 }
 
-// endKilledChildren ends the children of the hosts that are down. The host of running may be booting.
+// endKilledChildren ends the children of the hosts that are down. The host of running may be
+// booting.
 func (k *Kernel) endKilledChildren(running *process) {
 	for _, m := range k.machines {
 		if m.process != running && !m.host.Up() {

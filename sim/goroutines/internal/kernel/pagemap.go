@@ -37,7 +37,8 @@ type scanRegion struct {
 func (p *process) touched(m *mapping, s span) (parts []span, ok bool) {
 	if p.memory.pagemap == 0 {
 		path := fmt.Sprintf("/proc/%d/pagemap", p.mustCall(unix.SYS_GETPID))
-		p.memory.pagemap, _ = unix.Open(path, unix.O_RDONLY|unix.O_CLOEXEC, 0) // the ioctl fails on -1
+		// The ioctl fails on -1.
+		p.memory.pagemap, _ = unix.Open(path, unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	}
 	var regions [64]scanRegion
 	scan := scanArguments{

@@ -29,8 +29,8 @@ const (
 	preemption = 250_000
 	// The ID of a process is drawn from this range.
 	firstProcessID, lastProcessID = 1000, 32767
-	// maxSkew is how far the wall clock of a child may be ahead of its host's, so that programs that
-	// start together read different times.
+	// maxSkew is how far the wall clock of a child may be ahead of its host's, so that programs
+	// that start together read different times.
 	maxSkew = 10 * time.Microsecond
 )
 
@@ -46,8 +46,8 @@ type process struct {
 	child   *child
 	globals *globals
 
-	// reading is the latest one of the program's monotonic clock, which can be a little ahead of the
-	// host's. skew is added to its wall clock.
+	// reading is the latest one of the program's monotonic clock, which can be a little ahead of
+	// the host's. skew is added to its wall clock.
 	reading, skew time.Duration
 
 	// waking is set from Kernel.wakeOthers until the next step.

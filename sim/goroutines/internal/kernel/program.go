@@ -14,8 +14,8 @@ type Program struct {
 	// Executable, if not empty, is a program that was built with the overlay. Each boot is then a
 	// child that runs it. With Main it must be the running program, and Main replaces main.main.
 	Executable string
-	// Files has the content of the files with which the disk begins, by path. A path that ends with a
-	// slash is a directory.
+	// Files has the content of the files with which the disk begins, by path. A path that ends with
+	// a slash is a directory.
 	Files map[string]string
 	// Args are the arguments after the program's name, which is that of the host.
 	Args []string
@@ -36,7 +36,8 @@ type Options struct {
 	Tolerate []string
 	// SpinLimit is the real CPU time after which a step fails the run as spinning.
 	SpinLimit time.Duration
-	// Coverage, if not empty, is the real directory to which children write their coverage counters.
+	// Coverage, if not empty, is the real directory to which children write their coverage
+	// counters.
 	Coverage string
 	// Version1 is set for a script of that version, which must have the run that it had when it was
 	// saved.

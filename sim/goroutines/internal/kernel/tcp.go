@@ -187,7 +187,7 @@ func (s *socket) streamClosed(reason error) {
 		s.breakConnection(unix.ETIMEDOUT)
 	case !s.connected:
 		s.breakConnection(unix.ECONNREFUSED)
-	case reason != nil, st.peer != nil && st.peer.resetsOnClose(): // the TCP of step functions sends a FIN instead
+	case reason != nil, st.peer != nil && st.peer.resetsOnClose(): // a step function sends a FIN
 		s.breakConnection(unix.ECONNRESET)
 	default:
 		st.receivedEnd, st.peerClosed = true, true
