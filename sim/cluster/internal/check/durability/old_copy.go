@@ -18,7 +18,8 @@ type oldCopy struct {
 
 func (b *dataLog) checkOldCopy() {
 	a, now, c := &b.Disk, &b.Now, &b.oldCopy
-	works := a.Log != nil && b.LogOpen() && !a.Failed && !b.Driver.LogFailed(core.DataLog) && !b.Outdated()
+	hasFailed := a.Failed || b.Driver.LogFailed(core.DataLog)
+	works := a.Log != nil && b.LogOpen() && !hasFailed && !b.Outdated()
 	if !works || now.Repl == nil || now.Shard.ID != b.Before.Shard.ID {
 		*c = oldCopy{}
 		return
