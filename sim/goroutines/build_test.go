@@ -40,7 +40,9 @@ func TestCoverageOfAProgramInAnotherDirectory(t *testing.T) {
 		t.Fatalf("%v\n%s", err, output)
 	}
 	lines := string(must(os.ReadFile(profile)))
-	if !regexp.MustCompile(`covered.go:\S+ 1 1\n`).MatchString(lines) {
-		t.Errorf("covered.go has not run:\n%s", lines)
+	for _, file := range []string{"covered.go", "server/main.go"} {
+		if !regexp.MustCompile(file + `:\S+ 1 1\n`).MatchString(lines) {
+			t.Errorf("%s has not run:\n%s", file, lines)
+		}
 	}
 }

@@ -50,6 +50,9 @@ func (s *source) editCoverage() {
 	s.replace(cfile+"testsupport.go", "func ProcessCoverTestDir(", "if !strings.Contains(p.MetaFile, hashstring)",
 		`if _, unmarked := os.Stat(filepath.Join(dir, "`+CoverageMark+`"+filepath.Base(p.MetaFile))); `+
 			"unmarked != nil && !strings.Contains(p.MetaFile, hashstring)")
+	// It also reports only the packages that it imports. Nil selects all that have counters.
+	s.replace(cfile+"testsupport.go", "func ProcessCoverTestDir(", "if err := ts.processPod(",
+		"if !strings.Contains(p.MetaFile, hashstring) { selpkgs = nil }; §")
 }
 
 // CoverageMark, followed by the name of a program's coverage meta-data file, names an empty file
