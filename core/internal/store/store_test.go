@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/step"
 )
@@ -192,5 +193,26 @@ func TestRewriteBeforeReplicationKeepsTheRecoveredEntries(t *testing.T) {
 	hasEntry := func(e step.Effect) bool { return e.Log == step.DataLog && bytes.Contains(e.Bytes, []byte("unapplied")) }
 	if !slices.ContainsFunc(n.pending, hasEntry) {
 		t.Error("the entry is not logged again")
+	}
+}
+
+// The last position in the log may already say that the data have none, as after a full sync that
+// has only just ended. Entries that were logged since must still not be applied to the next one's
+// data.
+func TestFullSyncDiscardsTheLoggedEntries(t *testing.T) {
+	p := newPair(t)
+	n := p.nodes[1]
+	p.step(n, n.entries.discard)
+	unapplied := replication.Entry{Position: replication.Position{Epoch: 1, Number: 1}, Data: []byte("unapplied")}
+	p.step(n, func() { n.entries.write(replication.Position{}, unapplied) })
+	p.step(n, func() { replicationHost{store: &n.Store}.Load(replication.Page{First: true, Last: true}) })
+	var kinds []shard.Kind
+	for _, e := range n.pending {
+		if e.Kind == step.Append && e.Log == step.DataLog {
+			kinds = append(kinds, shard.Kind(e.Bytes[0]))
+		}
+	}
+	if entry := slices.Index(kinds, shard.KindEntry); entry < 0 || !slices.Contains(kinds[entry:], shard.KindApplied) {
+		t.Errorf("the log has the records %v, want an entry and then a position", kinds)
 	}
 }
