@@ -291,8 +291,8 @@ func (s *source) editTesting() {
 	s.prepend(testing, "(c *common) SkipNow(", ifSimulated(`runtime.EmberCall("unsupported", "t.Skip")`))
 	s.prepend("internal/testlog/log.go", "Logger(", ifSimulated("return nil"))
 
-	// The servers of net/http recover from a handler's panic, and only log it. A handler that has replied
-	// with an error may panic on purpose, to close the connection.
+	// The servers of net/http recover from a handler's panic, and only log it. A handler that has
+	// replied with an error may panic on purpose, to close the connection.
 	report := func(value, hasRefused string) string {
 		isBug := "_, isFault := " + value + ".(runtime.Error); isFault || !(" + hasRefused + ")"
 		return ifSimulated("if " + isBug + ` { runtime.EmberCall("handler panic", ` + value + ") }")
