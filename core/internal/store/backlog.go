@@ -3,6 +3,7 @@ package store
 import (
 	"cmp"
 	"strconv"
+	"time"
 
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/step"
@@ -21,9 +22,18 @@ type backlog struct {
 	// threshold is the number of unpersisted bytes at which level must be recomputed.
 	threshold int
 	limit     int
-	log       *shard.Log
-	at        *step.Current
+	// warned is set from a warning until the disk has caught up. nextWarning is the earliest time
+	// for another one about a slow disk.
+	warned      bool
+	nextWarning time.Duration
+
+	log *shard.Log
+	at  *step.Current
 }
+
+// slowWarningInterval is the least time between two warnings about a slow disk. Under heavy writes,
+// every sync can take the level from slow to normal.
+const slowWarningInterval = time.Minute
 
 // backlogLevel classifies the amount of unpersisted data.
 type backlogLevel uint8
@@ -61,18 +71,25 @@ func (b *backlog) update() (changed bool) {
 	if b.level == noBacklog {
 		b.threshold = b.limit / 4
 	}
-	if b.level == before {
-		return false
-	}
-	waiting := []step.LogField{{Name: "bytes", Value: strconv.Itoa(kept)}}
+	b.report(before, kept)
+	return b.level != before
+}
+
+// report logs the level, unless the operator knows it already.
+func (b *backlog) report(before backlogLevel, kept int) {
 	switch {
-	case b.level == fullBacklog:
-		b.at.Log(step.LogEvent{Event: step.DataHeld, Details: waiting})
-	case before == fullBacklog: // the host resumes the writers
-	case b.level == slowBacklog:
-		b.at.Log(step.LogEvent{Event: step.DataSlow, Details: waiting})
-	default:
+	case b.level == fullBacklog && before != fullBacklog:
+		b.warn(step.DataHeld, kept)
+	case b.level == slowBacklog && !b.warned && b.at.Now >= b.nextWarning:
+		b.nextWarning = b.at.Now + slowWarningInterval
+		b.warn(step.DataSlow, kept)
+	case b.level == noBacklog && b.warned:
+		b.warned = false
 		b.at.Log(step.LogEvent{Event: step.DataCaughtUp})
 	}
-	return true
+}
+
+func (b *backlog) warn(event step.LogEventKind, kept int) {
+	b.warned = true
+	b.at.Log(step.LogEvent{Event: event, Details: []step.LogField{{Name: "bytes", Value: strconv.Itoa(kept)}}})
 }
