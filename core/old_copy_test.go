@@ -146,3 +146,16 @@ func TestOldCopyGivesWayOnAFullDisk(t *testing.T) {
 	s.awaitInSync(2)
 	s.expectSameData()
 }
+
+func TestResetDoesNotDeleteTheOldCopyOfASilentPrimary(t *testing.T) {
+	s := newInterruptedFullSync(t)
+	s.mute[0] = true
+	for range 30 {
+		s.advance(100 * time.Millisecond)
+	}
+	if got := s.do(1, "CLUSTER RESET"); !strings.Contains(got, "may have the last copy") {
+		t.Fatalf("CLUSTER RESET: %q", got)
+	}
+	s.restartWhenAsked()
+	s.expectOldCopy(1)
+}

@@ -44,6 +44,8 @@ const discardRetry = 5 * time.Second
 const (
 	errKeysUnsaved command.Error = "ERR This replica may have the last copy of its shard's keys, and cannot save them: see its log"
 	errPromoted    command.Error = "ERR This node has become a primary meanwhile: nothing was changed"
+
+	errOldCopyUnsaved command.Error = "ERR This replica may have the last copy of its shard's keys, and must load them first: try again"
 )
 
 // allows reports whether the keys may be deleted, and otherwise starts a save. changes is the
@@ -74,6 +76,8 @@ func (g *DiscardGuard) BeforeLeaving(done func(error)) {
 	primaryHasKeys := s.machine != nil && s.machine.Redundant()
 	hasDataset := s.space.Len() > 0 && s.Dumps.Possible()
 	switch {
+	case s.oldCopy.loadable() && !s.machine.Hears():
+		done(errOldCopyUnsaved) // it can be saved only once the node has loaded it
 	case !s.Status.Replica() || primaryHasKeys || !hasDataset:
 		done(nil)
 	case g.allows("this replica leaves its shard, and does not hear its primary", s.counters.Changes):
