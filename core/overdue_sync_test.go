@@ -99,3 +99,36 @@ func TestShardStaysAsItIsWhileAllSyncsAreOverdue(t *testing.T) {
 		t.Errorf("the shard is %+v", shard)
 	}
 }
+
+// Writes wait for the primary's disk most of the time, so they would gain nothing.
+func TestReplicaStaysInSyncWhileBothDisksAreSlow(t *testing.T) {
+	const tick, syncTime, replicaOffset = 50 * time.Millisecond, 1800 * time.Millisecond, 300 * time.Millisecond
+	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncEverySecond) })
+	g.prompt, g.slow = false, true
+	primary := g.nodes[0]
+	syncing := make([]uint64, len(g.nodes))
+	writes := 0
+	primary.send(0, request("SET", "a", "1"))
+	for now := time.Duration(0); now < 20*time.Second; now += tick {
+		for i, h := range g.nodes {
+			if now%syncTime != time.Duration(i)*replicaOffset {
+				continue
+			}
+			if syncing[i] > 0 {
+				h.step(&Persisted{Log: DataLog, Position: syncing[i]})
+			}
+			syncing[i] = uint64(len(h.data))
+		}
+		g.advance(tick)
+		if primary.take(0) == replyOK {
+			writes++
+			primary.send(0, request("SET", "a", "1"))
+		}
+		if shard := g.ownShard(0); !g.isPrimary(0) || len(shard.InSync) != 2 {
+			t.Fatalf("after %v the shard is %+v", now, shard)
+		}
+	}
+	if writes < 10 {
+		t.Errorf("only %d writes were acknowledged", writes)
+	}
+}

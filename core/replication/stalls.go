@@ -1,6 +1,10 @@
 package replication
 
-import "github.com/ember-cluster/ember/core/marks"
+import (
+	"time"
+
+	"github.com/ember-cluster/ember/core/marks"
+)
 
 // A replica stalls when it is silent for a lease, or when it answers but its disk syncs nothing for
 // that long. Each stall of an in-sync replica makes writes wait until it has left the set. One that
@@ -16,6 +20,10 @@ const (
 	probationLeases = 20
 	// slowestSync is the rate in bytes per second that a working disk is assumed to reach.
 	slowestSync = 16 << 20
+	// slowLeases is how long a node takes its own disk for slow after a sync was overdue.
+	slowLeases = 10
+	// maxExcusedBeats bounds stalls.excused, because the replica's disk may hang for good.
+	maxExcusedBeats = 2 * beats
 )
 
 // stalls is the primary's record of the stalls of one boot of a replica.
@@ -23,6 +31,9 @@ type stalls struct {
 	// unsynced counts the beats in which the replica has stored none of the entries that it has
 	// received and that the primary has stored.
 	unsynced int
+	// excused counts the beats that unsynced leaves out, because the primary's disk is slow too.
+	// Writes then wait with or without the replica, so removing it would mostly cost a copy.
+	excused int
 	// syncHangs is set once that has lasted longer than a sync of those entries may take.
 	syncHangs bool
 	// count is the number of stalls that the primary remembers, and quiet the beats since the last.
@@ -38,17 +49,23 @@ func (f *follower) awaitsOwnDisk() bool { return f.heard.fitness == Impaired && 
 // onStored records that the replica has stored more entries, or is too busy to say so.
 func (s *stalls) onStored() {
 	s.unsynced = 0
+	s.excused = 0
 	s.syncHangs = false
 }
 
 // watchStalls updates a follower's stalls at each beat.
 func (m *Machine) watchStalls(f *follower) {
 	s := &f.stalls
-	if f.matched && f.fullSync == nil && f.durable < m.acknowledged(f.match) {
+	lags := f.matched && f.fullSync == nil && f.durable < m.acknowledged(f.match)
+	primaryIsSlow := m.now < m.overdue.slowUntil && !m.options.Always
+	switch {
+	case !lags:
+		s.onStored()
+	case primaryIsSlow && s.excused < maxExcusedBeats:
+		s.excused++
+	default:
 		s.unsynced++
 		s.syncHangs = s.unsynced > m.syncBeats(m.log.since(f.durable)-m.log.since(f.match))
-	} else {
-		s.onStored()
 	}
 	switch {
 	case !f.stalled():
@@ -83,6 +100,8 @@ type overdueSync struct {
 	bytes uint64
 	// full is set while no more records may queue for the disk.
 	full bool
+	// slowUntil is when the disk ceases to count as slow, unless another sync is overdue.
+	slowUntil time.Duration
 }
 
 // SetSyncOverdue sets whether the data log has a record that should have been persisted by now.
@@ -97,6 +116,9 @@ func (m *Machine) SetSyncOverdue(overdue bool, bytes uint64, full bool) {
 		m.primary.onOwnSync()
 	case !overdue && o.is:
 		m.replica.ackDue = true
+	}
+	if overdue {
+		o.slowUntil = m.now + slowLeases*m.options.Lease
 	}
 	o.is = overdue
 	o.bytes = bytes
