@@ -17,6 +17,8 @@ func (f *Fleet) StartLoggedShard(ctx context.Context, kind string) (*Shard, erro
 	if kind != Ember {
 		// By default, Redis waits five seconds for more replicas before a full sync.
 		settings = append(settings, "--repl-diskless-sync-delay", "0")
+		// With the default limit, the writes during a long full sync would end it, again and again.
+		settings = append(settings, "--client-output-buffer-limit", "replica", "0", "0", "0")
 	}
 	s, err := f.startShard(ctx, kind, Strings(0, 0, 0), settings)
 	if err != nil {
