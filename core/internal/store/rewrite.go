@@ -142,8 +142,9 @@ const lingerPause = 200 * time.Millisecond
 
 // lingers reports whether the running rewrite writes only the pages that it owes, because its end
 // releases records that a replica may need to catch up. The bound on the log holds all the same.
+// A rewrite for which anything waits never lingers.
 func (r *Rewriter) lingers(repl *replication.Machine) bool {
-	needed := r.awaited || r.machine.Gap() || r.reserve.reached
+	needed := r.awaited || r.holdsWrites || r.machine.Gap() || r.reserve.reached
 	return !needed && repl != nil && repl.ExpectsCatchUp()
 }
 
