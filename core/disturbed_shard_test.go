@@ -280,7 +280,11 @@ func (d *disturbedShard) sendCommand() {
 	}
 	h.clock.Wall = d.commands.wall
 	h.send(0, input+endOfRequest)
-	for !answered(h, 0) {
+	for try := 0; !answered(h, 0); try++ {
+		if try > 10_000 {
+			d.t.Fatalf("the reference does not answer %.300q", input)
+		}
+		h.persistData() // writes wait for a sync that is overdue
 		h.clock.Now += time.Millisecond
 		h.step(&DeadlineReached{})
 	}
