@@ -22,6 +22,12 @@ var rollingRestart = clusterScenario("rolling-restart", "every node is shut down
 		for i := range s.config.Nodes {
 			s.config.Nodes[i].DiskLatency = s.random.Duration(50*time.Microsecond, 2*time.Millisecond)
 		}
+		// A leader transfers its leadership only if no other node can take its vote.
+		if random.Derive(s.options.Seed, "spare voters").Chance(500_000) {
+			for i := range s.config.Nodes {
+				s.config.Nodes[i].Placement.NonVoter = i >= 3
+			}
+		}
 		s.workload.Pause, s.workload.Burst = 40*time.Millisecond, 1
 		s.workload.Weights = [cluster.FamilyCount]int{cluster.FamilyGet: 1, cluster.FamilySet: 2, cluster.FamilyCounter: 2}
 		nodes, operator := s.config.NodeNames(), s.newOperator()
@@ -31,7 +37,7 @@ var rollingRestart = clusterScenario("rolling-restart", "every node is shut down
 		for i := 0; at < s.options.Duration-3*time.Second; i, at = i+1, at+4*time.Second {
 			s.commandTo(at, operator, nodes[i%len(nodes)], "SHUTDOWN")
 		}
-	}).requiring(marks.StopHandedOver, marks.ReplicaLeaves, marks.LeadershipPassed)
+	}).requiring(marks.StopHandedOver, marks.ReplicaLeaves, marks.LeadershipPassed, marks.VotePassed)
 
 // drawHandovers makes SHUTDOWN hand over in most runs, and adds planned stops and failed disks.
 func (s *builder) drawHandovers() {
