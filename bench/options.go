@@ -73,7 +73,8 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	flags.IntVar(&o.requests, "requests", 300_000,
 		"requests per redis-benchmark run without pipelining; pipelined runs send up to 8 times as many")
 	flags.IntVar(&o.threads, "client-threads", 0, "redis-benchmark threads; if not 0, pipelined runs also use redis-benchmark instead of the built-in generator")
-	flags.Float64Var(&o.seconds, "seconds", 5, "duration of each run; 0.75 if only the headline suite runs, 600 if only the soak suite does")
+	flags.Float64Var(&o.seconds, "seconds", 5,
+		"duration of each run; 0.75 if only the headline suite runs, 600 if only the soak suite does")
 	flags.IntVar(&o.largeValue, "large-value", 256, "size in MiB of the migration suite's large value")
 	flags.IntVar(&o.repeats, "repeats", 3,
 		"number of runs, of which the median is reported, or in the commands suite the mean; 5 if only the headline suite runs, "+

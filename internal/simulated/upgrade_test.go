@@ -54,7 +54,8 @@ func checkOut(t *testing.T, commit string) string {
 	}
 	partial := fmt.Sprint(source, ".", os.Getpid())
 	defer os.RemoveAll(partial)
-	extract := exec.Command("sh", "-c", `mkdir -p "$1" && git -C ../.. archive "$0" | tar -x -C "$1" && mv -T "$1" "$2"`, commit, partial, source)
+	const script = `mkdir -p "$1" && git -C ../.. archive "$0" | tar -x -C "$1" && mv -T "$1" "$2"`
+	extract := exec.Command("sh", "-c", script, commit, partial, source)
 	if output, err := extract.CombinedOutput(); err != nil {
 		t.Fatalf("extracting %s: %v\n%s", commit, err, output)
 	}

@@ -13,7 +13,8 @@ func init() {
 	addProbes(map[string]probe{
 		"netlink-lists-the-loopback-interface": {run: func() string {
 			name := firstAttribute(syscall.RTM_GETLINK, syscall.AF_UNSPEC, syscall.IFLA_IFNAME)
-			return say(strings.TrimRight(string(name), "\x00"), net.IP(firstAttribute(syscall.RTM_GETADDR, syscall.AF_INET, syscall.IFA_LOCAL)))
+			address := firstAttribute(syscall.RTM_GETADDR, syscall.AF_INET, syscall.IFA_LOCAL)
+			return say(strings.TrimRight(string(name), "\x00"), net.IP(address))
 		}},
 	})
 }

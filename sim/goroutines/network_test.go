@@ -121,7 +121,8 @@ func TestDialErrors(t *testing.T) {
 		dial("127.0.0.1:82")
 	}, func() {
 		for address, want := range map[string]error{
-			"a:80": syscall.ECONNREFUSED, "a:81": syscall.ECONNREFUSED, "a:82": syscall.ECONNREFUSED, "[2001:db8::1]:80": syscall.ENETUNREACH,
+			"a:80": syscall.ECONNREFUSED, "a:81": syscall.ECONNREFUSED, "a:82": syscall.ECONNREFUSED,
+			"[2001:db8::1]:80": syscall.ENETUNREACH,
 		} {
 			if _, err := net.Dial("tcp", address); !errors.Is(err, want) {
 				t.Errorf("%s: %v", address, err)

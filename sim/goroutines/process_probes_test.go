@@ -46,7 +46,8 @@ func init() {
 		}},
 		"signal-ignored-with-sigaction": {run: func() string {
 			action := [4]uintptr{1} // SIG_IGN
-			_, _, errno := syscall.RawSyscall6(syscall.SYS_RT_SIGACTION, uintptr(syscall.SIGTERM), uintptr(unsafe.Pointer(&action)), 0, 8, 0, 0)
+			_, _, errno := syscall.RawSyscall6(syscall.SYS_RT_SIGACTION, uintptr(syscall.SIGTERM),
+				uintptr(unsafe.Pointer(&action)), 0, 8, 0, 0)
 			return say(int(errno), syscall.Kill(os.Getpid(), syscall.SIGTERM))
 		}},
 		"signal-to-self": {run: func() string {

@@ -148,8 +148,10 @@ var scenes = map[string]scene{
 		server: acceptAndRest, plan: "3s crash hosts=a for=8s", want: "ECONNRESET at 12s",
 		client: func() string { return say(errorOf(connect().Write(make([]byte, 8<<20)))) },
 	},
-	"a write times out":      {server: acceptAndRest, client: writeAndRead, plan: partitioned, want: "<nil> ETIMEDOUT at 15m27s"},
-	"a write to a dead host": {server: acceptAndRest, client: writeAndRead, plan: "1s crash hosts=a for=2h", want: "<nil> ETIMEDOUT at 15m27s"},
+	"a write times out": {server: acceptAndRest, client: writeAndRead, plan: partitioned, want: "<nil> ETIMEDOUT at 15m27s"},
+	"a write to a dead host": {
+		server: acceptAndRest, client: writeAndRead, plan: "1s crash hosts=a for=2h", want: "<nil> ETIMEDOUT at 15m27s",
+	},
 	"a write without acknowledgements": {
 		server: acceptAndRest, client: writeAndRead, plan: "1s partition-one-way hosts=a for=2h", want: "<nil> ETIMEDOUT at 15m27s",
 	},

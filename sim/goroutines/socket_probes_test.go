@@ -211,7 +211,8 @@ var udpProbes = map[string]probe{
 		must(client.Write(nil))
 		settle()
 		whole, _, err := unix.Recvfrom(descriptorOf(server), make([]byte, 1), unix.MSG_PEEK|unix.MSG_TRUNC)
-		return say(whole, err, say(server.Read(make([]byte, 3))), say(server.Read(make([]byte, 3))), errorOf(client.Write(make([]byte, 65508))))
+		return say(whole, err, say(server.Read(make([]byte, 3))), say(server.Read(make([]byte, 3))),
+			errorOf(client.Write(make([]byte, 65508))))
 	}},
 	"udp-refused": {run: func() string {
 		server, client := udpPair()
@@ -266,7 +267,8 @@ var udpProbes = map[string]probe{
 		send := func() error {
 			return errorOf(sender.WriteTo([]byte("x"), &net.UDPAddr{IP: net.IPv4(127, 255, 255, 255), Port: portOf(first.LocalAddr())}))
 		}
-		return say(send(), drain(first), drain(second), unix.SetsockoptInt(descriptorOf(sender), unix.SOL_SOCKET, unix.SO_BROADCAST, 0), send())
+		return say(send(), drain(first), drain(second),
+			unix.SetsockoptInt(descriptorOf(sender), unix.SOL_SOCKET, unix.SO_BROADCAST, 0), send())
 	}},
 	"udp-multicast": {run: func() string {
 		receiver := must(net.ListenUDP("udp4", nil))
@@ -296,7 +298,8 @@ var unixSocketProbes = map[string]probe{
 	"unix-file-outlives-its-socket": {run: func() string {
 		listener := must(net.ListenUnix("unix", &net.UnixAddr{Name: "s"}))
 		listener.SetUnlinkOnClose(false)
-		return say(must(os.Stat("s")).Mode().Type(), must(os.ReadDir("."))[0].Type(), errorOf(os.Open("s")), errorOf(net.Dial("unixgram", "s")),
+		return say(must(os.Stat("s")).Mode().Type(), must(os.ReadDir("."))[0].Type(), errorOf(os.Open("s")),
+			errorOf(net.Dial("unixgram", "s")),
 			listener.Close(), errorOf(net.Dial("unix", "s")), errorOf(net.Listen("unix", "s")), os.Remove("s"),
 			errorOf(net.Dial("unix", "s")), errorOf(net.Listen("unix", "s")), errorOf(net.Listen("unix", "missing/s")))
 	}},

@@ -27,7 +27,8 @@ func (p *process) request(name string, argument any) any {
 	switch name {
 	case "enter":
 		if p.child != nil {
-			p.fail(Unsupported, "history", "a host with its own process cannot use a History; record operations in the clients", p.callers())
+			const detail = "a host with its own process cannot use a History; record operations in the clients"
+			p.fail(Unsupported, "history", detail, p.callers())
 			return nil
 		}
 		argument.(func(*sim.Host))(p.host)

@@ -116,7 +116,8 @@ func (p *process) applyControl(out *outgoing, control []byte) unix.Errno {
 		case option{unix.SOL_SOCKET, unix.SCM_RIGHTS}:
 			return p.unsupported("SCM_RIGHTS", "passing descriptors is not simulated, because a host has only one process")
 		default:
-			return p.unsupported("control message", fmt.Sprintf("control messages of level %d and type %d are not simulated", o.level, o.name))
+			detail := fmt.Sprintf("control messages of level %d and type %d are not simulated", o.level, o.name)
+			return p.unsupported("control message", detail)
 		}
 	}
 	return 0

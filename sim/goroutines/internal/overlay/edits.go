@@ -222,7 +222,8 @@ func (s *source) editAddresses() {
 	s.prepend(trie, "(ht *HashTrieMap[K, V]) Swap(", "ht.emberStores(key)")
 	s.prepend(trie, "(ht *HashTrieMap[K, V]) Range(", "if ht.emberOrders() { ht.emberRange(yield); return }")
 
-	s.replace("fmt/print.go", "func (p *pp) fmtPointer(", "uintptr(value.UnsafePointer())", "runtime.EmberPrintedAddress(value.UnsafePointer())")
+	s.replace("fmt/print.go", "func (p *pp) fmtPointer(", "uintptr(value.UnsafePointer())",
+		"runtime.EmberPrintedAddress(value.UnsafePointer())")
 }
 
 // editStatistics replaces the figures of the collector and the scheduler, which servers export.
