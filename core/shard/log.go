@@ -29,6 +29,8 @@ type Log struct {
 	partSize int
 	// total counts the bytes that all records appended since the process started take on disk.
 	total uint64
+	// applied counts the records of kind KindApplied.
+	applied uint64
 	memory
 	writes lastWrites
 	replicaState
@@ -93,6 +95,10 @@ func (l *Log) Close() {
 	l.forgetWrites()
 }
 
+// changes returns a number that grows whenever the data change: by a primary's mutation, or by an
+// entry that a replica applies.
+func (l *Log) changes() uint64 { return l.next + l.applied }
+
 // IsOpen reports whether mutations are written to disk.
 func (l *Log) IsOpen() bool { return l.open }
 
@@ -151,6 +157,9 @@ func (l *Log) Add(kind Kind, size int, body func(dst []byte) []byte) (position u
 
 // endMutations seals the open mutation record, if any, before a record of another kind.
 func (l *Log) endMutations(kind Kind) {
+	if kind == KindApplied {
+		l.applied++
+	}
 	if len(l.chunk) > l.start {
 		if l.held {
 			panic(fmt.Sprintf("shard: a record of kind %d would split a held record", kind))

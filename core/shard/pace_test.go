@@ -46,3 +46,29 @@ func TestLogStaysWithinThreeTimesTheData(t *testing.T) {
 		}
 	}
 }
+
+// Under appendfsync always, the marks of small pages alone exceed a small percentage.
+func TestNoRewriteIsDueUntilTheDataChange(t *testing.T) {
+	log, space := &Log{}, keyspace.New(1)
+	log.Open(0, Numbers{})
+	log.SetAlways(true)
+	rewrite := NewRewrite(log, space)
+	for name, change := range map[string]func(){
+		"mutation":      func() { log.Write(&keyspace.Mutation{Kind: keyspace.FlushAll}) },
+		"applied entry": func() { log.Add(KindApplied, 0, (&AppliedPosition{}).Append) },
+	} {
+		rewrite.Begin(false)
+		rewrite.Step(time.Second, 0)
+		for position, _, ok := log.Next(); ok; position, _, ok = log.Next() {
+			log.Persisted(position)
+		}
+		if _, ended := rewrite.Persisted(); !ended || rewrite.Due(1, 0) {
+			t.Fatalf("before the %s: the rewrite has ended: %t; another is due: %t", name, ended, rewrite.Due(1, 0))
+		}
+		change()
+		log.Seal()
+		if !rewrite.Due(1, 0) {
+			t.Errorf("no rewrite is due after the %s", name)
+		}
+	}
+}

@@ -77,6 +77,9 @@ type Rewrite struct {
 	needsOrder bool
 	// copied describes the current rewrite, and lastCopied the last finished one.
 	copied, lastCopied copySize
+	// changes is that of the log when the current rewrite began, and lastChanges when the last
+	// finished one of this boot did.
+	changes, lastChanges uint64
 	// notBefore is set by Postpone.
 	notBefore time.Duration
 	// origin and start are the offsets, in bytes ever appended, at which the last finished rewrite
@@ -149,6 +152,7 @@ func (r *Rewrite) BeginWith(gap bool, preamble func()) {
 	r.logBegin(gap, wire.AppendBool(nil, gap))
 	r.cursor = r.space.CopyAll()
 	preamble()
+	r.changes = r.log.changes()
 	r.end()
 	r.account()
 }
@@ -338,6 +342,7 @@ func (r *Rewrite) Persisted() (release uint64, ok bool) {
 	r.origin = r.start
 	r.base = int64(r.log.total) - r.start
 	r.lastCopied = r.copied
+	r.lastChanges = r.changes
 	r.begun = 0
 	r.ended = 0
 	r.pace.owed = 0
@@ -383,9 +388,14 @@ func (r *Rewrite) Copied() (current, last int64) {
 // half for the writes during the rewrite. A percentage of 0 disables automatic rewrites.
 //
 // The size of the data is their memory, or their size in the last rewrite if that is larger.
+// Neither counts all of the log's overhead. So that a small percentage does not repeat a rewrite
+// without end, none is due until the data have changed since the last one began.
 func (r *Rewrite) Due(percentage, least int64) bool {
 	size, _ := r.Size()
 	if percentage <= 0 || size <= least || r.Running() || !r.log.IsOpen() {
+		return false
+	}
+	if r.log.changes() == r.lastChanges {
 		return false
 	}
 	_, last := r.Copied()
