@@ -68,6 +68,9 @@ func killedPrimary(t *testing.T, bootIDFile string) (*servertest.SimulatedDisk, 
 	id := primary.Call("CLUSTER", "MYID")
 	servertest.Await(t, "the node is a replica", func() bool { return strings.HasPrefix(replica.Call("CLUSTER", "REPLICATE", id), "OK") })
 	servertest.Await(t, "it is in sync", func() bool { return primary.InfoField("replication", "ember_in_sync_replicas") == "1" })
+	// The primary's shutdown tells the replica of changes that the copy of its disk lacks. A later
+	// boot that met the replica would find that it runs on an old copy.
+	defer replica.stop()
 	return primary.killAfterBootRecord(1)
 }
 
