@@ -41,14 +41,17 @@ var slotCommands = []string{
 	"cluster|setslot", "cluster|migrateslots", "cluster|getslotmigrations", "cluster|cancelslotmigrations", "cluster|migration",
 }
 
+// toolLibrary is the name that the subcommands of embernode give in CLIENT SETINFO.
+const toolLibrary = "embernode"
+
 // restrictSlotCommands makes slotCommands fail in standalone mode. The primary port refuses all of
-// CLUSTER, because other clients detect the mode with CLUSTER NODES.
+// CLUSTER, because other clients detect the mode with CLUSTER NODES. Ember's own tools are exempt.
 func restrictSlotCommands() {
 	for _, name := range slotCommands {
 		byFullName([]byte(name)).disableClusterIf((*Context).standalone)
 	}
 	for _, spec := range byFullName([]byte("cluster")).Subcommands {
-		spec.disableClusterIf(func(c *Context) bool { return c.Session.PrimaryPort })
+		spec.disableClusterIf(func(c *Context) bool { return c.Session.PrimaryPort && c.Session.LibraryName != toolLibrary })
 	}
 }
 

@@ -19,7 +19,7 @@ import (
 // remote holds the flags for connecting to a running cluster. They are named after redis-cli's.
 type remote struct {
 	Host     string            `name:"host" placeholder:"HOST" help:"Host of any node of the cluster. Default: 127.0.0.1."`
-	Port     config.PortNumber `name:"port" short:"p" placeholder:"PORT" help:"Client port of that node. Default: 6379."`
+	Port     config.PortNumber `name:"port" short:"p" placeholder:"PORT" help:"Client port or primary port of that node. Default: 6379."`
 	User     string            `name:"user" placeholder:"NAME" help:"ACL user name. Requires --pass."`
 	Password string            `name:"pass" short:"a" env:"REDISCLI_AUTH" placeholder:"PASSWORD" help:"Password. Prefer the environment variable, because other users of this host can see arguments."`
 	TLS      bool              `name:"tls" help:"Connect with TLS."`
@@ -57,6 +57,12 @@ func (r *remote) dial(address string) (*respclient.Client, error) {
 			client.Close()
 			return nil, fmt.Errorf("%s rejected the password: %w", address, err)
 		}
+	}
+	// The primary port answers CLUSTER only under this name. No other port needs it, so the node
+	// may refuse it.
+	if _, err := client.Do("CLIENT", "SETINFO", "LIB-NAME", "embernode"); err != nil && errorCode(err) == "" {
+		client.Close()
+		return nil, fmt.Errorf("%s does not respond: %w", address, withoutAddress(err))
 	}
 	return client, nil
 }
