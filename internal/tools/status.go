@@ -2,6 +2,7 @@ package tools
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"time"
 )
@@ -12,6 +13,7 @@ type statusCommand struct {
 	Timeout  time.Duration `name:"timeout" default:"2s" placeholder:"DURATION" help:"How long a node may take to answer. Default: 2s."`
 	Wait     time.Duration `name:"wait" placeholder:"DURATION" help:"Wait up to this long for the exit status 0 or 1, such as 5m."`
 	All      bool          `name:"all" help:"In a large cluster, also list the shards that have no problem."`
+	Ready    bool          `name:"ready" help:"Only ask whether the given node is ready, as a health check. The exit status is 0 or 1."`
 	// verdict is the outcome of run.
 	verdict verdict
 }
@@ -38,6 +40,9 @@ func Status(args []string, stdout, stderr io.Writer) int {
 		"Show the shards, nodes, migrations and problems of a running cluster.\n\n"+
 			"The exit status is 0 if the cluster is healthy, 1 if all nodes are ready but there are warnings, "+
 			"2 if a node is unreachable or not ready, 3 if some slots are not served, and 4 if the state is unknown.") != 0 {
+		if c.Ready {
+			return 1 // Docker reserves the higher ones
+		}
 		return int(unknown)
 	}
 	return int(c.verdict)
@@ -55,6 +60,9 @@ func (c *statusCommand) run(out io.Writer) error {
 		return err
 	}
 	ask := func(address string) *answer { return c.ask(address, c.Timeout) }
+	if c.Ready {
+		return c.checkReady(out, addresses, ask)
+	}
 	for end := time.Now().Add(c.Wait); ; <-time.After(statusInterval) {
 		cluster, err := survey(addresses, ask)
 		last := !time.Now().Before(end)
@@ -69,4 +77,20 @@ func (c *statusCommand) run(out io.Writer) error {
 			return printStatus(out, cluster, found, c.All)
 		}
 	}
+}
+
+// checkReady fails unless the one node that the command line names is ready.
+func (c *statusCommand) checkReady(out io.Writer, addresses []string, ask func(address string) *answer) error {
+	if len(addresses) > 1 || c.Wait != 0 || c.All {
+		return errors.New("--ready takes one node, and neither --wait nor --all")
+	}
+	n := &surveyedNode{address: addresses[0], answer: ask(addresses[0])}
+	switch {
+	case n.err != nil:
+		return n.err
+	case !n.ready():
+		return fmt.Errorf("%s is not ready: %s", n, n.whyNotReady())
+	}
+	_, err := fmt.Fprintln(out, n, "is ready.")
+	return err
 }

@@ -53,6 +53,10 @@ func diagnose(c *surveyedCluster) (f findings) {
 	return f
 }
 
+func (n *surveyedNode) whyNotReady() string {
+	return cmp.Or(n.field("ember_not_ready_reason"), "it does not serve, or does not follow its primary")
+}
+
 // ready reports whether a node answers and is ready. Earlier releases do not say, so for them it
 // goes by the state of the cluster and of the link.
 func (n *surveyedNode) ready() bool {
@@ -124,7 +128,7 @@ func (f *findings) checkNode(n *surveyedNode) {
 	case n.err != nil:
 		f.add(degraded, n, "A node is unreachable from here, but not flagged as failed: %v.", n.err)
 	case !n.ready():
-		f.add(degraded, n, "%s is not ready: %s.", n, cmp.Or(n.field("ember_not_ready_reason"), "it does not serve, or does not follow its primary"))
+		f.add(degraded, n, "%s is not ready: %s.", n, n.whyNotReady())
 	case n.failed:
 		f.add(degraded, n, "%s answers here, but other nodes cannot reach its bus port.", n)
 	}
