@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"os/signal"
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/ember-cluster/ember/core/topology"
@@ -20,16 +22,21 @@ import (
 type devCommand struct {
 	Nodes      int               `name:"nodes" default:"3" placeholder:"COUNT" help:"Total number of nodes, including replicas."`
 	Replicas   int               `name:"replicas" default:"0" placeholder:"COUNT" help:"Replicas per primary. The slots are divided equally among the primaries."`
-	Standalone bool              `name:"standalone" help:"Run one primary whose replicas are all other nodes, for clients without cluster support."`
+	Standalone bool              `name:"standalone" help:"Run one primary whose replicas are all other nodes, for clients without cluster support. Each node's port + 100 leads to the primary."`
 	Port       config.PortNumber `name:"port" default:"7000" placeholder:"PORT" help:"Client port of the first node. The other nodes use the following ports."`
 	Dir        string            `name:"dir" placeholder:"PATH" help:"Directory for the nodes' data. If it contains dump.rdb or an AOF, a new cluster loads those keys. Default: a temporary directory, removed on exit."`
 	Settings   []string          `kong:"-"` // passed to every node
 	// databases is the number of databases in standalone mode, and otherwise 0.
 	databases int
+	// noPrimaryPort says why the nodes in standalone mode get no primary port, or is "".
+	noPrimaryPort string
 }
 
 // maxDevNodes is a sanity limit.
 const maxDevNodes = 100
+
+// primaryPortOffset is the distance from a node's client port to its primary port.
+const primaryPortOffset = maxDevNodes
 
 // Dev runs `embernode dev` and returns the exit status.
 func Dev(args []string, stdout, stderr io.Writer) int {
@@ -102,7 +109,26 @@ func (c *devCommand) findMode() error {
 		return fmt.Errorf("standalone mode has one primary, so %d replicas need --nodes %d", c.Replicas, c.Replicas+1)
 	}
 	c.Replicas = c.Nodes - 1
+	c.noPrimaryPort = c.whyNoPrimaryPort()
 	return nil
+}
+
+// whyNoPrimaryPort returns what prevents the primary ports, or "". The cluster runs without them.
+func (c *devCommand) whyNoPrimaryPort() string {
+	for _, word := range c.Settings {
+		switch name, _, _ := strings.Cut(word, "="); name {
+		case "--primary-port", "--bind": // on other addresses than loopback, it needs a secret
+			return "the settings have " + name
+		}
+	}
+	for i := range c.Nodes {
+		listener, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", int(c.Port)+i+primaryPortOffset))
+		if err != nil {
+			return err.Error()
+		}
+		_ = listener.Close() // it has no connection
+	}
+	return ""
 }
 
 // prepare creates the cluster, unless the directory has it from an earlier run.
@@ -114,6 +140,9 @@ func (c *devCommand) prepare() ([]*devNode, error) {
 		port := c.Port + config.PortNumber(i)
 		dirs[i] = filepath.Join(c.Dir, fmt.Sprintf("node-%d", port))
 		nodes[i] = &devNode{port: port, dir: dirs[i], settings: c.Settings}
+		if c.databases > 0 && c.noPrimaryPort == "" {
+			nodes[i].settings = append([]string{"--primary-port", fmt.Sprint(int(port) + primaryPortOffset)}, c.Settings...)
+		}
 		members[i] = topology.Node{Host: "127.0.0.1", ClientPort: uint16(port), BusPort: uint16(port) + config.BusPortOffset}
 	}
 	found, err := filepath.Glob(filepath.Join(c.Dir, "node-*"))
@@ -149,12 +178,18 @@ func (c *devCommand) printSummary(out io.Writer, nodes []*devNode, temporary boo
 		fmt.Fprintf(out, "  %s   process %d   log %s\n", n.address(), n.command.Process.Pid, n.logFile())
 	}
 	if c.databases > 0 {
+		// The last node stays when the first, which is the primary at the start, is crashed.
+		port := int(nodes[len(nodes)-1].port) + primaryPortOffset
+		if c.noPrimaryPort != "" {
+			port = int(nodes[0].port)
+			fmt.Fprintf(out, "\nNo primary port was added: %s.\n", c.noPrimaryPort)
+		}
 		fmt.Fprintf(out, `
 Find the primary  redis-cli -p %[1]d sentinel get-master-addr-by-name mymaster
-Connect           redis-cli -p %[1]d
+Connect           redis-cli -p %[3]d
 Crash a node      kill -9 %[2]d
 Stop everything   Ctrl-C
-`, nodes[0].port, nodes[0].command.Process.Pid)
+`, nodes[0].port, nodes[0].command.Process.Pid, port)
 		return
 	}
 	fmt.Fprintf(out, `

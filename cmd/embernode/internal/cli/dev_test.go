@@ -118,6 +118,34 @@ func TestDev(t *testing.T) {
 	}
 }
 
+// The printed port belongs to a replica, and leads clients and the tools to the primary.
+func TestDevStandaloneHasAPrimaryPort(t *testing.T) {
+	t.Parallel()
+	port := servertest.FreePorts(t, 103)[0]
+	d := startDev(t, "--standalone", "--port", strconv.Itoa(port))
+	d.read(fmt.Sprintf(`^Connect +redis-cli -p %d$`, port+102))
+	address := fmt.Sprint("127.0.0.1:", port+102)
+	c := servertest.Dial(t, address)
+	c.Expect("OK", "SET", "key", "value")
+	c.Expect("ERR This instance has cluster support disabled", "CLUSTER", "NODES")
+	runOnce(t, "status", "--wait", "1m", "--port", strconv.Itoa(port))
+	for want, args := range map[string][]string{
+		"Nodes: 3 of 3 ready": {"status", address},
+		"Backed up 1 keys":    {"backup-cluster", filepath.Join(t.TempDir(), "backup"), address},
+		"is ready":            {"status", "--ready", "--port", strconv.Itoa(port)},
+	} {
+		if stdout, stderr, _ := runOnce(t, args...); !strings.Contains(stdout, want) {
+			t.Errorf("%v prints:\n%s%s", args, stdout, stderr)
+		}
+	}
+	if _, _, exit := runOnce(t, "status", "--ready", "--port", strconv.Itoa(port+3)); exit != 1 {
+		t.Errorf("the health check of a closed port exits with %d", exit)
+	}
+
+	other := startDev(t, "--standalone", "--nodes", "1", "--port", strconv.Itoa(port+3), "--", "--bind", "127.0.0.1")
+	other.read("^No primary port was added: the settings have --bind.$")
+}
+
 // With --dir, a second run restarts the same cluster.
 func TestDevKeepsItsDirectory(t *testing.T) {
 	dir, port := t.TempDir(), servertest.FreePorts(t, 2)[0]
