@@ -204,6 +204,7 @@ func testStandalone(r *helmRelease) {
 	r.standalone = true
 	r.install("standalone=true,replicas=2")
 	r.awaitHealthy(1)
+	r.expectRefusal("the release has standalone=true", "helm upgrade ember %s --set image=ember:2", chartDir)
 	keys := r.fill()
 	keys.keepWriting()
 	isPrimary := func(i int) bool { return strings.HasPrefix(r.call(i, "ROLE"), "[master") }

@@ -1,4 +1,16 @@
-{{- $running := dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "ember.name" .)) | int }}
+{{- $current := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "ember.name" .) }}
+{{- if $current }}
+{{- /* An update replaces the first pod last, so that pod has the right mode even if an update with the wrong one is stuck. */}}
+{{- $first := lookup "v1" "Pod" .Release.Namespace (printf "%s-0" (include "ember.name" .)) | default $current.spec.template }}
+{{- $standalone := false }}
+{{- range $first.spec.containers }}
+{{- if eq .name "ember" }}{{ $standalone = has "--standalone" .args }}{{ end }}
+{{- end }}
+{{- if ne $standalone (.Values.standalone | default false) }}
+{{- fail (printf "the release has standalone=%t, which cannot change: upgrade with --reset-then-reuse-values, or repeat all its values" $standalone) }}
+{{- end }}
+{{- end }}
+{{- $running := dig "spec" "replicas" 0 $current | int }}
 {{- $excess := sub $running (include "ember.neededPods" .) }}
 {{- $last := printf "%s-%d" (include "ember.name" .) (sub $running 1) }}
 {{- if and (gt $excess 0) (ne (.Values.removePod | default "") $last) (not .Values.allowFewerPods) }}
