@@ -2,7 +2,7 @@
 #
 #   export EMBER_PASSWORD=$(openssl rand -hex 32) EMBER_CLUSTER_SECRET=$(openssl rand -hex 32)
 #   docker build -f deploy/Dockerfile -t ember .
-#   docker compose -f deploy/compose.yaml up -d
+#   docker compose -f deploy/compose.yaml up --wait
 name: ember
 
 x-environment: &environment
@@ -20,6 +20,10 @@ x-node: &node
     - --seed-peers=node1:6379,node2:6379,node3:6379,node4:6379,node5:6379,node6:6379
     - --cluster-shards=3
     - --cluster-replicas=1
+  healthcheck:
+    test: [CMD, embernode, status, --ready]
+    interval: 5s
+    start_period: 5m
   restart: unless-stopped
   stop_grace_period: 1m
   read_only: true

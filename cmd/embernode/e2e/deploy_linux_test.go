@@ -8,12 +8,15 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/goccy/go-yaml"
+	"github.com/redis/go-redis/v9"
 
 	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
@@ -88,16 +91,21 @@ func checkAlertRules(t *testing.T, d *deployment) {
 func TestDeployCompose(t *testing.T) {
 	longtest.External(t, "docker-compose")
 	t.Parallel()
-	testCompose(t, "compose.yaml", "Shards: 3.")
-	testCompose(t, "compose.standalone.yaml", "Shards: 1.")
+	cluster := testCompose(t, "compose.yaml", "Shards: 3.")
+	if standalone := testCompose(t, "compose.standalone.yaml", "Shards: 1."); standalone == cluster {
+		t.Errorf("both files use the volumes of the project %s", cluster)
+	}
 }
 
-func testCompose(t *testing.T, file, want string) {
+// testCompose returns the project's name.
+func testCompose(t *testing.T, file, want string) string {
 	d := &deployment{t: t, password: "open sesame"}
 	compose := exec.Command("docker-compose", "--file", deployDir+file, "config")
 	compose.Env = append(os.Environ(), "EMBER_PASSWORD="+d.password, "EMBER_CLUSTER_SECRET="+strings.Repeat("0123456789abcdef", 4))
 	var project struct {
+		Name     string
 		Services map[string]struct {
+			Healthcheck struct{ Test []string }
 			Command     []string
 			Environment map[string]string
 		}
@@ -117,6 +125,75 @@ func testCompose(t *testing.T, file, want string) {
 		t.Error(status)
 	}
 	d.expectProtected()
+	for _, p := range d.pods {
+		check := project.Services[p.name].Healthcheck.Test
+		if len(check) < 2 || check[1] != "embernode" {
+			t.Fatalf("%s has the health check %q", p.name, check)
+		}
+		d.mustRun(append(check[2:], "--host", hostIP(p.host))...)
+	}
+	return project.Name
+}
+
+// Behind HAProxy with the example configuration, a frozen node loses its clients and gets no more.
+func TestDeployHAProxy(t *testing.T) {
+	longtest.External(t, "haproxy")
+	t.Parallel()
+	d := &deployment{t: t, password: "PASSWORD"}
+	c := container{
+		args: strings.Fields("--standalone --dir /data --http-address :9121 --seed-peers a:6379,b:6379,c:6379 --primary-port 6380"),
+		env:  []string{"EMBER_REQUIREPASS=" + d.password, "EMBER_CLUSTER_SECRET=" + strings.Repeat("0123456789abcdef", 4)},
+	}
+	for _, name := range []string{"a", "b", "c"} {
+		d.add(name, func(string) container { return c })
+	}
+	d.start(d.pods...)
+	d.awaitStatus()
+	address := startHAProxy(t, d.pods)
+	connect := func() *redis.Client {
+		client := redis.NewClient(&redis.Options{Addr: address, Password: d.password, MaxRetries: -1})
+		t.Cleanup(func() { client.Close() })
+		return client
+	}
+	allWrite := func() bool {
+		return !slices.ContainsFunc(d.pods, func(*pod) bool { return connect().Incr(t.Context(), "count").Err() != nil })
+	}
+	await(t, "each node leads to the primary", allWrite)
+
+	const workers = 12
+	ended := make(chan error, workers)
+	for range workers {
+		go func() { ended <- connect().BRPop(t.Context(), 0, "jobs").Err() }()
+	}
+	primary := slices.IndexFunc(d.pods, func(p *pod) bool { return p.info("role") == "master" })
+	await(t, "the workers wait", func() bool { return d.pods[primary].info("blocked_clients") == fmt.Sprint(workers) })
+	d.pods[(primary+1)%len(d.pods)].signal(syscall.SIGSTOP)
+	await(t, "the workers at the frozen node are closed", func() bool { return len(ended) > 0 })
+	await(t, "new clients avoid it", allWrite)
+}
+
+// startHAProxy runs the example configuration in front of the pods, and returns its address.
+func startHAProxy(t *testing.T, pods []*pod) string {
+	t.Helper()
+	address := fmt.Sprint("127.0.0.1:", servertest.FreePorts(t, 1)[0])
+	text := strings.Replace(readFile(t, deployDir+"haproxy.cfg"), "bind :6379", "bind "+address, 1)
+	for _, p := range pods {
+		text = strings.Replace(text, " "+p.name+":", " "+hostIP(p.host)+":", 1)
+	}
+	file := filepath.Join(t.TempDir(), "haproxy.cfg")
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	output(t, exec.Command("haproxy", "-c", "-dW", "-f", file)) // a warning is an error
+	proxy := exec.Command("haproxy", "-db", "-n", "100", "-f", file)
+	if err := proxy.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_ = proxy.Process.Kill()
+		_ = proxy.Wait()
+	})
+	return address
 }
 
 // The command line of the systemd unit forms a cluster with the example configuration file, in
