@@ -26,6 +26,12 @@ func (n *Node) clientClosed(e *ClientClosed) {
 	}
 }
 
+func (n *Node) clientInputEnded(e *ClientInputEnded) {
+	if c := n.clients.Get(e.Client); c != nil {
+		n.clients.EndInput(c)
+	}
+}
+
 func (n *Node) clientBatch(batch *ClientBatch) {
 	if n.memory.Limit > 0 || n.settings.ClientMemory != 0 {
 		n.clients.PollUnread()

@@ -61,6 +61,13 @@ type ClientDrained struct {
 	Client ClientID
 }
 
+// ClientInputEnded reports that a client will send nothing more, but may still read. The node sends
+// the replies that are due, and closes the client within seconds. A driver may report ClientClosed
+// instead, which drops the replies that wait for replicas or for the disk.
+type ClientInputEnded struct {
+	Client ClientID
+}
+
 // ClientClosed reports that the client or the driver closed a connection. Nothing more may be sent
 // on it.
 type ClientClosed struct {
@@ -214,27 +221,28 @@ type End struct {
 	HandOver bool
 }
 
-func (*Start) event()           {}
-func (*ClientOpened) event()    {}
-func (*RelayStopping) event()   {}
-func (*ClientBatch) event()     {}
-func (*ClientDrained) event()   {}
-func (*ClientClosed) event()    {}
-func (*Datagram) event()        {}
-func (*StreamOpened) event()    {}
-func (*StreamData) event()      {}
-func (*StreamClosed) event()    {}
-func (*Persisted) event()       {}
-func (*LogFailed) event()       {}
-func (*LogReopened) event()     {}
-func (*DiskMeasured) event()    {}
-func (*DataRecords) event()     {}
-func (*DataRead) event()        {}
-func (*DeadlineReached) event() {}
-func (*Meet) event()            {}
-func (*Seeds) event()           {}
-func (*Shutdown) event()        {}
-func (*DiscardedSaved) event()  {}
-func (*DumpSaved) event()       {}
-func (*End) event()             {}
-func (*ServerAnswered) event()  {}
+func (*Start) event()            {}
+func (*ClientOpened) event()     {}
+func (*RelayStopping) event()    {}
+func (*ClientBatch) event()      {}
+func (*ClientDrained) event()    {}
+func (*ClientInputEnded) event() {}
+func (*ClientClosed) event()     {}
+func (*Datagram) event()         {}
+func (*StreamOpened) event()     {}
+func (*StreamData) event()       {}
+func (*StreamClosed) event()     {}
+func (*Persisted) event()        {}
+func (*LogFailed) event()        {}
+func (*LogReopened) event()      {}
+func (*DiskMeasured) event()     {}
+func (*DataRecords) event()      {}
+func (*DataRead) event()         {}
+func (*DeadlineReached) event()  {}
+func (*Meet) event()             {}
+func (*Seeds) event()            {}
+func (*Shutdown) event()         {}
+func (*DiscardedSaved) event()   {}
+func (*DumpSaved) event()        {}
+func (*End) event()              {}
+func (*ServerAnswered) event()   {}

@@ -220,6 +220,8 @@ func (n *Node) Step(at Clock, event Event) []Effect {
 		n.clientBatch(e)
 	case *ClientDrained:
 		n.clientDrained(e)
+	case *ClientInputEnded:
+		n.clientInputEnded(e)
 	case *ClientClosed: // handled above
 	case *Datagram:
 		n.cluster.Datagram(e.From, e.Bytes)
@@ -324,6 +326,9 @@ func (n *Node) advance() {
 	n.releaseCommitted() // resumed clients may have changed what others wait for
 	if n.clients.HasLeavers() && !n.scripts.Suspended() {
 		n.clients.CloseAnswered()
+	}
+	if n.clients.HasEnded() {
+		n.clients.CloseEnded()
 	}
 	if due || n.dirty.Cluster {
 		n.clusterDue = n.clusterDeadline()

@@ -76,6 +76,8 @@ type Table struct {
 	closing []*Client
 	// leavers are the clients whose relay is about to stop.
 	leavers []leaver
+	// ended are the clients whose input has ended.
+	ended []*endedClient
 	// room is how many more pushes clients may cause in this step.
 	room int
 

@@ -127,16 +127,16 @@ func (t *Table) HeldWithoutTimeout(reasons Hold) bool {
 	return slices.ContainsFunc(t.waits, func(w wait) bool { return w.reason&reasons != 0 && w.end == step.Never })
 }
 
-// NextDeadline returns when Retest has a client to resume, or Never.
+// NextDeadline returns when Retest has a client to resume or CloseEnded one to close, or Never.
 func (t *Table) NextDeadline() time.Duration {
-	if len(t.waits) == 0 {
+	if len(t.waits)+len(t.ended) == 0 {
 		return step.Never
 	}
-	return t.firstRetest()
+	return t.firstDeadline()
 }
 
-func (t *Table) firstRetest() time.Duration {
-	deadline := step.Never
+func (t *Table) firstDeadline() time.Duration {
+	deadline := t.firstEndedDeadline()
 	current := conditions{host: t.host}
 	for i := range t.waits {
 		if current.changed(&t.waits[i]) {
