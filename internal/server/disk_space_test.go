@@ -76,8 +76,11 @@ func TestReserveAcceptsOnlyDeletions(t *testing.T) {
 		}
 		return marked() && time.Since(writtenAt) > 2*measureInterval
 	})
-	if !strings.HasPrefix(refusal, servertest.DiskFull) || c.InfoField("server", "ember_ready") != "0" {
+	if !strings.HasPrefix(refusal, servertest.DiskFull) {
 		t.Fatalf("the write got %q", refusal)
+	}
+	if c.InfoField("server", "ember_ready") != "1" {
+		t.Error("the node is not ready, so no client of a load balancer could delete keys")
 	}
 	if got := c.Call("EVAL", "return redis.call('SET', KEYS[1], 1)", "1", "key"); !strings.Contains(got, "MISCONF") {
 		t.Errorf("a script got %q", got)

@@ -199,6 +199,9 @@ func (l *loop) handleClients(r *clientio.Events) {
 	if len(r.Batch.Inputs) > 0 {
 		l.splitter.step(l, &r.Batch)
 	}
+	for _, client := range r.Ended {
+		l.step(&core.ClientInputEnded{Client: client})
+	}
 	for i := range r.Closed {
 		l.step(&r.Closed[i])
 	}

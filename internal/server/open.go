@@ -130,7 +130,7 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 		l.mail.close()
 		_ = l.bus.close() // nothing was sent
 	})
-	if l.primary, err = s.openPrimaryPort(l); err != nil {
+	if l.primary, err = s.openPrimaryPort(l, driver); err != nil {
 		return err
 	}
 	undo = append(undo, func() { l.primary.relay.Close(0) })
@@ -143,6 +143,9 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 	}
 	l.mail.begin(l.clients.Wake)
 	l.primary.relay.Start()
+	if c.HasPrimaryPort() {
+		l.primary.relay.Probe()
+	}
 	if l.proxy != nil {
 		l.proxy.start(l.clients, l.primary.relay)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/internal/server/clientio"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/relay"
 	"github.com/ember-cluster/ember/transport"
@@ -20,6 +21,8 @@ import (
 type primaryPort struct {
 	loop  *loop
 	relay *relay.Relay
+	// unreachable is set while the port is closed because no primary can be reached.
+	unreachable bool
 	// standalone is set in standalone mode. Otherwise the relay stays idle.
 	standalone bool
 	// accepts is set while other nodes may relay clients to this one.
@@ -62,8 +65,9 @@ func busAuthenticated(addresses config.BindList, current *settings.Settings) boo
 	return !exposed(addresses) || sealed || usesBusTLS(&current.TLSSettings) && current.BusTLSMode == "require"
 }
 
-// openPrimaryPort opens the primary port, if there is one. No client is accepted before Start.
-func (s *Server) openPrimaryPort(l *loop) (*primaryPort, error) {
+// openPrimaryPort opens the primary port, if there is one. No client is accepted before Start. In
+// standalone mode it extends the loop's driver, which has the given options, to relayed clients.
+func (s *Server) openPrimaryPort(l *loop, driver clientio.Options) (*primaryPort, error) {
 	c := s.config
 	listeners, err := listenOnAll(s.clientFlags(&s.settings), namedPort{"primary-port", c.PrimaryPort})
 	if err != nil {
@@ -73,20 +77,72 @@ func (s *Server) openPrimaryPort(l *loop) (*primaryPort, error) {
 		loop: l, standalone: bool(c.Standalone), deadline: core.Never,
 		links: map[portStream]*relay.Link{}, undecided: map[portStream]netip.AddrPort{},
 	}
-	p.relay = relay.New(listeners, relay.Host{
-		Adopt: l.clients.Adopt, Post: l.mail.post, Dial: p.dial, Log: l.log,
+	host := relay.Host{
+		Adopt: l.clients.Adopt, Post: l.mail.post, Dial: p.dial, Probed: s.onPrimaryProbed, Log: l.log,
 		PeerStopping: func(link uint64, now bool) { l.step(&core.RelayStopping{Relay: link, Now: now}) },
-	})
+	}
+	if p.standalone {
+		pipes := clientio.WithPipes(l.clients, driver, l.log)
+		l.clients = pipes
+		host.OpenPipe = pipes.Open
+	}
+	p.relay = relay.New(listeners, host)
 	s.configurePrimaryPort(p)
 	return p, nil
 }
 
+// onPrimaryProbed keeps the primary port open only while it leads to a primary. Otherwise a load
+// balancer would keep sending clients to a node that is cut off.
+func (s *Server) onPrimaryProbed(reachable bool) {
+	p := s.loop.primary
+	switch {
+	case p.closed || reachable != p.unreachable:
+	case !reachable:
+		s.log.Warn("closing the primary port until a primary can be reached")
+		p.unreachable = true
+		p.stopListening()
+	default:
+		if err := p.listen(s.clientFlags(&s.settings)); err != nil { // the next probe tries again
+			s.log.Warn("cannot open the primary port again", "error", err)
+			return
+		}
+		s.log.Info("the primary port is open again")
+		p.unreachable = false
+	}
+}
+
+func (p *primaryPort) stopListening() {
+	p.relay.Relisten(nil)
+	if proxy := p.loop.proxy; proxy != nil {
+		proxy.closePrimaryPort()
+	}
+}
+
+// listen opens the port again, with and without TLS, or else neither.
+func (p *primaryPort) listen(flags *config.Flags) error {
+	plain, err := listenOnAll(flags, namedPort{"primary-port", flags.PrimaryPort})
+	if err != nil {
+		return err
+	}
+	encrypted, err := listenOnAll(flags, namedPort{"tls-primary-port", flags.TLSPrimaryPort})
+	if err != nil {
+		clientio.CloseListeners(plain)
+		return err
+	}
+	p.relay.Relisten(plain)
+	if proxy := p.loop.proxy; proxy != nil {
+		proxy.accept(encrypted)
+	}
+	return nil
+}
+
 // configurePrimaryPort applies the current settings.
 func (s *Server) configurePrimaryPort(p *primaryPort) {
-	driver := s.driverOptions()
-	wait := time.Duration(s.settings.NodeTimeout)*time.Millisecond + 2*s.config.Replication().Grace
+	driver, timing := s.driverOptions(), s.config.Replication()
+	outage := 2 * timing.Grace
 	p.relay.Configure(relay.Limits{
-		MaxClients: driver.MaxClients, KeepAlive: driver.KeepAlive, Wait: wait, QueryBuffer: s.settings.QueryBuffer,
+		MaxClients: driver.MaxClients, KeepAlive: driver.KeepAlive, QueryBuffer: s.settings.QueryBuffer,
+		Wait: time.Duration(s.settings.NodeTimeout)*time.Millisecond + outage, Outage: outage, Silence: timing.Lease,
 	})
 	p.accepts = p.standalone && busAuthenticated(s.config.Bind, &s.settings)
 }
@@ -110,9 +166,7 @@ func (p *primaryPort) drained() bool {
 	now := p.loop.clock.now()
 	if p.drainEnd == 0 {
 		p.closed = true
-		if proxy := p.loop.proxy; proxy != nil {
-			proxy.closePrimaryPort()
-		}
+		p.stopListening()
 		if !p.relay.Drain() {
 			return true
 		}

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 
 	"github.com/ember-cluster/ember/internal/server/servertest"
@@ -18,7 +20,7 @@ type primaryPortNode struct {
 	t                          *testing.T
 	port, primaryPort, tlsPort int
 	tlsSentinelPort            int
-	loop                       *loop
+	*Server
 	// stop shuts the node down as SIGTERM does, and waits for that.
 	stop func()
 }
@@ -60,7 +62,7 @@ func startWithPrimaryPorts(t *testing.T, flags ...string) []*primaryPortNode {
 		s := openTestServer(t, nil, append(flags[:len(flags):len(flags)], "--standalone", "--seed-peers", seeds,
 			"--port", fmt.Sprint(n.port), "--primary-port", fmt.Sprint(n.primaryPort), "--tls-primary-port", fmt.Sprint(n.tlsPort),
 			"--tls-sentinel-port", fmt.Sprint(n.tlsSentinelPort))...)
-		n.loop = s.loop
+		n.Server = s
 		ended := make(chan error)
 		go func() { ended <- s.Run(context.Background()) }()
 		n.stop = sync.OnceFunc(func() {
@@ -161,6 +163,21 @@ func TestPrimaryPort(t *testing.T) {
 			c.ExpectEOF()
 		}
 
+		t.Log("a client that has closed its sending side gets the reply to its write")
+		checkHalfClose(t, append(dialAll(), nodes[0].admin()))
+
+		t.Log("the port opens again once the node reaches a primary")
+		closed := make(chan struct{})
+		nodes[2].loop.mail.post(func() {
+			nodes[2].onPrimaryProbed(false)
+			close(closed)
+		})
+		<-closed
+		servertest.Await(t, "the node is ready", func() bool { return strings.Contains(nodes[2].ask("INFO", "server"), "ember_ready:1") })
+
+		t.Log("a client that writes its whole pipeline before it reads survives a handover")
+		checkUnreadPipelines(t, nodes, dialAll(), large)
+
 		t.Log("connections continue through handovers")
 		done := make(chan struct{})
 		var counting sync.WaitGroup
@@ -239,22 +256,29 @@ func TestPrimaryPortThroughCrashes(t *testing.T) {
 		t.Errorf("%d INCR were answered, and the value is %q", answered, got)
 	}
 
-	t.Log("without a majority the wait runs out")
+	t.Log("without a majority the node looks down")
 	if strings.HasPrefix(nodes[2].ask("ROLE"), "master") {
 		nodes[1], nodes[2] = nodes[2], nodes[1]
 	}
 	nodes[1].crash()
 	last := nodes[2].admin()
 	last.Expect("OK", "CONFIG", "SET", "cluster-node-timeout", "1000", "shutdown-timeout", "0")
-	for _, c := range []*servertest.Client{nodes[2].dial(), a.Dial(nodes[2].tlsPort, true)} {
-		crashing.Go(func() {
-			c.Expect("CLUSTERDOWN No primary can be reached", "SET", "n", "0")
-			c.ExpectEOF()
-		})
+	// On a slow machine the port is closed already.
+	if waiter, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", nodes[2].primaryPort)); err == nil {
+		defer waiter.Close()
+		_, _ = io.WriteString(waiter, servertest.Encode("SET", "n", "0"))
+		if reply, _ := io.ReadAll(waiter); len(reply) > 0 {
+			t.Errorf("a client that has waited got %q", reply)
+		}
 	}
-	crashing.Wait()
-	if got := last.InfoField("stats", "relay_timeouts"); got != "2" {
-		t.Errorf("relay_timeouts is %s", got)
+	for _, port := range []int{nodes[2].primaryPort, nodes[2].tlsPort} {
+		servertest.Await(t, "the port refuses connections", func() bool {
+			c, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", port))
+			if err == nil {
+				c.Close()
+			}
+			return errors.Is(err, syscall.ECONNREFUSED)
+		})
 	}
 }
 

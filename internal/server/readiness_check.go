@@ -12,6 +12,9 @@ type readinessCheck struct {
 }
 
 // whyNotReady adds what only the server knows to core.Node.WhyNotReady. It must run on the loop.
+//
+// A node at its disk reserve stays ready. All members of a shard reach it together, and clients can
+// free space only if a load balancer still leads them there.
 func (s *Server) whyNotReady() string {
 	node := s.loop.node
 	select {
@@ -23,12 +26,14 @@ func (s *Server) whyNotReady() string {
 	case node.Loading():
 	case s.loop.logs[core.NodeLog].failure != nil || s.loop.logs[core.DataLog].failure != nil || node.DataLog().Failure() != "":
 		return "the disk has failed"
-	case node.DiskReserveReached():
-		return "the disk is nearly full: delete keys or enlarge it"
 	case node.Ready() && !s.ready():
 		return "the node has not joined a cluster that has slots"
 	}
-	return node.WhyNotReady()
+	reason := node.WhyNotReady()
+	if reason == "" && s.loop.primary.unreachable {
+		return "the primary port is closed: the node reaches no primary, or cannot listen"
+	}
+	return reason
 }
 
 // readinessFields returns the fields of INFO server that show the readiness.

@@ -71,7 +71,7 @@ func (s *Server) restoreListeners() {
 // an error, only some of the ports may be open.
 func (s *Server) listenAt(flags *config.Flags) error {
 	clients, proxy, primary := s.loop.clients, s.loop.proxy, s.loop.primary
-	if primary.closed {
+	if primary.closed || primary.unreachable {
 		flags.PrimaryPort, flags.TLSPrimaryPort = 0, 0
 	}
 	primary.relay.Relisten(nil)

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -70,12 +71,16 @@ func listenForTLS(f *config.Flags) ([]net.Listener, error) {
 // start begins accepting clients.
 func (p *tlsProxy) start(clients clientio.Driver, relay *relay.Relay) {
 	p.clients, p.relay = clients, relay
-	p.accept(p.listeners)
+	p.serveListeners(p.listeners)
 }
 
-// accept serves the listeners. The previous ones must be closed.
+// accept adds listeners and serves them.
 func (p *tlsProxy) accept(listeners []net.Listener) {
-	p.listeners = listeners
+	p.listeners = append(p.listeners, listeners...)
+	p.serveListeners(listeners)
+}
+
+func (p *tlsProxy) serveListeners(listeners []net.Listener) {
 	for _, listener := range listeners {
 		p.ended.Go(func() {
 			clientio.AcceptLoop(listener, p.log, func(socket net.Conn) {
@@ -165,15 +170,20 @@ func (p *tlsProxy) untrack(connection *tls.Conn) {
 
 // closePrimaryPort stops accepting clients on tls-primary-port.
 func (p *tlsProxy) closePrimaryPort() {
-	for _, listener := range p.listeners {
-		if clientio.AddrPort(listener.Addr()).Port() == p.primaryPort {
+	p.listeners = slices.DeleteFunc(p.listeners, func(listener net.Listener) bool {
+		isPrimaryPort := clientio.AddrPort(listener.Addr()).Port() == p.primaryPort
+		if isPrimaryPort {
 			listener.Close() // no data is at stake
 		}
-	}
+		return isPrimaryPort
+	})
 }
 
 // closeListeners stops accepting clients.
-func (p *tlsProxy) closeListeners() { clientio.CloseListeners(p.listeners) }
+func (p *tlsProxy) closeListeners() {
+	clientio.CloseListeners(p.listeners)
+	p.listeners = nil
+}
 
 // close ends all connections after the loop has closed its side. Pending output has grace to be
 // sent.

@@ -138,6 +138,9 @@ func (f *findings) checkNode(n *surveyedNode) {
 	if limit := n.number("maxclients"); limit > 0 && 100*n.number("connected_clients") >= limit*nearLimit {
 		f.add(atRisk, n, "%s has %d clients, and accepts %d.", n, n.number("connected_clients"), limit)
 	}
+	if n.ready() && n.field("aof_last_write_status") == "err" {
+		f.add(degraded, n, "The disk of %s is nearly full, so it accepts only deletions. Delete keys or enlarge it.", n)
+	}
 	if n.field("rdb_last_bgsave_status") == "err" {
 		f.add(atRisk, n, "The last save of %s failed.", n)
 	}

@@ -94,6 +94,7 @@ func TestStatusFindsProblems(t *testing.T) {
 		{func(c fakeCluster) { c.set("c", "run_id:dd") }, degraded, "another node, dd, answers at c:1 and has 7 keys"},
 		{func(c fakeCluster) { c.set("b", "run_id:dd") }, down, `restore-cluster --slots "100-16383"`},
 		{func(c fakeCluster) { c.set("c", "ember_ready:0", "ember_not_ready_reason:why\x1b") }, degraded, "c:1 is not ready: why?."},
+		{func(c fakeCluster) { c.set("b", "aof_last_write_status:err") }, degraded, "The disk of b:1 is nearly full"},
 		{func(c fakeCluster) { c.set("a", "ember_in_sync_replicas:0") }, degraded, "No replica of a:1 is in sync"},
 		{func(c fakeCluster) {
 			c.set("b", "tls_certificate_status:expiring", "tls_certificate_expires_in_seconds:300000")

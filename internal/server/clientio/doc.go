@@ -5,4 +5,7 @@
 // thread. The net driver runs everywhere and has a goroutine for each connection. Both enforce
 // maxclients, the idle timeout, protected mode and the output buffer limits. Both apply
 // backpressure: they stop reading from a client that does not read its replies.
+//
+// PipeDriver wraps either, and does the same for the clients that other nodes relay. Those have no
+// socket in this process.
 package clientio

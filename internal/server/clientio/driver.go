@@ -15,6 +15,7 @@ import (
 // except Wake and Adopt.
 //
 // netDriver uses a goroutine for each socket, and epollDriver polls on the loop's thread.
+// PipeDriver adds clients without a socket to either.
 type Driver interface {
 	// Wait blocks until there are events, Wake is called or the clock reaches deadline. It returns
 	// the events since its last call, which are valid until its next call.
@@ -36,7 +37,9 @@ type Driver interface {
 	Adopt(socket int, from Origin)
 	// Abort is like Finish but discards the queued output.
 	Abort(client core.ClientID)
-	// Recall stops reading from a client, and lists it in Events.Closed after its last input.
+	// Recall stops reading from a client once its output is written, and lists it in Events.Closed
+	// after its last input. It cannot stop sooner, because some clients read nothing until they
+	// have written their whole pipeline.
 	Recall(client core.ClientID)
 	// Return passes a client of the current Events.Closed to its Origin.Return once its output is
 	// written, instead of closing it.
@@ -55,6 +58,11 @@ type Driver interface {
 	OpenSockets() int
 	// Shutdown stops listening, waits up to grace for queued output, and closes all clients.
 	Shutdown(grace time.Duration)
+
+	// reserve admits a client that the driver does not serve itself. It returns an unused ID and
+	// counts the client toward maxclients until unreserve, or else returns an error reply.
+	reserve(from *Origin) (client core.ClientID, refusal string)
+	unreserve(client core.ClientID, from *Origin)
 }
 
 // ReadSize limits one connection's input per iteration, in bytes, and so the delay that a long
@@ -85,7 +93,9 @@ type Events struct {
 	Opened  []core.ClientOpened
 	Drained []core.ClientID
 	Batch   core.ClientBatch
-	Closed  []core.ClientClosed
+	// Ended lists the clients whose input has ended. They stay open until Finish.
+	Ended  []core.ClientID
+	Closed []core.ClientClosed
 }
 
 // Origin describes a client's connection: its two addresses, or the path of a Unix socket.
@@ -97,9 +107,9 @@ type Origin struct {
 	// limits on clients (maxclients, timeout, client-output-buffer-limit) do not apply to them.
 	Trusted bool
 
-	// Return is set for a client of the primary port. The loop calls it to give the connection
-	// back, with its output written, when the client must move to another primary. It must not
-	// block.
+	// Return is set for a client of this node's primary port. The loop calls it to give the
+	// connection back, with its output written, when the client must move to another primary. It
+	// must not block.
 	Return func(socket net.Conn, session []byte)
 	// Relay and Session are as in core.ClientOpened.
 	Relay   uint64
@@ -110,7 +120,7 @@ type Origin struct {
 func (o *Origin) opened(client core.ClientID) core.ClientOpened {
 	event := core.ClientOpened{
 		Client: client, Remote: o.Remote, Local: o.Local, Path: o.Path, TLS: o.TLS, Trusted: o.Trusted,
-		PrimaryPort: o.Return != nil, Relay: o.Relay, Session: o.Session,
+		PrimaryPort: o.Return != nil || o.Relay != 0, Relay: o.Relay, Session: o.Session,
 	}
 	o.Session = ""
 	return event
@@ -134,7 +144,7 @@ func (o *Origin) String() string {
 
 func (r *Events) reset() {
 	r.Opened, r.Drained, r.Closed = r.Opened[:0], r.Drained[:0], r.Closed[:0]
-	r.Batch.Inputs = r.Batch.Inputs[:0]
+	r.Batch.Inputs, r.Ended = r.Batch.Inputs[:0], r.Ended[:0]
 }
 
 // Options configure a Driver.
@@ -161,6 +171,17 @@ type Options struct {
 	ReadSize func() ReadSize
 	// Clock is the node's monotonic clock.
 	Clock func() time.Duration
+}
+
+// iterationSpace is the total input after which an iteration reads no further connection.
+const iterationSpace = 192 << 10
+
+// readSize returns how much to read from one connection.
+func (o *Options) readSize() int {
+	if o.ReadSize == nil {
+		return int(UsualRead)
+	}
+	return int(o.ReadSize())
 }
 
 // DefaultThrottle lets a client read one large reply while the node produces the next.

@@ -140,8 +140,10 @@ func TestHalfClosedClientGetsItsReplies(t *testing.T) {
 				input = append(input, in.Bytes...)
 				h.sendBorrowed(in.Client, reply)
 			}
-			return slices.Contains(r.Closed, core.ClientClosed{Client: id})
+			return slices.Contains(r.Ended, id)
 		})
+		h.Finish(id)
+		h.Flush()
 		if string(input) != "input" {
 			t.Errorf("the input is %q", input)
 		}
@@ -174,7 +176,9 @@ func TestClientIDsAreReusedAfterClose(t *testing.T) {
 			t.Fatalf("two clients are both %d", a)
 		}
 		first.Close()
-		h.waitUntil(func(r *Events) bool { return slices.Contains(r.Closed, core.ClientClosed{Client: a}) })
+		h.waitUntil(func(r *Events) bool { return slices.Contains(r.Ended, a) })
+		h.Finish(a)
+		h.Flush()
 		third, c := h.connect()
 		if c != a {
 			t.Errorf("the third client is %d, not %d", c, a)

@@ -1,6 +1,7 @@
 package clientio
 
 import (
+	"fmt"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -12,8 +13,8 @@ import (
 //
 //	active ──► leaving ──► finishing ──► lingering ──► closed
 //
-// EOF, an error or the idle timeout makes it leaving until the end of the iteration. Finish makes
-// it finishing directly. It lingers once its output is written, and closes when the client does or
+// A failed write, a recall or the idle timeout makes it leaving until the end of the iteration.
+// Finish makes it finishing directly. EOF is only reported to the node. It lingers once its output is written, and closes when the client does or
 // after LingerTime. It skips lingering if the client is gone or lastReplyTimeout has passed.
 type epollConnection struct {
 	socket int
@@ -31,15 +32,15 @@ type epollConnection struct {
 	// active is the time of the last read or write. It is accurate only with an idle timeout.
 	active time.Duration
 
-	epollOutput
+	loopOutput
 
 	// These flags encode the state. While leaving, the close is being reported to the node. While
 	// finishing, the node is done with the connection. While lingering, the driver waits for the
 	// client to close.
 	leaving, finishing, lingering, closed bool
-	// recalled is set by Recall, and session by Return.
-	recalled bool
-	session  []byte
+	// recalled is set by Recall, stopped once that has ended the reading, and session by Return.
+	recalled, stopped bool
+	session           []byte
 	// until is the deadline for closing the connection, or 0 if there is none.
 	until time.Duration
 }
@@ -47,24 +48,42 @@ type epollConnection struct {
 // known reports whether the node still regards the connection as open.
 func (c *epollConnection) known() bool { return !c.finishing && !c.closed }
 
-// open assigns a client ID to a socket and reports it to the node.
-func (d *epollDriver) open(socket int, from Origin) error {
-	id := core.ClientID(len(d.connections))
-	if n := len(d.free); n > 0 {
-		id = d.free[n-1]
+// open assigns a client ID to a socket and reports it to the node. It returns an error reply if the
+// client is refused.
+func (d *epollDriver) open(socket int, from Origin) (refusal string) {
+	id, refusal := d.reserve(&from)
+	if refusal != "" {
+		return refusal
 	}
 	if err := d.poller.watchClient(socket, id); err != nil {
-		return err
-	}
-	if n := len(d.free); n > 0 {
-		d.free = d.free[:n-1]
-	} else {
-		d.connections = append(d.connections, nil)
+		d.unreserve(id, &from)
+		return fmt.Sprintf("-ERR %v\r\n", err)
 	}
 	d.connections[id] = &epollConnection{socket: socket, id: id, from: from, active: d.now}
-	d.connected += from.weight()
 	d.events.Opened = append(d.events.Opened, d.connections[id].from.opened(id))
-	return nil
+	return ""
+}
+
+func (d *epollDriver) reserve(from *Origin) (id core.ClientID, refusal string) {
+	if refusal = d.options.refusal(from, d.connected); refusal != "" {
+		if refusal == tooManyClients {
+			d.rejected++
+		}
+		return 0, refusal
+	}
+	d.connected += from.weight()
+	if n := len(d.free); n > 0 {
+		id = d.free[n-1]
+		d.free = d.free[:n-1]
+		return id, ""
+	}
+	d.connections = append(d.connections, nil)
+	return core.ClientID(len(d.connections) - 1), ""
+}
+
+func (d *epollDriver) unreserve(id core.ClientID, from *Origin) {
+	d.free = append(d.free, id)
+	d.connected -= from.weight()
 }
 
 // enqueue adds an open connection to the read queue.
@@ -77,10 +96,7 @@ func (d *epollDriver) enqueue(c *epollConnection) {
 
 // read reads once from each queued connection, until the iteration's buffer is full.
 func (d *epollDriver) read() {
-	used, most, waiting := 0, int(UsualRead), len(d.readQueue)
-	if d.options.ReadSize != nil {
-		most = int(d.options.ReadSize())
-	}
+	used, most, waiting := 0, d.options.readSize(), len(d.readQueue)
 	served := 0
 	for served < waiting && used <= iterationSpace {
 		c := d.readQueue[served]
@@ -95,7 +111,7 @@ func (d *epollDriver) read() {
 
 // readOne reads once from a connection and returns how many bytes of buffer it used.
 func (d *epollDriver) readOne(c *epollConnection, buffer []byte) int {
-	if c.closed || c.slowed || (c.finishing || c.recalled) && !c.lingering {
+	if c.closed || c.slowed || (c.finishing || c.stopped) && !c.lingering {
 		return 0 // afterOutput enqueues it again when it may read
 	}
 	n, state := receive(c.socket, buffer)
@@ -124,12 +140,15 @@ func (d *epollDriver) readOne(c *epollConnection, buffer []byte) int {
 
 // endInput handles EOF or a read error.
 func (d *epollDriver) endInput(c *epollConnection) {
-	c.ended = true
-	if c.lingering {
+	switch {
+	case c.lingering:
 		d.close(c)
-		return
+	case c.recalled:
+		d.leave(c)
+	case !c.ended:
+		d.events.Ended = append(d.events.Ended, c.id)
 	}
-	d.leave(c)
+	c.ended = true
 }
 
 // release closes a connection whose output is written. If the client may still be sending, it
@@ -154,7 +173,7 @@ func (d *epollDriver) release(c *epollConnection) {
 func (d *epollDriver) Recall(client core.ClientID) {
 	if c := d.connection(client); c != nil {
 		c.recalled = true
-		d.lost = append(d.lost, c)
+		d.touch(c)
 	}
 }
 
@@ -202,6 +221,5 @@ func (d *epollDriver) forget(c *epollConnection) {
 	c.drop()
 	c.count(&d.totalQueued, 0)
 	d.connections[c.id] = nil
-	d.free = append(d.free, c.id)
-	d.connected -= c.from.weight()
+	d.unreserve(c.id, &c.from)
 }

@@ -82,9 +82,6 @@ type adoptedSocket struct {
 	from   Origin
 }
 
-// iterationSpace is the total input after which an iteration reads no further connection.
-const iterationSpace = 192 << 10
-
 // newEpollDriver takes ownership of the listeners, even if it fails.
 func newEpollDriver(listeners []net.Listener, options Options, log *slog.Logger) (Driver, error) {
 	d := &epollDriver{options: options, log: log, space: make([]byte, iterationSpace+LongRead), nextCheck: core.Never}

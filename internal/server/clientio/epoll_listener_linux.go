@@ -135,16 +135,9 @@ func (d *epollDriver) accept(l *epollListener) {
 
 // admit opens a new connection, or sends it an error reply and closes it.
 func (d *epollDriver) admit(socket int, from Origin) {
-	refusal := d.options.refusal(&from, d.connected)
-	switch refusal {
-	case tooManyClients:
-		d.rejected++
-	case "":
-		err := d.open(socket, from)
-		if err == nil {
-			return
-		}
-		refusal = fmt.Sprintf("-ERR %v\r\n", err)
+	refusal := d.open(socket, from)
+	if refusal == "" {
+		return
 	}
 	// One line always fits into the buffer of a new socket.
 	transmit(socket, []byte(refusal))

@@ -2,61 +2,12 @@ package clientio
 
 import "github.com/ember-cluster/ember/core"
 
-// epollOutput is the pending output of one client.
-type epollOutput struct {
-	// dirty is set while the connection is in the driver's dirty list.
-	dirty bool
-	// borrowed is the output since the last Flush, if it came in one piece. It is the node's
-	// memory.
-	borrowed []byte
-	// kept is set if the node will not reuse borrowed.
-	kept bool
-	// queue holds all other unwritten output. Either borrowed or queue is empty.
-	queue outputQueue
-	// blocked is set while the socket is full.
-	blocked bool
-	// slowed is set while reading is paused for backpressure.
-	slowed bool
-	// broken is set once nothing more can be sent.
-	broken bool
-	// reportDrained is set if the node waits for the output to drain.
-	reportDrained bool
-	backlog
-}
-
 // Queued implements Driver.
 func (d *epollDriver) Queued(client core.ClientID) int {
 	if c := d.connection(client); c != nil {
 		return c.queued()
 	}
 	return 0
-}
-
-// add queues bytes. See Driver.Send for kept.
-func (o *epollOutput) add(bytes []byte, kept bool) {
-	if o.borrowed == nil && o.queue.size == 0 {
-		o.borrowed, o.kept = bytes, kept
-		return
-	}
-	o.retain()
-	o.queue.add(bytes, kept)
-}
-
-// retain moves the borrowed bytes into the queue.
-func (o *epollOutput) retain() {
-	if o.borrowed != nil {
-		o.queue.add(o.borrowed, o.kept)
-		o.borrowed = nil
-	}
-}
-
-// queued returns the number of unwritten bytes.
-func (o *epollOutput) queued() int { return len(o.borrowed) + o.queue.size }
-
-// drop discards the unwritten output.
-func (o *epollOutput) drop() {
-	o.borrowed = nil
-	o.queue.clear()
 }
 
 // Send implements Driver.
@@ -203,6 +154,10 @@ func (d *epollDriver) afterOutput(c *epollConnection) {
 	if c.reportDrained && !slow {
 		c.reportDrained = false
 		d.drained = append(d.drained, c)
+	}
+	if c.recalled && !c.stopped && (!c.blocked || c.ended) {
+		c.stopped = true
+		d.lost = append(d.lost, c)
 	}
 	if c.blocked {
 		if c.finishing && c.until == 0 {

@@ -14,8 +14,8 @@ import (
 //
 //	reading ──► finishing ──► released ──► closed
 //
-// EOF, an error, an exceeded limit or Finish makes it finishing. It is released once its output is
-// written, and the reader goroutine then closes it.
+// A failed write, a recall, an exceeded limit or Finish makes it finishing. EOF is only reported to
+// the node. It is released once its output is written, and the reader goroutine then closes it.
 type netConnection struct {
 	driver *netDriver
 	socket streamSocket
@@ -30,6 +30,8 @@ type netConnection struct {
 	// These flags encode the state. While leaving, the close is being reported to the node. While
 	// finishing, the node is done with the connection.
 	leaving, finishing, released bool
+	// recalled is set by Recall, and ended once the loop has seen the reader's end.
+	recalled, ended bool
 	// active is the time of the last read or write.
 	active time.Duration
 
@@ -170,14 +172,24 @@ func (c *netConnection) release(linger bool) {
 	close(c.done)
 }
 
-// Recall implements Driver. The reader reports its end after its last input.
+// Recall implements Driver.
 func (d *netDriver) Recall(client core.ClientID) {
 	if c := d.connections[client]; c != nil {
-		_ = c.socket.SetReadDeadline(time.Unix(1, 0)) // fails only if the reader has ended anyway
-		d.mutex.Lock()
-		defer d.mutex.Unlock()
-		c.stop()
+		c.recalled = true
+		d.touch(c)
 	}
+}
+
+// endRecalled stops the reader of a recalled client, which reports its end after its last input.
+func (d *netDriver) endRecalled(c *netConnection) {
+	if c.ended {
+		d.lost = append(d.lost, c)
+		return
+	}
+	_ = c.socket.SetReadDeadline(time.Unix(1, 0)) // fails only if the reader has ended anyway
+	d.mutex.Lock()
+	defer d.mutex.Unlock()
+	c.stop()
 }
 
 // Return implements Driver.

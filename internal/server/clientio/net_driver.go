@@ -237,10 +237,23 @@ func (d *netDriver) beginIteration() {
 		}
 	}
 	d.drained = d.drained[:0]
-	for _, c := range append(d.taken.ended, d.lost...) {
+	for _, c := range d.taken.ended {
+		d.endInput(c)
+	}
+	for _, c := range d.lost {
 		d.leave(c)
 	}
 	d.lost = d.lost[:0]
+}
+
+// endInput handles the end of a connection's reader.
+func (d *netDriver) endInput(c *netConnection) {
+	c.ended = true
+	if c.recalled {
+		d.leave(c)
+	} else if d.knows(c) {
+		d.events.Ended = append(d.events.Ended, c.id)
+	}
 }
 
 // knows reports whether the node still regards the connection as open.
@@ -255,16 +268,37 @@ func (d *netDriver) open(c *netConnection) {
 		d.socketClosed(c)
 		return
 	}
-	if len(d.free) == 0 {
-		d.free = append(d.free, core.ClientID(len(d.connections)))
-		d.connections = append(d.connections, nil)
-	}
-	c.id = d.free[len(d.free)-1]
-	d.free = d.free[:len(d.free)-1]
+	c.id = d.newID()
 	d.connections[c.id] = c
 	c.active = d.now
 	d.events.Opened = append(d.events.Opened, c.from.opened(c.id))
 	d.ended.Go(c.serve)
+}
+
+func (d *netDriver) newID() core.ClientID {
+	if len(d.free) == 0 {
+		d.free = append(d.free, core.ClientID(len(d.connections)))
+		d.connections = append(d.connections, nil)
+	}
+	id := d.free[len(d.free)-1]
+	d.free = d.free[:len(d.free)-1]
+	return id
+}
+
+func (d *netDriver) reserve(from *Origin) (id core.ClientID, refusal string) {
+	d.mutex.Lock()
+	defer d.mutex.Unlock()
+	if refusal = d.count(from); refusal != "" {
+		return 0, refusal
+	}
+	return d.newID(), ""
+}
+
+func (d *netDriver) unreserve(id core.ClientID, from *Origin) {
+	d.free = append(d.free, id)
+	d.mutex.Lock()
+	defer d.mutex.Unlock()
+	d.connected -= from.weight()
 }
 
 // leave reports a connection as closed. The node can still reply to it in this iteration.

@@ -92,11 +92,7 @@ func (d *netDriver) admit(socket streamSocket, from Origin) {
 		socket.Close()
 		return
 	}
-	refusal := d.options.refusal(&from, d.connected)
-	if refusal != "" {
-		if refusal == tooManyClients {
-			d.rejected++
-		}
+	if refusal := d.count(&from); refusal != "" {
 		// One line always fits into the buffer of a new socket.
 		_, _ = socket.Write([]byte(refusal))
 		socket.Close()
@@ -105,7 +101,18 @@ func (d *netDriver) admit(socket streamSocket, from Origin) {
 	if stream, ok := socket.(*net.TCPConn); ok {
 		_ = stream.SetKeepAliveConfig(KeepAliveConfig(d.options.KeepAlive)) // best effort
 	}
-	d.connected += from.weight()
 	d.arrived.opened = append(d.arrived.opened, c)
 	d.signalLoop()
+}
+
+// count counts a new client toward maxclients, or returns the error reply that refuses it. The
+// mutex must be held.
+func (d *netDriver) count(from *Origin) (refusal string) {
+	switch refusal = d.options.refusal(from, d.connected); refusal {
+	case "":
+		d.connected += from.weight()
+	case tooManyClients:
+		d.rejected++
+	}
+	return refusal
 }

@@ -244,6 +244,9 @@ func (d *netDriver) afterOutput(c *netConnection) {
 		c.reportDrained = false
 		d.drained = append(d.drained, c)
 	}
+	if c.recalled && !c.finishing && (!c.writing || c.ended) {
+		d.endRecalled(c)
+	}
 	if c.writing && !c.broken {
 		if c.finishing {
 			c.socket.SetWriteDeadline(time.Now().Add(lastReplyTimeout)) // the writer sees any error

@@ -33,6 +33,23 @@ func hasInput(fd uintptr) bool {
 	return err == nil && n > 0
 }
 
+// InputEnded reports whether the peer of a connection has closed its sending side, even if some of
+// its input is still unread.
+func InputEnded(connection syscall.Conn) (ended bool) {
+	raw, err := connection.SyscallConn()
+	if err != nil {
+		return true
+	}
+	err = raw.Control(func(fd uintptr) {
+		watched := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN | pollHangUp}}
+		for _, err := unix.Poll(watched, 0); err == unix.EINTR; {
+			_, err = unix.Poll(watched, 0)
+		}
+		ended = watched[0].Revents&(pollHangUp|unix.POLLHUP|unix.POLLERR) != 0
+	})
+	return ended || err != nil
+}
+
 // writeSocket writes as much as the socket accepts without blocking.
 func writeSocket(fd uintptr, p []byte) (int, socketState) {
 	for {

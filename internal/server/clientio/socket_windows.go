@@ -3,6 +3,7 @@ package clientio
 import (
 	"errors"
 	"net"
+	"syscall"
 )
 
 // The drivers need non-blocking sockets, which Go does not use on Windows. These functions are
@@ -14,6 +15,9 @@ func readSocket(uintptr, []byte) (int, socketState) { return 0, socketEnded }
 func writeSocket(uintptr, []byte) (int, socketState) { return 0, socketEnded }
 
 func hasInput(uintptr) bool { return false }
+
+// InputEnded always reports false on Windows.
+func InputEnded(syscall.Conn) bool { return false }
 
 // SocketPair always fails on Windows.
 func SocketPair() (inner *net.UnixConn, outer int, err error) { return nil, 0, errors.ErrUnsupported }

@@ -11,11 +11,13 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-// channel is one client's part of a link. It is an upstream on the client's node, and a downstream
-// on the primary. The link's mutex guards its fields.
+// channel is one client's part of a link. It is an upstream on the client's node, and carries a
+// guest on the primary. The link's mutex guards its fields.
 type channel struct {
 	link *Link
 	id   uint64
+	// guest is nil on the client's node.
+	guest *guest
 	// ready is closed when the peer has sent accept or begin, and gone when either side has closed
 	// the channel.
 	ready, gone chan struct{}
@@ -38,7 +40,7 @@ const maxIdleBuffer = 4 << 10
 
 // handle handles one frame, and reports whether it is valid.
 func (c *channel) handle(kind frameKind, payload []byte) bool {
-	defer c.changed.Broadcast()
+	defer c.onChanged()
 	inbound := c.link.inbound()
 	switch {
 	case kind == frameData && c.isReady && !c.ended && c.input.Len()+c.owed+len(payload) <= channelWindow:
@@ -62,6 +64,14 @@ func (c *channel) handle(kind frameKind, payload []byte) bool {
 	return true
 }
 
+// onChanged wakes the goroutines that wait for the channel, or advances its guest.
+func (c *channel) onChanged() {
+	c.changed.Broadcast()
+	if c.guest != nil {
+		c.guest.advance()
+	}
+}
+
 // sessionAllowance is by how much a session may exceed the query buffer limit. It is for the
 // client's scripts, and for the input that was in socket buffers.
 const sessionAllowance = 16 << 20
@@ -76,8 +86,15 @@ func (c *channel) extendSession(piece []byte) {
 	}
 	l.relay.host.Log.Warn("closing a client of the primary port: its session exceeds client-query-buffer-limit", "peer", l.remote.String())
 	c.session = nil
-	l.send(frameClose, c.id, nil)
-	c.forget()
+	c.close()
+}
+
+// close tells the peer to forget the channel, and forgets it.
+func (c *channel) close() {
+	if !c.closed {
+		c.link.send(frameClose, c.id, nil)
+		c.forget()
+	}
 }
 
 // forget removes the channel from its link. What has arrived can still be read.
@@ -85,7 +102,7 @@ func (c *channel) forget() {
 	c.closed = true
 	delete(c.link.channels, c.id)
 	close(c.gone)
-	c.changed.Broadcast()
+	c.onChanged()
 }
 
 // Read implements io.Reader.
@@ -101,14 +118,20 @@ func (c *channel) Read(p []byte) (int, error) {
 		}
 		c.changed.Wait()
 	}
-	n, _ := c.input.Read(p) // it is not empty
-	if c.input.Len() == 0 && n < maxIdleBuffer/2 && c.input.Cap() > maxIdleBuffer {
+	return copy(p, c.consume(len(p))), nil
+}
+
+// consume takes up to most bytes of input, which are valid until more arrive, and grants the credit
+// for them.
+func (c *channel) consume(most int) []byte {
+	input := c.input.Next(most)
+	if c.input.Len() == 0 && 0 < len(input) && len(input) < maxIdleBuffer/2 && c.input.Cap() > maxIdleBuffer {
 		c.input = bytes.Buffer{}
 	}
-	if c.owed += n; c.owed >= channelWindow/4 && !c.closed {
+	if c.owed += len(input); c.owed >= channelWindow/4 && !c.closed {
 		c.link.grant(c.id, &c.owed)
 	}
-	return n, nil
+	return input
 }
 
 // Write implements io.Writer.
@@ -119,14 +142,13 @@ func (c *channel) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// write sends data or a session in as many frames as it takes. A session needs no credit of the
-// channel, because its receiver must hold all of it anyway.
+// write sends data or a session, and waits for credit as necessary.
 func (c *channel) write(kind frameKind, p []byte) error {
 	l := c.link
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	for len(p) > 0 {
-		switch n := min(len(p), maxPayload); {
+		switch {
 		case c.closed:
 			return net.ErrClosed
 		case kind == frameData && c.credit == 0:
@@ -134,16 +156,30 @@ func (c *channel) write(kind frameKind, p []byte) error {
 		case l.credit <= 0:
 			l.credited.Wait()
 		default:
-			if kind == frameData {
-				n = min(n, c.credit)
-				c.credit -= n
-			}
-			l.credit -= headerSize + n
-			l.send(kind, c.id, p[:n])
-			p = p[n:]
+			p = p[c.put(kind, p):]
+			l.wakeWriter()
 		}
 	}
 	return nil
+}
+
+// put queues as much of p as the credit allows, and returns that amount. A session needs no credit
+// of the channel, because its receiver must hold all of it anyway.
+func (c *channel) put(kind frameKind, p []byte) (sent int) {
+	l := c.link
+	if kind == frameData {
+		p = p[:min(len(p), c.credit)]
+	}
+	for sent < len(p) && l.credit > 0 {
+		n := min(len(p)-sent, maxPayload)
+		l.queue(kind, c.id, p[sent:sent+n])
+		l.credit -= headerSize + n
+		sent += n
+	}
+	if kind == frameData {
+		c.credit -= sent
+	}
+	return sent
 }
 
 // CloseWrite makes the peer's Read return io.EOF.
@@ -156,19 +192,8 @@ func (c *channel) CloseWrite() error {
 func (c *channel) Close() error {
 	c.link.mutex.Lock()
 	defer c.link.mutex.Unlock()
-	if !c.closed {
-		c.link.send(frameClose, c.id, nil)
-		c.forget()
-	}
+	c.close()
 	return nil
-}
-
-// takeSession returns the session that has arrived.
-func (c *channel) takeSession() (session []byte) {
-	c.link.mutex.Lock()
-	defer c.link.mutex.Unlock()
-	session, c.session = c.session, nil
-	return session
 }
 
 // returned implements upstream.
@@ -189,15 +214,6 @@ func (c *channel) readSession() ([]byte, error) {
 		c.changed.Wait()
 	}
 	return c.session, nil
-}
-
-// interrupt implements downstream. The client's node answers with the end of its input.
-func (c *channel) interrupt() { c.link.signal(frameMoved, c.id) }
-
-// linger implements downstream. The client's node does the lingering.
-func (c *channel) linger() {
-	c.link.signal(frameEnd, c.id)
-	_ = c.Close()
 }
 
 // request is the payload of an open frame.

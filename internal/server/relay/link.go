@@ -45,9 +45,8 @@ const (
 	linkWindow = 1 << 20
 
 	heartbeatInterval = 250 * time.Millisecond
-	// formerPrimarySilence is how long a node that is no longer the primary may be silent. If it is
-	// alive, it returns its clients instead.
-	formerPrimarySilence = time.Second
+	// minSilence is the least that Limits.Silence counts as, so that a late heartbeat closes no link.
+	minSilence = 4 * heartbeatInterval
 )
 
 // Stream is a stream of the cluster bus. Any goroutine may call its methods, and they never block.
@@ -65,6 +64,8 @@ type Link struct {
 	peer netip.AddrPort
 	// remote is the address of the other end, for the log.
 	remote netip.AddrPort
+	// stream is set before the writer starts.
+	stream Stream
 	// wake tells the writer of new output, and failed is closed when the link has ended.
 	wake, failed chan struct{}
 	// checking is set while a call of checkSilence is queued.
@@ -78,10 +79,15 @@ type Link struct {
 	partial []byte
 	// silence is how long nothing has arrived, not counting the time for which the loop was busy.
 	silence time.Duration
+	starved starvedGuests
+
+	// sending keeps the batches in order, and guards batch. It is locked before mutex.
+	sending sync.Mutex
+	batch   []byte
 
 	// mutex guards the following fields and those of the channels.
 	mutex sync.Mutex
-	// output holds the frames that the writer has not taken.
+	// output holds the frames that flush has not taken.
 	output []byte
 	// credit is how many more bytes may be sent, and credited is signalled when it grows.
 	credit   int
@@ -93,8 +99,14 @@ type Link struct {
 	lastChannel uint64
 }
 
-// send queues a frame. The mutex must be held.
+// send queues a frame for the writer. The mutex must be held.
 func (l *Link) send(kind frameKind, channel uint64, payload []byte) {
+	l.queue(kind, channel, payload)
+	l.wakeWriter()
+}
+
+// queue is send for a caller that calls flush or wakeWriter itself.
+func (l *Link) queue(kind frameKind, channel uint64, payload []byte) {
 	if l.channels == nil {
 		return
 	}
@@ -102,6 +114,9 @@ func (l *Link) send(kind frameKind, channel uint64, payload []byte) {
 	l.output = binary.BigEndian.AppendUint64(l.output, channel)
 	l.output = binary.BigEndian.AppendUint32(l.output, uint32(len(payload)))
 	l.output = append(l.output, payload...)
+}
+
+func (l *Link) wakeWriter() {
 	select {
 	case l.wake <- struct{}{}:
 	default:
@@ -114,27 +129,35 @@ func (l *Link) grant(channel uint64, owed *int) {
 	*owed = 0
 }
 
-// write is the link's goroutine. It sends the frames of all channels together.
-func (l *Link) write(stream Stream) {
-	defer stream.Close()
+// write is the link's goroutine. It sends the heartbeats, also while the loop is in a long step,
+// and all frames but the replies to guests.
+func (l *Link) write() {
+	defer l.stream.Close()
 	heartbeats := time.NewTicker(heartbeatInterval)
 	defer heartbeats.Stop()
-	var batch []byte
 	for {
 		select {
 		case <-l.failed:
+			l.flush()
 			return
 		case <-heartbeats.C:
 			l.heartbeat()
 		case <-l.wake:
 			runtime.Gosched() // lets the other clients that are ready add their frames
-			l.mutex.Lock()
-			batch, l.output = l.output, batch[:0]
-			l.mutex.Unlock()
-			if len(batch) > 0 {
-				stream.Send(batch)
-			}
+			l.flush()
 		}
+	}
+}
+
+// flush sends the frames of all channels together.
+func (l *Link) flush() {
+	l.sending.Lock()
+	defer l.sending.Unlock()
+	l.mutex.Lock()
+	l.batch, l.output = l.output, l.batch[:0]
+	l.mutex.Unlock()
+	if len(l.batch) > 0 {
+		l.stream.Send(l.batch)
 	}
 }
 
@@ -153,21 +176,35 @@ func (l *Link) checkSilence() {
 	l.checking.Store(false)
 	l.silence += heartbeatInterval
 	now := l.relay.current()
-	toFormerPrimary := !l.inbound() && l.peer != now.route.Bus
-	if l.silence > max(now.limits.Wait, formerPrimarySilence) || toFormerPrimary && (l.unused() || l.silence > formerPrimarySilence) {
+	// Until a silent node's link is closed, its blocked clients pop elements that nobody receives.
+	// A former primary that is alive returns its clients instead.
+	limit := max(now.limits.Silence, minSilence)
+	toPrimary := l.outbound() && l.peer == now.route.Bus
+	if toPrimary {
+		limit = max(limit, now.limits.Outage)
+	}
+	needed := toPrimary || l.inbound() || l.inUse()
+	if l.silence > limit || !needed {
 		l.Fail()
 	}
 }
 
-func (l *Link) inbound() bool { return !l.peer.IsValid() }
+func (l *Link) inbound() bool  { return !l.peer.IsValid() }
+func (l *Link) outbound() bool { return l.peer.IsValid() }
 
-func (l *Link) unused() bool {
+func (l *Link) inUse() bool {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	return len(l.channels) == 0
+	return len(l.channels) > 0
 }
 
-// Fail ends the link and all its channels. Any goroutine may call it.
+func (l *Link) hasFailed() bool {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	return l.channels == nil
+}
+
+// Fail ends the link and all its channels. Only the loop may call it.
 func (l *Link) Fail() {
 	l.relay.forgetLink(l)
 	l.mutex.Lock()
@@ -185,10 +222,8 @@ func (l *Link) Fail() {
 
 // Receive handles the next bytes of the link's stream. Only the loop may call it.
 func (l *Link) Receive(data []byte) {
-	select {
-	case <-l.failed: // the stream is about to close
+	if l.hasFailed() { // the stream is about to close
 		return
-	default:
 	}
 	l.silence = 0
 	if err := l.parse(data); err != nil {
@@ -245,6 +280,7 @@ func (l *Link) handle(kind frameKind, id uint64, payload []byte) bool {
 	case kind < frameOpen || kind > frameDismiss || hasPayload != (len(payload) > 0):
 		return false
 	case kind == frameCredit && id == 0:
+		defer l.starved.resume()
 		l.credited.Broadcast()
 		return addCredit(&l.credit, payload, linkWindow)
 	case (kind == frameStopping || kind == frameDismiss) && inbound:
@@ -254,7 +290,7 @@ func (l *Link) handle(kind frameKind, id uint64, payload []byte) bool {
 		if err != nil || !inbound || id <= l.lastChannel {
 			return false
 		}
-		l.relay.receiveGuest(l.addChannel(id), request)
+		l.receiveGuest(id, request)
 	case c != nil:
 		return c.handle(kind, payload)
 	default: // this side has closed the channel

@@ -2,6 +2,7 @@ package relay
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"net"
 	"sync"
@@ -16,15 +17,6 @@ type Conn interface {
 	CloseWrite() error
 }
 
-// downstream is the side of a pump that faces the client.
-type downstream interface {
-	io.ReadWriteCloser
-	// interrupt makes Read end soon, without losing input.
-	interrupt()
-	// linger ends the output, and makes Read end once the client has had time to read it.
-	linger()
-}
-
 // upstream is the side of a pump that faces the primary.
 type upstream interface {
 	io.ReadWriteCloser
@@ -37,7 +29,7 @@ type upstream interface {
 
 // pump copies in both directions, and closes up at the end. It returns the client's session if the
 // primary has returned it, and otherwise nil.
-func pump(down downstream, up upstream) (session []byte) {
+func pump(down Conn, up upstream) (session []byte) {
 	var input sync.WaitGroup
 	defer input.Wait()
 	defer up.Close()
@@ -49,25 +41,21 @@ func pump(down downstream, up upstream) (session []byte) {
 	})
 	err := clientio.Copy(down, up)
 	if err == nil && up.returned() {
-		down.interrupt()
+		_ = down.SetReadDeadline(time.Unix(1, 0)) // ends the input without losing any
 		if session, err = up.readSession(); err == nil {
 			return session
 		}
 	}
 	if err == nil {
-		down.linger()
+		linger(down)
 	} else {
 		_ = down.Close()
 	}
 	return nil
 }
 
-// client is a downstream on the client's own connection.
-type client struct{ Conn }
-
-func (c client) interrupt() { _ = c.SetReadDeadline(time.Unix(1, 0)) }
-
-func (c client) linger() {
+// linger ends a client's output, and ends its input once it has had time to read that.
+func linger(c Conn) {
 	_ = c.CloseWrite() // on error, reading ends too
 	_ = c.SetReadDeadline(time.Now().Add(clientio.LingerTime))
 }
@@ -75,15 +63,24 @@ func (c client) linger() {
 // pair is an upstream to this node's driver, through a socket pair.
 type pair struct {
 	*net.UnixConn
+	// limit bounds the input that is added to a returned session.
+	limit int64
 
 	mutex sync.Mutex
-	// outer is the driver's end, once the driver has returned it with session.
-	outer   net.Conn
-	session []byte
-	closed  bool
+	// outer is the driver's end, once the driver has returned it.
+	outer  net.Conn
+	closed bool
+
+	// collecting waits for the goroutine that sets session and err.
+	collecting sync.WaitGroup
+	session    []byte
+	err        error
 }
 
-// onReturn is the pair's clientio.Origin.Return.
+var errSessionTooLarge = errors.New("the session exceeds client-query-buffer-limit")
+
+// onReturn is the pair's clientio.Origin.Return. It collects the rest of the input at once, because
+// the client may not read its last replies before it has written that.
 func (p *pair) onReturn(outer net.Conn, session []byte) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
@@ -91,7 +88,16 @@ func (p *pair) onReturn(outer net.Conn, session []byte) {
 		outer.Close()
 		return
 	}
-	p.outer, p.session = outer, session
+	p.outer = outer
+	p.collecting.Go(func() {
+		defer outer.Close()
+		whole := bytes.NewBuffer(session)
+		var n int64
+		if n, p.err = whole.ReadFrom(io.LimitReader(outer, p.limit)); n == p.limit {
+			p.err = errSessionTooLarge
+		}
+		p.session = whole.Bytes()
+	})
 }
 
 func (p *pair) returned() bool {
@@ -101,9 +107,8 @@ func (p *pair) returned() bool {
 }
 
 func (p *pair) readSession() ([]byte, error) {
-	session := bytes.NewBuffer(p.session)
-	_, err := session.ReadFrom(p.outer)
-	return session.Bytes(), err
+	p.collecting.Wait()
+	return p.session, p.err
 }
 
 // Close implements io.Closer.

@@ -4,6 +4,7 @@ import (
 	"io"
 	"log/slog"
 	"maps"
+	"math"
 	"net"
 	"net/netip"
 	"slices"
@@ -19,6 +20,8 @@ import (
 type Host struct {
 	// Adopt is clientio.Driver.Adopt.
 	Adopt func(socket int, from clientio.Origin)
+	// OpenPipe is clientio.PipeDriver.Open. It runs on the loop.
+	OpenPipe func(pipe clientio.Pipe, from clientio.Origin) (wake func())
 	// Post runs a task on the loop. It never blocks.
 	Post func(task func())
 	// Dial opens a stream for a link, and reports its input and its end to the link. It runs on the
@@ -27,7 +30,9 @@ type Host struct {
 	// PeerStopping reports that the node at the other end of a link is about to stop. now is as in
 	// core.RelayStopping. It runs on the loop.
 	PeerStopping func(link uint64, now bool)
-	Log          *slog.Logger
+	// Probed reports whether a new client would reach a primary. It runs on the loop.
+	Probed func(reachable bool)
+	Log    *slog.Logger
 }
 
 // Route says where the primary is: this node if Self is set, or else the one with the address Bus,
@@ -44,8 +49,13 @@ type Limits struct {
 	MaxClients int
 	// KeepAlive is tcp-keepalive.
 	KeepAlive time.Duration
-	// Wait is how long a client waits for a primary, and how long a link may be silent.
+	// Wait is how long a client waits for a primary.
 	Wait time.Duration
+	// Outage is how long a probe waits for one, and how long the primary may be silent. It exceeds
+	// the time of a failover.
+	Outage time.Duration
+	// Silence is how long any other node may be silent before its link is closed.
+	Silence time.Duration
 	// QueryBuffer is client-query-buffer-limit. It also limits the session of a client that moves.
 	QueryBuffer int64
 }
@@ -60,7 +70,7 @@ type Counters struct {
 }
 
 // Relay leads this node's clients to the primary, and serves those of other nodes, its guests,
-// while this node is the primary. Any goroutine may call its methods.
+// while this node is the primary. Any goroutine may call its methods, unless they say otherwise.
 type Relay struct {
 	Counters Counters
 
@@ -71,7 +81,6 @@ type Relay struct {
 	// dismissed is closed by Dismiss or Close, whichever comes first.
 	dismissed chan struct{}
 	dismiss   sync.Once
-	guests    atomic.Int64
 
 	// mutex guards the following fields. It may be locked while a link's is, but not the reverse.
 	mutex sync.Mutex
@@ -84,22 +93,22 @@ type Relay struct {
 	lastLink uint64
 }
 
-// state is what the loop has last told the relay.
+// state is what the relay knows of the primary, and its settings.
 type state struct {
 	route  Route
 	limits Limits
 	// outdated is closed when the route changes.
 	outdated chan struct{}
+	// down is set if the last probe has failed.
+	down bool
+	// cutOffAt is when a link to the primary last failed.
+	cutOffAt time.Time
 }
 
-// Error replies for clients that the relay refuses.
-const (
-	tooManyClients = "-ERR max number of clients reached\r\n"
-	noPrimary      = "-CLUSTERDOWN No primary can be reached\r\n"
-)
-
-// redialPause is the time between a link's failure and the next attempt at the same address.
-const redialPause = 100 * time.Millisecond
+// tooManyClients is the reply to a client for which the relay has no room. One that finds no
+// primary gets no reply: clients of a single server retry after a closed connection, but some exit
+// on an error that they do not know.
+const tooManyClients = "-ERR max number of clients reached\r\n"
 
 // New returns a relay that owns the listeners of the primary port.
 func New(listeners []net.Listener, host Host) *Relay {
@@ -110,7 +119,7 @@ func New(listeners []net.Listener, host Host) *Relay {
 }
 
 // Relisten closes the listeners, and accepts clients on the given ones instead. It must not run
-// concurrently with Start, Drain or Close.
+// concurrently with Start or Close.
 func (r *Relay) Relisten(listeners []net.Listener) {
 	clientio.CloseListeners(r.listeners)
 	r.listeners = listeners
@@ -138,12 +147,17 @@ func (r *Relay) Configure(limits Limits) {
 	r.state.limits = limits
 }
 
-// SetRoute says where the primary is now.
+// SetRoute says where the primary is now. Only the loop may call it.
 func (r *Relay) SetRoute(route Route) {
 	r.mutex.Lock()
-	defer r.mutex.Unlock()
 	close(r.state.outdated)
 	r.state.route, r.state.outdated = route, make(chan struct{})
+	r.mutex.Unlock()
+	if route.Self {
+		for _, l := range r.linksWhere((*Link).inbound) {
+			l.refuseWaiting()
+		}
+	}
 }
 
 func (r *Relay) current() state {
@@ -160,7 +174,9 @@ func (r *Relay) Clients() int {
 }
 
 // HasGuests reports whether clients of other nodes are connected to this one, or wait for it.
-func (r *Relay) HasGuests() bool { return r.guests.Load() > 0 }
+func (r *Relay) HasGuests() bool {
+	return slices.ContainsFunc(r.linksWhere((*Link).inbound), (*Link).inUse)
+}
 
 // Serve leads a new client to the primary. It returns when it has closed the connection or passed
 // it to the driver.
@@ -168,7 +184,7 @@ func (r *Relay) Serve(connection Conn, from clientio.Origin) { r.serve(connectio
 
 func (r *Relay) serve(connection Conn, from clientio.Origin, session []byte) {
 	defer connection.Close()
-	if refusal := r.track(connection); refusal != "" {
+	if refusal, ok := r.track(connection); !ok {
 		refuse(connection, refusal)
 		return
 	}
@@ -178,7 +194,7 @@ func (r *Relay) serve(connection Conn, from clientio.Origin, session []byte) {
 		if up == nil {
 			return
 		}
-		if session = pump(client{connection}, up); session == nil {
+		if session = pump(connection, up); session == nil {
 			return
 		}
 		r.Counters.Moves.Add(1)
@@ -188,27 +204,28 @@ func (r *Relay) serve(connection Conn, from clientio.Origin, session []byte) {
 	}
 }
 
-// refuse sends a client an error, and gives it time to read that.
+// refuse sends a client an error, if any, and gives it time to read its last replies.
 func refuse(connection Conn, reply string) {
 	_ = connection.SetWriteDeadline(time.Now().Add(clientio.LingerTime))
 	_, _ = io.WriteString(connection, reply) // the client is closed anyway
-	client{connection}.linger()
+	linger(connection)
 	_ = clientio.Copy(io.Discard, connection)
 }
 
-// track registers a client. It returns an error reply if there is no room, or the relay is closed.
-func (r *Relay) track(connection Conn) (refusal string) {
+// track registers a client. It fails if the relay is closed, or with an error reply if there is no
+// room.
+func (r *Relay) track(connection Conn) (refusal string, ok bool) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	switch {
 	case r.clients == nil:
-		return noPrimary
+		return "", false
 	case len(r.clients) >= r.state.limits.MaxClients:
-		return tooManyClients
+		return tooManyClients, false
 	}
 	r.clients[connection], r.used = struct{}{}, true
 	r.running.Add(1)
-	return ""
+	return "", true
 }
 
 func (r *Relay) untrack(connection Conn) {
@@ -216,57 +233,6 @@ func (r *Relay) untrack(connection Conn) {
 	defer r.mutex.Unlock()
 	delete(r.clients, connection)
 	r.running.Done()
-}
-
-// connect waits for the primary and opens a client there. It returns nil if it has passed the
-// client's socket to the driver, or has given up.
-func (r *Relay) connect(connection Conn, from clientio.Origin, session []byte) upstream {
-	timeout := time.NewTimer(r.current().limits.Wait)
-	defer timeout.Stop()
-	for timedOut := false; !timedOut && !r.isDismissed(); {
-		now := r.current()
-		if socket, plain := connection.(*net.TCPConn); now.route.Self && plain {
-			r.adopt(socket, from, session)
-			return nil
-		}
-		if now.route.Self {
-			return r.openPair(from, session)
-		}
-		var c *channel
-		var accepted, failed <-chan struct{}
-		if link := r.linkTo(now.route.Bus); link != nil {
-			c = link.open(request{cluster: now.route.Cluster, remote: from.Remote, local: from.Local, tls: from.TLS})
-			accepted, failed = c.ready, c.gone
-		}
-		select {
-		case <-accepted:
-			_ = c.write(frameSession, session) // the pump sees any error too
-			c.link.signal(frameBegin, c.id)
-			return c
-		case <-failed:
-			<-time.After(redialPause)
-		case <-now.outdated:
-		case <-r.dismissed:
-		case <-timeout.C:
-			timedOut = true
-			r.Counters.Timeouts.Add(1)
-			r.host.Log.Warn("closing a client of the primary port: no primary can be reached", "remote", from.String())
-		}
-		if c != nil {
-			_ = c.Close()
-		}
-	}
-	refuse(connection, noPrimary)
-	return nil
-}
-
-func (r *Relay) isDismissed() bool {
-	select {
-	case <-r.dismissed:
-		return true
-	default:
-		return false
-	}
 }
 
 // adopt passes a client's own socket to the driver.
@@ -285,53 +251,17 @@ func (r *Relay) adopt(connection *net.TCPConn, from clientio.Origin, session []b
 	r.host.Adopt(socket, adopted)
 }
 
-// openPair opens a client at the driver through a socket pair. It returns nil if it cannot.
+// openPair opens a TLS client at the driver through a socket pair. It returns nil if it cannot.
 func (r *Relay) openPair(from clientio.Origin, session []byte) upstream {
 	inner, outer, err := clientio.SocketPair()
 	if err != nil {
 		r.host.Log.Warn("cannot accept a client", "error", err)
 		return nil
 	}
-	p := &pair{UnixConn: inner}
+	p := &pair{UnixConn: inner, limit: min(r.current().limits.QueryBuffer, math.MaxInt64-sessionAllowance) + sessionAllowance}
 	from.Session, from.Return = string(session), p.onReturn
 	r.host.Adopt(outer, from)
 	return p
-}
-
-// receiveGuest starts serving a client of another node.
-func (r *Relay) receiveGuest(c *channel, from request) {
-	r.guests.Add(1)
-	r.running.Go(func() {
-		defer r.guests.Add(-1)
-		defer c.Close()
-		r.serveGuest(c, from)
-	})
-}
-
-func (r *Relay) serveGuest(c *channel, from request) {
-	// The client's node may have learnt of this primary before it serves. That node sets the
-	// timeout.
-	for now := r.current(); !now.route.Self || now.route.Cluster != from.cluster; now = r.current() {
-		select {
-		case <-now.outdated:
-		case <-c.gone:
-			return
-		}
-	}
-	c.link.signal(frameAccept, c.id)
-	select {
-	case <-c.ready:
-	case <-c.gone:
-		return
-	}
-	up := r.openPair(clientio.Origin{Remote: from.remote, Local: from.local, TLS: from.tls, Relay: c.link.number}, c.takeSession())
-	if up == nil {
-		return
-	}
-	if session := pump(c, up); session != nil && c.write(frameSession, session) == nil {
-		c.link.signal(frameEnd, c.id)
-		<-c.gone // the node must not exit before the session has arrived
-	}
 }
 
 // linkTo returns the link to an address, which it dials if necessary. It returns nil if the address
@@ -348,8 +278,8 @@ func (r *Relay) linkTo(peer netip.AddrPort) *Link {
 	l := r.addLink()
 	l.peer, l.remote, l.output = peer, peer, []byte(greeting)
 	r.host.Post(func() {
-		stream := r.host.Dial(peer, l)
-		r.running.Go(func() { l.write(stream) })
+		l.stream = r.host.Dial(peer, l)
+		r.running.Go(l.write)
 	})
 	return l
 }
@@ -359,8 +289,8 @@ func (r *Relay) Accept(stream Stream, from netip.AddrPort) *Link {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	l := r.addLink()
-	l.remote, l.expected = from, greeting
-	r.running.Go(func() { l.write(stream) })
+	l.stream, l.remote, l.expected = stream, from, greeting
+	r.running.Go(l.write)
 	return l
 }
 
@@ -380,13 +310,15 @@ func (r *Relay) forgetLink(l *Link) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	r.links = slices.DeleteFunc(r.links, func(other *Link) bool { return other == l })
+	if l.outbound() && l.peer == r.state.route.Bus {
+		r.state.cutOffAt = time.Now()
+	}
 }
 
-// Drain stops accepting clients, and tells the primary that this node is about to stop. It reports
-// whether the node has had any client.
+// Drain tells the primary that this node is about to stop. It reports whether the node has had any
+// client.
 func (r *Relay) Drain() (used bool) {
-	clientio.CloseListeners(r.listeners)
-	for _, l := range r.outboundLinks() {
+	for _, l := range r.linksWhere((*Link).outbound) {
 		l.signal(frameStopping, 0)
 	}
 	r.mutex.Lock()
@@ -398,20 +330,20 @@ func (r *Relay) Drain() (used bool) {
 // once they have their replies.
 func (r *Relay) Dismiss() {
 	r.dismiss.Do(func() { close(r.dismissed) })
-	for _, l := range r.outboundLinks() {
+	for _, l := range r.linksWhere((*Link).outbound) {
 		l.signal(frameDismiss, 0)
 	}
 }
 
 // Relays reports whether another node may still send a reply to a client of this one.
 func (r *Relay) Relays() bool {
-	return slices.ContainsFunc(r.outboundLinks(), func(l *Link) bool { return !l.unused() })
+	return slices.ContainsFunc(r.linksWhere((*Link).outbound), (*Link).inUse)
 }
 
-func (r *Relay) outboundLinks() []*Link {
+func (r *Relay) linksWhere(wanted func(*Link) bool) []*Link {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	return slices.DeleteFunc(slices.Clone(r.links), (*Link).inbound)
+	return slices.DeleteFunc(slices.Clone(r.links), func(l *Link) bool { return !wanted(l) })
 }
 
 // Close ends all connections, after the loop and the driver have ended. The output that has reached

@@ -1,0 +1,8 @@
+//go:build unix && !linux
+
+package clientio
+
+import "golang.org/x/sys/unix"
+
+// pollHangUp is the event of poll(2) for a peer that has closed its sending side.
+const pollHangUp = unix.POLLHUP
