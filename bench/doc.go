@@ -30,7 +30,7 @@
 //	durability   the cost of persistence, and the time to restart
 //	migration    the speed of slot migration and its impact on clients; needs redis-cli
 //	replication  the cost of a replica, the speed of a full sync, and the failover time
-//	relay        embernode only: the CPU time that the primary port and TLS between nodes cost
+//	relay        embernode only: the CPU time and latency that the primary port and TLS between nodes cost
 //	soak         disk, memory and restarts of a primary and a replica under steady overwrites
 //
 // The number of keys derives from --keys: cached uses a hundredth of it, collector five times it,

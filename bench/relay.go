@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/ember-cluster/ember/bench/load"
 	"github.com/ember-cluster/ember/bench/server"
@@ -13,11 +14,25 @@ import (
 type way struct {
 	name string
 	contender
+	primary *server.Server
+}
+
+// run is contender.run, and also returns the primary's own CPU time per request.
+func (w way) run(ctx context.Context, l load.Load) (sample load.Sample, primary time.Duration, err error) {
+	before, err := w.primary.ProcessorTime()
+	if err != nil {
+		return sample, 0, err
+	}
+	if sample, err = w.contender.run(ctx, l); err != nil {
+		return sample, 0, w.nodes[0].Explain(err)
+	}
+	after, err := w.primary.ProcessorTime()
+	return sample, (after - before) / time.Duration(max(sample.Requests, 1)), err
 }
 
 // wayThrough returns the way through one of the ports of a shard's nodes.
 func wayThrough(name string, ports []*server.Server, node int) way {
-	return way{name, contender{nodes: slices.Concat(ports[node:], ports[:node])}}
+	return way{name, contender{nodes: slices.Concat(ports[node:], ports[:node])}, ports[0]}
 }
 
 // relay measures what the primary port and TLS between nodes cost. Its shares are relative to the
@@ -51,34 +66,65 @@ func (b *bench) relay(ctx context.Context) ([]row, error) {
 		}
 	}
 	var rows []row
+	alone := load.Benchmark{Command: []string{"get"}, Connections: 1, Pipeline: 1, Keys: b.keys, Requests: max(b.requests/4, 1)}
 	for _, t := range []trial{
 		{"GET P=1", b.closedLoop(b.keys, 1, "get")}, {"SET P=1", b.closedLoop(b.keys, 1, "set")},
 		{"GET P=16", b.closedLoop(b.keys, 16, "get")}, {"SET P=16", b.closedLoop(b.keys, 16, "set")},
+		{testOneConnection, alone},
 	} {
 		fmt.Fprintln(b.log, t.test)
-		samples := make([][]load.Sample, len(ways))
-		for range b.repeats {
-			for i, w := range ways {
-				sample, err := w.run(ctx, t.load)
-				if err != nil {
-					return nil, w.nodes[0].Explain(err)
-				}
-				samples[i] = append(samples[i], sample)
-			}
+		costs, err := b.measureWays(ctx, ways, t.load)
+		if err != nil {
+			return nil, err
 		}
-		costs := pick(samples, func(s load.Sample) float64 { return microseconds(s.Processor) })
-		add := func(w way, f figure, values []float64) {
-			columns := make([][]float64, len(b.servers))
-			columns[column] = values
-			rows = append(rows, newRow(t.test+", "+w.name, f, columns))
-		}
-		add(ways[0], processor, costs[0])
-		for i := 1; i < len(ways); i++ {
-			for round, direct := range costs[0] {
-				costs[i][round] = ratio(costs[i][round], direct)
+		for i, w := range ways {
+			add := func(f figure, values []float64) {
+				columns := make([][]float64, len(b.servers))
+				columns[column] = values
+				rows = append(rows, newRow(t.test+", "+w.name, f, columns))
 			}
-			add(ways[i], processorShare, costs[i])
+			if i == 0 {
+				add(processor, costs[0].total)
+			} else {
+				add(processorShare, ratios(costs[i].total, costs[0].total))
+				add(primaryShare, ratios(costs[i].primary, costs[0].primary))
+			}
+			if t.test == testOneConnection {
+				add(roundTrip, costs[i].latency)
+			}
 		}
 	}
 	return rows, nil
+}
+
+// testOneConnection shows the latency of the hop, because its requests never wait for others.
+const testOneConnection = "GET on one connection"
+
+// wayCosts has the figures of each round for one way, in microseconds per request.
+type wayCosts struct{ total, primary, latency []float64 }
+
+// measureWays runs a load through one way after the other in each round.
+func (b *bench) measureWays(ctx context.Context, ways []way, l load.Load) ([]wayCosts, error) {
+	costs := make([]wayCosts, len(ways))
+	for range b.repeats {
+		for i, w := range ways {
+			sample, primary, err := w.run(ctx, l)
+			if err != nil {
+				return nil, err
+			}
+			c := &costs[i]
+			c.total = append(c.total, microseconds(sample.Processor))
+			c.primary = append(c.primary, microseconds(primary))
+			c.latency = append(c.latency, microseconds(sample.P50))
+		}
+	}
+	return costs, nil
+}
+
+// ratios divides the figure of each round by that of the direct way in the same round.
+func ratios(figures, direct []float64) (shares []float64) {
+	for round := range figures {
+		shares = append(shares, ratio(figures[round], direct[round]))
+	}
+	return shares
 }

@@ -20,6 +20,8 @@ const (
 	rateShare         figure = "requests/s, share"
 	p99Share          figure = "p99, share"
 	processorShare    figure = "server CPU, share"
+	primaryShare      figure = "primary's CPU, share"
+	roundTrip         figure = "p50 µs"
 	memoryShare       figure = "memory, share"
 	startTime         figure = "seconds"
 	moveRate          figure = "keys/s"
