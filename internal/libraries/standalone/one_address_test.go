@@ -19,8 +19,8 @@ type balancer struct {
 	address string
 	nodes   []string
 	next    atomic.Uint32
-	// readOnly is set once a node has replied READONLY.
-	readOnly atomic.Bool
+	// refused is set once a node has replied READONLY or CLUSTERDOWN.
+	refused atomic.Bool
 }
 
 func balance(t *testing.T, nodes []string) *balancer {
@@ -61,8 +61,8 @@ func (b *balancer) serve(client net.Conn) {
 
 // Write inspects replies.
 func (b *balancer) Write(replies []byte) (int, error) {
-	if bytes.Contains(replies, []byte("READONLY You")) {
-		b.readOnly.Store(true)
+	if bytes.Contains(replies, []byte("READONLY You")) || bytes.Contains(replies, []byte("-CLUSTERDOWN")) {
+		b.refused.Store(true)
 	}
 	return len(replies), nil
 }
@@ -84,6 +84,9 @@ func (p *producer) jobs() []string {
 func (j *jobSystem) awaitJobs(t *testing.T) (missing []string) {
 	earlier := j.producer.jobs()
 	await(t, "the jobs of "+j.name, func() bool {
+		if j.worker.exited.Load() {
+			t.Fatal("the worker of", j.name, "has exited")
+		}
 		jobs, done := j.producer.jobs(), j.worker.jobs()
 		later := jobs[min(len(earlier)+25, len(jobs)):]
 		return slices.ContainsFunc(later, func(job string) bool { return slices.Contains(done, job) })
@@ -92,7 +95,8 @@ func (j *jobSystem) awaitJobs(t *testing.T) (missing []string) {
 	return slices.DeleteFunc(earlier, func(job string) bool { return slices.Contains(done, job) })
 }
 
-// Job systems with one plain URL keep working while the primary is stopped, and then killed.
+// Job systems with one plain URL keep working while a replica is frozen, while one is cut off, and
+// while the primary is stopped and killed.
 func TestOneAddress(t *testing.T) {
 	s := start(t)
 	b := balance(t, s.primaryPorts)
@@ -116,6 +120,11 @@ func TestOneAddress(t *testing.T) {
 		}
 	}
 	check("at first", 0)
+	s.freezeReplica(t)
+	check("after a replica was frozen", 2)
+	heal := s.cutOffReplica(t)
+	check("while a replica is cut off", 4)
+	heal()
 	for i, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
 		primary := slices.Index(s.addresses, s.primary(t))
 		old := s.processes[primary]
@@ -125,11 +134,11 @@ func TestOneAddress(t *testing.T) {
 		if err := old.Wait(); err != nil && signal == syscall.SIGTERM {
 			t.Error("the primary has ended with", err)
 		}
-		check("after the primary was "+signal.String(), 2*(i+1))
+		check("after the primary was "+signal.String(), 6+2*i)
 		s.processes[primary] = launch(t, exec.Command(old.Path, old.Args[1:]...))
 		s.awaitReplicas(t)
 	}
-	if b.readOnly.Load() {
-		t.Error("a client got READONLY")
+	if b.refused.Load() {
+		t.Error("a client got READONLY or CLUSTERDOWN")
 	}
 }

@@ -2,9 +2,10 @@
 // The section standalone of .ci/run installs them and sets these variables:
 //
 //	EMBERNODE         the server program
-//	EMBER_PORT        the first of nine free ports
 //	EMBER_PYTHON      a Python with Celery, Django and redis-py
 //	EMBER_JAVASCRIPT  a copy of ../javascript in which "npm ci" has run
+//
+// The tests run in a network namespace of their own, so they need unshare, ip and nft.
 package standalone
 
 import (
@@ -18,6 +19,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -26,6 +29,21 @@ import (
 )
 
 const timeout = time.Minute
+
+// TestMain starts the tests again in a network namespace, in which they may filter packets.
+func TestMain(m *testing.M) {
+	const inside = "EMBER_IN_NAMESPACE"
+	if os.Getenv(inside) != "" {
+		os.Exit(m.Run())
+	}
+	words := []string{"unshare", "--user", "--map-root-user", "--net", "sh", "-c", `ip link set lo up && exec "$0" "$@"`}
+	path, err := exec.LookPath(words[0])
+	if err == nil {
+		err = syscall.Exec(path, append(words, os.Args...), append(os.Environ(), inside+"=1"))
+	}
+	fmt.Fprintln(os.Stderr, "cannot enter a network namespace:", err)
+	os.Exit(1)
+}
 
 func variable(t *testing.T, name string) string {
 	t.Helper()
@@ -46,6 +64,9 @@ func await(t *testing.T, what string, condition func() bool) {
 	}
 }
 
+// hosts are the addresses of the nodes. Clients connect from 127.0.0.1.
+var hosts = []string{"127.0.1.1", "127.0.1.2", "127.0.1.3"}
+
 // server is a primary with two replicas.
 type server struct {
 	// addresses has the client ports, sentinels the Sentinel ports, and primaryPorts the rest.
@@ -55,18 +76,16 @@ type server struct {
 
 // start starts three nodes as docs/standalone.md does, and waits until the replicas are in sync.
 func start(t *testing.T) *server {
-	first, _ := strconv.Atoi(variable(t, "EMBER_PORT"))
 	s := &server{}
 	logging.Disable() // go-redis logs every attempt to find the primary
-	for i := range 3 {
-		s.addresses = append(s.addresses, fmt.Sprint("127.0.0.1:", first+i))
-		s.sentinels = append(s.sentinels, fmt.Sprint("127.0.0.1:", first+3+i))
-		s.primaryPorts = append(s.primaryPorts, fmt.Sprint("127.0.0.1:", first+6+i))
+	for _, host := range hosts {
+		s.addresses = append(s.addresses, host+":6379")
+		s.sentinels = append(s.sentinels, host+":26379")
+		s.primaryPorts = append(s.primaryPorts, host+":6380")
 	}
-	for i := range 3 {
-		node := exec.Command(variable(t, "EMBERNODE"), "--standalone", "--bind", "127.0.0.1", "--dir", t.TempDir(), "--loglevel", "warning",
-			"--port", strconv.Itoa(first+i), "--sentinel-port", strconv.Itoa(first+3+i), "--primary-port", strconv.Itoa(first+6+i),
-			"--seed-peers", strings.Join(s.addresses, ","))
+	for _, host := range hosts {
+		node := exec.Command(variable(t, "EMBERNODE"), "--standalone", "--bind", host, "--dir", t.TempDir(), "--loglevel", "warning",
+			"--port", "6379", "--sentinel-port", "26379", "--primary-port", "6380", "--seed-peers", strings.Join(s.addresses, ","))
 		s.processes = append(s.processes, launch(t, node))
 	}
 	s.awaitReplicas(t)
@@ -110,7 +129,7 @@ func (s *server) primary(t *testing.T) string {
 
 // program returns the command that runs one of the programs in this directory.
 func program(t *testing.T, name string, args ...string) *exec.Cmd {
-	ctx, cancel := context.WithTimeout(t.Context(), 2*timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*timeout)
 	t.Cleanup(cancel)
 	words := []string{"ruby", "sidekiq_jobs.rb", name}
 	switch name {
@@ -139,6 +158,8 @@ func TestDefaultSettings(t *testing.T) {
 type producer struct {
 	mutex        sync.Mutex
 	acknowledged []string
+	// exited is set once the client's program has ended.
+	exited atomic.Bool
 	// stop ends the client and waits for it.
 	stop func()
 }
@@ -190,6 +211,7 @@ func produceIn(t *testing.T, command *exec.Cmd) *producer {
 		for lines := bufio.NewScanner(output); lines.Scan(); {
 			p.add(lines.Text())
 		}
+		p.exited.Store(true)
 	})
 	return p
 }
