@@ -37,10 +37,13 @@ func TestPausedCommandEndsWithItsInput(t *testing.T) {
 func TestHalfClosedClientDoesNotWaitForEver(t *testing.T) {
 	s := newSentinelShard(t)
 	c := s.connect(s.primary, ClientOpened{})
-	c.expect("INCR n, WAIT 5 0", "")
+	s.cut[s.primary] = true
+	c.expect("INCR n", "")
 	c.endInput()
-	s.run(4 * time.Second)
-	if c.expect("", ":1"); !c.closed() {
-		t.Error("the client stays open")
+	s.run(2900 * time.Millisecond)
+	early := c.closed()
+	s.run(200 * time.Millisecond)
+	if c.expect("", ""); early || !c.closed() {
+		t.Errorf("closed before 3 s: %v, and after: %v", early, c.closed())
 	}
 }

@@ -229,8 +229,8 @@ func (w *sessionWorkload) recovered() error {
 	return nil
 }
 
-// A client of the primary port keeps its state or is closed. It gets no error reply, and each of its
-// commands takes effect at most once.
+// A client of the primary port keeps its state or is closed. It gets no error reply, and each of
+// its commands takes effect at most once.
 func TestSimulatedPrimaryPort(t *testing.T) {
 	c, hosts := standaloneHosts(command)
 	w := &sessionWorkload{workload: newWorkload(c), t: t}

@@ -45,7 +45,8 @@ const (
 	linkWindow = 1 << 20
 
 	heartbeatInterval = 250 * time.Millisecond
-	// minSilence is the least that Limits.Silence counts as, so that a late heartbeat closes no link.
+	// minSilence is the least that Limits.Silence counts as, so that a late heartbeat closes no
+	// link.
 	minSilence = 4 * heartbeatInterval
 )
 

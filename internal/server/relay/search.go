@@ -15,7 +15,8 @@ const (
 	redialPause = 100 * time.Millisecond
 	// probeInterval is the time between two probes that succeed.
 	probeInterval = 500 * time.Millisecond
-	// promptTime is how long the primary may take to accept a client that does not count as delayed.
+	// promptTime is how long the primary may take to accept a client that does not count as
+	// delayed.
 	promptTime = time.Second
 )
 
