@@ -123,6 +123,32 @@ func TestOldCopyIsReleasedOnceTheNewOneIsSynced(t *testing.T) {
 	s.expectReturn(1, 0, 0)
 }
 
+// Another program has taken so much of a replica's disk that no rewrite fits beside its log.
+func TestReplicaWithoutRoomForARewriteGetsANewLog(t *testing.T) {
+	for free, wantsNewLog := range map[int64]bool{40 << 10: true, 1 << 20: false} {
+		g := newReplicatedGroup(t, everySecondSync)
+		for range 10 {
+			g.must(0, "FLUSHALL", replyOK)
+			g.write(0, 50, 1000)
+		}
+		replica := g.nodes[1]
+		records := uint64(len(replica.data))
+		replica.step(&DiskMeasured{Free: free, Total: 1 << 20, WasReached: true})
+		for range 150 {
+			g.advance(100 * time.Millisecond)
+		}
+		if released := replica.dataReleased >= records; released != wantsNewLog {
+			t.Fatalf("with %d bytes free, the records before %d of %d are released", free, replica.dataReleased, records)
+		}
+		replica.step(&DiskMeasured{Free: free + 450<<10, Total: 1 << 20})
+		g.awaitInSync(2)
+		g.expectSameData()
+		if replica.node.DiskReserveReached() {
+			t.Errorf("with %d bytes free, the replica stays at its reserve", free)
+		}
+	}
+}
+
 func TestOldCopyGivesWayOnAFullDisk(t *testing.T) {
 	s := newInterruptedFullSync(t)
 	replica := s.nodes[1]

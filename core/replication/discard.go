@@ -1,5 +1,10 @@
 package replication
 
+import (
+	"math"
+	"time"
+)
+
 // A full sync erases the replica's data. That is harmless if the primary has every committed entry
 // that the replica has, which may be untrue after an unclean takeover or the loss of a log. So the
 // replica first lets its node save the data (Start.MayDiscard), unless the primary says that it has
@@ -55,4 +60,42 @@ func (m *Machine) mayDiscard(syncID uint64) bool {
 		return true
 	}
 	return m.start.MayDiscard == nil || m.start.MayDiscard()
+}
+
+// unknownFullSync names no full sync. A primary takes an answer with it for that of a replica with
+// a part of some full sync, so it removes the replica from the in-sync set and sends it all data.
+const unknownFullSync = math.MaxUint64
+
+// askLeases is how long a replica wants a full sync before it asks, for each place that it has
+// among the replicas. Those that begin to want one together thus take turns.
+const askLeases = 10
+
+// AskForFullSync makes a replica ask for a full sync, which it has wanted for the given time. It
+// reports whether it has asked. It does not while the shard needs it to accept writes, or while
+// another live replica is out of sync. The primary begins the full sync as it does any other, so R7
+// holds.
+func (m *Machine) AskForFullSync(wanted time.Duration) bool {
+	r := &m.replica
+	if !m.Hears() || m.incomplete || r.asksForFullSync {
+		return false
+	}
+	if m.inSync() && len(m.shard.InSync) <= max(m.options.Minimum, m.required) {
+		return false
+	}
+	delay := askLeases * m.options.Lease
+	for _, id := range m.shard.Members {
+		if _, inSync := m.shard.InSyncReplica(id); m.inSync() && !inSync && !m.hasFailed(id) {
+			return false
+		}
+		if id != m.shard.Primary && id.Compare(m.start.Self) < 0 {
+			delay += askLeases * m.options.Lease
+		}
+	}
+	if wanted < delay {
+		return false
+	}
+	r.asksForFullSync = true
+	r.ackDue = true
+	m.moves++ // the primary forgets an earlier full sync
+	return true
 }

@@ -143,8 +143,8 @@ type Machine struct {
 	withholds bool
 	// deferring is set while a replica must leave its data unchanged. See DeferApply.
 	deferring bool
-	// moves counts this boot's changes of shard. Each discards the data, so the primary must forget
-	// its progress for this node.
+	// moves counts this boot's changes of shard and requests for a full sync. Each discards the
+	// data, so the primary must forget its progress for this node.
 	moves uint64
 	// primary is the primary's state, or nil if the node is a replica.
 	primary *primaryState

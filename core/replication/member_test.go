@@ -279,7 +279,11 @@ func (p *member) Handle(e sim.Event) {
 	case sim.EventTimer:
 		p.timer(e.Token)
 	case sim.EventInput:
-		if successor := memberID(int(e.Args[0][0] - '0')); p.machine.HandOver(successor) == nil {
+		if e.Args[0] == "ask" {
+			if p.machine.AskForFullSync(time.Hour) {
+				p.world.asked++
+			}
+		} else if successor := memberID(int(e.Args[0][0] - '0')); p.machine.HandOver(successor) == nil {
 			p.world.handovers++
 		}
 	}

@@ -58,7 +58,7 @@ type message struct {
 	last bool
 	// since is the sender's Start.Since.
 	since uint64
-	// moves counts the replica's changes of shard in this boot.
+	// moves counts the replica's changes of shard and requests for a full sync in this boot.
 	moves uint64
 	// matched is set if the replica's log matches the primary's.
 	matched bool

@@ -25,6 +25,8 @@ type replica struct {
 	// syncID identifies this epoch's latest full sync, or is 0. pages counts the pages received,
 	// and ackedPages those acknowledged.
 	syncID, pages, ackedPages uint64
+	// asksForFullSync is set from AskForFullSync until a first page is loaded.
+	asksForFullSync bool
 	// syncWanted is the entry that the primary has asked the replica to sync, or 0 once that is
 	// done.
 	syncWanted uint64
@@ -178,6 +180,7 @@ func (m *Machine) loadPage(message *message) {
 		m.applied = message.after
 		m.log.reset(message.after)
 		r.syncID = message.syncID
+		r.asksForFullSync = false
 		r.pages = 0
 		r.ackedPages = 0
 		r.matched = true
@@ -291,6 +294,9 @@ func (m *Machine) answer() {
 	// the set as soon as its log matched.
 	if m.lastPageHeld && r.syncID == 0 && !m.inSync() {
 		answer.matched = false
+	}
+	if r.asksForFullSync {
+		answer.syncID = unknownFullSync
 	}
 	if !m.incomplete {
 		answer.applied = m.visible()

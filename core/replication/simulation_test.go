@@ -35,7 +35,7 @@ type simulation struct {
 }
 
 // tally counts events.
-type tally struct{ answered, promotions, copies, handovers, rejoined int }
+type tally struct{ answered, promotions, copies, handovers, rejoined, asked int }
 
 func (t *tally) add(other *tally) {
 	t.answered += other.answered
@@ -43,6 +43,7 @@ func (t *tally) add(other *tally) {
 	t.copies += other.copies
 	t.handovers += other.handovers
 	t.rejoined += other.rejoined
+	t.asked += other.asked
 }
 
 var (
@@ -203,6 +204,9 @@ func draw(seed uint64, b bugs) (*simulation, sim.Plan) {
 			sim.Input{At: at, Host: "council", Args: []string{[]string{"detach", "bump-epoch"}[source.IntN(2)], member}},
 			sim.Input{At: at + source.Duration(0, 2*sec), Host: "council", Args: []string{"replicate", member}})
 	}
+	for at := sec + source.Exponential(2*sec); at < chaos && b == (bugs{}); at += source.Exponential(2 * sec) {
+		plan.Inputs = append(plan.Inputs, sim.Input{At: at, Host: members[source.IntN(s.members)], Args: []string{"ask"}})
+	}
 	return s, plan
 }
 
@@ -360,7 +364,7 @@ func TestEveryHistoryIsLinearizable(t *testing.T) {
 		total.add(&s.tally)
 	}
 	t.Logf("%+v", total)
-	if total.answered == 0 || total.promotions == 0 || total.copies == 0 || total.handovers == 0 || total.rejoined == 0 {
+	if min(total.answered, total.promotions, total.copies, total.handovers, total.rejoined, total.asked) == 0 {
 		t.Errorf("something was never tried: %+v", total)
 	}
 }

@@ -140,6 +140,7 @@ const (
 	// Events about the data that a replica had before a full sync.
 	OldCopyDropped
 	OldCopyNeeded
+	FullSyncRequested
 	logEventKinds
 )
 
@@ -217,6 +218,7 @@ var logMessages = [logEventKinds]struct {
 	FullSyncLoading:   {LogNotice, "a full sync from the primary begins"},
 	FullSyncLoaded:    {LogNotice, "a full sync from the primary is complete"},
 	OldCopyDropped:    {LogWarning, "the disk cannot hold two copies: this replica has no complete one until its full sync ends"},
+	FullSyncRequested: {LogWarning, "the disk has no room to rewrite the data log: this replica asks for a full sync, which replaces it"},
 	OldCopyNeeded:     {LogWarning, "the full sync cannot finish: this node restarts, to load the keys that it had before"},
 
 	DiskReserveReached: {LogWarning,

@@ -40,6 +40,7 @@ func (o *oldCopy) keep() bool {
 		return false
 	}
 	s.marks.Hit(marks.OldCopyKept)
+	s.Rewriter.reserve.fullSyncBegun = true
 	o.shard = s.machine.Shard().ID
 	s.Rewriter.began = s.at.Now
 	s.Rewriter.provisional = false
@@ -90,6 +91,21 @@ func (o *oldCopy) releaseIfNoRoom() {
 	s.marks.Hit(marks.OldCopyDropped)
 	s.at.Log(step.LogEvent{Event: step.OldCopyDropped})
 	o.release()
+}
+
+// replaceIfStuck makes a replica ask for a full sync if it has no room to rewrite its log. The full
+// sync then releases that log, if need be before its end.
+func (o *oldCopy) replaceIfStuck() {
+	s := o.store
+	r := &s.Rewriter.reserve
+	if !r.reached || !r.needsNewLog(s.Rewriter.sizes()) {
+		return
+	}
+	// Without the voters, the primary could not remove this replica, and writes would wait.
+	works := !s.integrity.failed() && !s.Failovers.leaving && s.Failovers.HasQuorum()
+	if works && s.machine.AskForFullSync(s.at.Now-r.reachedAt) {
+		s.at.Log(step.LogEvent{Event: step.FullSyncRequested})
+	}
 }
 
 // restartIfNeeded asks the driver for a restart once the replication machine needs the old copy. It

@@ -215,6 +215,7 @@ func (s *Store) advanceReplication(serving, migrating bool) {
 	s.machine.Congest(s.fullSyncAwaitsDisk(s.machine.Incomplete()) || s.Congested())
 	s.machine.Withhold(s.Log().HasUnsent())
 	s.Acks.request()
+	s.oldCopy.replaceIfStuck()
 	s.machine.Advance(s.at.Now)
 	if serving {
 		s.maybeMigrateReplica()

@@ -2,6 +2,7 @@ package store
 
 import (
 	"strconv"
+	"time"
 
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/step"
@@ -39,6 +40,9 @@ type reserve struct {
 	// reached is set while only deletions are accepted. rewriteOwed is set from then until a
 	// rewrite begins.
 	reached, rewriteOwed bool
+	// reachedAt is when reached was last set. fullSyncBegun is set if a full sync has begun since.
+	reachedAt     time.Duration
+	fullSyncBegun bool
 	// awaitsRewrite is set while space is short, and a rewrite is about to free some.
 	awaitsRewrite bool
 
@@ -150,6 +154,8 @@ func (r *reserve) update(log logSizes) (changed bool) {
 	if r.reached {
 		event = step.DiskReserveReached
 		r.rewriteOwed = true
+		r.reachedAt = r.data.at.Now
+		r.fullSyncBegun = false
 	}
 	r.log(event, free, wanted)
 	return true
@@ -168,6 +174,15 @@ func (r *reserve) fitsRewrite(log logSizes) bool { return r.free(log) >= r.rewri
 // margin.
 func (r *reserve) forbidsRewrite(log logSizes) bool {
 	return r.active() && r.guards && !r.fitsRewrite(log)
+}
+
+// needsNewLog reports whether only a full sync can restore the reserve: the disk has room for the
+// keys and the reserve, but the log has so much of it that no rewrite fits. The estimate of the
+// keys may be too low, so one full sync is all that it tries.
+func (r *reserve) needsNewLog(log logSizes) bool {
+	stuck := r.reached && r.forbidsRewrite(log) && !log.rewriting && r.released == 0
+	keysFit := r.capacity >= 2*r.rewriteSize(log)+r.margin+r.margin/8
+	return stuck && keysFit && !r.fullSyncBegun && r.data.settings.RewritePercentage > 0
 }
 
 // exhausted reports whether a running rewrite must be abandoned, to leave room for deletions.
