@@ -123,6 +123,18 @@ func TestOldCopyIsReleasedOnceTheNewOneIsSynced(t *testing.T) {
 	s.expectReturn(1, 0, 0)
 }
 
+// Otherwise a busy primary would take so long that the replica's log could outgrow its disk.
+func TestWritesDriveAFullSync(t *testing.T) {
+	s := newInterruptedFullSync(t)
+	value := strings.Repeat("x", 4000)
+	for range 12 { // nearly the size of the keys
+		s.must(0, "SET other "+value, replyOK)
+	}
+	if replica := s.nodes[1].node; replica.Replication().Incomplete() {
+		t.Errorf("the replica has only %d keys", replica.Space().Len())
+	}
+}
+
 // Another program has taken so much of a replica's disk that no rewrite fits beside its log.
 func TestReplicaWithoutRoomForARewriteGetsANewLog(t *testing.T) {
 	for free, wantsNewLog := range map[int64]bool{40 << 10: true, 1 << 20: false} {

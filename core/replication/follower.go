@@ -289,6 +289,7 @@ func (m *Machine) sendEntries(f *follower, end uint64) {
 			frame.data = appendEntryHeader(frame.data, after, e.Position, large.size)
 			f.announced = m.commitNotice()
 			f.sent = e.Number
+			f.fullSync.onEntriesSent(int(large.size), m.options.Window)
 			m.sendData(f, &frame, large.pieces)
 			return
 		}
@@ -301,6 +302,7 @@ func (m *Machine) sendEntries(f *follower, end uint64) {
 	}
 	f.announced = m.commitNotice()
 	m.entries = frame.data
+	f.fullSync.onEntriesSent(len(frame.data), m.options.Window)
 	m.sendData(f, &frame, nil)
 }
 

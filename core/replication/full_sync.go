@@ -27,6 +27,9 @@ type fullSync struct {
 	done  bool
 	pace  step.Pace
 	began time.Duration
+	// owed is the size of the pages that are due at once, because entries have been sent. The
+	// replica logs those entries too, and cannot rewrite its log before the end.
+	owed int
 	// notBefore delays the next page, for points.SlowFullSync.
 	notBefore time.Duration
 }
@@ -42,6 +45,8 @@ const (
 	pagePause = time.Millisecond
 	// maxPages bounds the unacknowledged pages.
 	maxPages = 32
+	// pagesPerEntry is the bytes of pages that each byte of entries makes due, as in a rewrite.
+	pagesPerEntry = 2
 )
 
 // beginFullSync starts a full sync to a replica that cannot catch up from the log. It does nothing
@@ -80,7 +85,17 @@ func (m *Machine) pageDue(f *follower) time.Duration {
 	if pagesWait || entriesWait {
 		return Never
 	}
+	if c.owed >= m.options.Frame {
+		return max(m.now, c.notBefore)
+	}
 	return max(c.pace.Due(m.commands), c.notBefore)
+}
+
+// onEntriesSent makes pages due for entries of that size. c may be nil.
+func (c *fullSync) onEntriesSent(bytes, window int) {
+	if c != nil {
+		c.owed = min(c.owed+pagesPerEntry*min(bytes, window), window)
+	}
 }
 
 // full reports whether maxPages pages, or more than the given bytes, are unacknowledged.
@@ -114,6 +129,7 @@ func (m *Machine) sendPage(f *follower) bool {
 			}
 		}
 		page := syncPage{after: m.log.last(), data: c.cursor.Page(c.room(), bytes)}
+		c.owed = max(c.owed-bytes, 0)
 		c.done = c.cursor.Done()
 		c.pages = append(c.pages, page)
 		if c.done {
