@@ -1,7 +1,6 @@
 package load
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -110,7 +109,10 @@ func (c *clusterClient) close() {
 // run sends requests until ending is closed. It reuses its timer and buffers, because each garbage
 // collection of this process delays the requests by several milliseconds.
 func (c *clusterClient) run(ctx context.Context, began time.Time, ending chan struct{}) error {
-	value := bytes.Repeat([]byte{'z'}, c.ValueSize)
+	value := make([]byte, c.ValueSize)
+	for i := range value {
+		value[i] = byte(c.source.Uint32()) // so that no server's files gain from compression
+	}
 	due := began.Add(-warmUp)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
