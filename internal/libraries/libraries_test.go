@@ -9,7 +9,6 @@
 package libraries
 
 import (
-	"context"
 	"os"
 	"testing"
 	"time"
@@ -18,7 +17,6 @@ import (
 	"github.com/go-redis/redis_rate/v10"
 	"github.com/go-redsync/redsync/v4"
 	"github.com/go-redsync/redsync/v4/redis/goredis/v9"
-	"github.com/hibiken/asynq"
 	"github.com/redis/go-redis/v9"
 )
 
@@ -92,36 +90,5 @@ func TestCacheComputesAValueOnce(t *testing.T) {
 	}
 	if computed != 1 {
 		t.Errorf("the value was computed %d times", computed)
-	}
-}
-
-func TestAsynqRunsImmediateAndDelayedTasks(t *testing.T) {
-	at := asynq.RedisClusterClientOpt{Addrs: []string{cluster(t)}}
-	client := asynq.NewClient(at)
-	defer client.Close()
-	for _, options := range [][]asynq.Option{nil, {asynq.ProcessIn(time.Second)}} {
-		if _, err := client.Enqueue(asynq.NewTask("email", []byte("hello")), options...); err != nil {
-			t.Fatal(err)
-		}
-	}
-	done := make(chan string, 2)
-	server := asynq.NewServer(at, asynq.Config{Concurrency: 2, LogLevel: asynq.FatalLevel, DelayedTaskCheckInterval: 200 * time.Millisecond})
-	err := server.Start(asynq.HandlerFunc(func(_ context.Context, task *asynq.Task) error {
-		done <- string(task.Payload())
-		return nil
-	}))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer server.Shutdown()
-	for range 2 {
-		select {
-		case payload := <-done:
-			if payload != "hello" {
-				t.Errorf("got payload %q", payload)
-			}
-		case <-time.After(20 * time.Second):
-			t.Fatal("timed out waiting for a task")
-		}
 	}
 }

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { after, test } from 'node:test';
 
 import { createAdapter } from '@socket.io/redis-adapter';
+import Bull from 'bull';
 import { Queue, QueueEvents, Worker } from 'bullmq';
 import { RedisStore } from 'connect-redis';
 import express from 'express';
@@ -37,6 +38,15 @@ async function nodeRedis() {
   clients.push(client);
   return client.connect();
 }
+
+test('bull: a worker does an immediate and a delayed job', async (t) => {
+  const queue = new Bull('mail', { prefix: `{mail:${run}}`, createClient: () => ioredis({ enableReadyCheck: false }) });
+  t.after(() => queue.close());
+  queue.process((job) => Promise.resolve(`sent to ${job.data.to}`));
+
+  const jobs = [await queue.add({ to: 'ann' }), await queue.add({ to: 'bob' }, { delay: 300 })];
+  assert.deepEqual(await Promise.all(jobs.map((job) => job.finished())), ['sent to ann', 'sent to bob']);
+});
 
 test('bullmq: a worker does jobs, one of them later, one of them at its second attempt', async (t) => {
   const options = { prefix: `{bull:${run}}`, connection: ioredis({ redisOptions: { maxRetriesPerRequest: null } }) };
