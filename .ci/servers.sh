@@ -1,0 +1,119 @@
+# The sections that run real nodes, with other programs. .ci/run sources this file.
+
+# check_faults runs the end-to-end tests, which kill and pause nodes and partition the network. It tests
+# the binary that users get, which is built with its profile.
+check_faults() {
+  need_redis
+  need_namespaces
+  if git diff --quiet HEAD; then
+    GOGC=400 deploy/release.sh "$scratch/release" linux/"$(go env GOHOSTARCH)"
+  else # the script builds only commits
+    GOGC=400 GOFLAGS='' go build -trimpath -o "$scratch/release/" ./cmd/embernode
+  fi
+  EMBER_E2E_BINARY=$(echo "$scratch"/release/embernode*)
+  export EMBER_E2E_BINARY
+  go version -m "$EMBER_E2E_BINARY" | grep -e '-pgo=.*default.pgo'
+  go test -count=1 -timeout 20m -skip "$other_tests" ./cmd/embernode/e2e -rounds "$fault_rounds"
+}
+
+# check_connections opens as many connections as a node accepts by default.
+check_connections() {
+  EMBER_MANY_CONNECTIONS=10000 run_tests -count=1 -timeout 4m -run '^TestManyHalfSentCommands$' -v ./cmd/embernode/internal/cli
+}
+
+# check_upgrade builds earlier releases from the repository's history, and upgrades a cluster of each
+# under load. It fails in a shallow clone that lacks the commits.
+check_upgrade() {
+  local release
+  need_namespaces
+  for release in d261056 995fe231 "$last_release"; do
+    run_tests -count=1 -timeout 4m -v ./cmd/embernode/e2e -run '^TestRollingUpgrade$' -from "$release"
+  done
+}
+
+# check_deploy validates the files in deploy/, and runs them in network namespaces. The chart runs under
+# a real control plane.
+check_deploy() {
+  need_namespaces
+  need_deploy_tools
+  need "systemd-analyze haproxy" systemd haproxy
+  helm lint --strict deploy/helm/ember --set image=ember
+  promtool check rules --lint-fatal deploy/prometheus/alerts.yaml
+  promtool test rules deploy/prometheus/alerts_test.yaml
+  # systemd-analyze reports an unknown directive without failing, and wants the program to exist.
+  sed 's,^ExecStart=[^ ]*,ExecStart=/bin/true,' deploy/systemd/ember.service >"$scratch/ember.service"
+  systemd-analyze verify "$scratch/ember.service" 2>&1 | awk '{ print } /ember\.service/ { failed = 1 } END { exit failed }'
+  run_tests -count=1 -timeout 8m -v ./cmd/embernode/e2e -run '^TestDeploy'
+}
+
+# check_scanners scans a cluster with clients that store the SCAN cursor in a float or a signed integer:
+# node-redis 4, phpredis and redis_exporter.
+check_scanners() {
+  local tools=$cache/scanners
+  need_node
+  need php php-cli php-redis
+  php --ri redis >/dev/null || apt_install php-redis || skip "it needs phpredis"
+  [[ -d $tools/node_modules/redis ]] || npm install --silent --no-audit --no-fund --prefix "$tools" redis@4
+  [[ -x $tools/bin/redis_exporter ]] || GOBIN=$tools/bin go install github.com/oliver006/redis_exporter@v1.62.0
+  PATH="$PATH:$tools/bin" NODE_PATH="$tools/node_modules" run_tests -count=1 -timeout 4m -v -run '^TestScanningClients$' ./cmd/embernode/internal/cli
+}
+
+# check_libraries runs the main examples of popular Redis libraries against a three-node cluster.
+check_libraries() {
+  local port=$((10000 + $$ % 10000)) cluster status=0
+  need_node
+  install_javascript
+  go build -o "$scratch/bin/" ./cmd/embernode
+  "$scratch/bin/embernode" dev --nodes 3 --port "$port" >"$scratch/cluster" 2>&1 &
+  cluster=$!
+  timeout 30 bash -c 'until grep -q "redis-cli" "$0"; do sleep 0.1; done' "$scratch/cluster" || { cat "$scratch/cluster"; return 1; }
+  export EMBER_CLUSTER=127.0.0.1:$port
+  (cd internal/libraries && go test -count=1 -timeout 2m .) || status=1
+  (cd "$scratch/javascript" && timeout 60 node --test) || status=1
+  kill "$cluster" && wait "$cluster" || true
+  return $status
+}
+
+# check_standalone runs Celery, Sidekiq, BullMQ and Django's cache against standalone mode, and three
+# clients in Sentinel mode through the loss of the primary.
+check_standalone() {
+  local packages=(python=3.13 celery=5.6.3 kombu=5.6.2 django=6.0.3 redis-py=7.4.0) python
+  python=$cache/python-$(cksum <<<"${packages[*]}" | cut -d ' ' -f 1)
+  need_conda "$python" "${packages[@]}"
+  need_node
+  need sidekiq ruby-sidekiq # 6.4.1 in Debian 12
+  install_javascript
+  go build -o "$scratch/bin/" ./cmd/embernode
+  cd internal/libraries
+  EMBERNODE=$scratch/bin/embernode EMBER_PORT=${EMBER_PORT:-$((10000 + $$ % 10000))} EMBER_PYTHON=$python/bin/python \
+    EMBER_JAVASCRIPT=$scratch/javascript go test -count=1 -timeout 4m -v ./standalone
+}
+
+# check_peers exchanges dumps, AOFs and payloads with three other servers.
+check_peers() {
+  need_peers
+  need_redis
+  run_tests -count=1 -timeout 6m -v -run '^TestPeers' ./cmd/embernode/internal/cli
+}
+
+# check_bench checks that the benchmark still works; its figures mean nothing here. Without CI_ALL it
+# leaves out the suites that exercise the same code again.
+check_bench() {
+  local suites=pipelines,migration sizes=()
+  [[ -z ${CI_ALL:-} ]] || suites=full sizes=(--scale 0.02)
+  need_peers
+  need_redis
+  go build -o "$scratch/bin/" ./cmd/embernode ./bench
+  local tiny=("$scratch/bin/bench" --ember "$scratch/bin/embernode" --keys 10000 --repeats 1 --limit 5m)
+  "${tiny[@]}" --seconds 0.05
+  [[ -n ${CI_ALL:-} ]] || "${tiny[@]}" --suite commands --servers redis,ember --scale 0.001 --batch 1ns >/dev/null
+  "${tiny[@]}" --suite "$suites" --servers redis,ember --requests 5000 --seconds 0.3 --large-value 16 "${sizes[@]}"
+  # Leave out Redis, because it takes twenty seconds to fail over.
+  [[ -n ${CI_ALL:-} ]] || "${tiny[@]}" --suite replication --servers ember --requests 5000 --seconds 0.3
+}
+
+# check_instructions fails if a command takes more CPU instructions or system calls than are accepted.
+check_instructions() {
+  need "valgrind strace" valgrind strace
+  go run ./bench/instructions
+}

@@ -1,0 +1,99 @@
+# The sections that run embersim. .ci/run sources this file.
+
+# check_pinned runs every scenario twice on each pinned seed and compares the two runs. The seeds run in
+# parallel.
+check_pinned() {
+  local seed failed=0 names pid pids=()
+  go build -o "$scratch/bin/" ./cmd/embersim
+  names=$(scenarios)
+  [[ -n $names ]] || { echo "embersim lists no scenarios"; return 1; }
+  for seed in $pinned_seeds; do
+    run_twice "$seed" $names &
+    pids+=($!)
+  done
+  for pid in "${pids[@]}"; do
+    wait "$pid" || failed=1
+  done
+  return $failed
+}
+
+# scenarios prints the name of each scenario.
+scenarios() {
+  "$scratch/bin/embersim" list | awk '$1 ~ /^[a-z][a-z0-9-]*$/ { print $1 }'
+}
+
+# run_twice SEED SCENARIO... runs each scenario twice with the seed.
+run_twice() {
+  local seed=$1 scenario failed=0
+  shift
+  for scenario in "$@"; do
+    simulate --seed "$seed" --scenario "$scenario" --check $(sample "$scenario") || failed=1
+  done
+  return $failed
+}
+
+# sample prints the flags that scale down a scenario that would take a minute.
+sample() {
+  if [[ $1 == detection ]]; then
+    echo --nodes 64 --duration 4m
+  fi
+}
+
+# simulate runs embersim and prints its output only if the run fails.
+simulate() {
+  local log=$scratch/simulate.$BASHPID.log
+  if timeout "$run_limit" "$scratch/bin/embersim" run "$@" >"$log" 2>&1; then
+    printf 'passed: embersim run %s\n' "$*"
+  else
+    printf 'FAILED: embersim run %s\n' "$*"
+    cat "$log"
+    return 1
+  fi
+}
+
+# check_sweep runs a fixed range of seeds, which must hit every mark in the core and exercise as much as
+# internal/gaps/accepted.txt says, and some short lifetimes. Then it runs new seeds of both until
+# CI_SWEEP_SECONDS have passed. Package member has its sweep among its tests.
+check_sweep() {
+  local first last start=$SECONDS jobs round=20
+  jobs=$(getconf _NPROCESSORS_ONLN)
+  timeout "$swept_limit" go run ./internal/gaps --seeds "$swept_seeds" --jobs "$jobs"
+  first=$(fresh_seed)
+  go build -o "$scratch/bin/" ./cmd/embersim
+  local lifetimes=("$scratch/bin/embersim" sweep --scenario lifetime --duration 4m --jobs "$jobs")
+  timeout "$swept_limit" "${lifetimes[@]}" --seeds "$lifetime_seeds"
+  while ((SECONDS - start < sweep_seconds)); do
+    last=$((first + round - 1))
+    echo "embersim sweep --seeds $first..$last"
+    timeout "$run_limit" "$scratch/bin/embersim" sweep --seeds "$first..$last" --jobs "$jobs"
+    timeout "$run_limit" "${lifetimes[@]}" --seeds "$first..$first"
+    first=$((last + 1))
+  done
+}
+
+# fresh_seed depends on the day and the commit, so that both nightly runs and new commits try new
+# seeds. The log shows the seeds, so a failure can be reproduced.
+fresh_seed() {
+  local day commit
+  day=$(($(date -u +%s) / 86400))
+  commit=$(git rev-parse --short=6 HEAD 2>/dev/null || echo 0)
+  echo $((day * 100000000 + 16#${commit:0:6}))
+}
+
+# check_mutants checks that all planted bugs compile, and that saved runs catch those that they name. It
+# tries a twelfth of the bugs, which the commit's hash chooses, and fails if the simulator misses any.
+check_mutants() {
+  local commit shard=1/1
+  use_only_go
+  commit=$(git rev-parse --short=8 HEAD)
+  [[ -n ${CI_ALL:-} ]] || shard=$((16#${commit:0:8} % 12 + 1))/12
+  go run ./sim/mutants --build --saved
+  echo "go run ./sim/mutants --shard $shard --seeds $hunted_seeds"
+  go run ./sim/mutants --shard "$shard" --seeds "$hunted_seeds"
+}
+
+check_determinism() {
+  need_32_bits
+  # At its low priority, a run may get no core while another section uses both.
+  go run ./internal/determinism --timeout 60m --scenario swarm --seeds "1..$(wc -w <<<"$pinned_seeds")"
+}

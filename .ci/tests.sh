@@ -1,0 +1,134 @@
+# The sections that run go test. .ci/run sources this file.
+
+# run_tests runs go test, and fails if -run selects no test, as after a renaming.
+run_tests() {
+  local log=$scratch/tests.$BASHPID.log
+  go test "$@" 2>&1 | tee "$log"
+  if grep -q 'no tests to run' "$log"; then
+    echo "go test $* selects no test"
+    return 1
+  fi
+}
+
+# use_only_go makes tests skip what needs another program.
+use_only_go() {
+  export GOFLAGS=$plain_flags
+  unset EMBER_NO_SKIP
+}
+
+# check_quick runs the README's test command, as a newcomer would. The section test does not show that
+# the tests pass at their small sizes and without other programs.
+check_quick() {
+  use_only_go
+  unset EMBER_LONG_TESTS
+  go test -count=1 ./...
+}
+
+# check_test runs the tests at their large sizes, with other programs. The section faults has run e2e.
+# It uses no cached result, because the go command does not know which programs a test builds or runs.
+check_test() {
+  local packages
+  need_redis
+  need_browser
+  need_namespaces
+  need_32_bits
+  packages=$(go list ./... | grep -v /cmd/embernode/e2e)
+  go test -count=1 -timeout 15m -skip "$other_tests" $packages
+}
+
+# check_narrow tests the deterministic packages with a 32-bit int, against the same golden files. The
+# section determinism compares whole runs, and the section test makes the comparisons with Redis.
+check_narrow() {
+  use_only_go
+  need_32_bits
+  if [[ $narrow_arch == arm ]]; then
+    # The emulator is about ten times slower, so it runs only the golden files.
+    GOARCH=arm go test -exec qemu-arm -timeout 4m -run 'Script|Golden|Replies' ./core/...
+    return
+  fi
+  # Property tests try fewer cases than in the section test, because only the size of int differs.
+  export RAPID_CHECKS=20
+  # Without CI_ALL, test only the packages that decode numbers and lengths from outside or size
+  # memory by them.
+  local packages=(./core/{command,keyspace,rdb,replication,resp,script,shard,topology,wire})
+  if [[ -n ${CI_ALL:-} ]]; then
+    packages=($(go list ./core/... ./sim/... ./storage/disksim/... ./transport/netsim/... | grep -v /sim/scenarios))
+  fi
+  GOARCH=386 go test -vet=off -timeout 4m "${packages[@]}"
+}
+
+# check_race runs the packages that have goroutines under the race detector. Without CI_ALL it selects
+# enough of the tests of a real node to start each of its goroutines.
+check_race() {
+  need_redis
+  local some='Output|Drained|Closing|MaxClients|Syncer|SlowDisk|LogIsOpened|AppendOnlyIs|SeedPeers|SettingsTakeEffect|SecretIs|TestTLS$|TestSession|Metrics|Profiles|Scavenger|HugePages|Rotated|Floods|TestDev$'
+  some+='|Supervision|SignalReopens|AdoptAfter|BusyReplica|LeakNothing|FormACluster|CloseEnds|ItsContext|TestPrimaryPort|TLSSentinelPort|InvalidFrames'
+  local tests name
+  tests=$(grep -rhoE --include='*_test.go' '^func Test[A-Za-z0-9_]*' ./*_test.go cmd/embernode internal/{server,daemon,tools})
+  for name in ${some//|/ }; do
+    grep -qE "$name" <<<"$tests" || { echo "no test of a real node matches $name"; return 1; }
+  done
+  if [[ -n ${CI_ALL:-} ]]; then
+    need_namespaces
+    some=.
+  fi
+  CGO_ENABLED=1 go test -race -vet=off -timeout 8m ./transport/udp/... ./storage/disk
+  CGO_ENABLED=1 go test -race -vet=off -timeout 8m -run "$some" -skip "$other_tests" . ./cmd/embernode/internal/cli ./internal/{server,daemon,tools}/...
+  CGO_ENABLED=1 run_tests -race -vet=off -timeout 8m -run 'Steering|Concurrently' ./embertest
+  [[ -z ${CI_ALL:-} ]] || CGO_ENABLED=1 go test -race -vet=off -timeout 15m ./sim/goroutines
+}
+
+# check_fuzz runs every fuzz target briefly, which finds what a bad change breaks at once. It links each
+# package's test binary once for all of its targets.
+check_fuzz() {
+  local targets=() target folder last='' name program=$scratch/fuzz.test log=$scratch/fuzz.log failed=0
+  mapfile -t targets < <(grep -rHoE --include='*_test.go' --exclude-dir=testdata '^func Fuzz[A-Za-z0-9_]*' . | sed -E 's,/[^/]*:func , ,' | sort)
+  if ((${#targets[@]} == 0)); then
+    echo "no fuzz targets were found"
+    return 1
+  fi
+  for target in "${targets[@]}"; do
+    folder=${target%% *} name=${target##* }
+    if [[ $folder != "$last" ]]; then
+      go test -c -vet=off -fuzz . -o "$program" "$folder" || return 1
+      last=$folder
+    fi
+    if (cd "$folder" && "$program" -test.run '^$' -test.fuzz "^$name\$" -test.fuzztime "${fuzz_seconds}s" -test.fuzzcachedir "$scratch/fuzz") >"$log" 2>&1; then
+      printf '%-50s %s\n' "$folder $name" "$(grep -oE 'execs: [0-9]+' "$log" | tail -n 1)"
+    elif grep -q '^    context deadline exceeded$' "$log" && ! grep -q 'Failing input' "$log"; then
+      # Before Go 1.27 the fuzzer can report its own deadline as a failure
+      # (https://go.dev/issue/75804). A real failure saves an input.
+      printf '%-50s %s\n' "$folder $name" "passed, stopped at the deadline"
+    else
+      failed=1
+      printf '%s %s FAILED\n' "$folder" "$name"
+      cat "$log"
+    fi
+  done
+  return $failed
+}
+
+# check_examples tests the examples. Each is a separate module, so it sees only what users can import.
+# The section lint vets them all. The heavy ones would need another minute or more of CPU each to
+# compile with the patched standard library.
+check_examples() {
+  local module
+  for module in examples/*/go.mod; do
+    module=$(dirname "$module")
+    if [[ -z ${CI_ALL:-} && $module =~ badger|etcd|nats|pebble|sqlite ]]; then
+      echo "$module runs only with CI_ALL"
+    else
+      go -C "$module" test -vet=off -count=1 -timeout 10m ./...
+    fi
+  done
+}
+
+# check_served runs the real server and its tools under sim/goroutines.
+check_served() {
+  run_tests -count=1 -timeout 10m -run '^TestSimulated' ./internal/simulated
+}
+
+# check_toolchain tests sim/goroutines with the newer of the two releases of Go that it patches.
+check_toolchain() {
+  GOTOOLCHAIN=$newer_go go test -count=1 -vet=off -timeout 15m ./sim/goroutines/...
+}

@@ -1,0 +1,57 @@
+# This workflow has not run on a hosted service yet. .ci/run has the checks themselves.
+name: CI
+
+on:
+  pull_request:
+  push:
+    branches: [main]
+    tags: ["v*"]
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  quick:
+    if: github.event_name == 'pull_request' || github.event_name == 'push'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+        with: {fetch-depth: 0} # the checks build and compare earlier releases
+      - uses: actions/setup-go@v6
+        with: {go-version: "1.26", check-latest: true}
+      - run: .ci/run quick
+
+  nightly:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    # .ci/run installs Debian's packages, and its tests create network namespaces.
+    container: {image: "golang:1.26-bookworm", options: --privileged}
+    steps:
+      - uses: actions/checkout@v5
+        with: {fetch-depth: 0}
+      - uses: mamba-org/setup-micromamba@v2
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: .ci/run
+        env: {CI_ALL: "1", CI_SWEEP_SECONDS: "1800"}
+      - run: go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./...
+        if: ${{ !cancelled() }}
+
+  release:
+    if: startsWith(github.ref, 'refs/tags/')
+    needs: quick
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with: {go-version: "1.26", check-latest: true}
+      - run: deploy/release.sh "$RUNNER_TEMP/release"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: embernode
+          path: ${{ runner.temp }}/release
