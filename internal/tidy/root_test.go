@@ -13,8 +13,8 @@ import (
 // rootEntries lists what the root of the repository may contain. Everything in it ships in the
 // module's zip file, and it is the first thing that a reader sees.
 var rootEntries = []string{
-	".ci", ".gitignore", ".golangci.yml", "go.mod", "go.sum",
-	"ARCHITECTURE.md", "CONTRIBUTING.md", "LICENSE", "README.md",
+	".ci", ".github", ".gitignore", ".golangci.yml", "go.mod", "go.sum",
+	"ARCHITECTURE.md", "CONTRIBUTING.md", "LICENSE", "README.md", "SECURITY.md",
 
 	// Package ember.
 	"config.go", "doc.go", "node.go", "redirect.go", "topology.go",
