@@ -275,13 +275,13 @@ func TestLabelsAreEnabledWhenAllMembersConfirm(t *testing.T) {
 		}
 		g.must(node, "CONFIG SET cluster-hold-upgrade no", replyOK)
 	}
-	g.pass(3)
+	g.pass(4)
 	for i, h := range g.nodes {
 		g.expectInfo(i, "cluster_slot_labels:1")
-		g.expectInfo(i, "cluster_format_level:5")
+		g.expectInfo(i, "cluster_format_level:6")
 		guarded := slices.ContainsFunc(h.records, func(data string) bool {
 			record, err := DecodeRecord([]byte(data))
-			return err == nil && record.State.Format() == topology.Format5
+			return err == nil && record.State.Format() == topology.NewestFormat()
 		})
 		if !guarded {
 			t.Errorf("an earlier release would open the node log of node %d", i)
@@ -300,8 +300,8 @@ func TestLostProbeDelaysTheUpgradeOnlyBriefly(t *testing.T) {
 	}
 	g.advance(100 * time.Millisecond)
 	g.unmute(cutOff)
-	g.pass(3)
-	g.expectInfo(cutOff, "cluster_format_level:5")
+	g.pass(4)
+	g.expectInfo(cutOff, "cluster_format_level:6")
 }
 
 // A slot that an earlier release has left half migrated can be finished or aborted, with its keys.

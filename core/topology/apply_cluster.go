@@ -37,7 +37,7 @@ func (c SetSetting) apply(s *State) (*State, *Refusal) {
 // invalidSetting returns why a setting is invalid, or "" if it is valid.
 func invalidSetting(set Setting) string {
 	switch {
-	case set.Name == "" || len(set.Name) > MaxSettingName || !onlyNameBytes(set.Name, "-_."):
+	case !isSettingName(set.Name) || set.isShared():
 		return fmt.Sprintf("name %q", set.Name)
 	case len(set.Value) > MaxSettingValue:
 		return fmt.Sprintf("a value of %d bytes", len(set.Value))
@@ -48,6 +48,10 @@ func invalidSetting(set Setting) string {
 		}
 	}
 	return ""
+}
+
+func isSettingName(name string) bool {
+	return name != "" && len(name) <= MaxSettingName && onlyNameBytes(name, "-_.")
 }
 
 func (c SetVoters) apply(s *State) (*State, *Refusal) {

@@ -98,9 +98,12 @@ func (s *State) checkCluster() error {
 		return broken("settings are not sorted, not unique or too many")
 	}
 	for _, set := range s.settings {
-		if detail := invalidSetting(set); detail != "" || set.Value == "" {
+		if detail := invalidSetting(set); !set.isShared() && (detail != "" || set.Value == "") {
 			return broken("setting %q is invalid: %s", set.Name, detail)
 		}
+	}
+	if detail := s.invalidShared(); detail != "" {
+		return broken("%s", detail)
 	}
 	if err := s.checkMigrations(); err != nil {
 		return err

@@ -57,14 +57,14 @@ func appendSetting(dst []byte, set Setting) []byte {
 	return wire.AppendPrefixed(dst, []byte(set.Value))
 }
 
-func (d *decoder) setting() Setting {
-	return Setting{Name: string(d.Prefixed(MaxSettingName)), Value: string(d.Prefixed(MaxSettingValue))}
+func (d *decoder) setting(maxValue int) Setting {
+	return Setting{Name: string(d.Prefixed(MaxSettingName)), Value: string(d.Prefixed(maxValue))}
 }
 
 func (d *decoder) settings() []Setting {
 	var all []Setting
 	for range d.Count(MaxSettings, minSettingBytes) {
-		all = append(all, d.setting())
+		all = append(all, d.setting(MaxCommandBytes)) // the State's check has the exact limits
 	}
 	return all
 }

@@ -44,6 +44,7 @@ const (
 	kindExpectVersion
 	kindSetExcluded
 	kindRaiseFormat
+	kindSetShared
 )
 
 // Command is one change to the configuration. Only this package implements it. Commands are values,

@@ -18,7 +18,9 @@ func (d *decoder) clusterCommand(kind CommandKind) Command {
 	case KindMarkMigrating:
 		return MarkMigrating{Source: d.shardID(), Epoch: d.Uvarint(), Target: d.shardID(), Slots: d.slotSet()}
 	case KindSetSetting:
-		return SetSetting(d.setting())
+		return SetSetting(d.setting(MaxSettingValue))
+	case kindSetShared:
+		return d.setShared()
 	case KindSetVoters:
 		c := SetVoters{Epoch: d.Uvarint()}
 		for range d.Count(MaxVoters, len(NodeID{})) {

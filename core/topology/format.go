@@ -28,10 +28,13 @@ const (
 	// Format5 is the level of release 0.2.0. It adds the directed form of the mutations Rename and
 	// Copy, and mutations of a single function library.
 	Format5
+	// Format6 is the level of release 0.3.0. It adds shared settings, and the message that passes
+	// scripts to the next primary.
+	Format6
 )
 
 // NewestFormat returns the highest level that this release supports.
-func NewestFormat() Format { return Format5 }
+func NewestFormat() Format { return Format6 }
 
 // Format returns the cluster's format level.
 func (s *State) Format() Format { return s.format }

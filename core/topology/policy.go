@@ -37,7 +37,9 @@ const (
 // Policy returns the cluster's policy.
 func (s *State) Policy() (p Policy) {
 	for _, set := range s.settings {
-		_ = p.Set(set.Name, set.Value) // other settings are no concern of the policy
+		if !set.isShared() {
+			_ = p.Set(set.Name, set.Value) // other settings are no concern of the policy
+		}
 	}
 	return p
 }

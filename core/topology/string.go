@@ -55,6 +55,9 @@ func (s *State) writeCluster(b *strings.Builder) {
 		fmt.Fprintf(b, "excluded from voting %s\n", joinNodes(s.excluded))
 	}
 	for _, set := range s.settings {
+		if set.isShared() {
+			set.Value = fmt.Sprint(len(set.Value), " bytes")
+		}
 		fmt.Fprintf(b, "setting %s %q\n", set.Name, set.Value)
 	}
 	for i := range s.joins {

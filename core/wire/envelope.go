@@ -38,12 +38,14 @@ const (
 	KindOffset Kind = 12
 	// KindSentinel carries a node's Sentinel ports to the other members of its shard.
 	KindSentinel Kind = 13
+	// KindScript carries a cached script from a deposed primary to its successor.
+	KindScript Kind = 14
 )
 
 var kindNames = [...]string{
 	KindGossip: "gossip", KindPublish: "publish", KindConsensus: "consensus", KindConfiguration: "configuration", KindMeet: "meet", KindSlot: "slot",
 	KindDiscovery: "whereabouts", KindAddressed: "consensus", KindMigration: "migration", KindReplication: "replication", KindLibrary: "library",
-	KindOffset: "offset", KindSentinel: "sentinel",
+	KindOffset: "offset", KindSentinel: "sentinel", KindScript: "script",
 }
 
 // String returns the kind's name.
