@@ -209,6 +209,9 @@ func scanElements(c *Context) {
 		c.fail(errSyntax)
 		return
 	}
+	if cursor, ok = c.positionOf(cursor, keyspace.CursorBits); !ok {
+		return
+	}
 	expired, start, count := value.ExpiredFields(c.Wall), len(c.Reply.Buf), 0
 	next := value.ScanElements(cursor, options.count, func(row keyspace.Row) {
 		c.Work += scanWork
@@ -230,7 +233,7 @@ func scanElements(c *Context) {
 	})
 	c.insertHeader(start, func() {
 		c.Reply.Array(2)
-		c.Reply.Bulk(strconv.AppendUint(c.scratch[:0], next, 10))
+		c.Reply.Bulk(strconv.AppendUint(c.scratch[:0], c.cursorOf(next, keyspace.CursorBits), 10))
 		c.Reply.Array(count)
 	})
 }

@@ -32,6 +32,9 @@ func scan(c *Context) {
 	if !ok {
 		return
 	}
+	if cursor, ok = c.positionOf(cursor, scanPositionBits); !ok {
+		return
+	}
 	var expired [][]byte
 	var wanted func(key []byte) bool
 	if options.pattern != nil {
@@ -46,7 +49,7 @@ func scan(c *Context) {
 	next := c.allData().ScanMatching(c.Session.Database, cursor, options.count, wanted, func(key []byte, value keyspace.Value) {
 		expired = c.scanKey(&options, key, value, expired)
 	})
-	c.writeScanned(strconv.FormatUint(next, 10), expired)
+	c.writeScanned(strconv.FormatUint(c.cursorOf(next, scanPositionBits), 10), expired)
 }
 
 // scanKey adds a key to c.keys if it matches the options, or to expired.

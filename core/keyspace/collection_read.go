@@ -393,7 +393,7 @@ func (v Value) ScanElements(cursor uint64, limit int, visit func(Row)) (next uin
 		if !t.next(&p) {
 			return 0
 		}
-		if limit <= 0 {
+		if limit <= 0 && t.key(&p)%(1<<stopShift) == 0 {
 			return t.key(&p) >> cursorShift
 		}
 	}

@@ -14,8 +14,8 @@ import (
 //	│ slot     │ leading 39 bits of the hash        │    0 is the start, and also the end
 //	└──────────┴────────────────────────────────────┘
 //
-// Keys with the same position are always returned by the same call, because a cursor cannot
-// distinguish them.
+// Keys whose positions agree in the leading stopBits are always returned by the same call; see
+// cursor_tag.go.
 const (
 	// CursorBits is the width of a cursor of SCAN, HSCAN, SSCAN and ZSCAN. Many clients store
 	// cursors in a signed integer or, as in JavaScript and Lua, in a float64, which is exact only
@@ -96,11 +96,11 @@ func (s *store) scan(
 ) (left int, next uint64, stopped bool) {
 	var position uint64
 	s.walkSifted(&t.segment, 0, from, &sieve{wanted, &limit}, func(e hashedRef) bool {
-		if limit == 0 && e.hash>>restBits != position {
+		if limit == 0 && e.hash>>stopShift != position {
 			next, stopped = e.hash, true
 			return false
 		}
-		position = e.hash >> restBits
+		position = e.hash >> stopShift
 		visit(s.key(e.ref), s.value(e.ref))
 		limit = max(limit-1, 0)
 		return true

@@ -115,8 +115,7 @@ func (r *run) sortedByHash() []keyedRow {
 }
 
 // writeHashed is split for rows of data that are sorted by hash. It fills the leaves evenly, and
-// gives them the flags of head. Separators use only the hash bits that fit in a cursor, so that a
-// scan can stop between any two leaves.
+// gives them the flags of head. Separators use only the hash bits that fit in a cursor.
 func (s *store) writeHashed(children []child, c child, head uint16, data []byte, rows []keyedRow) []child {
 	room, left := s.leafBytes-groupedBytes, 0
 	for _, w := range rows {
@@ -136,10 +135,11 @@ func (s *store) writeHashed(children []child, c child, head uint16, data []byte,
 		}
 		leaf := s.groupRows(head, data, rows[:count])
 		children = append(children, s.writeChild(c, &leaf))
+		last := rows[count-1].key
 		if rows, left = rows[count:], left-size; len(rows) == 0 {
 			return children
 		}
-		c = child{key: rows[0].key >> cursorShift << cursorShift}
+		c = child{key: separator(last, rows[0].key)}
 	}
 }
 
