@@ -11,5 +11,7 @@
 //	waiting.go      holding and resuming clients
 //	replies.go      releasing parked replies
 //	push.go         messages that are not replies
+//	move.go         moving a client of the primary port to the next primary
+//	move_table.go   what such a move does to each part of a client's state
 //	memory.go       maxmemory-clients
 package clients

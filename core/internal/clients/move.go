@@ -40,15 +40,6 @@ type Blocked struct {
 // sessionVersion begins an encoded session.
 const sessionVersion = 1
 
-// Movable reports whether a client could continue on another node without noticing. A client that
-// gets pushes cannot: it would miss some, and only a closed connection tells it so.
-func (c *Client) Movable() bool {
-	s := &c.Session
-	getsPushes := s.Subscribed() || s.Monitor || s.Tracking.On
-	awaitsReply := c.Out.Len() > 0 || c.Held&^(listed|HeldByKeys) != 0
-	return !getsPushes && !awaitsReply && !c.Closing && !s.CloseAfterReply
-}
-
 // Recall stops executing the commands of a movable client, and asks the driver for its last input.
 // scripts are the sources of its Scripts.
 func (t *Table) Recall(c *Client, blocked Blocked, scripts []string) {
@@ -167,8 +158,19 @@ func (t *Table) Restore(c *Client, returned []byte, databases int) (moved Moved,
 	return moved, true
 }
 
+// skipEarlierPrimariesIDs makes the primary give out IDs that no earlier primary has used. CLIENT
+// KILL or UNBLOCK with an ID from before a handover would otherwise hit another client.
+func (t *Table) skipEarlierPrimariesIDs() {
+	if shard, _ := t.cluster.State().Owner(0); shard.Primary == t.cluster.ID() {
+		t.lastSession = max(t.lastSession, int64(shard.Epoch%maxIDEpoch)<<32)
+	}
+}
+
+// maxIDEpoch keeps IDs below 2⁵³, where a float64 is exact.
+const maxIDEpoch = 1 << 20
+
 // acceptsAll reports whether a user can log in with each of the passwords that it had on another
-// node, given as hashes. Each node has its own users. No password means that it needed none.
+// node, given as hashes. The nodes' users may differ. No password means that it needed none.
 func acceptsAll(user *acl.User, passwords [][]byte) bool {
 	if user == nil || !slices.Contains(user.Flags(), "on") {
 		return false

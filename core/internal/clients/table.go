@@ -122,6 +122,9 @@ func (t *Table) Open(e Opened) *Client {
 	if t.ByID[e.Client] != nil {
 		panic(fmt.Sprintf("core: client %d is open already", e.Client))
 	}
+	if e.PrimaryPort {
+		t.skipEarlierPrimariesIDs()
+	}
 	t.lastSession++
 	t.connected++
 	t.counters.Connections++
