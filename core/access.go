@@ -90,14 +90,23 @@ func (n *Node) UsersChanged() {
 }
 
 // LoadUsers implements command.AccessKeeper.
-func (n *Node) LoadUsers() error {
-	if n.options.UserFile == nil {
+func (n *Node) LoadUsers() error { return n.access.LoadInto(n.access.users) }
+
+// LoadInto implements shared.Access.
+func (a *access) LoadInto(users *acl.List) error {
+	if a.options.UserFile == nil {
 		return command.ErrNoAccessFile
 	}
-	if err := n.options.UserFile.Load(n.access.users); err != nil {
+	if err := a.options.UserFile.Load(users); err != nil {
 		return command.Error("ERR " + err.Error())
 	}
 	return nil
+}
+
+// ShowPassword implements shared.Access.
+func (a *access) ShowPassword(password string) {
+	a.password = password
+	a.settings.RequirePass = password
 }
 
 // SaveUsers implements command.AccessKeeper.

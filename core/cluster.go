@@ -63,6 +63,9 @@ func (h clusterHost) Installed(before *topology.State) {
 		n.slots.NotifyPartners(before, migrating, importing, owned)
 	}
 	n.sessions.DropShardChannels(func(name string) bool { return n.slots.InShardOf(slots.Of([]byte(name))) })
+	if n.started {
+		n.shared.Apply()
+	}
 }
 
 // ServingChanged implements membership.Host.
@@ -86,6 +89,8 @@ func (h clusterHost) Receive(message *wire.Envelope, reliable bool) (known bool,
 	case message.Kind == wire.KindLibrary && reliable:
 		h.node.scripts.ReceiveLibrary(message.Payload, message.Stamp)
 		return true, nil
+	case message.Kind == wire.KindScript && reliable:
+		return true, h.node.scripts.ReceiveScript(message.Payload)
 	case message.Kind == wire.KindReplication:
 		return true, h.node.store.Receive(message, reliable)
 	case message.Kind == wire.KindSentinel:

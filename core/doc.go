@@ -97,6 +97,7 @@
 //	info       INFO
 //	roles      what the node is for each slot
 //	propose    configuration changes that clients ask for
+//	shared     users and settings that hold for all members  access.go
 //	placement  self-repair, and warnings about failure domains
 //	reshard    SETSLOT, MIGRATE and atomic migrations        migration.go
 //

@@ -20,6 +20,7 @@ import (
 	"github.com/ember-cluster/ember/core/internal/roles"
 	"github.com/ember-cluster/ember/core/internal/save"
 	"github.com/ember-cluster/ember/core/internal/scripting"
+	"github.com/ember-cluster/ember/core/internal/shared"
 	"github.com/ember-cluster/ember/core/internal/stopwatch"
 	"github.com/ember-cluster/ember/core/internal/store"
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -56,6 +57,7 @@ type Node struct {
 	clients  clients.Table
 	sessions *session.Registry
 	access   access
+	shared   shared.Keeper
 	batch    batch.Batch
 	context  command.Context
 	// out collects the replies of a step.
@@ -159,6 +161,7 @@ func New(options Options, log Recovered) (*Node, error) {
 	n.sentinel.node = n
 	if options.Databases > 0 {
 		n.context.Sentinel = &n.sentinel
+		n.context.Share = n.shared.Share
 	}
 	if options.Statistics == nil {
 		n.context.Statistics = command.NewStatistics()
@@ -281,6 +284,7 @@ func (n *Node) start() {
 	n.pause.end = Never
 	n.store.OnConfig()
 	n.reshard.Follow()
+	n.shared.Apply()
 	n.cluster.Resume()
 }
 

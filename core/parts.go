@@ -16,6 +16,7 @@ import (
 	"github.com/ember-cluster/ember/core/internal/roles"
 	"github.com/ember-cluster/ember/core/internal/save"
 	"github.com/ember-cluster/ember/core/internal/scripting"
+	"github.com/ember-cluster/ember/core/internal/shared"
 	"github.com/ember-cluster/ember/core/internal/stopwatch"
 	"github.com/ember-cluster/ember/core/internal/store"
 )
@@ -67,4 +68,5 @@ func (n *Node) connectParts() {
 	n.placement = placement.New(e, &n.store, placement.Options{Flags: o.Placement})
 	n.blockedSlots = blockedSlots{at: &n.at, migration: n.migration, store: &n.store}
 	n.proposer = propose.New(e, &n.clients, &n.upgrade, &n.store, &n.scripts)
+	n.shared = shared.New(e, &n.clients, &n.proposer, &n.scripts, &n.access)
 }

@@ -51,13 +51,19 @@ func (n *Node) restoreSession(c *clients.Client, returned string) (input []byte,
 	moved, ok := n.clients.Restore(c, []byte(returned), n.options.Databases)
 	for _, args := range moved.Queue {
 		p, known := n.batch.Requeue(c, args)
-		if !known { // rename-command differs between the nodes
+		if !known || !n.permitsQueued(c, &p) { // the nodes differ in rename-command or users
 			return nil, false
 		}
 		n.clients.Enqueue(c, &p, 0)
 	}
 	n.scripts.RestoreScripts(c, moved.Scripts)
 	return moved.Input, ok
+}
+
+// permitsQueued reports whether EXEC would let a client run a command that it has queued.
+func (n *Node) permitsQueued(c *clients.Client, p *clients.Request) bool {
+	n.context.Session = &c.Session
+	return n.context.Permits(p.Spec, p.Args)
 }
 
 // moveClient sends a client of the primary port on to the next primary, or closes it if it could

@@ -82,6 +82,8 @@ func (n *Node) endScript() {
 	n.store.Copies.Reconcile()
 	n.updateGates()
 	n.scripts.ReceiveDeferredLibraries()
+	n.scripts.ReceiveDeferredScripts()
+	n.shared.Apply()
 	n.reshard.Follow()
 	for _, stabilize := range admission.DeferredAborts {
 		stabilize()

@@ -54,6 +54,9 @@ func (n *Node) SettingsChanged() {
 	n.saves.SettingsChanged()
 	n.cluster.Reconfigure()
 	n.updateServing()
+	if n.started {
+		n.shared.Apply() // ignore-shared-settings may have changed
+	}
 }
 
 // RewriteParameters implements command.Server.

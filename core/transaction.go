@@ -15,6 +15,12 @@ var execSpec = command.Lookup([]byte("exec"))
 // Execute implements command.Server. The queue is dropped when the command is over.
 func (n *Node) Execute(ctx *command.Context) {
 	queue, own, ownArgs := n.clients.Current.Queue, ctx.Row, ctx.Args
+	if n.space.Standalone() {
+		if err := n.wouldFailHalfway(n.clients.Current); err != nil {
+			ctx.Reply.Error(command.ExecAbort(err).Error())
+			return
+		}
+	}
 	ctx.Reply.Array(len(queue))
 	if slices.ContainsFunc(queue, clients.Queued.MayTakeLong) {
 		n.scripts.Begin(n.clients.Current.ChangesData(execSpec), n.memory.Full())
@@ -22,6 +28,15 @@ func (n *Node) Execute(ctx *command.Context) {
 	n.executeQueue(queue, false)
 	ctx.Row = own
 	ctx.Args = ownArgs
+}
+
+// wouldFailHalfway returns why only a part of a client's transaction might take effect, for a
+// reason that a single Redis server does not have, or nil.
+func (n *Node) wouldFailHalfway(c *clients.Client) error {
+	if c.Session.PrimaryPort && n.scripts.LacksQueuedScript(c) {
+		return command.ErrNoScript
+	}
+	return n.shared.AdmitTransaction(c)
 }
 
 // executeQueue executes queued commands. If a script is suspended, endScript runs the rest.

@@ -26,7 +26,7 @@ var aclUserSpecs = []*Spec{
 		Group: "server", Since: "6.0.0", Summary: "Creates or modifies a user by applying ACL rules.", Complexity: "O(N) in the number of rules",
 		Arguments: []Argument{usernameArgument, {Name: "rule", Type: StringArgument, Optional: true, Multiple: true}},
 		IsSecret:  func(_ [][]byte, index int) bool { return index > 1 },
-		Run:       aclSetUser,
+		Run:       shareable(aclSetUser),
 	},
 	{
 		Name: "acl|getuser", Arity: 3, Flags: Admin | NoScript | Loading | Stale,
@@ -38,7 +38,7 @@ var aclUserSpecs = []*Spec{
 		Name: "acl|deluser", Arity: -3, Flags: Admin | NoScript | Loading | Stale, Tips: allNodesTips,
 		Group: "server", Since: "6.0.0", Summary: "Removes users and closes their connections.", Complexity: "O(N) in the number of connections",
 		Arguments: []Argument{{Name: "username", Type: StringArgument, Multiple: true}},
-		Run:       aclDeleteUser,
+		Run:       shareable(aclDeleteUser),
 	},
 	{
 		Name: "acl|users", Arity: 2, Flags: Admin | NoScript | Loading | Stale,
@@ -53,13 +53,7 @@ var aclUserSpecs = []*Spec{
 	{
 		Name: "acl|load", Arity: 2, Flags: Admin | NoScript | Loading | Stale,
 		Group: "server", Since: "6.0.0", Summary: "Replaces all users with those in the ACL file.", Complexity: "O(N) in the number of users",
-		Run: func(c *Context) {
-			err := c.Server.LoadUsers()
-			if err == nil {
-				c.enforceUsers(c.Users.Default())
-			}
-			c.replyOutcome(err)
-		},
+		Run: shareable(aclLoad),
 	},
 	{
 		Name: "acl|save", Arity: 2, Flags: Admin | NoScript | Loading | Stale, Tips: allNodesTips,
@@ -119,6 +113,14 @@ func (c *Context) replyOutcome(err error) {
 		return
 	}
 	c.ok()
+}
+
+func aclLoad(c *Context) {
+	err := c.Server.LoadUsers()
+	if err == nil {
+		c.enforceUsers(c.Users.Default())
+	}
+	c.replyOutcome(err)
 }
 
 func aclSetUser(c *Context) {

@@ -13,7 +13,8 @@ import (
 var clusterSpecs = []*Spec{{
 	Name: "cluster", Arity: -2,
 	Group: "cluster", Since: "3.0.0", Summary: "Inspects and manages the cluster.", Complexity: "Depends on the subcommand.",
-	Subcommands: slices.Concat(clusterViewSpecs, clusterMemberSpecs, clusterSlotSpecs, clusterMigrationSpecs, clusterSlotStatsSpecs, clusterPlacementSpecs),
+	Subcommands: slices.Concat(clusterViewSpecs, clusterMemberSpecs, clusterSlotSpecs, clusterMigrationSpecs, clusterSlotStatsSpecs,
+		clusterPlacementSpecs, clusterSharedSpecs),
 }}
 
 // clusterViewSpecs show the cluster and the contents of slots.

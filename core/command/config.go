@@ -34,7 +34,7 @@ var configSpec = &Spec{
 				{Name: "parameter", Type: StringArgument}, {Name: "value", Type: StringArgument},
 			}}},
 			IsSecret: hidesSetting,
-			Run:      configSet,
+			Run:      shareable(configSet),
 		},
 		{
 			Name: "config|resetstat", Arity: 2, Flags: Admin | NoScript | Loading | Stale,

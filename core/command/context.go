@@ -79,6 +79,9 @@ type Context struct {
 	AwaitFailover func()
 	// AbortStop cancels a shutdown that waits. It may be nil.
 	AbortStop func() error
+	// Share takes over a command that changes users or settings for all members, and reports
+	// whether it has. It may be nil.
+	Share func(*Context) bool
 	// Marks counts rare paths; it may be nil.
 	Marks *marks.Set
 

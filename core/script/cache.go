@@ -1,6 +1,7 @@
 package script
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -122,3 +123,20 @@ func (e *Engine) Flush() {
 
 // Scripts returns the number of cached scripts and their size in bytes.
 func (e *Engine) Scripts() (count, bytes int) { return len(e.sources), e.bytes }
+
+// Loaded reports whether the script stays until SCRIPT FLUSH.
+func (s *Script) Loaded() bool { return s.loaded }
+
+// All returns the cached scripts: those of SCRIPT LOAD by digest, and then the others, least
+// recently used first.
+func (e *Engine) All() (all []*Script) {
+	for _, digest := range slices.Sorted(maps.Keys(e.sources)) {
+		if s := e.sources[digest]; s.loaded {
+			all = append(all, s)
+		}
+	}
+	for _, digest := range e.evaluated {
+		all = append(all, e.sources[digest])
+	}
+	return all
+}

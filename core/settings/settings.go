@@ -14,6 +14,7 @@ import (
 type Settings struct {
 	SentinelPass string // sentinel-requirepass
 	SentinelAuth bool   // sentinel-auth
+	IgnoreShared bool   // ignore-shared-settings
 	// SentinelName is the name of the primary for the SENTINEL commands.
 	SentinelName          string
 	Endpoint              string // cluster-preferred-endpoint-type

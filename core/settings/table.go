@@ -14,6 +14,7 @@ import (
 //     that names the setting.
 //  2. Add an entry here. Its kind is startOnly for a field of Flags. For a field of Settings it is
 //     yesNo, number, between, memorySize, oneOf, text or checked, with a function that selects it.
+//     Set Shared if it describes the service rather than one machine.
 //  3. Run "go test ./internal/server/config -rewrite" to regenerate docs/settings.md.
 //
 // The flag, the directive, CONFIG GET, SET and REWRITE, and the help then work. Code that reads the
@@ -153,7 +154,12 @@ var table = []struct {
 		Name: "tls-primary-port", Default: "0", kind: startOnly("PORT"),
 		Help: `Like primary-port, for clients that use TLS.`,
 	}, {
-		Name: "sentinel-master-name", Default: "mymaster",
+		Name: "ignore-shared-settings", Default: "no",
+		kind: yesNo(func(s *Settings) *bool { return &s.IgnoreShared }),
+		Help: `Use this node's own users and settings instead of those that clients have set for all members,
+			for example to regain access.`,
+	}, {
+		Name: "sentinel-master-name", Shared: true, Default: "mymaster",
 		kind: checked("NAME", humanName, func(s *Settings) *string { return &s.SentinelName }),
 		Help: `Name under which the SENTINEL commands know the primary. Give all nodes the same.`,
 	}, {
@@ -175,24 +181,24 @@ var table = []struct {
 			With no, they need no password instead, and refuse SENTINEL FAILOVER.`,
 	}}},
 	{"Replication", []Definition{{
-		Name: "replication-ack", Default: AckInSync, Common: true,
+		Name: "replication-ack", Shared: true, Default: AckInSync, Common: true,
 		kind: oneOf([]string{AckInSync, AckAsync}, func(s *Settings) *string { return &s.ReplicationAck }),
 		Help: `Whether writes wait for replicas. With in-sync, the primary replies once all in-sync replicas have
 			the write. With async it does not wait, so a failover may lose acknowledged writes.`,
 	}, {
-		Name: "read-consistency", Default: ReadLease,
+		Name: "read-consistency", Shared: true, Default: ReadLease,
 		kind: oneOf([]string{ReadLease, ReadQuorum}, func(s *Settings) *string { return &s.ReadConsistency }),
 		Help: `How a primary makes sure that it has not been replaced before it serves a read. lease relies on
 			bounded clock drift. quorum asks the in-sync replicas, which costs a round trip but does not depend
 			on clocks.`,
 	}, {
-		Name: "min-in-sync", Default: "1", Common: true,
+		Name: "min-in-sync", Shared: true, Default: "1", Common: true,
 		kind: between("COUNT", 1, MaxReplicas+1, func(s *Settings) *int64 { return &s.MinInSync }),
 		Help: `Nodes that must have each write, counting the primary. With fewer in sync, writes are rejected. An
 			unreachable replica that is needed for this number stays in the in-sync set and could take over, so
 			reads wait for it too.`,
 	}, {
-		Name: "min-replicas-to-write", Default: "0", Aliases: []string{"min-slaves-to-write"},
+		Name: "min-replicas-to-write", Shared: true, Default: "0", Aliases: []string{"min-slaves-to-write"},
 		kind: between("COUNT", 0, MaxReplicas, func(s *Settings) *int64 { return &s.MinReplicas }),
 		Help: `Reject writes with NOREPLICAS while fewer replicas than this are in sync. Reads continue.`,
 	}, {
@@ -254,7 +260,7 @@ var table = []struct {
 		Help: `Write every change to the data log. With no, a restart keeps only the keys in the last snapshot.
 			Unlike in Redis, it is on by default.`,
 	}, {
-		Name: "appendfsync", Default: FsyncEverySecond, Common: true,
+		Name: "appendfsync", Shared: true, Default: FsyncEverySecond, Common: true,
 		kind: oneOf([]string{FsyncEverySecond, FsyncAlways, FsyncNever}, func(s *Settings) *string { return &s.AppendFsync }),
 		Help: `When the data log is synced. always syncs before the reply, everysec about once a second, and no
 			leaves it to the operating system.`,
@@ -294,29 +300,29 @@ var table = []struct {
 		Help: `After a snapshot for a save point has failed, reject writes until one succeeds.`,
 	}}},
 	{"Memory", []Definition{{
-		Name: "maxmemory", Default: "0", Common: true,
+		Name: "maxmemory", Shared: true, Default: "0", Common: true,
 		kind: memorySize(0, func(s *Settings) *int64 { return &s.MaxMemory }),
 		Help: `Memory limit for data, such as 4gb; 0 means none. At the limit the node evicts keys or rejects
 			writes, depending on maxmemory-policy.`,
 	}, {
-		Name: "maxmemory-policy", Default: "noeviction", Common: true, kind: evictionPolicy,
+		Name: "maxmemory-policy", Shared: true, Default: "noeviction", Common: true, kind: evictionPolicy,
 		Help: `Which keys to evict at the limit. One of noeviction, allkeys-lru, allkeys-lfu, allkeys-lrm,
 			allkeys-random, volatile-lru, volatile-lfu, volatile-lrm, volatile-random and volatile-ttl. lrm means
 			least recently modified.`,
 	}, {
-		Name: "maxmemory-samples", Default: "5",
+		Name: "maxmemory-samples", Shared: true, Default: "5",
 		kind: between("COUNT", 1, math.MaxInt32, func(s *Settings) *int64 { return &s.Eviction.Samples }),
 		Help: `Keys sampled for each eviction. Values above 64 act as 64.`,
 	}, {
-		Name: "maxmemory-eviction-tenacity", Default: "10",
+		Name: "maxmemory-eviction-tenacity", Shared: true, Default: "10",
 		kind: between("0-100", 0, 100, func(s *Settings) *int64 { return &s.EvictionTenacity }),
 		Help: `How much eviction work a command may wait for. Higher values free memory sooner but add latency.`,
 	}, {
-		Name: "lfu-log-factor", Default: "10",
+		Name: "lfu-log-factor", Shared: true, Default: "10",
 		kind: number32("FACTOR", func(s *Settings) *int64 { return &s.Eviction.LogFactor }),
 		Help: `The higher it is, the more accesses it takes to increment the LFU counter of a key.`,
 	}, {
-		Name: "lfu-decay-time", Default: "1",
+		Name: "lfu-decay-time", Shared: true, Default: "1",
 		kind: number32("MINUTES", func(s *Settings) *int64 { return &s.Eviction.DecayMinutes }),
 		Help: `Idle time after which the LFU counter of a key is decremented. 0 disables decay.`,
 	}}},
@@ -325,52 +331,52 @@ var table = []struct {
 		kind: between("COUNT", 1, math.MaxUint32, func(s *Settings) *int64 { return &s.MaxClients }),
 		Help: `Maximum number of client connections. It is lowered at startup if the open file limit is too low.`,
 	}, {
-		Name: "timeout", Default: "0",
+		Name: "timeout", Shared: true, Default: "0",
 		kind: number32("SECONDS", func(s *Settings) *int64 { return &s.Timeout }),
 		Help: `Disconnect a client that has been idle for this long, unless it is a subscriber. 0 means never.`,
 	}, {
-		Name: "client-output-buffer-limit", Default: "normal 0 0 0 slave 256mb 64mb 60 pubsub 32mb 8mb 60", List: true,
+		Name: "client-output-buffer-limit", Shared: true, Default: "normal 0 0 0 slave 256mb 64mb 60 pubsub 32mb 8mb 60", List: true,
 		kind: outputLimits,
 		Help: `Disconnect a client whose unread replies exceed HARD bytes, or exceed SOFT bytes for SECONDS. CLASS
 			is normal or pubsub; the class replica is accepted but unused. 0 means no limit.`,
 	}, {
-		Name: "client-query-buffer-limit", Default: "1gb",
+		Name: "client-query-buffer-limit", Shared: true, Default: "1gb",
 		kind: memorySize(1<<20, func(s *Settings) *int64 { return &s.QueryBuffer }),
 		Help: `Disconnect a client whose unprocessed input exceeds this size. The minimum is 1mb.`,
 	}, {
-		Name: "maxmemory-clients", Default: "0",
+		Name: "maxmemory-clients", Shared: true, Default: "0",
 		kind: memoryOrPercent(func(s *Settings) *int64 { return &s.ClientMemory }),
 		Help: `Memory limit for the input, transactions and unread replies of all clients together, as a size or a
 			percentage of maxmemory. Above it, the client that uses the most is disconnected. 0 means no limit.`,
 	}, {
-		Name: "proto-max-bulk-len", Default: "512mb",
+		Name: "proto-max-bulk-len", Shared: true, Default: "512mb",
 		kind: memorySize(1<<20, func(s *Settings) *int64 { return &s.MaxBulk }),
 		Help: `Maximum size of a command argument or a string value. The minimum is 1mb. No key, string or element is
 			stored above 512mb, so a larger limit serves only for arguments such as the payload of RESTORE.`,
 	}, {
-		Name: "tracking-table-max-keys", Default: formatInt(session.DefaultTrackedKeys),
+		Name: "tracking-table-max-keys", Shared: true, Default: formatInt(session.DefaultTrackedKeys),
 		kind: number("COUNT", func(s *Settings) *int64 { return &s.TrackedKeys }),
 		Help: `Maximum number of keys tracked for client-side caching. 0 means no limit.`,
 	}, {
-		Name: "busy-reply-threshold", Default: "5000", Aliases: []string{"lua-time-limit"},
+		Name: "busy-reply-threshold", Shared: true, Default: "5000", Aliases: []string{"lua-time-limit"},
 		kind: number("MILLISECONDS", func(s *Settings) *int64 { return &s.BusyReplyThreshold }),
 		Help: `How long a script may run before other clients get BUSY errors.`,
 	}, {
-		Name: "lua-memory-limit", Default: "64mb",
+		Name: "lua-memory-limit", Shared: true, Default: "64mb",
 		kind: memorySize(1<<20, func(s *Settings) *int64 { return &s.ScriptMemory }),
 		Help: `Maximum memory for the values of a script or function, and for its reply. The minimum is 1mb.`,
 	}, {
-		Name: "redis-version", Default: DefaultRedisVersion,
+		Name: "redis-version", Shared: true, Default: DefaultRedisVersion,
 		kind: checked("MAJOR.MINOR.PATCH", version, func(s *Settings) *string { return &s.RedisVersion }),
 		Help: `Version of Redis that INFO and HELLO report. Clients choose features by it. It changes no command,
 			and scripts always see the default, so that a function library loads on every node.`,
 	}, {
-		Name: "notify-keyspace-events", kind: keyspaceEvents,
+		Name: "notify-keyspace-events", Shared: true, kind: keyspaceEvents,
 		Help: `Keyspace notifications to publish, as Redis's class letters, such as KEA or Ex. They are off unless
 			the value includes K or E or, for the fields of hashes, S, T, I or V.`,
 	}}},
 	{"Security", []Definition{{
-		Name: "requirepass", Common: true, secret: true,
+		Name: "requirepass", Shared: true, Common: true, secret: true,
 		kind: text("PASSWORD", func(s *Settings) *string { return &s.RequirePass }),
 		Help: `Password that clients must give with AUTH. It is the password of the default user. The
 			environment variable EMBER_REQUIREPASS gives the default.`,
@@ -384,11 +390,11 @@ var table = []struct {
 		Help: `File of ACL users, for startup, ACL LOAD and ACL SAVE. A relative path starts at dir. It cannot be
 			combined with user directives.`,
 	}, {
-		Name: "acl-pubsub-default", Default: "resetchannels",
+		Name: "acl-pubsub-default", Shared: true, Default: "resetchannels",
 		kind: oneOf([]string{AllChannels, "resetchannels"}, func(s *Settings) *string { return &s.NewUserChannels }),
 		Help: `Whether new ACL users may use all pub/sub channels or none.`,
 	}, {
-		Name: "acllog-max-len", Default: "128",
+		Name: "acllog-max-len", Shared: true, Default: "128",
 		kind: number("COUNT", func(s *Settings) *int64 { return &s.AccessLogLength }),
 		Help: `Maximum number of entries in ACL LOG.`,
 	}, {
@@ -476,39 +482,39 @@ var table = []struct {
 		kind: oneOf([]string{"logfmt", "legacy", "json"}, func(s *Settings) *string { return &s.LogFormat }),
 		Help: `Format of log lines: name=value pairs, the format of Redis, or JSON objects with the same names.`,
 	}, {
-		Name: "slowlog-log-slower-than", Default: "10000", Aliases: []string{"commandlog-execution-slower-than"},
+		Name: "slowlog-log-slower-than", Shared: true, Default: "10000", Aliases: []string{"commandlog-execution-slower-than"},
 		kind: between("MICROSECONDS", -1, math.MaxInt64, func(s *Settings) *int64 { return &s.SlowlogSlowerThan }),
 		Help: `Record commands that take at least this long in the slow log. 0 records all commands and -1 none.`,
 	}, {
-		Name: "slowlog-max-len", Default: "128", Aliases: []string{"commandlog-slow-execution-max-len"},
+		Name: "slowlog-max-len", Shared: true, Default: "128", Aliases: []string{"commandlog-slow-execution-max-len"},
 		kind: number("COUNT", func(s *Settings) *int64 { return &s.SlowlogMaxLength }),
 		Help: `Maximum number of entries in the slow log.`,
 	}, {
-		Name: "slowlog-entry-max-argc", Default: "32",
+		Name: "slowlog-entry-max-argc", Shared: true, Default: "32",
 		kind: between("COUNT", 2, math.MaxInt32, func(s *Settings) *int64 { return &s.SlowlogArguments }),
 		Help: `Maximum number of arguments in an entry of the slow log, counting the command's name.`,
 	}, {
-		Name: "slowlog-entry-max-string-len", Default: "128",
+		Name: "slowlog-entry-max-string-len", Shared: true, Default: "128",
 		kind: between("BYTES", 1, math.MaxInt64, func(s *Settings) *int64 { return &s.SlowlogArgumentLength }),
 		Help: `Length at which the slow log truncates an argument.`,
 	}, {
-		Name: "commandlog-request-larger-than", Default: "1048576",
+		Name: "commandlog-request-larger-than", Shared: true, Default: "1048576",
 		kind: between("BYTES", -1, math.MaxInt64, func(s *Settings) *int64 { return &s.LargeRequest }),
 		Help: `Record commands whose request is larger than this for COMMANDLOG. -1 records none.`,
 	}, {
-		Name: "commandlog-large-request-max-len", Default: "128",
+		Name: "commandlog-large-request-max-len", Shared: true, Default: "128",
 		kind: number("COUNT", func(s *Settings) *int64 { return &s.LargeRequestsKept }),
 		Help: `Maximum number of entries in the log of large requests.`,
 	}, {
-		Name: "commandlog-reply-larger-than", Default: "1048576",
+		Name: "commandlog-reply-larger-than", Shared: true, Default: "1048576",
 		kind: between("BYTES", -1, math.MaxInt64, func(s *Settings) *int64 { return &s.LargeReply }),
 		Help: `Record commands whose reply is larger than this for COMMANDLOG. -1 records none.`,
 	}, {
-		Name: "commandlog-large-reply-max-len", Default: "128",
+		Name: "commandlog-large-reply-max-len", Shared: true, Default: "128",
 		kind: number("COUNT", func(s *Settings) *int64 { return &s.LargeRepliesKept }),
 		Help: `Maximum number of entries in the log of large replies.`,
 	}, {
-		Name: "latency-monitor-threshold", Default: "0",
+		Name: "latency-monitor-threshold", Shared: true, Default: "0",
 		kind: number("MILLISECONDS", func(s *Settings) *int64 { return &s.LatencyThreshold }),
 		Help: `Record events that take at least this long for LATENCY. 0 disables the monitor.`,
 	}}},
@@ -546,52 +552,52 @@ var table = []struct {
 		Help: `Loopback address at which to serve Go profiles and runtime metrics over HTTP.`,
 	}}},
 	{"Encodings", []Definition{{
-		Name: "hash-max-listpack-entries", Default: "512", Aliases: []string{"hash-max-ziplist-entries"},
+		Name: "hash-max-listpack-entries", Shared: true, Default: "512", Aliases: []string{"hash-max-ziplist-entries"},
 		kind: number("COUNT", func(s *Settings) *int64 { return &s.HashEntries }),
 		Help: `Largest hash for which OBJECT ENCODING reports listpack.`,
 	}, {
-		Name: "hash-max-listpack-value", Default: "64", Aliases: []string{"hash-max-ziplist-value"},
+		Name: "hash-max-listpack-value", Shared: true, Default: "64", Aliases: []string{"hash-max-ziplist-value"},
 		kind: memorySize(0, func(s *Settings) *int64 { return &s.HashValue }),
 		Help: `Longest hash field or value for which OBJECT ENCODING reports listpack.`,
 	}, {
-		Name: "list-max-listpack-size", Default: "-2", Aliases: []string{"list-max-ziplist-size"},
+		Name: "list-max-listpack-size", Shared: true, Default: "-2", Aliases: []string{"list-max-ziplist-size"},
 		kind: between("SIZE", math.MinInt32, math.MaxInt32, func(s *Settings) *int64 { return &s.ListSize }),
 		Help: `Largest list for which OBJECT ENCODING reports listpack: a number of elements, or -1 to -5 for 4 to
 			64 KiB.`,
 	}, {
-		Name: "set-max-intset-entries", Default: "512",
+		Name: "set-max-intset-entries", Shared: true, Default: "512",
 		kind: number("COUNT", func(s *Settings) *int64 { return &s.IntsetEntries }),
 		Help: `Largest set of integers for which OBJECT ENCODING reports intset.`,
 	}, {
-		Name: "set-max-listpack-entries", Default: "128",
+		Name: "set-max-listpack-entries", Shared: true, Default: "128",
 		kind: number("COUNT", func(s *Settings) *int64 { return &s.SetEntries }),
 		Help: `Largest set for which OBJECT ENCODING reports listpack.`,
 	}, {
-		Name: "set-max-listpack-value", Default: "64",
+		Name: "set-max-listpack-value", Shared: true, Default: "64",
 		kind: number("LENGTH", func(s *Settings) *int64 { return &s.SetValue }),
 		Help: `Longest set member for which OBJECT ENCODING reports listpack.`,
 	}, {
-		Name: "zset-max-listpack-entries", Default: "128", Aliases: []string{"zset-max-ziplist-entries"},
+		Name: "zset-max-listpack-entries", Shared: true, Default: "128", Aliases: []string{"zset-max-ziplist-entries"},
 		kind: number("COUNT", func(s *Settings) *int64 { return &s.SortedSetEntries }),
 		Help: `Largest sorted set for which OBJECT ENCODING reports listpack.`,
 	}, {
-		Name: "zset-max-listpack-value", Default: "64", Aliases: []string{"zset-max-ziplist-value"},
+		Name: "zset-max-listpack-value", Shared: true, Default: "64", Aliases: []string{"zset-max-ziplist-value"},
 		kind: memorySize(0, func(s *Settings) *int64 { return &s.SortedSetValue }),
 		Help: `Longest sorted set member for which OBJECT ENCODING reports listpack.`,
 	}, {
-		Name: "hll-sparse-max-bytes", Default: "3000",
+		Name: "hll-sparse-max-bytes", Shared: true, Default: "3000",
 		kind: memorySize(0, func(s *Settings) *int64 { return &s.HyperLogLogSparse }),
 		Help: `Size above which a HyperLogLog changes from the sparse to the dense encoding.`,
 	}, {
-		Name: "stream-idmp-duration", Default: "100",
+		Name: "stream-idmp-duration", Shared: true, Default: "100",
 		kind: between("SECONDS", 1, 86400, func(s *Settings) *int64 { return &s.IdempotenceSeconds }),
 		Help: `How long a stream remembers an idempotent ID of XADD IDMP, unless XCFGSET changes it.`,
 	}, {
-		Name: "stream-idmp-maxsize", Default: "100",
+		Name: "stream-idmp-maxsize", Shared: true, Default: "100",
 		kind: between("COUNT", 1, 10000, func(s *Settings) *int64 { return &s.IdempotenceSize }),
 		Help: `How many idempotent IDs a stream remembers for each producer, unless XCFGSET changes it.`,
 	}, {
-		Name: "stream-node-max-entries", Default: "100",
+		Name: "stream-node-max-entries", Shared: true, Default: "100",
 		kind: number("COUNT", func(s *Settings) *int64 { return &s.StreamNodeEntries }),
 		Help: `XTRIM and XADD with ~ remove entries in multiples of this number.`,
 	}}},

@@ -141,6 +141,10 @@ const (
 	OldCopyDropped
 	OldCopyNeeded
 	FullSyncRequested
+
+	// Events about shared settings.
+	SharedOverrides
+	SharedRefused
 	logEventKinds
 )
 
@@ -220,6 +224,10 @@ var logMessages = [logEventKinds]struct {
 	OldCopyDropped:    {LogWarning, "the disk cannot hold two copies: this replica has no complete one until its full sync ends"},
 	FullSyncRequested: {LogWarning, "the disk has no room to rewrite the data log: this replica asks for a full sync, which replaces it"},
 	OldCopyNeeded:     {LogWarning, "the full sync cannot finish: this node restarts, to load the keys that it had before"},
+
+	SharedOverrides: {LogWarning, "a value that a client has set for all members overrides this node's own flags and files: " +
+		"CLUSTER SHARED DROP ends that"},
+	SharedRefused: {LogWarning, "this node cannot apply a value that a client has set for all members"},
 
 	DiskReserveReached: {LogWarning,
 		"the disk is nearly full: only deletions are accepted, until keys are deleted or the disk is enlarged"},

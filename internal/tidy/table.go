@@ -90,6 +90,7 @@ var dependencies = []row{
 	{packages: "core/internal/info", ours: component(
 		"env", "batch", "blocking", "clients", "eviction", "placement", "save", "scripting", "slotlock", "store")},
 	{packages: "core/internal/propose", ours: component("env", "clients", "ownership", "scripting", "store")},
+	{packages: "core/internal/shared", ours: component("env", "clients", "propose", "scripting")},
 	{packages: "core/internal/reshard", ours: component("env", "clients", "ownership", "propose", "roles", "scripting", "store")},
 	{packages: "core", ours: []string{"core/**"}},
 

@@ -62,6 +62,8 @@ type Runner struct {
 	Admission *Admission
 	// deferredLibraries arrived from other nodes when acceptLibrary could not load them yet.
 	deferredLibraries []string
+	// deferredScripts arrived from the previous primary while a script was suspended.
+	deferredScripts []arrivedScript
 	// librariesSentIn is the newest configuration under which a library has been received.
 	librariesSentIn wire.Stamp
 	// Debug lets scripts call the commands that debugsScripts lists.
@@ -152,7 +154,13 @@ func (sr *Runner) LoadScript(source []byte) (digest string, err error) {
 }
 
 // HasScript reports whether a script is kept (SCRIPT EXISTS).
-func (sr *Runner) HasScript(digest []byte) bool { return sr.evalEngine().Has(string(digest)) }
+func (sr *Runner) HasScript(digest []byte) bool {
+	s := sr.evalEngine().Peek(string(digest))
+	if s != nil {
+		noteScript(sr.clients.Current, s)
+	}
+	return s != nil
+}
 
 // FlushScripts forgets all scripts (SCRIPT FLUSH).
 func (sr *Runner) FlushScripts() { sr.evalEngine().Flush() }

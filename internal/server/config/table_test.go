@@ -140,7 +140,11 @@ func reference() string {
 		for _, alias := range d.Aliases {
 			description += " Alias: " + code(alias) + "."
 		}
-		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", code(d.Name+" "+d.Syntax()), code(defaultOf(&d)), toggle(d.Changeable()), description)
+		changeable := fmt.Sprint(toggle(d.Changeable()))
+		if d.Shared {
+			changeable += ", shared"
+		}
+		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", code(d.Name+" "+d.Syntax()), code(defaultOf(&d)), changeable, description)
 	}
 
 	fmt.Fprintf(&b, "\n## %s\n\n| Parameter | Default | Description |\n|---|---|---|\n", consultedTopic)

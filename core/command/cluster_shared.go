@@ -1,0 +1,54 @@
+package command
+
+import (
+	"slices"
+
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+var clusterSharedSpecs = []*Spec{{
+	Name: "cluster|shared", Arity: -2, Flags: Admin | Stale | NoScript,
+	Group: "cluster", Since: "7.2.0", Summary: "Lists the settings that all members share, or returns some to each member's own value.",
+	Complexity: "O(N) in the number of shared settings",
+	Arguments: []Argument{{Name: "drop", Type: Block, Token: "DROP", Optional: true, Arguments: []Argument{
+		{Name: "name", Type: StringArgument, Multiple: true},
+	}}},
+	Run: clusterShared,
+}}
+
+func clusterShared(c *Context) {
+	shared := c.Server.View().State.Shared()
+	if len(c.Args) == 2 {
+		c.Reply.Array(len(shared))
+		for _, set := range shared {
+			c.Reply.BulkString(set.Name)
+		}
+		return
+	}
+	if len(c.Args) == 3 || !isWord(c.Args[2], "drop") {
+		c.fail(errSyntax)
+		return
+	}
+	var change topology.SetShared
+	for _, word := range c.Args[3:] {
+		name := settings.CanonicalName(string(word))
+		if !slices.ContainsFunc(shared, func(set topology.Setting) bool { return set.Name == name }) {
+			c.fail(Error("ERR '" + string(quotable(word, maxQuoted)) + "' is not shared"))
+			return
+		}
+		if !slices.Contains(change.Drop, name) {
+			change.Drop = append(change.Drop, name)
+		}
+	}
+	c.Propose(change)
+}
+
+// shareable returns a command's function that first offers the command to Context.Share.
+func shareable(run func(*Context)) func(*Context) {
+	return func(c *Context) {
+		if c.Share == nil || !c.Share(c) {
+			run(c)
+		}
+	}
+}

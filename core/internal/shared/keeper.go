@@ -1,0 +1,194 @@
+package shared
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/ember-cluster/ember/core/acl"
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/clients"
+	"github.com/ember-cluster/ember/core/internal/env"
+	"github.com/ember-cluster/ember/core/internal/propose"
+	"github.com/ember-cluster/ember/core/internal/scripting"
+	"github.com/ember-cluster/ember/core/membership"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/step"
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+// Access is the part of the node that owns the users.
+type Access interface {
+	// LoadInto replaces users with those in the ACL file.
+	LoadInto(users *acl.List) error
+	// ShowPassword sets requirepass without changing the default user.
+	ShowPassword(password string)
+}
+
+// Keeper keeps a node's users and settings equal to the shared ones.
+type Keeper struct {
+	// own has the node's own value for each name that is shared now.
+	own []topology.Setting
+	// ownPassword is the requirepass that belongs to the own value of defaultUser.
+	ownPassword string
+	// waiting are the functions to call after the next Apply.
+	waiting []func()
+	// currentIn is the cluster whose configuration had this boot at the last Apply, or zero. In any
+	// other, the node's users may have been out of date.
+	currentIn topology.ClusterID
+	// applying is set during Apply, which the node calls again when its settings change.
+	applying bool
+
+	access   Access
+	clients  *clients.Table
+	proposer *propose.Proposer
+	scripts  *scripting.Runner
+	at       *step.Current
+	settings *settings.Settings
+	context  *command.Context
+	cluster  *membership.Node
+}
+
+// New returns a keeper.
+func New(e *env.Env, table *clients.Table, proposer *propose.Proposer, scripts *scripting.Runner, access Access) Keeper {
+	return Keeper{
+		access: access, clients: table, proposer: proposer, scripts: scripts,
+		at: e.At, settings: e.Settings, context: e.Context, cluster: e.Cluster,
+	}
+}
+
+func (k *Keeper) current() values { return values{k.settings, k.context.Users} }
+
+func indexOf(all []topology.Setting, name string) int {
+	return slices.IndexFunc(all, func(set topology.Setting) bool { return set.Name == name })
+}
+
+// isShared reports whether the node uses the shared value of a name.
+func (k *Keeper) isShared(name string) bool { return indexOf(k.own, name) >= 0 }
+
+// Apply gives the node the configuration's shared values, and its own for the other names. It does
+// nothing while a script is suspended, because new rules could stop that script between two writes.
+// The node calls it again when the script ends.
+func (k *Keeper) Apply() {
+	if k.applying || k.scripts.Suspended() {
+		return
+	}
+	k.applying = true
+	var shared []topology.Setting
+	if !k.settings.IgnoreShared {
+		shared = k.cluster.State().Shared()
+	}
+	restored := k.releaseOwn(shared)
+	k.saveOwn(shared)
+	k.install(slices.Concat(restored, shared))
+	if k.cluster.BootRegistered() {
+		k.currentIn = k.cluster.State().Cluster
+	}
+	k.applying = false
+
+	waiting := k.waiting
+	k.waiting = nil
+	for _, resume := range waiting {
+		resume()
+	}
+}
+
+// whenApplied calls resume once the node uses the values of the current configuration.
+func (k *Keeper) whenApplied(resume func()) {
+	k.waiting = append(k.waiting, resume)
+	k.Apply()
+}
+
+// releaseOwn removes and returns the own values of the names that are no longer shared.
+func (k *Keeper) releaseOwn(shared []topology.Setting) (released []topology.Setting) {
+	var kept []topology.Setting
+	for _, own := range k.own {
+		if indexOf(shared, own.Name) >= 0 {
+			kept = append(kept, own)
+		} else {
+			released = append(released, own)
+		}
+	}
+	k.own = kept
+	if indexOf(released, defaultUser) >= 0 {
+		k.access.ShowPassword(k.ownPassword)
+	}
+	return released
+}
+
+// saveOwn records the own values of the names that have become shared, and logs which of them are
+// overridden.
+func (k *Keeper) saveOwn(shared []topology.Setting) {
+	var overridden []string
+	for _, set := range shared {
+		if k.isShared(set.Name) {
+			continue
+		}
+		own := k.current().get(set.Name)
+		k.own = append(k.own, topology.Setting{Name: set.Name, Value: own})
+		if set.Name == defaultUser {
+			k.ownPassword = k.settings.RequirePass
+		}
+		if own != set.Value {
+			overridden = append(overridden, set.Name)
+		}
+	}
+	if len(overridden) > 0 {
+		k.at.Log(step.LogEvent{Event: step.SharedOverrides, Details: []step.LogField{{Name: "settings", Value: strings.Join(overridden, ",")}}})
+	}
+}
+
+// install sets the values that differ from the node's.
+func (k *Keeper) install(wanted []topology.Setting) {
+	wanted = slices.DeleteFunc(wanted, func(set topology.Setting) bool { return k.current().get(set.Name) == set.Value })
+	if len(wanted) == 0 {
+		return
+	}
+	changed := *k.settings
+	for _, set := range wanted {
+		if err := (values{&changed, k.context.Users}).set(set.Name, set.Value); err != nil {
+			k.logRefusal(set.Name + ": " + err.Error())
+		}
+	}
+	if indexOf(wanted, defaultUser) >= 0 || indexOf(wanted, otherUsers) >= 0 {
+		k.enforceUsers()
+	}
+	if changed == *k.settings {
+		return
+	}
+	changed.LastSet = "" // no client has asked to reload a file
+	if err := k.context.Server.Reconfigure(&changed); err != nil {
+		k.logRefusal(err.Error())
+		return
+	}
+	*k.settings = changed
+	k.context.Server.SettingsChanged()
+}
+
+func (k *Keeper) logRefusal(reason string) {
+	k.at.Log(step.LogEvent{Event: step.SharedRefused, Details: []step.LogField{{Name: "reason", Value: reason}}})
+}
+
+// enforceUsers closes the clients of deleted users, and those with a subscription that is no longer
+// allowed. A node that has just started or joined closes all, because they may have logged in
+// without a password that had been set before.
+func (k *Keeper) enforceUsers() {
+	users := k.context.Users
+	wasCurrent := k.currentIn == k.cluster.State().Cluster
+	for _, c := range k.clients.ByID {
+		if c == nil || c.Session.User == nil {
+			continue
+		}
+		s := &c.Session
+		if wasCurrent && s.UsersOr(users).Has(s.User) && !s.HasForbiddenSubscription() {
+			continue
+		}
+		s.LogOut(users)
+		if c.RepliesOwed > 0 || s.LastCommand == "cluster|meet" { // it may be the cause
+			s.CloseAfterReply = true
+			k.clients.CloseOnceAnswered(c)
+		} else {
+			k.clients.CloseLater(c)
+		}
+	}
+	k.context.Server.UsersChanged()
+}

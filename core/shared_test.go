@@ -1,0 +1,183 @@
+package core
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/core/acl"
+	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/topology"
+)
+
+// change sends commands that need raft, and checks their replies.
+func (s *sentinelShard) change(c shardClient, commands, want string) {
+	s.t.Helper()
+	got := c.ask(commands)
+	s.run(200 * time.Millisecond)
+	if got = strings.TrimSpace(got + " " + c.ask("")); !strings.HasPrefix(got, want) {
+		s.t.Errorf("%.100s: got %q, want %q", commands, got, want)
+	}
+}
+
+func (s *sentinelShard) address() shardClient {
+	return s.connect(s.primary, ClientOpened{PrimaryPort: true})
+}
+
+// ownOptions returns the options of node i with settings, given as names and values.
+func ownOptions(t *testing.T, i int, pairs ...string) Options {
+	options, own := initOptions(i, 0, 1, 2), settings.Default()
+	options.Databases, options.Settings, options.News = 16, &own, true
+	for ; len(pairs) > 0; pairs = pairs[2:] {
+		if err := own.Set(pairs[0], pairs[1]); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return options
+}
+
+const wrongPassword = "-WRONGPASS invalid username-password pair or user is disabled."
+
+func TestChangesThroughThePrimaryPortHoldForAllNodes(t *testing.T) {
+	s := newSentinelShard(t)
+	for i := range s.nodes {
+		s.connect(i, ClientOpened{}).expect("ACL SETUSER leaver on >p +@all", "+OK")
+	}
+	leaver := s.connect(s.other, ClientOpened{})
+	leaver.expect("AUTH leaver p", "+OK")
+	s.change(s.address(), "CONFIG SET notify-keyspace-events Ex replica-priority 7, ACL SETUSER app on >p +ping (~a +get), "+
+		"ACL DELUSER leaver nobody, CONFIG SET requirepass hunter2, CONFIG GET requirepass", "+OK +OK :1 +OK requirepass hunter2")
+	if !leaver.closed() {
+		t.Error("a deleted user stays connected to a replica")
+	}
+	expectShared := func(i int, priority string) {
+		t.Helper()
+		c := s.connect(i, ClientOpened{})
+		c.expect("PING, AUTH leaver p, AUTH app p", "-NOAUTH Authentication required. "+wrongPassword+" +OK")
+		c.expect("AUTH default hunter2, CONFIG GET notify-keyspace-events, CONFIG GET replica-priority",
+			"+OK notify-keyspace-events xE replica-priority "+priority)
+		if strings.Contains(strings.Join(s.nodes[i].records, ""), "hunter2") {
+			t.Errorf("node %d has logged the password", i)
+		}
+	}
+	expectShared(s.primary, "7")
+	expectShared(s.replica, "100")
+
+	s.restartWith(s.replica, ownOptions(t, s.replica, "requirepass", "old"))
+	s.run(3 * time.Second)
+	expectShared(s.replica, "100")
+	if !s.logged(s.replica, "overrides this node's own") || !s.logged(s.replica, "requirepass") {
+		t.Errorf("the node overrides its own settings in silence: %q", s.nodes[s.replica].logLines)
+	}
+	s.replace(s.other, ownOptions(t, s.other))
+	early := s.connect(s.other, ClientOpened{})
+	s.runUntil("the new node has joined", func() bool { return len(s.nodes[s.other].node.State().Nodes()) > 1 })
+	s.run(100 * time.Millisecond)
+	if !early.closed() {
+		t.Error("a client stays logged in that came before the node knew the password")
+	}
+	expectShared(s.other, "100")
+}
+
+func TestConcurrentChangesOfAUserAreBothKept(t *testing.T) {
+	s := newSentinelShard(t)
+	s.change(s.address(), "ACL SETUSER app", "+OK")
+	first, second, third := s.address(), s.address(), s.connect(s.replica, ClientOpened{})
+	first.expect("ACL SETUSER app ~first", "")
+	second.expect("ACL SETUSER app ~second", "")
+	s.change(third, "ACL SETUSER app ~third", "+OK") // a shared value has no local changes
+	first.expect("", "+OK")
+	second.expect("", "+OK")
+	s.connect(s.other, ClientOpened{}).expectAmong("ACL GETUSER app", "~first", "~second", "~third")
+}
+
+func TestOperatorRegainsAccess(t *testing.T) {
+	s := newSentinelShard(t)
+	s.connect(s.primary, ClientOpened{}).expect("CONFIG SET requirepass own timeout 5", "+OK")
+	s.change(s.address(), "AUTH own, CONFIG SET requirepass lost timeout 9", "+OK +OK")
+	s.restartWith(s.replica, ownOptions(t, s.replica, "requirepass", "own", "ignore-shared-settings", "yes"))
+	s.run(3 * time.Second)
+	operator := s.connect(s.replica, ClientOpened{})
+	operator.expect("AUTH own, CLUSTER SHARED, CLUSTER SHARED DROP users", "+OK requirepass timeout -ERR 'users' is not shared")
+	s.change(operator, "CLUSTER SHARED DROP requirepass", "+OK")
+	s.address().expect("AUTH lost, AUTH own, CONFIG GET requirepass timeout", wrongPassword+" +OK requirepass own timeout 9")
+	operator.expect("CONFIG GET timeout, CONFIG SET ignore-shared-settings no, CONFIG GET timeout", "timeout 0 +OK timeout 9")
+}
+
+// textFile is an ACL file.
+type textFile struct{ text string }
+
+func (f *textFile) Load(users *acl.List) error { return users.Load("users.acl", f.text) }
+func (f *textFile) Save(users *acl.List) error { f.text = users.Text(); return nil }
+
+func TestLoadingAnACLFileReplacesTheSharedUsers(t *testing.T) {
+	s, file := newSentinelShard(t), &textFile{"user filed on >p +@all"}
+	options := ownOptions(t, s.replica)
+	options.UserFile = file
+	s.restartWith(s.replica, options)
+	s.run(3 * time.Second)
+	operator := s.connect(s.replica, ClientOpened{})
+	s.change(s.address(), "ACL SETUSER app, CONFIG SET requirepass first", "+OK +OK")
+	s.change(operator, "ACL LOAD", "-ERR The ACL file would remove the default user's password")
+	file.text += "\nuser default on >second +@all"
+	s.change(operator, "ACL LOAD", "+OK")
+	s.address().expect("AUTH first, AUTH second, ACL USERS", wrongPassword+" +OK default filed")
+}
+
+func TestChangesThatCannotBeSharedAreRefused(t *testing.T) {
+	s := newSentinelShard(t)
+	c := s.address()
+	s.change(c, "MULTI, SET a 1, CONFIG SET timeout 9, EXEC", "+OK +QUEUED +QUEUED -EXECABORT")
+	s.change(c, "CONFIG SET timeout 9 maxmemory much", "-ERR CONFIG SET failed")
+	s.change(c, "ACL SETUSER app ~"+strings.Repeat("k", 70_000), "-ERR Invalid cluster-wide setting: the shared users and settings exceed")
+	s.change(c, "CONFIG SET ignore-shared-settings yes, CONFIG SET timeout 9", "+OK -ERR This change cannot be made for all nodes")
+	c.expect("EXISTS a, CONFIG GET timeout, ACL USERS", ":0 timeout 0 default")
+
+	options := standaloneOptions()
+	options.Settings.HoldUpgrade = true
+	held := shardClient{standaloneHarness(t, options), 9}
+	held.h.step(&ClientOpened{Client: held.id, PrimaryPort: true})
+	held.expectAmong("CONFIG SET timeout 9", "until the cluster's upgrade is complete")
+	held.expect("CONFIG SET timeout 0 replica-priority 7", "+OK")
+}
+
+func TestClientThatDeletesItsUserIsAnswered(t *testing.T) {
+	s := newSentinelShard(t)
+	c := s.address()
+	s.change(c, "ACL SETUSER app on >p +@all, AUTH app p, ACL DELUSER app, PING", "+OK +OK :1")
+	if !c.closed() {
+		t.Error("the client of a deleted user stays connected")
+	}
+}
+
+// New rules must not stop a script between two of its writes.
+func TestSharedUsersChangeBetweenScripts(t *testing.T) {
+	s := newSentinelShard(t)
+	s.change(s.address(), "ACL SETUSER app on >p ~* +@all", "+OK")
+	c := s.address()
+	c.expect("AUTH app p", "+OK")
+	c.h.send(c.id, eval("redis.call('set', 'a', 1) for i = 1, 2e7 do end return redis.call('incr', 'a')"))
+	s.connect(s.replica, ClientOpened{}).ask("ACL SETUSER app -incr")
+	s.runUntil("the primary has the change", func() bool { return strings.Contains(c.h.node.State().Shared()[0].Value, "-incr") })
+	if !c.h.node.ScriptSuspended() {
+		t.Fatal("the script has ended too early")
+	}
+	s.runUntil("the script has ended", func() bool { return !c.h.node.ScriptSuspended() })
+	s.run(50 * time.Millisecond)
+	c.expectAmong("INCR a", ":2 -NOPERM")
+}
+
+func TestEverySharedSettingFitsIntoTheConfiguration(t *testing.T) {
+	s, all, defaults := newSentinelShard(t), "CONFIG SET", settings.Default()
+	for _, p := range defaults.Parameters() {
+		if d, _ := settings.Lookup(p.Name); d.Shared && len(strings.Fields(p.Value)) == 1 {
+			all += fmt.Sprint(" ", p.Name, " ", p.Value)
+		}
+	}
+	s.change(s.address(), all, "+OK")
+	const notSetAbove = 8 // the users, the settings without one word as their default, and the policy
+	if state := s.nodes[s.primary].node.State(); len(state.Settings())+notSetAbove > topology.MaxSettings {
+		t.Errorf("%d settings leave too little room", len(state.Settings()))
+	}
+}
