@@ -37,6 +37,7 @@ func (f findings) verdict() verdict {
 func diagnose(c *surveyedCluster) (f findings) {
 	for _, shard := range c.shards {
 		f.checkShard(shard)
+		f.compareMembers(shard)
 	}
 	if unassigned := c.unassigned(); !unassigned.Empty() {
 		f.add(down, nil, "No shard owns the slots %s.", brief(unassigned))

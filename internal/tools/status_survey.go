@@ -30,6 +30,8 @@ type answer struct {
 	exports []runningExport
 	// marker is the value of the marker of an unfinished restore, or "".
 	marker string
+	// service is the result of readService in standalone mode.
+	service map[string]string
 }
 
 type runningExport struct{ slots, target, state, message string }
@@ -89,6 +91,9 @@ func (a *answer) read(client *respclient.Client) error {
 		if job := &jobs.Array[i]; fieldOf(job, "operation") == "EXPORT" && !hasEnded(fieldOf(job, "state")) {
 			a.exports = append(a.exports, runningExport{fieldOf(job, "slot_ranges"), fieldOf(job, "target_node"), fieldOf(job, "state"), fieldOf(job, "message")})
 		}
+	}
+	if a.field("redis_mode") == "standalone" {
+		a.service = readService(client)
 	}
 	a.marker = a.readMarker(client)
 	return nil
