@@ -74,6 +74,9 @@ func (c *client) followPrimary(conn *connection, reason error) bool {
 		if w.task == nil {
 			continue
 		}
+		if _, grants := w.task.side.(*grant); grants {
+			continue
+		}
 		if load, loads := w.task.side.(*libraryLoad); loads {
 			load.Log = conn.log
 			load.Ordinal -= answered

@@ -54,6 +54,7 @@ var sideTaskParsers = map[string]func(words []string) (sideTask, error){
 	workload.InputDatabases: parseDatabaseTask,
 	compose.Kill:            parseKill,
 	compose.Inspection:      parseInspection,
+	inputGrant:              parseGrant,
 	inputSnapshot:           parseSnapshot,
 }
 

@@ -128,6 +128,8 @@ func (h *History) addSideTasks(to *facts.History) {
 			to.Singles = append(to.Singles, &t.SingleCommand)
 		case *databaseTask:
 			to.Databases = append(to.Databases, &t.DatabaseTask)
+		case *grant:
+			to.Grants = append(to.Grants, &t.Grant)
 		case *libraryLoad:
 			to.Loads = append(to.Loads, &t.LibraryLoad)
 		case *replicaRound:

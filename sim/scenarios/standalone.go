@@ -61,6 +61,23 @@ func (s *builder) adaptToStandalone() {
 	}
 	s.drawMovesDuringRewrites()
 	s.drawSwitchovers()
+	s.drawGrants()
+}
+
+// drawGrants makes clients change one user through the primary port, often at the same time.
+func (s *builder) drawGrants() {
+	source := random.Derive(s.options.Seed, "grants")
+	if !source.Chance(500_000) {
+		return
+	}
+	var at time.Duration
+	for i := range 30 {
+		if i%2 == 0 {
+			at = source.Duration(0, s.options.Duration)
+		}
+		client := fmt.Sprint("client-", 1+source.IntN(len(s.config.Clients)))
+		s.plan.Inputs = append(s.plan.Inputs, sim.Input{At: at, Host: client, Args: []string{"grant", fmt.Sprint("k", i)}})
+	}
 }
 
 // drawSwitchovers makes replicas take over again and again. The old primary then still runs, so its

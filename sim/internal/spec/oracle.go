@@ -79,6 +79,7 @@ const (
 	SyncedReply
 	Drill
 	Exercise
+	SharedUsers
 	checks
 )
 
@@ -127,6 +128,7 @@ var excusable = [checks]struct {
 	Fencing:           {name: "fencing", faults: moves},
 	Raft:              {name: "raft progress", grounds: []Ground{LostRecords}},
 	Placement:         {name: "placement", under: []Condition{PartlyHealed, NoMajority, Throttled, OutOfMemory}},
+	SharedUsers:       {name: "shared users", grounds: []Ground{LostRecords}},
 	SyncedReply:       {name: "wait", under: []Condition{LogGap}},
 	Messages: {
 		name: "messages", grounds: []Ground{LostRecords}, under: []Condition{Unreached},

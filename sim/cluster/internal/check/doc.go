@@ -29,7 +29,7 @@
 //	                library code, watch, refused deletion
 //	clients         scan, tracking, watch, notification, messages, pause, quit,
 //	                functions, databases, replica read, replica lag, wait, waitaof, redirect,
-//	                redirects, downtime, reply, primary port
+//	                redirects, downtime, reply, primary port, shared users
 //
 // The rules below include the time limits that package cluster enforces.
 //
@@ -49,6 +49,7 @@
 //     answered in the step in which its key gets an element. If the slot migrates, it is answered
 //     within 200 ms of that, or of the key's departure.
 //   - SCAN returns every key that existed throughout the scan, and no key that did not exist.
+//   - A change of a user through the primary port holds at every later primary.
 //   - Replicas show only committed writes. WAIT and WAITAOF count only replicas and disks that have
 //     the write.
 //   - A client with CLIENT TRACKING gets an invalidation for each change, after the right reply.

@@ -28,6 +28,7 @@ type History struct {
 	Subscriptions []*Subscription
 	Quits         []*Quit
 	Databases     []*DatabaseTask
+	Grants        []*Grant
 	Loads         []*LibraryLoad
 	Rounds        []*ReplicaRound
 	Backups       []*Backup
@@ -210,6 +211,20 @@ type DatabaseTask struct {
 	// commands. Replies is nil unless the client got them.
 	Before, After workload.DatabaseContents
 	Replies       []string
+}
+
+// Grant adds a key pattern to a user through the primary port.
+type Grant struct {
+	Pattern string
+	SentAt  time.Duration
+	// By is the node that has acknowledged the change, or nil. In is its configuration at
+	// AnsweredAt.
+	By         *Node
+	In         *topology.State
+	AnsweredAt time.Duration
+	// Read is set if the client has then read the user's Patterns.
+	Read     bool
+	Patterns []string
 }
 
 // LibraryLoad loads a new version of the composed operations' library. If Removes is set, it

@@ -27,6 +27,7 @@ func Watch(run *facts.Run, journal *history.Journal) {
 	watchRedirects(run)
 	run.Ended.Subscribe(func(end *facts.End) {
 		checkScans(end.Scans)
+		checkGrants(run, end.Grants)
 		for _, cache := range end.Caches {
 			checkCache(run, cache)
 		}

@@ -20,8 +20,20 @@ import (
 func checkScans(scans []*facts.Scan) {
 	tables := map[*facts.Node]*keyTable{}
 	for _, scan := range scans {
-		checkScan(scan, tables)
+		checkScan(lastPass(scan), tables)
 	}
+}
+
+// lastPass returns the calls of a scan since it last changed its node, in standalone mode. A node
+// restarts a scan with another's cursor, so those calls must return all keys by themselves.
+func lastPass(scan *facts.Scan) *facts.Scan {
+	pass := *scan
+	for i, step := range scan.Steps {
+		if n := step.Log.By; i > 0 && n != nil && n.Run.Databases > 0 && n != scan.Steps[i-1].Log.By {
+			pass.Steps = scan.Steps[i:]
+		}
+	}
+	return &pass
 }
 
 // keyTable has the keys of a node at an offset of its ledger.
@@ -46,7 +58,8 @@ func keysAt(n *facts.Node, offset int, tables map[*facts.Node]*keyTable) model.K
 // checkScan checks that a complete SCAN returns every key that exists from its first call to its
 // last, and no key that does not exist. The node's ledger shows which keys existed, so unknown
 // outcomes of writes do not matter. Expiry and hidden slots are evaluated only at the calls,
-// because only the calls can observe them. A scan that spans a restart guarantees nothing.
+// because only the calls can observe them. In cluster mode, a scan that spans a restart guarantees
+// nothing.
 func checkScan(scan *facts.Scan, tables map[*facts.Node]*keyTable) {
 	var calls []*facts.Snapshot
 	for i, step := range scan.Steps {
