@@ -176,7 +176,8 @@ func TestEverySharedSettingFitsIntoTheConfiguration(t *testing.T) {
 		}
 	}
 	s.change(s.address(), all, "+OK")
-	const notSetAbove = 8 // the users, the settings without one word as their default, and the policy
+	// These are the users, the policy, and the settings whose default is not one word.
+	const notSetAbove = 8
 	if state := s.nodes[s.primary].node.State(); len(state.Settings())+notSetAbove > topology.MaxSettings {
 		t.Errorf("%d settings leave too little room", len(state.Settings()))
 	}

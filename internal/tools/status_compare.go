@@ -43,7 +43,8 @@ func (f *findings) compareMembers(shard []*surveyedNode) {
 			}
 		}
 		if len(different) > 0 {
-			f.add(atRisk, n, "%s differs from the primary in %s, so a failover would change that for clients.", n, strings.Join(different, ", "))
+			f.add(atRisk, n, "%s differs from the primary in %s, so a failover would change that for clients.",
+				n, strings.Join(different, ", "))
 		}
 	}
 }

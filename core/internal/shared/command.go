@@ -87,7 +87,8 @@ func (k *Keeper) Share(ctx *command.Context) bool {
 	if err == nil && k.unavailable() != nil && !k.changesAnything(r) {
 		return false // programs set values at their start, just to be sure of them
 	}
-	if err = cmp.Or(err, k.unavailable()); err == nil {
+	err = cmp.Or(err, k.unavailable())
+	if err == nil {
 		err = k.setLocalPart(r)
 	}
 	if err != nil {
@@ -148,7 +149,8 @@ func (r *request) run(args [][]byte, v values, server command.Server) (reply []b
 func (k *Keeper) runOnCopy(r *request) (err error) {
 	r.result = k.current().clone()
 	users := r.result.users
-	if r.reply, err = r.run(r.args, r.result, copyServer{k.context.Server, k.access, users}); err != nil {
+	r.reply, err = r.run(r.args, r.result, copyServer{k.context.Server, k.access, users})
+	if err != nil {
 		return err
 	}
 	if r.setsPassword() {

@@ -133,7 +133,8 @@ func (k *Keeper) saveOwn(shared []topology.Setting) {
 		}
 	}
 	if len(overridden) > 0 {
-		k.at.Log(step.LogEvent{Event: step.SharedOverrides, Details: []step.LogField{{Name: "settings", Value: strings.Join(overridden, ",")}}})
+		names := step.LogField{Name: "settings", Value: strings.Join(overridden, ",")}
+		k.at.Log(step.LogEvent{Event: step.SharedOverrides, Details: []step.LogField{names}})
 	}
 }
 
