@@ -152,5 +152,5 @@ func TestSimulatedSilentNode(t *testing.T) {
 		}
 		return err
 	}
-	simulate(t, test, 4, markRefused, markEnded)
+	simulate(t, test, 8, markRefused, markEnded)
 }

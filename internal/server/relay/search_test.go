@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ember-cluster/ember/internal/server/clientio"
@@ -54,5 +55,44 @@ func TestClientThatHasGivenUpIsDropped(t *testing.T) {
 			t.Errorf("the client has given up: %t; it reaches the primary: %t", givesUp, adopted)
 		}
 		r.Close(0)
+	}
+}
+
+func TestWhichClientsCountAsDelayed(t *testing.T) {
+	primary := netip.MustParseAddrPort("127.0.0.1:1")
+	for name, test := range map[string]struct {
+		// lostLink fails the link before the client comes, as after a freeze of its node.
+		lostLink bool
+		wait     time.Duration
+		// refused makes the primary close the first channel, and accept the second.
+		refused, want bool
+	}{
+		"a prompt accept":   {wait: 100 * time.Millisecond},
+		"a late accept":     {wait: 2 * time.Second, want: true},
+		"a second attempt":  {refused: true, want: true},
+		"after a lost link": {lostLink: true, want: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := New(nil, Host{Post: func(func()) {}})
+			r.SetRoute(Route{Bus: primary})
+			if test.lostLink {
+				r.linkTo(primary).Fail()
+			}
+			go func() {
+				if found, ok := r.search(clientio.Origin{}, time.Minute); !ok || found.delayed != test.want {
+					t.Errorf("%s: found: %t, delayed: %t", name, ok, found.delayed)
+				}
+			}()
+			<-time.After(test.wait)
+			synctest.Wait()
+			channel := uint64(1)
+			if test.refused {
+				r.linkTo(primary).Receive([]byte(frame(frameClose, channel, "")))
+				channel++
+				synctest.Wait()
+			}
+			r.linkTo(primary).Receive([]byte(frame(frameAccept, channel, "")))
+			synctest.Wait()
+		})
 	}
 }
