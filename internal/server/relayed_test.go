@@ -90,7 +90,8 @@ func TestLimitsOfRelayedClients(t *testing.T) {
 	t.Log("one that does not read is closed at its output limit")
 	admin.Expect("OK", "CONFIG", "SET", "client-output-buffer-limit", "pubsub 1mb 0 0")
 	clients[0].Expect("subscribe news 1", "SUBSCRIBE", "news")
-	servertest.Await(t, "the subscriber is closed", func() bool { return admin.Call("PUBLISH", "news", strings.Repeat("x", 200_000)) == "0" })
+	message := strings.Repeat("x", 200_000)
+	servertest.Await(t, "the subscriber is closed", func() bool { return admin.Call("PUBLISH", "news", message) == "0" })
 
 	t.Log("idle ones time out")
 	admin.Expect("OK", "CONFIG", "SET", "timeout", "1")
