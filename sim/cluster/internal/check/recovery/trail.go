@@ -121,8 +121,14 @@ func (t *logTrail) closeGaps(record uint64) {
 func (t *logTrail) candidates(record uint64) []checkpoint {
 	all := slices.Clone(t.ends(record))
 	for _, g := range t.gaps {
-		if g.from <= record && record <= g.to {
-			all = append(all, g.before...)
+		if record < g.from || g.to < record {
+			continue
+		}
+		// A gap has the checkpoints of all earlier open gaps, so each would double the duplicates.
+		for _, c := range g.before {
+			if !slices.Contains(all, c) {
+				all = append(all, c)
+			}
 		}
 	}
 	return all
