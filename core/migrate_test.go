@@ -433,8 +433,7 @@ func TestLoadingSourceSendsNoAsk(t *testing.T) {
 	g.expect(0, "GET "+key, "$1\r\n1\r\n")
 }
 
-// Until the target has deleted its copies, the source redirects no client and allows no writes to
-// its keys.
+// Until the target has deleted or claimed its copies, the source neither redirects nor serves.
 func TestRestartedSourceSendsNoAsk(t *testing.T) {
 	key := slotKey(5)
 	g := openGroup(t, "SET "+key+" 1", "SET "+key+"2 2")
@@ -445,7 +444,6 @@ func TestRestartedSourceSendsNoAsk(t *testing.T) {
 	}
 	h := g.nodes[0]
 	g.expect(0, "CONFIG SET cluster-require-full-coverage no", replyOK)
-	g.expect(0, "GET "+key+"2", "$1\r\n2\r\n")
 	h.open(1)
 	h.open(2)
 	h.send(1, request("GET", key+"3"))

@@ -32,6 +32,9 @@ type arrival struct {
 	// deletedAt is, for a purge, the number of this node's newest transfer when it deleted the
 	// keys.
 	deletedAt uint64
+	// purged counts the keys of a purge, and claims are those that this node keeps.
+	purged int
+	claims claimSet
 	// said is the last outcome sent to the sender.
 	said outcome
 }
@@ -194,7 +197,7 @@ func (m *Machine) admitKeys(from wire.NodeID, boot uint64, keys *keysMessage) (r
 	case keys.kind == returning && !m.ensureFenced(openSlot):
 		return "", true
 	case keys.kind == purging:
-		return "", false
+		return "", m.defersPurge(keys.slot)
 	case keys.kind == migrating && !m.node.Imports(keys.slot):
 		return "ERR The slot takes no more keys, since its way is about to end", false
 	}
@@ -229,7 +232,7 @@ func (m *Machine) applyKeys(a *arrival, kind byte, body []byte) error {
 	m.Applying = true
 	defer func() { m.Applying = false }()
 	for i := range mutations {
-		if mutation := &mutations[i]; a.kind == purging || m.isWanted(a, mutation) {
+		if mutation := &mutations[i]; m.isWanted(a, mutation) {
 			m.dropWithheld(mutation.Slot, mutation.Key)
 			m.applyReceived(&a.staged, mutation)
 		}
@@ -255,8 +258,16 @@ func (a *arrival) expects(e *keyspace.Mutation) bool {
 }
 
 // isWanted reports whether to apply a mutation, and records its key. A returned key never replaces
-// one that the source already has.
+// one that the source already has, and a purge deletes no key that the target claims.
 func (m *Machine) isWanted(a *arrival, mutation *keyspace.Mutation) bool {
+	if a.kind == purging {
+		claimed := a.purged < maxPurged && m.claims(mutation.Slot, mutation.Key)
+		if claimed {
+			a.claims = a.claims.with(a.purged)
+		}
+		a.purged++
+		return !claimed
+	}
 	if len(a.keys) > 0 && a.keys[len(a.keys)-1] == string(mutation.Key) {
 		return true
 	}
@@ -337,6 +348,7 @@ func (m *Machine) answer(a *arrival) {
 	answer := keysAnswer{number: a.number, outcome: a.said, received: a.received}
 	if a.kind == purging && a.said == taken {
 		answer.received = a.deletedAt
+		answer.claims = string(a.claims)
 	}
 	m.sendAnswer(a.from, &answer)
 }

@@ -32,12 +32,12 @@ import (
 //     restarts or stops being the primary, the transfer starts over with a new number. If it is
 //     then refused, the target may still have copies from before and must purge them. No transfer
 //     begins with a message from an earlier epoch of either shard (see primaries).
-//   - The source's keys are authoritative. A restarted source does not know which of them the
-//     target has copies of, so it makes the target purge them before it redirects any client. Until
-//     then it blocks writes, because the copy would revive a key deleted here. It purges only once
-//     no earlier boot's proposal can give the slot away (see fence), and again if the target
-//     restarts or fails over, because the target may have lost the purge with the end of its log
-//     (see suspects).
+//   - The source's keys are authoritative, except for those that the target has served (see
+//     adoption). A restarted source does not know which of them the target has, so it makes the
+//     target purge or claim them before it serves the slot. It purges only once no earlier boot's
+//     proposal can give the slot away (see fence). It purges again if the target restarts or fails
+//     over, because the target may have lost the purge with the end of its log (see suspects).
+//     Writes wait meanwhile, because the copy would revive a key deleted here.
 //   - A client may reach the target late, or after a redirect for another key. The target serves it
 //     only once the source has confirmed that it lacks the key (see keyLookups). Until then it
 //     does not publish the key's expiry either (see withheldEvents).
@@ -59,6 +59,8 @@ type keyByKey struct {
 	outdated []outdated
 	// suspects has at most one element for each outgoing open slot.
 	suspects []*suspects
+	// adoptions has at most one element for each incoming open slot.
+	adoptions []*adoption
 	// primaries holds, for each open slot, the oldest configuration that a transfer may begin in.
 	primaries []primaries
 	// held is the set of keys on which commands wait.
@@ -74,8 +76,9 @@ type keyByKey struct {
 	// until the target has purged them, because after a delete and a restart this node would not
 	// know of the copy and would redirect clients to it.
 	Copied slotset.Set
-	// unfenced are the slots that an earlier boot may have given away. All commands on them wait.
-	unfenced slotset.Set
+	// unverified are the slots that an earlier boot may have given away, or in which the target may
+	// claim keys. All commands on them wait.
+	unverified slotset.Set
 	// released is set if some waiting commands may be able to proceed.
 	released bool
 	// known is the configuration version at which this node saw its boot recorded or became the
@@ -131,7 +134,7 @@ func (e *RefusedError) Error() string { return "migration: " + e.Reason }
 // Waits reports whether a command on a key must wait, given whether the key is on this node and
 // whether the command writes.
 func (m *Machine) Waits(slot slotset.Slot, key []byte, here, writes bool) bool {
-	if m.unfenced.Contains(slot) {
+	if m.unverified.Contains(slot) {
 		return true
 	}
 	doubtfulMiss := !here && m.Doubtful.Contains(slot)
@@ -256,7 +259,7 @@ func (m *Machine) updateKeyGates() {
 	m.HeldKeys = slotset.Set{}
 	m.Doubtful = slotset.Set{}
 	m.Copied = slotset.Set{}
-	m.unfenced = slotset.Set{}
+	m.unverified = slotset.Set{}
 	for _, t := range m.transfers {
 		switch t.kind {
 		case migrating:
@@ -264,8 +267,8 @@ func (m *Machine) updateKeyGates() {
 		case purging:
 			m.Doubtful.Add(t.openSlot.Slot)
 			m.Copied.Add(t.openSlot.Slot)
-			if t.unfenced && m.known > 0 { // before that, the node serves no keys at all
-				m.unfenced.Add(t.openSlot.Slot)
+			if (t.unfenced || t.awaitsClaims) && m.known > 0 { // earlier, the node serves no keys
+				m.unverified.Add(t.openSlot.Slot)
 			}
 		default:
 			m.Doubtful.Add(t.openSlot.Slot)
@@ -314,6 +317,7 @@ func (m *Machine) updateOpenSlots() {
 	m.checked = slices.DeleteFunc(m.checked, func(openSlot topology.OpenSlot) bool { return !m.isOpen(openSlot, true) })
 	m.outdated = slices.DeleteFunc(m.outdated, func(o outdated) bool { return !m.isOpen(o.openSlot, true) })
 	m.suspects = slices.DeleteFunc(m.suspects, func(s *suspects) bool { return !m.isOpen(s.openSlot, true) })
+	m.adoptions = slices.DeleteFunc(m.adoptions, func(a *adoption) bool { return !m.isOpen(a.openSlot, false) })
 	m.fences = slices.DeleteFunc(m.fences, func(r fence) bool { return !m.isOpen(r.openSlot, true) })
 	own, _ := m.state.ShardOf(m.self)
 	wasPrimary := m.isPrimary
@@ -336,6 +340,9 @@ func (m *Machine) updateOpenSlots() {
 	for _, openSlot := range m.state.OpenSlots() {
 		if m.isOpen(openSlot, true) && !slices.Contains(m.checked, openSlot) {
 			m.checkOpenSlot(openSlot)
+		}
+		if m.isOpen(openSlot, false) {
+			m.loadAdoption(openSlot)
 		}
 	}
 	m.repeatPurges()
@@ -361,7 +368,10 @@ func (m *Machine) checkOpenSlot(openSlot topology.OpenSlot) {
 		return
 	}
 	m.loadSuspects(openSlot)
-	m.purge(openSlot, m.keysAndSuspects(openSlot.Slot), !m.hasOwnEpoch())
+	for _, t := range m.purge(openSlot, m.keysAndSuspects(openSlot.Slot), !m.hasOwnEpoch()) {
+		// Before its boot is registered, the node may not know the format level.
+		t.awaitsClaims = m.claimsKeys() || (m.known == 0 && m.stagesKeys())
+	}
 }
 
 // repeatPurges purges again where the target has restarted or failed over since it confirmed a

@@ -186,6 +186,12 @@ func (m *Machine) handleLookupReply(from wire.NodeID, boot uint64, answer *looku
 		return
 	}
 	m.released = true
+	switch q := &m.lookups[i]; answer.result {
+	case absent:
+		m.adopt(q.openSlot, q.member())
+	case slotEmpty:
+		m.adopt(q.openSlot, wholeSlot)
+	}
 	m.publishAbsent(&m.lookups[i], answer.result)
 	if answer.result != slotEmpty {
 		m.lookups[i].result = answer.result

@@ -13,7 +13,7 @@ import (
 //	answer  4, number, outcome (1), bytes received, reason for a refusal (the rest)
 //
 // In the final answer to a purge, the number of the receiver's newest transfer replaces the bytes
-// received.
+// received, and the target's claims (claimSet) replace the reason.
 const (
 	messageKeys byte = iota + messageState + 1
 	messageKeysAnswer
@@ -87,6 +87,7 @@ type keysAnswer struct {
 	outcome  outcome
 	received uint64
 	reason   string
+	claims   string
 }
 
 // maxReason bounds the bytes of a refusal's reason.
@@ -94,7 +95,8 @@ const maxReason = 512
 
 func (a *keysAnswer) append(dst []byte) []byte {
 	dst = append(wire.AppendUvarint(append(dst, messageKeysAnswer), a.number), byte(a.outcome))
-	return append(wire.AppendUvarint(dst, a.received), a.reason[:min(len(a.reason), maxReason)]...)
+	dst = append(wire.AppendUvarint(dst, a.received), a.reason[:min(len(a.reason), maxReason)]...)
+	return append(dst, a.claims...)
 }
 
 // decodeKeysAnswer decodes the rest of an answer after its kind.
@@ -102,9 +104,13 @@ func decodeKeysAnswer(reader *wire.Reader) (a keysAnswer, err error) {
 	a.number = reader.Uvarint()
 	a.outcome = outcome(reader.Uint8())
 	a.received = reader.Uvarint()
-	if a.outcome >= outcomes || reader.Len() > maxReason || (reader.Len() > 0 && a.outcome != refused) {
+	switch rest := reader.Bytes(reader.Len()); {
+	case a.outcome == refused && len(rest) <= maxReason:
+		a.reason = string(rest)
+	case a.outcome == taken && len(rest) <= maxPurged/8:
+		a.claims = string(rest)
+	case a.outcome >= outcomes || len(rest) > 0:
 		reader.Fail(wire.Malformed)
 	}
-	a.reason = string(reader.Bytes(reader.Len()))
 	return a, reader.Finish()
 }

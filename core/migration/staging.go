@@ -15,8 +15,8 @@ import (
 // whole or missing at every position of the log. Nobody continues a staged value after a restart
 // or a failover: the stream starts over, and the primary deletes what no stream is building.
 
-// The prefixes of the names of the staged values that belong to migrations.
-const stagedKeyPrefix, suspectsPrefix = "key-", "suspects-"
+// stagedKeyPrefix begins the name of such a value.
+const stagedKeyPrefix = "key-"
 
 // stagesKeys reports whether all members can read the mutations of staged values.
 func (m *Machine) stagesKeys() bool { return m.state.Format() >= topology.Format4 }
@@ -67,19 +67,24 @@ func (m *Machine) dropStaged(name []byte) {
 // before Advance if it serves as the primary in its current boot.
 func (m *Machine) ReconcileStaged() {
 	for _, name := range m.space.StagedNames() {
-		ours := strings.HasPrefix(name, stagedKeyPrefix) || strings.HasPrefix(name, suspectsPrefix)
+		ours := strings.HasPrefix(name, stagedKeyPrefix) || isList(name)
 		if ours && !m.needsStaged(name) {
 			m.marks.Hit(marks.StagedKeyDropped)
 			m.dropStaged([]byte(name))
 		}
 	}
 	m.logSuspects()
+	m.logAdoptions()
 }
 
 func (m *Machine) needsStaged(name string) bool {
 	imported := func(i *incoming) bool { return string(i.staged.name) == name && !i.failed && !i.hasPages }
 	arriving := func(a *arrival) bool { return string(a.staged.name) == name && !a.ended }
-	listsSuspects := func(o topology.OpenSlot) bool { return m.isOpen(o, true) && string(suspectsName(o)) == name }
+	lists := func(o topology.OpenSlot) bool {
+		suspects := m.isOpen(o, true) && string(listName(suspectsPrefix, o)) == name
+		adopted := m.isOpen(o, false) && string(listName(adoptedPrefix, o)) == name
+		return suspects || adopted
+	}
 	return slices.ContainsFunc(m.imports, imported) || slices.ContainsFunc(m.arrivals, arriving) ||
-		slices.ContainsFunc(m.state.OpenSlots(), listsSuspects)
+		slices.ContainsFunc(m.state.OpenSlots(), lists)
 }

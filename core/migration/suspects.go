@@ -1,7 +1,6 @@
 package migration
 
 import (
-	"fmt"
 	"iter"
 	"maps"
 	"slices"
@@ -27,10 +26,7 @@ type suspects struct {
 	logged bool
 }
 
-// suspectsName returns the name of the staged set.
-func suspectsName(openSlot topology.OpenSlot) []byte {
-	return fmt.Appendf(nil, "%s%d-%d", suspectsPrefix, openSlot.Slot, openSlot.Version)
-}
+func (s *suspects) name() []byte { return listName(suspectsPrefix, s.openSlot) }
 
 // suspectsOf returns the suspects of a slot, or nil if it has never had any.
 func (m *Machine) suspectsOf(slot slotset.Slot) *suspects {
@@ -61,15 +57,12 @@ func (m *Machine) addSuspect(openSlot topology.OpenSlot, key []byte) {
 
 // loadSuspects reads the suspects that an earlier boot or primary has logged.
 func (m *Machine) loadSuspects(openSlot topology.OpenSlot) {
-	set, found := m.space.Staged(suspectsName(openSlot))
-	if !found {
-		return
+	for _, key := range readList(m.space, listName(suspectsPrefix, openSlot)) {
+		m.addSuspect(openSlot, []byte(key))
 	}
-	var scratch [keyspace.MaxIntegerLength]byte
-	for row := range set.Rows(0) {
-		m.addSuspect(openSlot, row.Text(&scratch))
+	if s := m.suspectsOf(openSlot.Slot); s != nil {
+		s.logged = true
 	}
-	m.suspectsOf(openSlot.Slot).logged = true
 }
 
 // keysAndSuspects yields the local keys of a slot, and then the suspects that are not among them.
@@ -98,8 +91,8 @@ func (m *Machine) logSuspects() {
 		if len(s.keys) == 0 || !m.stagesKeys() {
 			continue
 		}
-		if _, exists := m.space.Staged(suspectsName(s.openSlot)); !exists || !s.logged {
-			m.changeStagedSuspects(s, keyspace.Add, slices.Sorted(maps.Keys(s.keys)))
+		if _, exists := m.space.Staged(s.name()); !exists || !s.logged {
+			m.changeList(s.name(), keyspace.Add, slices.Sorted(maps.Keys(s.keys)))
 			s.logged = true
 		}
 	}
@@ -120,10 +113,10 @@ func (m *Machine) clearSuspects(slot slotset.Slot, keys []string) (logged bool) 
 			cleared = append(cleared, key)
 		}
 	}
-	if _, exists := m.space.Staged(suspectsName(s.openSlot)); !exists || cleared == nil {
+	if _, exists := m.space.Staged(s.name()); !exists || cleared == nil {
 		return false
 	}
-	m.changeStagedSuspects(s, keyspace.Remove, cleared)
+	m.changeList(s.name(), keyspace.Remove, cleared)
 	return true
 }
 
@@ -137,21 +130,6 @@ func (m *Machine) suspectsMatching(request *lookupRequest) []string {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.keys)), func(key string) bool { return !request.matches(key) })
-}
-
-// changeStagedSuspects adds keys to the staged set or removes them, about a page per mutation.
-func (m *Machine) changeStagedSuspects(s *suspects, kind keyspace.MutationKind, keys []string) {
-	for len(keys) > 0 {
-		change := keyspace.Mutation{Kind: kind}
-		if kind == keyspace.Add {
-			change.Value = keyspace.BeginAdd(nil, keyspace.PlainSet)
-		}
-		for ; len(keys) > 0 && len(change.Value) < pageBytes; keys = keys[1:] {
-			change.Value = keyspace.AppendElement(change.Value, []byte(keys[0]))
-		}
-		stage := keyspace.StageOf(suspectsName(s.openSlot), &change)
-		m.node.Apply(&stage)
-	}
 }
 
 // mayHaveLostPurge reports whether a message from a slot's target is from another boot than the one

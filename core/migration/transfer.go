@@ -30,6 +30,8 @@ type transfer struct {
 	// unfenced is set while a purge waits for the fence, and fenceAt is when to propose that again.
 	unfenced bool
 	fenceAt  time.Duration
+	// awaitsClaims is set for the first purge of a boot or primary, whose keys may be outdated.
+	awaitsClaims bool
 	// cursor copies the keys.
 	cursor *keyspace.CopyCursor
 	// stages is set if the receiver stages large keys. Otherwise an item holds only whole keys.
@@ -193,8 +195,8 @@ func (m *Machine) restartReturn(slot slotset.Slot) {
 func (m *Machine) taken(t *transfer, answer *keysAnswer) {
 	switch t.kind {
 	case purging:
-		m.outdated = slices.DeleteFunc(m.outdated, func(o outdated) bool { return o.openSlot == t.openSlot })
-		m.outdated = append(m.outdated, outdated{t.openSlot, floor{t.to, t.boot, answer.received + 1}})
+		m.raiseReturnFloor(outdated{t.openSlot, floor{t.to, t.boot, answer.received + 1}})
+		m.yieldClaimed(t, claimSet(answer.claims))
 		m.end(t, nil)
 		return
 	case returning:
@@ -209,6 +211,20 @@ func (m *Machine) taken(t *transfer, answer *keysAnswer) {
 	m.clearSuspects(t.openSlot.Slot, t.keys)
 	t.deletion = m.node.Secure()
 	t.complete(nil)
+}
+
+// raiseReturnFloor replaces the floor for the keys that a slot's target returns. It keeps the
+// number of the same boot if that is higher, because purges may be answered out of order.
+func (m *Machine) raiseReturnFloor(next outdated) {
+	i := slices.IndexFunc(m.outdated, func(o outdated) bool { return o.openSlot == next.openSlot })
+	if i < 0 {
+		m.outdated = append(m.outdated, next)
+		return
+	}
+	if last := m.outdated[i]; last.node == next.node && last.boot == next.boot {
+		next.number = max(next.number, last.number)
+	}
+	m.outdated[i] = next
 }
 
 // advanceTransfer is Advance for one transfer.
@@ -403,17 +419,22 @@ func (m *Machine) keysHere(t *transfer) iter.Seq[[]byte] {
 }
 
 // purge makes a slot's target delete its copies of some keys, which become suspects. If unfenced
-// is set, it begins only after the fence.
-func (m *Machine) purge(openSlot topology.OpenSlot, keys iter.Seq[[]byte], unfenced bool) {
-	t := &transfer{kind: purging, openSlot: openSlot, unfenced: unfenced}
+// is set, it begins only after the fence. It returns the transfers that it has begun.
+func (m *Machine) purge(openSlot topology.OpenSlot, keys iter.Seq[[]byte], unfenced bool) (begun []*transfer) {
+	count := 0
 	for key := range keys {
+		if count%maxPurged == 0 {
+			begun = append(begun, &transfer{kind: purging, openSlot: openSlot, unfenced: unfenced})
+		}
+		count++
 		m.addSuspect(openSlot, key)
-		deletion := keyspace.Mutation{Kind: keyspace.Delete, Slot: openSlot.Slot, Key: key}
+		t, deletion := begun[len(begun)-1], keyspace.Mutation{Kind: keyspace.Delete, Slot: openSlot.Slot, Key: key}
 		t.deletions = deletion.Append(t.deletions)
 	}
-	if len(t.deletions) > 0 {
+	for _, t := range begun {
 		m.begin(t)
 	}
+	return begun
 }
 
 // purges reports whether a purge of the slot is pending. No key may be migrated until it ends,

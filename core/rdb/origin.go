@@ -12,6 +12,7 @@ import (
 //
 //	ember-cluster, ember-shard, ember-node   the IDs, in hex
 //	ember-position                           EPOCH/NUMBER
+//	ember-staged                             the mutations of Staged, in hex; omitted if there are none
 //	ember-labels                             the Value of a SetLabels mutation, in hex
 type Origin struct {
 	Cluster     [16]byte
@@ -21,6 +22,8 @@ type Origin struct {
 	Epoch, Number uint64
 	// Labels is the SetLabels mutation that says which copy of each slot the file holds.
 	Labels keyspace.Mutation
+	// Staged are Stage mutations, which rebuild the staged values that belong with the keys.
+	Staged []keyspace.Mutation
 }
 
 // The names of the auxiliary fields. auxLabels comes last, and completes an Origin.
@@ -29,6 +32,7 @@ const (
 	auxShard    = "ember-shard"
 	auxNode     = "ember-node"
 	auxPosition = "ember-position"
+	auxStaged   = "ember-staged"
 	auxLabels   = "ember-labels"
 )
 
@@ -40,6 +44,13 @@ func (s *Snapshot) addOrigin(o *Origin) {
 	s.addAux(auxShard, hex.EncodeToString(o.Shard[:]))
 	s.addAux(auxNode, hex.EncodeToString(o.Node[:]))
 	s.addAux(auxPosition, fmt.Sprintf("%d/%d", o.Epoch, o.Number))
+	var staged []byte
+	for i := range o.Staged {
+		staged = o.Staged[i].Append(staged)
+	}
+	if len(staged) > 0 {
+		s.addAux(auxStaged, hex.EncodeToString(staged))
+	}
 	s.addAux(auxLabels, hex.EncodeToString(o.Labels.Value))
 }
 
@@ -56,6 +67,8 @@ func (f *FileReader) readOrigin(name string, value []byte) {
 	case auxPosition:
 		_, err := fmt.Sscanf(string(value), "%d/%d", &o.Epoch, &o.Number)
 		valid = err == nil && o.Number <= maxNumber
+	case auxStaged:
+		o.Staged, valid = decodeStaged(value)
 	case auxLabels:
 		o.Labels, valid = decodeLabels(value)
 	}
@@ -83,4 +96,20 @@ func decodeLabels(text []byte) (labels keyspace.Mutation, valid bool) {
 	labels = keyspace.Mutation{Kind: keyspace.SetLabels, Value: value}
 	_, _, err = keyspace.DecodeMutation(labels.Append(nil))
 	return labels, err == nil
+}
+
+func decodeStaged(text []byte) (staged []keyspace.Mutation, valid bool) {
+	rest, err := hex.AppendDecode(nil, text)
+	if err != nil {
+		return nil, false
+	}
+	for len(rest) > 0 {
+		mutation, size, err := keyspace.DecodeMutation(rest)
+		if err != nil || mutation.Kind != keyspace.Stage {
+			return nil, false
+		}
+		staged = append(staged, mutation)
+		rest = rest[size:]
+	}
+	return staged, true
 }

@@ -28,8 +28,8 @@ const (
 	// Format5 is the level of release 0.2.0. It adds the directed form of the mutations Rename and
 	// Copy, and mutations of a single function library.
 	Format5
-	// Format6 is the level of release 0.3.0. It adds shared settings, and the message that passes
-	// scripts to the next primary.
+	// Format6 is the level of release 0.3.0. It adds shared settings, the message that passes
+	// scripts to the next primary, and the claims of the target of an open slot.
 	Format6
 )
 

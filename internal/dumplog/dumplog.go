@@ -89,6 +89,9 @@ func (c *Converter) setOrigin(origin rdb.Origin) {
 	ownership := shard.Ownership{Cluster: origin.Cluster}
 	c.log.Add(shard.KindOwnership, 0, ownership.Append)
 	c.log.Write(&origin.Labels)
+	for i := range origin.Staged {
+		c.log.Write(&origin.Staged[i])
+	}
 }
 
 // add appends a mutation, and flushes once there is enough for a record.

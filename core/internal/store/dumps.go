@@ -2,6 +2,7 @@ package store
 
 import (
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/migration"
 	"github.com/ember-cluster/ember/core/rdb"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/shard"
@@ -75,7 +76,7 @@ func (d *Dumps) Describe() (staged slots.Set, origin *rdb.Origin) {
 	at := d.position(&own)
 	return staged, &rdb.Origin{
 		Cluster: cluster, Shard: own.ID, Node: s.cluster.ID(), Epoch: at.Epoch, Number: at.Number,
-		Labels: kept.Mutation(),
+		Labels: kept.Mutation(), Staged: migration.Lists(s.space),
 	}
 }
 

@@ -81,6 +81,8 @@ type Message struct {
 	Slot   slots.Slot
 	// Key is the key of a Lookup. It is empty if the key is too long for a message.
 	Key string
+	// Claims is set if a KeysAnswer says that the target keeps some keys of a purge.
+	Claims bool
 }
 
 // Stream decodes one direction of a bus stream.
@@ -223,6 +225,7 @@ func (m *Message) readMigration(payload []byte) bool {
 		m.Number = r.Uvarint()
 		m.Code = r.Uint8()
 		m.Offset = r.Uvarint()
+		m.Claims = m.Code == Taken && r.Len() > 0
 	case Lookup:
 		m.Number = r.Uvarint()
 		m.ToBoot = r.Uvarint()

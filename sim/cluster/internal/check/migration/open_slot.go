@@ -123,8 +123,8 @@ func (b *boot) checkAbsent(request *tap.Message, all bool) {
 func (b *boot) checkHandedOver(deletion *keyspace.Mutation) {
 	taken := func(answer tap.Message) bool {
 		sent := b.sending[answer.Number]
-		return answer.Kind == tap.KeysAnswer && answer.Code == tap.Taken && sent.Code == tap.Migrating &&
-			sent.Slot == deletion.Slot
+		hasKeys := sent.Code == tap.Migrating || answer.Claims
+		return answer.Kind == tap.KeysAnswer && answer.Code == tap.Taken && hasKeys && sent.Slot == deletion.Slot
 	}
 	// The source also deletes a key that the target sends back: before it rebuilds a collection, or
 	// to drop the returned copy again. Neither needs an answer from the target.
@@ -145,6 +145,29 @@ func (b *boot) checkSoleCopy(open topology.OpenSlot, mutation *keyspace.Mutation
 	if value, found := peer.Space().Peek(open.Slot, mutation.Key); found && !value.Expired(peer.Wall()) {
 		b.Failf("sole copy", "lets a client write the key %q in the open slot %d, but %s has it too",
 			mutation.Key, open.Slot, peer.Name)
+	}
+}
+
+// adoptedKey says in which migration, and in which of its terms as the primary, a target has let a
+// client write a key.
+type adoptedKey struct {
+	open topology.OpenSlot
+	term uint64
+}
+
+// recordAdopted records a client's write in an open slot.
+func (b *boot) recordAdopted(open topology.OpenSlot, mutation *keyspace.Mutation) {
+	if b.Shard().ID == open.Target && b.State().Format() >= topology.Format6 {
+		b.adopted[string(mutation.Key)] = adoptedKey{open, b.Now.Term}
+	}
+}
+
+// checkNotAdopted checks that a transfer neither deletes nor replaces what a client has written at
+// the target, whatever the source has lost.
+func (b *boot) checkNotAdopted(open topology.OpenSlot, mutation *keyspace.Mutation) {
+	if b.adopted[string(mutation.Key)] == (adoptedKey{open, b.Now.Term}) {
+		b.Failf("adopted key", "lets the source of the open slot %d overwrite the key %q, which a client has written here",
+			open.Slot, mutation.Key)
 	}
 }
 
