@@ -53,6 +53,13 @@ func (h clusterHost) Installed(before *topology.State) {
 	if left := creatable.Subtract(n.slots.Creatable()); !left.Empty() {
 		n.sessions.Disowned(func(key string) bool { return left.Contains(slots.Of([]byte(key))) })
 	}
+	if lost := owned.Union(importing).Subtract(n.slots.Owned.Union(n.slots.Importing)); !lost.Empty() {
+		// Routing does not stop an EXEC whose commands have other keys, or none.
+		n.sessions.Relinquished(func(name string) bool {
+			slot, _ := n.space.Locate(name)
+			return lost.Contains(slot)
+		})
+	}
 	if n.sessions.CachesKeys() && !n.slots.CreatableInShard(before).Subtract(n.slots.CreatableInShard(n.State())).Empty() {
 		// A client that cached a missing key would not be notified when another shard creates it.
 		n.sessions.ForgetCaches()

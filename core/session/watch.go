@@ -154,6 +154,12 @@ func (r *Registry) Disowned(elsewhere func(key string) bool) {
 	r.markSessions(func(key string, present bool) bool { return !present && elsewhere(key) })
 }
 
+// Relinquished reports that another node may from now on change the keys for which elsewhere is
+// true. This node might not see that, so every transaction that watches one must fail.
+func (r *Registry) Relinquished(elsewhere func(key string) bool) {
+	r.markSessions(func(key string, _ bool) bool { return elsewhere(key) })
+}
+
 // markSessions fails the transactions that watch a key for which among is true.
 func (r *Registry) markSessions(among func(key string, present bool) bool) {
 	if r.watches.len() == 0 {

@@ -23,6 +23,8 @@ import (
 // abortImport returns the slot's keys to the source, and then proposes to close the slot.
 func (r *Resharder) abortImport(open topology.OpenSlot, done membership.Outcome) {
 	attempt, _ := r.begin(open)
+	// The source may learn before this node that the slot is closed, and change its keys.
+	r.sessions.Relinquished(func(key string) bool { return slots.Of([]byte(key)) == open.Slot })
 	// Keys without the label of this import are orphans, which the source must not get.
 	orphaned := r.store.Copies.Unusable().Contains(open.Slot)
 	mayHaveKeys := r.space.Count(open.Slot) > 0 || r.machine.Unresolved(open.Slot)

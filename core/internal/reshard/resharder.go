@@ -15,6 +15,7 @@ import (
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/migration"
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/step"
@@ -74,6 +75,7 @@ type Resharder struct {
 	scripts  *scripting.Runner
 	at       *step.Current
 	settings *settings.Settings
+	sessions *session.Registry
 	space    *keyspace.Space
 	cluster  *membership.Node
 	counters *env.Counters
@@ -87,7 +89,7 @@ func (r *Resharder) Init(e *env.Env, host Host, p Parts) *migration.Machine {
 	*r = Resharder{
 		host: host, roles: p.Roles, view: p.View, clients: p.Clients, proposer: p.Proposer, upgrade: p.Upgrade,
 		store: p.Store, scripts: p.Scripts, at: e.At, settings: e.Settings, space: e.Space, cluster: e.Cluster,
-		counters: e.Counters, dirty: e.Dirty, random: e.Random,
+		sessions: e.Sessions, counters: e.Counters, dirty: e.Dirty, random: e.Random,
 	}
 	r.machine = migration.New(machineHost{host, r}, e.Space, e.Marks)
 	r.machine.Points = e.Points
