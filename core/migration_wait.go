@@ -2,6 +2,7 @@ package core
 
 import (
 	"bytes"
+	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
@@ -73,6 +74,16 @@ func writesAnySlot(c *clients.Client, spec *command.Spec, keys clients.KeyState)
 	return (keys == clients.Keyless && c.MayWrite(spec)) || (spec == execSpec && c.QueuesKeylessWrite())
 }
 
+// runsWritingScript reports whether a command may write and run a script, which can use any key of
+// its slot.
+func runsWritingScript(c *clients.Client, spec *command.Spec) bool {
+	runsScript := clients.Queued{Spec: spec}.MayTakeLong()
+	if spec == execSpec {
+		runsScript = slices.ContainsFunc(c.Queue, clients.Queued.MayTakeLong)
+	}
+	return runsScript && c.MayWrite(spec)
+}
+
 // holdForMigration holds a client whose next command is on a slot or key that is changing owner. A
 // command inside MULTI waits at EXEC, unless it would be redirected when queued.
 func (n *Node) holdForMigration(c *clients.Client, p *clients.Request) bool {
@@ -87,6 +98,9 @@ func (n *Node) holdForMigration(c *clients.Client, p *clients.Request) bool {
 	}
 	anySlot := !queued && writesAnySlot(c, p.Spec, keys)
 	anyDatabase := !queued && n.space.Standalone() && spansDatabases(p.Spec) && c.MayWrite(p.Spec)
+	// In a stable slot, keys are in transit only to another server, until the timeout of MIGRATE.
+	sendsAway := keys == clients.OneSlot && n.slots.Stable.Contains(slot) && n.migration.HeldKeys.Contains(slot)
+	scriptAmidTransfer := sendsAway && !queued && runsWritingScript(c, p.Spec)
 	end := Never
 	until, lookup := time.Duration(0), false
 	if keys == clients.OneSlot && n.migration.Unsure.Contains(slot) {
@@ -114,7 +128,7 @@ func (n *Node) holdForMigration(c *clients.Client, p *clients.Request) bool {
 		end = n.at.Now + reshard.MigrateTimeout(p.Args)
 	case lookup:
 		end = until
-	case (anySlot || anyDatabase) && n.blockedSlots.anyKeys():
+	case (anySlot || anyDatabase) && n.blockedSlots.anyKeys(), scriptAmidTransfer:
 		// The command may change a key that is in transit, so it waits without a timeout.
 	case keys == clients.OneSlot && n.migration.Awaited.Contains(slot) && !c.HasWaited,
 		anySlot && !n.migration.Awaited.Empty() && !c.HasWaited:

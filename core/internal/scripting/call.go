@@ -38,7 +38,11 @@ func (h luaHost) Call(args [][]byte, reply *resp.Writer) {
 	run, caller := sr.Running, ctx.Session
 	run.database, caller.Database = caller.Database, run.database
 	defer func() { run.database, caller.Database = caller.Database, run.database }()
-	if err := sr.admitCall(p); err != nil {
+	err := sr.admitCall(p)
+	if err == nil && p.Spec.Flags.Has(command.Write) {
+		err = sr.beforeWrite(p)
+	}
+	if err != nil {
 		ctx.Statistics.Rejected(p.Spec)
 		reply.Error(err.Error())
 		return
@@ -69,6 +73,8 @@ func (h luaHost) Call(args [][]byte, reply *resp.Writer) {
 // admitCall finds the keys of a script's command and makes Redis's checks in Redis's order.
 func (sr *Runner) admitCall(p *clients.Request) error {
 	switch {
+	case sr.Running.aborted != nil: // a library function may call on before the slice ends
+		return sr.Running.aborted
 	case p.Spec == nil:
 		return errUnknownInScript
 	case !p.Spec.ArityFits(len(p.Args)):
@@ -127,7 +133,7 @@ func (sr *Runner) admitCall(p *clients.Request) error {
 		if standalone {
 			return err
 		}
-		return ErrKeyElsewhere
+		return sr.refuseKey(p)
 	}
 	otherSlot := !standalone && run.keyed && p.Slot != run.slot
 	if otherSlot && run.flags.Has(script.Declared) && !run.flags.Has(script.AllowCrossSlotKeys) {

@@ -46,7 +46,7 @@ type suspendedScript struct {
 	Muted bool
 	// killed is set by SCRIPT KILL and FUNCTION KILL.
 	killed bool
-	// aborted is the reply of a script that Abort has stopped.
+	// aborted is the reply of a script that Abort or undo has stopped.
 	aborted error
 }
 
@@ -62,9 +62,11 @@ const (
 	errKilled = "ERR Script killed by user with SCRIPT KILL..."
 )
 
+func (sr *Runner) fullSlice() int { return cmp.Or(sr.options.Slice, sliceWork) }
+
 // sliceSize returns how much work a script may do in this step.
 func (sr *Runner) sliceSize() int {
-	work := cmp.Or(sr.options.Slice, sliceWork)
+	work := sr.fullSlice()
 	if sr.points.Take(points.ShortScriptSlice) {
 		return min(work, sliceWork/10_000)
 	}
@@ -77,8 +79,8 @@ func (sr *Runner) beginScript(ctx *command.Context, run *Run) {
 	run.Client = sr.clients.Current
 	run.wall = ctx.Wall
 	run.began = sr.at.Now
-	if run.engine.Run(sr.sliceSize()) {
-		run.engine.Reply(ctx.Reply)
+	run.changes = sr.counters.Changes
+	if sr.runSlice(run, ctx.Reply) {
 		*run = Run{}
 		sr.Running = nil
 		sr.spare = run
@@ -93,6 +95,22 @@ func (sr *Runner) beginScript(ctx *command.Context, run *Run) {
 	sr.unit.wall = run.wall
 	sr.store.Hold()
 	sr.host.Suspend(sr.continueScript)
+}
+
+// runSlice runs one slice. If that ends the script, it writes the reply and returns true.
+func (sr *Runner) runSlice(run *Run, reply *resp.Writer) (done bool) {
+	done = run.engine.Run(sr.sliceSize())
+	if run.aborted == nil {
+		if done {
+			run.engine.Reply(reply)
+		}
+		return done
+	}
+	run.engine.Stop()
+	if !run.unanswered {
+		reply.Error(run.aborted.Error())
+	}
+	return true
 }
 
 // Suspended reports whether a script is suspended. The data must not change until it ends.
@@ -136,11 +154,8 @@ func (sr *Runner) continueScript(int64) (parts [][]byte, done bool) {
 	sr.sessions.Begin(&c.Session)
 	run.Restore(ctx)
 	ctx.Reply = &reply
-	done = run.engine.Run(sr.sliceSize())
+	done = sr.runSlice(run, &reply)
 	c.Session.Asking = false
-	if done {
-		run.engine.Reply(&reply)
-	}
 	sr.clients.EndCommand(c)
 	run.next = sr.at.Now + sr.options.Pause
 	return [][]byte{reply.Buf}, done
@@ -152,15 +167,20 @@ func (sr *Runner) Abort(why string) {
 	if sr.ChangedData() {
 		panic("core: a script that has written cannot be aborted")
 	}
-	code := "TRYAGAIN"
-	if sr.Running.published {
-		code = "ERR" // clients repeat a command after TRYAGAIN
-	}
-	sr.Running.aborted = command.Error(code + " The script was stopped before it wrote anything, because " + why)
+	sr.Running.aborted = sr.Running.stopError("before it wrote anything, because " + why)
 	sr.Running.next = sr.at.Now
 }
 
-// Aborted returns the error with which Abort has stopped the script, or nil.
+// stopError returns the reply of a script that is stopped without having changed any data.
+func (r *Run) stopError(how string) error {
+	code := "TRYAGAIN"
+	if r.published {
+		code = "ERR" // clients repeat a command after TRYAGAIN
+	}
+	return command.Error(code + " The script was stopped " + how)
+}
+
+// Aborted returns the error with which the node has stopped the script, or nil.
 func (r *Run) Aborted() error { return r.aborted }
 
 // Began returns when the script started.
