@@ -42,6 +42,12 @@ local value = redis.call('get', KEYS[1])
 for nth = 1, 40000 do end
 if redis.call('get', KEYS[1]) ~= value then return redis.error_reply('ERR the key has changed') end
 return value`
+	// siblingScript runs the command, and then uses an undeclared key that never exists. In an open
+	// slot, the node must undo the command.
+	siblingScript = `
+local reply = redis.pcall(unpack(ARGV))
+redis.pcall('persist', string.find(KEYS[1], '{.+}') and KEYS[1] .. '-sibling' or '{' .. KEYS[1] .. '}')
+return reply`
 	// idleScript only takes several slices. It suspends a transaction between two of its commands.
 	idleScript = "for nth = 1, 3000 do end"
 	// scriptSlice is how much of a script a node runs in one step: enough for callingScript, but
@@ -63,7 +69,7 @@ var scriptable = []string{
 // FCALL.
 func (c *client) asScript(op *Operation) (words []string, script bool) {
 	config := &c.cluster.Config
-	if config.Scripts+config.Functions+config.UndeclaredKeys == 0 || op.crossSlot {
+	if config.Scripts+config.Functions+config.UndeclaredKeys+config.SiblingKeys == 0 || op.crossSlot {
 		return op.Args, false
 	}
 	spec, source := command.Lookup([]byte(op.Args[0])), c.random.At(c.cluster.World.Now())
@@ -86,6 +92,8 @@ func (c *client) asScript(op *Operation) (words []string, script bool) {
 			words[0] = "EVAL_RO"
 		}
 		return append(words, op.Args...), true
+	case !op.readOnly && drawn(config.SiblingKeys):
+		words = []string{"EVAL", siblingScript}
 	default:
 		return op.Args, false
 	}
@@ -120,6 +128,11 @@ func (c *client) drawScriptAt(commands int) int {
 		return source.IntN(commands)
 	}
 	return -1
+}
+
+// isUndone reports whether an error says that the node has undone a script.
+func isUndone(text string) bool {
+	return strings.HasPrefix(text, "TRYAGAIN The script was stopped and its writes were undone")
 }
 
 // isKilled reports whether an error says that a client has killed the script. That script must not

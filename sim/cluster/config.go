@@ -86,6 +86,9 @@ type Config struct {
 	// Functions is the share of the other such commands that clients wrap in FCALL, and
 	// UndeclaredKeys the share of the rest that they wrap in a script that declares no keys.
 	Functions, UndeclaredKeys int
+	// SiblingKeys is the share of the remaining writes that clients wrap in a script that then uses
+	// an undeclared key of the same slot.
+	SiblingKeys int
 	// ScriptPause is the duration of each slice of a long script. The default is a millisecond.
 	ScriptPause time.Duration
 	// Zones is the number of failure domains, which are assigned round-robin. With 0, nodes have no
@@ -406,8 +409,8 @@ func (c *Config) validate() error {
 		return errors.New("cluster: election-timeout must be from 10ms to 1m")
 	case c.Zones < 0, c.TableHomes < 0 || c.TableHomes > keyspace.MaxTableHomes, c.MaxMemory < 0, c.TrackedKeys < 0:
 		return errors.New("cluster: zones, table-homes, maxmemory or tracking-table-max-keys is out of range")
-	case min(c.Functions, c.UndeclaredKeys) < 0 || max(c.Functions, c.UndeclaredKeys) > random.Million:
-		return errors.New("cluster: functions and undeclared-keys must be from 0 to 1000000")
+	case min(c.Functions, c.UndeclaredKeys, c.SiblingKeys) < 0 || max(c.Functions, c.UndeclaredKeys, c.SiblingKeys) > random.Million:
+		return errors.New("cluster: functions, undeclared-keys and sibling-keys must be from 0 to 1000000")
 	case c.HeldFormat < 0 || c.HeldFormat > int(topology.NewestFormat()):
 		return fmt.Errorf("cluster: there is no format level %d", c.HeldFormat)
 	case c.Databases < 0 || c.Databases > keyspace.MaxDatabases,

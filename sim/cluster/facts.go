@@ -27,7 +27,7 @@ func (c *Cluster) newFacts() *facts.Run {
 			Unchecked: config.Unchecked, Chaos: config.Chaos, Network: config.Network, Gossip: config.Gossip,
 			Replicated: c.replicated(), Reconfigures: c.reconfigures(), Repairs: config.repairs(),
 			HostsMove: c.hasFault(sim.FaultMove), Suspends: c.hasFault(sim.FaultSuspend), HastyProposals: config.HastyProposals,
-			Async: config.Async, HoldsUpgrade: config.HoldUpgrade > 0, SmallTrackingTable: config.TrackedKeys > 0,
+			Async: config.Async, HeldFormat: config.heldFormat(), SmallTrackingTable: config.TrackedKeys > 0,
 			Drift: c.driftBound(), ReplyTimeout: replyTimeout, Scale: points.Scale(config.Scale),
 			Lossless: config.Lossless, Databases: config.Databases, StepBudget: config.StepBudget, LongestWrite: config.LongestWrite,
 			FullCoverage: config.FullCoverage, DropBacklog: config.DropBacklog, Zones: config.Zones, MaxMemory: config.MaxMemory,
@@ -96,8 +96,13 @@ func (h *History) facts(drift time.Duration) []facts.Operation {
 func (op *Operation) facts(drift time.Duration, attempts []facts.Attempt) facts.Operation {
 	for i := range op.Attempts {
 		a := &op.Attempts[i]
+		command := a.command()
+		if isUndone(a.Refusal) { // as after a crash in a script, no client may see what it wrote
+			command.Effective = false
+			command.Unfinished = true
+		}
 		attempts = append(attempts, facts.Attempt{
-			Command: a.command(), At: a.At, Connection: a.log,
+			Command: command, At: a.At, Connection: a.log,
 			Ahead: a.Ahead, Harmless: a.Harmless, Script: a.Script, Idle: a.Idle, Refusal: a.Refusal,
 		})
 	}

@@ -111,7 +111,7 @@ func (c *Config) groups() []group {
 			integer("record-bytes", &c.RecordBytes), integer("shutdown-timeout", &c.ShutdownTimeout), integer("save-point", &c.SavePoint),
 			integer("tracking-table-max-keys", &c.TrackedKeys), flag("sealed", &c.Sealed), integer("repeats", &c.Repeats),
 			integer("hesitations", &c.Hesitations), integer("heirs", &c.Heirs), integer("scripts", &c.Scripts),
-			integer("functions", &c.Functions), integer("undeclared-keys", &c.UndeclaredKeys),
+			integer("functions", &c.Functions), integer("undeclared-keys", &c.UndeclaredKeys), integer("sibling-keys", &c.SiblingKeys),
 			integer("askers", &c.Askers), integer("repeated-frames", &c.RepeatedFrames), integer("lost-frames", &c.LostFrames),
 			integer("lost-pages", &c.LostPages), integer("late-frames", &c.LateFrames),
 			duration("script-pause", &c.ScriptPause),

@@ -22,6 +22,7 @@ var reshardCrash = clusterScenario("reshard-crash", "the source or target crashe
 	defaults{nodes: 5, clients: 4, duration: time.Minute},
 	func(s *builder) {
 		length := s.fixMigrationTiming()
+		s.config.SiblingKeys = oneOf(random.Derive(s.options.Seed, "sibling keys"), 0, 300_000)
 		_, used := s.workload.Slots()
 		moves := int(s.options.Duration/movePace) - 1
 		// consecutive seeds cover the offsets in between

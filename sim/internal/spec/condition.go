@@ -7,7 +7,9 @@ type Condition uint8
 // The table below describes the conditions.
 const (
 	FailedNodeLog Condition = iota + 1
-	OldFormat
+	NoExpiryFloor
+	UnpinnedKeys
+	UnsyncedKeys
 	OlderCopy
 	SoleMemberLost
 	PartlyHealed
@@ -59,7 +61,9 @@ const (
 // lists the condition.
 var conditions = [conditionCount]struct{ name, line string }{
 	FailedNodeLog:  {name: "the node log has failed"},
-	OldFormat:      {"an incomplete upgrade", upgradeLine},
+	NoExpiryFloor:  {"format level 2", "| 3 | An expired key can return"},
+	UnpinnedKeys:   {"a key migrates below format level 4", "can expire at one end and be served at the other"},
+	UnsyncedKeys:   {"keys arrive below format level 4", unsyncedLine},
 	OlderCopy:      {"an older directory was restored", restoreLine},
 	SoleMemberLost: {"the only in-sync member lost writes", survivorLine},
 	PartlyHealed:   {"a node or its disk is lost for good", memberLine},
@@ -104,7 +108,7 @@ var conditions = [conditionCount]struct{ name, line string }{
 
 // Texts of docs/guarantees.md on which several rows rest.
 const (
-	upgradeLine  = "The cluster's [upgrade](upgrades.md#rolling-upgrade) is complete"
+	unsyncedLine = "| 4 | A failover and a power loss can take migrated keys"
 	restoreLine  = "| starting a directory's [backup or copy]"
 	survivorLine = "Nothing is lost while one in-sync member survives."
 	memberLine   = "A shard without a reachable in-sync member is down."

@@ -54,8 +54,10 @@ type Recovery struct {
 	// Below format level 4, the replicas of a migration's target do not sync the keys that arrive.
 	OldFormatUntil time.Duration
 	// SourceLost is set if the shard is the target of a key-by-key migration, and the source has
-	// older keys again after an allowed loss.
+	// older keys again after an allowed loss. Below format level 6, the target cannot claim them.
 	SourceLost bool
+	// BothEndsLost is set if such a target has an allowed loss too, and with it forgets its claims.
+	BothEndsLost bool
 }
 
 // A Write is a change of one key.
@@ -147,17 +149,23 @@ var rules = []Rule{
 		covers:  func(_ *Recovery, w *Write) bool { return w.AfterSeal },
 	},
 	{
-		Name: "the source of a migration lost writes", Line: "the older keys then replace the target's",
+		Name: "the source of a migration lost writes below format level 6", Line: "| 6 | If the source of an open slot loses writes",
 		applies: func(r *Recovery) bool { return r.SourceLost },
 		covers:  anyWrite,
 	},
 	{
-		Name: "keys migrated below format level 4", Line: upgradeLine,
+		Name: "both ends of an open slot lost writes", Line: "If both ends of an open slot lose writes",
+		applies: func(r *Recovery) bool { return r.BothEndsLost },
+		covers:  anyWrite,
+	},
+	{
+		Name: "keys migrated below format level 4", Line: unsyncedLine,
 		applies: func(r *Recovery) bool { return r.OldFormatUntil > 0 },
 		covers:  func(r *Recovery, w *Write) bool { return w.At < r.OldFormatUntil },
 	},
 	{
-		Name: "a migration without labels left keys in an unassigned slot", Line: upgradeLine,
+		Name:    "a migration without labels left keys in an unassigned slot",
+		Line:    "can bring deleted keys back in a slot that is unassigned meanwhile",
 		applies: func(r *Recovery) bool { return r.Unlabeled },
 		covers:  anyWrite, total: true,
 	},

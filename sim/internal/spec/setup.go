@@ -11,8 +11,9 @@ import (
 type Setup struct {
 	// Settings has the name and the value of each setting with which some node starts.
 	Settings [][2]string
-	// Upgrading is set if the cluster begins below the newest format level.
-	Upgrading bool
+	// Unlabeled is set if the cluster begins at format level 2, with an atomic migration that an
+	// earlier release has begun. Any other incomplete upgrade is inside the main promise.
+	Unlabeled bool
 	Plan      sim.Plan
 }
 
@@ -25,8 +26,8 @@ func (s *Setup) Outside() string {
 			return setting[0] + " " + setting[1]
 		}
 	}
-	if s.Upgrading {
-		return "an incomplete upgrade"
+	if s.Unlabeled {
+		return "a migration at format level 2"
 	}
 	for _, f := range s.Plan.Faults {
 		if slices.Contains(destructive, f.Kind) {

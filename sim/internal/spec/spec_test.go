@@ -13,7 +13,7 @@ import (
 
 const s = time.Second
 
-func outside() *Oracle { return New(Setup{Upgrading: true}) }
+func outside() *Oracle { return New(Setup{Unlabeled: true}) }
 
 // Each rule quotes the page, and each row of the page's tables of losses has a rule.
 func TestTheRulesAreThoseOfTheGuarantees(t *testing.T) {
@@ -272,10 +272,10 @@ func TestWhichMemberMustTakeOver(t *testing.T) {
 
 func TestAConditionExcusesOnlyItsChecks(t *testing.T) {
 	o := outside()
-	if !o.Excuses(Expiry, Case{Under: OldFormat}) || o.Excuses(Expiry, Case{Under: FailedNodeLog}) {
+	if !o.Excuses(Expiry, Case{Under: NoExpiryFloor}) || o.Excuses(Expiry, Case{Under: FailedNodeLog}) {
 		t.Error("only an old format must excuse the check of expiry")
 	}
-	if count := o.Counts()[0]; count.Judged != 1 || !slices.Equal(count.Excused, []Excused{{OldFormat.String(), 1}}) {
+	if count := o.Counts()[0]; count.Judged != 1 || !slices.Equal(count.Excused, []Excused{{NoExpiryFloor.String(), 1}}) {
 		t.Errorf("the count is %+v", count)
 	}
 }

@@ -117,9 +117,11 @@ type Setup struct {
 	SmallDisks bool
 	// HastyProposals is set if nodes give up their proposals early.
 	HastyProposals bool
-	// Async is set for replication-ack async, HoldsUpgrade if the cluster begins at an old format
-	// level, and SmallTrackingTable if nodes limit the keys that they track.
-	Async, HoldsUpgrade, SmallTrackingTable bool
+	// Async is set for replication-ack async, and SmallTrackingTable if nodes limit the keys that
+	// they track.
+	Async, SmallTrackingTable bool
+	// HeldFormat is the level at which the cluster begins if it holds its upgrade, or else 0.
+	HeldFormat topology.Format
 	// Drift bounds how fast a node's clock runs, in parts per million.
 	Drift time.Duration
 	// ReplyTimeout is how long a client waits for a reply.
@@ -329,4 +331,9 @@ func (r *Run) LostSynced(index int) bool { return r.Oracle.Holds(spec.LostRecord
 // HasFault reports whether the plan has a fault of one of the given kinds.
 func (r *Run) HasFault(kinds ...sim.FaultKind) bool {
 	return slices.ContainsFunc(r.Plan.Faults, func(f sim.Fault) bool { return slices.Contains(kinds, f.Kind) })
+}
+
+// BeginsBelow reports whether the cluster's format level is lower than the given one at first.
+func (r *Run) BeginsBelow(level topology.Format) bool {
+	return r.HeldFormat != 0 && r.HeldFormat < level
 }

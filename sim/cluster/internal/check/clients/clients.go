@@ -96,7 +96,8 @@ func checkPauses(run *facts.Run, end *facts.End, deletions []history.Deletion) {
 		for _, a := range op.Attempts {
 			// Without labels there is no expiry floor, so even a read deletes expired keys.
 			expires := a.Effective && (op.ReadOnly || a.Ahead || a.Idle)
-			onlyExpires := expires && run.Oracle.Excuses(spec.Expiry, spec.Case{Under: spec.OldFormat.If(run.HoldsUpgrade)})
+			noFloor := spec.NoExpiryFloor.If(run.BeginsBelow(topology.Format3))
+			onlyExpires := expires && run.Oracle.Excuses(spec.Expiry, spec.Case{Under: noFloor})
 			// An EXEC that does nothing need not wait.
 			isWrite := !op.ReadOnly && !a.Ahead && !inMulti
 			timedOut := op.Blocking && !a.Effective

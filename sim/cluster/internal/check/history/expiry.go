@@ -26,7 +26,7 @@ type hiddenExpiry struct {
 
 // hide records that the reply to an event has shown as expired whatever has expired of a key.
 func (k *versions) hide(e *Event, held *model.Value) {
-	old := spec.OldFormat.If(!e.state.Labeled())
+	old := spec.NoExpiryFloor.If(!e.state.Labeled())
 	for _, expiry := range held.Expiries() {
 		if model.Expired(expiry.At, e.wall) && k.hiddenBy(expiry) == nil && !e.By.ExcusesUnder(spec.Expiry, old) {
 			k.hidden = append(k.hidden, hiddenExpiry{expiry, e})

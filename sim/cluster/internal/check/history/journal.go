@@ -322,7 +322,8 @@ func hasSent(n *facts.Node, slot slots.Slot, key []byte) bool {
 	// A restarted source sends nothing, and holds every key of the slot, until its fence has
 	// committed. It then purges the target's copies.
 	awaitsFence := n.Sends(slot, nil)
-	if !sends || awaitsFence || n.Space().Floor() > 0 || n.ExcusesUnder(spec.Expiry, spec.OldFormat.If(n.Run.HoldsUpgrade)) {
+	unpinned := spec.UnpinnedKeys.If(n.Run.BeginsBelow(topology.Format4))
+	if !sends || awaitsFence || n.Space().Floor() > 0 || n.ExcusesUnder(spec.Expiry, unpinned) {
 		return false
 	}
 	target := n.Run.PrimaryOf(open.Target)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 	"github.com/ember-cluster/ember/sim/internal/spec"
@@ -101,6 +102,9 @@ func (k *versions) allowLoss(key string, e *Event, held *model.Value) {
 	allowed, slot := e.loss, slots.Of([]byte(key))
 	isOpen := allowed.Open.Contains(slot)
 	k.allowReturn()
+	if lost := k.revived; lost != nil && isOpen && lost.loss.Shard != allowed.Shard {
+		k.allowSourceVersion(key, e, spec.Recovery{Shard: allowed.Shard, BothEndsLost: true})
+	}
 	if !allowed.SlotsGivenUp {
 		if allowed.Partial[key] {
 			k.addPartial(held)
@@ -122,11 +126,11 @@ func (k *versions) allowLoss(key string, e *Event, held *model.Value) {
 
 // allowPurge is called after each event on a key, and allows for this order of events: the key
 // migrates to the target, the source has it again after an allowed loss, and the target changes it
-// before it learns that the source has restarted or failed over. The source's purge then deletes
-// the target's copy, so the key may go back to the source's version.
+// before it learns that the source has restarted or failed over. Below format level 6, the source's
+// purge then deletes the target's copy.
 func (k *versions) allowPurge(key string, e *Event) {
 	lost := k.revived
-	if lost == nil {
+	if lost == nil || e.state.Format() >= topology.Format6 {
 		return
 	}
 	open, isOpen := e.state.OpenSlotOf(slots.Of([]byte(key)))
@@ -136,8 +140,13 @@ func (k *versions) allowPurge(key string, e *Event) {
 	known, _ := e.state.Shard(open.Source)
 	actual, _ := lost.state.Shard(open.Source)
 	if node, _ := e.state.Node(lost.By.ID()); known.Epoch < actual.Epoch || node.Boot < lost.By.Boot() {
-		purge := &spec.Loss{}
-		e.By.Run.Oracle.Allow(purge, spec.Recovery{Shard: open.Target, SourceLost: true})
-		k.RollBack(lost.By.Ledger.At(lost.From)[key].Digest(), purge, true)
+		k.allowSourceVersion(key, e, spec.Recovery{Shard: open.Target, SourceLost: true})
 	}
+}
+
+// allowSourceVersion lets the key go back to the version that k.revived has left.
+func (k *versions) allowSourceVersion(key string, e *Event, r spec.Recovery) {
+	purge := &spec.Loss{}
+	e.By.Run.Oracle.Allow(purge, r)
+	k.RollBack(k.revived.By.Ledger.At(k.revived.From)[key].Digest(), purge, true)
 }

@@ -89,7 +89,7 @@ func (c *cluster) watch(m *monitor.Monitor) {
 	m.Ordered.Subscribe(b.recordForgottenImports)
 	m.SettingsChange.Call(b.trackLosses)
 	m.SettingsChange.Call(b.recordUnsyncedReplies)
-	if c.HoldsUpgrade {
+	if c.BeginsBelow(topology.Format4) {
 		m.Applies.Subscribe(b.recordOldFormat)
 	}
 	m.StepEnds.Subscribe(func(*facts.Step) {

@@ -53,7 +53,7 @@ func (c *cluster) watch(m *monitor.Monitor) {
 	b := &boot{
 		Monitor: m, cluster: c, imports: map[attemptName]*importAccount{}, arrivals: map[messageName]*arrivalAccount{},
 		lookups: map[messageName]tap.Message{}, sending: map[uint64]tap.Message{},
-		moved: slotWrites{}, movedEarlier: slotWrites{}, removed: slotWrites{},
+		moved: slotWrites{}, movedEarlier: slotWrites{}, removed: slotWrites{}, adopted: map[string]adoptedKey{},
 	}
 	c.boots[m.Index] = b
 	swept := &sweep{Monitor: m, idle: map[slots.Slot]int64{}}
@@ -100,6 +100,8 @@ type boot struct {
 	// advanced are the transfers of which the step has acknowledged new bytes, in that order, and
 	// taken those that it has reported as taken.
 	advanced, taken []*arrivalAccount
+	// adopted has the keys that clients have written here in a slot that the node imports.
+	adopted map[string]adoptedKey
 	// arrived is the count of the last mutation by which a transfer added data.
 	arrived uint64
 	// begun is the key whose copy a transfer has last begun, at begunAt.
@@ -143,7 +145,7 @@ func (b *boot) receiveMigration(message *tap.Message) {
 
 // checkReplicasSynced checks a node that confirms keys of which w is the last mutation.
 func (b *boot) checkReplicasSynced(w monitor.WriteTime) {
-	old := spec.OldFormat.If(b.State().Format() < topology.Format4)
+	old := spec.UnsyncedKeys.If(b.State().Format() < topology.Format4)
 	if old == 0 && facts.Precedes(b.cluster.confirmed[b.History], w.Entry) {
 		b.cluster.confirmed[b.History] = w.Entry
 	}
@@ -255,6 +257,7 @@ func (b *boot) checkMigratingSlot(byClient bool, mutation *keyspace.Mutation, at
 			b.movedEarlier[slot] = b.moved[slot]
 		}
 		b.moved[slot] = at
+		b.checkNotAdopted(open, mutation)
 		if !deletes {
 			b.arrived = at.Count
 		} else if own := b.Shard(); own.ID == open.Source {
@@ -263,6 +266,7 @@ func (b *boot) checkMigratingSlot(byClient bool, mutation *keyspace.Mutation, at
 	case byClient && mutation.Kind != keyspace.FlushSlot && !at.Expired:
 		b.checkPurged(slot, "let a client write a key")
 		b.checkSoleCopy(open, mutation)
+		b.recordAdopted(open, mutation)
 	}
 }
 

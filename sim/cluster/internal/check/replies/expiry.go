@@ -55,7 +55,8 @@ func (b *boot) checkFloor() {
 		a.floor = 0
 	}
 	unchanged := a.floor == before && len(hiding) == 0
-	if unchanged || b.Now.Term != b.Before.Term || b.IsReplica() || b.ExcusesUnder(spec.Expiry, spec.OldFormat.If(!b.State().Labeled())) {
+	noFloor := spec.NoExpiryFloor.If(!b.State().Labeled())
+	if unchanged || b.Now.Term != b.Before.Term || b.IsReplica() || b.ExcusesUnder(spec.Expiry, noFloor) {
 		return
 	}
 	if a.floor > before {

@@ -51,7 +51,7 @@ func New(t testing.TB, sizes ...int) *Run {
 	r := &Run{t: t}
 	r.Run = facts.Run{
 		Setup: facts.Setup{Chaos: time.Hour, Gossip: gossip.DefaultConfig(), Reconfigures: true},
-		World: world{r}, Oracle: spec.New(spec.Setup{Upgrading: true}), Plan: &sim.Plan{}, Marks: &marks.Set{},
+		World: world{r}, Oracle: spec.New(spec.Setup{Unlabeled: true}), Plan: &sim.Plan{}, Marks: &marks.Set{},
 	}
 	shards := make([]topology.ShardSpec, len(sizes))
 	for i, size := range sizes {
