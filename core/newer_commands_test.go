@@ -62,10 +62,10 @@ func TestNoWritesScriptsRunOnReplicas(t *testing.T) {
 
 func TestScriptMemoryIsASetting(t *testing.T) {
 	h := openHarness(t, testOptions())
-	const script = `EVAL "return #('x'):rep(2e6)" 0`
-	h.expectPart(0, script, ":2000000\r\n")
+	const script = `EVAL "return #('x'):rep(7e7)" 0`
+	h.expectPart(0, script, ":70000000\r\n")
 	h.inline(0, "CONFIG SET lua-memory-limit 1mb")
-	h.expectPart(0, script, "not enough memory")
+	h.expectPart(0, script, "not enough memory (lua-memory-limit)")
 }
 
 func TestBlockedClaimWakesForIdleAndReleasedEntries(t *testing.T) {

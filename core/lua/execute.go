@@ -269,7 +269,7 @@ func calculate(op opcode, x, y float64) float64 {
 		product := float64(math.Floor(quotient) * y)
 		result = canonicalNaN(x-canonicalNaN(product, quotient, y), x, product)
 	case opPower:
-		result = math.Pow(x, y)
+		result = power(x, y)
 	case opNegate:
 		return -x
 	}

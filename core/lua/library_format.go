@@ -1,6 +1,7 @@
 package lua
 
 import (
+	"bytes"
 	"math"
 	"strconv"
 	"strings"
@@ -93,7 +94,12 @@ func (c *Call) format(out []byte, d *directive, letter byte, argument int) ([]by
 	c.Machine.work -= numberWork + len(text)/16
 	switch letter {
 	case 'c':
-		return d.pad(out, "", string([]byte{byte(c.Int(argument))})), true
+		character := byte(c.Int(argument))
+		padded := d.pad(out, "", string([]byte{character}))
+		if character == 0 { // it ends the result of C's sprintf
+			return padded[:len(out)+bytes.IndexByte(padded[len(out):], 0)], true
+		}
+		return padded, true
 	case 'd', 'i':
 		n := Truncate(c.Number(argument))
 		if *d == (directive{precision: -1}) {

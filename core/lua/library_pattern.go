@@ -2,9 +2,10 @@ package lua
 
 import "strings"
 
-// isLiteral reports whether a pattern has no special characters.
+// isLiteral reports whether a pattern has no special characters before its first zero byte, where
+// C stops looking for them.
 func isLiteral(pattern string) bool {
-	for i := range len(pattern) {
+	for i := 0; i < len(pattern) && pattern[i] != 0; i++ {
 		if isSpecial[pattern[i]] {
 			return false
 		}

@@ -1,6 +1,10 @@
 package lua
 
-import "strings"
+import (
+	"encoding/binary"
+	"math"
+	"strings"
+)
 
 func (m *Machine) openStrings() {
 	library := m.NewTable(0, 32)
@@ -63,14 +67,46 @@ func stringChar(c *Call) error {
 	return c.ReturnText(string(text))
 }
 
-// stringDump returns only the bytecode header. Bytecode cannot be loaded, and loadstring rejects
-// it.
+// dumpHeader begins the bytecode of Lua 5.1 on a 64-bit machine.
+const dumpHeader = "\x1bLuaQ\x00\x01\x04\x08\x04\x08\x00"
+
+// stringDump returns Lua's header and this interpreter's code. As in Redis, no script can load the
+// result, so it serves only to tell functions apart.
 func stringDump(c *Call) error {
-	c.Function(1)
+	function := c.Function(1)
 	if c.Bad() {
 		return nil
 	}
-	return c.ReturnText("\x1bLuaQ")
+	p := function.AsFunction().proto
+	if p == nil {
+		return c.Fail("unable to dump given function")
+	}
+	return c.Return(c.Machine.Built(p.appendDump(append(c.Machine.Buffer(), dumpHeader...))))
+}
+
+// appendDump appends the code and the constants of a function and of those nested in it.
+func (p *proto) appendDump(dst []byte) []byte {
+	for _, count := range [...]int{p.parameters, len(p.code), len(p.constants), len(p.functions)} {
+		dst = binary.AppendUvarint(dst, uint64(count))
+	}
+	for i := range p.code {
+		code := &p.code[i]
+		for _, field := range [...]int32{int32(code.op), code.a, code.b, code.c, code.d} {
+			dst = binary.AppendVarint(dst, int64(field))
+		}
+	}
+	for _, constant := range p.constants {
+		var text string
+		if s, isString := constant.ref.(*String); isString {
+			text = s.text
+		}
+		dst = binary.AppendUvarint(dst, math.Float64bits(constant.num)) //float: only its bits
+		dst = append(binary.AppendUvarint(dst, uint64(len(text))), text...)
+	}
+	for _, nested := range p.functions {
+		dst = nested.appendDump(dst)
+	}
+	return dst
 }
 
 func stringRep(c *Call) error {

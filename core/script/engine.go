@@ -146,7 +146,11 @@ func (e *Engine) Position() string {
 func (e *Engine) Reply(w *resp.Writer) {
 	results, failure := e.machine.Results()
 	if failure != nil {
-		w.Error(errorText(&failure.Value) + position(e.running, failure))
+		text := errorText(&failure.Value)
+		if text == errMemory {
+			text += limitHint
+		}
+		w.Error(text + position(e.running, failure))
 	} else {
 		value := lua.Nil
 		if len(results) > 0 {

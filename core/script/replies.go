@@ -14,7 +14,9 @@ const maxReplyDepth = 2600
 
 const (
 	errStackLimit = "ERR reached lua stack limit"
-	errLargeReply = "ERR not enough memory for the reply of the script"
+	errMemory     = "ERR not enough memory"
+	errLargeReply = errMemory + " for the reply of the script" + limitHint
+	limitHint     = " (lua-memory-limit)"
 )
 
 // toString returns what tostring gives for a value without a metatable.
