@@ -5,14 +5,15 @@ import (
 	"strings"
 )
 
-// Load replaces all users with those in an ACL file, in the format of Text. If the file has errors,
-// nothing changes, and the returned error lists them all with path. Every user except the default
-// user becomes a new User, even if its name is unchanged.
+// Load replaces all users with those in an ACL file, in the format of Text, where a line that
+// begins with # is a comment. If the file has errors, nothing changes, and the returned error lists
+// them all with path. Every user except the default user becomes a new User, even if its name is
+// unchanged.
 func (l *List) Load(path, text string) error {
 	loaded := &List{commands: l.commands, EveryChannel: l.EveryChannel}
 	var errors strings.Builder
 	for i, line := range strings.Split(text, "\n") {
-		if line = strings.Trim(line, " \t\r"); line != "" {
+		if line = strings.Trim(line, " \t\r"); line != "" && line[0] != '#' {
 			loaded.loadLine(&errors, fmt.Sprintf("%s:%d", path, i+1), i+1, strings.Split(line, " "))
 		}
 	}

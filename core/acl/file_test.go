@@ -22,3 +22,13 @@ func FuzzFile(f *testing.F) {
 		}
 	})
 }
+
+func TestFileMayHaveComments(t *testing.T) {
+	users := NewList(testCommands)
+	if err := users.Load("users.acl", "# the shop's users\n  #user old on\nuser web on #"+secretHash+"\n"); err != nil {
+		t.Fatal(err)
+	}
+	if users.Find("web") == nil || users.Find("old") != nil {
+		t.Errorf("the users are %q", users.Text())
+	}
+}

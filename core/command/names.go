@@ -21,9 +21,13 @@ type renamedCommand struct {
 	spec *Spec
 }
 
-// Rename renames a command, or disables it if to is empty.
+// Rename renames a command, or disables it if to is empty. It accepts the commands of Redis that
+// Ember lacks, because configuration files written for Redis name them.
 func (n *Names) Rename(from, to string) error {
 	spec := n.lookup([]byte(from))
+	if spec == nil && slices.Contains(strings.Fields(absentCommands), strings.ToLower(from)) {
+		return nil // no client can run it under any name
+	}
 	if spec == nil {
 		return errors.New("No such command in rename-command: " + from)
 	}
