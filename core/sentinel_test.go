@@ -240,3 +240,19 @@ func TestLinkOfCutOffReplicaStaysDown(t *testing.T) {
 	s.cut[s.replica] = false
 	s.runUntil("the link is up", func() bool { return strings.Contains(c.ask("INFO replication"), "master_link_status:up") })
 }
+
+func TestSentinelListsAReplacedNodeOnce(t *testing.T) {
+	s := newSentinelShard(t)
+	options := initOptions(s.replica, 0, 1, 2)
+	options.Databases, options.Announce.TLSPort = 16, 7100
+	s.replace(s.replica, options)
+	s.runUntil("the new node is a member", func() bool {
+		shard, _ := s.nodes[s.primary].node.State().Owner(0)
+		return len(shard.Members) == 4
+	})
+	client := s.connect(s.primary, ClientOpened{})
+	if got := client.ask("SENTINEL REPLICAS mymaster"); strings.Count(got, "ip "+hostOf(s.replica)) != 1 {
+		t.Errorf("the replicas are %q", got)
+	}
+	client.expectAmong("SENTINEL MASTER mymaster", "num-slaves 2")
+}

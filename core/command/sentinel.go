@@ -146,10 +146,45 @@ func (s *sentinelView) peerPort(node *topology.Node) string {
 	return strconv.Itoa(int(port))
 }
 
-// peers returns the nodes that have a peerPort.
-func (s *sentinelView) peers() (peers []topology.Node) {
+// members returns the nodes of the shard, but only one for each address, because clients know a
+// node by that alone. A node that has lost its disk stays a member for a while after a new one has
+// taken its address.
+func (s *sentinelView) members() (members []topology.Node) {
 	for _, id := range s.shard.Members {
-		if node, _ := s.view.State.Node(id); s.peerPort(&node) != "" {
+		node, _ := s.view.State.Node(id)
+		at := slices.IndexFunc(members, func(other topology.Node) bool {
+			return other.Host == node.Host && other.ClientPort == node.ClientPort && other.TLSPort == node.TLSPort
+		})
+		switch {
+		case at < 0:
+			members = append(members, node)
+		case s.rank(id) > s.rank(members[at].ID):
+			members[at] = node
+		}
+	}
+	return members
+}
+
+// rank orders the members that have one address, by how likely each is to be running there.
+func (s *sentinelView) rank(id topology.NodeID) (rank int) {
+	for _, sign := range [...]bool{id == s.view.Self, s.view.Reaches(id), id == s.shard.Primary, slices.Contains(s.shard.InSync, id)} {
+		rank *= 2
+		if sign {
+			rank++
+		}
+	}
+	return rank
+}
+
+// replicas returns the members other than the primary.
+func (s *sentinelView) replicas() []topology.Node {
+	return slices.DeleteFunc(s.members(), func(node topology.Node) bool { return node.ID == s.shard.Primary })
+}
+
+// peers returns the members that have a peerPort.
+func (s *sentinelView) peers() (peers []topology.Node) {
+	for _, node := range s.members() {
+		if s.peerPort(&node) != "" {
 			peers = append(peers, node)
 		}
 	}
@@ -194,23 +229,22 @@ func downUnless(up bool, role string) string {
 
 func (s *sentinelView) writePrimary() {
 	s.writeNode(&s.primary, s.Settings.SentinelName, downUnless(s.primaryUp(), "master"),
-		"role-reported", "master", "config-epoch", strconv.FormatUint(s.shard.Epoch, 10), "num-slaves", strconv.Itoa(len(s.shard.Members)-1),
+		"role-reported", "master", "config-epoch", strconv.FormatUint(s.shard.Epoch, 10), "num-slaves", strconv.Itoa(len(s.replicas())),
 		"num-other-sentinels", strconv.Itoa(len(s.peers())), "quorum", strconv.Itoa(s.quorum()))
 }
 
 // sentinelReplicas shows a replica that is not in sync as down, so that clients do not read there.
 func sentinelReplicas(s *sentinelView) {
 	host, port := s.address(&s.primary)
-	s.Reply.Array(len(s.shard.Members) - 1)
-	for _, id := range s.shard.Members {
-		if node, _ := s.view.State.Node(id); id != s.shard.Primary {
-			up, link := s.view.Reaches(id) && slices.Contains(s.shard.InSync, id), "err"
-			if up {
-				link = "ok"
-			}
-			s.writeNode(&node, "", downUnless(up, "slave"),
-				"role-reported", "slave", "master-link-status", link, "master-host", host, "master-port", port, "replica-announced", "1")
+	replicas := s.replicas()
+	s.Reply.Array(len(replicas))
+	for _, node := range replicas {
+		up, link := s.view.Reaches(node.ID) && slices.Contains(s.shard.InSync, node.ID), "err"
+		if up {
+			link = "ok"
 		}
+		s.writeNode(&node, "", downUnless(up, "slave"),
+			"role-reported", "slave", "master-link-status", link, "master-host", host, "master-port", port, "replica-announced", "1")
 	}
 }
 
@@ -244,7 +278,7 @@ func (c *Context) sentinelFields() []Field {
 		{"sentinel_masters", "1"}, {"sentinel_tilt", "0"}, {"sentinel_tilt_since_seconds", "-1"}, {"sentinel_running_scripts", "0"},
 		{"sentinel_scripts_queue_length", "0"}, {"sentinel_simulate_failure_flags", "0"},
 		{"master0", fmt.Sprintf("name=%s,status=%s,address=%s:%s,slaves=%d,sentinels=%d",
-			c.Settings.SentinelName, status, host, port, len(s.shard.Members)-1, len(s.peers())+1)},
+			c.Settings.SentinelName, status, host, port, len(s.replicas()), len(s.peers())+1)},
 	}
 }
 
