@@ -2,6 +2,7 @@ package core
 
 import (
 	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/settings"
 )
@@ -23,6 +24,13 @@ func (n *Node) OutputClass(id ClientID) settings.OutputClass {
 		return settings.PubSubOutput
 	}
 	return settings.NormalOutput
+}
+
+// Blocked reports whether a client waits in a command such as BLPOP or WAIT, or for the end of a
+// pause. Such a client is not idle.
+func (n *Node) Blocked(id ClientID) bool {
+	c := n.clients.Get(id)
+	return c != nil && (n.blocking.Of(c) != nil || c.RepliesOwed > 0 || c.Held&clients.HeldByPause != 0)
 }
 
 // Broadcast implements command.Server.

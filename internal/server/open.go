@@ -91,6 +91,7 @@ func (s *Server) openPorts(recovered core.Recovered, nodeWAL, data *wal.Log) (er
 	l := &loop{log: log, eventLog: s.options.Log, clock: newNodeClock(), bus: newBus(), mail: newMailbox()}
 	driver := s.driverOptions()
 	driver.Clock, driver.Class = l.clock.now, func(client core.ClientID) settings.OutputClass { return l.node.OutputClass(client) }
+	driver.Blocked = func(client core.ClientID) bool { return l.node.Blocked(client) }
 	driver.ReadSize = l.splitter.readSize
 	if l.clients, err = clientio.New(c.Loop, listeners, driver, log); err != nil {
 		return err

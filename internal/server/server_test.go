@@ -113,6 +113,17 @@ func TestIdleClientsAreClosed(t *testing.T) {
 	})
 }
 
+func TestBlockedClientIsNotIdle(t *testing.T) {
+	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
+		_, address := serveInProcess(t, func(o *clientio.Options) { o.IdleTimeout = time.Second }, "--loop", loop)
+		c := servertest.Dial(t, address)
+		c.Command("BLPOP", "jobs", "1.5")
+		if _, err := c.Reply(); err != nil {
+			t.Fatal(err)
+		}
+	})
+}
+
 // Only the client that exceeds its output buffer limit is closed.
 func TestOutputBound(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {

@@ -167,6 +167,8 @@ type Options struct {
 	Coalesce bool
 	// Class returns which of OutputLimits applies to a client.
 	Class func(core.ClientID) settings.OutputClass
+	// Blocked reports whether a client waits for the node. It is optional.
+	Blocked func(core.ClientID) bool
 	// ReadSize, unless nil, returns the size of read that suits the latest requests.
 	ReadSize func() ReadSize
 	// Clock is the node's monotonic clock.
@@ -193,12 +195,14 @@ const idleChecks = 16
 // changed returns updated with the functions of o, which never change.
 func (o *Options) changed(updated Options) Options {
 	updated.Class, updated.ReadSize, updated.Clock = o.Class, o.ReadSize, o.Clock
+	updated.Blocked = o.Blocked
 	return updated
 }
 
-// mayIdle reports whether a client is exempt from IdleTimeout, as subscribers are.
+// mayIdle reports whether a client is exempt from IdleTimeout, as subscribers and blocked clients
+// are.
 func (o *Options) mayIdle(client core.ClientID) bool {
-	return o.Class(client) == settings.PubSubOutput
+	return o.Class(client) == settings.PubSubOutput || (o.Blocked != nil && o.Blocked(client))
 }
 
 // Error replies for rejected connections, modelled on Redis's.
