@@ -80,7 +80,9 @@ type FileReader struct {
 	// OnOrigin, if not nil, is called before the first key if the file has an Origin. It may change
 	// Wanted.
 	OnOrigin func(Origin)
-	Survey   Survey
+	// OnModuleKey, if not nil, makes the reader skip the keys of modules. It is called for each.
+	OnModuleKey func(key []byte, module string)
+	Survey      Survey
 	// origin collects the auxiliary fields of an Origin.
 	origin Origin
 	// database is the database of the following keys.
@@ -117,7 +119,8 @@ func (f *FileReader) Offset() int64 { return f.file.read - int64(len(f.data)) }
 func (f *FileReader) AnnouncedKeys() int { return f.announced }
 
 // Read reads the whole file and calls apply with each mutation, which is valid only during the
-// call. The file must have no module keys and no keys outside database 0.
+// call. The file must have no keys outside database 0, and no module keys unless OnModuleKey is
+// set.
 //
 // If apply returns an error, Read stops and returns it. Any other error is a *FileError, and the
 // caller must then discard the mutations.
@@ -283,8 +286,7 @@ func (f *FileReader) key(kind byte) {
 	case f.failed:
 		return
 	case kind == typeModule || kind == typeOldModule:
-		f.reject("key %.60q belongs to the module %s, but Ember does not support modules. On the source server, delete or "+
-			"convert such keys, then save again", key, moduleName(f.number()))
+		f.moduleKey(kind, key)
 		return
 	}
 	if kind == typeArray {
@@ -328,6 +330,21 @@ func (f *FileReader) key(kind byte) {
 		if expireAt > 0 {
 			f.apply(&keyspace.Mutation{Kind: keyspace.ExpireAt, Slot: k.slot, Key: key, ExpireAt: expireAt})
 		}
+	}
+}
+
+// moduleKey skips the value of a module's key, or rejects the file.
+func (f *FileReader) moduleKey(kind byte, key []byte) {
+	const refusal = "key %.60q belongs to the module %s, but Ember does not support modules. " +
+		"On the source server, delete or convert such keys, then save again"
+	switch module := moduleName(f.number()); {
+	case kind == typeOldModule: // only the module knows where its value ends
+		f.reject(refusal, key, module)
+	case f.OnModuleKey == nil:
+		f.reject(refusal+". To load the file without them, set rdb-skip-module-keys yes", key, module)
+	default:
+		f.OnModuleKey(key, module)
+		f.skipModule()
 	}
 }
 

@@ -81,6 +81,23 @@ func TestUnsupportedFilesAreRejected(t *testing.T) {
 	}
 }
 
+func TestKeysOfModulesCanBeSkipped(t *testing.T) {
+	// The expiry time belongs to the skipped key.
+	moduleKey := "\xfc\x01\x00\x00\x00\x00\x00\x00\x00\x07\x01j\x81" + moduleID("ReJSON-RL") + "\x02\x07\x05\x02{}\x00"
+	file := withChecksum("REDIS0010\xfe\x00" + moduleKey + "\x00\x01a\x01b\xff")
+	r := NewFileReader(bytes.NewReader(file), int64(len(file)))
+	r.Wall, r.Wanted = testWall, slots.All()
+	var events []string
+	r.OnModuleKey = func(key []byte, module string) { events = append(events, "skip "+string(key)+" of "+module) }
+	err := r.Read(func(e *keyspace.Mutation) error {
+		events = append(events, "load "+string(e.Key))
+		return nil
+	})
+	if got := strings.Join(events, ", "); err != nil || got != "skip j of ReJSON-RL, load a" {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
+
 // moduleID returns the ID of a module type's first version.
 func moduleID(name string) string {
 	id := uint64(0)

@@ -284,6 +284,10 @@ var table = []struct {
 		Help: `RDB file in the data directory that SAVE and BGSAVE write. A node without a data log loads it at
 			startup. It may come from Redis or Valkey.`,
 	}, {
+		Name: "rdb-skip-module-keys", Default: "no", kind: startOnly("yes|no"),
+		Help: `Load a dump or an AOF without the keys that belong to modules, and log the name of each. Otherwise
+			the node refuses such a file.`,
+	}, {
 		Name: "rdb-format", Default: "redis-7.0",
 		kind: oneOf([]string{"redis-7.0", "redis-7.4", "valkey-9"}, func(s *Settings) *string { return &s.DumpFormat }),
 		Help: `Format of snapshots, DUMP and MIGRATE. All newer servers read redis-7.0, except that Valkey needs
@@ -333,7 +337,8 @@ var table = []struct {
 	}, {
 		Name: "timeout", Shared: true, Default: "0",
 		kind: number32("SECONDS", func(s *Settings) *int64 { return &s.Timeout }),
-		Help: `Disconnect a client that has been idle for this long, unless it is a subscriber. 0 means never.`,
+		Help: `Disconnect a client that has been idle for this long, unless it is a subscriber or is blocked.
+			0 means never.`,
 	}, {
 		Name: "client-output-buffer-limit", Shared: true, Default: "normal 0 0 0 slave 256mb 64mb 60 pubsub 32mb 8mb 60", List: true,
 		kind: outputLimits,
@@ -362,7 +367,7 @@ var table = []struct {
 		kind: number("MILLISECONDS", func(s *Settings) *int64 { return &s.BusyReplyThreshold }),
 		Help: `How long a script may run before other clients get BUSY errors.`,
 	}, {
-		Name: "lua-memory-limit", Shared: true, Default: "64mb",
+		Name: "lua-memory-limit", Shared: true, Default: "1gb",
 		kind: memorySize(1<<20, func(s *Settings) *int64 { return &s.ScriptMemory }),
 		Help: `Maximum memory for the values of a script or function, and for its reply. The minimum is 1mb.`,
 	}, {

@@ -30,6 +30,8 @@ type Conversion struct {
 	// MaxDamaged lets the last file end with fewer bytes than this that are not commands, which are
 	// then ignored (aof-load-corrupt-tail-max-size).
 	MaxDamaged int64
+	// OnModuleKey is that of rdb.FileReader, for the RDB data with which an AOF may begin.
+	OnModuleKey func(key []byte, module string)
 	// Progress is called now and then with the number of bytes read, and can stop the conversion.
 	Progress func(read, size int64) error
 
@@ -118,6 +120,7 @@ func (c *Conversion) readPreamble(file *os.File, size int64) (int64, error) {
 	// Wall stays 0, because later commands may extend the TTL of a key that would have expired.
 	reader, reported := rdb.NewFileReader(file, size), int64(0)
 	reader.Wanted, reader.Databases = slots.All(), keyspace.MaxDatabases
+	reader.OnModuleKey = c.OnModuleKey
 	err := reader.Read(func(m *keyspace.Mutation) error {
 		if c.replay.context.Space.Apply(*m); reader.Offset() < reported+chunkSize {
 			return nil

@@ -90,6 +90,7 @@ func (d *dumpLoad) loadFile() (err error) {
 		return err
 	}
 	d.converter.Reader, ld.size = rdb.NewFileReader(file, info.Size()), info.Size()
+	d.converter.Reader.OnModuleKey = ld.sources.onModuleKey
 	ld.log.Info("loading keys from a dump", "file", path, "bytes", info.Size(), "written", info.ModTime().Format(time.RFC3339))
 	return d.load()
 }

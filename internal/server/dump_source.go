@@ -21,6 +21,8 @@ type dumpSources struct {
 	allowTruncated bool
 	// maxDamaged is the value of aof-load-corrupt-tail-max-size.
 	maxDamaged int64
+	// onModuleKey logs a key that rdb-skip-module-keys leaves out. It is nil without that setting.
+	onModuleKey func(key []byte, module string)
 }
 
 // convertedName is the temporary RDB file to which an AOF is converted.
@@ -34,10 +36,16 @@ func (s *Server) findDumpSources() dumpSources {
 	}
 	// The value was validated when it was set.
 	maxDamaged, _ := strconv.ParseInt(value("aof-load-corrupt-tail-max-size"), 10, 64)
-	return dumpSources{
+	sources := dumpSources{
 		dump: s.dumpToLoad(), aof: aof.Find(s.config.Dir, value("appenddirname"), value("appendfilename")),
 		allowTruncated: value("aof-load-truncated") == "yes", maxDamaged: maxDamaged,
 	}
+	if s.config.SkipModuleKeys {
+		sources.onModuleKey = func(key []byte, module string) {
+			s.log.Warn("skipping a key of a module", "key", string(key), "module", module)
+		}
+	}
+	return sources
 }
 
 // chooseSource returns the file to load, or "". Like Redis, it prefers the AOF if appendonly is
@@ -72,6 +80,7 @@ func (ld *loader) convertAOF() (path string, keys int, err error) {
 	}
 	conversion := aof.Conversion{Path: ld.sources.aof, Wall: time.Now().UnixMilli(), AllowTruncated: ld.sources.allowTruncated}
 	conversion.MaxDamaged = ld.sources.maxDamaged
+	conversion.OnModuleKey = ld.sources.onModuleKey
 	conversion.Progress = func(read, size int64) error {
 		ld.reportProgress(read, size)
 		return ld.skip(0, nil)

@@ -20,6 +20,7 @@ type Flags struct {
 	AccessFile      string     `setting:"aclfile"`
 	Dir             string     `setting:"dir"`
 	ReplaceOriginal yesNo      `setting:"replace-original"`
+	SkipModuleKeys  yesNo      `setting:"rdb-skip-module-keys"`
 
 	ClusterPort      PortNumber   `setting:"cluster-port"`
 	ClusterInit      toggle       `setting:"cluster-init"`

@@ -61,6 +61,26 @@ func TestNewNodeLoadsDump(t *testing.T) {
 	c.Expect("4999", "DBSIZE")
 }
 
+func TestKeysOfModulesAreSkippedOnRequest(t *testing.T) {
+	t.Parallel()
+	const moduleKey = "\x07\x04cart\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03\x05\x02{}\x00"
+	dump := "REDIS0010\xfe\x00" + moduleKey + "\x00\x01a\x01b\xff" + strings.Repeat("\x00", 8)
+	for _, name := range []string{"dump.rdb", "appendonly.aof"} {
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(dump), 0o666); err != nil {
+			t.Fatal(err)
+		}
+		expectError(t, lastLine(startFails(t, dir)), "cannot load ", "rdb-skip-module-keys")
+		p := start(t, dir, "--cluster-init", "--rdb-skip-module-keys", "yes")
+		c := servertest.Dial(t, p.address())
+		awaitServed(t, c)
+		c.Expect("a", "KEYS", "*")
+		if output := p.log.String(); !strings.Contains(output, "key=cart module=ReJSON-RL") {
+			t.Errorf("%s: the log does not list the key:\n%s", name, output)
+		}
+	}
+}
+
 // The error names the file and the damage, and the node keeps none of the keys.
 func TestDamagedDumpPreventsStart(t *testing.T) {
 	t.Parallel()
