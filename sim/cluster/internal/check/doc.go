@@ -12,7 +12,7 @@
 //	replies         committed reply, fresh reply, wait, reset, expiry floor, absent key,
 //	                durable keys, waiting, blocked client
 //	migration       durable keys, staged keys, absent key, sole copy, whole key, transfer,
-//	                labels, expiry floor, replica read, fresh reply
+//	                adopted key, labels, expiry floor, replica read, fresh reply
 //	proposals       pending proposal
 //	loss            copies in sync; it also tells package spec what nodes and shards have lost
 //	liveness        convergence, rest, expiry

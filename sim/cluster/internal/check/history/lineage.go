@@ -167,10 +167,26 @@ func (l *lineage) replay(e *Event) {
 		}
 	}
 	l.forgetHidden(e)
+	mayBeUndone := op != nil && !op.Answered && l.attempts[e.At].attempt.Script
+	var before []uint64
+	if mayBeUndone {
+		before = liveDigests(touched, data, e.wall)
+	}
 	data = e.By.Ledger.At(e.To)
+	if mayBeUndone && slices.Equal(before, liveDigests(touched, data, e.wall)) {
+		l.operations[op.ID].Outcome = linearizability.Failed // its mutations cancel out
+	}
 	for _, t := range touched {
 		l.advance(e, op, t, t.change(e, op, data[t.name]))
 	}
+}
+
+// liveDigests returns the digests of some keys, without what has expired by a wall time.
+func liveDigests(keys []touchedKey, data model.Contents, wall int64) (digests []uint64) {
+	for _, key := range keys {
+		digests = append(digests, data[key.name].Live(wall).Digest())
+	}
+	return digests
 }
 
 // touch returns the keys that an event's operation names and those that its mutations change.
