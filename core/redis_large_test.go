@@ -12,7 +12,7 @@ import (
 )
 
 // largeFamily has the commands on one type of value. In a command, a lowercase letter stands for an
-// argument that largeDraw.argument draws, and what follows "…" is repeated, often hundreds of times.
+// argument that largeDraw.argument draws, and what follows "…" is repeated up to 512 times.
 type largeFamily struct {
 	// fill adds elements. It is among the commands too, so that values grow again.
 	fill     string

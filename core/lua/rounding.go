@@ -11,7 +11,7 @@ import "math"
 // float: IEEE operations and FMA are deterministic
 type wide struct{ high, low float64 }
 
-// float: constants
+// float: constants, rounded by the compiler
 var (
 	ln2    = wide{math.Ln2, 2.3190468138462996e-17}
 	log10e = wide{math.Log10E, 1.098319650216765e-17}
@@ -144,7 +144,8 @@ func power(x, y float64) float64 {
 		return math.Sqrt(x)
 	}
 	_, exponent := math.Frexp(x)
-	if bits := math.Abs(y) * (math.Abs(float64(exponent)) + 1); whole && bits < 900 { // it cannot overflow
+	cannotOverflow := math.Abs(y)*(math.Abs(float64(exponent))+1) < 900
+	if whole && cannotOverflow {
 		return wholePower(x, int(y))
 	}
 	log := wideLog(magnitude)

@@ -65,7 +65,7 @@ func (m *Machine) adopt(openSlot topology.OpenSlot, member string) {
 	}
 }
 
-// loadAdoption reads the adoption that an earlier boot or primary has logged, unless it has already.
+// loadAdoption reads, once, the adoption that an earlier boot or primary has logged.
 func (m *Machine) loadAdoption(openSlot topology.OpenSlot) {
 	if m.adoptionOf(openSlot.Slot) != nil {
 		return

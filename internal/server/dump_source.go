@@ -40,7 +40,7 @@ func (s *Server) findDumpSources() dumpSources {
 		dump: s.dumpToLoad(), aof: aof.Find(s.config.Dir, value("appenddirname"), value("appendfilename")),
 		allowTruncated: value("aof-load-truncated") == "yes", maxDamaged: maxDamaged,
 	}
-	if s.config.SkipModuleKeys {
+	if s.config.SkipModuleKeys == "yes" {
 		sources.onModuleKey = func(key []byte, module string) {
 			s.log.Warn("skipping a key of a module", "key", string(key), "module", module)
 		}

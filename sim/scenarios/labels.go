@@ -8,7 +8,6 @@ import (
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster"
 )
@@ -24,7 +23,7 @@ func (s *builder) drawLabelSwitch() {
 		if !source.Chance(s.risky(120_000)) {
 			return
 		}
-		s.config.HeldFormat = int(topology.Format3) + source.IntN(int(topology.NewestFormat()-topology.Format3))
+		s.config.HeldFormat = oneOf(source, 3, 4, 5)
 	}
 	single, shared := s.workload.Slots()
 	used, operator := slices.Concat(single, shared), s.newOperator()
