@@ -115,11 +115,12 @@ func TestIdleClientsAreClosed(t *testing.T) {
 
 func TestBlockedClientIsNotIdle(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		_, address := serveInProcess(t, func(o *clientio.Options) { o.IdleTimeout = time.Second }, "--loop", loop)
+		_, address := serveInProcess(t, nil, "--loop", loop, "--cluster-init")
 		c := servertest.Dial(t, address)
-		c.Command("BLPOP", "jobs", "1.5")
-		if _, err := c.Reply(); err != nil {
-			t.Fatal(err)
+		servertest.Await(t, "the node serves", func() bool { return c.Call("EXISTS", "jobs") == "0" })
+		c.Send("CONFIG SET timeout 1\r\nBLPOP jobs 2\r\n")
+		if set, popped := c.Text(), c.Text(); set != "OK" || popped != "(nil)" {
+			t.Errorf("the client got %q and %q", set, popped)
 		}
 	})
 }
