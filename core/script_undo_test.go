@@ -17,6 +17,7 @@ func newGroupWithOpenQueue(t *testing.T) *testGroup {
 	g.must(0, "RPUSH a job", ":1\r\n")
 	g.must(0, "EXPIRE a 1000", ":1\r\n")
 	g.must(0, "HSET {a}stats taken 0", ":1\r\n")
+	g.must(0, "PFADD {a}seen job", ":1\r\n")
 	g.must(0, "CLUSTER SETSLOT 15495 MIGRATING "+nodeName(2), replyOK)
 	g.nodes[0].open(scriptClient)
 	return g
@@ -28,6 +29,7 @@ func TestScriptInAnOpenSlotTakesEffectWholeOrNotAtAll(t *testing.T) {
 		"declared":         eval(popJob+setUndeclared, "1", "a"),
 		"no key declared":  eval("local job = redis.call('lpop', 'a') " + setUndeclared),
 		"two keys":         eval(popJob+count+setUndeclared, "1", "a"),
+		"cached count":     eval(popJob+"redis.call('pfcount', '{a}seen') "+setUndeclared, "1", "a"),
 		"slow":             eval(popJob+longLoop+setUndeclared, "1", "a"),
 		"catches errors":   eval(popJob+"while true do pcall(redis.call, 'set', '{a}active', job) "+count+"end", "1", "a"),
 		"in a transaction": request("MULTI") + eval(popJob+setUndeclared, "1", "a") + request("RPUSH", "a", "next") + request("EXEC"),

@@ -130,9 +130,14 @@ func (c *client) drawScriptAt(commands int) int {
 	return -1
 }
 
-// isUndone reports whether an error says that the node has undone a script.
-func isUndone(text string) bool {
-	return strings.HasPrefix(text, "TRYAGAIN The script was stopped and its writes were undone")
+// isUndone reports whether a refusal says that the node has undone an operation's script. It must
+// not do that to one that has declared all its keys, unless they are too large.
+func (c *client) isUndone(op *Operation, refusal []byte) bool {
+	if !bytes.HasPrefix(refusal, []byte("TRYAGAIN The script was stopped and its writes were undone")) {
+		return false
+	}
+	declaresNone := op.composed != nil && op.composed.Script == compose.Undeclared
+	return declaresNone || c.cluster.Config.SiblingKeys > 0 || bytes.Contains(refusal, []byte("more than 1 MiB"))
 }
 
 // isKilled reports whether an error says that a client has killed the script. That script must not

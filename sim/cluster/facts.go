@@ -97,13 +97,10 @@ func (op *Operation) facts(drift time.Duration, attempts []facts.Attempt) facts.
 	for i := range op.Attempts {
 		a := &op.Attempts[i]
 		command := a.command()
-		if isUndone(a.Refusal) { // as after a crash in a script, no client may see what it wrote
-			command.Effective = false
-			command.Unfinished = true
-		}
+		command.Effective = command.Effective && !a.undone
 		attempts = append(attempts, facts.Attempt{
 			Command: command, At: a.At, Connection: a.log,
-			Ahead: a.Ahead, Harmless: a.Harmless, Script: a.Script, Idle: a.Idle, Refusal: a.Refusal,
+			Ahead: a.Ahead, Harmless: a.Harmless, Script: a.Script, Idle: a.Idle, Undone: a.undone, Refusal: a.Refusal,
 		})
 	}
 	o := facts.Operation{

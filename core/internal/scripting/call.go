@@ -39,7 +39,7 @@ func (h luaHost) Call(args [][]byte, reply *resp.Writer) {
 	run.database, caller.Database = caller.Database, run.database
 	defer func() { run.database, caller.Database = caller.Database, run.database }()
 	err := sr.admitCall(p)
-	if err == nil && p.Spec.Flags.Has(command.Write) {
+	if err == nil && changesKeys(p.Spec) {
 		err = sr.beforeWrite(p)
 	}
 	if err != nil {

@@ -42,6 +42,11 @@ const (
 
 const errLargeTransaction command.Error = "TRYAGAIN The transaction has a script, " + whyTooLarge
 
+// changesKeys reports whether a command is a write, or is PFCOUNT, which stores its result.
+func changesKeys(spec *command.Spec) bool {
+	return spec.Flags.Has(command.Write) || (spec.MayReplicate && spec.Flags.Has(command.ReadOnly))
+}
+
 // SaveQueue follows Begin. It saves the keys to which the other commands of a client's transaction
 // write, if their slot is open. If it returns an error, the transaction must not run.
 func (sr *Runner) SaveQueue(c *clients.Client) error {
@@ -54,7 +59,7 @@ func (sr *Runner) SaveQueue(c *clients.Client) error {
 	}
 	for _, q := range c.Queue {
 		keys, _ := q.Spec.KeyPositions(q.Args)
-		if q.Spec.Flags.Has(command.Write) && !sr.save(q.Slot, q.Args, keys) {
+		if changesKeys(q.Spec) && !sr.save(q.Slot, q.Args, keys) {
 			return errLargeTransaction
 		}
 	}

@@ -26,7 +26,7 @@
 //	ownership       one server per slot, one primary, import, slot written, staging, cluster slots
 //	history         acknowledged write, expiry, linearizability, complete log, harmless refusal,
 //	                idle transaction, cross slot, deletion, composed operation,
-//	                library code, watch, refused deletion
+//	                library code, watch, refused deletion, undone script
 //	clients         scan, tracking, watch, notification, messages, pause, quit,
 //	                functions, databases, replica read, replica lag, wait, waitaof, redirect,
 //	                redirects, downtime, reply, primary port, shared users

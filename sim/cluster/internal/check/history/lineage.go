@@ -44,6 +44,7 @@ type lineage struct {
 	unfinished map[time.Duration]bool
 	// watches has the watched keys, by the instant of WATCH.
 	watches map[time.Duration]*watch
+	undos   undos
 	// lost has, for each lost write, the name of the rule that allows its loss.
 	lost map[*facts.Operation]string
 	// err is the first violation, and expiryErr the first of checkExpiry.
@@ -83,6 +84,7 @@ func traceLineage(j *Journal, end *facts.End, events []*Event) *lineage {
 	for _, e := range events {
 		l.replay(e)
 	}
+	l.judgeUndos()
 	for i := range end.Operations {
 		if op := &end.Operations[i]; op.IsAcknowledgedWrite() {
 			l.run.Oracle.Record(spec.AcknowledgedWrite, l.lost[op])
@@ -105,6 +107,9 @@ func (l *lineage) index(op *facts.Operation) {
 		a := &op.Attempts[i]
 		if a.Unfinished {
 			l.unfinished[a.Executed] = true
+		}
+		if a.Undone || (a.Script && a == counted && !op.Answered) {
+			l.undos.expect(op, a)
 		}
 		if !idle && a.Executed > 0 && (a == counted || a.Ahead) {
 			l.clocks[op.ID].include(a.Wall)
@@ -167,26 +172,12 @@ func (l *lineage) replay(e *Event) {
 		}
 	}
 	l.forgetHidden(e)
-	mayBeUndone := op != nil && !op.Answered && l.attempts[e.At].attempt.Script
-	var before []uint64
-	if mayBeUndone {
-		before = liveDigests(touched, data, e.wall)
-	}
+	l.undos.observe(e, touched, data)
 	data = e.By.Ledger.At(e.To)
-	if mayBeUndone && slices.Equal(before, liveDigests(touched, data, e.wall)) {
-		l.operations[op.ID].Outcome = linearizability.Failed // its mutations cancel out
-	}
+	l.undos.observe(e, touched, data)
 	for _, t := range touched {
 		l.advance(e, op, t, t.change(e, op, data[t.name]))
 	}
-}
-
-// liveDigests returns the digests of some keys, without what has expired by a wall time.
-func liveDigests(keys []touchedKey, data model.Contents, wall int64) (digests []uint64) {
-	for _, key := range keys {
-		digests = append(digests, data[key.name].Live(wall).Digest())
-	}
-	return digests
 }
 
 // touch returns the keys that an event's operation names and those that its mutations change.
