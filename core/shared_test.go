@@ -138,8 +138,11 @@ func TestChangesThatCannotBeSharedAreRefused(t *testing.T) {
 	options.Settings.HoldUpgrade = true
 	held := shardClient{standaloneHarness(t, options), 9}
 	held.h.step(&ClientOpened{Client: held.id, PrimaryPort: true})
-	held.expectAmong("CONFIG SET timeout 9", "until the cluster's upgrade is complete")
-	held.expect("CONFIG SET timeout 0 replica-priority 7", "+OK")
+	// During an upgrade, the change is the primary's alone, as in earlier releases.
+	held.expect("CONFIG SET timeout 9, CONFIG GET timeout", "+OK timeout 9")
+	if shared := held.h.node.State().Shared(); len(shared) > 0 {
+		t.Errorf("below format level 6, the configuration has %v", shared)
+	}
 }
 
 func TestClientThatDeletesItsUserIsAnswered(t *testing.T) {

@@ -145,6 +145,7 @@ const (
 	// Events about shared settings.
 	SharedOverrides
 	SharedRefused
+	NotShared
 	logEventKinds
 )
 
@@ -227,6 +228,8 @@ var logMessages = [logEventKinds]struct {
 
 	SharedOverrides: {LogWarning, "a value that a client has set for all members overrides this node's own flags and files: " +
 		"CLUSTER SHARED DROP ends that"},
+	NotShared: {LogWarning, "a client of the primary port changes users or settings of this node alone, because the " +
+		"cluster's upgrade is not complete: repeat the change afterwards"},
 	SharedRefused: {LogWarning, "this node cannot apply a value that a client has set for all members"},
 
 	DiskReserveReached: {LogWarning,

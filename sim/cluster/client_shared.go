@@ -32,7 +32,8 @@ func parseGrant(args []string) (sideTask, error) {
 func (g *grant) routingKey() string { return "" }
 
 func (g *grant) next(c *client, t *task) {
-	if c.gate == nil { // only standalone mode has a primary port
+	// Only standalone mode has a primary port, and nothing is shared during an upgrade.
+	if c.gate == nil || c.cluster.Config.heldFormat() != 0 {
 		c.endSideTask(t, nil)
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/ember-cluster/ember/core/acl"
 	"github.com/ember-cluster/ember/core/command"
@@ -12,12 +13,11 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/session"
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/step"
 	"github.com/ember-cluster/ember/core/topology"
 )
 
 const (
-	errUpgrading command.Error = "ERR This change cannot be made for all nodes until the cluster's upgrade is complete. " +
-		"Make it on the client port of each node"
 	errIgnored       command.Error = "ERR This change cannot be made for all nodes while this one has ignore-shared-settings set"
 	errInTransaction command.Error = "ERR A change of the users or settings of all nodes cannot be part of a transaction"
 	errFileOpens     command.Error = "ERR The ACL file would remove the default user's password on all nodes. " +
@@ -53,6 +53,9 @@ func (k *Keeper) namesIn(s *session.Session, spec *command.Spec, args [][]byte) 
 // AdmitTransaction refuses a transaction that changes a shared value. Raft commits that change
 // apart from the writes, so either could take effect without the other.
 func (k *Keeper) AdmitTransaction(c *clients.Client) error {
+	if k.upgrading() {
+		return nil
+	}
 	for i := range c.Queue {
 		if q := &c.Queue[i]; q.Spec.Flags.Has(command.Admin) && k.namesIn(&c.Session, q.Spec, q.Args) != nil {
 			return errInTransaction
@@ -77,6 +80,11 @@ type request struct {
 func (k *Keeper) Share(ctx *command.Context) bool {
 	names := k.namesIn(ctx.Session, ctx.Row, ctx.Args)
 	if names == nil {
+		return false
+	}
+	if k.upgrading() { // programs that make such a change must keep working meanwhile
+		changed := step.LogField{Name: "settings", Value: strings.Join(names, ",")}
+		k.at.Log(step.LogEvent{Event: step.NotShared, Details: []step.LogField{changed}})
 		return false
 	}
 	r := &request{client: k.clients.Current, spec: ctx.Row, args: clients.CloneArguments(ctx.Args), names: names}
@@ -105,12 +113,12 @@ func (k *Keeper) Share(ctx *command.Context) bool {
 	return true
 }
 
+// upgrading reports whether the cluster cannot store shared values yet.
+func (k *Keeper) upgrading() bool { return k.cluster.State().Format() < topology.Format6 }
+
 // unavailable returns why the node cannot share a value, or nil.
 func (k *Keeper) unavailable() error {
-	switch {
-	case k.cluster.State().Format() < topology.Format6:
-		return errUpgrading
-	case k.settings.IgnoreShared:
+	if k.settings.IgnoreShared {
 		return errIgnored
 	}
 	return k.cluster.Fenced()
