@@ -100,7 +100,9 @@ func (u *diskUse) check(m *monitor.Monitor, use facts.DiskUse) {
 		return
 	}
 	repeated := 2 * u.page * u.boots
-	if bound := 3*u.data + u.minSize + use.Segment + 3*u.mostQueued + repeated; use.Used > bound {
+	// The simulated disk takes more than its size. A real one would have refused the rest.
+	stored := min(use.Used, use.Size)
+	if bound := 3*u.data + u.minSize + use.Segment + 3*u.mostQueued + repeated; stored > bound {
 		m.Failf("disk bound", "has a data log of %d bytes for at most %d bytes of data, which exceeds the bound of %d",
 			use.Used, u.data, bound)
 	}
