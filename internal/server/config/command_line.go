@@ -71,6 +71,12 @@ func (c *Config) applyFlag(flag string, args []string) (rest []string, err error
 	if name == "client-output-buffer-limit" {
 		c.reset(&d) // the flag replaces the file's limits for all classes
 	}
+	if name == "rename-command" {
+		if err := c.applyDirective(name, values, 0); err != nil {
+			return nil, fmt.Errorf("--%s: %w", name, err)
+		}
+		return args[n:], nil
+	}
 	switch err := c.apply(name, values); {
 	case errors.Is(err, errUnknown):
 		return nil, fmt.Errorf("unknown flag --%s%s", name, suggestion(name, "--%s", "user", "help", "help-all", "version"))

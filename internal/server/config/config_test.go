@@ -177,6 +177,13 @@ func parse(t *testing.T, args ...string) *Config {
 	return c
 }
 
+func TestRenameCommandIsAFlagToo(t *testing.T) {
+	c := parse(t, "--rename-command", "FAILOVER", "", "--rename-command", "FLUSHALL", "wipe", "--port", "7000")
+	if spec := c.Names.Resolve([][]byte{[]byte("wipe")}); spec == nil || spec.Name != "flushall" || c.Port != 7000 {
+		t.Errorf("wipe is %v, and the port is %v", spec, c.Port)
+	}
+}
+
 // TestProtectedModeWithUsers checks when the default user counts as having no password.
 func TestProtectedModeWithUsers(t *testing.T) {
 	for _, test := range []struct {

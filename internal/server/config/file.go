@@ -77,7 +77,7 @@ func (c *Config) applyLine(line string, depth int) error {
 	return err
 }
 
-// applyDirective is like apply, but also accepts the directives that cannot be flags.
+// applyDirective is like apply, but also accepts include and rename-command.
 func (c *Config) applyDirective(name string, args []string, depth int) error {
 	var err error
 	switch {
