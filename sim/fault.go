@@ -40,10 +40,11 @@ const (
 	FaultDrift    // the monotonic clock runs fast by Amount ppm
 	FaultWallJump // the wall clock jumps by Amount nanoseconds, and back when the fault ends
 
-	// If Amount is not 0, a FaultCrash strikes inside Handle: at the Amount-th send, disk write or
-	// sync that follows another in the same Handle. That call and the rest of Handle do not happen,
-	// but earlier messages are on their way. If the process makes too few such calls, the power
-	// fails when the fault ends.
+	// If Amount is not 0, a FaultCrash or a FaultKill strikes inside Handle: at the Amount-th send,
+	// disk write or sync that follows another in the same Handle, or else at the Amount-th
+	// [Host.CrashPoint] that Point names. That call and the rest of Handle do not happen, but
+	// earlier messages are on their way. If the process makes too few such calls, the fault strikes
+	// when it ends.
 
 	// Disk faults affect each of Hosts.
 
@@ -114,7 +115,7 @@ var faultTraits = [faultKinds]struct {
 	FaultBusy:            {name: "busy"},
 	FaultSuspend:         {name: "suspend"},
 	FaultCrash:           {name: "crash", unit: unitCalls, down: true},
-	FaultKill:            {name: "kill", down: true},
+	FaultKill:            {name: "kill", unit: unitCalls, down: true},
 	FaultWipe:            {name: "wipe", down: true},
 	FaultUpgrade:         {name: "upgrade", unit: unitRelease, down: true},
 	FaultRestart:         {name: "restart", instant: true},
@@ -191,7 +192,7 @@ type Fault struct {
 	Hosts  []string // the affected hosts; at least one
 	Peers  []string // other side of a network fault; empty means all hosts not in Hosts
 	Amount int64    // severity, in a unit that depends on Kind
-	Point  string   // name of the point, for FaultPoint
+	Point  string   // name of the point for FaultPoint, or of a crash point
 }
 
 // Check returns an error if the fault is invalid. It does not check that the hosts exist.
@@ -208,7 +209,8 @@ func (f Fault) Check() error {
 	if len(f.Peers) > 0 && !f.Kind.Network() {
 		return fmt.Errorf("sim: fault %v does not take peers", f.Kind)
 	}
-	if f.Kind == FaultPoint && !validName(f.Point) || f.Kind != FaultPoint && f.Point != "" {
+	isAimed := f.unit() == unitCalls && f.Amount > 0 && f.Point != ""
+	if needsPoint := f.Kind == FaultPoint || isAimed; needsPoint && !validName(f.Point) || !needsPoint && f.Point != "" {
 		return fmt.Errorf("sim: fault %v has the invalid point name %q", f.Kind, f.Point)
 	}
 	for _, names := range [][]string{f.Hosts, f.Peers} {

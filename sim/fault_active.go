@@ -169,12 +169,9 @@ func (w *World) applyLasting(f *fault) {
 		case FaultMove:
 			h.downs++
 			w.move(h, f.Amount, i)
-		case FaultCrash:
+		case FaultCrash, FaultKill:
 			h.downs++
-			h.losePowerAfter(f.Amount)
-		case FaultKill:
-			h.downs++
-			h.kill("kill")
+			h.beginCrash(&f.Fault)
 		case FaultUpgrade:
 			h.downs++
 			h.kill("upgrade")
@@ -249,7 +246,7 @@ func (h *Host) faultEnded(kind FaultKind) {
 	case kind.Down():
 		if h.downs--; h.downs == 0 {
 			if h.fuse.calls > 0 {
-				h.losePower()
+				h.strike(h.fuse.kills)
 			}
 			h.start()
 		}

@@ -64,3 +64,23 @@ func TestIdleHostLosesPowerWhenTheCrashEnds(t *testing.T) {
 		t.Errorf("up %t after %d power losses and %d boots", h.Up(), h.PowerLosses(), h.Boots())
 	}
 }
+
+func TestKillStrikesAtItsCrashPoint(t *testing.T) {
+	w, p := probes(t, 1, HostOptions{})
+	h, passed := p[0].host, 0
+	p[0].onEvent = func(Event) {
+		for range 5 {
+			h.CrashPoint("other")
+			h.CrashPoint("mine")
+			passed++
+		}
+	}
+	apply(t, w, "kill hosts=a name=mine amount=3 for=1s")
+	if err := w.Load(Plan{Inputs: []Input{{At: time.Millisecond, Host: "a", Args: []string{"go"}}}}); err != nil {
+		t.Fatal(err)
+	}
+	pass(w, 100*time.Millisecond)
+	if h.Up() || passed != 2 || h.PowerLosses() != 0 {
+		t.Errorf("up %t after %d crash points and %d power losses", h.Up(), passed, h.PowerLosses())
+	}
+}

@@ -71,9 +71,9 @@ func (h *Host) handle(e *Event) {
 	w.running = h
 	if h.fuse.calls == 0 {
 		h.process.Handle(*e)
-	} else if h.handleUntilPowerFails(e) {
+	} else if h.handleUntilStruck(e) {
 		w.running = nil
-		h.losePower()
+		h.strike(h.fuse.kills)
 		w.eventDone(nil)
 		return
 	}

@@ -23,7 +23,8 @@ type FaultClass struct {
 	Longest  time.Duration // maximum duration
 	Least    int64         // minimum Amount
 	Most     int64         // maximum Amount
-	Points   []string      // for FaultPoint, the names to choose from
+	Points   []string      // for FaultPoint, FaultCrash and FaultKill, the names to choose from
+	Stream   string        // gives classes of one kind different random numbers
 	account  *FaultAccount // filled in by Draw, if not nil
 }
 
@@ -128,7 +129,7 @@ func (m FaultMix) countRejected(kind FaultKind) {
 }
 
 func (c FaultClass) draw(seed uint64, targets FaultTargets) []Fault {
-	source := random.Derive(seed, "faults/"+c.Kind.String())
+	source := random.Derive(seed, "faults/"+c.Kind.String()+c.Stream)
 	on := source.Chance(c.On)
 	every := c.Every / 4 << source.Between(0, 4)
 	if !on || every <= 0 {
