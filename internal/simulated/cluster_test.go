@@ -73,13 +73,14 @@ func (c *cluster) serve(dir string) {
 	logger.Info("exiting", "error", err)
 }
 
-// faults returns the default faults and those of disks. Power losses are frequent and short, so
-// that a primary is often back before a replica has taken over.
+// faults returns the default faults and failed reads and syncs. Power losses are frequent and
+// short, so that a primary is often back before a replica has taken over.
 func faults() sim.FaultMix {
-	mix := append(goroutines.DefaultFaults().Without(sim.FaultCrash), sim.FaultClass{
+	isRandomCrash := func(class sim.FaultClass) bool { return class.Kind == sim.FaultCrash && class.Points == nil }
+	mix := append(slices.DeleteFunc(goroutines.DefaultFaults(), isRandomCrash), sim.FaultClass{
 		Kind: sim.FaultCrash, On: 900_000, Every: 3 * time.Second, Shortest: 10 * time.Millisecond, Longest: 2 * time.Second, Most: 3,
 	})
-	ofDisks := []sim.FaultKind{sim.FaultDiskFull, sim.FaultDiskReadError, sim.FaultDiskWriteError, sim.FaultDiskSyncError}
+	ofDisks := []sim.FaultKind{sim.FaultDiskReadError, sim.FaultDiskSyncError}
 	for _, class := range sim.DefaultFaultMix() {
 		if slices.Contains(ofDisks, class.Kind) {
 			mix = append(mix, class)

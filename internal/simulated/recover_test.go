@@ -26,6 +26,11 @@ func TestSimulatedRecover(t *testing.T) {
 	w := newWorkload(c)
 	test := w.test()
 	test.Every = 40 * time.Millisecond
+	// Amid the faults, all three nodes are seldom in sync before the disaster.
+	test.Prepare = func() error {
+		_, err := newClient(c.addresses()).do("SET", "prepared", "yes")
+		return err
+	}
 	test.Hosts[0].Main = d.survivor
 	for i := 1; i < len(test.Hosts); i++ {
 		stopped := sync.OnceFunc(d.stopped.Done)

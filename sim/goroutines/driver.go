@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -44,6 +45,16 @@ func (d *driver) Attempt(script sim.Script, most uint64) (sim.Report, error) {
 
 func (d *driver) Explain(script sim.Script, title string) (harness.Story, error) {
 	answer, err := d.ask(request{Script: script, Title: title})
+	if err != nil || !answer.LostNames || d.test.simulation != nil {
+		return answer.Story, err
+	}
+	ordered, err := d.ask(request{Script: script, Ordered: true})
+	if ordered.Report.Verdict == sim.OK {
+		answer.Story.Timeline += "The run passes with Host.OrderedDirectories, which resembles ext4. The program relies on more than " +
+			"POSIX promises: sync the directories, or set that field if it runs only on such file systems.\n"
+	} else {
+		answer.Story.Timeline += "That is not the only cause: the run also fails with Host.OrderedDirectories, which resembles ext4.\n"
+	}
 	return answer.Story, err
 }
 
@@ -55,8 +66,10 @@ func (d *driver) CheckDeterminism(script sim.Script) error {
 			return err
 		}
 	}
-	// A run that spins ends at a moment of real time.
-	if runs[0].Report.Hash == runs[1].Report.Hash || runs[0].Report.Check == kernel.CheckSpinning {
+	usesRealTime := func(r response) bool {
+		return r.Report.Check == kernel.CheckSpinning || r.Report.Check == harness.CheckBudget
+	}
+	if runs[0].Report.Hash == runs[1].Report.Hash || slices.ContainsFunc(runs[:], usesRealTime) {
 		return nil
 	}
 	return fmt.Errorf("seed %d is not deterministic: the program depends on something outside the simulation, "+

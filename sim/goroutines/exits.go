@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
 )
 
 // checkExiting fails if a host cannot stay up after the faults.
@@ -22,18 +23,10 @@ type exit struct {
 
 func (r *run) recordExit(h *sim.Host, status int, reason, lastOutput string) {
 	now := r.world.Now()
+	r.note(h, kernel.NoteDown, 0, fmt.Sprintf("exits with %s, after printing %.200q", reason, strings.TrimSpace(lastOutput)))
 	r.exits[h.Name()] = exit{
 		boot: h.Boots(), at: now, uptime: now - r.booted[h.Name()], status: status,
 		text: fmt.Sprintf("%s last exited at %v with %s, after printing: %.1000s\n", h.Name(), now, reason, strings.TrimSpace(lastOutput)),
-	}
-}
-
-// failWithExits fails the run, and shows the latest exit of each host, which often explains why.
-func (r *run) failWithExits(verdict sim.Verdict, check, detail string) {
-	r.world.Fail(verdict, check, fmt.Sprintf("after %v without faults: %s", r.test.RecoveryTime, detail))
-	// Output must stay out of the hash, as the stack does.
-	for _, h := range r.test.Hosts {
-		r.world.Failure().Stack += r.exits[h.Name].text
 	}
 }
 
@@ -65,7 +58,7 @@ func (r *run) awaitHosts(healed time.Duration) {
 	}
 	for _, h := range unsettled {
 		if last := r.exits[h.Name]; last.status > 0 && last.at >= healed && !r.world.Ended() {
-			r.failWithExits(sim.Crashed, checkExiting, h.Name+" does not stay up")
+			r.failAfterRecovery(sim.Crashed, checkExiting, h.Name+" does not stay up")
 		}
 	}
 }

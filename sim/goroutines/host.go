@@ -53,6 +53,10 @@ type Host struct {
 	// changes of directories become durable in order, at the latest with the next sync of any file.
 	// By default each needs a sync of its own directory, which is all that POSIX promises.
 	OrderedDirectories bool
+	// MaxGoroutines and MaxDescriptors, if positive, find leaks: at the end of a run, the process
+	// must come down to at most that many within Test.RecoveryTime. The standard streams do not
+	// count, but idle connections do.
+	MaxGoroutines, MaxDescriptors int
 	// Options sets the address, the clocks and the disk. RestartDelay defaults to one second, and
 	// DiskLatency and DiskJitter to one millisecond.
 	Options sim.HostOptions
@@ -71,6 +75,8 @@ func (h *Host) check() error {
 	case h.Main != nil && h.Isolated && kernel.Captures(h.Main):
 		return errors.New("is isolated, but its Main uses variables of the function around it, which its process does not have. " +
 			"Declare Main as a function of the package, and give it Args, Env or Files")
+	case h.MaxGoroutines < 0 || h.MaxDescriptors < 0:
+		return errors.New("has a negative limit")
 	case slices.ContainsFunc(slices.Concat(h.Args, h.Env), func(text string) bool { return strings.Contains(text, "\x00") }):
 		return errors.New("has a zero byte in Args or Env")
 	}

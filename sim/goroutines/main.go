@@ -16,13 +16,16 @@ import (
 
 // Environment variables. The overlay also reads replayVariable.
 const (
-	replayVariable  = "SIM_REPLAY"  // a seed or the path of a script, or "-" in a worker
-	breakVariable   = "SIM_BREAK"   // the event before which a replay stops in the debugger
-	binaryVariable  = "SIM_BINARY"  // where Main keeps the patched test binary
-	rebuiltVariable = "SIM_REBUILT" // set for the patched test binary
-	coverVariable   = "SIM_COVER"   // the patched test binary's flags for coverage
-	sourceVariable  = "SIM_SOURCE"  // where the patched test binary was built
-	testVariable    = "SIM_TEST"    // in a worker, the name of the test whose run it performs
+	replayVariable    = "SIM_REPLAY"    // a seed or the path of a script, or "-" in a worker
+	breakVariable     = "SIM_BREAK"     // the event before which a replay stops in the debugger
+	binaryVariable    = "SIM_BINARY"    // where Main keeps the patched test binary
+	budgetVariable    = "SIM_BUDGET"    // the CPU time that a run may use
+	engineVariable    = "SIM_CONTAINER" // the command that runs containers, or "off"
+	containedVariable = "SIM_CONTAINED" // set in the container
+	rebuiltVariable   = "SIM_REBUILT"   // set for the patched test binary
+	coverVariable     = "SIM_COVER"     // the patched test binary's flags for coverage
+	sourceVariable    = "SIM_SOURCE"    // where the patched test binary was built
+	testVariable      = "SIM_TEST"      // in a worker, the name of the test whose run it performs
 )
 
 // Main runs the tests of a package and exits. A package that calls [Run] needs this line:
@@ -33,6 +36,10 @@ const (
 // needs the go command and the module's source. Tests that do not call Run behave as before. If
 // [Supported] returns an error, Main runs the tests without the patches, and Run fails with that
 // error.
+//
+// On macOS, Main builds the tests for Linux and runs them all in a container without a network.
+// That needs Docker or Podman, but no image. SIM_CONTAINER names the command on any system, or is
+// "off".
 func Main(m *testing.M) {
 	status, err := runTests(m)
 	if err != nil {
@@ -62,7 +69,19 @@ func runTests(m *testing.M) (status int, err error) {
 
 // Supported returns an error, with advice, if [Run] cannot work with this release of Go or on this
 // system. A test can use it to skip itself.
-func Supported() error { return overlay.Supported(runtime.Version(), runtime.GOOS, runtime.GOARCH) }
+func Supported() error {
+	if kernel.Available() {
+		return nil
+	}
+	engine, err := findEngine()
+	switch {
+	case err != nil:
+		return err
+	case engine != "":
+		return overlay.Supported(runtime.Version(), "linux", runtime.GOARCH)
+	}
+	return overlay.Supported(runtime.Version(), runtime.GOOS, runtime.GOARCH)
+}
 
 // runPatched builds the patched test binary, and runs it with the arguments of this one.
 func runPatched() error {
@@ -86,18 +105,35 @@ func runPatched() error {
 	if err != nil {
 		return err
 	}
+	engine, _ := findEngine() // Supported has returned its error
+	if engine != "" {
+		if err := crossCompile(coverage); err != nil {
+			return err
+		}
+	}
 	if err := errors.Join(os.RemoveAll(binary+programsSuffix), buildPatched(binary, coverage)); err != nil {
 		return err
 	}
-	tests := exec.Command(binary, os.Args[1:]...)
-	tests.Env = append(os.Environ(), rebuiltVariable+"="+binary)
-	tests.Env = append(tests.Env, coverVariable+"="+strings.Join(coverage, " "), sourceVariable+"="+packageDirectory)
-	tests.Stdin, tests.Stdout, tests.Stderr = os.Stdin, os.Stdout, os.Stderr
-	kernel.EndWithParent(tests)
-	if err := tests.Run(); err != nil {
+	environment := []string{
+		rebuiltVariable + "=" + binary, coverVariable + "=" + strings.Join(coverage, " "), sourceVariable + "=" + packageDirectory,
+	}
+	if engine != "" {
+		err = runInContainer(engine, binary, environment)
+	} else {
+		err = runHere(binary, environment)
+	}
+	if err != nil {
 		return err
 	}
 	return preventCaching(binary)
+}
+
+func runHere(binary string, environment []string) error {
+	tests := exec.Command(binary, os.Args[1:]...)
+	tests.Env = append(os.Environ(), environment...)
+	tests.Stdin, tests.Stdout, tests.Stderr = os.Stdin, os.Stdout, os.Stderr
+	kernel.EndWithParent(tests)
+	return tests.Run()
 }
 
 // preventCaching keeps go test from caching the result of tests that have built programs, because

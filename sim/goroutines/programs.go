@@ -55,6 +55,9 @@ func executable(pkg string, isolated bool) (string, error) {
 	if _, err := os.Stat(path); err == nil {
 		return path, nil
 	}
+	if os.Getenv(containedVariable) != "" {
+		return path, requestProgram(pkg, path)
+	}
 	return path, buildProgram(pkg, path)
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -15,8 +14,8 @@ import (
 	"github.com/ember-cluster/ember/sim/view"
 )
 
-// checkerName is the host of Test.Recovered.
-const checkerName = "checker"
+// The hosts of Test.Prepare and Test.Recovered.
+const preparerName, checkerName = "preparer", "checker"
 
 // spinLimit is the real CPU time that one event may take.
 var spinLimit = 5 * time.Second
@@ -26,6 +25,7 @@ type run struct {
 	t       *testing.T
 	test    *Test
 	onEvent func(number uint64) // may be nil
+	budget  time.Duration       // of real CPU time, or 0
 
 	world  *sim.World
 	kernel *kernel.Kernel
@@ -33,76 +33,125 @@ type run struct {
 	testLog strings.Builder
 	// history is nil until the first operation.
 	history recorder
-	// working lists the clients that have not returned.
-	working []string
-	// recovery is the latest result of Test.Recovered.
-	recovery error
+	// returned lists the clients that have returned, and the preparer and the checker once they
+	// have succeeded.
+	returned []string
 	// booted and exits have the latest boot and exit of each host.
 	booted map[string]time.Duration
 	exits  map[string]exit
+
+	// amidFaults is set during the phase of the faults, which lists the planned and injected ones.
+	amidFaults bool
+	faults     []sim.Fault
+	// beforeVersion3 is as in kernel.Options.
+	beforeVersion3 bool
+
+	// lastLines has the latest output of each host, and unchecked what Test.Invariant has not seen.
+	lastLines map[string][]string
+	unchecked []printedLine
+	// milestones has what the kernel has noted, if the run is traced.
+	milestones []view.Milestone
+	delays     int // how many of those notes were about delays
 }
 
 // current is the run of this process, once it has begun.
 var current *run
 
-// perform runs a script to its end.
-func (r *run) perform(config sim.Config, script sim.Script) (_ *sim.World, err error) {
+// perform runs a script to its end. It postpones the script by the time that Test.Prepare takes.
+func (r *run) perform(config sim.Config, script *sim.Script) (_ *sim.World, err error) {
 	if current != nil {
 		return nil, fmt.Errorf("this process has already performed a run of %s; select one test with -run", current.t.Name())
 	}
 	current = r
 	config.Seed = script.Seed
-	r.booted, r.exits = map[string]time.Duration{}, map[string]exit{}
+	r.booted, r.exits, r.lastLines = map[string]time.Duration{}, map[string]exit{}, map[string][]string{}
+	r.beforeVersion3 = script.Version == "1" || script.Version == "2"
 	r.kernel, err = kernel.New(kernel.Options{
-		Tolerate: r.test.Tolerate, SpinLimit: spinLimit, Output: r.output, Exit: r.recordExit, Event: r.beginEvent,
-		Coverage: coverageDirectory(), Version1: script.Version == "1",
+		Tolerate: r.test.Tolerate, SpinLimit: spinLimit, Coverage: coverageDirectory(),
+		Version1: script.Version == "1", BeforeVersion3: r.beforeVersion3,
+		Output: r.output, Line: r.recordLine, Note: r.note, Inject: r.inject, Exit: r.recordExit, Event: r.beginEvent,
 	})
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, r.close()) }()
 	if r.test.simulation != nil {
-		return r.performSimulation(config, script)
+		return r.performSimulation(config, *script)
 	}
-	end, err := healTime(&script)
+	end, err := healTime(script)
 	if err != nil {
 		return nil, err
 	}
+	if slices.ContainsFunc(script.Plan.Inputs, func(in sim.Input) bool { return len(in.Args) == 0 }) {
+		return nil, errors.New("an input has no words")
+	}
 	r.world = sim.New(config)
-	r.world.OnEvent("test", r.checkTest)
+	r.addChecks()
 	for _, h := range r.test.Hosts {
 		r.addServer(h)
 	}
-	r.working = r.test.clientNames()
-	plan := sim.Plan{Faults: script.Plan.Faults, Inputs: slices.Clone(script.Plan.Inputs)}
-	if slices.ContainsFunc(plan.Inputs, func(in sim.Input) bool { return len(in.Args) == 0 }) {
-		return nil, errors.New("an input has no words")
+	if r.test.Prepare != nil {
+		r.retry(preparerName, "preparation", "Prepare", r.test.Prepare)
+		start := r.world.Now().Truncate(time.Second) + time.Second
+		r.world.Run(start)
+		postpone(script, start)
+		end += start
 	}
-	for _, name := range r.working {
-		r.addClient(name, len(script.Plan.Inputs))
+	if err := r.runFaults(script.Plan, end); err != nil {
+		return nil, err
+	}
+	r.checkRecovery(end)
+	return r.world, nil
+}
+
+// addChecks adds the checks that follow each event.
+func (r *run) addChecks() {
+	r.world.OnEvent("test", r.checkTest)
+	if r.test.Invariant != nil {
+		r.world.OnEvent("invariant", r.checkInvariant)
+	}
+	if r.budget > 0 {
+		r.limitCPU(r.budget)
+	}
+}
+
+// runFaults starts the clients, and runs the phase of the faults.
+func (r *run) runFaults(plan sim.Plan, end time.Duration) error {
+	planned := len(plan.Inputs)
+	plan.Inputs = slices.Clone(plan.Inputs)
+	for _, name := range r.test.clientNames() {
+		r.addClient(name, planned)
 		// An input without words closes the client's channel.
 		plan.Inputs = append(plan.Inputs, sim.Input{At: end, Host: name})
 	}
 	if err := r.world.Load(plan); err != nil {
-		return nil, err
+		return err
 	}
-
+	r.faults, r.amidFaults = slices.Clone(plan.Faults), true
 	r.world.Run(end)
+	r.amidFaults = false
 	if !r.world.Ended() {
 		r.world.Heal()
 	}
-	r.await("clients", func() bool { return len(r.working) == 0 }, func() string {
-		return strings.Join(r.working, ", ") + " did not return"
-	})
+	return nil
+}
+
+// checkRecovery runs the last phase, which begins when the faults have been healed.
+func (r *run) checkRecovery(healed time.Duration) {
+	working := r.test.clientNames()
+	allReturned := func() bool {
+		working = slices.DeleteFunc(working, func(name string) bool { return slices.Contains(r.returned, name) })
+		return len(working) == 0
+	}
+	r.await("clients", allReturned, func() string { return strings.Join(working, ", ") + " did not return" })
 	if r.test.Recovered != nil && !r.world.Ended() {
-		r.addChecker()
-		r.await("recovery", func() bool { return r.recovery == nil }, func() string { return r.recovery.Error() })
+		r.retry(checkerName, "recovery", "Recovered", r.test.Recovered)
 	}
 	if r.history != nil && !r.world.Ended() {
 		r.history.check(r.world)
 	}
-	r.awaitHosts(end)
-	return r.world, nil
+	r.awaitHosts(healed)
+	r.awaitSoundHosts()
 }
 
 // close ends the processes of the hosts.
@@ -112,13 +161,6 @@ func (r *run) close() error {
 		return markCounters(directory)
 	}
 	return nil
-}
-
-// await runs the world until done returns true, and fails the run if that takes too long.
-func (r *run) await(check string, done func() bool, detail func() string) {
-	if !r.world.RunUntil(r.world.Now()+r.test.RecoveryTime, done) && !r.world.Ended() {
-		r.failWithExits(sim.Stalled, check, detail())
-	}
 }
 
 func (r *run) addHost(name string, options sim.HostOptions, program func(h *sim.Host) kernel.Program) {
@@ -142,10 +184,7 @@ func (r *run) addClient(name string, mostInputs int) {
 		return kernel.Program{
 			Main: func() {
 				r.test.Client(inputs)
-				kernel.Enter(func(*sim.Host) {
-					r.working = slices.DeleteFunc(r.working, func(other string) bool { return other == name })
-				})
-				select {} // the page shows only the operations of hosts that are up
+				r.finish()
 			},
 			Input: func(args []string) {
 				if len(args) == 0 {
@@ -158,18 +197,28 @@ func (r *run) addClient(name string, mostInputs int) {
 	})
 }
 
-func (r *run) addChecker() {
-	r.recovery = errors.New("Recovered did not return")
+// retry calls a function of the test on a new host each second, until it returns nil. If that takes
+// too long, the check fails.
+func (r *run) retry(host, check, name string, function func() error) {
+	latest := errors.New(name + " did not return")
 	main := func() {
 		for retry := time.Tick(time.Second); ; <-retry {
-			err := r.test.Recovered()
-			kernel.Enter(func(*sim.Host) { r.recovery = err })
+			err := function()
+			kernel.Enter(func(*sim.Host) { latest = err })
 			if err == nil {
-				select {}
+				r.finish()
 			}
 		}
 	}
-	r.addHost(checkerName, sim.HostOptions{}, func(*sim.Host) kernel.Program { return kernel.Program{Main: main} })
+	r.addHost(host, sim.HostOptions{}, func(*sim.Host) kernel.Program { return kernel.Program{Main: main} })
+	r.await(check, func() bool { return slices.Contains(r.returned, host) }, func() string { return latest.Error() })
+}
+
+// finish records that the caller's host has done its work. It does not return, because the page
+// shows only the operations of hosts that are up.
+func (r *run) finish() {
+	kernel.Enter(func(h *sim.Host) { r.returned = append(r.returned, h.Name()) })
+	select {}
 }
 
 func (r *run) beginEvent(number uint64) {
@@ -179,36 +228,13 @@ func (r *run) beginEvent(number uint64) {
 	}
 }
 
-// output keeps the lines of t.Log and t.Error, which package testing indents.
-func (r *run) output(text string) {
-	if strings.HasPrefix(strings.TrimPrefix(text, "\x16"), "    ") {
-		r.testLog.WriteString(text)
-	}
-}
-
-var logLocation = regexp.MustCompile(`(?m)^ {4}(\S+\.go:\d+): `)
-
-// checkTest fails the run if simulated code has failed the test. It names the check after the line
-// of that call, so that shrinking does not drift to another.
-func (r *run) checkTest() error {
-	if r.world.Failure() != nil || !r.t.Failed() {
-		return nil
-	}
-	log := r.testLog.String()
-	check, detail := "test", "the test has failed"
-	if all := logLocation.FindAllStringSubmatchIndex(log, -1); all != nil {
-		last := all[len(all)-1]
-		check, detail = log[last[2]:last[3]], strings.TrimSpace(log[last[1]:])
-	}
-	r.world.Fail(sim.Violation, check, detail)
-	return nil
-}
-
-// A process adds a host's operations to the page and the timeline.
+// A process adds a host's operations, and the run's milestones, to the page and the timeline.
 type process struct {
 	sim.Process
 	host *sim.Host
 }
+
+func (process) Facts(f *view.Facts) { f.Milestones(current.milestones) }
 
 func (p process) Operations() int {
 	if current.history == nil {

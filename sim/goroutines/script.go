@@ -13,8 +13,9 @@ import (
 )
 
 // scriptVersion is the version of new scripts. Those of version 1 were saved by release 0.2.0,
-// whose simulated machine was less like Linux. See kernel.Options.
-const scriptVersion = "2"
+// whose simulated machine was less like Linux, and those of version 2 by release 0.3.0. See
+// kernel.Options.
+const scriptVersion = "3"
 
 // draw generates the script for a seed.
 func (test *Test) draw(name string, seed uint64) sim.Script {
@@ -26,32 +27,10 @@ func (test *Test) draw(name string, seed uint64) sim.Script {
 	}
 	setDuration(&script, test.Duration)
 	plan := &script.Plan
-
 	upgrades := test.drawUpgrades(seed, plan)
-	targets := sim.FaultTargets{Until: test.Duration}
-	if test.Allow != nil {
-		targets.Allow = func(f sim.Fault, overlapping []sim.Fault) bool {
-			isApart := func(u sim.Fault) bool { return u.At+u.For <= f.At || f.For != 0 && f.At+f.For <= u.At }
-			return test.Allow(f, slices.Concat(overlapping, slices.DeleteFunc(slices.Clone(upgrades), isApart)))
-		}
-	}
-	for _, h := range test.Hosts {
-		targets.Hosts = append(targets.Hosts, h.Name)
-	}
-	for _, f := range test.Faults.Draw(seed, targets) {
-		if f.Point == pointTerminate {
-			plan.Inputs = append(plan.Inputs, sim.Input{At: f.At, Host: f.Hosts[0], Args: []string{kernel.InputTerminate}})
-		} else {
-			plan.Faults = append(plan.Faults, f)
-		}
-	}
-
-	if test.Input == nil {
-		return script
-	}
-	r, clients := random.Derive(seed, "inputs"), test.clientNames()
-	for n, at := 1, r.Exponential(test.Every); at < test.Duration; n, at = n+1, at+r.Exponential(test.Every) {
-		plan.Inputs = append(plan.Inputs, sim.Input{At: at, Host: clients[r.IntN(len(clients))], Args: test.Input(r, n)})
+	test.drawFaults(seed, plan, upgrades)
+	if test.Input != nil {
+		plan.Inputs = append(plan.Inputs, test.drawInputs(seed)...)
 	}
 	return script
 }
@@ -110,6 +89,17 @@ func healTime(script *sim.Script) (time.Duration, error) {
 		end = max(end, in.At)
 	}
 	return end, err
+}
+
+// postpone moves all faults and inputs of a script to later times.
+func postpone(script *sim.Script, by time.Duration) {
+	*script = script.Clone()
+	for i := range script.Plan.Faults {
+		script.Plan.Faults[i].At += by
+	}
+	for i := range script.Plan.Inputs {
+		script.Plan.Inputs[i].At += by
+	}
 }
 
 // shorterRuns halves the duration, which also makes the remaining attempts cheaper.

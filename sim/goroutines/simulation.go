@@ -49,7 +49,7 @@ func (r *run) performSimulation(config sim.Config, script sim.Script) (_ *sim.Wo
 	if r.world, err = r.test.simulation.Build(config, script); err != nil {
 		return nil, err
 	}
-	r.world.OnEvent("test", r.checkTest)
+	r.addChecks()
 	r.test.simulation.Run(r.world)
 	if r.history != nil && !r.world.Ended() {
 		r.history.check(r.world)

@@ -21,31 +21,47 @@ import (
 
 // A Test describes a system, its workload and its faults. Only Hosts is required.
 //
-// A run has two phases. For Duration, faults strike the hosts and inputs reach the clients. Then
-// all faults end, the clients finish, Recovered must succeed, and the hosts must stay up.
+// A run has three phases. First Prepare must succeed. For Duration, faults then strike the hosts
+// and inputs reach the clients. At last all faults end, the clients finish, Recovered must succeed,
+// and the hosts must stay up.
+//
+// [Test.UseStore] and its relatives provide Input and Client for common kinds of service.
 type Test struct {
 	// Hosts are the machines under test.
 	Hosts []Host
 
+	// Prepare, if not nil, runs before the faults and the clients, for example to create a schema.
+	// It runs on the host "preparer", and again each second until it returns nil, for at most
+	// RecoveryTime. The times in a saved run count from the next whole second.
+	Prepare func() error
+
 	// Input draws one input for a client, as a list of words, using only r. The number n counts the
 	// inputs of a run from 1, which helps to write unique values. Inputs are drawn before the run,
-	// so that they can be saved and shrunk.
+	// so that they can be saved and shrunk. Input may be called again with the same n, and then
+	// only its last result counts.
 	Input func(r *random.Stream, n int) []string
 	// Client runs once on each of the hosts client-1, client-2 and so on, which never crash. It
 	// performs the inputs, and must return soon after the channel is closed.
 	Client func(inputs <-chan []string)
 	// Clients is the number of clients. The default is 3.
 	Clients int
-	// Every is the mean time between two inputs. The default is 200 ms.
+	// Every is the mean time between two inputs. The default is 200 ms. Most seeds bunch the
+	// inputs into bursts, in some of which they share a word, such as a key.
 	Every time.Duration
 
 	// Duration is the virtual time during which faults and inputs occur. The default is 20 seconds.
 	Duration time.Duration
 	// Faults is the mix from which each seed draws its faults. If it is nil, [DefaultFaults]
-	// applies. An empty mix draws none.
+	// applies, and some seeds concentrate on goroutines or on disks. An empty mix draws none.
 	Faults sim.FaultMix
 	// Allow, if not nil, limits the faults. See [sim.FaultTargets] and [sim.AtMostStopped].
 	Allow func(f sim.Fault, overlapping []sim.Fault) bool
+
+	// Invariant, if not nil, receives each line that one of Hosts prints to its standard output or
+	// error, and fails the run by returning an error. That is how hosts report facts, such as the
+	// entry that they apply at an index. It is called between events, outside the simulation, and
+	// must not block.
+	Invariant func(host, line string) error
 
 	// Recovered, if not nil, checks that the system works after the faults. It runs on the host
 	// "checker" when the clients have returned, and again each second until it returns nil.
@@ -56,8 +72,8 @@ type Test struct {
 
 	// Tolerate lists things that are not simulated but that the program can do without, by the
 	// names in the verdict "unsupported". Such a system call then returns ENOSYS instead of failing
-	// the run. "handler panic" allows a panic that net/http recovers from, and "keeps exiting" a
-	// host that does not stay up after the faults.
+	// the run. "handler panic" allows a panic that net/http recovers from, "keeps exiting" a
+	// host that does not stay up after the faults, and "deadlock" a host that is deadlocked.
 	Tolerate []string
 	// Options configures the sweep and the shrinking.
 	Options simtest.Options
@@ -66,24 +82,14 @@ type Test struct {
 	simulation *Simulation
 }
 
-// pointTerminate is a buggify point in name only: drawing turns its faults into inputs.
-const pointTerminate = "sigterm"
-
-// DefaultFaults returns the faults of [sim.DefaultFaultMix] except corrupted datagrams, upgrades
-// and disks that are full or fail. It adds a [sim.PointClass] with two points: under "preempt",
-// goroutines also yield before locks and atomic writes, and "sigterm" sends that signal.
-func DefaultFaults() sim.FaultMix {
-	mix := sim.DefaultFaultMix().Without(sim.FaultCorrupt, sim.FaultUpgrade,
-		sim.FaultDiskFull, sim.FaultDiskReadError, sim.FaultDiskWriteError, sim.FaultDiskSyncError)
-	return append(mix, sim.PointClass(kernel.PointPreempt, pointTerminate))
-}
-
 // started holds the tests that have called Run.
 var started sync.Map
 
 // Run replays the test's saved runs, checks that a seed repeats, and sweeps seeds on all cores. It
 // shrinks a failing run, prints it, and saves it with its page in testdata. Package simtest
-// describes this, and the environment variables SIM_FOR, SIM_SEEDS and SIM_SHRINK_FOR.
+// describes this, and the environment variables SIM_FOR, SIM_SEEDS, SIM_SHRINK_FOR and
+// SIM_KEEP_GOING. SIM_BUDGET replaces the CPU time that a run may use, which is a minute or three
+// times Test.Duration.
 //
 // A test or subtest may call Run only once. The code before the call is executed again for each
 // run.
@@ -92,10 +98,10 @@ var started sync.Map
 // of its events and the output of its hosts.
 func Run(t *testing.T, test Test) {
 	t.Helper()
-	if err := Supported(); err != nil {
-		t.Fatal("goroutines: ", err)
-	}
 	if !kernel.Available() {
+		if err := Supported(); err != nil {
+			t.Fatal("goroutines: ", err)
+		}
 		t.Fatal("goroutines: the package needs this line:\n\tfunc TestMain(m *testing.M) { goroutines.Main(m) }")
 	}
 	subject := os.Getenv(replayVariable)
@@ -149,9 +155,6 @@ func (test *Test) setDefaults() {
 	if test.Client != nil {
 		test.Clients = cmp.Or(test.Clients, 3)
 	}
-	if test.Faults == nil {
-		test.Faults = DefaultFaults()
-	}
 	test.Every = cmp.Or(test.Every, 200*time.Millisecond)
 	test.Duration = cmp.Or(test.Duration, 20*time.Second)
 	test.RecoveryTime = cmp.Or(test.RecoveryTime, time.Minute)
@@ -169,6 +172,9 @@ func (test *Test) check() error {
 		return errors.New("the test has a negative number or duration")
 	}
 	names := append(test.clientNames(), checkerName)
+	if test.Prepare != nil {
+		names = append(names, preparerName)
+	}
 	for _, h := range test.Hosts {
 		if slices.Contains(names, h.Name) {
 			return fmt.Errorf("the host name %q is in use", h.Name)
@@ -182,6 +188,10 @@ func (test *Test) check() error {
 		names = append(names, h.Name)
 	}
 	return nil
+}
+
+func (test *Test) hasHost(name string) bool {
+	return slices.ContainsFunc(test.Hosts, func(h Host) bool { return h.Name == name })
 }
 
 func (test *Test) clientNames() (names []string) {

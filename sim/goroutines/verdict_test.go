@@ -329,7 +329,7 @@ func TestVerdicts(t *testing.T) {
 		"context":      `unsupported: outside timer`,
 		"watch":        `(?s)unsupported: inotify_init1.*unix.InotifyInit1 called.*Turn off the watching.*Tolerate.*verdict_test.go`,
 		"fifo":         `(?s)unsupported: mknodat.*named pipes`,
-		"name":         `(?s)no such file.*power loss of a has undone changes of names, such as /f,.*OrderedDirectories`,
+		"name":         `(?s)no such file.*power loss of a has undone changes of names, such as /f,.*passes with Host.OrderedDirectories`,
 		"spin":         `(?s)stalled: spinning.*goroutines_test.spin`,
 		"exec":         `unsupported: child process`,
 		"outside":      `unsupported: outside goroutine`,

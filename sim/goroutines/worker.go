@@ -6,11 +6,14 @@ import (
 	"fmt"
 	"os"
 	"runtime"
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/internal/harness"
+	"github.com/ember-cluster/ember/sim/view"
 )
 
 // A worker is a process that performs one run for the driver. It reads a request from standard
@@ -27,6 +30,8 @@ type request struct {
 	Title string
 	// Trace asks for the records.
 	Trace bool
+	// Ordered sets Host.OrderedDirectories for all hosts.
+	Ordered bool
 }
 
 type response struct {
@@ -34,6 +39,9 @@ type response struct {
 	Report  sim.Report
 	Story   harness.Story
 	Records []record
+	// LostNames is set if a power loss has undone a change that ordered directories would have
+	// kept.
+	LostNames bool
 }
 
 // A record is a line of the trace.
@@ -60,6 +68,12 @@ func work(t *testing.T, test *Test) {
 }
 
 func (r *run) answer(asked *request) (answer response, err error) {
+	if r.budget, err = r.test.budget(); err != nil {
+		return answer, err
+	}
+	for i := range r.test.Hosts {
+		r.test.Hosts[i].OrderedDirectories = r.test.Hosts[i].OrderedDirectories || asked.Ordered
+	}
 	config := sim.Config{Until: asked.Until, Window: -1}
 	if asked.Trace {
 		config.Observe = func(rec *sim.Record) {
@@ -70,14 +84,21 @@ func (r *run) answer(asked *request) (answer response, err error) {
 		}
 	}
 	if asked.Title != "" {
-		answer.Story, err = harness.Explain(asked.Script, asked.Title, r.perform)
+		answer.Story, err = harness.Explain(&asked.Script, asked.Title, func(config sim.Config) (*sim.World, error) {
+			world, err := r.perform(config, &asked.Script)
+			if err == nil {
+				omitPerformedInputs(&asked.Script, world)
+			}
+			return world, err
+		})
 	} else {
-		_, err = r.perform(config, asked.Script)
+		_, err = r.perform(config, &asked.Script)
 	}
 	if err != nil {
 		return answer, err
 	}
 	answer.Report = r.world.Report(asked.Script.Scenario)
+	answer.LostNames = r.kernel.Hints() != ""
 	if s := r.test.simulation; s != nil && s.Timeline != nil && asked.Title != "" {
 		answer.Story.Timeline = s.Timeline() + answer.Report.Ending()
 	}
@@ -86,6 +107,16 @@ func (r *run) answer(asked *request) (answer response, err error) {
 		answer.Story.Timeline += "\n" + stack
 	}
 	return answer, nil
+}
+
+// omitPerformedInputs removes the inputs that the timeline shows as operations anyway, even if a
+// busy client has performed them later.
+func omitPerformedInputs(script *sim.Script, world *sim.World) {
+	requests := view.Requests(world)
+	script.Plan.Inputs = slices.DeleteFunc(script.Plan.Inputs, func(in sim.Input) bool {
+		words := strings.TrimSpace(strings.Join(in.Args, " "))
+		return slices.ContainsFunc(requests, func(r view.Request) bool { return r.Host == in.Host && r.Call >= in.At && r.Request == words })
+	})
 }
 
 // stack returns the stack of the goroutine that failed the run, if there is one, and the kernel's
@@ -121,7 +152,7 @@ func replay(t *testing.T, test *Test, subject string) {
 			runtime.Breakpoint()
 		}
 	}}
-	world, err := r.perform(sim.Config{Observe: func(rec *sim.Record) { fmt.Fprintf(&trace, "%6d %v\n", rec.Event, rec) }}, script)
+	world, err := r.perform(sim.Config{Observe: func(rec *sim.Record) { fmt.Fprintf(&trace, "%6d %v\n", rec.Event, rec) }}, &script)
 	flush()
 	if err != nil {
 		t.Fatal("goroutines: ", err)

@@ -15,7 +15,8 @@
 //
 // These environment variables override the options of all such tests:
 //
-//	SIM_FOR=10m go test ./...                        sweep for longer
+//	SIM_FOR=10m go test ./...                        sweep for that long, beyond Options.Seeds
 //	SIM_SEEDS=7 go test -run TestRegister ./...      run one seed, or a range such as 1000..2000
 //	SIM_SHRINK_FOR=5m go test ./...                  shrink a failure for longer
+//	SIM_KEEP_GOING=1 go test ./...                   sweep on after a failure, and report each kind
 package simtest

@@ -49,7 +49,7 @@ func (r runner) Attempt(script sim.Script, most uint64) (sim.Report, error) {
 }
 
 func (r runner) Explain(script sim.Script, title string) (harness.Story, error) {
-	return harness.Explain(script, title, r.simulation.Perform)
+	return harness.Explain(&script, title, func(config sim.Config) (*sim.World, error) { return r.simulation.Perform(config, script) })
 }
 
 func (r runner) CheckDeterminism(script sim.Script) error {

@@ -70,9 +70,13 @@ func lamps(bug string) sim.Simulation {
 
 // The other tests run TestLamps in a subprocess, where it may fail.
 func TestLamps(t *testing.T) {
-	simtest.Run(t, lamps(os.Getenv("LAMPS_BUG")), simtest.Options{
+	options := simtest.Options{
 		For: 100 * time.Millisecond, Directory: os.Getenv("LAMPS_DIRECTORY"), Marks: strings.Fields(os.Getenv("LAMPS_MARKS")),
-	})
+	}
+	if os.Getenv("LAMPS_ONE_SEED") != "" {
+		options.Seeds.First, options.Seeds.Last = 3, 3
+	}
+	simtest.Run(t, lamps(os.Getenv("LAMPS_BUG")), options)
 }
 
 // test runs TestLamps with a bug.
@@ -106,6 +110,15 @@ func TestFailureIsShrunkAndSaved(t *testing.T) {
 	}
 	if passed, output = test(t, "", directory); !passed || !strings.Contains(output, "runs passed") {
 		t.Errorf("without the bug: passed %t\n%s", passed, output)
+	}
+}
+
+func TestSweepForATimeGoesBeyondTheSeeds(t *testing.T) {
+	if passed, output := test(t, "overheats", t.TempDir(), "LAMPS_ONE_SEED=1"); !passed {
+		t.Fatalf("the first seed fails\n%s", output)
+	}
+	if passed, output := test(t, "overheats", t.TempDir(), "LAMPS_ONE_SEED=1", "SIM_FOR=1h"); passed {
+		t.Errorf("the sweep has not reached a seed that fails\n%s", output)
 	}
 }
 

@@ -19,6 +19,8 @@ import (
 type Meta struct {
 	Title string   `json:"title"`
 	Lines []string `json:"lines"` // for the summary; "name: text" makes a row of a table
+	// Story is the run as text, which the summary shows as it is.
+	Story string `json:"story,omitempty"`
 	// Verdict is the run's verdict, and Detail is what a check found. Both are empty while the run
 	// is in progress.
 	Verdict string `json:"verdict"`

@@ -52,7 +52,10 @@ type moment struct {
 // Timeline formats a finished run of script as text, in time order: its faults, its inputs, its
 // requests with their replies, and its result. It omits an input that a request repeats, and folds
 // repeated lines. It is meant for short runs, such as shrunk ones.
-func Timeline(world *sim.World, script *sim.Script) string {
+func Timeline(world *sim.World, script *sim.Script) string { return new(Chunk).Timeline(world, script) }
+
+// Timeline is like the function [Timeline], but also lists the chunk's milestones.
+func (c *Chunk) Timeline(world *sim.World, script *sim.Script) string {
 	var moments []moment
 	for _, f := range script.Plan.Faults {
 		text := withoutTime(f.String())
@@ -67,6 +70,9 @@ func Timeline(world *sim.World, script *sim.Script) string {
 	}
 	for _, r := range requests {
 		moments = append(moments, moment{r.Call, r.String(), fmt.Sprintln(r.Host, r.Request, r.Outcome, r.Reply)})
+	}
+	for _, m := range c.Milestones {
+		moments = append(moments, moment{m.Start, m.Text, m.Text})
 	}
 	slices.SortStableFunc(moments, func(a, b moment) int { return cmp.Compare(a.at, b.at) })
 	report := world.Report(script.Scenario)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -42,11 +43,18 @@ type Options struct {
 	Scenario  string
 }
 
+// CheckBudget is the check that fails when a run has used too much real time. Such a run is not
+// shrunk, because it is slow and does not end at the same event twice.
+const CheckBudget = "budget"
+
 // endless is a seed that no sweep reaches.
 const endless = 1<<31 - 2
 
 // withDefaults applies the environment variables and the defaults.
 func (o Options) withDefaults(name string, lookup func(string) (string, bool)) (Options, error) {
+	if _, set := lookup("SIM_FOR"); set {
+		o.Seeds = sweep.Range{First: cmp.Or(o.Seeds.First, 1), Last: endless}
+	}
 	if text, set := lookup("SIM_SEEDS"); set {
 		if err := o.Seeds.UnmarshalText([]byte(text)); err != nil {
 			return o, fmt.Errorf("SIM_SEEDS: %w", err)
@@ -85,18 +93,23 @@ func Run(t *testing.T, s Runner, options Options) {
 	for _, path := range paths {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".sim"), func(t *testing.T) { replay(t, s, path) })
 	}
-	if t.Failed() {
+	keepGoing := os.Getenv("SIM_KEEP_GOING") != ""
+	if t.Failed() && !keepGoing {
 		return // a sweep would find the same bug again
 	}
 	if err := s.CheckDeterminism(options.draw(s, options.Seeds.First)); err != nil {
 		t.Fatal(err)
 	}
-	script, err := search(t, s, &options)
+	failures, err := search(t, s, &options, keepGoing)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if script != nil {
-		saveFailure(t, s, script, &options)
+	for _, report := range failures {
+		if report.Check == CheckBudget {
+			t.Errorf("seed %d fails: %s\n\n%s\nSIM_SEEDS=%[1]d repeats the run.", report.Seed, report.Signature(), report.Ending())
+		} else {
+			saveFailure(t, s, new(options.draw(s, report.Seed)), &options)
+		}
 	}
 }
 
@@ -126,14 +139,15 @@ func replay(t *testing.T, s Runner, path string) {
 	}
 }
 
-// search sweeps seeds and returns the script of the lowest one that fails, or nil.
-func search(t *testing.T, s Runner, options *Options) (*sim.Script, error) {
+// search sweeps seeds and returns the report of the lowest one that fails. With keepGoing, it
+// returns one for each signature.
+func search(t *testing.T, s Runner, options *Options, keepGoing bool) ([]sim.Report, error) {
 	t.Helper()
 	begun := time.Now()
 	tally := sweep.NewTally(sweep.Plan{Scenario: t.Name(), Seeds: &options.Seeds})
 	var (
 		mutex  sync.Mutex // guards tally, failed and broken
-		failed *sim.Script
+		failed []sim.Report
 		broken error
 	)
 	parallel.First(int(options.Seeds.Count()), runtime.GOMAXPROCS(0), func(i int) bool {
@@ -154,10 +168,9 @@ func search(t *testing.T, s Runner, options *Options) (*sim.Script, error) {
 		if report.Verdict == sim.OK {
 			return false
 		}
-		if failed == nil || script.Seed < failed.Seed {
-			failed = &script
-		}
-		return true
+		report.Seed = script.Seed
+		failed = append(failed, report)
+		return !keepGoing
 	})
 	if broken == nil && failed == nil {
 		t.Logf("%d runs passed: %d events, %v of virtual time, in %v", tally.Runs(), tally.Events, tally.Virtual.Round(time.Second),
@@ -166,7 +179,33 @@ func search(t *testing.T, s Runner, options *Options) (*sim.Script, error) {
 			t.Errorf("no run hit these marks: %s. Add faults or inputs that reach them, or sweep for longer.", strings.Join(unhit, ", "))
 		}
 	}
-	return failed, broken
+	if failed == nil {
+		return nil, broken
+	}
+	slices.SortFunc(failed, func(a, b sim.Report) int { return cmp.Compare(a.Seed, b.Seed) })
+	if !keepGoing {
+		return failed[:1], broken
+	}
+	firsts, table := group(failed)
+	t.Errorf("%d of %d runs fail:\n%s", len(failed), tally.Runs(), table)
+	return firsts, broken
+}
+
+// group returns the first report with each signature, and a line about each such group.
+func group(reports []sim.Report) (firsts []sim.Report, table string) {
+	const shownSeeds = 10
+	seeds := map[string][]uint64{}
+	for _, report := range reports {
+		if seeds[report.Signature()] == nil {
+			firsts = append(firsts, report)
+		}
+		seeds[report.Signature()] = append(seeds[report.Signature()], report.Seed)
+	}
+	for _, report := range firsts {
+		all := seeds[report.Signature()]
+		table += fmt.Sprintf("%6d  %s, first in the seeds %v\n", len(all), report.Signature(), all[:min(len(all), shownSeeds)])
+	}
+	return firsts, table
 }
 
 // saveFailure shrinks a failing script, saves it with a page, and fails the test.
@@ -189,6 +228,9 @@ func saveFailure(t *testing.T, s Runner, script *sim.Script, options *Options) {
 		t.Fatal(err)
 	}
 	timeline := story.Timeline
+	if legend := Legend(small.Script.Plan.Faults); legend != "" {
+		timeline += "\n" + legend
+	}
 	if !small.Complete {
 		timeline += fmt.Sprintf("\nShrinking ran out of time after %v (SIM_SHRINK_FOR), so a smaller run may fail too.\n",
 			options.ShrinkFor)

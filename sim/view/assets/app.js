@@ -282,12 +282,14 @@ let page = null;
 
 // opened resolves when the page is ready.
 const opened = unpack(packedRun).then(({meta, actions, chunks}) => {
+  document.querySelector("aside").classList.toggle("story", Boolean(meta.story));
   page = new Page(meta, actions);
   for (const chunk of chunks) page.append(chunk);
   page.fit();
   page.redraw();
   if (meta.failure) page.goToFailure();
-  else if (meta.lines?.length && !meta.live) page.summary.show(true);
+  if (meta.story) page.fit(); // such a run is shrunk, so all of it matters
+  if (meta.story || (!meta.failure && meta.lines?.length && !meta.live)) page.summary.show(true);
   page.goToFragment(location.hash.slice(1));
   byID("timeline").focus();
   performance.mark("opened");

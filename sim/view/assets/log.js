@@ -60,7 +60,7 @@ class Log {
 
   row(record, top) {
     const {run, cursor, filter} = this.page;
-    const row = element("div", {className: "row", title: ""});
+    const row = element("div", {className: "row", title: run.what(record)});
     row.dataset.record = record;
     row.style.top = top + "px";
     const event = run.eventOf(record);

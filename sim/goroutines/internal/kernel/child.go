@@ -58,14 +58,15 @@ type segment struct {
 }
 
 // step runs the child until all its goroutines are blocked, unless it has nothing to do.
-func (c *child) step(preemption uint64) {
+func (c *child) step(chances chances) {
 	p := c.process
 	p.kernel.mutex.Lock()
 	defer p.kernel.mutex.Unlock()
 	c.woken = c.woken || (c.deadline != 0 && c.deadline <= p.monotonic())
 	// A call that was posted at the end of a step can wake a goroutine.
 	for c.woken && !p.dead {
-		c.link.put(commandStep, uintptr(p.monotonic()), uintptr(p.wall()), uintptr(p.random().Uint64()), uintptr(preemption))
+		c.link.put(commandStep, uintptr(p.monotonic()), uintptr(p.wall()), uintptr(p.random().Uint64()))
+		c.link.put(uintptr(chances.Preempt), uintptr(chances.Yield), uintptr(chances.Delay))
 		// A call may block, and keep its bytes.
 		for !p.dead && c.handle(slices.Clone(c.exchange())) {
 			c.link.put(commandResume)
@@ -138,7 +139,7 @@ func (c *child) answer(call *childCall) {
 	p := c.process
 	c.calling = call.goroutine != 0
 	p.kernel.mutex.Unlock()
-	p.run(0, func() {
+	p.run(noChances, func() {
 		if c.idle == 0 {
 			c.idle++
 			go hooks.EmberCall(requestThread, nil)

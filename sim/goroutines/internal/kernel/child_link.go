@@ -18,15 +18,16 @@ import (
 //
 // The kernel's frame has any number of pokes and completions, and then one other command.
 const (
-	commandPoke     = iota + 1 // address, bytes
-	commandComplete            // goroutine, kind, number, errno, text
-	commandPeek                // address, size. The answer is the bytes.
-	commandRealCall            // number, six arguments. The answer is the result and the errno.
-	commandStack               // The answer is the stack of the goroutine that has sent a call.
-	commandBegin               // spin limit, function, number of variables to hide
-	commandStep                // monotonic clock, wall clock, seed, preemption
-	commandResume              // continues the step. A call blocks unless it was completed.
-	commandEnd                 // directory for coverage counters
+	commandPoke       = iota + 1 // address, bytes
+	commandComplete              // goroutine, kind, number, errno, text
+	commandPeek                  // address, size. The answer is the bytes.
+	commandRealCall              // number, six arguments. The answer is the result and the errno.
+	commandStack                 // The answer is the stack of the goroutine that has sent a call.
+	commandBegin                 // spin limit, function, number of variables to hide
+	commandStep                  // monotonic clock, wall clock, seed, three chances
+	commandResume                // continues the step. A call blocks unless it was completed.
+	commandEnd                   // directory for coverage counters
+	commandGoroutines            // The answer is the text of scheduler.Goroutines.
 )
 
 // The child answers a step or a resumption with any number of posted calls, and then one other

@@ -15,6 +15,8 @@ func (fs *fileSystem) write(n *inode, data []byte, offset int64) (int, unix.Errn
 		n.cache.write(data[:count], offset)
 		n.cache.resized(old, fs.size(n))
 	}
+	fs.recordWrite(n, data[:count], offset)
+	fs.host.CrashPoint(CrashAtWrite)
 	return count, errno(err)
 }
 
@@ -41,6 +43,8 @@ func (fs *fileSystem) resize(n *inode, size int64) unix.Errno {
 		n.cache.zero(hole)
 		n.cache.resized(old, size)
 	}
+	fs.recordWrite(n, nil, 0)
+	fs.host.CrashPoint(CrashAtWrite)
 	return 0
 }
 
@@ -69,6 +73,7 @@ func (fs *fileSystem) syncFile(n *inode, s span) unix.Errno {
 	if err != 0 {
 		return err
 	}
+	n.unsynced = nil
 	fs.journal.beforeSync = fs.journal.count
 	if fs.ordered && len(fs.journal.pending) > 0 {
 		return fs.syncDirectory(nil)

@@ -13,7 +13,7 @@
 // own. A child schedules its goroutines in the same way, and sends its system calls to the kernel.
 // See child.go.
 //
-// A process that is killed is simply never stepped again, so it runs no deferred call. Its
-// child is killed. Its goroutines in the kernel's address space are not freed, because the program
-// ends with the run.
+// A process that is killed runs no more of its program, and so no deferred call. The kernel kills
+// its child, or else releases its locks. Its goroutines in the kernel's address space are not
+// freed, because the program ends with the run.
 package kernel

@@ -3,6 +3,7 @@
 package kernel
 
 import (
+	"bytes"
 	"strings"
 	"time"
 	"unsafe"
@@ -28,6 +29,7 @@ func (p *process) enter(c *call) (result, errno uintptr) {
 	}
 	n, err := p.dispatch(c)
 	if err != 0 {
+		p.diskFailed = p.diskFailed || err == unix.EIO || err == unix.ENOSPC
 		return ^uintptr(0), uintptr(err)
 	}
 	if c.number == unix.SYS_WRITE || c.number == unix.SYS_PWRITE64 {
@@ -58,6 +60,13 @@ func (p *process) output(fd int, data []byte) {
 	p.lastOutput = append(p.lastOutput[:0], data...)
 	if p.host.Tracing() {
 		p.trace(string(data))
+	}
+	for part := range bytes.Lines(data) {
+		p.partialLine = append(p.partialLine, part...)
+		if line, isWhole := bytes.CutSuffix(p.partialLine, []byte{'\n'}); isWhole {
+			p.kernel.options.Line(p.host, string(line))
+			p.partialLine = p.partialLine[:0]
+		}
 	}
 }
 

@@ -28,8 +28,19 @@ func (p *process) fail(verdict sim.Verdict, check, detail string, stack []runtim
 
 // panicked fails the run for a panic that the calling goroutine did not recover from.
 func (p *process) panicked(value any) {
+	if p.givesUp(value) {
+		p.lastOutput = fmt.Append(p.lastOutput[:0], "panic: ", value)
+		p.exitWith(2)
+		return
+	}
 	stack := p.callers()
 	p.fail(sim.Crashed, culprit(stack), fmt.Sprint("panic: ", value), stack)
+}
+
+// givesUp reports whether a panic is the program's answer to an error of the disk. An error of the
+// runtime, such as a nil pointer, is never deliberate. A child sends only the text of the value.
+func (p *process) givesUp(value any) bool {
+	return p.diskFailed && !p.kernel.options.BeforeVersion3 && !strings.HasPrefix(fmt.Sprint(value), "runtime error: ")
 }
 
 // spins fails the run for a step that has taken too long.
@@ -42,7 +53,7 @@ const handlerPanic = "handler panic"
 
 // handlerPanicked is panicked for the function in which the server recovers.
 func (p *process) handlerPanicked(value any) {
-	if slices.Contains(p.kernel.options.Tolerate, handlerPanic) {
+	if slices.Contains(p.kernel.options.Tolerate, handlerPanic) || p.givesUp(value) {
 		return
 	}
 	stack := p.callers()

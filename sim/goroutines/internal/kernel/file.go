@@ -294,11 +294,15 @@ func (p *process) syncPart(n *inode, s span) unix.Errno {
 func (p *process) duringSync(sync func() unix.Errno) unix.Errno {
 	latency := p.host.DiskLatency()
 	before := p.random().Duration(0, latency)
+	site := p.callSite() // a child can tell only now
 	p.sleep(before)
 	if p.dead {
 		return unix.EINTR
 	}
+	p.syncSite = site
+	p.host.CrashPoint(CrashAtSync)
 	err := sync()
+	p.syncSite = ""
 	p.sleep(latency - before)
 	return err
 }

@@ -28,6 +28,8 @@ type fileSystem struct {
 	powerLosses int // of the host, at the last mount
 	// ordered is set if changes become durable in order, and every sync covers all of them.
 	ordered bool
+	// losses describes what the latest power loss has done.
+	losses []string
 }
 
 // An inode is a file, directory, symbolic link, socket or device. Its mode, owner and time are
@@ -52,6 +54,8 @@ type inode struct {
 	stored  string     // the name of a regular file on the disk
 	content content    // nil until this boot uses it
 	cache   *pageCache // nil until this boot maps it
+	// unsynced is nil unless the run is traced.
+	unsynced *unsynced
 
 	fileLocks  locks // of flock
 	rangeLocks locks // of fcntl
@@ -88,10 +92,16 @@ func (fs *fileSystem) mount(h *sim.Host, initial []initialFile) {
 		fs.loseChanges(draws)
 	}
 	for _, n := range fs.inodes {
-		n.content, n.fileLocks, n.rangeLocks, n.links = nil, nil, nil, 0
+		n.content, n.fileLocks, n.rangeLocks = nil, nil, nil
 		if n.cache != nil {
 			fs.closeCache(n, lostPower, draws)
 		}
+		if lostPower {
+			fs.describeLostWrites(n)
+		}
+	}
+	for _, n := range fs.inodes {
+		n.links = 0
 	}
 	fs.root.link(entry{})
 }
@@ -115,7 +125,17 @@ func (fs *fileSystem) closeCache(n *inode, lostPower bool, draws *random.Stream)
 		n.cache.close(nil)
 		return
 	}
-	n.cache.close(func() bool { return !draws.Chance(random.Million / 2) })
+	lost := 0
+	n.cache.close(func() bool {
+		if draws.Chance(random.Million / 2) {
+			return false
+		}
+		lost++
+		return true
+	})
+	if lost > 0 {
+		fs.recordLoss(fmt.Sprintf("destroyed the unsynced stores into %d mapped pages of %s", lost, n.path()))
+	}
 	fs.reliably(func() error { // what has survived one power loss survives the next
 		stored, err := fs.host.SimulatedDisk().Open(n.stored)
 		if err != nil {

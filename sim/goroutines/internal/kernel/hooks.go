@@ -17,6 +17,7 @@ type patchedRuntime interface {
 	EmberBarrier()
 	EmberCrossed() (goroutine, timer bool)
 	EmberEndSetup()
+	EmberIsStandard(file string) bool
 }
 
 var hooks, _ = any((*runtime.Frames)(nil)).(patchedRuntime)
@@ -35,6 +36,13 @@ func Captures(f func()) bool { return hooks.EmberLocate(f) == 0 }
 func Mark(name string) {
 	if Available() {
 		hooks.EmberCall("mark", name)
+	}
+}
+
+// Inject passes a fault to Options.Inject, if the caller is simulated.
+func Inject(f sim.Fault) {
+	if Available() {
+		hooks.EmberCall("inject", f.String())
 	}
 }
 

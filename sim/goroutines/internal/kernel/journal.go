@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 
@@ -85,6 +84,7 @@ func (fs *fileSystem) change(c change) unix.Errno {
 		c.node.name = c.to
 	}
 	fs.journal.add(&c)
+	fs.host.CrashPoint(CrashAtName)
 	return 0
 }
 
@@ -175,8 +175,8 @@ func (fs *fileSystem) loseChanges(draws *random.Stream) {
 func (fs *fileSystem) recordUndone(c *change) {
 	const mostPaths = 3
 	e, j := cmp.Or(c.to, c.from), &fs.journal
-	name := path.Join(e.directory.path(), e.name)
-	fs.host.Tracef("the power loss has undone a change of the name %s", name)
+	name := e.path()
+	fs.recordLoss(fmt.Sprintf("undone %v, because its directory was not synced", c))
 	orderedWouldKeep := !fs.ordered && c.serial <= j.beforeSync
 	if orderedWouldKeep && len(j.undone) < mostPaths && !slices.Contains(j.undone, name) {
 		j.undone = append(j.undone, name)
@@ -186,8 +186,7 @@ func (fs *fileSystem) recordUndone(c *change) {
 // Hints returns a note for the report of a failure about each host that has lost names which ext4
 // would have kept.
 func (k *Kernel) Hints() (text string) {
-	const format = "A power loss of %s has undone changes of names, such as %s, because their directories were not synced. " +
-		"That may be the cause. To rule it out, set Host.OrderedDirectories, which resembles ext4.\n"
+	const format = "A power loss of %s has undone changes of names, such as %s, because their directories were not synced.\n"
 	for _, m := range k.machines {
 		if undone := m.files.journal.undone; len(undone) > 0 {
 			text += fmt.Sprintf(format, m.host.Name(), strings.Join(undone, ", "))

@@ -20,8 +20,9 @@ type Kernel struct {
 	// detector does not know that, and condition variables need a lock.
 	mutex    sync.Mutex
 	machines []*machine
-	boots    int    // of all hosts
-	buffer   []byte // see borrow
+	shared   []*process // all that have run in this address space
+	boots    int        // of all hosts
+	buffer   []byte     // see borrow
 	// pages is the real descriptor of a file in memory, which the kernel and all programs can map.
 	pages int
 	// regions counts the page caches in it, and nextAddress is where the next mapping may go.
@@ -79,12 +80,15 @@ func (k *Kernel) Boot(h *sim.Host, program Program) sim.Process {
 	k.boots++
 	p := newProcess(k, m, program)
 	m.process, m.files.process = p, p
+	p.noteLosses()
 	k.mutex.Unlock()
+	k.releaseOrphanedLocks(p)
 
 	if program.Executable != "" {
 		p.bootChild(program)
 		return p
 	}
+	k.shared = append(k.shared, p)
 	p.step(func() {
 		go func() {
 			program.Main()

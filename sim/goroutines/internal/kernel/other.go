@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"time"
 
 	"github.com/ember-cluster/ember/sim"
 )
@@ -27,6 +28,12 @@ func (*Kernel) Close() {}
 
 // Hints returns nothing.
 func (*Kernel) Hints() string { return "" }
+
+// Inspect returns nothing.
+func (*Kernel) Inspect(*sim.Host) Snapshot { return Snapshot{} }
+
+// CPUTime returns 0.
+func (*Kernel) CPUTime() time.Duration { return 0 }
 
 // Lock fails.
 func Lock(*os.File) error { return errors.ErrUnsupported }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"time"
+	"unsafe"
 
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim"
@@ -15,9 +16,12 @@ import (
 
 // scheduler is the result of EmberNewProcess.
 type scheduler interface {
-	Step(monotonic, wall int64, seed, preemption uint64, prepare func()) (spinning []uintptr)
+	Step(monotonic, wall int64, seed uint64, c chances, prepare func()) (spinning []uintptr)
 	Advance(d int64)
 	Kill()
+	Abandon()
+	TakeLock() (lock unsafe.Pointer, kind int)
+	Goroutines() string
 	Runnable() bool
 	Deadline() int64
 }
@@ -25,8 +29,6 @@ type scheduler interface {
 const (
 	// uptime is added to the monotonic clock, because package time takes 0 to mean none.
 	uptime = time.Hour
-	// preemption is the chance of yielding under PointPreempt, in parts per million.
-	preemption = 250_000
 	// The ID of a process is drawn from this range.
 	firstProcessID, lastProcessID = 1000, 32767
 	// maxSkew is how far the wall clock of a child may be ahead of its host's, so that programs
@@ -37,6 +39,7 @@ const (
 // A process is one boot of a program.
 type process struct {
 	kernel     *Kernel
+	machine    *machine
 	host       *sim.Host
 	id         int
 	goroutines scheduler
@@ -50,17 +53,28 @@ type process struct {
 	// the host's. skew is added to its wall clock.
 	reading, skew time.Duration
 
+	// delays is the range of the delays in this step.
+	delays       delayRange
+	delayMoments *random.Moments
+
 	// waking is set from Kernel.wakeOthers until the next step.
 	waking bool
 	// dead is set once the process has exited, failed or lost power during the current step.
 	dead bool
-	// unwinding is a panic of the simulator, which is how the power fails during an event.
+	// syncSite describes the call whose sync is taking effect, if the run is traced.
+	syncSite string
+	// abandoned is set once the kernel has released the locks of a dead process.
+	abandoned bool
+	// diskFailed is set once a system call has returned an error of the disk.
+	diskFailed bool
+	// unwinding is a panic of the simulator, which is how a fault strikes during an event.
 	unwinding any
 
 	environment []string
 	signals     signals
 	umask       int
 	lastOutput  []byte
+	partialLine []byte // what it has printed since its last newline
 
 	firstDescriptor int
 	descriptors     []*descriptor
@@ -74,7 +88,8 @@ type process struct {
 
 func newProcess(k *Kernel, m *machine, program Program) *process {
 	p := &process{
-		kernel: k, host: m.host, draws: m.host.Moments("goroutines"), input: program.Input,
+		kernel: k, machine: m, host: m.host, input: program.Input,
+		draws: m.host.Moments("goroutines"), delayMoments: m.host.Moments("delays"),
 		id:              firstProcessID,
 		umask:           0o022,
 		environment:     slices.Clone(program.Env),
@@ -133,21 +148,19 @@ func (p *process) inputArrived(args []string) {
 
 // step calls prepare, which may wake goroutines, and runs the process until all are blocked.
 func (p *process) step(prepare func()) {
-	chance := uint64(0)
-	if p.host.Point(PointPreempt) {
-		chance = preemption
-	}
+	chances := p.drawChances()
 	p.waking = false
 
 	var spinning []uintptr
 	if p.globals != nil {
 		p.globals.swap()
-		spinning = p.run(chance, prepare)
+		spinning = p.run(chances, prepare)
 		p.globals.swap()
 	} else if p.child != nil {
-		p.run(0, prepare)
-		p.child.step(chance)
+		p.run(noChances, prepare)
+		p.child.step(chances)
 	}
+	p.kernel.releaseOrphanedLocks(p)
 
 	p.kernel.mutex.Lock()
 	defer p.kernel.mutex.Unlock()
@@ -170,8 +183,8 @@ func (p *process) step(prepare func()) {
 
 // run is the part of a step that takes place in the kernel's address space. It returns the stack of
 // a goroutine that spins.
-func (p *process) run(preemption uint64, prepare func()) (spinning []uintptr) {
-	return p.goroutines.Step(int64(p.monotonic()), p.wall(), p.random().Uint64(), preemption, func() {
+func (p *process) run(c chances, prepare func()) (spinning []uintptr) {
+	return p.goroutines.Step(int64(p.monotonic()), p.wall(), p.random().Uint64(), c, func() {
 		p.kernel.mutex.Lock()
 		defer p.kernel.mutex.Unlock()
 		prepare()
@@ -193,6 +206,9 @@ func (p *process) wall() int64 {
 // hold a lock that all hosts share, such as that of package log.
 func (p *process) leave(local bool) {
 	if cause := recover(); cause != nil {
+		if p.unwinding == nil {
+			p.note(NoteDown, 0, "the fault strikes during "+cmp.Or(p.syncSite, p.callSite()))
+		}
 		p.unwinding = cause
 		p.die()
 	}

@@ -42,6 +42,16 @@ type Options struct {
 	// Version1 is set for a script of that version, which must have the run that it had when it was
 	// saved.
 	Version1 bool
+	// BeforeVersion3 is set for a script of version 1 or 2. Its goroutines yield at fewer places,
+	// its dead processes keep their locks, and a panic after a disk error fails it.
+	BeforeVersion3 bool
+	// Line receives each line that a process prints, without the newline.
+	Line func(h *sim.Host, line string)
+	// Note receives a description of something that begins now on a host. It is called only if the
+	// run is traced.
+	Note func(h *sim.Host, kind string, lasts time.Duration, text string)
+	// Inject receives the argument of the function Inject, as text. An error fails the run.
+	Inject func(from *sim.Host, fault string) error
 	// Output receives what simulated code writes to standard output.
 	Output func(text string)
 	// Exit is called when a process exits, with the last thing that it printed. The status is
@@ -56,8 +66,26 @@ const (
 	Unsupported sim.Verdict = "unsupported"
 	// CheckSpinning is the check that fails if a step takes more than Options.SpinLimit.
 	CheckSpinning = "spinning"
-	// PointPreempt is the buggify point under which goroutines yield at locks and atomic writes.
+	// PointPreempt is the buggify point under which goroutines yield to each other.
 	PointPreempt = "preempt"
+	// PointSlow is the point under which goroutines are delayed for milliseconds.
+	PointSlow = "slow-goroutines"
+	// PointPause is the point under which they are delayed for up to seconds.
+	PointPause = "pause-goroutines"
 	// InputTerminate is the input that sends SIGTERM.
 	InputTerminate = "SIGTERM"
+)
+
+// The crash points. See sim.Host.CrashPoint.
+const (
+	CrashAtWrite = "write" // after a write to a file, or a change of its size
+	CrashAtName  = "name"  // after a name was created, renamed or removed
+	CrashAtSync  = "sync"  // during a sync, before it takes effect
+)
+
+// The kinds of Options.Note.
+const (
+	NoteDelay = "delay"
+	NoteLoss  = "loss"
+	NoteDown  = "down"
 )

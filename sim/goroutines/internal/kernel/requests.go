@@ -13,12 +13,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// finalRequests are the requests that a dead process does not return from.
+var finalRequests = []string{"enter", "mark", "inject", "delay", "exit", "panic", handlerPanic, "unsupported"}
+
 // request answers the calls of runtime.EmberCall in package overlay, which are not system calls.
 func (p *process) request(name string, argument any) any {
 	if name == requestThread {
 		p.child.thread()
 	}
-	final := name == "enter" || name == "mark" || name == "exit" || name == "panic" || name == handlerPanic || name == "unsupported"
+	final := slices.Contains(finalRequests, name)
 	p.kernel.mutex.Lock()
 	defer p.leave(!final)
 	if p.dead && final {
@@ -34,6 +37,12 @@ func (p *process) request(name string, argument any) any {
 		argument.(func(*sim.Host))(p.host)
 	case "mark":
 		p.host.Mark(argument.(string))
+	case "inject":
+		if err := p.kernel.options.Inject(p.host, argument.(string)); err != nil {
+			p.fail(Unsupported, "inject", err.Error(), p.callers())
+		}
+	case "delay":
+		return int(p.delay(uint64(argument.(int))))
 	case "exit":
 		p.exitWith(argument.(int))
 	case "panic":

@@ -13,6 +13,8 @@ var added embed.FS
 // addedFiles maps the files that the overlay adds to their names in added.
 var addedFiles = map[string]string{
 	"runtime/ember_scheduler.go":     "scheduler.go.txt",
+	"runtime/ember_points.go":        "points.go.txt",
+	"runtime/ember_goroutines.go":    "goroutines.go.txt",
 	"runtime/ember_child.go":         "child.go.txt",
 	"runtime/ember_random.go":        "random.go.txt",
 	"runtime/ember_numbers.go":       "numbers.go.txt",
@@ -41,6 +43,8 @@ func patch(original fs.FS) (map[string]string, error) {
 	}
 	s.editScheduler()
 	s.editPreemption()
+	s.editSchedulingPoints()
+	s.editLocks()
 	s.editSharing()
 	s.editClocks()
 	s.editRandomness()
@@ -131,6 +135,57 @@ func (s *source) editPreemption() {
 	for _, method := range []string{"initSlow(", "LoadOrStore(", "Swap(", "CompareAndSwap(", "LoadAndDelete(", "CompareAndDelete("} {
 		s.prepend("internal/sync/hashtriemap.go", "(ht *HashTrieMap[K, V]) "+method, hold)
 	}
+}
+
+// editSchedulingPoints adds the scheduling points, except those at system calls. See
+// added/points.go.txt.
+func (s *source) editSchedulingPoints() {
+	for _, function := range []string{"chansend1(", "chanrecv1(", "chanrecv2(", "closechan(", "selectnbsend(", "selectnbrecv("} {
+		s.prepend("runtime/chan.go", function, "EmberPoint()")
+	}
+	s.prepend("runtime/select.go", "selectgo(", "EmberPoint()")
+
+	const point = "runtime.EmberPoint()"
+	for _, edit := range []struct{ file, receiver, methods, statement string }{
+		{"sync/mutex.go", "m *Mutex", "Lock TryLock", point},
+		{"sync/mutex.go", "m *Mutex", "Unlock", "defer " + point},
+		{"sync/rwmutex.go", "rw *RWMutex", "Lock RLock TryLock TryRLock", point},
+		{"sync/rwmutex.go", "rw *RWMutex", "Unlock RUnlock", "defer " + point},
+		{"sync/waitgroup.go", "wg *WaitGroup", "Add Done Wait Go", point},
+		{"sync/cond.go", "c *Cond", "Wait Signal Broadcast", point},
+		{"sync/once.go", "o *Once", "Do", point},
+		{"sync/pool.go", "p *Pool", "Put", "defer " + point},
+		{"sync/map.go", "m *Map", "Load Store Clear LoadOrStore LoadAndDelete Delete Swap CompareAndSwap CompareAndDelete Range", point},
+		{"sync/atomic/value.go", "v *Value", "Load Store Swap CompareAndSwap", "emberPoint()"},
+		{"sync/atomic/type.go", "x *Bool", "Load Store Swap CompareAndSwap", "emberPoint()"},
+		{"sync/atomic/type.go", "x *Pointer[T]", "Load Store Swap CompareAndSwap", "emberPoint()"},
+		{"sync/atomic/type.go", "x *Int32", "Load Store Swap CompareAndSwap Add", "emberPoint()"},
+		{"sync/atomic/type.go", "x *Int64", "Load Store Swap CompareAndSwap Add", "emberPoint()"},
+		{"sync/atomic/type.go", "x *Uint32", "Load Store Swap CompareAndSwap Add", "emberPoint()"},
+		{"sync/atomic/type.go", "x *Uint64", "Load Store Swap CompareAndSwap Add", "emberPoint()"},
+	} {
+		for method := range strings.FieldsSeq(edit.methods) {
+			s.prepend(edit.file, "("+edit.receiver+") "+method+"(", edit.statement)
+		}
+	}
+}
+
+// editLocks records who holds each lock. See added/goroutines.go.txt.
+func (s *source) editLocks() {
+	const mutex, rwmutex = "sync/mutex.go", "sync/rwmutex.go"
+	record := func(verb, lock, kind string) string {
+		return "runtime.Ember" + verb + "(emberAddress(" + lock + "), runtime.Ember" + kind + ")"
+	}
+	s.replace(mutex, "func (m *Mutex) Lock(", "m.mu.Lock()", "§; "+record("Locked", "m", "Mutex"))
+	s.replace(mutex, "func (m *Mutex) TryLock(", "return m.mu.TryLock()",
+		"if !m.mu.TryLock() { return false }; "+record("Locked", "m", "Mutex")+"; return true")
+	s.replace(mutex, "func (m *Mutex) Unlock(", "m.mu.Unlock()", record("Unlocked", "m", "Mutex")+"; §")
+
+	s.replace(rwmutex, "func (rw *RWMutex) RLock(", "\n}", "; "+record("Locked", "rw", "Reader")+"§")
+	s.replace(rwmutex, "func (rw *RWMutex) TryRLock(", "return true", record("Locked", "rw", "Reader")+"; §")
+	s.replace(rwmutex, "func (rw *RWMutex) RUnlock(", "\n}", "; "+record("Unlocked", "rw", "Reader")+"§")
+	s.replace(rwmutex, "func (rw *RWMutex) Lock(", "\n}", "; "+record("Locked", "rw", "Writer")+"§")
+	s.replace(rwmutex, "func (rw *RWMutex) TryLock(", "return true", record("Locked", "rw", "Writer")+"; §")
 }
 
 // editSharing allows what a synctest bubble forbids: hosts share global variables, and with them

@@ -77,6 +77,12 @@ func Command(verb string, args ...string) (*exec.Cmd, error) {
 	return command, nil
 }
 
+// Root returns the GOROOT of the toolchain that built the running program.
+func Root() (string, error) {
+	root, _, err := findToolchain()
+	return root, err
+}
+
 // findToolchain returns GOROOT and GOMODCACHE.
 func findToolchain() (root, modules string, err error) {
 	output, err := exec.Command("go", "env", "-json", "GOROOT", "GOMODCACHE", "GOVERSION").Output()

@@ -77,7 +77,7 @@ func (s *source) prepend(file, signature, statements string) {
 	_, body, _ := strings.Cut(s.read(file), "\nfunc "+signature)
 	declaration, _, _ := strings.Cut(body, "\n")
 	brace := "{\n"
-	if strings.HasSuffix(declaration, " }") { // the function is on one line
+	if strings.Contains(declaration, "{ ") { // the function is on one line, or was edited
 		brace = "{ "
 	}
 	s.replace(file, "\nfunc "+signature, brace, "{ "+statements+";"+brace[1:])

@@ -1,0 +1,186 @@
+package goroutines
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
+)
+
+// pointTerminate is a buggify point in name only: drawing turns its faults into inputs.
+const pointTerminate = "sigterm"
+
+// These identify the default classes that pause goroutines, and those that aim at crash points.
+const pauseStream, aimedStream = "default pauses", "aimed"
+
+var crashPoints = []string{kernel.CrashAtWrite, kernel.CrashAtName, kernel.CrashAtSync}
+
+// DefaultFaults returns the faults of [sim.DefaultFaultMix] except corrupted datagrams, upgrades
+// and failed reads and syncs. It adds:
+//
+//   - Kills and power losses at the crash points "write", "name" and "sync": after a write to a
+//     file, after a change of a directory, and during a sync.
+//   - Disks that are slow for most of a run.
+//   - The point "preempt", under which goroutines yield to each other at locks, channels, atomic
+//     values and system calls.
+//   - The points "slow-goroutines" and "pause-goroutines", under which goroutines are delayed at
+//     those places while the rest of the world goes on, for up to 8 ms and 2 s. The second is drawn
+//     only where the test also allows a [sim.FaultPause].
+//   - The point "sigterm", which sends that signal.
+func DefaultFaults() sim.FaultMix {
+	const always, half, third = random.Million, random.Million / 2, random.Million / 3
+	const ms, s = time.Millisecond, time.Second
+	aimed := func(kind sim.FaultKind) sim.FaultClass {
+		return sim.FaultClass{
+			Kind: kind, Stream: aimedStream, Points: slices.Clone(crashPoints),
+			On: third, Every: 3 * s, Shortest: 100 * ms, Longest: 1500 * ms, Least: 1, Most: 4,
+		}
+	}
+	mix := sim.DefaultFaultMix().Without(sim.FaultCorrupt, sim.FaultUpgrade, sim.FaultDiskReadError, sim.FaultDiskSyncError)
+	return append(mix,
+		sim.PointClass(kernel.PointPreempt, pointTerminate),
+		aimed(sim.FaultCrash),
+		aimed(sim.FaultKill),
+		sim.FaultClass{Kind: sim.FaultDiskSlow, Stream: "pace", On: third, Every: 8 * s, Shortest: 10 * s, Longest: 20 * s, Least: 3, Most: 20},
+		sim.FaultClass{
+			Kind: sim.FaultPoint, Stream: "slow", Points: []string{kernel.PointSlow},
+			On: half, Every: 3 * s, Shortest: 2 * s, Longest: 10 * s, Least: always / 10, Most: always,
+		},
+		sim.FaultClass{
+			Kind: sim.FaultPoint, Stream: pauseStream, Points: []string{kernel.PointPause},
+			On: half, Every: 5 * s, Shortest: s, Longest: 10 * s, Least: always / 100, Most: half,
+		},
+	)
+}
+
+// focusedFaults returns the mix of one seed for a test without Faults. Most seeds concentrate on
+// one kind of bug, because faults hide each other: a kill ends a deadlock before anything notices
+// it, and a partition keeps requests from the disk that would fail them.
+func focusedFaults(r *random.Stream) (mix sim.FaultMix) {
+	const scheduling, storage, noRestarts, choices = 0, 1, 2, 5
+	focus := r.IntN(choices)
+	for _, class := range DefaultFaults() {
+		isPoint, ofDisk := class.Kind == sim.FaultPoint, strings.HasPrefix(class.Kind.String(), "disk-")
+		class.Points = slices.DeleteFunc(class.Points, func(point string) bool {
+			return point == pointTerminate && (focus == scheduling || focus == noRestarts)
+		})
+		switch {
+		case focus == scheduling && isPoint, focus == storage && (ofDisk || class.Stream == aimedStream):
+			class.On = random.Million * 2 / 3
+		case focus == scheduling && class.Kind != sim.FaultDiskSlow:
+			class.On = 0
+		case focus == storage && (class.Kind.Network() || class.Kind == sim.FaultPause || class.Stream == pauseStream):
+			class.On = 0
+		case focus == noRestarts && class.Kind.Down():
+			class.On = 0
+		}
+		mix = append(mix, class)
+	}
+	return mix
+}
+
+// drawFaults adds a seed's faults to a plan that has its upgrades. Those stop hosts for the given
+// periods.
+func (test *Test) drawFaults(seed uint64, plan *sim.Plan, upgrades []sim.Fault) {
+	targets := sim.FaultTargets{Until: test.Duration}
+	for _, h := range test.Hosts {
+		targets.Hosts = append(targets.Hosts, h.Name)
+	}
+	if test.Allow != nil {
+		targets.Allow = func(f sim.Fault, earlier []sim.Fault) bool {
+			return test.allows(f, slices.Concat(earlier, overlapping(upgrades, f)))
+		}
+	}
+	mix := test.Faults
+	if mix == nil {
+		mix = focusedFaults(random.Derive(seed, "focus"))
+	}
+	if !slices.ContainsFunc(mix, func(c sim.FaultClass) bool { return c.Kind == sim.FaultPause }) {
+		mix = slices.DeleteFunc(slices.Clone(mix), func(c sim.FaultClass) bool { return c.Stream == pauseStream })
+	}
+	r := random.Derive(seed, "recoveries")
+	for _, f := range mix.Draw(seed, targets) {
+		switch {
+		case f.Point == pointTerminate:
+			plan.Inputs = append(plan.Inputs, sim.Input{At: f.At, Host: f.Hosts[0], Args: []string{kernel.InputTerminate}})
+		case slices.Contains(crashPoints, f.Point) && f.Kind.Down() && r.IntN(3) == 0:
+			plan.Faults = append(plan.Faults, strikeTwice(f, r)...)
+		default:
+			plan.Faults = append(plan.Faults, f)
+		}
+	}
+}
+
+// allows applies Test.Allow. A program that must not be paused, for example because it trusts a
+// lease, must not have a goroutine paused either.
+func (test *Test) allows(f sim.Fault, overlapping []sim.Fault) bool {
+	if test.Allow == nil {
+		return true
+	}
+	pause := sim.Fault{At: f.At, For: f.For, Kind: sim.FaultPause, Hosts: f.Hosts}
+	return test.Allow(f, overlapping) && (f.Point != kernel.PointPause || test.Allow(pause, overlapping))
+}
+
+// overlapping returns the faults that are active at some time at which f is.
+func overlapping(faults []sim.Fault, f sim.Fault) []sim.Fault {
+	endsBefore := func(a, b sim.Fault) bool { return (a.For != 0 || a.Kind.Instant()) && a.At+a.For <= b.At }
+	return slices.DeleteFunc(slices.Clone(faults), func(other sim.Fault) bool { return endsBefore(other, f) || endsBefore(f, other) })
+}
+
+// strikeTwice splits a fault, so that its second half strikes while the host recovers from the
+// first.
+func strikeTwice(f sim.Fault, r *random.Stream) []sim.Fault {
+	if f.For < time.Millisecond {
+		return []sim.Fault{f}
+	}
+	first, second := f, f
+	first.For = f.For / 2
+	second.At = first.At + first.For + time.Microsecond // after the boot
+	second.For = f.At + f.For - second.At
+	second.Point = crashPoints[r.IntN(len(crashPoints))]
+	return []sim.Fault{first, second}
+}
+
+// Inject begins a fault as soon as all goroutines of the caller's host are blocked, and ignores
+// f.At. Any simulated goroutine may call it, for example a client that knows the leader:
+//
+//	goroutines.Inject(sim.Fault{Kind: sim.FaultCrash, Hosts: []string{leader}, For: time.Second})
+//
+// The run replays as any other. If a client injects the fault for an input, shrinking can remove it
+// with that input. Inject does nothing if Test.Allow refuses the fault, outside the phase of the
+// faults, or outside a simulation. An invalid fault fails the run.
+func Inject(f sim.Fault) { kernel.Inject(f) }
+
+// inject answers Inject.
+func (r *run) inject(from *sim.Host, text string) error {
+	if r.test.simulation != nil {
+		return errors.New("a Simulation applies faults to its own world")
+	}
+	f, err := sim.ParseFault(text)
+	if err != nil {
+		return err
+	}
+	for _, name := range f.Hosts {
+		if !f.Kind.Network() && !r.test.hasHost(name) {
+			return fmt.Errorf("%q is not in Test.Hosts", name)
+		}
+	}
+	f.At = r.world.Now()
+	_, description, _ := strings.Cut(f.String(), " ")
+	switch {
+	case !r.amidFaults:
+		from.Tracef("does not inject %s outside the phase of the faults", description)
+	case !r.test.allows(f, overlapping(r.faults, f)):
+		from.Tracef("does not inject %s, which Test.Allow refuses", description)
+	default:
+		r.faults = append(r.faults, f)
+		r.note(from, "injected", 0, "injects "+description)
+		return r.world.Apply(f)
+	}
+	return nil
+}

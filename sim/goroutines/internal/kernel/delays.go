@@ -1,0 +1,80 @@
+//go:build linux && (amd64 || arm64)
+
+package kernel
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/ember-cluster/ember/core/random"
+)
+
+// chances is emberChances in overlay/added/points.go.txt.
+type chances = struct{ Preempt, Yield, Delay uint64 }
+
+var noChances chances
+
+// preemption is the chance of yielding under PointPreempt, in parts per million.
+const preemption = random.Million / 4
+
+// A delayRange is a range of delays, in which each doubling is equally likely, because the race
+// that a delay opens may need a microsecond or a timeout.
+type delayRange struct {
+	shortest  time.Duration
+	doublings int
+}
+
+var (
+	slowDelays  = delayRange{16 * time.Microsecond, 9} // up to 8 ms
+	pauseDelays = delayRange{8 * time.Millisecond, 8}  // up to 2 s
+)
+
+// drawChances decides how the goroutines are disturbed during the next step.
+func (p *process) drawChances() (c chances) {
+	if p.host.Point(PointPreempt) {
+		c.Preempt = preemption
+		if !p.kernel.options.BeforeVersion3 {
+			c.Yield = preemption
+		}
+	}
+	switch {
+	case p.host.Point(PointPause):
+		p.delays = pauseDelays
+	case p.host.Point(PointSlow):
+		p.delays = slowDelays
+	default:
+		return c
+	}
+	// A high chance would stop a goroutine before it reached its later scheduling points, and a low
+	// one would miss a goroutine that has few.
+	c.Delay = random.Million / 2 >> p.delayDraws().IntN(4)
+	return c
+}
+
+func (p *process) delayDraws() *random.Stream { return p.delayMoments.At(p.host.World().Now()) }
+
+// delay returns how long a goroutine sleeps at the scheduling point that it has reached.
+func (p *process) delay(goroutine uint64) time.Duration {
+	draws := p.delayDraws()
+	least := p.delays.shortest << draws.IntN(p.delays.doublings)
+	d := draws.Duration(least, 2*least).Round(time.Microsecond)
+	if p.host.Tracing() {
+		p.note(NoteDelay, d, fmt.Sprintf("%s is delayed for %v at %s", goroutineName(goroutine), d, p.callSite()))
+	}
+	return d
+}
+
+// callSite describes the program's current call, if the run is traced.
+func (p *process) callSite() string {
+	if !p.host.Tracing() {
+		return ""
+	}
+	return callSite(p.callers())
+}
+
+// note describes something that happens on the host from now on, if the run is traced.
+func (p *process) note(kind string, lasts time.Duration, text string) {
+	if p.host.Tracing() {
+		p.kernel.options.Note(p.host, kind, lasts, text)
+	}
+}

@@ -1,0 +1,85 @@
+package goroutines
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines/internal/kernel"
+	"github.com/ember-cluster/ember/sim/view"
+)
+
+// output keeps the lines of t.Log and t.Error, which package testing indents.
+func (r *run) output(text string) {
+	if strings.HasPrefix(strings.TrimPrefix(text, "\x16"), "    ") {
+		r.testLog.WriteString(text)
+	}
+}
+
+var logLocation = regexp.MustCompile(`(?m)^ {4}(\S+\.go:\d+): `)
+
+// checkTest fails the run if simulated code has failed the test. It names the check after the line
+// of that call, so that shrinking does not drift to another.
+func (r *run) checkTest() error {
+	if r.world.Failure() != nil || !r.t.Failed() {
+		return nil
+	}
+	log := r.testLog.String()
+	check, detail := "test", "the test has failed"
+	if all := logLocation.FindAllStringSubmatchIndex(log, -1); all != nil {
+		last := all[len(all)-1]
+		check, detail = log[last[2]:last[3]], strings.TrimSpace(log[last[1]:])
+	}
+	r.world.Fail(sim.Violation, check, detail)
+	return nil
+}
+
+// A printedLine is a line of a host's output.
+type printedLine struct{ host, text string }
+
+// recordLine keeps a line for Test.Invariant and for the report of a stall.
+func (r *run) recordLine(h *sim.Host, text string) {
+	const kept, width = 4, 300
+	if r.test.Invariant != nil && r.test.hasHost(h.Name()) {
+		r.unchecked = append(r.unchecked, printedLine{h.Name(), text})
+	}
+	lines := append(r.lastLines[h.Name()], text[:min(len(text), width)])
+	r.lastLines[h.Name()] = lines[max(len(lines)-kept, 0):]
+}
+
+// checkInvariant passes the lines of the latest event to Test.Invariant.
+func (r *run) checkInvariant() error {
+	lines := r.unchecked
+	r.unchecked = nil
+	for _, line := range lines {
+		if err := r.test.Invariant(line.host, line.text); err != nil {
+			return fmt.Errorf("%s has printed %q: %w", line.host, line.text, err)
+		}
+	}
+	return nil
+}
+
+// note adds something that begins now to the trace, the timeline and the page.
+func (r *run) note(h *sim.Host, kind string, lasts time.Duration, text string) {
+	h.Tracef("%s", text)
+	// The world of a Simulation has its own milestones.
+	if !h.Tracing() || r.test.simulation != nil {
+		return
+	}
+	if kind == kernel.NoteDelay {
+		const most = 60
+		r.delays++
+		if r.delays > most {
+			return
+		}
+		if r.delays == most {
+			text += ". Only the trace has the later delays"
+		}
+	}
+	now := r.world.Now()
+	r.milestones = append(r.milestones, view.Milestone{
+		Start: now, End: now + lasts, Kind: kind, Label: h.Name() + " " + kind, Text: h.Name() + ": " + text,
+	})
+}

@@ -1,0 +1,207 @@
+//go:build linux && (amd64 || arm64)
+
+package goroutines_test
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/goroutines"
+)
+
+// lockInBothOrders deadlocks only if a goroutine is delayed between its locks.
+func lockInBothOrders() {
+	var a sync.Mutex
+	var b sync.RWMutex
+	go func() {
+		for range time.Tick(100 * time.Millisecond) {
+			a.Lock()
+			b.Lock()
+			b.Unlock()
+			a.Unlock()
+		}
+	}()
+	time.Sleep(time.Millisecond)
+	for range time.Tick(100 * time.Millisecond) {
+		b.RLock()
+		a.Lock()
+		a.Unlock()
+		b.RUnlock()
+	}
+}
+
+func waitForNobody() { <-make(chan int) }
+
+func leakFiles() {
+	for range 3 {
+		must(os.Create("/leaked"))
+		go waitForNobody()
+	}
+	select {}
+}
+
+// rewriteInPlace panics if it boots with a file that has lost its content.
+func rewriteInPlace() {
+	if data, err := os.ReadFile("/f"); err == nil && len(data) == 0 {
+		panic("empty")
+	}
+	for range time.Tick(50 * time.Millisecond) {
+		check(os.WriteFile("/f", []byte("precious"), 0o600))
+	}
+}
+
+func panicAtFullDisk() {
+	for range time.Tick(50 * time.Millisecond) {
+		f := must(os.OpenFile("/f", os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600))
+		must(f.WriteString("more"))
+		f.Close()
+	}
+}
+
+func ignoreFullDisk() {
+	for n := 0; ; n++ {
+		time.Sleep(50 * time.Millisecond)
+		os.Mkdir(fmt.Sprint(n), 0o700)
+		info, _ := os.Stat(fmt.Sprint(n))
+		info.Size()
+	}
+}
+
+func tickForEver() {
+	for range time.Tick(time.Microsecond) {
+	}
+}
+
+func printTwoLeaders() {
+	fmt.Print("lead")
+	fmt.Println("er")
+	fmt.Fprintln(os.Stderr, "leader")
+	select {}
+}
+
+func crashItself() {
+	if _, err := os.Stat("/booted"); err == nil {
+		panic("booted again")
+	}
+	check(os.WriteFile("/booted", nil, 0o600))
+	goroutines.Inject(sim.Fault{Kind: sim.FaultKill, Hosts: []string{"a"}, For: time.Second})
+	select {}
+}
+
+func failInTwoWays() {
+	if os.Getpid()%2 == 0 {
+		panicThroughLogger()
+	}
+	check(errors.New("boom"))
+}
+
+// TestReported is run by TestReports, which chooses its system with SUBJECT.
+func TestReported(t *testing.T) {
+	subject := cmp.Or(os.Getenv("SUBJECT"), "gives-up")
+	host := goroutines.Host{Name: "a", Isolated: os.Getenv("ISOLATED") != ""}
+	test := goroutines.Test{Faults: noFaults, Duration: 5 * time.Second, Options: seeds(t, 8)}
+	switch subject {
+	case "cycle":
+		host.Main, test.Faults = lockInBothOrders, often(sim.FaultPoint, 1e6, "slow-goroutines")
+	case "asleep":
+		host.Main = waitForNobody
+	case "goroutines":
+		host.Main, host.MaxGoroutines = leakFiles, 3
+	case "descriptors":
+		host.Main, host.MaxDescriptors = leakFiles, 2
+	case "killed":
+		host.Main, test.Faults = rewriteInPlace, often(sim.FaultKill, 1, "write")
+	case "power":
+		host.Main, test.Faults = rewriteInPlace, often(sim.FaultCrash, 0)
+	case "gives-up":
+		host.Main, test.Faults, test.Options.Seeds.Last = panicAtFullDisk, often(sim.FaultDiskFull, 0), 2
+	case "nil":
+		host.Main, test.Faults = ignoreFullDisk, often(sim.FaultDiskFull, 0)
+	case "budget":
+		host.Main, test.Duration, test.Options.Seeds.Last = tickForEver, time.Hour, 1
+	case "invariant":
+		leaders := 0
+		host.Main, test.Invariant = printTwoLeaders, func(_, line string) error {
+			if leaders++; line == "leader" && leaders == 2 {
+				return errors.New("two leaders")
+			}
+			return nil
+		}
+	case "injected":
+		host.Main = crashItself
+	case "unprepared":
+		host.Main, test.Prepare = leakFiles, func() error { return errors.New("no schema") }
+	case "two-ways":
+		host.Main = failInTwoWays
+	}
+	test.Hosts = []goroutines.Host{host}
+	goroutines.Run(t, test)
+}
+
+func TestReports(t *testing.T) {
+	const here = `goroutines_test\.\S+ \(report_test.go:\d+\)`
+	for _, c := range []struct{ subject, variable, want string }{
+		{"cycle", "", `stalled: deadlock.*a: (the main )?goroutine.{0,5} is delayed for \S+ at sync\S+ in ` + here +
+			`.*a has a cycle of locks:.* waits at sync.\(\*(RW)?Mutex\).Lock in ` + here + `\s+for the lock that [^\n]* has taken at sync`},
+		{"asleep", "", `all goroutines of a are asleep.*\[chan receive\]\s+goroutines_test.waitForNobody`},
+		{"goroutines", "", `goroutine leak.*a has 4 goroutines.* and 2 more \[chan receive\].*started by goroutines_test.leakFiles`},
+		{"descriptors", "", `descriptor leak.*3 of them refer to /leaked`},
+		{"killed", "", `the fault strikes during os.WriteFile in ` + here + `.*panic: empty.*kill name=write amount=N: the process is killed`},
+		{"power", "", `has destroyed 8 unsynced bytes of /f, from offset 0: "precious". The file has 0 bytes instead of 8.*panic: empty`},
+		{"gives-up", "", `2 runs passed`},
+		{"nil", "", `crashed: goroutines_test.ignoreFullDisk.*nil pointer`},
+		{"budget", "SIM_BUDGET=100ms", `seed 1 fails: unknown: budget.*goroutines_test.tickForEver`},
+		{"invariant", "", `violation: invariant.*a has printed "leader": two leaders`},
+		{"injected", "", `a: injects kill hosts=a for=1s.*panic: booted again`},
+		{"unprepared", "", `stalled: preparation.*no schema`},
+		{"two-ways", "SIM_KEEP_GOING=1", `8 of 8 runs fail:(\s+\d  crashed: \S+ first in the seeds [^\n]+){2}.*saved in.*saved in`},
+	} {
+		for _, isolated := range []string{"", "isolated"} {
+			t.Run(c.subject+"/"+cmp.Or(isolated, "shared"), func(t *testing.T) {
+				_, output := rerun("TestReported", "SUBJECT="+c.subject, "ISOLATED="+isolated, "SIM_SHRINK_FOR=1ns", cmp.Or(c.variable, "NONE="))
+				if !regexp.MustCompile("(?s)" + c.want).MatchString(output) {
+					t.Errorf("want a match of %s\n%s", c.want, output)
+				}
+			})
+		}
+	}
+}
+
+// All boots of a host that shares its variables use these.
+var (
+	globalMutex sync.Mutex
+	globalTable sync.RWMutex
+)
+
+func TestDeadProcessReleasesItsLocks(t *testing.T) {
+	hold := func(lock sync.Locker) {
+		for {
+			lock.Lock()
+			time.Sleep(10 * time.Millisecond)
+			lock.Unlock()
+		}
+	}
+	program := func() {
+		for _, lock := range []sync.Locker{&globalMutex, &globalTable, globalTable.RLocker()} {
+			go hold(lock)
+			go hold(lock)
+		}
+	}
+	goroutines.Run(t, goroutines.Test{
+		Hosts: hosts(program, program), Faults: often(sim.FaultKill, 0), Duration: 5 * time.Second, Options: seeds(t, 5),
+		Recovered: func() error {
+			for _, lock := range []sync.Locker{&globalMutex, &globalTable} {
+				lock.Lock()
+				defer lock.Unlock()
+			}
+			return nil
+		},
+	})
+}

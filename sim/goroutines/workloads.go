@@ -1,0 +1,169 @@
+package goroutines
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/linearizability/checker"
+)
+
+// ErrRefused, wrapped in the error of a workload's call, says that the call has had no effect and
+// never will. After any other error its outcome is unknown. See [Test.UseStore].
+var ErrRefused = errors.New("refused")
+
+// UseStore makes the test check that a key-value store is linearizable. The clients get and put a
+// few keys, and each key is read once more after the faults. A missing key must read as "".
+//
+// Like the other workloads, UseStore sets Input and Client, adds its last reads to Recovered, and
+// has the run's only [History]. So call it after setting Recovered. The clients call the functions
+// concurrently, and each call needs a timeout. Values are unique, and consist of digits.
+func (test *Test) UseStore(get func(key string) (string, error), put func(key, value string) error) {
+	test.useKeys([]string{"a", "b", "c"}, get, put)
+}
+
+// UseRegister is like [Test.UseStore] for a single value, which is "" at first.
+func (test *Test) UseRegister(get func() (string, error), put func(value string) error) {
+	test.useKeys([]string{"register"}, func(string) (string, error) { return get() }, func(_, value string) error { return put(value) })
+}
+
+func (test *Test) useKeys(keys []string, get func(key string) (string, error), put func(key, value string) error) {
+	w := workload{
+		check: checkStore,
+		draw: func(r *random.Stream, value string) []string {
+			key := keys[r.IntN(len(keys))]
+			if r.IntN(2) == 0 {
+				return []string{"put", key, value}
+			}
+			return []string{"get", key}
+		},
+		call: func(in []string) (string, error) {
+			if in[0] == "put" {
+				return done, put(in[1], in[2])
+			}
+			return get(in[1])
+		},
+	}
+	w.install(test, func() error {
+		for _, key := range keys {
+			if _, err := w.perform("get", key); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// UseQueue is like [Test.UseStore] for a queue that delivers each value once, in order. The
+// function pop returns "" if the queue is empty. After the faults, the queue is drained.
+func (test *Test) UseQueue(push func(value string) error, pop func() (string, error)) {
+	w := workload{
+		check: checkQueue, read: "pop",
+		draw: func(r *random.Stream, value string) []string {
+			if r.IntN(2) == 0 {
+				return []string{"push", value}
+			}
+			return []string{"pop"}
+		},
+		call: func(in []string) (string, error) {
+			if in[0] == "push" {
+				return done, push(in[1])
+			}
+			return pop()
+		},
+	}
+	w.install(test, func() error {
+		for {
+			if value, err := w.perform("pop"); err != nil || value == "" {
+				return err
+			}
+		}
+	})
+}
+
+// UseLog is like [Test.UseStore] for a log, to which add appends a value. The function read returns
+// all values, in order.
+func (test *Test) UseLog(add func(value string) error, read func() ([]string, error)) {
+	w := workload{
+		check: checkLog, read: "read",
+		draw: func(r *random.Stream, value string) []string {
+			if r.IntN(2) == 0 {
+				return []string{"add", value}
+			}
+			return []string{"read"}
+		},
+		call: func(in []string) (string, error) {
+			if in[0] == "add" {
+				return done, add(in[1])
+			}
+			values, err := read()
+			return strings.Join(values, " "), err
+		},
+	}
+	w.install(test, func() error {
+		_, err := w.perform("read")
+		return err
+	})
+}
+
+// A workload is a checker with the inputs and the calls that belong to it.
+type workload struct {
+	check func(seen []invocation) checker.Report
+	draw  func(r *random.Stream, value string) []string
+	call  func(in []string) (reply string, err error)
+	// read is the verb that shows the order of writes, unless each write replaces the last.
+	read string
+
+	history *History[[]string, string]
+	// unread counts the writes that no read has shown yet.
+	unread atomic.Int32
+}
+
+// mostUnread is the number of unread writes at which clients read instead of writing, because the
+// checker must try all possible orders of those writes.
+const mostUnread = 6
+
+func (w *workload) install(test *Test, lastReads func() error) {
+	w.history = NewHistoryFunc(w.check)
+	test.Input = func(r *random.Stream, n int) []string { return w.draw(r, fmt.Sprint(n)) }
+	test.Client = func(inputs <-chan []string) {
+		for in := range inputs {
+			if w.read != "" && w.unread.Load() >= mostUnread {
+				in = []string{w.read}
+			}
+			_, _ = w.perform(in...) // the history has the outcome
+		}
+	}
+	recovered := test.Recovered
+	test.Recovered = func() error {
+		if recovered != nil {
+			if err := recovered(); err != nil {
+				return err
+			}
+		}
+		return lastReads()
+	}
+}
+
+func (w *workload) perform(in ...string) (string, error) {
+	operation := w.history.Call(in)
+	reply, err := w.call(in)
+	switch {
+	case err == nil:
+		operation.Return(reply)
+	case errors.Is(err, ErrRefused):
+		operation.Refuse()
+		return reply, err
+	}
+	switch {
+	case isWrite(in):
+		w.unread.Add(1)
+	case err == nil && in[0] == "pop" && reply != "":
+		w.unread.Add(-1)
+	case err == nil:
+		w.unread.Store(0)
+	}
+	return reply, err
+}
