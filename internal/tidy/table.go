@@ -125,6 +125,7 @@ var dependencies = []row{
 	{packages: "sim/internal/spec", ours: []string{"core/slots", "sim"}},
 	{packages: "sim/simtest", ours: []string{"sim", "sim/internal/harness", "sim/shrink", "sim/sweep"}},
 	{packages: "sim/goroutines/internal/overlay"},
+	{packages: "sim/goroutines/internal/suite"},
 	{packages: "sim/goroutines/internal/kernel", ours: []string{
 		"core/random", "sim", "storage", "storage/disksim", "transport", "transport/netsim"}, others: []string{"golang.org/x/sys"}},
 	{packages: "sim/goroutines", ours: []string{
