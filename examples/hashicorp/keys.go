@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"sync"
 
@@ -20,6 +21,8 @@ func (c command) encode() []byte { return must(json.Marshal(c)) }
 type keys struct {
 	mutex  sync.Mutex
 	values map[string]string
+	// latest is the index of the last command, or 0 after a start or a snapshot.
+	latest uint64
 }
 
 // Apply implements raft.FSM. It returns the key's value after the command.
@@ -28,6 +31,10 @@ func (k *keys) Apply(entry *raft.Log) any {
 	check(json.Unmarshal(entry.Data, &c))
 	k.mutex.Lock()
 	defer k.mutex.Unlock()
+	if k.latest != 0 { // for the test's invariant
+		fmt.Printf("index %d follows %d with %s\n", entry.Index, k.latest, entry.Data)
+	}
+	k.latest = entry.Index
 	if c.Put {
 		k.values[c.Key] = c.Value
 	}
@@ -52,6 +59,7 @@ func (k *keys) Snapshot() (raft.FSMSnapshot, error) {
 func (k *keys) Restore(from io.ReadCloser) error {
 	k.mutex.Lock()
 	defer k.mutex.Unlock()
+	k.latest = 0
 	clear(k.values)
 	return json.NewDecoder(from).Decode(&k.values)
 }

@@ -21,6 +21,10 @@ func main() {
 	config := raft.DefaultConfig()
 	config.LocalID, config.LogLevel = raft.ServerID(self), "info"
 	config.HeartbeatTimeout, config.ElectionTimeout = 500*time.Millisecond, 500*time.Millisecond
+	if os.Getenv("TIMEOUTS") == "short" { // more elections in a run
+		const timeout = 100 * time.Millisecond
+		config.HeartbeatTimeout, config.ElectionTimeout, config.LeaderLeaseTimeout = timeout, timeout, timeout
+	}
 	config.SnapshotInterval, config.SnapshotThreshold, config.TrailingLogs = 2*time.Second, 10, 5
 
 	var snapshots raft.SnapshotStore = must(raft.NewFileSnapshotStore(".", 2, os.Stderr))

@@ -63,7 +63,10 @@ func sendTo(node, method, path, body string) (string, error) {
 func TestRaft(t *testing.T) {
 	var test goroutines.Test
 	test.Options.Seeds = sweep.Range{First: 1, Last: 10}
-	env := []string{"NODES=" + strings.Join(nodes, ","), "SNAPSHOTS=" + os.Getenv("SNAPSHOTS"), "READS=" + os.Getenv("READS")}
+	env := []string{"NODES=" + strings.Join(nodes, ",")}
+	for _, name := range []string{"SNAPSHOTS", "READS", "TIMEOUTS"} {
+		env = append(env, name+"="+os.Getenv(name))
+	}
 	for _, name := range nodes {
 		host := goroutines.Host{Name: name, Package: ".", Env: env}
 		// The fast way, in which the runs in testdata were found.
@@ -106,6 +109,18 @@ func TestRaft(t *testing.T) {
 				op.Refuse()
 			}
 		}
+	}
+	applied := map[int]string{}
+	test.Invariant = func(_, line string) error { // all nodes apply the same commands
+		var index int
+		if _, err := fmt.Sscanf(line, "index %d", &index); err != nil {
+			return nil // another line
+		}
+		if other, found := applied[index]; found && other != line {
+			return fmt.Errorf("another node has printed %q", other)
+		}
+		applied[index] = line
+		return nil
 	}
 	var last client
 	test.Recovered = func() error {
