@@ -92,6 +92,13 @@ func TestConcurrentChangesOfAUserAreBothKept(t *testing.T) {
 	s.connect(s.other, ClientOpened{}).expectAmong("ACL GETUSER app", "~first", "~second", "~third")
 }
 
+func TestUserWithAPatternForAllKeysIsShared(t *testing.T) {
+	s := newSentinelShard(t)
+	s.connect(s.primary, ClientOpened{}).expect("ACL SETUSER local on >p %RW~* ~a +ping", "+OK")
+	s.change(s.address(), "ACL SETUSER app on >p %R~* ~a +ping, ACL SETUSER app %W~*", "+OK +OK")
+	s.connect(s.other, ClientOpened{}).expect("AUTH local p, AUTH app p, PING", "+OK +OK +PONG")
+}
+
 func TestOperatorRegainsAccess(t *testing.T) {
 	s := newSentinelShard(t)
 	s.connect(s.primary, ClientOpened{}).expect("CONFIG SET requirepass own timeout 5", "+OK")

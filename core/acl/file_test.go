@@ -7,6 +7,7 @@ func FuzzFile(f *testing.F) {
 	f.Add("user default on nopass ~* &* +@all\r\n\nuser app on >secret %R~a* +get +config|get (~b +set)\n")
 	f.Add("user a #" + secretHash + " +select|0 ( &c )\nuser a\n")
 	f.Add("user a (&b)) (~c)\t +select|0)\t +get)\n")
+	f.Add("user a %R~* ~b %W~* (~c %RW~*)\n")
 	f.Fuzz(func(t *testing.T, text string) {
 		users := NewList(testCommands)
 		before := users.Text()

@@ -96,7 +96,11 @@ func (s *Selector) Channels() string {
 func (s *Selector) describe() string {
 	var rules []string
 	if keys := s.Keys(); keys != "" {
-		rules = append(rules, keys)
+		rules = strings.Split(keys, " ")
+	}
+	// ~* would be read as allkeys, which drops the patterns before it and refuses those after it.
+	if at := slices.Index(rules, "~*"); at >= 0 && len(rules) > 1 {
+		rules[at] = "%RW~*"
 	}
 	if !s.everyChannel {
 		rules = append(rules, "resetchannels")

@@ -155,7 +155,9 @@ func (r *request) run(args [][]byte, v values, server command.Server) (reply []b
 
 // runOnCopy sets the result and the reply of a request, without changing the node.
 func (k *Keeper) runOnCopy(r *request) (err error) {
-	r.result = k.current().clone()
+	if r.result, err = k.current().clone(); err != nil {
+		return err
+	}
 	users := r.result.users
 	r.reply, err = r.run(r.args, r.result, copyServer{k.context.Server, k.access, users})
 	if err != nil {
@@ -168,7 +170,8 @@ func (k *Keeper) runOnCopy(r *request) (err error) {
 	if r.loadsFile() && users.Default().Open() && !k.context.Users.Default().Open() {
 		return errFileOpens
 	}
-	return nil
+	_, err = r.result.clone() // install would disable a user that it cannot recreate
+	return err
 }
 
 func (r *request) loadsFile() bool { return r.spec.Name == "acl|load" }

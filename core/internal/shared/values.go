@@ -23,16 +23,18 @@ type values struct {
 	users    *acl.List
 }
 
-func (v values) clone() values {
+// clone copies the values by way of their text, as another node gets them. It fails if that text
+// does not recreate a user.
+func (v values) clone() (values, error) {
 	copied := *v.settings
 	users := command.NewUsers("")
 	users.EveryChannel = v.users.EveryChannel
 	for _, user := range v.users.Users() {
 		if err := replaceUser(users, user.Name(), rulesOf(user)); err != nil {
-			panic("shared: a user's description is invalid: " + err.Error())
+			return values{}, command.Error("ERR The rules of the user '" + user.Name() + "' cannot be copied to other nodes")
 		}
 	}
-	return values{&copied, users}
+	return values{&copied, users}, nil
 }
 
 // get returns a value as text. That of otherUsers has a line with the name and rules of each.
