@@ -92,6 +92,18 @@ func TestConcurrentChangesOfAUserAreBothKept(t *testing.T) {
 	s.connect(s.other, ClientOpened{}).expectAmong("ACL GETUSER app", "~first", "~second", "~third")
 }
 
+func TestOvertakenChangeDoesNotUndoARevocation(t *testing.T) {
+	for _, revocation := range []string{"ACL DELUSER leaver", "ACL SETUSER leaver -@admin"} {
+		s := newSentinelShard(t)
+		admin, leaver := s.address(), s.address()
+		s.change(admin, "ACL SETUSER leaver on >p +@all", "+OK")
+		leaver.expect("AUTH leaver p", "+OK")
+		admin.expect(revocation, "")
+		s.change(leaver, "ACL SETUSER successor on >p +@all", "-NOPERM")
+		s.address().expect("AUTH successor p", wrongPassword)
+	}
+}
+
 func TestUserWithAPatternForAllKeysIsShared(t *testing.T) {
 	s := newSentinelShard(t)
 	s.connect(s.primary, ClientOpened{}).expect("ACL SETUSER local on >p %RW~* ~a +ping", "+OK")

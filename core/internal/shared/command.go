@@ -20,6 +20,7 @@ import (
 const (
 	errIgnored       command.Error = "ERR This change cannot be made for all nodes while this one has ignore-shared-settings set"
 	errInTransaction command.Error = "ERR A change of the users or settings of all nodes cannot be part of a transaction"
+	errRevoked       command.Error = "NOPERM The user has lost the right to make this change before it could be committed"
 	errFileOpens     command.Error = "ERR The ACL file would remove the default user's password on all nodes. " +
 		"Give that user a password in the file, or first send CONFIG SET requirepass \"\""
 )
@@ -67,9 +68,11 @@ func (k *Keeper) AdmitTransaction(c *clients.Client) error {
 // request is a client's command that changes shared values.
 type request struct {
 	client *clients.Client
-	spec   *command.Spec
-	args   [][]byte
-	names  []string
+	// user is the one as which the client has sent the command.
+	user  *acl.User
+	spec  *command.Spec
+	args  [][]byte
+	names []string
 	// result and reply are those of the latest run on a copy.
 	result values
 	reply  []byte
@@ -87,7 +90,7 @@ func (k *Keeper) Share(ctx *command.Context) bool {
 		k.at.Log(step.LogEvent{Event: step.NotShared, Details: []step.LogField{changed}})
 		return false
 	}
-	r := &request{client: k.clients.Current, spec: ctx.Row, args: clients.CloneArguments(ctx.Args), names: names}
+	r := &request{client: k.clients.Current, user: ctx.Session.User, spec: ctx.Row, args: clients.CloneArguments(ctx.Args), names: names}
 	err := k.runOnCopy(r)
 	if err == nil && ctx.InTransaction { // it has cleared ignore-shared-settings since EXEC
 		err = errInTransaction
@@ -232,11 +235,22 @@ func (k *Keeper) retry(r *request) {
 	if r.client.Closed { // it may have sent a newer command since
 		return
 	}
-	if err := cmp.Or(k.unavailable(), k.runOnCopy(r)); err != nil {
+	if err := cmp.Or(k.authorize(r), k.unavailable(), k.runOnCopy(r)); err != nil {
 		r.done(0, err)
 		return
 	}
 	k.propose(r)
+}
+
+// authorize checks that the client could still send a request. Otherwise a user could undo its own
+// revocation, with a change that the revocation has overtaken.
+func (k *Keeper) authorize(r *request) error {
+	s := &r.client.Session
+	loggedIn := s.User == r.user && s.Admitted(k.context.Users)
+	if !loggedIn || !(&command.Context{Session: s}).Permits(r.spec, r.args) {
+		return errRevoked
+	}
+	return nil
 }
 
 // finish answers a request that is committed and applied.
