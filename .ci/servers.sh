@@ -81,11 +81,12 @@ check_standalone() {
   python=$cache/python-$(cksum <<<"${packages[*]}" | cut -d ' ' -f 1)
   need_conda "$python" "${packages[@]}"
   need_node
+  need_namespaces
   need sidekiq ruby-sidekiq # 6.4.1 in Debian 12
   install_javascript
   go build -o "$scratch/bin/" ./cmd/embernode
   cd internal/libraries
-  EMBERNODE=$scratch/bin/embernode EMBER_PORT=${EMBER_PORT:-$((10000 + $$ % 10000))} EMBER_PYTHON=$python/bin/python \
+  EMBERNODE=$scratch/bin/embernode EMBER_PYTHON=$python/bin/python \
     EMBER_JAVASCRIPT=$scratch/javascript go test -count=1 -timeout 4m -v ./standalone
 }
 

@@ -34,7 +34,7 @@ func serveEmptyPrimary(t *testing.T) string {
 			switch words.Text() {
 			case "NODES":
 				fmt.Fprintf(connection, "$%d\r\n%s\r\n", len(nodes), nodes)
-			case "REPLCONF":
+			case "REPLCONF", "SETINFO":
 				fmt.Fprint(connection, "+OK\r\n")
 			case "SYNC":
 				fmt.Fprintf(connection, "+SLOTS cluster whole 0-16383\r\n$EOF:%s\r\n%s%s", mark, file, mark)

@@ -18,7 +18,7 @@ func TestMoverWaitsForALoadingNode(t *testing.T) {
 	}
 	defer listener.Close()
 	go func() {
-		for _, replies := range [][]string{nil, {"loading:1", "loading:0"}} {
+		for _, replies := range [][]string{nil, {"OK", "loading:1", "loading:0"}} {
 			conn, err := listener.Accept()
 			if err != nil {
 				return
