@@ -31,10 +31,10 @@ class Summary {
       parts.at(-1).append(element("dt", {}, row[1] === name ? "" : row[1]), element("dd", {}, row[2]));
       name = row[1];
     }
-    if (run.meta.story) parts.push(element("pre", {}, run.meta.story));
-    // The story ends with the failure, but lacks its stack, which follows an empty line.
-    const detail = run.meta.story ? run.meta.detail.split("\n\n").slice(1).join("\n\n") : parts.length ? "" : run.meta.detail;
-    if (detail && !run.meta.story?.includes(detail.trim().split("\n")[0])) parts.push(element("pre", {}, detail));
+    const {story, detail} = run.meta;
+    // The failure comes first, because a story that could not be shrunk is long.
+    if (detail && (story || !parts.length)) parts.push(element("pre", {}, detail));
+    if (story) parts.push(element("h2", {}, "The run"), element("pre", {}, story));
     if (!parts.length) parts.push(element("p", {}, `${run.meta.verdict || "running"}: ${plural(run.events, "event")} on ${plural(run.hosts.length, "host")}`));
     if (run.milestones.length) parts.push(element("h2", {}, "What happened"));
     for (const milestone of run.milestones.toSorted((a, b) => a.end - b.end)) {

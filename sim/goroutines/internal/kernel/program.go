@@ -85,7 +85,7 @@ const (
 
 // The kinds of Options.Note.
 const (
-	NoteDelay = "delay"
-	NoteLoss  = "loss"
+	NoteDelay = "goroutine"
+	NoteLoss  = "data lost"
 	NoteDown  = "down"
 )
