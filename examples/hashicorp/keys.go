@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -32,7 +33,7 @@ func (k *keys) Apply(entry *raft.Log) any {
 	k.mutex.Lock()
 	defer k.mutex.Unlock()
 	if k.latest != 0 { // for the test's invariant
-		fmt.Printf("index %d follows %d with %s\n", entry.Index, k.latest, entry.Data)
+		fmt.Fprintf(os.Stdout, "index %d follows %d with %s\n", entry.Index, k.latest, entry.Data)
 	}
 	k.latest = entry.Index
 	if c.Put {

@@ -24,7 +24,7 @@ func lockInBothOrders() {
 		for range time.Tick(100 * time.Millisecond) {
 			a.Lock()
 			b.Lock()
-			b.Unlock()
+			b.Unlock() //nolint:staticcheck // only the order matters
 			a.Unlock()
 		}
 	}()
@@ -32,7 +32,7 @@ func lockInBothOrders() {
 	for range time.Tick(100 * time.Millisecond) {
 		b.RLock()
 		a.Lock()
-		a.Unlock()
+		a.Unlock() //nolint:staticcheck // only the order matters
 		b.RUnlock()
 	}
 }
@@ -80,8 +80,8 @@ func tickForEver() {
 }
 
 func printTwoLeaders() {
-	fmt.Print("lead")
-	fmt.Println("er")
+	fmt.Fprint(os.Stdout, "lead")
+	fmt.Fprintln(os.Stdout, "er")
 	fmt.Fprintln(os.Stderr, "leader")
 	select {}
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -275,7 +276,7 @@ func forgottenVote(_ *testing.T, buggy bool) goroutines.Test {
 	candidate := func() {
 		for range time.Tick(300 * time.Millisecond) {
 			if term := fmt.Sprint(time.Now().Unix() / 2); forward("voter", term) == "yes" {
-				fmt.Println("leads term", term)
+				fmt.Fprintln(os.Stdout, "leads term", term)
 			}
 		}
 	}
@@ -309,10 +310,10 @@ func leaseWithoutFencing(_ *testing.T, buggy bool) goroutines.Test {
 			switch {
 			case words[0] == "acquire" && time.Now().After(expiry):
 				token, expiry = rand.Text()[:6], time.Now().Add(lease)
-				fmt.Println("grants", token)
+				fmt.Fprintln(os.Stdout, "grants", token)
 				return token
 			case words[0] == "write" && (buggy || words[1] == token):
-				fmt.Println("writes", words[1])
+				fmt.Fprintln(os.Stdout, "writes", words[1])
 				return "ok"
 			}
 			return failed
