@@ -80,6 +80,19 @@ func TestChangesThroughThePrimaryPortHoldForAllNodes(t *testing.T) {
 	expectShared(s.other, "100")
 }
 
+func TestNodeRestartsWithTheSharedPassword(t *testing.T) {
+	s := newSentinelShard(t)
+	s.change(s.address(), "CONFIG SET requirepass hunter2", "+OK")
+	for i := range s.nodes {
+		s.cut[i] = true
+	}
+	for i := range s.nodes {
+		s.restartWith(i, ownOptions(t, i))
+		s.run(2 * time.Second)
+		s.connect(i, ClientOpened{}).expect("PING, AUTH hunter2", "-NOAUTH Authentication required. +OK")
+	}
+}
+
 func TestConcurrentChangesOfAUserAreBothKept(t *testing.T) {
 	s := newSentinelShard(t)
 	s.change(s.address(), "ACL SETUSER app", "+OK")

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"slices"
 	"strconv"
 	"time"
 
@@ -64,6 +65,12 @@ func (n *Node) install(state *topology.State) {
 		}
 		level := step.LogField{Name: "format_level", Value: strconv.Itoa(int(state.Format()))}
 		n.at.Log(step.LogEvent{Event: step.UpgradeComplete, Details: []step.LogField{level}})
+	}
+	// Raft does not record which entries are committed. Without a record, a node would restart with
+	// earlier users and passwords, and keep them until it reaches a majority.
+	sharedChanged := state.Cluster == before.Cluster && !slices.Equal(state.Shared(), before.Shared())
+	if sharedChanged && n.log.err == nil {
+		n.WriteRecord()
 	}
 	n.host.Installed(before)
 	if n.gossip != nil {
