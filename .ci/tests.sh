@@ -129,6 +129,7 @@ check_served() {
 }
 
 # check_toolchain tests sim/goroutines with the newer of the two releases of Go that it patches.
+# The suite of buggy programs runs only in the section test.
 check_toolchain() {
-  GOTOOLCHAIN=$newer_go go test -count=1 -vet=off -timeout 15m ./sim/goroutines/...
+  GOTOOLCHAIN=$newer_go go test -count=1 -vet=off -timeout 15m $(go list ./sim/goroutines/... | grep -v /internal/suite)
 }
