@@ -158,7 +158,8 @@ func (r *request) run(args [][]byte, v values, server command.Server) (reply []b
 
 // runOnCopy sets the result and the reply of a request, without changing the node.
 func (k *Keeper) runOnCopy(r *request) (err error) {
-	if r.result, err = k.current().clone(); err != nil {
+	r.result, err = k.current().clone()
+	if err != nil {
 		return err
 	}
 	users := r.result.users
