@@ -100,6 +100,15 @@ func (m *Machine) claims(slot slotset.Slot, key []byte) bool {
 	return a != nil && m.claimsKeys() && (a.members[wholeSlot] || a.members[prefixOf(key).member()])
 }
 
+// forgetAdopted is called when a purge deletes a key. Below format level 6 that can be an adopted
+// one. The source serves it from then on, so a claim after the upgrade would delete the only copy.
+func (m *Machine) forgetAdopted(slot slotset.Slot, key []byte) {
+	if a := m.adoptionOf(slot); a != nil && !m.claimsKeys() {
+		delete(a.members, prefixOf(key).member())
+		delete(a.members, wholeSlot)
+	}
+}
+
 // defersPurge reports whether a purge must wait for the end of the slot's migration, because this
 // node has returned keys that it would otherwise claim.
 func (m *Machine) defersPurge(slot slotset.Slot) bool {
