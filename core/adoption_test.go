@@ -172,3 +172,18 @@ func TestDumpOfASourceKeepsItsSuspects(t *testing.T) {
 	g.pass(10)
 	g.expectAsking(2, "GET a", "$-1\r\n")
 }
+
+// Each step of the migration machine reconciles the lists. Allocations stand in for its time.
+func TestReconcilingListsIsLinearInTheOpenSlots(t *testing.T) {
+	const openSlots = 40
+	g := newUnreplicatedGroup(t, withoutLog)
+	for slot := range openSlots {
+		g.must(0, fmt.Sprintf("CLUSTER SETSLOT %d MIGRATING %s", slot, nodeName(2)), replyOK)
+		g.expectAsking(2, "SET "+slotKey(slot)+" new", replyOK)
+	}
+	target := g.nodes[2].node
+	allocations := testing.AllocsPerRun(1, target.migration.ReconcileStaged)
+	if lists := len(target.space.StagedNames()); lists != openSlots || allocations > 10*openSlots {
+		t.Errorf("%v allocations for %d lists", allocations, lists)
+	}
+}

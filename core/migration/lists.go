@@ -3,9 +3,11 @@ package migration
 import (
 	"fmt"
 	"iter"
+	"strconv"
 	"strings"
 
 	"github.com/ember-cluster/ember/core/keyspace"
+	slotset "github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 )
 
@@ -23,6 +25,19 @@ func listName(prefix string, openSlot topology.OpenSlot) []byte {
 // isList reports whether a staged value is a list.
 func isList(name string) bool {
 	return strings.HasPrefix(name, suspectsPrefix) || strings.HasPrefix(name, adoptedPrefix)
+}
+
+// needsList reports whether a list belongs to this node's end of a slot that is still open. It
+// takes the slot from the name, because thousands of slots may be open, each with a list.
+func (m *Machine) needsList(name string) bool {
+	prefix, source := adoptedPrefix, strings.HasPrefix(name, suspectsPrefix)
+	if source {
+		prefix = suspectsPrefix
+	}
+	number, _, _ := strings.Cut(name[len(prefix):], "-")
+	slot, err := strconv.ParseUint(number, 10, 16)
+	openSlot, open := m.state.OpenSlotOf(slotset.Slot(slot))
+	return err == nil && open && m.isOpen(openSlot, source) && string(listName(prefix, openSlot)) == name
 }
 
 // readList returns the members of a list, or nil if it does not exist.

@@ -78,13 +78,10 @@ func (m *Machine) ReconcileStaged() {
 }
 
 func (m *Machine) needsStaged(name string) bool {
+	if isList(name) {
+		return m.needsList(name)
+	}
 	imported := func(i *incoming) bool { return string(i.staged.name) == name && !i.failed && !i.hasPages }
 	arriving := func(a *arrival) bool { return string(a.staged.name) == name && !a.ended }
-	lists := func(o topology.OpenSlot) bool {
-		suspects := m.isOpen(o, true) && string(listName(suspectsPrefix, o)) == name
-		adopted := m.isOpen(o, false) && string(listName(adoptedPrefix, o)) == name
-		return suspects || adopted
-	}
-	return slices.ContainsFunc(m.imports, imported) || slices.ContainsFunc(m.arrivals, arriving) ||
-		slices.ContainsFunc(m.state.OpenSlots(), lists)
+	return slices.ContainsFunc(m.imports, imported) || slices.ContainsFunc(m.arrivals, arriving)
 }
