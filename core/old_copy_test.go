@@ -138,11 +138,7 @@ func TestWritesDriveAFullSync(t *testing.T) {
 // Another program has taken so much of a replica's disk that no rewrite fits beside its log.
 func TestReplicaWithoutRoomForARewriteGetsANewLog(t *testing.T) {
 	for free, wantsNewLog := range map[int64]bool{40 << 10: true, 1 << 20: false} {
-		g := newReplicatedGroup(t, everySecondSync)
-		for range 10 {
-			g.must(0, "FLUSHALL", replyOK)
-			g.write(0, 50, 1000)
-		}
+		g := newGroupWithLargeLogs(t, everySecondSync, 1)
 		replica := g.nodes[1]
 		records := uint64(len(replica.data))
 		replica.step(&DiskMeasured{Free: free, Total: 1 << 20, WasReached: true})
@@ -158,6 +154,72 @@ func TestReplicaWithoutRoomForARewriteGetsANewLog(t *testing.T) {
 		if replica.node.DiskReserveReached() {
 			t.Errorf("with %d bytes free, the replica stays at its reserve", free)
 		}
+	}
+}
+
+// newGroupWithLargeLogs returns a replicated shard whose logs are ten times the size of its keys.
+func newGroupWithLargeLogs(t *testing.T, optionsOfEach func() Options, replicas int) *testGroup {
+	g := newReplicatedGroup(t, optionsOfEach)
+	if replicas == 2 {
+		g.must(2, "CLUSTER REPLICATE "+nodeName(0), replyOK)
+		g.awaitInSync(3)
+	}
+	for range 10 {
+		g.must(0, "FLUSHALL", replyOK)
+		g.write(0, 50, 1000)
+	}
+	return g
+}
+
+func TestReplicasThatWaitedForTheSameEventAskInTurn(t *testing.T) {
+	g := newGroupWithLargeLogs(t, everySecondSync, 2)
+	setMinimum := func(members string) {
+		for node := range g.nodes {
+			g.must(node, "CONFIG SET min-in-sync "+members, replyOK)
+		}
+	}
+	setMinimum("3")
+	for _, replica := range g.nodes[1:] {
+		replica.step(&DiskMeasured{Free: 40 << 10, Total: 1 << 20, WasReached: true})
+	}
+	g.pass(25)
+	setMinimum("2")
+	g.within(15*time.Second, "a replica leaves the in-sync set", func() bool { return len(g.ownShard(0).InSync) < 3 })
+	if inSync := len(g.ownShard(0).InSync); inSync != 2 {
+		t.Errorf("%d members are in sync, under min-in-sync 2", inSync)
+	}
+}
+
+// The replica has no room for such a file.
+func TestRequestedFullSyncSavesNothing(t *testing.T) {
+	saves := 0
+	g := newGroupWithLargeLogs(t, func() Options {
+		options := everySecondSync()
+		options.SaveDiscarded = func() { saves++ }
+		return options
+	}, 1)
+	for _, node := range []int{2, 0} { // the shard's new epoch has no entry
+		if got := g.do(node, "CLUSTER BUMPEPOCH"); !strings.HasPrefix(got, "+BUMPED") {
+			t.Fatalf("node %d: CLUSTER BUMPEPOCH: %q", node, got)
+		}
+	}
+	replica := g.nodes[1]
+	replica.step(&DiskMeasured{Free: 40 << 10, Total: 1 << 20, WasReached: true})
+	g.pass(15)
+	if saves > 0 || replica.dataReleased == 0 {
+		t.Errorf("the replica has tried %d saves, and released the records before %d", saves, replica.dataReleased)
+	}
+}
+
+func TestReplicaWithoutKeysAsksForOneFullSync(t *testing.T) {
+	g := newGroupWithLargeLogs(t, everySecondSync, 1)
+	g.must(0, "FLUSHALL", replyOK)
+	counts, replica := &g.nodes[0].node.Counters().Replication, g.nodes[1]
+	before := counts.FullSyncs
+	replica.step(&DiskMeasured{Free: 10 << 10, Total: 1 << 20, WasReached: true})
+	g.pass(30)
+	if got := counts.FullSyncs - before; got != 1 || replica.dataReleased == 0 {
+		t.Errorf("after %d full syncs, the records before %d are released", got, replica.dataReleased)
 	}
 }
 

@@ -55,7 +55,8 @@ func (m *Machine) sendCovered(f *follower) {
 
 // mayDiscard reports whether the replica may erase its data for the full sync with this number.
 func (m *Machine) mayDiscard(syncID uint64) bool {
-	primaryHasData := m.applied.Epoch == m.shard.Epoch || m.replica.covered == syncID
+	// A replica asks only once its log has matched, and then has no room to save its data.
+	primaryHasData := m.applied.Epoch == m.shard.Epoch || m.replica.covered == syncID || m.replica.asksForFullSync
 	if m.incomplete || primaryHasData {
 		return true
 	}
@@ -66,36 +67,47 @@ func (m *Machine) mayDiscard(syncID uint64) bool {
 // a part of some full sync, so it removes the replica from the in-sync set and sends it all data.
 const unknownFullSync = math.MaxUint64
 
-// askLeases is how long a replica wants a full sync before it asks, for each place that it has
-// among the replicas. Those that begin to want one together thus take turns.
+// askLeases is how long a replica waits before it asks for a full sync, for each place that it has
+// among the replicas. The wait begins once it both wants one and may ask, so that replicas that
+// have waited for the same event take turns too.
 const askLeases = 10
 
 // AskForFullSync makes a replica ask for a full sync, which it has wanted for the given time. It
-// reports whether it has asked. It does not while the shard needs it to accept writes, or while
-// another live replica is out of sync. The primary begins the full sync as it does any other, so R7
-// holds.
+// reports whether it has asked. The primary begins the full sync as it does any other, so R7 holds.
 func (m *Machine) AskForFullSync(wanted time.Duration) bool {
-	r := &m.replica
-	if !m.Hears() || m.incomplete || r.asksForFullSync {
-		return false
-	}
-	if m.inSync() && len(m.shard.InSync) <= max(m.options.Minimum, m.required) {
+	if !m.mayAskForFullSync() {
+		m.askBlockedAt = m.now
 		return false
 	}
 	delay := askLeases * m.options.Lease
 	for _, id := range m.shard.Members {
-		if _, inSync := m.shard.InSyncReplica(id); m.inSync() && !inSync && !m.hasFailed(id) {
-			return false
-		}
 		if id != m.shard.Primary && id.Compare(m.start.Self) < 0 {
 			delay += askLeases * m.options.Lease
 		}
 	}
-	if wanted < delay {
+	if min(wanted, m.now-m.askBlockedAt) < delay {
 		return false
 	}
-	r.asksForFullSync = true
-	r.ackDue = true
+	m.replica.asksForFullSync = true
+	m.replica.ackDue = true
 	m.moves++ // the primary forgets an earlier full sync
 	return true
+}
+
+// mayAskForFullSync reports whether the node follows its primary, and the shard can spare it. It
+// cannot while it needs the node to accept writes, or while another live replica is out of sync.
+func (m *Machine) mayAskForFullSync() bool {
+	follows := m.Hears() && m.replica.matched && !m.incomplete
+	if !follows || m.replica.asksForFullSync {
+		return false
+	}
+	if !m.inSync() {
+		return true
+	}
+	for _, id := range m.shard.Members {
+		if _, inSync := m.shard.InSyncReplica(id); !inSync && !m.hasFailed(id) {
+			return false
+		}
+	}
+	return len(m.shard.InSync) > max(m.options.Minimum, m.required)
 }

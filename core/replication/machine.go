@@ -146,6 +146,8 @@ type Machine struct {
 	// moves counts this boot's changes of shard and requests for a full sync. Each discards the
 	// data, so the primary must forget its progress for this node.
 	moves uint64
+	// askBlockedAt is when AskForFullSync last found that the node may not ask.
+	askBlockedAt time.Duration
 	// primary is the primary's state, or nil if the node is a replica.
 	primary *primaryState
 	// replica is meaningful only while primary is nil.

@@ -40,6 +40,7 @@ func (h replicationHost) Load(p replication.Page) {
 	if p.First {
 		s.logKeys(step.FullSyncLoading, "keys_discarded")
 		s.Discards.attempt = discardAttempt{}
+		s.Rewriter.reserve.fullSyncBegun = true
 		keepsOldCopy := s.oldCopy.keep()
 		if !keepsOldCopy {
 			s.Rewriter.machine.Abandon()
@@ -58,7 +59,8 @@ func (h replicationHost) Load(p replication.Page) {
 		// A rewrite of no keys ends at once. It closes an open gap, after which a restart would
 		// ignore all records, and it releases what an earlier full sync or shard has left.
 		size, _ := s.Rewriter.machine.Size()
-		if s.integrity.rewritesGap() || (!keepsOldCopy && s.log.IsOpen() && size > s.settings.RewriteMinSize) {
+		tooLarge := size > s.settings.RewriteMinSize || s.Rewriter.reserve.reached
+		if s.integrity.rewritesGap() || (!keepsOldCopy && s.log.IsOpen() && tooLarge) {
 			s.Rewriter.begin(s.held)
 		}
 	}

@@ -40,7 +40,6 @@ func (o *oldCopy) keep() bool {
 		return false
 	}
 	s.marks.Hit(marks.OldCopyKept)
-	s.Rewriter.reserve.fullSyncBegun = true
 	o.shard = s.machine.Shard().ID
 	s.Rewriter.began = s.at.Now
 	s.Rewriter.provisional = false
@@ -103,7 +102,10 @@ func (o *oldCopy) replaceIfStuck() {
 	}
 	// Without the voters, the primary could not remove this replica, and writes would wait.
 	works := !s.integrity.failed() && !s.Failovers.leaving && s.Failovers.HasQuorum()
-	if works && s.machine.AskForFullSync(s.at.Now-r.reachedAt) {
+	if !works {
+		r.stuckSince = s.at.Now
+	}
+	if s.machine.AskForFullSync(s.at.Now - r.stuckSince) {
 		s.at.Log(step.LogEvent{Event: step.FullSyncRequested})
 	}
 }

@@ -40,8 +40,9 @@ type reserve struct {
 	// reached is set while only deletions are accepted. rewriteOwed is set from then until a
 	// rewrite begins.
 	reached, rewriteOwed bool
-	// reachedAt is when reached was last set. fullSyncBegun is set if a full sync has begun since.
-	reachedAt     time.Duration
+	// stuckSince is when reached was last set, or when the node was last unfit to ask for a full
+	// sync. fullSyncBegun is set if a full sync has begun since reached was set.
+	stuckSince    time.Duration
 	fullSyncBegun bool
 	// awaitsRewrite is set while space is short, and a rewrite is about to free some.
 	awaitsRewrite bool
@@ -154,7 +155,7 @@ func (r *reserve) update(log logSizes) (changed bool) {
 	if r.reached {
 		event = step.DiskReserveReached
 		r.rewriteOwed = true
-		r.reachedAt = r.data.at.Now
+		r.stuckSince = r.data.at.Now
 		r.fullSyncBegun = false
 	}
 	r.log(event, free, wanted)
