@@ -139,10 +139,11 @@ func testCompose(t *testing.T, file, want string) string {
 func TestDeployHAProxy(t *testing.T) {
 	longtest.External(t, "haproxy")
 	t.Parallel()
-	d := &deployment{t: t, password: "PASSWORD"}
+	d := &deployment{t: t}
 	c := container{
-		args: strings.Fields("--standalone --dir /data --http-address :9121 --seed-peers a:6379,b:6379,c:6379 --primary-port 6380"),
-		env:  []string{"EMBER_REQUIREPASS=" + d.password, "EMBER_CLUSTER_SECRET=" + strings.Repeat("0123456789abcdef", 4)},
+		args: strings.Fields("--standalone --dir /data --http-address :9121 --seed-peers a:6379,b:6379,c:6379 --primary-port 6380 " +
+			"--protected-mode no"),
+		env: []string{"EMBER_CLUSTER_SECRET=" + strings.Repeat("0123456789abcdef", 4)},
 	}
 	for _, name := range []string{"a", "b", "c"} {
 		d.add(name, func(string) container { return c })
@@ -151,7 +152,7 @@ func TestDeployHAProxy(t *testing.T) {
 	d.awaitStatus()
 	address := startHAProxy(t, d.pods)
 	connect := func() *redis.Client {
-		client := redis.NewClient(&redis.Options{Addr: address, Password: d.password, MaxRetries: -1})
+		client := redis.NewClient(&redis.Options{Addr: address, MaxRetries: -1})
 		t.Cleanup(func() { client.Close() })
 		return client
 	}
@@ -159,6 +160,11 @@ func TestDeployHAProxy(t *testing.T) {
 		return !slices.ContainsFunc(d.pods, func(*pod) bool { return connect().Incr(t.Context(), "count").Err() != nil })
 	}
 	await(t, "each node leads to the primary", allWrite)
+
+	// From now on the health checks get NOPERM.
+	if err := connect().Do(t.Context(), "ACL", "SETUSER", "default", "-ping").Err(); err != nil {
+		t.Fatal(err)
+	}
 
 	const workers = 12
 	ended := make(chan error, workers)
