@@ -50,6 +50,19 @@ func InputEnded(connection syscall.Conn) (ended bool) {
 	return ended || err != nil
 }
 
+// HasUnread reports whether a connection has at least that many unread bytes.
+func HasUnread(connection syscall.Conn, bytes int) (has bool) {
+	raw, err := connection.SyscallConn()
+	if err != nil {
+		return false
+	}
+	_ = raw.Control(func(fd uintptr) { // a closed connection has none
+		n, _, err := syscall.Recvfrom(int(fd), make([]byte, bytes), syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
+		has = err == nil && n == bytes
+	})
+	return has
+}
+
 // writeSocket writes as much as the socket accepts without blocking.
 func writeSocket(fd uintptr, p []byte) (int, socketState) {
 	for {

@@ -24,3 +24,6 @@ func SocketPair() (inner *net.UnixConn, outer int, err error) { return nil, 0, e
 
 // SocketOf always fails on Windows.
 func SocketOf(*net.TCPConn) (socket int, err error) { return 0, errors.ErrUnsupported }
+
+// HasUnread reports false, because a node does not run on Windows.
+func HasUnread(syscall.Conn, int) bool { return false }

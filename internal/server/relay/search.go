@@ -18,6 +18,9 @@ const (
 	// promptTime is how long the primary may take to accept a client that does not count as
 	// delayed.
 	promptTime = time.Second
+	// mostUnread is a size of input that leaves room in a socket's receive buffer. Behind more, the
+	// end of the input may still be waiting in the client's kernel.
+	mostUnread = 32 << 10
 )
 
 // way is the way to a primary that serves.
@@ -26,6 +29,8 @@ type way struct {
 	channel *channel
 	// delayed is set unless the first attempt has succeeded promptly.
 	delayed bool
+	// slow is set if the search has taken longer than promptTime, or the node may have been frozen.
+	slow bool
 }
 
 func (w way) close() {
@@ -43,6 +48,7 @@ func (r *Relay) search(from clientio.Origin, timeout time.Duration) (found way, 
 	for expired := false; !expired && !r.isDismissed(); found.delayed = true {
 		now := r.current()
 		if now.route.Self {
+			found.slow = time.Since(began) > promptTime
 			return found, true
 		}
 		var attempt way
@@ -57,7 +63,8 @@ func (r *Relay) search(from clientio.Origin, timeout time.Duration) (found way, 
 			// If this node was frozen, it has lost its link, and its clients have waited in the
 			// kernel.
 			wasCutOff := began.Sub(r.current().cutOffAt) < promptTime
-			attempt.delayed = found.delayed || wasCutOff || time.Since(began) > promptTime
+			attempt.slow = wasCutOff || time.Since(began) > promptTime
+			attempt.delayed = found.delayed || attempt.slow
 			return attempt, true
 		case <-refused:
 			if link.hasFailed() {
@@ -91,7 +98,9 @@ func (r *Relay) connect(connection Conn, from clientio.Origin, session []byte) u
 	}
 	// A client that has closed during its wait may have sent a newer command on another connection
 	// since. One that has not waited may only have closed its sending side.
-	if (found.delayed || session != nil) && inputEnded(connection) {
+	hasClosed := (found.delayed || session != nil) && inputEnded(connection)
+	mayHaveClosed := found.slow && session == nil && clientio.HasUnread(socketOf(connection), mostUnread)
+	if hasClosed || mayHaveClosed {
 		found.close()
 		refuse(connection, "")
 		return nil
@@ -109,11 +118,13 @@ func (r *Relay) connect(connection Conn, from clientio.Origin, session []byte) u
 }
 
 // inputEnded reports whether a client has closed its connection, or at least its sending side.
-func inputEnded(connection net.Conn) bool {
+func inputEnded(connection net.Conn) bool { return clientio.InputEnded(socketOf(connection)) }
+
+func socketOf(connection net.Conn) *net.TCPConn {
 	if wrapper, encrypted := connection.(interface{ NetConn() net.Conn }); encrypted {
 		connection = wrapper.NetConn()
 	}
-	return clientio.InputEnded(connection.(*net.TCPConn))
+	return connection.(*net.TCPConn)
 }
 
 // Probe starts to check whether a new client would reach a primary, until the relay is dismissed.

@@ -19,7 +19,7 @@ func TestClientThatHasGivenUpIsDropped(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer listener.Close()
-	for _, givesUp := range []bool{false, true} {
+	for _, behavior := range []string{"waits", "closes", "fills the socket"} {
 		client, err := net.Dial("tcp", listener.Addr().String())
 		if err != nil {
 			t.Fatal(err)
@@ -44,15 +44,22 @@ func TestClientThatHasGivenUpIsDropped(t *testing.T) {
 		if _, err := io.WriteString(client, "SET a 1\r\n"); err != nil {
 			t.Fatal(err)
 		}
-		if givesUp {
+		switch behavior {
+		case "closes":
 			client.Close()
 			for poll := time.Tick(time.Millisecond); !inputEnded(accepted); {
 				<-poll
 			}
+		case "fills the socket": // and gives up, which the node cannot see
+			_ = client.SetWriteDeadline(time.Now().Add(promptTime + time.Millisecond))
+			for err == nil {
+				_, err = client.Write(make([]byte, 1<<20))
+			}
+			client.Close()
 		}
 		r.SetRoute(Route{Self: true})
-		if <-served; adopted == givesUp {
-			t.Errorf("the client has given up: %t; it reaches the primary: %t", givesUp, adopted)
+		if <-served; adopted != (behavior == "waits") {
+			t.Errorf("a client that %s reaches the primary: %t", behavior, adopted)
 		}
 		r.Close(0)
 	}
