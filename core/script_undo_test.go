@@ -78,7 +78,8 @@ func TestUndoDeletesAKeyThatTheScriptCreatedAtTheTarget(t *testing.T) {
 func TestScriptWritesNoLargeKeyInAnOpenSlot(t *testing.T) {
 	g := newGroupWithOpenQueue(t)
 	g.must(0, "RPUSH a "+strings.Repeat("x", 1<<20), ":2\r\n")
-	for _, commands := range []string{eval(popJob, "1", "a"), request("MULTI") + request("LPOP", "a") + eval("return 1") + request("EXEC")} {
+	transaction := request("MULTI") + request("LPOP", "a") + eval("return 1") + request("EXEC")
+	for _, commands := range []string{eval(popJob, "1", "a"), transaction} {
 		g.nodes[0].send(scriptClient, commands)
 		if got := g.scriptOutcome(0); !strings.Contains(got, "-TRYAGAIN") || !strings.Contains(got, "more than 1 MiB") {
 			t.Errorf("the client got %q", got)

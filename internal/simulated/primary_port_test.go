@@ -21,7 +21,8 @@ const primaryPort = ":7001"
 // last has the net driver, and the others epoll.
 func standaloneHosts(pkg string) (*cluster, []goroutines.Host) {
 	c := newCluster("node", 1, 2, map[string]string{
-		"standalone": "yes", "primary-port": primaryPort[1:], "appendfsync": "always", "cluster-secret": "a-secret-that-only-this-test-uses",
+		"standalone": "yes", "primary-port": primaryPort[1:], "appendfsync": "always",
+		"cluster-secret": "a-secret-that-only-this-test-uses",
 	})
 	hosts := c.commandHosts(pkg)
 	hosts[2].Args = append(hosts[2].Args, "--loop", "net")

@@ -22,7 +22,7 @@ import (
 type devCommand struct {
 	Nodes      int               `name:"nodes" default:"3" placeholder:"COUNT" help:"Total number of nodes, including replicas."`
 	Replicas   int               `name:"replicas" default:"0" placeholder:"COUNT" help:"Replicas per primary. The slots are divided equally among the primaries."`
-	Standalone bool              `name:"standalone" help:"Run one primary whose replicas are all other nodes, for clients without cluster support. Each node's port + 100 leads to the primary."`
+	Standalone bool              `name:"standalone" help:"Run one shard, for clients without cluster support. Primary ports: port + 100."`
 	Port       config.PortNumber `name:"port" default:"7000" placeholder:"PORT" help:"Client port of the first node. The other nodes use the following ports."`
 	Dir        string            `name:"dir" placeholder:"PATH" help:"Directory for the nodes' data. If it contains dump.rdb or an AOF, a new cluster loads those keys. Default: a temporary directory, removed on exit."`
 	Settings   []string          `kong:"-"` // passed to every node

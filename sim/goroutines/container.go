@@ -76,7 +76,9 @@ func runInContainer(engine, binary string, environment []string) error {
 	if err := copyZones(root); err != nil {
 		return err
 	}
-	args := []string{"run", "--rm", "--init", "--pull=never", "--network=none", "--tmpfs=/tmp:exec,mode=1777", "--workdir=" + packageDirectory}
+	args := []string{
+		"run", "--rm", "--init", "--pull=never", "--network=none", "--tmpfs=/tmp:exec,mode=1777", "--workdir=" + packageDirectory,
+	}
 	if strings.Contains(filepath.Base(engine), "podman") {
 		args = append(args, "--userns=keep-id")
 	}

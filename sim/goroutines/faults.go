@@ -46,7 +46,9 @@ func DefaultFaults() sim.FaultMix {
 		sim.PointClass(kernel.PointPreempt, pointTerminate),
 		aimed(sim.FaultCrash),
 		aimed(sim.FaultKill),
-		sim.FaultClass{Kind: sim.FaultDiskSlow, Stream: "pace", On: third, Every: 8 * s, Shortest: 10 * s, Longest: 20 * s, Least: 3, Most: 20},
+		sim.FaultClass{
+			Kind: sim.FaultDiskSlow, Stream: "pace", On: third, Every: 8 * s, Shortest: 10 * s, Longest: 20 * s, Least: 3, Most: 20,
+		},
 		sim.FaultClass{
 			Kind: sim.FaultPoint, Stream: "slow", Points: []string{kernel.PointSlow},
 			On: half, Every: 3 * s, Shortest: 2 * s, Longest: 10 * s, Least: always / 10, Most: always,

@@ -153,7 +153,8 @@ func TestReports(t *testing.T) {
 		{"asleep", "", `all goroutines of a are asleep.*\[chan receive\]\s+goroutines_test.waitForNobody`},
 		{"goroutines", "", `goroutine leak.*a has 4 goroutines.* and 2 more \[chan receive\].*started by goroutines_test.leakFiles`},
 		{"descriptors", "", `descriptor leak.*3 of them refer to /leaked`},
-		{"killed", "", `the fault strikes during os.WriteFile in ` + here + `.*panic: empty.*kill name=write amount=N: the process is killed`},
+		{"killed", "", `the fault strikes during os.WriteFile in ` + here +
+			`.*panic: empty.*kill name=write amount=N: the process is killed`},
 		{"power", "", `has destroyed 8 unsynced bytes of /f, from offset 0: "precious". The file has 0 bytes instead of 8.*panic: empty`},
 		{"gives-up", "", `2 runs passed`},
 		{"nil", "", `crashed: goroutines_test.ignoreFullDisk.*nil pointer`},
@@ -165,7 +166,8 @@ func TestReports(t *testing.T) {
 	} {
 		for _, isolated := range []string{"", "isolated"} {
 			t.Run(c.subject+"/"+cmp.Or(isolated, "shared"), func(t *testing.T) {
-				_, output := rerun("TestReported", "SUBJECT="+c.subject, "ISOLATED="+isolated, "SIM_SHRINK_FOR=1ns", cmp.Or(c.variable, "NONE="))
+				_, output := rerun("TestReported", "SUBJECT="+c.subject, "ISOLATED="+isolated, "SIM_SHRINK_FOR=1ns",
+					cmp.Or(c.variable, "NONE="))
 				if !regexp.MustCompile("(?s)" + c.want).MatchString(output) {
 					t.Errorf("want a match of %s\n%s", c.want, output)
 				}

@@ -115,7 +115,9 @@ func omitPerformedInputs(script *sim.Script, world *sim.World) {
 	requests := view.Requests(world)
 	script.Plan.Inputs = slices.DeleteFunc(script.Plan.Inputs, func(in sim.Input) bool {
 		words := strings.TrimSpace(strings.Join(in.Args, " "))
-		return slices.ContainsFunc(requests, func(r view.Request) bool { return r.Host == in.Host && r.Call >= in.At && r.Request == words })
+		return slices.ContainsFunc(requests, func(r view.Request) bool {
+			return r.Host == in.Host && r.Call >= in.At && r.Request == words
+		})
 	})
 }
 

@@ -119,7 +119,8 @@ func (s *Snapshot) Cycle() string {
 		visited[g] = true
 		for _, held := range s.blockers(g) {
 			waiters = append(waiters, g)
-			steps = append(steps, fmt.Sprintf("  %s waits at %s\n    for %s\n", goroutineName(g.id), callSite(g.stack), s.describeLock(held)))
+			step := fmt.Sprintf("  %s waits at %s\n    for %s\n", goroutineName(g.id), callSite(g.stack), s.describeLock(held))
+			steps = append(steps, step)
 			if cycle := search(s.find(held.holder)); cycle != "" {
 				return cycle
 			}
