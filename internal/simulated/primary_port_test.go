@@ -70,11 +70,11 @@ func (w *sessionWorkload) test(hosts []goroutines.Host) goroutines.Test {
 func (w *sessionWorkload) draw(r *random.Stream, n int) []string {
 	node, key := w.cluster.names[r.IntN(len(w.cluster.names))], r.IntN(len(counters))
 	switch choice := r.IntN(100); {
-	case choice == 0:
+	case choice < 3:
 		return []string{"admin", node, "CLUSTER", "FAILOVER"}
-	case choice < 5:
+	case choice < 7:
 		return []string{"half-close", node, "INCR", counters[key]}
-	case choice < 20:
+	case choice < 25:
 		return []string{"check", node}
 	case choice < 40:
 		return []string{"multi", node, "INCR", counters[key]}
@@ -246,5 +246,5 @@ func TestSimulatedRelayUpgrade(t *testing.T) {
 		hosts[i].Upgrade = command
 	}
 	w := &sessionWorkload{workload: newWorkload(c), t: t, oldNodes: true}
-	simulate(t, w.test(hosts), 4, markWritten, markMoved)
+	simulate(t, w.test(hosts), 6, markWritten, markMoved)
 }
