@@ -6,6 +6,7 @@ import (
 	"net"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -117,7 +118,9 @@ func (c *sessionClient) perform(way, node string, command ...string) error {
 	default:
 		err = c.record(command, c.conn.Call)
 	}
-	if reply, replied := errors.AsType[respclient.ErrorReply](err); replied && !c.oldNodes {
+	reply, replied := errors.AsType[respclient.ErrorReply](err)
+	diskFailed := strings.Contains(string(reply), "MISCONF") // a single server says so too
+	if replied && !diskFailed && !c.oldNodes {
 		c.t.Errorf("the primary port has replied %q, which clients of a single server do not expect", reply)
 	}
 	if err != nil || way == "half-close" {
@@ -230,12 +233,12 @@ func (w *sessionWorkload) recovered() error {
 	return nil
 }
 
-// A client of the primary port keeps its state or is closed. It gets no error reply, and each of
-// its commands takes effect at most once.
+// A client of the primary port keeps its state or is closed. It gets no error reply unless a disk
+// fails, and each of its commands takes effect at most once.
 func TestSimulatedPrimaryPort(t *testing.T) {
 	c, hosts := standaloneHosts(command)
 	w := &sessionWorkload{workload: newWorkload(c), t: t}
-	simulate(t, w.test(hosts), 6, markWritten, markUnknown, markMoved, markHalfClosed)
+	simulate(t, w.test(hosts), 16, markWritten, markUnknown, markMoved, markHalfClosed)
 }
 
 // The relay of the last release works with this one, on the client's node and on the primary.
