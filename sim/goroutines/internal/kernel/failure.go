@@ -82,26 +82,6 @@ func framesOf(stack []uintptr) (all []runtime.Frame) {
 	return all
 }
 
-var hiddenFrames = []string{
-	"kernel.", "runtime.", "syscall.Syscall", "syscall.RawSyscall", "unix.SyscallNoError", "unix.RawSyscallNoError",
-}
-
-// programFrames returns a stack without the frames of the simulator, the runtime and the entry
-// points of system calls. It is empty for the world's goroutine.
-func programFrames(stack []runtime.Frame) (all []runtime.Frame) {
-	for _, frame := range stack {
-		name := path.Base(frame.Function)
-		if name == "sim.(*World).step" {
-			return nil
-		}
-		hidden := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
-		if !slices.ContainsFunc(hiddenFrames, hidden) {
-			all = append(all, frame)
-		}
-	}
-	return all
-}
-
 // culprit returns the name of the program's innermost function, such as "unix.EpollCreate1". It
 // skips a logger's Panic and what that calls, or all such panics would look like the same failure.
 func culprit(stack []runtime.Frame) string {
