@@ -85,7 +85,7 @@ func TestScanSpansAHandover(t *testing.T) {
 	for _, scan := range []string{"SCAN", "HSCAN h", "SSCAN s", "ZSCAN z"} {
 		seen, cursor := map[string]int{}, "0"
 		next := func() {
-			words := strings.Fields(s.address().ask(scan + " " + cursor + " COUNT 1 MATCH k*"))
+			words := strings.Fields(s.address().ask(scan + " " + cursor + " COUNT 20 MATCH k*"))
 			cursor = words[0]
 			if _, err := strconv.ParseUint(cursor, 10, 53); err != nil {
 				t.Fatalf("%s: %q", scan, words)
