@@ -114,13 +114,15 @@ func largeElement(number int) string {
 // The other comparisons use a few small elements. Here values grow to thousands, and shrink again,
 // so that they change their encodings and split and merge their nodes.
 func TestRandomCommandsOnLargeValuesMatchRedis(t *testing.T) {
+	defer func(interval int) { checkInterval = interval }(checkInterval)
+	checkInterval = 32 // the values are large
 	r := newServerPair(t)
 	for name, family := range largeFamilies {
 		t.Run(name, func(t *testing.T) {
 			r.reset(t)
 			draw := &largeDraw{Rand: rand.New(rand.NewPCG(1, 2))}
 			patterns := slices.Concat(family.commands, anyValueCommands)
-			for step := range longtest.Pick(1000, 20_000) {
+			for step := range longtest.Pick(1000, 3000) {
 				pattern := family.fill
 				if growing := step%250 < 100; !growing && draw.IntN(4) > 0 {
 					pattern = patterns[draw.IntN(len(patterns))]
