@@ -1,5 +1,5 @@
 # These linters, which include go vet, report likely mistakes and not matters of taste. .ci/run pins
-# the version. internal/tidy checks determinism, dependencies and wording.
+# the version. internal/tidy checks determinism, dependencies and structure.
 version: "2"
 
 run:

@@ -25,17 +25,13 @@
 //
 // These need no compilation: "go test ./internal/tidy -run TestReadability".
 //
-//   - retired-word: identifiers, comments, strings and Markdown use none of the words in
-//     vocabulary.go. Exempt are files named deprecated.go or deprecated_test.go, exported names of
-//     earlier releases, and strings without a space, which are names in formats or saved plans.
-//   - comment-width: a comment ends by column 100, counting a tab as 4. Exempt are indented blocks
-//     such as diagrams, lines with a URL, directives, and the output of examples.
 //   - tier: the first paragraph of an importable package's documentation says whether the package
 //     is part of the supported API.
 //   - embedding: the structs in structure.go embed nothing.
 //   - packed: in the packages that packing.go lists, a statement has one effect, a condition has at
 //     most four terms, and && stands inside || only in parentheses.
-//   - table-cell: a cell of a Markdown table has at most 40 words.
+//
+// No rule limits the width of comments. The command in the directory wrap wraps them.
 //
 // # Marks
 //

@@ -37,12 +37,9 @@ const (
 	RuleUnfinished     Rule = "unfinished"
 	RuleMachinePath    Rule = "machine-path"
 
-	RuleRetiredWord  Rule = "retired-word"
-	RuleCommentWidth Rule = "comment-width"
-	RuleTier         Rule = "tier"
-	RuleEmbedding    Rule = "embedding"
-	RulePacked       Rule = "packed"
-	RuleTableCell    Rule = "table-cell"
+	RuleTier      Rule = "tier"
+	RuleEmbedding Rule = "embedding"
+	RulePacked    Rule = "packed"
 )
 
 // Rules lists the rules that [Check] applies.

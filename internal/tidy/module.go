@@ -33,7 +33,6 @@ type goPackage struct {
 // goFile is one parsed file.
 type goFile struct {
 	name   string // path below root
-	text   string
 	lines  int
 	syntax *ast.File
 }
@@ -129,7 +128,7 @@ func (m *module) parse(name string) (*goFile, error) {
 	if !strings.HasSuffix(string(text), "\n") {
 		lines++
 	}
-	return &goFile{name: name, text: string(text), lines: lines, syntax: syntax}, nil
+	return &goFile{name: name, lines: lines, syntax: syntax}, nil
 }
 
 // absolute returns the path of a file on disk.

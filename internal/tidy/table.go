@@ -231,7 +231,7 @@ var dependencies = []row{
 	{packages: "bench/profile", ours: []string{"bench/internal/commands", "bench/load", "bench/server"}},
 	{packages: "bench/instructions", ours: []string{"bench/server", "core", "core/random", "core/settings"}},
 	{packages: "bench", ours: []string{"bench/internal/commands", "bench/load", "bench/server"}},
-	{packages: "internal/tidy"},
+	{packages: "internal/tidy/**"},
 	{packages: "internal/api"},
 	{packages: "internal/gaps", ours: []string{"sim/sweep"}},
 	{packages: "internal/longtest"},

@@ -1,1 +1,0 @@
-package words // want retired-word

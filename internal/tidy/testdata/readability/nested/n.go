@@ -1,3 +1,0 @@
-package n
-
-var stirred bool // want retired-word
