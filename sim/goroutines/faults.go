@@ -63,14 +63,22 @@ func DefaultFaults() sim.FaultMix {
 // focusedFaults returns the mix of one seed for a test without Faults. Most seeds concentrate on
 // one kind of bug, because faults hide each other: a kill ends a deadlock before anything notices
 // it, and a partition keeps requests from the disk that would fail them.
+//
+// Half of the seeds in which no host restarts have many brief faults instead of a few long ones. A
+// race between hosts often needs a system that was healthy a moment ago, and a goroutine that is
+// still delayed when the fault has ended.
 func focusedFaults(r *random.Stream) (mix sim.FaultMix) {
 	const scheduling, storage, noRestarts, choices = 0, 1, 2, 5
+	const brevity = 8
 	focus := r.IntN(choices)
+	keepsHostsUp := focus == scheduling || focus == noRestarts
+	isBrief := keepsHostsUp && r.IntN(2) == 0
 	for _, class := range DefaultFaults() {
+		if isBrief {
+			class.Every, class.Shortest, class.Longest = class.Every/brevity, class.Shortest/brevity, class.Longest/brevity
+		}
 		isPoint, ofDisk := class.Kind == sim.FaultPoint, strings.HasPrefix(class.Kind.String(), "disk-")
-		class.Points = slices.DeleteFunc(class.Points, func(point string) bool {
-			return point == pointTerminate && (focus == scheduling || focus == noRestarts)
-		})
+		class.Points = slices.DeleteFunc(class.Points, func(point string) bool { return point == pointTerminate && keepsHostsUp })
 		switch {
 		case focus == scheduling && isPoint, focus == storage && (ofDisk || class.Stream == aimedStream):
 			class.On = random.Million * 2 / 3

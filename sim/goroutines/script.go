@@ -13,7 +13,7 @@ import (
 )
 
 // scriptVersion is the version of new scripts. Those of version 1 were saved by release 0.2.0,
-// whose simulated machine was less like Linux, and those of version 2 by release 0.3.0. See
+// whose simulated machine was less like Linux. Those of version 2 have fewer scheduling points. See
 // kernel.Options.
 const scriptVersion = "3"
 
