@@ -45,6 +45,9 @@ func (d *driver) Attempt(script sim.Script, most uint64) (sim.Report, error) {
 
 func (d *driver) Explain(script sim.Script, title string) (harness.Story, error) {
 	answer, err := d.ask(request{Script: script, Title: title})
+	if answer.Delays > shownDelays { // the last ones are the likeliest causes
+		answer, err = d.ask(request{Script: script, Title: title, OmittedDelays: answer.Delays - shownDelays})
+	}
 	if err != nil || !answer.LostNames || d.test.simulation != nil {
 		return answer.Story, err
 	}

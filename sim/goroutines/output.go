@@ -61,6 +61,9 @@ func (r *run) checkInvariant() error {
 	return nil
 }
 
+// shownDelays is the number of delays that a story has room for.
+const shownDelays = 60
+
 // note adds something that begins now to the trace, the timeline and the page.
 func (r *run) note(h *sim.Host, kind string, lasts time.Duration, text string) {
 	h.Tracef("%s", text)
@@ -69,13 +72,13 @@ func (r *run) note(h *sim.Host, kind string, lasts time.Duration, text string) {
 		return
 	}
 	if kind == kernel.NoteDelay {
-		const most = 60
 		r.delays++
-		if r.delays > most {
+		number := r.delays - r.omittedDelays
+		if number < 1 || number > shownDelays {
 			return
 		}
-		if r.delays == most {
-			text += ". Only the trace has the later delays"
+		if number == 1 && r.omittedDelays > 0 {
+			text += fmt.Sprintf(". Only the trace has the %d earlier delays", r.omittedDelays)
 		}
 	}
 	now := r.world.Now()

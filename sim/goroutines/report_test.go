@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/goroutines"
 )
@@ -74,6 +75,16 @@ func ignoreFullDisk() {
 	}
 }
 
+func lockOftenAndPanic() {
+	var mutex sync.Mutex
+	for range 1000 {
+		mutex.Lock()
+		time.Sleep(time.Millisecond)
+		mutex.Unlock()
+	}
+	panic("at last")
+}
+
 func tickForEver() {
 	for range time.Tick(time.Microsecond) {
 	}
@@ -110,6 +121,12 @@ func TestReported(t *testing.T) {
 	switch subject {
 	case "cycle":
 		host.Main, test.Faults = lockInBothOrders, often(sim.FaultPoint, 1e6, "slow-goroutines")
+	case "long":
+		host.Main, test.Faults = lockOftenAndPanic, often(sim.FaultPoint, 1e6, "slow-goroutines")
+		test.Clients, test.Every, test.Client = 1, 5*time.Millisecond, func(<-chan []string) {}
+		test.Input = func(_ *random.Stream, n int) []string { return []string{fmt.Sprint(n)} }
+	case "delays":
+		host.Main, test.Faults = lockOftenAndPanic, often(sim.FaultPoint, 1e6, "slow-goroutines")
 	case "asleep":
 		host.Main = waitForNobody
 	case "goroutines":
@@ -150,6 +167,8 @@ func TestReports(t *testing.T) {
 	for _, c := range []struct{ subject, variable, want string }{
 		{"cycle", "", `stalled: deadlock.*a: (the main )?goroutine.{0,5} is delayed for \S+ at sync\S+ in ` + here +
 			`.*a has a cycle of locks:.* waits at sync.\(\*(RW)?Mutex\).Lock in ` + here + `\s+for the lock that [^\n]* has taken at sync`},
+		{"long", "", `the saved run has \d+ earlier lines(\n[^\n]+){101}\n\s+crashed at [^\n]*at last`},
+		{"delays", "", `Only the trace has the \d+ earlier delays.*is delayed.*panic: at last`},
 		{"asleep", "", `all goroutines of a are asleep.*\[chan receive\]\s+goroutines_test.waitForNobody`},
 		{"goroutines", "", `goroutine leak.*a has 4 goroutines.* and 2 more \[chan receive\].*started by goroutines_test.leakFiles`},
 		{"descriptors", "", `descriptor leak.*3 of them refer to /leaked`},

@@ -51,7 +51,8 @@ type run struct {
 	unchecked []printedLine
 	// milestones has what the kernel has noted, if the run is traced.
 	milestones []view.Milestone
-	delays     int // how many of those notes were about delays
+	// delays counts the notes about delays, of which milestones lacks the first omittedDelays.
+	delays, omittedDelays int
 }
 
 // current is the run of this process, once it has begun.

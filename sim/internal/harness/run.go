@@ -248,7 +248,7 @@ func saveFailure(t *testing.T, s Runner, script *sim.Script, options *Options) {
 	if err := write(options.Directory, files); err != nil {
 		t.Error(err) // still report the failure
 	}
-	t.Errorf("seed %d fails: %s\n\n%s\n%s", script.Seed, small.Report.Signature(), timeline, advice)
+	t.Errorf("seed %d fails: %s\n\n%s\n%s", script.Seed, small.Report.Signature(), abridge(timeline, &small.Report), advice)
 }
 
 // write writes files, creating directory if necessary.

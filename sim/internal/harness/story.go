@@ -38,6 +38,17 @@ func Explain(script *sim.Script, title string, perform func(sim.Config) (*sim.Wo
 	return Story{Timeline: timeline, Page: page.String()}, nil
 }
 
+// abridge leaves out the beginning of a long timeline, which would bury the failure.
+func abridge(timeline string, report *sim.Report) string {
+	const most = 100
+	lines := strings.SplitAfter(timeline, "\n")
+	verdict := slices.IndexFunc(lines, func(line string) bool { return strings.HasSuffix(line, "  "+report.Signature()+"\n") })
+	if verdict <= most {
+		return timeline
+	}
+	return fmt.Sprintf("%12s  the saved run has %d earlier lines\n", "", verdict-most) + strings.Join(lines[verdict-most:], "")
+}
+
 // Legend says what the faults of a timeline mean, where their names do not.
 func Legend(faults []sim.Fault) string {
 	var lines []string
