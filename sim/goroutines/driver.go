@@ -45,8 +45,8 @@ func (d *driver) Attempt(script sim.Script, most uint64) (sim.Report, error) {
 
 func (d *driver) Explain(script sim.Script, title string) (harness.Story, error) {
 	answer, err := d.ask(request{Script: script, Title: title})
-	if answer.Delays > shownDelays { // the last ones are the likeliest causes
-		answer, err = d.ask(request{Script: script, Title: title, OmittedDelays: answer.Delays - shownDelays})
+	if !answer.Noted.fitsStory() {
+		answer, err = d.ask(request{Script: script, Title: title, Foreseen: answer.Noted})
 	}
 	if err != nil || !answer.LostNames || d.test.simulation != nil {
 		return answer.Story, err
@@ -56,7 +56,7 @@ func (d *driver) Explain(script sim.Script, title string) (harness.Story, error)
 		answer.Story.Timeline += "The run passes with Host.OrderedDirectories, which resembles ext4. The program relies on more than " +
 			"POSIX promises: sync the directories, or set that field if it runs only on such file systems.\n"
 	} else {
-		answer.Story.Timeline += "That is not the only cause: the run also fails with Host.OrderedDirectories, which resembles ext4.\n"
+		answer.Story.Timeline += "The run also fails with Host.OrderedDirectories, so a file system like ext4 does not prevent it.\n"
 	}
 	return answer.Story, err
 }

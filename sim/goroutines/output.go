@@ -61,8 +61,16 @@ func (r *run) checkInvariant() error {
 	return nil
 }
 
-// shownDelays is the number of delays that a story has room for.
-const shownDelays = 60
+// A story has room for the last shownDisturbances delays and disk errors, which are the likeliest
+// causes. It shows the reads and writes of files only if they are at most shownAccesses.
+const shownDisturbances, shownAccesses = 60, 12
+
+// A noteCount counts the notes of which a run can have very many.
+type noteCount struct{ Disturbances, Accesses int }
+
+func (c noteCount) fitsStory() bool {
+	return c.Disturbances <= shownDisturbances && c.Accesses <= shownAccesses
+}
 
 // note adds something that begins now to the trace, the timeline and the page.
 func (r *run) note(h *sim.Host, kind string, lasts time.Duration, text string) {
@@ -71,14 +79,18 @@ func (r *run) note(h *sim.Host, kind string, lasts time.Duration, text string) {
 	if !h.Tracing() || r.test.simulation != nil {
 		return
 	}
-	if kind == kernel.NoteDelay {
-		r.delays++
-		number := r.delays - r.omittedDelays
-		if number < 1 || number > shownDelays {
+	switch kind {
+	case kernel.NoteAccess:
+		r.noted.Accesses++
+	case kernel.NoteDelay, kernel.NoteDiskError:
+		r.noted.Disturbances++
+		omitted := max(r.foreseen.Disturbances-shownDisturbances, 0)
+		number := r.noted.Disturbances - omitted
+		if number < 1 || number > shownDisturbances {
 			return
 		}
-		if number == 1 && r.omittedDelays > 0 {
-			text += fmt.Sprintf(". Only the trace has the %d earlier delays", r.omittedDelays)
+		if number == 1 && omitted > 0 {
+			text += fmt.Sprintf(". Only the trace has the %d earlier delays and disk errors", omitted)
 		}
 	}
 	now := r.world.Now()

@@ -75,6 +75,18 @@ func ignoreFullDisk() {
 	}
 }
 
+func syncUntilError() {
+	for f := must(os.Create("/f")); f.Sync() == nil; {
+		time.Sleep(50 * time.Millisecond)
+	}
+	<-make(chan int)
+}
+
+func readOldValue() {
+	check(os.WriteFile("/f", []byte("old"), 0o600))
+	panic(string(must(os.ReadFile("/f"))))
+}
+
 func lockOftenAndPanic() {
 	var mutex sync.Mutex
 	for range 1000 {
@@ -141,6 +153,10 @@ func TestReported(t *testing.T) {
 		host.Main, test.Faults, test.Options.Seeds.Last = panicAtFullDisk, often(sim.FaultDiskFull, 0), 2
 	case "nil":
 		host.Main, test.Faults = ignoreFullDisk, often(sim.FaultDiskFull, 0)
+	case "sync":
+		host.Main, test.Faults = syncUntilError, often(sim.FaultDiskSyncError, 1e6)
+	case "accesses":
+		host.Main = readOldValue
 	case "budget":
 		host.Main, test.Duration, test.Options.Seeds.Last = tickForEver, time.Hour, 1
 	case "invariant":
@@ -168,7 +184,7 @@ func TestReports(t *testing.T) {
 		{"cycle", "", `stalled: deadlock.*a: (the main )?goroutine.{0,5} is delayed for \S+ at sync\S+ in ` + here +
 			`.*a has a cycle of locks:.* waits at sync.\(\*(RW)?Mutex\).Lock in ` + here + `\s+for the lock that [^\n]* has taken at sync`},
 		{"long", "", `the saved run has \d+ earlier lines(\n[^\n]+){101}\n\s+crashed at [^\n]*at last`},
-		{"delays", "", `Only the trace has the \d+ earlier delays.*is delayed.*panic: at last`},
+		{"delays", "", `Only the trace has the \d+ earlier delays and disk errors.*is delayed.*panic: at last`},
 		{"asleep", "", `all goroutines of a are asleep.*\[chan receive\]\s+goroutines_test.waitForNobody`},
 		{"goroutines", "", `goroutine leak.*a has 4 goroutines.* and 2 more \[chan receive\].*started by goroutines_test.leakFiles`},
 		{"descriptors", "", `descriptor leak.*3 of them refer to /leaked`},
@@ -176,7 +192,10 @@ func TestReports(t *testing.T) {
 			`.*panic: empty.*kill name=write amount=N: the process is killed`},
 		{"power", "", `has destroyed 8 unsynced bytes of /f, from offset 0: "precious". The file has 0 bytes instead of 8.*panic: empty`},
 		{"gives-up", "", `2 runs passed`},
-		{"nil", "", `crashed: goroutines_test.ignoreFullDisk.*nil pointer`},
+		{"nil", "", `crashed: goroutines_test.ignoreFullDisk.*the disk returns "no space left on device" to os.Mkdir in ` + here +
+			`.*nil pointer`},
+		{"sync", "", `the disk returns "input/output error" to os.\(\*File\).Sync in ` + here},
+		{"accesses", "", `a: writes "old" to /f at os.WriteFile in ` + here + `\s+\S+  a: reads "old" from /f at os.ReadFile in ` + here},
 		{"budget", "SIM_BUDGET=100ms", `seed 1 fails: unknown: budget.*goroutines_test.tickForEver`},
 		{"invariant", "", `violation: invariant.*a has printed "leader": two leaders`},
 		{"injected", "", `a: injects kill hosts=a for=1s.*panic: booted again`},

@@ -51,8 +51,10 @@ type run struct {
 	unchecked []printedLine
 	// milestones has what the kernel has noted, if the run is traced.
 	milestones []view.Milestone
-	// delays counts the notes about delays, of which milestones lacks the first omittedDelays.
-	delays, omittedDelays int
+	// noted counts the notes so far, and foreseen those of an earlier run of the same script.
+	noted, foreseen noteCount
+	// accesses is kernel.Options.Accesses.
+	accesses int
 }
 
 // current is the run of this process, once it has begun.
@@ -69,7 +71,7 @@ func (r *run) perform(config sim.Config, script *sim.Script) (_ *sim.World, err 
 	r.beforeVersion3 = script.Version == "1" || script.Version == "2"
 	r.kernel, err = kernel.New(kernel.Options{
 		Tolerate: r.test.Tolerate, SpinLimit: spinLimit, Coverage: coverageDirectory(),
-		Version1: script.Version == "1", BeforeVersion3: r.beforeVersion3,
+		Version1: script.Version == "1", BeforeVersion3: r.beforeVersion3, Accesses: r.accesses,
 		Output: r.output, Line: r.recordLine, Note: r.note, Inject: r.inject, Exit: r.recordExit, Event: r.beginEvent,
 	})
 	if err != nil {

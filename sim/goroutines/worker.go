@@ -28,8 +28,8 @@ type request struct {
 	Until  uint64 // see sim.Config
 	// Title, if not empty, asks for the story.
 	Title string
-	// OmittedDelays is the number of delays that the story leaves out at its beginning.
-	OmittedDelays int
+	// Foreseen is Noted of an earlier request for the story, so that this one can leave notes out.
+	Foreseen noteCount
 	// Trace asks for the records.
 	Trace bool
 	// Ordered sets Host.OrderedDirectories for all hosts.
@@ -41,8 +41,7 @@ type response struct {
 	Report  sim.Report
 	Story   harness.Story
 	Records []record
-	// Delays is the number of times that a goroutine was delayed, if the story was asked for.
-	Delays int
+	Noted   noteCount
 	// LostNames is set if a power loss has undone a change that ordered directories would have
 	// kept.
 	LostNames bool
@@ -61,7 +60,7 @@ func work(t *testing.T, test *Test) {
 	if err := gob.NewDecoder(os.Stdin).Decode(&asked); err != nil {
 		t.Fatal("goroutines: reading the request: ", err)
 	}
-	answer, err := (&run{t: t, test: test, omittedDelays: asked.OmittedDelays}).answer(&asked)
+	answer, err := (&run{t: t, test: test, foreseen: asked.Foreseen}).answer(&asked)
 	if err != nil {
 		answer.Error = err.Error()
 	}
@@ -88,6 +87,9 @@ func (r *run) answer(asked *request) (answer response, err error) {
 		}
 	}
 	if asked.Title != "" {
+		if asked.Foreseen.Accesses <= shownAccesses {
+			r.accesses = shownAccesses + 1 // one more reveals that they are too many
+		}
 		answer.Story, err = harness.Explain(&asked.Script, asked.Title, func(config sim.Config) (*sim.World, error) {
 			world, err := r.perform(config, &asked.Script)
 			if err == nil {
@@ -102,7 +104,7 @@ func (r *run) answer(asked *request) (answer response, err error) {
 		return answer, err
 	}
 	answer.Report = r.world.Report(asked.Script.Scenario)
-	answer.Delays = r.delays
+	answer.Noted = r.noted
 	answer.LostNames = r.kernel.Hints() != ""
 	if s := r.test.simulation; s != nil && s.Timeline != nil && asked.Title != "" {
 		answer.Story.Timeline = s.Timeline() + answer.Report.Ending()

@@ -63,18 +63,3 @@ func (p *process) delay(goroutine uint64) time.Duration {
 	}
 	return d
 }
-
-// callSite describes the program's current call, if the run is traced.
-func (p *process) callSite() string {
-	if !p.host.Tracing() {
-		return ""
-	}
-	return callSite(p.callers())
-}
-
-// note describes something that happens on the host from now on, if the run is traced.
-func (p *process) note(kind string, lasts time.Duration, text string) {
-	if p.host.Tracing() {
-		p.kernel.options.Note(p.host, kind, lasts, text)
-	}
-}

@@ -28,8 +28,11 @@ func (p *process) enter(c *call) (result, errno uintptr) {
 		return 0, 0
 	}
 	n, err := p.dispatch(c)
+	if err == unix.EIO || err == unix.ENOSPC {
+		p.diskFailed = true
+		p.noteDiskError(err)
+	}
 	if err != 0 {
-		p.diskFailed = p.diskFailed || err == unix.EIO || err == unix.ENOSPC
 		return ^uintptr(0), uintptr(err)
 	}
 	if c.number == unix.SYS_WRITE || c.number == unix.SYS_PWRITE64 {

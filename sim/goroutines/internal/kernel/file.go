@@ -214,6 +214,9 @@ func (p *process) read(f *file, size int, offset int64) ([]byte, unix.Errno) {
 	buffer := p.kernel.borrow(int(max(min(int64(size), p.files.size(n)-offset), 0)))
 	n.cache.writeBack(span{offset, offset + int64(len(buffer))})
 	count, err := p.files.content(n).ReadAt(buffer, offset)
+	if count > 0 {
+		p.noteAccess("reads", buffer[:count], "from", n)
+	}
 	return buffer[:count], errno(err)
 }
 
@@ -248,6 +251,7 @@ func (p *process) write(f *file, data []byte, offset int64) (int, unix.Errno) {
 	}
 	n, err := p.files.write(f.node, data, offset)
 	if err == 0 || (err == unix.ENOSPC && n > 0) { // a short write
+		p.noteAccess("writes", data[:n], "to", f.node)
 		return n, 0
 	}
 	return 0, err
@@ -304,6 +308,9 @@ func (p *process) duringSync(sync func() unix.Errno) unix.Errno {
 	err := sync()
 	p.syncSite = ""
 	p.sleep(latency - before)
+	if err == unix.EIO || err == unix.ENOSPC {
+		p.syncSite = site
+	}
 	return err
 }
 

@@ -22,6 +22,7 @@ type Kernel struct {
 	machines []*machine
 	shared   []*process // all that have run in this address space
 	boots    int        // of all hosts
+	accesses int        // see Options.Accesses
 	buffer   []byte     // see borrow
 	// pages is the real descriptor of a file in memory, which the kernel and all programs can map.
 	pages int

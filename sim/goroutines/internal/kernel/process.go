@@ -61,7 +61,7 @@ type process struct {
 	waking bool
 	// dead is set once the process has exited, failed or lost power during the current step.
 	dead bool
-	// syncSite describes the call whose sync is taking effect, if the run is traced.
+	// syncSite describes the call whose sync is taking effect or has just failed, if the run is traced.
 	syncSite string
 	// abandoned is set once the kernel has released the locks of a dead process.
 	abandoned bool

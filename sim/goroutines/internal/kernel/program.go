@@ -50,6 +50,8 @@ type Options struct {
 	// Note receives a description of something that begins now on a host. It is called only if the
 	// run is traced.
 	Note func(h *sim.Host, kind string, lasts time.Duration, text string)
+	// Accesses is the number of reads and writes of files that Note receives, from the first on.
+	Accesses int
 	// Inject receives the argument of the function Inject, as text. An error fails the run.
 	Inject func(from *sim.Host, fault string) error
 	// Output receives what simulated code writes to standard output.
@@ -85,7 +87,9 @@ const (
 
 // The kinds of Options.Note.
 const (
-	NoteDelay = "goroutine"
-	NoteLoss  = "data lost"
-	NoteDown  = "down"
+	NoteDelay     = "goroutine"
+	NoteDiskError = "disk error"
+	NoteAccess    = "file"
+	NoteLoss      = "data lost"
+	NoteDown      = "down"
 )

@@ -1,0 +1,53 @@
+//go:build linux && (amd64 || arm64)
+
+package kernel
+
+import (
+	"fmt"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// callSite describes the program's current call, if the run is traced.
+func (p *process) callSite() string {
+	if !p.host.Tracing() {
+		return ""
+	}
+	return callSite(p.callers())
+}
+
+// note describes something that happens on the host from now on, if the run is traced.
+func (p *process) note(kind string, lasts time.Duration, text string) {
+	if p.host.Tracing() {
+		p.kernel.options.Note(p.host, kind, lasts, text)
+	}
+}
+
+// noteDiskError names the call that is about to return err, because the program may ignore it.
+func (p *process) noteDiskError(err unix.Errno) {
+	site := p.syncSite
+	p.syncSite = ""
+	if !p.host.Tracing() {
+		return
+	}
+	if site == "" {
+		site = p.callSite()
+	}
+	p.note(NoteDiskError, 0, fmt.Sprintf("the disk returns %q to %s", err.Error(), site))
+}
+
+// noteAccess describes a read or a write of a file. Their order explains a race that needs no
+// fault.
+func (p *process) noteAccess(verb string, data []byte, preposition string, n *inode) {
+	if p.kernel.accesses >= p.kernel.options.Accesses {
+		return
+	}
+	p.kernel.accesses++
+	const shown = 24
+	text := fmt.Sprintf("%q", data)
+	if len(data) > shown {
+		text = fmt.Sprint(len(data), " bytes")
+	}
+	p.note(NoteAccess, 0, fmt.Sprintf("%s %s %s %s at %s", verb, text, preposition, n.path(), p.callSite()))
+}
