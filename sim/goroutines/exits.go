@@ -23,10 +23,15 @@ type exit struct {
 
 func (r *run) recordExit(h *sim.Host, status int, reason, lastOutput string) {
 	now := r.world.Now()
-	r.note(h, kernel.NoteDown, 0, fmt.Sprintf("exits with %s, after printing %.200q", reason, strings.TrimSpace(lastOutput)))
+	lastOutput = strings.TrimSpace(lastOutput)
+	note := "exits with " + reason
+	if lastOutput != "" {
+		note += fmt.Sprintf(", after printing %.200q", lastOutput)
+	}
+	r.note(h, kernel.NoteDown, 0, note)
 	r.exits[h.Name()] = exit{
 		boot: h.Boots(), at: now, uptime: now - r.booted[h.Name()], status: status,
-		text: fmt.Sprintf("%s last exited at %v with %s, after printing: %.1000s\n", h.Name(), now, reason, strings.TrimSpace(lastOutput)),
+		text: fmt.Sprintf("%s last exited at %v with %s, after printing: %.1000s\n", h.Name(), now, reason, lastOutput),
 	}
 }
 

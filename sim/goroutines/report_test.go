@@ -87,6 +87,12 @@ func readOldValue() {
 	panic(string(must(os.ReadFile("/f"))))
 }
 
+func panicInGroup() {
+	var group sync.WaitGroup
+	group.Go(readOldValue)
+	group.Wait()
+}
+
 func lockOftenAndPanic() {
 	var mutex sync.Mutex
 	for range 1000 {
@@ -155,6 +161,8 @@ func TestReported(t *testing.T) {
 		host.Main, test.Faults = ignoreFullDisk, often(sim.FaultDiskFull, 0)
 	case "sync":
 		host.Main, test.Faults = syncUntilError, often(sim.FaultDiskSyncError, 1e6)
+	case "group":
+		host.Main = panicInGroup
 	case "accesses":
 		host.Main = readOldValue
 	case "budget":
@@ -195,6 +203,7 @@ func TestReports(t *testing.T) {
 		{"nil", "", `crashed: goroutines_test.ignoreFullDisk.*the disk returns "no space left on device" to os.Mkdir in ` + here +
 			`.*nil pointer`},
 		{"sync", "", `the disk returns "input/output error" to os.\(\*File\).Sync in ` + here},
+		{"group", "", `crashed: goroutines_test.readOldValue\n`},
 		{"accesses", "", `a: writes "old" to /f at os.WriteFile in ` + here + `\s+\S+  a: reads "old" from /f at os.ReadFile in ` + here},
 		{"budget", "SIM_BUDGET=100ms", `seed 1 fails: unknown: budget.*goroutines_test.tickForEver`},
 		{"invariant", "", `violation: invariant.*a has printed "leader": two leaders`},

@@ -33,8 +33,19 @@ func (p *process) panicked(value any) {
 		p.exitWith(2)
 		return
 	}
-	stack := p.callers()
+	stack := fromFirstPanic(p.callers())
 	p.fail(sim.Crashed, culprit(stack), fmt.Sprint("panic: ", value), stack)
+}
+
+// fromFirstPanic removes the deferred calls that a panic has led to. Those may panic again, as in
+// sync.WaitGroup.Go, and all such panics would look like the same failure.
+func fromFirstPanic(stack []runtime.Frame) []runtime.Frame {
+	for i, frame := range slices.Backward(stack) {
+		if frame.Function == "runtime.gopanic" {
+			return stack[i+1:]
+		}
+	}
+	return stack
 }
 
 // givesUp reports whether a panic is the program's answer to an error of the disk. An error of the
@@ -56,9 +67,7 @@ func (p *process) handlerPanicked(value any) {
 	if slices.Contains(p.kernel.options.Tolerate, handlerPanic) || p.givesUp(value) {
 		return
 	}
-	stack := p.callers()
-	isPanic := func(frame runtime.Frame) bool { return frame.Function == "runtime.gopanic" }
-	stack = stack[slices.IndexFunc(stack, isPanic)+1:]
+	stack := fromFirstPanic(p.callers())
 	detail := fmt.Sprintf("panic: %v. net/http has recovered from it; to allow that, add %q to Test.Tolerate.", value, handlerPanic)
 	p.fail(sim.Crashed, culprit(stack), detail, stack)
 }

@@ -26,8 +26,7 @@ var racingBugs = []program{
 	{"add-in-goroutine", clientCheck, addInGoroutine},
 	{"publish-too-early", clientCheck, publishTooEarly},
 	{"use-after-put", clientCheck, useAfterPut},
-	// This needs a long delay at one point that few requests reach.
-	{"stale-cache-fill", "", staleCacheFill},
+	{"stale-cache-fill", linearizability, staleCacheFill},
 	// Neither has a scheduling point between its two accesses. The race detector finds the second.
 	{"atomic-functions", "", atomicFunctions},
 	{"plain-variable", "", plainVariable},
