@@ -63,6 +63,7 @@ func sendTo(node, method, path, body string) (string, error) {
 func TestRaft(t *testing.T) {
 	var test goroutines.Test
 	test.Options.Seeds = sweep.Range{First: 1, Last: 10}
+	test.Every = 50 * time.Millisecond
 	env := []string{"NODES=" + strings.Join(nodes, ",")}
 	for _, name := range []string{"SNAPSHOTS", "READS", "TIMEOUTS"} {
 		env = append(env, name+"="+os.Getenv(name))
@@ -135,6 +136,7 @@ func TestFoundRuns(t *testing.T) {
 	for _, run := range []struct{ name, variable, want string }{
 		{"stale-read", "READS=local", "violation: linearizability"},
 		{"lost-snapshot", "SNAPSHOTS=plain", "panic: log not found"},
+		{"stale-leader", "TIMEOUTS=short", "violation: invariant"},
 		{"endless-transfer", "TRANSFERS=on", "refused: leadership transfer in progress"},
 	} {
 		test := exec.Command(os.Args[0], "-test.run=^TestRaft$")
