@@ -24,5 +24,7 @@
 // time and are left out. Its futex and epoll calls are counted, because they show a message passing
 // between goroutines. The figure is the fifth percentile over windows of ten writes, so that timers
 // and a busy machine hardly affect it. It may grow by 25 calls or by a fifth, whichever
-// is more.
+// is more. Under strace the client may be so slow that each write gets a commit notice of its own.
+// The accepted counts include that notice, so keep them if --accept finds lower ones only for that
+// reason.
 package main
