@@ -149,6 +149,10 @@ var dependencies = []row{
 		"sim/cluster/internal/facts", "sim/cluster/internal/compose", "sim/cluster/internal/model", "sim/cluster/internal/workload"}},
 	{packages: "sim/cluster/internal/expectation", ours: []string{
 		"core/**", "sim", "sim/internal/spec", "storage", "sim/cluster/internal/facts"}},
+	{packages: "sim/cluster/internal/layout", ours: []string{"core/**", "sim", "transport"}},
+	{packages: "sim/cluster/internal/env", ours: []string{
+		"core/**", "sim", "sim/internal/spec",
+		"sim/cluster/internal/expectation", "sim/cluster/internal/facts", "sim/cluster/internal/layout"}},
 	// A check imports no other, except for the two that keep accounts.
 	{packages: "sim/cluster/internal/check/**", ours: []string{
 		"core/**", "linearizability", "sim", "sim/internal/spec", "sim/cluster/internal/facts",
@@ -160,6 +164,7 @@ var dependencies = []row{
 	{packages: "sim/cluster", ours: []string{
 		"sim/cluster/internal/check", "sim/cluster/internal/facts", "sim/cluster/internal/compose", "sim/cluster/internal/model",
 		"sim/cluster/internal/workload", "sim/cluster/internal/expectation", "sim/internal/spec",
+		"sim/cluster/internal/env", "sim/cluster/internal/layout",
 		"sim", "sim/shrink", "sim/view", "core/**", "storage", "storage/disksim", "transport", "transport/netsim", "transport/seal",
 		"linearizability", "internal/dumplog", "internal/logdriver"}},
 	{packages: "sim/scenarios", ours: []string{

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
 
 // withEarlySync runs three voters that bump their epochs, and a fourth node that leaves. It reports
@@ -19,7 +20,7 @@ func withEarlySync(t *testing.T, voters bool) *Result {
 	config.Operators = 1
 	for i := range 3 {
 		plan.Inputs = append(plan.Inputs, sim.Input{
-			At: 4*time.Second + time.Duration(i)*100*time.Millisecond, Host: operatorName(1), Args: []string{nodeName(1 + i), "CLUSTER", "BUMPEPOCH"},
+			At: 4*time.Second + time.Duration(i)*100*time.Millisecond, Host: operatorName(1), Args: []string{layout.NodeName(1 + i), "CLUSTER", "BUMPEPOCH"},
 		})
 	}
 	names, err := config.Voters()
@@ -27,7 +28,7 @@ func withEarlySync(t *testing.T, voters bool) *Result {
 		t.Fatal(names, err)
 	}
 	for i := range config.Nodes {
-		if name := nodeName(1 + i); !slices.Contains(names, name) {
+		if name := layout.NodeName(1 + i); !slices.Contains(names, name) {
 			plan.Inputs = append(plan.Inputs, sim.Input{At: 4500 * time.Millisecond, Host: operatorName(1), Args: []string{name, "CLUSTER", "RESET", "SOFT"}})
 		}
 	}

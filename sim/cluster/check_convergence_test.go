@@ -11,6 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
 
 // partitionedRun returns a run whose last node, which owns a third of the slots, stays partitioned.
@@ -100,10 +101,10 @@ func TestANewNodeWithoutAMeetIsLeftOut(t *testing.T) {
 		if r.Verdict != sim.OK {
 			t.Errorf("invited %v: %s: %s", invited, r.Verdict, r.Detail)
 		}
-		if r.Cluster.abandoned[3] == invited {
-			t.Errorf("invited %v, excused: %v", invited, r.Cluster.abandoned[3])
+		if r.Cluster.facts.Abandoned[3] == invited {
+			t.Errorf("invited %v, excused: %v", invited, r.Cluster.facts.Abandoned[3])
 		}
-		if _, member := r.Cluster.nodes[0].node.State().Node(r.Cluster.ids[3]); member != invited {
+		if _, member := r.Cluster.nodes[0].node.State().Node(r.Cluster.env.IDs[3]); member != invited {
 			t.Errorf("invited %v, member: %v", invited, member)
 		}
 	}
@@ -150,15 +151,15 @@ func finish(c *Cluster) *Result {
 func TestANodeWithADamagedLogIsGone(t *testing.T) {
 	c := withDiskFault(t, sim.Fault{Kind: sim.FaultDiskBitRot, Amount: 200})
 	r := finish(c)
-	if r.Verdict != sim.OK || !c.goals.Gone(2) || c.hosts[2].Up() {
-		t.Errorf("%s: %s; lost %v, up %v", r.Verdict, r.Detail, c.goals.Gone(2), c.hosts[2].Up())
+	if r.Verdict != sim.OK || !c.env.Goals.Gone(2) || c.env.Hosts[2].Up() {
+		t.Errorf("%s: %s; lost %v, up %v", r.Verdict, r.Detail, c.env.Goals.Gone(2), c.env.Hosts[2].Up())
 	}
 }
 
 func TestAWipedNodeHasANewIdentity(t *testing.T) {
 	c := withDiskFault(t, sim.Fault{Kind: sim.FaultWipe, For: time.Millisecond})
-	if r := finish(c); r.Verdict != sim.OK || !c.goals.Gone(2) || !c.hosts[2].Up() {
-		t.Errorf("%s: %s; lost %v, up %v", r.Verdict, r.Detail, c.goals.Gone(2), c.hosts[2].Up())
+	if r := finish(c); r.Verdict != sim.OK || !c.env.Goals.Gone(2) || !c.env.Hosts[2].Up() {
+		t.Errorf("%s: %s; lost %v, up %v", r.Verdict, r.Detail, c.env.Goals.Gone(2), c.env.Hosts[2].Up())
 	}
 }
 
@@ -166,7 +167,7 @@ func TestAWipedNodeHasANewIdentity(t *testing.T) {
 func TestUnexplainedDamageIsFound(t *testing.T) {
 	c := withDiskFault(t, sim.Fault{Kind: sim.FaultDiskSlow, Amount: 2})
 	for range 200 {
-		c.hosts[2].SimulatedDisk().Rot()
+		c.env.Hosts[2].SimulatedDisk().Rot()
 	}
 	expectVerdict(t, finish(c), sim.Stalled, "node-3 is down")
 }
@@ -185,15 +186,15 @@ func TestVotersWithFailedLogsAreNoQuorum(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.chaos()
-		e := c.goals.Goal()
-		if !c.goals.HasQuorum(e) {
+		e := c.env.Goals.Goal()
+		if !c.env.Goals.HasQuorum(e) {
 			t.Fatal("three healthy nodes have no quorum")
 		}
 		for _, d := range c.nodes[:2] {
 			d.nodeLog.deliver(d.nodeLog.machine.AppendFailed(0, errors.New("no space left on device")))
 		}
-		if c.goals.HasQuorum(e) == explained {
-			t.Errorf("explained by a fault %v, quorum %v", explained, c.goals.HasQuorum(e))
+		if c.env.Goals.HasQuorum(e) == explained {
+			t.Errorf("explained by a fault %v, quorum %v", explained, c.env.Goals.HasQuorum(e))
 		}
 	}
 }
@@ -209,16 +210,16 @@ func TestABareQuorumCommits(t *testing.T) {
 	}
 	for i := range config.Nodes[3:] {
 		config.Nodes[3+i].Unhealed = true
-		plan.Faults = append(plan.Faults, sim.Fault{At: 4 * time.Second, Kind: sim.FaultPartition, Hosts: []string{nodeName(4 + i)}})
+		plan.Faults = append(plan.Faults, sim.Fault{At: 4 * time.Second, Kind: sim.FaultPartition, Hosts: []string{layout.NodeName(4 + i)}})
 	}
 	r := mustRun(t, config, plan)
-	if c := r.Cluster; r.Verdict != sim.OK || !c.goals.HasQuorum(c.goals.Goal()) || !c.nodes[0].node.Idle() {
+	if c := r.Cluster; r.Verdict != sim.OK || !c.env.Goals.HasQuorum(c.env.Goals.Goal()) || !c.nodes[0].node.Idle() {
 		t.Errorf("%s: %s", r.Verdict, r.Detail)
 	}
 }
 
 func TestAReusedBootNumberIsFound(t *testing.T) {
 	c := withDiskFault(t, sim.Fault{Kind: sim.FaultDiskSlow, Amount: 2})
-	c.usedBoots[2] = 2 // as if the node had already used its next boot numbers
+	c.facts.UsedBoots[2] = 2 // as if the node had already used its next boot numbers
 	expectVerdict(t, finish(c), sim.Violation, "node-3 sent a message as boot 1 after it already used boot 2")
 }

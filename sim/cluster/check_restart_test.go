@@ -12,7 +12,7 @@ import (
 // restart kills and restarts a node.
 func (c *Cluster) restart(t *testing.T, index int) {
 	t.Helper()
-	if err := c.World.Apply(sim.Fault{Kind: sim.FaultKill, Hosts: []string{c.hosts[index].Name()}, For: time.Millisecond}); err != nil {
+	if err := c.World.Apply(sim.Fault{Kind: sim.FaultKill, Hosts: []string{c.env.Hosts[index].Name()}, For: time.Millisecond}); err != nil {
 		t.Fatal(err)
 	}
 	c.World.Run(c.World.Now() + time.Second)
@@ -34,7 +34,7 @@ func TestOnlyActualDiskLossesAreExcused(t *testing.T) {
 			if loses {
 				c.nodes[2].facts.NodeLogSynced.Emit(1 << 20)
 			}
-			c.usedBoots[2] = 99
+			c.facts.UsedBoots[2] = 99
 			c.restart(t, 2)
 		})
 		if excused := r.Check != "boot number"; excused != loses {

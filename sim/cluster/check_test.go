@@ -11,6 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
 
 // tampered runs a cluster, calls harm before the final reads, and returns the result.
@@ -78,32 +79,32 @@ func TestTwoServersOfASlotAreFound(t *testing.T) {
 		t.Fatal(err)
 	}
 	// register the coming boots, so that the nodes serve at once
-	for _, node := range c.initial.Nodes() {
-		shard, _ := c.initial.Shard(node.Shard)
-		c.initial, _ = c.initial.Apply(topology.SetBoot{Node: node.ID, Epoch: shard.Epoch, Boot: 1})
+	for _, node := range c.env.Initial.Nodes() {
+		shard, _ := c.env.Initial.Shard(node.Shard)
+		c.env.Initial, _ = c.env.Initial.Apply(topology.SetBoot{Node: node.ID, Epoch: shard.Epoch, Boot: 1})
 	}
-	for i, host := range c.hosts[:len(c.ids)] {
+	for i, host := range c.env.Hosts[:len(c.env.IDs)] {
 		if err := c.format(i, host); err != nil {
 			t.Fatal(err)
 		}
 	}
 	// Give the second node a configuration in which it owns all slots.
-	specs := make([]topology.ShardSpec, len(c.ids))
-	for i, node := range c.initial.Nodes() {
+	specs := make([]topology.ShardSpec, len(c.env.IDs))
+	for i, node := range c.env.Initial.Nodes() {
 		specs[i] = topology.ShardSpec{ID: node.Shard, Epoch: 9, Nodes: []topology.Node{node}}
-		if node.ID == c.ids[1] {
+		if node.ID == c.env.IDs[1] {
 			specs[i].Slots.AddRange(slots.Range{First: 0, Last: slots.Count - 1})
 		}
 	}
-	rival, err := topology.Build(c.initial.Cluster, specs...)
+	rival, err := topology.Build(c.env.Initial.Cluster, specs...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i := range 5 { // make it newer than the others'
 		rival, _ = rival.Apply(topology.SetSetting{Name: "newer", Value: strconv.Itoa(i)})
 	}
-	c.initial = rival
-	if err := c.format(1, c.hosts[1]); err != nil {
+	c.env.Initial = rival
+	if err := c.format(1, c.env.Hosts[1]); err != nil {
 		t.Fatal(err)
 	}
 	c.chaos()
@@ -113,11 +114,11 @@ func TestTwoServersOfASlotAreFound(t *testing.T) {
 func TestDivergedConfigurationsAreFound(t *testing.T) {
 	r := tampered(t, func(c *Cluster) {
 		d := c.nodes[2]
-		shard, _ := c.initial.ShardOf(c.ids[2])
-		record := core.Record{Node: c.ids[2], Boot: d.node.Boot(), State: c.initial}
+		shard, _ := c.env.Initial.ShardOf(c.env.IDs[2])
+		record := core.Record{Node: c.env.IDs[2], Boot: d.node.Boot(), State: c.env.Initial}
 		// Build the current version with different content.
 		for boot := uint64(77); record.State.Version < d.node.State().Version; boot++ {
-			record.State, _ = record.State.Apply(topology.SetBoot{Node: c.ids[2], Epoch: shard.Epoch, Boot: boot})
+			record.State, _ = record.State.Apply(topology.SetBoot{Node: c.env.IDs[2], Epoch: shard.Epoch, Boot: boot})
 		}
 		if _, err := d.nodeLog.log.Append(record.Append(nil)); err != nil {
 			t.Fatal(err)
@@ -125,7 +126,7 @@ func TestDivergedConfigurationsAreFound(t *testing.T) {
 		if _, err := d.nodeLog.log.Sync(); err != nil {
 			t.Fatal(err)
 		}
-		if err := c.World.Apply(sim.Fault{Kind: sim.FaultKill, Hosts: []string{nodeName(3)}, For: time.Millisecond}); err != nil {
+		if err := c.World.Apply(sim.Fault{Kind: sim.FaultKill, Hosts: []string{layout.NodeName(3)}, For: time.Millisecond}); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -141,7 +142,7 @@ func TestAStallIsFoundAndExplained(t *testing.T) {
 	}
 	c.chaos()
 	c.World.Heal()
-	if err := c.World.Apply(sim.Fault{Kind: sim.FaultPause, Hosts: []string{nodeName(2)}}); err != nil {
+	if err := c.World.Apply(sim.Fault{Kind: sim.FaultPause, Hosts: []string{layout.NodeName(2)}}); err != nil {
 		t.Fatal(err)
 	}
 	c.settle()

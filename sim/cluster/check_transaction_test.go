@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"fmt"
-	"net/netip"
 	"strconv"
 	"strings"
 	"testing"
@@ -13,10 +12,8 @@ import (
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/history"
-	"github.com/ember-cluster/ember/sim/cluster/internal/expectation"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/transport"
-	"github.com/ember-cluster/ember/transport/netsim"
 )
 
 // bug is a defect planted in naiveServer.
@@ -197,18 +194,13 @@ func naiveOperations(seed uint64, clients int) (plan sim.Plan) {
 func naiveHistory(t *testing.T, seed uint64, b bug) *History {
 	t.Helper()
 	const clients = 3
-	c := &Cluster{history: newHistory(0), clients: make([]*client, clients)}
-	c.World = sim.New(sim.Config{Seed: seed, Network: netsim.DefaultProfile()})
-	host := c.World.AddHost(nodeName(1), sim.ProgramFunc(func(h *sim.Host) sim.Process {
+	c := fakeCluster(t, seed, func(h *sim.Host) sim.Process {
 		return &naiveServer{
 			bug: b, bus: h.Listen(ClientPort), data: map[string]string{}, versions: map[string]int{},
 			sessions: map[transport.StreamID]*naiveSession{},
 		}
-	}), sim.HostOptions{})
-	c.addresses = []transport.Address{netip.AddrPortFrom(host.Address(), ClientPort)}
-	c.initial = mustBuild(t, c)
-	c.facts = c.newFacts()
-	c.goals = &expectation.Tracker{Run: c.facts}
+	})
+	c.clients = make([]*client, clients)
 	for i := range clients {
 		c.Config.Clients = append(c.Config.Clients, ClientConfig{Number: i + 1, Depth: 2, Cache: CacheRight})
 		c.World.AddHost(clientName(i+1), c.bootClient(i), sim.HostOptions{})

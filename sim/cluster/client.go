@@ -16,6 +16,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/transport"
@@ -87,15 +88,15 @@ func (c *Cluster) bootClient(index int) sim.Program {
 			cluster: c, number: settings.Number, host: h, random: h.Moments("client"), bus: h.Listen(1), depth: settings.Depth, style: settings.Style,
 			timeout: cmp.Or(settings.Timeout, replyTimeout),
 		}
-		if c.standalone() {
-			p.gate = &gatedBus{p.bus, map[transport.StreamID][]byte{}, map[transport.StreamID]*leg{}}
+		if c.env.Standalone() {
+			p.gate = &gatedBus{p.bus, map[transport.StreamID][]byte{}, map[transport.StreamID]*env.Leg{}}
 			p.bus = p.gate
 			p.primaryPort = settings.PrimaryPort
 		}
-		if c.initialSlots == nil && c.initial != nil {
-			c.initialSlots = slotsOf(c.initial)
+		if c.initialSlots == nil && c.env.Initial != nil {
+			c.initialSlots = slotsOf(c.env.Initial)
 		}
-		p.cache.fill(settings.Cache, c.initialSlots, c.members)
+		p.cache.fill(settings.Cache, c.initialSlots, c.env.InitialMembers)
 		c.clients[index] = p
 		return p
 	}}
@@ -240,7 +241,7 @@ func (c *client) target(t *task) transport.Address {
 	if t.target.IsValid() {
 		return t.target
 	}
-	if c.primaryPort && t.op != nil && !c.cluster.reading {
+	if c.primaryPort && t.op != nil && !c.cluster.env.Reading {
 		return balancer
 	}
 	if !c.keepsMap() {
@@ -261,9 +262,9 @@ func (c *client) target(t *task) transport.Address {
 // randomMember returns the address of a random member. The final reads must succeed, so they avoid
 // the nodes that have left the cluster, and use those that have joined if no others remain.
 func (c *client) randomMember() transport.Address {
-	members := c.cluster.members
-	if c.cluster.facts.PartlyHealed || c.cluster.reading {
-		for _, all := range [][]transport.Address{members, c.cluster.addresses} {
+	members := c.cluster.env.InitialMembers
+	if c.cluster.facts.PartlyHealed || c.cluster.env.Reading {
+		for _, all := range [][]transport.Address{members, c.cluster.env.Addresses} {
 			if usable := slices.DeleteFunc(slices.Clone(all), c.cluster.cannotServeAt); len(usable) > 0 {
 				members = usable
 				break
@@ -279,7 +280,7 @@ func (c *client) migrationTarget(slot slots.Slot) (address transport.Address, ea
 	if c.cluster.Config.Heirs == 0 {
 		return address, false
 	}
-	state := c.cluster.reference()
+	state := c.cluster.env.Reference()
 	if state == nil {
 		return address, false
 	}
@@ -287,7 +288,7 @@ func (c *client) migrationTarget(slot slots.Slot) (address transport.Address, ea
 		if migration.Slots.Contains(slot) && !migration.Committed &&
 			c.random.At(c.cluster.World.Now()).Chance(c.cluster.Config.Heirs) {
 			if target := c.cluster.primaryOf(migration.Target); target != nil {
-				return c.cluster.addresses[target.index], true
+				return c.cluster.env.Addresses[target.index], true
 			}
 		}
 	}
@@ -316,7 +317,7 @@ func (c *client) answered(conn *connection, t *task, reply *resp.Value) {
 		}
 		// A node that has moved may have answered for another address.
 		n := conn.log.By
-		if n != nil && reply.Kind != resp.KindError && c.cluster.announced(n.Index, ClientPort) == conn.address {
+		if n != nil && reply.Kind != resp.KindError && c.cluster.env.Announced(n.Index, ClientPort) == conn.address {
 			n.SlotMapLoaded.Emit(c.cache.slotMap())
 		}
 		return
@@ -477,7 +478,7 @@ const maxAskDelay = 3 * time.Second
 func (c *client) delayAsk(t *task) bool {
 	// If a slot stays open, the delays alone could use up the time that the cluster has to settle.
 	config := &c.cluster.Config
-	if config.Hesitations == 0 || c.cluster.World.Now() > config.Chaos+config.Settle/2 {
+	if config.Hesitations == 0 || c.cluster.World.Now() > c.cluster.env.Chaos+config.Settle/2 {
 		return false
 	}
 	source := c.random.At(c.cluster.World.Now())

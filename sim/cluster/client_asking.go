@@ -6,16 +6,16 @@ package cluster
 func (c *client) askTarget(t *task) {
 	share := c.cluster.Config.Askers
 	isNew := t.keyed && t.op != nil && len(t.op.Attempts) == 0
-	if share == 0 || !isNew || c.cluster.World.Now() >= c.cluster.Config.Chaos {
+	if share == 0 || !isNew || c.cluster.World.Now() >= c.cluster.env.Chaos {
 		return
 	}
-	state := c.cluster.reference()
+	state := c.cluster.env.Reference()
 	if state == nil {
 		return
 	}
 	if open, ok := state.OpenSlotOf(t.slot); ok && c.random.At(c.cluster.World.Now()).Chance(share) {
 		if target := c.cluster.primaryOf(open.Target); target != nil {
-			t.target = c.cluster.addresses[target.index]
+			t.target = c.cluster.env.Addresses[target.index]
 			t.asking = true
 			t.asked = true
 		}

@@ -134,7 +134,7 @@ func (c *client) watch(conn *connection, op *facts.Composed) facts.Sent {
 
 // anyReplica draws a member of a slot's shard, and returns it if it is a replica.
 func (c *client) anyReplica(slot slots.Slot) (address transport.Address, found bool) {
-	state := c.cluster.reference()
+	state := c.cluster.env.Reference()
 	if state == nil {
 		return address, false
 	}
@@ -144,7 +144,7 @@ func (c *client) anyReplica(slot slots.Slot) (address transport.Address, found b
 	}
 	member := shard.Members[c.random.At(c.cluster.World.Now()).IntN(len(shard.Members))]
 	if d := c.cluster.driverOf(member); d != nil && member != shard.Primary {
-		return c.cluster.addresses[d.index], true
+		return c.cluster.env.Addresses[d.index], true
 	}
 	return address, false
 }

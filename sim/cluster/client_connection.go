@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -21,7 +23,7 @@ type connection struct {
 	address transport.Address
 	stream  transport.StreamID
 	// leg is set for a connection to the primary port. Its stream and log change with the primary.
-	leg *leg
+	leg *env.Leg
 	// id is the connection's CLIENT ID, or 0 until the node has answered HELLO.
 	id int64
 	// exclusive is set if only one task at a time may use the connection, and inUse while one does.
@@ -116,10 +118,10 @@ func (c *client) openWithProtocol(address transport.Address, protocol string) *c
 	c.opened++
 	conn := &connection{name: fmt.Sprintf("%s/%d", c.host.Name(), c.opened), address: address}
 	if address == balancer {
-		c.openLeg(conn, c.cluster.nodeAt(c.randomMember()), "")
+		c.openLeg(conn, c.cluster.env.NodeAt(c.randomMember()), "")
 	} else {
-		conn.stream = c.bus.OpenStream(route(address))
-		conn.log = c.cluster.history.log(conn.name)
+		conn.stream = c.bus.OpenStream(layout.Route(address))
+		conn.log = c.cluster.env.Connection(conn.name)
 		conn.log.To = address
 	}
 	c.connections = append(c.connections, conn)
@@ -260,7 +262,7 @@ func (c *client) drop(conn *connection) {
 	c.connections = slices.DeleteFunc(c.connections, func(other *connection) bool { return other == conn })
 	c.awaited -= len(conn.waiting)
 	c.stale = true
-	if !slices.Contains(c.cluster.addresses, conn.address) { // the node has moved
+	if !slices.Contains(c.cluster.env.Addresses, conn.address) { // the node has moved
 		c.cache.forget(conn.address)
 	}
 	c.leaveHome(conn.address)
@@ -280,7 +282,7 @@ func (c *client) drop(conn *connection) {
 	}
 	// there may have been a failover
 	lostRequest := last != nil && (last.op != nil || (last.side != nil && c.gate != nil))
-	if lostRequest && c.keepsMap() && c.cluster.replicated() {
+	if lostRequest && c.keepsMap() && c.cluster.facts.Replicated {
 		c.refresh(c.randomMember())
 	}
 }

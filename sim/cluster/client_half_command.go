@@ -50,7 +50,7 @@ func validateHalfCommand(args []string) error {
 // sendHalf sends part of a command to a random node, in pieces of random size.
 func (c *client) sendHalf(size int) {
 	draw := c.random.At(c.cluster.World.Now())
-	conn := c.exclusiveConnection(c.cluster.addresses[draw.IntN(len(c.cluster.addresses))])
+	conn := c.exclusiveConnection(c.cluster.env.Addresses[draw.IntN(len(c.cluster.env.Addresses))])
 	conn.inUse = true
 	conn.expect(c, nil) // the reply's timeout closes the connection
 	rest := c.halfOf(size)

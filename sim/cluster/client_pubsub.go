@@ -90,7 +90,7 @@ func (l *subscription) lost(c *client, t *task) { c.endSideTask(t, nil) }
 
 func (l *subscription) pushed(c *client, push *resp.Value) {
 	if l.command == "SSUBSCRIBE" && len(push.Array) == 3 && string(push.Array[0].Str) == "sunsubscribe" &&
-		c.cluster.reconfigures() {
+		c.cluster.facts.Reconfigures {
 		l.SlotMoved = true
 		return
 	}

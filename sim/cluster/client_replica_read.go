@@ -94,7 +94,7 @@ func (r *replicaRound) addReplicas(c *Cluster, source *facts.Node) {
 	}
 	r.InSync = nil
 	for _, id := range shard.Members {
-		at := slices.Index(c.ids, id)
+		at := slices.Index(c.env.IDs, id)
 		if at < 0 || id == shard.Primary || c.nodes[at] == nil {
 			continue
 		}
@@ -176,7 +176,7 @@ func (r *replicaRead) next(c *client, t *task) {
 	if r.round.flushes {
 		args = []string{"EVAL", "return redis.call('flushall')", "0"}
 	}
-	conn := c.readOnlyConnection(c.cluster.addresses[r.To.Index])
+	conn := c.readOnlyConnection(c.cluster.env.Addresses[r.To.Index])
 	r.Log = conn.log
 	conn.write(c, c.encode(args...), t)
 }
@@ -230,8 +230,8 @@ func (r *replicaRead) describe() string {
 
 // driverAt returns the running node with a client port, or nil.
 func (c *Cluster) driverAt(address transport.Address) *driver {
-	at := slices.Index(c.addresses, address)
-	if at >= 0 && c.nodes[at] != nil && c.nodes[at].node != nil && c.hosts[at].Up() {
+	at := slices.Index(c.env.Addresses, address)
+	if at >= 0 && c.nodes[at] != nil && c.nodes[at].node != nil && c.env.Hosts[at].Up() {
 		return c.nodes[at]
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -18,13 +19,13 @@ type gatedBus struct {
 	transport.Bus
 	held map[transport.StreamID][]byte
 	// legs record what is sent to the primary port.
-	legs map[transport.StreamID]*leg
+	legs map[transport.StreamID]*env.Leg
 }
 
 // SendStream implements transport.Bus.
 func (b *gatedBus) SendStream(id transport.StreamID, data []byte) {
 	if l := b.legs[id]; l != nil {
-		l.sent = append(l.sent, data...)
+		l.Sent = append(l.Sent, data...)
 	}
 	if held, closed := b.held[id]; closed {
 		b.held[id] = append(held, data...)

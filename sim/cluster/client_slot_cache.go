@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -21,7 +22,7 @@ type slotCache struct {
 }
 
 // maxCachedNodes limits the length of slotCache.nodes.
-const maxCachedNodes = maxHosts
+const maxCachedNodes = layout.MaxHosts
 
 // owner returns the cached owner of a slot.
 func (c *slotCache) owner(slot slots.Slot) (transport.Address, bool) {

@@ -49,7 +49,7 @@ func (c *client) snapshotRequest() (address transport.Address, option, wanted st
 	address = c.randomMember()
 	option = "slots"
 	wanted = slots.All().String()
-	state, draw := c.cluster.reference(), c.random.At(c.cluster.World.Now()+time.Nanosecond)
+	state, draw := c.cluster.env.Reference(), c.random.At(c.cluster.World.Now()+time.Nanosecond)
 	if state == nil || draw.IntN(4) == 0 {
 		return address, option, wanted
 	}
@@ -68,7 +68,7 @@ func (c *client) snapshotRequest() (address transport.Address, option, wanted st
 		d = c.cluster.primaryOf(moving[draw.IntN(len(moving))].Source)
 	}
 	if d != nil {
-		address = c.cluster.addresses[d.index]
+		address = c.cluster.env.Addresses[d.index]
 	}
 	return address, option, wanted
 }

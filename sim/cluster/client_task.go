@@ -112,7 +112,7 @@ func (c *client) newTask(args []string) *task {
 		var crossSlot bool
 		t.slot, crossSlot = c.cluster.history.touch(args, keys)
 		t.keyed = true
-		t.op.crossSlot = crossSlot && !c.cluster.standalone()
+		t.op.crossSlot = crossSlot && !c.cluster.env.Standalone()
 		t.op.slot = t.slot
 	}
 	return t

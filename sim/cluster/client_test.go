@@ -11,9 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/cluster/internal/expectation"
 	"github.com/ember-cluster/ember/transport"
-	"github.com/ember-cluster/ember/transport/netsim"
 )
 
 // scripted is a fake node that answers with a function.
@@ -68,14 +66,9 @@ func styledWorld(t *testing.T, style Style, inputs [][]string, answers ...func(a
 	t.Helper()
 	log = new([]string)
 	// with an operator, slots may move
-	c = &Cluster{history: newHistory(0), clients: make([]*client, 1), operators: make([]*operator, 1)}
-	c.Config.Clients = []ClientConfig{{Depth: 1, Cache: CacheRight, Style: style}}
-	// with a fault, nodes may disagree on owners
-	c.plan.Faults = []sim.Fault{{Kind: sim.FaultLoss, Hosts: []string{nodeName(1)}}}
-	c.oracle = newOracle(&c.Config, c.plan)
-	c.World = sim.New(sim.Config{Seed: 1, Network: netsim.DefaultProfile()})
+	var servers []sim.ProgramFunc
 	for i, answer := range answers {
-		host := c.World.AddHost(nodeName(i+1), sim.ProgramFunc(func(h *sim.Host) sim.Process {
+		servers = append(servers, func(h *sim.Host) sim.Process {
 			return &scripted{
 				bus: h.Listen(ClientPort), parser: map[transport.StreamID]*resp.Parser{}, buffer: map[transport.StreamID][]byte{},
 				answer: func(args []string) (string, bool) {
@@ -86,13 +79,12 @@ func styledWorld(t *testing.T, style Style, inputs [][]string, answers ...func(a
 					return answer(args)
 				},
 			}
-		}), sim.HostOptions{})
-		c.addresses = append(c.addresses, netip.AddrPortFrom(host.Address(), ClientPort))
+		})
 	}
-	c.members = c.addresses
-	c.initial = mustBuild(t, c)
-	c.facts = c.newFacts()
-	c.goals = &expectation.Tracker{Run: c.facts}
+	c = fakeCluster(t, 1, servers...)
+	c.clients = make([]*client, 1)
+	c.operators = make([]*operator, 1)
+	c.Config.Clients = []ClientConfig{{Depth: 1, Cache: CacheRight, Style: style}}
 	c.World.AddHost(clientName(1), c.bootClient(0), sim.HostOptions{})
 	var plan sim.Plan
 	for i, args := range inputs {
@@ -276,8 +268,8 @@ func TestTooManyRedirectsAreFound(t *testing.T) {
 	r := tampered(t, func(c *Cluster) {
 		client := c.clients[0]
 		task := client.newTask([]string{"GET", "s1"})
-		for _, to := range c.addresses[1:] {
-			client.follow(client.connectionTo(c.addresses[0]), task, redirect.Redirect{Kind: redirect.KindMoved, Endpoint: to.Addr().String(), Port: to.Port()})
+		for _, to := range c.env.Addresses[1:] {
+			client.follow(client.connectionTo(c.env.Addresses[0]), task, redirect.Redirect{Kind: redirect.KindMoved, Endpoint: to.Addr().String(), Port: to.Port()})
 		}
 	})
 	expectVerdict(t, r, sim.Violation, `"GET" "s1"] was redirected 2 times`)

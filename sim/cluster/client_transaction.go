@@ -132,7 +132,7 @@ func (c *client) recordKeys(t *task, args []string) *command.Spec {
 			t.keyed = true
 			t.op.slot = slot
 		}
-		t.op.crossSlot = !c.cluster.standalone() && (t.op.crossSlot || several || slot != t.slot)
+		t.op.crossSlot = !c.cluster.env.Standalone() && (t.op.crossSlot || several || slot != t.slot)
 	}
 	return spec
 }

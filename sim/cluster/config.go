@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -17,6 +16,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/transport/netsim"
 )
@@ -254,21 +254,8 @@ type ClientConfig struct {
 	PrimaryPort bool
 }
 
-// nodeName and clientName return host names.
-func nodeName(number int) string { return "node-" + strconv.Itoa(number) }
-
+// clientName returns the name of a client's host.
 func clientName(number int) string { return workload.ClientName(number) }
-
-// cutNumber splits a host name such as "node-3" into its kind and number. The kind is empty if the
-// name has another form.
-func cutNumber(name string) (kind string, number int) {
-	kind, digits, _ := strings.Cut(name, "-")
-	number, err := strconv.Atoi(digits)
-	if err != nil || strconv.Itoa(number) != digits {
-		return "", 0
-	}
-	return kind, number
-}
 
 // number assigns numbers to the hosts that have none.
 func (c *Config) number() {
@@ -291,7 +278,7 @@ func (c *Config) NodeNames() []string {
 	c.number()
 	names := make([]string, len(c.Nodes))
 	for i := range c.Nodes {
-		names[i] = nodeName(c.Nodes[i].Number)
+		names[i] = layout.NodeName(c.Nodes[i].Number)
 	}
 	return names
 }
@@ -321,7 +308,7 @@ func (c *Config) Spares() []string {
 	var spares []string
 	for i := range c.Nodes {
 		if c.Nodes[i].Share == 0 {
-			spares = append(spares, nodeName(c.Nodes[i].Number))
+			spares = append(spares, layout.NodeName(c.Nodes[i].Number))
 		}
 	}
 	return spares
@@ -387,10 +374,10 @@ func (c *Config) validate() error {
 	switch {
 	case len(c.Nodes) == 0 || !numbered:
 		return fmt.Errorf("cluster: a run needs at least one node, and node and client numbers must be in ascending order, from 1 to %d",
-			maxHosts)
+			layout.MaxHosts)
 	case healed == 0:
 		return errors.New("cluster: at least one node must be healed")
-	case c.Operators < 0 || c.Operators > maxHosts || c.VoterReplacement < 0:
+	case c.Operators < 0 || c.Operators > layout.MaxHosts || c.VoterReplacement < 0:
 		return errors.New("cluster: the number of operators or the voter replacement time is out of range")
 	case shares == 0 && empty < len(c.Nodes):
 		return errors.New("cluster: no node has a share of the slots")
@@ -470,24 +457,39 @@ func validatePlan(plan sim.Plan) error {
 	return nil
 }
 
-const (
-	// restartDelay is how soon a node that has exited is restarted, as by a service manager.
-	restartDelay = time.Second
-	// maxHosts bounds the numbers of nodes and of clients.
-	maxHosts = 1000
-	// maxDrift limits a node's clock drift, in parts per million. Package sim allows five times as
-	// much.
-	maxDrift = 100_000
-)
+// maxDrift limits a node's clock drift, in parts per million. Package sim allows five times as
+// much.
+const maxDrift = 100_000
 
-// ascending reports whether the numbers are from 1 to maxHosts and in order.
+// ascending reports whether the numbers are from 1 to layout.MaxHosts and in order.
 func ascending[T any](hosts []T, number func(T) int) bool {
 	last := 0
 	for _, host := range hosts {
-		if number(host) <= last || number(host) > maxHosts {
+		if number(host) <= last || number(host) > layout.MaxHosts {
 			return false
 		}
 		last = number(host)
 	}
 	return true
+}
+
+// Voters returns the names of the initial raft voters, in order of their numbers. It returns an
+// error if the configuration is invalid.
+func (c *Config) Voters() ([]string, error) {
+	plain := *c
+	plain.Watch = Watch{}
+	laidOut, err := New(plain, sim.Plan{})
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	if laidOut.env.Initial == nil {
+		return nil, nil // all nodes are empty
+	}
+	for i, id := range laidOut.env.IDs {
+		if slices.Contains(laidOut.env.Initial.Voters(), id) {
+			names = append(names, laidOut.env.Hosts[i].Name())
+		}
+	}
+	return names, nil
 }

@@ -6,7 +6,8 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/settings"
-	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
 
 // NodePlacement is what a node announces for placement.
@@ -34,9 +35,6 @@ func (p *NodePlacement) apply(options *core.Options) {
 	} else if p.Zone < 0 {
 		options.Announce.Zone = ""
 	}
-	if p.Name != 0 {
-		options.Announce.Hostname = "name-" + strconv.Itoa(p.Name)
-	}
 	if p.NonVoter {
 		if options.Settings == nil {
 			defaults := settings.Default()
@@ -50,7 +48,7 @@ func (c *Config) validateMachines() error {
 	shared := c.Nodes[0].Placement.Machine != 0
 	for _, node := range c.Nodes {
 		machine := node.Placement.Machine
-		inRange := 0 <= machine && machine <= maxMachines
+		inRange := 0 <= machine && machine <= layout.MaxMachines
 		if !inRange || (machine != 0) != shared || (shared && c.Operators > 0) {
 			return errors.New("cluster: all nodes or none must have a machine, from 1 to 255, and machines exclude operators")
 		}
@@ -62,16 +60,18 @@ func policyGroup(p *core.Policy) group {
 	return group{"placement", []field{integer("shards", &p.Shards), integer("members", &p.Members), integer("voters", &p.Voters)}}
 }
 
-// withPolicy returns the initial configuration with Config.Placement.
-func (c *Config) withPolicy(state *topology.State) *topology.State {
-	if c.Placement == (core.Policy{}) {
-		return state
-	}
-	for _, set := range c.Placement.Settings() {
-		state, _ = state.Apply(topology.SetSetting(set))
-	}
-	return state
-}
-
 // repairs reports whether the cluster moves replicas and slots by itself.
 func (c *Config) repairs() bool { return c.Placement.Members > 0 }
+
+// layout returns the places of the nodes.
+func (c *Config) layout() []layout.Node {
+	nodes := make([]layout.Node, len(c.Nodes))
+	for i, n := range c.Nodes {
+		nodes[i] = layout.Node{
+			Number: n.Number, Share: n.Share, Follows: n.Follows, Empty: n.Empty,
+			Name: n.Placement.Name, Machine: n.Placement.Machine, Seeds: n.Seeds, SeedNames: n.SeedNames,
+			Host: sim.HostOptions{ClockOffset: n.ClockOffset, ClockDrift: n.ClockDrift, WallOffset: n.WallOffset, DiskLatency: n.DiskLatency},
+		}
+	}
+	return nodes
+}

@@ -24,7 +24,7 @@ type Upgrade struct {
 func (c *Cluster) configOf(host *sim.Host) Config {
 	config := c.Config.ofRelease(host.Release())
 	if config.AppendFsync != "" {
-		config.AppendFsync = cmp.Or(c.Config.Nodes[slices.Index(c.hosts, host)].AppendFsync, config.AppendFsync)
+		config.AppendFsync = cmp.Or(c.Config.Nodes[slices.Index(c.env.Hosts, host)].AppendFsync, config.AppendFsync)
 	}
 	return config
 }

@@ -40,12 +40,12 @@ func TestAnUpgradeStartsANodeWithItsSettings(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.World.Run(1500 * time.Millisecond)
-	if c.hosts[2].Up() || c.hosts[2].Release() != 1 {
-		t.Errorf("up %v, release %d", c.hosts[2].Up(), c.hosts[2].Release())
+	if c.env.Hosts[2].Up() || c.env.Hosts[2].Release() != 1 {
+		t.Errorf("up %v, release %d", c.env.Hosts[2].Up(), c.env.Hosts[2].Release())
 	}
 	c.World.Run(3 * time.Second)
-	if got := c.nodeOptions(2).Limits.ReplyBurst; got != 7 || !c.hosts[2].Up() || c.nodes[2].node.ID() != c.ids[2] {
-		t.Errorf("up %v, with a reply burst of %d", c.hosts[2].Up(), got)
+	if got := c.nodeOptions(2).Limits.ReplyBurst; got != 7 || !c.env.Hosts[2].Up() || c.nodes[2].node.ID() != c.env.IDs[2] {
+		t.Errorf("up %v, with a reply burst of %d", c.env.Hosts[2].Up(), got)
 	}
 	if got := c.nodeOptions(0).Limits.ReplyBurst; got == 7 {
 		t.Error("a node that was not upgraded has its settings too")

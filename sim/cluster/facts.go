@@ -11,50 +11,37 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/shard"
-	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
 
 // This file turns what the actors know into the types of package facts.
 
-// newFacts returns the facts of a run whose hosts and IDs are known. They share the cluster's
-// slices.
-func (c *Cluster) newFacts() *facts.Run {
-	config := &c.Config
-	run := &facts.Run{
-		Setup: facts.Setup{
-			Unchecked: config.Unchecked, Chaos: config.Chaos, Network: config.Network, Gossip: config.Gossip,
-			Replicated: c.replicated(), Reconfigures: c.reconfigures(), Repairs: config.repairs(),
-			HostsMove: c.hasFault(sim.FaultMove), Suspends: c.hasFault(sim.FaultSuspend), HastyProposals: config.HastyProposals,
-			Async: config.Async, HeldFormat: config.heldFormat(), SmallTrackingTable: config.TrackedKeys > 0,
-			Drift: c.driftBound(), ReplyTimeout: replyTimeout, Scale: points.Scale(config.Scale),
-			Lossless: config.Lossless, Databases: config.Databases, StepBudget: config.StepBudget, LongestWrite: config.LongestWrite,
-			FullCoverage: config.FullCoverage, DropBacklog: config.DropBacklog, Zones: config.Zones, MaxMemory: config.MaxMemory,
-			VoterReplacement: config.VoterReplacement, ExpiryInterval: config.ExpiryInterval, SmallDisks: config.DiskSize > 0,
-		},
-		World: c.World, Oracle: c.oracle, Plan: &c.plan, Marks: &c.marks,
-		IDs: c.ids, Leaving: c.leaving, UsedBoots: c.usedBoots, Nodes: make([]*facts.Node, len(c.hosts)),
-		Abandoned: c.abandoned, StartErrors: c.startErrors, RestoredVoters: make([]bool, len(c.hosts)), Reference: c.reference,
+// setup returns what the checks get to know of the settings.
+func (c *Config) setup(plan sim.Plan) facts.Setup {
+	hasFault := func(kind sim.FaultKind) bool {
+		return slices.ContainsFunc(plan.Faults, func(f sim.Fault) bool { return f.Kind == kind })
 	}
-	run.Announced = func(index int) (netip.Addr, bool) {
-		return c.announced(index, BusPort).Addr(), c.mustLearnAddress(index)
+	replicated := c.repairs() || slices.ContainsFunc(c.Nodes, func(n NodeConfig) bool { return n.Follows > 0 })
+	setup := facts.Setup{
+		Unchecked: c.Unchecked, Chaos: c.Chaos, Network: c.Network, Gossip: c.Gossip,
+		Replicated: replicated, Reconfigures: replicated || c.Operators > 0, Repairs: c.repairs(),
+		HostsMove: hasFault(sim.FaultMove), Suspends: hasFault(sim.FaultSuspend), HastyProposals: c.HastyProposals,
+		Async: c.Async, HeldFormat: c.heldFormat(), SmallTrackingTable: c.TrackedKeys > 0,
+		Drift: driftBound(plan), ReplyTimeout: replyTimeout, Scale: points.Scale(c.Scale),
+		Lossless: c.Lossless, Databases: c.Databases, StepBudget: c.StepBudget, LongestWrite: c.LongestWrite,
+		FullCoverage: c.FullCoverage, DropBacklog: c.DropBacklog, Zones: c.Zones, MaxMemory: c.MaxMemory,
+		VoterReplacement: c.VoterReplacement, ExpiryInterval: c.ExpiryInterval, SmallDisks: c.DiskSize > 0,
 	}
-	run.PrimaryOf = func(shard topology.ShardID) *facts.Node {
-		if d := c.primaryOf(shard); d != nil {
-			return d.facts
-		}
-		return nil
-	}
-	for i, node := range config.Nodes {
-		run.Hosts = append(run.Hosts, c.hosts[i])
+	for _, node := range c.Nodes {
 		member := facts.Member{Empty: node.Empty, Unhealed: node.Unhealed, DiskLatency: node.DiskLatency, Init: node.Init}
 		for _, seed := range node.Seeds {
-			member.Seeds = append(member.Seeds, nodeName(seed))
+			member.Seeds = append(member.Seeds, layout.NodeName(seed))
 		}
-		run.Members = append(run.Members, member)
+		setup.Members = append(setup.Members, member)
 	}
-	return run
+	return setup
 }
 
 // newFacts returns the facts of a boot whose node is about to be created with these options.
@@ -67,7 +54,7 @@ func (d *driver) newFacts(options *core.Options) *facts.Node {
 
 // endFacts describes a run that has converged.
 func (c *Cluster) endFacts(operations []facts.Operation) *facts.End {
-	e := c.goals.Goal()
+	e := c.env.Goals.Goal()
 	end := &facts.End{Healthy: e.Nodes, Together: e.Together, Deleted: c.plannedSlots("DELSLOTS", -1)}
 	for i := range c.nodes {
 		end.Added = append(end.Added, c.plannedSlots("ADDSLOTS", i))
@@ -177,7 +164,7 @@ func (c *Cluster) reportRedirectLoop(t *task) {
 		loop.Slot = op.slot
 	}
 	for i := range chain {
-		at := slices.Index(c.addresses, chain[i].To())
+		at := slices.Index(c.env.Addresses, chain[i].To())
 		if at < 0 || at >= len(c.nodes) || c.nodes[at] == nil {
 			return
 		}
@@ -191,7 +178,7 @@ type driverView struct{ d *driver }
 
 func (v driverView) Stopping() bool                     { return v.d.stopping }
 func (v driverView) Loads() bool                        { return v.d.data.loading }
-func (v driverView) Route(to netip.AddrPort) netip.Addr { return route(to).Addr() }
+func (v driverView) Route(to netip.AddrPort) netip.Addr { return layout.Route(to).Addr() }
 func (v driverView) Fsync() string                      { return v.d.data.policy }
 func (v driverView) SavesDumps() bool                   { return v.d.savesDumps() }
 func (v driverView) MayBeDeparting() bool               { return v.d.mayBeDeparting() }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/env"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
 
 // A fault at a random time rarely hits a window of a few milliseconds. An operator's input can
@@ -24,7 +26,7 @@ import (
 //	2s input client-1 after migration-frozen 0s flush s0
 //
 // FAULT injects a fault at once, without waiting for the operator's earlier commands. It takes any
-// name of a node (see indexOf), or "shard-3" for all members of node-3's shard, and continues like
+// name of a node (see env.Env.IndexOf), or "shard-3" for all members of node-3's shard, and continues like
 // a fault's line in a plan. A network fault separates those nodes from the other nodes, but not
 // from clients.
 const (
@@ -76,7 +78,7 @@ func (a *aim) argsFor(number int) []string {
 func (c *Cluster) addAim(host string, args []string) {
 	a, _ := parseAim(args) // validatePlan has checked it
 	a.host = host
-	a.hits = c.marks.Hits(a.mark)
+	a.hits = c.facts.Marks.Hits(a.mark)
 	c.aims = append(c.aims, a)
 }
 
@@ -85,7 +87,7 @@ func (c *Cluster) addAim(host string, args []string) {
 // clients' inputs and the operators' do not compete.
 func (c *Cluster) fireAims(d *driver) {
 	for i := 0; i < len(c.aims); i++ {
-		hits := c.marks.Hits(c.aims[i].mark)
+		hits := c.facts.Marks.Hits(c.aims[i].mark)
 		if hits == c.aims[i].hits {
 			continue
 		}
@@ -99,18 +101,18 @@ func (c *Cluster) fireAims(d *driver) {
 		}
 		args, at := a.argsFor(c.Config.Nodes[d.index].Number), c.World.Now()+a.delay
 		switch {
-		case at >= c.Config.Chaos:
+		case at >= c.env.Chaos:
 		case args[1] == faultCommand:
 			c.inject(args, a.delay)
 		default:
-			c.load(sim.Plan{Inputs: []sim.Input{{At: at, Host: a.host, Args: args}}})
+			c.env.Load(sim.Plan{Inputs: []sim.Input{{At: at, Host: a.host, Args: args}}})
 		}
 	}
 }
 
 // parseFaultInput returns the fault of a FAULT input. Its only host is the unresolved name.
 func parseFaultInput(args []string) (sim.Fault, error) {
-	if kind, _ := cutNumber(args[0]); (kind != "shard" && !isNodeName(args[0])) || len(args) < 3 {
+	if kind, _ := layout.CutNumber(args[0]); (kind != "shard" && !env.IsNodeName(args[0])) || len(args) < 3 {
 		return sim.Fault{}, errors.New(faultCommand + " follows a node or a shard, and takes a kind of fault")
 	}
 	f, err := sim.ParseFault(fmt.Sprintf("0s %s hosts=%s %s", args[2], args[0], strings.Join(args[3:], " ")))
@@ -127,39 +129,15 @@ func (c *Cluster) inject(args []string, delay time.Duration) {
 	f, _ := parseFaultInput(args) // validatePlan has checked it
 	f.At = c.World.Now() + delay
 	f.Hosts = nil
-	kind, number := cutNumber(args[0])
-	shard, _ := c.shardOf(number)
-	named := c.indexOf(args[0])
-	for i, host := range c.hosts {
-		if i == named || (kind == "shard" && slices.Contains(shard.Members, c.ids[i])) {
+	kind, number := layout.CutNumber(args[0])
+	shard, _ := c.env.ShardOf(number)
+	named := c.env.IndexOf(args[0])
+	for i, host := range c.env.Hosts {
+		if i == named || (kind == "shard" && slices.Contains(shard.Members, c.env.IDs[i])) {
 			f.Hosts = append(f.Hosts, host.Name())
 		} else if f.Kind.Network() {
 			f.Peers = append(f.Peers, host.Name())
 		}
 	}
-	c.injectFault(f)
-}
-
-// injectFault schedules a fault if it is within the fault model, and reports whether it did.
-func (c *Cluster) injectFault(f sim.Fault) bool {
-	if len(f.Hosts) == 0 || f.At >= c.Config.Chaos || !c.Config.Tolerates(f) {
-		return false
-	}
-	c.addFault(f)
-	c.load(sim.Plan{Faults: betweenSteps([]sim.Fault{f})})
-	return true
-}
-
-// addFault tells the checks about a fault that was not in the plan.
-func (c *Cluster) addFault(f sim.Fault) {
-	c.plan.Faults = append(slices.Clip(c.plan.Faults), f)
-	c.facts.Suspends = c.hasFault(sim.FaultSuspend)
-	c.oracle.AddFault(f)
-}
-
-// load schedules a plan that the run has made itself, and that is therefore valid.
-func (c *Cluster) load(plan sim.Plan) {
-	if err := c.World.Load(plan); err != nil {
-		panic("cluster: " + err.Error())
-	}
+	c.env.Inject(f)
 }

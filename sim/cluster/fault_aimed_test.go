@@ -73,7 +73,7 @@ func TestRestoredNodeSkipsBootsAndCatchesUp(t *testing.T) {
 		2.6s input client-1 SET b 1
 		2.9s input operator-1 observer RESTORE 10ms`)
 	c := result.Cluster
-	if boot := c.nodes[c.indexOf("observer")].node.Boot(); boot <= backupBootSkip || result.Audit.Lost.Total() > 0 {
+	if boot := c.nodes[c.env.IndexOf("observer")].node.Boot(); boot <= backupBootSkip || result.Audit.Lost.Total() > 0 {
 		t.Errorf("the node is in boot %d, and the losses are %v", boot, result.Audit.Lost)
 	}
 }

@@ -88,10 +88,8 @@ type History struct {
 	// slots maps the keys of all operations to their slots.
 	slots map[string]slots.Slot
 	// memory is preallocated for future operations.
-	memory  []Operation
-	replies replyMemory
-	// logs has the log of each connection, by name. It is never iterated.
-	logs         map[string]*facts.Connection
+	memory       []Operation
+	replies      replyMemory
 	moved, asked int
 	scans        []*scan
 	sideTasks    []startedSideTask
@@ -108,18 +106,7 @@ type startedSideTask struct {
 func newHistory(expected int) *History {
 	return &History{
 		Operations: make([]*Operation, 0, expected+expected/16), slots: map[string]slots.Slot{},
-		logs: map[string]*facts.Connection{},
 	}
-}
-
-// log returns the log of a connection, and creates it if necessary.
-func (h *History) log(connection string) *facts.Connection {
-	log := h.logs[connection]
-	if log == nil {
-		log = &facts.Connection{Name: connection}
-		h.logs[connection] = log
-	}
-	return log
 }
 
 // To returns the client port of the node that the attempt was sent to.

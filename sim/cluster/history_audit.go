@@ -64,8 +64,8 @@ func (t *Tally) add(reason string) {
 // audit counts the operations of a run that has ended.
 func (c *Cluster) audit(r *Result, operations []facts.Operation) {
 	a := &r.Audit
-	a.Outside = c.oracle.Outside()
-	for _, count := range c.oracle.Counts() {
+	a.Outside = c.facts.Oracle.Outside()
+	for _, count := range c.facts.Oracle.Counts() {
 		check := CheckCount{Check: count.Check, Judged: count.Judged}
 		for _, excused := range count.Excused {
 			check.Excused = append(check.Excused, ReasonCount(excused))

@@ -13,6 +13,7 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
@@ -58,9 +59,9 @@ var lifetimeKeys = func() (keys [8]string) {
 // live takes the steps that can begin before Config.Chaos, and then forgets the destroyed members.
 // It extends the chaos phase as far as that needs.
 func (l *lifetime) live() {
-	end := l.Config.Chaos
-	l.Config.Chaos = sim.Never
-	defer func() { l.Config.Chaos = max(end, l.World.Now()) }()
+	end := l.env.Chaos
+	l.env.Chaos = sim.Never
+	defer func() { l.env.Chaos = max(end, l.World.Now()) }()
 	// The first configuration is made up: it has no zones, and its policy is not met.
 	l.step = "the start"
 	l.World.Run(time.Second)
@@ -112,13 +113,13 @@ func (l *lifetime) take(args []string) {
 // countSkipped counts a step that is not taken, if it is a drill.
 func (l *lifetime) countSkipped(args []string, why spec.Condition) {
 	if args[0] == "DRILL" {
-		l.oracle.Excuses(spec.Drill, spec.Case{Under: why})
+		l.facts.Oracle.Excuses(spec.Drill, spec.Case{Under: why})
 	}
 }
 
 // coveredLoss returns the nodes that a step takes away, or nil if the cluster need not survive it.
 func (l *lifetime) coveredLoss(s *lifetimeStep) (lost []int) {
-	named := l.indexOf(s.node)
+	named := l.env.IndexOf(s.node)
 	if named < 0 || l.policy.Voters == 1 {
 		return nil
 	}
@@ -126,13 +127,13 @@ func (l *lifetime) coveredLoss(s *lifetimeStep) (lost []int) {
 		return []int{named}
 	}
 	state := l.nodes[named].node.State()
-	own, _ := state.Node(l.ids[named])
-	for i, id := range l.ids {
+	own, _ := state.Node(l.env.IDs[named])
+	for i, id := range l.env.IDs {
 		if node, _ := state.Node(id); node.Domain() == own.Domain() {
 			lost = append(lost, i)
 		}
 	}
-	if len(facts.DomainsOf(state, l.ids)) < 3 ||
+	if len(facts.DomainsOf(state, l.env.IDs)) < 3 ||
 		l.shows("cluster_placement_warning_", "all their copies in one failure domain") {
 		return nil
 	}
@@ -143,7 +144,7 @@ func (l *lifetime) coveredLoss(s *lifetimeStep) (lost []int) {
 func (l *lifetime) apply(f sim.Fault, nodes ...int) sim.Fault {
 	f.At = l.World.Now()
 	for _, i := range nodes {
-		f.Hosts = append(f.Hosts, l.hosts[i].Name())
+		f.Hosts = append(f.Hosts, l.env.Hosts[i].Name())
 	}
 	if err := l.World.Apply(f); err != nil {
 		panic("cluster: " + err.Error())
@@ -154,11 +155,11 @@ func (l *lifetime) apply(f sim.Fault, nodes ...int) sim.Fault {
 // begin applies a fault to some nodes, until the caller ends it.
 func (l *lifetime) begin(f sim.Fault, nodes ...int) (end func()) {
 	f = l.apply(f, nodes...)
-	l.addFault(f)
-	recorded := len(l.plan.Faults) - 1
+	l.env.AddFault(f)
+	recorded := len(l.facts.Plan.Faults) - 1
 	return func() {
-		l.lift(f)
-		l.plan.Faults[recorded].For = l.World.Now() - f.At
+		l.env.Lift(f)
+		l.facts.Plan.Faults[recorded].For = l.World.Now() - f.At
 		l.World.Run(l.World.Now())
 	}
 }
@@ -174,19 +175,19 @@ func (l *lifetime) outage(s *lifetimeStep) {
 // replace destroys a node. Its replacement has the same address, the same name, both or neither.
 func (l *lifetime) replace(s *lifetimeStep) {
 	index := l.lost[0]
-	placement := &l.Config.Nodes[index].Placement
+	placement := &l.env.Planned[index]
 	moves, renames := s.moves && placement.Machine == 0, s.renames && placement.Name != 0
-	if !l.standalone() && !l.Config.repairs() { // only a successor asks for CLUSTER REPLICATE
+	if !l.env.Standalone() && !l.Config.repairs() { // only a successor asks for CLUSTER REPLICATE
 		moves = moves && l.hasOwnName(index)
 		renames = false
 	}
 	if renames {
-		placement.Name = maxHosts + len(l.plan.Faults) + 1 // each replacement adds a fault
+		placement.Name = layout.MaxHosts + len(l.facts.Plan.Faults) + 1 // each replacement adds a fault
 	}
 	back := l.World.Now() + s.length
 	l.wipe(index, s.length)
 	if moves {
-		l.addFault(l.apply(sim.Fault{Kind: sim.FaultMove, For: s.length}, index))
+		l.env.AddFault(l.apply(sim.Fault{Kind: sim.FaultMove, For: s.length}, index))
 		l.facts.HostsMove = !l.Config.Unchecked
 	}
 	l.expectService()
@@ -198,16 +199,16 @@ func (l *lifetime) replace(s *lifetimeStep) {
 func (l *lifetime) wipe(index int, down time.Duration) {
 	f := l.apply(sim.Fault{Kind: sim.FaultWipe, For: down}, index)
 	f.Kind = sim.FaultCrash
-	l.addFault(f)
-	l.destroyed = l.ids[index]
+	l.env.AddFault(f)
+	l.destroyed = l.env.IDs[index]
 	l.retire(index)
 }
 
 // hasOwnName reports whether a node has a hostname that no other has.
 func (l *lifetime) hasOwnName(index int) bool {
-	own := &l.Config.Nodes[index]
-	shares := func(n NodeConfig) bool { return n.Number != own.Number && n.Placement.Name == own.Placement.Name }
-	return own.Placement.Name != 0 && !slices.ContainsFunc(l.Config.Nodes, shares)
+	own := &l.env.Planned[index]
+	shares := func(n layout.Node) bool { return n.Number != own.Number && n.Name == own.Name }
+	return own.Name != 0 && !slices.ContainsFunc(l.env.Planned, shares)
 }
 
 func (l *lifetime) changePolicy(policy core.Policy) {
@@ -233,7 +234,7 @@ func (l *lifetime) awaitRepair() {
 
 // hasExtraShards reports whether more shards have slots than the policy asks for.
 func (l *lifetime) hasExtraShards() bool {
-	state, shards := l.newestState(), 0
+	state, shards := l.env.NewestState(), 0
 	for _, shard := range state.Shards() {
 		if !state.SlotsOf(shard.ID).Empty() {
 			shards++
@@ -247,7 +248,7 @@ func (l *lifetime) hasExtraShards() bool {
 func (l *lifetime) forgetDead() (none bool) {
 	none = true
 	for _, member := range l.nodes[0].node.State().Nodes() {
-		if !slices.Contains(l.ids, member.ID) {
+		if !slices.Contains(l.env.IDs, member.ID) {
 			none = false
 			l.call(0, "CLUSTER", "FORGET", member.ID.String())
 		}
@@ -256,7 +257,7 @@ func (l *lifetime) forgetDead() (none bool) {
 }
 
 func (l *lifetime) call(index int, words ...string) callReply {
-	return l.caller.call(route(l.addresses[index]), words...)
+	return l.caller.call(layout.Route(l.env.Addresses[index]), words...)
 }
 
 // require runs until a condition holds, and fails the run if it does not within the limit.
@@ -280,7 +281,7 @@ func (l *lifetime) awaitReady() bool {
 		asked := l.World.Now()
 		hasStepped := func() bool { return l.nodes[index] != nil && l.nodes[index].facts.SteppedAt > asked }
 		if !l.World.RunUntil(limit, hasStepped) && !l.World.Ended() {
-			detail := fmt.Sprintf("%v after %s %s is not ready: %s", readyWithin, l.step, l.hosts[index].Name(), reason)
+			detail := fmt.Sprintf("%v after %s %s is not ready: %s", readyWithin, l.step, l.env.Hosts[index].Name(), reason)
 			l.World.Fail(sim.Stalled, "readiness", detail)
 		}
 	}
@@ -370,9 +371,9 @@ func (l *lifetime) write(key string) bool {
 func (c *Cluster) retire(index int) {
 	c.abandonSyncs(index)
 	c.nodes[index] = nil
-	c.ids[index] = topology.NodeID{}
-	c.goals.Invalidate()
-	c.usedBoots[index] = 0
+	c.env.IDs[index] = topology.NodeID{}
+	c.env.Goals.Invalidate()
+	c.facts.UsedBoots[index] = 0
 	c.crashChecks[index] = crashCheck{}
 	c.facts.Nodes[index] = nil
 	c.facts.Retired.Emit(index)

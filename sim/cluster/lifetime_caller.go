@@ -71,7 +71,7 @@ func (c *caller) hangUp() {
 func (c *caller) input(kind string, words []string) {
 	c.reply = nil
 	input := sim.Input{At: c.host.World().Now(), Host: c.host.Name(), Args: append([]string{kind}, words...)}
-	c.cluster.load(sim.Plan{Inputs: []sim.Input{input}})
+	c.cluster.env.Load(sim.Plan{Inputs: []sim.Input{input}})
 }
 
 // discardReply makes room for the next reply or message on the connection.

@@ -15,6 +15,7 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
@@ -71,9 +72,9 @@ const drillScript = "for nth = 1, 400000 do end"
 func (l *lifetime) runDrill(s *lifetimeStep) {
 	d := drill{lifetime: l, node: l.lost[0], length: s.length}
 	l.lost = nil
-	state := l.newestState()
-	shard, _ := state.ShardOf(l.ids[d.node])
-	for i, id := range l.ids {
+	state := l.env.NewestState()
+	shard, _ := state.ShardOf(l.env.IDs[d.node])
+	for i, id := range l.env.IDs {
 		if id == shard.Primary {
 			d.primary = i
 		} else if slices.Contains(shard.InSync, id) {
@@ -92,7 +93,7 @@ func (l *lifetime) runDrill(s *lifetimeStep) {
 	default:
 		drills[s.drill](&d)
 	}
-	l.oracle.Excuses(spec.Drill, spec.Case{Under: d.skipped})
+	l.facts.Oracle.Excuses(spec.Drill, spec.Case{Under: d.skipped})
 }
 
 // skips records whether the drill does not apply to the cluster, and returns that.
@@ -113,7 +114,7 @@ func (d *drill) expect(holds bool, format string, args ...any) {
 // must sends a command that has to succeed, and returns its reply.
 func (d *drill) must(node int, words ...string) string {
 	reply := d.call(node, words...)
-	d.expect(reply.ok, "%s does not carry out %q: %q", d.hosts[node].Name(), words, reply.text)
+	d.expect(reply.ok, "%s does not carry out %q: %q", d.env.Hosts[node].Name(), words, reply.text)
 	return reply.text
 }
 
@@ -149,8 +150,8 @@ func (d *drill) hangDisk() {
 	}
 	d.require("survival", "the member whose syncs hang is still in sync", servesWithin, func() bool {
 		d.expectService()
-		shard, _ := d.newestState().ShardOf(d.ids[d.node])
-		return !slices.Contains(shard.InSync, d.ids[d.node])
+		shard, _ := d.env.NewestState().ShardOf(d.env.IDs[d.node])
+		return !slices.Contains(shard.InSync, d.env.IDs[d.node])
 	})
 	repair()
 }
@@ -178,8 +179,8 @@ func (d *drill) hangShard() {
 // cutOffFromVoters tests that a replica takes over from a primary that must remove another one
 // from the in-sync set, but reaches no voter.
 func (d *drill) cutOffFromVoters() {
-	voters := d.newestState().Voters()
-	at := slices.IndexFunc(d.replicas, func(i int) bool { return !slices.Contains(voters, d.ids[i]) })
+	voters := d.env.NewestState().Voters()
+	at := slices.IndexFunc(d.replicas, func(i int) bool { return !slices.Contains(voters, d.env.IDs[i]) })
 	if d.skips(at < 0 || len(d.replicas) < 2 || len(voters) < 5) {
 		return
 	}
@@ -187,7 +188,7 @@ func (d *drill) cutOffFromVoters() {
 	var unreached []string
 	for _, i := range d.othersThan(d.primary) {
 		if i != successor {
-			unreached = append(unreached, d.hosts[i].Name())
+			unreached = append(unreached, d.env.Hosts[i].Name())
 		}
 	}
 	d.lost = []int{d.primary, dead}
@@ -207,18 +208,18 @@ func (d *drill) failDisk() {
 
 // keepBusy tests that a member keeps its role through a step that outlasts the grace period.
 func (d *drill) keepBusy() {
-	before, _ := d.newestState().ShardOf(d.ids[d.node])
+	before, _ := d.env.NewestState().ShardOf(d.env.IDs[d.node])
 	end := d.begin(sim.Fault{Kind: sim.FaultBusy}, d.node)
 	d.wait(d.nodeOptions(0).Replication.Grace + d.length)
 	end()
-	after, _ := d.newestState().ShardOf(d.ids[d.node])
+	after, _ := d.env.NewestState().ShardOf(d.env.IDs[d.node])
 	d.expect(after.Epoch == before.Epoch && after.Revision == before.Revision, "the busy node has lost its role")
 }
 
 // readSlowly tests that a write does not wait for a long script at a replica.
 func (d *drill) readSlowly() {
 	replica := d.nodes[d.replicas[0]]
-	d.caller.send(route(d.addresses[replica.index]), "EVAL_RO", drillScript, "0")
+	d.caller.send(layout.Route(d.env.Addresses[replica.index]), "EVAL_RO", drillScript, "0")
 	d.require("drill", "the replica does not run the script", servesWithin, replica.node.ScriptSuspended)
 	d.must(d.primary, "PSETEX", "{"+d.key+"}fleeting", "1", "1")
 	d.expect(replica.node.ScriptSuspended(), "a write has waited for the replica's script")
@@ -232,11 +233,11 @@ func (d *drill) stopAlone() {
 		return
 	}
 	boot := d.nodes[d.node]
-	d.caller.send(route(d.addresses[d.node]), "SHUTDOWN")
+	d.caller.send(layout.Route(d.env.Addresses[d.node]), "SHUTDOWN")
 	d.require("drill", "the node has not stopped", servesWithin, func() bool { return boot.stopping })
-	shard, _ := d.newestState().ShardOf(d.ids[d.node])
-	d.expect(!slices.Contains(shard.InSync, d.ids[d.node]), "the node has stopped while it was in sync")
-	d.wait(restartDelay)
+	shard, _ := d.env.NewestState().ShardOf(d.env.IDs[d.node])
+	d.expect(!slices.Contains(shard.InSync, d.env.IDs[d.node]), "the node has stopped while it was in sync")
+	d.wait(layout.RestartDelay)
 }
 
 // writeOversized tests that a primary refuses a string that a reader of its log need not accept.
@@ -253,7 +254,7 @@ func (d *drill) writeOversized() {
 // joinWithoutMajority tests that a new node says why it cannot join: it replaces one of three
 // voters while another is down.
 func (d *drill) joinWithoutMajority() {
-	if d.skips(len(d.nodes) != 3 || len(d.replicas) != 2 || len(d.newestState().Voters()) != 3) {
+	if d.skips(len(d.nodes) != 3 || len(d.replicas) != 2 || len(d.env.NewestState().Voters()) != 3) {
 		return
 	}
 	restart := d.begin(sim.Fault{Kind: sim.FaultKill}, d.replicas[0])
@@ -282,13 +283,13 @@ func (d *drill) awaitSpare(member int, f sim.Fault) {
 	if d.skips(d.policy.Members == 0 || len(d.nodes) <= d.policy.Shards*d.policy.Members) {
 		return
 	}
-	before, _ := d.newestState().ShardOf(d.ids[member])
+	before, _ := d.env.NewestState().ShardOf(d.env.IDs[member])
 	d.lost = []int{member}
 	end := d.begin(f, member)
 	d.expectService()
 	d.require("drill", "no spare has taken the member's place", d.Config.VoterReplacement+2*d.detectedWithin(), func() bool {
-		shard, _ := d.newestState().Shard(before.ID)
-		return len(shard.InSync) >= d.policy.Members && !slices.Contains(shard.InSync, d.ids[member])
+		shard, _ := d.env.NewestState().Shard(before.ID)
+		return len(shard.InSync) >= d.policy.Members && !slices.Contains(shard.InSync, d.env.IDs[member])
 	})
 	end()
 }
@@ -340,7 +341,7 @@ func (d *drill) detectedWithin() time.Duration {
 // loseThreeVoters tests that the five voters of one shard become three live ones when two are lost,
 // the step's time apart, and that the shard then survives a third loss.
 func (d *drill) loseThreeVoters() {
-	voters := func() []topology.NodeID { return d.newestState().Voters() }
+	voters := func() []topology.NodeID { return d.env.NewestState().Voters() }
 	noticed := d.length+d.detectedWithin() <= d.Config.VoterReplacement
 	if d.skips(len(d.nodes) != 5 || len(voters()) != 5 || len(d.replicas) != 4 || !noticed) {
 		return
@@ -371,21 +372,21 @@ func (d *drill) loseThreeVoters() {
 // been cut off for at least the step's time and found to have failed.
 func (d *drill) returnZone() {
 	const spreadsWithin = 15 * time.Second
-	d.lost = d.coveredLoss(&lifetimeStep{verb: "DOMAIN-OUTAGE", node: d.hosts[d.node].Name()})
+	d.lost = d.coveredLoss(&lifetimeStep{verb: "DOMAIN-OUTAGE", node: d.env.Hosts[d.node].Name()})
 	if d.skips(len(d.lost) == 0) {
 		return
 	}
-	before := len(d.newestState().Voters())
+	before := len(d.env.NewestState().Voters())
 	reconnect := d.begin(sim.Fault{Kind: sim.FaultPartition}, d.lost...)
 	d.expectService()
 	d.wait(d.length)
 	overlooksFailure := func(n *core.Node) bool {
-		return slices.ContainsFunc(d.lost, func(i int) bool { return n.Health(d.ids[i]) != topology.Failed })
+		return slices.ContainsFunc(d.lost, func(i int) bool { return n.Health(d.env.IDs[i]) != topology.Failed })
 	}
 	d.require("drill", "a node has not found the zone to have failed", readyWithin, func() bool { return d.survivor(overlooksFailure) < 0 })
 	reconnect()
 	d.require("drill", "the voters are fewer than before, or in fewer than three failure domains", spreadsWithin, func() bool {
-		state := d.newestState()
+		state := d.env.NewestState()
 		return len(state.Voters()) >= before && len(facts.DomainsOf(state, state.Voters())) >= 3
 	})
 }
@@ -393,12 +394,12 @@ func (d *drill) returnZone() {
 // failOverWithoutLeader tests that a replica takes over although it reaches every voter but the
 // raft leader, which keeps its majority.
 func (d *drill) failOverWithoutLeader() {
-	leader := d.indexOf("leader")
+	leader := d.env.IndexOf("leader")
 	outsider := leader >= 0 && leader != d.primary && leader != d.replicas[0]
-	if d.skips(!outsider || len(d.replicas) > 1 || len(d.newestState().Voters()) < 5) {
+	if d.skips(!outsider || len(d.replicas) > 1 || len(d.env.NewestState().Voters()) < 5) {
 		return
 	}
-	reconnect := d.begin(sim.Fault{Kind: sim.FaultPartition, Peers: []string{d.hosts[leader].Name()}}, d.replicas[0])
+	reconnect := d.begin(sim.Fault{Kind: sim.FaultPartition, Peers: []string{d.env.Hosts[leader].Name()}}, d.replicas[0])
 	d.wait(d.length)
 	d.lost = []int{d.primary}
 	restart := d.begin(sim.Fault{Kind: sim.FaultKill}, d.primary)
@@ -482,19 +483,19 @@ func (d *drill) stopTogether() {
 		first, second = second, first
 	}
 	boots := []*driver{d.nodes[first], d.nodes[second]}
-	d.caller.send(route(d.addresses[first]), "SHUTDOWN")
+	d.caller.send(layout.Route(d.env.Addresses[first]), "SHUTDOWN")
 	d.wait(10*time.Millisecond + d.length%(90*time.Millisecond))
-	d.caller.send(route(d.addresses[second]), "SHUTDOWN")
+	d.caller.send(layout.Route(d.env.Addresses[second]), "SHUTDOWN")
 	d.require("drill", "a node has not stopped", servesWithin, func() bool { return boots[0].stopping && boots[1].stopping })
-	shard, _ := d.newestState().ShardOf(d.ids[first])
+	shard, _ := d.env.NewestState().ShardOf(d.env.IDs[first])
 	d.expect(len(shard.InSync) == 2, "a member has left the in-sync set")
-	d.wait(restartDelay)
+	d.wait(layout.RestartDelay)
 }
 
 // expectRecoverable tests that `embernode recover` would find the named node's configuration in its
 // directory, although the log need not say that the last entries are committed.
 func (d *drill) expectRecoverable() {
-	recovered, _, err := recoverLog(d.hosts[d.node].SimulatedDisk().Clone(), d.Config.LogSegment, 0)
+	recovered, _, err := recoverLog(d.env.Hosts[d.node].SimulatedDisk().Clone(), d.Config.LogSegment, 0)
 	d.expect(err == nil, "the node log cannot be read: %v", err)
 	var found newestDecision
 	options := core.DefaultOptions()
@@ -527,15 +528,15 @@ func (n *newestDecision) Decided(_ topology.Command, _, after *topology.State) {
 // `embernode recover`, and become voters again. Their slow disks keep them in the old generation
 // for long enough to campaign there.
 func (d *drill) recoverBesideOthers() {
-	before := d.newestState()
-	d.node = d.indexOf("leader")
+	before := d.env.NewestState()
+	d.node = d.env.IndexOf("leader")
 	if d.skips(d.node < 0 || d.nodes[d.node].node.State().Stamp() != before.Stamp()) {
 		return
 	}
 	d.expectRecoverable()
 	end := d.begin(sim.Fault{Kind: sim.FaultDiskSlow, Amount: 300}, d.othersThan(d.node)...)
-	name := d.hosts[d.node].Name()
-	d.addFault(sim.Fault{At: d.World.Now(), Kind: sim.FaultKill, Hosts: []string{name}, For: time.Millisecond})
+	name := d.env.Hosts[d.node].Name()
+	d.env.AddFault(sim.Fault{At: d.World.Now(), Kind: sim.FaultKill, Hosts: []string{name}, For: time.Millisecond})
 	d.recoverFrom(name, false)
 	d.wait(d.length)
 	end()

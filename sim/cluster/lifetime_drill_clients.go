@@ -8,6 +8,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
 
 // The drills in this file test what a shard owes its clients while they behave in ways that a
@@ -22,13 +23,13 @@ func (d *drill) workUnderLoad() {
 	d.finishUnderLoad(successor, successor.facts.IsPrimary, "CLUSTER", "FAILOVER")
 	d.expectService()
 	slot := slots.Of([]byte(d.key))
-	other := d.otherThanOwner(slot)
+	other := d.env.OtherThanOwner(slot)
 	if other < 0 || d.Config.repairs() {
 		return
 	}
-	arrived := func() bool { return d.newestState().IsPrimaryOf(slot, d.ids[other]) }
+	arrived := func() bool { return d.env.NewestState().IsPrimaryOf(slot, d.env.IDs[other]) }
 	number := fmt.Sprint(slot)
-	d.finishUnderLoad(successor, arrived, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", number, number, "NODE", d.ids[other].String())
+	d.finishUnderLoad(successor, arrived, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", number, number, "NODE", d.env.IDs[other].String())
 	d.expectService()
 }
 
@@ -38,7 +39,7 @@ func (d *drill) finishUnderLoad(to *driver, done func() bool, words ...string) {
 	const interval, warmUp, limit = 2 * time.Millisecond, 20, 3 * time.Second
 	write := func(nth int) {
 		args := []string{"SET", fmt.Sprintf("s{%s}%d", d.key, nth%8), d.World.Now().String()}
-		d.load(sim.Plan{Inputs: []sim.Input{{At: d.World.Now(), Host: clientName(d.Config.Clients[0].Number), Args: args}}})
+		d.env.Load(sim.Plan{Inputs: []sim.Input{{At: d.World.Now(), Host: clientName(d.Config.Clients[0].Number), Args: args}}})
 		d.wait(interval)
 	}
 	if len(d.clients) == 0 {
@@ -47,7 +48,7 @@ func (d *drill) finishUnderLoad(to *driver, done func() bool, words ...string) {
 	for nth := range warmUp {
 		write(nth)
 	}
-	d.caller.send(route(d.addresses[to.index]), words...)
+	d.caller.send(layout.Route(d.env.Addresses[to.index]), words...)
 	for nth := 0; nth < int(limit/interval) && !d.World.Ended() && !done(); nth++ {
 		write(nth)
 	}
@@ -73,7 +74,7 @@ func (d *drill) changeLibraries() {
 func (d *drill) expectSameReplies(words ...string) {
 	wanted := d.call(d.primary, words...)
 	for _, replica := range d.replicas {
-		problem := fmt.Sprintf("%s does not answer %q with %q, as its primary does", d.hosts[replica].Name(), words, wanted.text)
+		problem := fmt.Sprintf("%s does not answer %q with %q, as its primary does", d.env.Hosts[replica].Name(), words, wanted.text)
 		d.require("drill", problem, callTimeout, func() bool { return d.call(replica, words...) == wanted })
 	}
 }
@@ -82,8 +83,8 @@ func (d *drill) expectSameReplies(words ...string) {
 // primary, whether or not that member is in sync.
 func (d *drill) expectMessages(member int) {
 	for _, prefix := range []string{"", "S"} {
-		subscribed := d.session.call(route(d.addresses[member]), prefix+"SUBSCRIBE", d.key)
-		d.expect(subscribed.ok, "%s refuses a subscriber: %q", d.hosts[member].Name(), subscribed.text)
+		subscribed := d.session.call(layout.Route(d.env.Addresses[member]), prefix+"SUBSCRIBE", d.key)
+		d.expect(subscribed.ok, "%s refuses a subscriber: %q", d.env.Hosts[member].Name(), subscribed.text)
 		d.session.discardReply()
 		d.require("drill", "a subscriber at a replica gets no message of "+prefix+"PUBLISH", 5*callTimeout, func() bool {
 			d.call(d.primary, prefix+"PUBLISH", d.key, "news")
@@ -97,10 +98,10 @@ func (d *drill) expectMessages(member int) {
 // while a script in it is suspended. In standalone mode the rest is for another database.
 func (d *drill) abandonTransaction() {
 	primary, key, database := d.nodes[d.primary], "{"+d.key+"}abandoned", "0"
-	if d.standalone() {
+	if d.env.Standalone() {
 		database = "1"
 	}
-	d.session.call(route(d.addresses[d.primary]), "MULTI")
+	d.session.call(layout.Route(d.env.Addresses[d.primary]), "MULTI")
 	for _, words := range [][]string{{"SET", key, "begun"}, {"EVAL", drillScript, "0"}, {"SELECT", database}, {"SET", key, d.step}} {
 		d.session.callAgain(words...)
 	}
@@ -109,7 +110,7 @@ func (d *drill) abandonTransaction() {
 	d.expect(suspended, "the primary does not run the transaction's script")
 	d.session.hangUp()
 	d.require("drill", "the script does not end", servesWithin, func() bool { return !primary.node.ScriptSuspended() })
-	d.session.call(route(d.addresses[d.primary]), "SELECT", database)
+	d.session.call(layout.Route(d.env.Addresses[d.primary]), "SELECT", database)
 	found := d.session.callAgain("GET", key)
 	d.expect(found.text == d.step, "the transaction's last write is missing: its key is %q", found.text)
 	d.session.hangUp()
@@ -126,7 +127,7 @@ func cutOneWay(sends bool) func(*drill) {
 		}
 		f := sim.Fault{Kind: sim.FaultPartitionOneWay}
 		for _, i := range to {
-			f.Peers = append(f.Peers, d.hosts[i].Name())
+			f.Peers = append(f.Peers, d.env.Hosts[i].Name())
 		}
 		reconnect := d.begin(f, from...)
 		d.expectService()

@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
 
 const lossAsync = "failover under replication-ack async"
@@ -91,11 +92,11 @@ func TestKeysOfAFailedNodeAreLostWithTheirSlot(t *testing.T) {
 			config.Nodes = append(config.Nodes, NodeConfig{Follows: heir})
 		}
 		r := mustRun(t, config, sim.Plan{
-			Faults: []sim.Fault{{At: 3 * time.Second, Kind: sim.FaultPartition, Hosts: []string{nodeName(owner + 1)}}},
+			Faults: []sim.Fault{{At: 3 * time.Second, Kind: sim.FaultPartition, Hosts: []string{layout.NodeName(owner + 1)}}},
 			Inputs: []sim.Input{
 				{At: time.Second, Host: clientName(1), Args: []string{"SET", "s1", "v"}},
-				{At: 2 * time.Second, Host: operatorName(1), Args: []string{nodeName(owner + 1), "CLUSTER", "DELSLOTS", number}},
-				{At: 4 * time.Second, Host: operatorName(1), Args: []string{nodeName(heir), "CLUSTER", "ADDSLOTS", number}},
+				{At: 2 * time.Second, Host: operatorName(1), Args: []string{layout.NodeName(owner + 1), "CLUSTER", "DELSLOTS", number}},
+				{At: 4 * time.Second, Host: operatorName(1), Args: []string{layout.NodeName(heir), "CLUSTER", "ADDSLOTS", number}},
 			},
 		})
 		gone := slices.Equal(r.Audit.Lost, Tally{{"the slots of a failed node were reassigned", 1}})

@@ -27,17 +27,17 @@ type crashCheck struct {
 
 // tryCrashPoints tries a node's new crash points.
 func (c *Cluster) tryCrashPoints(index int) error {
-	r, disk := &c.crashChecks[index], c.hosts[index].SimulatedDisk()
-	if c.World.Now() >= c.Config.Chaos || !c.hosts[index].Up() ||
-		(disk.Counters() == r.seen && c.usedBoots[index] == r.usedBoot) {
+	r, disk := &c.crashChecks[index], c.env.Hosts[index].SimulatedDisk()
+	if c.World.Now() >= c.env.Chaos || !c.env.Hosts[index].Up() ||
+		(disk.Counters() == r.seen && c.facts.UsedBoots[index] == r.usedBoot) {
 		return nil
 	}
-	if c.oracle.Excuses(spec.SyncedData, c.facts.NodeCase(index)) {
+	if c.facts.Oracle.Excuses(spec.SyncedData, c.facts.NodeCase(index)) {
 		return nil
 	}
 	synced := disk.Counters().Syncs != r.seen.Syncs
 	r.seen = disk.Counters()
-	r.usedBoot = c.usedBoots[index]
+	r.usedBoot = c.facts.UsedBoots[index]
 	if synced {
 		r.units = -1 // the sync has renumbered the units
 	}
@@ -71,7 +71,7 @@ func (c *Cluster) revive(index int, disk *disksim.Disk, crash string) error {
 	if err != nil {
 		return err
 	}
-	options, revived := c.nodeOptions(index), &facts.Revival{Crash: crash, Initial: c.initial}
+	options, revived := c.nodeOptions(index), &facts.Revival{Crash: crash, Initial: c.env.Initial}
 	options.Random = random.New(1)
 	options.Marks = nil
 	options.Observer = ledgerObserver{&revived.Ledger}

@@ -25,14 +25,14 @@ func TestANodeSurvivesEveryCrashPoint(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h, points := c.hosts[2], 0
+	h, points := c.env.Hosts[2], 0
 	seen, spoken := disksim.Counters{}, uint64(0)
 	h.OnEvent("crash points", func() error {
 		disk := h.SimulatedDisk()
-		if disk.Counters() == seen && c.usedBoots[2] == spoken {
+		if disk.Counters() == seen && c.facts.UsedBoots[2] == spoken {
 			return nil // nothing new to lose
 		}
-		seen, spoken = disk.Counters(), c.usedBoots[2]
+		seen, spoken = disk.Counters(), c.facts.UsedBoots[2]
 		for point := range disk.CrashPoints() {
 			clone := disk.Clone()
 			clone.CrashAt(point)

@@ -97,7 +97,7 @@ func (d *driver) drawReportInterval() time.Duration {
 func (d *driver) limitUnsynced() {
 	config, limits := &d.cluster.Config, &d.data.machine.Limits
 	limit := int64(math.MaxInt64)
-	if d.cluster.World.Now() >= config.Chaos {
+	if d.cluster.World.Now() >= d.cluster.env.Chaos {
 		limit = int64(points.Scale(config.Scale).Of(defaultUnpersisted) / 8)
 	}
 	if d.hasSmallDisk() {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
 
 // crashingRun returns a run whose nodes frequently lose power or are killed.
@@ -14,7 +15,7 @@ func crashingRun(seed uint64, appendFsync string) (Config, sim.Plan) {
 	config, plan := smallRun(seed)
 	config.AppendFsync = appendFsync
 	for at := time.Second; at < config.Chaos; at += 700 * time.Millisecond {
-		f := sim.Fault{At: at, Kind: sim.FaultCrash, Hosts: []string{nodeName(1 + int(at/time.Millisecond)%3)}, For: 50 * time.Millisecond}
+		f := sim.Fault{At: at, Kind: sim.FaultCrash, Hosts: []string{layout.NodeName(1 + int(at/time.Millisecond)%3)}, For: 50 * time.Millisecond}
 		if at%(3*time.Second) == 0 {
 			f.Kind = sim.FaultKill
 		}

@@ -16,7 +16,7 @@ const ampleDisk = 1 << 40
 // hasSmallDisk reports whether Config.DiskSize applies. The heal enlarges the disk.
 func (d *driver) hasSmallDisk() bool {
 	config := &d.cluster.Config
-	return config.DiskSize > 0 && d.cluster.World.Now() < config.Chaos
+	return config.DiskSize > 0 && d.cluster.World.Now() < d.cluster.env.Chaos
 }
 
 // measureDisk reports the free space, and does so periodically until the heal.

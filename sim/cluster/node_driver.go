@@ -11,14 +11,9 @@ import (
 	"github.com/ember-cluster/ember/internal/logdriver"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/storage"
 	"github.com/ember-cluster/ember/transport"
-)
-
-// Ports of every simulated node.
-const (
-	ClientPort = 7000
-	BusPort    = 17000
 )
 
 // Tokens of a driver's timers.
@@ -129,23 +124,23 @@ func (c *Cluster) bootNode(index int) sim.Program {
 		d := &driver{cluster: c, index: index, host: h, began: c.World.Now(), asleep: true, wakes: h.Moments("wakes")}
 		d.clients = h.Listen(ClientPort)
 		d.bus = h.Listen(BusPort)
-		if c.standalone() {
-			d.clients = bothPorts{d.clients, h.Listen(primaryPort)}
+		if c.env.Standalone() {
+			d.clients = bothPorts{d.clients, h.Listen(layout.PrimaryPort)}
 		}
 		if c.Config.Sealed {
 			d.sealPort()
 		}
 		d.streams.init()
 		d.conns.init()
-		c.startErrors[index] = d.open()
-		if err := c.startErrors[index]; err != nil {
+		c.facts.StartErrors[index] = d.open()
+		if err := c.facts.StartErrors[index]; err != nil {
 			h.Crash(err.Error())
 			return d
 		}
 		d.tornBoot = c.nodes[index].lastTornBoot()
 		c.nodes[index] = d
 		c.facts.Add(d.facts)
-		c.updateAddress(index)
+		c.env.UpdateAddress(index)
 		d.step(&core.Start{})
 		if d.data.loading {
 			d.host.After(0, tokenLoad)
@@ -196,7 +191,7 @@ func (d *driver) open() error {
 		return err
 	}
 	options := d.cluster.nodeOptions(d.index)
-	if d.cluster.mustLearnAddress(d.index) {
+	if d.cluster.env.MustLearnAddress(d.index) {
 		options.Announce.Host = ""
 	}
 	options.Random = random.New(d.host.Moments("node").At(d.cluster.World.Now()).Uint64())
@@ -227,8 +222,8 @@ func (d *driver) open() error {
 	d.facts.View = facts.ViewOf(d.node)
 	// an ID that the node never used in a message may be replaced
 	empty := d.cluster.Config.Nodes[d.index].Empty
-	if (empty && d.cluster.usedBoots[d.index] == 0) || d.cluster.ids[d.index].IsZero() {
-		d.cluster.ids[d.index] = d.node.ID()
+	if (empty && d.cluster.facts.UsedBoots[d.index] == 0) || d.cluster.env.IDs[d.index].IsZero() {
+		d.cluster.env.IDs[d.index] = d.node.ID()
 	}
 	return d.openDump()
 }
@@ -277,7 +272,7 @@ func (d *driver) Handle(e sim.Event) {
 		if !d.dropsDeletion(&e) {
 			d.clientEvent(&e)
 		}
-	case e.Port == primaryPort:
+	case e.Port == layout.PrimaryPort:
 		d.guestEvent(&e)
 	case e.Port == BusPort:
 		d.busEvent(&e)
@@ -389,7 +384,7 @@ func (d *driver) busEvent(e *sim.Event) {
 // fromPeer passes a bus event to the node.
 func (d *driver) fromPeer(e *sim.Event) {
 	d.busBytes += int64(len(e.Data))
-	e.From = d.cluster.source(e.From)
+	e.From = d.cluster.env.Source(e.From)
 	switch e.Kind {
 	case sim.EventDatagram:
 		d.maybeDuplicate(e)
@@ -441,7 +436,7 @@ func (d *driver) step(event core.Event) {
 func (d *driver) beginStep(event core.Event) *facts.Step {
 	d.current = facts.Step{Event: event}
 	if opened, ok := event.(*core.ClientOpened); ok {
-		d.current.Operator = isOperatorAddress(opened.Remote.Addr())
+		d.current.Operator = layout.IsOperatorAddress(opened.Remote.Addr())
 	}
 	d.dueKnown = false
 	d.facts.BeginStep(&d.current)
@@ -478,11 +473,11 @@ func (d *driver) carryOut(effect *core.Effect) {
 		if d.loses(effect) {
 			return
 		}
-		d.bus.SendDatagram(route(effect.To), effect.Bytes)
+		d.bus.SendDatagram(layout.Route(effect.To), effect.Bytes)
 		d.releaseDuplicates(effect.To, effect.Bytes)
 	case core.OpenStream:
 		d.useBootNumber()
-		d.streams.outbound(effect.Stream, d.bus.OpenStream(route(effect.To)))
+		d.streams.outbound(effect.Stream, d.bus.OpenStream(layout.Route(effect.To)))
 	case core.SendStream:
 		d.busBytes += int64(len(effect.Bytes))
 		if !d.loses(effect) {
@@ -516,8 +511,8 @@ func (d *driver) carryOut(effect *core.Effect) {
 // useBootNumber records the boot's number at its first message. A node that has lost synced
 // records, or its identity, may have any number.
 func (d *driver) useBootNumber() {
-	if c := d.cluster; !d.hasSent && d.node.ID() == c.ids[d.index] && !c.facts.LostSynced(d.index) {
-		c.usedBoots[d.index] = d.node.Boot()
+	if c := d.cluster; !d.hasSent && d.node.ID() == c.env.IDs[d.index] && !c.facts.LostSynced(d.index) {
+		c.facts.UsedBoots[d.index] = d.node.Boot()
 	}
 	d.hasSent = true
 }

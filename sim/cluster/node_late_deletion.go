@@ -8,6 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -21,7 +22,7 @@ type deletions map[transport.StreamID]slots.Slot
 
 // dropsDeletion reports whether an event has such a command, and if so closes its connection.
 func (d *driver) dropsDeletion(e *sim.Event) bool {
-	if e.Kind == sim.EventStreamOpened && isOperatorAddress(e.From.Addr()) {
+	if e.Kind == sim.EventStreamOpened && layout.IsOperatorAddress(e.From.Addr()) {
 		d.recordDeletion(e.Stream, d.cluster.operators[e.From.Addr().As4()[3]-1])
 	}
 	slot, deletes := d.deletions[e.Stream]

@@ -40,7 +40,7 @@ const lateStreams = core.InboundStream >> 1
 // keepFrame looks at the first message in the bytes of a stream, if they begin with a whole one.
 func (d *driver) keepFrame(e *sim.Event) {
 	share, now := d.cluster.Config.LateFrames, d.cluster.World.Now()
-	if share == 0 || now >= d.cluster.Config.Chaos || len(e.Data) < wire.Overhead+2 {
+	if share == 0 || now >= d.cluster.env.Chaos || len(e.Data) < wire.Overhead+2 {
 		return
 	}
 	if kind := wire.KindOf(e.Data); kind != wire.KindReplication && kind != wire.KindMigration {
@@ -99,7 +99,7 @@ func (d *driver) deliverLate() {
 func (d *driver) losesSyncFrame(frame []byte) bool {
 	const entries, page = 2, 3
 	share, now := d.cluster.Config.LostPages, d.cluster.World.Now()
-	if share == 0 || now >= d.cluster.Config.Chaos || wire.KindOf(frame) != wire.KindReplication {
+	if share == 0 || now >= d.cluster.env.Chaos || wire.KindOf(frame) != wire.KindReplication {
 		return false
 	}
 	if frame[wire.Overhead] != 0 { // a part, of which a message has many

@@ -1,8 +1,11 @@
 package cluster
 
 import (
+	"fmt"
+
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/internal/logdriver"
+	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/storage"
 )
 
@@ -58,4 +61,26 @@ func (d *driver) openLog() (core.Recovered, *storage.Log, error) {
 	salt := d.host.Moments("log").At(d.cluster.World.Now()).Uint64()
 	d.nodeLog.disk = &slowDisk{Directory: d.host.Disk()}
 	return recoverLog(d.nodeLog.disk, d.cluster.configOf(d.host).LogSegment, salt)
+}
+
+// format writes the initial configuration to a node's disk, as an earlier boot would have.
+func (c *Cluster) format(index int, host *sim.Host) error {
+	return c.appendToLog(host, core.FoundingLog(c.env.IDs[index], 0, c.env.Initial))
+}
+
+// appendToLog appends records to the node log of a host that is down.
+func (c *Cluster) appendToLog(host *sim.Host, records [][]byte) error {
+	_, log, err := recoverLog(host.Disk(), c.Config.LogSegment, 0)
+	if err != nil {
+		return err
+	}
+	for _, record := range records {
+		if _, err := log.Append(record); err != nil {
+			return fmt.Errorf("formatting the disk of %s: %w", host.Name(), err)
+		}
+	}
+	if _, err := log.Sync(); err != nil {
+		return fmt.Errorf("formatting the disk of %s: %w", host.Name(), err)
+	}
+	return log.Close()
 }

@@ -55,7 +55,7 @@ func (d *driver) logOf(client core.ClientID) *facts.Connection {
 	log := &d.conns.logs[client]
 	if *log == nil {
 		if name := d.node.ClientName(client); name != "" {
-			*log = d.cluster.history.log(name)
+			*log = d.cluster.env.Connection(name)
 			(*log).By = d.facts
 		}
 	}
@@ -79,9 +79,9 @@ func (d *driver) Decided(command topology.Command, before, after *topology.State
 func (c *Cluster) onCommitted(change *facts.Change) {
 	if batch, _ := change.Command.(topology.Batch); batch.Guarded() { // self-repair
 		forget, ok := batch.Commands[len(batch.Commands)-1].(topology.Forget)
-		if i := slices.Index(c.ids, forget.Node); ok && i >= 0 {
-			c.leaving[i] = true
-			c.goals.Invalidate()
+		if i := slices.Index(c.env.IDs, forget.Node); ok && i >= 0 {
+			c.facts.Leaving[i] = true
+			c.env.Goals.Invalidate()
 		}
 	}
 	c.facts.Stable = c.facts.Stable && !isFailover(change.Command, change.Before)

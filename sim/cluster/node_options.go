@@ -15,20 +15,20 @@ import (
 // nodeOptions returns a node's options, without its random source.
 func (c *Cluster) nodeOptions(index int) core.Options {
 	options := core.DefaultOptions()
-	clients, bus := c.announced(index, ClientPort), c.announced(index, BusPort)
+	clients, bus := c.env.Announced(index, ClientPort), c.env.Announced(index, BusPort)
 	options.Announce = core.Announce{Host: bus.Addr().String(), ClientPort: clients.Port(), BusPort: bus.Port()}
-	options.Marks = &c.marks
+	options.Marks = c.facts.Marks
 	options.Databases = c.Config.Databases
-	host := c.hosts[index]
+	host := c.env.Hosts[index]
 	options.Points = func(p points.Point) bool { return host.Point(p.String()) }
-	config := c.configOf(c.hosts[index])
+	config := c.configOf(c.env.Hosts[index])
 	options.Settings = config.nodeSettings()
 	if c.World.Now() < config.HoldUpgrade {
 		options.Settings.HoldUpgrade = true
 	}
 	options.DataLog = config.AppendFsync != ""
 	options.RecordBytes = config.RecordBytes
-	options.System = uint64(c.hosts[index].PowerLosses()) + 1
+	options.System = uint64(c.env.Hosts[index].PowerLosses()) + 1
 	if c.Config.Lease > 0 {
 		options.Replication.Lease = c.Config.Lease
 		options.Replication.Grace = c.Config.Lease * 3 / 2
@@ -42,6 +42,9 @@ func (c *Cluster) nodeOptions(index int) core.Options {
 	options.SmallCollections = c.Config.SmallCollections
 	if c.Config.Zones > 0 {
 		options.Announce.Zone = "zone-" + strconv.Itoa(1+index%c.Config.Zones)
+	}
+	if name := c.env.Planned[index].Name; name != 0 {
+		options.Announce.Hostname = "name-" + strconv.Itoa(name)
 	}
 	c.Config.Nodes[index].Placement.apply(&options)
 	applyScale(&options, points.Scale(c.Config.Scale))

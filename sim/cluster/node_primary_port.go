@@ -9,12 +9,12 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/env"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/transport"
 )
 
 // This file serves the clients of the primary port; see client_primary_port.go.
-
-const primaryPort = 7001
 
 // guestStream marks the streams of the primary port among those of the client port.
 const guestStream transport.StreamID = 1 << 63
@@ -50,7 +50,7 @@ type guest struct {
 	// input is what has arrived before the node has opened the client. leg is nil until that has a
 	// header.
 	input []byte
-	leg   *leg
+	leg   *env.Leg
 	// opened is set once the node has the client, and recalled once it wants to return it.
 	opened, recalled bool
 }
@@ -84,12 +84,12 @@ func (d *driver) guestEvent(e *sim.Event) {
 		d.guests.remove(g)
 		d.clientEvent(e)
 	case g.opened:
-		g.leg.consumed += len(e.Data)
+		g.leg.Consumed += len(e.Data)
 		d.clientEvent(e)
 	default:
 		g.input = append(g.input, e.Data...)
-		if g.leg == nil && len(g.input) >= legHeaderSize {
-			g.leg = d.cluster.legs[binary.BigEndian.Uint32(g.input)]
+		if g.leg == nil && len(g.input) >= env.LegHeaderSize {
+			g.leg = d.cluster.env.Legs[binary.BigEndian.Uint32(g.input)]
 			// The real relay decides in another thread, so the node may have been deposed since.
 			d.admitGuest(g, d.wakes.At(d.cluster.World.Now()).Chance(random.Million/10))
 		}
@@ -110,13 +110,13 @@ func (d *driver) guestTimer(token uint64) {
 // admitGuest opens a waiting guest's client if the node is the primary, or if hasty is set. It
 // gives the guest back if its entry node has learnt of another primary.
 func (d *driver) admitGuest(g *guest, hasty bool) {
-	entry := d.cluster.nodes[g.leg.entry]
+	entry := d.cluster.nodes[g.leg.Entry]
 	sameCluster := entry != nil && entry.node != nil && entry.node.State().Cluster == d.node.State().Cluster
 	switch _, self := d.node.Primary(); {
 	case sameCluster && (self || hasty):
 		d.openGuest(g)
-	case d.cluster.primaryAccordingTo(g.leg.entry) != g.leg.to:
-		d.returnGuest(g, g.leg.session)
+	case d.cluster.env.PrimaryAccordingTo(g.leg.Entry) != g.leg.To:
+		d.returnGuest(g, g.leg.Session)
 	case !d.guests.polling:
 		d.guests.polling = true
 		d.host.After(guestInterval, tokenGuests)
@@ -125,16 +125,16 @@ func (d *driver) admitGuest(g *guest, hasty bool) {
 
 func (d *driver) openGuest(g *guest) {
 	d.wake()
-	client, log := d.conns.open(g.stream), g.leg.log
+	client, log := d.conns.open(g.stream), g.leg.Log
 	d.conns.logs[client] = log
 	log.By = d.facts
-	log.To = d.cluster.addresses[d.index]
-	input := g.input[legHeaderSize:]
+	log.To = d.cluster.env.Addresses[d.index]
+	input := g.input[env.LegHeaderSize:]
 	g.opened = true
-	g.leg.consumed = len(input)
+	g.leg.Consumed = len(input)
 	d.step(&core.ClientOpened{
-		Client: client, Remote: g.from, Local: netip.AddrPortFrom(d.host.Address(), primaryPort),
-		PrimaryPort: true, Relay: uint64(g.leg.entry + 1), Session: g.leg.session,
+		Client: client, Remote: g.from, Local: netip.AddrPortFrom(d.host.Address(), layout.PrimaryPort),
+		PrimaryPort: true, Relay: uint64(g.leg.Entry + 1), Session: g.leg.Session,
 	})
 	if _, open := d.conns.client(g.stream); open && len(input) > 0 {
 		d.gather(client, input)
@@ -152,7 +152,7 @@ func (d *driver) stopRelay() {
 	source := d.wakes.At(d.cluster.World.Now())
 	if g := d.guests.all[source.IntN(len(d.guests.all))]; g.opened {
 		d.wake()
-		d.step(&core.RelayStopping{Relay: uint64(g.leg.entry + 1), Now: source.Chance(random.Million / 2)})
+		d.step(&core.RelayStopping{Relay: uint64(g.leg.Entry + 1), Now: source.Chance(random.Million / 2)})
 	}
 }
 
@@ -182,8 +182,8 @@ func (d *driver) returnClient(effect *core.Effect) {
 }
 
 func (d *driver) returnGuest(g *guest, session string) {
-	g.leg.session = session
-	g.leg.returned = true
+	g.leg.Session = session
+	g.leg.Returned = true
 	d.guests.remove(g)
 	d.clients.CloseStream(g.stream)
 }

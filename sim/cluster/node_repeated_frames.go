@@ -36,7 +36,7 @@ func (d *driver) sendFrame(effect *core.Effect) {
 		d.recordLostFrame()
 		return
 	}
-	if config.RepeatedFrames+config.LostFrames == 0 || now >= config.Chaos {
+	if config.RepeatedFrames+config.LostFrames == 0 || now >= d.cluster.env.Chaos {
 		d.bus.SendStream(d.streams.ofNode(effect.Stream), effect.Bytes)
 		return
 	}

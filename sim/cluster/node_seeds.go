@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
 
 // seedPause is the interval between lookups of the seed peers, as in production.
@@ -20,7 +21,7 @@ func (c *Cluster) seedAddresses(index int) []netip.AddrPort {
 	}
 	var at []netip.AddrPort
 	for _, seed := range node.Seeds {
-		at = append(at, netip.AddrPortFrom(nodeAddress(seed), BusPort))
+		at = append(at, netip.AddrPortFrom(layout.NodeAddress(seed), BusPort))
 	}
 	return at
 }
@@ -38,8 +39,8 @@ func (d *driver) lookUpSeeds() {
 	}
 	var at []netip.AddrPort
 	for _, seed := range node.Seeds {
-		if i := d.cluster.indexOf(nodeName(seed)); i >= 0 && i != d.index {
-			at = append(at, d.cluster.announced(i, BusPort))
+		if i := d.cluster.env.IndexOf(layout.NodeName(seed)); i >= 0 && i != d.index {
+			at = append(at, d.cluster.env.Announced(i, BusPort))
 		}
 	}
 	slices.SortFunc(at, netip.AddrPort.Compare)

@@ -15,11 +15,11 @@ import (
 func (d *driver) stop(reason error) {
 	switch {
 	case reason != nil && !errors.Is(reason, core.ErrBootReused):
-		d.cluster.startErrors[d.index] = facts.BadDataError{Reason: reason}
+		d.cluster.facts.StartErrors[d.index] = facts.BadDataError{Reason: reason}
 		d.host.Crash(reason.Error())
 	case !d.stopping:
 		d.stopping = true
-		d.cluster.recordStop(d)
+		d.cluster.env.RecordStop(d.index)
 		d.host.After(0, tokenShutdown)
 	}
 }
@@ -39,12 +39,6 @@ func (d *driver) handleStopping(e *sim.Event) {
 	if d.nodeLog.done() && d.data.done() {
 		d.host.Crash("stopped")
 	}
-}
-
-// recordStop adds a node's stop to the plan's faults, because the checks must allow for it like a
-// kill.
-func (c *Cluster) recordStop(d *driver) {
-	c.addFault(sim.Fault{At: c.World.Now(), For: restartDelay, Kind: sim.FaultKill, Hosts: []string{d.host.Name()}})
 }
 
 // mayBeDeparting reports whether this boot may still be handing over for a SHUTDOWN. The operator

@@ -133,7 +133,7 @@ func (s *syncer) schedule() {
 func (d *driver) syncTime() time.Duration {
 	took := d.host.DiskLatency()
 	end := d.cluster.World.Now() + took
-	d.cluster.syncsEnd = max(d.cluster.syncsEnd, end)
+	d.cluster.env.SyncsEnd = max(d.cluster.env.SyncsEnd, end)
 	return took
 }
 

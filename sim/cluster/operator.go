@@ -13,6 +13,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/transport"
 )
@@ -22,7 +23,7 @@ import (
 // and retries after a timeout or a transient error.
 //
 // In a command, "@node-3" stands for a node's address and "#node-3" for its ID. A node may also be
-// named by its role at the time when the command is sent; see indexOf.
+// named by its role at the time when the command is sent; see env.Env.IndexOf.
 //
 //	1.5s input operator-1 node-2 CLUSTER MEET @node-1 7000
 //	3s input operator-1 owner-866 CLUSTER SETSLOT 866 MIGRATING #node-2
@@ -67,13 +68,6 @@ const (
 	operatorAttempts = 200
 )
 
-// operatorAddress returns the address of an operator's host.
-func operatorAddress(number int) netip.Addr { return netip.AddrFrom4([4]byte{10, 0, 2, byte(number)}) }
-
-func isOperatorAddress(address netip.Addr) bool {
-	return address.Is4() && address == operatorAddress(int(address.As4()[3]))
-}
-
 func operatorName(number int) string { return "operator-" + strconv.Itoa(number) }
 
 func (c *Cluster) bootOperator(index int) sim.Program {
@@ -97,7 +91,7 @@ func validateOperatorInput(args []string) error {
 		_, err := parseFaultInput(args)
 		return err
 	}
-	if !isNodeName(args[0]) || len(args) < 2 {
+	if !env.IsNodeName(args[0]) || len(args) < 2 {
 		return fmt.Errorf("an operator's input must name a node and a command")
 	}
 	if isDirectoryInput(args) {
@@ -115,7 +109,7 @@ func (o *operator) Handle(e sim.Event) {
 	switch e.Kind {
 	case sim.EventInput:
 		switch {
-		case o.cluster.reading: // the final reads need a cluster that no longer changes
+		case o.cluster.env.Reading: // the final reads need a cluster that no longer changes
 		case e.Args[0] == afterWord:
 			o.cluster.addAim(o.host.Name(), e.Args)
 		case e.Args[1] == faultCommand:
@@ -169,21 +163,21 @@ func (o *operator) work() {
 	}
 	next := o.queue[0]
 	if o.stream == 0 { // an open stream stays with its node, even if another has that role by now
-		next.node = o.cluster.indexOf(next.host)
+		next.node = o.cluster.env.IndexOf(next.host)
 	}
-	if next.node < 0 || o.cluster.namesUnknownNode(next) || (o.cluster.dropsBacklog() && next.isOptional()) {
+	if next.node < 0 || o.cluster.namesUnknownNode(next) || (o.cluster.env.DropsBacklog() && next.isOptional()) {
 		o.done()
 		o.work()
 		return
 	}
-	if (o.cluster.facts.PartlyHealed && !o.cluster.goals.Healed(next.node)) || o.cluster.isFutile(next, o.tried) {
+	if (o.cluster.facts.PartlyHealed && !o.cluster.env.Goals.Healed(next.node)) || o.cluster.isFutile(next, o.tried) {
 		o.cluster.abandon(next)
 		o.done()
 		o.work()
 		return
 	}
 	if o.stream == 0 {
-		o.stream = o.bus.OpenStream(o.cluster.addresses[next.node])
+		o.stream = o.bus.OpenStream(o.cluster.env.Addresses[next.node])
 		o.due = nil
 		o.buffer = nil
 		o.parser = resp.ValueParser{}
@@ -205,7 +199,7 @@ func (o *operator) work() {
 	o.deadline = o.host.Now() + operatorTimeout
 	if !o.checking {
 		next.attempts++
-		o.tried = o.cluster.World.Now() >= o.cluster.Config.Chaos
+		o.tried = o.cluster.World.Now() >= o.cluster.env.Chaos
 		o.cluster.onCommandSent(next, words)
 	}
 	request := resp.AppendCommand(nil, words...)
@@ -217,7 +211,7 @@ func (o *operator) work() {
 	o.bus.SendStream(o.stream, request)
 	if !o.checking {
 		o.cluster.history.commands = append(o.cluster.history.commands, sentCommand{
-			at: o.cluster.World.Now(), from: o.host.Name(), to: o.cluster.hosts[next.node].Name(), args: args, reply: noReply,
+			at: o.cluster.World.Now(), from: o.host.Name(), to: o.cluster.env.Hosts[next.node].Name(), args: args, reply: noReply,
 		})
 		o.given = len(o.cluster.history.commands) - 1
 	}
@@ -258,7 +252,7 @@ func (o *operator) needsRightNode(given *operatorCommand) bool {
 		return true
 	// an unjoined, wiped or replaced node would serve the slots as a separate cluster
 	case "ADDSLOTS", "ADDSLOTSRANGE":
-		return o.cluster.hasFault(sim.FaultMove) || o.cluster.mayWipe() || o.cluster.Config.repairs()
+		return o.cluster.facts.HasFault(sim.FaultMove) || o.cluster.mayWipe() || o.cluster.Config.repairs()
 	}
 	return false
 }
@@ -267,7 +261,7 @@ func (o *operator) needsRightNode(given *operatorCommand) bool {
 // operator retries: that node may have received the command, but its reply does not count.
 func (o *operator) reached(at netip.Addr) {
 	switch {
-	case o.cluster.hosts[o.queue[0].node].Address() != at, o.connecting && o.cluster.goals.Gone(o.queue[0].node):
+	case o.cluster.env.Hosts[o.queue[0].node].Address() != at, o.connecting && o.cluster.env.Goals.Gone(o.queue[0].node):
 		o.retry()
 	case o.connecting:
 		o.connecting = false
@@ -349,7 +343,7 @@ func (o *operator) handleReply(reply *resp.Value) {
 			// no earlier attempt can have had an effect
 			if next.leaver != nil && next.attempts == 1 && refusesRemoval(text) {
 				*next.leaver = false
-				o.cluster.goals.Invalidate()
+				o.cluster.env.Goals.Invalidate()
 			}
 			o.done()
 		} else {
@@ -394,16 +388,16 @@ func isFinalError(text string) bool {
 // namesUnknownNode reports whether a command refers to a node that is not in the run.
 func (c *Cluster) namesUnknownNode(o *operatorCommand) bool {
 	return slices.ContainsFunc(o.args, func(arg string) bool {
-		return len(arg) > 1 && (arg[0] == '@' || arg[0] == '#') && c.indexOf(arg[1:]) < 0
+		return len(arg) > 1 && (arg[0] == '@' || arg[0] == '#') && c.env.IndexOf(arg[1:]) < 0
 	})
 }
 
 // abandon marks the nodes named by a command that the operator gives up.
 func (c *Cluster) abandon(o *operatorCommand) {
-	c.abandoned[o.node] = true
+	c.facts.Abandoned[o.node] = true
 	for _, arg := range o.args {
-		if i := c.indexOf(strings.TrimLeft(arg, "@#")); i >= 0 {
-			c.abandoned[i] = true
+		if i := c.env.IndexOf(strings.TrimLeft(arg, "@#")); i >= 0 {
+			c.facts.Abandoned[i] = true
 		}
 	}
 }
@@ -411,19 +405,19 @@ func (c *Cluster) abandon(o *operatorCommand) {
 // isFutile reports whether a command cannot succeed: it involves a node that is gone or whose log
 // has failed, or an earlier attempt found no quorum.
 func (c *Cluster) isFutile(o *operatorCommand, tried bool) bool {
-	if o.attempts > 10 && c.leaving[o.node] && slices.Contains(o.args, "FORGET") {
+	if o.attempts > 10 && c.facts.Leaving[o.node] && slices.Contains(o.args, "FORGET") {
 		return true // the node has left the cluster, and so will never know the other one
 	}
-	if c.leaving[o.node] && c.Config.repairs() && len(o.args) > 1 && strings.HasPrefix(o.args[1], "ADDSLOTS") {
+	if c.facts.Leaving[o.node] && c.Config.repairs() && len(o.args) > 1 && strings.HasPrefix(o.args[1], "ADDSLOTS") {
 		return true // the node has been replaced, and would serve the slots as a separate cluster
 	}
 	if o.args[0] == "CONFIG" {
-		return c.goals.Gone(o.node) // it needs neither a log nor a quorum
+		return c.env.Goals.Gone(o.node) // it needs neither a log nor a quorum
 	}
-	if c.goals.Gone(o.node) || c.goals.LogFailed(o.node) {
+	if c.env.Goals.Gone(o.node) || c.env.Goals.LogFailed(o.node) {
 		return true
 	}
-	if o.attempts > 3 && c.facts.PartlyHealed && slices.Contains(c.goals.Goal().Stuck, true) &&
+	if o.attempts > 3 && c.facts.PartlyHealed && slices.Contains(c.env.Goals.Goal().Stuck, true) &&
 		!slices.Contains(o.args, "FORGET") {
 		return true // it may need a shard that waits for a member that will not return
 	}
@@ -434,16 +428,16 @@ func (c *Cluster) isFutile(o *operatorCommand, tried bool) bool {
 	if c.facts.PartlyHealed && o.movesKeys() && c.lacksAnEnd(o.args[1]) {
 		return true
 	}
-	if tried && !c.goals.HasQuorum(c.goals.Goal()) {
+	if tried && !c.env.Goals.HasQuorum(c.env.Goals.Goal()) {
 		return true // nothing can commit any more
 	}
 	if o.attempts > 3 &&
-		slices.ContainsFunc(c.nodes, func(d *driver) bool { return d != nil && c.goals.LogFailed(d.index) }) {
+		slices.ContainsFunc(c.nodes, func(d *driver) bool { return d != nil && c.env.Goals.LogFailed(d.index) }) {
 		return true // a replacement voter's log has failed, and no other node knows it
 	}
 	return !slices.Contains(o.args, "FORGET") && slices.ContainsFunc(o.args, func(arg string) bool {
-		i := c.indexOf(strings.TrimLeft(arg, "@#"))
-		return i >= 0 && (c.goals.Gone(i) || c.goals.LogFailed(i))
+		i := c.env.IndexOf(strings.TrimLeft(arg, "@#"))
+		return i >= 0 && (c.env.Goals.Gone(i) || c.env.Goals.LogFailed(i))
 	})
 }
 
@@ -451,7 +445,7 @@ func (c *Cluster) isFutile(o *operatorCommand, tried bool) bool {
 // is down for good. A command on it may then wait until its timeout, and MIGRATE fails for ever if
 // its keys may have reached the target.
 func (c *Cluster) lacksAnEnd(number string) bool {
-	e := c.goals.Goal()
+	e := c.env.Goals.Goal()
 	slot, err := strconv.Atoi(number)
 	if err != nil || e.State == nil {
 		return false
@@ -459,7 +453,7 @@ func (c *Cluster) lacksAnEnd(number string) bool {
 	open, isOpen := e.State.OpenSlotOf(slots.Slot(slot))
 	source, _ := e.State.Shard(open.Source)
 	target, _ := e.State.Shard(open.Target)
-	return isOpen && !(c.goals.CanServe(e, source) && c.goals.CanServe(e, target))
+	return isOpen && !(c.env.Goals.CanServe(e, source) && c.env.Goals.CanServe(e, target))
 }
 
 // onCommandSent records the node that a command may remove from the cluster.
@@ -469,7 +463,7 @@ func (c *Cluster) onCommandSent(o *operatorCommand, words [][]byte) {
 	case "CLUSTER RESET":
 		node = o.node
 	case "CLUSTER FORGET":
-		node = slices.IndexFunc(c.ids, func(id wire.NodeID) bool {
+		node = slices.IndexFunc(c.env.IDs, func(id wire.NodeID) bool {
 			return len(words) > 2 && id.String() == string(words[2])
 		})
 	}
@@ -477,15 +471,15 @@ func (c *Cluster) onCommandSent(o *operatorCommand, words [][]byte) {
 		return
 	}
 	for _, other := range c.operators { // only one command may take the mark back
-		if other != nil && !other.idle() && other.queue[0].leaver == &c.leaving[node] {
+		if other != nil && !other.idle() && other.queue[0].leaver == &c.facts.Leaving[node] {
 			other.queue[0].leaver = nil
 		}
 	}
-	if !c.leaving[node] {
-		o.leaver = &c.leaving[node]
+	if !c.facts.Leaving[node] {
+		o.leaver = &c.facts.Leaving[node]
 	}
-	c.leaving[node] = true
-	c.goals.Invalidate()
+	c.facts.Leaving[node] = true
+	c.env.Goals.Invalidate()
 }
 
 // report emits the outcome of an attempt at the first command in the queue.

@@ -64,12 +64,12 @@ func parseDirectoryInput(args []string) (time.Duration, error) {
 
 // changeDirectory carries out an input for which isDirectoryInput is true.
 func (c *Cluster) changeDirectory(args []string) {
-	index := c.indexOf(args[0])
-	if index < 0 || c.World.Now() >= c.Config.Chaos {
+	index := c.env.IndexOf(args[0])
+	if index < 0 || c.World.Now() >= c.env.Chaos {
 		return
 	}
-	d := c.driverOf(c.ids[index])
-	if d == nil || d.data.loading || c.leaving[index] || !d.node.BootRegistered() {
+	d := c.driverOf(c.env.IDs[index])
+	if d == nil || d.data.loading || c.facts.Leaving[index] || !d.node.BootRegistered() {
 		return
 	}
 	saved, votes := c.backups[index], d.node.Consensus().Role() != consensus.Observer
@@ -85,7 +85,7 @@ func (c *Cluster) changeDirectory(args []string) {
 		len(own.Members) > 1 && (saved.boot+1 < d.node.Boot() || (anyNode && saved.boot == d.node.Boot())):
 		c.facts.RestoredVoters[index] = votes
 		down, _ := parseDirectoryInput(args) // validatePlan has checked it
-		saved.restoring = c.injectFault(sim.Fault{
+		saved.restoring = c.env.Inject(sim.Fault{
 			At: c.World.Now(), For: down, Kind: sim.FaultKill, Hosts: []string{d.host.Name()},
 		})
 	}
@@ -153,12 +153,12 @@ func (c *Cluster) restoreDirectory(index int) {
 		return
 	}
 	delete(c.backups, index)
-	disk := c.hosts[index].SimulatedDisk()
+	disk := c.env.Hosts[index].SimulatedDisk()
 	defer disk.SetFaults(disk.Faults())
 	disk.SetFaults(disksim.Faults{})
 	disk.Wipe()
 	if err := copyFiles(saved.disk, disk); err != nil {
-		panic(fmt.Sprintf("cluster: restoring the directory of %s: %v", c.hosts[index].Name(), err))
+		panic(fmt.Sprintf("cluster: restoring the directory of %s: %v", c.env.Hosts[index].Name(), err))
 	}
 	c.facts.GrantFromNow(spec.DamagedDisk, index, "a restored directory")
 	c.facts.GrantFromNow(spec.LostRecords, index, "a restored directory")

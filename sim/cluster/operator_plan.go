@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
 
 // willJoin reports whether the plan connects a new node to the initial members or, if all nodes are
@@ -51,13 +52,13 @@ func (c *Cluster) meetGroups() []int {
 		}
 		return size
 	}
-	inputs := slices.Clone(c.plan.Inputs)
+	inputs := slices.Clone(c.facts.Plan.Inputs)
 	inputs = slices.DeleteFunc(inputs, func(in sim.Input) bool {
 		return len(in.Args) < 4 || !strings.EqualFold(in.Args[2], "MEET") || !c.isOperator(in.Host)
 	})
 	slices.SortStableFunc(inputs, func(a, b sim.Input) int { return cmp.Compare(a.At, b.At) })
 	for _, in := range inputs {
-		told, met := c.indexOf(in.Args[0]), c.indexOf(strings.TrimLeft(in.Args[3], "@#"))
+		told, met := c.env.IndexOf(in.Args[0]), c.env.IndexOf(strings.TrimLeft(in.Args[3], "@#"))
 		if told < 0 || met < 0 || groups[told] == groups[met] {
 			continue
 		}
@@ -81,10 +82,10 @@ func (c *Cluster) isOperator(host string) bool {
 // plannedSlots returns the slots named by the plan's CLUSTER subcommands that start with command.
 // It counts only commands sent to the given node, or all commands if node is -1.
 func (c *Cluster) plannedSlots(command string, node int) (set slots.Set) {
-	for _, in := range c.plan.Inputs {
+	for _, in := range c.facts.Plan.Inputs {
 		named := len(in.Args) >= 3 && len(in.Args[2]) >= len(command) &&
 			strings.EqualFold(in.Args[2][:len(command)], command)
-		if !named || (node >= 0 && c.indexOf(in.Args[0]) != node) {
+		if !named || (node >= 0 && c.env.IndexOf(in.Args[0]) != node) {
 			continue
 		}
 		set = set.Union(facts.SlotsNamed(in.Args[1:]))
@@ -104,19 +105,19 @@ func (c *Cluster) reachableBySeeds() []bool {
 	for i, node := range c.Config.Nodes {
 		reaches[i] = !node.Empty
 	}
-	begun := slices.IndexFunc(c.plan.Inputs, func(in sim.Input) bool {
+	begun := slices.IndexFunc(c.facts.Plan.Inputs, func(in sim.Input) bool {
 		return len(in.Args) > 2 && strings.HasPrefix(strings.ToUpper(in.Args[2]), "ADDSLOTS") &&
-			c.indexOf(in.Args[0]) >= 0
+			c.env.IndexOf(in.Args[0]) >= 0
 	})
 	if begins := begun >= 0; begins == slices.Contains(reaches, true) {
 		return reaches
 	} else if begins {
-		reaches[c.indexOf(c.plan.Inputs[begun].Args[0])] = true
+		reaches[c.env.IndexOf(c.facts.Plan.Inputs[begun].Args[0])] = true
 	}
 	for range reaches { // no path is longer than the number of nodes
 		for i, node := range c.Config.Nodes {
 			reaches[i] = reaches[i] || slices.ContainsFunc(node.Seeds, func(seed int) bool {
-				at := c.indexOf(nodeName(seed))
+				at := c.env.IndexOf(layout.NodeName(seed))
 				return at >= 0 && reaches[at]
 			})
 		}

@@ -23,8 +23,8 @@ const recoverCommand = "RECOVER"
 
 // recoverFrom carries out a RECOVER input. It does nothing unless the node is up.
 func (c *Cluster) recoverFrom(name string, voters bool) {
-	i := c.indexOf(name)
-	if i < 0 || !c.nodes[i].isUp() || c.World.Now() >= c.Config.Chaos {
+	i := c.env.IndexOf(name)
+	if i < 0 || !c.nodes[i].isUp() || c.World.Now() >= c.env.Chaos {
 		return
 	}
 	state, stopped := c.nodes[i].node.State(), []*driver{c.nodes[i]}
@@ -47,9 +47,9 @@ func (c *Cluster) recoverFrom(name string, voters bool) {
 		d.recovery = core.FoundingLog(d.node.ID(), d.node.Boot(), next)
 		f := sim.Fault{At: c.World.Now(), Kind: sim.FaultKill, Hosts: []string{d.host.Name()}, For: time.Millisecond}
 		if voters {
-			c.addFault(f)
+			c.env.AddFault(f)
 		}
-		c.load(sim.Plan{Faults: []sim.Fault{f}})
+		c.env.Load(sim.Plan{Faults: []sim.Fault{f}})
 	}
 }
 
@@ -57,7 +57,7 @@ func (c *Cluster) recoverFrom(name string, voters bool) {
 // of the slot, from before a recovery. The owner keeps those keys and refuses the slot until an
 // operator decides about them.
 func (c *Cluster) ownerHasOrphan(slot slots.Slot) bool {
-	state := c.reference()
+	state := c.env.Reference()
 	if state == nil {
 		return false
 	}

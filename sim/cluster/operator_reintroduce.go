@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
 
 // Members that have moved find each other only through an address that one of them knows. The
@@ -18,7 +19,7 @@ const reintroduceAfter = 10 * time.Second
 // reintroduce runs until the cluster has converged or limit is near. Meanwhile it makes an operator
 // introduce the members that cannot find each other.
 func (c *Cluster) reintroduce(limit time.Duration) {
-	if !c.hasFault(sim.FaultMove) {
+	if !c.facts.HasFault(sim.FaultMove) {
 		return
 	}
 	for next := c.World.Now() + reintroduceAfter; next < limit && !c.World.RunUntil(next, c.converged) && !c.World.Ended(); next += reintroduceAfter {
@@ -26,9 +27,9 @@ func (c *Cluster) reintroduce(limit time.Duration) {
 		idle := slices.IndexFunc(c.operators, func(o *operator) bool { return o != nil && o.idle() })
 		if found && idle >= 0 {
 			c.operators[idle].tried = false // this command needs no quorum
-			c.load(sim.Plan{Inputs: []sim.Input{{
+			c.env.Load(sim.Plan{Inputs: []sim.Input{{
 				At: c.World.Now(), Host: c.operators[idle].host.Name(),
-				Args: []string{c.hosts[one].Name(), "CLUSTER", "MEET", "@" + c.hosts[other].Name(), strconv.Itoa(ClientPort)},
+				Args: []string{c.env.Hosts[one].Name(), "CLUSTER", "MEET", "@" + c.env.Hosts[other].Name(), strconv.Itoa(ClientPort)},
 			}}})
 		}
 	}
@@ -36,7 +37,7 @@ func (c *Cluster) reintroduce(limit time.Duration) {
 
 // strandedPair returns two healthy members that no chain of known addresses connects.
 func (c *Cluster) strandedPair() (one, other int, found bool) {
-	e := c.goals.Goal()
+	e := c.env.Goals.Goal()
 	var rest []int
 	for i, d := range c.nodes {
 		if e.Together[i] && e.State != nil && d.hasNode() && d.node.State().Cluster == e.State.Cluster {
@@ -65,9 +66,9 @@ func (c *Cluster) strandedPair() (one, other int, found bool) {
 // knowsAddress reports whether a node has another's current address: as that of a seed peer, or as
 // the configured or observed address of any member.
 func (c *Cluster) knowsAddress(index, other int) bool {
-	node, config, at := c.nodes[index].node, &c.Config.Nodes[index], c.hosts[other].Address()
+	node, config, at := c.nodes[index].node, &c.Config.Nodes[index], c.env.Hosts[other].Address()
 	for _, seed := range config.Seeds {
-		if (config.SeedNames && c.indexOf(nodeName(seed)) == other) || (!config.SeedNames && nodeAddress(seed) == at) {
+		if (config.SeedNames && c.env.IndexOf(layout.NodeName(seed)) == other) || (!config.SeedNames && layout.NodeAddress(seed) == at) {
 			return true
 		}
 	}

@@ -30,12 +30,12 @@ func TestOperatorCommandsGoToTheCurrentOwner(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	before := c.indexOf("owner-866")
+	before := c.env.IndexOf("owner-866")
 	c.World.Run(10 * time.Second)
 	open, isOpen := c.nodes[0].node.State().OpenSlotOf(slots.Slot(866))
 	to, _ := c.nodes[0].node.State().Shard(open.Target)
-	if before != 0 || c.indexOf("owner-866") != 2 || !isOpen || to.Primary != c.ids[1] {
-		t.Errorf("owned by node %d, then by %d; migrating to %v: %v", before+1, c.indexOf("owner-866")+1, to.Primary, isOpen)
+	if before != 0 || c.env.IndexOf("owner-866") != 2 || !isOpen || to.Primary != c.env.IDs[1] {
+		t.Errorf("owned by node %d, then by %d; migrating to %v: %v", before+1, c.env.IndexOf("owner-866")+1, to.Primary, isOpen)
 	}
 	if _, err := New(config, sim.Plan{Inputs: []sim.Input{order("owner-16384", "CLUSTER", "INFO")}}); err == nil {
 		t.Error("a command for an invalid slot was accepted")

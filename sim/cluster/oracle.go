@@ -50,7 +50,7 @@ func (c *Config) heldFormat() topology.Format {
 
 // recordLostFrame tells the oracle that the driver drops a message, or delivers an outdated one.
 func (d *driver) recordLostFrame() {
-	d.cluster.oracle.AddFault(sim.Fault{
+	d.cluster.facts.Oracle.AddFault(sim.Fault{
 		At: d.cluster.World.Now(), For: 1, Kind: sim.FaultLoss, Hosts: []string{d.host.Name()},
 	})
 }

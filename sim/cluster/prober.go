@@ -12,6 +12,7 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
@@ -30,9 +31,9 @@ const (
 // all other faults. It returns the former.
 func (c *Cluster) holdFaults() (all []sim.Fault) {
 	now, nodes := c.World.Now(), c.Config.NodeNames()
-	active := c.oracle.Active(now)
+	active := c.facts.Oracle.Active(now)
 	for _, f := range active {
-		c.lift(f)
+		c.env.Lift(f)
 	}
 	for _, f := range active {
 		held := sim.Fault{At: now, Kind: f.Kind, Hosts: among(nodes, f.Hosts, true)}
@@ -49,21 +50,13 @@ func (c *Cluster) holdFaults() (all []sim.Fault) {
 		if len(held.Hosts) == 0 || (held.Kind.Network() && len(held.Peers) == 0) {
 			continue
 		}
-		c.addFault(held)
+		c.env.AddFault(held)
 		if err := c.World.Apply(held); err != nil {
 			panic("cluster: " + err.Error())
 		}
 		all = append(all, held)
 	}
 	return all
-}
-
-// lift ends a fault.
-func (c *Cluster) lift(f sim.Fault) {
-	c.oracle.Lift(f, c.World.Now())
-	if err := c.World.Lift(f); err != nil {
-		panic("cluster: " + err.Error())
-	}
 }
 
 // among returns those of the nodes that are in hosts, or those that are not.
@@ -76,8 +69,8 @@ func among(nodes, hosts []string, in bool) []string {
 func (c *Cluster) checkLiveness() {
 	held := c.holdFaults()
 	var waiting []topology.ShardID
-	for _, shard := range c.newestState().Shards() {
-		if !c.newestState().SlotsOf(shard.ID).Empty() {
+	for _, shard := range c.env.NewestState().Shards() {
+		if !c.env.NewestState().SlotsOf(shard.ID).Empty() {
 			waiting = append(waiting, shard.ID)
 		}
 	}
@@ -92,13 +85,13 @@ func (c *Cluster) checkLiveness() {
 			if excuse != 0 && !last {
 				return false
 			}
-			c.oracle.Excuses(spec.Liveness, spec.Case{Under: excuse})
+			c.facts.Oracle.Excuses(spec.Liveness, spec.Case{Under: excuse})
 			return true
 		})
 		if len(waiting) == 0 {
 			return
 		}
-		c.lift(held[0])
+		c.env.Lift(held[0])
 	}
 }
 
@@ -122,7 +115,7 @@ func (c *Cluster) awaitService(shard topology.ShardID, since time.Duration) spec
 		if served || excuse != 0 {
 			return excuse
 		}
-		if c.World.Now() > max(since, c.syncsEnd)+limit {
+		if c.World.Now() > max(since, c.env.SyncsEnd)+limit {
 			c.World.Fail(sim.Stalled, "liveness", fmt.Sprintf(
 				"a shard has accepted no write for %v, although an in-sync member reaches a majority of the voters: %s",
 				limit, reply))
@@ -132,24 +125,19 @@ func (c *Cluster) awaitService(shard topology.ShardID, since time.Duration) spec
 	return 0
 }
 
-// newestState returns the latest committed configuration.
-func (c *Cluster) newestState() *topology.State {
-	return c.facts.Newest(c.reference())
-}
-
 // probe sends a write to a shard's primary, unless the shard may be down.
 func (c *Cluster) probe(id topology.ShardID) (served bool, excuse spec.Condition, reply string) {
-	state := c.newestState()
+	state := c.env.NewestState()
 	key := probeKey(state, id)
 	if key == "" {
 		return false, spec.Migrating, ""
 	}
 	shard, _ := state.Shard(id)
-	if excuse := c.oracle.Outage(c.serviceOf(state, &shard), c.World.Now()); excuse != 0 {
+	if excuse := c.facts.Oracle.Outage(c.serviceOf(state, &shard), c.World.Now()); excuse != 0 {
 		return false, excuse, ""
 	}
 	mayBeDown := func(other topology.Shard) bool {
-		return !state.SlotsOf(other.ID).Empty() && c.oracle.Outage(c.serviceOf(state, &other), c.World.Now()) != 0
+		return !state.SlotsOf(other.ID).Empty() && c.facts.Oracle.Outage(c.serviceOf(state, &other), c.World.Now()) != 0
 	}
 	if c.Config.FullCoverage && (state.AssignedSlots() < slots.Count || slices.ContainsFunc(state.Shards(), mayBeDown)) {
 		return false, spec.Uncovered, ""
@@ -158,12 +146,12 @@ func (c *Cluster) probe(id topology.ShardID) (served bool, excuse spec.Condition
 	if primary == nil || primary.host.Paused() {
 		return false, 0, "its primary does not run"
 	}
-	answer := c.prober.call(route(c.addresses[primary.index]), "SET", key, "1")
+	answer := c.prober.call(layout.Route(c.env.Addresses[primary.index]), "SET", key, "1")
 	if strings.HasPrefix(answer.text, "OOM") {
 		return false, spec.OutOfMemory, ""
 	}
 	if answer.ok { // the key must not keep an operator from resetting the node
-		c.prober.call(route(c.addresses[primary.index]), "DEL", key)
+		c.prober.call(layout.Route(c.env.Addresses[primary.index]), "DEL", key)
 	}
 	return answer.ok, 0, fmt.Sprintf("%s replies %q", primary.host.Name(), answer.text)
 }
@@ -234,7 +222,7 @@ func (c *Cluster) serviceOf(state *topology.State, shard *topology.Shard) *spec.
 // movedSince returns the running nodes that are not at their address in a configuration.
 func (c *Cluster) movedSince(state *topology.State) (moved []*driver) {
 	for _, node := range state.Nodes() {
-		if d := c.driverOf(node.ID); d != nil && node.Host != c.addresses[d.index].Addr().String() {
+		if d := c.driverOf(node.ID); d != nil && node.Host != c.env.Addresses[d.index].Addr().String() {
 			moved = append(moved, d)
 		}
 	}
@@ -254,7 +242,7 @@ func (c *Cluster) isBehind(primary *driver, shard *topology.Shard) bool {
 // working returns a node if it runs in a configuration's raft group and can write its logs.
 func (c *Cluster) working(id topology.NodeID, state *topology.State) *driver {
 	d := c.driverOf(id)
-	if d == nil || d.node.ID() != id || !facts.SameGroup(d.node.State(), state) || c.leaving[d.index] {
+	if d == nil || d.node.ID() != id || !facts.SameGroup(d.node.State(), state) || c.facts.Leaving[d.index] {
 		return nil
 	}
 	if d.stopping || d.nodeLog.failure != nil || d.data.failure != nil {

@@ -9,7 +9,7 @@ import (
 // tasks and slot map.
 func (c *Cluster) Dump(host string) (string, error) {
 	var b strings.Builder
-	for i, h := range c.hosts {
+	for i, h := range c.env.Hosts {
 		if h.Name() == host {
 			c.dumpNode(&b, i)
 			return b.String(), nil
@@ -25,7 +25,7 @@ func (c *Cluster) Dump(host string) (string, error) {
 }
 
 func (c *Cluster) dumpNode(b *strings.Builder, index int) {
-	h, d := c.hosts[index], c.nodes[index]
+	h, d := c.env.Hosts[index], c.nodes[index]
 	fmt.Fprintf(b, "%s at %v: started %d times, up %v, paused %v, monotonic clock %v, wall clock %d ms\n",
 		h.Name(), c.World.Now(), h.Boots(), h.Up(), h.Paused(), h.Now(), h.Wall())
 	if !d.hasNode() {

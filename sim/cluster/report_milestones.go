@@ -46,7 +46,7 @@ func (m *milestones) observe(c *Cluster, state *topology.State) {
 	}
 	m.latest[state.Cluster] = state
 	if before == nil {
-		for _, id := range c.ids {
+		for _, id := range c.env.IDs {
 			if shard, ok := state.ShardOf(id); ok && !state.SlotsOf(shard.ID).Empty() {
 				m.shardName(shard.ID)
 			}

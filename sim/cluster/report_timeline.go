@@ -9,6 +9,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 )
 
@@ -29,7 +30,7 @@ func (r *Result) Timeline() string {
 	slices.SortStableFunc(lines, func(a, b timelineLine) int { return cmp.Compare(a.at, b.at) })
 	var b strings.Builder
 	for i, node := range c.Config.Nodes {
-		fmt.Fprintf(&b, "%s %s\n", nodeName(node.Number), c.describeStart(i))
+		fmt.Fprintf(&b, "%s %s\n", layout.NodeName(node.Number), c.describeStart(i))
 	}
 	for _, m := range lines {
 		fmt.Fprintf(&b, "%12v  %s\n", m.at, m.text)
@@ -43,10 +44,10 @@ func (c *Cluster) describeStart(index int) string {
 	case node.Empty:
 		return "is new"
 	case node.Follows > 0:
-		return "is a replica of " + nodeName(node.Follows)
+		return "is a replica of " + layout.NodeName(node.Follows)
 	}
-	own, _ := c.initial.ShardOf(c.ids[index])
-	return "serves " + describeSlots(c.initial.SlotsOf(own.ID))
+	own, _ := c.env.Initial.ShardOf(c.env.IDs[index])
+	return "serves " + describeSlots(c.env.Initial.SlotsOf(own.ID))
 }
 
 func describeSlots(set slots.Set) string {
@@ -58,9 +59,9 @@ func describeSlots(set slots.Set) string {
 
 // faultLines returns the lines for the start and end of each fault, and for the heal.
 func (c *Cluster) faultLines() []timelineLine {
-	healed := min(c.Config.Chaos+c.heldFor, c.World.Now())
+	healed := min(c.env.Chaos+c.heldFor, c.World.Now())
 	lines := []timelineLine{{healed, "the world is healed"}}
-	for _, f := range c.plan.Faults {
+	for _, f := range c.facts.Plan.Faults {
 		if f.At > healed {
 			continue
 		}
@@ -76,7 +77,7 @@ func (c *Cluster) faultLines() []timelineLine {
 // halfCommandLines returns the lines for the incomplete commands that clients sent.
 func (c *Cluster) halfCommandLines() []timelineLine {
 	var lines []timelineLine
-	for _, in := range c.plan.Inputs {
+	for _, in := range c.facts.Plan.Inputs {
 		if in.Args[0] == workload.InputHalfCommand && in.At <= c.World.Now() {
 			lines = append(lines, timelineLine{in.At, in.Host + " sends " + in.Args[1] + " bytes of an incomplete command"})
 		}

@@ -101,9 +101,9 @@ func (d *driver) traceLog(event *core.LogEvent) {
 		return
 	}
 	line := event.String()
-	for i, id := range d.cluster.ids {
+	for i, id := range d.cluster.env.IDs {
 		if !id.IsZero() {
-			line = strings.ReplaceAll(line, id.String(), d.cluster.hosts[i].Name())
+			line = strings.ReplaceAll(line, id.String(), d.cluster.env.Hosts[i].Name())
 		}
 	}
 	d.host.Tracef("log: %s %s", event.Event.Level(), line)

@@ -15,11 +15,11 @@ func (d *driver) traceMarks() {
 		return
 	}
 	for m := range marks.Count {
-		if c.marks.Hits(m) != c.tracedMarks.Hits(m) {
+		if c.facts.Marks.Hits(m) != c.tracedMarks.Hits(m) {
 			d.host.Tracef("mark: %v", m)
 		}
 	}
-	c.tracedMarks = c.marks
+	c.tracedMarks = *c.facts.Marks
 }
 
 // traceMutation writes a line for a mutation. The ordinal is that of its command, or 0.

@@ -94,9 +94,9 @@ func (d *driver) leaseLost(own *topology.Shard) bool {
 // unhealthyPeers lists the nodes that this one does not consider alive.
 func (d *driver) unhealthyPeers() string {
 	var peers []string
-	for i, id := range d.cluster.ids {
+	for i, id := range d.cluster.env.IDs {
 		if health := d.node.Health(id); health != topology.Alive {
-			peers = append(peers, d.cluster.hosts[i].Name()+" "+healthNames[health])
+			peers = append(peers, d.cluster.env.Hosts[i].Name()+" "+healthNames[health])
 		}
 	}
 	return strings.Join(peers, ", ")
@@ -106,7 +106,7 @@ var healthNames = map[topology.Health]string{topology.Suspected: "suspect", topo
 
 func (d *driver) healthTone() view.Tone {
 	tone := view.Plain
-	for _, id := range d.cluster.ids {
+	for _, id := range d.cluster.env.IDs {
 		switch d.node.Health(id) {
 		case topology.Suspected:
 			tone = max(tone, view.Worried)
@@ -138,7 +138,7 @@ func (c *client) Operation(number int) view.Operation {
 	}
 	for i := range op.Attempts {
 		attempt := &op.Attempts[i]
-		to := c.cluster.hosts[c.cluster.nodeAt(attempt.To())].Name()
+		to := c.cluster.env.Hosts[c.cluster.env.NodeAt(attempt.To())].Name()
 		shown.Attempts = append(shown.Attempts, view.Attempt{At: attempt.At, To: to, Answer: attempt.Refusal})
 	}
 	return shown

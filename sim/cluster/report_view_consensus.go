@@ -66,9 +66,9 @@ func (d *driver) namesOf(ids []wire.NodeID) string {
 
 // hostName returns the name of a node's host.
 func (c *Cluster) hostName(id wire.NodeID) string {
-	for i, known := range c.ids {
+	for i, known := range c.env.IDs {
 		if known == id {
-			return c.hosts[i].Name()
+			return c.env.Hosts[i].Name()
 		}
 	}
 	return id.String()

@@ -54,9 +54,9 @@ func Run(scenario string, config Config, plan sim.Plan) (*Result, error) {
 		return nil, err
 	}
 	c.chaos()
-	if c.Config.HoldFaults && c.prober != nil && c.initial != nil && !c.World.Ended() {
+	if c.Config.HoldFaults && c.prober != nil && c.env.Initial != nil && !c.World.Ended() {
 		c.checkLiveness()
-		c.heldFor = c.World.Now() - c.Config.Chaos
+		c.heldFor = c.World.Now() - c.env.Chaos
 	}
 	if !c.World.Ended() {
 		c.heal()
@@ -74,40 +74,41 @@ func Run(scenario string, config Config, plan sim.Plan) (*Result, error) {
 func (c *Cluster) chaos() {
 	if c.lifetime != nil {
 		c.lifetime.live()
+		c.Config.Chaos = c.env.Chaos
 	}
-	for c.World.Now() < c.Config.Chaos && !c.World.Ended() {
+	for c.World.Now() < c.env.Chaos && !c.World.Ended() {
 		if c.Config.Progress != nil {
 			c.Config.Progress(c.World.Now())
 		}
-		c.World.Run(min(c.World.Now()+time.Second, c.Config.Chaos))
+		c.World.Run(min(c.World.Now()+time.Second, c.env.Chaos))
 	}
 }
 
 // settle runs the second phase. It waits for all operations to finish and the nodes to converge.
 // Then it reads every key, so that the history covers the final data.
 func (c *Cluster) settle() {
-	limit := max(c.World.Now(), c.syncsEnd) + c.Config.Settle
+	limit := max(c.World.Now(), c.env.SyncsEnd) + c.Config.Settle
 	// Deliver the inputs of paused clients first, because those clients look idle until then.
 	c.World.Run(c.World.Now())
 	c.reintroduce(limit)
 	if !c.await(limit, c.converged) {
 		return
 	}
-	c.reading = true
-	c.load(c.finalReads())
+	c.env.Reading = true
+	c.env.Load(c.finalReads())
 	final := len(c.history.Operations)
-	if e := c.goals.Goal(); !c.facts.PartlyHealed && e.State != nil {
+	if e := c.env.Goals.Goal(); !c.facts.PartlyHealed && e.State != nil {
 		// a migration may last longer, or be open at only one end
 		c.facts.Stable = len(e.State.OpenSlots()) == 0 && len(e.State.Migrations()) == 0 && !c.Config.repairs()
 	}
 	c.World.Run(c.World.Now() + finalReadTime)
 	if !c.await(limit, c.idle) ||
-		(c.replicated() && !c.await(limit, func() bool { return c.liveness.DivergedReplica() == "" })) {
+		(c.facts.Replicated && !c.await(limit, func() bool { return c.liveness.DivergedReplica() == "" })) {
 		return
 	}
 	for _, op := range c.history.Operations[final:] {
 		if op.Outcome == Answered {
-			c.oracle.Record(spec.FinalReads, "")
+			c.facts.Oracle.Record(spec.FinalReads, "")
 		} else if !c.mayRefuseRead(op.slot) {
 			detail := fmt.Sprintf("%q was not served in %d attempts after the cluster converged",
 				op.Args, len(op.Attempts))
@@ -127,13 +128,7 @@ func (c *Cluster) settle() {
 // mayRefuseRead reports whether a final read in a slot may go unanswered.
 func (c *Cluster) mayRefuseRead(slot slots.Slot) bool {
 	read := spec.Case{Slot: slot, To: c.World.Now(), Under: spec.PartlyHealed.If(c.facts.PartlyHealed)}
-	return (c.facts.PartlyHealed || c.ownerHasOrphan(slot)) && c.oracle.Excuses(spec.FinalReads, read)
-}
-
-// dropsBacklog reports whether clients and operators now skip the inputs that they have not
-// started.
-func (c *Cluster) dropsBacklog() bool {
-	return c.Config.DropBacklog && c.World.Now() >= c.Config.Chaos && !c.reading
+	return (c.facts.PartlyHealed || c.ownerHasOrphan(slot)) && c.facts.Oracle.Excuses(spec.FinalReads, read)
 }
 
 // await runs until the condition holds. If it does not by limit, the run has stalled.
@@ -165,11 +160,11 @@ func (c *Cluster) idle() bool {
 
 // converged reports whether the cluster is idle and meets the expectation.
 func (c *Cluster) converged() bool {
-	c.facts.PartlyHealed = c.facts.PartlyHealed || slices.ContainsFunc(c.facts.Nodes, c.goals.NeedsTakeover)
+	c.facts.PartlyHealed = c.facts.PartlyHealed || slices.ContainsFunc(c.facts.Nodes, c.env.Goals.NeedsTakeover)
 	if !c.idle() {
 		return false
 	}
-	e := c.goals.Goal()
+	e := c.env.Goals.Goal()
 	for i := range c.nodes {
 		if c.liveness.WhyNotConverged(e, i) != "" {
 			return false
@@ -197,11 +192,11 @@ func (c *Cluster) describeStall() (check, detail string) {
 	if diverged := c.liveness.DivergedReplica(); diverged != "" {
 		all = append(all, diverged)
 	}
-	e := c.goals.Goal()
+	e := c.env.Goals.Goal()
 	for i := range c.nodes {
 		if problem := c.liveness.WhyNotConverged(e, i); problem != "" {
 			check = "convergence" // the likely cause of any unanswered operations
-			all = append(all, c.hosts[i].Name()+" "+problem)
+			all = append(all, c.env.Hosts[i].Name()+" "+problem)
 		}
 	}
 	return check, strings.Join(all, "; ")
@@ -214,12 +209,12 @@ const finalReadTime = 100 * time.Millisecond
 // the clients.
 func (c *Cluster) finalReads() sim.Plan {
 	var plan sim.Plan
-	e := c.goals.Goal()
+	e := c.env.Goals.Goal()
 	if len(c.clients) == 0 || !e.Serving {
 		return plan
 	}
 	for i, key := range c.history.keys() {
-		if slot := c.history.slot(key); !e.Served.Contains(slot) || c.goals.StuckOpen(slot) {
+		if slot := c.history.slot(key); !e.Served.Contains(slot) || c.env.Goals.StuckOpen(slot) {
 			continue
 		}
 		reads := [][]string{workload.ReadAll(key)}
@@ -266,7 +261,7 @@ func (c *Cluster) result(scenario string) *Result {
 	r.Report = c.World.Report(scenario)
 	r.Operations.OK, r.Operations.Failed, r.Operations.Unknown = c.history.count()
 	c.audit(r, operations)
-	r.Marks = c.marks.ByName()
+	r.Marks = c.facts.Marks.ByName()
 	r.Changes = c.milestones.Changes
 	r.Redirects = Redirects{Moved: c.history.moved, Ask: c.history.asked}
 	return r

@@ -11,6 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
@@ -57,16 +58,16 @@ func (c *Cluster) runExercises() {
 			continue
 		}
 		// Without operators and replicas, the checks hold the nodes to the initial configuration.
-		if !e.skips(kind.reconfigures && !c.reconfigures()) {
+		if !e.skips(kind.reconfigures && !c.facts.Reconfigures) {
 			healthy = healthy && c.awaitFinished() && c.liveness.AllHealthy()
 			e.skipped = spec.Unsettled.If(!healthy)
 		}
 		if e.skipped == 0 {
 			c.facts.Stable = false
-			e.before = c.newestState()
+			e.before = c.env.NewestState()
 			kind.run()
 		}
-		c.oracle.Excuses(spec.Exercise, spec.Case{Under: e.skipped})
+		c.facts.Oracle.Excuses(spec.Exercise, spec.Case{Under: e.skipped})
 	}
 }
 
@@ -83,7 +84,7 @@ func (e *exercise) achieve(d *driver, done func(reply string) bool, words ...str
 	defer func() { e.skipped = spec.FailedOver.If(e.failedOver()) }()
 	accepted := false
 	for end := e.World.Now() + exerciseLimit; !e.World.Ended() && !e.failedOver(); {
-		reply := e.prober.callWithin(exerciseLimit, route(e.addresses[d.index]), words...)
+		reply := e.prober.callWithin(exerciseLimit, layout.Route(e.env.Addresses[d.index]), words...)
 		accepted = accepted || reply.ok || (done != nil && strings.Contains(reply.text, "outcome is unknown"))
 		pause := exerciseRetry
 		if reply.ok {
@@ -104,7 +105,7 @@ func (e *exercise) achieve(d *driver, done func(reply string) bool, words ...str
 // failedOver reports whether a shard has got another primary during the exercise. A replica may
 // still pursue an operator's CLUSTER FAILOVER, or a connection may be slow to recover.
 func (e *exercise) failedOver() bool {
-	return slices.ContainsFunc(e.newestState().Shards(), func(shard topology.Shard) bool {
+	return slices.ContainsFunc(e.env.NewestState().Shards(), func(shard topology.Shard) bool {
 		was, existed := e.before.Shard(shard.ID)
 		return existed && was.Primary != shard.Primary
 	})
@@ -117,7 +118,7 @@ func (e *exercise) must(d *driver, words ...string) {
 
 // anyMember returns a random member that meets a condition, or nil.
 func (e *exercise) anyMember(meets func(*driver) bool) *driver {
-	together := e.goals.Goal().Together
+	together := e.env.Goals.Goal().Together
 	candidates := slices.DeleteFunc(slices.Clone(e.nodes), func(d *driver) bool {
 		return d == nil || !together[d.index] || !meets(d)
 	})
@@ -154,7 +155,7 @@ func (e *exercise) awaitCopies() {
 		}
 	}
 	key := probeKey(d.node.State(), shard.ID)
-	e.prober.call(route(e.addresses[d.index]), "SET", key, "1")
+	e.prober.call(layout.Route(e.env.Addresses[d.index]), "SET", key, "1")
 	e.achieve(d, counts(replicas), "WAIT", strconv.Itoa(replicas), "0")
 	e.achieve(d, counts(ownLogs, replicaLogs), "WAITAOF", strconv.Itoa(ownLogs), strconv.Itoa(replicaLogs), "0")
 }
@@ -206,10 +207,10 @@ func (e *exercise) failOver() {
 
 // replaceVoter takes the vote from a node, if another may vote.
 func (e *exercise) replaceVoter() {
-	votes := func(d *driver) bool { return slices.Contains(e.newestState().Voters(), d.node.ID()) }
+	votes := func(d *driver) bool { return slices.Contains(e.env.NewestState().Voters(), d.node.ID()) }
 	d := e.anyMember(votes)
 	mayVote := func(other *driver) bool { return other != d && other.facts.Settings.Voter }
-	if !e.skips(d == nil || !e.newestState().Labeled() || e.anyMember(mayVote) == nil) {
+	if !e.skips(d == nil || !e.env.NewestState().Labeled() || e.anyMember(mayVote) == nil) {
 		e.achieve(d, func(string) bool { return !votes(d) }, "CONFIG", "SET", "cluster-voter", "no")
 	}
 }
@@ -218,9 +219,9 @@ func (e *exercise) replaceVoter() {
 // memory, self-repair may want the slot elsewhere, and after `embernode recover` a node may have an
 // orphan in its place.
 func (e *exercise) canMigrate() bool {
-	state := e.newestState()
-	served := e.goals.Goal().Serving && state.AssignedSlots() == slots.Count
-	supported := state.Labeled() && !e.standalone()
+	state := e.env.NewestState()
+	served := e.env.Goals.Goal().Serving && state.AssignedSlots() == slots.Count
+	supported := state.Labeled() && !e.env.Standalone()
 	mayRefuse := e.Config.MaxMemory > 0 || e.Config.repairs() || state.Generation > 1
 	return served && supported && !mayRefuse
 }
@@ -237,10 +238,10 @@ func (e *exercise) closeOpenSlots() {
 	if e.skips(!e.canMigrate()) {
 		return
 	}
-	for _, open := range e.newestState().OpenSlots() {
+	for _, open := range e.env.NewestState().OpenSlots() {
 		source, target := e.primaryOf(open.Source), e.primaryOf(open.Target)
 		closed := func(string) bool {
-			_, isOpen := e.newestState().OpenSlotOf(open.Slot)
+			_, isOpen := e.env.NewestState().OpenSlotOf(open.Slot)
 			return !isOpen
 		}
 		e.allowMigration(source, target)
@@ -253,7 +254,7 @@ const mostKeysByHand = 8
 
 // migrateAndReturn migrates a slot with keys to another shard and back.
 func (e *exercise) migrateAndReturn() {
-	state := e.newestState()
+	state := e.env.NewestState()
 	movable := func(d *driver) slots.Set {
 		return d.node.Space().Occupied().Intersect(stableSlots(state, d.facts.Shard().ID))
 	}
@@ -278,7 +279,7 @@ func (e *exercise) migrateAndReturn() {
 	if !e.awaitFinished() {
 		return
 	}
-	if e.newestState().Migrating() { // a proposal of unknown outcome has opened a slot meanwhile
+	if e.env.NewestState().Migrating() { // a proposal of unknown outcome has opened a slot meanwhile
 		e.skipped = spec.Unsettled
 		return
 	}
@@ -288,7 +289,7 @@ func (e *exercise) migrateAndReturn() {
 // migrate migrates a slot in either way.
 func (e *exercise) migrate(slot slots.Slot, source, target *driver) {
 	number, sourceID, targetID := fmt.Sprint(slot), source.node.ID().String(), target.node.ID().String()
-	arrived := func(string) bool { return e.newestState().IsPrimaryOf(slot, target.node.ID()) }
+	arrived := func(string) bool { return e.env.NewestState().IsPrimaryOf(slot, target.node.ID()) }
 	space := source.node.Space()
 	if space.Count(slot) > mostKeysByHand || e.source.Chance(500_000) {
 		e.achieve(source, arrived, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", number, number, "NODE", targetID)

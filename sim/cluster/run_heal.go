@@ -24,15 +24,15 @@ func (c *Cluster) heal() {
 	if c.lifetime != nil {
 		core = append(core, lifetimeHost)
 	}
-	for i, h := range c.hosts {
-		if c.goals.Healed(i) {
+	for i, h := range c.env.Hosts {
+		if c.env.Goals.Healed(i) {
 			core = append(core, h.Name())
 		}
 	}
 	if len(core) == len(c.World.Hosts()) {
 		c.World.Heal()
-		c.oracle.Heal(c.World.Now())
-		c.facts.PartlyHealed = c.replicated() && c.hasFault(sim.FaultWipe)
+		c.facts.Oracle.Heal(c.World.Now())
+		c.facts.PartlyHealed = c.facts.Replicated && c.facts.HasFault(sim.FaultWipe)
 		return
 	}
 	c.World.HealAmong(core...)
@@ -42,13 +42,13 @@ func (c *Cluster) heal() {
 // worthTrying reports whether an operation that starts now can be answered. Clients skip the
 // others, because each would cost many timeouts.
 func (c *Cluster) worthTrying(t *task) bool {
-	if c.dropsBacklog() || (t.keyed && c.goals.StuckOpen(t.slot)) {
+	if c.env.DropsBacklog() || (t.keyed && c.env.Goals.StuckOpen(t.slot)) {
 		return false
 	}
 	if !c.facts.PartlyHealed && !c.hasOrphanedSlots() {
 		return true
 	}
-	e := c.goals.Goal()
+	e := c.env.Goals.Goal()
 	return e.Serving && (!t.keyed || e.Served.Contains(t.slot))
 }
 
@@ -60,26 +60,26 @@ func (c *Cluster) unhealedAddress(address transport.Address) bool {
 
 // cannotServeAt reports whether the node at an address is outside the healed cluster or stuck.
 func (c *Cluster) cannotServeAt(address transport.Address) bool {
-	i := c.nodeAt(address)
-	return i >= 0 && (!c.goals.Goal().Together[i] || c.goals.Goal().Stuck[i])
+	i := c.env.NodeAt(address)
+	return i >= 0 && (!c.env.Goals.Goal().Together[i] || c.env.Goals.Goal().Stuck[i])
 }
 
 // hasOrphanedSlots reports whether some slots will never be served after the heal. Either their
 // owner is gone, or operators left them unassigned, for example by a DELSLOTS that seemed to fail
 // and committed later.
 func (c *Cluster) hasOrphanedSlots() bool {
-	if c.World.Now() < c.Config.Chaos {
+	if c.World.Now() < c.env.Chaos {
 		return false
 	}
-	e := c.goals.Goal()
-	if c.reconfigures() && c.operatorsDone() && e.State != nil && e.State.AssignedSlots() < slots.Count {
+	e := c.env.Goals.Goal()
+	if c.facts.Reconfigures && c.operatorsDone() && e.State != nil && e.State.AssignedSlots() < slots.Count {
 		return true
 	}
 	if c.Config.AppendFsync == "" {
 		return false
 	}
 	for i := range c.nodes {
-		if c.Config.Nodes[i].Share > 0 && c.goals.Gone(i) {
+		if c.Config.Nodes[i].Share > 0 && c.env.Goals.Gone(i) {
 			return true
 		}
 	}
@@ -88,7 +88,7 @@ func (c *Cluster) hasOrphanedSlots() bool {
 
 // operatorsDone reports whether the world is healed and all operators have finished.
 func (c *Cluster) operatorsDone() bool {
-	return c.World.Now() >= c.Config.Chaos && !slices.ContainsFunc(c.operators, func(o *operator) bool {
+	return c.World.Now() >= c.env.Chaos && !slices.ContainsFunc(c.operators, func(o *operator) bool {
 		return o == nil || !o.idle()
 	})
 }
@@ -96,7 +96,7 @@ func (c *Cluster) operatorsDone() bool {
 // awaitFinished runs until the nodes have finished what they have begun, and have converged again.
 // It reports whether the run goes on.
 func (c *Cluster) awaitFinished() bool {
-	limit := max(c.World.Now(), c.syncsEnd) + expectation.RestTime
+	limit := max(c.World.Now(), c.env.SyncsEnd) + expectation.RestTime
 	if c.World.RunUntil(limit, func() bool { return c.liveness.Finished() && c.converged() }) {
 		return true
 	}
@@ -121,7 +121,7 @@ const voterChangeTime = 10 * time.Second
 // quiesce runs until the converged nodes have no work left, and fails the run if they do not. Keys
 // that expire by then must have been deleted.
 func (c *Cluster) quiesce() {
-	from, synced := c.World.Now(), c.syncsEnd
+	from, synced := c.World.Now(), c.env.SyncsEnd
 	limit := from + expectation.RestTime
 	awaitedAt := from
 	atRest := func() bool {

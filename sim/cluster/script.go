@@ -8,6 +8,8 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/gossip"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/env"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/transport/netsim"
 )
 
@@ -20,7 +22,7 @@ const programName = "ember"
 // NewScript returns the script of a run. It returns an error if the configuration or the plan is
 // invalid.
 func NewScript(scenario string, config Config, plan sim.Plan) (sim.Script, error) {
-	plan.Faults = betweenSteps(plan.Faults)
+	plan.Faults = env.BetweenSteps(plan.Faults)
 	config.number()
 	if err := errors.Join(config.validate(), validatePlan(plan)); err != nil {
 		return sim.Script{}, err
@@ -72,7 +74,7 @@ func FromScript(script sim.Script) (Config, sim.Plan, error) {
 
 // addHost adds a node or a client, depending on the host's name.
 func (c *Config) addHost(host sim.Setting) error {
-	switch kind, number := cutNumber(host.Name); kind {
+	switch kind, number := layout.CutNumber(host.Name); kind {
 	case "node":
 		node := defaultNode()
 		node.Number = number
@@ -128,7 +130,7 @@ func (c *Config) groups() []group {
 }
 
 func (n *NodeConfig) group() group {
-	return group{nodeName(n.Number), append([]field{
+	return group{layout.NodeName(n.Number), append([]field{
 		integer("share", &n.Share), duration("clock-offset", &n.ClockOffset), integer("clock-drift", &n.ClockDrift),
 		duration("wall-offset", &n.WallOffset), duration("disk-latency", &n.DiskLatency), flag("unhealed", &n.Unhealed),
 		flag("empty", &n.Empty), integer("follows", &n.Follows), numbers("seeds", &n.Seeds), flag("seed-names", &n.SeedNames), flag("cluster-init", &n.Init),

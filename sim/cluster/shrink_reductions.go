@@ -7,6 +7,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/shrink"
 )
 
@@ -26,7 +27,7 @@ func Reductions() []shrink.Reduction {
 func Defaults(name string) []sim.Value {
 	config := DefaultConfig(0, 1, 1)
 	config.number()
-	switch kind, _ := cutNumber(name); kind {
+	switch kind, _ := layout.CutNumber(name); kind {
 	case "node":
 		return config.Nodes[0].group().setting().Values
 	case "client":

@@ -38,6 +38,9 @@ type View interface {
 	Fenced() bool
 	Quiet() bool
 	Serving() bool
+	WhyNotReady() string
+	Primary() (bus netip.AddrPort, self bool)
+	Info(section string) []command.Field
 	Health(topology.NodeID) topology.Health
 	Incarnation(topology.NodeID) uint64
 	AppendIncarnations([]uint64) []uint64

@@ -1,0 +1,61 @@
+package env
+
+import (
+	"slices"
+
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
+)
+
+// This file changes the plan of a run that is under way.
+
+// Load schedules a plan that the run has made itself, and that is therefore valid.
+func (e *Env) Load(plan sim.Plan) {
+	if err := e.World.Load(plan); err != nil {
+		panic("cluster: " + err.Error())
+	}
+}
+
+// Inject schedules a fault if it is within the fault model, and reports whether it did.
+func (e *Env) Inject(f sim.Fault) bool {
+	if len(f.Hosts) == 0 || f.At >= e.Chaos || !e.Tolerates(f) {
+		return false
+	}
+	e.AddFault(f)
+	e.Load(sim.Plan{Faults: BetweenSteps([]sim.Fault{f})})
+	return true
+}
+
+// AddFault tells the checks about a fault that was not in the plan.
+func (e *Env) AddFault(f sim.Fault) {
+	e.Facts.Plan.Faults = append(slices.Clip(e.Facts.Plan.Faults), f)
+	e.Facts.Suspends = e.Facts.HasFault(sim.FaultSuspend)
+	e.Facts.Oracle.AddFault(f)
+}
+
+// Lift ends a fault.
+func (e *Env) Lift(f sim.Fault) {
+	e.Facts.Oracle.Lift(f, e.World.Now())
+	if err := e.World.Lift(f); err != nil {
+		panic("cluster: " + err.Error())
+	}
+}
+
+// RecordStop adds a node's stop to the plan's faults, because the checks must allow for it like a
+// kill.
+func (e *Env) RecordStop(index int) {
+	e.AddFault(sim.Fault{At: e.Now(), For: layout.RestartDelay, Kind: sim.FaultKill, Hosts: []string{e.Hosts[index].Name()}})
+}
+
+// BetweenSteps returns the faults with each crash at its start time instead of inside a step. A
+// node's step does no I/O, and its driver writes and syncs in events of their own, so a crash
+// between events already reaches every state.
+func BetweenSteps(faults []sim.Fault) []sim.Fault {
+	faults = slices.Clone(faults)
+	for i := range faults {
+		if faults[i].Kind == sim.FaultCrash {
+			faults[i].Amount = 0
+		}
+	}
+	return faults
+}
