@@ -153,6 +153,11 @@ var dependencies = []row{
 	{packages: "sim/cluster/internal/env", ours: []string{
 		"core/**", "sim", "sim/internal/spec",
 		"sim/cluster/internal/expectation", "sim/cluster/internal/facts", "sim/cluster/internal/layout"}},
+	{packages: "sim/cluster/internal/respconn", ours: []string{"core/resp", "linearizability", "transport"}},
+	{packages: "sim/cluster/internal/report", ours: actor("sim/view")},
+	// The actors do not import each other.
+	{packages: "sim/cluster/internal/node", ours: actor(
+		"sim/view", "storage", "storage/disksim", "transport/seal", "internal/dumplog", "internal/logdriver", "sim/cluster/internal/report")},
 	// A check imports no other, except for the two that keep accounts.
 	{packages: "sim/cluster/internal/check/**", ours: []string{
 		"core/**", "linearizability", "sim", "sim/internal/spec", "sim/cluster/internal/facts",
@@ -164,7 +169,8 @@ var dependencies = []row{
 	{packages: "sim/cluster", ours: []string{
 		"sim/cluster/internal/check", "sim/cluster/internal/facts", "sim/cluster/internal/compose", "sim/cluster/internal/model",
 		"sim/cluster/internal/workload", "sim/cluster/internal/expectation", "sim/internal/spec",
-		"sim/cluster/internal/env", "sim/cluster/internal/layout",
+		"sim/cluster/internal/env", "sim/cluster/internal/layout", "sim/cluster/internal/report", "sim/cluster/internal/respconn",
+		"sim/cluster/internal/node",
 		"sim", "sim/shrink", "sim/view", "core/**", "storage", "storage/disksim", "transport", "transport/netsim", "transport/seal",
 		"linearizability", "internal/dumplog", "internal/logdriver"}},
 	{packages: "sim/scenarios", ours: []string{
@@ -258,6 +264,13 @@ func component(names ...string) []string {
 		allowed = append(allowed, "core/internal/"+name)
 	}
 	return allowed
+}
+
+// actor returns what an actor of sim/cluster may import: what all of them share, and more.
+func actor(more ...string) []string {
+	shared := strings.Fields(`core/** linearizability sim sim/internal/spec transport sim/cluster/internal/env
+		sim/cluster/internal/facts sim/cluster/internal/layout sim/cluster/internal/respconn`)
+	return append(shared, more...)
 }
 
 // testLibraries may be imported by every test file.

@@ -20,11 +20,11 @@ func TestALyingDiskIsNotARaftViolation(t *testing.T) {
 	scout.World.Run(3 * time.Second)
 	leader := ""
 	var followers []string
-	for _, d := range scout.nodes {
-		if d.node.Consensus().Role() == consensus.Leader {
-			leader = d.host.Name()
+	for _, n := range scout.facts.Nodes {
+		if n.Consensus().Role() == consensus.Leader {
+			leader = n.Host.Name()
 		} else {
-			followers = append(followers, d.host.Name())
+			followers = append(followers, n.Host.Name())
 		}
 	}
 	if leader == "" || len(followers) != 2 {

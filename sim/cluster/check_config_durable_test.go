@@ -7,6 +7,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
 
@@ -36,11 +37,15 @@ func withEarlySync(t *testing.T, voters bool) *Result {
 	if err != nil {
 		t.Fatal(err)
 	}
+	synced := make([]uint64, len(config.Nodes))
+	c.facts.Booted.Subscribe(func(n *facts.Node) {
+		n.NodeLogSynced.Subscribe(func(position uint64) { synced[n.Index] = position })
+	})
 	c.World.RunUntil(config.Chaos, func() bool {
-		for _, d := range c.nodes {
-			unsynced := d != nil && d.node.BootDurable() && d.nodeLog.log.Last() > d.nodeLog.log.Durable()
-			if unsynced && slices.Contains(names, d.host.Name()) == voters {
-				d.step(&core.Persisted{Position: d.nodeLog.log.Last()})
+		for _, n := range c.facts.Nodes {
+			unsynced := n != nil && n.BootDurable() && n.Driver.LastRecord(core.NodeLog) > synced[n.Index]
+			if unsynced && slices.Contains(names, n.Host.Name()) == voters {
+				c.nodes.Step(n.Index, &core.Persisted{Position: n.Driver.LastRecord(core.NodeLog)})
 			}
 		}
 		return false

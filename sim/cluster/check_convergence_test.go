@@ -1,15 +1,16 @@
 package cluster
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
@@ -39,8 +40,8 @@ func TestHealedNodesServeWithoutTheOthers(t *testing.T) {
 }
 
 // keyOf returns a key in one of a node's slots.
-func keyOf(d *driver) string {
-	for number, owned := 0, d.node.Owned(); ; number++ {
+func keyOf(n *facts.Node) string {
+	for number, owned := 0, n.Owned(); ; number++ {
 		if key := fmt.Sprint("k", number); owned.Contains(slots.Of([]byte(key))) {
 			return key
 		}
@@ -61,13 +62,13 @@ func TestALingeringExpiredKeyIsFound(t *testing.T) {
 		if failure := c.World.Failure(); failure != nil {
 			t.Fatal(failure)
 		}
-		d := c.nodes[index]
-		e := *factstest.Set(keyOf(d), "v")
-		e.ExpireAt = d.host.Wall() + 1000
-		d.node.Space().Apply(e)
+		n := c.facts.Nodes[index]
+		e := *factstest.Set(keyOf(n), "v")
+		e.ExpireAt = n.Host.Wall() + 1000
+		n.Space().Apply(e)
 		c.quiesce()
-		if failure := c.World.Failure(); failure == nil || failure.Check != "expiry" || !strings.Contains(failure.Detail, d.host.Name()) {
-			t.Errorf("the expired key on %s was not reported: %v", d.host.Name(), failure)
+		if failure := c.World.Failure(); failure == nil || failure.Check != "expiry" || !strings.Contains(failure.Detail, n.Host.Name()) {
+			t.Errorf("the expired key on %s was not reported: %v", n.Host.Name(), failure)
 		}
 	}
 }
@@ -104,7 +105,7 @@ func TestANewNodeWithoutAMeetIsLeftOut(t *testing.T) {
 		if r.Cluster.facts.Abandoned[3] == invited {
 			t.Errorf("invited %v, excused: %v", invited, r.Cluster.facts.Abandoned[3])
 		}
-		if _, member := r.Cluster.nodes[0].node.State().Node(r.Cluster.env.IDs[3]); member != invited {
+		if _, member := r.Cluster.facts.Nodes[0].State().Node(r.Cluster.env.IDs[3]); member != invited {
 			t.Errorf("invited %v, member: %v", invited, member)
 		}
 	}
@@ -190,8 +191,8 @@ func TestVotersWithFailedLogsAreNoQuorum(t *testing.T) {
 		if !c.env.Goals.HasQuorum(e) {
 			t.Fatal("three healthy nodes have no quorum")
 		}
-		for _, d := range c.nodes[:2] {
-			d.nodeLog.deliver(d.nodeLog.machine.AppendFailed(0, errors.New("no space left on device")))
+		for _, n := range c.facts.Nodes[:2] {
+			n.Driver = failedLogs{n.Driver}
 		}
 		if c.env.Goals.HasQuorum(e) == explained {
 			t.Errorf("explained by a fault %v, quorum %v", explained, c.env.Goals.HasQuorum(e))
@@ -213,7 +214,7 @@ func TestABareQuorumCommits(t *testing.T) {
 		plan.Faults = append(plan.Faults, sim.Fault{At: 4 * time.Second, Kind: sim.FaultPartition, Hosts: []string{layout.NodeName(4 + i)}})
 	}
 	r := mustRun(t, config, plan)
-	if c := r.Cluster; r.Verdict != sim.OK || !c.env.Goals.HasQuorum(c.env.Goals.Goal()) || !c.nodes[0].node.Idle() {
+	if c := r.Cluster; r.Verdict != sim.OK || !c.env.Goals.HasQuorum(c.env.Goals.Goal()) || !c.facts.Nodes[0].Idle() {
 		t.Errorf("%s: %s", r.Verdict, r.Detail)
 	}
 }
@@ -223,3 +224,8 @@ func TestAReusedBootNumberIsFound(t *testing.T) {
 	c.facts.UsedBoots[2] = 2 // as if the node had already used its next boot numbers
 	expectVerdict(t, finish(c), sim.Violation, "node-3 sent a message as boot 1 after it already used boot 2")
 }
+
+// failedLogs is the driver of a node whose logs have failed.
+type failedLogs struct{ facts.Driver }
+
+func (failedLogs) LogFailed(core.LogID) bool { return true }

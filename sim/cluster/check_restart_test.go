@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
@@ -20,7 +19,7 @@ func (c *Cluster) restart(t *testing.T, index int) {
 
 func TestLostRecordsAreFound(t *testing.T) {
 	r := tampered(t, func(c *Cluster) {
-		c.nodes[2].facts.NodeLogSynced.Emit(1 << 20)
+		c.facts.Nodes[2].NodeLogSynced.Emit(1 << 20)
 		c.restart(t, 2)
 	})
 	expectVerdict(t, r, sim.Violation, "no disk fault explains the loss")
@@ -32,7 +31,7 @@ func TestOnlyActualDiskLossesAreExcused(t *testing.T) {
 		r := tampered(t, func(c *Cluster) {
 			c.facts.GrantFromNow(spec.DamagedDisk, 2, "a test")
 			if loses {
-				c.nodes[2].facts.NodeLogSynced.Emit(1 << 20)
+				c.facts.Nodes[2].NodeLogSynced.Emit(1 << 20)
 			}
 			c.facts.UsedBoots[2] = 99
 			c.restart(t, 2)
@@ -41,25 +40,4 @@ func TestOnlyActualDiskLossesAreExcused(t *testing.T) {
 			t.Errorf("lost records %v, reused boot number excused %v", loses, excused)
 		}
 	}
-}
-
-// Borrowed buffers are overwritten after a step.
-func TestBorrowedBuffersAreOverwritten(t *testing.T) {
-	r := tampered(t, func(c *Cluster) {
-		d := c.nodes[0]
-		input := []byte("PING\r\n")
-		event := &core.ClientBatch{Inputs: []core.ClientInput{{Bytes: input}}}
-		reply := []byte("+PONG\r\n")
-		d.reclaimBuffers(event, []core.Effect{{Kind: core.Reply, Bytes: reply}})
-		for _, b := range append(input, reply...) {
-			if b != 0xEE {
-				t.Fatalf("%q and %q were not overwritten", input, reply)
-			}
-		}
-		kept := []byte("+PONG\r\n")
-		if d.reclaimBuffers(event, []core.Effect{{Kind: core.Reply, Bytes: kept, Kept: true}}); string(kept) != "+PONG\r\n" {
-			t.Errorf("a buffer that the node gave away was overwritten: %q", kept)
-		}
-	})
-	expectVerdict(t, r, sim.OK, "")
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
 
@@ -38,8 +39,8 @@ func expectVerdict(t *testing.T, r *Result, verdict sim.Verdict, words string) {
 
 // dropEverything deletes all keys without reporting the mutations.
 func dropEverything(c *Cluster) {
-	for _, d := range c.nodes {
-		d.node.Space().Apply(keyspace.Mutation{Kind: keyspace.FlushAll})
+	for _, n := range c.facts.Nodes {
+		n.Space().Apply(keyspace.Mutation{Kind: keyspace.FlushAll})
 	}
 }
 
@@ -83,10 +84,8 @@ func TestTwoServersOfASlotAreFound(t *testing.T) {
 		shard, _ := c.env.Initial.Shard(node.Shard)
 		c.env.Initial, _ = c.env.Initial.Apply(topology.SetBoot{Node: node.ID, Epoch: shard.Epoch, Boot: 1})
 	}
-	for i, host := range c.env.Hosts[:len(c.env.IDs)] {
-		if err := c.format(i, host); err != nil {
-			t.Fatal(err)
-		}
+	if err := c.nodes.Format(); err != nil {
+		t.Fatal(err)
 	}
 	// Give the second node a configuration in which it owns all slots.
 	specs := make([]topology.ShardSpec, len(c.env.IDs))
@@ -104,7 +103,7 @@ func TestTwoServersOfASlotAreFound(t *testing.T) {
 		rival, _ = rival.Apply(topology.SetSetting{Name: "newer", Value: strconv.Itoa(i)})
 	}
 	c.env.Initial = rival
-	if err := c.format(1, c.env.Hosts[1]); err != nil {
+	if err := c.nodes.AppendToLog(1, core.FoundingLog(c.env.IDs[1], 0, rival)); err != nil {
 		t.Fatal(err)
 	}
 	c.chaos()
@@ -113,20 +112,18 @@ func TestTwoServersOfASlotAreFound(t *testing.T) {
 
 func TestDivergedConfigurationsAreFound(t *testing.T) {
 	r := tampered(t, func(c *Cluster) {
-		d := c.nodes[2]
+		n := c.facts.Nodes[2]
 		shard, _ := c.env.Initial.ShardOf(c.env.IDs[2])
-		record := core.Record{Node: c.env.IDs[2], Boot: d.node.Boot(), State: c.env.Initial}
+		record := core.Record{Node: c.env.IDs[2], Boot: n.Boot(), State: c.env.Initial}
 		// Build the current version with different content.
-		for boot := uint64(77); record.State.Version < d.node.State().Version; boot++ {
+		for boot := uint64(77); record.State.Version < n.State().Version; boot++ {
 			record.State, _ = record.State.Apply(topology.SetBoot{Node: c.env.IDs[2], Epoch: shard.Epoch, Boot: boot})
 		}
-		if _, err := d.nodeLog.log.Append(record.Append(nil)); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := d.nodeLog.log.Sync(); err != nil {
-			t.Fatal(err)
-		}
 		if err := c.World.Apply(sim.Fault{Kind: sim.FaultKill, Hosts: []string{layout.NodeName(3)}, For: time.Millisecond}); err != nil {
+			t.Fatal(err)
+		}
+		c.World.Run(c.World.Now())
+		if err := c.nodes.AppendToLog(2, [][]byte{record.Append(nil)}); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -150,12 +147,16 @@ func TestAStallIsFoundAndExplained(t *testing.T) {
 }
 
 func TestAPanicOfANodeIsFound(t *testing.T) {
-	r := tampered(t, func(c *Cluster) { c.nodes[0].conns.streams = nil })
+	r := tampered(t, breakFirstNode)
 	expectVerdict(t, r, sim.Crashed, "index out of range")
-	if r.Check != "cluster.(*connectionNames).stream" && r.Check != "cluster.(*connectionNames).open" {
+	if r.Check != "cluster.stepOutOfRange" {
 		t.Errorf("the panic is attributed to %s", r.Check)
 	}
 }
+
+func breakFirstNode(c *Cluster) { c.facts.Nodes[0].StepBegins.Subscribe(stepOutOfRange) }
+
+func stepOutOfRange(step *facts.Step) { step.Effects[0].Kind = core.Stop }
 
 func TestASpentBudgetIsUnknown(t *testing.T) {
 	config, plan := smallRun(6)
@@ -200,7 +201,7 @@ func TestATransactionThatDidNotRunAndHadAnEffectIsFound(t *testing.T) {
 }
 
 func TestSendingBeforeTheBootIsDurableIsFound(t *testing.T) {
-	r := tampered(t, func(c *Cluster) { c.nodes[1].facts.NodeLogSynced.Emit(0) })
+	r := tampered(t, func(c *Cluster) { c.facts.Nodes[1].NodeLogSynced.Emit(0) })
 	expectVerdict(t, r, sim.Violation, "node-2 sent output (reply) before its boot record was durable")
 }
 

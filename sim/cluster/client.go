@@ -18,6 +18,7 @@ import (
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/report"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/transport"
 )
@@ -82,7 +83,7 @@ type client struct {
 
 // bootClient returns the program of a client's host.
 func (c *Cluster) bootClient(index int) sim.Program {
-	return program{func(h *sim.Host) sim.Process {
+	return report.Program(func(h *sim.Host) sim.Process {
 		settings := c.Config.Clients[index]
 		p := &client{
 			cluster: c, number: settings.Number, host: h, random: h.Moments("client"), bus: h.Listen(1), depth: settings.Depth, style: settings.Style,
@@ -99,7 +100,7 @@ func (c *Cluster) bootClient(index int) sim.Program {
 		p.cache.fill(settings.Cache, c.initialSlots, c.env.InitialMembers)
 		c.clients[index] = p
 		return p
-	}}
+	})
 }
 
 // Handle implements sim.Process.
@@ -287,8 +288,8 @@ func (c *client) migrationTarget(slot slots.Slot) (address transport.Address, ea
 	for _, migration := range state.Migrations() {
 		if migration.Slots.Contains(slot) && !migration.Committed &&
 			c.random.At(c.cluster.World.Now()).Chance(c.cluster.Config.Heirs) {
-			if target := c.cluster.primaryOf(migration.Target); target != nil {
-				return c.cluster.env.Addresses[target.index], true
+			if target := c.cluster.env.PrimaryOf(migration.Target); target != nil {
+				return c.cluster.env.Addresses[target.Index], true
 			}
 		}
 	}
@@ -327,7 +328,7 @@ func (c *client) answered(conn *connection, t *task, reply *resp.Value) {
 		return
 	}
 	if t.op.composed != nil {
-		c.composedAnswered(conn, t, c.cluster.history.replies.model(reply))
+		c.composedAnswered(conn, t, c.cluster.history.replies.Model(reply))
 		return
 	}
 	if reply.Kind == resp.KindError && isKilled(string(reply.Str)) {
@@ -354,13 +355,13 @@ func (c *client) answered(conn *connection, t *task, reply *resp.Value) {
 	if t.op.crossSlot {
 		if reply.Kind == resp.KindError && bytes.HasPrefix(reply.Str, []byte("CROSSSLOT ")) {
 			t.markRefused(reply.Str)
-			c.finishWith(t, c.cluster.history.replies.model(reply))
+			c.finishWith(t, c.cluster.history.replies.Model(reply))
 			return
 		}
 		c.cannotUse(conn.address, reply, t.op.Args...)
 		return
 	}
-	c.finishWith(t, c.cluster.history.replies.model(reply))
+	c.finishWith(t, c.cluster.history.replies.Model(reply))
 }
 
 // isRefusal reports whether an error means that the command was not executed, and must be sent

@@ -14,8 +14,8 @@ func (c *client) askTarget(t *task) {
 		return
 	}
 	if open, ok := state.OpenSlotOf(t.slot); ok && c.random.At(c.cluster.World.Now()).Chance(share) {
-		if target := c.cluster.primaryOf(open.Target); target != nil {
-			t.target = c.cluster.env.Addresses[target.index]
+		if target := c.cluster.env.PrimaryOf(open.Target); target != nil {
+			t.target = c.cluster.env.Addresses[target.Index]
 			t.asking = true
 			t.asked = true
 		}

@@ -90,7 +90,7 @@ func (u *unblock) next(c *client, t *task) {
 }
 
 func (u *unblock) answered(c *client, t *task, reply *resp.Value) {
-	u.answer = c.cluster.history.replies.model(reply).String()
+	u.answer = c.cluster.history.replies.Model(reply).String()
 	if reply.Kind != resp.KindInteger {
 		c.cannotUse("a node", reply, "CLIENT", "UNBLOCK")
 	}

@@ -143,8 +143,8 @@ func (c *client) anyReplica(slot slots.Slot) (address transport.Address, found b
 		return address, false
 	}
 	member := shard.Members[c.random.At(c.cluster.World.Now()).IntN(len(shard.Members))]
-	if d := c.cluster.driverOf(member); d != nil && member != shard.Primary {
-		return c.cluster.env.Addresses[d.index], true
+	if n := c.cluster.facts.Running(member); n != nil && member != shard.Primary {
+		return c.cluster.env.Addresses[n.Index], true
 	}
 	return address, false
 }

@@ -28,13 +28,13 @@ func parseDatabaseTask(args []string) (sideTask, error) {
 	return task, nil
 }
 
-func (d *databaseTask) routingKey() string { return workload.DatabaseKeys[0] }
+func (n *databaseTask) routingKey() string { return workload.DatabaseKeys[0] }
 
 // readsPerDatabase is the number of commands with which the transaction reads one database.
 const readsPerDatabase = 3
 
 // next uses the shared connection, so that commands for database 0 follow in the same input.
-func (d *databaseTask) next(c *client, t *task) {
+func (n *databaseTask) next(c *client, t *task) {
 	conn, keys := c.connectionTo(c.target(t)), workload.DatabaseKeys
 	var p pipeline
 	readAll := func() {
@@ -46,7 +46,7 @@ func (d *databaseTask) next(c *client, t *task) {
 	}
 	p.add("MULTI")
 	readAll()
-	for _, words := range d.Commands {
+	for _, words := range n.Commands {
 		p.add(words...)
 	}
 	readAll()
@@ -55,27 +55,27 @@ func (d *databaseTask) next(c *client, t *task) {
 	}
 	p.add("EXEC")
 	conn.write(c, p.encoded, t)
-	d.client = c.number
-	d.Log = conn.log
-	d.Ordinal = conn.sent
+	n.client = c.number
+	n.Log = conn.log
+	n.Ordinal = conn.sent
 	conn.write(c, c.encode("SELECT", "0"), nil)
 }
 
-func (d *databaseTask) answered(c *client, t *task, reply *resp.Value) {
+func (n *databaseTask) answered(c *client, t *task, reply *resp.Value) {
 	defer c.endSideTask(t, nil)
 	const reads = workload.Databases * readsPerDatabase
-	d.Refused = len(reply.Array) != 2*reads+len(d.Commands)
-	if d.Refused {
+	n.Refused = len(reply.Array) != 2*reads+len(n.Commands)
+	if n.Refused {
 		return
 	}
-	d.Before = contentsOf(reply.Array)
-	d.After = contentsOf(reply.Array[reads+len(d.Commands):])
-	d.Replies = []string{}
-	for _, v := range reply.Array[reads:][:len(d.Commands)] {
+	n.Before = contentsOf(reply.Array)
+	n.After = contentsOf(reply.Array[reads+len(n.Commands):])
+	n.Replies = []string{}
+	for _, v := range reply.Array[reads:][:len(n.Commands)] {
 		if v.Kind == resp.KindInteger {
-			d.Replies = append(d.Replies, strconv.FormatInt(v.Int, 10))
+			n.Replies = append(n.Replies, strconv.FormatInt(v.Int, 10))
 		} else {
-			d.Replies = append(d.Replies, string(v.Str))
+			n.Replies = append(n.Replies, string(v.Str))
 		}
 	}
 }
@@ -94,12 +94,12 @@ func contentsOf(replies []resp.Value) (contents workload.DatabaseContents) {
 	return contents
 }
 
-func (d *databaseTask) lost(c *client, t *task) { c.endSideTask(t, nil) }
+func (n *databaseTask) lost(c *client, t *task) { c.endSideTask(t, nil) }
 
-func (d *databaseTask) describe() string {
-	if d.Replies == nil {
-		return fmt.Sprintf("%s sends %v → no result", clientName(d.client), d.Commands)
+func (n *databaseTask) describe() string {
+	if n.Replies == nil {
+		return fmt.Sprintf("%s sends %v → no result", clientName(n.client), n.Commands)
 	}
 	return fmt.Sprintf("%s finds the databases %q and sends %v → %q, leaving %q",
-		clientName(d.client), d.Before, d.Commands, d.Replies, d.After)
+		clientName(n.client), n.Before, n.Commands, n.Replies, n.After)
 }

@@ -95,14 +95,14 @@ func (r *replicaRound) addReplicas(c *Cluster, source *facts.Node) {
 	r.InSync = nil
 	for _, id := range shard.Members {
 		at := slices.Index(c.env.IDs, id)
-		if at < 0 || id == shard.Primary || c.nodes[at] == nil {
+		if at < 0 || id == shard.Primary || c.facts.Nodes[at] == nil {
 			continue
 		}
-		if !slices.Contains(r.Replicas, c.nodes[at].facts) {
-			r.Replicas = append(r.Replicas, c.nodes[at].facts)
+		if !slices.Contains(r.Replicas, c.facts.Nodes[at]) {
+			r.Replicas = append(r.Replicas, c.facts.Nodes[at])
 		}
 		if slices.Contains(shard.InSync, id) {
-			r.InSync = append(r.InSync, c.nodes[at].facts)
+			r.InSync = append(r.InSync, c.facts.Nodes[at])
 		}
 	}
 }
@@ -211,7 +211,7 @@ func (r *replicaRead) answered(c *client, t *task, reply *resp.Value) {
 		return
 	}
 	r.End = c.cluster.World.Now()
-	r.Reply = c.cluster.history.replies.model(reply)
+	r.Reply = c.cluster.history.replies.Model(reply)
 	c.cluster.facts.ReplicaAnswered.Emit(&r.ReplicaRead)
 }
 
@@ -228,15 +228,6 @@ func (r *replicaRead) describe() string {
 	return fmt.Sprintf("%s%v, at %v", text, r.Reply, r.End)
 }
 
-// driverAt returns the running node with a client port, or nil.
-func (c *Cluster) driverAt(address transport.Address) *driver {
-	at := slices.Index(c.env.Addresses, address)
-	if at >= 0 && c.nodes[at] != nil && c.nodes[at].node != nil && c.env.Hosts[at].Up() {
-		return c.nodes[at]
-	}
-	return nil
-}
-
 // replicaLag is how long after a commit a connected replica may show the old value. The primary may
 // first wait for the acknowledgement of a later entry, which makes three trips. A trip can take
 // twice the latency, because a stream joins segments. Jitter has no upper bound, so the allowance
@@ -245,10 +236,10 @@ func (c *Cluster) replicaLag() time.Duration {
 	return 8*c.Config.Network.Latency + 40*c.Config.Network.Jitter + time.Millisecond
 }
 
-// nodeServingAt returns the facts of the running node with a client port, or nil.
+// nodeServingAt returns the running node with a client port, or nil.
 func (c *Cluster) nodeServingAt(address transport.Address) *facts.Node {
-	if d := c.driverAt(address); d != nil {
-		return d.facts
+	if at := slices.Index(c.env.Addresses, address); at >= 0 && c.facts.Nodes[at].IsUp() {
+		return c.facts.Nodes[at]
 	}
 	return nil
 }

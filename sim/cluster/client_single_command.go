@@ -115,7 +115,7 @@ func (a *singleCommand) answered(c *client, t *task, reply *resp.Value) {
 		return
 	}
 	a.End = c.cluster.World.Now()
-	a.reply = c.cluster.history.replies.model(reply).String()
+	a.reply = c.cluster.history.replies.Model(reply).String()
 	if err := errorOf(reply); err != nil && !a.mayFail(err.Error()) {
 		c.cannotUse(a.Log.To, reply, a.Args...)
 	}

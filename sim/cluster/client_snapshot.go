@@ -7,6 +7,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -53,22 +54,22 @@ func (c *client) snapshotRequest() (address transport.Address, option, wanted st
 	if state == nil || draw.IntN(4) == 0 {
 		return address, option, wanted
 	}
-	var d *driver
+	var n *facts.Node
 	if open := state.OpenSlots(); len(open) > 0 {
 		slot := open[draw.IntN(len(open))]
-		d = c.cluster.primaryOf(slot.Source)
+		n = c.cluster.env.PrimaryOf(slot.Source)
 		if draw.IntN(3) == 0 {
-			d = c.cluster.primaryOf(slot.Target)
+			n = c.cluster.env.PrimaryOf(slot.Target)
 		}
 		if draw.IntN(2) == 0 {
 			option = "open-slot"
 			wanted = slot.Slot.String()
 		}
 	} else if moving := state.Migrations(); len(moving) > 0 {
-		d = c.cluster.primaryOf(moving[draw.IntN(len(moving))].Source)
+		n = c.cluster.env.PrimaryOf(moving[draw.IntN(len(moving))].Source)
 	}
-	if d != nil {
-		address = c.cluster.env.Addresses[d.index]
+	if n != nil {
+		address = c.cluster.env.Addresses[n.Index]
 	}
 	return address, option, wanted
 }

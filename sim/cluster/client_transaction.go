@@ -263,7 +263,7 @@ func (c *client) readAhead(conn *connection, t *task, reply *resp.Value, refused
 		c.retryTransaction(conn, t)
 		return
 	}
-	x.read = c.cluster.history.replies.model(reply)
+	x.read = c.cluster.history.replies.Model(reply)
 	x.isAhead = false
 	c.sendPart(conn, t, &x.block)
 }
@@ -294,7 +294,7 @@ func (c *client) transactionEnded(conn *connection, t *task, reply *resp.Value, 
 		c.retryTransaction(conn, t)
 		return
 	}
-	end, args := c.cluster.history.replies.model(reply), t.op.Args
+	end, args := c.cluster.history.replies.Model(reply), t.op.Args
 	if t.op.composed != nil {
 		c.composedAnswered(conn, t, end)
 		return
@@ -321,7 +321,7 @@ func (c *client) crossSlotEnded(conn *connection, t *task, reply *resp.Value) {
 	attempt.Harmless = false
 	attempt.Idle = true
 	attempt.Refusal = "" // it is not retried
-	c.finishWith(t, c.cluster.history.replies.model(reply))
+	c.finishWith(t, c.cluster.history.replies.Model(reply))
 }
 
 // retryTransaction handles a refused transaction.

@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
+	"github.com/ember-cluster/ember/sim/cluster/internal/node"
 )
 
 // Ports of every simulated node.
@@ -27,9 +27,7 @@ type Cluster struct {
 	World        *sim.World
 	env          *env.Env
 	initialSlots *slotCache // the slot map of initial, built on first use
-	nodes        []*driver  // the latest boot of each node
-	// backups has the latest copy of a node's directory, by node index.
-	backups map[int]*backup
+	nodes        *node.Group
 	// aims are the operators' inputs that wait for a mark.
 	aims      []aim
 	clients   []*client
@@ -42,10 +40,6 @@ type Cluster struct {
 	heldFor  time.Duration
 	history  *History
 	features features
-	// tracedMarks is marks as of the last line about them in the trace.
-	tracedMarks marks.Set
-	// milestones are the failovers and migrations so far.
-	milestones milestones
 
 	// Customize, if not nil, changes the options of each node when it boots. The checks know only
 	// what Config says, so it needs Config.Unchecked.
@@ -60,30 +54,17 @@ type Cluster struct {
 	unblocks []*unblock
 	// calledFunction is set once a client has called a function on a slot that was not migrating.
 	calledFunction bool
-	// dumps has the last dump that each node has saved, or nil.
-	dumps []*dumpFile
-
-	eavesdropper eavesdropper
-	crashChecks  []crashCheck // one for each node
 }
 
 // BusBytes returns how many bytes each node has sent and received on the bus, by node index.
-func (c *Cluster) BusBytes() []int64 {
-	bytes := make([]int64, len(c.nodes))
-	for i, d := range c.nodes {
-		if d != nil {
-			bytes[i] = d.busBytes
-		}
-	}
-	return bytes
-}
+func (c *Cluster) BusBytes() []int64 { return c.nodes.BusBytes() }
 
 // Outdated reports whether some node has applied no configuration, or one older than version. It
 // starts at the node index *from and updates it. Because versions only increase, callers should
 // keep that index between calls for the same version.
 func (c *Cluster) Outdated(version uint64, from *int) bool {
-	for ; *from < len(c.nodes); *from++ {
-		if d := c.nodes[*from]; !d.hasNode() || d.node.State().Version < version {
+	for ; *from < len(c.facts.Nodes); *from++ {
+		if n := c.facts.Nodes[*from]; n == nil || n.State().Version < version {
 			return true
 		}
 	}
@@ -93,9 +74,9 @@ func (c *Cluster) Outdated(version uint64, from *int) bool {
 // HighestVersion returns the highest configuration version that any node has applied.
 func (c *Cluster) HighestVersion() uint64 {
 	highest := uint64(0)
-	for _, d := range c.nodes {
-		if d.hasNode() {
-			highest = max(highest, d.node.State().Version)
+	for _, n := range c.facts.Nodes {
+		if n != nil {
+			highest = max(highest, n.State().Version)
 		}
 	}
 	return highest
@@ -123,18 +104,9 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 	c.env = env.New(c.World, config.layout(), config.setup(plan), newOracle(&config, plan), plan)
 	c.env.Tolerates = c.Config.Tolerates
 	c.facts = c.env.Facts
-	c.nodes = make([]*driver, len(config.Nodes))
-	c.dumps = make([]*dumpFile, len(config.Nodes))
 	c.clients = make([]*client, len(config.Clients))
 	c.operators = make([]*operator, config.Operators)
-	c.env.AddNodes(c.bootNode)
-	c.backups = map[int]*backup{}
-	c.crashChecks = make([]crashCheck, len(config.Nodes))
-	for i, host := range c.env.Hosts {
-		if config.Rehearse && !config.Unchecked {
-			host.OnEvent("crash points", func() error { return c.tryCrashPoints(i) })
-		}
-	}
+	c.nodes = c.newNodes()
 	for i, client := range config.Clients {
 		c.World.AddHost(clientName(client.Number), c.bootClient(i), sim.HostOptions{
 			Address: netip.AddrFrom4([4]byte{10, 0, 1 + 8*byte(client.Number/256), byte(client.Number)}),
@@ -154,14 +126,12 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 	}
 	c.liveness = check.Watch(c.facts, c.env.Goals)
 	c.facts.Committed.Subscribe(c.onCommitted)
-	for i, host := range c.env.Hosts {
-		if config.Nodes[i].Empty {
-			c.facts.Abandoned[i] = !c.willJoin(i)
-			continue
-		}
-		if err := c.format(i, host); err != nil {
-			return nil, err
-		}
+	c.facts.Booted.Subscribe(c.features.watch)
+	for i := range config.Nodes {
+		c.facts.Abandoned[i] = config.Nodes[i].Empty && !c.willJoin(i)
+	}
+	if err := c.nodes.Format(); err != nil {
+		return nil, err
 	}
 	if err := c.World.Load(plan); err != nil {
 		return nil, err
@@ -171,29 +141,6 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 
 // Plan returns the run's faults and inputs.
 func (c *Cluster) Plan() sim.Plan { return *c.facts.Plan }
-
-// driverOf returns the node with the given ID, or nil if it is down.
-func (c *Cluster) driverOf(id topology.NodeID) *driver {
-	for i, d := range c.nodes {
-		if c.env.IDs[i] == id && d.isUp() {
-			return d
-		}
-	}
-	return nil
-}
-
-// primaryOf returns the latest boot of a shard's primary, or nil.
-func (c *Cluster) primaryOf(shard topology.ShardID) *driver {
-	state := c.env.Reference()
-	if state == nil {
-		return nil
-	}
-	owner, _ := state.Shard(shard)
-	if index := slices.Index(c.env.IDs, owner.Primary); index >= 0 && c.nodes[index] != nil && c.nodes[index].node != nil {
-		return c.nodes[index]
-	}
-	return nil
-}
 
 // layOut builds the initial configuration.
 func (c *Cluster) layOut() error {
@@ -211,4 +158,29 @@ func (c *Cluster) layOut() error {
 		c.env.Initial = config.inheritMigrations(c.env.Initial)
 	}
 	return nil
+}
+
+// onCommitted follows a configuration change that the first node applies.
+func (c *Cluster) onCommitted(change *facts.Change) {
+	if batch, _ := change.Command.(topology.Batch); batch.Guarded() { // self-repair
+		forget, ok := batch.Commands[len(batch.Commands)-1].(topology.Forget)
+		if i := slices.Index(c.env.IDs, forget.Node); ok && i >= 0 {
+			c.facts.Leaving[i] = true
+			c.env.Goals.Invalidate()
+		}
+	}
+	c.facts.Stable = c.facts.Stable && !isFailover(change.Command, change.Before)
+}
+
+// isFailover reports whether a change gives a shard another primary.
+func isFailover(change topology.Command, before *topology.State) bool {
+	changed, ok := change.(topology.Reconfigure)
+	shard, _ := before.Shard(changed.Shard)
+	return ok && changed.Primary != shard.Primary
+}
+
+// afterStep lets the inputs and the operators that wait for a node react to its step.
+func (c *Cluster) afterStep(n *facts.Node) {
+	c.fireAims(n)
+	c.stopReplacedPrimary(n)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
 // With five healthy voters, a change proposed at the leader takes one round trip and one sync.
@@ -33,16 +34,16 @@ func TestAChangeTakesOneRoundTripAndOneSync(t *testing.T) {
 		if err := c.World.Load(delSlotsPlan(c, leader, changes)); err != nil {
 			t.Fatal(err)
 		}
-		version, last := leader.node.State().Version, leader.node.Consensus().Progress().Last
-		written := func() bool { return leader.node.Consensus().Progress().Last > last }
+		version, last := leader.State().Version, leader.Consensus().Progress().Last
+		written := func() bool { return leader.Consensus().Progress().Last > last }
 		if !c.World.RunUntil(10*time.Second, written) {
 			t.Fatal("no change was proposed", c.World.Report("").Detail)
 		}
 		begin := c.World.Now()
-		if got := leader.node.Consensus().Progress().Last - last; got != uint64(changes) {
+		if got := leader.Consensus().Progress().Last - last; got != uint64(changes) {
 			t.Errorf("%d of %d changes are proposed at once", got, changes)
 		}
-		c.World.RunUntil(10*time.Second, func() bool { return leader.node.State().Version >= version+uint64(changes) })
+		c.World.RunUntil(10*time.Second, func() bool { return leader.State().Version >= version+uint64(changes) })
 		if took := c.World.Now() - begin; took < 2*flight+disk || took > 2*flight+disk+spread {
 			t.Errorf("%d changes took %v, not %v", changes, took, 2*flight+disk)
 		}
@@ -50,11 +51,11 @@ func TestAChangeTakesOneRoundTripAndOneSync(t *testing.T) {
 }
 
 // leader returns the raft leader of five voters.
-func (c *Cluster) leader(t *testing.T) *driver {
+func (c *Cluster) leader(t *testing.T) *facts.Node {
 	t.Helper()
-	for _, d := range c.nodes {
-		if d.node.Consensus().Leader() == d.node.ID() && len(d.node.State().Voters()) == 5 {
-			return d
+	for _, n := range c.facts.Nodes {
+		if n.Consensus().Leader() == n.ID() && len(n.State().Voters()) == 5 {
+			return n
 		}
 	}
 	t.Fatal("there is no leader with five voters")
@@ -62,12 +63,12 @@ func (c *Cluster) leader(t *testing.T) *driver {
 }
 
 // delSlotsPlan returns a plan in which each operator removes one slot from a node, all at once.
-func delSlotsPlan(c *Cluster, from *driver, count int) (plan sim.Plan) {
-	slot, owned := slots.Slot(0), from.node.Owned()
+func delSlotsPlan(c *Cluster, from *facts.Node, count int) (plan sim.Plan) {
+	slot, owned := slots.Slot(0), from.Owned()
 	for i := range count {
 		slot, _ = owned.Next(slot)
 		plan.Inputs = append(plan.Inputs, sim.Input{
-			At: c.World.Now() + time.Second, Host: operatorName(i + 1), Args: []string{from.host.Name(), "CLUSTER", "DELSLOTS", fmt.Sprint(slot)},
+			At: c.World.Now() + time.Second, Host: operatorName(i + 1), Args: []string{from.Host.Name(), "CLUSTER", "DELSLOTS", fmt.Sprint(slot)},
 		})
 		slot++
 	}

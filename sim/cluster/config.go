@@ -13,10 +13,13 @@ import (
 	"github.com/ember-cluster/ember/core/gossip"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
+	"github.com/ember-cluster/ember/sim/cluster/internal/node"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/transport/netsim"
 )
@@ -184,6 +187,18 @@ type Config struct {
 	// longer or fails, or any command gets CLUSTERDOWN.
 	LongestWrite time.Duration
 }
+
+// Values of Config.AppendFsync. FsyncOff means appendonly no: the node could keep a data log, but
+// does not. With an empty value nodes have no data log at all, and faults must not stop nodes that
+// own slots (Config.Tolerates).
+const (
+	FsyncAlways      = settings.FsyncAlways
+	FsyncEverySecond = settings.FsyncEverySecond
+	FsyncNever       = settings.FsyncNever
+	FsyncOff         = facts.FsyncOff
+)
+
+var fsyncPolicies = []string{"", FsyncAlways, FsyncEverySecond, FsyncNever, FsyncOff}
 
 // Watch has the options for observing a run. They do not affect what happens in it.
 type Watch struct {
@@ -407,11 +422,11 @@ func (c *Config) validate() error {
 		return errors.New("cluster: scale must be from 0 to 100")
 	case c.ChunkUnits != 0 && (c.ChunkUnits < keyspace.MinChunkUnits || c.ChunkUnits > keyspace.MaxChunkUnits):
 		return errors.New("cluster: chunk-units is out of range")
-	case c.Repeats < 0 || c.Repeats > maxRepeats,
+	case c.Repeats < 0 || c.Repeats > random.Million,
 		min(c.Hesitations, c.Heirs, c.Scripts) < 0 || max(c.Hesitations, c.Heirs, c.Scripts) > random.Million:
 		return errors.New("cluster: repeats, hesitations, heirs and scripts must be from 0 to 1000000")
 	case c.Askers < 0 || c.Askers > random.Million || min(c.RepeatedFrames, c.LostFrames) < 0 ||
-		max(c.RepeatedFrames, c.LostFrames) > random.Million/migrationRepeats/2:
+		max(c.RepeatedFrames, c.LostFrames) > random.Million/node.MigrationRepeats/2:
 		return errors.New("cluster: askers must be from 0 to 1000000, and repeated-frames and lost-frames from 0 to 50000")
 	case !slices.Contains(fsyncPolicies, c.AppendFsync):
 		return fmt.Errorf("cluster: invalid appendfsync %q, want one of %q", c.AppendFsync, fsyncPolicies)

@@ -2,10 +2,7 @@ package cluster
 
 import (
 	"cmp"
-	"slices"
 	"time"
-
-	"github.com/ember-cluster/ember/sim"
 )
 
 // Upgrade has the settings of nodes with an odd release number (sim.FaultUpgrade). Even releases,
@@ -20,11 +17,11 @@ type Upgrade struct {
 	MaxPayload int
 }
 
-// configOf returns the Config for a node's host, with its release's and its own settings.
-func (c *Cluster) configOf(host *sim.Host) Config {
-	config := c.Config.ofRelease(host.Release())
+// configOf returns the Config for a node, with its release's and its own settings.
+func (c *Cluster) configOf(index int) Config {
+	config := c.Config.ofRelease(c.env.Hosts[index].Release())
 	if config.AppendFsync != "" {
-		config.AppendFsync = cmp.Or(c.Config.Nodes[slices.Index(c.env.Hosts, host)].AppendFsync, config.AppendFsync)
+		config.AppendFsync = cmp.Or(c.Config.Nodes[index].AppendFsync, config.AppendFsync)
 	}
 	return config
 }

@@ -44,10 +44,10 @@ func TestAnUpgradeStartsANodeWithItsSettings(t *testing.T) {
 		t.Errorf("up %v, release %d", c.env.Hosts[2].Up(), c.env.Hosts[2].Release())
 	}
 	c.World.Run(3 * time.Second)
-	if got := c.nodeOptions(2).Limits.ReplyBurst; got != 7 || !c.env.Hosts[2].Up() || c.nodes[2].node.ID() != c.env.IDs[2] {
+	if got := c.nodes.Options(2).Limits.ReplyBurst; got != 7 || !c.env.Hosts[2].Up() || c.facts.Nodes[2].ID() != c.env.IDs[2] {
 		t.Errorf("up %v, with a reply burst of %d", c.env.Hosts[2].Up(), got)
 	}
-	if got := c.nodeOptions(0).Limits.ReplyBurst; got == 7 {
+	if got := c.nodes.Options(0).Limits.ReplyBurst; got == 7 {
 		t.Error("a node that was not upgraded has its settings too")
 	}
 }

@@ -2,15 +2,11 @@ package cluster
 
 import (
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/points"
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
@@ -44,23 +40,15 @@ func (c *Config) setup(plan sim.Plan) facts.Setup {
 	return setup
 }
 
-// newFacts returns the facts of a boot whose node is about to be created with these options.
-func (d *driver) newFacts(options *core.Options) *facts.Node {
-	return &facts.Node{
-		Run: d.cluster.facts, Index: d.index, Name: d.host.Name(), Host: d.host, Driver: driverView{d},
-		Options: options, Began: d.began, Ledger: &facts.Ledger{},
-	}
-}
-
 // endFacts describes a run that has converged.
 func (c *Cluster) endFacts(operations []facts.Operation) *facts.End {
 	e := c.env.Goals.Goal()
 	end := &facts.End{Healthy: e.Nodes, Together: e.Together, Deleted: c.plannedSlots("DELSLOTS", -1)}
-	for i := range c.nodes {
+	for i := range c.facts.Nodes {
 		end.Added = append(end.Added, c.plannedSlots("ADDSLOTS", i))
 	}
 	end.Operations = operations
-	end.ConvertReply = c.history.replies.model
+	end.ConvertReply = c.history.replies.Model
 	c.history.addSideTasks(&end.History)
 	return end
 }
@@ -165,65 +153,10 @@ func (c *Cluster) reportRedirectLoop(t *task) {
 	}
 	for i := range chain {
 		at := slices.Index(c.env.Addresses, chain[i].To())
-		if at < 0 || at >= len(c.nodes) || c.nodes[at] == nil {
+		if at < 0 || at >= len(c.facts.Nodes) || c.facts.Nodes[at] == nil {
 			return
 		}
-		loop.Nodes = append(loop.Nodes, c.nodes[at].facts)
+		loop.Nodes = append(loop.Nodes, c.facts.Nodes[at])
 	}
 	c.facts.RedirectLoop.Emit(loop)
-}
-
-// driverView implements facts.Driver.
-type driverView struct{ d *driver }
-
-func (v driverView) Stopping() bool                     { return v.d.stopping }
-func (v driverView) Loads() bool                        { return v.d.data.loading }
-func (v driverView) Route(to netip.AddrPort) netip.Addr { return layout.Route(to).Addr() }
-func (v driverView) Fsync() string                      { return v.d.data.policy }
-func (v driverView) SavesDumps() bool                   { return v.d.savesDumps() }
-func (v driverView) MayBeDeparting() bool               { return v.d.mayBeDeparting() }
-func (v driverView) KnowsAddress(other int) bool        { return v.d.cluster.knowsAddress(v.d.index, other) }
-func (v driverView) LogFailed(id core.LogID) bool       { return v.d.syncerOf(id).failure != nil }
-func (v driverView) LastRecord(id core.LogID) uint64    { return v.d.syncerOf(id).log.Last() }
-
-func (v driverView) Closes(stream core.StreamID) bool {
-	return len(v.d.closing) > 0 && slices.Contains(v.d.closing, v.d.streams.ofNode(stream))
-}
-
-func (v driverView) DataFiles() facts.DataFiles {
-	l := &v.d.data
-	return facts.DataFiles{
-		Asked: l.asked, Persisted: l.persisted, PowerLosses: l.powerLosses,
-		Open: l.log != nil, Rejected: l.rejected, FailureReported: l.failureReported,
-	}
-}
-
-func (v driverView) AfterPowerLoss() (*keyspace.Space, error) {
-	disk, data := v.d.host.SimulatedDisk().Clone(), keyspace.New(1)
-	disk.CrashAt(0)
-	replay := shard.NewReplay(data)
-	var failure error
-	log, err := openDataLog(disk, v.d.cluster.Config.LogSegment, 1, func(position uint64, record []byte) {
-		if failure == nil {
-			failure = replay.Read(position, record)
-		}
-	})
-	if err != nil || failure != nil {
-		return nil, nil // the copy has the disk's current faults
-	}
-	recovered, err := replay.End(log.Last())
-	if err != nil {
-		return nil, err
-	}
-	for _, entry := range recovered.Past.Tail { // a replica applies these once they are committed
-		for rest := entry.Data; len(rest) > 0; {
-			mutation, size, err := keyspace.DecodeMutation(rest)
-			if err != nil {
-				return nil, err
-			}
-			data.Apply(mutation)
-			rest = rest[size:]
-		}
-	}
-	return data, nil
 }

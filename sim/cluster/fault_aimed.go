@@ -11,6 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
 
@@ -85,7 +86,7 @@ func (c *Cluster) addAim(host string, args []string) {
 // fireAims schedules the inputs whose mark the node has hit in its latest step. Of several inputs
 // that wait for one mark, only the first takes effect, and the others wait for the next hit. The
 // clients' inputs and the operators' do not compete.
-func (c *Cluster) fireAims(d *driver) {
+func (c *Cluster) fireAims(n *facts.Node) {
 	for i := 0; i < len(c.aims); i++ {
 		hits := c.facts.Marks.Hits(c.aims[i].mark)
 		if hits == c.aims[i].hits {
@@ -99,7 +100,7 @@ func (c *Cluster) fireAims(d *driver) {
 				c.aims[j].hits = hits
 			}
 		}
-		args, at := a.argsFor(c.Config.Nodes[d.index].Number), c.World.Now()+a.delay
+		args, at := a.argsFor(c.Config.Nodes[n.Index].Number), c.World.Now()+a.delay
 		switch {
 		case at >= c.env.Chaos:
 		case args[1] == faultCommand:

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/node"
 )
 
 // runTwoShards runs a plan on two primaries with two replicas each. One of the six nodes takes no
@@ -73,7 +74,7 @@ func TestRestoredNodeSkipsBootsAndCatchesUp(t *testing.T) {
 		2.6s input client-1 SET b 1
 		2.9s input operator-1 observer RESTORE 10ms`)
 	c := result.Cluster
-	if boot := c.nodes[c.env.IndexOf("observer")].node.Boot(); boot <= backupBootSkip || result.Audit.Lost.Total() > 0 {
+	if boot := c.facts.Nodes[c.env.IndexOf("observer")].Boot(); boot <= node.BackupBootSkip || result.Audit.Lost.Total() > 0 {
 		t.Errorf("the node is in boot %d, and the losses are %v", boot, result.Audit.Lost)
 	}
 }

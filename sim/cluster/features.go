@@ -12,11 +12,12 @@ import (
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
 // features records what the nodes of a run did; see [Features].
 type features struct {
-	boots   []*driver
+	boots   []*facts.Node
 	calls   []*command.Statistics // of each boot
 	effects [256]bool             // by kind
 	points  [points.Count]bool
@@ -24,10 +25,15 @@ type features struct {
 	settings []settings.Settings
 }
 
+// watch records the effects and mutations of a boot.
+func (f *features) watch(n *facts.Node) {
+	f.boots = append(f.boots, n)
+	n.Outputs.Subscribe(func(effect *core.Effect) { f.effects[effect.Kind] = true })
+}
+
 // watchBoot makes a node that is about to start report to f.
-func (f *features) watchBoot(d *driver, options *core.Options) {
+func (f *features) watchBoot(options *core.Options) {
 	options.Statistics = command.NewStatistics()
-	f.boots = append(f.boots, d)
 	f.calls = append(f.calls, options.Statistics)
 	initial := settings.Default()
 	if options.Settings != nil {
@@ -159,8 +165,8 @@ func (r *Result) Features() []string {
 
 func (f *features) addMutations(produced map[string]bool) {
 	var seen [256]bool
-	for _, d := range f.boots {
-		for _, mutation := range d.facts.Ledger.Mutations(0, d.facts.Ledger.Len()) {
+	for _, n := range f.boots {
+		for _, mutation := range n.Ledger.Mutations(0, n.Ledger.Len()) {
 			if name, named := mutationNames[mutation.Kind]; named && !seen[mutation.Kind] {
 				produced["mutation:"+name] = true
 			}

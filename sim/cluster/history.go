@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/respconn"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -89,7 +90,7 @@ type History struct {
 	slots map[string]slots.Slot
 	// memory is preallocated for future operations.
 	memory       []Operation
-	replies      replyMemory
+	replies      respconn.Memory
 	moved, asked int
 	scans        []*scan
 	sideTasks    []startedSideTask

@@ -126,7 +126,7 @@ func (l *lifetime) coveredLoss(s *lifetimeStep) (lost []int) {
 	if s.verb != "DOMAIN-OUTAGE" {
 		return []int{named}
 	}
-	state := l.nodes[named].node.State()
+	state := l.facts.Nodes[named].State()
 	own, _ := state.Node(l.env.IDs[named])
 	for i, id := range l.env.IDs {
 		if node, _ := state.Node(id); node.Domain() == own.Domain() {
@@ -201,7 +201,7 @@ func (l *lifetime) wipe(index int, down time.Duration) {
 	f.Kind = sim.FaultCrash
 	l.env.AddFault(f)
 	l.destroyed = l.env.IDs[index]
-	l.retire(index)
+	l.nodes.Retire(index)
 }
 
 // hasOwnName reports whether a node has a hostname that no other has.
@@ -217,12 +217,12 @@ func (l *lifetime) changePolicy(policy core.Policy) {
 	for _, set := range policy.Settings() {
 		words = append(words, strings.TrimPrefix(set.Name, "cluster-"), set.Value)
 	}
-	outdated := func(d *driver) bool { return d.node.State().Policy() != policy }
+	outdated := func(n *facts.Node) bool { return n.State().Policy() != policy }
 	l.require("policy", "the policy has not changed", readyWithin, func() bool {
-		return l.call(0, words...).ok && !slices.ContainsFunc(l.nodes, outdated)
+		return l.call(0, words...).ok && !slices.ContainsFunc(l.facts.Nodes, outdated)
 	})
 	if policy.Voters == 1 { // readiness does not show that the cluster is about to become less safe
-		sole := func() bool { return len(l.nodes[0].node.State().Voters()) == 1 }
+		sole := func() bool { return len(l.facts.Nodes[0].State().Voters()) == 1 }
 		l.require("policy", "there are still several voters", readyWithin, sole)
 	}
 }
@@ -247,7 +247,7 @@ func (l *lifetime) hasExtraShards() bool {
 // there were none.
 func (l *lifetime) forgetDead() (none bool) {
 	none = true
-	for _, member := range l.nodes[0].node.State().Nodes() {
+	for _, member := range l.facts.Nodes[0].State().Nodes() {
 		if !slices.Contains(l.env.IDs, member.ID) {
 			none = false
 			l.call(0, "CLUSTER", "FORGET", member.ID.String())
@@ -279,7 +279,7 @@ func (l *lifetime) awaitReady() bool {
 		}
 		// Asking is slow, and the answer changes only in a step of that node.
 		asked := l.World.Now()
-		hasStepped := func() bool { return l.nodes[index] != nil && l.nodes[index].facts.SteppedAt > asked }
+		hasStepped := func() bool { return l.facts.Nodes[index] != nil && l.facts.Nodes[index].SteppedAt > asked }
 		if !l.World.RunUntil(limit, hasStepped) && !l.World.Ended() {
 			detail := fmt.Sprintf("%v after %s %s is not ready: %s", readyWithin, l.step, l.env.Hosts[index].Name(), reason)
 			l.World.Fail(sim.Stalled, "readiness", detail)
@@ -290,16 +290,16 @@ func (l *lifetime) awaitReady() bool {
 
 // unready returns a node that is not ready and the reason, or "". It begins at the index from.
 func (l *lifetime) unready(from int) (index int, reason string) {
-	for i := range l.nodes {
-		index = (from + i) % len(l.nodes)
-		d := l.nodes[index]
-		if d == nil || !d.host.Up() || d.node.State().AssignedSlots() == 0 {
+	for i := range l.facts.Nodes {
+		index = (from + i) % len(l.facts.Nodes)
+		n := l.facts.Nodes[index]
+		if n == nil || !n.Host.Up() || n.State().AssignedSlots() == 0 {
 			return index, "it is down or has not joined"
 		}
-		if d.reopensLog() {
+		if reopensLog(n) {
 			return index, "its disk has failed"
 		}
-		reason = d.node.WhyNotReady()
+		reason = n.WhyNotReady()
 		if reason != "" {
 			return index, reason
 		}
@@ -309,14 +309,14 @@ func (l *lifetime) unready(from int) (index int, reason string) {
 
 // assignReplica puts a new node into the shard of the one that it replaces.
 func (l *lifetime) assignReplica(index int) {
-	shard, _ := l.nodes[index].node.State().ShardOf(l.destroyed)
+	shard, _ := l.facts.Nodes[index].State().ShardOf(l.destroyed)
 	l.call(index, "CLUSTER", "REPLICATE", shard.Primary.String())
 }
 
 // shows reports whether a field of some node's INFO cluster, whose name has a prefix, has a text.
 func (l *lifetime) shows(prefix, text string) bool {
-	for _, d := range l.nodes {
-		for _, field := range d.node.Info("cluster") {
+	for _, n := range l.facts.Nodes {
+		for _, field := range n.Info("cluster") {
 			if strings.HasPrefix(field.Name, prefix) && strings.Contains(field.Value, text) {
 				return true
 			}
@@ -326,9 +326,9 @@ func (l *lifetime) shows(prefix, text string) bool {
 }
 
 // survivor returns the first node that is not lost and meets a condition, or -1.
-func (l *lifetime) survivor(meets func(*core.Node) bool) int {
-	return slices.IndexFunc(l.nodes, func(d *driver) bool {
-		return d != nil && !slices.Contains(l.lost, d.index) && meets(d.node)
+func (l *lifetime) survivor(meets func(*facts.Node) bool) int {
+	return slices.IndexFunc(l.facts.Nodes, func(n *facts.Node) bool {
+		return n != nil && !slices.Contains(l.lost, n.Index) && meets(n)
 	})
 }
 
@@ -336,7 +336,7 @@ func (l *lifetime) survivor(meets func(*core.Node) bool) int {
 func (l *lifetime) expectService() {
 	l.written++
 	left := lifetimeKeys[:]
-	leads := func(n *core.Node) bool { return n.Consensus().Role() == consensus.Leader }
+	leads := func(n *facts.Node) bool { return n.Consensus().Role() == consensus.Leader }
 	l.require("survival", "a shard accepts no write, or raft has no leader", servesWithin, func() bool {
 		for len(left) > 0 && l.write(left[0]) {
 			left = left[1:]
@@ -347,7 +347,7 @@ func (l *lifetime) expectService() {
 
 // write tries once to give a key its next value. It fails the run if the previous value is lost.
 func (l *lifetime) write(key string) bool {
-	owner := l.survivor(func(n *core.Node) bool {
+	owner := l.survivor(func(n *facts.Node) bool {
 		primary, _ := n.State().PrimaryOf(slots.Of([]byte(key)))
 		return primary.ID == n.ID()
 	})
@@ -364,17 +364,4 @@ func (l *lifetime) write(key string) bool {
 		l.World.Fail(sim.Violation, "survival", detail)
 	}
 	return true
-}
-
-// retire makes the checks forget a node whose disk is wiped, and take the next one that starts on
-// its host for a new node.
-func (c *Cluster) retire(index int) {
-	c.abandonSyncs(index)
-	c.nodes[index] = nil
-	c.env.IDs[index] = topology.NodeID{}
-	c.env.Goals.Invalidate()
-	c.facts.UsedBoots[index] = 0
-	c.crashChecks[index] = crashCheck{}
-	c.facts.Nodes[index] = nil
-	c.facts.Retired.Emit(index)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/report"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -49,7 +50,7 @@ func newCaller(cluster *Cluster, name string, number byte) *caller {
 		c.bus = h.Listen(1)
 		return c
 	}
-	c.host = cluster.World.AddHost(name, program{boot}, sim.HostOptions{Address: netip.AddrFrom4([4]byte{10, 0, 3, number})})
+	c.host = cluster.World.AddHost(name, report.Program(boot), sim.HostOptions{Address: netip.AddrFrom4([4]byte{10, 0, 3, number})})
 	return c
 }
 

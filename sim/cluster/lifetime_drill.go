@@ -7,15 +7,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/points"
-	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
+	"github.com/ember-cluster/ember/sim/cluster/internal/node"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
@@ -120,7 +119,7 @@ func (d *drill) must(node int, words ...string) string {
 
 // configure changes a setting of all nodes.
 func (d *drill) configure(name, value string) {
-	for i := range d.nodes {
+	for i := range d.facts.Nodes {
 		d.must(i, "CONFIG", "SET", name, value)
 	}
 }
@@ -133,7 +132,7 @@ func (d *drill) hangDisks(nodes ...int) (repair func(), ok bool) {
 		leastSync = 20 * time.Second
 	}
 	tooFast := func(i int) bool { return slowdown*d.Config.Nodes[i].DiskLatency < leastSync }
-	if d.skips(!keepsData(d.Config.AppendFsync) || slices.ContainsFunc(nodes, tooFast)) {
+	if d.skips(!node.KeepsData(d.Config.AppendFsync) || slices.ContainsFunc(nodes, tooFast)) {
 		return nil, false
 	}
 	return d.begin(sim.Fault{Kind: sim.FaultDiskSlow, Amount: slowdown}, nodes...), true
@@ -210,7 +209,7 @@ func (d *drill) failDisk() {
 func (d *drill) keepBusy() {
 	before, _ := d.env.NewestState().ShardOf(d.env.IDs[d.node])
 	end := d.begin(sim.Fault{Kind: sim.FaultBusy}, d.node)
-	d.wait(d.nodeOptions(0).Replication.Grace + d.length)
+	d.wait(d.nodes.Options(0).Replication.Grace + d.length)
 	end()
 	after, _ := d.env.NewestState().ShardOf(d.env.IDs[d.node])
 	d.expect(after.Epoch == before.Epoch && after.Revision == before.Revision, "the busy node has lost its role")
@@ -218,12 +217,12 @@ func (d *drill) keepBusy() {
 
 // readSlowly tests that a write does not wait for a long script at a replica.
 func (d *drill) readSlowly() {
-	replica := d.nodes[d.replicas[0]]
-	d.caller.send(layout.Route(d.env.Addresses[replica.index]), "EVAL_RO", drillScript, "0")
-	d.require("drill", "the replica does not run the script", servesWithin, replica.node.ScriptSuspended)
+	replica := d.facts.Nodes[d.replicas[0]]
+	d.caller.send(layout.Route(d.env.Addresses[replica.Index]), "EVAL_RO", drillScript, "0")
+	d.require("drill", "the replica does not run the script", servesWithin, replica.ScriptSuspended)
 	d.must(d.primary, "PSETEX", "{"+d.key+"}fleeting", "1", "1")
-	d.expect(replica.node.ScriptSuspended(), "a write has waited for the replica's script")
-	d.require("drill", "the script does not end", servesWithin, func() bool { return !replica.node.ScriptSuspended() })
+	d.expect(replica.ScriptSuspended(), "a write has waited for the replica's script")
+	d.require("drill", "the script does not end", servesWithin, func() bool { return !replica.ScriptSuspended() })
 }
 
 // stopAlone tests that a member leaves the in-sync set before it shuts down, so that no write has
@@ -232,9 +231,9 @@ func (d *drill) stopAlone() {
 	if d.skips(d.Config.ShutdownTimeout == 0) {
 		return
 	}
-	boot := d.nodes[d.node]
+	boot := d.facts.Nodes[d.node]
 	d.caller.send(layout.Route(d.env.Addresses[d.node]), "SHUTDOWN")
-	d.require("drill", "the node has not stopped", servesWithin, func() bool { return boot.stopping })
+	d.require("drill", "the node has not stopped", servesWithin, func() bool { return boot.Driver.Stopping() })
 	shard, _ := d.env.NewestState().ShardOf(d.env.IDs[d.node])
 	d.expect(!slices.Contains(shard.InSync, d.env.IDs[d.node]), "the node has stopped while it was in sync")
 	d.wait(layout.RestartDelay)
@@ -254,7 +253,7 @@ func (d *drill) writeOversized() {
 // joinWithoutMajority tests that a new node says why it cannot join: it replaces one of three
 // voters while another is down.
 func (d *drill) joinWithoutMajority() {
-	if d.skips(len(d.nodes) != 3 || len(d.replicas) != 2 || len(d.env.NewestState().Voters()) != 3) {
+	if d.skips(len(d.facts.Nodes) != 3 || len(d.replicas) != 2 || len(d.env.NewestState().Voters()) != 3) {
 		return
 	}
 	restart := d.begin(sim.Fault{Kind: sim.FaultKill}, d.replicas[0])
@@ -262,8 +261,8 @@ func (d *drill) joinWithoutMajority() {
 	d.wipe(replaced, d.length)
 	d.wait(d.length)
 	d.require("drill", "the new node does not say that the cluster lacks a majority", 2*d.detectedWithin(), func() bool {
-		node := d.nodes[replaced]
-		return node != nil && strings.Contains(node.node.WhyNotReady(), "majority of that cluster's voters")
+		node := d.facts.Nodes[replaced]
+		return node != nil && strings.Contains(node.WhyNotReady(), "majority of that cluster's voters")
 	})
 	restart()
 }
@@ -280,7 +279,7 @@ func (d *drill) sickenReplica() {
 
 // awaitSpare applies a fault to a member until its shard has as many others in sync as it should.
 func (d *drill) awaitSpare(member int, f sim.Fault) {
-	if d.skips(d.policy.Members == 0 || len(d.nodes) <= d.policy.Shards*d.policy.Members) {
+	if d.skips(d.policy.Members == 0 || len(d.facts.Nodes) <= d.policy.Shards*d.policy.Members) {
 		return
 	}
 	before, _ := d.env.NewestState().ShardOf(d.env.IDs[member])
@@ -318,7 +317,7 @@ func (d *drill) keepNeededReplica() {
 // stallReplica tests probation: writes do not wait for a replica that has just stalled twice.
 // Its subscribers still get their messages.
 func (d *drill) stallReplica() {
-	lease := d.nodeOptions(0).Replication.Lease
+	lease := d.nodes.Options(0).Replication.Lease
 	for stall := 1; stall <= 3; stall++ {
 		resume := d.begin(sim.Fault{Kind: sim.FaultPause}, d.replicas[0])
 		began := d.World.Now()
@@ -343,7 +342,7 @@ func (d *drill) detectedWithin() time.Duration {
 func (d *drill) loseThreeVoters() {
 	voters := func() []topology.NodeID { return d.env.NewestState().Voters() }
 	noticed := d.length+d.detectedWithin() <= d.Config.VoterReplacement
-	if d.skips(len(d.nodes) != 5 || len(voters()) != 5 || len(d.replicas) != 4 || !noticed) {
+	if d.skips(len(d.facts.Nodes) != 5 || len(voters()) != 5 || len(d.replicas) != 4 || !noticed) {
 		return
 	}
 	var restarts []func()
@@ -358,7 +357,7 @@ func (d *drill) loseThreeVoters() {
 	shrunk := func() bool { return len(voters()) == 3 }
 	d.require("survival", "there are still five voters", d.Config.VoterReplacement+2*d.detectedWithin(), shrunk)
 	d.wait(2 * time.Second) // raft follows the configuration
-	if voter := d.survivor(func(n *core.Node) bool { return slices.Contains(voters(), n.ID()) }); voter >= 0 {
+	if voter := d.survivor(func(n *facts.Node) bool { return slices.Contains(voters(), n.ID()) }); voter >= 0 {
 		lose(voter)
 	}
 	d.expectService()
@@ -380,7 +379,7 @@ func (d *drill) returnZone() {
 	reconnect := d.begin(sim.Fault{Kind: sim.FaultPartition}, d.lost...)
 	d.expectService()
 	d.wait(d.length)
-	overlooksFailure := func(n *core.Node) bool {
+	overlooksFailure := func(n *facts.Node) bool {
 		return slices.ContainsFunc(d.lost, func(i int) bool { return n.Health(d.env.IDs[i]) != topology.Failed })
 	}
 	d.require("drill", "a node has not found the zone to have failed", readyWithin, func() bool { return d.survivor(overlooksFailure) < 0 })
@@ -444,7 +443,7 @@ func (d *drill) expireCollections() {
 		redis.call('PEXPIRE', KEYS[1] .. i, 100)
 	end`
 	expired := func() int {
-		keys, _ := strconv.Atoi(d.nodes[d.primary].info("stats", "expired_keys"))
+		keys, _ := strconv.Atoi(info(d.facts.Nodes[d.primary], "stats", "expired_keys"))
 		return keys
 	}
 	before := expired()
@@ -482,11 +481,11 @@ func (d *drill) stopTogether() {
 	if d.node == d.primary {
 		first, second = second, first
 	}
-	boots := []*driver{d.nodes[first], d.nodes[second]}
+	boots := []*facts.Node{d.facts.Nodes[first], d.facts.Nodes[second]}
 	d.caller.send(layout.Route(d.env.Addresses[first]), "SHUTDOWN")
 	d.wait(10*time.Millisecond + d.length%(90*time.Millisecond))
 	d.caller.send(layout.Route(d.env.Addresses[second]), "SHUTDOWN")
-	d.require("drill", "a node has not stopped", servesWithin, func() bool { return boots[0].stopping && boots[1].stopping })
+	d.require("drill", "a node has not stopped", servesWithin, func() bool { return boots[0].Driver.Stopping() && boots[1].Driver.Stopping() })
 	shard, _ := d.env.NewestState().ShardOf(d.env.IDs[first])
 	d.expect(len(shard.InSync) == 2, "a member has left the in-sync set")
 	d.wait(layout.RestartDelay)
@@ -495,33 +494,10 @@ func (d *drill) stopTogether() {
 // expectRecoverable tests that `embernode recover` would find the named node's configuration in its
 // directory, although the log need not say that the last entries are committed.
 func (d *drill) expectRecoverable() {
-	recovered, _, err := recoverLog(d.env.Hosts[d.node].SimulatedDisk().Clone(), d.Config.LogSegment, 0)
-	d.expect(err == nil, "the node log cannot be read: %v", err)
-	var found newestDecision
-	options := core.DefaultOptions()
-	options.Announce = core.Announce{ClientPort: ClientPort, BusPort: BusPort}
-	options.Random = random.New(1)
-	options.Databases = d.Config.Databases
-	options.Observer = &found
-	survivor, err := core.New(options, recovered)
+	version, err := d.nodes.RecoverableVersion(d.node)
 	d.expect(err == nil, "the node cannot start from its log: %v", err)
-	if err != nil {
-		return
-	}
-	survivor.Step(core.Clock{}, &core.Start{})
-	survivor.Consensus().ApplyUncommitted()
-	version, applied := max(found.version, survivor.State().Version), d.nodes[d.node].node.State().Version
+	applied := d.facts.Nodes[d.node].State().Version
 	d.expect(version >= applied, "a recovery would find version %d, but the node has applied %d", version, applied)
-}
-
-// newestDecision is a core.Observer that keeps the version of the last committed configuration.
-type newestDecision struct{ version uint64 }
-
-func (*newestDecision) Executed(core.ClientID, uint64)                    {}
-func (*newestDecision) Applied(core.ClientID, uint64, *keyspace.Mutation) {}
-
-func (n *newestDecision) Decided(_ topology.Command, _, after *topology.State) {
-	n.version = after.Version
 }
 
 // recoverBesideOthers tests that running nodes follow a raft leader on which the operator has run
@@ -530,18 +506,18 @@ func (n *newestDecision) Decided(_ topology.Command, _, after *topology.State) {
 func (d *drill) recoverBesideOthers() {
 	before := d.env.NewestState()
 	d.node = d.env.IndexOf("leader")
-	if d.skips(d.node < 0 || d.nodes[d.node].node.State().Stamp() != before.Stamp()) {
+	if d.skips(d.node < 0 || d.facts.Nodes[d.node].State().Stamp() != before.Stamp()) {
 		return
 	}
 	d.expectRecoverable()
 	end := d.begin(sim.Fault{Kind: sim.FaultDiskSlow, Amount: 300}, d.othersThan(d.node)...)
 	name := d.env.Hosts[d.node].Name()
 	d.env.AddFault(sim.Fault{At: d.World.Now(), Kind: sim.FaultKill, Hosts: []string{name}, For: time.Millisecond})
-	d.recoverFrom(name, false)
+	d.nodes.Recover(d.node, false)
 	d.wait(d.length)
 	end()
 	d.require("drill", "raft has not regained its voters", 2*d.detectedWithin(), func() bool {
-		node := d.nodes[d.node].node
+		node := d.facts.Nodes[d.node]
 		return node.State().Generation > before.Generation && len(node.Consensus().Status().Voters) >= len(before.Voters())
 	})
 	d.expectService()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
 
@@ -17,10 +18,10 @@ import (
 // workUnderLoad tests that a rewrite, a handover and a migration finish although clients never
 // pause, so that the log always has an entry that is not committed.
 func (d *drill) workUnderLoad() {
-	old, successor := d.nodes[d.primary], d.nodes[d.replicas[0]]
-	rewrites := old.info("persistence", "aof_rewrites")
-	d.finishUnderLoad(old, func() bool { return old.hasRewrittenSince(rewrites) }, "BGREWRITEAOF")
-	d.finishUnderLoad(successor, successor.facts.IsPrimary, "CLUSTER", "FAILOVER")
+	old, successor := d.facts.Nodes[d.primary], d.facts.Nodes[d.replicas[0]]
+	rewrites := info(old, "persistence", "aof_rewrites")
+	d.finishUnderLoad(old, func() bool { return hasRewrittenSince(old, rewrites) }, "BGREWRITEAOF")
+	d.finishUnderLoad(successor, successor.IsPrimary, "CLUSTER", "FAILOVER")
 	d.expectService()
 	slot := slots.Of([]byte(d.key))
 	other := d.env.OtherThanOwner(slot)
@@ -35,7 +36,7 @@ func (d *drill) workUnderLoad() {
 
 // finishUnderLoad sends a command, and makes a client write to the shard until it has had its
 // effect.
-func (d *drill) finishUnderLoad(to *driver, done func() bool, words ...string) {
+func (d *drill) finishUnderLoad(to *facts.Node, done func() bool, words ...string) {
 	const interval, warmUp, limit = 2 * time.Millisecond, 20, 3 * time.Second
 	write := func(nth int) {
 		args := []string{"SET", fmt.Sprintf("s{%s}%d", d.key, nth%8), d.World.Now().String()}
@@ -48,11 +49,11 @@ func (d *drill) finishUnderLoad(to *driver, done func() bool, words ...string) {
 	for nth := range warmUp {
 		write(nth)
 	}
-	d.caller.send(layout.Route(d.env.Addresses[to.index]), words...)
+	d.caller.send(layout.Route(d.env.Addresses[to.Index]), words...)
 	for nth := 0; nth < int(limit/interval) && !d.World.Ended() && !done(); nth++ {
 		write(nth)
 	}
-	d.expect(done(), "%q at %s has had no effect for %v while a client writes", words, to.host.Name(), limit)
+	d.expect(done(), "%q at %s has had no effect for %v while a client writes", words, to.Host.Name(), limit)
 }
 
 // changeLibraries tests that replicas follow each kind of change of the function libraries. They
@@ -97,7 +98,7 @@ func (d *drill) expectMessages(member int) {
 // abandonTransaction tests that a transaction takes effect whole, although its client disconnects
 // while a script in it is suspended. In standalone mode the rest is for another database.
 func (d *drill) abandonTransaction() {
-	primary, key, database := d.nodes[d.primary], "{"+d.key+"}abandoned", "0"
+	primary, key, database := d.facts.Nodes[d.primary], "{"+d.key+"}abandoned", "0"
 	if d.env.Standalone() {
 		database = "1"
 	}
@@ -106,10 +107,10 @@ func (d *drill) abandonTransaction() {
 		d.session.callAgain(words...)
 	}
 	d.session.sendAgain("EXEC")
-	suspended := d.World.RunUntil(d.World.Now()+callTimeout, primary.node.ScriptSuspended)
+	suspended := d.World.RunUntil(d.World.Now()+callTimeout, primary.ScriptSuspended)
 	d.expect(suspended, "the primary does not run the transaction's script")
 	d.session.hangUp()
-	d.require("drill", "the script does not end", servesWithin, func() bool { return !primary.node.ScriptSuspended() })
+	d.require("drill", "the script does not end", servesWithin, func() bool { return !primary.ScriptSuspended() })
 	d.session.call(layout.Route(d.env.Addresses[d.primary]), "SELECT", database)
 	found := d.session.callAgain("GET", key)
 	d.expect(found.text == d.step, "the transaction's last write is missing: its key is %q", found.text)
@@ -137,7 +138,7 @@ func cutOneWay(sends bool) func(*drill) {
 
 // othersThan returns the indexes of all nodes but one.
 func (d *drill) othersThan(node int) (others []int) {
-	for i := range d.nodes {
+	for i := range d.facts.Nodes {
 		others = append(others, i)
 	}
 	return slices.Delete(others, node, node+1)

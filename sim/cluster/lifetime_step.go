@@ -9,6 +9,7 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/node"
 )
 
 // lifetimeHost is the host whose inputs are the steps of a lifetime:
@@ -90,7 +91,7 @@ func (c *Config) validateLifetime(plan sim.Plan) error {
 	if !slices.ContainsFunc(plan.Inputs, isLifetimeStep) {
 		return nil
 	}
-	if len(c.Nodes) < 3 || !keepsData(c.AppendFsync) || len(plan.Faults) > 0 || c.Operators > 0 {
+	if len(c.Nodes) < 3 || !node.KeepsData(c.AppendFsync) || len(plan.Faults) > 0 || c.Operators > 0 {
 		return errors.New("cluster: a lifetime needs three nodes with data logs, and no other faults or operators")
 	}
 	for _, node := range c.Nodes {

@@ -37,7 +37,7 @@ func TestANodeSurvivesEveryCrashPoint(t *testing.T) {
 			clone := disk.Clone()
 			clone.CrashAt(point)
 			points++
-			if err := c.revive(2, clone, "a crash"); err != nil {
+			if err := c.nodes.Revive(2, clone, "a crash"); err != nil {
 				return fmt.Errorf("crash at point %d: %w", point, err)
 			}
 		}
@@ -45,7 +45,7 @@ func TestANodeSurvivesEveryCrashPoint(t *testing.T) {
 			clone := disk.Clone()
 			clone.Reseed(random.New(seed))
 			clone.Crash()
-			if err := c.revive(2, clone, "a crash"); err != nil {
+			if err := c.nodes.Revive(2, clone, "a crash"); err != nil {
 				return fmt.Errorf("crash of seed %d: %w", seed, err)
 			}
 		}

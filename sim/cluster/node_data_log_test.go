@@ -7,6 +7,7 @@ import (
 
 	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
 
@@ -54,8 +55,10 @@ func TestDataSurviveEveryCrashPoint(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r := finish(c); r.Verdict != sim.OK || c.crashChecks[0].trials < 100 {
-			t.Errorf("%s: %d crashes: %s: %s", policy, c.crashChecks[0].trials, r.Verdict, r.Detail)
+		crashes := 0
+		c.facts.Booted.Subscribe(func(n *facts.Node) { n.Revived.Call(func() { crashes++ }) })
+		if r := finish(c); r.Verdict != sim.OK || crashes < 100 {
+			t.Errorf("%s: %d crashes: %s: %s", policy, crashes, r.Verdict, r.Detail)
 		}
 	}
 }

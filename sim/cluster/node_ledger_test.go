@@ -16,9 +16,9 @@ func TestTheKeyTableFollowsTheMutations(t *testing.T) {
 	}
 	c.chaos()
 	total := 0
-	for _, d := range c.nodes {
+	for _, n := range c.facts.Nodes {
 		keys := model.KeyTable{}
-		for rest := d.facts.Ledger.Bytes; len(rest) > 0; {
+		for rest := n.Ledger.Bytes; len(rest) > 0; {
 			mutation, size, err := keyspace.DecodeMutation(rest)
 			if err != nil {
 				t.Fatal(err)
@@ -26,12 +26,12 @@ func TestTheKeyTableFollowsTheMutations(t *testing.T) {
 			keys.Apply(&mutation)
 			rest = rest[size:]
 		}
-		if total += len(keys); len(keys) != d.node.Space().Len() {
-			t.Errorf("%s: %d keys, the node has %d", d.host.Name(), len(keys), d.node.Space().Len())
+		if total += len(keys); len(keys) != n.Space().Len() {
+			t.Errorf("%s: %d keys, the node has %d", n.Host.Name(), len(keys), n.Space().Len())
 		}
-		d.node.Space().Scan(0, 1<<20, func(key []byte, value keyspace.Value) {
+		n.Space().Scan(0, 1<<20, func(key []byte, value keyspace.Value) {
 			if end, there := keys[string(key)]; !there || end != value.ExpireAt() {
-				t.Errorf("%s: %q exists %v and expires at %d, the node says %d", d.host.Name(), key, there, end, value.ExpireAt())
+				t.Errorf("%s: %q exists %v and expires at %d, the node says %d", n.Host.Name(), key, there, end, value.ExpireAt())
 			}
 		})
 	}

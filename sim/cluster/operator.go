@@ -15,6 +15,8 @@ import (
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
+	"github.com/ember-cluster/ember/sim/cluster/internal/report"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -71,11 +73,11 @@ const (
 func operatorName(number int) string { return "operator-" + strconv.Itoa(number) }
 
 func (c *Cluster) bootOperator(index int) sim.Program {
-	return program{func(h *sim.Host) sim.Process {
+	return report.Program(func(h *sim.Host) sim.Process {
 		o := &operator{cluster: c, host: h, bus: h.Listen(1), deadline: sim.Never}
 		c.operators[index] = o
 		return o
-	}}
+	})
 }
 
 // validateOperatorInput returns an error if an operator's input is malformed.
@@ -115,7 +117,9 @@ func (o *operator) Handle(e sim.Event) {
 		case e.Args[1] == faultCommand:
 			o.cluster.inject(e.Args, 0)
 		case e.Args[1] == recoverCommand:
-			o.cluster.recoverFrom(e.Args[0], len(e.Args) > 2 && e.Args[2] == "VOTERS")
+			if i := o.cluster.env.IndexOf(e.Args[0]); i >= 0 {
+				o.cluster.nodes.Recover(i, len(e.Args) > 2 && e.Args[2] == "VOTERS")
+			}
 		case isDirectoryInput(e.Args):
 			o.cluster.changeDirectory(e.Args)
 		default:
@@ -320,7 +324,7 @@ func (o *operator) answered(reply *resp.Value) {
 	o.deadline = sim.Never
 	if !o.checking {
 		o.cluster.history.commands[o.given].reply = fmt.Sprintf("%v, at %v",
-			o.cluster.history.replies.model(reply), o.cluster.World.Now())
+			o.cluster.history.replies.Model(reply), o.cluster.World.Now())
 	}
 	o.handleReply(reply)
 }
@@ -432,7 +436,7 @@ func (c *Cluster) isFutile(o *operatorCommand, tried bool) bool {
 		return true // nothing can commit any more
 	}
 	if o.attempts > 3 &&
-		slices.ContainsFunc(c.nodes, func(d *driver) bool { return d != nil && c.env.Goals.LogFailed(d.index) }) {
+		slices.ContainsFunc(c.facts.Nodes, func(n *facts.Node) bool { return n != nil && c.env.Goals.LogFailed(n.Index) }) {
 		return true // a replacement voter's log has failed, and no other node knows it
 	}
 	return !slices.Contains(o.args, "FORGET") && slices.ContainsFunc(o.args, func(arg string) bool {
@@ -487,4 +491,29 @@ func (o *operator) report(outcome facts.OperatorReply) {
 	outcome.Node = o.queue[0].node
 	outcome.Args = o.queue[0].args
 	o.cluster.facts.OperatorAnswered.Emit(&outcome)
+}
+
+// deletedSlot returns the slot of the DELSLOTS that the operator at an address is sending to the
+// slot's owner, if it is.
+func (c *Cluster) deletedSlot(from netip.Addr) (slots.Slot, bool) {
+	o := c.operators[from.As4()[3]-1]
+	if o.idle() || len(o.queue[0].args) < 2 || !strings.EqualFold(o.queue[0].args[1], "DELSLOTS") {
+		return 0, false
+	}
+	kind, slot := layout.CutNumber(o.queue[0].host)
+	return slots.Slot(slot), kind == "owner"
+}
+
+// awaitsShutdown reports whether an operator has sent SHUTDOWN to a node after a time, and has got
+// no reply.
+func (c *Cluster) awaitsShutdown(index int, since time.Duration) bool {
+	for _, sent := range slices.Backward(c.history.commands) {
+		if sent.at <= since {
+			break
+		}
+		if sent.args[0] == "SHUTDOWN" && sent.to == c.env.Hosts[index].Name() && sent.reply == noReply {
+			return true
+		}
+	}
+	return false
 }

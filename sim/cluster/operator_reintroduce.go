@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
 
 // Members that have moved find each other only through an address that one of them knows. The
@@ -39,8 +38,8 @@ func (c *Cluster) reintroduce(limit time.Duration) {
 func (c *Cluster) strandedPair() (one, other int, found bool) {
 	e := c.env.Goals.Goal()
 	var rest []int
-	for i, d := range c.nodes {
-		if e.Together[i] && e.State != nil && d.hasNode() && d.node.State().Cluster == e.State.Cluster {
+	for i, n := range c.facts.Nodes {
+		if e.Together[i] && e.State != nil && n != nil && n.State().Cluster == e.State.Cluster {
 			rest = append(rest, i)
 		}
 	}
@@ -50,7 +49,7 @@ func (c *Cluster) strandedPair() (one, other int, found bool) {
 	reached, rest := []int{rest[0]}, rest[1:]
 	for i := 0; i < len(reached); i++ {
 		rest = slices.DeleteFunc(rest, func(j int) bool {
-			linked := c.knowsAddress(reached[i], j) || c.knowsAddress(j, reached[i])
+			linked := c.facts.Nodes[reached[i]].Driver.KnowsAddress(j) || c.facts.Nodes[j].Driver.KnowsAddress(reached[i])
 			if linked {
 				reached = append(reached, j)
 			}
@@ -61,22 +60,4 @@ func (c *Cluster) strandedPair() (one, other int, found bool) {
 		return 0, 0, false
 	}
 	return reached[0], rest[0], true
-}
-
-// knowsAddress reports whether a node has another's current address: as that of a seed peer, or as
-// the configured or observed address of any member.
-func (c *Cluster) knowsAddress(index, other int) bool {
-	node, config, at := c.nodes[index].node, &c.Config.Nodes[index], c.env.Hosts[other].Address()
-	for _, seed := range config.Seeds {
-		if (config.SeedNames && c.env.IndexOf(layout.NodeName(seed)) == other) || (!config.SeedNames && layout.NodeAddress(seed) == at) {
-			return true
-		}
-	}
-	for _, peer := range node.State().Nodes() {
-		observed, _, elsewhere := node.ObservedAddr(peer.ID)
-		if at.String() == peer.Host || (elsewhere && at == observed.Addr()) {
-			return true
-		}
-	}
-	return false
 }

@@ -32,8 +32,8 @@ func TestOperatorCommandsGoToTheCurrentOwner(t *testing.T) {
 	}
 	before := c.env.IndexOf("owner-866")
 	c.World.Run(10 * time.Second)
-	open, isOpen := c.nodes[0].node.State().OpenSlotOf(slots.Slot(866))
-	to, _ := c.nodes[0].node.State().Shard(open.Target)
+	open, isOpen := c.facts.Nodes[0].State().OpenSlotOf(slots.Slot(866))
+	to, _ := c.facts.Nodes[0].State().Shard(open.Target)
 	if before != 0 || c.env.IndexOf("owner-866") != 2 || !isOpen || to.Primary != c.env.IDs[1] {
 		t.Errorf("owned by node %d, then by %d; migrating to %v: %v", before+1, c.env.IndexOf("owner-866")+1, to.Primary, isOpen)
 	}

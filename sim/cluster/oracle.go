@@ -5,6 +5,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/node"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
@@ -14,8 +15,8 @@ import (
 func newOracle(config *Config, plan sim.Plan) *spec.Oracle {
 	setup := spec.Setup{Unlabeled: config.heldFormat() == topology.Format2 && config.InheritedMigration != 0, Plan: plan}
 	set := func(name, value string) { setup.Settings = append(setup.Settings, [2]string{name, value}) }
-	for _, node := range config.Nodes {
-		if policy := cmp.Or(node.AppendFsync, config.AppendFsync); config.AppendFsync != "" && keepsData(policy) {
+	for _, n := range config.Nodes {
+		if policy := cmp.Or(n.AppendFsync, config.AppendFsync); config.AppendFsync != "" && node.KeepsData(policy) {
 			set("appendfsync", policy)
 		} else {
 			set("appendonly", "no")
@@ -46,11 +47,4 @@ func (c *Config) heldFormat() topology.Format {
 		return 0
 	}
 	return max(topology.Format(c.HeldFormat), topology.Format2)
-}
-
-// recordLostFrame tells the oracle that the driver drops a message, or delivers an outdated one.
-func (d *driver) recordLostFrame() {
-	d.cluster.facts.Oracle.AddFault(sim.Fault{
-		At: d.cluster.World.Now(), For: 1, Kind: sim.FaultLoss, Hosts: []string{d.host.Name()},
-	})
 }

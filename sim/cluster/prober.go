@@ -8,11 +8,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
+	"github.com/ember-cluster/ember/sim/cluster/internal/node"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
@@ -76,8 +78,8 @@ func (c *Cluster) checkLiveness() {
 	}
 	for ; ; held = held[1:] {
 		c.World.Run(c.World.Now() + time.Millisecond) // the lifted faults end
-		c.World.RunUntil(c.World.Now()+2*reopenAfter, func() bool {
-			return !slices.ContainsFunc(c.nodes, (*driver).reopensLog)
+		c.World.RunUntil(c.World.Now()+2*node.ReopenAfter, func() bool {
+			return !slices.ContainsFunc(c.facts.Nodes, reopensLog)
 		})
 		since, last := c.World.Now(), len(held) <= 1
 		waiting = slices.DeleteFunc(waiting, func(shard topology.ShardID) bool {
@@ -95,16 +97,17 @@ func (c *Cluster) checkLiveness() {
 	}
 }
 
-// reopensLog reports whether a node runs and has a failed log.
-func (d *driver) reopensLog() bool {
-	runs := d != nil && d.host.Up() && !d.host.Paused()
-	return runs && (d.nodeLog.failure != nil || d.data.failure != nil)
+// reopensLog reports whether a node runs and has a failed log. The node may be nil.
+func reopensLog(n *facts.Node) bool { return n.IsUp() && !n.Host.Paused() && logFailed(n) }
+
+func logFailed(n *facts.Node) bool {
+	return n.Driver.LogFailed(core.NodeLog) || n.Driver.LogFailed(core.DataLog)
 }
 
 // awaitService probes a shard until it accepts a write, or until there is an excuse, which it
 // returns. The faults have been the same since the given time.
 func (c *Cluster) awaitService(shard topology.ShardID, since time.Duration) spec.Condition {
-	options := c.nodeOptions(0)
+	options := c.nodes.Options(0)
 	slowest := slices.MaxFunc(c.Config.Nodes, func(a, b NodeConfig) int {
 		return cmp.Compare(a.DiskLatency, b.DiskLatency)
 	})
@@ -142,18 +145,18 @@ func (c *Cluster) probe(id topology.ShardID) (served bool, excuse spec.Condition
 	if c.Config.FullCoverage && (state.AssignedSlots() < slots.Count || slices.ContainsFunc(state.Shards(), mayBeDown)) {
 		return false, spec.Uncovered, ""
 	}
-	primary := c.driverOf(shard.Primary)
-	if primary == nil || primary.host.Paused() {
+	primary := c.facts.Running(shard.Primary)
+	if primary == nil || primary.Host.Paused() {
 		return false, 0, "its primary does not run"
 	}
-	answer := c.prober.call(layout.Route(c.env.Addresses[primary.index]), "SET", key, "1")
+	answer := c.prober.call(layout.Route(c.env.Addresses[primary.Index]), "SET", key, "1")
 	if strings.HasPrefix(answer.text, "OOM") {
 		return false, spec.OutOfMemory, ""
 	}
 	if answer.ok { // the key must not keep an operator from resetting the node
-		c.prober.call(layout.Route(c.env.Addresses[primary.index]), "DEL", key)
+		c.prober.call(layout.Route(c.env.Addresses[primary.Index]), "DEL", key)
 	}
-	return answer.ok, 0, fmt.Sprintf("%s replies %q", primary.host.Name(), answer.text)
+	return answer.ok, 0, fmt.Sprintf("%s replies %q", primary.Host.Name(), answer.text)
 }
 
 // probeKey returns a key in a slot of a shard that is not migrating, or "".
@@ -172,46 +175,46 @@ func probeKey(state *topology.State, shard topology.ShardID) string {
 func (c *Cluster) serviceOf(state *topology.State, shard *topology.Shard) *spec.Service {
 	s := &spec.Service{MinInSync: 1}
 	for _, id := range shard.InSync {
-		d := c.working(id, state)
-		if d == nil {
+		n := c.working(id, state)
+		if n == nil {
 			continue
 		}
-		s.InSync = append(s.InSync, d.host.Name())
-		s.MinInSync = max(s.MinInSync, int(d.facts.Settings.MinInSync), int(d.facts.Settings.MinReplicas)+1)
-		if id != shard.Primary && !d.facts.MayTakeOver() {
-			s.Manual = append(s.Manual, d.host.Name())
+		s.InSync = append(s.InSync, n.Host.Name())
+		s.MinInSync = max(s.MinInSync, int(n.Settings.MinInSync), int(n.Settings.MinReplicas)+1)
+		if id != shard.Primary && !n.MayTakeOver() {
+			s.Manual = append(s.Manual, n.Host.Name())
 		}
-		if len(shard.Members) > 1 && facts.ListedBoot(shard, id) != d.node.Boot() {
-			s.Restarted = append(s.Restarted, d.host.Name())
-			if d.tornBoot >= max(facts.ListedBoot(shard, id), 1) {
-				s.Torn = append(s.Torn, d.host.Name())
+		if len(shard.Members) > 1 && facts.ListedBoot(shard, id) != n.Boot() {
+			s.Restarted = append(s.Restarted, n.Host.Name())
+			if c.nodes.TornBoot(n.Index) >= max(facts.ListedBoot(shard, id), 1) {
+				s.Torn = append(s.Torn, n.Host.Name())
 			}
-			if id == shard.Primary && c.isBehind(d, shard) {
-				s.Behind = append(s.Behind, d.host.Name())
+			if id == shard.Primary && c.isBehind(n, shard) {
+				s.Behind = append(s.Behind, n.Host.Name())
 			}
 		}
 	}
 	voters := [][]topology.NodeID{state.Voters()}
 	for _, id := range state.Voters() { // raft's own sets lag behind the configuration's
-		if d := c.driverOf(id); d != nil {
-			status := d.node.Consensus().Status()
+		if n := c.facts.Running(id); n != nil {
+			status := n.Consensus().Status()
 			voters = append(voters, status.Voters, status.Outgoing)
 		}
 	}
 	for _, ids := range voters {
 		names := make([]string, len(ids))
 		for i, id := range ids {
-			if d := c.working(id, state); d != nil {
-				names[i] = d.host.Name()
+			if n := c.working(id, state); n != nil {
+				names[i] = n.Host.Name()
 			}
 		}
 		s.Quorums = append(s.Quorums, names)
 	}
-	for _, d := range c.movedSince(state) {
-		s.Moved = append(s.Moved, d.host.Name())
+	for _, n := range c.movedSince(state) {
+		s.Moved = append(s.Moved, n.Host.Name())
 		// Nobody can find this node, so it depends on the addresses in its own configuration.
-		for _, peer := range c.movedSince(d.node.State()) {
-			s.Moved = append(s.Moved, peer.host.Name())
+		for _, peer := range c.movedSince(n.State()) {
+			s.Moved = append(s.Moved, peer.Host.Name())
 		}
 	}
 	slices.Sort(s.Moved)
@@ -220,33 +223,33 @@ func (c *Cluster) serviceOf(state *topology.State, shard *topology.Shard) *spec.
 }
 
 // movedSince returns the running nodes that are not at their address in a configuration.
-func (c *Cluster) movedSince(state *topology.State) (moved []*driver) {
+func (c *Cluster) movedSince(state *topology.State) (moved []*facts.Node) {
 	for _, node := range state.Nodes() {
-		if d := c.driverOf(node.ID); d != nil && node.Host != c.env.Addresses[d.index].Addr().String() {
-			moved = append(moved, d)
+		if n := c.facts.Running(node.ID); n != nil && node.Host != c.env.Addresses[n.Index].Addr().String() {
+			moved = append(moved, n)
 		}
 	}
 	return moved
 }
 
 // isBehind reports whether another member has applied an entry beyond a primary's log.
-func (c *Cluster) isBehind(primary *driver, shard *topology.Shard) bool {
-	own := primary.node.Replication()
+func (c *Cluster) isBehind(primary *facts.Node, shard *topology.Shard) bool {
+	own := primary.Replication()
 	return own != nil && slices.ContainsFunc(shard.Members, func(id topology.NodeID) bool {
-		member := c.driverOf(id)
-		replicates := member != nil && member.node.Replication() != nil
-		return replicates && facts.Precedes(own.End(), member.node.Replication().Applied())
+		member := c.facts.Running(id)
+		replicates := member != nil && member.Replication() != nil
+		return replicates && facts.Precedes(own.End(), member.Replication().Applied())
 	})
 }
 
 // working returns a node if it runs in a configuration's raft group and can write its logs.
-func (c *Cluster) working(id topology.NodeID, state *topology.State) *driver {
-	d := c.driverOf(id)
-	if d == nil || d.node.ID() != id || !facts.SameGroup(d.node.State(), state) || c.facts.Leaving[d.index] {
+func (c *Cluster) working(id topology.NodeID, state *topology.State) *facts.Node {
+	n := c.facts.Running(id)
+	if n == nil || n.ID() != id || !facts.SameGroup(n.State(), state) || c.facts.Leaving[n.Index] {
 		return nil
 	}
-	if d.stopping || d.nodeLog.failure != nil || d.data.failure != nil {
+	if n.Driver.Stopping() || logFailed(n) {
 		return nil
 	}
-	return d
+	return n
 }

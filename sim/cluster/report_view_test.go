@@ -27,12 +27,12 @@ func TestAViolationIsShownWithItsOperations(t *testing.T) {
 }
 
 func TestAPanicIsShownWithItsStack(t *testing.T) {
-	r := tampered(t, func(c *Cluster) { c.nodes[0].conns.streams = nil })
+	r := tampered(t, breakFirstNode)
 	meta, err := r.ViewMeta()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if meta.Failure == nil || meta.Failure.Host != "node-1" || !strings.Contains(meta.Detail, "connectionNames") {
+	if meta.Failure == nil || meta.Failure.Host != "node-1" || !strings.Contains(meta.Detail, "stepOutOfRange") {
 		t.Errorf("the view got %+v: %s", meta.Failure, meta.Detail)
 	}
 }

@@ -46,6 +46,16 @@ type Redirects struct {
 	Ask   int `json:"ask"`
 }
 
+// Changes counts the changes of primaries and slot owners during a run.
+type Changes struct {
+	// Failovers counts the times that a shard got another primary.
+	Failovers int `json:"failovers"`
+	// Migrations counts the completed slot migrations, atomic or key by key, and SlotsMoved their
+	// slots.
+	Migrations int `json:"migrations"`
+	SlotsMoved int `json:"slots_moved"`
+}
+
 // Run runs a cluster through both phases and checks it. It returns an error if the configuration or
 // the plan is invalid. A failure of the run itself is reported in the result.
 func Run(scenario string, config Config, plan sim.Plan) (*Result, error) {
@@ -165,7 +175,7 @@ func (c *Cluster) converged() bool {
 		return false
 	}
 	e := c.env.Goals.Goal()
-	for i := range c.nodes {
+	for i := range c.facts.Nodes {
 		if c.liveness.WhyNotConverged(e, i) != "" {
 			return false
 		}
@@ -193,7 +203,7 @@ func (c *Cluster) describeStall() (check, detail string) {
 		all = append(all, diverged)
 	}
 	e := c.env.Goals.Goal()
-	for i := range c.nodes {
+	for i := range c.facts.Nodes {
 		if problem := c.liveness.WhyNotConverged(e, i); problem != "" {
 			check = "convergence" // the likely cause of any unanswered operations
 			all = append(all, c.env.Hosts[i].Name()+" "+problem)
@@ -244,11 +254,7 @@ func (c *Cluster) finalChecks(r *Result, operations []facts.Operation) {
 
 // End releases the resources of a cluster that will not run further. Its nodes can still be
 // inspected.
-func (c *Cluster) End() {
-	for i := range c.nodes {
-		c.abandonSyncs(i)
-	}
-}
+func (c *Cluster) End() { c.nodes.End() }
 
 // result runs the final checks and summarizes the run.
 func (c *Cluster) result(scenario string) *Result {
@@ -262,7 +268,25 @@ func (c *Cluster) result(scenario string) *Result {
 	r.Operations.OK, r.Operations.Failed, r.Operations.Unknown = c.history.count()
 	c.audit(r, operations)
 	r.Marks = c.facts.Marks.ByName()
-	r.Changes = c.milestones.Changes
+	m := c.nodes.Milestones
+	r.Changes = Changes{Failovers: m.Failovers, Migrations: m.Migrations, SlotsMoved: m.SlotsMoved}
 	r.Redirects = Redirects{Moved: c.history.moved, Ask: c.history.asked}
 	return r
+}
+
+// ownerHasOrphan reports whether a loss has taken a slot's owner back to an earlier copy
+// of the slot, from before a recovery. The owner keeps those keys and refuses the slot until an
+// operator decides about them.
+func (c *Cluster) ownerHasOrphan(slot slots.Slot) bool {
+	state := c.env.Reference()
+	if state == nil {
+		return false
+	}
+	home := state.Placement(slot).Home
+	n := c.env.PrimaryOf(home.Shard)
+	if n == nil {
+		return false
+	}
+	label := n.Space().Labels().At(slot)
+	return label.Recoveries+1 < state.Generation && label.Epoch.Before(home.Epoch) && n.Space().Count(slot) > 0
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
@@ -80,11 +81,11 @@ func (e *exercise) skips(unsuitable bool) bool {
 // achieve sends a command until the node may have accepted it and done is true, or until a failover
 // has changed the roles for which the command was meant. A node may refuse to repeat a command that
 // it is still carrying out. If done is nil, a reply that is no error suffices.
-func (e *exercise) achieve(d *driver, done func(reply string) bool, words ...string) {
+func (e *exercise) achieve(n *facts.Node, done func(reply string) bool, words ...string) {
 	defer func() { e.skipped = spec.FailedOver.If(e.failedOver()) }()
 	accepted := false
 	for end := e.World.Now() + exerciseLimit; !e.World.Ended() && !e.failedOver(); {
-		reply := e.prober.callWithin(exerciseLimit, layout.Route(e.env.Addresses[d.index]), words...)
+		reply := e.prober.callWithin(exerciseLimit, layout.Route(e.env.Addresses[n.Index]), words...)
 		accepted = accepted || reply.ok || (done != nil && strings.Contains(reply.text, "outcome is unknown"))
 		pause := exerciseRetry
 		if reply.ok {
@@ -97,7 +98,7 @@ func (e *exercise) achieve(d *driver, done func(reply string) bool, words ...str
 		if e.World.Now() >= end && !e.World.Ended() {
 			e.World.Fail(sim.Stalled, "exercise", fmt.Sprintf(
 				"all members are healthy, but %q at %s has had no effect for %v; the last reply is %q",
-				words, d.host.Name(), exerciseLimit, reply.text))
+				words, n.Host.Name(), exerciseLimit, reply.text))
 		}
 	}
 }
@@ -112,15 +113,15 @@ func (e *exercise) failedOver() bool {
 }
 
 // must sends a command until the reply is no error.
-func (e *exercise) must(d *driver, words ...string) {
-	e.achieve(d, nil, words...)
+func (e *exercise) must(n *facts.Node, words ...string) {
+	e.achieve(n, nil, words...)
 }
 
 // anyMember returns a random member that meets a condition, or nil.
-func (e *exercise) anyMember(meets func(*driver) bool) *driver {
+func (e *exercise) anyMember(meets func(*facts.Node) bool) *facts.Node {
 	together := e.env.Goals.Goal().Together
-	candidates := slices.DeleteFunc(slices.Clone(e.nodes), func(d *driver) bool {
-		return d == nil || !together[d.index] || !meets(d)
+	candidates := slices.DeleteFunc(slices.Clone(e.facts.Nodes), func(n *facts.Node) bool {
+		return n == nil || !together[n.Index] || !meets(n)
 	})
 	if len(candidates) == 0 {
 		return nil
@@ -131,18 +132,18 @@ func (e *exercise) anyMember(meets func(*driver) bool) *driver {
 // awaitCopies makes a primary wait until a write is on every replica and on every disk. Its
 // settings may make it refuse the write, and it then waits for the earlier ones.
 func (e *exercise) awaitCopies() {
-	d := e.anyMember(func(d *driver) bool {
-		return d.facts.IsPrimary() && probeKey(d.node.State(), d.facts.Shard().ID) != ""
+	n := e.anyMember(func(n *facts.Node) bool {
+		return n.IsPrimary() && probeKey(n.State(), n.Shard().ID) != ""
 	})
-	if e.skips(d == nil) {
+	if e.skips(n == nil) {
 		return
 	}
-	shard := *d.facts.Shard()
+	shard := *n.Shard()
 	ownLogs, replicas, replicaLogs := 0, len(shard.InSync)-1, 0
 	for _, id := range shard.InSync {
-		switch member := e.driverOf(id); {
-		case !member.facts.KeepsData():
-		case member == d:
+		switch member := e.facts.Running(id); {
+		case !member.KeepsData():
+		case member == n:
 			ownLogs++
 		default:
 			replicaLogs++
@@ -150,39 +151,39 @@ func (e *exercise) awaitCopies() {
 	}
 	counts := func(wanted ...int) func(string) bool {
 		return func(reply string) bool {
-			changed := d.facts.Shard().Revision != shard.Revision
+			changed := n.Shard().Revision != shard.Revision
 			return changed || reply == strings.Trim(fmt.Sprint(wanted), "[]")
 		}
 	}
-	key := probeKey(d.node.State(), shard.ID)
-	e.prober.call(layout.Route(e.env.Addresses[d.index]), "SET", key, "1")
-	e.achieve(d, counts(replicas), "WAIT", strconv.Itoa(replicas), "0")
-	e.achieve(d, counts(ownLogs, replicaLogs), "WAITAOF", strconv.Itoa(ownLogs), strconv.Itoa(replicaLogs), "0")
+	key := probeKey(n.State(), shard.ID)
+	e.prober.call(layout.Route(e.env.Addresses[n.Index]), "SET", key, "1")
+	e.achieve(n, counts(replicas), "WAIT", strconv.Itoa(replicas), "0")
+	e.achieve(n, counts(ownLogs, replicaLogs), "WAITAOF", strconv.Itoa(ownLogs), strconv.Itoa(replicaLogs), "0")
 }
 
 func (e *exercise) save() {
-	if d := e.anyMember(func(d *driver) bool { return d.facts.KeepsData() || d.savesDumps() }); !e.skips(d == nil) {
-		e.must(d, "SAVE")
+	if n := e.anyMember(func(n *facts.Node) bool { return n.KeepsData() || n.Driver.SavesDumps() }); !e.skips(n == nil) {
+		e.must(n, "SAVE")
 	}
 }
 
 func (e *exercise) rewriteLog() {
-	d := e.anyMember(func(d *driver) bool { return d.facts.KeepsData() })
-	if e.skips(d == nil) {
+	n := e.anyMember(func(n *facts.Node) bool { return n.KeepsData() })
+	if e.skips(n == nil) {
 		return
 	}
-	before := d.info("persistence", "aof_rewrites")
-	e.achieve(d, func(string) bool { return d.hasRewrittenSince(before) }, "BGREWRITEAOF")
+	before := info(n, "persistence", "aof_rewrites")
+	e.achieve(n, func(string) bool { return hasRewrittenSince(n, before) }, "BGREWRITEAOF")
 }
 
 // hasRewrittenSince reports whether a rewrite has ended since INFO gave this number of rewrites.
-func (d *driver) hasRewrittenSince(rewrites string) bool {
-	return d.info("persistence", "aof_rewrites") != rewrites && d.info("persistence", "aof_rewrite_in_progress") == "0"
+func hasRewrittenSince(n *facts.Node, rewrites string) bool {
+	return info(n, "persistence", "aof_rewrites") != rewrites && info(n, "persistence", "aof_rewrite_in_progress") == "0"
 }
 
 // info returns a field of the node's INFO.
-func (d *driver) info(section, name string) string {
-	for _, field := range d.node.Info(section) {
+func info(n *facts.Node, section, name string) string {
+	for _, field := range n.Info(section) {
 		if field.Name == name {
 			return field.Value
 		}
@@ -193,25 +194,25 @@ func (d *driver) info(section, name string) string {
 // failOver promotes a replica, which ends achieve like any failover. The cluster may move that
 // replica to another shard first.
 func (e *exercise) failOver() {
-	d := e.anyMember(func(d *driver) bool {
-		return !d.facts.IsPrimary() && slices.Contains(d.facts.Shard().InSync, d.node.ID())
+	n := e.anyMember(func(n *facts.Node) bool {
+		return !n.IsPrimary() && slices.Contains(n.Shard().InSync, n.ID())
 	})
-	if e.skips(d == nil || e.Config.repairs()) {
+	if e.skips(n == nil || e.Config.repairs()) {
 		return
 	}
-	shard := d.facts.Shard().ID
-	moved := func(string) bool { return d.facts.Shard().ID != shard }
-	e.achieve(d, moved, "CLUSTER", "FAILOVER")
-	e.skipped = spec.Unsettled.If(e.primaryOf(shard) != d)
+	shard := n.Shard().ID
+	moved := func(string) bool { return n.Shard().ID != shard }
+	e.achieve(n, moved, "CLUSTER", "FAILOVER")
+	e.skipped = spec.Unsettled.If(e.env.PrimaryOf(shard) != n)
 }
 
 // replaceVoter takes the vote from a node, if another may vote.
 func (e *exercise) replaceVoter() {
-	votes := func(d *driver) bool { return slices.Contains(e.env.NewestState().Voters(), d.node.ID()) }
-	d := e.anyMember(votes)
-	mayVote := func(other *driver) bool { return other != d && other.facts.Settings.Voter }
-	if !e.skips(d == nil || !e.env.NewestState().Labeled() || e.anyMember(mayVote) == nil) {
-		e.achieve(d, func(string) bool { return !votes(d) }, "CONFIG", "SET", "cluster-voter", "no")
+	votes := func(n *facts.Node) bool { return slices.Contains(e.env.NewestState().Voters(), n.ID()) }
+	n := e.anyMember(votes)
+	mayVote := func(other *facts.Node) bool { return other != n && other.Settings.Voter }
+	if !e.skips(n == nil || !e.env.NewestState().Labeled() || e.anyMember(mayVote) == nil) {
+		e.achieve(n, func(string) bool { return !votes(n) }, "CONFIG", "SET", "cluster-voter", "no")
 	}
 }
 
@@ -227,9 +228,9 @@ func (e *exercise) canMigrate() bool {
 }
 
 // allowMigration lifts the settings under which a node would migrate slowly, or refuse keys.
-func (e *exercise) allowMigration(ends ...*driver) {
-	for _, d := range ends {
-		e.must(d, "CONFIG", "SET", "cluster-slot-migration-max-bandwidth", "0", "min-replicas-to-write", "0", "min-in-sync", "1")
+func (e *exercise) allowMigration(ends ...*facts.Node) {
+	for _, n := range ends {
+		e.must(n, "CONFIG", "SET", "cluster-slot-migration-max-bandwidth", "0", "min-replicas-to-write", "0", "min-in-sync", "1")
 	}
 }
 
@@ -239,7 +240,7 @@ func (e *exercise) closeOpenSlots() {
 		return
 	}
 	for _, open := range e.env.NewestState().OpenSlots() {
-		source, target := e.primaryOf(open.Source), e.primaryOf(open.Target)
+		source, target := e.env.PrimaryOf(open.Source), e.env.PrimaryOf(open.Target)
 		closed := func(string) bool {
 			_, isOpen := e.env.NewestState().OpenSlotOf(open.Slot)
 			return !isOpen
@@ -255,11 +256,11 @@ const mostKeysByHand = 8
 // migrateAndReturn migrates a slot with keys to another shard and back.
 func (e *exercise) migrateAndReturn() {
 	state := e.env.NewestState()
-	movable := func(d *driver) slots.Set {
-		return d.node.Space().Occupied().Intersect(stableSlots(state, d.facts.Shard().ID))
+	movable := func(n *facts.Node) slots.Set {
+		return n.Space().Occupied().Intersect(stableSlots(state, n.Shard().ID))
 	}
-	home := e.anyMember(func(d *driver) bool { return d.facts.IsPrimary() && !movable(d).Empty() })
-	away := e.anyMember(func(d *driver) bool { return d.facts.IsPrimary() && d != home })
+	home := e.anyMember(func(n *facts.Node) bool { return n.IsPrimary() && !movable(n).Empty() })
+	away := e.anyMember(func(n *facts.Node) bool { return n.IsPrimary() && n != home })
 	if e.skips(home == nil || away == nil || !e.canMigrate()) {
 		return
 	}
@@ -270,9 +271,9 @@ func (e *exercise) migrateAndReturn() {
 	candidates := movable(home)
 	slot, _ := candidates.Next(0)
 	e.allowMigration(home, away)
-	for _, d := range []*driver{home, away} { // an IMPORTING that no MIGRATING has followed
-		for _, intent := range slices.Clone(d.node.View().Intents) {
-			e.must(d, "CLUSTER", "SETSLOT", fmt.Sprint(intent.Slot), "STABLE")
+	for _, n := range []*facts.Node{home, away} { // an IMPORTING that no MIGRATING has followed
+		for _, intent := range slices.Clone(e.nodes.Node(n.Index).View().Intents) {
+			e.must(n, "CLUSTER", "SETSLOT", fmt.Sprint(intent.Slot), "STABLE")
 		}
 	}
 	e.migrate(slot, home, away)
@@ -287,10 +288,10 @@ func (e *exercise) migrateAndReturn() {
 }
 
 // migrate migrates a slot in either way.
-func (e *exercise) migrate(slot slots.Slot, source, target *driver) {
-	number, sourceID, targetID := fmt.Sprint(slot), source.node.ID().String(), target.node.ID().String()
-	arrived := func(string) bool { return e.env.NewestState().IsPrimaryOf(slot, target.node.ID()) }
-	space := source.node.Space()
+func (e *exercise) migrate(slot slots.Slot, source, target *facts.Node) {
+	number, sourceID, targetID := fmt.Sprint(slot), source.ID().String(), target.ID().String()
+	arrived := func(string) bool { return e.env.NewestState().IsPrimaryOf(slot, target.ID()) }
+	space := source.Space()
 	if space.Count(slot) > mostKeysByHand || e.source.Chance(500_000) {
 		e.achieve(source, arrived, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", number, number, "NODE", targetID)
 		return
@@ -302,7 +303,7 @@ func (e *exercise) migrate(slot slots.Slot, source, target *driver) {
 		keys = append(keys, string(key))
 	}
 	for _, key := range keys {
-		e.must(source, "MIGRATE", target.host.Address().String(), strconv.Itoa(ClientPort), key, "0", "5000")
+		e.must(source, "MIGRATE", target.Host.Address().String(), strconv.Itoa(ClientPort), key, "0", "5000")
 	}
 	e.achieve(source, arrived, "CLUSTER", "SETSLOT", number, "NODE", targetID)
 }

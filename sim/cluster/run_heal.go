@@ -78,7 +78,7 @@ func (c *Cluster) hasOrphanedSlots() bool {
 	if c.Config.AppendFsync == "" {
 		return false
 	}
-	for i := range c.nodes {
+	for i := range c.facts.Nodes {
 		if c.Config.Nodes[i].Share > 0 && c.env.Goals.Gone(i) {
 			return true
 		}

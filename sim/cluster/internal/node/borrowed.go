@@ -1,0 +1,47 @@
+package node
+
+import "github.com/ember-cluster/ember/core"
+
+// Invariant: neither the node nor the driver keeps a borrowed buffer after a step. The driver
+// overwrites those buffers, so that a violation makes some other check fail.
+
+// reclaimBuffers overwrites the buffers of a step's event and effects, after the effects have been
+// carried out. It spares data log records and buffers that the node gave away.
+func (d *driver) reclaimBuffers(event core.Event, effects []core.Effect) {
+	if d.env.Facts.Unchecked {
+		return
+	}
+	switch e := event.(type) {
+	case *core.ClientBatch:
+		for i := range e.Inputs {
+			poison(e.Inputs[i].Bytes)
+		}
+	case *core.Datagram:
+		poison(e.Bytes)
+	case *core.StreamData:
+		poison(e.Bytes)
+	case *core.DataRecords:
+		for _, record := range e.Records {
+			poison(record)
+		}
+	}
+	for i := range effects {
+		if e := &effects[i]; !e.Kept && (e.Kind != core.Append || e.Log != core.DataLog) {
+			poison(e.Bytes)
+		}
+	}
+}
+
+// poison fills a buffer with invalid bytes.
+func poison(bytes []byte) {
+	for len(bytes) > 0 {
+		bytes = bytes[copy(bytes, poisonBytes[:]):]
+	}
+}
+
+var poisonBytes = func() (n [4 << 10]byte) {
+	for i := range n {
+		n[i] = 0xEE
+	}
+	return n
+}()

@@ -1,0 +1,59 @@
+package node
+
+import (
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+)
+
+// measureInterval is the time between two reports of the free space.
+const measureInterval = 500 * time.Millisecond
+
+// ampleDisk is more space than any run uses.
+const ampleDisk = 1 << 40
+
+// hasSmallDisk reports whether Settings.DiskSize applies. The heal enlarges the disk.
+func (d *driver) hasSmallDisk() bool {
+	config := &d.group.settings
+	return config.DiskSize > 0 && d.env.InChaos()
+}
+
+// measureDisk reports the free space, and does so periodically until the heal.
+func (d *driver) measureDisk() {
+	if d.hasSmallDisk() {
+		d.host.After(measureInterval, tokenMeasure)
+	}
+	d.reportSpace()
+}
+
+// reportSpace reports the space that the data log leaves of Settings.DiskSize, unless the log has yet
+// to remove released segments.
+func (d *driver) reportSpace() {
+	size := d.group.settings.DiskSize
+	switch _, removed := d.data.machine.Released(); {
+	case !d.hasSmallDisk():
+		d.step(&core.DiskMeasured{Free: ampleDisk, Total: ampleDisk})
+	case d.data.log != nil && removed:
+		d.step(&core.DiskMeasured{Free: max(size-d.data.log.Size(), 0), Total: size})
+	}
+}
+
+// checkReleased is called after a Release and after a sync. It reports the free space once the
+// data log has carried out a Release, as the server does.
+func (d *driver) checkReleased() {
+	if _, removed := d.data.machine.Released(); d.data.releasing && removed {
+		d.data.releasing = false
+		d.host.After(0, tokenReleased)
+	}
+}
+
+// emitDiskUse emits the fact of what the data log takes of a small disk.
+func (d *driver) emitDiskUse() {
+	if config := &d.group.settings; d.hasSmallDisk() && d.data.log != nil && !d.env.Facts.Unchecked {
+		d.facts.DiskUsed.Emit(facts.DiskUse{
+			Used: d.data.log.Size(), Size: config.DiskSize, Segment: d.data.machine.Limits.SegmentSize,
+			AtReserve: d.node.DiskReserveReached(),
+		})
+	}
+}

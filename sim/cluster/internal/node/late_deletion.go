@@ -1,0 +1,43 @@
+package node
+
+import (
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
+	"github.com/ember-cluster/ember/transport"
+)
+
+// CLUSTER DELSLOTS that is meant for a slot's owner may reach a node that has lost the slot since.
+// If that node considers the new owner failed, the command takes the slot away from it. The
+// guarantees require an operator to stop such an owner first, because it would go on serving the
+// slot. So the driver closes that connection, and the operator looks for the owner again.
+
+// deletions has the slot of each connection on which an operator sends DELSLOTS to its owner.
+type deletions map[transport.StreamID]slots.Slot
+
+// dropsDeletion reports whether an event has such a command, and if so closes its connection.
+func (d *driver) dropsDeletion(e *sim.Event) bool {
+	if e.Kind == sim.EventStreamOpened && layout.IsOperatorAddress(e.From.Addr()) {
+		if slot, deletes := d.group.hooks.DeletedSlot(e.From.Addr()); deletes {
+			d.deletions[e.Stream] = slot
+		}
+	}
+	slot, deletes := d.deletions[e.Stream]
+	if !deletes || e.Kind != sim.EventStreamData {
+		return false
+	}
+	shard, _ := d.node.State().Owner(slot)
+	owner := d.group.driverOf(shard.Primary)
+	if owner == nil || owner == d || d.node.Health(shard.Primary) != topology.Failed {
+		return false
+	}
+	d.wake()
+	if client, ok := d.conns.close(e.Stream); ok {
+		d.forgetDrain(client)
+		d.clients.CloseStream(e.Stream)
+		d.step(&core.ClientClosed{Client: client})
+	}
+	return true
+}

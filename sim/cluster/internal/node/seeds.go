@@ -1,0 +1,66 @@
+package node
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
+)
+
+// seedPause is the interval between lookups of the seed peers, as in production.
+const seedPause = 3 * time.Second
+
+// seedAddresses returns the initial addresses of a node's seed peers, unless it resolves them by
+// name.
+func (g *Group) seedAddresses(index int) []netip.AddrPort {
+	node := &g.env.Planned[index]
+	if node.SeedNames {
+		return nil
+	}
+	var at []netip.AddrPort
+	for _, seed := range node.Seeds {
+		at = append(at, netip.AddrPortFrom(layout.NodeAddress(seed), layout.BusPort))
+	}
+	return at
+}
+
+// lookUpSeeds periodically resolves the names of the seed peers, while the node is looking for a
+// cluster.
+func (d *driver) lookUpSeeds() {
+	node := &d.env.Planned[d.index]
+	if !node.SeedNames || len(node.Seeds) == 0 {
+		return
+	}
+	d.host.After(seedPause, tokenSeeds)
+	if !d.node.Seeking() {
+		return
+	}
+	var at []netip.AddrPort
+	for _, seed := range node.Seeds {
+		if i := d.env.Numbered(seed); i >= 0 && i != d.index {
+			at = append(at, d.env.Announced(i, layout.BusPort))
+		}
+	}
+	slices.SortFunc(at, netip.AddrPort.Compare)
+	d.step(&core.Seeds{At: at})
+}
+
+// knowsAddress reports whether a node has another's current address: as that of a seed peer, or as
+// the configured or observed address of any member.
+func (g *Group) knowsAddress(index, other int) bool {
+	node, config, at := g.nodes[index].node, &g.env.Planned[index], g.env.Hosts[other].Address()
+	for _, seed := range config.Seeds {
+		if (config.SeedNames && g.env.Numbered(seed) == other) || (!config.SeedNames && layout.NodeAddress(seed) == at) {
+			return true
+		}
+	}
+	for _, peer := range node.State().Nodes() {
+		observed, _, elsewhere := node.ObservedAddr(peer.ID)
+		if at.String() == peer.Host || (elsewhere && at == observed.Addr()) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,68 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ember-cluster/ember/sim/cluster/internal/report"
+	"github.com/ember-cluster/ember/sim/view"
+)
+
+// Timeline returns the run as text, in order of time: the nodes, the faults, each operation with
+// its reply, and the verdict. It has a line for each fault and operation, so it suits short runs.
+func (r *Result) Timeline() string {
+	c := r.Cluster
+	healed := min(c.env.Chaos+c.heldFor, c.World.Now())
+	actions := slices.Concat(c.halfCommandLines(), r.History.lines())
+	return report.Timeline(c.env, healed, actions, c.nodes.Milestones) + r.Ending()
+}
+
+// Space describes the slot space for the view.
+func Space() view.Space { return report.Space() }
+
+// ViewMeta returns the run's outcome for the HTML view. The caller adds the title and other lines.
+func (r *Result) ViewMeta() (view.Meta, error) {
+	meta := view.Meta{Verdict: string(r.Verdict), Detail: r.Detail, Space: Space()}
+	if f := r.Cluster.World.Failure(); f != nil {
+		meta.Failure = &view.Failure{Time: f.Time, Event: f.Event, Host: f.Host, Text: f.Error()}
+		if f.Stack != "" {
+			meta.Detail += "\n\n" + f.Stack
+		}
+	}
+	if r.Judgement == nil {
+		return meta, nil
+	}
+	_, window, ok := r.Judgement.Window()
+	if !ok {
+		return meta, nil
+	}
+	for i := range window {
+		meta.Unexplained = append(meta.Unexplained, int(window[i].ID))
+	}
+	var page strings.Builder
+	if err := r.Judgement.WriteHTML(&page); err != nil {
+		return meta, err
+	}
+	meta.Explanation = page.String()
+	return meta, nil
+}
+
+// Dump returns a host's state as text: everything that a node knows, or a client's outstanding
+// tasks and slot map.
+func (c *Cluster) Dump(host string) (string, error) {
+	var b strings.Builder
+	for i, h := range c.env.Hosts {
+		if h.Name() == host {
+			c.nodes.Dump(&b, i)
+			return b.String(), nil
+		}
+	}
+	for _, p := range c.clients {
+		if p != nil && p.host.Name() == host {
+			p.dump(&b)
+			return b.String(), nil
+		}
+	}
+	return "", fmt.Errorf("cluster: host %q does not exist or has not started", host)
+}
