@@ -155,9 +155,12 @@ var dependencies = []row{
 		"sim/cluster/internal/expectation", "sim/cluster/internal/facts", "sim/cluster/internal/layout"}},
 	{packages: "sim/cluster/internal/respconn", ours: []string{"core/resp", "linearizability", "transport"}},
 	{packages: "sim/cluster/internal/report", ours: actor("sim/view")},
+	{packages: "sim/cluster/internal/aim", ours: actor()},
 	// The actors do not import each other.
 	{packages: "sim/cluster/internal/node", ours: actor(
 		"sim/view", "storage", "storage/disksim", "transport/seal", "internal/dumplog", "internal/logdriver", "sim/cluster/internal/report")},
+	{packages: "sim/cluster/internal/client", ours: actor(
+		"sim/view", "sim/cluster/internal/aim", "sim/cluster/internal/compose", "sim/cluster/internal/report", "sim/cluster/internal/workload")},
 	// A check imports no other, except for the two that keep accounts.
 	{packages: "sim/cluster/internal/check/**", ours: []string{
 		"core/**", "linearizability", "sim", "sim/internal/spec", "sim/cluster/internal/facts",
@@ -170,7 +173,7 @@ var dependencies = []row{
 		"sim/cluster/internal/check", "sim/cluster/internal/facts", "sim/cluster/internal/compose", "sim/cluster/internal/model",
 		"sim/cluster/internal/workload", "sim/cluster/internal/expectation", "sim/internal/spec",
 		"sim/cluster/internal/env", "sim/cluster/internal/layout", "sim/cluster/internal/report", "sim/cluster/internal/respconn",
-		"sim/cluster/internal/node",
+		"sim/cluster/internal/aim", "sim/cluster/internal/node", "sim/cluster/internal/client",
 		"sim", "sim/shrink", "sim/view", "core/**", "storage", "storage/disksim", "transport", "transport/netsim", "transport/seal",
 		"linearizability", "internal/dumplog", "internal/logdriver"}},
 	{packages: "sim/scenarios", ours: []string{

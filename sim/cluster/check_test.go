@@ -49,11 +49,10 @@ func TestUnreportedMutationsAreFound(t *testing.T) {
 }
 
 func TestAnAcknowledgedWriteWithoutAMutationIsFound(t *testing.T) {
-	r := tampered(t, func(c *Cluster) {
-		for _, op := range c.history.Operations {
-			if op.Outcome == Answered && op.Args[0] == "SET" && len(op.Args) == 3 {
-				last := op.Attempts[len(op.Attempts)-1]
-				last.log.Record(last.Ordinal).Effective = false
+	r := altered(t, func(h *facts.History) {
+		for _, op := range h.Operations {
+			if op.Answered && op.Args[0] == "SET" && len(op.Args) == 3 {
+				op.Attempts[len(op.Attempts)-1].Effective = false
 				return
 			}
 		}
@@ -63,7 +62,7 @@ func TestAnAcknowledgedWriteWithoutAMutationIsFound(t *testing.T) {
 
 func TestARedirectWithAnEffectIsFound(t *testing.T) {
 	r := tampered(t, func(c *Cluster) {
-		for _, op := range c.history.Operations {
+		for _, op := range c.clients.History.Operations {
 			if op.Outcome == Answered && op.Args[0] == "SET" {
 				op.Attempts[len(op.Attempts)-1].Harmless = true
 				return
@@ -185,8 +184,8 @@ func (c *Cluster) perform(t *testing.T, args []string) {
 	if err := c.World.Load(sim.Plan{Inputs: []sim.Input{{At: c.World.Now() + time.Second, Host: clientName(1), Args: args}}}); err != nil {
 		t.Fatal(err)
 	}
-	count := len(c.history.Operations)
-	if !c.World.RunUntil(c.World.Now()+time.Minute, func() bool { return len(c.history.Operations) > count && c.idle() }) {
+	count := len(c.clients.History.Operations)
+	if !c.World.RunUntil(c.World.Now()+time.Minute, func() bool { return len(c.clients.History.Operations) > count && c.idle() }) {
 		t.Fatalf("%q is never answered", args)
 	}
 }
@@ -194,7 +193,7 @@ func (c *Cluster) perform(t *testing.T, args []string) {
 func TestATransactionThatDidNotRunAndHadAnEffectIsFound(t *testing.T) {
 	r := tampered(t, func(c *Cluster) {
 		c.perform(t, strings.Fields("MULTI ; SET {t0}a 1 ; EXEC"))
-		op := c.history.Operations[len(c.history.Operations)-1]
+		op := c.clients.History.Operations[len(c.clients.History.Operations)-1]
 		op.Attempts[len(op.Attempts)-1].Idle = true
 	})
 	expectVerdict(t, r, sim.Violation, "did not run on")
@@ -206,13 +205,28 @@ func TestSendingBeforeTheBootIsDurableIsFound(t *testing.T) {
 }
 
 func TestACrossSlotCommandWithAnEffectIsFound(t *testing.T) {
-	r := tampered(t, func(c *Cluster) {
-		for _, op := range c.history.Operations {
-			if op.Outcome == Answered && op.Args[0] == "SET" {
-				op.crossSlot = true
+	r := altered(t, func(h *facts.History) {
+		for i, op := range h.Operations {
+			if op.Answered && op.Args[0] == "SET" {
+				h.Operations[i].CrossSlot = true
 				return
 			}
 		}
 	})
 	expectVerdict(t, r, sim.Violation, "has keys in several slots, but was executed")
+}
+
+// judgeAltered returns the result of a run that has settled, whose checks get an altered history.
+func judgeAltered(c *Cluster, alter func(*facts.History)) *Result {
+	history := c.clients.Facts()
+	alter(&history)
+	c.facts.Ended.Emit(c.endFacts(history))
+	return c.result("test")
+}
+
+// altered is judgeAltered for a small run.
+func altered(t *testing.T, alter func(*facts.History)) *Result {
+	t.Helper()
+	config, plan := smallRun(3)
+	return judgeAltered(mustRun(t, config, plan).Cluster, alter)
 }

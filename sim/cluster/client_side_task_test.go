@@ -12,7 +12,7 @@ import (
 
 // withSideTasks runs a cluster with every kind of side task, calls alter before the final checks,
 // and returns the result.
-func withSideTasks(t *testing.T, alter func(c *Cluster)) *Result {
+func withSideTasks(t *testing.T, alter func(*facts.History)) *Result {
 	t.Helper()
 	config := DefaultConfig(5, 3, 6)
 	config.Chaos = 10 * time.Second
@@ -46,28 +46,26 @@ func withSideTasks(t *testing.T, alter func(c *Cluster)) *Result {
 	c.chaos()
 	c.heal()
 	c.settle()
-	alter(c)
-	return c.result("test")
+	return judgeAltered(c, alter)
 }
 
-// findSideTask returns the first side task of type T that fits.
-func findSideTask[T sideTask](t *testing.T, c *Cluster, fits func(T) bool) T {
+// find returns the first side task that fits.
+func find[T any](t *testing.T, all []T, fits func(T) bool) T {
 	t.Helper()
-	for _, e := range c.history.sideTasks {
-		if x, ok := e.sideTask.(T); ok && fits(x) {
-			return x
-		}
+	at := slices.IndexFunc(all, fits)
+	if at < 0 {
+		t.Fatalf("no %T fits", all)
 	}
-	panic("no matching side task")
+	return all[at]
 }
 
 func TestSideTasksPassOnACorrectCluster(t *testing.T) {
-	r := withSideTasks(t, func(c *Cluster) {
-		findSideTask(t, c, func(x *tracking) bool { return x.left == 0 && slices.ContainsFunc(x.Events, invalidation) })
-		findSideTask(t, c, func(l *subscription) bool { return l.command == "SUBSCRIBE" && len(l.Received) == 16 })
-		findSideTask(t, c, func(l *subscription) bool { return l.command == "SSUBSCRIBE" && len(l.Received) == 16 })
-		findSideTask(t, c, func(p *purge) bool { return p.keys > 0 })
-		findSideTask(t, c, func(q *quit) bool { return q.answeredAt > 0 && !q.late })
+	r := withSideTasks(t, func(h *facts.History) {
+		find(t, h.Caches, func(x *facts.Cache) bool { return slices.ContainsFunc(x.Events, invalidation) })
+		find(t, h.Subscriptions, func(l *facts.Subscription) bool { return l.Channel == "news" && len(l.Received) == 16 })
+		find(t, h.Subscriptions, func(l *facts.Subscription) bool { return l.Channel == "shard-news" && len(l.Received) == 16 })
+		find(t, h.Operations, func(op facts.Operation) bool { return op.Args[0] == "DEL" && strings.HasPrefix(op.Args[1], "{crowd}") })
+		find(t, h.Quits, func(q *facts.Quit) bool { return q.AnsweredAt > 0 && !q.Late })
 	})
 	expectVerdict(t, r, sim.OK, "")
 }
@@ -75,8 +73,8 @@ func TestSideTasksPassOnACorrectCluster(t *testing.T) {
 func invalidation(event facts.CacheEvent) bool { return event.Ordinal == 0 }
 
 func TestAMissingInvalidationIsFound(t *testing.T) {
-	r := withSideTasks(t, func(c *Cluster) {
-		x := findSideTask(t, c, func(x *tracking) bool { return slices.ContainsFunc(x.Events, invalidation) })
+	r := withSideTasks(t, func(h *facts.History) {
+		x := find(t, h.Caches, func(x *facts.Cache) bool { return slices.ContainsFunc(x.Events, invalidation) })
 		x.Events = slices.DeleteFunc(x.Events, invalidation)
 	})
 	expectVerdict(t, r, sim.Violation, "sent no invalidation")
@@ -92,8 +90,8 @@ func TestMisdeliveredMessagesAreFound(t *testing.T) {
 		{"was never published on that channel", func(heard []string) []string { return append(heard, "sa") }},
 		{"which was published after it on the same node", func(heard []string) []string { slices.Reverse(heard); return heard }},
 	} {
-		r := withSideTasks(t, func(c *Cluster) {
-			l := findSideTask(t, c, func(l *subscription) bool { return l.command == "SUBSCRIBE" && len(l.Received) == 16 })
+		r := withSideTasks(t, func(h *facts.History) {
+			l := find(t, h.Subscriptions, func(l *facts.Subscription) bool { return l.Channel == "news" && len(l.Received) == 16 })
 			l.Received = example.alter(l.Received)
 		})
 		expectVerdict(t, r, sim.Violation, example.wrong)
@@ -101,13 +99,13 @@ func TestMisdeliveredMessagesAreFound(t *testing.T) {
 }
 
 func TestAWriteDuringAPauseIsFound(t *testing.T) {
-	r := withSideTasks(t, func(c *Cluster) {
-		for _, a := range c.endFacts(nil).Singles {
+	r := withSideTasks(t, func(h *facts.History) {
+		for _, a := range h.Singles {
 			if at := a.Executed(); at > 0 && a.Args[0] == "CLIENT" {
-				for _, op := range c.history.Operations {
-					if last := op.Attempts[len(op.Attempts)-1]; op.Args[0] == "SET" && last.To() == a.Log.To &&
-						last.command().Executed < at {
-						last.log.Record(last.Ordinal).Executed = at + time.Millisecond
+				for _, op := range h.Operations {
+					if last := &op.Attempts[len(op.Attempts)-1]; op.Args[0] == "SET" && last.Connection.To == a.Log.To &&
+						last.Executed < at {
+						last.Executed = at + time.Millisecond
 						return
 					}
 				}
@@ -119,8 +117,8 @@ func TestAWriteDuringAPauseIsFound(t *testing.T) {
 }
 
 func TestAConnectionThatOutlivesQuitIsFound(t *testing.T) {
-	r := withSideTasks(t, func(c *Cluster) {
-		findSideTask(t, c, func(q *quit) bool { return q.answeredAt > 0 }).late = true
+	r := withSideTasks(t, func(h *facts.History) {
+		find(t, h.Quits, func(q *facts.Quit) bool { return q.AnsweredAt > 0 }).Late = true
 	})
 	expectVerdict(t, r, sim.Violation, "had to close the connection")
 }
@@ -135,11 +133,5 @@ func TestInvalidSideTasksAreRefused(t *testing.T) {
 		if _, err := New(DefaultConfig(1, 3, 1), plan); err == nil {
 			t.Errorf("%q is accepted", words)
 		}
-	}
-}
-
-func TestSizedValues(t *testing.T) {
-	if got := sized(strings.Fields("7 SET k abc")); len(got) != 3 || got[2] != "abcabca" {
-		t.Errorf("got %q", got)
 	}
 }

@@ -1,18 +1,20 @@
 package cluster
 
 import (
-	"net/netip"
 	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/aim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check"
+	"github.com/ember-cluster/ember/sim/cluster/internal/client"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/cluster/internal/node"
+	"github.com/ember-cluster/ember/sim/cluster/internal/respconn"
 )
 
 // Ports of every simulated node.
@@ -23,14 +25,13 @@ const (
 
 // Cluster is one simulated cluster with its clients.
 type Cluster struct {
-	Config       Config
-	World        *sim.World
-	env          *env.Env
-	initialSlots *slotCache // the slot map of initial, built on first use
-	nodes        *node.Group
+	Config Config
+	World  *sim.World
+	env    *env.Env
+	nodes  *node.Group
 	// aims are the operators' inputs that wait for a mark.
-	aims      []aim
-	clients   []*client
+	aims      *aim.List
+	clients   *client.Group
 	operators []*operator
 	// lifetime is nil unless the plan has its steps.
 	lifetime *lifetime
@@ -38,7 +39,8 @@ type Cluster struct {
 	// heldFor.
 	prober   *caller
 	heldFor  time.Duration
-	history  *History
+	commands []sentCommand
+	replies  respconn.Memory
 	features features
 
 	// Customize, if not nil, changes the options of each node when it boots. The checks know only
@@ -49,11 +51,6 @@ type Cluster struct {
 	facts *facts.Run
 	// liveness says whether the healed nodes have met their goals.
 	liveness *check.Liveness
-
-	// unblocks are the CLIENT UNBLOCK commands sent so far.
-	unblocks []*unblock
-	// calledFunction is set once a client has called a function on a slot that was not migrating.
-	calledFunction bool
 }
 
 // BusBytes returns how many bytes each node has sent and received on the bus, by node index.
@@ -96,7 +93,7 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 		return nil, err
 	}
 	plan.Faults = env.BetweenSteps(plan.Faults)
-	c := &Cluster{Config: config, history: newHistory(len(plan.Inputs))}
+	c := &Cluster{Config: config}
 	c.World = sim.New(sim.Config{
 		Seed: config.Seed, Network: config.Network, Window: -1,
 		Trace: config.Trace, Observe: config.Observe, Journal: config.Journal, Until: config.Until,
@@ -104,14 +101,10 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 	c.env = env.New(c.World, config.layout(), config.setup(plan), newOracle(&config, plan), plan)
 	c.env.Tolerates = c.Config.Tolerates
 	c.facts = c.env.Facts
-	c.clients = make([]*client, len(config.Clients))
+	c.aims = aim.NewList(c.env)
 	c.operators = make([]*operator, config.Operators)
 	c.nodes = c.newNodes()
-	for i, client := range config.Clients {
-		c.World.AddHost(clientName(client.Number), c.bootClient(i), sim.HostOptions{
-			Address: netip.AddrFrom4([4]byte{10, 0, 1 + 8*byte(client.Number/256), byte(client.Number)}),
-		})
-	}
+	c.clients = c.newClients()
 	for i, name := range config.OperatorNames() {
 		c.World.AddHost(name, c.bootOperator(i), sim.HostOptions{Address: layout.OperatorAddress(i + 1)})
 	}
@@ -181,6 +174,6 @@ func isFailover(change topology.Command, before *topology.State) bool {
 
 // afterStep lets the inputs and the operators that wait for a node react to its step.
 func (c *Cluster) afterStep(n *facts.Node) {
-	c.fireAims(n)
+	c.aims.Fire(n)
 	c.stopReplacedPrimary(n)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/client"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/cluster/internal/node"
@@ -337,7 +338,7 @@ func DefaultConfig(seed uint64, nodes, clients int) Config {
 		config.Nodes = append(config.Nodes, defaultNode())
 	}
 	for i := range clients {
-		config.Clients = append(config.Clients, ClientConfig{Depth: 1, Cache: cacheStarts[i%len(cacheStarts)]})
+		config.Clients = append(config.Clients, ClientConfig{Depth: 1, Cache: client.CacheStarts[i%len(client.CacheStarts)]})
 	}
 	return config
 }
@@ -465,7 +466,7 @@ func validatePlan(plan sim.Plan) error {
 		if !strings.HasPrefix(in.Host, "client-") || len(in.Args) == 0 {
 			return fmt.Errorf("cluster: %q is not a command for a client or an operator", in)
 		}
-		if err := validateInstruction(in.Args); err != nil {
+		if err := client.ValidateInput(in.Args); err != nil {
 			return fmt.Errorf("cluster: %q: %w", in, err)
 		}
 	}

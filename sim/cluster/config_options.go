@@ -10,6 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/sim/cluster/internal/client"
 	"github.com/ember-cluster/ember/sim/cluster/internal/node"
 )
 
@@ -85,7 +86,7 @@ func (c *Cluster) configure(index int, options *core.Options) {
 	if c.Config.VoterReplacement > 0 {
 		options.VoterReplacement = c.Config.VoterReplacement
 	}
-	options.ScriptSlice = scriptSlice
+	options.ScriptSlice = client.ScriptSlice
 	options.ScriptPause = cmp.Or(c.Config.ScriptPause, options.ScriptPause)
 	if c.Config.ExpiryInterval > 0 {
 		options.ExpiryInterval = c.Config.ExpiryInterval

@@ -47,7 +47,7 @@ func TestAimedInputOfAClientWaitsForItsMark(t *testing.T) {
 		1s input operator-1 after migration-frozen 0s node-marked PING
 		1s input client-1 after migration-frozen 0s SET s0 1
 		2s input operator-1 owner-0 CLUSTER MIGRATESLOTS SLOTSRANGE 0 0 NODE #other-0`)
-	if op := result.Cluster.history.Operations[0]; op.Args[0] != "SET" || op.Call < 2*time.Second {
+	if op := result.Cluster.clients.History.Operations[0]; op.Args[0] != "SET" || op.Call < 2*time.Second {
 		t.Errorf("the first operation is %q, at %v", op.Args, op.Call)
 	}
 }

@@ -5,12 +5,13 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/aim"
 )
 
 // mayWipe reports whether the plan wipes a disk, or has an operator do so.
 func (c *Cluster) mayWipe() bool {
 	return c.facts.HasFault(sim.FaultWipe) || slices.ContainsFunc(c.facts.Plan.Inputs, func(in sim.Input) bool {
-		at := slices.Index(in.Args, faultCommand)
+		at := slices.Index(in.Args, aim.Fault)
 		return at >= 0 && slices.Contains(in.Args[at:], sim.FaultWipe.String())
 	})
 }

@@ -151,12 +151,8 @@ func (r *Result) Features() []string {
 			return s.Calls(spec) > 0
 		})
 	}
-	for _, op := range r.History.Operations {
-		if op.composed != nil && op.Outcome == Answered {
-			for _, name := range op.composed.Features(op.composed.Results) {
-				produced[name] = true
-			}
-		}
+	for _, name := range r.Cluster.clients.Features() {
+		produced[name] = true
 	}
 	f.addMutations(produced)
 	f.addSettings(produced)

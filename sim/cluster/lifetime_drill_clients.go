@@ -43,7 +43,7 @@ func (d *drill) finishUnderLoad(to *facts.Node, done func() bool, words ...strin
 		d.env.Load(sim.Plan{Inputs: []sim.Input{{At: d.World.Now(), Host: clientName(d.Config.Clients[0].Number), Args: args}}})
 		d.wait(interval)
 	}
-	if len(d.clients) == 0 {
+	if len(d.Config.Clients) == 0 {
 		write = func(int) { d.wait(interval) }
 	}
 	for nth := range warmUp {

@@ -13,6 +13,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/aim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
@@ -82,15 +83,12 @@ func (c *Cluster) bootOperator(index int) sim.Program {
 
 // validateOperatorInput returns an error if an operator's input is malformed.
 func validateOperatorInput(args []string) error {
-	if args[0] == afterWord {
-		a, err := parseAim(args)
-		if err != nil {
-			return err
-		}
-		args = a.argsFor(1)
+	args, err := aim.Unwrap(args)
+	if err != nil {
+		return err
 	}
-	if len(args) > 1 && args[1] == faultCommand {
-		_, err := parseFaultInput(args)
+	if len(args) > 1 && args[1] == aim.Fault {
+		_, err := aim.ParseFault(args)
 		return err
 	}
 	if !env.IsNodeName(args[0]) || len(args) < 2 {
@@ -112,10 +110,10 @@ func (o *operator) Handle(e sim.Event) {
 	case sim.EventInput:
 		switch {
 		case o.cluster.env.Reading: // the final reads need a cluster that no longer changes
-		case e.Args[0] == afterWord:
-			o.cluster.addAim(o.host.Name(), e.Args)
-		case e.Args[1] == faultCommand:
-			o.cluster.inject(e.Args, 0)
+		case e.Args[0] == aim.After:
+			o.cluster.aims.Add(o.host.Name(), e.Args)
+		case e.Args[1] == aim.Fault:
+			o.cluster.aims.Inject(e.Args, 0)
 		case e.Args[1] == recoverCommand:
 			if i := o.cluster.env.IndexOf(e.Args[0]); i >= 0 {
 				o.cluster.nodes.Recover(i, len(e.Args) > 2 && e.Args[2] == "VOTERS")
@@ -214,10 +212,10 @@ func (o *operator) work() {
 	}
 	o.bus.SendStream(o.stream, request)
 	if !o.checking {
-		o.cluster.history.commands = append(o.cluster.history.commands, sentCommand{
+		o.cluster.commands = append(o.cluster.commands, sentCommand{
 			at: o.cluster.World.Now(), from: o.host.Name(), to: o.cluster.env.Hosts[next.node].Name(), args: args, reply: noReply,
 		})
-		o.given = len(o.cluster.history.commands) - 1
+		o.given = len(o.cluster.commands) - 1
 	}
 }
 
@@ -323,8 +321,8 @@ func (o *operator) answered(reply *resp.Value) {
 	o.asked = false
 	o.deadline = sim.Never
 	if !o.checking {
-		o.cluster.history.commands[o.given].reply = fmt.Sprintf("%v, at %v",
-			o.cluster.history.replies.Model(reply), o.cluster.World.Now())
+		o.cluster.commands[o.given].reply = fmt.Sprintf("%v, at %v",
+			o.cluster.replies.Model(reply), o.cluster.World.Now())
 	}
 	o.handleReply(reply)
 }
@@ -507,7 +505,7 @@ func (c *Cluster) deletedSlot(from netip.Addr) (slots.Slot, bool) {
 // awaitsShutdown reports whether an operator has sent SHUTDOWN to a node after a time, and has got
 // no reply.
 func (c *Cluster) awaitsShutdown(index int, since time.Duration) bool {
-	for _, sent := range slices.Backward(c.history.commands) {
+	for _, sent := range slices.Backward(c.commands) {
 		if sent.at <= since {
 			break
 		}

@@ -68,3 +68,12 @@ func (o *operator) handleKeysReply(next *operatorCommand, reply *resp.Value) {
 		}
 	}
 }
+
+// parseCount parses a number from 1 to most.
+func parseCount(word string, most int) (int, error) {
+	count, err := strconv.Atoi(word)
+	if err != nil || count < 1 || count > most {
+		return 0, fmt.Errorf("%q is not a number from 1 to %d", word, most)
+	}
+	return count, nil
+}

@@ -59,7 +59,7 @@ func TestOperatorsMatchRepliesToCommands(t *testing.T) {
 	}
 	c.World.Run(10 * time.Second)
 	var replies []string
-	for _, given := range c.history.commands {
+	for _, given := range c.commands {
 		reply, _, _ := strings.Cut(given.reply, ", at ")
 		replies = append(replies, reply)
 	}

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/ember-cluster/ember/sim/cluster/internal/report"
@@ -14,7 +13,10 @@ import (
 func (r *Result) Timeline() string {
 	c := r.Cluster
 	healed := min(c.env.Chaos+c.heldFor, c.World.Now())
-	actions := slices.Concat(c.halfCommandLines(), r.History.lines())
+	actions := c.clients.Lines()
+	for _, sent := range c.commands {
+		actions = append(actions, report.Line{At: sent.at, Text: sent.describe()})
+	}
 	return report.Timeline(c.env, healed, actions, c.nodes.Milestones) + r.Ending()
 }
 
@@ -58,11 +60,8 @@ func (c *Cluster) Dump(host string) (string, error) {
 			return b.String(), nil
 		}
 	}
-	for _, p := range c.clients {
-		if p != nil && p.host.Name() == host {
-			p.dump(&b)
-			return b.String(), nil
-		}
+	if c.clients.Dump(&b, host) {
+		return b.String(), nil
 	}
 	return "", fmt.Errorf("cluster: host %q does not exist or has not started", host)
 }

@@ -11,7 +11,7 @@ func TestAViolationIsShownWithItsOperations(t *testing.T) {
 	r := tampered(t, func(c *Cluster) {
 		c.perform(t, []string{"SET", "s1", "new"})
 		c.perform(t, []string{"GET", "s1"})
-		c.history.Operations[len(c.history.Operations)-1].Reply.Text = "never written"
+		c.clients.History.Operations[len(c.clients.History.Operations)-1].Reply.Text = "never written"
 	})
 	meta, err := r.ViewMeta()
 	if err != nil {

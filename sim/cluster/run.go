@@ -9,9 +9,8 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
+	"github.com/ember-cluster/ember/sim/cluster/internal/client"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
-	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
@@ -105,21 +104,21 @@ func (c *Cluster) settle() {
 		return
 	}
 	c.env.Reading = true
-	c.env.Load(c.finalReads())
-	final := len(c.history.Operations)
+	c.env.Load(c.clients.FinalReads())
+	final := len(c.clients.History.Operations)
 	if e := c.env.Goals.Goal(); !c.facts.PartlyHealed && e.State != nil {
 		// a migration may last longer, or be open at only one end
 		c.facts.Stable = len(e.State.OpenSlots()) == 0 && len(e.State.Migrations()) == 0 && !c.Config.repairs()
 	}
-	c.World.Run(c.World.Now() + finalReadTime)
+	c.World.Run(c.World.Now() + client.FinalReadTime)
 	if !c.await(limit, c.idle) ||
 		(c.facts.Replicated && !c.await(limit, func() bool { return c.liveness.DivergedReplica() == "" })) {
 		return
 	}
-	for _, op := range c.history.Operations[final:] {
+	for _, op := range c.clients.History.Operations[final:] {
 		if op.Outcome == Answered {
 			c.facts.Oracle.Record(spec.FinalReads, "")
-		} else if !c.mayRefuseRead(op.slot) {
+		} else if !c.mayRefuseRead(client.SlotOf(op)) {
 			detail := fmt.Sprintf("%q was not served in %d attempts after the cluster converged",
 				op.Args, len(op.Attempts))
 			if last := len(op.Attempts) - 1; last >= 0 && op.Attempts[last].Refusal != "" {
@@ -155,10 +154,8 @@ func (c *Cluster) await(limit time.Duration, condition func() bool) bool {
 
 // idle reports whether all clients and operators have finished.
 func (c *Cluster) idle() bool {
-	for _, p := range c.clients {
-		if p == nil || !p.idle() {
-			return false
-		}
+	if !c.clients.Idle() {
+		return false
 	}
 	for _, o := range c.operators {
 		if o == nil || !o.idle() {
@@ -185,14 +182,8 @@ func (c *Cluster) converged() bool {
 
 // describeStall returns the check and the detail to report for a stall.
 func (c *Cluster) describeStall() (check, detail string) {
-	var all []string
+	all := c.clients.Unfinished()
 	check = "unanswered operations"
-	for _, p := range c.clients {
-		if p != nil && !p.idle() {
-			all = append(all, fmt.Sprintf("%s has %d unfinished operations",
-				p.host.Name(), p.inFlight+p.background+p.queue.len()))
-		}
-	}
 	for _, o := range c.operators {
 		if o != nil && !o.idle() {
 			all = append(all, fmt.Sprintf("%s has %d unfinished commands, starting with %q",
@@ -212,39 +203,9 @@ func (c *Cluster) describeStall() (check, detail string) {
 	return check, strings.Join(all, "; ")
 }
 
-// finalReadTime is the virtual time over which the final reads are spread.
-const finalReadTime = 100 * time.Millisecond
-
-// finalReads returns a read of every key that the run has used and that must be served, spread over
-// the clients.
-func (c *Cluster) finalReads() sim.Plan {
-	var plan sim.Plan
-	e := c.env.Goals.Goal()
-	if len(c.clients) == 0 || !e.Serving {
-		return plan
-	}
-	for i, key := range c.history.keys() {
-		if slot := c.history.slot(key); !e.Served.Contains(slot) || c.env.Goals.StuckOpen(slot) {
-			continue
-		}
-		reads := [][]string{workload.ReadAll(key)}
-		if compose.Owns(key) {
-			reads = compose.FinalReads(key, c.Config.Databases >= compose.Databases)
-		}
-		for _, read := range reads {
-			plan.Inputs = append(plan.Inputs, sim.Input{
-				At:   c.World.Now() + time.Duration(i)*time.Microsecond%finalReadTime,
-				Host: clientName(c.Config.Clients[i%len(c.clients)].Number),
-				Args: read,
-			})
-		}
-	}
-	return plan
-}
-
 // finalChecks checks the nodes and the history of a run that has converged.
-func (c *Cluster) finalChecks(r *Result, operations []facts.Operation) {
-	end := c.endFacts(operations)
+func (c *Cluster) finalChecks(r *Result, history facts.History) {
+	end := c.endFacts(history)
 	c.facts.Ended.Emit(end)
 	r.Judgement = end.Judgement
 	for _, reason := range end.Lost {
@@ -258,19 +219,19 @@ func (c *Cluster) End() { c.nodes.End() }
 
 // result runs the final checks and summarizes the run.
 func (c *Cluster) result(scenario string) *Result {
-	r := &Result{History: c.history, Cluster: c}
+	r := &Result{History: c.clients.History, Cluster: c}
 	defer c.End()
-	operations := c.history.facts(c.facts.Drift)
+	history := c.clients.Facts()
 	if !c.World.Ended() && !c.Config.Unchecked {
-		c.finalChecks(r, operations)
+		c.finalChecks(r, history)
 	}
 	r.Report = c.World.Report(scenario)
-	r.Operations.OK, r.Operations.Failed, r.Operations.Unknown = c.history.count()
-	c.audit(r, operations)
+	r.Operations = countOutcomes(r.History.Operations)
+	c.audit(r, history.Operations)
 	r.Marks = c.facts.Marks.ByName()
 	m := c.nodes.Milestones
 	r.Changes = Changes{Failovers: m.Failovers, Migrations: m.Migrations, SlotsMoved: m.SlotsMoved}
-	r.Redirects = Redirects{Moved: c.history.moved, Ask: c.history.asked}
+	r.Redirects.Moved, r.Redirects.Ask = c.clients.Redirects()
 	return r
 }
 
@@ -289,4 +250,18 @@ func (c *Cluster) ownerHasOrphan(slot slots.Slot) bool {
 	}
 	label := n.Space().Labels().At(slot)
 	return label.Recoveries+1 < state.Generation && label.Epoch.Before(home.Epoch) && n.Space().Count(slot) > 0
+}
+
+func countOutcomes(operations []*Operation) (count Operations) {
+	for _, op := range operations {
+		switch op.Outcome {
+		case Answered:
+			count.OK++
+		case Refused:
+			count.Failed++
+		case Unknown, Pending:
+			count.Unknown++
+		}
+	}
+	return count
 }

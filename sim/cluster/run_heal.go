@@ -7,13 +7,11 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/expectation"
-	"github.com/ember-cluster/ember/transport"
 )
 
-// This file ends the faults, and tells the clients what is worth trying afterwards.
+// This file ends the faults, and waits until the nodes are at rest.
 
 // heal ends the chaos phase for all clients and operators, and for all nodes but the unhealed ones.
 func (c *Cluster) heal() {
@@ -37,53 +35,6 @@ func (c *Cluster) heal() {
 	}
 	c.World.HealAmong(core...)
 	c.facts.PartlyHealed = true
-}
-
-// worthTrying reports whether an operation that starts now can be answered. Clients skip the
-// others, because each would cost many timeouts.
-func (c *Cluster) worthTrying(t *task) bool {
-	if c.env.DropsBacklog() || (t.keyed && c.env.Goals.StuckOpen(t.slot)) {
-		return false
-	}
-	if !c.facts.PartlyHealed && !c.hasOrphanedSlots() {
-		return true
-	}
-	e := c.env.Goals.Goal()
-	return e.Serving && (!t.keyed || e.Served.Contains(t.slot))
-}
-
-// unhealedAddress reports whether an address belongs to a node that stayed unhealed, that cannot
-// serve without one, or that is outside the cluster. Clients go there only when redirected.
-func (c *Cluster) unhealedAddress(address transport.Address) bool {
-	return c.facts.PartlyHealed && c.cannotServeAt(address)
-}
-
-// cannotServeAt reports whether the node at an address is outside the healed cluster or stuck.
-func (c *Cluster) cannotServeAt(address transport.Address) bool {
-	i := c.env.NodeAt(address)
-	return i >= 0 && (!c.env.Goals.Goal().Together[i] || c.env.Goals.Goal().Stuck[i])
-}
-
-// hasOrphanedSlots reports whether some slots will never be served after the heal. Either their
-// owner is gone, or operators left them unassigned, for example by a DELSLOTS that seemed to fail
-// and committed later.
-func (c *Cluster) hasOrphanedSlots() bool {
-	if c.World.Now() < c.env.Chaos {
-		return false
-	}
-	e := c.env.Goals.Goal()
-	if c.facts.Reconfigures && c.operatorsDone() && e.State != nil && e.State.AssignedSlots() < slots.Count {
-		return true
-	}
-	if c.Config.AppendFsync == "" {
-		return false
-	}
-	for i := range c.facts.Nodes {
-		if c.Config.Nodes[i].Share > 0 && c.env.Goals.Gone(i) {
-			return true
-		}
-	}
-	return false
 }
 
 // operatorsDone reports whether the world is healed and all operators have finished.

@@ -8,6 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/gossip"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/client"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/transport/netsim"
@@ -140,7 +141,7 @@ func (n *NodeConfig) group() group {
 
 func (c *ClientConfig) group() group {
 	return group{clientName(c.Number), []field{
-		integer("depth", &c.Depth), choice("cache", &c.Cache, cacheStarts), enumerated("style", &c.Style, styleNames),
+		integer("depth", &c.Depth), choice("cache", &c.Cache, client.CacheStarts), enumerated("style", &c.Style, client.StyleNames),
 		duration("timeout", &c.Timeout), flag("primary-port", &c.PrimaryPort),
 	}}
 }

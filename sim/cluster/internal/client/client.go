@@ -1,0 +1,565 @@
+package client
+
+import (
+	"bytes"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/redirect"
+	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/linearizability"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/aim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/env"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
+	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
+	"github.com/ember-cluster/ember/transport"
+)
+
+// Client limits. They follow the defaults of go-redis where those are finite.
+const (
+	maxRedirects = facts.MaxRedirects // in a row, before the client backs off
+	maxRetries   = 8                  // of a command that was certainly not executed
+	// of a command whose keys a migration has split, which may last until they are deleted
+	maxSplitRetries = 2
+	ReplyTimeout    = 3 * time.Second // from sending a command to its reply
+	retryBackoff    = 50 * time.Millisecond
+)
+
+// client is a cluster-aware client on its own host. It speaks RESP on simulated streams, follows
+// MOVED and ASK according to its Style, and retries commands that certainly had no effect. It never
+// retries a write whose outcome is unknown.
+type client struct {
+	group   *Group
+	env     *env.Env
+	history *History
+	number  int
+	host    *sim.Host
+	random  *random.Moments
+	bus     transport.Bus
+	// gate is bus in standalone mode, and otherwise nil.
+	gate    *gatedBus
+	style   Style
+	timeout time.Duration // for a reply
+	cache   slotCache
+	// home is where a client without a slot map sends commands. It is invalid until chosen.
+	home transport.Address
+	// primaryPort is set if the client sends its operations to the primary port.
+	primaryPort bool
+	// depth limits the operations in flight. Operations on one connection are pipelined.
+	depth       int
+	inFlight    int
+	background  int // tasks in flight that do not count toward depth
+	queue       taskQueue
+	retries     []retry
+	unsent      []unsent
+	connections []*connection
+	opened      int  // connections opened so far, for their names
+	refreshing  bool // a CLUSTER SLOTS is in flight
+	// paused is the node that got the latest CLIENT PAUSE or UNPAUSE. The next one usually goes
+	// there too.
+	paused transport.Address
+	// reply is the reply being handled.
+	reply resp.Value
+	// awaited counts the outstanding replies on all connections.
+	awaited int
+	// deadline is when the first of them times out. It must be recomputed if stale is set.
+	deadline time.Duration
+	stale    bool
+	// due is scratch space for expire.
+	due []*task
+	// finished is a free list of tasks.
+	finished []*task
+	// encoded is scratch space for encode.
+	encoded []byte
+	// half and zeros are scratch space for halfOf.
+	half, zeros []byte
+}
+
+// Handle implements sim.Process.
+func (c *client) Handle(e sim.Event) {
+	switch e.Kind {
+	case sim.EventInput:
+		c.handleInput(e.Args)
+	case sim.EventStreamData:
+		c.data(e.Stream, e.Data)
+	case sim.EventStreamClosed:
+		if conn := c.byStream(e.Stream); conn != nil && !c.followPrimary(conn, e.Reason) {
+			c.drop(conn)
+		}
+	case sim.EventDeadline:
+		c.expire()
+	}
+	c.work()
+}
+
+// handleInput handles one input of the plan.
+func (c *client) handleInput(args []string) {
+	if args[0] == aim.After {
+		c.group.aims.Add(c.host.Name(), args)
+		return
+	}
+	if args[0] == workload.InputHalfCommand {
+		size, _ := strconv.Atoi(args[1]) // ValidateInput has checked it
+		c.sendHalf(size)
+		return
+	}
+	c.queue.push(c.newTask(args))
+}
+
+// NextDeadline implements sim.Process. It returns the next reply timeout, retry or delayed send.
+func (c *client) NextDeadline() time.Duration {
+	deadline := sim.Never
+	if c.awaited > 0 {
+		deadline = c.replyDeadline()
+	}
+	for i := range c.retries {
+		deadline = min(deadline, c.retries[i].at)
+	}
+	for i := range c.unsent {
+		deadline = min(deadline, c.unsent[i].at)
+	}
+	return deadline
+}
+
+// replyDeadline returns when the first outstanding reply times out.
+func (c *client) replyDeadline() time.Duration {
+	if c.stale {
+		c.deadline = sim.Never
+		c.stale = false
+		for _, conn := range c.connections {
+			if len(conn.waiting) > 0 {
+				c.deadline = min(c.deadline, conn.waiting[0].deadline)
+			}
+		}
+	}
+	return c.deadline
+}
+
+// idle reports whether the client has nothing left to do.
+func (c *client) idle() bool { return c.inFlight == 0 && c.background == 0 && c.queue.len() == 0 }
+
+// work starts queued tasks until depth is reached.
+func (c *client) work() {
+	for c.inFlight < c.depth && c.queue.len() > 0 {
+		t := c.queue.pop()
+		if !c.group.worthTrying(t) {
+			continue
+		}
+		if t.inBackground() {
+			c.background++
+		} else {
+			c.inFlight++
+		}
+		c.history.start(t, c.env.Now())
+		c.send(t)
+	}
+}
+
+// send sends a task's next command to the right node.
+func (c *client) send(t *task) {
+	switch {
+	case t.op != nil && t.op.composed != nil:
+		c.sendComposed(t)
+		return
+	case t.transaction != nil:
+		c.sendTransaction(t)
+		return
+	case t.scan != nil:
+		c.sendScan(t)
+		return
+	case t.side != nil:
+		t.side.next(c, t)
+		return
+	case t.op == nil && c.gate != nil:
+		c.askSentinel(t, t.target)
+		return
+	}
+	c.askTarget(t)
+	conn := c.connectionFor(t, c.target(t))
+	if t.asking {
+		conn.write(c, askingCommand, nil)
+	}
+	t.target = transport.Address{}
+	t.asking = false
+	if t.op == nil {
+		conn.write(c, slotsCommand, t)
+		return
+	}
+	c.sendOperation(conn, t)
+}
+
+func (c *client) sendOperation(conn *connection, t *task) {
+	args, script := c.asScript(t.op)
+	t.function = script && strings.HasPrefix(args[0], "FCALL")
+	conn.write(c, c.encode(args...), t)
+	t.op.attempted(Attempt{
+		At: c.env.Now(), log: conn.log, Ordinal: conn.sent, Script: script,
+	})
+}
+
+// startOn starts an operation at once on a side task's exclusive connection. After a redirect it
+// continues like any other operation.
+func (c *client) startOn(conn *connection, args []string) *Operation {
+	t := c.newTask(args)
+	t.blocking = false // it needs no further connection to block on
+	c.inFlight++
+	c.history.start(t, c.env.Now())
+	c.sendOperation(conn, t)
+	return t.op
+}
+
+// target returns the node that gets a task next: the one named by a redirect, else the cached owner
+// of the slot, else any member.
+func (c *client) target(t *task) transport.Address {
+	if t.target.IsValid() {
+		return t.target
+	}
+	if c.primaryPort && t.op != nil && !c.env.Reading {
+		return balancer
+	}
+	if !c.keepsMap() {
+		return c.homeNode()
+	}
+	if t.keyed {
+		if importer, early := c.migrationTarget(t.slot); early {
+			return importer
+		}
+		// In standalone mode no other node would redirect the client to the owner.
+		if owner, ok := c.cache.owner(t.slot); ok && (c.gate != nil || !c.group.unhealedAddress(owner)) {
+			return owner
+		}
+	}
+	return c.randomMember()
+}
+
+// randomMember returns the address of a random member. The final reads must succeed, so they avoid
+// the nodes that have left the cluster, and use those that have joined if no others remain.
+func (c *client) randomMember() transport.Address {
+	members := c.env.InitialMembers
+	if c.env.Facts.PartlyHealed || c.env.Reading {
+		for _, all := range [][]transport.Address{members, c.env.Addresses} {
+			if usable := slices.DeleteFunc(slices.Clone(all), c.group.cannotServeAt); len(usable) > 0 {
+				members = usable
+				break
+			}
+		}
+	}
+	return members[c.random.At(c.env.Now()).IntN(len(members))]
+}
+
+// migrationTarget returns the target of the slot's atomic migration, and true, if the client
+// decides to go there before the migration has committed (Settings.Heirs).
+func (c *client) migrationTarget(slot slots.Slot) (address transport.Address, early bool) {
+	if c.group.settings.Heirs == 0 {
+		return address, false
+	}
+	state := c.env.Reference()
+	if state == nil {
+		return address, false
+	}
+	for _, migration := range state.Migrations() {
+		if migration.Slots.Contains(slot) && !migration.Committed &&
+			c.random.At(c.env.Now()).Chance(c.group.settings.Heirs) {
+			if target := c.env.PrimaryOf(migration.Target); target != nil {
+				return c.env.Addresses[target.Index], true
+			}
+		}
+	}
+	return address, false
+}
+
+// answered handles the reply to a task.
+func (c *client) answered(conn *connection, t *task, reply *resp.Value) {
+	switch {
+	case t.scan != nil:
+		c.scanned(t, reply)
+		return
+	case t.side != nil:
+		t.side.answered(c, t, reply)
+		return
+	}
+	if t.op == nil {
+		c.refreshing = false
+		if conn.sentinel {
+			c.sentinelAnswered(conn, reply)
+			return
+		}
+		if !c.cache.load(reply, conn.address) && reply.Kind != resp.KindError {
+			c.cannotUse(conn.address, reply, "CLUSTER", "SLOTS")
+			return
+		}
+		// A node that has moved may have answered for another address.
+		n := conn.log.By
+		if n != nil && reply.Kind != resp.KindError && c.env.Announced(n.Index, layout.ClientPort) == conn.address {
+			n.SlotMapLoaded.Emit(c.cache.slotMap())
+		}
+		return
+	}
+	if t.transaction != nil {
+		c.transactionReply(conn, t, reply)
+		return
+	}
+	if t.op.composed != nil {
+		c.composedAnswered(conn, t, c.history.replies.Model(reply))
+		return
+	}
+	if reply.Kind == resp.KindError && isKilled(string(reply.Str)) {
+		c.replyLost(t)
+		return
+	}
+	if t.function && c.functionAnswered(conn, t, reply) {
+		return
+	}
+	if t.blocking {
+		conn.inUse = false
+		t.op.unblocked = c.group.mayHaveUnblocked(conn, t.lastAttempt().At)
+	}
+	if reply.Kind == resp.KindError && bytes.HasPrefix(reply.Str, []byte("UNBLOCKED ")) {
+		t.markRefused(reply.Str)
+		c.finish(t, Refused)
+		return
+	}
+	if reply.Kind == resp.KindError && isRefusal(reply.Str) {
+		t.markRefused(reply.Str)
+		c.handleRefusal(conn, t, reply.Str)
+		return
+	}
+	if t.op.crossSlot {
+		if reply.Kind == resp.KindError && bytes.HasPrefix(reply.Str, []byte("CROSSSLOT ")) {
+			t.markRefused(reply.Str)
+			c.finishWith(t, c.history.replies.Model(reply))
+			return
+		}
+		c.cannotUse(conn.address, reply, t.op.Args...)
+		return
+	}
+	c.finishWith(t, c.history.replies.Model(reply))
+}
+
+// isRefusal reports whether an error means that the command was not executed, and must be sent
+// elsewhere or later.
+func isRefusal(text []byte) bool {
+	if _, ok := redirect.Parse(text); ok {
+		return true
+	}
+	if bytes.HasPrefix(text, []byte("ERR Script attempted to ")) {
+		return true // the command that the script called was refused
+	}
+	code, _, _ := bytes.Cut(text, []byte(" "))
+	refusals := []string{"CLUSTERDOWN", "TRYAGAIN", "LOADING", "OOM", "MISCONF", "NOREPLICAS", "BUSY", "MASTERDOWN"}
+	return slices.Contains(refusals, string(code))
+}
+
+// handleRefusal follows a redirect, schedules a retry, or gives the task up.
+func (c *client) handleRefusal(conn *connection, t *task, refusal []byte) {
+	if c.isUndone(t.op, refusal) {
+		t.lastAttempt().undone = true
+	}
+	to, redirected := redirect.Parse(refusal)
+	switch {
+	case redirected:
+		c.follow(conn, t, to)
+	case bytes.HasPrefix(refusal, []byte("TRYAGAIN ")):
+		if c.group.operatorsDone() { // no operator will finish the migration
+			c.finish(t, Refused)
+		} else {
+			c.retryUpTo(t, maxSplitRetries)
+		}
+	case bytes.HasPrefix(refusal, []byte("OOM ")): // memory may stay full
+		c.finish(t, Refused)
+	case c.gate != nil:
+		c.findPrimary(conn.address)
+		c.retry(t)
+	case bytes.HasPrefix(refusal, []byte("CLUSTERDOWN Hash slot not served")):
+		// The node may have left the cluster, or have the address of one that left, so ask another
+		// node. For any other CLUSTERDOWN the cached owner is still right.
+		c.cache.owners[t.slot] = 0
+		c.leaveHome(conn.address)
+		c.retry(t)
+	default:
+		c.retry(t)
+	}
+}
+
+func (t *task) lastAttempt() *Attempt { return &t.op.Attempts[len(t.op.Attempts)-1] }
+
+// markRefused records that the node refused the latest attempt without executing it.
+func (t *task) markRefused(refusal []byte) {
+	attempt := t.lastAttempt()
+	attempt.Harmless = true
+	attempt.Refusal = string(refusal)
+}
+
+// endpointOf returns the address in a redirect from source, or false if it is malformed.
+func endpointOf(to redirect.Redirect, source transport.Address) (transport.Address, bool) {
+	if to.Endpoint == "" {
+		return source, true
+	}
+	host, err := netip.ParseAddr(to.Endpoint)
+	return netip.AddrPortFrom(host, to.Port), err == nil
+}
+
+// follow follows a redirect.
+func (c *client) follow(conn *connection, t *task, to redirect.Redirect) {
+	address, ok := endpointOf(to, conn.address)
+	if !ok {
+		c.cannotUse(conn.address, "a redirect to "+to.Endpoint, t.op.Args...)
+		return
+	}
+	fact := facts.Redirect{Args: t.op.Args, From: conn.address, To: address}
+	if to.Kind == redirect.KindMoved && address == conn.address {
+		c.env.Facts.MovedToSelf.Emit(fact)
+		c.retry(t)
+		return
+	}
+	if t.blocking && t.lastAttempt().command().Executed > 0 {
+		t.beforeBlocking = t.redirects // it blocked at the owner until the slot migrated
+	}
+	t.redirects++
+	t.asked = t.asked || to.Kind == redirect.KindAsk
+	inARow := t.redirects - t.beforeBlocking
+	fact.InARow = inARow
+	fact.Asked = t.asked
+	c.env.Facts.Redirected.Emit(fact)
+	if t.redirects > maxRedirects {
+		if inARow > maxRedirects {
+			c.group.reportRedirectLoop(t)
+		}
+		c.retry(t)
+		return
+	}
+	c.applyRedirect(to, address)
+	if to.Kind == redirect.KindAsk {
+		c.history.asked++
+		t.target = address
+		t.asking = true
+		if c.delayAsk(t) {
+			return
+		}
+	} else {
+		c.history.moved++
+		t.target = address
+	}
+	c.send(t)
+}
+
+// maxAskDelay limits how late a client follows an ASK (Settings.Hesitations).
+const maxAskDelay = 3 * time.Second
+
+// delayAsk decides whether to follow an ASK late, and schedules it if so. By then the slot may have
+// migrated elsewhere and be migrating to the same target again.
+func (c *client) delayAsk(t *task) bool {
+	// If a slot stays open, the delays alone could use up the time that the cluster has to settle.
+	config := &c.group.settings
+	if config.Hesitations == 0 || c.env.Now() > c.env.Chaos+config.Settle/2 {
+		return false
+	}
+	source := c.random.At(c.env.Now())
+	if !source.Chance(config.Hesitations) {
+		return false
+	}
+	c.retries = append(c.retries, retry{at: c.host.Now() + source.Duration(0, maxAskDelay), task: t})
+	return true
+}
+
+// refresh sends CLUSTER SLOTS to a node, unless one is already in flight.
+func (c *client) refresh(address transport.Address) {
+	if c.refreshing {
+		return
+	}
+	c.refreshing = true
+	c.send(&task{target: address})
+}
+
+var slotsCommand = resp.AppendCommand(nil, "CLUSTER", "SLOTS")
+
+// retry schedules a retry of the task, or gives it up.
+func (c *client) retry(t *task) { c.retryUpTo(t, maxRetries) }
+
+// retryUpTo is like retry, with the given limit on retries.
+func (c *client) retryUpTo(t *task, retries int) {
+	t.retries++
+	if t.retries > retries {
+		c.finish(t, Refused)
+		return
+	}
+	c.scheduleRetry(t)
+}
+
+// scheduleRetry sends the task again after an exponential backoff. The task is routed again,
+// because the slot cache may have changed.
+func (c *client) scheduleRetry(t *task) {
+	t.redirects = 0
+	t.asked = false
+	t.beforeBlocking = 0
+	wait := c.random.At(c.env.Now()).Duration(retryBackoff/2, retryBackoff) << min(t.retries, 5)
+	c.retries = append(c.retries, retry{at: c.host.Now() + wait, task: t})
+}
+
+// replyLost handles a task whose reply will never arrive.
+func (c *client) replyLost(t *task) {
+	switch {
+	case t.scan != nil:
+		c.scanLost(t)
+	case t.side != nil:
+		t.side.lost(c, t)
+	case t.op == nil:
+		c.refreshing = false
+	case t.op.readOnly || (t.transaction != nil && t.transaction.isAhead):
+		c.retry(t)
+	default:
+		c.finish(t, Unknown)
+	}
+}
+
+// finishWith ends an operation with its reply.
+func (c *client) finishWith(t *task, reply linearizability.Reply) {
+	t.op.Reply = reply
+	c.finish(t, Answered)
+}
+
+// finish ends an operation. The task is recycled, so the caller must not keep it.
+func (c *client) finish(t *task, outcome Outcome) {
+	if t.op.Outcome != Pending {
+		panic(fmt.Sprintf("cluster: operation %d finished twice", t.op.ID))
+	}
+	t.op.Outcome = outcome
+	t.op.Return = c.env.Now()
+	if t.inBackground() {
+		c.background--
+	} else {
+		c.inFlight--
+	}
+	c.finished = append(c.finished, t)
+}
+
+// expire closes the connections whose replies have timed out, and sends what is due.
+func (c *client) expire() {
+	c.sendUnsent()
+	now := c.host.Now()
+	for _, conn := range slices.Clone(c.connections) {
+		if len(conn.waiting) > 0 && conn.waiting[0].deadline <= now {
+			c.bus.CloseStream(conn.stream)
+			c.drop(conn)
+		}
+	}
+	c.due = c.due[:0]
+	c.retries = slices.DeleteFunc(c.retries, func(r retry) bool {
+		if r.at > now {
+			return false
+		}
+		c.due = append(c.due, r.task)
+		return true
+	})
+	for _, t := range c.due {
+		c.send(t)
+	}
+}

@@ -1,0 +1,269 @@
+package client
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/linearizability"
+	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/transport"
+)
+
+// newComposed returns the task for an input that begins with compose.Input.
+func (c *client) newComposed(args []string) *task {
+	parsed, err := compose.Parse(args)
+	if err != nil {
+		panic("cluster: ValidateInput accepted an invalid input: " + err.Error())
+	}
+	t := c.taskOf(args)
+	t.op.composed = &facts.Composed{Operation: parsed, Protocol: protocolOf(t.op.Client)}
+	t.op.readOnly = parsed.ReadOnly()
+	for _, key := range parsed.Keys() {
+		t.slot = c.history.slot(key)
+	}
+	t.keyed = true
+	t.op.slot = t.slot
+	if parsed.Multi {
+		t.transaction = &transaction{scriptAt: -1}
+		if parsed.Slow && parsed.Script == compose.NoScript {
+			t.transaction.scriptAt = 0
+		}
+	}
+	return t
+}
+
+// sendComposed sends an attempt. Only the first watches a key, goes to a replica, or changes
+// the library.
+func (c *client) sendComposed(t *task) {
+	op, retry := t.op.composed, len(t.op.Attempts) > 0
+	if t.watchesFirst() && !retry && op.Watched.Log == nil {
+		c.sendWatch(t)
+		return
+	}
+	var conn *connection
+	switch replica, found := c.anyReplica(t.slot); {
+	case found && op.Replica && !retry:
+		conn = c.readOnlyConnection(replica)
+	case t.watchesFirst() && !retry && !t.transaction.conn.dropped:
+		conn = t.transaction.conn
+		if c.random.At(c.env.Now()).Chance(random.Million / 2) {
+			c.watch(conn, op) // a second WATCH must change nothing
+		}
+	default:
+		op.Watched = facts.Sent{}
+		c.askTarget(t)
+		conn = c.connectionForComposed(op, c.target(t))
+	}
+	asking := t.asking
+	t.target = transport.Address{}
+	t.asking = false
+	if (op.Script == compose.Revised || op.Script == compose.Removed) && !retry {
+		c.changeLibrary(c.exclusiveConnection(conn.address), op.Script == compose.Removed)
+	}
+	if op.Script == compose.Cached {
+		conn.write(c, c.encode(compose.LoadScript()...), nil)
+	}
+	request := op.Request(retry)
+	if x := t.transaction; x != nil {
+		x.block = pipeline{}
+		x.asking = asking
+		x.refusal = nil
+		x.conn = nil
+		if op.Watched.Log != nil {
+			x.conn = conn
+		}
+		if x.scriptAt == 0 {
+			request = slices.Concat([][]string{{"EVAL_RO", idleScript, "0"}}, request)
+		}
+		for _, args := range slices.Concat([][]string{{"MULTI"}}, request, [][]string{{"EXEC"}}) {
+			x.block.add(args...)
+		}
+		c.sendPart(conn, t, &x.block)
+		return
+	}
+	if asking {
+		conn.write(c, askingCommand, nil)
+	}
+	database, scripted := op.Database, op.Script != compose.NoScript
+	if scripted { // the script selects it
+		database = 0
+	}
+	ordinal := c.writeIn(database, conn, t, request[0])
+	t.op.attempted(Attempt{At: c.env.Now(), log: conn.log, Ordinal: ordinal, Script: scripted})
+}
+
+// connectionForComposed returns the connection for an operation. On the primary port, a single
+// command relies on its connection's database.
+func (c *client) connectionForComposed(op *facts.Composed, address transport.Address) *connection {
+	if single := !op.Multi && op.Script == compose.NoScript; single && op.Database > 0 && address == balancer {
+		return c.databaseConnection(op.Database)
+	}
+	return c.connectionTo(address)
+}
+
+// watchesFirst reports whether the task is a composed operation that begins with WATCH.
+func (t *task) watchesFirst() bool {
+	return t.op != nil && t.op.composed != nil && t.op.composed.Watch != ""
+}
+
+// sendWatch sends WATCH and schedules the transaction. The client ignores the reply, because the
+// check knows whether the node has executed the command.
+func (c *client) sendWatch(t *task) {
+	op, conn := t.op.composed, c.exclusiveConnection(c.target(t))
+	conn.inUse = true
+	t.transaction.conn = conn
+	op.Watched = c.watch(conn, op)
+	c.retries = append(c.retries, retry{at: c.host.Now() + op.Hold, task: t})
+}
+
+// watch sends WATCH in the operation's database.
+func (c *client) watch(conn *connection, op *facts.Composed) facts.Sent {
+	if op.Database > 0 {
+		conn.write(c, c.encode("SELECT", strconv.Itoa(op.Database)), nil)
+		conn.selected = true
+	}
+	conn.write(c, c.encode("WATCH", op.Watch), nil)
+	return conn.last()
+}
+
+// anyReplica draws a member of a slot's shard, and returns it if it is a replica.
+func (c *client) anyReplica(slot slots.Slot) (address transport.Address, found bool) {
+	state := c.env.Reference()
+	if state == nil {
+		return address, false
+	}
+	shard, owned := state.Owner(slot)
+	if !owned {
+		return address, false
+	}
+	member := shard.Members[c.random.At(c.env.Now()).IntN(len(shard.Members))]
+	if n := c.env.Facts.Running(member); n != nil && member != shard.Primary {
+		return c.env.Addresses[n.Index], true
+	}
+	return address, false
+}
+
+// composedAnswered handles the reply to an attempt, or to its EXEC. If the node has executed none
+// of the commands, the attempt counts as refused. A killed script is judged as if it had run none.
+func (c *client) composedAnswered(conn *connection, t *task, reply linearizability.Reply) {
+	op := t.op.composed
+	if op.Watched.Log != nil && reply.Kind == linearizability.Nil { // the key has changed
+		c.send(t)
+		return
+	}
+	results, library, err := op.Operation.Results(reply, func(text string) bool {
+		return lacksCode(text) || isKilled(text) || isRefusal([]byte(text))
+	})
+	if err != nil {
+		c.cannotUse(conn.address, err, t.op.Args...)
+		return
+	}
+	if isKilled(results[0].Reply.Text) || slices.ContainsFunc(results, func(r compose.Result) bool { return !r.Refused }) {
+		conn.inDatabase = conn.database > 0
+		op.Results = results
+		op.Version = library
+		c.finishWith(t, reply)
+		return
+	}
+	refusal, attempt := results[0].Reply.Text, t.lastAttempt()
+	attempt.Refusal = refusal
+	attempt.Idle = op.Multi
+	attempt.Harmless = !op.Multi
+	if !lacksCode(refusal) {
+		c.handleRefusal(conn, t, []byte(refusal))
+		return
+	}
+	if op.Calls() {
+		c.changeLibrary(conn, false)
+	}
+	c.retry(t)
+}
+
+// lacksCode reports whether an error says that a node lacks a script or a function.
+func lacksCode(text string) bool {
+	return strings.HasPrefix(text, "NOSCRIPT ") || strings.HasPrefix(text, "ERR Function not found")
+}
+
+// libraryLoad is a side task that loads a new version of the composed operations' library, or
+// removes it.
+type libraryLoad struct {
+	facts.LibraryLoad
+	client int
+	conn   *connection
+}
+
+func (c *client) changeLibrary(conn *connection, removes bool) {
+	load := &libraryLoad{client: c.number, conn: conn}
+	load.Removes = removes
+	load.Version = 1 + len(c.history.sideTasks)
+	t := &task{side: load}
+	c.inFlight++
+	c.history.start(t, c.env.Now())
+	c.send(t)
+}
+
+func (l *libraryLoad) routingKey() string { return "" }
+
+func (l *libraryLoad) next(c *client, t *task) {
+	var args []string
+	switch {
+	case !l.Removes:
+		args = compose.LoadLibrary(l.Version)
+	case c.group.settings.Functions == 0 && l.Version%2 == 0: // other libraries would have to stay
+		args = []string{"FUNCTION", "FLUSH"}
+	default:
+		args = compose.DeleteLibrary()
+	}
+	l.conn.write(c, c.encode(args...), t)
+	l.Sent = l.conn.last()
+}
+
+func (l *libraryLoad) answered(c *client, t *task, reply *resp.Value) {
+	l.Acknowledged = !reply.IsError()
+	c.endSideTask(t, nil)
+}
+
+func (l *libraryLoad) lost(c *client, t *task) { c.endSideTask(t, nil) }
+
+func (l *libraryLoad) describe() string {
+	if l.Removes {
+		return fmt.Sprintf("%s removes the library at %v → acknowledged: %t", clientName(l.client), l.conn.address, l.Acknowledged)
+	}
+	return fmt.Sprintf("%s loads version %d of the library at %v → acknowledged: %t",
+		clientName(l.client), l.Version, l.conn.address, l.Acknowledged)
+}
+
+// inspection is the side task for compose.Inspection. Nothing judges what its reply says, but the
+// node must send one well-formed reply, in whatever state it is.
+type inspection struct {
+	client int
+	args   []string
+}
+
+func parseInspection(args []string) (sideTask, error) {
+	if !compose.IsInspection(args[1:]) {
+		return nil, fmt.Errorf("%s takes a command that only describes a node", compose.Inspection)
+	}
+	return &inspection{args: args[1:]}, nil
+}
+
+func (i *inspection) routingKey() string { return "" }
+
+func (i *inspection) next(c *client, t *task) {
+	i.client = c.number
+	c.readOnlyConnection(c.randomMember()).write(c, c.encode(i.args...), t)
+}
+
+func (i *inspection) answered(c *client, t *task, _ *resp.Value) { c.endSideTask(t, nil) }
+
+func (i *inspection) lost(c *client, t *task) { c.endSideTask(t, nil) }
+
+func (i *inspection) describe() string {
+	return fmt.Sprintf("%s sends %s to some node", clientName(i.client), strings.Join(i.args, " "))
+}

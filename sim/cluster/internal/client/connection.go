@@ -1,0 +1,296 @@
+package client
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/sim/cluster/internal/env"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
+	"github.com/ember-cluster/ember/transport"
+)
+
+// connection is a client's stream to one node.
+type connection struct {
+	// name is the name set by HELLO. It is unique in the run, so a name and an ordinal identify a
+	// command.
+	name    string
+	log     *facts.Connection
+	address transport.Address
+	stream  transport.StreamID
+	// leg is set for a connection to the primary port. Its stream and log change with the primary.
+	leg *env.Leg
+	// id is the connection's CLIENT ID, or 0 until the node has answered HELLO.
+	id int64
+	// exclusive is set if only one task at a time may use the connection, and inUse while one does.
+	exclusive, inUse bool
+	// readOnly is set if the client has sent READONLY.
+	readOnly bool
+	// selected is set if it has sent SELECT outside a transaction. No other task may use it then.
+	selected bool
+	// database is the one for which the client keeps the connection, or 0. inDatabase is set once a
+	// command has run there, so that later ones need no SELECT.
+	database   int
+	inDatabase bool
+	// sentinel is set if the client asks for the primary on it, and unconfirmed until the node has
+	// said what its role is. Both apply only in standalone mode.
+	sentinel, unconfirmed bool
+	// dropped is set once the client has abandoned the connection and ignores further replies.
+	dropped bool
+	// listener receives the push messages.
+	listener listener
+	// file, if not nil, receives all further bytes, which are not RESP.
+	file *[]byte
+	// sent counts the commands sent.
+	sent uint64
+	// waiting has the unanswered commands, oldest first.
+	waiting []waiter
+	// buffer holds an incomplete reply, and parser the progress in parsing it.
+	buffer []byte
+	parser resp.ValueParser
+}
+
+// waiter is an unanswered command. Its task is nil if the reply is ignored, as for HELLO and
+// ASKING.
+type waiter struct {
+	task     *task
+	deadline time.Duration
+}
+
+// connectionTo returns the shared connection to a node, and opens it if necessary.
+func (c *client) connectionTo(address transport.Address) *connection {
+	for _, conn := range c.connections {
+		if conn.address == address && !conn.exclusive {
+			return conn
+		}
+	}
+	return c.open(address)
+}
+
+// exclusiveConnection returns a connection to a node that no other task is using.
+func (c *client) exclusiveConnection(address transport.Address) *connection {
+	for _, conn := range c.connections {
+		if conn.address == address && conn.exclusive && !conn.inUse && !conn.selected {
+			return conn
+		}
+	}
+	conn := c.open(address)
+	conn.exclusive = true
+	return conn
+}
+
+// databaseConnection returns the connection to the primary port that stays in a database, even
+// when it moves to another primary.
+func (c *client) databaseConnection(database int) *connection {
+	for _, conn := range c.connections {
+		if conn.database == database {
+			return conn
+		}
+	}
+	conn := c.open(balancer)
+	conn.exclusive = true
+	conn.selected = true
+	conn.database = database
+	return conn
+}
+
+func (c *client) open(address transport.Address) *connection {
+	return c.openWithProtocol(address, strconv.Itoa(protocolOf(c.number)))
+}
+
+// protocolOf returns the version of RESP that the client with a number uses.
+func protocolOf(client int) int { return 2 + client%2 }
+
+// openFor opens a RESP3 connection whose push messages go to l.
+func (c *client) openFor(l listener, address transport.Address) *connection {
+	conn := c.openWithProtocol(address, "3")
+	conn.exclusive = true
+	conn.inUse = true
+	conn.listener = l
+	return conn
+}
+
+func (c *client) openWithProtocol(address transport.Address, protocol string) *connection {
+	c.opened++
+	conn := &connection{name: fmt.Sprintf("%s/%d", c.host.Name(), c.opened), address: address}
+	if address == balancer {
+		c.openLeg(conn, c.env.NodeAt(c.randomMember()), "")
+	} else {
+		conn.stream = c.bus.OpenStream(layout.Route(address))
+		conn.log = c.env.Connection(conn.name)
+		conn.log.To = address
+	}
+	c.connections = append(c.connections, conn)
+	conn.write(c, c.encode("HELLO", protocol, "SETNAME", conn.name), nil)
+	c.awaitRole(conn)
+	return conn
+}
+
+func (c *client) byStream(stream transport.StreamID) *connection {
+	for _, conn := range c.connections {
+		if conn.stream == stream {
+			return conn
+		}
+	}
+	return nil
+}
+
+// write sends one encoded command.
+func (conn *connection) write(c *client, encoded []byte, t *task) {
+	conn.expect(c, t)
+	c.bus.SendStream(conn.stream, encoded)
+}
+
+// writeIn sends one command for a database. A connection that is not kept for that database then
+// returns to database 0. It returns the command's ordinal.
+func (c *client) writeIn(database int, conn *connection, t *task, args []string) uint64 {
+	if database == 0 || conn.inDatabase {
+		conn.write(c, c.encode(args...), t)
+		return conn.sent
+	}
+	var p pipeline
+	p.add("SELECT", strconv.Itoa(database))
+	p.add(args...)
+	conn.expect(c, nil)
+	if conn.database == database {
+		conn.write(c, p.encoded, t)
+		return conn.sent
+	}
+	p.add("SELECT", "0")
+	conn.expect(c, t)
+	conn.write(c, p.encoded, nil)
+	conn.waiting[len(conn.waiting)-1].deadline += t.timeout
+	return conn.sent - 1
+}
+
+// expect counts one command as sent.
+func (conn *connection) expect(c *client, t *task) {
+	conn.sent++
+	conn.await(c, t)
+}
+
+// await makes a task wait for the next reply on the connection, or for its closing.
+func (conn *connection) await(c *client, t *task) {
+	deadline := c.host.Now() + c.timeout
+	if t != nil {
+		deadline += t.timeout
+	}
+	switch {
+	case c.awaited == 0:
+		c.deadline = deadline
+		c.stale = false
+	case !c.stale:
+		c.deadline = min(c.deadline, deadline)
+	}
+	c.awaited++
+	conn.waiting = append(conn.waiting, waiter{task: t, deadline: deadline})
+}
+
+// data handles the complete replies in the bytes received so far.
+func (c *client) data(stream transport.StreamID, data []byte) {
+	conn := c.byStream(stream)
+	if conn == nil {
+		return // already dropped
+	}
+	rest := data
+	if len(conn.buffer) > 0 {
+		conn.buffer = append(conn.buffer, data...)
+		rest = conn.buffer
+	}
+	for len(rest) > 0 {
+		if conn.file != nil {
+			*conn.file = append(*conn.file, rest...)
+			rest = nil
+			break
+		}
+		reply := &c.reply
+		var size int
+		var err error
+		*reply, size, err = conn.parser.Next(rest)
+		pushed := err == nil && size > 0 && reply.Kind == resp.KindPush && conn.listener != nil
+		if pushed && (len(conn.waiting) == 0 || !isSubscribeReply(reply)) {
+			rest = rest[size:]
+			conn.listener.pushed(c, reply)
+			continue
+		}
+		if err != nil || (len(conn.waiting) == 0 && (size > 0 || conn.listener == nil)) {
+			c.cannotUse(conn.address, strconv.Quote(string(rest)))
+			return
+		}
+		if size == 0 {
+			break
+		}
+		rest = rest[size:]
+		if conn.leg != nil {
+			c.env.Facts.Relayed.Emit(facts.RelayedReply{From: conn.log.To, Reply: reply})
+		} else if conn.id == 0 {
+			conn.id = clientID(reply)
+		}
+		next := conn.waiting[0].task
+		c.awaited--
+		c.stale = c.stale || conn.waiting[0].deadline == c.deadline
+		if len(conn.waiting) == 1 {
+			conn.waiting = conn.waiting[:0]
+		} else {
+			// the queue is short, and this does not allocate
+			conn.waiting = append(conn.waiting[:0], conn.waiting[1:]...)
+		}
+		if next != nil {
+			c.answered(conn, next, reply)
+		} else if conn.unconfirmed {
+			c.confirmRole(conn, reply)
+		}
+		if conn.dropped {
+			return
+		}
+	}
+	conn.buffer = append(conn.buffer[:0], rest...)
+}
+
+// isSubscribeReply reports whether a push is the reply to a command of the SUBSCRIBE family.
+func isSubscribeReply(push *resp.Value) bool {
+	return len(push.Array) > 0 && bytes.HasSuffix(push.Array[0].Str, []byte("subscribe"))
+}
+
+// drop forgets a connection and tells its tasks that their replies are lost.
+func (c *client) drop(conn *connection) {
+	conn.dropped = true
+	c.connections = slices.DeleteFunc(c.connections, func(other *connection) bool { return other == conn })
+	c.awaited -= len(conn.waiting)
+	c.stale = true
+	if !slices.Contains(c.env.Addresses, conn.address) { // the node has moved
+		c.cache.forget(conn.address)
+	}
+	c.leaveHome(conn.address)
+	var last *task // a transaction has several consecutive waiters
+	for _, w := range conn.waiting {
+		if w.task != nil && w.task != last {
+			last = w.task
+			if conn.unconfirmed { // it may be a replica, so a retry must not return there
+				last.target = transport.Address{}
+			}
+			if conn.unconfirmed && last.op != nil { // nothing was sent
+				c.retry(last)
+			} else {
+				c.replyLost(last)
+			}
+		}
+	}
+	// there may have been a failover
+	lostRequest := last != nil && (last.op != nil || (last.side != nil && c.gate != nil))
+	if lostRequest && c.keepsMap() && c.env.Facts.Replicated {
+		c.refresh(c.randomMember())
+	}
+}
+
+// last identifies the last command that was sent on the connection.
+func (conn *connection) last() facts.Sent { return facts.Sent{Log: conn.log, Ordinal: conn.sent} }
+
+// cannotUse reports that a node has sent something with which the client cannot go on.
+func (c *client) cannotUse(from, reply any, request ...string) {
+	c.env.Facts.Unusable.Emit(facts.UnusableReply{Client: c.host.Name(), From: from, Reply: reply, Request: request})
+}

@@ -1,0 +1,114 @@
+package client
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+)
+
+// This file turns what the clients know into the types of package facts.
+
+// facts returns the operations as facts. The drift bounds how fast the nodes' clocks run.
+func (h *History) facts(drift time.Duration) []facts.Operation {
+	operations, count := make([]facts.Operation, len(h.Operations)), 0
+	for _, op := range h.Operations {
+		count += len(op.Attempts)
+	}
+	attempts := make([]facts.Attempt, count)
+	for i, op := range h.Operations {
+		operations[i] = op.facts(drift, attempts[:0:len(op.Attempts)])
+		attempts = attempts[len(op.Attempts):]
+	}
+	return operations
+}
+
+// facts returns the operation as it stands. It appends its attempts to a buffer, which may be nil.
+func (op *Operation) facts(drift time.Duration, attempts []facts.Attempt) facts.Operation {
+	for i := range op.Attempts {
+		a := &op.Attempts[i]
+		command := a.command()
+		command.Effective = command.Effective && !a.undone
+		attempts = append(attempts, facts.Attempt{
+			Command: command, At: a.At, Connection: a.log,
+			Ahead: a.Ahead, Harmless: a.Harmless, Script: a.Script, Idle: a.Idle, Undone: a.undone, Refusal: a.Refusal,
+		})
+	}
+	o := facts.Operation{
+		ID: op.ID, Client: op.Client, Args: op.Args, Call: op.Call, Return: op.Return, Reply: op.Reply,
+		Answered: op.Outcome == Answered, Refused: op.Outcome == Refused, Attempts: attempts,
+		ReadOnly: op.readOnly, Blocking: op.blocking, CrossSlot: op.crossSlot, Composed: op.composed,
+	}
+	if o.Answered {
+		o.MinWait = op.minWait(drift)
+	}
+	return o
+}
+
+// addSideTasks adds what is not an operation to the facts.
+func (h *History) addSideTasks(to *facts.History) {
+	for _, s := range h.scans {
+		to.Scans = append(to.Scans, &s.Scan)
+	}
+	for _, started := range h.sideTasks {
+		switch t := started.sideTask.(type) {
+		case *singleCommand:
+			to.Singles = append(to.Singles, &t.SingleCommand)
+		case *databaseTask:
+			to.Databases = append(to.Databases, &t.DatabaseTask)
+		case *grant:
+			to.Grants = append(to.Grants, &t.Grant)
+		case *libraryLoad:
+			to.Loads = append(to.Loads, &t.LibraryLoad)
+		case *replicaRound:
+			to.Rounds = append(to.Rounds, &t.ReplicaRound)
+		case *slotSnapshot:
+			if t.header != "" {
+				backup := &facts.Backup{Log: t.conn.log, Description: t.describe(), Header: t.header}
+				backup.File, backup.Complete = t.file()
+				to.Backups = append(to.Backups, backup)
+			}
+		case *tracking:
+			if t.Log != nil {
+				to.Caches = append(to.Caches, &t.Cache)
+			}
+		case *observer:
+			if t.Log != nil {
+				to.Observations = append(to.Observations, &t.Observation)
+			}
+		case *subscription:
+			if t.Log != nil {
+				to.Subscriptions = append(to.Subscriptions, &t.Subscription)
+			}
+		case *quit:
+			if at := t.answeredAt; at > 0 {
+				to.Quits = append(to.Quits, &facts.Quit{
+					Client: clientName(t.client), Log: t.conn.log, AnsweredAt: at, Deadline: at + ReplyTimeout, Late: t.late,
+				})
+			}
+		}
+	}
+}
+
+// reportRedirectLoop reports an operation that has used up its redirects.
+func (g *Group) reportRedirectLoop(t *task) {
+	op := t.op
+	if g.env.Facts.Unchecked || t.transaction != nil || len(op.Attempts) <= maxRedirects {
+		return
+	}
+	chain := op.Attempts[len(op.Attempts)-maxRedirects-1:]
+	loop := &facts.RedirectLoop{Args: op.Args, Since: chain[0].At, Refusal: chain[len(chain)-1].Refusal}
+	// The client does not know the keys of every command, so the slot is taken from a redirect.
+	if _, err := fmt.Sscan(loop.Refusal, new(string), &loop.Slot); err != nil {
+		loop.Slot = op.slot
+	}
+	for i := range chain {
+		at := slices.Index(g.env.Addresses, chain[i].To())
+		if at < 0 || at >= len(g.env.Facts.Nodes) || g.env.Facts.Nodes[at] == nil {
+			return
+		}
+		loop.Nodes = append(loop.Nodes, g.env.Facts.Nodes[at])
+	}
+	g.env.Facts.RedirectLoop.Emit(loop)
+}

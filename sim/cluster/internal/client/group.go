@@ -1,0 +1,144 @@
+package client
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/aim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/env"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/report"
+	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
+	"github.com/ember-cluster/ember/transport"
+)
+
+// Config describes one client, as cluster.ClientConfig does.
+type Config struct {
+	Number      int
+	Depth       int
+	Cache       CacheStart
+	Style       Style
+	Timeout     time.Duration
+	PrimaryPort bool
+}
+
+// Settings apply to all clients. They are as in cluster.Config, and the zero value is valid.
+type Settings struct {
+	// These are shares, in parts per million.
+	Hesitations, Heirs, Askers                      int
+	Scripts, Functions, UndeclaredKeys, SiblingKeys int
+	Settle                                          time.Duration
+	// DataLogs is set if the nodes can have data logs, so that faults may stop owners of slots.
+	DataLogs bool
+}
+
+// Group is the clients of a run.
+type Group struct {
+	History *History
+
+	env      *env.Env
+	aims     *aim.List
+	settings Settings
+	configs  []Config
+	// operatorsDone reports whether the world is healed and all operators have finished.
+	operatorsDone func() bool
+	// clients has nil for a client that has not started.
+	clients []*client
+	// initialSlots is the slot map of the initial configuration, built on first use.
+	initialSlots *slotCache
+	// unblocks are the CLIENT UNBLOCK commands sent so far.
+	unblocks []*unblock
+	// calledFunction is set once a client has called a function on a slot that was not migrating.
+	calledFunction bool
+}
+
+// NewGroup adds the clients' hosts to the world. The function operatorsDone reports whether the
+// world is healed and all operators have finished.
+func NewGroup(e *env.Env, aims *aim.List, settings Settings, configs []Config, operatorsDone func() bool) *Group {
+	g := &Group{
+		History: newHistory(len(e.Facts.Plan.Inputs)), env: e, aims: aims, settings: settings, configs: configs,
+		operatorsDone: operatorsDone, clients: make([]*client, len(configs)),
+	}
+	for i, config := range configs {
+		boot := func(h *sim.Host) sim.Process { return g.boot(i, h) }
+		address := netip.AddrFrom4([4]byte{10, 0, 1 + 8*byte(config.Number/256), byte(config.Number)})
+		e.World.AddHost(clientName(config.Number), report.Program(boot), sim.HostOptions{Address: address})
+	}
+	return g
+}
+
+func clientName(number int) string { return workload.ClientName(number) }
+
+func (g *Group) boot(index int, h *sim.Host) *client {
+	config := g.configs[index]
+	c := &client{
+		group: g, env: g.env, history: g.History, number: config.Number, host: h, random: h.Moments("client"), bus: h.Listen(1),
+		depth: config.Depth, style: config.Style, timeout: cmp.Or(config.Timeout, ReplyTimeout),
+	}
+	if g.env.Standalone() {
+		c.gate = &gatedBus{c.bus, map[transport.StreamID][]byte{}, map[transport.StreamID]*env.Leg{}}
+		c.bus = c.gate
+		c.primaryPort = config.PrimaryPort
+	}
+	if g.initialSlots == nil && g.env.Initial != nil {
+		g.initialSlots = slotsOf(g.env.Initial)
+	}
+	c.cache.fill(config.Cache, g.initialSlots, g.env.InitialMembers)
+	g.clients[index] = c
+	return c
+}
+
+// Idle reports whether all clients have started, and have nothing left to do.
+func (g *Group) Idle() bool {
+	return !slices.ContainsFunc(g.clients, func(c *client) bool { return c == nil || !c.idle() })
+}
+
+// Unfinished returns a sentence for each client that still has work.
+func (g *Group) Unfinished() (all []string) {
+	for _, c := range g.clients {
+		if c != nil && !c.idle() {
+			all = append(all, fmt.Sprintf("%s has %d unfinished operations", c.host.Name(), c.inFlight+c.background+c.queue.len()))
+		}
+	}
+	return all
+}
+
+// Redirects returns how many redirects of each kind the clients have followed.
+func (g *Group) Redirects() (moved, asked int) { return g.History.moved, g.History.asked }
+
+// Facts returns the history as it stands, for the checks.
+func (g *Group) Facts() facts.History {
+	all := facts.History{Operations: g.History.facts(g.env.Facts.Drift)}
+	g.History.addSideTasks(&all)
+	return all
+}
+
+// Features returns the names of what the composed operations have produced; see cluster.Features.
+func (g *Group) Features() (names []string) {
+	for _, op := range g.History.Operations {
+		if op.composed != nil && op.Outcome == Answered {
+			names = append(names, op.composed.Features(op.composed.Results)...)
+		}
+	}
+	return names
+}
+
+// Lines returns the clients' part of a timeline.
+func (g *Group) Lines() []report.Line { return append(g.halfCommandLines(), g.History.lines()...) }
+
+// Dump writes a client's outstanding tasks and its slot map. It returns false if no client has
+// started on the host.
+func (g *Group) Dump(b *strings.Builder, host string) bool {
+	for _, c := range g.clients {
+		if c != nil && c.host.Name() == host {
+			c.dump(b)
+			return true
+		}
+	}
+	return false
+}

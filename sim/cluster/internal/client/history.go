@@ -1,0 +1,216 @@
+package client
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/linearizability"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/respconn"
+	"github.com/ember-cluster/ember/transport"
+)
+
+// Outcome is what a client knows about its operation.
+type Outcome uint8
+
+const (
+	Pending  Outcome = iota // not answered yet
+	Answered                // the reply is known
+	Refused                 // not executed: redirected or refused until the client gave up
+	Unknown                 // sent, but never answered
+)
+
+// Operation is one command of a client, with all its attempts.
+type Operation struct {
+	ID     int
+	Client int // the number of the client's host
+	Args   []string
+	// Call and Return are virtual times. Return is meaningless while Pending or Unknown.
+	Call, Return time.Duration
+	Reply        linearizability.Reply
+	Outcome      Outcome
+	// Attempts has an entry for each time that the operation was sent.
+	Attempts []Attempt
+	// first is the initial backing array of Attempts.
+	first [1]Attempt
+	// readOnly is set if the command only reads, or if the transaction only reads or will not run.
+	readOnly bool
+	// timeout is that of a blocking command. 0 means forever.
+	timeout time.Duration
+	// unblocked is set if a CLIENT UNBLOCK may have ended the command.
+	unblocked bool
+	// blocking is set for a blocking command. A node may execute it, find nothing, and redirect it
+	// later.
+	blocking bool
+	// crossSlot is set if the keys are in several slots, so that the cluster must refuse the
+	// command.
+	crossSlot bool
+	// slot is the slot of the first key, if there is one.
+	slot slots.Slot
+	// composed is set for an operation of package compose.
+	composed *facts.Composed
+}
+
+// Attempt is one transmission of an operation.
+type Attempt struct {
+	// At is when it was sent, in virtual time.
+	At time.Duration
+	// log records what the node did with the connection's commands.
+	log *facts.Connection
+	// Ordinal is the command's number on the connection, from 1. For a transaction it is that of
+	// EXEC.
+	Ordinal uint64
+	// Ahead is set for the read between WATCH and MULTI. The EXEC is a separate attempt.
+	Ahead bool
+	// Harmless is set if the node redirected or refused the command without executing it.
+	Harmless bool
+	// Script is set if the operation was wrapped in a script. The script counts as executed even if
+	// the command that it calls is refused.
+	Script bool
+	// Idle is set if EXEC or DISCARD did nothing, for example because a watched key had changed or
+	// a command was refused.
+	Idle bool
+	// Refusal is the error that redirected the client or made it retry.
+	Refusal string
+	// undone is set if the node has undone its script, and had a reason to.
+	undone bool
+}
+
+// History is everything that a run's clients sent and received, and what the nodes report having
+// executed.
+type History struct {
+	Operations []*Operation
+	// byClient indexes Operations[:sorted] by client number, for the view.
+	byClient [][]*Operation
+	sorted   int
+	// slots maps the keys of all operations to their slots.
+	slots map[string]slots.Slot
+	// memory is preallocated for future operations.
+	memory       []Operation
+	replies      respconn.Memory
+	moved, asked int
+	scans        []*scan
+	sideTasks    []startedSideTask
+}
+
+// startedSideTask is a side task with its start time.
+type startedSideTask struct {
+	sideTask
+	call time.Duration
+}
+
+// newHistory returns a history with room for the expected number of operations.
+func newHistory(expected int) *History {
+	return &History{
+		Operations: make([]*Operation, 0, expected+expected/16), slots: map[string]slots.Slot{},
+	}
+}
+
+// To returns the client port of the node that the attempt was sent to.
+func (a *Attempt) To() transport.Address { return a.log.To }
+
+// Connection returns the name that the client gave to its connection, unique in the run.
+func (a *Attempt) Connection() string { return a.log.Name }
+
+// command returns what the node did with the attempt.
+func (a *Attempt) command() facts.Command { return a.log.Command(a.Ordinal) }
+
+// start records that a client starts a task.
+func (h *History) start(t *task, now time.Duration) {
+	switch {
+	case t.scan != nil:
+		t.scan.call = now
+		h.scans = append(h.scans, t.scan)
+		return
+	case t.side != nil:
+		h.sideTasks = append(h.sideTasks, startedSideTask{t.side, now})
+		return
+	}
+	h.begin(t.op, now)
+}
+
+// operationsAtOnce is the batch size for allocating operations, which all live until the run ends.
+const operationsAtOnce = 128
+
+// newOperation returns an operation that has not started.
+func (h *History) newOperation(client int, args []string) *Operation {
+	if len(h.memory) == 0 {
+		h.memory = make([]Operation, operationsAtOnce)
+	}
+	op := &h.memory[0]
+	h.memory = h.memory[1:]
+	op.Client = client
+	op.Args = args
+	return op
+}
+
+// attempted adds an attempt.
+func (op *Operation) attempted(a Attempt) {
+	if op.Attempts == nil {
+		op.Attempts = op.first[:0]
+	}
+	op.Attempts = append(op.Attempts, a)
+}
+
+// begin adds an operation with the call time now.
+func (h *History) begin(op *Operation, now time.Duration) {
+	op.ID = len(h.Operations)
+	op.Call = now
+	h.Operations = append(h.Operations, op)
+}
+
+// of returns a client's operations in order of call time.
+func (h *History) of(client int) []*Operation {
+	for _, op := range h.Operations[h.sorted:] {
+		for len(h.byClient) <= op.Client {
+			h.byClient = append(h.byClient, nil)
+		}
+		h.byClient[op.Client] = append(h.byClient[op.Client], op)
+	}
+	h.sorted = len(h.Operations)
+	if client >= len(h.byClient) {
+		return nil
+	}
+	return h.byClient[client]
+}
+
+// Applied returns when an attempt of the operation first changed data. It ignores the read before a
+// transaction, which may delete an expired key.
+func (h *History) Applied(op *Operation) (at time.Duration, ok bool) {
+	return new(op.facts(0, nil)).Applied().Instant()
+}
+
+// Executed returns the time of the operation's last executed attempt. For a transaction that did
+// nothing, that is the read before it.
+func (h *History) Executed(op *Operation) (at time.Duration, ok bool) {
+	return new(op.facts(0, nil)).LastExecuted().Instant()
+}
+
+// touch records a command's keys. It returns the first key's slot, and whether any key is in
+// another slot.
+func (h *History) touch(args []string, keys command.KeyRange) (slot slots.Slot, crossSlot bool) {
+	slot = h.slot(args[keys.First])
+	for i := 1; i < keys.Count; i++ {
+		crossSlot = h.slot(args[keys.First+i*keys.Step]) != slot || crossSlot
+	}
+	return slot, crossSlot
+}
+
+// slot records a key and returns its slot.
+func (h *History) slot(key string) slots.Slot {
+	slot, noted := h.slots[key]
+	if !noted {
+		slot = slots.Of([]byte(key))
+		h.slots[key] = slot
+	}
+	return slot
+}
+
+// keys returns the sorted keys of all operations, including those that never started.
+func (h *History) keys() []string { return slices.Sorted(maps.Keys(h.slots)) }
+
+// SlotOf returns the slot of an operation's first key.
+func SlotOf(op *Operation) slots.Slot { return op.slot }

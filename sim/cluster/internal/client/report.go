@@ -1,0 +1,133 @@
+package client
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/report"
+	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
+	"github.com/ember-cluster/ember/sim/view"
+)
+
+// Operations implements view.Requester.
+func (c *client) Operations() int { return len(c.history.of(c.number)) }
+
+// Operation implements view.Requester.
+func (c *client) Operation(number int) view.Operation {
+	op := c.history.of(c.number)[number]
+	shown := view.Operation{ID: op.ID, Call: op.Call, Return: op.Return, Outcome: shownOutcomes[op.Outcome], Request: strings.Join(op.Args, " ")}
+	if op.Outcome == Answered {
+		shown.Reply = op.Reply.String()
+	}
+	for i := range op.Attempts {
+		attempt := &op.Attempts[i]
+		to := c.env.Hosts[c.env.NodeAt(attempt.To())].Name()
+		shown.Attempts = append(shown.Attempts, view.Attempt{At: attempt.At, To: to, Answer: attempt.Refusal})
+	}
+	return shown
+}
+
+var shownOutcomes = [...]view.Outcome{
+	Pending: view.Pending, Answered: view.Answered, Refused: view.Refused, Unknown: view.Unknown,
+}
+
+func (c *client) dump(b *strings.Builder) {
+	fmt.Fprintf(b, "%s at %v: %d operations in flight, %d queued, %d awaiting a retry, refreshing slot map %v\n",
+		c.host.Name(), c.env.Now(), c.inFlight, c.queue.len(), len(c.retries), c.refreshing)
+	for _, conn := range c.connections {
+		fmt.Fprintf(b, "connection %s to %v: %d commands sent, %d unanswered\n",
+			conn.name, conn.address, conn.sent, len(conn.waiting))
+		for _, w := range conn.waiting {
+			if w.task != nil {
+				fmt.Fprintf(b, "  %s\n", w.task.describe())
+			}
+		}
+	}
+	for _, r := range c.retries {
+		fmt.Fprintf(b, "%s, retry at %v\n", r.task.describe(), r.at)
+	}
+	c.cache.dump(b)
+}
+
+// describe returns a one-line description of the task.
+func (t *task) describe() string {
+	switch {
+	case t.scan != nil:
+		return t.scan.describe()
+	case t.side != nil:
+		return t.side.describe()
+	case t.op == nil:
+		return "CLUSTER SLOTS"
+	}
+	return fmt.Sprintf("%q since %v", t.op.Args, t.op.Call)
+}
+
+// dump writes the slot map as ranges.
+func (c *slotCache) dump(b *strings.Builder) {
+	for first := 0; first < len(c.owners); {
+		last := first
+		for last+1 < len(c.owners) && c.owners[last+1] == c.owners[first] {
+			last++
+		}
+		owner := "unknown"
+		if number := c.owners[first]; number > 0 {
+			owner = c.nodes[number-1].String()
+		}
+		fmt.Fprintf(b, "slots %d-%d: %s\n", first, last, owner)
+		first = last + 1
+	}
+}
+
+// halfCommandLines returns the lines for the incomplete commands that clients sent.
+func (g *Group) halfCommandLines() []report.Line {
+	var lines []report.Line
+	for _, in := range g.env.Facts.Plan.Inputs {
+		if in.Args[0] == workload.InputHalfCommand && in.At <= g.env.Now() {
+			lines = append(lines, report.Line{At: in.At, Text: in.Host + " sends " + in.Args[1] + " bytes of an incomplete command"})
+		}
+	}
+	return lines
+}
+
+// lines returns a line for each operation, scan and side task.
+func (h *History) lines() []report.Line {
+	lines := make([]report.Line, len(h.Operations))
+	for _, s := range h.scans {
+		lines = append(lines, report.Line{At: s.call, Text: s.describe()})
+	}
+	for _, e := range h.sideTasks {
+		lines = append(lines, report.Line{At: e.call, Text: e.describe()})
+	}
+	for i, op := range h.Operations {
+		line := sim.Input{Host: clientName(op.Client), Args: brief(op.Args)}.String()
+		_, line, _ = strings.Cut(line, " input ")
+		lines[i] = report.Line{At: op.Call, Text: line + " → " + op.describeOutcome()}
+	}
+	return lines
+}
+
+// brief returns args with long arguments abbreviated.
+func brief(args []string) []string {
+	const longest = 60
+	cut := slices.Clone(args)
+	for i, arg := range cut {
+		if len(arg) > longest {
+			cut[i] = fmt.Sprintf("%s… (%d bytes)", arg[:longest/2], len(arg))
+		}
+	}
+	return cut
+}
+
+func (op *Operation) describeOutcome() string {
+	switch op.Outcome {
+	case Answered:
+		return fmt.Sprintf("%v, at %v", op.Reply, op.Return)
+	case Refused:
+		return fmt.Sprintf("refused, at %v", op.Return)
+	case Unknown:
+		return "no reply"
+	}
+	return "pending"
+}

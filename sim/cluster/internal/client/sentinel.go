@@ -1,0 +1,103 @@
+package client
+
+import (
+	"net/netip"
+	"slices"
+
+	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/sim/cluster/internal/env"
+	"github.com/ember-cluster/ember/transport"
+)
+
+// In standalone mode a client follows the guidelines for Sentinel clients. It asks any node for the
+// primary, and sends nothing on a new connection until HELLO has confirmed the role. From then on
+// it relies on the node to close the connection when it is deposed, so a node that fails to do that
+// serves stale reads, and the history is not linearizable.
+
+// gatedBus holds back what a client sends on a stream until the client opens the gate.
+type gatedBus struct {
+	transport.Bus
+	held map[transport.StreamID][]byte
+	// legs record what is sent to the primary port.
+	legs map[transport.StreamID]*env.Leg
+}
+
+// SendStream implements transport.Bus.
+func (b *gatedBus) SendStream(id transport.StreamID, data []byte) {
+	if l := b.legs[id]; l != nil {
+		l.Sent = append(l.Sent, data...)
+	}
+	if held, closed := b.held[id]; closed {
+		b.held[id] = append(held, data...)
+	} else {
+		b.Bus.SendStream(id, data)
+	}
+}
+
+// awaitRole holds back the commands that follow HELLO, in standalone mode.
+func (c *client) awaitRole(conn *connection) {
+	if c.gate != nil && conn.leg == nil {
+		conn.unconfirmed = true
+		c.gate.held[conn.stream] = nil
+	}
+}
+
+// confirmRole handles the reply to HELLO. It closes a connection that needs the primary and has
+// reached a replica.
+func (c *client) confirmRole(conn *connection, hello *resp.Value) {
+	held := c.gate.held[conn.stream]
+	delete(c.gate.held, conn.stream)
+	_, caches := conn.listener.(*tracking)
+	needsPrimary := (conn.listener == nil || caches) && !conn.readOnly && !conn.sentinel
+	if needsPrimary && !slices.ContainsFunc(hello.Array, func(v resp.Value) bool { return string(v.Str) == "master" }) {
+		c.findPrimary(conn.address)
+		c.closeConnection(conn)
+		return
+	}
+	conn.unconfirmed = false
+	if len(held) > 0 {
+		c.bus.SendStream(conn.stream, held)
+	}
+}
+
+// findPrimary makes the client forget a node that is not the primary, and ask for the one that is.
+func (c *client) findPrimary(not transport.Address) {
+	c.cache.forget(not)
+	c.refresh(c.randomMember())
+}
+
+var sentinelCommand = resp.AppendCommand(nil, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")
+
+// askSentinel takes the place of CLUSTER SLOTS.
+func (c *client) askSentinel(t *task, address transport.Address) {
+	at := slices.IndexFunc(c.connections, func(conn *connection) bool {
+		return conn.sentinel && conn.address == address
+	})
+	if at < 0 {
+		at = len(c.connections)
+		conn := c.open(address)
+		conn.exclusive = true
+		conn.inUse = true
+		conn.sentinel = true
+	}
+	c.connections[at].write(c, sentinelCommand, t)
+}
+
+// sentinelAnswered routes all keys to the node that a Sentinel has named, if it has named one.
+func (c *client) sentinelAnswered(conn *connection, reply *resp.Value) {
+	if reply.Kind == resp.KindNull {
+		return
+	}
+	var primary netip.AddrPort
+	if len(reply.Array) == 2 {
+		primary, _ = netip.ParseAddrPort(string(reply.Array[0].Str) + ":" + string(reply.Array[1].Str))
+	}
+	if !primary.IsValid() {
+		c.cannotUse(conn.address, reply, "SENTINEL")
+		return
+	}
+	number := c.cache.number(primary)
+	for slot := range c.cache.owners {
+		c.cache.owners[slot] = number
+	}
+}

@@ -1,0 +1,343 @@
+package client
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"github.com/ember-cluster/ember/core/command"
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/redirect"
+	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/linearizability"
+	"github.com/ember-cluster/ember/transport"
+)
+
+// maxWatchRetries limits the retries of a transaction whose watched keys have changed.
+const maxWatchRetries = 3
+
+// transaction is a task of several commands. A transaction with WATCH has an exclusive connection,
+// because watches belong to the connection. It sends WATCH and a read, waits for the replies, and
+// then sends the rest.
+//
+//	ahead: WATCH, read ──reply──► block: MULTI, commands, EXEC ──► reply ──► done, or retry on nil
+//	  └── lost, refused ──► retry   └── refused, moved ──► retry     lost ──► unknown
+type transaction struct {
+	ahead, block pipeline
+	round        int // retries so far because a watched key changed
+	// isAhead is set while ahead, not block, is in flight.
+	isAhead bool
+	// missing counts the outstanding replies to that part.
+	missing int
+	// conn is the exclusive connection, if any.
+	conn   *connection
+	asking bool
+	// multiKeyWatch is set if the transaction uses WATCH and has several keys. ASK locates the keys
+	// of only one command, so such a transaction waits for the migration to end.
+	multiKeyWatch bool
+	// scriptAt is the index of scriptBefore among the queued commands, or -1.
+	scriptAt int
+	// read is the reply to the read after WATCH.
+	read linearizability.Reply
+	// refusal is the first error for which isRefusal is true.
+	refusal []byte
+}
+
+// pipeline is a sequence of encoded commands.
+type pipeline struct {
+	encoded []byte
+	ends    []int // end offset of each command
+}
+
+func (p *pipeline) add(args ...string) {
+	p.encoded = resp.AppendCommand(p.encoded, args...)
+	p.ends = append(p.ends, len(p.encoded))
+}
+
+// newTransaction returns the task for a transaction.
+func (c *client) newTransaction(args []string) (*task, error) {
+	split, err := linearizability.SplitTransaction(args)
+	if err != nil {
+		return nil, err
+	}
+	x := &transaction{}
+	t := c.taskOf(args)
+	t.transaction = x
+	t.op.readOnly = true
+	runs := !split.Discarded
+	add := func(p *pipeline, args []string) {
+		spec := c.recordKeys(t, args)
+		switch {
+		case spec == nil || !spec.ArityFits(len(args)):
+			runs = false
+		case !spec.Flags.Has(command.ReadOnly):
+			t.op.readOnly = false
+		}
+		p.add(args...)
+	}
+	if split.Watch != nil {
+		x.ahead.add(split.Watch...)
+		add(&x.ahead, split.Read)
+	}
+	end := "EXEC"
+	if split.Discarded {
+		end = "DISCARD"
+	}
+	x.block.encoded = make([]byte, 0, 64*(2+len(split.Commands)))
+	x.block.ends = make([]int, 0, 2+len(split.Commands))
+	x.block.add("MULTI")
+	x.scriptAt = c.drawScriptAt(len(split.Commands))
+	for i, args := range split.Commands {
+		if i == x.scriptAt {
+			x.block.add(scriptBefore(args)...)
+		}
+		add(&x.block, args)
+	}
+	x.block.add(end)
+	t.op.readOnly = t.op.readOnly || !runs
+	x.multiKeyWatch = split.Watch != nil && severalKeys(split)
+	return t, nil
+}
+
+// severalKeys reports whether a transaction with WATCH names more than one distinct key.
+func severalKeys(t linearizability.Transaction) bool {
+	first := t.Watch[1]
+	other := func(key string) bool { return key != first }
+	return slices.ContainsFunc(t.Watch[1:], other) || slices.ContainsFunc(t.Commands, func(args []string) bool {
+		spec := specOf(args)
+		if spec == nil {
+			return false
+		}
+		keys := keysAmong(spec, args)
+		for i := range keys.Count {
+			if other(args[keys.First+i*keys.Step]) {
+				return true
+			}
+		}
+		return false
+	})
+}
+
+// recordKeys records the keys of one command of a transaction, and the slot of the transaction's
+// first key. It returns the command's spec.
+func (c *client) recordKeys(t *task, args []string) *command.Spec {
+	spec := specOf(args)
+	if spec == nil {
+		return nil
+	}
+	if keys := keysAmong(spec, args); keys.Count > 0 {
+		slot, several := c.history.touch(args, keys)
+		if !t.keyed {
+			t.slot = slot
+			t.keyed = true
+			t.op.slot = slot
+		}
+		t.op.crossSlot = !c.env.Standalone() && (t.op.crossSlot || several || slot != t.slot)
+	}
+	return spec
+}
+
+// sendTransaction sends a transaction from its beginning.
+func (c *client) sendTransaction(t *task) {
+	x := t.transaction
+	x.isAhead = x.ahead.ends != nil
+	x.asking = t.asking
+	x.refusal = nil
+	target := c.target(t)
+	t.target = transport.Address{}
+	t.asking = false
+	if !x.isAhead {
+		c.sendPart(c.connectionTo(target), t, &x.block)
+		return
+	}
+	x.conn = c.exclusiveConnection(target)
+	x.conn.inUse = true
+	c.sendPart(x.conn, t, &x.ahead)
+}
+
+// sendPart sends one of the two parts. ASKING applies to one command, or to a whole MULTI block.
+// The bytes are split at a random command, so that other clients' commands can come in between. On
+// an exclusive connection the client often waits before it sends the last command.
+func (c *client) sendPart(conn *connection, t *task, p *pipeline) {
+	x := t.transaction
+	x.missing = len(p.ends)
+	draw := c.random.At(c.env.Now())
+	cut, delays := draw.IntN(len(p.ends)), x.conn != nil && !x.isAhead && draw.Chance(random.Million/4)
+	start := 0
+	for i, end := range p.ends {
+		ask := x.asking && (x.isAhead || i == 0)
+		if ask {
+			conn.write(c, askingCommand, nil)
+		}
+		conn.expect(c, t)
+		switch last := i == len(p.ends)-1; {
+		case last && delays:
+			c.unsent = append(c.unsent, unsent{c.host.Now() + draw.Exponential(200*time.Millisecond), conn, p.encoded[start:end]})
+		case ask || i == cut || last:
+			c.bus.SendStream(conn.stream, p.encoded[start:end])
+			start = end
+		}
+	}
+	t.op.attempted(Attempt{
+		At: c.env.Now(), log: conn.log, Ordinal: conn.sent, Ahead: x.isAhead,
+	})
+}
+
+// unsent holds bytes to send later, if the connection is still open then.
+type unsent struct {
+	at   time.Duration
+	conn *connection
+	data []byte
+}
+
+// sendUnsent sends the delayed bytes that are due.
+func (c *client) sendUnsent() {
+	now := c.host.Now()
+	c.unsent = slices.DeleteFunc(c.unsent, func(u unsent) bool {
+		if u.at > now {
+			return false
+		}
+		if slices.Contains(c.connections, u.conn) {
+			c.bus.SendStream(u.conn.stream, u.data)
+		}
+		return true
+	})
+}
+
+var askingCommand = resp.AppendCommand(nil, "ASKING")
+
+// transactionReply handles the reply to one command of a transaction.
+func (c *client) transactionReply(conn *connection, t *task, reply *resp.Value) {
+	x := t.transaction
+	x.missing--
+	reason, refused := refusalOf(reply)
+	if refused && x.refusal == nil {
+		x.refusal = bytes.Clone(reason)
+	}
+	switch {
+	case x.missing > 0:
+		c.expectQueued(conn, t, reply)
+	case x.isAhead:
+		c.readAhead(conn, t, reply, refused)
+	default:
+		c.transactionEnded(conn, t, reply, refused)
+		if conn.selected {
+			c.closeConnection(conn)
+		}
+	}
+}
+
+// refusalOf returns the error text if the reply is a refusal; see isRefusal.
+func refusalOf(reply *resp.Value) (reason []byte, ok bool) {
+	if reply.Kind != resp.KindError {
+		return nil, false
+	}
+	// A refused EXEC gives the reason after this prefix.
+	reason = bytes.TrimPrefix(reply.Str, []byte("EXECABORT Transaction discarded because of: "))
+	return reason, isRefusal(reason)
+}
+
+// expectQueued reads the reply to a command other than the last. Unless it is an error, it must be
+// OK for MULTI and WATCH, and QUEUED for the rest.
+func (c *client) expectQueued(conn *connection, t *task, reply *resp.Value) {
+	x := t.transaction
+	want := "QUEUED"
+	if x.isAhead || x.missing == len(x.block.ends)-1 {
+		want = "OK"
+	}
+	if reply.Kind != resp.KindError && !(reply.Kind == resp.KindSimple && string(reply.Str) == want) {
+		c.cannotUse(conn.address, reply, t.op.Args...)
+	}
+}
+
+// readAhead handles the reply to the read after WATCH. It continues with MULTI unless the node
+// refused a command.
+func (c *client) readAhead(conn *connection, t *task, reply *resp.Value, refused bool) {
+	x := t.transaction
+	if x.refusal != nil {
+		attempt := t.lastAttempt()
+		attempt.Harmless = refused
+		attempt.Refusal = string(x.refusal)
+		conn.write(c, c.encode("UNWATCH"), nil)
+		x.release()
+		c.retryTransaction(conn, t)
+		return
+	}
+	x.read = c.history.replies.Model(reply)
+	x.isAhead = false
+	c.sendPart(conn, t, &x.block)
+}
+
+// transactionEnded handles the reply to EXEC or DISCARD.
+func (c *client) transactionEnded(conn *connection, t *task, reply *resp.Value, refused bool) {
+	x := t.transaction
+	x.release()
+	attempt := t.lastAttempt()
+	attempt.Harmless = refused
+	attempt.Idle = !refused && reply.Kind != resp.KindArray
+	attempt.Refusal = string(x.refusal)
+	if t.op.crossSlot {
+		c.crossSlotEnded(conn, t, reply)
+		return
+	}
+	if x.refusal != nil {
+		if reply.Kind == resp.KindArray {
+			c.cannotUse(conn.address, reply, t.op.Args...)
+		}
+		c.retryTransaction(conn, t)
+		return
+	}
+	x.refusal = x.removeScript(reply)
+	if x.refusal != nil {
+		attempt.Idle = true
+		attempt.Refusal = string(x.refusal)
+		c.retryTransaction(conn, t)
+		return
+	}
+	end, args := c.history.replies.Model(reply), t.op.Args
+	if t.op.composed != nil {
+		c.composedAnswered(conn, t, end)
+		return
+	}
+	if x.ahead.ends == nil {
+		c.finishWith(t, end)
+		return
+	}
+	c.finishWith(t, linearizability.Reply{Kind: linearizability.Array, Items: []linearizability.Reply{x.read, end}})
+	if end.Kind == linearizability.Nil && x.round < maxWatchRetries {
+		next := c.newTask(args)
+		next.transaction.round = x.round + 1
+		c.queue.pushFirst(next)
+	}
+}
+
+// crossSlotEnded handles the last reply of a transaction with keys in several slots. It must not
+// have run, even if one node owns all those slots.
+func (c *client) crossSlotEnded(conn *connection, t *task, reply *resp.Value) {
+	if reply.Kind == resp.KindArray {
+		c.cannotUse(conn.address, reply, t.op.Args...)
+	}
+	attempt := t.lastAttempt()
+	attempt.Harmless = false
+	attempt.Idle = true
+	attempt.Refusal = "" // it is not retried
+	c.finishWith(t, c.history.replies.Model(reply))
+}
+
+// retryTransaction handles a refused transaction.
+func (c *client) retryTransaction(conn *connection, t *task) {
+	to, ok := redirect.Parse(t.transaction.refusal)
+	if ok && to.Kind == redirect.KindAsk && t.transaction.multiKeyWatch {
+		c.retryUpTo(t, maxSplitRetries)
+		return
+	}
+	c.handleRefusal(conn, t, t.transaction.refusal)
+}
+
+// release releases the transaction's exclusive connection.
+func (x *transaction) release() {
+	if x.conn != nil {
+		x.conn.inUse = false
+		x.conn = nil
+	}
+}
