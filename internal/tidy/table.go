@@ -161,6 +161,8 @@ var dependencies = []row{
 		"sim/view", "storage", "storage/disksim", "transport/seal", "internal/dumplog", "internal/logdriver", "sim/cluster/internal/report")},
 	{packages: "sim/cluster/internal/client", ours: actor(
 		"sim/view", "sim/cluster/internal/aim", "sim/cluster/internal/compose", "sim/cluster/internal/report", "sim/cluster/internal/workload")},
+	{packages: "sim/cluster/internal/operator", ours: actor("sim/cluster/internal/aim", "sim/cluster/internal/report")},
+	{packages: "sim/cluster/internal/procedure", ours: actor("internal/logdriver", "sim/cluster/internal/report")},
 	// A check imports no other, except for the two that keep accounts.
 	{packages: "sim/cluster/internal/check/**", ours: []string{
 		"core/**", "linearizability", "sim", "sim/internal/spec", "sim/cluster/internal/facts",
@@ -174,8 +176,8 @@ var dependencies = []row{
 		"sim/cluster/internal/workload", "sim/cluster/internal/expectation", "sim/internal/spec",
 		"sim/cluster/internal/env", "sim/cluster/internal/layout", "sim/cluster/internal/report", "sim/cluster/internal/respconn",
 		"sim/cluster/internal/aim", "sim/cluster/internal/node", "sim/cluster/internal/client",
-		"sim", "sim/shrink", "sim/view", "core/**", "storage", "storage/disksim", "transport", "transport/netsim", "transport/seal",
-		"linearizability", "internal/dumplog", "internal/logdriver"}},
+		"sim/cluster/internal/operator", "sim/cluster/internal/procedure",
+		"sim", "sim/shrink", "sim/view", "core/**", "transport/netsim", "linearizability"}},
 	{packages: "sim/scenarios", ours: []string{
 		"sim", "sim/cluster", "sim/internal/spec", "internal/spelling",
 		"core/gossip", "core/marks", "core/points", "core/random", "core/slots", "core/wire", "transport"}},

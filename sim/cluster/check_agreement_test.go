@@ -6,6 +6,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/operator"
 )
 
 // An entry on the leader and on a lying disk is committed, although only one disk has it after the
@@ -38,8 +39,8 @@ func TestALyingDiskIsNotARaftViolation(t *testing.T) {
 			{At: 4500 * time.Millisecond, Kind: sim.FaultCrash, Hosts: liar, For: 10 * time.Millisecond},
 		},
 		Inputs: []sim.Input{ // the second command makes the checker examine the leader
-			{At: 4 * time.Second, Host: operatorName(1), Args: []string{leader, "CLUSTER", "BUMPEPOCH"}},
-			{At: 4515 * time.Millisecond, Host: operatorName(2), Args: []string{leader, "CLUSTER", "DELSLOTS", "1"}},
+			{At: 4 * time.Second, Host: operator.Name(1), Args: []string{leader, "CLUSTER", "BUMPEPOCH"}},
+			{At: 4515 * time.Millisecond, Host: operator.Name(2), Args: []string{leader, "CLUSTER", "DELSLOTS", "1"}},
 		},
 	})
 	if err != nil {

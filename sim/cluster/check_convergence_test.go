@@ -13,6 +13,7 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
+	"github.com/ember-cluster/ember/sim/cluster/internal/operator"
 )
 
 // partitionedRun returns a run whose last node, which owns a third of the slots, stays partitioned.
@@ -77,7 +78,7 @@ func TestALingeringExpiredKeyIsFound(t *testing.T) {
 func TestClientsSkipAnUnassignedSlot(t *testing.T) {
 	config, plan := smallRun(1)
 	config.Operators, config.Settle = 1, 20*time.Second
-	plan.Inputs = []sim.Input{{At: time.Second, Host: operatorName(1), Args: []string{"owner-866", "CLUSTER", "DELSLOTS", "866"}}}
+	plan.Inputs = []sim.Input{{At: time.Second, Host: operator.Name(1), Args: []string{"owner-866", "CLUSTER", "DELSLOTS", "866"}}}
 	for range 100 {
 		plan.Inputs = append(plan.Inputs, sim.Input{At: 4 * time.Second, Host: clientName(1), Args: []string{"GET", "s1"}})
 	}
@@ -95,7 +96,7 @@ func TestANewNodeWithoutAMeetIsLeftOut(t *testing.T) {
 		config.Nodes = append(config.Nodes, NodeConfig{Number: 4, Empty: true})
 		if invited {
 			plan.Inputs = append(plan.Inputs, sim.Input{
-				At: time.Second, Host: operatorName(1), Args: []string{"node-4", "CLUSTER", "MEET", "@node-1", "7000"},
+				At: time.Second, Host: operator.Name(1), Args: []string{"node-4", "CLUSTER", "MEET", "@node-1", "7000"},
 			})
 		}
 		r := mustRun(t, config, plan)

@@ -56,5 +56,6 @@ func (c *Cluster) newClients() *client.Group {
 	for i := range configs {
 		configs[i] = client.Config(config.Clients[i])
 	}
-	return client.NewGroup(c.env, c.aims, settings, configs, c.operatorsDone)
+	operatorsDone := func() bool { return !c.env.InChaos() && c.operators.Idle() }
+	return client.NewGroup(c.env, c.aims, settings, configs, operatorsDone)
 }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -14,7 +15,8 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/cluster/internal/node"
-	"github.com/ember-cluster/ember/sim/cluster/internal/respconn"
+	"github.com/ember-cluster/ember/sim/cluster/internal/operator"
+	"github.com/ember-cluster/ember/sim/cluster/internal/procedure"
 )
 
 // Ports of every simulated node.
@@ -32,15 +34,13 @@ type Cluster struct {
 	// aims are the operators' inputs that wait for a mark.
 	aims      *aim.List
 	clients   *client.Group
-	operators []*operator
+	operators *operator.Group
 	// lifetime is nil unless the plan has its steps.
-	lifetime *lifetime
+	lifetime *procedure.Lifetime
 	// prober is nil unless Config.HoldFaults or Config.Exercises is set. It has delayed the heal by
 	// heldFor.
-	prober   *caller
+	prober   *procedure.Prober
 	heldFor  time.Duration
-	commands []sentCommand
-	replies  respconn.Memory
 	features features
 
 	// Customize, if not nil, changes the options of each node when it boots. The checks know only
@@ -102,18 +102,10 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 	c.env.Tolerates = c.Config.Tolerates
 	c.facts = c.env.Facts
 	c.aims = aim.NewList(c.env)
-	c.operators = make([]*operator, config.Operators)
 	c.nodes = c.newNodes()
 	c.clients = c.newClients()
-	for i, name := range config.OperatorNames() {
-		c.World.AddHost(name, c.bootOperator(i), sim.HostOptions{Address: layout.OperatorAddress(i + 1)})
-	}
-	if slices.ContainsFunc(plan.Inputs, isLifetimeStep) {
-		c.lifetime = &lifetime{Cluster: c, caller: newCaller(c, lifetimeHost, 1), policy: config.Placement}
-		c.lifetime.session = newCaller(c, sessionHost, 2)
-	} else if config.HoldFaults || config.Exercises {
-		c.prober = newCaller(c, proberHost, 1)
-	}
+	c.operators = operator.NewGroup(c.env, c.aims, c.nodes, config.Operators, cmp.Or(config.ElectionTimeout, time.Second)/2)
+	c.addProcedures()
 	if err := c.layOut(); err != nil {
 		return nil, err
 	}
@@ -121,7 +113,7 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 	c.facts.Committed.Subscribe(c.onCommitted)
 	c.facts.Booted.Subscribe(c.features.watch)
 	for i := range config.Nodes {
-		c.facts.Abandoned[i] = config.Nodes[i].Empty && !c.willJoin(i)
+		c.facts.Abandoned[i] = config.Nodes[i].Empty && !c.operators.WillJoin(i)
 	}
 	if err := c.nodes.Format(); err != nil {
 		return nil, err
@@ -134,6 +126,20 @@ func New(config Config, plan sim.Plan) (*Cluster, error) {
 
 // Plan returns the run's faults and inputs.
 func (c *Cluster) Plan() sim.Plan { return *c.facts.Plan }
+
+// addProcedures adds the hosts of the procedures that the run needs to the world.
+func (c *Cluster) addProcedures() {
+	config := &c.Config
+	settings := procedure.Settings{
+		Seed: config.Seed, Progress: config.Progress, AppendFsync: config.AppendFsync, ShutdownTimeout: config.ShutdownTimeout,
+		Placement: config.Placement, Clients: config.ClientNames(),
+	}
+	if slices.ContainsFunc(c.facts.Plan.Inputs, procedure.IsStep) {
+		c.lifetime = procedure.NewLifetime(c.env, c.nodes, settings)
+	} else if config.HoldFaults || config.Exercises {
+		c.prober = procedure.NewProber(c.env, c.nodes, settings)
+	}
+}
 
 // layOut builds the initial configuration.
 func (c *Cluster) layOut() error {
@@ -175,5 +181,5 @@ func isFailover(change topology.Command, before *topology.State) bool {
 // afterStep lets the inputs and the operators that wait for a node react to its step.
 func (c *Cluster) afterStep(n *facts.Node) {
 	c.aims.Fire(n)
-	c.stopReplacedPrimary(n)
+	c.operators.StopReplacedPrimary(n)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/operator"
 )
 
 // With five healthy voters, a change proposed at the leader takes one round trip and one sync.
@@ -68,7 +69,7 @@ func delSlotsPlan(c *Cluster, from *facts.Node, count int) (plan sim.Plan) {
 	for i := range count {
 		slot, _ = owned.Next(slot)
 		plan.Inputs = append(plan.Inputs, sim.Input{
-			At: c.World.Now() + time.Second, Host: operatorName(i + 1), Args: []string{from.Host.Name(), "CLUSTER", "DELSLOTS", fmt.Sprint(slot)},
+			At: c.World.Now() + time.Second, Host: operator.Name(i + 1), Args: []string{from.Host.Name(), "CLUSTER", "DELSLOTS", fmt.Sprint(slot)},
 		})
 		slot++
 	}

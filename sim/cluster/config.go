@@ -21,6 +21,8 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/cluster/internal/node"
+	"github.com/ember-cluster/ember/sim/cluster/internal/operator"
+	"github.com/ember-cluster/ember/sim/cluster/internal/procedure"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 	"github.com/ember-cluster/ember/transport/netsim"
 )
@@ -313,7 +315,7 @@ func (c *Config) ClientNames() []string {
 func (c *Config) OperatorNames() []string {
 	var names []string
 	for number := 1; number <= c.Operators; number++ {
-		names = append(names, operatorName(number))
+		names = append(names, operator.Name(number))
 	}
 	return names
 }
@@ -451,14 +453,14 @@ func (c *Config) validate() error {
 // validatePlan returns an error if an input is invalid. It does not check that the hosts exist.
 func validatePlan(plan sim.Plan) error {
 	for _, in := range plan.Inputs {
-		if isLifetimeStep(in) && len(in.Args) > 0 {
-			if _, err := parseLifetimeStep(in.Args); err != nil {
+		if procedure.IsStep(in) && len(in.Args) > 0 {
+			if err := procedure.ValidateStep(in.Args); err != nil {
 				return fmt.Errorf("cluster: %q: %w", in, err)
 			}
 			continue
 		}
 		if strings.HasPrefix(in.Host, "operator-") && len(in.Args) > 0 {
-			if err := validateOperatorInput(in.Args); err != nil {
+			if err := operator.ValidateInput(in.Args); err != nil {
 				return fmt.Errorf("cluster: %q: %w", in, err)
 			}
 			continue

@@ -23,40 +23,41 @@
 // their slots. A node may refuse to start if a fault destroyed synced data on its disk. Any other
 // failure to converge is a stall.
 //
-// # Files
+// # Packages
 //
-//	cluster.go, layout.go   the Cluster, and its initial configuration
-//	config*.go, script*.go  the settings of a run, and their form in a saved run
-//	run*.go                 the phases of a run, and its Result
-//	fault_*.go              which faults Ember tolerates, queries about them, and faults aimed at marks
-//	node_*.go               the simulated node: its driver, logs and disk
-//	client*.go              the simulated client, with a file for each kind of input
-//	operator*.go            the simulated operator, which sends CLUSTER commands
-//	history*.go             what clients sent and received, and what nodes executed
-//	facts.go                what the checks get to know of all that
-//	prober.go               a client that writes to every shard while the last faults are held
-//	lifetime*.go            an operator that takes its next step as soon as all nodes are ready
-//	oracle.go               what package spec needs to know about the settings and the network
-//	report_*.go             timelines, traces, state dumps and the HTML view
-//	features.go             what a run produced, for the gaps of a sweep
-//	shrink*.go              shrinking of a failing run
-//	internal/facts          the facts that the actors emit, and a read-only view of a node
-//	internal/check          the checks, which know only those
-//	internal/expectation    what the healed nodes can achieve, for the actors and the checks
-//	internal/workload       generates the clients' inputs
-//	internal/compose        draws some of them from the command table, and judges those
-//	internal/tap            decodes a node's messages and replies
-//	internal/mirror         a copy of a node's data log, replayed as it grows
-//	internal/ancestry       relates the positions in a shard's log
-//	internal/model          the reference model of a node's data
+// This package has the settings of a run, its phases, its saved form and its shrinking, and wires
+// the packages under internal together. The four actors do not import each other:
+//
+//	node         the simulated node: its driver, logs and disk
+//	client       the simulated client, and the history of its operations
+//	operator     the simulated operator, which sends the plan's CLUSTER commands
+//	procedure    operators that wait for the cluster between their steps
+//
+// They share these:
+//
+//	layout       the nodes' names and addresses, and the initial configuration
+//	env          the world, the phase of the run, and the nodes by their roles
+//	aim          inputs and faults that wait for a mark
+//	respconn     reads a node's replies
+//	report       timelines, traces and the HTML view
+//	facts        the facts that the actors emit, and a read-only view of a node
+//	expectation  what the healed nodes can achieve, for the actors and the checks
+//
+// The other packages draw the inputs and judge the run:
+//
+//	workload     generates the clients' inputs
+//	compose      draws some of them from the command table, and judges those
+//	check        the checks, which know only the facts
+//	tap          decodes a node's messages and replies
+//	mirror       a copy of a node's data log, replayed as it grows
+//	ancestry     relates the positions in a shard's log
+//	model        the reference model of a node's data
 //
 // # Checks
 //
 // A failing run reports the name of its check in Result.Check. Package internal/check lists them,
 // except for the goals that the run itself awaits:
 //
-//	lifetime*.go     survival, readiness, policy, cleanup, drill
-//	prober.go        liveness
-//	run.go           unanswered operations, final reads
-//	run_exercise.go  exercise
+//	internal/procedure  survival, readiness, policy, cleanup, drill, liveness, exercise
+//	run.go              unanswered operations, final reads
 package cluster

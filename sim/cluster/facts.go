@@ -2,7 +2,7 @@ package cluster
 
 import (
 	"slices"
-	"strings"
+	"time"
 
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/sim"
@@ -43,16 +43,23 @@ func (c *Config) setup(plan sim.Plan) facts.Setup {
 // endFacts describes a run that has converged.
 func (c *Cluster) endFacts(history facts.History) *facts.End {
 	e := c.env.Goals.Goal()
-	end := &facts.End{Healthy: e.Nodes, Together: e.Together, Deleted: c.plannedSlots("DELSLOTS", -1)}
+	end := &facts.End{Healthy: e.Nodes, Together: e.Together, Deleted: c.operators.PlannedSlots("DELSLOTS", -1)}
 	for i := range c.facts.Nodes {
-		end.Added = append(end.Added, c.plannedSlots("ADDSLOTS", i))
+		end.Added = append(end.Added, c.operators.PlannedSlots("ADDSLOTS", i))
 	}
 	end.History = history
 	end.ConvertReply = new(respconn.Memory).Model
-	for _, sent := range c.commands {
-		if strings.EqualFold(sent.args[0], "SHUTDOWN") {
-			end.Shutdowns = append(end.Shutdowns, sent.at)
+	end.Shutdowns = c.operators.Shutdowns()
+	return end
+}
+
+// driftBound returns a bound on how fast any node's clock runs, in parts per million.
+func driftBound(plan sim.Plan) time.Duration {
+	bound := int64(maxDrift)
+	for _, f := range plan.Faults {
+		if f.Kind == sim.FaultDrift {
+			bound = max(bound, f.Amount)
 		}
 	}
-	return end
+	return time.Duration(bound + maxDrift)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/node"
+	"github.com/ember-cluster/ember/sim/cluster/internal/operator"
 )
 
 // runTwoShards runs a plan on two primaries with two replicas each. One of the six nodes takes no
@@ -61,7 +62,7 @@ func TestInvalidAimsAreRejected(t *testing.T) {
 		{"node-1", "FAULT", "move", "amount=1"},
 		{"node-1", "RESTORE"},
 	} {
-		if validateOperatorInput(args) == nil {
+		if operator.ValidateInput(args) == nil {
 			t.Errorf("%q is accepted", args)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
+	"github.com/ember-cluster/ember/sim/cluster/internal/operator"
 )
 
 const lossAsync = "failover under replication-ack async"
@@ -95,8 +96,8 @@ func TestKeysOfAFailedNodeAreLostWithTheirSlot(t *testing.T) {
 			Faults: []sim.Fault{{At: 3 * time.Second, Kind: sim.FaultPartition, Hosts: []string{layout.NodeName(owner + 1)}}},
 			Inputs: []sim.Input{
 				{At: time.Second, Host: clientName(1), Args: []string{"SET", "s1", "v"}},
-				{At: 2 * time.Second, Host: operatorName(1), Args: []string{layout.NodeName(owner + 1), "CLUSTER", "DELSLOTS", number}},
-				{At: 4 * time.Second, Host: operatorName(1), Args: []string{layout.NodeName(heir), "CLUSTER", "ADDSLOTS", number}},
+				{At: 2 * time.Second, Host: operator.Name(1), Args: []string{layout.NodeName(owner + 1), "CLUSTER", "DELSLOTS", number}},
+				{At: 4 * time.Second, Host: operator.Name(1), Args: []string{layout.NodeName(heir), "CLUSTER", "ADDSLOTS", number}},
 			},
 		})
 		gone := slices.Equal(r.Audit.Lost, Tally{{"the slots of a failed node were reassigned", 1}})

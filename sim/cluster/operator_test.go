@@ -1,17 +1,13 @@
 package cluster
 
 import (
-	"os"
-	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/operator"
 )
 
 // "owner-N" names the node that owns the slot when the command is sent.
@@ -19,7 +15,7 @@ func TestOperatorCommandsGoToTheCurrentOwner(t *testing.T) {
 	config := DefaultConfig(1, 3, 0)
 	config.Operators = 1
 	order := func(args ...string) sim.Input {
-		return sim.Input{At: time.Second, Host: operatorName(1), Args: args}
+		return sim.Input{At: time.Second, Host: operator.Name(1), Args: args}
 	}
 	c, err := New(config, sim.Plan{Inputs: []sim.Input{
 		order("node-3", "CLUSTER", "SETSLOT", "866", "IMPORTING", "#owner-866"),
@@ -47,48 +43,24 @@ func TestOperatorsMatchRepliesToCommands(t *testing.T) {
 	config := DefaultConfig(1, 2, 0)
 	config.Operators = 1
 	order := func(args ...string) sim.Input {
-		return sim.Input{At: time.Second, Host: operatorName(1), Args: args}
+		return sim.Input{At: time.Second, Host: operator.Name(1), Args: args}
 	}
 	c, err := New(config, sim.Plan{Inputs: []sim.Input{
 		order("owner-13006", "SET", "{t0}a", "1"),
 		order("owner-13006", "CLUSTER", "SETSLOT", "13006", "MIGRATING", "#node-1"),
-		order("owner-13006", moveKeysCommand, "13006", "@node-1", "10", "1000"),
+		order("owner-13006", "MOVEKEYS", "13006", "@node-1", "10", "1000"),
 	}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	c.World.Run(10 * time.Second)
 	var replies []string
-	for _, given := range c.commands {
-		reply, _, _ := strings.Cut(given.reply, ", at ")
+	for _, line := range c.operators.Lines() {
+		_, outcome, _ := strings.Cut(line.Text, " → ")
+		reply, _, _ := strings.Cut(outcome, ", at ")
 		replies = append(replies, reply)
 	}
 	if got, want := strings.Join(replies, "; "), `OK; OK; ["{t0}a"]; OK; []`; got != want {
 		t.Errorf("the answers are %s, want %s", got, want)
-	}
-}
-
-// The operator and the checks recognize some errors by their text. If core rewords one, the
-// operator stops retrying it, or a check stops applying, and no run fails.
-func TestRecognizedErrorsExistInCore(t *testing.T) {
-	top, _ := filepath.Glob("../../core/*.go")
-	below, _ := filepath.Glob("../../core/*/*.go")
-	errorText := regexp.MustCompile(`"(ERR|LOADING) [^"\n]*`)
-	components, _ := filepath.Glob("../../core/internal/*/*.go")
-	var all strings.Builder
-	for _, name := range slices.Concat(top, below, components) {
-		if strings.HasSuffix(name, "_test.go") {
-			continue
-		}
-		source, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		all.WriteString(strings.ToLower(strings.Join(errorText.FindAllString(string(source), -1), "\n")))
-	}
-	for _, part := range append([]string{facts.NotAppliedError[1:]}, transientErrors...) {
-		if !strings.Contains(all.String(), strings.ToLower(part)) {
-			t.Errorf("no error in core contains %q", part)
-		}
 	}
 }

@@ -13,10 +13,7 @@ import (
 func (r *Result) Timeline() string {
 	c := r.Cluster
 	healed := min(c.env.Chaos+c.heldFor, c.World.Now())
-	actions := c.clients.Lines()
-	for _, sent := range c.commands {
-		actions = append(actions, report.Line{At: sent.at, Text: sent.describe()})
-	}
+	actions := append(c.clients.Lines(), c.operators.Lines()...)
 	return report.Timeline(c.env, healed, actions, c.nodes.Milestones) + r.Ending()
 }
 

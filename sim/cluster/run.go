@@ -64,7 +64,7 @@ func Run(scenario string, config Config, plan sim.Plan) (*Result, error) {
 	}
 	c.chaos()
 	if c.Config.HoldFaults && c.prober != nil && c.env.Initial != nil && !c.World.Ended() {
-		c.checkLiveness()
+		c.prober.CheckLiveness()
 		c.heldFor = c.World.Now() - c.env.Chaos
 	}
 	if !c.World.Ended() {
@@ -82,7 +82,7 @@ func Run(scenario string, config Config, plan sim.Plan) (*Result, error) {
 // chaos runs the first phase.
 func (c *Cluster) chaos() {
 	if c.lifetime != nil {
-		c.lifetime.live()
+		c.lifetime.Live()
 		c.Config.Chaos = c.env.Chaos
 	}
 	for c.World.Now() < c.env.Chaos && !c.World.Ended() {
@@ -99,7 +99,7 @@ func (c *Cluster) settle() {
 	limit := max(c.World.Now(), c.env.SyncsEnd) + c.Config.Settle
 	// Deliver the inputs of paused clients first, because those clients look idle until then.
 	c.World.Run(c.World.Now())
-	c.reintroduce(limit)
+	c.operators.Reintroduce(limit, c.converged)
 	if !c.await(limit, c.converged) {
 		return
 	}
@@ -129,7 +129,7 @@ func (c *Cluster) settle() {
 		}
 	}
 	if c.Config.Exercises && c.prober != nil {
-		c.runExercises()
+		c.prober.RunExercises(c.awaitFinished, c.liveness.AllHealthy)
 	}
 	c.quiesce()
 }
@@ -153,17 +153,7 @@ func (c *Cluster) await(limit time.Duration, condition func() bool) bool {
 }
 
 // idle reports whether all clients and operators have finished.
-func (c *Cluster) idle() bool {
-	if !c.clients.Idle() {
-		return false
-	}
-	for _, o := range c.operators {
-		if o == nil || !o.idle() {
-			return false
-		}
-	}
-	return true
-}
+func (c *Cluster) idle() bool { return c.clients.Idle() && c.operators.Idle() }
 
 // converged reports whether the cluster is idle and meets the expectation.
 func (c *Cluster) converged() bool {
@@ -182,14 +172,8 @@ func (c *Cluster) converged() bool {
 
 // describeStall returns the check and the detail to report for a stall.
 func (c *Cluster) describeStall() (check, detail string) {
-	all := c.clients.Unfinished()
+	all := append(c.clients.Unfinished(), c.operators.Unfinished()...)
 	check = "unanswered operations"
-	for _, o := range c.operators {
-		if o != nil && !o.idle() {
-			all = append(all, fmt.Sprintf("%s has %d unfinished commands, starting with %q",
-				o.host.Name(), len(o.queue), o.queue[0].args))
-		}
-	}
 	if diverged := c.liveness.DivergedReplica(); diverged != "" {
 		all = append(all, diverged)
 	}

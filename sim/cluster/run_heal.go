@@ -3,12 +3,12 @@ package cluster
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/expectation"
+	"github.com/ember-cluster/ember/sim/cluster/internal/procedure"
 )
 
 // This file ends the faults, and waits until the nodes are at rest.
@@ -17,10 +17,10 @@ import (
 func (c *Cluster) heal() {
 	core := append(c.Config.ClientNames(), c.Config.OperatorNames()...)
 	if c.prober != nil {
-		core = append(core, proberHost)
+		core = append(core, procedure.ProberHost)
 	}
 	if c.lifetime != nil {
-		core = append(core, lifetimeHost)
+		core = append(core, procedure.LifetimeHost)
 	}
 	for i, h := range c.env.Hosts {
 		if c.env.Goals.Healed(i) {
@@ -35,13 +35,6 @@ func (c *Cluster) heal() {
 	}
 	c.World.HealAmong(core...)
 	c.facts.PartlyHealed = true
-}
-
-// operatorsDone reports whether the world is healed and all operators have finished.
-func (c *Cluster) operatorsDone() bool {
-	return c.World.Now() >= c.env.Chaos && !slices.ContainsFunc(c.operators, func(o *operator) bool {
-		return o == nil || !o.idle()
-	})
 }
 
 // awaitFinished runs until the nodes have finished what they have begun, and have converged again.

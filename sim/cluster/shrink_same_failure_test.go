@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/operator"
 )
 
 func TestAFailureIsTheSameOnlyWithoutNewMessages(t *testing.T) {
@@ -54,7 +55,7 @@ func TestOnlyNodesThatThePlanJoinsAreExpected(t *testing.T) {
 		var plan sim.Plan
 		for i, order := range strings.Fields(example.orders) {
 			told, met, _ := strings.Cut(order, "-")
-			plan.Inputs = append(plan.Inputs, sim.Input{At: time.Duration(1+i) * time.Second, Host: operatorName(1),
+			plan.Inputs = append(plan.Inputs, sim.Input{At: time.Duration(1+i) * time.Second, Host: operator.Name(1),
 				Args: []string{"node-" + told, "CLUSTER", "MEET", "@node-" + met, "7000"}})
 		}
 		r := mustRun(t, config, plan)
@@ -62,7 +63,7 @@ func TestOnlyNodesThatThePlanJoinsAreExpected(t *testing.T) {
 			t.Errorf("%s: %s: %s", example.orders, r.Verdict, r.Detail)
 		}
 		for i, expected := range example.expected {
-			if r.Cluster.willJoin(3+i) != expected {
+			if r.Cluster.operators.WillJoin(3+i) != expected {
 				t.Errorf("%s: node-%d is expected: %v", example.orders, 4+i, !expected)
 			}
 		}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"net/netip"
 	"strconv"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core/membership"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/settings"
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim/cluster/internal/client"
 	"github.com/ember-cluster/ember/sim/cluster/internal/node"
 )
@@ -26,7 +28,9 @@ func (c *Cluster) newNodes() *node.Group {
 	}
 	return node.NewGroup(c.env, settings, node.Hooks{
 		Storage: c.storageOf, Configure: c.configure, BeforeStart: c.beforeStart, AfterStep: c.afterStep,
-		DeletedSlot: c.deletedSlot, AwaitsShutdown: c.awaitsShutdown,
+		// The operators do not exist yet.
+		DeletedSlot:    func(from netip.Addr) (slots.Slot, bool) { return c.operators.DeletedSlot(from) },
+		AwaitsShutdown: func(index int, since time.Duration) bool { return c.operators.AwaitsShutdown(index, since) },
 	})
 }
 

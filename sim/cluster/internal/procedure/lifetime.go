@@ -1,4 +1,4 @@
-package cluster
+package procedure
 
 import (
 	"fmt"
@@ -12,6 +12,7 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/internal/spec"
@@ -25,11 +26,11 @@ import (
 // (lifetime_step.go). After a loss it requires a raft leader, and that every shard accepts a write
 // and has the previous one.
 
-// lifetime is the operator of a run whose plan has inputs for lifetimeHost.
-type lifetime struct {
-	*Cluster
-	caller, session *caller
-	policy          core.Policy
+// Lifetime is the operator of a run whose plan has inputs for LifetimeHost.
+type Lifetime struct {
+	procedure
+	session *caller
+	policy  core.Policy
 	// lost are the indexes of the nodes that the latest step has taken away.
 	lost []int
 	// destroyed is the node that was destroyed last.
@@ -56,12 +57,19 @@ var lifetimeKeys = func() (keys [8]string) {
 	return keys
 }()
 
-// live takes the steps that can begin before Config.Chaos, and then forgets the destroyed members.
+// NewLifetime adds the hosts of a lifetime to the world.
+func NewLifetime(e *env.Env, nodes Nodes, settings Settings) *Lifetime {
+	l := &Lifetime{procedure: procedure{e, nodes, settings, newCaller(e, LifetimeHost, 1)}, policy: settings.Placement}
+	l.session = newCaller(e, sessionHost, 2)
+	return l
+}
+
+// Live takes the steps that can begin before Config.Chaos, and then forgets the destroyed members.
 // It extends the chaos phase as far as that needs.
-func (l *lifetime) live() {
-	end := l.env.Chaos
-	l.env.Chaos = sim.Never
-	defer func() { l.env.Chaos = max(end, l.World.Now()) }()
+func (l *Lifetime) Live() {
+	end := l.Chaos
+	l.Chaos = sim.Never
+	defer func() { l.Chaos = max(end, l.World.Now()) }()
 	// The first configuration is made up: it has no zones, and its policy is not met.
 	l.step = "the start"
 	l.World.Run(time.Second)
@@ -69,8 +77,8 @@ func (l *lifetime) live() {
 	l.awaitReady()
 	l.expectService()
 	for l.awaitReady() && l.World.Now() < end && len(l.caller.steps) > 0 {
-		if l.Config.Progress != nil {
-			l.Config.Progress(l.World.Now())
+		if l.settings.Progress != nil {
+			l.settings.Progress(l.World.Now())
 		}
 		args := l.caller.steps[0]
 		l.caller.steps = l.caller.steps[1:]
@@ -83,8 +91,8 @@ func (l *lifetime) live() {
 }
 
 // take takes a step, unless it is a loss that the cluster need not survive.
-func (l *lifetime) take(args []string) {
-	s, _ := parseLifetimeStep(args) // validatePlan has checked it
+func (l *Lifetime) take(args []string) {
+	s, _ := parseLifetimeStep(args) // ValidateStep has checked it
 	if s.node != "" {
 		l.lost = l.coveredLoss(&s)
 		if len(l.lost) == 0 {
@@ -111,29 +119,29 @@ func (l *lifetime) take(args []string) {
 }
 
 // countSkipped counts a step that is not taken, if it is a drill.
-func (l *lifetime) countSkipped(args []string, why spec.Condition) {
+func (l *Lifetime) countSkipped(args []string, why spec.Condition) {
 	if args[0] == "DRILL" {
-		l.facts.Oracle.Excuses(spec.Drill, spec.Case{Under: why})
+		l.Facts.Oracle.Excuses(spec.Drill, spec.Case{Under: why})
 	}
 }
 
 // coveredLoss returns the nodes that a step takes away, or nil if the cluster need not survive it.
-func (l *lifetime) coveredLoss(s *lifetimeStep) (lost []int) {
-	named := l.env.IndexOf(s.node)
+func (l *Lifetime) coveredLoss(s *lifetimeStep) (lost []int) {
+	named := l.IndexOf(s.node)
 	if named < 0 || l.policy.Voters == 1 {
 		return nil
 	}
 	if s.verb != "DOMAIN-OUTAGE" {
 		return []int{named}
 	}
-	state := l.facts.Nodes[named].State()
-	own, _ := state.Node(l.env.IDs[named])
-	for i, id := range l.env.IDs {
+	state := l.Facts.Nodes[named].State()
+	own, _ := state.Node(l.IDs[named])
+	for i, id := range l.IDs {
 		if node, _ := state.Node(id); node.Domain() == own.Domain() {
 			lost = append(lost, i)
 		}
 	}
-	if len(facts.DomainsOf(state, l.env.IDs)) < 3 ||
+	if len(facts.DomainsOf(state, l.IDs)) < 3 ||
 		l.shows("cluster_placement_warning_", "all their copies in one failure domain") {
 		return nil
 	}
@@ -141,10 +149,10 @@ func (l *lifetime) coveredLoss(s *lifetimeStep) (lost []int) {
 }
 
 // apply applies a fault to some nodes now, and returns it.
-func (l *lifetime) apply(f sim.Fault, nodes ...int) sim.Fault {
+func (l *Lifetime) apply(f sim.Fault, nodes ...int) sim.Fault {
 	f.At = l.World.Now()
 	for _, i := range nodes {
-		f.Hosts = append(f.Hosts, l.env.Hosts[i].Name())
+		f.Hosts = append(f.Hosts, l.Hosts[i].Name())
 	}
 	if err := l.World.Apply(f); err != nil {
 		panic("cluster: " + err.Error())
@@ -153,19 +161,19 @@ func (l *lifetime) apply(f sim.Fault, nodes ...int) sim.Fault {
 }
 
 // begin applies a fault to some nodes, until the caller ends it.
-func (l *lifetime) begin(f sim.Fault, nodes ...int) (end func()) {
+func (l *Lifetime) begin(f sim.Fault, nodes ...int) (end func()) {
 	f = l.apply(f, nodes...)
-	l.env.AddFault(f)
-	recorded := len(l.facts.Plan.Faults) - 1
+	l.AddFault(f)
+	recorded := len(l.Facts.Plan.Faults) - 1
 	return func() {
-		l.env.Lift(f)
-		l.facts.Plan.Faults[recorded].For = l.World.Now() - f.At
+		l.Lift(f)
+		l.Facts.Plan.Faults[recorded].For = l.World.Now() - f.At
 		l.World.Run(l.World.Now())
 	}
 }
 
 // outage takes nodes away until the others serve, and then for the step's time.
-func (l *lifetime) outage(s *lifetimeStep) {
+func (l *Lifetime) outage(s *lifetimeStep) {
 	end := l.begin(sim.Fault{Kind: s.fault}, l.lost...)
 	l.expectService()
 	l.World.Run(l.World.Now() + s.length)
@@ -173,22 +181,22 @@ func (l *lifetime) outage(s *lifetimeStep) {
 }
 
 // replace destroys a node. Its replacement has the same address, the same name, both or neither.
-func (l *lifetime) replace(s *lifetimeStep) {
+func (l *Lifetime) replace(s *lifetimeStep) {
 	index := l.lost[0]
-	placement := &l.env.Planned[index]
+	placement := &l.Planned[index]
 	moves, renames := s.moves && placement.Machine == 0, s.renames && placement.Name != 0
-	if !l.env.Standalone() && !l.Config.repairs() { // only a successor asks for CLUSTER REPLICATE
+	if !l.Standalone() && !l.Facts.Repairs { // only a successor asks for CLUSTER REPLICATE
 		moves = moves && l.hasOwnName(index)
 		renames = false
 	}
 	if renames {
-		placement.Name = layout.MaxHosts + len(l.facts.Plan.Faults) + 1 // each replacement adds a fault
+		placement.Name = layout.MaxHosts + len(l.Facts.Plan.Faults) + 1 // each replacement adds a fault
 	}
 	back := l.World.Now() + s.length
 	l.wipe(index, s.length)
 	if moves {
-		l.env.AddFault(l.apply(sim.Fault{Kind: sim.FaultMove, For: s.length}, index))
-		l.facts.HostsMove = !l.Config.Unchecked
+		l.AddFault(l.apply(sim.Fault{Kind: sim.FaultMove, For: s.length}, index))
+		l.Facts.HostsMove = !l.Facts.Unchecked
 	}
 	l.expectService()
 	l.World.Run(back)
@@ -196,22 +204,22 @@ func (l *lifetime) replace(s *lifetimeStep) {
 
 // wipe destroys a node, and starts a new one on its host after a time. To the checks the node is
 // down, and then a new one, because they would excuse losses after a wipe.
-func (l *lifetime) wipe(index int, down time.Duration) {
+func (l *Lifetime) wipe(index int, down time.Duration) {
 	f := l.apply(sim.Fault{Kind: sim.FaultWipe, For: down}, index)
 	f.Kind = sim.FaultCrash
-	l.env.AddFault(f)
-	l.destroyed = l.env.IDs[index]
+	l.AddFault(f)
+	l.destroyed = l.IDs[index]
 	l.nodes.Retire(index)
 }
 
 // hasOwnName reports whether a node has a hostname that no other has.
-func (l *lifetime) hasOwnName(index int) bool {
-	own := &l.env.Planned[index]
+func (l *Lifetime) hasOwnName(index int) bool {
+	own := &l.Planned[index]
 	shares := func(n layout.Node) bool { return n.Number != own.Number && n.Name == own.Name }
-	return own.Name != 0 && !slices.ContainsFunc(l.env.Planned, shares)
+	return own.Name != 0 && !slices.ContainsFunc(l.Planned, shares)
 }
 
-func (l *lifetime) changePolicy(policy core.Policy) {
+func (l *Lifetime) changePolicy(policy core.Policy) {
 	l.policy = policy
 	words := []string{"CLUSTER", "PLACEMENT"}
 	for _, set := range policy.Settings() {
@@ -219,22 +227,22 @@ func (l *lifetime) changePolicy(policy core.Policy) {
 	}
 	outdated := func(n *facts.Node) bool { return n.State().Policy() != policy }
 	l.require("policy", "the policy has not changed", readyWithin, func() bool {
-		return l.call(0, words...).ok && !slices.ContainsFunc(l.facts.Nodes, outdated)
+		return l.call(0, words...).ok && !slices.ContainsFunc(l.Facts.Nodes, outdated)
 	})
 	if policy.Voters == 1 { // readiness does not show that the cluster is about to become less safe
-		sole := func() bool { return len(l.facts.Nodes[0].State().Voters()) == 1 }
+		sole := func() bool { return len(l.Facts.Nodes[0].State().Voters()) == 1 }
 		l.require("policy", "there are still several voters", readyWithin, sole)
 	}
 }
 
-func (l *lifetime) awaitRepair() {
+func (l *Lifetime) awaitRepair() {
 	repaired := func() bool { return !l.shows("cluster_placement_state", "repairing") && !l.hasExtraShards() }
 	l.require("policy", "the cluster is still repairing, or has too many shards", readyWithin, repaired)
 }
 
 // hasExtraShards reports whether more shards have slots than the policy asks for.
-func (l *lifetime) hasExtraShards() bool {
-	state, shards := l.env.NewestState(), 0
+func (l *Lifetime) hasExtraShards() bool {
+	state, shards := l.NewestState(), 0
 	for _, shard := range state.Shards() {
 		if !state.SlotsOf(shard.ID).Empty() {
 			shards++
@@ -245,10 +253,10 @@ func (l *lifetime) hasExtraShards() bool {
 
 // forgetDead sends CLUSTER FORGET for the members that have been destroyed. It reports whether
 // there were none.
-func (l *lifetime) forgetDead() (none bool) {
+func (l *Lifetime) forgetDead() (none bool) {
 	none = true
-	for _, member := range l.facts.Nodes[0].State().Nodes() {
-		if !slices.Contains(l.env.IDs, member.ID) {
+	for _, member := range l.Facts.Nodes[0].State().Nodes() {
+		if !slices.Contains(l.IDs, member.ID) {
 			none = false
 			l.call(0, "CLUSTER", "FORGET", member.ID.String())
 		}
@@ -256,12 +264,12 @@ func (l *lifetime) forgetDead() (none bool) {
 	return none
 }
 
-func (l *lifetime) call(index int, words ...string) callReply {
-	return l.caller.call(layout.Route(l.env.Addresses[index]), words...)
+func (l *Lifetime) call(index int, words ...string) callReply {
+	return l.caller.call(layout.Route(l.Addresses[index]), words...)
 }
 
 // require runs until a condition holds, and fails the run if it does not within the limit.
-func (l *lifetime) require(check, problem string, limit time.Duration, holds func() bool) {
+func (l *Lifetime) require(check, problem string, limit time.Duration, holds func() bool) {
 	for end := l.World.Now() + limit; !l.World.Ended() && !holds(); l.World.Run(l.World.Now() + lifetimePoll) {
 		if l.World.Now() >= end && !l.World.Ended() {
 			l.World.Fail(sim.Violation, check, fmt.Sprintf("%v after %s %s", limit, l.step, problem))
@@ -270,7 +278,7 @@ func (l *lifetime) require(check, problem string, limit time.Duration, holds fun
 }
 
 // awaitReady runs until every node is ready, and reports whether the run goes on.
-func (l *lifetime) awaitReady() bool {
+func (l *Lifetime) awaitReady() bool {
 	l.lost = nil
 	limit := l.World.Now() + readyWithin
 	for index, reason := l.unready(0); reason != "" && !l.World.Ended(); index, reason = l.unready(index) {
@@ -279,9 +287,9 @@ func (l *lifetime) awaitReady() bool {
 		}
 		// Asking is slow, and the answer changes only in a step of that node.
 		asked := l.World.Now()
-		hasStepped := func() bool { return l.facts.Nodes[index] != nil && l.facts.Nodes[index].SteppedAt > asked }
+		hasStepped := func() bool { return l.Facts.Nodes[index] != nil && l.Facts.Nodes[index].SteppedAt > asked }
 		if !l.World.RunUntil(limit, hasStepped) && !l.World.Ended() {
-			detail := fmt.Sprintf("%v after %s %s is not ready: %s", readyWithin, l.step, l.env.Hosts[index].Name(), reason)
+			detail := fmt.Sprintf("%v after %s %s is not ready: %s", readyWithin, l.step, l.Hosts[index].Name(), reason)
 			l.World.Fail(sim.Stalled, "readiness", detail)
 		}
 	}
@@ -289,10 +297,10 @@ func (l *lifetime) awaitReady() bool {
 }
 
 // unready returns a node that is not ready and the reason, or "". It begins at the index from.
-func (l *lifetime) unready(from int) (index int, reason string) {
-	for i := range l.facts.Nodes {
-		index = (from + i) % len(l.facts.Nodes)
-		n := l.facts.Nodes[index]
+func (l *Lifetime) unready(from int) (index int, reason string) {
+	for i := range l.Facts.Nodes {
+		index = (from + i) % len(l.Facts.Nodes)
+		n := l.Facts.Nodes[index]
 		if n == nil || !n.Host.Up() || n.State().AssignedSlots() == 0 {
 			return index, "it is down or has not joined"
 		}
@@ -308,14 +316,14 @@ func (l *lifetime) unready(from int) (index int, reason string) {
 }
 
 // assignReplica puts a new node into the shard of the one that it replaces.
-func (l *lifetime) assignReplica(index int) {
-	shard, _ := l.facts.Nodes[index].State().ShardOf(l.destroyed)
+func (l *Lifetime) assignReplica(index int) {
+	shard, _ := l.Facts.Nodes[index].State().ShardOf(l.destroyed)
 	l.call(index, "CLUSTER", "REPLICATE", shard.Primary.String())
 }
 
 // shows reports whether a field of some node's INFO cluster, whose name has a prefix, has a text.
-func (l *lifetime) shows(prefix, text string) bool {
-	for _, n := range l.facts.Nodes {
+func (l *Lifetime) shows(prefix, text string) bool {
+	for _, n := range l.Facts.Nodes {
 		for _, field := range n.Info("cluster") {
 			if strings.HasPrefix(field.Name, prefix) && strings.Contains(field.Value, text) {
 				return true
@@ -326,14 +334,14 @@ func (l *lifetime) shows(prefix, text string) bool {
 }
 
 // survivor returns the first node that is not lost and meets a condition, or -1.
-func (l *lifetime) survivor(meets func(*facts.Node) bool) int {
-	return slices.IndexFunc(l.facts.Nodes, func(n *facts.Node) bool {
+func (l *Lifetime) survivor(meets func(*facts.Node) bool) int {
+	return slices.IndexFunc(l.Facts.Nodes, func(n *facts.Node) bool {
 		return n != nil && !slices.Contains(l.lost, n.Index) && meets(n)
 	})
 }
 
 // expectService requires that the nodes that are not lost write every key, and have a raft leader.
-func (l *lifetime) expectService() {
+func (l *Lifetime) expectService() {
 	l.written++
 	left := lifetimeKeys[:]
 	leads := func(n *facts.Node) bool { return n.Consensus().Role() == consensus.Leader }
@@ -346,7 +354,7 @@ func (l *lifetime) expectService() {
 }
 
 // write tries once to give a key its next value. It fails the run if the previous value is lost.
-func (l *lifetime) write(key string) bool {
+func (l *Lifetime) write(key string) bool {
 	owner := l.survivor(func(n *facts.Node) bool {
 		primary, _ := n.State().PrimaryOf(slots.Of([]byte(key)))
 		return primary.ID == n.ID()

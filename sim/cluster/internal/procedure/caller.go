@@ -1,4 +1,4 @@
-package cluster
+package procedure
 
 import (
 	"net/netip"
@@ -8,15 +8,16 @@ import (
 
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/report"
 	"github.com/ember-cluster/ember/transport"
 )
 
-// caller is the process of lifetimeHost, sessionHost or proberHost. It collects the steps, and
+// caller is the process of LifetimeHost, sessionHost or ProberHost. It collects the steps, and
 // sends one command at a time for code that runs outside the world.
 type caller struct {
-	cluster *Cluster
+	env *env.Env
 	// steps are the inputs from the plan that the operator has not taken yet.
 	steps [][]string
 
@@ -44,13 +45,13 @@ const (
 	sessionHost = "session"
 )
 
-func newCaller(cluster *Cluster, name string, number byte) *caller {
-	c := &caller{cluster: cluster}
+func newCaller(e *env.Env, name string, number byte) *caller {
+	c := &caller{env: e}
 	boot := func(h *sim.Host) sim.Process {
 		c.bus = h.Listen(1)
 		return c
 	}
-	c.host = cluster.World.AddHost(name, report.Program(boot), sim.HostOptions{Address: netip.AddrFrom4([4]byte{10, 0, 3, number})})
+	c.host = e.World.AddHost(name, report.Program(boot), sim.HostOptions{Address: netip.AddrFrom4([4]byte{10, 0, 3, number})})
 	return c
 }
 
@@ -72,7 +73,7 @@ func (c *caller) hangUp() {
 func (c *caller) input(kind string, words []string) {
 	c.reply = nil
 	input := sim.Input{At: c.host.World().Now(), Host: c.host.Name(), Args: append([]string{kind}, words...)}
-	c.cluster.env.Load(sim.Plan{Inputs: []sim.Input{input}})
+	c.env.Load(sim.Plan{Inputs: []sim.Input{input}})
 }
 
 // discardReply makes room for the next reply or message on the connection.
@@ -130,7 +131,7 @@ func (c *caller) Handle(e sim.Event) {
 		c.buffer = append(c.buffer, e.Data...)
 		value, size, err := new(resp.ValueParser).Next(c.buffer)
 		if err != nil {
-			c.cluster.facts.Unusable.Emit(facts.UnusableBytes(c.host.Name(), c.buffer))
+			c.env.Facts.Unusable.Emit(facts.UnusableBytes(c.host.Name(), c.buffer))
 		} else if size > 0 {
 			c.reply = &callReply{ok: value.Kind != resp.KindError, text: textOf(&value)}
 		}

@@ -1,4 +1,4 @@
-package cluster
+package procedure
 
 import (
 	"fmt"
@@ -18,19 +18,19 @@ import (
 // workUnderLoad tests that a rewrite, a handover and a migration finish although clients never
 // pause, so that the log always has an entry that is not committed.
 func (d *drill) workUnderLoad() {
-	old, successor := d.facts.Nodes[d.primary], d.facts.Nodes[d.replicas[0]]
+	old, successor := d.Facts.Nodes[d.primary], d.Facts.Nodes[d.replicas[0]]
 	rewrites := info(old, "persistence", "aof_rewrites")
 	d.finishUnderLoad(old, func() bool { return hasRewrittenSince(old, rewrites) }, "BGREWRITEAOF")
 	d.finishUnderLoad(successor, successor.IsPrimary, "CLUSTER", "FAILOVER")
 	d.expectService()
 	slot := slots.Of([]byte(d.key))
-	other := d.env.OtherThanOwner(slot)
-	if other < 0 || d.Config.repairs() {
+	other := d.OtherThanOwner(slot)
+	if other < 0 || d.Facts.Repairs {
 		return
 	}
-	arrived := func() bool { return d.env.NewestState().IsPrimaryOf(slot, d.env.IDs[other]) }
+	arrived := func() bool { return d.NewestState().IsPrimaryOf(slot, d.IDs[other]) }
 	number := fmt.Sprint(slot)
-	d.finishUnderLoad(successor, arrived, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", number, number, "NODE", d.env.IDs[other].String())
+	d.finishUnderLoad(successor, arrived, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", number, number, "NODE", d.IDs[other].String())
 	d.expectService()
 }
 
@@ -40,16 +40,16 @@ func (d *drill) finishUnderLoad(to *facts.Node, done func() bool, words ...strin
 	const interval, warmUp, limit = 2 * time.Millisecond, 20, 3 * time.Second
 	write := func(nth int) {
 		args := []string{"SET", fmt.Sprintf("s{%s}%d", d.key, nth%8), d.World.Now().String()}
-		d.env.Load(sim.Plan{Inputs: []sim.Input{{At: d.World.Now(), Host: clientName(d.Config.Clients[0].Number), Args: args}}})
+		d.Load(sim.Plan{Inputs: []sim.Input{{At: d.World.Now(), Host: d.settings.Clients[0], Args: args}}})
 		d.wait(interval)
 	}
-	if len(d.Config.Clients) == 0 {
+	if len(d.settings.Clients) == 0 {
 		write = func(int) { d.wait(interval) }
 	}
 	for nth := range warmUp {
 		write(nth)
 	}
-	d.caller.send(layout.Route(d.env.Addresses[to.Index]), words...)
+	d.caller.send(layout.Route(d.Addresses[to.Index]), words...)
 	for nth := 0; nth < int(limit/interval) && !d.World.Ended() && !done(); nth++ {
 		write(nth)
 	}
@@ -75,7 +75,7 @@ func (d *drill) changeLibraries() {
 func (d *drill) expectSameReplies(words ...string) {
 	wanted := d.call(d.primary, words...)
 	for _, replica := range d.replicas {
-		problem := fmt.Sprintf("%s does not answer %q with %q, as its primary does", d.env.Hosts[replica].Name(), words, wanted.text)
+		problem := fmt.Sprintf("%s does not answer %q with %q, as its primary does", d.Hosts[replica].Name(), words, wanted.text)
 		d.require("drill", problem, callTimeout, func() bool { return d.call(replica, words...) == wanted })
 	}
 }
@@ -84,8 +84,8 @@ func (d *drill) expectSameReplies(words ...string) {
 // primary, whether or not that member is in sync.
 func (d *drill) expectMessages(member int) {
 	for _, prefix := range []string{"", "S"} {
-		subscribed := d.session.call(layout.Route(d.env.Addresses[member]), prefix+"SUBSCRIBE", d.key)
-		d.expect(subscribed.ok, "%s refuses a subscriber: %q", d.env.Hosts[member].Name(), subscribed.text)
+		subscribed := d.session.call(layout.Route(d.Addresses[member]), prefix+"SUBSCRIBE", d.key)
+		d.expect(subscribed.ok, "%s refuses a subscriber: %q", d.Hosts[member].Name(), subscribed.text)
 		d.session.discardReply()
 		d.require("drill", "a subscriber at a replica gets no message of "+prefix+"PUBLISH", 5*callTimeout, func() bool {
 			d.call(d.primary, prefix+"PUBLISH", d.key, "news")
@@ -98,11 +98,11 @@ func (d *drill) expectMessages(member int) {
 // abandonTransaction tests that a transaction takes effect whole, although its client disconnects
 // while a script in it is suspended. In standalone mode the rest is for another database.
 func (d *drill) abandonTransaction() {
-	primary, key, database := d.facts.Nodes[d.primary], "{"+d.key+"}abandoned", "0"
-	if d.env.Standalone() {
+	primary, key, database := d.Facts.Nodes[d.primary], "{"+d.key+"}abandoned", "0"
+	if d.Standalone() {
 		database = "1"
 	}
-	d.session.call(layout.Route(d.env.Addresses[d.primary]), "MULTI")
+	d.session.call(layout.Route(d.Addresses[d.primary]), "MULTI")
 	for _, words := range [][]string{{"SET", key, "begun"}, {"EVAL", drillScript, "0"}, {"SELECT", database}, {"SET", key, d.step}} {
 		d.session.callAgain(words...)
 	}
@@ -111,7 +111,7 @@ func (d *drill) abandonTransaction() {
 	d.expect(suspended, "the primary does not run the transaction's script")
 	d.session.hangUp()
 	d.require("drill", "the script does not end", servesWithin, func() bool { return !primary.ScriptSuspended() })
-	d.session.call(layout.Route(d.env.Addresses[d.primary]), "SELECT", database)
+	d.session.call(layout.Route(d.Addresses[d.primary]), "SELECT", database)
 	found := d.session.callAgain("GET", key)
 	d.expect(found.text == d.step, "the transaction's last write is missing: its key is %q", found.text)
 	d.session.hangUp()
@@ -128,7 +128,7 @@ func cutOneWay(sends bool) func(*drill) {
 		}
 		f := sim.Fault{Kind: sim.FaultPartitionOneWay}
 		for _, i := range to {
-			f.Peers = append(f.Peers, d.env.Hosts[i].Name())
+			f.Peers = append(f.Peers, d.Hosts[i].Name())
 		}
 		reconnect := d.begin(f, from...)
 		d.expectService()
@@ -138,7 +138,7 @@ func cutOneWay(sends bool) func(*drill) {
 
 // othersThan returns the indexes of all nodes but one.
 func (d *drill) othersThan(node int) (others []int) {
-	for i := range d.facts.Nodes {
+	for i := range d.Facts.Nodes {
 		others = append(others, i)
 	}
 	return slices.Delete(others, node, node+1)

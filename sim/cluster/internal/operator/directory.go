@@ -1,4 +1,4 @@
-package cluster
+package operator
 
 import (
 	"errors"
@@ -51,15 +51,15 @@ func parseDirectoryInput(args []string) (time.Duration, error) {
 }
 
 // changeDirectory carries out an input for which isDirectoryInput is true.
-func (c *Cluster) changeDirectory(args []string) {
-	index := c.env.IndexOf(args[0])
+func (g *Group) changeDirectory(args []string) {
+	index := g.env.IndexOf(args[0])
 	if index < 0 {
 		return
 	}
 	if args[1] != restoreCommand {
-		c.nodes.BackUp(index, args[1] == copyCommand, args[len(args)-1] == "ANY")
+		g.directories.BackUp(index, args[1] == copyCommand, args[len(args)-1] == "ANY")
 		return
 	}
-	down, _ := parseDirectoryInput(args) // validatePlan has checked it
-	c.nodes.Restore(index, down)
+	down, _ := parseDirectoryInput(args) // ValidateInput has checked it
+	g.directories.Restore(index, down)
 }

@@ -1,4 +1,4 @@
-package cluster
+package procedure
 
 import (
 	"fmt"
@@ -22,8 +22,10 @@ import (
 
 // exercise sends those commands through the prober.
 type exercise struct {
-	*Cluster
-	source *random.Stream
+	*Prober
+	// awaitFinished runs until the nodes have finished their work, and reports whether the run goes on.
+	awaitFinished func() bool
+	source        *random.Stream
 	// before is the configuration in which the current exercise began.
 	before *topology.State
 	// skipped says why the current exercise was not tried, or has ended early. Otherwise it is 0.
@@ -38,9 +40,9 @@ const (
 	exerciseRetry, exerciseTimeout = 200 * time.Millisecond, 12 * time.Second
 )
 
-// runExercises waits until the nodes have finished their work, and then gives them more.
-func (c *Cluster) runExercises() {
-	e := exercise{Cluster: c, source: random.Derive(c.Config.Seed, "exercises")}
+// RunExercises waits until the nodes have finished their work, and then gives them more.
+func (p *Prober) RunExercises(awaitFinished, allHealthy func() bool) {
+	e := exercise{Prober: p, awaitFinished: awaitFinished, source: random.Derive(p.settings.Seed, "exercises")}
 	healthy := true
 	for _, kind := range []struct {
 		share        int // of the runs, in parts per million
@@ -59,16 +61,16 @@ func (c *Cluster) runExercises() {
 			continue
 		}
 		// Without operators and replicas, the checks hold the nodes to the initial configuration.
-		if !e.skips(kind.reconfigures && !c.facts.Reconfigures) {
-			healthy = healthy && c.awaitFinished() && c.liveness.AllHealthy()
+		if !e.skips(kind.reconfigures && !e.Facts.Reconfigures) {
+			healthy = healthy && e.awaitFinished() && allHealthy()
 			e.skipped = spec.Unsettled.If(!healthy)
 		}
 		if e.skipped == 0 {
-			c.facts.Stable = false
-			e.before = c.env.NewestState()
+			e.Facts.Stable = false
+			e.before = e.NewestState()
 			kind.run()
 		}
-		c.facts.Oracle.Excuses(spec.Exercise, spec.Case{Under: e.skipped})
+		e.Facts.Oracle.Excuses(spec.Exercise, spec.Case{Under: e.skipped})
 	}
 }
 
@@ -85,7 +87,7 @@ func (e *exercise) achieve(n *facts.Node, done func(reply string) bool, words ..
 	defer func() { e.skipped = spec.FailedOver.If(e.failedOver()) }()
 	accepted := false
 	for end := e.World.Now() + exerciseLimit; !e.World.Ended() && !e.failedOver(); {
-		reply := e.prober.callWithin(exerciseLimit, layout.Route(e.env.Addresses[n.Index]), words...)
+		reply := e.caller.callWithin(exerciseLimit, layout.Route(e.Addresses[n.Index]), words...)
 		accepted = accepted || reply.ok || (done != nil && strings.Contains(reply.text, "outcome is unknown"))
 		pause := exerciseRetry
 		if reply.ok {
@@ -106,7 +108,7 @@ func (e *exercise) achieve(n *facts.Node, done func(reply string) bool, words ..
 // failedOver reports whether a shard has got another primary during the exercise. A replica may
 // still pursue an operator's CLUSTER FAILOVER, or a connection may be slow to recover.
 func (e *exercise) failedOver() bool {
-	return slices.ContainsFunc(e.env.NewestState().Shards(), func(shard topology.Shard) bool {
+	return slices.ContainsFunc(e.NewestState().Shards(), func(shard topology.Shard) bool {
 		was, existed := e.before.Shard(shard.ID)
 		return existed && was.Primary != shard.Primary
 	})
@@ -119,8 +121,8 @@ func (e *exercise) must(n *facts.Node, words ...string) {
 
 // anyMember returns a random member that meets a condition, or nil.
 func (e *exercise) anyMember(meets func(*facts.Node) bool) *facts.Node {
-	together := e.env.Goals.Goal().Together
-	candidates := slices.DeleteFunc(slices.Clone(e.facts.Nodes), func(n *facts.Node) bool {
+	together := e.Goals.Goal().Together
+	candidates := slices.DeleteFunc(slices.Clone(e.Facts.Nodes), func(n *facts.Node) bool {
 		return n == nil || !together[n.Index] || !meets(n)
 	})
 	if len(candidates) == 0 {
@@ -141,7 +143,7 @@ func (e *exercise) awaitCopies() {
 	shard := *n.Shard()
 	ownLogs, replicas, replicaLogs := 0, len(shard.InSync)-1, 0
 	for _, id := range shard.InSync {
-		switch member := e.facts.Running(id); {
+		switch member := e.Facts.Running(id); {
 		case !member.KeepsData():
 		case member == n:
 			ownLogs++
@@ -156,7 +158,7 @@ func (e *exercise) awaitCopies() {
 		}
 	}
 	key := probeKey(n.State(), shard.ID)
-	e.prober.call(layout.Route(e.env.Addresses[n.Index]), "SET", key, "1")
+	e.caller.call(layout.Route(e.Addresses[n.Index]), "SET", key, "1")
 	e.achieve(n, counts(replicas), "WAIT", strconv.Itoa(replicas), "0")
 	e.achieve(n, counts(ownLogs, replicaLogs), "WAITAOF", strconv.Itoa(ownLogs), strconv.Itoa(replicaLogs), "0")
 }
@@ -197,21 +199,21 @@ func (e *exercise) failOver() {
 	n := e.anyMember(func(n *facts.Node) bool {
 		return !n.IsPrimary() && slices.Contains(n.Shard().InSync, n.ID())
 	})
-	if e.skips(n == nil || e.Config.repairs()) {
+	if e.skips(n == nil || e.Facts.Repairs) {
 		return
 	}
 	shard := n.Shard().ID
 	moved := func(string) bool { return n.Shard().ID != shard }
 	e.achieve(n, moved, "CLUSTER", "FAILOVER")
-	e.skipped = spec.Unsettled.If(e.env.PrimaryOf(shard) != n)
+	e.skipped = spec.Unsettled.If(e.PrimaryOf(shard) != n)
 }
 
 // replaceVoter takes the vote from a node, if another may vote.
 func (e *exercise) replaceVoter() {
-	votes := func(n *facts.Node) bool { return slices.Contains(e.env.NewestState().Voters(), n.ID()) }
+	votes := func(n *facts.Node) bool { return slices.Contains(e.NewestState().Voters(), n.ID()) }
 	n := e.anyMember(votes)
 	mayVote := func(other *facts.Node) bool { return other != n && other.Settings.Voter }
-	if !e.skips(n == nil || !e.env.NewestState().Labeled() || e.anyMember(mayVote) == nil) {
+	if !e.skips(n == nil || !e.NewestState().Labeled() || e.anyMember(mayVote) == nil) {
 		e.achieve(n, func(string) bool { return !votes(n) }, "CONFIG", "SET", "cluster-voter", "no")
 	}
 }
@@ -220,10 +222,10 @@ func (e *exercise) replaceVoter() {
 // memory, self-repair may want the slot elsewhere, and after `embernode recover` a node may have an
 // orphan in its place.
 func (e *exercise) canMigrate() bool {
-	state := e.env.NewestState()
-	served := e.env.Goals.Goal().Serving && state.AssignedSlots() == slots.Count
-	supported := state.Labeled() && !e.env.Standalone()
-	mayRefuse := e.Config.MaxMemory > 0 || e.Config.repairs() || state.Generation > 1
+	state := e.NewestState()
+	served := e.Goals.Goal().Serving && state.AssignedSlots() == slots.Count
+	supported := state.Labeled() && !e.Standalone()
+	mayRefuse := e.Facts.MaxMemory > 0 || e.Facts.Repairs || state.Generation > 1
 	return served && supported && !mayRefuse
 }
 
@@ -239,10 +241,10 @@ func (e *exercise) closeOpenSlots() {
 	if e.skips(!e.canMigrate()) {
 		return
 	}
-	for _, open := range e.env.NewestState().OpenSlots() {
-		source, target := e.env.PrimaryOf(open.Source), e.env.PrimaryOf(open.Target)
+	for _, open := range e.NewestState().OpenSlots() {
+		source, target := e.PrimaryOf(open.Source), e.PrimaryOf(open.Target)
 		closed := func(string) bool {
-			_, isOpen := e.env.NewestState().OpenSlotOf(open.Slot)
+			_, isOpen := e.NewestState().OpenSlotOf(open.Slot)
 			return !isOpen
 		}
 		e.allowMigration(source, target)
@@ -255,7 +257,7 @@ const mostKeysByHand = 8
 
 // migrateAndReturn migrates a slot with keys to another shard and back.
 func (e *exercise) migrateAndReturn() {
-	state := e.env.NewestState()
+	state := e.NewestState()
 	movable := func(n *facts.Node) slots.Set {
 		return n.Space().Occupied().Intersect(stableSlots(state, n.Shard().ID))
 	}
@@ -280,7 +282,7 @@ func (e *exercise) migrateAndReturn() {
 	if !e.awaitFinished() {
 		return
 	}
-	if e.env.NewestState().Migrating() { // a proposal of unknown outcome has opened a slot meanwhile
+	if e.NewestState().Migrating() { // a proposal of unknown outcome has opened a slot meanwhile
 		e.skipped = spec.Unsettled
 		return
 	}
@@ -290,7 +292,7 @@ func (e *exercise) migrateAndReturn() {
 // migrate migrates a slot in either way.
 func (e *exercise) migrate(slot slots.Slot, source, target *facts.Node) {
 	number, sourceID, targetID := fmt.Sprint(slot), source.ID().String(), target.ID().String()
-	arrived := func(string) bool { return e.env.NewestState().IsPrimaryOf(slot, target.ID()) }
+	arrived := func(string) bool { return e.NewestState().IsPrimaryOf(slot, target.ID()) }
 	space := source.Space()
 	if space.Count(slot) > mostKeysByHand || e.source.Chance(500_000) {
 		e.achieve(source, arrived, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", number, number, "NODE", targetID)
@@ -303,7 +305,7 @@ func (e *exercise) migrate(slot slots.Slot, source, target *facts.Node) {
 		keys = append(keys, string(key))
 	}
 	for _, key := range keys {
-		e.must(source, "MIGRATE", target.Host.Address().String(), strconv.Itoa(ClientPort), key, "0", "5000")
+		e.must(source, "MIGRATE", target.Host.Address().String(), strconv.Itoa(layout.ClientPort), key, "0", "5000")
 	}
 	e.achieve(source, arrived, "CLUSTER", "SETSLOT", number, "NODE", targetID)
 }

@@ -1,4 +1,4 @@
-package cluster
+package operator
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
 
 // moveKeysCommand is an operator input that migrates a slot's keys like `redis-cli --cluster
@@ -18,7 +19,7 @@ import (
 const moveKeysCommand = "MOVEKEYS"
 
 // movesKeys reports whether the command is MOVEKEYS.
-func (o *operatorCommand) movesKeys() bool { return o.args[0] == moveKeysCommand }
+func (o *command) movesKeys() bool { return o.args[0] == moveKeysCommand }
 
 // validateMoveKeys returns an error if the arguments of MOVEKEYS are malformed.
 func validateMoveKeys(args []string) error {
@@ -38,21 +39,21 @@ func validateMoveKeys(args []string) error {
 }
 
 // nextArgs returns the Redis command to send next.
-func (o *operatorCommand) nextArgs() []string {
+func (o *command) nextArgs() []string {
 	switch {
 	case !o.movesKeys():
 		return o.args
 	case len(o.keys) == 0:
 		return []string{"CLUSTER", "GETKEYSINSLOT", o.args[1], o.args[3]}
 	case len(o.keys) == 1:
-		return []string{"MIGRATE", o.args[2], strconv.Itoa(ClientPort), o.keys[0], "0", o.args[4]}
+		return []string{"MIGRATE", o.args[2], strconv.Itoa(layout.ClientPort), o.keys[0], "0", o.args[4]}
 	}
-	return append([]string{"MIGRATE", o.args[2], strconv.Itoa(ClientPort), "", "0", o.args[4], "KEYS"}, o.keys...)
+	return append([]string{"MIGRATE", o.args[2], strconv.Itoa(layout.ClientPort), "", "0", o.args[4], "KEYS"}, o.keys...)
 }
 
 // handleKeysReply advances a MOVEKEYS. After IOERR it repeats the MIGRATE, because the keys are
 // unavailable until their location is known.
-func (o *operator) handleKeysReply(next *operatorCommand, reply *resp.Value) {
+func (o *operator) handleKeysReply(next *command, reply *resp.Value) {
 	sent := len(next.keys) > 0
 	switch {
 	case reply.Kind == resp.KindError && strings.HasPrefix(string(reply.Str), "IOERR "):

@@ -1,4 +1,4 @@
-package cluster
+package procedure
 
 import (
 	"cmp"
@@ -11,10 +11,11 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/internal/logdriver"
 	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
-	"github.com/ember-cluster/ember/sim/cluster/internal/node"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
@@ -23,19 +24,31 @@ import (
 // client port, so it does not matter how the nodes get there.
 
 const (
-	// proberHost is the client of this check. No fault affects it.
-	proberHost = "prober"
+	// ProberHost is the client of this check. No fault affects it.
+	ProberHost = "prober"
 	// holdDeadlines is for how many of spec.Deadline the faults are held at most.
 	holdDeadlines = 3
 )
 
+// Prober is the client that judges liveness.
+type Prober struct{ procedure }
+
+// NewProber adds the prober's host to the world.
+func NewProber(e *env.Env, nodes Nodes, settings Settings) *Prober {
+	return &Prober{procedure{e, nodes, settings, newCaller(e, ProberHost, 1)}}
+}
+
 // holdFaults makes the current outages of nodes and of their links last until the heal, and ends
 // all other faults. It returns the former.
-func (c *Cluster) holdFaults() (all []sim.Fault) {
-	now, nodes := c.World.Now(), c.Config.NodeNames()
-	active := c.facts.Oracle.Active(now)
+func (p *Prober) holdFaults() (all []sim.Fault) {
+	now := p.World.Now()
+	var nodes []string
+	for _, host := range p.Hosts {
+		nodes = append(nodes, host.Name())
+	}
+	active := p.Facts.Oracle.Active(now)
 	for _, f := range active {
-		c.env.Lift(f)
+		p.Lift(f)
 	}
 	for _, f := range active {
 		held := sim.Fault{At: now, Kind: f.Kind, Hosts: among(nodes, f.Hosts, true)}
@@ -52,8 +65,8 @@ func (c *Cluster) holdFaults() (all []sim.Fault) {
 		if len(held.Hosts) == 0 || (held.Kind.Network() && len(held.Peers) == 0) {
 			continue
 		}
-		c.env.AddFault(held)
-		if err := c.World.Apply(held); err != nil {
+		p.AddFault(held)
+		if err := p.World.Apply(held); err != nil {
 			panic("cluster: " + err.Error())
 		}
 		all = append(all, held)
@@ -66,34 +79,34 @@ func among(nodes, hosts []string, in bool) []string {
 	return slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return slices.Contains(hosts, node) != in })
 }
 
-// checkLiveness holds the faults until each shard has accepted a write. If they let a shard be
+// CheckLiveness holds the faults until each shard has accepted a write. If they let a shard be
 // down, it ends the oldest and tries again, as long as one remains.
-func (c *Cluster) checkLiveness() {
-	held := c.holdFaults()
+func (p *Prober) CheckLiveness() {
+	held := p.holdFaults()
 	var waiting []topology.ShardID
-	for _, shard := range c.env.NewestState().Shards() {
-		if !c.env.NewestState().SlotsOf(shard.ID).Empty() {
+	for _, shard := range p.NewestState().Shards() {
+		if !p.NewestState().SlotsOf(shard.ID).Empty() {
 			waiting = append(waiting, shard.ID)
 		}
 	}
 	for ; ; held = held[1:] {
-		c.World.Run(c.World.Now() + time.Millisecond) // the lifted faults end
-		c.World.RunUntil(c.World.Now()+2*node.ReopenAfter, func() bool {
-			return !slices.ContainsFunc(c.facts.Nodes, reopensLog)
+		p.World.Run(p.World.Now() + time.Millisecond) // the lifted faults end
+		p.World.RunUntil(p.World.Now()+2*logdriver.MinRetryDelay, func() bool {
+			return !slices.ContainsFunc(p.Facts.Nodes, reopensLog)
 		})
-		since, last := c.World.Now(), len(held) <= 1
+		since, last := p.World.Now(), len(held) <= 1
 		waiting = slices.DeleteFunc(waiting, func(shard topology.ShardID) bool {
-			excuse := c.awaitService(shard, since)
+			excuse := p.awaitService(shard, since)
 			if excuse != 0 && !last {
 				return false
 			}
-			c.facts.Oracle.Excuses(spec.Liveness, spec.Case{Under: excuse})
+			p.Facts.Oracle.Excuses(spec.Liveness, spec.Case{Under: excuse})
 			return true
 		})
 		if len(waiting) == 0 {
 			return
 		}
-		c.env.Lift(held[0])
+		p.Lift(held[0])
 	}
 }
 
@@ -106,55 +119,55 @@ func logFailed(n *facts.Node) bool {
 
 // awaitService probes a shard until it accepts a write, or until there is an excuse, which it
 // returns. The faults have been the same since the given time.
-func (c *Cluster) awaitService(shard topology.ShardID, since time.Duration) spec.Condition {
-	options := c.nodes.Options(0)
-	slowest := slices.MaxFunc(c.Config.Nodes, func(a, b NodeConfig) int {
+func (p *Prober) awaitService(shard topology.ShardID, since time.Duration) spec.Condition {
+	options := p.nodes.Options(0)
+	slowest := slices.MaxFunc(p.Facts.Members, func(a, b facts.Member) int {
 		return cmp.Compare(a.DiskLatency, b.DiskLatency)
 	})
 	lease := options.Replication.Lease
 	limit := holdDeadlines * spec.Deadline(lease, options.Replication.Grace, options.Consensus.ElectionTimeout, slowest.DiskLatency)
-	for !c.World.Ended() {
-		served, excuse, reply := c.probe(shard)
+	for !p.World.Ended() {
+		served, excuse, reply := p.probe(shard)
 		if served || excuse != 0 {
 			return excuse
 		}
-		if c.World.Now() > max(since, c.env.SyncsEnd)+limit {
-			c.World.Fail(sim.Stalled, "liveness", fmt.Sprintf(
+		if p.World.Now() > max(since, p.SyncsEnd)+limit {
+			p.World.Fail(sim.Stalled, "liveness", fmt.Sprintf(
 				"a shard has accepted no write for %v, although an in-sync member reaches a majority of the voters: %s",
 				limit, reply))
 		}
-		c.World.Run(c.World.Now() + lease/2)
+		p.World.Run(p.World.Now() + lease/2)
 	}
 	return 0
 }
 
 // probe sends a write to a shard's primary, unless the shard may be down.
-func (c *Cluster) probe(id topology.ShardID) (served bool, excuse spec.Condition, reply string) {
-	state := c.env.NewestState()
+func (p *Prober) probe(id topology.ShardID) (served bool, excuse spec.Condition, reply string) {
+	state := p.NewestState()
 	key := probeKey(state, id)
 	if key == "" {
 		return false, spec.Migrating, ""
 	}
 	shard, _ := state.Shard(id)
-	if excuse := c.facts.Oracle.Outage(c.serviceOf(state, &shard), c.World.Now()); excuse != 0 {
+	if excuse := p.Facts.Oracle.Outage(p.serviceOf(state, &shard), p.World.Now()); excuse != 0 {
 		return false, excuse, ""
 	}
 	mayBeDown := func(other topology.Shard) bool {
-		return !state.SlotsOf(other.ID).Empty() && c.facts.Oracle.Outage(c.serviceOf(state, &other), c.World.Now()) != 0
+		return !state.SlotsOf(other.ID).Empty() && p.Facts.Oracle.Outage(p.serviceOf(state, &other), p.World.Now()) != 0
 	}
-	if c.Config.FullCoverage && (state.AssignedSlots() < slots.Count || slices.ContainsFunc(state.Shards(), mayBeDown)) {
+	if p.Facts.FullCoverage && (state.AssignedSlots() < slots.Count || slices.ContainsFunc(state.Shards(), mayBeDown)) {
 		return false, spec.Uncovered, ""
 	}
-	primary := c.facts.Running(shard.Primary)
+	primary := p.Facts.Running(shard.Primary)
 	if primary == nil || primary.Host.Paused() {
 		return false, 0, "its primary does not run"
 	}
-	answer := c.prober.call(layout.Route(c.env.Addresses[primary.Index]), "SET", key, "1")
+	answer := p.caller.call(layout.Route(p.Addresses[primary.Index]), "SET", key, "1")
 	if strings.HasPrefix(answer.text, "OOM") {
 		return false, spec.OutOfMemory, ""
 	}
 	if answer.ok { // the key must not keep an operator from resetting the node
-		c.prober.call(layout.Route(c.env.Addresses[primary.Index]), "DEL", key)
+		p.caller.call(layout.Route(p.Addresses[primary.Index]), "DEL", key)
 	}
 	return answer.ok, 0, fmt.Sprintf("%s replies %q", primary.Host.Name(), answer.text)
 }
@@ -172,10 +185,10 @@ func probeKey(state *topology.State, shard topology.ShardID) string {
 }
 
 // serviceOf describes a shard to the specification.
-func (c *Cluster) serviceOf(state *topology.State, shard *topology.Shard) *spec.Service {
+func (p *Prober) serviceOf(state *topology.State, shard *topology.Shard) *spec.Service {
 	s := &spec.Service{MinInSync: 1}
 	for _, id := range shard.InSync {
-		n := c.working(id, state)
+		n := p.working(id, state)
 		if n == nil {
 			continue
 		}
@@ -186,17 +199,17 @@ func (c *Cluster) serviceOf(state *topology.State, shard *topology.Shard) *spec.
 		}
 		if len(shard.Members) > 1 && facts.ListedBoot(shard, id) != n.Boot() {
 			s.Restarted = append(s.Restarted, n.Host.Name())
-			if c.nodes.TornBoot(n.Index) >= max(facts.ListedBoot(shard, id), 1) {
+			if p.nodes.TornBoot(n.Index) >= max(facts.ListedBoot(shard, id), 1) {
 				s.Torn = append(s.Torn, n.Host.Name())
 			}
-			if id == shard.Primary && c.isBehind(n, shard) {
+			if id == shard.Primary && p.isBehind(n, shard) {
 				s.Behind = append(s.Behind, n.Host.Name())
 			}
 		}
 	}
 	voters := [][]topology.NodeID{state.Voters()}
 	for _, id := range state.Voters() { // raft's own sets lag behind the configuration's
-		if n := c.facts.Running(id); n != nil {
+		if n := p.Facts.Running(id); n != nil {
 			status := n.Consensus().Status()
 			voters = append(voters, status.Voters, status.Outgoing)
 		}
@@ -204,16 +217,16 @@ func (c *Cluster) serviceOf(state *topology.State, shard *topology.Shard) *spec.
 	for _, ids := range voters {
 		names := make([]string, len(ids))
 		for i, id := range ids {
-			if n := c.working(id, state); n != nil {
+			if n := p.working(id, state); n != nil {
 				names[i] = n.Host.Name()
 			}
 		}
 		s.Quorums = append(s.Quorums, names)
 	}
-	for _, n := range c.movedSince(state) {
+	for _, n := range p.movedSince(state) {
 		s.Moved = append(s.Moved, n.Host.Name())
 		// Nobody can find this node, so it depends on the addresses in its own configuration.
-		for _, peer := range c.movedSince(n.State()) {
+		for _, peer := range p.movedSince(n.State()) {
 			s.Moved = append(s.Moved, peer.Host.Name())
 		}
 	}
@@ -223,9 +236,9 @@ func (c *Cluster) serviceOf(state *topology.State, shard *topology.Shard) *spec.
 }
 
 // movedSince returns the running nodes that are not at their address in a configuration.
-func (c *Cluster) movedSince(state *topology.State) (moved []*facts.Node) {
+func (p *Prober) movedSince(state *topology.State) (moved []*facts.Node) {
 	for _, node := range state.Nodes() {
-		if n := c.facts.Running(node.ID); n != nil && node.Host != c.env.Addresses[n.Index].Addr().String() {
+		if n := p.Facts.Running(node.ID); n != nil && node.Host != p.Addresses[n.Index].Addr().String() {
 			moved = append(moved, n)
 		}
 	}
@@ -233,19 +246,19 @@ func (c *Cluster) movedSince(state *topology.State) (moved []*facts.Node) {
 }
 
 // isBehind reports whether another member has applied an entry beyond a primary's log.
-func (c *Cluster) isBehind(primary *facts.Node, shard *topology.Shard) bool {
+func (p *Prober) isBehind(primary *facts.Node, shard *topology.Shard) bool {
 	own := primary.Replication()
 	return own != nil && slices.ContainsFunc(shard.Members, func(id topology.NodeID) bool {
-		member := c.facts.Running(id)
+		member := p.Facts.Running(id)
 		replicates := member != nil && member.Replication() != nil
 		return replicates && facts.Precedes(own.End(), member.Replication().Applied())
 	})
 }
 
 // working returns a node if it runs in a configuration's raft group and can write its logs.
-func (c *Cluster) working(id topology.NodeID, state *topology.State) *facts.Node {
-	n := c.facts.Running(id)
-	if n == nil || n.ID() != id || !facts.SameGroup(n.State(), state) || c.facts.Leaving[n.Index] {
+func (p *Prober) working(id topology.NodeID, state *topology.State) *facts.Node {
+	n := p.Facts.Running(id)
+	if n == nil || n.ID() != id || !facts.SameGroup(n.State(), state) || p.Facts.Leaving[n.Index] {
 		return nil
 	}
 	if n.Driver.Stopping() || logFailed(n) {

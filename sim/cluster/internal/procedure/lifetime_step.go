@@ -1,4 +1,4 @@
-package cluster
+package procedure
 
 import (
 	"errors"
@@ -9,23 +9,22 @@ import (
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/cluster/internal/node"
 )
 
-// lifetimeHost is the host whose inputs are the steps of a lifetime:
+// LifetimeHost is the host whose inputs are the steps of a lifetime:
 //
 //	OUTAGE node kind time               a fault of that kind takes a node away
 //	DOMAIN-OUTAGE node kind time        the same for all nodes in its failure domain
 //	REPLACE node time [MOVE] [RENAME]   a node is destroyed, and an empty one starts
 //	POLICY shards replicas voters       CLUSTER PLACEMENT
-//	DRILL node name time                a drill (lifetime_drill*.go) on a node and its shard
+//	DRILL node name time                a drill (drill*.go) on a node and its shard
 //	REPAIR                              a wait until the cluster has repaired itself
 //	FORGET                              CLUSTER FORGET for the destroyed members
 //
 // The steps are independent, so shrinking may remove any of them.
-const lifetimeHost = "lifetime"
+const LifetimeHost = "lifetime"
 
-// A lifetimeStep is a parsed input of lifetimeHost.
+// A lifetimeStep is a parsed input of LifetimeHost.
 type lifetimeStep struct {
 	verb, node, drill string
 	fault             sim.FaultKind
@@ -83,36 +82,22 @@ func parseLength(text string) (time.Duration, error) {
 	return length, nil
 }
 
-func isLifetimeStep(in sim.Input) bool { return in.Host == lifetimeHost }
+// IsStep reports whether an input is a step of a lifetime.
+func IsStep(in sim.Input) bool { return in.Host == LifetimeHost }
 
-// validateLifetime returns an error if the plan has steps of a lifetime, but the cluster is not one
-// that must survive them. That also keeps shrinking from drifting to such a cluster.
-func (c *Config) validateLifetime(plan sim.Plan) error {
-	if !slices.ContainsFunc(plan.Inputs, isLifetimeStep) {
-		return nil
-	}
-	if len(c.Nodes) < 3 || !node.KeepsData(c.AppendFsync) || len(plan.Faults) > 0 || c.Operators > 0 {
-		return errors.New("cluster: a lifetime needs three nodes with data logs, and no other faults or operators")
-	}
-	for _, node := range c.Nodes {
-		hasReplica := slices.ContainsFunc(c.Nodes, func(other NodeConfig) bool { return other.Follows == node.Number })
-		if (node.Share > 0 && !hasReplica) || !node.SeedNames || len(node.Seeds) < len(c.Nodes) {
-			return errors.New("cluster: in a lifetime each shard needs a replica, and each node the names of all nodes as seeds")
-		}
-	}
-	policies := []core.Policy{c.Placement}
+// ValidateStep returns an error if the input of a lifetime is malformed.
+func ValidateStep(args []string) error {
+	_, err := parseLifetimeStep(args)
+	return err
+}
+
+// Policies returns the policies of a valid plan's POLICY steps.
+func Policies(plan sim.Plan) (policies []core.Policy) {
 	for _, in := range plan.Inputs {
-		if isLifetimeStep(in) && in.Args[0] == "POLICY" {
-			step, _ := parseLifetimeStep(in.Args) // validatePlan has checked it
+		if IsStep(in) && in.Args[0] == "POLICY" {
+			step, _ := parseLifetimeStep(in.Args)
 			policies = append(policies, step.policy)
 		}
 	}
-	for _, p := range policies {
-		repairs := p.Members > 0
-		survivable := p.Members >= 2 && p.Shards >= 1 && p.Shards*p.Members <= len(c.Nodes)
-		if repairs != c.repairs() || (repairs && !survivable) {
-			return errors.New("cluster: in a lifetime all policies or none must have counts, with replicas and enough nodes")
-		}
-	}
-	return nil
+	return policies
 }

@@ -1,7 +1,6 @@
-package cluster
+package operator
 
 import (
-	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -16,28 +15,17 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/aim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
-	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
-	"github.com/ember-cluster/ember/sim/cluster/internal/report"
 	"github.com/ember-cluster/ember/transport"
 )
 
-// An operator is a host that sends administrative commands, as a person with redis-cli would. Each
-// input names a node and a command. The operator finishes one command before it starts the next,
-// and retries after a timeout or a transient error.
-//
-// In a command, "@node-3" stands for a node's address and "#node-3" for its ID. A node may also be
-// named by its role at the time when the command is sent; see env.Env.IndexOf.
-//
-//	1.5s input operator-1 node-2 CLUSTER MEET @node-1 7000
-//	3s input operator-1 owner-866 CLUSTER SETSLOT 866 MIGRATING #node-2
-//
-// A CLUSTER MEET is finished when CLUSTER NODES lists the other node.
+// operator is the process of one operator's host.
 type operator struct {
-	cluster *Cluster
-	host    *sim.Host
-	bus     transport.Bus
-	queue   []*operatorCommand
-	stream  transport.StreamID
+	group  *Group
+	env    *env.Env
+	host   *sim.Host
+	bus    transport.Bus
+	queue  []*command
+	stream transport.StreamID
 	// due has an entry for each outstanding reply, which is true for a pipelined PING.
 	due    []bool
 	parser resp.ValueParser
@@ -50,12 +38,12 @@ type operator struct {
 	// tried is set once a command was sent after the heal. Without a quorum, one command must be
 	// seen to time out; further ones would only add their timeouts.
 	tried bool
-	// given is the current command's index in History.commands.
+	// given is the current command's index in Group.commands.
 	given int
 }
 
-// operatorCommand is one input of an operator.
-type operatorCommand struct {
+// command is one input of an operator.
+type command struct {
 	host     string
 	node     int // index of the node that it was last sent to
 	args     []string
@@ -71,18 +59,8 @@ const (
 	operatorAttempts = 200
 )
 
-func operatorName(number int) string { return "operator-" + strconv.Itoa(number) }
-
-func (c *Cluster) bootOperator(index int) sim.Program {
-	return report.Program(func(h *sim.Host) sim.Process {
-		o := &operator{cluster: c, host: h, bus: h.Listen(1), deadline: sim.Never}
-		c.operators[index] = o
-		return o
-	})
-}
-
-// validateOperatorInput returns an error if an operator's input is malformed.
-func validateOperatorInput(args []string) error {
+// ValidateInput returns an error if an operator's input is malformed.
+func ValidateInput(args []string) error {
 	args, err := aim.Unwrap(args)
 	if err != nil {
 		return err
@@ -109,19 +87,19 @@ func (o *operator) Handle(e sim.Event) {
 	switch e.Kind {
 	case sim.EventInput:
 		switch {
-		case o.cluster.env.Reading: // the final reads need a cluster that no longer changes
+		case o.env.Reading: // the final reads need a cluster that no longer changes
 		case e.Args[0] == aim.After:
-			o.cluster.aims.Add(o.host.Name(), e.Args)
+			o.group.aims.Add(o.host.Name(), e.Args)
 		case e.Args[1] == aim.Fault:
-			o.cluster.aims.Inject(e.Args, 0)
+			o.group.aims.Inject(e.Args, 0)
 		case e.Args[1] == recoverCommand:
-			if i := o.cluster.env.IndexOf(e.Args[0]); i >= 0 {
-				o.cluster.nodes.Recover(i, len(e.Args) > 2 && e.Args[2] == "VOTERS")
+			if i := o.env.IndexOf(e.Args[0]); i >= 0 {
+				o.group.directories.Recover(i, len(e.Args) > 2 && e.Args[2] == "VOTERS")
 			}
 		case isDirectoryInput(e.Args):
-			o.cluster.changeDirectory(e.Args)
+			o.group.changeDirectory(e.Args)
 		default:
-			o.queue = append(o.queue, &operatorCommand{host: e.Args[0], args: e.Args[1:]})
+			o.queue = append(o.queue, &command{host: e.Args[0], args: e.Args[1:]})
 		}
 	case sim.EventStreamOpened:
 		if e.Stream == o.stream {
@@ -165,21 +143,21 @@ func (o *operator) work() {
 	}
 	next := o.queue[0]
 	if o.stream == 0 { // an open stream stays with its node, even if another has that role by now
-		next.node = o.cluster.env.IndexOf(next.host)
+		next.node = o.env.IndexOf(next.host)
 	}
-	if next.node < 0 || o.cluster.namesUnknownNode(next) || (o.cluster.env.DropsBacklog() && next.isOptional()) {
+	if next.node < 0 || o.group.namesUnknownNode(next) || (o.env.DropsBacklog() && next.isOptional()) {
 		o.done()
 		o.work()
 		return
 	}
-	if (o.cluster.facts.PartlyHealed && !o.cluster.env.Goals.Healed(next.node)) || o.cluster.isFutile(next, o.tried) {
-		o.cluster.abandon(next)
+	if (o.env.Facts.PartlyHealed && !o.env.Goals.Healed(next.node)) || o.group.isFutile(next, o.tried) {
+		o.group.abandon(next)
 		o.done()
 		o.work()
 		return
 	}
 	if o.stream == 0 {
-		o.stream = o.bus.OpenStream(o.cluster.env.Addresses[next.node])
+		o.stream = o.bus.OpenStream(o.env.Addresses[next.node])
 		o.due = nil
 		o.buffer = nil
 		o.parser = resp.ValueParser{}
@@ -195,14 +173,14 @@ func (o *operator) work() {
 	}
 	words := make([][]byte, len(args))
 	for i, arg := range args {
-		words[i] = []byte(o.cluster.resolve(arg))
+		words[i] = []byte(o.group.resolve(arg))
 	}
 	o.asked = true
 	o.deadline = o.host.Now() + operatorTimeout
 	if !o.checking {
 		next.attempts++
-		o.tried = o.cluster.World.Now() >= o.cluster.env.Chaos
-		o.cluster.onCommandSent(next, words)
+		o.tried = !o.env.InChaos()
+		o.group.onCommandSent(next, words)
 	}
 	request := resp.AppendCommand(nil, words...)
 	o.due = append(o.due, false)
@@ -212,16 +190,16 @@ func (o *operator) work() {
 	}
 	o.bus.SendStream(o.stream, request)
 	if !o.checking {
-		o.cluster.commands = append(o.cluster.commands, sentCommand{
-			at: o.cluster.World.Now(), from: o.host.Name(), to: o.cluster.env.Hosts[next.node].Name(), args: args, reply: noReply,
+		o.group.commands = append(o.group.commands, sentCommand{
+			at: o.env.Now(), from: o.host.Name(), to: o.env.Hosts[next.node].Name(), args: args, reply: noReply,
 		})
-		o.given = len(o.cluster.commands) - 1
+		o.given = len(o.group.commands) - 1
 	}
 }
 
 // isOptional reports whether a command may be skipped after the heal. The others are under way, or
 // the cluster needs them to include every node and serve every slot.
-func (o *operatorCommand) isOptional() bool {
+func (o *command) isOptional() bool {
 	needed := func(arg string) bool {
 		return slices.Contains([]string{"MEET", "ADDSLOTS", "ADDSLOTSRANGE", "STABLE", "FORGET", "CONFIG"}, strings.ToUpper(arg))
 	}
@@ -239,13 +217,13 @@ type sentCommand struct {
 	reply    string
 }
 
-func (g *sentCommand) describe() string {
-	return fmt.Sprintf("%s to %s: %s → %s", g.from, g.to, strings.Join(g.args, " "), g.reply)
+func (s *sentCommand) describe() string {
+	return fmt.Sprintf("%s to %s: %s → %s", s.from, s.to, strings.Join(s.args, " "), s.reply)
 }
 
 // needsRightNode reports whether a command would do harm on the wrong node. A person would first
 // verify which node the connection has reached.
-func (o *operator) needsRightNode(given *operatorCommand) bool {
+func (o *operator) needsRightNode(given *command) bool {
 	if len(given.args) < 2 || !strings.EqualFold(given.args[0], "CLUSTER") {
 		return false
 	}
@@ -254,7 +232,7 @@ func (o *operator) needsRightNode(given *operatorCommand) bool {
 		return true
 	// an unjoined, wiped or replaced node would serve the slots as a separate cluster
 	case "ADDSLOTS", "ADDSLOTSRANGE":
-		return o.cluster.facts.HasFault(sim.FaultMove) || o.cluster.mayWipe() || o.cluster.Config.repairs()
+		return o.env.Facts.HasFault(sim.FaultMove) || o.group.mayWipe() || o.env.Facts.Repairs
 	}
 	return false
 }
@@ -263,7 +241,7 @@ func (o *operator) needsRightNode(given *operatorCommand) bool {
 // operator retries: that node may have received the command, but its reply does not count.
 func (o *operator) reached(at netip.Addr) {
 	switch {
-	case o.cluster.env.Hosts[o.queue[0].node].Address() != at, o.connecting && o.cluster.env.Goals.Gone(o.queue[0].node):
+	case o.env.Hosts[o.queue[0].node].Address() != at, o.connecting && o.env.Goals.Gone(o.queue[0].node):
 		o.retry()
 	case o.connecting:
 		o.connecting = false
@@ -279,7 +257,7 @@ func (o *operator) retry() {
 	}
 	o.asked = false
 	o.connecting = false
-	o.deadline = o.host.Now() + cmp.Or(o.cluster.Config.ElectionTimeout, time.Second)/2
+	o.deadline = o.host.Now() + o.group.retryPause
 	if len(o.queue) > 0 && o.queue[0].attempts >= operatorAttempts {
 		o.done()
 	}
@@ -302,7 +280,7 @@ func (o *operator) received(data []byte) {
 	for o.stream != 0 {
 		reply, size, err := o.parser.Next(o.buffer)
 		if err != nil || (size > 0 && len(o.due) == 0) {
-			o.cluster.facts.Unusable.Emit(facts.UnusableBytes(o.host.Name(), o.buffer))
+			o.env.Facts.Unusable.Emit(facts.UnusableBytes(o.host.Name(), o.buffer))
 			return
 		}
 		if size == 0 {
@@ -321,8 +299,8 @@ func (o *operator) answered(reply *resp.Value) {
 	o.asked = false
 	o.deadline = sim.Never
 	if !o.checking {
-		o.cluster.commands[o.given].reply = fmt.Sprintf("%v, at %v",
-			o.cluster.replies.Model(reply), o.cluster.World.Now())
+		o.group.commands[o.given].reply = fmt.Sprintf("%v, at %v",
+			o.group.replies.Model(reply), o.env.Now())
 	}
 	o.handleReply(reply)
 }
@@ -332,7 +310,7 @@ func (o *operator) handleReply(reply *resp.Value) {
 	next := o.queue[0]
 	text := string(reply.Str)
 	switch {
-	case o.checking && strings.Contains(text, " "+strings.TrimSuffix(o.cluster.resolve(next.args[2]), "\n")+":"):
+	case o.checking && strings.Contains(text, " "+strings.TrimSuffix(o.group.resolve(next.args[2]), "\n")+":"):
 		o.done()
 	case o.checking:
 		o.checking = false
@@ -345,7 +323,7 @@ func (o *operator) handleReply(reply *resp.Value) {
 			// no earlier attempt can have had an effect
 			if next.leaver != nil && next.attempts == 1 && refusesRemoval(text) {
 				*next.leaver = false
-				o.cluster.env.Goals.Invalidate()
+				o.env.Goals.Invalidate()
 			}
 			o.done()
 		} else {
@@ -388,66 +366,66 @@ func isFinalError(text string) bool {
 }
 
 // namesUnknownNode reports whether a command refers to a node that is not in the run.
-func (c *Cluster) namesUnknownNode(o *operatorCommand) bool {
+func (g *Group) namesUnknownNode(o *command) bool {
 	return slices.ContainsFunc(o.args, func(arg string) bool {
-		return len(arg) > 1 && (arg[0] == '@' || arg[0] == '#') && c.env.IndexOf(arg[1:]) < 0
+		return len(arg) > 1 && (arg[0] == '@' || arg[0] == '#') && g.env.IndexOf(arg[1:]) < 0
 	})
 }
 
 // abandon marks the nodes named by a command that the operator gives up.
-func (c *Cluster) abandon(o *operatorCommand) {
-	c.facts.Abandoned[o.node] = true
+func (g *Group) abandon(o *command) {
+	g.env.Facts.Abandoned[o.node] = true
 	for _, arg := range o.args {
-		if i := c.env.IndexOf(strings.TrimLeft(arg, "@#")); i >= 0 {
-			c.facts.Abandoned[i] = true
+		if i := g.env.IndexOf(strings.TrimLeft(arg, "@#")); i >= 0 {
+			g.env.Facts.Abandoned[i] = true
 		}
 	}
 }
 
 // isFutile reports whether a command cannot succeed: it involves a node that is gone or whose log
 // has failed, or an earlier attempt found no quorum.
-func (c *Cluster) isFutile(o *operatorCommand, tried bool) bool {
-	if o.attempts > 10 && c.facts.Leaving[o.node] && slices.Contains(o.args, "FORGET") {
+func (g *Group) isFutile(o *command, tried bool) bool {
+	if o.attempts > 10 && g.env.Facts.Leaving[o.node] && slices.Contains(o.args, "FORGET") {
 		return true // the node has left the cluster, and so will never know the other one
 	}
-	if c.facts.Leaving[o.node] && c.Config.repairs() && len(o.args) > 1 && strings.HasPrefix(o.args[1], "ADDSLOTS") {
+	if g.env.Facts.Leaving[o.node] && g.env.Facts.Repairs && len(o.args) > 1 && strings.HasPrefix(o.args[1], "ADDSLOTS") {
 		return true // the node has been replaced, and would serve the slots as a separate cluster
 	}
 	if o.args[0] == "CONFIG" {
-		return c.env.Goals.Gone(o.node) // it needs neither a log nor a quorum
+		return g.env.Goals.Gone(o.node) // it needs neither a log nor a quorum
 	}
-	if c.env.Goals.Gone(o.node) || c.env.Goals.LogFailed(o.node) {
+	if g.env.Goals.Gone(o.node) || g.env.Goals.LogFailed(o.node) {
 		return true
 	}
-	if o.attempts > 3 && c.facts.PartlyHealed && slices.Contains(c.env.Goals.Goal().Stuck, true) &&
+	if o.attempts > 3 && g.env.Facts.PartlyHealed && slices.Contains(g.env.Goals.Goal().Stuck, true) &&
 		!slices.Contains(o.args, "FORGET") {
 		return true // it may need a shard that waits for a member that will not return
 	}
 	setsSlot := len(o.args) > 2 && o.args[1] == "SETSLOT"
-	if c.facts.PartlyHealed && setsSlot && c.lacksAnEnd(o.args[2]) {
+	if g.env.Facts.PartlyHealed && setsSlot && g.lacksAnEnd(o.args[2]) {
 		return true
 	}
-	if c.facts.PartlyHealed && o.movesKeys() && c.lacksAnEnd(o.args[1]) {
+	if g.env.Facts.PartlyHealed && o.movesKeys() && g.lacksAnEnd(o.args[1]) {
 		return true
 	}
-	if tried && !c.env.Goals.HasQuorum(c.env.Goals.Goal()) {
+	if tried && !g.env.Goals.HasQuorum(g.env.Goals.Goal()) {
 		return true // nothing can commit any more
 	}
 	if o.attempts > 3 &&
-		slices.ContainsFunc(c.facts.Nodes, func(n *facts.Node) bool { return n != nil && c.env.Goals.LogFailed(n.Index) }) {
+		slices.ContainsFunc(g.env.Facts.Nodes, func(n *facts.Node) bool { return n != nil && g.env.Goals.LogFailed(n.Index) }) {
 		return true // a replacement voter's log has failed, and no other node knows it
 	}
 	return !slices.Contains(o.args, "FORGET") && slices.ContainsFunc(o.args, func(arg string) bool {
-		i := c.env.IndexOf(strings.TrimLeft(arg, "@#"))
-		return i >= 0 && (c.env.Goals.Gone(i) || c.env.Goals.LogFailed(i))
+		i := g.env.IndexOf(strings.TrimLeft(arg, "@#"))
+		return i >= 0 && (g.env.Goals.Gone(i) || g.env.Goals.LogFailed(i))
 	})
 }
 
 // lacksAnEnd reports whether the slot with the given number is open, and its source or its target
 // is down for good. A command on it may then wait until its timeout, and MIGRATE fails for ever if
 // its keys may have reached the target.
-func (c *Cluster) lacksAnEnd(number string) bool {
-	e := c.env.Goals.Goal()
+func (g *Group) lacksAnEnd(number string) bool {
+	e := g.env.Goals.Goal()
 	slot, err := strconv.Atoi(number)
 	if err != nil || e.State == nil {
 		return false
@@ -455,63 +433,61 @@ func (c *Cluster) lacksAnEnd(number string) bool {
 	open, isOpen := e.State.OpenSlotOf(slots.Slot(slot))
 	source, _ := e.State.Shard(open.Source)
 	target, _ := e.State.Shard(open.Target)
-	return isOpen && !(c.env.Goals.CanServe(e, source) && c.env.Goals.CanServe(e, target))
+	return isOpen && !(g.env.Goals.CanServe(e, source) && g.env.Goals.CanServe(e, target))
 }
 
 // onCommandSent records the node that a command may remove from the cluster.
-func (c *Cluster) onCommandSent(o *operatorCommand, words [][]byte) {
+func (g *Group) onCommandSent(o *command, words [][]byte) {
 	node := -1
 	switch strings.ToUpper(string(words[0]) + " " + string(words[min(1, len(words)-1)])) {
 	case "CLUSTER RESET":
 		node = o.node
 	case "CLUSTER FORGET":
-		node = slices.IndexFunc(c.env.IDs, func(id wire.NodeID) bool {
+		node = slices.IndexFunc(g.env.IDs, func(id wire.NodeID) bool {
 			return len(words) > 2 && id.String() == string(words[2])
 		})
 	}
 	if node < 0 {
 		return
 	}
-	for _, other := range c.operators { // only one command may take the mark back
-		if other != nil && !other.idle() && other.queue[0].leaver == &c.facts.Leaving[node] {
+	for _, other := range g.operators { // only one command may take the mark back
+		if other != nil && !other.idle() && other.queue[0].leaver == &g.env.Facts.Leaving[node] {
 			other.queue[0].leaver = nil
 		}
 	}
-	if !c.facts.Leaving[node] {
-		o.leaver = &c.facts.Leaving[node]
+	if !g.env.Facts.Leaving[node] {
+		o.leaver = &g.env.Facts.Leaving[node]
 	}
-	c.facts.Leaving[node] = true
-	c.env.Goals.Invalidate()
+	g.env.Facts.Leaving[node] = true
+	g.env.Goals.Invalidate()
 }
 
 // report emits the outcome of an attempt at the first command in the queue.
 func (o *operator) report(outcome facts.OperatorReply) {
 	outcome.Node = o.queue[0].node
 	outcome.Args = o.queue[0].args
-	o.cluster.facts.OperatorAnswered.Emit(&outcome)
+	o.env.Facts.OperatorAnswered.Emit(&outcome)
 }
 
-// deletedSlot returns the slot of the DELSLOTS that the operator at an address is sending to the
-// slot's owner, if it is.
-func (c *Cluster) deletedSlot(from netip.Addr) (slots.Slot, bool) {
-	o := c.operators[from.As4()[3]-1]
-	if o.idle() || len(o.queue[0].args) < 2 || !strings.EqualFold(o.queue[0].args[1], "DELSLOTS") {
-		return 0, false
-	}
-	kind, slot := layout.CutNumber(o.queue[0].host)
-	return slots.Slot(slot), kind == "owner"
+// mayWipe reports whether the plan wipes a disk, or has an operator do so.
+func (g *Group) mayWipe() bool {
+	return g.env.Facts.HasFault(sim.FaultWipe) || slices.ContainsFunc(g.env.Facts.Plan.Inputs, func(in sim.Input) bool {
+		at := slices.Index(in.Args, aim.Fault)
+		return at >= 0 && slices.Contains(in.Args[at:], sim.FaultWipe.String())
+	})
 }
 
-// awaitsShutdown reports whether an operator has sent SHUTDOWN to a node after a time, and has got
-// no reply.
-func (c *Cluster) awaitsShutdown(index int, since time.Duration) bool {
-	for _, sent := range slices.Backward(c.commands) {
-		if sent.at <= since {
-			break
-		}
-		if sent.args[0] == "SHUTDOWN" && sent.to == c.env.Hosts[index].Name() && sent.reply == noReply {
-			return true
-		}
+// resolve replaces an argument such as "@node-1" or "#node-1" with the address or ID.
+func (g *Group) resolve(arg string) string {
+	if len(arg) < 2 || (arg[0] != '@' && arg[0] != '#') {
+		return arg
 	}
-	return false
+	i := g.env.IndexOf(arg[1:])
+	switch {
+	case i < 0:
+		return arg
+	case arg[0] == '@':
+		return g.env.Hosts[i].Address().String()
+	}
+	return g.env.IDs[i].String()
 }

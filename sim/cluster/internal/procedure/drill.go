@@ -1,4 +1,4 @@
-package cluster
+package procedure
 
 import (
 	"fmt"
@@ -8,13 +8,12 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/points"
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
-	"github.com/ember-cluster/ember/sim/cluster/internal/node"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
@@ -22,7 +21,7 @@ import (
 // Each of its faults waits for the effect of the previous one, which faults at random times hardly
 // ever do. A drill is skipped in a cluster to which its statement does not apply.
 type drill struct {
-	*lifetime
+	*Lifetime
 	// node is the index of the node that the step names, and length is the step's time.
 	node   int
 	length time.Duration
@@ -68,12 +67,12 @@ var drills = map[string]func(*drill){
 const drillScript = "for nth = 1, 400000 do end"
 
 // runDrill runs a drill if the named node's shard has a replica and one of lifetimeKeys.
-func (l *lifetime) runDrill(s *lifetimeStep) {
-	d := drill{lifetime: l, node: l.lost[0], length: s.length}
+func (l *Lifetime) runDrill(s *lifetimeStep) {
+	d := drill{Lifetime: l, node: l.lost[0], length: s.length}
 	l.lost = nil
-	state := l.env.NewestState()
-	shard, _ := state.ShardOf(l.env.IDs[d.node])
-	for i, id := range l.env.IDs {
+	state := l.NewestState()
+	shard, _ := state.ShardOf(l.IDs[d.node])
+	for i, id := range l.IDs {
 		if id == shard.Primary {
 			d.primary = i
 		} else if slices.Contains(shard.InSync, id) {
@@ -92,7 +91,7 @@ func (l *lifetime) runDrill(s *lifetimeStep) {
 	default:
 		drills[s.drill](&d)
 	}
-	l.facts.Oracle.Excuses(spec.Drill, spec.Case{Under: d.skipped})
+	l.Facts.Oracle.Excuses(spec.Drill, spec.Case{Under: d.skipped})
 }
 
 // skips records whether the drill does not apply to the cluster, and returns that.
@@ -113,13 +112,13 @@ func (d *drill) expect(holds bool, format string, args ...any) {
 // must sends a command that has to succeed, and returns its reply.
 func (d *drill) must(node int, words ...string) string {
 	reply := d.call(node, words...)
-	d.expect(reply.ok, "%s does not carry out %q: %q", d.env.Hosts[node].Name(), words, reply.text)
+	d.expect(reply.ok, "%s does not carry out %q: %q", d.Hosts[node].Name(), words, reply.text)
 	return reply.text
 }
 
 // configure changes a setting of all nodes.
 func (d *drill) configure(name, value string) {
-	for i := range d.facts.Nodes {
+	for i := range d.Facts.Nodes {
 		d.must(i, "CONFIG", "SET", name, value)
 	}
 }
@@ -128,11 +127,11 @@ func (d *drill) configure(name, value string) {
 func (d *drill) hangDisks(nodes ...int) (repair func(), ok bool) {
 	const slowdown = 1000
 	leastSync := 5 * time.Second
-	if d.Config.AppendFsync != FsyncAlways { // a sync is overdue only after some seconds
+	if d.settings.AppendFsync != settings.FsyncAlways { // a sync is overdue only after some seconds
 		leastSync = 20 * time.Second
 	}
-	tooFast := func(i int) bool { return slowdown*d.Config.Nodes[i].DiskLatency < leastSync }
-	if d.skips(!node.KeepsData(d.Config.AppendFsync) || slices.ContainsFunc(nodes, tooFast)) {
+	tooFast := func(i int) bool { return slowdown*d.Facts.Members[i].DiskLatency < leastSync }
+	if d.skips(slices.ContainsFunc(nodes, tooFast)) {
 		return nil, false
 	}
 	return d.begin(sim.Fault{Kind: sim.FaultDiskSlow, Amount: slowdown}, nodes...), true
@@ -144,13 +143,13 @@ func (d *drill) hangDisk() {
 	if !ok {
 		return
 	}
-	if d.Config.AppendFsync == FsyncNever {
+	if d.settings.AppendFsync == settings.FsyncNever {
 		d.call(d.node, "BGREWRITEAOF") // it ends with a sync
 	}
 	d.require("survival", "the member whose syncs hang is still in sync", servesWithin, func() bool {
 		d.expectService()
-		shard, _ := d.env.NewestState().ShardOf(d.env.IDs[d.node])
-		return !slices.Contains(shard.InSync, d.env.IDs[d.node])
+		shard, _ := d.NewestState().ShardOf(d.IDs[d.node])
+		return !slices.Contains(shard.InSync, d.IDs[d.node])
 	})
 	repair()
 }
@@ -159,7 +158,7 @@ func (d *drill) hangDisk() {
 // most while none of its disks syncs.
 func (d *drill) hangShard() {
 	const bound, slack = 2 * time.Second, 300 * time.Millisecond
-	if d.skips(d.Config.AppendFsync != FsyncEverySecond) {
+	if d.skips(d.settings.AppendFsync != settings.FsyncEverySecond) {
 		return
 	}
 	repair, ok := d.hangDisks(append(slices.Clone(d.replicas), d.primary)...)
@@ -178,8 +177,8 @@ func (d *drill) hangShard() {
 // cutOffFromVoters tests that a replica takes over from a primary that must remove another one
 // from the in-sync set, but reaches no voter.
 func (d *drill) cutOffFromVoters() {
-	voters := d.env.NewestState().Voters()
-	at := slices.IndexFunc(d.replicas, func(i int) bool { return !slices.Contains(voters, d.env.IDs[i]) })
+	voters := d.NewestState().Voters()
+	at := slices.IndexFunc(d.replicas, func(i int) bool { return !slices.Contains(voters, d.IDs[i]) })
 	if d.skips(at < 0 || len(d.replicas) < 2 || len(voters) < 5) {
 		return
 	}
@@ -187,7 +186,7 @@ func (d *drill) cutOffFromVoters() {
 	var unreached []string
 	for _, i := range d.othersThan(d.primary) {
 		if i != successor {
-			unreached = append(unreached, d.env.Hosts[i].Name())
+			unreached = append(unreached, d.Hosts[i].Name())
 		}
 	}
 	d.lost = []int{d.primary, dead}
@@ -207,18 +206,18 @@ func (d *drill) failDisk() {
 
 // keepBusy tests that a member keeps its role through a step that outlasts the grace period.
 func (d *drill) keepBusy() {
-	before, _ := d.env.NewestState().ShardOf(d.env.IDs[d.node])
+	before, _ := d.NewestState().ShardOf(d.IDs[d.node])
 	end := d.begin(sim.Fault{Kind: sim.FaultBusy}, d.node)
 	d.wait(d.nodes.Options(0).Replication.Grace + d.length)
 	end()
-	after, _ := d.env.NewestState().ShardOf(d.env.IDs[d.node])
+	after, _ := d.NewestState().ShardOf(d.IDs[d.node])
 	d.expect(after.Epoch == before.Epoch && after.Revision == before.Revision, "the busy node has lost its role")
 }
 
 // readSlowly tests that a write does not wait for a long script at a replica.
 func (d *drill) readSlowly() {
-	replica := d.facts.Nodes[d.replicas[0]]
-	d.caller.send(layout.Route(d.env.Addresses[replica.Index]), "EVAL_RO", drillScript, "0")
+	replica := d.Facts.Nodes[d.replicas[0]]
+	d.caller.send(layout.Route(d.Addresses[replica.Index]), "EVAL_RO", drillScript, "0")
 	d.require("drill", "the replica does not run the script", servesWithin, replica.ScriptSuspended)
 	d.must(d.primary, "PSETEX", "{"+d.key+"}fleeting", "1", "1")
 	d.expect(replica.ScriptSuspended(), "a write has waited for the replica's script")
@@ -228,14 +227,14 @@ func (d *drill) readSlowly() {
 // stopAlone tests that a member leaves the in-sync set before it shuts down, so that no write has
 // to wait for a timeout.
 func (d *drill) stopAlone() {
-	if d.skips(d.Config.ShutdownTimeout == 0) {
+	if d.skips(d.settings.ShutdownTimeout == 0) {
 		return
 	}
-	boot := d.facts.Nodes[d.node]
-	d.caller.send(layout.Route(d.env.Addresses[d.node]), "SHUTDOWN")
+	boot := d.Facts.Nodes[d.node]
+	d.caller.send(layout.Route(d.Addresses[d.node]), "SHUTDOWN")
 	d.require("drill", "the node has not stopped", servesWithin, func() bool { return boot.Driver.Stopping() })
-	shard, _ := d.env.NewestState().ShardOf(d.env.IDs[d.node])
-	d.expect(!slices.Contains(shard.InSync, d.env.IDs[d.node]), "the node has stopped while it was in sync")
+	shard, _ := d.NewestState().ShardOf(d.IDs[d.node])
+	d.expect(!slices.Contains(shard.InSync, d.IDs[d.node]), "the node has stopped while it was in sync")
 	d.wait(layout.RestartDelay)
 }
 
@@ -243,7 +242,7 @@ func (d *drill) stopAlone() {
 // Only Config.Scale makes such a string small enough to send.
 func (d *drill) writeOversized() {
 	const leastLimit = 2 << 20
-	if d.skips(points.Scale(d.Config.Scale).Of(keyspace.MaxStringLength) > leastLimit) {
+	if d.skips(d.Facts.Scale.Of(keyspace.MaxStringLength) > leastLimit) {
 		return
 	}
 	reply := d.call(d.primary, "SET", "{"+d.key+"}oversized", strings.Repeat("x", leastLimit+1))
@@ -253,7 +252,7 @@ func (d *drill) writeOversized() {
 // joinWithoutMajority tests that a new node says why it cannot join: it replaces one of three
 // voters while another is down.
 func (d *drill) joinWithoutMajority() {
-	if d.skips(len(d.facts.Nodes) != 3 || len(d.replicas) != 2 || len(d.env.NewestState().Voters()) != 3) {
+	if d.skips(len(d.Facts.Nodes) != 3 || len(d.replicas) != 2 || len(d.NewestState().Voters()) != 3) {
 		return
 	}
 	restart := d.begin(sim.Fault{Kind: sim.FaultKill}, d.replicas[0])
@@ -261,7 +260,7 @@ func (d *drill) joinWithoutMajority() {
 	d.wipe(replaced, d.length)
 	d.wait(d.length)
 	d.require("drill", "the new node does not say that the cluster lacks a majority", 2*d.detectedWithin(), func() bool {
-		node := d.facts.Nodes[replaced]
+		node := d.Facts.Nodes[replaced]
 		return node != nil && strings.Contains(node.WhyNotReady(), "majority of that cluster's voters")
 	})
 	restart()
@@ -279,16 +278,16 @@ func (d *drill) sickenReplica() {
 
 // awaitSpare applies a fault to a member until its shard has as many others in sync as it should.
 func (d *drill) awaitSpare(member int, f sim.Fault) {
-	if d.skips(d.policy.Members == 0 || len(d.facts.Nodes) <= d.policy.Shards*d.policy.Members) {
+	if d.skips(d.policy.Members == 0 || len(d.Facts.Nodes) <= d.policy.Shards*d.policy.Members) {
 		return
 	}
-	before, _ := d.env.NewestState().ShardOf(d.env.IDs[member])
+	before, _ := d.NewestState().ShardOf(d.IDs[member])
 	d.lost = []int{member}
 	end := d.begin(f, member)
 	d.expectService()
-	d.require("drill", "no spare has taken the member's place", d.Config.VoterReplacement+2*d.detectedWithin(), func() bool {
-		shard, _ := d.env.NewestState().Shard(before.ID)
-		return len(shard.InSync) >= d.policy.Members && !slices.Contains(shard.InSync, d.env.IDs[member])
+	d.require("drill", "no spare has taken the member's place", d.Facts.VoterReplacement+2*d.detectedWithin(), func() bool {
+		shard, _ := d.NewestState().Shard(before.ID)
+		return len(shard.InSync) >= d.policy.Members && !slices.Contains(shard.InSync, d.IDs[member])
 	})
 	end()
 }
@@ -334,15 +333,15 @@ func (d *drill) stallReplica() {
 // detectedWithin returns how long the failure detector of a small cluster may take to suspect a
 // node. A failed probe takes several intervals.
 func (d *drill) detectedWithin() time.Duration {
-	return 15 * max(d.Config.Gossip.ProbeInterval, time.Second)
+	return 15 * max(d.Facts.Gossip.ProbeInterval, time.Second)
 }
 
 // loseThreeVoters tests that the five voters of one shard become three live ones when two are lost,
 // the step's time apart, and that the shard then survives a third loss.
 func (d *drill) loseThreeVoters() {
-	voters := func() []topology.NodeID { return d.env.NewestState().Voters() }
-	noticed := d.length+d.detectedWithin() <= d.Config.VoterReplacement
-	if d.skips(len(d.facts.Nodes) != 5 || len(voters()) != 5 || len(d.replicas) != 4 || !noticed) {
+	voters := func() []topology.NodeID { return d.NewestState().Voters() }
+	noticed := d.length+d.detectedWithin() <= d.Facts.VoterReplacement
+	if d.skips(len(d.Facts.Nodes) != 5 || len(voters()) != 5 || len(d.replicas) != 4 || !noticed) {
 		return
 	}
 	var restarts []func()
@@ -355,7 +354,7 @@ func (d *drill) loseThreeVoters() {
 	lose((d.node + 1) % 5)
 	d.expectService()
 	shrunk := func() bool { return len(voters()) == 3 }
-	d.require("survival", "there are still five voters", d.Config.VoterReplacement+2*d.detectedWithin(), shrunk)
+	d.require("survival", "there are still five voters", d.Facts.VoterReplacement+2*d.detectedWithin(), shrunk)
 	d.wait(2 * time.Second) // raft follows the configuration
 	if voter := d.survivor(func(n *facts.Node) bool { return slices.Contains(voters(), n.ID()) }); voter >= 0 {
 		lose(voter)
@@ -371,21 +370,21 @@ func (d *drill) loseThreeVoters() {
 // been cut off for at least the step's time and found to have failed.
 func (d *drill) returnZone() {
 	const spreadsWithin = 15 * time.Second
-	d.lost = d.coveredLoss(&lifetimeStep{verb: "DOMAIN-OUTAGE", node: d.env.Hosts[d.node].Name()})
+	d.lost = d.coveredLoss(&lifetimeStep{verb: "DOMAIN-OUTAGE", node: d.Hosts[d.node].Name()})
 	if d.skips(len(d.lost) == 0) {
 		return
 	}
-	before := len(d.env.NewestState().Voters())
+	before := len(d.NewestState().Voters())
 	reconnect := d.begin(sim.Fault{Kind: sim.FaultPartition}, d.lost...)
 	d.expectService()
 	d.wait(d.length)
 	overlooksFailure := func(n *facts.Node) bool {
-		return slices.ContainsFunc(d.lost, func(i int) bool { return n.Health(d.env.IDs[i]) != topology.Failed })
+		return slices.ContainsFunc(d.lost, func(i int) bool { return n.Health(d.IDs[i]) != topology.Failed })
 	}
 	d.require("drill", "a node has not found the zone to have failed", readyWithin, func() bool { return d.survivor(overlooksFailure) < 0 })
 	reconnect()
 	d.require("drill", "the voters are fewer than before, or in fewer than three failure domains", spreadsWithin, func() bool {
-		state := d.env.NewestState()
+		state := d.NewestState()
 		return len(state.Voters()) >= before && len(facts.DomainsOf(state, state.Voters())) >= 3
 	})
 }
@@ -393,12 +392,12 @@ func (d *drill) returnZone() {
 // failOverWithoutLeader tests that a replica takes over although it reaches every voter but the
 // raft leader, which keeps its majority.
 func (d *drill) failOverWithoutLeader() {
-	leader := d.env.IndexOf("leader")
+	leader := d.IndexOf("leader")
 	outsider := leader >= 0 && leader != d.primary && leader != d.replicas[0]
-	if d.skips(!outsider || len(d.replicas) > 1 || len(d.env.NewestState().Voters()) < 5) {
+	if d.skips(!outsider || len(d.replicas) > 1 || len(d.NewestState().Voters()) < 5) {
 		return
 	}
-	reconnect := d.begin(sim.Fault{Kind: sim.FaultPartition, Peers: []string{d.env.Hosts[leader].Name()}}, d.replicas[0])
+	reconnect := d.begin(sim.Fault{Kind: sim.FaultPartition, Peers: []string{d.Hosts[leader].Name()}}, d.replicas[0])
 	d.wait(d.length)
 	d.lost = []int{d.primary}
 	restart := d.begin(sim.Fault{Kind: sim.FaultKill}, d.primary)
@@ -443,12 +442,12 @@ func (d *drill) expireCollections() {
 		redis.call('PEXPIRE', KEYS[1] .. i, 100)
 	end`
 	expired := func() int {
-		keys, _ := strconv.Atoi(info(d.facts.Nodes[d.primary], "stats", "expired_keys"))
+		keys, _ := strconv.Atoi(info(d.Facts.Nodes[d.primary], "stats", "expired_keys"))
 		return keys
 	}
 	before := expired()
 	d.must(d.primary, "EVAL", script, "1", "{"+d.key+"}fleeting")
-	d.require("drill", "no hash has expired", time.Second+d.Config.ExpiryInterval, func() bool { return expired() > before })
+	d.require("drill", "no hash has expired", time.Second+d.Facts.ExpiryInterval, func() bool { return expired() > before })
 	d.wait(lifetimePoll)
 	d.expect(expired() >= before+200, "only %d of 200 hashes have expired together", expired()-before)
 }
@@ -474,19 +473,19 @@ func (d *drill) shrinkWithoutMemory() {
 // stopTogether tests that both members of a shard stay in sync if they are stopped within a moment,
 // so that either can later serve without the other.
 func (d *drill) stopTogether() {
-	if d.skips(len(d.replicas) > 1 || d.Config.ShutdownTimeout == 0) {
+	if d.skips(len(d.replicas) > 1 || d.settings.ShutdownTimeout == 0) {
 		return
 	}
 	first, second := d.replicas[0], d.primary
 	if d.node == d.primary {
 		first, second = second, first
 	}
-	boots := []*facts.Node{d.facts.Nodes[first], d.facts.Nodes[second]}
-	d.caller.send(layout.Route(d.env.Addresses[first]), "SHUTDOWN")
+	boots := []*facts.Node{d.Facts.Nodes[first], d.Facts.Nodes[second]}
+	d.caller.send(layout.Route(d.Addresses[first]), "SHUTDOWN")
 	d.wait(10*time.Millisecond + d.length%(90*time.Millisecond))
-	d.caller.send(layout.Route(d.env.Addresses[second]), "SHUTDOWN")
+	d.caller.send(layout.Route(d.Addresses[second]), "SHUTDOWN")
 	d.require("drill", "a node has not stopped", servesWithin, func() bool { return boots[0].Driver.Stopping() && boots[1].Driver.Stopping() })
-	shard, _ := d.env.NewestState().ShardOf(d.env.IDs[first])
+	shard, _ := d.NewestState().ShardOf(d.IDs[first])
 	d.expect(len(shard.InSync) == 2, "a member has left the in-sync set")
 	d.wait(layout.RestartDelay)
 }
@@ -496,7 +495,7 @@ func (d *drill) stopTogether() {
 func (d *drill) expectRecoverable() {
 	version, err := d.nodes.RecoverableVersion(d.node)
 	d.expect(err == nil, "the node cannot start from its log: %v", err)
-	applied := d.facts.Nodes[d.node].State().Version
+	applied := d.Facts.Nodes[d.node].State().Version
 	d.expect(version >= applied, "a recovery would find version %d, but the node has applied %d", version, applied)
 }
 
@@ -504,20 +503,20 @@ func (d *drill) expectRecoverable() {
 // `embernode recover`, and become voters again. Their slow disks keep them in the old generation
 // for long enough to campaign there.
 func (d *drill) recoverBesideOthers() {
-	before := d.env.NewestState()
-	d.node = d.env.IndexOf("leader")
-	if d.skips(d.node < 0 || d.facts.Nodes[d.node].State().Stamp() != before.Stamp()) {
+	before := d.NewestState()
+	d.node = d.IndexOf("leader")
+	if d.skips(d.node < 0 || d.Facts.Nodes[d.node].State().Stamp() != before.Stamp()) {
 		return
 	}
 	d.expectRecoverable()
 	end := d.begin(sim.Fault{Kind: sim.FaultDiskSlow, Amount: 300}, d.othersThan(d.node)...)
-	name := d.env.Hosts[d.node].Name()
-	d.env.AddFault(sim.Fault{At: d.World.Now(), Kind: sim.FaultKill, Hosts: []string{name}, For: time.Millisecond})
+	name := d.Hosts[d.node].Name()
+	d.AddFault(sim.Fault{At: d.World.Now(), Kind: sim.FaultKill, Hosts: []string{name}, For: time.Millisecond})
 	d.nodes.Recover(d.node, false)
 	d.wait(d.length)
 	end()
 	d.require("drill", "raft has not regained its voters", 2*d.detectedWithin(), func() bool {
-		node := d.facts.Nodes[d.node]
+		node := d.Facts.Nodes[d.node]
 		return node.State().Generation > before.Generation && len(node.Consensus().Status().Voters) >= len(before.Voters())
 	})
 	d.expectService()
