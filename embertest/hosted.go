@@ -110,7 +110,7 @@ func (h *hosted) run() {
 	if !returned && !w.Ended() {
 		w.Fail(sim.Stalled, "test", fmt.Sprintf("the test's function has not returned after %v of virtual time", longestTest))
 	}
-	w.cluster.End()
+	w.release()
 	if w.Failure() != nil {
 		w.Host(appHost).Mark(chaosMark + w.chaos.done.String())
 	}

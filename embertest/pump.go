@@ -103,7 +103,7 @@ func (p *pump) advance() (next time.Duration, ended bool) {
 		for _, call := range p.calls {
 			call.conn.fail(net.ErrClosed)
 		}
-		p.world.cluster.End()
+		p.world.release()
 		return 0, true
 	}
 	if len(p.calls) > 0 {

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/cluster"
 	"github.com/ember-cluster/ember/sim/view"
 )
 
@@ -47,7 +47,7 @@ func (r *run) replay(observe func(*sim.Record)) (*world, error) {
 		_ = logged.applyTo(w) // an action that has failed fails again
 	}
 	w.Run(r.pump.world.Now())
-	w.cluster.End()
+	w.release()
 	if w.Hash() != r.pump.world.Hash() {
 		return nil, errors.New("the replay differs from the run, which is a bug in Ember")
 	}
@@ -74,7 +74,7 @@ func (r *run) writePage(test string) (string, error) {
 		return "", err
 	}
 	seed := r.blueprint.options.Seed
-	meta.Title, meta.Space, meta.Lines = test, cluster.Space(), []string{fmt.Sprint("seed ", seed)}
+	meta.Title, meta.Space, meta.Lines = test, view.Space{Name: "slots", Size: slots.Count}, []string{fmt.Sprint("seed ", seed)}
 	if w.Failure() == nil {
 		meta.Verdict, meta.Detail = string(sim.Violation), "The application's test has failed. Its output has the reason."
 	}

@@ -10,7 +10,8 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/cluster"
+	"github.com/ember-cluster/ember/sim/cluster/bare"
+	"github.com/ember-cluster/ember/transport/netsim"
 )
 
 // blueprint has what it takes to build the same world again.
@@ -36,7 +37,8 @@ const (
 // replays it without the application.
 type world struct {
 	*sim.World
-	cluster *cluster.Cluster
+	// release frees the resources of the nodes, after which the world must not run.
+	release func()
 	// nodes has the host names of the nodes, and addrs their client addresses.
 	nodes, addrs []string
 	oneShard     bool
@@ -65,34 +67,25 @@ type application func(w *world, h *sim.Host) sim.Process
 type action func(*world) error
 
 // build returns a new world. It uses only Observe and Until of run. The caller must call
-// cluster.End on the world.
+// the world's release.
 func (b *blueprint) build(application application, run sim.Config) (*world, error) {
-	shards := b.options.shards()
-	config := cluster.DefaultConfig(b.options.Seed, b.options.nodes(), 0)
-	// Ember's own checks know only the commands of the simulator's own clients.
-	config.Unchecked, config.AppendFsync = true, cluster.FsyncOff
-	config.Observe, config.Until = run.Observe, run.Until
-	if b.node.Settings.AppendOnly {
-		config.AppendFsync = b.node.Settings.AppendFsync
-	}
-	config.Described, config.Databases = true, b.node.Databases()
-	// The nodes' wall clocks must match the application's, which may send absolute expiry times.
-	wallOffset := b.began.Sub(worldEpoch())
-	for i := range config.Nodes {
-		node := &config.Nodes[i]
-		node.WallOffset = wallOffset
-		if i >= shards {
-			node.Share, node.Follows = 0, i%shards+1
-		}
-	}
-	c, err := cluster.New(config, sim.Plan{})
+	w := &world{oneShard: b.options.shards() == 1, application: application}
+	w.World = sim.New(sim.Config{
+		Seed: b.options.Seed, Network: netsim.DefaultProfile(), Window: -1, Observe: run.Observe, Until: run.Until,
+	})
+	addresses, end, err := bare.Start(w.World, bare.Config{
+		Nodes: b.options.nodes(), Shards: b.options.shards(), Databases: b.node.Databases(),
+		// The nodes' wall clocks must match the application's, which may send absolute expiry times.
+		WallOffset: b.began.Sub(time.UnixMilli(w.Epoch())),
+		Settings:   b.node.Settings, Customize: b.customize,
+	})
 	if err != nil {
 		return nil, err
 	}
-	c.Customize = b.customize
-	w := &world{World: c.World, cluster: c, nodes: config.NodeNames(), oneShard: shards == 1, application: application}
-	for _, name := range w.nodes {
-		w.addrs = append(w.addrs, netip.AddrPortFrom(w.Host(name).Address(), cluster.ClientPort).String())
+	w.release = end
+	for i, host := range w.Hosts() {
+		w.nodes = append(w.nodes, host.Name())
+		w.addrs = append(w.addrs, addresses[i].String())
 	}
 	w.addMachine(adminHost)
 	return w, w.addClient(appHost)
@@ -101,13 +94,13 @@ func (b *blueprint) build(application application, run sim.Config) (*world, erro
 // worldEpoch returns what a host's wall clock shows at virtual time 0.
 func worldEpoch() time.Time { return time.UnixMilli(sim.New(sim.Config{}).Epoch()) }
 
-// customize gives a simulated node the settings that a real one would have.
+// customize gives a simulated node the options that a real one would have.
 func (b *blueprint) customize(options *core.Options) {
-	settings := b.node.Settings
-	options.Settings, options.Users = &settings, b.node.NewUsers()
+	settings := options.Settings
+	options.Users = b.node.NewUsers()
 	options.RequireFullCoverage, options.AllowReadsWhenDown = settings.FullCoverage, settings.ReadsWhenDown
 	options.Replication = b.node.Replication()
-	options.Parameters = b.node.Parameters(cluster.ClientPort, cluster.BusPort)
+	options.Parameters = b.node.Parameters(options.Announce.ClientPort, options.Announce.BusPort)
 	options.ScriptSlice = 0
 	if b.node.Names.Any() {
 		options.Names = &b.node.Names

@@ -171,6 +171,7 @@ var dependencies = []row{
 		"sim/cluster/internal/tap", "sim/cluster/internal/workload"}},
 	{packages: "sim/cluster/internal/check", ours: []string{
 		"sim/cluster/internal/facts", "sim/cluster/internal/expectation", "sim/cluster/internal/check/**"}},
+	{packages: "sim/cluster/bare", ours: actor("sim/cluster/internal/node")},
 	{packages: "sim/cluster", ours: []string{
 		"sim/cluster/internal/check", "sim/cluster/internal/facts", "sim/cluster/internal/compose", "sim/cluster/internal/model",
 		"sim/cluster/internal/workload", "sim/cluster/internal/expectation", "sim/internal/spec",
@@ -225,7 +226,7 @@ var dependencies = []row{
 	{packages: "internal/embedded", ours: []string{"core/settings", "core/topology", "internal/server", "internal/server/config"}},
 	{packages: ".", ours: []string{"core/redirect", "core/slots", "core/topology", "core/wire", "internal/embedded"}},
 	{packages: "embertest", ours: []string{
-		"core/**", "sim", "sim/cluster", "sim/goroutines", "sim/shrink", "sim/sweep", "sim/view", "transport",
+		"core/**", "sim", "sim/cluster/bare", "sim/goroutines", "sim/shrink", "sim/sweep", "sim/view", "transport", "transport/netsim",
 		"internal/bootstrap", "internal/embedded", "internal/respclient", "internal/server/config"}},
 	{packages: "internal/daemon", ours: []string{
 		"core", "core/command", "core/settings", "internal/server", "internal/server/config", "internal/server/logging", "internal/version"},
