@@ -72,3 +72,17 @@ func TestAFailingLogStopsAStart(t *testing.T) {
 		t.Error("the node did not exit")
 	}
 }
+
+// An input that starts among the final reads may go unanswered, like any other.
+func TestALateInputIsNoFinalRead(t *testing.T) {
+	config := DefaultConfig(1, 3, 1)
+	config.Chaos = 5 * time.Second
+	r := mustRun(t, config, sim.Plan{Inputs: []sim.Input{
+		{At: 3 * time.Second, Host: clientName(1), Args: []string{"SET", "s1", "v"}},
+		{At: config.Chaos + 50*time.Millisecond, Host: clientName(1), Args: []string{"BLPOP", "l1", "0"}},
+	}})
+	expectVerdict(t, r, sim.OK, "")
+	if ops := r.History.Operations; len(ops) != 3 || ops[1].Args[0] != "GET" || ops[2].Outcome != Unknown {
+		t.Errorf("want a write, a final read, and then an unanswered command:\n%s", r.Timeline())
+	}
+}

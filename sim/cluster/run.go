@@ -105,7 +105,6 @@ func (c *Cluster) settle() {
 	}
 	c.env.Reading = true
 	c.env.Load(c.clients.FinalReads())
-	final := len(c.clients.History.Operations)
 	if e := c.env.Goals.Goal(); !c.facts.PartlyHealed && e.State != nil {
 		// a migration may last longer, or be open at only one end
 		c.facts.Stable = len(e.State.OpenSlots()) == 0 && len(e.State.Migrations()) == 0 && !c.Config.repairs()
@@ -115,7 +114,7 @@ func (c *Cluster) settle() {
 		(c.facts.Replicated && !c.await(limit, func() bool { return c.liveness.DivergedReplica() == "" })) {
 		return
 	}
-	for _, op := range c.clients.History.Operations[final:] {
+	for _, op := range c.clients.StartedFinalReads() {
 		if op.Outcome == Answered {
 			c.facts.Oracle.Record(spec.FinalReads, "")
 		} else if !c.mayRefuseRead(client.SlotOf(op)) {

@@ -55,6 +55,9 @@ type Group struct {
 	unblocks []*unblock
 	// calledFunction is set once a client has called a function on a slot that was not migrating.
 	calledFunction bool
+	// finalReads has the commands of the final reads, whose operations begin at the ID firstFinal.
+	finalReads map[string]bool
+	firstFinal int
 }
 
 // NewGroup adds the clients' hosts to the world. The function operatorsDone reports whether the

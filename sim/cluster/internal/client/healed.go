@@ -1,8 +1,10 @@
 package client
 
 import (
+	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
@@ -66,6 +68,8 @@ const FinalReadTime = 100 * time.Millisecond
 // the clients.
 func (g *Group) FinalReads() sim.Plan {
 	var plan sim.Plan
+	g.finalReads = map[string]bool{}
+	g.firstFinal = len(g.History.Operations)
 	e := g.env.Goals.Goal()
 	if len(g.clients) == 0 || !e.Serving {
 		return plan
@@ -79,6 +83,7 @@ func (g *Group) FinalReads() sim.Plan {
 			reads = compose.FinalReads(key, g.env.Facts.Databases >= compose.Databases)
 		}
 		for _, read := range reads {
+			g.finalReads[readKey(read)] = true
 			plan.Inputs = append(plan.Inputs, sim.Input{
 				At:   g.env.Now() + time.Duration(i)*time.Microsecond%FinalReadTime,
 				Host: clientName(g.configs[i%len(g.clients)].Number),
@@ -88,3 +93,12 @@ func (g *Group) FinalReads() sim.Plan {
 	}
 	return plan
 }
+
+// StartedFinalReads returns the operations that are final reads. An input of the plan may start
+// while they run, and need not be answered.
+func (g *Group) StartedFinalReads() []*Operation {
+	late := func(op *Operation) bool { return !g.finalReads[readKey(op.Args)] }
+	return slices.DeleteFunc(slices.Clone(g.History.Operations[g.firstFinal:]), late)
+}
+
+func readKey(args []string) string { return string(resp.AppendCommand(nil, args...)) }
