@@ -77,7 +77,7 @@ func (n *Node) answerWaiter(w *blocking.Waiter, write func()) {
 	ctx.Session = &c.Session
 	ctx.Wall = n.at.Wall
 	ctx.Reply = &n.out.Writer
-	ctx.Replica = n.gates.noLazyExpiry
+	n.hidesExpired = n.gates.noLazyExpiry
 	if w.Muted {
 		n.muted.Buf = n.muted.Buf[:0]
 		n.muted.Protocol = c.Session.Protocol

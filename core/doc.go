@@ -102,7 +102,7 @@
 //	reshard    SETSLOT, MIGRATE and atomic migrations        migration.go
 //
 // cluster.go and view.go bind package membership, which maintains the configuration. server*.go
-// implement the rest of command.Server, mostly by forwarding to a component.
+// implement what commands need from the node, mostly by forwarding to a component.
 //
 // A node has two logs. The node log holds its identity and its raft state, and the data log its
 // keys. The configuration is the cluster's membership and slot map, which raft replicates. An open

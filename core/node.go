@@ -60,6 +60,8 @@ type Node struct {
 	shared   shared.Keeper
 	batch    batch.Batch
 	context  command.Context
+	// hidesExpired is gates.noLazyExpiry as it was when the running command or its script began.
+	hidesExpired bool
 	// out collects the replies of a step.
 	out replies.Out
 	// muted receives the replies that CLIENT REPLY suppresses.
@@ -152,16 +154,16 @@ func New(options Options, log Recovered) (*Node, error) {
 	n.connectView()
 	n.updateView()
 	n.context = command.Context{
-		Marks: options.Marks, Reply: &n.out.Writer, Unmuted: &n.out.Writer, Space: n.space, Server: n,
+		Marks: options.Marks, Reply: &n.out.Writer, Unmuted: &n.out.Writer, Space: n.space,
 		Sessions: n.sessions, Users: n.access.users, Settings: &n.settings, Statistics: options.Statistics,
 		BeforeFlush: n.reshard.BeforeFlush, BeforeUndeclaredRead: n.waitForWrite, Databases: options.Databases,
 		AttachBulk: n.out.AttachBulk,
 		AbortStop:  n.saves.AbortStop, AwaitFailover: func() { n.store.Failovers.Await(n.proposer.PromiseReply()) },
 	}
+	n.context.SetNode(commandHost{n})
 	n.sentinel.node = n
 	if options.Databases > 0 {
 		n.context.Sentinel = &n.sentinel
-		n.context.Share = n.shared.Share
 	}
 	if options.Statistics == nil {
 		n.context.Statistics = command.NewStatistics()

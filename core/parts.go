@@ -29,7 +29,7 @@ func (n *Node) connectParts() {
 	o := &n.options
 	e := &env.Env{
 		At: &n.at, Settings: &n.settings, Space: n.space, Cluster: n.cluster, Replies: &n.out,
-		Sessions: n.sessions, Context: &n.context,
+		Sessions: n.sessions, Context: &n.context, HidesExpired: &n.hidesExpired,
 		Counters: &n.counters, Dirty: &n.dirty, Random: o.Random, Marks: o.Marks, Points: o.Points,
 	}
 	n.slots = roles.New(n.cluster, &n.view)

@@ -64,7 +64,7 @@ func (n *Node) beginCommand(c *clients.Client, p *clients.Request) {
 	ctx.Session = s
 	ctx.Wall = n.at.Wall
 	ctx.Reply = &n.out.Writer
-	ctx.Replica = n.gates.noLazyExpiry
+	n.hidesExpired = n.gates.noLazyExpiry
 	if s.Replies != session.ReplyOn && s.Muted() && !(p.Spec != nil && p.Spec.PushReply) {
 		n.muted.Buf = n.muted.Buf[:0]
 		n.muted.Protocol = s.Protocol

@@ -33,7 +33,7 @@ func (n *Node) executeFast(r *batch.Input, first int) (executed int) {
 	ctx.Session = s
 	ctx.Wall = n.at.Wall
 	ctx.Reply = &n.out.Writer
-	ctx.Replica = false
+	n.hidesExpired = false
 	for {
 		series, brief := n.nextSeries(r, index, n.batch.Window[first+executed:])
 		done := n.executeSeries(r, series, brief)

@@ -100,7 +100,7 @@ func (n *Node) executeRest(run *scripting.Run) {
 	c := run.Client
 	n.out.To(&c.Out)
 	n.beginCommand(c, &clients.Request{Spec: execSpec})
-	run.Restore(&n.context)
+	n.scripts.Restore(run)
 	if run.Muted || c.Closed {
 		n.muted.Buf = n.muted.Buf[:0]
 		n.muted.Protocol = c.Session.Protocol

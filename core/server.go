@@ -10,6 +10,31 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 )
 
+// commandHost is the node as commands see it. The methods that they need beyond command.Server go
+// here, so that they do not become exported names of Node.
+type commandHost struct{ *Node }
+
+func (h commandHost) Scripts() command.Scripts     { return h.Node }
+func (h commandHost) Functions() command.Functions { return h.Node }
+func (h commandHost) Debugger() command.Debugger   { return h.Node }
+func (h commandHost) Format() topology.Format      { return h.State().Format() }
+func (h commandHost) MustHideExpired() bool        { return h.hidesExpired }
+func (h commandHost) ReplaysAOF() bool             { return false }
+
+func (h commandHost) Share(ctx *command.Context) bool {
+	return h.options.Databases > 0 && h.shared.Share(ctx)
+}
+
+func (h commandHost) SlotLocksChanged() {
+	h.updateUsableSlots()
+	h.blocking.Recheck = h.blocking.Count > 0
+}
+
+// SlotsAssigned usually spares the cost of a View, because a standalone node's slots stay assigned.
+func (h commandHost) SlotsAssigned() bool {
+	return h.State().AssignedSlots() > 0 || h.View().State.AssignedSlots() > 0
+}
+
 // View implements command.Server.
 func (n *Node) View() *topology.View {
 	n.view.Wall = n.at.Wall

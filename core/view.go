@@ -37,12 +37,6 @@ func (n *Node) updateUsableSlots() {
 	n.slots.SetUnusable(&n.migration.Unusable)
 }
 
-// SlotLocksChanged is called by the commands that lock and unlock slots.
-func (n *Node) SlotLocksChanged() {
-	n.updateUsableSlots()
-	n.blocking.Recheck = n.blocking.Count > 0
-}
-
 // updateServing recomputes serving after a change of the configuration or of a member's health. A
 // restarted node does not serve until the configuration has this boot, because its slots may have
 // been reassigned.

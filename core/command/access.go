@@ -214,5 +214,5 @@ func (c *Context) enforceUsers(narrowed *acl.User) {
 			c.disconnect(s)
 		}
 	}
-	c.Server.UsersChanged()
+	c.node().UsersChanged()
 }

@@ -58,7 +58,7 @@ var aclUserSpecs = []*Spec{
 	{
 		Name: "acl|save", Arity: 2, Flags: Admin | NoScript | Loading | Stale, Tips: allNodesTips,
 		Group: "server", Since: "6.0.0", Summary: "Writes all users to the ACL file.", Complexity: "O(N) in the number of users",
-		Run: func(c *Context) { c.replyOutcome(c.Server.SaveUsers()) },
+		Run: func(c *Context) { c.replyOutcome(c.node().SaveUsers()) },
 	},
 	{
 		Name: "acl|log", Arity: -2, Flags: Admin | NoScript | Loading | Stale,
@@ -116,7 +116,7 @@ func (c *Context) replyOutcome(err error) {
 }
 
 func aclLoad(c *Context) {
-	err := c.Server.LoadUsers()
+	err := c.node().LoadUsers()
 	if err == nil {
 		c.enforceUsers(c.Users.Default())
 	}
@@ -251,7 +251,7 @@ func aclGenerate(c *Context) {
 		return
 	}
 	secret := make([]byte, (bits+7)/8)
-	c.Server.Secret(secret)
+	c.node().Secret(secret)
 	c.Reply.BulkString(hex.EncodeToString(secret)[:(bits+3)/4])
 }
 

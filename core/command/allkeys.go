@@ -37,7 +37,7 @@ func randomKey(c *Context) {
 			continue
 		}
 		expired := c.Space.Expired(slot, key, c.Wall) && !c.Space.Pinned(slot, key)
-		if expired && !(c.Replica && draws == maxReplicaDraws) {
+		if expired && !(c.node().MustHideExpired() && draws == maxReplicaDraws) {
 			c.expire(slot, bytes.Clone(key)) // the deletion frees the key's bytes
 			continue
 		}

@@ -45,11 +45,11 @@ const (
 
 // wait blocks the client. In a transaction it times out immediately.
 func (c *Context) wait(w Wait) {
-	if blocker, ok := c.Server.(Blocker); ok && !c.InTransaction {
-		blocker.Block(w)
+	if c.InTransaction {
+		c.Reply.NullArray()
 		return
 	}
-	c.Reply.NullArray()
+	c.node().Block(w)
 }
 
 // timeout parses a timeout in milliseconds, or writes an error reply.

@@ -8,14 +8,11 @@ import (
 
 const errLocksNeedUpgrade Error = "ERR Slots cannot be locked until the cluster is upgraded"
 
-// slotLocker is a Server that caches which slots it serves.
-type slotLocker interface{ SlotLocksChanged() }
-
 // changeSlotLocks implements CLUSTER LOCKSLOTSRANGE and UNLOCKSLOTSRANGE. A shard may lock slots
 // that it does not own, so that they are locked from the moment when it gets them.
 func (c *Context) changeSlotLocks(change func(locked, named slots.Set) slots.Set) {
 	named, err := c.slotSet(parseSlotRanges, func(slots.Slot) error { return nil })
-	view := c.Server.View()
+	view := c.node().View()
 	own, _ := view.State.ShardOf(view.Self)
 	switch {
 	case err != nil:
@@ -37,7 +34,5 @@ func (c *Context) changeSlotLocks(change func(locked, named slots.Set) slots.Set
 
 func (c *Context) setSlotLocks(locked slots.Set) {
 	c.Apply(slotlock.Set(locked))
-	if locker, ok := c.Server.(slotLocker); ok {
-		locker.SlotLocksChanged()
-	}
+	c.node().SlotLocksChanged()
 }

@@ -87,7 +87,7 @@ const (
 
 // clusterMigrateSlots proposes to start migrations. The nodes carry them out in the background.
 func clusterMigrateSlots(c *Context) {
-	view := c.Server.View()
+	view := c.node().View()
 	own, _ := view.State.ShardOf(view.Self)
 	if err := c.admitMigration(own); err != nil {
 		c.fail(err)
@@ -108,7 +108,7 @@ func clusterMigrateSlots(c *Context) {
 		move := topology.BeginMigration{
 			Attempt: 1, Source: own.ID, SourceEpoch: own.Epoch, SourceBoot: self.Boot, Target: target.ID, TargetEpoch: target.Epoch, Slots: set,
 		}
-		c.Server.Random().Fill(move.Name[:])
+		c.node().Random().Fill(move.Name[:])
 		batch.Commands = append(batch.Commands, move)
 		all, rest = all.Union(set), left
 	}
@@ -121,7 +121,7 @@ func clusterMigrateSlots(c *Context) {
 
 // admitMigration refuses an atomic migration while this node takes part in a key-by-key one.
 func (c *Context) admitMigration(own topology.Shard) error {
-	view := c.Server.View()
+	view := c.node().View()
 	if own.Primary != view.Self {
 		return errMigratePrimaries
 	}
@@ -148,7 +148,7 @@ func (c *Context) parseMigration(own topology.Shard, args [][]byte) (set slots.S
 	if set, rest, err = c.parseMigratedRanges(args[1:]); err != nil {
 		return set, target, nil, err
 	}
-	state := c.Server.View().State
+	state := c.node().View().State
 	first, _ := set.Next(0)
 	if owner, _ := state.Owner(first); owner.ID != own.ID {
 		return set, target, nil, errMigrateForeign
@@ -216,7 +216,7 @@ func (c *Context) parseMigratedRanges(args [][]byte) (set slots.Set, rest [][]by
 
 // oneOwner checks that a range has a single owner, the same as the earlier ranges.
 func (c *Context) oneOwner(before []slots.Range, first, last slots.Slot) error {
-	state := c.Server.View().State
+	state := c.node().View().State
 	of := first
 	if len(before) > 0 {
 		of = before[0].First
@@ -233,14 +233,6 @@ func (c *Context) oneOwner(before []slots.Range, first, last slots.Slot) error {
 	return nil
 }
 
-// migrations returns the migrations from and to this node.
-func (c *Context) migrations() []SlotMigration {
-	if m, ok := c.Server.(Migrator); ok {
-		return m.SlotMigrations()
-	}
-	return nil
-}
-
 // ranges formats the slots as Redis and Valkey do. A single slot is 7-7.
 func (m *SlotMigration) ranges() string {
 	var ranges []string
@@ -251,7 +243,7 @@ func (m *SlotMigration) ranges() string {
 }
 
 func clusterGetSlotMigrations(c *Context) {
-	all := c.migrations()
+	all := c.node().SlotMigrations()
 	w := c.Reply
 	w.Array(len(all))
 	for i := range all {
@@ -288,7 +280,7 @@ func clusterGetSlotMigrations(c *Context) {
 }
 
 func clusterCancelSlotMigrations(c *Context) {
-	if m, ok := c.Server.(Migrator); !ok || !m.CancelSlotMigrations() {
+	if !c.node().CancelSlotMigrations() {
 		c.fail(errMigrateNone)
 	}
 }

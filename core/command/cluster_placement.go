@@ -28,7 +28,7 @@ const (
 const settingPrefix = "cluster-"
 
 func clusterPlacement(c *Context) {
-	state := c.Server.View().State
+	state := c.node().View().State
 	policy := state.Policy()
 	current := policy.Settings()
 	if len(c.Args) == 2 {

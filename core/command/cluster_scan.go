@@ -153,7 +153,7 @@ func clusterScan(c *Context) {
 
 // scanSlots continues a scan through the slots up to last, for as long as this node has their keys.
 func (c *Context) scanSlots(cursor clusterCursor, last slots.Slot, options *scanOptions) error {
-	view := c.Server.View()
+	view := c.node().View()
 	owner, assigned := view.State.PrimaryOf(cursor.slot)
 	switch _, open := view.State.OpenSlotOf(cursor.slot); {
 	case !assigned || view.Replaces(&owner):

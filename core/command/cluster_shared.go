@@ -18,7 +18,7 @@ var clusterSharedSpecs = []*Spec{{
 }}
 
 func clusterShared(c *Context) {
-	shared := c.Server.View().State.Shared()
+	shared := c.node().View().State.Shared()
 	if len(c.Args) == 2 {
 		c.Reply.Array(len(shared))
 		for _, set := range shared {
@@ -44,10 +44,10 @@ func clusterShared(c *Context) {
 	c.Propose(change)
 }
 
-// shareable returns a command's function that first offers the command to Context.Share.
+// shareable returns a command's function that first offers the command to node.Share.
 func shareable(run func(*Context)) func(*Context) {
 	return func(c *Context) {
-		if c.Share == nil || !c.Share(c) {
+		if !c.node().Share(c) {
 			run(c)
 		}
 	}

@@ -175,11 +175,10 @@ func parseSlot(text []byte) (slots.Slot, bool) {
 // addSlots proposes to assign unowned slots to this node's shard. Errors that are already visible
 // get Redis's messages here. The change is validated again when it is committed.
 func (c *Context) addSlots(parse slotParser) {
-	view := c.Server.View()
-	taker, takes := c.Server.(SlotTaker)
+	view := c.node().View()
 	var taken, disclaimed slots.Set
-	if takes && c.InTransaction {
-		disclaimed = taker.Disclaimed()
+	if c.InTransaction {
+		disclaimed = c.node().Disclaimed()
 	}
 	set, err := c.slotSet(parse, func(slot slots.Slot) error {
 		if _, busy := view.State.Owner(slot); busy {
@@ -199,7 +198,7 @@ func (c *Context) addSlots(parse slotParser) {
 			c.fail(&topology.Refusal{Reason: topology.SlotBusy, Slot: first})
 			return
 		}
-		taker.TakeSlots(set)
+		c.node().TakeSlots(set)
 		return
 	}
 	shard, ok := view.State.ShardOf(view.Self)
@@ -215,7 +214,7 @@ func (c *Context) addSlots(parse slotParser) {
 // reclaims them at once. The exception is a failed node, whose slots can be unassigned so that
 // redis-cli --cluster fix can give them to live nodes.
 func (c *Context) deleteSlots(parse slotParser) {
-	view := c.Server.View()
+	view := c.node().View()
 	var given, others slots.Set
 	_, err := c.slotSet(parse, func(slot slots.Slot) error {
 		owner, assigned := view.State.Owner(slot)
@@ -234,10 +233,10 @@ func (c *Context) deleteSlots(parse slotParser) {
 		return
 	}
 	for slot, ok := others.Next(0); ok; slot, ok = others.Next(slot + 1) {
-		c.Server.Import(slot, topology.ShardID{})
+		c.node().Import(slot, topology.ShardID{})
 	}
-	if taker, takes := c.Server.(SlotTaker); takes && c.InTransaction {
-		taker.Disclaim(others)
+	if c.InTransaction {
+		c.node().Disclaim(others)
 	}
 	c.proposeDeletion(given)
 }
@@ -246,7 +245,7 @@ func (c *Context) deleteSlots(parse slotParser) {
 // the slots can be unassigned. The targets keep the keys that they have. With labels this would
 // make those keys stale, so DeleteSlots.Abandon does it instead.
 func (c *Context) closeFailedImports(set slots.Set) (commands []topology.Command) {
-	view := c.Server.View()
+	view := c.node().View()
 	for _, mark := range view.State.OpenSlots() {
 		source, _ := view.State.Shard(mark.Source)
 		if view.State.Labeled() || !set.Contains(mark.Slot) || !view.HasFailed(source.Primary) {
@@ -263,7 +262,7 @@ func (c *Context) closeFailedImports(set slots.Set) (commands []topology.Command
 
 // proposeDeletion proposes to unassign slots, with one command for each owner.
 func (c *Context) proposeDeletion(set slots.Set) {
-	view := c.Server.View()
+	view := c.node().View()
 	state := view.State
 	batch := topology.Batch{Commands: c.closeFailedImports(set)}
 	for rest := set; !rest.Empty(); {
@@ -289,14 +288,14 @@ func clusterFlushSlots(c *Context) {
 		c.fail(errFlushSlots)
 		return
 	}
-	view := c.Server.View()
+	view := c.node().View()
 	own, _ := view.State.ShardOf(view.Self)
 	c.proposeDeletion(view.State.SlotsOf(own.ID))
 }
 
 func clusterFlushSlot(c *Context) {
 	slot, ok := parseSlot(c.Args[2])
-	view := c.Server.View()
+	view := c.node().View()
 	own, _ := view.State.ShardOf(view.Self)
 	switch {
 	case len(c.Args) > 4:

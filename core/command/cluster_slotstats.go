@@ -108,7 +108,7 @@ func slotStatsFilters(args [][]byte) (limit int, ascending bool, err error) {
 
 // ownSlots lists the slots of this node's shard.
 func (c *Context) ownSlots() (list []slots.Slot) {
-	view := c.Server.View()
+	view := c.node().View()
 	own, _ := view.State.ShardOf(view.Self)
 	set := view.State.SlotsOf(own.ID)
 	for slot, ok := set.Next(0); ok; slot, ok = set.Next(slot + 1) {

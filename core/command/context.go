@@ -47,7 +47,8 @@ type Context struct {
 	Settings *settings.Settings
 	// Statistics holds the per-command statistics.
 	Statistics *Statistics
-	Server     Server
+	// Server runs the commands. See SetNode.
+	Server Server
 	// InTransaction is set if EXEC or a script runs the command. InScript is set if a script does.
 	InTransaction, InScript bool
 	// Unmuted is the client's real writer. CLIENT REPLY ON uses it while Reply discards output.
@@ -55,7 +56,10 @@ type Context struct {
 	// AttachBulk writes a bulk string that never changes to Unmuted, without copying it. It may be
 	// nil.
 	AttachBulk func(text []byte)
-	// Replica is set if the node must not delete expired keys itself. Commands then only hide them.
+	// Replica makes commands hide expired keys instead of deleting them. It is ignored after
+	// SetNode.
+	//
+	// Deprecated: A node decides that itself, and does so on a primary too.
 	Replica bool
 	// NoCaching is set while a write may never commit. PFCOUNT then does not store its result,
 	// because its reply would wait for that.
@@ -79,12 +83,12 @@ type Context struct {
 	AwaitFailover func()
 	// AbortStop cancels a shutdown that waits. It may be nil.
 	AbortStop func() error
-	// Share takes over a command that changes users or settings for all members, and reports
-	// whether it has. It may be nil.
-	Share func(*Context) bool
 	// Marks counts rare paths; it may be nil.
 	Marks *marks.Set
 
+	// attached is the argument of SetNode. While it is nil, adapter stands in for it.
+	attached node
+	adapter  serverAdapter
 	// event overrides the Spec's event name. It is ignored while Events is nil, and is otherwise
 	// empty between commands.
 	event Event
@@ -161,12 +165,12 @@ func (c *Context) Apply(e keyspace.Mutation) {
 
 // applyMutation applies the mutation that the caller has stored in c.mutation.
 func (c *Context) applyMutation() {
-	c.Server.Apply(&c.mutation)
+	c.node().Apply(&c.mutation)
 	c.mutation.Key, c.mutation.Value = nil, nil
 }
 
 // Propose proposes a configuration change. The node replies to the client once it is committed.
-func (c *Context) Propose(change topology.Command) { c.Server.Propose(c, change) }
+func (c *Context) Propose(change topology.Command) { c.node().Propose(c, change) }
 
 // ProposalReply returns the reply to a command whose configuration change has been committed. state
 // is the configuration in which it was applied. A Batch comes from a single command, so the reply
@@ -262,7 +266,7 @@ func (c *Context) read(key []byte) (keyspace.Value, bool) {
 }
 
 // find looks up a key for a command that may write it. An expired key is reported as absent, and
-// deleted unless c.Replica is set. find does not update LRU or LFU data; a later mutation does.
+// deleted unless the node hides it. find does not update LRU or LFU data; a later mutation does.
 func (c *Context) find(key []byte) (keyspace.Value, bool) {
 	value, found := c.Space.Peek(c.Slot, key)
 	if value.AnyExpired(c.Wall) {
@@ -290,7 +294,7 @@ func (c *Context) touch(key []byte) {
 
 // expire deletes an expired key, or hides it if the node must not delete it.
 func (c *Context) expire(slot slots.Slot, key []byte) {
-	if c.Replica {
+	if c.node().MustHideExpired() {
 		c.hide(slot, key)
 		return
 	}

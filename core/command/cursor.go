@@ -26,7 +26,7 @@ func (c *Context) positionOf(cursor uint64, width int) (position uint64, ok bool
 	if tag == c.Space.CursorTag() && hash < 1<<cursorHashBits {
 		return hash << (width - cursorHashBits), true
 	}
-	if view := c.Server.View(); !view.State.IsPrimaryOf(0, view.Self) {
+	if view := c.node().View(); !view.State.IsPrimaryOf(0, view.Self) {
 		c.fail(errBadCursor)
 		return 0, false
 	}

@@ -104,22 +104,13 @@ func swapDatabases(c *Context) {
 	case min(pair[0], pair[1]) < 0 || max(pair[0], pair[1]) >= c.Databases:
 		c.fail(errDatabaseIndex)
 		return
-	case !c.slotsAreAssigned(): // the node may yet become a replica
+	case !c.node().SlotsAssigned(): // the node may yet become a replica
 		c.fail(ErrLoading)
 		return
 	case pair[0] != pair[1]:
 		c.Apply(space.Swap(pair[0], pair[1]))
 	}
 	c.ok()
-}
-
-// slotsAreAssigned reports whether a standalone node's configuration assigns the slots. They then
-// stay assigned, so it can usually spare the cost of a View.
-func (c *Context) slotsAreAssigned() bool {
-	if node, ok := c.Server.(configured); ok && node.State().AssignedSlots() > 0 {
-		return true
-	}
-	return c.Server.View().State.AssignedSlots() > 0
 }
 
 func flushDatabase(c *Context) {
@@ -266,9 +257,9 @@ func (c *Context) keyCount() int {
 // drawKey returns a random key of the client's database, which must not be empty, and its slot.
 func (c *Context) drawKey() (slots.Slot, []byte) {
 	if c.standalone() {
-		return c.Slot, c.Space.RandomKeyIn(c.Slot, c.Server.Random())
+		return c.Slot, c.Space.RandomKeyIn(c.Slot, c.node().Random())
 	}
-	return c.Space.RandomKey(c.Server.Random())
+	return c.Space.RandomKey(c.node().Random())
 }
 
 // keySlot returns the slot of a key of the client's database that the command does not declare.

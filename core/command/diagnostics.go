@@ -65,8 +65,8 @@ type Debugger interface {
 // debugger returns the server's Debugger, or writes an error reply. Its methods harm other clients,
 // so enable-debug-command must allow them.
 func (c *Context) debugger() Debugger {
-	d, ok := c.Server.(Debugger)
-	if !ok || !c.Settings.AllowsDebug(c.Session.Local()) {
+	d := c.node().Debugger()
+	if d == nil || !c.Settings.AllowsDebug(c.Session.Local()) {
 		c.fail(errNoDebug)
 		return nil
 	}
@@ -88,7 +88,7 @@ func debugReload(c *Context) {
 	if keeps && !merges && (c.Space.Len() > 0 || len(c.Space.Libraries()) > 0) {
 		err = errReload
 	} else {
-		err = c.Server.Reload()
+		err = c.node().Reload()
 	}
 	if err != nil {
 		c.fail(err)
@@ -132,7 +132,7 @@ func debug(c *Context) {
 			c.ok()
 		}
 	case isWord(word, "set-active-expire") && len(c.Args) == 3:
-		c.Server.SetActiveExpiry(string(c.Args[2]) != "0")
+		c.node().SetActiveExpiry(string(c.Args[2]) != "0")
 		c.ok()
 	case isWord(word, "reload"), isWord(word, "loadaof") && len(c.Args) == 2:
 		debugReload(c)
@@ -250,7 +250,7 @@ func shutdown(c *Context) {
 	case abort:
 		c.fail(errNoShutdown)
 	default:
-		if err := c.Server.Stop(options); err != nil {
+		if err := c.node().Stop(options); err != nil {
 			c.fail(err)
 		}
 	}

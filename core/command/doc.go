@@ -5,8 +5,8 @@
 // A node takes a command through three stages, and adds its own checks between them:
 //
 //	args ──► Resolve ──► KeyPositions ──► Spec.Run(Context) ──► reply
-//	            │             │              ├─ Context.Apply ───► Server.Apply
-//	            │             │              └─ Context.Propose ─► Server.Propose (replies later)
+//	            │             │              ├─ Context.Apply ───► node.Apply
+//	            │             │              └─ Context.Propose ─► node.Propose (replies later)
 //	            │             └─ slot not served here: MOVED, ASK, …
 //	            └─ unknown command or wrong arity: Refusal
 //
@@ -23,7 +23,7 @@
 //
 // To add a command, add its Spec to one of the lists that table.go names. If it takes keys, add an
 // example to key_examples_test.go. If it can do more work than its arguments and reply show, charge
-// for that work (work.go).
+// for that work (work.go). If it needs more of the node, extend the interface in node.go.
 //
 // Sources: the Redis command reference and, where that is silent, the behaviour of Redis 7.0.15 and
 // 7.2.

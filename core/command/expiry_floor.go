@@ -19,14 +19,8 @@ func (c *Context) hide(slot slots.Slot, key []byte) {
 	}
 	floor := c.Space.Floor()
 	if value.Expired(floor) || !value.Expired(c.Wall) && value.ExpiredFields(floor).Count() == value.ExpiredFields(c.Wall).Count() {
-		c.hideBefore(floor) // it covers the key already, but may not be committed
+		c.node().HideExpired(floor) // it covers the key already, but may not be committed
 		return
 	}
-	c.hideBefore(c.Wall)
-}
-
-func (c *Context) hideBefore(wall int64) {
-	if hider, ok := c.Server.(ExpiryHider); ok {
-		hider.HideExpired(wall)
-	}
+	c.node().HideExpired(c.Wall)
 }

@@ -138,10 +138,9 @@ const (
 
 // functions returns the server's functions, or writes an error reply.
 func (c *Context) functions() Functions {
-	functions, ok := c.Server.(Functions)
-	if !ok {
+	functions := c.node().Functions()
+	if functions == nil {
 		c.fail(errScriptsMissing)
-		return nil
 	}
 	return functions
 }
@@ -323,28 +322,12 @@ func functionRestore(c *Context) {
 	}
 }
 
-// functionCounter is a Functions that can count its libraries without describing them.
-type functionCounter interface {
-	CountFunctions() (libraries, functions int)
-}
-
-func countFunctions(server Functions) (libraries, functions int) {
-	if counter, ok := server.(functionCounter); ok {
-		return counter.CountFunctions()
-	}
-	for _, library := range server.Libraries() {
-		libraries++
-		functions += len(library.Functions)
-	}
-	return libraries, functions
-}
-
 func functionStatistics(c *Context) {
 	functions := c.functions()
 	if functions == nil {
 		return
 	}
-	libraries, count := countFunctions(functions)
+	libraries, count := c.node().CountFunctions()
 	w := c.Reply
 	w.Map(2)
 	w.BulkString("running_script")

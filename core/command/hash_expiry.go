@@ -26,7 +26,7 @@ const maxLazyFields = 256
 // removeExpiredFields deletes expired fields, and hides those that are too many or that the node
 // must not delete. It returns the resulting value.
 func (c *Context) removeExpiredFields(key []byte, value keyspace.Value) keyspace.Value {
-	if c.Replica {
+	if c.node().MustHideExpired() {
 		c.hide(c.Slot, key)
 		return value
 	}

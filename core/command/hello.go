@@ -119,7 +119,7 @@ func (c *Context) describeServer() {
 // isPrimary reports whether the node is its shard's primary. A node without a shard counts as a
 // primary without slots.
 func (c *Context) isPrimary() bool {
-	view := c.Server.View()
+	view := c.node().View()
 	shard, ok := view.State.ShardOf(view.Self)
 	return !ok || shard.Primary == view.Self
 }

@@ -61,19 +61,11 @@ func info(c *Context) {
 	c.writeReport(text)
 }
 
-// infoAppender is a Server that can append its Info, which saves the allocations.
-type infoAppender interface {
-	AppendInfo(fields []Field, section string) []Field
-}
-
 // sectionFields returns the fields of a section. They are valid until the next call.
 func (c *Context) sectionFields(section string) []Field {
 	c.infoFields = append(c.infoFields[:0], c.ownInfo(section)...)
-	if server, ok := c.Server.(infoAppender); ok {
-		c.infoFields = server.AppendInfo(c.infoFields, section)
-		return c.infoFields
-	}
-	return append(c.infoFields, c.Server.Info(section)...)
+	c.infoFields = c.node().AppendInfo(c.infoFields, section)
+	return c.infoFields
 }
 
 // writeReport replies with plain text that was appended to c.encoded, and keeps its buffer.

@@ -50,9 +50,7 @@ type Purger interface {
 }
 
 func purgeMemory(c *Context) {
-	if p, ok := c.Server.(Purger); ok {
-		p.PurgeMemory()
-	}
+	c.node().PurgeMemory()
 	c.ok()
 }
 

@@ -125,14 +125,13 @@ func migrate(c *Context) {
 			m.Keys = append(m.Keys, key)
 		}
 	}
-	migrator, ok := c.Server.(KeyMigrator)
 	switch {
 	case len(m.Keys) == 0:
 		c.Reply.Simple("NOKEY")
-	case c.InScript || !ok:
+	case c.InScript:
 		c.fail(errMigrateScript)
 	default:
-		migrator.MigrateKeys(c, &m)
+		c.node().MigrateKeys(c, &m)
 	}
 }
 

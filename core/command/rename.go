@@ -207,16 +207,8 @@ func copyKey(c *Context) {
 	c.Reply.Int(1)
 }
 
-// configured is a Server that has a configuration, as every node does.
-type configured interface{ State() *topology.State }
-
-// mayDirect reports whether every reader of the server's mutations knows a directed Rename or Copy.
-func (c *Context) mayDirect() bool {
-	if node, ok := c.Server.(configured); ok {
-		return node.State().Format() >= topology.Format5
-	}
-	return c.replaysAOF() // which logs nothing
-}
+// mayDirect reports whether every reader of the node's mutations knows a directed Rename or Copy.
+func (c *Context) mayDirect() bool { return c.node().Format() >= topology.Format5 }
 
 // applyDirected applies a Rename or Copy of key to a name in the given slot.
 func (c *Context) applyDirected(kind keyspace.MutationKind, key []byte, to slots.Slot, name []byte) {

@@ -144,10 +144,9 @@ const (
 
 // scripts returns the server's scripts, or writes an error reply.
 func (c *Context) scripts() Scripts {
-	scripts, ok := c.Server.(Scripts)
-	if !ok {
+	scripts := c.node().Scripts()
+	if scripts == nil {
 		c.fail(errScriptsMissing)
-		return nil
 	}
 	return scripts
 }

@@ -20,7 +20,7 @@ const (
 // AnnouncePrimary publishes +switch-master to the node's own subscribers if the primary's address
 // has changed.
 func AnnouncePrimary(c *Context, old, now *topology.Node) {
-	view := c.Server.View()
+	view := c.node().View()
 	c.Sessions.Announce(switchChannel, matchChannel, func(to *session.Session) string {
 		from := fmt.Sprint(sentinelHost(view, old), " ", dataPort(to, old))
 		next := fmt.Sprint(sentinelHost(view, now), " ", dataPort(to, now))

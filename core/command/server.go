@@ -20,7 +20,8 @@ func (c *Context) version() string {
 	return cmp.Or(c.Settings.RedisVersion, settings.DefaultRedisVersion)
 }
 
-// Server is the interface through which commands use the node that runs them.
+// Server is the least that a program must provide to run commands. It may also implement Blocker,
+// Debugger, ExpiryHider, Functions, KeyMigrator, Migrator, Purger, Scripts and SlotTaker.
 type Server interface {
 	// View returns the cluster as this node presents it to clients.
 	View() *topology.View

@@ -90,7 +90,7 @@ func (c *Context) parseAdd(o *addOptions) (fields [][]byte, ok bool) {
 		c.fail(err)
 		return nil, false
 	}
-	if o.once.producer != nil && !o.anyID && !c.replaysAOF() {
+	if o.once.producer != nil && !o.anyID && !c.node().ReplaysAOF() {
 		c.fail(errIdempotenceID)
 		return nil, false
 	}

@@ -192,13 +192,6 @@ func (c *Context) answerDuplicate(key []byte, stream keyspace.StreamView, id key
 	c.applyStream(key, change)
 }
 
-// replaysAOF reports whether the command comes from an AOF of Redis. There, XADD IDMP has the ID
-// that it generated, and is never a duplicate.
-func (c *Context) replaysAOF() bool {
-	_, replays := c.Server.(interface{ ReplaysAOF() })
-	return replays
-}
-
 // recordAdd implements XIDMPRECORD, with which a rewritten AOF of Redis restores the IIDs.
 func recordAdd(c *Context) {
 	key, a := c.Args[1], idempotentAdd{producer: append([]byte(producerPrefix), c.Args[2]...), iid: c.Args[3]}

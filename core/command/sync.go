@@ -117,5 +117,5 @@ func syncKeys(c *Context) {
 	if len(c.Args) > 1 { // PSYNC
 		c.Reply.Simple("FULLRESYNC " + strings.Repeat("0", 40) + " 0")
 	}
-	c.Server.Export(c)
+	c.node().Export(c)
 }

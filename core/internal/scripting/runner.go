@@ -73,24 +73,25 @@ type Runner struct {
 	// sent holds the receivers to which the current libraries have been sent.
 	sent map[libraryReceiver]bool
 
-	host     Host
-	options  Options
-	store    *store.Store
-	clients  *clients.Table
-	at       *step.Current
-	context  *command.Context
-	sessions *session.Registry
-	space    *keyspace.Space
-	cluster  *membership.Node
-	counters *env.Counters
-	random   *random.Stream
-	points   points.Buggify
+	host         Host
+	options      Options
+	store        *store.Store
+	clients      *clients.Table
+	at           *step.Current
+	context      *command.Context
+	hidesExpired *bool
+	sessions     *session.Registry
+	space        *keyspace.Space
+	cluster      *membership.Node
+	counters     *env.Counters
+	random       *random.Stream
+	points       points.Buggify
 }
 
 // New returns a runner, which creates its engines on first use.
 func New(e *env.Env, host Host, store *store.Store, table *clients.Table, options Options) Runner {
 	return Runner{
-		host: host, options: options, store: store, clients: table, at: e.At, context: e.Context,
+		host: host, options: options, store: store, clients: table, at: e.At, context: e.Context, hidesExpired: e.HidesExpired,
 		sessions: e.Sessions, space: e.Space, cluster: e.Cluster, counters: e.Counters, random: e.Random, points: e.Points,
 	}
 }

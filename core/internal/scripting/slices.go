@@ -87,7 +87,7 @@ func (sr *Runner) beginScript(ctx *command.Context, run *Run) {
 		return
 	}
 	run.asking = ctx.Session.Asking
-	run.hidesExpired = ctx.Replica
+	run.hidesExpired = *sr.hidesExpired
 	run.Suspended = true
 	run.next = sr.at.Now + sr.options.Pause
 	run.command = clients.CloneArguments(ctx.Args)
@@ -126,11 +126,11 @@ func (sr *Runner) Wall() int64 {
 }
 
 // Restore gives the context what it had when the script began.
-func (r *Run) Restore(ctx *command.Context) {
-	ctx.Session = &r.Client.Session
-	ctx.Wall = r.wall
-	ctx.Replica = r.hidesExpired
-	ctx.Session.Asking = r.asking
+func (sr *Runner) Restore(run *Run) {
+	sr.context.Session = &run.Client.Session
+	sr.context.Session.Asking = run.asking
+	sr.context.Wall = run.wall
+	*sr.hidesExpired = run.hidesExpired
 }
 
 // continueScript runs another slice, and returns the reply if it was the last one.
@@ -152,7 +152,7 @@ func (sr *Runner) continueScript(int64) (parts [][]byte, done bool) {
 	}
 	sr.clients.Current = c
 	sr.sessions.Begin(&c.Session)
-	run.Restore(ctx)
+	sr.Restore(run)
 	ctx.Reply = &reply
 	done = sr.runSlice(run, &reply)
 	c.Session.Asking = false

@@ -79,7 +79,8 @@ type request struct {
 	done   membership.Outcome
 }
 
-// Share implements command.Context.Share.
+// Share takes over a command that changes users or settings for all members, and reports whether it
+// has.
 func (k *Keeper) Share(ctx *command.Context) bool {
 	names := k.namesIn(ctx.Session, ctx.Row, ctx.Args)
 	if names == nil {

@@ -1,0 +1,56 @@
+package command
+
+import "github.com/ember-cluster/ember/core/topology"
+
+// node is everything that commands need from the node that runs them. Unlike Server it is not
+// exported, so it may change: add a method here, to core's commandHost and to serverAdapter.
+type node interface {
+	Server
+	Blocker
+	ExpiryHider
+	KeyMigrator
+	Migrator
+	Purger
+	SlotTaker
+
+	// Scripts, Functions and Debugger return nil if the node does not support them.
+	Scripts() Scripts
+	Functions() Functions
+	Debugger() Debugger
+
+	// AppendInfo appends the result of Info to fields.
+	AppendInfo(fields []Field, section string) []Field
+	// CountFunctions counts the libraries and their functions.
+	CountFunctions() (libraries, functions int)
+	// Format returns the newest format that every reader of the node's mutations knows.
+	Format() topology.Format
+	// MustHideExpired reports whether the running command must hide expired keys and fields instead
+	// of deleting them, as on a replica or during CLIENT PAUSE.
+	MustHideExpired() bool
+	// ReplaysAOF reports whether the commands come from an AOF of Redis. There, XADD IDMP has the
+	// ID that it generated, and is never a duplicate.
+	ReplaysAOF() bool
+	// Share takes over a command that changes users or settings for all members, and reports
+	// whether it has.
+	Share(ctx *Context) bool
+	// SlotLocksChanged is called after a command has locked or unlocked slots.
+	SlotLocksChanged()
+	// SlotsAssigned reports whether the configuration assigns any slot.
+	SlotsAssigned() bool
+}
+
+// SetNode makes n the Server, and gives commands the rest of it too. It is for package core, and
+// the methods that n needs change between releases. Other programs set Server.
+func (c *Context) SetNode(n node) {
+	c.Server = n
+	c.attached = n
+}
+
+// node returns the node that runs the command.
+func (c *Context) node() node {
+	if c.attached != nil {
+		return c.attached
+	}
+	c.adapter = serverAdapter{c.Server, c}
+	return &c.adapter
+}
