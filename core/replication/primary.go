@@ -91,50 +91,96 @@ const (
 )
 
 // becomePrimary makes this node the primary of a new epoch. The argument is its shard in the
-// previous configuration.
+// previous configuration. What the node must wait for depends on who may have served before it.
 func (m *Machine) becomePrimary(before *topology.Shard) {
-	own, _ := m.shard.InSyncReplica(m.start.Self)
-	// A node in a new shard of its own starts afresh.
-	m.incomplete = m.incomplete && m.shard.Revision > 0
-	owned := m.shard.Revision > 0 && own.Boot == m.start.Boot && !m.incomplete
-	p := &primaryState{owned: owned, from: m.promised + m.options.Grace, beatAt: m.now, leaseFloor: longAgo}
+	if m.shard.Revision == 0 { // a node in a new shard of its own starts afresh
+		m.incomplete = false
+	}
 	m.apply(m.log.last().Number) // commands must see the whole log
-	first := m.shard.Revision == 0 || (before.Revision == 0 && before.Primary == m.start.Self)
-	if first {
-		m.committed = m.log.last().Number // there has never been a replica that could lack it
-	}
-	// If this boot was already serving, no other member has served in between, so it need not wait
-	// again.
-	serving := m.primary != nil
-	continues := serving && m.Serves()
-	m.stepDown()
-	m.primary = p
-	p.origin = m.log.last()
-	listed, ok := before.InSyncReplica(m.start.Self)
-	switch {
-	case !p.owned:
-	case !ok || listed.Boot < m.start.Since || m.log.last().Epoch == 0:
-		m.beginHistory()
-	case !continues:
-		m.beginEpoch()
+	wasSoleMember := before.Revision == 0 && before.Primary == m.start.Self
+	neverReplicated := m.shard.Revision == 0 || wasSoleMember
+	if neverReplicated {
+		m.committed = m.log.last().Number // no replica can lack any of it
 	}
 	switch {
-	case continues:
-		p.from = longAgo
-		p.tail = m.committed
-	case first:
-		p.tail = m.committed
-		if !serving { // otherwise it was the only member, and its term continues
-			m.term++
-		}
+	case m.Serves():
+		m.keepServing(before)
+	case neverReplicated:
+		m.leadFirstEpoch(before)
 	default:
-		p.tail = m.log.last().Number
-		m.term++
+		m.inheritLog(before)
 	}
-	m.Marks.HitIf(p.owned && !first && !serving, marks.Promoted)
-	m.Marks.HitIf(p.owned && serving && !continues, marks.EpochRenewed)
 	m.updateFollowers()
 	m.commit()
+}
+
+// keepServing begins the next epoch of a boot that is serving. No other member can have served in
+// between, so the node waits for nothing, needs no empty entry, and keeps its term.
+func (m *Machine) keepServing(before *topology.Shard) {
+	p := m.resetPrimary()
+	p.from = longAgo
+	p.tail = m.committed
+	if p.owned && !m.continuesHistory(before) {
+		m.beginHistory()
+	}
+}
+
+// leadFirstEpoch begins an epoch of a shard in which no other member has ever had data. The whole
+// log is committed, so there is no tail to wait for, and a primary keeps its term.
+func (m *Machine) leadFirstEpoch(before *topology.Shard) {
+	wasPrimary := m.primary != nil
+	if !wasPrimary {
+		m.term++
+	}
+	p := m.resetPrimary()
+	p.tail = m.committed
+	if p.owned {
+		m.appendFirstEntry(before)
+		m.Marks.HitIf(wasPrimary, marks.EpochRenewed)
+	}
+}
+
+// inheritLog begins a new term after a promotion or a restart. The node cannot know which entries
+// were acknowledged, so it serves only once it has committed them all, together with the epoch's
+// first entry. (R6)
+func (m *Machine) inheritLog(before *topology.Shard) {
+	wasPrimary := m.primary != nil
+	m.term++
+	p := m.resetPrimary()
+	if p.owned {
+		m.appendFirstEntry(before)
+		m.Marks.HitIf(!wasPrimary, marks.Promoted)
+		m.Marks.HitIf(wasPrimary, marks.EpochRenewed)
+	}
+	p.tail = m.log.last().Number
+}
+
+// resetPrimary replaces the primary's state with that of a new epoch. It has no lease and no
+// followers, and waits for the grace period that this node has last promised. (R6)
+func (m *Machine) resetPrimary() *primaryState {
+	m.stepDown()
+	own, _ := m.shard.InSyncReplica(m.start.Self)
+	m.primary = &primaryState{
+		owned:  m.shard.Revision > 0 && own.Boot == m.start.Boot && !m.incomplete,
+		origin: m.log.last(), from: m.promised + m.options.Grace, beatAt: m.now, leaseFloor: longAgo,
+	}
+	return m.primary
+}
+
+// continuesHistory reports whether the log is replicated and has every entry that the shard has
+// committed: the node was in sync, and has lost nothing since. (R8)
+func (m *Machine) continuesHistory(before *topology.Shard) bool {
+	listed, wasInSync := before.InSyncReplica(m.start.Self)
+	return wasInSync && m.IntactSince(listed) && m.log.last().Epoch > 0
+}
+
+// appendFirstEntry appends the empty entry with which an epoch begins.
+func (m *Machine) appendFirstEntry(before *topology.Shard) {
+	if m.continuesHistory(before) {
+		m.beginEpoch()
+	} else {
+		m.beginHistory()
+	}
 }
 
 // beginEpoch appends an empty entry, as a new raft leader does. A replica that accepts it has
