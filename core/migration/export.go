@@ -223,6 +223,9 @@ func (m *Machine) advanceExport(e *export) {
 		m.update(e.job, "failover-granted", "")
 	}
 	if e.phase == committing {
+		if !e.frozen {
+			panic("migration: the source gives away slots that it still serves")
+		}
 		m.propose(e, topology.CommitMigration{Name: e.record.Name, Attempt: e.record.Attempt, TargetBoot: e.targetBoot})
 		return
 	}
@@ -257,6 +260,9 @@ func (m *Machine) copy(e *export) {
 		return
 	case due > m.at.Now:
 		return
+	}
+	if e.frozen {
+		panic("migration: a page follows the digest")
 	}
 	size := m.pageSize()
 	if m.Bandwidth == 0 {
@@ -327,6 +333,9 @@ func (m *Machine) maySeal(e *export) bool {
 // seal freezes the slots and sends the digest. From then on the attempt may commit, even if this
 // node crashes.
 func (m *Machine) seal(e *export) {
+	if e.phase != following {
+		panic("migration: slots are sealed twice, or before all their keys are copied")
+	}
 	m.marks.Hit(marks.MigrationFrozen)
 	e.phase = sealed
 	e.frozen = true
@@ -338,6 +347,9 @@ func (m *Machine) seal(e *export) {
 
 // send sends what fits into the window, and retransmits if the answer is overdue.
 func (m *Machine) send(e *export) {
+	if e.out.writing {
+		panic("migration: an item is sent before its length is known")
+	}
 	if e.isLate(m.at.Now) {
 		if m.at.Now-e.heard >= targetTimeout {
 			m.restart(e, "The target does not answer")

@@ -193,6 +193,9 @@ func (m *Machine) restartReturn(slot slotset.Slot) {
 
 // taken handles the receiver's confirmation that it has the whole transfer.
 func (m *Machine) taken(t *transfer, answer *keysAnswer) {
+	if t.deleted || t.returned {
+		panic("migration: a transfer is confirmed twice")
+	}
 	switch t.kind {
 	case purging:
 		m.raiseReturnFloor(outdated{t.openSlot, floor{t.to, t.boot, answer.received + 1}})

@@ -54,6 +54,12 @@ func (m *Machine) CheckStep() error {
 	return nil
 }
 
+// panicf reports a broken invariant, with the machine's state. An invariant concerns the machine's
+// own state alone: no message, file or clock may be able to break it.
+func (m *Machine) panicf(format string, args ...any) {
+	panic("replication: " + fmt.Sprintf(format, args...) + "\n" + m.String())
+}
+
 // AwaitsProposal reports whether the machine waits for the outcome of a proposal.
 func (m *Machine) AwaitsProposal() bool {
 	if m.primary != nil {

@@ -273,9 +273,15 @@ func (m *Machine) sendNext(f *follower) bool {
 // sendEntries sends one message with entries up to the number end. If all were sent already, the
 // message is empty and only asks for an acknowledgement.
 func (m *Machine) sendEntries(f *follower, end uint64) {
+	if !m.primary.owned {
+		m.panicf("entries are sent in the epoch of another boot")
+	}
 	f.batching.onEntriesSent(m.now, m.primary.committedAt)
 	log := m.logFor(f)
-	after, _ := log.at(f.sent)
+	after, ok := log.at(f.sent)
+	if !ok || f.sent < f.match {
+		m.panicf("the log has no position from which to send entries to member %s", short(f.id))
+	}
 	frame := message{
 		kind: messageEntries, stamp: m.primary.stamp, committed: m.commitNotice(),
 		syncID: f.syncID, pages: f.pages, after: after, data: m.entries[:0],

@@ -55,6 +55,9 @@ func (m *Machine) beginFullSync(f *follower) {
 	if _, counts := m.counted(f.id); counts {
 		return
 	}
+	if f.fullSync != nil || f.catchUp != nil {
+		m.panicf("member %s already gets a full sync, or entries from the data log", short(f.id))
+	}
 	m.Marks.Hit(marks.FullSyncBegun)
 	m.reportFullSync(f)
 	m.primary.fullSyncs++

@@ -43,6 +43,9 @@ func (m *Machine) HandOver(successor wire.NodeID) error {
 }
 
 func (m *Machine) beginHandOver(successor wire.NodeID, why string) {
+	if !m.primary.successor.IsZero() || m.now < m.primary.from {
+		m.panicf("a handover begins during another, or while an earlier primary may hold its lease")
+	}
 	m.Marks.Hit(marks.HandoverBegun)
 	m.report(step.HandingOver, successor, reasonField(why))
 	m.primary.giveUpAt = m.now + handoverBeats*m.options.beat()

@@ -90,6 +90,9 @@ func (f *follower) renew(listed topology.InSyncReplica) topology.InSyncReplica {
 // proposeInSync proposes a set. Joining members count from now on, because the proposal may commit
 // at any moment. Leaving members count until it is applied. (R2)
 func (m *Machine) proposeInSync(next, joining []topology.InSyncReplica) {
+	if m.primary.proposing {
+		m.panicf("an in-sync set is proposed while another is pending")
+	}
 	m.Marks.HitIf(len(joining) > 0, marks.InSyncJoinProposed)
 	m.Marks.HitIf(len(next)-len(joining) < len(m.shard.InSync), marks.InSyncRemovalProposed)
 	p := m.primary

@@ -48,6 +48,9 @@ type partedMessage struct {
 // sendData sends a replica a message with entries or a page, whose data are frame.data followed by
 // more. Only frame.data is borrowed. A large message continues in sendParts.
 func (m *Machine) sendData(f *follower, frame *message, more [][]byte) {
+	if f.parted != nil {
+		m.panicf("a message to member %s would overtake one that is being sent in parts", short(f.id))
+	}
 	size := len(frame.data) + totalBytes(more)
 	if size <= m.log.largeBytes() && len(more) == 0 && !m.Points.Take(points.MessageInParts) {
 		m.send(f.id, frame)

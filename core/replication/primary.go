@@ -187,6 +187,9 @@ func (m *Machine) appendFirstEntry(before *topology.Shard) {
 // truncated the entries that this node lacks. Otherwise a later primary could revive them after
 // this one had answered reads without them. (R6)
 func (m *Machine) beginEpoch() {
+	if !m.primary.owned {
+		m.panicf("an entry begins the epoch of another boot")
+	}
 	e := Entry{Position: Position{Epoch: m.shard.Epoch, Number: m.log.last().Number + 1}}
 	m.node.Keep(m.log.last(), e)
 	m.log.append(e)
@@ -282,6 +285,9 @@ func (m *Machine) entitled() bool { return m.primary.owned || m.shard.Revision =
 // copies data and returns the position after the entry. Replies that show these mutations must wait
 // until that position is committed.
 func (m *Machine) Append(now time.Duration, data []byte, mutations uint64) Position {
+	if m.primary == nil || m.applied.Number != m.log.last().Number {
+		m.panicf("only a primary that has applied its whole log can append")
+	}
 	m.now = now
 	p := Position{Number: m.log.last().Number + mutations}
 	if m.primary.owned {
@@ -317,6 +323,9 @@ func (m *Machine) commit() {
 		to = min(to, p.tail)
 	}
 	for _, f := range p.others {
+		if f.durable > f.match {
+			m.panicf("member %s has stored entries that it does not have", short(f.id))
+		}
 		listed, counts := m.counted(f.id)
 		// R8: it has restarted, so wait until it is out of the set or its entry is renewed.
 		if counts && (!f.matched || listed.Boot < f.since || listed.Boot != f.boot) {
@@ -519,6 +528,9 @@ func (p *primaryState) muted() bool { return p.unheard%callingBeats >= speakingB
 // wants a replica to take over sends nothing, because a beacon restarts the grace period.
 func (m *Machine) sendBeacons() {
 	p := m.primary
+	if p.stamp <= noAnswer {
+		m.panicf("a beacon without a stamp cannot renew the lease")
+	}
 	p.beaconWanted = false
 	for _, f := range p.others {
 		switch {

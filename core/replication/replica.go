@@ -147,7 +147,7 @@ func (m *Machine) appendEntries(message *message) {
 // truncate removes the entries after a position. It fails if any is already applied, which happens
 // only on a former primary. That node needs a full sync.
 func (m *Machine) truncate(after Position) bool {
-	if after.Number < m.visible().Number {
+	if after.Number < max(m.applied.Number, m.visible().Number) {
 		return false
 	}
 	m.Marks.Hit(marks.TailTruncated)
@@ -206,6 +206,9 @@ func (m *Machine) inSync() bool {
 // commitTo advances a replica's commit point and applies the entries up to it. This is where a
 // replica applies writes, outside of a full sync or a promotion. (R4)
 func (m *Machine) commitTo(committed uint64) {
+	if m.primary != nil {
+		m.panicf("a primary takes its commit point from a message")
+	}
 	if committed <= m.committed || m.incomplete {
 		return
 	}
@@ -242,6 +245,9 @@ func (m *Machine) visible() Position {
 
 // apply applies the entries up to a number.
 func (m *Machine) apply(number uint64) {
+	if m.applied.Number < m.log.base.Number || m.applied.Number > m.log.last().Number {
+		m.panicf("the log does not continue from the data")
+	}
 	for i := m.log.indexAfter(m.applied.Number); i < len(m.log.entries) && m.log.entries[i].Number <= number; i++ {
 		m.node.Apply(m.log.entries[i].Entry)
 		m.applied = m.log.entries[i].Position
@@ -280,6 +286,9 @@ func (m *Machine) advanceReplica() {
 }
 
 func (m *Machine) answer() {
+	if m.acksSuspended {
+		m.panicf("a replica acknowledges entries that a restart might lose unnoticed")
+	}
 	r := &m.replica
 	m.spoke = true
 	if !m.congested {
@@ -342,6 +351,9 @@ func (m *Machine) handleYield(boot uint64, message *message) {
 // its log intact, or if too few members would remain. Commits then wait for it as for any in-sync
 // replica. (R2, R6)
 func (m *Machine) takeOver() {
+	if !m.complete() {
+		m.panicf("a replica that may lack acknowledged writes takes over")
+	}
 	r := &m.replica
 	var rest []topology.InSyncReplica
 	all := m.inSyncSet()

@@ -40,6 +40,9 @@ func (r *Rewrite) InFullSync() bool { return r.Running() && r.cursor == nil && r
 // EndFullSync makes the present data replace the old copy, which is released once that is
 // persisted.
 func (r *Rewrite) EndFullSync() {
+	if !r.InFullSync() {
+		panic("shard: a full sync ends that has not begun")
+	}
 	r.logEnd()
 	// The keys cannot be told from the writes that came between them.
 	r.copied.add(min(int64(r.log.total)-r.start, r.space.Bytes()), r.space)

@@ -218,6 +218,9 @@ func (l *Log) Next() (position uint64, bytes []byte, ok bool) {
 	if l.given == l.appended || l.failure != "" {
 		return 0, nil, false
 	}
+	if l.given < l.persisted || l.given > l.appended {
+		panic(fmt.Sprintf("shard: the log's positions are out of order: %+v", l.cursors))
+	}
 	l.given++
 	return l.given, l.at(l.given), true
 }

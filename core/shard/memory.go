@@ -105,7 +105,13 @@ func (m *memory) keep(position uint64, bytes []byte, goesOn bool) {
 }
 
 // at returns the bytes of a buffered record.
-func (m *memory) at(position uint64) []byte { return m.records[position-m.records[0].position].bytes }
+func (m *memory) at(position uint64) []byte {
+	record := &m.records[position-m.records[0].position]
+	if record.position != position {
+		panic(fmt.Sprintf("shard: record %d is buffered where %d is expected", record.position, position))
+	}
+	return record.bytes
+}
 
 // release drops the records up to a position. It returns the position at which the last complete
 // step among them ends, or 0.

@@ -144,6 +144,9 @@ func (l *Log) withholdAll() (count uint64) {
 // Sent records that the mutations which Unsent returned became the replication entry with this
 // number.
 func (l *Log) Sent(number uint64) {
+	if len(l.chunk) > l.start {
+		panic("shard: the mutations of an open record were sent to the replicas")
+	}
 	l.unacked = append(l.unacked, sentStep{l.sentUntil + 1, number})
 	l.sentUntil = l.appended
 	l.sentNext = l.next

@@ -49,6 +49,9 @@ func (m *Machine) Unwritten() int64 { return m.unwritten }
 // EndReopen takes the results of Reopen. Unless the log is damaged, an error schedules another
 // attempt.
 func (m *Machine) EndReopen(now time.Duration, last uint64, err error) Report {
+	if m.failure == nil {
+		panic("logdriver: a log that works was reopened")
+	}
 	if _, damaged := errors.AsType[*storage.DamageError](err); err != nil && !damaged {
 		m.Retry(now)
 		return Report{}

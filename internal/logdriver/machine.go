@@ -118,6 +118,9 @@ func (m *Machine) StartsWait() bool { return m.reported == m.last || m.unsynced 
 // Appended records that size bytes of records were written, of which the last is at position. It
 // reports whether the result of Next may have changed.
 func (m *Machine) Appended(now time.Duration, position uint64, size int64) (changed bool) {
+	if m.failure != nil {
+		panic("logdriver: a record was written to a log that has failed")
+	}
 	first := m.StartsWait()
 	if first {
 		m.waitingSince = now

@@ -64,7 +64,12 @@ func (l *entryLog) write(after replication.Position, e replication.Entry) {
 }
 
 // Apply implements replication.Node.
-func (h replicationHost) Apply(e replication.Entry) { h.store.entries.applyEntry(e.Data) }
+func (h replicationHost) Apply(e replication.Entry) {
+	if h.store.script.onReplica {
+		panic("core: a replica applies an entry while a script reads its data")
+	}
+	h.store.entries.applyEntry(e.Data)
+}
 
 func (l *entryLog) applyEntry(mutations []byte) {
 	l.alreadyLogged = !l.machine.Incomplete()

@@ -37,6 +37,9 @@ func (c *fullSyncCursor) Page(dst []byte, bytes int) []byte {
 // Load implements replication.Node.
 func (h replicationHost) Load(p replication.Page) {
 	s := h.store
+	if s.script.onReplica {
+		panic("core: a replica loads a page while a script reads its data")
+	}
 	if p.First {
 		s.logKeys(step.FullSyncLoading, "keys_discarded")
 		s.Discards.attempt = discardAttempt{}
