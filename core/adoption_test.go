@@ -173,6 +173,41 @@ func TestDumpOfASourceKeepsItsSuspects(t *testing.T) {
 	g.expectAsking(2, "GET a", "$-1\r\n")
 }
 
+// newGroupWithAdoptedSuspect returns a group in which a client has deleted key a at the source after
+// a purge, and the target has then adopted it. It also returns a dump of the target from before the
+// purge.
+func newGroupWithAdoptedSuspect(t *testing.T) (g *testGroup, unpurged string) {
+	g = newUnreplicatedGroup(t, withoutLog)
+	g.must(0, "MSET a old {a}left old", replyOK)
+	unmigrated := g.dump(0, "")
+	g.must(0, "CLUSTER SETSLOT 15495 MIGRATING "+nodeName(2), replyOK)
+	g.ask(0, 1, toNode2+"a 0 1000")
+	unpurged = g.dump(2, "")
+	g.restartFrom(0, unmigrated)
+	g.pass(5)
+	g.must(0, "DEL a", ":1\r\n")
+	g.expectAsking(2, "GET a", "$-1\r\n")
+	return g, unpurged
+}
+
+func TestTargetThatLosesAnAdoptionIsPurgedAgain(t *testing.T) {
+	g, unpurged := newGroupWithAdoptedSuspect(t)
+	g.restartFrom(2, unpurged)
+	g.pass(10)
+	g.expectAsking(2, "GET a", "$-1\r\n")
+}
+
+func TestClaimedSuspectStaysASuspect(t *testing.T) {
+	g, unpurged := newGroupWithAdoptedSuspect(t)
+	g.expectAsking(2, "SET a new", replyOK)
+	g.restartFrom(2, g.dump(2, ""))
+	g.pass(10)
+	g.expectAsking(2, "GET a", "$3\r\nnew\r\n")
+	g.restartFrom(2, unpurged)
+	g.pass(10)
+	g.expectAsking(2, "GET a", "$-1\r\n")
+}
+
 // Each step of the migration machine reconciles the lists. Allocations stand in for its time.
 func TestReconcilingListsIsLinearInTheOpenSlots(t *testing.T) {
 	const openSlots = 40

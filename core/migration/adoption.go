@@ -133,7 +133,8 @@ func (c claimSet) with(index int) claimSet {
 
 func (c claimSet) has(index int) bool { return index/8 < len(c) && c[index/8]&(1<<(index%8)) != 0 }
 
-// yieldClaimed deletes the keys of a purge that the target has claimed.
+// yieldClaimed deletes the keys of a purge that the target has claimed. Those that are not here
+// stay suspects.
 func (m *Machine) yieldClaimed(t *transfer, claims claimSet) {
 	var claimed []string
 	for index, rest := 0, t.deletions; len(rest) > 0 && index < 8*len(claims); index++ {
@@ -141,7 +142,7 @@ func (m *Machine) yieldClaimed(t *transfer, claims claimSet) {
 		if err != nil {
 			panic("migration: invalid purge: " + err.Error())
 		}
-		if claims.has(index) {
+		if _, here := m.space.Peek(t.openSlot.Slot, deletion.Key); here && claims.has(index) {
 			claimed = append(claimed, string(deletion.Key))
 		}
 		rest = rest[size:]

@@ -116,6 +116,9 @@ type floor struct {
 type outdated struct {
 	openSlot topology.OpenSlot
 	floor
+	// adopts is set if the target has confirmed the purge at format level 6, and so logs its
+	// adoption. This node's own level does not show that, because the target's may lag.
+	adopts bool
 }
 
 // Errors with which a transfer can end, besides a *RefusedError.

@@ -225,7 +225,7 @@ func (m *Machine) handleLookup(from wire.NodeID, boot uint64, request *lookupReq
 		if m.purges(request.slot) || m.mayHaveLostPurge(request.slot, from, boot) {
 			return // the target may have a stale copy
 		}
-		if m.clearSuspects(request.slot, m.suspectsMatching(request)) {
+		if !m.targetAdopts(request.slot) && m.clearSuspects(request.slot, m.suspectsMatching(request)) {
 			m.recordRemoval(request.slot)
 			m.released = true // so that the node learns that commands may have to wait
 		}

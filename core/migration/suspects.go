@@ -16,9 +16,14 @@ import (
 // new boot or primary of the target must purge all suspects, even those that clients have deleted
 // here since, before it gets a key, an answer to a lookup, or the slot.
 //
-// A key stops being a suspect when the target becomes responsible for it: when it has migrated, or
-// when the target is told that it is absent. The list is logged with the keys, as a staged set, so
-// that the source's next boot or primary has it too.
+// A key stops being a suspect when this node gives it up: when it has migrated, or the target has
+// claimed it. A key that is absent here stays one even after the target has adopted it, because the
+// target can lose the adoption together with the purge. A target that has not lost them claims the
+// key. Below format level 6 it cannot, so the key is cleared when the target is told that it is
+// absent.
+//
+// The list is logged with the keys, as a staged set, so that the source's next boot or primary has
+// it too.
 type suspects struct {
 	openSlot topology.OpenSlot
 	keys     map[string]bool
@@ -138,4 +143,10 @@ func (m *Machine) mayHaveLostPurge(slot slotset.Slot, from wire.NodeID, boot uin
 	return slices.ContainsFunc(m.outdated, func(o outdated) bool {
 		return o.openSlot.Slot == slot && (o.node != from || o.boot != boot)
 	})
+}
+
+// targetAdopts reports whether a slot's target would claim the keys that it has served, if it were
+// asked to purge them.
+func (m *Machine) targetAdopts(slot slotset.Slot) bool {
+	return slices.ContainsFunc(m.outdated, func(o outdated) bool { return o.openSlot.Slot == slot && o.adopts })
 }

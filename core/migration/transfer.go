@@ -32,6 +32,9 @@ type transfer struct {
 	fenceAt  time.Duration
 	// awaitsClaims is set for the first purge of a boot or primary, whose keys may be outdated.
 	awaitsClaims bool
+	// claimable is set for a purge that is sent at format level 6. The target takes no message
+	// before it has the sender's configuration, so it then has that level too.
+	claimable bool
 	// cursor copies the keys.
 	cursor *keyspace.CopyCursor
 	// stages is set if the receiver stages large keys. Otherwise an item holds only whole keys.
@@ -198,7 +201,7 @@ func (m *Machine) taken(t *transfer, answer *keysAnswer) {
 	}
 	switch t.kind {
 	case purging:
-		m.raiseReturnFloor(outdated{t.openSlot, floor{t.to, t.boot, answer.received + 1}})
+		m.raiseReturnFloor(outdated{t.openSlot, floor{t.to, t.boot, answer.received + 1}, t.claimable})
 		m.yieldClaimed(t, claimSet(answer.claims))
 		m.end(t, nil)
 		return
@@ -292,6 +295,7 @@ func (m *Machine) fill(t *transfer) {
 	t.out.begin(itemMutations)
 	if t.kind == purging {
 		t.out.bytes = append(t.out.bytes, t.deletions...)
+		t.claimable = m.claimsKeys()
 	} else {
 		t.out.bytes = t.cursor.Page(t.out.bytes, m.pageSize())
 	}
