@@ -21,6 +21,8 @@ func (h commandHost) Format() topology.Format      { return h.State().Format() }
 func (h commandHost) MustHideExpired() bool        { return h.hidesExpired }
 func (h commandHost) ReplaysAOF() bool             { return false }
 
+func (h commandHost) DropShared(ctx *command.Context, names []string) { h.shared.Drop(ctx, names) }
+
 func (h commandHost) Share(ctx *command.Context) bool {
 	return h.options.Databases > 0 && h.shared.Share(ctx)
 }

@@ -117,6 +117,20 @@ func TestOvertakenChangeDoesNotUndoARevocation(t *testing.T) {
 	}
 }
 
+func TestOvertakenDropIsAuthorizedAgain(t *testing.T) {
+	for change, want := range map[string]string{"-@admin": "-NOPERM", "~more": "+OK"} {
+		s := newSentinelShard(t)
+		admin, user := s.address(), s.connect(s.primary, ClientOpened{})
+		s.change(admin, "ACL SETUSER app on >p +@all", "+OK")
+		user.expect("AUTH app p", "+OK")
+		admin.expect("ACL SETUSER app "+change, "")
+		s.change(user, "CLUSTER SHARED DROP users", want)
+		if dropped := len(s.nodes[s.other].node.State().Shared()) == 0; dropped != (want == "+OK") {
+			t.Errorf("after %s, the users are no longer shared: %t", change, dropped)
+		}
+	}
+}
+
 func TestUserWithAPatternForAllKeysIsShared(t *testing.T) {
 	s := newSentinelShard(t)
 	s.connect(s.primary, ClientOpened{}).expect("ACL SETUSER local on >p %RW~* ~a +ping", "+OK")

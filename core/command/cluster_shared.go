@@ -30,18 +30,18 @@ func clusterShared(c *Context) {
 		c.fail(errSyntax)
 		return
 	}
-	var change topology.SetShared
+	var names []string
 	for _, word := range c.Args[3:] {
 		name := settings.CanonicalName(string(word))
 		if !slices.ContainsFunc(shared, func(set topology.Setting) bool { return set.Name == name }) {
 			c.fail(Error("ERR '" + string(quotable(word, maxQuoted)) + "' is not shared"))
 			return
 		}
-		if !slices.Contains(change.Drop, name) {
-			change.Drop = append(change.Drop, name)
+		if !slices.Contains(names, name) {
+			names = append(names, name)
 		}
 	}
-	c.Propose(change)
+	c.node().DropShared(c, names)
 }
 
 // shareable returns a command's function that first offers the command to node.Share.

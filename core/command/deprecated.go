@@ -172,6 +172,10 @@ func (a *serverAdapter) CountFunctions() (libraries, functions int) {
 	return libraries, functions
 }
 
+func (a *serverAdapter) DropShared(ctx *Context, names []string) {
+	a.Propose(ctx, topology.SetShared{Drop: names})
+}
+
 func (a *serverAdapter) Format() topology.Format {
 	if configured, ok := a.Server.(interface{ State() *topology.State }); ok {
 		return configured.State().Format()

@@ -22,6 +22,8 @@ type node interface {
 	AppendInfo(fields []Field, section string) []Field
 	// CountFunctions counts the libraries and their functions.
 	CountFunctions() (libraries, functions int)
+	// DropShared returns shared settings to each member's own value, and replies to the client.
+	DropShared(ctx *Context, names []string)
 	// Format returns the newest format that every reader of the node's mutations knows.
 	Format() topology.Format
 	// MustHideExpired reports whether the running command must hide expired keys and fields instead

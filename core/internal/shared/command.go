@@ -69,10 +69,11 @@ func (k *Keeper) AdmitTransaction(c *clients.Client) error {
 type request struct {
 	client *clients.Client
 	// user is the one as which the client has sent the command.
-	user  *acl.User
-	spec  *command.Spec
-	args  [][]byte
-	names []string
+	user *acl.User
+	spec *command.Spec
+	args [][]byte
+	// names are the values that it sets, and drops those that it no longer shares.
+	names, drops []string
 	// result and reply are those of the latest run on a copy.
 	result values
 	reply  []byte
@@ -91,7 +92,8 @@ func (k *Keeper) Share(ctx *command.Context) bool {
 		k.at.Log(step.LogEvent{Event: step.NotShared, Details: []step.LogField{changed}})
 		return false
 	}
-	r := &request{client: k.clients.Current, user: ctx.Session.User, spec: ctx.Row, args: clients.CloneArguments(ctx.Args), names: names}
+	r := k.newRequest(ctx)
+	r.names = names
 	err := k.runOnCopy(r)
 	if err == nil && ctx.InTransaction { // it has cleared ignore-shared-settings since EXEC
 		err = errInTransaction
@@ -107,6 +109,33 @@ func (k *Keeper) Share(ctx *command.Context) bool {
 		ctx.Reply.Error(err.Error())
 		return true
 	}
+	k.submit(r)
+	return true
+}
+
+// Drop implements CLUSTER SHARED DROP. It also works on a node that ignores the shared values,
+// because that is how an operator regains access.
+func (k *Keeper) Drop(ctx *command.Context, names []string) {
+	err := k.cluster.Fenced()
+	if ctx.InTransaction {
+		err = errInTransaction
+	}
+	if err != nil {
+		ctx.Reply.Error(err.Error())
+		return
+	}
+	r := k.newRequest(ctx)
+	r.drops = names
+	r.reply = command.OutcomeReply(nil)
+	k.submit(r)
+}
+
+func (k *Keeper) newRequest(ctx *command.Context) *request {
+	return &request{client: k.clients.Current, user: ctx.Session.User, spec: ctx.Row, args: clients.CloneArguments(ctx.Args)}
+}
+
+// submit proposes a request, and makes its client wait for the outcome.
+func (k *Keeper) submit(r *request) {
 	r.done = k.proposer.PromiseReplyAs(func(err error) []byte {
 		if err != nil {
 			return command.OutcomeReply(err)
@@ -114,7 +143,6 @@ func (k *Keeper) Share(ctx *command.Context) bool {
 		return r.reply
 	})
 	k.propose(r)
-	return true
 }
 
 // upgrading reports whether the cluster cannot store shared values yet.
@@ -205,9 +233,9 @@ func (k *Keeper) setLocalPart(r *request) error {
 }
 
 // propose proposes a request's result, on condition that the configuration is still the one from
-// which the result was computed.
+// which the result was computed, and by whose users the client was authorized.
 func (k *Keeper) propose(r *request) {
-	var change topology.SetShared
+	change := topology.SetShared{Drop: r.drops}
 	for _, name := range r.names {
 		change.Set = append(change.Set, topology.Setting{Name: name, Value: r.result.get(name)})
 	}
@@ -237,7 +265,11 @@ func (k *Keeper) retry(r *request) {
 	if r.client.Closed { // it may have sent a newer command since
 		return
 	}
-	if err := cmp.Or(k.authorize(r), k.unavailable(), k.runOnCopy(r)); err != nil {
+	err := cmp.Or(k.authorize(r), k.cluster.Fenced())
+	if err == nil && r.drops == nil {
+		err = cmp.Or(k.unavailable(), k.runOnCopy(r))
+	}
+	if err != nil {
 		r.done(0, err)
 		return
 	}
