@@ -175,6 +175,7 @@ func TestChangesThatCannotBeSharedAreRefused(t *testing.T) {
 	s := newSentinelShard(t)
 	c := s.address()
 	s.change(c, "MULTI, SET a 1, CONFIG SET timeout 9, EXEC", "+OK +QUEUED +QUEUED -EXECABORT")
+	s.change(s.connect(s.primary, ClientOpened{}), "MULTI, CLUSTER SHARED DROP timeout, EXEC", "+OK +QUEUED -EXECABORT")
 	s.change(c, "CONFIG SET timeout 9 maxmemory much", "-ERR CONFIG SET failed")
 	s.change(c, "ACL SETUSER app ~"+strings.Repeat("k", 70_000), "-ERR Invalid cluster-wide setting: the shared users and settings exceed")
 	s.change(c, "CONFIG SET ignore-shared-settings yes, CONFIG SET timeout 9", "+OK -ERR This change cannot be made for all nodes")

@@ -58,7 +58,10 @@ func (k *Keeper) AdmitTransaction(c *clients.Client) error {
 		return nil
 	}
 	for i := range c.Queue {
-		if q := &c.Queue[i]; q.Spec.Flags.Has(command.Admin) && k.namesIn(&c.Session, q.Spec, q.Args) != nil {
+		q := &c.Queue[i]
+		sets := q.Spec.Flags.Has(command.Admin) && k.namesIn(&c.Session, q.Spec, q.Args) != nil
+		drops := q.Spec.Name == "cluster|shared" && len(q.Args) > 2
+		if sets || drops {
 			return errInTransaction
 		}
 	}
@@ -116,11 +119,7 @@ func (k *Keeper) Share(ctx *command.Context) bool {
 // Drop implements CLUSTER SHARED DROP. It also works on a node that ignores the shared values,
 // because that is how an operator regains access.
 func (k *Keeper) Drop(ctx *command.Context, names []string) {
-	err := k.cluster.Fenced()
-	if ctx.InTransaction {
-		err = errInTransaction
-	}
-	if err != nil {
+	if err := k.cluster.Fenced(); err != nil {
 		ctx.Reply.Error(err.Error())
 		return
 	}
