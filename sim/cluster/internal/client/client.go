@@ -547,7 +547,7 @@ func (c *client) expire() {
 	now := c.host.Now()
 	for _, conn := range slices.Clone(c.connections) {
 		if len(conn.waiting) > 0 && conn.waiting[0].deadline <= now {
-			c.bus.CloseStream(conn.stream)
+			conn.Close()
 			c.drop(conn)
 		}
 	}

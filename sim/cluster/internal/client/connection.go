@@ -11,17 +11,18 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
+	"github.com/ember-cluster/ember/sim/cluster/internal/respconn"
 	"github.com/ember-cluster/ember/transport"
 )
 
 // connection is a client's stream to one node.
 type connection struct {
+	respconn.Conn
 	// name is the name set by HELLO. It is unique in the run, so a name and an ordinal identify a
 	// command.
 	name    string
 	log     *facts.Connection
 	address transport.Address
-	stream  transport.StreamID
 	// leg is set for a connection to the primary port. Its stream and log change with the primary.
 	leg *env.Leg
 	// id is the connection's CLIENT ID, or 0 until the node has answered HELLO.
@@ -49,9 +50,6 @@ type connection struct {
 	sent uint64
 	// waiting has the unanswered commands, oldest first.
 	waiting []waiter
-	// buffer holds an incomplete reply, and parser the progress in parsing it.
-	buffer []byte
-	parser resp.ValueParser
 }
 
 // waiter is an unanswered command. Its task is nil if the reply is ignored, as for HELLO and
@@ -120,7 +118,7 @@ func (c *client) openWithProtocol(address transport.Address, protocol string) *c
 	if address == balancer {
 		c.openLeg(conn, c.env.NodeAt(c.randomMember()), "")
 	} else {
-		conn.stream = c.bus.OpenStream(layout.Route(address))
+		conn.Open(c.bus, layout.Route(address))
 		conn.log = c.env.Connection(conn.name)
 		conn.log.To = address
 	}
@@ -132,7 +130,7 @@ func (c *client) openWithProtocol(address transport.Address, protocol string) *c
 
 func (c *client) byStream(stream transport.StreamID) *connection {
 	for _, conn := range c.connections {
-		if conn.stream == stream {
+		if conn.Stream == stream {
 			return conn
 		}
 	}
@@ -142,7 +140,7 @@ func (c *client) byStream(stream transport.StreamID) *connection {
 // write sends one encoded command.
 func (conn *connection) write(c *client, encoded []byte, t *task) {
 	conn.expect(c, t)
-	c.bus.SendStream(conn.stream, encoded)
+	conn.Send(encoded)
 }
 
 // writeIn sends one command for a database. A connection that is not kept for that database then
@@ -196,35 +194,30 @@ func (c *client) data(stream transport.StreamID, data []byte) {
 	if conn == nil {
 		return // already dropped
 	}
-	rest := data
-	if len(conn.buffer) > 0 {
-		conn.buffer = append(conn.buffer, data...)
-		rest = conn.buffer
-	}
-	for len(rest) > 0 {
+	conn.Receive(data)
+	for len(conn.Unread()) > 0 {
 		if conn.file != nil {
-			*conn.file = append(*conn.file, rest...)
-			rest = nil
-			break
+			*conn.file = append(*conn.file, conn.Take()...)
+			return
 		}
 		reply := &c.reply
-		var size int
-		var err error
-		*reply, size, err = conn.parser.Next(rest)
-		pushed := err == nil && size > 0 && reply.Kind == resp.KindPush && conn.listener != nil
-		if pushed && (len(conn.waiting) == 0 || !isSubscribeReply(reply)) {
-			rest = rest[size:]
+		complete, err := conn.Next(reply)
+		unasked := len(conn.waiting) == 0
+		if err != nil || (!complete && unasked && conn.listener == nil) {
+			c.cannotUse(conn.address, strconv.Quote(string(conn.Unread())))
+			return
+		}
+		if !complete {
+			return
+		}
+		if reply.Kind == resp.KindPush && conn.listener != nil && (unasked || !isSubscribeReply(reply)) {
 			conn.listener.pushed(c, reply)
 			continue
 		}
-		if err != nil || (len(conn.waiting) == 0 && (size > 0 || conn.listener == nil)) {
-			c.cannotUse(conn.address, strconv.Quote(string(rest)))
+		if unasked {
+			c.cannotUse(conn.address, reply)
 			return
 		}
-		if size == 0 {
-			break
-		}
-		rest = rest[size:]
 		if conn.leg != nil {
 			c.env.Facts.Relayed.Emit(facts.RelayedReply{From: conn.log.To, Reply: reply})
 		} else if conn.id == 0 {
@@ -248,7 +241,6 @@ func (c *client) data(stream transport.StreamID, data []byte) {
 			return
 		}
 	}
-	conn.buffer = append(conn.buffer[:0], rest...)
 }
 
 // isSubscribeReply reports whether a push is the reply to a command of the SUBSCRIBE family.

@@ -58,7 +58,7 @@ func (c *client) sendHalf(size int) {
 	rest := c.halfOf(size)
 	for len(rest) > 0 {
 		piece := min(1+draw.IntN(size), len(rest))
-		c.bus.SendStream(conn.stream, rest[:piece])
+		conn.Send(rest[:piece])
 		rest = rest[piece:]
 	}
 }

@@ -116,7 +116,7 @@ func (o *observer) send(c *client, t *task, commands ...[]string) {
 		o.awaited = append(o.awaited, args[0])
 		o.conn.expect(c, t)
 	}
-	c.bus.SendStream(o.conn.stream, p.encoded)
+	o.conn.Send(p.encoded)
 }
 
 func (o *observer) answered(c *client, t *task, reply *resp.Value) {

@@ -23,10 +23,10 @@ var balancer = netip.AddrPortFrom(netip.IPv4Unspecified(), layout.PrimaryPort)
 func (c *client) openLeg(conn *connection, entry int, session string) {
 	conn.log = &facts.Connection{Name: conn.name, To: c.env.Addresses[entry]}
 	conn.leg = &env.Leg{Entry: entry, To: c.env.PrimaryAccordingTo(entry), Log: conn.log, Session: session}
-	conn.stream = c.bus.OpenStream(netip.AddrPortFrom(conn.leg.To, layout.PrimaryPort))
-	c.bus.SendStream(conn.stream, binary.BigEndian.AppendUint32(nil, uint32(len(c.env.Legs))))
+	conn.Open(c.bus, netip.AddrPortFrom(conn.leg.To, layout.PrimaryPort))
+	conn.Send(binary.BigEndian.AppendUint32(nil, uint32(len(c.env.Legs))))
 	c.env.Legs = append(c.env.Legs, conn.leg)
-	c.gate.legs[conn.stream] = conn.leg
+	c.gate.legs[conn.Stream] = conn.leg
 }
 
 // followPrimary is called when a connection's stream has ended. It reports whether the connection
@@ -38,7 +38,7 @@ func (c *client) followPrimary(conn *connection, reason error) bool {
 	}
 	c.openLeg(conn, old.Entry, old.Session)
 	if unread := old.Sent[old.Consumed:]; len(unread) > 0 {
-		c.bus.SendStream(conn.stream, unread)
+		conn.Send(unread)
 	}
 	// The old node must not have executed the unanswered commands, so each is attempted again.
 	answered := conn.sent - uint64(len(conn.waiting))

@@ -38,15 +38,15 @@ func (b *gatedBus) SendStream(id transport.StreamID, data []byte) {
 func (c *client) awaitRole(conn *connection) {
 	if c.gate != nil && conn.leg == nil {
 		conn.unconfirmed = true
-		c.gate.held[conn.stream] = nil
+		c.gate.held[conn.Stream] = nil
 	}
 }
 
 // confirmRole handles the reply to HELLO. It closes a connection that needs the primary and has
 // reached a replica.
 func (c *client) confirmRole(conn *connection, hello *resp.Value) {
-	held := c.gate.held[conn.stream]
-	delete(c.gate.held, conn.stream)
+	held := c.gate.held[conn.Stream]
+	delete(c.gate.held, conn.Stream)
 	_, caches := conn.listener.(*tracking)
 	needsPrimary := (conn.listener == nil || caches) && !conn.readOnly && !conn.sentinel
 	if needsPrimary && !slices.ContainsFunc(hello.Array, func(v resp.Value) bool { return string(v.Str) == "master" }) {
@@ -56,7 +56,7 @@ func (c *client) confirmRole(conn *connection, hello *resp.Value) {
 	}
 	conn.unconfirmed = false
 	if len(held) > 0 {
-		c.bus.SendStream(conn.stream, held)
+		conn.Send(held)
 	}
 }
 

@@ -124,7 +124,7 @@ func (c *client) followMoved(from transport.Address, t *task, reply *resp.Value)
 
 // closeConnection closes a side task's exclusive connection.
 func (c *client) closeConnection(conn *connection) {
-	c.bus.CloseStream(conn.stream)
+	conn.Close()
 	c.drop(conn)
 }
 

@@ -174,7 +174,7 @@ func (c *client) sendPart(conn *connection, t *task, p *pipeline) {
 		case last && delays:
 			c.unsent = append(c.unsent, unsent{c.host.Now() + draw.Exponential(200*time.Millisecond), conn, p.encoded[start:end]})
 		case ask || i == cut || last:
-			c.bus.SendStream(conn.stream, p.encoded[start:end])
+			conn.Send(p.encoded[start:end])
 			start = end
 		}
 	}
@@ -198,7 +198,7 @@ func (c *client) sendUnsent() {
 			return false
 		}
 		if slices.Contains(c.connections, u.conn) {
-			c.bus.SendStream(u.conn.stream, u.data)
+			u.conn.Send(u.data)
 		}
 		return true
 	})

@@ -15,21 +15,21 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/aim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/respconn"
 	"github.com/ember-cluster/ember/transport"
 )
 
 // operator is the process of one operator's host.
 type operator struct {
-	group  *Group
-	env    *env.Env
-	host   *sim.Host
-	bus    transport.Bus
-	queue  []*command
-	stream transport.StreamID
+	group *Group
+	env   *env.Env
+	host  *sim.Host
+	bus   transport.Bus
+	queue []*command
+	// conn is nil unless the operator has a connection for its current command.
+	conn *respconn.Conn
 	// due has an entry for each outstanding reply, which is true for a pipelined PING.
-	due    []bool
-	parser resp.ValueParser
-	buffer []byte
+	due []bool
 	// deadline is when the current command times out, or when the next attempt starts.
 	deadline   time.Duration
 	connecting bool // the command waits until the stream is open; see needsRightNode
@@ -102,16 +102,16 @@ func (o *operator) Handle(e sim.Event) {
 			o.queue = append(o.queue, &command{host: e.Args[0], args: e.Args[1:]})
 		}
 	case sim.EventStreamOpened:
-		if e.Stream == o.stream {
+		if o.isCurrent(e.Stream) {
 			o.reached(e.From.Addr())
 		}
 	case sim.EventStreamData:
-		if e.Stream == o.stream {
+		if o.isCurrent(e.Stream) {
 			o.received(e.Data)
 		}
 	case sim.EventStreamClosed:
-		if e.Stream == o.stream {
-			o.stream = 0
+		if o.isCurrent(e.Stream) {
+			o.conn = nil
 			switch {
 			case o.asked && strings.EqualFold(o.queue[0].args[0], "SHUTDOWN"): // it has no reply
 				o.done()
@@ -142,7 +142,7 @@ func (o *operator) work() {
 		return
 	}
 	next := o.queue[0]
-	if o.stream == 0 { // an open stream stays with its node, even if another has that role by now
+	if o.conn == nil { // an open stream stays with its node, even if another has that role by now
 		next.node = o.env.IndexOf(next.host)
 	}
 	if next.node < 0 || o.group.namesUnknownNode(next) || (o.env.DropsBacklog() && next.isOptional()) {
@@ -156,11 +156,10 @@ func (o *operator) work() {
 		o.work()
 		return
 	}
-	if o.stream == 0 {
-		o.stream = o.bus.OpenStream(o.env.Addresses[next.node])
+	if o.conn == nil {
+		o.conn = &respconn.Conn{}
+		o.conn.Open(o.bus, o.env.Addresses[next.node])
 		o.due = nil
-		o.buffer = nil
-		o.parser = resp.ValueParser{}
 		if o.needsRightNode(next) {
 			o.connecting = true
 			o.deadline = o.host.Now() + operatorTimeout
@@ -188,7 +187,7 @@ func (o *operator) work() {
 		request = resp.AppendCommand(request, "PING")
 		o.due = append(o.due, true)
 	}
-	o.bus.SendStream(o.stream, request)
+	o.conn.Send(request)
 	if !o.checking {
 		o.group.commands = append(o.group.commands, sentCommand{
 			at: o.env.Now(), from: o.host.Name(), to: o.env.Hosts[next.node].Name(), args: args, reply: noReply,
@@ -251,10 +250,7 @@ func (o *operator) reached(at netip.Addr) {
 
 // retry sends the command again after a pause.
 func (o *operator) retry() {
-	if o.stream != 0 {
-		o.bus.CloseStream(o.stream)
-		o.stream = 0
-	}
+	o.hangUp()
 	o.asked = false
 	o.connecting = false
 	o.deadline = o.host.Now() + o.group.retryPause
@@ -265,29 +261,38 @@ func (o *operator) retry() {
 
 // done advances to the next command.
 func (o *operator) done() {
-	if o.stream != 0 {
-		o.bus.CloseStream(o.stream)
-		o.stream = 0
-	}
+	o.hangUp()
 	o.queue = o.queue[1:]
 	o.asked = false
 	o.checking = false
 	o.deadline = sim.Never
 }
 
+func (o *operator) isCurrent(stream transport.StreamID) bool {
+	return o.conn != nil && o.conn.Stream == stream
+}
+
+func (o *operator) hangUp() {
+	if o.conn != nil {
+		o.conn.Close()
+		o.conn = nil
+	}
+}
+
 func (o *operator) received(data []byte) {
-	o.buffer = append(o.buffer, data...)
-	for o.stream != 0 {
-		reply, size, err := o.parser.Next(o.buffer)
-		if err != nil || (size > 0 && len(o.due) == 0) {
-			o.env.Facts.Unusable.Emit(facts.UnusableBytes(o.host.Name(), o.buffer))
+	o.conn.Receive(data)
+	for o.conn != nil {
+		var reply resp.Value
+		output := o.conn.Unread()
+		complete, err := o.conn.Next(&reply)
+		if err != nil || (complete && len(o.due) == 0) {
+			o.env.Facts.Unusable.Emit(facts.UnusableBytes(o.host.Name(), output))
 			return
 		}
-		if size == 0 {
+		if !complete {
 			return
 		}
 		ping := o.due[0]
-		o.buffer = o.buffer[size:]
 		o.due = o.due[1:]
 		if !ping {
 			o.answered(&reply)

@@ -11,6 +11,7 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/report"
+	"github.com/ember-cluster/ember/sim/cluster/internal/respconn"
 	"github.com/ember-cluster/ember/transport"
 )
 
@@ -21,11 +22,10 @@ type caller struct {
 	// steps are the inputs from the plan that the operator has not taken yet.
 	steps [][]string
 
-	host   *sim.Host
-	bus    transport.Bus
-	to     transport.Address
-	stream transport.StreamID
-	buffer []byte
+	host *sim.Host
+	bus  transport.Bus
+	to   transport.Address
+	conn *respconn.Conn // nil unless it is open
 	// reply is nil while a call is in progress.
 	reply *callReply
 }
@@ -76,12 +76,6 @@ func (c *caller) input(kind string, words []string) {
 	c.env.Load(sim.Plan{Inputs: []sim.Input{input}})
 }
 
-// discardReply makes room for the next reply or message on the connection.
-func (c *caller) discardReply() {
-	c.buffer = nil
-	c.reply = nil
-}
-
 // call sends a command, and runs the world until the reply or the timeout.
 func (c *caller) call(to transport.Address, words ...string) callReply {
 	return c.callWithin(callTimeout, to, words...)
@@ -115,34 +109,50 @@ func (c *caller) Handle(e sim.Event) {
 	case e.Kind == sim.EventInput && e.Args[0] != callInput:
 		c.steps = append(c.steps, e.Args)
 	case e.Kind == sim.EventInput:
-		if c.stream != 0 {
-			c.bus.CloseStream(c.stream)
-			c.stream = 0
-		}
-		if len(e.Args) > 1 {
-			c.stream = c.bus.OpenStream(c.to)
-			c.write(e.Args[1:])
-		}
-	case e.Stream != c.stream:
+		c.reconnect(e.Args[1:])
+	case c.conn == nil || e.Stream != c.conn.Stream:
 	case e.Kind == sim.EventStreamClosed:
-		c.stream = 0
+		c.conn = nil
 		c.reply = &callReply{}
 	case e.Kind == sim.EventStreamData:
-		c.buffer = append(c.buffer, e.Data...)
-		value, size, err := new(resp.ValueParser).Next(c.buffer)
+		c.received(e.Data)
+	}
+}
+
+// reconnect closes the connection, and sends a command, if there is one, on a new one.
+func (c *caller) reconnect(words []string) {
+	if c.conn != nil {
+		c.conn.Close()
+		c.conn = nil
+	}
+	if len(words) > 0 {
+		c.conn = &respconn.Conn{}
+		c.conn.Open(c.bus, c.to)
+		c.write(words)
+	}
+}
+
+// received keeps the latest reply or message.
+func (c *caller) received(data []byte) {
+	c.conn.Receive(data)
+	for {
+		var value resp.Value
+		complete, err := c.conn.Next(&value)
 		if err != nil {
-			c.env.Facts.Unusable.Emit(facts.UnusableBytes(c.host.Name(), c.buffer))
-		} else if size > 0 {
-			c.reply = &callReply{ok: value.Kind != resp.KindError, text: textOf(&value)}
+			c.env.Facts.Unusable.Emit(facts.UnusableBytes(c.host.Name(), c.conn.Unread()))
 		}
+		if !complete {
+			return
+		}
+		c.reply = &callReply{ok: value.Kind != resp.KindError, text: textOf(&value)}
 	}
 }
 
 // write sends a command, unless the connection has closed.
 func (c *caller) write(words []string) {
-	c.discardReply()
-	if c.stream != 0 {
-		c.bus.SendStream(c.stream, resp.AppendCommand(nil, words...))
+	c.reply = nil
+	if c.conn != nil {
+		c.conn.Send(resp.AppendCommand(nil, words...))
 	}
 }
 

@@ -86,7 +86,6 @@ func (d *drill) expectMessages(member int) {
 	for _, prefix := range []string{"", "S"} {
 		subscribed := d.session.call(layout.Route(d.Addresses[member]), prefix+"SUBSCRIBE", d.key)
 		d.expect(subscribed.ok, "%s refuses a subscriber: %q", d.Hosts[member].Name(), subscribed.text)
-		d.session.discardReply()
 		d.require("drill", "a subscriber at a replica gets no message of "+prefix+"PUBLISH", 5*callTimeout, func() bool {
 			d.call(d.primary, prefix+"PUBLISH", d.key, "news")
 			return d.session.reply != nil && strings.HasSuffix(d.session.reply.text, "news")

@@ -1,2 +1,3 @@
-// Package respconn reads the replies that the actors of a simulated cluster get from a node.
+// Package respconn is the connection on which the clients, operators and procedures of a simulated
+// cluster speak RESP to a node.
 package respconn
