@@ -37,7 +37,7 @@ type Cluster struct {
 	operators *operator.Group
 	// lifetime is nil unless the plan has its steps.
 	lifetime *procedure.Lifetime
-	// prober is nil unless Config.HoldFaults or Config.Exercises is set. It has delayed the heal by
+	// prober is nil unless Config.HoldFaults is set. It has delayed the heal by
 	// heldFor.
 	prober   *procedure.Prober
 	heldFor  time.Duration
@@ -136,7 +136,7 @@ func (c *Cluster) addProcedures() {
 	}
 	if slices.ContainsFunc(c.facts.Plan.Inputs, procedure.IsStep) {
 		c.lifetime = procedure.NewLifetime(c.env, c.nodes, settings)
-	} else if config.HoldFaults || config.Exercises {
+	} else if config.HoldFaults {
 		c.prober = procedure.NewProber(c.env, c.nodes, settings)
 	}
 }

@@ -178,8 +178,8 @@ type Config struct {
 	// HoldFaults delays the heal, with the outages that last beyond Chaos, until a client has
 	// written to each shard that must serve in spite of them.
 	HoldFaults bool
-	// Exercises makes a client send administrative commands after the final reads, such as a
-	// failover and a migration. They must succeed if all members are healthy.
+	// Exercises has no effect. It made a client send administrative commands after the final reads.
+	// Saved runs may still set it.
 	Exercises bool
 	// StepBudget limits the linearizability check, in steps of the model.
 	StepBudget int

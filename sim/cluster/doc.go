@@ -58,6 +58,6 @@
 // A failing run reports the name of its check in Result.Check. Package internal/check lists them,
 // except for the goals that the run itself awaits:
 //
-//	internal/procedure  survival, readiness, policy, cleanup, drill, liveness, exercise
+//	internal/procedure  survival, readiness, policy, cleanup, drill, liveness
 //	run.go              unanswered operations, final reads
 package cluster

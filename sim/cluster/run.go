@@ -63,7 +63,7 @@ func Run(scenario string, config Config, plan sim.Plan) (*Result, error) {
 		return nil, err
 	}
 	c.chaos()
-	if c.Config.HoldFaults && c.prober != nil && c.env.Initial != nil && !c.World.Ended() {
+	if c.prober != nil && c.env.Initial != nil && !c.World.Ended() {
 		c.prober.CheckLiveness()
 		c.heldFor = c.World.Now() - c.env.Chaos
 	}
@@ -126,9 +126,6 @@ func (c *Cluster) settle() {
 			c.World.Fail(sim.Stalled, "final reads", detail)
 			return
 		}
-	}
-	if c.Config.Exercises && c.prober != nil {
-		c.prober.RunExercises(c.awaitFinished, c.liveness.AllHealthy)
 	}
 	c.quiesce()
 }

@@ -37,19 +37,6 @@ func (c *Cluster) heal() {
 	c.facts.PartlyHealed = true
 }
 
-// awaitFinished runs until the nodes have finished what they have begun, and have converged again.
-// It reports whether the run goes on.
-func (c *Cluster) awaitFinished() bool {
-	limit := max(c.World.Now(), c.env.SyncsEnd) + expectation.RestTime
-	if c.World.RunUntil(limit, func() bool { return c.liveness.Finished() && c.converged() }) {
-		return true
-	}
-	if !c.liveness.Finished() && !c.World.Ended() {
-		c.failRest(expectation.RestTime)
-	}
-	return c.await(limit, c.converged)
-}
-
 // failRest fails a run whose nodes still have work after the given time.
 func (c *Cluster) failRest(waited time.Duration) {
 	c.World.Fail(sim.Stalled, "rest", fmt.Sprintf("%v after the cluster converged: %s", waited, c.liveness.PendingWork()))

@@ -139,9 +139,6 @@ func (g *Group) Options(index int) core.Options {
 	return options
 }
 
-// Node returns the latest boot of a node, which must have started.
-func (g *Group) Node(index int) *core.Node { return g.nodes[index].node }
-
 // Step gives an event to a running node, as if its driver had produced it.
 func (g *Group) Step(index int, event core.Event) { g.nodes[index].step(event) }
 

@@ -142,3 +142,18 @@ func (d *drill) othersThan(node int) (others []int) {
 	}
 	return slices.Delete(others, node, node+1)
 }
+
+// hasRewrittenSince reports whether a rewrite has ended since INFO gave this number of rewrites.
+func hasRewrittenSince(n *facts.Node, rewrites string) bool {
+	return info(n, "persistence", "aof_rewrites") != rewrites && info(n, "persistence", "aof_rewrite_in_progress") == "0"
+}
+
+// info returns a field of the node's INFO.
+func info(n *facts.Node, section, name string) string {
+	for _, field := range n.Info(section) {
+		if field.Name == name {
+			return field.Value
+		}
+	}
+	return ""
+}

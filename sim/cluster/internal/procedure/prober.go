@@ -266,3 +266,15 @@ func (p *Prober) working(id topology.NodeID, state *topology.State) *facts.Node 
 	}
 	return n
 }
+
+// stableSlots returns the slots of a shard that are not migrating.
+func stableSlots(state *topology.State, shard topology.ShardID) slots.Set {
+	stable := state.SlotsOf(shard)
+	for _, migration := range state.Migrations() {
+		stable = stable.Subtract(migration.Slots)
+	}
+	for _, open := range state.OpenSlots() {
+		stable.Remove(open.Slot)
+	}
+	return stable
+}

@@ -9,7 +9,6 @@ import (
 
 // Nodes is what a procedure needs of the nodes besides their facts; see node.Group.
 type Nodes interface {
-	Node(index int) *core.Node
 	Options(index int) core.Options
 	TornBoot(index int) uint64
 	Retire(index int)
