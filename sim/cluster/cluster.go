@@ -35,11 +35,10 @@ type Cluster struct {
 	aims      *aim.List
 	clients   *client.Group
 	operators *operator.Group
-	// lifetime is nil unless the plan has its steps.
-	lifetime *procedure.Lifetime
-	// prober is nil unless Config.HoldFaults is set. It has delayed the heal by
-	// heldFor.
-	prober   *procedure.Prober
+	// procedures is nil unless the run is a lifetime, or Config.HoldFaults is set.
+	procedures *procedure.Runner
+	isLifetime bool
+	// heldFor is how long the prober has delayed the heal.
 	heldFor  time.Duration
 	features features
 
@@ -134,10 +133,9 @@ func (c *Cluster) addProcedures() {
 		Seed: config.Seed, Progress: config.Progress, AppendFsync: config.AppendFsync, ShutdownTimeout: config.ShutdownTimeout,
 		Placement: config.Placement, Clients: config.ClientNames(),
 	}
-	if slices.ContainsFunc(c.facts.Plan.Inputs, procedure.IsStep) {
-		c.lifetime = procedure.NewLifetime(c.env, c.nodes, settings)
-	} else if config.HoldFaults {
-		c.prober = procedure.NewProber(c.env, c.nodes, settings)
+	c.isLifetime = slices.ContainsFunc(c.facts.Plan.Inputs, procedure.IsStep)
+	if c.isLifetime || config.HoldFaults {
+		c.procedures = procedure.NewRunner(c.env, c.nodes, settings)
 	}
 }
 

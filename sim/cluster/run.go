@@ -63,8 +63,9 @@ func Run(scenario string, config Config, plan sim.Plan) (*Result, error) {
 		return nil, err
 	}
 	c.chaos()
-	if c.prober != nil && c.env.Initial != nil && !c.World.Ended() {
-		c.prober.CheckLiveness()
+	probes := c.Config.HoldFaults && !c.isLifetime
+	if probes && c.env.Initial != nil && !c.World.Ended() {
+		c.procedures.CheckLiveness()
 		c.heldFor = c.World.Now() - c.env.Chaos
 	}
 	if !c.World.Ended() {
@@ -81,8 +82,8 @@ func Run(scenario string, config Config, plan sim.Plan) (*Result, error) {
 
 // chaos runs the first phase.
 func (c *Cluster) chaos() {
-	if c.lifetime != nil {
-		c.lifetime.Live()
+	if c.isLifetime {
+		c.procedures.Live()
 		c.Config.Chaos = c.env.Chaos
 	}
 	for c.World.Now() < c.env.Chaos && !c.World.Ended() {

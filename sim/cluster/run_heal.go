@@ -8,7 +8,6 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/expectation"
-	"github.com/ember-cluster/ember/sim/cluster/internal/procedure"
 )
 
 // This file ends the faults, and waits until the nodes are at rest.
@@ -16,11 +15,8 @@ import (
 // heal ends the chaos phase for all clients and operators, and for all nodes but the unhealed ones.
 func (c *Cluster) heal() {
 	core := append(c.Config.ClientNames(), c.Config.OperatorNames()...)
-	if c.prober != nil {
-		core = append(core, procedure.ProberHost)
-	}
-	if c.lifetime != nil {
-		core = append(core, procedure.LifetimeHost)
+	if c.procedures != nil {
+		core = append(core, c.procedures.HostName())
 	}
 	for i, h := range c.env.Hosts {
 		if c.env.Goals.Healed(i) {

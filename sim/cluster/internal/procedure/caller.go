@@ -10,12 +10,13 @@ import (
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/cluster/internal/report"
 	"github.com/ember-cluster/ember/sim/cluster/internal/respconn"
 	"github.com/ember-cluster/ember/transport"
 )
 
-// caller is the process of LifetimeHost, sessionHost or ProberHost. It collects the steps, and
+// caller is the process of LifetimeHost, sessionHost or proberHost. It collects the steps, and
 // sends one command at a time for code that runs outside the world.
 type caller struct {
 	env *env.Env
@@ -55,14 +56,19 @@ func newCaller(e *env.Env, name string, number byte) *caller {
 	return c
 }
 
-// send sends a command as soon as the world runs.
-func (c *caller) send(to transport.Address, words ...string) {
-	c.to = to
+// sameNode is the node of a caller's last command, which must have been answered.
+const sameNode = -1
+
+// send sends a command as soon as the world runs: to sameNode on the open connection, and to any
+// other on a new one.
+func (c *caller) send(node int, words ...string) {
+	if node == sameNode {
+		c.input(againInput, words)
+		return
+	}
+	c.to = layout.Route(c.env.Addresses[node])
 	c.input(callInput, words)
 }
-
-// sendAgain is send on the connection of the last command, which must have been answered.
-func (c *caller) sendAgain(words ...string) { c.input(againInput, words) }
 
 // hangUp closes the connection.
 func (c *caller) hangUp() {
@@ -76,23 +82,7 @@ func (c *caller) input(kind string, words []string) {
 	c.env.Load(sim.Plan{Inputs: []sim.Input{input}})
 }
 
-// call sends a command, and runs the world until the reply or the timeout.
-func (c *caller) call(to transport.Address, words ...string) callReply {
-	return c.callWithin(callTimeout, to, words...)
-}
-
-// callWithin is call with another timeout.
-func (c *caller) callWithin(timeout time.Duration, to transport.Address, words ...string) callReply {
-	c.send(to, words...)
-	return c.awaitReply(timeout)
-}
-
-// callAgain is call on the connection of the last command.
-func (c *caller) callAgain(words ...string) callReply {
-	c.sendAgain(words...)
-	return c.awaitReply(callTimeout)
-}
-
+// awaitReply runs the world until the reply or the timeout.
 func (c *caller) awaitReply(timeout time.Duration) callReply {
 	world := c.host.World()
 	if !world.RunUntil(world.Now()+timeout, func() bool { return c.reply != nil }) {

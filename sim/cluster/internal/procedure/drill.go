@@ -1,7 +1,6 @@
 package procedure
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,7 +20,7 @@ import (
 // Each of its faults waits for the effect of the previous one, which faults at random times hardly
 // ever do. A drill is skipped in a cluster to which its statement does not apply.
 type drill struct {
-	*Lifetime
+	*Runner
 	// node is the index of the node that the step names, and length is the step's time.
 	node   int
 	length time.Duration
@@ -29,8 +28,6 @@ type drill struct {
 	primary  int
 	replicas []int
 	key      string
-	// skipped says why the drill has not tested its statement, or is 0.
-	skipped spec.Condition
 }
 
 var drills = map[string]func(*drill){
@@ -67,12 +64,12 @@ var drills = map[string]func(*drill){
 const drillScript = "for nth = 1, 400000 do end"
 
 // runDrill runs a drill if the named node's shard has a replica and one of lifetimeKeys.
-func (l *Lifetime) runDrill(s *lifetimeStep) {
-	d := drill{Lifetime: l, node: l.lost[0], length: s.length}
-	l.lost = nil
-	state := l.NewestState()
-	shard, _ := state.ShardOf(l.IDs[d.node])
-	for i, id := range l.IDs {
+func (r *Runner) runDrill(s *lifetimeStep) {
+	d := drill{Runner: r, node: r.lost[0], length: s.length}
+	r.lost = nil
+	state := r.NewestState()
+	shard, _ := state.ShardOf(r.IDs[d.node])
+	for i, id := range r.IDs {
 		if id == shard.Primary {
 			d.primary = i
 		} else if slices.Contains(shard.InSync, id) {
@@ -86,34 +83,12 @@ func (l *Lifetime) runDrill(s *lifetimeStep) {
 	}
 	switch {
 	case d.skips(d.key == "" || len(d.replicas) == 0):
-	case l.shows("cluster_placement_state", "repairing"):
+	case r.shows("cluster_placement_state", "repairing"):
 		d.skipped = spec.Unsettled
 	default:
 		drills[s.drill](&d)
 	}
-	l.Facts.Oracle.Excuses(spec.Drill, spec.Case{Under: d.skipped})
-}
-
-// skips records whether the drill does not apply to the cluster, and returns that.
-func (d *drill) skips(unsuitable bool) bool {
-	d.skipped = spec.Unsuitable.If(unsuitable)
-	return unsuitable
-}
-
-func (d *drill) wait(length time.Duration) { d.World.Run(d.World.Now() + length) }
-
-// expect fails the run unless a condition holds now.
-func (d *drill) expect(holds bool, format string, args ...any) {
-	if !holds && !d.World.Ended() {
-		d.World.Fail(sim.Violation, "drill", "during "+d.step+" "+fmt.Sprintf(format, args...))
-	}
-}
-
-// must sends a command that has to succeed, and returns its reply.
-func (d *drill) must(node int, words ...string) string {
-	reply := d.call(node, words...)
-	d.expect(reply.ok, "%s does not carry out %q: %q", d.Hosts[node].Name(), words, reply.text)
-	return reply.text
+	r.Facts.Oracle.Excuses(spec.Drill, spec.Case{Under: d.skipped})
 }
 
 // configure changes a setting of all nodes.
@@ -121,6 +96,12 @@ func (d *drill) configure(name, value string) {
 	for i := range d.Facts.Nodes {
 		d.must(i, "CONFIG", "SET", name, value)
 	}
+}
+
+// awaitScript runs until a node has suspended the script that it was just sent.
+func (d *drill) awaitScript(n *facts.Node) {
+	suspended := d.World.RunUntil(d.Now()+d.limit(callTimeout), n.ScriptSuspended)
+	d.expect(suspended, "%s does not run the script", n.Name)
 }
 
 // hangDisks makes the syncs of some nodes hang, unless their disks are too fast for that.
@@ -165,11 +146,12 @@ func (d *drill) hangShard() {
 	if !ok {
 		return
 	}
-	began := d.World.Now()
-	for !d.World.Ended() && d.call(d.primary, "SET", "{"+d.key+"}unsynced", "1").ok {
-		took := d.World.Now() - began
-		d.expect(took <= bound+slack, "a write is acknowledged %v after the last sync", took)
-		d.wait(lifetimePoll)
+	began := d.Now()
+	inTime := func() bool { return !d.World.Ended() && d.Now()-began < servesWithin }
+	for inTime() && d.call(d.primary, "SET", "{"+d.key+"}unsynced", "1").ok {
+		took := d.Now() - began
+		d.predict(took <= bound+slack, "a write is acknowledged %v after the last sync", took)
+		d.wait(pollInterval)
 	}
 	repair()
 }
@@ -211,16 +193,16 @@ func (d *drill) keepBusy() {
 	d.wait(d.nodes.Options(0).Replication.Grace + d.length)
 	end()
 	after, _ := d.NewestState().ShardOf(d.IDs[d.node])
-	d.expect(after.Epoch == before.Epoch && after.Revision == before.Revision, "the busy node has lost its role")
+	d.predict(after.Epoch == before.Epoch && after.Revision == before.Revision, "the busy node has lost its role")
 }
 
 // readSlowly tests that a write does not wait for a long script at a replica.
 func (d *drill) readSlowly() {
 	replica := d.Facts.Nodes[d.replicas[0]]
-	d.caller.send(layout.Route(d.Addresses[replica.Index]), "EVAL_RO", drillScript, "0")
-	d.require("drill", "the replica does not run the script", servesWithin, replica.ScriptSuspended)
+	d.send(replica.Index, "EVAL_RO", drillScript, "0")
+	d.awaitScript(replica)
 	d.must(d.primary, "PSETEX", "{"+d.key+"}fleeting", "1", "1")
-	d.expect(replica.ScriptSuspended(), "a write has waited for the replica's script")
+	d.predict(replica.ScriptSuspended(), "a write has waited for the replica's script")
 	d.require("drill", "the script does not end", servesWithin, func() bool { return !replica.ScriptSuspended() })
 }
 
@@ -231,10 +213,10 @@ func (d *drill) stopAlone() {
 		return
 	}
 	boot := d.Facts.Nodes[d.node]
-	d.caller.send(layout.Route(d.Addresses[d.node]), "SHUTDOWN")
+	d.send(d.node, "SHUTDOWN")
 	d.require("drill", "the node has not stopped", servesWithin, func() bool { return boot.Driver.Stopping() })
 	shard, _ := d.NewestState().ShardOf(d.IDs[d.node])
-	d.expect(!slices.Contains(shard.InSync, d.IDs[d.node]), "the node has stopped while it was in sync")
+	d.predict(!slices.Contains(shard.InSync, d.IDs[d.node]), "the node has stopped while it was in sync")
 	d.wait(layout.RestartDelay)
 }
 
@@ -245,7 +227,7 @@ func (d *drill) writeOversized() {
 	if d.skips(d.Facts.Scale.Of(keyspace.MaxStringLength) > leastLimit) {
 		return
 	}
-	reply := d.call(d.primary, "SET", "{"+d.key+"}oversized", strings.Repeat("x", leastLimit+1))
+	reply := d.ask(d.caller, d.primary, "SET", "{"+d.key+"}oversized", strings.Repeat("x", leastLimit+1))
 	d.expect(strings.Contains(reply.text, "exceeds maximum allowed size"), "an oversized string gets the reply %q", reply.text)
 }
 
@@ -319,11 +301,11 @@ func (d *drill) stallReplica() {
 	lease := d.nodes.Options(0).Replication.Lease
 	for stall := 1; stall <= 3; stall++ {
 		resume := d.begin(sim.Fault{Kind: sim.FaultPause}, d.replicas[0])
-		began := d.World.Now()
+		began := d.Now()
 		d.expectService()
-		took := d.World.Now() - began
-		d.expect(stall < 3 || took < lease, "writes wait %v for a replica that is on probation", took)
-		d.World.Run(max(d.World.Now(), began+2*lease))
+		took := d.Now() - began
+		d.predict(stall < 3 || took < lease, "writes wait %v for a replica that is on probation", took)
+		d.World.Run(max(d.Now(), began+2*lease))
 		resume()
 		d.wait(lease + min(d.length, 4*lease))
 	}
@@ -448,8 +430,8 @@ func (d *drill) expireCollections() {
 	before := expired()
 	d.must(d.primary, "EVAL", script, "1", "{"+d.key+"}fleeting")
 	d.require("drill", "no hash has expired", time.Second+d.Facts.ExpiryInterval, func() bool { return expired() > before })
-	d.wait(lifetimePoll)
-	d.expect(expired() >= before+200, "only %d of 200 hashes have expired together", expired()-before)
+	d.wait(pollInterval)
+	d.predict(expired() >= before+200, "only %d of 200 hashes have expired together", expired()-before)
 }
 
 // shrinkWithoutMemory tests that no node reports "settled", after which an operator would remove
@@ -462,7 +444,7 @@ func (d *drill) shrinkWithoutMemory() {
 	}
 	d.configure("maxmemory", "1")
 	d.changePolicy(policy)
-	for end := d.World.Now() + d.length; d.World.Now() < end && !d.World.Ended(); d.wait(4 * lifetimePoll) {
+	for end := d.Now() + d.length; d.Now() < end && !d.World.Ended(); d.wait(4 * pollInterval) {
 		settled := d.shows("cluster_placement_state", "settled")
 		d.expect(!settled || !d.hasExtraShards(), "a node reports that the cluster has settled, but it has too many shards")
 	}
@@ -481,12 +463,12 @@ func (d *drill) stopTogether() {
 		first, second = second, first
 	}
 	boots := []*facts.Node{d.Facts.Nodes[first], d.Facts.Nodes[second]}
-	d.caller.send(layout.Route(d.Addresses[first]), "SHUTDOWN")
+	d.send(first, "SHUTDOWN")
 	d.wait(10*time.Millisecond + d.length%(90*time.Millisecond))
-	d.caller.send(layout.Route(d.Addresses[second]), "SHUTDOWN")
+	d.send(second, "SHUTDOWN")
 	d.require("drill", "a node has not stopped", servesWithin, func() bool { return boots[0].Driver.Stopping() && boots[1].Driver.Stopping() })
 	shard, _ := d.NewestState().ShardOf(d.IDs[first])
-	d.expect(len(shard.InSync) == 2, "a member has left the in-sync set")
+	d.predict(len(shard.InSync) == 2, "a member has left the in-sync set")
 	d.wait(layout.RestartDelay)
 }
 
@@ -511,7 +493,7 @@ func (d *drill) recoverBesideOthers() {
 	d.expectRecoverable()
 	end := d.begin(sim.Fault{Kind: sim.FaultDiskSlow, Amount: 300}, d.othersThan(d.node)...)
 	name := d.Hosts[d.node].Name()
-	d.AddFault(sim.Fault{At: d.World.Now(), Kind: sim.FaultKill, Hosts: []string{name}, For: time.Millisecond})
+	d.AddFault(sim.Fault{At: d.Now(), Kind: sim.FaultKill, Hosts: []string{name}, For: time.Millisecond})
 	d.nodes.Recover(d.node, false)
 	d.wait(d.length)
 	end()

@@ -9,7 +9,6 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
-	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
 
 // The drills in this file test what a shard owes its clients while they behave in ways that a
@@ -37,10 +36,11 @@ func (d *drill) workUnderLoad() {
 // finishUnderLoad sends a command, and makes a client write to the shard until it has had its
 // effect.
 func (d *drill) finishUnderLoad(to *facts.Node, done func() bool, words ...string) {
-	const interval, warmUp, limit = 2 * time.Millisecond, 20, 3 * time.Second
+	const interval, warmUp = 2 * time.Millisecond, 20
+	limit := d.limit(3 * time.Second)
 	write := func(nth int) {
-		args := []string{"SET", fmt.Sprintf("s{%s}%d", d.key, nth%8), d.World.Now().String()}
-		d.Load(sim.Plan{Inputs: []sim.Input{{At: d.World.Now(), Host: d.settings.Clients[0], Args: args}}})
+		args := []string{"SET", fmt.Sprintf("s{%s}%d", d.key, nth%8), d.Now().String()}
+		d.Load(sim.Plan{Inputs: []sim.Input{{At: d.Now(), Host: d.settings.Clients[0], Args: args}}})
 		d.wait(interval)
 	}
 	if len(d.settings.Clients) == 0 {
@@ -49,7 +49,7 @@ func (d *drill) finishUnderLoad(to *facts.Node, done func() bool, words ...strin
 	for nth := range warmUp {
 		write(nth)
 	}
-	d.caller.send(layout.Route(d.Addresses[to.Index]), words...)
+	d.send(to.Index, words...)
 	for nth := 0; nth < int(limit/interval) && !d.World.Ended() && !done(); nth++ {
 		write(nth)
 	}
@@ -73,7 +73,7 @@ func (d *drill) changeLibraries() {
 
 // expectSameReplies requires that each replica soon answers a read as the primary does.
 func (d *drill) expectSameReplies(words ...string) {
-	wanted := d.call(d.primary, words...)
+	wanted := d.ask(d.caller, d.primary, words...)
 	for _, replica := range d.replicas {
 		problem := fmt.Sprintf("%s does not answer %q with %q, as its primary does", d.Hosts[replica].Name(), words, wanted.text)
 		d.require("drill", problem, callTimeout, func() bool { return d.call(replica, words...) == wanted })
@@ -84,8 +84,9 @@ func (d *drill) expectSameReplies(words ...string) {
 // primary, whether or not that member is in sync.
 func (d *drill) expectMessages(member int) {
 	for _, prefix := range []string{"", "S"} {
-		subscribed := d.session.call(layout.Route(d.Addresses[member]), prefix+"SUBSCRIBE", d.key)
-		d.expect(subscribed.ok, "%s refuses a subscriber: %q", d.Hosts[member].Name(), subscribed.text)
+		d.require("drill", d.Hosts[member].Name()+" refuses a subscriber", callTimeout, func() bool {
+			return d.ask(d.session, member, prefix+"SUBSCRIBE", d.key).ok
+		})
 		d.require("drill", "a subscriber at a replica gets no message of "+prefix+"PUBLISH", 5*callTimeout, func() bool {
 			d.call(d.primary, prefix+"PUBLISH", d.key, "news")
 			return d.session.reply != nil && strings.HasSuffix(d.session.reply.text, "news")
@@ -101,17 +102,16 @@ func (d *drill) abandonTransaction() {
 	if d.Standalone() {
 		database = "1"
 	}
-	d.session.call(layout.Route(d.Addresses[d.primary]), "MULTI")
+	d.ask(d.session, d.primary, "MULTI")
 	for _, words := range [][]string{{"SET", key, "begun"}, {"EVAL", drillScript, "0"}, {"SELECT", database}, {"SET", key, d.step}} {
-		d.session.callAgain(words...)
+		d.ask(d.session, sameNode, words...)
 	}
-	d.session.sendAgain("EXEC")
-	suspended := d.World.RunUntil(d.World.Now()+callTimeout, primary.ScriptSuspended)
-	d.expect(suspended, "the primary does not run the transaction's script")
+	d.session.send(sameNode, "EXEC")
+	d.awaitScript(primary)
 	d.session.hangUp()
 	d.require("drill", "the script does not end", servesWithin, func() bool { return !primary.ScriptSuspended() })
-	d.session.call(layout.Route(d.Addresses[d.primary]), "SELECT", database)
-	found := d.session.callAgain("GET", key)
+	d.ask(d.session, d.primary, "SELECT", database)
+	found := d.ask(d.session, sameNode, "GET", key)
 	d.expect(found.text == d.step, "the transaction's last write is missing: its key is %q", found.text)
 	d.session.hangUp()
 }

@@ -10,9 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/internal/spec"
@@ -26,27 +24,8 @@ import (
 // (lifetime_step.go). After a loss it requires a raft leader, and that every shard accepts a write
 // and has the previous one.
 
-// Lifetime is the operator of a run whose plan has inputs for LifetimeHost.
-type Lifetime struct {
-	procedure
-	session *caller
-	policy  core.Policy
-	// lost are the indexes of the nodes that the latest step has taken away.
-	lost []int
-	// destroyed is the node that was destroyed last.
-	destroyed topology.NodeID
-	// step describes the latest step.
-	step string
-	// written is the value that all keys have.
-	written int
-}
-
-const (
-	// readyWithin and servesWithin limit the waits for readiness and for service after a loss.
-	readyWithin, servesWithin = 3 * time.Minute, 15 * time.Second
-	// lifetimePoll is the time between two checks of a condition other than readiness.
-	lifetimePoll = 50 * time.Millisecond
-)
+// readyWithin and servesWithin limit the waits for readiness and for service after a loss.
+const readyWithin, servesWithin = 3 * time.Minute, 15 * time.Second
 
 // lifetimeKeys are in different eighths of the slots.
 var lifetimeKeys = func() (keys [8]string) {
@@ -57,250 +36,208 @@ var lifetimeKeys = func() (keys [8]string) {
 	return keys
 }()
 
-// NewLifetime adds the hosts of a lifetime to the world.
-func NewLifetime(e *env.Env, nodes Nodes, settings Settings) *Lifetime {
-	l := &Lifetime{procedure: procedure{e, nodes, settings, newCaller(e, LifetimeHost, 1)}, policy: settings.Placement}
-	l.session = newCaller(e, sessionHost, 2)
-	return l
-}
-
-// Live takes the steps that can begin before Config.Chaos, and then forgets the destroyed members.
+// Live takes the steps that can begin before the chaos phase ends, and then forgets the destroyed
+// members.
 // It extends the chaos phase as far as that needs.
-func (l *Lifetime) Live() {
-	end := l.Chaos
-	l.Chaos = sim.Never
-	defer func() { l.Chaos = max(end, l.World.Now()) }()
+func (r *Runner) Live() {
+	end := r.Chaos
+	r.Chaos = sim.Never
+	defer func() { r.Chaos = max(end, r.Now()) }()
 	// The first configuration is made up: it has no zones, and its policy is not met.
-	l.step = "the start"
-	l.World.Run(time.Second)
-	l.awaitRepair()
-	l.awaitReady()
-	l.expectService()
-	for l.awaitReady() && l.World.Now() < end && len(l.caller.steps) > 0 {
-		if l.settings.Progress != nil {
-			l.settings.Progress(l.World.Now())
+	r.step = "the start"
+	r.World.Run(time.Second)
+	r.awaitRepair()
+	r.awaitReady()
+	r.expectService()
+	for r.awaitReady() && r.Now() < end && len(r.caller.steps) > 0 {
+		if r.settings.Progress != nil {
+			r.settings.Progress(r.Now())
 		}
-		args := l.caller.steps[0]
-		l.caller.steps = l.caller.steps[1:]
-		l.take(args)
+		args := r.caller.steps[0]
+		r.caller.steps = r.caller.steps[1:]
+		r.take(args)
 	}
-	for _, args := range l.caller.steps {
-		l.countSkipped(args, spec.OutOfTime)
+	for _, args := range r.caller.steps {
+		r.countSkipped(args, spec.OutOfTime)
 	}
-	l.require("cleanup", "destroyed members cannot be forgotten", readyWithin, l.forgetDead)
+	r.require("cleanup", "destroyed members cannot be forgotten", readyWithin, r.forgetDead)
 }
 
 // take takes a step, unless it is a loss that the cluster need not survive.
-func (l *Lifetime) take(args []string) {
+func (r *Runner) take(args []string) {
 	s, _ := parseLifetimeStep(args) // ValidateStep has checked it
 	if s.node != "" {
-		l.lost = l.coveredLoss(&s)
-		if len(l.lost) == 0 {
-			l.countSkipped(args, spec.Unsuitable)
+		r.lost = r.coveredLoss(&s)
+		if len(r.lost) == 0 {
+			r.countSkipped(args, spec.Unsuitable)
 			return
 		}
 	}
-	l.step = fmt.Sprintf("%q at %v", strings.Join(args, " "), l.World.Now())
-	l.World.Tracef("step %s", l.step)
+	r.step = fmt.Sprintf("%q at %v", strings.Join(args, " "), r.Now())
+	r.World.Tracef("step %s", r.step)
 	switch s.verb {
 	case "OUTAGE", "DOMAIN-OUTAGE":
-		l.outage(&s)
+		r.outage(&s)
 	case "REPLACE":
-		l.replace(&s)
+		r.replace(&s)
 	case "DRILL":
-		l.runDrill(&s)
+		r.runDrill(&s)
 	case "POLICY":
-		l.changePolicy(s.policy)
+		r.changePolicy(s.policy)
 	case "REPAIR":
-		l.awaitRepair()
+		r.awaitRepair()
 	case "FORGET":
-		l.forgetDead()
+		r.forgetDead()
 	}
 }
 
 // countSkipped counts a step that is not taken, if it is a drill.
-func (l *Lifetime) countSkipped(args []string, why spec.Condition) {
+func (r *Runner) countSkipped(args []string, why spec.Condition) {
 	if args[0] == "DRILL" {
-		l.Facts.Oracle.Excuses(spec.Drill, spec.Case{Under: why})
+		r.Facts.Oracle.Excuses(spec.Drill, spec.Case{Under: why})
 	}
 }
 
 // coveredLoss returns the nodes that a step takes away, or nil if the cluster need not survive it.
-func (l *Lifetime) coveredLoss(s *lifetimeStep) (lost []int) {
-	named := l.IndexOf(s.node)
-	if named < 0 || l.policy.Voters == 1 {
+func (r *Runner) coveredLoss(s *lifetimeStep) (lost []int) {
+	named := r.IndexOf(s.node)
+	if named < 0 || r.policy.Voters == 1 {
 		return nil
 	}
 	if s.verb != "DOMAIN-OUTAGE" {
 		return []int{named}
 	}
-	state := l.Facts.Nodes[named].State()
-	own, _ := state.Node(l.IDs[named])
-	for i, id := range l.IDs {
+	state := r.Facts.Nodes[named].State()
+	own, _ := state.Node(r.IDs[named])
+	for i, id := range r.IDs {
 		if node, _ := state.Node(id); node.Domain() == own.Domain() {
 			lost = append(lost, i)
 		}
 	}
-	if len(facts.DomainsOf(state, l.IDs)) < 3 ||
-		l.shows("cluster_placement_warning_", "all their copies in one failure domain") {
+	if len(facts.DomainsOf(state, r.IDs)) < 3 ||
+		r.shows("cluster_placement_warning_", "all their copies in one failure domain") {
 		return nil
 	}
 	return lost
 }
 
-// apply applies a fault to some nodes now, and returns it.
-func (l *Lifetime) apply(f sim.Fault, nodes ...int) sim.Fault {
-	f.At = l.World.Now()
-	for _, i := range nodes {
-		f.Hosts = append(f.Hosts, l.Hosts[i].Name())
-	}
-	if err := l.World.Apply(f); err != nil {
-		panic("cluster: " + err.Error())
-	}
-	return f
-}
-
-// begin applies a fault to some nodes, until the caller ends it.
-func (l *Lifetime) begin(f sim.Fault, nodes ...int) (end func()) {
-	f = l.apply(f, nodes...)
-	l.AddFault(f)
-	recorded := len(l.Facts.Plan.Faults) - 1
-	return func() {
-		l.Lift(f)
-		l.Facts.Plan.Faults[recorded].For = l.World.Now() - f.At
-		l.World.Run(l.World.Now())
-	}
-}
-
 // outage takes nodes away until the others serve, and then for the step's time.
-func (l *Lifetime) outage(s *lifetimeStep) {
-	end := l.begin(sim.Fault{Kind: s.fault}, l.lost...)
-	l.expectService()
-	l.World.Run(l.World.Now() + s.length)
+func (r *Runner) outage(s *lifetimeStep) {
+	end := r.begin(sim.Fault{Kind: s.fault}, r.lost...)
+	r.expectService()
+	r.wait(s.length)
 	end()
 }
 
 // replace destroys a node. Its replacement has the same address, the same name, both or neither.
-func (l *Lifetime) replace(s *lifetimeStep) {
-	index := l.lost[0]
-	placement := &l.Planned[index]
+func (r *Runner) replace(s *lifetimeStep) {
+	index := r.lost[0]
+	placement := &r.Planned[index]
 	moves, renames := s.moves && placement.Machine == 0, s.renames && placement.Name != 0
-	if !l.Standalone() && !l.Facts.Repairs { // only a successor asks for CLUSTER REPLICATE
-		moves = moves && l.hasOwnName(index)
+	if !r.Standalone() && !r.Facts.Repairs { // only a successor asks for CLUSTER REPLICATE
+		moves = moves && r.hasOwnName(index)
 		renames = false
 	}
 	if renames {
-		placement.Name = layout.MaxHosts + len(l.Facts.Plan.Faults) + 1 // each replacement adds a fault
+		placement.Name = layout.MaxHosts + len(r.Facts.Plan.Faults) + 1 // each replacement adds a fault
 	}
-	back := l.World.Now() + s.length
-	l.wipe(index, s.length)
+	back := r.Now() + s.length
+	r.wipe(index, s.length)
 	if moves {
-		l.AddFault(l.apply(sim.Fault{Kind: sim.FaultMove, For: s.length}, index))
-		l.Facts.HostsMove = !l.Facts.Unchecked
+		r.AddFault(r.apply(sim.Fault{Kind: sim.FaultMove, For: s.length}, index))
+		r.Facts.HostsMove = !r.Facts.Unchecked
 	}
-	l.expectService()
-	l.World.Run(back)
+	r.expectService()
+	r.World.Run(back)
 }
 
 // wipe destroys a node, and starts a new one on its host after a time. To the checks the node is
 // down, and then a new one, because they would excuse losses after a wipe.
-func (l *Lifetime) wipe(index int, down time.Duration) {
-	f := l.apply(sim.Fault{Kind: sim.FaultWipe, For: down}, index)
+func (r *Runner) wipe(index int, down time.Duration) {
+	f := r.apply(sim.Fault{Kind: sim.FaultWipe, For: down}, index)
 	f.Kind = sim.FaultCrash
-	l.AddFault(f)
-	l.destroyed = l.IDs[index]
-	l.nodes.Retire(index)
+	r.AddFault(f)
+	r.destroyed = r.IDs[index]
+	r.nodes.Retire(index)
 }
 
 // hasOwnName reports whether a node has a hostname that no other has.
-func (l *Lifetime) hasOwnName(index int) bool {
-	own := &l.Planned[index]
+func (r *Runner) hasOwnName(index int) bool {
+	own := &r.Planned[index]
 	shares := func(n layout.Node) bool { return n.Number != own.Number && n.Name == own.Name }
-	return own.Name != 0 && !slices.ContainsFunc(l.Planned, shares)
+	return own.Name != 0 && !slices.ContainsFunc(r.Planned, shares)
 }
 
-func (l *Lifetime) changePolicy(policy core.Policy) {
-	l.policy = policy
+func (r *Runner) changePolicy(policy core.Policy) {
+	r.policy = policy
 	words := []string{"CLUSTER", "PLACEMENT"}
 	for _, set := range policy.Settings() {
 		words = append(words, strings.TrimPrefix(set.Name, "cluster-"), set.Value)
 	}
 	outdated := func(n *facts.Node) bool { return n.State().Policy() != policy }
-	l.require("policy", "the policy has not changed", readyWithin, func() bool {
-		return l.call(0, words...).ok && !slices.ContainsFunc(l.Facts.Nodes, outdated)
+	r.require("policy", "the policy has not changed", readyWithin, func() bool {
+		return r.call(0, words...).ok && !slices.ContainsFunc(r.Facts.Nodes, outdated)
 	})
 	if policy.Voters == 1 { // readiness does not show that the cluster is about to become less safe
-		sole := func() bool { return len(l.Facts.Nodes[0].State().Voters()) == 1 }
-		l.require("policy", "there are still several voters", readyWithin, sole)
+		sole := func() bool { return len(r.Facts.Nodes[0].State().Voters()) == 1 }
+		r.require("policy", "there are still several voters", readyWithin, sole)
 	}
 }
 
-func (l *Lifetime) awaitRepair() {
-	repaired := func() bool { return !l.shows("cluster_placement_state", "repairing") && !l.hasExtraShards() }
-	l.require("policy", "the cluster is still repairing, or has too many shards", readyWithin, repaired)
+func (r *Runner) awaitRepair() {
+	repaired := func() bool { return !r.shows("cluster_placement_state", "repairing") && !r.hasExtraShards() }
+	r.require("policy", "the cluster is still repairing, or has too many shards", readyWithin, repaired)
 }
 
 // hasExtraShards reports whether more shards have slots than the policy asks for.
-func (l *Lifetime) hasExtraShards() bool {
-	state, shards := l.NewestState(), 0
+func (r *Runner) hasExtraShards() bool {
+	state, shards := r.NewestState(), 0
 	for _, shard := range state.Shards() {
 		if !state.SlotsOf(shard.ID).Empty() {
 			shards++
 		}
 	}
-	return l.policy.Shards > 0 && shards > l.policy.Shards
+	return r.policy.Shards > 0 && shards > r.policy.Shards
 }
 
 // forgetDead sends CLUSTER FORGET for the members that have been destroyed. It reports whether
 // there were none.
-func (l *Lifetime) forgetDead() (none bool) {
+func (r *Runner) forgetDead() (none bool) {
 	none = true
-	for _, member := range l.Facts.Nodes[0].State().Nodes() {
-		if !slices.Contains(l.IDs, member.ID) {
+	for _, member := range r.Facts.Nodes[0].State().Nodes() {
+		if !slices.Contains(r.IDs, member.ID) {
 			none = false
-			l.call(0, "CLUSTER", "FORGET", member.ID.String())
+			r.call(0, "CLUSTER", "FORGET", member.ID.String())
 		}
 	}
 	return none
 }
 
-func (l *Lifetime) call(index int, words ...string) callReply {
-	return l.caller.call(layout.Route(l.Addresses[index]), words...)
-}
-
-// require runs until a condition holds, and fails the run if it does not within the limit.
-func (l *Lifetime) require(check, problem string, limit time.Duration, holds func() bool) {
-	for end := l.World.Now() + limit; !l.World.Ended() && !holds(); l.World.Run(l.World.Now() + lifetimePoll) {
-		if l.World.Now() >= end && !l.World.Ended() {
-			l.World.Fail(sim.Violation, check, fmt.Sprintf("%v after %s %s", limit, l.step, problem))
-		}
-	}
-}
-
 // awaitReady runs until every node is ready, and reports whether the run goes on.
-func (l *Lifetime) awaitReady() bool {
-	l.lost = nil
-	limit := l.World.Now() + readyWithin
-	for index, reason := l.unready(0); reason != "" && !l.World.Ended(); index, reason = l.unready(index) {
+func (r *Runner) awaitReady() bool {
+	r.lost = nil
+	limit := r.limit(readyWithin)
+	end := r.Now() + limit
+	for index, reason := r.unready(0); reason != "" && !r.World.Ended(); index, reason = r.unready(index) {
 		if strings.Contains(reason, "CLUSTER REPLICATE") {
-			l.assignReplica(index)
+			r.assignReplica(index)
 		}
 		// Asking is slow, and the answer changes only in a step of that node.
-		asked := l.World.Now()
-		hasStepped := func() bool { return l.Facts.Nodes[index] != nil && l.Facts.Nodes[index].SteppedAt > asked }
-		if !l.World.RunUntil(limit, hasStepped) && !l.World.Ended() {
-			detail := fmt.Sprintf("%v after %s %s is not ready: %s", readyWithin, l.step, l.Hosts[index].Name(), reason)
-			l.World.Fail(sim.Stalled, "readiness", detail)
+		asked := r.Now()
+		hasStepped := func() bool { return r.Facts.Nodes[index] != nil && r.Facts.Nodes[index].SteppedAt > asked }
+		if !r.World.RunUntil(end, hasStepped) && !r.World.Ended() {
+			detail := fmt.Sprintf("%v after %s %s is not ready: %s", limit, r.step, r.Hosts[index].Name(), reason)
+			r.World.Fail(sim.Stalled, "readiness", detail)
 		}
 	}
-	return !l.World.Ended()
+	return !r.World.Ended()
 }
 
 // unready returns a node that is not ready and the reason, or "". It begins at the index from.
-func (l *Lifetime) unready(from int) (index int, reason string) {
-	for i := range l.Facts.Nodes {
-		index = (from + i) % len(l.Facts.Nodes)
-		n := l.Facts.Nodes[index]
+func (r *Runner) unready(from int) (index int, reason string) {
+	for i := range r.Facts.Nodes {
+		index = (from + i) % len(r.Facts.Nodes)
+		n := r.Facts.Nodes[index]
 		if n == nil || !n.Host.Up() || n.State().AssignedSlots() == 0 {
 			return index, "it is down or has not joined"
 		}
@@ -316,14 +253,14 @@ func (l *Lifetime) unready(from int) (index int, reason string) {
 }
 
 // assignReplica puts a new node into the shard of the one that it replaces.
-func (l *Lifetime) assignReplica(index int) {
-	shard, _ := l.Facts.Nodes[index].State().ShardOf(l.destroyed)
-	l.call(index, "CLUSTER", "REPLICATE", shard.Primary.String())
+func (r *Runner) assignReplica(index int) {
+	shard, _ := r.Facts.Nodes[index].State().ShardOf(r.destroyed)
+	r.call(index, "CLUSTER", "REPLICATE", shard.Primary.String())
 }
 
 // shows reports whether a field of some node's INFO cluster, whose name has a prefix, has a text.
-func (l *Lifetime) shows(prefix, text string) bool {
-	for _, n := range l.Facts.Nodes {
+func (r *Runner) shows(prefix, text string) bool {
+	for _, n := range r.Facts.Nodes {
 		for _, field := range n.Info("cluster") {
 			if strings.HasPrefix(field.Name, prefix) && strings.Contains(field.Value, text) {
 				return true
@@ -334,42 +271,42 @@ func (l *Lifetime) shows(prefix, text string) bool {
 }
 
 // survivor returns the first node that is not lost and meets a condition, or -1.
-func (l *Lifetime) survivor(meets func(*facts.Node) bool) int {
-	return slices.IndexFunc(l.Facts.Nodes, func(n *facts.Node) bool {
-		return n != nil && !slices.Contains(l.lost, n.Index) && meets(n)
+func (r *Runner) survivor(meets func(*facts.Node) bool) int {
+	return slices.IndexFunc(r.Facts.Nodes, func(n *facts.Node) bool {
+		return n != nil && !slices.Contains(r.lost, n.Index) && meets(n)
 	})
 }
 
 // expectService requires that the nodes that are not lost write every key, and have a raft leader.
-func (l *Lifetime) expectService() {
-	l.written++
+func (r *Runner) expectService() {
+	r.written++
 	left := lifetimeKeys[:]
 	leads := func(n *facts.Node) bool { return n.Consensus().Role() == consensus.Leader }
-	l.require("survival", "a shard accepts no write, or raft has no leader", servesWithin, func() bool {
-		for len(left) > 0 && l.write(left[0]) {
+	r.require("survival", "a shard accepts no write, or raft has no leader", servesWithin, func() bool {
+		for len(left) > 0 && r.write(left[0]) {
 			left = left[1:]
 		}
-		return len(left) == 0 && l.survivor(leads) >= 0
+		return len(left) == 0 && r.survivor(leads) >= 0
 	})
 }
 
 // write tries once to give a key its next value. It fails the run if the previous value is lost.
-func (l *Lifetime) write(key string) bool {
-	owner := l.survivor(func(n *facts.Node) bool {
+func (r *Runner) write(key string) bool {
+	owner := r.survivor(func(n *facts.Node) bool {
 		primary, _ := n.State().PrimaryOf(slots.Of([]byte(key)))
 		return primary.ID == n.ID()
 	})
 	if owner < 0 {
 		return false
 	}
-	reply := l.call(owner, "SET", key, strconv.Itoa(l.written), "GET")
+	reply := r.call(owner, "SET", key, strconv.Itoa(r.written), "GET")
 	if !reply.ok {
 		return false
 	}
 	// An attempt that got no reply may have written the next value already.
-	if old, _ := strconv.Atoi(reply.text); old < l.written-1 {
-		detail := fmt.Sprintf("after %s the key %s is %q instead of %d", l.step, key, reply.text, l.written-1)
-		l.World.Fail(sim.Violation, "survival", detail)
+	if old, _ := strconv.Atoi(reply.text); old < r.written-1 {
+		detail := fmt.Sprintf("after %s the key %s is %q instead of %d", r.step, key, reply.text, r.written-1)
+		r.World.Fail(sim.Violation, "survival", detail)
 	}
 	return true
 }

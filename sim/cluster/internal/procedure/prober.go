@@ -13,9 +13,7 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/logdriver"
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/cluster/internal/env"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
-	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
@@ -24,31 +22,23 @@ import (
 // client port, so it does not matter how the nodes get there.
 
 const (
-	// ProberHost is the client of this check. No fault affects it.
-	ProberHost = "prober"
+	// proberHost is the client of this check. No fault affects it.
+	proberHost = "prober"
 	// holdDeadlines is for how many of spec.Deadline the faults are held at most.
 	holdDeadlines = 3
 )
 
-// Prober is the client that judges liveness.
-type Prober struct{ procedure }
-
-// NewProber adds the prober's host to the world.
-func NewProber(e *env.Env, nodes Nodes, settings Settings) *Prober {
-	return &Prober{procedure{e, nodes, settings, newCaller(e, ProberHost, 1)}}
-}
-
 // holdFaults makes the current outages of nodes and of their links last until the heal, and ends
 // all other faults. It returns the former.
-func (p *Prober) holdFaults() (all []sim.Fault) {
-	now := p.World.Now()
+func (r *Runner) holdFaults() (all []sim.Fault) {
+	now := r.Now()
 	var nodes []string
-	for _, host := range p.Hosts {
+	for _, host := range r.Hosts {
 		nodes = append(nodes, host.Name())
 	}
-	active := p.Facts.Oracle.Active(now)
+	active := r.Facts.Oracle.Active(now)
 	for _, f := range active {
-		p.Lift(f)
+		r.Lift(f)
 	}
 	for _, f := range active {
 		held := sim.Fault{At: now, Kind: f.Kind, Hosts: among(nodes, f.Hosts, true)}
@@ -65,8 +55,8 @@ func (p *Prober) holdFaults() (all []sim.Fault) {
 		if len(held.Hosts) == 0 || (held.Kind.Network() && len(held.Peers) == 0) {
 			continue
 		}
-		p.AddFault(held)
-		if err := p.World.Apply(held); err != nil {
+		r.AddFault(held)
+		if err := r.World.Apply(held); err != nil {
 			panic("cluster: " + err.Error())
 		}
 		all = append(all, held)
@@ -81,32 +71,32 @@ func among(nodes, hosts []string, in bool) []string {
 
 // CheckLiveness holds the faults until each shard has accepted a write. If they let a shard be
 // down, it ends the oldest and tries again, as long as one remains.
-func (p *Prober) CheckLiveness() {
-	held := p.holdFaults()
+func (r *Runner) CheckLiveness() {
+	held := r.holdFaults()
 	var waiting []topology.ShardID
-	for _, shard := range p.NewestState().Shards() {
-		if !p.NewestState().SlotsOf(shard.ID).Empty() {
+	for _, shard := range r.NewestState().Shards() {
+		if !r.NewestState().SlotsOf(shard.ID).Empty() {
 			waiting = append(waiting, shard.ID)
 		}
 	}
 	for ; ; held = held[1:] {
-		p.World.Run(p.World.Now() + time.Millisecond) // the lifted faults end
-		p.World.RunUntil(p.World.Now()+2*logdriver.MinRetryDelay, func() bool {
-			return !slices.ContainsFunc(p.Facts.Nodes, reopensLog)
+		r.wait(time.Millisecond) // the lifted faults end
+		r.World.RunUntil(r.Now()+2*logdriver.MinRetryDelay, func() bool {
+			return !slices.ContainsFunc(r.Facts.Nodes, reopensLog)
 		})
-		since, last := p.World.Now(), len(held) <= 1
+		since, last := r.Now(), len(held) <= 1
 		waiting = slices.DeleteFunc(waiting, func(shard topology.ShardID) bool {
-			excuse := p.awaitService(shard, since)
+			excuse := r.awaitService(shard, since)
 			if excuse != 0 && !last {
 				return false
 			}
-			p.Facts.Oracle.Excuses(spec.Liveness, spec.Case{Under: excuse})
+			r.Facts.Oracle.Excuses(spec.Liveness, spec.Case{Under: excuse})
 			return true
 		})
 		if len(waiting) == 0 {
 			return
 		}
-		p.Lift(held[0])
+		r.Lift(held[0])
 	}
 }
 
@@ -119,55 +109,55 @@ func logFailed(n *facts.Node) bool {
 
 // awaitService probes a shard until it accepts a write, or until there is an excuse, which it
 // returns. The faults have been the same since the given time.
-func (p *Prober) awaitService(shard topology.ShardID, since time.Duration) spec.Condition {
-	options := p.nodes.Options(0)
-	slowest := slices.MaxFunc(p.Facts.Members, func(a, b facts.Member) int {
+func (r *Runner) awaitService(shard topology.ShardID, since time.Duration) spec.Condition {
+	options := r.nodes.Options(0)
+	slowest := slices.MaxFunc(r.Facts.Members, func(a, b facts.Member) int {
 		return cmp.Compare(a.DiskLatency, b.DiskLatency)
 	})
 	lease := options.Replication.Lease
 	limit := holdDeadlines * spec.Deadline(lease, options.Replication.Grace, options.Consensus.ElectionTimeout, slowest.DiskLatency)
-	for !p.World.Ended() {
-		served, excuse, reply := p.probe(shard)
+	for !r.World.Ended() {
+		served, excuse, reply := r.probe(shard)
 		if served || excuse != 0 {
 			return excuse
 		}
-		if p.World.Now() > max(since, p.SyncsEnd)+limit {
-			p.World.Fail(sim.Stalled, "liveness", fmt.Sprintf(
+		if r.Now() > max(since, r.SyncsEnd)+limit {
+			r.World.Fail(sim.Stalled, "liveness", fmt.Sprintf(
 				"a shard has accepted no write for %v, although an in-sync member reaches a majority of the voters: %s",
 				limit, reply))
 		}
-		p.World.Run(p.World.Now() + lease/2)
+		r.wait(lease / 2)
 	}
 	return 0
 }
 
 // probe sends a write to a shard's primary, unless the shard may be down.
-func (p *Prober) probe(id topology.ShardID) (served bool, excuse spec.Condition, reply string) {
-	state := p.NewestState()
+func (r *Runner) probe(id topology.ShardID) (served bool, excuse spec.Condition, reply string) {
+	state := r.NewestState()
 	key := probeKey(state, id)
 	if key == "" {
 		return false, spec.Migrating, ""
 	}
 	shard, _ := state.Shard(id)
-	if excuse := p.Facts.Oracle.Outage(p.serviceOf(state, &shard), p.World.Now()); excuse != 0 {
+	if excuse := r.Facts.Oracle.Outage(r.serviceOf(state, &shard), r.Now()); excuse != 0 {
 		return false, excuse, ""
 	}
 	mayBeDown := func(other topology.Shard) bool {
-		return !state.SlotsOf(other.ID).Empty() && p.Facts.Oracle.Outage(p.serviceOf(state, &other), p.World.Now()) != 0
+		return !state.SlotsOf(other.ID).Empty() && r.Facts.Oracle.Outage(r.serviceOf(state, &other), r.Now()) != 0
 	}
-	if p.Facts.FullCoverage && (state.AssignedSlots() < slots.Count || slices.ContainsFunc(state.Shards(), mayBeDown)) {
+	if r.Facts.FullCoverage && (state.AssignedSlots() < slots.Count || slices.ContainsFunc(state.Shards(), mayBeDown)) {
 		return false, spec.Uncovered, ""
 	}
-	primary := p.Facts.Running(shard.Primary)
+	primary := r.Facts.Running(shard.Primary)
 	if primary == nil || primary.Host.Paused() {
 		return false, 0, "its primary does not run"
 	}
-	answer := p.caller.call(layout.Route(p.Addresses[primary.Index]), "SET", key, "1")
+	answer := r.call(primary.Index, "SET", key, "1")
 	if strings.HasPrefix(answer.text, "OOM") {
 		return false, spec.OutOfMemory, ""
 	}
 	if answer.ok { // the key must not keep an operator from resetting the node
-		p.caller.call(layout.Route(p.Addresses[primary.Index]), "DEL", key)
+		r.call(primary.Index, "DEL", key)
 	}
 	return answer.ok, 0, fmt.Sprintf("%s replies %q", primary.Host.Name(), answer.text)
 }
@@ -185,10 +175,10 @@ func probeKey(state *topology.State, shard topology.ShardID) string {
 }
 
 // serviceOf describes a shard to the specification.
-func (p *Prober) serviceOf(state *topology.State, shard *topology.Shard) *spec.Service {
+func (r *Runner) serviceOf(state *topology.State, shard *topology.Shard) *spec.Service {
 	s := &spec.Service{MinInSync: 1}
 	for _, id := range shard.InSync {
-		n := p.working(id, state)
+		n := r.working(id, state)
 		if n == nil {
 			continue
 		}
@@ -199,17 +189,17 @@ func (p *Prober) serviceOf(state *topology.State, shard *topology.Shard) *spec.S
 		}
 		if len(shard.Members) > 1 && facts.ListedBoot(shard, id) != n.Boot() {
 			s.Restarted = append(s.Restarted, n.Host.Name())
-			if p.nodes.TornBoot(n.Index) >= max(facts.ListedBoot(shard, id), 1) {
+			if r.nodes.TornBoot(n.Index) >= max(facts.ListedBoot(shard, id), 1) {
 				s.Torn = append(s.Torn, n.Host.Name())
 			}
-			if id == shard.Primary && p.isBehind(n, shard) {
+			if id == shard.Primary && r.isBehind(n, shard) {
 				s.Behind = append(s.Behind, n.Host.Name())
 			}
 		}
 	}
 	voters := [][]topology.NodeID{state.Voters()}
 	for _, id := range state.Voters() { // raft's own sets lag behind the configuration's
-		if n := p.Facts.Running(id); n != nil {
+		if n := r.Facts.Running(id); n != nil {
 			status := n.Consensus().Status()
 			voters = append(voters, status.Voters, status.Outgoing)
 		}
@@ -217,16 +207,16 @@ func (p *Prober) serviceOf(state *topology.State, shard *topology.Shard) *spec.S
 	for _, ids := range voters {
 		names := make([]string, len(ids))
 		for i, id := range ids {
-			if n := p.working(id, state); n != nil {
+			if n := r.working(id, state); n != nil {
 				names[i] = n.Host.Name()
 			}
 		}
 		s.Quorums = append(s.Quorums, names)
 	}
-	for _, n := range p.movedSince(state) {
+	for _, n := range r.movedSince(state) {
 		s.Moved = append(s.Moved, n.Host.Name())
 		// Nobody can find this node, so it depends on the addresses in its own configuration.
-		for _, peer := range p.movedSince(n.State()) {
+		for _, peer := range r.movedSince(n.State()) {
 			s.Moved = append(s.Moved, peer.Host.Name())
 		}
 	}
@@ -236,9 +226,9 @@ func (p *Prober) serviceOf(state *topology.State, shard *topology.Shard) *spec.S
 }
 
 // movedSince returns the running nodes that are not at their address in a configuration.
-func (p *Prober) movedSince(state *topology.State) (moved []*facts.Node) {
+func (r *Runner) movedSince(state *topology.State) (moved []*facts.Node) {
 	for _, node := range state.Nodes() {
-		if n := p.Facts.Running(node.ID); n != nil && node.Host != p.Addresses[n.Index].Addr().String() {
+		if n := r.Facts.Running(node.ID); n != nil && node.Host != r.Addresses[n.Index].Addr().String() {
 			moved = append(moved, n)
 		}
 	}
@@ -246,19 +236,19 @@ func (p *Prober) movedSince(state *topology.State) (moved []*facts.Node) {
 }
 
 // isBehind reports whether another member has applied an entry beyond a primary's log.
-func (p *Prober) isBehind(primary *facts.Node, shard *topology.Shard) bool {
+func (r *Runner) isBehind(primary *facts.Node, shard *topology.Shard) bool {
 	own := primary.Replication()
 	return own != nil && slices.ContainsFunc(shard.Members, func(id topology.NodeID) bool {
-		member := p.Facts.Running(id)
+		member := r.Facts.Running(id)
 		replicates := member != nil && member.Replication() != nil
 		return replicates && facts.Precedes(own.End(), member.Replication().Applied())
 	})
 }
 
 // working returns a node if it runs in a configuration's raft group and can write its logs.
-func (p *Prober) working(id topology.NodeID, state *topology.State) *facts.Node {
-	n := p.Facts.Running(id)
-	if n == nil || n.ID() != id || !facts.SameGroup(n.State(), state) || p.Facts.Leaving[n.Index] {
+func (r *Runner) working(id topology.NodeID, state *topology.State) *facts.Node {
+	n := r.Facts.Running(id)
+	if n == nil || n.ID() != id || !facts.SameGroup(n.State(), state) || r.Facts.Leaving[n.Index] {
 		return nil
 	}
 	if n.Driver.Stopping() || logFailed(n) {

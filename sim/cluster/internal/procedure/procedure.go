@@ -1,10 +1,15 @@
 package procedure
 
 import (
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // Nodes is what a procedure needs of the nodes besides their facts; see node.Group.
@@ -27,10 +32,137 @@ type Settings struct {
 	Clients []string
 }
 
-// procedure is what all procedures have in common.
-type procedure struct {
+// Runner runs the procedures of one run.
+type Runner struct {
 	*env.Env
 	nodes    Nodes
 	settings Settings
-	caller   *caller
+	// caller sends the commands. session is a second client, which keeps its connection meanwhile.
+	// Only a lifetime has it.
+	caller, session *caller
+
+	// step describes the latest step, and lost has the indexes of the nodes that it has taken away.
+	step string
+	lost []int
+	// skipped says why the current drill does not test its statement, or is 0.
+	skipped spec.Condition
+
+	// policy is the cluster's current policy.
+	policy core.Policy
+	// destroyed is the node that was destroyed last.
+	destroyed topology.NodeID
+	// written is the value that all of lifetimeKeys have.
+	written int
+}
+
+const (
+	// pinnedSeeds is the last seed on which a procedure's guesses of a time must hold.
+	pinnedSeeds = 2000
+	// eventually is how much longer a procedure waits on any other seed.
+	eventually = 5 * time.Minute
+	// pollInterval is the time between two checks of a condition.
+	pollInterval = 50 * time.Millisecond
+)
+
+// NewRunner adds the hosts of a lifetime to the world if the plan has its steps, and otherwise that
+// of the prober. No fault affects them.
+func NewRunner(e *env.Env, nodes Nodes, settings Settings) *Runner {
+	r := &Runner{Env: e, nodes: nodes, settings: settings, policy: settings.Placement}
+	if !slices.ContainsFunc(e.Facts.Plan.Inputs, IsStep) {
+		r.caller = newCaller(e, proberHost, 1)
+		return r
+	}
+	r.caller = newCaller(e, LifetimeHost, 1)
+	r.session = newCaller(e, sessionHost, 2)
+	return r
+}
+
+// HostName returns the name of the host that sends the procedures' commands.
+func (r *Runner) HostName() string { return r.caller.host.Name() }
+
+func (r *Runner) pinned() bool { return r.settings.Seed <= pinnedSeeds }
+
+// limit returns how long to wait for something that should take at most the given time.
+func (r *Runner) limit(guess time.Duration) time.Duration {
+	if r.pinned() {
+		return guess
+	}
+	return guess + eventually
+}
+
+func (r *Runner) wait(length time.Duration) { r.World.Run(r.Now() + length) }
+
+// skips records whether a drill does not apply to the cluster, and returns that.
+func (r *Runner) skips(unsuitable bool) bool {
+	r.skipped = spec.Unsuitable.If(unsuitable)
+	return unsuitable
+}
+
+// expect fails the run unless a condition holds now.
+func (r *Runner) expect(holds bool, format string, args ...any) {
+	if !holds && !r.World.Ended() {
+		r.World.Fail(sim.Violation, "drill", "during "+r.step+" "+fmt.Sprintf(format, args...))
+	}
+}
+
+// predict is expect for a condition that a correct cluster misses if something takes unusually long.
+func (r *Runner) predict(holds bool, format string, args ...any) {
+	r.expect(holds || !r.pinned(), format, args...)
+}
+
+// require runs until a condition holds, and fails the run if it does not within r.limit(guess).
+func (r *Runner) require(check, problem string, guess time.Duration, holds func() bool) {
+	limit := r.limit(guess)
+	for end := r.Now() + limit; !r.World.Ended() && !holds(); r.wait(pollInterval) {
+		if r.Now() >= end && !r.World.Ended() {
+			r.World.Fail(sim.Violation, check, fmt.Sprintf("%v after %s %s", limit, r.step, problem))
+		}
+	}
+}
+
+// send sends a command to a node on a new connection, and does not wait for the reply.
+func (r *Runner) send(node int, words ...string) { r.caller.send(node, words...) }
+
+// call sends a command that may get no reply, and waits briefly for one.
+func (r *Runner) call(node int, words ...string) callReply {
+	r.send(node, words...)
+	return r.caller.awaitReply(callTimeout)
+}
+
+// ask sends a command whose reply the procedure needs. A node of sameNode stands for the connection
+// of the client's last command.
+func (r *Runner) ask(client *caller, node int, words ...string) callReply {
+	client.send(node, words...)
+	return client.awaitReply(r.limit(callTimeout))
+}
+
+// must sends a command that has to succeed, and returns its reply.
+func (r *Runner) must(node int, words ...string) string {
+	reply := r.ask(r.caller, node, words...)
+	r.expect(reply.ok, "%s does not carry out %q: %q", r.Hosts[node].Name(), words, reply.text)
+	return reply.text
+}
+
+// apply applies a fault to some nodes now, and returns it.
+func (r *Runner) apply(f sim.Fault, nodes ...int) sim.Fault {
+	f.At = r.Now()
+	for _, i := range nodes {
+		f.Hosts = append(f.Hosts, r.Hosts[i].Name())
+	}
+	if err := r.World.Apply(f); err != nil {
+		panic("cluster: " + err.Error())
+	}
+	return f
+}
+
+// begin applies a fault to some nodes, until the caller ends it.
+func (r *Runner) begin(f sim.Fault, nodes ...int) (end func()) {
+	f = r.apply(f, nodes...)
+	r.AddFault(f)
+	recorded := len(r.Facts.Plan.Faults) - 1
+	return func() {
+		r.Lift(f)
+		r.Facts.Plan.Faults[recorded].For = r.Now() - f.At
+		r.World.Run(r.Now())
+	}
 }
