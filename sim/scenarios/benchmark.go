@@ -48,13 +48,13 @@ func gossipBenchmark(members int, duration time.Duration) func(unchecked bool) (
 }
 
 func idleBenchmark(unchecked bool) (uint64, time.Duration, error) {
-	s := newBuilder("idle", Options{Seed: 1}, defaults{nodes: 6, clients: 0, duration: 10 * time.Minute})
+	s := newBuilder("idle", Options{Seed: 1}, shape{nodes: 6, clients: 0, duration: 10 * time.Minute})
 	s.config.Unchecked = unchecked
 	return measured(run("idle", s.config, s.plan))
 }
 
 func busyBenchmark(unchecked bool) (uint64, time.Duration, error) {
-	s := newBuilder("busy", Options{Seed: 1}, defaults{nodes: 6, clients: 8, duration: time.Minute})
+	s := newBuilder("busy", Options{Seed: 1}, shape{nodes: 6, clients: 8, duration: time.Minute})
 	s.config.Unchecked = unchecked
 	s.drawOperations()
 	return measured(run("busy", s.config, s.plan))
@@ -63,9 +63,9 @@ func busyBenchmark(unchecked bool) (uint64, time.Duration, error) {
 func swarmBenchmark(seeds uint64) func(unchecked bool) (uint64, time.Duration, error) {
 	return func(unchecked bool) (events uint64, virtual time.Duration, err error) {
 		for seed := uint64(1); seed <= seeds; seed++ {
-			s := newBuilder("swarm", Options{Seed: seed, Nodes: 6}, defaults{duration: time.Minute})
+			s := newBuilder("swarm", Options{Seed: seed, Nodes: 6}, shape{duration: time.Minute})
 			s.config.Unchecked = unchecked
-			drawSwarm(s, 8)
+			mixOf(mix{clients: 8})(s.firstEpisode())
 			s.drawOperations()
 			e, v, err := measured(run("swarm", s.config, s.plan))
 			if err != nil {

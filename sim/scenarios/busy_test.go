@@ -13,7 +13,7 @@ import (
 func TestSlowStepsChangeNoShard(t *testing.T) {
 	version := func(kind sim.FaultKind) uint64 {
 		t.Helper()
-		script, err := failover.Draw(Options{Seed: 2, Duration: 20 * time.Second})
+		script, err := named(t, "failover").Draw(Options{Seed: 2, Duration: 20 * time.Second})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -14,6 +14,30 @@ var mixes = map[string]sim.FaultMix{"swarm": swarmFaults, "disks": diskFaults}
 // tooMuchForSwarm lists the kinds that destroy durable data. Only the disks scenario uses them.
 var tooMuchForSwarm = []sim.FaultKind{sim.FaultWipe, sim.FaultDiskLyingSync, sim.FaultDiskBitRot}
 
+// named returns the scenario with a name.
+func named(t *testing.T, name string) Scenario {
+	t.Helper()
+	scenario, err := Find(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return scenario
+}
+
+// Switching a kind of fault off also removes it from the operators' inputs.
+func TestASwitchReachesInjectedFaults(t *testing.T) {
+	injected := func(switches ...sim.FaultSwitch) bool {
+		script, err := named(t, "slot-returns").Draw(Options{Seed: 1, Faults: switches})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return slices.ContainsFunc(script.Plan.Inputs, func(in sim.Input) bool { return hasWord(in, sim.FaultCrash.String()) })
+	}
+	if !injected() || injected(sim.FaultSwitch{Kind: sim.FaultCrash, Off: true}) {
+		t.Error("the scenario must inject a crash unless crashes are switched off")
+	}
+}
+
 // Within 200 seeds, the swarm draws every kind in its mix.
 func TestTheSwarmDrawsEveryKind(t *testing.T) {
 	missing := slices.DeleteFunc(sim.FaultKinds(), func(kind sim.FaultKind) bool { return slices.Contains(tooMuchForSwarm, kind) })
@@ -33,7 +57,7 @@ func TestTheSwarmDrawsEveryKind(t *testing.T) {
 
 // The upgrade scenario leaves hosts on different releases and passes.
 func TestUpgradesChangeSettings(t *testing.T) {
-	outcome, err := upgrade.Run(Options{Seed: 3, Duration: time.Minute})
+	outcome, err := named(t, "upgrade").Run(Options{Seed: 3, Duration: time.Minute})
 	if err != nil || outcome.Verdict != sim.OK {
 		t.Fatal(outcome, err)
 	}

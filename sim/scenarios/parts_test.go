@@ -12,7 +12,7 @@ import (
 
 // Replication survives faults when half of its entries and pages go in parts, as large ones do.
 func TestReplicationInParts(t *testing.T) {
-	for _, scenario := range []Scenario{failover, partitionPrimary} {
+	for _, scenario := range []Scenario{named(t, "failover"), named(t, "partition-primary")} {
 		script, err := scenario.Draw(Options{Seed: 2, Duration: 20 * time.Second})
 		if err != nil {
 			t.Fatal(err)

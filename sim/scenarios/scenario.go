@@ -4,11 +4,24 @@
 // A [Scenario] is a function of its [Options]: it draws the cluster, the faults and the client
 // operations from the seed, runs them, and checks the result. The same options always give the same
 // run, bit for bit. [All] lists the scenarios, and [Replay] runs a saved script.
+//
+// Whatever is drawn before a run is an episode: some commands and faults, which may be aimed at
+// marks. The rest of the package chooses episodes:
+//
+//	episode.go      what an episode can do
+//	episodes_*.go   the episodes, by subject
+//	aimed.go        a second event while the first is unfinished
+//	table.go        the named scenarios: a shape of cluster, episodes, and required marks
+//	swarm.go        the default scenario, which draws one of the following kinds of run
+//	mix_*.go        many episodes at once, by the weights of a focus
+//	trials.go       one episode in a quiet cluster
+//	drills.go       the steps of procedures, which wait for the cluster; also lifetime.go
 package scenarios
 
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
@@ -76,17 +89,7 @@ func Replay(script sim.Script, watch cluster.Watch) (*Outcome, error) {
 }
 
 // All returns all scenarios, in a suggested reading order. The first is the default.
-func All() []Scenario {
-	return []Scenario{
-		swarm, steady, lossy, partition, detour, pause, rumours, flapping, upgrade, moving, core, disks, cache, clockSkew,
-		crashEverywhere, powerLoss, restartStorm, rewriteCrash, smallDisks, longScripts,
-		bootstrap, formation, meetings, joinStorm, configRace, returns,
-		failover, partitionPrimary, doubleFailure, lastReplica, orphan, failoverRace, reshardFailover, rejoinDiverged, slowReplica, clockDrift, pauseBetween, quorumReads, rollingRestart,
-		reshard, reshardCrash, reshardResume, reshardReturn, reshardPartition, migrateUnknown, purgeLost,
-		atomic, atomicCrash, backAndForth, reshardCancel, ttlInFlight, bigValue, drainNode, takenOver, slotReturns, recovered,
-		leaderCrash, quorumLoss, voterReplace, selfRepair, lifetime, drills, trials, scale, detection,
-	}
-}
+func All() []Scenario { return slices.Clone(table) }
 
 // requiring returns the scenario with Demands set.
 func (s Scenario) requiring(demands ...marks.Mark) Scenario {

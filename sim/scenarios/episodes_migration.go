@@ -1,0 +1,561 @@
+package scenarios
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ember-cluster/ember/core/marks"
+	"github.com/ember-cluster/ember/core/points"
+	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/sim"
+	"github.com/ember-cluster/ember/sim/cluster"
+)
+
+// This file has the episodes in which slots change their owners.
+
+func slotOf(key string) string { return fmt.Sprint(slots.Of([]byte(key))) }
+
+// primaryOf returns the operator's name for the primary of a node's shard.
+func primaryOf(e *episode, node int) string {
+	if e.replicated() {
+		return fmt.Sprint("primary-", node)
+	}
+	return nodeName(node)
+}
+
+// initialMembers returns the numbers of the nodes that begin in the cluster.
+func initialMembers(e *episode) (numbers []int) {
+	for i, node := range e.config.Nodes {
+		if !node.Empty {
+			numbers = append(numbers, i+1)
+		}
+	}
+	return numbers
+}
+
+// migrateRange sends CLUSTER MIGRATESLOTS for a range of slots to the owner of one of them.
+func migrateRange(e *episode, owned, first, last slots.Slot, target int) {
+	e.send(fmt.Sprint("owner-", owned),
+		"CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", fmt.Sprint(first), fmt.Sprint(last), "NODE", "#"+primaryOf(e, target))
+}
+
+// migrations makes every operator run atomic migrations, with the given mean pause between them.
+func migrations(pause time.Duration) episodeFunc {
+	return byEach(every(pause, func(e *episode) {
+		slot := oneOf(e.source, e.usedSlots()...)
+		first, last := slot, slot
+		if e.source.Chance(300_000) { // include neighbouring slots, which may have another owner
+			first, last = slot-min(slot, slots.Slot(e.source.IntN(100))), min(slot+slots.Slot(e.source.IntN(100)), slots.Count-1)
+		}
+		migrateRange(e, slot, first, last, oneOf(e.source, initialMembers(e)...))
+		if e.source.Chance(100_000) {
+			e.when(e.at+e.source.Exponential(pause)).send(fmt.Sprint("owner-", slot), "CLUSTER", "CANCELSLOTMIGRATIONS")
+		}
+	}))
+}
+
+// reshards makes every operator run key-by-key migrations, with the given mean pause between them.
+// A random target often owns the slot already, so a share of them goes to the next shard instead.
+func reshards(pause time.Duration, toNextShard int) episodeFunc {
+	return func(e *episode) {
+		single, shared := e.workload.Slots()
+		// With few slots, a migration starts while the previous one is still finishing.
+		pause := pause
+		if e.source.Chance(300_000) {
+			single, shared, pause = single[:1], shared[:1], pause/2
+		}
+		holders := slices.DeleteFunc(initialMembers(e), func(number int) bool {
+			node := &e.config.Nodes[number-1]
+			return node.Share == 0 && (e.config.AppendFsync == "" || node.Follows > 0)
+		})
+		byEach(every(pause, func(e *episode) {
+			slot, targets := oneOf(e.source, single...), holders
+			switch e.source.IntN(3) {
+			case 0:
+				slot = oneOf(e.source, shared...)
+			case 1: // a slot without keys may go to a node that crashes
+				if slot = slots.Slot(e.source.IntN(slots.Count)); !slices.Contains(e.usedSlots(), slot) {
+					targets = initialMembers(e)
+				}
+			}
+			target := primaryOf(e, oneOf(e.source, targets...))
+			if toNextShard > 0 && e.source.Chance(toNextShard) {
+				target = fmt.Sprint("other-", slot)
+			}
+			reshardCarelessly(e, fmt.Sprint(slot), target)
+		}))(e)
+	}
+}
+
+// openSlot begins a key-by-key migration, as `redis-cli --cluster reshard` does.
+func openSlot(e *episode, slot, target string) {
+	e.setSlot(target, slot, "IMPORTING", "#owner-"+slot)
+	e.setSlot("owner-"+slot, slot, "MIGRATING", "#"+target)
+}
+
+// moveKeys migrates a slot's keys in batches, with a timeout in milliseconds. The option ONCE stops
+// after the first batch.
+func moveKeys(e *episode, slot, target string, batch, timeout int, options ...string) {
+	e.send("owner-"+slot, append([]string{"MOVEKEYS", slot, "@" + target, fmt.Sprint(batch), fmt.Sprint(timeout)}, options...)...)
+}
+
+// reshardAtOnce migrates a slot key by key without pausing.
+func reshardAtOnce(e *episode, slot, target string) {
+	openSlot(e, slot, target)
+	moveKeys(e, slot, target, 10, 1+e.source.IntN(1000))
+	e.setSlot(target, slot, "NODE", "#"+target)
+}
+
+// reshardCarelessly migrates a slot key by key, with random pauses and omitted steps.
+func reshardCarelessly(e *episode, slot, target string) {
+	owner := "owner-" + slot
+	openSlot(e, slot, target)
+	e.at += e.source.Exponential(e.scale(time.Second))
+	for e.source.Chance(700_000) { // migrate all keys or only some
+		batch, timeout := 1+e.source.IntN(20), 1+e.source.IntN(1000)
+		if e.source.Chance(300_000) {
+			moveKeys(e, slot, target, batch, timeout, "ONCE")
+		} else {
+			moveKeys(e, slot, target, batch, timeout)
+		}
+		e.at += e.source.Exponential(e.scale(100 * time.Millisecond))
+	}
+	// Unassign the slot in mid-migration. Only a node that has its keys may claim it again.
+	if e.source.Chance(100_000) && !e.removesNodes {
+		e.send(owner, "CLUSTER", "DELSLOTS", slot)
+		for _, node := range initialMembers(e) {
+			e.send(nodeName(node), "CLUSTER", "ADDSLOTS", slot)
+		}
+	}
+	if e.source.Chance(700_000) {
+		e.setSlot(target, slot, "NODE", "#"+target)
+		for _, node := range initialMembers(e) {
+			if primary := primaryOf(e, node); primary != target && e.config.Nodes[node-1].Follows == 0 {
+				e.setSlot(primary, slot, "NODE", "#"+target)
+			}
+		}
+	}
+	if e.source.Chance(900_000) {
+		e.setSlot(target, slot, "STABLE")
+		e.setSlot(owner, slot, "STABLE")
+	}
+}
+
+// reshard migrates a slot key by key to the next shard, or gives that up halfway, while a second
+// operator or a fault interferes.
+func reshard(e *episode, slot string) {
+	source, target := "owner-"+slot, "other-"+slot
+	openSlot(e, slot, target)
+	move := func(keys int, options ...string) {
+		e.wait(300 * time.Millisecond)
+		moveKeys(e, slot, target, keys, oneOf(e.source, 5, 50, 500), options...)
+	}
+	if e.source.Chance(100_000) {
+		abortWhileAssigned(e.rival(), slot)
+		move(100)
+		e.setSlot(source, slot, "NODE", "#"+target)
+		return
+	}
+	for range e.source.IntN(4) {
+		move(1+e.source.IntN(3), "ONCE")
+	}
+	if e.source.Chance(300_000) {
+		e.wait(300 * time.Millisecond)
+		// The target restarts once it has returned its keys.
+		if kind := oneOf(e.source, sim.FaultKill, sim.FaultCrash); e.source.Chance(400_000) {
+			e.after(marks.KeysArrived, 0).strike("partner-marked", quickRestart(kind))
+		}
+		delayCommit(e, target)
+		e.setSlot(oneOf(e.source, source, target, target), slot, "STABLE")
+		return
+	}
+	if e.source.Chance(300_000) { // it does not wait for the reply to MIGRATE
+		delay := e.between(0, 40*time.Millisecond).Round(time.Millisecond)
+		e.rival().after(marks.KeysArrived, delay).setSlot(source, slot, "NODE", "#"+target)
+	}
+	move(1 + e.source.IntN(30))
+	delayCommit(e, source)
+	e.setSlot(oneOf(e.source, source, target), slot, "NODE", "#"+target)
+}
+
+// abortWhileAssigned makes the source's proposal to give a slot away get lost, and the target
+// abort the import while that outcome is unknown. The source may restart and forget its proposal.
+func abortWhileAssigned(e *episode, slot string) {
+	e.after(marks.KeysMoved, 0).strike("node-marked", pointFor(points.LostProposal, 80*time.Millisecond))
+	delay := e.between(20*time.Millisecond, 100*time.Millisecond).Round(time.Millisecond)
+	e.after(marks.KeysArrived, delay).setSlot("node-marked", slot, "STABLE")
+	if e.source.Chance(500_000) {
+		e.after(marks.ProposalUnknown, 0).strike("node-marked", quickRestart(sim.FaultKill))
+	}
+}
+
+// delayCommit sometimes holds up a node's next proposal for longer than the node waits for it.
+func delayCommit(e *episode, node string) {
+	if e.source.Chance(80_000) {
+		e.inject(oneOf(e.source, node, "leader"), sim.FaultClog, 4*time.Second)
+	}
+}
+
+// migrateAtomically migrates a slot with MIGRATESLOTS, and sometimes cancels that.
+func migrateAtomically(e *episode, slot string) {
+	if e.source.Chance(100_000) {
+		// The stream reaches a boot of the target that the configuration does not have yet.
+		e.strike("other-"+slot, pointFor(points.LostProposal, e.scale(time.Second)))
+		e.after(marks.MigrationBegun, 0).strike("partner-marked", quickRestart(sim.FaultKill))
+	}
+	e.migrate(slot, "other-"+slot)
+	if e.source.Chance(200_000) {
+		e.wait(100 * time.Millisecond)
+		e.send("owner-"+slot, "CLUSTER", "CANCELSLOTMIGRATIONS")
+	}
+	e.wait(time.Second)
+}
+
+// migrateHotSlots migrates up to three slots with the most keys without a pause, each by an
+// operator of its own. The given share of the migrations is key by key.
+func migrateHotSlots(keyByKey int) episodeFunc {
+	return func(e *episode) {
+		single, shared := e.workload.Slots()
+		hot := slices.Concat(shared[:min(len(shared), 2)], single[:1])
+		for _, slot := range hot[:1+e.source.IntN(len(hot))] {
+			e := e.by(e.config.Operators + 1)
+			pause := oneOf(e.source, 300*time.Millisecond, time.Second, 2*time.Second)
+			for e.wait(time.Second); e.at < e.options.Duration; e.wait(pause) {
+				if e.source.Chance(keyByKey) {
+					reshard(e, fmt.Sprint(slot))
+				} else {
+					migrateAtomically(e, fmt.Sprint(slot))
+				}
+			}
+		}
+	}
+}
+
+// moveEitherWay migrates a slot to one of the first nodes, either key by key or atomically.
+func moveEitherWay(e *episode, slot string, nodes int) {
+	if target := nodeName(1 + e.source.IntN(nodes)); e.source.Chance(500_000) {
+		reshardCarelessly(e, slot, target)
+	} else {
+		e.migrate(slot, target)
+	}
+}
+
+// moveSharedSlot migrates a slot with many keys between two nodes, so that the leftovers of one
+// migration meet the next.
+func moveSharedSlot(e *episode) {
+	_, shared := e.workload.Slots()
+	moveEitherWay(e, fmt.Sprint(oneOf(e.source, shared...)), 2)
+}
+
+// moveLargeValue migrates a value whose size is near a threshold at which nodes store and copy it
+// differently, while clients modify it.
+func moveLargeValue(e *episode) {
+	e.workload.Weights[cluster.FamilyLarge] = 200
+	moveEitherWay(e, slotOf(fmt.Sprint("l", e.source.IntN(3))), 3)
+}
+
+// cancelMigration makes a second operator cancel a migration that has just begun.
+func cancelMigration(e *episode) {
+	slot := fmt.Sprint(oneOf(e.source, e.usedSlots()...))
+	e.migrate(slot, e.any("node"))
+	e.rival().when(e.at+e.source.Exponential(10*time.Millisecond)).send("owner-"+slot, "CLUSTER", "CANCELSLOTMIGRATIONS")
+}
+
+// drainNode migrates all slots of a node to the others in batches, as when decommissioning it.
+func drainNode(e *episode) {
+	nodes, pieces := len(e.config.Nodes), 16
+	drained, share := e.source.IntN(nodes), slots.Count/nodes
+	for piece := range pieces {
+		first, last := slots.Slot(drained*share+piece*share/pieces), slots.Slot(drained*share+(piece+1)*share/pieces-1)
+		e.at = time.Second + time.Duration(piece)*500*time.Millisecond
+		migrateRange(e, first, first, last, 1+(drained+1+piece%max(nodes-1, 1))%nodes)
+	}
+}
+
+// askTargetsEarly makes clients send some commands to a migration's target before it owns the slot.
+func askTargetsEarly(e *episode) { e.config.Heirs = 100_000 }
+
+// killSomeTargets kills the targets of some of the migrations that were drawn. A migration takes
+// milliseconds, so random faults rarely hit one.
+func killSomeTargets(e *episode) {
+	for _, order := range e.plan.Inputs {
+		if target, moves := strings.CutPrefix(order.Args[len(order.Args)-1], "#"); moves && e.source.Chance(100_000) {
+			e.when(order.At+e.between(time.Millisecond, 8*time.Millisecond)).schedule(sim.FaultKill, []string{target}, 100*time.Millisecond)
+		}
+	}
+}
+
+// slowSomeDisks, in some runs, gives some nodes a slow disk, so that they apply changes of slot
+// ownership later than others.
+func slowSomeDisks(e *episode) {
+	source := e.stream("slowly")
+	if !source.Chance(500_000) {
+		return
+	}
+	for i := range e.config.Nodes {
+		if source.Chance(400_000) {
+			e.config.Nodes[i].DiskLatency = source.Duration(20*time.Millisecond, 200*time.Millisecond)
+		}
+	}
+}
+
+// disturbMostRuns adds faults, late datagrams and clients that follow redirects late. In the other
+// runs, clients must notice only a few redirects.
+func disturbMostRuns(e *episode) {
+	if e.stream("calm").Chance(300_000) {
+		return
+	}
+	e.delayDatagrams()
+	e.config.Hesitations = e.stream("hesitations").IntN(300_000)
+	faults(configurationFaults)(e)
+}
+
+// fixMigrationTiming makes all migrations take the same time: network and disk latencies are
+// constant, and each key is sent in its own message, so that a migration has several. It returns
+// that time plus a margin. The first two nodes own the slots, and the others only vote.
+func fixMigrationTiming(e *episode) (length time.Duration) {
+	e.workload.Pause = 10 * time.Millisecond // so that clients hit every phase too
+	disk := e.between(time.Millisecond, 50*time.Millisecond)
+	e.config.Network.Latency, e.config.Network.Jitter = time.Millisecond, 0
+	for i := range e.config.Nodes {
+		node := &e.config.Nodes[i]
+		if node.DiskLatency = disk; i >= 2 {
+			node.DiskLatency, node.Share = time.Millisecond, 0
+		}
+	}
+	for i := range e.config.Clients {
+		e.config.Clients[i].Depth = 1 + e.source.IntN(4)
+	}
+	e.fault(sim.Fault{Kind: sim.FaultPoint, Hosts: e.config.NodeNames(), Point: points.SmallPage.String(), Amount: random.Million})
+	return 40*time.Millisecond + 4*disk
+}
+
+// A shuttleMove is one of a series of migrations between the first two shards.
+type shuttleMove struct {
+	// index counts from 0 to all-1.
+	index, all int
+	slot       string
+	// to is the target shard, 0 or 1.
+	to int
+}
+
+// shuttle draws a migration at a steady pace, which moves each shared slot back and forth.
+func shuttle(e *episode, pace time.Duration, draw func(*episode, shuttleMove)) {
+	_, used := e.workload.Slots()
+	all := int(e.options.Duration/pace) - 1
+	for i := range all {
+		slot := used[i%len(used)]
+		to := (i/len(used) + 1 + int(slot)*2/slots.Count) % 2
+		draw(e.when(time.Duration(i+1)*pace), shuttleMove{i, all, fmt.Sprint(slot), to})
+	}
+}
+
+// crashInEveryPhase takes the source or the target of each migration down slightly later than in
+// the one before, so that both fail in every phase of both kinds of migration.
+func crashInEveryPhase(e *episode) {
+	length := fixMigrationTiming(e)
+	e.config.SiblingKeys = oneOf(e.stream("sibling keys"), 0, 300_000)
+	offset := time.Duration(e.options.Seed % 4) // consecutive seeds cover the offsets in between
+	const pace = 1200 * time.Millisecond        // an operator has time to retry
+	shuttle(e, pace, func(e *episode, m shuttleMove) {
+		e.operator = 1 + m.index%e.config.Operators
+		half := max(m.all/2, 1)
+		if m.index < half {
+			e.migrate(m.slot, nodeName(m.to+1))
+		} else {
+			reshardAtOnce(e, m.slot, nodeName(m.to+1))
+		}
+		kind, down := sim.FaultKill, e.between(time.Millisecond, 200*time.Millisecond)
+		if e.source.Chance(500_000) {
+			kind = sim.FaultCrash
+		}
+		e.at += length * (4*time.Duration(m.index%half/2) + offset) / time.Duration(2*half)
+		e.schedule(kind, []string{nodeName(1 + (m.to+m.index)%2)}, down)
+	})
+}
+
+// failOverInEveryPhase is like crashInEveryPhase, for failovers. Each group of eight migrations
+// covers both kinds, source and target, and both CLUSTER FAILOVER and a killed primary.
+func failOverInEveryPhase(e *episode) {
+	length := fixMigrationTiming(e)
+	e.config.Lease = 200 * time.Millisecond
+	for i := 2; i < min(4, len(e.config.Nodes)); i++ { // nodes 1 and 3 form one shard, 2 and 4 the other
+		e.config.Nodes[i].Follows, e.config.Nodes[i].DiskLatency = i-1, e.config.Nodes[i-2].DiskLatency
+	}
+	const variants = 8
+	offset, primaries := time.Duration(e.options.Seed%variants), [2]int{1, 2}
+	const pace = 2 * time.Second // the old primary has time to get back in sync
+	shuttle(e, pace, func(e *episode, m shuttleMove) {
+		e.operator = 1 + m.index%3
+		if target := fixedOwners[m.to]; m.index%2 == 0 {
+			e.migrate(m.slot, target)
+		} else {
+			reshardAtOnce(e, m.slot, target)
+		}
+		side, phases := (m.to+m.index/2)%2, (m.all+variants-1)/variants
+		last := primaries[side]
+		primaries[side] = 2*side + 4 - last
+		e.at += length * (variants*time.Duration(m.index/variants) + offset) / time.Duration(variants*phases)
+		if m.index/4%2 == 0 {
+			e.by(4).send(nodeName(primaries[side]), "CLUSTER", "FAILOVER")
+		} else {
+			e.schedule(sim.FaultKill, []string{nodeName(last)}, e.between(1200*time.Millisecond, 1800*time.Millisecond))
+		}
+	})
+}
+
+// fixedOwners name the current primaries of the first and the last shard, by slots that never move.
+var fixedOwners = [2]string{"owner-0", fmt.Sprint("owner-", slots.Count-1)}
+
+// interruptSlowMigrations throttles migrations so much that most attempts are interrupted with only
+// some keys staged. Clients modify both staged and unstaged keys before the next attempt and while
+// it compares them.
+func interruptSlowMigrations(e *episode) {
+	fixMigrationTiming(e)
+	e.workload.Pause = e.between(10*time.Millisecond, 200*time.Millisecond)
+	shuttle(e, 4*time.Second, func(e *episode, m shuttleMove) {
+		e.configure("owner-"+m.slot, "cluster-slot-migration-max-bandwidth", fmt.Sprint(200+e.source.IntN(800)))
+		e.migrate(m.slot, nodeName(m.to+1))
+		kind := oneOf(e.source, sim.FaultKill, sim.FaultCrash)
+		e.at += e.between(100*time.Millisecond, 600*time.Millisecond)
+		e.schedule(kind, e.pick([]string{"node-1", "node-2"}, 1, 1), e.between(time.Millisecond, time.Second))
+	})
+}
+
+// loseMigrateReplies drops all traffic from the target to the source during a MIGRATE. The source
+// cannot tell whether the keys arrived and reports that to the operator, which sends them again.
+// Either node may restart in between.
+func loseMigrateReplies(e *episode) {
+	length, ends := fixMigrationTiming(e), []string{"node-1", "node-2"}
+	shuttle(e, 4*time.Second, func(e *episode, m shuttleMove) {
+		reshardAtOnce(e.by(1+m.index%e.config.Operators), m.slot, ends[m.to])
+		cut := e.between(100*time.Millisecond, 3*time.Second)
+		e.at += e.between(length/4, length*3/4)
+		e.fault(sim.Fault{At: e.at, Kind: sim.FaultPartitionOneWay, Hosts: []string{ends[m.to]}, Peers: []string{ends[1-m.to]}, For: cut})
+		if e.source.Chance(400_000) {
+			e.at += e.between(0, cut)
+			e.schedule(sim.FaultKill, e.pick(ends, 1, 1), e.between(time.Millisecond, 500*time.Millisecond))
+		}
+	})
+}
+
+// migrateSlowly throttles a migration, so that clients write and faults strike while it copies.
+func migrateSlowly(e *episode) {
+	number, owner := e.slot()
+	target := "other-" + number
+	e.configure(owner, "cluster-slot-migration-max-bandwidth", fmt.Sprint(int(e.speed)*(100+e.source.IntN(1000))))
+	e.migrate(number, target)
+	e.wait(time.Second)
+	switch e.source.IntN(5) {
+	case 0:
+		e.send(owner, "CLUSTER", "CANCELSLOTMIGRATIONS")
+	default:
+		e.inject(oneOf(e.source, owner, target), oneOf(e.source, sim.FaultKill, sim.FaultCrash, sim.FaultPartition), 2*time.Second)
+	}
+	e.wait(5 * time.Second)
+	e.configure(owner, "cluster-slot-migration-max-bandwidth", "0")
+}
+
+// missConfigurations takes a node away while a slot moves several times and shards fail over. The
+// node then sees only the outcome, and its shard may need it at once.
+func missConfigurations(e *episode) {
+	node := 1 + e.source.IntN(len(e.config.Nodes))
+	kind := oneOf(e.source, sim.FaultPartition, sim.FaultPartition, sim.FaultKill, sim.FaultCrash, sim.FaultPause)
+	e.inject(nodeName(node), kind, 12*time.Second)
+	home := fmt.Sprintf("primary-%d", node)
+	number, _ := e.slot()
+	for move := range 2 + e.source.IntN(3) {
+		e.wait(3 * time.Second)
+		target := []string{home, "other-" + number}[move%2]
+		e.migrate(number, target)
+		if e.replicated() && e.source.Chance(200_000) {
+			failOver(e)
+		}
+	}
+	if e.source.Chance(500_000) {
+		e.wait(5 * time.Second)
+		e.inject(home, sim.FaultKill, 4*time.Second)
+	}
+}
+
+// interruptLargeKey strikes an end of a migration when a value is being copied in parts.
+func interruptLargeKey(e *episode) {
+	slot, owner := e.slot()
+	target := "other-" + slot
+	f := sim.Fault{Kind: oneOf(e.source, sim.FaultKill, sim.FaultCrash, sim.FaultPartition), For: e.scale(2 * time.Second)}
+	delay := e.between(0, 4*e.config.Network.Latency+2*time.Millisecond)
+	e.after(marks.CopiedInParts, delay).strike(oneOf(e.source, target, target, owner), f)
+	if e.source.Chance(500_000) {
+		e.migrate(slot, target)
+		return
+	}
+	e.setSlot(owner, slot, "MIGRATING", "#"+target)
+	moveKeys(e, slot, target, 10, 500)
+	e.setSlot(owner, slot, "NODE", "#"+target)
+}
+
+// migrateHotSlot migrates a slot atomically. A client may flush either end meanwhile.
+func migrateHotSlot(e *episode) {
+	migrateAtomically(e, hotSlot(e))
+	e.at = trialStart
+	write(e, "{t0}", 10)
+	if flushes := e.newEpisode("aimed flushes"); flushes.source.Chance(400_000) {
+		aimFlushes(flushes)
+	}
+}
+
+// migrateWithoutReplica migrates a slot to a shard while one of its replicas is cut off. That
+// replica returns to a new primary, which has not seen the migration as such.
+func migrateWithoutReplica(e *episode) {
+	for len(e.config.Nodes) < 6 {
+		e.config.Nodes = append(e.config.Nodes, e.config.Nodes[len(e.config.Nodes)-2])
+		e.config.Nodes[len(e.config.Nodes)-1].Number = 0
+	}
+	e.config.AppendFsync = oneOf(e.source, cluster.FsyncEverySecond, cluster.FsyncNever)
+	slot, lease := hotSlot(e), e.config.Lease
+	for _, replica := range []string{"node-5", "node-6"} {
+		e.strike(replica, sim.Fault{Kind: sim.FaultPartition, For: e.between(5*lease/2, 3*lease)})
+	}
+	e.migrate(slot, "other-"+slot)
+	e.after(marks.MigrationCommitted, 20*time.Millisecond).send("node-3", "CLUSTER", "FAILOVER")
+	e.rival().after(marks.Promoted, 0).send("node-4", "CLUSTER", "FAILOVER")
+}
+
+// reshardHotSlot migrates a slot key by key. A second operator may move keys at the same time.
+func reshardHotSlot(e *episode) {
+	slot := hotSlot(e)
+	e.config.Askers = oneOf(e.source, 0, 300_000)
+	if e.source.Chance(500_000) {
+		moveKeys(e.rival().after(marks.KeysArrived, 0), slot, "other-"+slot, 5, 50, "ONCE")
+	}
+	write(e, "{t0}", 10)
+	reshard(e, slot)
+}
+
+// abortLargeKey aborts a key-by-key migration at either end while its first key is partly sent.
+func abortLargeKey(e *episode) {
+	e.config.Scale = 35 + e.source.IntN(10)
+	e.shrinkThresholds(e.source)
+	e.idleClients = len(e.config.Clients) // the slot must have no other key
+	// If raft's majority has slow disks, the key arrives before a proposal commits.
+	if e.source.Chance(600_000) {
+		e.config.Nodes = cluster.DefaultConfig(0, 5, 0).Nodes
+		e.config.Placement.Voters = 5
+		for i := 2; i < len(e.config.Nodes); i++ {
+			e.config.Nodes[i].Share, e.config.Nodes[i].DiskLatency = 0, 20*time.Millisecond
+		}
+	}
+	const key = "s{t0}large"
+	e.when(e.at-200*time.Millisecond).ask("client-1", "sized", fmt.Sprint(oneOf(e.source, 2000, 8000)), "SET", key, "1.1,")
+	slot := slotOf(key)
+	source, target := "owner-"+slot, "other-"+slot
+	for ; e.at < e.options.Duration; e.at += 250 * time.Millisecond {
+		delay := e.between(0, 10*e.config.Network.Latency).Round(time.Millisecond / 10)
+		e.rival().after(marks.CopiedInParts, delay).setSlot(oneOf(e.source, source, target, target, target), slot, "STABLE")
+		openSlot(e, slot, target)
+		moveKeys(e, slot, target, 1, 500, "ONCE")
+	}
+}
