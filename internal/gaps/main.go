@@ -1,8 +1,11 @@
 // Command gaps sweeps the default scenario and fails if the simulator exercises less than it did.
-// It measures the features that no run produced (see cluster.Features), the pairs of features that
-// never met in one run, the share of each check's cases that was excused, and the statement
+// It measures how many runs produced each feature (see cluster.Features), the pairs of features
+// that never met in one run, the share of each check's cases that was excused, and the statement
 // coverage of the core. It compares them with accepted.txt. Like any sweep, it also fails if a run
 // fails or a reachable mark is not hit.
+//
+// A path that one run took is hardly tested, so it also names the rarest features, and the files
+// with the most statements that only a few runs executed. A profile shows those statements.
 //
 //	go run ./internal/gaps                    compare
 //	go run ./internal/gaps --accept           rewrite accepted.txt, to be committed
@@ -49,7 +52,7 @@ func run(seeds, profile string, jobs int, accept bool) error {
 	if m == nil {
 		return err
 	}
-	fmt.Fprint(os.Stdout, m.coverage.table(accepted.coverage))
+	fmt.Fprint(os.Stdout, m.coverage.table(accepted.coverage), m.blocks.rarestFiles(15), m.rarestFeatures(40))
 	if accept { // a failed run does not invalidate the figures
 		return errors.Join(err, os.WriteFile(acceptedFile, []byte(m.accept(seeds)), 0o644))
 	}

@@ -17,6 +17,7 @@ import (
 // measurement is the result of a sweep.
 type measurement struct {
 	tally    sweep.Tally
+	blocks   blocks
 	coverage coverage
 }
 
@@ -33,7 +34,7 @@ func measure(seeds, profile string, jobs int) (*measurement, error) {
 	if err := command(directory, "go", "build", "-cover", "-coverpkg=./core/...,./cmd/embersim", "-o", program, "./cmd/embersim").Run(); err != nil {
 		return nil, fmt.Errorf("building embersim: %w", err)
 	}
-	m := &measurement{}
+	m := &measurement{blocks: blocks{}}
 	files, err := m.sweep(program, seeds, cmp.Or(jobs, runtime.GOMAXPROCS(0)))
 	if err != nil {
 		return nil, err
@@ -42,39 +43,69 @@ func measure(seeds, profile string, jobs int) (*measurement, error) {
 	if err := command(directory, program, append([]string{"report", "--gaps"}, files...)...).Run(); err != nil {
 		failure = fmt.Errorf("the sweep failed: %w", err)
 	}
-	profile = cmp.Or(profile, filepath.Join(directory, "profile"))
-	if err := command(directory, "go", "tool", "covdata", "textfmt", "-i", directory, "-o", profile).Run(); err != nil {
-		return nil, fmt.Errorf("converting the coverage counters: %w", err)
-	}
-	text, err := os.ReadFile(profile)
-	if err == nil {
-		m.coverage, err = parseProfile(string(text))
-	}
-	if err != nil {
-		return nil, err
+	m.coverage = m.blocks.byPackage()
+	if profile != "" {
+		failure = errors.Join(failure, os.WriteFile(profile, []byte(m.blocks.profile()), 0o644))
 	}
 	return m, failure
 }
 
-// sweep runs the seeds, and returns the files with the results. It starts a process for each job,
-// because threads that write the same counters slow each other down.
+// sweep runs the seeds, and returns the files with the results. It starts a process for each batch,
+// so that each has its own counters.
 func (m *measurement) sweep(program, seeds string, jobs int) (files []string, err error) {
-	directory, outputs, failures := filepath.Dir(program), make([]bytes.Buffer, jobs), make([]error, jobs)
+	var results [batches]batch
 	var running sync.WaitGroup
-	for job := range jobs {
-		shard := command(directory, program, "sweep", "--seeds", seeds, "--shard", fmt.Sprintf("%d/%d", job+1, jobs), "--jobs", "1", "--json", "--require-marks")
-		shard.Stdout = &outputs[job]
-		running.Go(func() { failures[job] = shard.Run() }) // the report repeats a failed run
+	free := make(chan struct{}, jobs)
+	for i := range results {
+		free <- struct{}{}
+		running.Go(func() {
+			results[i] = runBatch(program, seeds, i+1)
+			<-free
+		})
 	}
 	running.Wait()
-	for job := range jobs {
-		file := filepath.Join(directory, fmt.Sprintf("shard-%d.json", job+1))
-		if err := errors.Join(os.WriteFile(file, outputs[job].Bytes(), 0o600), m.tally.Read(file, &outputs[job])); err != nil {
-			return nil, errors.Join(failures[job], err)
+	for _, result := range results {
+		if result.err != nil {
+			return nil, result.err
 		}
-		files = append(files, file)
+		if err := errors.Join(m.tally.Read(result.file, bytes.NewReader(result.report)), m.blocks.add(result.profile)); err != nil {
+			return nil, errors.Join(result.failure, err)
+		}
+		files = append(files, result.file)
 	}
 	return files, nil
+}
+
+// batch is the result of one shard of a sweep.
+type batch struct {
+	// report is the sweep's output, which file has too.
+	file    string
+	report  []byte
+	profile string
+	// failure is set if the sweep failed. The final report repeats a failed run.
+	failure error
+	err     error
+}
+
+func runBatch(program, seeds string, number int) (b batch) {
+	directory := filepath.Join(filepath.Dir(program), fmt.Sprint("batch-", number))
+	if b.err = os.Mkdir(directory, 0o700); b.err != nil {
+		return b
+	}
+	shard := command(directory, program,
+		"sweep", "--seeds", seeds, "--shard", fmt.Sprintf("%d/%d", number, batches), "--jobs", "1", "--json", "--require-marks")
+	shard.Stdout = nil
+	b.report, b.failure = shard.Output()
+	b.file = filepath.Join(directory, "report.json")
+	profile := filepath.Join(directory, "profile")
+	if err := command(directory, "go", "tool", "covdata", "textfmt", "-i", directory, "-o", profile).Run(); err != nil {
+		b.err = errors.Join(b.failure, fmt.Errorf("converting the coverage counters: %w", err))
+		return b
+	}
+	text, err := os.ReadFile(profile)
+	b.profile = string(text)
+	b.err = errors.Join(err, os.WriteFile(b.file, b.report, 0o600))
+	return b
 }
 
 // command returns a command that prints to this program's output and writes its coverage counters

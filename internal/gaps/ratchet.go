@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -17,6 +18,8 @@ import (
 const (
 	// rareRuns is the number of runs below which a feature may disappear.
 	rareRuns = 10
+	// A mark that commonRuns or more runs hit must still be hit by one in thinning of that number.
+	commonRuns, thinning = 40, 4
 	// acceptedMeetings and requiredMeetings are the expected numbers of runs with both features
 	// from which a pair that never met is written to the file, and from which it must be there.
 	acceptedMeetings, requiredMeetings = 8, 25
@@ -34,6 +37,8 @@ type accepted struct {
 	// absent has the features that were rare or never produced.
 	absent map[string]bool
 	apart  map[[2]string]bool
+	// runs has the number of runs that hit each common mark.
+	runs map[string]int
 	// excused has each check's excused share, in parts per million.
 	excused map[string]int
 }
@@ -45,6 +50,7 @@ const header = `# What the simulator does not exercise. Rewrite with: go run ./i
 # excused SHARE CHECK        millionths of its cases that a check let pass, averaged over the runs
 # never FEATURE              no run produced it
 # rare FEATURE               fewer than %d runs produced it
+# runs MARK N                N runs hit this common mark
 # apart FEATURE FEATURE...   no run had the first together with any of the others
 
 `
@@ -66,6 +72,8 @@ func (m *measurement) accept(seeds string) string {
 			text.WriteString("never " + feature + "\n")
 		} else if runs < rareRuns {
 			text.WriteString("rare " + feature + "\n")
+		} else if runs >= commonRuns && strings.HasPrefix(feature, "mark:") {
+			fmt.Fprintf(&text, "runs %s %d\n", feature, runs)
 		}
 	}
 	first := ""
@@ -79,14 +87,36 @@ func (m *measurement) accept(seeds string) string {
 	return text.String() + "\n"
 }
 
+// rarestFeatures formats the features that the fewest runs produced, other than none. It leaves out
+// commands and their options, of which there are so many that some are always rare.
+func (m *measurement) rarestFeatures(count int) string {
+	features := slices.DeleteFunc(slices.Clone(m.tally.Plan.Features), func(feature string) bool {
+		return m.tally.RunsWith(feature) == 0 || strings.HasPrefix(feature, "command:") || strings.HasPrefix(feature, "option:")
+	})
+	slices.SortStableFunc(features, func(a, b string) int { return cmp.Compare(m.tally.RunsWith(a), m.tally.RunsWith(b)) })
+	var text strings.Builder
+	fmt.Fprintf(&text, "\nthe rarest features, with the number of the %d runs that produced each:\n", m.tally.Runs())
+	for _, feature := range features[:min(count, len(features))] {
+		fmt.Fprintf(&text, "%6d  %s\n", m.tally.RunsWith(feature), feature)
+	}
+	return text.String()
+}
+
 // parse reads an accepted file.
 func parse(text string) (accepted, error) {
 	a := accepted{coverage: coverage{}, absent: map[string]bool{}, apart: map[[2]string]bool{}, excused: map[string]int{}}
+	a.runs = map[string]int{}
 	for line := range strings.Lines(text) {
 		switch words := strings.Fields(line); {
 		case len(words) == 0 || words[0] == "#":
 		case len(words) == 2 && (words[0] == "never" || words[0] == "rare"):
 			a.absent[words[1]] = true
+		case len(words) == 3 && words[0] == "runs":
+			runs, err := strconv.Atoi(words[2])
+			if err != nil {
+				return a, fmt.Errorf("invalid line %q", line)
+			}
+			a.runs[words[1]] = runs
 		case len(words) > 2 && words[0] == "apart":
 			for _, other := range words[2:] {
 				a.apart[[2]string{words[1], other}] = true
@@ -112,8 +142,10 @@ func parse(text string) (accepted, error) {
 // compare returns a line for each way in which the measurement is worse than what was accepted.
 func (m *measurement) compare(a accepted) (worse []string) {
 	for _, feature := range m.tally.Plan.Features {
-		if m.tally.RunsWith(feature) == 0 && !a.absent[feature] {
+		if runs := m.tally.RunsWith(feature); runs == 0 && !a.absent[feature] {
 			worse = append(worse, "no run produced "+feature)
+		} else if runs < a.runs[feature]/thinning {
+			worse = append(worse, fmt.Sprintf("%d runs produced %s instead of %d", runs, feature, a.runs[feature]))
 		}
 	}
 	for _, pair := range m.tally.NeverMet(requiredMeetings) {

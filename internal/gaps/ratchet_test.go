@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/ember-cluster/ember/sim/sweep"
@@ -12,17 +13,39 @@ import (
 // measured returns a sweep of 600 runs, in which 1000 statements of one package ran or did not.
 func measured(t *testing.T, statementsRun int, features func(seed int) []string) *measurement {
 	t.Helper()
-	m := &measurement{tally: *sweep.NewTally(sweep.Plan{Features: []string{"a", "b", "never", "rare"}})}
+	m := &measurement{tally: *sweep.NewTally(sweep.Plan{Features: []string{"a", "b", "mark:m", "never", "rare"}})}
 	for seed := range 600 {
 		m.tally.Add(sweep.Run{Seed: uint64(seed), Verdict: "ok", Features: features(seed)})
 	}
-	var err error
-	m.coverage, err = parseProfile(fmt.Sprintf("mode: set\n%[1]score/x/x.go:1.1,2.2 %d 1\n%[1]score/x/y.go:1.1,2.2 %[3]d 0\n%[1]scmd/z/z.go:1.1,2.2 9 0\n",
+	m.blocks = blocks{}
+	err := m.blocks.add(fmt.Sprintf("mode: set\n%[1]score/x/x.go:1.1,2.2 %d 1\n%[1]score/x/y.go:1.1,2.2 %[3]d 0\n%[1]scmd/z/z.go:1.1,2.2 9 0\n",
 		module, statementsRun, 1000-statementsRun))
 	if err != nil {
 		t.Fatal(err)
 	}
+	m.coverage = m.blocks.byPackage()
 	return m
+}
+
+// markIn returns features with which some runs hit the mark m.
+func markIn(runs int) func(int) []string {
+	return func(seed int) []string { return []string{"a", "b", "mark:m"}[:3-min(seed/runs, 1)] }
+}
+
+func TestTheReportNamesTheRarest(t *testing.T) {
+	m := measured(t, 800, markIn(7))
+	if got := m.rarestFeatures(1); !strings.HasSuffix(got, ":\n     7  mark:m\n") {
+		t.Errorf("the rarest feature is %q", got)
+	}
+	common := module + "core/x/common.go:1.1,2.2 900 1\n"
+	for range rareBatches + 1 {
+		if err := m.blocks.add(common); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := m.blocks.rarestFiles(5); !strings.HasSuffix(got, ":\n   800  core/x/x.go\n") {
+		t.Errorf("the rarest files are %q", got)
+	}
 }
 
 func TestRatchet(t *testing.T) {
@@ -38,6 +61,8 @@ func TestRatchet(t *testing.T) {
 		{"noise", measured(t, 800, withRare), measured(t, 795, both), nil},
 		{"lost feature", measured(t, 800, both), measured(t, 800, func(int) []string { return []string{"a"} }), []string{"no run produced b"}},
 		{"lost pair", measured(t, 800, both), measured(t, 800, either), []string{"no run had both a and b"}},
+		{"thinned mark", measured(t, 800, markIn(100)), measured(t, 800, markIn(24)), []string{"24 runs produced mark:m instead of 100"}},
+		{"rarer mark", measured(t, 800, markIn(100)), measured(t, 800, markIn(50)), nil},
 		{"lost coverage", measured(t, 800, both), measured(t, 760, both), []string{
 			"the coverage of core/... fell from 80.0% to 76.0%", "the coverage of core/x fell from 80.0% to 76.0%",
 		}},
