@@ -29,6 +29,8 @@ type builder struct {
 	removesNodes bool
 	// idleClients is the number of clients, counted from the last, that get nothing from workload.
 	idleClients int
+	// aimedOperations has an aim for each operation of workload that waits for a mark.
+	aimedOperations []*episode
 	// usesMix is set once faults have been drawn from a mix.
 	usesMix bool
 	// err is an error in the options that was found while drawing.
@@ -186,6 +188,14 @@ func (s *builder) keepPromise() {
 // drawOperations draws the client operations.
 func (s *builder) drawOperations() {
 	drawn := s.workload.Draw(s.stream("operations"), len(s.config.Clients)-s.idleClients, s.config.Chaos)
+	for _, e := range s.aimedOperations {
+		if len(drawn) == 0 {
+			break
+		}
+		if in := &drawn[e.source.IntN(len(drawn))]; in.Args[0] != afterWord {
+			in.At, in.Args = e.at, slices.Concat(e.aim, in.Args)
+		}
+	}
 	if len(s.plan.Inputs) > 0 {
 		drawn = append(s.plan.Inputs, drawn...)
 	}

@@ -91,9 +91,12 @@ func (e *episode) when(at time.Duration) *episode {
 // and then for the delay. In their names of nodes, "marked" stands for that node's number.
 func (e *episode) after(mark marks.Mark, delay time.Duration) *episode {
 	other := *e
-	other.aim = []string{"after", mark.String(), delay.String()}
+	other.aim = []string{afterWord, mark.String(), delay.String()}
 	return &other
 }
+
+// afterWord begins an input that waits for a mark.
+const afterWord = "after"
 
 // wait lets up to the given time pass, which is scaled.
 func (e *episode) wait(most time.Duration) { e.at += e.between(0, e.scale(most)) }

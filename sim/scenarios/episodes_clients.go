@@ -27,6 +27,40 @@ func expiryHeavy(e *episode) {
 	e.workload.Crowd, e.workload.Cache, e.workload.Weights[cluster.FamilyCrowd] = 300, true, 100
 }
 
+// narrowWorkload spends most operations on a few commands of up to three families, and on very few
+// keys. A bug that needs two particular commands on one key then gets them often.
+func narrowWorkload(e *episode) {
+	w, total := &e.workload, 0
+	w.Narrow, w.Strings, w.Counters, w.Tags = true, min(w.Strings, 2), 1, 1
+	composed, large, waiting := &w.Extras.Composed, &w.Weights[cluster.FamilyLarge], &w.Weights[cluster.FamilyWaiting]
+	families := []*int{
+		composed, composed, composed, composed, composed, large, large, waiting, waiting,
+		&w.Extras.Rearrange, &w.Extras.Rearrange, &w.Extras.FieldExpiry, &w.Extras.ReplicaReads, &w.Extras.Conditional, &w.Extras.References,
+	}
+	for _, family := range []cluster.Family{
+		cluster.FamilyMulti, cluster.FamilyExpiry, cluster.FamilyRename, cluster.FamilyBits, cluster.FamilyTransaction, cluster.FamilyWatch,
+		cluster.FamilyCollections, cluster.FamilyStreams, cluster.FamilyChannels,
+	} {
+		families = append(families, &w.Weights[family])
+	}
+	for _, weight := range w.Weights {
+		total += weight
+	}
+	for range 1 + e.source.IntN(3) {
+		family := oneOf(e.source, families...)
+		*family += 2 * total
+		if family == large { // a pipeline changes a value whose reply has not been sent
+			e.shrinkThresholds(e.source)
+			w.Burst = max(w.Burst, 4)
+			e.config.Clients[0].Depth = max(e.config.Clients[0].Depth, 4)
+		}
+	}
+	w.Extras.Observers = oneOf(e.source, 0, 300_000, 900_000)
+	if e.config.ScriptPause == 0 && e.source.Chance(500_000) {
+		e.config.ScriptPause = e.between(time.Millisecond, 10*time.Millisecond)
+	}
+}
+
 // runLongScripts runs scripts for so long that keys expire between their time slices.
 func runLongScripts(e *episode) {
 	e.config.Scripts, e.config.ScriptPause = 400_000, e.between(time.Millisecond, 100*time.Millisecond)

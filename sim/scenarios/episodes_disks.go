@@ -156,9 +156,9 @@ var smallDiskFaults = sim.FaultMix{
 	{Kind: sim.FaultDiskSlow, On: 400_000, Every: 3 * sec, Shortest: sec, Longest: 2 * sec, Least: 2, Most: 100},
 }
 
-// stallDisk gives one node a disk that stalls again and again, as a throttled volume does. A blocked
-// write stops the event loop and the busy signal, so it is a pause. A blocked sync stops only the
-// log.
+// stallDisk gives one node a disk that stalls again and again, as a throttled volume does. A
+// blocked write stops the event loop and the busy signal, so it is a pause. A blocked sync stops
+// only the log.
 func stallDisk(e *episode) {
 	node := e.source.IntN(len(e.config.Nodes))
 	f := sim.Fault{Kind: sim.FaultPause, Hosts: []string{nodeName(node + 1)}, For: e.scale(e.between(1200*time.Millisecond, 4*time.Second))}

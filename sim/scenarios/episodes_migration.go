@@ -497,14 +497,11 @@ func interruptLargeKey(e *episode) {
 	e.setSlot(owner, slot, "NODE", "#"+target)
 }
 
-// migrateHotSlot migrates a slot atomically. A client may flush either end meanwhile.
+// migrateHotSlot migrates a slot atomically.
 func migrateHotSlot(e *episode) {
 	migrateAtomically(e, hotSlot(e))
 	e.at = trialStart
 	write(e, "{t0}", 10)
-	if flushes := e.newEpisode("aimed flushes"); flushes.source.Chance(400_000) {
-		aimFlushes(flushes)
-	}
 }
 
 // migrateWithoutReplica migrates a slot to a shard while one of its replicas is cut off. That

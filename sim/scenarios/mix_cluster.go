@@ -379,8 +379,8 @@ func (m *mix) boundCosts() {
 	if m.config.QueryBuffer+m.config.Upgrade.QueryBuffer > 0 {
 		m.workload.Largest = 2<<10 + 1 // a larger value would close its connection
 	}
-	// A slow disk blocks clients if they or operators can switch a node to appendfsync always, or if
-	// writes wait for the replicas' disks.
+	// A slow disk blocks clients if they or operators can switch a node to appendfsync always, or
+	// if writes wait for the replicas' disks.
 	if m.workload.Weights[cluster.FamilySettings] == 0 && !m.replicated() && !m.operated {
 		return
 	}

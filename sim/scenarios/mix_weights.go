@@ -73,6 +73,7 @@ func (m *mix) drawStates() {
 		return
 	}
 	// The columns are: unfocused, key by key, atomic, replication, data log, restarts, quiet.
+	m.add(weights{30, 30, 30, 30, 30, 20}, "narrow workload", narrowWorkload, !m.workload.Cache)
 	m.add(weights{25, 35, 25, 25, 25, 25}, "unknown outcomes", unknownOutcomes)
 	m.add(weights{30, 30, 30, 30, 30, 50}, "late frames", lateFrames)
 	m.add(weights{10, 10, 10, 50, 50, 10}, "lost pages", lostPages)
@@ -175,8 +176,7 @@ func (m *mix) drawOtherEpisodes() {
 	m.add(weights{15, 15, 15, 15, 15, 15}, "stalling disk", stallDisk, replicas)
 	m.add(weights{30, 30, 30, 30, 30, 30}, "absences", stayAway, replicas)
 	m.add(weights{85, 100, 100, 100, 100, 40}, "aimed faults", m.aimFaults, aims)
-	m.add(weights{42, 50, 50, 50, 50, 20}, "aimed commands", m.aimCommands, aims, m.dense)
-	m.add(weights{onAtomic: 40}, "aimed flushes", aimFlushes)
+	m.add(weights{80, 90, 90, 60, 70, 25}, "second events", m.aimEvents, aims)
 	m.add(weights{80, 80, 80, 80, 80, 80}, "held faults", holdFaults, replicas, m.exercised)
 }
 

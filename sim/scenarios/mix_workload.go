@@ -104,7 +104,7 @@ func (m *mix) drawComposed() {
 	for _, weight := range w.Weights {
 		others += weight
 	}
-	w.Extras.Composed = 1 + others/(1+source.IntN(4))
+	w.Extras.Composed = max(w.Extras.Composed, 1+others/(1+source.IntN(4)))
 	w.Extras.Observers = oneOf(source, 100_000, 300_000, 900_000)
 	w.Extras.Notifications = source.Chance(300_000)
 	// These runs are few, and spend little on the cluster, so they get many more such operations.

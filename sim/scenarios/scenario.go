@@ -10,7 +10,8 @@
 //
 //	episode.go      what an episode can do
 //	episodes_*.go   the episodes, by subject
-//	aimed.go        a second event while the first is unfinished
+//	aimed.go        faults that are aimed at marks
+//	second_event.go commands and faults that arrive while some work is unfinished
 //	table.go        the named scenarios: a shape of cluster, episodes, and required marks
 //	swarm.go        the default scenario, which draws one of the following kinds of run
 //	mix_*.go        many episodes at once, by the weights of a focus

@@ -113,7 +113,8 @@ func (m *mix) drawLength() {
 		return
 	}
 	m.focus = drawFocus(m.stream("focus"))
-	awaitsOrphan := m.focus == onRestarts && m.drawsRemovals() && m.stream("orphan").Chance(500_000) // see forgetOrphan
+	// forgetOrphan needs more time than a focus has.
+	awaitsOrphan := m.focus == onRestarts && m.drawsRemovals() && m.stream("orphan").Chance(500_000)
 	if m.focus == unfocused || awaitsOrphan {
 		m.limitTo(denseLength)
 	}

@@ -22,7 +22,8 @@ const (
 	shortTrial, mediumTrial, longTrial = 1300 * time.Millisecond, 2900 * time.Millisecond, 4 * time.Second
 )
 
-// A trialOperation is an operation, and the marks that it may hit.
+// A trialOperation is an operation, and the marks that it may hit. One without marks draws all its
+// faults itself, and any other event would spoil it.
 type trialOperation struct {
 	draw   func(*episode)
 	length time.Duration
@@ -113,7 +114,19 @@ func drawTrial(e *episode) {
 	}
 	e.at = trialStart
 	operation.draw(e.when(trialStart))
-	for range onlyIf(operation.marks != nil, oneOf(source, 1, 2, 2, 3, 4)) {
+	if operation.marks == nil {
+		return
+	}
+	if narrow := e.newEpisode("narrow workload"); narrow.source.Chance(400_000) {
+		narrowWorkload(narrow)
+		e.workload.Pause /= 2
+	}
+	faults := oneOf(source, 1, 2, 2, 3, 4)
+	if second := e.newEpisode("second events").when(trialStart); second.source.Chance(500_000) {
+		interfere(second, operation.marks, trialStart, 1+second.source.IntN(2), e.config.AppendFsync != cluster.FsyncAlways)
+		faults-- // a fault often ends the operation before a command arrives
+	}
+	for range faults {
 		delay := source.Exponential(oneOf(source, 0, 0, time.Millisecond, 3*time.Millisecond, 10*time.Millisecond))
 		mark := oneOf(source, operation.marks...)
 		peer := oneOf(source, "primary-marked", "replica-marked", "replica-marked")

@@ -86,6 +86,8 @@ type Grammar struct {
 	endings, watches int
 	// longest is the most commands of an operation. A command costs far less than an operation.
 	longest int
+	// favoured has the few commands that Narrow has chosen for each of types.
+	favoured map[string][]*command.Spec
 }
 
 // New returns the grammar of a run.
@@ -102,6 +104,16 @@ func New(source *random.Stream) *Grammar {
 		g.types = append(g.types, choose(source, all...))
 	}
 	return g
+}
+
+// Narrow makes most operations use a few commands, which then follow each other on one key.
+func (g *Grammar) Narrow() {
+	g.favoured = map[string][]*command.Spec{}
+	for _, group := range g.types {
+		for _, from := range []string{group, group, group, generic} {
+			g.favoured[group] = append(g.favoured[group], choose(g.source, groups[from]...))
+		}
+	}
 }
 
 // A Moment is what the arguments of an operation depend on.
@@ -234,6 +246,8 @@ func (g *Grammar) spec(group string, reads bool) *command.Spec {
 		switch kind := g.source.IntN(10); {
 		case kind < 3:
 			spec = specs[choose(g.source, fillers[group]...)]
+		case g.favoured != nil && !g.oneIn(5):
+			spec = choose(g.source, g.favoured[group]...)
 		case kind < 5:
 			spec = choose(g.source, groups[generic]...)
 		}

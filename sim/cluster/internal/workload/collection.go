@@ -49,7 +49,7 @@ func (d *drawer) adding(name, key string, element func(args []string, name strin
 }
 
 func (d *drawer) hashOperation(key string) []string {
-	switch name := Choose(d.source, []string{"HSET", "HSET", "HSETNX", "HGET", "HMGET", "HDEL", "HLEN", "HGETALL", "HINCRBY", "HEXPIRE", "HPERSIST"}); name {
+	switch name := d.command([]string{"HSET", "HSET", "HSETNX", "HGET", "HMGET", "HDEL", "HLEN", "HGETALL", "HINCRBY", "HEXPIRE", "HPERSIST"}); name {
 	case "HSET":
 		return d.adding(name, key, func(args []string, field string) []string { return append(args, field, d.value()) })
 	case "HSETNX":
@@ -83,7 +83,7 @@ func (d *drawer) someFields() []string {
 }
 
 func (d *drawer) setOperation(key string) []string {
-	switch name := Choose(d.source, []string{"SADD", "SADD", "SREM", "SISMEMBER", "SCARD", "SMEMBERS", "SPOP"}); name {
+	switch name := d.command([]string{"SADD", "SADD", "SREM", "SISMEMBER", "SCARD", "SMEMBERS", "SPOP"}); name {
 	case "SADD":
 		return d.adding(name, key, func(args []string, member string) []string { return append(args, member) })
 	case "SREM":
@@ -101,7 +101,7 @@ func (d *drawer) joinSets(t *tag) []string {
 	if d.source.Chance(random.Million / 2) {
 		a, b = b, a
 	}
-	switch name := Choose(d.source, []string{"SMOVE", "SMOVE", "SUNION", "SINTER", "SDIFF", "SUNIONSTORE", "SINTERSTORE", "SDIFFSTORE"}); name {
+	switch name := d.command([]string{"SMOVE", "SMOVE", "SUNION", "SINTER", "SDIFF", "SUNIONSTORE", "SINTERSTORE", "SDIFFSTORE"}); name {
 	case "SMOVE":
 		return d.args(name, a, b, d.element())
 	case "SUNION", "SINTER", "SDIFF":
@@ -112,7 +112,7 @@ func (d *drawer) joinSets(t *tag) []string {
 }
 
 func (d *drawer) listOperation(key string) []string {
-	switch name := Choose(d.source, []string{"LPUSH", "RPUSH", "LPOP", "RPOP", "LPOP", "RPOP", "LLEN", "LRANGE"}); name {
+	switch name := d.command([]string{"LPUSH", "RPUSH", "LPOP", "RPOP", "LPOP", "RPOP", "LLEN", "LRANGE"}); name {
 	case "LPUSH", "RPUSH":
 		return d.adding(name, key, func(args []string, _ string) []string { return append(args, d.value()) })
 	case "LRANGE":
@@ -124,7 +124,7 @@ func (d *drawer) listOperation(key string) []string {
 
 func (d *drawer) sortedOperation(key string) []string {
 	score := func() string { return strconv.Itoa(d.source.IntN(10)) }
-	switch name := Choose(d.source, []string{"ZADD", "ZADD", "ZREM", "ZSCORE", "ZRANK", "ZCARD", "ZINCRBY", "ZRANGE", "ZPOPMIN"}); name {
+	switch name := d.command([]string{"ZADD", "ZADD", "ZREM", "ZSCORE", "ZRANK", "ZCARD", "ZINCRBY", "ZRANGE", "ZPOPMIN"}); name {
 	case "ZADD":
 		return d.adding(name, key, func(args []string, member string) []string { return append(args, score(), member) })
 	case "ZREM", "ZSCORE", "ZRANK":

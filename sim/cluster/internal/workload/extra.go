@@ -136,7 +136,7 @@ func (d *drawer) rearrangement(t *tag) []string {
 // every subset of those that may have expired.
 func (d *drawer) fieldExpiry(key string) []string {
 	field := "e" + strconv.Itoa(d.source.IntN(3))
-	switch name := Choose(d.source, []string{"HSET", "HSET", "HPEXPIRE", "HPERSIST", "HGET", "HGETALL", "HLEN", "EXISTS"}); name {
+	switch name := d.command([]string{"HSET", "HSET", "HPEXPIRE", "HPERSIST", "HGET", "HGETALL", "HLEN", "EXISTS"}); name {
 	case "HSET":
 		d.next = d.fieldTTL(key, field)
 		return d.args(name, key, field, d.value())

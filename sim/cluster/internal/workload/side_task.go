@@ -22,7 +22,7 @@ func (d *drawer) largeOperation() []string {
 		which = 0
 	}
 	key, size := d.keys.large.name(which), bounds[which]+d.source.IntN(3)-1
-	switch Choose(d.source, []string{"SET", "SET", "APPEND", "SETRANGE", "GET", "GETRANGE"}) {
+	switch d.command([]string{"SET", "SET", "APPEND", "SETRANGE", "GET", "GETRANGE"}) {
 	case "APPEND":
 		return d.args("APPEND", key, d.value())
 	case "SETRANGE":

@@ -25,7 +25,7 @@ func (d *drawer) waitingOperation(t *tag) []string {
 			{"MULTI", ";", "RPUSH", list, "e0", ";", "RENAME", list, queue, ";", "EXEC"},
 		})
 	}
-	switch name := Choose(d.source, []string{"BLPOP", "BRPOP", "BLMOVE", "BRPOPLPUSH", "BLMPOP", "BZPOPMIN", "BZPOPMAX", "BZMPOP"}); name {
+	switch name := d.command([]string{"BLPOP", "BRPOP", "BLMOVE", "BRPOPLPUSH", "BLMPOP", "BZPOPMIN", "BZPOPMAX", "BZMPOP"}); name {
 	case "BLMOVE":
 		return d.args(name, queue, list, "LEFT", Choose(d.source, []string{"LEFT", "RIGHT"}), seconds)
 	case "BRPOPLPUSH":
@@ -62,7 +62,7 @@ func (d *drawer) streamOperation(t *tag) []string {
 		id = strconv.Itoa(d.drawnID()) + "-*"
 	}
 	most := strconv.Itoa(5 + d.source.IntN(60))
-	switch name := Choose(d.source, []string{"XADD", "XADD", "XADD", "XADD MAXLEN", "XREAD", "group", "group", "group", "XLEN", "XRANGE", "XDEL", "XTRIM", "DEL"}); name {
+	switch name := d.command([]string{"XADD", "XADD", "XADD", "XADD MAXLEN", "XREAD", "group", "group", "group", "XLEN", "XRANGE", "XDEL", "XTRIM", "DEL"}); name {
 	case "XADD":
 		return d.args(name, key, id, "f", d.value())
 	case "XADD MAXLEN":
@@ -109,7 +109,7 @@ func (d *drawer) groupOperation(t *tag, key string) []string {
 		"XREADGROUP", "XREADGROUP", "XREADGROUP BLOCK", "XREADGROUP BLOCK", "XREADGROUP 0", "XACK", "XPENDING", "XPENDING RANGE", "XPENDING RANGE", "XCLAIM",
 		"XAUTOCLAIM", "XAUTOCLAIM", "CREATE", "CREATE", "rare", "pending", "pending", "pending", "pending",
 	}
-	switch name := Choose(d.source, names); name {
+	switch name := d.command(names); name {
 	case "XREADGROUP":
 		return d.args(name, "GROUP", group, consumer, "COUNT", "2", "STREAMS", key, ">")
 	case "XREADGROUP BLOCK":
@@ -140,7 +140,7 @@ func (d *drawer) groupOperation(t *tag, key string) []string {
 	case "CREATE":
 		return d.args("XGROUP", name, key, group, "0", "MKSTREAM")
 	}
-	switch Choose(d.source, []string{"DESTROY", "SETID", "DELCONSUMER"}) {
+	switch d.command([]string{"DESTROY", "SETID", "DELCONSUMER"}) {
 	case "DESTROY":
 		return d.args("XGROUP", "DESTROY", key, group)
 	case "SETID": // never backward because, as in Redis, that does not wake blocked readers

@@ -15,7 +15,7 @@ func (d *drawer) anyKey(t *tag) string { return t.key(Choose(d.source, tagSuffix
 // renameOperation draws a command on two keys of a tag.
 func (d *drawer) renameOperation(t *tag) []string {
 	from, to := d.anyKey(t), d.anyKey(t)
-	switch name := Choose(d.source, []string{"RENAME", "RENAMENX", "COPY", "COPY REPLACE", "MSETNX"}); name {
+	switch name := d.command([]string{"RENAME", "RENAMENX", "COPY", "COPY REPLACE", "MSETNX"}); name {
 	case "COPY REPLACE":
 		return d.args("COPY", from, to, "REPLACE")
 	case "MSETNX":
@@ -37,7 +37,7 @@ func (d *drawer) bitOperation() []string {
 	}
 	number := func(n int) string { return strconv.Itoa(d.source.IntN(n)) }
 	names := []string{"SETBIT", "SETBIT", "SETBIT", "GETBIT", "BITCOUNT", "BITCOUNT RANGE", "BITPOS", "BITPOS", "BITPOS RANGE", "SETRANGE", "GETRANGE", "DEL"}
-	switch name := Choose(d.source, names); name {
+	switch name := d.command(names); name {
 	case "SETBIT": // most bits stay zero
 		return d.args(name, key, number(8*bytes), Choose(d.source, []string{"0", "0", "0", "1"}))
 	case "BITPOS RANGE":
@@ -94,7 +94,7 @@ var queuedCommands = []string{"SET", "SET", "SET", "GET", "MGET", "MSET", "APPEN
 
 // queued draws a command of a transaction.
 func (d *drawer) queued(t *tag) []string {
-	switch key := d.anyKey(t); Choose(d.source, queuedCommands) {
+	switch key := d.anyKey(t); d.command(queuedCommands) {
 	case "GET":
 		return d.args("GET", key)
 	case "MGET":
@@ -131,7 +131,7 @@ func (d *drawer) queued(t *tag) []string {
 
 // inspection draws a command that reads a key's metadata.
 func (d *drawer) inspection(key string) []string {
-	switch name := Choose(d.source, []string{"EXISTS", "TYPE", "STRLEN", "ENCODING", "REFCOUNT"}); name {
+	switch name := d.command([]string{"EXISTS", "TYPE", "STRLEN", "ENCODING", "REFCOUNT"}); name {
 	case "ENCODING", "REFCOUNT":
 		return d.args("OBJECT", name, key)
 	default:

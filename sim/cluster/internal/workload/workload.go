@@ -36,6 +36,9 @@ type Workload struct {
 	Weights [FamilyCount]int
 	// Extras has the relative frequencies of further families.
 	Extras Extras
+	// Narrow favours a few commands of each family, which the seed chooses. If Largest is set, it
+	// also lets clients use large values as often as their weight says.
+	Narrow bool
 }
 
 // Family is a group of commands with a common weight.
@@ -147,13 +150,18 @@ func (w *Workload) Draw(source *random.Stream, clients int, until time.Duration)
 		grammar = compose.New(source)
 		grammar.Standalone = w.Extras.Databases > 0
 		grammar.Largest = w.Largest
+		if w.Narrow {
+			grammar.Narrow()
+		}
 	}
+	favoured := map[string]bool{}
 	for client := range clients {
 		if client == clients-w.Readers {
 			families = []Family{FamilyGet}
 		}
 		d := drawer{workload: w, families: families, source: source, keys: keys, text: strconv.AppendInt(nil, int64(client)+1, 10)}
 		d.grammar = grammar
+		d.favoured = favoured
 		d.text = append(d.text, '.')
 		d.named = len(d.text)
 		// some programs send one command and quit, while the nodes are still starting
@@ -218,8 +226,9 @@ type drawer struct {
 	source     *random.Stream
 	keys       *keyNames
 	grammar    *compose.Grammar
-	values     int    // counts the unique values drawn
-	text       []byte // scratch space for value; text[:named] is the client's number and a dot
+	favoured   map[string]bool // by all clients, if the workload is Narrow
+	values     int             // counts the unique values drawn
+	text       []byte          // scratch space for value; text[:named] is the client's number and a dot
 	named      int
 	words      []string // scratch space for composite commands
 	memory     []string // preallocated for future arguments
@@ -259,7 +268,8 @@ func (d *drawer) operation() []string {
 		return next
 	}
 	family := Choose(d.source, d.families)
-	if pause := rarities[family]; pause > 0 {
+	unlimited := family == FamilyLarge && d.workload.Narrow && d.workload.Largest > 0
+	if pause := rarities[family]; pause > 0 && !unlimited {
 		if d.at < d.due[family] {
 			return d.args("GET", d.str())
 		}
@@ -325,6 +335,23 @@ func (d *drawer) operation() []string {
 	return d.sideTaskOf(family)
 }
 
+// command draws one of a family's commands. A narrow workload favours a third of all commands, and
+// draws another one only if several attempts have found none of those.
+func (d *drawer) command(names []string) string {
+	for attempt := 1; ; attempt++ {
+		name := Choose(d.source, names)
+		if !d.workload.Narrow || attempt == 6 {
+			return name
+		}
+		if _, decided := d.favoured[name]; !decided {
+			d.favoured[name] = d.source.Chance(random.Million / 3)
+		}
+		if d.favoured[name] {
+			return name
+		}
+	}
+}
+
 // sideTaskOf draws an input that is not an operation on data.
 func (d *drawer) sideTaskOf(family Family) []string {
 	switch family {
@@ -361,7 +388,7 @@ func (w *Workload) families() []Family {
 
 func (d *drawer) counterOperation() []string {
 	key := d.keys.counters.name(d.source.IntN(d.workload.Counters))
-	switch name := Choose(d.source, []string{"INCR", "DECR", "INCRBY", "DECRBY", "GET"}); name {
+	switch name := d.command([]string{"INCR", "DECR", "INCRBY", "DECRBY", "GET"}); name {
 	case "INCRBY", "DECRBY":
 		return d.args(name, key, strconv.Itoa(d.source.IntN(100)-50))
 	default:
@@ -373,7 +400,7 @@ func (d *drawer) counterOperation() []string {
 func (d *drawer) multiOperation() []string {
 	t := d.tag()
 	key := t.key
-	switch Choose(d.source, []string{"MSET", "MGET", "MGET", "DEL", "EXISTS", "SET", "BITOP"}) {
+	switch d.command([]string{"MSET", "MGET", "MGET", "DEL", "EXISTS", "SET", "BITOP"}) {
 	case "BITOP":
 		return d.joinBits(t)
 	case "MSET":
@@ -402,7 +429,7 @@ func (d *drawer) crowdOperation() []string {
 	if d.values/100%2 == 1 { // alternate between growing and shrinking
 		names = []string{"DEL", "DEL", "DEL", "DEL", "SET", "GET"}
 	}
-	switch Choose(d.source, names) {
+	switch d.command(names) {
 	case "SET PX":
 		return d.args("SET", key, d.value(), "PX", strconv.FormatInt(d.crowdTTL(), 10))
 	case "DEL":
@@ -444,7 +471,7 @@ func (d *drawer) scan() []string {
 
 // crossSlotOperation draws a command whose keys are probably in different slots.
 func (d *drawer) crossSlotOperation() []string {
-	switch Choose(d.source, []string{"MSET", "MGET", "DEL"}) {
+	switch d.command([]string{"MSET", "MGET", "DEL"}) {
 	case "MSET":
 		return d.args("MSET", d.str(), d.value(), d.str(), d.value())
 	case "MGET":
@@ -455,7 +482,7 @@ func (d *drawer) crossSlotOperation() []string {
 
 func (d *drawer) expiryOperation() []string {
 	span := func() string { return strconv.Itoa(1 + d.source.IntN(3000)) }
-	switch Choose(d.source, []string{"SET", "PEXPIRE", "PEXPIRE condition", "PERSIST", "PTTL", "TTL"}) {
+	switch d.command([]string{"SET", "PEXPIRE", "PEXPIRE condition", "PERSIST", "PTTL", "TTL"}) {
 	case "SET":
 		return d.args("SET", d.str(), d.value(), "PX", span())
 	case "PEXPIRE":
