@@ -210,7 +210,8 @@ func grantTogether(e *episode) {
 func moveDuringRewrites(e *episode) {
 	e.shrinkThresholds(e.source)
 	e.config.RecordBytes = min(e.config.RecordBytes, 200) // also the size of a page
-	e = e.anyTime(5)                                      // early, while a rewrite soon passes database 0
+	// It begins early, while a rewrite soon passes database 0.
+	e = e.anyTime(5)
 	for i := range 100 {
 		client := fmt.Sprint("client-", 1+i%len(e.config.Clients))
 		e.ask(client, slices.Concat([]string{"databases"}, drawMove(e.source), drawMove(e.source), drawMove(e.source))...)

@@ -424,7 +424,8 @@ func stayAway(e *episode) {
 		slow.At, slow.Hosts = length/6, e.config.NodeNames()
 		e.fault(slow)
 	}
-	if e.keepsLog() && e.config.DiskSize == 0 && e.source.Chance(250_000) { // it may not hold two copies
+	// A small disk may not hold two copies.
+	if e.keepsLog() && e.config.DiskSize == 0 && e.source.Chance(250_000) {
 		limitDisks(e, 4<<10<<e.source.IntN(4))
 	}
 	for range 1 + e.source.IntN(2) {

@@ -382,7 +382,8 @@ func crashInEveryPhase(e *episode) {
 func failOverInEveryPhase(e *episode) {
 	length := fixMigrationTiming(e)
 	e.config.Lease = 200 * time.Millisecond
-	for i := 2; i < min(4, len(e.config.Nodes)); i++ { // nodes 1 and 3 form one shard, 2 and 4 the other
+	// Nodes 1 and 3 form one shard, 2 and 4 the other.
+	for i := 2; i < min(4, len(e.config.Nodes)); i++ {
 		e.config.Nodes[i].Follows, e.config.Nodes[i].DiskLatency = i-1, e.config.Nodes[i-2].DiskLatency
 	}
 	const variants = 8

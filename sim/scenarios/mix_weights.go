@@ -93,7 +93,8 @@ func (m *mix) drawOperatorEpisodes() {
 	if !m.operated {
 		return
 	}
-	m.config.Settle = m.scale(5 * time.Minute) // for the commands that queue up while nodes are down
+	// Commands queue up while nodes are down.
+	m.config.Settle = m.scale(5 * time.Minute)
 	replicas, log, clustered := m.replicated(), m.keepsLog(), m.config.Databases == 0
 	// The columns are: unfocused, key by key, atomic, replication, data log, restarts, quiet.
 	m.add(weights{unfocused: 100}, "administration", administer)

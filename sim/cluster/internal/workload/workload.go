@@ -226,9 +226,8 @@ type drawer struct {
 	source     *random.Stream
 	keys       *keyNames
 	grammar    *compose.Grammar
-	favoured   map[string]bool // by all clients, if the workload is Narrow
-	values     int             // counts the unique values drawn
-	text       []byte          // scratch space for value; text[:named] is the client's number and a dot
+	values     int    // counts the unique values drawn
+	text       []byte // scratch space for value; text[:named] is the client's number and a dot
 	named      int
 	words      []string // scratch space for composite commands
 	memory     []string // preallocated for future arguments
@@ -238,6 +237,7 @@ type drawer struct {
 	concurrent []string                   // another client's concurrent operation, if any
 	observer   []string                   // another client's InputObserve or InputAwait, if any
 	observeAt  time.Duration
+	favoured   map[string]bool // by all clients, if the workload is Narrow
 }
 
 // rarities has the mean time between a client's draws of families that block other clients or are
