@@ -78,9 +78,9 @@ func ask(address string, command ...string) (string, error) {
 
 func (m *monitor) watch(ctx context.Context) {
 	for ; ctx.Err() == nil; <-time.After(pollTime) {
-		info, err := ask(m.node+port, "INFO", "replication")
+		isLinked, err := m.isLinked()
 		m.checkPort(err != nil)
-		if err == nil && !strings.Contains(info, "master_link_status:down") {
+		if isLinked {
 			m.mutex.Lock()
 			m.linked, m.worker = time.Now(), m.latest
 			m.mutex.Unlock()
@@ -88,6 +88,11 @@ func (m *monitor) watch(ctx context.Context) {
 			m.checkWorkerEnded()
 		}
 	}
+}
+
+func (m *monitor) isLinked() (bool, error) {
+	info, err := ask(m.node+port, "INFO", "replication")
+	return err == nil && !strings.Contains(info, "master_link_status:down"), err
 }
 
 // checkPort checks that a node that runs either serves new clients or refuses them.
@@ -112,9 +117,18 @@ func (m *monitor) checkWorkerEnded() {
 		if other == m.node {
 			continue
 		}
-		if list, _ := ask(other+port, "CLIENT", "LIST"); strings.Contains(list, " name="+m.worker+" ") {
-			m.t.Fatalf("%s still serves %s, whose node has been silent for %v", other, m.worker, longestSilence)
+		if list, _ := ask(other+port, "CLIENT", "LIST"); !strings.Contains(list, " name="+m.worker+" ") {
+			continue
 		}
+		// A primary without a lease sends no beacons, so a link can also be down while the node talks.
+		if _, err := ask(other+primaryPort, "PING"); err != nil {
+			return
+		}
+		<-time.After(pollTime)
+		if isLinked, _ := m.isLinked(); isLinked {
+			return
+		}
+		m.t.Fatalf("%s still serves %s, whose node has been silent for %v", other, m.worker, longestSilence)
 	}
 	goroutines.Mark(markEnded)
 	m.worker = ""
