@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/resp"
@@ -99,28 +98,20 @@ func (a *admin) status(addr string) (*status, error) {
 }
 
 // parseNodes reads the reply of CLUSTER NODES.
-func (s *status) parseNodes(table string) (err error) {
+func (s *status) parseNodes(table string) error {
+	nodes, err := respclient.ParseNodes(table)
+	if err != nil {
+		return err
+	}
 	replicas := map[string]int{}
-	for line := range strings.Lines(table) {
-		fields := strings.Fields(line)
-		if len(fields) < 8 {
-			return fmt.Errorf("CLUSTER NODES has the line %q", line)
+	for _, n := range nodes {
+		replicas[n.Primary]++
+		s.layout = append(s.layout, n.ID+" "+n.Primary+" "+n.Slots.String())
+		if n.Has("fail") || n.Has("fail?") {
+			s.healthy = false
 		}
-		id, flags, follows, epoch := fields[0], fields[2], strings.TrimPrefix(fields[3], "-"), fields[6]
-		isOpenSlot := func(field string) bool { return field[0] == '[' }
-		ranges := strings.Join(slices.DeleteFunc(fields[8:], isOpenSlot), " ")
-		replicas[follows]++
-		s.layout = append(s.layout, id+" "+follows+" "+ranges)
-		s.healthy = s.healthy && !strings.Contains(strings.ReplaceAll(flags, "nofailover", ""), "fail")
-		if !strings.Contains(flags, "myself") {
-			continue
-		}
-		s.id, s.follows = id, follows
-		if s.epoch, err = strconv.ParseUint(epoch, 10, 64); err != nil {
-			return err
-		}
-		if s.slots, err = slots.ParseSet(ranges); err != nil {
-			return err
+		if n.Has("myself") {
+			s.id, s.follows, s.epoch, s.slots = n.ID, n.Primary, n.Epoch, n.Slots
 		}
 	}
 	s.replicas = replicas[s.id]

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ember-cluster/ember/internal/server/servertest"
+	"github.com/ember-cluster/ember/internal/freeport"
 	"github.com/ember-cluster/ember/process"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/storage"
@@ -98,7 +98,12 @@ func (d *recorder) execute(args []string) {
 // freePort returns a port that is free for both streams and datagrams.
 func freePort(t *testing.T) uint16 {
 	t.Helper()
-	return uint16(servertest.FreePorts(t, 1)[0] + 10000) // the cluster port
+	ports, release, err := freeport.Reserve(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(release)
+	return uint16(ports[0] + freeport.BusOffset)
 }
 
 func options(t *testing.T) process.Options {

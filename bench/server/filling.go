@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strconv"
 	"time"
+
+	"github.com/ember-cluster/ember/internal/respclient"
 )
 
 // Filling is the dataset that a server holds before it is measured.
@@ -78,7 +80,7 @@ func (s *Server) Fill(ctx context.Context, filling Filling) error {
 	if err != nil {
 		return s.Explain(err)
 	}
-	defer c.close()
+	defer c.Close()
 	if err := c.fill(ctx, filling); err != nil {
 		return s.Explain(fmt.Errorf("add %s: %w", filling.Name, err))
 	}
@@ -89,20 +91,22 @@ func (s *Server) Fill(ctx context.Context, filling Filling) error {
 func (c *client) fill(ctx context.Context, filling Filling) error {
 	const pipeline = 1000
 	var arguments []string
+	var request []byte
 	for first := 0; first < filling.commands(); first += pipeline {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
 		last := min(first+pipeline, filling.commands())
+		request = request[:0]
 		for batch := first; batch < last; batch++ {
 			arguments = filling.add(arguments[:0], batch)
-			c.add(arguments...)
+			request = respclient.AppendCommand(request, arguments...)
 		}
-		if err := c.flush(); err != nil {
+		if err := c.Send(request); err != nil {
 			return err
 		}
 		for range last - first {
-			if _, err := c.receive(); err != nil {
+			if _, err := c.Receive(); err != nil {
 				return err
 			}
 		}

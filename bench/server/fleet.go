@@ -57,6 +57,7 @@ type Fleet struct {
 	flags     []string
 	log       io.Writer
 	servers   []*Server
+	releases  []func() // of the reserved ports
 }
 
 // NewFleet returns a fleet whose servers work under directory. Ember servers run the binary ember
@@ -111,7 +112,7 @@ func (f *Fleet) launch(ctx context.Context, kind string, settings []string) (*Se
 // run starts a process, which Stop will stop.
 func (f *Fleet) run(kind, binary string, arguments []string) (*Server, error) {
 	number := len(f.servers)
-	s, err := start(kind, binary, arguments, filepath.Join(f.directory, strconv.Itoa(number)))
+	s, err := f.start(kind, binary, arguments, filepath.Join(f.directory, strconv.Itoa(number)))
 	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", kind, err)
 	}
@@ -137,7 +138,12 @@ func (f *Fleet) StartAll(ctx context.Context, kinds []string, filling Filling, s
 }
 
 // Stop stops every server that the fleet started.
-func (f *Fleet) Stop() { StopAll(f.servers) }
+func (f *Fleet) Stop() {
+	StopAll(f.servers)
+	for _, release := range f.releases {
+		release()
+	}
+}
 
 // StopAll stops some servers.
 func StopAll(servers []*Server) {

@@ -35,7 +35,7 @@ func (s *Shard) AwaitIdle(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer c.close()
+	defer c.Close()
 	if err := s.Primary.await(ctx, "had its replica in sync", loadLimit, func() bool {
 		// WAIT covers only the writes up to the connection's own last one.
 		_, err := c.call("SET", "idle", "1")
@@ -72,7 +72,7 @@ func (s *Server) hasReplicaInSync(ctx context.Context) bool {
 	if err != nil {
 		return false
 	}
-	defer c.close()
+	defer c.Close()
 	if _, err := c.call("SET", "idle", "1"); err != nil {
 		return false
 	}
@@ -127,7 +127,7 @@ func (f *Fleet) StartFloor(ctx context.Context) (primary, replica *Server, err e
 		if err != nil {
 			return nil, s.Explain(err)
 		}
-		c.close()
+		c.Close()
 		return s, nil
 	}
 	if replica, err = start(); err != nil {

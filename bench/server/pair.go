@@ -50,7 +50,7 @@ func (p *Pair) meet(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer c.close()
+	defer c.Close()
 	if _, err := c.call("CLUSTER", "MEET", "127.0.0.1", strconv.Itoa(p.Nodes[0].Port)); err != nil {
 		return err
 	}
@@ -136,12 +136,8 @@ func (s *Server) Freezes(ctx context.Context, since time.Time) (freezes []float6
 	if err != nil {
 		return nil, err
 	}
-	defer c.close()
-	c.add("CLUSTER", "MIGRATION", "STATUS", "ALL")
-	if err := c.flush(); err != nil {
-		return nil, err
-	}
-	moves, err := c.receiveValue()
+	defer c.Close()
+	moves, err := c.Call("CLUSTER", "MIGRATION", "STATUS", "ALL")
 	for _, move := range moves.Array {
 		fields := map[string]resp.Value{}
 		for pair := range slices.Chunk(move.Array, 2) {

@@ -3,7 +3,6 @@ package server
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -12,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/ember-cluster/ember/internal/freeport"
 )
 
 // Server is a running process under test.
@@ -27,18 +28,18 @@ type Server struct {
 	ended    chan struct{} // closed when the process has ended
 }
 
-func start(kind, binary string, arguments []string, directory string) (*Server, error) {
+func (f *Fleet) start(kind, binary string, arguments []string, directory string) (*Server, error) {
 	if err := os.Mkdir(directory, 0o777); err != nil {
 		return nil, err
 	}
-	port, err := freePort()
+	port, err := f.freePort()
 	if err != nil {
 		return nil, err
 	}
 	s := &Server{Kind: kind, Port: port, output: &bytes.Buffer{}, ended: make(chan struct{})}
 	own := []string{"--port", strconv.Itoa(port), "--bind", "127.0.0.1", "--dir", directory}
 	if kind == Ember {
-		if s.profiles, err = freePort(); err != nil {
+		if s.profiles, err = f.freePort(); err != nil {
 			return nil, err
 		}
 		own = append(own, "--pprof", address(s.profiles))
@@ -93,46 +94,21 @@ func (s *Server) Call(ctx context.Context, arguments ...string) (string, error) 
 	if err != nil {
 		return "", err
 	}
-	defer c.close()
+	defer c.Close()
 	return c.call(arguments...)
 }
 
 // address returns the loopback address for a port.
 func address(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
 
-// busPortDistance is the default offset from a Redis Cluster node's client port to its bus port.
-const busPortDistance = 10000
-
-// freePort returns a port that is currently free, as is its bus port.
-func freePort() (int, error) {
-	const attempts = 100
-	var last error
-	for range attempts {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return 0, err
-		}
-		port := listener.Addr().(*net.TCPAddr).Port
-		if err := listener.Close(); err != nil {
-			return 0, err
-		}
-		if port+busPortDistance > 65535 {
-			// The kernel prefers high ports. Use a lower one, so that the bus port is valid.
-			port -= 2 * busPortDistance
-		}
-		if last = errors.Join(tryListen(port), tryListen(port+busPortDistance)); last == nil {
-			return port, nil
-		}
-	}
-	return 0, fmt.Errorf("no free pair of ports: %w", last)
-}
-
-func tryListen(port int) error {
-	listener, err := net.Listen("tcp", address(port))
+// freePort returns a free port whose bus port is free too. It stays reserved until the fleet stops.
+func (f *Fleet) freePort() (int, error) {
+	ports, release, err := freeport.Reserve(1)
 	if err != nil {
-		return err
+		return 0, err
 	}
-	return listener.Close()
+	f.releases = append(f.releases, release)
+	return ports[0], nil
 }
 
 const (
@@ -176,7 +152,7 @@ func (s *Server) serve(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer c.close()
+	defer c.Close()
 	if _, err := c.call("CLUSTER", "ADDSLOTSRANGE", "0", "16383"); err != nil {
 		return err
 	}

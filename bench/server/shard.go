@@ -92,7 +92,7 @@ func (s *Shard) join(ctx context.Context, slot int) (*Server, error) {
 	if err != nil {
 		return nil, joiner.Explain(err)
 	}
-	defer c.close()
+	defer c.Close()
 	if slot >= 0 {
 		if _, err := c.call("CLUSTER", "ADDSLOTS", strconv.Itoa(slot)); err != nil {
 			return nil, err

@@ -2,16 +2,15 @@ package server
 
 import (
 	"context"
-	"crypto/ed25519"
 	"crypto/rand"
-	"crypto/x509"
-	"encoding/hex"
-	"encoding/pem"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/ember-cluster/ember/internal/testcert"
 )
 
 // Standalone is three embernodes in standalone mode, without persistence.
@@ -32,7 +31,7 @@ func (f *Fleet) StartStandalone(ctx context.Context, tls bool) (*Standalone, err
 	settings = append(settings, "--standalone", "--appendonly", "no")
 	s := &Standalone{}
 	for replicas := range 3 {
-		port, err := freePort()
+		port, err := f.freePort()
 		if err != nil {
 			return nil, err
 		}
@@ -69,25 +68,16 @@ func (s *Standalone) serves(ctx context.Context, replicas int) bool {
 // busProtection returns the settings for a new cluster secret, or for a new certificate that is its
 // own authority.
 func (f *Fleet) busProtection(tls bool) ([]string, error) {
-	public, private, err := ed25519.GenerateKey(nil)
-	if err != nil {
-		return nil, err
-	}
 	if !tls {
-		return []string{"--cluster-secret", hex.EncodeToString(private.Seed())}, nil
+		return []string{"--cluster-secret", rand.Text() + rand.Text()}, nil
 	}
-	template := &x509.Certificate{NotAfter: time.Now().Add(24 * time.Hour), IsCA: true, BasicConstraintsValid: true}
-	certificate, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
+	template := testcert.Template("node")
+	template.NotAfter = time.Now().Add(24 * time.Hour)
+	certificate, err := testcert.New(template, nil)
 	if err != nil {
 		return nil, err
 	}
-	key, err := x509.MarshalPKCS8PrivateKey(private)
-	if err != nil {
-		return nil, err
-	}
-	both := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate})
-	both = append(both, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...)
 	file := filepath.Join(f.directory, "node.pem")
 	settings := []string{"--tls-cluster", "yes", "--tls-cert-file", file, "--tls-key-file", file, "--tls-ca-cert-file", file}
-	return settings, os.WriteFile(file, both, 0o600)
+	return settings, os.WriteFile(file, slices.Concat(certificate.PEM, certificate.KeyPEM), 0o600)
 }

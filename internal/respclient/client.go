@@ -3,6 +3,7 @@ package respclient
 import (
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -38,15 +39,20 @@ func (c *Client) Do(args ...string) (string, error) {
 
 // Call sends a command and returns its reply. It returns an error reply as an ErrorReply.
 func (c *Client) Call(args ...string) (resp.Value, error) {
+	command := slices.Concat([]string{c.Prefix + args[0]}, args[1:])
+	if err := c.Send(AppendCommand(nil, command...)); err != nil {
+		return resp.Value{}, err
+	}
+	return c.Receive()
+}
+
+// AppendCommand appends a command in RESP, for Send.
+func AppendCommand(dst []byte, args ...string) []byte {
 	words := make([][]byte, len(args))
 	for i, arg := range args {
 		words[i] = []byte(arg)
 	}
-	words[0] = append([]byte(c.Prefix), words[0]...)
-	if err := c.Send(resp.AppendCommand(nil, words...)); err != nil {
-		return resp.Value{}, err
-	}
-	return c.Receive()
+	return resp.AppendCommand(dst, words...)
 }
 
 // Send sends encoded commands. Timeout limits them and their replies together.
@@ -62,6 +68,15 @@ func (c *Client) Send(commands []byte) error {
 
 // Receive returns the next reply, as Call does.
 func (c *Client) Receive() (resp.Value, error) {
+	reply, err := c.Next()
+	if err == nil && reply.IsError() {
+		return resp.Value{}, ErrorReply(reply.Str)
+	}
+	return reply, err
+}
+
+// Next is like Receive, but returns an error reply as a value.
+func (c *Client) Next() (resp.Value, error) {
 	for {
 		reply, n, err := c.parser.Next(c.received)
 		if err != nil {
@@ -69,17 +84,15 @@ func (c *Client) Receive() (resp.Value, error) {
 		}
 		if n > 0 {
 			c.received = c.received[n:]
-			if reply.IsError() {
-				return resp.Value{}, ErrorReply(reply.Str)
-			}
 			return reply, nil
 		}
-		buffer := make([]byte, 4096)
-		n, err = c.Conn.Read(buffer)
+		// Earlier replies refer to the consumed bytes, so those are never overwritten.
+		c.received = slices.Grow(c.received, 4096)
+		n, err = c.Conn.Read(c.received[len(c.received):cap(c.received)])
+		c.received = c.received[:len(c.received)+n]
 		if err != nil {
 			return resp.Value{}, err
 		}
-		c.received = append(c.received, buffer[:n]...)
 	}
 }
 

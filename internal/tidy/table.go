@@ -209,8 +209,12 @@ var dependencies = []row{
 	// A real node. internal/server changes no process-wide state; internal/daemon does.
 	{packages: "internal/oserror", ours: []string{"storage"}},
 	{packages: "internal/aof", ours: []string{"core/**"}},
-	{packages: "internal/respclient", ours: []string{"core/resp"}},
-	{packages: "internal/server/servertest", ours: []string{"core/random", "core/resp", "storage", "storage/disk", "storage/disksim"}},
+	{packages: "internal/respclient", ours: []string{"core/resp", "core/slots"}},
+	{packages: "internal/freeport"},
+	{packages: "internal/testcert"},
+	{packages: "internal/server/servertest", ours: []string{
+		"core/random", "core/resp", "storage", "storage/disk", "storage/disksim",
+		"internal/freeport", "internal/respclient", "internal/testcert"}},
 	{packages: "internal/server/config", ours: []string{"core/**", "internal/oserror", "internal/spelling", "internal/textfile"}},
 	{packages: "internal/server/logging", ours: []string{"core", "internal/ratelimit"}},
 	{packages: "internal/server/wal", ours: []string{"core/**", "storage", "internal/logdriver", "internal/oserror"}},
@@ -242,7 +246,8 @@ var dependencies = []row{
 	{packages: "cmd/embernode", ours: []string{"cmd/embernode/internal/cli"}},
 	{packages: "cmd/embernode/e2e"}, // tests
 	{packages: "bench/internal/floor", ours: []string{"core/resp"}, others: []string{"golang.org/x/sys"}},
-	{packages: "bench/server", ours: []string{"core/resp"}, others: []string{"golang.org/x/sys"}},
+	{packages: "bench/server", ours: []string{"core/resp", "internal/freeport", "internal/respclient", "internal/testcert"},
+		others: []string{"golang.org/x/sys"}},
 	{packages: "bench/internal/commands", ours: []string{"bench/server"}},
 	{packages: "bench/load", ours: []string{"bench/server", "core/resp", "core/slots"}, others: []string{"golang.org/x/sys"}},
 	{packages: "bench/profile", ours: []string{"bench/internal/commands", "bench/load", "bench/server"}},

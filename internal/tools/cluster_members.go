@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"net"
 	"slices"
 	"strings"
 
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/internal/respclient"
 )
 
 // member is a node of a running cluster, as listed by CLUSTER NODES.
@@ -38,28 +38,14 @@ func parseMembers(text, asked string) ([]*member, error) {
 // parseAllMembers returns the nodes in a CLUSTER NODES reply. A node that does not know its own
 // address gets asked, the address that the command was sent to.
 func parseAllMembers(text, asked string) (members []*member, err error) {
-	for line := range strings.Lines(text) {
-		fields := strings.Fields(line)
-		if len(fields) < 8 {
-			return nil, fmt.Errorf("invalid line in CLUSTER NODES: %q", line)
-		}
-		flags := strings.Split(fields[2], ",")
-		m := &member{id: fields[0], weight: weightUnit, failed: slices.Contains(flags, "fail") || slices.Contains(flags, "noaddr")}
-		m.replica, m.disconnected = !slices.Contains(flags, "master"), fields[7] == "disconnected"
-		m.address, _, _ = strings.Cut(fields[1], "@")
-		if host, port, err := splitLast(m.address); err != nil {
-			return nil, err
-		} else if m.address = net.JoinHostPort(host, port); host == "" {
-			m.address = asked
-		}
-		// skip open slots
-		owned := slices.DeleteFunc(fields[8:], func(word string) bool { return strings.HasPrefix(word, "[") })
-		if m.slots, err = slots.ParseSet(strings.Join(owned, " ")); err != nil {
-			return nil, err
-		}
-		members = append(members, m)
+	nodes, err := respclient.ParseNodes(text)
+	for _, n := range nodes {
+		members = append(members, &member{
+			id: n.ID, address: n.Address(asked), slots: n.Slots, weight: weightUnit,
+			failed: n.Has("fail") || n.Has("noaddr"), replica: !n.Has("master"), disconnected: !n.Connected,
+		})
 	}
-	return members, nil
+	return members, err
 }
 
 // migratingSlots yields the slots that a CLUSTER NODES reply shows as MIGRATING, each with the ID
@@ -73,16 +59,6 @@ func migratingSlots(text string) iter.Seq2[slots.Slot, string] {
 			}
 		}
 	}
-}
-
-// splitLast splits an address at its last colon, because CLUSTER NODES shows IPv6 addresses without
-// brackets.
-func splitLast(address string) (host, port string, err error) {
-	at := strings.LastIndexByte(address, ':')
-	if at < 0 {
-		return "", "", fmt.Errorf("invalid address %q", address)
-	}
-	return strings.Trim(address[:at], "[]"), address[at+1:], nil
 }
 
 // findMember finds a node by its ID, a prefix of its ID, or its address.

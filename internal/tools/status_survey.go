@@ -278,29 +278,14 @@ func askAll(addresses []string, ask func(string) *answer, known map[string]*answ
 
 // parseNodes returns the nodes in an answer's CLUSTER NODES.
 func parseNodes(a *answer) (nodes []*surveyedNode, err error) {
-	for line := range strings.Lines(a.nodes) {
-		fields := strings.Fields(line)
-		if len(fields) < 8 {
-			return nil, fmt.Errorf("invalid line in CLUSTER NODES: %q", line)
-		}
-		n := &surveyedNode{id: fields[0], primary: strings.TrimPrefix(fields[3], "-"), failed: slices.Contains(strings.Split(fields[2], ","), "fail")}
-		address, _, _ := strings.Cut(fields[1], "@")
-		host, port, err := splitLast(address)
-		if err != nil {
-			return nil, err
-		}
-		if n.host, n.address = host, net.JoinHostPort(host, port); host == "" {
-			n.address = a.address
-		}
-		_, hostname, _ := strings.Cut(fields[1], ",")
-		n.name = net.JoinHostPort(cmp.Or(hostname, host), port)
-		owned := slices.DeleteFunc(fields[8:], func(word string) bool { return strings.HasPrefix(word, "[") })
-		if n.slots, err = slots.ParseSet(strings.Join(owned, " ")); err != nil {
-			return nil, err
-		}
-		nodes = append(nodes, n)
+	lines, err := respclient.ParseNodes(a.nodes)
+	for _, n := range lines {
+		nodes = append(nodes, &surveyedNode{
+			id: n.ID, host: n.Host, address: n.Address(a.address), name: net.JoinHostPort(cmp.Or(n.Hostname, n.Host), n.Port),
+			primary: n.Primary, failed: n.Has("fail"), slots: n.Slots,
+		})
 	}
-	return nodes, nil
+	return nodes, err
 }
 
 func groupByShard(nodes []*surveyedNode) (shards [][]*surveyedNode) {

@@ -1,14 +1,9 @@
 package udp_test
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"io"
-	"math/big"
 	"net"
 	"net/netip"
 	"slices"
@@ -16,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/testcert"
 	"github.com/ember-cluster/ember/transport"
 	"github.com/ember-cluster/ember/transport/transporttest"
 	"github.com/ember-cluster/ember/transport/udp"
@@ -24,22 +20,11 @@ import (
 // newTLS returns options with a new certificate, which trust only that certificate.
 func newTLS(t *testing.T) udp.TLS {
 	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	certificate, err := testcert.New(testcert.Template("node", "node"), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(time.Hour), DNSNames: []string{"node"}}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	leaf, err := x509.ParseCertificate(der)
-	if err != nil {
-		t.Fatal(err)
-	}
-	pool := x509.NewCertPool()
-	pool.AddCert(leaf)
-	own := []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}
+	own, pool := []tls.Certificate{certificate.TLS}, certificate.Pool()
 	return udp.TLS{
 		Server: &tls.Config{Certificates: own, ClientCAs: pool, ClientAuth: tls.RequireAndVerifyClientCert},
 		Client: &tls.Config{Certificates: own, RootCAs: pool, ServerName: "node"},

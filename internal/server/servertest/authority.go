@@ -1,102 +1,64 @@
 package servertest
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
+	"errors"
 	"fmt"
 	"io"
 	"math/big"
-	"net"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/ember-cluster/ember/internal/testcert"
 )
 
 // authority is a certificate authority with one server and one client certificate, stored in files.
 type authority struct {
-	t           *testing.T
-	dir         string
-	certificate *x509.Certificate
-	key         *ecdsa.PrivateKey
-	pool        *x509.CertPool
+	t    *testing.T
+	dir  string
+	root *testcert.Certificate
 }
 
 // NewAuthority returns a certificate authority whose files are in a temporary directory.
 func NewAuthority(t *testing.T) *authority {
 	t.Helper()
-	a := &authority{t: t, dir: t.TempDir(), pool: x509.NewCertPool()}
-	a.key = a.newKey()
-	template := a.template("ca")
-	template.IsCA, template.BasicConstraintsValid = true, true
-	template.KeyUsage = x509.KeyUsageCertSign
-	a.certificate = template
-	a.certificate = a.sign("ca", template, a.key)
-	a.pool.AddCert(a.certificate)
+	a := &authority{t: t, dir: t.TempDir()}
+	a.root = a.write(testcert.Template("ca"))
 	a.Issue("server")
 	a.Issue("client")
 	return a
 }
 
-func (a *authority) newKey() *ecdsa.PrivateKey {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		a.t.Fatal(err)
-	}
-	return key
-}
-
-func (a *authority) template(name string) *x509.Certificate {
-	return &x509.Certificate{
-		SerialNumber: big.NewInt(time.Now().UnixNano()), Subject: pkix.Name{CommonName: name},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
-		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-	}
-}
-
 // Issue writes name.crt and name.key.
 func (a *authority) Issue(name string) {
 	a.t.Helper()
-	a.sign(name, a.template(name), a.newKey())
+	a.write(testcert.Template(name))
 }
 
 // IssueUntil is Issue for a certificate that has been valid for a year, and expires at the given
 // time.
 func (a *authority) IssueUntil(name string, notAfter time.Time) {
 	a.t.Helper()
-	template := a.template(name)
+	template := testcert.Template(name)
 	template.NotBefore, template.NotAfter = time.Now().AddDate(-1, 0, 0), notAfter
-	a.sign(name, template, a.newKey())
+	a.write(template)
 }
 
-func (a *authority) sign(name string, template *x509.Certificate, key *ecdsa.PrivateKey) *x509.Certificate {
+// write makes a certificate, and writes it and its key to files that are named after its subject.
+func (a *authority) write(template *x509.Certificate) *testcert.Certificate {
 	a.t.Helper()
-	der, err := x509.CreateCertificate(rand.Reader, template, a.certificate, &key.PublicKey, a.key)
+	c, err := testcert.New(template, a.root)
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	private, err := x509.MarshalECPrivateKey(key)
-	if err != nil {
+	path := a.Path(template.Subject.CommonName)
+	if err := errors.Join(os.WriteFile(path+".crt", c.PEM, 0o600), os.WriteFile(path+".key", c.KeyPEM, 0o600)); err != nil {
 		a.t.Fatal(err)
 	}
-	for path, block := range map[string]*pem.Block{
-		a.Path(name + ".crt"): {Type: "CERTIFICATE", Bytes: der}, a.Path(name + ".key"): {Type: "EC PRIVATE KEY", Bytes: private},
-	} {
-		if err := os.WriteFile(path, pem.EncodeToMemory(block), 0o600); err != nil {
-			a.t.Fatal(err)
-		}
-	}
-	certificate, err := x509.ParseCertificate(der)
-	if err != nil {
-		a.t.Fatal(err)
-	}
-	return certificate
+	return c
 }
 
 func (a *authority) Path(name string) string { return filepath.Join(a.dir, name) }
@@ -116,13 +78,11 @@ func (a *authority) Dial(port int, certified bool) *Client {
 	if err != nil {
 		a.t.Fatal(err)
 	}
-	c := &Client{T: a.t, Conn: socket}
-	a.t.Cleanup(c.Close)
-	return c
+	return newClient(a.t, socket)
 }
 
 func (a *authority) connect(port int, certified bool) (*tls.Conn, error) {
-	config := &tls.Config{RootCAs: a.pool}
+	config := &tls.Config{RootCAs: a.root.Pool()}
 	if certified {
 		certificate, err := tls.LoadX509KeyPair(a.Path("client.crt"), a.Path("client.key"))
 		if err != nil {

@@ -5,19 +5,18 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/internal/respclient"
 )
 
 // Client is a raw RESP connection that sends exactly the bytes that a test gives it.
 type Client struct {
-	T      *testing.T
-	Conn   halfCloser
-	Buffer []byte
-	parser resp.ValueParser
+	T       *testing.T
+	Conn    halfCloser
+	replies respclient.Client
 }
 
 // halfCloser is a connection whose write side can be closed separately.
@@ -39,7 +38,11 @@ func DialNetwork(t *testing.T, network, address string) *Client {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &Client{T: t, Conn: socket.(halfCloser)}
+	return newClient(t, socket.(halfCloser))
+}
+
+func newClient(t *testing.T, conn halfCloser) *Client {
+	c := &Client{T: t, Conn: conn, replies: respclient.Client{Conn: conn}}
 	t.Cleanup(c.Close)
 	return c
 }
@@ -62,32 +65,15 @@ func (c *Client) Command(args ...string) {
 }
 
 // Encode returns a command in RESP.
-func Encode(args ...string) string {
-	words := make([][]byte, len(args))
-	for i, arg := range args {
-		words[i] = []byte(arg)
-	}
-	return string(resp.AppendCommand(nil, words...))
-}
+func Encode(args ...string) string { return string(respclient.AppendCommand(nil, args...)) }
 
 // Reply reads a reply. It returns io.EOF if the server has closed the connection.
 func (c *Client) Reply() (resp.Value, error) {
-	for {
-		value, n, err := c.parser.Next(c.Buffer)
-		if err != nil {
-			c.T.Fatalf("invalid reply %q: %v", c.Buffer, err)
-		}
-		if n > 0 {
-			c.Buffer = c.Buffer[n:]
-			return value, nil
-		}
-		c.Buffer = slices.Grow(c.Buffer, 4<<10)
-		n, err = c.Conn.Read(c.Buffer[len(c.Buffer):cap(c.Buffer)])
-		c.Buffer = c.Buffer[:len(c.Buffer)+n]
-		if err != nil {
-			return resp.Value{}, err
-		}
+	value, err := c.replies.Next()
+	if _, invalid := errors.AsType[*resp.ReplyError](err); invalid {
+		c.T.Fatalf("invalid reply: %v", err)
 	}
+	return value, err
 }
 
 // Text reads a reply and formats it with FormatReply.

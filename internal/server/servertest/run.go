@@ -4,6 +4,8 @@ import (
 	"runtime"
 	"testing"
 	"time"
+
+	"github.com/ember-cluster/ember/internal/freeport"
 )
 
 // ForEachDriver runs a test with each client driver that this system supports.
@@ -27,4 +29,16 @@ func Await(t *testing.T, what string, condition func() bool) {
 			t.Fatalf("timed out waiting until %s", what)
 		}
 	}
+}
+
+// FreePorts returns n consecutive free ports whose cluster ports are free too. No other test
+// process gets them until the test ends.
+func FreePorts(t *testing.T, n int) []int {
+	t.Helper()
+	ports, release, err := freeport.Reserve(n)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(release)
+	return ports
 }

@@ -1,0 +1,77 @@
+package respclient
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ember-cluster/ember/core/slots"
+)
+
+// Node is a line of CLUSTER NODES.
+type Node struct {
+	ID string
+	// Host is empty if the node does not know its own address.
+	Host, Port, Hostname string
+	Flags                []string
+	// Primary is the ID of a replica's primary, and empty for a primary.
+	Primary   string
+	Epoch     uint64
+	Connected bool
+	// Slots are those that the node owns.
+	Slots slots.Set
+}
+
+// Has reports whether the node has a flag, such as "myself" or "fail".
+func (n *Node) Has(flag string) bool { return slices.Contains(n.Flags, flag) }
+
+// Address returns the node's address for clients. If the node does not know its own address, that
+// is asked, the address to which the command was sent.
+func (n *Node) Address(asked string) string {
+	if n.Host == "" {
+		return asked
+	}
+	return net.JoinHostPort(n.Host, n.Port)
+}
+
+// ParseNodes parses the reply to CLUSTER NODES.
+func ParseNodes(reply string) ([]*Node, error) {
+	var nodes []*Node
+	for line := range strings.Lines(reply) {
+		n, err := parseNode(strings.Fields(line))
+		if err != nil {
+			return nil, fmt.Errorf("invalid line in CLUSTER NODES: %q: %w", line, err)
+		}
+		nodes = append(nodes, n)
+	}
+	return nodes, nil
+}
+
+// parseNode parses the fields of a line:
+//
+//	id host:port@bus-port[,hostname] flags primary ping-sent pong-received epoch link slots...
+func parseNode(fields []string) (n *Node, err error) {
+	if len(fields) < 8 {
+		return nil, errors.New("too few fields")
+	}
+	n = &Node{
+		ID: fields[0], Flags: strings.Split(fields[2], ","), Primary: strings.TrimPrefix(fields[3], "-"),
+		Connected: fields[7] != "disconnected",
+	}
+	address, _, _ := strings.Cut(fields[1], "@")
+	colon := strings.LastIndexByte(address, ':') // an IPv6 address has no brackets
+	if colon < 0 {
+		return nil, errors.New("the address has no port")
+	}
+	n.Host, n.Port = strings.Trim(address[:colon], "[]"), address[colon+1:]
+	_, n.Hostname, _ = strings.Cut(fields[1], ",")
+	if n.Epoch, err = strconv.ParseUint(fields[6], 10, 64); err != nil {
+		return nil, err
+	}
+	isOpenSlot := func(field string) bool { return strings.HasPrefix(field, "[") }
+	n.Slots, err = slots.ParseSet(strings.Join(slices.DeleteFunc(fields[8:], isOpenSlot), " "))
+	return n, err
+}
