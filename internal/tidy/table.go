@@ -227,6 +227,8 @@ var dependencies = []row{
 		"internal/logdriver", "internal/server/wal"},
 		others: []string{"golang.org/x/sys"}},
 	{packages: "internal/bootstrap", ours: []string{"core/**", "storage", "storage/disk", "internal/server/wal"}},
+	{packages: "internal/nodetest", ours: []string{
+		"core/topology", "core/wire", "internal/bootstrap", "internal/respclient", "internal/server/config", "internal/server/servertest"}},
 	{packages: "internal/embedded", ours: []string{"core/settings", "core/topology", "internal/server", "internal/server/config"}},
 	{packages: ".", ours: []string{"core/redirect", "core/slots", "core/topology", "core/wire", "internal/embedded"}},
 	{packages: "embertest", ours: []string{

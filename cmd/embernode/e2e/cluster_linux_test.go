@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/internal/nodetest"
 )
 
 // node is an embernode in its own network namespace.
@@ -27,7 +27,9 @@ type node struct {
 	program string
 	dir     string
 	args    []string
-	command *exec.Cmd
+	// process is the latest process, and earlierLogs has the output of those before it.
+	process     *nodetest.Process
+	earlierLogs string
 	// admin connects directly to the node and never retries.
 	admin *redis.Client
 }
@@ -52,46 +54,47 @@ func stoppedNode(t *testing.T, host int, program string, args ...string) *node {
 	t.Cleanup(func() {
 		n.kill()
 		n.admin.Close()
-		if log, err := os.ReadFile(n.logFile()); err == nil && t.Failed() {
+		if log := n.log(); t.Failed() {
 			t.Logf("the end of the log of node %d:\n%s", host, log[max(0, len(log)-*logBytes):])
 		}
 	})
 	return n
 }
 
-func (n *node) logFile() string { return filepath.Join(n.dir, "log") }
+// log returns the output of all processes that the node has had.
+func (n *node) log() string {
+	if n.process == nil {
+		return ""
+	}
+	return n.earlierLogs + n.process.Log.String()
+}
 
 // start starts the process on the node's directory and waits until it accepts clients.
 func (n *node) start() {
 	n.t.Helper()
-	log, err := os.OpenFile(n.logFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o666)
-	if err != nil {
-		n.t.Fatal(err)
-	}
-	defer log.Close()
-	n.command = exec.Command("ip", slices.Concat([]string{"netns", "exec", hostName(n.host), n.program,
-		"--bind", hostIP(n.host), "--port", strconv.Itoa(clientPort), "--dir", n.dir, "--protected-mode", "no"}, n.args)...)
-	n.command.Stdout, n.command.Stderr = log, log
-	if err := n.command.Start(); err != nil {
-		n.t.Fatal(err)
-	}
+	n.launch(exec.Command("ip", slices.Concat([]string{"netns", "exec", hostName(n.host), n.program,
+		"--bind", hostIP(n.host), "--port", strconv.Itoa(clientPort), "--dir", n.dir, "--protected-mode", "no"}, n.args)...))
 	await(n.t, "the node accepts clients", func() bool { return n.admin.Ping(n.t.Context()).Err() == nil })
+}
+
+// launch starts the node's next process, and does not wait.
+func (n *node) launch(command *exec.Cmd) {
+	n.t.Helper()
+	n.earlierLogs = n.log()
+	n.process = nodetest.Launch(n.t, command)
 }
 
 // kill sends SIGKILL and waits for the process to exit.
 func (n *node) kill() {
-	if n.command != nil && n.command.ProcessState == nil {
-		_ = n.command.Process.Kill()
-		_ = n.command.Wait() // it was killed
+	if n.process != nil {
+		n.process.Kill()
 	}
 }
 
 // signal sends a signal, such as SIGSTOP or SIGCONT.
 func (n *node) signal(s syscall.Signal) {
 	n.t.Helper()
-	if err := n.command.Process.Signal(s); err != nil {
-		n.t.Fatal(err)
-	}
+	n.process.Signal(s)
 }
 
 // try sends a command to the node and returns the reply as text.

@@ -16,8 +16,8 @@ var longestWrite = flag.Duration("longest-write", 0, "fail TestRollingRestart if
 // awaitExit waits until a node that was told to stop has exited cleanly.
 func (n *node) awaitExit() {
 	n.t.Helper()
-	if err := n.command.Wait(); err != nil {
-		n.t.Fatalf("node %d: %v", n.host, err)
+	if status := n.process.Wait(); status != 0 {
+		n.t.Fatalf("node %d exited with status %d", n.host, status)
 	}
 }
 
@@ -59,7 +59,7 @@ func TestRollingRestart(t *testing.T) {
 	}
 	for _, n := range c.nodes {
 		n.awaitExit()
-		if log, _ := os.ReadFile(n.logFile()); strings.Contains(string(log), "shutdown-timeout has passed") {
+		if strings.Contains(n.log(), "shutdown-timeout has passed") {
 			t.Errorf("node %d has waited for shutdown-timeout", n.host)
 		}
 	}

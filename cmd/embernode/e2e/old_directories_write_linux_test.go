@@ -197,10 +197,10 @@ func (n *node) recordDigest(dir string) {
 	}
 }
 
-// copyDirectory copies the directory of a stopped node, without the output of its process.
+// copyDirectory copies the directory of a stopped node.
 func (n *node) copyDirectory(to string) {
 	n.t.Helper()
-	if err := cmp.Or(os.CopyFS(to, os.DirFS(n.dir)), os.Remove(filepath.Join(to, filepath.Base(n.logFile())))); err != nil {
+	if err := os.CopyFS(to, os.DirFS(n.dir)); err != nil {
 		n.t.Fatal(err)
 	}
 }

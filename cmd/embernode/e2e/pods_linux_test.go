@@ -63,7 +63,7 @@ func (d *deployment) add(name string, describe func(ip string) container) {
 		if p.kill(); p.admin != nil {
 			p.admin.Close()
 		}
-		if log, err := os.ReadFile(p.logFile()); err == nil && d.t.Failed() {
+		if log := p.log(); d.t.Failed() {
 			d.t.Logf("the end of the log of %s:\n%s", name, log[max(0, len(log)-*logBytes):])
 		}
 	})
@@ -123,19 +123,10 @@ func (p *pod) run() {
 	for path, content := range c.files {
 		p.write(path, content)
 	}
-	log, err := os.OpenFile(p.logFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o666)
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	p.t.Cleanup(func() { log.Close() })
-	p.command = exec.Command("ip", slices.Concat(
+	command := exec.Command("ip", slices.Concat(
 		[]string{"netns", "exec", hostName(p.host), "sh", "-c", enterPod, os.Getenv(nodeProgram), p.dir, "/usr/bin/embernode"}, c.args)...)
-	p.command.Env = append(slices.Clone(c.env), "PATH="+os.Getenv("PATH"))
-	// The output goes through a pipe, so that it survives a failure of the pod's disk.
-	p.command.Stderr = struct{ io.Writer }{log}
-	if err := p.command.Start(); err != nil {
-		p.t.Fatal(err)
-	}
+	command.Env = append(slices.Clone(c.env), "PATH="+os.Getenv("PATH"))
+	p.launch(command)
 }
 
 func (p *pod) address() string { return fmt.Sprintf("%s:%d", hostIP(p.host), podPort) }

@@ -108,7 +108,7 @@ func (d *deployment) expectSafePlacement() {
 // limitFiles makes every write beyond a size fail, as on a full disk.
 func (p *pod) limitFiles(size string) {
 	p.t.Helper()
-	if err := runWithInput("", "prlimit", fmt.Sprint("--pid=", p.command.Process.Pid), "--fsize="+size+":"); err != nil {
+	if err := runWithInput("", "prlimit", fmt.Sprint("--pid=", p.process.Command.Process.Pid), "--fsize="+size+":"); err != nil {
 		p.t.Fatal(err)
 	}
 }

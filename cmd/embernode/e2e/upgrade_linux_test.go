@@ -36,9 +36,8 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 	restartAs := func(n *node, program string, stop syscall.Signal) {
 		t.Helper()
-		n.signal(stop)
-		if err := n.command.Wait(); err != nil && stop != syscall.SIGKILL {
-			t.Fatalf("node %d did not stop cleanly: %v", n.host, err)
+		if status := n.process.Stop(stop); status != 0 && stop != syscall.SIGKILL {
+			t.Fatalf("node %d exited with status %d", n.host, status)
 		}
 		n.program = program
 		n.start()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -22,8 +23,8 @@ func TestACLFile(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "users.acl"), []byte("user alice on >secret ~* +@all\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p := start(t, dir, "--aclfile", "users.acl", "--cluster-init")
-	alice := servertest.Dial(t, p.address())
+	p := nodetest.Start(t, dir, "--aclfile", "users.acl", "--cluster-init")
+	alice := servertest.Dial(t, p.Address())
 	alice.Expect("OK", "AUTH", "alice", "secret")
 	alice.Expect("OK", "ACL", "SETUSER", "bob", "on", ">secret", "~b*", "+get")
 	alice.Expect("OK", "ACL", "SAVE")
@@ -43,9 +44,9 @@ func TestACLFile(t *testing.T) {
 	}
 	alice.Expect("OK", "ACL", "LOAD") // replaces the user, which closes its connections
 	alice.ExpectEOF()
-	p.stop(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 
-	bob := servertest.Dial(t, start(t, dir, "--aclfile", "users.acl").address())
+	bob := servertest.Dial(t, nodetest.Start(t, dir, "--aclfile", "users.acl").Address())
 	bob.Expect("OK", "AUTH", "bob", "secret")
 	bob.Expect("(nil)", "GET", "b")
 	bob.Expect("NOPERM No permissions to access a key", "GET", "a")
@@ -55,8 +56,8 @@ func TestACLFile(t *testing.T) {
 func TestUsersInConfigFile(t *testing.T) {
 	t.Parallel()
 	path := servertest.WriteConfig(t, "port 0", "user alice on "+secretHash+" ~a +@all", "requirepass secret")
-	p := start(t, t.TempDir(), path)
-	c := servertest.Dial(t, p.address())
+	p := nodetest.Start(t, t.TempDir(), path)
+	c := servertest.Dial(t, p.Address())
 	c.Expect("OK", "AUTH", "secret")
 	c.Expect("OK", "ACL", "SETUSER", "alice", "(~c", "+get)", `~"quoted"`)
 	c.Expect("OK", "CONFIG", "REWRITE")
@@ -79,8 +80,8 @@ func TestUsersInConfigFile(t *testing.T) {
 // A cluster client authenticates with a user name and is subject to that user's rules.
 func TestGoRedisWithACLUser(t *testing.T) {
 	t.Parallel()
-	p := startWithAllSlots(t)
-	admin := redis.NewClient(&redis.Options{Addr: p.address()})
+	p := nodetest.StartWithAllSlots(t)
+	admin := redis.NewClient(&redis.Options{Addr: p.Address()})
 	defer admin.Close()
 	ctx := t.Context()
 	if err := admin.ACLSetUser(ctx, "app", "on", ">secret", "~app:*", "&app:*", "+@all", "-@dangerous").Err(); err != nil {
@@ -90,7 +91,7 @@ func TestGoRedisWithACLUser(t *testing.T) {
 		t.Errorf("%q, %v", got, err)
 	}
 	for _, protocol := range []int{2, 3} {
-		c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{p.address()}, Username: "app", Password: "secret", Protocol: protocol})
+		c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{p.Address()}, Username: "app", Password: "secret", Protocol: protocol})
 		defer c.Close()
 		if err := c.Set(ctx, "app:1", "x", 0).Err(); err != nil {
 			t.Error(err)
@@ -103,7 +104,7 @@ func TestGoRedisWithACLUser(t *testing.T) {
 			}
 		}
 	}
-	wrong := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{p.address()}, Username: "app", Password: "wrong"})
+	wrong := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{p.Address()}, Username: "app", Password: "wrong"})
 	defer wrong.Close()
 	if err := wrong.Get(ctx, "app:1").Err(); err == nil {
 		t.Error("a wrong password was accepted")

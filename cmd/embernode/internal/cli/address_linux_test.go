@@ -11,6 +11,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
@@ -72,21 +73,21 @@ func clusterInNamespace(t *testing.T) {
 	for i := range nodes {
 		nodes[i] = topology.Node{Host: fmt.Sprintf("fd09::%d", i+1), ClientPort: port, BusPort: port + config.BusPortOffset}
 	}
-	var processes []*process
-	for i, dir := range createClusterAt(t, nodes) {
-		processes = append(processes, start(t, dir, "--bind", nodes[i].Host, fmt.Sprintf("10.9.0.%d", i+1), "-fd09::99",
+	var processes []*nodetest.Process
+	for i, dir := range nodetest.CreateClusterAt(t, nodes) {
+		processes = append(processes, nodetest.Start(t, dir, "--bind", nodes[i].Host, fmt.Sprintf("10.9.0.%d", i+1), "-fd09::99",
 			"--port", fmt.Sprint(port), "--cluster-node-timeout", "600", "--cluster-secret", oldSecret))
 	}
 	for i, p := range processes {
 		for _, host := range []string{nodes[i].Host, fmt.Sprintf("10.9.0.%d", i+1)} {
 			c := servertest.Dial(t, net.JoinHostPort(host, fmt.Sprint(port)))
-			awaitPeers(c)
-			awaitServed(t, c)
+			nodetest.AwaitPeers(c)
+			nodetest.AwaitServed(t, c)
 			if i == 0 {
 				c.Expect(fmt.Sprintf("MOVED 12182 fd09::3:%d", port), "GET", "foo")
 			}
 		}
-		if log := p.log.String(); strings.Contains(log, "IS UNPROTECTED") || strings.Contains(log, "another address") {
+		if log := p.Log.String(); strings.Contains(log, "IS UNPROTECTED") || strings.Contains(log, "another address") {
 			t.Errorf("node %d warns:\n%s", i, log)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
@@ -116,14 +117,14 @@ func TestJoinBehindForwarders(t *testing.T) {
 		} else {
 			args = append(args, "--seed-peers", fmt.Sprintf("127.0.0.2:%d", outside[i-1]))
 		}
-		clients = append(clients, servertest.Dial(t, start(t, t.TempDir(), args...).address()))
+		clients = append(clients, servertest.Dial(t, nodetest.Start(t, t.TempDir(), args...).Address()))
 	}
 	for i, c := range clients {
 		servertest.Await(t, fmt.Sprintf("node %d is in the cluster", i), func() bool {
 			info := c.Call("CLUSTER", "INFO")
 			return strings.Contains(info, "cluster_known_nodes:3\r") && strings.Contains(info, "cluster_state:ok")
 		})
-		awaitPeers(c)
+		nodetest.AwaitPeers(c)
 		nodes := c.Call("CLUSTER", "NODES")
 		for _, port := range outside {
 			if !strings.Contains(nodes, fmt.Sprintf(" 127.0.0.2:%d@%d ", port, port+config.BusPortOffset)) {
@@ -150,20 +151,20 @@ func TestNodesBehindForwarders(t *testing.T) {
 				forward(t, fmt.Sprintf("127.0.0.2:%d", port), fmt.Sprintf("127.0.0.1:%d", bound[i]), false)
 				forward(t, fmt.Sprintf("127.0.0.2:%d", port+config.BusPortOffset), fmt.Sprintf("127.0.0.1:%d", bound[i]+config.BusPortOffset), true)
 			}
-			dirs := createClusterAt(t, nodes)
+			dirs := nodetest.CreateClusterAt(t, nodes)
 			var clients []*servertest.Client
 			for i, dir := range dirs {
-				p := start(t, dir, "--port", fmt.Sprint(bound[i]), "--cluster-node-timeout", "600", "--cluster-secret", secret,
+				p := nodetest.Start(t, dir, "--port", fmt.Sprint(bound[i]), "--cluster-node-timeout", "600", "--cluster-secret", secret,
 					"--cluster-announce-ip", "127.0.0.2", "--cluster-announce-port", fmt.Sprint(outside[i]),
 					"--cluster-announce-bus-port", fmt.Sprint(outside[i]+config.BusPortOffset), "--cluster-announce-hostname", nodes[i].Hostname)
-				if strings.Contains(p.log.String(), "another address") {
-					t.Errorf("the announced address differs from the configuration:\n%s", p.log)
+				if strings.Contains(p.Log.String(), "another address") {
+					t.Errorf("the announced address differs from the configuration:\n%s", p.Log)
 				}
-				clients = append(clients, servertest.Dial(t, p.address()))
+				clients = append(clients, servertest.Dial(t, p.Address()))
 			}
 			for _, c := range clients {
-				awaitPeers(c)
-				awaitServed(t, c)
+				nodetest.AwaitPeers(c)
+				nodetest.AwaitServed(t, c)
 			}
 			slot := fmt.Sprint("MOVED 12182 127.0.0.2:", outside[1])
 			clients[0].Expect(slot, "GET", "foo")
@@ -196,15 +197,15 @@ func TestClusterOverIPv6(t *testing.T) {
 	for _, bind := range []string{"::1 127.0.0.1", "127.0.0.1 -::1 -192.0.2.1", "* -::*"} {
 		t.Run(bind, func(t *testing.T) {
 			var clients []*servertest.Client
-			for i, dir := range createClusterAt(t, nodes) {
+			for i, dir := range nodetest.CreateClusterAt(t, nodes) {
 				args := append([]string{"--bind"}, strings.Fields(bind)...)
-				p := start(t, dir, append(args, "--port", fmt.Sprint(ports[i]), "--cluster-node-timeout", "600",
+				p := nodetest.Start(t, dir, append(args, "--port", fmt.Sprint(ports[i]), "--cluster-node-timeout", "600",
 					"--cluster-announce-ip", "::1", "--cluster-secret", oldSecret)...)
-				clients = append(clients, servertest.Dial(t, netip.AddrPortFrom(netip.IPv6Loopback(), uint16(ports[i])).String()), servertest.Dial(t, p.address()))
+				clients = append(clients, servertest.Dial(t, netip.AddrPortFrom(netip.IPv6Loopback(), uint16(ports[i])).String()), servertest.Dial(t, p.Address()))
 			}
 			for _, c := range clients {
-				awaitPeers(c)
-				awaitServed(t, c)
+				nodetest.AwaitPeers(c)
+				nodetest.AwaitServed(t, c)
 			}
 			clients[0].Expect(fmt.Sprint("MOVED 12182 ::1:", ports[1]), "GET", "foo")
 			c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{clients[0].Conn.RemoteAddr().String()}})
@@ -222,19 +223,19 @@ func TestJoinOverIPv6(t *testing.T) {
 	t.Parallel()
 	needIPv6(t)
 	ports := servertest.FreePorts(t, 2)
-	first := start(t, t.TempDir(), "--port", fmt.Sprint(ports[0]), "--bind", "::1", "127.0.0.1", "--cluster-init", "--cluster-secret", oldSecret)
-	second := start(t, t.TempDir(), "--port", fmt.Sprint(ports[1]), "--bind", "*", "-::*", "--seed-peers", fmt.Sprintf("[::1]:%d", ports[0]),
+	first := nodetest.Start(t, t.TempDir(), "--port", fmt.Sprint(ports[0]), "--bind", "::1", "127.0.0.1", "--cluster-init", "--cluster-secret", oldSecret)
+	second := nodetest.Start(t, t.TempDir(), "--port", fmt.Sprint(ports[1]), "--bind", "*", "-::*", "--seed-peers", fmt.Sprintf("[::1]:%d", ports[0]),
 		"--cluster-secret", oldSecret)
-	for _, p := range []*process{first, second} {
-		c := servertest.Dial(t, p.address())
+	for _, p := range []*nodetest.Process{first, second} {
+		c := servertest.Dial(t, p.Address())
 		servertest.Await(t, "both nodes are known by IPv6", func() bool {
 			nodes := c.Call("CLUSTER", "NODES")
 			return strings.Contains(nodes, fmt.Sprintf(" ::1:%d@", ports[0])) && strings.Contains(nodes, fmt.Sprintf(" ::1:%d@", ports[1]))
 		})
-		awaitPeers(c)
+		nodetest.AwaitPeers(c)
 	}
-	second.awaitLog("msg=serving")
-	servertest.Dial(t, second.address()).Expect(fmt.Sprintf("MOVED 12182 ::1:%d", ports[0]), "GET", "foo")
+	second.AwaitLog("msg=serving")
+	servertest.Dial(t, second.Address()).Expect(fmt.Sprintf("MOVED 12182 ::1:%d", ports[0]), "GET", "foo")
 }
 
 // needIPv6 skips the test unless ::1 is available.

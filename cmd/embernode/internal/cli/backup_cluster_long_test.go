@@ -13,16 +13,17 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // clusterDigest returns the XOR of the nodes' key digests, and the number of their keys.
-func clusterDigest(t *testing.T, nodes ...*process) string {
+func clusterDigest(t *testing.T, nodes ...*nodetest.Process) string {
 	t.Helper()
 	var sum [sha256.Size]byte
 	count := 0
 	for _, p := range nodes {
-		c := servertest.Dial(t, p.address())
+		c := servertest.Dial(t, p.Address())
 		c.Command("KEYS", "*")
 		keys, err := c.Reply()
 		if err != nil {
@@ -74,10 +75,10 @@ func TestClusterBackupIsRestoredInAnotherLayout(t *testing.T) {
 	subcommandOutput(t, "backup-cluster", "-p", portOf(first), backup)
 	subcommandFails(t, "is not empty", "backup-cluster", "-p", portOf(first), backup)
 
-	three := startSteadyCluster(t, 3)
+	three := nodetest.StartSteadyCluster(t, 3)
 	subcommandOutput(t, "restore-cluster", "-p", portOf(three[1]), backup)
 	for _, p := range three {
-		servertest.Dial(t, p.address()).Expect("1", "FCALL", "one", "0")
+		servertest.Dial(t, p.Address()).Expect("1", "FCALL", "one", "0")
 	}
 	backup = t.TempDir()
 	subcommandOutput(t, "backup-cluster", "-p", portOf(three[2]), backup)
@@ -120,13 +121,13 @@ func TestClusterBackupDuringMigrations(t *testing.T) {
 		}
 	}
 
-	nodes := startSteadyCluster(t, 2)
-	clients := []*servertest.Client{servertest.Dial(t, nodes[0].address()), servertest.Dial(t, nodes[1].address())}
+	nodes := nodetest.StartSteadyCluster(t, 2)
+	clients := []*servertest.Client{servertest.Dial(t, nodes[0].Address()), servertest.Dial(t, nodes[1].Address())}
 	slot := slots.Of([]byte("open"))
 	from := int(slot) / (slots.Count / 2)
-	clients[1-from].Expect("OK", "CLUSTER", "SETSLOT", slot.String(), "IMPORTING", nodeID(from).String())
+	clients[1-from].Expect("OK", "CLUSTER", "SETSLOT", slot.String(), "IMPORTING", nodetest.NodeID(from).String())
 	subcommandOutput(t, "restore-cluster", "-p", portOf(nodes[0]), seed)
-	clients[from].Expect("OK", "CLUSTER", "SETSLOT", slot.String(), "MIGRATING", nodeID(1-from).String())
+	clients[from].Expect("OK", "CLUSTER", "SETSLOT", slot.String(), "MIGRATING", nodetest.NodeID(1-from).String())
 	clients[from].Expect("OK", "MIGRATE", "127.0.0.1", portOf(nodes[1-from]), "{open}moves", "0", "5000")
 	backup := t.TempDir()
 	if output := subcommandOutput(t, "backup-cluster", "-p", portOf(nodes[0]), "--timeout", "20s", backup); !strings.Contains(output, "(importing)") {
@@ -139,7 +140,7 @@ func TestClusterBackupDuringMigrations(t *testing.T) {
 	for round := range 4 {
 		from, backup := round%2, t.TempDir()
 		servertest.Await(t, "the migration starts", func() bool {
-			return clients[from].Call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "0", "6000", "NODE", nodeID(1-from).String()) == "OK"
+			return clients[from].Call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "0", "6000", "NODE", nodetest.NodeID(1-from).String()) == "OK"
 		})
 		subcommandOutput(t, "backup-cluster", "-p", portOf(nodes[0]), backup)
 		expect(backup)
@@ -156,7 +157,7 @@ func TestClusterBackupInStandaloneMode(t *testing.T) {
 	backup := t.TempDir()
 	subcommandFails(t, "In standalone mode", "backup-cluster", "-p", portOf(source), "--slots", "0", backup)
 	subcommandOutput(t, "backup-cluster", "-p", portOf(source), backup)
-	subcommandFails(t, "keys in database 3", "restore-cluster", "-p", portOf(startWithAllSlots(t)), backup)
+	subcommandFails(t, "keys in database 3", "restore-cluster", "-p", portOf(nodetest.StartWithAllSlots(t)), backup)
 	target, c := startAndDial(t, t.TempDir(), "--standalone", "yes")
 	subcommandOutput(t, "restore-cluster", "-p", portOf(target), backup)
 	c.Expect("first", "GET", "key")
@@ -168,15 +169,15 @@ func TestClusterBackupInStandaloneMode(t *testing.T) {
 func TestClusterBackupDuringAFailover(t *testing.T) {
 	t.Parallel()
 	s := startReplicatedShard(t)
-	c := servertest.Dial(t, s.primary.address())
-	awaitServed(t, c)
+	c := servertest.Dial(t, s.primary.Address())
+	nodetest.AwaitServed(t, c)
 	c.Expect("OK", "SET", keyOf(t, 0, 2), "acknowledged")
-	s.primary.kill()
+	s.primary.Kill()
 	backup := t.TempDir()
-	if output := subcommandOutput(t, "backup-cluster", "-p", portOf(s.other), backup); !strings.Contains(output, "1 keys of slots 0-8191 from "+s.replica.address()) {
+	if output := subcommandOutput(t, "backup-cluster", "-p", portOf(s.other), backup); !strings.Contains(output, "1 keys of slots 0-8191 from "+s.replica.Address()) {
 		t.Errorf("the slots did not come from the replica:\n%s", output)
 	}
-	s.replica.kill()
+	s.replica.Kill()
 	failed := t.TempDir()
 	subcommandFails(t, "no node has served slots 0-", "backup-cluster", "-p", portOf(s.other), "--timeout", "300ms", failed)
 	if left, _ := os.ReadDir(failed); len(left) > 0 {
@@ -190,33 +191,33 @@ func TestBackupNextToItsOriginal(t *testing.T) {
 	t.Parallel()
 	secret := servertest.WriteConfig(t, strings.Repeat("secret", 8))
 	flags := []string{"--cluster-secret-file", secret}
-	nodes, key := startCluster(t, 3, flags...), keyOf(t, 2, 3)
-	servertest.Dial(t, nodes[2].address()).Expect("OK", "SET", key, "old")
+	nodes, key := nodetest.StartCluster(t, 3, flags...), keyOf(t, 2, 3)
+	servertest.Dial(t, nodes[2].Address()).Expect("OK", "SET", key, "old")
 	backup := t.TempDir()
-	subcommandOutput(t, "backup", "--dir", nodes[2].dir, backup)
-	nodes[2].kill()
-	original, c := startAndDial(t, nodes[2].dir, flags...) // at another port
+	subcommandOutput(t, "backup", "--dir", nodes[2].Dir, backup)
+	nodes[2].Kill()
+	original, c := startAndDial(t, nodes[2].Dir, flags...) // at another port
 	c.Expect("OK", "SET", key, "new")
 
-	if err := original.command.Process.Signal(syscall.SIGSTOP); err != nil {
+	if err := original.Command.Process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	expectError(t, startFails(t, backup, flags...), "may still be running", strconv.Itoa(original.busPort), "--replace-original yes")
-	if err := original.command.Process.Signal(syscall.SIGCONT); err != nil {
+	expectError(t, nodetest.StartFails(t, backup, flags...), "may still be running", strconv.Itoa(original.BusPort), "--replace-original yes")
+	if err := original.Command.Process.Signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
 	servertest.Await(t, "the original serves", func() bool { return c.Call("GET", key) == "new" })
 
 	told := t.TempDir()
 	subcommandOutput(t, "backup", "--dir", backup, told)
-	original.kill()
+	original.Kill()
 	replacement, c := startAndDial(t, backup, flags...)
 	c.Expect("old", "GET", key)
 
-	if err := replacement.command.Process.Signal(syscall.SIGSTOP); err != nil {
+	if err := replacement.Command.Process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	start(t, told, append(flags, "--replace-original", "yes")...)
+	nodetest.Start(t, told, append(flags, "--replace-original", "yes")...)
 }
 
 func TestRedisCLIBacksUpACluster(t *testing.T) {
@@ -224,7 +225,7 @@ func TestRedisCLIBacksUpACluster(t *testing.T) {
 	m := manage(t, 3)
 	m.nodes[0].Expect("OK", "SET", keyOf(t, 0, 3), "value")
 	dir := t.TempDir()
-	m.run("[OK] Backup created into", "backup", m.processes[0].address(), dir)
+	m.run("[OK] Backup created into", "backup", m.processes[0].Address(), dir)
 	files, _ := filepath.Glob(filepath.Join(dir, "*-"+m.id(0)+".rdb"))
 	if len(files) != 1 {
 		t.Fatalf("the first node's files: %v", files)
@@ -238,7 +239,7 @@ func TestStandaloneBackupNextToItsOriginal(t *testing.T) {
 	original, c := startAndDial(t, t.TempDir(), "--standalone", "yes")
 	c.Expect("OK", "SET", "key", "value")
 	backup := t.TempDir()
-	subcommandOutput(t, "backup", "--dir", original.dir, backup)
-	seed := "127.0.0.1:" + portOf(original) + "@" + strconv.Itoa(original.busPort)
-	expectError(t, startFails(t, backup, "--standalone", "yes", "--seed-peers", seed), "may still be running")
+	subcommandOutput(t, "backup", "--dir", original.Dir, backup)
+	seed := "127.0.0.1:" + portOf(original) + "@" + strconv.Itoa(original.BusPort)
+	expectError(t, nodetest.StartFails(t, backup, "--standalone", "yes", "--seed-peers", seed), "may still be running")
 }

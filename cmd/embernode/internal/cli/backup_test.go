@@ -24,15 +24,15 @@ func TestBackupOfARunningNode(t *testing.T) {
 		if status != 0 || !strings.Contains(stdout, " to "+target+": ") {
 			t.Fatalf("status %d:\n%s%s", status, stdout, stderr)
 		}
-		p.kill()
+		p.Kill()
 		w.end()
 		dir = target
 		p, c = startAndDial(t, dir)
 		c.Expect(id, "CLUSTER", "MYID")
 		w.check(c, before)
 	}
-	if !strings.Contains(p.log.String(), "boot=300") {
-		t.Errorf("the backups did not advance the boot number:\n%s", p.log)
+	if !strings.Contains(p.Log.String(), "boot=300") {
+		t.Errorf("the backups did not advance the boot number:\n%s", p.Log)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -22,7 +23,7 @@ func garbage(source *random.Stream, size int) []byte {
 func TestHostileClients(t *testing.T) {
 	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		p := startWithAllSlots(t, "--loop", loop)
+		p := nodetest.StartWithAllSlots(t, "--loop", loop)
 		for text, want := range map[string]string{
 			"*1\r\nPING\r\n":                 "ERR Protocol error: expected '$', got 'P'",
 			"*99999999999\r\n":               "ERR Protocol error: invalid multibulk length",
@@ -32,7 +33,7 @@ func TestHostileClients(t *testing.T) {
 			"set \"unbalanced\r\n":           "ERR Protocol error: unbalanced quotes in request",
 			"*" + strings.Repeat("1", 1<<17): "ERR Protocol error: too big mbulk count string",
 		} {
-			c := servertest.Dial(t, p.address())
+			c := servertest.Dial(t, p.Address())
 			// The node may close the connection during the write, but must still send the error.
 			_, _ = io.WriteString(c.Conn, text)
 			if got := c.Text(); got != want {
@@ -42,7 +43,7 @@ func TestHostileClients(t *testing.T) {
 		}
 		source := random.New(1)
 		for range 200 {
-			socket, err := net.Dial("tcp", p.address())
+			socket, err := net.Dial("tcp", p.Address())
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -50,7 +51,7 @@ func TestHostileClients(t *testing.T) {
 			_, _ = socket.Write(garbage(source, source.IntN(1000)))
 			socket.Close()
 		}
-		servertest.Dial(t, p.address()).Expect("PONG", "PING")
+		servertest.Dial(t, p.Address()).Expect("PONG", "PING")
 	})
 }
 
@@ -58,8 +59,8 @@ func TestHostileClients(t *testing.T) {
 func TestHostilePeers(t *testing.T) {
 	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		p := startWithAllSlots(t, "--loop", loop)
-		bus := fmt.Sprintf("127.0.0.1:%d", p.busPort)
+		p := nodetest.StartWithAllSlots(t, "--loop", loop)
+		bus := fmt.Sprintf("127.0.0.1:%d", p.BusPort)
 		datagrams, err := net.Dial("udp", bus)
 		if err != nil {
 			t.Fatal(err)
@@ -87,7 +88,7 @@ func TestHostilePeers(t *testing.T) {
 		if n, err := stream.Read(make([]byte, 1)); err == nil {
 			t.Errorf("an unknown node got a reply of %d bytes", n)
 		}
-		c := servertest.Dial(t, p.address())
+		c := servertest.Dial(t, p.Address())
 		servertest.Await(t, "the dropped messages are counted", func() bool { return !strings.Contains(c.Call("INFO", "stats"), "cluster_bus_dropped:0\r") })
 		c.Expect("OK", "SET", "key", "value")
 	})
@@ -97,16 +98,16 @@ func TestHostilePeers(t *testing.T) {
 func TestHalfSentCommands(t *testing.T) {
 	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		p := startWithAllSlots(t, "--loop", loop)
+		p := nodetest.StartWithAllSlots(t, "--loop", loop)
 		const clients = 300
 		var all []*servertest.Client
 		command := servertest.Encode("SET", "key", strings.Repeat("v", 100))
 		for i := range clients {
-			c := servertest.Dial(t, p.address())
+			c := servertest.Dial(t, p.Address())
 			c.Send(command[:1+i%(len(command)-1)])
 			all = append(all, c)
 		}
-		busy := servertest.Dial(t, p.address())
+		busy := servertest.Dial(t, p.Address())
 		for range 100 {
 			busy.Expect("PONG", "PING")
 		}
@@ -125,9 +126,9 @@ func TestHalfSentCommands(t *testing.T) {
 func TestHalfClose(t *testing.T) {
 	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		p := startWithAllSlots(t, "--loop", loop)
+		p := nodetest.StartWithAllSlots(t, "--loop", loop)
 		for i := range 50 {
-			c := servertest.Dial(t, p.address())
+			c := servertest.Dial(t, p.Address())
 			c.Send("PING\r\n")
 			if i%2 == 0 {
 				c.Send("PING\r\n")
@@ -147,8 +148,8 @@ func TestHalfClose(t *testing.T) {
 func TestQueryBufferLimit(t *testing.T) {
 	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		p := startWithAllSlots(t, "--loop", loop, "--client-query-buffer-limit", "1mb")
-		greedy, other := servertest.Dial(t, p.address()), servertest.Dial(t, p.address())
+		p := nodetest.StartWithAllSlots(t, "--loop", loop, "--client-query-buffer-limit", "1mb")
+		greedy, other := servertest.Dial(t, p.Address()), servertest.Dial(t, p.Address())
 		other.Expect("OK", "SET", "key", strings.Repeat("v", 1<<20-100))
 		// the node closes the connection
 		_, _ = greedy.Conn.Write([]byte("*2\r\n$4\r\nECHO\r\n$8000000\r\n" + strings.Repeat("x", 4<<20)))

@@ -17,7 +17,7 @@ func TestBusyPrimaryKeepsItsWrite(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := startReplicatedShard(t, append(args, "--enable-debug-command", "yes")...)
-			c := servertest.Dial(t, s.primary.address())
+			c := servertest.Dial(t, s.primary.Address())
 			c.Expect("OK", "MULTI")
 			c.Expect("QUEUED", "INCR", "b")
 			c.Expect("QUEUED", "DEBUG", "SLEEP", "3")
@@ -39,15 +39,15 @@ func TestStuckPrimaryIsReplaced(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			s := startReplicatedShard(t, "--enable-debug-command", "yes", "--cluster-node-timeout", c.timeout)
-			primary, began := servertest.Dial(t, s.primary.address()), time.Now()
+			primary, began := servertest.Dial(t, s.primary.Address()), time.Now()
 			primary.Command("DEBUG", "SLEEP", "30")
 			if c.stopped {
 				servertest.Await(t, "the step is long", func() bool { return time.Since(began) > 500*time.Millisecond })
-				if err := s.primary.command.Process.Signal(syscall.SIGSTOP); err != nil {
+				if err := s.primary.Command.Process.Signal(syscall.SIGSTOP); err != nil {
 					t.Fatal(err)
 				}
 			}
-			servertest.Await(t, "the replica takes over", func() bool { return s.replica.replicationField("role") == "master" })
+			servertest.Await(t, "the replica takes over", func() bool { return s.replica.ReplicationField("role") == "master" })
 			if took := time.Since(began); took > 15*time.Second {
 				t.Errorf("the failover took %v", took)
 			}
@@ -58,7 +58,7 @@ func TestStuckPrimaryIsReplaced(t *testing.T) {
 func TestBusyReplicaStaysInSync(t *testing.T) {
 	t.Parallel()
 	s := startReplicatedShard(t, "--enable-debug-command", "yes")
-	replica := servertest.Dial(t, s.replica.address())
+	replica := servertest.Dial(t, s.replica.Address())
 	replica.Command("DEBUG", "SLEEP", "3")
 	replica.Text()
 	s.expectUnchanged()

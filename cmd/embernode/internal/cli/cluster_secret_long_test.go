@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/topology"
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
@@ -16,18 +17,18 @@ import (
 // losing contact with any node.
 func TestSecretIsIntroduced(t *testing.T) {
 	t.Parallel()
-	nodes := startCluster(t, 3)
+	nodes := nodetest.StartCluster(t, 3)
 	for i, p := range nodes {
-		p.stop(syscall.SIGTERM)
-		nodes[i] = start(t, p.dir, "--port", fmt.Sprint(p.port), "--cluster-node-timeout", "600",
+		p.Stop(syscall.SIGTERM)
+		nodes[i] = nodetest.Start(t, p.Dir, "--port", fmt.Sprint(p.Port), "--cluster-node-timeout", "600",
 			"--cluster-secret", oldSecret, "--cluster-secret-mode", "accept")
 		for _, other := range nodes {
-			awaitPeers(servertest.Dial(t, other.address()))
+			nodetest.AwaitPeers(servertest.Dial(t, other.Address()))
 		}
 	}
 	var clients []*servertest.Client
 	for _, p := range nodes {
-		clients = append(clients, servertest.Dial(t, p.address()))
+		clients = append(clients, servertest.Dial(t, p.Address()))
 	}
 	for _, mode := range []string{"prefer", "require"} {
 		for _, c := range clients {
@@ -43,9 +44,9 @@ func TestSecretIsIntroduced(t *testing.T) {
 			t.Errorf("node %d accepted %d unsealed messages and rejected %d", i, taken, refused)
 		}
 	}
-	nodes[2].stop(syscall.SIGTERM)
+	nodes[2].Stop(syscall.SIGTERM)
 	// without a secret
-	start(t, nodes[2].dir, "--port", fmt.Sprint(nodes[2].port), "--cluster-node-timeout", "600")
+	nodetest.Start(t, nodes[2].Dir, "--port", fmt.Sprint(nodes[2].Port), "--cluster-node-timeout", "600")
 	servertest.Await(t, "the node without a secret is rejected", func() bool { return busCount(t, clients[0], "refused_not_sealed") > 0 })
 }
 
@@ -81,13 +82,13 @@ func TestTamperedDatagrams(t *testing.T) {
 			})
 	}
 	var clients []*servertest.Client
-	for i, dir := range createClusterAt(t, nodes) {
-		clients = append(clients, servertest.Dial(t, start(t, dir, "--port", fmt.Sprint(bound[i]), "--cluster-node-timeout", "600",
+	for i, dir := range nodetest.CreateClusterAt(t, nodes) {
+		clients = append(clients, servertest.Dial(t, nodetest.Start(t, dir, "--port", fmt.Sprint(bound[i]), "--cluster-node-timeout", "600",
 			"--cluster-secret", oldSecret, "--cluster-announce-ip", "127.0.0.2", "--cluster-announce-port", fmt.Sprint(outside[i]),
-			"--cluster-announce-bus-port", fmt.Sprint(outside[i]+config.BusPortOffset)).address()))
+			"--cluster-announce-bus-port", fmt.Sprint(outside[i]+config.BusPortOffset)).Address()))
 	}
 	for i, c := range clients {
-		awaitPeers(c)
+		nodetest.AwaitPeers(c)
 		for _, kind := range []string{"replayed", "forged"} {
 			servertest.Await(t, kind+" datagrams are rejected", func() bool { return busCount(t, c, "refused_"+kind) > 20 })
 		}

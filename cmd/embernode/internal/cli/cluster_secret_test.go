@@ -13,6 +13,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/wire"
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -47,10 +48,10 @@ func busCount(t *testing.T, c *servertest.Client, name string) int {
 func TestSecretIsRotated(t *testing.T) {
 	t.Parallel()
 	file := secretFile(t, filepath.Join(t.TempDir(), "secret"), oldSecret+"\n")
-	nodes := startCluster(t, 3, "--cluster-secret-file", file)
+	nodes := nodetest.StartCluster(t, 3, "--cluster-secret-file", file)
 	var clients []*servertest.Client
 	for _, p := range nodes {
-		clients = append(clients, servertest.Dial(t, p.address()))
+		clients = append(clients, servertest.Dial(t, p.Address()))
 	}
 	for _, secrets := range []string{oldSecret + "\n" + newSecret + "\n", newSecret + "\n" + oldSecret + "\n", newSecret + "\n"} {
 		secretFile(t, file, secrets)
@@ -76,7 +77,7 @@ func TestSecretIsRotated(t *testing.T) {
 func awaitFreshPongs(clients []*servertest.Client) {
 	now := time.Now().UnixMilli()
 	for _, c := range clients {
-		awaitPeersSince(c, now)
+		nodetest.AwaitPeersSince(c, now)
 	}
 }
 
@@ -91,12 +92,12 @@ func TestSecretIsRefused(t *testing.T) {
 		"--cluster-secret-file " + secretFile(t, filepath.Join(dir, "three"), "a b c"):               "3 secrets, at most two",
 		"--cluster-secret-file " + filepath.Join(dir, "none") + " --cluster-secret 0123456789abcdef": "cluster-secret and cluster-secret-file cannot both be set",
 	} {
-		expectError(t, startFails(t, t.TempDir(), strings.Fields(args)...), want)
+		expectError(t, nodetest.StartFails(t, t.TempDir(), strings.Fields(args)...), want)
 	}
-	plain := servertest.Dial(t, start(t, t.TempDir()).address())
+	plain := servertest.Dial(t, nodetest.Start(t, t.TempDir()).Address())
 	plain.Expect("ERR CONFIG SET failed (possibly related to argument 'cluster-secret') - "+
 		"enabling or disabling the cluster secret requires a restart", "CONFIG", "SET", "cluster-secret", oldSecret)
-	sealed := servertest.Dial(t, start(t, t.TempDir(), "--cluster-secret", oldSecret).address())
+	sealed := servertest.Dial(t, nodetest.Start(t, t.TempDir(), "--cluster-secret", oldSecret).Address())
 	sealed.Expect("ERR CONFIG SET failed (possibly related to argument 'cluster-secret') - "+
 		"enabling or disabling the cluster secret requires a restart", "CONFIG", "SET", "cluster-secret", "")
 	sealed.Expect("ERR CONFIG SET failed (possibly related to argument 'cluster-secret') - cluster-secret: a secret has 16 to 512 characters, not 1",
@@ -117,10 +118,10 @@ func TestUnprotectedBusWarning(t *testing.T) {
 		{"--bind 127.0.0.1 --cluster-secret " + oldSecret, false},
 		{"--bind 0.0.0.0 --cluster-secret " + oldSecret, false},
 	} {
-		p := start(t, t.TempDir(), strings.Fields(test.args)...)
-		servertest.Dial(t, p.address()).Expect("PONG", "PING")
-		p.kill()
-		if warned := strings.Contains(p.log.String(), warning); warned != test.warned {
+		p := nodetest.Start(t, t.TempDir(), strings.Fields(test.args)...)
+		servertest.Dial(t, p.Address()).Expect("PONG", "PING")
+		p.Kill()
+		if warned := strings.Contains(p.Log.String(), warning); warned != test.warned {
 			t.Errorf("%s: warned %v", test.args, warned)
 		}
 	}
@@ -129,11 +130,11 @@ func TestUnprotectedBusWarning(t *testing.T) {
 		if err := os.Chmod(file, mode); err != nil {
 			t.Fatal(err)
 		}
-		p := start(t, t.TempDir(), "--cluster-secret-file", file)
-		servertest.Dial(t, p.address()).Expect("PONG", "PING")
-		p.kill()
-		if warned := strings.Contains(p.log.String(), "secret file is accessible to other users"); warned != want {
-			t.Errorf("a secret file of mode %v: warned %v:\n%s", mode, warned, p.log)
+		p := nodetest.Start(t, t.TempDir(), "--cluster-secret-file", file)
+		servertest.Dial(t, p.Address()).Expect("PONG", "PING")
+		p.Kill()
+		if warned := strings.Contains(p.Log.String(), "secret file is accessible to other users"); warned != want {
+			t.Errorf("a secret file of mode %v: warned %v:\n%s", mode, warned, p.Log)
 		}
 	}
 }
@@ -142,8 +143,8 @@ func TestUnprotectedBusWarning(t *testing.T) {
 // None of them reaches the node.
 func TestHostilePeersOnSealedBus(t *testing.T) {
 	t.Parallel()
-	p := startWithAllSlots(t, "--cluster-secret", oldSecret)
-	bus := fmt.Sprintf("127.0.0.1:%d", p.busPort)
+	p := nodetest.StartWithAllSlots(t, "--cluster-secret", oldSecret)
+	bus := fmt.Sprintf("127.0.0.1:%d", p.BusPort)
 	datagrams, err := net.Dial("udp", bus)
 	if err != nil {
 		t.Fatal(err)
@@ -166,7 +167,7 @@ func TestHostilePeersOnSealedBus(t *testing.T) {
 			stream.Close()
 		}
 	}
-	c := servertest.Dial(t, p.address())
+	c := servertest.Dial(t, p.Address())
 	for _, kind := range []string{"not_sealed", "truncated", "unknown_secret"} {
 		servertest.Await(t, kind+" is counted", func() bool { return busCount(t, c, "refused_"+kind) > 0 })
 	}

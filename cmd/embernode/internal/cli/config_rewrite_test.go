@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -14,8 +15,8 @@ func TestConfigRewrite(t *testing.T) {
 	path := servertest.WriteConfig(t, "# my node", "port 0", "", "maxclients 100   ", "client-output-buffer-limit pubsub 1mb 0 0", "save 900 1",
 		"# the end", "timeout 5", "timeout 6")
 	dir := t.TempDir()
-	p := start(t, dir, path, "--slowlog-max-len", "64")
-	c := servertest.Dial(t, p.address())
+	p := nodetest.Start(t, dir, path, "--slowlog-max-len", "64")
+	c := servertest.Dial(t, p.Address())
 	c.Expect("OK", "CONFIG", "SET", "maxclients", "10000", "requirepass", `a "b"`, "client-output-buffer-limit", "normal 1 0 0",
 		"appendonly", "no")
 	c.Expect("OK", "AUTH", `a "b"`)
@@ -48,6 +49,6 @@ func TestConfigRewrite(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Expect("ERR Rewriting config file: No such file or directory", "CONFIG", "REWRITE")
-	other := servertest.Dial(t, startWithAllSlots(t).address())
+	other := servertest.Dial(t, nodetest.StartWithAllSlots(t).Address())
 	other.Expect("ERR The server is running without a config file", "CONFIG", "REWRITE")
 }

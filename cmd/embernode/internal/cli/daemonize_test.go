@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -21,7 +22,7 @@ func TestDaemonize(t *testing.T) {
 	pidFile := filepath.Join(dir, "pid")
 	launch := func() (string, error) {
 		node := exec.Command(os.Args[0], "--daemonize", "yes", "--port", port, "--bind", "127.0.0.1", "--dir", dir, "--pidfile", pidFile)
-		node.Env = append(os.Environ(), asCommand+"=1", "NOTIFY_SOCKET=")
+		node.Env = append(os.Environ(), nodetest.AsCommand+"=1", "NOTIFY_SOCKET=")
 		output, err := node.CombinedOutput()
 		return string(output), err
 	}

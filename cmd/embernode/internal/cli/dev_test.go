@@ -16,6 +16,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -30,7 +31,7 @@ type dev struct {
 func startDev(t *testing.T, args ...string) *dev {
 	t.Helper()
 	d := &dev{t: t, command: exec.Command(os.Args[0], append([]string{"dev"}, args...)...)}
-	d.command.Env = append(os.Environ(), asCommand+"=1")
+	d.command.Env = append(os.Environ(), nodetest.AsCommand+"=1")
 	stdout, err := d.command.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -98,7 +99,7 @@ func TestDev(t *testing.T) {
 	again := d.read(`^  (\S+ --port \d+ .*--maxmemory 100mb)$`)[1]
 	words := strings.Fields(again)
 	command := exec.Command(words[0], words[1:]...)
-	command.Env = append(os.Environ(), asCommand+"=1")
+	command.Env = append(os.Environ(), nodetest.AsCommand+"=1")
 	if err := command.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -192,7 +193,7 @@ func TestDevKeepsItsDirectory(t *testing.T) {
 func devFails(t *testing.T, args ...string) string {
 	t.Helper()
 	command := exec.CommandContext(t.Context(), os.Args[0], append([]string{"dev"}, args...)...)
-	command.Env = append(os.Environ(), asCommand+"=1")
+	command.Env = append(os.Environ(), nodetest.AsCommand+"=1")
 	var stderr strings.Builder
 	command.Stderr = &stderr
 	_ = command.Run() // the status is in ProcessState

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -26,12 +27,12 @@ type fleet struct {
 	// addresses are those of the ports.
 	addresses []string
 	flags     []string
-	nodes     []*process
+	nodes     []*nodetest.Process
 }
 
 // newFleet chooses the addresses, and starts no node.
 func newFleet(t *testing.T, size int, flags ...string) *fleet {
-	f := &fleet{t: t, ports: servertest.FreePorts(t, size), nodes: make([]*process, size)}
+	f := &fleet{t: t, ports: servertest.FreePorts(t, size), nodes: make([]*nodetest.Process, size)}
 	for _, port := range f.ports {
 		f.addresses = append(f.addresses, fmt.Sprint("127.0.0.1:", port))
 	}
@@ -49,13 +50,13 @@ func startFleet(t *testing.T, size int, flags ...string) *fleet {
 }
 
 func (f *fleet) start(i int, dir string) {
-	f.nodes[i] = start(f.t, dir, append([]string{"--port", fmt.Sprint(f.ports[i])}, f.flags...)...)
+	f.nodes[i] = nodetest.Start(f.t, dir, append([]string{"--port", fmt.Sprint(f.ports[i])}, f.flags...)...)
 }
 
 // wipe kills nodes, and starts them with empty directories.
 func (f *fleet) wipe(nodes ...int) {
 	for _, i := range nodes {
-		f.nodes[i].kill()
+		f.nodes[i].Kill()
 	}
 	for _, i := range nodes {
 		f.start(i, f.t.TempDir())
@@ -147,7 +148,7 @@ func TestLostShardIsRestored(t *testing.T) {
 	healthy.Expect("one", "FUNCTION", "LOAD", fmt.Sprintf(library, 2))
 
 	for _, i := range lost {
-		f.nodes[i].kill()
+		f.nodes[i].Kill()
 	}
 	f.awaitStatus(fmt.Sprintf("embernode restore-cluster --slots %q BACKUP", owned))
 	servertest.Await(t, "the healthy shards refuse clients", func() bool {
@@ -230,14 +231,14 @@ func TestLostShardIsRestoredOnOtherHosts(t *testing.T) {
 	for number, port := range servertest.FreePorts(t, len(lost)) {
 		i := lost[number]
 		ids = append(ids, f.call(i, "CLUSTER", "MYID")[:8])
-		f.nodes[i].kill()
+		f.nodes[i].Kill()
 		f.ports[i], f.addresses[i] = port, fmt.Sprint("127.0.0.1:", port)
 	}
 	for _, i := range lost {
 		f.start(i, t.TempDir())
 	}
 	for _, i := range lost {
-		f.nodes[i].awaitLog("msg=serving")
+		f.nodes[i].AwaitLog("msg=serving")
 	}
 	subcommandFails(t, "or add --lost "+strings.Join(ids, ","), f.command("restore-cluster", "--slots", owned, backup)...)
 	subcommandOutput(t, f.command("restore-cluster", "--slots", owned, "--lost", strings.Join(ids, ","), backup)...)
@@ -268,10 +269,10 @@ func TestLostShardIsTakenOverByAStaleReplica(t *testing.T) {
 	primary, replica := members[0], members[1]
 	c.Expect("OK", "SET", "key", "replicated")
 	c.Expect("1", "WAIT", "1", "0")
-	f.nodes[replica].stop(syscall.SIGTERM)
+	f.nodes[replica].Stop(syscall.SIGTERM)
 	c.Expect("OK", "SET", "key", "missed")
-	f.nodes[primary].kill()
-	f.start(replica, f.nodes[replica].dir)
+	f.nodes[primary].Kill()
+	f.start(replica, f.nodes[replica].Dir)
 
 	f.awaitStatus("CLUSTER FAILOVER TAKEOVER to " + f.addresses[replica])
 	subcommandFails(t, "is a running member", f.command("restore-cluster", "--slots", "0-16383", "--flush", backup)...)
@@ -286,7 +287,7 @@ func TestLostShardIsGivenUp(t *testing.T) {
 	lost := f.shard(slots.Of([]byte(lostTag)))[0]
 	old, bounds := f.call(lost, "CLUSTER", "MYID"), strings.Split(f.slotsOf(lost), "-")
 	f.wipe(lost)
-	f.nodes[lost].awaitLog("msg=serving")
+	f.nodes[lost].AwaitLog("msg=serving")
 	c := servertest.Dial(t, f.addresses[lost])
 	servertest.Await(t, "the lost node is flagged", func() bool { return strings.Contains(c.Call("CLUSTER", "NODES"), "master,fail ") })
 	c.Expect("OK", "CLUSTER", "DELSLOTSRANGE", bounds[0], bounds[1])
@@ -312,7 +313,7 @@ func TestLostNodeIsReplaced(t *testing.T) {
 			old := f.call(lost, "CLUSTER", "MYID")
 			f.wipe(lost)
 			if replicas == "manual" {
-				f.nodes[lost].awaitLog("msg=serving")
+				f.nodes[lost].AwaitLog("msg=serving")
 				servertest.Dial(t, f.addresses[lost]).Expect("OK", "CLUSTER", "REPLICATE", c.Call("CLUSTER", "MYID"))
 				c.Expect("OK", "CLUSTER", "FORGET", old)
 			}
@@ -345,13 +346,13 @@ func TestDeletedDataIsRestored(t *testing.T) {
 	large := noise(1 << 20)
 	c.Expect("OK", "SET", lostTag+"large", large)
 	backup := t.TempDir()
-	subcommandOutput(t, "backup-cluster", backup, p.address())
+	subcommandOutput(t, "backup-cluster", backup, p.Address())
 	c.Expect("2", "DEL", lostTag+"one", lostTag+"two")
 	c.Expect("OK", "SET", lostTag+"later", "new")
 	c.Expect("OK", "SET", otherTag, "new")
 
 	match := func(pattern string, flags ...string) []string {
-		return slices.Concat([]string{"restore-cluster", "--match", pattern}, flags, []string{backup, p.address()})
+		return slices.Concat([]string{"restore-cluster", "--match", pattern}, flags, []string{backup, p.Address()})
 	}
 	subcommandFails(t, "no key of the backup matches", match("none")...)
 	subcommandFails(t, "neither --flush", match("*", "--flush")...)
@@ -366,9 +367,9 @@ func TestDeletedDataIsRestored(t *testing.T) {
 	c.Expect(fmt.Sprint(len(large)), "STRLEN", lostTag+"large")
 
 	slot := c.Call("CLUSTER", "KEYSLOT", lostTag)
-	subcommandFails(t, "has keys in the slots "+slot, "restore-cluster", "--slots", slot, backup, p.address())
-	subcommandFails(t, "--slots", "restore-cluster", "--slots", "", "--flush", backup, p.address())
-	subcommandOutput(t, "restore-cluster", "--slots", slot, "--flush", backup, p.address())
+	subcommandFails(t, "has keys in the slots "+slot, "restore-cluster", "--slots", slot, backup, p.Address())
+	subcommandFails(t, "--slots", "restore-cluster", "--slots", "", "--flush", backup, p.Address())
+	subcommandOutput(t, "restore-cluster", "--slots", slot, "--flush", backup, p.Address())
 	c.Expect("old", "GET", lostTag+"two")
 	c.Expect("0", "EXISTS", lostTag+"later")
 	c.Expect("new", "GET", otherTag)
@@ -445,7 +446,7 @@ func restartDuringRestore(t *testing.T, appendOnly, word string, wantStatus int,
 	case <-status:
 		t.Fatalf("the tool has sent no %s:\n%s", word, &out)
 	}
-	f.nodes[0].kill()
+	f.nodes[0].Kill()
 	f.start(0, dir)
 	close(restarted)
 	if <-status != wantStatus || !strings.Contains(out.String(), wantText) {

@@ -44,7 +44,7 @@ func TestFullDisk(t *testing.T) {
 	c.Expect(value, "GET", "key 0")
 	resizeDisk(t, dir, 40<<20)
 	servertest.Await(t, "writes are accepted", func() bool { return c.Call("SET", "later", "value") == "OK" })
-	p.stop(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 	_, c = startAndDial(t, dir)
 	c.Expect("value", "GET", "later")
 	for i := range written {
@@ -67,7 +67,7 @@ func TestDeletingKeysFreesFullDisks(t *testing.T) {
 		t.Cleanup(func() { unmountDisk(t, dir) })
 		return dir
 	})
-	c := servertest.Dial(t, s.primary.address())
+	c := servertest.Dial(t, s.primary.Address())
 	// call follows a handover to the member that has more room.
 	call := func(args ...string) string {
 		reply := c.Call(args...)
@@ -129,7 +129,7 @@ func TestFlushAllFreesADiskThatAnotherProgramHasFilled(t *testing.T) {
 	}
 	// call returns "" if the log rejects the command, which closes the connection.
 	call := func(args ...string) string {
-		c := servertest.Dial(t, p.address())
+		c := servertest.Dial(t, p.Address())
 		c.Command(args...)
 		reply, err := c.Reply()
 		if err != nil {

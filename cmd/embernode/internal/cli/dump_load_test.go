@@ -11,6 +11,7 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/rdb"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/internal/server/wal"
 )
@@ -41,19 +42,19 @@ func TestNewNodeLoadsDump(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	path := writeDump(t, dir, 5000)
-	p := start(t, dir, "--cluster-init")
-	c := servertest.Dial(t, p.address())
-	awaitServed(t, c)
+	p := nodetest.Start(t, dir, "--cluster-init")
+	c := servertest.Dial(t, p.Address())
+	nodetest.AwaitServed(t, c)
 	c.Expect("value 4999", "GET", "key:4999")
 	c.Expect("5000", "DBSIZE")
 	c.Expect("1", "DEL", "key:1")
-	if output := p.log.String(); !strings.Contains(output, `msg="dump loaded"`) || !strings.Contains(output, "keys=5000") {
+	if output := p.Log.String(); !strings.Contains(output, `msg="dump loaded"`) || !strings.Contains(output, "keys=5000") {
 		t.Errorf("the log does not mention the dump:\n%s", output)
 	}
-	p.stop(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 	p, c = startAndDial(t, dir)
 	c.Expect("4999", "DBSIZE")
-	p.stop(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
@@ -70,12 +71,12 @@ func TestKeysOfModulesAreSkippedOnRequest(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(dump), 0o666); err != nil {
 			t.Fatal(err)
 		}
-		expectError(t, lastLine(startFails(t, dir)), "cannot load ", "rdb-skip-module-keys")
-		p := start(t, dir, "--cluster-init", "--rdb-skip-module-keys", "yes")
-		c := servertest.Dial(t, p.address())
-		awaitServed(t, c)
+		expectError(t, lastLine(nodetest.StartFails(t, dir)), "cannot load ", "rdb-skip-module-keys")
+		p := nodetest.Start(t, dir, "--cluster-init", "--rdb-skip-module-keys", "yes")
+		c := servertest.Dial(t, p.Address())
+		nodetest.AwaitServed(t, c)
 		c.Expect("a", "KEYS", "*")
-		if output := p.log.String(); !strings.Contains(output, "key=cart module=ReJSON-RL") {
+		if output := p.Log.String(); !strings.Contains(output, "key=cart module=ReJSON-RL") {
 			t.Errorf("%s: the log does not list the key:\n%s", name, output)
 		}
 	}
@@ -102,7 +103,7 @@ func TestDamagedDumpPreventsStart(t *testing.T) {
 		if err := os.WriteFile(path, content, 0o666); err != nil {
 			t.Fatal(err)
 		}
-		output := startFails(t, dir)
+		output := nodetest.StartFails(t, dir)
 		if expectError(t, lastLine(output), "cannot load "+path+": ", want); t.Failed() {
 			return
 		}
@@ -110,8 +111,8 @@ func TestDamagedDumpPreventsStart(t *testing.T) {
 	if err := os.Rename(path, path+".damaged"); err != nil {
 		t.Fatal(err)
 	}
-	p := start(t, dir)
-	servertest.Dial(t, p.address()).Expect("0", "DBSIZE")
+	p := nodetest.Start(t, dir)
+	servertest.Dial(t, p.Address()).Expect("0", "DBSIZE")
 }
 
 // A crash during the load of a dump leaves a partial data log, which the next start discards.
@@ -132,8 +133,8 @@ func TestInterruptedDumpLoadRestarts(t *testing.T) {
 		}
 	}
 	writeDump(t, dir, 10)
-	p := start(t, dir)
-	servertest.Dial(t, p.address()).Expect("10", "DBSIZE")
+	p := nodetest.Start(t, dir)
+	servertest.Dial(t, p.Address()).Expect("10", "DBSIZE")
 	if _, err := os.Stat(filepath.Join(dir, wal.DumpMarker)); err == nil {
 		t.Error("the marker file remains")
 	}
@@ -161,9 +162,9 @@ func TestNodesShareADump(t *testing.T) {
 	}
 	newcomer := t.TempDir()
 	writeDump(t, newcomer, 300)
-	p := start(t, newcomer, "--seed-peers", fmt.Sprintf("127.0.0.1:%d", port))
-	c := servertest.Dial(t, p.address())
-	awaitServed(t, c)
+	p := nodetest.Start(t, newcomer, "--seed-peers", fmt.Sprintf("127.0.0.1:%d", port))
+	c := servertest.Dial(t, p.Address())
+	nodetest.AwaitServed(t, c)
 	c.Expect("0", "DBSIZE")
 	_ = d.command.Process.Signal(os.Interrupt)
 	d.read("^Stopping.$")
@@ -192,12 +193,12 @@ func TestSeededNodesLoadADump(t *testing.T) {
 
 			dir := t.TempDir()
 			writeDump(t, dir, 300)
-			late := start(t, dir, f.flags...)
-			late.awaitLog(unused)
-			newcomer := servertest.Dial(t, late.address())
+			late := nodetest.Start(t, dir, f.flags...)
+			late.AwaitLog(unused)
+			newcomer := servertest.Dial(t, late.Address())
 			servertest.Await(t, "the late node drops its keys", func() bool { return newcomer.Call("DBSIZE") != "300" })
 			c.Expect("100", "DBSIZE")
-			if log := f.nodes[holder].log.String(); strings.Contains(log, unused) {
+			if log := f.nodes[holder].Log.String(); strings.Contains(log, unused) {
 				t.Errorf("the founder warns:\n%s", log)
 			}
 		})
@@ -211,8 +212,8 @@ func TestDumpFoundsNoClusterAfterARestart(t *testing.T) {
 	f, dir := newFleet(t, 3, "--standalone"), t.TempDir()
 	writeDump(t, dir, 100)
 	f.start(1, dir)
-	f.nodes[1].awaitLog("dump loaded")
-	f.nodes[1].kill()
+	f.nodes[1].AwaitLog("dump loaded")
+	f.nodes[1].Kill()
 	f.start(0, t.TempDir())
 	f.start(1, dir)
 	servertest.Await(t, "the two nodes have met", func() bool { return strings.Count(f.call(1, "CLUSTER", "NODES"), "@") == 2 })
@@ -227,14 +228,14 @@ func TestDumpFoundsNoClusterAfterARestart(t *testing.T) {
 // SAVE replies with the reason when it cannot write the dump.
 func TestSaveErrors(t *testing.T) {
 	t.Parallel()
-	p := start(t, t.TempDir(), "--dbfilename", "data-000001.wal")
-	c := servertest.Dial(t, p.address())
+	p := nodetest.Start(t, t.TempDir(), "--dbfilename", "data-000001.wal")
+	c := servertest.Dial(t, p.Address())
 	if got := c.Call("SAVE"); !strings.Contains(got, "choose another dbfilename") {
 		t.Errorf("SAVE over the node's own log: %q", got)
 	}
 	c.Expect("OK", "CONFIG", "SET", "dbfilename", "other.rdb")
 	c.Expect("OK", "SAVE")
-	if _, err := os.Stat(filepath.Join(p.dir, "other.rdb")); err != nil {
+	if _, err := os.Stat(filepath.Join(p.Dir, "other.rdb")); err != nil {
 		t.Error(err)
 	}
 	if got := c.Call("CONFIG", "SET", "dbfilename", "../dump.rdb"); !strings.Contains(got, "can't be a path") {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -95,9 +96,9 @@ func TestDumpsAreExchangedWithRedis(t *testing.T) {
 	}
 	r.Expect("OK", "SAVE")
 	digest := r.Call("DEBUG", "DIGEST")
-	p := start(t, dir, "--cluster-init")
-	c := servertest.Dial(t, p.address())
-	awaitServed(t, c)
+	p := nodetest.Start(t, dir, "--cluster-init")
+	c := servertest.Dial(t, p.Address())
+	nodetest.AwaitServed(t, c)
 	c.Expect(fmt.Sprint(len(keys)), "DBSIZE")
 	for _, key := range keys {
 		if got, want := c.Call("DEBUG", "DIGEST-VALUE", key), r.Call("DEBUG", "DIGEST-VALUE", key); got != want {
@@ -111,11 +112,11 @@ func TestDumpsAreExchangedWithRedis(t *testing.T) {
 	}
 	c.Expect("OK", "SAVE")
 	sent := t.TempDir()
-	port := fmt.Sprint(p.port)
+	port := fmt.Sprint(p.Port)
 	if out, err := exec.Command("redis-cli", "-p", port, "--rdb", filepath.Join(sent, "dump.rdb")).CombinedOutput(); err != nil {
 		t.Fatalf("redis-cli --rdb: %v\n%s", err, out)
 	}
-	p.stop(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 	for _, dir := range []string{dir, sent} {
 		if out, err := exec.Command("redis-check-rdb", filepath.Join(dir, "dump.rdb")).CombinedOutput(); err != nil {
 			t.Errorf("redis-check-rdb: %v\n%s", err, out)

@@ -31,8 +31,8 @@ func TestSaveIgnoresClientLimits(t *testing.T) {
 					c.Expect("OK", "SAVE")
 					c.Expect("OK", "SET", "0", "changed after SAVE")
 				}
-				if code := p.stop(syscall.SIGTERM); code != 0 {
-					t.Fatalf("exit status %d:\n%s", code, p.log)
+				if code := p.Stop(syscall.SIGTERM); code != 0 {
+					t.Fatalf("exit status %d:\n%s", code, p.Log)
 				}
 				_, c = startAndDial(t, dir, args...)
 				c.Expect("8", "DBSIZE")

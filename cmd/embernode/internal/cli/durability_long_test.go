@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -24,8 +25,8 @@ func TestShutdownWaitsForFirstRewrite(t *testing.T) {
 		c.Expect("OK", "SET", fmt.Sprint(i), strings.Repeat("v", 100_000))
 	}
 	c.Expect("OK", "CONFIG", "SET", "appendonly", "yes")
-	if code := p.stop(syscall.SIGTERM); code != 0 {
-		t.Errorf("exit status %d:\n%s", code, p.log)
+	if code := p.Stop(syscall.SIGTERM); code != 0 {
+		t.Errorf("exit status %d:\n%s", code, p.Log)
 	}
 	_, c = startAndDial(t, dir)
 	c.Expect("new", "GET", "key")
@@ -41,13 +42,13 @@ func TestSavePoints(t *testing.T) {
 	c.Expect("save 1 1 3600 5", "CONFIG", "GET", "save")
 	c.Expect("OK", "SET", "a", "1")
 	servertest.Await(t, "the keys are saved", func() bool { return c.InfoField("persistence", "rdb_saves") == "1" })
-	p.kill()
+	p.Kill()
 
 	p, c = startAndDial(t, dir, args...)
 	c.Expect("1", "GET", "a")
 	c.Expect("OK", "CONFIG", "SET", "save", "3600 1")
 	c.Expect("OK", "SET", "b", "2")
-	p.stop(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 
 	_, c = startAndDial(t, dir, args...)
 	c.Expect("2", "GET", "b")
@@ -60,17 +61,17 @@ func TestDumpIsLoadedWithoutAppendOnly(t *testing.T) {
 	writeDump(t, dir, 100)
 	var c *servertest.Client
 	for range 2 {
-		p := start(t, dir, "--appendonly", "no", "--cluster-init")
-		c = servertest.Dial(t, p.address())
-		awaitServed(t, c)
+		p := nodetest.Start(t, dir, "--appendonly", "no", "--cluster-init")
+		c = servertest.Dial(t, p.Address())
+		nodetest.AwaitServed(t, c)
 		c.Expect("100", "DBSIZE")
 		c.Expect("OK", "SET", "another", "key")
-		p.stop(syscall.SIGTERM)
+		p.Stop(syscall.SIGTERM)
 	}
-	p := start(t, dir, "--appendonly", "no")
-	c = servertest.Dial(t, p.address())
+	p := nodetest.Start(t, dir, "--appendonly", "no")
+	c = servertest.Dial(t, p.Address())
 	c.Expect("OK", "CONFIG", "SET", "appendonly", "yes")
-	p.stop(syscall.SIGTERM) // waits until the log has all keys
+	p.Stop(syscall.SIGTERM) // waits until the log has all keys
 	if err := os.Remove(filepath.Join(dir, "dump.rdb")); err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/internal/logdriver"
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/respclient"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/internal/server/wal"
@@ -32,11 +33,11 @@ type writers struct {
 }
 
 // startWriters starts the writers. Their keys begin with the round number.
-func startWriters(t *testing.T, p *process, round int) *writers {
+func startWriters(t *testing.T, p *nodetest.Process, round int) *writers {
 	t.Helper()
 	w := &writers{t: t, round: round}
 	for writer := range w.acked {
-		c := respclient.Client{Conn: servertest.Dial(t, p.address()).Conn}
+		c := respclient.Client{Conn: servertest.Dial(t, p.Address()).Conn}
 		w.waiting.Go(func() {
 			defer c.Close()
 			for n := 0; ; n++ {
@@ -98,7 +99,7 @@ func dirWithKey(t *testing.T, args ...string) (dir string) {
 	dir = t.TempDir()
 	p, c := startAndDial(t, dir, append(args, "--cluster-init")...)
 	c.Expect("OK", "SET", "key", "value")
-	p.stop(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 	return dir
 }
 
@@ -115,7 +116,7 @@ func TestKilledNodeKeepsAcknowledgedWrites(t *testing.T) {
 			for round := range max(1, *kills/len(logdriver.Policies)) {
 				w := startWriters(t, p, round)
 				w.await(5 + round%10)
-				p.kill()
+				p.Kill()
 				w.end()
 				var c *servertest.Client
 				p, c = startAndDial(t, dir, args...)
@@ -123,7 +124,7 @@ func TestKilledNodeKeepsAcknowledgedWrites(t *testing.T) {
 				c.Close()
 			}
 			t.Logf("%d writes were acknowledged", acked)
-			p.stop(syscall.SIGTERM)
+			p.Stop(syscall.SIGTERM)
 		})
 	}
 }
@@ -135,22 +136,22 @@ func TestCleanShutdownLosesNothing(t *testing.T) {
 	args := []string{"--cluster-init", "--appendfsync", "no"}
 	p, _ := startAndDial(t, dir, args...)
 	for round, end := range []func(){
-		func() { p.stop(syscall.SIGTERM) },
-		func() { servertest.Dial(t, p.address()).Command("SHUTDOWN"); <-p.exited },
-		func() { servertest.Dial(t, p.address()).Command("SHUTDOWN", "NOSAVE"); <-p.exited },
+		func() { p.Stop(syscall.SIGTERM) },
+		func() { servertest.Dial(t, p.Address()).Command("SHUTDOWN"); p.Wait() },
+		func() { servertest.Dial(t, p.Address()).Command("SHUTDOWN", "NOSAVE"); p.Wait() },
 	} {
 		w := startWriters(t, p, round)
 		w.await(10)
 		end()
 		w.end()
-		if code := p.command.ProcessState.ExitCode(); code != 0 {
-			t.Errorf("exit status %d:\n%s", code, p.log)
+		if code := p.Command.ProcessState.ExitCode(); code != 0 {
+			t.Errorf("exit status %d:\n%s", code, p.Log)
 		}
 		var c *servertest.Client
 		p, c = startAndDial(t, dir, args...)
 		w.check(c, w.counts())
-		if strings.Contains(p.log.String(), "truncated incomplete writes") {
-			t.Errorf("the log was not complete:\n%s", p.log)
+		if strings.Contains(p.Log.String(), "truncated incomplete writes") {
+			t.Errorf("the log was not complete:\n%s", p.Log)
 		}
 	}
 }
@@ -160,12 +161,12 @@ func TestKeysInMemoryOnly(t *testing.T) {
 	t.Parallel()
 	dir := dirWithKey(t)
 	p, c := startAndDial(t, dir, "--appendonly", "no")
-	if !strings.Contains(p.log.String(), keysNotLoaded) {
-		t.Errorf("no warning:\n%s", p.log)
+	if !strings.Contains(p.Log.String(), keysNotLoaded) {
+		t.Errorf("no warning:\n%s", p.Log)
 	}
 	c.Expect("0", "DBSIZE")
 	c.Expect("OK", "SET", "lost", "value")
-	p.stop(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 
 	_, c = startAndDial(t, dir)
 	c.Expect("value", "GET", "key")
@@ -183,9 +184,9 @@ func TestEmptyDataLogCausesNoWarning(t *testing.T) {
 		info, err := os.Stat(filepath.Join(dir, "data-000001.wal"))
 		return err == nil && info.Size() >= wal.DataReserve
 	})
-	p.kill()
-	if p, _ = startAndDial(t, dir, "--appendonly", "no"); strings.Contains(p.log.String(), keysNotLoaded) {
-		t.Errorf("unexpected warning about keys:\n%s", p.log)
+	p.Kill()
+	if p, _ = startAndDial(t, dir, "--appendonly", "no"); strings.Contains(p.Log.String(), keysNotLoaded) {
+		t.Errorf("unexpected warning about keys:\n%s", p.Log)
 	}
 }
 
@@ -206,7 +207,7 @@ func TestAppendOnlyIsTurnedOnAndOff(t *testing.T) {
 			c.Expect("OK", "SET", fmt.Sprint("off ", i), "value")
 		}
 	}
-	p.stop(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 	_, c = startAndDial(t, dir)
 	for _, key := range []string{"early", "on 0", "off 0", "on 1", "off 1", "on 2"} {
 		c.Expect("value", "GET", key)

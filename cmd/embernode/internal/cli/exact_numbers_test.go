@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -12,7 +13,7 @@ import (
 // as floats.
 func TestNumbersAreExactInFloatingPoint(t *testing.T) {
 	t.Parallel()
-	c := servertest.Dial(t, startWithAllSlots(t).address())
+	c := servertest.Dial(t, nodetest.StartWithAllSlots(t).Address())
 	for i := range 100 {
 		c.Expect("OK", "SET", strconv.Itoa(i), "v", "EX", "1000")
 	}

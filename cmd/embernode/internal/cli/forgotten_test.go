@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -12,27 +13,27 @@ import (
 // keys, which an operator then brings back into the cluster.
 func TestForgottenNodeSavesItsKeys(t *testing.T) {
 	t.Parallel()
-	nodes := startCluster(t, 3)
-	c, lost, key := servertest.Dial(t, nodes[0].address()), nodes[2], keyOf(t, 2, 3)
-	servertest.Dial(t, lost.address()).Expect("OK", "SET", key, "last copy")
-	lost.kill()
+	nodes := nodetest.StartCluster(t, 3)
+	c, lost, key := servertest.Dial(t, nodes[0].Address()), nodes[2], keyOf(t, 2, 3)
+	servertest.Dial(t, lost.Address()).Expect("OK", "SET", key, "last copy")
+	lost.Kill()
 	servertest.Await(t, "the node is flagged", func() bool { return flags(c, 2) == "master,fail" })
 	for _, command := range [][]string{
 		{"CLUSTER", "DELSLOTSRANGE", "10922", "16383"}, {"CLUSTER", "ADDSLOTSRANGE", "10922", "16383"},
-		{"CLUSTER", "FORGET", nodeID(2).String()},
+		{"CLUSTER", "FORGET", nodetest.NodeID(2).String()},
 	} {
 		servertest.Await(t, fmt.Sprint(command, " succeeds"), func() bool { return c.Call(command...) == "OK" })
 	}
 
-	back := start(t, lost.dir, "--port", fmt.Sprint(lost.port), "--seed-peers", nodes[0].address())
-	back.awaitLog("this primary deletes keys")
-	files, _ := filepath.Glob(filepath.Join(lost.dir, "discarded-*.rdb"))
+	back := nodetest.Start(t, lost.Dir, "--port", fmt.Sprint(lost.Port), "--seed-peers", nodes[0].Address())
+	back.AwaitLog("this primary deletes keys")
+	files, _ := filepath.Glob(filepath.Join(lost.Dir, "discarded-*.rdb"))
 	if len(files) != 1 {
-		t.Fatalf("the saved files are %v:\n%s", files, back.log)
+		t.Fatalf("the saved files are %v:\n%s", files, back.Log)
 	}
-	back.awaitLog(files[0])
+	back.AwaitLog(files[0])
 
-	subcommandFails(t, "has no key in the slots 0-99", "restore-cluster", "--slots", "0-99", "--flush", files[0], nodes[0].address())
-	subcommandOutput(t, "restore-cluster", "--slots", "10922-16383", files[0], nodes[0].address())
+	subcommandFails(t, "has no key in the slots 0-99", "restore-cluster", "--slots", "0-99", "--flush", files[0], nodes[0].Address())
+	subcommandOutput(t, "restore-cluster", "--slots", "10922-16383", files[0], nodes[0].Address())
 	c.Expect("last copy", "GET", key)
 }

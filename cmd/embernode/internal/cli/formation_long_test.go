@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -14,22 +15,26 @@ func TestTwoPairsBecomeOneCluster(t *testing.T) {
 	t.Parallel()
 	ports := servertest.FreePorts(t, 5)
 	peers := [][]int{{}, {2, 0}, {1, 0}, {4, 0}, {3, 0}}
-	var nodes []*process
+	var nodes []*nodetest.Process
 	begin := func(i int, args ...string) {
-		nodes = append(nodes, start(t, t.TempDir(), append(args, "--port", fmt.Sprint(ports[i]), "--cluster-node-timeout", "600")...))
+		nodes = append(nodes, nodetest.Start(t, t.TempDir(), append(args, "--port", fmt.Sprint(ports[i]), "--cluster-node-timeout", "600")...))
 	}
-	known := func(p *process, count int, more ...string) bool {
-		info := servertest.Dial(t, p.address()).Call("CLUSTER", "INFO")
+	known := func(p *nodetest.Process, count int, more ...string) bool {
+		info := servertest.Dial(t, p.Address()).Call("CLUSTER", "INFO")
 		return strings.Contains(info, fmt.Sprintf("cluster_known_nodes:%d\r", count)) &&
 			!slices.ContainsFunc(more, func(line string) bool { return !strings.Contains(info, line) })
 	}
 	for i := 1; i < 5; i++ {
 		begin(i, "--seed-peers", fmt.Sprintf("127.0.0.1:%d,127.0.0.1:%d", ports[peers[i][0]], ports[peers[i][1]]))
 	}
-	servertest.Await(t, "there are two pairs", func() bool { return !slices.ContainsFunc(nodes, func(p *process) bool { return !known(p, 2) }) })
+	servertest.Await(t, "there are two pairs", func() bool {
+		return !slices.ContainsFunc(nodes, func(p *nodetest.Process) bool { return !known(p, 2) })
+	})
 	begin(0, "--cluster-init")
 	servertest.Await(t, "all nodes serve in one cluster", func() bool {
-		return !slices.ContainsFunc(nodes, func(p *process) bool { return !known(p, 5, "cluster_state:ok\r", "cluster_slots_assigned:16384\r") })
+		return !slices.ContainsFunc(nodes, func(p *nodetest.Process) bool {
+			return !known(p, 5, "cluster_state:ok\r", "cluster_slots_assigned:16384\r")
+		})
 	})
 }
 
@@ -38,32 +43,32 @@ func TestFounderWithoutItsDiskIsFenced(t *testing.T) {
 	t.Parallel()
 	ports := servertest.FreePorts(t, 3)
 	founder := []string{"--port", fmt.Sprint(ports[0]), "--cluster-init"}
-	nodes := []*process{start(t, t.TempDir(), founder...)}
+	nodes := []*nodetest.Process{nodetest.Start(t, t.TempDir(), founder...)}
 	for _, port := range ports[1:] {
-		nodes = append(nodes, start(t, t.TempDir(), "--port", fmt.Sprint(port), "--seed-peers", nodes[0].address()))
+		nodes = append(nodes, nodetest.Start(t, t.TempDir(), "--port", fmt.Sprint(port), "--seed-peers", nodes[0].Address()))
 	}
 	for _, p := range nodes {
-		p.awaitLog("msg=serving")
-		c := servertest.Dial(t, p.address())
+		p.AwaitLog("msg=serving")
+		c := servertest.Dial(t, p.Address())
 		servertest.Await(t, "three nodes vote", func() bool { return c.InfoField("cluster", "cluster_voters") == "3" })
 	}
 	p, dir := nodes[0], t.TempDir()
 	for range 2 {
-		p.kill()
-		p = start(t, dir, founder...)
-		c := servertest.Dial(t, p.address())
+		p.Kill()
+		p = nodetest.Start(t, dir, founder...)
+		c := servertest.Dial(t, p.Address())
 		if got := c.Call("SET", "foo", "bar"); !strings.HasPrefix(got, "CLUSTERDOWN") {
 			t.Fatalf("SET: %q", got)
 		}
-		p.awaitLog("another cluster has a member at its address")
-		if got := c.Call("GET", "foo"); !strings.Contains(got, "CLUSTER MEET") || strings.Contains(p.log.String(), "msg=serving") {
-			t.Fatalf("GET: %q after\n%s", got, p.log)
+		p.AwaitLog("another cluster has a member at its address")
+		if got := c.Call("GET", "foo"); !strings.Contains(got, "CLUSTER MEET") || strings.Contains(p.Log.String(), "msg=serving") {
+			t.Fatalf("GET: %q after\n%s", got, p.Log)
 		}
 	}
-	p.kill()
-	p = start(t, dir, append(founder, "--seed-peers", nodes[1].address())...)
-	p.awaitLog("msg=serving")
-	if info := servertest.Dial(t, p.address()).Call("CLUSTER", "INFO"); !strings.Contains(info, "cluster_known_nodes:4\r") {
+	p.Kill()
+	p = nodetest.Start(t, dir, append(founder, "--seed-peers", nodes[1].Address())...)
+	p.AwaitLog("msg=serving")
+	if info := servertest.Dial(t, p.Address()).Call("CLUSTER", "INFO"); !strings.Contains(info, "cluster_known_nodes:4\r") {
 		t.Errorf("the node has not joined:\n%s", info)
 	}
 }
@@ -73,15 +78,15 @@ func TestOneCommandLineForEveryStart(t *testing.T) {
 	t.Parallel()
 	ports := servertest.FreePorts(t, 3)
 	seeds := fmt.Sprintf("127.0.0.1:%d,localhost:%d,127.0.0.1:%d", ports[0], ports[1], ports[2])
-	nodes := make([]*process, 3)
+	nodes := make([]*nodetest.Process, 3)
 	begin := func(i int, dir string) {
-		nodes[i] = start(t, dir, "--port", fmt.Sprint(ports[i]), "--cluster-init", "--seed-peers", seeds, "--cluster-node-timeout", "600")
+		nodes[i] = nodetest.Start(t, dir, "--port", fmt.Sprint(ports[i]), "--cluster-init", "--seed-peers", seeds, "--cluster-node-timeout", "600")
 	}
 	expectOneCluster := func(size int) {
 		t.Helper()
 		for _, p := range nodes {
-			p.awaitLog("msg=serving")
-			c := servertest.Dial(t, p.address())
+			p.AwaitLog("msg=serving")
+			c := servertest.Dial(t, p.Address())
 			servertest.Await(t, "the nodes are one cluster", func() bool {
 				info := c.Call("CLUSTER", "INFO")
 				return strings.Contains(info, fmt.Sprintf("cluster_known_nodes:%d\r", size)) && strings.Contains(info, "cluster_size:1\r")
@@ -91,16 +96,16 @@ func TestOneCommandLineForEveryStart(t *testing.T) {
 	}
 	begin(0, t.TempDir())
 	begin(1, t.TempDir())
-	nodes[0].awaitLog("cannot begin a cluster yet")
-	if strings.Contains(nodes[0].log.String(), "msg=serving") {
-		t.Fatalf("a node serves before all seed peers are up:\n%s", nodes[0].log)
+	nodes[0].AwaitLog("cannot begin a cluster yet")
+	if strings.Contains(nodes[0].Log.String(), "msg=serving") {
+		t.Fatalf("a node serves before all seed peers are up:\n%s", nodes[0].Log)
 	}
 	begin(2, t.TempDir())
 	expectOneCluster(3)
-	nodes[1].kill()
-	begin(1, nodes[1].dir)
+	nodes[1].Kill()
+	begin(1, nodes[1].Dir)
 	expectOneCluster(3)
-	nodes[0].kill()
+	nodes[0].Kill()
 	begin(0, t.TempDir())
 	expectOneCluster(4) // the lost member stays until it is forgotten
 }
@@ -115,7 +120,7 @@ func TestStartsInAnyOrder(t *testing.T) {
 			t.Parallel()
 			ports := free[3*number:][:3]
 			seeds := fmt.Sprintf("127.0.0.1:%d,127.0.0.1:%d,127.0.0.1:%d", ports[0], ports[1], ports[2])
-			nodes := make([]*process, 3)
+			nodes := make([]*nodetest.Process, 3)
 			for _, i := range order {
 				args := []string{"--port", fmt.Sprint(ports[i]), "--cluster-node-timeout", "600"}
 				if i == 0 {
@@ -124,10 +129,10 @@ func TestStartsInAnyOrder(t *testing.T) {
 					args = append(args, "--seed-peers", seeds)
 				}
 				if i == 0 && order[2] == 0 { // let the other two form a cluster first
-					c := servertest.Dial(t, nodes[2].address())
+					c := servertest.Dial(t, nodes[2].Address())
 					servertest.Await(t, "the others have met", func() bool { return strings.Contains(c.Call("CLUSTER", "INFO"), "cluster_known_nodes:2\r") })
 				}
-				nodes[i] = start(t, t.TempDir(), args...)
+				nodes[i] = nodetest.Start(t, t.TempDir(), args...)
 			}
 			awaitAddresses(t, nodes)
 		})

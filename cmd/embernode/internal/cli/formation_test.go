@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -24,7 +25,7 @@ func TestSeedPeers(t *testing.T) {
 		}
 	}
 	for _, text := range []string{"host", "host:", ":7000", "host:0", "host:60000", "host:7000@0", "host:7000@x", "::1:7000"} {
-		expectError(t, startFails(t, t.TempDir(), "--seed-peers", text), "seed-peers")
+		expectError(t, nodetest.StartFails(t, t.TempDir(), "--seed-peers", text), "seed-peers")
 	}
 	if got := parse(t, "--seed-peers", "127.0.0.1:7000").Announce(1, 2).Host; got != "127.0.0.1" {
 		t.Errorf("the address announced to a seed peer on this host is %q", got)
@@ -38,20 +39,20 @@ func TestSeedPeers(t *testing.T) {
 func TestClusterInit(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	p := start(t, dir, "--cluster-init", "--requirepass", "secret")
-	c := servertest.Dial(t, p.address())
+	p := nodetest.Start(t, dir, "--cluster-init", "--requirepass", "secret")
+	c := servertest.Dial(t, p.Address())
 	c.Expect("OK", "AUTH", "secret")
 	servertest.Await(t, "all slots are served", func() bool { return strings.Contains(c.Call("CLUSTER", "INFO"), "cluster_state:ok") })
 	c.Expect("OK", "SET", "key", "value")
 	servertest.Await(t, "only this client is connected", func() bool { return strings.Count(c.Call("CLIENT", "LIST"), "\n") == 1 })
 	c.Expect("OK", "CLUSTER", "DELSLOTS", "12182")
-	p.kill()
-	p = start(t, dir, "--cluster-init")
-	c = servertest.Dial(t, p.address())
+	p.Kill()
+	p = nodetest.Start(t, dir, "--cluster-init")
+	c = servertest.Dial(t, p.Address())
 	for range 20 {
 		c.Expect("CLUSTERDOWN Hash slot not served", "GET", "foo")
 	}
-	if code := p.stop(syscall.SIGTERM); code != 0 {
+	if code := p.Stop(syscall.SIGTERM); code != 0 {
 		t.Errorf("exit status %d", code)
 	}
 }
@@ -69,22 +70,22 @@ func TestClusterBySeedPeers(t *testing.T) {
 	args := [][]string{{"--cluster-init"}, {"--seed-peers", fmt.Sprintf("127.0.0.1:%d,127.0.0.1:%d", ports[0], ports[1])}, {"--seed-peers", seeds}}
 	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
 	for range 2 {
-		var nodes []*process
+		var nodes []*nodetest.Process
 		for i := range ports {
-			nodes = append(nodes, start(t, dirs[i], append(args[i], "--port", fmt.Sprint(ports[i]), "--cluster-node-timeout", "600",
+			nodes = append(nodes, nodetest.Start(t, dirs[i], append(args[i], "--port", fmt.Sprint(ports[i]), "--cluster-node-timeout", "600",
 				"--cluster-secret", oldSecret)...))
 		}
 		for _, p := range nodes {
-			c := servertest.Dial(t, p.address())
+			c := servertest.Dial(t, p.Address())
 			servertest.Await(t, "all nodes serve in one cluster", func() bool {
 				info := c.Call("CLUSTER", "INFO")
 				return strings.Contains(info, "cluster_known_nodes:3\r") && strings.Contains(info, "cluster_state:ok\r") &&
 					strings.Contains(info, "cluster_slots_assigned:16384\r")
 			})
-			awaitPeers(c)
+			nodetest.AwaitPeers(c)
 		}
 		for _, p := range nodes {
-			p.kill()
+			p.Kill()
 		}
 	}
 }
@@ -92,9 +93,9 @@ func TestClusterBySeedPeers(t *testing.T) {
 // A node reports that it serves only when the first SET succeeds.
 func TestServingIsReportedWithTheSlots(t *testing.T) {
 	t.Parallel()
-	p := start(t, t.TempDir(), "--port", fmt.Sprint(servertest.FreePorts(t, 1)[0]), "--cluster-init")
-	c := servertest.Dial(t, p.address())
-	p.awaitLog("msg=serving")
+	p := nodetest.Start(t, t.TempDir(), "--port", fmt.Sprint(servertest.FreePorts(t, 1)[0]), "--cluster-init")
+	c := servertest.Dial(t, p.Address())
+	p.AwaitLog("msg=serving")
 	if info := c.Call("CLUSTER", "INFO"); !strings.Contains(info, "cluster_state:ok") {
 		t.Errorf("after the report:\n%s", info)
 	}

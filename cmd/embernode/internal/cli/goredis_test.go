@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -25,9 +26,9 @@ func (discardLogger) Printf(context.Context, string, ...any) {}
 func TestClusterClient(t *testing.T) {
 	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		p := startWithAllSlots(t, "--loop", loop)
+		p := nodetest.StartWithAllSlots(t, "--loop", loop)
 		ctx := t.Context()
-		c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{p.address()}})
+		c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{p.Address()}})
 		defer c.Close()
 		if err := c.Set(ctx, "{t}a", "1", 0).Err(); err != nil {
 			t.Fatal(err)
@@ -56,13 +57,13 @@ func TestClusterClient(t *testing.T) {
 func TestClientsFollowRedirects(t *testing.T) {
 	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		nodes := startSteadyCluster(t, 2, "--loop", loop)
+		nodes := nodetest.StartSteadyCluster(t, 2, "--loop", loop)
 		owner := func(key string) int { return int(slots.Of([]byte(key))) * 2 / slots.Count }
-		raw := servertest.Dial(t, nodes[1-owner("foo")].address())
-		raw.Expect(fmt.Sprintf("MOVED 12182 %s", nodes[owner("foo")].address()), "SET", "foo", "bar")
+		raw := servertest.Dial(t, nodes[1-owner("foo")].Address())
+		raw.Expect(fmt.Sprintf("MOVED 12182 %s", nodes[owner("foo")].Address()), "SET", "foo", "bar")
 
 		ctx := t.Context()
-		c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{nodes[0].address()}})
+		c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{nodes[0].Address()}})
 		defer c.Close()
 		pipe := c.Pipeline()
 		for i := range 200 {
@@ -77,7 +78,7 @@ func TestClientsFollowRedirects(t *testing.T) {
 			}
 		}
 		for i, p := range nodes {
-			size := servertest.Dial(t, p.address()).Call("DBSIZE")
+			size := servertest.Dial(t, p.Address()).Call("DBSIZE")
 			want := 0
 			for k := range 200 {
 				if owner(fmt.Sprint("key:", k)) == i {
@@ -94,9 +95,9 @@ func TestClientsFollowRedirects(t *testing.T) {
 func TestGoRedisPubSub(t *testing.T) {
 	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		p := startWithAllSlots(t, "--loop", loop)
+		p := nodetest.StartWithAllSlots(t, "--loop", loop)
 		for _, protocol := range []int{2, 3} {
-			c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{p.address()}, Protocol: protocol})
+			c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{p.Address()}, Protocol: protocol})
 			checkDelivery(t, c)
 			c.Close()
 		}
@@ -138,8 +139,8 @@ func TestGoRedisTransactions(t *testing.T) {
 	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		ctx := t.Context()
-		p := startWithAllSlots(t, "--loop", loop)
-		c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{p.address()}})
+		p := nodetest.StartWithAllSlots(t, "--loop", loop)
+		c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{p.Address()}})
 		defer c.Close()
 		const clients, increments = 8, 25
 		done := make(chan error)

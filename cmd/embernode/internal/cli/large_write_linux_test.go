@@ -12,23 +12,24 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/rdb"
 	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // peakResident returns the peak resident memory of the process in bytes.
-func (p *process) peakResident() int { return p.memoryStatus("VmHWM") }
+func peakResident(p *nodetest.Process) int { return memoryStatus(p, "VmHWM") }
 
 // memoryStatus returns a memory figure of the process's status file in bytes.
-func (p *process) memoryStatus(field string) int {
-	p.t.Helper()
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.command.Process.Pid))
+func memoryStatus(p *nodetest.Process, field string) int {
+	p.T.Helper()
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.Command.Process.Pid))
 	if err != nil {
-		p.t.Fatal(err)
+		p.T.Fatal(err)
 	}
 	_, rest, _ := strings.Cut(string(status), field+":")
 	var kilobytes int
 	if _, err := fmt.Sscan(rest, &kilobytes); err != nil {
-		p.t.Fatal(err)
+		p.T.Fatal(err)
 	}
 	return kilobytes << 10
 }
@@ -101,30 +102,30 @@ func TestLargeWrites(t *testing.T) {
 			s := startReplicatedShard(t)
 			t.Cleanup(func() {
 				if t.Failed() { // the logs show whether a failover closed the connection
-					t.Logf("the primary's log:\n%s\nthe replica's log:\n%s", s.primary.log, s.replica.log)
+					t.Logf("the primary's log:\n%s\nthe replica's log:\n%s", s.primary.Log, s.replica.Log)
 				}
 			})
-			idle := s.primary.peakResident()
-			has := func(what string, nodes ...*process) {
+			idle := peakResident(s.primary)
+			has := func(what string, nodes ...*nodetest.Process) {
 				t.Helper()
 				for _, p := range nodes {
-					c := servertest.Dial(t, p.address())
+					c := servertest.Dial(t, p.Address())
 					c.Expect("OK", "READONLY")
 					servertest.Await(t, what, func() bool { return c.Call(write.measure, key) == fmt.Sprint(write.length) })
-					peak := p.peakResident() - idle
+					peak := peakResident(p) - idle
 					t.Logf("%s: %d MB", what, peak>>20)
 					if longtest.Enabled() && peak > 3*megabytes<<20 {
-						t.Errorf("%s: the node at port %d used more than three times %d MB", what, p.port, megabytes)
+						t.Errorf("%s: the node at port %d used more than three times %d MB", what, p.Port, megabytes)
 					}
 				}
 			}
-			primary, other := servertest.Dial(t, s.primary.address()), servertest.Dial(t, s.other.address())
+			primary, other := servertest.Dial(t, s.primary.Address()), servertest.Dial(t, s.other.Address())
 			write.do(primary)
 			has("replication", s.primary, s.replica)
 			s.expectUnchanged()
 
-			s.replica.kill()
-			s.replica = start(t, s.replica.dir, "--port", fmt.Sprint(s.replica.port))
+			s.replica.Kill()
+			s.replica = nodetest.Start(t, s.replica.Dir, "--port", fmt.Sprint(s.replica.Port))
 			has("restart", s.replica)
 
 			primaryID, otherID := primary.Call("CLUSTER", "MYID"), other.Call("CLUSTER", "MYID")
@@ -135,18 +136,18 @@ func TestLargeWrites(t *testing.T) {
 			// the earlier stages have left there.
 			servertest.Await(t, "the first primary has freed the value", func() bool {
 				primary.Expect("OK", "MEMORY", "PURGE")
-				return !longtest.Enabled() || s.primary.memoryStatus("VmRSS")-idle < megabytes<<20/2
+				return !longtest.Enabled() || memoryStatus(s.primary, "VmRSS")-idle < megabytes<<20/2
 			})
 			servertest.Await(t, "the slot is opened", func() bool { return primary.Call("CLUSTER", "SETSLOT", slot, "IMPORTING", otherID) == "OK" })
 			servertest.Await(t, "the slot is migrating", func() bool { return other.Call("CLUSTER", "SETSLOT", slot, "MIGRATING", primaryID) == "OK" })
-			migrate := []string{"MIGRATE", "127.0.0.1", fmt.Sprint(s.primary.port), "", "0", "60000", "KEYS"}
+			migrate := []string{"MIGRATE", "127.0.0.1", fmt.Sprint(s.primary.Port), "", "0", "60000", "KEYS"}
 			for i := range megabytes {
 				migrate = append(migrate, fmt.Sprint("{b}", i))
 			}
 			other.Expect("OK", migrate...)
 			primary.Expect("OK", "CLUSTER", "SETSLOT", slot, "NODE", primaryID)
 			has("key-by-key migration", s.primary)
-			if role := s.primary.replicationField("role") + s.other.replicationField("role"); role != "mastermaster" {
+			if role := s.primary.ReplicationField("role") + s.other.ReplicationField("role"); role != "mastermaster" {
 				t.Errorf("a primary was replaced: %s", role)
 			}
 		})

@@ -12,7 +12,7 @@ import (
 func TestQueryBufferOverrunIsLogged(t *testing.T) {
 	node, c := startAndDial(t, t.TempDir(), "--cluster-init", "--client-query-buffer-limit", "1mb")
 	c.Conn.Write([]byte("*2\r\n$4\r\nECHO\r\n$9000000\r\n" + strings.Repeat("x", 2<<20)))
-	node.awaitLog("has reached client-query-buffer-limit")
+	node.AwaitLog("has reached client-query-buffer-limit")
 }
 
 func TestDumpAboveMaxmemoryIsLogged(t *testing.T) {
@@ -24,5 +24,5 @@ func TestDumpAboveMaxmemoryIsLogged(t *testing.T) {
 		t.Fatal(err)
 	}
 	node, _ := startAndDial(t, dir, "--cluster-init", "--maxmemory", "1mb")
-	node.awaitLog("the data of this node exceed maxmemory")
+	node.AwaitLog("the data of this node exceed maxmemory")
 }

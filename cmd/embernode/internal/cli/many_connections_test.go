@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
@@ -26,13 +27,13 @@ func TestManyHalfSentCommands(t *testing.T) {
 				t.Fatalf("%s: %v", manyConnections, err)
 			}
 		}
-		p := startWithAllSlots(t, "--loop", loop, "--maxclients", fmt.Sprint(clients+10), "--tcp-backlog", "4096")
-		busy := servertest.Dial(t, p.address())
+		p := nodetest.StartWithAllSlots(t, "--loop", loop, "--maxclients", fmt.Sprint(clients+10), "--tcp-backlog", "4096")
+		busy := servertest.Dial(t, p.Address())
 		before := usedMemory(busy)
 		command := servertest.Encode("SET", "key", strings.Repeat("v", 100))
 		all := make([]*servertest.Client, clients)
 		for i := range all {
-			all[i] = servertest.Dial(t, p.address())
+			all[i] = servertest.Dial(t, p.Address())
 			all[i].Send(command[:len(command)/2])
 			if i%100 == 0 {
 				busy.Expect("PONG", "PING")

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -15,10 +16,10 @@ import (
 // releases its shadow memory, so this file is not built with it.
 func TestMemoryIsReleased(t *testing.T) {
 	t.Parallel()
-	p := start(t, t.TempDir(), "--cluster-init")
-	c := servertest.Dial(t, fmt.Sprint("127.0.0.1:", p.port))
+	p := nodetest.Start(t, t.TempDir(), "--cluster-init")
+	c := servertest.Dial(t, fmt.Sprint("127.0.0.1:", p.Port))
 	servertest.Await(t, "the cluster", func() bool { return strings.Contains(c.Call("CLUSTER", "INFO"), "cluster_state:ok") })
-	resident := func() int { return p.memoryStatus("VmRSS") >> 20 }
+	resident := func() int { return memoryStatus(p, "VmRSS") >> 20 }
 	megabyte := strings.Repeat("x", 1<<20)
 	for _, clear := range [][]string{{"DEL", "{k}1", "{k}2", "{k}3"}, {"FLUSHALL"}} {
 		for i := range 3 {
@@ -72,19 +73,19 @@ func TestMemoryOfSmallKeysIsReleased(t *testing.T) {
 		"expiry":   remove("PEXPIRE", "500"),
 		"FLUSHALL": func(c *servertest.Client) { c.Expect("OK", "FLUSHALL") },
 		"migration": func(c *servertest.Client) {
-			c.Expect("OK", "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", nodeID(1).String())
+			c.Expect("OK", "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", nodetest.NodeID(1).String())
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p := startSteadyCluster(t, 2)[0]
-			c := servertest.Dial(t, p.address())
-			idle := p.memoryStatus("RssAnon")
+			p := nodetest.StartSteadyCluster(t, 2)[0]
+			c := servertest.Dial(t, p.Address())
+			idle := memoryStatus(p, "RssAnon")
 			each(c, func(key string) []string { return []string{"SET", key, value} })
 			c.Expect(fmt.Sprint(keys), "DBSIZE")
 			free(c)
 			// 11 MB of 43 remain. The rest of the bound is for buffers and the runtime.
-			servertest.Await(t, "freed memory returns to the system", func() bool { return p.memoryStatus("RssAnon")-idle < 30<<20 })
+			servertest.Await(t, "freed memory returns to the system", func() bool { return memoryStatus(p, "RssAnon")-idle < 30<<20 })
 		})
 	}
 }

@@ -5,21 +5,22 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 func TestMigrationRespectsMaxmemory(t *testing.T) {
 	t.Parallel()
-	nodes := startSteadyCluster(t, 2)
-	source, target := servertest.Dial(t, nodes[0].address()), servertest.Dial(t, nodes[1].address())
+	nodes := nodetest.StartSteadyCluster(t, 2)
+	source, target := servertest.Dial(t, nodes[0].Address()), servertest.Dial(t, nodes[1].Address())
 	for _, p := range nodes {
-		p.awaitLog("msg=serving")
+		p.AwaitLog("msg=serving")
 	}
 	for i := range 180 {
 		source.Expect("OK", "SET", fmt.Sprint("{bar}", i), strings.Repeat("x", 100_000))
 	}
 	target.Expect("OK", "CONFIG", "SET", "maxmemory", "12mb")
-	source.Expect("OK", "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "5061", "5061", "NODE", nodeID(1).String())
+	source.Expect("OK", "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "5061", "5061", "NODE", nodetest.NodeID(1).String())
 	var job string
 	servertest.Await(t, "the migration ends", func() bool {
 		job = source.Call("CLUSTER", "GETSLOTMIGRATIONS")

@@ -8,15 +8,16 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // httpGet returns the status and the body of a request to the node's HTTP port.
-func (p *process) httpGet(t *testing.T, path string) string {
+func httpGet(t *testing.T, p *nodetest.Process, path string) string {
 	t.Helper()
-	match := regexp.MustCompile(`over HTTP" address=(\S+)`).FindStringSubmatch(p.log.String())
+	match := regexp.MustCompile(`over HTTP" address=(\S+)`).FindStringSubmatch(p.Log.String())
 	if match == nil {
-		t.Fatalf("no address in the log:\n%s", p.log)
+		t.Fatalf("no address in the log:\n%s", p.Log)
 	}
 	response, err := http.Get("http://" + match[1] + path)
 	if err != nil {
@@ -32,8 +33,8 @@ func (p *process) httpGet(t *testing.T, path string) string {
 
 func TestMetricsAndStatusOfANode(t *testing.T) {
 	t.Parallel()
-	p := startWithAllSlots(t, "--http-address", "127.0.0.1:0", "--availability-zone", "east")
-	c := servertest.Dial(t, p.address())
+	p := nodetest.StartWithAllSlots(t, "--http-address", "127.0.0.1:0", "--availability-zone", "east")
+	c := servertest.Dial(t, p.Address())
 	c.Expect("OK", "SET", "a", "1")
 	for path, parts := range map[string][]string{
 		"/livez":        {"200 OK ok"},
@@ -44,18 +45,18 @@ func TestMetricsAndStatusOfANode(t *testing.T) {
 			"\nember_command_duration_seconds_count ", "\ngo_goroutines ",
 		},
 	} {
-		got := p.httpGet(t, path)
+		got := httpGet(t, p, path)
 		for _, part := range parts {
 			if !strings.Contains(got, part) {
 				t.Errorf("%s lacks %q:\n%s", path, part, got)
 			}
 		}
 	}
-	if out, _, status := runOnce(t, "status", "--port", strconv.Itoa(p.port)); status != 0 || !strings.Contains(out, "east  primary") {
+	if out, _, status := runOnce(t, "status", "--port", strconv.Itoa(p.Port)); status != 0 || !strings.Contains(out, "east  primary") {
 		t.Errorf("exit status %d:\n%s", status, out)
 	}
 	c.Expect("OK", "CLUSTER", "DELSLOTS", "7")
-	if out, _, status := runOnce(t, "status", p.address()); status != 3 || !strings.Contains(out, "No shard owns the slots 7.") {
+	if out, _, status := runOnce(t, "status", p.Address()); status != 3 || !strings.Contains(out, "No shard owns the slots 7.") {
 		t.Errorf("exit status %d:\n%s", status, out)
 	}
 	if _, _, status := runOnce(t, "status", "7000"); status != 4 {
@@ -65,12 +66,12 @@ func TestMetricsAndStatusOfANode(t *testing.T) {
 
 func TestNodeIsNotReadyBeforeItHasJoined(t *testing.T) {
 	t.Parallel()
-	alone := start(t, t.TempDir(), "--http-address", "127.0.0.1:0")
-	p := start(t, t.TempDir(), "--http-address", "127.0.0.1:0", "--seed-peers", alone.address()+"@"+strconv.Itoa(alone.busPort))
-	if got := p.httpGet(t, "/readyz"); !strings.HasPrefix(got, "503") {
+	alone := nodetest.Start(t, t.TempDir(), "--http-address", "127.0.0.1:0")
+	p := nodetest.Start(t, t.TempDir(), "--http-address", "127.0.0.1:0", "--seed-peers", alone.Address()+"@"+strconv.Itoa(alone.BusPort))
+	if got := httpGet(t, p, "/readyz"); !strings.HasPrefix(got, "503") {
 		t.Errorf("/readyz: %s", got)
 	}
-	if got := p.httpGet(t, "/livez"); !strings.HasPrefix(got, "200") {
+	if got := httpGet(t, p, "/livez"); !strings.HasPrefix(got, "200") {
 		t.Errorf("/livez: %s", got)
 	}
 }

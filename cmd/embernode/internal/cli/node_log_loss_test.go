@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 	"github.com/ember-cluster/ember/internal/server/wal"
 	"github.com/ember-cluster/ember/storage"
@@ -19,13 +20,13 @@ import (
 func dirWithSlots(t *testing.T) (dir, id string) {
 	t.Helper()
 	dir = t.TempDir()
-	p := start(t, dir)
-	c := servertest.Dial(t, p.address())
+	p := nodetest.Start(t, dir)
+	c := servertest.Dial(t, p.Address())
 	for _, slot := range []string{"1", "2", "3"} {
 		c.Expect("OK", "CLUSTER", "ADDSLOTS", slot)
 	}
 	id = c.Call("CLUSTER", "MYID")
-	if code := p.stop(syscall.SIGTERM); code != 0 {
+	if code := p.Stop(syscall.SIGTERM); code != 0 {
 		t.Fatalf("exit status %d", code)
 	}
 	return dir, id
@@ -60,7 +61,7 @@ func TestLostNodeLogPreventsStart(t *testing.T) {
 				t.Fatal(err)
 			}
 			for range 2 {
-				expectError(t, startFails(t, dir), filepath.Join(dir, "ember-000001.wal"), "offset 0", "has lost its identity", "CLUSTER FORGET")
+				expectError(t, nodetest.StartFails(t, dir), filepath.Join(dir, "ember-000001.wal"), "offset 0", "has lost its identity", "CLUSTER FORGET")
 			}
 		})
 	}
@@ -89,7 +90,7 @@ func TestNodeLogWithoutRecordsPreventsStart(t *testing.T) {
 	if err := errors.Join(log.Close(), d.Remove("ember.end"), d.Close()); err != nil {
 		t.Fatal(err)
 	}
-	expectError(t, startFails(t, dir), dir, "the records of the node's identity are missing", "has lost its identity")
+	expectError(t, nodetest.StartFails(t, dir), dir, "the records of the node's identity are missing", "has lost its identity")
 }
 
 // A node gets a new identity after an operator has emptied its directory.
@@ -105,9 +106,9 @@ func TestEmptiedDirectoryStartsNewNode(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	p := start(t, dir)
-	if got := servertest.Dial(t, p.address()).Call("CLUSTER", "MYID"); got == id || !strings.Contains(p.log.String(), "a directory that was used before") {
-		t.Errorf("node %s after %s:\n%s", got, id, p.log)
+	p := nodetest.Start(t, dir)
+	if got := servertest.Dial(t, p.Address()).Call("CLUSTER", "MYID"); got == id || !strings.Contains(p.Log.String(), "a directory that was used before") {
+		t.Errorf("node %s after %s:\n%s", got, id, p.Log)
 	}
 }
 
@@ -117,7 +118,7 @@ func TestTruncatedNodeLogIsRecovered(t *testing.T) {
 	t.Parallel()
 	dir, id := dirWithSlots(t)
 	shorten(t, dir, 100)
-	expectError(t, startFails(t, dir), filepath.Join(dir, "ember-000001.wal"), "offset", ", and the log was durable up to record", "embernode recover --damaged "+dir)
+	expectError(t, nodetest.StartFails(t, dir), filepath.Join(dir, "ember-000001.wal"), "offset", ", and the log was durable up to record", "embernode recover --damaged "+dir)
 
 	_, stderr, status := runRecover(t, "--yes", dir)
 	if expectError(t, stderr, "the log is damaged"); status != 1 {
@@ -131,7 +132,7 @@ func TestTruncatedNodeLogIsRecovered(t *testing.T) {
 	if stdout, stderr, status = runRecover(t, "--damaged", "--yes", dir); status != 0 {
 		t.Fatalf("status %d:\n%s%s", status, stdout, stderr)
 	}
-	c := servertest.Dial(t, start(t, dir).address())
+	c := servertest.Dial(t, nodetest.Start(t, dir).Address())
 	c.Expect(id, "CLUSTER", "MYID")
 	if nodes := c.Call("CLUSTER", "NODES"); !strings.Contains(nodes, "connected 1") {
 		t.Errorf("after the recovery:\n%s", nodes)

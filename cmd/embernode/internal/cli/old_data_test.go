@@ -31,7 +31,7 @@ func TestDataOfEarlierReleasesOpens(t *testing.T) {
 					c.Expect("4102444800000", "PEXPIRETIME", "{t}ttl")
 					c.Expect("4102444800000", "HPEXPIRETIME", "{t}hash2", "FIELDS", "1", "g")
 				}
-				p.stop(syscall.SIGTERM)
+				p.Stop(syscall.SIGTERM)
 			}
 		})
 	}

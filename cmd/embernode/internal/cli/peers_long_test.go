@@ -13,7 +13,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -207,13 +210,13 @@ func TestPeersAOFIsLoaded(t *testing.T) {
 			r, _ = startServerIn(t, p.program, dir, "--appendonly", "yes")
 			p.expectContents(t, c, p.contentsOf(t, r), "preamble "+preamble)
 			c.Expect("1", "FCALL", "one", "0")
-			node.awaitLog("not loading dump.rdb, because the AOF takes precedence")
-			node.awaitLog("ignoring an incomplete command or transaction")
+			node.AwaitLog("not loading dump.rdb, because the AOF takes precedence")
+			node.AwaitLog("ignoring an incomplete command or transaction")
 			c.Expect("1", "DEL", "b")
-			node.kill()
+			node.Kill()
 			node, c = startAndDial(t, dir)
 			c.Expect("0", "EXISTS", "b")
-			node.awaitLog("not loading appendonly.aof.manifest, because this node has a data log")
+			node.AwaitLog("not loading appendonly.aof.manifest, because this node has a data log")
 		}
 	})
 }
@@ -233,7 +236,7 @@ func shakeConfiguration(t *testing.T, number int, addresses ...string) string {
 func TestRedisShake(t *testing.T) {
 	t.Parallel()
 	longtest.External(t, "redis-shake", "redis-server")
-	p, nodes := peer{format: "redis-7.0"}, startSteadyCluster(t, 3, "--notify-keyspace-events", "AE")
+	p, nodes := peer{format: "redis-7.0"}, nodetest.StartSteadyCluster(t, 3, "--notify-keyspace-events", "AE")
 	source, _ := startServerIn(t, "redis-server", t.TempDir(), "--repl-diskless-sync-delay", "0")
 	back, _ := startServerIn(t, "redis-server", t.TempDir())
 	p.fill(t, source)
@@ -241,7 +244,7 @@ func TestRedisShake(t *testing.T) {
 	callAll(t, source, "PERSIST ends", "PERSIST list:texts:20", "XGROUP DESTROY stream group", "DEL empty")
 	run := func(number int, redis *servertest.Client) *exec.Cmd {
 		command := exec.Command("redis-shake", servertest.WriteConfig(t, shakeConfiguration(t, number,
-			"redis.example:6379", redis.Conn.RemoteAddr().String(), "ember.example:7000", nodes[0].address())))
+			"redis.example:6379", redis.Conn.RemoteAddr().String(), "ember.example:7000", nodes[0].Address())))
 		command.Dir = t.TempDir()
 		if err := command.Start(); err != nil {
 			t.Fatal(err)
@@ -249,7 +252,7 @@ func TestRedisShake(t *testing.T) {
 		t.Cleanup(func() { _, _ = command.Process.Kill(), command.Wait() })
 		return command
 	}
-	key, c := keyOf(t, 0, 3), servertest.Dial(t, nodes[0].address())
+	key, c := keyOf(t, 0, 3), servertest.Dial(t, nodes[0].Address())
 	forward := run(1, source)
 	servertest.Await(t, "RedisShake follows Redis", func() bool { return strings.Contains(source.Call("INFO", "replication"), "state=online") })
 	source.Expect("OK", "SET", key, "live")

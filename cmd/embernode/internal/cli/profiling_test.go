@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -14,10 +15,10 @@ var profilesLine = regexp.MustCompile(`msg="pprof server started" address=(\S+)`
 
 func TestProfiles(t *testing.T) {
 	t.Parallel()
-	p := start(t, t.TempDir(), "--pprof", "127.0.0.1:0")
-	match := profilesLine.FindStringSubmatch(p.log.String())
+	p := nodetest.Start(t, t.TempDir(), "--pprof", "127.0.0.1:0")
+	match := profilesLine.FindStringSubmatch(p.Log.String())
 	if match == nil {
-		t.Fatalf("no address in the log:\n%s", p.log)
+		t.Fatalf("no address in the log:\n%s", p.Log)
 	}
 	for path, want := range map[string]string{
 		"":                    "profile?debug=1",
@@ -39,9 +40,9 @@ func TestProfiles(t *testing.T) {
 			t.Errorf("%q: %v, %.100q", path, err, body)
 		}
 	}
-	servertest.Dial(t, p.address()).Expect("PONG", "PING")
-	expectError(t, startFails(t, t.TempDir(), "--pprof", match[1]), "pprof", "address already in use")
+	servertest.Dial(t, p.Address()).Expect("PONG", "PING")
+	expectError(t, nodetest.StartFails(t, t.TempDir(), "--pprof", match[1]), "pprof", "address already in use")
 	for _, address := range []string{"0.0.0.0:6060", "10.0.0.1:6060", "6060", "localhost:6060"} {
-		expectError(t, startFails(t, t.TempDir(), "--pprof", address), "must be a loopback address")
+		expectError(t, nodetest.StartFails(t, t.TempDir(), "--pprof", address), "must be a loopback address")
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -17,17 +18,17 @@ import (
 // and a third one finishes the work.
 func TestRebalanceResumes(t *testing.T) {
 	t.Parallel()
-	nodes := startSteadyCluster(t, 3)
-	last := servertest.Dial(t, nodes[2].address())
+	nodes := nodetest.StartSteadyCluster(t, 3)
+	last := servertest.Dial(t, nodes[2].Address())
 	for i := range 200 {
 		// keys of other nodes get MOVED
 		last.Call("SET", fmt.Sprint("key:", i), strings.Repeat("x", 20_000))
 	}
-	subcommandOutput(t, "drain", nodes[2].address())
-	source := servertest.Dial(t, nodes[0].address())
+	subcommandOutput(t, "drain", nodes[2].Address())
+	source := servertest.Dial(t, nodes[0].Address())
 	limit := func(bandwidth string) {
 		source.Expect("OK", "CONFIG", "SET", "cluster-slot-migration-max-bandwidth", bandwidth)
-		servertest.Dial(t, nodes[1].address()).Expect("OK", "CONFIG", "SET", "cluster-slot-migration-max-bandwidth", bandwidth)
+		servertest.Dial(t, nodes[1].Address()).Expect("OK", "CONFIG", "SET", "cluster-slot-migration-max-bandwidth", bandwidth)
 	}
 	limit("10kb")
 	first, _ := startRebalance(t, nodes[0], "slots to move.")
@@ -49,16 +50,16 @@ func TestRebalanceResumes(t *testing.T) {
 		t.Errorf("after Ctrl-C: %s", jobs)
 	}
 	limit("0")
-	if output := subcommandOutput(t, "rebalance", "-p", fmt.Sprint(nodes[0].port)); !strings.Contains(output, "Moved 5461 slots") {
+	if output := subcommandOutput(t, "rebalance", "-p", fmt.Sprint(nodes[0].Port)); !strings.Contains(output, "Moved 5461 slots") {
 		t.Errorf("the third one: %s", output)
 	}
 }
 
 // startRebalance starts `embernode rebalance` and waits for a line that contains until.
-func startRebalance(t *testing.T, p *process, until string) (*exec.Cmd, *bufio.Scanner) {
+func startRebalance(t *testing.T, p *nodetest.Process, until string) (*exec.Cmd, *bufio.Scanner) {
 	t.Helper()
-	c := exec.CommandContext(t.Context(), os.Args[0], "rebalance", "-p", fmt.Sprint(p.port))
-	c.Env, c.Stderr = append(os.Environ(), asCommand+"=1"), &bytes.Buffer{}
+	c := exec.CommandContext(t.Context(), os.Args[0], "rebalance", "-p", fmt.Sprint(p.Port))
+	c.Env, c.Stderr = append(os.Environ(), nodetest.AsCommand+"=1"), &bytes.Buffer{}
 	out, err := c.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)

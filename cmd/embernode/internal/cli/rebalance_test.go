@@ -5,31 +5,32 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 func TestDrainAndRebalance(t *testing.T) {
-	nodes := startSteadyCluster(t, 3)
+	nodes := nodetest.StartSteadyCluster(t, 3)
 	t.Setenv("REDISCLI_AUTH", "secret")
 	clients := make([]*servertest.Client, len(nodes))
 	for i, p := range nodes {
-		clients[i] = servertest.Dial(t, p.address())
+		clients[i] = servertest.Dial(t, p.Address())
 		clients[i].Expect("OK", "CONFIG", "SET", "requirepass", "secret")
 		clients[i].Expect("OK", "SET", keyOf(t, i, 3), fmt.Sprint(i))
 	}
-	port := fmt.Sprint(nodes[0].port)
-	plan := subcommandOutput(t, "drain", nodes[1].address(), "--dry-run")
+	port := fmt.Sprint(nodes[0].Port)
+	plan := subcommandOutput(t, "drain", nodes[1].Address(), "--dry-run")
 	if !strings.HasPrefix(plan, "5461 slots to move.\n") || strings.Contains(plan, "no slots left") {
 		t.Errorf("a dry run: %s", plan)
 	}
 	clients[1].Expect("1", "GET", keyOf(t, 1, 3))
 
-	output := subcommandOutput(t, "drain", nodeID(1).String()[:2], "--port", port, "--weight", nodes[2].address()+"=0")
-	if !strings.Contains(output, "Moved 5461 slots") || !strings.Contains(output, "del-node "+nodes[0].address()+" "+nodeID(1).String()) {
+	output := subcommandOutput(t, "drain", nodetest.NodeID(1).String()[:2], "--port", port, "--weight", nodes[2].Address()+"=0")
+	if !strings.Contains(output, "Moved 5461 slots") || !strings.Contains(output, "del-node "+nodes[0].Address()+" "+nodetest.NodeID(1).String()) {
 		t.Errorf("drain: %s", output)
 	}
 	clients[0].Expect("1", "GET", keyOf(t, 1, 3))
-	clients[0].Expect("OK", "CLUSTER", "FORGET", nodeID(1).String())
+	clients[0].Expect("OK", "CLUSTER", "FORGET", nodetest.NodeID(1).String())
 
 	if output = subcommandOutput(t, "rebalance", "-p", port); !strings.Contains(output, "Moved 2730 slots") {
 		t.Errorf("rebalance: %s", output)

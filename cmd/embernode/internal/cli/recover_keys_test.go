@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -20,7 +21,7 @@ func dirWithDamagedDataLog(t *testing.T, at int64) string {
 	for i := range 1000 {
 		c.Expect("OK", "SET", fmt.Sprint("key ", i), strings.Repeat("v", 100))
 	}
-	p.stop(syscall.SIGTERM)
+	p.Stop(syscall.SIGTERM)
 	if err := servertest.Damage(filepath.Join(dir, "data-000001.wal"), at); err != nil {
 		t.Fatal(err)
 	}
@@ -32,7 +33,7 @@ func dirWithDamagedDataLog(t *testing.T, at int64) string {
 func TestDamagedDataLogIsRecovered(t *testing.T) {
 	t.Parallel()
 	dir := dirWithDamagedDataLog(t, -50_000)
-	expectError(t, lastLine(startFails(t, dir)), filepath.Join(dir, "data-000001.wal")+": offset ", "checksum mismatch", "embernode recover --damaged "+dir)
+	expectError(t, lastLine(nodetest.StartFails(t, dir)), filepath.Join(dir, "data-000001.wal")+": offset ", "checksum mismatch", "embernode recover --damaged "+dir)
 	before := directoryContent(t, dir)
 	stdout, stderr, status := runRecover(t, "--damaged", dir)
 	expectError(t, stderr, "nothing was changed")
@@ -58,7 +59,7 @@ func TestDamagedDataLogIsRecovered(t *testing.T) {
 func TestUnreadableDataLogIsRecovered(t *testing.T) {
 	t.Parallel()
 	dir := dirWithDamagedDataLog(t, 10)
-	expectError(t, lastLine(startFails(t, dir)), "data-000001.wal: offset 0")
+	expectError(t, lastLine(nodetest.StartFails(t, dir)), "data-000001.wal: offset 0")
 	stdout, stderr, status := runRecover(t, "--damaged", "--yes", dir)
 	if status != 0 || !strings.Contains(stdout, "0 keys, because no record is readable") {
 		t.Fatalf("status %d:\n%s%s", status, stdout, stderr)
@@ -81,7 +82,7 @@ func TestMissingDataLogPreventsStart(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	expectError(t, lastLine(startFails(t, dir)), "the node's keys are not there", "If files were moved, restore them", "embernode recover --damaged "+dir)
+	expectError(t, lastLine(nodetest.StartFails(t, dir)), "the node's keys are not there", "If files were moved, restore them", "embernode recover --damaged "+dir)
 	stdout, stderr, status := runRecover(t, "--damaged", "--yes", dir)
 	if status != 0 || !strings.Contains(stdout, "0 keys") {
 		t.Fatalf("status %d:\n%s%s", status, stdout, stderr)

@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -26,17 +27,17 @@ func TestRecover(t *testing.T) {
 	// The others join only after the first node has the slots. A node that restarts in a cluster
 	// without slots meets its former peers, and so would join again after it was forgotten.
 	first, c := startAndDial(t, dirs[0], args(0)...)
-	nodes := []*process{first, start(t, dirs[1], args(1)...), start(t, dirs[2], args(2)...)}
+	nodes := []*nodetest.Process{first, nodetest.Start(t, dirs[1], args(1)...), nodetest.Start(t, dirs[2], args(2)...)}
 	servertest.Await(t, "three nodes vote", func() bool {
 		return c.InfoField("cluster", "cluster_voters") == "3" && c.InfoField("cluster", "cluster_voter") == "1"
 	})
 	var ids []string
 	for _, p := range nodes {
-		other := servertest.Dial(t, p.address())
+		other := servertest.Dial(t, p.Address())
 		servertest.Await(t, "all nodes know the voters", func() bool { return other.InfoField("cluster", "cluster_voters") == "3" })
 		ids = append(ids, other.Call("CLUSTER", "MYID"))
 	}
-	awaitServed(t, c)
+	nodetest.AwaitServed(t, c)
 	before := c.Call("CLUSTER", "NODES")
 
 	_, stderr, status := runRecover(t, "--yes", dirs[0])
@@ -44,12 +45,12 @@ func TestRecover(t *testing.T) {
 	if status != 1 {
 		t.Errorf("exit status %d for a running node", status)
 	}
-	nodes[1].kill()
-	nodes[2].kill()
+	nodes[1].Kill()
+	nodes[2].Kill()
 	if got := c.Call("CLUSTER", "DELSLOTS", "8"); !strings.HasPrefix(got, "ERR The configuration change was not committed") {
 		t.Errorf("without a quorum a change got %q", got)
 	}
-	if code := nodes[0].stop(syscall.SIGTERM); code != 0 {
+	if code := nodes[0].Stop(syscall.SIGTERM); code != 0 {
 		t.Errorf("exit status %d", code)
 	}
 
@@ -59,8 +60,8 @@ func TestRecover(t *testing.T) {
 		t.Fatalf("status %d:\n%s%s", status, stdout, stderr)
 	}
 
-	nodes[0] = start(t, dirs[0], args(0)...)
-	c = servertest.Dial(t, nodes[0].address())
+	nodes[0] = nodetest.Start(t, dirs[0], args(0)...)
+	c = servertest.Dial(t, nodes[0].Address())
 	c.Expect("OK", "CLUSTER", "DELSLOTS", "7")
 	if got := c.InfoField("cluster", "cluster_config_generation"); got != "2" {
 		t.Errorf("generation %s", got)
@@ -72,12 +73,12 @@ func TestRecover(t *testing.T) {
 
 	// A returning member adopts the new generation. A forgotten node becomes a cluster of its own
 	// and can join again.
-	nodes[1] = start(t, dirs[1], args(1)...)
-	follower := servertest.Dial(t, nodes[1].address())
+	nodes[1] = nodetest.Start(t, dirs[1], args(1)...)
+	follower := servertest.Dial(t, nodes[1].Address())
 	servertest.Await(t, "the member adopts the new generation", func() bool { return follower.InfoField("cluster", "cluster_config_generation") == "2" })
 	follower.Expect("OK", "CLUSTER", "ADDSLOTS", "7")
-	nodes[2] = start(t, dirs[2], args(2)[:4]...)
-	outsider := servertest.Dial(t, nodes[2].address())
+	nodes[2] = nodetest.Start(t, dirs[2], args(2)[:4]...)
+	outsider := servertest.Dial(t, nodes[2].Address())
 	servertest.Await(t, "the forgotten node is alone", func() bool { return strings.Contains(outsider.Call("CLUSTER", "INFO"), "cluster_known_nodes:1\r") })
 	if got := c.Call("CLUSTER", "NODES"); strings.Contains(got, ids[2]) {
 		t.Errorf("the forgotten node is back:\n%s", got)
@@ -102,7 +103,7 @@ func checkRecoverRefusals(t *testing.T, dirs []string) {
 	_, stderr, _ = runRecover(t, "--yes", t.TempDir())
 	expectError(t, stderr, "there is no node in")
 	other := t.TempDir()
-	start(t, other).stop(syscall.SIGTERM)
+	nodetest.Start(t, other).Stop(syscall.SIGTERM)
 	_, stderr, _ = runRecover(t, "--yes", dirs[0], other)
 	expectError(t, stderr, "belong to different clusters")
 	_, stderr, _ = runRecover(t, "--yes", other)

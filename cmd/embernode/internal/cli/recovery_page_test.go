@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -21,10 +22,10 @@ type recoveryPage struct {
 	blocks map[string][]string
 	// work is the shell's directory.
 	work  string
-	nodes []*process
+	nodes []*nodetest.Process
 }
 
-func readRecoveryPage(t *testing.T, nodes []*process) *recoveryPage {
+func readRecoveryPage(t *testing.T, nodes []*nodetest.Process) *recoveryPage {
 	text, err := os.ReadFile("../../../../docs/recovery.md")
 	if err != nil {
 		t.Fatal(err)
@@ -45,7 +46,7 @@ func readRecoveryPage(t *testing.T, nodes []*process) *recoveryPage {
 
 // runNext runs a section's next block on each of the given hosts. If its last command only prints a
 // plan, runNext repeats the block with --yes, as the page says.
-func (p *recoveryPage) runNext(title string, hosts map[string]*process) {
+func (p *recoveryPage) runNext(title string, hosts map[string]*nodetest.Process) {
 	p.t.Helper()
 	if len(p.blocks[title]) == 0 {
 		p.t.Fatalf("%q has no further block", title)
@@ -64,16 +65,16 @@ func (p *recoveryPage) runNext(title string, hosts map[string]*process) {
 }
 
 // run runs commands on the host of a node.
-func (p *recoveryPage) run(commands, hostname string, node *process) (output string, err error) {
+func (p *recoveryPage) run(commands, hostname string, node *nodetest.Process) (output string, err error) {
 	self, err := os.Executable()
 	if err != nil {
 		return "", err
 	}
 	const programs = `embernode() { "$EMBERNODE" "$@"; }; hostname() { echo "$HOST"; }; `
-	names := strings.NewReplacer("/var/lib/ember", node.dir, "n0:6379", p.nodes[0].address(), "n1:6379", p.nodes[1].address())
+	names := strings.NewReplacer("/var/lib/ember", node.Dir, "n0:6379", p.nodes[0].Address(), "n1:6379", p.nodes[1].Address())
 	shell := exec.CommandContext(p.t.Context(), "sh", "-ec", programs+names.Replace(commands))
 	shell.Dir = p.work
-	shell.Env = append(os.Environ(), asCommand+"=1", "EMBERNODE="+self, "HOST="+hostname)
+	shell.Env = append(os.Environ(), nodetest.AsCommand+"=1", "EMBERNODE="+self, "HOST="+hostname)
 	printed, err := shell.CombinedOutput()
 	return string(printed), err
 }
@@ -95,14 +96,14 @@ func damageDataLog(t *testing.T, dir, text string) {
 
 func TestCommandsOfTheRecoveryPage(t *testing.T) {
 	t.Parallel()
-	nodes := startSteadyCluster(t, 3)
-	page, onFirst := readRecoveryPage(t, nodes), map[string]*process{"n0": nodes[0]}
-	first, last := servertest.Dial(t, nodes[0].address()), servertest.Dial(t, nodes[2].address())
+	nodes := nodetest.StartSteadyCluster(t, 3)
+	page, onFirst := readRecoveryPage(t, nodes), map[string]*nodetest.Process{"n0": nodes[0]}
+	first, last := servertest.Dial(t, nodes[0].Address()), servertest.Dial(t, nodes[2].Address())
 	const firstKey, lastKey = "b", "user:42" // in the slots 3300 and 15880
 	first.Expect("OK", "SET", firstKey, "kept")
 	last.Expect("OK", "SET", lastKey, "kept")
-	subcommandOutput(t, "backup-cluster", filepath.Join(page.work, "backup", "monday"), nodes[0].address())
-	subcommandOutput(t, "export-rdb", "--dir", nodes[0].dir, filepath.Join(nodes[0].dir, "discarded-20260101T120000.000Z.rdb"))
+	subcommandOutput(t, "backup-cluster", filepath.Join(page.work, "backup", "monday"), nodes[0].Address())
+	subcommandOutput(t, "export-rdb", "--dir", nodes[0].Dir, filepath.Join(nodes[0].Dir, "discarded-20260101T120000.000Z.rdb"))
 
 	for _, title := range []string{"One shard is lost", "A node was forgotten"} {
 		first.Expect("1", "DEL", firstKey)
@@ -115,15 +116,15 @@ func TestCommandsOfTheRecoveryPage(t *testing.T) {
 
 	// The first node stands for each of the page's survivors.
 	const lostVoters = "A majority of the voters is lost"
-	page.runNext(lostVoters, map[string]*process{"n0": nodes[0], "n3": nodes[0], "n4": nodes[0]})
+	page.runNext(lostVoters, map[string]*nodetest.Process{"n0": nodes[0], "n3": nodes[0], "n4": nodes[0]})
 	first.Expect("OK", "SET", firstKey, "damaged")
 	for _, node := range nodes {
-		node.stop(syscall.SIGTERM)
+		node.Stop(syscall.SIGTERM)
 	}
 	page.runNext(lostVoters, onFirst)
-	damageDataLog(t, nodes[0].dir, "damaged")
+	damageDataLog(t, nodes[0].Dir, "damaged")
 	page.runNext("A directory is damaged", onFirst)
-	_, first = startAndDial(t, nodes[0].dir, "--port", portOf(nodes[0]), "--cluster-require-full-coverage", "no")
+	_, first = startAndDial(t, nodes[0].Dir, "--port", portOf(nodes[0]), "--cluster-require-full-coverage", "no")
 	servertest.Await(t, "the survivor serves alone", func() bool { return first.Call("GET", firstKey) == "kept" })
 
 	for title, blocks := range page.blocks {

@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // managed is a cluster that redis-cli --cluster manages.
 type managed struct {
 	t         *testing.T
-	processes []*process
+	processes []*nodetest.Process
 	nodes     []*servertest.Client
 }
 
@@ -24,9 +25,9 @@ func manage(t *testing.T, size int) *managed {
 	m := &managed{t: t}
 	create := []string{"create"}
 	for _, port := range servertest.FreePorts(t, size) {
-		p := start(t, t.TempDir(), servertest.WriteConfig(t), "--port", fmt.Sprint(port))
-		m.processes, m.nodes = append(m.processes, p), append(m.nodes, servertest.Dial(t, p.address()))
-		create = append(create, p.address())
+		p := nodetest.Start(t, t.TempDir(), servertest.WriteConfig(t), "--port", fmt.Sprint(port))
+		m.processes, m.nodes = append(m.processes, p), append(m.nodes, servertest.Dial(t, p.Address()))
+		create = append(create, p.Address())
 	}
 	m.run("[OK] All 16384 slots covered.", append(create, "--cluster-yes")...)
 	m.agree()
@@ -62,9 +63,9 @@ func (m *managed) agree() {
 // slotsOf returns how many slots a node has, as redis-cli counts them.
 func (m *managed) slotsOf(node int) int {
 	m.t.Helper()
-	for line := range strings.Lines(m.run("masters.", "info", m.processes[0].address())) {
+	for line := range strings.Lines(m.run("masters.", "info", m.processes[0].Address())) {
 		var count, keys int
-		if _, rest, found := strings.Cut(line, m.processes[node].address()+" ("); found {
+		if _, rest, found := strings.Cut(line, m.processes[node].Address()+" ("); found {
 			_, rest, _ = strings.Cut(rest, ") -> ")
 			if n, _ := fmt.Sscanf(rest, "%d keys | %d slots", &keys, &count); n == 2 {
 				return count
@@ -80,7 +81,7 @@ func (m *managed) id(node int) string { return m.nodes[node].Call("CLUSTER", "MY
 func TestRedisCLIReshards(t *testing.T) {
 	t.Parallel()
 	m := manage(t, 3)
-	seed := m.processes[0].address()
+	seed := m.processes[0].Address()
 	m.nodes[0].Expect("", "CLUSTER", "GETKEYSINSLOT", "0", "10")
 	before := m.slotsOf(1)
 	m.run("Moving slot", "reshard", seed, "--cluster-from", m.id(0), "--cluster-to", m.id(1), "--cluster-slots", "150", "--cluster-yes")
@@ -95,7 +96,7 @@ func TestRedisCLIReshards(t *testing.T) {
 		t.Errorf("%d slots after the rebalance, want %d or one more", got, before)
 	}
 	for i, p := range m.processes {
-		if out := m.run("Calling", "call", seed, "cluster", "myid"); !strings.Contains(out, p.address()+": "+m.id(i)) {
+		if out := m.run("Calling", "call", seed, "cluster", "myid"); !strings.Contains(out, p.Address()+": "+m.id(i)) {
 			t.Errorf("call: %s", out)
 		}
 	}
@@ -108,7 +109,7 @@ func TestRedisCLIReshards(t *testing.T) {
 func TestRedisCLIFixes(t *testing.T) {
 	t.Parallel()
 	m := manage(t, 3)
-	seed := m.processes[0].address()
+	seed := m.processes[0].Address()
 	for name, open := range map[string]func(){
 		"uncovered": func() { m.nodes[1].Expect("OK", "CLUSTER", "DELSLOTS", "6000", "6001") },
 		"migrating": func() { m.nodes[0].Expect("OK", "CLUSTER", "SETSLOT", "7", "MIGRATING", m.id(1)) },
@@ -135,20 +136,20 @@ func TestRedisCLIFixes(t *testing.T) {
 func TestRedisCLICommandsBackToBack(t *testing.T) {
 	t.Parallel()
 	m := manage(t, 5)
-	added := start(t, t.TempDir(), servertest.WriteConfig(t), "--port", fmt.Sprint(servertest.FreePorts(t, 1)[0]))
-	c := servertest.Dial(t, added.address())
+	added := nodetest.Start(t, t.TempDir(), servertest.WriteConfig(t), "--port", fmt.Sprint(servertest.FreePorts(t, 1)[0]))
+	c := servertest.Dial(t, added.Address())
 	id := c.Call("CLUSTER", "MYID")
-	seed := servertest.Dial(t, m.processes[3].address())
+	seed := servertest.Dial(t, m.processes[3].Address())
 	seed.Expect("l", "FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('hello', function() return 'hello' end)")
-	m.run("[OK] New node added correctly.", "add-node", added.address(), m.processes[3].address())
+	m.run("[OK] New node added correctly.", "add-node", added.Address(), m.processes[3].Address())
 	c.Expect("hello", "FCALL", "hello", "0")
-	m.run("Moving ", "rebalance", m.processes[1].address(), "--cluster-use-empty-masters", "--cluster-weight", id+"=0.01")
-	m.run("[OK] All 16384 slots covered.", "check", m.processes[2].address())
-	m.run("Moving slot", "reshard", m.processes[4].address(), "--cluster-from", id, "--cluster-to", m.id(0), "--cluster-slots", "16384", "--cluster-yes")
-	m.run("Sending CLUSTER RESET SOFT to the deleted node.", "del-node", m.processes[2].address(), id)
+	m.run("Moving ", "rebalance", m.processes[1].Address(), "--cluster-use-empty-masters", "--cluster-weight", id+"=0.01")
+	m.run("[OK] All 16384 slots covered.", "check", m.processes[2].Address())
+	m.run("Moving slot", "reshard", m.processes[4].Address(), "--cluster-from", id, "--cluster-to", m.id(0), "--cluster-slots", "16384", "--cluster-yes")
+	m.run("Sending CLUSTER RESET SOFT to the deleted node.", "del-node", m.processes[2].Address(), id)
 	for _, p := range m.processes {
-		if out := m.run("[OK] All 16384 slots covered.", "check", p.address()); !strings.Contains(out, "5 masters") {
-			t.Errorf("check at %s: %s", p.address(), out)
+		if out := m.run("[OK] All 16384 slots covered.", "check", p.Address()); !strings.Contains(out, "5 masters") {
+			t.Errorf("check at %s: %s", p.Address(), out)
 		}
 	}
 }
@@ -157,21 +158,21 @@ func TestRedisCLICommandsBackToBack(t *testing.T) {
 func TestRedisCLIReplacesALostNode(t *testing.T) {
 	t.Parallel()
 	longtest.External(t, "redis-cli")
-	processes := startCluster(t, 3)
+	processes := nodetest.StartCluster(t, 3)
 	m := &managed{t: t, processes: processes}
 	for _, p := range processes {
-		m.nodes = append(m.nodes, servertest.Dial(t, p.address()))
+		m.nodes = append(m.nodes, servertest.Dial(t, p.Address()))
 	}
 	// leave it only four slots
 	m.nodes[2].Expect("OK", "CLUSTER", "DELSLOTSRANGE", "10922", "16379")
 	m.nodes[0].Expect("OK", "CLUSTER", "ADDSLOTSRANGE", "10922", "16379")
 	m.nodes[0].Expect("OK", "CLUSTER", "DELSLOTS", "16380")
 	m.nodes[0].Expect("ERR Slot 16380 is already busy", "CLUSTER", "ADDSLOTS", "16380")
-	processes[2].kill()
+	processes[2].Kill()
 	servertest.Await(t, "the failure is detected", func() bool {
 		return strings.Contains(m.nodes[0].Call("CLUSTER", "INFO"), "cluster_slots_fail:4") && strings.Contains(m.nodes[1].Call("CLUSTER", "INFO"), "cluster_slots_fail:4")
 	})
-	m.run("Covering slot 16380", "fix", processes[0].address(), "--cluster-fix-with-unreachable-masters", "--cluster-yes")
+	m.run("Covering slot 16380", "fix", processes[0].Address(), "--cluster-fix-with-unreachable-masters", "--cluster-yes")
 	for _, c := range m.nodes[:2] {
 		if info := c.Call("CLUSTER", "INFO"); !strings.Contains(info, "cluster_state:ok") {
 			t.Errorf("CLUSTER INFO: %s", info)

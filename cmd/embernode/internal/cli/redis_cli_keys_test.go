@@ -64,7 +64,7 @@ func (r *counterClients) end() {
 func TestRedisCLIMovesKeysUnderLoad(t *testing.T) {
 	t.Parallel()
 	m := manage(t, 3)
-	seed := m.processes[0].address()
+	seed := m.processes[0].Address()
 	load := startIncrementers(t, seed)
 	defer load.end()
 	m.run("Moving slot", "reshard", seed, "--cluster-from", m.id(0), "--cluster-to", m.id(1), "--cluster-slots", "60", "--cluster-yes", "--cluster-pipeline", "3")
@@ -99,7 +99,7 @@ func (m *managed) split(most int) (slot, tag string) {
 	m.nodes[1].Expect("OK", "CLUSTER", "SETSLOT", slot, "IMPORTING", m.id(0))
 	m.nodes[0].Expect("OK", "CLUSTER", "SETSLOT", slot, "MIGRATING", m.id(1))
 	for i := range 2 + 3*most {
-		m.nodes[0].Expect("OK", "MIGRATE", "127.0.0.1", fmt.Sprint(m.processes[1].port), tag+fmt.Sprint(i), "0", "5000")
+		m.nodes[0].Expect("OK", "MIGRATE", "127.0.0.1", fmt.Sprint(m.processes[1].Port), tag+fmt.Sprint(i), "0", "5000")
 	}
 	return slot, tag
 }
@@ -117,7 +117,7 @@ func TestImportFromRedisAndMigrateBack(t *testing.T) {
 	}
 	source.Expect("3", "ZADD", "z", "1.5", "a", "-2", "b", "0", "c")
 	source.Expect("OK", "SET", "end", "1", "PXAT", "4102444800000")
-	m.run("Migrating z to", "import", m.processes[0].address(), "--cluster-from", fmt.Sprintf("127.0.0.1:%d", port))
+	m.run("Migrating z to", "import", m.processes[0].Address(), "--cluster-from", fmt.Sprintf("127.0.0.1:%d", port))
 	source.Expect("0", "DBSIZE")
 	end := "" // Redis sends a relative TTL, so the transfer can delay the expiry time.
 	for _, c := range m.nodes {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -44,7 +45,7 @@ func TestIntrospectionFieldsMatchRedis(t *testing.T) {
 		startRedis(t, port)
 	}
 	for _, port := range ports[2:] {
-		start(t, t.TempDir(), "--port", fmt.Sprint(port), "--appendonly", "no") // Redis's default
+		nodetest.Start(t, t.TempDir(), "--port", fmt.Sprint(port), "--appendonly", "no") // Redis's default
 	}
 	theirs, ours := fieldsUnderLoad(t, ports[0], ports[1]), fieldsUnderLoad(t, ports[2], ports[3])
 	names := make([]string, 0, len(theirs))

@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // tool runs a Redis program against a node and returns its output.
-func tool(t *testing.T, name string, p *process, args ...string) string {
+func tool(t *testing.T, name string, p *nodetest.Process, args ...string) string {
 	t.Helper()
-	address := []string{"-h", "127.0.0.1", "-p", fmt.Sprint(p.port)}
+	address := []string{"-h", "127.0.0.1", "-p", fmt.Sprint(p.Port)}
 	out, err := exec.CommandContext(t.Context(), name, append(address, args...)...).CombinedOutput()
 	if err != nil {
 		t.Errorf("%s %v: %v\n%s", name, args, err, out)
@@ -25,7 +26,7 @@ func TestRedisCLI(t *testing.T) {
 	longtest.External(t, "redis-cli")
 	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		nodes := startSteadyCluster(t, 2, "--loop", loop)
+		nodes := nodetest.StartSteadyCluster(t, 2, "--loop", loop)
 		for _, test := range []struct {
 			args []string
 			want string
@@ -42,7 +43,7 @@ func TestRedisCLI(t *testing.T) {
 			}
 		}
 		for _, p := range nodes {
-			out := tool(t, "redis-cli", p, "--cluster", "check", p.address())
+			out := tool(t, "redis-cli", p, "--cluster", "check", p.Address())
 			if !strings.Contains(out, "[OK] All 16384 slots covered.") {
 				t.Errorf("redis-cli --cluster check: %s", out)
 			}
@@ -53,9 +54,9 @@ func TestRedisCLI(t *testing.T) {
 func TestRedisBenchmark(t *testing.T) {
 	longtest.External(t, "redis-benchmark")
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		alone, nodes := startWithAllSlots(t, "--loop", loop), startSteadyCluster(t, 2, "--loop", loop)
+		alone, nodes := nodetest.StartWithAllSlots(t, "--loop", loop), nodetest.StartSteadyCluster(t, 2, "--loop", loop)
 		for _, test := range []struct {
-			node *process
+			node *nodetest.Process
 			args []string
 		}{
 			{alone, []string{"-t", "set,get,incr", "-n", "2000", "-c", "20"}},
@@ -75,7 +76,7 @@ func TestRedisToolsOverTLS(t *testing.T) {
 	longtest.External(t, "redis-cli", "redis-benchmark")
 	t.Parallel()
 	a, port := servertest.NewAuthority(t), servertest.FreePorts(t, 1)[0]
-	start(t, t.TempDir(), a.Flags(port)...)
+	nodetest.Start(t, t.TempDir(), a.Flags(port)...)
 	c := a.Dial(port, true)
 	c.Expect("OK", "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
 	a.Issue("server")
@@ -83,7 +84,7 @@ func TestRedisToolsOverTLS(t *testing.T) {
 	if got := c.Call("CONFIG", "SET", "tls-cert-file", a.Path("nosuch.crt")); got == "OK" {
 		t.Error("a missing certificate was accepted")
 	}
-	cli := &process{port: port}
+	cli := &nodetest.Process{Port: port}
 	tls := []string{"--tls", "--cacert", a.Path("ca.crt"), "--cert", a.Path("client.crt"), "--key", a.Path("client.key")}
 	if got := tool(t, "redis-cli", cli, append(tls, "set", "key", "value")...); got != "OK\n" {
 		t.Errorf("redis-cli: %s", got)

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -17,7 +18,7 @@ import (
 type replicaPair struct {
 	t                *testing.T
 	args             []string
-	primary, replica *process
+	primary, replica *nodetest.Process
 }
 
 func newReplicaPair(t *testing.T, args ...string) *replicaPair {
@@ -25,7 +26,7 @@ func newReplicaPair(t *testing.T, args ...string) *replicaPair {
 	ports := servertest.FreePorts(t, 5)
 	p := &replicaPair{t: t, args: args}
 	p.primary = p.start(t.TempDir(), ports[0], "--cluster-init")
-	seed := []string{"--seed-peers", p.primary.address()}
+	seed := []string{"--seed-peers", p.primary.Address()}
 	p.replica = p.start(t.TempDir(), ports[1], seed...)
 	for _, port := range ports[2:] {
 		p.start(t.TempDir(), port, seed...)
@@ -38,24 +39,26 @@ func newReplicaPair(t *testing.T, args ...string) *replicaPair {
 	return p
 }
 
-func (p *replicaPair) start(dir string, port int, args ...string) *process {
+func (p *replicaPair) start(dir string, port int, args ...string) *nodetest.Process {
 	p.t.Helper()
-	return start(p.t, dir, append(append(args, "--port", strconv.Itoa(port)), p.args...)...)
+	return nodetest.Start(p.t, dir, append(append(args, "--port", strconv.Itoa(port)), p.args...)...)
 }
 
-func (p *replicaPair) restart(old *process) *process { return p.start(old.dir, old.port) }
+func (p *replicaPair) restart(old *nodetest.Process) *nodetest.Process {
+	return p.start(old.Dir, old.Port)
+}
 
-func (p *replicaPair) call(node *process, args ...string) string {
+func (p *replicaPair) call(node *nodetest.Process, args ...string) string {
 	p.t.Helper()
-	c := servertest.Dial(p.t, node.address())
+	c := servertest.Dial(p.t, node.Address())
 	defer c.Close()
 	return c.Call(args...)
 }
 
 // await repeats a command until its reply contains want.
-func (p *replicaPair) await(node *process, want string, args ...string) {
+func (p *replicaPair) await(node *nodetest.Process, want string, args ...string) {
 	p.t.Helper()
-	c := servertest.Dial(p.t, node.address())
+	c := servertest.Dial(p.t, node.Address())
 	defer c.Close()
 	servertest.Await(p.t, fmt.Sprint(args, " returns ", want), func() bool { return strings.Contains(c.Call(args...), want) })
 }
@@ -64,7 +67,7 @@ func (p *replicaPair) await(node *process, want string, args ...string) {
 func (p *replicaPair) fill() {
 	p.t.Helper()
 	p.await(p.primary, "OK", "SET", "key 0", "v")
-	c := servertest.Dial(p.t, p.primary.address())
+	c := servertest.Dial(p.t, p.primary.Address())
 	defer c.Close()
 	for i := range 300 {
 		c.Expect("OK", "SET", fmt.Sprint("key ", i), strings.Repeat("v", 100))
@@ -74,7 +77,7 @@ func (p *replicaPair) fill() {
 
 // stopReplica stops the replica and waits until the primary is the only member in sync.
 func (p *replicaPair) stopReplica() {
-	p.replica.stop(syscall.SIGTERM)
+	p.replica.Stop(syscall.SIGTERM)
 	p.await(p.primary, "ember_in_sync_replicas:0", "INFO", "replication")
 }
 
@@ -87,11 +90,11 @@ func (p *replicaPair) expectKeys() {
 		return strings.Contains(first+second, "master_link_status:up") && strings.Contains(first+second, "state=online") &&
 			strings.Contains(first, "ember_in_sync_replicas:1") && strings.Contains(first+second, "ember_replica_lag:0")
 	})
-	for _, node := range []*process{p.primary, p.replica} {
+	for _, node := range []*nodetest.Process{p.primary, p.replica} {
 		// A replica answers only once its primary has committed the end of the full sync.
 		servertest.Await(p.t, "the node answers", func() bool { return !strings.HasPrefix(p.call(node, "DBSIZE"), "MASTERDOWN") })
 		if keys := p.call(node, "DBSIZE"); keys != "300" {
-			p.t.Errorf("%s keys, want 300:\n%s", keys, node.log)
+			p.t.Errorf("%s keys, want 300:\n%s", keys, node.Log)
 		}
 	}
 }
@@ -100,7 +103,7 @@ func TestWriteIsReadableOnReplicaAfterWait(t *testing.T) {
 	t.Parallel()
 	p := newReplicaPair(t)
 	p.fill()
-	primary, replica := servertest.Dial(t, p.primary.address()), servertest.Dial(t, p.replica.address())
+	primary, replica := servertest.Dial(t, p.primary.Address()), servertest.Dial(t, p.replica.Address())
 	replica.Expect("OK", "READONLY")
 	for i := 0; i < 300 && !t.Failed(); i++ {
 		primary.Expect("OK", "SET", "k", strconv.Itoa(i))
@@ -115,8 +118,8 @@ func TestNewerDumpOfAReplicaWinsOverItsPrimarys(t *testing.T) {
 	p.await(p.primary, "OK", "SAVE")
 	p.fill()
 	p.await(p.replica, "OK", "SAVE")
-	p.replica.stop(syscall.SIGKILL)
-	p.primary.stop(syscall.SIGKILL)
+	p.replica.Stop(syscall.SIGKILL)
+	p.primary.Stop(syscall.SIGKILL)
 	p.primary, p.replica = p.restart(p.primary), p.restart(p.replica)
 	p.expectKeys()
 }
@@ -125,12 +128,12 @@ func TestRecoveredPrimaryDoesNotEraseItsReplica(t *testing.T) {
 	t.Parallel()
 	p := newReplicaPair(t, "--appendfsync", "always")
 	p.fill()
-	p.primary.kill()
-	p.replica.kill()
-	if err := servertest.Damage(filepath.Join(p.primary.dir, "data-000001.wal"), 5000); err != nil {
+	p.primary.Kill()
+	p.replica.Kill()
+	if err := servertest.Damage(filepath.Join(p.primary.Dir, "data-000001.wal"), 5000); err != nil {
 		t.Fatal(err)
 	}
-	if stdout, stderr, status := runRecover(t, "--damaged", "--yes", p.primary.dir); status != 0 {
+	if stdout, stderr, status := runRecover(t, "--damaged", "--yes", p.primary.Dir); status != 0 {
 		t.Fatalf("status %d:\n%s%s", status, stdout, stderr)
 	}
 	p.primary = p.restart(p.primary)
@@ -143,8 +146,8 @@ func TestEmptyPrimaryDoesNotEraseItsReplica(t *testing.T) {
 	p := newReplicaPair(t)
 	p.fill()
 	p.stopReplica()
-	p.primary.kill()
-	p.primary = p.start(p.primary.dir, p.primary.port, "--appendonly", "no")
+	p.primary.Kill()
+	p.primary = p.start(p.primary.Dir, p.primary.Port, "--appendonly", "no")
 	p.replica = p.restart(p.replica)
 	p.expectKeys()
 }
@@ -152,19 +155,19 @@ func TestEmptyPrimaryDoesNotEraseItsReplica(t *testing.T) {
 func TestOlderDirectoryDoesNotEraseItsReplica(t *testing.T) {
 	t.Parallel()
 	p := newReplicaPair(t, "--replica-priority", "0") // the primary keeps its role while it is down
-	p.primary.stop(syscall.SIGTERM)
+	p.primary.Stop(syscall.SIGTERM)
 	older := filepath.Join(t.TempDir(), "copy")
-	if err := os.CopyFS(older, os.DirFS(p.primary.dir)); err != nil {
+	if err := os.CopyFS(older, os.DirFS(p.primary.Dir)); err != nil {
 		t.Fatal(err)
 	}
 	p.primary = p.restart(p.primary)
 	p.fill()
 	p.stopReplica()
-	p.primary.kill()
-	p.primary = p.start(older, p.primary.port)
+	p.primary.Kill()
+	p.primary = p.start(older, p.primary.Port)
 	// The primary restarts with a new boot number, and waits although the replica is known to be
 	// down.
-	p.primary.awaitLog("waits for replica")
+	p.primary.AwaitLog("waits for replica")
 	p.replica = p.restart(p.replica)
 	p.expectKeys()
 }
@@ -174,24 +177,24 @@ func TestDiscardedKeysAreSavedAndCanBeLoaded(t *testing.T) {
 	p := newReplicaPair(t)
 	p.fill()
 	p.stopReplica()
-	p.primary.kill()
-	p.primary = p.start(p.primary.dir, p.primary.port, "--appendonly", "no")
+	p.primary.Kill()
+	p.primary = p.start(p.primary.Dir, p.primary.Port, "--appendonly", "no")
 	p.await(p.primary, "OK", "CLUSTER", "FAILOVER", "TAKEOVER")
 	p.await(p.primary, "OK", "SET", "new", "1")
 	const maxDiscarded = 3
 	for i := range maxDiscarded {
-		if err := os.WriteFile(filepath.Join(p.replica.dir, fmt.Sprintf("discarded-2000010%dT000000Z.rdb", i+1)), nil, 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(p.replica.Dir, fmt.Sprintf("discarded-2000010%dT000000Z.rdb", i+1)), nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
 	p.replica = p.restart(p.replica)
 	p.await(p.primary, "ember_in_sync_replicas:1", "INFO", "replication")
-	files, _ := filepath.Glob(filepath.Join(p.replica.dir, "discarded-*"))
+	files, _ := filepath.Glob(filepath.Join(p.replica.Dir, "discarded-*"))
 	if len(files) != maxDiscarded || strings.Contains(files[0], "20000101") {
 		t.Fatalf("want the newest %d files, got %v", maxDiscarded, files)
 	}
 	saved, dir := files[len(files)-1], t.TempDir()
-	p.replica.awaitLog(saved)
+	p.replica.AwaitLog(saved)
 	if err := os.Rename(saved, filepath.Join(dir, "dump.rdb")); err != nil {
 		t.Fatal(err)
 	}

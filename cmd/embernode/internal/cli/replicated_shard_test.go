@@ -1,13 +1,9 @@
 package cli
 
 import (
-	"fmt"
-	"strings"
 	"testing"
 
-	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/internal/bootstrap"
-	"github.com/ember-cluster/ember/internal/server/config"
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -16,7 +12,7 @@ import (
 type replicatedShard struct {
 	t *testing.T
 	// other is the primary of the other shard.
-	primary, replica, other *process
+	primary, replica, other *nodetest.Process
 	epoch                   string
 }
 
@@ -29,44 +25,22 @@ func startReplicatedShard(t *testing.T, args ...string) *replicatedShard {
 // startReplicatedShardIn is startReplicatedShard with the directories that newDir returns.
 func startReplicatedShardIn(t *testing.T, newDir func() string, args ...string) *replicatedShard {
 	t.Helper()
-	ports := servertest.FreePorts(t, 4)
-	nodes, dirs := make([]topology.Node, len(ports)), make([]string, len(ports))
-	for i, port := range ports {
-		nodes[i] = topology.Node{Host: "127.0.0.1", ClientPort: uint16(port), BusPort: uint16(port + config.BusPortOffset)}
-		dirs[i] = newDir()
-	}
-	if err := bootstrap.CreateCluster(nodes, dirs, 1); err != nil {
-		t.Fatal(err)
-	}
-	var all []*process
-	for i, port := range ports {
-		all = append(all, start(t, dirs[i], append([]string{"--port", fmt.Sprint(port)}, args...)...))
-	}
+	all := nodetest.Layout{Shards: 2, Replicas: 1, NewDir: newDir}.Start(t, args...)
 	awaitAddresses(t, all)
 	s := &replicatedShard{t: t, primary: all[0], other: all[1], replica: all[2]}
 	for _, p := range all[:2] {
-		servertest.Await(t, "the replica is in sync", func() bool { return p.replicationField("ember_in_sync_replicas") == "1" })
+		servertest.Await(t, "the replica is in sync", func() bool { return p.ReplicationField("ember_in_sync_replicas") == "1" })
 	}
-	s.epoch = s.primary.replicationField("ember_shard_epoch")
+	s.epoch = s.primary.ReplicationField("ember_shard_epoch")
 	return s
-}
-
-// replicationField returns a field of INFO replication.
-func (p *process) replicationField(name string) string {
-	p.t.Helper()
-	c := servertest.Dial(p.t, p.address())
-	defer c.Close()
-	_, rest, _ := strings.Cut(c.Call("INFO", "replication"), "\n"+name+":")
-	value, _, _ := strings.Cut(rest, "\r")
-	return value
 }
 
 // expectUnchanged checks that the replica has neither taken over nor left the in-sync set.
 func (s *replicatedShard) expectUnchanged() {
 	s.t.Helper()
-	epoch, inSync := s.primary.replicationField("ember_shard_epoch"), s.primary.replicationField("ember_in_sync_replicas")
+	epoch, inSync := s.primary.ReplicationField("ember_shard_epoch"), s.primary.ReplicationField("ember_in_sync_replicas")
 	if epoch != s.epoch || inSync != "1" {
-		s.t.Fatalf("epoch %s has become %s, with %s replicas in sync:\n%s", s.epoch, epoch, inSync, s.primary.log)
+		s.t.Fatalf("epoch %s has become %s, with %s replicas in sync:\n%s", s.epoch, epoch, inSync, s.primary.Log)
 	}
 }
 
@@ -74,9 +48,9 @@ func (s *replicatedShard) expectUnchanged() {
 func TestFailover(t *testing.T) {
 	t.Parallel()
 	s := startReplicatedShard(t)
-	primary, replica := servertest.Dial(t, s.primary.address()), servertest.Dial(t, s.replica.address())
+	primary, replica := servertest.Dial(t, s.primary.Address()), servertest.Dial(t, s.replica.Address())
 	servertest.Await(t, "the write succeeds", func() bool { return primary.Call("SET", "b", "1") == "OK" })
 	s.expectUnchanged()
-	s.primary.kill()
+	s.primary.Kill()
 	servertest.Await(t, "the replica serves the key", func() bool { return replica.Call("GET", "b") == "1" })
 }

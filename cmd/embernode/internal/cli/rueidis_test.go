@@ -8,13 +8,14 @@ import (
 
 	"github.com/redis/rueidis"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // rueidisClient connects to a node.
-func rueidisClient(t *testing.T, p *process) rueidis.Client {
+func rueidisClient(t *testing.T, p *nodetest.Process) rueidis.Client {
 	t.Helper()
-	client, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{p.address()}})
+	client, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{p.Address()}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,7 +29,7 @@ func TestRueidis(t *testing.T) {
 	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		ctx := t.Context()
-		client := rueidisClient(t, startWithAllSlots(t, "--loop", loop))
+		client := rueidisClient(t, nodetest.StartWithAllSlots(t, "--loop", loop))
 		var commands []rueidis.Completed
 		for i := range 200 {
 			commands = append(commands, client.B().Set().Key(fmt.Sprint("key:", i)).Value(fmt.Sprint(i)).Build())
@@ -71,9 +72,9 @@ func TestRueidisClientSideCaching(t *testing.T) {
 	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		ctx := t.Context()
-		p := startWithAllSlots(t, "--loop", loop)
+		p := nodetest.StartWithAllSlots(t, "--loop", loop)
 		client := rueidisClient(t, p)
-		writer := servertest.Dial(t, p.address())
+		writer := servertest.Dial(t, p.Address())
 		read := func() (string, bool) {
 			result := client.DoCache(ctx, client.B().Get().Key("key").Cache(), time.Minute)
 			value, err := result.ToString()
@@ -98,9 +99,9 @@ func TestRueidisPubSub(t *testing.T) {
 	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		ctx := t.Context()
-		p := startWithAllSlots(t, "--loop", loop)
+		p := nodetest.StartWithAllSlots(t, "--loop", loop)
 		client := rueidisClient(t, p)
-		writer := servertest.Dial(t, p.address())
+		writer := servertest.Dial(t, p.Address())
 		for _, test := range []struct {
 			subscribe, unsubscribe rueidis.Completed
 			publish                []string

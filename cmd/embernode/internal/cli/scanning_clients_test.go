@@ -15,6 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ember-cluster/ember/internal/longtest"
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -55,11 +56,11 @@ foreach ($client->_masters() as $master) {
 func TestScanningClients(t *testing.T) {
 	t.Parallel()
 	longtest.External(t, "node", "php", "redis_exporter")
-	nodes := startSteadyCluster(t, 3)
+	nodes := nodetest.StartSteadyCluster(t, 3)
 	want := fillCluster(t, nodes)
 	ports := make([]string, len(nodes))
 	for i, p := range nodes {
-		ports[i] = fmt.Sprint(p.port)
+		ports[i] = fmt.Sprint(p.Port)
 	}
 	for _, test := range []struct {
 		name    string
@@ -86,9 +87,9 @@ func TestScanningClients(t *testing.T) {
 }
 
 // fillCluster writes keys, half of them in one slot, and returns them sorted.
-func fillCluster(t *testing.T, nodes []*process) []string {
+func fillCluster(t *testing.T, nodes []*nodetest.Process) []string {
 	t.Helper()
-	c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{nodes[0].address()}})
+	c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{nodes[0].Address()}})
 	defer c.Close()
 	var keys []string
 	pipeline := c.Pipeline()
@@ -105,11 +106,11 @@ func fillCluster(t *testing.T, nodes []*process) []string {
 }
 
 // countByExporter checks that redis_exporter counts as many keys as DBSIZE reports.
-func countByExporter(t *testing.T, p *process) {
+func countByExporter(t *testing.T, p *nodetest.Process) {
 	t.Helper()
-	keys := servertest.Dial(t, p.address()).Call("DBSIZE")
+	keys := servertest.Dial(t, p.Address()).Call("DBSIZE")
 	address := fmt.Sprint("127.0.0.1:", servertest.FreePorts(t, 1)[0])
-	exporter := exec.CommandContext(t.Context(), "redis_exporter", "-redis.addr", "redis://"+p.address(), "-web.listen-address", address,
+	exporter := exec.CommandContext(t.Context(), "redis_exporter", "-redis.addr", "redis://"+p.Address(), "-web.listen-address", address,
 		"-count-keys", "db0=*", "-check-keys", "db0=key1*", "-check-keys-batch-size", "7")
 	if err := exporter.Start(); err != nil {
 		t.Error(err)

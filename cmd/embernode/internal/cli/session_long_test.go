@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -17,7 +18,7 @@ import (
 func TestLargeValues(t *testing.T) {
 	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		c := servertest.Dial(t, startWithAllSlots(t, "--loop", loop).address())
+		c := servertest.Dial(t, nodetest.StartWithAllSlots(t, "--loop", loop).Address())
 		for _, size := range []int{16 << 10, 256<<10 + 1, 20 << 20} {
 			value := strings.Repeat("x", size-1) + "y"
 			c.Expect("OK", "SET", "large", value)
@@ -41,8 +42,8 @@ func TestShutdownSendsWhatIsQueued(t *testing.T) {
 // stopDuringReply stops a node while it sends a large reply. It returns false if the reply was cut
 // off after the second that a node gives its clients, which can happen on a busy machine.
 func stopDuringReply(t *testing.T, loop string, s syscall.Signal) bool {
-	p := startWithAllSlots(t, "--loop", loop)
-	c := servertest.Dial(t, p.address())
+	p := nodetest.StartWithAllSlots(t, "--loop", loop)
+	c := servertest.Dial(t, p.Address())
 	value := strings.Repeat("v", 20<<20)
 	c.Expect("OK", "SET", "key", value)
 	want := fmt.Sprintf("$%d\r\n%s\r\n", len(value), value)
@@ -52,7 +53,7 @@ func stopDuringReply(t *testing.T, loop string, s syscall.Signal) bool {
 		t.Fatal(err)
 	}
 	signaled := time.Now()
-	if err := p.command.Process.Signal(s); err != nil {
+	if err := p.Command.Process.Signal(s); err != nil {
 		t.Fatal(err)
 	}
 	n, err := io.ReadFull(c.Conn, got[1:])
@@ -63,13 +64,13 @@ func stopDuringReply(t *testing.T, loop string, s syscall.Signal) bool {
 		t.Fatalf("the reply has %d of %d bytes after %v, or has changed: %v", 1+n, len(want), s, err)
 	}
 	c.ExpectEOF()
-	<-p.exited
-	if code := p.command.ProcessState.ExitCode(); code != 0 {
+	p.Wait()
+	if code := p.Command.ProcessState.ExitCode(); code != 0 {
 		t.Errorf("exit status %d after %v", code, s)
 	}
 	for _, want := range []string{"msg=stopping", "msg=stopped"} {
-		if !strings.Contains(p.log.String(), want) {
-			t.Errorf("%q is not in the log:\n%s", want, p.log)
+		if !strings.Contains(p.Log.String(), want) {
+			t.Errorf("%q is not in the log:\n%s", want, p.Log)
 		}
 	}
 	return true
@@ -80,8 +81,8 @@ func stopDuringReply(t *testing.T, loop string, s syscall.Signal) bool {
 func TestClientThatDoesNotRead(t *testing.T) {
 	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		p := startWithAllSlots(t, "--loop", loop)
-		c := servertest.Dial(t, p.address())
+		p := nodetest.StartWithAllSlots(t, "--loop", loop)
+		c := servertest.Dial(t, p.Address())
 		value := strings.Repeat("v", 256<<10)
 		c.Expect("OK", "SET", "key", value)
 		c.Expect("OK", "CONFIG", "SET", "client-output-buffer-limit", "normal 32mb 0 0")
@@ -100,7 +101,7 @@ func TestClientThatDoesNotRead(t *testing.T) {
 				t.Fatalf("the server read %d MiB of commands without sending the replies", sent>>20)
 			}
 		}
-		other := servertest.Dial(t, p.address())
+		other := servertest.Dial(t, p.Address())
 		other.Expect("PONG", "PING")
 		for _, line := range strings.Split(other.Call("INFO", "memory"), "\r\n") {
 			if text, ok := strings.CutPrefix(line, "used_memory_rss:"); ok {

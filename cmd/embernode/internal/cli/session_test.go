@@ -10,13 +10,14 @@ import (
 	"testing"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 func TestSession(t *testing.T) {
 	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		c := servertest.Dial(t, startWithAllSlots(t, "--loop", loop).address())
+		c := servertest.Dial(t, nodetest.StartWithAllSlots(t, "--loop", loop).Address())
 		c.Send("ping\r\n")
 		if got := c.Text(); got != "PONG" {
 			t.Errorf("an inline PING got %q", got)
@@ -45,7 +46,7 @@ func TestSession(t *testing.T) {
 func TestPipelineKeepsOrder(t *testing.T) {
 	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		c := servertest.Dial(t, startWithAllSlots(t, "--loop", loop).address())
+		c := servertest.Dial(t, nodetest.StartWithAllSlots(t, "--loop", loop).Address())
 		const commands = 30_000
 		var all strings.Builder
 		for i := range commands {
@@ -67,26 +68,26 @@ func TestRestartKeepsIdentity(t *testing.T) {
 	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		dir := t.TempDir()
-		p := start(t, dir, "--loop", loop)
-		c := servertest.Dial(t, p.address())
+		p := nodetest.Start(t, dir, "--loop", loop)
+		c := servertest.Dial(t, p.Address())
 		c.Expect("OK", "CLUSTER", "ADDSLOTSRANGE", "100", "200")
 		id, shard := c.Call("CLUSTER", "MYID"), c.Call("CLUSTER", "MYSHARDID")
 		for boot := 2; boot < 5; boot++ {
 			if boot%2 == 0 {
-				p.kill() // acknowledged changes survive a crash too
-			} else if code := p.stop(syscall.SIGTERM); code != 0 {
+				p.Kill() // acknowledged changes survive a crash too
+			} else if code := p.Stop(syscall.SIGTERM); code != 0 {
 				t.Errorf("exit status %d", code)
 			}
-			p = start(t, dir, "--loop", loop)
-			c = servertest.Dial(t, p.address())
+			p = nodetest.Start(t, dir, "--loop", loop)
+			c = servertest.Dial(t, p.Address())
 			c.Expect(id, "CLUSTER", "MYID")
 			c.Expect(shard, "CLUSTER", "MYSHARDID")
 			if nodes := c.Call("CLUSTER", "NODES"); !strings.HasSuffix(strings.TrimSpace(nodes), "connected 100-200") ||
-				!strings.Contains(nodes, fmt.Sprintf("127.0.0.1:%d@%d", p.port, p.busPort)) {
+				!strings.Contains(nodes, fmt.Sprintf("127.0.0.1:%d@%d", p.Port, p.BusPort)) {
 				t.Errorf("after start %d: %s", boot, nodes)
 			}
-			if !strings.Contains(p.log.String(), fmt.Sprintf("boot=%d", boot)) {
-				t.Errorf("start %d is logged as\n%s", boot, p.log)
+			if !strings.Contains(p.Log.String(), fmt.Sprintf("boot=%d", boot)) {
+				t.Errorf("start %d is logged as\n%s", boot, p.Log)
 			}
 		}
 	})
@@ -95,12 +96,12 @@ func TestRestartKeepsIdentity(t *testing.T) {
 // SHUTDOWN stops the process as SIGTERM does.
 func TestShutdownCommand(t *testing.T) {
 	t.Parallel()
-	p := startWithAllSlots(t)
-	c := servertest.Dial(t, p.address())
+	p := nodetest.StartWithAllSlots(t)
+	c := servertest.Dial(t, p.Address())
 	c.Command("SHUTDOWN", "NOSAVE")
 	c.ExpectEOF()
-	<-p.exited
-	if code := p.command.ProcessState.ExitCode(); code != 0 {
+	p.Wait()
+	if code := p.Command.ProcessState.ExitCode(); code != 0 {
 		t.Errorf("exit status %d", code)
 	}
 }
@@ -110,7 +111,7 @@ func TestUnixSocket(t *testing.T) {
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
 		path := filepath.Join(t.TempDir(), "ember.sock")
 		for range 2 { // the second start finds a stale socket file
-			p := start(t, t.TempDir(), "--loop", loop, "--unixsocket", path, "--unixsocketperm", "700")
+			p := nodetest.Start(t, t.TempDir(), "--loop", loop, "--unixsocket", path, "--unixsocketperm", "700")
 			if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o700 {
 				t.Errorf("%v, %v", info, err)
 			}
@@ -123,10 +124,10 @@ func TestUnixSocket(t *testing.T) {
 			c.Expect("OK", "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
 			c.Expect("OK", "SET", "key", value)
 			c.Expect(value, "GET", "key")
-			p.kill()
+			p.Kill()
 		}
-		p := start(t, t.TempDir(), "--loop", loop, "--unixsocket", path)
-		p.stop(syscall.SIGTERM)
+		p := nodetest.Start(t, t.TempDir(), "--loop", loop, "--unixsocket", path)
+		p.Stop(syscall.SIGTERM)
 		if _, err := os.Stat(path); !os.IsNotExist(err) {
 			t.Errorf("the socket's file is left over (%v)", err)
 		}

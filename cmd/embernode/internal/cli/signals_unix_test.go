@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -13,13 +14,13 @@ import (
 func TestHarmlessSignals(t *testing.T) {
 	t.Parallel()
 	servertest.ForEachDriver(t, func(t *testing.T, loop string) {
-		p := startWithAllSlots(t, "--loop", loop)
+		p := nodetest.StartWithAllSlots(t, "--loop", loop)
 		for _, s := range []syscall.Signal{syscall.SIGPIPE, syscall.SIGHUP, syscall.SIGURG} {
-			if err := p.command.Process.Signal(s); err != nil {
+			if err := p.Command.Process.Signal(s); err != nil {
 				t.Fatal(err)
 			}
 		}
-		c := servertest.Dial(t, p.address())
+		c := servertest.Dial(t, p.Address())
 		c.Expect("PONG", "PING")
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
@@ -17,15 +18,15 @@ func TestBadDirectories(t *testing.T) {
 	t.Parallel()
 	t.Run("locked", func(t *testing.T) {
 		dir := t.TempDir()
-		p := start(t, dir)
-		expectError(t, startFails(t, dir), dir, "in use by another process", fmt.Sprint(p.command.Process.Pid))
+		p := nodetest.Start(t, dir)
+		expectError(t, nodetest.StartFails(t, dir), dir, "in use by another process", fmt.Sprint(p.Command.Process.Pid))
 	})
 	t.Run("file", func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "file")
 		if err := os.WriteFile(path, nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		expectError(t, startFails(t, path), path, "not a directory")
+		expectError(t, nodetest.StartFails(t, path), path, "not a directory")
 	})
 }
 
@@ -33,7 +34,7 @@ func TestDamagedLog(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	for range 2 {
-		if code := start(t, dir).stop(syscall.SIGTERM); code != 0 {
+		if code := nodetest.Start(t, dir).Stop(syscall.SIGTERM); code != 0 {
 			t.Fatalf("exit status %d", code)
 		}
 	}
@@ -46,7 +47,7 @@ func TestDamagedLog(t *testing.T) {
 	if err := os.WriteFile(path, content, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	expectError(t, startFails(t, dir), path, "damaged", "offset")
+	expectError(t, nodetest.StartFails(t, dir), path, "damaged", "offset")
 	after, err := os.ReadFile(path)
 	if err != nil || string(after) != string(content) {
 		t.Errorf("the damaged log was changed (%v)", err)
@@ -60,7 +61,7 @@ func TestUsedPorts(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		expectError(t, startFails(t, t.TempDir(), "--port", fmt.Sprint(port)), what, fmt.Sprint(taken), "address already in use")
+		expectError(t, nodetest.StartFails(t, t.TempDir(), "--port", fmt.Sprint(port)), what, fmt.Sprint(taken), "address already in use")
 		listener.Close()
 	}
 	datagrams, err := net.ListenPacket("udp", fmt.Sprintf("127.0.0.1:%d", port+config.BusPortOffset))
@@ -68,7 +69,7 @@ func TestUsedPorts(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer datagrams.Close()
-	expectError(t, startFails(t, t.TempDir(), "--port", fmt.Sprint(port)), "cluster port", fmt.Sprint(port+config.BusPortOffset), "address already in use")
+	expectError(t, nodetest.StartFails(t, t.TempDir(), "--port", fmt.Sprint(port)), "cluster port", fmt.Sprint(port+config.BusPortOffset), "address already in use")
 }
 
 func TestRefusedCommandLines(t *testing.T) {
@@ -152,7 +153,7 @@ func TestRefusedConfigFiles(t *testing.T) {
 // available.
 func TestMissingAddresses(t *testing.T) {
 	t.Parallel()
-	expectError(t, startFails(t, t.TempDir(), "--bind", "127.0.0.1", "192.0.2.1"), "client port 0", "192.0.2.1")
-	expectError(t, startFails(t, t.TempDir(), "--bind", "-192.0.2.1", "-2001:db8::1"), "this host has none of the addresses -192.0.2.1 -2001:db8::1")
-	servertest.Dial(t, start(t, t.TempDir(), "--bind", "127.0.0.1", "-192.0.2.1", "-2001:db8::1").address()).Expect("PONG", "PING")
+	expectError(t, nodetest.StartFails(t, t.TempDir(), "--bind", "127.0.0.1", "192.0.2.1"), "client port 0", "192.0.2.1")
+	expectError(t, nodetest.StartFails(t, t.TempDir(), "--bind", "-192.0.2.1", "-2001:db8::1"), "this host has none of the addresses -192.0.2.1 -2001:db8::1")
+	servertest.Dial(t, nodetest.Start(t, t.TempDir(), "--bind", "127.0.0.1", "-192.0.2.1", "-2001:db8::1").Address()).Expect("PONG", "PING")
 }

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -30,7 +31,7 @@ func TestSupervision(t *testing.T) {
 		}
 		return string(message[:n])
 	}
-	p := start(t, t.TempDir(), "--supervised", "systemd", "--pidfile", pidFile,
+	p := nodetest.Start(t, t.TempDir(), "--supervised", "systemd", "--pidfile", pidFile,
 		"--cluster-init", "--port", fmt.Sprint(servertest.FreePorts(t, 1)[0]))
 	got := receive()
 	for strings.Contains(got, "EXTEND_TIMEOUT_USEC") {
@@ -39,13 +40,13 @@ func TestSupervision(t *testing.T) {
 	if !strings.HasPrefix(got, "READY=1\n") {
 		t.Errorf("unexpected notification %q", got)
 	}
-	if info := servertest.Dial(t, p.address()).Call("CLUSTER", "INFO"); !strings.Contains(info, "cluster_state:ok") {
+	if info := servertest.Dial(t, p.Address()).Call("CLUSTER", "INFO"); !strings.Contains(info, "cluster_state:ok") {
 		t.Errorf("the node is reported ready and does not serve:\n%s", info)
 	}
-	if content, err := os.ReadFile(pidFile); string(content) != fmt.Sprintf("%d\n", p.command.Process.Pid) || err != nil {
+	if content, err := os.ReadFile(pidFile); string(content) != fmt.Sprintf("%d\n", p.Command.Process.Pid) || err != nil {
 		t.Errorf("the pidfile has %q, %v", content, err)
 	}
-	if code := p.stop(syscall.SIGTERM); code != 0 {
+	if code := p.Stop(syscall.SIGTERM); code != 0 {
 		t.Errorf("exit status %d", code)
 	}
 	if got := receive(); got != "STOPPING=1\n" {
@@ -54,5 +55,5 @@ func TestSupervision(t *testing.T) {
 	if _, err := os.Stat(pidFile); !os.IsNotExist(err) {
 		t.Errorf("the pidfile is left over (%v)", err)
 	}
-	expectError(t, startFails(t, t.TempDir(), "--supervised", "upstart"), "must be one of the following: no, auto, systemd")
+	expectError(t, nodetest.StartFails(t, t.TempDir(), "--supervised", "upstart"), "must be one of the following: no, auto, systemd")
 }

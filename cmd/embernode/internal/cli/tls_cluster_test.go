@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -23,16 +24,16 @@ func nodeTLS(path func(string) string, more ...string) []string {
 func TestTLSBetweenNodesIsIntroduced(t *testing.T) {
 	t.Parallel()
 	a := servertest.NewAuthority(t)
-	nodes := startCluster(t, 3, "--cluster-secret", oldSecret)
+	nodes := nodetest.StartCluster(t, 3, "--cluster-secret", oldSecret)
 	restart := func(i int, args ...string) {
-		nodes[i].stop(syscall.SIGTERM)
-		args = append(args, "--port", fmt.Sprint(nodes[i].port), "--cluster-node-timeout", "600", "--cluster-secret", oldSecret)
-		nodes[i] = start(t, nodes[i].dir, args...)
+		nodes[i].Stop(syscall.SIGTERM)
+		args = append(args, "--port", fmt.Sprint(nodes[i].Port), "--cluster-node-timeout", "600", "--cluster-secret", oldSecret)
+		nodes[i] = nodetest.Start(t, nodes[i].Dir, args...)
 	}
 	var clients []*servertest.Client
 	for i := range nodes {
 		restart(i, nodeTLS(a.Path, "--tls-cluster-mode", "accept")...)
-		clients = append(clients, servertest.Dial(t, nodes[i].address()))
+		clients = append(clients, servertest.Dial(t, nodes[i].Address()))
 		awaitFreshPongs(clients)
 	}
 	for _, mode := range []string{"prefer", "require"} {
@@ -59,14 +60,14 @@ func TestTLSBetweenNodesIsIntroduced(t *testing.T) {
 func TestTLSBetweenNodesVerifiesAndReloads(t *testing.T) {
 	t.Parallel()
 	right, wrong := servertest.NewAuthority(t), servertest.NewAuthority(t)
-	primary := startWithAllSlots(t, nodeTLS(right.Path, "--tls-auth-clients", "no")...)
-	p := servertest.Dial(t, primary.address())
+	primary := nodetest.StartWithAllSlots(t, nodeTLS(right.Path, "--tls-auth-clients", "no")...)
+	p := servertest.Dial(t, primary.Address())
 	value := strings.Repeat("v", 4<<20)
 	p.Expect("OK", "SET", "key", value)
 
-	replica := start(t, t.TempDir(), nodeTLS(wrong.Path, "--tls-ca-cert-file", right.Path("ca.crt"),
-		"--tls-auto-reload-interval", "1", "--seed-peers", fmt.Sprintf("127.0.0.1:%d@%d", primary.port, primary.busPort))...)
-	r := servertest.Dial(t, replica.address())
+	replica := nodetest.Start(t, t.TempDir(), nodeTLS(wrong.Path, "--tls-ca-cert-file", right.Path("ca.crt"),
+		"--tls-auto-reload-interval", "1", "--seed-peers", fmt.Sprintf("127.0.0.1:%d@%d", primary.Port, primary.BusPort))...)
+	r := servertest.Dial(t, replica.Address())
 	servertest.Await(t, "the certificate is refused", func() bool { return busCount(t, p, "tls_failures") > 0 })
 	id := p.Call("CLUSTER", "MYID")
 	if strings.Contains(r.Call("CLUSTER", "NODES"), id) {
@@ -89,11 +90,11 @@ func TestTLSBetweenNodesVerifiesAndReloads(t *testing.T) {
 func TestMigrateUsesTLS(t *testing.T) {
 	t.Parallel()
 	a, port := servertest.NewAuthority(t), servertest.FreePorts(t, 1)[0]
-	start(t, t.TempDir(), a.Flags(port)...)
+	nodetest.Start(t, t.TempDir(), a.Flags(port)...)
 	target := a.Dial(port, true)
 	target.Expect("OK", "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
-	awaitServed(t, target)
-	source := servertest.Dial(t, startWithAllSlots(t, nodeTLS(a.Path)...).address())
+	nodetest.AwaitServed(t, target)
+	source := servertest.Dial(t, nodetest.StartWithAllSlots(t, nodeTLS(a.Path)...).Address())
 	source.Expect("OK", "SET", "key", "value")
 	source.Expect("OK", "MIGRATE", "127.0.0.1", fmt.Sprint(port), "key", "0", "10000")
 	target.Expect("value", "GET", "key")

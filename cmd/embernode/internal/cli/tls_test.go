@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/config"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
@@ -14,9 +15,9 @@ import (
 func TestTLSOnly(t *testing.T) {
 	t.Parallel()
 	a, port := servertest.NewAuthority(t), servertest.FreePorts(t, 1)[0]
-	p := start(t, t.TempDir(), a.Flags(port)...)
-	if p.port != 0 || p.busPort != port+config.BusPortOffset {
-		t.Errorf("it listens on %d and %d", p.port, p.busPort)
+	p := nodetest.Start(t, t.TempDir(), a.Flags(port)...)
+	if p.Port != 0 || p.BusPort != port+config.BusPortOffset {
+		t.Errorf("it listens on %d and %d", p.Port, p.BusPort)
 	}
 	c := a.Dial(port, true)
 	c.Expect("OK", "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
@@ -35,7 +36,7 @@ func TestTLSOnly(t *testing.T) {
 	value := strings.Repeat("v", 8<<20)
 	c.Expect("OK", "SET", "key", value)
 	c.Command("GET", "key")
-	if code := p.stop(syscall.SIGTERM); code != 0 {
+	if code := p.Stop(syscall.SIGTERM); code != 0 {
 		t.Errorf("exit status %d", code)
 	}
 }
@@ -60,6 +61,6 @@ func TestTLSRefusals(t *testing.T) {
 		{"--tls-auth-clients maybe", "must be one of the following: no, yes, optional"},
 	} {
 		args := append([]string{"--tls-port", fmt.Sprint(servertest.FreePorts(t, 1)[0])}, strings.Fields(test.args)...)
-		expectError(t, startFails(t, t.TempDir(), args...), test.want)
+		expectError(t, nodetest.StartFails(t, t.TempDir(), args...), test.want)
 	}
 }

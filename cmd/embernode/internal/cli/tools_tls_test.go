@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -12,7 +13,7 @@ func TestToolsOverTLS(t *testing.T) {
 	t.Parallel()
 	a, other, ports := servertest.NewAuthority(t), servertest.NewAuthority(t), servertest.FreePorts(t, 2)
 	port := ports[0]
-	startWithAllSlots(t, append(a.Flags(port), "--port", fmt.Sprint(ports[1]))...)
+	nodetest.StartWithAllSlots(t, append(a.Flags(port), "--port", fmt.Sprint(ports[1]))...)
 	client := []string{"rebalance", "--port", fmt.Sprint(port), "--tls", "--cert", a.Path("client.crt"), "--key", a.Path("client.key")}
 	with := func(more ...string) []string { return append(client[:len(client):len(client)], more...) }
 	for _, args := range [][]string{with("--cacert", a.Path("ca.crt")), with("--insecure")} {

@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
@@ -18,11 +19,11 @@ import (
 func TestClientsDoNotNoticeChanges(t *testing.T) {
 	t.Parallel()
 	const moved = 6
-	processes := startSteadyCluster(t, 3)
-	joining := start(t, t.TempDir(), "--cluster-node-timeout", "15000")
+	processes := nodetest.StartSteadyCluster(t, 3)
+	joining := nodetest.Start(t, t.TempDir(), "--cluster-node-timeout", "15000")
 	var nodes []*servertest.Client
 	for _, p := range append(processes, joining) {
-		nodes = append(nodes, servertest.Dial(t, p.address()))
+		nodes = append(nodes, servertest.Dial(t, p.Address()))
 	}
 	var tags []string
 	for slot := range moved {
@@ -38,16 +39,16 @@ func TestClientsDoNotNoticeChanges(t *testing.T) {
 		go func() { w.ended <- w.work(ctx) }()
 	}
 
-	nodes[3].Expect("OK", "CLUSTER", "MEET", "127.0.0.1", fmt.Sprint(processes[0].port), fmt.Sprint(processes[0].busPort))
+	nodes[3].Expect("OK", "CLUSTER", "MEET", "127.0.0.1", fmt.Sprint(processes[0].Port), fmt.Sprint(processes[0].BusPort))
 	for _, c := range nodes {
 		servertest.Await(t, "every node knows the new one", func() bool { return strings.Contains(c.Call("CLUSTER", "INFO"), "cluster_known_nodes:4") })
 	}
 	for slot := range moved {
-		setSlot(t, nodes, slot, 0, 3)
+		nodetest.SetSlot(t, nodes, slot, 0, 3)
 		awaitRound(t, workers)
 	}
 	for slot := range moved {
-		setSlot(t, nodes, slot, 3, 0)
+		nodetest.SetSlot(t, nodes, slot, 3, 0)
 		awaitRound(t, workers)
 	}
 	// Stop the clients before the node leaves, because they could still send it commands and get
@@ -92,8 +93,8 @@ func (w *worker) work(ctx context.Context) error {
 	return nil
 }
 
-func goRedisCycle(t *testing.T, p *process) cycle {
-	client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{p.address()}})
+func goRedisCycle(t *testing.T, p *nodetest.Process) cycle {
+	client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{p.Address()}})
 	t.Cleanup(func() { client.Close() })
 	return func(ctx context.Context, key, value string) (read string, deleted int64, err error) {
 		if err = client.Set(ctx, key, value, 0).Err(); err != nil {
@@ -107,7 +108,7 @@ func goRedisCycle(t *testing.T, p *process) cycle {
 	}
 }
 
-func rueidisCycle(t *testing.T, p *process) cycle {
+func rueidisCycle(t *testing.T, p *nodetest.Process) cycle {
 	client := rueidisClient(t, p)
 	return func(ctx context.Context, key, value string) (read string, deleted int64, err error) {
 		if err = client.Do(ctx, client.B().Set().Key(key).Value(value).Build()).Error(); err != nil {
