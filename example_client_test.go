@@ -1,15 +1,16 @@
 package ember_test
 
 import (
+	"bufio"
 	"context"
 	"fmt"
+	"net"
 	"os"
-
-	"github.com/redis/go-redis/v9"
 
 	"github.com/ember-cluster/ember"
 )
 
+// A program talks to its node as to any Redis server. A real one would use a client library.
 func Example() {
 	dir, err := os.MkdirTemp("", "ember-example-")
 	if err != nil {
@@ -17,18 +18,24 @@ func Example() {
 	}
 	defer os.RemoveAll(dir)
 
-	ctx := context.Background()
-	node, err := ember.Start(ctx, ember.Config{Dir: dir, Init: true})
+	node, err := ember.Start(context.Background(), ember.Config{Dir: dir, Init: true})
 	if err != nil {
 		panic(err)
 	}
 	defer node.Close()
 
-	client := redis.NewClient(&redis.Options{Addr: node.Addr()})
-	defer client.Close()
-	fmt.Println(client.Set(ctx, "greeting", "hello", 0).Result())
-	fmt.Println(client.Get(ctx, "greeting").Result())
+	conn, err := net.Dial("tcp", node.Addr())
+	if err != nil {
+		panic(err)
+	}
+	defer conn.Close()
+	fmt.Fprint(conn, "SET greeting hello\r\nGET greeting\r\nQUIT\r\n")
+	for replies := bufio.NewScanner(conn); replies.Scan(); {
+		fmt.Println(replies.Text())
+	}
 	// Output:
-	// OK <nil>
-	// hello <nil>
+	// +OK
+	// $5
+	// hello
+	// +OK
 }

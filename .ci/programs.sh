@@ -107,6 +107,6 @@ install_linter() {
 # install_javascript installs the libraries for Node.js in $scratch/javascript, once.
 install_javascript() {
   [[ ! -d $scratch/javascript/node_modules ]] || return 0
-  cp -r internal/libraries/javascript "$scratch/"
+  cp -r integration/javascript "$scratch/"
   (cd "$scratch/javascript" && npm ci --silent --prefer-offline --ignore-scripts --no-audit --no-fund)
 }

@@ -13,7 +13,7 @@ check_faults() {
   EMBER_E2E_BINARY=$(echo "$scratch"/release/embernode*)
   export EMBER_E2E_BINARY
   go version -m "$EMBER_E2E_BINARY" | grep -e '-pgo=.*default.pgo'
-  go test -count=1 -timeout 20m -skip "$other_tests" ./cmd/embernode/e2e -rounds "$fault_rounds"
+  go test -C integration -count=1 -timeout 20m -skip "$other_tests" ./e2e -rounds "$fault_rounds"
 }
 
 # check_connections opens as many connections as a node accepts by default.
@@ -27,7 +27,7 @@ check_upgrade() {
   local release
   need_namespaces
   for release in d261056 995fe231 "$last_release"; do
-    run_tests -count=1 -timeout 4m -v ./cmd/embernode/e2e -run '^TestRollingUpgrade$' -from "$release"
+    run_tests -C integration -count=1 -timeout 4m -v ./e2e -run '^TestRollingUpgrade$' -from "$release"
   done
 }
 
@@ -43,7 +43,7 @@ check_deploy() {
   # systemd-analyze reports an unknown directive without failing, and wants the program to exist.
   sed 's,^ExecStart=[^ ]*,ExecStart=/bin/true,' deploy/systemd/ember.service >"$scratch/ember.service"
   systemd-analyze verify "$scratch/ember.service" 2>&1 | awk '{ print } /ember\.service/ { failed = 1 } END { exit failed }'
-  run_tests -count=1 -timeout 8m -v ./cmd/embernode/e2e -run '^TestDeploy'
+  run_tests -C integration -count=1 -timeout 8m -v ./e2e -run '^TestDeploy'
 }
 
 # check_scanners scans a cluster with clients that store the SCAN cursor in a float or a signed integer:
@@ -58,7 +58,8 @@ check_scanners() {
   PATH="$PATH:$tools/bin" NODE_PATH="$tools/node_modules" run_tests -count=1 -timeout 4m -v -run '^TestScanningClients$' ./cmd/embernode/internal/cli
 }
 
-# check_libraries runs the main examples of popular Redis libraries against a three-node cluster.
+# check_libraries runs the main examples of popular Redis libraries for Node.js against a three-node
+# cluster. Those for Go are in integration/clients.
 check_libraries() {
   local port=$((10000 + $$ % 10000)) cluster status=0
   need_node
@@ -68,7 +69,6 @@ check_libraries() {
   cluster=$!
   timeout 30 bash -c 'until grep -q "redis-cli" "$0"; do sleep 0.1; done' "$scratch/cluster" || { cat "$scratch/cluster"; return 1; }
   export EMBER_CLUSTER=127.0.0.1:$port
-  (cd internal/libraries && go test -count=1 -timeout 2m .) || status=1
   (cd "$scratch/javascript" && timeout 60 node --test) || status=1
   kill "$cluster" && wait "$cluster" || true
   return $status
@@ -85,9 +85,8 @@ check_standalone() {
   need sidekiq ruby-sidekiq # 6.4.1 in Debian 12
   install_javascript
   go build -o "$scratch/bin/" ./cmd/embernode
-  cd internal/libraries
   EMBERNODE=$scratch/bin/embernode EMBER_PYTHON=$python/bin/python \
-    EMBER_JAVASCRIPT=$scratch/javascript go test -count=1 -timeout 4m -v ./standalone
+    EMBER_JAVASCRIPT=$scratch/javascript run_tests -C integration -count=1 -timeout 4m -v ./standalone
 }
 
 # check_peers exchanges dumps, AOFs and payloads with three other servers.

@@ -95,5 +95,5 @@ check_mutants() {
 check_determinism() {
   need_32_bits
   # At its low priority, a run may get no core while another section uses both.
-  go run ./internal/determinism --timeout 60m --scenario swarm --seeds "1..$(wc -w <<<"$pinned_seeds")"
+  go run -C integration ./determinism --timeout 60m --scenario swarm --seeds "1..$(wc -w <<<"$pinned_seeds")"
 }

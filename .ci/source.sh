@@ -1,9 +1,9 @@
 # The sections that check the source without running it. .ci/run sources this file.
 
-# all_modules prints the directory of each module. A quick run leaves out the nested ones, whose
+# all_modules prints the directory of each module. A quick run leaves out the examples, whose
 # dependencies take minutes to fetch and compile.
 all_modules() {
-  [[ -z $quick ]] || { echo . && return; }
+  [[ -z $quick ]] || { echo . ./integration && return; }
   find . -name go.mod -not -path '*/testdata/*' -not -path '*/node_modules/*' -exec dirname {} \; | sort
 }
 

@@ -16,24 +16,30 @@ use_only_go() {
   unset EMBER_NO_SKIP
 }
 
-# check_quick runs the README's test command, as a newcomer would. The section test does not show that
+# check_quick runs the README's test commands, as a newcomer would. The section test does not show that
 # the tests pass at their small sizes and without other programs.
 check_quick() {
   use_only_go
   unset EMBER_LONG_TESTS
-  go test -count=1 ./...
+  local failed=0
+  go test -count=1 ./... || failed=1
+  go test -C integration -count=1 ./... || failed=1
+  return $failed
 }
 
-# check_test runs the tests at their large sizes, with other programs. The section faults has run e2e.
-# It uses no cached result, because the go command does not know which programs a test builds or runs.
+# check_test runs the tests at their large sizes, with other programs. Other sections have run e2e and
+# standalone. It uses no cached result, because the go command does not know which programs a test
+# builds or runs.
 check_test() {
-  local packages
+  local packages failed=0
   need_redis
   need_browser
   need_namespaces
   need_32_bits
-  packages=$(go list ./... | grep -v /cmd/embernode/e2e)
-  go test -count=1 -timeout 15m -skip "$other_tests" $packages
+  packages=$(go list -C integration ./... | grep -vE '/(e2e|standalone)$')
+  go test -count=1 -timeout 15m -skip "$other_tests" ./... || failed=1
+  go test -C integration -count=1 -timeout 15m -skip "$other_tests" $packages || failed=1
+  return $failed
 }
 
 # check_narrow tests the deterministic packages with a 32-bit int, against the same golden files. The
@@ -74,7 +80,9 @@ check_race() {
   fi
   CGO_ENABLED=1 go test -race -vet=off -timeout 8m ./transport/udp/... ./storage/disk
   CGO_ENABLED=1 go test -race -vet=off -timeout 8m -run "$some" -skip "$other_tests" . ./cmd/embernode/internal/cli ./internal/{server,daemon,tools}/...
-  CGO_ENABLED=1 run_tests -race -vet=off -timeout 8m -run 'Steering|Concurrently' ./embertest
+  CGO_ENABLED=1 run_tests -race -vet=off -timeout 8m -run Steering ./embertest
+  CGO_ENABLED=1 run_tests -C integration -race -vet=off -timeout 8m -run Concurrently ./embertest
+  [[ -z ${CI_ALL:-} ]] || CGO_ENABLED=1 go test -C integration -race -vet=off -timeout 8m ./clients
   [[ -z ${CI_ALL:-} ]] || CGO_ENABLED=1 go test -race -vet=off -timeout 15m ./sim/goroutines
 }
 
@@ -126,6 +134,7 @@ check_examples() {
 # check_served runs the real server and its tools under sim/goroutines.
 check_served() {
   run_tests -count=1 -timeout 10m -run '^TestSimulated' ./internal/simulated
+  run_tests -C integration -count=1 -timeout 10m -run '^TestSimulated' ./simulated
 }
 
 # check_toolchain tests sim/goroutines with the newer of the two releases of Go that it patches.

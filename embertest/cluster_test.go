@@ -9,8 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/ember-cluster/ember/embertest"
 )
 
@@ -47,21 +45,11 @@ func both(t *testing.T, options embertest.Options, test func(*testing.T, *embert
 	})
 }
 
-// direct returns a client that neither retries nor follows redirects.
-func direct(t *testing.T, c *embertest.Cluster, addr, password string) *redis.Client {
-	client := redis.NewClient(&redis.Options{Addr: addr, Dialer: c.Dial, Password: password, MaxRetries: -1, DialerRetries: 1})
-	t.Cleanup(func() { client.Close() })
-	return client
-}
-
-func expect(t *testing.T, client *redis.Client, prefix string, args ...any) {
+// expect sends commands to a node, and checks how the last reply begins.
+func expect(t *testing.T, c *embertest.Cluster, addr, prefix string, commands ...string) {
 	t.Helper()
-	reply, err := client.Do(t.Context(), args...).Result()
-	if err != nil {
-		reply = err
-	}
-	if !strings.HasPrefix(fmt.Sprint(reply), prefix) {
-		t.Fatalf("%v: got %v, want %s", args, reply, prefix)
+	if reply := send(c.Dial, addr, commands...); !strings.HasPrefix(reply, prefix) {
+		t.Fatalf("%q: got %s, want %s", commands, reply, prefix)
 	}
 }
 
@@ -69,47 +57,68 @@ func expect(t *testing.T, client *redis.Client, prefix string, args ...any) {
 func TestSteering(t *testing.T) {
 	options := embertest.Options{Shards: 2, Replicas: 1, Settings: map[string]string{"requirepass": "secret"}}
 	both(t, options, func(t *testing.T, c *embertest.Cluster) {
-		at := func(addr string) *redis.Client { return direct(t, c, addr, "secret") }
+		const auth = "AUTH secret"
 		first := c.Primary("key")
-		expect(t, at(first), "OK", "SET", "key", "value")
+		expect(t, c, first, "OK", auth, "SET key value")
 
 		c.Failover("key")
 		second := c.Primary("key")
-		expect(t, at(first), "MOVED 12539 "+second, "GET", "key")
+		expect(t, c, first, "MOVED 12539 "+second, auth, "GET key")
 
 		finish := c.StartMigration("key")
-		expect(t, at(second), "ASK 12539", "GET", "key")
+		expect(t, c, second, "ASK 12539", auth, "GET key")
 		c.Failover("key")
-		expect(t, at(first), "ASK 12539", "GET", "key")
+		expect(t, c, first, "ASK 12539", auth, "GET key")
 		finish()
 		third := c.Primary("key")
-		expect(t, at(first), "MOVED 12539 "+third, "GET", "key")
-		expect(t, at(third), "value", "GET", "key")
+		expect(t, c, first, "MOVED 12539 "+third, auth, "GET key")
+		expect(t, c, third, "value", auth, "GET key")
 
 		for _, addr := range c.Addrs() {
 			c.Stop(addr)
-			expect(t, at(addr), "dial tcp", "PING")
+			expect(t, c, addr, "dial tcp", "PING")
 		}
 		for _, addr := range c.Addrs() {
 			c.Restart(addr)
 		}
-		expect(t, at(c.Primary("key")), "value", "GET", "key")
+		expect(t, c, c.Primary("key"), "value", auth, "GET key")
+	})
+}
+
+// A cluster survives the loss of a primary as soon as Start or Restart has returned.
+func TestReplicaTakesOverFromAStoppedPrimary(t *testing.T) {
+	both(t, embertest.Options{Shards: 3, Replicas: 1}, func(t *testing.T, c *embertest.Cluster) {
+		expect(t, c, c.Primary("key"), "OK", "SET key value")
+		for range 2 {
+			old := c.Primary("key")
+			c.Stop(old)
+			expect(t, c, c.Primary("key"), "value", "GET key")
+			c.Restart(old)
+		}
+	})
+}
+
+func TestStandalone(t *testing.T) {
+	options := embertest.Options{Standalone: true, Replicas: 2, Settings: map[string]string{"databases": "32"}}
+	both(t, options, func(t *testing.T, c *embertest.Cluster) {
+		expect(t, c, c.Primary(""), "OK", "SELECT 20", "MSET a 1 b 2")
+		c.Failover("")
+		expect(t, c, c.Primary(""), "2", "SELECT 20", "DEL a b")
 	})
 }
 
 func TestFastForwardDeletesKeysAndSurvivesARestart(t *testing.T) {
 	both(t, embertest.Options{}, func(t *testing.T, c *embertest.Cluster) {
 		addr := c.Addrs()[0]
-		client := direct(t, c, addr, "")
-		expect(t, client, "OK", "EVAL", "for i = 1, 1000 do redis.call('set', '{a}' .. i, 1, 'ex', 60) end return 'OK'", 1, "{a}")
+		expect(t, c, addr, "OK", `EVAL "for i = 1, 1000 do redis.call('set', '{a}' .. i, 1, 'ex', 60) end return 'OK'" 1 {a}`)
 		// The nodes' clocks agree with the application's.
-		expect(t, client, "OK", "SET", "later", 1, "EXAT", time.Now().Add(time.Hour).Unix())
+		expect(t, c, addr, "OK", fmt.Sprint("SET later 1 EXAT ", time.Now().Add(time.Hour).Unix()))
 		c.FastForward(2 * time.Minute)
-		if size := client.DBSize(t.Context()).Val(); size != 1 {
-			t.Errorf("%d keys are left, want 1", size)
+		if size := send(c.Dial, addr, "DBSIZE"); size != "1" {
+			t.Errorf("%s keys are left, want 1", size)
 		}
 		c.Restart(addr)
-		if ttl := direct(t, c, addr, "").TTL(t.Context(), "later").Val(); ttl > 58*time.Minute || ttl < 57*time.Minute {
+		if ttl, _ := time.ParseDuration(send(c.Dial, addr, "TTL later") + "s"); ttl > 58*time.Minute || ttl < 57*time.Minute {
 			t.Errorf("the TTL is %v, want just under 58 minutes", ttl)
 		}
 	})

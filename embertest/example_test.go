@@ -2,70 +2,78 @@ package embertest_test
 
 import (
 	"context"
-	"errors"
 	"net"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-	"github.com/redis/go-redis/v9/maintnotifications"
-
 	"github.com/ember-cluster/ember/embertest"
+	"github.com/ember-cluster/ember/internal/respclient"
+	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // t is the test that runs an example. The examples need one, so TestExamples runs them.
 var t *testing.T
 
-// connect returns a go-redis client that works with real and simulated clusters.
-func connect(t *testing.T, addrs []string, dial func(context.Context, string, string) (net.Conn, error)) *redis.ClusterClient {
-	client := redis.NewClusterClient(&redis.ClusterOptions{
-		Addrs: addrs, Dialer: dial, MaintNotificationsConfig: &maintnotifications.Config{Mode: "disabled"},
-	})
-	t.Cleanup(func() { client.Close() })
-	if err := client.Ping(t.Context()).Err(); err != nil {
-		t.Fatal(err)
+// send stands for your Redis client. It sends commands on a new connection, and returns the last
+// reply or an error as text.
+func send(dial func(context.Context, string, string) (net.Conn, error), addr string, commands ...string) (reply string) {
+	const timeout = 20 * time.Second
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	conn, err := dial(ctx, "tcp", addr)
+	if err != nil {
+		return err.Error()
 	}
-	return client
+	client := respclient.Client{Conn: conn, Timeout: timeout}
+	defer client.Close()
+	for _, command := range commands {
+		if err := client.Send([]byte(command + "\r\n")); err != nil {
+			return err.Error()
+		}
+		value, err := client.Next()
+		if err != nil {
+			return err.Error()
+		}
+		reply = servertest.FormatReply(value)
+	}
+	return reply
 }
 
+// In all examples, send stands for your Redis client. With go-redis, you would write:
+//
+//	client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: c.Addrs()})
 func ExampleStart() {
 	c := embertest.Start(t, embertest.Options{}) // a single node
-	client := redis.NewClient(&redis.Options{Addr: c.Addrs()[0]})
-	defer client.Close()
-
-	if err := client.Set(t.Context(), "greeting", "hello", 0).Err(); err != nil {
-		t.Error(err)
+	if reply := send(c.Dial, c.Addrs()[0], "SET greeting hello"); reply != "OK" {
+		t.Error(reply)
 	}
 }
 
+// Real nodes listen on loopback ports, so any dialer reaches them.
 func ExampleCluster_Addrs() {
 	c := embertest.Start(t, embertest.Options{Shards: 3, Replicas: 1})
-	client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: c.Addrs()})
-	defer client.Close()
-
-	if err := client.Set(t.Context(), "greeting", "hello", 0).Err(); err != nil {
-		t.Error(err)
+	for _, addr := range c.Addrs() {
+		if reply := send(new(net.Dialer).DialContext, addr, "PING"); reply != "PONG" {
+			t.Error(reply)
+		}
 	}
 }
 
+// Give Dial to your client, as in go-redis's option Dialer.
 func ExampleCluster_Dial() {
 	embertest.Run(t, embertest.Options{}, func(t *testing.T, c *embertest.Sim) {
-		client := redis.NewClient(&redis.Options{Addr: c.Addrs()[0], Dialer: c.Dial})
-		defer client.Close()
-
-		if err := client.Ping(t.Context()).Err(); err != nil {
-			t.Error(err)
+		if reply := send(c.Dial, c.Addrs()[0], "PING"); reply != "PONG" {
+			t.Error(reply)
 		}
 	})
 }
 
 func ExampleCluster_Primary() {
 	c := embertest.Start(t, embertest.Options{Shards: 2})
-	client := redis.NewClient(&redis.Options{Addr: c.Primary("key")}) // follows no redirects
-	defer client.Close()
-
-	if err := client.Set(t.Context(), "key", "value", 0).Err(); err != nil {
-		t.Error(err)
+	if reply := send(c.Dial, c.Primary("key"), "SET key value"); reply != "OK" { // no redirect
+		t.Error(reply)
 	}
 }
 
@@ -81,88 +89,82 @@ func ExampleCluster_Stop() {
 
 func ExampleCluster_Restart() {
 	c := embertest.Start(t, embertest.Options{})
-	client := connect(t, c.Addrs(), c.Dial)
-	client.Set(t.Context(), "key", "value", 0)
+	addr := c.Primary("key")
+	send(c.Dial, addr, "SET key value")
 
-	c.Restart(c.Primary("key"))
-	if value, err := client.Get(t.Context(), "key").Result(); value != "value" {
-		t.Errorf("got %q, %v", value, err)
+	c.Restart(addr)
+	if reply := send(c.Dial, addr, "GET key"); reply != "value" {
+		t.Error(reply)
 	}
 }
 
 func ExampleCluster_Failover() {
 	c := embertest.Start(t, embertest.Options{Replicas: 1})
-	client := connect(t, c.Addrs(), c.Dial)
-	client.Set(t.Context(), "key", "value", 0)
+	old := c.Primary("key")
 
 	c.Failover("key")
-	if value, err := client.Get(t.Context(), "key").Result(); value != "value" {
-		t.Errorf("got %q, %v", value, err)
+	if reply := send(c.Dial, old, "GET key"); !strings.HasPrefix(reply, "MOVED") {
+		t.Error(reply)
 	}
 }
 
 func ExampleCluster_Migrate() {
 	c := embertest.Start(t, embertest.Options{Shards: 2})
-	client := redis.NewClient(&redis.Options{Addr: c.Primary("key")})
-	defer client.Close()
+	source := c.Primary("key")
 
 	c.Migrate("key")
-	if err := client.Get(t.Context(), "key").Err(); !redis.HasErrorPrefix(err, "MOVED") {
-		t.Errorf("got %v, want MOVED", err)
+	if reply := send(c.Dial, source, "GET key"); !strings.HasPrefix(reply, "MOVED") {
+		t.Error(reply)
 	}
 }
 
 func ExampleCluster_StartMigration() {
 	c := embertest.Start(t, embertest.Options{Shards: 2})
-	client := redis.NewClient(&redis.Options{Addr: c.Primary("key")})
-	defer client.Close()
+	source := c.Primary("key")
 
 	finish := c.StartMigration("key")
-	if err := client.Get(t.Context(), "key").Err(); !redis.HasErrorPrefix(err, "ASK") {
-		t.Errorf("got %v, want ASK", err)
+	if reply := send(c.Dial, source, "GET key"); !strings.HasPrefix(reply, "ASK") {
+		t.Error(reply)
 	}
 	finish()
 }
 
 func ExampleCluster_FastForward() {
 	c := embertest.Start(t, embertest.Options{})
-	client := connect(t, c.Addrs(), c.Dial)
-	client.Set(t.Context(), "session", "data", time.Hour)
+	send(c.Dial, c.Primary("session"), "SET session data EX 3600")
 
 	c.FastForward(2 * time.Hour)
-	if err := client.Get(t.Context(), "session").Err(); !errors.Is(err, redis.Nil) {
-		t.Errorf("got %v, want no session", err)
+	if reply := send(c.Dial, c.Primary("session"), "EXISTS session"); reply != "0" {
+		t.Error("the session has not expired")
 	}
 }
 
 func ExampleRun() {
 	embertest.Run(t, embertest.Options{}, func(t *testing.T, c *embertest.Sim) {
-		client := connect(t, c.Addrs(), c.Dial)
-		client.Set(t.Context(), "session", "data", time.Minute)
+		send(c.Dial, c.Primary("session"), "SET session data EX 60")
 
 		<-time.After(2 * time.Minute) // virtual time
-		if err := client.Get(t.Context(), "session").Err(); !errors.Is(err, redis.Nil) {
-			t.Errorf("got %v, want no session", err)
+		if reply := send(c.Dial, c.Primary("session"), "EXISTS session"); reply != "0" {
+			t.Error("the session has not expired")
 		}
 	})
 }
 
-// SADD is idempotent, so every acknowledged member is in the set once, whatever fails.
+// Every acknowledged member is in the set, whatever fails.
 func ExampleSweep() {
 	embertest.Sweep(t, 3, embertest.Options{Shards: 3, Replicas: 1}, func(t *testing.T, c *embertest.Sim) {
-		client := connect(t, c.Addrs(), c.Dial)
 		c.Chaos(5 * time.Second)
-		var added []int
+		var added []string
 		for i := range 50 {
-			if client.SAdd(t.Context(), "set", i).Err() == nil {
-				added = append(added, i)
+			if member := strconv.Itoa(i); send(c.Dial, c.Primary("set"), "SADD set "+member) == "1" {
+				added = append(added, member)
 			}
 			<-time.After(100 * time.Millisecond)
 		}
 		c.Heal()
-		for _, i := range added {
-			if found, err := client.SIsMember(t.Context(), "set", i).Result(); !found {
-				t.Errorf("%d is missing: %v", i, err)
+		for _, member := range added {
+			if reply := send(c.Dial, c.Primary("set"), "SISMEMBER set "+member); reply != "1" {
+				t.Errorf("%s is missing: %s", member, reply)
 			}
 		}
 	})
@@ -170,21 +172,24 @@ func ExampleSweep() {
 
 func ExampleSim_Dialer() {
 	embertest.Run(t, embertest.Options{}, func(t *testing.T, c *embertest.Sim) {
-		web, worker := connect(t, c.Addrs(), c.Dialer("web")), connect(t, c.Addrs(), c.Dialer("worker"))
+		web, worker, addr := c.Dialer("web"), c.Dialer("worker"), c.Addrs()[0]
 		c.Partition("worker", time.Hour)
-		if web.Ping(t.Context()).Err() != nil || worker.Ping(t.Context()).Err() == nil {
+		if send(web, addr, "PING") != "PONG" || send(worker, addr, "PING") == "PONG" {
 			t.Error("only the worker should be cut off")
 		}
 	})
 }
 
+// A client that retries after an error, as go-redis does, counts one visit twice.
 func ExampleSim_LoseReply() {
 	embertest.Run(t, embertest.Options{}, func(t *testing.T, c *embertest.Sim) {
-		client := connect(t, c.Addrs(), c.Dial)
+		addr := c.Primary("visits")
 		c.LoseReply("INCR")
-		// go-redis sends the command again, so one call counts twice.
-		if n, err := client.Incr(t.Context(), "visits").Result(); n != 2 {
-			t.Errorf("got %d, %v", n, err)
+		if reply := send(c.Dial, addr, "INCR visits"); reply == "1" {
+			t.Error("the reply has arrived")
+		}
+		if retried := send(c.Dial, addr, "INCR visits"); retried != "2" {
+			t.Error(retried)
 		}
 	})
 }
@@ -192,25 +197,25 @@ func ExampleSim_LoseReply() {
 // With asynchronous replication, a partitioned primary acknowledges a write that is then lost.
 func ExampleSim_Partition() {
 	embertest.Run(t, embertest.Options{Shards: 3, Replicas: 1, Async: true}, func(t *testing.T, c *embertest.Sim) {
-		client := connect(t, c.Addrs(), c.Dial)
-		c.Partition(c.Primary("key"), 5*time.Second)
-		if err := client.Set(t.Context(), "key", "value", 0).Err(); err != nil {
-			t.Fatal(err)
+		old := c.Primary("key")
+		c.Partition(old, 5*time.Second)
+		if reply := send(c.Dial, old, "SET key value"); reply != "OK" {
+			t.Fatal(reply)
 		}
 		<-time.After(5 * time.Second)
 		c.Heal()
-		if err := client.Get(t.Context(), "key").Err(); !errors.Is(err, redis.Nil) {
-			t.Errorf("got %v, want a lost write", err)
+		if reply := send(c.Dial, c.Primary("key"), "EXISTS key"); reply != "0" {
+			t.Error("the write has survived")
 		}
 	})
 }
 
 func ExampleSim_Fault() {
 	embertest.Run(t, embertest.Options{}, func(t *testing.T, c *embertest.Sim) {
-		client := connect(t, c.Addrs(), c.Dial)
-		c.Fault("pause hosts=" + c.Primary("key") + " for=2s")
+		addr := c.Primary("key")
+		c.Fault("pause hosts=" + addr + " for=2s")
 		began := time.Now()
-		client.Get(t.Context(), "key")
+		send(c.Dial, addr, "GET key")
 		if took := time.Since(began); took < 2*time.Second {
 			t.Errorf("a paused node replied after %v", took)
 		}
@@ -219,11 +224,11 @@ func ExampleSim_Fault() {
 
 func ExampleSim_Chaos() {
 	embertest.Run(t, embertest.Options{Shards: 3, Replicas: 1, Seed: 7}, func(t *testing.T, c *embertest.Sim) {
-		client := connect(t, c.Addrs(), c.Dial)
+		addr := c.Primary("key")
 		c.Chaos(5 * time.Second)
 		for end := time.Now().Add(5 * time.Second); time.Now().Before(end); <-time.After(100 * time.Millisecond) {
-			if err := client.Set(t.Context(), "key", "value", 0).Err(); err != nil {
-				t.Log("the application must handle: ", err)
+			if reply := send(c.Dial, addr, "SET key value"); reply != "OK" {
+				t.Log("the application must handle: ", reply)
 			}
 		}
 	})
@@ -231,13 +236,13 @@ func ExampleSim_Chaos() {
 
 func ExampleSim_Heal() {
 	embertest.Run(t, embertest.Options{}, func(t *testing.T, c *embertest.Sim) {
-		client := connect(t, c.Addrs(), c.Dial)
-		client.Set(t.Context(), "key", "value", 0)
-		c.Fault("crash hosts=" + c.Primary("key"))
+		addr := c.Primary("key")
+		send(c.Dial, addr, "SET key value")
+		c.Fault("crash hosts=" + addr)
 
 		c.Heal()
-		if value, err := client.Get(t.Context(), "key").Result(); value != "value" {
-			t.Errorf("got %q, %v", value, err)
+		if reply := send(c.Dial, addr, "GET key"); reply != "value" {
+			t.Error(reply)
 		}
 	})
 }

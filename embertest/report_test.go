@@ -10,8 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/ember-cluster/ember/embertest"
 )
 
@@ -25,13 +23,13 @@ var failures = map[string]struct {
 }{
 	"report": {
 		func(t *testing.T, c *embertest.Sim) {
-			client := connect(t, c.Addrs(), c.Dial)
-			for i := range 50 {
+			addr := c.Addrs()[0]
+			for i := range 51 {
 				if i == 5 {
 					c.LoseReply("INCR")
 					c.Fault("pause hosts=" + c.Primary("n") + " for=1s")
 				}
-				client.Incr(t.Context(), "n")
+				send(c.Dial, addr, "INCR n")
 			}
 			t.Fatal("counted twice")
 		},
@@ -44,15 +42,14 @@ var failures = map[string]struct {
 	},
 	"mutex": {
 		func(t *testing.T, c *embertest.Sim) {
-			client := connect(t, c.Addrs(), c.Dial)
 			var mutex sync.Mutex
 			var workers sync.WaitGroup
 			for range 2 {
-				workers.Go(func() { getLocked(&mutex, func() { client.Get(t.Context(), "key") }) })
+				workers.Go(func() { getLocked(&mutex, func() { send(c.Dial, c.Addrs()[0], "GET key") }) })
 			}
 			workers.Wait()
 		},
-		[]string{`Waiting for the mutex:\s+\S+getLocked`, `likely holder:\s+\S+go-redis(?s:.*)getLocked`},
+		[]string{`Waiting for the mutex:\s+\S+getLocked`, `likely holder:\s+\S+respclient(?s:.*)getLocked`},
 	},
 	"leak": {
 		func(*testing.T, *embertest.Sim) { go func() { select {} }() },
@@ -60,9 +57,7 @@ var failures = map[string]struct {
 	},
 	"scripts and slots": {
 		func(t *testing.T, c *embertest.Sim) {
-			client := connect(t, c.Addrs(), c.Dial)
-			redis.NewScript("return 1").Run(t.Context(), client, []string{"a"})
-			t.Fatal(direct(t, c.Cluster, c.Addrs()[0], "").MGet(t.Context(), "a", "b").Err())
+			t.Fatal(send(c.Dial, c.Addrs()[0], "EVALSHA "+strings.Repeat("0", 40)+" 1 a", `EVAL "return 1" 1 a`, "MGET a b"))
 		},
 		[]string{`seed 1 failed\s+\S+s  app → node-1  EVAL "return 1"`, `hint: .* set Options.Standalone`},
 	},

@@ -21,7 +21,7 @@ func TestSharedClusterOutlivesATest(t *testing.T) {
 		t.Run(want, func(t *testing.T) {
 			c := shared.Cluster(t)
 			c.Restart(addr)
-			expect(t, direct(t, c, addr, ""), want, "INCR", "n")
+			expect(t, c, addr, want, "INCR n")
 		})
 	}
 	if err := shared.Close(); err != nil {
@@ -51,7 +51,7 @@ func TestFailureAfterCrossSlotSuggestsStandalone(t *testing.T) {
 		log := ""
 		t.Run(second, func(t *testing.T) {
 			c := embertest.Start(failedTest{t, &log}, embertest.Options{})
-			direct(t, c, c.Addrs()[0], "").MGet(t.Context(), "a", second)
+			send(c.Dial, c.Addrs()[0], "MGET a "+second)
 		})
 		if strings.Contains(log, "Options.Standalone") != (second == "b") {
 			t.Errorf("after MGET a %s the log is %q", second, log)

@@ -3,14 +3,13 @@ package embertest_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/redis/go-redis/v9"
 
 	"github.com/ember-cluster/ember/embertest"
 )
@@ -29,7 +28,7 @@ func TestLoseReplyHitsOnlyAnExecutedCommand(t *testing.T) {
 		if want := "$4\r\nlast\r\n"; err == nil || len(replies) < len(want) || string(replies[len(replies)-len(want):]) != want {
 			t.Errorf("got %q and %v, want a reset after the reply to ECHO", replies, err)
 		}
-		expect(t, direct(t, c.Cluster, c.Primary("key"), ""), "3", "INCR", "key")
+		expect(t, c.Cluster, c.Primary("key"), "3", "INCR key")
 	})
 }
 
@@ -68,7 +67,9 @@ func TestHealKeepsTheClockForward(t *testing.T) {
 		const years = 20 * 365 * 24 * time.Hour
 		c.FastForward(years)
 		c.Heal()
-		if ahead := time.Until(direct(t, c.Cluster, c.Addrs()[0], "").Time(t.Context()).Val()); (ahead - years).Abs() > time.Second {
+		var seconds, microseconds int64
+		fmt.Sscan(send(c.Dial, c.Addrs()[0], "TIME"), &seconds, &microseconds)
+		if ahead := time.Until(time.Unix(seconds, 1000*microseconds)); (ahead - years).Abs() > time.Second {
 			t.Errorf("the node's clock is %v ahead, want %v", ahead, years)
 		}
 	})
@@ -88,10 +89,3 @@ func TestAllowedGoroutinesOutliveTheTest(t *testing.T) {
 		t.Errorf("the goroutine has run %d times, want once", ticks.Load())
 	}
 }
-
-// quiet discards go-redis's messages about the faults that the tests cause.
-type quiet struct{}
-
-func (quiet) Printf(context.Context, string, ...any) {}
-
-func init() { redis.SetLogger(quiet{}) }

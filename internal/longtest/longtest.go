@@ -4,8 +4,9 @@
 //	EMBER_LONG_TESTS=1 go test -tags external ./...    large sizes, and other programs too
 //
 // A test that takes long because of its size chooses the size with [Pick]. A test that needs
-// another program, root or network namespaces begins with [External]. Its file has the build tag
-// external itself only if it is slow to compile or needs a TestMain of its own.
+// another program, root or network namespaces, or that builds for another platform, begins with
+// [External]. Its file has the build tag external itself only if it is slow to compile or needs a
+// TestMain of its own.
 package longtest
 
 import (

@@ -11,8 +11,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/ember-cluster/ember/internal/longtest"
 )
 
 // listed is a package as go list describes it.
@@ -24,12 +27,13 @@ type listed struct {
 }
 
 func TestOtherSystems(t *testing.T) {
+	longtest.External(t)
 	files, parsed := token.NewFileSet(), map[string]*ast.File{}
 	for _, target := range [][2]string{{"darwin", "arm64"}, {"windows", "amd64"}} {
 		t.Run(target[0], func(t *testing.T) {
 			checked, reported := map[string]*types.Package{"unsafe": types.Unsafe}, map[string]bool{}
-			for _, p := range list(t, target[0], target[1]) {
-				if p.ImportPath == "unsafe" || strings.HasSuffix(p.ImportPath, ".test") {
+			for _, p := range slices.Concat(list(t, "../..", target), list(t, "../../integration", target)) {
+				if checked[p.ImportPath] != nil || strings.HasSuffix(p.ImportPath, ".test") {
 					continue
 				}
 				var syntax []*ast.File
@@ -65,13 +69,13 @@ func TestOtherSystems(t *testing.T) {
 	}
 }
 
-// list returns the module's packages, their tests and all dependencies, each after those that it
-// imports.
-func list(t *testing.T, system, architecture string) []listed {
+// list returns the packages of the module in dir, their tests and all dependencies, each after
+// those that it imports. The target is a system and an architecture.
+func list(t *testing.T, dir string, target [2]string) []listed {
 	command := exec.Command("go", "list", "-deps", "-test", "-tags=external", "-pgo=off", "-json=ImportPath,Dir,GoFiles,ImportMap,Module",
 		"./...")
-	command.Dir, command.Stderr = "../..", os.Stderr
-	command.Env = append(os.Environ(), "GOOS="+system, "GOARCH="+architecture, "CGO_ENABLED=0")
+	command.Dir, command.Stderr = dir, os.Stderr
+	command.Env = append(os.Environ(), "GOOS="+target[0], "GOARCH="+target[1], "CGO_ENABLED=0")
 	output, err := command.Output()
 	if err != nil {
 		t.Fatal(err)

@@ -1,7 +1,6 @@
 // Package simulated has the tests that run the real server and its tools, with their goroutines,
 // sockets and files, in package sim/goroutines. They cover what the driver of sim/cluster replaces:
-// the network loop, the bus, the relay, the syncers of the logs, the directory and the boot ID. It
-// also has the tests of package embertest that need the same build.
+// the network loop, the bus, the relay, the syncers of the logs, the directory and the boot ID.
 //
 // They compile Ember a second time, so they run only at the large size:
 //

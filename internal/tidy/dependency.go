@@ -17,6 +17,9 @@ func (c *checker) checkDependencies() {
 				"package %s is not in the dependency table: add a row for it to internal/tidy/table.go", p.dir)
 			continue
 		}
+		if matchesAny(framework, p.dir) {
+			c.checkFramework(p)
+		}
 		for _, file := range p.source {
 			for _, spec := range file.syntax.Imports {
 				c.checkImport(p, allowed, spec)
@@ -25,6 +28,18 @@ func (c *checker) checkDependencies() {
 		for _, file := range p.tests {
 			for _, spec := range file.syntax.Imports {
 				c.checkTestImport(p, allowed, spec)
+			}
+		}
+	}
+}
+
+// checkFramework checks that a package of the framework, with its tests, does not import the store.
+func (c *checker) checkFramework(p *goPackage) {
+	for _, file := range p.all() {
+		for _, spec := range file.syntax.Imports {
+			if local, ok := c.module.local(importPath(spec)); ok && !matchesAny(framework, local) {
+				c.reportAt(spec.Pos(), RuleDependency,
+					"%s is part of the framework, so neither it nor its tests may import %s (internal/tidy/table.go)", p.dir, local)
 			}
 		}
 	}

@@ -11,7 +11,7 @@
 //
 //   - dependency: a package imports only what its row in table.go allows. Every package needs a
 //     row, so that its author decides where it belongs. Test files may also import any package of
-//     this module and the test libraries.
+//     this module and the test libraries, but those of the framework may not import the store.
 //   - import, concurrency, clock, map-order, float, pointer-format: the deterministic packages,
 //     listed in table.go, use no goroutine, channel, lock, clock, entropy, socket, file, map order,
 //     floating point or address. Their test files are exempt.
@@ -49,5 +49,5 @@
 //
 // The rules see only a package's own code, not what the standard library does on its behalf. That
 // is why deterministic packages have a list of allowed imports instead of a list of forbidden ones.
-// The command internal/determinism tests the result by comparing actual runs.
+// The command integration/determinism tests the result by comparing actual runs.
 package tidy

@@ -20,7 +20,7 @@ var rootEntries = []string{
 	"config.go", "doc.go", "node.go", "redirect.go", "topology.go",
 	"example_client_test.go", "example_test.go", "node_test.go", "topology_test.go",
 
-	"bench", "cmd", "core", "deploy", "docs", "embertest", "examples", "internal", "linearizability",
+	"bench", "cmd", "core", "deploy", "docs", "embertest", "examples", "integration", "internal", "linearizability",
 	"member", "process", "sim", "storage", "transport",
 }
 

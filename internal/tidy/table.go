@@ -213,7 +213,7 @@ var dependencies = []row{
 	{packages: "internal/freeport"},
 	{packages: "internal/testcert"},
 	{packages: "internal/server/servertest", ours: []string{
-		"core/random", "core/resp", "storage", "storage/disk", "storage/disksim",
+		"core/random", "core/redirect", "core/resp", "storage", "storage/disk", "storage/disksim",
 		"internal/freeport", "internal/respclient", "internal/testcert"}},
 	{packages: "internal/server/config", ours: []string{"core/**", "internal/oserror", "internal/spelling", "internal/textfile"}},
 	{packages: "internal/server/logging", ours: []string{"core", "internal/ratelimit"}},
@@ -246,7 +246,6 @@ var dependencies = []row{
 		"sim", "sim/cluster", "sim/scenarios", "sim/shrink", "sim/sweep", "core", "core/marks", "internal/simulator"}},
 	{packages: "cmd/embernode/internal/cli", ours: []string{"internal/daemon", "internal/tools"}},
 	{packages: "cmd/embernode", ours: []string{"cmd/embernode/internal/cli"}},
-	{packages: "cmd/embernode/e2e"}, // tests
 	{packages: "bench/internal/floor", ours: []string{"core/resp"}, others: []string{"golang.org/x/sys"}},
 	{packages: "bench/server", ours: []string{"core/resp", "internal/freeport", "internal/respclient", "internal/testcert"},
 		others: []string{"golang.org/x/sys"}},
@@ -259,11 +258,8 @@ var dependencies = []row{
 	{packages: "internal/api"},
 	{packages: "internal/gaps", ours: []string{"sim/sweep"}},
 	{packages: "internal/longtest"},
-	{packages: "internal/manual"},    // tests
 	{packages: "internal/portable"},  // tests
 	{packages: "internal/simulated"}, // tests
-	{packages: "internal/browsertest", ours: []string{"internal/longtest"}, others: []string{"github.com/chromedp/chromedp"}},
-	{packages: "internal/determinism", others: []string{"github.com/tetratelabs/wazero"}},
 }
 
 // component returns what a component of core.Node may import: the packages on which core is built,
@@ -286,16 +282,25 @@ func actor(more ...string) []string {
 	return append(shared, more...)
 }
 
-// testLibraries may be imported by every test file.
+// testLibraries may be imported by every test file. A test that needs another library belongs in
+// the module integration, because Ember's requirements also apply to its users.
 var testLibraries = []string{
 	"github.com/anishathalye/porcupine",
 	"github.com/cockroachdb/datadriven",
-	"github.com/redis/go-redis",
-	"github.com/redis/rueidis",
 	"github.com/sigurn/crc16",
-	"github.com/goccy/go-yaml",
 	"golang.org/x/sys",
 	"pgregory.net/rapid",
+}
+
+// framework lists the packages that simulate any program, and what they and their tests use. They
+// import no others, not even in tests: "go mod tidy" fetches what the tests of a dependency need,
+// so a user of the framework would download the store's libraries.
+var framework = []string{
+	"core/random", "linearizability/checker", "process", "storage/**", "transport/**",
+	"sim", "sim/goroutines/**", "sim/history", "sim/internal/harness", "sim/live", "sim/message", "sim/parallel", "sim/program",
+	"sim/shrink", "sim/simtest", "sim/sweep", "sim/view",
+	"internal/freeport", "internal/longtest", "internal/simulator", "internal/spelling", "internal/testcert", "internal/textfile",
+	"internal/version",
 }
 
 // raft may be imported only by core/consensus, even in tests, so that the other packages depend

@@ -7,8 +7,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
@@ -74,42 +72,5 @@ func TestUsersInConfigFile(t *testing.T) {
 	c.Expect("OK", "CONFIG", "REWRITE")
 	if again := parse(t, path); again.NewUsers().Default().Describe() != "user default on nopass sanitize-payload ~* &* +@all -flushall" {
 		t.Errorf("the default user is read as %s", again.NewUsers().Default().Describe())
-	}
-}
-
-// A cluster client authenticates with a user name and is subject to that user's rules.
-func TestGoRedisWithACLUser(t *testing.T) {
-	t.Parallel()
-	p := nodetest.StartWithAllSlots(t)
-	admin := redis.NewClient(&redis.Options{Addr: p.Address()})
-	defer admin.Close()
-	ctx := t.Context()
-	if err := admin.ACLSetUser(ctx, "app", "on", ">secret", "~app:*", "&app:*", "+@all", "-@dangerous").Err(); err != nil {
-		t.Fatal(err)
-	}
-	if got, err := admin.ACLDryRun(ctx, "app", "get", "other").Result(); err != nil || !strings.Contains(got, "no permissions to access the 'other' key") {
-		t.Errorf("%q, %v", got, err)
-	}
-	for _, protocol := range []int{2, 3} {
-		c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{p.Address()}, Username: "app", Password: "secret", Protocol: protocol})
-		defer c.Close()
-		if err := c.Set(ctx, "app:1", "x", 0).Err(); err != nil {
-			t.Error(err)
-		}
-		for name, err := range map[string]error{ // the cases are independent
-			"another key": c.Set(ctx, "other", "x", 0).Err(), "another channel": c.Publish(ctx, "other", "x").Err(), "a command": c.FlushAll(ctx).Err(),
-		} {
-			if err == nil || !strings.HasPrefix(err.Error(), "NOPERM ") {
-				t.Errorf("%s: %v", name, err)
-			}
-		}
-	}
-	wrong := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{p.Address()}, Username: "app", Password: "wrong"})
-	defer wrong.Close()
-	if err := wrong.Get(ctx, "app:1").Err(); err == nil {
-		t.Error("a wrong password was accepted")
-	}
-	if log, err := admin.ACLLog(ctx, 100).Result(); len(log) == 0 || err != nil {
-		t.Errorf("ACL LOG is empty: %v", err)
 	}
 }

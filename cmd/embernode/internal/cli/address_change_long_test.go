@@ -39,7 +39,8 @@ func TestAllNodesChangeAddressAtOnce(t *testing.T) {
 	}
 	remembered := fmt.Sprint(nodes[1].Port)
 	stop()
-	nodes = []*nodetest.Process{restartOnNewPort(t, nodes[0], "--port", remembered), restartOnNewPort(t, nodes[1]), restartOnNewPort(t, nodes[2])}
+	nodes = []*nodetest.Process{restartOnNewPort(t, nodes[0], "--port", remembered), restartOnNewPort(t, nodes[1]),
+		restartOnNewPort(t, nodes[2])}
 	awaitAddresses(t, nodes)
 
 	stop()

@@ -50,7 +50,8 @@ func TestCopiedDirectoryIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	output := nodetest.StartFails(t, copied)
-	for _, part := range []string{"another node has this node's identity", fmt.Sprint("first=127.0.0.1:", nodes[1].BusPort), "this=127.0.0.1:", "copy of its directory"} {
+	for _, part := range []string{"another node has this node's identity", fmt.Sprint("first=127.0.0.1:", nodes[1].BusPort),
+		"this=127.0.0.1:", "copy of its directory"} {
 		if !strings.Contains(output, part) {
 			t.Errorf("%q is not in:\n%s", part, output)
 		}

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/nodetest"
@@ -168,12 +166,14 @@ func TestNodesBehindForwarders(t *testing.T) {
 			}
 			slot := fmt.Sprint("MOVED 12182 127.0.0.2:", outside[1])
 			clients[0].Expect(slot, "GET", "foo")
-			c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{clients[0].Conn.RemoteAddr().String()}})
-			defer c.Close()
-			if err := c.Set(t.Context(), "foo", "bar", 0).Err(); err != nil {
+			c := servertest.NewClusterClient(t, clients[0].Conn.RemoteAddr().String())
+			if _, err := c.Call("SET", "foo", "bar"); err != nil {
 				t.Error(err)
 			}
 			clients[1].Expect("bar", "GET", "foo")
+			if table := clients[0].Call("CLUSTER", "SLOTS"); !strings.Contains(table, fmt.Sprint("16383 127.0.0.2 ", outside[1])) {
+				t.Errorf("CLUSTER SLOTS lacks the announced address: %s", table)
+			}
 
 			clients[0].Expect("OK", "CONFIG", "SET", "cluster-preferred-endpoint-type", "hostname")
 			clients[0].Expect(fmt.Sprint("MOVED 12182 node-1.example:", outside[1]), "GET", "foo")
@@ -201,16 +201,16 @@ func TestClusterOverIPv6(t *testing.T) {
 				args := append([]string{"--bind"}, strings.Fields(bind)...)
 				p := nodetest.Start(t, dir, append(args, "--port", fmt.Sprint(ports[i]), "--cluster-node-timeout", "600",
 					"--cluster-announce-ip", "::1", "--cluster-secret", oldSecret)...)
-				clients = append(clients, servertest.Dial(t, netip.AddrPortFrom(netip.IPv6Loopback(), uint16(ports[i])).String()), servertest.Dial(t, p.Address()))
+				clients = append(clients, servertest.Dial(t, netip.AddrPortFrom(netip.IPv6Loopback(), uint16(ports[i])).String()),
+					servertest.Dial(t, p.Address()))
 			}
 			for _, c := range clients {
 				nodetest.AwaitPeers(c)
 				nodetest.AwaitServed(t, c)
 			}
 			clients[0].Expect(fmt.Sprint("MOVED 12182 ::1:", ports[1]), "GET", "foo")
-			c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{clients[0].Conn.RemoteAddr().String()}})
-			defer c.Close()
-			if err := c.Set(t.Context(), "foo", "bar", 0).Err(); err != nil {
+			c := servertest.NewClusterClient(t, clients[0].Conn.RemoteAddr().String())
+			if _, err := c.Call("SET", "foo", "bar"); err != nil {
 				t.Error(err)
 			}
 			clients[2].Expect("bar", "GET", "foo")
@@ -223,9 +223,10 @@ func TestJoinOverIPv6(t *testing.T) {
 	t.Parallel()
 	needIPv6(t)
 	ports := servertest.FreePorts(t, 2)
-	first := nodetest.Start(t, t.TempDir(), "--port", fmt.Sprint(ports[0]), "--bind", "::1", "127.0.0.1", "--cluster-init", "--cluster-secret", oldSecret)
-	second := nodetest.Start(t, t.TempDir(), "--port", fmt.Sprint(ports[1]), "--bind", "*", "-::*", "--seed-peers", fmt.Sprintf("[::1]:%d", ports[0]),
+	first := nodetest.Start(t, t.TempDir(), "--port", fmt.Sprint(ports[0]), "--bind", "::1", "127.0.0.1", "--cluster-init",
 		"--cluster-secret", oldSecret)
+	second := nodetest.Start(t, t.TempDir(), "--port", fmt.Sprint(ports[1]), "--bind", "*", "-::*",
+		"--seed-peers", fmt.Sprintf("[::1]:%d", ports[0]), "--cluster-secret", oldSecret)
 	for _, p := range []*nodetest.Process{first, second} {
 		c := servertest.Dial(t, p.Address())
 		servertest.Await(t, "both nodes are known by IPv6", func() bool {

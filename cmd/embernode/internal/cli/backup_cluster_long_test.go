@@ -140,7 +140,8 @@ func TestClusterBackupDuringMigrations(t *testing.T) {
 	for round := range 4 {
 		from, backup := round%2, t.TempDir()
 		servertest.Await(t, "the migration starts", func() bool {
-			return clients[from].Call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "0", "6000", "NODE", nodetest.NodeID(1-from).String()) == "OK"
+			return clients[from].Call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "0", "6000", "NODE",
+				nodetest.NodeID(1-from).String()) == "OK"
 		})
 		subcommandOutput(t, "backup-cluster", "-p", portOf(nodes[0]), backup)
 		expect(backup)
@@ -174,7 +175,8 @@ func TestClusterBackupDuringAFailover(t *testing.T) {
 	c.Expect("OK", "SET", keyOf(t, 0, 2), "acknowledged")
 	s.primary.Kill()
 	backup := t.TempDir()
-	if output := subcommandOutput(t, "backup-cluster", "-p", portOf(s.other), backup); !strings.Contains(output, "1 keys of slots 0-8191 from "+s.replica.Address()) {
+	output := subcommandOutput(t, "backup-cluster", "-p", portOf(s.other), backup)
+	if !strings.Contains(output, "1 keys of slots 0-8191 from "+s.replica.Address()) {
 		t.Errorf("the slots did not come from the replica:\n%s", output)
 	}
 	s.replica.Kill()
@@ -202,7 +204,8 @@ func TestBackupNextToItsOriginal(t *testing.T) {
 	if err := original.Command.Process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	expectError(t, nodetest.StartFails(t, backup, flags...), "may still be running", strconv.Itoa(original.BusPort), "--replace-original yes")
+	expectError(t, nodetest.StartFails(t, backup, flags...), "may still be running", strconv.Itoa(original.BusPort),
+		"--replace-original yes")
 	if err := original.Command.Process.Signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}

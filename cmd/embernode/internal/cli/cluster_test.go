@@ -93,7 +93,8 @@ func TestShutdownIsAnnounced(t *testing.T) {
 		dirs := nodetest.CreateCluster(t, ports)
 		var nodes []*nodetest.Process
 		for i, dir := range dirs {
-			nodes = append(nodes, nodetest.Start(t, dir, "--loop", loop, "--port", fmt.Sprint(ports[i]), "--cluster-node-timeout", "3600000"))
+			nodes = append(nodes, nodetest.Start(t, dir, "--loop", loop, "--port", fmt.Sprint(ports[i]),
+				"--cluster-node-timeout", "3600000"))
 		}
 		nodes[1].AwaitLog("msg=serving")
 		c := servertest.Dial(t, nodes[0].Address())

@@ -14,8 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
@@ -79,10 +77,9 @@ func TestDev(t *testing.T) {
 	pid, _ := strconv.Atoi(d.read(`^Crash a node +kill -9 (\d+)$`)[1])
 	d.read("^Stop everything +Ctrl-C$")
 
-	c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{fmt.Sprintf("127.0.0.1:%d", port)}})
-	defer c.Close()
+	c := servertest.NewClusterClient(t, fmt.Sprintf("127.0.0.1:%d", port))
 	for i := range 50 {
-		if err := c.Set(t.Context(), fmt.Sprint("key:", i), i, 0).Err(); err != nil {
+		if _, err := c.Call("SET", fmt.Sprint("key:", i), "value"); err != nil {
 			t.Fatal(err)
 		}
 	}

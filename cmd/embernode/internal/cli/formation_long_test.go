@@ -17,7 +17,8 @@ func TestTwoPairsBecomeOneCluster(t *testing.T) {
 	peers := [][]int{{}, {2, 0}, {1, 0}, {4, 0}, {3, 0}}
 	var nodes []*nodetest.Process
 	begin := func(i int, args ...string) {
-		nodes = append(nodes, nodetest.Start(t, t.TempDir(), append(args, "--port", fmt.Sprint(ports[i]), "--cluster-node-timeout", "600")...))
+		nodes = append(nodes, nodetest.Start(t, t.TempDir(),
+			append(args, "--port", fmt.Sprint(ports[i]), "--cluster-node-timeout", "600")...))
 	}
 	known := func(p *nodetest.Process, count int, more ...string) bool {
 		info := servertest.Dial(t, p.Address()).Call("CLUSTER", "INFO")
@@ -80,7 +81,8 @@ func TestOneCommandLineForEveryStart(t *testing.T) {
 	seeds := fmt.Sprintf("127.0.0.1:%d,localhost:%d,127.0.0.1:%d", ports[0], ports[1], ports[2])
 	nodes := make([]*nodetest.Process, 3)
 	begin := func(i int, dir string) {
-		nodes[i] = nodetest.Start(t, dir, "--port", fmt.Sprint(ports[i]), "--cluster-init", "--seed-peers", seeds, "--cluster-node-timeout", "600")
+		nodes[i] = nodetest.Start(t, dir, "--port", fmt.Sprint(ports[i]), "--cluster-init", "--seed-peers", seeds,
+			"--cluster-node-timeout", "600")
 	}
 	expectOneCluster := func(size int) {
 		t.Helper()

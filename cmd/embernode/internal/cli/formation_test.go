@@ -72,8 +72,9 @@ func TestClusterBySeedPeers(t *testing.T) {
 	for range 2 {
 		var nodes []*nodetest.Process
 		for i := range ports {
-			nodes = append(nodes, nodetest.Start(t, dirs[i], append(args[i], "--port", fmt.Sprint(ports[i]), "--cluster-node-timeout", "600",
-				"--cluster-secret", oldSecret)...))
+			nodes = append(nodes, nodetest.Start(t, dirs[i],
+				append(args[i], "--port", fmt.Sprint(ports[i]), "--cluster-node-timeout", "600",
+					"--cluster-secret", oldSecret)...))
 		}
 		for _, p := range nodes {
 			c := servertest.Dial(t, p.Address())

@@ -61,7 +61,8 @@ func TestLostNodeLogPreventsStart(t *testing.T) {
 				t.Fatal(err)
 			}
 			for range 2 {
-				expectError(t, nodetest.StartFails(t, dir), filepath.Join(dir, "ember-000001.wal"), "offset 0", "has lost its identity", "CLUSTER FORGET")
+				expectError(t, nodetest.StartFails(t, dir), filepath.Join(dir, "ember-000001.wal"), "offset 0",
+					"has lost its identity", "CLUSTER FORGET")
 			}
 		})
 	}
@@ -107,7 +108,8 @@ func TestEmptiedDirectoryStartsNewNode(t *testing.T) {
 		}
 	}
 	p := nodetest.Start(t, dir)
-	if got := servertest.Dial(t, p.Address()).Call("CLUSTER", "MYID"); got == id || !strings.Contains(p.Log.String(), "a directory that was used before") {
+	if got := servertest.Dial(t, p.Address()).Call("CLUSTER", "MYID"); got == id ||
+		!strings.Contains(p.Log.String(), "a directory that was used before") {
 		t.Errorf("node %s after %s:\n%s", got, id, p.Log)
 	}
 }
@@ -118,7 +120,8 @@ func TestTruncatedNodeLogIsRecovered(t *testing.T) {
 	t.Parallel()
 	dir, id := dirWithSlots(t)
 	shorten(t, dir, 100)
-	expectError(t, nodetest.StartFails(t, dir), filepath.Join(dir, "ember-000001.wal"), "offset", ", and the log was durable up to record", "embernode recover --damaged "+dir)
+	expectError(t, nodetest.StartFails(t, dir), filepath.Join(dir, "ember-000001.wal"), "offset",
+		", and the log was durable up to record", "embernode recover --damaged "+dir)
 
 	_, stderr, status := runRecover(t, "--yes", dir)
 	if expectError(t, stderr, "the log is damaged"); status != 1 {

@@ -26,7 +26,8 @@ func TestDrainAndRebalance(t *testing.T) {
 	clients[1].Expect("1", "GET", keyOf(t, 1, 3))
 
 	output := subcommandOutput(t, "drain", nodetest.NodeID(1).String()[:2], "--port", port, "--weight", nodes[2].Address()+"=0")
-	if !strings.Contains(output, "Moved 5461 slots") || !strings.Contains(output, "del-node "+nodes[0].Address()+" "+nodetest.NodeID(1).String()) {
+	if !strings.Contains(output, "Moved 5461 slots") ||
+		!strings.Contains(output, "del-node "+nodes[0].Address()+" "+nodetest.NodeID(1).String()) {
 		t.Errorf("drain: %s", output)
 	}
 	clients[0].Expect("1", "GET", keyOf(t, 1, 3))

@@ -33,7 +33,8 @@ func dirWithDamagedDataLog(t *testing.T, at int64) string {
 func TestDamagedDataLogIsRecovered(t *testing.T) {
 	t.Parallel()
 	dir := dirWithDamagedDataLog(t, -50_000)
-	expectError(t, lastLine(nodetest.StartFails(t, dir)), filepath.Join(dir, "data-000001.wal")+": offset ", "checksum mismatch", "embernode recover --damaged "+dir)
+	expectError(t, lastLine(nodetest.StartFails(t, dir)), filepath.Join(dir, "data-000001.wal")+": offset ", "checksum mismatch",
+		"embernode recover --damaged "+dir)
 	before := directoryContent(t, dir)
 	stdout, stderr, status := runRecover(t, "--damaged", dir)
 	expectError(t, stderr, "nothing was changed")
@@ -82,7 +83,8 @@ func TestMissingDataLogPreventsStart(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	expectError(t, lastLine(nodetest.StartFails(t, dir)), "the node's keys are not there", "If files were moved, restore them", "embernode recover --damaged "+dir)
+	expectError(t, lastLine(nodetest.StartFails(t, dir)), "the node's keys are not there", "If files were moved, restore them",
+		"embernode recover --damaged "+dir)
 	stdout, stderr, status := runRecover(t, "--damaged", "--yes", dir)
 	if status != 0 || !strings.Contains(stdout, "0 keys") {
 		t.Fatalf("status %d:\n%s%s", status, stdout, stderr)

@@ -145,7 +145,8 @@ func TestRedisCLICommandsBackToBack(t *testing.T) {
 	c.Expect("hello", "FCALL", "hello", "0")
 	m.run("Moving ", "rebalance", m.processes[1].Address(), "--cluster-use-empty-masters", "--cluster-weight", id+"=0.01")
 	m.run("[OK] All 16384 slots covered.", "check", m.processes[2].Address())
-	m.run("Moving slot", "reshard", m.processes[4].Address(), "--cluster-from", id, "--cluster-to", m.id(0), "--cluster-slots", "16384", "--cluster-yes")
+	m.run("Moving slot", "reshard", m.processes[4].Address(), "--cluster-from", id, "--cluster-to", m.id(0),
+		"--cluster-slots", "16384", "--cluster-yes")
 	m.run("Sending CLUSTER RESET SOFT to the deleted node.", "del-node", m.processes[2].Address(), id)
 	for _, p := range m.processes {
 		if out := m.run("[OK] All 16384 slots covered.", "check", p.Address()); !strings.Contains(out, "5 masters") {

@@ -8,18 +8,16 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
 )
 
 // counterClients are clients that increment counters until they are stopped.
 type counterClients struct {
-	t      *testing.T
-	client *redis.ClusterClient
-	stop   atomic.Bool
-	done   sync.WaitGroup
+	t       *testing.T
+	address string
+	stop    atomic.Bool
+	done    sync.WaitGroup
 	// acked counts the acknowledged increments of each counter.
 	acked  [400]atomic.Int64
 	errors atomic.Int64
@@ -28,13 +26,14 @@ type counterClients struct {
 func (r *counterClients) key(counter int) string { return fmt.Sprintf("counter:%d", counter) }
 
 func startIncrementers(t *testing.T, address string) *counterClients {
-	r := &counterClients{t: t, client: redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{address}, MaxRedirects: 16, MaxRetries: -1})}
+	r := &counterClients{t: t, address: address}
 	for i := range 6 {
+		client := servertest.NewClusterClient(t, address)
 		r.done.Go(func() {
 			draw := rand.New(rand.NewPCG(uint64(i), 1))
 			for !r.stop.Load() {
 				counter := draw.IntN(len(r.acked))
-				if err := r.client.Incr(t.Context(), r.key(counter)).Err(); err != nil {
+				if _, err := client.Call("INCR", r.key(counter)); err != nil {
 					r.errors.Add(1)
 					t.Errorf("INCR %s: %v", r.key(counter), err)
 					return
@@ -51,11 +50,11 @@ func (r *counterClients) end() {
 	r.t.Helper()
 	r.stop.Store(true)
 	r.done.Wait()
-	defer r.client.Close()
+	client := servertest.NewClusterClient(r.t, r.address)
 	for counter := range r.acked {
 		want := r.acked[counter].Load()
-		if got, err := r.client.Get(r.t.Context(), r.key(counter)).Int64(); want > 0 && (got != want || err != nil) {
-			r.t.Errorf("%s is %d, want %d (%v)", r.key(counter), got, want, err)
+		if got, err := client.Call("GET", r.key(counter)); want > 0 && (got != fmt.Sprint(want) || err != nil) {
+			r.t.Errorf("%s is %s, want %d (%v)", r.key(counter), got, want, err)
 		}
 	}
 }

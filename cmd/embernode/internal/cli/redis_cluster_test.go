@@ -54,7 +54,8 @@ func TestRedisCLIRunsACluster(t *testing.T) {
 	for i := range nodes {
 		nodes[i] = nodetest.Start(t, t.TempDir(), "--port", fmt.Sprint(ports[i]), "--cluster-node-timeout", "600")
 	}
-	mustClusterTool(t, "[OK] All 16384 slots covered.", "create", nodes[0].Address(), nodes[1].Address(), nodes[2].Address(), "--cluster-yes")
+	mustClusterTool(t, "[OK] All 16384 slots covered.", "create", nodes[0].Address(), nodes[1].Address(), nodes[2].Address(),
+		"--cluster-yes")
 	awaitCheck(t, nodes[0], 3)
 	mustClusterTool(t, "3 masters", "info", nodes[1].Address())
 	mustClusterTool(t, "PONG", "call", nodes[1].Address(), "PING")
@@ -89,7 +90,8 @@ func TestRedisCLIRunsACluster(t *testing.T) {
 	mustClusterTool(t, "", "fix", nodes[0].Address(), "--cluster-yes")
 	awaitCheck(t, nodes[1], 3)
 
-	mustClusterTool(t, "", "reshard", nodes[0].Address(), "--cluster-from", "all", "--cluster-to", idOf(t, nodes[0]), "--cluster-slots", "20", "--cluster-yes")
+	mustClusterTool(t, "", "reshard", nodes[0].Address(), "--cluster-from", "all", "--cluster-to", idOf(t, nodes[0]),
+		"--cluster-slots", "20", "--cluster-yes")
 	awaitCheck(t, nodes[2], 3)
 }
 

@@ -12,8 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/internal/nodetest"
 	"github.com/ember-cluster/ember/internal/server/servertest"
@@ -89,17 +87,15 @@ func TestScanningClients(t *testing.T) {
 // fillCluster writes keys, half of them in one slot, and returns them sorted.
 func fillCluster(t *testing.T, nodes []*nodetest.Process) []string {
 	t.Helper()
-	c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{nodes[0].Address()}})
-	defer c.Close()
 	var keys []string
-	pipeline := c.Pipeline()
 	for i := range 3000 {
 		keys = append(keys, fmt.Sprint("key", i), fmt.Sprintf("{slot}%d", i))
-		pipeline.Set(t.Context(), keys[2*i], "v", 0)
-		pipeline.Set(t.Context(), keys[2*i+1], "v", 0)
 	}
-	if _, err := pipeline.Exec(t.Context()); err != nil {
-		t.Fatal(err)
+	c := servertest.NewClusterClient(t, nodes[0].Address())
+	for _, key := range keys {
+		if _, err := c.Call("SET", key, "v"); err != nil {
+			t.Fatal(err)
+		}
 	}
 	slices.Sort(keys)
 	return keys

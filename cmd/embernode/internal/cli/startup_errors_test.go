@@ -69,7 +69,8 @@ func TestUsedPorts(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer datagrams.Close()
-	expectError(t, nodetest.StartFails(t, t.TempDir(), "--port", fmt.Sprint(port)), "cluster port", fmt.Sprint(port+config.BusPortOffset), "address already in use")
+	expectError(t, nodetest.StartFails(t, t.TempDir(), "--port", fmt.Sprint(port)), "cluster port",
+		fmt.Sprint(port+config.BusPortOffset), "address already in use")
 }
 
 func TestRefusedCommandLines(t *testing.T) {
@@ -154,6 +155,7 @@ func TestRefusedConfigFiles(t *testing.T) {
 func TestMissingAddresses(t *testing.T) {
 	t.Parallel()
 	expectError(t, nodetest.StartFails(t, t.TempDir(), "--bind", "127.0.0.1", "192.0.2.1"), "client port 0", "192.0.2.1")
-	expectError(t, nodetest.StartFails(t, t.TempDir(), "--bind", "-192.0.2.1", "-2001:db8::1"), "this host has none of the addresses -192.0.2.1 -2001:db8::1")
+	expectError(t, nodetest.StartFails(t, t.TempDir(), "--bind", "-192.0.2.1", "-2001:db8::1"),
+		"this host has none of the addresses -192.0.2.1 -2001:db8::1")
 	servertest.Dial(t, nodetest.Start(t, t.TempDir(), "--bind", "127.0.0.1", "-192.0.2.1", "-2001:db8::1").Address()).Expect("PONG", "PING")
 }

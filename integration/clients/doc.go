@@ -1,0 +1,3 @@
+// Package clients has the tests that run go-redis, rueidis and libraries that are built on them
+// against embernode processes.
+package clients

@@ -1,0 +1,13 @@
+package clients
+
+import (
+	"os"
+	"testing"
+
+	"github.com/ember-cluster/ember/internal/daemon"
+	"github.com/ember-cluster/ember/internal/nodetest"
+)
+
+func TestMain(m *testing.M) {
+	nodetest.Main(m, func() { os.Exit(daemon.Run(os.Args[1:], os.Stdout, os.Stderr)) })
+}

@@ -1,0 +1,199 @@
+package embersim
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/goccy/go-yaml"
+
+	"github.com/ember-cluster/ember/internal/simulator"
+)
+
+// process is one process of a sharded sweep, as its scheduler starts it.
+type process struct {
+	environment map[string]string
+	command     []string
+}
+
+// readExample parses a file of examples/sweep.
+func readExample(t *testing.T, name string, into any) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join("../../examples/sweep", name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if into != nil {
+		if err := yaml.Unmarshal(text, into); err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+	}
+	return string(text)
+}
+
+// kubernetesStarts returns the pods of the example. An indexed job only adds the pod's index to the
+// environment.
+func kubernetesStarts(t *testing.T) (starts []process) {
+	var job struct {
+		Spec struct {
+			CompletionMode string `yaml:"completionMode"`
+			Completions    int    `yaml:"completions"`
+			Template       struct {
+				Spec struct {
+					Containers []struct {
+						Command []string `yaml:"command"`
+						Env     []struct{ Name, Value string }
+					} `yaml:"containers"`
+				} `yaml:"spec"`
+			} `yaml:"template"`
+		} `yaml:"spec"`
+	}
+	readExample(t, "kubernetes.yaml", &job)
+	if job.Spec.CompletionMode != "Indexed" {
+		t.Fatalf("completion mode %q gives pods no index", job.Spec.CompletionMode)
+	}
+	container := job.Spec.Template.Spec.Containers[0]
+	_, line, found := strings.Cut(strings.Join(container.Command, " "), "sh -c exec ")
+	command, _, redirected := strings.Cut(line, " > ")
+	if !found || !redirected {
+		t.Fatalf("the pods run %q", container.Command)
+	}
+	for index := range job.Spec.Completions {
+		environment := map[string]string{"JOB_COMPLETION_INDEX": strconv.Itoa(index)}
+		for _, variable := range container.Env {
+			environment[variable.Name] = variable.Value
+		}
+		starts = append(starts, process{environment, strings.Fields(command)})
+	}
+	return starts
+}
+
+var slurmArray = regexp.MustCompile(`(?m)^#SBATCH --array=(\d+)-(\d+)$`)
+
+// slurmStarts returns the tasks that sbatch creates from the example.
+func slurmStarts(t *testing.T) (starts []process) {
+	script := readExample(t, "slurm.sbatch", nil)
+	array := slurmArray.FindStringSubmatch(script)
+	if array == nil {
+		t.Fatal("the script is not a job array")
+	}
+	first, _ := strconv.Atoi(array[1])
+	last, _ := strconv.Atoi(array[2])
+	_, command, _ := strings.Cut(script, "\nexec ")
+	_, shards, _ := strings.Cut(script, "\nexport EMBERSIM_SHARDS=")
+	shards, _, _ = strings.Cut(shards, "\n")
+	for id := first; id <= last; id++ {
+		starts = append(starts, process{map[string]string{
+			"SLURM_ARRAY_TASK_ID": strconv.Itoa(id), "SLURM_ARRAY_TASK_MIN": array[1], "SLURM_ARRAY_TASK_MAX": array[2],
+			"SLURM_ARRAY_TASK_COUNT": strconv.Itoa(last - first + 1), "SLURM_ARRAY_TASK_STEP": "1", "EMBERSIM_SHARDS": shards,
+		}, strings.Fields(command)})
+	}
+	return starts
+}
+
+// githubStarts returns the jobs that GitHub creates from the example's matrix.
+func githubStarts(t *testing.T) (starts []process) {
+	var workflow struct {
+		Jobs map[string]struct {
+			Strategy struct{ Matrix struct{ Shard []int } }
+			Env      map[string]string
+			Steps    []struct{ Run string }
+		}
+	}
+	readExample(t, "github.yaml", &workflow)
+	job := workflow.Jobs["sweep"]
+	for _, shard := range job.Strategy.Matrix.Shard {
+		environment := map[string]string{}
+		for name, value := range job.Env {
+			environment[name] = strings.ReplaceAll(value, "${{ matrix.shard }}", strconv.Itoa(shard))
+		}
+		for _, step := range job.Steps {
+			if strings.HasPrefix(step.Run, "embersim ") {
+				starts = append(starts, process{environment, strings.Fields(step.Run)})
+			}
+		}
+	}
+	return starts
+}
+
+// gitlabStarts returns the jobs that GitLab creates from the example.
+func gitlabStarts(t *testing.T) (starts []process) {
+	var pipeline map[string]struct {
+		Parallel int
+		Script   []string
+	}
+	readExample(t, "gitlab.yaml", &pipeline)
+	job := pipeline["sweep"]
+	for index := 1; index <= job.Parallel; index++ {
+		starts = append(starts, process{map[string]string{
+			"CI_NODE_INDEX": strconv.Itoa(index), "CI_NODE_TOTAL": strconv.Itoa(job.Parallel),
+		}, strings.Fields(job.Script[0])})
+	}
+	return starts
+}
+
+// arguments returns the process's arguments for embersim, reduced to a few short runs.
+func (p process) arguments(t *testing.T, seeds string) []string {
+	t.Helper()
+	line := strings.Join(p.command, " ")
+	line, _, _ = strings.Cut(line, " > ") // drop the redirection
+	_, arguments, found := strings.Cut(line, "embersim ")
+	ranged := regexp.MustCompile(`--seeds \S+`)
+	if !found || !ranged.MatchString(arguments) {
+		t.Fatalf("%q does not sweep a range of seeds", line)
+	}
+	return strings.Fields(ranged.ReplaceAllString(arguments, "--seeds "+seeds) + " --duration 500ms")
+}
+
+// The test starts every process of each example as its scheduler would. Together they must run each
+// seed once.
+func TestSweepExamplesCoverAllSeeds(t *testing.T) {
+	program := filepath.Join(t.TempDir(), "embersim")
+	if output, err := exec.Command("go", "build", "-C", "../../cmd/embersim", "-o", program).CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, output)
+	}
+	execute := func(args ...string) (code int, out, errors string) {
+		var stdout, stderr strings.Builder
+		command := exec.Command(program, args...)
+		command.Stdout, command.Stderr = &stdout, &stderr
+		_ = command.Run() // the code is in ProcessState
+		return command.ProcessState.ExitCode(), stdout.String(), stderr.String()
+	}
+	for name, starts := range map[string][]process{
+		"kubernetes": kubernetesStarts(t), "slurm": slurmStarts(t), "github": githubStarts(t), "gitlab": gitlabStarts(t),
+	} {
+		t.Run(name, func(t *testing.T) {
+			if len(starts) < 2 {
+				t.Fatalf("the example has %d processes, want at least 2", len(starts))
+			}
+			directory, report := t.TempDir(), []string{"report"}
+			seeds := len(starts) + 3
+			for i, s := range starts {
+				for variable, value := range s.environment {
+					t.Setenv(variable, value)
+				}
+				code, out, errors := execute(s.arguments(t, fmt.Sprintf("1..%d", seeds))...)
+				if code != simulator.ExitOK || !strings.Contains(errors, fmt.Sprintf("this is shard %d/%d of a ", i+1, len(starts))) {
+					t.Fatalf("process %d: exit %d, %s", i, code, errors)
+				}
+				file := filepath.Join(directory, strconv.Itoa(i))
+				if err := os.WriteFile(file, []byte(out), 0o600); err != nil {
+					t.Fatal(err)
+				}
+				report = append(report, file)
+			}
+			code, out, errors := execute(report...)
+			if code != simulator.ExitOK || !strings.HasPrefix(out, fmt.Sprintf("swarm: %d runs: %d ok; ", seeds, seeds)) {
+				t.Errorf("report: exit %d, %s%s", code, out, errors)
+			}
+			if code, out, _ := execute(report[:len(report)-1]...); code != simulator.ExitUnknown || !strings.Contains(out, "FAILED, ") {
+				t.Errorf("report of all but one: exit %d, %s", code, out)
+			}
+		})
+	}
+}
