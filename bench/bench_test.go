@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -24,7 +23,7 @@ func TestRows(t *testing.T) {
 	if r := newRow("GET P=16", rate, [][]float64{{0}, {7}}); r.Values[1].Ratio != 0 {
 		t.Errorf("a ratio to nothing is %v", r.Values[1].Ratio)
 	}
-	if r := newRow("a test", longestPause, [][]float64{nil, {0.5}}); r.Values[1].Ratio != 0 || r.Target == nil || !r.Target.Absolute {
+	if r := newRow("a test", longestPause, [][]float64{nil, {0.5}}); r.Values[1].Ratio != 0 {
 		t.Errorf("without a baseline: %+v", r)
 	}
 	samples := sampleRows("t", [][]load.Sample{{{Rate: 1, Processor: 2 * time.Microsecond, P50: 3e6, P99: 4e6}}})
@@ -35,98 +34,35 @@ func TestRows(t *testing.T) {
 	}
 }
 
-// TestTargets checks each kind of target, and that only embernode is judged.
-func TestTargets(t *testing.T) {
-	for _, test := range []struct {
-		target target
-		v      value
-		want   bool
-	}{
-		{atLeast(3), value{Median: 1, Ratio: 3}, true},
-		{atLeast(3), value{Median: 9, Ratio: 2.99}, false},
-		{atMost(0.8), value{Median: 9, Ratio: 0.8}, true},
-		{atMost(0.8), value{Median: 0, Ratio: 0.81}, false},
-		{below(1), value{Median: 1, Ratio: 9}, true},
-		{below(1), value{Median: 1.01}, false},
-	} {
-		if got := test.target.isMetBy(test.v); got != test.want {
-			t.Errorf("%v is met by %+v: %v", test.target, test.v, got)
-		}
-	}
-	servers := []serverResult{{Kind: "redis"}, {Kind: "valkey"}, {Kind: "ember"}}
-	r := newRow("GET P=16", rate, [][]float64{{1}, {9}, {2}})
-	if got := r.judge(servers); !slices.Equal(got, []bool{false}) {
-		t.Errorf("judged %v", got)
-	}
-	r = newRow("GET P=16", p50, [][]float64{{1}, {9}, {2}})
-	if got := r.judge(servers); got != nil {
-		t.Errorf("without a bar, judged %v", got)
-	}
-	r = newRow("GET P=16", rate, [][]float64{{2}})
-	if got := r.judge(servers[2:]); got != nil {
-		t.Errorf("beside itself, judged %v", got)
-	}
-	r = newRow("GET P=16", processor, [][]float64{nil, {9}, {2}})
-	if got := r.judge(servers); got != nil {
-		t.Errorf("beside nothing, judged %v", got)
-	}
-}
-
-// TestReport pins the form of the table, which the documentation quotes.
+// TestReport pins the form of the table. Redis has the better rate and Valkey the better CPU time,
+// and each ratio is to the better one.
 func TestReport(t *testing.T) {
 	r := result{
-		System: "linux/amd64", Processors: 2, Connections: 50, ValueSize: 64, Keys: 1_000_000, Repeats: 3,
-		Servers: []serverResult{{"redis", "redis", "7.0.15"}, {"ember", "ember", "0.1.0"}},
+		System: "linux/amd64", Processors: 2, Model: "AMD EPYC", Client: "valkey-benchmark 9.1.0",
+		Connections: 50, ValueSize: 64, Keys: 1000, Repeats: 3,
+		Servers: []serverResult{{"redis", "redis", "8.8.0"}, {"valkey", "valkey", "9.1.0"}, {"ember", "ember", "0.1.0"}},
 		Rows: []row{
-			newRow("GET P=16", rate, [][]float64{{531_000.4, 499_001, 540_022}, {2_315_160, 2_000_007, 2_400_000}}),
-			newRow("GET P=16", processor, [][]float64{{1.9}, {0.76}}),
-			newRow("GET P=16", p50, [][]float64{{1.2}, {0.3}}),
-			newRow("SET P=16 with 5,000,000 keys", longestPause, [][]float64{nil, {0.0327, 0.0410, 0.0327}}),
+			newRow("SET", rate, [][]float64{{18_000, 20_040, 22_000}, {999}, {30_060}}),
+			newRow("SET", processor, [][]float64{{123.4}, {0.5}, {12.34}}),
+			newRow("SET", p50, [][]float64{{1}, {1}, {1}}),
+			newRow("GET", longestPause, [][]float64{nil, nil, {0.0327}}),
+			newRow("GET", errorReplies, [][]float64{{0}, nil, {0, 0, 7}}),
 		},
 	}
-	const want = `linux/amd64, 2 processors; 50 connections, 64-byte values, 1,000,000 random keys; medians of interleaved runs, 3 each (lowest–highest); ratios and bars marked × are to redis.
-
-| test | figure | redis 7.0.15 | ember 0.1.0 | ratio | bar | met |
-|---|---|--:|--:|--:|--:|---|
-| GET P=16 | requests/s | 531,000 (499,001–540,022) | 2,315,160 (2,000,007–2,400,000) | 4.36 | ≥ 3.00× | yes |
-| GET P=16 | server CPU µs/request | 1.90 | 0.76 | 0.40 | ≤ 0.33× | **no** |
-| GET P=16 | p50 ms | 1.20 | 0.30 | 0.25 | – | – |
-| SET P=16 with 5,000,000 keys | longest pause ms | – | 0.033 (0.033–0.041) | – | ≤ 1 | yes |
-`
-	var out bytes.Buffer
-	if err := r.writeMarkdown(&out); err != nil {
-		t.Fatal(err)
-	}
-	if out.String() != want {
-		t.Errorf("got\n%s\nwant\n%s", out.String(), want)
-	}
-}
-
-// TestHeadlineReport pins the table that docs/performance.md quotes. Redis has the better rate and
-// Valkey the better CPU time, and each ratio is to the better one.
-func TestHeadlineReport(t *testing.T) {
-	sample := func(rate float64, processor time.Duration) load.Sample {
-		return load.Sample{Rate: rate, Processor: processor}
-	}
-	r := result{
-		System: "linux/amd64", Processors: 2, Model: "AMD EPYC", Client: "valkey-benchmark 9.1.0", Repeats: 3,
-		Servers: []serverResult{{"redis", "redis", "8.8.0"}, {"valkey", "valkey", "9.1.0"}, {"ember", "ember", "0.1.0"}},
-		Rows: sampleRows("SET", [][]load.Sample{
-			{sample(18_000, 123_400), sample(20_040, 123_400), sample(22_000, 123_400)}, {sample(999, 500)}, {sample(30_060, 12_340)},
-		}),
-	}
-	for i := range r.Rows {
-		r.Rows[i].Suite, r.Rows[i].Floor = headlineSuite, &value{Median: 2, Lowest: 2, Highest: 2}
-	}
 	r.Rows[0].Floor = summarize([]float64{60_120})
-	const want = `Redis 8.8.0, Valkey 9.1.0, Ember 0.1.0, driven by valkey-benchmark 9.1.0.
-linux/amd64, 2 cores (AMD EPYC). Medians of 3 interleaved runs, ± half their range.
-Each ratio is Ember's figure divided by the best of the others.
+	r.Rows[2].jsonOnly = true
+	const want = `redis 8.8.0, valkey 9.1.0, ember 0.1.0; linux/amd64, 2 cores (AMD EPYC).
+The load comes from valkey-benchmark 9.1.0.
+50 connections, --value-size 64, --keys 1000. Medians of 3 interleaved runs, ± half their range.
+A ratio is the figure of ember divided by the best of the others.
 
-| Load | Requests/s: Redis | Valkey | Ember | Ratio | CPU µs: Redis | Valkey | Ember | Ratio |
-|---|--:|--:|--:|--:|--:|--:|--:|--:|
-| SET | 20,000 ±10% | 999 | 30,100 | **1.50** | 123 | 0.50 | 12.3 | **24.68** |
-| the same, against the floor (60,100; CPU 2.00) | – | – | 30,100 | **0.50** | – | – | 12.3 | **6.17** |
+| Test | Figure | redis | valkey | ember | Ratio |
+|---|---|--:|--:|--:|--:|
+| SET | requests/s | 20,000 ±10% | 999 | 30,100 | **1.50** |
+| the same, against the floor of 60,100 | requests/s | – | – | 30,100 | **0.50** |
+| SET | server CPU µs/request | 123 | 0.500 | 12.3 | **24.68** |
+| GET | longest pause ms | – | – | 0.0327 | – |
+| GET | error replies | 0 | – | 0 (0 to 7) | – |
 `
 	var out bytes.Buffer
 	if err := r.writeMarkdown(&out); err != nil || out.String() != want {

@@ -2,8 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
-	"strings"
 
 	"github.com/ember-cluster/ember/bench/internal/commands"
 	"github.com/ember-cluster/ember/bench/server"
@@ -31,13 +29,4 @@ func (b *bench) commands(ctx context.Context) ([]row, error) {
 	var err error
 	b.commandResults, err = commands.Measure(ctx, servers, b.commandOptions, b.log)
 	return nil, err
-}
-
-func (r result) writeCommands(text *strings.Builder) {
-	var names, versions []string
-	for _, s := range r.Servers {
-		names, versions = append(names, s.Name), append(versions, s.Name+" "+s.Version)
-	}
-	fmt.Fprintf(text, "%s; %s, %d cores (%s).\n", strings.Join(versions, ", "), r.System, r.Processors, r.Model)
-	text.WriteString(commands.Report(r.Commands, names, r.commandOptions))
 }

@@ -3,11 +3,11 @@ package main
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/bench/load"
 	"github.com/ember-cluster/ember/bench/server"
+	"github.com/ember-cluster/ember/internal/respclient"
 )
 
 // contender is a server, with its replica if it has one.
@@ -86,12 +86,16 @@ func (c contender) run(ctx context.Context, l load.Load) (load.Sample, error) {
 		sample.Rate, sample.Requests = sample.Rate/2, sample.Requests/2
 	}
 	sample.Processor = (after - before) / time.Duration(max(sample.Requests, 1))
-	// The floor's reply has no statistics.
+	return sample, nil
+}
+
+// checkHits returns an error if any read has missed its key.
+func (c contender) checkHits(ctx context.Context) error {
 	stats, err := c.nodes[0].Call(ctx, "INFO", "stats")
-	if strings.Contains(stats, "keyspace_misses:") && !strings.Contains(stats, "keyspace_misses:0\r\n") {
-		err = errors.New("the client read keys that do not exist")
+	if err == nil && respclient.InfoField(stats, "keyspace_misses") != "0" {
+		return errors.New("the client read keys that do not exist")
 	}
-	return sample, err
+	return err
 }
 
 func (c contender) processorTime() (total time.Duration, err error) {

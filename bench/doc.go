@@ -26,7 +26,7 @@
 //	offered      open-loop latency at 10, 50 and 80% of the baseline's maximum throughput
 //	memory       resident bytes per key: 64-byte values, 8-byte values, with a TTL
 //	collector    embernode's garbage collection under load: CPU share and longest pause
-//	growth       throughput with many keys relative to throughput with few
+//	growth       SET and GET with few keys and with many
 //	durability   the cost of persistence, and the time to restart
 //	migration    the speed of slot migration and its impact on clients; needs redis-cli
 //	replication  the cost of a replica, the speed of a full sync, and the failover time
@@ -43,14 +43,16 @@
 //
 // The commands suite uses standalone servers. Package bench/internal/commands describes its rows.
 //
-// The headline suite takes its load from valkey-benchmark or redis-benchmark, and compares the last
-// server with the best of the others. The other suites compare each server with the first, and show
-// embernode's targets, which were set against Redis 7.0. They take unpipelined load from
-// redis-benchmark, except in the offered suite, and pipelined load from package load's generator,
-// because redis-benchmark would be the bottleneck.
+// The suites headline, pipelines, cached, common, types and growth are selections of the workloads
+// in workload.go. The headline suite takes its load from valkey-benchmark or redis-benchmark. The
+// others do so only without pipelining, and otherwise use package load's generator, because those
+// programs would be the bottleneck. The offered suite always uses the generator.
+//
+// The report has one line for each figure, and compares the last server with the best of the
+// others. With --json, it also has the latencies of the workloads.
 //
 // A shared machine's speed varies from minute to minute. Runs are therefore interleaved (A B A B),
-// and each figure is the median of several runs, shown with their range. Each throughput figure
+// and each figure is the median of several runs, shown with half their range. Each throughput figure
 // comes with the server's CPU time per request. That depends less on other activity on the machine,
 // and it still distinguishes servers without pipelining, where the client is the bottleneck.
 package main

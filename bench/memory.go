@@ -36,6 +36,26 @@ func (b *bench) memory(ctx context.Context) ([]row, error) {
 	return rows, nil
 }
 
+// types measures commands on each type of collection, and the memory of an element.
+func (b *bench) types(ctx context.Context) ([]row, error) {
+	rows, err := b.throughput(ctx, b.onCollections())
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range b.allCollections() {
+		samples := make([][]float64, len(b.servers))
+		for i, kind := range b.servers {
+			perElement, err := b.residentPerKey(ctx, kind, c.filling)
+			if err != nil {
+				return nil, err
+			}
+			samples[i] = []float64{perElement}
+		}
+		rows = append(rows, newRow("an element, "+c.name, residentPerKey, samples))
+	}
+	return rows, nil
+}
+
 func (b *bench) residentPerKey(ctx context.Context, kind string, filling server.Filling) (float64, error) {
 	s, err := b.fleet.Start(ctx, kind)
 	if err != nil {

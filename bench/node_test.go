@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"maps"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -17,6 +18,9 @@ func TestEmbernode(t *testing.T) {
 	}
 	t.Run("memory", func(t *testing.T) { checkMemory(t, runSuites(t, binary, "memory,collector", "1")) })
 	t.Run("offered", func(t *testing.T) { checkOffered(t, runSuites(t, binary, "offered", "0.1")) })
+	t.Run("selections", func(t *testing.T) {
+		checkSelections(t, runSuites(t, binary, "cached,common,types,growth", "0.02", "--servers", "ember"))
+	})
 	t.Run("soak", func(t *testing.T) {
 		checkSoak(t, runSuites(t, binary, "soak", "0.3", "--servers", "ember", "--rate", "500"))
 	})
@@ -50,18 +54,30 @@ func checkSoak(t *testing.T, r result) {
 }
 
 func checkOffered(t *testing.T, r result) {
-	var judged []string
+	var latencies []string
 	for _, row := range r.Rows {
-		if row.Target == nil {
-			continue
+		if row.Figure == p50 || row.Figure == p99 {
+			latencies = append(latencies, row.Test+": "+string(row.Figure))
 		}
-		judged = append(judged, row.Test+": "+string(row.Figure))
 		if row.Values[0] == nil || row.Values[1] == nil {
 			t.Errorf("%s, %s: nothing was measured", row.Test, row.Figure)
 		}
 	}
-	if len(judged) != 12 || judged[0] != "SET at 10% of the maximum: p50 ms" || judged[11] != "GET at 80% of the maximum: p99 ms" {
-		t.Errorf("the rows with a target are %q", judged)
+	if len(latencies) != 12 || latencies[0] != "SET at 10% of the maximum: p50 ms" || latencies[11] != "GET at 80% of the maximum: p99 ms" {
+		t.Errorf("the rows with a latency are %q", latencies)
+	}
+}
+
+// checkSelections checks that each workload of some suites has a rate.
+func checkSelections(t *testing.T, r result) {
+	rates := map[string]int{}
+	for _, row := range r.Rows {
+		if row.Figure == rate && row.Values[0].Median > 0 {
+			rates[row.Suite]++
+		}
+	}
+	if want := map[string]int{"cached": 2, "common": 5, "types": 20, "growth": 4}; !maps.Equal(rates, want) {
+		t.Errorf("the suites have %v rates, want %v", rates, want)
 	}
 }
 

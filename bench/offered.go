@@ -12,9 +12,6 @@ import (
 // offeredPercents are the loads of the offered suite, in percent of the baseline's maximum.
 var offeredPercents = []int{10, 50, 80}
 
-// offeredSuffix ends the names of the offered suite's tests.
-const offeredSuffix = "% of the maximum"
-
 // offered measures latency under an open loop. It measures the baseline's maximum throughput
 // without pipelining, and offers the same shares of it to every server. One client does both, so
 // that it can keep up with the rates.
@@ -37,7 +34,7 @@ func (b *bench) offered(ctx context.Context) ([]row, error) {
 		maximum := summarize(pick(closed, func(s load.Sample) float64 { return s.Rate })[0]).Median
 		for _, percent := range offeredPercents {
 			generator.Rate = maximum * float64(percent) / 100
-			name := fmt.Sprintf("%s at %d%s", command[0], percent, offeredSuffix)
+			name := fmt.Sprintf("%s at %d%% of the maximum", command[0], percent)
 			fmt.Fprintf(b.log, "%s: %s requests/s\n", name, thousands(int64(generator.Rate)))
 			samples, err := interleave(ctx, servers, b.repeats, generator.Run)
 			if err != nil {

@@ -22,8 +22,8 @@ type options struct {
 	ember       string // a binary; built from ./cmd/embernode if empty
 	emberFlags  []string
 	suites      []suite
-	rows        []headlineLoad
-	client      string // of the headline suite; found in the PATH if empty
+	rows        []string // of the headline suite
+	client      string   // of the workloads; found in the PATH if empty
 	tests       []string
 	pipelines   []int
 	connections int
@@ -38,6 +38,8 @@ type options struct {
 	json        bool
 	limit       time.Duration
 
+	// fixedRequests is set if --requests was given. It then applies to the workloads too.
+	fixedRequests  bool
 	commandOptions commands.Options
 }
 
@@ -52,16 +54,17 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	chosen := flags.String("suite", headlineSuite, "suites to run: "+suiteNames()+"; quick (the first three) or full (all but soak)")
-	rows := flags.String("rows", "", "rows of the headline suite to run (default: all): "+headlineNames()+
+	rows := flags.String("rows", "", "rows of the headline suite to run (default: all): "+strings.Join(headlineNames(), ", ")+
 		`; for the commands suite, a regular expression that matches "dataset: row"`)
 	scale := flags.Float64("scale", 1, "factor for the commands suite's large sizes, 50,000 and 500,000 elements")
 	batch := flags.Duration("batch", 10*time.Millisecond, "CPU time of one batch of the commands suite")
 	logged := flags.Bool("logged", false, "run the commands suite with the log, and report the bytes that each row adds to it")
-	flags.StringVar(&o.client, "client", "", "client of the headline suite: a program, or "+generatorName+
-		" for the built-in one (default: valkey-benchmark, else redis-benchmark)")
+	flags.StringVar(&o.client, "client", "", "client of the throughput suites: a program, or "+generatorName+
+		" for the built-in one (default: valkey-benchmark, else redis-benchmark; outside the headline suite, "+
+		"the built-in one for pipelined loads)")
 	peers := flags.String("peers", os.Getenv(peersVariable), "directory whose redis/bin and valkey/bin are searched before the PATH; "+
 		peersVariable+" gives the default")
-	servers := flags.String("servers", "", "servers to compare, the baseline first: redis, valkey, ember (default: those installed)")
+	servers := flags.String("servers", "", "servers to compare, the last with the best of the others: redis, valkey, ember (default: those installed)")
 	flags.StringVar(&o.ember, "ember", "", "path of embernode (default: build ./cmd/embernode)")
 	emberFlags := flags.String("ember-flags", "", "extra arguments for embernode, separated by spaces")
 	tests := flags.String("tests", "set,get", "redis-benchmark tests for the pipelines suite")
@@ -86,7 +89,8 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 	}
 	given := map[string]bool{}
 	flags.Visit(func(f *flag.Flag) { given[f.Name] = true })
-	// These flags have no effect on the headline suite, so they imply the suites that use them.
+	o.fixedRequests = given["requests"]
+	// These flags imply the suites for which they were made.
 	if !given["suite"] && (given["tests"] || given["pipelines"] || given["requests"] || given["client-threads"]) {
 		*chosen = "quick"
 	}
@@ -124,12 +128,18 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 		return o, errors.New("--scale, --batch and --logged apply only to the commands suite")
 	}
 	if o.runs(headlineSuite) {
-		if o.rows, err = findHeadlineLoads(split(*rows)); err != nil {
-			return o, err
+		o.rows = split(*rows)
+		for _, name := range o.rows {
+			if !slices.Contains(headlineNames(), name) {
+				return o, fmt.Errorf("unknown row %q: %s", name, strings.Join(headlineNames(), ", "))
+			}
 		}
 		o.commandOptions.Rows = regexp.MustCompile("") // --rows has named headline rows
-	} else if given["client"] || given["rows"] && !o.runs(commandsSuite) {
-		return o, errors.New("--client applies only to the headline suite, and --rows also to the commands suite")
+	} else if given["rows"] && !o.runs(commandsSuite) {
+		return o, errors.New("--rows applies only to the headline suite and the commands suite")
+	}
+	if given["client"] && !slices.ContainsFunc(throughputSuites, o.runs) {
+		return o, errors.New("--client applies only to the suites " + strings.Join(throughputSuites, ", "))
 	}
 	if !(o.rate > 0) || (given["rate"] && !o.runs(soakSuite)) {
 		return o, errors.New("--rate must be positive, and applies only to the soak suite")

@@ -33,10 +33,10 @@ func usePeers(directory string) error {
 	return os.Setenv("PATH", strings.Join(append(path, os.Getenv("PATH")), string(os.PathListSeparator)))
 }
 
-// generatorName selects package load's generator as the client of the headline suite.
+// generatorName selects package load's generator as the client of the workloads.
 const generatorName = "generator"
 
-// client is the source of the headline suite's load.
+// client is the source of a workload's requests.
 type client struct {
 	program string // or generatorName
 	version string // with the program's name

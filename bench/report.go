@@ -3,109 +3,111 @@ package main
 import (
 	"fmt"
 	"io"
+	"math"
+	"strconv"
 	"strings"
+
+	"github.com/ember-cluster/ember/bench/internal/commands"
 )
 
 // none fills an empty cell.
 const none = "–"
 
-// writeMarkdown prints one table for the headline suite, one for the commands suite, and one for
-// all other suites.
+// writeMarkdown prints the rows as a table, followed by the table of the commands suite.
 func (r result) writeMarkdown(out io.Writer) error {
-	var headline, others []row
-	for _, row := range r.Rows {
-		if row.Suite == headlineSuite {
-			headline = append(headline, row)
-		} else {
-			others = append(others, row)
-		}
-	}
 	var text strings.Builder
-	if headline != nil {
-		r.writeHeadline(&text, headline)
+	var versions []string
+	for _, s := range r.Servers {
+		versions = append(versions, s.Name+" "+s.Version)
 	}
-	if headline != nil && others != nil {
-		text.WriteString("\n")
-	}
-	if others != nil {
-		r.writeTable(&text, others)
+	fmt.Fprintf(&text, "%s; %s, %d cores (%s).\n", strings.Join(versions, ", "), r.System, r.Processors, r.Model)
+	if r.Rows != nil {
+		r.writeRows(&text)
 	}
 	if r.Commands != nil && r.Rows != nil {
 		text.WriteString("\n")
 	}
 	if r.Commands != nil {
-		r.writeCommands(&text)
+		text.WriteString(commands.Report(r.Commands, r.serverNames(), r.commandOptions))
 	}
 	_, err := io.WriteString(out, text.String())
 	return err
 }
 
-// writeTable writes a table with one line for each figure.
-func (r result) writeTable(text *strings.Builder, rows []row) {
-	fmt.Fprintf(text, "%s, %d processors; %d connections, %d-byte values, %s random keys; medians of interleaved runs, %d each "+
-		"(lowest–highest); ratios and bars marked × are to %s.\n\n", r.System, r.Processors, r.Connections, r.ValueSize,
-		thousands(int64(r.Keys)), r.Repeats, r.Servers[0].Name)
-	r.writeHeader(text)
-	for i := range rows {
-		r.writeRow(text, &rows[i])
+func (r result) serverNames() (names []string) {
+	for _, s := range r.Servers {
+		names = append(names, s.Name)
 	}
+	return names
 }
 
-// writeHeader writes the column names: the servers, their ratios to the first, and the target.
-func (r result) writeHeader(text *strings.Builder) {
-	text.WriteString("| test | figure |")
-	rule := "|---|---|"
-	for i, s := range r.Servers {
-		fmt.Fprintf(text, " %s %s |", s.Name, s.Version)
-		rule += "--:|"
-		if i > 0 {
-			text.WriteString(" ratio |")
-			rule += "--:|"
+// writeRows writes a table with one line for each figure of each test.
+func (r result) writeRows(text *strings.Builder) {
+	names := r.serverNames()
+	if r.Client != "" {
+		fmt.Fprintf(text, "The load comes from %s.\n", r.Client)
+	}
+	fmt.Fprintf(text, "%d connections, --value-size %d, --keys %d. Medians of %d interleaved runs, ± half their range.\n",
+		r.Connections, r.ValueSize, r.Keys, r.Repeats)
+	fmt.Fprintf(text, "A ratio is the figure of %s divided by the best of the others.\n\n", names[len(names)-1])
+	fmt.Fprintf(text, "| Test | Figure | %s | Ratio |\n|---|---|%s\n", strings.Join(names, " | "), strings.Repeat("--:|", len(names)+1))
+	for _, row := range r.Rows {
+		if row.jsonOnly {
+			continue
+		}
+		var cells []string
+		for _, v := range row.Values {
+			cells = append(cells, v.String())
+		}
+		last := row.Values[len(row.Values)-1]
+		fmt.Fprintf(text, "| %s | %s | %s | %s |\n", row.Test, row.Figure, strings.Join(cells, " | "), ratioCell(last, row.bestOfOthers()))
+		if row.Floor != nil {
+			fmt.Fprintf(text, "| the same, against the floor of %s | %s |%s %s | %s |\n",
+				row.Floor, row.Figure, strings.Repeat(" "+none+" |", len(names)-1), last, ratioCell(last, row.Floor))
 		}
 	}
-	text.WriteString(" bar | met |\n" + rule + "--:|---|\n")
 }
 
-func (r result) writeRow(text *strings.Builder, row *row) {
-	fmt.Fprintf(text, "| %s | %s |", row.Test, row.Figure)
-	for i, v := range row.Values {
-		fmt.Fprintf(text, " %s |", row.Figure.cell(v))
-		switch {
-		case i == 0:
-		case v == nil || v.Ratio == 0:
-			fmt.Fprintf(text, " %s |", none)
-		default:
-			fmt.Fprintf(text, " %.2f |", v.Ratio)
+// bestOfOthers returns the best value of all servers but the last, or nil if they have none.
+func (r row) bestOfOthers() (best *value) {
+	for _, v := range r.Values[:len(r.Values)-1] {
+		if v == nil {
+			continue
+		}
+		if best == nil || r.Figure.higherIsBetter() == (v.Median > best.Median) {
+			best = v
 		}
 	}
-	limit := none
-	if row.Target != nil {
-		limit = row.Target.String()
-	}
-	fmt.Fprintf(text, " %s | %s |\n", limit, verdict(row.judge(r.Servers)))
+	return best
 }
 
-// cell formats a median and its range.
-func (f figure) cell(v *value) string {
+func ratioCell(v, baseline *value) string {
+	if v == nil || baseline == nil || baseline.Median == 0 {
+		return none
+	}
+	return fmt.Sprintf("**%.2f**", v.Median/baseline.Median)
+}
+
+// String formats the median to three significant digits, followed by half the range of the runs.
+func (v *value) String() string {
 	switch {
 	case v == nil:
 		return none
-	case v.Lowest == v.Highest:
-		return f.format(v.Median)
+	case v.Median <= 0 && v.Lowest == v.Highest:
+		return fmt.Sprintf("%.3g", v.Median)
+	case v.Median <= 0: // a percentage would mean nothing
+		return fmt.Sprintf("%.3g (%.3g to %.3g)", v.Median, v.Lowest, v.Highest)
 	}
-	return fmt.Sprintf("%s (%s–%s)", f.format(v.Median), f.format(v.Lowest), f.format(v.Highest))
-}
-
-// verdict summarizes whether every judged server meets its target.
-func verdict(met []bool) string {
-	text := none
-	for _, m := range met {
-		if !m {
-			return "**no**"
-		}
-		text = "yes"
+	exponent := int(math.Floor(math.Log10(v.Median))) - 2
+	text := strconv.FormatFloat(v.Median, 'f', max(-exponent, 0), 64)
+	if exponent > 0 {
+		unit := math.Pow10(exponent)
+		text = thousands(int64(math.Round(v.Median/unit) * unit))
 	}
-	return text
+	if v.Lowest == v.Highest {
+		return text
+	}
+	return fmt.Sprintf("%s ±%.0f%%", text, 50*(v.Highest-v.Lowest)/v.Median)
 }
 
 // thousands formats a non-negative number with thousands separators.

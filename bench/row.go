@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/ember-cluster/ember/bench/internal/commands"
-	"github.com/ember-cluster/ember/bench/server"
 )
 
 // result is everything that one invocation measured.
@@ -16,7 +15,7 @@ type result struct {
 	System      string         `json:"system"`
 	Processors  int            `json:"processors"`
 	Model       string         `json:"processor_model"`
-	Client      string         `json:"client,omitempty"` // of the headline suite
+	Client      string         `json:"client,omitempty"` // of the workloads
 	Connections int            `json:"connections"`
 	ValueSize   int            `json:"value_bytes"`
 	Keys        int            `json:"keys"`
@@ -72,8 +71,8 @@ type row struct {
 	Values []*value `json:"values"`
 	// Floor is the value of bench/internal/floor, or nil if it was not measured.
 	Floor *value `json:"floor,omitempty"`
-	// Target is embernode's target, or nil if there is none.
-	Target *target `json:"bar,omitempty"`
+	// jsonOnly is set if the Markdown table leaves the row out.
+	jsonOnly bool
 }
 
 // value summarizes one server's samples.
@@ -87,7 +86,7 @@ type value struct {
 
 // newRow takes the median of each server's samples, and its ratio to the first server's.
 func newRow(test string, f figure, samples [][]float64) row {
-	r := row{Test: test, Figure: f, Target: targetOf(test, f)}
+	r := row{Test: test, Figure: f}
 	for _, s := range samples {
 		r.Values = append(r.Values, summarize(s))
 	}
@@ -120,18 +119,4 @@ func ratio(value, baseline float64) float64 {
 		return 0
 	}
 	return value / baseline
-}
-
-// judge reports, in server order, whether each embernode with a value meets the target. A target on
-// a ratio is skipped for the baseline itself, and if the baseline has no value.
-func (r *row) judge(servers []serverResult) (met []bool) {
-	for i, v := range r.Values {
-		if r.Target == nil || v == nil || servers[i].Kind != server.Ember {
-			continue
-		}
-		if r.Target.Absolute || i > 0 && r.Values[0] != nil {
-			met = append(met, r.Target.isMetBy(*v))
-		}
-	}
-	return met
 }

@@ -71,8 +71,7 @@ func soakRows(results [][]soakResult, data int64) []row {
 		rows = append(rows, newRow(test, f, pick(results, of)))
 	}
 	add(testSoak, peakDisk, func(r soakResult) float64 { return float64(r.disk) / megabyte })
-	bound := below(float64((3*data + diskAllowance) / megabyte))
-	rows[0].Target = &bound
+	add(testSoak, peakDiskOfLimit, func(r soakResult) float64 { return float64(r.disk) / float64(3*data+diskAllowance) })
 	add(testSoak, peakDiskShare, func(r soakResult) float64 { return float64(r.disk) / float64(data) })
 	add(testSoak, peakMemory, func(r soakResult) float64 { return float64(r.memory) / megabyte })
 	add(testSoakWrites, rate, func(r soakResult) float64 { return r.writes.Rate })

@@ -18,24 +18,30 @@ type suite struct {
 	run  func(*bench, context.Context) ([]row, error)
 }
 
-// suites lists all suites, the throughput suites first. "full" leaves out the last.
+// headlineSuite is the name of the default suite.
+const headlineSuite = "headline"
+
+// suites lists all suites, those of "quick" first. "full" leaves out the last.
 var suites = []suite{
-	{"pipelines", (*bench).pipelines},
-	{"cached", (*bench).cached},
-	{"common", (*bench).common},
+	{"pipelines", selection((*options).pipelineDepths)},
+	{"cached", selection((*options).cached)},
+	{"common", selection((*options).common)},
 	{"types", (*bench).types},
 	{"offered", (*bench).offered},
 	{"memory", (*bench).memory},
 	{"collector", (*bench).collector},
-	{"growth", (*bench).growth},
+	{"growth", selection((*options).growth)},
 	{"durability", (*bench).durability},
 	{"migration", (*bench).migration},
 	{"replication", (*bench).replication},
 	{"relay", (*bench).relay},
 	{commandsSuite, (*bench).commands},
-	{headlineSuite, (*bench).headline},
+	{headlineSuite, selection((*options).chosenHeadline)},
 	{soakSuite, (*bench).soak},
 }
+
+// throughputSuites are the suites that measure a selection of workloads.
+var throughputSuites = []string{headlineSuite, "pipelines", "cached", "common", "types", "growth"}
 
 // quickSuites is the number of suites that "quick" selects.
 const quickSuites = 3
@@ -72,8 +78,8 @@ type bench struct {
 	fleet    *server.Fleet
 	log      io.Writer
 	versions map[string]string // by kind of server, once one has been started
-	// clientVersion names the headline suite's client, once that suite has run.
-	clientVersion string
+	// clients names the programs that have sent the workloads.
+	clients []string
 	// commandResults are the results of the commands suite, once it has run.
 	commandResults []commands.Result
 }
@@ -92,7 +98,7 @@ func (b *bench) measure(ctx context.Context) (result, error) {
 		}
 		r.Rows = append(r.Rows, rows...)
 	}
-	r.Client, r.Commands = b.clientVersion, b.commandResults
+	r.Client, r.Commands = strings.Join(b.clients, " and "), b.commandResults
 	for i, kind := range b.servers {
 		r.Servers[i].Version = b.versions[kind]
 	}
@@ -112,7 +118,7 @@ func (b *bench) start(ctx context.Context, filling server.Filling, settings ...s
 	return started, nil
 }
 
-// runLength returns the duration of one run of the generator or of the headline suite.
+// runLength returns the duration of one run of the generator or of a workload.
 func (b *bench) runLength() time.Duration { return time.Duration(b.seconds * float64(time.Second)) }
 
 // interleave samples the servers in turn, so that other activity on the machine affects them

@@ -1,167 +1,214 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/bench/load"
 	"github.com/ember-cluster/ember/bench/server"
 )
 
-// trial is one load with the name of its test.
-type trial struct {
-	test string
-	load load.Load
+// testWait is the one-client load in which the peers wait for their replica, as Ember always does.
+const testWait = "the same, peers with `WAIT 1`"
+
+// selection returns a suite that measures some workloads.
+func selection(workloads func(*options) []workload) func(*bench, context.Context) ([]row, error) {
+	return func(b *bench, ctx context.Context) ([]row, error) { return b.throughput(ctx, workloads(&b.options)) }
 }
 
-// runTrials runs loads on servers with the same data.
-func (b *bench) runTrials(ctx context.Context, filling server.Filling, trials ...trial) ([]row, error) {
-	servers, err := b.start(ctx, filling)
-	if err != nil {
-		return nil, err
-	}
-	defer server.StopAll(servers)
+// throughput measures the workloads one after the other.
+func (b *bench) throughput(ctx context.Context, workloads []workload) ([]row, error) {
 	var rows []row
-	for _, t := range trials {
-		fmt.Fprintln(b.log, t.test)
-		samples, err := interleave(ctx, servers, b.repeats, t.load.Run)
+	var contenders []contender
+	defer func() { stopContenders(contenders) }()
+	for i, w := range workloads {
+		r, err := b.newRun(ctx, w)
 		if err != nil {
 			return nil, err
 		}
-		rows = append(rows, sampleRows(t.test, samples)...)
-	}
-	return rows, nil
-}
-
-// sampleRows returns a row for each figure of the samples.
-func sampleRows(test string, samples [][]load.Sample) []row {
-	return []row{
-		newRow(test, rate, pick(samples, func(s load.Sample) float64 { return s.Rate })),
-		newRow(test, processor, pick(samples, func(s load.Sample) float64 { return microseconds(s.Processor) })),
-		newRow(test, p50, pick(samples, func(s load.Sample) float64 { return milliseconds(s.P50) })),
-		newRow(test, p99, pick(samples, func(s load.Sample) float64 { return milliseconds(s.P99) })),
-	}
-}
-
-// pick extracts one figure from all samples.
-func pick[T any](samples [][]T, figure func(T) float64) [][]float64 {
-	values := make([][]float64, len(samples))
-	for i := range samples {
-		for _, s := range samples[i] {
-			values[i] = append(values[i], figure(s))
+		if i == 0 || w.replicated != workloads[i-1].replicated {
+			stopContenders(contenders)
+			if contenders, err = b.startContenders(ctx, w.replicated); err != nil {
+				return nil, err
+			}
 		}
-	}
-	return values
-}
-
-func microseconds(d time.Duration) float64 { return float64(d) / float64(time.Microsecond) }
-func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
-
-// closedLoop returns a load whose connections wait for their replies. command is one of
-// redis-benchmark's built-in tests, such as "get", or a command with its arguments. With
-// pipelining, redis-benchmark is slower than embernode and would measure itself, so the generator
-// replaces it for the tests that it knows.
-func (b *bench) closedLoop(keys, pipeline int, command ...string) load.Load {
-	if words := b.words(command); pipeline > 1 && len(words) > 1 && b.threads == 0 {
-		return load.Generator{
-			Command: load.NewCommand(words...), Numbers: keys, Connections: b.connections, Pipeline: pipeline, Duration: b.runLength(),
+		fmt.Fprintln(b.log, r.title)
+		compare := b.compare
+		if w.oneClient {
+			compare = b.compareOneClient
 		}
-	}
-	return load.Benchmark{
-		Command: command, Connections: b.connections, Pipeline: pipeline, ValueSize: b.valueSize, Keys: keys,
-		Requests: b.requests, Threads: b.threads,
-	}
-}
-
-// words expands a common redis-benchmark test into the command that it sends.
-func (b *bench) words(command []string) []string {
-	if len(command) > 1 {
-		return command
-	}
-	switch command[0] {
-	case "set":
-		return []string{"SET", "key:" + load.RandomNumber, strings.Repeat("x", b.valueSize)}
-	case "get":
-		return []string{"GET", "key:" + load.RandomNumber}
-	case "incr":
-		return []string{"INCR", "counter:" + load.RandomNumber}
-	}
-	return command
-}
-
-func (b *bench) pipelines(ctx context.Context) ([]row, error) {
-	var trials []trial
-	for _, test := range b.tests {
-		for _, pipeline := range b.options.pipelines {
-			name := fmt.Sprintf("%s P=%d", strings.ToUpper(test), pipeline)
-			trials = append(trials, trial{name, b.closedLoop(b.keys, pipeline, test)})
-		}
-	}
-	return b.runTrials(ctx, server.Strings(b.keys, b.valueSize, 0), trials...)
-}
-
-// The cached suite uses --keys/cachedKeysDivisor keys, which fit in the CPU caches.
-const cachedKeysDivisor = 100
-
-func (b *bench) cached(ctx context.Context) ([]row, error) {
-	keys := b.keys / cachedKeysDivisor
-	return b.runTrials(ctx, server.Strings(keys, b.valueSize, 0),
-		trial{"GET P=16, few keys", b.closedLoop(keys, 16, "get")},
-		trial{"GET P=64, few keys", b.closedLoop(keys, 64, "get")})
-}
-
-// rateLimiter is a typical rate limiting script: it takes points from a budget that is renewed
-// periodically.
-const rateLimiter = `
-redis.call('SET', KEYS[1], 0, 'EX', ARGV[2], 'NX')
-local used = redis.call('INCRBY', KEYS[1], ARGV[1])
-local left = redis.call('PTTL', KEYS[1])
-if used > tonumber(ARGV[3]) then return {0, left} end
-return {tonumber(ARGV[3]) - used, left}`
-
-// common starts fresh servers for each dataset, because the commands need different keys.
-func (b *bench) common(ctx context.Context) ([]row, error) {
-	const pipeline = 16
-	groups := server.Groups(b.keys, b.valueSize)
-	tests := []struct {
-		filling server.Filling
-		trials  []trial
-	}{
-		{server.Counters(b.keys), []trial{{"INCR P=16", b.closedLoop(b.keys, pipeline, "incr")}}},
-		{server.Strings(b.keys, b.valueSize, 0), []trial{
-			{"EXPIRE P=16", b.closedLoop(b.keys, pipeline, "EXPIRE", "key:"+load.RandomNumber, "1000000")}}},
-		{groups, []trial{
-			{"MGET of 10 P=16", b.onGroups(pipeline, "MGET", "")},
-			{"MSET of 10 P=16", b.onGroups(pipeline, "MSET", strings.Repeat("y", b.valueSize))}}},
-		{server.Counters(b.keys), []trial{
-			{"EVAL of a rate limiter P=16", b.closedLoop(b.keys, pipeline, "EVAL", rateLimiter, "1", "limit:"+load.RandomNumber, "1", "60", "100")}}},
-	}
-	var rows []row
-	for _, t := range tests {
-		more, err := b.runTrials(ctx, t.filling, t.trials...)
+		more, err := compare(ctx, r, contenders)
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("%s: %w", r.title, err)
 		}
 		rows = append(rows, more...)
 	}
+	// In a closed loop, the latencies mostly repeat what the rate says.
+	for i, r := range rows {
+		rows[i].jsonOnly = r.Figure == p50 || r.Figure == p99
+	}
 	return rows, nil
 }
 
-// onGroups returns a load of one command on all keys of a group from server.Groups, each followed
-// by value unless that is empty. It needs the generator, because redis-benchmark cannot use the
-// same random number in all keys of a command, so they would not share a slot.
-func (b *bench) onGroups(pipeline int, name, value string) load.Generator {
-	arguments := []string{name}
-	for key := range server.GroupSize {
-		arguments = append(arguments, fmt.Sprintf("{%s}:%d", load.RandomNumber, key))
-		if value != "" {
-			arguments = append(arguments, value)
+// workloadRun is a workload with the options applied.
+type workloadRun struct {
+	workload
+	client client
+	// words is the command that the generator sends.
+	words                []string
+	connections, threads int
+	// requests is the value of --requests, or 0 if --seconds determines the length of a run.
+	requests int
+}
+
+func (b *bench) newRun(ctx context.Context, w workload) (r workloadRun, err error) {
+	sized := b.options
+	sized.valueSize = cmp.Or(w.valueSize, b.valueSize)
+	r = workloadRun{workload: w, words: sized.words(w.command), connections: b.connections, threads: b.threads}
+	r.valueSize = sized.valueSize
+	if w.pipeline > 1 {
+		r.title += fmt.Sprintf(", P=%d", w.pipeline)
+	}
+	if w.oneClient {
+		r.connections = 1
+	}
+	if b.fixedRequests {
+		r.requests = b.requests
+	}
+	name, generatorKnows := b.client, len(r.words) > 1
+	noneChosen := b.client == "" && b.threads == 0
+	if w.needsGenerator || (w.generated && generatorKnows && noneChosen) {
+		name = generatorName
+	}
+	if name == generatorName && !generatorKnows {
+		return r, fmt.Errorf("the generator does not know the test %s", w.command[0])
+	}
+	if r.client, err = findClient(ctx, name); err != nil {
+		return r, err
+	}
+	if !slices.Contains(b.clients, r.client.version) {
+		b.clients = append(b.clients, r.client.version)
+		fmt.Fprintf(b.log, "client: %s (%s)\n", r.client.version, r.client.program)
+	}
+	return r, nil
+}
+
+// load returns a load of the given number of requests. The generator runs for the duration instead.
+// If wait is set, each request is followed by WAIT 1.
+func (r workloadRun) load(requests int, duration time.Duration, wait bool) load.Load {
+	if r.client.program == generatorName {
+		return load.Generator{
+			Command: load.NewCommand(r.words...), Numbers: r.numbers, Connections: r.connections, Pipeline: r.pipeline, Duration: duration,
 		}
 	}
-	return load.Generator{
-		Command: load.NewCommand(arguments...), Numbers: b.keys / server.GroupSize,
-		Connections: b.connections, Pipeline: pipeline, Duration: b.runLength(),
+	benchmark := load.Benchmark{
+		Program: r.client.program, Command: r.command, Connections: r.connections, Pipeline: r.pipeline,
+		ValueSize: r.valueSize, Keys: r.numbers, Threads: r.threads, Total: requests,
 	}
+	if r.requests > 0 {
+		benchmark.Total, benchmark.Requests = 0, r.requests
+	}
+	if wait {
+		benchmark.Command = slices.Concat(r.words, []string{";", "WAIT", "1", "0"})
+		benchmark.Total *= 2
+		benchmark.Requests *= 2
+	}
+	return benchmark
+}
+
+// compare returns the rows of one load.
+func (b *bench) compare(ctx context.Context, r workloadRun, contenders []contender) ([]row, error) {
+	samples, err := b.sample(ctx, r, contenders, nil)
+	if err != nil {
+		return nil, err
+	}
+	return sampleRows(r.title, samples), nil
+}
+
+// compareOneClient is like compare, but also measures the floor, and the peers with WAIT 1.
+func (b *bench) compareOneClient(ctx context.Context, r workloadRun, contenders []contender) ([]row, error) {
+	primary, replica, err := b.fleet.StartFloor(ctx)
+	if err != nil {
+		return nil, err
+	}
+	extras := []contender{{nodes: []*server.Server{primary, replica}}}
+	defer stopContenders(extras[:1])
+	for _, c := range contenders {
+		if c.nodes[0].Kind != server.Ember && r.client.sequences {
+			c.wait = true
+			extras = append(extras, c)
+		}
+	}
+	samples, err := b.sample(ctx, r, contenders, extras)
+	if err != nil {
+		return nil, err
+	}
+	plain, floor, waiting := samples[:len(contenders)], samples[len(contenders)], samples[len(contenders)+1:]
+	rows := sampleRows(r.title, plain)
+	for i, figure := range sampleRows("", [][]load.Sample{floor}) {
+		rows[i].Floor = figure.Values[0]
+	}
+	if !r.client.sequences {
+		fmt.Fprintln(b.log, "skipping the row with WAIT 1, which needs valkey-benchmark 9 or later")
+	}
+	if len(waiting) == 0 {
+		return rows, nil
+	}
+	for i, kind := range b.servers {
+		if kind != server.Ember {
+			plain[i], waiting = waiting[0], waiting[1:]
+		}
+	}
+	return append(rows, sampleRows(testWait, plain)...), nil
+}
+
+// sample fills the contenders, and then runs the load on them and on the extras in turn. The result
+// is indexed by contender, followed by the extras.
+func (b *bench) sample(ctx context.Context, r workloadRun, contenders, extras []contender) ([][]load.Sample, error) {
+	for _, c := range contenders {
+		if r.continues {
+			break
+		}
+		if err := c.reset(ctx, r.filling); err != nil {
+			return nil, err
+		}
+	}
+	contenders = slices.Concat(contenders, extras)
+	// Every contender gets the same number of requests in a round, because the size of its log and
+	// of its stream depends on it. A round's rates determine the number in the next round, so that
+	// a run lasts --seconds on average. Two short rounds warm up the servers and are not reported.
+	const warmUps = 2
+	least := 4 * r.connections * r.pipeline
+	perSecond := 0.0
+	samples := make([][]load.Sample, len(contenders))
+	for round := range warmUps + b.repeats {
+		duration := b.runLength()
+		if round < warmUps {
+			duration /= 5
+		}
+		requests, timePerRequest := max(least, int(perSecond*duration.Seconds())), 0.0
+		for i, c := range contenders {
+			sample, err := c.run(ctx, r.load(requests, duration, c.wait))
+			if err == nil && r.words[0] == "GET" {
+				err = c.checkHits(ctx)
+			}
+			if err == nil && r.grows {
+				err = c.reset(ctx, r.filling)
+			}
+			if err != nil {
+				return nil, c.nodes[0].Explain(err)
+			}
+			// A run of under a millisecond reports an infinite rate.
+			sample.Rate = min(sample.Rate, 1000*float64(max(requests, sample.Requests)))
+			timePerRequest += 1 / sample.Rate / float64(len(contenders))
+			if round >= warmUps {
+				samples[i] = append(samples[i], sample)
+			}
+		}
+		perSecond = 1 / timePerRequest
+	}
+	return samples, nil
 }

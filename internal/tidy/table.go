@@ -253,7 +253,7 @@ var dependencies = []row{
 	{packages: "bench/load", ours: []string{"bench/server", "core/resp", "core/slots"}, others: []string{"golang.org/x/sys"}},
 	{packages: "bench/profile", ours: []string{"bench/internal/commands", "bench/load", "bench/server"}},
 	{packages: "bench/instructions", ours: []string{"bench/server", "core", "core/random", "core/settings"}},
-	{packages: "bench", ours: []string{"bench/internal/commands", "bench/load", "bench/server"}},
+	{packages: "bench", ours: []string{"bench/internal/commands", "bench/load", "bench/server", "internal/respclient"}},
 	{packages: "internal/tidy/**"},
 	{packages: "internal/api"},
 	{packages: "internal/gaps", ours: []string{"sim/sweep"}},

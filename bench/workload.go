@@ -1,0 +1,203 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ember-cluster/ember/bench/load"
+	"github.com/ember-cluster/ember/bench/server"
+)
+
+// workload is one command that clients send as fast as a server answers.
+type workload struct {
+	name  string // for --rows, in the headline suite
+	title string
+	// command is one of redis-benchmark's built-in tests, such as "get", or a command with its
+	// arguments.
+	command  []string
+	filling  server.Filling
+	numbers  int // how many values load.RandomNumber takes
+	pipeline int
+
+	valueSize  int  // bytes, or 0 for --value-size
+	replicated bool // with a replica and the log
+	oneClient  bool
+	// generated is set if the default client is package load's generator, and needsGenerator if no
+	// other client can send the command.
+	generated, needsGenerator bool
+	// grows is set if each run needs fresh data, and continues if the workload needs the data that
+	// the previous one has left.
+	grows, continues bool
+}
+
+const element = "e:" + load.RandomNumber
+
+// onStrings returns a workload of a built-in test on string keys.
+func (o *options) onStrings(test string, keys, pipeline int) workload {
+	return workload{
+		title: strings.ToUpper(test), command: []string{test},
+		filling: server.Strings(keys, o.valueSize, 0), numbers: keys, pipeline: pipeline,
+	}
+}
+
+// headline returns the workloads of the table at the top of docs/performance.md. The replicated
+// ones come last, so that each set of servers starts only once.
+func (o *options) headline() []workload {
+	keys := o.keys / 10
+	plain := func(name, test string, pipeline int) workload {
+		w := o.onStrings(test, keys, pipeline)
+		w.name = name
+		return w
+	}
+	// Larger values have fewer keys, so that all servers fit into memory at once.
+	large := func(name, test string, kilobytes, keys int) workload {
+		size := 1000 * kilobytes
+		return workload{
+			name: name, title: fmt.Sprintf("%s of %d kB", strings.ToUpper(test), kilobytes), command: []string{test},
+			filling: server.Strings(keys, size, 0), numbers: keys, pipeline: 1, valueSize: size,
+		}
+	}
+	replicated := func(w workload) workload {
+		w.title = "replica and log: " + w.title
+		w.replicated = true
+		return w
+	}
+	oneClient := replicated(plain("replica-one", "set", 1))
+	oneClient.title += ", one client"
+	oneClient.oneClient = true
+	return []workload{
+		plain("get", "get", 1), plain("set", "set", 1), plain("get-p16", "get", 16), plain("set-p16", "set", 16),
+		{
+			name: "zadd-p16", title: "ZADD", command: []string{"ZADD", "zset", load.RandomNumber, element},
+			filling: server.LargeCollection("zset", keys), numbers: keys, pipeline: 16,
+		},
+		{
+			name: "xadd-p16", title: "XADD", command: []string{"XADD", "stream", "*", "field", strings.Repeat("y", o.valueSize)},
+			filling: server.Strings(0, 0, 0), numbers: keys, pipeline: 16, grows: true,
+		},
+		large("get-100k", "get", 100, o.keys/1000), large("set-100k", "set", 100, o.keys/1000),
+		replicated(plain("replica-p16", "set", 16)), replicated(plain("replica", "set", 1)),
+		replicated(large("replica-4k", "set", 4, o.keys/100)), oneClient,
+	}
+}
+
+func headlineNames() (names []string) {
+	for _, w := range new(options).headline() {
+		names = append(names, w.name)
+	}
+	return names
+}
+
+// chosenHeadline returns the headline's workloads that --rows names, or all if it names none.
+func (o *options) chosenHeadline() []workload {
+	return slices.DeleteFunc(o.headline(), func(w workload) bool { return o.rows != nil && !slices.Contains(o.rows, w.name) })
+}
+
+// pipelined gives pipelined workloads to the generator, because redis-benchmark is slower than
+// embernode and would measure itself.
+func pipelined(workloads ...workload) []workload {
+	for i, w := range workloads {
+		workloads[i].generated = w.pipeline > 1
+	}
+	return workloads
+}
+
+func (o *options) pipelineDepths() (workloads []workload) {
+	for _, test := range o.tests {
+		for _, pipeline := range o.pipelines {
+			workloads = append(workloads, o.onStrings(test, o.keys, pipeline))
+		}
+	}
+	return pipelined(workloads...)
+}
+
+// withKeys returns a workload on string keys whose title has their number.
+func (o *options) withKeys(test string, keys, pipeline int) workload {
+	w := o.onStrings(test, keys, pipeline)
+	w.title += " of " + thousands(int64(keys)) + " keys"
+	return w
+}
+
+// cached has so few keys that they fit in the CPU caches.
+func (o *options) cached() []workload {
+	return pipelined(o.withKeys("get", o.keys/100, 16), o.withKeys("get", o.keys/100, 64))
+}
+
+func (o *options) growth() []workload {
+	few, many := o.keys/10, o.keys*10
+	return pipelined(o.withKeys("set", few, 16), o.withKeys("set", many, 16), o.withKeys("get", few, 16), o.withKeys("get", many, 16))
+}
+
+// rateLimiter is a typical rate limiting script: it takes points from a budget that is renewed
+// periodically.
+const rateLimiter = `
+redis.call('SET', KEYS[1], 0, 'EX', ARGV[2], 'NX')
+local used = redis.call('INCRBY', KEYS[1], ARGV[1])
+local left = redis.call('PTTL', KEYS[1])
+if used > tonumber(ARGV[3]) then return {0, left} end
+return {tonumber(ARGV[3]) - used, left}`
+
+func (o *options) common() []workload {
+	on := func(title string, filling server.Filling, command ...string) workload {
+		return workload{title: title, command: command, filling: filling, numbers: o.keys, pipeline: 16}
+	}
+	return pipelined(
+		on("INCR", server.Counters(o.keys), "incr"),
+		on("EXPIRE", server.Strings(o.keys, o.valueSize, 0), "EXPIRE", "key:"+load.RandomNumber, "1000000"),
+		o.onGroups("MGET"),
+		o.onGroups("MSET", strings.Repeat("y", o.valueSize)),
+		on("EVAL of a rate limiter", server.Counters(o.keys), "EVAL", rateLimiter, "1", "limit:"+load.RandomNumber, "1", "60", "100"))
+}
+
+// onGroups returns a workload of one command on all keys of a group from server.Groups, each
+// followed by the values. redis-benchmark cannot use the same random number in all keys of a
+// command, so they would not share a slot.
+func (o *options) onGroups(name string, values ...string) workload {
+	command := []string{name}
+	for key := range server.GroupSize {
+		command = append(command, fmt.Sprintf("{%s}:%d", load.RandomNumber, key))
+		command = append(command, values...)
+	}
+	return workload{
+		title: fmt.Sprint(name, " of ", server.GroupSize), command: command,
+		filling: server.Groups(o.keys, o.valueSize), numbers: o.keys / server.GroupSize, pipeline: 16, needsGenerator: true,
+	}
+}
+
+// collections is a dataset of one large collection, or of many small ones.
+type collections struct {
+	name, kind, key string
+	filling         server.Filling
+	numbers         int
+}
+
+func (o *options) allCollections() (all []collections) {
+	for _, kind := range server.CollectionTypes {
+		small := o.keys / server.SmallCollectionSize
+		all = append(all,
+			collections{"large " + kind, kind, kind, server.LargeCollection(kind, o.keys), o.keys},
+			collections{"small " + kind, kind, kind + ":" + load.RandomNumber, server.SmallCollections(kind, o.keys), small})
+	}
+	return all
+}
+
+// typeCommands lists the commands measured for each type of collection, without their key.
+var typeCommands = map[string][][]string{
+	"hash": {{"HGET", element}, {"HSET", element, "v:87654321"}},
+	"set":  {{"SISMEMBER", element}, {"SADD", element}},
+	"zset": {{"ZSCORE", element}, {"ZADD", load.RandomNumber, element}, {"ZRANGE", "0", "9"}},
+	"list": {{"LPUSH", element}, {"LPOP"}, {"LRANGE", "0", "99"}},
+}
+
+func (o *options) onCollections() (workloads []workload) {
+	for _, c := range o.allCollections() {
+		for i, words := range typeCommands[c.kind] {
+			workloads = append(workloads, workload{
+				title: words[0] + ", " + c.name, command: append([]string{words[0], c.key}, words[1:]...),
+				filling: c.filling, numbers: c.numbers, pipeline: 16, continues: i > 0,
+			})
+		}
+	}
+	return pipelined(workloads...)
+}
