@@ -81,11 +81,11 @@ func (a *admin) status(addr string) (*status, error) {
 		if err != nil {
 			return err
 		}
-		s.healthy = state == "ok"
-		info, err := node.Do("INFO", "replication")
+		info, err := node.Do("INFO", "persistence", "replication")
 		if err != nil {
 			return err
 		}
+		s.healthy = state == "ok" && respclient.InfoField(info, "loading") == "0"
 		// absent without replicas
 		s.inSync, _ = strconv.Atoi(respclient.InfoField(info, "ember_in_sync_replicas"))
 		s.linkDown = respclient.InfoField(info, "master_link_status") == "down"

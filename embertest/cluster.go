@@ -189,7 +189,7 @@ func (c *Cluster) awaitReady() error {
 				return err
 			}
 			if !node.healthy {
-				return fmt.Errorf("%s considers a node or the cluster down", addr)
+				return fmt.Errorf("%s is loading its keys, or considers a node or the cluster down", addr)
 			}
 			nodes = append(nodes, node)
 		}
