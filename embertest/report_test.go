@@ -49,7 +49,7 @@ var failures = map[string]struct {
 			}
 			workers.Wait()
 		},
-		[]string{`Waiting for the mutex:\s+\S+getLocked`, `likely holder:\s+\S+respclient(?s:.*)getLocked`},
+		[]string{`Waiting for the mutex:\s+\S+getLocked`, `likely holder:\s+\S+\.send(?s:.*)getLocked`},
 	},
 	"leak": {
 		func(*testing.T, *embertest.Sim) { go func() { select {} }() },
