@@ -5,32 +5,37 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/cluster"
 	"github.com/ember-cluster/ember/sim/live"
-	"github.com/ember-cluster/ember/sim/scenarios"
 	"github.com/ember-cluster/ember/sim/view"
 )
 
-// begin returns a session for a short run of three nodes, and the outcome that is set when it ends.
-func begin(t *testing.T) (*live.Session, *scenarios.Outcome) {
-	t.Helper()
-	outcome := &scenarios.Outcome{}
-	return live.New(func(observe func(*sim.Record)) (view.Meta, error) {
-		o, err := run(observe)
-		if err != nil {
-			return view.Meta{}, err
-		}
-		*outcome = *o
-		return o.Result.ViewMeta()
-	}), outcome
+// ticker is a process that wakes up every ten milliseconds.
+type ticker struct {
+	host *sim.Host
+	next time.Duration
 }
 
-func run(observe func(*sim.Record)) (*scenarios.Outcome, error) {
-	scenario, err := scenarios.Find("steady")
-	if err != nil {
-		return nil, err
+func (t *ticker) Handle(sim.Event)            { t.next = t.host.Now() + 10*time.Millisecond }
+func (t *ticker) NextDeadline() time.Duration { return t.next }
+
+// run runs three tickers for five seconds.
+func run(observe func(*sim.Record)) *sim.World {
+	world := sim.New(sim.Config{Seed: 4, Observe: observe})
+	for _, name := range []string{"node-1", "node-2", "node-3"} {
+		world.AddHost(name, sim.ProgramFunc(func(h *sim.Host) sim.Process { return &ticker{host: h} }), sim.HostOptions{})
 	}
-	return scenario.Run(scenarios.Options{Seed: 4, Nodes: 3, Duration: 5 * time.Second, Watch: cluster.Watch{Observe: observe}})
+	world.Run(5 * time.Second)
+	return world
+}
+
+// begin returns a session for that run, and the report that is set when it ends.
+func begin() (*live.Session, *sim.Report) {
+	report := &sim.Report{}
+	return live.New(func(observe func(*sim.Record)) (view.Meta, error) {
+		world := run(observe)
+		*report = world.Report("tickers")
+		return view.NewMeta(world)
+	}), report
 }
 
 // finish runs a session to its end and returns the last progress.
@@ -46,19 +51,16 @@ func finish(t *testing.T, s *live.Session) live.Progress {
 }
 
 func TestSessionMatchesPlainRun(t *testing.T) {
-	alone, err := run(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s, outcome := begin(t)
+	alone := run(nil).Report("tickers")
+	s, report := begin()
 	for events := uint64(1); events < 200; events++ {
 		if p := s.Advance(time.Hour, 1); p.Chunk.Events != events || p.Ended {
 			t.Fatalf("after %d steps there were %d events", events, p.Chunk.Events)
 		}
 	}
 	p := finish(t, s)
-	if p.Chunk.Hash != alone.Hash || outcome.Hash != alone.Hash || p.Meta == nil || p.Meta.Verdict != "ok" {
-		t.Errorf("the session ends with hash %s, outcome %s, %+v; alone the run has %s", p.Chunk.Hash, outcome.Hash, p.Meta, alone.Hash)
+	if p.Chunk.Hash != alone.Hash || report.Hash != alone.Hash || p.Meta == nil || p.Meta.Verdict != "ok" {
+		t.Errorf("the session ends with hash %s, report %s, %+v; alone the run has %s", p.Chunk.Hash, report.Hash, p.Meta, alone.Hash)
 	}
 	if again := s.Advance(time.Hour, 1); !again.Ended || len(again.Chunk.Records.Time) != 0 {
 		t.Error("the session continued after its end")
@@ -66,7 +68,7 @@ func TestSessionMatchesPlainRun(t *testing.T) {
 }
 
 func TestAdvanceStopsAtTheLimit(t *testing.T) {
-	s, _ := begin(t)
+	s, _ := begin()
 	for at := time.Duration(0); at < 2*time.Second; at += 100 * time.Millisecond {
 		p := s.Advance(at, 1_000_000)
 		if now := time.Duration(p.Chunk.Now); now < at || now > at+100*time.Millisecond {
@@ -88,7 +90,7 @@ func state(chunk view.Chunk, host int, texts *[]string) string {
 }
 
 func TestApplyAndLift(t *testing.T) {
-	s, outcome := begin(t)
+	s, report := begin()
 	var texts []string
 	pause := sim.Fault{Kind: sim.FaultPause, Hosts: []string{"node-2"}}
 	state(s.Advance(time.Second, 1_000_000).Chunk, 1, &texts)
@@ -107,13 +109,13 @@ func TestApplyAndLift(t *testing.T) {
 		t.Errorf("after the pause the node is %q, and %d faults have ended", got, len(p.Chunk.FaultEnds))
 	}
 	finish(t, s)
-	if outcome.Verdict != sim.OK {
-		t.Errorf("the run ends with %s: %s", outcome.Verdict, outcome.Detail)
+	if report.Verdict != sim.OK {
+		t.Errorf("the run ends with %s: %s", report.Verdict, report.Detail)
 	}
 }
 
 func TestApplyAndLiftErrors(t *testing.T) {
-	s, _ := begin(t)
+	s, _ := begin()
 	f := sim.Fault{Kind: sim.FaultPause, Hosts: []string{"node-1"}}
 	if s.Apply(f) == nil || s.Lift(f) == nil {
 		t.Error("a fault was accepted before the run started")
@@ -131,13 +133,13 @@ func TestApplyAndLiftErrors(t *testing.T) {
 }
 
 func TestStopEndsTheRun(t *testing.T) {
-	s, outcome := begin(t)
+	s, report := begin()
 	s.Advance(time.Second, 100)
 	s.Stop()
-	if outcome.Verdict != sim.Unknown || outcome.Events > 101 {
-		t.Errorf("stopped after 100 events, the run has %d and the verdict %s", outcome.Events, outcome.Verdict)
+	if report.Verdict != sim.Unknown || report.Events > 101 {
+		t.Errorf("stopped after 100 events, the run has %d and the verdict %s", report.Events, report.Verdict)
 	}
-	fresh, _ := begin(t)
+	fresh, _ := begin()
 	fresh.Stop() // before it has started
 	if p := fresh.Advance(time.Second, 1); !p.Ended {
 		t.Error("a run begins after it was stopped")
