@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"os"
 	"path"
@@ -135,6 +136,22 @@ func TestAdditionsMustBeAcceptedByName(t *testing.T) {
 	}
 	if err := checkAdditions(io.Discard, m, fstest.MapFS{"record/v1.txt": {Data: []byte(record.String())}}); err == nil {
 		t.Error("the check passed without a file of accepted names")
+	}
+}
+
+// A reduced record still notices the loss of what only it has, and follows a renamed type.
+func TestReducedRecord(t *testing.T) {
+	facts := func(source string) []fact { return describe(loadModule(t, map[string]string{"a": source}), nil).facts }
+	older := reduce(facts("type T struct{ X int }; func Old(T) {}; func Both() {}"), facts("type T struct{ X int }; func Both() {}"))
+	if got := fmt.Sprint(older); got != "[a.Old: func(a.T) a.T: type struct]" {
+		t.Errorf("the reduced record is %s", got)
+	}
+	const renamed = "type U struct{ X int }; type T = U; func Both() {}"
+	if problems := check(loadModule(t, map[string]string{"a": renamed + "; func Old(U) {}"}), older, nil); problems != nil {
+		t.Errorf("after a renaming: %q", problems)
+	}
+	if problems := check(loadModule(t, map[string]string{"a": renamed}), older, nil); len(problems) != 1 {
+		t.Errorf("after a removal: %q", problems)
 	}
 }
 

@@ -16,6 +16,8 @@ type fact struct {
 
 func (f fact) String() string { return f.name + ": " + f.property }
 
+func (f fact) definesType() bool { return strings.HasPrefix(f.property, "type") }
+
 // packageProperty is the property of a package that other modules can import.
 const packageProperty = "package"
 
@@ -40,7 +42,7 @@ func describe(m *module, record []fact) *description {
 	d := &description{module: m, names: map[*types.TypeName]string{}}
 	recorded := map[string]bool{}
 	for _, f := range record {
-		if strings.HasPrefix(f.property, "type") {
+		if f.definesType() {
 			recorded[f.name] = true
 		}
 	}
