@@ -45,14 +45,14 @@ func TestReport(t *testing.T) {
 // TestUnchanged checks that the same source gives the same binary, and that an edit between two
 // builds is detected.
 func TestUnchanged(t *testing.T) {
-	directory, binaries := t.TempDir(), t.TempDir()
-	write := func(text string) {
-		if err := os.WriteFile(filepath.Join(directory, "main.go"), []byte(text), 0o666); err != nil {
+	program, binaries := t.TempDir(), t.TempDir()
+	write := func(name, text string) {
+		if err := os.WriteFile(filepath.Join(program, name), []byte(text), 0o666); err != nil {
 			t.Fatal(err)
 		}
 	}
-	program := filepath.Join(directory, "main.go")
-	write("package main\n\nfunc main() { println(1) }\n")
+	write("go.mod", "module program\n")
+	write("main.go", "package main\n\nfunc main() { println(1) }\n")
 	native, err := compile(t.Context(), program, binaries, runtime.GOOS, runtime.GOARCH)
 	if err != nil {
 		t.Fatal(err)
@@ -60,7 +60,7 @@ func TestUnchanged(t *testing.T) {
 	if err := checkUnchanged(t.Context(), program, native); err != nil {
 		t.Error(err)
 	}
-	write("package main\n\nfunc main() { println(2) }\n")
+	write("main.go", "package main\n\nfunc main() { println(2) }\n")
 	if err := checkUnchanged(t.Context(), program, native); err == nil {
 		t.Error("an edit went unnoticed")
 	}
