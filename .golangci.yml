@@ -118,6 +118,7 @@ linters:
             - "!**/cmd/**"
             - "!**/bench/**"
             - "!**/examples/**"
+            - "!**/integration/**"
             - "!**/internal/**"
             - "!$test"
             - "!${config-path}/*.go" # package ember takes a slog.Logger
