@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
@@ -39,15 +40,40 @@ type workload struct {
 
 func newWorkload(c *cluster) *workload { return &workload{c, goroutines.NewHistoryFunc(checkHistory)} }
 
+// checkHistory uses a model of the three commands instead of redis.Check, because only a model can
+// treat many equal commands with unknown outcomes as interchangeable.
 func checkHistory(seen []checker.Invocation[[]string, *redis.Reply]) checker.Report {
-	operations := make([]redis.Operation, len(seen))
+	history := make([]checker.Invocation[[]string, string], len(seen))
 	for i, o := range seen {
-		operations[i] = redis.Operation{ID: uint64(i), Client: o.Client, Args: o.Input, Call: o.Call, Return: o.Return, Outcome: o.Outcome}
+		history[i] = checker.Invocation[[]string, string]{Client: o.Client, Input: o.Input, Outcome: o.Outcome, Call: o.Call, Return: o.Return}
 		if o.Outcome == checker.OK {
-			operations[i].Reply = *o.Output
+			history[i].Output = o.Output.String()
 		}
 	}
-	return redis.Check(operations, checker.Options{})
+	return checker.Model[string, []string, string]{
+		Key:   func(command []string) string { return command[1] },
+		Reads: func(command []string) bool { return command[0] == "GET" },
+		Step:  execute,
+	}.Check(history, checker.Options{})
+}
+
+// execute runs a command on a number, which is empty if the key does not exist.
+func execute(value string, command []string) (next, reply string) {
+	old := "nil"
+	if value != "" {
+		old = strconv.Quote(value)
+	}
+	switch command[0] {
+	case "GET":
+		return value, old
+	case "GETSET":
+		return command[2], old
+	case "INCR":
+		number, _ := strconv.Atoi(value) // a missing key counts as 0
+		next = strconv.Itoa(number + 1)
+		return next, next
+	}
+	panic("no model of " + command[0])
 }
 
 // test returns a test of the cluster under all faults.
