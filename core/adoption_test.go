@@ -173,9 +173,9 @@ func TestDumpOfASourceKeepsItsSuspects(t *testing.T) {
 	g.expectAsking(2, "GET a", "$-1\r\n")
 }
 
-// newGroupWithAdoptedSuspect returns a group in which a client has deleted key a at the source after
-// a purge, and the target has then adopted it. It also returns a dump of the target from before the
-// purge.
+// newGroupWithAdoptedSuspect returns a group in which a client has deleted key a at the source
+// after a purge, and the target has then adopted it. It also returns a dump of the target from
+// before the purge.
 func newGroupWithAdoptedSuspect(t *testing.T) (g *testGroup, unpurged string) {
 	g = newUnreplicatedGroup(t, withoutLog)
 	g.must(0, "MSET a old {a}left old", replyOK)

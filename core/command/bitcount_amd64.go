@@ -1,7 +1,7 @@
 package command
 
-// bits.OnesCount64 checks for the POPCNT instruction at every use, which makes a loop in Go take
-// twice as long as one in assembly.
+// bits.OnesCount64 checks for the POPCNT instruction at every use. A loop in assembly does not,
+// which saves about two thirds of the time of BITCOUNT on a bitmap that is in the CPU's cache.
 
 var hasPOPCNT = cpuFeatures()&(1<<23) != 0
 

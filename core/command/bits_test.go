@@ -3,9 +3,11 @@ package command
 import (
 	"math"
 	"math/big"
+	"math/bits"
 	"testing"
 
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/random"
 )
 
 // The mutations of bit commands hold only the changed bytes, not the whole string.
@@ -85,6 +87,21 @@ func TestFieldOverflowsAgreeWithBigIntegers(t *testing.T) {
 					check(kind, exact, rule, got, ok)
 				}
 			}
+		}
+	}
+}
+
+// The lengths end within and after the blocks and the pieces that are counted in assembly.
+func TestBitCountAgreesWithSingleBytes(t *testing.T) {
+	text, want := make([]byte, 1<<20+100), 0
+	random.New(1).Fill(text)
+	for i, b := range text {
+		want += bits.OnesCount8(b)
+		if i > 200 && i < 1<<20-2 {
+			continue
+		}
+		if got := (bitRange{0, int64(8*i + 7)}).count(text); got != int64(want) {
+			t.Fatalf("%d bytes have %d bits set, want %d", i+1, got, want)
 		}
 	}
 }

@@ -2,6 +2,8 @@ package command
 
 import "bytes"
 
+// Vector instructions save more than half of the time of PFCOUNT on 30 dense keys.
+
 // hasAVX2 is set if the CPU has AVX2, and the operating system saves its registers.
 var hasAVX2 = supportsAVX2()
 

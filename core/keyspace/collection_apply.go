@@ -54,7 +54,8 @@ func (s *Space) editElements(mutation *Mutation, at place, found bool) {
 	if !e.openAt(s, mutation.Slot, mutation.Key, Type(elements.Uint8()), at, found) {
 		return
 	}
-	if !found && e.fillNew(mutation.Value) {
+	mayBeIntegers := e.kind == PlainSet && len(mutation.Value) > 2 && mutation.Value[2] <= '9'
+	if !found && mayBeIntegers && e.run.fillIntegers(mutation.Value) {
 		e.close()
 		return
 	}
@@ -129,11 +130,6 @@ func (f *elementFilter) add(c *cell) (isNew bool) {
 	if len(c.text) > 8 {
 		sum = sum*goldenOdd + textPrefix(c.text[len(c.text)-8:])
 	}
-	return f.addSum(sum)
-}
-
-// addSum is add for a number that depends only on the element.
-func (f *elementFilter) addSum(sum uint64) (isNew bool) {
 	hash := (sum ^ sum>>32) * goldenOdd
 	word, bits := &f[hash>>59], uint64(1)<<(hash>>53%64)|1<<(hash>>47%64)
 	isNew = *word&bits != bits

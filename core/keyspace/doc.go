@@ -53,7 +53,7 @@
 // in_place_move.go, list_end.go). The others use an editor, which can split and merge leaves, and
 // adds many rows in sorted batches (collection_batch.go) or as whole leaves (tree_append.go). Tree
 // nodes are arena blocks, like entries, but are referred to by ID (node.go). Short rows are
-// translated without decoding them: from mutations (collection_small.go, stream_batch.go), and to
+// translated without decoding them: from mutations (stream_batch.go), and to
 // Redis's formats (rdb_rows.go, rdb_entries.go).
 //
 // A mutation reuses its command's search for the element (last_lookup.go). A command that stores a

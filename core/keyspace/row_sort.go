@@ -118,9 +118,6 @@ func (s *Space) Arrange(kind Type, elements [][]byte) (arranged [][]byte, distin
 // If the rows are distinct and another order is faster, it calls visit with each in that order.
 func (s *Space) ArrangeAdds(adds []Mutation, count int, visit func(row []byte)) (distinct bool) {
 	kind := Type(adds[0].Value[0])
-	if count <= fewRows && len(adds) == 1 && s.store.fewAndDistinct(adds[0].Value) {
-		return true
-	}
 	rows := s.store.roomForRows(count) // to is the index of the mutation
 	for i := range adds {
 		for value, at := adds[i].Value, 1; at < len(value); {
@@ -150,6 +147,7 @@ func isStoredByHash(kind Type, count int) bool { return kind.isHashed() && count
 // addedRow returns the field or member of the row at an offset of an Add's Value, and the offset of
 // the next row.
 func addedRow(kind Type, value []byte, at int) (element []byte, next int) {
+	const scoreBytes = 8
 	if kind == SortedSet {
 		at += scoreBytes
 	}

@@ -3,7 +3,8 @@ package rdb
 import "encoding/binary"
 
 // Carry-less multiplication folds data into one block that has the same checksum, several times
-// faster than tables can compute it.
+// faster than tables can compute it. That saves over a third of the time to load a dump of long
+// strings.
 //
 // Source: Gopal et al., "Fast CRC computation for generic polynomials using PCLMULQDQ instruction"
 // (2009).

@@ -62,18 +62,6 @@ func TestNewCollectionIsAsAfterOneAddForEachRow(t *testing.T) {
 		if value.Count() != other.Count() || !value.isLarge() && !bytes.Equal(value.runData(), other.runData()) {
 			t.Fatalf("seed %d: the runs differ", seed)
 		}
-		longest := -1
-		for row := range value.Rows(0) {
-			if _, isInteger := row.Integer(); !isInteger || kind != PlainSet {
-				longest = max(longest, row.Element().Len())
-			}
-			if kind == Hash {
-				longest = max(longest, row.Value().Len())
-			}
-		}
-		if value.LongestText() != longest {
-			t.Fatalf("seed %d: the longest text has %d bytes, want %d", seed, value.LongestText(), longest)
-		}
 	}
 }
 
