@@ -74,6 +74,16 @@ func (m *stringModel) apply(e Mutation) {
 
 func (m *stringModel) write(t *rapid.T) { m.apply(m.keys.change(t, drawName(t))) }
 
+// growAll appends another byte to each key. A buffer that has grown has room for that, even if
+// several keys share it.
+func (m *stringModel) growAll(*rapid.T) {
+	for _, name := range modelNames {
+		old := m.keys[name]
+		m.apply(Mutation{Kind: Append, Key: []byte(name), Value: []byte(name)})
+		m.keys[name] = modelString{slices.Concat(old.text, []byte(name)), old.expireAt}
+	}
+}
+
 func (m *stringModel) copyOrRename(t *rapid.T) {
 	from, to := drawName(t), drawName(t)
 	kind := rapid.SampledFrom([]MutationKind{Copy, Copy, Rename}).Draw(t, "kind")
@@ -167,7 +177,7 @@ func checkStrings(t *testing.T, choose func(*stringModel) []func(*rapid.T)) {
 
 func TestSharedStringsAgreeWithTheirModel(t *testing.T) {
 	checkStrings(t, func(m *stringModel) []func(*rapid.T) {
-		return []func(*rapid.T){m.write, m.copyOrRename, m.write, m.reply, m.flush}
+		return []func(*rapid.T){m.write, m.copyOrRename, m.growAll, m.reply, m.flush}
 	})
 }
 
