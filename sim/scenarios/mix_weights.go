@@ -178,7 +178,7 @@ func (m *mix) drawOtherEpisodes() {
 	m.add(weights{30, 30, 30, 30, 30, 30}, "absences", stayAway, replicas)
 	m.add(weights{85, 100, 100, 100, 100, 40}, "aimed faults", m.aimFaults, aims)
 	m.add(weights{80, 90, 90, 60, 70, 25}, "second events", m.aimEvents, aims)
-	m.add(weights{80, 80, 80, 80, 80, 80}, "held faults", holdFaults, replicas, m.exercised)
+	m.add(weights{80, 80, 80, 80, 80, 80}, "held faults", holdFaults, replicas, m.probed)
 }
 
 // administer makes one or two operators join new nodes to the cluster, bump epochs and, in most

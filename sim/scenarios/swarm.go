@@ -27,7 +27,7 @@ func drawSwarm(e *episode) {
 	case unchosen && e.stream("trial").Chance(450_000):
 		become("trials", shape{clients: 3}, drawTrial)
 	default:
-		mixOf(mix{operated: true, anyLength: true, exercised: true, side: side})(e)
+		mixOf(mix{operated: true, anyLength: true, probed: true, side: side})(e)
 	}
 }
 
@@ -43,8 +43,8 @@ type mix struct {
 	operated bool
 	// anyLength lets the seed choose dense, the focus and the duration.
 	anyLength bool
-	// exercised ends the run with the checks of Config.HoldFaults and Config.Exercises.
-	exercised bool
+	// probed lets the run end with the check of Config.HoldFaults.
+	probed bool
 	dense     bool
 	focus     focus
 	side      side
@@ -74,7 +74,6 @@ func mixOf(choices mix) episodeFunc {
 
 func (m *mix) draw() {
 	m.config.DropBacklog = m.operated
-	m.config.Exercises = m.exercised
 	m.keepsPromise = m.side == inside
 	if m.anyLength {
 		m.drawLength()

@@ -96,7 +96,8 @@ func drawTrial(e *episode) {
 	operation := oneOf(source, trialOperations...)
 	e.limitTo(oneOf(source, operation.length, operation.length, operation.length, operation.length, max(operation.length, mediumTrial)))
 	quietCluster(e, oneOf(source, 4, 5, 5))
-	e.config.HoldFaults, e.config.Exercises, e.config.ShutdownTimeout = true, true, 1
+	e.config.HoldFaults = true
+	e.config.ShutdownTimeout = 1
 	if source.Chance(300_000) {
 		e.config.AppendFsync = oneOf(source, cluster.FsyncEverySecond, cluster.FsyncNever)
 	}

@@ -28,13 +28,13 @@ func parseDatabaseTask(args []string) (sideTask, error) {
 	return task, nil
 }
 
-func (n *databaseTask) routingKey() string { return workload.DatabaseKeys[0] }
+func (d *databaseTask) routingKey() string { return workload.DatabaseKeys[0] }
 
 // readsPerDatabase is the number of commands with which the transaction reads one database.
 const readsPerDatabase = 3
 
 // next uses the shared connection, so that commands for database 0 follow in the same input.
-func (n *databaseTask) next(c *client, t *task) {
+func (d *databaseTask) next(c *client, t *task) {
 	conn, keys := c.connectionTo(c.target(t)), workload.DatabaseKeys
 	var p pipeline
 	readAll := func() {
@@ -46,7 +46,7 @@ func (n *databaseTask) next(c *client, t *task) {
 	}
 	p.add("MULTI")
 	readAll()
-	for _, words := range n.Commands {
+	for _, words := range d.Commands {
 		p.add(words...)
 	}
 	readAll()
@@ -55,27 +55,27 @@ func (n *databaseTask) next(c *client, t *task) {
 	}
 	p.add("EXEC")
 	conn.write(c, p.encoded, t)
-	n.client = c.number
-	n.Log = conn.log
-	n.Ordinal = conn.sent
+	d.client = c.number
+	d.Log = conn.log
+	d.Ordinal = conn.sent
 	conn.write(c, c.encode("SELECT", "0"), nil)
 }
 
-func (n *databaseTask) answered(c *client, t *task, reply *resp.Value) {
+func (d *databaseTask) answered(c *client, t *task, reply *resp.Value) {
 	defer c.endSideTask(t, nil)
 	const reads = workload.Databases * readsPerDatabase
-	n.Refused = len(reply.Array) != 2*reads+len(n.Commands)
-	if n.Refused {
+	d.Refused = len(reply.Array) != 2*reads+len(d.Commands)
+	if d.Refused {
 		return
 	}
-	n.Before = contentsOf(reply.Array)
-	n.After = contentsOf(reply.Array[reads+len(n.Commands):])
-	n.Replies = []string{}
-	for _, v := range reply.Array[reads:][:len(n.Commands)] {
+	d.Before = contentsOf(reply.Array)
+	d.After = contentsOf(reply.Array[reads+len(d.Commands):])
+	d.Replies = []string{}
+	for _, v := range reply.Array[reads:][:len(d.Commands)] {
 		if v.Kind == resp.KindInteger {
-			n.Replies = append(n.Replies, strconv.FormatInt(v.Int, 10))
+			d.Replies = append(d.Replies, strconv.FormatInt(v.Int, 10))
 		} else {
-			n.Replies = append(n.Replies, string(v.Str))
+			d.Replies = append(d.Replies, string(v.Str))
 		}
 	}
 }
@@ -94,12 +94,12 @@ func contentsOf(replies []resp.Value) (contents workload.DatabaseContents) {
 	return contents
 }
 
-func (n *databaseTask) lost(c *client, t *task) { c.endSideTask(t, nil) }
+func (d *databaseTask) lost(c *client, t *task) { c.endSideTask(t, nil) }
 
-func (n *databaseTask) describe() string {
-	if n.Replies == nil {
-		return fmt.Sprintf("%s sends %v → no result", clientName(n.client), n.Commands)
+func (d *databaseTask) describe() string {
+	if d.Replies == nil {
+		return fmt.Sprintf("%s sends %v → no result", clientName(d.client), d.Commands)
 	}
 	return fmt.Sprintf("%s finds the databases %q and sends %v → %q, leaving %q",
-		clientName(n.client), n.Before, n.Commands, n.Replies, n.After)
+		clientName(d.client), d.Before, d.Commands, d.Replies, d.After)
 }
