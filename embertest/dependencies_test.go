@@ -13,7 +13,7 @@ func TestCompilesNoCheckAndNoActorButTheNode(t *testing.T) {
 	if err != nil || !bytes.Contains(listed, []byte("sim/cluster/internal/node\n")) {
 		t.Fatalf("go list: %v\n%s", err, listed)
 	}
-	unwanted := regexp.MustCompile(`(?m)^.*/sim/cluster(/internal/(check|client|operator|procedure)(/.*)?)?$`)
+	unwanted := regexp.MustCompile(`(?m)^.*/sim/cluster(/internal/(check|client|operator|procedure|workload)(/.*)?)?$`)
 	for _, name := range unwanted.FindAll(listed, -1) {
 		t.Errorf("embertest depends on %s", name)
 	}

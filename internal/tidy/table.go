@@ -141,12 +141,12 @@ var dependencies = []row{
 		"core/command", "core/keyspace", "core/random", "core/rdb", "core/resp", "core/session", "core/settings", "core/slots",
 		"linearizability", "sim/cluster/internal/model"}},
 	{packages: "sim/cluster/internal/workload", ours: []string{
-		"sim", "core/random", "core/settings", "core/slots", "linearizability", "sim/cluster/internal/compose"}},
+		"sim", "core/random", "core/settings", "core/slots", "linearizability", "sim/cluster/internal/compose", "sim/cluster/internal/model"}},
 	// The checks and the actors of sim/cluster meet only in facts. Of the checks, sim/cluster may
 	// import nothing but the package that subscribes them.
 	{packages: "sim/cluster/internal/facts/**", ours: []string{
 		"core/**", "linearizability", "sim", "sim/internal/spec", "transport/netsim",
-		"sim/cluster/internal/facts", "sim/cluster/internal/compose", "sim/cluster/internal/model", "sim/cluster/internal/workload"}},
+		"sim/cluster/internal/facts", "sim/cluster/internal/compose", "sim/cluster/internal/model"}},
 	{packages: "sim/cluster/internal/expectation", ours: []string{
 		"core/**", "sim", "sim/internal/spec", "storage", "sim/cluster/internal/facts"}},
 	{packages: "sim/cluster/internal/layout", ours: []string{"core/**", "sim", "transport"}},
@@ -160,7 +160,8 @@ var dependencies = []row{
 	{packages: "sim/cluster/internal/node", ours: actor(
 		"sim/view", "storage", "storage/disksim", "transport/seal", "internal/dumplog", "internal/logdriver", "sim/cluster/internal/report")},
 	{packages: "sim/cluster/internal/client", ours: actor(
-		"sim/view", "sim/cluster/internal/aim", "sim/cluster/internal/compose", "sim/cluster/internal/report", "sim/cluster/internal/workload")},
+		"sim/view", "sim/cluster/internal/aim", "sim/cluster/internal/compose", "sim/cluster/internal/model",
+		"sim/cluster/internal/report", "sim/cluster/internal/workload")},
 	{packages: "sim/cluster/internal/operator", ours: actor("sim/cluster/internal/aim", "sim/cluster/internal/report")},
 	{packages: "sim/cluster/internal/procedure", ours: actor("internal/logdriver", "sim/cluster/internal/report")},
 	// A check imports no other, except for the two that keep accounts.

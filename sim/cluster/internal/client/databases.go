@@ -8,6 +8,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
+	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
 )
 
@@ -28,14 +29,14 @@ func parseDatabaseTask(args []string) (sideTask, error) {
 	return task, nil
 }
 
-func (d *databaseTask) routingKey() string { return workload.DatabaseKeys[0] }
+func (d *databaseTask) routingKey() string { return model.DatabaseKeys[0] }
 
 // readsPerDatabase is the number of commands with which the transaction reads one database.
 const readsPerDatabase = 3
 
 // next uses the shared connection, so that commands for database 0 follow in the same input.
 func (d *databaseTask) next(c *client, t *task) {
-	conn, keys := c.connectionTo(c.target(t)), workload.DatabaseKeys
+	conn, keys := c.connectionTo(c.target(t)), model.DatabaseKeys
 	var p pipeline
 	readAll := func() {
 		for database := 1; database <= workload.Databases; database++ {
@@ -81,7 +82,7 @@ func (d *databaseTask) answered(c *client, t *task, reply *resp.Value) {
 }
 
 // contentsOf converts the replies to the reads of all databases.
-func contentsOf(replies []resp.Value) (contents workload.DatabaseContents) {
+func contentsOf(replies []resp.Value) (contents model.DatabaseContents) {
 	for i := range contents {
 		reads := replies[i*readsPerDatabase:]
 		for key, value := range reads[1].Array {

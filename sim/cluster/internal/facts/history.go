@@ -13,7 +13,7 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
-	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
+	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
@@ -212,7 +212,7 @@ type DatabaseTask struct {
 	Refused bool
 	// Before and After are the databases as the transaction read them, and Replies are those to its
 	// commands. Replies is nil unless the client got them.
-	Before, After workload.DatabaseContents
+	Before, After model.DatabaseContents
 	Replies       []string
 }
 

@@ -3,6 +3,8 @@ package workload
 import (
 	"strconv"
 	"strings"
+
+	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 )
 
 // InputDatabases runs commands on the databases 1 to Databases in a transaction, which also reads
@@ -12,18 +14,14 @@ import (
 const InputDatabases = "databases"
 
 // Databases is the highest database that InputDatabases uses.
-const Databases = 3
-
-// DatabaseKeys are the keys of InputDatabases: two strings and a list. Other inputs use the same
-// names in database 0, so that their checks fail if the databases are not kept apart.
-var DatabaseKeys = [...]string{"s0", "s1", "{t0}:list"}
+const Databases = model.TaskDatabases
 
 // databaseTask draws an InputDatabases.
 func (d *drawer) databaseTask() []string {
 	database := func() string { return strconv.Itoa(1 + d.source.IntN(Databases)) }
 	args := []string{InputDatabases, "SELECT," + database()}
 	for range d.source.IntN(5) {
-		key, value := Choose(d.source, DatabaseKeys[:]), strings.TrimSuffix(d.value(), ",")
+		key, value := Choose(d.source, model.DatabaseKeys[:]), strings.TrimSuffix(d.value(), ",")
 		write := "SET," + key + "," + value
 		if IsCollection(key) {
 			write = "RPUSH," + key + "," + value
@@ -39,6 +37,6 @@ func (d *drawer) databaseTask() []string {
 	if err != nil {
 		observed = 1 + d.source.IntN(Databases)
 	}
-	d.observe(observed, Choose(d.source, DatabaseKeys[1:]), beforehand)
+	d.observe(observed, Choose(d.source, model.DatabaseKeys[1:]), beforehand)
 	return args
 }

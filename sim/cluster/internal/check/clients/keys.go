@@ -230,7 +230,7 @@ func checkDatabases(run *facts.Run, all []*facts.DatabaseTask, events []history.
 	if len(tasks) == 0 {
 		return
 	}
-	possible := map[workload.DatabaseContents]bool{{}: true} // nil while any contents are possible
+	possible := map[model.DatabaseContents]bool{{}: true} // nil while any contents are possible
 	previous := time.Duration(0)                             // of the last answered transaction
 	for i := range events {
 		e := &events[i]
@@ -252,7 +252,7 @@ func checkDatabases(run *facts.Run, all []*facts.DatabaseTask, events []history.
 				e.By.Failf("databases", "ran %v on %q at %v, replied %q and left %q, but Redis replies %q and leaves %q",
 					task.Commands, task.Before, e.At, task.Replies, task.After, replies, after)
 			}
-			possible = map[workload.DatabaseContents]bool{task.After: true}
+			possible = map[model.DatabaseContents]bool{task.After: true}
 			previous = e.At
 		}
 	}

@@ -1,4 +1,4 @@
-package workload
+package model
 
 import (
 	"slices"
@@ -6,11 +6,21 @@ import (
 	"strings"
 )
 
+// TaskDatabases is the highest database that workload.InputDatabases uses.
+const TaskDatabases = 3
+
+// DatabaseKeys are the keys of that input: two strings and a list. Other inputs use the same names
+// in database 0, so that their checks fail if the databases are not kept apart.
+var DatabaseKeys = [...]string{"s0", "s1", "{t0}:list"}
+
+// listKey is the index of the list among them.
+const listKey = 2
+
 // DatabaseContents has the values of DatabaseKeys in the databases from 1 on. An absent
 // key is empty, and each element of a list is followed by a space.
-type DatabaseContents [Databases][len(DatabaseKeys)]string
+type DatabaseContents [TaskDatabases][len(DatabaseKeys)]string
 
-// databaseModel is the reference model of the commands of InputDatabases.
+// databaseModel is the reference model of the commands of workload.InputDatabases.
 type databaseModel struct {
 	contents DatabaseContents
 	// selected is nil before the first SELECT.
@@ -19,7 +29,7 @@ type databaseModel struct {
 
 // database returns the database with a number, or nil.
 func (m *databaseModel) database(number string) *[len(DatabaseKeys)]string {
-	if i, err := strconv.Atoi(number); err == nil && i >= 1 && i <= Databases {
+	if i, err := strconv.Atoi(number); err == nil && i >= 1 && i <= TaskDatabases {
 		return &m.contents[i-1]
 	}
 	return nil
@@ -50,7 +60,7 @@ func (m *databaseModel) run(words []string) string {
 }
 
 func (m *databaseModel) runOnKey(form string, key int, words []string) string {
-	value, isList := &m.selected[key], IsCollection(words[1])
+	value, isList := &m.selected[key], key == listKey
 	target := m.database(words[2])
 	switch {
 	case form == "SET3" && !isList && words[2] != "":
