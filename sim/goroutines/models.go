@@ -47,15 +47,29 @@ type queue struct {
 	lost int
 }
 
+func (q queue) String() string { return checker.Word(q.values) }
+
 // checkQueue lets a pop whose outcome is unknown take only a value that no other pop has returned.
-// Such pops are interchangeable, so it also tries them only in the order of their calls.
+// Such pops are interchangeable, so it tries them only in the order of their calls. It treats the
+// surplus ones as refused, because the checker needs a result for each operation.
 func checkQueue(seen []invocation) checker.Report {
 	shown := shownValues(seen)
-	ranks := map[*string]int{} // of those pops, by the address of the verb
+	seen = withoutUnseenWrites(seen, shown)
+	missing := 0
 	for _, o := range seen {
-		if !isWrite(o.Input) && o.Outcome == checker.Unknown {
-			rank := len(ranks)
+		if isWrite(o.Input) && o.Outcome == checker.OK && !shown[o.Input[1]] {
+			missing++
+		}
+	}
+	ranks := map[*string]int{} // of those pops, by the address of the verb
+	for i, o := range seen {
+		if isWrite(o.Input) || o.Outcome != checker.Unknown {
+			continue
+		}
+		if rank := len(ranks); rank < missing {
 			ranks[&o.Input[0]] = rank
+		} else {
+			seen[i].Outcome, seen[i].Return = checker.Failed, o.Call
 		}
 	}
 	return checker.Model[queue, []string, string]{
@@ -70,7 +84,7 @@ func checkQueue(seen []invocation) checker.Report {
 				can(queue{rest, q.lost + 1}, head)
 			}
 		},
-	}.Check(withoutUnseenWrites(seen, shown), checker.Options{})
+	}.Check(seen, checker.Options{})
 }
 
 func appendWord(words, word string) string { return strings.TrimPrefix(words+" "+word, " ") }
