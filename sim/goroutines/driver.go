@@ -12,7 +12,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/ember-cluster/ember/sim"
@@ -26,21 +26,33 @@ type driver struct {
 	test *Test
 	// temporary is the TMPDIR of the workers, so that one that dies leaves no files.
 	temporary string
-	// called and returned are set once any run has hit markCalled and markReturned.
-	called, returned atomic.Bool
+	// marks has the names that any run has hit.
+	marks sync.Map
 }
 
 func (d *driver) Draw(seed uint64) sim.Script { return d.test.draw(d.name, seed) }
 
 func (d *driver) Attempt(script sim.Script, most uint64) (sim.Report, error) {
 	answer, err := d.ask(request{Script: script, Until: most})
-	if answer.Report.Marks[markCalled] > 0 {
-		d.called.Store(true)
-	}
-	if answer.Report.Marks[markReturned] > 0 {
-		d.returned.Store(true)
+	for name := range answer.Report.Marks {
+		d.marks.Store(name, true)
 	}
 	return answer.Report, err
+}
+
+// vacuity says why the histories of all runs so far could not have failed, or returns "".
+func (d *driver) vacuity() string {
+	hit := func(name string) bool {
+		_, found := d.marks.Load(name)
+		return found
+	}
+	switch {
+	case hit(markCalled) && !hit(markReturned):
+		return "no operation returned"
+	case hit(markWriteCalled) && !hit(markWriteReturned):
+		return "no write succeeded"
+	}
+	return ""
 }
 
 func (d *driver) Explain(script sim.Script, title string) (harness.Story, error) {

@@ -74,6 +74,12 @@ func (h *History[I, O]) check(world *sim.World) {
 	})
 }
 
+// length returns the number of operations so far.
+func (h *History[I, O]) length() (n int) {
+	enter(func(*sim.Host) { n = len(h.stamps) })
+	return n
+}
+
 func (h *History[I, O]) count(host *sim.Host) int { return h.operations.Client(host).Operations() }
 
 func (h *History[I, O]) operation(host *sim.Host, number int) view.Operation {

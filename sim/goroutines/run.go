@@ -147,8 +147,8 @@ func (r *run) checkRecovery(healed time.Duration) {
 		return len(working) == 0
 	}
 	r.await("clients", allReturned, func() string { return strings.Join(working, ", ") + " did not return" })
-	if r.test.Recovered != nil && !r.world.Ended() {
-		r.retry(checkerName, "recovery", "Recovered", r.test.Recovered)
+	if recovery := r.test.recovery(); recovery != nil && !r.world.Ended() {
+		r.retry(checkerName, "recovery", "Recovered", recovery)
 	}
 	if r.history != nil && !r.world.Ended() {
 		r.history.check(r.world)

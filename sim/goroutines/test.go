@@ -78,6 +78,8 @@ type Test struct {
 	// Options configures the sweep and the shrinking.
 	Options simtest.Options
 
+	// lastReads is set by a workload, and follows Recovered.
+	lastReads func() error
 	// simulation, if not nil, replaces the hosts, the workload and the faults.
 	simulation *Simulation
 }
@@ -125,9 +127,9 @@ func Run(t *testing.T, test Test) {
 		options.Shrink.Reductions = append([]shrink.Reduction{shorterRuns}, options.Shrink.Reductions...)
 		d := &driver{name: t.Name(), test: &test, temporary: t.TempDir()}
 		harness.Run(t, d, options)
-		if !t.Failed() && d.called.Load() && !d.returned.Load() {
-			t.Errorf("goroutines: no operation returned in any run, so the history proves nothing. To see why:\n"+
-				"\t%s=1 go test -run '^%s$'", replayVariable, t.Name())
+		if gap := d.vacuity(); gap != "" && !t.Failed() {
+			t.Errorf("goroutines: %s in any run, so the history proves nothing. To see why:\n"+
+				"\t%s=1 go test -run '^%s$'", gap, replayVariable, t.Name())
 		}
 	case workerSubject:
 		work(t, &test)

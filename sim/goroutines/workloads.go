@@ -8,6 +8,13 @@ import (
 
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/linearizability/checker"
+	"github.com/ember-cluster/ember/sim"
+)
+
+// The marks with which a sweep notices that no write ever succeeded.
+const (
+	markWriteCalled   = "workload write called"
+	markWriteReturned = "workload write returned"
 )
 
 // ErrRefused, wrapped in the error of a workload's call, says that the call has had no effect and
@@ -17,9 +24,9 @@ var ErrRefused = errors.New("refused")
 // UseStore makes the test check that a key-value store is linearizable. The clients get and put a
 // few keys, and each key is read once more after the faults. A missing key must read as "".
 //
-// Like the other workloads, UseStore sets Input and Client, adds its last reads to Recovered, and
-// has the run's only [History]. So call it after setting Recovered. The clients call the functions
-// concurrently, and each call needs a timeout. Values are unique, and consist of digits.
+// Like the other workloads, UseStore sets Input and Client, and has the run's only [History]. Its
+// last reads follow Recovered. The clients call the functions concurrently, and each call needs a
+// timeout. Values are unique, and consist of digits. The test fails if no write ever succeeds.
 func (test *Test) UseStore(get func(key string) (string, error), put func(key, value string) error) {
 	test.useKeys([]string{"a", "b", "c"}, get, put)
 }
@@ -75,11 +82,13 @@ func (test *Test) UseQueue(push func(value string) error, pop func() (string, er
 		},
 	}
 	w.install(test, func() error {
-		for {
+		// A queue that returns more values than it was given has shown its bug, and may never end.
+		for range w.history.length() + 1 {
 			if value, err := w.perform("pop"); err != nil || value == "" {
 				return err
 			}
 		}
+		return nil
 	})
 }
 
@@ -126,6 +135,10 @@ type workload struct {
 const mostUnread = 6
 
 func (w *workload) install(test *Test, lastReads func() error) {
+	if test.lastReads != nil {
+		panic("goroutines: a test can have only one workload")
+	}
+	test.lastReads = lastReads
 	w.history = NewHistoryFunc(w.check)
 	test.Input = func(r *random.Stream, n int) []string { return w.draw(r, fmt.Sprint(n)) }
 	test.Client = func(inputs <-chan []string) {
@@ -136,20 +149,28 @@ func (w *workload) install(test *Test, lastReads func() error) {
 			_, _ = w.perform(in...) // the history has the outcome
 		}
 	}
-	recovered := test.Recovered
-	test.Recovered = func() error {
-		if recovered != nil {
-			if err := recovered(); err != nil {
-				return err
-			}
+}
+
+// recovery returns Recovered followed by the last reads of a workload, or nil if there is neither.
+func (test *Test) recovery() func() error {
+	switch {
+	case test.lastReads == nil:
+		return test.Recovered
+	case test.Recovered == nil:
+		return test.lastReads
+	}
+	return func() error {
+		if err := test.Recovered(); err != nil {
+			return err
 		}
-		return lastReads()
+		return test.lastReads()
 	}
 }
 
 func (w *workload) perform(in ...string) (string, error) {
 	operation := w.history.Call(in)
 	reply, err := w.call(in)
+	recordResult(in, err)
 	switch {
 	case err == nil:
 		operation.Return(reply)
@@ -166,4 +187,22 @@ func (w *workload) perform(in ...string) (string, error) {
 		w.unread.Store(0)
 	}
 	return reply, err
+}
+
+// recordResult lets a sweep notice that all writes fail, and shows the error in the trace.
+func recordResult(in []string, err error) {
+	var failure string
+	if err != nil {
+		failure = err.Error() // it is the user's code, so it must not run in the kernel
+	}
+	enter(func(h *sim.Host) {
+		if isWrite(in) {
+			h.Mark(markWriteCalled)
+		}
+		if err != nil {
+			h.Tracef("%s fails: %s", strings.Join(in, " "), failure)
+		} else if isWrite(in) {
+			h.Mark(markWriteReturned)
+		}
+	})
 }
