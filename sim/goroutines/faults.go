@@ -157,14 +157,22 @@ func strikeTwice(f sim.Fault, r *random.Stream) []sim.Fault {
 }
 
 // Inject begins a fault as soon as all goroutines of the caller's host are blocked, and ignores
-// f.At. Any simulated goroutine may call it, for example a client that knows the leader:
+// f.At. Test.Invariant or any simulated goroutine may call it, such as a client that knows the
+// leader:
 //
 //	goroutines.Inject(sim.Fault{Kind: sim.FaultCrash, Hosts: []string{leader}, For: time.Second})
 //
 // The run replays as any other. If a client injects the fault for an input, shrinking can remove it
 // with that input. Inject does nothing if Test.Allow refuses the fault, outside the phase of the
 // faults, or outside a simulation. An invalid fault fails the run.
-func Inject(f sim.Fault) { kernel.Inject(f) }
+func Inject(f sim.Fault) {
+	if simulated := kernel.Inject(f); simulated || !inInvariant() {
+		return
+	}
+	if err := current.inject(current.printer, f.String()); err != nil {
+		current.world.Fail(kernel.Unsupported, "inject", err.Error())
+	}
+}
 
 // inject answers Inject.
 func (r *run) inject(from *sim.Host, text string) error {
@@ -190,7 +198,8 @@ func (r *run) inject(from *sim.Host, text string) error {
 	default:
 		r.faults = append(r.faults, f)
 		r.note(from, "injected", 0, "injects "+description)
-		return r.world.Apply(f)
+		// Between events, Apply would begin the fault amid the checks.
+		return r.world.Load(sim.Plan{Faults: []sim.Fault{f}})
 	}
 	return nil
 }

@@ -1,8 +1,10 @@
 package goroutines
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
+	"runtime/debug"
 	"strings"
 	"time"
 
@@ -54,11 +56,33 @@ func (r *run) checkInvariant() error {
 	lines := r.unchecked
 	r.unchecked = nil
 	for _, line := range lines {
-		if err := r.test.Invariant(line.host, line.text); err != nil {
+		if err := r.callInvariant(line); err != nil {
 			return fmt.Errorf("%s has printed %q: %w", line.host, line.text, err)
 		}
 	}
 	return nil
+}
+
+// callInvariant uses another goroutine, because t.Fatal would end that of the world.
+func (r *run) callInvariant(line printedLine) (err error) {
+	r.printer = r.world.Host(line.host)
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		defer func() {
+			if cause := recover(); cause != nil && !r.world.Ended() {
+				r.world.Fail(sim.Crashed, "invariant", fmt.Sprintf("Invariant panics for the line %q of %s: %v", line.text, line.host, cause))
+				r.world.Failure().Stack = string(debug.Stack())
+			}
+		}()
+		err = r.test.Invariant(line.host, line.text)
+	}()
+	<-ended
+	r.printer = nil
+	if err == nil && r.t.Failed() {
+		return errors.New("Invariant has called t.Error or t.Fatal. Return an error instead, so that this report has its text")
+	}
+	return err
 }
 
 // A story has room for the last shownDisturbances delays and disk errors, which are the likeliest

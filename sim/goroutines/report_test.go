@@ -175,6 +175,13 @@ func TestReported(t *testing.T) {
 			}
 			return nil
 		}
+	case "invariant-fatal":
+		host.Main, test.Invariant = printTwoLeaders, func(_, _ string) error {
+			t.Fatal("two leaders")
+			return nil
+		}
+	case "invariant-panic":
+		host.Main, test.Invariant = printTwoLeaders, func(_, _ string) error { panic("boom") }
 	case "injected":
 		host.Main = crashItself
 	case "unprepared":
@@ -207,6 +214,8 @@ func TestReports(t *testing.T) {
 		{"accesses", "", `a: writes "old" to /f at os.WriteFile in ` + here + `\s+\S+  a: reads "old" from /f at os.ReadFile in ` + here},
 		{"budget", "SIM_BUDGET=100ms", `seed 1 fails: unknown: budget.*goroutines_test.tickForEver`},
 		{"invariant", "", `violation: invariant.*a has printed "leader": two leaders`},
+		{"invariant-fatal", "", `seed 1 fails: violation: invariant.*a has printed "leader": Invariant has called t.Error or t.Fatal`},
+		{"invariant-panic", "", `seed 1 fails: crashed: invariant.*line "leader" of a: boom.*report_test.go`},
 		{"injected", "", `a: injects kill hosts=a for=1s.*panic: booted again`},
 		{"unprepared", "", `stalled: preparation.*no schema`},
 		{"two-ways", "SIM_KEEP_GOING=1", `8 of 8 runs fail:(\s+\d  crashed: \S+ first in the seeds [^\n]+){2}.*saved in.*saved in`},

@@ -49,6 +49,8 @@ type run struct {
 	// lastLines has the latest output of each host, and unchecked what Test.Invariant has not seen.
 	lastLines map[string][]string
 	unchecked []printedLine
+	// printer is the host whose line Test.Invariant is checking, or nil.
+	printer *sim.Host
 	// milestones has what the kernel has noted, if the run is traced.
 	milestones []view.Milestone
 	// noted counts the notes so far, and foreseen those of an earlier run of the same script.
@@ -59,6 +61,9 @@ type run struct {
 
 // current is the run of this process, once it has begun.
 var current *run
+
+// inInvariant reports whether a caller that is not simulated is Test.Invariant.
+func inInvariant() bool { return current != nil && current.printer != nil }
 
 // perform runs a script to its end. It postpones the script by the time that Test.Prepare takes.
 func (r *run) perform(config sim.Config, script *sim.Script) (_ *sim.World, err error) {

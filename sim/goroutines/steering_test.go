@@ -68,6 +68,22 @@ func TestInjectObeysAllowAndThePhase(t *testing.T) {
 	})
 }
 
+func TestInvariantCanInjectAndMark(t *testing.T) {
+	boots := 0
+	goroutines.Run(t, goroutines.Test{
+		Hosts: hosts(func() { fmt.Fprintln(os.Stdout, "booted") }), Faults: noFaults,
+		Invariant: func(host, _ string) error {
+			if boots++; boots == 1 {
+				goroutines.Inject(sim.Fault{Kind: sim.FaultKill, Hosts: []string{host}, For: time.Second})
+			} else {
+				goroutines.Mark("a second boot")
+			}
+			return nil
+		},
+		Options: seeds(t, 1, "a second boot"),
+	})
+}
+
 // TestWorkloads passes, unless BUG is set: then the server forgets every second write.
 func TestWorkloads(t *testing.T) {
 	forgets := os.Getenv("BUG") != ""

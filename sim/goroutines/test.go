@@ -60,7 +60,7 @@ type Test struct {
 	// Invariant, if not nil, receives each line that one of Hosts prints to its standard output or
 	// error, and fails the run by returning an error. That is how hosts report facts, such as the
 	// entry that they apply at an index. It is called between events, outside the simulation, and
-	// must not block.
+	// must not block. It may call [Mark] and [Inject].
 	Invariant func(host, line string) error
 
 	// Recovered, if not nil, checks that the system works after the faults. It runs on the host
@@ -204,5 +204,9 @@ func (test *Test) clientNames() (names []string) {
 }
 
 // Mark increments a coverage counter, like [sim.Host.Mark]. Options.Marks makes a sweep fail unless
-// it hits a mark. Outside a simulation, Mark does nothing.
-func Mark(name string) { kernel.Mark(name) }
+// it hits a mark. Mark does nothing unless simulated code or Test.Invariant calls it.
+func Mark(name string) {
+	if simulated := kernel.Mark(name); !simulated && inInvariant() {
+		current.printer.Mark(name)
+	}
+}

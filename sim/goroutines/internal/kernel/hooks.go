@@ -33,17 +33,11 @@ func EndSetup() { hooks.EmberEndSetup() }
 func Captures(f func()) bool { return hooks.EmberLocate(f) == 0 }
 
 // Mark increments a coverage counter, if the caller is simulated.
-func Mark(name string) {
-	if Available() {
-		hooks.EmberCall("mark", name)
-	}
-}
+func Mark(name string) (simulated bool) { return Available() && hooks.EmberCall("mark", name) }
 
 // Inject passes a fault to Options.Inject, if the caller is simulated.
-func Inject(f sim.Fault) {
-	if Available() {
-		hooks.EmberCall("inject", f.String())
-	}
+func Inject(f sim.Fault) (simulated bool) {
+	return Available() && hooks.EmberCall("inject", f.String())
 }
 
 // Enter calls f with the host of the calling goroutine, which f may use as a step function would.
