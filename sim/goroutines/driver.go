@@ -127,6 +127,10 @@ func (d *driver) ask(asked request) (answer response, err error) {
 	case answer.Error != "":
 		return answer, fmt.Errorf("goroutines: seed %d: %s", asked.Script.Seed, answer.Error)
 	case verdict == sim.Violation, verdict == sim.Crashed && decoding != nil:
+		mayHaveRestarted := answer.Restarted || decoding != nil
+		if hint := d.test.sharingHint(mayHaveRestarted); hint != "" {
+			report += "\n" + hint
+		}
 		answer.fail(&asked.Script, verdict, check, report)
 	case decoding == nil && exit != nil && answer.Report.Verdict == sim.OK:
 		return answer, fmt.Errorf("goroutines: the run of seed %d passed, but its process did not (%v). Simulated code may have "+

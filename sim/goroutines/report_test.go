@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -228,6 +229,15 @@ func TestReports(t *testing.T) {
 					t.Errorf("want a match of %s\n%s", c.want, output)
 				}
 			})
+		}
+	}
+}
+
+func TestSharedVariablesAreBlamedOnlyAfterASecondBoot(t *testing.T) {
+	for subject, want := range map[string]bool{"accesses": false, "injected": true} {
+		passed, output := rerun("TestReported", "SUBJECT="+subject, "SIM_SHRINK_FOR=1ns")
+		if got := strings.Contains(output, "share their package variables"); passed || got != want {
+			t.Errorf("%s: passed %t, want a failure with a hint: %t\n%s", subject, passed, want, output)
 		}
 	}
 }

@@ -118,9 +118,6 @@ func Run(t *testing.T, test Test) {
 	if err := test.check(); err != nil {
 		t.Fatal("goroutines: ", err)
 	}
-	if subject != workerSubject {
-		defer test.explainSharing(t)
-	}
 	switch subject {
 	case "":
 		options := harness.Options(test.Options)
@@ -138,19 +135,20 @@ func Run(t *testing.T, test Test) {
 	}
 }
 
-// explainSharing tells the reader of a failure that shared variables may have caused it.
-func (test *Test) explainSharing(t *testing.T) {
-	t.Helper()
+// sharingHint tells the reader of a failure that shared variables may have caused it, unless only
+// one process has used them. restarted says that a host which shares them has booted again.
+func (test *Test) sharingHint(restarted bool) string {
 	var names []string
 	for _, h := range test.Hosts {
 		if h.sharesGlobals() {
 			names = append(names, h.Name)
 		}
 	}
-	if t.Failed() && len(names) > 0 {
-		t.Logf("goroutines: all boots of %s share their package variables with each other and the test, which may be the cause. "+
-			"To rule that out, set Host.Package or Host.Isolated.", strings.Join(names, ", "))
+	if len(names) == 0 || len(names) == 1 && !restarted {
+		return ""
 	}
+	return fmt.Sprintf("All boots of %s share their package variables, unlike real processes. "+
+		"If the program has any, rule that out as the cause with Host.Package or Host.Isolated.\n", strings.Join(names, ", "))
 }
 
 func (test *Test) setDefaults() {

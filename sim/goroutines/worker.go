@@ -45,6 +45,8 @@ type response struct {
 	// LostNames is set if a power loss has undone a change that ordered directories would have
 	// kept.
 	LostNames bool
+	// Restarted is the result of run.restarted.
+	Restarted bool
 }
 
 // A record is a line of the trace.
@@ -105,6 +107,7 @@ func (r *run) answer(asked *request) (answer response, err error) {
 	}
 	answer.Report = r.world.Report(asked.Script.Scenario)
 	answer.Noted = r.noted
+	answer.Restarted = r.restarted()
 	answer.LostNames = r.kernel.Hints() != ""
 	if s := r.test.simulation; s != nil && s.Timeline != nil && asked.Title != "" {
 		answer.Story.Timeline = s.Timeline() + answer.Report.Ending()
@@ -128,11 +131,16 @@ func omitPerformedInputs(script *sim.Script, world *sim.World) {
 	})
 }
 
-// stack returns the stack of the goroutine that failed the run, if there is one, and the kernel's
-// hints at the cause.
+// restarted reports whether a host that shares its variables has booted more than once.
+func (r *run) restarted() bool {
+	return slices.ContainsFunc(r.test.Hosts, func(h Host) bool { return h.sharesGlobals() && r.world.Host(h.Name).Boots() > 1 })
+}
+
+// stack returns the stack of the goroutine that failed the run, if there is one, and hints at the
+// cause.
 func (r *run) stack() string {
 	if failure := r.world.Failure(); failure != nil {
-		return failure.Stack + r.kernel.Hints()
+		return failure.Stack + r.test.sharingHint(r.restarted()) + r.kernel.Hints()
 	}
 	return ""
 }
