@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"regexp"
 	"runtime"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -73,23 +72,34 @@ func (d *driver) Explain(script sim.Script, title string) (harness.Story, error)
 	return answer.Story, err
 }
 
+// CheckDeterminism compares a run as the sweep performs it with one that is traced, as a story is.
+// The first is not traced, because the trace of a run that exhausts its budget takes gigabytes.
 func (d *driver) CheckDeterminism(script sim.Script) error {
-	var runs [2]response
-	for i := range runs {
-		var err error
-		if runs[i], err = d.ask(request{Script: script, Trace: true}); err != nil {
-			return err
-		}
-	}
-	usesRealTime := func(r response) bool {
+	usesRealTime := func(r *response) bool {
 		return r.Report.Check == kernel.CheckSpinning || r.Report.Check == harness.CheckBudget
 	}
-	if runs[0].Report.Hash == runs[1].Report.Hash || slices.ContainsFunc(runs[:], usesRealTime) {
-		return nil
+	plain, err := d.ask(request{Script: script})
+	if err != nil || usesRealTime(&plain) {
+		return err
+	}
+	traced, err := d.ask(request{Script: script, Trace: true})
+	if err != nil || usesRealTime(&traced) || traced.Report.Hash == plain.Report.Hash {
+		return err
+	}
+	difference := "The traced runs are equal, but differ from one that is not traced."
+	// A program that has few possible runs may repeat one by chance.
+	for range 4 {
+		again, err := d.ask(request{Script: script, Trace: true})
+		if err != nil {
+			return err
+		}
+		if again.Report.Hash != traced.Report.Hash {
+			difference = fmt.Sprint(diverge(traced.Records, again.Records))
+			break
+		}
 	}
 	return fmt.Errorf("seed %d is not deterministic: the program depends on something outside the simulation, "+
-		"such as an address in memory, or a file that the test read before Run.\n%v",
-		script.Seed, diverge(runs[0].Records, runs[1].Records))
+		"such as an address in memory, or a file that the test read before Run.\n%s", script.Seed, difference)
 }
 
 // diverge returns the first event at which two traces differ.

@@ -168,6 +168,9 @@ func TestReported(t *testing.T) {
 		host.Main = readOldValue
 	case "budget":
 		host.Main, test.Duration, test.Options.Seeds.Last = tickForEver, time.Hour, 1
+		if directory := os.Getenv("STARTS"); directory != "" {
+			must(os.MkdirTemp(directory, "")) // once in each process
+		}
 	case "invariant":
 		leaders := 0
 		host.Main, test.Invariant = printTwoLeaders, func(_, line string) error {
@@ -230,6 +233,15 @@ func TestReports(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func TestEndlessRunIsNotTraced(t *testing.T) {
+	directory := t.TempDir()
+	_, output := rerun("TestReported", "SUBJECT=budget", "SIM_BUDGET=50ms", "STARTS="+directory)
+	// They are the test, the first run of the check for determinism, and that of the sweep.
+	if processes := len(must(os.ReadDir(directory))); processes != 3 {
+		t.Errorf("%d processes, want 3\n%s", processes, output)
 	}
 }
 
