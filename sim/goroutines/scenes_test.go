@@ -67,6 +67,22 @@ func dialLate() string {
 	return say(errorOf(net.Dial("tcp", "a:80")))
 }
 
+func countConnections() {
+	listener := must(net.Listen("tcp", ":80"))
+	for n := 1; ; n++ {
+		c := must(listener.Accept())
+		fmt.Fprint(c, n)
+		c.Close()
+	}
+}
+
+// dialTwice returns what it reads from its second connection.
+func dialTwice() string {
+	dialLate()
+	time.Sleep(4 * time.Second)
+	return string(must(io.ReadAll(must(net.Dial("tcp", "a:80")))))
+}
+
 func sendHalf() {
 	must(accept(":80").Write([]byte("half")))
 	rest()
@@ -101,6 +117,10 @@ var scenes = map[string]scene{
 	"kill is EOF":          {server: sendHalf, client: readToEnd, plan: "1s kill hosts=a for=2h", want: "4 <nil> at 2s"},
 	"kill in version 1":    {server: sendHalf, client: readToEnd, plan: "1s kill hosts=a for=2h", version: "1", want: "4 ECONNRESET at 2s"},
 	"timeout in version 1": {server: acceptAndRest, client: dialLate, plan: partitioned, version: "1", want: "ETIMEDOUT at 8s"},
+	"late accept in version 1": {
+		server: countConnections, client: dialTwice, version: "1", want: "2 at 12s",
+		plan: "1s partition-one-way hosts=a for=9s\n1s pause hosts=a for=9s",
+	},
 	"kill with unread data": {
 		server: acceptAndRest, client: writeAndRead, plan: "3s kill hosts=a for=2h", want: "<nil> ECONNRESET at 3s",
 	},

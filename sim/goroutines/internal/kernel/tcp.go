@@ -122,6 +122,10 @@ func (p *process) streamChanged(e *sim.Event) {
 		events = readable | eventsIf(s.stream.receivedEnd, anyEvent)
 	case e.Kind == sim.EventStreamClosed:
 		p.removeStream(s)
+		// In version 1, a paused listener still accepts a dial that has timed out.
+		if p.kernel.options.Version1 && !s.connected {
+			p.kernel.dialers[s.stream.id] = s
+		}
 		s.streamClosed(e.Reason)
 	case s.stream.refused:
 		s.breakConnection(unix.ECONNREFUSED)
