@@ -71,7 +71,8 @@ func (r *run) callInvariant(line printedLine) (err error) {
 		defer close(ended)
 		defer func() {
 			if cause := recover(); cause != nil && !r.world.Ended() {
-				r.world.Fail(sim.Crashed, "invariant", fmt.Sprintf("Invariant panics for the line %q of %s: %v", line.text, line.host, cause))
+				detail := fmt.Sprintf("Invariant panics for the line %q of %s: %v", line.text, line.host, cause)
+				r.world.Fail(sim.Crashed, "invariant", detail)
 				r.world.Failure().Stack = string(debug.Stack())
 			}
 		}()
