@@ -73,7 +73,10 @@ func (n *Node) publishIfOwn(events *command.Events, mutation *keyspace.Mutation)
 // migrations, keyspace notifications and the Observer.
 func (n *Node) observe(mutation *keyspace.Mutation) {
 	if mutation.Kind.IsMetadata() {
-		return // all of them are interested only in keys
+		if observer, ok := n.options.Observer.(interface{ AppliedMetadata(*keyspace.Mutation) }); ok {
+			observer.AppliedMetadata(mutation)
+		}
+		return // the others are interested only in keys
 	}
 	n.exports.Before(mutation)
 	if n.migration.Wrote(mutation) {

@@ -152,3 +152,16 @@ const NoticeNews = LogNotice
 //
 //go:fix inline
 const WarningNews = LogWarning
+
+// IgnoresInput reports whether a client that waits for nothing has buffered input, and has executed
+// fewer than the given number of commands.
+//
+// Deprecated: Use [Inspector.Delays], which also covers a reply that was never written.
+func (i Inspector) IgnoresInput(client ClientID, commands uint64) bool {
+	c := i.node.clients.ByID[client]
+	if c == nil || c.Closed {
+		return false
+	}
+	waits := c.Waits() || c.Out.Len() > 0
+	return !waits && len(c.Pending) > 0 && c.Ordinal < commands
+}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/ember-cluster/ember/core/internal/clients"
 	"github.com/ember-cluster/ember/core/migration"
 	"github.com/ember-cluster/ember/core/slots"
 )
@@ -91,15 +92,30 @@ func (i Inspector) WaitsForKeys(client ClientID, ordinal uint64) bool {
 	return c != nil && c.Ordinal == ordinal && i.node.blocking.Of(c) != nil
 }
 
-// IgnoresInput reports whether a client that waits for nothing has buffered input, and has executed
-// fewer than the given number of commands. A parked reply resumes its client when it is sent.
-func (i Inspector) IgnoresInput(client ClientID, commands uint64) bool {
-	c := i.node.clients.ByID[client]
-	if c == nil || c.Closed {
+// Delays reports whether the node has a reason not to have answered a client's next command: the
+// reply is parked, or the client waits for something that is still going on. Output that has yet to
+// drain does not count, because the driver knows of that itself.
+func (i Inspector) Delays(client ClientID) bool {
+	n := i.node
+	c := n.clients.ByID[client]
+	switch {
+	case c == nil:
 		return false
+	case c.Closing:
+		return true
+	case c.Held&clients.HeldByKeys != 0:
+		return n.blocking.Of(c) != nil
+	case c.Held&clients.HeldByPause != 0:
+		return n.gates.mayBlock || n.clients.NextDeadline() <= n.at.Now
 	}
-	waits := c.Waits() || c.Out.Len() > 0
-	return !waits && len(c.Pending) > 0 && c.Ordinal < commands
+	return c.Held != 0 || c.Out.Len() > 0
+}
+
+// ScriptRuns reports whether a script is suspended and has not been aborted. Unlike the other
+// methods, it may be called from the Observer.
+func (i Inspector) ScriptRuns() bool {
+	run := i.node.scripts.Running
+	return i.node.ScriptSuspended() && (run == nil || run.Aborted() == nil)
 }
 
 // HoldsWrites reports whether writes wait for the disk, a replica or a handover.

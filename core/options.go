@@ -199,6 +199,9 @@ type ProcessInfo = info.Process
 
 // Observer is notified of executed commands, their mutations and committed configuration changes,
 // at the moment when they happen.
+//
+// Applied gets only the mutations of keys. If the Observer has a method
+// AppliedMetadata(*keyspace.Mutation), that gets the others; see keyspace.MutationKind.IsMetadata.
 type Observer interface {
 	// Executed reports that the command with this ordinal, counted from 1 per connection, is being
 	// executed and was not redirected or refused. A blocking command is reported on each attempt.

@@ -3,7 +3,9 @@ package core
 import (
 	"net/netip"
 	"testing"
+	"time"
 
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 )
 
@@ -97,4 +99,49 @@ func TestNothingIsPublishedBeforeTheBootRecord(t *testing.T) {
 	if got := h.take(0); got != ":0\r\n" {
 		t.Fatalf("got %q", got)
 	}
+}
+
+// subscribedReplica returns a shard whose replica's client 1 has sent a subscription.
+func subscribedReplica(t *testing.T, subscription string) *testGroup {
+	t.Helper()
+	g := newReplicatedGroup(t, func() Options { return dataOptions("always") })
+	g.nodes[1].open(1)
+	g.nodes[1].do(1, subscription)
+	return g
+}
+
+// The first message may reveal a write, and waits for its commit. The second reveals none.
+func TestMessageDoesNotOvertakeAHeldOne(t *testing.T) {
+	g := subscribedReplica(t, "SUBSCRIBE news")
+	primary := g.nodes[0]
+	primary.open(1)
+	primary.send(0, request("SET", "a", "1")+request("PUBLISH", "news", "first"))
+	primary.send(1, request("PUBLISH", "news", "second"))
+	g.settle()
+	expectPushed(t, g, request("message", "news", "first")+request("message", "news", "second"))
+}
+
+func TestShardMessageReachesAReplicaThatIsOutOfSync(t *testing.T) {
+	g := subscribedReplica(t, "SSUBSCRIBE news")
+	g.unreplicated = true
+	g.do(0, "SET a 1")
+	g.awaitInSync(1)
+	g.do(0, "SPUBLISH news hello")
+	expectPushed(t, g, request("smessage", "news", "hello"))
+}
+
+func TestMessageIsForwardedToASuspectedNode(t *testing.T) {
+	g := newTestGroup(t, 3)
+	g.nodes[1].open(1)
+	g.nodes[1].do(1, "SUBSCRIBE news")
+	g.mute[1] = true
+	for began := g.nodes[0].clock.Now; g.nodes[0].node.Health(g.nodes[1].node.ID()) != topology.Suspected; {
+		if g.nodes[0].clock.Now > began+time.Minute {
+			t.Fatal("the silent node is not suspected")
+		}
+		g.advance(100 * time.Millisecond)
+	}
+	g.unmute(1)
+	g.do(0, "PUBLISH news hello")
+	expectPushed(t, g, request("message", "news", "hello"))
 }

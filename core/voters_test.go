@@ -105,3 +105,20 @@ func TestStoppingVoterStaysOneOfTheLastThree(t *testing.T) {
 		t.Errorf("stopped: %t, voters: %v", stopped[1], g.nodes[0].node.State().Voters())
 	}
 }
+
+// CLUSTER FORGET of a voter takes several changes, and is answered after the last.
+func TestForgetOfAVoterWaitsForItsRemoval(t *testing.T) {
+	g := newTestGroup(t, 5)
+	voters := g.nodes[0].node.State().Voters()
+	voter := voters[len(voters)-1]
+	at := int(voter[0]) - 1
+	g.expect(at, "CLUSTER FLUSHSLOTS", replyOK)
+	reply := g.do(0, "CLUSTER FORGET "+nodeName(at))
+	for waited := 0; reply == "" && waited < 100; waited++ {
+		g.advance(100 * time.Millisecond)
+		reply = g.nodes[0].take(0)
+	}
+	if _, member := g.nodes[0].node.State().Node(voter); reply != replyOK || member {
+		t.Errorf("got %q, and the node is still a member: %t", reply, member)
+	}
+}

@@ -105,6 +105,14 @@ func (m *Machine) Barrier(at Clock, openSlot topology.OpenSlot, timeout time.Dur
 
 func (t *transfer) isBarrier() bool { return t.kind == purging && len(t.deletions) == 0 }
 
+// HasSent reports whether a key is part of a MIGRATE that has begun to send its keys, and whose
+// outcome is open.
+func (m *Machine) HasSent(key []byte) bool {
+	return slices.ContainsFunc(m.transfers, func(t *transfer) bool {
+		return t.kind == migrating && t.copied && slices.Contains(t.keys, string(key))
+	})
+}
+
 // Returns reports whether the keys of a slot are being returned.
 func (m *Machine) Returns(slot slotset.Slot) bool {
 	return slices.ContainsFunc(m.transfers, func(t *transfer) bool {
