@@ -186,3 +186,16 @@ func TestOKImpliesApplied(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+// Both changes are valid when they are proposed, so only raft's state machine refuses the second.
+func TestRefusedChangeIsAnswered(t *testing.T) {
+	g := newTestGroup(t, 3)
+	h := g.nodes[0]
+	h.open(1)
+	h.send(0, request("CLUSTER", "DELSLOTS", "5"))
+	h.send(1, request("CLUSTER", "DELSLOTS", "5"))
+	g.settle()
+	if got, want := h.take(0)+h.take(1), "+OK\r\n-ERR Slot 5 is already unassigned\r\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -16,7 +16,6 @@ const (
 	Recovered
 	LogGap
 	SlowDisk
-	Departed
 	EarlierCopy
 	Throttled
 	HandsOver
@@ -25,13 +24,7 @@ const (
 	AwaitsCommit
 	SmallTrackingTable
 	Unreached
-	Disconnected
 	NoAddress
-	Leaving
-	HastyProposals
-	LateMember
-	Suspected
-	Deposed
 
 	// These let a shard refuse writes.
 
@@ -71,7 +64,6 @@ var conditions = [conditionCount]struct{ name, line string }{
 
 	LogGap:             {name: "the data log was off or has had a gap"},
 	SlowDisk:           {name: "the disk is slow"},
-	Departed:           {name: "a counted node has stopped or left the shard"},
 	EarlierCopy:        {name: "a target has keys of an earlier copy"},
 	Throttled:          {name: "a migration is throttled"},
 	HandsOver:          {name: "an expired key is about to migrate"},
@@ -80,13 +72,7 @@ var conditions = [conditionCount]struct{ name, line string }{
 	AwaitsCommit:       {name: "a reply may be waiting for the disk or the replicas"},
 	SmallTrackingTable: {name: "tracking-table-max-keys"},
 	Unreached:          {name: "a publisher does not reach a node"},
-	Disconnected:       {name: "a node is slow or cut off"},
 	NoAddress:          {name: "a forgotten node knows no member's address"},
-	Leaving:            {name: "the node is leaving the cluster"},
-	HastyProposals:     {name: "nodes give up proposals early"},
-	LateMember:         {name: "a member has applied a change late"},
-	Suspected:          {name: "a member was suspected during a change"},
-	Deposed:            {name: "a primary was replaced during a change"},
 
 	LostVotes:      {"a disk lost synced records", fsyncLine},
 	NoMember:       {"no in-sync member can take over", memberLine},

@@ -42,7 +42,6 @@ const (
 	Linearizability
 	ReplicaRead
 	ReplicaLag
-	WaitAOF
 	Functions
 	LibraryCode
 	Databases
@@ -55,7 +54,7 @@ const (
 	FsyncInterval
 	Messages
 	Quit
-	Promptness
+	SeedPeers
 	Decoding
 	Liveness
 	Convergence
@@ -63,7 +62,6 @@ const (
 	InSync
 	Expiry
 	MigratedKeys
-	CountedDisks
 	SlotWritten
 	Routing
 	Redirects
@@ -71,7 +69,6 @@ const (
 	Pause
 	Invalidation
 	Proposals
-	Accuracy
 	Serving
 	Fencing
 	Raft
@@ -97,7 +94,6 @@ var excusable = [checks]struct {
 	Linearizability:   {name: "linearizability"},    // by a Loss or an eviction
 	ReplicaRead:       {name: "replica read", grounds: []Ground{LostWrites, Evicted}},
 	ReplicaLag:        {name: "replica lag", grounds: []Ground{LostWrites, Evicted}, faults: delaysStreams},
-	WaitAOF:           {name: "waitaof", grounds: []Ground{LostWrites}},
 	Functions:         {name: "functions", grounds: []Ground{LostWrites}},
 	LibraryCode:       {name: "library code", grounds: []Ground{LostWrites}},
 	Databases:         {name: "databases", grounds: []Ground{LostWrites, Evicted}},
@@ -115,7 +111,6 @@ var excusable = [checks]struct {
 	InSync:            {name: "copies in sync", under: []Condition{OlderCopy, SoleMemberLost, Recovered}},
 	Expiry:            {name: "expiry", under: []Condition{NoExpiryFloor, UnpinnedKeys, OutOfMemory, EarlierCopy}},
 	MigratedKeys:      {name: "durable keys", under: []Condition{UnsyncedKeys, LogGap}},
-	CountedDisks:      {name: "counted disks", grounds: []Ground{DamagedDisk}, under: []Condition{Departed}},
 	SlotWritten:       {name: "slot written", under: []Condition{ScriptRuns}},
 	Routing:           {name: "absent key", under: []Condition{OutOfMemory}},
 	Redirects:         {name: "redirects", faults: moves},
@@ -123,7 +118,6 @@ var excusable = [checks]struct {
 	Pause:             {name: "pause", under: []Condition{HandsOver}},
 	Invalidation:      {name: "tracking", under: []Condition{SmallTrackingTable}},
 	Proposals:         {name: "pending proposal", under: []Condition{FailedNodeLog}},
-	Accuracy:          {name: "accuracy", under: []Condition{Disconnected}},
 	Serving:           {name: "serving", under: []Condition{NoMember, NoMajority, NoAddress, FailedNodeLog}},
 	Fencing:           {name: "fencing", faults: moves},
 	Raft:              {name: "raft progress", grounds: []Ground{LostRecords}},
@@ -134,12 +128,9 @@ var excusable = [checks]struct {
 		name: "messages", grounds: []Ground{LostRecords}, under: []Condition{Unreached},
 		faults: delaysStreams, untilRecovered: true,
 	},
-	Promptness: {
-		name: "promptness", under: []Condition{Leaving, HastyProposals, LateMember, Suspected, Deposed},
-		faults: func(sim.FaultKind) bool { return true },
-	},
-	Drill:    {name: "drill", under: []Condition{Unsuitable, Unsettled, OutOfTime}},
-	Exercise: {name: "exercise", under: []Condition{Unsuitable, Unsettled, FailedOver}},
+	SeedPeers: {name: "seed peers", faults: func(sim.FaultKind) bool { return true }},
+	Drill:     {name: "drill", under: []Condition{Unsuitable, Unsettled, OutOfTime}},
+	Exercise:  {name: "exercise", under: []Condition{Unsuitable, Unsettled, FailedOver}},
 	Liveness: {name: "liveness", under: []Condition{
 		LostVotes, NoMember, NoMajority, BelowMinInSync, Scattered, ManualFailover, MayBeShort, MayBeACopy,
 		Migrating, Uncovered, OutOfMemory,

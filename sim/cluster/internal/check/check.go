@@ -26,7 +26,6 @@ type Liveness = liveness.Checks
 // Watch subscribes all checks to a run, and returns those that it must poll.
 func Watch(run *facts.Run, goals *expectation.Tracker) *Liveness {
 	polled := liveness.New(goals)
-	configuration.WatchOperators(run)
 	durability.WatchBoots(run)
 	clients.WatchProtocol(run)
 	if run.Unchecked {

@@ -307,14 +307,6 @@ func (r *Run) Newest(state *topology.State) *topology.State {
 	return state
 }
 
-// MustBePrompt reports whether no fault has begun so far, so that no timeout may expire.
-func (r *Run) MustBePrompt() bool { return r.MustBePromptUnder(0) }
-
-// MustBePromptUnder is MustBePrompt for a check that has observed a condition, which may be 0.
-func (r *Run) MustBePromptUnder(condition spec.Condition) bool {
-	return !r.Oracle.Excuses(spec.Promptness, spec.Case{To: r.Now(), Under: condition})
-}
-
 // NodeCase returns the oracle's case for a node at present.
 func (r *Run) NodeCase(index int) spec.Case {
 	return spec.Case{Node: r.Hosts[index].Name(), From: r.Now(), To: r.Now()}

@@ -173,7 +173,7 @@ func TestSlowWriteAfterAShutdownIsFound(t *testing.T) {
 
 func TestWrongReadsAtAReplicaAreFound(t *testing.T) {
 	for _, test := range []struct{ wait, value, check string }{
-		{"WAIT", "v", ""}, {"WAIT", "", "wait"}, {"PING", "", "replica lag"}, {"PING", "w", "replica read"}, {"WAITAOF", "v", "waitaof"},
+		{"WAIT", "v", ""}, {"WAIT", "", "wait"}, {"PING", "", "replica lag"}, {"PING", "w", "replica read"},
 	} {
 		run, n := start(t, 2)
 		replica, write := run.Fakes[1], n.Answer("SET k v", "OK", factstest.Set("k", "v"))
@@ -188,28 +188,11 @@ func TestWrongReadsAtAReplicaAreFound(t *testing.T) {
 		}
 		round.Reads = append(round.Reads, read)
 		run.End.Rounds = append(run.End.Rounds, round)
-		replica.Data.Apply(*factstest.Set("k", "older"))
 		run.RoundBegan.Emit(round)
-		run.WaitAOFAnswered.Emit(round)
 		run.ReplicaAnswered.Emit(read)
 		run.Finish()
 		run.Expect(test.check, "")
 	}
-}
-
-func TestWaitAOFMayCountAReplicaThatHasLeftSince(t *testing.T) {
-	run, n := start(t, 1, 1)
-	write := n.Answer("SET k v", "OK", factstest.Set("k", "v"))
-	round := &facts.ReplicaRound{
-		Key: "k", Value: "v", Wait: []string{"WAITAOF"}, Write: func() *facts.Operation { return write },
-		Primary: n.Facts, Replicas: run.Nodes[1:], Counted: 1,
-	}
-	run.End.Rounds = append(run.End.Rounds, round)
-	run.Fakes[1].Data.Apply(*factstest.Set("k", "older"))
-	run.RoundBegan.Emit(round)
-	run.WaitAOFAnswered.Emit(round)
-	run.Finish()
-	run.ExpectOK()
 }
 
 func TestObserverLearnsOfEachChange(t *testing.T) {

@@ -48,11 +48,8 @@ func knowsAddresses(run *facts.Run) bool {
 }
 
 // tooManyRedirects judges a redirect. If the configuration never changes or has become stable, the
-// first must reach the owner. Without faults, two nodes never name each other as the owner of a
-// migrating slot, although ASK may still name a node that has stopped importing it.
+// first must reach the owner. watchRedirects judges the other cases.
 func tooManyRedirects(run *facts.Run, r *facts.Redirect) bool {
-	if run.Stable || (!run.Reconfigures && knowsAddresses(run)) {
-		return r.InARow > 1
-	}
-	return run.MustBePrompt() && r.InARow > facts.MaxRedirects && !r.Asked
+	ownerIsKnown := run.Stable || (!run.Reconfigures && knowsAddresses(run))
+	return ownerIsKnown && r.InARow > 1
 }

@@ -37,11 +37,10 @@ func TestNeedlessRedirectsAreFound(t *testing.T) {
 	run := factstest.New(t, 1).Start(WatchProtocol)
 	run.MovedToSelf.Emit(facts.Redirect{})
 	run.Expect("redirect", "to itself")
-	for stable, most := range map[bool]int{false: facts.MaxRedirects, true: 1} {
-		run.Stable = stable
-		run.Redirected.Emit(facts.Redirect{InARow: most})
-		run.ExpectOK()
-		run.Redirected.Emit(facts.Redirect{InARow: most + 1})
-		run.Expect("redirects", "should agree")
-	}
+	run.Redirected.Emit(facts.Redirect{InARow: 2})
+	run.Stable = true
+	run.Redirected.Emit(facts.Redirect{InARow: 1})
+	run.ExpectOK()
+	run.Redirected.Emit(facts.Redirect{InARow: 2})
+	run.Expect("redirects", "should agree")
 }

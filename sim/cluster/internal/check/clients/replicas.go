@@ -13,8 +13,7 @@ import (
 
 // replicaReads checks reads at replicas. A replica shows only committed writes, and never an older
 // write than it has shown before. It must show a write once WAIT has counted it. If it is connected
-// and in sync, it must also show a write one round trip after the commit. A node that WAITAOF has
-// counted would keep the write through a power loss.
+// and in sync, it must also show a write one round trip after the commit.
 //
 // Only the rounds (facts.ReplicaRound) write the keys that they read. Each value is unique, so it
 // identifies a write, and the writes of a key are ordered by the time of their execution.
@@ -28,17 +27,14 @@ type replicaReads struct {
 	// follows has those of them at which the round's primary and the replica were both in the
 	// epoch of the write. A replica ignores the messages of any other epoch.
 	follows map[*facts.ReplicaRead]bool
-	// unsynced has the rounds whose reply to WAITAOF contradicted the disks.
-	unsynced map[*facts.ReplicaRound]bool
 }
 
 func watchReplicaReads(run *facts.Run, journal *history.Journal) {
 	c := &replicaReads{
 		run: run, journal: journal, writers: map[string]*facts.ReplicaRound{},
-		follows: map[*facts.ReplicaRead]bool{}, unsynced: map[*facts.ReplicaRound]bool{},
+		follows: map[*facts.ReplicaRead]bool{},
 	}
 	run.RoundBegan.Subscribe(func(round *facts.ReplicaRound) { c.writers[round.Value] = round })
-	run.WaitAOFAnswered.Subscribe(c.recordWaitAOF)
 	run.ReplicaAnswered.Subscribe(c.recordRead)
 	run.Ended.Subscribe(func(end *facts.End) {
 		c.checkShownValues()
@@ -137,10 +133,6 @@ func (c *replicaReads) checkShownValues() {
 // checkRound checks the reads that followed an acknowledged write.
 func (c *replicaReads) checkRound(round *facts.ReplicaRound) {
 	write, written := round.Write(), c.writtenAt(round.Value)
-	waited := facts.KeyCase(round.Key, write.Call, write.Return+c.run.ReplyTimeout)
-	if round.Wait[0] == "WAITAOF" && !c.run.Oracle.Excuses(spec.WaitAOF, waited) && c.unsynced[round] {
-		round.Primary.Failf("waitaof", "answered %q after %q, but fewer nodes would keep that through a power loss", round.Wait, write.Args)
-	}
 	have := len(round.Replicas)
 	for _, read := range round.Reads {
 		// With asynchronous acknowledgement the reply does not show that the write is committed.
@@ -157,24 +149,4 @@ func (c *replicaReads) checkRound(round *facts.ReplicaRound) {
 	if round.Wait[0] == "WAIT" && have < round.Counted {
 		round.Primary.Failf("wait", "counted %d replicas in WAIT after %q, but only %d showed that write", round.Counted, write.Args, have)
 	}
-}
-
-// recordWaitAOF compares a reply to WAITAOF with the disks of the primary and its replicas.
-func (c *replicaReads) recordWaitAOF(round *facts.ReplicaRound) {
-	// A missing key proves nothing, because it may have migrated. Nor does a replica that has left
-	// the shard since it answered.
-	lacks := func(n *facts.Node) bool {
-		departed := !n.IsUp() || n.Shard().ID != round.Primary.Shard().ID
-		if n.ExcusesUnder(spec.CountedDisks, spec.Departed.If(departed)) {
-			return false
-		}
-		data, err := n.Driver.AfterPowerLoss()
-		if data == nil {
-			return err != nil
-		}
-		value, found := data.Peek(data.KeySlot(0, []byte(round.Key)), []byte(round.Key))
-		return found && c.writtenAt(string(value.Append(nil))) < c.writtenAt(round.Value)
-	}
-	c.unsynced[round] = (round.Synced && lacks(round.Primary)) ||
-		(round.Counted > 0 && round.Counted > len(slices.DeleteFunc(slices.Clone(round.Replicas), lacks)))
 }

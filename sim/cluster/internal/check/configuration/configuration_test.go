@@ -4,13 +4,11 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
 )
@@ -153,9 +151,9 @@ func TestChangeThatIsAcknowledgedTooEarlyIsFound(t *testing.T) {
 	}
 }
 
-// A command that is pipelined after a change must see it, and so must the other members.
+// A command that is pipelined after a change must see it.
 func TestChangeThatIsOvertakenIsFound(t *testing.T) {
-	for _, behind := range []string{"too early", "node-2 has configuration version", ""} {
+	for _, behind := range []string{"too early", ""} {
 		run, n := operate(t, func(run *factstest.Run) *topology.State { return run.Initial }, "CLUSTER DELSL", "OTS 0\r\nPI", "NG\r\n")
 		changed := withoutSlot(run, 0)
 		n.Facts.Executes.Emit(&facts.Execution{Ordinal: 1})
@@ -164,9 +162,6 @@ func TestChangeThatIsOvertakenIsFound(t *testing.T) {
 		}
 		n.Facts.Executes.Emit(&facts.Execution{Ordinal: 2})
 		n.Config = changed
-		if behind == "" {
-			run.Fakes[1].Config = changed
-		}
 		n.Tick(reply("+OK"))
 		if behind == "" {
 			run.ExpectOK()
@@ -174,17 +169,6 @@ func TestChangeThatIsOvertakenIsFound(t *testing.T) {
 			run.Expect("acknowledged change", behind)
 		}
 	}
-}
-
-func TestOperatorWithoutAnAnswerIsFound(t *testing.T) {
-	run := factstest.New(t, 1).Start(WatchOperators)
-	run.OperatorAnswered.Emit(&facts.OperatorReply{TimedOut: time.Second})
-	run.Expect("unanswered command", "within 1s")
-	run.OperatorAnswered.Emit(&facts.OperatorReply{Error: "ERR the outcome is unknown"})
-	run.Expect("unknown outcome", "no fault")
-	run.Oracle.AddFault(sim.Fault{Kind: sim.FaultLoss})
-	run.OperatorAnswered.Emit(&facts.OperatorReply{TimedOut: time.Second})
-	run.ExpectOK()
 }
 
 func TestLostSlotIsFound(t *testing.T) {

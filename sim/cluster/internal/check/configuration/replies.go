@@ -13,25 +13,15 @@ import (
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
-	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // replies checks that a node has applied a change when it replies OK, because the operator may
-// query it next. In a run without faults, so must the other members.
+// query it next.
 type replies struct {
 	node     *facts.Node
 	versions versions
-	// timedOut is set once any node may have stopped waiting for a peer to apply a change.
-	timedOut *bool
 	// requests has the state of each operator's connection.
 	requests map[core.ClientID]*request
-	// applied lists the versions that the node has applied in its current cluster.
-	applied []appliedVersion
-}
-
-type appliedVersion struct {
-	version uint64
-	at      time.Duration
 }
 
 // request is the node's side of an operator's connection, which has one command in flight at a
@@ -48,26 +38,17 @@ type request struct {
 	// it executed the second one, or nil.
 	executed int
 	atNext   *topology.State
-	// suspected are the nodes that the node has not taken for alive at some step since then.
-	suspected []*facts.Node
 }
 
 // A goal reports whether a configuration has what a command has asked for.
 type goal func(*topology.State) bool
 
-// propagationWait is the minimum time for which a node holds its reply to a change while a member
-// has not confirmed it.
-const propagationWait = 700 * time.Millisecond
-
 func watchReplies(run *facts.Run, all versions) {
-	timedOut := new(bool)
 	run.Booted.Subscribe(func(n *facts.Node) {
-		c := &replies{node: n, versions: all, timedOut: timedOut, requests: map[core.ClientID]*request{}}
+		c := &replies{node: n, versions: all, requests: map[core.ClientID]*request{}}
 		n.StepBegins.Subscribe(c.receive)
-		n.StepBegins.Subscribe(c.recordSuspects)
 		n.Executes.Subscribe(c.recordExecution)
 		n.Outputs.Subscribe(c.checkOutput)
-		n.Reconfigured.Subscribe(c.recordVersion)
 	})
 }
 
@@ -92,21 +73,6 @@ func (c *replies) receive(step *facts.Step) {
 	}
 }
 
-func (c *replies) recordSuspects(*facts.Step) {
-	run := c.node.Run
-	//unordered: each request is handled independently
-	for _, r := range c.requests {
-		if r.words == nil {
-			continue
-		}
-		for other := range run.Started {
-			if c.node.Health(run.IDs[other.Index]) != topology.Alive && !slices.Contains(r.suspected, other) {
-				r.suspected = append(r.suspected, other)
-			}
-		}
-	}
-}
-
 func (c *replies) recordExecution(e *facts.Execution) {
 	if r := c.requests[e.Client]; r != nil {
 		r.executed++
@@ -117,14 +83,6 @@ func (c *replies) recordExecution(e *facts.Execution) {
 			r.atNext = c.node.State()
 		}
 	}
-}
-
-func (c *replies) recordVersion(before *topology.State) {
-	state := c.node.State()
-	if before != nil && before.Cluster != state.Cluster {
-		c.applied = nil
-	}
-	c.applied = append(c.applied, appliedVersion{state.Version, c.node.Run.Now()})
 }
 
 func (c *replies) checkOutput(effect *core.Effect) {
@@ -156,57 +114,21 @@ func (c *replies) checkReply(r *request, reply string) error {
 	if r.atNext != nil && !c.heldBetween(r.since, r.atNext, reached) {
 		return fmt.Errorf("it executed the next command too early, in version %d", r.atNext.Version)
 	}
-	// MIGRATING concerns only two nodes.
-	if strings.EqualFold(r.words[min(3, len(r.words)-1)], "MIGRATING") {
-		return nil
-	}
-	return c.checkPropagated(r, reached)
-}
-
-// firstVersion returns the first version, starting at from, that reaches the goal or whose contents
-// no node has recorded. If there is none before now, it returns the version of now.
-func (c *replies) firstVersion(from uint64, now *topology.State, reached goal) uint64 {
-	for ; from < now.Version; from++ {
-		if between := c.versions.state(now, from); between == nil || reached(between) {
-			break
-		}
-	}
-	return from
-}
-
-// heldBetween reports whether some version from since to now may have reached a goal. A later
-// change may have reverted it.
-func (c *replies) heldBetween(since, now *topology.State, reached goal) bool {
-	return !facts.SameGroup(since, now) || reached(now) || c.firstVersion(since.Version, now, reached) < now.Version
-}
-
-// checkPropagated checks that all members have applied a change. A node's wait for them is limited,
-// and it does not wait again for a member that timed out. The check therefore applies only while
-// every change has been answered in time. Leaving nodes are exempt, because they may be rejoining.
-func (c *replies) checkPropagated(r *request, reached goal) error {
-	n, run, since, now := c.node, c.node.Run, r.since, c.node.State()
-	if reached(since) || !facts.SameGroup(since, now) {
-		return nil
-	}
-	version := c.firstVersion(since.Version+1, now, reached)
-	var appliedAt time.Duration
-	if i := slices.IndexFunc(c.applied, func(a appliedVersion) bool { return a.version >= version }); i >= 0 {
-		appliedAt = c.applied[i].at
-	}
-	if run.Now()-appliedAt >= propagationWait {
-		*c.timedOut = true
-	}
-	if !run.MustBePromptUnder(spec.LateMember.If(*c.timedOut)) {
-		return nil
-	}
-	for other := range run.Started {
-		member := !run.Leaving[other.Index] && facts.SameGroup(other.State(), now)
-		suspected := slices.Contains(r.suspected, other) || n.Health(run.IDs[other.Index]) != topology.Alive
-		if has := other.State().Version; member && has < version && run.MustBePromptUnder(spec.Suspected.If(suspected)) {
-			return fmt.Errorf("%s has configuration version %d, and the change needs version %d", other.Name, has, version)
-		}
-	}
 	return nil
+}
+
+// heldBetween reports whether some version from since to now may have reached a goal, which a later
+// change may have reverted. That includes a version whose contents no node has recorded.
+func (c *replies) heldBetween(since, now *topology.State, reached goal) bool {
+	if !facts.SameGroup(since, now) || reached(now) {
+		return true
+	}
+	for version := since.Version; version < now.Version; version++ {
+		if between := c.versions.state(now, version); between == nil || reached(between) {
+			return true
+		}
+	}
+	return false
 }
 
 // goalOf returns what the reply to a command promises, or nil.

@@ -21,7 +21,7 @@ func watchSeeds(run *facts.Run) {
 		n.Reconfigured.Subscribe(func(before *topology.State) {
 			joins := before != nil && len(before.Nodes()) == 1 && len(n.State().Nodes()) > 1
 			sinceBoot := spec.Case{From: n.Began + 1, To: run.Now()}
-			if joins && !introduced && seedsDisagree(n) && !run.Oracle.Excuses(spec.Promptness, sinceBoot) {
+			if joins && !introduced && seedsDisagree(n) && !run.Oracle.Excuses(spec.SeedPeers, sinceBoot) {
 				n.Failf("seed peers", "has joined a cluster, although its seed peers lead to two")
 			}
 		})

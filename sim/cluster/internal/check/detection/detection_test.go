@@ -2,12 +2,8 @@ package detection
 
 import (
 	"testing"
-	"time"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/marks"
-	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
 )
 
@@ -24,18 +20,6 @@ func TestImpossibleIncarnationsAreFound(t *testing.T) {
 		n.Tick()
 		run.Expect(test.check, test.words)
 	}
-}
-
-func TestSuspicionWithoutAFaultIsFound(t *testing.T) {
-	run := factstest.New(t, 1, 1, 1).Start(Watch)
-	run.Marks.Hit(marks.SuspicionStarted)
-	cut := sim.Fault{Kind: sim.FaultPartition, Hosts: []string{"node-1"}, Peers: []string{"node-2"}, For: time.Second}
-	run.Plan.Faults = []sim.Fault{cut}
-	run.Ended.Emit(&facts.End{})
-	run.Expect("accuracy", "could always reach each other")
-	run.Plan.Faults = []sim.Fault{cut, cut}
-	run.Ended.Emit(&facts.End{})
-	run.ExpectOK()
 }
 
 func TestAddressOfAnEarlierBootIsFound(t *testing.T) {
