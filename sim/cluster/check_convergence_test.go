@@ -68,7 +68,7 @@ func TestALingeringExpiredKeyIsFound(t *testing.T) {
 		e.ExpireAt = n.Host.Wall() + 1000
 		n.Space().Apply(e)
 		c.quiesce()
-		if failure := c.World.Failure(); failure == nil || failure.Check != "expiry" || !strings.Contains(failure.Detail, n.Host.Name()) {
+		if failure := c.World.Failure(); failure == nil || failure.Check != "rest" || !strings.Contains(failure.Detail, n.Host.Name()) {
 			t.Errorf("the expired key on %s was not reported: %v", n.Host.Name(), failure)
 		}
 	}

@@ -23,7 +23,6 @@ const (
 	NoLease
 	AwaitsCommit
 	SmallTrackingTable
-	Unreached
 	NoAddress
 
 	// These let a shard refuse writes.
@@ -71,7 +70,6 @@ var conditions = [conditionCount]struct{ name, line string }{
 	NoLease:            {name: "the primary has no lease"},
 	AwaitsCommit:       {name: "a reply may be waiting for the disk or the replicas"},
 	SmallTrackingTable: {name: "tracking-table-max-keys"},
-	Unreached:          {name: "a publisher does not reach a node"},
 	NoAddress:          {name: "a forgotten node knows no member's address"},
 
 	LostVotes:      {"a disk lost synced records", fsyncLine},

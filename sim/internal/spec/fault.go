@@ -99,48 +99,29 @@ func stalls(kind sim.FaultKind) bool {
 	return kind == sim.FaultPause || kind == sim.FaultBusy || kind == sim.FaultSuspend || kind == sim.FaultSlow
 }
 
-// A stream first retransmits after minRetransmission. It then doubles its timeout, but reaches the
-// peer or gives up within maxRetransmission of a fault's end.
-const minRetransmission, maxRetransmission = 200 * time.Millisecond, 7 * time.Second
-
-// recoveryTime returns how long after its end a fault can still disturb its hosts, if they have
-// been disturbed for the given time by then.
-func recoveryTime(kind sim.FaultKind, disturbed time.Duration) time.Duration {
+// recoveryTime returns how long after its end a fault can still delay a sync.
+func recoveryTime(kind sim.FaultKind) time.Duration {
 	switch {
-	case kind.Network():
-		return min(disturbed+2*minRetransmission, maxRetransmission)
 	case kind == sim.FaultPause:
 		return 300 * time.Millisecond
-	case stalls(kind), kind == sim.FaultKill, kind == sim.FaultUpgrade:
+	case stalls(kind):
 		return time.Second
 	}
-	// The rest are crashes and faults of disks. A slow sync outlasts its fault, and after a power
-	// loss the peers keep writing to streams that they do not yet know to be dead.
-	return 5 * time.Second
+	return 5 * time.Second // a slow sync outlasts its fault
 }
 
 // disturbance returns the kind of a fault that disturbs the hosts of a case, or "".
 func (o *Oracle) disturbance(c *Case, matters func(sim.FaultKind) bool, untilRecovered bool) string {
-	// since and until bound the latest series of overlapping faults. Recovery takes longer after a
-	// long series, because a stream doubles its timeout throughout.
-	since, until := time.Duration(0), time.Duration(-1)
 	for i := range o.faults {
 		f := &o.faults[i]
 		if f.At > c.To {
 			break
 		}
-		if f.Kind == c.Despite || !matters(f.Kind) || !disturbs(f, c.Node, c.Peer) {
-			continue
-		}
-		if f.At > until {
-			since = f.At
-		}
 		ends := min(end(f), c.To)
 		if untilRecovered {
-			ends += recoveryTime(f.Kind, ends-since)
+			ends += recoveryTime(f.Kind)
 		}
-		until = max(until, ends)
-		if until >= c.From {
+		if ends >= c.From && matters(f.Kind) && disturbs(f, c.Node, c.Peer) {
 			return f.Kind.String()
 		}
 	}

@@ -52,8 +52,6 @@ const (
 	DurableData
 	NodeLog
 	FsyncInterval
-	Messages
-	Quit
 	SeedPeers
 	Decoding
 	Liveness
@@ -104,12 +102,11 @@ var excusable = [checks]struct {
 	DurableData:       {name: "durable data", grounds: []Ground{DestroyedDisk}},
 	NodeLog:           {name: "node log", grounds: []Ground{LostRecords}, under: []Condition{FailedNodeLog}},
 	FsyncInterval:     {name: "fsync interval", under: []Condition{SlowDisk}, faults: delaysSyncs, untilRecovered: true},
-	Quit:              {name: "quit", faults: delaysStreams, untilRecovered: true},
 	Decoding:          {name: "decoding", grounds: []Ground{LostRecords}, faults: corrupts},
 	Convergence:       {name: "convergence", grounds: []Ground{LostRecords}, under: []Condition{FailedNodeLog, NoMajority}},
 	Rest:              {name: "rest", under: []Condition{PartlyHealed, NoMember, NoMajority, Throttled}},
 	InSync:            {name: "copies in sync", under: []Condition{OlderCopy, SoleMemberLost, Recovered}},
-	Expiry:            {name: "expiry", under: []Condition{NoExpiryFloor, UnpinnedKeys, OutOfMemory, EarlierCopy}},
+	Expiry:            {name: "expiry", under: []Condition{NoExpiryFloor, UnpinnedKeys, OutOfMemory}},
 	MigratedKeys:      {name: "durable keys", under: []Condition{UnsyncedKeys, LogGap}},
 	SlotWritten:       {name: "slot written", under: []Condition{ScriptRuns}},
 	Routing:           {name: "absent key", under: []Condition{OutOfMemory}},
@@ -124,13 +121,9 @@ var excusable = [checks]struct {
 	Placement:         {name: "placement", under: []Condition{PartlyHealed, NoMajority, Throttled, OutOfMemory}},
 	SharedUsers:       {name: "shared users", grounds: []Ground{LostRecords}},
 	SyncedReply:       {name: "wait", under: []Condition{LogGap}},
-	Messages: {
-		name: "messages", grounds: []Ground{LostRecords}, under: []Condition{Unreached},
-		faults: delaysStreams, untilRecovered: true,
-	},
-	SeedPeers: {name: "seed peers", faults: func(sim.FaultKind) bool { return true }},
-	Drill:     {name: "drill", under: []Condition{Unsuitable, Unsettled, OutOfTime}},
-	Exercise:  {name: "exercise", under: []Condition{Unsuitable, Unsettled, FailedOver}},
+	SeedPeers:         {name: "seed peers", faults: func(sim.FaultKind) bool { return true }},
+	Drill:             {name: "drill", under: []Condition{Unsuitable, Unsettled, OutOfTime}},
+	Exercise:          {name: "exercise", under: []Condition{Unsuitable, Unsettled, FailedOver}},
 	Liveness: {name: "liveness", under: []Condition{
 		LostVotes, NoMember, NoMajority, BelowMinInSync, Scattered, ManualFailover, MayBeShort, MayBeACopy,
 		Migrating, Uncovered, OutOfMemory,
@@ -148,8 +141,6 @@ type Case struct {
 	// AnySlot makes a loss in any slot an excuse. It is for data that belong to no slot, such as
 	// function libraries.
 	AnySlot bool
-	// Despite is a kind of fault that does not excuse this case, or 0.
-	Despite sim.FaultKind
 	// Under is a condition that the check has observed, or 0.
 	Under Condition
 }

@@ -130,6 +130,7 @@ func TestAnExcuseHasOneSubjectAndOneInterval(t *testing.T) {
 	o.Grant(&Excuse{Ground: LostWrites, Reason: "loss", Slots: &lost, From: 2 * s, To: 3 * s})
 	o.Grant(&Excuse{Ground: Evicted, Reason: "eviction", Key: "k", From: 5 * s, To: 5 * s})
 	o.AddFault(sim.Fault{Kind: sim.FaultPartition, Hosts: []string{"a"}, Peers: []string{"b"}, At: 10 * s, For: s})
+	o.AddFault(sim.Fault{Kind: sim.FaultBusy, Hosts: []string{"b"}, At: 20 * s, For: s})
 	for i, c := range []struct {
 		check Check
 		Case
@@ -140,10 +141,11 @@ func TestAnExcuseHasOneSubjectAndOneInterval(t *testing.T) {
 		{ReplicaRead, Case{Slot: 7, From: 4 * s, To: 6 * s}, false},
 		{ReplicaRead, Case{Key: "k", From: 4 * s, To: 6 * s}, true},
 		{ReplicaRead, Case{Key: "k", From: 6 * s, To: 20 * s}, false},
-		{Messages, Case{Node: "b", Peer: "a", From: 8 * s, To: 9 * s}, false},
-		{Messages, Case{Node: "b", Peer: "a", From: 12 * s, To: 13 * s}, true},
-		{Messages, Case{Node: "b", Peer: "a", From: 13 * s, To: 14 * s}, false},
-		{Messages, Case{Node: "c", Peer: "a", From: 10 * s, To: 11 * s}, false},
+		{FsyncInterval, Case{Node: "b", From: 18 * s, To: 19 * s}, false},
+		{FsyncInterval, Case{Node: "b", From: 22 * s, To: 23 * s}, true},
+		{FsyncInterval, Case{Node: "b", From: 23 * s, To: 24 * s}, false},
+		{ReplicaLag, Case{Node: "b", Peer: "a", From: 10 * s, To: 11 * s}, true},
+		{ReplicaLag, Case{Node: "c", Peer: "a", From: 10 * s, To: 11 * s}, false},
 		{ReplicaLag, Case{Node: "a", Peer: "b", From: 12 * s, To: 13 * s}, false},
 	} {
 		if got := o.Excuses(c.check, c.Case); got != c.want {

@@ -40,7 +40,6 @@ func Watch(run *facts.Run, goals *expectation.Tracker) *Liveness {
 	migration.Watch(monitors)
 	proposals.Watch(monitors)
 	loss.Watch(monitors)
-	polled.Watch(monitors)
 
 	journal := history.Record(run)
 	detection.Watch(run)

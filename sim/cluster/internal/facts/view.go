@@ -72,6 +72,8 @@ type View interface {
 	ReturnsKeys(slots.Slot) bool
 	Doubts(slots.Slot) bool
 	Sends(slot slots.Slot, key []byte) bool
+	// HasSent is that of migration.Machine.
+	HasSent(key []byte) bool
 	Blocks(slot slots.Slot, key []byte, writes bool) bool
 
 	// Clients.
@@ -79,7 +81,7 @@ type View interface {
 	HoldsMessages() bool
 	HoldsWrites() bool
 	WaitsForKeys(client core.ClientID, ordinal uint64) bool
-	IgnoresInput(client core.ClientID, commands uint64) bool
+	Delays(core.ClientID) bool
 }
 
 // Replication has the queries of replication.Machine.
@@ -172,6 +174,8 @@ type view struct {
 
 func (v *view) Check() error     { return v.Node.Check() }
 func (v *view) CheckStep() error { return v.Inspector.Check() }
+
+func (v *view) HasSent(key []byte) bool { return v.Migration().HasSent(key) }
 
 func (v *view) DataLog() DataLog { return v.Node.DataLog() }
 

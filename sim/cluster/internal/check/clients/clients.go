@@ -21,11 +21,11 @@ import (
 
 // Watch subscribes the package's checks to a run, whose journal must have subscribed before.
 func Watch(run *facts.Run, journal *history.Journal) {
-	watchMessages(run)
 	watchReplicaReads(run, journal)
 	watchFunctions(run)
 	watchRedirects(run)
 	run.Ended.Subscribe(func(end *facts.End) {
+		checkMessages(run, end)
 		checkScans(end.Scans)
 		checkGrants(run, end.Grants)
 		for _, cache := range end.Caches {
@@ -35,21 +35,9 @@ func Watch(run *facts.Run, journal *history.Journal) {
 			checkObservation(observation, journal)
 		}
 		checkPauses(run, end, journal.Deletions)
-		checkQuits(run, end.Quits)
 		checkDatabases(run, end.Databases, journal.Events)
 		checkDowntime(run, end)
 	})
-}
-
-// checkQuits checks that a node closes the connection after it has replied to QUIT.
-func checkQuits(run *facts.Run, quits []*facts.Quit) {
-	for _, q := range quits {
-		n := q.Log.By
-		if n != nil && !run.Oracle.Excuses(spec.Quit, spec.Case{Node: q.Client, Peer: n.Name, From: q.AnsweredAt, To: q.Deadline}) &&
-			q.Late {
-			n.Failf("quit", "answered QUIT at %v, but %s had to close the connection", q.AnsweredAt, q.Client)
-		}
-	}
 }
 
 // pause is an interval in which a node must execute no writes, or no commands at all.

@@ -118,13 +118,6 @@ func TestWorkDuringAPauseIsFound(t *testing.T) {
 	run.Expect("pause", "despite")
 }
 
-func TestConnectionThatOutlivesQuitIsFound(t *testing.T) {
-	run, n := start(t, 1)
-	run.End.Quits = []*facts.Quit{{Client: "client-1", Log: n.Connect(), Late: true}}
-	run.Finish()
-	run.Expect("quit", "had to close the connection")
-}
-
 func TestMissingFunctionIsFound(t *testing.T) {
 	run, n := start(t, 1)
 	for _, call := range []facts.FunctionCall{{Library: 1}, {Library: 2, Missing: true}, {Library: 1, Missing: true}} {
@@ -243,11 +236,9 @@ func TestMessagesOfANodeArriveInOrderAndWithoutGaps(t *testing.T) {
 		s := &facts.Subscription{Log: n.Connect(), Channel: "news", Received: strings.Fields(received)}
 		s.Began = n.Execute(s.Log).Ordinal
 		for _, text := range []string{"a", "b"} {
-			conn, publish := n.Connect(), &facts.SingleCommand{Args: []string{"PUBLISH", "news", text}}
-			conn.Messages = map[uint64]*facts.SingleCommand{1: publish}
-			publish.Sent = n.Execute(conn)
+			publish := &facts.SingleCommand{Sent: n.Execute(n.Connect()), Args: []string{"PUBLISH", "news", text}}
+			run.End.Singles = append(run.End.Singles, publish)
 		}
-		n.Tick()
 		run.End.Subscriptions = []*facts.Subscription{s}
 		run.Finish()
 		if want == "" {

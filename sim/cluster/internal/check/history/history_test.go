@@ -8,7 +8,6 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
@@ -97,16 +96,13 @@ func TestKeyInTransitMayBeEvictedButMustNotExpire(t *testing.T) {
 	for limit, check := range map[int64]string{0: "deletion", 1: ""} {
 		run := factstest.New(t, 1, 1)
 		Record(&run.Run)
-		source, target := run.Start().Fakes[0], run.Fakes[1]
+		source := run.Start().Fakes[0]
 		source.Facts.Settings.Eviction.Policy, source.Facts.Settings.MaxMemory = keyspace.VolatileLRU, limit
 		key := factstest.Set("k", "1")
 		key.ExpireAt = factstest.Epoch + 10
 		source.Answer("SET k 1", "OK", key)
 		run.Open(key.Slot)
 		source.InTransit = map[string]bool{"k": true}
-		target.Import(key.Slot)
-		target.Data.Apply(*key)
-		run.PrimaryOf = func(topology.ShardID) *facts.Node { return target.Facts }
 		run.Clock = time.Second
 		source.Apply(0, factstest.Delete("k"))
 		run.Expect(check, "")

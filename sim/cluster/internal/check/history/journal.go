@@ -82,9 +82,9 @@ type Deletion struct {
 	By  *facts.Node
 	At  time.Duration
 	Key string
-	// Urgent is set if another shard may come to serve the expired key, so that a pause need not
-	// hold the deletion back: it is in an open slot, or under the expiry floor of a node that is
-	// about to hand over a slot or a key.
+	// Urgent is set if a pause need not hold the deletion back, because a migration may have to
+	// delete the expired key before it goes on: the key is in an open slot, or under the expiry
+	// floor.
 	Urgent bool
 }
 
@@ -281,7 +281,7 @@ func (r *recorder) checkDeletion(m *facts.Mutation) *Event {
 	if !hidden {
 		_, isOpen := n.State().OpenSlotOf(m.Slot)
 		underFloor := value.Expired(space.Floor()) || (fields && value.AnyExpired(space.Floor()))
-		urgent := (underFloor && handsOver(n)) || (isOpen && value.Expired(n.Wall()))
+		urgent := underFloor || (isOpen && value.Expired(n.Wall()))
 		r.journal.Deletions = append(r.journal.Deletions, Deletion{n, at, string(m.Key), urgent})
 	}
 	// The checker's model judges whether single fields have expired.
@@ -291,7 +291,7 @@ func (r *recorder) checkDeletion(m *facts.Mutation) *Event {
 			return nil
 		}
 		// A key in transit must not expire, but may be evicted even after its expiry time.
-		sent := hasSent(n, m.Slot, m.Key)
+		sent := hasSent(n, m.Key)
 		evicted := sent && !fields && checkEviction(n, value.ExpireAt()) == nil
 		if (sent && !evicted) || restartedInMigration(n, m.Slot) {
 			n.Failf("deletion", "let %q expire, although the target of its migration may serve it by another clock", m.Key)
@@ -313,25 +313,10 @@ func (r *recorder) checkDeletion(m *facts.Mutation) *Event {
 	return r.add(eviction, at, m.From)
 }
 
-// hasSent reports whether a source waits for the outcome of a MIGRATE whose key has arrived. A node
-// with an expiry floor may not have sent the key yet, so the target's copy may be an older one.
-// Below format level 4, keys may expire in transit.
-func hasSent(n *facts.Node, slot slots.Slot, key []byte) bool {
-	open, isOpen := n.State().OpenSlotOf(slot)
-	sends := isOpen && open.Source == n.Shard().ID && n.Sends(slot, key)
-	// A restarted source sends nothing, and holds every key of the slot, until its fence has
-	// committed. It then purges the target's copies.
-	awaitsFence := n.Sends(slot, nil)
+// hasSent reports whether a source has sent a key by MIGRATE, and must not let it expire.
+func hasSent(n *facts.Node, key []byte) bool {
 	unpinned := spec.UnpinnedKeys.If(n.Run.BeginsBelow(topology.Format4))
-	if !sends || awaitsFence || n.Space().Floor() > 0 || n.ExcusesUnder(spec.Expiry, unpinned) {
-		return false
-	}
-	target := n.Run.PrimaryOf(open.Target)
-	if target == nil {
-		return false
-	}
-	_, there := target.Space().Peek(slot, key)
-	return there && !n.ExcusesUnder(spec.Expiry, target.EarlierCopy(n.State(), slot))
+	return n.HasSent(key) && !n.ExcusesUnder(spec.Expiry, unpinned)
 }
 
 // restartedInMigration reports whether a slot is leaving a node or has left it, and the node has
@@ -351,14 +336,4 @@ func checkEviction(n *facts.Node, expireAt int64) error {
 		return fmt.Errorf("%d bytes were in use and maxmemory was %d", used, limit)
 	}
 	return nil
-}
-
-// handsOver reports whether this boot has started an atomic migration that is not committed yet, or
-// is sending or returning keys of an open slot.
-func handsOver(n *facts.Node) bool {
-	started := func(m topology.Migration) bool {
-		return m.Source == n.Shard().ID && m.SourceBoot == n.Boot() && !m.Committed
-	}
-	transfers := func(open topology.OpenSlot) bool { return n.Migration().Unresolved(open.Slot) }
-	return slices.ContainsFunc(n.State().Migrations(), started) || slices.ContainsFunc(n.State().OpenSlots(), transfers)
 }

@@ -20,8 +20,6 @@ import (
 // Checks are the checks of one run.
 type Checks struct {
 	*expectation.Tracker
-	// expiries has the latest boot of each node. Its elements are nil in an unchecked run.
-	expiries []*expiry
 	// checkedZones is the configuration that zoneImbalance examined last, and crowded its result.
 	checkedZones *topology.State
 	crowded      string
@@ -32,7 +30,7 @@ type Checks struct {
 
 // New returns the checks of a run.
 func New(goals *expectation.Tracker) *Checks {
-	return &Checks{Tracker: goals, expiries: make([]*expiry, len(goals.Hosts))}
+	return &Checks{Tracker: goals}
 }
 
 // excuses reports whether a check must let the cluster pass under a condition, which may be 0.

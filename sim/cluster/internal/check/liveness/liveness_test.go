@@ -4,12 +4,10 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/ember-cluster/ember/core/consensus"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/topology"
-	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/expectation"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
 	"github.com/ember-cluster/ember/sim/internal/spec"
@@ -18,7 +16,6 @@ import (
 // start boots the nodes of a run under the package's checks.
 func start(run *factstest.Run) (*factstest.Run, *Checks) {
 	c := New(&expectation.Tracker{Run: &run.Run})
-	c.Watch(monitor.Watch(&run.Run))
 	return run.Start(), c
 }
 
@@ -57,23 +54,6 @@ func TestVotersInOneZoneAreFound(t *testing.T) {
 		})
 	}
 	expectProblem(t, crowdedZone(state), "sees 3 voters in")
-}
-
-func TestTimeForExpiryCountsFromAJumpOfTheClock(t *testing.T) {
-	run, c := start(factstest.New(t, 1))
-	n, set := run.Fakes[0], factstest.Set("a", "1")
-	set.ExpireAt = factstest.Epoch + time.Minute.Milliseconds()
-	n.Write(set)
-	run.Clock = 10 * time.Second
-	run.WallOffset = time.Hour
-	c.expiries[0].check(time.Second)
-	n.Tick()
-	run.Clock += time.Second
-	c.expiries[0].check(time.Second)
-	run.ExpectOK()
-	run.Clock++
-	c.expiries[0].check(time.Second)
-	run.Expect("expiry", "still has a key that expired")
 }
 
 func TestReplicaMustGetInSyncAndApplyAllEntries(t *testing.T) {
@@ -169,20 +149,4 @@ func TestUpgradeMustEndUnlessANodeHoldsIt(t *testing.T) {
 	expectProblem(t, c.unfinishedUpgrade(goal), "old format level")
 	run.Nodes[0].Settings.HoldUpgrade = true
 	expectProblem(t, c.unfinishedUpgrade(goal), "")
-}
-
-func TestTimeForExpiryCountsFromTheEndOfAMigration(t *testing.T) {
-	run, c := start(factstest.New(t, 1))
-	n, set := run.Fakes[0], factstest.Set("a", "1")
-	set.ExpireAt = factstest.Epoch + 1
-	n.Write(set)
-	c.expiries[0].hid = true
-	run.Clock = 10 * time.Second
-	n.Tick()
-	run.Clock += time.Second
-	c.expiries[0].check(time.Second)
-	run.ExpectOK()
-	run.Clock++
-	c.expiries[0].check(time.Second)
-	run.Expect("expiry", "still has a key that expired")
 }

@@ -17,8 +17,8 @@ import (
 // Invariant (liveness): converged nodes run out of work. They stop gossiping updates, settle on
 // their voters, and delete expired keys and keys of slots that they do not own.
 
-// maxExpiryDelay is how long active expiry may take to delete an expired key, in addition to
-// Config.ExpiryInterval.
+// maxExpiryDelay is the time that a run leaves for the deletion of an expired key, in addition to
+// Config.ExpiryInterval. It does not wait for a key that expires too late for that.
 const maxExpiryDelay = time.Second
 
 // briefExpiryWait is the longest TTL that a run with Config.DropBacklog waits for.
@@ -76,9 +76,6 @@ func (c *Checks) pendingWorkOf(e *expectation.Goal, n *facts.Node, left time.Dur
 	}
 	if end, any := n.Space().NextExpiry(); any && !n.IsReplica() && !stuck {
 		until, late := time.Duration(end-n.Host.Wall())*time.Millisecond, maxExpiryDelay+c.ExpiryInterval
-		if checked := c.expiries[n.Index]; checked != nil {
-			checked.check(late)
-		}
 		if c.DropBacklog {
 			left -= expectation.RestTime - briefExpiryWait - late
 		}

@@ -94,7 +94,6 @@ func (b *boot) trackLosses() {
 		}
 	case repl.Serves():
 		b.servedEpoch = repl.Epoch()
-		b.Serves.Emit(struct{}{})
 		b.beginServing()
 	}
 }

@@ -119,11 +119,11 @@ type Monitor struct {
 
 	// The checks emit these. Package replication emits Stores, and CommitsAlone when the only
 	// in-sync member commits entries although min-in-sync is higher. Package recovery emits Loaded,
-	// package loss Serves when the node begins to serve in a new epoch, and package replies Obeys.
-	Stores               facts.Topic[StoredEntry]
-	CommitsAlone, Serves facts.Topic[struct{}]
-	Loaded               facts.Topic[LoadedData]
-	Obeys                facts.Topic[Orders]
+	// and package replies Obeys.
+	Stores       facts.Topic[StoredEntry]
+	CommitsAlone facts.Topic[struct{}]
+	Loaded       facts.Topic[LoadedData]
+	Obeys        facts.Topic[Orders]
 }
 
 // Orders is a set of operators' commands.

@@ -55,11 +55,18 @@ func (b *boot) checkNotified(client core.ClientID, output []byte) {
 	}
 }
 
-// showsWrite reports whether a notification must stem from a write. As in Redis, LTRIM, PFMERGE and
-// HSETEX with a time in the past publish an event even if they change nothing.
-func showsWrite(notification []byte) bool {
-	hasEvent := func(name string) bool { return bytes.Contains(notification, []byte("\r\n"+name+"\r\n")) }
-	return !slices.ContainsFunc([]string{"ltrim", "pfadd", "hset"}, hasEvent)
+// writeEvents are events that a node publishes only for a change. As in Redis, some others, such as
+// those of LTRIM and PFMERGE, are published even if nothing has changed.
+var writeEvents = []string{
+	"set", "del", "incrby", "lpush", "rpush", "lpop", "rpop", "sadd", "srem", "zadd", "zrem", "xadd", "rename_to", "expired", "evicted",
+}
+
+// showsWrite reports whether the first notification in some output must stem from a write. Its
+// event follows the lengths and the name of the channel.
+func showsWrite(output []byte) bool {
+	_, notification, _ := bytes.Cut(output, []byte("\r\nmessage\r\n"))
+	lines := bytes.SplitN(notification, []byte("\r\n"), 5)
+	return len(lines) == 5 && slices.Contains(writeEvents, string(lines[3]))
 }
 
 func (b *boot) forgetSubscriber(client core.ClientID) {

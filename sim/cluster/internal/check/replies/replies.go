@@ -1,6 +1,6 @@
 // Package replies checks each reply when it leaves the node. The writes that it shows are as safe
 // as the settings promise, the primary had its lease when it read them, and the replicas and disks
-// that WAIT and WAITAOF count have them. It also checks that no reply is overdue.
+// that WAIT and WAITAOF count have them. It also checks that every command is answered.
 package replies
 
 import (
@@ -46,6 +46,7 @@ func Watch(cluster *monitor.Cluster) {
 			if m.Now.Term > 0 && m.Now.Term != m.Before.Term {
 				b.shortTo = 0
 			}
+			b.checkAnswered()
 			b.checkTimeouts()
 			blocked.check()
 		})

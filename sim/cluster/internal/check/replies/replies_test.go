@@ -142,3 +142,30 @@ func TestNotificationAwaitsTheDiskUnderAlways(t *testing.T) {
 		run.Expect(check, "")
 	}
 }
+
+func TestForgottenClientIsFound(t *testing.T) {
+	drain := core.Effect{Kind: core.ReplyAndDrain, Bytes: []byte("+PONG\r\n")}
+	for name, test := range map[string]struct {
+		words   string
+		effects []core.Effect
+		check   string
+	}{
+		"answered":        {"PING", []core.Effect{reply("+PONG")}, ""},
+		"no reply":        {"PING", nil, "answered"},
+		"half a reply":    {"ECHO ab", []core.Effect{reply("$2")}, "answered"},
+		"second of two":   {"PING\r\nPING", []core.Effect{reply("+PONG")}, "answered"},
+		"output drains":   {"PING\r\nPING", []core.Effect{drain}, ""},
+		"closed":          {"PING", []core.Effect{{Kind: core.CloseClient}}, ""},
+		"open after QUIT": {"QUIT", []core.Effect{reply("+OK")}, "quit"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run := factstest.New(t, 1).Start(watch)
+			n := run.Fakes[0]
+			execute(n, test.words, nil, test.effects...)
+			run.ExpectOK()
+			n.OwesNothing = true
+			n.Tick()
+			run.Expect(test.check, "")
+		})
+	}
+}

@@ -28,6 +28,9 @@ type tappedConnection struct {
 	queued request
 	// database is the one that the latest SELECT has named.
 	database int
+	// draining is set while the node waits for the driver to report that output has drained, and
+	// quit once it has answered QUIT.
+	draining, quit bool
 }
 
 // request is a command that the node has received.
@@ -86,6 +89,10 @@ func (b *boot) beginStep(step *facts.Step) {
 		if e.Session != "" || e.Trusted {
 			b.close(e.Client)
 		}
+	case *core.ClientDrained:
+		if conn := b.connections[e.Client]; conn != nil {
+			conn.draining = false
+		}
 	case *core.ClientClosed:
 		b.close(e.Client)
 	}
@@ -94,6 +101,9 @@ func (b *boot) beginStep(step *facts.Step) {
 func (b *boot) checkEffect(effect *core.Effect) {
 	switch effect.Kind {
 	case core.Reply, core.ReplyAndDrain:
+		if conn := b.connections[effect.Client]; conn != nil && effect.Kind == core.ReplyAndDrain {
+			conn.draining = true
+		}
 		b.readReplies(effect.Client, effect.Bytes)
 		b.checkNotified(effect.Client, effect.Bytes)
 	case core.CloseClient:
@@ -147,7 +157,7 @@ func (b *boot) readRequests(client core.ClientID, data []byte) {
 		switch name := r.name(); {
 		case name == "select" && len(args) == 2:
 			conn.database, _ = strconv.Atoi(string(args[1]))
-		case strings.HasSuffix(name, "subscribe") || name == "monitor" || name == "client|reply" || name == "psync":
+		case strings.HasSuffix(name, "subscribe") || slices.Contains(unpaired, name):
 			b.close(client) // commands and replies no longer correspond
 			b.recordSubscriber(client, &r, args[len(args)-1])
 		case name == "multi":
@@ -170,6 +180,10 @@ func (b *boot) readRequests(client core.ClientID, data []byte) {
 		conn.requests = append(conn.requests, r)
 	})
 }
+
+// unpaired are the commands, besides the SUBSCRIBE family, after which a node need not send exactly
+// one reply for each command.
+var unpaired = []string{"monitor", "client|reply", "psync", "replconf"}
 
 // maxQueuedKeys bounds the keys that are collected for EXEC, also outside a transaction.
 const maxQueuedKeys = 64
@@ -241,6 +255,7 @@ func (b *boot) readReplies(client core.ClientID, data []byte) {
 	conn.Replies(data, func(reply *resp.Value) {
 		if answered < len(conn.requests) { // otherwise it is a protocol error
 			b.checkReply(&conn.requests[answered], reply)
+			conn.quit = conn.quit || (conn.requests[answered].name() == "quit" && !reply.IsError())
 			answered++
 		}
 	})

@@ -20,9 +20,25 @@ import (
 // linearizability check verifies that it returns nil only after the full timeout (see
 // facts.Operation.MinWait).
 //
-// Such a delay ends too: the node holds a client only while the reason lasts (Inspector.Check), it
-// executes the commands of a client that it does not hold, and a converged node holds no writes
-// (the check "rest").
+// Invariant: a node answers every command on a connection that stays open. After each step it must
+// state a reason for each reply that it still owes. Those reasons end: the node holds a client or a
+// reply only while the cause lasts (Inspector.Check), and a converged node has no uncommitted write
+// and holds no writer (the check "rest").
+
+// checkAnswered checks, after a step, that the node has forgotten no client.
+func (b *boot) checkAnswered() {
+	for client, conn := range b.connections {
+		owes := conn != nil && (len(conn.requests) > 0 || conn.quit)
+		switch {
+		case !owes || conn.draining || b.Delays(core.ClientID(client)):
+		case conn.quit:
+			b.Failf("quit", "has answered QUIT, but keeps the connection open")
+		default:
+			r := &conn.requests[0]
+			b.Failf("answered", "has not answered %s %q, although its client waits for nothing", r.name(), r.keys)
+		}
+	}
+}
 
 // timeoutSlack allows for the rounding of a timeout to milliseconds.
 const timeoutSlack = 2 * time.Millisecond
@@ -36,17 +52,13 @@ func timeoutOf(row *command.Spec, args [][]byte) time.Duration {
 	return timeout
 }
 
-// checkTimeouts checks, after a step, that the node has resumed each client that it has released,
-// that it has served each blocked client whose key is ready, and that it will wake in time for the
-// others. A migration may delay a blocked client, so checkBlocked judges those.
+// checkTimeouts checks, after a step, that the node has served each blocked client whose key is
+// ready, and that it will wake in time for the others. A migration may delay a blocked client, so
+// checkBlocked judges those.
 func (b *boot) checkTimeouts() {
 	for client, conn := range b.connections {
 		if conn == nil || len(conn.requests) == 0 {
 			continue
-		}
-		if b.IgnoresInput(core.ClientID(client), conn.answered+uint64(len(conn.requests))) {
-			b.Failf("waiting", "has not executed %s, although its client waits for nothing",
-				conn.requests[len(conn.requests)-1].name())
 		}
 		r := &conn.requests[0]
 		if !r.mayBeBlocked() || !b.WaitsForKeys(core.ClientID(client), conn.answered+1) {

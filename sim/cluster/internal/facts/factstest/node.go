@@ -45,6 +45,8 @@ type Node struct {
 	Log     DataLog
 	// HasGap is the result of Outdated.
 	HasGap bool
+	// OwesNothing is set if the node has no reason to delay any reply.
+	OwesNothing bool
 	// InTransit has the keys that the node is sending to another.
 	InTransit map[string]bool
 }

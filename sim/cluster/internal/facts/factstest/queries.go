@@ -167,14 +167,17 @@ func (n *Node) Positions() migration.Positions { return migration.Positions{} }
 // Sends implements facts.View.
 func (n *Node) Sends(_ slots.Slot, key []byte) bool { return n.InTransit[string(key)] }
 
+// HasSent implements facts.View.
+func (n *Node) HasSent(key []byte) bool { return n.InTransit[string(key)] }
+
 // Blocks implements facts.View.
 func (n *Node) Blocks(slots.Slot, []byte, bool) bool { return false }
 
 // WaitsForKeys implements facts.View.
 func (n *Node) WaitsForKeys(core.ClientID, uint64) bool { return true }
 
-// IgnoresInput implements facts.View.
-func (n *Node) IgnoresInput(core.ClientID, uint64) bool { return false }
+// Delays implements facts.View.
+func (n *Node) Delays(core.ClientID) bool { return !n.OwesNothing }
 
 // SlotMigrations implements facts.View.
 func (n *Node) SlotMigrations() []command.SlotMigration { return nil }
