@@ -78,6 +78,7 @@ type View interface {
 
 	// Clients.
 	ScriptSuspended() bool
+	ScriptRuns() bool
 	HoldsMessages() bool
 	HoldsWrites() bool
 	WaitsForKeys(client core.ClientID, ordinal uint64) bool

@@ -1,5 +1,5 @@
 // Package process checks what holds for any node, whatever its role: its own invariants, its
-// ledger, the buffers that it lends, and its traffic.
+// ledger, the isolation of its scripts, the buffers that it lends, and its traffic.
 package process
 
 import (
@@ -20,6 +20,7 @@ func Watch(run *facts.Run) {
 	watchSeals(run)
 	run.Booted.Subscribe(func(n *facts.Node) {
 		states.watch(n)
+		watchScripts(n)
 		watchBorrowedRecords(n)
 		n.BusEvent.Subscribe((&storm{node: n}).count)
 	})

@@ -84,3 +84,20 @@ func TestBrokenSealsAreFound(t *testing.T) {
 	n.Unseals.Emit(&facts.SealedDatagram{Number: 2})
 	run.Expect("seal", "another boot")
 }
+
+func TestChangeInTheMiddleOfAScriptIsFound(t *testing.T) {
+	run := factstest.New(t, 1).Start(Watch)
+	n := run.Fakes[0]
+	n.Facts.Execute(0, 1, nil)
+	n.InScript = true
+	n.Apply(1, factstest.Set("a", "1"))
+	run.ExpectOK()
+	n.Apply(0, factstest.Delete("a"))
+	run.Expect("script isolation", "in the middle of a script")
+	n.Facts.Execute(0, 2, nil)
+	n.Apply(2, factstest.Set("a", "2"))
+	run.Expect("script isolation", "in the middle of a script")
+	n.InScript = false
+	n.Apply(0, factstest.Delete("a"))
+	run.ExpectOK()
+}

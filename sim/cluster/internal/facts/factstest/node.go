@@ -47,6 +47,8 @@ type Node struct {
 	HasGap bool
 	// OwesNothing is set if the node has no reason to delay any reply.
 	OwesNothing bool
+	// InScript is the result of ScriptRuns.
+	InScript bool
 	// InTransit has the keys that the node is sending to another.
 	InTransit map[string]bool
 }

@@ -72,6 +72,9 @@ func (n *Node) Imports(slot slots.Slot) bool { return n.Importing.Contains(slot)
 // ScriptSuspended implements facts.View.
 func (n *Node) ScriptSuspended() bool { return false }
 
+// ScriptRuns implements facts.View.
+func (n *Node) ScriptRuns() bool { return n.InScript }
+
 // AppendIncarnations implements facts.View.
 func (n *Node) AppendIncarnations(all []uint64) []uint64 {
 	for _, id := range n.Facts.Run.IDs {
