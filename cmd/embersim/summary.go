@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -37,19 +38,29 @@ func counts(r *cluster.Result) []simulator.Count {
 	return lines
 }
 
+// allowedLosses says what a run may lose, for the values of Audit.Outside that are settings.
+var allowedLosses = map[string]string{
+	"appendfsync everysec":  "a power loss of a whole shard may lose a second of writes",
+	"appendfsync no":        "a power loss of a whole shard may lose what is not synced",
+	"appendonly no":         "a shard whose members all stop may lose its keys",
+	"replication-ack async": "a failover may lose the latest writes",
+}
+
+// promise says which acknowledged writes a run may lose.
 func promise(audit *cluster.Audit) string {
 	if audit.Outside == "" {
-		return "inside the main promise: nothing may be lost"
+		return "no acknowledged write may be lost"
 	}
-	return "outside the main promise: " + audit.Outside
+	loss := cmp.Or(allowedLosses[audit.Outside], "writes may be lost as the guarantees allow")
+	return fmt.Sprintf("%s (%s)", loss, audit.Outside)
 }
 
 // cases returns what the checks have judged and excused. The run itself is the one case of
-// "main promise".
+// "lossless run", which is excused if it may lose writes.
 func cases(audit *cluster.Audit) map[string]sweep.Cases {
-	checks := map[string]sweep.Cases{"main promise": {Judged: 1}}
+	checks := map[string]sweep.Cases{"lossless run": {Judged: 1}}
 	if audit.Outside != "" {
-		checks["main promise"] = sweep.Cases{Excused: 1}
+		checks["lossless run"] = sweep.Cases{Excused: 1}
 	}
 	for _, check := range audit.Checks {
 		checks[check.Check] = sweep.Cases{Judged: check.Judged, Excused: check.Excused.Total()}

@@ -27,7 +27,7 @@ const (
 	// whichever is more, and that of the whole core by totalPoints.
 	packagePoints, packageStatements, totalPoints = 3, 25, 0.75
 	// A check's excused share may rise by shareDeviations standard deviations, plus what shareRuns
-	// runs can add. At most half of the runs may be outside the main promise.
+	// runs can add. At most half of the runs may be allowed a loss.
 	shareDeviations, shareRuns = 3, 2
 )
 
@@ -173,7 +173,7 @@ func (m *measurement) compareShares(a accepted) (worse []string) {
 		now, before := float64(share.Excused)/1e6, float64(a.excused[share.Check])/1e6
 		// A run's share is between 0 and 1, which bounds the variance of the mean.
 		limit := before + shareDeviations*math.Sqrt(now*(1-now)/float64(share.Runs)) + shareRuns/float64(share.Runs)
-		if share.Check == "main promise" {
+		if share.Check == "lossless run" {
 			limit = min(limit, 0.5)
 		}
 		if now > limit {

@@ -104,8 +104,8 @@ func TestExcusedSharesMayNotGrow(t *testing.T) {
 		{excusing("lag", 60), excusing("lag", 75), nil},
 		{excusing("lag", 60), excusing("lag", 120), []string{"lag is excused in 20.0% of its cases instead of 10.0%"}},
 		{excusing("lag", 60), excusing("other", 0), []string{"lag has had no case"}},
-		{excusing("main promise", 294), excusing("main promise", 306), []string{
-			"main promise is excused in 51.0% of its cases instead of 49.0%",
+		{excusing("lossless run", 294), excusing("lossless run", 306), []string{
+			"lossless run is excused in 51.0% of its cases instead of 49.0%",
 		}},
 	} {
 		accepted, err := parse(c.before.accept("1..600"))

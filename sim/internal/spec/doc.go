@@ -3,7 +3,7 @@
 // for the product. Its inputs are a run's settings, its faults, what the simulated disks have kept,
 // what clients were shown, and the true clock.
 //
-//	setup.go     whether a run lies inside the main promise, where nothing may be lost
+//	setup.go     whether a run is lossless, so that nothing may be lost
 //	loss.go      the table of allowed losses, each with its line in that page
 //	key.go       which versions a key may have, given the replies so far and the allowed losses
 //	oracle.go    the table of what excuses each check; Oracle.Excuses applies it and counts

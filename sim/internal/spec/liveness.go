@@ -46,7 +46,7 @@ func (o *Oracle) Outage(s *Service, now time.Duration) Condition {
 	exclude := func(hosts []string) {
 		candidates = slices.DeleteFunc(candidates, func(host string) bool { return slices.Contains(hosts, host) })
 	}
-	short := s.Torn // inside the main promise, no other restart loses anything
+	short := s.Torn // in a lossless run, no other restart loses anything
 	if o.outside != "" {
 		short = s.Restarted
 	}

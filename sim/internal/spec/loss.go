@@ -90,9 +90,9 @@ type Rule struct {
 	total bool
 }
 
-// aboutASecond is the most that appendfsync everysec may lose: the interval, and a sync that takes
-// as long.
-const aboutASecond = 2 * time.Second
+// MaxUnsyncedAge is the span of writes that appendfsync everysec may lose: the interval, and a sync
+// that takes as long. On a disk that keeps up, those are the last before the power fails.
+const MaxUnsyncedAge = 2 * time.Second
 
 // rules is the table of allowed losses. A lost write counts under the first rule that covers it.
 var rules = []Rule{
@@ -130,10 +130,12 @@ var rules = []Rule{
 		Name: "every in-sync member lost its last second", Line: "| all in-sync members lose power | about the last second |",
 		applies: func(r *Recovery) bool { return r.worstOfAll() == LostUnsynced && r.lastStop() > 0 },
 		covers: func(r *Recovery, w *Write) bool {
-			return w.Shard == r.Shard && r.unsynced(w) && w.ShownAt >= r.lastStop()-aboutASecond
+			return w.Shard == r.Shard && r.unsynced(w) && w.ShownAt >= r.lastStop()-MaxUnsyncedAge
 		},
 	},
 	{
+		// It also covers everysec on a disk that was held up. The check "unsynced writes" bounds how
+		// many writes are unsynced then.
 		Name: "every in-sync member lost unsynced writes", Line: "| `appendfsync no` | the same | what the OS had not written |",
 		applies: func(r *Recovery) bool { return r.worstOfAll() == LostUnsynced && r.lastStop() == 0 },
 		covers:  func(r *Recovery, w *Write) bool { return w.Shard == r.Shard && r.unsynced(w) },
@@ -211,7 +213,7 @@ type grant struct {
 }
 
 // Allow adds to loss each rule whose condition the recovery meets, and reports whether it added
-// any. It adds none in a run inside the main promise.
+// any. It adds none in a lossless run.
 func (o *Oracle) Allow(loss *Loss, r Recovery) bool {
 	before := len(loss.grants)
 	for i := range rules {

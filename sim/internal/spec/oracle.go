@@ -8,7 +8,7 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// A Ground is a kind of excuse, other than a fault. None holds inside the main promise.
+// A Ground is a kind of excuse, other than a fault. None holds in a lossless run.
 type Ground uint8
 
 const (
@@ -52,6 +52,7 @@ const (
 	DurableData
 	NodeLog
 	FsyncInterval
+	UnsyncedWrites
 	SeedPeers
 	Decoding
 	Liveness
@@ -102,6 +103,7 @@ var excusable = [checks]struct {
 	DurableData:       {name: "durable data", grounds: []Ground{DestroyedDisk}},
 	NodeLog:           {name: "node log", grounds: []Ground{LostRecords}, under: []Condition{FailedNodeLog}},
 	FsyncInterval:     {name: "fsync interval", under: []Condition{SlowDisk}, faults: delaysSyncs, untilRecovered: true},
+	UnsyncedWrites:    {name: "unsynced writes"}, // no fault excuses it
 	Decoding:          {name: "decoding", grounds: []Ground{LostRecords}, faults: corrupts},
 	Convergence:       {name: "convergence", grounds: []Ground{LostRecords}, under: []Condition{FailedNodeLog, NoMajority}},
 	Rest:              {name: "rest", under: []Condition{PartlyHealed, NoMember, NoMajority, Throttled}},
@@ -184,10 +186,10 @@ func New(setup Setup) *Oracle {
 	return o
 }
 
-// Outside returns why the run is outside the main promise, or "".
+// Outside returns why the run is not lossless, or "".
 func (o *Oracle) Outside() string { return o.outside }
 
-// Grant records an excuse, unless the run is inside the main promise. The caller may change its
+// Grant records an excuse, unless the run is lossless. The caller may change its
 // end and its slots later.
 func (o *Oracle) Grant(e *Excuse) {
 	if o.outside != "" {

@@ -12,34 +12,44 @@ type Setup struct {
 	// Settings has the name and the value of each setting with which some node starts.
 	Settings [][2]string
 	// Unlabeled is set if the cluster begins at format level 2, with an atomic migration that an
-	// earlier release has begun. Any other incomplete upgrade is inside the main promise.
+	// earlier release has begun. Any other incomplete upgrade may lose nothing.
 	Unlabeled bool
 	Plan      sim.Plan
 }
 
-// Outside returns why a run is outside the main promise, or "" if it is inside: every node syncs
+// Outside returns why a run may lose acknowledged writes, or "" if it is lossless: every node syncs
 // each write, replies wait for the in-sync set, nothing is evicted, no disk loses synced data, and
 // no operator gives data up. Whatever else happens in such a run, it may lose nothing.
+//
+// Of several reasons, it returns appendfsync everysec last, because that allows the least.
 func (s *Setup) Outside() string {
+	var reasons []string
 	for _, setting := range s.Settings {
 		if risksData(setting[0], setting[1]) {
-			return setting[0] + " " + setting[1]
+			reasons = append(reasons, setting[0]+" "+setting[1])
 		}
 	}
 	if s.Unlabeled {
-		return "a migration at format level 2"
+		reasons = append(reasons, "a migration at format level 2")
 	}
 	for _, f := range s.Plan.Faults {
 		if slices.Contains(destructive, f.Kind) {
-			return f.Kind.String()
+			reasons = append(reasons, f.Kind.String())
 		}
 	}
 	for _, in := range s.Plan.Inputs {
 		if reason := GivesUpData(in); reason != "" {
-			return reason
+			reasons = append(reasons, reason)
 		}
 	}
-	return ""
+	least := ""
+	for _, reason := range reasons {
+		if reason != "appendfsync everysec" {
+			return reason
+		}
+		least = reason
+	}
+	return least
 }
 
 // destructive are the faults that can destroy synced data.
@@ -60,7 +70,7 @@ var riskyWords = []string{
 	"TAKEOVER", "ADDSLOTS", "ADDSLOTSRANGE", "DELSLOTS", "DELSLOTSRANGE", "FLUSHSLOTS", "RECOVER", "RESTORE", "REPLACE",
 }
 
-// GivesUpData returns the words by which an input takes a run outside the main promise, or "".
+// GivesUpData returns the words by which an input lets a run lose writes, or "".
 func GivesUpData(in sim.Input) string {
 	byClient := strings.HasPrefix(in.Host, "client-")
 	for i, word := range in.Args {

@@ -98,12 +98,12 @@ func TestWhatALossCovers(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
 		}
 		if New(Setup{}).Allow(&inside, c.recovery) {
-			t.Errorf("%s: a loss is allowed inside the main promise", c.name)
+			t.Errorf("%s: a loss is allowed in a lossless run", c.name)
 		}
 	}
 }
 
-func TestWhatIsOutsideTheMainPromise(t *testing.T) {
+func TestWhichRunsAreLossless(t *testing.T) {
 	for input, want := range map[string]string{
 		"operator-1 node-1 CLUSTER FAILOVER FORCE":               "",
 		"operator-1 node-1 CLUSTER FAILOVER TAKEOVER":            "TAKEOVER",

@@ -96,6 +96,8 @@ type Monitor struct {
 	Writes  WriteTimes
 	Disk    DiskAccount
 	NodeLog NodeLog
+	// unsynced has the records that SyncOverdue considers, oldest first.
+	unsynced []timedRecord
 
 	// Before a step, FromPrimary and FromMigration report the messages that arrive from a primary
 	// and from the other end of a migration.
@@ -145,6 +147,7 @@ func (c *Cluster) watch(n *facts.Node) {
 	}
 	c.Monitors[n.Index] = m
 	m.watchNodeLog()
+	m.watchUnsynced()
 	n.StepBegins.Subscribe(m.beginStep)
 	n.Applies.Subscribe(m.applied)
 	n.SettingsChange.Subscribe(func(*settings.Settings) { m.Changes++ })
@@ -189,6 +192,7 @@ func (m *Monitor) beginStep(step *facts.Step) {
 	default:
 		m.diskEvent(e)
 	}
+	m.forgetSynced()
 }
 
 // endStep records the step's effects before they are carried out.

@@ -14,6 +14,7 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 // Invariant: a replica acknowledges only entries that it has, as its primary has them. It applies
@@ -46,6 +47,9 @@ type replica struct {
 	// keys is the number of keys at the last step, and flushed the number of keys that this step
 	// has flushed without a command, outside the obsolete copies of slots.
 	keys, flushed int
+	// ackLimit is the end of the log after the first step in which a message arrived although the
+	// sync was overdue. It is zero otherwise.
+	ackLimit replication.Position
 }
 
 // sender is what a node has received from a member in one epoch, apart from the answers in
@@ -187,6 +191,7 @@ func (b *replica) checkAck(ack *tap.Message) {
 	if !ack.Matched || !b.Trusted() {
 		return
 	}
+	b.checkUnsynced(ack)
 	if match, known := h.At(ack.Epoch, ack.Match); (known && !h.Contains(now.End, match)) || ack.Durable > ack.Match {
 		b.Failf("acknowledged entry", "acknowledged entry %v, and %d as stored, but its log ends at %v",
 			match, ack.Durable, now.End)
@@ -210,6 +215,32 @@ func (b *replica) checkAck(ack *tap.Message) {
 	}
 	if entry, known := h.At(ack.Epoch, ack.Durable); known {
 		b.Stores.Emit(monitor.StoredEntry{Verb: "acknowledged", Entry: entry})
+	}
+}
+
+// checkUnsynced checks that a replica acknowledges no entry that has arrived since its sync became
+// overdue.
+func (b *replica) checkUnsynced(ack *tap.Message) {
+	limited := b.ackLimit.Epoch > 0 && b.mustLimitAcks()
+	if limited && !b.Excuses(spec.UnsyncedWrites) && ack.Durable > b.ackLimit.Number {
+		b.Failf("unsynced writes", "acknowledged entry %d, although a record had been unsynced for %v when its log ended at %v",
+			ack.Durable, spec.MaxUnsyncedAge, b.ackLimit)
+	}
+}
+
+// mustLimitAcks reports whether the node is a replica whose sync is overdue, and has followed one
+// log throughout the step.
+func (b *replica) mustLimitAcks() bool {
+	inFullSync := b.Now.Incomplete || b.Before.Incomplete || b.Hit(marks.FullSyncErased)
+	return b.SyncOverdue() && b.Now.Term == 0 && !inFullSync && !b.ShardChanged()
+}
+
+// recordAckLimit is called after each step.
+func (b *replica) recordAckLimit() {
+	if !b.mustLimitAcks() {
+		b.ackLimit = replication.Position{}
+	} else if b.ackLimit.Epoch == 0 && len(b.Received) > 0 {
+		b.ackLimit = b.Now.End
 	}
 }
 
@@ -259,6 +290,7 @@ func (b *replica) checkReplica() {
 		}
 	}
 	b.checkTakeover()
+	b.recordAckLimit()
 	b.keys = b.Space().Len()
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/core/settings"
@@ -83,6 +84,7 @@ func (b *boot) executed(e *facts.Execution) {
 	}
 	if r.executions == 0 {
 		r.executedAt = b.Clock
+		b.checkUnsynced(r)
 	}
 	r.executions++
 	r.changes = b.Changes
@@ -136,6 +138,16 @@ func (b *boot) executed(e *facts.Execution) {
 		if id, found := b.WithoutLease(repl.Shard().InSync, repl.Shard().Epoch); found {
 			r.stale = "it has no lease from " + b.Run.NameOf(id)
 		}
+	}
+}
+
+// checkUnsynced checks that the node begins no write while its sync is overdue.
+func (b *boot) checkUnsynced(r *request) {
+	if r.spec == nil || !r.spec.Flags.Has(command.Write) || !b.SyncsEverySecond() {
+		return
+	}
+	if !b.Excuses(spec.UnsyncedWrites) && b.SyncOverdue() {
+		b.Failf("unsynced writes", "executes %s %q, although a record has been unsynced for %v", r.name(), r.keys, spec.MaxUnsyncedAge)
 	}
 }
 

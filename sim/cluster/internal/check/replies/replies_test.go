@@ -10,6 +10,7 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
+	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
 func watch(run *facts.Run) { Watch(monitor.Watch(run)) }
@@ -168,4 +169,24 @@ func TestForgottenClientIsFound(t *testing.T) {
 			run.Expect(test.check, "")
 		})
 	}
+}
+
+func TestWriteAwaitsAnOverdueSync(t *testing.T) {
+	run := factstest.New(t, 1).Start(watch)
+	run.Policy = settings.FsyncEverySecond
+	n, set := run.Fakes[0], factstest.Set("a", "1")
+	n.Load()
+	record := n.Record(set)
+	n.Tick(record)
+	n.Facts.DataLogWritten.Emit(&record)
+	run.Clock += spec.MaxUnsyncedAge - 1
+	execute(n, "DEL b", nil)
+	run.Clock++
+	execute(n, "GET b", nil)
+	run.ExpectOK()
+	execute(n, "DEL b", nil)
+	run.Expect("unsynced writes", "unsynced for 2s")
+	n.Sync()
+	execute(n, "DEL b", nil)
+	run.ExpectOK()
 }

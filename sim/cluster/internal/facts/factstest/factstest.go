@@ -44,7 +44,7 @@ type Run struct {
 }
 
 // New returns a run whose nodes have not booted. It has a shard for each size, whose first member
-// is the primary. The first shard owns all slots. The run lies outside the main promise, so that
+// is the primary. The first shard owns all slots. The run is not lossless, so that
 // excuses can hold.
 func New(t testing.TB, sizes ...int) *Run {
 	t.Helper()
