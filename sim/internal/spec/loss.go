@@ -56,7 +56,8 @@ type Recovery struct {
 	// SourceLost is set if the shard is the target of a key-by-key migration, and the source has
 	// older keys again after an allowed loss. Below format level 6, the target cannot claim them.
 	SourceLost bool
-	// BothEndsLost is set if such a target has an allowed loss too, and with it forgets its claims.
+	// BothEndsLost is set if both ends have an allowed loss during one such migration. The target
+	// then forgets its claims.
 	BothEndsLost bool
 }
 

@@ -348,7 +348,8 @@ type Loss struct {
 	spec.Loss
 	Shard topology.ShardID
 	// Slots are the slots that the shard may have keys of, and Open those that migrate key by key.
-	Slots, Open slots.Set
+	Slots slots.Set
+	Open  []topology.OpenSlot
 	// Staged are the slots whose surviving keys are from an unfinished migration, and may be
 	// purged. Stale are those whose label was lost, so that their keys are of an earlier copy.
 	Staged, Stale slots.Set
@@ -361,6 +362,15 @@ type Loss struct {
 	SlotsGivenUp bool
 	// Refusal, if not empty, says why the loss is not allowed after all.
 	Refusal string
+}
+
+// Migration returns the key-by-key migration of a slot at the time of the loss, if it had one.
+func (l *Loss) Migration(slot slots.Slot) (open topology.OpenSlot, found bool) {
+	at := slices.IndexFunc(l.Open, func(open topology.OpenSlot) bool { return open.Slot == slot })
+	if at < 0 {
+		return open, false
+	}
+	return l.Open[at], true
 }
 
 // Reloaded says that a dump has turned a key's value into another, because the file lacks the

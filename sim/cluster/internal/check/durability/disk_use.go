@@ -33,8 +33,10 @@ type diskUse struct {
 	minSize int64
 	// boots counts the boots, each of which may repeat some pages.
 	boots int64
-	// excused is set once the log has had to keep more than the promise covers.
+	// excused is set once the log has had to keep more than the promise covers, until a later
+	// rewrite has released that. rewrite is the last record of such a rewrite, if one has begun.
 	excused bool
+	rewrite shard.Kind
 }
 
 type sizedRecord struct {
@@ -59,9 +61,11 @@ func (u *diskUse) watch(m *monitor.Monitor) {
 
 func (u *diskUse) add(record *core.Effect) {
 	size := int64(len(record.Bytes)) + frameSize
-	switch shard.Kind(record.Bytes[0]) {
+	kind := shard.Kind(record.Bytes[0])
+	switch kind {
 	case shard.KindRewriteBegin:
 		u.paged = 0
+		u.rewrite = shard.KindRewriteBegin
 	case shard.Page:
 		u.paged += size
 		u.page = max(u.page, size)
@@ -69,6 +73,9 @@ func (u *diskUse) add(record *core.Effect) {
 		u.unsynced = append(u.unsynced, sizedRecord{record.Position, size + frameSize})
 		u.queued += size + frameSize
 		u.step += size
+	}
+	if kind == shard.KindRewriteEnd && u.rewrite == shard.KindRewriteBegin {
+		u.rewrite = kind
 	}
 }
 
@@ -91,11 +98,17 @@ func (u *diskUse) update(m *monitor.Monitor) {
 	cannotResume := u.boots > 1 && m.State().Format() < topology.Format4
 	inFullSync := m.Replication() != nil && m.Replication().Incomplete() && u.data > preambleSize
 	startsOver := interrupted || cannotResume || inFullSync
-	u.excused = u.excused || !rewritesInTime || startsOver
+	if !rewritesInTime || startsOver {
+		u.excused = true
+		u.rewrite = 0
+	}
 }
 
 func (u *diskUse) check(m *monitor.Monitor, use facts.DiskUse) {
 	u.update(m)
+	if u.rewrite == shard.KindRewriteEnd && use.Used <= u.data+use.Segment && !use.AtReserve {
+		u.excused = false
+	}
 	if u.excused {
 		return
 	}

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
 )
@@ -32,4 +34,28 @@ func TestDiskUseOfTenThousandBytesOfData(t *testing.T) {
 		n.Facts.DiskUsed.Emit(c.use)
 		run.Expect(c.check, c.text)
 	}
+}
+
+func TestDiskUseIsJudgedAgainAfterARewrite(t *testing.T) {
+	run := factstest.New(t, 1)
+	run.SmallDisks = true
+	run.Policy = "everysec"
+	start(run)
+	n := run.Fakes[0]
+	n.Facts.Settings.RewriteMinSize = 1000
+	n.Facts.Settings.DiskReserve = true
+	uses := func(percentage, bytes int64) {
+		n.Facts.Settings.RewritePercentage = percentage
+		n.Facts.DiskUsed.Emit(facts.DiskUse{Used: bytes, Size: 100_000})
+	}
+	uses(0, 40_000)
+	uses(100, 40_000)
+	for _, kind := range []shard.Kind{shard.KindRewriteBegin, shard.KindRewriteEnd} {
+		n.Facts.DataLogWritten.Emit(&core.Effect{Bytes: []byte{byte(kind)}})
+	}
+	uses(100, 40_000)
+	uses(100, 500)
+	run.ExpectOK()
+	uses(100, 40_000)
+	run.Expect("disk bound", "exceeds the bound")
 }

@@ -8,11 +8,13 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts/factstest"
+	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
@@ -191,5 +193,31 @@ func TestTransactionThatIgnoresItsWatchIsFound(t *testing.T) {
 		} else {
 			run.Expect("watch", want)
 		}
+	}
+}
+
+// The source of a migration loses a write, which brings the value 1 back. The target then writes 3,
+// and has a loss that covers nothing by itself.
+func TestLossesAtBothEndsMustBeOfOneMigration(t *testing.T) {
+	for version, check := range map[uint64]string{1: "", 2: "acknowledged write"} {
+		run, n := start(t)
+		lose := func(shard topology.ShardID, version uint64, r spec.Recovery) {
+			open := topology.OpenSlot{Slot: slots.Of([]byte("k")), Version: version}
+			loss := &facts.Loss{Shard: shard, Slots: slots.All(), Open: []topology.OpenSlot{open}}
+			run.Oracle.Allow(&loss.Loss, r)
+			n = run.Boot(0)
+			n.Facts.Ledger.Base = model.Contents{}
+			n.Facts.Ledger.Base.Apply(factstest.Set("k", "1"))
+			n.Facts.LossAllowed.Emit(loss)
+		}
+		run.Initial = run.Initial.WithFormat(topology.Format6)
+		set(n, "1")
+		set(n, "2")
+		lose(topology.ShardID{1}, 1, spec.Recovery{Takeover: true})
+		set(n, "3")
+		lose(topology.ShardID{2}, version, spec.Recovery{Async: true})
+		n.Answer("GET k", "1")
+		run.Finish()
+		run.Expect(check, "")
 	}
 }

@@ -100,9 +100,9 @@ func (k *versions) saved(digest uint64) uint64 {
 // allowLoss lets the key go back to the value that has survived the loss of an event.
 func (k *versions) allowLoss(key string, e *Event, held *model.Value) {
 	allowed, slot := e.loss, slots.Of([]byte(key))
-	isOpen := allowed.Open.Contains(slot)
+	open, isOpen := allowed.Migration(slot)
 	k.allowReturn()
-	if lost := k.revived; lost != nil && isOpen && lost.loss.Shard != allowed.Shard {
+	if lost := k.revived; lost != nil && isOpen && lost.loss.Shard != allowed.Shard && slices.Contains(lost.loss.Open, open) {
 		k.allowSourceVersion(key, e, spec.Recovery{Shard: allowed.Shard, BothEndsLost: true})
 	}
 	if !allowed.SlotsGivenUp {

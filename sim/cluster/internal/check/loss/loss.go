@@ -198,10 +198,10 @@ func (a *allowedLoss) setShard(state *topology.State, node topology.NodeID) {
 	a.Slots = withoutOwner(slots.All(), state).Union(state.SlotsOf(own.ID))
 	for _, open := range state.OpenSlots() {
 		if open.Source == own.ID || open.Target == own.ID {
-			a.Open.Add(open.Slot)
+			a.Open = append(a.Open, open)
+			a.Slots.Add(open.Slot)
 		}
 	}
-	a.Slots = a.Slots.Union(a.Open)
 	for _, migration := range state.Migrations() {
 		if migration.Target == own.ID {
 			a.Slots = a.Slots.Union(migration.Slots)
