@@ -12,8 +12,13 @@ import (
 // therefore give exactly the node's data. An offset in it stands for the data at that point.
 type Ledger struct {
 	// Base is the data that the node loaded at startup. It is never modified.
-	Base  model.Contents
+	Base model.Contents
+	// Bytes has the mutations of keys.
 	Bytes []byte
+	// keyless is the result of all other mutations, and metadata its summary, which is never
+	// modified. Both are nil while the node is loading.
+	keyless  *keyspace.Space
+	metadata *Metadata
 	// replayed is the data at the offset replayedTo, or nil.
 	replayed   model.Contents
 	replayedTo int
@@ -22,7 +27,7 @@ type Ledger struct {
 // Len returns the offset after the last mutation.
 func (l *Ledger) Len() int { return len(l.Bytes) }
 
-// Add appends a mutation.
+// Add appends a mutation of keys.
 func (l *Ledger) Add(mutation *keyspace.Mutation) { l.Bytes = model.Named(mutation).Append(l.Bytes) }
 
 // At returns the data at an offset. The result is valid until the next call, which is cheap unless
@@ -64,5 +69,5 @@ func (l *Ledger) Mutation(offset int) *keyspace.Mutation {
 	return nil
 }
 
-// Compare returns an error unless replaying the ledger gives data.
+// Compare returns an error unless replaying the ledger gives the keys of data.
 func (l *Ledger) Compare(data *keyspace.Space) error { return l.At(l.Len()).Compare(data) }

@@ -249,6 +249,9 @@ func (n *Node) EndStep(step *Step) {
 		return
 	}
 	n.Run.HighestWall = max(n.Run.HighestWall, n.Host.Wall())
+	if n.Ledger.keyless == nil && !n.Driver.Loads() {
+		n.Ledger.beginMetadata(n.Space())
+	}
 	// A suspended script's writes have no position until it ends.
 	if n.Replication() != nil && !n.Withholds() {
 		n.recordEntry()

@@ -2,7 +2,6 @@ package facts
 
 import (
 	"cmp"
-	"math"
 	"net/netip"
 	"slices"
 	"time"
@@ -10,7 +9,6 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
@@ -191,18 +189,35 @@ func (n *Node) Apply(client core.ClientID, ordinal uint64, conn *Connection, mut
 	m := &n.mutation
 	*m = Mutation{Mutation: mutation, Client: client, Ordinal: ordinal}
 	n.Applies.Emit(m)
-	if repl := n.Replication(); repl != nil && repl.End() != n.Entries.end {
-		n.recordEntry() // earlier mutations were replicated in the middle of the step
+	n.beforeMutation()
+	if mutation.Kind == keyspace.FlushAll {
+		n.Ledger.addMetadata(mutation)
 	}
 	switch {
+	// The checks judge a published value like any other: it must be a version that a command wrote.
 	case mutation.Kind == keyspace.Publish:
-		n.recordPublished(mutation)
+		n.Ledger.publish(mutation, func(part *keyspace.Mutation) { n.record(&Mutation{Mutation: part}) })
 	case ordinal == 0:
 		n.record(m)
 	default:
 		m.At = n.latest.At
 		n.record(m)
 		n.recordEffect(m, conn)
+	}
+}
+
+// ApplyMetadata records a mutation of no key that the node is about to make.
+func (n *Node) ApplyMetadata(mutation *keyspace.Mutation) {
+	n.beforeMutation()
+	n.Ledger.addMetadata(mutation)
+}
+
+func (n *Node) beforeMutation() {
+	if n.Ledger.keyless == nil {
+		n.Ledger.beginMetadata(n.Space())
+	}
+	if repl := n.Replication(); repl != nil && repl.End() != n.Entries.end {
+		n.recordEntry() // earlier mutations were replicated in the middle of the step
 	}
 }
 
@@ -233,33 +248,6 @@ func (n *Node) recordEffect(m *Mutation, conn *Connection) {
 	}
 }
 
-// recordPublished records a Publish as the mutations that build its value. The ledger thus never
-// contains a staged value, and the checks judge the published one like any other: it must be a
-// version that a command wrote.
-func (n *Node) recordPublished(publish *keyspace.Mutation) {
-	scratch := keyspace.New(0)
-	source := n.Space().CopyAll()
-	for !source.Done() {
-		eachMutation(source.Page(nil, math.MaxInt32), func(m *keyspace.Mutation) {
-			if m.Kind == keyspace.Stage {
-				scratch.ApplyBorrowed(m)
-			}
-		})
-	}
-	source.Close()
-	scratch.ApplyBorrowed(publish)
-	value := scratch.CopyKeys(publish.Slot, []string{string(publish.Key)})
-	for !value.Done() {
-		eachMutation(value.Page(nil, math.MaxInt32), func(m *keyspace.Mutation) { n.record(&Mutation{Mutation: m}) })
-	}
-}
-
-func eachMutation(page []byte, take func(*keyspace.Mutation)) {
-	if _, err := shard.EachMutation(page, take); err != nil {
-		panic("facts: decoding a page: " + err.Error())
-	}
-}
-
 // ShardEpoch names an epoch of a shard, which belongs to one boot of one node.
 type ShardEpoch struct {
 	Shard topology.ShardID
@@ -279,6 +267,8 @@ type Entry struct {
 	Until int
 	Shard topology.ShardID
 	At    replication.Position
+	// Metadata are those of the node at that position.
+	Metadata *Metadata
 }
 
 // recordEntry records the log position of the mutations since the last call.
@@ -288,7 +278,7 @@ func (n *Node) recordEntry() {
 	if epoch := e.epoch.Epoch; epoch > 0 && epoch != repl.Epoch() {
 		for _, last := range []replication.Position{repl.Origin(), repl.Applied()} {
 			if last.Epoch == epoch {
-				e.add(n.Ledger.Len(), last)
+				e.add(n.Ledger, last)
 			}
 		}
 	}
@@ -296,18 +286,18 @@ func (n *Node) recordEntry() {
 	if repl.Epoch() == 0 {
 		return
 	}
-	if epoch := (ShardEpoch{n.Shard().ID, repl.Epoch()}); epoch != e.epoch {
+	if epoch := (ShardEpoch{repl.Shard().ID, repl.Epoch()}); epoch != e.epoch {
 		e.epoch = epoch
 		n.EpochBegins.Emit(epoch)
 	}
-	e.add(n.Ledger.Len(), e.end)
+	e.add(n.Ledger, e.end)
 }
 
-// add records that the log ended at a position when the ledger had a length, unless that position
-// is known.
-func (e *Entries) add(until int, at replication.Position) {
+// add records that the log ends at a position with what the ledger has now, unless that position is
+// known.
+func (e *Entries) add(ledger *Ledger, at replication.Position) {
 	if last := len(e.All) - 1; last < 0 || e.All[last].Shard != e.epoch.Shard || Precedes(e.All[last].At, at) {
-		e.All = append(e.All, Entry{until, e.epoch.Shard, at})
+		e.All = append(e.All, Entry{ledger.Len(), e.epoch.Shard, at, ledger.metadata})
 	}
 }
 

@@ -48,6 +48,9 @@ func (d *driver) Applied(client core.ClientID, ordinal uint64, mutation *keyspac
 	d.facts.Apply(client, ordinal, log, mutation)
 }
 
+// AppliedMetadata is called by the node for a mutation of no key.
+func (d *driver) AppliedMetadata(mutation *keyspace.Mutation) { d.facts.ApplyMetadata(mutation) }
+
 // logOf returns the log of a client's connection, or nil until the client has named it.
 func (d *driver) logOf(client core.ClientID) *facts.Connection {
 	log := &d.conns.logs[client]

@@ -18,7 +18,7 @@ func checkObservation(o *facts.Observation, journal *history.Journal) {
 		return
 	}
 	n, name := began.By, string(model.Name(began.Database, []byte(o.Key)))
-	// The ledger does not show SWAPDB, so a slot may have belonged to another database for a while.
+	// SWAPDB changes no key, so a slot may have belonged to another database for a while.
 	// Redis then names that database in a notification, and only a key that stays has been created.
 	maySwap := o.Database > 0 && o.Database <= workload.Databases
 	change, published, listens := "", false, o.Subscribes && began.Notifies && !maySwap

@@ -68,6 +68,7 @@ func (s *state) checkStep(n *facts.Node, rare bool) {
 	}
 	if rare || transitions != s.transitions || s.steps%fullCheckInterval == 0 {
 		n.Report("node state", n.Check())
+		n.Report("ledger", n.Ledger.CompareMetadata(n.Space()))
 	}
 	s.transitions = transitions
 }
@@ -76,6 +77,7 @@ func (s *state) checkEnd() {
 	for n := range s.run.Started {
 		n.Report("node state", n.Check())
 		n.Report("ledger", n.Ledger.Compare(n.Space()))
+		n.Report("ledger", n.Ledger.CompareMetadata(n.Space()))
 	}
 }
 

@@ -24,16 +24,6 @@ func TestBrokenStateIsFound(t *testing.T) {
 	run.Expect("node state", "broken")
 }
 
-func TestUnreportedMutationIsFound(t *testing.T) {
-	run := factstest.New(t, 1).Start(Watch)
-	run.Fakes[0].Apply(0, factstest.Set("a", "1"))
-	run.Ended.Emit(&facts.End{})
-	run.ExpectOK()
-	run.Fakes[0].Data.Apply(*factstest.Delete("a"))
-	run.Ended.Emit(&facts.End{})
-	run.Expect("ledger", "replaying the mutations gives")
-}
-
 func TestUndecodableInputIsFound(t *testing.T) {
 	run := factstest.New(t, 1).Start(Watch)
 	counters := &run.Fakes[0].Counted

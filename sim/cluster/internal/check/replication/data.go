@@ -1,7 +1,6 @@
 package replication
 
 import (
-	"bytes"
 	"fmt"
 
 	"github.com/ember-cluster/ember/core"
@@ -25,8 +24,6 @@ type replicaData struct {
 	*monitor.Monitor
 	// writers has the primary of each epoch. All boots share it.
 	writers map[facts.ShardEpoch]*replicaData
-	// swaps has the slots of the databases after each change, in standalone mode.
-	swaps []databaseSlots
 	// applied and end are the node's positions, or zero unless it was a replica with complete data.
 	applied, end replication.Position
 	advances     int
@@ -36,9 +33,6 @@ func watchReplicaData(m *monitor.Monitor, writers map[facts.ShardEpoch]*replicaD
 	b := &replicaData{Monitor: m, writers: writers}
 	if m.Run.Reconfigures {
 		m.Effect.Subscribe(func(effect *core.Effect) { m.Violates("replica data", b.checkReplicable(effect)) })
-	}
-	if m.Run.Databases > 0 {
-		m.Stepped.Call(b.recordDatabaseSlots)
 	}
 	m.StepEnds.Subscribe(func(*facts.Step) {
 		if m.Replication() != nil {
@@ -80,8 +74,8 @@ func (b *replicaData) checkReplicaData() error {
 	return b.compareWithPrimary(b.applied)
 }
 
-// compareMetadata compares the expiry floor, the function libraries and the number of keys with the
-// primary's. Ledgers record neither of the first two, so the primary must be at the same position.
+// compareMetadata compares the metadata and the number of keys with the primary's, if that is at
+// the same position. That is cheap enough for every position.
 func (b *replicaData) compareMetadata(at replication.Position) error {
 	primary := b.Cluster.Running(b.Replication().Shard().Primary)
 	if primary == nil || at.Epoch == 0 {
@@ -92,9 +86,9 @@ func (b *replicaData) compareMetadata(at replication.Position) error {
 		return nil
 	}
 	own, other := b.Space(), primary.Space()
-	if own.Floor() != other.Floor() || !bytes.Equal(own.Libraries(), other.Libraries()) || own.Len() != other.Len() {
-		return fmt.Errorf("at entry %v, %s has %d keys and the expiry floor %d, and %s has %d and %d, or their function libraries differ",
-			at, b.Name, own.Len(), own.Floor(), primary.Name, other.Len(), other.Floor())
+	if facts.MetadataOf(own) != facts.MetadataOf(other) || own.Len() != other.Len() {
+		return fmt.Errorf("at entry %v, %s has %d keys, %v, but %s has %d keys, %v",
+			at, b.Name, own.Len(), facts.MetadataOf(own), primary.Name, other.Len(), facts.MetadataOf(other))
 	}
 	return nil
 }
@@ -125,15 +119,16 @@ func (b *replicaData) compareWithPrimary(at replication.Position) error {
 	if written && !exact && primary.Index == b.Index {
 		return nil
 	}
-	// A position may be inexact, because the ledger does not mark the end of an entry that only
-	// metadata follow in its step. The keys are then the same as at the next marked position.
 	if !written {
 		return fmt.Errorf("%s has applied entry %v, which %s never wrote", b.Name, at, primary.Name)
 	}
 	if err := primary.Ledger.At(offset).Compare(b.Space()); err != nil {
 		return fmt.Errorf("%s differs from what %s had at entry %v: %w", b.Name, primary.Name, at, err)
 	}
-	return b.compareDatabaseSlots(primary, offset)
+	if own := facts.MetadataOf(b.Space()); exact && entry.Metadata != nil && own != *entry.Metadata {
+		return fmt.Errorf("at entry %v, %s has %v, but %s had %v", at, b.Name, own, primary.Name, entry.Metadata)
+	}
+	return nil
 }
 
 // checkReplicable checks that a member of a replicated shard logs no mutation before it has resumed

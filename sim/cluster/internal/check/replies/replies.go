@@ -168,7 +168,7 @@ func (b *boot) showsData(r *request) bool {
 	return r.spec.UsesData() && space.Len()+len(space.Libraries()) > 0
 }
 
-// recordLibraries records a change of the function libraries, which core.Observer does not report.
+// recordLibraries records a change of the function libraries.
 func (b *boot) recordLibraries() {
 	if libraries := b.Space().Libraries(); !bytes.Equal(libraries, b.libraries) {
 		b.libraries = bytes.Clone(libraries)

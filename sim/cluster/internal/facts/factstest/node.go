@@ -87,7 +87,11 @@ func Delete(key string) *keyspace.Mutation {
 
 // Apply makes a mutation for the command with an ordinal of client 0, or for the node itself.
 func (n *Node) Apply(ordinal uint64, mutation *keyspace.Mutation) {
-	n.Facts.Apply(0, ordinal, nil, mutation)
+	if mutation.Kind.IsMetadata() {
+		n.Facts.ApplyMetadata(mutation)
+	} else {
+		n.Facts.Apply(0, ordinal, nil, mutation)
+	}
 	n.Data.Apply(*mutation)
 }
 
