@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/settings"
 )
 
@@ -41,5 +42,19 @@ func TestShutdownStopsActiveExpiry(t *testing.T) {
 	h.clock.Wall += 1000
 	if h.persistData(); len(h.data) != records {
 		t.Errorf("a sync during the shutdown is followed by %d more records", len(h.data)-records)
+	}
+}
+
+// The node has decided that it has nothing to save, so it would lose a write that it acknowledged.
+func TestNothingIsExecutedAfterShutdown(t *testing.T) {
+	h := openHarness(t, testOptions())
+	h.stopped = func(command.StopOptions) {}
+	h.open(1)
+	h.step(&ClientBatch{Inputs: []ClientInput{
+		{Client: 0, Bytes: []byte(request("SHUTDOWN") + request("NOSUCHCOMMAND") + request("SET", "a", "1"))},
+		{Client: 1, Bytes: []byte(request("SET", "b", "1"))},
+	}})
+	if got, keys := h.take(0)+h.take(1), h.node.Space().Len(); got != "" || keys > 0 {
+		t.Errorf("the stopped node has replied %q, and has %d keys", got, keys)
 	}
 }

@@ -52,11 +52,11 @@ func (s *Saver) Stop(options command.StopOptions) error {
 		pending.departure = nil
 	}
 	s.advanceStop()
-	if s.stop != nil {
-		pending.replies = append(pending.replies, s.clients.AnswerLater())
-	} else if !pending.emitted {
+	if s.stop == nil && !pending.emitted {
 		return command.ErrShutdown
 	}
+	// Only a cancelled shutdown is answered. No later reply may take the place of this one.
+	pending.replies = append(pending.replies, s.clients.AnswerLater())
 	return nil
 }
 
@@ -149,7 +149,10 @@ func (s *Saver) continueStop() {
 	}
 }
 
+// emitStop asks the driver to stop the node. It pauses all clients, because no dump would have the
+// writes of the commands that follow in this step.
 func (s *Saver) emitStop() {
+	s.host.Pause(true, step.Never)
 	s.at.Emit(step.Effect{Kind: step.Stop, Stop: s.stop.options})
 	s.stop.emitted = true
 	s.stop = nil
