@@ -79,8 +79,8 @@ const (
 	checks
 )
 
-// excusable says what excuses each check.
-var excusable = [checks]struct {
+// checkRow says what excuses one check.
+type checkRow struct {
 	name    string
 	grounds []Ground
 	under   []Condition
@@ -88,7 +88,10 @@ var excusable = [checks]struct {
 	// case. If untilRecovered is set, the excuse also lasts for recoveryTime after the fault.
 	faults         func(sim.FaultKind) bool
 	untilRecovered bool
-}{
+}
+
+// excusable has the row of each check.
+var excusable = [checks]checkRow{
 	AcknowledgedWrite: {name: "acknowledged write"}, // by a Loss
 	Linearizability:   {name: "linearizability"},    // by a Loss or an eviction
 	ReplicaRead:       {name: "replica read", grounds: []Ground{LostWrites, Evicted}},

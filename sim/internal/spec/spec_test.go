@@ -15,7 +15,7 @@ const s = time.Second
 
 func outside() *Oracle { return New(Setup{Unlabeled: true}) }
 
-// Each rule quotes the page, and each row of the page's tables of losses has a rule.
+// Each rule and each condition quotes the page, and each row of the page's tables of losses has a rule.
 func TestTheRulesAreThoseOfTheGuarantees(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/guarantees.md")
 	if err != nil {
@@ -33,16 +33,12 @@ func TestTheRulesAreThoseOfTheGuarantees(t *testing.T) {
 			t.Errorf("the check %q is excused by a condition that only skips drills and exercises", row.name)
 		}
 	}
-	// The manual of the simulator must list each condition that the page does not allow.
-	manual, err := os.ReadFile("../../../docs/simulator.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, withoutLine, _ := strings.Cut(strings.ReplaceAll(string(manual), "`", ""), "The guarantees have no line")
-	withoutLine, _, _ = strings.Cut(withoutLine, "\n## ")
 	for c := Condition(1); c < Unsuitable; c++ {
-		if line := conditions[c].line; !strings.Contains(text, line) || (line == "") != strings.Contains(withoutLine, c.String()) {
-			t.Errorf("the condition %q has the wrong line %q", c, line)
+		if line := conditions[c].line; line == "" || !strings.Contains(text, line) {
+			t.Errorf("the page does not say %q, which the condition %q needs", line, c)
+		}
+		if !slices.ContainsFunc(excusable[:], func(row checkRow) bool { return slices.Contains(row.under, c) }) {
+			t.Errorf("the condition %q excuses no check", c)
 		}
 	}
 	// A simulated run may lose nothing by these.
