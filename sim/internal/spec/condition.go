@@ -10,8 +10,8 @@ const (
 	NoExpiryFloor Condition = iota + 1
 	// UnpinnedKeys means that a key may expire while MIGRATE sends it, below format level 4.
 	UnpinnedKeys
-	// UnsyncedKeys means that the replicas of a migration's target do not sync the keys that arrive,
-	// below format level 4.
+	// UnsyncedKeys means that the replicas of a migration's target do not sync the keys that
+	// arrive, below format level 4.
 	UnsyncedKeys
 	// OlderCopy means that a node runs on an older copy of its directory, and may not know it yet.
 	OlderCopy
@@ -22,8 +22,8 @@ const (
 	// LogGap means that a data log was off or has lost records since a write, so that the write is
 	// on the disk only once a rewrite has ended.
 	LogGap
-	// SlowDisk means that a sync takes so long that appendfsync everysec may lose writes from before
-	// the last two seconds.
+	// SlowDisk means that a sync takes so long that appendfsync everysec may lose writes from
+	// before the last two seconds.
 	SlowDisk
 	// EarlierCopy means that a migration's target still has keys of an earlier migration, which it
 	// discards.
@@ -43,8 +43,8 @@ const (
 	Throttled
 	// NoAddress means that a forgotten node can reach no member that would tell it so.
 	NoAddress
-	// ScriptRuns means that a script is suspended. Blocked clients wait for it, and it finishes even
-	// if its node loses the slot.
+	// ScriptRuns means that a script is suspended. Blocked clients wait for it, and it finishes
+	// even if its node loses the slot.
 	ScriptRuns
 	// NoLease means that a primary must not show its keys to a blocked client.
 	NoLease
@@ -65,8 +65,8 @@ const (
 	Scattered
 	// ManualFailover means that the settings of the remaining replicas forbid a failover.
 	ManualFailover
-	// MayBeShort means that the remaining members may have lost the ends of their logs, and wait for
-	// the others.
+	// MayBeShort means that the remaining members may have lost the ends of their logs, and wait
+	// for the others.
 	MayBeShort
 	// MayBeACopy means that a restarted primary waits for the others, because a member has applied
 	// more than its log has.

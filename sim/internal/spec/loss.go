@@ -135,8 +135,8 @@ var rules = []Rule{
 		},
 	},
 	{
-		// It also covers everysec on a disk that was held up. The check "unsynced writes" bounds how
-		// many writes are unsynced then.
+		// It also covers everysec on a disk that was held up. The check "unsynced writes" bounds
+		// how many writes are unsynced then.
 		Name: "every in-sync member lost unsynced writes", Line: "| `appendfsync no` | the same | what the OS had not written |",
 		applies: func(r *Recovery) bool { return r.worstOfAll() == LostUnsynced && r.lastStop() == 0 },
 		covers:  func(r *Recovery, w *Write) bool { return w.Shard == r.Shard && r.unsynced(w) },

@@ -15,7 +15,8 @@ const s = time.Second
 
 func outside() *Oracle { return New(Setup{Unlabeled: true}) }
 
-// Each rule and each condition quotes the page, and each row of the page's tables of losses has a rule.
+// Each rule and each condition quotes the page, and each row of the page's tables of losses has a
+// rule.
 func TestTheRulesAreThoseOfTheGuarantees(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/guarantees.md")
 	if err != nil {

@@ -8,30 +8,31 @@
 //	replication     commit point, commit notice, epoch, lease, grace, promotion, failover,
 //	                acknowledged entry, applied entry, stored entry, intact log, erased data,
 //	                full sync, needless removal, message size, boot number, handover, standing,
-//	                replica data
+//	                replica data, unsynced writes
 //	replies         committed reply, fresh reply, wait, reset, expiry floor, absent key,
-//	                durable keys, waiting, blocked client
+//	                durable keys, answered, quit, waiting, blocked client, unsynced writes
 //	migration       durable keys, staged keys, absent key, sole copy, whole key, transfer,
 //	                adopted key, labels, expiry floor, replica read, fresh reply
 //	proposals       pending proposal
 //	loss            copies in sync; it also tells package spec what nodes and shards have lost
-//	liveness        convergence, rest, expiry
+//	liveness        convergence, rest
 //	monitor         log records, recoverable; it keeps the account that the packages above share
-//	process         node state, ledger, understanding, storm, lent record, seal
-//	detection       accuracy, incarnations, and one on peers' addresses
+//	process         node state, ledger, script isolation, understanding, storm, lent record, seal
+//	detection       incarnations, whereabouts
 //	configuration   configuration versions, consensus, expected epoch, placements,
 //	                open slot, forgotten voter, late change, joined keys, self-repair,
-//	                acknowledged change, granted slots, unanswered command, unknown outcome,
-//	                seed peers
+//	                acknowledged change, granted slots, seed peers
 //	ownership       one server per slot, one primary, import, slot written, staging, cluster slots
 //	history         acknowledged write, expiry, linearizability, complete log, harmless refusal,
 //	                idle transaction, cross slot, deletion, composed operation,
 //	                library code, watch, refused deletion, undone script
-//	clients         scan, tracking, watch, notification, messages, pause, quit,
-//	                functions, databases, replica read, replica lag, wait, waitaof, redirect,
+//	clients         scan, tracking, watch, notification, messages, pause,
+//	                functions, databases, replica read, replica lag, wait, redirect,
 //	                redirects, downtime, reply, primary port, shared users
 //
-// The rules below include the time limits that package cluster enforces.
+// A new check must compare facts, and predict no time. Where it would have to guess a node's state,
+// the node states the fact through core.Inspector. A rule that cannot be judged so is a test of
+// core. The rules below include the time limits that package cluster enforces.
 //
 // # What clients see
 //
@@ -40,6 +41,8 @@
 //     Expiry is judged by the clock of the executing node, within 1 ms.
 //   - When a node answers a command, each key is in the last version that any reply has shown, or
 //     in one derived from it. What was shown as expired is never shown again.
+//   - A node answers each command on an open connection, unless it states a reason to wait.
+//   - Only a script and its transaction change the data while it runs, also at a replica.
 //   - A script is not refused a command, or killed, once it has written. A transaction does not run
 //     if a key that it watches has changed or expired, or may have left the node.
 //   - Functions run the code that their node stores, and at a primary the latest that their shard
@@ -55,10 +58,8 @@
 //   - A client with CLIENT TRACKING gets an invalidation for each change, after the right reply.
 //   - A primary publishes a keyspace notification for each change that has one in Redis, and holds
 //     it for as long as a reply that shows the change would wait for the disk or the replicas.
-//   - The messages that one node has published arrive once and in order. The exception is a paused
-//     node, which may read a newer bus connection first, because the sender replaces one that was
-//     idle for 7.5 s or leads to a silent member of its shard. A subscription to a shard channel
-//     ends when the slot leaves the shard.
+//   - A published message arrives at most once. The subscribers of its own node get all, in order.
+//     A subscription to a shard channel ends when the slot leaves the shard.
 //   - Nodes with the same configuration redirect a command at most five times in a row.
 //
 // # What a node promises
@@ -67,6 +68,8 @@
 //     keys are taken, ready or gone, its durable records and its in-sync replicas back that up. A
 //     node that claims an intact log has lost nothing. A replica that joins the in-sync set has
 //     synced the keys that migrated in earlier.
+//   - Under appendfsync everysec, a node whose oldest unsynced record is two seconds old executes
+//     no write and acknowledges no further entry.
 //   - A lease ends, in true time, before any replica may take over. At most one node serves a slot
 //     at any instant, whichever configuration each node has.
 //   - A replica's data and slot labels equal the primary's at the same log position, and it hides
@@ -83,10 +86,9 @@
 //
 // # The cluster
 //
-//   - An acknowledged change of the configuration is visible on the other members. Retried against
-//     any later configuration, a recent change applies as intended or changes nothing.
-//   - No node sends under an earlier boot number. A node that all others can reach is not
-//     suspected.
+//   - An acknowledged change of the configuration is applied on the node that replies. Retried
+//     against any later configuration, a recent change applies as intended or changes nothing.
+//   - No node sends under an earlier boot number.
 //   - With a secret, a node accepts a datagram once, and only if it was sent to its current boot.
 //   - Messages do not multiply: no node receives 150,000 in a second.
 //   - Each change by self-repair keeps the shards as safe as the counts ask, and the healed cluster

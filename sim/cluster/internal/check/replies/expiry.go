@@ -87,8 +87,8 @@ func (b *boot) checkFloor() {
 	}
 }
 
-// firstWriteOfStep returns a lower bound for where this step has logged a change of metadata, such as
-// the expiry floor or the function libraries.
+// firstWriteOfStep returns a lower bound for where this step has logged a change of metadata, such
+// as the expiry floor or the function libraries.
 func (b *boot) firstWriteOfStep() monitor.WriteTime {
 	at := monitor.WriteTime{Count: b.Writes.Last.Count}
 	if b.LogOpen() {
