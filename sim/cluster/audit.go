@@ -20,7 +20,8 @@ type Audit struct {
 	// Lost counts those of them that were rolled back, by reason. Writes that together left a key
 	// as it was, such as a SET and a DEL, cannot be told from none and are not counted.
 	Lost Tally `json:"lost,omitempty"`
-	// Outside says why the run is outside the main promise. If it is empty, nothing may be lost.
+	// Outside says which setting, fault or input lets the run lose acknowledged writes.
+	// If it is empty, nothing may be lost.
 	Outside string `json:"outside,omitempty"`
 	// Checks has the checks that something can excuse, if they have had a case.
 	Checks []CheckCount `json:"-"`

@@ -65,7 +65,6 @@ func TestSideTasksPassOnACorrectCluster(t *testing.T) {
 		find(t, h.Subscriptions, func(l *facts.Subscription) bool { return l.Channel == "news" && len(l.Received) == 16 })
 		find(t, h.Subscriptions, func(l *facts.Subscription) bool { return l.Channel == "shard-news" && len(l.Received) == 16 })
 		find(t, h.Operations, func(op facts.Operation) bool { return op.Args[0] == "DEL" && strings.HasPrefix(op.Args[1], "{crowd}") })
-		find(t, h.Quits, func(q *facts.Quit) bool { return q.AnsweredAt > 0 && !q.Late })
 	})
 	expectVerdict(t, r, sim.OK, "")
 }
@@ -78,24 +77,6 @@ func TestAMissingInvalidationIsFound(t *testing.T) {
 		x.Events = slices.DeleteFunc(x.Events, invalidation)
 	})
 	expectVerdict(t, r, sim.Violation, "sent no invalidation")
-}
-
-func TestMisdeliveredMessagesAreFound(t *testing.T) {
-	for _, example := range []struct {
-		wrong string
-		alter func(heard []string) []string
-	}{
-		{"arrived twice", func(heard []string) []string { return append(heard, heard[3]) }},
-		{"never arrived", func(heard []string) []string { return slices.Delete(heard, 5, 6) }},
-		{"was never published on that channel", func(heard []string) []string { return append(heard, "sa") }},
-		{"which was published after it on the same node", func(heard []string) []string { slices.Reverse(heard); return heard }},
-	} {
-		r := withSideTasks(t, func(h *facts.History) {
-			l := find(t, h.Subscriptions, func(l *facts.Subscription) bool { return l.Channel == "news" && len(l.Received) == 16 })
-			l.Received = example.alter(l.Received)
-		})
-		expectVerdict(t, r, sim.Violation, example.wrong)
-	}
 }
 
 func TestAWriteDuringAPauseIsFound(t *testing.T) {
@@ -114,13 +95,6 @@ func TestAWriteDuringAPauseIsFound(t *testing.T) {
 		t.Fatal("no paused node executed a SET")
 	})
 	expectVerdict(t, r, sim.Violation, "despite")
-}
-
-func TestAConnectionThatOutlivesQuitIsFound(t *testing.T) {
-	r := withSideTasks(t, func(h *facts.History) {
-		find(t, h.Quits, func(q *facts.Quit) bool { return q.AnsweredAt > 0 }).Late = true
-	})
-	expectVerdict(t, r, sim.Violation, "had to close the connection")
 }
 
 func TestInvalidSideTasksAreRefused(t *testing.T) {

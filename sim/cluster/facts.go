@@ -6,7 +6,6 @@ import (
 
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/sim"
-	"github.com/ember-cluster/ember/sim/cluster/internal/client"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/cluster/internal/respconn"
@@ -23,9 +22,9 @@ func (c *Config) setup(plan sim.Plan) facts.Setup {
 	setup := facts.Setup{
 		Unchecked: c.Unchecked, Chaos: c.Chaos, Network: c.Network, Gossip: c.Gossip,
 		Replicated: replicated, Reconfigures: replicated || c.Operators > 0, Repairs: c.repairs(),
-		HostsMove: hasFault(sim.FaultMove), Suspends: hasFault(sim.FaultSuspend), HastyProposals: c.HastyProposals,
+		HostsMove: hasFault(sim.FaultMove), Suspends: hasFault(sim.FaultSuspend),
 		Async: c.Async, HeldFormat: c.heldFormat(), SmallTrackingTable: c.TrackedKeys > 0,
-		Drift: driftBound(plan), ReplyTimeout: client.ReplyTimeout, Scale: points.Scale(c.Scale),
+		Drift: driftBound(plan), Scale: points.Scale(c.Scale),
 		Lossless: c.Lossless, Databases: c.Databases, StepBudget: c.StepBudget, LongestWrite: c.LongestWrite,
 		FullCoverage: c.FullCoverage, DropBacklog: c.DropBacklog, Zones: c.Zones, MaxMemory: c.MaxMemory,
 		VoterReplacement: c.VoterReplacement, ExpiryInterval: c.ExpiryInterval, SmallDisks: c.DiskSize > 0,

@@ -55,7 +55,7 @@ func (f *features) watchBoot(options *core.Options) {
 	}
 }
 
-// mutationNames has the kinds of mutation that a core.Observer sees.
+// mutationNames has the kinds of mutation that core.Observer.Applied gets.
 var mutationNames = map[keyspace.MutationKind]string{
 	keyspace.Set: "set", keyspace.Append: "append", keyspace.Delete: "delete", keyspace.ExpireAt: "expire-at", keyspace.Persist: "persist",
 	keyspace.FlushSlot: "flush-slot", keyspace.FlushAll: "flush-all", keyspace.Overwrite: "overwrite", keyspace.Add: "add", keyspace.Remove: "remove",

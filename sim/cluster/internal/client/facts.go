@@ -81,12 +81,6 @@ func (h *History) addSideTasks(to *facts.History) {
 			if t.Log != nil {
 				to.Subscriptions = append(to.Subscriptions, &t.Subscription)
 			}
-		case *quit:
-			if at := t.answeredAt; at > 0 {
-				to.Quits = append(to.Quits, &facts.Quit{
-					Client: clientName(t.client), Log: t.conn.log, AnsweredAt: at, Deadline: at + ReplyTimeout, Late: t.late,
-				})
-			}
 		}
 	}
 }

@@ -17,8 +17,6 @@ type quit struct {
 	conn   *connection
 	// answeredAt is when QUIT was answered, or 0.
 	answeredAt time.Duration
-	// late is set if the connection was still open long after that.
-	late bool
 }
 
 func parseQuit(args []string) (sideTask, error) {
@@ -58,10 +56,7 @@ func (q *quit) answered(c *client, t *task, reply *resp.Value) {
 	q.conn.await(c, t)
 }
 
-func (q *quit) lost(c *client, t *task) {
-	q.late = q.answeredAt > 0 && c.env.Now() >= q.answeredAt+ReplyTimeout/2
-	c.endSideTask(t, nil)
-}
+func (q *quit) lost(c *client, t *task) { c.endSideTask(t, nil) }
 
 func (q *quit) describe() string {
 	return fmt.Sprintf("%s sends %s and QUIT", clientName(q.client), strings.Join(q.args, " "))

@@ -130,9 +130,6 @@ func (r *replicaRound) answered(c *client, t *task, reply *resp.Value) {
 			c.cannotUse(r.conn.address, reply, r.Wait...)
 			return
 		}
-		r.Synced = reply.Array[0].Int > 0
-		r.Counted = int(reply.Array[1].Int)
-		c.env.Facts.WaitAOFAnswered.Emit(&r.ReplicaRound)
 	}
 	c.retries = append(c.retries, retry{at: c.host.Now() + c.group.replicaLag(), task: t})
 }

@@ -101,12 +101,6 @@ func (a *singleCommand) next(c *client, t *task) {
 	conn.write(c, c.encode(last...), t)
 	a.Log = conn.log
 	a.Ordinal = conn.sent
-	if a.Args[0] == "PUBLISH" {
-		if a.Log.Messages == nil {
-			a.Log.Messages = map[uint64]*facts.SingleCommand{}
-		}
-		a.Log.Messages[a.Ordinal] = &a.SingleCommand
-	}
 }
 
 func (a *singleCommand) answered(c *client, t *task, reply *resp.Value) {

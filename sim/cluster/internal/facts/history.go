@@ -26,7 +26,6 @@ type History struct {
 	Caches        []*Cache
 	Observations  []*Observation
 	Subscriptions []*Subscription
-	Quits         []*Quit
 	Databases     []*DatabaseTask
 	Grants        []*Grant
 	Loads         []*LibraryLoad
@@ -193,17 +192,6 @@ type Subscription struct {
 	SlotMoved, Redirected bool
 }
 
-// Quit is a QUIT that was answered.
-type Quit struct {
-	// Client is the name of its host.
-	Client string
-	Log    *Connection
-	// The client has waited for the connection to close from AnsweredAt until at most Deadline.
-	// Late is set if that took long.
-	AnsweredAt, Deadline time.Duration
-	Late                 bool
-}
-
 // DatabaseTask is a transaction of workload.InputDatabases.
 type DatabaseTask struct {
 	Sent
@@ -280,10 +268,8 @@ type ReplicaRound struct {
 	// Replicas are the primary's replicas from the write to the reply to Wait, and InSync those
 	// that were in sync at the end.
 	Replicas, InSync []*Node
-	// Counted is the number of replicas in that reply, and Synced is set if WAITAOF has counted the
-	// primary's own disk.
+	// Counted is the number of replicas in the reply to WAIT.
 	Counted int
-	Synced  bool
 	Reads   []*ReplicaRead
 }
 

@@ -33,8 +33,6 @@ type Connection struct {
 	Database int
 	// ForBackup is set if the client asks for a Backup.
 	ForBackup bool
-	// Messages has the PUBLISH commands, by ordinal.
-	Messages map[uint64]*SingleCommand
 }
 
 // Command records the execution of one command.

@@ -82,12 +82,12 @@ type Run struct {
 	OperatorAnswered Topic[*OperatorReply]
 	// Clients report their reads without a key when they get a reply that shows data.
 	KeylessAnswered Topic[*KeylessRead]
-	// They report a round when they send its write, and when WAITAOF is answered.
-	RoundBegan, WaitAOFAnswered Topic[*ReplicaRound]
-	ReplicaAnswered             Topic[*ReplicaRead]
-	FunctionCalled              Topic[*FunctionCall]
-	RedirectLoop                Topic[*RedirectLoop]
-	Reloaded                    Topic[Reloaded]
+	// They report a round when they send its write.
+	RoundBegan      Topic[*ReplicaRound]
+	ReplicaAnswered Topic[*ReplicaRead]
+	FunctionCalled  Topic[*FunctionCall]
+	RedirectLoop    Topic[*RedirectLoop]
+	Reloaded        Topic[Reloaded]
 	// ReplicaFlushed reports that a script with FLUSHALL, in place of the read, got no error.
 	ReplicaFlushed Topic[*ReplicaRead]
 	// MovedToSelf reports a MOVED that names its sender, and Redirected any other redirect.
@@ -115,8 +115,6 @@ type Setup struct {
 	HostsMove, Suspends bool
 	// SmallDisks is set if the nodes report the use of their disks; see Node.DiskUsed.
 	SmallDisks bool
-	// HastyProposals is set if nodes give up their proposals early.
-	HastyProposals bool
 	// Async is set for replication-ack async, and SmallTrackingTable if nodes limit the keys that
 	// they track.
 	Async, SmallTrackingTable bool
@@ -124,8 +122,6 @@ type Setup struct {
 	HeldFormat topology.Format
 	// Drift bounds how fast a node's clock runs, in parts per million.
 	Drift time.Duration
-	// ReplyTimeout is how long a client waits for a reply.
-	ReplyTimeout time.Duration
 	// These are as in cluster.Config.
 	Lossless, FullCoverage, DropBacklog            bool
 	Databases, Zones                               int
@@ -197,8 +193,8 @@ type OperatorReply struct {
 	Args []string
 	// Error is the text of an error reply, or "".
 	Error string
-	// TimedOut is how long the operator has waited in vain, or 0 if there was a reply.
-	TimedOut time.Duration
+	// TimedOut is set if there was no reply.
+	TimedOut bool
 }
 
 // NotAppliedError begins the reply to a change that was committed but not applied in time.

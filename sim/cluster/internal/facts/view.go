@@ -141,9 +141,6 @@ type Driver interface {
 	DataFiles() DataFiles
 	// Closes reports whether the node has closed a bus stream whose input still reaches it.
 	Closes(core.StreamID) bool
-	// AfterPowerLoss returns the keys that the node would have if it lost power now, with all
-	// entries applied. They are nil if that is unknown, or with an error if a restart would fail.
-	AfterPowerLoss() (*keyspace.Space, error)
 	// Route returns the address of the host that an announced address leads to.
 	Route(netip.AddrPort) netip.Addr
 }

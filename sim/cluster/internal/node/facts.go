@@ -5,8 +5,6 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 )
@@ -42,34 +40,4 @@ func (v driverView) DataFiles() facts.DataFiles {
 		Asked: l.asked, Persisted: l.persisted, PowerLosses: l.powerLosses,
 		Open: l.log != nil, Rejected: l.rejected, FailureReported: l.failureReported,
 	}
-}
-
-func (v driverView) AfterPowerLoss() (*keyspace.Space, error) {
-	disk, data := v.d.host.SimulatedDisk().Clone(), keyspace.New(1)
-	disk.CrashAt(0)
-	replay := shard.NewReplay(data)
-	var failure error
-	log, err := openDataLog(disk, v.d.group.settings.LogSegment, 1, func(position uint64, record []byte) {
-		if failure == nil {
-			failure = replay.Read(position, record)
-		}
-	})
-	if err != nil || failure != nil {
-		return nil, nil // the copy has the disk's current faults
-	}
-	recovered, err := replay.End(log.Last())
-	if err != nil {
-		return nil, err
-	}
-	for _, entry := range recovered.Past.Tail { // a replica applies these once they are committed
-		for rest := entry.Data; len(rest) > 0; {
-			mutation, size, err := keyspace.DecodeMutation(rest)
-			if err != nil {
-				return nil, err
-			}
-			data.Apply(mutation)
-			rest = rest[size:]
-		}
-	}
-	return data, nil
 }

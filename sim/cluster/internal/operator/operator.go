@@ -122,7 +122,7 @@ func (o *operator) Handle(e sim.Event) {
 	case sim.EventDeadline:
 		if o.host.Now() >= o.deadline {
 			if o.asked {
-				o.report(facts.OperatorReply{TimedOut: operatorTimeout})
+				o.report(facts.OperatorReply{TimedOut: true})
 			}
 			o.retry()
 			o.deadline = sim.Never

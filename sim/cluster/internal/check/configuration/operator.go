@@ -15,7 +15,7 @@ func watchGranted(run *facts.Run) {
 	}
 	granted := make([]slots.Set, len(run.IDs))
 	run.OperatorAnswered.Subscribe(func(r *facts.OperatorReply) {
-		acknowledged := r.TimedOut == 0 && r.Error == ""
+		acknowledged := !r.TimedOut && r.Error == ""
 		if acknowledged && strings.HasPrefix(strings.ToUpper(strings.Join(r.Args, " ")), "CLUSTER ADDSLOTS") {
 			granted[r.Node] = granted[r.Node].Union(facts.SlotsNamed(r.Args))
 		}

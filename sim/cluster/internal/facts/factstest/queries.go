@@ -120,9 +120,6 @@ func (n *Node) HeldMemory() int64 { return n.Data.Memory().Total() }
 // Loads implements facts.Driver.
 func (n *Node) Loads() bool { return false }
 
-// AfterPowerLoss implements facts.Driver.
-func (n *Node) AfterPowerLoss() (*keyspace.Space, error) { return n.Data, nil }
-
 // Epoch implements facts.Replication.
 func (r *Replication) Epoch() uint64 { return r.InEpoch }
 
