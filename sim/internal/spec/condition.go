@@ -79,14 +79,12 @@ const (
 	// OutOfMemory means that a node has a maxmemory, for which it refuses writes or evicts keys.
 	OutOfMemory
 
-	// These keep a drill or an exercise from being tried, or from ending. They excuse no outcome.
+	// These keep a drill from being tried. They excuse no outcome.
 
 	// Unsuitable means that the cluster lacks what the procedure needs, such as a replica.
 	Unsuitable
 	// Unsettled means that the cluster is not at rest.
 	Unsettled
-	// FailedOver means that a failover has ended the procedure.
-	FailedOver
 	// OutOfTime means that the run has no time left for it.
 	OutOfTime
 	conditionCount
@@ -129,7 +127,6 @@ var conditions = [conditionCount]struct{ name, line string }{
 
 	Unsuitable: {name: "it does not apply to the cluster"},
 	Unsettled:  {name: "the cluster is not at rest"},
-	FailedOver: {name: "a failover ended it"},
 	OutOfTime:  {name: "the run had no time left"},
 }
 

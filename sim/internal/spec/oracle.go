@@ -74,7 +74,6 @@ const (
 	Placement
 	SyncedReply
 	Drill
-	Exercise
 	SharedUsers
 	checks
 )
@@ -128,7 +127,6 @@ var excusable = [checks]checkRow{
 	SyncedReply:       {name: "wait", under: []Condition{LogGap}},
 	SeedPeers:         {name: "seed peers", faults: func(sim.FaultKind) bool { return true }},
 	Drill:             {name: "drill", under: []Condition{Unsuitable, Unsettled, OutOfTime}},
-	Exercise:          {name: "exercise", under: []Condition{Unsuitable, Unsettled, FailedOver}},
 	Liveness: {name: "liveness", under: []Condition{
 		LostVotes, NoMember, NoMajority, BelowMinInSync, Scattered, ManualFailover, MayBeShort, MayBeACopy,
 		Migrating, Uncovered, OutOfMemory,

@@ -30,8 +30,8 @@ func TestTheRulesAreThoseOfTheGuarantees(t *testing.T) {
 	}
 	for check, row := range excusable {
 		skips := slices.ContainsFunc(row.under, func(c Condition) bool { return c >= Unsuitable })
-		if skips && Check(check) != Drill && Check(check) != Exercise {
-			t.Errorf("the check %q is excused by a condition that only skips drills and exercises", row.name)
+		if skips && Check(check) != Drill {
+			t.Errorf("the check %q is excused by a condition that only skips drills", row.name)
 		}
 	}
 	for c := Condition(1); c < Unsuitable; c++ {

@@ -102,7 +102,6 @@
 //     operator sends CLUSTER MEET only if members have moved and know no address of each other.
 //   - If all members are healthy then, every replica gets in sync and applies all entries, raft has
 //     the configured voters and each has caught up, and atomic migrations, upgrades and repairs of
-//     a data log end. A further failover, migration, change of the voters, save, rewrite, WAIT or
-//     WAITAOF succeeds within 30 s.
+//     a data log end.
 //   - A new node whose seed peers lead to two clusters joins neither.
 package check
