@@ -64,7 +64,8 @@ func parse(arguments []string, stderr io.Writer) (options, error) {
 		"the built-in one for pipelined loads)")
 	peers := flags.String("peers", os.Getenv(peersVariable), "directory whose redis/bin and valkey/bin are searched before the PATH; "+
 		peersVariable+" gives the default")
-	servers := flags.String("servers", "", "servers to compare, the last with the best of the others: redis, valkey, ember (default: those installed)")
+	servers := flags.String("servers", "",
+		"servers to compare, the last with the best of the others: redis, valkey, ember (default: those installed)")
 	flags.StringVar(&o.ember, "ember", "", "path of embernode (default: build ./cmd/embernode)")
 	emberFlags := flags.String("ember-flags", "", "extra arguments for embernode, separated by spaces")
 	tests := flags.String("tests", "set,get", "redis-benchmark tests for the pipelines suite")
