@@ -141,7 +141,8 @@ var dependencies = []row{
 		"core/command", "core/keyspace", "core/random", "core/rdb", "core/resp", "core/session", "core/settings", "core/slots",
 		"linearizability", "sim/cluster/internal/model"}},
 	{packages: "sim/cluster/internal/workload", ours: []string{
-		"sim", "core/random", "core/settings", "core/slots", "linearizability", "sim/cluster/internal/compose", "sim/cluster/internal/model"}},
+		"sim", "core/random", "core/settings", "core/slots", "linearizability",
+		"sim/cluster/internal/compose", "sim/cluster/internal/model"}},
 	// The checks and the actors of sim/cluster meet only in facts. Of the checks, sim/cluster may
 	// import nothing but the package that subscribes them.
 	{packages: "sim/cluster/internal/facts/**", ours: []string{
@@ -158,7 +159,8 @@ var dependencies = []row{
 	{packages: "sim/cluster/internal/aim", ours: actor()},
 	// The actors do not import each other.
 	{packages: "sim/cluster/internal/node", ours: actor(
-		"sim/view", "storage", "storage/disksim", "transport/seal", "internal/dumplog", "internal/logdriver", "sim/cluster/internal/report")},
+		"sim/view", "storage", "storage/disksim", "transport/seal", "internal/dumplog",
+		"internal/logdriver", "sim/cluster/internal/report")},
 	{packages: "sim/cluster/internal/client", ours: actor(
 		"sim/view", "sim/cluster/internal/aim", "sim/cluster/internal/compose", "sim/cluster/internal/model",
 		"sim/cluster/internal/report", "sim/cluster/internal/workload")},
