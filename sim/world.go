@@ -125,8 +125,8 @@ type HostOptions struct {
 	// default comes from disksim.DefaultTiming.
 	DiskJitter time.Duration
 	// AtomicSectors gives the host a disk that writes each sector of 512 bytes completely or not at
-	// all, as many databases assume. By default a power loss can end a write at any byte, and can
-	// garble what the write covered.
+	// all, as many databases assume. By default a power loss or a disk error can end a write at any
+	// byte, and a power loss can garble what the write covered.
 	AtomicSectors bool
 	// BootDelay is the virtual time from AddHost to the first boot.
 	BootDelay time.Duration

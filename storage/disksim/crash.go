@@ -23,7 +23,7 @@ func (d *Disk) Crash() {
 }
 
 // SetAtomicSectors sets whether a write reaches each sector completely or not at all. By default a
-// crash can tear a write at any byte, and can garble it.
+// crash or an error can end a write at any byte, and a crash can garble it.
 func (d *Disk) SetAtomicSectors(atomic bool) { d.atomicSectors = atomic }
 
 // CrashPoints returns the number of distinct arguments to CrashAt, which start at 0. It is the

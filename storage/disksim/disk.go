@@ -15,7 +15,8 @@ type Disk struct {
 	streams
 	timing Timing
 	faults Faults
-	// atomicSectors is set if a sector holds either the old or the new data after a crash.
+	// atomicSectors is set if a sector holds either the old or the new data after a crash or an
+	// error.
 	atomicSectors bool
 
 	// visible is the directory as the process sees it, and durable is the part that survives any

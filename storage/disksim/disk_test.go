@@ -255,6 +255,20 @@ func TestAKilledProcessSyncsNothing(t *testing.T) {
 	}
 }
 
+func TestFailedWriteEndsWithAnAtomicSector(t *testing.T) {
+	for seed := range uint64(20) {
+		d, f := syncedDisk(t, seed)
+		d.SetAtomicSectors(true)
+		d.SetFaults(disksim.Faults{WriteErrors: random.Million})
+		if err := f.Append(make([]byte, 2000)); err == nil {
+			t.Fatal("the write has not failed")
+		}
+		if size := len(content(t, d, "a")); size != 4 && size != 2004 && size%512 != 0 {
+			t.Errorf("seed %d: the file has %d bytes", seed, size)
+		}
+	}
+}
+
 func TestReadAndWriteErrors(t *testing.T) {
 	d, f := syncedDisk(t, 1)
 	d.SetFaults(disksim.Faults{ReadErrors: random.Million, WriteErrors: random.Million})

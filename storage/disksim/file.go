@@ -53,12 +53,16 @@ func (f *file) Append(p []byte) error {
 		return err
 	}
 	var err error
+	whole := write{kind: writeData, offset: f.end, data: p}
 	if f.disk.fails(f.disk.faults.WriteErrors) {
 		f.disk.counters.Failures++
 		p, err = p[:f.disk.failures.draw().IntN(len(p)+1)], failure("append", f.name, ErrFault)
 	}
 	if room := f.room(); int64(len(p)) > room {
 		p, err = p[:room], failure("append", f.name, storage.ErrFull)
+	}
+	if f.disk.atomicSectors {
+		p = p[:whole.wholeSectors(len(p))]
 	}
 	f.disk.counters.Written += uint64(len(p))
 	f.write(write{kind: writeData, offset: f.end, data: p})
