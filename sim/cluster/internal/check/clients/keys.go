@@ -231,7 +231,7 @@ func checkDatabases(run *facts.Run, all []*facts.DatabaseTask, events []history.
 		return
 	}
 	possible := map[model.DatabaseContents]bool{{}: true} // nil while any contents are possible
-	previous := time.Duration(0)                             // of the last answered transaction
+	previous := time.Duration(0)                          // of the last answered transaction
 	for i := range events {
 		e := &events[i]
 		since := spec.Case{Key: history.OtherDatabases, From: previous, To: e.At}
