@@ -22,7 +22,8 @@ func withEarlySync(t *testing.T, voters bool) *Result {
 	config.Operators = 1
 	for i := range 3 {
 		plan.Inputs = append(plan.Inputs, sim.Input{
-			At: 4*time.Second + time.Duration(i)*100*time.Millisecond, Host: operator.Name(1), Args: []string{layout.NodeName(1 + i), "CLUSTER", "BUMPEPOCH"},
+			At: 4*time.Second + time.Duration(i)*100*time.Millisecond, Host: operator.Name(1),
+			Args: []string{layout.NodeName(1 + i), "CLUSTER", "BUMPEPOCH"},
 		})
 	}
 	names, err := config.Voters()
@@ -31,7 +32,8 @@ func withEarlySync(t *testing.T, voters bool) *Result {
 	}
 	for i := range config.Nodes {
 		if name := layout.NodeName(1 + i); !slices.Contains(names, name) {
-			plan.Inputs = append(plan.Inputs, sim.Input{At: 4500 * time.Millisecond, Host: operator.Name(1), Args: []string{name, "CLUSTER", "RESET", "SOFT"}})
+			reset := []string{name, "CLUSTER", "RESET", "SOFT"}
+			plan.Inputs = append(plan.Inputs, sim.Input{At: 4500 * time.Millisecond, Host: operator.Name(1), Args: reset})
 		}
 	}
 	c, err := New(config, plan)

@@ -69,7 +69,8 @@ func delSlotsPlan(c *Cluster, from *facts.Node, count int) (plan sim.Plan) {
 	for i := range count {
 		slot, _ = owned.Next(slot)
 		plan.Inputs = append(plan.Inputs, sim.Input{
-			At: c.World.Now() + time.Second, Host: operator.Name(i + 1), Args: []string{from.Host.Name(), "CLUSTER", "DELSLOTS", fmt.Sprint(slot)},
+			At: c.World.Now() + time.Second, Host: operator.Name(i + 1),
+			Args: []string{from.Host.Name(), "CLUSTER", "DELSLOTS", fmt.Sprint(slot)},
 		})
 		slot++
 	}

@@ -23,7 +23,8 @@ func (c *Config) inheritMigrations(state *topology.State) *topology.State {
 		}
 		if i > 0 {
 			change = topology.BeginMigration{
-				Attempt: 1, Source: source.ID, SourceEpoch: source.Epoch, SourceBoot: from.Boot, Target: target.ID, TargetEpoch: target.Epoch, Slots: set,
+				Attempt: 1, Source: source.ID, SourceEpoch: source.Epoch, SourceBoot: from.Boot,
+				Target: target.ID, TargetEpoch: target.Epoch, Slots: set,
 			}
 		}
 		if number > 0 {

@@ -70,7 +70,9 @@ func (c *Config) layout() []layout.Node {
 		nodes[i] = layout.Node{
 			Number: n.Number, Share: n.Share, Follows: n.Follows, Empty: n.Empty,
 			Name: n.Placement.Name, Machine: n.Placement.Machine, Seeds: n.Seeds, SeedNames: n.SeedNames,
-			Host: sim.HostOptions{ClockOffset: n.ClockOffset, ClockDrift: n.ClockDrift, WallOffset: n.WallOffset, DiskLatency: n.DiskLatency},
+			Host: sim.HostOptions{
+				ClockOffset: n.ClockOffset, ClockDrift: n.ClockDrift, WallOffset: n.WallOffset, DiskLatency: n.DiskLatency,
+			},
 		}
 	}
 	return nodes

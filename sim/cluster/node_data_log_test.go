@@ -16,7 +16,8 @@ func crashingRun(seed uint64, appendFsync string) (Config, sim.Plan) {
 	config, plan := smallRun(seed)
 	config.AppendFsync = appendFsync
 	for at := time.Second; at < config.Chaos; at += 700 * time.Millisecond {
-		f := sim.Fault{At: at, Kind: sim.FaultCrash, Hosts: []string{layout.NodeName(1 + int(at/time.Millisecond)%3)}, For: 50 * time.Millisecond}
+		host := layout.NodeName(1 + int(at/time.Millisecond)%3)
+		f := sim.Fault{At: at, Kind: sim.FaultCrash, Hosts: []string{host}, For: 50 * time.Millisecond}
 		if at%(3*time.Second) == 0 {
 			f.Kind = sim.FaultKill
 		}

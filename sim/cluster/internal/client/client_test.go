@@ -242,7 +242,8 @@ func TestSlotCacheRefusesWhatClientsCannotRead(t *testing.T) {
 	}
 	for _, bad := range []string{
 		"+OK\r\n", "*1\r\n:1\r\n", "*1\r\n*2\r\n:5\r\n:6\r\n", "*1\r\n*3\r\n:6\r\n:5\r\n*4\r\n$-1\r\n:7000\r\n$2\r\nid\r\n*0\r\n",
-		"*1\r\n*3\r\n:5\r\n:16384\r\n*4\r\n$-1\r\n:7000\r\n$2\r\nid\r\n*0\r\n", "*1\r\n*3\r\n:5\r\n:6\r\n*4\r\n$1\r\nx\r\n:7000\r\n$2\r\nid\r\n*0\r\n",
+		"*1\r\n*3\r\n:5\r\n:16384\r\n*4\r\n$-1\r\n:7000\r\n$2\r\nid\r\n*0\r\n",
+		"*1\r\n*3\r\n:5\r\n:6\r\n*4\r\n$1\r\nx\r\n:7000\r\n$2\r\nid\r\n*0\r\n",
 	} {
 		value, _, err := resp.ReadValue([]byte(bad), resp.ReplyLimits{})
 		if err != nil || cache.load(&value, source) {

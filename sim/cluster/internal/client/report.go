@@ -17,7 +17,9 @@ func (c *client) Operations() int { return len(c.history.of(c.number)) }
 // Operation implements view.Requester.
 func (c *client) Operation(number int) view.Operation {
 	op := c.history.of(c.number)[number]
-	shown := view.Operation{ID: op.ID, Call: op.Call, Return: op.Return, Outcome: shownOutcomes[op.Outcome], Request: strings.Join(op.Args, " ")}
+	shown := view.Operation{
+		ID: op.ID, Call: op.Call, Return: op.Return, Outcome: shownOutcomes[op.Outcome], Request: strings.Join(op.Args, " "),
+	}
 	if op.Outcome == Answered {
 		shown.Reply = op.Reply.String()
 	}

@@ -76,7 +76,8 @@ func TestAScanOfANodeThatIsGoneEnds(t *testing.T) {
 
 func TestHalfCommandsAreNotExecuted(t *testing.T) {
 	for _, size := range []int{1, 2, 30, 5000} {
-		c, log := clientWorld(t, [][]string{{"half-command", fmt.Sprint(size)}, {"GET", "foo"}}, func([]string) (string, bool) { return "$-1\r\n", false })
+		absent := func([]string) (string, bool) { return "$-1\r\n", false }
+		c, log := clientWorld(t, [][]string{{"half-command", fmt.Sprint(size)}, {"GET", "foo"}}, absent)
 		expectLog(t, log, "1: GET foo")
 		if half := (&client{}).halfOf(size); len(half) != size || half[0] != '*' {
 			t.Errorf("%d bytes: %q", size, half)

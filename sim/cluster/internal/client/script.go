@@ -61,7 +61,8 @@ return reply`
 
 // scriptable lists the commands whose replies pass through a script unchanged, in RESP2 and RESP3.
 var scriptable = []string{
-	"append", "decr", "decrby", "del", "exists", "expire", "get", "getdel", "getex", "getrange", "getset", "incr", "incrby", "mget", "mset", "msetnx", "persist",
+	"append", "decr", "decrby", "del", "exists", "expire", "get", "getdel", "getex", "getrange", "getset", "incr", "incrby",
+	"mget", "mset", "msetnx", "persist",
 	"pexpire", "pttl", "set", "setnx", "setrange", "strlen", "ttl", "unlink", "delex", "delifeq", "increx", "msetex",
 }
 

@@ -76,7 +76,8 @@ func (d *driver) keepFrame(e *sim.Event) {
 		at = len(l.latest)
 		l.latest = append(l.latest, keptFrame{})
 	}
-	l.latest[at] = keptFrame{envelope.Sender, envelope.Boot, envelope.Stamp, envelope.Kind, message, append(l.latest[at].bytes[:0], e.Data[:size]...)}
+	bytes := append(l.latest[at].bytes[:0], e.Data[:size]...)
+	l.latest[at] = keptFrame{envelope.Sender, envelope.Boot, envelope.Stamp, envelope.Kind, message, bytes}
 }
 
 // deliverLate delivers the messages that are due. What the node sends back on their streams is

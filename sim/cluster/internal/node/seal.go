@@ -89,7 +89,8 @@ func (d *driver) sealPort() {
 	}
 	d.sealed = &sealedPort{driver: d, draws: d.host.Moments("eavesdropper")}
 	source := d.host.Moments("seal").At(g.env.Now())
-	bus, err := seal.Listen(d.sealed, seal.Options{Ring: g.eavesdropper.ring, Random: source.Fill}, func(inner transport.Receiver) (transport.Bus, error) {
+	options := seal.Options{Ring: g.eavesdropper.ring, Random: source.Fill}
+	bus, err := seal.Listen(d.sealed, options, func(inner transport.Receiver) (transport.Bus, error) {
 		d.sealed.arriving = inner
 		return tappedBus{d.bus, d.sealed}, nil
 	})

@@ -22,15 +22,17 @@ func (g *Group) Reintroduce(limit time.Duration, converged func() bool) {
 	if !g.env.Facts.HasFault(sim.FaultMove) {
 		return
 	}
-	for next := g.env.Now() + reintroduceAfter; next < limit && !g.env.World.RunUntil(next, converged) && !g.env.World.Ended(); next += reintroduceAfter {
+	for next := g.env.Now() + reintroduceAfter; next < limit; next += reintroduceAfter {
+		if g.env.World.RunUntil(next, converged) || g.env.World.Ended() {
+			return
+		}
 		one, other, found := g.strandedPair()
 		idle := slices.IndexFunc(g.operators, func(o *operator) bool { return o != nil && o.idle() })
 		if found && idle >= 0 {
 			g.operators[idle].tried = false // this command needs no quorum
-			g.env.Load(sim.Plan{Inputs: []sim.Input{{
-				At: g.env.Now(), Host: g.operators[idle].host.Name(),
-				Args: []string{g.env.Hosts[one].Name(), "CLUSTER", "MEET", "@" + g.env.Hosts[other].Name(), strconv.Itoa(layout.ClientPort)},
-			}}})
+			port := strconv.Itoa(layout.ClientPort)
+			meet := []string{g.env.Hosts[one].Name(), "CLUSTER", "MEET", "@" + g.env.Hosts[other].Name(), port}
+			g.env.Load(sim.Plan{Inputs: []sim.Input{{At: g.env.Now(), Host: g.names[idle], Args: meet}}})
 		}
 	}
 }

@@ -466,7 +466,8 @@ func (d *drill) stopTogether() {
 	d.send(first, "SHUTDOWN")
 	d.wait(10*time.Millisecond + d.length%(90*time.Millisecond))
 	d.send(second, "SHUTDOWN")
-	d.require("drill", "a node has not stopped", servesWithin, func() bool { return boots[0].Driver.Stopping() && boots[1].Driver.Stopping() })
+	stopped := func() bool { return boots[0].Driver.Stopping() && boots[1].Driver.Stopping() }
+	d.require("drill", "a node has not stopped", servesWithin, stopped)
 	shard, _ := d.NewestState().ShardOf(d.IDs[first])
 	d.predict(len(shard.InSync) == 2, "a member has left the in-sync set")
 	d.wait(layout.RestartDelay)

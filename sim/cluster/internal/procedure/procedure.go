@@ -129,8 +129,7 @@ func (r *Runner) call(node int, words ...string) callReply {
 	return r.caller.awaitReply(callTimeout)
 }
 
-// ask sends a command whose reply the procedure needs. A node of sameNode stands for the connection
-// of the client's last command.
+// ask makes a client send a command whose reply the procedure needs. The node may be sameNode.
 func (r *Runner) ask(client *caller, node int, words ...string) callReply {
 	client.send(node, words...)
 	return client.awaitReply(r.limit(callTimeout))

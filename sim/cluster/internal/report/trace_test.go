@@ -28,7 +28,8 @@ func TestDescribe(t *testing.T) {
 			t.Errorf("%q on port %d: got %q, want %q", c.data, c.port, got, c.want)
 		}
 	}
-	if got := Program(nil).Describe(sim.EventDatagram, layout.BusPort, []byte("GET / HTTP/1.1")); got != "damaged: wire: bad magic at byte 0" {
+	got := Program(nil).Describe(sim.EventDatagram, layout.BusPort, []byte("GET / HTTP/1.1"))
+	if got != "damaged: wire: bad magic at byte 0" {
 		t.Errorf("an invalid datagram: %q", got)
 	}
 }
