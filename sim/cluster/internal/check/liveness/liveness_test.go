@@ -134,8 +134,8 @@ func TestRaftMustHaveTheConfiguredVoters(t *testing.T) {
 func TestMissingMemberIsACountedExcuseForUnfinishedWork(t *testing.T) {
 	run, c := start(factstest.New(t, 1, 1))
 	run.Leaving[1] = true
-	if !c.Finished() {
-		t.Error(c.PendingWork())
+	if problem := c.unfinishedWork(c.Goal(), run.Nodes[0]); problem != "" {
+		t.Error(problem)
 	}
 	counts := run.Oracle.Counts()
 	if len(counts) != 1 || counts[0].Judged != 0 || len(counts[0].Excused) != 1 {

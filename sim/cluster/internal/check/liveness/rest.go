@@ -24,18 +24,13 @@ const maxExpiryDelay = time.Second
 // briefExpiryWait is the longest TTL that a run with Config.DropBacklog waits for.
 const briefExpiryWait = time.Second
 
-// AtRest reports whether no converged node has anything to do in the remaining time.
+// AtRest reports whether no converged node has anything to do in the remaining time. It starts with
+// the node that was busy last time, because that probably still is.
 func (c *Checks) AtRest(left time.Duration) bool {
-	return c.noneHas(func(e *expectation.Goal, n *facts.Node) pendingWork { return c.pendingWorkOf(e, n, left) })
-}
-
-// noneHas reports whether no converged node has some kind of work. It starts with the node that was
-// busy last time, because that probably still is.
-func (c *Checks) noneHas(workOf func(*expectation.Goal, *facts.Node) pendingWork) bool {
 	e := c.Goal()
 	for range c.Nodes {
 		if e.Together[c.busy] {
-			c.work = workOf(e, c.Nodes[c.busy])
+			c.work = c.pendingWorkOf(e, c.Nodes[c.busy], left)
 			if c.work != (pendingWork{}) {
 				return false
 			}
@@ -45,7 +40,7 @@ func (c *Checks) noneHas(workOf func(*expectation.Goal, *facts.Node) pendingWork
 	return true
 }
 
-// PendingWork describes why AtRest or Finished has last returned false.
+// PendingWork describes why AtRest has last returned false.
 func (c *Checks) PendingWork() string { return c.Hosts[c.busy].Name() + " " + c.work.String() }
 
 // AwaitsVoters reports whether the cluster's placement may depend on the end of a voter's backoff.

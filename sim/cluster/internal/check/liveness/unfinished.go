@@ -16,8 +16,8 @@ import (
 // Invariant (liveness): if all members are healthy, every protocol finishes what it has begun. A
 // cluster in which one is stuck may still serve, but it does not survive the next failure.
 
-// AllHealthy reports whether every member of the cluster is healed and can write its logs.
-func (c *Checks) AllHealthy() bool {
+// allHealthy reports whether every member of the cluster is healed and can write its logs.
+func (c *Checks) allHealthy() bool {
 	e := c.Goal()
 	if c.PartlyHealed || e.State == nil {
 		return false
@@ -31,17 +31,9 @@ func (c *Checks) AllHealthy() bool {
 	return healthy == len(e.State.Nodes())
 }
 
-// Finished reports whether no node has work that unfinishedWork describes. If one has, PendingWork
-// names it.
-func (c *Checks) Finished() bool {
-	return c.noneHas(func(e *expectation.Goal, n *facts.Node) pendingWork {
-		return pendingWork{problem: c.unfinishedWork(e, n)}
-	})
-}
-
 // unfinishedWork describes what a node has begun and must still finish, or returns "".
 func (c *Checks) unfinishedWork(e *expectation.Goal, n *facts.Node) string {
-	if c.excuses(spec.Rest, spec.PartlyHealed.If(!c.AllHealthy())) {
+	if c.excuses(spec.Rest, spec.PartlyHealed.If(!c.allHealthy())) {
 		return ""
 	}
 	if problem := cmp.Or(unfinishedLog(n), unfinishedReplication(n), c.unfinishedMigration(n), c.unfinishedUpgrade(e)); problem != "" {
