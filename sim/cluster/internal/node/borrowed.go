@@ -25,6 +25,9 @@ func (d *driver) reclaimBuffers(event core.Event, effects []core.Effect) {
 			poison(record)
 		}
 	}
+	if !d.unsent.step(effects) {
+		d.env.Facts.Failf("reply", "%s changed the memory of a reply that it had given to its driver", d.host.Name())
+	}
 	for i := range effects {
 		if e := &effects[i]; !e.Kept && (e.Kind != core.Append || e.Log != core.DataLog) {
 			poison(e.Bytes)

@@ -22,3 +22,20 @@ func TestBorrowedBuffersAreOverwritten(t *testing.T) {
 		t.Errorf("a buffer that the node gave away was overwritten: %q", kept)
 	}
 }
+
+func TestAChangeOfAnUnsentReplyIsNoticed(t *testing.T) {
+	for _, changed := range []bool{false, true} {
+		var u unsentReplies
+		value := []byte("value")
+		intact := u.step([]core.Effect{{Kind: core.Reply, Bytes: value, Kept: true}})
+		if changed {
+			value[0] = 'V'
+		}
+		for range unsentSteps {
+			intact = u.step(nil) && intact
+		}
+		if intact == changed {
+			t.Errorf("a reply that has changed (%t) counts as intact (%t)", changed, intact)
+		}
+	}
+}

@@ -112,6 +112,7 @@ type driver struct {
 	duplicates duplicates
 	repeated   []repeatedFrame
 	late       lateFrames
+	unsent     unsentReplies
 }
 
 // hasNode reports whether the boot has created its node, which may have stopped since. The driver
