@@ -113,12 +113,15 @@ func (m *modelled[S, I, O]) results(states []S, a *Attempt, state S) []S {
 
 // branches is results for a nondeterministic object.
 func (m *modelled[S, I, O]) branches(states []S, a *Attempt, state S) []S {
-	o := &m.history[a.Number]
+	o, before := &m.history[a.Number], len(states)
 	m.Branch(state, o.Input, func(next S, output O) {
 		if !a.Answered || m.equalOutput(output, o.Output) {
 			states = append(states, next)
 		}
 	})
+	if o.Outcome == Unknown && len(states) == before {
+		return append(states, state) // it need never take effect
+	}
 	return states
 }
 

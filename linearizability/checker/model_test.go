@@ -132,3 +132,18 @@ func TestPageShowsStatesAsText(t *testing.T) {
 		t.Errorf("the page lacks %s", want)
 	}
 }
+
+func TestUnknownOperationNeedsNoResult(t *testing.T) {
+	lock := Model[bool, string, bool]{Branch: func(held bool, _ string, can func(bool, bool)) {
+		if !held {
+			can(true, true)
+		}
+	}}
+	history := []Invocation[string, bool]{
+		{Input: "lock", Output: true, Return: 2},
+		{Client: 1, Input: "lock", Outcome: Unknown, Call: 1},
+	}
+	if r := lock.Check(history, Options{}); r.Verdict != Legal {
+		t.Error(r.String())
+	}
+}
