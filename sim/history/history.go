@@ -8,6 +8,7 @@ package history
 import (
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/linearizability/checker"
@@ -20,6 +21,12 @@ import (
 type History[I, O any] struct {
 	operations []*Operation[I, O]
 	clients    map[*sim.Host]*Client[I, O]
+	// checked has the invocations as the checker gets them. A client may begin an operation at the
+	// instant at which another has returned, and the checker would take the two for concurrent. Such
+	// a call is therefore a nanosecond later here.
+	checked []checker.Invocation[I, O]
+	// lastCall is the latest call in checked, and nextCall the earliest that can follow.
+	lastCall, nextCall time.Duration
 }
 
 // A Client records the operations of one host. It implements [view.Requester], so a process that
@@ -67,6 +74,10 @@ func (c *Client[I, O]) Call(input I) *Operation[I, O] {
 		seen: checker.Invocation[I, O]{Client: c.number, Input: input, Outcome: checker.Unknown, Call: c.now()},
 	}
 	c.operations, c.history.operations = append(c.operations, o), append(c.history.operations, o)
+	h, checked := c.history, o.seen
+	h.lastCall = max(o.seen.Call, h.nextCall)
+	checked.Call = h.lastCall
+	h.checked = append(h.checked, checked)
 	return o
 }
 
@@ -92,6 +103,10 @@ func (o *Operation[I, O]) end(outcome checker.Outcome) {
 		panic(fmt.Sprintf("history: the operation %v has ended twice", o.seen.Input))
 	}
 	o.seen.Outcome, o.seen.Return = outcome, o.client.now()
+	h := o.client.history
+	checked := &h.checked[o.id]
+	checked.Outcome, checked.Output, checked.Return = outcome, o.seen.Output, max(o.seen.Return, h.lastCall)
+	h.nextCall = checked.Return + 1
 }
 
 // Operations implements [view.Requester].
@@ -122,11 +137,7 @@ func CheckFunc[I, O any](world *sim.World, h *History[I, O], check func([]checke
 	if world.Failure() != nil {
 		return
 	}
-	seen := make([]checker.Invocation[I, O], len(h.operations))
-	for i, o := range h.operations {
-		seen[i] = o.seen
-	}
-	report := check(seen)
+	report := check(slices.Clone(h.checked))
 	switch report.Verdict {
 	case checker.Legal:
 		return
