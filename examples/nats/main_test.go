@@ -64,7 +64,9 @@ func TestJetStream(t *testing.T) {
 	}
 	test := goroutines.Test{Clients: 1, RecoveryTime: 3 * time.Minute}
 	// After a failed write the server turns JetStream off until an operator restarts it.
-	test.Allow = func(f sim.Fault, _ []sim.Fault) bool { return f.Kind != sim.FaultDiskFull && f.Kind != sim.FaultDiskWriteError }
+	test.Allow = func(f sim.Fault, _ []sim.Fault) bool {
+		return f.Kind != sim.FaultDiskFull && f.Kind != sim.FaultDiskWriteError
+	}
 	test.Options.Seeds, test.Options.Marks = sweep.Range{First: 1, Last: 10}, []string{"message kept"}
 	for _, name := range []string{"node-1", "node-2", "node-3"} {
 		test.Hosts = append(test.Hosts, goroutines.Host{

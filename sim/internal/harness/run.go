@@ -93,7 +93,7 @@ func Run(t *testing.T, s Runner, options Options) {
 	for _, path := range paths {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".sim"), func(t *testing.T) { replay(t, s, path) })
 	}
-	keepGoing := os.Getenv("SIM_KEEP_GOING") != ""
+	keepGoing := !slices.Contains([]string{"", "0", "false"}, os.Getenv("SIM_KEEP_GOING"))
 	if t.Failed() && !keepGoing {
 		return // a sweep would find the same bug again
 	}
