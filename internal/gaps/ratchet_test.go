@@ -18,7 +18,8 @@ func measured(t *testing.T, statementsRun int, features func(seed int) []string)
 		m.tally.Add(sweep.Run{Seed: uint64(seed), Verdict: "ok", Features: features(seed)})
 	}
 	m.blocks = blocks{}
-	err := m.blocks.add(fmt.Sprintf("mode: set\n%[1]score/x/x.go:1.1,2.2 %d 1\n%[1]score/x/y.go:1.1,2.2 %[3]d 0\n%[1]scmd/z/z.go:1.1,2.2 9 0\n",
+	err := m.blocks.add(fmt.Sprintf(
+		"mode: set\n%[1]score/x/x.go:1.1,2.2 %d 1\n%[1]score/x/y.go:1.1,2.2 %[3]d 0\n%[1]scmd/z/z.go:1.1,2.2 9 0\n",
 		module, statementsRun, 1000-statementsRun))
 	if err != nil {
 		t.Fatal(err)
@@ -61,7 +62,9 @@ func TestRatchet(t *testing.T) {
 		{"noise", measured(t, 800, withRare), measured(t, 795, both), nil},
 		{"lost feature", measured(t, 800, both), measured(t, 800, func(int) []string { return []string{"a"} }), []string{"no run produced b"}},
 		{"lost pair", measured(t, 800, both), measured(t, 800, either), []string{"no run had both a and b"}},
-		{"thinned mark", measured(t, 800, markIn(100)), measured(t, 800, markIn(24)), []string{"24 runs produced mark:m instead of 100"}},
+		{"thinned mark", measured(t, 800, markIn(100)), measured(t, 800, markIn(24)), []string{
+			"24 runs produced mark:m instead of 100",
+		}},
 		{"rarer mark", measured(t, 800, markIn(100)), measured(t, 800, markIn(50)), nil},
 		{"lost coverage", measured(t, 800, both), measured(t, 760, both), []string{
 			"the coverage of core/... fell from 80.0% to 76.0%", "the coverage of core/x fell from 80.0% to 76.0%",

@@ -35,7 +35,8 @@ func narrowWorkload(e *episode) {
 	composed, large, waiting := &w.Extras.Composed, &w.Weights[cluster.FamilyLarge], &w.Weights[cluster.FamilyWaiting]
 	families := []*int{
 		composed, composed, composed, composed, composed, large, large, waiting, waiting,
-		&w.Extras.Rearrange, &w.Extras.Rearrange, &w.Extras.FieldExpiry, &w.Extras.ReplicaReads, &w.Extras.Conditional, &w.Extras.References,
+		&w.Extras.Rearrange, &w.Extras.Rearrange, &w.Extras.FieldExpiry, &w.Extras.ReplicaReads,
+		&w.Extras.Conditional, &w.Extras.References,
 	}
 	for _, family := range []cluster.Family{
 		cluster.FamilyMulti, cluster.FamilyExpiry, cluster.FamilyRename, cluster.FamilyBits, cluster.FamilyTransaction, cluster.FamilyWatch,

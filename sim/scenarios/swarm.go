@@ -45,9 +45,9 @@ type mix struct {
 	anyLength bool
 	// probed lets the run end with the check of Config.HoldFaults.
 	probed bool
-	dense     bool
-	focus     focus
-	side      side
+	dense  bool
+	focus  focus
+	side   side
 	// always names an episode that every run has, if its cluster allows it.
 	always string
 	// clients is the number of clients, or 0 to draw it.

@@ -49,7 +49,8 @@ func (d *drawer) adding(name, key string, element func(args []string, name strin
 }
 
 func (d *drawer) hashOperation(key string) []string {
-	switch name := d.command([]string{"HSET", "HSET", "HSETNX", "HGET", "HMGET", "HDEL", "HLEN", "HGETALL", "HINCRBY", "HEXPIRE", "HPERSIST"}); name {
+	names := []string{"HSET", "HSET", "HSETNX", "HGET", "HMGET", "HDEL", "HLEN", "HGETALL", "HINCRBY", "HEXPIRE", "HPERSIST"}
+	switch name := d.command(names); name {
 	case "HSET":
 		return d.adding(name, key, func(args []string, field string) []string { return append(args, field, d.value()) })
 	case "HSETNX":

@@ -62,7 +62,8 @@ func (d *drawer) streamOperation(t *tag) []string {
 		id = strconv.Itoa(d.drawnID()) + "-*"
 	}
 	most := strconv.Itoa(5 + d.source.IntN(60))
-	switch name := d.command([]string{"XADD", "XADD", "XADD", "XADD MAXLEN", "XREAD", "group", "group", "group", "XLEN", "XRANGE", "XDEL", "XTRIM", "DEL"}); name {
+	names := []string{"XADD", "XADD", "XADD", "XADD MAXLEN", "XREAD", "group", "group", "group", "XLEN", "XRANGE", "XDEL", "XTRIM", "DEL"}
+	switch name := d.command(names); name {
 	case "XADD":
 		return d.args(name, key, id, "f", d.value())
 	case "XADD MAXLEN":
