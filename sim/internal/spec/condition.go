@@ -121,7 +121,7 @@ var conditions = [conditionCount]struct{ name, line string }{
 	ManualFailover: {"automatic failover is off", "| `cluster-replica-no-failover yes` or `replica-priority 0` |"},
 	MayBeShort:     {"a restarted member may have lost its tail", "| A restarted member may have lost the end of its log |"},
 	MayBeACopy:     {"a restarted primary may be an older copy", "| A member has applied more than a restarted primary has |"},
-	Migrating:      {"the shard has no slot that stays", "| A slot is migrating |"},
+	Migrating:      {"all slots of the shard are migrating", "| A slot is migrating |"},
 	Uncovered:      {"cluster-require-full-coverage", "| `cluster-require-full-coverage yes` |"},
 	OutOfMemory:    {"maxmemory", "| `maxmemory` is reached"},
 
