@@ -42,10 +42,11 @@ type node interface {
 }
 
 // SetNode makes n the Server, and gives commands the rest of it too. It is for package core, and
-// the methods that n needs change between releases. Other programs set Server.
-func (c *Context) SetNode(n node) {
+// the methods that n needs change between releases, so the signature does not name them. It panics
+// if n lacks one. Other programs set Server.
+func (c *Context) SetNode(n Server) {
 	c.Server = n
-	c.attached = n
+	c.attached = n.(node)
 }
 
 // node returns the node that runs the command.

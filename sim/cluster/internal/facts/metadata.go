@@ -10,7 +10,7 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/shard"
 	"github.com/ember-cluster/ember/core/slots"
-	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
+	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 )
 
 // This file has the part of a ledger that follows the mutations of no key: those of the function
@@ -21,7 +21,7 @@ type Metadata struct {
 	Floor     int64
 	Libraries string
 	// Databases has the slots of the databases that the workload swaps.
-	Databases [1 + workload.Databases]slots.Slot
+	Databases [1 + model.TaskDatabases]slots.Slot
 }
 
 // MetadataOf returns the metadata of a keyspace.
