@@ -22,7 +22,7 @@ type builder struct {
 	plan     sim.Plan
 	// speed divides the durations that are passed to scale.
 	speed time.Duration
-	// keepsPromise is set if the run must lie inside the main promise, where nothing may be lost.
+	// keepsPromise is set if the run must be lossless: the guarantees allow it no loss.
 	keepsPromise bool
 	// removesNodes is set if operators remove initial members. They then send no MEET or ADDSLOTS,
 	// which would begin a second cluster if it reached a removed node.
@@ -173,8 +173,8 @@ func (s *builder) switchFaults() error {
 	return s.err
 }
 
-// keepPromise removes the inputs that would take a run outside the main promise, if it is meant to
-// be inside. The rest of their episodes still happens.
+// keepPromise removes the inputs that would allow a loss, if the run is meant to be lossless. The
+// rest of their episodes still happens.
 func (s *builder) keepPromise() {
 	if !s.keepsPromise {
 		return

@@ -24,7 +24,7 @@ func drawDrill(e *episode) {
 	)(e)
 }
 
-// beginDrills prepares a lifetime of the given length inside the main promise.
+// beginDrills prepares a lossless lifetime of the given length.
 func beginDrills(e *episode, length time.Duration, shape lifetimeShape) {
 	e.limitTo(length)
 	drawLifetimeCluster(e, shape)

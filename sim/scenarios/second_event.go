@@ -26,7 +26,7 @@ type secondEvent struct {
 }
 
 // secondEvents returns the events that the cluster allows. Unless risky is set, they keep a run
-// inside the main promise.
+// lossless.
 func secondEvents(e *episode, risky bool) []secondEvent {
 	replicas, clustered, log := e.replicated(), e.config.Databases == 0, e.keepsLog()
 	var (

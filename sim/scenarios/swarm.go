@@ -17,7 +17,7 @@ func drawSwarm(e *episode) {
 	}
 	// Only a mix can follow the user's choice of a size or a fault.
 	unchosen := options.Nodes == 0 && options.Duration == 0 && len(options.Faults) == 0
-	// No other run loses nodes for good. Lifetimes replace some long runs outside the main promise.
+	// No other run loses nodes for good. Lifetimes replace some long runs that allow losses.
 	longAndRisky := !drawsDense(e.builder) && side == outside
 	switch {
 	case unchosen && longAndRisky && e.stream("lifetime").Chance(400_000):
@@ -124,7 +124,7 @@ func (m *mix) drawsRemovals() bool {
 	return m.stream("removals").Chance(200_000 + onlyIf(m.focus == onRestarts, 200_000))
 }
 
-// A side says whether a run is meant to lie inside the main promise, where nothing may be lost.
+// A side says whether a run is meant to be lossless, which is inside the promise of no loss.
 type side uint8
 
 const (
