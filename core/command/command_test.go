@@ -32,7 +32,7 @@ func TestSpecsAreComplete(t *testing.T) {
 		case spec.Run == nil && (len(spec.Subcommands) == 0 || spec.Arity != -2):
 			t.Errorf("%s: has no Run and does not require a subcommand", spec.Name)
 		case spec.Arity == 0 || spec.Group == "" || spec.Since == "" || spec.Complexity == "":
-			t.Errorf("%s: lacks its arity or its documentation", spec.Name)
+			t.Errorf("%s: lacks one of Arity, Group, Since and Complexity", spec.Name)
 		case !strings.HasSuffix(spec.Summary, "."):
 			t.Errorf("%s: the summary %q is not a sentence", spec.Name, spec.Summary)
 		case spec.Flags.Has(Write) && spec.Flags.Has(ReadOnly):
@@ -414,6 +414,20 @@ func TestKeysThatOptionsName(t *testing.T) {
 		}
 		if got := strings.Join(found, " "); !ok || got != expected {
 			t.Errorf("%s: the keys are %s, want %s", command, got, expected)
+		}
+	}
+}
+
+// An event without a class is never published.
+func TestEachWriteHasAnEvent(t *testing.T) {
+	// These call SetEvent for each change, or publish nothing.
+	others := strings.Fields(`blmove blmpop brpoplpush bzmpop delex delifeq flushall flushdb function|delete function|flush
+		function|load function|restore getdel getex hgetex hsetex lmove lmpop migrate move pfdebug rename renamenx restore-asking
+		rpoplpush smove swapdb unlink xack xackdel xautoclaim xcfgset xclaim xdelex xidmprecord xnack xreadgroup zmpop`)
+	for _, spec := range allSpecs() {
+		_, hasClass := traitsOfEvents[spec.Event]
+		if spec.Flags.Has(Write) && !hasClass && !slices.Contains(others, spec.Name) {
+			t.Errorf("%s: add the event %q to eventNames, or set Spec.Event to one that is there", spec.Name, spec.Event)
 		}
 	}
 }
