@@ -87,7 +87,14 @@ func (t *logTrail) beginGap(record uint64) {
 
 // openGap records that a restart finds the data as of record, until a rewrite or a full sync ends.
 func (t *logTrail) openGap(record uint64) {
-	t.gaps = append(t.gaps, gap{record, math.MaxUint64, t.candidates(record)})
+	before := t.candidates(record)
+	// A record that is appended only after the log's repair has no checkpoint of its own. The steps
+	// during the failure all have the last record before it.
+	if last := len(t.checkpoints) - 1; last >= 0 && t.checkpoints[last].record < record {
+		from, _ := slices.BinarySearchFunc(t.checkpoints, t.checkpoints[last].record, compareRecord)
+		before = append(before, t.checkpoints[from:]...)
+	}
+	t.gaps = append(t.gaps, gap{record, math.MaxUint64, before})
 }
 
 // endAt records that the records after the given one are lost, and that new ones will take their
