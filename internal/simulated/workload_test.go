@@ -45,7 +45,9 @@ func newWorkload(c *cluster) *workload { return &workload{c, goroutines.NewHisto
 func checkHistory(seen []checker.Invocation[[]string, *redis.Reply]) checker.Report {
 	history := make([]checker.Invocation[[]string, string], len(seen))
 	for i, o := range seen {
-		history[i] = checker.Invocation[[]string, string]{Client: o.Client, Input: o.Input, Outcome: o.Outcome, Call: o.Call, Return: o.Return}
+		history[i] = checker.Invocation[[]string, string]{
+			Client: o.Client, Input: o.Input, Outcome: o.Outcome, Call: o.Call, Return: o.Return,
+		}
 		if o.Outcome == checker.OK {
 			history[i].Output = o.Output.String()
 		}

@@ -81,7 +81,8 @@ func (l *Ledger) CompareMetadata(data *keyspace.Space) error {
 	case !bytes.Equal(l.keyless.Labels().Restore().Value, data.Labels().Restore().Value):
 		return errors.New("replaying the mutations gives other labels than the node has")
 	case !slices.Equal(l.keyless.StagedNames(), data.StagedNames()):
-		return fmt.Errorf("replaying the mutations gives the staged values %q, the node has %q", l.keyless.StagedNames(), data.StagedNames())
+		return fmt.Errorf("replaying the mutations gives the staged values %q, the node has %q",
+			l.keyless.StagedNames(), data.StagedNames())
 	}
 	return nil
 }

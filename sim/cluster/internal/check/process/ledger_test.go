@@ -27,7 +27,8 @@ func everyKind() []keyspace.Mutation {
 	standalone := keyspace.New(1)
 	standalone.SetStandalone()
 	return []keyspace.Mutation{
-		of(keyspace.Set, "s", "1"), of(keyspace.Append, "s", "2"), of(keyspace.Overwrite, "s", "3"), expireAt, of(keyspace.Persist, "s", ""),
+		of(keyspace.Set, "s", "1"), of(keyspace.Append, "s", "2"), of(keyspace.Overwrite, "s", "3"),
+		expireAt, of(keyspace.Persist, "s", ""),
 		of(keyspace.Add, "h", string(rune(keyspace.Hash))+"\x01f\x01v\x01g\x01v"), expireFields, of(keyspace.Remove, "h", "\x01g"),
 		of(keyspace.Insert, "l", "\x01a\x01b"), of(keyspace.Replace, "l", "c"), cut,
 		of(keyspace.Copy, "l", "{l}2"), of(keyspace.Rename, "l", "{l}3"), of(keyspace.Delete, "s", ""),
