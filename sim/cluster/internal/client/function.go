@@ -66,12 +66,11 @@ func (c *client) reviseLibrary(address transport.Address) {
 
 // recordFunctionCall reports whether the latest attempt of a task found its function.
 func (g *Group) recordFunctionCall(t *task, missing bool) {
+	g.calledFunction = g.calledFunction || !missing
 	attempt := t.lastAttempt()
-	n := attempt.log.By
-	if n == nil || g.env.Facts.Unchecked {
+	if attempt.log.By == nil || g.env.Facts.Unchecked {
 		return
 	}
-	g.calledFunction = g.calledFunction || (!missing && facts.OwnsStably(n.State(), n.ID(), t.op.slot))
 	g.env.Facts.FunctionCalled.Emit(&facts.FunctionCall{
 		Sent:    facts.Sent{Log: attempt.log, Ordinal: attempt.Ordinal},
 		Library: libraryAt(attempt.At), Slot: t.op.slot, SentAt: attempt.At, Missing: missing,

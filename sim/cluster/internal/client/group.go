@@ -53,7 +53,7 @@ type Group struct {
 	initialSlots *slotCache
 	// unblocks are the CLIENT UNBLOCK commands sent so far.
 	unblocks []*unblock
-	// calledFunction is set once a client has called a function on a slot that was not migrating.
+	// calledFunction is set once a client has called a function that its node had.
 	calledFunction bool
 	// finalReads has the commands of the final reads, whose operations begin at the ID firstFinal.
 	finalReads map[string]bool
