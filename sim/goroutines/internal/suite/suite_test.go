@@ -49,9 +49,10 @@ func TestPrograms(t *testing.T) {
 	for _, p := range programs {
 		t.Run(p.name, func(t *testing.T) {
 			test := p.test(t, directory != "")
-			test.Options.Seeds = sweep.Range{First: 1, Last: longtest.Pick[uint64](1, 5)}
+			// Under the faults of seed 1 no write succeeds, so it proves nothing alone.
+			test.Options.Seeds = longtest.Pick(sweep.Range{First: 2, Last: 2}, sweep.Range{First: 1, Last: 5})
 			if directory != "" {
-				test.Options.Seeds.Last, test.Options.Directory = 200, filepath.Join(directory, p.name)
+				test.Options.Seeds, test.Options.Directory = sweep.Range{First: 1, Last: 200}, filepath.Join(directory, p.name)
 			}
 			goroutines.Run(t, test)
 		})
