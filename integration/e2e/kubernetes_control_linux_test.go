@@ -52,7 +52,7 @@ func startControlPlane(t *testing.T) *controlPlane {
 	c.start("etcd", "--data-dir=etcd", "--unsafe-no-fsync")
 	c.start("kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", "--bind-address=127.0.0.1", "--advertise-address=10.9.0.1",
 		"--tls-cert-file="+certificate, "--tls-private-key-file="+key, "--token-auth-file="+c.write("tokens", apiToken+",admin,admin"),
-		"--service-account-key-file="+key, "--service-account-signing-key-file="+key, "--service-account-issuer=test",
+		"--service-account-key-file="+certificate, "--service-account-signing-key-file="+key, "--service-account-issuer=test",
 		"--service-cluster-ip-range=10.10.0.0/24", "--enable-priority-and-fairness=false",
 		"--disable-admission-plugins=ServiceAccount,TaintNodesByCondition",
 		"--feature-gates=PodTopologyLabelsAdmission=true") // the default since Kubernetes 1.35
