@@ -104,6 +104,7 @@ func TestFoundRuns(t *testing.T) {
 	for _, run := range []struct{ name, variable, want string }{
 		{"no-fsync", "SYNC=off", "failed to get all reachable pages"},
 		{"lost-directory", "DIRECTORIES=posix", "has already been bootstrapped"},
+		{"empty-bootstrap", "SYNC=on", "failed to publish local member"},
 	} {
 		test := exec.Command(os.Args[0], "-test.run=^TestEtcd$")
 		test.Env = append(os.Environ(), run.variable, "SIM_REPLAY=testdata/found/"+run.name+".sim")
