@@ -11,7 +11,7 @@ import (
 
 // A test that is renamed must be renamed in the bugs that it catches.
 func TestEveryRunHeaderSelectsATest(t *testing.T) {
-	bugs, err := (&cli{}).choose()
+	bugs, err := (&cli{}).load()
 	if err != nil {
 		t.Fatal(err)
 	}

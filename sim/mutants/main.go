@@ -51,7 +51,11 @@ func main() {
 
 // run tries the chosen bugs, prints a result for each, and returns how many survived.
 func (c *cli) run(out io.Writer) (survivors int, err error) {
-	bugs, err := c.choose()
+	all, err := c.load()
+	if err != nil {
+		return 0, err
+	}
+	bugs, err := c.choose(all)
 	if err != nil {
 		return 0, err
 	}
@@ -70,8 +74,10 @@ func (c *cli) run(out io.Writer) (survivors int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	if err := findSavedRuns(bugs, filepath.Join(root, savedRuns)); err != nil {
-		return 0, err
+	for _, list := range [][]bug{all, bugs} {
+		if err := findSavedRuns(list, filepath.Join(root, savedRuns)); err != nil {
+			return 0, err
+		}
 	}
 	r := runner{
 		root: root, main: c.Program, scratch: scratch, jobs: c.Jobs, limit: c.Limit,
@@ -90,8 +96,12 @@ func (c *cli) run(out io.Writer) (survivors int, err error) {
 		return 0, c.checkSaved(r, bugs, out)
 	case c.Build:
 		return 0, r.compileAll(bugs)
+	case c.Bugs != "":
+		// A bug that was not chosen may no longer apply.
+		return c.hunt(r, bugs, bugs, out)
 	}
-	return c.hunt(r, bugs, out)
+	// With all of Ember's bugs in it, the shared binary is in the build cache for any later choice.
+	return c.hunt(r, bugs, all, out)
 }
 
 // checkSaved replays the saved runs that name one of the bugs.
@@ -108,25 +118,25 @@ func (c *cli) checkSaved(r runner, bugs []bug, out io.Writer) error {
 	return r.replaySaved(bugs, out)
 }
 
-// choose returns the bugs that the command line selects.
-func (c *cli) choose() ([]bug, error) {
-	source, err := fs.Sub(bugFiles, "bugs")
+// load returns all bugs.
+func (c *cli) load() ([]bug, error) {
 	if c.Bugs != "" {
-		source, err = os.DirFS(c.Bugs), nil
+		return loadBugs(os.DirFS(c.Bugs))
 	}
+	source, err := fs.Sub(bugFiles, "bugs")
 	if err != nil {
 		return nil, err
 	}
-	bugs, err := loadBugs(source)
-	if err != nil {
-		return nil, err
+	return loadBugs(source)
+}
+
+// choose returns the bugs that the command line selects.
+func (c *cli) choose(all []bug) ([]bug, error) {
+	if len(c.Only) == 0 {
+		return inShard(all, c.Shard), nil
 	}
-	if len(c.Only) > 0 {
-		if bugs, err = named(bugs, c.Only); err != nil {
-			return nil, err
-		}
-	}
-	return inShard(bugs, c.Shard), nil
+	bugs, err := named(all, c.Only)
+	return inShard(bugs, c.Shard), err
 }
 
 // inShard returns every n-th bug, beginning with the i-th, for the shard i/n.
@@ -158,10 +168,11 @@ func named(bugs []bug, names []string) ([]bug, error) {
 	return chosen, nil
 }
 
-// hunt tries the bugs in parallel and prints each result as soon as it is known.
-func (c *cli) hunt(r runner, bugs []bug, out io.Writer) (survivors int, err error) {
+// hunt tries the bugs in parallel and prints each result as soon as it is known. It builds the shared
+// binary from the planted bugs, which include them.
+func (c *cli) hunt(r runner, bugs, planted []bug, out io.Writer) (survivors int, err error) {
 	if slices.ContainsFunc(bugs, func(b bug) bool { return b.test == "" }) {
-		if err := r.build(bugs); err != nil {
+		if err := r.build(planted); err != nil {
 			return 0, err
 		}
 	}

@@ -12,7 +12,7 @@ import (
 
 // A change to code that a bug quotes must update the bug.
 func TestEveryBugApplies(t *testing.T) {
-	bugs, err := (&cli{}).choose()
+	bugs, err := (&cli{}).load()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,13 +41,13 @@ func TestEveryBugApplies(t *testing.T) {
 }
 
 func TestShardsDivideTheBugs(t *testing.T) {
-	all, err := (&cli{}).choose()
+	all, err := (&cli{}).load()
 	if err != nil {
 		t.Fatal(err)
 	}
 	tried := map[string]int{}
 	for i := range uint64(10) {
-		bugs, err := (&cli{Shard: sweep.Shard{Index: i + 1, Count: 10}}).choose()
+		bugs, err := (&cli{Shard: sweep.Shard{Index: i + 1, Count: 10}}).choose(all)
 		if err != nil || len(bugs) < len(all)/10 {
 			t.Fatalf("shard %d has %d of %d bugs: %v", i+1, len(bugs), len(all), err)
 		}

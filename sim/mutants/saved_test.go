@@ -20,7 +20,7 @@ func emberSavedRuns(t *testing.T) (root string, bugs []bug) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	bugs, err = (&cli{}).choose()
+	bugs, err = (&cli{}).load()
 	if err != nil {
 		t.Fatal(err)
 	}
