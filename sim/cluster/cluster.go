@@ -130,7 +130,7 @@ func (c *Cluster) Plan() sim.Plan { return *c.facts.Plan }
 func (c *Cluster) addProcedures() {
 	config := &c.Config
 	settings := procedure.Settings{
-		Seed: config.Seed, Progress: config.Progress, AppendFsync: config.AppendFsync, ShutdownTimeout: config.ShutdownTimeout,
+		Progress: config.Progress, AppendFsync: config.AppendFsync, ShutdownTimeout: config.ShutdownTimeout,
 		Placement: config.Placement, Clients: config.ClientNames(),
 	}
 	c.isLifetime = slices.ContainsFunc(c.facts.Plan.Inputs, procedure.IsStep)

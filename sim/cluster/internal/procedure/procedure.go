@@ -23,7 +23,6 @@ type Nodes interface {
 
 // Settings are the parts of cluster.Config that procedures need, and the facts lack.
 type Settings struct {
-	Seed            uint64
 	Progress        func(virtual time.Duration)
 	AppendFsync     string
 	ShutdownTimeout int64
@@ -56,9 +55,7 @@ type Runner struct {
 }
 
 const (
-	// pinnedSeeds is the last seed on which a procedure's guesses of a time must hold.
-	pinnedSeeds = 2000
-	// eventually is how much longer a procedure waits on any other seed.
+	// eventually is how much longer than its guess a procedure waits on a seed that is not pinned.
 	eventually = 5 * time.Minute
 	// pollInterval is the time between two checks of a condition.
 	pollInterval = 50 * time.Millisecond
@@ -80,11 +77,9 @@ func NewRunner(e *env.Env, nodes Nodes, settings Settings) *Runner {
 // HostName returns the name of the host that sends the procedures' commands.
 func (r *Runner) HostName() string { return r.caller.host.Name() }
 
-func (r *Runner) pinned() bool { return r.settings.Seed <= pinnedSeeds }
-
 // limit returns how long to wait for something that should take at most the given time.
 func (r *Runner) limit(guess time.Duration) time.Duration {
-	if r.pinned() {
+	if r.Facts.Pinned() {
 		return guess
 	}
 	return guess + eventually
@@ -107,7 +102,7 @@ func (r *Runner) expect(holds bool, format string, args ...any) {
 
 // predict is expect for a condition that a correct cluster misses if something takes unusually long.
 func (r *Runner) predict(holds bool, format string, args ...any) {
-	r.expect(holds || !r.pinned(), format, args...)
+	r.expect(holds || !r.Facts.Pinned(), format, args...)
 }
 
 // require runs until a condition holds, and fails the run if it does not within r.limit(guess).

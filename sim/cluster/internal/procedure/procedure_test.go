@@ -6,6 +6,7 @@ import (
 
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/env"
+	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
 func TestGuessesApplyOnlyOnPinnedSeeds(t *testing.T) {
@@ -23,8 +24,8 @@ func TestGuessesApplyOnlyOnPinnedSeeds(t *testing.T) {
 		{"mispredicted", func(r *Runner) { r.predict(false, "wrong") }, true, false},
 		{"wrong", func(r *Runner) { r.expect(false, "wrong") }, true, true},
 	} {
-		for seed, want := range map[uint64]bool{pinnedSeeds: test.failsPinned, pinnedSeeds + 1: test.failsFresh} {
-			r := &Runner{Env: &env.Env{World: sim.New(sim.Config{})}, settings: Settings{Seed: seed}}
+		for seed, want := range map[uint64]bool{facts.LastPinnedSeed: test.failsPinned, facts.LastPinnedSeed + 1: test.failsFresh} {
+			r := &Runner{Env: &env.Env{World: sim.New(sim.Config{}), Facts: &facts.Run{Setup: facts.Setup{Seed: seed}}}}
 			test.procedure(r)
 			if failure := r.World.Failure(); (failure != nil) != want {
 				t.Errorf("%s, seed %d: the failure is %v", test.name, seed, failure)
