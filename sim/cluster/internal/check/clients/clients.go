@@ -154,7 +154,7 @@ func watchFunctions(run *facts.Run) {
 func (c *functions) record(call *facts.FunctionCall) {
 	n, use := call.Log.By, libraryUse{call.Library, call.Slot}
 	found, known := c.found[use]
-	follows := known && found.at < call.SentAt
+	follows := known && found.at <= call.SentAt
 	if follows {
 		c.later = append(c.later, laterCall{*call, found.executed, c.run.Now()})
 	}

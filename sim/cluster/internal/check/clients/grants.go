@@ -16,7 +16,7 @@ func checkGrants(run *facts.Run, grants []*facts.Grant) {
 			if !later.Read || earlier.By == nil {
 				continue
 			}
-			precedes := earlier == later || earlier.AnsweredAt < later.SentAt
+			precedes := earlier == later || earlier.AnsweredAt <= later.SentAt
 			sameHistory := earlier.In.Cluster == later.In.Cluster && earlier.In.Generation == later.In.Generation
 			if !precedes || !sameHistory || run.Oracle.Excuses(spec.SharedUsers, spec.Case{From: earlier.SentAt, To: later.AnsweredAt}) {
 				continue

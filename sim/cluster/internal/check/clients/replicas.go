@@ -120,7 +120,7 @@ func (c *replicaReads) checkShownValues() {
 		var shown time.Duration
 		if before := newest[at]; before != nil {
 			shown = c.writtenAt(before.Reply.Text)
-			if before.End < read.Call && c.isStale(read, shown, spec.ReplicaRead) {
+			if before.End <= read.Call && c.isStale(read, shown, spec.ReplicaRead) {
 				fail("replica read", read, fmt.Sprintf("it had shown the later value %v at %v", before.Reply, before.End))
 			}
 		}

@@ -38,6 +38,16 @@ func TestWrongReplyIsNotLinearizable(t *testing.T) {
 	}
 }
 
+func TestReadFollowsAWriteThatReturnsAtItsCall(t *testing.T) {
+	for early, check := range map[time.Duration]string{0: "linearizability", 1: ""} {
+		run, n := start(t)
+		returned := set(n, "1").Return
+		n.Answer("GET k", "").Call = returned - early
+		run.Finish()
+		run.Expect(check, "")
+	}
+}
+
 // A loss excuses one rollback of the writes that it covers, to the data that survived.
 func TestLossAllowsOneRollback(t *testing.T) {
 	for name, change := range map[string]func(*factstest.Node, *facts.Loss){

@@ -79,6 +79,10 @@ func (l *lineage) sinceEpoch(wall int64) time.Duration {
 
 // Model converts a history to the checker's type. It moves the execution of some blocking commands.
 func Model(history []facts.Operation) []linearizability.Operation {
+	returns := make(map[time.Duration]bool, len(history))
+	for i := range history {
+		returns[history[i].Return] = true
+	}
 	operations := make([]linearizability.Operation, len(history))
 	for i := range history {
 		op, o := &history[i], &operations[i]
@@ -87,8 +91,13 @@ func Model(history []facts.Operation) []linearizability.Operation {
 		if op.Composed != nil { // a stand-in with its keys, which the checker never gets
 			o.Args = append([]string{"EXISTS"}, op.Composed.Names()...)
 		}
+		// The checker takes a call and a return at the same instant for concurrent. But a request
+		// takes time to arrive, so it follows each operation that has returned when it is sent.
+		if returns[op.Call] && tookTime(op) {
+			o.Call++
+		}
 		if op.Answered && op.Blocking && op.Reply.Kind == linearizability.Nil {
-			o.Call += resolveTimeout(op)
+			o.Call = max(o.Call, op.Call+resolveTimeout(op))
 		}
 		switch {
 		case op.CrossSlot || op.Refused: // checkAttempts verifies that it had no effect
@@ -105,6 +114,13 @@ func Model(history []facts.Operation) []linearizability.Operation {
 	}
 	linearizability.Read(operations)
 	return operations
+}
+
+// tookTime reports whether an operation neither returned nor took effect at the instant of its
+// call, which it may on a network without latency.
+func tookTime(op *facts.Operation) bool {
+	appliedAt, _ := op.Applied().Instant()
+	return op.Return != op.Call && appliedAt != op.Call
 }
 
 // resolveTimeout returns how long after its call a blocking command that replied nil must have
