@@ -48,8 +48,6 @@ const (
 	ScriptRuns
 	// NoLease means that a primary must not show its keys to a blocked client.
 	NoLease
-	// AwaitsCommit means that a blocked client's reply may be waiting for the disk or the replicas.
-	AwaitsCommit
 
 	// A shard may refuse writes under these conditions.
 
@@ -111,7 +109,6 @@ var conditions = [conditionCount]struct{ name, line string }{
 	NoAddress:     {"a forgotten node knows no member's address", "only if it still knows a member's address"},
 	ScriptRuns:    {"a script is suspended", "gets no element while a script runs"},
 	NoLease:       {"the primary has no lease", "while its primary has no lease"},
-	AwaitsCommit:  {"a reply may be waiting for the disk or the replicas", "waits until the writes that it shows are committed"},
 
 	LostVotes:      {"a disk lost synced records", fsyncLine},
 	NoMember:       {"no in-sync member can take over", memberLine},

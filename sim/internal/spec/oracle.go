@@ -115,7 +115,7 @@ var excusable = [checks]checkRow{
 	SlotWritten:       {name: "slot written", under: []Condition{ScriptRuns}},
 	Routing:           {name: "absent key", under: []Condition{OutOfMemory}},
 	Redirects:         {name: "redirects", faults: moves},
-	BlockedClient:     {name: "blocked client", under: []Condition{ScriptRuns, NoLease, AwaitsCommit}},
+	BlockedClient:     {name: "blocked client", under: []Condition{ScriptRuns, NoLease}},
 	Pause:             {name: "pause", under: []Condition{HandsOver}},
 	Invalidation:      {name: "tracking", under: []Condition{SmallTrackingTable}},
 	Proposals:         {name: "pending proposal", under: []Condition{FailedNodeLog}},

@@ -49,8 +49,9 @@
 //     has committed.
 //   - A blocking command returns nil only after its full timeout, and only if no element was
 //     available. It never blocks past the timeout, which begins when the node executes it. It is
-//     answered in the step in which its key gets an element. If the slot migrates, it is answered
-//     within 200 ms of that, or of the key's departure.
+//     answered in the step in which its key gets an element. A blocked write is redirected by
+//     the step after the one in which its keys leave the node. A read is redirected, and a key of
+//     a migrating slot is served, within 200 ms (pinned).
 //   - SCAN returns every key that existed throughout the scan, and no key that did not exist.
 //   - A change of a user through the primary port holds at every later primary.
 //   - Replicas show only committed writes. WAIT and WAITAOF count only replicas and disks that have

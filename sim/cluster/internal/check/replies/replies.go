@@ -21,10 +21,8 @@ import (
 
 // Watch subscribes the package's checks to a run.
 func Watch(cluster *monitor.Cluster) {
-	blocked := &progress{run: cluster.Run, boots: make([]*boot, len(cluster.Hosts))}
 	cluster.Watched.Subscribe(func(m *monitor.Monitor) {
 		b := &boot{Monitor: m}
-		blocked.boots[m.Index] = b
 		m.StepBegins.Subscribe(b.beginStep)
 		m.Executes.Subscribe(b.executed)
 		m.Mutates.Subscribe(b.recordWrite)
@@ -48,8 +46,7 @@ func Watch(cluster *monitor.Cluster) {
 				b.shortTo = 0
 			}
 			b.checkAnswered()
-			b.checkTimeouts()
-			blocked.check()
+			b.checkBlocked()
 		})
 		m.StepEnds.Call(b.checkUncommitted)
 	})
@@ -88,7 +85,7 @@ func (b *boot) executed(e *facts.Execution) {
 	}
 	r.executions++
 	r.changes = b.Changes
-	r.suspected = false
+	r.suspected = ""
 	r.confirmers = nil
 	if r.order != 0 {
 		b.Obeys.Emit(r.order)

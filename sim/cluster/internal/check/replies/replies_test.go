@@ -79,15 +79,31 @@ func TestNodeWakesForATimeout(t *testing.T) {
 	run.Expect("waiting", "after its timeout")
 }
 
+// A write must be redirected in the next step. How soon a read is depends on a guess.
 func TestClientBlockedOnAForeignSlotIsFound(t *testing.T) {
-	for index, want := range []string{"", "blocked client"} {
+	const write, read, fresh = "BLPOP a 0", "XREAD BLOCK 0 STREAMS a $", facts.LastPinnedSeed + 1
+	for _, test := range []struct {
+		words string
+		node  int
+		seed  uint64
+		after time.Duration
+		check string
+	}{
+		{write, 0, 1, time.Second, ""},
+		{write, 1, fresh, 0, "blocked client"},
+		{read, 1, 1, settleTime, ""},
+		{read, 1, 1, settleTime + 1, "blocked client"},
+		{read, 1, fresh, time.Second, ""},
+	} {
 		run := factstest.New(t, 1, 1).Start(watch)
-		execute(run.Fakes[index], "BLPOP a 0", nil)
-		for range 2 {
-			run.Clock += progressInterval
-			run.Fakes[index].Tick()
-		}
-		run.Expect(want, "")
+		run.Seed = test.seed
+		n := run.Fakes[test.node]
+		n.Deadline = time.Hour
+		execute(n, test.words, nil)
+		run.ExpectOK()
+		run.Clock += test.after
+		n.Tick()
+		run.Expect(test.check, "")
 	}
 }
 

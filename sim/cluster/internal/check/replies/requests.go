@@ -72,8 +72,10 @@ type request struct {
 	stamp      time.Duration
 	// changes is the count of changes of the settings.
 	changes int
-	// suspected is set if the last checkBlocked found a reason to answer the command.
-	suspected bool
+	// suspected is a reason to answer the blocked command, or "". The node has had it since its
+	// time suspectedAt.
+	suspected   string
+	suspectedAt time.Duration
 }
 
 func (b *boot) beginStep(step *facts.Step) {

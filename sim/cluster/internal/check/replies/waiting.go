@@ -10,7 +10,6 @@ import (
 	"github.com/ember-cluster/ember/core"
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/keyspace"
-	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
@@ -52,10 +51,8 @@ func timeoutOf(row *command.Spec, args [][]byte) time.Duration {
 	return timeout
 }
 
-// checkTimeouts checks, after a step, that the node has served each blocked client whose key is
-// ready, and that it will wake in time for the others. A migration may delay a blocked client, so
-// checkBlocked judges those.
-func (b *boot) checkTimeouts() {
+// checkBlocked checks, after a step, the clients that the node reports as waiting for keys.
+func (b *boot) checkBlocked() {
 	for client, conn := range b.connections {
 		if conn == nil || len(conn.requests) == 0 {
 			continue
@@ -65,9 +62,10 @@ func (b *boot) checkTimeouts() {
 			continue
 		}
 		if b.ExcusesUnder(spec.BlockedClient, spec.ScriptRuns.If(b.ScriptSuspended())) {
+			r.suspected = ""
 			continue
 		}
-		if reason := b.whyReady(r); reason != "" && b.NextDeadline() > b.Clock && facts.OwnsStably(b.State(), b.ID(), r.slot) {
+		if reason := b.whyOverdue(r); reason != "" {
 			b.Failf("blocked client", "keeps a client blocked in %s %q, although %s", r.name(), r.keys, reason)
 		}
 		if late := b.NextDeadline() - r.executedAt - r.timeout; r.timeout > 0 && late > timeoutSlack {
@@ -82,52 +80,31 @@ func (r *request) mayBeBlocked() bool {
 	return r.executions > 0 && len(r.keys) > 0 && r.spec.Flags.Has(command.Blocking)
 }
 
-// progressInterval is the time between two checks of the blocked clients.
-const progressInterval = 100 * time.Millisecond
+// settleTime is a guess at how long a replica or a migration may keep a client blocked.
+const settleTime = 200 * time.Millisecond
 
-// progress checks that a blocked client is answered when its key gets data or leaves the node.
-type progress struct {
-	run *facts.Run
-	// boots has the latest boot of each node, and next is when check looks at them again.
-	boots []*boot
-	next  time.Duration
+// whyOverdue returns why the node should have answered a blocked command by now, or "".
+func (b *boot) whyOverdue(r *request) string {
+	misrouted, ready := b.whyMisrouted(r), b.whyReady(r)
+	switch reason := cmp.Or(misrouted, ready); {
+	case reason == "" || b.LacksKeys():
+		r.suspected = ""
+	case b.NextDeadline() <= b.Clock: // the node has left work for its next step
+	case ready != "" && facts.OwnsStably(b.State(), b.ID(), r.slot):
+		return ready
+	case reason != r.suspected: // the cause may have arisen after the step has redirected its clients
+		r.suspected = reason
+		r.suspectedAt = b.Clock
+	case misrouted != "" && r.spec.Flags.Has(command.Write):
+		return misrouted
+	case b.Run.Pinned() && b.Clock-r.suspectedAt > settleTime:
+		return reason
+	}
+	return ""
 }
 
-// check is called after each step of any node.
-func (p *progress) check() {
-	if p.run.Now() < p.next {
-		return
-	}
-	p.next = p.run.Now() + progressInterval
-	for n := range p.run.Up {
-		if !n.Host.Paused() {
-			p.boots[n.Index].checkBlocked()
-		}
-	}
-}
-
-// checkBlocked checks that the node answers a blocked client once it has a reason to. The reply may
-// already be waiting for an uncommitted write, so the check skips a node that has one. It fails
-// only if it finds the same client blocked without cause twice in a row.
-func (b *boot) checkBlocked() {
-	mayWait := b.DataLog().Written() > 0 || b.Settings.ReadConsistency == settings.ReadQuorum
-	delayed := cmp.Or(spec.ScriptRuns.If(b.ScriptSuspended()), spec.AwaitsCommit.If(mayWait))
-	for _, conn := range b.connections {
-		if conn == nil || len(conn.requests) == 0 {
-			continue
-		}
-		if r := &conn.requests[0]; r.mayBeBlocked() && !b.ExcusesUnder(spec.BlockedClient, delayed) {
-			reason := b.whyUnblock(r)
-			if reason != "" && r.suspected {
-				b.Failf("blocked client", "keeps a client blocked in %s %q, although %s", r.name(), r.keys, reason)
-			}
-			r.suspected = reason != ""
-		}
-	}
-}
-
-// whyUnblock returns why a blocked command must be answered, or "".
-func (b *boot) whyUnblock(r *request) string {
+// whyMisrouted returns why a blocked command belongs to another node, or "".
+func (b *boot) whyMisrouted(r *request) string {
 	own := b.Shard()
 	owner, _ := b.State().Owner(r.slot)
 	open, isOpen := b.State().OpenSlotOf(r.slot)
@@ -143,7 +120,7 @@ func (b *boot) whyUnblock(r *request) string {
 	if isOpen && open.Source == own.ID && !slices.ContainsFunc(r.keys, present) {
 		return "the slot is migrating and the target has the keys"
 	}
-	return b.whyReady(r)
+	return ""
 }
 
 // whyReady returns which key of a blocked command lets it go on, or "".
@@ -166,7 +143,10 @@ func (b *boot) whyReady(r *request) string {
 		default:
 			ready = has(keyspace.List)
 		}
-		if ready && !value.Expired(b.Wall()) && !b.Sends(slot, []byte(key)) {
+		if !ready || value.Expired(b.Wall()) {
+			continue
+		}
+		if inTransit := b.Sends(slot, []byte(key)) || b.Blocks(slot, []byte(key), true); !inTransit {
 			return fmt.Sprintf("the key %q is ready", key)
 		}
 	}
