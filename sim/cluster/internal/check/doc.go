@@ -32,7 +32,9 @@
 //
 // A new check must compare facts, and predict no time. Where it would have to guess a node's state,
 // the node states the fact through core.Inspector. A rule that cannot be judged so is a test of
-// core. The rules below include the time limits that package cluster enforces.
+// core, or applies only if facts.Setup.Pinned holds. Those are replica lag, downtime, seed peers
+// and the rules marked "pinned". The rules below include the time limits that package cluster
+// enforces.
 //
 // # What clients see
 //
@@ -61,7 +63,7 @@
 //     it for as long as a reply that shows the change would wait for the disk or the replicas.
 //   - A published message arrives at most once. The subscribers of its own node get all, in order.
 //     A subscription to a shard channel ends when the slot leaves the shard.
-//   - Nodes with the same configuration redirect a command at most five times in a row.
+//   - Nodes with the same configuration redirect a command at most five times in a row (pinned).
 //
 // # What a node promises
 //

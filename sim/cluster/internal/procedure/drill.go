@@ -338,7 +338,10 @@ func (d *drill) loseThreeVoters() {
 	shrunk := func() bool { return len(voters()) == 3 }
 	d.require("survival", "there are still five voters", d.Facts.VoterReplacement+2*d.detectedWithin(), shrunk)
 	d.wait(2 * time.Second) // raft follows the configuration
-	if voter := d.survivor(func(n *facts.Node) bool { return slices.Contains(voters(), n.ID()) }); voter >= 0 {
+	// Raft survives a third loss only once it has dropped both lost voters. That it has by now is
+	// a guess.
+	survives := d.Facts.Pinned() || d.survivor(d.countsOnLostVoter) < 0
+	if voter := d.survivor(func(n *facts.Node) bool { return slices.Contains(voters(), n.ID()) }); voter >= 0 && survives {
 		lose(voter)
 	}
 	d.expectService()
@@ -346,6 +349,13 @@ func (d *drill) loseThreeVoters() {
 		restart()
 	}
 	d.require("drill", "the nodes that are back do not vote", readyWithin, func() bool { return len(voters()) == 5 })
+}
+
+// countsOnLostVoter reports whether a node's raft group has a voter that the drill has taken away.
+func (d *drill) countsOnLostVoter(n *facts.Node) bool {
+	status := n.Consensus().Status()
+	voters := slices.Concat(status.Voters, status.Outgoing)
+	return slices.ContainsFunc(d.lost, func(i int) bool { return slices.Contains(voters, d.IDs[i]) })
 }
 
 // returnZone tests that the voters spread again as soon as a failure domain is back, after it has

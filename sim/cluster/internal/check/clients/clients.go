@@ -23,7 +23,10 @@ import (
 func Watch(run *facts.Run, journal *history.Journal) {
 	watchReplicaReads(run, journal)
 	watchFunctions(run)
-	watchRedirects(run)
+	if run.Pinned() { // these guess what a node knew, or how long a handover takes
+		watchRedirects(run)
+		run.Ended.Subscribe(func(end *facts.End) { checkDowntime(run, end) })
+	}
 	run.Ended.Subscribe(func(end *facts.End) {
 		checkMessages(run, end)
 		checkScans(end.Scans)
@@ -36,7 +39,6 @@ func Watch(run *facts.Run, journal *history.Journal) {
 		}
 		checkPauses(run, end, journal.Deletions)
 		checkDatabases(run, end.Databases, journal.Events)
-		checkDowntime(run, end)
 	})
 }
 

@@ -11,9 +11,11 @@ import (
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
-// replicaReads checks reads at replicas. A replica shows only committed writes, and never an older
-// write than it has shown before. It must show a write once WAIT has counted it. If it is connected
-// and in sync, it must also show a write one round trip after the commit.
+// replicaReads checks reads at replicas. A replica never shows an older write than it has shown
+// before. It must show a write once WAIT has counted it. If it is connected and in sync, it must
+// also show a write one round trip after the commit. The length of that round trip is a guess, so
+// only a pinned seed fails for it. Package replies checks that a replica shows only committed
+// writes.
 //
 // Only the rounds (facts.ReplicaRound) write the keys that they read. Each value is unique, so it
 // identifies a write, and the writes of a key are ordered by the time of their execution.
@@ -46,42 +48,19 @@ func watchReplicaReads(run *facts.Run, journal *history.Journal) {
 	})
 }
 
-// write returns the attempt that wrote a value, or nil.
-func (c *replicaReads) write(value string) *facts.Attempt {
-	if round := c.writers[value]; round != nil {
-		return round.Write().Applied()
-	}
-	return nil
-}
-
 // writtenAt returns when a value was written, or 0 if it never was.
-func (c *replicaReads) writtenAt(value string) time.Duration {
-	at, _ := c.write(value).Instant()
+func (c *replicaReads) writtenAt(value string) (at time.Duration) {
+	if round := c.writers[value]; round != nil {
+		at, _ = round.Write().Applied().Instant()
+	}
 	return at
 }
 
-// recordRead checks a read against the state of the primaries at the moment of its reply.
+// recordRead records a read at the moment of its reply.
 func (c *replicaReads) recordRead(read *facts.ReplicaRead) {
 	c.answered = append(c.answered, read)
-	round, replica := read.Round, read.To
-	if round.Primary != nil && round.Primary.PrimaryTerm() > 0 {
-		c.follows[read] = round.Primary.Replication().Epoch() == round.Epoch && replica.ReplicaEpoch() == round.Epoch
-	}
-	write := c.write(read.Reply.Text)
-	if write == nil || c.run.Nodes[replica.Index] != replica {
-		return
-	}
-	writer := write.Connection.By
-	// Only a writer that is still a running primary knows the commit point. If the replica itself
-	// made the write, it was promoted since the round began, and "committed reply" checks it.
-	if !writer.IsUp() || writer == replica || writer.PrimaryTerm() == 0 {
-		return
-	}
-	// A migration can carry an uncommitted write to another shard, which then commits it.
-	entry, repl := writer.Entries.Holding(int(write.Effect)), writer.Replication()
-	sameLog := replica.Shard().ID == entry.Shard && replica.Shard().Primary == writer.ID() && repl.Epoch() == entry.At.Epoch
-	if committed := repl.CommittedAt(); sameLog && committed.Epoch > 0 && committed.Number < entry.At.Number {
-		fail("replica read", read, "its primary has not committed that write")
+	if round := read.Round; round.Primary != nil && round.Primary.PrimaryTerm() > 0 {
+		c.follows[read] = round.Primary.Replication().Epoch() == round.Epoch && read.To.ReplicaEpoch() == round.Epoch
 	}
 }
 
@@ -142,7 +121,7 @@ func (c *replicaReads) checkRound(round *facts.ReplicaRound) {
 			if c.isStale(read, written, spec.ReplicaRead) {
 				have--
 			}
-		case mustFollow && c.isStale(read, written, spec.ReplicaLag):
+		case mustFollow && c.isStale(read, written, spec.ReplicaLag) && c.run.Pinned():
 			fail("replica lag", read, fmt.Sprintf("%q was acknowledged at %v", write.Args, write.Return))
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
-// Watch subscribes the package's checks to a run, except those of WatchOperators.
+// Watch subscribes the package's checks to a run.
 func Watch(run *facts.Run) {
 	all := watchVersions(run)
 	watchRaft(run)
@@ -21,7 +21,9 @@ func Watch(run *facts.Run) {
 		watchReplies(run, all)
 	}
 	watchGranted(run)
-	watchSeeds(run)
+	if run.Pinned() { // without a fault a peer can still be slow to answer
+		watchSeeds(run)
+	}
 }
 
 // versions checks that a version has the same content on every node, and that no node's version
