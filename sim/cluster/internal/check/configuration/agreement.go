@@ -36,12 +36,10 @@ type versionName struct {
 }
 
 type version struct {
-	hash uint64
+	state *topology.State
 	// by is the first node that applied the version, and shared is set once a second one has.
 	by     *facts.Node
 	shared bool
-	// state is the configuration itself. It is kept only in runs that reconfigure the cluster.
-	state *topology.State
 }
 
 func watchVersions(run *facts.Run) versions {
@@ -61,13 +59,11 @@ func watchVersions(run *facts.Run) versions {
 // check checks a configuration that the node has just applied. At startup, before is nil.
 func (all versions) check(n *facts.Node, before *topology.State) {
 	state := n.State()
-	name, hash := versionName{facts.GroupOf(state), state.Version}, state.Stamp().Hash
+	name := versionName{facts.GroupOf(state), state.Version}
 	switch first := all[name]; {
-	case first == nil && n.Run.Reconfigures:
-		all[name] = &version{hash: hash, by: n, state: state}
 	case first == nil:
-		all[name] = &version{hash: hash, by: n}
-	case first.hash != hash:
+		all[name] = &version{state: state, by: n}
+	case first.state.Stamp().Hash != state.Stamp().Hash:
 		n.Run.Failf("configuration versions", "configuration version %d differs between %s and %s", state.Version, first.by.Name, n.Name)
 	case first.by.Index != n.Index:
 		first.shared = true

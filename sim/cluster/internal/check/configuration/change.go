@@ -174,7 +174,7 @@ type expectedEpoch struct {
 }
 
 // expectedEpochs returns the shard epochs for which a command was proposed. Of two commands for the
-// same epoch, only one may take effect.
+// same epoch, only one may take effect. checkReconfigure judges a Reconfigure.
 func expectedEpochs(change topology.Command, state *topology.State) []expectedEpoch {
 	of := func(id topology.NodeID, epoch uint64) expectedEpoch {
 		node, _ := state.Node(id)
@@ -199,14 +199,6 @@ func expectedEpochs(change topology.Command, state *topology.State) []expectedEp
 		return []expectedEpoch{of(c.Node, c.Epoch)}
 	case topology.SetBoot:
 		return []expectedEpoch{of(c.Node, c.Epoch)}
-	case topology.Promote:
-		return []expectedEpoch{{c.Shard, c.Epoch}}
-	case topology.AddInSync:
-		return []expectedEpoch{{c.Shard, c.Epoch}}
-	case topology.RemoveInSync:
-		return []expectedEpoch{{c.Shard, c.Epoch}}
-	case topology.Reconfigure:
-		return []expectedEpoch{{c.Shard, c.Epoch}}
 	case topology.AddMember:
 		return []expectedEpoch{{c.Shard, c.Epoch}, of(c.Node, c.NodeEpoch)}
 	case topology.Forget:

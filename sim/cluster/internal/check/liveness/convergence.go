@@ -25,7 +25,7 @@ type Checks struct {
 	crowded      string
 	// busy is the index of the node that AtRest has last found to have work, and work is that work.
 	busy int
-	work pendingWork
+	work string
 }
 
 // New returns the checks of a run.

@@ -31,7 +31,7 @@ func (c *Checks) AtRest(left time.Duration) bool {
 	for range c.Nodes {
 		if e.Together[c.busy] {
 			c.work = c.pendingWorkOf(e, c.Nodes[c.busy], left)
-			if c.work != (pendingWork{}) {
+			if c.work != "" {
 				return false
 			}
 		}
@@ -41,33 +41,31 @@ func (c *Checks) AtRest(left time.Duration) bool {
 }
 
 // PendingWork describes why AtRest has last returned false.
-func (c *Checks) PendingWork() string { return c.Hosts[c.busy].Name() + " " + c.work.String() }
+func (c *Checks) PendingWork() string { return c.Hosts[c.busy].Name() + " " + c.work }
 
 // AwaitsVoters reports whether the cluster's placement may depend on the end of a voter's backoff.
 func (c *Checks) AwaitsVoters() bool {
 	return cmp.Or(c.zoneImbalance(c.Goal()), c.misplacement(c.Goal())) != ""
 }
 
-// pendingWorkOf returns what a converged node still has to do in the remaining time.
-func (c *Checks) pendingWorkOf(e *expectation.Goal, n *facts.Node, left time.Duration) pendingWork {
+// pendingWorkOf describes what a converged node still has to do in the remaining time, or returns
+// "".
+func (c *Checks) pendingWorkOf(e *expectation.Goal, n *facts.Node, left time.Duration) string {
 	partlyHealed := slices.Contains(e.Nodes, false) // unhealthy nodes cause gossip forever
 	if !c.excuses(spec.Rest, spec.PartlyHealed.If(partlyHealed)) && !n.Quiet() {
-		return pendingWork{gossip: true}
+		return "is still gossiping updates"
 	}
 	stuck := c.excuses(spec.Rest, spec.NoMember.If(e.Stuck[n.Index]))
 	cannotWrite := partlyHealed || n.Driver.LogFailed(core.DataLog)
 	if !stuck && !c.excuses(spec.Rest, spec.PartlyHealed.If(cannotWrite)) && n.HoldsWrites() {
-		return pendingWork{problem: "still makes writes wait"}
+		return "still makes writes wait"
 	}
 	// The leader may replace a voter that has been unavailable for long enough.
-	if problem := c.disagreement(e, n); problem != "" {
-		return pendingWork{problem: problem}
-	}
-	if problem := c.zoneImbalance(e); problem != "" {
-		return pendingWork{problem: problem}
+	if problem := cmp.Or(c.disagreement(e, n), c.zoneImbalance(e)); problem != "" {
+		return problem
 	}
 	if problem := cmp.Or(c.badVoter(e, n), c.staleKeys(n), c.misplacement(e)); problem != "" {
-		return pendingWork{problem: problem}
+		return problem
 	}
 	if end, any := n.Space().NextExpiry(); any && !n.IsReplica() && !stuck {
 		until, late := time.Duration(end-n.Host.Wall())*time.Millisecond, maxExpiryDelay+c.ExpiryInterval
@@ -75,10 +73,10 @@ func (c *Checks) pendingWorkOf(e *expectation.Goal, n *facts.Node, left time.Dur
 			left -= expectation.RestTime - briefExpiryWait - late
 		}
 		if until+late < left {
-			return pendingWork{expiry: true, until: until}
+			return "still has a key that it must expire"
 		}
 	}
-	return pendingWork{problem: c.unfinishedWork(e, n)}
+	return c.unfinishedWork(e, n)
 }
 
 // zoneImbalance describes a zone that has too many voters, or returns "". While some nodes are
@@ -148,26 +146,6 @@ func (c *Checks) badVoter(e *expectation.Goal, by *facts.Node) string {
 		return ""
 	}
 	return fmt.Sprintf("keeps the unavailable voter %s although %s could replace it", idle, able)
-}
-
-// pendingWork is why a node is not quiescent. It is formatted only if the run fails.
-type pendingWork struct {
-	gossip bool
-	// problem describes a problem with the configuration or with stale keys.
-	problem string
-	// expiry is set if a key is about to expire, after the time until.
-	expiry bool
-	until  time.Duration
-}
-
-func (u pendingWork) String() string {
-	switch {
-	case u.gossip:
-		return "is still gossiping updates"
-	case u.problem != "":
-		return u.problem
-	}
-	return fmt.Sprintf("still has a key that expires in %v", u.until)
 }
 
 // staleKeys describes the keys that a node has in another shard's slot, or returns "". In an open
