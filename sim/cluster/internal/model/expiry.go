@@ -1,5 +1,8 @@
 package model
 
+// Expired reports whether a key with the given expiry time has expired at the given wall time.
+func Expired(expireAt, wall int64) bool { return expireAt != 0 && expireAt < wall }
+
 // Expiry is the expiry time of a key or of one of its hash fields.
 type Expiry struct {
 	// At is in Unix milliseconds.

@@ -29,6 +29,7 @@ func TestScansAreChecked(t *testing.T) {
 		"+a +b ?a -b +b ?": "", "+a +b ?a flush ?": "", "+a ? boot +b ?": "",
 		"+b ~b ? later ?": "", "+b ~b ? ?": missing, "+b ~b ? later ?b": surplus, "+b ~b ? +b later ?": missing,
 		"+b ? ~b later ?": "", "+b ~b ? later ? back ?": "",
+		"+a +b ? >b ?a": "", "+a +b ? >b ?ab": surplus, "+a +b ? >b +b ?a": "",
 		"match +a +b ?a": "", "match +a +b ?ab": surplus, "match +a +b ?": missing,
 	} {
 		run := factstest.New(t, 1).Start()
@@ -39,6 +40,10 @@ func TestScansAreChecked(t *testing.T) {
 				n.Apply(0, factstest.Set(key, "v"))
 			case word[0] == '-':
 				n.Apply(0, factstest.Delete(key))
+			case word[0] == '>':
+				rename := factstest.Set(key, "{"+key+"}x")
+				rename.Kind = keyspace.Rename
+				n.Apply(0, rename)
 			case word[0] == '~':
 				expire := factstest.Delete(key)
 				expire.Kind, expire.ExpireAt = keyspace.ExpireAt, factstest.Epoch+500
