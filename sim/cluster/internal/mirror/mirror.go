@@ -43,6 +43,8 @@ type Log struct {
 	// may keep those.
 	records [][]byte
 	first   uint64
+	// effective has the result of Effective for each of those.
+	effective []uint64
 	// unsynced has the views after Synced.
 	unsynced []View
 	replay   *shard.Replay
@@ -66,6 +68,7 @@ func (l *Log) restart() {
 	l.finished = 0
 	l.Synced = l.Written
 	l.unsynced = nil
+	l.effective = nil
 }
 
 func emptied(space *keyspace.Space) *keyspace.Space {
@@ -88,6 +91,15 @@ func (l *Log) Data() *keyspace.Space { return l.data }
 // Ends reports whether a record is not followed by further parts of its step.
 func (l *Log) Ends(position uint64) bool {
 	return position < l.first || position > l.Written.Record || shard.Ends(l.records[position-l.first])
+}
+
+// Effective returns the last record that a restart applies if the log ends at a position. A restart
+// ignores an unfinished step, and an unfinished rewrite with a gap.
+func (l *Log) Effective(position uint64) uint64 {
+	if position < l.first || position-l.first >= uint64(len(l.effective)) {
+		return position
+	}
+	return l.effective[position-l.first]
 }
 
 // Append adds a copy of the next record. It returns an error if a restart would refuse it.
@@ -131,6 +143,11 @@ func (l *Log) read(record []byte) error {
 		}
 	}
 	l.unsynced = append(l.unsynced, *v)
+	effective := v.Record
+	if v.Gap || !shard.Ends(record) {
+		effective = l.Effective(v.Record - 1)
+	}
+	l.effective = append(l.effective, effective)
 	return nil
 }
 

@@ -131,8 +131,7 @@ func (b *dataLog) checkRecoverable() {
 	}
 	v := &a.Log.Written
 	b.written = *v
-	works := b.LogOpen() && !a.Failed && !b.Driver.LogFailed(core.DataLog)
-	if !works || b.DataLog().Last() != v.Record {
+	if !b.LogIsWritten() {
 		return
 	}
 	if v.Gap && !a.Log.InFullSync() {
@@ -148,7 +147,7 @@ func (b *dataLog) checkRecoverable() {
 	due := (b.uncompared > 0 && b.uncompared >= data.Bytes()) || !b.labels.Same(data.Labels())
 	differs := data.Len() != logged.Len() || data.Floor() != logged.Floor() ||
 		len(data.Libraries()) != len(logged.Libraries())
-	if !a.Abandoned && (due || differs) {
+	if (due || differs) && b.LogHasData() {
 		b.uncompared = 0
 		b.labels = data.Labels()
 		if !mirror.Equal(data, logged) {

@@ -1,9 +1,6 @@
 package durability
 
-import (
-	"github.com/ember-cluster/ember/core"
-	"github.com/ember-cluster/ember/core/marks"
-)
+import "github.com/ember-cluster/ember/core/marks"
 
 // Invariant: a full sync leaves a replica's complete data in its log until the new ones are
 // complete, unless the disk cannot hold both.
@@ -18,9 +15,7 @@ type oldCopy struct {
 
 func (b *dataLog) checkOldCopy() {
 	a, now, c := &b.Disk, &b.Now, &b.oldCopy
-	hasFailed := a.Failed || b.Driver.LogFailed(core.DataLog)
-	works := a.Log != nil && b.LogOpen() && !hasFailed && !b.Outdated()
-	if !works || now.Repl == nil || now.Shard.ID != b.Before.Shard.ID {
+	if !b.LogWorks() || b.Outdated() || now.Repl == nil || now.Shard.ID != b.Before.Shard.ID {
 		*c = oldCopy{}
 		return
 	}

@@ -52,6 +52,25 @@ type LoadedData struct {
 // LogOpen reports whether the node logs its mutations.
 func (m *Monitor) LogOpen() bool { return m.Disk.Log != nil && m.DataLog().IsOpen() }
 
+// LogWorks reports whether the log is open and has not failed, even without the node's knowledge.
+func (m *Monitor) LogWorks() bool {
+	return m.LogOpen() && !m.Disk.Failed && !m.Driver.LogFailed(core.DataLog)
+}
+
+// LogIsWritten reports whether the log works and has all records that the node has begun.
+func (m *Monitor) LogIsWritten() bool {
+	return m.LogWorks() && m.DataLog().Last() == m.Disk.Log.Written.Record
+}
+
+// LogHasData reports whether Disk.Log.Data must equal the node's data after a step. A primary holds
+// the records of a suspended script back.
+func (m *Monitor) LogHasData() bool {
+	if !m.LogIsWritten() || m.Disk.Abandoned || (m.ScriptSuspended() && !m.IsReplica()) {
+		return false
+	}
+	return !m.Disk.Log.Written.Gap || m.Disk.Log.InFullSync()
+}
+
 // SyncsAlways reports whether the node must sync a write before it acknowledges it.
 func (m *Monitor) SyncsAlways() bool { return m.LogOpen() && m.Driver.Fsync() == settings.FsyncAlways }
 

@@ -48,7 +48,7 @@ type dumpFile struct {
 	imported slots.Set
 	// slots are the slots that the dump must have.
 	slots  slots.Set
-	ledger *ledger
+	ledger *facts.Ledger
 	offset int
 	// wall is the node's wall clock when the dump began, and loadedAt when it last loaded the file.
 	wall, loadedAt int64
@@ -86,7 +86,7 @@ func (b *boot) recordDump() {
 	own := b.Shard()
 	s := &dumpFile{
 		node: b.ID(), cluster: b.State().Cluster, shard: own.ID, labels: b.Space().Labels(), slots: slots.All(),
-		position: b.DumpedIn(own.ID), unsent: b.Withholds(), ledger: &b.ledger, offset: b.ledger.Len(), wall: b.Wall(),
+		position: b.DumpedIn(own.ID), unsent: b.Withholds(), ledger: b.Ledger, offset: b.Ledger.Len(), wall: b.Wall(),
 		labeled: b.State().Labeled(), databases: databaseSlots(b.Node),
 	}
 	s.unclaimed = b.loadedDump != nil && !b.loadedDump.labeled && s.labels.IsZero()
@@ -204,13 +204,12 @@ func (f *dumpFile) checkLabels(origin *rdb.Origin) error {
 
 // checkLoadedDump is checkLoaded for a node that saves dumps.
 func (b *boot) checkLoadedDump() {
-	b.ledger.Base = model.Contents{}
-	b.ledger.checkpoints = []checkpoint{{}}
-	b.directory.ledger = &b.ledger
+	b.Ledger.Base = model.Contents{}
+	b.trail.checkpoints = []checkpoint{{}}
+	b.directory.trail = &b.trail
 	if f := b.loadedDump; f != nil {
 		if err := b.compareWithDump(f); err != nil {
-			b.Run.Failf("loaded data", "%s restarted from its dump: %v",
-				b.Name, err)
+			b.Failf("loaded data", "restarted from its dump: %v", err)
 			return
 		}
 	}
@@ -220,16 +219,16 @@ func (b *boot) checkLoadedDump() {
 func (b *boot) compareWithDump(f *dumpFile) (err error) {
 	// A restart undoes SWAPDB's permutation of the slots, and moves the keys instead.
 	databases := slices.Sorted(slices.Values(f.databases))
-	b.ledger.Base, _, err = readDump(f.bytes, f.taken, f.loadedAt, databases)
+	b.Ledger.Base, _, err = readDump(f.bytes, f.taken, f.loadedAt, databases)
 	if err != nil {
 		return err
 	}
-	if err := b.ledger.Compare(b.Space()); err != nil {
+	if err := b.Ledger.Compare(b.Space()); err != nil {
 		return err
 	}
 	saved := f.ledger.At(f.offset)
 	//unordered: each key is handled independently
-	for key, loaded := range b.ledger.Base {
+	for key, loaded := range b.Ledger.Base {
 		if loaded.Digest() == saved[key].Digest() || f.moves(key) {
 			continue
 		}
@@ -275,13 +274,13 @@ func (f *dumpFile) slotsTaken(state *topology.State) slots.Set {
 // checkLastDump checks a node that has just decided to shut down.
 func (b *boot) checkLastDump() {
 	f := b.directory.dump
-	if b.IsReplica() || b.ledger.Len() == 0 {
+	if b.IsReplica() || b.Ledger.Len() == 0 {
 		return
 	}
 	if repl := b.Replication(); repl != nil && repl.Incomplete() {
 		return
 	}
-	if f == nil || f.ledger != &b.ledger || f.offset < b.ledger.Len() {
+	if f == nil || f.ledger != b.Ledger || f.offset < b.Ledger.Len() {
 		b.Failf("dump", "shuts down with changes that are not in its dump")
 	}
 }

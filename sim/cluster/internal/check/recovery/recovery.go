@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/internal/spec"
@@ -18,9 +19,9 @@ import (
 type directory struct {
 	// writer is the boot that has used the files last, or nil if they are new or restored.
 	writer *facts.Node
-	// ledger is that of the latest boot that finished loading, and copied its value when an
+	// trail is that of the latest boot that finished loading, and copied its value when an
 	// operator last copied the directory.
-	ledger, copied *ledger
+	trail, copied *trail
 	// dump is the last dump that the node has saved, or nil.
 	dump *dumpFile
 	// synced is the last record that the disk must keep: it was synced, found on opening the log,
@@ -28,11 +29,11 @@ type directory struct {
 	synced uint64
 }
 
-// replace records that the data log is now the one of an earlier ledger, or empty. The node must
+// replace records that the data log is now the one of an earlier trail, or empty. The node must
 // load exactly what that log holds.
-func (d *directory) replace(by *ledger) {
+func (d *directory) replace(by *trail) {
 	d.writer = nil
-	d.ledger = by
+	d.trail = by
 	d.synced = 0
 }
 
@@ -40,7 +41,10 @@ func (d *directory) replace(by *ledger) {
 type boot struct {
 	*monitor.Monitor
 	directory *directory
-	ledger    ledger
+	trail     trail
+	// logged is set while the data log has every mutation outside its open record. It is a replica's
+	// only at the end of a step, because a later record says which entries have been applied.
+	logged bool
 	// nextDump is the dump that is being saved, and loadedDump the one that this boot has started
 	// from.
 	nextDump, loadedDump *dumpFile
@@ -50,15 +54,86 @@ type boot struct {
 func Watch(cluster *monitor.Cluster) {
 	directories := make([]directory, len(cluster.Hosts))
 	cluster.Watched.Subscribe(func(m *monitor.Monitor) {
-		b := &boot{Monitor: m, directory: &directories[m.Index], ledger: ledger{Ledger: m.Ledger}}
+		b := &boot{Monitor: m, directory: &directories[m.Index], trail: trail{Ledger: m.Ledger, disk: &m.Disk}}
 		b.watchTrail()
 		b.watchLoading()
 		b.watchDumps()
 	})
-	cluster.Copied.Subscribe(func(index int) { directories[index].copied = directories[index].ledger })
+	cluster.Copied.Subscribe(func(index int) { directories[index].copied = directories[index].trail })
 	cluster.Restored.Subscribe(func(r facts.Restore) { directories[r.Node].replace(directories[r.Node].copied) })
 	cluster.Retired.Subscribe(func(index int) { directories[index].replace(nil) })
 	watchBackups(cluster)
+}
+
+// watchTrail keeps the trail of the boot's data log.
+func (b *boot) watchTrail() {
+	b.StepBegins.Subscribe(b.recordPersisted)
+	b.SettingsChange.Subscribe(b.recordSettings)
+	b.LogResumes.Call(func() {
+		b.trail.truncate(b.Disk.Opened)
+		b.logged = false
+	})
+	b.Applies.Call(b.recordMidStep)
+	b.Recorded.Subscribe(func(m *facts.Mutation) {
+		if m.At > 0 && !b.MovesKeys() && !b.IsReplica() {
+			b.trail.commands = append(b.trail.commands, commandPart{m.At, m.From})
+		}
+	})
+	b.StepEnds.Call(b.recordStepEnd)
+}
+
+// recordPersisted records a step's event if it reports records of the data log as written or synced.
+func (b *boot) recordPersisted(step *facts.Step) {
+	e, ok := step.Event.(*core.Persisted)
+	if !ok || e.Log != core.DataLog {
+		return
+	}
+	if !e.Written {
+		b.recordSynced(e.Position)
+	}
+	if b.Driver.Fsync() == settings.FsyncAlways && !b.Driver.LogFailed(core.DataLog) {
+		b.trail.commit(e.Position)
+	}
+}
+
+// recordSettings is called before the settings change. The earlier commands of the step may have
+// been answered without an fsync.
+func (b *boot) recordSettings(changed *settings.Settings) {
+	if !b.KeepsData() {
+		return
+	}
+	if !b.Driver.Loads() && b.Driver.Fsync() != settings.FsyncAlways {
+		b.trail.committed = b.Ledger.Len()
+	}
+	if !changed.AppendOnly {
+		b.trail.offAt = b.Ledger.Len()
+		b.trail.hasBeenOff = true
+		b.logged = false
+	}
+}
+
+// recordMidStep adds a checkpoint before a mutation if a record has ended within the step.
+func (b *boot) recordMidStep() {
+	b.logged = b.logged && !b.IsReplica() && b.LogWorks()
+	if !b.logged {
+		return
+	}
+	if position, ok := b.DataLog().Whole(); ok {
+		b.trail.add(position, true)
+	}
+}
+
+func (b *boot) recordStepEnd() {
+	if b.Driver.Fsync() == "" || b.Driver.Loads() {
+		return
+	}
+	asked := b.Driver.DataFiles().Asked
+	b.logged = b.LogHasData() && !b.Disk.Log.Written.Gap
+	b.trail.truncate(asked) // a log that is turned off drops the records of that step
+	b.trail.add(asked, b.logged)
+	if b.Driver.Fsync() != settings.FsyncAlways { // replies do not wait for the log
+		b.trail.committed = b.Ledger.Len()
+	}
 }
 
 func (b *boot) watchLoading() {
@@ -76,7 +151,7 @@ func (b *boot) watchLoading() {
 	b.DataLogRepaired.Subscribe(func(last uint64) {
 		b.Violates("durable data", b.checkSynced(last))
 		b.recordSynced(last)
-		b.ledger.commit(last)
+		b.trail.commit(last)
 	})
 	b.Revived.Subscribe(func(r *facts.Revival) {
 		if err := b.checkRevived(r); err != nil {
@@ -125,24 +200,23 @@ func (b *boot) checkLoaded() {
 		return
 	}
 	b.recordSynced(last)
-	before := b.directory.ledger
+	before := b.directory.trail
 	if before == nil {
-		before = &ledger{Ledger: &facts.Ledger{}, logTrail: logTrail{checkpoints: []checkpoint{{}}}}
+		before = &trail{Ledger: &facts.Ledger{}, disk: &monitor.DiskAccount{}, checkpoints: []checkpoint{{}}}
 	}
-	b.directory.ledger = &b.ledger
-	b.ledger.before = before
-	b.ledger.checkpoints = []checkpoint{{last, 0}}
-	boot, kept, base, err := before.match(last, b.ledger.Bytes, b.Space(), checkBetweenCommands)
-	b.ledger.Base = base
-	loaded := monitor.LoadedData{Shorter: kept < before.committed}
+	b.directory.trail = &b.trail
+	b.trail.before = before
+	b.trail.checkpoints = []checkpoint{{record: last}}
+	from, err := before.match(last, b.Ledger.Bytes, b.Space())
+	b.Ledger.Base = from.data
+	loaded := monitor.LoadedData{Shorter: from.offset < before.committed}
 	switch {
 	case err != nil:
-		b.Run.Failf("loaded data", "%s restarted with its data log ending at record %d: %v",
-			b.Name, last, err)
+		b.Failf("loaded data", "restarted with its data log ending at record %d: %v", last, err)
 		return
-	case boot != before:
+	case from.trail != before:
 		loaded.Damage = spec.LostDisk
-	case before.wasOff(kept), before.matchesBeforeOff(last, b.ledger.Bytes, b.Space()):
+	case before.wasOff(from.offset):
 		loaded.Damage = spec.LostMemory
 	}
 	b.Loaded.Emit(loaded)
@@ -164,7 +238,7 @@ func (b *boot) checkRevived(r *facts.Revival) error {
 	if err := b.checkSynced(r.Last); err != nil {
 		return err
 	}
-	if _, _, _, err := b.ledger.match(r.Last, r.Ledger.Bytes, r.Data); err != nil {
+	if _, err := b.trail.match(r.Last, r.Ledger.Bytes, r.Data); err != nil {
 		return fmt.Errorf("with its data log ending at record %d: %w", r.Last, err)
 	}
 	return nil
