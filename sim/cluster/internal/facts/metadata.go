@@ -1,8 +1,6 @@
 package facts
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -16,17 +14,19 @@ import (
 // This file has the part of a ledger that follows the mutations of no key: those of the function
 // libraries, the labels, the expiry floor, the databases' slots and the staged values.
 
-// Metadata is what commands can see of a node's data besides its keys.
+// Metadata is a node's data besides its keys and its staged values.
 type Metadata struct {
 	Floor     int64
 	Libraries string
+	// Labels is the value of the mutation that restores the labels.
+	Labels string
 	// Databases has the slots of the databases that the workload swaps.
 	Databases [1 + model.TaskDatabases]slots.Slot
 }
 
 // MetadataOf returns the metadata of a keyspace.
 func MetadataOf(space *keyspace.Space) Metadata {
-	m := Metadata{Floor: space.Floor(), Libraries: string(space.Libraries())}
+	m := Metadata{Floor: space.Floor(), Libraries: string(space.Libraries()), Labels: string(space.Labels().Restore().Value)}
 	for database := range m.Databases {
 		m.Databases[database] = space.DatabaseSlot(database)
 	}
@@ -35,8 +35,13 @@ func MetadataOf(space *keyspace.Space) Metadata {
 
 // String describes the metadata for a report.
 func (m Metadata) String() string {
-	return fmt.Sprintf("the expiry floor %d, the databases' slots %v and the libraries %.100q", m.Floor, m.Databases, m.Libraries)
+	labels := keyspace.Mutation{Kind: keyspace.SetLabels, Value: []byte(m.Labels)}
+	return fmt.Sprintf("the expiry floor %d, the databases' slots %v, the libraries %.100q and the labels (%v)",
+		m.Floor, m.Databases, m.Libraries, labels)
 }
+
+// Metadata returns the metadata that the mutations so far give, or nil while the node is loading.
+func (l *Ledger) Metadata() *Metadata { return l.metadata }
 
 // beginMetadata copies the metadata that a node has loaded. The check "recoverable" compares those
 // with its log.
@@ -59,7 +64,7 @@ func (l *Ledger) beginMetadata(loaded *keyspace.Space) {
 // staged values and clears the floor.
 func (l *Ledger) addMetadata(mutation *keyspace.Mutation) {
 	l.keyless.ApplyBorrowed(mutation)
-	if mutation.Kind != keyspace.Stage && mutation.Kind != keyspace.SetLabels {
+	if mutation.Kind != keyspace.Stage {
 		l.metadata = new(MetadataOf(l.keyless))
 	}
 }
@@ -78,8 +83,6 @@ func (l *Ledger) CompareMetadata(data *keyspace.Space) error {
 	case l.keyless == nil: // the node is loading
 	case MetadataOf(data) != *l.metadata:
 		return fmt.Errorf("replaying the mutations gives %v, the node has %v", l.metadata, MetadataOf(data))
-	case !bytes.Equal(l.keyless.Labels().Restore().Value, data.Labels().Restore().Value):
-		return errors.New("replaying the mutations gives other labels than the node has")
 	case !slices.Equal(l.keyless.StagedNames(), data.StagedNames()):
 		return fmt.Errorf("replaying the mutations gives the staged values %q, the node has %q",
 			l.keyless.StagedNames(), data.StagedNames())

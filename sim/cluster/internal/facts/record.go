@@ -309,11 +309,16 @@ func (e *Entries) Holding(offset int) Entry {
 }
 
 // Reaching returns the first entry that ends at a position of this boot or after it.
-func (e *Entries) Reaching(shard topology.ShardID, at replication.Position) (Entry, bool) {
-	for _, entry := range e.All {
-		if entry.Shard == shard && entry.At.Epoch == at.Epoch && entry.At.Number >= at.Number {
-			return entry, true
+func (e *Entries) Reaching(shard topology.ShardID, at replication.Position) (first Entry, found bool) {
+	for _, entry := range slices.Backward(e.All) { // a replica is seldom far behind
+		if entry.Shard != shard || entry.At.Epoch != at.Epoch {
+			continue
 		}
+		if entry.At.Number < at.Number {
+			break
+		}
+		first = entry
+		found = true
 	}
-	return Entry{}, false
+	return first, found
 }

@@ -20,15 +20,15 @@ import (
 //   - No node drops or replaces a copy that the newest committed configuration lists, and none
 //     deletes keys by the configuration of a later generation than their label's.
 //   - No key outlives its copy: none is left in a slot whose label gets another epoch.
-//   - Two members of a shard have the same labels at the same log position.
+//   - A replica hides the keys whose label is staged from the commands that name no key, such as
+//     SCAN.
 //
 // They need no model of the clients, and fail at the faulty step rather than at a later read.
+// The check "replica data" compares a replica's labels with its primary's.
 
 // labelCheck checks the labels of one boot.
 type labelCheck struct {
 	*monitor.Monitor
-	// writers has the primary of each epoch. All boots share it.
-	writers map[facts.ShardEpoch]*labelCheck
 	// labels are the node's labels after its last step.
 	labels keyspace.Labels
 	// offset is the length of its ledger at that time.
@@ -38,23 +38,10 @@ type labelCheck struct {
 	// inherited is set while the labels are those of a dump from the node's previous shard, whose
 	// log the node does not continue.
 	inherited bool
-	// spans has the labels of the epochs in which this boot was the primary, in order.
-	spans []labelSpan
-	// agreed is the last pair of a replica's and its primary's labels that were found equal.
-	agreed [2]keyspace.Labels
 }
 
-// labelSpan says that a primary had the labels at all entries from first to last. The entries
-// between two spans belong to the step that changed the labels.
-type labelSpan struct {
-	epoch       facts.ShardEpoch
-	first, last uint64
-	labels      keyspace.Labels
-}
-
-func watchLabels(m *monitor.Monitor, writers map[facts.ShardEpoch]*labelCheck) {
-	b := &labelCheck{Monitor: m, writers: writers}
-	m.EpochBegins.Subscribe(func(epoch facts.ShardEpoch) { writers[epoch] = b })
+func watchLabels(m *monitor.Monitor) {
+	b := &labelCheck{Monitor: m}
 	m.Loaded.Call(func() { b.inherited = m.Dump != nil && m.Dump.Shard != m.NewestShard().ID })
 	m.Applies.Subscribe(func(mutation *facts.Mutation) {
 		if mutation.Ordinal == 0 && mutation.Kind == keyspace.FlushSlot {
@@ -63,6 +50,7 @@ func watchLabels(m *monitor.Monitor, writers map[facts.ShardEpoch]*labelCheck) {
 	})
 	m.StepEnds.Subscribe(func(*facts.Step) {
 		m.Violates("labels", b.checkLabels())
+		b.checkHidden()
 		b.offset = m.Ledger.Len()
 	})
 }
@@ -73,44 +61,49 @@ func (b *labelCheck) checkLabels() error {
 	before, continuous := b.labels, b.continuous
 	b.labels = labels
 	b.continuous = !b.Loading() && (repl == nil || !repl.Incomplete())
-	if !labels.Same(before) && !b.Loading() {
-		if continuous && b.inherited {
-			continuous = false
-			b.inherited = false
-		}
-		if err := b.checkDroppedSlots(); err != nil {
-			return err
-		}
-		state := b.Newest()
-		sameCluster := labels.Cluster() == state.Cluster && (before.IsZero() || before.Cluster() == state.Cluster)
-		// Only a primary's changes are checked here. A replica may have had a full sync, so
-		// compareLabels compares it with its primary instead.
-		if continuous && !b.IsReplica() && sameCluster {
-			if err := b.checkRelabeled(before, labels, state); err != nil {
-				return fmt.Errorf("%s %w", b.Name, err)
-			}
-		}
-	}
-	if repl == nil || !b.continuous {
+	if labels.Same(before) || b.Loading() {
 		return nil
 	}
-	switch at := repl.Applied(); {
-	case b.IsReplica():
-		return b.compareLabels(facts.ShardEpoch{Shard: b.Shard().ID, Epoch: at.Epoch}, at.Number)
-	case repl.PrimaryTerm() > 0 && !b.Withholds():
-		b.record(facts.ShardEpoch{Shard: b.Shard().ID, Epoch: repl.Epoch()}, repl.End().Number)
+	if continuous && b.inherited {
+		continuous = false
+		b.inherited = false
+	}
+	if slot, found := firstLabeled(labels, keyspace.Dropped, b.Space().Occupied()); found {
+		return fmt.Errorf("%s has keys in slot %d, whose label is %v", b.Name, slot, labels.At(slot))
+	}
+	state := b.Newest()
+	sameCluster := labels.Cluster() == state.Cluster && (before.IsZero() || before.Cluster() == state.Cluster)
+	if !continuous || b.IsReplica() || !sameCluster { // a replica may have had a full sync
+		return nil
+	}
+	if err := b.checkRelabeled(before, labels, state); err != nil {
+		return fmt.Errorf("%s %w", b.Name, err)
 	}
 	return nil
 }
 
-func (b *labelCheck) checkDroppedSlots() error {
-	occupied := b.Space().Occupied()
-	for r, label := range b.Space().Labels().In(facts.AllSlots) {
-		if slot, ok := occupied.Next(r.First); ok && slot <= r.Last && label.State == keyspace.Dropped {
-			return fmt.Errorf("%s has keys in slot %d, whose label is %v", b.Name, slot, label)
+// checkHidden checks a replica after each step, so that no client has to ask in time.
+func (b *labelCheck) checkHidden() {
+	if len(b.State().Migrations()) == 0 || !b.IsReplica() {
+		return
+	}
+	if b.Replication().Incomplete() || b.Loading() || b.ScriptSuspended() {
+		return // it answers no such command
+	}
+	shown := b.Space().Occupied().Subtract(b.Space().Hidden())
+	if slot, found := firstLabeled(b.labels, keyspace.Staged, shown); found {
+		b.Failf("staged keys", "shows its keys in slot %d, whose label is %v", slot, b.labels.At(slot))
+	}
+}
+
+// firstLabeled returns the first slot of a set whose label has a state.
+func firstLabeled(labels keyspace.Labels, state keyspace.LabelState, among slots.Set) (slots.Slot, bool) {
+	for r, label := range labels.In(facts.AllSlots) {
+		if slot, ok := among.Next(r.First); label.State == state && ok && slot <= r.Last {
+			return slot, true
 		}
 	}
-	return nil
+	return 0, false
 }
 
 // checkFlushed checks a FlushSlot that no command has caused, before it is applied.
@@ -182,36 +175,4 @@ func lists(state *topology.State, r slots.Range, c topology.SlotCopy) bool {
 		}
 	}
 	return false
-}
-
-// record records a primary's labels at the end of its log.
-func (b *labelCheck) record(epoch facts.ShardEpoch, end uint64) {
-	if i := len(b.spans) - 1; i >= 0 && b.spans[i].epoch == epoch && b.spans[i].labels.Same(b.labels) {
-		b.spans[i].last = end
-	} else {
-		b.spans = append(b.spans, labelSpan{epoch, end, end, b.labels})
-	}
-}
-
-// compareLabels compares a replica's labels with those of the primary that wrote its position.
-func (b *labelCheck) compareLabels(epoch facts.ShardEpoch, number uint64) error {
-	primary := b.writers[epoch]
-	if primary == nil {
-		return nil
-	}
-	spans := primary.spans
-	i := slices.IndexFunc(spans, func(s labelSpan) bool { return number <= s.last && s.first <= number && s.epoch == epoch })
-	if i < 0 {
-		return nil
-	}
-	own, want := b.labels, spans[i].labels
-	if own.Same(b.agreed[0]) && want.Same(b.agreed[1]) {
-		return nil
-	}
-	b.agreed = [2]keyspace.Labels{own, want}
-	if has, had := own.Restore(), want.Restore(); string(has.Value) != string(had.Value) {
-		return fmt.Errorf("at entry %d of epoch %d, %s has the labels (%v), but %s had (%v)",
-			number, epoch.Epoch, b.Name, has, primary.Name, had)
-	}
-	return nil
 }

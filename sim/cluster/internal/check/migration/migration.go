@@ -39,12 +39,8 @@ func Watch(monitors *monitor.Cluster) {
 		Cluster: monitors, boots: make([]*boot, len(monitors.Hosts)),
 		moves: map[*monitor.ShardHistory][]slotMove{}, confirmed: map[*monitor.ShardHistory]replication.Position{},
 	}
-	writers := map[facts.ShardEpoch]*labelCheck{}
-	c.Watched.Subscribe(func(m *monitor.Monitor) {
-		c.watch(m)
-		watchLabels(m, writers)
-		watchHidden(m)
-	})
+	c.Watched.Subscribe(c.watch)
+	c.Watched.Subscribe(watchLabels)
 	c.Committed.Subscribe(func(change *facts.Change) { c.checkMigrationDecided(change.Command, change.Before) })
 	c.ShardCommitted.Subscribe(c.checkJoined)
 }

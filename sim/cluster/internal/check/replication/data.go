@@ -10,26 +10,26 @@ import (
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
-// Invariant: a replica that has applied the log up to a position has exactly the data that the
-// primary had at that position, and a promoted replica keeps every entry that it had. No position
-// lies within the mutations of one command. A failover therefore rolls back to a prefix of the
-// history, or not at all.
+// Invariant: a replica that has applied the log up to a position has exactly the data and labels
+// that the primary had at that position, and a promoted replica keeps every entry that it had. No
+// position lies within the mutations of one command. A failover therefore rolls back to a prefix of
+// the history, or not at all.
 
-// replicaCheckInterval is how many times a replica's position may advance between two comparisons.
-// The data are also compared after a restart, a full sync and a change of role.
+// replicaCheckInterval is how many times a replica's position may advance between two comparisons
+// of all keys. They are also compared after a restart, a full sync and a change of role.
 const replicaCheckInterval = 32
 
 // replicaData checks the data of one boot.
 type replicaData struct {
 	*monitor.Monitor
 	// writers has the primary of each epoch. All boots share it.
-	writers map[facts.ShardEpoch]*replicaData
+	writers map[facts.ShardEpoch]*monitor.Monitor
 	// applied and end are the node's positions, or zero unless it was a replica with complete data.
 	applied, end replication.Position
 	advances     int
 }
 
-func watchReplicaData(m *monitor.Monitor, writers map[facts.ShardEpoch]*replicaData) {
+func watchReplicaData(m *monitor.Monitor, writers map[facts.ShardEpoch]*monitor.Monitor) {
 	b := &replicaData{Monitor: m, writers: writers}
 	if m.Run.Reconfigures {
 		m.Effect.Subscribe(func(effect *core.Effect) { m.Violates("replica data", b.checkReplicable(effect)) })
@@ -40,7 +40,7 @@ func watchReplicaData(m *monitor.Monitor, writers map[facts.ShardEpoch]*replicaD
 		}
 	})
 	m.EpochBegins.Subscribe(func(epoch facts.ShardEpoch) {
-		writers[epoch] = b
+		writers[epoch] = m
 		m.Report("replica data", b.checkPromoted())
 	})
 	m.Continued.Subscribe(func(previous int) {
@@ -64,33 +64,44 @@ func (b *replicaData) checkReplicaData() error {
 		return nil
 	}
 	b.applied = repl.Applied()
-	if err := b.compareMetadata(b.applied); err != nil {
+	b.advances++
+	if b.advances%replicaCheckInterval == 1 {
+		return b.compareWithPrimary(b.applied)
+	}
+	if err := b.compareSummary(b.applied); err != nil && b.Trusted() {
 		return err
 	}
-	b.advances++
-	if b.advances%replicaCheckInterval != 1 {
-		return nil
-	}
-	return b.compareWithPrimary(b.applied)
+	return nil
 }
 
-// compareMetadata compares the metadata and the number of keys with the primary's, if that is at
-// the same position. That is cheap enough for every position.
-func (b *replicaData) compareMetadata(at replication.Position) error {
-	primary := b.Cluster.Running(b.Replication().Shard().Primary)
-	if primary == nil || at.Epoch == 0 {
+// writerOf returns the primary that wrote a position. It returns nil if the position is from before
+// the shard had replicas, or from another shard.
+func (b *replicaData) writerOf(at replication.Position) *monitor.Monitor {
+	return b.writers[facts.ShardEpoch{Shard: b.Shard().ID, Epoch: at.Epoch}]
+}
+
+// compareSummary is the part of compareWithPrimary that is cheap enough for every position: the
+// metadata, and the number of keys if the primary is still at that position.
+func (b *replicaData) compareSummary(at replication.Position) error {
+	primary := b.writerOf(at)
+	if primary == nil {
 		return nil
 	}
-	samePosition := primary.Now.Applied == at && primary.History == b.History
-	if !samePosition || primary.Withholds() || !b.Trusted() {
+	isThere := primary.IsUp() && primary.Now.Epoch == at.Epoch && primary.Now.Applied == at && !primary.Withholds()
+	if own, other := b.Space().Len(), primary.Space().Len(); isThere && primary.History == b.History && own != other {
+		return fmt.Errorf("at entry %v, %s has %d keys, but %s has %d", at, b.Name, own, primary.Name, other)
+	}
+	entry, _ := primary.Entries.Reaching(b.Shard().ID, at)
+	return b.compareMetadata(b.Ledger.Metadata(), at, &entry)
+}
+
+// compareMetadata compares the node's metadata with those of an entry, if that ends at its
+// position.
+func (b *replicaData) compareMetadata(own *facts.Metadata, at replication.Position, entry *facts.Entry) error {
+	if entry.At != at || own == nil || entry.Metadata == nil || *own == *entry.Metadata {
 		return nil
 	}
-	own, other := b.Space(), primary.Space()
-	if facts.MetadataOf(own) != facts.MetadataOf(other) || own.Len() != other.Len() {
-		return fmt.Errorf("at entry %v, %s has %d keys, %v, but %s has %d keys, %v",
-			at, b.Name, own.Len(), facts.MetadataOf(own), primary.Name, other.Len(), facts.MetadataOf(other))
-	}
-	return nil
+	return fmt.Errorf("at entry %v, %s has %v, but %s had %v", at, b.Name, own, b.writerOf(at).Name, entry.Metadata)
 }
 
 // checkPromoted checks a node that has become a primary, before its first mutation.
@@ -108,27 +119,23 @@ func (b *replicaData) checkPromoted() error {
 
 // compareWithPrimary compares the node's data with those of the primary that wrote a position.
 func (b *replicaData) compareWithPrimary(at replication.Position) error {
-	primary := b.writers[facts.ShardEpoch{Shard: b.Shard().ID, Epoch: at.Epoch}]
+	primary := b.writerOf(at)
 	if primary == nil {
-		return nil // the position is from before the shard had replicas, or from another shard
+		return nil
 	}
 	entry, written := primary.Entries.Reaching(b.Shard().ID, at)
-	offset, exact := entry.Until, entry.At == at
 	// A step may write several records, so a primary may recover a part of its last entry. The
 	// check on loaded data covers that.
-	if written && !exact && primary.Index == b.Index {
+	if written && entry.At != at && primary.Index == b.Index {
 		return nil
 	}
 	if !written {
 		return fmt.Errorf("%s has applied entry %v, which %s never wrote", b.Name, at, primary.Name)
 	}
-	if err := primary.Ledger.At(offset).Compare(b.Space()); err != nil {
+	if err := primary.Ledger.At(entry.Until).Compare(b.Space()); err != nil {
 		return fmt.Errorf("%s differs from what %s had at entry %v: %w", b.Name, primary.Name, at, err)
 	}
-	if own := facts.MetadataOf(b.Space()); exact && entry.Metadata != nil && own != *entry.Metadata {
-		return fmt.Errorf("at entry %v, %s has %v, but %s had %v", at, b.Name, own, primary.Name, entry.Metadata)
-	}
-	return nil
+	return b.compareMetadata(new(facts.MetadataOf(b.Space())), at, &entry)
 }
 
 // checkReplicable checks that a member of a replicated shard logs no mutation before it has resumed

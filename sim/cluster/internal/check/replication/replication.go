@@ -19,7 +19,7 @@ type cluster struct {
 // Watch subscribes the package's checks to a run.
 func Watch(monitors *monitor.Cluster) {
 	c := &cluster{monitors, make([]*primary, len(monitors.Hosts))}
-	writers := map[facts.ShardEpoch]*replicaData{}
+	writers := map[facts.ShardEpoch]*monitor.Monitor{}
 	c.Watched.Subscribe(func(m *monitor.Monitor) {
 		c.primaries[m.Index] = watchRoles(m)
 		watchReplicaData(m, writers)
