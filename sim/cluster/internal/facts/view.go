@@ -157,9 +157,8 @@ type DataFiles struct {
 	PowerLosses int
 	// Open is set once this boot has opened the log.
 	Open bool
-	// Rejected is set if the failed log has rejected a record, and FailureReported once the node
-	// knows of the failure.
-	Rejected, FailureReported bool
+	// Rejected is set if the failed log has rejected a record.
+	Rejected bool
 }
 
 // ViewOf returns the view of a node.

@@ -38,6 +38,6 @@ func (v driverView) DataFiles() facts.DataFiles {
 	l := &v.d.data
 	return facts.DataFiles{
 		Asked: l.asked, Persisted: l.persisted, PowerLosses: l.powerLosses,
-		Open: l.log != nil, Rejected: l.rejected, FailureReported: l.failureReported,
+		Open: l.log != nil, Rejected: l.rejected,
 	}
 }

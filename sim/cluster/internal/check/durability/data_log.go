@@ -94,7 +94,7 @@ func (b *dataLog) checkRelease(effect *core.Effect) {
 		return
 	}
 	whole := a.Log.Written
-	rest, err := a.Log.CheckRelease(effect.Position, a.Persisted)
+	rest, err := a.Log.CheckRelease(effect.Position, b.Driver.DataFiles().Persisted)
 	// A release must not change what a restart would find, if a restart needs that. It does if this
 	// boot replicates and wrote the last boot record. It also does if an earlier boot logged a
 	// position in this shard, and this boot is not registered yet. Any other position is outdated.

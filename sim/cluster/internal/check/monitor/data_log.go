@@ -22,8 +22,6 @@ type DiskAccount struct {
 	AcceptedView mirror.View
 	// lastMutations is the last record in which the node has appended mutations.
 	lastMutations uint64
-	// Persisted is the last record that the driver has reported as written or synced.
-	Persisted uint64
 	// Abandoned is set from the moment a replica moves to another shard until a full sync erases
 	// its data. The log need not match those data.
 	Abandoned bool
@@ -103,11 +101,7 @@ func (m *Monitor) diskEvent(event core.Event) {
 	}
 	switch e := event.(type) {
 	case *core.Persisted:
-		if e.Log != core.DataLog {
-			return
-		}
-		a.Persisted = max(a.Persisted, e.Position)
-		if !e.Written {
+		if e.Log == core.DataLog && !e.Written {
 			a.Log.Sync(e.Position)
 		}
 	case *core.LogFailed:
@@ -117,7 +111,6 @@ func (m *Monitor) diskEvent(event core.Event) {
 			return
 		}
 		a.Failed = false
-		a.Persisted = e.Position
 		a.Opened = e.Position
 		a.Reopenings++
 		if e.Position < m.DataLog().LastPersisted() || !m.LogOpen() {
@@ -144,7 +137,6 @@ func (m *Monitor) load(e *core.DataRecords) {
 	}
 	if e.End {
 		a.Log.Sync(e.Last)
-		a.Persisted = e.Last
 		a.Opened = e.Last
 		a.LoadedGaps = a.Log.Gaps
 		m.LogLoaded.Emit(struct{}{})

@@ -160,6 +160,7 @@ func (c *Cluster) watch(n *facts.Node) {
 var watchedMarks = [...]marks.Mark{
 	marks.TakeoverProposed, marks.InSyncJoinProposed, marks.InSyncRemovalProposed, marks.LongestLogChosen,
 	marks.HistoryBegun, marks.Demoted, marks.FullSyncBegun, marks.FullSyncErased, marks.MigrationFrozen,
+	marks.OldCopyDropped,
 }
 
 // Hit reports whether the current step has hit a mark, which must be one of watchedMarks.

@@ -36,9 +36,9 @@ type primary struct {
 	diverged map[*monitor.Peer]bool
 	// fullSyncs is set once the node has begun a full sync in its epoch.
 	fullSyncs bool
-	// joining has the members that the node may have proposed for the in-sync set at the current
-	// revision. The mark of a proposal names no member, so at least one of these was proposed.
-	joining []wire.NodeID
+	// proposedJoin is set if the node has proposed a member for the in-sync set at the current
+	// revision. Package proposals checks that it commits nothing without that member.
+	proposedJoin bool
 	// pages counts the pages sent in each full sync of its epoch.
 	pages map[uint64]uint64
 	// unannounced is the end of the log if that is committed and no replica has been told yet.
@@ -106,15 +106,10 @@ func (b *primary) checkCommit(at replication.Position) {
 				at, b.Run.NameOf(id), acked)
 		}
 	}
-	acked := func(id wire.NodeID) bool { return b.Peer(id, now.Shard.Epoch).Durable >= at.Number }
-	if joining := b.joining; len(joining) > 0 && !b.ShardChanged() && !slices.ContainsFunc(joining, acked) {
-		b.Failf("commit point", "committed entry %v without %s, which it has proposed for the in-sync set",
-			at, b.Run.NameOf(joining[0]))
-	}
 	members, least := max(len(now.Shard.InSync), len(before.Shard.InSync)), max(int(b.Settings.MinInSync), b.Limits.Minimum)
 	switch {
 	case now.Epoch != before.Epoch || b.checkedChanges != b.Changes:
-	case len(now.Shard.InSync) == 1 && least > 1 && len(b.joining) == 0 && !b.ackedByAny(at):
+	case len(now.Shard.InSync) == 1 && least > 1 && !b.proposedJoin && !b.ackedByAny(at):
 		b.CommitsAlone.Emit(struct{}{})
 	case members > 1 && members < least && at.Number > b.inherited && !b.Alone():
 		b.Failf("commit point", "committed entry %v with %d members in sync, but min-in-sync is %d", at, members, least)
@@ -244,24 +239,25 @@ func (b *primary) checkFollowers() {
 }
 
 // checkJoining checks that a primary proposes only a member that has all entries which are or may
-// be committed, and records which members that can be. (R7)
+// be committed. (R7)
 func (b *primary) checkJoining() {
 	now := &b.Now
 	if b.ShardChanged() {
-		b.joining = nil
+		b.proposedJoin = false
+		return
 	}
-	if !b.Hit(marks.InSyncJoinProposed) || b.ShardChanged() {
+	if !b.Hit(marks.InSyncJoinProposed) {
 		return
 	}
 	needed := max(b.Before.Committed, b.inherited)
-	fit := slices.DeleteFunc(slices.Clone(now.Shard.Members), func(id wire.NodeID) bool {
-		return slices.Contains(now.Shard.InSync, id) || b.Peer(id, now.Epoch).Durable < needed
-	})
-	if len(fit) == 0 {
+	fits := func(id wire.NodeID) bool {
+		return !slices.Contains(now.Shard.InSync, id) && b.Peer(id, now.Epoch).Durable >= needed
+	}
+	if !slices.ContainsFunc(now.Shard.Members, fits) {
 		b.Failf("promotion", "proposed a member for the in-sync set, but none has acknowledged entry %d", needed)
 	}
 	if !b.Driver.LogFailed(core.NodeLog) { // otherwise the node could not propose it
-		b.joining = append(b.joining, fit...)
+		b.proposedJoin = true
 	}
 }
 
