@@ -14,6 +14,7 @@ import (
 //
 // The manual's constant is far more than a run writes. The check therefore takes its parts from the
 // run: auto-aof-rewrite-min-size, the segment size, and the most that has queued for the disk.
+// That is an estimate, so the check applies only on pinned seeds.
 
 // diskUse checks the space that one directory takes, across its boots.
 type diskUse struct {

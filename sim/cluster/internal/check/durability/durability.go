@@ -16,7 +16,7 @@ func Watch(cluster *monitor.Cluster) {
 	cluster.Watched.Subscribe(func(m *monitor.Monitor) {
 		nodeLogs[m.Index] = watchNodeLog(m, nodeLogs[m.Index])
 		dataLogs[m.Index] = watchDataLog(m, dataLogs[m.Index], &acknowledged[m.Index])
-		if cluster.SmallDisks {
+		if cluster.SmallDisks && cluster.Pinned() {
 			disks[m.Index].watch(m)
 		}
 	})

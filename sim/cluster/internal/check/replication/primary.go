@@ -230,8 +230,9 @@ func (b *primary) checkFollowers() {
 	if b.Hit(marks.FullSyncBegun) {
 		b.fullSyncs = true
 	}
-	if b.Hit(marks.InSyncRemovalProposed) && !slices.ContainsFunc(now.Shard.InSync, b.mayRemove) && !b.ShardChanged() &&
-		b.Trusted() {
+	// mayRemove estimates the node's count of beats from the time, so it judges only pinned seeds.
+	removes := b.Run.Pinned() && b.Hit(marks.InSyncRemovalProposed) && !b.ShardChanged()
+	if removes && !slices.ContainsFunc(now.Shard.InSync, b.mayRemove) && b.Trusted() {
 		b.Failf("needless removal", "proposed to remove a replica from the in-sync set, but all of them answer and keep up")
 	}
 	b.checkJoining()

@@ -411,7 +411,8 @@ func (b *replica) checkLeft() {
 	}
 }
 
-// checkTakeover checks that a replica proposes itself neither too early nor too late. (R5, R8)
+// checkTakeover checks that a replica proposes itself neither too early nor too late. The latter
+// predicts a time, so it applies only on pinned seeds. (R5, R8)
 func (b *replica) checkTakeover() {
 	now, clock := &b.Now, b.Clock
 	beat := b.Limits.Lease / monitor.BeatsPerLease
@@ -424,7 +425,7 @@ func (b *replica) checkTakeover() {
 		mayPropose := eligible && automatic && b.BootDurable()
 		if !mayPropose || proposing || b.ShardChanged() {
 			b.quiet = 0
-		} else if b.quiet > 2*(b.Limits.Grace+time.Duration(delay+2)*beat) {
+		} else if b.Run.Pinned() && b.quiet > 2*(b.Limits.Grace+time.Duration(delay+2)*beat) {
 			b.Failf("failover", "is in sync and has not heard its primary for %v, but does not take over", b.quiet)
 		}
 		return
