@@ -236,7 +236,9 @@ func (b *primary) checkFollowers() {
 		b.Failf("needless removal", "proposed to remove a replica from the in-sync set, but all of them answer and keep up")
 	}
 	b.checkJoining()
-	b.checkAnnounced()
+	if b.Run.Pinned() { // handsOver estimates how long a handover takes
+		b.checkAnnounced()
+	}
 }
 
 // checkJoining checks that a primary proposes only a member that has all entries which are or may
