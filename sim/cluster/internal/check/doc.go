@@ -32,9 +32,9 @@
 //
 // A new check must compare facts, and predict no time. Where it would have to guess a node's state,
 // the node states the fact through core.Inspector. A rule that cannot be judged so is a test of
-// core, or applies only if facts.Setup.Pinned holds. Those are replica lag, downtime, seed peers
-// and the rules marked "pinned". The rules below include the time limits that package cluster
-// enforces.
+// core, or applies only if facts.Setup.Pinned holds. Those are disk bound, full disk, commit
+// notice, needless removal, failover, replica lag, downtime, seed peers and the rules marked
+// "pinned". The rules below include the time limits that package cluster enforces.
 //
 // # What clients see
 //
@@ -72,7 +72,8 @@
 //     node that claims an intact log has lost nothing. A replica that joins the in-sync set has
 //     synced the keys that migrated in earlier.
 //   - Under appendfsync everysec, a node whose oldest unsynced record is two seconds old executes
-//     no write and acknowledges no further entry.
+//     no write and acknowledges no further entry. On a fast disk, a power loss takes only the
+//     writes of the last two seconds (pinned).
 //   - A lease ends, in true time, before any replica may take over. At most one node serves a slot
 //     at any instant, whichever configuration each node has.
 //   - A replica's data and slot labels equal the primary's at the same log position, and it hides
@@ -84,7 +85,8 @@
 //   - A reply that only hides an expired key waits for an expiry floor that covers the key, and no
 //     key under the floor goes to another shard.
 //   - A data log takes at most three times the data plus a constant. While the data take at most a
-//     third of the disk, the log stays within it, and no write is refused for lack of space.
+//     third of the disk, the log stays within it, and no write is refused for lack of space
+//     (pinned).
 //   - While a proposal can still commit, the nodes act as if it might.
 //
 // # The cluster
