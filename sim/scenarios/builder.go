@@ -3,9 +3,11 @@ package scenarios
 import (
 	"cmp"
 	"fmt"
+	"math/bits"
 	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/sim"
@@ -65,32 +67,56 @@ const (
 	migrating = dataLogs | longSettle
 )
 
-// clusterScenario returns a scenario that draws the episodes, in order, for a cluster of a shape.
-func clusterScenario(name, summary string, initial shape, episodes ...episodeFunc) Scenario {
+// A recipe is a row of the table of scenarios.
+type recipe struct {
+	name, summary string
+	initial       shape
+	episodes      []episodeFunc
+	demands       []marks.Mark
+}
+
+// clusterScenario returns a recipe that draws the episodes, in order, for a cluster of a shape.
+func clusterScenario(name, summary string, initial shape, episodes ...episodeFunc) recipe {
+	return recipe{name: name, summary: summary, initial: initial, episodes: episodes}
+}
+
+// requiring returns the recipe with the marks that a sweep must hit.
+func (r recipe) requiring(demands ...marks.Mark) recipe {
+	r.demands = demands
+	return r
+}
+
+// drawEpisodes returns a run that lacks only the operations of its workload.
+func (r recipe) drawEpisodes(options Options) *builder {
+	s := newBuilder(r.name, options, r.initial)
+	for _, draw := range r.episodes {
+		draw(s.firstEpisode())
+	}
+	return s
+}
+
+func (r recipe) scenario() Scenario {
 	build := func(options Options) (*builder, error) {
-		s := newBuilder(name, options, initial)
-		for _, draw := range episodes {
-			draw(s.firstEpisode())
-		}
+		s := r.drawEpisodes(options)
 		s.drawOperations()
 		s.keepPromise()
 		return s, s.switchFaults()
 	}
 	return Scenario{
-		Name: name, Summary: summary,
+		Name: r.name, Summary: r.summary, Demands: r.demands,
 		Run: func(options Options) (*Outcome, error) {
 			s, err := build(options)
 			if err != nil {
 				return nil, err
 			}
-			return run(name, s.config, s.plan)
+			return run(r.name, s.config, s.plan)
 		},
 		Draw: func(options Options) (sim.Script, error) {
 			s, err := build(options)
 			if err != nil {
 				return sim.Script{}, err
 			}
-			return cluster.NewScript(name, s.config, s.plan)
+			return cluster.NewScript(r.name, s.config, s.plan)
 		},
 	}
 }
@@ -299,6 +325,17 @@ func run(name string, config cluster.Config, plan sim.Plan) (*Outcome, error) {
 
 // oneOf returns one of the choices.
 func oneOf[T any](source *random.Stream, choices ...T) T { return choices[source.IntN(len(choices))] }
+
+// The steps of evenly are the fractions of the golden ratio and of the square root of two. Choices
+// with different steps are independent of each other.
+const kindStep, variantStep = 0x9E3779B97F4A7C15, 0x6A09E667F3BCC909
+
+// evenly is like oneOf, but any range of seeds has each choice almost equally often. A random
+// choice would leave some kinds of run out of a sweep of a few hundred seeds.
+func evenly[T any](seed, step uint64, choices ...T) T {
+	index, _ := bits.Mul64(seed*step, uint64(len(choices)))
+	return choices[index]
+}
 
 // onlyIf returns share if the condition holds, and otherwise 0.
 func onlyIf(condition bool, share int) int {

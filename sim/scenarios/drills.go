@@ -16,7 +16,7 @@ import (
 // package cluster, for which this file draws only the cluster and the order.
 
 func drawDrill(e *episode) {
-	oneOf(e.source,
+	evenly(e.options.Seed, variantStep,
 		drillShard, drillShard, drillAttrition, drillSuccession, drillZones, drillReshaping, drillRecovery,
 		drillRejectedWrites, drillHandovers, drillLateCommits, drillLostPurge, drillDepartures, drillSpare, drillStaleSeed,
 		drillDepartures, drillSpare, drillSpare, drillClients, drillClients, drillClients,

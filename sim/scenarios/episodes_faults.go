@@ -92,6 +92,9 @@ func losePackets(e *episode) {
 	})
 }
 
+// smallDatagrams leaves room for so few rumours in a datagram that the others must wait.
+func smallDatagrams(e *episode) { e.config.Gossip.MaxPayload = 150 }
+
 // suspectOften turns indirect probes off in half of the runs, so that a node that is cut off from a
 // few others is suspected everywhere. Its clients must still get messages.
 func suspectOften(e *episode) {

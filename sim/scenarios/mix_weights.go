@@ -3,8 +3,6 @@ package scenarios
 import (
 	"slices"
 	"time"
-
-	"github.com/ember-cluster/ember/core/random"
 )
 
 // A focus is a set of weights: the part of Ember on which a dense mix concentrates. Such a run has
@@ -30,12 +28,12 @@ const (
 // weights has a number for each focus, in the order of their constants.
 type weights [focusCount]int
 
-func drawFocus(source *random.Stream) focus {
+func drawFocus(seed uint64) focus {
 	var all []focus
 	for f, weight := range (weights{7, 10, 4, 6, 5, 5, 1}) {
 		all = append(all, slices.Repeat([]focus{focus(f)}, weight)...)
 	}
-	return oneOf(source, all...)
+	return evenly(seed, variantStep, all...)
 }
 
 // migrates reports whether the focus is on slot migration.

@@ -13,7 +13,7 @@
 //	aimed.go        faults that are aimed at marks
 //	second_event.go commands and faults that arrive while some work is unfinished
 //	table.go        the named scenarios: a shape of cluster, episodes, and required marks
-//	swarm.go        the default scenario, which draws one of the following kinds of run
+//	swarm.go        the default scenario, which draws a named scenario or one of these kinds of run
 //	mix_*.go        many episodes at once, by the weights of a focus
 //	trials.go       one episode in a quiet cluster
 //	drills.go       the steps of procedures, which wait for the cluster; also lifetime.go
@@ -22,7 +22,6 @@ package scenarios
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
@@ -90,12 +89,12 @@ func Replay(script sim.Script, watch cluster.Watch) (*Outcome, error) {
 }
 
 // All returns all scenarios, in a suggested reading order. The first is the default.
-func All() []Scenario { return slices.Clone(table) }
-
-// requiring returns the scenario with Demands set.
-func (s Scenario) requiring(demands ...marks.Mark) Scenario {
-	s.Demands = demands
-	return s
+func All() []Scenario {
+	all := []Scenario{swarm}
+	for _, r := range table {
+		all = append(all, r.scenario())
+	}
+	return append(all, scale, detection)
 }
 
 // beyondSwarm lists the marks that the swarm scenario cannot hit, with the reason. Remove a mark
@@ -135,7 +134,7 @@ func (s Scenario) Reachable() []marks.Mark {
 // whose runs are meant to fail.
 func Find(name string) (Scenario, error) {
 	var names []string
-	for _, scenario := range append(All(), asyncFailover) {
+	for _, scenario := range append(All(), asyncFailover.scenario()) {
 		if scenario.Name == name {
 			return scenario, nil
 		}

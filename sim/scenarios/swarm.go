@@ -1,34 +1,54 @@
 package scenarios
 
 import (
+	"slices"
 	"time"
 )
 
 // swarm draws everything from the seed: the kind of run, the cluster's size, settings, clocks and
 // disks, the kinds and frequency of faults, and the workload. Each seed disables many features, so
 // that rare behaviour is not drowned out by the rest (Groce et al., "Swarm testing", ISSTA 2012).
-var swarm = clusterScenario("swarm", "draws its own mix of cluster, faults and operations from the seed", shape{}, drawSwarm)
+var swarm = clusterScenario("swarm", "draws its own mix of cluster, faults and operations from the seed", shape{}, drawSwarm).scenario()
+
+// A kind is what a run of the swarm is: a mix, or a run of a named scenario.
+type kind struct {
+	// share is in thousandths of the runs.
+	share int
+	// scenario is empty for a mix.
+	scenario string
+	// duration is 0 if the scenario chooses it.
+	duration time.Duration
+}
+
+// kinds has the kinds of run. Those after the first four reach code that a mix rarely or never
+// does, and are cut short so that they cost less than one.
+var kinds = []kind{
+	{490, "", 0}, {275, "trials", 0}, {100, "drills", 0}, {15, "lifetime", shortLifetime},
+
+	{12, "meetings", 10 * sec}, {9, "formation", 20 * sec}, {3, "bootstrap", 10 * sec}, {6, "config-race", 15 * sec},
+	{3, "returns", 8 * sec}, {3, "moving", 15 * sec}, {12, "rumours", 15 * sec},
+
+	{15, "cache", 6 * sec}, {12, "rewrite-crash", 8 * sec}, {12, "small-disks", 2 * sec}, {6, "long-scripts", 8 * sec},
+	{6, "disks", 12 * sec}, {3, "power-loss", 6 * sec},
+
+	{6, "clock-drift", 12 * sec}, {6, "reshard-resume", 12 * sec}, {3, "slot-returns", 0}, {3, "recovered", 0},
+}
 
 func drawSwarm(e *episode) {
-	options, side := e.options, drawSide(e.builder)
-	become := func(name string, initial shape, draw episodeFunc) {
-		*e.builder = *newBuilder(name, options, initial)
-		draw(e.firstEpisode())
+	var all []*kind
+	for i := range kinds {
+		all = append(all, slices.Repeat([]*kind{&kinds[i]}, kinds[i].share)...)
 	}
+	options, k := e.options, evenly(e.options.Seed, kindStep, all...)
 	// Only a mix can follow the user's choice of a size or a fault.
-	unchosen := options.Nodes == 0 && options.Duration == 0 && len(options.Faults) == 0
-	// No other run loses nodes for good. Lifetimes replace some long runs that allow losses.
-	longAndRisky := !drawsDense(e.builder) && side == outside
-	switch {
-	case unchosen && longAndRisky && e.stream("lifetime").Chance(400_000):
-		become("lifetime", shape{clients: 2, duration: shortLifetime}, drawLifetime)
-	case unchosen && e.stream("drill").Chance(140_000):
-		become("drills", shape{clients: 2}, drawDrill)
-	case unchosen && e.stream("trial").Chance(450_000):
-		become("trials", shape{clients: 3}, drawTrial)
-	default:
-		mixOf(mix{operated: true, anyLength: true, probed: true, side: side})(e)
+	chosen := options.Nodes != 0 || options.Duration != 0 || len(options.Faults) > 0
+	if chosen || k.scenario == "" {
+		mixOf(mix{operated: true, anyLength: true, probed: true, side: drawSide(e.builder)})(e)
+		return
 	}
+	options.Duration = k.duration
+	named := table[slices.IndexFunc(table, func(r recipe) bool { return r.name == k.scenario })]
+	*e.builder = *named.drawEpisodes(options)
 }
 
 // A mix draws a run in which faults, operators and clients act independently of each other. The
@@ -60,8 +80,6 @@ const (
 	denseLength   = 7 * time.Second
 	longLength    = 24 * time.Second
 )
-
-func drawsDense(s *builder) bool { return s.stream("dense").Chance(860_000) }
 
 // mixOf returns the episode that draws a whole mix.
 func mixOf(choices mix) episodeFunc {
@@ -107,11 +125,11 @@ func (m *mix) draw() {
 // drawLength draws whether the run is dense, and its focus. It sets the duration unless the user
 // has.
 func (m *mix) drawLength() {
-	if m.dense = drawsDense(m.builder); !m.dense {
+	if m.dense = m.stream("dense").Chance(920_000); !m.dense {
 		m.limitTo(longLength)
 		return
 	}
-	m.focus = drawFocus(m.stream("focus"))
+	m.focus = drawFocus(m.options.Seed)
 	// forgetOrphan needs more time than a focus has.
 	awaitsOrphan := m.focus == onRestarts && m.drawsRemovals() && m.stream("orphan").Chance(500_000)
 	if m.focus == unfocused || awaitsOrphan {

@@ -8,11 +8,9 @@ import (
 	"github.com/ember-cluster/ember/sim"
 )
 
-// table has the scenarios of [All]. Each row is a name, a summary, the shape of the cluster, the
-// episodes, and the marks that a sweep must hit.
-var table = []Scenario{
-	swarm,
-
+// table has the scenarios of [All] but for swarm and the measurements. Each row is a name, a
+// summary, the shape of the cluster, the episodes, and the marks that a sweep must hit.
+var table = []recipe{
 	// The network and the machines.
 	clusterScenario("steady", "no faults: clients with wrong or empty slot caches must find every key",
 		shape{nodes: 6, clients: 8, duration: 30 * time.Second},
@@ -32,7 +30,7 @@ var table = []Scenario{
 		every(25*time.Second, outage(2, 2*time.Second, 40*time.Second, sim.FaultPause)), every(20*time.Second, pauseClients),
 	).requiring(marks.PauseForgiven, marks.SuspicionStarted),
 	clusterScenario("rumours", "nodes with heavy packet loss are constantly suspected and refute it",
-		shape{nodes: 8, duration: time.Minute},
+		shape{nodes: 8, duration: time.Minute}, smallDatagrams,
 		every(2*time.Second, losePackets), every(5*time.Second, outage(2, 500*time.Millisecond, 8*time.Second, sim.FaultPause)),
 	).requiring(marks.SuspicionConfirmed, marks.SuspicionRefuted, marks.SuspicionExpired, marks.PauseForgiven),
 	clusterScenario("flapping", "nodes come and go: short partitions, pauses, crashes and restarts",
@@ -201,7 +199,7 @@ var table = []Scenario{
 	clusterScenario("self-repair", "a cluster places its own shards and replicas while nodes are wiped and zones are lost",
 		shape{}, mixOf(mix{operated: true, anyLength: true, always: "placement"})),
 
-	// The other kinds of run in the swarm, and the measurements.
+	// The other kinds of run in the swarm.
 	clusterScenario("lifetime",
 		"dozens of replacements, outages and changes of policy; each loss comes as soon as all nodes are ready, and is survived",
 		shape{clients: 2, duration: 10 * time.Minute}, drawLifetime,
@@ -210,8 +208,6 @@ var table = []Scenario{
 		shape{clients: 2}, ownSize(drawDrill)),
 	clusterScenario("trials", "a few faults are aimed at one operation of a healthy cluster, which must then finish its work",
 		shape{clients: 3}, ownSize(drawTrial)),
-	scale,
-	detection,
 }
 
 // asyncFailover demonstrates a failure, so the table does not list it.

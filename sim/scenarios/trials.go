@@ -93,7 +93,7 @@ func quietCluster(e *episode, nodes int) {
 
 func drawTrial(e *episode) {
 	source := e.source
-	operation := oneOf(source, trialOperations...)
+	operation := evenly(e.options.Seed, variantStep, trialOperations...)
 	e.limitTo(oneOf(source, operation.length, operation.length, operation.length, operation.length, max(operation.length, mediumTrial)))
 	quietCluster(e, oneOf(source, 4, 5, 5))
 	e.config.HoldFaults = true
