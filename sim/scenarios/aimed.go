@@ -13,15 +13,17 @@ func (f focus) marks() []marks.Mark {
 	switch f {
 	case onKeyByKey:
 		return marksBetween(marks.KeysMoved, marks.KeyElsewhere,
-			marks.KeysMoved, marks.KeysArrived, marks.KeysArrived, marks.KeysArrived, marks.Asked, marks.ServedAsking, marks.Promoted)
+			marks.KeysMoved, marks.KeysArrived, marks.KeysArrived, marks.KeysArrived, marks.Asked, marks.ServedAsking, marks.Promoted,
+			marks.CopiedInParts, marks.CopiedInParts, marks.KeyPublished)
 	case onAtomic:
-		return marksBetween(marks.MigrationBegun, marks.CommandStalled, marks.MigrationFrozen, marks.MigrationResumed, marks.Promoted)
+		return marksBetween(marks.MigrationBegun, marks.CommandStalled, marks.MigrationFrozen, marks.MigrationResumed, marks.Promoted,
+			marks.CopiedInParts, marks.CopiedInParts)
 	case onReplication, onRestarts:
 		return marksBetween(marks.TakeoverProposed, marks.LongestLogChosen,
-			marks.InSyncJoinProposed, marks.InSyncJoinProposed, marks.Promoted)
+			marks.InSyncJoinProposed, marks.InSyncJoinProposed, marks.Promoted, marks.CatchUpEnded, marks.OldCopyLoaded)
 	case onDataLog:
 		return marksBetween(marks.DataLoaded, marks.DataRewritten,
-			marks.FullSyncErased, marks.FullSyncLoaded, marks.TailTruncated, marks.Promoted)
+			marks.FullSyncErased, marks.FullSyncLoaded, marks.TailTruncated, marks.Promoted, marks.CopiedInParts, marks.RewriteResumed)
 	}
 	return marksBetween(marks.DataLoaded, marks.Count-1)
 }

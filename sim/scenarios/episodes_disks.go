@@ -184,7 +184,7 @@ func failDisk(e *episode) {
 	e.strike(oneOf(e.source, e.any("primary"), e.any("primary"), e.any("replica"), e.any("shard"), "leader"), f)
 }
 
-// changeSetting changes a setting of one node until it restarts, or makes it rewrite its log.
+// changeSetting changes a setting of one node until it restarts, or makes it rewrite its log or save.
 func changeSetting(e *episode) {
 	choices := [][]string{
 		{"read-consistency", "quorum", "lease"},
@@ -202,8 +202,8 @@ func changeSetting(e *episode) {
 		policies := []string{"appendfsync", cluster.FsyncAlways, cluster.FsyncEverySecond, cluster.FsyncNever}
 		choices = append(choices, policies, policies, []string{"appendonly", "yes", "yes", "no"})
 	}
-	if e.source.Chance(200_000) {
-		e.send(e.any("node"), "BGREWRITEAOF")
+	if e.source.Chance(300_000) {
+		e.send(e.any("node"), oneOf(e.source, "BGREWRITEAOF", "BGREWRITEAOF", "BGREWRITEAOF", "BGSAVE", "SAVE"))
 		return
 	}
 	choice := oneOf(e.source, choices...)

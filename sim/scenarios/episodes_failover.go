@@ -393,6 +393,25 @@ func syncFully(e *episode) {
 	write(e, "{t0}", 10)
 }
 
+// syncOntoSmallDisk gives a replica a full sync that fits on its disk, but not beside its old copy.
+// The primary has no data log, from which the replica could catch up instead.
+func syncOntoSmallDisk(e *episode) {
+	const primary, replica = 2, 4
+	e.config.Nodes[primary-1].AppendFsync = cluster.FsyncOff
+	e.config.Backlog = 1
+	limitDisks(e, 4<<10)
+	e.shrinkThresholds(e.source)
+	set := func(key string) { e.ask("client-1", "sized", "1000", "SET", "s{t0}"+key, "1.1,") }
+	e.at -= 400 * time.Millisecond
+	set("a")
+	e.at += 100 * time.Millisecond
+	e.strike(nodeName(replica), sim.Fault{Kind: oneOf(e.source, sim.FaultKill, sim.FaultPartition), For: 3 * e.config.Lease})
+	for _, key := range []string{"a", "b", "c"} {
+		e.at += e.config.Lease * 2 / 3
+		set(key)
+	}
+}
+
 // leaveAndReturn moves a replica to another shard and back, perhaps unnoticed by its primary. That
 // takes two full syncs, during which the replica may be told to take over.
 func leaveAndReturn(e *episode) {

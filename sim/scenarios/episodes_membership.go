@@ -454,6 +454,16 @@ func addMember(e *episode) {
 	e.send(node, "CLUSTER", "REPLICATE", "#primary-1")
 }
 
+// joinThroughFailedLog makes a new node join through a member whose node log has failed, and which
+// must refer it to another.
+func joinThroughFailedLog(e *episode) {
+	node, member := addNode(e, cluster.NodeConfig{Empty: true}), nodeName(3+e.source.IntN(2))
+	early := e.rival().when(e.at - 300*time.Millisecond)
+	early.strike(member, sim.Fault{Kind: sim.FaultDiskWriteError, Amount: random.Million, For: e.between(sec, 2*sec)})
+	early.send("primary-1", "CLUSTER", "BUMPEPOCH") // a record for that log
+	e.meet(node, member)
+}
+
 // moveMember restarts nodes at other addresses. Node 1 keeps its own, so that they find each other.
 func moveMember(e *episode) {
 	e.schedule(sim.FaultMove, e.pick(e.config.NodeNames()[1:], 1, 2), e.between(time.Millisecond, 2*e.config.Lease))
@@ -484,6 +494,11 @@ func changeVoters(e *episode) {
 		e.at += 400 * time.Millisecond
 		e.strike("leader", pointFor(point, 2500*time.Millisecond))
 	}
+}
+
+// withdrawVote makes a node, often the leader, give up its vote.
+func withdrawVote(e *episode) {
+	e.configure(oneOf(e.source, "leader", e.any("node")), "cluster-voter", "no")
 }
 
 // outrunVoter commits so many changes without a voter that it needs a snapshot. The leader's

@@ -482,22 +482,6 @@ func missConfigurations(e *episode) {
 	}
 }
 
-// interruptLargeKey strikes an end of a migration when a value is being copied in parts.
-func interruptLargeKey(e *episode) {
-	slot, owner := e.slot()
-	target := "other-" + slot
-	f := sim.Fault{Kind: oneOf(e.source, sim.FaultKill, sim.FaultCrash, sim.FaultPartition), For: e.scale(2 * time.Second)}
-	delay := e.between(0, 4*e.config.Network.Latency+2*time.Millisecond)
-	e.after(marks.CopiedInParts, delay).strike(oneOf(e.source, target, target, owner), f)
-	if e.source.Chance(500_000) {
-		e.migrate(slot, target)
-		return
-	}
-	e.setSlot(owner, slot, "MIGRATING", "#"+target)
-	moveKeys(e, slot, target, 10, 500)
-	e.setSlot(owner, slot, "NODE", "#"+target)
-}
-
 // migrateHotSlot migrates a slot atomically.
 func migrateHotSlot(e *episode) {
 	migrateAtomically(e, hotSlot(e))
@@ -556,4 +540,20 @@ func abortLargeKey(e *episode) {
 		openSlot(e, slot, target)
 		moveKeys(e, slot, target, 1, 500, "ONCE")
 	}
+}
+
+// exportKey sends a key to a server outside the cluster, and commands on that key wait meanwhile.
+// Only a key that no client uses may leave, because the history would lack its deletion.
+func exportKey(e *episode) {
+	key, timeout := oneOf(e.source, "s0", "n0", "{t0}:list", "s{t0}0"), fmt.Sprint(5+e.source.IntN(100))
+	server, options := oneOf(e.source, "accepting", "accepting", "refusing", "silent"), []string{}
+	switch {
+	case server != "accepting":
+	case e.source.Chance(300_000):
+		options = append(options, "COPY")
+	default:
+		key = "{t0}exported"
+		e.send("owner-"+slotOf(key), "SET", key, "v")
+	}
+	e.send("owner-"+slotOf(key), append([]string{"MIGRATE", server, "6379", key, "0", timeout}, options...)...)
 }

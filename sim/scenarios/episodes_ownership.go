@@ -189,20 +189,41 @@ func losePrivatePurge(e *episode) {
 	e.when(15*time.Second).ask("client-1", "GET", key)
 }
 
-// losePurge is losePrivatePurge for the keys of the workload.
+// losePurge is losePrivatePurge for the keys of the workload. If the target keeps its log, it
+// claims the keys that it has served, and the source must give its old copies up.
 func losePurge(e *episode) {
 	number, owner := e.slot()
-	target := "other-" + number
+	target, bothLose := "other-"+number, e.source.Chance(400_000)
 	e.configure(owner, "appendonly", "no")
 	e.setSlot(owner, number, "MIGRATING", "#"+target)
 	moveKeys(e, number, target, 10, 500)
-	e.configure(target, "appendonly", "no")
+	if bothLose {
+		e.configure(target, "appendonly", "no")
+	}
+	e.at += e.between(50*time.Millisecond, 300*time.Millisecond) // clients use the keys at the target
 	e.inject(owner, sim.FaultKill, 20*time.Millisecond)
-	e.at += e.scale(3 * time.Second)
-	e.inject(target, sim.FaultPartition, 3*time.Second)
-	e.inject(target, sim.FaultKill, 20*time.Millisecond)
+	if bothLose {
+		e.at += e.scale(3 * time.Second)
+		e.inject(target, sim.FaultPartition, 3*time.Second)
+	}
+	if bothLose || e.source.Chance(400_000) {
+		e.inject(target, sim.FaultKill, 20*time.Millisecond)
+	}
 	e.at += e.scale(4 * time.Second)
-	e.setSlot(owner, number, "STABLE")
+	if e.source.Chance(500_000) {
+		e.setSlot(owner, number, "STABLE")
+		return
+	}
+	moveKeys(e, number, target, 10, 500)
+	e.setSlot(owner, number, "NODE", "#"+target)
+}
+
+// losePurgeAlone is losePurge without replicas, which would have the writes that a source loses.
+func losePurgeAlone(e *episode) {
+	e.config.Nodes = cluster.DefaultConfig(0, 3, 0).Nodes
+	e.workload.Pause /= 4
+	hotSlot(e)
+	losePurge(e)
 }
 
 // beginAtOldFormat makes a run begin as a cluster of an earlier release, often in the middle of

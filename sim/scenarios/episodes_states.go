@@ -24,7 +24,11 @@ func unknownOutcomes(e *episode) {
 	activate(e, points.LostProposal, e.source.Between(20_000, 250_000))
 }
 
-func lateFrames(e *episode) { e.config.LateFrames = 10_000 + e.source.IntN(200_000) }
+// lateInput makes nodes read old messages again, and input of the clients that they have closed.
+func lateInput(e *episode) {
+	e.config.LateFrames = 10_000 + e.source.IntN(200_000)
+	e.fault(sim.Fault{Kind: sim.FaultPoint, Hosts: e.config.NodeNames(), Point: "stale-input", Amount: random.Million, For: e.options.Duration})
+}
 
 func lostPages(e *episode) {
 	e.config.LostPages = 100_000 + e.source.IntN(400_000)

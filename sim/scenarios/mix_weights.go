@@ -73,7 +73,7 @@ func (m *mix) drawStates() {
 	// The columns are: unfocused, key by key, atomic, replication, data log, restarts, quiet.
 	m.add(weights{30, 30, 30, 30, 30, 20}, "narrow workload", narrowWorkload, !m.workload.Cache)
 	m.add(weights{25, 35, 25, 25, 25, 25}, "unknown outcomes", unknownOutcomes)
-	m.add(weights{30, 30, 30, 30, 30, 50}, "late frames", lateFrames)
+	m.add(weights{30, 30, 30, 30, 30, 50}, "late frames", lateInput)
 	m.add(weights{10, 10, 10, 50, 50, 10}, "lost pages", lostPages)
 	m.add(weights{12, 12, 12, 12, 30, 12}, "long scripts", suspendedScripts)
 	m.add(weights{3, 3, 3, 3, 20, 3}, "entries in parts", entriesInParts)
@@ -153,8 +153,8 @@ func (m *mix) drawDisturbances() {
 	m.add(weights{25, 0, 25}, "absence", often(20*sec, missConfigurations))
 	m.add(weights{25, 0, 75}, "slow migration", often(15*sec, migrateSlowly))
 	m.add(weights{30, 15, 15, 15, 15, 15}, "return", often(8*sec, returnSlot))
-	m.add(weights{20, 10, 10, 10, 10, 10}, "lost purge", often(15*sec, losePurge), log, !replicas)
-	m.add(weights{50, 25, 25, 25, 25, 25}, "large key", often(4*sec, interruptLargeKey), m.config.Scale > 0)
+	m.add(weights{30, 60, 10, 10, 30, 10}, "lost purge", often(15*sec, losePurge), log, !replicas)
+	m.add(weights{10, 10, 20, 20, 10, 5}, "export", often(sec, exportKey))
 	m.addRisky(weights{20, 10, 10, 10, 10, 10}, "reassignment", often(10*sec, reassign), !removes)
 
 	m.add(weights{100, 100, 100, 100, 100, 50}, "removal", often(30*sec, remove), removes)

@@ -45,7 +45,8 @@ func secondEvents(e *episode, risky bool) []secondEvent {
 		{command("CLIENT", "PAUSE", "50", "WRITE"), true, switching},
 		{failMarkedDisk, log, repairing},
 		{command("BGREWRITEAOF"), log, copying},
-		{command("BGSAVE"), e.config.SavePoint > 0, copying},
+		{saveMarked, log || e.config.SavePoint > 0, slices.Concat(copying, repairing)},
+		{command("SHUTDOWN"), e.config.AppendFsync != "" && e.config.MinInSync == 0, slices.Concat(moving, copying)},
 		{restartLog, log && risky, slices.Concat(repairing, copying)},
 		{changeFsync, log && risky, slices.Concat(repairing, moving)},
 		{failOverMarked, replicas, moving},
@@ -114,6 +115,8 @@ func restartLog(e *episode) {
 		e.configure(node, "appendonly", "yes")
 	}
 }
+
+func saveMarked(e *episode) { e.send(markedNode(e), oneOf(e.source, "SAVE", "BGSAVE")) }
 
 func changeFsync(e *episode) {
 	e.configure(markedNode(e), "appendfsync", oneOf(e.source, cluster.FsyncNever, cluster.FsyncAlways))

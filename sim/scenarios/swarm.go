@@ -31,7 +31,7 @@ var kinds = []kind{
 	{15, "cache", 6 * sec}, {12, "rewrite-crash", 8 * sec}, {12, "small-disks", 2 * sec}, {6, "long-scripts", 8 * sec},
 	{6, "disks", 12 * sec}, {3, "power-loss", 6 * sec},
 
-	{6, "clock-drift", 12 * sec}, {6, "reshard-resume", 12 * sec}, {3, "slot-returns", 0}, {3, "recovered", 0},
+	{6, "clock-drift", 12 * sec}, {6, "reshard-resume", 12 * sec}, {6, "slot-returns", 0},
 }
 
 func drawSwarm(e *episode) {

@@ -44,6 +44,7 @@ var trialOperations = func() []trialOperation {
 	fullSync := []marks.Mark{
 		marks.FullSyncBegun, marks.FullSyncErased, marks.FullSyncErased, marks.FullSyncLoaded, marks.InSyncJoinProposed,
 	}
+	oldCopy := []marks.Mark{marks.OldCopyDropped, marks.OldCopyDropped, marks.OldCopyKept, marks.FullSyncLoaded}
 	dataLog := []marks.Mark{marks.DataLogFailed, marks.DataLogReopened, marks.DataRewritten, marks.FailedDiskResigned}
 	voters := []marks.Mark{marks.VotersReplaced}
 	members := []marks.Mark{marks.VoterForgotten, marks.BecameSolo, marks.ProposalUnknown}
@@ -60,12 +61,15 @@ var trialOperations = func() []trialOperation {
 		{restoreAndRestart, shortTrial, nil},
 		{syncFully, shortTrial, fullSync},
 		{syncFully, shortTrial, fullSync},
+		{syncOntoSmallDisk, mediumTrial, oldCopy},
+		{syncOntoSmallDisk, mediumTrial, oldCopy},
 		{saveWithoutLog, shortTrial, nil},
 		{migrateHotSlot, shortTrial, atomicMarks},
 		{migrateHotSlot, shortTrial, atomicMarks},
 		{migrateWithoutReplica, shortTrial, nil},
 		{reshardHotSlot, shortTrial, keyByKeyMarks},
 		{reshardHotSlot, shortTrial, keyByKeyMarks},
+		{losePurgeAlone, mediumTrial, nil},
 		{abortLargeKey, shortTrial, nil},
 		{readExpiredTogether, shortTrial, nil},
 		{enableLog, shortTrial, nil},
@@ -73,9 +77,12 @@ var trialOperations = func() []trialOperation {
 		{failDisk, mediumTrial, dataLog},
 		{removeMember, shortTrial, members},
 		{addMember, shortTrial, joining},
+		{joinThroughFailedLog, mediumTrial, joining},
+		{joinThroughFailedLog, mediumTrial, joining},
 		{moveMember, shortTrial, moving},
 		{isolateSpare, mediumTrial, nil},
 		{changeVoters, longTrial, voters},
+		{withdrawVote, mediumTrial, voters},
 		{outrunVoter, mediumTrial, nil},
 	}
 }()

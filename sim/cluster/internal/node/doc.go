@@ -12,6 +12,7 @@
 //	dump.go, shutdown.go         saving a dump, and a clean shutdown
 //	directory.go, recover.go     what an operator does to a node's directory
 //	primary_port.go, seal.go     the primary port, and the sealed bus
+//	external.go                  the servers outside the cluster to which MIGRATE sends keys
 //	facts.go, observer.go        what the checks get to know
 //
 // The other files each add one kind of fault or rehearsal.

@@ -36,7 +36,7 @@ const (
 	tokenDuplicate // deliver duplicated datagrams
 	tokenDataBegin // resume the data log after it was off
 	tokenSeeds     // resolve the seed peers' names
-	tokenCalled    // fail the calls to external servers
+	tokenCalled    // a call to an external server ends
 	tokenShutdown  // begin a clean shutdown
 	tokenDiscarded // the data that a full sync will erase are saved
 	tokenLate      // deliver old messages again
@@ -88,7 +88,9 @@ type driver struct {
 	// wakes draws the delay between input and wake-up, which decides where batches end.
 	wakes   *random.Moments
 	drained []core.ClientID // clients whose output is still draining
-	called  []uint64        // pending calls to external servers, which do not exist here
+	calls   []externalCall  // pending calls to external servers
+	// closed has the clients for deliverStaleInput.
+	closed []core.ClientID
 	// closing has the streams that the node has closed but the driver has not. Their input still
 	// reaches the node.
 	closing []transport.StreamID
@@ -320,11 +322,7 @@ func (d *driver) timer(token uint64) {
 	case tokenDuplicate:
 		d.deliverDuplicates()
 	case tokenCalled:
-		called := d.called
-		d.called = nil
-		for _, number := range called {
-			d.step(&core.ServerAnswered{Number: number, Failure: core.HostUnknown})
-		}
+		d.answerCall()
 	default:
 		if !d.logTimer(token) {
 			panic(fmt.Sprintf("cluster: unknown timer %d", token))
@@ -437,6 +435,17 @@ func (d *driver) step(event core.Event) {
 	// checked separately, because each report is a step in which the other log may fail
 	d.data.reportFailure()
 	d.nodeLog.reportFailure()
+	d.deliverStaleInput()
+}
+
+// deliverStaleInput gives the node input of the clients that it has just closed, which a real
+// driver may have read before. The node must ignore it.
+func (d *driver) deliverStaleInput() {
+	closed := d.closed
+	d.closed = nil
+	for _, client := range closed {
+		d.step(&core.ClientBatch{Inputs: []core.ClientInput{{Client: client, Bytes: []byte("PING\r\n")}}})
+	}
 }
 
 // beginStep emits the fact of a step that is about to begin, and returns it.
@@ -469,6 +478,9 @@ func (d *driver) carryOut(effect *core.Effect) {
 		d.conns.close(stream)
 		d.forgetDrain(effect.Client)
 		d.clients.CloseStream(stream)
+		if d.host.Point("stale-input") {
+			d.closed = append(d.closed, effect.Client)
+		}
 	case core.RecallClient:
 		d.recall(effect.Client)
 	case core.ReturnClient:
@@ -504,9 +516,8 @@ func (d *driver) carryOut(effect *core.Effect) {
 		d.syncerOf(effect.Log).requestSync()
 	case core.Stop:
 		d.stop(effect.Err)
-	case core.CallServer: // the simulation has no external servers
-		d.called = append(d.called, effect.Call.Number)
-		d.host.After(0, tokenCalled)
+	case core.CallServer:
+		d.callServer(effect.Call)
 	case core.Log:
 		d.traceLog(effect.News)
 	default:

@@ -88,6 +88,9 @@ type Deletion struct {
 	Urgent bool
 }
 
+// exportedKey is the key that operators move out of the cluster with MIGRATE. No client uses it.
+const exportedKey = "{t0}exported"
+
 const evictionReason = "an eviction"
 
 // OtherDatabases stands for all keys of the databases from 1 on in an excuse, because SWAPDB and
@@ -273,7 +276,7 @@ func (r *recorder) checkDeletion(m *facts.Mutation) *Event {
 	hidden := space.Hides(m.Slot)
 	fields := m.Kind == keyspace.Remove && !hidden
 	name := string(model.Named(m.Mutation).Key)
-	if !fields && (m.Kind != keyspace.Delete || slices.Contains(n.Fragments(), name)) {
+	if !fields && (m.Kind != keyspace.Delete || slices.Contains(n.Fragments(), name) || name == exportedKey) {
 		return nil
 	}
 	value, _ := space.Peek(m.Slot, m.Key)
