@@ -326,6 +326,13 @@ func run(name string, config cluster.Config, plan sim.Plan) (*Outcome, error) {
 // oneOf returns one of the choices.
 func oneOf[T any](source *random.Stream, choices ...T) T { return choices[source.IntN(len(choices))] }
 
+// maybeSet gives a setting a value from low to high with the given chance, and otherwise leaves it.
+func maybeSet[T int | int64 | time.Duration](source *random.Stream, chance int, setting *T, low, high T) {
+	if source.Chance(chance) {
+		*setting = T(source.Between(int64(low), int64(high)))
+	}
+}
+
 // The steps of evenly are the fractions of the golden ratio and of the square root of two. Choices
 // with different steps are independent of each other.
 const kindStep, variantStep = 0x9E3779B97F4A7C15, 0x6A09E667F3BCC909

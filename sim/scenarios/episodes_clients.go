@@ -80,12 +80,9 @@ func useAsCache(e *episode) {
 		e.config.MaxMemory *= 2
 		e.workload.Cache = true
 	}
-	if source.Chance(500_000) {
-		e.config.TrackedKeys = source.Between(1, 6)
-	}
-	if source.Chance(500_000) { // expired keys linger and use memory
-		e.config.ExpiryInterval = source.Duration(100*time.Millisecond, 2*time.Second)
-	}
+	maybeSet(source, 500_000, &e.config.TrackedKeys, 1, 6)
+	// Expired keys linger and use memory.
+	maybeSet(source, 500_000, &e.config.ExpiryInterval, 100*time.Millisecond, 2*time.Second)
 	e.workload.Crowd, e.workload.Pause = 100+source.IntN(600), 20*time.Millisecond
 	w := &e.workload.Weights
 	w[cluster.FamilyCrowd], w[cluster.FamilyExpiry], w[cluster.FamilyTransaction], w[cluster.FamilyWatch] = 120, 20, 15, 10

@@ -14,34 +14,22 @@ func (m *mix) drawSettings() {
 	config, source := &m.config, m.stream("settings")
 	config.FullCoverage = source.Chance(500_000)
 	config.AllowReadsWhenDown = source.Chance(300_000)
-	if source.Chance(300_000) {
-		config.ReplyBurst = 1 + source.IntN(200)
-	}
-	if source.Chance(300_000) {
-		config.QueryBuffer = 4_000 + source.IntN(12_000)
-	}
-	if source.Chance(300_000) { // idle streams close while the peer still uses them
-		config.StreamIdle = source.Duration(100*time.Millisecond, 5*time.Second)
-	}
-	if source.Chance(500_000) { // many small files
-		config.LogSegment = source.Between(1, 8_000)
-	}
+	maybeSet(source, 300_000, &config.ReplyBurst, 1, 200)
+	maybeSet(source, 300_000, &config.QueryBuffer, 4_000, 16_000)
+	// Idle streams close while the peer still uses them.
+	maybeSet(source, 300_000, &config.StreamIdle, 100*time.Millisecond, 5*time.Second)
+	// The logs have many small files.
+	maybeSet(source, 500_000, &config.LogSegment, 1, 8_000)
 	drawUpgrade(&config.Upgrade, source)
-	if source := m.stream("scripts"); source.Chance(300_000) {
-		config.Scripts = source.IntN(500_000)
-	}
+	maybeSet(m.stream("scripts"), 300_000, &config.Scripts, 0, 500_000)
 	config.Sealed = m.stream("secret").Chance(100_000)
 	m.drawBounds(m.stream("bounds"))
 	drawDurability(m.builder, m.side)
 	if source := m.stream("dumps"); !m.keepsLog() && source.Chance(800_000) {
 		config.SavePoint = oneOf[int64](source, 1, 1, 2, 3600)
 	}
-	if source := m.stream("handovers"); source.Chance(900_000) {
-		config.ShutdownTimeout = source.Between(1, 3)
-	}
-	if source := m.stream("expiry"); source.Chance(400_000) {
-		config.ExpiryInterval = source.Duration(100*time.Millisecond, 5*time.Second)
-	}
+	maybeSet(m.stream("handovers"), 900_000, &config.ShutdownTimeout, 1, 3)
+	maybeSet(m.stream("expiry"), 400_000, &config.ExpiryInterval, 100*time.Millisecond, 5*time.Second)
 	m.drawStaleMessages()
 	config.Network.Latency = source.Duration(20*time.Microsecond, 2*time.Millisecond)
 	config.Network.Jitter = source.Duration(0, 2*time.Millisecond)
@@ -83,62 +71,37 @@ func drawDurability(s *builder, side side) {
 // drawBounds draws small limits for key tables, memory and log segments, and the number of zones.
 func (m *mix) drawBounds(source *random.Stream) {
 	config := &m.config
-	if source.Chance(400_000) {
-		config.Zones = 1 + source.IntN(4)
-	}
-	if source.Chance(500_000) {
-		config.TableHomes = 1 + source.IntN(4)
-	}
-	if source.Chance(200_000) { // one or two files per record
-		config.LogSegment = source.Between(1, 300)
-	}
+	maybeSet(source, 400_000, &config.Zones, 1, 4)
+	maybeSet(source, 500_000, &config.TableHomes, 1, 4)
+	// Each record takes one or two files.
+	maybeSet(source, 200_000, &config.LogSegment, 1, 300)
 	if source.Chance(m.risky(200_000)) {
 		config.MaxMemory, config.Eviction = source.Between(300, 1_000)<<source.IntN(5), oneOf(source, evictionPolicies...)
 	}
-	if source.Chance(500_000) { // a few hundred keys trigger compaction
-		config.ChunkUnits = 256 + source.IntN(256)
-	}
-	if source.Chance(250_000) { // one client's reads evict the keys tracked for others
-		config.TrackedKeys = source.Between(1, 6)
-	}
+	// A few hundred keys trigger compaction.
+	maybeSet(source, 500_000, &config.ChunkUnits, 256, 512)
+	// One client's reads evict the keys tracked for others.
+	maybeSet(source, 250_000, &config.TrackedKeys, 1, 6)
 	config.SmallCollections = m.stream("collections").Chance(500_000)
 }
 
 // drawUpgrade draws the settings that change in an upgrade.
 func drawUpgrade(upgrade *cluster.Upgrade, source *random.Stream) {
-	if source.Chance(500_000) {
-		upgrade.ReplyBurst = 1 + source.IntN(2000)
-	}
-	if source.Chance(500_000) {
-		upgrade.QueryBuffer = 4_000 + source.IntN(12_000)
-	}
-	if source.Chance(500_000) {
-		upgrade.StreamIdle = source.Duration(100*time.Millisecond, 20*time.Second)
-	}
-	if source.Chance(500_000) {
-		upgrade.LogSegment = source.Between(1, 8_000)
-	}
-	if source.Chance(500_000) {
-		upgrade.ProbeInterval = source.Duration(200*time.Millisecond, 2*time.Second)
-	}
-	if source.Chance(500_000) {
-		upgrade.MaxPayload = 150 + source.IntN(1000)
-	}
+	maybeSet(source, 500_000, &upgrade.ReplyBurst, 1, 2000)
+	maybeSet(source, 500_000, &upgrade.QueryBuffer, 4_000, 16_000)
+	maybeSet(source, 500_000, &upgrade.StreamIdle, 100*time.Millisecond, 20*time.Second)
+	maybeSet(source, 500_000, &upgrade.LogSegment, 1, 8_000)
+	maybeSet(source, 500_000, &upgrade.ProbeInterval, 200*time.Millisecond, 2*time.Second)
+	maybeSet(source, 500_000, &upgrade.MaxPayload, 150, 1150)
 }
 
 // drawStaleMessages draws how often nodes miss a message or receive an old one again, and how often
 // clients go to the target of an open slot without having been sent there.
 func (m *mix) drawStaleMessages() {
 	source := m.stream("stale messages")
-	if source.Chance(400_000) {
-		m.config.RepeatedFrames = 5_000 + source.IntN(45_000)
-	}
-	if source.Chance(500_000) {
-		m.config.Askers = source.IntN(500_000)
-	}
-	if source.Chance(250_000) {
-		m.config.LostFrames = 2_000 + source.IntN(30_000)
-	}
+	maybeSet(source, 400_000, &m.config.RepeatedFrames, 5_000, 50_000)
+	maybeSet(source, 500_000, &m.config.Askers, 0, 500_000)
+	maybeSet(source, 250_000, &m.config.LostFrames, 2_000, 32_000)
 }
 
 // drawNodes draws the nodes with their clocks, disks and shares of the slots.
@@ -308,12 +271,8 @@ func compress(s *builder, focus focus) {
 	for i := range config.Nodes {
 		config.Nodes[i].DiskLatency = min(config.Nodes[i].DiskLatency, 20*time.Millisecond)
 	}
-	if source.Chance(300_000) {
-		config.Heirs = source.IntN(200_000)
-	}
-	if source.Chance(200_000) {
-		config.Hesitations = source.IntN(300_000)
-	}
+	maybeSet(source, 300_000, &config.Heirs, 0, 200_000)
+	maybeSet(source, 200_000, &config.Hesitations, 0, 300_000)
 	config.Clients = config.Clients[:min(len(config.Clients), 3+source.IntN(4))]
 	for i := range config.Clients {
 		// These find a new primary while the others still wait at the old one.

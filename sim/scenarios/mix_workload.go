@@ -22,9 +22,7 @@ func (m *mix) drawClients() {
 		if styling.Chance(250_000) {
 			client.Style = oneOf(styling, styles...)
 		}
-		if source.Chance(300_000) {
-			client.Depth = 2 + source.IntN(15)
-		}
+		maybeSet(source, 300_000, &client.Depth, 2, 16)
 		m.config.Clients = append(m.config.Clients, client)
 	}
 }
@@ -68,28 +66,20 @@ func (m *mix) drawBursts() {
 func (m *mix) drawExtras() {
 	source, extras := m.stream("extras"), &m.workload.Extras
 	for _, weight := range []*int{&extras.Rearrange, &extras.FieldExpiry, &extras.ReplicaReads, &extras.Keyless} {
-		if source.Chance(500_000) {
-			*weight = 2 + source.IntN(15)
-		}
+		maybeSet(source, 500_000, weight, 2, 16)
 	}
 	// A copy in parts takes milliseconds, so only frequent changes to a collection hit one.
 	if m.config.Scale > 0 && source.Chance(400_000) {
 		extras.Rearrange, m.workload.Tags, m.config.Scale = 100+source.IntN(300), 1, min(m.config.Scale, 35+source.IntN(5))
 		m.config.RecordBytes = min(m.config.RecordBytes, 100)
 	}
-	if source.Chance(300_000) {
-		extras.LargeMessages = 1 + source.IntN(5)
-	}
+	maybeSet(source, 300_000, &extras.LargeMessages, 1, 5)
 	source = m.stream("newer commands") // of Redis 8 and Valkey 9
 	for _, weight := range []*int{&extras.Conditional, &extras.References} {
-		if source.Chance(400_000) {
-			*weight = 5 + source.IntN(40)
-		}
+		maybeSet(source, 400_000, weight, 5, 45)
 	}
 	for _, share := range []*int{&m.config.Functions, &m.config.UndeclaredKeys} {
-		if source.Chance(300_000) {
-			*share = 10_000 + source.IntN(300_000)
-		}
+		maybeSet(source, 300_000, share, 10_000, 310_000)
 	}
 }
 
