@@ -21,6 +21,8 @@ func readHeavy(e *episode) {
 
 func appendHeavy(e *episode) { e.workload.Weights[cluster.FamilyAppend] *= 4 }
 
+func largeHeavy(e *episode) { e.workload.Weights[cluster.FamilyLarge] = 200 }
+
 // expiryHeavy gives most keys a short TTL.
 func expiryHeavy(e *episode) {
 	e.workload.Weights[cluster.FamilyExpiry] = 100

@@ -159,17 +159,6 @@ func isolation(e *episode, shortest, longest time.Duration) sim.Fault {
 	return sim.Fault{At: e.at, Kind: sim.FaultPartition, Hosts: node, Peers: without(nodes, node), For: e.between(shortest, longest)}
 }
 
-// isolateAndKill lets clients write to a primary that is cut off from its replica. It must discard
-// those writes when it reconnects or restarts.
-func isolateAndKill(e *episode) {
-	cut := isolation(e, 2*time.Second, 6*time.Second)
-	e.fault(cut)
-	if e.source.Chance(600_000) { // before or after it learns that it was deposed
-		e.when(e.at+e.between(0, cut.For+time.Second)).schedule(sim.FaultKill, cut.Hosts, e.between(10*time.Millisecond, time.Second))
-	}
-	e.at += cut.For
-}
-
 // isolateFromWriters cuts a node off, often also from the writing clients, which then find the new
 // primary. Read-only clients still reach the old one.
 func isolateFromWriters(e *episode) {

@@ -3,7 +3,6 @@ package scenarios
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
@@ -234,36 +233,6 @@ func migrateHotSlots(keyByKey int) episodeFunc {
 	}
 }
 
-// moveEitherWay migrates a slot to one of the first nodes, either key by key or atomically.
-func moveEitherWay(e *episode, slot string, nodes int) {
-	if target := nodeName(1 + e.source.IntN(nodes)); e.source.Chance(500_000) {
-		reshardCarelessly(e, slot, target)
-	} else {
-		e.migrate(slot, target)
-	}
-}
-
-// moveSharedSlot migrates a slot with many keys between two nodes, so that the leftovers of one
-// migration meet the next.
-func moveSharedSlot(e *episode) {
-	_, shared := e.workload.Slots()
-	moveEitherWay(e, fmt.Sprint(oneOf(e.source, shared...)), 2)
-}
-
-// moveLargeValue migrates a value whose size is near a threshold at which nodes store and copy it
-// differently, while clients modify it.
-func moveLargeValue(e *episode) {
-	e.workload.Weights[cluster.FamilyLarge] = 200
-	moveEitherWay(e, slotOf(fmt.Sprint("l", e.source.IntN(3))), 3)
-}
-
-// cancelMigration makes a second operator cancel a migration that has just begun.
-func cancelMigration(e *episode) {
-	slot := fmt.Sprint(oneOf(e.source, e.usedSlots()...))
-	e.migrate(slot, e.any("node"))
-	e.rival().when(e.at+e.source.Exponential(10*time.Millisecond)).send("owner-"+slot, "CLUSTER", "CANCELSLOTMIGRATIONS")
-}
-
 // drainNode migrates all slots of a node to the others in batches, as when decommissioning it.
 func drainNode(e *episode) {
 	nodes, pieces := len(e.config.Nodes), 16
@@ -278,15 +247,22 @@ func drainNode(e *episode) {
 // askTargetsEarly makes clients send some commands to a migration's target before it owns the slot.
 func askTargetsEarly(e *episode) { e.config.Heirs = 100_000 }
 
-// killSomeTargets kills the targets of some of the migrations that were drawn. A migration takes
-// milliseconds, so random faults rarely hit one.
-func killSomeTargets(e *episode) {
-	for _, order := range e.plan.Inputs {
-		if target, moves := strings.CutPrefix(order.Args[len(order.Args)-1], "#"); moves && e.source.Chance(100_000) {
-			e.when(order.At+e.between(time.Millisecond, 8*time.Millisecond)).schedule(sim.FaultKill, []string{target}, 100*time.Millisecond)
-		}
-	}
+// killTarget kills the target of the next atomic migration. That takes milliseconds, so random
+// faults rarely hit one.
+func killTarget(e *episode) {
+	delay := e.between(0, 7*time.Millisecond)
+	e.after(marks.MigrationBegun, delay).strike("partner-marked", sim.Fault{Kind: sim.FaultKill, For: 100 * time.Millisecond})
 }
+
+// loseReply cuts the target of the next MIGRATE off as the keys arrive. The source cannot tell
+// whether they have, and the operator sends them again.
+func loseReply(e *episode) {
+	cut := sim.Fault{Kind: sim.FaultPartitionOneWay, For: e.between(20*time.Millisecond, 600*time.Millisecond)}
+	e.after(marks.KeysArrived, 0).strike("node-marked", cut)
+}
+
+// useSiblingKeys makes scripts use undeclared keys, which may be at the other end of a migration.
+func useSiblingKeys(e *episode) { e.config.SiblingKeys = 300_000 }
 
 // slowSomeDisks, in some runs, gives some nodes a slow disk, so that they apply changes of slot
 // ownership later than others.
@@ -333,52 +309,9 @@ func fixMigrationTiming(e *episode) (length time.Duration) {
 	return 40*time.Millisecond + 4*disk
 }
 
-// A shuttleMove is one of a series of migrations between the first two shards.
-type shuttleMove struct {
-	// index counts from 0 to all-1.
-	index, all int
-	slot       string
-	// to is the target shard, 0 or 1.
-	to int
-}
-
-// shuttle draws a migration at a steady pace, which moves each shared slot back and forth.
-func shuttle(e *episode, pace time.Duration, draw func(*episode, shuttleMove)) {
-	_, used := e.workload.Slots()
-	all := int(e.options.Duration/pace) - 1
-	for i := range all {
-		slot := used[i%len(used)]
-		to := (i/len(used) + 1 + int(slot)*2/slots.Count) % 2
-		draw(e.when(time.Duration(i+1)*pace), shuttleMove{i, all, fmt.Sprint(slot), to})
-	}
-}
-
-// crashInEveryPhase takes the source or the target of each migration down slightly later than in
-// the one before, so that both fail in every phase of both kinds of migration.
-func crashInEveryPhase(e *episode) {
-	length := fixMigrationTiming(e)
-	e.config.SiblingKeys = oneOf(e.stream("sibling keys"), 0, 300_000)
-	offset := time.Duration(e.options.Seed % 4) // consecutive seeds cover the offsets in between
-	const pace = 1200 * time.Millisecond        // an operator has time to retry
-	shuttle(e, pace, func(e *episode, m shuttleMove) {
-		e.operator = 1 + m.index%e.config.Operators
-		half := max(m.all/2, 1)
-		if m.index < half {
-			e.migrate(m.slot, nodeName(m.to+1))
-		} else {
-			reshardAtOnce(e, m.slot, nodeName(m.to+1))
-		}
-		kind, down := sim.FaultKill, e.between(time.Millisecond, 200*time.Millisecond)
-		if e.source.Chance(500_000) {
-			kind = sim.FaultCrash
-		}
-		e.at += length * (4*time.Duration(m.index%half/2) + offset) / time.Duration(2*half)
-		e.schedule(kind, []string{nodeName(1 + (m.to+m.index)%2)}, down)
-	})
-}
-
-// failOverInEveryPhase is like crashInEveryPhase, for failovers. Each group of eight migrations
-// covers both kinds, source and target, and both CLUSTER FAILOVER and a killed primary.
+// failOverInEveryPhase moves the shared slots back and forth at a steady pace, and fails an end
+// over slightly later in each group of eight migrations. A group covers both kinds, source and
+// target, and both CLUSTER FAILOVER and a killed primary.
 func failOverInEveryPhase(e *episode) {
 	length := fixMigrationTiming(e)
 	e.config.Lease = 200 * time.Millisecond
@@ -389,58 +322,29 @@ func failOverInEveryPhase(e *episode) {
 	const variants = 8
 	offset, primaries := time.Duration(e.options.Seed%variants), [2]int{1, 2}
 	const pace = 2 * time.Second // the old primary has time to get back in sync
-	shuttle(e, pace, func(e *episode, m shuttleMove) {
-		e.operator = 1 + m.index%3
-		if target := fixedOwners[m.to]; m.index%2 == 0 {
-			e.migrate(m.slot, target)
+	// These slots never move, so they name the current primaries of the two shards.
+	owners := [2]string{"owner-0", fmt.Sprint("owner-", slots.Count-1)}
+	_, used := e.workload.Slots()
+	all := int(e.options.Duration/pace) - 1
+	for i := range all {
+		e, slot := e.when(time.Duration(i+1)*pace), used[i%len(used)]
+		to := (i/len(used) + 1 + int(slot)*2/slots.Count) % 2
+		e.operator = 1 + i%3
+		if target := owners[to]; i%2 == 0 {
+			e.migrate(fmt.Sprint(slot), target)
 		} else {
-			reshardAtOnce(e, m.slot, target)
+			reshardAtOnce(e, fmt.Sprint(slot), target)
 		}
-		side, phases := (m.to+m.index/2)%2, (m.all+variants-1)/variants
+		side, phases := (to+i/2)%2, (all+variants-1)/variants
 		last := primaries[side]
 		primaries[side] = 2*side + 4 - last
-		e.at += length * (variants*time.Duration(m.index/variants) + offset) / time.Duration(variants*phases)
-		if m.index/4%2 == 0 {
+		e.at += length * (variants*time.Duration(i/variants) + offset) / time.Duration(variants*phases)
+		if i/4%2 == 0 {
 			e.by(4).send(nodeName(primaries[side]), "CLUSTER", "FAILOVER")
 		} else {
 			e.schedule(sim.FaultKill, []string{nodeName(last)}, e.between(1200*time.Millisecond, 1800*time.Millisecond))
 		}
-	})
-}
-
-// fixedOwners name the current primaries of the first and the last shard, by slots that never move.
-var fixedOwners = [2]string{"owner-0", fmt.Sprint("owner-", slots.Count-1)}
-
-// interruptSlowMigrations throttles migrations so much that most attempts are interrupted with only
-// some keys staged. Clients modify both staged and unstaged keys before the next attempt and while
-// it compares them.
-func interruptSlowMigrations(e *episode) {
-	fixMigrationTiming(e)
-	e.workload.Pause = e.between(10*time.Millisecond, 200*time.Millisecond)
-	shuttle(e, 4*time.Second, func(e *episode, m shuttleMove) {
-		e.configure("owner-"+m.slot, "cluster-slot-migration-max-bandwidth", fmt.Sprint(200+e.source.IntN(800)))
-		e.migrate(m.slot, nodeName(m.to+1))
-		kind := oneOf(e.source, sim.FaultKill, sim.FaultCrash)
-		e.at += e.between(100*time.Millisecond, 600*time.Millisecond)
-		e.schedule(kind, e.pick([]string{"node-1", "node-2"}, 1, 1), e.between(time.Millisecond, time.Second))
-	})
-}
-
-// loseMigrateReplies drops all traffic from the target to the source during a MIGRATE. The source
-// cannot tell whether the keys arrived and reports that to the operator, which sends them again.
-// Either node may restart in between.
-func loseMigrateReplies(e *episode) {
-	length, ends := fixMigrationTiming(e), []string{"node-1", "node-2"}
-	shuttle(e, 4*time.Second, func(e *episode, m shuttleMove) {
-		reshardAtOnce(e.by(1+m.index%e.config.Operators), m.slot, ends[m.to])
-		cut := e.between(100*time.Millisecond, 3*time.Second)
-		e.at += e.between(length/4, length*3/4)
-		e.fault(sim.Fault{At: e.at, Kind: sim.FaultPartitionOneWay, Hosts: []string{ends[m.to]}, Peers: []string{ends[1-m.to]}, For: cut})
-		if e.source.Chance(400_000) {
-			e.at += e.between(0, cut)
-			e.schedule(sim.FaultKill, e.pick(ends, 1, 1), e.between(time.Millisecond, 500*time.Millisecond))
-		}
-	})
+	}
 }
 
 // migrateSlowly throttles a migration, so that clients write and faults strike while it copies.

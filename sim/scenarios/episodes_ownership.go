@@ -73,34 +73,6 @@ func returnSlot(e *episode) {
 	e.setSlot(owner, slot, "STABLE")
 }
 
-// returnEmptySlots migrates a slot away from a primary whose replica is briefly partitioned. A
-// client deletes the slot's only key, the slot is assigned back, and the primary fails. The replica
-// still holds the stale key at that point.
-func returnEmptySlots(e *episode) {
-	e.workload.Pause = 2 * time.Second // a write would wait for the replica and delay the migration
-	e.config.Clients[0].Style = cluster.StyleRedisCLI
-	shards, latency := max(len(e.config.Nodes)/2, 1), e.config.Network.Latency
-	members := []string{"node-1", nodeName(1 + shards)}
-	inFirstShard := func(slot slots.Slot) bool { return slot > 0 && int(slot) < slots.Count/shards-1 }
-	const pace = 8 * time.Second
-	for round := 1; time.Duration(round+1)*pace <= e.options.Duration; round++ {
-		key := keyIn(fmt.Sprint("returned-", round, "-"), inFirstShard)
-		at := func(offset time.Duration) *episode { return e.when(time.Duration(round)*pace + offset) }
-		slot := slotOf(key)
-		at(-time.Second).ask("client-1", "SET", key, "1")
-		// Connect the client to the other shard now, because the primary cannot redirect it without
-		// its replica.
-		at(-100*time.Millisecond).ask("client-1", "GET", "returned{a}")
-		at(0).migrate(slot, fixedOwners[1])
-		acknowledged := at(e.between(6*latency, 12*latency)).at // by the replica
-		e.fault(sim.Fault{At: acknowledged, Kind: sim.FaultPartition, Hosts: members[:1], Peers: members[1:], For: 800 * time.Millisecond})
-		at(300*time.Millisecond).ask("client-1", "DEL", key)
-		at(450*time.Millisecond).rival().setSlot("owner-"+slot, slot, "NODE", "#"+fixedOwners[0])
-		at(750*time.Millisecond).schedule(sim.FaultKill, []string{members[(round-1)%2]}, 3*time.Second)
-		at(5*time.Second).ask("client-1", "GET", key)
-	}
-}
-
 // keyIn returns the first key with the prefix whose slot is suitable.
 func keyIn(prefix string, suitable func(slots.Slot) bool) string {
 	for i := 0; ; i++ {

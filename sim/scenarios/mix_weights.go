@@ -79,6 +79,7 @@ func (m *mix) drawStates() {
 	m.add(weights{3, 3, 3, 3, 20, 3}, "entries in parts", entriesInParts)
 	m.add(weights{10, 10, 10, 10, 40, 10}, "slow rewrites", slowRewrites)
 	m.add(weights{onKeyByKey: 35, onAtomic: 35}, "slow transfers", slowTransfers)
+	m.add(weights{onKeyByKey: 20}, "sibling keys", useSiblingKeys)
 	m.add(weights{onKeyByKey: 60}, "vanishing keys", emptyCollections)
 	m.add(weights{onKeyByKey: 15, onAtomic: 35}, "little memory", limitMemory, !m.workload.Cache)
 	m.add(weights{onKeyByKey: 15, onAtomic: 15}, "flushes", flushOften)
@@ -152,6 +153,7 @@ func (m *mix) drawDisturbances() {
 
 	m.add(weights{25, 0, 25}, "absence", often(20*sec, missConfigurations))
 	m.add(weights{25, 0, 75}, "slow migration", often(15*sec, migrateSlowly))
+	m.add(weights{onKeyByKey: 20}, "lost replies", often(4*sec, loseReply))
 	m.add(weights{30, 15, 15, 15, 15, 15}, "return", often(8*sec, returnSlot))
 	m.add(weights{30, 60, 10, 10, 30, 10}, "lost purge", often(15*sec, losePurge), log, !replicas)
 	m.add(weights{10, 10, 20, 20, 10, 5}, "export", often(sec, exportKey))

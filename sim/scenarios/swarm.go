@@ -23,7 +23,7 @@ type kind struct {
 // kinds has the kinds of run. Those after the first four reach code that a mix rarely or never
 // does, and are cut short so that they cost less than one.
 var kinds = []kind{
-	{490, "", 0}, {275, "trials", 0}, {100, "drills", 0}, {15, "lifetime", shortLifetime},
+	{496, "", 0}, {275, "trials", 0}, {100, "drills", 0}, {15, "lifetime", shortLifetime},
 
 	{12, "meetings", 10 * sec}, {9, "formation", 20 * sec}, {3, "bootstrap", 10 * sec}, {6, "config-race", 15 * sec},
 	{3, "returns", 8 * sec}, {3, "moving", 15 * sec}, {12, "rumours", 15 * sec},
@@ -31,7 +31,7 @@ var kinds = []kind{
 	{15, "cache", 6 * sec}, {12, "rewrite-crash", 8 * sec}, {12, "small-disks", 2 * sec}, {6, "long-scripts", 8 * sec},
 	{6, "disks", 12 * sec}, {3, "power-loss", 6 * sec},
 
-	{6, "clock-drift", 12 * sec}, {6, "reshard-resume", 12 * sec}, {6, "slot-returns", 0},
+	{6, "clock-drift", 12 * sec}, {6, "slot-returns", 0},
 }
 
 func drawSwarm(e *episode) {
@@ -88,6 +88,11 @@ func mixOf(choices mix) episodeFunc {
 		m.builder = e.builder
 		m.draw()
 	}
+}
+
+// focusOn returns the episode that draws a dense mix with a focus, and always the named episode.
+func focusOn(f focus, always string) episodeFunc {
+	return mixOf(mix{operated: true, dense: true, focus: f, always: always})
 }
 
 func (m *mix) draw() {
