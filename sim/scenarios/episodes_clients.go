@@ -86,6 +86,8 @@ func useAsCache(e *episode) {
 	// Expired keys linger and use memory.
 	maybeSet(source, 500_000, &e.config.ExpiryInterval, 100*time.Millisecond, 2*time.Second)
 	e.workload.Crowd, e.workload.Pause = 100+source.IntN(600), 20*time.Millisecond
+	// The tables of keys split, and merge again.
+	maybeSet(source, 700_000, &e.config.TableHomes, 1, 2)
 	w := &e.workload.Weights
 	w[cluster.FamilyCrowd], w[cluster.FamilyExpiry], w[cluster.FamilyTransaction], w[cluster.FamilyWatch] = 120, 20, 15, 10
 	w[cluster.FamilyCache], w[cluster.FamilyPause] = 20, 20

@@ -533,7 +533,7 @@ func saveWithoutLog(e *episode) {
 	write(e, "{t0}", 2)
 	e.at += 100 * time.Millisecond
 	e.send(owner, "SHUTDOWN")
-	if e.source.Chance(500_000) {
+	if e.source.Chance(700_000) {
 		e.rival().when(e.at+e.between(time.Millisecond, 30*time.Millisecond)).send(owner, "SHUTDOWN", "ABORT")
 	}
 }

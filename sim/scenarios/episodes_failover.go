@@ -2,6 +2,8 @@ package scenarios
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/marks"
@@ -289,12 +291,22 @@ func stopPlanned(e *episode) {
 	switch e.source.IntN(8) {
 	case 0:
 		e.rival().send(oneOf(e.source, primary, replica), "SHUTDOWN")
-	case 1:
-		e.rival().send(node, "SHUTDOWN", oneOf(e.source, "NOW", "ABORT"))
-	case 2, 3:
+	case 1, 2:
+		e.rival().send(node, "SHUTDOWN", oneOf(e.source, "NOW", "ABORT", "ABORT"))
+	case 3, 4:
 		victim := oneOf(e.source, primary, replica, "leader")
 		e.inject(victim, oneOf(e.source, sim.FaultCrash, sim.FaultPause, sim.FaultPartition), 4*time.Second)
 	}
+}
+
+// stopLeader shuts the raft leader down while no other node can take its vote, so that it must pass
+// its leadership on.
+func stopLeader(e *episode) {
+	for i := range e.config.Nodes {
+		e.config.Nodes[i].Placement.NonVoter = i >= 3
+	}
+	e.config.Placement.Voters = 3
+	e.send("leader", "SHUTDOWN")
 }
 
 // handOver makes the only replica of a shard take over. It may be lost for good halfway.
@@ -382,19 +394,33 @@ func syncFully(e *episode) {
 	write(e, "{t0}", 10)
 }
 
-// syncOntoSmallDisk gives a replica a full sync that fits on its disk, but not beside its old copy.
-// The primary has no data log, from which the replica could catch up instead.
-func syncOntoSmallDisk(e *episode) {
-	const primary, replica = 2, 4
-	e.config.Nodes[primary-1].AppendFsync = cluster.FsyncOff
-	e.config.Backlog = 1
+// limitReplicaDisk gives the second shard's replica room for a few large values, and returns its
+// name. Its primary has no data log, so it refuses no write, and has no log to catch up from.
+func limitReplicaDisk(e *episode) (replica string) {
+	e.config.Nodes[1].AppendFsync = cluster.FsyncOff
 	limitDisks(e, 4<<10)
 	e.shrinkThresholds(e.source)
+	e.workload.Weights[cluster.FamilyLarge] = 0
+	return "node-4"
+}
+
+// fillReplicaDisk overwrites a key so often at once that a replica has no room left to rewrite its
+// log. It must then ask for a full sync.
+func fillReplicaDisk(e *episode) {
+	limitReplicaDisk(e)
+	set := []string{";", "SET", "s{t0}a", strings.Repeat("1.1,", 250)}
+	e.when(e.at/2).ask("client-1", slices.Concat([]string{"MULTI"}, set, set, set, []string{";", "EXEC"})...)
+}
+
+// syncOntoSmallDisk gives a replica a full sync that fits on its disk, but not beside its old copy.
+func syncOntoSmallDisk(e *episode) {
+	replica := limitReplicaDisk(e)
+	e.config.Backlog = 1
 	set := func(key string) { e.ask("client-1", "sized", "1000", "SET", "s{t0}"+key, "1.1,") }
 	e.at -= 400 * time.Millisecond
 	set("a")
 	e.at += 100 * time.Millisecond
-	e.strike(nodeName(replica), sim.Fault{Kind: oneOf(e.source, sim.FaultKill, sim.FaultPartition), For: 3 * e.config.Lease})
+	e.strike(replica, sim.Fault{Kind: oneOf(e.source, sim.FaultKill, sim.FaultPartition), For: 3 * e.config.Lease})
 	for _, key := range []string{"a", "b", "c"} {
 		e.at += e.config.Lease * 2 / 3
 		set(key)

@@ -198,17 +198,26 @@ func delayCommit(e *episode, node string) {
 	}
 }
 
-// migrateAtomically migrates a slot with MIGRATESLOTS, and sometimes cancels that.
+// cancelMigrations cancels a node's atomic migrations, with Valkey's command or with Redis's.
+func cancelMigrations(e *episode, node string) {
+	e.send(node, oneOf(e.source, []string{"CLUSTER", "CANCELSLOTMIGRATIONS"}, []string{"CLUSTER", "MIGRATION", "CANCEL", "ALL"})...)
+}
+
+// migrateAtomically asks either end for an atomic migration of a slot, and sometimes cancels that.
 func migrateAtomically(e *episode, slot string) {
 	if e.source.Chance(100_000) {
 		// The stream reaches a boot of the target that the configuration does not have yet.
 		e.strike("other-"+slot, pointFor(points.LostProposal, e.scale(time.Second)))
 		e.after(marks.MigrationBegun, 0).strike("partner-marked", quickRestart(sim.FaultKill))
 	}
-	e.migrate(slot, "other-"+slot)
+	if e.source.Chance(250_000) {
+		e.send("other-"+slot, "CLUSTER", "MIGRATION", "IMPORT", slot, slot)
+	} else {
+		e.migrate(slot, "other-"+slot)
+	}
 	if e.source.Chance(200_000) {
 		e.wait(100 * time.Millisecond)
-		e.send("owner-"+slot, "CLUSTER", "CANCELSLOTMIGRATIONS")
+		cancelMigrations(e, oneOf(e.source, "owner-", "owner-", "other-")+slot)
 	}
 	e.wait(time.Second)
 }
@@ -459,5 +468,9 @@ func exportKey(e *episode) {
 		key = "{t0}exported"
 		e.send("owner-"+slotOf(key), "SET", key, "v")
 	}
-	e.send("owner-"+slotOf(key), append([]string{"MIGRATE", server, "6379", key, "0", timeout}, options...)...)
+	slot := slotOf(key)
+	e.send("owner-"+slot, append([]string{"MIGRATE", server, "6379", key, "0", timeout}, options...)...)
+	if e.config.Databases == 0 && e.source.Chance(200_000) { // the slot leaves before the server has answered
+		e.rival().when(e.at+10*time.Millisecond).migrate(slot, "other-"+slot)
+	}
 }

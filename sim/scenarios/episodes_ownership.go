@@ -133,8 +133,9 @@ func recoverFromStaleVoter(e *episode) {
 	e.when(5*time.Second).migrate(slot, "node-3")
 	e.when(7*time.Second).ask("client-1", "SET", key, "2")
 	e.when(7500*time.Millisecond).send("node-1", "RECOVER")
+	// A restart in the old generation would be one more change that the recovery loses.
 	if e.source.Chance(500_000) {
-		e.when(e.between(8*time.Second, 12*time.Second)).schedule(sim.FaultCrash, e.pick(nodes[1:], 1, 2), time.Second)
+		e.when(e.between(13*time.Second, 15*time.Second)).schedule(sim.FaultCrash, e.pick(nodes[1:], 1, 2), time.Second)
 	}
 	e.when(16*time.Second).setSlot("node-2", slot, "NODE", "#node-3")
 	e.when(18*time.Second).ask("client-1", "GET", key)

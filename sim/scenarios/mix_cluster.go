@@ -238,7 +238,7 @@ func (m *mix) adaptToStandalone() {
 	w.Weights[cluster.FamilyCrossSlot] += source.IntN(10)
 	w.Weights[cluster.FamilySeveralSlots] += source.IntN(10)
 	m.plan.Inputs = slices.DeleteFunc(m.plan.Inputs, func(in sim.Input) bool {
-		return hasWord(in, "SETSLOT", "ADDSLOTS", "DELSLOTS", "MIGRATESLOTS", "CANCELSLOTMIGRATIONS", "MOVEKEYS")
+		return hasWord(in, "SETSLOT", "ADDSLOTS", "DELSLOTS", "MIGRATESLOTS", "MIGRATION", "CANCELSLOTMIGRATIONS", "MOVEKEYS")
 	})
 	// With so few nodes, a wipe after a removal could take the majority of the voters.
 	if at := slices.IndexFunc(m.plan.Inputs, func(in sim.Input) bool { return hasWord(in, "wipe") }); at >= 0 {

@@ -52,7 +52,7 @@ func secondEvents(e *episode, risky bool) []secondEvent {
 		{failOverMarked, replicas, moving},
 		{func(e *episode) { e.send("replica-marked", "CLUSTER", "REPLICATE", "#"+e.any("primary")) }, replicas && clustered, switching},
 		{func(e *episode) { e.migrate(hot, oneOf(e.source, "primary-marked", "other-"+hot)) }, clustered, switching},
-		{command("CLUSTER", "CANCELSLOTMIGRATIONS"), clustered, []marks.Mark{marks.MigrationBegun, marks.MigrationFrozen}},
+		{func(e *episode) { cancelMigrations(e, markedNode(e)) }, clustered, []marks.Mark{marks.MigrationBegun, marks.MigrationFrozen}},
 		{command("CLUSTER", "SETSLOT", hot, "STABLE"), clustered, []marks.Mark{marks.KeysArrived, marks.KeysMoved, marks.KeysInDoubt}},
 	}, func(event secondEvent) bool { return !event.possible })
 }

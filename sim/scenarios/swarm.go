@@ -23,7 +23,7 @@ type kind struct {
 // kinds has the kinds of run. Those after the first four reach code that a mix rarely or never
 // does, and are cut short so that they cost less than one.
 var kinds = []kind{
-	{496, "", 0}, {275, "trials", 0}, {100, "drills", 0}, {15, "lifetime", shortLifetime},
+	{472, "", 0}, {296, "trials", 0}, {100, "drills", 0}, {15, "lifetime", shortLifetime},
 
 	{12, "meetings", 10 * sec}, {9, "formation", 20 * sec}, {3, "bootstrap", 10 * sec}, {6, "config-race", 15 * sec},
 	{3, "returns", 8 * sec}, {3, "moving", 15 * sec}, {12, "rumours", 15 * sec},
@@ -31,7 +31,7 @@ var kinds = []kind{
 	{15, "cache", 6 * sec}, {12, "rewrite-crash", 8 * sec}, {12, "small-disks", 2 * sec}, {6, "long-scripts", 8 * sec},
 	{6, "disks", 12 * sec}, {3, "power-loss", 6 * sec},
 
-	{6, "clock-drift", 12 * sec}, {6, "slot-returns", 0},
+	{6, "clock-drift", 12 * sec}, {4, "slot-returns", 0}, {5, "recovered", 0},
 }
 
 func drawSwarm(e *episode) {
@@ -76,7 +76,7 @@ type mix struct {
 
 const (
 	denseSpeed    = 5
-	focusedLength = 5 * time.Second
+	focusedLength = 6 * time.Second
 	denseLength   = 7 * time.Second
 	longLength    = 24 * time.Second
 )

@@ -53,6 +53,7 @@ var trialOperations = func() []trialOperation {
 	return []trialOperation{
 		{handOver, shortTrial, handover},
 		{stopPlanned, shortTrial, handover},
+		{stopLeader, shortTrial, append(handover, marks.LeadershipPassed)},
 		{divergeLogs, shortTrial, takeover},
 		{divergeLogs, shortTrial, takeover},
 		{forceTakeover, shortTrial, nil},
@@ -63,6 +64,7 @@ var trialOperations = func() []trialOperation {
 		{syncFully, shortTrial, fullSync},
 		{syncOntoSmallDisk, mediumTrial, oldCopy},
 		{syncOntoSmallDisk, mediumTrial, oldCopy},
+		{fillReplicaDisk, longTrial, oldCopy},
 		{saveWithoutLog, shortTrial, nil},
 		{migrateHotSlot, shortTrial, atomicMarks},
 		{migrateHotSlot, shortTrial, atomicMarks},
@@ -125,9 +127,9 @@ func drawTrial(e *episode) {
 	if operation.marks == nil {
 		return
 	}
-	if narrow := e.newEpisode("narrow workload"); narrow.source.Chance(400_000) {
+	if narrow := e.newEpisode("narrow workload"); narrow.source.Chance(700_000) {
 		narrowWorkload(narrow)
-		e.workload.Pause /= 2
+		e.workload.Pause /= 4
 	}
 	faults := oneOf(source, 1, 2, 2, 3, 4)
 	if second := e.newEpisode("second events").when(trialStart); second.source.Chance(500_000) {
