@@ -26,37 +26,14 @@ type blocked struct {
 	until time.Duration
 	// stuck is set while the probe loop is blocked in a send.
 	stuck  bool
-	outbox mailbox // produced but not yet sent
-	inbox  mailbox // received but not yet handled
-}
-
-// mailbox is a FIFO queue of messages.
-type mailbox struct {
-	messages []queuedMessage
-	bytes    []byte // the concatenated payloads
+	outbox []queuedMessage // produced but not yet sent
+	inbox  []queuedMessage // received but not yet handled
 }
 
 type queuedMessage struct {
 	peer     wire.NodeID
+	payload  []byte
 	reliable bool
-	length   int
-}
-
-func (m *mailbox) put(l queuedMessage, payload []byte) {
-	l.length = len(payload)
-	m.messages = append(m.messages, l)
-	m.bytes = append(m.bytes, payload...)
-}
-
-// drain passes every message to take and empties the mailbox, keeping its memory. The function take
-// must not add to the mailbox.
-func (m *mailbox) drain(take func(l queuedMessage, payload []byte)) {
-	at := 0
-	for _, l := range m.messages {
-		take(l, m.bytes[at:at+l.length])
-		at += l.length
-	}
-	m.messages, m.bytes = m.messages[:0], m.bytes[:0]
 }
 
 // updateAnomaly ends the current anomaly and starts the next when they are due. The member has a
@@ -80,9 +57,14 @@ func (m *member) updateAnomaly(now time.Duration) {
 // the inbox because they did not have to wait for a message.
 func (m *member) unblock(now time.Duration) {
 	m.until, m.stuck = 0, false
-	m.outbox.drain(func(l queuedMessage, payload []byte) { m.transmit(l.peer, payload, l.reliable) })
+	for _, q := range m.outbox {
+		m.transmit(q.peer, q.payload, q.reliable)
+	}
 	m.advance(now)
-	m.inbox.drain(func(l queuedMessage, payload []byte) { m.receive(l.peer, payload, l.reliable) })
+	for _, q := range m.inbox {
+		m.receive(q.peer, q.payload, q.reliable)
+	}
+	m.outbox, m.inbox = nil, nil
 }
 
 // isProbe reports whether payload is the ping of the member's own probe.

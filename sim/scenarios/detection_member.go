@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"net/netip"
@@ -117,7 +118,7 @@ func (m *member) Handle(e sim.Event) {
 
 func (m *member) receive(from wire.NodeID, payload []byte, reliable bool) {
 	if m.until > 0 {
-		m.inbox.put(queuedMessage{peer: from, reliable: reliable}, payload)
+		m.inbox = append(m.inbox, queuedMessage{from, bytes.Clone(payload), reliable})
 		return
 	}
 	if err := m.machine.Receive(m.host.Now(), from, payload, reliable); err != nil {
@@ -157,7 +158,7 @@ func (m *member) check() {
 // send sends a message, or queues it until the anomaly ends.
 func (m *member) send(s *gossip.Send) {
 	if m.until > 0 {
-		m.outbox.put(queuedMessage{peer: s.To, reliable: s.Reliable}, s.Payload)
+		m.outbox = append(m.outbox, queuedMessage{s.To, bytes.Clone(s.Payload), s.Reliable})
 		m.stuck = m.stuck || isProbe(s.Payload)
 		return
 	}

@@ -108,8 +108,8 @@ func TestDetectionBlocks(t *testing.T) {
 		}
 	}
 	for _, m := range trial.members {
-		if len(m.inbox.messages)+len(m.outbox.messages) > 0 || m.until > 0 {
-			t.Errorf("%s holds back %d and %d messages until %v", m.host.Name(), len(m.inbox.messages), len(m.outbox.messages), m.until)
+		if len(m.inbox)+len(m.outbox) > 0 || m.until > 0 {
+			t.Errorf("%s holds back %d and %d messages until %v", m.host.Name(), len(m.inbox), len(m.outbox), m.until)
 		}
 		sent += m.host.Boots()
 	}

@@ -34,12 +34,16 @@ var kinds = []kind{
 	{6, "clock-drift", 12 * sec}, {4, "slot-returns", 0}, {5, "recovered", 0},
 }
 
-func drawSwarm(e *episode) {
-	var all []*kind
-	for i := range kinds {
-		all = append(all, slices.Repeat([]*kind{&kinds[i]}, kinds[i].share)...)
+func kindOf(seed uint64) kind {
+	var all []kind
+	for _, k := range kinds {
+		all = append(all, slices.Repeat([]kind{k}, k.share)...)
 	}
-	options, k := e.options, evenly(e.options.Seed, kindStep, all...)
+	return evenly(seed, kindStep, all...)
+}
+
+func drawSwarm(e *episode) {
+	options, k := e.options, kindOf(e.options.Seed)
 	// Only a mix can follow the user's choice of a size or a fault.
 	chosen := options.Nodes != 0 || options.Duration != 0 || len(options.Faults) > 0
 	if chosen || k.scenario == "" {

@@ -1,0 +1,39 @@
+package scenarios
+
+import "testing"
+
+// Each kind of run has its share of a thousand consecutive seeds, wherever they begin.
+func TestSeedsTakeTheKindsEvenly(t *testing.T) {
+	for _, first := range []uint64{1, 123_456_789} {
+		counts := map[kind]int{}
+		for seed := first; seed < first+1000; seed++ {
+			counts[kindOf(seed)]++
+		}
+		for _, k := range kinds {
+			if got := counts[k]; got == 0 || got < k.share-3 || got > k.share+3 {
+				t.Errorf("from seed %d on, %q has %d of 1000 runs, want about %d", first, k.scenario, got, k.share)
+			}
+		}
+	}
+}
+
+// The swarm's run of a named scenario has that scenario's plan.
+func TestTheSwarmDrawsNamedScenarios(t *testing.T) {
+	for _, k := range kinds[1:] {
+		seed := uint64(1)
+		for kindOf(seed) != k {
+			seed++
+		}
+		got, err := swarm.Draw(Options{Seed: seed})
+		if err != nil {
+			t.Fatal(err)
+		}
+		want, err := named(t, k.scenario).Draw(Options{Seed: seed, Duration: k.duration})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if want.Scenario = got.Scenario; got.String() != want.String() {
+			t.Errorf("seed %d is not the run of %s", seed, k.scenario)
+		}
+	}
+}
