@@ -358,6 +358,25 @@ func forceTakeover(e *episode) {
 	e.send("node-3", "CLUSTER", "FAILOVER", "FORCE")
 }
 
+// hangSync makes a primary's sync take several leases, so that it stands aside for its replica.
+func hangSync(e *episode) {
+	e.config.AppendFsync = cluster.FsyncAlways
+	e.config.Nodes[1].DiskLatency = 5 * time.Millisecond
+	slowdown := 4 * e.config.Lease / e.config.Nodes[1].DiskLatency
+	e.strike("node-2", sim.Fault{Kind: sim.FaultDiskSlow, Amount: int64(slowdown), For: e.config.Lease})
+	write(e, "{t0}", 6)
+}
+
+// cutOffVoters makes a primary lose a replica while its proposals get lost. It cannot remove that
+// replica from the in-sync set, so it stands aside for the other.
+func cutOffVoters(e *episode) {
+	formOneShard(e)
+	length := 8 * e.config.Lease
+	e.strike("node-1", pointFor(points.LostProposal, length))
+	e.strike("node-5", sim.Fault{Kind: sim.FaultKill, For: length})
+	write(e, "{t0}", 6)
+}
+
 // divergeLogs stops a primary while only some of its replicas have its last entries. The next
 // primary may reuse their numbers, and is replaced in turn.
 func divergeLogs(e *episode) {

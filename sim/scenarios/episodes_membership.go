@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/points"
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/slots"
@@ -454,13 +455,12 @@ func addMember(e *episode) {
 	e.send(node, "CLUSTER", "REPLICATE", "#primary-1")
 }
 
-// joinThroughFailedLog makes a new node join through a member whose node log has failed, and which
-// must refer it to another.
-func joinThroughFailedLog(e *episode) {
+// loseJoinHost stops the member through which a new node has begun to join, so that the node must
+// continue through another.
+func loseJoinHost(e *episode) {
 	node, member := addNode(e, cluster.NodeConfig{Empty: true}), nodeName(3+e.source.IntN(2))
-	early := e.rival().when(e.at - 300*time.Millisecond)
-	early.strike(member, sim.Fault{Kind: sim.FaultDiskWriteError, Amount: random.Million, For: e.between(sec, 2*sec)})
-	early.send("primary-1", "CLUSTER", "BUMPEPOCH") // a record for that log
+	e.at /= 2 // the node waits three seconds for its host
+	e.after(marks.JoinBegun, 0).strike(member, sim.Fault{Kind: oneOf(e.source, sim.FaultKill, sim.FaultPause), For: e.options.Duration})
 	e.meet(node, member)
 }
 

@@ -356,18 +356,29 @@ func failOverInEveryPhase(e *episode) {
 	}
 }
 
-// migrateSlowly throttles a migration, so that clients write and faults strike while it copies.
+// migrateSlowly throttles a migration, so that a fault interrupts it with only some keys staged.
+// Clients change and delete such keys before the next attempt compares them.
 func migrateSlowly(e *episode) {
-	number, owner := e.slot()
-	target := "other-" + number
-	e.configure(owner, "cluster-slot-migration-max-bandwidth", fmt.Sprint(int(e.speed)*(100+e.source.IntN(1000))))
-	e.migrate(number, target)
-	e.wait(time.Second)
-	switch e.source.IntN(5) {
-	case 0:
-		e.send(owner, "CLUSTER", "CANCELSLOTMIGRATIONS")
-	default:
-		e.inject(oneOf(e.source, owner, target), oneOf(e.source, sim.FaultKill, sim.FaultCrash, sim.FaultPartition), 2*time.Second)
+	slot := slotOf("{t0}")
+	owner, target := "owner-"+slot, "other-"+slot
+	const keys = 12
+	key := func(i int) string { return fmt.Sprint("s{t0}staged", i) }
+	for i := range keys {
+		e.ask(e.anyClient(), "SET", key(i), fmt.Sprint(e.source.IntN(random.Million)))
+	}
+	e.at += 30 * time.Millisecond
+	e.strike(owner, pointFor(points.SmallPage, e.scale(6*time.Second)))
+	e.configure(owner, "cluster-slot-migration-max-bandwidth", fmt.Sprint(int(e.speed)*(200+e.source.IntN(800))))
+	e.migrate(slot, target)
+	e.at += e.scale(e.between(100*time.Millisecond, time.Second))
+	if e.source.Chance(150_000) {
+		cancelMigrations(e, owner)
+	} else {
+		e.inject(oneOf(e.source, owner, target, target), oneOf(e.source, sim.FaultKill, sim.FaultCrash, sim.FaultPartition), time.Second)
+	}
+	e.wait(200 * time.Millisecond)
+	for i := range keys * 2 / 3 {
+		e.ask(e.anyClient(), oneOf(e.source, []string{"DEL", key(i)}, []string{"APPEND", key(i), "v"})...)
 	}
 	e.wait(5 * time.Second)
 	e.configure(owner, "cluster-slot-migration-max-bandwidth", "0")

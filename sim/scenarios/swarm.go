@@ -23,10 +23,10 @@ type kind struct {
 // kinds has the kinds of run. Those after the first four reach code that a mix rarely or never
 // does, and are cut short so that they cost less than one.
 var kinds = []kind{
-	{472, "", 0}, {296, "trials", 0}, {100, "drills", 0}, {15, "lifetime", shortLifetime},
+	{469, "", 0}, {296, "trials", 0}, {100, "drills", 0}, {15, "lifetime", shortLifetime},
 
 	{12, "meetings", 10 * sec}, {9, "formation", 20 * sec}, {3, "bootstrap", 10 * sec}, {6, "config-race", 15 * sec},
-	{3, "returns", 8 * sec}, {3, "moving", 15 * sec}, {12, "rumours", 15 * sec},
+	{3, "returns", 8 * sec}, {3, "moving", 15 * sec}, {15, "rumours", 15 * sec},
 
 	{15, "cache", 6 * sec}, {12, "rewrite-crash", 8 * sec}, {12, "small-disks", 2 * sec}, {6, "long-scripts", 8 * sec},
 	{6, "disks", 12 * sec}, {3, "power-loss", 6 * sec},

@@ -138,7 +138,7 @@ var table = []recipe{
 		shape{duration: focusedLength}, focusOn(onKeyByKey, "sibling keys"),
 	).requiring(marks.KeysMoved, marks.KeysDisowned, marks.MigrationCommitted),
 	clusterScenario("reshard-resume", "slow slot migrations are interrupted on either side, and resume from the target's staged keys",
-		shape{duration: focusedLength}, focusOn(onAtomic, "slow migration"),
+		shape{nodes: 3, clients: 4, duration: 30 * time.Second, with: migrating | partialCoverage}, every(3*time.Second, migrateSlowly),
 	).requiring(marks.MigrationResumed, marks.MigrationCommitted),
 	clusterScenario("reshard-return", "a slot migrates away and returns, while a node that may take over misses that",
 		shape{duration: focusedLength}, focusOn(onAtomic, "absence"),
