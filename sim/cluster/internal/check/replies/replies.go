@@ -196,6 +196,15 @@ func (b *boot) waive() {
 	}
 }
 
+// endsInTryAgain reports whether the last command of a transaction was refused with TRYAGAIN.
+func endsInTryAgain(reply *resp.Value) bool {
+	if len(reply.Array) == 0 {
+		return false
+	}
+	last := &reply.Array[len(reply.Array)-1]
+	return last.IsError() && bytes.HasPrefix(last.Str, []byte("TRYAGAIN "))
+}
+
 func (b *boot) checkReply(r *request, reply *resp.Value) {
 	switch name := r.name(); {
 	case reply.IsError() && bytes.HasPrefix(reply.Str, []byte("ASK ")):
@@ -216,6 +225,7 @@ func (b *boot) checkReply(r *request, reply *resp.Value) {
 		}
 	case r.stale != "":
 		b.Failf("fresh reply", "executed %s %q, although %s", name, r.keys, r.stale)
+	case name == "exec" && r.usesAll && !r.wrote && endsInTryAgain(reply): // a refused FLUSHALL shows no other key
 	case r.usesData:
 		b.checkShown(r)
 		b.checkHidden(r)
