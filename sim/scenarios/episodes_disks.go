@@ -184,7 +184,8 @@ func failDisk(e *episode) {
 	e.strike(oneOf(e.source, e.any("primary"), e.any("primary"), e.any("replica"), e.any("shard"), "leader"), f)
 }
 
-// changeSetting changes a setting of one node until it restarts, or makes it rewrite its log or save.
+// changeSetting changes a setting of one node until it restarts, or makes it rewrite its log or
+// save.
 func changeSetting(e *episode) {
 	choices := [][]string{
 		{"read-consistency", "quorum", "lease"},

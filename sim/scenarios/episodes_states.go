@@ -27,7 +27,9 @@ func unknownOutcomes(e *episode) {
 // lateInput makes nodes read old messages again, and input of the clients that they have closed.
 func lateInput(e *episode) {
 	e.config.LateFrames = 10_000 + e.source.IntN(200_000)
-	e.fault(sim.Fault{Kind: sim.FaultPoint, Hosts: e.config.NodeNames(), Point: "stale-input", Amount: random.Million, For: e.options.Duration})
+	e.fault(sim.Fault{
+		Kind: sim.FaultPoint, Hosts: e.config.NodeNames(), Point: "stale-input", Amount: random.Million, For: e.options.Duration,
+	})
 }
 
 func lostPages(e *episode) {
