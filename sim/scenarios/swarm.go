@@ -80,7 +80,7 @@ type mix struct {
 
 const (
 	denseSpeed    = 5
-	focusedLength = 6 * time.Second
+	focusedLength = 5500 * time.Millisecond
 	denseLength   = 7 * time.Second
 	longLength    = 24 * time.Second
 )
@@ -134,7 +134,7 @@ func (m *mix) draw() {
 // drawLength draws whether the run is dense, and its focus. It sets the duration unless the user
 // has.
 func (m *mix) drawLength() {
-	if m.dense = m.stream("dense").Chance(920_000); !m.dense {
+	if m.dense = m.stream("dense").Chance(940_000); !m.dense {
 		m.limitTo(longLength)
 		return
 	}
