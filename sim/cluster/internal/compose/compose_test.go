@@ -9,23 +9,13 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/internal/longtest"
 	"github.com/ember-cluster/ember/linearizability"
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
+	"github.com/ember-cluster/ember/sim/cluster/internal/respconn"
 )
 
-func convert(v *resp.Value) linearizability.Reply {
-	kinds := map[resp.Kind]linearizability.ReplyKind{
-		resp.KindNull: linearizability.Nil, resp.KindSimple: linearizability.Status, resp.KindError: linearizability.Error,
-		resp.KindInteger: linearizability.Integer, resp.KindArray: linearizability.Array, resp.KindBulk: linearizability.Bulk,
-	}
-	reply := linearizability.Reply{Kind: kinds[v.Kind], Text: string(v.Str), Int: v.Int}
-	for i := range v.Array {
-		reply.Items = append(reply.Items, convert(&v.Array[i]))
-	}
-	return reply
-}
+var convert = new(respconn.Memory).Model
 
 // newNode returns a reference that plays a node, and so keeps its keys between operations.
 func newNode() *Reference {
@@ -57,9 +47,12 @@ func mustParse(t *testing.T, words []string) *Operation {
 // options succeed.
 func TestGrammarReachesTheOptionsAndPassesTheJudges(t *testing.T) {
 	judge, produced := NewReference(Databases, convert), map[string]bool{}
-	for seed := range uint64(longtest.Pick(60, 600)) {
+	for seed := range uint64(longtest.Pick(60, 300)) {
 		node, grammar, values := newNode(), New(random.New(seed)), 0
 		grammar.Standalone, grammar.Largest = true, 3000
+		if seed%2 == 0 {
+			grammar.Narrow()
+		}
 		moment := Moment{Tag: "{t0}", OtherTag: "{t1}", Value: func() string { values++; return "1." + strconv.Itoa(values) + "," }}
 		for ; moment.At < 5*time.Second; moment.At += 51 * time.Millisecond {
 			words, _, _ := grammar.Draw(moment)

@@ -3,6 +3,8 @@
 // and nests them in scripts, databases and transactions, which may watch a key.
 //
 //	grammar.go, values.go  draw an operation
+//	states.go              puts a key into a state that a command would rarely find
+//	plain.go               draws single commands for the linearizability checker's history
 //	operation.go           its form in a plan, and its keys
 //	request.go             its form on the wire
 //	reference.go           judges its replies and effects, given the keys that it found

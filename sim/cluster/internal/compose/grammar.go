@@ -3,7 +3,6 @@ package compose
 import (
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -12,7 +11,7 @@ import (
 )
 
 // fillers has the groups of the command table that work on one type of key, each with the commands
-// that give the others something to work on.
+// that give the others something to work on, in an order that suits an empty key.
 var fillers = map[string][]string{
 	"string": {"set", "append"}, "bitmap": {"setbit"}, "hyperloglog": {"pfadd"}, "list": {"rpush"}, "set": {"sadd"},
 	"hash": {"hset", "hset", "hincrby", "hpexpire"}, "sorted-set": {"zadd"}, "geo": {"geoadd"},
@@ -80,13 +79,26 @@ type Grammar struct {
 	types []string
 	// oneScore gives all members the same score, which ranges by member need.
 	oneScore bool
+	// fractions allows scores that are not integers. The model judges no sorted set that has one.
+	fractions bool
+	// bulk is the number of elements that a command adds when it adds many. padding ends the names
+	// of those elements, so that even a few span several nodes of a tree.
+	bulk    int
+	padding string
+	// exactIDs makes XADD give the whole ID, so that later commands can name the entry. added has
+	// the latest of those IDs, and additions counts them.
+	exactIDs  bool
+	added     [4]string
+	additions int
 	// elements are the usual fields and members. With few, a command finds what the last one left.
 	elements []string
 	// One in so many operations has an ending, and one in so many is watched.
 	endings, watches int
+	// One in so many commands of a nested operation has a preparation.
+	preparations int
 	// longest is the most commands of an operation. A command costs far less than an operation.
 	longest int
-	// favoured has the few commands that Narrow has chosen for each of types.
+	// favoured has the few commands that Narrow has chosen for each group.
 	favoured map[string][]*command.Spec
 }
 
@@ -96,6 +108,11 @@ func New(source *random.Stream) *Grammar {
 	favored := []string{"stream", "stream", "sorted-set", "sorted-set", "hash", "hash", "list", "set", "geo", "string"}
 	all := append(slices.Sorted(maps.Keys(fillers)), favored...)
 	g := &Grammar{source: source, oneScore: source.IntN(3) == 0}
+	g.fractions = g.oneIn(4)
+	g.exactIDs = !g.oneIn(4)
+	g.bulk = choose(source, 12, 12, 24)
+	g.padding = strings.Repeat("-", choose(source, 0, 0, 20, 60))
+	g.preparations = choose(source, 5, 20)
 	g.elements = usualElements[:choose(source, 2, 6)]
 	g.endings = choose(source, 3, 10, 100)
 	g.watches = choose(source, 3, 10)
@@ -106,15 +123,24 @@ func New(source *random.Stream) *Grammar {
 	return g
 }
 
-// Narrow makes most operations use a few commands, which then follow each other on one key.
+// Narrow makes most operations use a few commands, which then follow each other on one key, and
+// often find it in a rare state.
 func (g *Grammar) Narrow() {
 	g.favoured = map[string][]*command.Spec{}
-	for _, group := range g.types {
-		for _, from := range []string{group, group, group, generic} {
+	for _, group := range slices.Sorted(maps.Keys(fillers)) {
+		for _, from := range []string{group, group, group, group, generic} {
 			g.favoured[group] = append(g.favoured[group], choose(g.source, groups[from]...))
 		}
 	}
+	g.preparations = choose(g.source, 2, 4)
+	if g.padding == "" && g.oneIn(3) {
+		g.bulk = largestBulk
+	}
 }
+
+// largestBulk makes a range of one or two elements a small part of its collection, which a node
+// removes in another way.
+const largestBulk = 170
 
 // A Moment is what the arguments of an operation depend on.
 type Moment struct {
@@ -175,21 +201,27 @@ func (g *Grammar) target(o *Operation) Target {
 	return Target{p.database, p.key, !o.ReadOnly() && len(o.Commands) <= 3, slices.ContainsFunc(o.Commands, expires)}
 }
 
-// maxSize is the number of words after which an operation gets no further command, so that it fits
-// into the smallest query buffer.
-const maxSize = 100
+// maxSize is the number of bytes on the wire after which an operation gets no further command, so
+// that it usually fits into the smallest query buffer.
+const maxSize = 1200
 
 // operation draws commands and their nesting.
 func (g *Grammar) operation(m Moment, atReplica bool) *Operation {
 	o, source := &Operation{Replica: atReplica}, g.source
-	group := choose(source, g.types...)
-	for size, left := 0, choose(source, 1, 1, 2, 3, 4, g.longest); left > 0 && size < maxSize; left-- {
+	group, count := choose(source, g.types...), choose(source, 1, 1, 2, 3, 4, g.longest)
+	for len(o.Commands) < count && o.size() < maxSize {
 		if g.oneIn(4) {
 			group = choose(source, g.types...)
 		}
-		args := g.command(g.spec(group, o.Replica), group, m)
+		spec := g.spec(group, o.Replica)
+		args := g.call(group, m).command(spec)
+		if count > 1 && !o.Replica && !isFiller(spec) && g.oneIn(g.preparations) {
+			o.Commands = append(o.Commands, g.prepare(choose(source, keysOf(args)...), group, m)...)
+			if group == "stream" { // it can now name the new entries
+				args = g.call(group, m, keysOf(args)...).command(spec)
+			}
+		}
 		o.Commands = append(o.Commands, args)
-		size += len(args)
 	}
 	if !o.Replica && g.oneIn(g.endings) {
 		o.Commands = slices.Insert(o.Commands, source.IntN(len(o.Commands)+1), g.ending(choose(source, o.Keys()...)))
@@ -212,23 +244,6 @@ func (g *Grammar) operation(m Moment, atReplica bool) *Operation {
 		o.Slow = len(o.Commands) <= 5 && g.oneIn(3)
 	}
 	return o
-}
-
-// ending draws a command that makes a key or many fields disappear, at once or soon.
-func (g *Grammar) ending(key string) []string {
-	ttl := strconv.Itoa(1 + g.source.IntN(choose(g.source, 50, 50, 1000)))
-	switch {
-	case strings.Contains(key, "hash") && g.oneIn(2):
-		const fields = 20 // more than a command deletes under small thresholds
-		args := []string{"HSETEX", key, "PX", ttl, "FIELDS", strconv.Itoa(fields)}
-		for i := range fields {
-			args = append(args, "e"+strconv.Itoa(i), "1")
-		}
-		return args
-	case g.oneIn(4):
-		return []string{"DEL", key}
-	}
-	return []string{"PEXPIRE", key, ttl}
 }
 
 // size draws the size of a large value, just beyond one at which a node changes how it stores it.
@@ -257,12 +272,19 @@ func (g *Grammar) spec(group string, reads bool) *command.Spec {
 	}
 }
 
+func isFiller(spec *command.Spec) bool { return slices.Contains(fillers[spec.Group], spec.Name) }
+
+// call begins a command for a group. If there are keys, it names only those.
+func (g *Grammar) call(group string, m Moment, keys ...string) *call {
+	return &call{Grammar: g, Moment: m, group: group, keys: keys, repeats: choose(g.source, 1, 1, 2, 2, 3)}
+}
+
 // command draws the arguments of a command. It chooses the options first, because a value may
 // depend on a later option, as the bounds of ZRANGE do.
-func (g *Grammar) command(spec *command.Spec, group string, m Moment) []string {
-	c := call{Grammar: g, Moment: m, spec: spec, group: group, repeats: choose(g.source, 1, 1, 2, 2, 3)}
-	if slices.Contains(fillers[group], spec.Name) && spec.FindKeys == nil && g.oneIn(5) {
-		c.repeats = 12
+func (c *call) command(spec *command.Spec) []string {
+	c.spec = spec
+	if isFiller(spec) && spec.FindKeys == nil {
+		c.repeats = c.fillerLength()
 	}
 	c.words = strings.Split(strings.ToUpper(spec.Name), "|")
 	for i := range spec.Arguments {
@@ -279,12 +301,33 @@ func (g *Grammar) command(spec *command.Spec, group string, m Moment) []string {
 	return c.words
 }
 
+// fillerLength draws the number of elements that a filler adds.
+func (c *call) fillerLength() int {
+	adds := c.spec.Name == fillers[c.spec.Group][0] && c.spec.Group != "stream"
+	switch {
+	case c.plain && adds && c.oneIn(30): // enough to change the encoding under any thresholds
+		return 30 + c.source.IntN(120)
+	case c.plain:
+		return c.repeats
+	case c.bare && adds && !c.oneIn(3):
+		return c.bulk
+	case c.oneIn(5):
+		return 12
+	}
+	return c.repeats
+}
+
 // call is a command that is being drawn.
 type call struct {
 	*Grammar
 	Moment
 	spec  *command.Spec
 	group string
+	keys  []string
+	// bare leaves out the options, which could keep a filler from having an effect.
+	bare bool
+	// plain is set for a command of Plain.
+	plain bool
 	// repeats is the length of all its lists, because they must agree with each other and with
 	// arguments such as numkeys.
 	repeats int
@@ -317,7 +360,7 @@ func (c *call) expand(a *command.Argument) {
 		switch a.Type {
 		case command.TokenArgument:
 		case command.OneOf:
-			c.expand(&a.Arguments[c.source.IntN(len(a.Arguments))])
+			c.expand(c.alternative(a))
 		case command.Block:
 			for i := range a.Arguments {
 				c.expand(&a.Arguments[i])
@@ -329,11 +372,30 @@ func (c *call) expand(a *command.Argument) {
 	}
 }
 
+// alternative chooses among the arguments of a OneOf. After a node has assigned a stream ID, the
+// lower IDs that clients give would fail, so only the runs without exact IDs let it.
+func (c *call) alternative(a *command.Argument) *command.Argument {
+	for {
+		chosen := &a.Arguments[c.source.IntN(len(a.Arguments))]
+		spoilsIDs := chosen.Token == "*" && (c.exactIDs || c.plain)
+		skipsEntries := chosen.Token == "$" && c.bare
+		if !spoilsIDs && !skipsEntries {
+			return chosen
+		}
+	}
+}
+
 // takes decides on an optional argument. Some that exclude each other are drawn together, because
 // the grammar does not say so, and the command must then fail without an effect.
 func (c *call) takes(a *command.Argument) bool {
+	if c.bare {
+		return a.Multiple || a.Token == "MKSTREAM"
+	}
 	if a.Multiple || a.Token == "MKSTREAM" || a.Token == "ALPHA" {
 		return !c.oneIn(4)
+	}
+	if a.Token == "LIMIT" && c.spec.Group == "stream" && !slices.Contains(c.words, "~") { // a syntax error
+		return !c.plain && c.oneIn(20)
 	}
 	if a.Type == command.OneOf { // each of its alternatives would be rare
 		return c.oneIn(2)
@@ -363,7 +425,7 @@ var inspections = strings.Fields(`
 
 // DrawInspection returns an input that begins with Inspection.
 func (g *Grammar) DrawInspection(m Moment) []string {
-	return append([]string{Inspection}, g.command(specs[choose(g.source, inspections...)], g.types[0], m)...)
+	return append([]string{Inspection}, g.call(g.types[0], m).command(specs[choose(g.source, inspections...)])...)
 }
 
 // IsInspection reports whether an input that begins with Inspection may have a command.

@@ -47,7 +47,7 @@ func (r *Reference) askModel(o *Operation, args []string, before model.Contents,
 			continue
 		}
 		expectsStrings := args[0] == "MGET" || args[0] == "OBJECT"
-		if !held.Representable() || (expectsStrings && held.Type() != 0) {
+		if !held.Representable() || held.Len() > maxModelled || (expectsStrings && held.Type() != 0) {
 			return nil
 		}
 		end := time.Duration(0)
@@ -85,6 +85,9 @@ func (r *Reference) askModel(o *Operation, args []string, before model.Contents,
 			add(ttls, r.run(ttls...))
 		}
 		add([]string{"PTTL", key}, r.run("PTTL", key))
+		if read[0] == "XRANGE" {
+			r.probeGroups(place{o.Database, key}, add)
+		}
 	}
 	r.Modelled++
 	report := linearizability.Check(history, linearizability.Options{
@@ -96,6 +99,30 @@ func (r *Reference) askModel(o *Operation, args []string, before model.Contents,
 		return fmt.Errorf("the model of commands disagrees with the product's code on %.60q:\n%s", args, linearizability.List(history))
 	}
 	return nil
+}
+
+// maxModelled limits the elements of a collection that the model gets, because it decodes all of
+// them for each command.
+const maxModelled = 80
+
+// probeGroups adds the commands that show the pending entries and the position of a stream's
+// consumer groups. Only a read shows the position, so it restores the stream afterwards.
+func (r *Reference) probeGroups(p place, add func([]string, linearizability.Reply)) {
+	held, changed := r.held(p), false
+	for _, group := range consumerGroups {
+		pending := []string{"XPENDING", p.key, group, "-", "+", "1000"}
+		reply := r.run(pending...)
+		add(pending, reply)
+		if reply.Kind != linearizability.Error {
+			read := []string{"XREADGROUP", "GROUP", group, "c0", "COUNT", "1", "STREAMS", p.key, ">"}
+			add(read, r.run(read...))
+			changed = true
+		}
+	}
+	if changed {
+		r.run("DEL", p.key)
+		r.store(p, held)
+	}
 }
 
 // expiresNow reports whether several fields of a hash expire within the model's rounding of time.

@@ -174,6 +174,17 @@ func (o *Operation) needsNesting() bool {
 	return len(o.Commands) > 1 || specOf(o.Commands[0]).Flags.Has(command.Blocking)
 }
 
+// size estimates the bytes of the commands on the wire.
+func (o *Operation) size() (bytes int) {
+	const framing = 7
+	for _, args := range o.Commands {
+		for _, arg := range args {
+			bytes += framing + len(arg)
+		}
+	}
+	return bytes
+}
+
 // firstValue returns the first argument that is a unique value, or nil.
 func (o *Operation) firstValue() *string {
 	for _, args := range o.Commands {

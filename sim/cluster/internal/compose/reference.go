@@ -138,9 +138,12 @@ func isUndefined(o *Operation, args []string, data model.Contents) bool {
 	}
 	return slices.ContainsFunc(keysOf(args), func(key string) bool {
 		held := data[place{o.Database, key}.name()]
-		byLex := strings.Contains(args[0], "LEX") || slices.Contains(args, "BYLEX")
-		return (byLex && held.ScoresDiffer()) || (slices.Contains(args, "BY") && held.Type() == keyspace.PlainSet)
+		return (isByLex(args) && held.ScoresDiffer()) || (slices.Contains(args, "BY") && held.Type() == keyspace.PlainSet)
 	})
+}
+
+func isByLex(args []string) bool {
+	return strings.Contains(args[0], "LEX") || slices.Contains(args, "BYLEX")
 }
 
 // sameHyperLogLog reports whether two values differ only in a HyperLogLog's cached cardinality.
@@ -162,11 +165,7 @@ func (r *Reference) load(o *Operation, e *Execution) {
 	r.server.data = model.Contents{}
 	r.server.Apply(&keyspace.Mutation{Kind: keyspace.FlushAll})
 	for _, p := range o.places() {
-		for _, mutation := range e.Before[p.name()].Live(e.Wall).Mutations() {
-			mutation.Key = []byte(p.key)
-			mutation.Slot = r.server.space.KeySlot(p.database, mutation.Key)
-			r.server.Apply(&mutation)
-		}
+		r.store(p, e.Before[p.name()].Live(e.Wall))
 	}
 	protocol := e.Protocol
 	if o.Script != NoScript {
@@ -179,6 +178,15 @@ func (r *Reference) load(o *Operation, e *Execution) {
 	r.context.Session.Database = o.Database
 	r.context.Session.Protocol = protocol
 	r.context.Reply.Protocol = protocol
+}
+
+// store creates a key that is absent.
+func (r *Reference) store(p place, value *model.Value) {
+	for _, mutation := range value.Mutations() {
+		mutation.Key = []byte(p.key)
+		mutation.Slot = r.server.space.KeySlot(p.database, mutation.Key)
+		r.server.Apply(&mutation)
+	}
 }
 
 // smallScale makes a command delete only four expired fields, and hide the others.

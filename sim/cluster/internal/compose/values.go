@@ -15,6 +15,9 @@ import (
 // epoch is the simulator's default wall time at the start of a run, in Unix milliseconds.
 const epoch = 1_767_225_600_000
 
+// consumerGroups are those of a stream. The first is the usual one.
+var consumerGroups = []string{"g", "h"}
+
 // payloads are what Redis 7.0 replies to DUMP for a string, a list, a set, a sorted set and a hash.
 var payloads = []string{
 	"\x00\xc0\x0c\n\x00<*\xf8Q\\\x04\xbc\xd5",
@@ -36,9 +39,15 @@ func (c *call) value(a *command.Argument) string {
 	}
 	switch a.Type {
 	case command.IntegerArgument:
+		if c.oneIn(10) {
+			return c.pick("0", "-1")
+		}
 		return c.between(1, 4)
 	case command.DoubleArgument:
-		return c.pick("1", "2", "3", "-1", "7", "1.5")
+		if c.fractions && c.oneIn(5) {
+			return "1.5"
+		}
+		return c.pick("1", "2", "3", "-1", "7", "0")
 	case command.PatternArgument:
 		return c.pick("e*", "*1")
 	}
@@ -47,6 +56,9 @@ func (c *call) value(a *command.Argument) string {
 
 // key draws one of the group's two keys, and rarely one of another type.
 func (c *call) key() string {
+	if c.keys != nil {
+		return c.pick(c.keys...)
+	}
 	group := c.group
 	if c.oneIn(20) {
 		group = choose(c.source, c.types...)
@@ -59,10 +71,26 @@ func (c *call) element() string {
 	switch {
 	case c.oneIn(10):
 		return c.Value()
-	case c.repeats > 3:
-		return "e" + c.between(0, 30)
+	case c.repeats > 3 || c.oneIn(5):
+		return c.anyElement()
 	}
 	return c.pick(c.elements...)
+}
+
+// anyElement draws one of the elements that a large collection may have.
+func (c *call) anyElement() string {
+	n := c.source.IntN(2 * max(c.bulk, c.repeats))
+	if n < 4 || c.plain { // these are usual elements too, and the history stays small
+		return "e" + strconv.Itoa(n)
+	}
+	return "e" + strconv.Itoa(n) + c.padding
+}
+
+// anyIndex draws a rank or a score from anywhere in a large collection, or beyond one of its ends.
+// Half are near 0, where the ends of a small collection are.
+func (c *call) anyIndex() string {
+	most := choose(c.source, 5, c.bulk+c.bulk/2)
+	return c.between(-most, most)
 }
 
 func (c *call) namedValue(name string) string {
@@ -81,6 +109,9 @@ func (c *call) namedValue(name string) string {
 		if c.oneScore {
 			return "1"
 		}
+		if c.repeats > 3 {
+			return c.anyIndex()
+		}
 	case "ifdeq-digest", "ifdne-digest":
 		return "0123456789abcdef"
 	case "serialized-value":
@@ -94,7 +125,12 @@ func (c *call) namedValue(name string) string {
 	case "offset":
 		return c.pick("0", "0", "1", "2", "9", "70")
 	case "count":
-		return c.pick("1", "1", "2", "3", "10", "0", "-2")
+		if c.plain { // the model lacks some errors for other counts
+			return c.pick("1", "1", "2", "3", "10")
+		}
+		return c.pick("1", "1", "2", "3", "10", "0", "-2", c.anyIndex())
+	case "rank":
+		return c.pick("1", "2", "-1", "-2")
 	case "cursor":
 		return "0"
 	case "type":
@@ -124,6 +160,9 @@ func (c *call) timeValue(name string) string {
 	soon := epoch + c.At.Milliseconds() - 300 + int64(c.source.IntN(3000))
 	switch name {
 	case "seconds":
+		if c.plain { // the history's fields expire at once, or after the run
+			return c.pick("0", "1000000000", "1000000000")
+		}
 		return c.pick("1", "2", "1000", "1000", "0")
 	case "milliseconds", "ms":
 		return c.between(1, 3000)
@@ -152,7 +191,14 @@ func (c *call) bound(name string) string {
 	if (byLex || byScore) && slices.Contains(c.words, "REV") {
 		lower = !lower
 	}
+	anywhere := c.oneIn(3)
 	switch {
+	case anywhere && byLex:
+		return c.pick("[", "(") + c.anyElement()
+	case anywhere && byScore:
+		return c.pick("", "(") + c.anyIndex()
+	case anywhere:
+		return c.anyIndex()
 	case byLex && lower:
 		return c.pick("-", "[e1", "(e0")
 	case byLex:
@@ -171,15 +217,17 @@ func (c *call) streamValue(name string) string {
 	if c.spec.Group != "stream" {
 		return ""
 	}
-	now := 3 + int(c.At/(500*time.Millisecond))
-	recent := c.between(now-2, now) + "-" + c.between(0, 1)
+	recent := c.recentID()
 	switch name {
 	case "id":
 		switch c.spec.Name {
 		case "xadd":
-			return strconv.Itoa(now) + "-*"
+			return c.newID()
 		case "xreadgroup":
-			return c.pick(">", ">", ">", "0")
+			if c.bare {
+				return ">"
+			}
+			return c.pick(">", ">", ">", ">", "0", recent)
 		case "xgroup|create", "xread":
 			return c.pick("0", "0", recent)
 		}
@@ -187,19 +235,57 @@ func (c *call) streamValue(name string) string {
 	case "lastid", "stream-id", "max-deleted-id":
 		return recent
 	case "last-id":
-		return strconv.Itoa(now) + "-9"
+		return c.pick(recent, c.nextID())
 	case "start":
 		return c.pick("-", "-", recent)
 	case "end":
 		return c.pick("+", "+", recent)
 	case "group":
-		return c.pick("g", "g", "g", "g", "h")
+		return consumerGroups[c.source.IntN(5)/4]
 	case "consumer", "pid", "iid":
 		return c.pick("c0", "c1")
-	case "threshold", "entries-added":
+	case "threshold":
+		if slices.Contains(c.words, "MINID") {
+			return recent
+		}
+		return c.pick(c.between(0, 12), c.between(2, 5*c.bulk))
+	case "entries-added":
 		return c.between(2, 12)
 	}
 	return ""
+}
+
+// idPeriod is how long the first part of a stream ID stays the same. It grows with time, so that
+// clients choose similar IDs.
+const idPeriod = 500 * time.Millisecond
+
+func (c *call) period() int { return 3 + int(c.At/idPeriod) }
+
+// nextID returns an ID that is nearly always above those of earlier commands.
+func (c *call) nextID() string {
+	const perMillisecond = 100
+	sequence := int((c.At%idPeriod).Milliseconds())*perMillisecond + c.additions%perMillisecond
+	return strconv.Itoa(c.period()) + "-" + strconv.Itoa(sequence)
+}
+
+// newID returns the ID for an XADD.
+func (c *call) newID() string {
+	if !c.exactIDs {
+		return strconv.Itoa(c.period()) + "-*"
+	}
+	id := c.nextID()
+	c.added[c.additions%len(c.added)] = id
+	c.additions++
+	return id
+}
+
+// recentID draws an ID that a stream probably has, or has had.
+func (c *call) recentID() string {
+	if c.additions == 0 || c.oneIn(10) {
+		return c.between(c.period()-2, c.period()) + "-" + c.between(0, 1)
+	}
+	age := c.source.IntN(min(c.additions, choose(c.source, 2, len(c.added))))
+	return c.added[(c.additions-1-age)%len(c.added)]
 }
 
 func (c *call) pick(from ...string) string { return choose(c.source, from...) }

@@ -20,6 +20,9 @@ func (v *Value) Type() keyspace.Type {
 	return v.kind
 }
 
+// Len returns the number of elements of a collection.
+func (v *Value) Len() int { return len(v.elements) }
+
 // Live returns a value without what has expired at a wall time.
 func (v *Value) Live(wall int64) *Value {
 	if v == nil || Expired(v.Deadline(), wall) {

@@ -2,139 +2,126 @@ package workload
 
 import (
 	"strconv"
+	"time"
 
 	"github.com/ember-cluster/ember/core/random"
+	"github.com/ember-cluster/ember/linearizability"
+	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
 )
 
-// collectionOperation draws a command on one of a tag's collections. It occasionally adds enough
-// elements to change the collection's encoding.
+// waitingOperation draws a blocking command on a tag's keys. Usually another client adds an element
+// at about the same time.
+func (d *drawer) waitingOperation(t *tag) []string {
+	list, queue, set := t.collections[2], t.queue, t.collections[3]
+	if d.source.Chance(random.Million / 12) {
+		return d.args("CLIENT", "UNBLOCK", Choose(d.source, []string{"TIMEOUT", "ERROR"}))
+	}
+	seconds := Choose(d.source, []string{"0.05", "0.4", "1", "2.5", "0"})
+	if d.source.Chance(random.Million * 2 / 3) {
+		d.concurrent = Choose(d.source, [][]string{
+			{"RPUSH", queue, d.value()}, {"RPUSH", list, d.value(), d.value()}, {"LMOVE", list, queue, "LEFT", "RIGHT"},
+			{"ZADD", set, "1", "e" + strconv.Itoa(d.source.IntN(20))},
+			{"MULTI", ";", "RPUSH", queue, d.value(), ";", "LPOP", queue, ";", "LPUSH", list, d.value(), ";", "EXEC"},
+			{"MULTI", ";", "RPUSH", list, "e0", ";", "COPY", list, queue, ";", "EXEC"},
+			{"MULTI", ";", "RPUSH", list, "e0", ";", "RENAME", list, queue, ";", "EXEC"},
+		})
+	}
+	switch name := d.command([]string{"BLPOP", "BRPOP", "BLMOVE", "BRPOPLPUSH", "BLMPOP", "BZPOPMIN", "BZPOPMAX", "BZMPOP"}); name {
+	case "BLMOVE":
+		return d.args(name, queue, list, "LEFT", Choose(d.source, []string{"LEFT", "RIGHT"}), seconds)
+	case "BRPOPLPUSH":
+		return d.args(name, queue, Choose(d.source, []string{list, queue}), seconds)
+	case "BLMPOP":
+		return d.args(name, seconds, "2", queue, list, "RIGHT", "COUNT", "2")
+	case "BZPOPMIN", "BZPOPMAX":
+		return d.args(name, set, seconds)
+	case "BZMPOP":
+		return d.args(name, seconds, "1", set, "MAX")
+	default:
+		return d.args(name, list, queue, seconds)
+	}
+}
+
+// collectionOperation draws a command on a tag's collections of one type.
 func (d *drawer) collectionOperation(t *tag) []string {
 	if d.source.Chance(random.Million / 40) {
 		return d.args("DEL", Choose(d.source, t.collections[:]))
 	}
-	switch kind := d.source.IntN(len(t.collections)); kind {
+	key := t.collections[d.source.IntN(len(t.collections))]
+	switch key {
+	case t.collections[0]:
+		return d.plain("hash", key)
+	case t.collections[1]:
+		return d.plain("set", key, key, t.pool)
+	case t.collections[2]:
+		return d.plain("list", key, key, key, t.queue)
+	}
+	return d.plain("sorted-set", key, key, key, t.oldSorted)
+}
+
+// plain draws a command of a group of the command table, on some of the given keys.
+func (d *drawer) plain(group string, keys ...string) []string {
+	return d.grammar.Plain(d.moment(), group, keys)
+}
+
+func (d *drawer) moment() compose.Moment {
+	return compose.Moment{At: d.at, Tag: "{t0}", OtherTag: "{t1}", Value: d.value}
+}
+
+// streamOperation draws a command on a tag's stream, where the node assigns IDs, or on its log,
+// where clients do. The grammar draws neither blocking reads nor assigned IDs.
+func (d *drawer) streamOperation(t *tag) []string {
+	key, timeout := Choose(d.source, []string{t.stream, t.log}), strconv.Itoa(1+d.source.IntN(2000))
+	switch kind := d.source.IntN(50); {
+	case kind == 0:
+		return d.args("DEL", key)
+	case kind < 4:
+		return d.args("XREAD", "BLOCK", timeout, "STREAMS", key, "$")
+	case kind < 7:
+		return d.args("XREADGROUP", "GROUP", "g", d.consumer(), "BLOCK", timeout, "STREAMS", key, ">")
+	case kind < 11:
+		return d.args("XADD", t.stream, "*", "f", d.value())
+	case kind < 14:
+		return d.args("XADD", t.stream, "MAXLEN", strconv.Itoa(5+d.source.IntN(60)), "*", "f", d.value(), "g", d.value())
+	case kind < 21:
+		names := []string{"xgroup|create", "xreadgroup", "xautoclaim", "xpending", "xtrim", "xrange"}
+		return d.grammar.Plain(d.moment(), "stream", []string{t.stream}, names...)
+	case kind < 28:
+		return d.pendingOperation(t.log, "xack", "xdel", "xclaim", "xclaim", "xautoclaim", "xackdel")
+	}
+	return d.plain("stream", t.log)
+}
+
+func (d *drawer) consumer() string { return "c" + strconv.Itoa(d.source.IntN(3)) }
+
+// referenceOperation draws a stream command of Redis 8, or an older one that gives it something to
+// work on.
+func (d *drawer) referenceOperation(t *tag) []string {
+	// No entry is ever idle for this long, so CLAIM takes only those that XNACK has released.
+	claim := []string{"XREADGROUP", "GROUP", "g", d.consumer(), "CLAIM", "100000000000"}
+	names := []string{"xdelex", "xackdel", "xnack", "xtrim"}
+	switch d.source.IntN(12) {
 	case 0:
-		return d.hashOperation(t.collections[kind])
+		return append(claim, "STREAMS", t.log, ">")
 	case 1:
-		if d.source.Chance(random.Million / 5) {
-			return d.joinSets(t)
-		}
-		return d.setOperation(t.collections[kind])
-	case 2:
-		return d.listOperation(t.collections[kind])
-	default:
-		return d.sortedOperation(t.collections[kind])
+		return append(claim, "BLOCK", strconv.Itoa(1+d.source.IntN(500)), "STREAMS", t.log, ">")
+	case 2: // clients choose the same idempotent ID for a second
+		return d.args("XADD", t.stream, "IDMP", "p", strconv.Itoa(int(d.at/time.Second)), "*", "f", d.value())
+	case 3, 4:
+		return d.pendingOperation(t.log, names...)
 	}
+	return d.grammar.Plain(d.moment(), "stream", []string{t.log}, append(names, "xadd", "xadd", "xgroup|create")...)
 }
 
-// element draws the name of a field or member.
-func (d *drawer) element() string { return "e" + strconv.Itoa(d.source.IntN(20)) }
-
-// many draws the number of elements that a command adds.
-func (d *drawer) many() int {
-	if d.source.Chance(random.Million / 30) {
-		return 30 + d.source.IntN(150)
-	}
-	return 1 + d.source.IntN(2)
-}
-
-// adding draws a command that adds elements. The function appends the arguments for each.
-func (d *drawer) adding(name, key string, element func(args []string, name string) []string) []string {
-	args, count := []string{name, key}, d.many()
-	first := d.source.IntN(20)
-	for i := range count {
-		args = element(args, "e"+strconv.Itoa(first+i))
+// pendingOperation draws a transaction that makes entries pending, runs one of the named commands,
+// and shows the result. Independent commands rarely find such an entry.
+func (d *drawer) pendingOperation(key string, names ...string) []string {
+	commands := d.grammar.PlainPending(d.moment(), key)
+	commands = append(commands, d.grammar.Plain(d.moment(), "stream", []string{key}, names...))
+	commands = append(commands, []string{"XPENDING", key, "g", "-", "+", "100"}, []string{"EXEC"})
+	args := []string{"MULTI"}
+	for _, words := range commands {
+		args = append(append(args, linearizability.Separator), words...)
 	}
 	return args
-}
-
-func (d *drawer) hashOperation(key string) []string {
-	names := []string{"HSET", "HSET", "HSETNX", "HGET", "HMGET", "HDEL", "HLEN", "HGETALL", "HINCRBY", "HEXPIRE", "HPERSIST"}
-	switch name := d.command(names); name {
-	case "HSET":
-		return d.adding(name, key, func(args []string, field string) []string { return append(args, field, d.value()) })
-	case "HSETNX":
-		return d.args(name, key, d.element(), d.value())
-	case "HMGET", "HDEL":
-		return d.args(name, key, d.element(), d.element())
-	case "HINCRBY":
-		return d.args(name, key, "n"+strconv.Itoa(d.source.IntN(3)), strconv.Itoa(d.source.IntN(100)-50))
-	case "HGET":
-		return d.args(name, key, d.element())
-	case "HEXPIRE": // expire at once, or after the run has ended
-		if d.source.IntN(4) == 0 {
-			return d.args(name, key, "0", "FIELDS", "2", d.element(), d.element())
-		}
-		return append(d.args(name, key, "1000000000"), d.someFields()...)
-	case "HPERSIST":
-		return append(d.args(name, key), d.someFields()...)
-	default:
-		return d.args(name, key)
-	}
-}
-
-// someFields returns a FIELDS clause with enough fields that one usually exists.
-func (d *drawer) someFields() []string {
-	fields := []string{"FIELDS", "8"}
-	first := d.source.IntN(13)
-	for i := range 8 {
-		fields = append(fields, "e"+strconv.Itoa(first+i))
-	}
-	return fields
-}
-
-func (d *drawer) setOperation(key string) []string {
-	switch name := d.command([]string{"SADD", "SADD", "SREM", "SISMEMBER", "SCARD", "SMEMBERS", "SPOP"}); name {
-	case "SADD":
-		return d.adding(name, key, func(args []string, member string) []string { return append(args, member) })
-	case "SREM":
-		return d.args(name, key, d.element(), d.element())
-	case "SISMEMBER":
-		return d.args(name, key, d.element())
-	default:
-		return d.args(name, key)
-	}
-}
-
-// joinSets draws a command on both sets of a tag.
-func (d *drawer) joinSets(t *tag) []string {
-	a, b := t.collections[1], t.pool
-	if d.source.Chance(random.Million / 2) {
-		a, b = b, a
-	}
-	switch name := d.command([]string{"SMOVE", "SMOVE", "SUNION", "SINTER", "SDIFF", "SUNIONSTORE", "SINTERSTORE", "SDIFFSTORE"}); name {
-	case "SMOVE":
-		return d.args(name, a, b, d.element())
-	case "SUNION", "SINTER", "SDIFF":
-		return d.args(name, a, b)
-	default:
-		return d.args(name, t.pool, a, b)
-	}
-}
-
-func (d *drawer) listOperation(key string) []string {
-	switch name := d.command([]string{"LPUSH", "RPUSH", "LPOP", "RPOP", "LPOP", "RPOP", "LLEN", "LRANGE"}); name {
-	case "LPUSH", "RPUSH":
-		return d.adding(name, key, func(args []string, _ string) []string { return append(args, d.value()) })
-	case "LRANGE":
-		return d.args(name, key, strconv.Itoa(d.source.IntN(10)-5), strconv.Itoa(d.source.IntN(10)-5))
-	default:
-		return d.args(name, key)
-	}
-}
-
-func (d *drawer) sortedOperation(key string) []string {
-	score := func() string { return strconv.Itoa(d.source.IntN(10)) }
-	switch name := d.command([]string{"ZADD", "ZADD", "ZREM", "ZSCORE", "ZRANK", "ZCARD", "ZINCRBY", "ZRANGE", "ZPOPMIN"}); name {
-	case "ZADD":
-		return d.adding(name, key, func(args []string, member string) []string { return append(args, score(), member) })
-	case "ZREM", "ZSCORE", "ZRANK":
-		return d.args(name, key, d.element())
-	case "ZINCRBY":
-		return d.args(name, key, score(), d.element())
-	case "ZRANGE":
-		return d.args(name, key, "0", strconv.Itoa(d.source.IntN(10)-5))
-	default:
-		return d.args(name, key)
-	}
 }

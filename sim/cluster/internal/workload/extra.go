@@ -4,7 +4,6 @@ import (
 	"strconv"
 
 	"github.com/ember-cluster/ember/core/random"
-	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
 )
 
 // Extras has the weights of the families that are not in Workload.Weights. That array cannot grow,
@@ -80,7 +79,7 @@ func (d *drawer) extraOperation(family Family) []string {
 
 // composedOperation draws an operation in the slot of one of the two tags that migrate most.
 func (d *drawer) composedOperation() []string {
-	moment := compose.Moment{At: d.at, Tag: "{t0}", OtherTag: "{t1}", Value: d.value}
+	moment := d.moment()
 	if d.workload.Tags > 1 && d.source.Chance(random.Million/5) {
 		moment.Tag, moment.OtherTag = moment.OtherTag, moment.Tag
 	}
@@ -95,6 +94,33 @@ func (d *drawer) composedOperation() []string {
 		d.observe(target.Database, target.Key, beforehand)
 	}
 	return input
+}
+
+// conditionalOperation draws a string command of Redis 8 or Valkey 9.
+func (d *drawer) conditionalOperation(t *tag) []string {
+	ttl := strconv.Itoa(1 + d.source.IntN(3000))
+	switch d.source.IntN(5) {
+	case 0:
+		options := Choose(d.source, [][]string{nil, {"NX"}, {"XX", "KEEPTTL"}, {"PX", ttl}, {"NX", "PX", ttl}})
+		return append([]string{"MSETEX", "2", t.key("a"), d.value(), t.key("b"), d.value()}, options...)
+	case 1:
+		options := Choose(d.source, [][]string{{"UBOUND", "20"}, {"LBOUND", "-20", "UBOUND", "20", "SATURATE"}, {"PX", ttl, "ENX"}})
+		key := d.keys.counters.name(d.source.IntN(d.workload.Counters))
+		return append([]string{"INCREX", key, "BYINT", strconv.Itoa(d.source.IntN(30) - 10)}, options...)
+	case 2:
+		bits := d.joinBits(t)
+		if len(bits) > 4 { // it has two sources
+			bits[1] = Choose(d.source, []string{"DIFF", "DIFF1", "ANDOR", "ONE"})
+		}
+		return bits
+	}
+	// A condition on the client's last write holds unless another client has written since.
+	key, value := d.str(), d.value()
+	d.next = Choose(d.source, [][]string{
+		{"SET", key, d.value(), "IFEQ", value}, {"SET", key, d.value(), "IFEQ", value, "GET", "PX", ttl}, {"SET", key, d.value(), "IFNE", value},
+		{"DELEX", key, "IFEQ", value}, {"DELEX", key, "IFNE", value}, {"DELIFEQ", key, value},
+	})
+	return d.args("SET", key, value)
 }
 
 // rearrangement draws a command that invalidates what a copy in parts has sent of a collection, or

@@ -116,10 +116,7 @@ func (d *drawer) queued(t *tag) []string {
 			return d.collectionOperation(t)
 		}
 		if d.workload.Weights[FamilyStreams] > 0 {
-			return Choose(d.source, [][]string{
-				d.args("XADD", t.log, strconv.Itoa(d.drawnID())+"-*", "f", d.value()), d.recentIDs("XDEL", t.log), d.args("XRANGE", t.log, "-", "+"),
-				d.args("XREADGROUP", "GROUP", "g", "c1", "STREAMS", t.log, ">"),
-			})
+			return d.plain("stream", t.log)
 		}
 		return d.args("GET", key)
 	case "lock":

@@ -145,14 +145,11 @@ func (w *Workload) Draw(source *random.Stream, clients int, until time.Duration)
 	expected := clients * int(until/max(w.Pause, time.Millisecond))
 	inputs := make([]sim.Input, 0, expected+expected/16)
 	keys, families := newKeyNames(), w.families()
-	var grammar *compose.Grammar
-	if w.Extras.Composed > 0 {
-		grammar = compose.New(source)
-		grammar.Standalone = w.Extras.Databases > 0
-		grammar.Largest = w.Largest
-		if w.Narrow {
-			grammar.Narrow()
-		}
+	grammar := compose.New(source)
+	grammar.Standalone = w.Extras.Databases > 0
+	grammar.Largest = w.Largest
+	if w.Narrow {
+		grammar.Narrow()
 	}
 	favoured := map[string]bool{}
 	for client := range clients {

@@ -1,0 +1,55 @@
+package compose
+
+import (
+	"slices"
+
+	"github.com/ember-cluster/ember/core/command"
+)
+
+// Plain draws a command of a group on some of the given keys, which hold only that group's type.
+// With names, it is one of those commands. It is not an Operation: a client sends it as it is, and
+// the linearizability checker judges it among the concurrent commands on those keys.
+func (g *Grammar) Plain(m Moment, group string, keys []string, names ...string) []string {
+	for {
+		spec := g.spec(group, false)
+		if len(names) > 0 {
+			spec = specs[choose(g.source, names...)]
+		}
+		if spec.Group != group || spec.Name == "hpexpire" { // the checker would try each subset of the fields
+			continue
+		}
+		c := g.call(group, m, keys...)
+		c.plain = true
+		if args := c.command(spec); fitsHistory(spec, args) {
+			return args
+		}
+	}
+}
+
+// PlainPending draws commands like those of Plain, which give a stream's group pending entries.
+func (g *Grammar) PlainPending(m Moment, key string) [][]string {
+	return g.fill(m, "stream", key, true)
+}
+
+// fitsHistory reports whether the linearizability checker can judge a command on either version of
+// RESP, and also if its reply is lost.
+func fitsHistory(spec *command.Spec, args []string) bool {
+	has := func(words ...string) bool {
+		return slices.ContainsFunc(args, func(arg string) bool { return slices.Contains(words, arg) })
+	}
+	switch spec.Name {
+	case "zpopmin", "zpopmax", "spop": // with a count, RESP3 nests the pairs, or the choices are many
+		return len(args) == 2
+	case "smove": // the checker takes a reply of 1 for proof of a write
+		return args[1] != args[2]
+	case "xgroup|setid": // as in Redis, a step back does not wake blocked readers
+		return has("$") && isModelled(args)
+	case "xread", "xreadgroup": // the model expects each stream once
+		oneStream := args[len(args)-3] == "STREAMS"
+		return oneStream && !has("BLOCK") && isModelled(args)
+	}
+	if spec.Flags.Has(command.Blocking) || isByLex(args) { // the scores of a history differ
+		return false
+	}
+	return !has("WITHSCORES", "WITHSCORE", "IDMP") && isModelled(args)
+}
