@@ -1,6 +1,9 @@
 package cluster
 
-import "github.com/ember-cluster/ember/sim/cluster/internal/client"
+import (
+	"github.com/ember-cluster/ember/sim/cluster/internal/client"
+	"github.com/ember-cluster/ember/sim/cluster/internal/client/sidetask"
+)
 
 // History is everything that a run's clients sent and received, and what the nodes report having
 // executed. Its field Operations lists the operations. Its methods Applied and Executed return when
@@ -50,7 +53,7 @@ func (c *Cluster) newClients() *client.Group {
 	settings := client.Settings{
 		Hesitations: config.Hesitations, Heirs: config.Heirs, Askers: config.Askers,
 		Scripts: config.Scripts, Functions: config.Functions, UndeclaredKeys: config.UndeclaredKeys, SiblingKeys: config.SiblingKeys,
-		Settle: config.Settle, DataLogs: config.AppendFsync != "",
+		Settle: config.Settle, DataLogs: config.AppendFsync != "", SideTasks: sidetask.Parsers,
 	}
 	configs := make([]client.Config, len(config.Clients))
 	for i := range configs {

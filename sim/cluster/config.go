@@ -18,6 +18,7 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/client"
+	"github.com/ember-cluster/ember/sim/cluster/internal/client/sidetask"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/layout"
 	"github.com/ember-cluster/ember/sim/cluster/internal/node"
@@ -468,7 +469,7 @@ func validatePlan(plan sim.Plan) error {
 		if !strings.HasPrefix(in.Host, "client-") || len(in.Args) == 0 {
 			return fmt.Errorf("cluster: %q is not a command for a client or an operator", in)
 		}
-		if err := client.ValidateInput(in.Args); err != nil {
+		if err := sidetask.Parsers.Validate(in.Args); err != nil {
 			return fmt.Errorf("cluster: %q: %w", in, err)
 		}
 	}

@@ -2,7 +2,6 @@ package client
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"time"
@@ -21,11 +20,9 @@ func (c *client) connectionFor(t *task, address transport.Address) *connection {
 	if !t.blocking {
 		return c.connectionTo(address)
 	}
-	conn := c.exclusiveConnection(address)
-	conn.inUse = true
 	t.op.blocking = true
 	t.op.timeout = t.timeout
-	return conn
+	return c.reserveConnection(address)
 }
 
 // minWait returns the minimum time between the operation's call and a nil reply.
@@ -53,8 +50,8 @@ func clientID(hello *resp.Value) int64 {
 //	1.5s input client-1 CLIENT UNBLOCK TIMEOUT
 //	1.5s input client-1 CLIENT UNBLOCK ERROR
 type unblock struct {
-	client int
-	how    string
+	Side
+	how string
 	// address and id identify the connection. When the command arrives, another command may be
 	// blocked there or, after a restart, the ID may belong to another client.
 	address transport.Address
@@ -64,39 +61,39 @@ type unblock struct {
 	answer string
 }
 
-func parseUnblock(args []string) (sideTask, error) {
+func parseUnblock(args []string) (SideTask, error) {
 	if len(args) != 3 || (args[2] != "TIMEOUT" && args[2] != "ERROR") {
 		return nil, errors.New("CLIENT UNBLOCK takes TIMEOUT or ERROR")
 	}
 	return &unblock{how: args[2]}, nil
 }
 
-func (u *unblock) routingKey() string { return "" }
-
-func (u *unblock) next(c *client, t *task) {
-	u.client = c.number
-	for _, conn := range c.connections {
+func (u *unblock) Start() {
+	for _, conn := range u.client.connections {
 		if conn.id == 0 || len(conn.waiting) != 1 || conn.waiting[0].task == nil || !conn.waiting[0].task.blocking {
 			continue
 		}
 		u.address = conn.address
 		u.id = conn.id
 		u.until = sim.Never
-		c.group.unblocks = append(c.group.unblocks, u)
-		c.connectionTo(conn.address).write(c, c.encode("CLIENT", "UNBLOCK", strconv.FormatInt(conn.id, 10), u.how), t)
+		u.client.group.unblocks = append(u.client.group.unblocks, u)
+		u.UseShared(conn.address)
+		u.Ask(u.unblocked, "CLIENT", "UNBLOCK", strconv.FormatInt(conn.id, 10), u.how)
 		return
 	}
-	c.endSideTask(t, nil)
+	u.Finish()
 }
 
-func (u *unblock) answered(c *client, t *task, reply *resp.Value) {
-	u.answer = c.history.replies.Model(reply).String()
+func (u *unblock) unblocked(reply *resp.Value) {
+	u.answer = u.Model(reply).String()
 	if reply.Kind != resp.KindInteger {
-		c.cannotUse("a node", reply, "CLIENT", "UNBLOCK")
+		u.CannotUse(reply, "CLIENT", "UNBLOCK")
 	}
-	u.until = c.env.Now()
-	c.endSideTask(t, nil)
+	u.until = u.Env.Now()
+	u.Finish()
 }
+
+func (u *unblock) Describe() string { return "CLIENT UNBLOCK " + u.how + " → " + u.answer }
 
 // mayHaveUnblocked reports whether a CLIENT UNBLOCK may have ended the command sent on conn at the
 // given time.
@@ -105,10 +102,4 @@ func (g *Group) mayHaveUnblocked(conn *connection, sent time.Duration) bool {
 		// The ID of a connection to the primary port changes with the primary.
 		return ((u.address == conn.address && u.id == conn.id) || conn.leg != nil) && u.until >= sent
 	})
-}
-
-func (u *unblock) lost(c *client, t *task) { c.endSideTask(t, nil) }
-
-func (u *unblock) describe() string {
-	return fmt.Sprintf("%s CLIENT UNBLOCK %s → %s", clientName(u.client), u.how, u.answer)
 }

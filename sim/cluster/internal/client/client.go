@@ -107,7 +107,7 @@ func (c *client) handleInput(args []string) {
 		return
 	}
 	if args[0] == workload.InputHalfCommand {
-		size, _ := strconv.Atoi(args[1]) // ValidateInput has checked it
+		size, _ := strconv.Atoi(args[1]) // Validate has checked it
 		c.sendHalf(size)
 		return
 	}
@@ -149,17 +149,34 @@ func (c *client) idle() bool { return c.inFlight == 0 && c.background == 0 && c.
 // work starts queued tasks until depth is reached.
 func (c *client) work() {
 	for c.inFlight < c.depth && c.queue.len() > 0 {
-		t := c.queue.pop()
-		if !c.group.worthTrying(t) {
-			continue
+		if t := c.queue.pop(); c.group.worthTrying(t) {
+			c.start(t)
 		}
-		if t.inBackground() {
-			c.background++
-		} else {
-			c.inFlight++
-		}
-		c.history.start(t, c.env.Now())
-		c.send(t)
+	}
+}
+
+// start begins a task and sends its first command.
+func (c *client) start(t *task) {
+	c.begin(t)
+	c.send(t)
+}
+
+// begin counts a task as in flight, and adds it to the history.
+func (c *client) begin(t *task) {
+	if t.inBackground() {
+		c.background++
+	} else {
+		c.inFlight++
+	}
+	c.history.start(t, c.env.Now())
+}
+
+// end counts a task as no longer in flight.
+func (c *client) end(t *task) {
+	if t.inBackground() {
+		c.background--
+	} else {
+		c.inFlight--
 	}
 }
 
@@ -172,11 +189,8 @@ func (c *client) send(t *task) {
 	case t.transaction != nil:
 		c.sendTransaction(t)
 		return
-	case t.scan != nil:
-		c.sendScan(t)
-		return
 	case t.side != nil:
-		t.side.next(c, t)
+		t.side.base().resume()
 		return
 	case t.op == nil && c.gate != nil:
 		c.askSentinel(t, t.target)
@@ -205,17 +219,6 @@ func (c *client) sendOperation(conn *connection, t *task) {
 	})
 }
 
-// startOn starts an operation at once on a side task's exclusive connection. After a redirect it
-// continues like any other operation.
-func (c *client) startOn(conn *connection, args []string) *Operation {
-	t := c.newTask(args)
-	t.blocking = false // it needs no further connection to block on
-	c.inFlight++
-	c.history.start(t, c.env.Now())
-	c.sendOperation(conn, t)
-	return t.op
-}
-
 // target returns the node that gets a task next: the one named by a redirect, else the cached owner
 // of the slot, else any member.
 func (c *client) target(t *task) transport.Address {
@@ -223,7 +226,7 @@ func (c *client) target(t *task) transport.Address {
 		return t.target
 	}
 	if c.primaryPort && t.op != nil && !c.env.Reading {
-		return balancer
+		return Balancer
 	}
 	if !c.keepsMap() {
 		return c.homeNode()
@@ -278,12 +281,8 @@ func (c *client) migrationTarget(slot slots.Slot) (address transport.Address, ea
 
 // answered handles the reply to a task.
 func (c *client) answered(conn *connection, t *task, reply *resp.Value) {
-	switch {
-	case t.scan != nil:
-		c.scanned(t, reply)
-		return
-	case t.side != nil:
-		t.side.answered(c, t, reply)
+	if t.side != nil {
+		t.side.base().answered(reply)
 		return
 	}
 	if t.op == nil {
@@ -311,7 +310,7 @@ func (c *client) answered(conn *connection, t *task, reply *resp.Value) {
 		c.composedAnswered(conn, t, c.history.replies.Model(reply))
 		return
 	}
-	if reply.Kind == resp.KindError && isKilled(string(reply.Str)) {
+	if reply.Kind == resp.KindError && IsKilled(string(reply.Str)) {
 		c.replyLost(t)
 		return
 	}
@@ -327,7 +326,7 @@ func (c *client) answered(conn *connection, t *task, reply *resp.Value) {
 		c.finish(t, Refused)
 		return
 	}
-	if reply.Kind == resp.KindError && isRefusal(reply.Str) {
+	if reply.Kind == resp.KindError && IsRefusal(reply.Str) {
 		t.markRefused(reply.Str)
 		c.handleRefusal(conn, t, reply.Str)
 		return
@@ -344,9 +343,9 @@ func (c *client) answered(conn *connection, t *task, reply *resp.Value) {
 	c.finishWith(t, c.history.replies.Model(reply))
 }
 
-// isRefusal reports whether an error means that the command was not executed, and must be sent
+// IsRefusal reports whether an error means that the command was not executed, and must be sent
 // elsewhere or later.
-func isRefusal(text []byte) bool {
+func IsRefusal(text []byte) bool {
 	if _, ok := redirect.Parse(text); ok {
 		return true
 	}
@@ -466,7 +465,7 @@ func (c *client) delayAsk(t *task) bool {
 	if !source.Chance(config.Hesitations) {
 		return false
 	}
-	c.retries = append(c.retries, retry{at: c.host.Now() + source.Duration(0, maxAskDelay), task: t})
+	c.sendAfter(source.Duration(0, maxAskDelay), t)
 	return true
 }
 
@@ -501,16 +500,19 @@ func (c *client) scheduleRetry(t *task) {
 	t.asked = false
 	t.beforeBlocking = 0
 	wait := c.random.At(c.env.Now()).Duration(retryBackoff/2, retryBackoff) << min(t.retries, 5)
-	c.retries = append(c.retries, retry{at: c.host.Now() + wait, task: t})
+	c.sendAfter(wait, t)
+}
+
+// sendAfter schedules a call of send.
+func (c *client) sendAfter(delay time.Duration, t *task) {
+	c.retries = append(c.retries, retry{at: c.host.Now() + delay, task: t})
 }
 
 // replyLost handles a task whose reply will never arrive.
 func (c *client) replyLost(t *task) {
 	switch {
-	case t.scan != nil:
-		c.scanLost(t)
 	case t.side != nil:
-		t.side.lost(c, t)
+		t.side.base().lost()
 	case t.op == nil:
 		c.refreshing = false
 	case t.op.readOnly || (t.transaction != nil && t.transaction.isAhead):
@@ -533,11 +535,7 @@ func (c *client) finish(t *task, outcome Outcome) {
 	}
 	t.op.Outcome = outcome
 	t.op.Return = c.env.Now()
-	if t.inBackground() {
-		c.background--
-	} else {
-		c.inFlight--
-	}
+	c.end(t)
 	c.finished = append(c.finished, t)
 }
 
@@ -547,8 +545,7 @@ func (c *client) expire() {
 	now := c.host.Now()
 	for _, conn := range slices.Clone(c.connections) {
 		if len(conn.waiting) > 0 && conn.waiting[0].deadline <= now {
-			conn.Close()
-			c.drop(conn)
+			c.closeConnection(conn)
 		}
 	}
 	c.due = c.due[:0]

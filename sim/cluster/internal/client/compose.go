@@ -19,7 +19,7 @@ import (
 func (c *client) newComposed(args []string) *task {
 	parsed, err := compose.Parse(args)
 	if err != nil {
-		panic("cluster: ValidateInput accepted an invalid input: " + err.Error())
+		panic("cluster: Validate accepted an invalid input: " + err.Error())
 	}
 	t := c.taskOf(args)
 	t.op.composed = &facts.Composed{Operation: parsed, Protocol: protocolOf(t.op.Client)}
@@ -79,7 +79,7 @@ func (c *client) sendComposed(t *task) {
 			x.conn = conn
 		}
 		if x.scriptAt == 0 {
-			request = slices.Concat([][]string{{"EVAL_RO", idleScript, "0"}}, request)
+			request = slices.Concat([][]string{{"EVAL_RO", IdleScript, "0"}}, request)
 		}
 		for _, args := range slices.Concat([][]string{{"MULTI"}}, request, [][]string{{"EXEC"}}) {
 			x.block.add(args...)
@@ -101,7 +101,7 @@ func (c *client) sendComposed(t *task) {
 // connectionForComposed returns the connection for an operation. On the primary port, a single
 // command relies on its connection's database.
 func (c *client) connectionForComposed(op *facts.Composed, address transport.Address) *connection {
-	if single := !op.Multi && op.Script == compose.NoScript; single && op.Database > 0 && address == balancer {
+	if single := !op.Multi && op.Script == compose.NoScript; single && op.Database > 0 && address == Balancer {
 		return c.databaseConnection(op.Database)
 	}
 	return c.connectionTo(address)
@@ -115,11 +115,10 @@ func (t *task) watchesFirst() bool {
 // sendWatch sends WATCH and schedules the transaction. The client ignores the reply, because the
 // check knows whether the node has executed the command.
 func (c *client) sendWatch(t *task) {
-	op, conn := t.op.composed, c.exclusiveConnection(c.target(t))
-	conn.inUse = true
+	op, conn := t.op.composed, c.reserveConnection(c.target(t))
 	t.transaction.conn = conn
 	op.Watched = c.watch(conn, op)
-	c.retries = append(c.retries, retry{at: c.host.Now() + op.Hold, task: t})
+	c.sendAfter(op.Hold, t)
 }
 
 // watch sends WATCH in the operation's database.
@@ -158,13 +157,13 @@ func (c *client) composedAnswered(conn *connection, t *task, reply linearizabili
 		return
 	}
 	results, library, err := op.Operation.Results(reply, func(text string) bool {
-		return lacksCode(text) || isKilled(text) || isRefusal([]byte(text))
+		return lacksCode(text) || IsKilled(text) || IsRefusal([]byte(text))
 	})
 	if err != nil {
 		c.cannotUse(conn.address, err, t.op.Args...)
 		return
 	}
-	if isKilled(results[0].Reply.Text) || slices.ContainsFunc(results, func(r compose.Result) bool { return !r.Refused }) {
+	if IsKilled(results[0].Reply.Text) || slices.ContainsFunc(results, func(r compose.Result) bool { return !r.Refused }) {
 		conn.inDatabase = conn.database > 0
 		op.Results = results
 		op.Version = library
@@ -194,76 +193,40 @@ func lacksCode(text string) bool {
 // removes it.
 type libraryLoad struct {
 	facts.LibraryLoad
-	client int
-	conn   *connection
+	Side
 }
 
 func (c *client) changeLibrary(conn *connection, removes bool) {
-	load := &libraryLoad{client: c.number, conn: conn}
+	load := &libraryLoad{Side: Side{conn: conn}}
 	load.Removes = removes
 	load.Version = 1 + len(c.history.sideTasks)
-	t := &task{side: load}
-	c.inFlight++
-	c.history.start(t, c.env.Now())
-	c.send(t)
+	c.start(c.newSideTask(load))
 }
 
-func (l *libraryLoad) routingKey() string { return "" }
-
-func (l *libraryLoad) next(c *client, t *task) {
+func (l *libraryLoad) Start() {
 	var args []string
 	switch {
 	case !l.Removes:
 		args = compose.LoadLibrary(l.Version)
-	case c.group.settings.Functions == 0 && l.Version%2 == 0: // other libraries would have to stay
+	case l.client.group.settings.Functions == 0 && l.Version%2 == 0: // other libraries would have to stay
 		args = []string{"FUNCTION", "FLUSH"}
 	default:
 		args = compose.DeleteLibrary()
 	}
-	l.conn.write(c, c.encode(args...), t)
-	l.Sent = l.conn.last()
+	l.Ask(l.loaded, args...)
+	l.Sent = l.Last()
 }
 
-func (l *libraryLoad) answered(c *client, t *task, reply *resp.Value) {
+func (l *libraryLoad) loaded(reply *resp.Value) {
 	l.Acknowledged = !reply.IsError()
-	c.endSideTask(t, nil)
+	l.Finish()
 }
 
-func (l *libraryLoad) lost(c *client, t *task) { c.endSideTask(t, nil) }
+func (l *libraryLoad) Record(h *facts.History) { h.Loads = append(h.Loads, &l.LibraryLoad) }
 
-func (l *libraryLoad) describe() string {
+func (l *libraryLoad) Describe() string {
 	if l.Removes {
-		return fmt.Sprintf("%s removes the library at %v → acknowledged: %t", clientName(l.client), l.conn.address, l.Acknowledged)
+		return fmt.Sprintf("removes the library at %v → acknowledged: %t", l.conn.address, l.Acknowledged)
 	}
-	return fmt.Sprintf("%s loads version %d of the library at %v → acknowledged: %t",
-		clientName(l.client), l.Version, l.conn.address, l.Acknowledged)
-}
-
-// inspection is the side task for compose.Inspection. Nothing judges what its reply says, but the
-// node must send one well-formed reply, in whatever state it is.
-type inspection struct {
-	client int
-	args   []string
-}
-
-func parseInspection(args []string) (sideTask, error) {
-	if !compose.IsInspection(args[1:]) {
-		return nil, fmt.Errorf("%s takes a command that only describes a node", compose.Inspection)
-	}
-	return &inspection{args: args[1:]}, nil
-}
-
-func (i *inspection) routingKey() string { return "" }
-
-func (i *inspection) next(c *client, t *task) {
-	i.client = c.number
-	c.readOnlyConnection(c.randomMember()).write(c, c.encode(i.args...), t)
-}
-
-func (i *inspection) answered(c *client, t *task, _ *resp.Value) { c.endSideTask(t, nil) }
-
-func (i *inspection) lost(c *client, t *task) { c.endSideTask(t, nil) }
-
-func (i *inspection) describe() string {
-	return fmt.Sprintf("%s sends %s to some node", clientName(i.client), strings.Join(i.args, " "))
+	return fmt.Sprintf("loads version %d of the library at %v → acknowledged: %t", l.Version, l.conn.address, l.Acknowledged)
 }

@@ -40,10 +40,12 @@ type connection struct {
 	// sentinel is set if the client asks for the primary on it, and unconfirmed until the node has
 	// said what its role is. Both apply only in standalone mode.
 	sentinel, unconfirmed bool
+	// anyRole is set if the node need not be the primary in that mode.
+	anyRole bool
 	// dropped is set once the client has abandoned the connection and ignores further replies.
 	dropped bool
 	// listener receives the push messages.
-	listener listener
+	listener func(push *resp.Value)
 	// file, if not nil, receives all further bytes, which are not RESP.
 	file *[]byte
 	// sent counts the commands sent.
@@ -81,6 +83,32 @@ func (c *client) exclusiveConnection(address transport.Address) *connection {
 	return conn
 }
 
+// reserveConnection returns an exclusive connection that stays the caller's until it clears inUse.
+func (c *client) reserveConnection(address transport.Address) *connection {
+	return c.exclusiveConnection(address).reserve()
+}
+
+// reserve keeps other tasks from using the connection, and returns it.
+func (conn *connection) reserve() *connection {
+	conn.exclusive = true
+	conn.inUse = true
+	return conn
+}
+
+// readOnlyConnection returns the connection to a node on which the client has sent READONLY.
+func (c *client) readOnlyConnection(address transport.Address) *connection {
+	for _, conn := range c.connections {
+		if conn.address == address && conn.readOnly {
+			return conn
+		}
+	}
+	conn := c.open(address).reserve()
+	conn.readOnly = true
+	conn.anyRole = true
+	conn.write(c, c.encode("READONLY"), nil)
+	return conn
+}
+
 // databaseConnection returns the connection to the primary port that stays in a database, even
 // when it moves to another primary.
 func (c *client) databaseConnection(database int) *connection {
@@ -89,7 +117,7 @@ func (c *client) databaseConnection(database int) *connection {
 			return conn
 		}
 	}
-	conn := c.open(balancer)
+	conn := c.open(Balancer)
 	conn.exclusive = true
 	conn.selected = true
 	conn.database = database
@@ -103,19 +131,10 @@ func (c *client) open(address transport.Address) *connection {
 // protocolOf returns the version of RESP that the client with a number uses.
 func protocolOf(client int) int { return 2 + client%2 }
 
-// openFor opens a RESP3 connection whose push messages go to l.
-func (c *client) openFor(l listener, address transport.Address) *connection {
-	conn := c.openWithProtocol(address, "3")
-	conn.exclusive = true
-	conn.inUse = true
-	conn.listener = l
-	return conn
-}
-
 func (c *client) openWithProtocol(address transport.Address, protocol string) *connection {
 	c.opened++
 	conn := &connection{name: fmt.Sprintf("%s/%d", c.host.Name(), c.opened), address: address}
-	if address == balancer {
+	if address == Balancer {
 		c.openLeg(conn, c.env.NodeAt(c.randomMember()), "")
 	} else {
 		conn.Open(c.bus, layout.Route(address))
@@ -211,7 +230,7 @@ func (c *client) data(stream transport.StreamID, data []byte) {
 			return
 		}
 		if reply.Kind == resp.KindPush && conn.listener != nil && (unasked || !isSubscribeReply(reply)) {
-			conn.listener.pushed(c, reply)
+			conn.listener(reply)
 			continue
 		}
 		if unasked {
@@ -246,6 +265,12 @@ func (c *client) data(stream transport.StreamID, data []byte) {
 // isSubscribeReply reports whether a push is the reply to a command of the SUBSCRIBE family.
 func isSubscribeReply(push *resp.Value) bool {
 	return len(push.Array) > 0 && bytes.HasSuffix(push.Array[0].Str, []byte("subscribe"))
+}
+
+// closeConnection closes a connection and drops it.
+func (c *client) closeConnection(conn *connection) {
+	conn.Close()
+	c.drop(conn)
 }
 
 // drop forgets a connection and tells its tasks that their replies are lost.

@@ -6,7 +6,9 @@
 //	connection.go, slot_cache.go      a connection, and the map from slots to nodes
 //	history.go, facts.go, report.go   the history, for the checks and for people
 //	healed.go                         what changes after the heal, and the final reads
+//	input.go                          the forms of inputs
 //	side_task.go                      inputs that are not operations on data
 //
-// The other files each handle one kind of input, or one way to send it.
+// The other files each handle one kind of input, or one way to send it. Most side tasks are in
+// package sidetask.
 package client

@@ -46,44 +46,8 @@ func (op *Operation) facts(drift time.Duration, attempts []facts.Attempt) facts.
 	return o
 }
 
-// addSideTasks adds what is not an operation to the facts.
-func (h *History) addSideTasks(to *facts.History) {
-	for _, s := range h.scans {
-		to.Scans = append(to.Scans, &s.Scan)
-	}
-	for _, started := range h.sideTasks {
-		switch t := started.sideTask.(type) {
-		case *singleCommand:
-			to.Singles = append(to.Singles, &t.SingleCommand)
-		case *databaseTask:
-			to.Databases = append(to.Databases, &t.DatabaseTask)
-		case *grant:
-			to.Grants = append(to.Grants, &t.Grant)
-		case *libraryLoad:
-			to.Loads = append(to.Loads, &t.LibraryLoad)
-		case *replicaRound:
-			to.Rounds = append(to.Rounds, &t.ReplicaRound)
-		case *slotSnapshot:
-			if t.header != "" {
-				backup := &facts.Backup{Log: t.conn.log, Description: t.describe(), Header: t.header}
-				backup.File, backup.Complete = t.file()
-				to.Backups = append(to.Backups, backup)
-			}
-		case *tracking:
-			if t.Log != nil {
-				to.Caches = append(to.Caches, &t.Cache)
-			}
-		case *observer:
-			if t.Log != nil {
-				to.Observations = append(to.Observations, &t.Observation)
-			}
-		case *subscription:
-			if t.Log != nil {
-				to.Subscriptions = append(to.Subscriptions, &t.Subscription)
-			}
-		}
-	}
-}
+// Facts returns the operation as it stands, for a check that runs before the end.
+func (op *Operation) Facts() *facts.Operation { return new(op.facts(0, nil)) }
 
 // reportRedirectLoop reports an operation that has used up its redirects.
 func (g *Group) reportRedirectLoop(t *task) {

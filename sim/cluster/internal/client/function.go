@@ -8,7 +8,6 @@ import (
 
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
-	"github.com/ember-cluster/ember/transport"
 )
 
 // A function that only calls one command is recorded as that command, like a script. As real
@@ -52,16 +51,17 @@ func (c *client) functionAnswered(conn *connection, t *task, reply *resp.Value) 
 	return missing
 }
 
-// reviseLibrary loads the current library again with another comment, on a connection of its own,
+// ReviseLibrary loads the current library again with another comment, on another connection to the node,
 // so that a read of the libraries at the same time finds a change that is not committed yet. It
 // does nothing in a run that has called no function.
-func (c *client) reviseLibrary(address transport.Address) {
+func (s *Side) ReviseLibrary() {
+	c := s.client
 	if !c.group.calledFunction {
 		return
 	}
 	now := c.env.Now()
 	code := fmt.Sprintf(libraryCode, libraryAt(now)) + "\n-- " + now.String()
-	c.exclusiveConnection(address).write(c, c.encode("FUNCTION", "LOAD", "REPLACE", code), nil)
+	c.exclusiveConnection(s.conn.address).write(c, c.encode("FUNCTION", "LOAD", "REPLACE", code), nil)
 }
 
 // recordFunctionCall reports whether the latest attempt of a task found its function.

@@ -35,6 +35,8 @@ type Settings struct {
 	Settle                                          time.Duration
 	// DataLogs is set if the nodes can have data logs, so that faults may stop owners of slots.
 	DataLogs bool
+	// SideTasks has the side tasks that inputs may name.
+	SideTasks Parsers
 }
 
 // Group is the clients of a run.
@@ -117,7 +119,9 @@ func (g *Group) Redirects() (moved, asked int) { return g.History.moved, g.Histo
 // Facts returns the history as it stands, for the checks.
 func (g *Group) Facts() facts.History {
 	all := facts.History{Operations: g.History.facts(g.env.Facts.Drift)}
-	g.History.addSideTasks(&all)
+	for _, side := range g.History.sideTasks {
+		side.Record(&all)
+	}
 	return all
 }
 

@@ -92,14 +92,7 @@ type History struct {
 	memory       []Operation
 	replies      respconn.Memory
 	moved, asked int
-	scans        []*scan
-	sideTasks    []startedSideTask
-}
-
-// startedSideTask is a side task with its start time.
-type startedSideTask struct {
-	sideTask
-	call time.Duration
+	sideTasks    []SideTask
 }
 
 // newHistory returns a history with room for the expected number of operations.
@@ -120,16 +113,14 @@ func (a *Attempt) command() facts.Command { return a.log.Command(a.Ordinal) }
 
 // start records that a client starts a task.
 func (h *History) start(t *task, now time.Duration) {
-	switch {
-	case t.scan != nil:
-		t.scan.call = now
-		h.scans = append(h.scans, t.scan)
-		return
-	case t.side != nil:
-		h.sideTasks = append(h.sideTasks, startedSideTask{t.side, now})
+	if t.side != nil {
+		t.side.base().call = now
+		h.sideTasks = append(h.sideTasks, t.side)
 		return
 	}
-	h.begin(t.op, now)
+	t.op.ID = len(h.Operations)
+	t.op.Call = now
+	h.Operations = append(h.Operations, t.op)
 }
 
 // operationsAtOnce is the batch size for allocating operations, which all live until the run ends.
@@ -155,13 +146,6 @@ func (op *Operation) attempted(a Attempt) {
 	op.Attempts = append(op.Attempts, a)
 }
 
-// begin adds an operation with the call time now.
-func (h *History) begin(op *Operation, now time.Duration) {
-	op.ID = len(h.Operations)
-	op.Call = now
-	h.Operations = append(h.Operations, op)
-}
-
 // of returns a client's operations in order of call time.
 func (h *History) of(client int) []*Operation {
 	for _, op := range h.Operations[h.sorted:] {
@@ -180,13 +164,13 @@ func (h *History) of(client int) []*Operation {
 // Applied returns when an attempt of the operation first changed data. It ignores the read before a
 // transaction, which may delete an expired key.
 func (h *History) Applied(op *Operation) (at time.Duration, ok bool) {
-	return new(op.facts(0, nil)).Applied().Instant()
+	return op.Facts().Applied().Instant()
 }
 
 // Executed returns the time of the operation's last executed attempt. For a transaction that did
 // nothing, that is the read before it.
 func (h *History) Executed(op *Operation) (at time.Duration, ok bool) {
-	return new(op.facts(0, nil)).LastExecuted().Instant()
+	return op.Facts().LastExecuted().Instant()
 }
 
 // touch records a command's keys. It returns the first key's slot, and whether any key is in

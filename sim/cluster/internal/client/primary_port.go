@@ -16,8 +16,8 @@ import (
 // load balancer, which picks a random entry node, and that node's relay. The relay's streams begin
 // at the client's host, so the entry node only supplies its knowledge of the primary.
 
-// balancer is the address of a connection to the primary port.
-var balancer = netip.AddrPortFrom(netip.IPv4Unspecified(), layout.PrimaryPort)
+// Balancer is the address of a connection to the primary port.
+var Balancer = netip.AddrPortFrom(netip.IPv4Unspecified(), layout.PrimaryPort)
 
 // openLeg gives a connection a new stream and a new log.
 func (c *client) openLeg(conn *connection, entry int, session string) {
@@ -47,15 +47,11 @@ func (c *client) followPrimary(conn *connection, reason error) bool {
 		if w.task == nil {
 			continue
 		}
-		if _, grants := w.task.side.(*grant); grants {
-			continue
-		}
 		if load, loads := w.task.side.(*libraryLoad); loads {
 			load.Log = conn.log
 			load.Ordinal -= answered
-			continue
 		}
-		if w.task.lastAttempt().log == conn.log {
+		if w.task.side != nil || w.task.lastAttempt().log == conn.log {
 			continue
 		}
 		again := *w.task.lastAttempt()

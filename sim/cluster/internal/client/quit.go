@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
@@ -12,52 +11,40 @@ import (
 
 // quit is the side task for workload.InputQuit.
 type quit struct {
-	client int
-	args   []string
-	conn   *connection
-	// answeredAt is when QUIT was answered, or 0.
-	answeredAt time.Duration
+	Side
+	args []string
 }
 
-func parseQuit(args []string) (sideTask, error) {
-	switch {
-	case len(args) < 2:
+func (p Parsers) parseQuit(args []string) (SideTask, error) {
+	if len(args) == 0 {
 		return nil, errors.New("quit takes a command to send before QUIT")
-	case args[1] == workload.InputScan, args[1] == workload.InputHalfCommand, args[1] == workload.InputQuit,
-		args[1] == workload.InputCache, args[1] == workload.InputListen:
-		return nil, fmt.Errorf("%q cannot be sent before QUIT", args[1:])
 	}
-	return &quit{args: args[1:]}, ValidateInput(args[1:])
+	switch args[0] {
+	case workload.InputScan, workload.InputHalfCommand, workload.InputQuit, workload.InputCache, workload.InputListen:
+		return nil, fmt.Errorf("%q cannot be sent before QUIT", args)
+	}
+	return &quit{args: args}, p.Validate(args)
 }
 
-func (q *quit) routingKey() string { return "" }
-
-// next sends both commands. It then reserves the connection, so that other tasks open a new one.
-func (q *quit) next(c *client, t *task) {
+// Start sends both commands. It then reserves the connection, so that other tasks open a new one.
+func (q *quit) Start() {
+	c := q.client
 	first := c.newTask(q.args)
 	first.target = c.target(&task{slot: first.slot, keyed: first.keyed}) // never the primary port
-	q.client = c.number
-	q.conn = c.connectionTo(first.target)
-	c.inFlight++
-	c.history.start(first, c.env.Now())
-	c.send(first)
-	q.conn.write(c, c.encode("QUIT"), t)
-	q.conn.exclusive = true
-	q.conn.inUse = true
+	q.UseShared(first.target)
+	c.start(first)
+	q.Ask(q.awaitClose, "QUIT")
+	q.conn.reserve()
 }
 
-// answered makes the client wait for the connection to close.
-func (q *quit) answered(c *client, t *task, reply *resp.Value) {
-	if q.answeredAt > 0 || string(reply.Str) != "OK" {
-		c.cannotUse(q.conn.address, reply, "QUIT")
+// awaitClose makes the client wait for the connection to close, with no further reply.
+func (q *quit) awaitClose(reply *resp.Value) {
+	q.answered = func(reply *resp.Value) { q.CannotUse(reply, "QUIT") }
+	if string(reply.Str) != "OK" {
+		q.CannotUse(reply, "QUIT")
 		return
 	}
-	q.answeredAt = c.env.Now()
-	q.conn.await(c, t)
+	q.conn.await(q.client, q.task)
 }
 
-func (q *quit) lost(c *client, t *task) { c.endSideTask(t, nil) }
-
-func (q *quit) describe() string {
-	return fmt.Sprintf("%s sends %s and QUIT", clientName(q.client), strings.Join(q.args, " "))
-}
+func (q *quit) Describe() string { return "sends " + strings.Join(q.args, " ") + " and QUIT" }

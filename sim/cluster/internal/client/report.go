@@ -56,10 +56,8 @@ func (c *client) dump(b *strings.Builder) {
 // describe returns a one-line description of the task.
 func (t *task) describe() string {
 	switch {
-	case t.scan != nil:
-		return t.scan.describe()
 	case t.side != nil:
-		return t.side.describe()
+		return describeSideTask(t.side)
 	case t.op == nil:
 		return "CLUSTER SLOTS"
 	}
@@ -93,14 +91,11 @@ func (g *Group) halfCommandLines() []report.Line {
 	return lines
 }
 
-// lines returns a line for each operation, scan and side task.
+// lines returns a line for each operation and side task.
 func (h *History) lines() []report.Line {
 	lines := make([]report.Line, len(h.Operations))
-	for _, s := range h.scans {
-		lines = append(lines, report.Line{At: s.call, Text: s.describe()})
-	}
-	for _, e := range h.sideTasks {
-		lines = append(lines, report.Line{At: e.call, Text: e.describe()})
+	for _, side := range h.sideTasks {
+		lines = append(lines, report.Line{At: side.base().call, Text: describeSideTask(side)})
 	}
 	for i, op := range h.Operations {
 		line := sim.Input{Host: clientName(op.Client), Args: brief(op.Args)}.String()

@@ -20,15 +20,15 @@ func pages(keys ...string) func(args []string) (string, bool) {
 
 func expectScan(t *testing.T, c *Group, whole bool, keys ...string) {
 	t.Helper()
-	if len(c.History.scans) != 1 {
-		t.Fatalf("%d scans", len(c.History.scans))
+	if len(c.History.sideTasks) != 1 {
+		t.Fatalf("%d side tasks", len(c.History.sideTasks))
 	}
 	var got []string
-	for _, step := range c.History.scans[0].Steps {
+	for _, step := range c.History.sideTasks[0].(*scan).Steps {
 		got = append(got, step.Keys...)
 	}
-	if s := c.History.scans[0]; s.Complete != whole || strings.Join(got, " ") != strings.Join(keys, " ") {
-		t.Errorf("%s: keys %q, want %q, whole %v", s.describe(), got, keys, whole)
+	if s := c.History.sideTasks[0].(*scan); s.Complete != whole || strings.Join(got, " ") != strings.Join(keys, " ") {
+		t.Errorf("%s: keys %q, want %q, whole %v", s.Describe(), got, keys, whole)
 	}
 }
 
@@ -36,7 +36,7 @@ func TestAScanContinuesUntilTheCursorIsZero(t *testing.T) {
 	c, log := clientWorld(t, [][]string{{"scan", "foo", "COUNT", "7"}}, pages("a", "b", "c"))
 	expectLog(t, log, "1: SCAN 0 COUNT 7", "1: SCAN 1 COUNT 7", "1: SCAN 2 COUNT 7")
 	expectScan(t, c, true, "a", "b", "c")
-	for i, step := range c.History.scans[0].Steps {
+	for i, step := range c.History.sideTasks[0].(*scan).Steps {
 		if step.Ordinal != uint64(i+2) { // after HELLO
 			t.Errorf("call %d has the ordinal %d", i+1, step.Ordinal)
 		}
@@ -56,7 +56,7 @@ func TestAScanContinuesAfterALostReply(t *testing.T) {
 	})
 	expectLog(t, log, "1: SCAN 0", "1: SCAN 1", "1: SCAN 1")
 	expectScan(t, c, true, "a", "b")
-	if steps := c.History.scans[0].Steps; steps[0].Log == steps[1].Log {
+	if steps := c.History.sideTasks[0].(*scan).Steps; steps[0].Log == steps[1].Log {
 		t.Error("both calls are attributed to one connection")
 	}
 }
@@ -94,13 +94,13 @@ func TestInvalidInputsAreRefused(t *testing.T) {
 		{"scan", "a", "MATCH", "[a]*"}, {"scan", "a", "TYPE", "hash"}, {"scan", "a", "LIMIT", "1"},
 		{"half-command"}, {"half-command", "0"}, {"half-command", "x"}, {"half-command", "1", "2"}, {"half-command", "2000000"},
 	} {
-		if ValidateInput(args) == nil {
+		if Parsers(nil).Validate(args) == nil {
 			t.Errorf("%q was accepted", args)
 		}
 	}
 	for _, args := range [][]string{{"scan", "a"}, {"scan", "a", "COUNT", "3", "MATCH", "{t*", "TYPE", "string"}, {"half-command", "1"},
 		{"GET", "a"}} {
-		if err := ValidateInput(args); err != nil {
+		if err := Parsers(nil).Validate(args); err != nil {
 			t.Error(err)
 		}
 	}

@@ -2,7 +2,6 @@ package client
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,7 +10,6 @@ import (
 	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/resp"
 	"github.com/ember-cluster/ember/sim/cluster/internal/compose"
-	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 )
 
 // A script that only calls one command is equivalent to that command, so the history records it as
@@ -36,27 +34,19 @@ end
 for nth = 1, 1300 do end
 if value then redis.call('set', key, value, 'keepttl') else redis.call('del', key) end
 return reply`
-	// longRead reads its key before and after some tens of slices, in which it must not change.
-	longRead = `
-local value = redis.call('get', KEYS[1])
-for nth = 1, 40000 do end
-if redis.call('get', KEYS[1]) ~= value then return redis.error_reply('ERR the key has changed') end
-return value`
 	// siblingScript runs the command, and then uses an undeclared key that never exists. In an open
 	// slot, the node must undo the command.
 	siblingScript = `
 local reply = redis.pcall(unpack(ARGV))
 redis.pcall('persist', string.find(KEYS[1], '{.+}') and KEYS[1] .. '-sibling' or '{' .. KEYS[1] .. '}')
 return reply`
-	// idleScript only takes several slices. It suspends a transaction between two of its commands.
-	idleScript = "for nth = 1, 3000 do end"
+	// IdleScript only takes several slices. It suspends a transaction between two of its commands.
+	IdleScript = "for nth = 1, 3000 do end"
 	// ScriptSlice is how much of a script a node runs in one step: enough for callingScript, but
 	// not for longScript.
 	ScriptSlice = 1000
 	// longScripts is the share of long scripts, in parts per million.
 	longScripts = 100_000
-	// longReplicaReads is the share of reads at replicas that run longRead.
-	longReplicaReads = 300_000
 )
 
 // scriptable lists the commands whose replies pass through a script unchanged, in RESP2 and RESP3.
@@ -118,7 +108,7 @@ func scriptBefore(args []string) []string {
 			return []string{"EVAL", interimScript, "1", args[keys.First]}
 		}
 	}
-	return []string{"EVAL_RO", idleScript, "0"}
+	return []string{"EVAL_RO", IdleScript, "0"}
 }
 
 // drawScriptAt returns before which of a transaction's commands the client queues a script, or -1
@@ -141,16 +131,9 @@ func (c *client) isUndone(op *Operation, refusal []byte) bool {
 	return declaresNone || c.group.settings.SiblingKeys > 0 || bytes.Contains(refusal, []byte("more than 1 MiB"))
 }
 
-// isKilled reports whether an error says that a client has killed the script. That script must not
+// IsKilled reports whether an error says that a client has killed the script. That script must not
 // have written, but it may have deleted expired keys, and the rest of its transaction still runs.
-func isKilled(text string) bool { return strings.HasPrefix(text, "ERR Script killed by user") }
-
-func parseKill(args []string) (sideTask, error) {
-	if len(args) != 3 || (args[2] != "SCRIPT" && args[2] != "FUNCTION") {
-		return nil, fmt.Errorf("%s takes a key, and SCRIPT or FUNCTION", compose.Kill)
-	}
-	return &singleCommand{SingleCommand: facts.SingleCommand{Args: []string{args[2], "KILL"}}, key: args[1]}, nil
-}
+func IsKilled(text string) bool { return strings.HasPrefix(text, "ERR Script killed by user") }
 
 // removeScript removes the reply of scriptBefore from the reply to EXEC, because the history
 // records the transaction without it. It returns the error if the node has aborted the script, and
@@ -159,7 +142,7 @@ func (x *transaction) removeScript(reply *resp.Value) (aborted []byte) {
 	if x.scriptAt < 0 || reply.Kind != resp.KindArray || x.scriptAt >= len(reply.Array) {
 		return nil
 	}
-	if own := &reply.Array[x.scriptAt]; own.Kind == resp.KindError && !isKilled(string(own.Str)) {
+	if own := &reply.Array[x.scriptAt]; own.Kind == resp.KindError && !IsKilled(string(own.Str)) {
 		return bytes.Clone(own.Str)
 	}
 	reply.Array = slices.Delete(reply.Array, x.scriptAt, x.scriptAt+1)

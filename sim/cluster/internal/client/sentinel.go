@@ -47,9 +47,7 @@ func (c *client) awaitRole(conn *connection) {
 func (c *client) confirmRole(conn *connection, hello *resp.Value) {
 	held := c.gate.held[conn.Stream]
 	delete(c.gate.held, conn.Stream)
-	_, caches := conn.listener.(*tracking)
-	needsPrimary := (conn.listener == nil || caches) && !conn.readOnly && !conn.sentinel
-	if needsPrimary && !slices.ContainsFunc(hello.Array, func(v resp.Value) bool { return string(v.Str) == "master" }) {
+	if !conn.anyRole && !slices.ContainsFunc(hello.Array, func(v resp.Value) bool { return string(v.Str) == "master" }) {
 		c.findPrimary(conn.address)
 		c.closeConnection(conn)
 		return
@@ -75,9 +73,8 @@ func (c *client) askSentinel(t *task, address transport.Address) {
 	})
 	if at < 0 {
 		at = len(c.connections)
-		conn := c.open(address)
-		conn.exclusive = true
-		conn.inUse = true
+		conn := c.open(address).reserve()
+		conn.anyRole = true
 		conn.sentinel = true
 	}
 	c.connections[at].write(c, sentinelCommand, t)

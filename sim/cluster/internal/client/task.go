@@ -13,8 +13,8 @@ import (
 	"github.com/ember-cluster/ember/transport"
 )
 
-// task is a unit of a client's work: an operation, a scan, a side task or, if none of those is set,
-// a CLUSTER SLOTS.
+// task is a unit of a client's work: an operation, a side task or, if neither is set, a
+// CLUSTER SLOTS.
 type task struct {
 	op        *Operation
 	slot      slots.Slot
@@ -37,8 +37,12 @@ type task struct {
 	timeout time.Duration
 	// transaction is set if the operation is a transaction.
 	transaction *transaction
-	scan        *scan
-	side        sideTask
+	side        SideTask
+}
+
+// inBackground reports whether a task is exempt from the client's depth limit.
+func (t *task) inBackground() bool {
+	return t.blocking || t.watchesFirst() || (t.side != nil && t.side.base().Background)
 }
 
 // retry is a task that is scheduled to be sent.
@@ -82,17 +86,14 @@ func (q *taskQueue) pop() *task {
 }
 
 func (c *client) newTask(args []string) *task {
-	if args[0] == workload.InputScan {
-		return c.newScan(args[1:])
-	}
 	if args[0] == compose.Input {
 		return c.newComposed(args)
 	}
 	if args[0] == workload.InputSized {
 		args = sized(args[1:])
 	}
-	if e, err := parseSideTask(args); err != nil {
-		panic("cluster: ValidateInput accepted an invalid side task: " + err.Error())
+	if e, err := c.group.settings.SideTasks.parse(args); err != nil {
+		panic("cluster: Validate accepted an invalid side task: " + err.Error())
 	} else if e != nil {
 		return c.newSideTask(e)
 	}

@@ -39,7 +39,7 @@ type transaction struct {
 	scriptAt int
 	// read is the reply to the read after WATCH.
 	read linearizability.Reply
-	// refusal is the first error for which isRefusal is true.
+	// refusal is the first error for which IsRefusal is true.
 	refusal []byte
 }
 
@@ -150,8 +150,7 @@ func (c *client) sendTransaction(t *task) {
 		c.sendPart(c.connectionTo(target), t, &x.block)
 		return
 	}
-	x.conn = c.exclusiveConnection(target)
-	x.conn.inUse = true
+	x.conn = c.reserveConnection(target)
 	c.sendPart(x.conn, t, &x.ahead)
 }
 
@@ -197,7 +196,7 @@ func (c *client) sendUnsent() {
 		if u.at > now {
 			return false
 		}
-		if slices.Contains(c.connections, u.conn) {
+		if !u.conn.dropped {
 			u.conn.Send(u.data)
 		}
 		return true
@@ -227,14 +226,14 @@ func (c *client) transactionReply(conn *connection, t *task, reply *resp.Value) 
 	}
 }
 
-// refusalOf returns the error text if the reply is a refusal; see isRefusal.
+// refusalOf returns the error text if the reply is a refusal; see IsRefusal.
 func refusalOf(reply *resp.Value) (reason []byte, ok bool) {
 	if reply.Kind != resp.KindError {
 		return nil, false
 	}
 	// A refused EXEC gives the reason after this prefix.
 	reason = bytes.TrimPrefix(reply.Str, []byte("EXECABORT Transaction discarded because of: "))
-	return reason, isRefusal(reason)
+	return reason, IsRefusal(reason)
 }
 
 // expectQueued reads the reply to a command other than the last. Unless it is an error, it must be

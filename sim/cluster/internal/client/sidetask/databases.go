@@ -1,4 +1,4 @@
-package client
+package sidetask
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/ember-cluster/ember/core/resp"
+	"github.com/ember-cluster/ember/sim/cluster/internal/client"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
 	"github.com/ember-cluster/ember/sim/cluster/internal/workload"
@@ -15,11 +16,11 @@ import (
 // databaseTask is the side task for workload.InputDatabases.
 type databaseTask struct {
 	facts.DatabaseTask
-	client int
+	client.Side
 }
 
-func parseDatabaseTask(args []string) (sideTask, error) {
-	task := &databaseTask{}
+func parseDatabaseTask(args []string) (client.SideTask, error) {
+	task := &databaseTask{Side: client.Side{Route: model.DatabaseKeys[0]}}
 	for _, text := range args[1:] {
 		task.Commands = append(task.Commands, strings.Split(text, ","))
 		if replies, _ := task.Before.Run(task.Commands); slices.Contains(replies, "") {
@@ -29,41 +30,28 @@ func parseDatabaseTask(args []string) (sideTask, error) {
 	return task, nil
 }
 
-func (d *databaseTask) routingKey() string { return model.DatabaseKeys[0] }
-
 // readsPerDatabase is the number of commands with which the transaction reads one database.
 const readsPerDatabase = 3
 
-// next uses the shared connection, so that commands for database 0 follow in the same input.
-func (d *databaseTask) next(c *client, t *task) {
-	conn, keys := c.connectionTo(c.target(t)), model.DatabaseKeys
-	var p pipeline
-	readAll := func() {
-		for database := 1; database <= workload.Databases; database++ {
-			p.add("SELECT", strconv.Itoa(database))
-			p.add("MGET", keys[0], keys[1])
-			p.add(workload.ReadAll(keys[2])...)
+// Start uses the shared connection, so that commands for database 0 follow in the same input.
+func (d *databaseTask) Start() {
+	var reads [][]string
+	for database, keys := 1, model.DatabaseKeys; database <= workload.Databases; database++ {
+		reads = append(reads, []string{"SELECT", strconv.Itoa(database)}, []string{"MGET", keys[0], keys[1]}, workload.ReadAll(keys[2]))
+	}
+	commands := slices.Concat([][]string{{"MULTI"}}, reads, d.Commands, reads, [][]string{{"EXEC"}})
+	d.UseShared(d.Target())
+	d.AskAll(commands, func(index int, reply *resp.Value) {
+		if index == len(commands)-1 {
+			d.executed(reply)
 		}
-	}
-	p.add("MULTI")
-	readAll()
-	for _, words := range d.Commands {
-		p.add(words...)
-	}
-	readAll()
-	for range p.ends {
-		conn.expect(c, nil)
-	}
-	p.add("EXEC")
-	conn.write(c, p.encoded, t)
-	d.client = c.number
-	d.Log = conn.log
-	d.Ordinal = conn.sent
-	conn.write(c, c.encode("SELECT", "0"), nil)
+	})
+	d.Sent = d.Last()
+	d.Send("SELECT", "0")
 }
 
-func (d *databaseTask) answered(c *client, t *task, reply *resp.Value) {
-	defer c.endSideTask(t, nil)
+func (d *databaseTask) executed(reply *resp.Value) {
+	defer d.Finish()
 	const reads = workload.Databases * readsPerDatabase
 	d.Refused = len(reply.Array) != 2*reads+len(d.Commands)
 	if d.Refused {
@@ -95,12 +83,11 @@ func contentsOf(replies []resp.Value) (contents model.DatabaseContents) {
 	return contents
 }
 
-func (d *databaseTask) lost(c *client, t *task) { c.endSideTask(t, nil) }
+func (d *databaseTask) Record(h *facts.History) { h.Databases = append(h.Databases, &d.DatabaseTask) }
 
-func (d *databaseTask) describe() string {
+func (d *databaseTask) Describe() string {
 	if d.Replies == nil {
-		return fmt.Sprintf("%s sends %v → no result", clientName(d.client), d.Commands)
+		return fmt.Sprintf("sends %v → no result", d.Commands)
 	}
-	return fmt.Sprintf("%s finds the databases %q and sends %v → %q, leaving %q",
-		clientName(d.client), d.Before, d.Commands, d.Replies, d.After)
+	return fmt.Sprintf("finds the databases %q and sends %v → %q, leaving %q", d.Before, d.Commands, d.Replies, d.After)
 }
