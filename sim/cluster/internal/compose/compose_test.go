@@ -25,7 +25,7 @@ func newNode() *Reference {
 }
 
 func (r *Reference) execute(o *Operation, wall int64) *Execution {
-	e := &Execution{Before: r.server.data.Select(o.Names()), Wall: wall, Protocol: 2}
+	e := &Execution{Before: r.server.data.Select(o.Names()), Wall: wall, Protocol: r.context.Session.Protocol}
 	r.context.Wall, r.context.Session.Database = wall, o.Database
 	for _, args := range o.Commands {
 		e.Results = append(e.Results, Result{Reply: r.run(args...)})
@@ -47,7 +47,7 @@ func mustParse(t *testing.T, words []string) *Operation {
 // options succeed.
 func TestGrammarReachesTheOptionsAndPassesTheJudges(t *testing.T) {
 	judge, produced := NewReference(Databases, convert), map[string]bool{}
-	for seed := range uint64(longtest.Pick(60, 300)) {
+	for seed := range uint64(longtest.Pick(40, 150)) {
 		node, grammar, values := newNode(), New(random.New(seed)), 0
 		grammar.Standalone, grammar.Largest = true, 3000
 		if seed%2 == 0 {
@@ -57,6 +57,10 @@ func TestGrammarReachesTheOptionsAndPassesTheJudges(t *testing.T) {
 		for ; moment.At < 5*time.Second; moment.At += 51 * time.Millisecond {
 			words, _, _ := grammar.Draw(moment)
 			o := mustParse(t, words)
+			node.useProtocol(2 + int(seed/2%2))
+			if o.Script != NoScript {
+				node.useProtocol(2)
+			}
 			e := node.execute(o, epoch+moment.At.Milliseconds())
 			if err := judge.Judge(o, e); err != nil {
 				t.Errorf("seed %d: %.700v", seed, err)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/keyspace"
@@ -23,7 +24,7 @@ var readers = map[keyspace.Type][]string{
 // askModel lets the model judge a command that the reference has just executed, if it can: the
 // reply, and what reads of the keys return afterwards.
 func (r *Reference) askModel(o *Operation, args []string, before model.Contents, reply linearizability.Reply) error {
-	if r.context.Session.Protocol != 2 || reply.Kind == linearizability.Error {
+	if reply.Kind == linearizability.Error || (r.context.Session.Protocol == 3 && nestsInRESP3(args)) {
 		return nil
 	}
 	simpler := respell(args, reply, r.context.Wall)
@@ -99,6 +100,12 @@ func (r *Reference) askModel(o *Operation, args []string, before model.Contents,
 		return fmt.Errorf("the model of commands disagrees with the product's code on %.60q:\n%s", args, linearizability.List(history))
 	}
 	return nil
+}
+
+// nestsInRESP3 reports whether a reply has pairs in RESP3 where the model expects a flat array.
+func nestsInRESP3(args []string) bool {
+	popsSeveral := strings.HasPrefix(args[0], "ZPOP") && len(args) > 2
+	return popsSeveral || slices.Contains(args, "WITHSCORES")
 }
 
 // maxModelled limits the elements of a collection that the model gets, because it decodes all of

@@ -34,22 +34,19 @@ func (g *Grammar) PlainPending(m Moment, key string) [][]string {
 // fitsHistory reports whether the linearizability checker can judge a command on either version of
 // RESP, and also if its reply is lost.
 func fitsHistory(spec *command.Spec, args []string) bool {
-	has := func(words ...string) bool {
-		return slices.ContainsFunc(args, func(arg string) bool { return slices.Contains(words, arg) })
-	}
 	switch spec.Name {
-	case "zpopmin", "zpopmax", "spop": // with a count, RESP3 nests the pairs, or the choices are many
+	case "spop": // with a count, the choices are too many
 		return len(args) == 2
 	case "smove": // the checker takes a reply of 1 for proof of a write
 		return args[1] != args[2]
 	case "xgroup|setid": // as in Redis, a step back does not wake blocked readers
-		return has("$") && isModelled(args)
+		return slices.Contains(args, "$") && isModelled(args)
 	case "xread", "xreadgroup": // the model expects each stream once
 		oneStream := args[len(args)-3] == "STREAMS"
-		return oneStream && !has("BLOCK") && isModelled(args)
+		return oneStream && !slices.Contains(args, "BLOCK") && isModelled(args)
 	}
 	if spec.Flags.Has(command.Blocking) || isByLex(args) { // the scores of a history differ
 		return false
 	}
-	return !has("WITHSCORES", "WITHSCORE", "IDMP") && isModelled(args)
+	return !nestsInRESP3(args) && !slices.Contains(args, "IDMP") && isModelled(args)
 }

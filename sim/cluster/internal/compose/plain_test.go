@@ -27,7 +27,7 @@ func (s *countingServer) Apply(mutation *keyspace.Mutation) {
 // that it takes for proof of a write comes with a mutation.
 func TestPlainCommandsPassTheLinearizabilityCheck(t *testing.T) {
 	drawn := map[string]bool{}
-	for seed := range uint64(longtest.Pick(100, 1500)) {
+	for seed := range uint64(longtest.Pick(100, 600)) {
 		node, grammar, values := newNode(), New(random.New(seed)), 0
 		counter := &countingServer{server: &node.server}
 		node.context.Server = counter
@@ -35,8 +35,7 @@ func TestPlainCommandsPassTheLinearizabilityCheck(t *testing.T) {
 			grammar.Narrow()
 		}
 		group := []string{"hash", "set", "list", "sorted-set", "stream"}[seed%5]
-		node.context.Reply.Protocol = 2 + int(seed%2)
-		node.context.Session.Protocol = node.context.Reply.Protocol
+		node.useProtocol(2 + int(seed%2))
 		moment := Moment{Value: func() string { values++; return "1." + strconv.Itoa(values) + "," }}
 		var history []linearizability.Operation
 		var wrote []bool

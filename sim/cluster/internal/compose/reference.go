@@ -176,6 +176,10 @@ func (r *Reference) load(o *Operation, e *Execution) {
 	}
 	r.context.Wall = e.Wall
 	r.context.Session.Database = o.Database
+	r.useProtocol(protocol)
+}
+
+func (r *Reference) useProtocol(protocol int) {
 	r.context.Session.Protocol = protocol
 	r.context.Reply.Protocol = protocol
 }

@@ -34,7 +34,12 @@ func (g *Grammar) prepare(key, group string, m Moment) [][]string {
 // fill draws commands that give a key all that its group's type can hold: often many elements, and
 // for a stream a consumer group with pending entries. They are fit for the history if plain is set.
 func (g *Grammar) fill(m Moment, group, key string, plain bool) (commands [][]string) {
-	for i, name := range fillers[group] {
+	names := fillers[group]
+	if group == "stream" && !plain && g.oneIn(4) {
+		const entries = 16 // from which a node stores their field names once
+		names = append(slices.Repeat([]string{"xadd"}, entries), names...)
+	}
+	for i, name := range names {
 		if i > 0 && group != "stream" && g.oneIn(2) {
 			continue
 		}

@@ -240,6 +240,8 @@ func (c *call) streamValue(name string) string {
 		return c.pick("-", "-", recent)
 	case "end":
 		return c.pick("+", "+", recent)
+	case "field": // entries usually have the same fields
+		return c.pick("f", "f", "f", c.element())
 	case "group":
 		return consumerGroups[c.source.IntN(5)/4]
 	case "consumer", "pid", "iid":
