@@ -49,13 +49,16 @@ func (p Parsers) Validate(args []string) (err error) {
 		if len(args) < 4 || args[len(args)-1] == "" {
 			return errors.New("sized takes a number of bytes and a command that ends with a value")
 		}
-		if _, err = ParseCount(args[1], maxSized); err == nil {
-			err = p.Validate(args[2:])
+		if _, err := ParseCount(args[1], maxSized); err != nil {
+			return err
 		}
+		return p.Validate(args[2:])
 	case aim.After:
-		if args, err = aim.Unwrap(args); err == nil {
-			err = p.Validate(args)
+		input, err := aim.Unwrap(args)
+		if err != nil {
+			return err
 		}
+		return p.Validate(input)
 	case compose.Input:
 		_, err = compose.Parse(args)
 	default:

@@ -58,9 +58,12 @@ func (s *Side) Record(*facts.History) {}
 // newSideTask wraps a side task in a task.
 func (c *client) newSideTask(side SideTask) *task {
 	s, t := side.base(), &task{side: side}
-	s.Env, s.Random = c.env, c.random
-	s.client, s.task = c, t
-	s.resume, s.lost = side.Start, s.Finish
+	s.Env = c.env
+	s.Random = c.random
+	s.client = c
+	s.task = t
+	s.resume = side.Start
+	s.lost = s.Finish
 	if s.Route != "" {
 		t.slot = slots.Of([]byte(s.Route))
 		t.keyed = true
