@@ -51,6 +51,9 @@ func (r *Reference) askModel(o *Operation, args []string, before model.Contents,
 		if !held.Representable() || held.Len() > maxModelled || (expectsStrings && held.Type() != 0) {
 			return nil
 		}
+		if slices.Contains(args, "IDMP") && held.HasDeliveryBy(r.context.Wall-shortestIdempotence) {
+			return nil
+		}
 		end := time.Duration(0)
 		if held.ExpireAt != 0 {
 			end = time.Duration(held.ExpireAt-r.context.Wall)*time.Millisecond + modelNow
@@ -107,6 +110,10 @@ func nestsInRESP3(args []string) bool {
 	popsSeveral := strings.HasPrefix(args[0], "ZPOP") && len(args) > 2
 	return popsSeveral || slices.Contains(args, "WITHSCORES")
 }
+
+// shortestIdempotence is the time, in milliseconds, after which XCFGSET can let an idempotent ID
+// expire. The stream keeps the ID as a pending entry, which never expires in the model.
+const shortestIdempotence = 1000
 
 // maxModelled limits the elements of a collection that the model gets, because it decodes all of
 // them for each command.

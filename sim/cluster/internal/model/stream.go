@@ -205,6 +205,19 @@ func (v *Value) stream() *linearizability.Stream {
 	return s
 }
 
+// HasDeliveryBy reports whether the value is a stream with a pending entry that was delivered at a
+// wall time or earlier.
+func (v *Value) HasDeliveryBy(wall int64) bool {
+	return v.kind == keyspace.Stream && slices.ContainsFunc(v.elements, func(e element) bool {
+		if e.text[0] != 'p' {
+			return false
+		}
+		value := wire.NewReader([]byte(e.value))
+		value.Prefixed(keyspace.MaxStringLength) // skip the consumer
+		return int64(binary.BigEndian.Uint64(value.Bytes(8))) <= wall
+	})
+}
+
 // modelID decodes an ID in a fact.
 func modelID(r *wire.Reader) linearizability.StreamID {
 	return linearizability.StreamID{Milliseconds: binary.BigEndian.Uint64(r.Bytes(8)), Sequence: binary.BigEndian.Uint64(r.Bytes(8))}
