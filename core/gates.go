@@ -37,16 +37,21 @@ func (n *Node) computeGates() gates {
 	cannotStore := status.LogFailed || status.BelowMinInSync || n.saves.RefusesWrites()
 	cannotServe := n.Loading() || status.LeaseTimedOut || status.Replica() || n.cluster.Resetting()
 
-	backpressure := n.memory.Behind || status.BacklogFull || status.WritesPaused
-	roleUnknown := status.LeaseLost || status.Role == store.Promoting || n.starting()
-	keysInUse := n.blockedSlots.any() || n.exports.Len() > 0 || n.scripts.Suspended()
-
 	return gates{
 		slowAdmit:      mayLackRoom || cannotStore || cannotServe || status.QuorumReads,
 		noActiveExpiry: cannotWrite || shouldNotWrite || status.Stopping || n.mayHaveHandedOver(),
 		noLazyExpiry:   cannotWrite || (shouldNotWrite && n.State().Labeled()),
-		mayBlock:       paused || backpressure || roleUnknown || keysInUse,
+		mayBlock:       n.holdsWrites() || n.blockedSlots.any(),
 	}
+}
+
+// holdsWrites reports whether a write may have to wait for something other than a migration.
+func (n *Node) holdsWrites() bool {
+	status := &n.store.Status
+	backpressure := n.memory.Behind || status.BacklogFull || status.WritesPaused
+	roleUnknown := status.LeaseLost || status.Role == store.Promoting || n.starting()
+	keysInUse := n.exports.Len() > 0 || n.scripts.Suspended()
+	return n.pause.mode != notPaused || backpressure || roleUnknown || keysInUse
 }
 
 // updateObserved recomputes observed and the gates.

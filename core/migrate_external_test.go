@@ -70,6 +70,29 @@ func TestMigrateToExternalServer(t *testing.T) {
 	}
 }
 
+// A blocked command changes no key that is being sent, and goes on once the other server has
+// answered.
+func TestBlockedCommandWaitsForExternalMigrate(t *testing.T) {
+	for answer, want := range map[string]string{"+OK": "*1\r\n$1\r\nx\r\n", "-ERR no": "*2\r\n$3\r\nold\r\n$1\r\nx\r\n"} {
+		h := openHarness(t, testOptions())
+		h.open(1)
+		h.open(2)
+		h.expect(0, "RPUSH {a}list old", ":1\r\n")
+		h.send(1, request("BLMOVE", "{a}queue", "{a}list", "LEFT", "RIGHT", "0"))
+		h.send(2, request("MIGRATE", "redis.example", "6379", "{a}list", "0", "500"))
+		call := h.takeCall()
+		h.expect(0, "RPUSH {a}queue x", ":1\r\n")
+		if got := h.take(1); got != "" {
+			t.Errorf("%s: BLMOVE got %q while its destination was being sent", answer, got)
+		}
+		h.step(&ServerAnswered{Number: call.Number, Replies: [][]byte{[]byte("+OK"), []byte(answer)}[2-call.Replies:]})
+		if got := h.take(1); got != "$1\r\nx\r\n" {
+			t.Errorf("%s: BLMOVE got %q", answer, got)
+		}
+		h.expect(0, "LRANGE {a}list 0 -1", want)
+	}
+}
+
 func TestExternalMigrateSendsOnlyCommittedValues(t *testing.T) {
 	begin := func() *testGroup {
 		g := newReplicatedGroup(t, everySecondSync)

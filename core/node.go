@@ -313,6 +313,9 @@ func (n *Node) advance() {
 	if n.blocking.Recheck {
 		n.redirectWaiters()
 	}
+	if n.blocking.HasDelayed() && !n.gates.noActiveExpiry && !n.holdsWrites() {
+		n.blocking.Resume()
+	}
 	if n.blocking.NextTimeout <= n.at.Now {
 		n.blocking.TimeOut(!n.gates.mayBlock && !n.gates.noActiveExpiry)
 	}

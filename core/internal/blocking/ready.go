@@ -5,6 +5,7 @@ import (
 
 	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/slots"
 )
 
 // This file finds the keys that may have become ready, and serves their waiters.
@@ -121,8 +122,16 @@ func (b *Table) serveWaiters(key *awaitedKey) {
 		w := element.Value.(*Waiter)
 		element = element.Next()
 		value, found := b.space.Lookup(slot, name, b.at.Wall)
-		if (!found && key.gone == 0) || b.migration.Waits(slot, name, found, true) {
+		if !found && key.gone == 0 {
 			return
+		}
+		if b.migration.Waits(slot, name, found, true) || b.migration.Frozen.Contains(slot) {
+			b.delay(key)
+			return
+		}
+		if b.awaitsOtherKey(w, slot) {
+			b.delay(key)
+			continue
 		}
 		hasWantedType := found && value.Type() == w.wanted
 		switch {
@@ -135,6 +144,39 @@ func (b *Table) serveWaiters(key *awaitedKey) {
 			b.host.Retry(w)
 		}
 	}
+}
+
+// awaitsOtherKey reports whether a migration makes commands wait on any key of a waiter's command,
+// such as the destination of BLMOVE.
+func (b *Table) awaitsOtherKey(w *Waiter, slot slots.Slot) bool {
+	if !b.migration.HeldKeys.Contains(slot) && !b.migration.Doubtful.Contains(slot) {
+		return false
+	}
+	for key := range w.Client.KeysOf(&w.Request) {
+		if _, found := b.space.Lookup(slot, key, b.at.Wall); b.migration.Waits(slot, key, found, true) {
+			return true
+		}
+	}
+	return false
+}
+
+func (b *Table) delay(key *awaitedKey) {
+	if !key.delayed {
+		key.delayed = true
+		b.delayed = append(b.delayed, key)
+	}
+}
+
+// HasDelayed reports whether a migration has delayed a waiter since the last Resume.
+func (b *Table) HasDelayed() bool { return len(b.delayed) > 0 }
+
+// Resume marks the keys as ready again whose waiters a migration has delayed.
+func (b *Table) Resume() {
+	for _, key := range b.delayed {
+		key.delayed = false
+		b.makeReady([]byte(key.key), false)
+	}
+	b.delayed = b.delayed[:0]
 }
 
 // hasReadAll reports whether a consumer group exists and has no entry left to deliver.

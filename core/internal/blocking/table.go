@@ -38,6 +38,8 @@ type Table struct {
 	gone int
 	// ready are the keys that may have data now, in the order in which they got them.
 	ready []*awaitedKey
+	// delayed are the keys with a waiter that was not retried because of a migration.
+	delayed []*awaitedKey
 	// unblocked are the waiters that CLIENT UNBLOCK has named and that await their reply.
 	unblocked []*Waiter
 	// serving is set while Serve runs.
@@ -80,8 +82,9 @@ type awaitedKey struct {
 	// waiters holds the *waiter of each client, in order of arrival.
 	waiters list.List
 	// gone counts the waiters that also wake when the key is deleted.
-	gone  int
-	ready bool
+	gone int
+	// ready and delayed are set while the key is in the table's list of that name.
+	ready, delayed bool
 }
 
 // awaitedGroup is a consumer group of an awaited key.

@@ -54,7 +54,7 @@
 //     answered in the step in which its key gets an element. A blocked write is redirected by
 //     the step after the one in which its keys leave the node. A read is redirected, and a key of
 //     a migrating slot is served, within 200 ms (pinned).
-//   - SCAN returns every key that existed throughout the scan, and no key that did not exist.
+//   - SCAN returns every string that existed throughout the scan, and no key that did not exist.
 //   - A change of a user through the primary port holds at every later primary.
 //   - Replicas show only committed writes. WAIT and WAITAOF count only replicas and disks that have
 //     the write.
@@ -79,6 +79,7 @@
 //   - A replica's data and slot labels equal the primary's at the same log position, and it hides
 //     the staged keys of a migration. No node deletes a copy of a slot that the newest
 //     configuration lists.
+//   - No command changes a key that the node is sending to another node or server.
 //   - On its own, a node deletes only expired keys, and evicts only while it exceeds maxmemory.
 //   - After a restart, a node has exactly the data of one record of its log, no earlier than the
 //     last synced one.

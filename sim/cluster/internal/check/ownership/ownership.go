@@ -140,10 +140,14 @@ func checkImports(n *facts.Node) {
 }
 
 // checkWritten checks that a client's write is in a slot that the node owns or imports key by key.
-// Data staged by an atomic migration do not count until it commits.
+// Data staged by an atomic migration do not count until it commits. The write must not change a key
+// that is being sent either, because the node deletes that once the receiver has the older value.
 func checkWritten(n *facts.Node, m *facts.Mutation) {
 	if m.Ordinal == 0 || m.Kind == keyspace.Publish || m.Flushes() || n.IsReplica() {
 		return
+	}
+	if len(m.Key) > 0 && n.Sends(m.Slot, m.Key) && !n.MovesKeys() {
+		n.Failf("slot written", "executed a write to the key %q, which it is sending", m.Key)
 	}
 	state := n.State()
 	owner, assigned := state.Owner(m.Slot)

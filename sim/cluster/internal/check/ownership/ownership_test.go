@@ -50,6 +50,13 @@ func TestWriteInAForeignSlotIsFound(t *testing.T) {
 	run.Expect("slot written", "neither owns nor imports")
 }
 
+func TestWriteToAKeyInTransitIsFound(t *testing.T) {
+	run := factstest.New(t, 1, 1).Start(Watch)
+	run.Fakes[0].InTransit = map[string]bool{"k": true}
+	run.Fakes[0].Apply(1, factstest.Set("k", "v"))
+	run.Expect("slot written", "which it is sending")
+}
+
 func TestImportOfAnUnregisteredBootIsFound(t *testing.T) {
 	run := factstest.New(t, 1, 1).Start(Watch)
 	target := run.Fakes[1]

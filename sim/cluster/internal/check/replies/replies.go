@@ -86,6 +86,7 @@ func (b *boot) executed(e *facts.Execution) {
 	r.executions++
 	r.changes = b.Changes
 	r.suspected = ""
+	r.delayed = false
 	r.confirmers = nil
 	if r.order != 0 {
 		b.Obeys.Emit(r.order)
@@ -100,8 +101,9 @@ func (b *boot) executed(e *facts.Execution) {
 		r.shows = b.Writes.Last
 	}
 	for _, key := range r.keys {
-		r.shows = monitor.Later(r.shows, b.Writes.Of(r.slot, key))
+		r.showsKeys = monitor.Later(r.showsKeys, b.Writes.Of(r.slot, key))
 	}
+	r.shows = monitor.Later(r.shows, r.showsKeys)
 	b.recordCalled(r)
 	if b.IsReplica() && r.usesData {
 		r.shows.Record = 0 // the shard has committed it, whatever this node's log has
@@ -206,6 +208,9 @@ func endsInTryAgain(reply *resp.Value) bool {
 }
 
 func (b *boot) checkReply(r *request, reply *resp.Value) {
+	if r.name() == "exec" && r.usesAll && !r.wrote && endsInTryAgain(reply) {
+		r.shows = r.showsKeys // a refused FLUSHALL shows no other key
+	}
 	switch name := r.name(); {
 	case reply.IsError() && bytes.HasPrefix(reply.Str, []byte("ASK ")):
 		b.checkAsk(r)
@@ -225,7 +230,6 @@ func (b *boot) checkReply(r *request, reply *resp.Value) {
 		}
 	case r.stale != "":
 		b.Failf("fresh reply", "executed %s %q, although %s", name, r.keys, r.stale)
-	case name == "exec" && r.usesAll && !r.wrote && endsInTryAgain(reply): // a refused FLUSHALL shows no other key
 	case r.usesData:
 		b.checkShown(r)
 		b.checkHidden(r)

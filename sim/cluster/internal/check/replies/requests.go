@@ -60,6 +60,8 @@ type request struct {
 	// shows is the last mutation that the reply reveals, and wrote is set if the command made it.
 	shows monitor.WriteTime
 	wrote bool
+	// showsKeys is the last earlier mutation of the keys that it names.
+	showsKeys monitor.WriteTime
 	// hidden is the write of the expiry floor that the reply reveals. revivable is set if the
 	// command has hidden an expired key that the floor does not cover.
 	hidden    monitor.WriteTime
@@ -76,6 +78,9 @@ type request struct {
 	// time suspectedAt.
 	suspected   string
 	suspectedAt time.Duration
+	// delayed is set if a transfer has kept the blocked command from a ready key. It then also waits
+	// for whatever holds new writes, such as a pause.
+	delayed bool
 }
 
 func (b *boot) beginStep(step *facts.Step) {

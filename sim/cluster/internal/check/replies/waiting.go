@@ -86,11 +86,15 @@ const settleTime = 200 * time.Millisecond
 // whyOverdue returns why the node should have answered a blocked command by now, or "".
 func (b *boot) whyOverdue(r *request) string {
 	misrouted, ready := b.whyMisrouted(r), b.whyReady(r)
+	if ready != "" && b.inTransit(r) {
+		ready = ""
+		r.delayed = true
+	}
 	switch reason := cmp.Or(misrouted, ready); {
 	case reason == "" || b.LacksKeys():
 		r.suspected = ""
 	case b.NextDeadline() <= b.Clock: // the node has left work for its next step
-	case ready != "" && facts.OwnsStably(b.State(), b.ID(), r.slot):
+	case ready != "" && !r.delayed && facts.OwnsStably(b.State(), b.ID(), r.slot):
 		return ready
 	case reason != r.suspected: // the cause may have arisen after the step has redirected its clients
 		r.suspected = reason
@@ -143,12 +147,15 @@ func (b *boot) whyReady(r *request) string {
 		default:
 			ready = has(keyspace.List)
 		}
-		if !ready || value.Expired(b.Wall()) {
-			continue
-		}
-		if inTransit := b.Sends(slot, []byte(key)) || b.Blocks(slot, []byte(key), true); !inTransit {
+		if ready && !value.Expired(b.Wall()) {
 			return fmt.Sprintf("the key %q is ready", key)
 		}
 	}
 	return ""
+}
+
+// inTransit reports whether a command must wait because one of its keys is being transferred.
+func (b *boot) inTransit(r *request) bool {
+	slot := b.dataSlot(r)
+	return slices.ContainsFunc(r.keys, func(key string) bool { return b.Sends(slot, []byte(key)) || b.Blocks(slot, []byte(key), true) })
 }
