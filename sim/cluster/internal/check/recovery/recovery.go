@@ -74,12 +74,20 @@ func (b *boot) watchTrail() {
 		b.logged = false
 	})
 	b.Applies.Call(b.recordMidStep)
-	b.Recorded.Subscribe(func(m *facts.Mutation) {
-		if m.At > 0 && !b.MovesKeys() && !b.IsReplica() {
-			b.trail.commands = append(b.trail.commands, commandPart{m.At, m.From})
-		}
-	})
+	b.Recorded.Subscribe(b.recordCommand)
 	b.StepEnds.Call(b.recordStepEnd)
+}
+
+// recordCommand records the command or the entry to which a mutation belongs, if it has one.
+func (b *boot) recordCommand(m *facts.Mutation) {
+	by := command{at: m.At}
+	switch repl := b.Replication(); {
+	case b.IsReplica() && repl != nil && !repl.Incomplete():
+		by = command{b.Run.Now(), repl.Applied(), b.DataLog().Last()}
+	case m.At == 0 || b.MovesKeys() || b.IsReplica():
+		return
+	}
+	b.trail.commands = append(b.trail.commands, commandPart{by, m.From})
 }
 
 // recordPersisted records a step's event if it reports records of the data log as written or synced.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
 	"github.com/ember-cluster/ember/sim/cluster/internal/model"
@@ -28,7 +29,8 @@ type trail struct {
 	// checkpoints have ascending records. The first has the boot's last recovered record and offset
 	// 0. There are none until the node has loaded its data.
 	checkpoints []checkpoint
-	// commands has the mutations that commands have made, in order.
+	// commands has the mutations that commands have made, in order. At a replica, an entry of the
+	// primary's log counts as one command.
 	commands []commandPart
 	// committed is the offset up to which replies need not wait for the data log.
 	committed int
@@ -45,10 +47,18 @@ type checkpoint struct {
 	exact  bool
 }
 
-// commandPart is the offset of a mutation, and the instant of its command.
+// commandPart is the offset of a mutation, and its command.
 type commandPart struct {
-	at     time.Duration
+	command
 	offset int
+}
+
+// command identifies a command by its instant. An entry needs the replica's positions too, because a
+// step can apply several.
+type command struct {
+	at      time.Duration
+	applied replication.Position
+	record  uint64
 }
 
 // find returns the index of the first checkpoint at a record or after it, and whether it is at it.
@@ -147,7 +157,7 @@ func (t *trail) match(last uint64, since []byte, data *keyspace.Space) (recovere
 // checkBetweenCommands returns an error if an offset lies within the mutations of one command.
 func (t *trail) checkBetweenCommands(offset int) error {
 	after, _ := slices.BinarySearchFunc(t.commands, offset, func(p commandPart, offset int) int { return cmp.Compare(p.offset, offset) })
-	if after > 0 && after < len(t.commands) && t.commands[after].at == t.commands[after-1].at {
+	if after > 0 && after < len(t.commands) && t.commands[after].command == t.commands[after-1].command {
 		return fmt.Errorf("it has only a part of the mutations of the command executed at %v", t.commands[after].at)
 	}
 	return nil

@@ -84,7 +84,7 @@ func TestALogCannotEndWithinACommand(t *testing.T) {
 	from := b.Len()
 	b.step("23", true, whole, whole)
 	for offset := range b.Mutations(from, b.Len()) {
-		b.commands = append(b.commands, commandPart{time.Second, offset})
+		b.commands = append(b.commands, commandPart{command{at: time.Second}, offset})
 	}
 	b.expect("1", "13", "3")
 }
