@@ -299,15 +299,6 @@ func (e *Entries) add(ledger *Ledger, at replication.Position) {
 	}
 }
 
-// Holding returns the entry with the mutation at an offset. Its epoch is 0 if it is unknown.
-func (e *Entries) Holding(offset int) Entry {
-	i, _ := slices.BinarySearchFunc(e.All, offset+1, func(e Entry, until int) int { return cmp.Compare(e.Until, until) })
-	if i == len(e.All) {
-		return Entry{}
-	}
-	return e.All[i]
-}
-
 // Reaching returns the first entry that ends at a position of this boot or after it.
 func (e *Entries) Reaching(shard topology.ShardID, at replication.Position) (first Entry, found bool) {
 	for _, entry := range slices.Backward(e.All) { // a replica is seldom far behind

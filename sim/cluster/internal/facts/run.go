@@ -134,7 +134,7 @@ type Setup struct {
 	Members []Member
 }
 
-// LastPinnedSeed is the last of the seeds that CI and the planted bugs use.
+// LastPinnedSeed is the last of the seeds that CI sweeps.
 const LastPinnedSeed = 2000
 
 // Pinned reports whether the run may fail for a guess, such as how long something takes. A wrong

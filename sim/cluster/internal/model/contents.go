@@ -148,25 +148,6 @@ func (c Contents) Compare(data *keyspace.Space) error {
 	return nil
 }
 
-// Differences returns the sorted keys on which c and other differ.
-func (c Contents) Differences(other Contents) []string {
-	var keys []string
-	//unordered: sorted below
-	for key, held := range c {
-		if !held.equal(other[key]) {
-			keys = append(keys, key)
-		}
-	}
-	//unordered: sorted below
-	for key := range other {
-		if c[key] == nil {
-			keys = append(keys, key)
-		}
-	}
-	slices.Sort(keys)
-	return keys
-}
-
 // needsKey reports whether a kind of mutation has no effect on an absent key.
 func needsKey(kind keyspace.MutationKind) bool {
 	switch kind {

@@ -15,7 +15,7 @@ import (
 //	refusing   replies with an error to each command, within the timeout
 //	silent     lets the timeout pass
 //
-//	2s input operator-1 owner-866 MIGRATE refusing 6379 s{t0}1 0 100
+//	2s input operator-1 owner-13006 MIGRATE refusing 6379 s{t0}1 0 100
 
 // externalCall is the outcome of a call, and when the node will learn it.
 type externalCall struct {

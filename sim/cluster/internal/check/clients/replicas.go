@@ -121,7 +121,7 @@ func (c *replicaReads) checkRound(round *facts.ReplicaRound) {
 			if c.isStale(read, written, spec.ReplicaRead) {
 				have--
 			}
-		case mustFollow && c.isStale(read, written, spec.ReplicaLag) && c.run.Pinned():
+		case mustFollow && c.run.Pinned() && c.isStale(read, written, spec.ReplicaLag):
 			fail("replica lag", read, fmt.Sprintf("%q was acknowledged at %v", write.Args, write.Return))
 		}
 	}
