@@ -93,6 +93,18 @@ func TestBlockedCommandWaitsForExternalMigrate(t *testing.T) {
 	}
 }
 
+// The receiver of a key may never answer, so only a command that can change the key waits for it.
+func TestFunctionLoadDoesNotWaitForKeysInTransit(t *testing.T) {
+	h := openHarness(t, testOptions())
+	h.open(1)
+	h.expect(0, "SET a 1", replyOK)
+	h.send(1, request("MIGRATE", "redis.example", "6379", "a", "0", "500"))
+	h.send(0, request("FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('f', function() end)")+request("FLUSHALL"))
+	if got := h.take(0); got != "$3\r\nlib\r\n" {
+		t.Errorf("FUNCTION LOAD and FLUSHALL got %q, want only the name of the library", got)
+	}
+}
+
 func TestExternalMigrateSendsOnlyCommittedValues(t *testing.T) {
 	begin := func() *testGroup {
 		g := newReplicatedGroup(t, everySecondSync)

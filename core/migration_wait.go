@@ -3,6 +3,7 @@ package core
 import (
 	"bytes"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ember-cluster/ember/core/command"
@@ -98,6 +99,7 @@ func (n *Node) holdForMigration(c *clients.Client, p *clients.Request) bool {
 	}
 	anySlot := !queued && writesAnySlot(c, p.Spec, keys)
 	anyDatabase := !queued && n.space.Standalone() && spansDatabases(p.Spec) && c.MayWrite(p.Spec)
+	changesAnyKey := (anySlot && !strings.HasPrefix(p.Spec.Name, "function|")) || anyDatabase
 	// In a stable slot, keys are in transit only to another server, until the timeout of MIGRATE.
 	sendsAway := keys == clients.OneSlot && n.slots.Stable.Contains(slot) && n.migration.HeldKeys.Contains(slot)
 	scriptAmidTransfer := sendsAway && !queued && runsWritingScript(c, p.Spec)
@@ -128,7 +130,7 @@ func (n *Node) holdForMigration(c *clients.Client, p *clients.Request) bool {
 		end = n.at.Now + reshard.MigrateTimeout(p.Args)
 	case lookup:
 		end = until
-	case (anySlot || anyDatabase) && n.blockedSlots.anyKeys(), scriptAmidTransfer:
+	case changesAnyKey && n.blockedSlots.anyKeys(), scriptAmidTransfer:
 		// The command may change a key that is in transit, so it waits without a timeout.
 	case keys == clients.OneSlot && n.migration.Awaited.Contains(slot) && !c.HasWaited,
 		anySlot && !n.migration.Awaited.Empty() && !c.HasWaited:
