@@ -146,7 +146,7 @@ func checkWritten(n *facts.Node, m *facts.Mutation) {
 	if m.Ordinal == 0 || m.Kind == keyspace.Publish || m.Flushes() || n.IsReplica() {
 		return
 	}
-	if len(m.Key) > 0 && n.Sends(m.Slot, m.Key) && !n.MovesKeys() {
+	if len(m.Key) > 0 && n.Sends(m.Slot, m.Key) && !n.MovesKeys() && !expires(n, m) {
 		n.Failf("slot written", "executed a write to the key %q, which it is sending", m.Key)
 	}
 	state := n.State()
@@ -159,12 +159,15 @@ func checkWritten(n *facts.Node, m *facts.Mutation) {
 	imports := isOpen && open.Target == n.Shard().ID && n.IsPrimary()
 	// A script may finish in a slot that has become unassigned, or on a deposed primary.
 	finishesScript := n.ScriptSuspended() && (!assigned || !n.IsPrimary())
-	// SCAN may delete an expired key in any slot.
-	value, _ := n.Space().Peek(m.Slot, m.Key)
-	expires := m.Kind == keyspace.Delete && value.Expired(n.Wall())
-	if !imports && !expires && !n.ExcusesUnder(spec.SlotWritten, spec.ScriptRuns.If(finishesScript)) {
+	if !imports && !expires(n, m) && !n.ExcusesUnder(spec.SlotWritten, spec.ScriptRuns.If(finishesScript)) {
 		n.Failf("slot written", "executed a write in slot %d, which it neither owns nor imports", m.Slot)
 	}
+}
+
+// expires reports whether a mutation deletes an expired key, which SCAN may do in any slot.
+func expires(n *facts.Node, m *facts.Mutation) bool {
+	value, _ := n.Space().Peek(m.Slot, m.Key)
+	return m.Kind == keyspace.Delete && value.Expired(n.Wall())
 }
 
 // slotMap checks that a node's reply to CLUSTER SLOTS matches the configuration by which it
