@@ -97,23 +97,19 @@ func All() []Scenario {
 	return append(all, scale, detection)
 }
 
-// beyondSwarm lists the marks that the swarm scenario cannot hit, with the reason. Remove a mark
-// when it becomes reachable.
+// beyondSwarm lists the marks that the swarm scenario hits in fewer than one run in a hundred, with
+// the reason. CI's sweep must hit all others.
 var beyondSwarm = map[marks.Mark]string{
-	marks.MeetingRedirected: noRings,
-	marks.HostBusy:          noRings,
-	marks.RingBroken:        noRings,
-	marks.JoinAborted:       "the swarm's new nodes claim no slots",
-	marks.IdentityTaken:     "no directory is copied",
-	marks.ClusterLeft:       "new nodes join members that have slots",
+	marks.HostBusy:    fewMeetings,
+	marks.RingBroken:  fewMeetings,
+	marks.ClusterLeft: fewMeetings,
 
-	marks.OrphanRelieved:   "no outage is long enough while other shards have spare replicas",
-	marks.MigrationOverrun: "no client writes tens of megabytes while a slot moves",
+	marks.IdentityTaken:    "no directory is copied",
 	marks.VacancyAwaited:   "an inherited migration rarely ends just before labels are enabled",
 	marks.MigrationDiffers: "only a bug can cause it",
 }
 
-const noRings = "new nodes only join existing members"
+const fewMeetings = "in most runs, new nodes only join existing members"
 
 // Reachable returns the marks that a large enough sweep of the scenario is known to hit: nearly all
 // marks for swarm, and Demands for the others.
