@@ -76,8 +76,9 @@ func (c *client) asScript(op *Operation) (words []string, script bool) {
 		}
 	case drawn(config.Functions):
 		words = functionCall(op, c.env.Now())
-	// A node cannot redirect a script without keys, so a retry declares them.
-	case len(op.Attempts) == 0 && drawn(config.UndeclaredKeys):
+	// A node cannot redirect a script without keys, so a retry declares them. Such a script may
+	// also use any slot, and so waits for the keys of one that is stuck.
+	case len(op.Attempts) == 0 && drawn(config.UndeclaredKeys) && !c.env.Goals.AnyStuckOpen():
 		words = []string{"EVAL", callingScript, "0"}
 		if op.readOnly && source.Chance(random.Million/2) {
 			words[0] = "EVAL_RO"

@@ -266,6 +266,14 @@ func (t *Tracker) StuckOpen(slot slots.Slot) bool {
 	return !t.HasQuorum(e) && present && t.Nodes[target] != nil && !t.Nodes[target].Imports(slot)
 }
 
+// AnyStuckOpen reports whether StuckOpen holds for some slot.
+func (t *Tracker) AnyStuckOpen() bool {
+	if t.Now() < t.Chaos || t.Goal().State == nil {
+		return false
+	}
+	return slices.ContainsFunc(t.Goal().State.OpenSlots(), func(open topology.OpenSlot) bool { return t.StuckOpen(open.Slot) })
+}
+
 // HasQuorum reports whether a quorum of the raft voters is healthy.
 func (t *Tracker) HasQuorum(e *Goal) bool {
 	well := func(voter topology.NodeID) bool {
