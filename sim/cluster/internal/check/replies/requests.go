@@ -164,7 +164,7 @@ func (b *boot) readRequests(client core.ClientID, data []byte) {
 		switch name := r.name(); {
 		case name == "select" && len(args) == 2:
 			conn.database, _ = strconv.Atoi(string(args[1]))
-		case strings.HasSuffix(name, "subscribe") || slices.Contains(unpaired, name):
+		case isUnpaired(name, args):
 			b.close(client) // commands and replies no longer correspond
 			b.recordSubscriber(client, &r, args[len(args)-1])
 		case name == "multi":
@@ -188,9 +188,13 @@ func (b *boot) readRequests(client core.ClientID, data []byte) {
 	})
 }
 
-// unpaired are the commands, besides the SUBSCRIBE family, after which a node need not send exactly
-// one reply for each command.
-var unpaired = []string{"monitor", "client|reply", "psync", "replconf"}
+// isUnpaired reports whether a node need not send exactly one reply for each command after this one.
+func isUnpaired(name string, args [][]byte) bool {
+	if name == "replconf" { // the options that precede a snapshot are answered
+		return len(args) > 1 && bytes.HasSuffix(bytes.ToLower(args[1]), []byte("ack"))
+	}
+	return strings.HasSuffix(name, "subscribe") || name == "monitor" || name == "client|reply" || name == "psync"
+}
 
 // maxQueuedKeys bounds the keys that are collected for EXEC, also outside a transaction.
 const maxQueuedKeys = 64
