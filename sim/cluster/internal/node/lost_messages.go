@@ -2,6 +2,7 @@ package node
 
 import (
 	"github.com/ember-cluster/ember/core"
+	"github.com/ember-cluster/ember/core/random"
 	"github.com/ember-cluster/ember/core/wire"
 	"github.com/ember-cluster/ember/sim"
 )
@@ -44,6 +45,6 @@ func (d *driver) loses(effect *core.Effect) bool {
 // recordLostFrame tells the oracle that the driver drops a message, or delivers an outdated one.
 func (d *driver) recordLostFrame() {
 	d.env.Facts.Oracle.AddFault(sim.Fault{
-		At: d.env.Now(), For: 1, Kind: sim.FaultLoss, Hosts: []string{d.host.Name()},
+		At: d.env.Now(), For: 1, Kind: sim.FaultLoss, Amount: random.Million, Hosts: []string{d.host.Name()},
 	})
 }
