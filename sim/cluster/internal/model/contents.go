@@ -157,10 +157,3 @@ func needsKey(kind keyspace.MutationKind) bool {
 	}
 	return false
 }
-
-func (v *Value) equal(other *Value) bool {
-	if other == nil || v.kind != other.kind || v.ExpireAt != other.ExpireAt {
-		return false
-	}
-	return bytes.Equal(v.value, other.value) && slices.Equal(v.elements, other.elements)
-}
