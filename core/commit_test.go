@@ -122,6 +122,22 @@ func (g *testGroup) writeUncommitted() {
 	g.nodes[0].send(0, request("FUNCTION", "LOAD", library)+request("SET", "a", "uncommitted"))
 }
 
+func TestTransactionWaitsForTheCommitOfEveryKeyThatItReads(t *testing.T) {
+	g := newReplicatedGroup(t, everySecondSync)
+	g.writeUncommitted()
+	h := g.nodes[0]
+	h.open(1)
+	h.send(1, request("MULTI")+request("GET", "a")+request("GET", "{a}other")+request("EXEC"))
+	if got := h.take(1); strings.Contains(got, "uncommitted") {
+		t.Errorf("the client got %q before the commit", got)
+	}
+	g.unmute(0)
+	g.pass(1)
+	if got := h.take(1); !strings.Contains(got, "uncommitted") {
+		t.Errorf("the client got %q after the commit", got)
+	}
+}
+
 func TestReadsWithoutKeysWaitForTheCommit(t *testing.T) {
 	g := newReplicatedGroup(t, everySecondSync)
 	g.writeUncommitted()

@@ -29,6 +29,7 @@ func TestScriptInAnOpenSlotTakesEffectWholeOrNotAtAll(t *testing.T) {
 		"declared":         eval(popJob+setUndeclared, "1", "a"),
 		"no key declared":  eval("local job = redis.call('lpop', 'a') " + setUndeclared),
 		"two keys":         eval(popJob+count+setUndeclared, "1", "a"),
+		"one key twice":    eval(popJob+count+count+setUndeclared, "1", "a"),
 		"cached count":     eval(popJob+"redis.call('pfcount', '{a}seen') "+setUndeclared, "1", "a"),
 		"slow":             eval(popJob+longLoop+setUndeclared, "1", "a"),
 		"catches errors":   eval(popJob+"while true do pcall(redis.call, 'set', '{a}active', job) "+count+"end", "1", "a"),
