@@ -46,8 +46,9 @@ func (op *Operation) facts(drift time.Duration, attempts []facts.Attempt) facts.
 	return o
 }
 
-// Facts returns the operation as it stands, for a check that runs before the end.
-func (op *Operation) Facts() *facts.Operation { return new(op.facts(0, nil)) }
+// FactsOf returns an operation as it stands, for a check that runs before the end. It is no method,
+// because package cluster exports the type.
+func FactsOf(op *Operation) *facts.Operation { return new(op.facts(0, nil)) }
 
 // reportRedirectLoop reports an operation that has used up its redirects.
 func (g *Group) reportRedirectLoop(t *task) {

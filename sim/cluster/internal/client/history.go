@@ -164,13 +164,13 @@ func (h *History) of(client int) []*Operation {
 // Applied returns when an attempt of the operation first changed data. It ignores the read before a
 // transaction, which may delete an expired key.
 func (h *History) Applied(op *Operation) (at time.Duration, ok bool) {
-	return op.Facts().Applied().Instant()
+	return FactsOf(op).Applied().Instant()
 }
 
 // Executed returns the time of the operation's last executed attempt. For a transaction that did
 // nothing, that is the read before it.
 func (h *History) Executed(op *Operation) (at time.Duration, ok bool) {
-	return op.Facts().LastExecuted().Instant()
+	return FactsOf(op).LastExecuted().Instant()
 }
 
 // touch records a command's keys. It returns the first key's slot, and whether any key is in

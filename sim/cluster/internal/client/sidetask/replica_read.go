@@ -77,7 +77,7 @@ func (r *replicaRound) Start() {
 	r.Reserve(address)
 	r.Value = r.Last().Log.Name + "." + strconv.FormatUint(r.Last().Ordinal, 10)
 	r.write = r.Operate("SET", r.Key, r.Value)
-	r.Write = r.write.Facts
+	r.Write = func() *facts.Operation { return client.FactsOf(r.write) }
 	r.Env.Facts.RoundBegan.Emit(&r.ReplicaRound)
 	r.Ask(r.waited, r.Wait...)
 }
