@@ -43,9 +43,13 @@ func number(name string, value uint64) command.Field {
 func (r *Reporter) appendServer(fields []command.Field) []command.Field {
 	process := &r.options.Process
 	uptime := uint64(r.at.Now / time.Second)
+	bits := strconv.IntSize
+	if process.Architecture == "" { // a simulated node must reply the same on every platform
+		bits = 64
+	}
 	return append(fields, []command.Field{
 		{Name: "os", Value: process.OS},
-		{Name: "arch_bits", Value: strconv.Itoa(strconv.IntSize)},
+		{Name: "arch_bits", Value: strconv.Itoa(bits)},
 		number("process_id", uint64(process.ID)),
 		{Name: "run_id", Value: r.cluster.ID().String()},
 		number("tcp_port", uint64(r.options.Port)),
