@@ -542,6 +542,7 @@ func (c *client) finish(t *task, outcome Outcome) {
 // expire closes the connections whose replies have timed out, and sends what is due.
 func (c *client) expire() {
 	c.sendUnsent()
+	c.stale = true // the cached deadline may be that of a reply which waits behind another
 	now := c.host.Now()
 	for _, conn := range slices.Clone(c.connections) {
 		if len(conn.waiting) > 0 && conn.waiting[0].deadline <= now {
