@@ -406,6 +406,9 @@ func (g *Group) isFutile(o *command, tried bool) bool {
 		!slices.Contains(o.args, "FORGET") {
 		return true // it may need a shard that waits for a member that will not return
 	}
+	if tried && o.args[0] == "SET" && g.env.Goals.StuckOpen(slots.Of([]byte(o.args[1]))) {
+		return true // the key may be at a target that will not return
+	}
 	setsSlot := len(o.args) > 2 && o.args[1] == "SETSLOT"
 	if g.env.Facts.PartlyHealed && setsSlot && g.lacksAnEnd(o.args[2]) {
 		return true
