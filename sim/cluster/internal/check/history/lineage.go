@@ -280,6 +280,9 @@ func (l *lineage) advance(e *Event, op *facts.Operation, t touchedKey, v *spec.V
 			l.count(t.name, survivor.Lost, survivor.Loss)
 		}
 	}
+	if t.revived != nil && v != t.before && e.shard == t.revived.loss.Shard {
+		t.revivedDeleted = v.Digest == 0
+	}
 	t.allowPurge(t.name, e)
 	if t.flushed {
 		t.flushes = append(t.flushes, e.At)

@@ -27,6 +27,8 @@ type versions struct {
 	flushes []time.Duration
 	// revived is the latest allowed loss that has left the key in an open slot.
 	revived *Event
+	// revivedDeleted is set if the shard of that loss has deleted the key since.
+	revivedDeleted bool
 }
 
 // findLive returns the live version with a digest, or nil.
@@ -103,7 +105,11 @@ func (k *versions) allowLoss(key string, e *Event, held *model.Value) {
 	open, isOpen := allowed.Migration(slot)
 	k.allowReturn()
 	if lost := k.revived; lost != nil && isOpen && lost.loss.Shard != allowed.Shard && slices.Contains(lost.loss.Open, open) {
-		k.allowSourceVersion(key, e, spec.Recovery{Shard: allowed.Shard, BothEndsLost: true})
+		both := spec.Recovery{Shard: allowed.Shard, BothEndsLost: true}
+		k.allowSourceVersion(key, e, both)
+		if k.revivedDeleted {
+			k.allowVersion(0, e, both) // the other end has kept its deletion
+		}
 	}
 	if !allowed.SlotsGivenUp {
 		if allowed.Partial[key] {
@@ -116,6 +122,7 @@ func (k *versions) allowLoss(key string, e *Event, held *model.Value) {
 		k.RollBack(survivor, &allowed.Loss, isOpen)
 		if held != nil && isOpen && k.findLive(survivor) != nil {
 			k.revived = e
+			k.revivedDeleted = false
 		}
 	}
 	mayBePurged := allowed.Stale.Contains(slot) || (allowed.Total() && allowed.Staged.Contains(slot))
@@ -146,7 +153,12 @@ func (k *versions) allowPurge(key string, e *Event) {
 
 // allowSourceVersion lets the key go back to the version that k.revived has left.
 func (k *versions) allowSourceVersion(key string, e *Event, r spec.Recovery) {
+	k.allowVersion(k.revived.By.Ledger.At(k.revived.From)[key].Digest(), e, r)
+}
+
+// allowVersion lets the key go back to the version with a digest, if a rule for r allows that.
+func (k *versions) allowVersion(digest uint64, e *Event, r spec.Recovery) {
 	purge := &spec.Loss{}
 	e.By.Run.Oracle.Allow(purge, r)
-	k.RollBack(k.revived.By.Ledger.At(k.revived.From)[key].Digest(), purge, true)
+	k.RollBack(digest, purge, true)
 }
