@@ -158,7 +158,10 @@ func (c *cluster) longerLog(shard *topology.Shard, chosen topology.NodeID) strin
 	awaitsAll := best.Epoch == 0 || c.hasOnlyDumps(shard)
 	for _, id := range shard.Members {
 		member := c.latest(id)
-		end, _ := member.logEnd()
+		end, known := member.logEnd()
+		if known && member.Replication().Shard().ID != shard.ID {
+			continue // it has not learned of its move to this shard, so its log is that of another
+		}
 		_, inSync := shard.InSyncReplica(id)
 		competes := inSync || awaitsAll || !slices.Contains(chooser.sawFailed, id)
 		if end.Epoch > 0 && facts.Precedes(best, end) && competes {
