@@ -220,9 +220,9 @@ func (b *boot) checkMigratingSlot(byClient bool, mutation *keyspace.Mutation, at
 		b.removed[slot] = at
 	}
 	if mutation.Kind == keyspace.FlushSlot && !byClient {
-		b.recordMove(slot, false, at)
+		b.recordMove(mutation, false, at)
 	} else if at.Moved {
-		b.recordMove(slot, !deletes, at)
+		b.recordMove(mutation, !deletes, at)
 		b.checkWholeKey(mutation)
 	}
 	b.checkPinned(mutation, at)
@@ -241,7 +241,7 @@ func (b *boot) checkMigratingSlot(byClient bool, mutation *keyspace.Mutation, at
 			record := b.State().MigrationOf(slot)
 			if record != nil && record.Name == data.Name && record.Attempt == data.Number {
 				b.imports[attemptName{data.Name, data.Number}].staged = at
-				b.recordMove(slot, true, at)
+				b.recordMove(mutation, true, at)
 			}
 		}
 	}

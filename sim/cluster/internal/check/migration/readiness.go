@@ -1,8 +1,10 @@
 package migration
 
 import (
+	"math"
 	"slices"
 
+	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/replication"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
@@ -50,13 +52,25 @@ type slotMove struct {
 	arrives bool
 	entry   replication.Position
 	stamp   topology.Stamp
+	// expireAt is the latest expiry time of the keys that have arrived, in Unix milliseconds.
+	expireAt int64
+}
+
+// arrivalExpiry returns until when the key of a mutation can exist, as far as the mutation says.
+func arrivalExpiry(mutation *keyspace.Mutation) int64 {
+	if mutation.Kind == keyspace.Set && mutation.ExpireAt > 0 {
+		return mutation.ExpireAt
+	}
+	return math.MaxInt64
 }
 
 // recordMove records a mutation that a primary makes for a migration.
-func (b *boot) recordMove(slot slots.Slot, arrives bool, at monitor.WriteTime) {
-	moves, move := b.cluster.moves[b.History], slotMove{slot, arrives, at.Entry, b.State().Stamp()}
+func (b *boot) recordMove(mutation *keyspace.Mutation, arrives bool, at monitor.WriteTime) {
+	slot := mutation.Slot
+	moves, move := b.cluster.moves[b.History], slotMove{slot, arrives, at.Entry, b.State().Stamp(), arrivalExpiry(mutation)}
 	i := slices.IndexFunc(moves, func(old slotMove) bool { return old.slot == slot && old.arrives == arrives })
 	if i >= 0 {
+		move.expireAt = max(move.expireAt, moves[i].expireAt)
 		moves[i] = move
 	} else {
 		b.cluster.moves[b.History] = append(moves, move)
@@ -142,6 +156,9 @@ func (b *readiness) checkReadable() {
 		applied, known := now.Applied.Number >= move.entry.Number, !move.stamp.Newer(stamp)
 		switch {
 		case applied == known || move.entry.Epoch == 0 || move.arrives != known || !b.ServesMisses(move.slot):
+		case move.arrives && move.expireAt < b.Wall():
+			// The replica would report these keys as missing even if it had applied them. Their
+			// sender may have let them expire, and closed the slot before their entry was committed.
 		case move.arrives && h.Contains(h.MustSurvive, move.entry):
 			b.Failf("replica read", "would report keys of slot %d as missing that a migration has brought in entry %v, after its %v",
 				move.slot, move.entry, now.Applied)
