@@ -22,6 +22,8 @@ type DiskAccount struct {
 	AcceptedView mirror.View
 	// lastMutations is the last record in which the node has appended mutations.
 	lastMutations uint64
+	// mutationsView is what the log holds up to that record.
+	mutationsView mirror.View
 	// Abandoned is set from the moment a replica moves to another shard until a full sync erases
 	// its data. The log need not match those data.
 	Abandoned bool
@@ -84,6 +86,9 @@ func (m *Monitor) recordAccepted() {
 		a.AcceptedView = a.Log.Written
 	case a.lastMutations <= m.Driver.LastRecord(core.DataLog):
 		a.Accepted = m.Writes.Last.Count
+		if a.mutationsView.Record > a.AcceptedView.Record {
+			a.AcceptedView = a.mutationsView
+		}
 	}
 }
 
@@ -146,7 +151,8 @@ func (m *Monitor) load(e *core.DataRecords) {
 // appendRecord mirrors an Append.
 func (m *Monitor) appendRecord(effect *core.Effect) {
 	a := &m.Disk
-	if shard.Kind(effect.Bytes[0]) == shard.KindMutations {
+	hasMutations := shard.Kind(effect.Bytes[0]) == shard.KindMutations
+	if hasMutations {
 		a.lastMutations = effect.Position
 	}
 	if a.Log == nil || m.Driver.LogFailed(core.DataLog) {
@@ -154,6 +160,9 @@ func (m *Monitor) appendRecord(effect *core.Effect) {
 	}
 	if err := a.Log.Append(effect.Bytes); err != nil {
 		m.Failf("recoverable", "wrote a data log that a restart would refuse: %v", err)
+	}
+	if hasMutations {
+		a.mutationsView = a.Log.Written
 	}
 }
 
