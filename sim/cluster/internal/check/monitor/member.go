@@ -108,17 +108,36 @@ func (m *Monitor) recordCommit() {
 	m.Commits.Emit(at)
 }
 
-// recordLastCommit records what a primary has committed in the step that deposed it, if all its
-// in-sync replicas have acknowledged that.
+// recordLastCommit records what a primary has committed in the step that deposed it.
 func (m *Monitor) recordLastCommit() {
-	before, at := &m.Before, m.Now.Repl.CommittedAt()
+	if at, ok := m.lastCommit(); ok {
+		m.History.Commit(at, m.Before.Shard.Epoch)
+	}
+}
+
+// lastCommit returns the commit point of a node that began the step as a primary, if the step has
+// advanced it and all its in-sync replicas have acknowledged that.
+func (m *Monitor) lastCommit() (at replication.Position, ok bool) {
+	before, repl := &m.Before, m.Now.Repl
+	if before.Term == 0 || repl.Shard().ID != before.Shard.ID {
+		return at, false
+	}
+	at = repl.CommittedAt()
 	lacks := func(id wire.NodeID) bool {
 		return id != m.ID() && m.Peer(id, before.Shard.Epoch).Durable < at.Number
 	}
-	if m.Now.Shard.ID == before.Shard.ID && at.Epoch == before.Epoch && at.Number > before.Committed &&
-		!slices.ContainsFunc(before.Shard.InSync, lacks) {
-		m.History.Commit(at, before.Shard.Epoch)
+	advanced := at.Epoch == before.Epoch && at.Number > before.Committed
+	return at, advanced && !slices.ContainsFunc(before.Shard.InSync, lacks)
+}
+
+// IsCommitted reports, during a step, whether an entry of the node's shard is committed. That
+// includes what the node has committed in this step, which History learns only when the step ends.
+func (m *Monitor) IsCommitted(entry replication.Position) bool {
+	if m.History.Committed(entry) {
+		return true
 	}
+	at, ok := m.lastCommit()
+	return ok && m.History.Contains(at, entry)
 }
 
 // LeaseAccount has what a primary's lease depends on, besides the answers of its replicas.

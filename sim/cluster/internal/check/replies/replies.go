@@ -182,7 +182,7 @@ func (b *boot) recordLibraries() {
 // committed.
 func (b *boot) mustRefuseReads() bool {
 	repl := b.Replication()
-	return repl == nil || repl.Incomplete() || (b.Trusted() && !b.History.Committed(repl.Applied()))
+	return repl == nil || repl.Incomplete() || (b.Trusted() && !b.IsCommitted(repl.Applied()))
 }
 
 // waive records the mutations for which replies need not wait.
