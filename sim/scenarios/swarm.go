@@ -161,7 +161,7 @@ const (
 )
 
 func drawSide(s *builder) side {
-	if s.stream("main promise").Chance(540_000) {
+	if s.stream("main promise").Chance(660_000) {
 		return inside
 	}
 	return outside
