@@ -117,8 +117,8 @@ func (d *drawer) conditionalOperation(t *tag) []string {
 	// A condition on the client's last write holds unless another client has written since.
 	key, value := d.str(), d.value()
 	d.next = Choose(d.source, [][]string{
-		{"SET", key, d.value(), "IFEQ", value}, {"SET", key, d.value(), "IFEQ", value, "GET", "PX", ttl}, {"SET", key, d.value(), "IFNE", value},
-		{"DELEX", key, "IFEQ", value}, {"DELEX", key, "IFNE", value}, {"DELIFEQ", key, value},
+		{"SET", key, d.value(), "IFEQ", value}, {"SET", key, d.value(), "IFEQ", value, "GET", "PX", ttl},
+		{"SET", key, d.value(), "IFNE", value}, {"DELEX", key, "IFEQ", value}, {"DELEX", key, "IFNE", value}, {"DELIFEQ", key, value},
 	})
 	return d.args("SET", key, value)
 }
