@@ -31,6 +31,9 @@ const screenshots = "EMBER_SCREENSHOTS"
 // report what it was waiting for.
 const deadlineMargin = 10 * time.Second
 
+// longestWait ends a wait for something that never happens, so that the other tests keep their time.
+const longestWait = 4 * time.Minute
+
 // browserNames are the names under which Chromium may be installed.
 var browserNames = []string{"chromium", "chromium-browser", "google-chrome", "google-chrome-stable", "chrome"}
 
@@ -129,7 +132,7 @@ func (p *Page) Open(address, until string) {
 // Await waits until a JavaScript expression is true.
 func (p *Page) Await(expression string) {
 	p.t.Helper()
-	if _, err := chromedp.Run(p.context, chromedp.Poll[chromedp.Void](expression, chromedp.WithPollingTimeout(0))); err != nil {
+	if _, err := chromedp.Run(p.context, chromedp.Poll[chromedp.Void](expression, chromedp.WithPollingTimeout(longestWait))); err != nil {
 		p.t.Fatalf("waiting for %s: %v; console: %q", expression, err, p.Errors())
 	}
 }

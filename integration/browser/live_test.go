@@ -101,8 +101,13 @@ func matchesNativeRun(t *testing.T, page *Page) {
 // mapIsReadable checks that the circles and labels of a run with many hosts lie inside the map, and
 // that no two circles overlap.
 func mapIsReadable(t *testing.T, page *Page) {
-	Evaluate[string](page, start("42", "swarm"))
-	page.Await(`document.querySelectorAll("#map circle").length > 10`)
+	Evaluate[bool](page, `live.controls.nodes.value = 12, true`)
+	message := Evaluate[string](page, start("42", "swarm"))
+	Evaluate[bool](page, `live.controls.nodes.value = "", true`)
+	if message != "" {
+		t.Fatal(message)
+	}
+	page.Await(`document.querySelectorAll("#map circle").length > 12`)
 	flaws := Evaluate[[]string](page, `(() => {
 		const frame = document.querySelector("#map svg").getBoundingClientRect(), flaws = [];
 		const boxes = (selector) => [...document.querySelectorAll(selector)].map((e) => e.getBoundingClientRect());
