@@ -185,10 +185,11 @@ func (m *Machine) detour(p *proposal) {
 	m.send(relays[m.peerCursor], packet{kind: packetPropose, id: p.id, base: p.base, data: p.data}, true)
 }
 
-// forgetHint drops a leader hint that got no reply. An observer then asks its peers in turn, that
-// node last.
+// forgetHint drops a leader hint that got no reply. An observer then asks its peers in turn, and
+// skips that node if it is the next. It continues where it left off, because each peer may name the
+// same leader again, while only one of them can reach it.
 func (m *Machine) forgetHint() {
-	if i := slices.Index(m.peers, m.hint); i >= 0 {
+	if i := slices.Index(m.peers, m.hint); i >= 0 && i == (m.peerCursor+1)%len(m.peers) {
 		m.peerCursor = i
 	}
 	m.hint = wire.NodeID{}
