@@ -17,11 +17,12 @@ import (
 func (n *Node) admission() *scripting.Admission {
 	own, _ := n.State().ShardOf(n.ID())
 	a := &scripting.Admission{
-		Shard:   own.ID,
-		Primary: own.Primary == n.ID(),
-		Serving: n.serving,
-		Stable:  n.slots.Stable.Subtract(n.migration.Frozen),
-		Open:    n.slots.Migrating.Union(n.slots.Importing),
+		Shard:     own.ID,
+		Primary:   own.Primary == n.ID(),
+		Serving:   n.serving,
+		Stable:    n.slots.Stable.Subtract(n.migration.Frozen),
+		Open:      n.slots.Migrating.Union(n.slots.Importing),
+		Importing: n.slots.Importing,
 	}
 	if c := n.clients.Current; c.QueueKeys == clients.OneSlot {
 		a.Used.Add(c.QueueSlot)
@@ -74,7 +75,9 @@ func (n *Node) routeUndeclared(p *clients.Request) error {
 		case a.Serving && a.Stable.Contains(p.Slot):
 			return n.refuseInTransfer(p)
 		case !a.Primary:
-		case n.store.Status.LacksKeys(), !a.Stable.Contains(p.Slot) && !a.Open.Contains(p.Slot):
+		case n.store.Status.LacksKeys():
+			return scripting.ErrKeyElsewhere
+		case !a.Stable.Contains(p.Slot) && !n.stillOpen(a, p.Slot) && !n.scripts.Running.Admitted(p):
 			return scripting.ErrKeyElsewhere
 		}
 	}
@@ -82,6 +85,15 @@ func (n *Node) routeUndeclared(p *clients.Request) error {
 		return scripting.ErrKeyElsewhere
 	}
 	return n.redirect(c, p)
+}
+
+// stillOpen reports whether a slot was open when the script began, and is open in the same
+// direction now. Otherwise, routing could give the script a key that it has refused it before.
+func (n *Node) stillOpen(a *scripting.Admission, slot slots.Slot) bool {
+	if a.Importing.Contains(slot) {
+		return n.slots.Importing.Contains(slot)
+	}
+	return a.Open.Contains(slot) && n.slots.Migrating.Contains(slot)
 }
 
 // refuseInTransfer returns an error if one of a command's keys is being sent to another server.

@@ -55,8 +55,9 @@ type Admission struct {
 	// Stable are the slots in which the unit may use and create any key, even after they begin to
 	// migrate.
 	Stable slots.Set
-	// Open are the slots that migrated key by key, from or to this node.
-	Open slots.Set
+	// Open are the slots that migrated key by key, and Importing those of them that came to this
+	// node.
+	Open, Importing slots.Set
 	// Used are the slots in which the unit has been given keys, besides Stable.
 	Used slots.Set
 	// DeferredAborts are the aborts of imports that other nodes have requested since.
