@@ -21,6 +21,9 @@ import (
 //
 // A log that claims to be intact counts as short once a member reports committed entries that it
 // lacks. That happens when an older copy of the directory is put back. (R8, R9)
+//
+// The chosen member becomes the whole in-sync set, and may restart at once. Members therefore
+// compete with what they have stored, just as they join the set only with that. (R2, R7)
 
 // intactWait bounds, in leases, how long a primary with an intact log waits for a live member.
 const intactWait = 10
@@ -79,9 +82,8 @@ func (m *Machine) AwaitedMember() (id wire.NodeID, ok bool) {
 	}
 	// A dump may be of any age, so only a log shows that a failed member cannot have much more.
 	hasLog := func(f *follower) bool { return f.reported.Epoch > 0 }
-	logKnown := (!m.incomplete && m.log.last().Epoch > 0) || slices.ContainsFunc(p.others, hasLog)
-	own, _ := m.shard.InSyncReplica(m.start.Self)
-	restored := m.start.Boot >= own.Boot+restoredGap
+	logKnown := m.hasOwnLog() || slices.ContainsFunc(p.others, hasLog)
+	restored := m.restored()
 	for _, f := range p.others {
 		_, inSync := m.shard.InSyncReplica(f.id)
 		live := !m.hasFailed(f.id)
@@ -114,13 +116,37 @@ func (m *Machine) hasIntactReplica() bool {
 func (m *Machine) longestLog() (longest topology.InSyncReplica, end Position) {
 	longest = m.self()
 	end = m.ownEnd()
+	memoryCounts := !m.inSyncLogRemains()
 	for _, f := range m.primary.others {
-		if f.end.Epoch > 0 && end.before(f.end) {
+		theirs := f.end
+		if memoryCounts && theirs.before(f.reported) {
+			theirs = f.reported
+		}
+		if theirs.Epoch > 0 && end.before(theirs) {
 			longest = topology.InSyncReplica{Node: f.id, Boot: f.boot}
-			end = f.end
+			end = theirs
 		}
 	}
 	return longest, end
+}
+
+// inSyncLogRemains reports whether an in-sync member is known to have kept its log. If none has,
+// data that another member has only in memory are better than any older copy.
+func (m *Machine) inSyncLogRemains() bool {
+	keptLog := func(f *follower) bool {
+		_, inSync := m.shard.InSyncReplica(f.id)
+		return inSync && f.reported.Epoch > 0
+	}
+	return (m.hasOwnLog() && !m.restored()) || slices.ContainsFunc(m.primary.others, keptLog)
+}
+
+// hasOwnLog reports whether the node's data are complete, and come from a log instead of a dump.
+func (m *Machine) hasOwnLog() bool { return !m.incomplete && m.log.last().Epoch > 0 }
+
+// restored reports whether the node runs on a backup or a copy of its directory.
+func (m *Machine) restored() bool {
+	own, _ := m.shard.InSyncReplica(m.start.Self)
+	return m.start.Boot >= own.Boot+restoredGap
 }
 
 // ownEnd returns the position with which this node competes for the longest log.
@@ -132,6 +158,21 @@ func (m *Machine) ownEnd() Position {
 		return m.start.Dumped
 	}
 	return m.log.last()
+}
+
+// storedEnd returns the position with which a replica competes for the longest log: the last that a
+// restart would certainly find. It is zero if the replica no longer knows that position.
+func (m *Machine) storedEnd() Position {
+	if m.lastPageHeld {
+		return Position{}
+	}
+	last := m.log.last().Number
+	stored := max(m.durable, m.stored(min(last, m.written)))
+	if stored >= last {
+		return m.ownEnd()
+	}
+	end, _ := m.log.at(stored)
+	return end
 }
 
 // stopWaiting makes a restarted primary proceed without the members that it has not heard.

@@ -28,6 +28,56 @@ func TestOnlyARestoredPrimaryWaitsForAFailedReplicaThatIsNotInSync(t *testing.T)
 	}
 }
 
+func TestAReplicaCompetesWithWhatItHasStored(t *testing.T) {
+	at := func(number uint64) Position { return Position{Epoch: 3, Number: number} }
+	for _, test := range []struct {
+		name                 string
+		always, lastPageHeld bool
+		durable, written     uint64
+		want                 Position
+	}{
+		{name: "written", durable: 7, written: 9, want: at(9)},
+		{name: "no data log", written: NoDisk, want: at(9)},
+		{name: "not synced under always", always: true, durable: 8, written: 9, want: at(8)},
+		{name: "failed log", durable: 8, want: at(8)},
+		{name: "failed before the backlog", durable: 5},
+		{name: "full sync not on disk", lastPageHeld: true, durable: 9, written: 9},
+	} {
+		m := &Machine{durable: test.durable, written: test.written, lastPageHeld: test.lastPageHeld}
+		m.options.Always = test.always
+		m.log.reset(at(7))
+		m.log.append(Entry{Position: at(8)})
+		m.log.append(Entry{Position: at(9)})
+		if end := m.storedEnd(); end != test.want {
+			t.Errorf("%s: the replica competes with %v, want %v", test.name, end, test.want)
+		}
+	}
+}
+
+func TestDataInMemoryWinOnlyIfNoInSyncLogRemains(t *testing.T) {
+	self, other := wire.NodeID{1}, wire.NodeID{2}
+	for _, test := range []struct {
+		name string
+		boot uint64
+		end  Position
+		want wire.NodeID
+	}{
+		{"short log", 2, Position{Epoch: 3, Number: 7}, self},
+		{"lost disk", 2, Position{}, other},
+		{"backup", 1 + restoredGap, Position{Epoch: 3, Number: 7}, other},
+	} {
+		m := &Machine{
+			start:   Start{Self: self, Boot: test.boot, Since: test.boot},
+			shard:   topology.Shard{Revision: 1, InSync: []wire.NodeID{self}, Starts: []uint64{1}},
+			primary: &primaryState{others: []*follower{{id: other, boot: 1, reported: Position{Epoch: 3, Number: 9}}}},
+		}
+		m.log.reset(test.end)
+		if chosen, _ := m.longestLog(); chosen.Node != test.want {
+			t.Errorf("%s: the primary chooses %v, want %v", test.name, chosen.Node, test.want)
+		}
+	}
+}
+
 // loadCounter is a Node that counts the pages of a full sync.
 type loadCounter struct {
 	Node

@@ -178,6 +178,9 @@ func (b *replica) checkAck(ack *tap.Message) {
 	end := now.End
 	if restarted := p.boot > facts.ListedBoot(&now.Shard, now.Shard.Primary); restarted && ack.End != end {
 		end = b.OrDump(end)
+		if b.LogOpen() && facts.Precedes(ack.End, now.End) { // the rest may be in memory only (R9)
+			end = ack.End
+		}
 	}
 	switch {
 	case now.Incomplete && ack.End != replication.Position{}, !now.Incomplete && (ack.Applied != b.nextRead() || ack.End != end):
