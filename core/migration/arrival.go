@@ -152,10 +152,12 @@ func (m *Machine) isCurrent(from wire.NodeID, boot uint64, keys *keysMessage) bo
 	for _, a := range slices.Clone(m.arrivals) {
 		switch {
 		case a.from != from || (a.boot == boot && a.number >= keys.floor):
-		case a.ended && a.kind == returning:
+		case a.ended && a.kind == returning && a.boot < boot:
 			// The configuration decides, because the sender's proposal to close the slot can
 			// commit even after it has restarted. These keys are then the only copy.
-		case a.boot < boot || !a.ended:
+		case a.boot < boot || !a.ended || a.kind == returning:
+			// A sender keeps a confirmed return above its floor until the slot is closed. It has
+			// therefore given this one up, and nothing else would unblock its keys.
 			m.drop(a)
 		default:
 			m.forget(a)
