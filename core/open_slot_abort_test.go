@@ -185,3 +185,13 @@ func TestRefusedAbortLeavesALaterOneReturningKeys(t *testing.T) {
 		t.Errorf("the second abort got %q", got)
 	}
 }
+
+func TestAbortIsRefusedAtTheSourcesMaxmemory(t *testing.T) {
+	key := slotKey(5)
+	g := openGroup(t, "SET "+key+" 1", "SET "+key+"2 2")
+	g.expect(0, toNode2+key+" 0 100", replyOK)
+	g.expect(0, "CONFIG SET maxmemory 1", replyOK)
+	g.expect(2, "CLUSTER SETSLOT 5 STABLE", "-ERR The slot's source does not take its keys back: "+outOfMemory[1:])
+	g.expect(2, "ASKING", replyOK)
+	g.expect(2, "GET "+key, "$1\r\n1\r\n")
+}

@@ -2,8 +2,11 @@ package reshard
 
 import (
 	"cmp"
+	"errors"
 
+	"github.com/ember-cluster/ember/core/command"
 	"github.com/ember-cluster/ember/core/membership"
+	"github.com/ember-cluster/ember/core/migration"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 )
@@ -84,9 +87,17 @@ func (r *Resharder) keysReturned(open topology.OpenSlot, err error) {
 		if err == nil {
 			r.abortImport(open, done)
 		} else {
-			done(0, err)
+			done(0, returnError(open.Slot, err))
 		}
 	}
+}
+
+// returnError returns the reply to SETSLOT STABLE if the slot's keys could not be returned.
+func returnError(slot slots.Slot, err error) error {
+	if refusal, ok := errors.AsType[*migration.RefusedError](err); ok {
+		return command.Error("ERR The slot's source does not take its keys back: " + refusal.Reason)
+	}
+	return &topology.Refusal{Reason: topology.SlotNotMigrating, Slot: slot}
 }
 
 // Imports reports whether this node accepts keys of a slot after ASKING. It does not until the
