@@ -124,8 +124,9 @@ func (g *testGroup) writeUncommitted() {
 
 func TestTransactionWaitsForTheCommitOfEveryKeyThatItReads(t *testing.T) {
 	g := newReplicatedGroup(t, everySecondSync)
-	g.writeUncommitted()
+	g.mute[0] = true
 	h := g.nodes[0]
+	h.send(0, request("SET", "a", "uncommitted")) // a library would make the read of any key wait
 	h.open(1)
 	h.send(1, request("MULTI")+request("GET", "a")+request("GET", "{a}other")+request("EXEC"))
 	if got := h.take(1); strings.Contains(got, "uncommitted") {

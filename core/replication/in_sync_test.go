@@ -101,3 +101,31 @@ func TestAMemberThatCannotJoinCommitsNothing(t *testing.T) {
 		t.Error("the primary still waits for the member")
 	}
 }
+
+// proposalRecorder is a Node that records proposals, and never learns their outcome.
+type proposalRecorder struct {
+	Node
+	changes []topology.Command
+}
+
+func (n *proposalRecorder) Propose(change topology.Command, _ func(topology.Result, error)) error {
+	n.changes = append(n.changes, change)
+	return nil
+}
+
+// Commits wait for a member for as long as a proposal to add it may commit. If that member stays
+// away, only a later change of the revision ends the wait.
+func TestAJoinWithAnUnknownOutcomeIsFenced(t *testing.T) {
+	self, absent := wire.NodeID{1}, wire.NodeID{2}
+	for _, adding := range [][]topology.InSyncReplica{nil, {{Node: absent, Boot: 1}}} {
+		node := &proposalRecorder{}
+		m := &Machine{
+			node: node, start: Start{Self: self, Boot: 1}, options: DefaultOptions(),
+			shard:   topology.Shard{Revision: 1, InSync: []wire.NodeID{self}, Starts: []uint64{1}},
+			primary: &primaryState{owned: true, quorumSeen: true, adding: adding, others: []*follower{{id: absent}}},
+		}
+		if m.reviewInSync(); len(node.changes) != len(adding) {
+			t.Errorf("with %d joins in doubt, the primary proposes %v", len(adding), node.changes)
+		}
+	}
+}
