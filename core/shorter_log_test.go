@@ -56,6 +56,29 @@ func TestEmptyPrimaryYieldsToAnOutOfSyncReplica(t *testing.T) {
 	}
 }
 
+// The replica has old writes that only the primary has synced. If it were chosen at once, its own
+// power loss would take those.
+func TestReplicaIsChosenOnlyWhenItsLogIsSynced(t *testing.T) {
+	g := newReplicatedGroup(t, func() Options { return dataOptions(settings.FsyncNever) })
+	g.dropReplica()
+	g.writeKeys("v")
+	synced := slices.Clone(g.nodes[0].data)
+	g.prompt, g.slow = false, true
+	g.must(0, "SET late 1", replyOK)
+	g.unmute(1)
+	for g.nodes[1].node.space.Len() < 102 {
+		g.advance(10 * time.Millisecond)
+	}
+	g.nodes[0].data = synced
+	g.reload(0)
+	g.pass(3)
+	if shard, _ := g.nodes[0].node.State().ShardOf(g.nodes[0].node.ID()); shard.Primary != g.nodes[0].node.ID() {
+		t.Fatal("the replica is the primary, although its disk has synced nothing")
+	}
+	g.slow = false // the disk syncs only what the node asks for
+	g.expectKeys(102)
+}
+
 func TestTakeoverEndsTheWaitOfAnEmptyPrimary(t *testing.T) {
 	g := newReplicatedGroup(t, testOptions)
 	g.expect(0, "CLUSTER FAILOVER TAKEOVER", "-ERR You should send CLUSTER FAILOVER to a replica\r\n")

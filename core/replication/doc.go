@@ -71,8 +71,8 @@
 //   - R9. If every in-sync member is gone, the shard does not serve, and only an operator can
 //     accept the loss ([Machine.TakeOver]). If they are all back but each may have lost its tail,
 //     the member with the longest log becomes the primary, so nothing is lost if any log is in fact
-//     intact. Members outside the set compete too, each with what it has stored, and a restarted
-//     primary always asks the others first (restart.go).
+//     intact. It must have synced that log first. Members outside the set compete too, and a
+//     restarted primary always asks the others first (restart.go).
 //
 // # Clocks
 //

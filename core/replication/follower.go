@@ -15,7 +15,9 @@ type follower struct {
 	// changes of shard in that boot.
 	boot, since, moves uint64
 	// end is the end of the member's log, as reported to a restarted primary (see restart.go).
-	end Position
+	// unsynced is set if a power loss or a restart might shorten that log.
+	end      Position
+	unsynced bool
 	// confirmed is the send time of the latest message that the member answered.
 	confirmed time.Duration
 	// missed counts the beats since its last answer.

@@ -88,6 +88,9 @@ type Start struct {
 	// HasOldCopy reports whether a restart would load the data that the node had before its
 	// unfinished full sync. It may be nil.
 	HasOldCopy func() bool
+	// SyncLog reports whether a power loss would keep the whole log, and otherwise begins an fsync.
+	// A node without a data log returns true. It may be nil.
+	SyncLog func() bool
 	// ReadLog returns a cursor over the entries after a position, from the node's data log. If it
 	// is nil, a replica that needs older entries than the backlog has gets a full sync.
 	ReadLog func(after Position) EntryCursor

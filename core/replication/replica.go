@@ -313,7 +313,8 @@ func (m *Machine) answer() {
 	}
 	// Only a restarted primary learns of a dump. One that serves would send the entries after it.
 	if serving, _ := m.shard.InSyncReplica(m.shard.Primary); r.primaryBoot > serving.Boot {
-		answer.end = m.storedEnd()
+		answer.end = m.ownEnd()
+		m.reportUnsynced(&answer)
 	}
 	m.send(m.shard.Primary, &answer)
 }

@@ -22,8 +22,8 @@ import (
 // A log that claims to be intact counts as short once a member reports committed entries that it
 // lacks. That happens when an older copy of the directory is put back. (R8, R9)
 //
-// The chosen member becomes the whole in-sync set, and may restart at once. Members therefore
-// compete with what they have stored, just as they join the set only with that. (R2, R7)
+// The member with the longest log becomes the whole in-sync set, and may restart at once. The primary
+// therefore waits until that log is synced, because it would replace logs that are. (R7)
 
 // intactWait bounds, in leases, how long a primary with an intact log waits for a live member.
 const intactWait = 10
@@ -34,6 +34,9 @@ const restoredGap = 100
 
 // queryMember asks a member for its state on behalf of a primary that does not own its epoch.
 func (m *Machine) queryMember(f *follower) {
+	if f.unsynced && m.hasFailed(f.id) { // it may no longer have the log that it has reported
+		m.forgetMemberLog(f)
+	}
 	switch {
 	case !m.complete():
 		m.send(f.id, &message{kind: messageYield, stamp: m.primary.stamp, since: m.start.Since})
@@ -49,11 +52,35 @@ func (m *Machine) recordMemberLog(f *follower, boot uint64, answer *message) {
 	f.moves = answer.moves
 	f.end = answer.end
 	f.reported = answer.applied
+	f.unsynced = answer.durable < answer.match
 	if last := m.log.last(); last.Epoch > 0 && last.before(answer.applied) {
 		m.start.Since = m.start.Boot
 	}
 	if _, waiting := m.AwaitedMember(); !waiting {
 		m.primary.quorumSeen = true // review the set now, not at the next beat
+	}
+}
+
+// forgetMemberLog makes a member count as one that has not answered.
+func (m *Machine) forgetMemberLog(f *follower) {
+	f.boot = 0
+	f.end = Position{}
+	f.reported = Position{}
+	f.unsynced = false
+}
+
+// reportUnsynced adds to a replica's answer to a restarted primary whether its whole log is on disk.
+// It uses the fields of an acknowledgement, which earlier releases ignore in such an answer. A
+// complete replica does not compete, because it takes over by itself.
+func (m *Machine) reportUnsynced(answer *message) {
+	if m.complete() || m.incomplete || m.start.SyncLog == nil {
+		return
+	}
+	answer.matched = false
+	answer.match = answer.end.Number
+	answer.durable = 0
+	if m.start.SyncLog() {
+		answer.durable = answer.match
 	}
 }
 
@@ -74,7 +101,8 @@ func (m *Machine) choosePrimary() {
 	}
 }
 
-// AwaitedMember returns a member that a restarted primary must hear before the shard can serve.
+// AwaitedMember returns a member that a restarted primary must hear, or that must sync its log,
+// before the shard can serve.
 func (m *Machine) AwaitedMember() (id wire.NodeID, ok bool) {
 	p := m.primary
 	if p == nil || m.entitled() || p.forced {
@@ -82,8 +110,9 @@ func (m *Machine) AwaitedMember() (id wire.NodeID, ok bool) {
 	}
 	// A dump may be of any age, so only a log shows that a failed member cannot have much more.
 	hasLog := func(f *follower) bool { return f.reported.Epoch > 0 }
-	logKnown := m.hasOwnLog() || slices.ContainsFunc(p.others, hasLog)
-	restored := m.restored()
+	logKnown := (!m.incomplete && m.log.last().Epoch > 0) || slices.ContainsFunc(p.others, hasLog)
+	own, _ := m.shard.InSyncReplica(m.start.Self)
+	restored := m.start.Boot >= own.Boot+restoredGap
 	for _, f := range p.others {
 		_, inSync := m.shard.InSyncReplica(f.id)
 		live := !m.hasFailed(f.id)
@@ -97,7 +126,22 @@ func (m *Machine) AwaitedMember() (id wire.NodeID, ok bool) {
 			return f.id, true
 		}
 	}
-	return id, false
+	if m.complete() {
+		return id, false
+	}
+	return m.awaitedSync()
+}
+
+// awaitedSync returns the member with the longest log if it has yet to sync that log. The only copy
+// of the data replaces nothing, so it is chosen even on a failed disk, and then gets a replica.
+func (m *Machine) awaitedSync() (id wire.NodeID, ok bool) {
+	longest, _ := m.longestLog()
+	winner := m.primary.follower(longest.Node)
+	if winner == nil || !winner.unsynced {
+		return id, false
+	}
+	isOtherCopy := func(f *follower) bool { return f != winner && f.end.Epoch > 0 }
+	return winner.id, m.ownEnd().Epoch > 0 || slices.ContainsFunc(m.primary.others, isOtherCopy)
 }
 
 // hasIntactReplica reports whether an in-sync replica has answered that it lost nothing. That
@@ -116,37 +160,13 @@ func (m *Machine) hasIntactReplica() bool {
 func (m *Machine) longestLog() (longest topology.InSyncReplica, end Position) {
 	longest = m.self()
 	end = m.ownEnd()
-	memoryCounts := !m.inSyncLogRemains()
 	for _, f := range m.primary.others {
-		theirs := f.end
-		if memoryCounts && theirs.before(f.reported) {
-			theirs = f.reported
-		}
-		if theirs.Epoch > 0 && end.before(theirs) {
+		if f.end.Epoch > 0 && end.before(f.end) {
 			longest = topology.InSyncReplica{Node: f.id, Boot: f.boot}
-			end = theirs
+			end = f.end
 		}
 	}
 	return longest, end
-}
-
-// inSyncLogRemains reports whether an in-sync member is known to have kept its log. If none has,
-// data that another member has only in memory are better than any older copy.
-func (m *Machine) inSyncLogRemains() bool {
-	keptLog := func(f *follower) bool {
-		_, inSync := m.shard.InSyncReplica(f.id)
-		return inSync && f.reported.Epoch > 0
-	}
-	return (m.hasOwnLog() && !m.restored()) || slices.ContainsFunc(m.primary.others, keptLog)
-}
-
-// hasOwnLog reports whether the node's data are complete, and come from a log instead of a dump.
-func (m *Machine) hasOwnLog() bool { return !m.incomplete && m.log.last().Epoch > 0 }
-
-// restored reports whether the node runs on a backup or a copy of its directory.
-func (m *Machine) restored() bool {
-	own, _ := m.shard.InSyncReplica(m.start.Self)
-	return m.start.Boot >= own.Boot+restoredGap
 }
 
 // ownEnd returns the position with which this node competes for the longest log.
@@ -158,21 +178,6 @@ func (m *Machine) ownEnd() Position {
 		return m.start.Dumped
 	}
 	return m.log.last()
-}
-
-// storedEnd returns the position with which a replica competes for the longest log: the last that a
-// restart would certainly find. It is zero if the replica no longer knows that position.
-func (m *Machine) storedEnd() Position {
-	if m.lastPageHeld {
-		return Position{}
-	}
-	last := m.log.last().Number
-	stored := max(m.durable, m.stored(min(last, m.written)))
-	if stored >= last {
-		return m.ownEnd()
-	}
-	end, _ := m.log.at(stored)
-	return end
 }
 
 // stopWaiting makes a restarted primary proceed without the members that it has not heard.

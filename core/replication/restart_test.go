@@ -8,16 +8,17 @@ import (
 	"github.com/ember-cluster/ember/core/wire"
 )
 
-type allFailed struct{}
+// healthsOf gives all members the same health.
+type healthsOf topology.Health
 
-func (allFailed) Health(wire.NodeID) topology.Health { return topology.Failed }
+func (h healthsOf) Health(wire.NodeID) topology.Health { return topology.Health(h) }
 
 // A restored log may be of any age, whereas a power loss takes only its end.
 func TestOnlyARestoredPrimaryWaitsForAFailedReplicaThatIsNotInSync(t *testing.T) {
 	self := wire.NodeID{1}
 	for _, boot := range []uint64{2, 1 + restoredGap} {
 		m := &Machine{
-			start: Start{Self: self, Boot: boot, Since: boot, Healths: allFailed{}}, options: DefaultOptions(),
+			start: Start{Self: self, Boot: boot, Since: boot, Healths: healthsOf(topology.Failed)}, options: DefaultOptions(),
 			shard:   topology.Shard{Revision: 1, InSync: []wire.NodeID{self}, Starts: []uint64{1}},
 			primary: &primaryState{others: []*follower{{id: wire.NodeID{2}}}},
 		}
@@ -28,55 +29,40 @@ func TestOnlyARestoredPrimaryWaitsForAFailedReplicaThatIsNotInSync(t *testing.T)
 	}
 }
 
-func TestAReplicaCompetesWithWhatItHasStored(t *testing.T) {
-	at := func(number uint64) Position { return Position{Epoch: 3, Number: number} }
+func TestARestartedPrimaryWaitsUntilTheLongestLogIsSynced(t *testing.T) {
+	self, at := wire.NodeID{1}, func(number uint64) Position { return Position{Epoch: 3, Number: number} }
 	for _, test := range []struct {
-		name                 string
-		always, lastPageHeld bool
-		durable, written     uint64
-		want                 Position
+		name        string
+		own, theirs Position
+		durable     uint64
+		health      topology.Health
+		waits       bool
 	}{
-		{name: "written", durable: 7, written: 9, want: at(9)},
-		{name: "no data log", written: NoDisk, want: at(9)},
-		{name: "not synced under always", always: true, durable: 8, written: 9, want: at(8)},
-		{name: "failed log", durable: 8, want: at(8)},
-		{name: "failed before the backlog", durable: 5},
-		{name: "full sync not on disk", lastPageHeld: true, durable: 9, written: 9},
+		{name: "longer and unsynced", own: at(7), theirs: at(9), waits: true},
+		{name: "longer and synced", own: at(7), theirs: at(9), durable: 9},
+		{name: "not longer", own: at(9), theirs: at(9)},
+		{name: "the only copy", theirs: at(9)},
+		{name: "failed since", own: at(7), theirs: at(9), health: topology.Failed},
 	} {
-		m := &Machine{durable: test.durable, written: test.written, lastPageHeld: test.lastPageHeld}
-		m.options.Always = test.always
-		m.log.reset(at(7))
-		m.log.append(Entry{Position: at(8)})
-		m.log.append(Entry{Position: at(9)})
-		if end := m.storedEnd(); end != test.want {
-			t.Errorf("%s: the replica competes with %v, want %v", test.name, end, test.want)
+		f := &follower{id: wire.NodeID{2}}
+		m := &Machine{
+			node: silentNode{}, start: Start{Self: self, Boot: 2, Since: 2, Healths: healthsOf(test.health)}, options: DefaultOptions(),
+			shard:   topology.Shard{Revision: 1, InSync: []wire.NodeID{self}, Starts: []uint64{1}},
+			primary: &primaryState{others: []*follower{f}},
+		}
+		m.log.reset(test.own)
+		m.recordMemberLog(f, 1, &message{end: test.theirs, applied: test.theirs, match: 9, durable: test.durable})
+		m.queryMember(f)
+		if _, waits := m.AwaitedMember(); waits != test.waits {
+			t.Errorf("%s: the primary waits: %t", test.name, waits)
 		}
 	}
 }
 
-func TestDataInMemoryWinOnlyIfNoInSyncLogRemains(t *testing.T) {
-	self, other := wire.NodeID{1}, wire.NodeID{2}
-	for _, test := range []struct {
-		name string
-		boot uint64
-		end  Position
-		want wire.NodeID
-	}{
-		{"short log", 2, Position{Epoch: 3, Number: 7}, self},
-		{"lost disk", 2, Position{}, other},
-		{"backup", 1 + restoredGap, Position{Epoch: 3, Number: 7}, other},
-	} {
-		m := &Machine{
-			start:   Start{Self: self, Boot: test.boot, Since: test.boot},
-			shard:   topology.Shard{Revision: 1, InSync: []wire.NodeID{self}, Starts: []uint64{1}},
-			primary: &primaryState{others: []*follower{{id: other, boot: 1, reported: Position{Epoch: 3, Number: 9}}}},
-		}
-		m.log.reset(test.end)
-		if chosen, _ := m.longestLog(); chosen.Node != test.want {
-			t.Errorf("%s: the primary chooses %v, want %v", test.name, chosen.Node, test.want)
-		}
-	}
-}
+// silentNode is a Node whose messages are lost.
+type silentNode struct{ Node }
+
+func (silentNode) Send(wire.NodeID, []byte) {}
 
 // loadCounter is a Node that counts the pages of a full sync.
 type loadCounter struct {

@@ -16,6 +16,8 @@ type AckWaits struct {
 	// syncing is the position that a replica reports to its primary once the record is synced. Its
 	// record is 0 if there is nothing to report.
 	syncing logPosition
+	// offered is the end of the log that a replica has last reported to a restarted primary.
+	offered logPosition
 	store   *Store
 }
 
@@ -181,4 +183,21 @@ func (a *AckWaits) reportSynced() {
 	}
 	a.syncing = logPosition{s.log.Last(), at}
 	s.SyncSoon()
+}
+
+// syncLog implements replication.Start.SyncLog. It ignores the records after the last entry, because
+// a rewrite may keep adding them.
+func (a *AckWaits) syncLog() (synced bool) {
+	s := a.store
+	if !s.log.IsOpen() {
+		return true
+	}
+	if end := s.machine.End(); end != a.offered.at || s.log.Last() < a.offered.record {
+		a.offered = logPosition{s.log.Last(), end}
+	}
+	synced = a.offered.record <= s.synced && !s.HasGap() && s.integrity.contents == contentsComplete
+	if !synced && !s.integrity.failed() {
+		s.SyncNow()
+	}
+	return synced
 }

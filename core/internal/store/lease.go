@@ -50,7 +50,7 @@ func (l *Lease) WhyDown() string {
 		const remedy = "; CLUSTER FAILOVER TAKEOVER on this node continues with the data that it has"
 		if member, waiting := l.machine.AwaitedMember(); waiting {
 			return "this primary has restarted and waits for replica " + member.String() +
-				", which may have data that it has lost" + remedy
+				", which may have data that it has lost, to answer or to sync its data log" + remedy
 		}
 		if l.machine.Incomplete() {
 			return "this primary has only a part of a full sync" + remedy

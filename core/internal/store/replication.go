@@ -122,6 +122,7 @@ func (s *Store) startReplication() {
 		Healths: s.cluster, MayDiscard: s.Discards.allowsFullSync, Report: s.report, Dumped: s.Dumps.loadedIn(own.ID),
 	}
 	start.HasOldCopy = s.oldCopy.loadable
+	start.SyncLog = s.Acks.syncLog
 	if s.options.ReadLog != nil {
 		start.ReadLog = s.Reader.open
 	}

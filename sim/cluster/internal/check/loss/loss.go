@@ -84,7 +84,6 @@ func (c *cluster) watch(m *monitor.Monitor) {
 		b.allowLossAlone(data.Shorter)
 	})
 	m.Executes.Call(b.trackLosses)
-	m.ToShard.Subscribe(b.recordShortAnswer)
 	m.Ordered.Subscribe(b.recordUnasked)
 	m.Ordered.Subscribe(b.recordTakeover)
 	m.Ordered.Subscribe(b.recordForgottenImports)

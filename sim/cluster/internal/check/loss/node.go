@@ -10,7 +10,6 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
-	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
@@ -47,8 +46,6 @@ type boot struct {
 	servedTerm uint64
 	// sawFailed has the members that the node considered failed while it chose the next primary.
 	sawFailed []topology.NodeID
-	// shortAnswer is the node's first answer of an epoch that reported less than it had in memory.
-	shortAnswer tap.Message
 	// oldFullSync is set during a full sync that began below format level 4.
 	oldFullSync bool
 	// unsynced has the steps that have appended to the data log since its last sync, while the node

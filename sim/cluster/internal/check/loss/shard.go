@@ -10,7 +10,6 @@ import (
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim"
 	"github.com/ember-cluster/ember/sim/cluster/internal/facts"
-	"github.com/ember-cluster/ember/sim/cluster/internal/tap"
 	"github.com/ember-cluster/ember/sim/internal/spec"
 )
 
@@ -163,9 +162,6 @@ func (c *cluster) longerLog(shard *topology.Shard, chosen topology.NodeID) strin
 		if known && member.Replication().Shard().ID != shard.ID {
 			continue // it has not learned of its move to this shard, so its log is that of another
 		}
-		if known && member.shortAnswer.Epoch == shard.Epoch {
-			end = member.shortAnswer.End
-		}
 		_, inSync := shard.InSyncReplica(id)
 		competes := inSync || awaitsAll || !slices.Contains(chooser.sawFailed, id)
 		if end.Epoch > 0 && facts.Precedes(best, end) && competes {
@@ -174,15 +170,6 @@ func (c *cluster) longerLog(shard *topology.Shard, chosen topology.NodeID) strin
 		}
 	}
 	return ""
-}
-
-// recordShortAnswer records that the node competes for the longest log with only what it has
-// stored. Package replication checks that it may.
-func (b *boot) recordShortAnswer(message *tap.Message) {
-	isShort := message.Kind == tap.State && !b.Now.Incomplete && facts.Precedes(message.End, b.Now.End)
-	if isShort && message.Epoch != b.shortAnswer.Epoch {
-		b.shortAnswer = *message
-	}
 }
 
 // hasOnlyDumps reports whether no running member of a shard has a log, in memory or on disk.

@@ -76,7 +76,8 @@ func (b *restart) checkRestartedPrimary() {
 	}
 	for _, id := range now.Shard.Members {
 		p := b.Peer(id, now.Shard.Epoch)
-		if facts.Precedes(longest, p.Last.End) {
+		// The primary forgets an unsynced log if it finds that its member has failed.
+		if synced := p.Last.Durable >= p.Last.Match; synced && facts.Precedes(longest, p.Last.End) {
 			longest = p.Last.End
 		}
 		sawLog = sawLog || p.HasLog

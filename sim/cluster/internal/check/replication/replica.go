@@ -178,9 +178,6 @@ func (b *replica) checkAck(ack *tap.Message) {
 	end := now.End
 	if restarted := p.boot > facts.ListedBoot(&now.Shard, now.Shard.Primary); restarted && ack.End != end {
 		end = b.OrDump(end)
-		if facts.Precedes(ack.End, now.End) && !b.allSynced() { // it competes with what it has stored (R9)
-			end = ack.End
-		}
 	}
 	switch {
 	case now.Incomplete && ack.End != replication.Position{}, !now.Incomplete && (ack.Applied != b.nextRead() || ack.End != end):
@@ -245,16 +242,6 @@ func (b *replica) recordAckLimit() {
 	} else if b.ackLimit.Epoch == 0 && len(b.Received) > 0 {
 		b.ackLimit = b.Now.End
 	}
-}
-
-// allSynced reports whether the node has been told that its disk has all that it has in memory, or
-// keeps no data log.
-func (b *replica) allSynced() bool {
-	if !b.LogOpen() {
-		return true
-	}
-	synced := &b.Disk.Log.Synced
-	return b.LogIsWritten() && synced.Record == b.DataLog().Last() && !synced.Gap && synced.End == b.Now.End && !synced.Boot.Void
 }
 
 // fullSyncOnDisk reports whether a power loss would keep the node's last full sync.
