@@ -1,6 +1,7 @@
 package core
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -91,6 +92,20 @@ func TestBlockedCommandWaitsForExternalMigrate(t *testing.T) {
 		}
 		h.expect(0, "LRANGE {a}list 0 -1", want)
 	}
+}
+
+func TestExternalMigrateBlocksANameOnlyInItsDatabase(t *testing.T) {
+	h := standaloneHarness(t, standaloneOptions())
+	h.converse(`
+		0 SET a 0, MIGRATE redis.example 6379 a 0 500 => +OK`)
+	first := h.takeCall()
+	h.converse(`
+		1 SELECT 1, SET a 1, MIGRATE redis.example 6379 a 1 500 => +OK +OK`)
+	h.takeCall()
+	h.step(&ServerAnswered{Number: first.Number, Replies: slices.Repeat([][]byte{[]byte("+OK")}, first.Replies)})
+	h.converse(`
+		0 SET a 2 => +OK +OK
+		2 SELECT 1, SET a 3 => +OK`) // the second MIGRATE would delete this write
 }
 
 // The receiver of a key may never answer, so only a command that can change the key waits for it.

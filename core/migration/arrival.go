@@ -275,11 +275,11 @@ func (m *Machine) isWanted(a *arrival, mutation *keyspace.Mutation) bool {
 	if len(a.keys) > 0 && a.keys[len(a.keys)-1] == string(mutation.Key) {
 		return true
 	}
-	if a.kind == returning && !m.held[string(mutation.Key)] {
+	if a.kind == returning && !m.isHeld(mutation.Slot, mutation.Key) {
 		if _, here := m.space.Peek(mutation.Slot, mutation.Key); here {
 			return false
 		}
-		m.hold(string(mutation.Key)) // at once, so that the key's further mutations are accepted
+		m.hold(mutation.Slot, string(mutation.Key)) // at once, so that the key's further mutations are accepted
 	}
 	a.keys = append(a.keys, string(mutation.Key))
 	return true
@@ -290,11 +290,11 @@ func (m *Machine) holdArrived(a *arrival) {
 	switch hold := a.kind == returning || !a.ended; {
 	case hold && a.kind != purging:
 		for _, key := range a.keys {
-			m.pin(key)
+			m.pin(a.openSlot.Slot, key)
 		}
 		a.holding = true
 	case a.holding:
-		m.release(a.keys)
+		m.release(a.openSlot.Slot, a.keys)
 		a.holding = false
 	}
 	if a.ended && a.kind != returning {
@@ -333,7 +333,7 @@ func (m *Machine) forget(a *arrival) {
 	m.arrivals = slices.DeleteFunc(m.arrivals, func(other *arrival) bool { return other == a })
 	m.released = true
 	if a.holding {
-		m.release(a.keys)
+		m.release(a.openSlot.Slot, a.keys)
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/ember-cluster/ember/core/slots"
 )
 
 // Check verifies the invariants. It must be called between steps, and not while the node holds back
@@ -103,7 +105,7 @@ func (m *Machine) checkTransfers() error {
 		case t.deletion > m.node.Logged().Newest:
 			return fmt.Errorf("migration: a transfer in slot %d waits for a position after the end of the data log",
 				slot)
-		case t.kind == migrating && !(m.holdsAll(t.keys) && m.HeldKeys.Contains(slot)):
+		case t.kind == migrating && !(m.holdsAll(slot, t.keys) && m.HeldKeys.Contains(slot)):
 			return fmt.Errorf("migration: commands on the keys that leave slot %d do not wait", slot)
 		case t.kind == purging && !(m.Copied.Contains(slot) && m.Doubtful.Contains(slot)):
 			return fmt.Errorf("migration: commands do not wait for the purge of slot %d", slot)
@@ -124,7 +126,7 @@ func (m *Machine) checkArrivals() error {
 		case a.end > m.node.Logged().Newest:
 			return fmt.Errorf("migration: an arrival in slot %d waits for a position after the end of the data log",
 				slot)
-		case mustHold && !(m.holdsAll(a.keys) && m.HeldKeys.Contains(slot)),
+		case mustHold && !(m.holdsAll(slot, a.keys) && m.HeldKeys.Contains(slot)),
 			a.kind == returning && !m.Doubtful.Contains(slot):
 			return fmt.Errorf("migration: commands on the keys that arrive in slot %d do not wait", slot)
 		}
@@ -132,8 +134,8 @@ func (m *Machine) checkArrivals() error {
 	return nil
 }
 
-func (m *Machine) holdsAll(keys []string) bool {
-	return !slices.ContainsFunc(keys, func(key string) bool { return !m.held[key] })
+func (m *Machine) holdsAll(slot slots.Slot, keys []string) bool {
+	return !slices.ContainsFunc(keys, func(key string) bool { return !m.held[heldKey{slot, key}] })
 }
 
 // checkHeld checks that no key stays blocked after its transfer.

@@ -64,7 +64,7 @@ type keyByKey struct {
 	// primaries holds, for each open slot, the oldest configuration that a transfer may begin in.
 	primaries []primaries
 	// held is the set of keys on which commands wait.
-	held map[string]bool
+	held map[heldKey]bool
 	// pinned are those of them that must not expire (pin.go).
 	pinned map[string]bool
 	// holds are the calls of Hold that are not released yet.
@@ -142,7 +142,7 @@ func (m *Machine) Waits(slot slotset.Slot, key []byte, here, writes bool) bool {
 	}
 	doubtfulMiss := !here && m.Doubtful.Contains(slot)
 	writesCopied := writes && m.Copied.Contains(slot)
-	return m.held[string(key)] || doubtfulMiss || writesCopied
+	return m.isHeld(slot, key) || doubtfulMiss || writesCopied
 }
 
 // Unresolved reports whether a slot has incoming keys, or outgoing keys that the receiver may not
@@ -176,7 +176,7 @@ type Hold struct {
 func (m *Machine) Hold(slot slotset.Slot, keys [][]byte) *Hold {
 	h := &Hold{slot: slot}
 	for _, key := range keys {
-		m.hold(string(key))
+		m.hold(slot, string(key))
 		h.keys = append(h.keys, string(key))
 	}
 	m.holds = append(m.holds, h)
@@ -187,21 +187,31 @@ func (m *Machine) Hold(slot slotset.Slot, keys [][]byte) *Hold {
 // Release ends a hold. The next Advance reports that commands may proceed.
 func (m *Machine) Release(h *Hold) {
 	m.holds = slices.DeleteFunc(m.holds, func(other *Hold) bool { return other == h })
-	m.release(h.keys)
+	m.release(h.slot, h.keys)
+}
+
+// heldKey names a key. In standalone mode a name has a slot in each database.
+type heldKey struct {
+	slot slotset.Slot
+	name string
+}
+
+func (m *Machine) isHeld(slot slotset.Slot, key []byte) bool {
+	return m.held[heldKey{slot, string(key)}]
 }
 
 // hold blocks commands on a key.
-func (m *Machine) hold(key string) {
+func (m *Machine) hold(slot slotset.Slot, key string) {
 	if m.held == nil {
-		m.held = map[string]bool{}
+		m.held = map[heldKey]bool{}
 	}
-	m.held[key] = true
+	m.held[heldKey{slot, key}] = true
 }
 
 // release unblocks commands on the keys.
-func (m *Machine) release(keys []string) {
+func (m *Machine) release(slot slotset.Slot, keys []string) {
 	for _, key := range keys {
-		delete(m.held, key)
+		delete(m.held, heldKey{slot, key})
 		delete(m.pinned, key)
 	}
 	m.released = m.released || len(keys) > 0
@@ -440,7 +450,7 @@ func (m *Machine) wroteKeys(mutation *keyspace.Mutation) (forwarded bool) {
 	case m.leaving.Contains(mutation.Slot) && mayRemove(mutation.Kind):
 		m.recordRemoval(mutation.Slot)
 	}
-	if mutation.Kind == keyspace.Delete && m.held[string(mutation.Key)] {
+	if mutation.Kind == keyspace.Delete && m.isHeld(mutation.Slot, mutation.Key) {
 		for _, a := range m.arrivals {
 			a.broken = a.broken || (!a.ended && slices.Contains(a.keys, string(mutation.Key)))
 		}

@@ -17,7 +17,7 @@ const reasonOutOfMemory = "OOM The keys do not fit into the target's maxmemory"
 
 // Needs reports whether a key belongs to an unfinished import or transfer.
 func (m *Machine) Needs(slot slots.Slot, key []byte) bool {
-	return m.held[string(key)] || slices.ContainsFunc(m.imports, func(i *incoming) bool {
+	return m.isHeld(slot, key) || slices.ContainsFunc(m.imports, func(i *incoming) bool {
 		return !i.hasSeal && !i.failed && i.record.Slots.Contains(slot) && !i.record.Committed
 	})
 }

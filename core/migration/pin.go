@@ -37,13 +37,13 @@ func (m *Machine) pinSent(t *transfer) {
 		return
 	}
 	for _, key := range t.keys {
-		m.pin(key)
+		m.pin(t.openSlot.Slot, key)
 	}
 }
 
 // pin holds and pins a key until release.
-func (m *Machine) pin(key string) {
-	m.hold(key)
+func (m *Machine) pin(slot slotset.Slot, key string) {
+	m.hold(slot, key)
 	if m.pinned == nil {
 		m.pinned = map[string]bool{}
 	}

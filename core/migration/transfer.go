@@ -78,8 +78,8 @@ func (m *Machine) MigrateKeys(at Clock, openSlot topology.OpenSlot, keys [][]byt
 	m.at = at
 	t := &transfer{kind: migrating, openSlot: openSlot, timeout: timeout, done: done}
 	for _, key := range keys {
-		if name := string(key); !m.held[name] {
-			m.hold(name)
+		if name := string(key); !m.isHeld(openSlot.Slot, key) {
+			m.hold(openSlot.Slot, name)
 			t.keys = append(t.keys, name)
 		}
 	}
@@ -178,7 +178,7 @@ func (m *Machine) stopCopy(t *transfer) {
 func (m *Machine) end(t *transfer, err error) {
 	m.stopCopy(t)
 	m.transfers = slices.DeleteFunc(m.transfers, func(other *transfer) bool { return other == t })
-	m.release(t.keys)
+	m.release(t.openSlot.Slot, t.keys)
 	m.released = true
 	m.marks.HitIf(t.kind == purging && !t.isBarrier() && err == nil, marks.KeysDisowned)
 	t.complete(err)
