@@ -205,6 +205,10 @@ func (n *Node) advanceJoin() {
 		n.pullFromHost()
 	case a.aborting:
 		n.sendMeet(a.at, &meetMessage{kind: meetAbort, token: a.token})
+	case n.joinCommand().Node.Host == "":
+		// A restart has made the node forget where its host sees it, and a cluster refuses a node
+		// without an address. The answer tells it again.
+		n.sendSearchHello(a.at)
 	default:
 		n.sendMeet(a.at, &meetMessage{kind: meetJoin, join: topology.AppendCommand(nil, n.joinCommand())})
 		a.joinRequests++

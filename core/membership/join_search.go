@@ -95,17 +95,23 @@ func (n *Node) searchHost() {
 		}
 		a.search.earlyAt = n.at.Now + joinInterval
 	}
-	if a.search.number == 0 {
-		a.search.number = n.options.Random.Uint64() | 1
-	}
 	others := a.search.others
 	if len(others) == 0 {
 		// The addresses may have been lost. A host that cannot commit the join still repeats them.
 		others = []netip.AddrPort{a.at}
 	}
 	for _, at := range slices.Concat(n.discovery.seedPeers(n.options.SeedPeers), others, n.join.hints) {
-		n.sendMeet(at, &meetMessage{kind: meetHello, number: a.search.number, party: n.join.party(n.view())})
+		n.sendSearchHello(at)
 	}
+}
+
+// sendSearchHello sends a hello whose answer goes to searchAnswered.
+func (n *Node) sendSearchHello(to netip.AddrPort) {
+	search := &n.join.attempt.search
+	if search.number == 0 {
+		search.number = n.options.Random.Uint64() | 1
+	}
+	n.sendMeet(to, &meetMessage{kind: meetHello, number: search.number, party: n.join.party(n.view())})
 }
 
 // searchAnswered resumes the attempt if the answer is from the host or a member of its cluster.
