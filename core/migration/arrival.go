@@ -81,6 +81,9 @@ func (m *Machine) receiveKeys(from wire.NodeID, boot uint64, keys *keysMessage) 
 		if sender, _ := m.state.Node(from); sender.Boot > boot {
 			return nil // a late copy of a transfer that was dropped when its sender restarted
 		}
+		if keys.kind == returning && !m.replacesReturn(from, boot, keys) {
+			return nil
+		}
 		reason, wait := m.admitKeys(from, boot, keys)
 		switch {
 		case wait:
@@ -124,6 +127,23 @@ func (m *Machine) receiveKeys(from wire.NodeID, boot uint64, keys *keysMessage) 
 	return nil
 }
 
+// replacesReturn keeps a slot at one return from each boot of its target, because dropping one of
+// two would delete the keys of both. It reports false if a later return has begun. It drops an
+// earlier one, which the target has given up without proposing to close the slot.
+func (m *Machine) replacesReturn(from wire.NodeID, boot uint64, keys *keysMessage) bool {
+	i := slices.IndexFunc(m.arrivals, func(a *arrival) bool {
+		return a.kind == returning && a.openSlot.Slot == keys.slot && a.from == from && a.boot == boot
+	})
+	if i < 0 {
+		return true
+	}
+	if m.arrivals[i].number > keys.number {
+		return false
+	}
+	m.drop(m.arrivals[i])
+	return true
+}
+
 // decline rejects a transfer, now and on every retransmission.
 func (m *Machine) decline(from wire.NodeID, answer keysAnswer) {
 	m.declined = append(m.declined, declined{from, answer})
@@ -152,12 +172,10 @@ func (m *Machine) isCurrent(from wire.NodeID, boot uint64, keys *keysMessage) bo
 	for _, a := range slices.Clone(m.arrivals) {
 		switch {
 		case a.from != from || (a.boot == boot && a.number >= keys.floor):
-		case a.ended && a.kind == returning && a.boot < boot:
+		case a.ended && a.kind == returning:
 			// The configuration decides, because the sender's proposal to close the slot can
 			// commit even after it has restarted. These keys are then the only copy.
-		case a.boot < boot || !a.ended || a.kind == returning:
-			// A sender keeps a confirmed return above its floor until the slot is closed. It has
-			// therefore given this one up, and nothing else would unblock its keys.
+		case a.boot < boot || !a.ended:
 			m.drop(a)
 		default:
 			m.forget(a)
