@@ -156,14 +156,18 @@ func (m *Machine) hasIntactReplica() bool {
 }
 
 // longestLog returns the member with the longest log among those heard, and where that log ends. A
-// log loses only a suffix, so if any member still has every acknowledged write, this one does.
+// log loses only a suffix, so if any member still has every acknowledged write, this one does. Of
+// equal logs, a synced one wins.
 func (m *Machine) longestLog() (longest topology.InSyncReplica, end Position) {
 	longest = m.self()
 	end = m.ownEnd()
+	unsynced := false
 	for _, f := range m.primary.others {
-		if f.end.Epoch > 0 && end.before(f.end) {
+		breaksTie := unsynced && f.end == end
+		if f.end.Epoch > 0 && end.before(f.end) || breaksTie {
 			longest = topology.InSyncReplica{Node: f.id, Boot: f.boot}
 			end = f.end
+			unsynced = f.unsynced
 		}
 	}
 	return longest, end

@@ -59,6 +59,19 @@ func TestARestartedPrimaryWaitsUntilTheLongestLogIsSynced(t *testing.T) {
 	}
 }
 
+func TestOfEqualLogsASyncedOneWins(t *testing.T) {
+	end := Position{Epoch: 3, Number: 9}
+	for synced := range 3 {
+		m := &Machine{primary: &primaryState{}}
+		for i := range 3 {
+			m.primary.others = append(m.primary.others, &follower{id: wire.NodeID{byte(i + 1)}, end: end, unsynced: i != synced})
+		}
+		if longest, _ := m.longestLog(); longest.Node != m.primary.others[synced].id {
+			t.Errorf("member %d has synced its log, but %v wins", synced+1, longest.Node)
+		}
+	}
+}
+
 // silentNode is a Node whose messages are lost.
 type silentNode struct{ Node }
 

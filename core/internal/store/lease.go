@@ -47,7 +47,7 @@ func (l *Lease) WhyDown() string {
 		return ""
 	}
 	if l.machine != nil {
-		const remedy = "; CLUSTER FAILOVER TAKEOVER on this node continues with the data that it has"
+		const remedy = "; CLUSTER FAILOVER TAKEOVER on this node continues with the longest log that it has heard of"
 		if member, waiting := l.machine.AwaitedMember(); waiting {
 			return "this primary has restarted and waits for replica " + member.String() +
 				", which may have data that it has lost, to answer or to sync its data log" + remedy
