@@ -205,12 +205,8 @@ func (n *Node) advanceJoin() {
 		n.pullFromHost()
 	case a.aborting:
 		n.sendMeet(a.at, &meetMessage{kind: meetAbort, token: a.token})
-	case n.joinCommand().Node.Host == "":
-		// A restart has made the node forget where its host sees it, and a cluster refuses a node
-		// without an address. The answer tells it again.
-		n.sendSearchHello(a.at)
 	default:
-		n.sendMeet(a.at, &meetMessage{kind: meetJoin, join: topology.AppendCommand(nil, n.joinCommand())})
+		n.requestJoin(a.at)
 		a.joinRequests++
 		if a.joinRequests > requestsBeforeSeeds {
 			n.sendSeedsToHost()
@@ -219,6 +215,17 @@ func (n *Node) advanceJoin() {
 			n.logJoinObstacle()
 		}
 	}
+}
+
+// requestJoin asks the host to admit this node. A restart may have made the node forget its own
+// address, without which the host would refuse it. The answer to a hello then tells it again.
+func (n *Node) requestJoin(host netip.AddrPort) {
+	join := n.joinCommand()
+	if join.Node.Host == "" {
+		n.sendSearchHello(host)
+		return
+	}
+	n.sendMeet(host, &meetMessage{kind: meetJoin, join: topology.AppendCommand(nil, join)})
 }
 
 // maySendRequest reports whether an attempt waits for nothing but the time of its next request.
