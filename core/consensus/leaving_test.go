@@ -93,6 +93,26 @@ func TestProposalOfAMemberThatMissedItsRemoval(t *testing.T) {
 	}
 }
 
+// The only other voter that the member knows has been replaced, and it cannot reach the leader.
+func TestMemberWithAnOutdatedLogFindsARelay(t *testing.T) {
+	const leader, replaced, member, successor = 0, 1, 2, 3
+	g := newTestGroup(4, 1, DefaultConfig(), nil)
+	g.setVoters([]wire.NodeID{nodeID(leader), nodeID(replaced), nodeID(member)})
+	g.run(5*time.Second, nil)
+	g.cut = func(from, to int) bool { return min(from, to) == leader && max(from, to) == member }
+	g.setVoters([]wire.NodeID{nodeID(leader), nodeID(member), nodeID(successor)})
+	g.run(g.now+10*time.Second, nil)
+	g.crash(g.hosts[replaced])
+	id := proposalID(1)
+	if err := g.propose(g.hosts[member], id, "item"); err != nil {
+		t.Fatal(err)
+	}
+	g.run(g.now+time.Minute, func() bool { return len(g.answers[id]) > 0 })
+	if answers := g.answers[id]; len(answers) != 1 || !answers[0].Applied || g.failure != nil {
+		t.Errorf("the answers are %+v: %v", answers, g.failure)
+	}
+}
+
 // A voter that took a removed member for its leader would vote for no candidate.
 func TestCommitIndexOfARemovedMemberMakesItNoLeader(t *testing.T) {
 	g := newTestGroup(3, 1, DefaultConfig(), nil)

@@ -176,13 +176,25 @@ func (m *Machine) detour(p *proposal) {
 	if m.now < p.detourAt || m.observing() || m.role == Leader || electing {
 		return
 	}
-	relays := slices.DeleteFunc(m.otherVoters(), func(node wire.NodeID) bool { return node == m.Leader() })
+	relays := m.relays()
 	if len(relays) == 0 || !p.hasBase {
 		return
 	}
 	m.peerCursor = (m.peerCursor + 1) % len(relays)
 	p.detoured = true
 	m.send(relays[m.peerCursor], packet{kind: packetPropose, id: p.id, base: p.base, data: p.data}, true)
+}
+
+// relays returns the nodes that may pass a proposal on to the leader. They include the peers,
+// because a member that cannot answer the leader gets no entries, and so may not know the voters.
+func (m *Machine) relays() []wire.NodeID {
+	relays := m.otherVoters()
+	for _, peer := range m.peers {
+		if peer != m.self && !slices.Contains(relays, peer) {
+			relays = append(relays, peer)
+		}
+	}
+	return slices.DeleteFunc(relays, func(node wire.NodeID) bool { return node == m.Leader() })
 }
 
 // forgetHint drops a leader hint that got no reply. An observer then asks its peers in turn, and
