@@ -164,7 +164,7 @@ func (m *Machine) longestLog() (longest topology.InSyncReplica, end Position) {
 	unsynced := false
 	for _, f := range m.primary.others {
 		breaksTie := unsynced && f.end == end
-		if f.end.Epoch > 0 && end.before(f.end) || breaksTie {
+		if (f.end.Epoch > 0 && end.before(f.end)) || breaksTie {
 			longest = topology.InSyncReplica{Node: f.id, Boot: f.boot}
 			end = f.end
 			unsynced = f.unsynced
