@@ -68,8 +68,9 @@ type sender struct {
 	released time.Duration
 	// pages counts the pages of the full sync syncID that have arrived without a gap.
 	syncID, pages uint64
-	// lastPage is the last page of a full sync, if it has arrived.
-	lastPage tap.Message
+	// lastPages has the number of the last page of each full sync, once that page has arrived. The
+	// pages of an abandoned full sync can arrive after those of the next one.
+	lastPages map[uint64]uint64
 	// busyAt is when the member last said that it is in a long step, if busy is set.
 	busy   bool
 	busyAt time.Duration
@@ -81,7 +82,7 @@ func (b *replica) from(id wire.NodeID, epoch uint64) *sender {
 			return s
 		}
 	}
-	b.senders = append(b.senders, &sender{id: id, epoch: epoch})
+	b.senders = append(b.senders, &sender{id: id, epoch: epoch, lastPages: map[uint64]uint64{}})
 	return b.senders[len(b.senders)-1]
 }
 
@@ -156,7 +157,7 @@ func (b *replica) receiveFromPrimary(message *tap.Message) {
 			p.pages++
 		}
 		if message.Last {
-			p.lastPage = *message
+			p.lastPages[message.SyncID] = message.Pages
 		}
 	}
 }
@@ -208,9 +209,9 @@ func (b *replica) checkAck(ack *tap.Message) {
 	if now.Incomplete {
 		return
 	}
-	if last := &p.lastPage; last.Last && last.SyncID == ack.SyncID && ack.Pages <= last.Pages {
+	if last, arrived := p.lastPages[ack.SyncID]; arrived && ack.Pages <= last {
 		return // the primary still waits for the full sync to reach the disk
-	} else if last.Last && last.SyncID == ack.SyncID && !b.fullSyncOnDisk() {
+	} else if arrived && !b.fullSyncOnDisk() {
 		b.Failf("stored entry", "acknowledged the last page of a full sync that is not on its disk")
 	}
 	if entry, known := h.At(ack.Epoch, ack.Durable); known {
