@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ember-cluster/ember/core/keyspace"
+	"github.com/ember-cluster/ember/core/marks"
 	"github.com/ember-cluster/ember/core/slots"
 	"github.com/ember-cluster/ember/core/topology"
 	"github.com/ember-cluster/ember/sim/cluster/internal/check/monitor"
@@ -16,7 +17,8 @@ import (
 //
 //   - A slot with keys has a label that is not dropped, at every point of the log.
 //   - Along one log a slot's epoch never falls, and a dropped epoch never returns. Only a copy that
-//     an operator assigns after `recover` is exempt.
+//     an operator assigns after `recover` is exempt. A replica that changes shards and takes over
+//     before its full sync begins another log, so it may open a copy with a lower epoch.
 //   - No node drops or replaces a copy that the newest committed configuration lists, and none
 //     deletes keys by the configuration of a later generation than their label's.
 //   - No key outlives its copy: none is left in a slot whose label gets another epoch.
@@ -38,11 +40,19 @@ type labelCheck struct {
 	// inherited is set while the labels are those of a dump from the node's previous shard, whose
 	// log the node does not continue.
 	inherited bool
+	// shard is the shard whose log gave the labels, or zero if that is unknown.
+	shard topology.ShardID
 }
 
 func watchLabels(m *monitor.Monitor) {
 	b := &labelCheck{Monitor: m}
-	m.Loaded.Call(func() { b.inherited = m.Dump != nil && m.Dump.Shard != m.NewestShard().ID })
+	m.Loaded.Call(func() {
+		b.inherited = m.Dump != nil && m.Dump.Shard != m.NewestShard().ID
+		if m.Dump != nil {
+			b.shard = m.Dump.Shard
+		}
+	})
+	m.LogLoaded.Call(func() { b.shard = m.Disk.Log.Written.Shard })
 	m.Applies.Subscribe(func(mutation *facts.Mutation) {
 		if mutation.Ordinal == 0 && mutation.Kind == keyspace.FlushSlot {
 			m.Violates("labels", b.checkFlushed(mutation.Slot))
@@ -61,6 +71,11 @@ func (b *labelCheck) checkLabels() error {
 	before, continuous := b.labels, b.continuous
 	b.labels = labels
 	b.continuous = !b.Loading() && (repl == nil || !repl.Incomplete())
+	fromOtherShard := b.shard != topology.ShardID{} && b.shard != b.Shard().ID
+	relabeled := continuous && !labels.Same(before)
+	if relabeled || b.Hit(marks.FullSyncErased) {
+		b.shard = b.Shard().ID
+	}
 	if labels.Same(before) || b.Loading() {
 		return nil
 	}
@@ -76,7 +91,7 @@ func (b *labelCheck) checkLabels() error {
 	if !continuous || b.IsReplica() || !sameCluster { // a replica may have had a full sync
 		return nil
 	}
-	if err := b.checkRelabeled(before, labels, state); err != nil {
+	if err := b.checkRelabeled(before, labels, state, fromOtherShard); err != nil {
 		return fmt.Errorf("%s %w", b.Name, err)
 	}
 	return nil
@@ -121,16 +136,19 @@ func (b *labelCheck) checkFlushed(slot slots.Slot) error {
 	return nil
 }
 
-// checkRelabeled checks the label changes of one step of a primary.
-func (b *labelCheck) checkRelabeled(before, after keyspace.Labels, newest *topology.State) error {
+// checkRelabeled checks the label changes of one step of a primary. fromOtherShard is set if the
+// labels before the step were those of the node's previous shard.
+func (b *labelCheck) checkRelabeled(before, after keyspace.Labels, newest *topology.State, fromOtherShard bool) error {
 	own, member := newest.ShardOf(b.ID())
 	for changed, now := range after.In(facts.AllSlots) {
 		for r, was := range before.In(changed) {
 			ended := was.State != keyspace.Dropped && (now.State == keyspace.Dropped || now.Epoch != was.Epoch)
+			opensOwnCopy := fromOtherShard && now.State != keyspace.Dropped
+			epochFell := now.Epoch.Before(was.Epoch) && !opensOwnCopy
+			droppedReturned := now.Epoch == was.Epoch && was.State == keyspace.Dropped
 			switch {
 			case now == was || now.Recoveries > was.Recoveries:
-			case now.Recoveries < was.Recoveries || now.Epoch.Before(was.Epoch) ||
-				(now.Epoch == was.Epoch && was.State == keyspace.Dropped):
+			case now.Recoveries < was.Recoveries || epochFell || droppedReturned:
 				return fmt.Errorf("has relabeled slots %v from %v to %v", r, was, now)
 			case ended && member && lists(newest, r, topology.SlotCopy{Shard: own.ID, Epoch: was.Epoch}):
 				return fmt.Errorf("has relabeled slots %v from %v to %v, although version %d lists that copy",
