@@ -131,6 +131,10 @@ func (n *Node) redirectWaiters() {
 		p := w.Request
 		if err := n.redirect(w.Client, &p); err != nil {
 			blockingHost{n}.Finish(w, err)
+		} else if n.store.Status.LacksKeys() {
+			// Routing in a migrating slot needs the keys, and nothing else rechecks when they are
+			// back.
+			n.blocking.Recheck = true
 		}
 	}
 }
