@@ -85,6 +85,10 @@ func (i Inspector) Blocks(slot slots.Slot, key []byte, writes bool) bool {
 	return n.gates.mayBlock && inTransit && n.migration.Waits(slot, key, here, writes)
 }
 
+// Releasing returns the slots that the node refuses, because it has proposed to unassign them and
+// does not know the outcome. The caller must not modify them.
+func (i Inspector) Releasing() *slots.Set { return i.node.proposer.Releasing() }
+
 // WaitsForKeys reports whether a client is blocked in the command with the given ordinal, such as
 // BLPOP.
 func (i Inspector) WaitsForKeys(client ClientID, ordinal uint64) bool {

@@ -171,3 +171,17 @@ func TestOpenSlotSurvivesTheLossOfANode(t *testing.T) {
 		g.expect(2, "GET "+key+"2", "$6\r\ntarget\r\n")
 	}
 }
+
+// A node refuses a slot while its DELSLOTS may have committed, and proposes a lost one again.
+func TestSlotIsRefusedUntilItsReleaseIsDecided(t *testing.T) {
+	g := newTestGroupOf(t, 3, testOptions)
+	h := g.nodes[0]
+	g.mute[0] = true
+	h.send(0, request("CLUSTER", "DELSLOTS", "5"))
+	g.within(time.Minute, "the outcome is unknown", func() bool { return strings.Contains(h.take(0), "unknown") })
+	g.expect(0, "GET "+slotKey(5), "-CLUSTERDOWN Hash slot not served\r\n")
+	g.unmute(0)
+	g.within(time.Minute, "the slot is unassigned", func() bool { return !h.node.slots.Owned.Contains(5) })
+	g.awaitReply(0, "CLUSTER ADDSLOTS 5", "OK")
+	g.awaitReply(0, "GET "+slotKey(5), "$-1")
+}

@@ -67,6 +67,9 @@ func (n *Node) redirectOwned(c *clients.Client, p *clients.Request, owner *topol
 	askedHere := n.slots.Importing.Contains(p.Slot) && asks(c, p.Spec)
 	switch {
 	case shardChannel:
+	case owner.ID == n.ID() && n.proposer.Releasing().Contains(p.Slot):
+		n.counters.Unserved++
+		return redirect.SlotNotServed
 	case n.store.Status.LacksKeys() && (n.slots.Migrating.Contains(p.Slot) || askedHere):
 		return nil // which keys are present is not known yet; see admitSlow
 	case n.store.Copies.Unusable().Contains(p.Slot) && !n.store.Status.LacksKeys() && (owner.ID == n.ID() || askedHere):

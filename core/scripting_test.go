@@ -1,6 +1,7 @@
 package core
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -10,6 +11,8 @@ import (
 	"github.com/ember-cluster/ember/core/keyspace"
 	"github.com/ember-cluster/ember/core/settings"
 	"github.com/ember-cluster/ember/core/shard"
+	"github.com/ember-cluster/ember/core/slots"
+	"github.com/ember-cluster/ember/core/topology"
 )
 
 // busyScript runs until it is killed, and counting for a few slices.
@@ -320,10 +323,10 @@ func TestScriptIsAtomicWhileSlotsMigrate(t *testing.T) {
 // wait for a migration, or the script's own. No other node gets the latter before the script ends.
 func TestScriptThatWroteSurvivesClusterDown(t *testing.T) {
 	for _, c := range []struct {
-		slot  string
+		slot  slots.Slot
 		owner int
 		gated bool
-	}{{slot: "6000", owner: 1}, {slot: "6000", owner: 1, gated: true}, {slot: "5"}} {
+	}{{slot: 6000, owner: 1}, {slot: 6000, owner: 1, gated: true}, {slot: 5}} {
 		g := newTestGroupOf(t, 3, func() Options {
 			options := dataOptions(settings.FsyncEverySecond)
 			options.ScriptPause = 100 * time.Millisecond
@@ -334,20 +337,27 @@ func TestScriptThatWroteSurvivesClusterDown(t *testing.T) {
 		if c.gated {
 			h.node.migration.Unsure.Add(7)
 		}
-		g.nodes[c.owner].send(0, request("CLUSTER", "DELSLOTS", c.slot))
+		// Another node proposes the change, because the owner would refuse the slot at once.
+		own := g.ownShard(c.owner)
+		deletion := topology.DeleteSlots{Shard: own.ID, Epoch: own.Epoch}
+		deletion.Slots.Add(c.slot)
+		if err := g.nodes[2].node.cluster.Propose(deletion, func(topology.Result, error) {}); err != nil {
+			t.Fatal(err)
+		}
+		g.nodes[2].node.dirty.Cluster = true
+		g.nodes[2].step(&DeadlineReached{})
 		h.send(1, eval("redis.call('set', KEYS[1], 'half') redis.call('del', KEYS[1]) "+counting+"redis.call('set', KEYS[1], 'whole') return 'done'", "1", key))
 		g.settle()
 		if !h.node.scripts.Suspended() || h.node.serving {
-			t.Fatalf("slot %s, blocked %t: the script is not suspended, or the cluster is not down", c.slot, c.gated)
+			t.Fatalf("slot %d, blocked %t: the script is not suspended, or the cluster is not down", c.slot, c.gated)
 		}
 		if c.owner == 0 {
-			g.expect(1, "CLUSTER ADDSLOTS "+c.slot, "-"+errScriptMakesKeys(h.node.ID()).Error()+"\r\n")
+			g.expect(1, fmt.Sprint("CLUSTER ADDSLOTS ", c.slot), "-"+errScriptMakesKeys(h.node.ID()).Error()+"\r\n")
 		}
 		if got := h.runScript(1); got != "$4\r\ndone\r\n" {
-			t.Errorf("slot %s, blocked %t: the script returned %q", c.slot, c.gated, got)
+			t.Errorf("slot %d, blocked %t: the script returned %q", c.slot, c.gated, got)
 		}
-		g.nodes[c.owner].take(0)
-		g.expect(c.owner, "CLUSTER ADDSLOTS "+c.slot, replyOK)
+		g.expect(c.owner, fmt.Sprint("CLUSTER ADDSLOTS ", c.slot), replyOK)
 		g.settle()
 		g.expect(0, "GET "+key, "$5\r\nwhole\r\n")
 	}

@@ -27,10 +27,7 @@ func (h commandHost) Share(ctx *command.Context) bool {
 	return h.options.Databases > 0 && h.shared.Share(ctx)
 }
 
-func (h commandHost) SlotLocksChanged() {
-	h.updateUsableSlots()
-	h.blocking.Recheck = h.blocking.Count > 0
-}
+func (h commandHost) SlotLocksChanged() { h.onRefusedSlotsChanged() }
 
 // SlotsAssigned usually spares the cost of a View, because a standalone node's slots stay assigned.
 func (h commandHost) SlotsAssigned() bool {

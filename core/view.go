@@ -25,16 +25,25 @@ func (n *Node) updateView() {
 	n.view.State = n.State()
 	n.view.Self = n.ID()
 	n.slots.Update()
+	n.proposer.OnConfig()
 	n.reshard.OnRolesChanged()
 	n.updateUsableSlots()
 	n.updateServing()
 }
 
 // updateUsableSlots excludes the slots that are locked or have no usable copy from the fast path
-// and from migrations.
+// and from migrations. It excludes those that are being unassigned from the fast path only.
 func (n *Node) updateUsableSlots() {
 	n.migration.Unusable = n.store.Copies.Unusable().Union(slotlock.Locked(n.space))
-	n.slots.SetUnusable(&n.migration.Unusable)
+	refused := n.migration.Unusable.Union(*n.proposer.Releasing())
+	n.slots.SetUnusable(&refused)
+}
+
+// onRefusedSlotsChanged updates routing when the node begins or ceases to refuse slots that it
+// owns.
+func (n *Node) onRefusedSlotsChanged() {
+	n.updateUsableSlots()
+	n.blocking.Recheck = n.blocking.Count > 0
 }
 
 // updateServing recomputes serving after a change of the configuration or of a member's health. A

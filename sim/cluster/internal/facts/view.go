@@ -65,6 +65,7 @@ type View interface {
 	// Slots and their migration.
 	Owned() slots.Set
 	Undecided() slots.Set
+	Releasing() *slots.Set
 	Migration() *migration.Machine
 	SlotMigrations() []command.SlotMigration
 	MovesKeys() bool

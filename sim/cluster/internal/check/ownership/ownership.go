@@ -63,10 +63,12 @@ type claim struct {
 	// undecided has the slots in which the node has keys while it waits to learn their owner, or is
 	// nil if no slot is migrating.
 	undecided *slots.Set
+	// releasing has the slots that the node refuses because it has proposed to unassign them.
+	releasing slots.Set
 	serves    slots.Set
 }
 
-// standing is what a claim depends on, besides the undecided slots.
+// standing is what a claim depends on, besides the undecided and releasing slots.
 type standing struct {
 	node                          *facts.Node
 	state                         *topology.State
@@ -78,7 +80,8 @@ type standing struct {
 func checkClaim(n *facts.Node, claims []claim) {
 	mine := &claims[n.Index]
 	now := standing{n, n.State(), n.Replication(), n.Joining(), n.BootRegistered(), n.MayExecute()}
-	if mine.standing == now && (mine.undecided == nil || *mine.undecided == n.Undecided()) {
+	sameUndecided := mine.undecided == nil || *mine.undecided == n.Undecided()
+	if mine.standing == now && sameUndecided && mine.releasing == *n.Releasing() {
 		return
 	}
 	mine.standing = now
@@ -96,9 +99,11 @@ func checkClaim(n *facts.Node, claims []claim) {
 	}
 }
 
-// update derives the slots from the standing: the owned ones that are neither undecided nor open.
+// update derives the slots from the standing: the owned ones that are not undecided, open or being
+// unassigned.
 func (c *claim) update() {
 	n, own := c.node, c.node.Shard()
+	c.releasing = *n.Releasing()
 	c.undecided = nil
 	if len(c.state.Migrations()) > 0 {
 		c.undecided = new(n.Undecided())
@@ -108,7 +113,7 @@ func (c *claim) update() {
 		c.serves = slots.Set{}
 		return
 	}
-	c.serves = n.Owned()
+	c.serves = n.Owned().Subtract(c.releasing)
 	if c.undecided != nil {
 		c.serves = c.serves.Subtract(*c.undecided)
 	}

@@ -66,6 +66,9 @@ func (n *Node) Owned() slots.Set { return n.Config.SlotsOf(n.Facts.Shard().ID) }
 // Undecided implements facts.View.
 func (n *Node) Undecided() slots.Set { return slots.Set{} }
 
+// Releasing implements facts.View.
+func (n *Node) Releasing() *slots.Set { return &slots.Set{} }
+
 // Imports implements facts.View.
 func (n *Node) Imports(slot slots.Slot) bool { return n.Importing.Contains(slot) }
 
