@@ -29,6 +29,8 @@ type arrival struct {
 	end uint64
 	// broken is set if one of the keys was deleted before the transfer ended.
 	broken bool
+	// abandoned is set once the sender has restarted or failed over. See Machine.abandon.
+	abandoned bool
 	// deletedAt is, for a purge, the number of this node's newest transfer when it deleted the
 	// keys.
 	deletedAt uint64

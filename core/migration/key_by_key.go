@@ -315,14 +315,17 @@ func (m *Machine) updateOpenSlots() {
 			m.open(t)
 		}
 	}
+	own, _ := m.state.ShardOf(m.self)
 	for _, a := range slices.Clone(m.arrivals) {
 		switch sender := m.senderOf(a); {
+		case a.abandoned && own.Primary == m.self:
+			m.abandon(a) // even if the slot has closed since, because these keys are stale
 		case !m.isOpen(a.openSlot, a.kind == returning):
 			m.marks.HitIf(a.kind == returning && a.ended, marks.KeysReturned)
 			m.forget(a) // the keys are complete if this node owns the slot now, and stale otherwise
 		case sender.ID != a.from || sender.Boot > a.boot:
 			// The sender has restarted or failed over, and will not continue this transfer.
-			m.drop(a)
+			m.abandon(a)
 		}
 	}
 	m.updateOrigins()
@@ -332,7 +335,6 @@ func (m *Machine) updateOpenSlots() {
 	m.suspects = slices.DeleteFunc(m.suspects, func(s *suspects) bool { return !m.isOpen(s.openSlot, true) })
 	m.adoptions = slices.DeleteFunc(m.adoptions, func(a *adoption) bool { return !m.isOpen(a.openSlot, false) })
 	m.fences = slices.DeleteFunc(m.fences, func(r fence) bool { return !m.isOpen(r.openSlot, true) })
-	own, _ := m.state.ShardOf(m.self)
 	wasPrimary := m.isPrimary
 	m.isPrimary = own.Primary == m.self
 	if self, _ := m.state.Node(m.self); self.Boot == m.boot && (m.known == 0 || (m.isPrimary && !wasPrimary)) {
@@ -359,6 +361,15 @@ func (m *Machine) updateOpenSlots() {
 		}
 	}
 	m.repeatPurges()
+}
+
+// abandon drops an arrival whose sender is gone. A suspended script must not see keys disappear, so
+// they stay, and stay blocked, until the node calls Follow after the script.
+func (m *Machine) abandon(a *arrival) {
+	a.abandoned = true
+	if !m.ScriptSuspended {
+		m.drop(a)
+	}
 }
 
 // isOpen reports whether the configuration still has this open slot, and this node is the primary

@@ -106,6 +106,7 @@ func (r *Resharder) Clock() migration.Clock {
 
 // Follow passes the current configuration to the migration machine.
 func (r *Resharder) Follow() {
+	r.machine.ScriptSuspended = r.scripts.Admission != nil
 	r.machine.Follow(r.Clock(), r.cluster.State(), r.cluster.ID(), r.cluster.Boot())
 	r.host.Changed()
 	r.checkTakeovers()
