@@ -108,6 +108,33 @@ func TestExternalMigrateBlocksANameOnlyInItsDatabase(t *testing.T) {
 		2 SELECT 1, SET a 3 => +OK`) // the second MIGRATE would delete this write
 }
 
+func TestScriptWaitsForExternalMigrateInAnotherDatabase(t *testing.T) {
+	for name, test := range map[string]struct{ command, source, reply, value string }{
+		"copy":   {"EVAL", "return redis.call('copy', KEYS[1], KEYS[1], 'db', 1, 'replace')", ":1\r\n", "$3\r\nnew\r\n"},
+		"move":   {"EVAL", "return redis.call('move', KEYS[1], 1)", ":1\r\n", "$3\r\nnew\r\n"},
+		"select": {"EVAL", "redis.call('select', 1) return redis.call('set', KEYS[1], 'set')", "+OK\r\n", "$3\r\nset\r\n"},
+		"swap":   {"EVAL", "redis.call('swapdb', 0, 1) return redis.call('set', KEYS[1], 'set')", "+OK\r\n", "$3\r\nnew\r\n"},
+		"read":   {"EVAL_RO", "redis.call('select', 1) return redis.call('exists', KEYS[1])", ":0\r\n", "$-1\r\n"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := standaloneHarness(t, standaloneOptions())
+			h.converse(`
+				0 SET k new => +OK
+				1 SELECT 1, SET k old, MIGRATE redis.example 6379 k 1 500 => +OK +OK`)
+			call := h.takeCall()
+			h.send(0, request(test.command, test.source, "1", "k"))
+			if got := h.take(0); got != "" {
+				t.Fatalf("the script replied %q while the key was being sent", got)
+			}
+			h.step(&ServerAnswered{Number: call.Number, Replies: slices.Repeat([][]byte{[]byte("+OK")}, call.Replies)})
+			if got := h.take(0); got != test.reply {
+				t.Errorf("the script replied %q, want %q", got, test.reply)
+			}
+			h.expect(1, "GET k", "+OK\r\n"+test.value)
+		})
+	}
+}
+
 // The receiver of a key may never answer, so only a command that can change the key waits for it.
 func TestFunctionLoadDoesNotWaitForKeysInTransit(t *testing.T) {
 	h := openHarness(t, testOptions())

@@ -75,14 +75,13 @@ func writesAnySlot(c *clients.Client, spec *command.Spec, keys clients.KeyState)
 	return (keys == clients.Keyless && c.MayWrite(spec)) || (spec == execSpec && c.QueuesKeylessWrite())
 }
 
-// runsWritingScript reports whether a command may write and run a script, which can use any key of
-// its slot.
-func runsWritingScript(c *clients.Client, spec *command.Spec) bool {
-	runsScript := clients.Queued{Spec: spec}.MayTakeLong()
+// runsScript reports whether a command may run a script, which can use any key of its slot, or in
+// standalone mode any key of any database.
+func runsScript(c *clients.Client, spec *command.Spec) bool {
 	if spec == execSpec {
-		runsScript = slices.ContainsFunc(c.Queue, clients.Queued.MayTakeLong)
+		return slices.ContainsFunc(c.Queue, clients.Queued.MayTakeLong)
 	}
-	return runsScript && c.MayWrite(spec)
+	return clients.Queued{Spec: spec}.MayTakeLong()
 }
 
 // holdForMigration holds a client whose next command is on a slot or key that is changing owner. A
@@ -102,7 +101,10 @@ func (n *Node) holdForMigration(c *clients.Client, p *clients.Request) bool {
 	changesAnyKey := (anySlot && !strings.HasPrefix(p.Spec.Name, "function|")) || anyDatabase
 	// In a stable slot, keys are in transit only to another server, until the timeout of MIGRATE.
 	sendsAway := keys == clients.OneSlot && n.slots.Stable.Contains(slot) && n.migration.HeldKeys.Contains(slot)
-	scriptAmidTransfer := sendsAway && !queued && runsWritingScript(c, p.Spec)
+	scriptWithKeys := !queued && keys == clients.OneSlot && runsScript(c, p.Spec)
+	scriptAmidTransfer := scriptWithKeys && sendsAway && c.MayWrite(p.Spec)
+	// Even a read-only script waits, because after SELECT a declared key may be one in transit.
+	scriptOnAnyDatabase := scriptWithKeys && n.space.Standalone()
 	end := Never
 	until, lookup := time.Duration(0), false
 	if keys == clients.OneSlot && n.migration.Unsure.Contains(slot) {
@@ -130,8 +132,8 @@ func (n *Node) holdForMigration(c *clients.Client, p *clients.Request) bool {
 		end = n.at.Now + reshard.MigrateTimeout(p.Args)
 	case lookup:
 		end = until
-	case changesAnyKey && n.blockedSlots.anyKeys(), scriptAmidTransfer:
-		// The command may change a key that is in transit, so it waits without a timeout.
+	case (changesAnyKey || scriptOnAnyDatabase) && n.blockedSlots.anyKeys(), scriptAmidTransfer:
+		// The command may use a key that is in transit, so it waits without a timeout.
 	case keys == clients.OneSlot && n.migration.Awaited.Contains(slot) && !c.HasWaited,
 		anySlot && !n.migration.Awaited.Empty() && !c.HasWaited:
 		end = n.at.Now + configTimeout

@@ -28,7 +28,7 @@ type operator struct {
 	queue []*command
 	// conn is nil unless the operator has a connection for its current command.
 	conn *respconn.Conn
-	// due has an entry for each outstanding reply, which is true for a pipelined PING.
+	// due has an entry for each outstanding reply, which is true for a pipelined PING or SELECT.
 	due []bool
 	// deadline is when the current command times out, or when the next attempt starts.
 	deadline   time.Duration
@@ -181,7 +181,13 @@ func (o *operator) work() {
 		o.tried = !o.env.InChaos()
 		o.group.onCommandSent(next, words)
 	}
-	request := resp.AppendCommand(nil, words...)
+	var request []byte
+	if selectsFirst(args) {
+		request = resp.AppendCommand(request, words[:2]...)
+		o.due = append(o.due, true)
+		words = words[3:]
+	}
+	request = resp.AppendCommand(request, words...)
 	o.due = append(o.due, false)
 	if !o.checking && !isMeet(args) { // pipeline a command after it, as scripts do
 		request = resp.AppendCommand(request, "PING")
@@ -195,6 +201,11 @@ func (o *operator) work() {
 		o.given = len(o.group.commands) - 1
 	}
 }
+
+// selectsFirst reports whether an input names the database of its command:
+//
+//	2s input operator-1 node-1 SELECT 2 ; MIGRATE silent 6379 key 0 500
+func selectsFirst(args []string) bool { return len(args) > 3 && args[0] == "SELECT" && args[2] == ";" }
 
 // isOptional reports whether a command may be skipped after the heal. The others are under way, or
 // the cluster needs them to include every node and serve every slot.
@@ -292,9 +303,9 @@ func (o *operator) received(data []byte) {
 		if !complete {
 			return
 		}
-		ping := o.due[0]
+		ignored := o.due[0]
 		o.due = o.due[1:]
-		if !ping {
+		if !ignored {
 			o.answered(&reply)
 		}
 	}

@@ -154,6 +154,9 @@ func checkWritten(n *facts.Node, m *facts.Mutation) {
 	if len(m.Key) > 0 && n.Sends(m.Slot, m.Key) && !n.MovesKeys() && !expires(n, m) {
 		n.Failf("slot written", "executed a write to the key %q, which it is sending", m.Key)
 	}
+	if crossesDatabases := m.Destination() != m.Slot; crossesDatabases && n.Sends(m.Destination(), m.Value) {
+		n.Failf("slot written", "moved or copied a value onto the key %q, which it is sending", m.Value)
+	}
 	state := n.State()
 	owner, assigned := state.Owner(m.Slot)
 	if owner.Primary == n.ID() {
