@@ -108,7 +108,7 @@ var rules = []Rule{
 		covers:  anyWrite, total: true,
 	},
 	{
-		Name: "an importing node was forgotten", Line: "or of an importing node | that node's keys |",
+		Name: "an importing node was forgotten", Line: "or of an importing node | that node's keys.",
 		applies: func(r *Recovery) bool { return r.TargetForgotten },
 		covers:  anyWrite,
 	},
