@@ -195,3 +195,40 @@ func TestAbortIsRefusedAtTheSourcesMaxmemory(t *testing.T) {
 	g.expect(2, "ASKING", replyOK)
 	g.expect(2, "GET "+key, "$1\r\n1\r\n")
 }
+
+// The source keeps the keys of an abandoned return until its script ends. The target has the only
+// other copy, so the source must not make it purge them, even once the script has been aborted.
+func TestAbandonedReturnIsNotPurgedWhenAScriptIsAborted(t *testing.T) {
+	g := newTestGroupOf(t, 3, slicedScripts)
+	key := slotKey(5)
+	g.must(0, "MSET "+key+" moved "+key+"2 kept", replyOK)
+	g.must(0, "CLUSTER SETSLOT 5 MIGRATING "+nodeName(2), replyOK)
+	g.must(0, toNode2+key+" 0 100", replyOK)
+	g.persistData()
+	g.crash(0, 0) // from now on, the source purges each new boot of the target
+	g.pass(3)
+
+	// The script uses an empty slot that node 0 imports from a failed node.
+	g.must(0, "CONFIG SET cluster-require-full-coverage no", replyOK)
+	g.must(1, "CLUSTER SETSLOT 6000 MIGRATING "+nodeName(0), replyOK)
+	g.persistData()
+	g.must(0, "ASKING", replyOK)
+	g.must(0, "GET "+slotKey(6000), "$-1\r\n")
+	g.fail(1)
+
+	g.slow = true // so that the source does not confirm the return
+	g.do(2, "CLUSTER SETSLOT 5 STABLE")
+	g.must(0, "CLUSTER COUNTKEYSINSLOT 5", ":2\r\n")
+	g.suspend(0, request("ASKING")+request("EVAL_RO", busyScript, "1", slotKey(6000)))
+	g.slow = false
+	g.crash(2, 0)
+	g.pass(3)
+
+	g.must(2, "CLUSTER DELSLOTS 6000", replyOK)
+	g.must(2, "CLUSTER ADDSLOTS 6000", replyOK)
+	if got := g.scriptOutcome(0); !strings.Contains(got, "-TRYAGAIN The script was stopped") {
+		t.Fatalf("the script returned %q", got)
+	}
+	g.must(2, "CLUSTER SETSLOT 5 STABLE", replyOK)
+	g.expect(0, "GET "+key, "$5\r\nmoved\r\n")
+}

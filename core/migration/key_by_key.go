@@ -349,7 +349,9 @@ func (m *Machine) updateOpenSlots() {
 	}
 	m.removals = slices.DeleteFunc(m.removals, func(r removal) bool { return !m.leaving.Contains(r.slot) })
 	m.recordEarlierRemovals(m.leaving.Subtract(before))
-	if m.node.Loading() {
+	// A purge names all local keys. During a script, even an aborted one, those may include the
+	// keys of an abandoned return, which this node is about to delete too.
+	if m.node.Loading() || m.ScriptSuspended {
 		return
 	}
 	for _, openSlot := range m.state.OpenSlots() {

@@ -93,8 +93,8 @@ type Machine struct {
 	// Congested applies backpressure while the disk lags: the node stops acknowledging imported
 	// bytes until it is cleared.
 	Congested bool
-	// ScriptSuspended keeps Follow from changing the data. The node sets it during a script, and
-	// calls Follow again after clearing it.
+	// ScriptSuspended keeps Follow from changing the data and from beginning a purge. The node sets
+	// it during a script, and calls Follow again after clearing it.
 	ScriptSuspended bool
 	// lastStaged numbers the staged values of this boot.
 	lastStaged uint64
