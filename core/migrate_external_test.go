@@ -135,6 +135,35 @@ func TestScriptWaitsForExternalMigrateInAnotherDatabase(t *testing.T) {
 	}
 }
 
+// MIGRATE deletes its key after the transaction has ended, so it would delete a later write too.
+func TestTransactionCannotWriteAMigratedKeyAcrossDatabases(t *testing.T) {
+	const refused = "-ERR A MIGRATE of this transaction"
+	const copies = "return redis.call('copy', KEYS[1], KEYS[1], 'db', 1, 'replace')"
+	selectFirst := request("SELECT", "0")
+	for name, test := range map[string]struct{ commands, reply string }{
+		"set":            {request("SET", "k", "lost"), refused},
+		"copy":           {selectFirst + request("COPY", "k", "k", "DB", "1", "REPLACE"), refused},
+		"move":           {selectFirst + request("MOVE", "k", "1"), refused},
+		"script":         {eval("return redis.call('set', KEYS[1], 'lost')", "1", "k"), refused},
+		"script copies":  {selectFirst + eval(copies, "1", "k"), "-ERR Script attempted to access a non local key"},
+		"other database": {selectFirst + request("APPEND", "k", "er"), ":5\r\n"},
+		"other key":      {selectFirst + request("COPY", "j", "j", "DB", "1"), ":1\r\n"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := standaloneHarness(t, standaloneOptions())
+			h.converse(`
+				1 SELECT 1, SET k old => +OK +OK
+				0 MSET k new j new, MULTI, SELECT 1, MIGRATE redis.example 6379 k 1 500 => +OK +OK +QUEUED +QUEUED`)
+			h.send(0, test.commands+request("EXEC"))
+			call := h.takeCall()
+			h.step(&ServerAnswered{Number: call.Number, Replies: slices.Repeat([][]byte{[]byte("+OK")}, call.Replies)})
+			if got := h.take(0); !strings.Contains(got, test.reply) {
+				t.Errorf("the transaction replied %q, want %q in it", got, test.reply)
+			}
+		})
+	}
+}
+
 // The receiver of a key may never answer, so only a command that can change the key waits for it.
 func TestFunctionLoadDoesNotWaitForKeysInTransit(t *testing.T) {
 	h := openHarness(t, testOptions())

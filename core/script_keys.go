@@ -52,6 +52,8 @@ func (h scriptHost) AdmitKeys(p *clients.Request) error {
 		return scripting.ErrKeyElsewhere
 	case serving && stable.Contains(p.Slot) && !(n.gates.mayBlock && n.blockedSlots.any()):
 		return nil
+	case n.mayOverwriteSentKey(p.Spec, p.Args): // after a MIGRATE of the same transaction
+		return scripting.ErrKeyElsewhere
 	case serving && run.Admitted(p):
 		return nil
 	}

@@ -99,12 +99,8 @@ func (n *Node) prefetchQueued(queue []clients.Queued) (count int) {
 	n.space.EndWindow()
 	for ; count < len(queue) && queue[count].Spec.AllowsFastPath() && !n.space.WindowFull(); count++ {
 		q := &queue[count]
-		slot := q.Slot
-		if n.space.Standalone() {
-			slot = n.space.DatabaseSlot(n.context.Session.Database)
-		}
 		if keys, _ := q.Spec.KeyPositions(q.Args); keys.Count > 0 {
-			n.space.Expect(slot, q.Args[keys.First])
+			n.space.Expect(n.slotOfQueued(q), q.Args[keys.First])
 		}
 	}
 	n.space.Prefetch()
@@ -143,13 +139,45 @@ const errKeyBeingMigrated command.Error = "ERR A MIGRATE of this transaction is 
 // transaction is moving. Their location is unknown, because only the reply waits for the transfer,
 // not the transaction.
 func (n *Node) touchesMigrated(q *clients.Queued) bool {
-	keys, _ := q.Spec.KeyPositions(q.Args)
+	if keys, _ := q.Spec.KeyPositions(q.Args); keys.Count == 0 {
+		return n.clients.Current.MayWrite(q.Spec)
+	}
+	return n.sendsKeyOf(n.slotOfQueued(q), q.Spec, q.Args) || n.mayOverwriteSentKey(q.Spec, q.Args)
+}
+
+// slotOfQueued returns the slot in which a queued command would run now. In standalone mode a
+// SELECT or SWAPDB may have run since it was queued.
+func (n *Node) slotOfQueued(q *clients.Queued) slots.Slot {
+	if n.space.Standalone() {
+		return n.space.DatabaseSlot(n.context.Session.Database)
+	}
+	return q.Slot
+}
+
+// sendsKeyOf reports whether a key of a slot that a command names is in transit.
+func (n *Node) sendsKeyOf(slot slots.Slot, spec *command.Spec, args [][]byte) bool {
+	keys, _ := spec.KeyPositions(args)
 	for i := range keys.Count {
-		if n.Sends(q.Slot, q.Args[keys.At(i)]) {
+		if n.Sends(slot, args[keys.At(i)]) {
 			return true
 		}
 	}
-	return keys.Count == 0 && n.clients.Current.MayWrite(q.Spec)
+	return false
+}
+
+// mayOverwriteSentKey reports whether a COPY or MOVE names a key that is in transit in any
+// database. Its destination need not be in the client's database.
+func (n *Node) mayOverwriteSentKey(spec *command.Spec, args [][]byte) bool {
+	if !n.space.Standalone() || !spansDatabases(spec) {
+		return false
+	}
+	sending := &n.migration.HeldKeys
+	for slot, ok := sending.Next(0); ok; slot, ok = sending.Next(slot + 1) {
+		if n.sendsKeyOf(slot, spec, args) {
+			return true
+		}
+	}
+	return false
 }
 
 var migrateSpec = command.Lookup([]byte("migrate"))
