@@ -209,7 +209,7 @@ func (m *Machine) admitKeys(from wire.NodeID, boot uint64, keys *keysMessage) (r
 	switch {
 	case !open || openSlot.Version != keys.openVersion || shard.Primary != from ||
 		!m.isOpen(openSlot, keys.kind == returning):
-		return "ERR The slot is not on its way any more", false
+		return "ERR The slot is no longer being migrated", false
 	case starting, keys.kind == returning && (m.sends(keys.slot) || m.node.Assigns(keys.slot)):
 		return "", true
 	case keys.kind == returning && m.mayHaveLostPurge(keys.slot, from, boot):
@@ -221,7 +221,7 @@ func (m *Machine) admitKeys(from wire.NodeID, boot uint64, keys *keysMessage) (r
 	case keys.kind == purging:
 		return "", m.defersPurge(keys.slot)
 	case keys.kind == migrating && !m.node.Imports(keys.slot):
-		return "ERR The slot takes no more keys, since its way is about to end", false
+		return "ERR The slot takes no more keys, because its migration is ending", false
 	}
 	if err := m.node.Room(); err != nil {
 		return err.Error(), false
